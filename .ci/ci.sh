@@ -40,13 +40,13 @@ part lint 0
 part_lint() { lint . $release; }
 
 # Many tests wait, so three packages at once keep two processors busy.
-part quick 2800
+part quick 2000
 part_quick() {
   compile ./...
   tests -p 3 $(grep -m 1 -x 'go test \./\.\.\.' README.md | cut -d ' ' -f 3-) # the README's command
 }
 
-part full 4900
+part full 5700
 part_full() {
   building step go tool -n nm >/dev/null
   full_tests '-p 3' $(packages -v -e "$real" -e "$apart")

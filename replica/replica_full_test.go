@@ -3,10 +3,13 @@
 package replica_test
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 
 	"paxos/paxos"
+	"paxos/replica"
+	"paxos/replica/replicatest"
 	"paxos/test/support/testutil"
 )
 
@@ -32,4 +35,27 @@ func TestSnapshotsInMapOrderReachALostDisk(t *testing.T) {
 		}
 		testutil.Must(t, c.replica(1).Err(), c.replica(2).Err())
 	})
+}
+
+func TestOpenOfOneNeedsNoInitAndKeepsItsState(t *testing.T) {
+	t.Parallel()
+	c := replicatest.NewCluster(t, 1, newCounts, "--snapshot-slots=5")
+	c.LoseDisk(0)
+	for n := range 3 {
+		c.Start(0)
+		for range 7 {
+			propose(t, c.Replicas[0], "")
+		}
+		if got := countAt(t, c.Replicas[0], c.Machines[0], ""); got != 7*(n+1) {
+			t.Errorf("the count is %d after %d restarts", got, n)
+		}
+		testutil.Must(t, c.Replicas[0].Close(), c.Replicas[0].Close())
+	}
+	_, err := c.Replicas[0].Propose(t.Context(), nil)
+	if !errors.Is(err, replica.ErrClosed) || !errors.Is(err, replica.ErrNotApplied) {
+		t.Errorf("Propose after Close: %v", err)
+	}
+	if err := c.Replicas[0].Read(t.Context(), func() { t.Error("it reads") }); !errors.Is(err, replica.ErrClosed) {
+		t.Errorf("Read after Close: %v", err)
+	}
 }

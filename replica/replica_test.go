@@ -66,29 +66,6 @@ func TestReadSeesEveryAcknowledgedCommand(t *testing.T) {
 	})
 }
 
-func TestOpenOfOneNeedsNoInitAndKeepsItsState(t *testing.T) {
-	t.Parallel()
-	c := replicatest.NewCluster(t, 1, newCounts, "--snapshot-slots=5")
-	c.LoseDisk(0)
-	for n := range 3 {
-		c.Start(0)
-		for range 7 {
-			propose(t, c.Replicas[0], "")
-		}
-		if got := countAt(t, c.Replicas[0], c.Machines[0], ""); got != 7*(n+1) {
-			t.Errorf("the count is %d after %d restarts", got, n)
-		}
-		testutil.Must(t, c.Replicas[0].Close(), c.Replicas[0].Close())
-	}
-	_, err := c.Replicas[0].Propose(t.Context(), nil)
-	if !errors.Is(err, replica.ErrClosed) || !errors.Is(err, replica.ErrNotApplied) {
-		t.Errorf("Propose after Close: %v", err)
-	}
-	if err := c.Replicas[0].Read(t.Context(), func() { t.Error("it reads") }); !errors.Is(err, replica.ErrClosed) {
-		t.Errorf("Read after Close: %v", err)
-	}
-}
-
 func TestProposeOnceAppliesAKeyOnce(t *testing.T) {
 	t.Parallel()
 	run(t, replicas(3), newCounts, func(t *testing.T, c cluster[*counts]) {

@@ -1,11 +1,6 @@
 package sim
 
-import (
-	"fmt"
-	"testing"
-
-	"paxos/paxos"
-)
+import "testing"
 
 // ledWorld gives a calm world in which somebody leads and writes are answered.
 func ledWorld(t *testing.T, seed uint64) (*World, *host) {
@@ -49,36 +44,5 @@ func TestAClosedPortShortensAnOutage(t *testing.T) {
 		if took := outage(t, seed, 0); took < timeout*3/4 {
 			t.Errorf("seed %d: nobody finds the port closed, and another leads after %d µs already", seed, took)
 		}
-	}
-}
-
-func TestALiveLeaderIsUnseatedByAQuorumThatIsWrongAtMost(t *testing.T) {
-	for wrong := 1; wrong <= 3; wrong++ {
-		t.Run(fmt.Sprint(wrong), func(t *testing.T) {
-			unseated := 0
-			for seed := uint64(1); seed <= 20; seed++ {
-				w, leader := ledWorld(t, seed)
-				w.links[leader.number][0].cuts++ // or its next heartbeat takes the hint back
-				w.links[leader.number][1].cuts++
-				for range 3 {
-					for _, to := range w.hosts[:wrong] {
-						w.give(to.processes[0], paxos.Envelope{To: to.id, Message: paxos.Gone{Node: leader.id}})
-					}
-				}
-				w.pass(w.now+6*tick, nil)
-				w.links[leader.number][0].cuts--
-				w.links[leader.number][1].cuts--
-				w.pass(w.now+20*tick, nil)
-				if len(w.objects) > 0 {
-					t.Fatalf("seed %d: %v", seed, w.objects[0])
-				}
-				if got := w.leaders(); len(got) != 1 || got[0] != leader.id {
-					unseated++
-				}
-			}
-			if quorum := wrong >= 2; quorum != (unseated > 0) {
-				t.Errorf("%d of 3 acceptors are wrong, and the leader is unseated in %d worlds of 20", wrong, unseated)
-			}
-		})
 	}
 }

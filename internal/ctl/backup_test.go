@@ -1,121 +1,24 @@
+//go:build full
+
 package ctl
 
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
-	"fmt"
 	"io/fs"
 	"net/http"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"paxos/client"
 	"paxos/internal/ctl/backup"
 	"paxos/internal/disk/snapshot"
-	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/support/ports"
 	"paxos/test/support/testutil"
 )
-
-// aState is that of a store with so many keys, and with a lock that is held.
-func aState(t *testing.T, keys int) *kv.View {
-	t.Helper()
-	return aMachine(keys).View()
-}
-
-// aMachine has that state.
-func aMachine(keys int) *kv.Machine {
-	m := kv.New()
-	var commands []paxos.Command
-	add := func(command any) {
-		sequence := paxos.Sequence(len(commands) + 1)
-		commands = append(commands, paxos.Command{Session: 1, Sequence: sequence, Body: kv.Encode(command)})
-	}
-	add(kv.Open{})
-	for i := range keys {
-		add(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: fmt.Sprintf("k%04d", i), Value: strings.Repeat("v", 1000)}}}})
-	}
-	add(kv.Acquire{Queue: kv.Locks, Name: "l", TTL: 1 << 30})
-	m.Apply(paxos.Entry{Slot: 1, Value: paxos.Value{Time: 1, Commands: commands}})
-	return m
-}
-
-// learner is a made-up one.
-type learner struct {
-	cluster paxos.ClusterID
-	state   []byte
-	holds   paxos.Slot // the first slot that is not in the state
-	applied paxos.Slot // as its linearizable reads say
-	cut     int        // it sends only so many bytes, unless 0
-	digest  string     // unless "": instead of the right one
-	asked   int        // for its state
-	fresh   string     // the consistency of the last read
-}
-
-func learnerOf(t *testing.T, v *kv.View) *learner {
-	t.Helper()
-	var b bytes.Buffer
-	_, err := v.WriteTo(&b)
-	testutil.Must(t, err)
-	return &learner{cluster: paxos.ClusterID{7}, state: b.Bytes(), holds: v.Applied(), applied: v.Applied()}
-}
-
-// ServeHTTP implements http.Handler.
-func (l *learner) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	switch r.URL.Path {
-	case "/kv/a":
-		l.fresh = r.URL.Query().Get("consistency")
-		_ = json.NewEncoder(w).Encode(client.Keys{Freshness: client.Freshness{Applied: l.applied}})
-	case "/chosen":
-		_ = json.NewEncoder(w).Encode(map[string]any{"config": paxos.Stamp{Acceptors: 9}, "watermark": l.holds})
-	case "/snapshot":
-		l.asked++
-		w.Header().Set("Trailer", client.HeaderDigest)
-		w.Header().Set(client.HeaderApplied, fmt.Sprint(l.holds))
-		w.Header().Set(client.HeaderCluster, l.cluster.String())
-		if l.cut > 0 {
-			_, _ = w.Write(l.state[:l.cut])
-			panic(http.ErrAbortHandler)
-		}
-		digest := sha256.Sum256(l.state)
-		_, _ = w.Write(l.state)
-		if l.digest != "none" {
-			w.Header().Set(client.HeaderDigest, l.digest+hex.EncodeToString(digest[:]))
-		}
-	default:
-		http.NotFound(w, r)
-	}
-}
-
-// clusterWith is the address of a client service that knows these learners.
-func clusterWith(t *testing.T, learners ...*learner) string {
-	t.Helper()
-	var known client.Members
-	for i, l := range learners {
-		known.Members = append(known.Members, client.Member{ID: paxos.NodeID(fmt.Sprint("learner", i+1)),
-			Role: paxos.LearnerRole, REST: made(t, l.ServeHTTP), State: "alive"})
-	}
-	return answers(t, http.StatusOK, known)
-}
-
-func backedUp(t *testing.T, at, file string, more ...string) result {
-	t.Helper()
-	return run(t.Context(), nil, append([]string{"backup", file, "--endpoints", at, "--rate", "0"}, more...)...)
-}
-
-// left are the files that are there.
-func left(t *testing.T) string {
-	t.Helper()
-	list, err := filepath.Glob("*")
-	testutil.Must(t, err)
-	return strings.Join(list, " ")
-}
 
 func TestABackupIsWhatALearnerWouldKeep(t *testing.T) {
 	t.Chdir(t.TempDir())

@@ -1,3 +1,5 @@
+//go:build full
+
 package ctl
 
 import (
@@ -6,9 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,109 +17,6 @@ import (
 	"paxos/paxos"
 	"paxos/test/support/ports"
 )
-
-// onKube puts a hamlet behind an API server, to which the context "here" leads;
-// those of its nodes that do not answer are scaled to zero.
-func (h *hamlet) onKube() map[string]string {
-	return h.onKubeBut(func(string) string { return "" })
-}
-
-// The API server forbids a node, or breaks off.
-const (
-	forbidden  = "forbidden"
-	brokenOff  = "broken off"
-	closesDown = "closes down"
-)
-
-// onKubeBut is with an API server that does something else instead, where instead
-// does not give "" for the Service or pod that is asked.
-func (h *hamlet) onKubeBut(instead func(name string) string) map[string]string {
-	h.t.Helper()
-	addresses, entry := h.start(func(i int, address string) string {
-		if i == 5 {
-			return "10.244.0.99:4000" // acceptor3 has another address by now
-		}
-		return fmt.Sprintf("10.244.0.%d:%s", i, strings.Split(address, ":")[1])
-	})
-	at := map[string]string{} // of Services and pods
-	var deployments, pods []any
-	for i, id := range h.order {
-		role, replicas := string(hamletRoles[string(id[:1])]), 1
-		labels := map[string]any{"app": id, "role": role}
-		if why := h.pending[id]; why != "" {
-			pods = append(pods, map[string]any{"metadata": map[string]any{"name": id + "-x", "labels": labels}, "status": map[string]any{"phase": "Pending",
-				"conditions": []any{map[string]any{"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": why}}}})
-		} else if h.health[id] == nil {
-			replicas = 0
-		} else {
-			at[string(id)+":http"] = addresses[id]
-			at[fmt.Sprintf("%s-x:%s", id, strings.Split(addresses[id], ":")[1])] = addresses[id]
-			pods = append(pods, map[string]any{"metadata": map[string]any{"name": id + "-x", "labels": labels},
-				"status": map[string]any{"phase": "Running", "podIP": fmt.Sprintf("10.244.0.%d", i), "conditions": []any{map[string]any{"type": "Ready", "status": "True"}}}})
-		}
-		deployments = append(deployments, map[string]any{"metadata": map[string]any{"name": id},
-			"spec": map[string]any{"replicas": replicas, "template": map[string]any{"metadata": map[string]any{"labels": labels}}}})
-	}
-	apiServer(h.t, func(path string) any {
-		return map[string]any{"/api/v1/namespaces/paxos/pods": map[string]any{"items": pods}, "/apis/apps/v1/namespaces/paxos/deployments": map[string]any{"items": deployments}}[path]
-	}, func(name, path string) string {
-		if other := instead(name); other != "" {
-			return other
-		}
-		if path == "gossip/nodes" && at[name] != "" {
-			return entry
-		}
-		return at[name]
-	})
-	return at
-}
-
-// apiServer answers with objects, and passes on what is for a node.
-func apiServer(t *testing.T, object func(path string) any, node func(name, path string) string) {
-	t.Helper()
-	var s *httptest.Server
-	s = httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		parts := strings.Split(strings.Trim(r.URL.Path, "/"), "/")
-		if o := object(r.URL.Path); o != nil {
-			_ = json.NewEncoder(w).Encode(o)
-			return
-		}
-		w.Header().Set("Content-Type", "application/json")
-		if len(parts) < 8 || parts[6] != "proxy" {
-			w.WriteHeader(http.StatusNotFound)
-			_, _ = io.WriteString(w, `{"kind":"Status","apiVersion":"v1","message":"not found"}`)
-			return
-		}
-		address := node(parts[5], strings.Join(parts[7:], "/"))
-		switch address {
-		case "":
-			w.WriteHeader(http.StatusServiceUnavailable)
-			_, _ = io.WriteString(w, `{"kind":"Status","apiVersion":"v1","message":"no endpoints available for service"}`)
-			return
-		case forbidden:
-			w.WriteHeader(http.StatusForbidden)
-			_, _ = io.WriteString(w, `{"kind":"Status","apiVersion":"v1","message":"User \"ana\" cannot get services/proxy"}`)
-			return
-		case closesDown:
-			_ = s.Listener.Close()
-			panic(http.ErrAbortHandler)
-		case brokenOff:
-			panic(http.ErrAbortHandler)
-		}
-		w.Header().Del("Content-Type")
-		r.URL = &url.URL{Path: "/" + strings.Join(parts[7:], "/"), RawQuery: r.URL.RawQuery}
-		httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address}).ServeHTTP(w, r)
-	}))
-	t.Cleanup(s.Close)
-	file := filepath.Join(t.TempDir(), "config")
-	text := "apiVersion: v1\nkind: Config\ncurrent-context: here\nusers: [{name: ana, user: {token: secret}}]\n" +
-		"clusters: [{name: c, cluster: {server: '" + s.URL + "', insecure-skip-tls-verify: true}}]\n" +
-		"contexts: [{name: here, context: {cluster: c, user: ana}}, {name: there, context: {cluster: c, user: ana}}]\n"
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("KUBECONFIG", file)
-}
 
 func TestExplainOnKubernetesNamesKubectl(t *testing.T) {
 	t.Chdir(t.TempDir())

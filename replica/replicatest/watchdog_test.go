@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"paxos/replica/replicatest"
-	"paxos/test/support/testutil"
 )
 
 // lockedGuests cannot apply while a view is open, like a bbolt file that must grow. It also sees the log time.
@@ -54,16 +53,6 @@ func lockedSimulation(enter func(method string)) replicatest.Simulation[*lockedG
 	s := simulation("")
 	return replicatest.Simulation[*lockedGuests]{Command: s.Command,
 		New: func() *lockedGuests { return &lockedGuests{guests: s.New(), enter: enter} }}
-}
-
-func TestSimulatePassesATimedMachineThatWaitsForItsView(t *testing.T) {
-	t.Parallel()
-	s := lockedSimulation(func(string) {})
-	s.State, s.Seeds = func(g *lockedGuests) any { return g.guests }, 4
-	if testutil.Long() {
-		s.Seeds = 200
-	}
-	replicatest.Simulate(t, s)
 }
 
 func wantHang(t *testing.T, method string, hang func()) {

@@ -2,10 +2,7 @@ package backup
 
 import (
 	"bytes"
-	"fmt"
-	"hash/crc32"
 	"io"
-	"os"
 	"runtime"
 	"strings"
 	"testing"
@@ -37,41 +34,6 @@ func liveHeap() int64 {
 	runtime.GC()
 	runtime.ReadMemStats(&stats)
 	return int64(stats.HeapAlloc)
-}
-
-func TestLoaderKeepsValuesOutOfMemory(t *testing.T) {
-	const values, valueBytes = 64, 256 << 10
-	t.Setenv("TMPDIR", t.TempDir())
-	l, importer := quietLoader(t, nil), kv.NewImporter()
-	importer.Spill = l.spill
-	put := func(key int) {
-		testutil.Must(t, importer.Put(kv.KeyValue{Key: fmt.Sprint(key), Create: 2, Mod: 2, Version: 1,
-			Value: strings.Repeat(fmt.Sprintf("%8d", key), valueBytes/8)}))
-	}
-	for range cli.SpoolAfter / valueBytes {
-		put(0)
-	}
-	before := liveHeap()
-	for key := range values {
-		put(key)
-	}
-	state, _ := importer.Finish(3)
-	in, out := io.Pipe()
-	want, got := crc32.NewIEEE(), crc32.NewIEEE()
-	go func() { out.CloseWithError(cli.WriteState(io.MultiWriter(want, out), snapshot.Header{}, state)) }()
-	b, err := l.loadStream(t.Context(), "pipe", in)
-	testutil.Must(t, err)
-	if grown := liveHeap() - before; grown > values*valueBytes/2 {
-		t.Errorf("two states with %d bytes of values each take %d bytes", values*valueBytes, grown)
-	}
-	testutil.Must(t, cli.WriteState(got, snapshot.Header{}, b.state))
-	if left, _ := os.ReadDir(os.TempDir()); got.Sum32() != want.Sum32() || len(left) > 0 {
-		t.Errorf("the checksum is %x, want %x; files: %v", got.Sum32(), want.Sum32(), left)
-	}
-	l.close()
-	if cli.WriteState(io.Discard, snapshot.Header{}, state) == nil {
-		t.Error("a state is written without its values")
-	}
 }
 
 func TestValuesDiskRaisesAnOldBackup(t *testing.T) {

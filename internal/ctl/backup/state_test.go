@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
@@ -21,7 +20,8 @@ import (
 // padding is a state machine whose snapshot has so many bytes.
 type padding int
 
-func (padding) Apply([]byte) []byte     { return nil }
+func (padding) Apply([]byte) []byte { return nil }
+
 func (padding) Restore(io.Reader) error { return nil }
 
 func (p padding) Snapshot(w io.Writer) error {
@@ -39,31 +39,6 @@ func writeSnapshot(t *testing.T, dir string, state io.WriterTo) (string, uint32)
 	path := filepath.Join(dir, "0000000000000000.snapshot")
 	testutil.Must(t, cli.WriteState(&b, snapshot.Header{}, state), os.WriteFile(path, b.Bytes(), 0o600))
 	return path, crc32.ChecksumIEEE(b.Bytes())
-}
-
-func TestOwnStateStaysOutOfMemory(t *testing.T) {
-	const size = 16 << 20
-	dir := t.TempDir()
-	t.Setenv("TMPDIR", t.TempDir())
-	path, want := writeSnapshot(t, dir, padding(size).machine().Freeze())
-	in, err := os.Open(path)
-	testutil.Must(t, err)
-	defer func() { _ = in.Close() }()
-	var b *loadedBackup
-	for _, source := range []string{"-", dir, path} {
-		before, got := liveHeap(), crc32.NewIEEE()
-		b, err = quietLoader(t, in).loadBackup(t.Context(), []string{source})
-		testutil.Must(t, err)
-		grown := liveHeap() - before
-		testutil.Must(t, cli.WriteState(got, snapshot.Header{}, b.state))
-		if left, _ := os.ReadDir(os.TempDir()); got.Sum32() != want || grown > size/2 || len(left) > 0 {
-			t.Errorf("%s: the checksum is %x, want %x; %d bytes; files: %v", source, got.Sum32(), want, grown, left)
-		}
-	}
-	writeSnapshot(t, dir, padding(1).machine().Freeze())
-	if _, err := b.state.WriteTo(io.Discard); err == nil || !strings.Contains(err.Error(), "has changed") {
-		t.Errorf("after the file was overwritten: %v", err)
-	}
 }
 
 func TestOwnStateMustBeWhole(t *testing.T) {

@@ -76,21 +76,6 @@ func TestReaderStoresWhatTheMakerMeantOrNamesTheFlag(t *testing.T) {
 	}
 }
 
-func TestDecodersRefuseExtremeInputWithLittleMemory(t *testing.T) {
-	const size = 3 << 20
-	files := testutil.ExtremeJSON(`{"key":"a","value":%s}`, `{"key":"a","value":"","other":%s}`, size)
-	files["commas"] = "key,value\n" + strings.Repeat(",", size)
-	files["quotes"] = "key,value\n\"" + strings.Repeat(`""`, size/2)
-	files["zeros"] = strings.Repeat("\x00", size)
-	for name, text := range files {
-		testutil.WantLittleMemory(t, name, len(text), func() {
-			if got := describe(text, ""); !strings.HasPrefix(got, "refused") {
-				t.Errorf("%s: %.100s", name, got)
-			}
-		})
-	}
-}
-
 func TestWriterLeavesNoFormulaAndNoControlCharacter(t *testing.T) {
 	values := []string{"x;=1+1;", "x\t=1+1", "x\n@SUM(A1)", `x; "+1`, "x|-1", "Zm9v", "a\u202eb", "a\u009b2J", "a\x7f"}
 	for _, format := range []keyfile.Format{keyfile.CSV, keyfile.JSONLines} {

@@ -1,12 +1,11 @@
+//go:build full
+
 package rest
 
 import (
 	"bytes"
-	"encoding"
-	"encoding/json"
 	"fmt"
 	"net/http"
-	"reflect"
 	"runtime"
 	"slices"
 	"strings"
@@ -18,48 +17,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-const tooLarge64 = "18446744073709551616" // 2^64
-
-// every is one message of each kind that travels.
-var every = []paxos.Message{paxos.Survey{}, paxos.Surveyed{}, paxos.Prepare{}, paxos.Promise{}, paxos.Accept{},
-	paxos.Accepted{}, paxos.Nack{},
-	paxos.Heartbeat{}, paxos.Heard{}, paxos.Highest{}, paxos.HighestIs{}, paxos.Learn{}, paxos.CatchUp{},
-	paxos.Chosen{},
-	paxos.Voted{}, paxos.Finish{}, paxos.Propose{}, paxos.Proposed{}, paxos.Refused{}, paxos.Notify{}, paxos.Handover{},
-	paxos.Init{}, paxos.Initialised{}, paxos.Form{}, paxos.Formed{}, paxos.Enroll{},
-	paxos.Kept{}, paxos.StateIs{}, paxos.SnapshotAsk{}, paxos.SnapshotPart{}, paxos.Begin{},
-	paxos.Locate{}, paxos.Route{},
-	paxos.Configured{Configuration: &paxos.Configuration{Set: paxos.Set{Read: 1, Write: 1,
-		Disks: []paxos.StoreOf{{Acceptor: "acceptor1", Store: 1}}, Learners: []paxos.NodeID{"learner1"}}}}}
-
-func messageOf(kind paxos.Kind) paxos.Message {
-	for _, m := range every {
-		if m.Kind() == kind {
-			return m
-		}
-	}
-	panic("there is no message of this kind")
-}
-
-// wrongFields gives, for each field of a message, JSON that is not right there.
-func wrongFields(m paxos.Message) map[string][]string {
-	wrong := map[string][]string{"to": {"1.5", `"not a node"`}, "from": {"{}", `"a/b"`}, "cluster": {"7", `"zz"`},
-		"config": {"[]", `{"number":-1}`}, "message": {`"nonsense"`, "1"}}
-	for i := range reflect.TypeOf(m).NumField() {
-		f := reflect.TypeOf(m).Field(i)
-		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		wrong[name] = []string{"1.5", `{"nonsense":1}`, "-1", tooLarge64}
-		text := reflect.PointerTo(f.Type).Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
-		number := reflect.PointerTo(f.Type).Implements(reflect.TypeFor[json.Unmarshaler]())
-		if number {
-			wrong[name] = append(wrong[name], `"-1"`, `"`+tooLarge64+`"`, `""`, `"x"`, "true", "1e3", `"1.0"`)
-		}
-		if text && !number {
-			wrong[name] = append(wrong[name], `"x"`, "true")
-		}
-	}
-	return wrong
-}
+// 2^64
 
 // badBodies are JSON that no endpoint of a message takes.
 func badBodies(m paxos.Message) map[string]string {

@@ -1,3 +1,5 @@
+//go:build full
+
 package rest
 
 import (
@@ -9,25 +11,6 @@ import (
 
 	"paxos/test/support/testutil"
 )
-
-// wantUnavailable demands that the watch ends with the event unavailable, before a periodic progress.
-func (w *seen) wantUnavailable() {
-	w.t.Helper()
-	var events string
-	for range 3 {
-		e, err := w.next()
-		testutil.Must(w.t, err)
-		if events += string(e.Raw); e.Name == "unavailable" {
-			break
-		}
-	}
-	if !strings.Contains(events, "may be cut off") {
-		w.t.Fatalf("the watch goes on without a quorum:\n%s", events)
-	}
-	if e, err := w.next(); err == nil {
-		w.t.Errorf("after unavailable: %s", e.Raw)
-	}
-}
 
 func TestWatchesAndWaitsEndWithoutAQuorum(t *testing.T) {
 	t.Parallel()

@@ -1,9 +1,10 @@
+//go:build full
+
 package rest
 
 import (
 	"context"
 	"fmt"
-	"hash/crc32"
 	"net/http"
 	"reflect"
 	"strings"
@@ -13,18 +14,6 @@ import (
 	"paxos/client"
 	"paxos/test/support/testutil"
 )
-
-// newTwoLearners returns a cluster with two learners, and the learner that its client service prefers.
-func newTwoLearners(t *testing.T, flags ...string) (w *testCluster, first *testNode) {
-	flags = append(flags, "--learners", "learner2")
-	w = newTestCluster(t, flags...)
-	second := w.startLearner(t, "learner2", flags...)
-	w.put(t, "a", "1")
-	if crc32.ChecksumIEEE([]byte(w.client.id))%2 == 1 {
-		return w, second
-	}
-	return w, w.learner
-}
 
 // awaitReadsAt returns when the client service reads at the learner.
 func (w *testCluster) awaitReadsAt(t *testing.T, learner *testNode) {

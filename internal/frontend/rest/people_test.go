@@ -1,3 +1,5 @@
+//go:build full
+
 package rest
 
 import (
@@ -18,15 +20,6 @@ import (
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
-
-func decode[T any](t testing.TB, status int, b []byte, want int) (v T) {
-	t.Helper()
-	if status != want {
-		t.Fatalf("the answer is %d %s, not %d", status, b, want)
-	}
-	testutil.Must(t, json.Unmarshal(b, &v))
-	return v
-}
 
 func TestAValueGoesInAtAClientAndComesOutEverywhere(t *testing.T) {
 	bothWays(t, testAValueGoesInAtAClientAndComesOutEverywhere)

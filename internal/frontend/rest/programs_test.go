@@ -1,3 +1,5 @@
+//go:build full
+
 package rest
 
 import (
@@ -94,10 +96,6 @@ func (c *conversation) say(t *testing.T, frames ...[]byte) {
 		_, err := c.conn.Write(f)
 		testutil.Must(t, err)
 	}
-}
-
-func put(key string) []byte {
-	return kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: "v"}}}})
 }
 
 func TestWhatAStreamIsNotForIsRefusedAndTheStreamGoesOn(t *testing.T) {

@@ -1,3 +1,5 @@
+//go:build full
+
 package rest
 
 import (
@@ -11,9 +13,6 @@ import (
 	"paxos/kv"
 	"paxos/test/support/testutil"
 )
-
-// readOfK is the body of a query for the key k.
-var readOfK = string(query.Range(&kv.Range{Span: kv.Span{Key: "k"}}).Append(nil))
 
 func TestBadQueriesAreRefused(t *testing.T) { bothWays(t, testBadQueriesAreRefused) }
 

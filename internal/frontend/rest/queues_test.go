@@ -1,3 +1,5 @@
+//go:build full
+
 package rest
 
 import (
@@ -116,13 +118,6 @@ func testALeaseTakesItsKeysAlong(t *testing.T) {
 		r, b = w.client.call(t, method, path, nil)
 		wantProblem(t, method+" of a lease that has ended", r, b, http.StatusNotFound, "urn:paxos:no-lease")
 	}
-}
-
-// acquired posts to a queue.
-func (w *testCluster) acquired(t testing.TB, path, body string, status int) client.Placed {
-	t.Helper()
-	got, b := w.client.post(t, path, body)
-	return decode[client.Placed](t, got, b, status)
 }
 
 func TestALeaderProclaimsAndALockFences(t *testing.T) {

@@ -1,12 +1,11 @@
+//go:build full
+
 package rest
 
 import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -14,18 +13,6 @@ import (
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
-
-// fakes are two learners of a client service; what they do depends on who is
-// asked first.
-type fakes struct {
-	client *testNode
-	mu     sync.Mutex
-	told   []time.Duration // the timeout in each question
-	asked  []string        // whom
-}
-
-// behave plays a learner that was told to wait so long.
-type behave func(w http.ResponseWriter, r *http.Request, told time.Duration)
 
 func says(status int) behave {
 	return func(w http.ResponseWriter, _ *http.Request, _ time.Duration) {
@@ -47,37 +34,7 @@ func late(status int) behave {
 	}
 }
 
-func hangs(_ http.ResponseWriter, r *http.Request, _ time.Duration) { <-r.Context().Done() }
-
 func hangsUp(http.ResponseWriter, *http.Request, time.Duration) { panic(http.ErrAbortHandler) }
-
-// newFakes gives learners of which the n-th one that is asked does turns[n].
-func newFakes(t testing.TB, turns ...behave) *fakes {
-	t.Helper()
-	book := newBook()
-	f := &fakes{client: start(t, book, "client1", "--learners", "learner2")}
-	for _, id := range []paxos.NodeID{"learner1", "learner2"} {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.Header.Get("Upgrade") != "" {
-				w.WriteHeader(http.StatusUpgradeRequired)
-				return
-			}
-			if r.URL.Path == "/kv/~" { // a probe
-				return
-			}
-			told, err := time.ParseDuration(r.URL.Query().Get("timeout"))
-			testutil.Must(t, err)
-			f.mu.Lock()
-			turn := turns[min(len(f.told), len(turns)-1)]
-			f.told, f.asked = append(f.told, told), append(f.asked, string(id))
-			f.mu.Unlock()
-			turn(w, r, told)
-		}))
-		t.Cleanup(server.Close)
-		book.set(id, strings.TrimPrefix(server.URL, "http://"))
-	}
-	return f
-}
 
 func TestAReaderWaitsAsLongAsItSaid(t *testing.T) { bothWays(t, testAReaderWaitsAsLongAsItSaid) }
 

@@ -1,66 +1,18 @@
+//go:build full
+
 package rest
 
 import (
-	"crypto/tls"
-	"crypto/x509"
 	"net/http"
-	"net/url"
 	"strings"
 	"testing"
 
 	"paxos/internal/security/certs"
 	"paxos/internal/security/tlsnet"
-	"paxos/internal/store/storeconfig"
 	"paxos/paxos"
 	"paxos/test/support/authority"
 	"paxos/test/support/testutil"
 )
-
-// secure gives a node its certificate, as internal/service does. The test asks with the same one.
-func (n *testNode) secure(t testing.TB, s *storeconfig.Settings) {
-	t.Helper()
-	identity, err := tlsnet.Open(s.TLS.Files, s.Owner(), func(err error) { t.Error(err) })
-	testutil.Must(t, err)
-	n.hub.Dialer = tlsnet.Dialer{Identity: identity, Policy: tlsnet.NewPolicy(s.TLS.Require)}
-	own, err := tls.LoadX509KeyPair(s.TLS.Certificate, s.TLS.Key)
-	testutil.Must(t, err)
-	n.url, n.web = "https://"+n.address,
-		asker(&tls.Config{Certificates: []tls.Certificate{own}, InsecureSkipVerify: true})
-}
-
-// cheapHandshake returns c with the fastest key exchange. It is for tests that connect anew for each request.
-func cheapHandshake(c *tls.Config) *tls.Config {
-	if c = c.Clone(); c != nil {
-		c.CurvePreferences = []tls.CurveID{tls.CurveP256}
-	}
-	return c
-}
-
-func asker(c *tls.Config) *http.Client {
-	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: cheapHandshake(c)},
-		Timeout: patience}
-}
-
-// newSecureCluster is one whose nodes share a certificate, which is an operator's too.
-func newSecureCluster(t testing.TB, flags ...string) (*testCluster, *authority.Authority) {
-	t.Helper()
-	a, dir := authority.New(t), t.TempDir()
-	names := []*url.URL{certs.OperatorURI(authority.Cluster, "test")}
-	for _, id := range []paxos.NodeID{"acceptor1", "proposer1", "learner1", "client1"} {
-		names = append(names, certs.Node{Role: roleOf(id), ID: id}.URI(authority.Cluster))
-	}
-	a.Write(t, dir, a.Issue(t, x509.Certificate{URIs: names}))
-	return newTestCluster(t, append(authority.Flags(dir), flags...)...), a
-}
-
-// as is a node that somebody else asks.
-func (n *testNode) as(c *tls.Config) *testNode {
-	other := *n
-	if other.web = asker(c); c == nil {
-		other.url = "http://" + n.address
-	}
-	return &other
-}
 
 func TestAClusterWithTLSServesItsUsers(t *testing.T) { bothWays(t, testAClusterWithTLSServesItsUsers) }
 

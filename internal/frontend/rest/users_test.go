@@ -1,39 +1,17 @@
+//go:build full
+
 package rest
 
 import (
 	"bufio"
-	"context"
 	"encoding/json"
 	"net/http"
 	"strings"
 	"testing"
 
 	"paxos/client"
-	"paxos/kv"
-	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
-
-// raise gives a cluster the version that has users.
-func (w *testCluster) raise(t *testing.T) { w.raiseTo(t, paxos.FirstVersion+1) }
-
-// raiseTo raises the cluster to its next version.
-func (w *testCluster) raiseTo(t *testing.T, next paxos.Number) {
-	t.Helper()
-	raise := paxos.Command{Sequence: paxos.Sequence(next), Body: kv.Encode(kv.Raise{Version: next})}
-	learner := paxos.Header{Node: "learner1", Cluster: paxos.ClusterID{7}, Config: members.Stamp()}
-	testutil.Must(t, w.proposer.routed.Take(learner.Envelope("proposer1",
-		paxos.Propose{Commands: []paxos.Command{raise}})))
-	testutil.Until(t, "the state has the version", func() bool {
-		version := make(chan paxos.Number, 1)
-		testutil.Must(t, w.learner.loop.Inspect(context.Background(),
-			func() { version <- w.learner.server.parts.Reader.Machine.Version() }))
-		return <-version >= next
-	})
-	for _, n := range w.all() {
-		n.hub.Raise(next)
-	}
-}
 
 // step is a request of one user, and its answer; lacks is what that must not say.
 type step struct {

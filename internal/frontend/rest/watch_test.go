@@ -1,133 +1,17 @@
+//go:build full
+
 package rest
 
 import (
-	"bufio"
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"strconv"
 	"strings"
 	"testing"
 
 	"paxos/client"
-	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
-
-// seen is a watch of a test.
-type seen struct {
-	t        testing.TB
-	lines    *bufio.Reader
-	response *http.Response
-	stop     func()
-}
-
-// watch opens a watch at a node; it must answer 200.
-func (n *testNode) watch(t testing.TB, query string, headers ...string) *seen {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 3*patience)
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, n.url+"/watch?"+query, nil)
-	testutil.Must(t, err)
-	for i := 0; i+1 < len(headers); i += 2 {
-		r.Header.Set(headers[i], headers[i+1])
-	}
-	response, err := (&http.Client{Transport: n.web.Transport}).Do(r)
-	testutil.Must(t, err)
-	w := &seen{t, bufio.NewReader(response.Body), response, func() { cancel(); _ = response.Body.Close() }}
-	t.Cleanup(w.stop)
-	if kind := response.Header.Get("Content-Type"); response.StatusCode != http.StatusOK ||
-		kind != "text/event-stream" {
-		t.Fatalf("/watch?%s at %s: %d as %s", query, n.id, response.StatusCode, kind)
-	}
-	return w
-}
-
-// sentEvent is a server-sent event.
-type sentEvent struct {
-	Name string
-	ID   uint64 // 0 if it has none
-	Raw  []byte
-}
-
-func (w *seen) next() (e sentEvent, err error) {
-	for line := ""; err == nil && line != "\n"; {
-		line, err = w.lines.ReadString('\n')
-		e.Raw = append(e.Raw, line...)
-		switch name, value, _ := strings.Cut(strings.TrimSpace(line), ": "); {
-		case name == "event":
-			e.Name = value
-		case name == "id" && err == nil:
-			e.ID, err = strconv.ParseUint(value, 10, 64)
-		}
-	}
-	return e, err
-}
-
-// want demands that these changes come next, "revision:put key=value …" each.
-func (w *seen) want(list ...string) {
-	w.t.Helper()
-	for _, want := range list {
-		got := ""
-		for got == "" {
-			e, err := w.next()
-			if err != nil {
-				w.t.Fatalf("instead of %s: %v", want, err)
-			}
-			got = told(w.t, e)
-		}
-		if got != want {
-			w.t.Fatalf("told was %s, not %s", got, want)
-		}
-	}
-}
-
-// told is an event in short, "" for progress.
-func told(t testing.TB, e sentEvent) string {
-	t.Helper()
-	_, data, _ := strings.Cut(string(e.Raw), "data: ")
-	switch e.Name {
-	case "change":
-		var c client.Changes
-		testutil.Must(t, json.Unmarshal([]byte(data), &c))
-		if uint64(c.Revision) != e.ID {
-			t.Errorf("the id of %s is %d", data, e.ID)
-		}
-		text := fmt.Sprintf("%d:", c.Revision)
-		for _, e := range c.Events {
-			text += e.Type + " " + e.Key
-			if e.Type == "put" {
-				text += "=" + e.Text()
-			}
-			if e.Prev != nil {
-				text += " was " + e.Prev.Text()
-			}
-			text += ";"
-		}
-		return text
-	case "progress":
-		var p client.Progress
-		testutil.Must(t, json.Unmarshal([]byte(data), &p))
-		if uint64(p.Revision) != e.ID || p.Learner == "" {
-			t.Errorf("a progress: %s", e.Raw)
-		}
-		return ""
-	case "present":
-		var c client.Changes
-		testutil.Must(t, json.Unmarshal([]byte(data), &c))
-		text := fmt.Sprintf("%s %d:", c.Present, c.Revision)
-		for _, e := range c.Events {
-			text += fmt.Sprintf("%s %s=%s of %d;", e.Type, e.Key, e.Text(), e.Mod)
-		}
-		return text
-	case "resync":
-		var r client.Resync
-		testutil.Must(t, json.Unmarshal([]byte(data), &r))
-		return fmt.Sprintf("resync %d %d", r.Revision, r.Compacted)
-	}
-	t.Errorf("an unknown event: %s", e.Raw)
-	return "?"
-}
 
 func TestAWatchTellsEveryChangeOnceInOrder(t *testing.T) {
 	bothWays(t, testAWatchTellsEveryChangeOnceInOrder)
@@ -250,19 +134,6 @@ func testASlowWatcherIsToldThatItMissedSomething(t *testing.T) {
 	if _, err := watch.next(); err == nil {
 		t.Error("the stream goes on")
 	}
-}
-
-// startLearner starts another learner, or one again, and waits until it answers.
-func (w *testCluster) startLearner(t testing.TB, id paxos.NodeID, flags ...string) *testNode {
-	t.Helper()
-	n := start(t, w.book, id, flags...)
-	testutil.Must(t, n.loop.Submit(t.Context(), paxos.Envelope{To: id, Message: paxos.Directory{
-		Proposers: []paxos.NodeID{"proposer1"}, Clients: []paxos.NodeID{"client1"}, Leader: "proposer1"}}))
-	testutil.Until(t, string(id)+" answers", func() bool {
-		status, _ := n.get(t, "/kv/?prefix&count_only")
-		return status == http.StatusOK
-	})
-	return n
 }
 
 // TestAWatchOutlivesItsLearners: two die behind the service, one after the

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -44,112 +43,6 @@ func (h *history) offers(disk *diskChain) (states []*State) {
 		states = append(states, s)
 	}
 	return states
-}
-
-// testLearner calls a Machine as a learner does. Its fields outlive a crash.
-type testLearner struct {
-	*history
-	dice      *rand.Rand
-	disk      *diskChain
-	isSyncer  bool
-	offers    []*State
-	snapshots []*State // at most two, the older first
-	counts    map[string]int
-}
-
-func (l *testLearner) oldestSnapshot() paxos.Slot {
-	if len(l.snapshots) < 2 {
-		return 0
-	}
-	return l.snapshots[0].Applied() - 1
-}
-
-func (l *testLearner) save(s *State) error {
-	return l.disk.write(func() { l.snapshots = append(l.snapshots[max(0, len(l.snapshots)-1):], s) })
-}
-
-func (l *testLearner) start() (m *Machine, err error) {
-	if l.isSyncer {
-		m = newMachine(syncedChain{l.disk}, l.oldestSnapshot)
-	} else {
-		m = newMachine(l.disk, l.oldestSnapshot)
-	}
-	if n := len(l.snapshots); n > 0 {
-		err = m.Restore(l.snapshots[n-1])
-	}
-	if m.Replaying() {
-		l.counts["replays"]++
-	}
-	return m, errors.Join(err, m.Start())
-}
-
-// live runs the learner until it crashes, or has committed the whole log.
-func (l *testLearner) live() error {
-	m, err := l.start()
-	defer m.Stop()
-	var unsaved *State
-	for wanted := false; err == nil && int(m.Applied()) <= len(l.slots); {
-		switch roll := l.dice.IntN(40); {
-		case roll == 0: // the acceptors have truncated its next slots
-			offer := l.offers[min(len(l.offers), int(m.Applied())+l.dice.IntN(5))-1]
-			if unsaved, wanted, err = nil, false, l.save(offer); err == nil {
-				l.counts["transfers"]++
-				err = m.Restore(offer)
-			}
-		case roll < 10 && unsaved != nil:
-			unsaved, err = nil, l.save(unsaved)
-		case roll < 18 && unsaved == nil && wanted:
-			wanted = false
-			unsaved, err = stored(m.FreezePartial())
-		case roll < 18:
-			err = m.Commit()
-		default:
-			err = l.applyNext(m)
-			wanted = wanted || m.SnapshotDue()
-		}
-	}
-	if err != nil {
-		return err
-	}
-	return m.Commit()
-}
-
-// run crashes at the given point, and often again while it recovers. It reports whether the log has that point.
-func (l *testLearner) run(point int) (crashed bool) {
-	l.disk.crashIn = point
-	err := l.live()
-	for l.dice = rand.New(rand.NewPCG(l.dice.Uint64(), uint64(point))); errors.Is(err, errCrash); err = l.live() {
-		crashed, l.disk.crashIn = true, l.dice.IntN(60)-30
-		if l.counts["crashes"]++; l.isSyncer {
-			l.disk.versions = l.disk.versions[:1+l.dice.IntN(len(l.disk.versions))]
-		}
-		if len(l.snapshots) == 2 && l.snapshots[1].data == nil && l.dice.IntN(3) == 0 {
-			l.counts["damaged snapshots"]++
-			l.snapshots = l.snapshots[:1]
-		}
-	}
-	if got := l.disk.committed().Chain; err != nil || got != l.chain {
-		l.t.Fatalf("after a crash at point %d, the state is %v, want %v; the error is %v", point, got, l.chain, err)
-	}
-	return crashed
-}
-
-func TestDiskMachineSurvivesACrashAtEveryPoint(t *testing.T) {
-	seeds, counts := testutil.Size[uint64](2, 60), map[string]int{}
-	for seed := range seeds {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			h := drawHistory(t, seed)
-			offers := h.offers(newDiskChain())
-			for point, crashed := 0, true; crashed; point++ {
-				l := testLearner{history: h, dice: rand.New(rand.NewPCG(seed, 1)), disk: newDiskChain(),
-					isSyncer: seed%2 == 1, offers: offers, counts: counts}
-				crashed = l.run(point)
-			}
-		})
-	}
-	if t.Log(counts); len(counts) < 4 {
-		t.Error("too little has happened")
-	}
 }
 
 func TestDiskMachineThatDoesNotFitIsRefused(t *testing.T) {

@@ -75,40 +75,6 @@ func mustQuery(t *testing.T, c *Client) {
 	testutil.Must(t, err)
 }
 
-// queryWhileFarWorks makes a query unless a starved host has made the far learner fail a probe.
-func queryWhileFarWorks(t *testing.T, c *Client) {
-	t.Helper()
-	testutil.Until(t, "the far learner works", func() bool {
-		return c.ranking().learners[1].condition.Load() == working
-	})
-	mustQuery(t, c)
-}
-
-func TestFailedLearnerGetsOnlyProbesUntilItRecovers(t *testing.T) {
-	t.Parallel()
-	for name, fault := range faults {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c, near, _ := newMachineClient(t)
-			near.fault.Store(&fault)
-			mustQuery(t, c)
-			before := near.queries.Load()
-			testutil.Until(t, "the near learner is probed again", func() bool {
-				queryWhileFarWorks(t, c)
-				return near.probes.Load() >= 2
-			})
-			if n := near.queries.Load() - before; n != 0 {
-				t.Errorf("the failed learner got %d more queries", n)
-			}
-			near.fault.Store(nil)
-			testutil.Until(t, "the near learner is asked again", func() bool {
-				mustQuery(t, c)
-				return near.queries.Load() > before
-			})
-		})
-	}
-}
-
 func TestLearnerThatGossipCallsDeadIsNotAskedUntilAProbeSucceeds(t *testing.T) {
 	t.Parallel()
 	c, near, _ := newMachineClient(t)

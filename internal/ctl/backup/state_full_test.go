@@ -1,0 +1,40 @@
+//go:build full
+
+package backup
+
+import (
+	"hash/crc32"
+	"io"
+	"os"
+	"strings"
+	"testing"
+
+	"paxos/internal/ctl/cli"
+	"paxos/internal/disk/snapshot"
+	"paxos/test/support/testutil"
+)
+
+func TestOwnStateStaysOutOfMemory(t *testing.T) {
+	const size = 16 << 20
+	dir := t.TempDir()
+	t.Setenv("TMPDIR", t.TempDir())
+	path, want := writeSnapshot(t, dir, padding(size).machine().Freeze())
+	in, err := os.Open(path)
+	testutil.Must(t, err)
+	defer func() { _ = in.Close() }()
+	var b *loadedBackup
+	for _, source := range []string{"-", dir, path} {
+		before, got := liveHeap(), crc32.NewIEEE()
+		b, err = quietLoader(t, in).loadBackup(t.Context(), []string{source})
+		testutil.Must(t, err)
+		grown := liveHeap() - before
+		testutil.Must(t, cli.WriteState(got, snapshot.Header{}, b.state))
+		if left, _ := os.ReadDir(os.TempDir()); got.Sum32() != want || grown > size/2 || len(left) > 0 {
+			t.Errorf("%s: the checksum is %x, want %x; %d bytes; files: %v", source, got.Sum32(), want, grown, left)
+		}
+	}
+	writeSnapshot(t, dir, padding(1).machine().Freeze())
+	if _, err := b.state.WriteTo(io.Discard); err == nil || !strings.Contains(err.Error(), "has changed") {
+		t.Errorf("after the file was overwritten: %v", err)
+	}
+}

@@ -1,0 +1,47 @@
+//go:build full
+
+package consul
+
+import (
+	"testing"
+	"time"
+
+	"github.com/hashicorp/consul/api"
+)
+
+func TestASessionEndsAfterTwiceItsTTLAndItsLocksAfterTheDelay(t *testing.T) {
+	for _, behavior := range []string{"release", "delete"} {
+		t.Run(behavior, func(t *testing.T) {
+			t.Parallel()
+			n := newNode(t)
+			next := &api.KVPair{Key: "k", Session: n.session(api.SessionEntry{})}
+			id := n.session(api.SessionEntry{TTL: "1s", LockDelay: time.Second, Behavior: behavior})
+			n.yes(n.kv.Acquire(&api.KVPair{Key: "k", Value: []byte("v"), Flags: 5, Session: id}, nil))
+			n.expect(200, "true", "PUT", "/v1/kv/k?flags=5", "plain")
+			pair := n.get("k")
+			held := pair.ModifyIndex
+			wait := n.block(func(o *api.QueryOptions) (meta *api.QueryMeta, err error) {
+				pair, meta, err = n.kv.Get("k", o)
+				return meta, err
+			}, held)
+			n.expect(200, id, "GET", "/v1/session/list?index=999&wait=300ms", "")
+			renewed := time.Now().Truncate(time.Millisecond)
+			n.expect(200, id, "PUT", "/v1/session/renew/"+id, "")
+			if index := wait(); index <= held || time.Since(renewed) < 2*time.Second {
+				t.Errorf("index %d after %v", index, time.Since(renewed))
+			}
+			if (pair == nil) != (behavior == "delete") ||
+				pair != nil && (pair.Session != "" || pair.Flags != 5 || pair.ModifyIndex <= held) {
+				t.Errorf("after the end: %+v", pair)
+			}
+			n.await("the next one gets the lock", func() bool {
+				got, _, err := n.kv.Acquire(next, nil)
+				n.ok(err)
+				return got
+			})
+			if time.Since(renewed) < 3*time.Second {
+				t.Errorf("the lock was free after %v", time.Since(renewed))
+			}
+		})
+	}
+}

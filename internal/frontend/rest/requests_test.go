@@ -1,0 +1,364 @@
+package rest
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding"
+	"encoding/json"
+	"fmt"
+	"hash/crc32"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"reflect"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/security/certs"
+	"paxos/internal/security/tlsnet"
+	"paxos/internal/store/query"
+	"paxos/internal/store/storeconfig"
+	"paxos/kv"
+	"paxos/paxos"
+	"paxos/test/support/authority"
+	"paxos/test/support/testutil"
+)
+
+const tooLarge64 = "18446744073709551616"
+
+// every is one message of each kind that travels.
+var every = []paxos.Message{paxos.Survey{}, paxos.Surveyed{}, paxos.Prepare{}, paxos.Promise{}, paxos.Accept{},
+	paxos.Accepted{}, paxos.Nack{},
+	paxos.Heartbeat{}, paxos.Heard{}, paxos.Highest{}, paxos.HighestIs{}, paxos.Learn{}, paxos.CatchUp{},
+	paxos.Chosen{},
+	paxos.Voted{}, paxos.Finish{}, paxos.Propose{}, paxos.Proposed{}, paxos.Refused{}, paxos.Notify{}, paxos.Handover{},
+	paxos.Init{}, paxos.Initialised{}, paxos.Form{}, paxos.Formed{}, paxos.Enroll{},
+	paxos.Kept{}, paxos.StateIs{}, paxos.SnapshotAsk{}, paxos.SnapshotPart{}, paxos.Begin{},
+	paxos.Locate{}, paxos.Route{},
+	paxos.Configured{Configuration: &paxos.Configuration{Set: paxos.Set{Read: 1, Write: 1,
+		Disks: []paxos.StoreOf{{Acceptor: "acceptor1", Store: 1}}, Learners: []paxos.NodeID{"learner1"}}}}}
+
+func messageOf(kind paxos.Kind) paxos.Message {
+	for _, m := range every {
+		if m.Kind() == kind {
+			return m
+		}
+	}
+	panic("there is no message of this kind")
+}
+
+// wrongFields gives, for each field of a message, JSON that is not right there.
+func wrongFields(m paxos.Message) map[string][]string {
+	wrong := map[string][]string{"to": {"1.5", `"not a node"`}, "from": {"{}", `"a/b"`}, "cluster": {"7", `"zz"`},
+		"config": {"[]", `{"number":-1}`}, "message": {`"nonsense"`, "1"}}
+	for i := range reflect.TypeOf(m).NumField() {
+		f := reflect.TypeOf(m).Field(i)
+		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		wrong[name] = []string{"1.5", `{"nonsense":1}`, "-1", tooLarge64}
+		text := reflect.PointerTo(f.Type).Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
+		number := reflect.PointerTo(f.Type).Implements(reflect.TypeFor[json.Unmarshaler]())
+		if number {
+			wrong[name] = append(wrong[name], `"-1"`, `"`+tooLarge64+`"`, `""`, `"x"`, "true", "1e3", `"1.0"`)
+		}
+		if text && !number {
+			wrong[name] = append(wrong[name], `"x"`, "true")
+		}
+	}
+	return wrong
+}
+
+// wantUnavailable demands that the watch ends with the event unavailable, before a periodic progress.
+func (w *seen) wantUnavailable() {
+	w.t.Helper()
+	var events string
+	for range 3 {
+		e, err := w.next()
+		testutil.Must(w.t, err)
+		if events += string(e.Raw); e.Name == "unavailable" {
+			break
+		}
+	}
+	if !strings.Contains(events, "may be cut off") {
+		w.t.Fatalf("the watch goes on without a quorum:\n%s", events)
+	}
+	if e, err := w.next(); err == nil {
+		w.t.Errorf("after unavailable: %s", e.Raw)
+	}
+}
+
+// newTwoLearners returns a cluster with two learners, and the learner that its client service prefers.
+func newTwoLearners(t *testing.T, flags ...string) (w *testCluster, first *testNode) {
+	flags = append(flags, "--learners", "learner2")
+	w = newTestCluster(t, flags...)
+	second := w.startLearner(t, "learner2", flags...)
+	w.put(t, "a", "1")
+	if crc32.ChecksumIEEE([]byte(w.client.id))%2 == 1 {
+		return w, second
+	}
+	return w, w.learner
+}
+
+func decode[T any](t testing.TB, status int, b []byte, want int) (v T) {
+	t.Helper()
+	if status != want {
+		t.Fatalf("the answer is %d %s, not %d", status, b, want)
+	}
+	testutil.Must(t, json.Unmarshal(b, &v))
+	return v
+}
+
+func put(key string) []byte {
+	return kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: "v"}}}})
+}
+
+// readOfK is the body of a query for the key k.
+var readOfK = string(query.Range(&kv.Range{Span: kv.Span{Key: "k"}}).Append(nil))
+
+// acquired posts to a queue.
+func (w *testCluster) acquired(t testing.TB, path, body string, status int) client.Placed {
+	t.Helper()
+	got, b := w.client.post(t, path, body)
+	return decode[client.Placed](t, got, b, status)
+}
+
+// fakes are two learners of a client service; what they do depends on who is
+// asked first.
+type fakes struct {
+	client *testNode
+	mu     sync.Mutex
+	told   []time.Duration // the timeout in each question
+	asked  []string        // whom
+}
+
+// behave plays a learner that was told to wait so long.
+type behave func(w http.ResponseWriter, r *http.Request, told time.Duration)
+
+func hangs(_ http.ResponseWriter, r *http.Request, _ time.Duration) { <-r.Context().Done() }
+
+// newFakes gives learners of which the n-th one that is asked does turns[n].
+func newFakes(t testing.TB, turns ...behave) *fakes {
+	t.Helper()
+	book := newBook()
+	f := &fakes{client: start(t, book, "client1", "--learners", "learner2")}
+	for _, id := range []paxos.NodeID{"learner1", "learner2"} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Header.Get("Upgrade") != "" {
+				w.WriteHeader(http.StatusUpgradeRequired)
+				return
+			}
+			if r.URL.Path == "/kv/~" { // a probe
+				return
+			}
+			told, err := time.ParseDuration(r.URL.Query().Get("timeout"))
+			testutil.Must(t, err)
+			f.mu.Lock()
+			turn := turns[min(len(f.told), len(turns)-1)]
+			f.told, f.asked = append(f.told, told), append(f.asked, string(id))
+			f.mu.Unlock()
+			turn(w, r, told)
+		}))
+		t.Cleanup(server.Close)
+		book.set(id, strings.TrimPrefix(server.URL, "http://"))
+	}
+	return f
+}
+
+// secure gives a node its certificate, as internal/service does. The test asks with the same one.
+func (n *testNode) secure(t testing.TB, s *storeconfig.Settings) {
+	t.Helper()
+	identity, err := tlsnet.Open(s.TLS.Files, s.Owner(), func(err error) { t.Error(err) })
+	testutil.Must(t, err)
+	n.hub.Dialer = tlsnet.Dialer{Identity: identity, Policy: tlsnet.NewPolicy(s.TLS.Require)}
+	own, err := tls.LoadX509KeyPair(s.TLS.Certificate, s.TLS.Key)
+	testutil.Must(t, err)
+	n.url, n.web = "https://"+n.address,
+		asker(&tls.Config{Certificates: []tls.Certificate{own}, InsecureSkipVerify: true})
+}
+
+// cheapHandshake returns c with the fastest key exchange. It is for tests that connect anew for each request.
+func cheapHandshake(c *tls.Config) *tls.Config {
+	if c = c.Clone(); c != nil {
+		c.CurvePreferences = []tls.CurveID{tls.CurveP256}
+	}
+	return c
+}
+
+func asker(c *tls.Config) *http.Client {
+	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: cheapHandshake(c)},
+		Timeout: patience}
+}
+
+// newSecureCluster is one whose nodes share a certificate, which is an operator's too.
+func newSecureCluster(t testing.TB, flags ...string) (*testCluster, *authority.Authority) {
+	t.Helper()
+	a, dir := authority.New(t), t.TempDir()
+	names := []*url.URL{certs.OperatorURI(authority.Cluster, "test")}
+	for _, id := range []paxos.NodeID{"acceptor1", "proposer1", "learner1", "client1"} {
+		names = append(names, certs.Node{Role: roleOf(id), ID: id}.URI(authority.Cluster))
+	}
+	a.Write(t, dir, a.Issue(t, x509.Certificate{URIs: names}))
+	return newTestCluster(t, append(authority.Flags(dir), flags...)...), a
+}
+
+// as is a node that somebody else asks.
+func (n *testNode) as(c *tls.Config) *testNode {
+	other := *n
+	if other.web = asker(c); c == nil {
+		other.url = "http://" + n.address
+	}
+	return &other
+}
+
+// raise gives a cluster the version that has users.
+func (w *testCluster) raise(t *testing.T) { w.raiseTo(t, paxos.FirstVersion+1) }
+
+// raiseTo raises the cluster to its next version.
+func (w *testCluster) raiseTo(t *testing.T, next paxos.Number) {
+	t.Helper()
+	raise := paxos.Command{Sequence: paxos.Sequence(next), Body: kv.Encode(kv.Raise{Version: next})}
+	learner := paxos.Header{Node: "learner1", Cluster: paxos.ClusterID{7}, Config: members.Stamp()}
+	testutil.Must(t, w.proposer.routed.Take(learner.Envelope("proposer1",
+		paxos.Propose{Commands: []paxos.Command{raise}})))
+	testutil.Until(t, "the state has the version", func() bool {
+		version := make(chan paxos.Number, 1)
+		testutil.Must(t, w.learner.loop.Inspect(context.Background(),
+			func() { version <- w.learner.server.parts.Reader.Machine.Version() }))
+		return <-version >= next
+	})
+	for _, n := range w.all() {
+		n.hub.Raise(next)
+	}
+}
+
+// seen is a watch of a test.
+type seen struct {
+	t        testing.TB
+	lines    *bufio.Reader
+	response *http.Response
+	stop     func()
+}
+
+// watch opens a watch at a node; it must answer 200.
+func (n *testNode) watch(t testing.TB, query string, headers ...string) *seen {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), 3*patience)
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, n.url+"/watch?"+query, nil)
+	testutil.Must(t, err)
+	for i := 0; i+1 < len(headers); i += 2 {
+		r.Header.Set(headers[i], headers[i+1])
+	}
+	response, err := (&http.Client{Transport: n.web.Transport}).Do(r)
+	testutil.Must(t, err)
+	w := &seen{t, bufio.NewReader(response.Body), response, func() { cancel(); _ = response.Body.Close() }}
+	t.Cleanup(w.stop)
+	if kind := response.Header.Get("Content-Type"); response.StatusCode != http.StatusOK ||
+		kind != "text/event-stream" {
+		t.Fatalf("/watch?%s at %s: %d as %s", query, n.id, response.StatusCode, kind)
+	}
+	return w
+}
+
+// sentEvent is a server-sent event.
+type sentEvent struct {
+	Name string
+	ID   uint64 // 0 if it has none
+	Raw  []byte
+}
+
+func (w *seen) next() (e sentEvent, err error) {
+	for line := ""; err == nil && line != "\n"; {
+		line, err = w.lines.ReadString('\n')
+		e.Raw = append(e.Raw, line...)
+		switch name, value, _ := strings.Cut(strings.TrimSpace(line), ": "); {
+		case name == "event":
+			e.Name = value
+		case name == "id" && err == nil:
+			e.ID, err = strconv.ParseUint(value, 10, 64)
+		}
+	}
+	return e, err
+}
+
+// want demands that these changes come next, "revision:put key=value …" each.
+func (w *seen) want(list ...string) {
+	w.t.Helper()
+	for _, want := range list {
+		got := ""
+		for got == "" {
+			e, err := w.next()
+			if err != nil {
+				w.t.Fatalf("instead of %s: %v", want, err)
+			}
+			got = told(w.t, e)
+		}
+		if got != want {
+			w.t.Fatalf("told was %s, not %s", got, want)
+		}
+	}
+}
+
+// told is an event in short, "" for progress.
+func told(t testing.TB, e sentEvent) string {
+	t.Helper()
+	_, data, _ := strings.Cut(string(e.Raw), "data: ")
+	switch e.Name {
+	case "change":
+		var c client.Changes
+		testutil.Must(t, json.Unmarshal([]byte(data), &c))
+		if uint64(c.Revision) != e.ID {
+			t.Errorf("the id of %s is %d", data, e.ID)
+		}
+		text := fmt.Sprintf("%d:", c.Revision)
+		for _, e := range c.Events {
+			text += e.Type + " " + e.Key
+			if e.Type == "put" {
+				text += "=" + e.Text()
+			}
+			if e.Prev != nil {
+				text += " was " + e.Prev.Text()
+			}
+			text += ";"
+		}
+		return text
+	case "progress":
+		var p client.Progress
+		testutil.Must(t, json.Unmarshal([]byte(data), &p))
+		if uint64(p.Revision) != e.ID || p.Learner == "" {
+			t.Errorf("a progress: %s", e.Raw)
+		}
+		return ""
+	case "present":
+		var c client.Changes
+		testutil.Must(t, json.Unmarshal([]byte(data), &c))
+		text := fmt.Sprintf("%s %d:", c.Present, c.Revision)
+		for _, e := range c.Events {
+			text += fmt.Sprintf("%s %s=%s of %d;", e.Type, e.Key, e.Text(), e.Mod)
+		}
+		return text
+	case "resync":
+		var r client.Resync
+		testutil.Must(t, json.Unmarshal([]byte(data), &r))
+		return fmt.Sprintf("resync %d %d", r.Revision, r.Compacted)
+	}
+	t.Errorf("an unknown event: %s", e.Raw)
+	return "?"
+}
+
+// startLearner starts another learner, or one again, and waits until it answers.
+func (w *testCluster) startLearner(t testing.TB, id paxos.NodeID, flags ...string) *testNode {
+	t.Helper()
+	n := start(t, w.book, id, flags...)
+	testutil.Must(t, n.loop.Submit(t.Context(), paxos.Envelope{To: id, Message: paxos.Directory{
+		Proposers: []paxos.NodeID{"proposer1"}, Clients: []paxos.NodeID{"client1"}, Leader: "proposer1"}}))
+	testutil.Until(t, string(id)+" answers", func() bool {
+		status, _ := n.get(t, "/kv/?prefix&count_only")
+		return status == http.StatusOK
+	})
+	return n
+}
