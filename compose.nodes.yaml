@@ -16,6 +16,7 @@ services:
     command: [paxosctl, local, up, --publish, nodes]
     working_dir: /data # paxosctl finds the cluster in ./paxos-data
     volumes: ["data:/data"]
+    environment: {TMPDIR: /data} # for files as large as the store
     init: true # reaps the nodes that other commands have started
     stop_grace_period: 30s
     read_only: true

@@ -20,6 +20,7 @@ x-machine: &machine
     PAXOS_MACHINES: m1=m1,m2=m2,m3=m3
     PAXOS_BIND: 0.0.0.0
     PAXOS_DATA: /data/paxos
+    TMPDIR: /data # for files as large as the store
     PAXOS_ENDPOINTS: m1:6001,m2:6001,m3:6001 # for paxosctl, which otherwise looks for the ten nodes of "local up"
 
 services:

@@ -5,9 +5,6 @@ import "paxos/paxos"
 // An acceptor keeps the history of the chosen log, and never replaces it with one that conflicts. Learners serve only a
 // history that a quorum keeps (docs/design/protocol.md, Histories).
 
-// recentEras is how many eras go to proposers, which ask several times a second.
-const recentEras = 32
-
 // progress is how far a leader has got: all values that it appended below the slot chosen are chosen.
 type progress struct {
 	ballot paxos.Ballot
@@ -46,9 +43,8 @@ func (a *Acceptor) keepHistory(h *paxos.History) {
 
 // recentHistory returns the end of the history for a proposer. People who send messages by hand do not need it.
 func (a *Acceptor) recentHistory(to paxos.NodeID) *paxos.History {
-	h := &a.history
-	if !h.HasEras() || to.IsLocal() {
+	if to.IsLocal() {
 		return nil
 	}
-	return &paxos.History{Next: h.Next, Eras: h.Eras[max(0, len(h.Eras)-recentEras):]}
+	return a.history.Recent()
 }

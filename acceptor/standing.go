@@ -111,6 +111,8 @@ type Status struct {
 	Damaged bool `json:"damaged,omitempty"`
 	// Configuration is the newest configuration on the disk, or nil.
 	Configuration *paxos.Configuration `json:"configuration,omitempty"`
+	// History is the end of the history that the acceptor keeps, or nil.
+	History *paxos.History `json:"history,omitempty"`
 }
 
 // Status returns the current status.
@@ -119,6 +121,7 @@ func (a *Acceptor) Status() Status {
 		Standing: a.standing(), Why: a.Why(), Cluster: a.identity.Cluster, Store: a.identity.Store, Life: a.life(),
 		Promise: a.promise, Accepted: len(a.accepted), Highest: a.highest, Chosen: a.chosen, Floor: a.floor,
 		Led: a.leader, Silent: a.silentTicks, Configuration: a.known.Configuration, Damaged: a.cfg.Damaged,
+		History: a.history.Recent(),
 	}
 }
 

@@ -16,6 +16,17 @@ import (
 // already belongs to a cluster. After any other error the state may have been installed, and it is
 // safe to retry.
 func (c *Client) Install(ctx context.Context, address string, write func(io.Writer) error) (i Installed, err error) {
+	return c.putState(ctx, address, "/snapshot", write)
+}
+
+// InstallRecovered is like Install, for a learner that has left its cluster. The learner keeps its
+// old state until the new one is durable, and then restarts in the new cluster.
+func (c *Client) InstallRecovered(ctx context.Context, address string, write func(io.Writer) error) (Installed, error) {
+	return c.putState(ctx, address, "/recover", write)
+}
+
+func (c *Client) putState(ctx context.Context, address, path string, write func(io.Writer) error) (i Installed,
+	err error) {
 	n, err := c.node(address)
 	if err != nil {
 		return i, err
@@ -24,7 +35,7 @@ func (c *Client) Install(ctx context.Context, address string, write func(io.Writ
 	body, to := io.Pipe()
 	defer func() { _ = body.Close() }()
 	go func() { to.CloseWithError(write(to)) }()
-	httpReq, err := http.NewRequestWithContext(ctx, http.MethodPut, base+"/snapshot", body)
+	httpReq, err := http.NewRequestWithContext(ctx, http.MethodPut, base+path, body)
 	if err != nil {
 		return i, &callError{ErrBadRequest, err}
 	}

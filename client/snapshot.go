@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"paxos/client/api"
 	"paxos/paxos"
 )
 
@@ -125,6 +126,9 @@ func (s *Snapshot) WriteTo(w io.Writer) (written int64, err error) {
 		if err != nil {
 			return written, s.broken("the state broke off after %d bytes: %w", written, err)
 		}
+	}
+	if failure := s.response.Trailer.Get(api.HeaderFailure); failure != "" {
+		return written, s.broken("%s", failure)
 	}
 	switch s.response.Trailer.Get(HeaderDigest) {
 	case hex.EncodeToString(sum.Sum(nil)):

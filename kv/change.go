@@ -100,10 +100,14 @@ func (c *change) deleted() bool { return c.version == 0 }
 
 func (c *change) key() string { return c.prefix(c.keySize) }
 
-// Value returns the value. It may read a disk.
+// Value returns the value. It may read a disk, and panics with a *MissingError if the value is damaged.
 func (c *change) Value() string {
 	if at := c.Location(); at != nil && c.valueSize > 0 {
-		return at.Pack.Load(at, int(c.valueSize))
+		value := at.Pack.Load(at, int(c.valueSize))
+		if value == "" {
+			panic(&MissingError{c})
+		}
+		return value
 	}
 	return c.prefix(c.keySize + c.valueSize)[c.keySize:]
 }

@@ -78,7 +78,7 @@ func ShareHashes(t interface{ Cleanup(func()) }, n uint32) {
 func (m *Machine) Past() []byte {
 	var b bytes.Buffer
 	s := rsm.NewRecordWriter(&b, "")
-	m.View().writeHistory(s)
+	m.View().writeHistory(s, false)
 	_, _ = s.Flush() // a buffer takes all
 	return b.Bytes()
 }

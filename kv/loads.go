@@ -5,7 +5,7 @@ package kv
 //	var loads kv.Loads
 //	result, fail := view.Deferring(&loads).Range(r)
 //	reserve(loads.Bytes())
-//	loads.Load()
+//	err := loads.Load()
 //
 // Until Load, the result's values are empty, and its lists must not be copied. A state in memory shares its values with
 // the result at once, and leaves Loads empty.
@@ -73,12 +73,15 @@ func (l *Loads) Shorten(items int, bytes int64) int {
 	return items
 }
 
-// Load reads the values into the result.
-func (l *Loads) Load() {
+// Load reads the values into the result, and repairs the damaged ones. After a *MissingError the result is useless.
+func (l *Loads) Load() (err error) {
 	for _, p := range l.pending {
-		*p.to = p.from.Value()
+		if *p.to, err = p.from.Read(); err != nil {
+			return err
+		}
 	}
 	l.pending = nil
+	return nil
 }
 
 // Stored is a value that may be on disk. Any goroutine may use it, even after its key has changed.
@@ -101,6 +104,21 @@ func (s Stored) Load() KeyValue {
 		return KeyValue{}
 	}
 	return s.c.keyValue()
+}
+
+// Read is like Load, but repairs a damaged value, or else returns a *MissingError.
+func (s Stored) Read() (k KeyValue, err error) {
+	if s.c != nil {
+		k = s.c.bare()
+		k.Value, err = s.c.Read()
+	}
+	return k, err
+}
+
+// Peek is like Read, but does not wait for a repair.
+func (s Stored) Peek() (k KeyValue, err error) {
+	defer Catch(&err)
+	return s.Load(), nil
 }
 
 // Find is like Get, but never reads a disk.

@@ -3,6 +3,7 @@ package kv
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"paxos/internal/rsm"
 	"paxos/paxos"
@@ -24,6 +25,8 @@ type Machine struct {
 	state
 	layer *rsm.Machine // applies the log to state.log, and calls application
 	view  *View        // of the present state, nil if nobody asked yet
+	// before is the state before the slot that is being applied, if a command of that slot may read the disk.
+	before *View
 
 	// Used again in each Apply.
 	operations []operation
@@ -60,14 +63,33 @@ func New(options ...Options) *Machine {
 	return m
 }
 
-// Apply implements learner.Machine: it applies one slot, and returns an outcome for each command. If a command cannot
-// be read, the error wraps ErrUnknownCommand, and nothing has changed.
-func (m *Machine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
-	outcomes, err := m.layer.Apply(entry)
+// Apply implements learner.Machine: it applies one slot, and returns an outcome for each command. The error wraps
+// ErrUnknownCommand if a command cannot be read, and is a *MissingError if one needs a damaged value. After an error
+// nothing has changed.
+func (m *Machine) Apply(entry paxos.Entry) (outcomes []paxos.Outcome, err error) {
+	defer m.endApply(&err)
+	return m.layer.Apply(entry)
+}
+
+// endApply takes back a slot that has missed a value.
+func (m *Machine) endApply(err *error) {
+	before := m.before
+	m.before = nil
 	clear(m.operations) // these three refer to the entry's memory
 	clear(m.puts)
 	clear(m.parts)
-	return outcomes, err
+	if before == nil {
+		return
+	}
+	switch cause := recover().(type) {
+	case nil:
+	case *MissingError:
+		m.burnt, m.moving, m.compacting = nil, false, false
+		_ = m.Restore(before) // it is a *View
+		*err = cause
+	default:
+		panic(cause)
+	}
 }
 
 // application implements rsm.Application. It keeps those methods out of the API of Machine.
@@ -81,8 +103,17 @@ func (m application) Decode(commands []paxos.Command, traits []rsm.Traits) error
 			return err
 		}
 		m.operations, traits[i] = append(m.operations, o), o.traits()
+		if m.onDisk && m.before == nil && o.mayLoad() {
+			m.before = m.View()
+		}
 	}
 	return nil
+}
+
+// mayLoad reports whether an operation may read a value. Plain puts do not, so their slots need no frozen state.
+func (o *operation) mayLoad() bool {
+	isConditional := func(p part) bool { return p.isUpdate || p.conditional != nil }
+	return o.other != nil || slices.ContainsFunc(o.parts, isConditional)
 }
 
 func (o *operation) traits() rsm.Traits {

@@ -11,12 +11,13 @@ import (
 // WriteRoot is like WriteTo, but leaves the changes out. One record takes their place, with the revision and the
 // position at which the trail begins.
 func (v *View) WriteRoot(w io.Writer) (int64, error) {
-	return v.write(w, func(out *rsm.RecordWriter) {
+	return v.write(w, func(out *rsm.RecordWriter) error {
 		first := &change{mod: v.revision + 1}
 		if v.changes.length() > 0 {
 			first = v.changes.at(v.changes.first).change
 		}
 		out.Write(codec.PutUint(codec.PutUint(out.Buffer(), first.mod), first.sub))
+		return nil
 	})
 }
 

@@ -55,6 +55,10 @@ func (f *fetch) timeout() int {
 // fetchSnapshot notes that the acceptors have no slots below floor, and starts a download unless one is running.
 func (l *Learner) fetchSnapshot(floor paxos.Slot) {
 	l.truncated = max(l.truncated, floor)
+	l.startFetch()
+}
+
+func (l *Learner) startFetch() {
 	if l.snapshots.fetch == nil && l.cfg.Store != 0 && len(l.otherLearners()) > 0 {
 		f := &fetch{}
 		if last := l.snapshots.fetched; last != nil { // its source needs to send only its new files

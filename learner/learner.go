@@ -9,6 +9,7 @@
 package learner
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -20,6 +21,7 @@ import (
 type Machine interface {
 	// Apply must be deterministic. It returns one outcome per command, in order. An error means that this release
 	// does not know a command. The node must then stop, because skipping the command would make its state diverge.
+	// The exception is paxos.ErrMissingValue: see missing.go.
 	Apply(paxos.Entry) ([]paxos.Outcome, error)
 	// Applied returns the first slot that is not applied yet, and Time the current log time.
 	Applied() paxos.Slot
@@ -138,6 +140,7 @@ type Learner struct {
 	valueLate     paxos.Slot // the last slot that was chosen at a tick, but had no value
 	truncated     paxos.Slot // an acceptor has truncated the slots below this one; only snapshots cover them
 
+	missing   *valueWait // nil unless slot next needs a damaged value
 	following following
 	vouching  vouching
 	snapshots snapshots
@@ -221,7 +224,7 @@ func (l *Learner) advance() {
 			l.requestValue(true)
 			return
 		}
-		if l.awaitsKeeper() {
+		if l.awaitsKeeper() || l.missing != nil && l.tick < l.missing.retryAt {
 			return
 		}
 		entry := paxos.Entry{Slot: l.next, Ballot: t.chosen.ballot, Value: value}
@@ -232,7 +235,10 @@ func (l *Learner) advance() {
 
 func (l *Learner) apply(entry paxos.Entry, digest paxos.Digest) {
 	outcomes, err := l.machine.Apply(entry)
-	if err != nil {
+	if errors.Is(err, paxos.ErrMissingValue) {
+		l.awaitValue()
+		return
+	} else if err != nil {
 		l.out.Broken = fmt.Errorf("slot %d cannot be applied: %w", entry.Slot, err)
 		return
 	}
@@ -259,6 +265,7 @@ func (l *Learner) apply(entry paxos.Entry, digest paxos.Digest) {
 
 func (l *Learner) noteProgress() {
 	l.stalled, l.behind, l.attempts, l.failedSources, l.answered = 0, 0, 0, 0, false
+	l.missing = nil
 }
 
 // queueOutcomes groups outcomes by client service for Flush. One service's commands are usually adjacent.
@@ -318,6 +325,7 @@ func (l *Learner) Tick() paxos.Effects {
 		l.behind++
 	}
 	l.tickValue()
+	l.tickMissing()
 	if l.shouldPull() {
 		l.pull()
 	}

@@ -50,8 +50,8 @@ type snapshots struct {
 func newSnapshots(cfg Config) snapshots {
 	s := snapshots{kept: cfg.Kept, lost: cfg.Lost, digests: map[paxos.Slot]*digestSet{},
 		rooms: map[paxos.NodeID]roomReport{}}
-	if cfg.Kept.Slot > 0 && cfg.Checkpoint == nil {
-		s.digests[cfg.Kept.Slot] = &digestSet{byLearner: map[paxos.NodeID]paxos.Digest{cfg.Node: cfg.Kept.Digest}}
+	if own := digestOf(cfg.Kept); own.Slot > 0 && cfg.Checkpoint == nil {
+		s.digests[own.Slot] = &digestSet{byLearner: map[paxos.NodeID]paxos.StateIs{cfg.Node: own}}
 	}
 	return s
 }
@@ -186,8 +186,8 @@ func (l *Learner) handleSaved(m paxos.SnapshotSaved) {
 	if m.Slot > s.kept.Slot {
 		s.kept, s.noRoom, s.retryAt, s.unsaved = m, false, 0, 0
 		l.emit(paxos.Event{Kind: paxos.EventSnapshot, Slot: m.Slot})
-		if l.cfg.Checkpoint == nil {
-			l.noteDigest(l.cfg.Node, paxos.StateIs{Slot: m.Slot, Digest: m.Digest})
+		if own := digestOf(m); own.Slot > 0 && l.cfg.Checkpoint == nil {
+			l.noteDigest(l.cfg.Node, own)
 		}
 		l.report()
 	}
@@ -204,14 +204,14 @@ func (l *Learner) report() {
 	acceptors := l.known.Configuration.ListedAcceptors()
 	l.sendAll(acceptors, paxos.Kept{Store: l.cfg.Store, Last: kept.Slot, Previous: kept.Previous,
 		Full: l.snapshots.full, Spare: l.spareBytes()})
-	own := paxos.StateIs{Slot: kept.Slot, Digest: kept.Digest, Short: l.snapshots.short}
-	if l.cfg.Checkpoint != nil {
+	own := digestOf(kept)
+	if own.Short = l.snapshots.short; l.cfg.Checkpoint != nil {
 		if own = l.cfg.Checkpoint(); own.Slot > 0 {
 			l.noteDigest(l.cfg.Node, own)
 		}
 	}
 	if own.Slot > 0 {
-		l.sendAll(l.otherLearners(), own)
+		l.sendAll(l.otherLearners(), l.withEra(own))
 	}
 	if kept.Slot > 0 {
 		l.proposeHold()

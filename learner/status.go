@@ -32,6 +32,10 @@ type Status struct {
 	Fetched int `json:"fetched_percent,omitempty"`
 	// Lost is the result of Learner.Lost.
 	Lost paxos.Slot `json:"damaged_state,omitempty"`
+	// LacksValue is the result of Learner.LacksValue.
+	LacksValue bool `json:"lacks_value,omitempty"`
+	// History is the end of the history of the applied slots, or nil.
+	History *paxos.History `json:"history,omitempty"`
 }
 
 // Status returns the current status.
@@ -41,7 +45,7 @@ func (l *Learner) Status() Status {
 		Floor: l.log.floor, Snapshot: l.snapshots.kept.Slot, Previous: l.snapshots.kept.Previous,
 		Reading: l.reads.waiting(), Behind: l.Behind(), Clones: []paxos.Clone{}, Left: l.members.left,
 		CaughtUp: l.reads.freshAt > 0, Configuration: cmp.Or(l.known.Configuration, l.appliedMembers().Configuration),
-		Lost: l.Lost(),
+		Lost: l.Lost(), LacksValue: l.LacksValue(), History: l.history().Recent(),
 	}
 	if l.known.Done() {
 		c := l.known.Configuration

@@ -158,7 +158,7 @@ var decoders = map[Kind]func(*reader) Message{
 			codec.ReadList(r, minVoteSize, "votes", readVote)}
 	},
 	KindKept:        readKept,
-	KindStateIs:     func(r *reader) Message { return StateIs{readSlot(r), readDigest(r), readFlag(r, "short")} },
+	KindStateIs:     readStateIs,
 	KindSnapshotAsk: func(r *reader) Message { return SnapshotAsk{readSlot(r), Number(r.Uint("offset"))} },
 	KindSnapshotPart: func(r *reader) Message {
 		return SnapshotPart{readSlot(r), Number(r.Uint("size")), readDigest(r),
@@ -383,7 +383,20 @@ func readKept(r *reader) Message {
 }
 
 func (m StateIs) append(b []byte) []byte {
-	return putFlag(append(putSlot(b, m.Slot), m.Digest[:]...), m.Short)
+	if b = putFlag(append(putSlot(b, m.Slot), m.Digest[:]...), m.Short); m.Era != 0 {
+		b = codec.PutID(codec.PutMark(b), m.Era)
+	}
+	return b
+}
+
+func readStateIs(r *reader) Message {
+	m := StateIs{Slot: readSlot(r), Digest: readDigest(r), Short: readFlag(r, "short")}
+	if r.Mark() {
+		if m.Era = Number(r.ID("era")); m.Era == 0 {
+			r.Fail("era")
+		}
+	}
+	return m
 }
 
 func (m SnapshotAsk) append(b []byte) []byte { return codec.PutUint(putSlot(b, m.Slot), m.Offset) }

@@ -98,6 +98,17 @@ func (h *History) For(next Slot) *History {
 	return &History{h.Next, h.Eras[max(0, h.index(max(next, 1)-1)):]}
 }
 
+// recentEras is how many eras go into messages and answers that are asked for several times a second.
+const recentEras = 32
+
+// Recent returns the end of h, or nil if h has no eras.
+func (h *History) Recent() *History {
+	if !h.HasEras() {
+		return nil
+	}
+	return &History{h.Next, h.Eras[max(0, len(h.Eras)-recentEras):]}
+}
+
 // Conflicts reports whether two histories prove that different values were chosen in some slot.
 //
 // They do if their eras differ at the last slot that both have. Keeping the history costs ten bytes and one comparison

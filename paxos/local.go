@@ -71,6 +71,10 @@ type State interface {
 // ErrNoView is wrapped by the error of a State that cannot be written, although a later State may be.
 var ErrNoView = errors.New("the state machine has no snapshot now")
 
+// ErrMissingValue is wrapped by the error of a state machine that needs a value which is damaged on its disk. Nothing
+// has changed, and the same call may succeed after a repair.
+var ErrMissingValue = errors.New("a value is damaged")
+
 // Release lets a frozen state free what it holds, such as a transaction. Call it when the state is written, or will not
 // be written.
 func Release(s State) {
@@ -96,6 +100,8 @@ type SaveSnapshot struct {
 type SnapshotSaved struct {
 	Slot, Previous Slot
 	Digest         Digest
+	// Incomparable means that Digest depends on this learner's settings, so another digest would prove nothing.
+	Incomparable bool
 	// NoRoom means that the snapshot did not fit on the disk. Older snapshots are unchanged.
 	NoRoom bool
 	// NoView means that the state returned ErrNoView. Older snapshots are unchanged.

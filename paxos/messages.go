@@ -295,6 +295,8 @@ type StateIs struct {
 	Digest Digest `json:"digest"`
 	// Short means that the sender may be unable to save the next snapshot. It is never set before PacksVersion.
 	Short bool `json:"short,omitempty"`
+	// Era is the Era.Sum of Slot in the sender's history. It is 0 before RepairVersion.
+	Era Number `json:"era,omitempty"`
 }
 
 // SnapshotAsk asks a learner for its snapshot of Slot, from byte Offset on. Slot 0 asks for the latest.

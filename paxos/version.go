@@ -33,8 +33,10 @@ const (
 	PacksVersion Number = 5
 	// LeadVersion adds the claims of replica.Replica.Lead, and a chosen life of idempotency keys (package custom).
 	LeadVersion Number = 5
+	// RepairVersion adds StateIs.Era, so that learners compare only states of one history.
+	RepairVersion Number = 6
 	// Reads is the newest version that this program can read. It is also the number of this release.
-	Reads Number = 5
+	Reads Number = 6
 )
 
 // NewerError reports data that a newer release wrote. The data is not damaged.

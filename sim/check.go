@@ -2,6 +2,7 @@ package sim
 
 import (
 	"encoding/binary"
+	"errors"
 	"sort"
 
 	"github.com/anishathalye/porcupine"
@@ -24,6 +25,9 @@ func (o *observed) store() *kv.Machine { return o.Machine.(storeMachine).Machine
 // Apply implements learner.Machine.
 func (o *observed) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
 	outcomes, err := o.Machine.Apply(e)
+	if missing, ok := errors.AsType[*kv.MissingError](err); ok {
+		missing.Repair() // the learner tries the slot again
+	}
 	if err != nil {
 		return outcomes, err
 	}

@@ -208,8 +208,9 @@ func (w *World) beginAcceptor(p *process) error {
 func (w *World) beginLearner(p *process) error {
 	h := p.host
 	disk, found, err := node.OpenLearnerDisk(h.disk, dir, node.LearnerOptions{Node: h.id, Seeds: h.seeds,
-		FreshStore: paxos.StoreID(w.draw()), Decode: w.rules.ReadState, Shelf: w.newShelf(h),
-		Sizes: snapshot.Sizes{Chunk: w.scenario.ChunkBytes, Sync: 4 * w.scenario.ChunkBytes}})
+		FreshStore: paxos.StoreID(w.draw()), Decode: w.rules.ReadState,
+		NewShelf: func(snapshot.Options) snapshot.Shelf { return w.newShelf(h) },
+		Sizes:    snapshot.Sizes{Chunk: w.scenario.ChunkBytes, Sync: 4 * w.scenario.ChunkBytes}})
 	if err != nil {
 		return err
 	}

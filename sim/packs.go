@@ -3,7 +3,8 @@ package sim
 import (
 	"cmp"
 	"errors"
-	"fmt"
+	"io"
+	"iter"
 	"math/rand/v2"
 	"slices"
 
@@ -60,7 +61,7 @@ func (w *World) newShelf(h *host) snapshot.Shelf {
 				w.object("snapshot", h.id, 0, "nothing was done to its disk, and a pack is damaged: %v", err)
 			}
 		},
-		Fatal: func(err error) { panic(fmt.Errorf("%w: %w", errUnreadable, err)) },
+		Copies: func(head kv.Head) iter.Seq[string] { return w.copiesFor(h, head) },
 	})
 }
 
@@ -71,19 +72,22 @@ func (s *Scenario) spareBytes() paxos.Number {
 	return s.Packs.Spare
 }
 
-var errUnreadable = errors.New("a value cannot be read")
-
-// survives runs work of a process. If the work fails or cannot read a value, it ends the process and returns false.
-func (w *World) survives(p *process, work func() error) bool {
-	defer func() {
-		what := recover()
-		if err, _ := what.(error); errors.Is(err, errUnreadable) {
-			w.counts.Unreadable++
-			w.failed(p, err)
-		} else if what != nil {
-			panic(what)
+// copiesFor yields the values that the other running learners have for a head.
+func (w *World) copiesFor(asker *host, head kv.Head) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		w.counts.Unreadable++
+		for _, h := range w.hosts {
+			for _, p := range h.processes {
+				if h != asker && p.machine != nil && !yield(p.machine.store().View().CopyOf(head.Key, head.Mod, head.Hash)) {
+					return
+				}
+			}
 		}
-	}()
+	}
+}
+
+// survives runs work of a process. If the work fails, it ends the process and returns false.
+func (w *World) survives(p *process, work func() error) bool {
 	err := work()
 	if err != nil {
 		w.failed(p, err)
@@ -94,13 +98,16 @@ func (w *World) survives(p *process, work func() error) bool {
 // isDamagedPack reports whether err is about damage that a fault has done to a learner with packs.
 func (w *World) isDamagedPack(h *host, err error) bool {
 	return w.scenario.Packs != nil && h.role == paxos.LearnerRole && h.lost &&
-		errors.As(err, new(*snapshot.DamageError))
+		(errors.As(err, new(*snapshot.DamageError)) || errors.Is(err, paxos.ErrMissingValue))
 }
 
-// readsAllValues reports whether a learner can read its state. One with a damaged pack ends, and must recover.
+// readsAllValues reports whether a learner can read or repair all of its values.
 func (w *World) readsAllValues(p *process) bool {
-	return w.scenario.Packs == nil || !p.host.lost ||
-		w.survives(p, func() error { w.stateOf(p.machine.Machine); return nil })
+	if w.scenario.Packs == nil || !p.host.lost {
+		return true
+	}
+	_, err := p.machine.Machine.Freeze().WriteTo(io.Discard)
+	return err == nil
 }
 
 // countRoots counts a task of a keeper, if it has saved or fetched a root.
@@ -119,10 +126,10 @@ func (w *World) countRoots(task paxos.Message, answers []paxos.Message) {
 // ofPacks returns, by name, the counts of the things that happen only in worlds with packs.
 func (c *Counts) ofPacks() map[string]int64 {
 	return map[string]int64{
-		"seeds with packs":          c.Packs,
-		"roots saved":               c.RootsSaved,
-		"roots fetched":             c.RootsFetched,
-		"damaged packs found":       c.Flaws,
-		"ends by unreadable values": c.Unreadable,
+		"seeds with packs":       c.Packs,
+		"roots saved":            c.RootsSaved,
+		"roots fetched":          c.RootsFetched,
+		"damaged packs found":    c.Flaws,
+		"values asked of others": c.Unreadable,
 	}
 }

@@ -54,7 +54,7 @@ type Counts struct {
 	RootsSaved   int64
 	RootsFetched int64
 	Flaws        int64 // damaged packs that a learner found
-	Unreadable   int64 // processes that ended because no copy had a value
+	Unreadable   int64 // damaged values that other learners were asked for
 
 	Machines    int64 // worlds of machines
 	OldVolumes  int64 // machines that got an old volume back

@@ -295,9 +295,10 @@ func (u *user) reads(m paxos.ReadIs) {
 		w.counts.Bounded++
 	}
 	get := func() error {
-		found, _ := u.by.machine.store().Get(c.key)
-		c.value = found.Value
-		return nil
+		return kv.Repairing(func() {
+			found, _ := u.by.machine.store().Get(c.key)
+			c.value = found.Value
+		})
 	}
 	if w.scenario.Program == nil && !w.survives(u.by, get) {
 		return

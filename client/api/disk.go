@@ -1,6 +1,10 @@
 package api
 
-import "paxos/paxos"
+import (
+	"time"
+
+	"paxos/paxos"
+)
 
 // Disk is a node's disk usage, in bytes.
 type Disk struct {
@@ -22,4 +26,10 @@ type Disk struct {
 	State paxos.Number `json:"state_bytes,omitempty"`
 	// StateFull says why a learner's state is over its limit, or is empty. Only deletes and compaction are accepted.
 	StateFull string `json:"state_full,omitempty"`
+	// LostValues counts the keys whose value is damaged on a learner's disk, and that no other learner has sent.
+	// LostKeys quotes the first of them, unless the store needs a login or a certificate.
+	LostValues int      `json:"lost_values,omitempty"`
+	LostKeys   []string `json:"lost_keys,omitempty"`
+	// Saved is when a learner wrote its newest snapshot, if that is known.
+	Saved time.Time `json:"saved,omitzero"`
 }

@@ -63,9 +63,11 @@ type Installed struct {
 	Digest paxos.Digest `json:"digest"`
 }
 
-// These headers describe the state that GET /snapshot returns. The digest is a trailer.
+// These headers describe the state that GET /snapshot returns. The digest is a trailer. So is the failure,
+// which comes in its place if the state has a value that no learner can read.
 const (
 	HeaderApplied = "Paxos-Applied"
 	HeaderCluster = "Paxos-Cluster"
+	HeaderFailure = "Paxos-Failure"
 	HeaderDigest  = "Paxos-Digest"
 )

@@ -1,6 +1,11 @@
 package node
 
 import (
+	"cmp"
+	"errors"
+	"io"
+	"syscall"
+
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/disk/wal"
 	"paxos/paxos"
@@ -13,4 +18,44 @@ func BeginAnew(fsys wal.FS, dir string, id *paxos.Identity) error {
 		return err
 	}
 	return wal.WriteIdentity(fsys, dir, wal.Stored{Version: paxos.MembersVersion, Identity: *id})
+}
+
+// Stage saves the first state of a recovered cluster beside the learner's own files, and verifies it. Only then does it
+// write the identity with which the next start switches to that state (see wal.Switch). After an error the old files
+// are still in force, or the new ones are complete. body has the form of a backup.
+func (d *LearnerDisk) Stage(body io.Reader, store paxos.StoreID) (snapshot.Imported, error) {
+	if err := wal.DropNext(d.fs, d.dir); err != nil {
+		return snapshot.Imported{}, err
+	}
+	in, err := d.stage(body, store)
+	if err != nil {
+		_ = wal.DropNext(d.fs, d.dir) // the next start tries again
+	}
+	return in, err
+}
+
+func (d *LearnerDisk) stage(body io.Reader, store paxos.StoreID) (in snapshot.Imported, _ error) {
+	next := wal.Stored{Version: paxos.MembersVersion,
+		Identity: paxos.Identity{Standing: paxos.Member, Node: d.opts.Node, Store: store, Config: d.opts.Seeds}}
+	options := d.opts.keeper(wal.Next(d.fs), d.dir)
+	options.Raise = func(version paxos.Number) error {
+		next.Version = max(next.Version, version)
+		return nil
+	}
+	keeper, _, err := snapshot.Open(options)
+	if err != nil {
+		return in, err
+	}
+	if in, err = keeper.Import(body, "the body", snapshot.ToSave); err != nil {
+		return in, errors.Join(err, keeper.Close())
+	}
+	answers, err := keeper.Do(paxos.SaveSnapshot{Cluster: in.Cluster, Config: in.Config, State: in.State})
+	if err = cmp.Or(err, keeper.Close()); err != nil {
+		return in, err
+	}
+	if saved, _ := answers[0].(paxos.SnapshotSaved); saved.Slot != in.Slot {
+		return in, syscall.ENOSPC
+	}
+	next.Cluster = in.Cluster
+	return in, wal.WriteIdentity(options.FS, d.dir, next)
 }

@@ -18,6 +18,7 @@ type LearnerDisk struct {
 
 	fs      wal.FS
 	dir     string
+	opts    LearnerOptions
 	stored  atomic.Pointer[wal.Stored] // the durable identity; its readers never wait for the disk
 	writing chan struct{}              // capacity 1; held while the identity changes
 }
@@ -28,12 +29,21 @@ type LearnerOptions struct {
 	Seeds paxos.Seeds
 	// FreshStore is a random id, new at each start. It becomes the store id if the directory has none yet.
 	FreshStore paxos.StoreID
-	// Decode, Skims, Shelf, Room and Sizes are passed on to snapshot.Options.
+	// NewShelf, if not nil, returns the shelf of a keeper that has these options.
+	NewShelf func(snapshot.Options) snapshot.Shelf
+	// Decode, Skims, Room and Sizes are passed on to snapshot.Options.
 	Decode func(io.Reader) (paxos.State, error)
 	Skims  bool
-	Shelf  snapshot.Shelf
 	Room   func() (int64, error)
 	Sizes  snapshot.Sizes
+}
+
+func (o LearnerOptions) keeper(fsys wal.FS, dir string) snapshot.Options {
+	options := snapshot.Options{FS: fsys, Dir: dir, Decode: o.Decode, Skims: o.Skims, Room: o.Room, Sizes: o.Sizes}
+	if o.NewShelf != nil {
+		options.Shelf = o.NewShelf(options)
+	}
+	return options
 }
 
 // keepDamaged is the advice to the operator of a learner whose identity is damaged.
@@ -43,18 +53,20 @@ const keepDamaged = "start the learner with a new data directory, and keep the o
 // OpenLearnerDisk reads the data directory of a learner. It refuses a disk that is damaged, belongs to another node, or
 // was made for other acceptors. The error then explains the problem, and the process must exit.
 func OpenLearnerDisk(fsys wal.FS, dir string, opts LearnerOptions) (*LearnerDisk, snapshot.Found, error) {
-	d := &LearnerDisk{Shelf: opts.Shelf, fs: fsys, dir: dir, writing: make(chan struct{}, 1)}
+	d := &LearnerDisk{fs: fsys, dir: dir, opts: opts, writing: make(chan struct{}, 1)}
+	if err := wal.Switch(fsys, dir, snapshot.Endings()...); err != nil {
+		return nil, snapshot.Found{}, fmt.Errorf("switching to the recovered state in %s: %w", dir, err)
+	}
 	if err := d.identify(opts); err != nil {
 		return nil, snapshot.Found{}, err
 	}
-	keeper, found, err := snapshot.Open(snapshot.Options{
-		FS: fsys, Dir: dir, Cluster: d.Cluster(), Bind: d.Adopt, Raise: d.Raise,
-		Decode: opts.Decode, Skims: opts.Skims, Shelf: opts.Shelf, Room: opts.Room, Sizes: opts.Sizes,
-	})
+	options := opts.keeper(fsys, dir)
+	options.Cluster, options.Bind, options.Raise = d.Cluster(), d.Adopt, d.Raise
+	keeper, found, err := snapshot.Open(options)
 	if err != nil {
 		return nil, found, err
 	}
-	d.Keeper = keeper
+	d.Keeper, d.Shelf = keeper, options.Shelf
 	return d, found, nil
 }
 

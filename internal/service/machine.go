@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+	"sync/atomic"
 
 	"github.com/sirupsen/logrus"
 
@@ -28,6 +29,9 @@ type storeMachine struct {
 	limit   stateLimit
 	budget  *budget.Budget // nil until the node starts
 
+	missing chan *kv.MissingError // room for one: the value that the next slot needs
+	lost    atomic.Pointer[lostKeys]
+
 	free     int64  // bytes of the volume, as fitVolume last saw them
 	short    bool   // they are too few for a state on disk
 	obstacle string // why --values disk has had no effect, as last logged
@@ -41,8 +45,10 @@ func (p *process) NewMachine(disk *node.LearnerDisk, log *logrus.Entry) node.Mac
 		shelf:   disk.Shelf.(*packs.Shelf),
 		log:     log,
 		values:  s.Values,
+		missing: make(chan *kv.MissingError, 1),
 		history: kv.History{Revisions: s.HistoryRevisions, Bytes: s.HistoryBytes},
 	}
+	m.lost.Store(&lostKeys{})
 	m.limit.own = kv.Limit{Learner: s.ID, Bytes: int(s.StateBytes()), Compacts: s.HistoryBytes > 0}
 	m.limit.own.DiskBytes = int(s.StoredLimit) // see fitVolume
 	m.limit.earlier = kv.Limit{Learner: s.ID, Bytes: int(cmp.Or(s.StateLimit, tuning.Memory()/2))}
@@ -81,7 +87,7 @@ func (m *storeMachine) isCrowded() bool {
 // Apply lets a test end the process before or after a chore is applied. Package kv is pure, and has no failpoints.
 func (m *storeMachine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 	if !failpoint.Asked() {
-		return m.Machine.Apply(entry)
+		return m.apply(entry)
 	}
 	var bodies [][]byte
 	for _, c := range entry.Value.Commands {
@@ -89,7 +95,7 @@ func (m *storeMachine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 	}
 	hitForChores(bodies, "expire-before-apply", "compact-before-apply")
 	defer hitForChores(bodies, "expire-after-apply", "compact-after-apply")
-	return m.Machine.Apply(entry)
+	return m.apply(entry)
 }
 
 // hitForChores hits one failpoint if bodies has the end of a lease, and the other if it has a compaction.

@@ -56,6 +56,10 @@ func (n *storeNode) machineMetrics(g *metrics.Group) {
 		func() float64 { return float64(m.shelf.Stats().Files) })
 	n.Metrics.Counter("paxos_pack_flaws_total", "Packs found damaged.",
 		func() float64 { return float64(m.shelf.Stats().Flaws) })
+	n.Metrics.Counter("paxos_values_repaired_total", "Damaged values that were repaired.",
+		func() float64 { return float64(m.shelf.Stats().Repairs) })
+	n.Metrics.Gauge("paxos_lost_keys", "Keys whose value is damaged here, and that no other learner has sent.",
+		func() float64 { return float64(m.lost.Load().count) })
 }
 
 // watching returns the number of open watches and waits for locks.

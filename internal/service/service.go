@@ -34,15 +34,13 @@ func init() {
 type Environment struct {
 	assembly.Environment
 	Log io.Writer
-	// Exit ends the process at once.
-	Exit func(code int)
 	// Systemd sends a state to systemd (sd_notify(3)). It is nil if systemd does not listen.
 	Systemd func(state string) error
 }
 
 // OS returns the operating system's environment, with this log.
 func OS(log io.Writer) Environment {
-	e := Environment{Environment: assembly.OS(), Log: log, Exit: os.Exit}
+	e := Environment{Environment: assembly.OS(), Log: log}
 	if os.Getenv("NOTIFY_SOCKET") != "" {
 		e.Systemd = func(state string) error {
 			_, err := daemon.SdNotify(false, state)

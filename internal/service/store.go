@@ -30,6 +30,7 @@ type process struct {
 	Environment
 	nodes  []*storeconfig.Settings
 	reader atomic.Pointer[store.Reader] // of the learner, while it runs
+	copier atomic.Pointer[copier]       // the same
 }
 
 // storeNode is the store's part of one life of a node. It implements assembly.Service.
@@ -95,6 +96,7 @@ func (n *storeNode) start() (err error) {
 		n.Reader = store.NewReader(n.Shared, n.machine.Machine)
 		n.Reader.Asked, n.Logins = n.Measures.Asked, logins.New(n.Shared, n.Reader)
 		n.process.reader.Store(n.Reader)
+		n.process.copier.Store(newCopier(n))
 	case paxos.ClientRole:
 		n.Learners = learners.New(n.Shared, n.Hub, n.Hub.Dialer, n.served)
 		n.Learners.IsDead = n.isDead
@@ -126,6 +128,7 @@ func (n *storeNode) describe(h *client.Health) {
 	h.Limits = &client.Limits{KeyBytes: paxos.Number(n.Settings.MaxKeyBytes),
 		ValueBytes: paxos.Number(n.Settings.MaxValueBytes)}
 	if n.machine != nil && h.Disk != nil {
+		n.machine.lost.Load().describe(h.Disk)
 		limit := &n.machine.limit
 		h.Disk.State, h.Disk.StateFull = paxos.Number(limit.stored.Load()), limit.why()
 		h.Limits.StateBytes, h.Limits.UsedBytes = paxos.Number(limit.most.Load()), paxos.Number(limit.used.Load())
@@ -142,6 +145,7 @@ func (n *storeNode) Run(ctx context.Context, server *routes.Server) {
 	}
 	if n.machine != nil {
 		running.Go(func() { n.watchVolume(ctx) })
+		running.Go(func() { n.repairValues(ctx) })
 	}
 	if n.Host == nil {
 		running.Go(func() { n.process.tellSystemd(ctx, server, n.Log) })
@@ -156,6 +160,10 @@ func (n *storeNode) HoldsRaise(version paxos.Number) bool {
 
 func (n *storeNode) Close() {
 	n.process.reader.CompareAndSwap(n.Reader, nil)
+	if c := n.process.copier.Load(); c != nil && c.node == n {
+		n.process.copier.Store(nil)
+		c.transport.CloseIdleConnections()
+	}
 	n.edges.close()
 	if n.Learners != nil {
 		n.Learners.Close()

@@ -1,12 +1,15 @@
 package service
 
 import (
+	"iter"
+
 	"github.com/sirupsen/logrus"
 
 	"paxos/internal/base/random"
 	"paxos/internal/disk/packs"
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/store/storeconfig"
+	"paxos/kv"
 	"paxos/paxos"
 )
 
@@ -14,18 +17,20 @@ import (
 const packsPerSnapshot = 4
 
 // NewShelf implements assembly.Shelver.
-func (p *process) NewShelf(dir string, room func() (int64, error), log *logrus.Entry) snapshot.Shelf {
+func (p *process) NewShelf(keeper snapshot.Options, log *logrus.Entry) snapshot.Shelf {
 	return packs.New(packs.Options{
-		FS:        p.Disk,
-		Dir:       dir,
+		FS:        keeper.FS,
+		Dir:       keeper.Dir,
 		ID:        random.ID(),
 		PackBytes: int64(p.settingsOf(paxos.LearnerRole).SnapshotBytes / packsPerSnapshot),
-		Room:      room,
+		Room:      keeper.Room,
 		Warn:      func(err error) { log.Warnf("a pack has a flaw: %v", err) },
-		Fatal: func(err error) {
-			log.Errorf("a value cannot be read: %v; start this node again with the same data directory, and it "+
-				"fetches the state from another learner", err)
-			p.Exit(1)
+		Copies: func(h kv.Head) iter.Seq[string] {
+			return func(yield func(string) bool) {
+				if c := p.copier.Load(); c != nil {
+					c.each(h, yield)
+				}
+			}
 		},
 	})
 }

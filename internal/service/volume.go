@@ -46,11 +46,13 @@ func (n *storeNode) watchVolume(ctx context.Context) {
 		files.Return(held - stats.Files)
 		held = stats.Files
 		garbage.note(stats)
+		lost := m.shelf.Lost()
 		space, err := n.process.Disk.SpaceOf(n.Settings.Data)
 		if err != nil {
 			n.Log.WithError(err).Debug("the size of the volume is unknown") // the next save ends the node
 		} else if n.Loop.Inspect(ctx, func() {
 			n.fitVolume(space, keeper.NoRoom)
+			n.noteLostKeys(lost)
 			now := packsOutlook{stats, m.DiskRoom().Used, m.short}
 			now.Untidy = now.Untidy || now.Copies > packs.Copies(m.Members())
 			if m.OnDisk() && saves.isDue(now, keeper, time.Now()) {

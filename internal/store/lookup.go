@@ -40,7 +40,7 @@ type KeyRead struct {
 	Denied  error      // the caller may not read it; set before, or by the lookup
 	Found   bool       // the rest is set
 	Stored  kv.Stored
-	KV      kv.KeyValue // Stored.Load(); a Lookup leaves that to its user
+	KV      kv.KeyValue // Stored.Read(); a Lookup leaves that to its user
 }
 
 // Start begins a lookup. While the loop has no room it waits, at most for the read's timeout.

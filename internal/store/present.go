@@ -112,7 +112,10 @@ func (r *Reader) PageFrom(ctx context.Context, read Read, ask kv.Range) (kv.Rang
 	if err := budget.TicketOf(ctx).WholeAnswer(KeysBytes(page.KVs[:n]) + loads.Bytes()); err != nil {
 		return kv.RangeResult{}, source, err
 	}
-	if loads.Load(); n < len(page.KVs) {
+	if err := loads.Load(); err != nil {
+		return kv.RangeResult{}, source, LostError(err)
+	}
+	if n < len(page.KVs) {
 		page.KVs, page.More = append([]kv.KeyValue(nil), page.KVs[:n]...), true
 	}
 	return page, source, nil

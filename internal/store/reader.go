@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -77,8 +78,20 @@ func (r *Reader) Key(ctx context.Context, read Read, key string, t *budget.Ticke
 	if err := t.WholeAnswer(int64(k.Stored.Len())); err != nil {
 		return KeyRead{}, l.Source, err
 	}
-	k.KV = k.Stored.Load()
-	return *k, l.Source, nil
+	k.KV, err = k.Stored.Read()
+	return *k, l.Source, LostError(err)
+}
+
+// ValueLost is the code of a read that includes a value which no learner has.
+const ValueLost serve.Code = "value-lost"
+
+// LostError converts a *kv.MissingError, and returns any other error unchanged.
+func LostError(err error) error {
+	if !errors.Is(err, paxos.ErrMissingValue) {
+		return err
+	}
+	return serve.NewError(ValueLost, err.Error(), "start all learners; if none has the value, overwrite or delete "+
+		"the key, or restore it from a backup with paxosctl restore --prefix")
 }
 
 func (r *Reader) lookUp(ctx context.Context, read Read, keys []KeyRead) (Lookup, error) {

@@ -96,15 +96,10 @@ func TestPackTransferEndsTheSilenceOfADamagedLearner(t *testing.T) {
 		c.Until("explain names the way out", func() bool {
 			return strings.Contains(c.Paxosctl("explain").String(), "keep the directory of learner1")
 		})
-		for _, a := range c.With(paxos.AcceptorRole) {
-			a.Stop()
-		}
-		c.Until("recover refuses", func() bool {
-			return strings.Contains(c.Paxosctl("recover", "--without", "learner2").String(), "has the newest state")
+		c.Until("recover names the damage", func() bool {
+			return strings.Contains(c.Paxosctl("recover", "--without", "learner2").String(), "DAMAGED")
 		})
-		for _, stopped := range append(c.With(paxos.AcceptorRole), other) {
-			stopped.Start()
-		}
+		other.Start()
 		awaitPacked(c, h, 40)
 	})
 }

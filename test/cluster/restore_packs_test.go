@@ -71,7 +71,7 @@ func TestRestoreOfAStateOnDisk(t *testing.T) {
 			learners[0].Stop()
 			learners[1].Stop()
 			one, two := copyDamaged(t, learners[0], "apple"), copyDamaged(t, learners[1], "berry")
-			says(exit.Failure, "add the directories of other learners", "restore", one)
+			says(exit.Failure, "the directories of other learners", "restore", one)
 			for _, args := range [][]string{{backup}, {etcd}, {one, two}} {
 				h, _ := restoreOntoNewMachine(t, c, args...)
 				h.Kill()

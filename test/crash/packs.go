@@ -157,28 +157,24 @@ func (o *packsOwner) fetch(s step) error {
 	return objection("the transfer does not end: %+v", written)
 }
 
-// harmed allows no wrong value. The learner may end once for each harmed file, and fall back to an older state or to
-// none. With twins, harm to one copy of a pack must have no effect.
+// harmed allows no wrong value. The learner may report a value as missing, or fall back to an older state or to none.
+// With twins, harm to one copy of a pack must have no effect.
 func (o *packsOwner) harmed(mem *memfs.Disk, h harm) (verdict, error) {
 	suffix := path.Ext(h.files[0])
 	harmless := o.script.twins && (suffix == snapshot.FileSuffix || suffix == snapshot.TwinSuffix)
-	for range 1 + len(h.files) {
-		_, _, found, err := o.script.open(mem, 0)
-		if err != nil && !harmless && strings.Contains(err.Error(), path.Base(h.files[0])) {
-			return refusedDisk, nil
-		}
-		switch err = errors.Join(err, o.script.check(found.State, found.Kept.Slot)); {
-		case errors.Is(err, errUnreadable) && !harmless:
-			mem.Crash(memfs.Lose)
-		case err != nil || found.Kept.Slot == o.newest:
-			return asBefore, err
-		case harmless || len(found.Damaged) == 0 && !h.missing:
-			return "", objection("it goes back from slot %d to %d: %q", o.newest, found.Kept.Slot, found.Damaged)
-		default:
-			return refusedFile, nil
-		}
+	_, _, found, err := o.script.open(mem, 0)
+	if err != nil && !harmless && strings.Contains(err.Error(), path.Base(h.files[0])) {
+		return refusedDisk, nil
 	}
-	return "", objection("it accepts a damaged pack at every start")
+	switch err = errors.Join(err, o.script.check(found.State, found.Kept.Slot)); {
+	case errors.Is(err, paxos.ErrMissingValue) && !harmless:
+		return refusedFile, nil
+	case err != nil || found.Kept.Slot == o.newest:
+		return asBefore, err
+	case harmless || len(found.Damaged) == 0 && !h.missing:
+		return "", objection("it goes back from slot %d to %d: %q", o.newest, found.Kept.Slot, found.Damaged)
+	}
+	return refusedFile, nil
 }
 
 // packsLife draws a life. Those of even seeds keep twins. That of seed 0 has every kind of step.

@@ -81,7 +81,6 @@ func (s *script) extend(to paxos.Slot) error {
 
 // save applies the log up to a slot, and returns the keeper's answers to a save.
 func (s *script) save(k *snapshot.Keeper, m *kv.Machine, slot paxos.Slot) (_ []paxos.Message, err error) {
-	defer catchUnreadable(&err)
 	for err = s.extend(slot); err == nil && m.Applied() <= slot; {
 		_, err = m.Apply(s.entries[m.Applied()-1])
 	}
@@ -108,8 +107,7 @@ func (s *script) source(slot paxos.Slot) (*snapshot.Keeper, error) {
 }
 
 func (s *script) open(fs wal.FS, id uint64) (*snapshot.Keeper, *packs.Shelf, snapshot.Found, error) {
-	shelf := packs.New(packs.Options{FS: fs, Dir: dir, ID: id, PackBytes: s.packBytes,
-		Fatal: func(err error) { panic(fmt.Errorf("%w: %w", errUnreadable, err)) }})
+	shelf := packs.New(packs.Options{FS: fs, Dir: dir, ID: id, PackBytes: s.packBytes})
 	k, found, err := snapshot.Open(snapshot.Options{FS: fs, Dir: dir, Cluster: s.cluster, Decode: kv.ReadState,
 		Shelf: shelf, Sizes: snapshot.Sizes{Chunk: 600, Sync: 1500}})
 	return k, shelf, found, err
@@ -130,21 +128,8 @@ func (s *script) check(state paxos.State, slot paxos.Slot) error {
 	return err
 }
 
-func encode(state io.WriterTo) (_ []byte, err error) {
-	defer catchUnreadable(&err)
+func encode(state io.WriterTo) ([]byte, error) {
 	var b bytes.Buffer
-	_, err = state.WriteTo(&b)
+	_, err := state.WriteTo(&b)
 	return b.Bytes(), err
-}
-
-var errUnreadable = errors.New("a value cannot be read")
-
-// catchUnreadable turns a call of packs.Options.Fatal into an error. It must be deferred.
-func catchUnreadable(to *error) {
-	what := recover()
-	if err, _ := what.(error); errors.Is(err, errUnreadable) {
-		*to = err
-	} else if what != nil {
-		panic(what)
-	}
 }

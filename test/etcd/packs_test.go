@@ -27,8 +27,7 @@ type packedMachine struct {
 var cluster = paxos.ClusterID{1}
 
 func (m *packedMachine) open() (found snapshot.Found, err error) {
-	m.shelf = packs.New(packs.Options{FS: m.disk, Dir: "/data", ID: m.dice.Uint64(), PackBytes: 2000,
-		Fatal: func(err error) { panic(err) }})
+	m.shelf = packs.New(packs.Options{FS: m.disk, Dir: "/data", ID: m.dice.Uint64(), PackBytes: 2000})
 	m.keeper, found, err = snapshot.Open(snapshot.Options{FS: m.disk, Dir: "/data", Cluster: cluster,
 		Decode: kv.ReadState, Shelf: m.shelf, Sizes: snapshot.Sizes{Chunk: 4096}})
 	return found, err

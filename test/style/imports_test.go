@@ -23,8 +23,9 @@ var tiers = [][]string{
 		"internal/base/metrics", "internal/http/http1", "internal/base/quantile", "internal/base/raced",
 		"internal/base/tuning", "internal/base/jsonlines", "internal/http/ginmode"},
 	// Both stand on wal.FS: the keeper of snapshots, and a disk for tests.
-	{"internal/disk/snapshot", "internal/disk/wal/memfs", "internal/disk/etcddb"},
-	{"internal/disk/packs"},
+	{"internal/disk/snapshot", "internal/disk/wal/memfs", "internal/disk/scratch"},
+	{"internal/disk/packs", "internal/disk/etcddb"},
+	{"internal/disk/salvage"},
 	// The judge of what nodes wrote and said: it shares the words of package
 	// paxos with those it judges, and nothing else.
 	{"audit", "internal/base/figures"},

@@ -100,12 +100,13 @@ type roleState struct {
 	Standing string       `json:"standing"`
 	Promise  paxos.Ballot `json:"promise"`
 
-	Applied paxos.Slot `json:"applied_watermark"`
-	Behind  paxos.Slot `json:"behind_truncated_log"`
-	Fetched int        `json:"fetched_percent"`
-	Lost    paxos.Slot `json:"damaged_state"`
-	Pending int        `json:"pending"`
-	Unknown int        `json:"unknown"` // commands that had no answer, lately
+	Applied    paxos.Slot `json:"applied_watermark"`
+	Behind     paxos.Slot `json:"behind_truncated_log"`
+	Fetched    int        `json:"fetched_percent"`
+	Lost       paxos.Slot `json:"damaged_state"`
+	LacksValue bool       `json:"lacks_value"`
+	Pending    int        `json:"pending"`
+	Unknown    int        `json:"unknown"` // commands that had no answer, lately
 
 	Session paxos.SessionID `json:"session"`
 	Last    paxos.Sequence  `json:"last_sequence"`

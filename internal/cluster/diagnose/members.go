@@ -1,9 +1,12 @@
 package diagnose
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
+	"paxos/internal/base/human"
 	"paxos/internal/cluster/membership"
 	"paxos/paxos"
 )
@@ -65,7 +68,8 @@ func (e *Explanation) lostDiskRemedy(x Node) Remedy {
 		lost, disk, e.quorumWithout())}
 }
 
-// suggestRecovery suggests recover if the disks that may be intact cannot elect a leader.
+// suggestRecovery suggests recover if the disks that may be intact cannot elect a leader, or no learner can
+// follow one.
 func (e *Explanation) suggestRecovery() {
 	needed, whole := e.Quorum.Needed, 0
 	if e.Configuration != nil {
@@ -84,10 +88,37 @@ func (e *Explanation) suggestRecovery() {
 	case slices.ContainsFunc(e.Learners, awaitsRecovery):
 		e.add("paxosctl recover", "a recovery was begun, and has not ended")
 	case whole < needed && !e.Quorum.Guessed && (e.formed.lost || e.formed.sentence == ""):
-		e.add("paxosctl recover",
-			"if the disks are gone for good: shows how to make a new cluster from the learners' state")
+		e.suggestWayBack("if the disks are gone for good")
+	case len(e.Learners) > 0 && !slices.ContainsFunc(e.Learners, mayGoOn):
+		e.suggestWayBack("no learner can go on")
 	default:
 		e.suggestRejoining()
+	}
+}
+
+// mayGoOn reports whether a learner can apply more slots, or may do so when it runs.
+func mayGoOn(x Node) bool {
+	return !x.extra && (x.Health == nil || x.role.Fetched > 0 || !x.role.LacksValue && x.role.Behind == 0)
+}
+
+// suggestWayBack has the steps of docs/operate/recovery.md.
+func (e *Explanation) suggestWayBack(when string) {
+	e.add("", when+", follow docs/operate/recovery.md: keep every directory and backup, restart no learner that runs, "+
+		"and start the other nodes; then")
+	e.add("paxosctl recover", "shows the plan and the next command; add all backups and old directories as arguments")
+}
+
+// suggestForLostValues names the keys whose values no learner has sent to another.
+func (e *Explanation) suggestForLostValues(x Node) {
+	if x.role.LacksValue {
+		e.add("", fmt.Sprintf("start all learners: %s cannot apply slot %d without a value that is damaged there",
+			x.ID, x.role.Applied))
+	}
+	if d := x.disk; d != nil && d.LostValues > 0 {
+		keys := cmp.Or(strings.Join(d.LostKeys, ", "), "its log names them")
+		e.add("", fmt.Sprintf("%s has lost the values of %s: %s. Start all learners. If none has a copy, write each "+
+			"key again, or delete it, or take it from a backup with paxosctl restore --prefix; then run paxosctl "+
+			"compact, or backups fail", x.ID, human.Count(d.LostValues, "key"), keys))
 	}
 }
 

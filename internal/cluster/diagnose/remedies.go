@@ -53,6 +53,9 @@ func (e *Explanation) suggestRemedies() {
 	switch {
 	case e.formed.init && len(silent(e.Acceptors)) > 0:
 		e.add("paxosctl init", "then: it initialises the cluster, for which all acceptors must answer")
+	case e.formed.init:
+		e.add("", "if these nodes have lost their directories, do not initialise them: run paxosctl restore with all "+
+			"backups and old directories (docs/operate/recovery.md)")
 	case e.formed.sentence != "" && !e.formed.init && len(e.silentLearners()) > 0:
 		e.add("", fmt.Sprintf("start %s first, and ask again: a learner may have the only copy of the "+
 			"cluster's state, from which paxosctl recover makes a new cluster", human.List(e.silentLearners())))
@@ -123,12 +126,13 @@ func (e *Explanation) suggestForLearners() {
 		if x.stopped && x.BrokenInvariant() == "" {
 			e.add("", fmt.Sprintf("remove the cause, and restart %s: %s: %s", x.ID.Machine(), x.ID, x.Why))
 		}
+		e.suggestForLostValues(x)
 		if x.role.Fetched > 0 {
 			e.add("", fmt.Sprintf("wait for %s: it has fetched %d %% of a snapshot", x.ID, x.role.Fetched))
 		} else if x.role.Lost > 0 {
 			e.add("", fmt.Sprintf("keep the directory of %s: a file of its state is damaged or missing, and its log "+
 				"names it. It needs a running learner with an intact state. If there is none, put the file back and "+
-				"restart it, or use paxosctl restore with a backup or all learners' directories", x.ID))
+				"restart it, or follow docs/operate/recovery.md", x.ID))
 		} else if x.role.Behind > 0 {
 			e.add("", fmt.Sprintf("%s lacks slots that the acceptors have truncated: it needs a snapshot from a "+
 				"running learner, or its own former directory", x.ID))

@@ -16,6 +16,7 @@ import (
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
 	"paxos/internal/disk/etcddb"
+	"paxos/internal/disk/scratch"
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/frontend/etcd"
 	"paxos/kv"
@@ -27,8 +28,8 @@ func (l *loader) loadEtcd(ctx context.Context, name string, from source, whole i
 	file, isFile := from.ReadCloser.(*os.File)
 	if !isFile || from.modified == nil { // bbolt maps its file
 		var err error
-		if file, err = cli.CreateTemp("paxos-etcd-"); err == nil {
-			defer func() { _, _ = file.Close(), os.Remove(file.Name()) }()
+		if file, err = scratch.Create(0); err == nil {
+			defer func() { _ = file.Close() }()
 			_, err = io.Copy(io.MultiWriter(file, l.NewMeter("copied")), whole)
 		}
 		if err != nil {
@@ -67,7 +68,7 @@ func (l *loader) loadEtcd(ctx context.Context, name string, from source, whole i
 }
 
 func copyError(name string, err error) error {
-	return exit.Errorf(exit.Failure, "name a file, or set TMPDIR to a directory with room",
+	return exit.Errorf(exit.Failure, "name a file, or "+scratch.Hint,
 		"copying %s to a temporary file: %w", sourceName(name), err)
 }
 

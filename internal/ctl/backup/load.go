@@ -11,6 +11,7 @@ import (
 	"paxos/internal/ctl/cli"
 	"paxos/internal/disk/backups"
 	"paxos/internal/disk/packs"
+	"paxos/internal/disk/salvage"
 	"paxos/internal/disk/snapshot"
 	"paxos/kv"
 	"paxos/paxos"
@@ -23,8 +24,12 @@ type loader struct {
 	s3       backups.S3
 	keysOnly bool                  // the values in a file of etcd are checked, but not kept
 	needs    func(key string) bool // if not nil, selects the keys whose values are kept
-	spool    cli.Spool
-	files    []io.Closer
+	// These are the flags of the same names.
+	allowOlder, skipLost bool
+
+	salvage salvage.Files
+	spool   cli.Spool
+	files   []io.Closer
 }
 
 func newLoader(pr *cli.Printer, keysOnly bool) *loader {
@@ -33,6 +38,7 @@ func newLoader(pr *cli.Printer, keysOnly bool) *loader {
 
 func (l *loader) close() {
 	l.spool.Close()
+	l.salvage.Close()
 	for _, f := range l.files {
 		_ = f.Close() // it was only read
 	}
@@ -47,10 +53,13 @@ func (l *loader) spill(c *kv.Change) (*kv.Location, error) {
 }
 
 func (l *loader) loadBackup(ctx context.Context, args []string) (*loadedBackup, error) {
-	if isDirectory(args[len(args)-1]) {
-		return l.loadDirectories(ctx, args)
+	if isOneBackup(args) {
+		return l.loadOne(ctx, args[0])
 	}
-	name := args[0]
+	return l.loadSources(ctx, args)
+}
+
+func (l *loader) loadOne(ctx context.Context, name string) (*loadedBackup, error) {
 	from, err := l.openSource(ctx, name)
 	if err != nil {
 		return nil, err
@@ -65,6 +74,11 @@ func (l *loader) loadBackup(ctx context.Context, args []string) (*loadedBackup, 
 	}
 	if holdsOwnState(whole) {
 		return l.loadOwnState(ctx, name, from, whole)
+	}
+	if l.needs == nil {
+		if err := l.spool.CheckRoom(from.size); err != nil {
+			return nil, err
+		}
 	}
 	return l.loadStream(ctx, name, whole)
 }

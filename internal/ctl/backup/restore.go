@@ -11,7 +11,6 @@ import (
 	"paxos/internal/ctl/plans"
 	"paxos/internal/ctl/transfer"
 	"paxos/internal/disk/etcddb"
-	"paxos/internal/disk/packs"
 	"paxos/internal/disk/snapshot"
 	"paxos/kv"
 	"paxos/paxos"
@@ -28,19 +27,22 @@ func Restore(env *cli.Env) *cobra.Command {
 	var all, long bool
 	var values string
 	cmd := &cobra.Command{
-		Use: "restore FILE|-", Args: sourceArgs,
+		Use: "restore FILE|-|DIRECTORY...", Args: sourceArgs,
 		Short: "Makes a new cluster from a backup or etcd's snapshot, or restores selected keys.",
 		Long: `All nodes must run and be blank: started with new directories and not initialised (paxosctl local up
 --blank). The new cluster has everything in the backup. Its revisions start far above the backup's,
 and older history is compacted, so that old watchers notice. The whole file is checked first. Repeat
-the command to resume, or to send the state to learners that have none. In place of FILE you may name
-learners' directories.
+the command to resume, or to send the state to learners that have none.
+
+You may name any number of backups and data directories. The result is the newest state in them, plus
+the later slots of the journals. Each value comes from any copy that is intact.
 
 --prefix writes the matching keys into an existing cluster as paxosctl import does, without their
 leases. It skips sent values, locks and elections. Other keys stay. Repeat the command within
 ` + fmt.Sprint(transfer.HoursRemembered) + ` hours to resume.`,
 		Example: `  paxosctl restore paxos.backup
   paxosctl restore s3://company-backups/paxos/NAME
+  paxosctl restore paxos.backup old/m1 old/m2 old/m3
   paxosctl restore etcd-snapshot.db
   gunzip <paxos.backup.gz | paxosctl restore -
   paxosctl restore paxos.backup --prefix config/
@@ -54,11 +56,11 @@ leases. It skips sent values, locks and elections. Other keys stay. Repeat the c
 	cmd.Flags().BoolVar(&long, "long-revisions", false, "begin above a lost cluster whose revisions had 16 digits")
 	cmd.Flags().StringVar(&values, "values", "auto", "auto, disk or memory; values on disk stay there")
 	l := newLoader(&env.Printer, false)
-	s3Flag(cmd, &l.s3)
+	l.sourceFlags(cmd)
 	env.StoreFlags(cmd, "time limit (default: 30s without progress)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		defer l.close()
-		defer packs.Catch(&err)
+		defer kv.Catch(&err)
 		written := cmd.Flags().Changed("prefix")
 		for _, name := range []string{"from", "anew", "all"} {
 			if cmd.Flags().Changed(name) && !written {

@@ -33,7 +33,7 @@ restore would refuse parts of etcd's snapshot.`,
 	}
 	pr.OutputFlag(cmd)
 	l := newLoader(pr, true)
-	s3Flag(cmd, &l.s3)
+	l.sourceFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		err := l.readBackup(cmd.Context(), args, func(r io.Reader, _ *stateCounter) (paxos.State, error) {
 			return readState(r, packs.Drop)
@@ -56,7 +56,7 @@ func showBackup(pr *cli.Printer) *cobra.Command {
 	}
 	pr.OutputFlag(cmd)
 	l := newLoader(pr, true)
-	s3Flag(cmd, &l.s3)
+	l.sourceFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return l.readBackup(cmd.Context(), args, func(r io.Reader, passed *stateCounter) (paxos.State, error) {
 			if _, err := io.Copy(io.Discard, r); err != nil {
@@ -85,8 +85,8 @@ type showResult struct {
 func (l *loader) readBackup(ctx context.Context, args []string,
 	decode func(io.Reader, *stateCounter) (paxos.State, error)) error {
 	defer l.close()
-	if isDirectory(args[len(args)-1]) {
-		b, err := l.loadDirectories(ctx, args)
+	if !isOneBackup(args) {
+		b, err := l.loadSources(ctx, args)
 		if err != nil {
 			return err
 		}
@@ -116,8 +116,7 @@ func (l *loader) readBackup(ctx context.Context, args []string,
 }
 
 // showLoaded prints what a state holds that was not counted while it was read.
-func (l *loader) showLoaded(b *loadedBackup, modified *time.Time) (err error) {
-	defer packs.Catch(&err)
+func (l *loader) showLoaded(b *loadedBackup, modified *time.Time) error {
 	var counter stateCounter
 	if _, err := b.state.WriteTo(io.MultiWriter(&counter, l.NewMeter("counted"))); err != nil {
 		return err
@@ -173,10 +172,10 @@ func readError(path string, size int64, err error) error {
 		return exit.Errorf(exit.Usage, whoWrites, "%s is empty", name)
 	case damage.Cut:
 		return exit.Errorf(exit.Failure, "take another backup", "%s is cut off: %s, before the backup does",
-			name, damage.Reason)
+			name, damage.Reason).(*exit.Error).Because(damage)
 	}
 	return exit.Errorf(exit.Failure, "take another backup", "%s is damaged at byte %d: %s", name, damage.Offset,
-		damage.Reason)
+		damage.Reason).(*exit.Error).Because(damage)
 }
 
 func (l *loader) printBackup(s showResult) error {
@@ -212,6 +211,7 @@ func s3Flag(cmd *cobra.Command, s3 *backups.S3) {
 
 type source struct {
 	io.ReadCloser
+	size     int64      // of a file, or 0
 	modified *time.Time // when a file was last written, nil if that is not known
 }
 
@@ -230,8 +230,13 @@ func (s source) peek(name string) (whole *bufio.Reader, isEtcd bool, _ error) {
 	return in, etcddb.IsDatabase(head), nil
 }
 
-// openSource opens a file, s3://BUCKET/KEY, or standard input for "-".
-func (l *loader) openSource(ctx context.Context, name string) (source, error) {
+// openSource opens a file, s3://BUCKET/KEY, the newest backup in s3://BUCKET/PLACE/, or standard input for "-".
+func (l *loader) openSource(ctx context.Context, name string) (_ source, err error) {
+	if isBucketPlace(name) {
+		if name, err = l.newestIn(ctx, name); err != nil {
+			return source{}, err
+		}
+	}
 	if name == "-" {
 		return source{ReadCloser: io.NopCloser(cli.Interruptible(ctx, l.In))}, nil
 	}
@@ -249,7 +254,7 @@ func (l *loader) openSource(ctx context.Context, name string) (source, error) {
 	s := source{ReadCloser: file}
 	if info.Mode().IsRegular() {
 		modified := info.ModTime().UTC()
-		s.modified = &modified
+		s.modified, s.size = &modified, info.Size()
 	}
 	return s, nil
 }

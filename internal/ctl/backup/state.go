@@ -10,9 +10,9 @@ import (
 	"math"
 	"os"
 
-	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
 	"paxos/internal/ctl/plans"
+	"paxos/internal/disk/scratch"
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/rsm/custom"
 	"paxos/kv"
@@ -50,10 +50,8 @@ func (l *loader) loadOwnState(ctx context.Context, name string, from source, who
 	file, isFile := from.ReadCloser.(*os.File)
 	if !isFile || from.modified == nil {
 		var err error
-		if file, err = cli.CreateTemp("paxosctl-state-"); err == nil {
-			l.files, err = append(l.files, file), os.Remove(file.Name())
-		}
-		if err == nil {
+		if file, err = scratch.Create(0); err == nil {
+			l.files = append(l.files, file)
 			_, err = io.Copy(io.MultiWriter(file, l.NewMeter("copied")), contextReader{ctx, whole})
 		}
 		if err != nil {

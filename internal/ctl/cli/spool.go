@@ -8,6 +8,7 @@ import (
 	"paxos/internal/base/human"
 	"paxos/internal/ctl/exit"
 	"paxos/internal/disk/packs"
+	"paxos/internal/disk/scratch"
 	"paxos/internal/disk/snapshot"
 	"paxos/kv"
 	"paxos/paxos"
@@ -20,18 +21,8 @@ const (
 	leastSpooled = 64
 )
 
-// CreateTemp creates a file for much data. Without TMPDIR it prefers /var/tmp, because /tmp is often in memory.
-func CreateTemp(pattern string) (*os.File, error) {
-	if os.Getenv("TMPDIR") == "" {
-		if file, err := os.CreateTemp("/var/tmp", pattern); err == nil {
-			return file, nil
-		}
-	}
-	return os.CreateTemp("", pattern)
-}
-
-// Spool keeps the values of a large state in a temporary file. That file has no name, so even a killed process leaves
-// nothing behind. A function that reads the values must defer packs.Catch.
+// Spool keeps the values of a large state in a temporary file. A function that reads the values must defer
+// kv.Catch.
 type Spool struct {
 	Printer *Printer
 
@@ -53,7 +44,7 @@ func (s *Spool) Spill(c *kv.Change) (*kv.Location, error) {
 	at := s.values.At(s.size, c.Head().Hash)
 	n, err := s.file.WriteString(value)
 	if s.size += int64(n); err != nil {
-		s.err = exit.Errorf(exit.Failure, "repeat the command", "TMPDIR needs room for all values: %w", err)
+		s.err = exit.Errorf(exit.Failure, scratch.Hint+", and repeat the command", "TMPDIR needs room for all values: %w", err)
 		return nil, s.err
 	}
 	return at, nil
@@ -64,15 +55,25 @@ func (s *Spool) open() bool {
 	if s.file != nil || s.noFile {
 		return !s.noFile
 	}
-	file, err := CreateTemp("paxosctl-values-")
+	file, err := scratch.Create(0)
 	if err == nil {
-		s.file, s.values = file, &packs.Loose{File: file, Name: file.Name()}
-		err = os.Remove(file.Name())
+		s.file, s.values = file, &packs.Loose{File: file}
 	}
 	if s.noFile = err != nil; s.noFile && s.Printer.Format != "json" {
 		s.Printer.Note("all values stay in memory, unless you set TMPDIR to a writable directory: %v", err)
 	}
 	return !s.noFile
+}
+
+// CheckRoom fails if values of this size would need a file, and there is a place for one that is too small.
+func (s *Spool) CheckRoom(size int64) error {
+	if size <= SpoolAfter || !s.open() {
+		return nil
+	}
+	if _, err := scratch.Dir(size - SpoolAfter); err != nil {
+		return exit.Errorf(exit.Failure, "nothing was changed; "+scratch.Hint, "%w", err)
+	}
+	return nil
 }
 
 // Err returns the error of a failed Spill.
@@ -86,9 +87,8 @@ func (s *Spool) Close() {
 }
 
 // WriteState writes a state as a backup. Its values may be in a Spool, or in other loose files.
-func WriteState(w io.Writer, h snapshot.Header, state io.WriterTo) (err error) {
-	defer packs.Catch(&err)
-	_, err = snapshot.Write(w, h, state)
+func WriteState(w io.Writer, h snapshot.Header, state io.WriterTo) error {
+	_, err := snapshot.Write(w, h, state)
 	return err
 }
 

@@ -19,9 +19,13 @@ type Recovery struct {
 	Configuration *paxos.Configuration `json:"configuration"`
 	// Remaining are the acceptors that still have a whole disk of it.
 	Remaining []paxos.NodeID `json:"remaining"`
-	// Source is the learner that has applied most, and Applied the first slot that it has not.
+	// Source is the learner or file with the newest state, and Applied the first slot that it has not.
 	Source  paxos.NodeID `json:"source"`
 	Applied paxos.Slot   `json:"applied"`
+	// Last is the last slot of the result. Sources says what each source has, and Warnings what the result lacks.
+	Last     paxos.Slot `json:"last_slot"`
+	Sources  []string   `json:"sources"`
+	Warnings []string   `json:"warnings,omitempty"`
 	// Acceptors and Learners are those of the new cluster.
 	Acceptors []paxos.NodeID `json:"acceptors"`
 	Learners  []paxos.NodeID `json:"learners"`
@@ -31,18 +35,27 @@ type Recovery struct {
 	Nodes map[paxos.NodeID]*Survivor `json:"-"` // the nodes that answer
 }
 
+// Survivor is a node that answers.
 type Survivor struct {
 	diagnose.NodeStatus
-	State struct {
-		Standing      paxos.Standing       `json:"standing"`
-		Store         paxos.StoreID        `json:"store"`
-		Applied       paxos.Slot           `json:"applied_watermark"`
-		CaughtUp      bool                 `json:"caught_up"`
-		Lost          paxos.Slot           `json:"damaged_state"`
-		Configuration *paxos.Configuration `json:"configuration"`
-		Seen          []client.Seen        `json:"acceptors"`
-		Clones        []paxos.Clone        `json:"clones"`
-	}
+	State NodeState
+}
+
+// NodeState is what a recovery reads of an acceptor's or a learner's health.
+type NodeState struct {
+	Damaged       bool                 `json:"damaged"`
+	LacksValue    bool                 `json:"lacks_value"`
+	Chosen        paxos.Slot           `json:"chosen_watermark"`
+	Floor         paxos.Slot           `json:"floor"`
+	History       *paxos.History       `json:"history"`
+	Standing      paxos.Standing       `json:"standing"`
+	Store         paxos.StoreID        `json:"store"`
+	Applied       paxos.Slot           `json:"applied_watermark"`
+	CaughtUp      bool                 `json:"caught_up"`
+	Lost          paxos.Slot           `json:"damaged_state"`
+	Configuration *paxos.Configuration `json:"configuration"`
+	Seen          []client.Seen        `json:"acceptors"`
+	Clones        []paxos.Clone        `json:"clones"`
 }
 
 const unchanged = "nothing was changed; "
@@ -58,19 +71,16 @@ func NewRecovery(nodes []diagnose.NodeStatus, heard []client.SeenDisk, acceptors
 			p.Nodes[n.ID] = s
 		}
 	}
-	for _, id := range without {
-		if !isKnown(nodes, id) {
-			return nil, exit.Usagef("--without: there is no known node %s", id)
-		}
-	}
 	if err := p.findCluster(); err != nil {
 		return nil, err
 	}
 	if err := p.refuseWorking(nodes, heard); err != nil {
 		return nil, err
 	}
-	if err := p.refuseDamaged(); err != nil {
-		return nil, err
+	for _, id := range without {
+		if !isKnown(nodes, id) {
+			return nil, exit.Usagef("--without: there is no known node %s", id)
+		}
 	}
 	if err := p.chooseLearners(nodes, without); err != nil {
 		return nil, err
@@ -149,10 +159,10 @@ func (p *Recovery) findCluster() error {
 	return nil
 }
 
-// refuseWorking fails while enough disks answer any node to elect a leader.
+// refuseWorking fails while enough disks answer any node to elect a leader, and a learner can follow it.
 func (p *Recovery) refuseWorking(nodes []diagnose.NodeStatus, heard []client.SeenDisk) error {
 	c := p.Configuration
-	if c == nil {
+	if c == nil || p.learnersAreStuck() {
 		return nil
 	}
 	votes := func(disk paxos.StoreOf) bool {
@@ -183,17 +193,17 @@ func (p *Recovery) refuseWorking(nodes []diagnose.NodeStatus, heard []client.See
 	return nil
 }
 
-// refuseDamaged fails if the newest state is one that its learner cannot load. Most of it can still be saved.
-func (p *Recovery) refuseDamaged() error {
-	for _, s := range p.WithRole(paxos.LearnerRole) {
-		if s.State.Lost > 0 && s.State.Lost >= p.Applied {
-			return exit.Errorf(exit.Conflict,
-				unchanged+"put back the file that its log names and restart it, or use paxosctl restore, or accept "+
-					"losing the writes that only it has: --without "+string(s.ID),
-				"%s has the newest state, of slot %d, but a file of it is damaged or missing", s.ID, s.State.Lost)
-		}
+// learnersAreStuck reports whether no learner can go on, however many acceptors vote: each waits for a lost value, or
+// has no readable state from which the remaining log continues.
+func (p *Recovery) learnersAreStuck() bool {
+	floor := paxos.Slot(0)
+	for _, id := range p.Remaining {
+		floor = max(floor, p.Nodes[id].State.Floor)
 	}
-	return nil
+	learners := p.WithRole(paxos.LearnerRole)
+	return !slices.ContainsFunc(learners, func(s *Survivor) bool {
+		return !s.State.LacksValue && s.State.Applied >= floor
+	})
 }
 
 // chooseLearners picks the configured learners, and sets Doubt if they may lack an acknowledged write.

@@ -16,6 +16,8 @@ import (
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
 	"paxos/internal/ctl/keyfile"
+	"paxos/internal/disk/scratch"
+	"paxos/internal/disk/wal"
 	"paxos/internal/frontend/consul"
 	"paxos/kv"
 	"paxos/paxos"
@@ -90,12 +92,11 @@ func (f *importCmd) openInput(ctx context.Context, path string) (file *os.File, 
 
 // spool copies a stream to a file. It parses while copying, so that /dev/zero does not fill the disk.
 func spool(in io.Reader, format keyfile.Format) (*os.File, func(), error) {
-	f, err := os.CreateTemp("", "paxosctl-import-*")
+	f, err := scratch.Create(0)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, exit.Errorf(exit.Failure, "name a file, or "+scratch.Hint, "%w", err)
 	}
-	_ = os.Remove(f.Name()) // where that is possible, nothing is left by a kill
-	leave := func() { _ = f.Close(); _ = os.Remove(f.Name()) }
+	leave := func() { _ = f.Close() }
 	keys, err := keyfile.NewReader(io.TeeReader(in, f), format)
 	for err == nil {
 		_, err = keys.Next()
@@ -106,6 +107,9 @@ func spool(in io.Reader, format keyfile.Format) (*os.File, func(), error) {
 	leave()
 	if _, wrong := errors.AsType[*keyfile.Error](err); wrong {
 		return nil, nil, cannotImport(err)
+	}
+	if wal.NoSpace(err) {
+		return nil, nil, exit.Errorf(exit.Failure, "name a file, or "+scratch.Hint, "%w", err)
 	}
 	return nil, nil, exit.Errorf(exit.Usage, "nothing was changed", "%w", err)
 }

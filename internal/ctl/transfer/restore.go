@@ -17,7 +17,6 @@ import (
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
 	"paxos/internal/ctl/keyfile"
-	"paxos/internal/disk/packs"
 	"paxos/internal/store/catalog"
 	"paxos/kv"
 	"paxos/paxos"
@@ -203,7 +202,7 @@ func valueOf(state *kv.View, key string) string {
 // ofBackup loads one value at a time.
 func ofBackup(state *kv.View, keys []kv.KeyValue) keySource {
 	load := func(key string) (_ keyfile.Entry, err error) {
-		defer packs.Catch(&err)
+		defer kv.Catch(&err)
 		return keyfile.Entry{Key: key, Value: valueOf(state, key)}, nil
 	}
 	return func(*importPlan) iter.Seq2[keyfile.Entry, error] {

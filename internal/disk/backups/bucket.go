@@ -19,6 +19,8 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 	"gopkg.in/ini.v1"
+
+	"paxos/internal/disk/scratch"
 )
 
 // S3 says where S3 is. What is empty comes from the environment, as with AWS's own
@@ -122,7 +124,13 @@ func secretsOfProfile(text []byte, file, profile string) (found credentials.Valu
 func (b *bucket) key(name string) string { return path.Join(b.prefix, name) }
 
 // aside implements Place.
-func (b *bucket) aside() (string, error) { return os.TempDir(), nil }
+func (b *bucket) aside() (string, error) {
+	dir, err := scratch.Dir(0)
+	if err != nil {
+		return "", fmt.Errorf("%w; %s", err, scratch.Hint)
+	}
+	return dir, nil
+}
 
 // put implements Place: an upload has no name before it is whole.
 func (b *bucket) put(ctx context.Context, name string, d *Draft) error {

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"runtime/debug"
+	"syscall"
 	"time"
 
 	"go.etcd.io/bbolt"
@@ -79,7 +80,11 @@ func (r *reader) open() (_ *Database, err error) {
 	if err != nil {
 		return nil, err
 	}
-	db, err := bbolt.Open(r.file.Name(), 0, &bbolt.Options{ReadOnly: true, Timeout: lockTimeout})
+	duplicate := func(name string, _ int, _ os.FileMode) (*os.File, error) { // the file may have no name any more
+		descriptor, err := syscall.Dup(int(r.file.Fd()))
+		return os.NewFile(uintptr(descriptor), name), err
+	}
+	db, err := bbolt.Open(r.file.Name(), 0, &bbolt.Options{ReadOnly: true, Timeout: lockTimeout, OpenFile: duplicate})
 	if err != nil {
 		return nil, openError(err, info.Size())
 	}

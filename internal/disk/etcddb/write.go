@@ -7,13 +7,13 @@ import (
 	"errors"
 	"io"
 	"os"
-	"path/filepath"
 
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
 	"google.golang.org/protobuf/proto"
 
+	"paxos/internal/disk/scratch"
 	"paxos/kv"
 )
 
@@ -38,13 +38,18 @@ type Writer struct {
 	newest    kv.Revision // of the changes
 }
 
-// Create begins a database in an empty directory. Its files are never synced.
-func Create(dir string) (*Writer, error) {
-	remainder, err := os.CreateTemp(dir, "remainder")
+// Create begins a database of about the given size in temporary files (see package scratch).
+func Create(size int64) (*Writer, error) {
+	file, err := scratch.Create(size)
 	if err != nil {
 		return nil, err
 	}
-	db, err := bbolt.Open(filepath.Join(dir, "db"), 0o600, &bbolt.Options{NoSync: true, NoGrowSync: true})
+	remainder, err := scratch.Create(0)
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	open := func(string, int, os.FileMode) (*os.File, error) { return file, nil }
+	db, err := bbolt.Open(file.Name(), 0o600, &bbolt.Options{NoSync: true, NoGrowSync: true, OpenFile: open})
 	if err != nil {
 		return nil, errors.Join(err, remainder.Close())
 	}

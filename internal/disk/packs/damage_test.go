@@ -4,7 +4,6 @@ import (
 	"slices"
 	"testing"
 
-	"paxos/internal/disk/wal/memfs"
 	"paxos/test/support/testutil"
 )
 
@@ -40,16 +39,15 @@ func TestScanFindsDamageAndATwinRepairsIt(t *testing.T) {
 	}
 }
 
-func TestDamageToAllCopiesEndsTheProcessAndKeepsTheFiles(t *testing.T) {
+func TestLostHeadsKeepTheFilesUntilANewerRoot(t *testing.T) {
 	for name, harm := range harms {
+		if name == "a flipped value" {
+			continue
+		}
 		l := filled(t, 40)
 		early := filled(t, 3).View()
 		harm(l, l.files(".pack")[1])
 		harm(l, l.files(".twin")[1])
-		if l.start(); l.found.State != nil && !l.dies(func() { encode(l.View()) }) {
-			t.Fatalf("%s was read", name)
-		}
-		l.disk.Crash(memfs.Lose)
 		before := l.disk.Files()
 		if l.start(); l.found.State != nil || l.found.Kept.Slot != 0 || len(l.found.Damaged) != 2 {
 			t.Fatalf("%s: %+v", name, l.found)
@@ -74,5 +72,40 @@ func TestPreviousRootReplacesADamagedOne(t *testing.T) {
 	if l.start(); l.found.Kept.Slot != saved.Previous || l.found.Kept.Previous != 0 {
 		t.Fatalf("%+v", l.found)
 	}
+	l.wantState()
+}
+
+// damagePack flips the first value in both copies of a pack, and restarts the learner with these peers.
+func (l *learner) damagePack(index int, peers ...*learner) {
+	l.flip(l.files(".pack")[index], 5)
+	l.flip(l.files(".twin")[index], 5)
+	l.peers = append([]*learner{}, peers...)
+	l.start()
+}
+
+func TestDamagedValueIsRepairedFromAPeer(t *testing.T) {
+	l := filled(t, 40)
+	l.damagePack(1, replayed(l, 2))
+	if l.wantState(); l.shelf.Stats().Repairs != 1 {
+		t.Fatalf("%+v", l.shelf.Stats())
+	}
+	l.save()
+	l.peers = nil
+	l.start()
+	l.wantState()
+}
+
+func TestLostValueFailsOnlyItsOwnReads(t *testing.T) {
+	l := filled(t, 40)
+	peer := replayed(l, 2)
+	l.damagePack(1)
+	for range 2 { // saves and restarts keep all the rest
+		if !l.lacksValue() || len(l.shelf.Lost()) != 1 {
+			t.Fatalf("lost: %v", l.shelf.Lost())
+		}
+		l.save()
+		l.start()
+	}
+	l.peers = append(l.peers, peer)
 	l.wantState()
 }

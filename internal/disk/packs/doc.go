@@ -27,7 +27,7 @@
 //
 //	ID-NUMBER.pack      ID is drawn at each start, so no name is used for two contents
 //	ID-NUMBER.twin      a second copy, in a cluster of fewer than three learners
-//	ID-NUMBER.unsound   empty; says that a read failed, so the next start verifies this pack's values
+//	ID-NUMBER.unsound   empty; says that the pack has a damaged value, so that the next start tries to repair it
 //	ID-NUMBER.twin.tmp  being written
 //	ID-NUMBER.part      from another learner, whose root is not complete here yet; survives a restart
 //
@@ -37,4 +37,9 @@
 // a save copies its kept changes to a new pack, and it retires. Its files are removed when neither root names it, and a
 // walk over the whole state has found that nothing needs it. Older views can still read it, because it stays open until
 // Go's collector finds it unreachable.
+//
+// # Damage
+//
+// A value that fails its hash is read from the twin, or fetched from another learner (repair.go). The next save writes
+// it to a new pack. A value that nobody has stays in its old pack, and only reads of that value fail.
 package packs

@@ -3,6 +3,7 @@ package packs
 import (
 	"container/heap"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"io/fs"
 	"slices"
@@ -13,7 +14,7 @@ import (
 	"paxos/kv"
 )
 
-// Load implements snapshot.Shelf. It reads the heads of all packs, but values only where a read has failed before.
+// Load implements snapshot.Shelf. It reads the heads of all packs, and no value.
 func (s *Shelf) Load(files []snapshot.File, body io.Reader) (snapshot.Root, error) {
 	r, err := s.loadRoot(files, body)
 	if err != nil {
@@ -148,16 +149,10 @@ func (l *loader) load(f snapshot.File) (*pack, error) {
 	if err := p.decodeHeads(l.buffer, kept); err != nil {
 		return nil, asDamage(l.shelf.path(f.Name), p.headsAt, err)
 	}
-	if !l.exists(p.stem + unsoundSuffix) {
-		return p, nil
+	if l.exists(p.stem + unsoundSuffix) {
+		p.noteFlaw(fmt.Errorf("%s had a damaged value before this start", l.shelf.path(f.Name)))
 	}
-	for _, c := range p.changes {
-		if c != nil && err == nil {
-			err = l.read(p, int64(c.Location().Offset), int64(c.Head().Size), c.Location().Hash)
-		}
-	}
-	p.flawed.Store(true) // even if it reads well now
-	return p, err
+	return p, nil
 }
 
 // open opens the copies of a pack.

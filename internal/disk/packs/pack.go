@@ -24,7 +24,7 @@ const (
 	bufferBytes   = 256 << 10
 )
 
-// pack is an open pack. It implements kv.Pack.
+// pack is an open pack. It implements kv.Pack and kv.Repairer.
 type pack struct {
 	shelf  *Shelf
 	stem   string                       // its name without a suffix
@@ -53,10 +53,14 @@ func (p *pack) diskBytes() int64 { return p.size * int64(len(p.files())) }
 
 // Load implements kv.Pack.
 func (p *pack) Load(at *kv.Location, size int) string {
+	if p.flawed.Load() { // a bad sector can take seconds to fail
+		if value := p.shelf.repairs.value(at); value != "" {
+			return value
+		}
+	}
 	b := make([]byte, size)
-	if err := p.read(b, int64(at.Offset), at.Hash); err != nil {
-		p.shelf.opts.Fatal(errors.Join(err, p.markUnsound()))
-		select {} // a caller must never get a wrong value, nor a panic that it might recover from
+	if p.read(b, int64(at.Offset), at.Hash) != nil {
+		return ""
 	}
 	return unsafe.String(unsafe.SliceData(b), size) // #nosec G103 -- b is not used again
 }
@@ -106,7 +110,7 @@ func (p *pack) noteFlaw(err error) {
 	}
 }
 
-// markUnsound makes the next start verify the values. It would otherwise accept the root, and fail at the same read.
+// markUnsound makes the next start take the pack for flawed. It would otherwise forget the damage until a scan.
 func (p *pack) markUnsound() error {
 	opts := &p.shelf.opts
 	f, err := opts.FS.Create(p.path(unsoundSuffix))
@@ -118,34 +122,47 @@ func (p *pack) markUnsound() error {
 	return cmp.Or(err, opts.FS.SyncDir(opts.Dir))
 }
 
-// verify reads one synced copy from the disk, and checks the heads and the kept values. at returns their locations.
+// verify reads one synced copy from the disk, and checks the heads and the kept values. at returns their locations, or
+// nil for a value that is not to be checked.
 func (p *pack) verify(f packedFile, at func(index int) *kv.Location, pause func() error) error {
+	damaged, err := p.findDamage(f, at, pause)
+	if err == nil && len(damaged) > 0 {
+		return asDamage(f.path, int64(at(damaged[0]).Offset), errHash)
+	}
+	return err
+}
+
+// findDamage is like verify, but returns the indexes of the values that do not match their hashes.
+func (p *pack) findDamage(f packedFile, at func(int) *kv.Location, pause func() error) (damaged []int, _ error) {
 	if err := wal.Forget(f.File); err != nil {
-		return err
+		return nil, err
 	}
 	in := bufio.NewReaderSize(pausingReader{io.NewSectionReader(f, 0, p.size), pause}, int(min(p.size, bufferBytes)))
 	var b []byte
 	var next int64
-	check := func(offset, size int64, hash uint64) error {
+	read := func(offset, size int64) error {
 		b = slices.Grow(b[:0], int(size))[:size]
 		_, err := in.Discard(int(offset - next))
 		if next = offset + size; err == nil {
 			_, err = io.ReadFull(in, b)
 		}
-		if err = cmp.Or(err, checkHash(b, hash)); err != nil {
-			return asDamage(f.path, offset, err)
-		}
-		return nil
+		return asDamage(f.path, offset, err)
 	}
 	for i, c := range p.changes {
-		if c == nil {
+		if c == nil || at(i) == nil {
 			continue
 		}
-		if err := check(int64(at(i).Offset), int64(c.Head().Size), at(i).Hash); err != nil {
-			return err
+		if err := read(int64(at(i).Offset), int64(c.Head().Size)); err != nil {
+			return nil, err
+		}
+		if checkHash(b, at(i).Hash) != nil {
+			damaged = append(damaged, i)
 		}
 	}
-	return check(p.headsAt, p.size-p.headsAt, p.headsHash)
+	if err := read(p.headsAt, p.size-p.headsAt); err != nil {
+		return nil, err
+	}
+	return damaged, asDamage(f.path, p.headsAt, checkHash(b, p.headsHash))
 }
 
 // locationOf returns the location of a kept change that has moved to this pack.

@@ -58,15 +58,20 @@ func (s *Shelf) walk(view *kv.View) *plan {
 			p.unsaved = append(p.unsaved, c)
 			continue
 		}
-		part := p.shares[pack]
-		if part == nil {
-			part = &share{kept: newBitset(pack.count)}
-			p.shares[pack] = part
-		}
-		part.kept.set(index)
-		part.weight += weight(c)
+		p.keep(pack, index, c)
 	}
 	return p
+}
+
+// keep adds a change to the share of its pack.
+func (p *plan) keep(pack *pack, index uint32, c *kv.Change) {
+	part := p.shares[pack]
+	if part == nil {
+		part = &share{kept: newBitset(pack.count)}
+		p.shares[pack] = part
+	}
+	part.kept.set(index)
+	part.weight += weight(c)
 }
 
 var errBooks = errors.New("the record of which values are kept is wrong, which is a bug; no pack was removed")

@@ -202,7 +202,7 @@ func loadValues(disk *memfs.Disk, payload *bytes.Buffer) (all []string, _ error)
 	if err != nil {
 		return nil, err
 	}
-	root, err := packs.New(packs.Options{FS: disk, Dir: dir, Fatal: func(err error) { panic(err) }}).Load(files, body)
+	root, err := packs.New(packs.Options{FS: disk, Dir: dir}).Load(files, body)
 	if err != nil {
 		return nil, err
 	}

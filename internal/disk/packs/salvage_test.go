@@ -15,12 +15,10 @@ import (
 )
 
 // salvage returns the encoded state of the first learner's newest root.
-func salvage(t *testing.T, learners ...*learner) (state []byte, err error) {
-	defer packs.Catch(&err)
-	copies := map[string][]*packs.Loose{}
-	s := packs.Salvage{Copies: func(stem string) []*packs.Loose { return copies[stem] },
-		Progress: func(int) error { return nil }}
+func salvage(t *testing.T, learners ...*learner) ([]byte, error) {
+	all := packs.Salvage{}
 	var wanted []byte
+	var own, every []snapshot.File
 	for _, l := range learners {
 		open := func(name string) *bytes.Reader {
 			b, err := l.disk.Content(name)
@@ -28,25 +26,32 @@ func salvage(t *testing.T, learners ...*learner) (state []byte, err error) {
 			return bytes.NewReader(b)
 		}
 		for _, name := range l.files(".pack") {
-			copies[strings.TrimSuffix(path.Base(name), ".pack")] = []*packs.Loose{{File: open(name), Name: name}}
+			all[strings.TrimSuffix(path.Base(name), ".pack")] = []*packs.Loose{{File: open(name)}}
 		}
 		root := slices.Max(l.files(".root"))
 		_, err := snapshot.InspectRoot(open(root), root, func(files []snapshot.File, r io.Reader) error {
 			body, err := io.ReadAll(r)
-			if wanted == nil || bytes.Equal(body, wanted) {
-				wanted, s.Own = body, append(s.Own, files...)
-			} else {
-				s.Others = append(s.Others, files...)
+			if every = append(every, files...); wanted == nil || bytes.Equal(body, wanted) {
+				wanted, own = body, append(own, files...)
 			}
 			return err
 		})
 		testutil.Must(t, err)
 	}
-	view, err := s.State(bytes.NewReader(wanted))
+	view, err := all.Keys(own, bytes.NewReader(wanted))
 	if err != nil {
 		return nil, err
 	}
-	return encode(view), nil
+	for c := range view.Changes() {
+		for _, f := range every {
+			for _, at := range all.Values(f, func(h kv.Head) bool { return h == c.Head() }) {
+				c.Move(at)
+			}
+		}
+	}
+	var state bytes.Buffer
+	_, err = view.WriteTo(&state)
+	return state.Bytes(), err
 }
 
 func TestSalvageTakesEachValueFromAnIntactCopy(t *testing.T) {
@@ -67,7 +72,7 @@ func TestSalvageTakesEachValueFromAnIntactCopy(t *testing.T) {
 	check("no damage", "", a)
 	a.flip(a.files(".pack")[0], 0)
 	b.flip(b.files(".pack")[0], 150)
-	check("a lost value", `damaged in all copies: 1, such as that of "k0"`, a)
+	check("a lost value", `the value of "k0"`, a)
 	check("two damaged learners", "", a, b)
 	a.flip(a.files(".pack")[1], -1)
 	check("lost heads", "missing or damaged: 1", a)

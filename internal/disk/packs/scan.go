@@ -12,11 +12,26 @@ import (
 // when the other copies might be damaged too.
 const scanPeriod = 24 * time.Hour
 
+// urgentInterval is the pause between scans that should not wait for their day.
+const urgentInterval = time.Second / 10
+
+// urgentScans is a round of scans that a flaw has called for, because damage seldom comes alone.
+type urgentScans struct {
+	flaws int64 // of the shelf, when the round began
+	left  int   // packs
+}
+
 // ScanInterval implements snapshot.Shelf.
 func (s *Shelf) ScanInterval() time.Duration {
+	if flaws := s.flaws.Load(); flaws != s.urgent.flaws {
+		s.urgent = urgentScans{flaws, len(s.saved.shares)}
+	}
+	if s.urgent.left > 0 {
+		return urgentInterval
+	}
 	for p := range s.saved.shares {
 		if s.hasNeedlessTwin(p) {
-			return time.Second / 10
+			return urgentInterval
 		}
 	}
 	return min(time.Hour, scanPeriod/time.Duration(1+len(s.saved.shares)))
@@ -26,7 +41,7 @@ func (s *Shelf) ScanInterval() time.Duration {
 // pack that is found intact loses its twin if the cluster has grown to LearnersWithoutTwins.
 func (s *Shelf) Scan(pause snapshot.Pause) error {
 	p := s.nextToScan()
-	if p == nil {
+	if s.urgent.left--; p == nil {
 		return nil
 	}
 	defer s.count()

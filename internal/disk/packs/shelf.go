@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"maps"
 	"math"
 	"path/filepath"
@@ -31,13 +32,14 @@ type Options struct {
 	PackBytes int64
 	// Room, if not nil, returns how many more bytes may be written to the disk.
 	Room func() (int64, error)
-	// Warn, if not nil, is told once of each pack with a damaged copy.
+	// Warn, if not nil, is told once of each pack with a damaged copy, and of each value that cannot be repaired.
 	Warn func(error)
-	// Fatal is called when no copy has a value, by the goroutine that reads it. It must end the process.
-	Fatal func(error)
+	// Copies returns what other learners have for a damaged value. Any goroutine may call it, and it may wait. If it
+	// is nil, only twins repair values, and a damaged pack is neither sent nor taken.
+	Copies func(kv.Head) iter.Seq[string]
 }
 
-// Shelf is the packs of one learner. It implements snapshot.Shelf. Any goroutine may call Import and Stats.
+// Shelf is the packs of one learner. It implements snapshot.Shelf. Any goroutine may call Import, Lost and Stats.
 type Shelf struct {
 	opts Options
 
@@ -51,12 +53,14 @@ type Shelf struct {
 	pressure     pressure               // at the last save
 	scanned      string                 // the stem of the pack that was scanned last
 	dayHasPassed bool                   // all packs were scanned since the last walk
+	urgent       urgentScans
 
 	mu       sync.Mutex
 	number   uint64          // of the last new pack
 	reserved map[string]bool // the stems of new packs that no root names yet
 	stats    Stats
 
+	repairs repairs
 	flaws   atomic.Int64
 	removed atomic.Int64
 	untidy  atomic.Bool
@@ -75,7 +79,7 @@ func New(opts Options) *Shelf {
 		opts.Warn = func(error) {}
 	}
 	return &Shelf{opts: opts, saved: &plan{}, retired: map[string]retiredPack{}, reserved: map[string]bool{},
-		pressure: roomy}
+		pressure: roomy, repairs: repairs{all: map[*kv.Location]repair{}}}
 }
 
 func (s *Shelf) path(name string) string { return filepath.Join(s.opts.Dir, name) }
@@ -144,6 +148,8 @@ type Stats struct {
 	KeptBytes int64 // about those of its changes, once
 	DiskBytes int64 // of all packs and twins
 	Flaws     int64 // packs that were found damaged since the start
+	Repairs   int64 // values that were repaired since the start
+	Lost      int   // values that could not be repaired
 	Files     int64 // about how many are open
 	Removed   int64 // files that were removed since the start
 	Short     bool  // room was short at the last save
@@ -157,6 +163,9 @@ func (s *Shelf) Stats() Stats {
 	defer s.mu.Unlock()
 	stats := s.stats
 	stats.Flaws, stats.Removed, stats.Untidy = s.flaws.Load(), s.removed.Load(), s.untidy.Load()
+	s.repairs.mu.Lock()
+	defer s.repairs.mu.Unlock()
+	stats.Repairs, stats.Lost = s.repairs.count, s.repairs.lost
 	return stats
 }
 

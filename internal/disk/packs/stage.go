@@ -68,7 +68,7 @@ func (s *Shelf) Stage(state paxos.State, pause snapshot.Pause) (snapshot.Root, e
 func (r *root) write(lists ...[]*kv.Change) error {
 	for _, list := range lists {
 		for _, c := range list {
-			if err := r.batch.add(c); err != nil {
+			if err := r.add(c); err != nil {
 				return err
 			}
 		}
@@ -86,9 +86,28 @@ func (r *root) write(lists ...[]*kv.Change) error {
 		}
 		r.shares[p.pack] = part
 	}
+	for _, p := range r.packs() {
+		if !p.flawed.Load() {
+			continue
+		}
+		if err := p.markUnsound(); err != nil {
+			return err
+		}
+	}
 	failpoint.Hit("pack-before-dir-sync")
 	opts := &r.batch.shelf.opts
 	return opts.FS.SyncDir(opts.Dir)
+}
+
+// add writes a change to a new pack. If its value cannot be repaired, it stays in its pack: the disk may have failed
+// only for a moment, and a person may make sense of the damaged bytes.
+func (r *root) add(c *kv.Change) error {
+	value, missing := c.Read()
+	if home, index := r.batch.shelf.home(c); missing != nil && home != nil {
+		r.keep(home, index, c)
+		return r.batch.rest()
+	}
+	return r.batch.add(c, value)
 }
 
 // addTwins copies the packs that need a twin and lack it. A learner reports that it holds a new configuration only
@@ -102,7 +121,10 @@ func (r *root) addTwins() error {
 		return err
 	}
 	for _, p := range single {
-		if err := r.batch.addTwin(p, p.locationOf); err != nil {
+		err := r.batch.addTwin(p, p.locationOf)
+		if isDamage(err) && isDamage(p.verify(p.files()[0], p.locationOf, r.batch.rest)) {
+			p.noteFlaw(err) // the next save rewrites the pack, with a twin
+		} else if err != nil {
 			return err
 		}
 	}
@@ -165,6 +187,7 @@ func (r *root) Commit() {
 	}
 	s.saved, s.trail, s.audited, s.copies = r.plan, r.view.Trail(), r.walked, Copies(r.view.Members())
 	s.dayHasPassed = s.dayHasPassed && !r.walked
+	s.forgetRepaired()
 	s.count()
 }
 

@@ -3,9 +3,10 @@ package packs_test
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
-	"runtime"
+	"iter"
 	"slices"
 	"strings"
 	"testing"
@@ -35,8 +36,8 @@ type learner struct {
 	keeper *snapshot.Keeper
 	found  snapshot.Found
 	log    []paxos.Entry
-	fatal  error
-	volume int64 // the size of the disk, or 0 for no bound
+	peers  []*learner // that repair its values
+	volume int64      // the size of the disk, or 0 for no bound
 }
 
 // newLearner returns a learner with an open session, whose values are still in memory.
@@ -55,7 +56,7 @@ func (l *learner) start() {
 	l.t.Helper()
 	l.id++
 	l.shelf = packs.New(packs.Options{FS: l.disk, Dir: dir, ID: l.id, PackBytes: packBytes, Room: l.room,
-		Fatal: func(err error) { l.fatal = err; runtime.Goexit() }})
+		Copies: l.copies()})
 	var err error
 	l.keeper, l.found, err = snapshot.Open(snapshot.Options{FS: l.disk, Dir: dir, Cluster: cluster,
 		Decode: kv.ReadState, Shelf: l.shelf, Sizes: snapshot.Sizes{Chunk: 512}})
@@ -138,13 +139,25 @@ func (l *learner) flip(name string, offset int) {
 	testutil.Must(l.t, err, f.Sync(), f.Close())
 }
 
-// dies reports whether f calls Options.Fatal.
-func (l *learner) dies(f func()) bool {
-	l.fatal = nil
-	done := make(chan struct{})
-	go func() { defer close(done); f() }()
-	<-done
-	return l.fatal != nil
+// copies returns nil for a learner without peers.
+func (l *learner) copies() func(kv.Head) iter.Seq[string] {
+	if l.peers == nil {
+		return nil
+	}
+	return func(h kv.Head) iter.Seq[string] {
+		return func(yield func(string) bool) {
+			more := yield(strings.Repeat("?", int(h.Size))) // the first answer is wrong
+			for _, peer := range l.peers {
+				more = more && yield(peer.View().CopyOf(h.Key, h.Mod, h.Hash))
+			}
+		}
+	}
+}
+
+// lacksValue reads all values, and reports whether one cannot be repaired.
+func (l *learner) lacksValue() bool {
+	_, err := l.View().WriteTo(io.Discard)
+	return errors.Is(err, paxos.ErrMissingValue)
 }
 
 func encode(state io.WriterTo) []byte {
@@ -161,9 +174,8 @@ func (l *learner) wantState() {
 		_, err := model.Apply(entry)
 		testutil.Must(l.t, err)
 	}
-	var got []byte
-	if l.dies(func() { got = encode(l.View()) }) || !bytes.Equal(got, encode(model.View())) {
-		l.t.Fatalf("the state of slot %d is wrong (%v)", l.Applied()-1, l.fatal)
+	if !bytes.Equal(encode(l.View()), encode(model.View())) {
+		l.t.Fatalf("the state of slot %d is wrong", l.Applied()-1)
 	}
 	if l.Sizes() != model.Sizes() {
 		l.t.Fatalf("the sizes are %+v, not %+v", l.Sizes(), model.Sizes())

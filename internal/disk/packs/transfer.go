@@ -27,12 +27,15 @@ type transfer struct {
 	// verified has the packs that are ready for Load, by stem. It outlasts a change of the root, because a source
 	// under writes has a newer root long before a large state is verified.
 	verified map[string]verifiedPack
+	// repeated is the last part that was damaged. Values that are damaged a second time are so at the source.
+	repeated string
 }
 
 type verifiedPack struct {
 	suffix     string // of the intact copy
 	kept       bitset // the values that were verified
 	brokenTwin bool
+	hasHoles   bool // no learner has some of the values
 }
 
 // NewTransfer implements snapshot.Shelf.
@@ -65,6 +68,13 @@ func (t *transfer) sizeOf(name string) (size int64, err error) {
 
 // verify reads one copy of a pack from the disk, and checks its heads and the values that f keeps.
 func (t *transfer) verify(f snapshot.File, suffix string, pause snapshot.Pause) error {
+	return t.withPack(f, suffix, func(p *pack, file packedFile) error {
+		return p.verify(file, p.locationOf, func() error { return pause(0) })
+	})
+}
+
+// withPack calls use with one copy of a pack whose heads are intact. The pack has the changes that f keeps.
+func (t *transfer) withPack(f snapshot.File, suffix string, use func(*pack, packedFile) error) error {
 	return t.withFile(stemOf(f.Name)+suffix, func(file packedFile) error {
 		layout, kept, err := readNote(f)
 		if err != nil {
@@ -78,7 +88,7 @@ func (t *transfer) verify(f snapshot.File, suffix string, pause snapshot.Pause) 
 		if err != nil {
 			return asDamage(file.path, p.headsAt, err)
 		}
-		return p.verify(file, p.locationOf, func() error { return pause(0) })
+		return use(p, file)
 	})
 }
 
@@ -88,7 +98,7 @@ func (t *transfer) ReadAt(f snapshot.File, b []byte, offset int64) (err error) {
 	stem := stemOf(f.Name)
 	suffix := t.sending[stem]
 	if delete(t.sending, stem); suffix == "" || offset == 0 {
-		if suffix, err = t.intactCopy(f); err != nil {
+		if suffix, err = t.bestCopy(f); err != nil {
 			return err
 		}
 	}
@@ -103,19 +113,26 @@ func (t *transfer) ReadAt(f snapshot.File, b []byte, offset int64) (err error) {
 	})
 }
 
-// intactCopy returns the suffix of a copy to send. If a copy is damaged, the next save rewrites the pack.
-func (t *transfer) intactCopy(f snapshot.File) (suffix string, err error) {
-	for _, suffix = range []string{snapshot.FileSuffix, snapshot.TwinSuffix} {
+// bestCopy returns the suffix of a copy to send. If a copy is damaged, the next save rewrites the pack. If all are, one
+// with intact heads will do, because the receiver can repair its values.
+func (t *transfer) bestCopy(f snapshot.File) (best string, err error) {
+	for _, suffix := range []string{snapshot.FileSuffix, snapshot.TwinSuffix} {
 		if err = t.verify(f, suffix, func(int64) error { return nil }); !isDamage(err) {
-			break
+			return suffix, err
 		}
 		for p := range t.shelf.saved.shares {
 			if p.stem == stemOf(f.Name) {
 				p.noteFlaw(err)
 			}
 		}
+		if t.shelf.opts.Copies != nil && t.withPack(f, suffix, func(*pack, packedFile) error { return nil }) == nil {
+			best = cmp.Or(best, suffix)
+		}
 	}
-	return suffix, err
+	if best == "" {
+		return "", err
+	}
+	return best, nil
 }
 
 func stemsOf(files []snapshot.File) map[string]bool {
@@ -207,7 +224,7 @@ func (t *transfer) Resume(f snapshot.File, pause snapshot.Pause) (int64, error) 
 	case 0 < size && size < f.Size:
 		return size, nil
 	case size > 0:
-		err = t.finishPart(f, pause)
+		v.hasHoles, err = t.finishPart(f, pause)
 	default:
 		v.suffix = snapshot.FileSuffix
 		if err = t.verify(f, v.suffix, pause); isDamage(err) {
@@ -238,17 +255,23 @@ func (t *transfer) rewriteEnd(name string, size int64) error {
 	})
 }
 
-// finishPart syncs and verifies a pack whose last byte has arrived. It removes a damaged one.
-func (t *transfer) finishPart(f snapshot.File, pause snapshot.Pause) error {
+// finishPart syncs, verifies and repairs a pack whose last byte has arrived. It removes a damaged one.
+func (t *transfer) finishPart(f snapshot.File, pause snapshot.Pause) (hasHoles bool, _ error) {
 	name := stemOf(f.Name) + snapshot.PartSuffix
 	if err := t.withFile(name, packedFile.Sync); err != nil {
+		return false, err
+	}
+	err := t.withPack(f, snapshot.PartSuffix, func(p *pack, file packedFile) (err error) {
+		mayHaveHoles := t.shelf.opts.Copies != nil && t.repeated == name
+		if hasHoles, err = t.shelf.mend(p, file, mayHaveHoles, func() error { return pause(0) }); isDamage(err) {
+			t.repeated = name
+		}
 		return err
-	}
-	err := t.verify(f, snapshot.PartSuffix, pause)
+	})
 	if isDamage(err) {
-		return cmp.Or(t.shelf.remove(name), err)
+		return false, cmp.Or(t.shelf.remove(name), err)
 	}
-	return err
+	return hasHoles, err
 }
 
 // WriteAt implements snapshot.Transfer.
@@ -316,10 +339,15 @@ func (r *fetchedRoot) rename(files []snapshot.File) error {
 				r.added = append(r.added, stem)
 			}
 		}
-		if obsolete = append(obsolete, stem+unsoundSuffix); v.brokenTwin {
+		if v.brokenTwin {
 			obsolete = append(obsolete, twin)
 		}
-		r.transfer.verified[stem] = verifiedPack{suffix: snapshot.FileSuffix, kept: v.kept}
+		if !v.hasHoles {
+			obsolete = append(obsolete, stem+unsoundSuffix)
+		} else if err := (&pack{shelf: s, stem: stem}).markUnsound(); err != nil {
+			return err
+		}
+		r.transfer.verified[stem] = verifiedPack{suffix: snapshot.FileSuffix, kept: v.kept, hasHoles: v.hasHoles}
 	}
 	err = s.opts.FS.SyncDir(s.opts.Dir) // a damaged twin may have the values that the replaced pack lacked
 	for _, name := range obsolete {

@@ -162,7 +162,7 @@ func TestTransferReplacesOnlyTheDamagedPack(t *testing.T) {
 			for _, suffix := range suffixes {
 				harm(d.to, d.to.files(suffix)[1])
 			}
-			d.to.dies(func() { encode(d.to.View()) })
+			d.to.lacksValue()
 			d.to.start()
 			d.from.save()
 			d.packBytes = 0

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"strings"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -30,9 +31,16 @@ type batch struct {
 type newPack struct {
 	*pack
 	locations []*kv.Location // by index
+	holes     map[int]bool   // the indexes of lost values, in whose place the pack has zeros
 }
 
-func (p *newPack) locationOf(index int) *kv.Location { return p.locations[index] }
+// locationOf returns nil for a hole.
+func (p *newPack) locationOf(index int) *kv.Location {
+	if p.holes[index] {
+		return nil
+	}
+	return p.locations[index]
+}
 
 func (p *newPack) move() {
 	for i, c := range p.changes {
@@ -45,7 +53,8 @@ func (b *batch) rest() error { return b.pause(b.written) }
 func (b *batch) last() *newPack { return b.packs[len(b.packs)-1] }
 
 // add appends a change to the last pack, or begins one. Between two calls of finish, changes must come in their order.
-func (b *batch) add(c *kv.Change) error {
+// The value of a lost change is "".
+func (b *batch) add(c *kv.Change, value string) error {
 	if b.out != nil && b.last().weight+weight(c) > b.shelf.opts.PackBytes {
 		if err := b.finish(); err != nil {
 			return err
@@ -60,7 +69,11 @@ func (b *batch) add(c *kv.Change) error {
 	at := &kv.Location{Pack: p.pack, Hash: h.Hash, Offset: uint32(p.headsAt), Index: uint32(p.count)}
 	p.changes, p.locations, b.heads = append(p.changes, c), append(p.locations, at), appendHead(b.heads, &h)
 	p.count, p.headsAt, p.weight = p.count+1, p.headsAt+int64(h.Size), p.weight+weight(c)
-	_, err := b.out.WriteString(c.Value())
+	if len(value) != int(h.Size) {
+		value, p.holes[p.count-1] = strings.Repeat("\x00", int(h.Size)), true
+		p.flawed.Store(true)
+	}
+	_, err := b.out.WriteString(value)
 	return err
 }
 
@@ -68,7 +81,7 @@ func (b *batch) begin() error {
 	s := b.shelf
 	p := &pack{shelf: s, stem: s.reserveStem()}
 	p.setFiles()
-	b.packs = append(b.packs, &newPack{pack: p})
+	b.packs = append(b.packs, &newPack{pack: p, holes: map[int]bool{}})
 	file, err := s.opts.FS.Create(p.path(snapshot.FileSuffix))
 	if err != nil {
 		if errors.Is(err, fs.ErrExist) {
@@ -141,9 +154,6 @@ func (b *batch) addTwin(p *pack, at func(index int) *kv.Location) error {
 			err = step()
 		}
 	}
-	if isDamage(err) { // it may be the source that is damaged
-		err = errors.Join(err, p.markUnsound())
-	}
 	if err != nil {
 		return errors.Join(err, twin.Close(), b.shelf.remove(p.stem+tempSuffix))
 	}
@@ -171,7 +181,7 @@ func (b *batch) discard() (err error) {
 func (s *Shelf) Import(r io.Reader, pause snapshot.Pause) (_ *kv.View, release func() error, err error) {
 	b := &batch{shelf: s, pause: pause}
 	view, err := kv.ReadMoving(r, func(c *kv.Change) error {
-		if err := b.add(c); err != nil {
+		if err := b.add(c, c.Value()); err != nil {
 			return err
 		}
 		c.Move(b.last().locationOf(b.last().count - 1)) // nobody reads the state before its packs are finished

@@ -131,7 +131,7 @@ func (k *Keeper) completeRoot(m paxos.WritePart) ([]paxos.Message, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := k.keepIncoming(keptFile{i.which, info}, root.State()); err != nil {
+	if err := k.keepIncoming(keptFile{which: i.which, root: info}, root.State()); err != nil {
 		if k.incoming != nil { // otherwise the root may have its name
 			err = errors.Join(err, root.Abort())
 		}

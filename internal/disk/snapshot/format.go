@@ -9,6 +9,7 @@ import (
 	"hash/crc32"
 	"strconv"
 	"strings"
+	"time"
 
 	"paxos/paxos"
 )
@@ -130,7 +131,15 @@ type which struct {
 // keptFile is a complete snapshot or root.
 type keptFile struct {
 	which
-	root *rootInfo // nil for a snapshot
+	root  *rootInfo // nil for a snapshot
+	saved time.Time // zero if unknown
+	// incomparable is as in paxos.SnapshotSaved. It is known only of the newest file.
+	incomparable bool
+}
+
+func isIncomparable(state paxos.State) bool {
+	s, ok := state.(interface{ IsComparable() bool })
+	return ok && !s.IsComparable()
 }
 
 func (f keptFile) name() string {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"paxos/internal/base/failpoint"
 	"paxos/internal/disk/wal"
@@ -183,6 +184,7 @@ func (k *Keeper) take(names []string, found *Found) error {
 			found.Damaged = append(found.Damaged, damage.Error())
 			err = k.setAside(names[i], names)
 		} else if err == nil {
+			w.incomparable = isIncomparable(state)
 			k.kept = append(k.kept, w)
 			if state != nil {
 				found.State = state
@@ -206,6 +208,7 @@ func (k *Keeper) look(name string, slot paxos.Slot, decode bool) (w keptFile, st
 	if w.size, err = file.Size(); err != nil {
 		return w, nil, err
 	}
+	w.saved = wal.Modified(file)
 	if err := wal.Forget(file); err != nil { // what counts is on the disk
 		return w, nil, err
 	}
@@ -303,6 +306,7 @@ func (k *Keeper) keep(from string, w keptFile, cluster paxos.ClusterID, renamed 
 	if err := k.opts.FS.SyncDir(k.opts.Dir); err != nil {
 		return err
 	}
+	w.saved = time.Now()
 	k.kept = append([]keptFile{w}, k.kept...)
 	k.unusable = slices.DeleteFunc(k.unusable, func(slot paxos.Slot) bool { return rootName(slot) == w.name() })
 	return nil
@@ -322,7 +326,7 @@ func (k *Keeper) slots() (last, previous paxos.Slot) {
 func (k *Keeper) saved() paxos.SnapshotSaved {
 	var s paxos.SnapshotSaved
 	if s.Slot, s.Previous = k.slots(); s.Slot != 0 {
-		if s.Digest = k.kept[0].digest; k.kept[0].root != nil {
+		if s.Digest, s.Incomparable = k.kept[0].digest, k.kept[0].incomparable; k.kept[0].root != nil {
 			s.Digest = k.kept[0].root.digest
 		}
 	}

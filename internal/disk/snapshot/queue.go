@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"runtime"
@@ -155,6 +156,7 @@ const longestPause = 100 * time.Millisecond
 type Stats struct {
 	Last, Previous paxos.Slot
 	LastBytes      int64         // size of the newest complete snapshot
+	LastSaved      time.Time     // when it was written, or zero if that is unknown
 	DiskBytes      int64         // total size of the snapshots, the shelf and the unfinished transfer
 	LastTook       time.Duration // duration of the last save, including pauses
 	Saved, Taken   int64         // snapshots saved here, and received from other learners, since Open
@@ -166,6 +168,7 @@ type Stats struct {
 
 type counts struct {
 	last, previous, lastBytes, diskBytes, took, saved, taken, partsRead atomic.Int64
+	lastSaved                                                           atomic.Pointer[time.Time]
 	refusedBytes                                                        atomic.Int64
 	noRoom                                                              atomic.Bool
 }
@@ -178,6 +181,7 @@ func (k *Keeper) count() {
 	for n, w := range k.kept {
 		if n == 0 {
 			k.stats.lastBytes.Store(w.size)
+			k.stats.lastSaved.Store(new(w.saved))
 		}
 		size += w.size
 	}
@@ -197,5 +201,6 @@ func (k *Keeper) Stats() Stats {
 		Last: paxos.Slot(s.last.Load()), Previous: paxos.Slot(s.previous.Load()), LastBytes: s.lastBytes.Load(), DiskBytes: s.diskBytes.Load(),
 		LastTook: time.Duration(s.took.Load()), Saved: s.saved.Load(), Taken: s.taken.Load(), PartsRead: s.partsRead.Load(),
 		PartsDropped: k.queue.dropped.Load(), NoRoom: s.noRoom.Load(), RefusedBytes: s.refusedBytes.Load(),
+		LastSaved: *cmp.Or(s.lastSaved.Load(), new(time.Time)),
 	}
 }

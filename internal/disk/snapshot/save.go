@@ -56,6 +56,7 @@ func (k *Keeper) save(m paxos.SaveSnapshot) ([]paxos.Message, error) {
 	}
 	k.stats.noRoom.Store(false)
 	k.stats.refusedBytes.Store(0)
+	w.incomparable = isIncomparable(m.State)
 	failpoint.Hit("snapshot-before-rename")
 	err = k.keep(aside, w, m.Cluster, func() { failpoint.Hit("snapshot-before-dir-sync") })
 	if err != nil {

@@ -267,7 +267,7 @@ func (k *Keeper) complete(m paxos.WritePart) ([]paxos.Message, error) {
 	}
 	state, err := load(i.file, k.path(i.name()), k.opts.Decode)
 	if err == nil {
-		err = k.keepIncoming(keptFile{which: i.which}, state)
+		err = k.keepIncoming(keptFile{which: i.which, incomparable: isIncomparable(state)}, state)
 	}
 	if err != nil {
 		return nil, err

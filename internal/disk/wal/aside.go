@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// AsideSuffix ends the names of files renamed by PutAside. Nothing reads these files, so an operator may delete them.
+// AsideSuffix ends the names of files renamed by PutAside. Only paxosctl recover and restore read these files.
 const AsideSuffix = ".aside"
 
 // PutAside makes a data directory blank without deleting anything. It renames the files with the given endings, then

@@ -92,11 +92,14 @@ func decodeSegmentHeader(b []byte) (h segmentHeader, reason string, newer bool) 
 	case le.Uint32(b[8:]) < formatVersion:
 		return h, "invalid format version 0", false
 	}
-	copy(h.binding.Cluster[:], b[16:])
-	h.binding.Store = paxos.StoreID(le.Uint64(b[32:]))
+	h.binding = bindingOf(b)
 	h.number = le.Uint64(b[40:])
 	h.size = int64(le.Uint64(b[48:]))
 	return h, "", false
+}
+
+func bindingOf(header []byte) Binding {
+	return Binding{Cluster: paxos.ClusterID(header[16:32]), Store: paxos.StoreID(le.Uint64(header[32:]))}
 }
 
 // putTag writes a sector's tag: the low 32 bits of the batch number, then their complement. A byte and its complement

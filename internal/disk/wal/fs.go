@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 )
 
 // FS is the part of a file system that this package needs, so that a simulated disk can replace a real disk. Errors for
@@ -51,6 +52,16 @@ type File interface {
 	// SyncData makes writes durable if they lie within the size that the last Sync made durable. Unlike Sync, it avoids
 	// a write to the file system's own journal, unless the blocks were only reserved.
 	SyncData() error
+}
+
+// Modified returns when a file was last written, or zero if f does not tell.
+func Modified(f File) time.Time {
+	if f, ok := f.(interface{ Stat() (fs.FileInfo, error) }); ok {
+		if info, err := f.Stat(); err == nil {
+			return info.ModTime()
+		}
+	}
+	return time.Time{}
 }
 
 // Forget drops a file's synced content from the page cache, if f supports that, so that later reads come from the disk.

@@ -68,6 +68,8 @@ func statusOf(err error) error {
 		return status.Error(codes.FailedPrecondition, e.Detail+"; "+e.Hint)
 	case kv.FailVersion, store.TooManyLogins: // clients try again only after this code
 		return status.Error(codes.Unavailable, e.Detail)
+	case store.ValueLost:
+		return status.Error(codes.DataLoss, e.Detail)
 	case serve.Internal:
 		return status.Error(codes.Internal, e.Detail)
 	}

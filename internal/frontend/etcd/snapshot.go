@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"io"
-	"os"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
@@ -14,6 +13,7 @@ import (
 
 	"paxos/internal/base/budget"
 	"paxos/internal/disk/etcddb"
+	"paxos/internal/disk/scratch"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 )
@@ -38,14 +38,10 @@ func (s *maintenanceService) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenan
 		return statusOf(err)
 	}
 	defer s.snapshotting.Release(1)
-	dir, err := os.MkdirTemp("", "paxos-snapshot-")
+	limits, _ := s.limits(stream.Context()) // without them the size is unknown
+	db, err := etcddb.Create(int64(limits.DiskUsedBytes))
 	if err != nil {
-		return status.Errorf(codes.FailedPrecondition, "a snapshot needs a temporary file; set TMPDIR: %v", err)
-	}
-	defer os.RemoveAll(dir)
-	db, err := etcddb.Create(dir)
-	if err != nil {
-		return err
+		return status.Errorf(codes.FailedPrecondition, "%v; at the client service, %s", err, scratch.Hint)
 	}
 	if err = statusOf(s.fillSnapshot(stream.Context(), db, call.By, source)); err == nil {
 		err = sendSnapshot(stream, db)

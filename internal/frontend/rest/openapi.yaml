@@ -413,7 +413,7 @@ paths:
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, burnt, compacted, confirmed, disk-full, future-revision, key-reused, late, not-applied, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
+      x-problems: [bad-request, burnt, compacted, confirmed, disk-full, future-revision, key-reused, late, not-applied, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown, value-lost]
   /configured:
     post:
       summary: With Upgrade, a stream of messages; by hand this message is refused
@@ -779,7 +779,7 @@ paths:
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, compacted, future-revision, no-answer, no-learner, no-quorum, no-such-key, not-applied-yet, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated]
+      x-problems: [bad-request, compacted, future-revision, no-answer, no-learner, no-quorum, no-such-key, not-applied-yet, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated, value-lost]
     head:
       summary: As GET, without the body
       x-roles: [learner, client]
@@ -806,7 +806,7 @@ paths:
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, compacted, future-revision, no-answer, no-learner, no-quorum, no-such-key, not-applied-yet, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated]
+      x-problems: [bad-request, compacted, future-revision, no-answer, no-learner, no-quorum, no-such-key, not-applied-yet, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated, value-lost]
     post:
       summary: Many commands in one request, as a list or line by line, each with its own outcome
       x-roles: [client]
@@ -850,7 +850,7 @@ paths:
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, compacted, condition-failed, future-revision, no-answer, no-learner, no-quorum, no-such-key, not-applied-yet, overloaded, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated]
+      x-problems: [bad-request, compacted, condition-failed, future-revision, no-answer, no-learner, no-quorum, no-such-key, not-applied-yet, overloaded, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated, value-lost]
     head:
       summary: As GET, without the body
       x-roles: [learner, client]
@@ -877,7 +877,7 @@ paths:
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, compacted, condition-failed, future-revision, no-answer, no-learner, no-quorum, no-such-key, not-applied-yet, overloaded, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated]
+      x-problems: [bad-request, compacted, condition-failed, future-revision, no-answer, no-learner, no-quorum, no-such-key, not-applied-yet, overloaded, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated, value-lost]
     put:
       summary: Set a key; the body is the value, any bytes
       x-roles: [client]
@@ -1452,7 +1452,7 @@ paths:
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, compacted, no-answer, no-quorum, not-applied-yet, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated]
+      x-problems: [bad-request, compacted, no-answer, no-quorum, not-applied-yet, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated, value-lost]
   /read:
     get:
       summary: The values in log order; or, with key, a key as JSON
@@ -1477,7 +1477,7 @@ paths:
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, compacted, future-revision, no-answer, no-learner, no-quorum, no-such-key, not-applied-yet, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated]
+      x-problems: [bad-request, compacted, future-revision, no-answer, no-learner, no-quorum, no-such-key, not-applied-yet, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated, value-lost]
   /readyz:
     get:
       summary: The node can take its part
@@ -1509,6 +1509,16 @@ paths:
         "200": {$ref: '#/components/responses/object'}
         default: {$ref: '#/components/responses/Problem'}
       x-problems: [bad-request, not-left, stopping, stuck, too-large]
+    put:
+      summary: Give a learner that has left its cluster the state of the recovered one; the body is a backup
+      x-roles: [learner]
+      requestBody: {$ref: '#/components/requestBodies/bytes'}
+      responses:
+        "200":
+          description: "the state is on the learner's disk"
+          content: {application/json: {schema: {$ref: '#/components/schemas/Installed'}}}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, not-blank, not-left, stopping, stuck]
   /refused:
     post:
       summary: The message of this name, by hand; or, with Upgrade, a stream of messages
@@ -1520,6 +1530,15 @@ paths:
         "204": {description: "it was taken, and has no answer"}
         default: {$ref: '#/components/responses/Problem'}
       x-problems: [bad-request, no-answer, not-initialised, stopping, stuck, too-large, wrong-cluster, wrong-configuration, wrong-node, wrong-protocol, wrong-release]
+  /repair:
+    post:
+      summary: A value that is damaged at the learner that asks
+      x-roles: [learner]
+      requestBody: {$ref: '#/components/requestBodies/bytes'}
+      responses:
+        "200": {description: "the value", content: {application/octet-stream: {}}}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, no-such-key, stopping, stuck, too-large]
   /retire:
     post:
       summary: Hand over, and stand for election no more until the next start
@@ -1661,7 +1680,7 @@ paths:
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, burnt, compacted, confirmed, disk-full, duplicate-key, fenced, future-revision, key-reused, late, no-key, no-lease, not-a-list, not-a-number, not-applied, not-done, overflow, permission-denied, result-too-large, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, too-much-work, unauthenticated, unknown, value-too-large]
+      x-problems: [bad-request, burnt, compacted, confirmed, disk-full, duplicate-key, fenced, future-revision, key-reused, late, no-key, no-lease, not-a-list, not-a-number, not-applied, not-done, overflow, permission-denied, result-too-large, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, too-much-work, unauthenticated, unknown, value-lost, value-too-large]
   /slots:
     get:
       summary: The ballots of the votes or of the chosen slots, without values
@@ -1897,7 +1916,7 @@ paths:
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, compacted, no-answer, no-learner, no-quorum, not-applied-yet, overloaded, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated]
+      x-problems: [bad-request, compacted, no-answer, no-learner, no-quorum, not-applied-yet, overloaded, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated, value-lost]
   /witness:
     post:
       summary: What the acceptor has promised and accepted; nodes ask this to judge a message by hand

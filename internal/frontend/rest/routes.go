@@ -36,6 +36,7 @@ func (s *Server) AddRoutes(g routes.Groups) {
 		g.User.GET("/outcome", s.reads.GetOutcome,
 			append([]string{"key", "session", "sequence"}, storeio.ReadParameters...)...)
 		g.User.POST("/query", s.reads.PostQuery, storeio.ReadParameters...)
+		g.Peer.POST("/repair", s.reads.PostRepair)
 	case paxos.ClientRole:
 		storeRoutes(g, s.writes, s.relay, s.getResponses)
 		g.User.GET("/services", s.services.Get, append([]string{"name", "after"}, storeio.ReadParameters...)...)

@@ -54,8 +54,8 @@ type Application interface {
 
 // Shelver is an Application whose large states have files of their own.
 type Shelver interface {
-	// NewShelf is called before NewMachine. room returns how many more bytes the learner may write to dir.
-	NewShelf(dir string, room func() (int64, error), log *logrus.Entry) snapshot.Shelf
+	// NewShelf returns the shelf of a keeper that has these options. It is called before NewMachine.
+	NewShelf(keeper snapshot.Options, log *logrus.Entry) snapshot.Shelf
 }
 
 // Node is one life of a node, as an application sees it.

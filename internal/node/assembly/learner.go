@@ -11,6 +11,7 @@ import (
 
 	"paxos/internal/base/random"
 	"paxos/internal/base/tuning"
+	"paxos/internal/disk/snapshot"
 	"paxos/internal/disk/wal"
 	"paxos/internal/node"
 	"paxos/internal/node/routes"
@@ -43,7 +44,7 @@ func (r *running) makeLearner(ctx context.Context) (none routes.Role, _ error) {
 		Skims: r.Custom, Room: func() (int64, error) { return r.roomIn(dir) },
 	}
 	if a, ok := r.Application.(Shelver); ok {
-		options.Shelf = a.NewShelf(dir, options.Room, r.Log)
+		options.NewShelf = func(o snapshot.Options) snapshot.Shelf { return a.NewShelf(o, r.Log) }
 	}
 	disk, found, err := node.OpenLearnerDisk(r.Disk, dir, options)
 	if err != nil {
@@ -78,6 +79,7 @@ func (r *running) makeLearner(ctx context.Context) (none routes.Role, _ error) {
 		Disk:           r.showDisk,
 		Leave:          r.leave,
 		Join:           r.joinRecovered,
+		Restart:        r.restartRecovered,
 		Machine:        machine,
 		LearnerDisk:    disk,
 		ClusterVersion: r.learner.clusterVersion,
@@ -141,6 +143,22 @@ func (r *running) refuseOthers(ctx context.Context) error {
 		return err
 	case <-ctx.Done():
 		return nil
+	}
+}
+
+// logDisputes logs each difference between the learners' digests that no majority decides at once, until ctx ends.
+func (r *running) logDisputes(ctx context.Context) {
+	var last, now paxos.Slot
+	for ; ; last = now {
+		if r.loop.Await(ctx, func() bool { now = r.role.Learner.Disputed(); return now != last }) != nil {
+			return
+		}
+		if now == 0 {
+			r.Log.Infof("the learners' dispute over slot %d is settled", last)
+		} else {
+			r.Log.Warnf("another learner has a different state at slot %d: start all learners, so that a majority "+
+				"can decide; otherwise those that differ stop", now)
+		}
 	}
 }
 

@@ -111,9 +111,18 @@ func (r *running) joinRecovered(cluster paxos.ClusterID, store paxos.StoreID) {
 	if r.learner != nil {
 		id.Standing = paxos.Member
 	}
+	r.requestRestart(&restart{why: fmt.Sprintf("it joins the recovered cluster %s", cluster), anew: true, identity: id})
+}
+
+// restartRecovered has a learner start again with the state that it has staged.
+func (r *running) restartRecovered(cluster paxos.ClusterID) {
+	r.requestRestart(&restart{why: fmt.Sprintf("it has the state of the recovered cluster %s, and renames its old "+
+		"files to *%s", cluster, wal.AsideSuffix)})
+}
+
+func (r *running) requestRestart(again *restart) {
 	select {
-	case r.restarts <- &restart{why: fmt.Sprintf("it joins the recovered cluster %s", cluster), anew: true,
-		identity: id}:
+	case r.restarts <- again:
 	default: // it is starting anew already; who asked finds that it has not joined
 	}
 }

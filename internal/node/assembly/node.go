@@ -171,6 +171,7 @@ func (r *running) serve(ctx context.Context) error {
 	if r.learner != nil {
 		group.Go(func() error { return r.ofMachineAlone(r.keepSnapshots(loopCtx)) })
 		group.Go(func() error { r.watchSnapshotRoom(groupCtx); return nil })
+		group.Go(func() error { r.logDisputes(groupCtx); return nil })
 		group.Go(func() error { return r.bindDisk(groupCtx) })
 		group.Go(func() error { return r.ofLearnerAlone(r.refuseOthers(groupCtx)) })
 		group.Go(func() error { r.tellTime(groupCtx, server.Clock); return nil })

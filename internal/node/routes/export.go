@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -79,7 +80,7 @@ func (s *Server) getSnapshot(c *gin.Context) error {
 			return err
 		}
 	}
-	return s.writeState(c, func() func(*gin.Context) error {
+	return s.writeState(c, paxos.State.WriteTo, func() func(*gin.Context) error {
 		if why := s.Behind(); s.Learner.Lost() != 0 { // an empty state must not pass for a backup
 			return func(*gin.Context) error { return serve.BehindError(why) }
 		}
@@ -94,8 +95,9 @@ func (s *Server) getSnapshot(c *gin.Context) error {
 }
 
 // getLeftState answers GET /recover: the same of a learner that has left its cluster. Nobody can log in to that one.
+// The state has holes for the values that are lost, because the caller may find them elsewhere.
 func (s *Server) getLeftState(c *gin.Context) error {
-	return s.writeState(c, func() func(*gin.Context) error {
+	return s.writeState(c, writeWithHoles, func() func(*gin.Context) error {
 		left := s.Learner.Left()
 		return func(*gin.Context) error {
 			if left {
@@ -107,8 +109,18 @@ func (s *Server) getLeftState(c *gin.Context) error {
 	})
 }
 
+func writeWithHoles(state paxos.State, w io.Writer) (int64, error) {
+	if state, ok := state.(interface {
+		WriteWithHoles(io.Writer) (int64, error)
+	}); ok {
+		return state.WriteWithHoles(w)
+	}
+	return state.WriteTo(w)
+}
+
 // writeState answers with the state, unless the result of newCheck refuses. It calls newCheck in the loop.
-func (s *Server) writeState(c *gin.Context, newCheck func() func(*gin.Context) error) error {
+func (s *Server) writeState(c *gin.Context, write func(paxos.State, io.Writer) (int64, error),
+	newCheck func() func(*gin.Context) error) error {
 	var check func(*gin.Context) error
 	var view paxos.State
 	var cluster paxos.ClusterID
@@ -125,17 +137,22 @@ func (s *Server) writeState(c *gin.Context, newCheck func() func(*gin.Context) e
 		cluster = s.role.LearnerDisk.Cluster() // no quorum has confirmed it since the start
 	}
 	c.Header("Content-Type", "application/octet-stream")
-	c.Header("Trailer", api.HeaderDigest)
+	c.Header("Trailer", api.HeaderDigest+", "+api.HeaderFailure)
 	c.Header(api.HeaderApplied, strconv.FormatUint(uint64(view.Applied()), 10))
 	c.Header(api.HeaderCluster, cluster.String())
 	c.Status(http.StatusOK)
 	digest := sha256.New()
 	out := bufio.NewWriterSize(c.Writer, httpbase.PartBytes)
-	_, err := view.WriteTo(io.MultiWriter(out, digest))
+	_, err := write(view, io.MultiWriter(out, digest))
 	if err != nil && s.program != nil && !c.Writer.Written() {
 		c.Header("Trailer", "")
 		return httpbase.NewProblem("unavailable", http.StatusServiceUnavailable,
 			fmt.Sprintf("%s cannot write its state: %v", s.Settings.ID, err), "try again, or ask another replica")
+	}
+	if errors.Is(err, paxos.ErrMissingValue) && out.Flush() == nil {
+		c.Writer.Flush()
+		c.Header(api.HeaderFailure, err.Error()+"; paxosctl explain names the way out")
+		return nil
 	}
 	if err != nil || out.Flush() != nil {
 		c.Abort() // the reader gets no digest, and takes no part for the whole

@@ -11,6 +11,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client/api"
+	"paxos/internal/base/random"
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/disk/wal"
 	"paxos/internal/http/httpbase"
@@ -40,13 +41,8 @@ func (s *Server) putSnapshot(c *gin.Context) error {
 		return notBlank(fmt.Sprintf("%s belongs to cluster %s", own.Node, own.Cluster))
 	}
 	in, err := s.importBody(c, applied > 1)
-	switch {
-	case wal.NoSpace(err):
-		return notBlank("this learner's disk has no room for the state")
-	case errors.As(err, new(*fs.PathError)):
-		return err
-	case err != nil:
-		return httpio.BadRequest(err, installHint)
+	if err != nil {
+		return importError(err)
 	}
 	installed, err := s.install(context.WithoutCancel(c.Request.Context()), own, in)
 	if err != nil {
@@ -57,6 +53,39 @@ func (s *Server) putSnapshot(c *gin.Context) error {
 	}
 	return httpio.Reply(c, http.StatusOK,
 		api.Installed{Learner: own.Node, Cluster: in.Cluster, Slot: in.Slot, Digest: in.FileDigest})
+}
+
+// putRecovered answers PUT /recover: a learner that has left its cluster saves the state in the body, and restarts in
+// the cluster of that state. It gives up nothing before the new state is durable and verified.
+func (s *Server) putRecovered(c *gin.Context) error {
+	if err := s.installing.Acquire(c.Request.Context(), 1); err != nil {
+		return s.LoopError(err, paxos.KindLocal)
+	}
+	defer s.installing.Release(1)
+	if err := s.requireLeft(c); err != nil {
+		return err
+	}
+	if s.role.LearnerDisk == nil || s.program != nil {
+		return notBlank("only a learner of the key-value store can be recovered")
+	}
+	in, err := s.role.LearnerDisk.Stage(s.SlowBody(c), paxos.StoreID(random.ID()))
+	if err != nil {
+		return importError(err)
+	}
+	defer s.role.Restart(in.Cluster)
+	return httpio.Reply(c, http.StatusOK,
+		api.Installed{Learner: s.Settings.ID, Cluster: in.Cluster, Slot: in.Slot, Digest: in.FileDigest})
+}
+
+func importError(err error) error {
+	switch {
+	case wal.NoSpace(err):
+		return httpbase.NewProblem("not-blank", http.StatusConflict, "this learner's disk has no room for the state",
+			"nothing was changed; enlarge the disk, and repeat the command")
+	case errors.As(err, new(*fs.PathError)):
+		return err
+	}
+	return httpio.BadRequest(err, installHint)
 }
 
 // importBody reads the state in the body. A learner that has a state only compares digests, so a repeated request

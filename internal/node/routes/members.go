@@ -280,9 +280,8 @@ func (s *Server) postRetire(c *gin.Context) error {
 }
 
 func (s *Server) postRecover(c *gin.Context) error {
-	const hint = "paxosctl recover runs these steps in order"
 	var ask api.RecoveryStep
-	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, hint); err != nil {
+	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, recoverHint); err != nil {
 		return err
 	}
 	switch {
@@ -291,27 +290,29 @@ func (s *Server) postRecover(c *gin.Context) error {
 			return s.Stuck(err)
 		}
 	case ask.Step != "join":
-		return httpio.BadRequest(fmt.Errorf(`step %q is neither "leave" nor "join"`, ask.Step), hint)
+		return httpio.BadRequest(fmt.Errorf(`step %q is neither "leave" nor "join"`, ask.Step), recoverHint)
 	case ask.Cluster.IsZero() || ask.Store == 0:
-		return httpio.BadRequest(errors.New(`"join" needs "cluster" and "store"`), hint)
+		return httpio.BadRequest(errors.New(`"join" needs "cluster" and "store"`), recoverHint)
 	default:
-		left := false
-		if err := s.Look(c, func() { left = s.takesNoPart() }); err != nil {
+		if err := s.requireLeft(c); err != nil {
 			return err
-		}
-		if !left {
-			return httpbase.NewProblem("not-left", http.StatusConflict,
-				fmt.Sprintf("%s has not left its cluster", s.Settings.ID), unchanged+hint)
 		}
 		s.role.Join(ask.Cluster, ask.Store)
 	}
 	return httpio.Reply(c, http.StatusOK, map[string]any{"node": s.Settings.ID})
 }
 
-// takesNoPart reports whether the node's disk may be put aside. It must be called in the loop.
-func (s *Server) takesNoPart() bool {
-	if l := s.Learner; l != nil {
-		return l.Left()
+const recoverHint = "paxosctl recover runs these steps in order"
+
+// requireLeft refuses unless the node's disk may be put aside.
+func (s *Server) requireLeft(c *gin.Context) error {
+	left := false
+	err := s.Look(c, func() {
+		left = s.Learner != nil && s.Learner.Left() || s.Learner == nil && s.role.Acceptor.Discardable()
+	})
+	if err != nil || left {
+		return err
 	}
-	return s.role.Acceptor.Discardable()
+	return httpbase.NewProblem("not-left", http.StatusConflict,
+		fmt.Sprintf("%s has not left its cluster", s.Settings.ID), unchanged+recoverHint)
 }

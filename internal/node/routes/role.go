@@ -29,9 +29,11 @@ type Role struct {
 	Leave  func(context.Context) error
 	Join   func(cluster paxos.ClusterID, store paxos.StoreID)
 
-	// These are a learner's. RaiseVersion raises the cluster's version without waiting for --raise-after.
+	// These are a learner's. RaiseVersion raises the cluster's version without waiting for --raise-after. Restart
+	// follows LearnerDisk.Stage.
 	Machine        node.Machine
 	LearnerDisk    *node.LearnerDisk
+	Restart        func(cluster paxos.ClusterID)
 	ClusterVersion func() *api.ClusterVersion
 	RaiseVersion   func(context.Context) (api.ClusterVersion, error)
 }

@@ -96,6 +96,7 @@ func (s *Server) learnerRoutes(g Groups) {
 	g.RootOperator.POST("/members", s.postMembers, "timeout")
 	g.Operator.GET("/recover", s.getLeftState)
 	g.Operator.POST("/recover", s.postRecover)
+	g.Operator.PUT("/recover", s.putRecovered)
 	g.Operator.PUT("/snapshot", s.putSnapshot)
 }
 

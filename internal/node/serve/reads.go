@@ -26,6 +26,9 @@ func (n *Node) Behind() string {
 	case n.Learner.AwaitsRoom():
 		return fmt.Sprintf("%s applies no more writes until it can save their values: remove other files from its "+
 			"disk, or enlarge it", n.Settings.ID)
+	case n.Learner.LacksValue():
+		return fmt.Sprintf("%s cannot apply slot %d, which needs a value that is damaged here and that no other "+
+			"learner has sent: paxosctl explain names the way out", n.Settings.ID, n.Learner.Applied())
 	case n.Misplaced != nil && !n.Learner.Known().Done():
 		return n.Misplaced()
 	case n.Learner.Behind() == 0:

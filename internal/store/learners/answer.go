@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"paxos/internal/base/budget"
+	"paxos/internal/node/serve"
+	"paxos/internal/store"
 	"paxos/internal/store/query"
 	"paxos/internal/store/storehttp"
 )
@@ -160,6 +162,15 @@ func (q *Question) reserve(t *budget.Ticket, n int64) (held int64, _ error) {
 // isBusy reports whether a learner has refused a question for lack of room. That says nothing of its health.
 func (a *Answer) isBusy() bool {
 	return a != nil && bytes.Contains(a.Body, []byte(budget.ErrBusy.Error()))
+}
+
+// lacksValue reports whether the learner works, but has lost a value of this answer.
+func (a *Answer) lacksValue() bool {
+	if a != nil && a.call != nil {
+		e, ok := errors.AsType[*serve.Error](a.call.err)
+		return ok && e.Code == store.ValueLost
+	}
+	return a != nil && bytes.Contains(a.Body, []byte(":"+store.ValueLost+`"`))
 }
 
 func hasMore(r io.Reader) bool {

@@ -73,7 +73,10 @@ func (f *filler) find(bytes int64) error {
 		}}
 		view = view.Deferring(f.loads)
 	}
-	switch fail := f.answer.fill(view, f.query, int(bytes)); {
+	var fail *kv.Failure
+	switch missing := kv.Repairing(func() { fail = f.answer.fill(view, f.query, int(bytes)) }); {
+	case missing != nil:
+		return store.LostError(missing)
 	case fail == nil:
 		return nil
 	case lack != nil:
@@ -103,8 +106,12 @@ func (f *filler) load() error {
 	if err := q.Reserve(f.ticket, a.Bytes()+cost); err != nil {
 		return err
 	}
-	f.loads.Load()
-	return nil
+	err := f.loads.Load()
+	if err != nil && q.Kind == Feed { // each watcher then reads the history, and only those of that key fail
+		a.Events, a.Gap = nil, true
+		return nil
+	}
+	return store.LostError(err)
 }
 
 // scannedKeys returns how many keys a transaction may look at without returning them.

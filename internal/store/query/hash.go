@@ -49,7 +49,9 @@ func (h *hasher) addPage() error {
 	}
 	page := result.Responses[0]
 	n := loads.Shorten(len(page.KVs), kv.MaxValue)
-	loads.Load()
+	if err := loads.Load(); err != nil {
+		return store.LostError(err)
+	}
 	for _, one := range page.KVs[:n] {
 		h.buffer = putKeyValue(h.buffer[:0], one)
 		h.sum = crc32.Update(h.sum, castagnoli, h.buffer)

@@ -82,6 +82,7 @@ var statuses = map[serve.Code]int{
 	kv.FailTooLarge:        http.StatusRequestEntityTooLarge,
 	kv.FailWork:            http.StatusRequestEntityTooLarge,
 	store.TooManyLogins:    http.StatusTooManyRequests,
+	store.ValueLost:        http.StatusInternalServerError,
 	kv.FailKeys:            http.StatusInsufficientStorage,
 }
 

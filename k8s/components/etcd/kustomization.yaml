@@ -14,12 +14,13 @@ patches:
         path: /spec/template/spec/containers/0/env/-
         value: {name: PAXOS_ETCD_LISTEN, value: "0.0.0.0:2379"}
       # etcdctl snapshot save makes a database in a temporary file. Not in memory: it has all keys.
+      # No size limit, which would evict the pod: the node checks the free room first.
       - op: add
         path: /spec/template/spec/containers/0/volumeMounts/-
         value: {name: tmp, mountPath: /tmp}
       - op: add
         path: /spec/template/spec/volumes/-
-        value: {name: tmp, emptyDir: {sizeLimit: 8Gi}}
+        value: {name: tmp, emptyDir: {}}
   # No policy of its own, which would let in those whom an overlay keeps from the REST port.
   - target: {kind: NetworkPolicy, name: ^client$}
     patch: |-

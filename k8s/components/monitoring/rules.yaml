@@ -217,6 +217,15 @@ groups:
           summary: 'The disk of {{ $labels.node }} loses data'
           description: '{{ $labels.node }} has found {{ $value }} damaged packs.'
           runbook: docs/operate/monitoring.md#paxospackdamaged
+      - alert: PaxosValuesLost
+        expr: >-
+          paxos_lost_keys > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.node }} has lost values'
+          description: 'No learner has sent {{ $labels.node }} the values of {{ $value }} keys. paxosctl explain lists them.'
+          runbook: docs/operate/monitoring.md#paxosvalueslost
       - alert: PaxosDiskFull
         expr: >-
           paxos_disk_full == 1 unless on (namespace, cluster, node) (paxos_outside == 1)

@@ -94,6 +94,7 @@ spec:
             - {name: PAXOS_TLS_CERT, value: /etc/paxos/tls/$(PAXOS_MACHINE).crt}
             - {name: PAXOS_TLS_KEY, value: /etc/paxos/tls/$(PAXOS_MACHINE).key}
             {{- end }}
+            - {name: TMPDIR, value: /data} # for files as large as the store
             {{- if .Values.etcd.enabled }}
             - {name: PAXOS_ETCD_LISTEN, value: "0.0.0.0:2379"}
             {{- end }}
@@ -128,16 +129,10 @@ spec:
             {{- if $tls }}
             {{- include "paxos.tlsMounts" . | nindent 12 }}
             {{- end }}
-            {{- if .Values.etcd.enabled }}
-            - {name: tmp, mountPath: /tmp} # for etcdctl snapshot save
-            {{- end }}
       volumes:
         - {name: gossip-key, secret: {secretName: paxos-gossip-key, defaultMode: 0440}}
         {{- if $tls }}
         {{- include "paxos.tlsVolumes" . | nindent 8 }}
-        {{- end }}
-        {{- if .Values.etcd.enabled }}
-        - {name: tmp, emptyDir: {sizeLimit: {{ .Values.storage.size | default "20Gi" }}}}
         {{- end }}
   volumeClaimTemplates:
     - metadata:

@@ -2,10 +2,8 @@ package testcluster
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"net/netip"
-	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing/synctest"
@@ -30,7 +28,7 @@ type Host struct {
 	IP   netip.Addr
 	// Flags, in the form --name=value, replace the cluster's flags of the same names.
 	Flags []string
-	// Disk is replaced by a copy at each Kill, and by Wait after an ExitError.
+	// Disk is replaced by a copy at each Kill.
 	Disk *memfs.Disk
 
 	cluster *Cluster
@@ -48,25 +46,8 @@ type life struct {
 	log     io.Writer
 	replica atomic.Pointer[replica.Replica]
 	status  atomic.Value // the last STATUS for systemd
-	exited  atomic.Pointer[ExitError]
 	ended   chan struct{}
 	err     error // may be read once ended is closed
-}
-
-// ExitError is what Wait returns if the process has called service.Environment.Exit.
-type ExitError struct {
-	Code int
-	disk *memfs.Disk // as the process left it
-}
-
-func (e *ExitError) Error() string { return fmt.Sprint("exit status ", e.Code) }
-
-// exit ends the calling goroutine, and fences the others as Kill does.
-func (l *life) exit(code int, disk *memfs.Disk) {
-	l.process.Kill() // first, so that nothing is acknowledged that the copy lacks
-	l.exited.CompareAndSwap(nil, &ExitError{code, disk.Clone()})
-	l.kill()
-	runtime.Goexit()
 }
 
 // Write logs a line, unless the process is killed.
@@ -131,17 +112,12 @@ func (h *Host) Start() {
 	ctx, stop := context.WithCancel(l.alive)
 	h.life, l.stop = l, stop
 	disk := &volume{Disk: h.Disk, limits: &h.limits, alive: l.alive}
-	env := service.Environment{Log: l, Systemd: l.notify, Exit: func(code int) { l.exit(code, disk.Disk) }}
+	env := service.Environment{Log: l, Systemd: l.notify}
 	env.Network, env.Disk = network.New(l.process), disk
 	env.Limits.Memory = c.options.Memory
 	run := h.program(env, l)
 	c.lives.Go(func() {
-		defer func() {
-			if exit := l.exited.Load(); exit != nil {
-				l.err = exit
-			}
-			close(l.ended)
-		}()
+		defer close(l.ended)
 		l.err = run(ctx)
 	})
 	synctest.Wait()
@@ -187,9 +163,6 @@ func (h *Host) bury() {
 	synctest.Wait()
 	if open := l.process.OpenSockets(); len(open) > 0 {
 		t.Errorf("sockets outlive %s: %q", h, open)
-	}
-	if exit := l.exited.Load(); exit != nil {
-		h.Disk = exit.disk
 	}
 	l.process.Kill()
 	h.life = nil

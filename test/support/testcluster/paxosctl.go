@@ -1,6 +1,7 @@
 package testcluster
 
 import (
+	"context"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -25,13 +26,20 @@ func (r Result) String() string {
 // Paxosctl runs a command that talks to a cluster, on the test's host. Its endpoints are all client services, unless
 // args have --endpoints. With TLS it has an operator's certificate.
 func (c *Cluster) Paxosctl(args ...string) Result {
-	return c.paxosctl(UserIP, c.With(paxos.ClientRole), args)
+	return c.PaxosctlUntil(c.t.Context(), args...)
+}
+
+// PaxosctlUntil is like Paxosctl. The end of ctx interrupts the command, as SIGTERM does.
+func (c *Cluster) PaxosctlUntil(ctx context.Context, args ...string) Result {
+	return c.paxosctl(ctx, UserIP, c.With(paxos.ClientRole), args)
 }
 
 // Paxosctl is like Cluster.Paxosctl, but runs on this host, with only its client service as the endpoint.
-func (h *Host) Paxosctl(args ...string) Result { return h.cluster.paxosctl(h.IP, []*Host{h}, args) }
+func (h *Host) Paxosctl(args ...string) Result {
+	return h.cluster.paxosctl(h.cluster.t.Context(), h.IP, []*Host{h}, args)
+}
 
-func (c *Cluster) paxosctl(from netip.Addr, endpoints []*Host, args []string) Result {
+func (c *Cluster) paxosctl(ctx context.Context, from netip.Addr, endpoints []*Host, args []string) Result {
 	var flags []string
 	if !slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--endpoints") }) {
 		for _, h := range endpoints {
@@ -54,7 +62,7 @@ func (c *Cluster) paxosctl(from netip.Addr, endpoints []*Host, args []string) Re
 	process := c.Net.Start(from)
 	defer process.Kill()
 	var out, errs syncBuffer
-	code := ctl.Run(c.t.Context(), slices.Concat([]string{"paxosctl"}, args[:end], flags, args[end:]),
+	code := ctl.Run(ctx, slices.Concat([]string{"paxosctl"}, args[:end], flags, args[end:]),
 		ctl.Streams{In: strings.NewReader(""), Out: &out, Err: &errs, Network: network.New(process)})
 	return Result{code, out.String(), errs.String()}
 }

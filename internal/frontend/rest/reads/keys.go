@@ -76,7 +76,9 @@ func (s *Server) key(c *gin.Context, key string, asJSON bool) error {
 			if err := httpio.TicketOf(c).WholeAnswer(loads.Bytes()); err != nil {
 				return err
 			}
-			loads.Load()
+			if err := loads.Load(); err != nil {
+				return store.LostError(err)
+			}
 		}
 		if found.Found {
 			found.KV = got.KVs[0]

@@ -8,6 +8,7 @@ import (
 	"paxos/internal/base/budget"
 	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/httpio"
+	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
 	"paxos/kv"
 )
@@ -41,8 +42,7 @@ func (p *pageSize) load(items int) (int, error) {
 	if err := p.ticket.WholeAnswer(p.loads.Bytes()); err != nil {
 		return 0, err
 	}
-	p.loads.Load()
-	return n, nil
+	return n, store.LostError(p.loads.Load())
 }
 
 // add counts an item, and reports whether the page has room for it. The first item always has.

@@ -200,11 +200,14 @@ func (s *readStream) answer(out *streams.Output, g *readGroup) {
 	s.source = append(s.source[:0], a.Head...)
 	for i, r := range g.reads {
 		k := g.Keys[i] // a copy, so the stream holds one value at a time
-		if k.Skipped || k.Stored.Len() > httpio.FastBytes {
+		var missing error
+		if k.Skipped = k.Skipped || k.Stored.Len() > httpio.FastBytes; !k.Skipped {
+			k.KV, missing = k.Stored.Peek() // a repair would hold up the other reads
+		}
+		if k.Skipped || missing != nil {
 			out.B = wire.AppendAnswer(out.B, wire.Answer{ID: r.id}) // a request is to ask for it
 			continue
 		}
-		k.KV = k.Stored.Load()
 		a.Status, a.Head, a.Body = http.StatusOK, append(a.Head[:0], s.source...), a.Body[:0]
 		switch {
 		case problem != nil:

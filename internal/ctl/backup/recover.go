@@ -1,0 +1,291 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/base/human"
+	"paxos/internal/base/sleep"
+	"paxos/internal/cluster/diagnose"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/ctl/plans"
+	"paxos/internal/disk/packs"
+	"paxos/internal/disk/salvage"
+	"paxos/paxos"
+)
+
+const (
+	// stallLimit ends a recovery that makes no progress, unless --timeout is set.
+	stallLimit   = 30 * time.Minute
+	restartLimit = 5 * time.Minute
+	pollInterval = 50 * time.Millisecond
+)
+
+type recoverCmd struct {
+	*cli.Env
+	loader *loader
+	place  *cli.Cluster
+	moved  func() // postpones stallLimit
+
+	plan     *plans.Recovery   // the members of the old cluster and of the new one
+	named    []*salvage.Source // on the command line
+	options  salvage.Options
+	sources  []*salvage.Source // the running nodes, and then the named ones
+	evidence *salvage.Plan     // of sources
+}
+
+type recoverResult struct {
+	Plan    *plans.Recovery `json:"plan"`
+	Cluster paxos.ClusterID `json:"cluster"`
+	// Slot, Revision and LogTime are those of the state that the recovery began with. Up to them nothing is missing.
+	Slot     paxos.Slot    `json:"slot"`
+	Revision paxos.Number  `json:"revision"`
+	LogTime  paxos.LogTime `json:"log_time_ms"`
+	// FromDisks are the slots after these that disks had accepted. Other values may have been chosen in them.
+	FromDisks int      `json:"slots_from_disks"`
+	Keys      int      `json:"keys"`
+	Missing   string   `json:"may_be_missing"`
+	Skipped   []string `json:"skipped_keys,omitempty"`
+}
+
+// Recover returns the command paxosctl recover.
+func Recover(env *cli.Env) *cobra.Command {
+	var accept bool
+	var onto, without []string
+	cmd := &cobra.Command{
+		Use:   "recover [DIRECTORY|BACKUP]...",
+		Short: "Makes a new cluster from all that is left, after a quorum of disks is lost for good.",
+		Long: `Start all acceptors, and leave the learners running: their memory is newer than their snapshots.
+Name all backups, and the data directories that no node runs on or that are damaged. The result is
+the newest state among all these, plus the later slots of the journals.
+
+Without --accept-loss, recover only shows the plan and what may be missing. With --accept-loss, all
+acceptors and learners leave the old cluster for good. Once the new state is durable, they rename
+their files to *.aside. The command refuses to run while the cluster can go on by itself. If it is
+interrupted, run it again.`,
+		Example: "  paxosctl recover\n  paxosctl recover --accept-loss\n" +
+			"  paxosctl recover --accept-loss paxos.backup old/acceptor2\n" +
+			"  paxosctl recover --accept-loss --without learner2 --onto acceptor1,acceptor4,acceptor5",
+	}
+	r := &recoverCmd{Env: env, loader: newLoader(&env.Printer, false)}
+	r.loader.sourceFlags(cmd)
+	env.RemoteFlags(cmd)
+	cmd.Flags().Lookup("timeout").Usage = "time limit (default: 30m without progress)"
+	cmd.Flags().BoolVar(&accept, "accept-loss", false, "recover, and accept the loss that the plan shows")
+	cmd.Flags().StringSliceVar(&onto, "onto", nil,
+		"the new cluster's acceptors, or their machines (default: those of the old one)")
+	cmd.Flags().StringSliceVar(&without, "without", nil,
+		"learners, or their machines, to abandon, with any writes that only they have")
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		defer r.loader.close()
+		if r.named, r.options, err = r.loader.openSources(cmd.Context(), args); err != nil {
+			return err
+		}
+		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+			ctx, cancel := context.WithCancelCause(ctx)
+			defer cancel(nil)
+			limit := max(stallLimit, env.Timeout)
+			alarm := time.AfterFunc(limit, func() { cancel(fmt.Errorf("no progress for %v", limit)) })
+			defer alarm.Stop()
+			r.place, r.moved = p, func() { alarm.Reset(limit) }
+			if err := r.planWithRetry(ctx, cli.NodeIDs(onto), cli.NodeIDs(without)); err != nil {
+				return err
+			}
+			if !accept {
+				return env.Print(r.plan, r.planRows)
+			}
+			return r.recover(ctx)
+		})
+	}
+	return cmd
+}
+
+func (r *recoverCmd) recover(ctx context.Context) error {
+	for _, line := range slices.Concat(r.plan.Sources, []string{r.evidence.Result()}, r.plan.Warnings) {
+		progress(&r.Printer, "%s", line)
+	}
+	if why := r.shortfall(); why != "" {
+		return errOlder(exit.Conflict, "nothing was changed: "+why)
+	}
+	if err := r.refuseEarlierRelease(ctx); err != nil {
+		return err
+	}
+	out, err := r.run(ctx)
+	if err != nil {
+		return err
+	}
+	return r.Print(out, func(row func(...any)) {
+		row(fmt.Sprintf("cluster %s takes the place of %s", out.Cluster, r.plan.Cluster))
+		row(fmt.Sprintf("it has %d keys, and is complete up to slot %d and revision %d", out.Keys, out.Slot,
+			out.Revision))
+		if out.FromDisks > 0 {
+			row(fmt.Sprintf("%d more slots come from the remaining disks; these slots may include "+
+				"unacknowledged writes, and may lack acknowledged writes", out.FromDisks))
+		}
+		row("may be missing: " + out.Missing)
+	})
+}
+
+// planWithRetry retries briefly: a node may be restarting after an earlier run, and a disk that was just lost still
+// counts as answering.
+func (r *recoverCmd) planWithRetry(ctx context.Context, onto, without []paxos.NodeID) error {
+	for begun := time.Now(); ; {
+		err := r.makePlan(ctx, onto, without)
+		if err == nil {
+			break
+		}
+		if time.Since(begun) > diagnose.AnswerTimeout || !sleep.For(ctx, 10*pollInterval) {
+			return err
+		}
+	}
+	if err := r.weighEvidence(ctx); err != nil {
+		return err
+	}
+	return r.checkRoom()
+}
+
+func (r *recoverCmd) makePlan(ctx context.Context, onto, without []paxos.NodeID) error {
+	soon, cancel := context.WithTimeout(ctx, 3*r.place.AnswerTimeout())
+	defer cancel()
+	list, err := r.Nodes(soon, r.place)
+	if err != nil {
+		return err
+	}
+	st := cli.Examine(ctx, r.place, list)
+	if err := cli.CheckProxy(st, false); err != nil {
+		return err
+	}
+	var heard []client.SeenDisk
+	for _, n := range st.Nodes {
+		if n.Health != nil && n.Health.Custom {
+			return exit.Errorf(exit.Usage, "save its state with paxosctl backup --stale, start all replicas with new "+
+				"directories, and run paxosctl restore", "only its own program can apply the log of %s", n.ID)
+		}
+		if n.Role == paxos.LearnerRole && n.Health != nil {
+			m, _ := r.place.Membership(soon, n.Address) // one that knows no cluster hears nobody
+			heard = append(heard, m.Disks...)
+		}
+	}
+	r.plan, err = plans.NewRecovery(st.Nodes, heard, onto, without)
+	return err
+}
+
+// weighEvidence plans the state from the nodes as they are now, and from the named sources.
+func (r *recoverCmd) weighEvidence(ctx context.Context) error {
+	if r.options.NoEntries {
+		return exit.Usagef("a source has the state of a program's own machine, which only paxosctl restore takes")
+	}
+	nodes, err := r.survey(ctx)
+	if err != nil {
+		return err
+	}
+	r.sources = slices.Concat(nodes, r.named)
+	if r.evidence, err = choose(ctx, r.sources, r.options); err != nil {
+		return err
+	}
+	p, e := r.plan, r.evidence
+	if p.Sources, p.Warnings, p.Last = e.Sources(), e.Warnings(time.Now()), e.Last; e.Base >= 0 {
+		p.Source, p.Applied = paxos.NodeID(e.Holdings[e.Base].Name), e.Holdings[e.Base].Base+1
+	}
+	if r.options.Only != "" {
+		p.Doubt = human.Cell(r.options.Only) + " was named as the state"
+	}
+	return nil
+}
+
+// shortfall says why the recovery needs --allow-older, or returns "".
+func (r *recoverCmd) shortfall() string {
+	switch {
+	case r.loader.allowOlder:
+	case r.evidence.IsOlder():
+		return r.evidence.Shortfall()
+	case r.evidence.Last == 0 && r.plan.Doubt != "":
+		return "the result would be AN EMPTY STORE"
+	}
+	return ""
+}
+
+// checkRoom refuses a plan if the state does not fit into a temporary file here, or beside a learner's old files.
+func (r *recoverCmd) checkRoom() error {
+	if r.evidence.Base < 0 {
+		return nil
+	}
+	base := r.sources[r.evidence.Base]
+	need := paxos.Number(base.PackBytes)
+	if len(r.plan.Learners) < packs.LearnersWithoutTwins {
+		need *= 2
+	}
+	for _, id := range r.plan.Learners {
+		if h := r.plan.Nodes[id].Health; h.Disk != nil && h.Disk.Size > 0 && h.Disk.Free < need {
+			return exit.Errorf(exit.Unavailable, "enlarge its disk, or run paxosctl backup --stale and restore that "+
+				"elsewhere", "%s needs %d free bytes for the recovered state, and has %d", id, need, h.Disk.Free)
+		}
+	}
+	if base.Running {
+		return r.loader.spool.CheckRoom(base.PackBytes)
+	}
+	return nil
+}
+
+// refuseEarlierRelease finds learners that cannot keep their old state beside the new one. The others refuse an empty
+// state with another status.
+func (r *recoverCmd) refuseEarlierRelease(ctx context.Context) error {
+	for _, id := range r.plan.Learners {
+		soon, cancel := context.WithTimeout(ctx, r.place.AnswerTimeout())
+		_, err := r.place.InstallRecovered(soon, r.plan.Nodes[id].Address, func(io.Writer) error { return nil })
+		if cancel(); lacksEndpoint(err) {
+			return exit.Errorf(exit.Conflict, "nothing was changed; run paxosctl backup --stale, start all nodes with "+
+				"this release, and add that backup to the command", "%s runs an earlier release", id)
+		}
+	}
+	return nil
+}
+
+func (r *recoverCmd) planRows(row func(...any)) {
+	p := r.plan
+	row("lost:",
+		fmt.Sprintf("cluster %s; acceptors with intact disks: %s", p.Cluster, cmp.Or(human.List(p.Remaining), "none")))
+	for _, line := range p.Sources {
+		row("source:", line)
+	}
+	row("result:", r.evidence.Result())
+	row("acceptors:", fmt.Sprintf("%s; %d may fail", human.List(p.Acceptors), (len(p.Acceptors)-1)/2))
+	row("learners:", human.List(p.Learners))
+	row("may be missing:", p.Missing(fmt.Sprintf("SLOT %d", p.Applied-1)))
+	for _, line := range p.Warnings {
+		row("warning:", line)
+	}
+	if source := p.Nodes[p.Source]; source != nil && source.State.CaughtUp && p.Source.Machine() != "" {
+		row("until then:", fmt.Sprintf("do not restart %s: its memory is newer than its snapshot", p.Source.Machine()))
+	}
+	flags := "--accept-loss"
+	if r.shortfall() != "" {
+		row("first:", addSources)
+		flags += " " + allowOlderFlag
+	}
+	row()
+	row("Nothing was changed. To recover, repeat with " + flags + ". This cannot be undone.")
+}
+
+// progressWriter is a writer that shows how much of a state was copied, and postpones stallLimit.
+type progressWriter struct {
+	*cli.Meter
+	moved func()
+}
+
+func (r *recoverCmd) progress(what string) io.Writer {
+	return progressWriter{r.NewMeter(what), r.moved}
+}
+
+func (p progressWriter) Write(b []byte) (int, error) {
+	p.moved()
+	return p.Meter.Write(b)
+}

@@ -1,0 +1,138 @@
+package backup
+
+import (
+	"context"
+	"io"
+	"slices"
+
+	"paxos/internal/cluster/diagnose"
+	"paxos/internal/ctl/plans"
+	"paxos/internal/disk/salvage"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// survey returns the running nodes as sources, as they are now.
+func (r *recoverCmd) survey(ctx context.Context) (sources []*salvage.Source, _ error) {
+	from := paxos.Slot(1) // no plan needs the votes that a learner has applied
+	for _, s := range slices.Concat(r.plan.WithRole(paxos.LearnerRole), r.plan.WithRole(paxos.AcceptorRole)) {
+		if s.Role == paxos.AcceptorRole && !slices.Contains(r.plan.Remaining, s.ID) {
+			if s.State.Damaged {
+				sources = append(sources, damagedNode(s, 0, "add its data directory to the command"))
+			}
+			continue
+		}
+		health, err := r.place.Health(ctx, s.Address)
+		if err == nil {
+			s.Health, s.State = &health, plans.NodeState{}
+			err = diagnose.DecodeState(health.State, &s.State)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if s.Role == paxos.LearnerRole {
+			from, sources = max(from, s.State.Applied), append(sources, r.learnerSources(s)...)
+			continue
+		}
+		votes, err := r.acceptorSource(ctx, s, from)
+		if sources = append(sources, votes); err != nil {
+			return nil, err
+		}
+	}
+	return sources, nil
+}
+
+func holdingOf(s *plans.Survivor) salvage.Holding {
+	return salvage.Holding{Name: string(s.ID), Cluster: s.ClusterID(), Running: true, History: s.State.History}
+}
+
+func damagedNode(s *plans.Survivor, base paxos.Slot, advice string) *salvage.Source {
+	return &salvage.Source{Holding: salvage.Holding{Name: string(s.ID) + "'s disk", Cluster: s.ClusterID(),
+		Base: base, Damage: advice}}
+}
+
+func (r *recoverCmd) learnerSources(s *plans.Survivor) []*salvage.Source {
+	source := &salvage.Source{Holding: holdingOf(s)}
+	source.Base, source.Live = max(s.State.Applied, 1)-1, s.State.CaughtUp
+	if c := s.State.Configuration; c != nil {
+		source.Replaces = c.Instead
+	}
+	if h := s.Health; h.Disk != nil && h.Limits != nil {
+		source.Saved, source.PackBytes = h.Disk.Saved, int64(h.Limits.DiskUsedBytes)
+	}
+	source.Offer = func(ctx context.Context, holes *salvage.Holes) error {
+		_, err := r.fetchState(ctx, s, holes.Sieve)
+		return err
+	}
+	source.Load = func(ctx context.Context) (*salvage.Base, error) {
+		source.Offer = nil
+		view, err := r.fetchState(ctx, s, r.loader.spool.Spill)
+		return &salvage.Base{State: view}, err
+	}
+	if s.State.Lost <= source.Base {
+		return []*salvage.Source{source}
+	}
+	return []*salvage.Source{source, damagedNode(s, s.State.Lost,
+		"a file of it is damaged or missing; add the data directories of all learners to the command")}
+}
+
+// fetchState reads the state of a learner that has left its cluster.
+func (r *recoverCmd) fetchState(ctx context.Context, s *plans.Survivor, spill kv.Spill) (*kv.View, error) {
+	from, err := r.place.LeftState(ctx, s.Address)
+	if err != nil {
+		return nil, err
+	}
+	defer from.Close()
+	in, out := io.Pipe()
+	defer func() { _ = in.Close() }()
+	go func() {
+		_, err := from.WriteTo(out)
+		out.CloseWithError(err)
+	}()
+	return kv.ReadSpilling(io.TeeReader(in, r.progress("fetched from "+string(s.ID))), spill)
+}
+
+func (r *recoverCmd) acceptorSource(ctx context.Context, s *plans.Survivor, from paxos.Slot) (*salvage.Source, error) {
+	source := &salvage.Source{Holding: holdingOf(s)}
+	source.Optional, source.Chosen = true, max(s.State.Chosen, s.State.Floor, 1)-1
+	var page paxos.Voted
+	source.Vote = func(ctx context.Context, slot paxos.Slot, ballot paxos.Ballot) (_ *paxos.Value, err error) {
+		if slot >= page.Next {
+			if page, err = r.voted(ctx, s, slot); err != nil {
+				return nil, err
+			}
+		}
+		page.Votes = slices.DeleteFunc(page.Votes, func(v paxos.Vote) bool { return v.Slot < slot })
+		if len(page.Votes) == 0 || page.Votes[0].Slot != slot || page.Votes[0].Ballot != ballot {
+			return nil, errChanged(string(s.ID))
+		}
+		return page.Votes[0].Value, nil
+	}
+	source.Offer = func(ctx context.Context, holes *salvage.Holes) error {
+		return r.eachVote(ctx, s, 1, func(v paxos.Vote) error { return holes.OfferVote(v.Slot, v.Value) })
+	}
+	return source, r.eachVote(ctx, s, from, func(v paxos.Vote) error {
+		source.AddVote(v.Slot, v.Ballot, v.Value)
+		return nil
+	})
+}
+
+func (r *recoverCmd) eachVote(ctx context.Context, s *plans.Survivor, from paxos.Slot,
+	visit func(paxos.Vote) error) (err error) {
+	for page := (paxos.Voted{Next: from, More: true}); page.More && err == nil; {
+		page, err = r.voted(ctx, s, page.Next)
+		for _, v := range page.Votes {
+			if err == nil && v.Value != nil {
+				err = visit(v)
+			}
+		}
+	}
+	return err
+}
+
+func (r *recoverCmd) voted(ctx context.Context, s *plans.Survivor, from paxos.Slot) (paxos.Voted, error) {
+	ctx, cancel := context.WithTimeout(ctx, stallLimit)
+	defer cancel()
+	defer r.moved()
+	return r.place.Voted(ctx, s.Address, from)
+}

@@ -1,0 +1,154 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/base/random"
+	"paxos/internal/base/sleep"
+	"paxos/internal/cluster/diagnose"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/disk/salvage"
+	"paxos/internal/disk/snapshot"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// run recovers the cluster. It may stop after any step, because the next run plans from what it finds: a learner keeps
+// its old state until it has verified the new one, and the acceptors keep their journals until all learners have.
+func (r *recoverCmd) run(ctx context.Context) (*recoverResult, error) {
+	if err := r.leaveAll(ctx); err != nil {
+		return nil, errUnfinished(err)
+	}
+	result, err := r.buildState(ctx)
+	if err != nil {
+		return nil, err
+	}
+	state, complete := result.State.(*kv.View), result.Complete.(*kv.View)
+	out := &recoverResult{Plan: r.plan, Slot: complete.Applied() - 1, Revision: paxos.Number(complete.Revision()),
+		LogTime: complete.Time(), FromDisks: r.evidence.Entries(), Keys: state.Sizes().Keys, Skipped: result.Skipped}
+	out.Missing = r.plan.Missing(fmt.Sprintf("SLOT %d AND REVISION %d", out.Slot, out.Revision))
+	if len(result.Skipped) > 0 {
+		out.Missing = "the keys " + salvage.QuoteKeys(result.Skipped) + ". Apart from these: " + out.Missing
+	}
+	if random.Fill(out.Cluster[:]); r.plan.Cluster.IsMarked() {
+		out.Cluster = out.Cluster.Marked()
+	}
+	if err := r.formCluster(ctx, out.Cluster, state); err != nil {
+		return nil, errUnfinished(err)
+	}
+	r.Changed("the cluster %s is made", out.Cluster)
+	if _, err := r.place.AwaitReads(ctx); err != nil && !errors.Is(err, client.ErrDenied) {
+		return nil, err
+	}
+	return out, nil
+}
+
+func errUnfinished(err error) error {
+	hint := "repeat the command to resume"
+	if errors.Is(err, client.ErrConflict) {
+		_, own := cli.Describe(err)
+		hint = own + "; " + hint
+	}
+	return exit.Errorf(exit.Unknown, hint, "the recovery is not finished: %s", cli.Sentence(err))
+}
+
+func errChanged(what string) error { return fmt.Errorf("%s has less than it had a moment ago", what) }
+
+// leaveAll must run first, or writes would be acknowledged after the state was fetched.
+func (r *recoverCmd) leaveAll(ctx context.Context) error {
+	for _, s := range slices.Concat(r.plan.WithRole(paxos.AcceptorRole), r.plan.WithRole(paxos.LearnerRole)) {
+		if err := r.step(ctx, s.Address, client.RecoveryStep{Step: "leave"}); err != nil {
+			return err
+		}
+		r.Changed("nodes have left cluster %s", r.plan.Cluster)
+	}
+	r.Note("all acceptors and learners that answer have left cluster %s", r.plan.Cluster)
+	return nil
+}
+
+// buildState plans again, now that the nodes stand still, and carries that plan out.
+func (r *recoverCmd) buildState(ctx context.Context) (*salvage.Result, error) {
+	promised := r.evidence.Last
+	if err := r.weighEvidence(ctx); err != nil {
+		return nil, errUnfinished(err)
+	}
+	if r.evidence.Last < promised {
+		return nil, errUnfinished(errChanged("the cluster"))
+	}
+	result, err := r.loader.build(ctx, r.evidence, r.sources, r.plan.Doubt == "", r.moved)
+	if e, ok := errors.AsType[*exit.Error](err); ok && e.Code == exit.Failure {
+		return nil, err // its hint says what to change
+	} else if err != nil {
+		return nil, errUnfinished(err)
+	}
+	return result, nil
+}
+
+func (r *recoverCmd) formCluster(ctx context.Context, cluster paxos.ClusterID, state *kv.View) error {
+	p := r.plan
+	var disks []paxos.StoreOf
+	for _, id := range p.Acceptors {
+		disks = append(disks, paxos.StoreOf{Acceptor: id, Store: paxos.StoreID(random.ID())})
+	}
+	instead := []paxos.ClusterID{p.Cluster}
+	if other := r.evidence.Cluster; !other.IsZero() {
+		instead = append(instead, other)
+	}
+	if c := p.Configuration; c != nil {
+		instead = append(instead, c.Instead...)
+	}
+	next := state.Recovered(uint64(time.Now().UnixMicro()), paxos.NewSet(disks, p.Learners), paxos.InsteadOf(instead))
+	header := snapshot.Header{Cluster: cluster, Config: next.Members().Configuration.Stamp(), Slot: next.Applied() - 1}
+	for _, id := range p.Learners {
+		_, err := r.place.InstallRecovered(ctx, p.Nodes[id].Address, func(w io.Writer) error {
+			return cli.WriteState(io.MultiWriter(w, r.progress("sent to "+string(id))), header, next)
+		})
+		if err != nil {
+			return fmt.Errorf("%s: %w", id, err)
+		}
+		if err := r.awaitCluster(ctx, id, cluster); err != nil {
+			return err
+		}
+		r.Note("%s has the state", id)
+	}
+	for _, disk := range disks {
+		join := client.RecoveryStep{Step: "join", Cluster: cluster, Store: disk.Store}
+		if err := r.step(ctx, p.Nodes[disk.Acceptor].Address, join); err != nil {
+			return err
+		}
+		if err := r.awaitCluster(ctx, disk.Acceptor, cluster); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// step sends one step to a node. Without a deadline, the client would give up after seconds.
+func (r *recoverCmd) step(ctx context.Context, address string, step client.RecoveryStep) error {
+	ctx, cancel := context.WithTimeout(ctx, stallLimit)
+	defer cancel()
+	return r.place.Recover(ctx, address, step)
+}
+
+// awaitCluster waits until a node has restarted in a cluster. A learner first loads its state.
+func (r *recoverCmd) awaitCluster(ctx context.Context, id paxos.NodeID, cluster paxos.ClusterID) error {
+	ctx, cancel := context.WithTimeout(ctx, restartLimit)
+	defer cancel()
+	for {
+		n := cli.Examine(ctx, r.place, []diagnose.Target{r.plan.Nodes[id].Target}).Nodes[0]
+		if n.Health != nil && n.ClusterID() == cluster {
+			r.moved()
+			return nil
+		}
+		if !sleep.For(ctx, pollInterval) {
+			return fmt.Errorf("%s has not restarted in the recovered cluster; its log says why", id)
+		}
+	}
+}

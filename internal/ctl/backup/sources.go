@@ -1,0 +1,219 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/internal/base/human"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/disk/backups"
+	"paxos/internal/disk/salvage"
+	"paxos/internal/disk/snapshot"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+const (
+	allowOlderFlag = "--allow-older"
+	skipLostFlag   = "--skip-lost-values"
+	addSources     = "add any other backups, and the directories of other learners and acceptors, to the command"
+)
+
+// sourceFlags adds the flags of a command that takes sources.
+func (l *loader) sourceFlags(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&l.allowOlder, allowOlderFlag[2:], false,
+		"accept a state that is empty, or older than one of the sources proves")
+	cmd.Flags().BoolVar(&l.skipLost, skipLostFlag[2:], false, "leave out the keys whose values are damaged in all sources")
+	s3Flag(cmd, &l.s3)
+}
+
+// sourceArgs accepts one source or more.
+func sourceArgs(cmd *cobra.Command, args []string) error {
+	return cli.ExactArgs("FILE|-")(cmd, args[:min(len(args), 1)])
+}
+
+func isDirectory(name string) bool {
+	info, err := os.Stat(name)
+	return name != "-" && err == nil && info.IsDir()
+}
+
+func isBucketPlace(name string) bool {
+	return strings.HasPrefix(name, "s3://") && strings.HasSuffix(name, "/")
+}
+
+// isOneBackup reports whether there is nothing to plan.
+func isOneBackup(args []string) bool { return len(args) == 1 && !isDirectory(args[0]) }
+
+// openSources opens directories, files, buckets and standard input. A first file that is in one of the directories is
+// the only base.
+func (l *loader) openSources(ctx context.Context, args []string) (all []*salvage.Source, o salvage.Options, _ error) {
+	l.needs = nil // an entry may read any value
+	checked := l.NewMeter("checked")
+	l.salvage = salvage.Files{Load: l.loadBase, Checked: checked.Add,
+		Warn: func(err error) { progress(l.Printer, "%v", err) }}
+	for _, dir := range slices.DeleteFunc(slices.Clone(args), func(name string) bool { return !isDirectory(name) }) {
+		found, err := l.openDirectory(ctx, dir)
+		if all = append(all, found...); err != nil {
+			return nil, o, err
+		}
+	}
+	for i, name := range args {
+		if known := l.salvage.NameOf(name); known != "" && i == 0 {
+			o.Only = known
+		} else if known == "" && !isDirectory(name) {
+			one, err := l.openBackup(ctx, name)
+			if all = append(all, one); err != nil {
+				return nil, o, err
+			}
+		}
+	}
+	if o.NoEntries = l.salvage.HasOwnState; len(args) > 0 && !slices.ContainsFunc(all, isListed) {
+		return nil, o, exit.Errorf(exit.Usage, "name a backup, or the data directory of a node or machine",
+			"%s is a directory without a learner's state or a journal", human.Cell(args[0]))
+	}
+	return all, o, nil
+}
+
+func isListed(s *salvage.Source) bool { return s.Base > 0 || len(s.Votes) > 0 || s.Damage != "" }
+
+func (l *loader) openDirectory(ctx context.Context, dir string) ([]*salvage.Source, error) {
+	if db := filepath.Join(dir, "member", "snap", "db"); isDirectory(filepath.Dir(db)) {
+		return nil, exit.Errorf(exit.Usage, "stop that member, and name "+human.Quote(db),
+			"%s is a data directory of etcd", human.Cell(dir))
+	}
+	found, err := l.salvage.Directory(ctx, dir)
+	if err != nil {
+		return nil, cmp.Or(ctx.Err(), exit.Usagef("%w", err))
+	}
+	if len(found) == 0 {
+		found = append(found, &salvage.Source{Holding: salvage.Holding{Name: dir}})
+	}
+	return found, nil
+}
+
+// openBackup reads a file only if the plan needs it. A stream must be read at once.
+func (l *loader) openBackup(ctx context.Context, name string) (*salvage.Source, error) {
+	if info, err := os.Stat(name); name != "-" && err == nil && info.Mode().IsRegular() {
+		if s, err := l.salvage.Backup(name); err == nil && s.Base > 0 {
+			return s, nil
+		}
+	}
+	b, err := l.loadOne(ctx, name)
+	if e, ok := errors.AsType[*exit.Error](err); ok && e.Code == exit.Failure && l.spool.Err() == nil {
+		return nil, exit.Errorf(e.Code, "nothing was changed; leave that file out of the command", "%w", e.Err)
+	} else if err != nil {
+		return nil, err
+	}
+	if _, hasKeys := b.state.(*kv.View); b.etcd != nil || !hasKeys {
+		return nil, exit.Errorf(exit.Usage, "name it alone, with paxosctl restore",
+			"%s cannot be combined with other sources", sourceName(name))
+	}
+	return salvage.OfBase(sourceName(b.name), b.header.Cluster, b.base()), nil
+}
+
+// newestIn returns the address of the newest backup in a bucket's place.
+func (l *loader) newestIn(ctx context.Context, address string) (string, error) {
+	place, err := backups.At(address, l.s3)
+	if err != nil {
+		return "", placeError(err)
+	}
+	newest, err := backups.Newest(ctx, place, paxos.ClusterID{})
+	if err == nil && newest.Name == "" {
+		return "", exit.Errorf(exit.NotFound, "paxosctl backup list shows what is there", "%s has no backup",
+			human.Cell(address))
+	}
+	return place.Address(newest.Name), placeError(err)
+}
+
+func (b *loadedBackup) base() *salvage.Base {
+	return &salvage.Base{State: b.state, Digest: b.digest, Bytes: b.bytes}
+}
+
+func (l *loader) loadBase(ctx context.Context, name string, file io.ReaderAt) (*salvage.Base, error) {
+	b, err := l.loadFile(ctx, name, file)
+	if err != nil {
+		return nil, err
+	}
+	return b.base(), nil
+}
+
+func choose(ctx context.Context, sources []*salvage.Source, o salvage.Options) (*salvage.Plan, error) {
+	plan, err := salvage.Choose(ctx, sources, o)
+	if errors.As(err, new(*salvage.ConflictError)) {
+		return nil, exit.Errorf(exit.Conflict, "nothing was changed; leave the wrong one out of the command, or name "+
+			"it in --without if it is a running learner", "%w", err)
+	}
+	return plan, err
+}
+
+func errOlder(code int, why string) error {
+	return exit.Errorf(code, addSources+"; to go on with what there is, add "+allowOlderFlag, "%s", why)
+}
+
+// build carries a plan out. An empty result is refused, unless it is known to be the whole truth.
+func (l *loader) build(ctx context.Context, plan *salvage.Plan, sources []*salvage.Source, mayBeEmpty bool,
+	moved func()) (*salvage.Result, error) {
+	applied := l.NewMeter("of the log applied")
+	result, err := plan.Build(ctx, sources, salvage.Builder{Spill: l.spool.Spill, SkipLost: l.skipLost,
+		Applied: func(bytes int) { applied.Add(bytes); moved() }})
+	if errors.As(err, new(*salvage.LostError)) {
+		return nil, exit.Errorf(exit.Failure, addSources+"; to go on without such keys, add "+skipLostFlag, "%w", err)
+	} else if err != nil {
+		return nil, err
+	}
+	if view, hasKeys := result.State.(*kv.View); hasKeys && view.Empty() && !mayBeEmpty && !l.allowOlder {
+		return nil, errOlder(exit.Failure, "the result would be AN EMPTY STORE")
+	}
+	if len(result.Skipped) > 0 {
+		l.Note("left out, because their values are damaged in all copies: %s", salvage.QuoteKeys(result.Skipped))
+	}
+	if result.Guessed != 0 {
+		l.Note("slot %d needs a lost value, so its commands and later ones may have had other effects", result.Guessed)
+	}
+	return result, nil
+}
+
+// loadSources makes the newest state of several sources, or of a directory.
+func (l *loader) loadSources(ctx context.Context, args []string) (*loadedBackup, error) {
+	sources, options, err := l.openSources(ctx, args)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := choose(ctx, sources, options)
+	if err != nil {
+		return nil, err
+	}
+	for _, line := range plan.Sources() {
+		progress(l.Printer, "%s", line)
+	}
+	switch {
+	case plan.Last == 0:
+		return nil, exit.Errorf(exit.Failure, addSources, "no state can be read, and no journal begins with slot 1")
+	case plan.IsOlder() && !l.allowOlder:
+		return nil, errOlder(exit.Failure, plan.Shortfall())
+	}
+	result, err := l.build(ctx, plan, sources, false, func() {})
+	if err != nil {
+		return nil, err
+	}
+	progress(l.Printer, "%s; it lacks all writes after slot %d", plan.Result(), plan.Last)
+	for _, line := range plan.Warnings(time.Now()) {
+		progress(l.Printer, "%s", line)
+	}
+	b := &loadedBackup{name: args[0], header: snapshot.Header{Cluster: plan.Cluster, Slot: plan.Last},
+		state: result.State, digest: result.Digest, bytes: result.Bytes}
+	if plan.Base >= 0 {
+		b.name = plan.Holdings[plan.Base].Name
+	}
+	return b, nil
+}

@@ -1,0 +1,152 @@
+package packs
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/cespare/xxhash/v2"
+
+	"paxos/kv"
+)
+
+const (
+	// repairedBytes bounds the repaired values that wait in memory for a save. One that is dropped is fetched again.
+	repairedBytes = 64 << 20
+	// loggedLosses bounds the warnings of a learner whose whole disk is unreadable.
+	loggedLosses = 100
+)
+
+// repairs holds the damaged values of a shelf, until a save has written them to new packs. Any goroutine may use it.
+type repairs struct {
+	mu    sync.Mutex
+	all   map[*kv.Location]repair
+	bytes int   // of the values in all
+	lost  int   // entries of all without a value
+	count int64 // values that were repaired since the start
+}
+
+// repair is a damaged change, and the value that another learner has sent for it, or "".
+type repair struct {
+	change *kv.Change
+	value  string
+}
+
+func (r *repairs) value(at *kv.Location) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.all[at].value
+}
+
+// note records the result of a repair, and reports whether it is a new loss that is worth a warning.
+func (r *repairs) note(at *kv.Location, result repair) (warn bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	old, known := r.all[at]
+	if old.value != "" {
+		return false // another goroutine was faster
+	}
+	r.remove(at)
+	if r.bytes+len(result.value) > repairedBytes {
+		for other, entry := range r.all {
+			if entry.value != "" && r.bytes > repairedBytes/2 {
+				r.remove(other)
+			}
+		}
+	}
+	if r.all[at], r.bytes = result, r.bytes+len(result.value); result.value != "" {
+		r.count++
+		return false
+	}
+	r.lost++
+	return !known && r.lost <= loggedLosses
+}
+
+// remove must be called with mu.
+func (r *repairs) remove(at *kv.Location) {
+	if old, known := r.all[at]; known && old.value == "" {
+		r.lost--
+	}
+	r.bytes -= len(r.all[at].value)
+	delete(r.all, at)
+}
+
+// forgetRepaired drops the entries whose changes are dead, or have moved to new packs.
+func (s *Shelf) forgetRepaired() {
+	r := &s.repairs
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for at, entry := range r.all {
+		if home, _ := s.home(entry.change); home == nil || entry.change.Location() != at {
+			r.remove(at)
+		}
+	}
+}
+
+// Lost returns the changes whose values are damaged here, and that no other learner has sent, in their order. Any
+// goroutine may call it.
+func (s *Shelf) Lost() []*kv.Change {
+	s.repairs.mu.Lock()
+	defer s.repairs.mu.Unlock()
+	var lost []*kv.Change
+	for entry := range maps.Values(s.repairs.all) {
+		if entry.value == "" {
+			lost = append(lost, entry.change)
+		}
+	}
+	slices.SortFunc(lost, (*kv.Change).Compare)
+	return lost
+}
+
+// fetch returns another learner's copy of a value, or "". The head's hash decides, not the sender.
+func (s *Shelf) fetch(h kv.Head) string {
+	if s.opts.Copies == nil {
+		return ""
+	}
+	for value := range s.opts.Copies(h) {
+		if len(value) == int(h.Size) && xxhash.Sum64String(value) == h.Hash {
+			return value
+		}
+	}
+	return ""
+}
+
+// Repair implements kv.Repairer.
+func (p *pack) Repair(c *kv.Change) bool {
+	s, at, h := p.shelf, c.Location(), c.Head()
+	value := at.Pack.Load(at, int(h.Size)) // another goroutine may have been faster, or the disk may work again
+	if value == "" {
+		value = s.fetch(h)
+	}
+	if s.repairs.note(at, repair{c, value}) {
+		s.opts.Warn(&kv.MissingError{Change: c})
+	}
+	if value != "" {
+		s.untidy.Store(true)
+	}
+	return value != ""
+}
+
+// mend verifies a received pack, and overwrites its damaged values with other learners' copies. Unless mayHaveHoles is
+// set, it fails if a value has no copy.
+func (s *Shelf) mend(p *pack, f packedFile, mayHaveHoles bool, pause func() error) (hasHoles bool, _ error) {
+	damaged, err := p.findDamage(f, p.locationOf, pause)
+	if err != nil || len(damaged) == 0 {
+		return false, err
+	}
+	for _, i := range damaged {
+		if value := s.fetch(p.changes[i].Head()); value != "" {
+			_, err = f.WriteAt([]byte(value), int64(p.locationOf(i).Offset))
+		} else if mayHaveHoles {
+			p.changes[i], hasHoles = nil, true
+		}
+		if err = cmp.Or(err, pause()); err != nil {
+			return false, err
+		}
+	}
+	if err := f.Sync(); err != nil {
+		return false, err
+	}
+	return hasHoles, p.verify(f, p.locationOf, pause)
+}

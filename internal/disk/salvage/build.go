@@ -1,0 +1,198 @@
+package salvage
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// spillEvery is how many bytes of commands are applied before their values leave the memory.
+const spillEvery = 64 << 20
+
+// DamageError is the error of Source.Load for a base that cannot be read. The next best base then takes its place.
+type DamageError struct{ error }
+
+func (e DamageError) Unwrap() error { return e.error }
+
+// Choose returns a plan whose base is intact, or is that of a running node.
+func Choose(ctx context.Context, sources []*Source, o Options) (*Plan, error) {
+	for {
+		holdings := make([]Holding, len(sources))
+		for i, s := range sources {
+			holdings[i] = s.Holding
+		}
+		p, err := NewPlan(holdings, o)
+		if err != nil || p.Base < 0 || sources[p.Base].Running {
+			return p, err
+		}
+		s := sources[p.Base]
+		if _, err = s.load(ctx); !errors.As(err, new(DamageError)) {
+			return p, err
+		}
+		s.Damage = err.Error()
+	}
+}
+
+func (s *Source) load(ctx context.Context) (*Base, error) {
+	if s.base == nil {
+		base, err := s.Load(ctx)
+		if err != nil {
+			return nil, err
+		}
+		s.base = base
+	}
+	if view, ok := s.base.State.(*kv.View); ok && view.OnDisk() {
+		s.PackBytes = int64(view.Sizes().StoredBytes)
+	}
+	return s.base, nil
+}
+
+// Builder has what Plan.Build needs besides the sources.
+type Builder struct {
+	// Spill takes values out of the memory.
+	Spill kv.Spill
+	// Applied is told the size of each entry.
+	Applied func(bytes int)
+	// SkipLost leaves out the keys whose values no source has. Otherwise they cause a *LostError.
+	SkipLost bool
+}
+
+// Result is the state that a plan has made.
+type Result struct {
+	// Base has the state. Its digest is that of the plan's base if nothing was added or left out.
+	Base
+	// Complete is the state of the plan's base, for its slot, revision and time. It may have holes.
+	Complete paxos.State
+	// Skipped lists the keys that were left out.
+	Skipped []string
+	// Guessed is the first slot that read a lost value, or 0. From there on commands may have had other effects.
+	Guessed paxos.Slot
+}
+
+// LostError lists keys whose values are damaged in all sources.
+type LostError struct {
+	Keys []string
+	// Slot, if not 0, cannot be applied without the one value in Keys. More values may be lost.
+	Slot paxos.Slot
+}
+
+func (e *LostError) Error() string {
+	if e.Slot != 0 {
+		return fmt.Sprintf("slot %d needs the value of %s, which is damaged in all copies", e.Slot, QuoteKeys(e.Keys))
+	}
+	return fmt.Sprintf("values that are damaged in all copies: %d, those of %s", len(e.Keys), QuoteKeys(e.Keys))
+}
+
+// QuoteKeys lists keys for a message.
+func QuoteKeys(keys []string) string {
+	quoted := make([]string, len(keys))
+	for i, key := range keys {
+		quoted[i] = strconv.Quote(key)
+	}
+	return strings.Join(quoted, ", ")
+}
+
+// Build loads the base, fills its holes from all sources, and applies the entries.
+func (p *Plan) Build(ctx context.Context, sources []*Source, b Builder) (_ *Result, err error) {
+	base := &Base{State: kv.New().View()}
+	if p.Base >= 0 {
+		if base, err = sources[p.Base].load(ctx); err != nil {
+			return nil, err
+		}
+		if base.State.Applied()-1 != p.Holdings[p.Base].Base {
+			return nil, fmt.Errorf("%s no longer has the state of slot %d", p.Holdings[p.Base].Name,
+				p.Holdings[p.Base].Base)
+		}
+	}
+	r := &Result{Base: *base, Complete: base.State}
+	view, hasKeys := base.State.(*kv.View)
+	if !hasKeys {
+		return r, nil
+	}
+	holes := holesOf(view, b.Spill)
+	for _, s := range sources {
+		if s.Offer != nil && !holes.AreFilled() {
+			if err := cmp.Or(s.Offer(ctx, holes), ctx.Err()); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if len(p.Steps) > 0 {
+		if view, err = p.replay(ctx, view, sources, b, r); err != nil {
+			return nil, err
+		}
+	}
+	if r.State = view; !holes.AreFilled() {
+		err = r.dropLost(view, b.SkipLost)
+	}
+	return r, err
+}
+
+func (p *Plan) replay(ctx context.Context, base *kv.View, sources []*Source, b Builder, r *Result) (*kv.View, error) {
+	m, unspilled := kv.New(), 0
+	if err := m.Restore(base); err != nil {
+		return nil, err
+	}
+	for _, step := range p.Steps {
+		for slot := step.First; slot <= step.Last; slot++ {
+			value, err := sources[step.Source].Vote(ctx, slot, step.Ballot)
+			if err = cmp.Or(err, ctx.Err()); err == nil {
+				err = r.apply(m, paxos.Entry{Slot: slot, Ballot: step.Ballot, Value: *value}, b.SkipLost)
+			}
+			if err != nil {
+				return nil, err
+			}
+			size := 0
+			for _, c := range value.Commands {
+				size += len(c.Body)
+			}
+			b.Applied(size)
+			if r.Bytes, unspilled = r.Bytes+int64(size), unspilled+size; unspilled >= spillEvery {
+				if unspilled, err = 0, m.View().SpillUnsaved(b.Spill); err != nil {
+					return nil, err
+				}
+			}
+		}
+	}
+	return m.View(), nil
+}
+
+func (r *Result) apply(m *kv.Machine, entry paxos.Entry, skipLost bool) error {
+	digest := entry.Value.Digest()
+	r.Digest = sha256.Sum256(append(r.Digest[:], digest[:]...))
+	for {
+		_, err := m.Apply(entry)
+		missing, ok := errors.AsType[*kv.MissingError](err)
+		switch {
+		case !ok || !missing.Change.IsHole():
+			return err
+		case !skipLost:
+			return &LostError{Keys: []string{missing.Change.Head().Key}, Slot: entry.Slot}
+		}
+		missing.Change.Move(&kv.Location{Pack: standIn{}})
+		r.Guessed = cmp.Or(r.Guessed, entry.Slot)
+	}
+}
+
+// dropLost removes the lost values. Those of the history cost nothing, because a new cluster begins without one.
+func (r *Result) dropLost(view *kv.View, skipLost bool) error {
+	for c := range view.Changes() {
+		if isLost(c) && view.Shows(c) {
+			r.Skipped = append(r.Skipped, c.Head().Key)
+		}
+	}
+	if slices.Sort(r.Skipped); len(r.Skipped) > 0 && !skipLost {
+		return &LostError{Keys: r.Skipped}
+	}
+	r.State = view.Without(r.Skipped)
+	r.Digest = sha256.Sum256(append(r.Digest[:], "without "+QuoteKeys(r.Skipped)...))
+	return nil
+}

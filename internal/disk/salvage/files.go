@@ -1,0 +1,164 @@
+package salvage
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"paxos/internal/disk/packs"
+	"paxos/internal/disk/snapshot"
+	"paxos/internal/disk/wal"
+	"paxos/paxos"
+)
+
+// nodeFile matches the files of a node that hold evidence, also after they were set aside, and backups.
+var nodeFile = regexp.MustCompile(
+	`^(?:([0-9a-f-]+)\.(snapshot|root|pack|twin|wal)|(identity)|.*\.(backup))(\.damaged|(?:\.\d+)?\.aside)?$`)
+
+// Files reads the sources that are files, and keeps them open until Close. It never writes to them.
+type Files struct {
+	// Load reads a snapshot or a backup. Its error is a DamageError if it wraps a *snapshot.DamageError.
+	Load func(ctx context.Context, name string, file io.ReaderAt) (*Base, error)
+	// Checked is told the size of each value that is verified in a pack.
+	Checked func(bytes int)
+	// Warn is told of each pack that cannot be opened. Another learner may have its values.
+	Warn func(error)
+	// HasOwnState is set once a file has the state of a program's own machine.
+	HasOwnState bool
+
+	open  []*file
+	packs packs.Salvage
+	roots []*savedState
+}
+
+type file struct {
+	*os.File
+	size     int64
+	modified time.Time
+	stem     string
+	isAside  bool
+}
+
+func (f *file) reader() io.Reader { return io.NewSectionReader(f, 0, math.MaxInt64) }
+
+// pattern returns the file's path with * for its stem.
+func (f *file) pattern() string {
+	return filepath.Join(filepath.Dir(f.Name()), "*"+strings.TrimPrefix(filepath.Base(f.Name()), f.stem))
+}
+
+// Close closes the files. The values of a Result may be in them.
+func (all *Files) Close() {
+	for _, f := range all.open {
+		_ = f.Close() // it was only read
+	}
+}
+
+func (all *Files) openFile(path string) (*file, error) {
+	opened, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	f := &file{File: opened}
+	all.open = append(all.open, f)
+	info, err := opened.Stat()
+	if err != nil {
+		return nil, err
+	}
+	f.size, f.modified = info.Size(), info.ModTime()
+	return f, nil
+}
+
+// NameOf returns the name of the source that is the same file as path, or "".
+func (all *Files) NameOf(path string) string {
+	named, _ := os.Stat(path) // nil is the same as no file
+	for _, f := range all.open {
+		if info, err := f.Stat(); err == nil && os.SameFile(info, named) {
+			return f.Name()
+		}
+	}
+	return ""
+}
+
+// Backup returns the source of a backup file. It reads only the file's beginning and end.
+func (all *Files) Backup(path string) (*Source, error) {
+	f, err := all.openFile(path)
+	if err != nil {
+		return nil, err
+	}
+	return all.readState(f), nil
+}
+
+// Directory returns the sources in the directory of a node or of a machine, or in a directory of backups.
+func (all *Files) Directory(ctx context.Context, dir string) ([]*Source, error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	var d directory
+	for _, entry := range entries {
+		path := filepath.Join(dir, entry.Name())
+		if role := paxos.RoleName(entry.Name()); role == paxos.LearnerRole || role == paxos.AcceptorRole {
+			inner, err := all.Directory(ctx, path)
+			if d.sources = append(d.sources, inner...); err != nil {
+				return nil, err
+			}
+		} else if err := all.add(&d, path); err != nil {
+			return nil, err
+		}
+	}
+	journals, err := readJournals(ctx, d.segments, d.bindings)
+	return slices.Concat(d.sources, journals), err
+}
+
+// directory is what was found in one directory.
+type directory struct {
+	sources  []*Source
+	segments []*file
+	bindings []wal.Binding // of the identity files
+}
+
+func (all *Files) add(d *directory, path string) error {
+	parts := nodeFile.FindStringSubmatch(filepath.Base(path))
+	if parts == nil {
+		return nil
+	}
+	kind := parts[2] + parts[3] + parts[4]
+	isPack := "."+kind == snapshot.FileSuffix || "."+kind == snapshot.TwinSuffix
+	f, err := all.openFile(path)
+	if err != nil && isPack && !errors.Is(err, fs.ErrPermission) {
+		all.Warn(err)
+		return nil
+	} else if err != nil {
+		return err
+	}
+	switch f.stem, f.isAside = parts[1], strings.HasSuffix(path, wal.AsideSuffix); {
+	case isPack:
+		if all.packs == nil {
+			all.packs = packs.Salvage{}
+		}
+		all.packs[f.stem] = append(all.packs[f.stem], &packs.Loose{File: f})
+	case kind == "wal":
+		d.segments = append(d.segments, f)
+	case kind == "identity":
+		d.bindings = append(d.bindings, wal.BindingIn(f))
+	default:
+		s := all.readState(f)
+		if filepath.Base(path) == divergedBackup {
+			s.Offer, s.Damage = nil, "it is the state of a replica that has diverged; name the file to restore it"
+			s.Base = 0
+		}
+		d.sources = append(d.sources, s)
+	}
+	return nil
+}
+
+// divergedBackup is the state that a replica saves when it differs from the others. Only a person may choose it.
+const divergedBackup = "broken.backup"

@@ -1,0 +1,103 @@
+package salvage
+
+import (
+	"strings"
+
+	"github.com/cespare/xxhash/v2"
+
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// Holes are the values that a base lacks. A value never changes, and its hash decides. So any source may fill a hole,
+// even one of another cluster.
+type Holes struct {
+	open  map[valueID][]*kv.Change
+	spill kv.Spill
+}
+
+type valueID struct {
+	key  string
+	size uint32
+	hash uint64
+}
+
+func idOf(h kv.Head) valueID { return valueID{h.Key, h.Size, h.Hash} }
+
+func holesOf(view *kv.View, spill kv.Spill) *Holes {
+	holes := &Holes{open: map[valueID][]*kv.Change{}, spill: spill}
+	for c := range view.Changes() {
+		if c.IsHole() {
+			id := idOf(c.Head())
+			holes.open[id] = append(holes.open[id], c)
+		}
+	}
+	return holes
+}
+
+// AreFilled reports whether no value is lacking any more.
+func (h *Holes) AreFilled() bool { return len(h.open) == 0 }
+
+func (h *Holes) lack(head kv.Head) bool { return h.open[idOf(head)] != nil }
+
+func (h *Holes) fill(head kv.Head, at *kv.Location) {
+	for _, c := range h.open[idOf(head)] {
+		c.Move(at)
+	}
+	delete(h.open, idOf(head))
+}
+
+// offer keeps a copy of a value, if it fills a hole.
+func (h *Holes) offer(key, value string) error {
+	head := kv.Head{Key: key, Size: uint32(len(value)), Hash: xxhash.Sum64String(value), Version: 1}
+	if !h.lack(head) {
+		return nil
+	}
+	held := &kv.Location{Pack: heldValue(strings.Clone(value)), Hash: head.Hash}
+	at, err := h.spill(kv.NewChange(&head, held))
+	if err != nil {
+		return err
+	} else if at == nil {
+		at = held
+	}
+	h.fill(head, at)
+	return nil
+}
+
+func (h *Holes) offerChange(c *kv.Change) error {
+	if head := c.Head(); h.lack(head) {
+		if value, err := c.Read(); err == nil {
+			return h.offer(head.Key, value)
+		}
+	}
+	return nil
+}
+
+// Sieve is the kv.Spill with which to read another state. It keeps only the values that fill holes.
+func (h *Holes) Sieve(c *kv.Change) (*kv.Location, error) {
+	return kv.Hole(c.Head().Hash), h.offerChange(c)
+}
+
+// OfferVote fills holes from the commands of a vote.
+func (h *Holes) OfferVote(slot paxos.Slot, value *paxos.Value) (err error) {
+	kv.EachPut(slot, value, func(key, value string) {
+		if err == nil {
+			err = h.offer(key, value)
+		}
+	})
+	return err
+}
+
+// heldValue is a kv.Pack with one value, in memory.
+type heldValue string
+
+func (v heldValue) Load(*kv.Location, int) string { return string(v) }
+
+// standIn is a kv.Pack that has zeros for a lost value, so that a command which reads that value can be applied.
+type standIn struct{}
+
+func (standIn) Load(_ *kv.Location, size int) string { return strings.Repeat("\x00", size) }
+
+func isLost(c *kv.Change) bool {
+	return c.IsHole() || c.Location() != nil && c.Location().Pack == standIn{}
+}

@@ -1,0 +1,192 @@
+package salvage
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"paxos/paxos"
+)
+
+// Options limits a plan.
+type Options struct {
+	// Only names the one source whose base may be taken. No entries are added to it.
+	Only string
+	// NoEntries is for the state of a program's own machine, whose commands no tool can apply.
+	NoEntries bool
+}
+
+// Plan says how to make the newest state from some sources. It refers to them by their indexes.
+type Plan struct {
+	Holdings []Holding
+	// Foreign says, for each source of another cluster or history, why it gives neither a base nor entries.
+	Foreign map[int]string
+	Cluster paxos.ClusterID
+	// Base is the source of the base, or -1 if the entries begin with the first slot.
+	Base  int
+	Steps []Step
+	// Last is the last slot of the result. Reached is the last slot that the source Furthest proves to be chosen.
+	Last, Reached paxos.Slot
+	Furthest      int
+	// Unused is the last slot with a vote, if that lies beyond Last.
+	Unused paxos.Slot
+
+	options Options
+}
+
+// Step takes some slots from one source.
+type Step struct {
+	Source int
+	Run
+}
+
+// ConflictError reports two sources that were both asked for, and of which at most one can be right.
+type ConflictError struct{ First, Second, Why string }
+
+func (e *ConflictError) Error() string {
+	return fmt.Sprintf("%s and %s are of different clusters or histories: the second is %s", e.First, e.Second, e.Why)
+}
+
+// NewPlan takes the newest intact base, and in each later slot the vote with the highest ballot. That is the chosen
+// value whenever one of the votes that chose it is among the sources. The error is a *ConflictError.
+func NewPlan(holdings []Holding, o Options) (*Plan, error) {
+	p := &Plan{Holdings: holdings, Foreign: map[int]string{}, Base: -1, options: o}
+	own, err := p.sortOut()
+	if err != nil {
+		return nil, err
+	}
+	for _, i := range own {
+		h := &holdings[i]
+		if h.hasBase() && h.Base > p.Last && (o.Only == "" || h.Name == o.Only) {
+			p.Base, p.Last = i, h.Base
+		}
+		reached := h.reached()
+		if o.NoEntries {
+			reached = h.Base
+		}
+		if reached > p.Reached && o.Only == "" {
+			p.Furthest, p.Reached = i, reached
+		}
+	}
+	p.addEntries(own)
+	return p, nil
+}
+
+// sortOut returns the sources of one cluster and one history, the most trusted first, and notes the others as foreign.
+func (p *Plan) sortOut() (own []int, _ error) {
+	var order []int
+	for i := range p.Holdings {
+		if h := &p.Holdings[i]; !h.isBlank() {
+			order = append(order, i)
+		}
+	}
+	slices.SortStableFunc(order, func(a, b int) int {
+		x, y := &p.Holdings[a], &p.Holdings[b]
+		return cmp.Or(cmp.Compare(p.rank(x), p.rank(y)), cmp.Compare(y.Base, x.Base),
+			cmp.Compare(y.reached(), x.reached()))
+	})
+	for _, i := range order {
+		h := &p.Holdings[i]
+		rival, why := p.contradiction(own, h)
+		switch {
+		case why == "":
+			own, p.Cluster = append(own, i), cmp.Or(p.Cluster, h.Cluster)
+		case h.Optional || p.options.Only != "" || p.isReplaced(h.Cluster):
+			p.Foreign[i] = why
+		default:
+			return nil, &ConflictError{p.Holdings[rival].Name, h.Name, why}
+		}
+	}
+	return own, nil
+}
+
+// rank is lowest for the sources that decide which cluster and history count.
+func (p *Plan) rank(h *Holding) int {
+	switch {
+	case h.Name == p.options.Only:
+		return 0
+	case p.isReplaced(h.Cluster):
+		return 4
+	case !h.Optional:
+		return 1
+	case h.Running:
+		return 2
+	}
+	return 3
+}
+
+// isReplaced reports whether a recovery has replaced the cluster, and the state of its successor can be read.
+func (p *Plan) isReplaced(cluster paxos.ClusterID) bool {
+	return slices.ContainsFunc(p.Holdings, func(h Holding) bool {
+		return h.hasBase() && slices.Contains(h.Replaces, cluster)
+	})
+}
+
+// contradiction returns the first of some sources that h contradicts, and how.
+func (p *Plan) contradiction(sources []int, h *Holding) (rival int, why string) {
+	for _, i := range sources {
+		switch other := &p.Holdings[i]; {
+		case h.Cluster != other.Cluster && !h.Cluster.IsZero() && !other.Cluster.IsZero():
+			return i, "of cluster " + h.Cluster.String()
+		case h.History.Conflicts(other.History):
+			return i, "of another history"
+		}
+	}
+	return 0, ""
+}
+
+// addEntries adds steps from the base up to the first slot without a vote.
+func (p *Plan) addEntries(own []int) {
+	var waiting, active []Step
+	var histories []*paxos.History
+	for _, i := range own {
+		histories = append(histories, p.Holdings[i].History)
+		for _, run := range p.Holdings[i].Votes {
+			waiting, p.Unused = append(waiting, Step{i, run}), max(p.Unused, run.Last)
+		}
+	}
+	slices.SortStableFunc(waiting, func(a, b Step) int { return cmp.Compare(a.First, b.First) })
+	for p.options == (Options{}) {
+		slot := p.Last + 1
+		for len(waiting) > 0 && waiting[0].First <= slot {
+			active, waiting = append(active, waiting[0]), waiting[1:]
+		}
+		active = slices.DeleteFunc(active, func(s Step) bool { return s.Last < slot })
+		best, found := highestVote(active, slot, histories)
+		if !found {
+			break
+		}
+		if n := len(p.Steps); n == 0 || p.Steps[n-1].Source != best.Source || p.Steps[n-1].Ballot != best.Ballot {
+			p.Steps = append(p.Steps, Step{best.Source, Run{First: slot, Ballot: best.Ballot}})
+		}
+		p.Steps[len(p.Steps)-1].Last, p.Last = slot, slot
+	}
+	if p.Unused <= p.Last {
+		p.Unused = 0
+	}
+}
+
+// highestVote skips the votes for a value that a history proves not to be the chosen one.
+func highestVote(votes []Step, slot paxos.Slot, histories []*paxos.History) (best Step, found bool) {
+	for _, vote := range votes {
+		refutes := func(h *paxos.History) bool {
+			era, known := h.At(slot)
+			return known && era.Author != 0 && era.Author != vote.Author
+		}
+		if (!found || best.Ballot.Less(vote.Ballot)) && !slices.ContainsFunc(histories, refutes) {
+			best, found = vote, true
+		}
+	}
+	return best, found
+}
+
+// Entries returns how many slots the plan adds to its base.
+func (p *Plan) Entries() int {
+	if len(p.Steps) == 0 {
+		return 0
+	}
+	return int(p.Last - p.Steps[0].First + 1)
+}
+
+// IsOlder reports whether a source proves that the result lacks chosen slots.
+func (p *Plan) IsOlder() bool { return p.Last < p.Reached }

@@ -1,0 +1,108 @@
+package salvage
+
+import (
+	"context"
+	"time"
+
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// Source is one piece of evidence. It has only the functions that fit its kind.
+type Source struct {
+	Holding
+	// Load returns the base. A value that the source lacks is a kv.Hole. Load is called once.
+	Load func(context.Context) (*Base, error)
+	// Vote returns the value of a vote in Holding.Votes. Slots ascend from call to call.
+	Vote func(ctx context.Context, slot paxos.Slot, ballot paxos.Ballot) (*paxos.Value, error)
+	// Offer fills the holes whose values the source has. Damage is no error.
+	Offer func(context.Context, *Holes) error
+
+	base *Base // once it is loaded
+}
+
+// Base is a state that was read from a source.
+type Base struct {
+	State paxos.State
+	// Digest is the same whenever the same file is read. Bytes is about the size of the state as a backup.
+	Digest paxos.Digest
+	Bytes  int64
+}
+
+// Holding is all that the planner knows of a source.
+type Holding struct {
+	Name    string
+	Cluster paxos.ClusterID
+	// Running marks a node. Choose does not load its base, because it gives that only after it has left its cluster.
+	Running bool
+	// Optional marks a source that nobody has asked for by name. If it is foreign, the plan goes on without it.
+	Optional bool
+	// Replaces lists the clusters that a recovery has replaced with this one.
+	Replaces []paxos.ClusterID
+	History  *paxos.History
+
+	// Base is the last slot of its state, or 0 if it has none.
+	Base paxos.Slot
+	// Live means that the base is in the memory of a learner that has followed the log to its end. Saved is when any
+	// other base was written, if that is known.
+	Live  bool
+	Saved time.Time
+	// PackBytes is about the size of the base on a disk, if it keeps its values there and the size is known.
+	PackBytes int64
+	// Damage says why the base, or a part of the votes, cannot be read.
+	Damage string
+
+	Votes []Run
+	// Chosen is the last slot that an acceptor knows to be chosen.
+	Chosen paxos.Slot
+}
+
+// Run is the votes of one ballot, for values of one author, in consecutive slots.
+type Run struct {
+	First, Last paxos.Slot
+	Ballot      paxos.Ballot
+	Author      paxos.Number
+}
+
+// AddVote adds a vote to Votes.
+func (h *Holding) AddVote(slot paxos.Slot, ballot paxos.Ballot, value *paxos.Value) {
+	if n := len(h.Votes); n > 0 {
+		if last := &h.Votes[n-1]; last.Last+1 == slot && last.Ballot == ballot && last.Author == value.Author {
+			last.Last = slot
+			return
+		}
+	}
+	h.Votes = append(h.Votes, Run{slot, slot, ballot, value.Author})
+}
+
+// Describe takes from a state what the planner needs to know of it.
+func (h *Holding) Describe(next paxos.Slot, members paxos.Members, eras []paxos.Era) {
+	h.Base, h.History = next-1, &paxos.History{Next: next, Eras: eras}
+	if c := members.Configuration; c != nil {
+		h.Replaces = c.Instead
+	}
+}
+
+// reached returns the last slot that the source proves to be chosen.
+func (h *Holding) reached() paxos.Slot { return max(h.Base, h.Chosen, max(h.History.End(), 1)-1) }
+
+func (h *Holding) hasBase() bool { return h.Base > 0 && h.Damage == "" }
+
+func (h *Holding) isBlank() bool { return h.Base == 0 && h.Chosen == 0 && len(h.Votes) == 0 }
+
+// OfBase returns the source of a state that is loaded already.
+func OfBase(name string, cluster paxos.ClusterID, base *Base) *Source {
+	s := &Source{Holding: Holding{Name: name, Cluster: cluster, Base: base.State.Applied() - 1}, base: base}
+	if view, ok := base.State.(*kv.View); ok {
+		s.Describe(view.Applied(), view.Members(), view.Eras())
+		s.Offer = func(_ context.Context, holes *Holes) error {
+			for c := range view.Changes() {
+				if err := holes.offerChange(c); err != nil {
+					return err
+				}
+			}
+			return nil
+		}
+	}
+	return s
+}

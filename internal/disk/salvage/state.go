@@ -1,0 +1,144 @@
+package salvage
+
+import (
+	"bufio"
+	"context"
+	"encoding/binary"
+	"errors"
+	"io"
+	"strconv"
+
+	"paxos/internal/disk/snapshot"
+	"paxos/internal/rsm/custom"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// savedState is a backup, a snapshot or a root.
+type savedState struct {
+	Source
+	files  *Files
+	file   *file
+	digest paxos.Digest    // of a root, the one that learners compare
+	packs  []snapshot.File // of a root
+}
+
+// readState reads all of a root, but only the ends of any other file.
+func (all *Files) readState(f *file) *Source {
+	s := &savedState{files: all, file: f}
+	s.Holding = Holding{Name: f.Name(), Optional: f.isAside, Saved: f.modified}
+	s.Load, s.Offer = s.loadWhole, s.offerWhole
+	header, _, err := snapshot.Ends(f, f.size, f.Name())
+	slot, _ := strconv.ParseUint(f.stem, 16, 64) // a name outlasts damage
+	s.Cluster, s.Base = header.Cluster, max(header.Slot, paxos.Slot(slot))
+	head := make([]byte, snapshot.RootHeadBytes)
+	if _, _ = f.ReadAt(head, 0); err == nil && snapshot.IsRoot(head) {
+		err = s.inspectRoot()
+	} else if err == nil {
+		s.inspectWhole()
+	}
+	if err != nil {
+		s.Damage = err.Error()
+	}
+	return &s.Source
+}
+
+func (s *savedState) inspectRoot() (err error) {
+	s.Load, s.Offer = s.loadRoot, s.offerPacks
+	var files []snapshot.File
+	s.digest, err = snapshot.InspectRoot(s.file.reader(), s.Name, func(list []snapshot.File, body io.Reader) error {
+		files = list
+		if err := binary.Read(body, binary.LittleEndian, new(uint64)); err != nil { // the sum of the packs
+			return err
+		}
+		return s.readHeader(body)
+	})
+	if err == nil {
+		s.packs, s.files.roots = files, append(s.files.roots, s)
+	}
+	return err
+}
+
+var errEnough = errors.New("the rest is not needed")
+
+// inspectWhole ignores errors, because Load reports them better.
+func (s *savedState) inspectWhole() {
+	from := &snapshot.Stoppable{Reader: s.file.reader()}
+	_, _, _, _ = snapshot.Load(from, s.Name, func(r io.Reader) (paxos.State, error) {
+		defer from.Stop(errEnough)
+		return nil, errors.Join(s.readHeader(r), errEnough)
+	})
+}
+
+func (s *savedState) readHeader(r io.Reader) error {
+	in := bufio.NewReader(r)
+	if mark, _ := in.Peek(len(custom.Mark)); string(mark) == custom.Mark || string(mark) == custom.PartialMark {
+		s.files.HasOwnState, s.Offer = true, nil
+		h, _, err := custom.ReadHeader(in)
+		if err == nil {
+			s.Describe(h.Applied, h.Members, h.Eras)
+		}
+		return err
+	}
+	view, err := kv.ReadHeader(in)
+	if err == nil {
+		s.Describe(view.Applied(), view.Members(), view.Eras())
+	}
+	return err
+}
+
+func (s *savedState) loadWhole(ctx context.Context) (*Base, error) {
+	base, err := s.files.Load(ctx, s.Name, s.file)
+	if errors.As(err, new(*snapshot.DamageError)) {
+		err = DamageError{err}
+	}
+	return base, err
+}
+
+// offerWhole takes the values up to the first damage.
+func (s *savedState) offerWhole(ctx context.Context, holes *Holes) error {
+	from := &snapshot.Stoppable{Reader: s.file.reader()}
+	_, _, _, _ = snapshot.Load(from, s.Name, func(r io.Reader) (paxos.State, error) {
+		return kv.ReadSpilling(r, func(c *kv.Change) (*kv.Location, error) {
+			at, err := holes.Sieve(c)
+			from.Stop(errors.Join(err, ctx.Err()))
+			return at, from.Err()
+		})
+	})
+	return from.Err()
+}
+
+// loadRoot returns the keys. All values are holes, which the packs of all roots then fill.
+func (s *savedState) loadRoot(context.Context) (*Base, error) {
+	var files []snapshot.File
+	for _, other := range s.files.roots {
+		if other.digest == s.digest {
+			files = append(files, other.packs...)
+		}
+	}
+	base := &Base{Digest: s.digest}
+	_, err := snapshot.InspectRoot(s.file.reader(), s.Name, func(_ []snapshot.File, body io.Reader) error {
+		view, err := s.files.packs.Keys(files, body)
+		if err == nil {
+			base.State, base.Bytes = view, int64(view.Sizes().StoredBytes)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, DamageError{err}
+	}
+	return base, nil
+}
+
+func (s *savedState) offerPacks(ctx context.Context, holes *Holes) error {
+	for _, f := range s.packs {
+		for head, at := range s.files.packs.Values(f, holes.lack) {
+			holes.fill(head, at)
+			s.files.Checked(int(head.Size))
+		}
+		if holes.AreFilled() || ctx.Err() != nil {
+			break
+		}
+	}
+	return nil
+}

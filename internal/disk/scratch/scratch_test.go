@@ -1,0 +1,28 @@
+package scratch
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestFileIsInTMPDIRAndHasNoName(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("TMPDIR", dir)
+	file, err := Create(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	if left, _ := os.ReadDir(dir); filepath.Dir(file.Name()) != dir || len(left) > 0 {
+		t.Errorf("the file is %s, and %s has %v", file.Name(), dir, left)
+	}
+	if _, err := Create(1 << 60); err == nil || !strings.Contains(err.Error(), dir) {
+		t.Errorf("a file that cannot fit: %v", err)
+	}
+	t.Setenv("TMPDIR", filepath.Join(dir, "missing"))
+	if _, err := Create(0); err == nil {
+		t.Error("another directory took the place of TMPDIR")
+	}
+}

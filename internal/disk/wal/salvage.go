@@ -1,0 +1,101 @@
+package wal
+
+import (
+	"bytes"
+	"io"
+	"slices"
+)
+
+// Wreck reads the intact batches of a segment that may be damaged anywhere. It is for recovery tools only: it cannot
+// tell what is missing, so no acceptor may vote on what it finds.
+type Wreck struct {
+	// Binding is that of the journal. It is zero if no batch is intact, and Damaged counts the unreadable sectors.
+	Binding Binding
+	Damaged int
+
+	file io.ReaderAt
+	size int64
+	body []byte
+}
+
+// BindingIn returns what an identity file or a segment's header says of its disk. That may be wrong if it is damaged.
+func BindingIn(file io.ReaderAt) (b Binding) {
+	head, _ := io.ReadAll(io.NewSectionReader(file, 0, maxIdentityBytes))
+	if s, reason := decodeIdentity(head); reason == "" {
+		return Binding{Cluster: s.Cluster, Store: s.Store}
+	}
+	if len(head) >= SectorBytes {
+		b = bindingOf(head)
+	}
+	return b
+}
+
+// ReadWreck passes each intact record of a segment to visit, with the offset of its batch. The payload is valid only
+// during the call. The batches' checksums decide which of the candidates is the journal's binding.
+func ReadWreck(file io.ReaderAt, size int64, candidates []Binding, visit func(int64, byte, []byte)) *Wreck {
+	w := &Wreck{file: file, size: size}
+	var window []byte
+	for offset := int64(SectorBytes); offset+SectorBytes <= size; {
+		if len(window) < SectorBytes {
+			window = w.read(window[:0:0], offset, min(windowBytes, size-offset))
+		}
+		extent := int64(SectorBytes)
+		if sector := window[:SectorBytes]; !isZero(sector) {
+			if h, ok := w.header(sector, candidates); !ok || h.extent() > size-offset {
+				w.Damaged++
+			} else if extent = h.extent(); !w.Batch(offset, func(kind byte, b []byte) { visit(offset, kind, b) }) {
+				w.Damaged++
+			}
+		}
+		offset, window = offset+extent, window[min(extent, int64(len(window))):]
+	}
+	return w
+}
+
+func (w *Wreck) header(sector []byte, candidates []Binding) (batchHeader, bool) {
+	if w.Binding != (Binding{}) {
+		candidates = []Binding{w.Binding}
+	}
+	for _, b := range candidates {
+		if h, ok := decodeBatchHeader(sector[tagBytes:], b.seed()); ok {
+			w.Binding = b
+			return h, true
+		}
+	}
+	return batchHeader{}, false
+}
+
+// Batch passes the records of the batch at offset to visit, up to the first damaged one. It reports whether that was
+// all of them.
+func (w *Wreck) Batch(offset int64, visit func(kind byte, payload []byte)) bool {
+	w.body = w.read(w.body[:0], offset, SectorBytes)
+	h, ok := w.header(w.body, nil)
+	if !ok || h.extent() > w.size-offset {
+		return false
+	}
+	sectors := w.read(w.body[:0], offset, h.extent())
+	w.body = sectors[:0]
+	for sector := range slices.Chunk(sectors, SectorBytes) {
+		w.body = append(w.body, sector[tagBytes:]...)
+	}
+	flaw, _ := checkRecords(h, w.body, w.Binding.seed(), func(_ int, kind byte, payload []byte) error {
+		visit(kind, payload)
+		return nil
+	})
+	return flaw == nil
+}
+
+// read fills a buffer with whole sectors. A sector that the disk cannot read comes as ones, which no checksum fits.
+func (w *Wreck) read(b []byte, offset, size int64) []byte {
+	b = slices.Grow(b, int(size))[:size]
+	if n, _ := w.file.ReadAt(b, offset); n == len(b) {
+		return b
+	}
+	for sector := range slices.Chunk(b, SectorBytes) {
+		if n, _ := w.file.ReadAt(sector, offset); n < len(sector) {
+			copy(sector, bytes.Repeat([]byte{0xff}, SectorBytes))
+		}
+		offset += SectorBytes
+	}
+	return b
+}

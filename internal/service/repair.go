@@ -1,0 +1,140 @@
+package service
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/frontend/rest/reads"
+	"paxos/internal/security/certs"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+const (
+	// copyTimeout is how long another learner may take to send a value, besides the time for its bytes at copyRate.
+	copyTimeout = 2 * time.Second
+	copyRate    = 100 << 10 // bytes a second
+	// A learner that has not answered is skipped for silenceMemory, or each value of a pack would wait for it.
+	silenceMemory = 3 * time.Second
+	// Every retryEvery, up to retriesAtOnce lost values are asked for again.
+	retryEvery    = time.Second
+	retriesAtOnce = 100
+	// shownKeys bounds the lost keys that /health lists.
+	shownKeys = 20
+)
+
+// copier gets copies of damaged values from the other learners. Any goroutine may use it.
+type copier struct {
+	node      *storeNode
+	transport *http.Transport
+	silent    sync.Map // by address, the time.Time of its last failure
+}
+
+func newCopier(n *storeNode) *copier {
+	dial := func(ctx context.Context, _, address string) (net.Conn, error) {
+		return n.Hub.Dialer.Dial(ctx, address, certs.Node{Role: paxos.LearnerRole})
+	}
+	return &copier{node: n, transport: &http.Transport{DialContext: dial, IdleConnTimeout: copyTimeout}}
+}
+
+// each yields what the other learners send for a value.
+func (c *copier) each(h kv.Head, yield func(string) bool) {
+	n := c.node
+	for _, id := range paxos.Union(n.Configuration().ListedLearners(), n.Gossip.Of(paxos.LearnerRole)) {
+		for _, address := range n.Hub.Addresses(id) {
+			failed, _ := c.silent.Load(address)
+			if at, ok := failed.(time.Time); id == n.Settings.ID || ok && time.Since(at) < silenceMemory {
+				continue
+			}
+			if value, err := c.ask(address, h); err != nil {
+				c.silent.Store(address, time.Now())
+			} else if !yield(value) {
+				return
+			}
+		}
+	}
+}
+
+// ask returns "" if the learner answers that it has no copy.
+func (c *copier) ask(address string, h kv.Head) (string, error) {
+	ctx, cancel := context.WithTimeout(c.node.Life, copyTimeout+time.Duration(h.Size)*time.Second/copyRate)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address+"/repair",
+		bytes.NewReader(reads.EncodeRepair(h)))
+	if err != nil {
+		return "", err
+	}
+	c.node.Hub.Dialer.SetCluster(request.Header)
+	response, err := c.transport.RoundTrip(request)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = response.Body.Close() }()
+	value, err := io.ReadAll(io.LimitReader(response.Body, kv.MaxValue+1))
+	if response.StatusCode != http.StatusOK {
+		return "", err
+	}
+	return string(value), err
+}
+
+// apply has a missing value repaired beside the loop. The learner tries the slot again.
+func (m *storeMachine) apply(entry paxos.Entry) ([]paxos.Outcome, error) {
+	outcomes, err := m.Machine.Apply(entry)
+	if missing, ok := errors.AsType[*kv.MissingError](err); ok {
+		select {
+		case m.missing <- missing:
+		default: // the next try asks again
+		}
+	}
+	return outcomes, err
+}
+
+// repairValues repairs the values that commands need, and retries the lost ones in turn, until ctx ends.
+func (n *storeNode) repairValues(ctx context.Context) {
+	retry := time.NewTicker(retryEvery)
+	defer retry.Stop()
+	for turn := 0; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case missing := <-n.machine.missing:
+			missing.Repair()
+		case <-retry.C:
+			lost := n.machine.shelf.Lost()
+			for range min(len(lost), retriesAtOnce) {
+				turn++
+				(&kv.MissingError{Change: lost[turn%len(lost)]}).Repair()
+			}
+		}
+	}
+}
+
+// lostKeys are the keys whose present values a learner has found neither on its disk nor at another learner.
+type lostKeys struct {
+	count int
+	shown []string
+}
+
+// noteLostKeys must be called in the loop. It hides the names from /health if not everybody may read them.
+func (n *storeNode) noteLostKeys(lost []*kv.Change) {
+	m := n.machine
+	lost = slices.DeleteFunc(lost, func(c *kv.Change) bool { return !m.Shows(c) })
+	keys := &lostKeys{count: len(lost)}
+	if !m.Users().Enabled() && !n.Settings.TLS.NeedsCertificate() {
+		for _, c := range lost[:min(len(lost), shownKeys)] {
+			keys.shown = append(keys.shown, strconv.Quote(c.Head().Key))
+		}
+	}
+	m.lost.Store(keys)
+}
+
+func (k *lostKeys) describe(d *client.Disk) { d.LostValues, d.LostKeys = k.count, k.shown }

@@ -1,0 +1,293 @@
+//go:build full
+
+package cluster
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/disk/wal/memfs"
+	"paxos/paxos"
+	"paxos/test/support/harness"
+	"paxos/test/support/testcluster"
+)
+
+func numberedKey(i int) string { return fmt.Sprintf("key%04d", i) }
+
+// markOf is the beginning of the value of a numbered key, by which a test finds it in a file.
+func markOf(i int) string { return fmt.Sprintf("<%04d>", i) }
+
+func numberedValue(i int) string { return markOf(i) + strings.Repeat("v", 1000) }
+
+// putNumbered writes the numbered keys from first to before end, and returns their slots.
+func (c *driver) putNumbered(first, end int) (slots []paxos.Slot) {
+	c.t.Helper()
+	to := c.Store()
+	for i := first; i < end; i++ {
+		w, err := to.Put(harness.Context(c.t), numberedKey(i), numberedValue(i))
+		c.must(err)
+		slots = append(slots, w.Slot)
+	}
+	return slots
+}
+
+func (c *driver) readNumbered(i int) error {
+	return c.cluster.With(paxos.ClientRole)[0].Get(numberedKey(i)).Want(http.StatusOK, numberedValue(i))
+}
+
+func (c *driver) wantNumbered(first, end int) {
+	c.t.Helper()
+	c.cluster.Await("a read", func() error { return c.readNumbered(first) })
+	for i := first; i < end; i++ {
+		if err := c.readNumbered(i); err != nil {
+			c.t.Fatalf("%s: %.300v", numberedKey(i), err)
+		}
+	}
+}
+
+// flipIn changes one byte in some files of a host, which may be running. find returns its offset, or -1.
+func (c *driver) flipIn(h *testcluster.Host, find func(name string, content []byte) int) (flipped int) {
+	c.t.Helper()
+	for _, name := range h.Disk.Files() {
+		content, err := h.Disk.Content(name)
+		c.must(err)
+		if at := find(name, content); at >= 0 {
+			f, err := h.Disk.Open(name)
+			c.must(err)
+			_, err = f.WriteAt([]byte{content[at] ^ 1}, int64(at))
+			c.must(err)
+			c.must(f.Sync())
+			c.must(f.Close())
+			flipped++
+		}
+	}
+	return flipped
+}
+
+// inValue finds a numbered value in the files with these extensions.
+func inValue(i int, extensions string) func(string, []byte) int {
+	return func(name string, content []byte) int {
+		if path.Ext(name) == "" || !strings.Contains(extensions, path.Ext(name)) {
+			return -1
+		}
+		return bytes.Index(content, []byte(markOf(i)))
+	}
+}
+
+func (c *driver) damageValue(h *testcluster.Host, i int) {
+	c.t.Helper()
+	if c.flipIn(h, inValue(i, ".pack .twin")) == 0 {
+		c.t.Fatalf("%s has no pack with %s: %v", h, numberedKey(i), h.Disk.Files())
+	}
+}
+
+// copyOut copies a host's data directory to a real one.
+func (c *driver) copyOut(h *testcluster.Host) string {
+	dir, top := filepath.Join(c.t.TempDir(), h.Name), h.Dir(paxos.LearnerRole)
+	if h.Role == "" {
+		top = path.Dir(top)
+	}
+	c.must(os.Mkdir(dir, 0o700))
+	for _, name := range h.Disk.Files() {
+		if inner, ok := strings.CutPrefix(name, top); ok {
+			content, err := h.Disk.Content(name)
+			c.must(err)
+			c.must(os.MkdirAll(filepath.Dir(dir+inner), 0o700))
+			c.must(os.WriteFile(dir+inner, content, 0o400))
+		}
+	}
+	return dir
+}
+
+// withPacks runs a test on three machines that have the first n numbered values in packs.
+func withPacks(t *testing.T, n int, test func(*testing.T, *driver)) {
+	o := machinesWith("--values=disk", "--snapshot-bytes=16384", "--segment-bytes=65536")
+	drive(t, o, func(t *testing.T, c *driver) {
+		c.cluster.Sleep(5 * time.Second) // for the move to disk
+		c.putNumbered(0, n+40)
+		c.cluster.Sleep(2 * time.Second)
+		test(t, c)
+		for _, h := range c.cluster.Hosts {
+			if strings.Contains(h.Log(), "the node ends") {
+				t.Errorf("%s has ended", h)
+			}
+		}
+	})
+}
+
+func TestBackupRepairsADifferentValueAtEachMachine(t *testing.T) {
+	withPacks(t, 10, func(t *testing.T, c *driver) {
+		for i, h := range c.cluster.Hosts {
+			c.damageValue(h, i)
+		}
+		c.do("backup " + filepath.Join(t.TempDir(), "backup"))
+		c.wantNumbered(0, 50)
+	})
+}
+
+func TestRestoreOfDirectoriesAddsTheirJournals(t *testing.T) {
+	withPacks(t, 10, func(t *testing.T, c *driver) {
+		c.putNumbered(50, 53)
+		c.kill()
+		var dirs []string
+		for i, h := range c.cluster.Hosts {
+			c.damageValue(h, i)
+			c.flipIn(h, inValue(50+i, ".wal"))
+			dirs = append(dirs, c.copyOut(h))
+		}
+		h, _ := restoreOntoNewMachine(t, c.cluster, dirs...)
+		for i := range 53 {
+			c.must(h.Get(numberedKey(i)).Want(http.StatusOK, numberedValue(i)))
+		}
+	})
+}
+
+func TestTransferGoesOnPastDamagedValues(t *testing.T) {
+	withPacks(t, 200, func(_ *testing.T, c *driver) {
+		c.damageValue(c.host("m1"), 1)
+		c.damageValue(c.host("m2"), 2)
+		c.lose("m3-learner")
+		c.cluster.Await("m3's state", c.host("m3").Ready)
+		c.AwaitEqualStates()
+		c.wantNumbered(0, 240)
+	})
+}
+
+func TestValueThatIsLostEverywhereCostsOnlyItsKey(t *testing.T) {
+	withPacks(t, 200, func(t *testing.T, c *driver) {
+		for _, h := range c.cluster.Hosts {
+			c.damageValue(h, 0)
+			c.flipIn(h, inValue(0, ".wal"))
+		}
+		m1, key := c.host("m1"), numberedKey(0)
+		for _, line := range []string{"GET /kv/" + key, "GET /kv/key?prefix"} {
+			if r := m1.Do(paxos.ClientRole, line, ""); r.Want(http.StatusInternalServerError, key) != nil {
+				t.Errorf("%s: %.300v", line, r)
+			}
+		}
+		c.wantNumbered(1, 240)
+		c.awaitCtl("backup "+filepath.Join(t.TempDir(), "backup"), exit.Unavailable, key)
+		c.awaitCtl("explain", exit.OK, key)
+
+		dir := c.copyOut(m1)
+		c.awaitCtl("restore "+dir, exit.Failure, key)
+		h, _ := restoreOntoNewMachine(t, c.cluster, dir, "--skip-lost-values")
+		c.must(h.Get(key).Want(http.StatusNotFound, ""))
+		c.must(h.Get(numberedKey(1)).Want(http.StatusOK, numberedValue(1)))
+
+		c.putNumbered(0, 1)
+		c.wantNumbered(0, 1)
+		c.putNumbered(1, 2)
+		c.do("compact --keep 1")
+		c.awaitCtl("backup "+filepath.Join(t.TempDir(), "backup"), exit.OK, "")
+	})
+}
+
+// overwriteWithPrev makes the learners read the old value of the first numbered key in their loops.
+func (c *driver) overwriteWithPrev() (client.Written, error) {
+	return c.Store().Put(harness.Context(c.t), numberedKey(0), "new", client.WithPrev())
+}
+
+func TestCommandWaitsForTheValueThatItNeeds(t *testing.T) {
+	withPacks(t, 10, func(t *testing.T, c *driver) {
+		c.damageValue(c.host("m1"), 0)
+		c.damageValue(c.host("m2"), 0)
+		if w, err := c.overwriteWithPrev(); err != nil || len(w.Prev) != 1 || *w.Prev[0].Value != numberedValue(0) {
+			t.Fatalf("%+v, %v", w, err)
+		}
+		c.AwaitEqualStates()
+	})
+}
+
+func TestLearnersThatWaitForALostValueCanBeRecovered(t *testing.T) {
+	withPacks(t, 10, func(t *testing.T, c *driver) {
+		backup := filepath.Join(t.TempDir(), "backup")
+		c.do("backup " + backup)
+		for _, h := range c.cluster.Hosts {
+			c.damageValue(h, 0)
+		}
+		if w, err := c.overwriteWithPrev(); err == nil {
+			t.Fatalf("the command was applied without its value: %+v", w)
+		}
+		c.awaitCtl("explain", exit.Unavailable, "paxosctl recover")
+		c.recover(backup)
+		c.wantNumbered(1, 50)
+		c.must(c.host("m1").Get(numberedKey(0)).Want(http.StatusOK, "new"))
+	})
+}
+
+func TestOnePercentOfDamagedValuesIsRepairedByOneScan(t *testing.T) {
+	const values = 600
+	flippedMark := regexp.MustCompile(`=\d{4}>v`)
+	withPacks(t, values, func(t *testing.T, c *driver) {
+		for m, h := range c.cluster.Hosts {
+			for i := range values / 100 {
+				c.damageValue(h, 100*i+10*m)
+			}
+		}
+		c.wantNumbered(0, values)
+		for m, h := range c.cluster.Hosts { // the first flaw starts a scan of all packs
+			c.must(h.Do(paxos.LearnerRole, "GET /kv/"+numberedKey(10*m), "").Err())
+		}
+		c.cluster.Within(5*time.Minute, "clean packs", func() error {
+			c.cluster.Sleep(5 * time.Second)
+			for _, h := range c.cluster.Hosts {
+				for _, name := range h.Disk.Files() {
+					if content, _ := h.Disk.Content(name); path.Ext(name) == ".pack" && flippedMark.Match(content) {
+						return fmt.Errorf("%s still has the damaged %s", h, name)
+					}
+				}
+			}
+			return nil
+		})
+		c.wantNumbered(0, values)
+	})
+}
+
+func TestLearnerOfAnotherHistoryStopsNoOther(t *testing.T) {
+	drive(t, nodesWith("--snapshot-slots=16"), func(t *testing.T, c *driver) {
+		c.putNumbered(0, 5)
+		old := map[*testcluster.Host]*memfs.Disk{}
+		for _, h := range c.cluster.Except(c.host("learner2")) {
+			old[h] = h.CopyDisk()
+		}
+		c.putNumbered(5, 25)
+		c.kill()
+		for h, disk := range old {
+			h.PutBack(disk)
+		}
+		c.start()
+		if err := c.host("learner2").Wait(); err == nil {
+			t.Fatal("learner2 has ended without an error")
+		}
+		c.wantNumbered(0, 5)
+		c.putNumbered(100, 160)
+		c.cluster.Sleep(time.Minute)
+		c.wantNumbered(100, 160)
+	})
+}
+
+func TestSnapshotSettingsMayRollBelowVersion5(t *testing.T) {
+	drive(t, nodesWith("--raise-after=0", "--snapshot-slots=16"), func(_ *testing.T, c *driver) {
+		c.putNumbered(0, 20)
+		for i, h := range c.cluster.With(paxos.LearnerRole) {
+			h.Stop()
+			h.Flags = append(h.Flags, "--snapshot-bytes=10000")
+			h.Start()
+			c.putNumbered(20+100*i, 120+100*i)
+			c.cluster.Sleep(time.Minute)
+		}
+		c.cluster.AwaitReady()
+		c.wantNumbered(0, 220)
+	})
+}
