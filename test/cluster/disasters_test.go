@@ -147,7 +147,7 @@ func (d *disaster) covered() (writes []int) {
 }
 
 var (
-	advisedCommand = regexp.MustCompile(`paxosctl (recover|restore)`)
+	advisedCommand = regexp.MustCompile(`(?m)(?:^  |run )paxosctl (recover|restore)`)
 	advisedFlag    = regexp.MustCompile(`(?:add|repeat with) ((?:--[a-z-]+ ?)+)`)
 )
 
@@ -157,7 +157,7 @@ func (d *disaster) followAdvice() {
 	var command, log string
 	var flags []string
 	for turn, disturbed := 0, false; ; turn++ {
-		if d.cluster.Sleep(3 * time.Second); turn == 20 {
+		if d.cluster.Sleep(3 * time.Second); turn == 14 {
 			d.t.Fatalf("the advice leads nowhere:\n%s", log)
 		}
 		code, out := d.ctl("explain")

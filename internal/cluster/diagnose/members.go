@@ -90,7 +90,7 @@ func (e *Explanation) suggestRecovery() {
 	case whole < needed && !e.Quorum.Guessed && (e.formed.lost || e.formed.sentence == ""):
 		e.suggestWayBack("if the disks are gone for good")
 	case len(e.Learners) > 0 && !slices.ContainsFunc(e.Learners, mayGoOn):
-		e.suggestWayBack("no learner can go on")
+		e.suggestWayBack("no learner can go on by itself")
 	default:
 		e.suggestRejoining()
 	}
@@ -103,7 +103,7 @@ func mayGoOn(x Node) bool {
 
 // suggestWayBack has the steps of docs/operate/recovery.md.
 func (e *Explanation) suggestWayBack(when string) {
-	e.add("", when+", follow docs/operate/recovery.md: keep every directory and backup, restart no learner that runs, "+
+	e.add("", when+": follow docs/operate/recovery.md. Keep every directory and backup, restart no learner that runs, "+
 		"and start the other nodes; then")
 	e.add("paxosctl recover", "shows the plan and the next command; add all backups and old directories as arguments")
 }

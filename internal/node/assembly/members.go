@@ -96,6 +96,9 @@ func (r *running) prepareRestart(again *restart) error {
 
 // leave makes the node leave its cluster for a recovery. That is durable when it returns nil.
 func (r *running) leave(ctx context.Context) error {
+	if err := r.rememberOrigin(); err != nil {
+		return err
+	}
 	if _, err := r.loop.Do(ctx, paxos.Envelope{To: r.settings.ID, Message: paxos.Leave{}}); err != nil ||
 		r.learner == nil {
 		return err

@@ -135,6 +135,16 @@ func (r *running) updatePeers(stored *peersFile, here string) error {
 	return nil
 }
 
+// rememberOrigin saves the origin of a node whose disk is blank. If that node crashed just after it has joined a
+// recovered cluster, it would otherwise be a stranger to all nodes that have not joined yet.
+func (r *running) rememberOrigin() error {
+	origin := r.lineage().Origin
+	if r.cluster.Load() != nil || origin.IsZero() {
+		return nil // rememberPeers does it
+	}
+	return r.writePeers(r.settings, peersFile{Origin: origin})
+}
+
 // recall returns what a node's directory says of its cluster and of the addresses of the members, and whether it has
 // moved.
 func (o Options) recall(ctx context.Context, s *config.Settings) (cluster paxos.Lineage, addresses []string,

@@ -22,7 +22,7 @@ func (n *Node) Behind() string {
 	case n.Learner.Lost() != 0:
 		return fmt.Sprintf("%s cannot load its state of slot %d, because a file is damaged or missing (its log names "+
 			"it): it keeps its files, and waits for another learner's state. If no other learner has one, put the "+
-			"file back and restart it, or use paxosctl restore", n.Settings.ID, n.Learner.Lost())
+			"file back and restart it, or see paxosctl explain", n.Settings.ID, n.Learner.Lost())
 	case n.Learner.AwaitsRoom():
 		return fmt.Sprintf("%s applies no more writes until it can save their values: remove other files from its "+
 			"disk, or enlarge it", n.Settings.ID)
