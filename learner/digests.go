@@ -93,7 +93,7 @@ func (l *Learner) sharesHistory(m paxos.StateIs) bool {
 	return m.Era == era.Sum || m.Era == l.withEra(paxos.StateIs{Slot: m.Slot}).Era
 }
 
-// Disputed returns the first slot for which learners have different digests and no majority yet, or 0.
+// Disputed returns the first slot for which learners have different digests, while that is not settled, or 0.
 func (l *Learner) Disputed() (first paxos.Slot) {
 	for slot, s := range l.snapshots.digests {
 		if s.disputed && (first == 0 || slot < first) {

@@ -43,7 +43,11 @@ type secondSource struct{ source }
 // fourthSource is a source that omits the fields added after cluster version 4.
 type fourthSource struct{ source }
 
+// fifthSource is a source that omits the fields added after cluster version 5.
+type fifthSource struct{ source }
+
 var (
+	sixthVersion  = []string{"StateIs.Era"}
 	secondVersion = []string{"Ballot.Config", "Value.Began", "Surveyed.Configuration", "HighestIs.Bound",
 		"Identity.Configuration"}
 	laterVersions = []string{"Kept.Full", "Propose.Forward"}
@@ -121,9 +125,11 @@ func fill(l source, v reflect.Value) {
 			_, first := l.(firstVersion)
 			_, second := l.(secondSource)
 			_, fourth := l.(fourthSource)
+			_, fifth := l.(fifthSource)
 			if first && slices.Contains(secondVersion, name) ||
 				(first || second) && slices.Contains(laterVersions, name) ||
-				(first || second || fourth) && slices.Contains(fifthVersion, name) {
+				(first || second || fourth) && slices.Contains(fifthVersion, name) ||
+				(first || second || fourth || fifth) && slices.Contains(sixthVersion, name) {
 				continue
 			}
 			fill(l, v.Field(i))

@@ -12,7 +12,7 @@ import (
 
 // The binary forms must not change, because other releases store and send them. testdata/forms.txt
 // has a digest of 100 samples of each kind in version 1; forms2.txt adds the fields of version 2, forms4.txt
-// those of versions 3 and 4, and forms5.txt those of version 5.
+// those of versions 3 and 4, and each later file those of its version.
 func TestTheBinaryFormsAreThoseOnRecord(t *testing.T) {
 	compareForms(t, "testdata/forms.txt", every[:len(every)-3], func(seed int) source {
 		return firstVersion{newDice(seed)}
@@ -21,7 +21,8 @@ func TestTheBinaryFormsAreThoseOnRecord(t *testing.T) {
 		return secondSource{newDice(seed)}
 	})
 	compareForms(t, "testdata/forms4.txt", every, func(seed int) source { return fourthSource{newDice(seed)} })
-	compareForms(t, "testdata/forms5.txt", every, func(seed int) source { return newDice(seed) })
+	compareForms(t, "testdata/forms5.txt", every, func(seed int) source { return fifthSource{newDice(seed)} })
+	compareForms(t, "testdata/forms6.txt", every, func(seed int) source { return newDice(seed) })
 }
 
 func compareForms(t *testing.T, file string, messages []paxos.Message, dice func(seed int) source) {
@@ -38,7 +39,8 @@ func compareForms(t *testing.T, file string, messages []paxos.Message, dice func
 		add(like.Kind().String(), func(l source) []byte { return paxos.AppendEnvelope(nil, filledEnvelope(l, like)) })
 	}
 	for _, like := range everyRecord {
-		if _, newest := dice(0).(*paxos.Dice); like.RecordKind() == paxos.HistoryKind && !newest {
+		_, fifth := dice(0).(fifthSource)
+		if _, newest := dice(0).(*paxos.Dice); like.RecordKind() == paxos.HistoryKind && !fifth && !newest {
 			continue
 		}
 		add(fmt.Sprint("record-", like.RecordKind()), func(l source) []byte {

@@ -78,7 +78,8 @@ func (w *World) copiesFor(asker *host, head kv.Head) iter.Seq[string] {
 		w.counts.Unreadable++
 		for _, h := range w.hosts {
 			for _, p := range h.processes {
-				if h != asker && p.machine != nil && !yield(p.machine.store().View().CopyOf(head.Key, head.Mod, head.Hash)) {
+				if h != asker && p.machine != nil &&
+					!yield(p.machine.store().View().CopyOf(head.Key, head.Mod, head.Hash)) {
 					return
 				}
 			}

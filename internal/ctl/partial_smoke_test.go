@@ -149,7 +149,7 @@ func TestCommandsFailWhenOneNodeRefusesAStep(t *testing.T) {
 	testutil.Must(t, os.RemoveAll(m.nodeDirectory("acceptor1")), os.RemoveAll(m.nodeDirectory("acceptor2")))
 	m.run("local", "start")
 	for _, step := range []string{"acceptor3 POST /recover leave", "learner2 POST /recover leave",
-		"acceptor3 POST /catch-up", "learner1 POST /recover join", "learner2 PUT /snapshot",
+		"acceptor3 POST /catch-up", "learner1 PUT /recover", "learner2 PUT /recover",
 		"acceptor2 POST /recover join"} {
 		g.wantFailure(step, "recover", "--accept-loss")
 	}

@@ -46,9 +46,23 @@ func newCopier(n *storeNode) *copier {
 	return &copier{node: n, transport: &http.Transport{DialContext: dial, IdleConnTimeout: copyTimeout}}
 }
 
-// each yields what the other learners send for a value.
+// own returns the copy in this learner's present state, or "". A state that it fetches may lack a value that it has.
+func (c *copier) own(h kv.Head) string {
+	ctx, cancel := context.WithTimeout(c.node.Life, copyTimeout)
+	defer cancel()
+	found := make(chan *kv.View, 1)
+	if c.node.Loop.Inspect(ctx, func() { found <- c.node.machine.View() }) != nil {
+		return ""
+	}
+	return (<-found).CopyOf(h.Key, h.Mod, h.Hash)
+}
+
+// each yields what this learner and the others have for a value.
 func (c *copier) each(h kv.Head, yield func(string) bool) {
 	n := c.node
+	if !yield(c.own(h)) {
+		return
+	}
 	for _, id := range paxos.Union(n.Configuration().ListedLearners(), n.Gossip.Of(paxos.LearnerRole)) {
 		for _, address := range n.Hub.Addresses(id) {
 			failed, _ := c.silent.Load(address)

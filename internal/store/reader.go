@@ -91,7 +91,7 @@ func LostError(err error) error {
 		return err
 	}
 	return serve.NewError(ValueLost, err.Error(), "start all learners; if none has the value, overwrite or delete "+
-		"the key, or restore it from a backup with paxosctl restore --prefix")
+		"the key, without asking for its previous value, or use paxosctl restore --exact --prefix KEY BACKUP")
 }
 
 func (r *Reader) lookUp(ctx context.Context, read Read, keys []KeyRead) (Lookup, error) {

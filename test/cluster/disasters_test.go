@@ -231,8 +231,9 @@ func (d *disaster) wantAsPlanned(report string) {
 // judge reads the covered writes. A value that no learner has is written back from a copy, as explain advises.
 func (d *disaster) judge() {
 	for _, i := range d.covered() {
-		if err := d.readNumbered(i); err != nil && strings.Contains(err.Error(), "paxosctl restore --prefix") {
-			d.do("restore --allow-older --skip-lost-values --prefix " + numberedKey(i) + " " + strings.Join(d.sources, " "))
+		if err := d.readNumbered(i); err != nil && strings.Contains(err.Error(), "restore --exact") {
+			d.do("restore --allow-older --skip-lost-values --exact --prefix " + numberedKey(i) + " " +
+				strings.Join(d.sources, " "))
 		}
 		d.wantNumbered(i, i+1)
 	}

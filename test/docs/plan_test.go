@@ -84,6 +84,8 @@ const needsABucket = "it needs a bucket: internal/ctl runs it with one"
 // changesMembers is why a line is not run that would take nodes from the lines after it.
 const changesMembers = "later lines need the first members: test/integration changes them"
 
+const needsOldDirectories = "it needs the directories of a lost cluster: test/cluster has them"
+
 // expectation is what a command line does that is not the rule.
 type expectation struct {
 	page, line string
@@ -199,6 +201,8 @@ var plan = []expectation{
 	{page: manual, line: "paxosctl local remove acceptor1", exit: 4}, // it is still a member
 	{page: manual, line: "paxosctl recover", exit: 4},                // nothing is lost
 	{page: manual, line: "paxosctl recover --accept-loss", exit: 4},
+	{page: manual, line: "paxosctl recover --accept-loss paxos.backup old/acceptor2", elsewhere: needsOldDirectories},
+	{page: manual, line: "paxosctl restore paxos.backup old/m1 old/m2 old/m3", elsewhere: needsOldDirectories},
 	{page: manual, line: "paxosctl lower-tls", exit: 4}, // this cluster has no TLS
 	{page: manual, line: "paxosctl recover --accept-loss --without learner2 --onto acceptor1,acceptor4,acceptor5",
 		exit: 4},

@@ -232,8 +232,9 @@ func TestOnlyTheJournalAndTheSnapshotsKnowFiles(t *testing.T) {
 	allowed := append(proof, "internal/disk/wal", "internal/cluster/local", "internal/disk/backups",
 		"internal/base/newfile",
 		"internal/security/certs", "internal/security/auditlog", "packaging", "examples/banks", "examples/jobs",
-		"replica/replicatest",                            // copies the files of a user's machine
-		"internal/frontend/etcd", "internal/disk/etcddb") // make a snapshot for etcd in temporary files
+		"replica/replicatest",                           // copies the files of a user's machine
+		"internal/disk/salvage",                         // only reads, in paxosctl
+		"internal/disk/scratch", "internal/disk/etcddb") // temporary files
 	allowed = append(allowed, commandLine...)
 	for _, s := range sources(t) {
 		if s.test || slices.Contains(allowed, s.pkg) || strings.HasPrefix(s.pkg, "test/") || strings.HasPrefix(s.pkg, "bench/") {

@@ -116,9 +116,9 @@ func (e *Explanation) suggestForLostValues(x Node) {
 	}
 	if d := x.disk; d != nil && d.LostValues > 0 {
 		keys := cmp.Or(strings.Join(d.LostKeys, ", "), "its log names them")
-		e.add("", fmt.Sprintf("%s has lost the values of %s: %s. Start all learners. If none has a copy, write each "+
-			"key again, or delete it, or take it from a backup with paxosctl restore --prefix; then run paxosctl "+
-			"compact, or backups fail", x.ID, human.Count(d.LostValues, "key"), keys))
+		e.add("", fmt.Sprintf("%s has lost the values of %s: %s. Start all learners. If none has a copy, write or "+
+			"delete each key without asking for its previous value, or use paxosctl restore --exact --prefix KEY "+
+			"BACKUP; then run paxosctl compact, or backups fail", x.ID, human.Count(d.LostValues, "key"), keys))
 	}
 }
 

@@ -188,15 +188,19 @@ func (r *recoverCmd) weighEvidence(ctx context.Context) error {
 		return err
 	}
 	r.sources = slices.Concat(nodes, r.named)
-	if r.evidence, err = choose(ctx, r.sources, r.options); err != nil {
+	if r.evidence, err = choose(ctx, r.sources, salvage.Options{}); err != nil {
 		return err
 	}
 	p, e := r.plan, r.evidence
 	if p.Sources, p.Warnings, p.Last = e.Sources(), e.Warnings(time.Now()), e.Last; e.Base >= 0 {
 		p.Source, p.Applied = paxos.NodeID(e.Holdings[e.Base].Name), e.Holdings[e.Base].Base+1
 	}
-	if r.options.Only != "" {
-		p.Doubt = human.Cell(r.options.Only) + " was named as the state"
+	isSuccessor := e.Base >= 0 && slices.Contains(e.Holdings[e.Base].Replaces, p.Cluster)
+	for i := range nodes {
+		if e.Foreign[i] != "" && nodes[i].Cluster == p.Cluster && e.Cluster != p.Cluster && !isSuccessor {
+			return exit.Errorf(exit.Conflict, "nothing was changed; leave out the sources of that cluster",
+				"%s belongs to cluster %s, but the newest state is of cluster %s", nodes[i].Name, p.Cluster, e.Cluster)
+		}
 	}
 	return nil
 }

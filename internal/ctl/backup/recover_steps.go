@@ -98,9 +98,6 @@ func (r *recoverCmd) formCluster(ctx context.Context, cluster paxos.ClusterID, s
 		disks = append(disks, paxos.StoreOf{Acceptor: id, Store: paxos.StoreID(random.ID())})
 	}
 	instead := []paxos.ClusterID{p.Cluster}
-	if other := r.evidence.Cluster; !other.IsZero() {
-		instead = append(instead, other)
-	}
 	if c := p.Configuration; c != nil {
 		instead = append(instead, c.Instead...)
 	}

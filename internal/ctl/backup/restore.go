@@ -22,14 +22,7 @@ type restoreCmd struct {
 	longRevisions bool
 }
 
-func Restore(env *cli.Env) *cobra.Command {
-	r := &transfer.PrefixRestore{Env: env}
-	var all, long bool
-	var values string
-	cmd := &cobra.Command{
-		Use: "restore FILE|-|DIRECTORY...", Args: sourceArgs,
-		Short: "Makes a new cluster from a backup or etcd's snapshot, or restores selected keys.",
-		Long: `All nodes must run and be blank: started with new directories and not initialised (paxosctl local up
+var restoreHelp = `All nodes must run and be blank: started with new directories and not initialised (paxosctl local up
 --blank). The new cluster has everything in the backup. Its revisions start far above the backup's,
 and older history is compacted, so that old watchers notice. The whole file is checked first. Repeat
 the command to resume, or to send the state to learners that have none.
@@ -39,7 +32,17 @@ the later slots of the journals. Each value comes from any copy that is intact.
 
 --prefix writes the matching keys into an existing cluster as paxosctl import does, without their
 leases. It skips sent values, locks and elections. Other keys stay. Repeat the command within
-` + fmt.Sprint(transfer.HoursRemembered) + ` hours to resume.`,
+` + fmt.Sprint(transfer.HoursRemembered) + ` hours to resume.`
+
+// Restore returns the command paxosctl restore.
+func Restore(env *cli.Env) *cobra.Command {
+	r := &transfer.PrefixRestore{Env: env}
+	var all, long bool
+	var values string
+	cmd := &cobra.Command{
+		Use: "restore FILE|-|DIRECTORY...", Args: sourceArgs,
+		Short: "Makes a new cluster from a backup or etcd's snapshot, or restores selected keys.",
+		Long:  restoreHelp,
 		Example: `  paxosctl restore paxos.backup
   paxosctl restore s3://company-backups/paxos/NAME
   paxosctl restore paxos.backup old/m1 old/m2 old/m3
@@ -51,8 +54,8 @@ leases. It skips sent values, locks and elections. Other keys stay. Repeat the c
 	cmd.Flags().StringVar(&r.Prefix, "prefix", "", "write keys with this prefix into an existing cluster")
 	cmd.Flags().BoolVar(&all, "all", false, "confirm --prefix '', which selects all keys")
 	cmd.Flags().StringVar(&r.From, "from", "", "with --prefix: leave out the keys before this one")
-	cmd.Flags().BoolVar(&r.Anew, "anew", false,
-		"with --prefix: start over instead of resuming")
+	cmd.Flags().BoolVar(&r.Exact, "exact", false, "with --prefix: write only the key that equals the prefix")
+	cmd.Flags().BoolVar(&r.Anew, "anew", false, "with --prefix: start over instead of resuming")
 	cmd.Flags().BoolVar(&long, "long-revisions", false, "begin above a lost cluster whose revisions had 16 digits")
 	cmd.Flags().StringVar(&values, "values", "auto", "auto, disk or memory; values on disk stay there")
 	l := newLoader(&env.Printer, false)
@@ -62,7 +65,7 @@ leases. It skips sent values, locks and elections. Other keys stay. Repeat the c
 		defer l.close()
 		defer kv.Catch(&err)
 		written := cmd.Flags().Changed("prefix")
-		for _, name := range []string{"from", "anew", "all"} {
+		for _, name := range []string{"from", "anew", "all", "exact"} {
 			if cmd.Flags().Changed(name) && !written {
 				return exit.Usagef("--%s requires --prefix", name)
 			}

@@ -33,7 +33,8 @@ const (
 func (l *loader) sourceFlags(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&l.allowOlder, allowOlderFlag[2:], false,
 		"accept a state that is empty, or older than one of the sources proves")
-	cmd.Flags().BoolVar(&l.skipLost, skipLostFlag[2:], false, "leave out the keys whose values are damaged in all sources")
+	cmd.Flags().BoolVar(&l.skipLost, skipLostFlag[2:], false,
+		"leave out the keys whose values are damaged in all sources")
 	s3Flag(cmd, &l.s3)
 }
 
@@ -54,8 +55,8 @@ func isBucketPlace(name string) bool {
 // isOneBackup reports whether there is nothing to plan.
 func isOneBackup(args []string) bool { return len(args) == 1 && !isDirectory(args[0]) }
 
-// openSources opens directories, files, buckets and standard input. A first file that is in one of the directories is
-// the only base.
+// openSources opens directories, files, buckets and standard input. If the first one is a snapshot or a root in one of
+// the directories, it is the only base.
 func (l *loader) openSources(ctx context.Context, args []string) (all []*salvage.Source, o salvage.Options, _ error) {
 	l.needs = nil // an entry may read any value
 	checked := l.NewMeter("checked")
@@ -68,9 +69,9 @@ func (l *loader) openSources(ctx context.Context, args []string) (all []*salvage
 		}
 	}
 	for i, name := range args {
-		if known := l.salvage.NameOf(name); known != "" && i == 0 {
+		if known := l.salvage.NameOf(name); known != "" && i == 0 && filepath.Ext(name) != ".backup" {
 			o.Only = known
-		} else if known == "" && !isDirectory(name) {
+		} else if !isDirectory(name) && (known == "" || filepath.Base(name) == salvage.DivergedBackup) {
 			one, err := l.openBackup(ctx, name)
 			if all = append(all, one); err != nil {
 				return nil, o, err

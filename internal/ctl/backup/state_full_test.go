@@ -28,7 +28,7 @@ func TestOwnStateStaysOutOfMemory(t *testing.T) {
 		b, err = quietLoader(t, in).loadBackup(t.Context(), []string{source})
 		testutil.Must(t, err)
 		grown := liveHeap() - before
-		testutil.Must(t, cli.WriteState(got, snapshot.Header{}, b.state))
+		testutil.Must(t, cli.WriteState(got, snapshot.Header{Slot: 1}, b.state))
 		if left, _ := os.ReadDir(os.TempDir()); got.Sum32() != want || grown > size/2 || len(left) > 0 {
 			t.Errorf("%s: the checksum is %x, want %x; %d bytes; files: %v", source, got.Sum32(), want, grown, left)
 		}

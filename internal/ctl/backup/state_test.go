@@ -14,6 +14,7 @@ import (
 	"paxos/internal/ctl/cli"
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/rsm/custom"
+	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
 
@@ -30,14 +31,16 @@ func (p padding) Snapshot(w io.Writer) error {
 }
 
 func (p padding) machine() *custom.Machine {
-	return custom.New(custom.NewGuard(p, custom.GuardOptions{}), custom.Config{})
+	m := custom.New(custom.NewGuard(p, custom.GuardOptions{}), custom.Config{})
+	_, _ = m.Apply(paxos.Entry{Slot: 1}) // it has no command that could fail
+	return m
 }
 
 // writeSnapshot writes a learner's file into dir, and returns its path and checksum.
 func writeSnapshot(t *testing.T, dir string, state io.WriterTo) (string, uint32) {
 	var b bytes.Buffer
-	path := filepath.Join(dir, "0000000000000000.snapshot")
-	testutil.Must(t, cli.WriteState(&b, snapshot.Header{}, state), os.WriteFile(path, b.Bytes(), 0o600))
+	path := filepath.Join(dir, "0000000000000001.snapshot")
+	testutil.Must(t, cli.WriteState(&b, snapshot.Header{Slot: 1}, state), os.WriteFile(path, b.Bytes(), 0o600))
 	return path, crc32.ChecksumIEEE(b.Bytes())
 }
 

@@ -44,7 +44,8 @@ func (s *Spool) Spill(c *kv.Change) (*kv.Location, error) {
 	at := s.values.At(s.size, c.Head().Hash)
 	n, err := s.file.WriteString(value)
 	if s.size += int64(n); err != nil {
-		s.err = exit.Errorf(exit.Failure, scratch.Hint+", and repeat the command", "TMPDIR needs room for all values: %w", err)
+		s.err = exit.Errorf(exit.Failure, scratch.Hint+", and repeat the command",
+			"TMPDIR needs room for all values: %w", err)
 		return nil, s.err
 	}
 	return at, nil

@@ -26,7 +26,7 @@ import (
 type PrefixRestore struct {
 	*cli.Env
 	Prefix, From string
-	Anew         bool
+	Anew, Exact  bool
 }
 
 type PrefixResult struct {
@@ -166,7 +166,7 @@ func (r *PrefixRestore) selectKeys(state *kv.View, out *PrefixResult) (keys []kv
 	}
 	for _, k := range all.KVs {
 		switch {
-		case k.Key < r.From:
+		case k.Key < r.From, r.Exact && k.Key != r.Prefix:
 		case kv.Reserved(k.Key):
 			out.leaveOut(1, whyReserved)
 		case copiedAlone(k.Key, k.Lease != 0, r.Prefix):

@@ -206,7 +206,7 @@ func TestReadSurvivesDamageWithoutAChecksum(t *testing.T) {
 
 func TestReadRefusesTheFileOfARunningOrForeignProgram(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "db")
-	w, err := Create(0)
+	w, err := bbolt.Open(path, 0o600, nil)
 	testutil.Must(t, err)
 	file, err := os.Open(path)
 	testutil.Must(t, err)

@@ -104,7 +104,9 @@ func TestLostValueFailsOnlyItsOwnReads(t *testing.T) {
 			t.Fatalf("lost: %v", l.shelf.Lost())
 		}
 		l.save()
-		l.start()
+		if l.start(); l.shelf.Stats().Flaws == 0 {
+			t.Fatal("the start has forgotten the damage")
+		}
 	}
 	l.peers = append(l.peers, peer)
 	l.wantState()

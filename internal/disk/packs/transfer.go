@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"syscall"
 
 	"paxos/internal/base/failpoint"
 	"paxos/internal/disk/snapshot"
@@ -103,7 +104,9 @@ func (t *transfer) ReadAt(f snapshot.File, b []byte, offset int64) (err error) {
 		}
 	}
 	return t.withFile(stem+suffix, func(file packedFile) error {
-		if n, err := file.ReadAt(b, offset); n < len(b) {
+		if n, err := file.ReadAt(b, offset); errors.Is(err, syscall.EIO) && t.shelf.opts.Copies != nil {
+			wal.ReadSectors(file, b, offset) // the receiver repairs the values in bad sectors
+		} else if n < len(b) {
 			return asDamage(file.path, offset, err)
 		}
 		if offset+int64(len(b)) < f.Size {

@@ -102,6 +102,7 @@ func QuoteKeys(keys []string) string {
 
 // Build loads the base, fills its holes from all sources, and applies the entries.
 func (p *Plan) Build(ctx context.Context, sources []*Source, b Builder) (_ *Result, err error) {
+	defer kv.Catch(&err) // a temporary file may fail too
 	base := &Base{State: kv.New().View()}
 	if p.Base >= 0 {
 		if base, err = sources[p.Base].load(ctx); err != nil {
@@ -189,7 +190,7 @@ func (r *Result) dropLost(view *kv.View, skipLost bool) error {
 			r.Skipped = append(r.Skipped, c.Head().Key)
 		}
 	}
-	if slices.Sort(r.Skipped); len(r.Skipped) > 0 && !skipLost {
+	if r.Skipped = slices.Compact(slices.Sorted(slices.Values(r.Skipped))); len(r.Skipped) > 0 && !skipLost {
 		return &LostError{Keys: r.Skipped}
 	}
 	r.State = view.Without(r.Skipped)

@@ -151,7 +151,7 @@ func (all *Files) add(d *directory, path string) error {
 		d.bindings = append(d.bindings, wal.BindingIn(f))
 	default:
 		s := all.readState(f)
-		if filepath.Base(path) == divergedBackup {
+		if filepath.Base(path) == DivergedBackup {
 			s.Offer, s.Damage = nil, "it is the state of a replica that has diverged; name the file to restore it"
 			s.Base = 0
 		}
@@ -160,5 +160,5 @@ func (all *Files) add(d *directory, path string) error {
 	return nil
 }
 
-// divergedBackup is the state that a replica saves when it differs from the others. Only a person may choose it.
-const divergedBackup = "broken.backup"
+// DivergedBackup is the state that a replica saves when it differs from the others. Only a person may choose it.
+const DivergedBackup = "broken.backup"

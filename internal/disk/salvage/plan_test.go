@@ -56,7 +56,8 @@ func TestPlan(t *testing.T) {
 	}{
 		{"the newest base", "b", []Holding{state("a", 5), state("b", 9)}},
 		{"no base", "empty j:1-4", []Holding{votes("j", 1, 4, 1)}},
-		{"the highest ballot", "a j:6-6 k:7-8 j:9-9", []Holding{state("a", 5), votes("j", 1, 9, 1), votes("k", 7, 8, 2)}},
+		{"the highest ballot", "a j:6-6 k:7-8 j:9-9",
+			[]Holding{state("a", 5), votes("j", 1, 9, 1), votes("k", 7, 8, 2)}},
 		{"a gap", "a j:6-7", []Holding{state("a", 5), votes("j", 6, 7, 1), votes("k", 9, 9, 1)}},
 		{"a damaged base", "a older", []Holding{state("a", 5), state("b", 9).with(damaged)}},
 		{"journals pass it", "a j:6-9", []Holding{state("a", 5), state("b", 9).with(damaged), votes("j", 1, 9, 1)}},

@@ -66,7 +66,8 @@ func (p *Plan) Warnings(now time.Time) (lines []string) {
 	if p.Base >= 0 && p.Entries() == 0 && !p.Holdings[p.Base].Live {
 		age := "of unknown age"
 		if saved := p.Holdings[p.Base].Saved; !saved.IsZero() {
-			age = fmt.Sprintf("from %s UTC, %v ago", saved.UTC().Format(time.DateTime), now.Sub(saved).Round(time.Second))
+			age = fmt.Sprintf("from %s UTC, %v ago", saved.UTC().Format(time.DateTime),
+				now.Sub(saved).Round(time.Second))
 		}
 		lines = append(lines, fmt.Sprintf("the result ends at a saved state %s: if you have a newer backup, or the "+
 			"directory of an acceptor, add it to the command", age))

@@ -85,17 +85,20 @@ func (w *Wreck) Batch(offset int64, visit func(kind byte, payload []byte)) bool 
 	return flaw == nil
 }
 
-// read fills a buffer with whole sectors. A sector that the disk cannot read comes as ones, which no checksum fits.
 func (w *Wreck) read(b []byte, offset, size int64) []byte {
 	b = slices.Grow(b, int(size))[:size]
-	if n, _ := w.file.ReadAt(b, offset); n == len(b) {
-		return b
+	if n, _ := w.file.ReadAt(b, offset); n < len(b) {
+		ReadSectors(w.file, b, offset)
 	}
+	return b
+}
+
+// ReadSectors fills b one sector at a time. A sector that the disk cannot read comes as ones, for a checksum to find.
+func ReadSectors(file io.ReaderAt, b []byte, offset int64) {
 	for sector := range slices.Chunk(b, SectorBytes) {
-		if n, _ := w.file.ReadAt(sector, offset); n < len(sector) {
+		if n, _ := file.ReadAt(sector, offset); n < len(sector) {
 			copy(sector, bytes.Repeat([]byte{0xff}, SectorBytes))
 		}
 		offset += SectorBytes
 	}
-	return b
 }

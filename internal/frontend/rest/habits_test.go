@@ -91,7 +91,7 @@ var examples = map[string]example{
 	"POST /retire":                   {path: "/retire", status: 409, ignores: true}, // it is the only proposer
 	"POST /witness":                  {path: "/witness", body: `{}`, status: 409},   // it names no cluster
 	"GET /recover":                   {path: "/recover", status: 409},
-	"PUT /recover":                   {path: "/recover", body: "x", status: 409},
+	"PUT /recover":                   {path: "/recover", body: "x", status: 409, ignores: true},
 	"POST /repair":                   {path: "/repair", body: "x", status: 400},
 	"POST /recover":                  {path: "/recover", body: `{"step":"none"}`, status: 400},
 	"POST /compact":                  {path: "/compact", body: `{"revision":"9000000"}`, status: 400},

@@ -172,7 +172,8 @@ func (c *Client) Ask(ctx context.Context, q Question) (*Answer, error) {
 				behind = l
 			}
 		}
-		if tried = append(tried, l); ctx.Err() == nil && !errors.Is(err, errFull) && !got.isBusy() && !got.lacksValue() {
+		if tried = append(tried, l); ctx.Err() == nil && !errors.Is(err, errFull) && !got.isBusy() &&
+			!got.lacksValue() {
 			c.demote(l, condition)
 		}
 	}
