@@ -92,7 +92,7 @@ var troubles = map[string]trouble{
 	"a state fills": {at("paxos_state_used_ratio", steady(.95), "learner1"),
 		map[string]float64{"PaxosStateNearlyFull": .95}},
 	"a damaged pack": {at("paxos_pack_flaws_total", steady(1), "learner1"), map[string]float64{"PaxosPackDamaged": 1}},
-	"lost values": {at("paxos_lost_keys", steady(2), "learner1"), map[string]float64{"PaxosValuesLost": 2}},
+	"lost values":    {at("paxos_lost_keys", steady(2), "learner1"), map[string]float64{"PaxosValuesLost": 2}},
 	"a learner's volume": {func(w watched) {
 		w[`kubelet_volume_stats_available_bytes{persistentvolumeclaim="learner2"}`] = steady(10)
 	},
