@@ -221,6 +221,7 @@ func TestTheDescriptionRefersToWhatIsThere(t *testing.T) {
 var raised = map[string]*regexp.Regexp{
 	"../../node/serve/errors.go": regexp.MustCompile(`Code = "([a-z_-]+)"`),
 	"../../store/failures.go":    regexp.MustCompile(`(?:NewError\(|Code = )"([a-z_-]+)"`),
+	"../../store/reader.go":      regexp.MustCompile(`Code = "([a-z_-]+)"`),
 	"../../node/routes/*.go":     regexp.MustCompile(`NewProblem\("([a-z_-]+)"`),
 	"../../page/*.go":            regexp.MustCompile(`NewProblem\("([a-z_-]+)"`),
 	"../../../kv/operations.go":  regexp.MustCompile(`Fail[A-Za-z]+ += "([a-z_-]+)"`),
