@@ -9,48 +9,57 @@ import (
 	"time"
 )
 
+// brief is how long an operation takes in simulated time, so that a crowd makes the same number on any host.
+const brief = 50 * time.Microsecond
+
 func TestWhatWasAcknowledgedIsFoundAgain(t *testing.T) {
-	for _, op := range []Op{Put, Get, Batch} {
-		c := crowd(t, &store{}, op)
-		if err := c.Fill(t.Context()); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		for _, op := range []Op{Put, Get, Batch} {
+			c := crowd(t, &store{late: brief}, op)
+			if err := c.Fill(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			o, err := c.Run(t.Context(), Moments{})
+			if err != nil || o.Ops == 0 || len(o.Errors) > 0 || o.Latency.Max() == 0 {
+				t.Errorf("%s: %d operations, errors %v, %v", op, o.Ops, o.Errors, err)
+			}
+			if n, err := c.Check(t.Context()); err != nil || n == 0 {
+				t.Errorf("%s: %d keys read back: %v", op, n, err)
+			}
 		}
-		o, err := c.Run(t.Context(), Moments{})
-		if err != nil || o.Ops == 0 || len(o.Errors) > 0 || o.Latency.Max() == 0 {
-			t.Errorf("%s: %d operations, errors %v, %v", op, o.Ops, o.Errors, err)
-		}
-		if n, err := c.Check(t.Context()); err != nil || n == 0 {
-			t.Errorf("%s: %d keys read back: %v", op, n, err)
-		}
-	}
+	})
 }
 
 func TestAForgottenWriteIsFound(t *testing.T) {
-	for _, op := range []Op{Put, Batch} {
-		s := &store{forget: 50}
-		c := crowd(t, s, op)
-		if _, err := c.Run(t.Context(), Moments{}); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		for _, op := range []Op{Put, Batch} {
+			s := &store{forget: 50, late: brief}
+			c := crowd(t, s, op)
+			if _, err := c.Run(t.Context(), Moments{}); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := c.Check(t.Context()); !errors.Is(err, ErrOld) {
+				t.Errorf("%s: every 50th write is forgotten, and the check says %v", op, err)
+			}
 		}
-		if _, err := c.Check(t.Context()); !errors.Is(err, ErrOld) {
-			t.Errorf("%s: every 50th write is forgotten, and the check says %v", op, err)
-		}
-	}
+	})
 }
 
 func TestAReadThatIsBehindIsFound(t *testing.T) {
-	s := &store{}
-	c := crowd(t, s, Get)
-	if err := c.Fill(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	s.remember()
-	if err := c.Fill(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if o, err := c.Run(t.Context(), Moments{}); !errors.Is(err, ErrOld) || o.Errors["wrong value"] == 0 {
-		t.Errorf("all reads are behind: %v, %v", o.Errors, err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := &store{late: brief}
+		c := crowd(t, s, Get)
+		if err := c.Fill(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		s.remember()
+		if err := c.Fill(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if o, err := c.Run(t.Context(), Moments{}); !errors.Is(err, ErrOld) || o.Errors["wrong value"] == 0 {
+			t.Errorf("all reads are behind: %v, %v", o.Errors, err)
+		}
+	})
 }
 
 func TestAValueThatWasAlteredIsFound(t *testing.T) {
@@ -89,11 +98,13 @@ func TestAWriteInDoubtMayBeThereOrNot(t *testing.T) {
 }
 
 func TestErrorsAreCountedByKind(t *testing.T) {
-	s := &store{refuse: 10}
-	o, err := crowd(t, s, Put).Run(t.Context(), Moments{})
-	if err != nil || o.Errors["refused"] == 0 || o.Failed() < 0.05 || o.Failed() > 0.2 {
-		t.Errorf("every tenth is refused: %v, %.3f, %v", o.Errors, o.Failed(), err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := &store{refuse: 10, late: brief}
+		o, err := crowd(t, s, Put).Run(t.Context(), Moments{})
+		if err != nil || o.Errors["refused"] == 0 || o.Failed() < 0.05 || o.Failed() > 0.2 {
+			t.Errorf("every tenth is refused: %v, %.3f, %v", o.Errors, o.Failed(), err)
+		}
+	})
 }
 
 func TestOnlyWhatEndsInTheCountedTimeIsCounted(t *testing.T) {
