@@ -19,12 +19,13 @@ import (
 )
 
 // getInTime repeats a read that a learner refuses at its timeout, if the machine was too busy for the refusal to reach
-// the client service before that gave up.
+// the client service before that gave up, or for the learner's loop to turn.
 func (n *testNode) getInTime(t *testing.T, path string, headers ...string) (r *http.Response, body []byte) {
 	t.Helper()
 	testutil.Until(t, "the learner answers in time", func() bool {
 		r, body = n.call(t, http.MethodGet, path, nil, headers...)
-		return !strings.Contains(string(body), "gave no answer within")
+		return !strings.Contains(string(body), "gave no answer within") &&
+			!strings.Contains(string(body), "urn:paxos:stuck")
 	})
 	return r, body
 }

@@ -205,7 +205,7 @@ func testAStuckLoopIsSaidToBeStuck(t *testing.T) {
 		for _, route := range n.routes {
 			switch route.Path {
 			case "/livez", "/metrics", "/gossip/nodes", "/gossip", "/openapi.yaml", "/configured", "/retire",
-				"/lower-tls":
+				"/lower-tls", "/repair":
 				continue // they do not ask the loop, or refuse before
 			}
 			if route.Method == http.MethodHead || strings.HasPrefix(route.Path, "/ui") {

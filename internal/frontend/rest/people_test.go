@@ -209,6 +209,7 @@ func TestWithoutAcceptorsASendFailsAndSaysSo(t *testing.T) {
 
 func testWithoutAcceptorsASendFailsAndSaysSo(t *testing.T) {
 	w := newTestCluster(t)
+	w.put(t, "k", "x") // until a learner has reported to it, the client service refuses for that reason
 	w.acceptor.stop()
 	testutil.Until(t, "the leader has noticed", func() bool {
 		r, b := w.client.call(t, http.MethodPost, "/send?timeout=300ms", []byte(`{"value":"x"}`))
