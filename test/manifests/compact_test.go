@@ -45,6 +45,7 @@ func machineIn(t *testing.T, r *rendered, pod, ip string) *storeconfig.Machine {
 	}
 	delete(env, "POD_IP")
 	delete(env, "POD_NAMESPACE")
+	wantTMPDIROnVolume(t, env)
 	env["PAXOS_MACHINE"] = pod
 	for name, value := range env {
 		flag := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(name, "PAXOS_"), "_", "-"))

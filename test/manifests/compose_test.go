@@ -36,6 +36,7 @@ func TestComposeHasThreeMachinesWithVolumesOnLoopback(t *testing.T) {
 			t.Errorf("paxosctl in %s has the endpoints %q", name, endpoints)
 		}
 		delete(s.Environment, "PAXOS_ENDPOINTS")
+		wantTMPDIROnVolume(t, s.Environment)
 		for variable, value := range s.Environment {
 			testutil.Must(t, set.Set(strings.ToLower(strings.TrimPrefix(variable, "PAXOS_")), value))
 		}
@@ -88,4 +89,13 @@ func TestComposePublishesEveryPortOfTheTenNodesOnLoopback(t *testing.T) {
 	if slices.Sort(s.Ports); !slices.Equal(s.Ports, want) {
 		t.Errorf("it publishes %q, want %q", s.Ports, want)
 	}
+}
+
+// wantTMPDIROnVolume checks that large temporary files go to the data volume. It leaves only the settings in env.
+func wantTMPDIROnVolume(t *testing.T, env map[string]string) {
+	t.Helper()
+	if env["TMPDIR"] != filepath.Dir(env["PAXOS_DATA"]) {
+		t.Errorf("TMPDIR is %q, and the data is in %q", env["TMPDIR"], env["PAXOS_DATA"])
+	}
+	delete(env, "TMPDIR")
 }

@@ -60,12 +60,12 @@ func checkFronts(r *rendered) []string {
 	return f
 }
 
-// checkTemporary: etcd's snapshots have a bounded directory on a disk, and nothing else has one.
+// checkTemporary: etcd's snapshots have a directory on a disk, and nothing else has one.
 func checkTemporary(d *appsv1.Deployment, wanted bool) (f findings) {
 	var paths []string
 	for _, v := range d.Spec.Template.Spec.Volumes {
-		if v.EmptyDir != nil && (v.EmptyDir.Medium != corev1.StorageMediumDefault || v.EmptyDir.SizeLimit == nil) {
-			f.say("%s: volume %s is in memory, or has no limit", d.Name, v.Name)
+		if v.EmptyDir != nil && (v.EmptyDir.Medium != corev1.StorageMediumDefault || v.EmptyDir.SizeLimit != nil) {
+			f.say("%s: volume %s is in memory, or has a limit that a grown store exceeds", d.Name, v.Name)
 		}
 		for _, m := range container(d).VolumeMounts {
 			if v.EmptyDir != nil && m.Name == v.Name {

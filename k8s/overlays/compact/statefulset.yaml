@@ -86,6 +86,7 @@ spec:
             - {name: PAXOS_GOSSIP_LISTEN, value: "0.0.0.0:7946"}
             - {name: PAXOS_GOSSIP_KEY_FILE, value: /etc/paxos/gossip/key}
             - {name: PAXOS_DATA, value: /data/paxos}
+            - {name: TMPDIR, value: /data} # for files as large as the store
           resources:
             requests: {cpu: 100m, memory: 256Mi}
             # No CPU limit: a machine that is held back holds back every write. The state may take a third of the memory.

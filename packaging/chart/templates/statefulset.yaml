@@ -90,11 +90,11 @@ spec:
             - {name: PAXOS_GOSSIP_LISTEN, value: "0.0.0.0:7946"}
             - {name: PAXOS_GOSSIP_KEY_FILE, value: /etc/paxos/gossip/key}
             - {name: PAXOS_DATA, value: /data/paxos}
+            - {name: TMPDIR, value: /data} # for files as large as the store
             {{- if $tls }}
             - {name: PAXOS_TLS_CERT, value: /etc/paxos/tls/$(PAXOS_MACHINE).crt}
             - {name: PAXOS_TLS_KEY, value: /etc/paxos/tls/$(PAXOS_MACHINE).key}
             {{- end }}
-            - {name: TMPDIR, value: /data} # for files as large as the store
             {{- if .Values.etcd.enabled }}
             - {name: PAXOS_ETCD_LISTEN, value: "0.0.0.0:2379"}
             {{- end }}
