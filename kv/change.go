@@ -109,8 +109,10 @@ func (c *change) Value() string {
 		}
 		return value
 	}
-	return c.prefix(c.keySize + c.valueSize)[c.keySize:]
+	return c.valueInMemory()
 }
+
+func (c *change) valueInMemory() string { return c.prefix(c.keySize + c.valueSize)[c.keySize:] }
 
 // bare is keyValue without the value.
 func (c *change) bare() KeyValue { return KeyValue{c.key(), "", c.create, c.mod, c.version, c.lease} }

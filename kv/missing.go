@@ -69,10 +69,14 @@ func Repairing(read func()) error {
 }
 
 // Read is like Value, but repairs a damaged value, or else returns a *MissingError.
-func (c *change) Read() (value string, err error) {
+func (c *change) Read() (string, error) {
 	if c.Location() == nil {
-		return c.Value(), nil
+		return c.valueInMemory(), nil
 	}
+	return c.readFromPack()
+}
+
+func (c *change) readFromPack() (value string, err error) {
 	err = Repairing(func() { value = c.Value() })
 	return value, err
 }
