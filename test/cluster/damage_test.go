@@ -291,3 +291,19 @@ func TestSnapshotSettingsMayRollBelowVersion5(t *testing.T) {
 		c.wantNumbered(0, 220)
 	})
 }
+
+func TestRestoreOfALostValueLeavesOtherKeysAlone(t *testing.T) {
+	withPacks(t, 10, func(t *testing.T, c *driver) {
+		m1, key, backup := c.host("m1"), numberedKey(0), filepath.Join(t.TempDir(), "backup")
+		c.must(m1.Put(key+"/child", "old").Err())
+		c.do("backup " + backup)
+		c.must(m1.Put(key+"/child", "new").Err())
+		for _, h := range c.cluster.Hosts {
+			c.damageValue(h, 0)
+		}
+		c.must(m1.Get(key).Want(http.StatusInternalServerError, "restore --exact --prefix"))
+		c.do("restore --exact --prefix " + key + " " + backup)
+		c.wantNumbered(0, 1)
+		c.must(m1.Get(key+"/child").Want(http.StatusOK, "new"))
+	})
+}

@@ -106,7 +106,8 @@ func (w *importWriter) tryLimits(ctx context.Context) error {
 	for _, e := range tried {
 		key := cmp.Or(e.Key, w.plan.longestKey.Key, "a")
 		_, err := withTimeout(ctx, w.Env, func(ctx context.Context) (client.Written, error) {
-			return w.to.Txn(ctx, client.Txn{If: []client.Condition{client.ValueIs(key, e.Value)}})
+			// After Missing, the comparison never reads a value. The present value of the key may be lost.
+			return w.to.Txn(ctx, client.Txn{If: []client.Condition{client.Missing(key), client.ValueIs(key, e.Value)}})
 		})
 		if errors.Is(err, client.ErrBadRequest) && e.Line > 0 {
 			return lineError(e, err)
