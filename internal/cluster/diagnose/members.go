@@ -103,9 +103,13 @@ func mayGoOn(x Node) bool {
 
 // suggestWayBack has the steps of docs/operate/recovery.md.
 func (e *Explanation) suggestWayBack(when string) {
-	e.add("", when+": follow docs/operate/recovery.md. Keep every directory and backup, restart no learner that runs, "+
-		"and start the other nodes; then")
-	e.add("paxosctl recover", "shows the plan and the next command; add all backups and old directories as arguments")
+	e.add("", when+", follow the steps of docs/operate/recovery.md:")
+	e.add("", "1. restart no learner or machine that still runs; paxosctl backup --stale FILE saves its state")
+	e.add("", "2. delete nothing: keep every data directory and every backup")
+	e.add("", "3. start the nodes that are down, on new directories if theirs are lost; do not run paxosctl init")
+	e.add("", "4. ask paxosctl explain again; if the cluster still does not serve:")
+	e.add("paxosctl recover", "5. add all backups and old directories as arguments; it only prints a plan, and the "+
+		"next command")
 }
 
 // suggestForLostValues names the keys whose values no learner has sent to another.
