@@ -189,12 +189,12 @@ func (d *disaster) followAdvice() {
 	}
 }
 
-// run runs a command. A disturbance ends it or a node at some moment, or lets a learner's disk run full.
+// run runs a command. A disturbance ends it or a node at some moment, or lets a node's disk run full.
 func (d *disaster) run(args []string, disturb bool) (r testcluster.Result) {
 	ctx, cancel := context.WithCancel(d.t.Context())
 	defer cancel()
-	kind, learners := d.dice.IntN(4), d.cluster.With(paxos.LearnerRole)
-	victim := learners[d.dice.IntN(len(learners))]
+	kind, hosts := d.dice.IntN(4), slices.Concat(d.cluster.With(paxos.LearnerRole), d.cluster.With(paxos.AcceptorRole))
+	victim := hosts[d.dice.IntN(len(hosts))]
 	if disturb && kind == 0 {
 		victim.SetDiskSize(victim.Disk.Used() + d.dice.Int64N(100_000))
 		defer victim.SetDiskSize(0)
@@ -295,5 +295,26 @@ func TestRecoveryTakesABackupThatIsNewerThanTheLearners(t *testing.T) {
 		c.wantNumbered(0, 6)
 		c.lose(c.IDs(paxos.AcceptorRole)...)
 		c.awaitCtl("recover "+backup, exit.OK, "LEFT OUT: it is of cluster")
+	})
+}
+
+func TestRecoveryRefusesANewerBackupOfAnotherCluster(t *testing.T) {
+	backup := filepath.Join(t.TempDir(), "backup")
+	testcluster.Run(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *testcluster.Cluster) {
+		for range 50 {
+			testutil.Must(t, c.Hosts[0].Put("other", "v").Err())
+		}
+		if r := c.Paxosctl("backup", backup); r.Code != exit.OK {
+			t.Fatal(r)
+		}
+	})
+	drive(t, nodesWith(), func(_ *testing.T, c *driver) {
+		c.putNumbered(0, 3)
+		c.kill()
+		c.lose("learner1", "learner2", "acceptor1", "acceptor2")
+		c.start()
+		c.awaitCtl("recover --accept-loss "+backup, exit.Conflict, "leave out the sources of that cluster")
+		c.recover("")
+		c.wantNumbered(0, 3)
 	})
 }

@@ -1,9 +1,17 @@
 package packs_test
 
 import (
+	"bytes"
+	"errors"
+	"reflect"
 	"slices"
+	"strings"
+	"syscall"
 	"testing"
 
+	"paxos/internal/disk/wal/memfs"
+	"paxos/kv"
+	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
 
@@ -110,4 +118,60 @@ func TestLostValueFailsOnlyItsOwnReads(t *testing.T) {
 	}
 	l.peers = append(l.peers, peer)
 	l.wantState()
+}
+
+func TestSlotThatMissesAValueChangesNothing(t *testing.T) {
+	l := filled(t, 40)
+	peer := replayed(l, 2)
+	l.damagePack(1)
+	slot, before := l.Applied(), encode(peer.View())
+	entry := paxos.Entry{Slot: slot}
+	for i, op := range []kv.Op{
+		{Put: &kv.Put{Key: "new", Value: "v"}},
+		{Delete: &kv.Delete{Span: kv.Prefix("k"), Prev: true}},
+	} {
+		entry.Value.Commands = append(entry.Value.Commands, paxos.Command{Session: 1, Admitted: slot,
+			Sequence: paxos.Sequence(slot) + paxos.Sequence(i), Body: kv.Encode(txn(op))})
+	}
+	_, err := l.Apply(entry)
+	missing, ok := errors.AsType[*kv.MissingError](err)
+	if l.peers = append(l.peers, peer); !ok || !missing.Repair() {
+		t.Fatalf("Apply returns %v", err)
+	}
+	if !bytes.Equal(encode(l.View()), before) {
+		t.Fatal("the slot has changed the state")
+	}
+	got, err := l.Apply(entry)
+	want, peerErr := peer.Apply(entry)
+	if testutil.Must(t, err, peerErr); !reflect.DeepEqual(got, want) {
+		t.Errorf("the outcomes are %v, not %v", got, want)
+	}
+	l.log = append(l.log, entry)
+	l.wantState()
+}
+
+func TestTransferGoesOnPastAnUnreadableSector(t *testing.T) {
+	from := filled(t, 40)
+	peer := replayed(from, 2)
+	from.peers = []*learner{}
+	from.start()
+	d := newDownload(from)
+	d.to.peers = []*learner{peer}
+	d.to.start()
+	bad := strings.TrimSuffix(from.files(".pack")[1], ".pack")
+	content, err := from.disk.Content(bad + ".pack")
+	testutil.Must(t, err)
+	from.flip(bad+".pack", 5)
+	from.flip(bad+".twin", 5)
+	failed := false
+	from.disk.Inject(func(op memfs.Op) *memfs.Fault { // only the first read of the whole pack
+		if failed || op.Kind != memfs.ReadOp || !strings.HasPrefix(op.Name, bad) || op.Size != len(content) {
+			return nil
+		}
+		failed = true
+		return &memfs.Fault{Err: syscall.EIO}
+	})
+	if d.finish(); !failed {
+		t.Fatal("no read has failed")
+	}
 }

@@ -15,7 +15,7 @@ type Source struct {
 	Load func(context.Context) (*Base, error)
 	// Vote returns the value of a vote in Holding.Votes. Slots ascend from call to call.
 	Vote func(ctx context.Context, slot paxos.Slot, ballot paxos.Ballot) (*paxos.Value, error)
-	// Offer fills the holes whose values the source has. Damage is no error.
+	// Offer fills the holes for which the source has values. It skips damaged parts without an error.
 	Offer func(context.Context, *Holes) error
 
 	base *Base // once it is loaded

@@ -141,7 +141,7 @@ type behave func(w http.ResponseWriter, r *http.Request, told time.Duration)
 
 func hangs(_ http.ResponseWriter, r *http.Request, _ time.Duration) { <-r.Context().Done() }
 
-// newFakes gives learners of which the n-th one that is asked does turns[n].
+// newFakes returns fake learners. The n-th learner that gets a request behaves as turns[n].
 func newFakes(t testing.TB, turns ...behave) *fakes {
 	t.Helper()
 	book := newBook()
@@ -169,7 +169,7 @@ func newFakes(t testing.TB, turns ...behave) *fakes {
 	return f
 }
 
-// secure gives a node its certificate, as internal/service does. The test asks with the same one.
+// secure installs a node's certificate, as internal/service does. The test's requests use the same certificate.
 func (n *testNode) secure(t testing.TB, s *storeconfig.Settings) {
 	t.Helper()
 	identity, err := tlsnet.Open(s.TLS.Files, s.Owner(), func(err error) { t.Error(err) })
