@@ -39,6 +39,7 @@ func TestCompose(t *testing.T) {
 	nodes.expect("PUT 6001/kv/color", "blue", "200 …")
 	nodes.expect("GET 6001/ui/", "", "200 …<html…")
 	nodes.useFrontEnds()
+	nodes.useTemporaryFiles()
 	harness.ByHand{Root: root}.Play(t)
 	for _, s := range scene.All {
 		if s.Interactive {
@@ -146,6 +147,17 @@ func (p composeProject) useFrontEnds() {
 			}))
 		}
 	}
+}
+
+// useTemporaryFiles fails if the container has no place for files as large as the store.
+func (p composeProject) useTemporaryFiles() {
+	p.expect("POST 2379/v3/maintenance/snapshot", "{}", `200 …"blob"…`)
+	cmd := exec.Command(p.command[0], slices.Concat(p.command[1:], strings.Fields("exec -T nodes paxosctl import -"))...)
+	cmd.Stdin = strings.NewReader(`{"key":"piped","value":"in"}` + "\n")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		p.t.Fatalf("import -: %v\n%s", err, out)
+	}
+	p.expect("GET 6001/kv/piped", "", "200 in")
 }
 
 // playScene plays a scene with the requests of the web page.
