@@ -199,10 +199,10 @@ func TestTheClustersLimitsAreKnownBeforeTheFirstKeyIsWritten(t *testing.T) {
 		defer lock.Unlock()
 		keys = append(keys, r.Header.Get("Idempotency-Key"))
 		var txn client.Txn
-		if err := json.NewDecoder(r.Body).Decode(&txn); err != nil || len(txn.Then) > 0 || len(txn.If) != 1 {
+		if err := json.NewDecoder(r.Body).Decode(&txn); err != nil || len(txn.Then) > 0 || len(txn.If) != 2 {
 			t.Errorf("%+v, %v", txn, err)
 		}
-		if value := txn.If[0].Value; value != nil && len(*value) > 5 {
+		if value := txn.If[1].Value; value != nil && len(*value) > 5 {
 			w.Header().Set("Content-Type", "application/problem+json")
 			w.WriteHeader(http.StatusRequestEntityTooLarge)
 			_ = json.NewEncoder(w).Encode(client.Problem{Type: "urn:paxos:too-large",

@@ -262,10 +262,14 @@ func TestLearnerOfAnotherHistoryStopsNoOther(t *testing.T) {
 			old[h] = h.CopyDisk()
 		}
 		c.putNumbered(5, 25)
-		c.kill()
+		for h := range old {
+			h.Kill()
+		}
 		for h, disk := range old {
 			h.PutBack(disk)
 		}
+		c.start("acceptor1", "acceptor2", "acceptor3", "learner1")
+		c.cluster.Sleep(5 * time.Second) // learner2 still runs, and sends its digest
 		c.start()
 		if err := c.host("learner2").Wait(); err == nil {
 			t.Fatal("learner2 has ended without an error")
@@ -278,17 +282,20 @@ func TestLearnerOfAnotherHistoryStopsNoOther(t *testing.T) {
 }
 
 func TestSnapshotSettingsMayRollBelowVersion5(t *testing.T) {
-	drive(t, nodesWith("--raise-after=0", "--snapshot-slots=16"), func(_ *testing.T, c *driver) {
+	drive(t, nodesWith("--raise-after=0"), func(_ *testing.T, c *driver) {
 		c.putNumbered(0, 20)
 		for i, h := range c.cluster.With(paxos.LearnerRole) {
-			h.Stop()
 			h.Flags = append(h.Flags, "--snapshot-bytes=10000")
+			h.Stop()
 			h.Start()
-			c.putNumbered(20+100*i, 120+100*i)
+			c.putNumbered(20+25*i, 45+25*i)
+			c.cluster.Sleep(time.Second)
+			c.stop(c.IDs(paxos.LearnerRole)...) // both save the state of the same slot
+			c.start()
 			c.cluster.Sleep(time.Minute)
 		}
 		c.cluster.AwaitReady()
-		c.wantNumbered(0, 220)
+		c.wantNumbered(0, 70)
 	})
 }
 
