@@ -49,6 +49,9 @@ func Open(fsys FS, dir string, bind Binding, opts Options, replay func(kind byte
 		_ = j.closeFiles()
 		return nil, err
 	}
+	if r.torn != nil && opts.Torn != nil {
+		opts.Torn(r.torn.segment.name, r.torn.offset)
+	}
 	return j, nil
 }
 

@@ -87,7 +87,7 @@ func (r *running) makeAcceptor(ctx context.Context) (none routes.Role, _ error) 
 		}
 	}
 	disk, found, err := node.OpenDiskInto(r.Disk, dir, s.ID, wal.Options{SegmentBytes: s.SegmentBytes,
-		AllowUnsafeFS: s.AllowUnsafe, Synced: r.measured.synced()}, begin)
+		AllowUnsafeFS: s.AllowUnsafe, Synced: r.measured.synced(), Torn: r.logTornBatch}, begin)
 	if err != nil {
 		return none, err
 	}
@@ -144,4 +144,9 @@ func (r *running) makeSession() routes.Role {
 		Open: rsm.Encode(rsm.Open{}), Touch: rsm.Encode(rsm.Touch{}), TouchTicks: s.Ticks(touchAfter),
 		PendingBytes: int(r.budget.Shares.Session)})
 	return routes.Role{Session: c, Rules: r.Application.Rules()}
+}
+
+func (r *running) logTornBatch(file string, offset int64) {
+	r.Log.Warnf("the journal ended with an incomplete write, at byte %d of %s, which is now erased. That is normal "+
+		"after a crash or a power failure; otherwise the disk has lost writes", offset, file)
 }
