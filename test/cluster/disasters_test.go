@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -16,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"paxos/client"
 	"paxos/internal/ctl/exit"
 	"paxos/paxos"
 	"paxos/test/support/testcluster"
@@ -315,6 +317,51 @@ func TestRecoveryRefusesANewerBackupOfAnotherCluster(t *testing.T) {
 		c.start()
 		c.awaitCtl("recover --accept-loss "+backup, exit.Conflict, "leave out the sources of that cluster")
 		c.recover("")
+		c.wantNumbered(0, 3)
+	})
+}
+
+func TestRecoveryAsksForDamagedJournalsAndCanBeUndone(t *testing.T) {
+	drive(t, machinesWith("--snapshot-slots=32"), func(t *testing.T, c *driver) {
+		c.putNumbered(0, 50)
+		c.cluster.Sleep(time.Second)
+		var old client.Health
+		c.Get("m1-learner", "/health", &old)
+		c.kill()
+		var dirs []string
+		for i, h := range c.cluster.Hosts {
+			c.flipIn(h, inValue(40+3*i, ".wal"))
+			dirs = append(dirs, c.copyOut(h))
+		}
+		c.start()
+		c.awaitCtl("recover --accept-loss", exit.Conflict, "its directory is not a source")
+		if plan := c.do("recover " + strings.Join(dirs, " ")); strings.Contains(plan, "add its data directory") ||
+			strings.Contains(plan, "--allow-older") {
+			t.Errorf("the plan still asks for the directories:\n%s", plan)
+		}
+		c.do("recover --accept-loss --allow-older")
+		c.kill()
+		for i, h := range c.cluster.Hosts {
+			dirs[i] = c.copyOut(h)
+		}
+		h, _ := restoreOntoNewMachine(t, c.cluster, append(dirs, "--from-cluster", old.Cluster.String())...)
+		c.must(h.Get(numberedKey(49)).Want(http.StatusOK, numberedValue(49)))
+	})
+}
+
+func TestExplainAdvisesToRepeatAnInterruptedRestore(t *testing.T) {
+	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+		c.putNumbered(0, 3)
+		backup := filepath.Join(t.TempDir(), "backup")
+		c.do("backup " + backup)
+		c.kill()
+		c.lose(slices.Concat(c.IDs(paxos.LearnerRole), c.IDs(paxos.AcceptorRole))...)
+		c.start()
+		c.host("acceptor3").SetDiskSize(1)
+		c.awaitCtl("restore --timeout 5s "+backup, exit.Unknown, "")
+		c.host("acceptor3").SetDiskSize(0)
+		c.awaitCtl("explain", exit.Unavailable, "repeat that command")
+		c.awaitCtl("restore "+backup, exit.OK, "")
 		c.wantNumbered(0, 3)
 	})
 }

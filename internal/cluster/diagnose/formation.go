@@ -13,6 +13,8 @@ type formation struct {
 	sentence string // "" where there is no doubt that there is a cluster
 	init     bool   // paxosctl init is what helps, or does no harm
 	lost     bool   // there was a cluster, and the disks are other ones
+	// unfinished is set if a learner has a state, and no node has ever known the cluster's members.
+	unfinished bool
 }
 
 // checkFormation sets e.formed and marks lost disks. It suggests init only if all acceptors are blank, all learners
@@ -56,6 +58,8 @@ func (e *Explanation) checkFormation() {
 	default:
 		e.formed = formation{sentence: "the cluster is not initialised", init: true}
 	}
+	e.formed.unfinished = e.formed.sentence != "" && (e.Configuration == nil || e.Configuration.At == 0) &&
+		slices.ContainsFunc(e.Learners, func(x Node) bool { return x.role.Applied > 1 })
 }
 
 func (e *Explanation) silentLearners() (ids []paxos.NodeID) {

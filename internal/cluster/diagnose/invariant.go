@@ -39,6 +39,9 @@ func (e *Explanation) historyRemedy(x Node) string {
 	text := fmt.Sprintf("broken.backup in the directory of %s may be the only copy of writes that the acceptors have "+
 		"lost; paxosctl backup show describes it. To go on with it, stop all nodes, keep their directories, start "+
 		"them with new ones, and run paxosctl restore with that file", x.ID)
+	if machine := x.ID.Machine(); machine != "" {
+		text += fmt.Sprintf(" and with the directory of %s, whose journal may have later writes", machine)
+	}
 	if slices.ContainsFunc(e.Learners, Node.ready) {
 		text += fmt.Sprintf("; run paxosctl backup first, because that drops the others' later writes. To go on with "+
 			"the others' history instead, keep the directory of %s, and start it with a new one",

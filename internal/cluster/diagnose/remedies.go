@@ -35,6 +35,9 @@ type Platform struct {
 func (e *Explanation) suggestRemedies() {
 	defer e.suggestTLS() // last, because some remedies are given only if there is no other
 	e.suggestInspection()
+	if e.formed.unfinished {
+		e.add("", "if paxosctl restore was interrupted, repeat that command; otherwise:")
+	}
 	if e.formed.init && len(silent(e.Acceptors)) == 0 {
 		e.add("paxosctl init", "initialises the cluster")
 	}

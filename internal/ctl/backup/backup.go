@@ -254,7 +254,7 @@ func backupError(err error) error {
 		errors.As(err, new(*client.Problem)) || errors.As(err, new(*exit.Error)) {
 		return err
 	}
-	again := "repeat the backup; paxosctl explain shows what is missing"
+	again := "paxosctl explain shows what is missing; then repeat the backup"
 	return (&exit.Error{Code: exit.Unavailable, Hint: again, Err: errors.New(cli.Sentence(err))}).Because(err)
 }
 

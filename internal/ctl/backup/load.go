@@ -26,6 +26,7 @@ type loader struct {
 	needs    func(key string) bool // if not nil, selects the keys whose values are kept
 	// These are the flags of the same names.
 	allowOlder, skipLost bool
+	fromCluster          string
 
 	salvage salvage.Files
 	spool   cli.Spool
@@ -53,7 +54,7 @@ func (l *loader) spill(c *kv.Change) (*kv.Location, error) {
 }
 
 func (l *loader) loadBackup(ctx context.Context, args []string) (*loadedBackup, error) {
-	if isOneBackup(args) {
+	if l.isOneBackup(args) {
 		return l.loadOne(ctx, args[0])
 	}
 	return l.loadSources(ctx, args)

@@ -207,8 +207,12 @@ func (r *recoverCmd) weighEvidence(ctx context.Context) error {
 
 // shortfall says why the recovery needs --allow-older, or returns "".
 func (r *recoverCmd) shortfall() string {
-	switch {
+	acceptors := r.plan.WithRole(paxos.AcceptorRole)
+	switch unread := slices.IndexFunc(acceptors, r.isUnread); {
 	case r.loader.allowOlder:
+	case unread >= 0 && r.plan.Doubt != "":
+		return fmt.Sprintf("the damaged journal of %s may have more writes, and its directory is not a source",
+			acceptors[unread].ID)
 	case r.evidence.IsOlder():
 		return r.evidence.Shortfall()
 	case r.evidence.Last == 0 && r.plan.Doubt != "":

@@ -17,7 +17,7 @@ func (r *recoverCmd) survey(ctx context.Context) (sources []*salvage.Source, _ e
 	from := paxos.Slot(1) // no plan needs the votes that a learner has applied
 	for _, s := range slices.Concat(r.plan.WithRole(paxos.LearnerRole), r.plan.WithRole(paxos.AcceptorRole)) {
 		if s.Role == paxos.AcceptorRole && !slices.Contains(r.plan.Remaining, s.ID) {
-			if s.State.Damaged {
+			if r.isUnread(s) {
 				sources = append(sources, damagedNode(s, 0, "add its data directory to the command"))
 			}
 			continue
@@ -40,6 +40,13 @@ func (r *recoverCmd) survey(ctx context.Context) (sources []*salvage.Source, _ e
 		}
 	}
 	return sources, nil
+}
+
+// isUnread reports whether an acceptor's journal is damaged, and not among the named sources.
+func (r *recoverCmd) isUnread(s *plans.Survivor) bool {
+	return s.State.Damaged && !slices.ContainsFunc(r.named, func(named *salvage.Source) bool {
+		return named.Store != 0 && (named.Store == s.State.Store || s.State.Store == 0)
+	})
 }
 
 func holdingOf(s *plans.Survivor) salvage.Holding {

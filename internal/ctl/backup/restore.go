@@ -59,7 +59,7 @@ func Restore(env *cli.Env) *cobra.Command {
 	cmd.Flags().BoolVar(&long, "long-revisions", false, "begin above a lost cluster whose revisions had 16 digits")
 	cmd.Flags().StringVar(&values, "values", "auto", "auto, disk or memory; values on disk stay there")
 	l := newLoader(&env.Printer, false)
-	l.sourceFlags(cmd)
+	l.restoreFlags(cmd)
 	env.StoreFlags(cmd, "time limit (default: 30s without progress)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		defer l.close()

@@ -33,7 +33,7 @@ restore would refuse parts of etcd's snapshot.`,
 	}
 	pr.OutputFlag(cmd)
 	l := newLoader(pr, true)
-	l.sourceFlags(cmd)
+	l.restoreFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		err := l.readBackup(cmd.Context(), args, func(r io.Reader, _ *stateCounter) (paxos.State, error) {
 			return readState(r, packs.Drop)
@@ -56,7 +56,7 @@ func showBackup(pr *cli.Printer) *cobra.Command {
 	}
 	pr.OutputFlag(cmd)
 	l := newLoader(pr, true)
-	l.sourceFlags(cmd)
+	l.restoreFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return l.readBackup(cmd.Context(), args, func(r io.Reader, passed *stateCounter) (paxos.State, error) {
 			if _, err := io.Copy(io.Discard, r); err != nil {
@@ -85,7 +85,7 @@ type showResult struct {
 func (l *loader) readBackup(ctx context.Context, args []string,
 	decode func(io.Reader, *stateCounter) (paxos.State, error)) error {
 	defer l.close()
-	if !isOneBackup(args) {
+	if !l.isOneBackup(args) {
 		b, err := l.loadSources(ctx, args)
 		if err != nil {
 			return err

@@ -38,6 +38,13 @@ func (l *loader) sourceFlags(cmd *cobra.Command) {
 	s3Flag(cmd, &l.s3)
 }
 
+// restoreFlags is sourceFlags for a command that has no running nodes among its sources.
+func (l *loader) restoreFlags(cmd *cobra.Command) {
+	l.sourceFlags(cmd)
+	cmd.Flags().StringVar(&l.fromCluster, "from-cluster", "",
+		"use only the sources of the cluster with this id, such as the files that a recovery has put aside")
+}
+
 // sourceArgs accepts one source or more.
 func sourceArgs(cmd *cobra.Command, args []string) error {
 	return cli.ExactArgs("FILE|-")(cmd, args[:min(len(args), 1)])
@@ -53,7 +60,9 @@ func isBucketPlace(name string) bool {
 }
 
 // isOneBackup reports whether there is nothing to plan.
-func isOneBackup(args []string) bool { return len(args) == 1 && !isDirectory(args[0]) }
+func (l *loader) isOneBackup(args []string) bool {
+	return len(args) == 1 && !isDirectory(args[0]) && l.fromCluster == ""
+}
 
 // openSources opens directories, files, buckets and standard input. If the first one is a snapshot or a root in one of
 // the directories, it is the only base.
@@ -79,13 +88,16 @@ func (l *loader) openSources(ctx context.Context, args []string) (all []*salvage
 		}
 	}
 	if o.NoEntries = l.salvage.HasOwnState; len(args) > 0 && !slices.ContainsFunc(all, isListed) {
-		return nil, o, exit.Errorf(exit.Usage, "name a backup, or the data directory of a node or machine",
+		return nil, o, exit.Errorf(exit.Usage, "name a backup, or the data directory of each node or machine, "+
+			"such as paxos-data/data/*",
 			"%s is a directory without a learner's state or a journal", human.Cell(args[0]))
 	}
 	return all, o, nil
 }
 
-func isListed(s *salvage.Source) bool { return s.Base > 0 || len(s.Votes) > 0 || s.Damage != "" }
+func isListed(s *salvage.Source) bool {
+	return s.Base > 0 || len(s.Votes) > 0 || s.Damage != "" || s.Unused != ""
+}
 
 func (l *loader) openDirectory(ctx context.Context, dir string) ([]*salvage.Source, error) {
 	if db := filepath.Join(dir, "member", "snap", "db"); isDirectory(filepath.Dir(db)) {
@@ -190,12 +202,18 @@ func (l *loader) loadSources(ctx context.Context, args []string) (*loadedBackup,
 	if err != nil {
 		return nil, err
 	}
+	if l.fromCluster != "" && options.Cluster.UnmarshalText([]byte(l.fromCluster)) != nil {
+		return nil, exit.Usagef("--from-cluster: %.40q is not the id of a cluster", l.fromCluster)
+	}
 	plan, err := choose(ctx, sources, options)
 	if err != nil {
 		return nil, err
 	}
 	for _, line := range plan.Sources() {
 		progress(l.Printer, "%s", line)
+	}
+	if len(plan.Foreign) > 0 && l.fromCluster == "" {
+		progress(l.Printer, "to take the sources of another cluster instead, name it with --from-cluster ID")
 	}
 	switch {
 	case plan.Last == 0:

@@ -29,7 +29,7 @@ func (env *Env) Form(ctx context.Context, acceptors []string, later string,
 	}
 	ticker := time.NewTicker(200 * time.Millisecond)
 	defer ticker.Stop()
-	last, heard, begun := "", false, time.Now()
+	told, heard, begun := map[string]bool{}, false, time.Now()
 	var noLearner error // the last refusal for a learner that does not answer
 	for turn := 0; ; turn++ {
 		pending := "the acceptors to form the cluster"
@@ -55,9 +55,9 @@ func (env *Env) Form(ctx context.Context, acceptors []string, later string,
 				pending = fmt.Sprintf("%s to answer", human.List(made.Waiting))
 			}
 		}
-		if pending != last {
+		if !told[pending] {
 			env.Note("waiting for %s", pending)
-			last = pending
+			told[pending] = true
 		}
 		select {
 		case <-ctx.Done():

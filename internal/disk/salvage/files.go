@@ -152,8 +152,8 @@ func (all *Files) add(d *directory, path string) error {
 	default:
 		s := all.readState(f)
 		if filepath.Base(path) == DivergedBackup {
-			s.Offer, s.Damage = nil, "it is the state of a replica that has diverged; name the file to restore it"
-			s.Base = 0
+			s.Offer, s.Base = nil, 0
+			s.Unused = "it is the state of a learner that has stopped for good; name the file to use it"
 		}
 		d.sources = append(d.sources, s)
 	}

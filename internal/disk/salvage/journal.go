@@ -46,7 +46,8 @@ func readJournals(ctx context.Context, segments []*file, bindings []wal.Binding)
 		j := journals[wreck.Binding]
 		if j == nil {
 			j = &journal{}
-			j.Holding = Holding{Name: f.pattern(), Cluster: wreck.Binding.Cluster, Optional: f.isAside}
+			j.Holding = Holding{Name: f.pattern(), Cluster: wreck.Binding.Cluster, Store: wreck.Binding.Store,
+				Optional: f.isAside}
 			j.Vote, j.Offer = j.vote, j.offer
 			journals[wreck.Binding], sources = j, append(sources, &j.Source)
 		}

@@ -14,6 +14,8 @@ type Options struct {
 	Only string
 	// NoEntries is for the state of a program's own machine, whose commands no tool can apply.
 	NoEntries bool
+	// Cluster, if not zero, is the only cluster whose sources count.
+	Cluster paxos.ClusterID
 }
 
 // Plan says how to make the newest state from some sources. It refers to them by their indexes.
@@ -88,7 +90,9 @@ func (p *Plan) sortOut() (own []int, _ error) {
 	for _, i := range order {
 		h := &p.Holdings[i]
 		rival, why := p.contradiction(own, h)
-		switch {
+		switch wanted := p.options.Cluster; {
+		case !wanted.IsZero() && !h.Cluster.IsZero() && h.Cluster != wanted:
+			p.Foreign[i] = "of cluster " + h.Cluster.String()
 		case why == "":
 			own, p.Cluster = append(own, i), cmp.Or(p.Cluster, h.Cluster)
 		case h.Optional || p.options.Only != "" || p.isReplaced(h.Cluster):
@@ -117,7 +121,7 @@ func (p *Plan) rank(h *Holding) int {
 
 // isReplaced reports whether a recovery has replaced the cluster, and the state of its successor can be read.
 func (p *Plan) isReplaced(cluster paxos.ClusterID) bool {
-	return slices.ContainsFunc(p.Holdings, func(h Holding) bool {
+	return cluster != p.options.Cluster && slices.ContainsFunc(p.Holdings, func(h Holding) bool {
 		return h.hasBase() && slices.Contains(h.Replaces, cluster)
 	})
 }
@@ -146,7 +150,7 @@ func (p *Plan) addEntries(own []int) {
 		}
 	}
 	slices.SortStableFunc(waiting, func(a, b Step) int { return cmp.Compare(a.First, b.First) })
-	for p.options == (Options{}) {
+	for p.options.Only == "" && !p.options.NoEntries {
 		slot := p.Last + 1
 		for len(waiting) > 0 && waiting[0].First <= slot {
 			active, waiting = append(active, waiting[0]), waiting[1:]

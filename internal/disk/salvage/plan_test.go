@@ -77,6 +77,14 @@ func TestPlan(t *testing.T) {
 	}
 }
 
+func TestOptionsChooseAReplacedCluster(t *testing.T) {
+	successor := Holding{Name: "b", Cluster: theirs, Base: 90, Replaces: []paxos.ClusterID{ours}}
+	holdings := []Holding{state("a", 5), votes("j", 1, 9, 1), successor}
+	if got := summary(holdings, Options{Cluster: ours}); got != "a j:6-9" {
+		t.Errorf("the plan is %q", got)
+	}
+}
+
 func TestOptionsLeaveTheEntriesOut(t *testing.T) {
 	holdings := []Holding{state("a", 5), state("b", 7), votes("j", 1, 9, 1)}
 	for o, want := range map[Options]string{{Only: "a"}: "a", {NoEntries: true}: "b"} {

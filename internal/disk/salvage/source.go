@@ -51,7 +51,11 @@ type Holding struct {
 	PackBytes int64
 	// Damage says why the base, or a part of the votes, cannot be read.
 	Damage string
+	// Unused says why an intact file was not read.
+	Unused string
 
+	// Store is the disk that the votes are from, if that is known.
+	Store paxos.StoreID
 	Votes []Run
 	// Chosen is the last slot that an acceptor knows to be chosen.
 	Chosen paxos.Slot

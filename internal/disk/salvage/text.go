@@ -28,7 +28,10 @@ func (p *Plan) Sources() (lines []string) {
 		if why := p.Foreign[i]; why != "" {
 			has += "; LEFT OUT: it is " + why
 		}
-		lines = append(lines, human.Cell(h.Name)+" has "+has)
+		if has = " has " + has; h.Unused != "" {
+			has = " is LEFT OUT: " + h.Unused
+		}
+		lines = append(lines, human.Cell(h.Name)+has)
 	}
 	return lines
 }
