@@ -241,8 +241,11 @@ func (d *disaster) judge() {
 	}
 }
 
+// hasFilesAside reports whether a host's learner has given up its old files.
 func hasFilesAside(h *testcluster.Host) bool {
-	return slices.ContainsFunc(h.Disk.Files(), func(name string) bool { return path.Ext(name) == ".aside" })
+	return slices.ContainsFunc(h.Disk.Files(), func(name string) bool {
+		return path.Ext(name) == ".aside" && path.Dir(name) == h.Dir(paxos.LearnerRole)
+	})
 }
 
 func TestInterruptedRecoveryLosesNothing(t *testing.T) {
@@ -268,7 +271,7 @@ func TestInterruptedRecoveryLosesNothing(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			drive(t, machinesWith("--segment-bytes=65536"), func(_ *testing.T, c *driver) {
+			drive(t, machinesWith("--segment-bytes=65536", "--snapshot-bytes=8192"), func(_ *testing.T, c *driver) {
 				c.putNumbered(0, 48)
 				c.cluster.Sleep(testcluster.Bound)
 				c.kill("m2", "m3")
