@@ -5,6 +5,7 @@ package cluster
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -193,7 +194,8 @@ func (d *disaster) followAdvice() {
 
 // run runs a command. A disturbance ends it or a node at some moment, or lets a node's disk run full.
 func (d *disaster) run(args []string, disturb bool) (r testcluster.Result) {
-	ctx, cancel := context.WithCancel(d.t.Context())
+	const hang = 8 * time.Minute // longer than any wait of the commands
+	ctx, cancel := context.WithTimeout(d.t.Context(), hang)
 	defer cancel()
 	kind, hosts := d.dice.IntN(4), slices.Concat(d.cluster.With(paxos.LearnerRole), d.cluster.With(paxos.AcceptorRole))
 	victim := hosts[d.dice.IntN(len(hosts))]
@@ -209,7 +211,9 @@ func (d *disaster) run(args []string, disturb bool) (r testcluster.Result) {
 		victim.PowerOff()
 		victim.Start()
 	}
-	<-done
+	if <-done; errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		d.t.Fatalf("paxosctl %v still runs after %v: %v", args, hang, r)
+	}
 	return r
 }
 

@@ -104,8 +104,11 @@ func (r *recoverCmd) formCluster(ctx context.Context, cluster paxos.ClusterID, s
 	next := state.Recovered(uint64(time.Now().UnixMicro()), paxos.NewSet(disks, p.Learners), paxos.InsteadOf(instead))
 	header := snapshot.Header{Cluster: cluster, Config: next.Members().Configuration.Stamp(), Slot: next.Applied() - 1}
 	for _, id := range p.Learners {
-		_, err := r.place.InstallRecovered(ctx, p.Nodes[id].Address, func(w io.Writer) error {
-			return cli.WriteState(io.MultiWriter(w, r.progress("sent to "+string(id))), header, next)
+		err := installWatching(ctx, r.place, p.Nodes[id].NodeStatus, func(ctx context.Context) error {
+			_, err := r.place.InstallRecovered(ctx, p.Nodes[id].Address, func(w io.Writer) error {
+				return cli.WriteState(io.MultiWriter(w, r.progress("sent to "+string(id))), header, next)
+			})
+			return err
 		})
 		if err != nil {
 			return fmt.Errorf("%s: %w", id, err)

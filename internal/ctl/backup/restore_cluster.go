@@ -166,10 +166,12 @@ func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plan
 	var written atomic.Int64
 	for _, n := range plan.Learners {
 		go func() {
-			_, err := p.Install(ctx, n.Address, func(w io.Writer) error {
-				return cli.WriteState(sumWriter{w, &written}, header, next)
-			})
-			answers <- answer{n.ID, err}
+			answers <- answer{n.ID, installWatching(ctx, p, n, func(ctx context.Context) error {
+				_, err := p.Install(ctx, n.Address, func(w io.Writer) error {
+					return cli.WriteState(sumWriter{w, &written}, header, next)
+				})
+				return err
+			})}
 		}()
 	}
 	var have []paxos.NodeID

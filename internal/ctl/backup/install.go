@@ -1,0 +1,50 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/base/sleep"
+	"paxos/internal/cluster/diagnose"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+)
+
+// A learner that takes a state is asked for its health every watchEvery, and may be silent for silenceLimit.
+const (
+	watchEvery   = 5 * time.Second
+	silenceLimit = time.Minute
+)
+
+// installWatching calls install, which may take hours, and ends it if the learner restarts or falls silent. A host that
+// loses its power closes no connection.
+func installWatching(ctx context.Context, p *cli.Cluster, learner diagnose.NodeStatus,
+	install func(context.Context) error) error {
+	watched, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() { cancel(awaitLoss(watched, p, learner)) }()
+	err := install(watched)
+	if err != nil && ctx.Err() == nil && watched.Err() != nil {
+		return context.Cause(watched)
+	}
+	return err
+}
+
+func awaitLoss(ctx context.Context, p *cli.Cluster, learner diagnose.NodeStatus) error {
+	const hint = "repeat the command when it runs"
+	for heard := time.Now(); sleep.For(ctx, watchEvery); {
+		soon, cancel := context.WithTimeout(ctx, watchEvery)
+		health, err := p.Health(soon, learner.Address)
+		switch cancel(); {
+		case err == nil && health.Start != learner.Health.Start:
+			return exit.Errorf(exit.Unavailable, hint, "%s has restarted", learner.ID)
+		case err == nil || errors.As(err, new(*client.Problem)):
+			heard = time.Now()
+		case time.Since(heard) > silenceLimit:
+			return exit.Errorf(exit.Unavailable, hint, "%s has been silent for %v", learner.ID, silenceLimit)
+		}
+	}
+	return nil
+}
