@@ -152,7 +152,8 @@ func (p composeProject) useFrontEnds() {
 // useTemporaryFiles fails if the container has no place for files as large as the store.
 func (p composeProject) useTemporaryFiles() {
 	p.expect("POST 2379/v3/maintenance/snapshot", "{}", `200 …"blob"…`)
-	cmd := exec.Command(p.command[0], slices.Concat(p.command[1:], strings.Fields("exec -T nodes paxosctl import -"))...)
+	args := strings.Fields("exec -T nodes paxosctl import -")
+	cmd := exec.Command(p.command[0], slices.Concat(p.command[1:], args)...)
 	cmd.Stdin = strings.NewReader(`{"key":"piped","value":"in"}` + "\n")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		p.t.Fatalf("import -: %v\n%s", err, out)

@@ -35,12 +35,7 @@ type Platform struct {
 func (e *Explanation) suggestRemedies() {
 	defer e.suggestTLS() // last, because some remedies are given only if there is no other
 	e.suggestInspection()
-	if e.formed.unfinished {
-		e.add("", "if paxosctl restore was interrupted, repeat that command; otherwise:")
-	}
-	if e.formed.init && len(silent(e.Acceptors)) == 0 {
-		e.add("paxosctl init", "initialises the cluster")
-	}
+	e.suggestForming()
 	e.suggestLists()
 	e.suggestHeal()
 	e.suggestMTU()
@@ -101,6 +96,15 @@ func (e *Explanation) suggestRemedies() {
 	}
 	if e.unanswered != nil {
 		e.add("", "bring all nodes to one version; the documentation of an incompatible release says how")
+	}
+}
+
+func (e *Explanation) suggestForming() {
+	if e.formed.unfinished {
+		e.add("", "if paxosctl restore was interrupted, repeat that command; otherwise:")
+	}
+	if e.formed.init && len(silent(e.Acceptors)) == 0 {
+		e.add("paxosctl init", "initialises the cluster")
 	}
 }
 
