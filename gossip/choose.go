@@ -72,13 +72,13 @@ func (e election) choose() (cluster paxos.Lineage, why string) {
 }
 
 // doubts reports whether c may be another cluster with the same names as ours. If it has the name of this process, it
-// needs more than half of all seeds. Otherwise it is enough that it has more seeds than conflicts: one blank process
-// with a member's name must not keep all proposers out of their cluster.
+// needs more than half of all seeds. Otherwise it is enough that it has as many seeds as conflicts: one blank process
+// with a member's name must not keep another from its one live seed.
 func (e election) doubts(c candidate) bool {
 	if len(c.conflicts) == 0 || 2*len(c.seeds) > len(e.seeds) {
 		return false
 	}
-	return len(c.seeds) <= len(c.conflicts) ||
+	return len(c.seeds) < len(c.conflicts) ||
 		slices.ContainsFunc(c.conflicts, func(s sighting) bool { return s.meta.ID == e.self })
 }
 

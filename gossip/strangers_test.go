@@ -128,7 +128,7 @@ func TestChooseCluster(t *testing.T) {
 		"two callers":              {nil, []sighting{twin, seen(clusterB, "m9", "y")}, clusterB, ""},
 	} {
 		e := election{seeds: []string{"s2", "s3"}, seedNames: []paxos.NodeID{"m2", "m3"}, answers: c.answers,
-			sightings: c.sightings, pool: map[paxos.NodeID][]string{"m1": {"own"}}}
+			sightings: c.sightings, pool: map[paxos.NodeID][]string{"m1": {"own"}}, self: "m1"}
 		if got, why := e.choose(); got != c.want || !strings.Contains(why, c.why) {
 			t.Errorf("%s: chose %q (%s), want %q (%s)", name, got, why, c.want, c.why)
 		}
@@ -142,7 +142,7 @@ func TestBlankNamesakeKeepsNobodyElseOut(t *testing.T) {
 		self      paxos.NodeID
 		answering int
 		want      paxos.Lineage
-	}{{"p1", 2, clusterA}, {"p1", 1, paxos.Lineage{}}, {"a6", 2, paxos.Lineage{}}, {"a6", 3, clusterA}} {
+	}{{"p1", 2, clusterA}, {"p1", 1, clusterA}, {"a6", 2, paxos.Lineage{}}, {"a6", 3, clusterA}} {
 		e := election{self: c.self, seeds: []string{"s1", "s2", "s3", "s4", "s5"}, answers: map[string]paxos.Lineage{},
 			sightings: []sighting{member}, pool: map[paxos.NodeID][]string{"p1": {"x"}, "a6": {"blank"}}}
 		for _, seed := range e.seeds[:c.answering] {
