@@ -301,10 +301,6 @@ look_all() {
 
 main() {
   local name FOUND answered='' never
-  if ((BASH_VERSINFO[0] * 100 + BASH_VERSINFO[1] < 404)); then
-    printf 'bash 4.4 or newer is needed; this is %s\n' "$BASH_VERSION" >&2
-    exit "$EXIT_ERROR"
-  fi
   text_settle "$@"
   parse "$@"
   if [[ -n $LANGUAGE ]] && ! text_language "$LANGUAGE"; then

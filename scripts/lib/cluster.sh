@@ -81,7 +81,7 @@ current_warn() {
 engine_up() {
   case $ENGINE in
     kind) _kind_up || return 1 ;;
-    minikube) _minikube_up || return 1 ;;
+    minikube) _minikube_up && _minikube_check_volumes || return 1 ;;
     *)
       CURRENT=''
       target_answers || return 1
@@ -200,6 +200,18 @@ _minikube_up() {
   if target_is_stopped; then _note_start; elif ! target_exists; then say engine.create minikube "$CLUSTER"; fi
   # Without --keep-context, which minikube would store in the user's profile: current_restore does its work.
   minikube start --profile "$CLUSTER" || { complain engine.failed minikube "$CLUSTER"; return 1; }
+}
+
+# _minikube_check_volumes refuses several nodes with minikube's own provisioner. It makes a volume's directory at the
+# first node only. At the others the kubelet makes it, and only root may write there.
+_minikube_check_volumes() {
+  [[ -n ${HAS_WORKERS[$CLUSTER]-} ]] || return 0
+  local default='@.metadata.annotations.storageclass\.kubernetes\.io/is-default-class=="true"'
+  REPLY=$(kube_wide get storageclasses -o "jsonpath={.items[?($default)].provisioner}") || return 1
+  [[ $REPLY == *minikube-hostpath* ]] || return 0
+  current_restore
+  complain engine.workers "$CLUSTER"
+  return 1
 }
 
 _note_start() {

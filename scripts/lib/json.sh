@@ -4,6 +4,12 @@
 # paths, and ways to show what was read without letting it drive the terminal.
 # It is no validator: what nodes answer is well formed or refused as a whole.
 
+# Every script reads this file first. macOS has bash 3.2, which fails at much of what follows.
+if ((BASH_VERSINFO[0] * 100 + BASH_VERSINFO[1] < 404)); then
+  printf 'bash 4.4 or newer is needed; this is %s. On macOS: brew install bash\n' "$BASH_VERSION" >&2
+  exit 1
+fi
+
 # From 5.2 on, an & in the replacement of ${x//y/z} would mean the match.
 shopt -u patsub_replacement 2>/dev/null || true
 

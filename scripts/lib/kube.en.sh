@@ -25,6 +25,7 @@ TEXT[engine.nokind]='neither kind nor Go was found; Go is enough to run kind, an
 TEXT[engine.nominikube]='minikube was not found: scripts/setup-kubernetes-wsl.sh --minikube installs it'
 TEXT[engine.create]='Making the %s cluster "%s" …'
 TEXT[engine.start]='The cluster "%s" is stopped; starting it …'
+TEXT[engine.workers]='refused: the minikube profile "%s" has several nodes, and its default storage class gives the workers directories that only root can write. Use a profile with one node (--minikube --cluster NAME makes one), or make the addon csi-hostpath-driver the default class.'
 TEXT[engine.failed]='%s failed for the cluster "%s"; its output is above.'
 TEXT[engine.ports]='Another cluster or program on this computer uses a port from 30301 to 30602 that this cluster needs: only one such cluster can run at a time.'
 TEXT[engine.undo]='Deleting the incomplete cluster "%s" …'

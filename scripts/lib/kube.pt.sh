@@ -25,6 +25,7 @@ TEXT[engine.nokind]='nem kind nem Go foram encontrados; com Go, o repositório t
 TEXT[engine.nominikube]='minikube não foi encontrado: scripts/setup-kubernetes-wsl.sh --minikube o instala'
 TEXT[engine.create]='Criando o cluster %s "%s" …'
 TEXT[engine.start]='O cluster "%s" está parado; iniciando-o …'
+TEXT[engine.workers]='recusado: o perfil "%s" do minikube tem vários nós, e sua classe de armazenamento padrão dá aos workers diretórios em que só o root pode escrever. Use um perfil com um nó (--minikube --cluster NOME cria um), ou torne o addon csi-hostpath-driver a classe padrão.'
 TEXT[engine.failed]='%s falhou com o cluster "%s"; o que ele disse está acima.'
 TEXT[engine.ports]='Outro cluster ou programa desta máquina ocupa uma porta de 30301 a 30602 que este cluster quer: só um cluster assim pode rodar por vez.'
 TEXT[engine.undo]='Apagando o que foi criado do cluster "%s" …'

@@ -30,10 +30,6 @@ shown() {
 begin() {
   local script=$1 flags=$2 values=$3
   shift 3
-  if ((BASH_VERSINFO[0] * 100 + BASH_VERSINFO[1] < 404)); then
-    printf 'bash 4.4 or newer is needed; this is %s\n' "$BASH_VERSION" >&2
-    exit "$EXIT_ERROR"
-  fi
   text_settle "$@"
   _options " --help $flags " " --lang $values " "$@"
   if [[ -n ${OPT[--lang]+given} ]] && ! text_language "${OPT[--lang]:-?}"; then

@@ -15,7 +15,7 @@ ENGINE=''          # kind, minikube or other
 CLUSTER=paxos      # the name of the kind cluster or minikube profile
 TARGET_OPTION=''   # what a printed command needs to choose the same cluster
 KIND_NODES=()      # the containers that kind_nodes found
-declare -gA DRIVER=() _PROFILE_IPS=() # by minikube profile
+declare -gA DRIVER=() HAS_WORKERS=() _PROFILE_IPS=() # by minikube profile
 _ACTIVE_PROFILE=''
 
 # target_check exits if the options that name a cluster are malformed.
@@ -127,6 +127,7 @@ _list_profiles() {
       # A broken profile counts only if it is ours or named, so that cleanup can delete it.
       [[ $list == valid || (-n ${OPT[--minikube]-} && $name == "$CLUSTER") ]] || continue
       DRIVER[$name]=${JSON[$at.Config.Driver]:-unknown}
+      HAS_WORKERS[$name]=${JSON[$at.Config.Nodes.1.Name]-}
       _PROFILE_IPS[$name]="${JSON[$at.Config.Nodes.0.IP]-} ${JSON[$at.Config.KubernetesConfig.APIServerHAVIP]-}"
       [[ ${JSON[$at.Active]-} != true ]] || _ACTIVE_PROFILE=$name
     done

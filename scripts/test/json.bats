@@ -69,3 +69,14 @@ encodes() {
   json_plain 'a \"b\" \\n \\\" \u0007'
   [[ $REPLY == 'a "b" \n \" \u0007' ]]
 }
+
+@test "an old bash is refused before anything else is read" {
+  local script
+  cp -r "$SCRIPTS" "$BATS_TEST_TMPDIR/scripts"
+  sed -i 's/< 404/< 99999/; /^shopt -u patsub/i exit 99' "$BATS_TEST_TMPDIR/scripts/lib/json.sh"
+  for script in $(cd "$SCRIPTS" && grep -l '/json.sh"' -- *.sh); do
+    [[ $(grep -m 1 '^source' "$SCRIPTS/$script") == *json.sh* ]]
+    run "$BATS_TEST_TMPDIR/scripts/$script" --help
+    [[ $status == 1 && $output == 'bash 4.4 or newer is needed'* ]]
+  done
+}

@@ -262,6 +262,18 @@ setup() {
   never 'kind *'
 }
 
+@test "minikube: several nodes are refused with its own provisioner" {
+  with minikube
+  profile paxos
+  : >"$WORLD/workers"
+  echo k8s.io/minikube-hostpath >"$WORLD/provisioner"
+  run -1 "$DEPLOY" --minikube
+  [[ $output == *'has several nodes'* ]]
+  never 'kubectl * apply *'
+  echo hostpath.csi.k8s.io >"$WORLD/provisioner"
+  run -0 "$DEPLOY" --minikube
+}
+
 @test "another cluster: an image that it can pull, and nothing built" {
   echo cloud >"$WORLD/contexts"
   run -2 "$DEPLOY" --context cloud

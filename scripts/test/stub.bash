@@ -245,6 +245,7 @@ stub_kubectl() {
     'apply '*) kubectl_apply "$@" ;;
     'get nodes '*images*) answer images ;;
     'get nodes '*Heartbeat*) if [[ -e $WORLD/nodes ]]; then cat "$WORLD/nodes"; else echo 'paxos-control-plane|True|2999-01-01T00:00:00Z'; fi ;;
+    'get storageclasses '*provisioner*) answer provisioner ;;
     'get storageclasses '*) [[ -e $WORLD/noclass ]] || echo storageclass.storage.k8s.io/standard ;;
     'get deployments '*) kubectl_deployments ;;
     'get pods '*template*) answer pods ;;
@@ -313,7 +314,9 @@ minikube_profiles() {
   for file in "$WORLD"/profile.*; do
     content "$file" || continue
     list+=",{\"Name\":\"${file##*.}\",\"Config\":{\"Driver\":\"$REPLY\",\"DockerEnv\":null,\"Addons\":{},\"NFSShare\":[],"
-    list+='"Nodes":[{"Name":"","IP":"192.0.2.2"}]},"Active":false}'
+    list+='"Nodes":[{"Name":"","IP":"192.0.2.2"}'
+    [[ ! -e $WORLD/workers ]] || list+=',{"Name":"m02","IP":"192.0.2.3"}'
+    list+=']},"Active":false}'
   done
   printf '{"invalid":[],"valid":[%s]}' "${list#,}"
 }
