@@ -26,6 +26,8 @@ type Disk struct {
 	State paxos.Number `json:"state_bytes,omitempty"`
 	// StateFull says why a learner's state is over its limit, or is empty. Only deletes and compaction are accepted.
 	StateFull string `json:"state_full,omitempty"`
+	// Volume is the same at all learners whose directories are on one file system. It may be empty.
+	Volume string `json:"volume,omitempty"`
 	// LostValues counts the keys whose value is damaged on a learner's disk, and that no other learner has sent.
 	// LostKeys quotes the first of them, unless the store needs a login or a certificate.
 	LostValues int      `json:"lost_values,omitempty"`

@@ -95,6 +95,8 @@ type Health struct {
 	Discovery string `json:"discovery,omitempty"`
 	// Crowded lists the shares of the process for which callers wait, or of which they hold more than half.
 	Crowded []Share `json:"crowded,omitempty"`
+	// RefusedReads is set if a client service has refused a read within the last hour, because it can never fit.
+	RefusedReads *RefusedReads `json:"refused_reads,omitempty"`
 	// CutFrom lists the nodes to which this node sends no messages, because of paxosctl local cut.
 	CutFrom []paxos.NodeID `json:"cut_from,omitempty"`
 	// Stopped says why other nodes of this node's machine have stopped for good.
@@ -119,6 +121,9 @@ type Limits struct {
 	// values are in memory.
 	DiskBytes     paxos.Number `json:"disk_bytes,omitempty"`
 	DiskUsedBytes paxos.Number `json:"disk_used_bytes,omitempty"`
+	// OwnStateBytes and OwnDiskBytes are a learner's own limits. The lowest of all members are in force.
+	OwnStateBytes paxos.Number `json:"own_state_bytes,omitempty"`
+	OwnDiskBytes  paxos.Number `json:"own_disk_bytes,omitempty"`
 }
 
 // Tightest returns the use and the limit of the memory or of the disk, whichever is fuller.

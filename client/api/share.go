@@ -1,5 +1,7 @@
 package api
 
+import "time"
+
 // Share is a part of a process that callers take turns for.
 type Share struct {
 	// Name is "memory", "connections", "files", "processors", "exports" or "writes".
@@ -18,4 +20,13 @@ type HeavyCaller struct {
 	Name string `json:"name"`
 	// Percent is what the caller holds or waits for: of the share, or of all callers' demand if that is more.
 	Percent int `json:"percent"`
+}
+
+// RefusedReads are the reads whose answers can never fit into a node's memory.
+type RefusedReads struct {
+	// Count is how many were refused since an hour without any.
+	Count int `json:"count"`
+	// Last is when the last one was refused, and Caller who had sent it.
+	Last   time.Time `json:"last"`
+	Caller string    `json:"caller"`
 }

@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,8 +32,9 @@ type edges struct {
 	etcdURL      string
 	identity     *tlsnet.Identity // of etcd's port, if it has its own
 	status       atomic.Pointer[edge.Status]
-	looking      sync.Mutex   // held while the next status is made
-	leader       paxos.NodeID // by the last judgement; guarded by looking
+	looking      sync.Mutex      // held while the next status is made
+	leader       paxos.NodeID    // by the last judgement; guarded by looking
+	machines     map[string]bool // that were members in any configuration seen; guarded by looking
 	shutdowns    []func(context.Context)
 	listeners    []client.Listener
 	tasks        []func(context.Context, *routes.Server) // run beside the loop
@@ -80,6 +80,7 @@ func (n *storeNode) makeEdges() error {
 	if n.edges.etcd == nil && n.edges.consul == nil {
 		return nil
 	}
+	n.edges.machines = map[string]bool{}
 	n.edges.status.Store(&edge.Status{})
 	n.lookAtCluster(paxos.ClusterID{})
 	parts := &edge.Parts{
@@ -145,14 +146,15 @@ const judgeEvery = 100 * time.Millisecond
 
 // followJudgement keeps the leader in the status of the front ends.
 func (n *storeNode) followJudgement(ctx context.Context, server *routes.Server) {
+	var members *paxos.Configuration
 	for pause := n.Settings.Tick; sleep.For(ctx, tuning.UntilNext(pause)); {
 		leader := server.Judge(ctx).Leader
 		if pause = judgeEvery; leader == "" {
 			pause = n.Settings.Tick
 		}
 		n.edges.looking.Lock()
-		changed := leader != n.edges.leader
-		n.edges.leader = leader
+		changed := leader != n.edges.leader || members != n.Loop.Configuration()
+		n.edges.leader, members = leader, n.Loop.Configuration()
 		n.edges.looking.Unlock()
 		if changed {
 			n.lookAtCluster(paxos.ClusterID{})
@@ -203,24 +205,51 @@ func (n *storeNode) lookAtCluster(cluster paxos.ClusterID) {
 	now := &edge.Status{Cluster: cmp.Or(cluster, old.Cluster), Ballot: max(n.Gossip.Leader().Ballot.Number, old.Ballot)}
 	if id := n.edges.leader; id != "" {
 		now.Leader = append(n.Hub.Addresses(id), string(id))[0] // a leader behind a cut may have no known address
-		now.Proposers = []string{now.Leader}
+		now.Proposers = []edge.Proposer{{ID: id, Address: now.Leader}}
 	}
 	if n.edges.etcd != nil {
 		now.Members = append(now.Members, edge.Member{ID: n.Settings.ID, URL: n.edges.etcdURL})
 	}
+	left := n.edges.machinesThatLeft(n.Loop.Configuration())
 	for _, m := range n.Gossip.EtcdMembers() {
-		if m.ID != n.Settings.ID {
+		if m.Away && slices.Contains(left, m.ID.Machine()) {
+			n.Gossip.RemoveEtcdMember(m.ID)
+		} else if m.ID != n.Settings.ID {
 			now.Members = append(now.Members, edge.Member(m))
 		}
 	}
 	for _, m := range n.Gossip.Members() {
 		live := m.State == gossip.Alive || m.State == gossip.Suspect
 		if live && m.Role == paxos.ProposerRole && m.ID != n.edges.leader {
-			now.Proposers = append(now.Proposers, m.REST)
+			now.Proposers = append(now.Proposers, edge.Proposer{ID: m.ID, Address: m.REST})
 		}
 	}
-	slices.SortFunc(now.Members, func(a, b edge.Member) int { return strings.Compare(string(a.ID), string(b.ID)) })
+	slices.SortFunc(now.Members, func(a, b edge.Member) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(now.Proposers, func(a, b edge.Proposer) int { return cmp.Compare(a.ID, b.ID) })
 	n.edges.status.Store(now)
+}
+
+// machinesThatLeft returns the machines that were members, and are not in c. It must be called with e.looking.
+func (e *edges) machinesThatLeft(c *paxos.Configuration) (left []string) {
+	if c == nil {
+		return nil
+	}
+	ids := slices.Concat(c.Acceptors(), c.Learners)
+	present := len(ids)
+	if c.Before != nil {
+		ids = slices.Concat(ids, c.Before.Acceptors(), c.Before.Learners)
+	}
+	for _, id := range ids {
+		e.machines[id.Machine()] = true
+	}
+	for machine := range e.machines {
+		if machine != "" && !slices.ContainsFunc(ids[:present], func(id paxos.NodeID) bool {
+			return id.Machine() == machine
+		}) {
+			left = append(left, machine)
+		}
+	}
+	return left
 }
 
 // Shutdown begins to stop the front ends for etcd and Consul.

@@ -32,6 +32,9 @@ type storeMachine struct {
 	missing chan *kv.MissingError // room for one: the value that the next slot needs
 	lost    atomic.Pointer[lostKeys]
 
+	volume  atomic.Pointer[string] // wal.Space.Volume
+	sharers atomic.Int64           // other learners on that volume
+
 	free     int64  // bytes of the volume, as fitVolume last saw them
 	short    bool   // they are too few for a state on disk
 	obstacle string // why --values disk has had no effect, as last logged

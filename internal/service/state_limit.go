@@ -34,6 +34,7 @@ type stateLimit struct {
 	cause      atomic.Pointer[string] // nil unless the state is full
 	outgrown   atomic.Bool            // the state would be full from paxos.LimitVersion on
 
+	ownMemory, ownDisk atomic.Int64 // of own, for other goroutines than the loop
 	diskUsed, diskMost atomic.Int64 // of kv.View.DiskRoom, while the values are on disk
 	reserve            int          // bytes of the disk that must stay free
 	shortage           string       // says that they are not, or is empty; the leader then refuses writes

@@ -106,7 +106,7 @@ func (n *storeNode) start() (err error) {
 		n.Store, n.Logins = store.New(n.Shared, n.Learners), logins.New(n.Shared, n.Learners)
 		n.Store.Pursues = n.Role.Session.Pursues
 		n.flat = flat.New(flat.Options{Writes: n.Store, Source: n.Learners, Logins: n.Logins, Version: n.Hub.Version,
-			OpenState: n.Learners.OpenState})
+			OpenState: n.Learners.OpenState, Warn: n.Log.Warnf})
 		if n.Catalog, err = n.newCatalog(); err != nil {
 			return err
 		}
@@ -124,16 +124,23 @@ func (n *storeNode) describe(h *client.Health) {
 			h.Discovery = err.Error()
 		}
 	}
-	h.Listeners, h.Crowded = n.edges.listeners, n.crowded()
+	if h.Listeners, h.Crowded = n.edges.listeners, n.crowded(); n.flat != nil {
+		h.RefusedReads = n.flat.RefusedReads()
+	}
 	h.Limits = &client.Limits{KeyBytes: paxos.Number(n.Settings.MaxKeyBytes),
 		ValueBytes: paxos.Number(n.Settings.MaxValueBytes)}
 	if n.machine != nil && h.Disk != nil {
 		n.machine.lost.Load().describe(h.Disk)
+		if volume := n.machine.volume.Load(); volume != nil {
+			h.Disk.Volume = *volume
+		}
 		limit := &n.machine.limit
 		h.Disk.State, h.Disk.StateFull = paxos.Number(limit.stored.Load()), limit.why()
 		h.Limits.StateBytes, h.Limits.UsedBytes = paxos.Number(limit.most.Load()), paxos.Number(limit.used.Load())
 		h.Limits.DiskBytes = paxos.Number(limit.diskMost.Load())
 		h.Limits.DiskUsedBytes = paxos.Number(limit.diskUsed.Load())
+		h.Limits.OwnStateBytes = paxos.Number(limit.ownMemory.Load())
+		h.Limits.OwnDiskBytes = paxos.Number(limit.ownDisk.Load())
 	}
 }
 
@@ -145,6 +152,7 @@ func (n *storeNode) Run(ctx context.Context, server *routes.Server) {
 	}
 	if n.machine != nil {
 		running.Go(func() { n.watchVolume(ctx) })
+		running.Go(func() { n.countSharers(ctx, server) })
 		running.Go(func() { n.repairValues(ctx) })
 	}
 	if n.Host == nil {

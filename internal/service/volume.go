@@ -8,12 +8,14 @@ import (
 	"slices"
 	"time"
 
+	"paxos/client"
 	"paxos/internal/base/budget"
 	"paxos/internal/base/sleep"
 	"paxos/internal/base/tuning"
 	"paxos/internal/disk/packs"
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/disk/wal"
+	"paxos/kv"
 	"paxos/paxos"
 )
 
@@ -25,8 +27,8 @@ const (
 	volumePart = 3
 	// Some file systems report a size that wavers. A limit is stated anew only if it differs by 1/waverPart.
 	waverPart = 32
-	// A learner keeps room for the log of eight saves, which is --snapshot-bytes, but at most 1/reservePart of its
-	// volume. It needs that room to save deletions, and to copy the survivors of a pack.
+	// A learner keeps room for the log of eight saves, which is --snapshot-bytes, but at most 1/reservePart of what
+	// it can use. It needs that room to save deletions, and to copy the survivors of a pack.
 	reservePart = 8
 	// Writes resume when the free room exceeds the reserve by 1/resumePart.
 	resumePart = 4
@@ -74,11 +76,16 @@ func (n *storeNode) fitVolume(space wal.Space, noRoom bool) {
 	members := m.Members()
 	members.Configuration = cmp.Or(members.Configuration, s.Seeds().Unformed()) // a restored state has none at first
 	size, copies := space.Used+space.Free, int64(packs.Copies(members))
-	most, own := int(cmp.Or(s.StoredLimit, size/volumePart/copies)), &m.limit.own
+	m.volume.Store(&space.Volume)
+	most, own := int(cmp.Or(s.StoredLimit, size/volumePart/copies/(1+m.sharers.Load()))), &m.limit.own
 	if max(most-own.DiskBytes, own.DiskBytes-most) > most/waverPart {
 		own.DiskBytes = most
 	}
-	needed := min(copies*int64(s.SnapshotBytes), size/reservePart)
+	own.Bytes = int(s.StateBytes()) // the process's memory may change
+	m.limit.ownMemory.Store(int64(own.Bytes))
+	m.limit.ownDisk.Store(int64(own.DiskBytes))
+	usable := space.Free + m.disk.Keeper.Stats().DiskBytes // other files may take the rest
+	needed := min(copies*int64(s.SnapshotBytes), min(size, usable)/reservePart)
 	m.limit.reserve = int(needed)
 	if m.short {
 		needed += needed / resumePart
@@ -108,6 +115,22 @@ func (m *storeMachine) CheckLearners(wanted []paxos.NodeID) error {
 	return fmt.Errorf("fewer than %d learners keep each value twice, and a second copy of %d bytes does not fit: "+
 		"%s allows %d for each at %s, and %s has %d free", packs.LearnersWithoutTwins, room.Used, room.Flag, room.Most,
 		room.Learner, m.limit.own.Learner, m.free)
+}
+
+// CheckNewLearner refuses a learner whose limits would stop all writes as soon as it is a member.
+func (m *storeMachine) CheckNewLearner(id paxos.NodeID, limits client.Limits) error {
+	memory, disk := m.MemoryRoom(), m.DiskRoom()
+	memory.Most, disk.Most = int(cmp.Or(limits.OwnStateBytes, limits.StateBytes)), int(limits.OwnDiskBytes)
+	rooms := []kv.Room{memory}
+	if m.OnDisk() {
+		rooms = append(rooms, disk)
+	}
+	for _, room := range rooms {
+		if room.Used -= room.History; room.Exceeded(true) { // history gives way
+			return fmt.Errorf("the state has %d bytes, and %s allows %d at %s", room.Used, room.Flag, room.Most, id)
+		}
+	}
+	return nil
 }
 
 // packsOutlook is all that decides what a save can free or repair.

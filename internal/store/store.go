@@ -227,6 +227,9 @@ func (s *Store) commandResult(settled *paxos.Settled, err error, key string) (Co
 	if err != nil {
 		return CommandResult{}, s.LoopError(err, paxos.KindPropose)
 	}
+	if settled.Fate == paxos.FateNotApplied && settled.Reason == paxos.Overloaded && s.LacksRoom.Load() {
+		settled.Reason = paxos.DiskFull // the commands before this one wait for room
+	}
 	if e := serve.FateError(settled, key); e != nil {
 		return CommandResult{}, e
 	}

@@ -118,7 +118,7 @@ var pureLibraries = map[string][]string{"github.com/tidwall/btree": {"kv", "inte
 // owners are the libraries that only certain packages may know.
 var owners = map[string][]string{
 	"github.com/hashicorp/memberlist": {"gossip"},
-	"github.com/hashicorp/consul/":    {"internal/frontend/consul"},
+	"github.com/hashicorp/consul/":    {"internal/frontend/consul", "test/foreign"},
 	"github.com/hashicorp/go-bexpr":   {"internal/frontend/consul"},
 	"github.com/miekg/dns": {"internal/frontend/dns", "test/foreign", "test/support/testcluster",
 		"test/cluster", "test/support/greedy"},

@@ -4,7 +4,10 @@
 // and a Ticket has the holds of one request. The package only counts: it allocates no buffer, and knows no API.
 package budget
 
-import "cmp"
+import (
+	"cmp"
+	"sync/atomic"
+)
 
 // What things take that stay open, in bytes: their stacks, their buffers, and a small request with its answer.
 const (
@@ -40,7 +43,7 @@ type Shares struct {
 // If the memory is unknown, State is 0, and the other shares are those of 2 GiB.
 func SharesOf(memory int64) Shares {
 	s := Shares{State: max((memory-128<<20)/3, memory/16)}
-	memory = cmp.Or(memory, 2<<30)
+	memory = cmp.Or(memory, usualMemory)
 	s.Callers, s.Open = min(memory/8, mostCallerBytes), memory/8
 	s.Loan = max((memory-128<<20)/3-garbageBytes, 0)
 	s.Session = min(max(memory/64, 8<<20), 56<<20)
@@ -48,6 +51,9 @@ func SharesOf(memory int64) Shares {
 	s.Link = min(max(memory/16, 16<<20), 64<<20)
 	return s
 }
+
+// usualMemory stands for an unknown limit.
+const usualMemory = 2 << 30
 
 // garbageBytes of the second share of Shares.State are never lent.
 const garbageBytes = 64 << 20
@@ -62,7 +68,7 @@ const mostCallerBytes = 512 << 20
 //
 // Open is apart from Memory because a connection may stay for days: a request could wait for its bytes in vain.
 type Budget struct {
-	Shares     Shares
+	Shares     Shares   // of the start
 	Memory     *Account // bytes of requests and answers
 	Open       *Account // bytes of connections, calls and watchers
 	Loan       *Account // more of the same; see SetState
@@ -71,26 +77,59 @@ type Budget struct {
 	Exports    *Account // readers of the whole state, each of whom keeps an old state alive
 
 	surplus int64 // connections of each Port
+	fitted  *fitted
+}
+
+// fitted is the part of a Budget that follows the limits, and is not the size of an account.
+type fitted struct {
+	hasState bool
+	loan     atomic.Int64 // Shares.Loan
+	// largest is the most that one answer may take, if it is alone. It then uses the second share of Shares.State too.
+	largest atomic.Int64
 }
 
 // New returns the budget of a process. In a process without a state, callers get twice their share.
 func New(l Limits, hasState bool) Budget {
-	s, loan := SharesOf(l.Memory), int64(0)
-	if !hasState {
-		s.State, s.Callers, s.Open = 0, min(2*s.Callers, mostCallerBytes), 2*s.Open
-		loan = s.Loan
-	}
-	files := cmp.Or(l.Files, 1<<20)
-	files -= min(files/4, 1024) // for the journal, snapshots and peers
-	surplus := max(min(files/8/mostPorts, s.Open/16/ConnectionBytes), 8)
-	return Budget{
+	s, files := sharesFor(l.Memory, hasState), filesFor(l)
+	b := Budget{
 		Shares:     s,
 		Memory:     NewAccount(Terms{Size: s.Callers, Spare: s.Callers / 8, Small: smallBytes}),
 		Open:       NewAccount(Terms{Size: s.Open, Spare: s.Open / 8}),
-		Loan:       NewAccount(Terms{Size: loan}),
-		Files:      NewAccount(Terms{Size: max(files-mostPorts*surplus, files/2)}),
+		Loan:       NewAccount(Terms{}),
+		Files:      NewAccount(Terms{}),
 		Processors: NewAccount(Terms{Size: int64(max(1, l.Processors/2))}),
 		Exports:    NewAccount(Terms{Size: 1}),
-		surplus:    surplus,
+		surplus:    max(min(files/8/mostPorts, s.Open/16/ConnectionBytes), 8),
+		fitted:     &fitted{hasState: hasState},
 	}
+	b.Fit(l)
+	return b
+}
+
+// Fit resizes the callers' accounts for new limits. The protocol's shares stay those of the start.
+func (b *Budget) Fit(l Limits) {
+	f := b.fitted
+	s, files := sharesFor(l.Memory, f.hasState), filesFor(l)
+	b.Memory.Resize(s.Callers)
+	b.Open.Resize(s.Open)
+	b.Files.Resize(max(files-mostPorts*b.surplus, files/2))
+	f.loan.Store(s.Loan)
+	f.largest.Store(s.Callers + SharesOf(cmp.Or(l.Memory, usualMemory)).State)
+	if !f.hasState {
+		b.SetState(0)
+	}
+}
+
+func sharesFor(memory int64, hasState bool) Shares {
+	s := SharesOf(memory)
+	if !hasState {
+		s.State, s.Callers, s.Open = 0, min(2*s.Callers, mostCallerBytes), 2*s.Open
+	}
+	return s
+}
+
+// filesFor leaves some files to the journal, snapshots and peers.
+func filesFor(l Limits) int64 {
+	files := cmp.Or(l.Files, 1<<20)
+	return files - min(files/4, 1024)
 }

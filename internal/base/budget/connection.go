@@ -116,7 +116,7 @@ func (c *Connection) Release() {
 func (b *Budget) MostConnections() int64 {
 	files, _ := b.Files.Room()
 	open, _ := b.Open.Room()
-	return min(files, (open/8*connectionEighths+b.Shares.Loan)/ConnectionBytes)
+	return min(files, (open/8*connectionEighths+b.fitted.loan.Load())/ConnectionBytes)
 }
 
 // fewConnections is a margin for connections that come and go.
@@ -130,6 +130,18 @@ func (b *Budget) LimitsConnections(a *Account) bool {
 		return max(free-most/8*(8-connectionEighths), 0)+loan < fewConnections*ConnectionBytes
 	}
 	return a == b.Files && free < fewConnections
+}
+
+// Lacks returns what the process lacks to serve one more connection: "files", "memory", or "" for nothing.
+func (b *Budget) Lacks() string {
+	most, open := b.Open.Room()
+	_, loan := b.Loan.Room()
+	if _, files := b.Files.Room(); files == 0 {
+		return "files"
+	} else if open-most/8*(8-connectionEighths) < ConnectionBytes && loan < ConnectionBytes {
+		return "memory"
+	}
+	return ""
 }
 
 // TryOpen reserves n bytes of Open, or else of Loan, for an empty hold. It reports whether it did.
@@ -146,7 +158,7 @@ func (b *Budget) SetState(bytes int64) {
 	a := b.Loan
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.terms.Size = max(b.Shares.Loan-bytes, 0)
+	a.terms.Size = max(b.fitted.loan.Load()-bytes, 0)
 	excess := a.main - a.terms.Size
 	for h := range a.linked {
 		if excess <= 0 {

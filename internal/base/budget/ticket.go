@@ -25,6 +25,7 @@ type Ticket struct {
 	Copies func(size int64) int64
 
 	processors, open *Account
+	fitted           *fitted   // nil for no limits
 	body, answer     int64     // bytes of Hold
 	lacked           int64     // the cost for which Answer last failed
 	fitBegun         time.Time // of the outermost Fit; zero outside of it
@@ -35,7 +36,7 @@ type Ticket struct {
 // Ticket returns a ticket that holds nothing.
 func (b *Budget) Ticket(ctx context.Context, caller string, link *Link, patience time.Duration) Ticket {
 	return Ticket{Context: ctx, Hold: Hold{Account: b.Memory, Caller: caller, Link: link}, Patience: patience,
-		processors: b.Processors, open: b.Open}
+		processors: b.Processors, open: b.Open, fitted: b.fitted}
 }
 
 type ticketKey struct{}
@@ -99,6 +100,15 @@ func (t *Ticket) copies(size int64) int64 {
 	return t.Copies(size)
 }
 
+// Largest returns the highest cost that Cover accepts.
+func (t *Ticket) Largest() int64 {
+	most, _ := t.Room()
+	if t == nil || t.fitted == nil {
+		return most
+	}
+	return max(most, t.fitted.largest.Load()-t.body)
+}
+
 // Answer reserves room for an answer and its copies, in place of the last answer. It does not wait, but returns ErrBusy
 // or ErrTooLarge.
 func (t *Ticket) Answer(size int64) error {
@@ -119,17 +129,19 @@ func (t *Ticket) WholeAnswer(size int64) error {
 	return err
 }
 
-// Cover is Answer for a cost that includes all copies.
+// Cover is Answer for a cost that includes all copies. A cost beyond the account takes the whole account, so that such
+// answers are served one at a time.
 func (t *Ticket) Cover(cost int64) error {
 	if t == nil || cost <= max(t.answer, FreeBytes) {
 		return nil
 	}
-	if t.Hold.Try(cost - t.answer) {
-		t.answer = cost
-		return nil
-	}
-	if most, _ := t.Room(); cost > most {
+	if cost > t.Largest() {
 		return ErrTooLarge
+	}
+	most, _ := t.Room()
+	if cost = min(cost, most); t.Hold.Try(cost - t.answer) {
+		t.answer = max(t.answer, cost)
+		return nil
 	}
 	t.lacked = cost
 	return ErrBusy

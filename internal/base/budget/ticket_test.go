@@ -19,10 +19,14 @@ func TestFitReadsAgainAfterItsWait(t *testing.T) {
 		if err != nil || reads != 2 || b.Memory.Status().Held < 4<<20 {
 			t.Errorf("%v after %d reads: %+v", err, reads, b.Memory.Status())
 		}
-		if err := ticket.Fit(ticket, func() error { return ticket.Answer(8 << 20) }); !errors.Is(err, ErrTooLarge) {
+		err = ticket.Fit(ticket, func() error { return ticket.Answer(18 << 20) })
+		if _, free := b.Memory.Room(); err != nil || free > 0 {
+			t.Errorf("an answer beyond the account: %v, and %d bytes stay free", err, free)
+		}
+		if err := ticket.Fit(ticket, func() error { return ticket.Answer(19 << 20) }); !errors.Is(err, ErrTooLarge) {
 			t.Error(err)
 		}
-		if err := ticket.WholeAnswer(8 << 20); err != nil {
+		if err := ticket.WholeAnswer(19 << 20); err != nil {
 			t.Error(err)
 		}
 		ticket.Release()
@@ -101,4 +105,13 @@ func TestFitHasOnePatienceForMemoryAndProcessors(t *testing.T) {
 			t.Errorf("%v after %v", err, time.Since(begun))
 		}
 	})
+}
+
+func TestBudgetFollowsNewLimits(t *testing.T) {
+	b, want := New(Limits{Memory: 256 << 20, Files: 1000}, false), New(Limits{Memory: 1 << 30, Files: 90_000}, false)
+	b.Fit(Limits{Memory: 1 << 30, Files: 90_000})
+	if b.Memory.terms != want.Memory.terms || b.MostConnections() != want.MostConnections() {
+		t.Errorf("%+v for %d connections, not %+v for %d", b.Memory.terms, b.MostConnections(), want.Memory.terms,
+			want.MostConnections())
+	}
 }

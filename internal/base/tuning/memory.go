@@ -1,27 +1,80 @@
 package tuning
 
 import (
+	"io/fs"
 	"math"
 	"os"
+	"path"
 	"runtime"
 	"runtime/debug"
+	"strconv"
+	"strings"
 	"sync"
+	"sync/atomic"
 
 	"paxos/internal/base/budget"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
+// memory is the last result of readMemory.
+var memory atomic.Int64
+
 // Memory returns how many bytes this process may use: the limit of its cgroup, or the machine's memory if that is
-// less. It returns 0 if neither is known.
-var Memory = sync.OnceValue(func() (least int64) {
-	for _, read := range []memlimit.Provider{memlimit.FromCgroup, memlimit.FromSystem} {
+// less. It returns 0 if neither is known. After Start it follows changes, as when Kubernetes resizes a pod in place.
+func Memory() int64 {
+	readOnce()
+	return memory.Load()
+}
+
+var readOnce = sync.OnceFunc(func() { memory.Store(readMemory()) })
+
+func readMemory() (least int64) {
+	high := func() (uint64, error) { return memoryHigh(os.DirFS("/")), nil }
+	for _, read := range []memlimit.Provider{memlimit.FromCgroup, memlimit.FromSystem, high} {
 		if n, err := read(); err == nil && n > 0 && n <= math.MaxInt64 && (least == 0 || int64(n) < least) {
 			least = int64(n)
 		}
 	}
 	return least
-})
+}
+
+// memoryHigh returns the lowest memory.high of this process's cgroup and its parents, or 0. Above that limit the kernel
+// slows a process down until it is useless. systemd sets it with MemoryHigh.
+func memoryHigh(root fs.FS) (least uint64) {
+	own, _ := fs.ReadFile(root, "proc/self/cgroup") // other systems have no cgroups
+	_, group, found := strings.Cut("\n"+string(own), "\n0::/")
+	group, _, _ = strings.Cut(group, "\n")
+	for group = path.Clean(group); found; group = path.Dir(group) {
+		text, _ := fs.ReadFile(root, path.Join("sys/fs/cgroup", group, "memory.high"))
+		n, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64)
+		if err == nil && (least == 0 || n < least) {
+			least = n
+		}
+		found = group != "."
+	}
+	return least
+}
+
+// memoryLooks is how many looks pass between two readings of the limit.
+const memoryLooks = 5
+
+// memoryFollower reads the limit again and again.
+type memoryFollower struct {
+	limitsHeap bool
+	looks      int
+}
+
+func (f *memoryFollower) look() {
+	if f.looks++; f.looks%memoryLooks != 0 {
+		return
+	}
+	if before, now := Memory(), readMemory(); now != before && now > 0 {
+		if memory.Store(now); f.limitsHeap {
+			limitHeap()
+		}
+	}
+}
 
 // processors is read before Start lowers it.
 var processors = runtime.GOMAXPROCS(0)
@@ -29,7 +82,7 @@ var processors = runtime.GOMAXPROCS(0)
 // Limits returns what this process may use. A GOMEMLIMIT lowers the memory.
 func Limits() budget.Limits {
 	l := budget.Limits{Memory: Memory(), Files: fileLimit(), Processors: processors}
-	if soft := debug.SetMemoryLimit(-1); soft < heapLimit(l.Memory) { // a negative limit only asks
+	if soft := debug.SetMemoryLimit(-1); soft < heapLimit(l.Memory) && soft != ownHeapLimit.Load() { // -1 only asks
 		l.Memory = min(l.Memory, max(soft/limitPercent*100, 256<<20))
 	}
 	return l
@@ -47,9 +100,13 @@ func heapLimit(memory int64) int64 {
 	return min(memory/100*limitPercent, max(memory-48<<20, memory/5*4))
 }
 
+// ownHeapLimit is what limitHeap has set last.
+var ownHeapLimit atomic.Int64
+
 // limitHeap sets the runtime's soft memory limit, unless the operator has.
 func limitHeap() {
 	if n := Memory(); n > 0 && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(heapLimit(n))
+		ownHeapLimit.Store(heapLimit(n))
 	}
 }

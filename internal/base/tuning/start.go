@@ -9,7 +9,8 @@ const lookInterval = time.Second
 
 // Start adapts this process to its load for as long as it lives. Names are the value of --tuning.
 func Start(names []string) {
-	looks := tuners(names)
+	follower := memoryFollower{limitsHeap: tunesCollector(names)}
+	looks := append(tuners(names), follower.look)
 	go func() {
 		for range time.Tick(lookInterval) {
 			for _, look := range looks {
@@ -21,7 +22,7 @@ func Start(names []string) {
 
 // tuners returns a function for each of the names, except for what the operator has set otherwise.
 func tuners(names []string) (looks []func()) {
-	if Has(names, Collector) && os.Getenv("GOGC") == "" {
+	if tunesCollector(names) {
 		limitHeap()
 		looks = append(looks, new(heapTuner).look)
 	}
@@ -30,3 +31,5 @@ func tuners(names []string) (looks []func()) {
 	}
 	return looks
 }
+
+func tunesCollector(names []string) bool { return Has(names, Collector) && os.Getenv("GOGC") == "" }

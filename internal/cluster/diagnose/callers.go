@@ -4,7 +4,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
+	"paxos/client/api"
+	"paxos/internal/base/human"
 	"paxos/paxos"
 )
 
@@ -16,6 +19,11 @@ func (e Explanation) callerRows(row func(...any)) {
 			continue
 		}
 		reported[n.ID.Neighbour(paxos.LearnerRole)] = true
+		if r := n.Health.RefusedReads; r != nil {
+			row(fmt.Sprintf("warning: %s has refused %s whose answer can never fit into memory, the last of %q at %s "+
+				"UTC; its log names the keys: give the nodes more memory, or let that program read with a limit", n.ID,
+				human.Count(r.Count, "read"), r.Caller, r.Last.UTC().Format(time.TimeOnly)))
+		}
 		for _, share := range n.Health.Crowded {
 			var callers []string
 			for _, c := range share.Heaviest {
@@ -33,4 +41,11 @@ func (e Explanation) callerRows(row func(...any)) {
 			}
 		}
 	}
+}
+
+// lacksConnections reports whether callerRows warns of a client service that is out of room for connections.
+func (e Explanation) lacksConnections() bool {
+	return slices.ContainsFunc(e.Clients, func(n Node) bool {
+		return n.Health != nil && slices.ContainsFunc(n.Health.Crowded, func(s api.Share) bool { return s.Full })
+	})
 }

@@ -88,7 +88,7 @@ func (e *Explanation) suggestRemedies() {
 	}
 	e.suggestForLearners()
 	e.suggestRecovery()
-	if e.service.Obstacles != nil && e.leader() != nil && len(e.Restore) == 0 {
+	if e.service.Obstacles != nil && e.leader() != nil && len(e.Restore) == 0 && !e.lacksConnections() {
 		e.add("", "check the network between the nodes, in both directions: "+e.service.Sentence())
 	}
 	if len(e.Restore) == 0 {

@@ -90,15 +90,21 @@ func (st Status) isOpeningDisk(n NodeStatus) bool {
 		errors.Is(n.Err, syscall.ECONNREFUSED) && slices.ContainsFunc(st.Nodes, isNeighbour)
 }
 
-// suggestWaiting adds advice for the silent nodes that are opening their disks, and returns the others.
+// suggestWaiting adds advice for the silent nodes whose machines run, and returns the others.
 func (e *Explanation) suggestWaiting(silent []Node) (dead []Node) {
 	for _, x := range silent {
-		if !strings.Contains(x.Why, opensDisk) {
+		machine := x.ID.Machine()
+		isNeighbour := func(n Node) bool { return n.Health != nil && n.ID.Machine() == machine }
+		switch {
+		case strings.Contains(x.Why, opensDisk):
+			e.add("", fmt.Sprintf("%s returns by itself; if it does not, make room on the disk of %s", x.ID, machine))
+		case machine != "" && slices.ContainsFunc(slices.Concat(e.Proposers, e.Acceptors, e.Learners, e.Clients),
+			isNeighbour):
+			e.add("", fmt.Sprintf("%s runs, but %s does not answer here: read the log of %s, and check that %s can be "+
+				"reached", machine, x.ID, machine, x.Address))
+		default:
 			dead = append(dead, x)
-			continue
 		}
-		e.add("", fmt.Sprintf("%s returns by itself; if it does not, make room on the disk of %s",
-			x.ID, x.ID.Machine()))
 	}
 	return dead
 }

@@ -83,6 +83,7 @@ type Keeper struct {
 	failed   error
 	queue    queue
 	stats    counts
+	ballast  ballast
 	yield    func() error // like breathe, but does not pause
 
 	unoffered  offerRefusal
@@ -124,6 +125,7 @@ func Open(opts Options) (*Keeper, Found, error) {
 		return nil, found, fmt.Errorf("snapshots: %w", err)
 	}
 	k.count()
+	k.findBallast(found.State)
 	if found.Kept = k.saved(); found.State == nil && len(k.unusable) > 0 {
 		found.Lost = slices.Max(k.unusable)
 	}

@@ -19,6 +19,18 @@ import (
 // state is not newer than the newest snapshot, save writes nothing and replies with the existing snapshots. If the disk
 // is full, save replies NoRoom. That error is not fatal, because nothing relies on the temporary file.
 func (k *Keeper) save(m paxos.SaveSnapshot) ([]paxos.Message, error) {
+	if err := k.lendBallast(m.State); err != nil {
+		return nil, err
+	}
+	answers, err := k.saveInRoom(m)
+	if err != nil {
+		return nil, err
+	}
+	k.count()
+	return answers, k.fitBallast()
+}
+
+func (k *Keeper) saveInRoom(m paxos.SaveSnapshot) ([]paxos.Message, error) {
 	h := Header{m.Cluster, m.Config, m.State.Applied() - 1}
 	if h.Slot == 0 || m.Cluster.IsZero() {
 		return nil, fmt.Errorf("cannot save a snapshot of slot %d of cluster %q", h.Slot, m.Cluster.String())
@@ -68,6 +80,7 @@ func (k *Keeper) save(m paxos.SaveSnapshot) ([]paxos.Message, error) {
 	}
 	k.stats.took.Store(int64(time.Since(begin)))
 	k.stats.saved.Add(1)
+	k.ballast.stored = storedBytes(m.State)
 	return []paxos.Message{k.saved()}, k.prune()
 }
 

@@ -291,6 +291,7 @@ func (k *Keeper) keepIncoming(w keptFile, state paxos.State) error {
 func (k *Keeper) taken(m paxos.WritePart, state paxos.State) ([]paxos.Message, error) {
 	failpoint.Hit("transfer-after-dir-sync")
 	k.stats.taken.Add(1)
+	k.ballast.stored = storedBytes(state)
 	k.stats.noRoom.Store(false)
 	return []paxos.Message{k.saved(), paxos.PartWritten{From: m.From, Slot: m.Part.Slot, State: state}}, k.prune()
 }

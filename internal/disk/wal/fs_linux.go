@@ -1,8 +1,14 @@
 package wal
 
 import (
+	"cmp"
+	"fmt"
 	"os"
+	"strconv"
+	"sync"
 	"syscall"
+
+	"github.com/cespare/xxhash/v2"
 )
 
 // From statfs(2).
@@ -30,9 +36,24 @@ func SpaceOf(dir string) (Space, error) {
 	if err := syscall.Statfs(dir, &stat); err != nil {
 		return Space{}, &os.PathError{Op: "statfs", Path: dir, Err: err}
 	}
-	block := int64(stat.Bsize)
+	space := spaceIn(&stat)
+	if space != (Space{}) && stat.Fsid != (syscall.Fsid{}) && bootID() != "" {
+		space.Volume = strconv.FormatUint(xxhash.Sum64String(fmt.Sprint(bootID(), stat.Fsid)), 16)
+	}
+	return space, nil
+}
+
+// bootID tells hosts apart whose disks are copies of one image.
+var bootID = sync.OnceValue(func() string {
+	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // or no volume has a name
+	return string(id)
+})
+
+// spaceIn counts in f_frsize. f_bsize is the best size of a transfer, which is far larger on some shared folders.
+func spaceIn(stat *syscall.Statfs_t) Space {
+	block := cmp.Or(int64(stat.Frsize), int64(stat.Bsize))
 	return Space{Used: (int64(stat.Blocks) - int64(stat.Bfree)) * block, Free: int64(stat.Bavail) * block,
-		NoInodes: stat.Files > 0 && stat.Ffree == 0}, nil
+		NoInodes: stat.Files > 0 && stat.Ffree == 0}
 }
 
 func sameFileSystem(a, b os.FileInfo) bool {

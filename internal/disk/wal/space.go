@@ -15,6 +15,8 @@ type Space struct {
 	Free int64 // available to this process
 	// NoInodes reports that no file can be created, however many bytes are free.
 	NoInodes bool
+	// Volume is the same for all directories of one mounted file system, also in other containers. It may be empty.
+	Volume string
 }
 
 // SpareBytes is the space that a journal leaves free when it prepares a segment ahead of time. A learner leaves part of
@@ -43,6 +45,20 @@ func KeepSpare(fsys FS, dir string) {
 	}
 	_, _ = f.WriteAt(zeros[:spareFileBytes], 0)
 	_ = f.Close()
+}
+
+// Occupy makes a new file that takes so many bytes of the disk. After an error the file may take fewer.
+func Occupy(fsys FS, name string, size int64) error {
+	f, err := fsys.Create(name)
+	if err != nil {
+		return err
+	}
+	if reserve(f, size) != nil {
+		for at := int64(0); at < size && err == nil; at += spareFileBytes {
+			_, err = f.WriteAt(zeros[:min(size-at, spareFileBytes)], at)
+		}
+	}
+	return errors.Join(err, f.Close())
 }
 
 const spareFileBytes = 64 << 10

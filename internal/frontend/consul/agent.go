@@ -18,9 +18,6 @@ const noReason = "no reason was given"
 func (s *Server) addAgentRoutes() {
 	add := func(path, verb string, change func(context.Context, *request, catalog.Caller) error) {
 		s.addRoute("PUT /v1/"+path, verb, func(ctx context.Context, r *request) (answer, error) {
-			if err := checkDatacenter(r.query.Get("dc")); err != nil {
-				return answer{}, err
-			}
 			by := catalog.Caller{Caller: r.by, Node: s.Catalog.NodeOf(r.peer.Address)}
 			return answer{status: http.StatusOK}, change(ctx, r, by)
 		}, catalog.MostBytes)
@@ -52,14 +49,6 @@ func methodOf(r *http.Request) string {
 		return http.MethodPut
 	}
 	return r.Method
-}
-
-// checkDatacenter refuses another datacenter. Ignoring it would select the wrong servers.
-func checkDatacenter(name string) error {
-	if name != "" && !strings.EqualFold(name, datacenter) {
-		return badRequest("Invalid dc: there is no datacenter %.40q, only %s", name, datacenter)
-	}
-	return nil
 }
 
 // flag returns a parameter that is true if it has no value.

@@ -26,6 +26,7 @@ const (
 type answer struct {
 	status      int
 	index       kv.Revision // for X-Consul-Index; 0 for none
+	hash        string      // for X-Consul-ContentHash; "" for none
 	contentType string
 	body        func(io.Writer) error // nil for none
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"paxos/internal/store/catalog"
 	"paxos/internal/store/flat"
@@ -80,8 +81,7 @@ func (s *Server) readCatalog(ctx context.Context, r *request, route catalogRoute
 	filter, badFilter := parseFilter(r.query.Get("filter"))
 	options, badOption := r.readOptions()
 	_, notFlag := r.flag("passing")
-	err := cmp.Or(route.checkName(r.name), badFilter, badOption, notFlag, checkDatacenter(r.query.Get("dc")))
-	if err != nil {
+	if err := cmp.Or(route.checkName(r.name), badFilter, badOption, notFlag); err != nil {
 		return answer{}, err
 	}
 	if r.query.Has("node-meta") || filter != nil { // a node's change may alter what these select
@@ -91,9 +91,20 @@ func (s *Server) readCatalog(ctx context.Context, r *request, route catalogRoute
 	if route.scope == namedService {
 		c.spans[0] = catalog.Span(r.name)
 	}
+	for {
+		a, err := c.answer(ctx, filter)
+		if err != nil || a.hash == "" || a.hash != r.query.Get("hash") || !time.Now().Before(c.until) ||
+			s.life.Err() != nil {
+			return a, err
+		}
+		c.after = a.index // the caller has this answer, so wait for a change
+	}
+}
+
+func (c *catalogRead) answer(ctx context.Context, filter *filter) (answer, error) {
 	found, err := c.read(ctx)
-	if denied := err; flat.CodeOf(denied) == kv.FailDenied && route.scope != namedService {
-		if c.spans, err = s.Catalog.ReadableSpans(ctx, r.by, c.fresh); len(c.spans) == 0 {
+	if denied := err; flat.CodeOf(denied) == kv.FailDenied && c.route.scope != namedService {
+		if c.spans, err = c.server.Catalog.ReadableSpans(ctx, c.by, c.fresh); len(c.spans) == 0 {
 			return answer{}, cmp.Or(err, denied)
 		}
 		found, err = c.read(ctx)
@@ -103,7 +114,7 @@ func (s *Server) readCatalog(ctx context.Context, r *request, route catalogRoute
 	}
 	l := c.list(found)
 	l.filter = filter
-	a := route.answer(l)
+	a := c.route.answer(l)
 	a.index = found.index
 	return a, l.err
 }

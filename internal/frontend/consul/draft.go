@@ -170,6 +170,8 @@ func (d *draft) refuses(k *draftKey, o *operation) string {
 	needsKey := o.Verb == verbGet || o.Verb == verbCheckIndex || o.Verb == verbCheckSession
 	needsIndex := o.Verb == verbCAS || o.Verb == verbCheckIndex || o.Verb == verbDeleteCAS && k.exists()
 	switch {
+	case o.lacksSession():
+		return "missing session: use the ID that PUT /v1/session/create returned"
 	case needsKey && !k.exists():
 		return fmt.Sprintf("key %q doesn't exist", o.Key)
 	case o.Verb == verbCheckNotExists && k.exists():

@@ -19,7 +19,8 @@ type externalService catalog.Definition
 // UnmarshalJSON implements json.Unmarshaler.
 func (s *externalService) UnmarshalJSON(b []byte) error {
 	err := serviceFields((*catalog.Definition)(s), fields{
-		"Service": &s.Name, "CreateIndex": nil, "ModifyIndex": nil, "ContentHash": nil, "Datacenter": nil,
+		"Service": &s.Name, "CreateIndex": nil, "ModifyIndex": nil, "ContentHash": nil,
+		"Datacenter": new(scopeField("dc")),
 	}).decode(b)
 	if err == nil && s.Name == "" {
 		return errors.New("field Service, the name, is missing")
@@ -40,8 +41,7 @@ func (c *externalCheck) UnmarshalJSON(b []byte) error {
 		"Node": &c.node, "ServiceID": &c.serviceID, "CheckID": &c.ID, "Name": &c.Name, "Notes": &c.Notes,
 		"Status": &c.Status, "Output": &c.Output, "Type": &c.Kind, "Definition": &d,
 		"ServiceName": nil, "ServiceTags": nil, "CreateIndex": nil, "ModifyIndex": nil,
-		"Namespace": nil, "Partition": nil,
-	}.decode(b)
+	}.withScope().decode(b)
 	c.ID, c.Status = cmp.Or(c.ID, c.Name), cmp.Or(c.Status, catalog.Critical)
 	for _, kind := range []string{"HTTP", "TCP", "UDP", "GRPC"} {
 		if d[kind] != nil {
@@ -85,19 +85,15 @@ func (s *Server) registerExternal(ctx context.Context, r *request) (answer, erro
 		service *externalService
 		last    *externalCheck
 		checks  []*externalCheck
-		dc      string
 	)
 	err := fields{
 		"Node": &e.Node.Name, "ID": &e.Node.ID, "Address": &e.Node.Address, "NodeMeta": &e.Node.Meta,
-		"TaggedAddresses": &e.Node.TaggedAddresses, "SkipNodeUpdate": &e.KeepNode, "Datacenter": &dc,
+		"TaggedAddresses": &e.Node.TaggedAddresses, "SkipNodeUpdate": &e.KeepNode, "Datacenter": new(scopeField("dc")),
 		"Service": &service, "Check": &last, "Checks": &checks,
-		"Namespace": nil, "Partition": nil, "Locality": nil, "WriteRequest": nil, "Token": nil,
-	}.decode(r.body)
+		"Locality": nil, "WriteRequest": nil, "Token": nil,
+	}.withScope().decode(r.body)
 	if err != nil {
 		return answer{}, decodeFailed(err)
-	}
-	if err := cmp.Or(checkDatacenter(dc), checkDatacenter(r.query.Get("dc"))); err != nil {
-		return answer{}, err
 	}
 	for _, c := range append(checks, last) {
 		if c == nil {
@@ -118,14 +114,11 @@ func (s *Server) registerExternal(ctx context.Context, r *request) (answer, erro
 // deregisterOthers removes a check, an instance, or any node with its instances. As in Consul, they need not exist.
 func (s *Server) deregisterOthers(ctx context.Context, r *request) (answer, error) {
 	by := catalog.Caller{Caller: r.by}
-	var serviceID, checkID, dc string
-	err := fields{"Node": &by.Node.Name, "ServiceID": &serviceID, "CheckID": &checkID, "Datacenter": &dc,
-		"Address": nil, "Namespace": nil, "Partition": nil, "WriteRequest": nil}.decode(r.body)
+	var serviceID, checkID string
+	err := fields{"Node": &by.Node.Name, "ServiceID": &serviceID, "CheckID": &checkID,
+		"Datacenter": new(scopeField("dc")), "Address": nil, "WriteRequest": nil}.withScope().decode(r.body)
 	if err != nil {
 		return answer{}, decodeFailed(err)
-	}
-	if err := cmp.Or(checkDatacenter(dc), checkDatacenter(r.query.Get("dc"))); err != nil {
-		return answer{}, err
 	}
 	by.Node.Name = strings.ToLower(by.Node.Name)
 	switch r.asked.Subject = by.Node.Name + "/" + cmp.Or(serviceID, checkID); {

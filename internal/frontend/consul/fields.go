@@ -95,7 +95,7 @@ func (d *duration) UnmarshalJSON(b []byte) error {
 	parsed, err := time.ParseDuration(text)
 	// Whoever writes a small number means seconds.
 	if *d = duration(parsed); err != nil || parsed != 0 && parsed < time.Millisecond {
-		return fmt.Errorf(`%.40q is not a duration such as "10s"`, strings.Trim(string(b), `"`))
+		return fmt.Errorf(`invalid duration: %.40q is not a duration such as "10s"`, strings.Trim(string(b), `"`))
 	}
 	return nil
 }
@@ -116,8 +116,8 @@ func (c *checkBody) UnmarshalJSON(b []byte) error {
 		"Method": &c.Method, "Header": &c.Header, "TLSServerName": &c.TLSServerName, "TLSSkipVerify": &c.TLSSkipVerify,
 		"SuccessBeforePassing": &c.SuccessBeforePassing, "FailuresBeforeWarning": &c.FailuresBeforeWarning,
 		"FailuresBeforeCritical": &c.FailuresBeforeCritical, "DisableRedirects": nil,
-		"Token": nil, "Namespace": nil, "Partition": nil,
-	}.decode(b)
+		"Token": nil,
+	}.withScope().decode(b)
 }
 
 // serviceFields adds the fields that a service has in both kinds of registration.
@@ -125,9 +125,9 @@ func serviceFields(d *catalog.Definition, f fields) fields {
 	maps.Copy(f, fields{
 		"ID": &d.ID, "Address": &d.Address, "Port": &d.Port, "Tags": &d.Tags, "Meta": &d.Meta,
 		"Weights": &d.Weights, "TaggedAddresses": &d.TaggedAddresses, "EnableTagOverride": &d.EnableTagOverride,
-		"Token": nil, "Namespace": nil, "Partition": nil, "Locality": nil,
+		"Token": nil, "Locality": nil,
 	})
-	return f
+	return f.withScope()
 }
 
 // parseService returns the definition in the body of a registration.

@@ -17,8 +17,8 @@ import (
 
 // harmless has the fields that may be ignored, each with the reason.
 var harmless = map[string]string{
-	"Namespace":   "there is one namespace",
-	"Partition":   "there is one partition",
+	"Namespace":   "its sample is the only namespace",
+	"Partition":   "its sample is the only partition",
 	"Locality":    "only the mesh routes by it",
 	"CreateIndex": "only answers have it",
 	"ModifyIndex": "only answers have it",
@@ -26,7 +26,7 @@ var harmless = map[string]string{
 	"ServiceName": "it follows from ServiceID",
 	"ServiceTags": "it follows from ServiceID",
 
-	"AgentService.Datacenter":            "only answers have it",
+	"AgentService.Datacenter":            "its sample is the only datacenter",
 	"CatalogRegistration.SkipNodeUpdate": "the node is new; TestCatalogRegisterKeepsExternalServices has an old one",
 }
 
@@ -35,6 +35,7 @@ var samples = map[string]any{
 	"Interval": "7s", "Timeout": "7s", "TTL": "7h", "DeregisterCriticalServiceAfter": "7h", "Status": "warning",
 	"HTTP": "http://10.0.0.8/", "TCP": "10.0.0.8:80", "Method": "HEAD", "ServiceID": "other",
 	"Weights": map[string]int{"Passing": 3}, "Connect": map[string]bool{"Native": true},
+	"Namespace": "default", "Partition": "default", "AgentService.Datacenter": "dc1",
 
 	"AgentServiceRegistration.Check":  json.RawMessage(`{"TTL":"1h"}`),
 	"AgentServiceRegistration.Checks": json.RawMessage(`[{"TTL":"1h"}]`),

@@ -88,6 +88,9 @@ func (s *Server) putKey(ctx context.Context, r *request) (answer, error) {
 	}
 	o := operation{Verb: putVerbs[mode], Key: r.name, Value: r.body}
 	o.Session = cmp.Or(r.query.Get("acquire"), r.query.Get("release"))
+	if o.lacksSession() {
+		return answer{}, badRequest("Missing session: use the ID that PUT /v1/session/create returned")
+	}
 	if o.Flags, err = r.number("flags"); err != nil {
 		return answer{}, err
 	}

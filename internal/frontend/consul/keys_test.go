@@ -36,7 +36,7 @@ func TestAnswersHaveConsulsForm(t *testing.T) {
 		{"config/db/host", 200, "2",
 			`[{"LockIndex":0,"Key":"config/db/host","Flags":0,"Value":"bG9jYWxob3N0",` +
 				`"CreateIndex":2,"ModifyIndex":2}]`},
-		{"config/empty?stale&dc=a&token=b&pretty", 200, "3",
+		{"config/empty?stale&dc=dc1&token=b&pretty", 200, "3",
 			`[{"LockIndex":0,"Key":"config/empty","Flags":0,"Value":null,"CreateIndex":3,"ModifyIndex":3}]`},
 		{"page?raw&consistent", 200, "4", "<script>"},
 		{"config", 404, "4", ""},

@@ -3,7 +3,10 @@ package consul
 import (
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/cespare/xxhash/v2"
 
 	"paxos/internal/store/catalog"
 )
@@ -128,8 +131,19 @@ func (l *listing) withInstance(about func(*catalog.Instance) answer) answer {
 	return answerOf(refuse(http.StatusNotFound, "unknown service ID %.100q on the caller's node", l.name))
 }
 
+// oneService answers with a hash of the instance, by which Consul's clients wait for its next change.
 func (l *listing) oneService() answer {
-	return l.withInstance(func(i *catalog.Instance) answer { return jsonAnswer(shapeService(i)) })
+	return l.withInstance(func(i *catalog.Instance) answer {
+		content := shapeService(i)
+		content.CreateIndex, content.ModifyIndex = 0, 0
+		hash := strconv.FormatUint(xxhash.Sum64String(encode(content)), 16)
+		a := jsonAnswer(struct {
+			serviceShape
+			ContentHash, Datacenter string
+		}{shapeService(i), hash, datacenter})
+		a.hash = hash
+		return a
+	})
 }
 
 func (l *listing) healthByID() answer {

@@ -33,6 +33,9 @@ func readRequest(r *http.Request) (_ *request, err error) {
 	if q.query, err = url.ParseQuery(r.URL.RawQuery); err != nil {
 		return nil, badRequest("Invalid query: %v", err)
 	}
+	if err := checkScopeOf(q.query, r.Header); err != nil {
+		return nil, err
+	}
 	q.proof = q.peer.Credentials(cmp.Or(q.query.Get("token"), r.Header.Get("X-Consul-Token"),
 		r.Header.Get("Authorization")))
 	return q, nil

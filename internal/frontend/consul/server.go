@@ -9,7 +9,6 @@ import (
 	"context"
 	"net"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -30,9 +29,6 @@ const (
 	leastTTL      = 10 * time.Second
 	mostTTL       = 24 * time.Hour
 )
-
-// datacenter is the name that Consul has by default. Only the routes of services look at the parameter dc.
-const datacenter = "dc1"
 
 // Server is the front end of one client service.
 type Server struct {
@@ -75,9 +71,7 @@ func New(p *edge.Parts) *Server {
 	add("GET /v1/session/info/*", "session-get", s.getSession, otherBytes)
 	add("GET /v1/session/node/*", "session-list", s.listSessions, otherBytes)
 	add("GET /v1/session/list", "session-list", s.listSessions, otherBytes)
-	add("GET /v1/status/leader", "", s.getLeader, otherBytes)
-	add("GET /v1/status/peers", "", s.getPeers, otherBytes)
-	add("GET /v1/agent/self", "", s.getAgent, otherBytes)
+	s.addClusterRoutes()
 	s.addAgentRoutes()
 	s.addCatalogRoutes()
 	return s
@@ -153,6 +147,9 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		a = answerOf(err)
 	} else if a.index != 0 {
 		s.describeState(w.Header(), q, a.index)
+		if a.hash != "" {
+			w.Header()["X-Consul-ContentHash"] = []string{a.hash}
+		}
 	}
 	a.write(w)
 	route.measure.Answered(a.status, time.Since(begun), q != nil && q.query.Has("index"))
@@ -198,21 +195,4 @@ func (s *Server) audit(route *route, r *request, a *answer, err error) {
 		e.Subject = r.name
 	}
 	s.Store.Writes.AuditRequest(e, err)
-}
-
-// getAgent describes the caller's node, on which the other routes below agent/ act.
-func (s *Server) getAgent(_ context.Context, r *request) (answer, error) {
-	n := shapeNode(s.Catalog.NodeOf(r.peer.Address))
-	return jsonAnswer(map[string]map[string]string{
-		"Config": {"NodeName": n.Node, "NodeID": n.ID, "Datacenter": n.Datacenter},
-		"Member": {"Name": n.Node, "Addr": n.Address},
-	}), nil
-}
-
-func (s *Server) getLeader(context.Context, *request) (answer, error) {
-	return jsonAnswer(s.Status().Leader), nil
-}
-
-func (s *Server) getPeers(context.Context, *request) (answer, error) {
-	return listAnswer(slices.Sorted(slices.Values(s.Status().Proposers))), nil
 }

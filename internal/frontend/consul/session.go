@@ -82,7 +82,8 @@ func (d *lockDelay) UnmarshalJSON(b []byte) (err error) {
 func (s *Server) parseSession(body []byte) (o sessionOptions, lasts time.Duration, _ error) {
 	o.LockDelay = lockDelay(defaultLockDelay)
 	if len(bytes.TrimSpace(body)) > 0 {
-		if err := json.Unmarshal(body, &o); err != nil {
+		var scope bodyScope
+		if err := cmp.Or(json.Unmarshal(body, &o), json.Unmarshal(body, &scope), scope.check()); err != nil {
 			return o, 0, badRequest("Request decode failed: %v", err)
 		}
 	}
@@ -147,6 +148,7 @@ func sessionSpan(id string) kv.Span { return kv.Span{Key: kv.Public.Key(sessionP
 func sessionOf(annotation *kv.KeyValue) (*session, error) {
 	s := &session{
 		ID:          strings.TrimPrefix(annotation.Key, sessionSpan("").Key),
+		NodeChecks:  []string{},
 		CreateIndex: index(annotation.Create),
 		ModifyIndex: index(annotation.Mod),
 	}

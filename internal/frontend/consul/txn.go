@@ -1,6 +1,7 @@
 package consul
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -56,9 +57,14 @@ type operation struct {
 	Flags   uint64
 	Index   index
 	Session string
+	bodyScope
 }
 
 func (o *operation) isTree() bool { return o.Verb == verbGetTree || o.Verb == verbDeleteTree }
+
+func (o *operation) lacksSession() bool {
+	return o.Session == "" && (o.Verb == verbLock || o.Verb == verbUnlock)
+}
 
 func (o *operation) isWrite() bool { return slices.Contains(writeVerbs, o.Verb) }
 
@@ -69,10 +75,8 @@ func (s *Server) check(o *operation) error {
 	case len(o.Value) > valueBytes:
 		return refuse(http.StatusRequestEntityTooLarge, "Value too large: it has %d bytes, at most %d are allowed",
 			len(o.Value), valueBytes)
-	case o.Session == "" && (o.Verb == verbLock || o.Verb == verbUnlock):
-		return badRequest("Missing session: use the ID that PUT /v1/session/create returned")
 	}
-	return s.checkName(o.Key, o.isTree())
+	return cmp.Or(o.bodyScope.check(), s.checkName(o.Key, o.isTree()))
 }
 
 // failure says why an operation keeps its transaction from being applied.

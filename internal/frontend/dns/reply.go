@@ -58,6 +58,21 @@ func cutLast(labels []string, last string) (rest []string, found bool) {
 	return labels, false
 }
 
+// ownScope has the names of this store's datacenter, namespace and partition, by the label that follows each.
+var ownScope = map[string]string{"dc": datacenter, "ns": "default", "ap": "default"}
+
+// withoutScope removes the labels that name this store's scope, such as dc1 or default.ns.dc1.dc.
+func withoutScope(labels []string) []string {
+	for n := len(labels); n >= 2 && ownScope[labels[n-1]] == labels[n-2]; n = len(labels) {
+		labels = labels[:n-2]
+	}
+	if len(labels) == 1 && ownScope[labels[0]] != "" {
+		return nil // there are names below it
+	}
+	labels, _ = cutLast(labels, datacenter)
+	return labels
+}
+
 func (r *reply) answer(registry *catalog.Registry, q dns.Question) {
 	labels, ours := cutLast(labelsOf(q.Name), domain)
 	if r.question = q; !ours || q.Qclass != dns.ClassINET && q.Qclass != dns.ClassANY {
@@ -67,7 +82,7 @@ func (r *reply) answer(registry *catalog.Registry, q dns.Question) {
 	if len(labels) == 0 && q.Qtype == dns.TypeSOA {
 		r.Answer = append(r.Answer, soa())
 	}
-	labels, _ = cutLast(labels, datacenter)
+	labels = withoutScope(labels)
 	var exists bool
 	r.followed = map[dns.Question]bool{{Name: dns.CanonicalName(q.Name), Qtype: q.Qtype}: true}
 	if !registry.Look(func(t *catalog.Table) { exists = r.resolve(t, labels) }) {

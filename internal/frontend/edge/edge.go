@@ -55,8 +55,14 @@ type Status struct {
 	// Leader is the address of the proposer that leads, or "" if this node does not serve writes (rest.Judgement).
 	Leader    string
 	Ballot    paxos.Number // the number of the highest that this node has heard of
-	Proposers []string     // addresses
+	Proposers []Proposer   // by id
 	Members   []Member     // by id
+}
+
+// Proposer is a proposer that runs.
+type Proposer struct {
+	ID      paxos.NodeID
+	Address string
 }
 
 // Member is a client service that answers etcd's API.

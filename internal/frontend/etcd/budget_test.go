@@ -16,10 +16,10 @@ import (
 func TestAnswerThatCanNeverFitGetsTheAdviceToPage(t *testing.T) {
 	m := newMember(t)
 	memory := m.Store.Writes.Budget.Memory
-	memory.Resize(1 << 20)
 	for i := range 10 {
 		m.put(fmt.Sprint(i), strings.Repeat("v", 100<<10))
 	}
+	m.Store.Writes.Budget.Fit(budget.Limits{Memory: 4 << 20})
 	if _, err := m.Range(m.ctx, everything()); !strings.Contains(fmt.Sprint(err), "in pages") {
 		t.Errorf("gRPC: %v", err)
 	}

@@ -52,7 +52,7 @@ func statusOf(err error) error {
 		return err
 	case e.Code == serve.NotApplied && e.Reason == paxos.Overloaded:
 		return rpctypes.ErrGRPCRequestTooManyRequests
-	case e.Detail == serve.ErrAnswerTooLarge.Detail, e.Detail == kv.TooManyLoads:
+	case serve.IsAnswerTooLarge(e), e.Detail == kv.TooManyLoads:
 		return status.Error(codes.InvalidArgument, e.Detail)
 	case e.Code == serve.DiskFull:
 		return noSpace(e.Detail)

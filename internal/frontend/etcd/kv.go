@@ -3,7 +3,6 @@ package etcd
 import (
 	"cmp"
 	"context"
-	"errors"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -12,7 +11,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"paxos/internal/base/budget"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/query"
 	"paxos/kv"
@@ -185,10 +183,7 @@ func (s *Server) eachPage(ctx context.Context, fresh flat.Freshness, ask kv.Rang
 		}
 		p.KVs = nil
 		a, err := s.ask(ctx, fresh, query.Range(&ask))
-		if err != nil && ask.Limit > 1 && errors.Is(err, statusOf(budget.ErrTooLarge)) {
-			keys = max(ask.Limit/growth, 1)
-			continue
-		} else if err != nil {
+		if err != nil {
 			return err
 		}
 		got := &a.Responses[0]

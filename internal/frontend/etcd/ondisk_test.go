@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"paxos/internal/base/budget"
 	"paxos/internal/store/storetest"
 	"paxos/test/support/testutil"
 )
@@ -42,7 +43,7 @@ func TestRangeReservesBeforeItLoads(t *testing.T) {
 			t.Errorf("%v: %d loads, and a value of %d bytes", r, loads, size)
 		}
 	}
-	memory.Resize(4 << 20)
+	m.Store.Writes.Budget.Fit(budget.Limits{Memory: 24 << 20})
 	for _, r := range []*pb.RangeRequest{everything(), sorted} {
 		if _, err := m.Range(m.ctx, r); status.Code(err) != codes.InvalidArgument || disk.Loads() > 0 {
 			t.Errorf("%v can never fit: %v", r, err)

@@ -1247,7 +1247,7 @@ paths:
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, change-under-way, machine-alone, no-room-for-twins, not-applied, not-applied-yet, not-in-log, not-initialised, other-base, permission-denied, stopping, stuck, too-few-answer, too-large, too-many-logins, too-sudden, unauthenticated, unknown, wrong-release]
+      x-problems: [bad-request, change-under-way, learner-too-small, machine-alone, no-room-for-twins, not-applied, not-applied-yet, not-in-log, not-initialised, other-base, permission-denied, stopping, stuck, too-few-answer, too-large, too-many-logins, too-sudden, unauthenticated, unknown, wrong-release]
   /metrics:
     get:
       summary: Counters, in the text form of Prometheus
@@ -2274,10 +2274,11 @@ components:
         needs_certificate: {type: boolean, description: whether keys are refused to callers without a certificate}
         limits:
           type: object
-          description: key_bytes, value_bytes; at a learner also state_bytes, used_bytes, disk_bytes, disk_used_bytes
+          description: key_bytes, value_bytes; at a learner also state_bytes, used_bytes, disk_bytes, disk_used_bytes, own_state_bytes, own_disk_bytes
         cluster_version: {$ref: '#/components/schemas/ClusterVersion'}
         configuration: {$ref: '#/components/schemas/Configuration'}
         strangers: {type: array, items: {type: object}, description: the processes of other clusters that it has met lately}
+        refused_reads: {type: object, description: "count, last and caller of the reads that can never fit into memory"}
         crowded: {type: array, items: {type: object}, description: "the shares that callers crowd, with the heaviest callers"}
         cut_from: {type: array, items: {type: string}, description: the nodes from which paxosctl local cut separates it}
         discovery: {type: string, description: why DNS or the health checks of services do not work here}

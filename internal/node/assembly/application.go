@@ -9,6 +9,7 @@ package assembly
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 
 	"github.com/sirupsen/logrus"
 
@@ -39,7 +40,8 @@ type Options struct {
 	// one command of the wrong kind in the log would stop all learners for good.
 	Custom bool
 
-	budget budget.Budget // set by Run and NewMachine
+	budget  budget.Budget                  // set by Run and NewMachine
+	serving *atomic.Pointer[routes.Server] // set by Run: the node, while it serves
 }
 
 // Application is a state machine, and what its users need.

@@ -3,6 +3,8 @@ package assembly
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"sync"
 	"time"
 
 	"paxos/internal/base/budget"
@@ -11,6 +13,7 @@ import (
 	"paxos/internal/base/tuning"
 	"paxos/internal/disk/wal"
 	"paxos/internal/node/config"
+	"paxos/internal/node/routes"
 )
 
 // Environment is what the nodes of one process get from their host. They reach sockets, the resolver and their data
@@ -19,11 +22,14 @@ type Environment struct {
 	Network *network.Network
 	Disk    wal.Volume
 	Limits  budget.Limits
+	// ReadLimits returns the limits as they are now. It is nil if they never change.
+	ReadLimits func() budget.Limits
 }
 
 // OS returns the operating system's environment.
 func OS() Environment {
-	return Environment{Network: network.New(network.OS()), Disk: wal.OS(), Limits: tuning.Limits()}
+	return Environment{Network: network.New(network.OS()), Disk: wal.OS(), Limits: tuning.Limits(),
+		ReadLimits: tuning.Limits}
 }
 
 // A new pod or host may start before its name is published, and resolvers remember a missing name for up to 30 s.
@@ -53,4 +59,43 @@ func (o Options) awaitOwnNames(ctx context.Context, s *config.Settings) error {
 		}
 	}
 	return nil
+}
+
+// limitsEvery is how often a process looks for new limits.
+const limitsEvery = 5 * time.Second
+
+// besideNodes starts what a process does once for all its nodes: it follows its limits, and serves --metrics-listen.
+func (o Options) besideNodes(s *config.Settings, probes routes.Probes) (stop func(), _ error) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	if s.MetricsListen != "" {
+		l, err := o.Network.Listen(ctx, s.MetricsListen)
+		if err != nil {
+			cancel()
+			return nil, fmt.Errorf("--metrics-listen: %w", err)
+		}
+		server := probes.NewServer()
+		context.AfterFunc(ctx, func() { _ = server.Close() })
+		running.Go(func() {
+			if err := server.Serve(l); err != http.ErrServerClosed {
+				o.Log.WithError(err).Warn("--metrics-listen no longer answers")
+			}
+		})
+	}
+	if o.ReadLimits != nil {
+		running.Go(func() { o.followLimits(ctx) })
+	}
+	return func() { cancel(); running.Wait() }, nil
+}
+
+func (o Options) followLimits(ctx context.Context) {
+	last := o.Limits
+	_ = every(ctx, limitsEvery, func() error {
+		if now := o.ReadLimits(); now != last {
+			o.Log.Infof("this process may now use %d bytes of memory and %d files", now.Memory, now.Files)
+			o.budget.Fit(now)
+			last = now
+		}
+		return nil
+	})
 }

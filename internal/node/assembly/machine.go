@@ -76,6 +76,11 @@ func (m *Machine) Run(ctx context.Context) (err error) {
 	if err := o.awaitOwnNames(ctx, &common); err != nil || ctx.Err() != nil {
 		return err
 	}
+	stop, err := o.besideNodes(&common, routes.Probes{Host: m})
+	if err != nil {
+		return err
+	}
+	defer stop()
 	if m.gossip, err = o.startGossip(&common, o.machineGossipOptions(ctx, s)); err != nil {
 		return err
 	}

@@ -68,6 +68,12 @@ func Run(ctx context.Context, s *config.Settings, o Options) error {
 		return err
 	}
 	o.budget = budget.New(o.Limits, s.Role == paxos.LearnerRole)
+	o.serving = new(atomic.Pointer[routes.Server])
+	stop, err := o.besideNodes(s, routes.Probes{Node: o.serving.Load})
+	if err != nil {
+		return err
+	}
+	defer stop()
 	return runNode(ctx, s, o, nil)
 }
 
@@ -149,6 +155,9 @@ func (r *running) serve(ctx context.Context) error {
 	r.hearOfTheGone()
 	if r.machine != nil {
 		defer r.machine.enter(r, server)()
+	} else if r.serving != nil {
+		r.serving.Store(server)
+		defer r.serving.Store(nil)
 	}
 	loopCtx, stopLoop := context.WithCancel(context.Background())
 	defer stopLoop()
@@ -161,6 +170,7 @@ func (r *running) serve(ctx context.Context) error {
 	group.Go(func() error { return r.followMembers(groupCtx) })
 	group.Go(func() error { return r.awaitRestart(groupCtx) })
 	group.Go(func() error { return r.watchIsolation(groupCtx, server) })
+	group.Go(func() error { return r.logChanges(groupCtx, server) })
 	r.keepCluster(groupCtx, group)
 	if r.settings.TLS.On() {
 		group.Go(func() error { r.keepRule(groupCtx); return nil })

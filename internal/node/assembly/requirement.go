@@ -11,6 +11,7 @@ import (
 	"paxos/internal/disk/wal"
 	"paxos/internal/node/config"
 	"paxos/internal/security/tlsnet"
+	"paxos/paxos"
 )
 
 // ruleRetry is the pause after a failure to save the TLS rule.
@@ -30,9 +31,10 @@ func (e Environment) sharePolicy(nodes ...*config.Settings) error {
 			policy.Adopt(rule)
 			s.TLS.Policy = policy
 		case rule.Require != tlsnet.RequireNone:
-			return fmt.Errorf("%w: this node's cluster requires TLS (%s says %s): set --tls-cert, --tls-key and "+
-				"--tls-ca; to turn TLS off, first start all nodes with these and --tls-require none, and run "+
-				"paxosctl lower-tls", ErrUsage, rulePath(s), rule.Require)
+			return fmt.Errorf("%w: this node's cluster requires TLS (%s says %s). If the other nodes run without TLS, "+
+				"delete that file. Otherwise set --tls-cert, --tls-key and --tls-ca; to turn TLS off, first restart "+
+				"one node at a time with these and --tls-require none, and run paxosctl lower-tls",
+				ErrUsage, rulePath(s), rule.Require)
 		}
 	}
 	return nil
@@ -56,7 +58,8 @@ func (e Environment) readRule(s *config.Settings) (tlsnet.Rule, error) {
 	return tlsnet.ParseRule(string(text))
 }
 
-// keepRule logs and saves each TLS rule, until ctx ends. The node must have a certificate.
+// keepRule logs each TLS rule, and saves those that the cluster has agreed on, until ctx ends. The node must have a
+// certificate.
 func (r *running) keepRule(ctx context.Context) {
 	s := r.settings
 	logged, failing := s.TLS.Require, false
@@ -67,7 +70,11 @@ func (r *running) keepRule(ctx context.Context) {
 			logged = rule.Require
 			r.Log.Warnf("enforcing the cluster's --tls-require %s; this node's own is %s", logged, s.TLS.Require)
 		}
-		err := r.saveRule(rule)
+		if r.isOnlyProcess() {
+			s.TLS.Policy.Adopt(rule)
+		}
+		agreed, news := s.TLS.Policy.Agreed()
+		err := r.saveRule(agreed)
 		if err != nil && !failing {
 			r.Log.Warnf("cannot save the cluster's TLS requirement, retrying: %v", err)
 		}
@@ -75,15 +82,23 @@ func (r *running) keepRule(ctx context.Context) {
 			return
 		}
 		var retry <-chan time.Time
-		if failing = err != nil; failing {
+		if failing = err != nil; failing || agreed != rule {
 			retry = time.After(ruleRetry)
 		}
 		select {
 		case <-term.Done():
+		case <-news:
 		case <-retry:
 		case <-ctx.Done():
 		}
 	}
+}
+
+// isOnlyProcess reports whether all members run on this node's machine.
+func (r *running) isOnlyProcess() bool {
+	c := r.configuration()
+	return r.machine != nil && c != nil && !slices.ContainsFunc(slices.Concat(c.Acceptors(), c.Learners),
+		func(id paxos.NodeID) bool { return id.Machine() != r.settings.ID.Machine() })
 }
 
 func (r *running) saveRule(rule tlsnet.Rule) error {

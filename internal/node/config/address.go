@@ -12,7 +12,7 @@ import (
 
 // addresses completes the addresses that follow from others and checks all of them.
 func (s *Settings) addresses() error {
-	for _, address := range []*string{&s.Listen, &s.GossipListen} {
+	for _, address := range []*string{&s.Listen, &s.GossipListen, &s.MetricsListen} {
 		*address = UsualForm(*address, *address) // listening fails if that is the wrong reading
 	}
 	s.Advertise = UsualForm(s.Advertise, s.Listen)
@@ -35,7 +35,8 @@ func (s *Settings) addresses() error {
 		s.GossipListen = net.JoinHostPort(host, strconv.Itoa(port+gossipAbove))
 	}
 	s.GossipAdvertise = UsualForm(s.GossipAdvertise, s.GossipListen)
-	for _, a := range [][2]string{{"--advertise", s.Advertise}, {"--gossip-listen", s.GossipListen}, {"--gossip-advertise", s.GossipAdvertise}} {
+	for _, a := range [][2]string{{"--advertise", s.Advertise}, {"--gossip-listen", s.GossipListen},
+		{"--gossip-advertise", s.GossipAdvertise}, {"--metrics-listen", s.MetricsListen}} {
 		if a[1] == "" {
 			continue
 		}

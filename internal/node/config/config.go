@@ -25,6 +25,7 @@ type Settings struct {
 
 	Listen          string
 	Advertise       string
+	MetricsListen   string
 	Hosts           []string
 	GossipListen    string
 	GossipAdvertise string
@@ -79,6 +80,8 @@ func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 	set.StringVar((*string)(&s.ID), "id", string(role)+"1", "this node's id, which must never change")
 	set.StringVar(&s.Listen, "listen", fmt.Sprint("127.0.0.1:", portOf(role, clientPort)), "host:port for HTTP")
 	set.StringVar(&s.Advertise, "advertise", "", "host:port that other nodes use for HTTP (default: --listen)")
+	set.StringVar(&s.MetricsListen, "metrics-listen", "",
+		"host:port for /metrics, /livez and /readyz of the whole process, without TLS (default: none)")
 	set.StringSliceVar(&s.Hosts, "hosts", nil,
 		"public names that a local proxy sends in the Host header, comma separated; *: any")
 	set.StringVar(&s.GossipListen, "gossip-listen", "", "host:port for gossip, TCP and UDP (default: --listen with port + 10000)")

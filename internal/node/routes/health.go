@@ -98,6 +98,7 @@ func (s *Server) addJudgement(ctx context.Context, h *api.Health) {
 	if j.Partial {
 		return
 	}
+	j.Obstacle = cmp.Or(j.Obstacle, s.whyNoConnections())
 	h.Serving, h.Leader = new(j.Obstacle == ""), j.Leader
 	if j.Obstacle != "" && h.Status == "ok" && (s.port.Host != nil || s.role.Session != nil || s.IsIsolated()) {
 		h.Status, h.Why = "unavailable", j.Obstacle
@@ -165,10 +166,24 @@ const (
 // a learner that has caught up once with what was chosen when it asked, a client service to which a learner has
 // reported. A node that is no member is ready: nobody misses it.
 func (s *Server) getReadyz(c *gin.Context) error {
-	if err := cmp.Or(s.CheckReady(c.Request.Context()), s.CheckRoom(c.Request.Context())); err != nil {
+	if err := s.checkReadyz(c.Request.Context()); err != nil {
 		return err
 	}
 	return replyOK(c)
+}
+
+func (s *Server) checkReadyz(ctx context.Context) error {
+	return cmp.Or(s.CheckReady(ctx), s.CheckRoom(ctx), s.checkConnections())
+}
+
+// checkConnections returns an error if the node is a client service that refuses the requests of new connections.
+func (s *Server) checkConnections() error { return Judgement{Obstacle: s.whyNoConnections()}.Err() }
+
+func (s *Server) whyNoConnections() string {
+	if lack := s.Budget.Lacks(); lack != "" && s.role.Session != nil {
+		return fmt.Sprintf("%s has no %s left for new connections", s.Settings.ID, lack)
+	}
+	return ""
 }
 
 // CheckRoom returns an error if the node is an acceptor with a full disk. It is not part of CheckReady, because

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/gin-gonic/gin"
 
@@ -49,26 +50,49 @@ func (s *Server) getMachineLivez(c *gin.Context) error {
 // able to probe them too.
 const headerAllow = "Paxos-Allow"
 
-// getMachineReadyz says that all nodes are ready, and that the machine serves writes. With headerAllow, machines
-// that wait together for init are ready too, because Helm runs init only when they are.
 func (s *Server) getMachineReadyz(c *gin.Context) error {
-	allow := c.GetHeader(headerAllow)
+	if err := (HostHealth{s.port.Host}).checkReadyz(c.Request); err != nil {
+		return err
+	}
+	return replyOK(c)
+}
+
+// checkReadyz returns nil if all nodes are ready members, and the machine serves writes. With headerAllow, a machine
+// that waits for init or member add is ready too, because Helm runs these only when it is.
+func (h HostHealth) checkReadyz(r *http.Request) error {
+	allow := r.Header.Get(headerAllow)
 	lenient := allow != ""
 	if lenient && allow != "uninitialised" {
 		return httpio.BadRequest(fmt.Errorf("%s: %.40q is unknown", headerAllow, allow),
 			"the only value is uninitialised")
 	}
-	ctx, host := c.Request.Context(), HostHealth{s.port.Host}
-	if err := host.CheckReady(ctx); err != nil {
+	ctx := r.Context()
+	if err := h.CheckReady(ctx); err != nil {
 		return err
 	}
-	if err := host.JudgeUnderLoad(ctx).Err(); err != nil && (!lenient || !host.awaitsInit(ctx)) {
+	if err := h.JudgeUnderLoad(ctx).Err(); err != nil && (!lenient || !h.awaitsInit(ctx)) {
 		return err
 	}
-	if err := host.CheckRoom(ctx); err != nil {
-		return err
+	for _, n := range h.Nodes() {
+		if n.Server == nil {
+			continue
+		}
+		if err := n.Server.checkConnections(); err != nil {
+			return err
+		}
+		if !lenient && !n.Server.isMember() {
+			return httpbase.NewProblem("unavailable", http.StatusServiceUnavailable,
+				fmt.Sprintf("%s is not a member, so this machine cannot stand in for another", n.ID),
+				"paxosctl member list shows the members, and paxosctl member add adds this machine")
+		}
 	}
-	return replyOK(c)
+	return h.CheckRoom(ctx)
+}
+
+// isMember reports false for an acceptor or a learner that the configuration does not list.
+func (s *Server) isMember() bool {
+	c, id := s.Configuration(), s.Settings.ID
+	return s.role.Acceptor == nil && s.Learner == nil || c.ListsAcceptor(id) || c.ListsLearner(id)
 }
 
 // HostHealth checks all nodes of a machine.
@@ -133,4 +157,62 @@ func (s *Server) stoppedNeighbours() (stopped map[paxos.NodeID]string) {
 		}
 	}
 	return stopped
+}
+
+// Probes are the routes of --metrics-listen, a port without TLS or users for a kubelet, a load balancer or Prometheus.
+// They exist while the process does, and not only while one of its nodes serves.
+type Probes struct {
+	// Host is nil unless the process is a machine. Otherwise Node returns its one node, or nil while that starts.
+	Host Host
+	Node func() *Server
+}
+
+const probeTimeout = 10 * time.Second
+
+// NewServer returns a server that is not started yet.
+func (p Probes) NewServer() *http.Server {
+	mux := http.NewServeMux()
+	probe := func(path string, check func(*http.Request) error) {
+		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) {
+			if err := check(r); err != nil {
+				http.Error(w, httpbase.Problem(err).Detail, http.StatusServiceUnavailable)
+			} else {
+				_, _ = fmt.Fprintln(w, "ok")
+			}
+		})
+	}
+	probe("/livez", p.checkLive)
+	probe("/readyz", p.checkReady)
+	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, r *http.Request) {
+		if p.Host != nil {
+			p.Host.Metrics().ServeHTTP(w, r)
+		} else if s := p.Node(); s != nil {
+			s.port.Metrics.ServeHTTP(w, r)
+		} else {
+			http.Error(w, errStarting.Detail, http.StatusServiceUnavailable)
+		}
+	})
+	return &http.Server{Handler: mux, ReadTimeout: probeTimeout, WriteTimeout: probeTimeout,
+		IdleTimeout: 2 * time.Minute, MaxHeaderBytes: httpbase.FewBytes}
+}
+
+var errStarting = httpbase.NewProblem("starting", http.StatusServiceUnavailable,
+	"the node is reading its data directory, or waits for room in it", "")
+
+func (p Probes) checkLive(*http.Request) error {
+	if p.Host != nil {
+		return HostHealth{p.Host}.CheckLive()
+	} else if s := p.Node(); s != nil {
+		return s.CheckLive()
+	}
+	return nil
+}
+
+func (p Probes) checkReady(r *http.Request) error {
+	if p.Host != nil {
+		return HostHealth{p.Host}.checkReadyz(r)
+	} else if s := p.Node(); s != nil {
+		return s.checkReadyz(r.Context())
+	}
+	return errStarting
 }

@@ -115,6 +115,9 @@ func (s *Server) ChangeMembers(ctx context.Context, ask *api.MemberChange,
 	if err != nil {
 		return none, err
 	}
+	if err := s.checkNewLearners(ctx, ask.Learners); err != nil {
+		return none, err
+	}
 	var change paxos.Configure
 	var refusal error
 	done := false
@@ -132,9 +135,7 @@ func (s *Server) ChangeMembers(ctx context.Context, ask *api.MemberChange,
 
 // FullDisks asks acceptors, and returns the ones whose disks are full.
 func (s *Server) FullDisks(ctx context.Context, ids []paxos.NodeID) (full []paxos.NodeID) {
-	ctx, cancel := context.WithTimeout(ctx, s.Settings.RequestTimeout)
-	defer cancel()
-	for i, h := range getFromAll[api.Health](ctx, s, paxos.AcceptorRole, ids, "/health") {
+	for i, h := range s.Healths(ctx, paxos.AcceptorRole, ids) {
 		if h != nil && h.Disk != nil && h.Disk.Full {
 			full = append(full, ids[i])
 		}
@@ -168,17 +169,6 @@ func (s *Server) plan(ask *api.MemberChange, question paxos.Number) (change paxo
 		return change, false, paxos.ErrOtherBase
 	}
 	return change, false, cmp.Or(err, s.checkRoom(&change.Set))
-}
-
-// checkRoom refuses members whose disks could not hold the state. It must be called in the loop.
-func (s *Server) checkRoom(wanted *paxos.Set) error {
-	if m, ok := s.role.Machine.(interface{ CheckLearners([]paxos.NodeID) error }); ok {
-		if err := m.CheckLearners(wanted.Learners); err != nil {
-			return httpbase.NewProblem("no-room-for-twins", http.StatusConflict, err.Error(),
-				unchanged+"add a learner first, delete keys, or enlarge the disks")
-		}
-	}
-	return nil
 }
 
 // checkMachines refuses a change that is unsafe because of machines. It must be called in the loop.
@@ -315,4 +305,43 @@ func (s *Server) requireLeft(c *gin.Context) error {
 	}
 	return httpbase.NewProblem("not-left", http.StatusConflict,
 		fmt.Sprintf("%s has not left its cluster", s.Settings.ID), unchanged+recoverHint)
+}
+
+// boundedMachine is a state machine whose size the learners limit. Its methods must be called in the loop.
+type boundedMachine interface {
+	CheckLearners(wanted []paxos.NodeID) error
+	CheckNewLearner(paxos.NodeID, api.Limits) error
+}
+
+// checkRoom refuses members whose disks could not hold the state. It must be called in the loop.
+func (s *Server) checkRoom(wanted *paxos.Set) error {
+	if m, ok := s.role.Machine.(boundedMachine); ok {
+		if err := m.CheckLearners(wanted.Learners); err != nil {
+			return httpbase.NewProblem("no-room-for-twins", http.StatusConflict, err.Error(),
+				unchanged+"add a learner first, delete keys, or enlarge the disks")
+		}
+	}
+	return nil
+}
+
+// checkNewLearners asks the wanted learners that are not members yet for their limits, and refuses one that could not
+// hold the state.
+func (s *Server) checkNewLearners(ctx context.Context, wanted []paxos.NodeID) (refusal error) {
+	m, ok := s.role.Machine.(boundedMachine)
+	ids := slices.DeleteFunc(slices.Clone(wanted), s.Configuration().ListsLearner)
+	if !ok || len(ids) == 0 {
+		return nil
+	}
+	healths := s.Healths(ctx, paxos.LearnerRole, ids)
+	if err := s.look(ctx, func() {
+		for i, h := range healths {
+			if h != nil && h.Limits != nil {
+				refusal = cmp.Or(refusal, m.CheckNewLearner(ids[i], *h.Limits))
+			}
+		}
+	}); err != nil || refusal == nil {
+		return err
+	}
+	return httpbase.NewProblem("learner-too-small", http.StatusConflict, refusal.Error(),
+		unchanged+"give that learner more memory or a larger disk, or delete keys")
 }

@@ -243,7 +243,7 @@ func (s *Server) openStream(c *gin.Context) error {
 	if err := s.links.Hub.CheckVersions(peer, header); err != nil {
 		return httpbase.NewProblem("wrong-release", http.StatusConflict, err.Error(), "docs/operate/upgrade.md")
 	}
-	if err := s.links.Hub.HearRule(role, header); err != nil {
+	if err := s.links.Hub.HearRule(peer, role, header); err != nil {
 		return httpio.BadRequest(err, "")
 	}
 	if role == "" || role == paxos.AcceptorRole {

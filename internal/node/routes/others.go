@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"sync"
 
+	"paxos/client/api"
 	"paxos/internal/http/httpio"
 	"paxos/internal/security/certs"
 	"paxos/paxos"
@@ -38,6 +39,13 @@ func (s *Server) askNode(ctx context.Context, n certs.Node, target string, quest
 		return fmt.Errorf("it answered %s", response.Status)
 	}
 	return json.NewDecoder(io.LimitReader(response.Body, httpio.MessageBytes)).Decode(into)
+}
+
+// Healths returns the health of nodes of a role, in their order: nil for a node that does not answer in time.
+func (s *Server) Healths(ctx context.Context, role paxos.RoleName, ids []paxos.NodeID) []*api.Health {
+	ctx, cancel := context.WithTimeout(ctx, s.Settings.RequestTimeout)
+	defer cancel()
+	return getFromAll[api.Health](ctx, s, role, ids, "/health")
 }
 
 // getFromAll asks nodes of a role at once, and returns their answers in their order: nil for a node that has given

@@ -47,11 +47,16 @@ func (s *Server) Judge(ctx context.Context) Judgement {
 	return s.judgeRole(ctx)
 }
 
-// Judge returns the machine's judgement.
-func (h HostHealth) Judge(ctx context.Context) Judgement {
-	n := slices.MinFunc(h.Nodes(), func(a, b HostNode) int {
+// Judging returns the node that judges for the machine.
+func (h HostHealth) Judging() HostNode {
+	return slices.MinFunc(h.Nodes(), func(a, b HostNode) int {
 		return slices.Index(judges, a.Role) - slices.Index(judges, b.Role)
 	})
+}
+
+// Judge returns the machine's judgement.
+func (h HostHealth) Judge(ctx context.Context) Judgement {
+	n := h.Judging()
 	if n.Server == nil {
 		return Judgement{Obstacle: fmt.Sprintf("%s does not run yet", n.ID)}
 	}

@@ -21,6 +21,12 @@ func LacksRoom(err error) bool {
 	return errors.Is(err, budget.ErrBusy) || errors.Is(err, budget.ErrTooLarge)
 }
 
+// IsAnswerTooLarge reports whether an answer can never fit, at this node or at the one that it has asked.
+func IsAnswerTooLarge(err error) bool {
+	e, ok := errors.AsType[*Error](FromBudget(err))
+	return ok && e.Detail == ErrAnswerTooLarge.Detail
+}
+
 // FromBudget converts an error of package budget, and returns any other error unchanged.
 func FromBudget(err error) error {
 	switch {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paxos/internal/base/budget"
+	"paxos/internal/base/sleep"
 	"paxos/internal/node"
 	"paxos/internal/node/config"
 	"paxos/learner"
@@ -33,6 +34,7 @@ type Node struct {
 	// Isolated, if not nil, reports whether paxos.IsIsolated holds.
 	Isolated func() bool
 	Budget   budget.Budget // of the whole process
+	Lag      sleep.Lag
 	// LacksRoom follows session.Session.LacksRoom at a client service.
 	LacksRoom atomic.Bool
 

@@ -12,9 +12,10 @@ import (
 
 // HearRule adopts the tlsnet.Rule in a peer's handshake. role is that of the peer's certificate; a peer without one is
 // not believed. Call HearRule before the stream carries any message.
-func (h *Hub) HearRule(role paxos.RoleName, header http.Header) error {
+func (h *Hub) HearRule(peer paxos.NodeID, role paxos.RoleName, header http.Header) error {
 	text := header.Get(tlsnet.HeaderRule)
-	if role == "" || text == "" || h.Dialer.Policy == nil {
+	isNeighbour := peer.Machine() != "" && peer.Machine() == h.self.Machine() // it has the same policy
+	if role == "" || text == "" || h.Dialer.Policy == nil || isNeighbour {
 		return nil
 	}
 	rule, err := tlsnet.ParseRule(text)

@@ -21,12 +21,15 @@ type Policy struct {
 	mu     sync.Mutex
 	term   context.Context // ends when the rule changes
 	end    context.CancelFunc
+	agreed Rule                     // see Agreed
+	news   chan struct{}            // closed and replaced when agreed changes
 	weaker map[net.Conn]Requirement // the open connections without a certificate, and the most that each satisfies
 }
 
 // NewPolicy returns the policy of a process with this --tls-require.
 func NewPolicy(flag Requirement) *Policy {
-	p := &Policy{flag: flag, weaker: map[net.Conn]Requirement{}}
+	p := &Policy{flag: flag, agreed: Rule{Require: RequireNone}, news: make(chan struct{}),
+		weaker: map[net.Conn]Requirement{}}
 	p.rule.Store(&Rule{Require: flag})
 	p.term, p.end = context.WithCancel(context.Background())
 	return p
@@ -46,10 +49,22 @@ func (p *Policy) Current() (Rule, context.Context) {
 	return *p.rule.Load(), p.term
 }
 
-// Adopt merges a rule from this process's disk, or from a node that has shown its certificate.
+// Agreed returns the rule that is known to be the cluster's, and a channel that is closed when that changes. It
+// lacks this process's flag until another process has that too. A flag that was set by mistake thus leaves no trace.
+func (p *Policy) Agreed() (Rule, <-chan struct{}) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.agreed, p.news
+}
+
+// Adopt merges a rule from this process's disk, or from another process that has shown its certificate.
 func (p *Policy) Adopt(heard Rule) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if agreed := p.agreed.merge(heard); agreed != p.agreed {
+		close(p.news)
+		p.agreed, p.news = agreed, make(chan struct{})
+	}
 	before := *p.rule.Load()
 	next := before.merge(heard).merge(Rule{p.flag, heard.Generation})
 	if next == before {

@@ -145,7 +145,7 @@ func (r *Registry) changeNode(ctx context.Context, by Caller, edit func(*Node) e
 		}
 		if version := r.Store.Version(); version < nodesVersion { // older releases would ignore the checks
 			return serve.Invalid(fmt.Errorf("changing a node needs cluster version %d, but it is %d: finish the "+
-				"upgrade", nodesVersion, version), "")
+				"upgrade, or wait a moment if the cluster is new", nodesVersion, version), "")
 		}
 		if err := now.validate(); err != nil {
 			return serve.Invalid(err, "")

@@ -90,7 +90,7 @@ func (s *WatchSet) AwaitMatch(ctx context.Context, by store.Caller, w Wait) (kv.
 // UnlessCutOff calls read, which belongs to a blocking query, and must not keep that open for longer than a watch. It
 // ends read with a CutOffError after CutOffAfter, or when the set's feed ends with that error.
 func (s *WatchSet) UnlessCutOff(ctx context.Context, read func(context.Context) error) error {
-	limited, cancel := context.WithTimeout(ctx, s.store.node.CutOffAfter())
+	limited, cancel := s.store.node.Lag.WithTimeout(ctx, s.store.node.CutOffAfter())
 	defer cancel()
 	if f := s.feed; f != nil {
 		defer context.AfterFunc(f.life, func() {

@@ -43,6 +43,8 @@ type Options struct {
 	Source  query.Source
 	Logins  *logins.Cache
 	Version func() paxos.Number // of the cluster
+	// Warn logs a line. It may be nil.
+	Warn func(format string, args ...any)
 	// OpenState streams one frozen state of the source's learner, in the binary form of package kv.
 	OpenState func(context.Context, store.Caller, store.Source) (io.ReadCloser, error)
 }
@@ -62,6 +64,7 @@ type Store struct {
 	renewals renewals
 	feeds    feeds
 	shared   sharedReads
+	tooLarge tooLarge
 }
 
 // New makes a store.
@@ -123,16 +126,19 @@ func (s *Store) retry(ctx context.Context, passing func(*serve.Error) bool, try 
 	})
 }
 
-func (s *Store) retryFor(ctx context.Context, left time.Duration, passing func(*serve.Error) bool,
+// retryFor does not count the time in which this process waits for a processor.
+func (s *Store) retryFor(ctx context.Context, whole time.Duration, passing func(*serve.Error) bool,
 	try func(left time.Duration) error) error {
-	for end := time.Now().Add(left); ; left = time.Until(end) {
+	watch := s.node.Lag.Start()
+	defer watch.Stop()
+	for left := whole; ; left = whole - watch.Elapsed() {
 		err := try(left)
 		if err == nil {
 			return nil
 		}
 		e, ok := errors.AsType[*serve.Error](err)
 		if !ok || s.node.IsIsolated() || e.Code != kv.FailVersion && !passing(e) ||
-			time.Until(end) < 2*retryPause || !s.pause(ctx) {
+			whole-watch.Elapsed() < 2*retryPause || !s.pause(ctx) {
 			return s.orStopping(err)
 		}
 	}
@@ -186,11 +192,11 @@ func isRefusal(e *serve.Error) bool {
 	return e.Code == serve.NotApplied || e.Code == serve.NotInitialised
 }
 
-// Ask asks a learner, and records that in the audit log.
+// Ask asks a learner, and records that in the audit log. A range with a limit gets fewer keys if they do not fit.
 func (s *Store) Ask(ctx context.Context, by store.Caller, fresh Freshness, q *query.Query) (query.Answer, error) {
-	a, err := s.ask(ctx, by, fresh, q)
+	a, err := s.askWhatFits(ctx, by, fresh, q)
 	if err != nil && fresh != Linearizable && CodeOf(err) == kv.FailFuture { // another node may have told of it
-		a, err = s.ask(ctx, by, Linearizable, q)
+		a, err = s.askWhatFits(ctx, by, Linearizable, q)
 	}
 	if s.node.Audit != nil && !by.Unaudited {
 		s.Writes.AuditRequest(entryOf(by, q, a.Revision), err)

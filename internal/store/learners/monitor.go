@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"paxos/client/wire"
-	"paxos/internal/base/sleep"
 )
 
 // probeKey is the key that a probe reads. It need not exist, and the probe need not be allowed to read it: on a stream,
@@ -107,8 +106,10 @@ func (c *Client) evacuate(l *learner, isNew bool) {
 func (c *Client) untilCutOff(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
-		for left := max(c.timeToCutOff(), probeEvery); left > 0 && sleep.For(ctx, left); {
-			left = c.timeToCutOff()
+		for left := max(c.timeToCutOff(), probeEvery); left > 0 && ctx.Err() == nil; left = c.timeToCutOff() {
+			pause, stop := c.Lag.WithTimeout(ctx, left)
+			<-pause.Done()
+			stop()
 		}
 		cancel(c.CutOffError())
 	}()

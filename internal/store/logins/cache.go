@@ -21,9 +21,7 @@ const (
 	disabledFor = time.Second
 	// renewBefore is how long before its token ends a login is made anew, so that no request outlives the token.
 	renewBefore = 2 * serve.MaxTimeout
-	// queueLimit is how long a password waits for those before it.
-	queueLimit = 10 * time.Second
-	mostLogins = 10_000
+	mostLogins  = 10_000
 )
 
 type digest [sha256.Size]byte
@@ -126,9 +124,8 @@ func (c *Cache) limit(ctx context.Context, proof store.Credentials, check func()
 		return check()
 	}
 	if before, _ := c.Known(proof); before.User == "" { // a password that was right does not queue behind guesses
-		waiting, cancel := context.WithTimeout(ctx, queueLimit)
-		defer cancel()
-		if c.Refuses(proof) || c.checking.Acquire(waiting, 1) != nil {
+		// The wait needs no limit: guesses soon use up their budget, and then leave the queue without a check.
+		if c.Refuses(proof) || c.checking.Acquire(ctx, 1) != nil {
 			return store.Login{}, store.TooManyPasswords()
 		}
 		defer c.checking.Release(1)

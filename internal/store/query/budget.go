@@ -31,7 +31,6 @@ type filler struct {
 // fillInTurn first tries to fill the answer with little work, and else waits for a turn at a processor.
 func (f *filler) fillInTurn(ctx context.Context) error {
 	q, t := f.query, f.ticket
-	most, _ := t.Room()
 	switch {
 	case q.Kind == History && q.WholeBytes == 0:
 		if err := f.find(budget.LargeBytes); err != nil {
@@ -50,7 +49,7 @@ func (f *filler) fillInTurn(ctx context.Context) error {
 			return err
 		}
 	}
-	return t.Work(ctx, func() error { return f.fill(min(most, MostBytes)) })
+	return t.Work(ctx, func() error { return f.fill(min(t.Largest(), MostBytes)) })
 }
 
 func (f *filler) fill(bytes int64) error {

@@ -74,13 +74,18 @@ func Range(r *kv.Range) *Query {
 // OnlyKey gives the key of a query that asks for one key as it is now, and for nothing else. Such a query needs no
 // frozen state, and AnswerOfKey answers it.
 func (q *Query) OnlyKey() (key string, only bool) {
+	r, only := q.OnlyRange()
+	r.Limit = 0 // no limit leaves out an only key
+	return r.Key, only && r == kv.Range{Span: kv.Span{Key: r.Key}}
+}
+
+// OnlyRange returns the range of a query that asks for nothing else.
+func (q *Query) OnlyRange() (r kv.Range, only bool) {
 	t := &q.Txn
 	if q.Kind != Read || len(t.Fences)+len(t.If)+len(t.Else) > 0 || len(t.Then) != 1 || t.Then[0].Range == nil {
-		return "", false
+		return r, false
 	}
-	r := *t.Then[0].Range
-	r.Limit = 0 // no limit leaves out an only key
-	return r.Key, r == kv.Range{Span: kv.Span{Key: r.Key}}
+	return *t.Then[0].Range, true
 }
 
 // IsForWatch reports whether a query asks for events.

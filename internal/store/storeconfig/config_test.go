@@ -108,6 +108,7 @@ var wrong = map[string]string{
 	"--hosts=kv.example.com:80":       "--hosts:",
 	"--advertise=x":                   "--advertise:",
 	"--advertise=x:0":                 "--advertise:",
+	"--metrics-listen=x":              "--metrics-listen:",
 	"--gossip-listen=x":               "--gossip-listen:",
 	"--gossip-advertise=x":            "--gossip-advertise:",
 	"--acceptors=":                    "at least one acceptor",

@@ -74,7 +74,8 @@ func addFlags(set *pflag.FlagSet, node *config.Settings) *Settings {
 			"most bytes of state in memory; above it only deletes are accepted; "+
 				"0: a third of the usable memory beyond 128 MiB")
 		set.Int64Var(&s.StoredLimit, "stored-limit-bytes", 0,
-			"most bytes of state on disk; 0: a third of the volume, a sixth below three learners")
+			"most bytes of state on disk; 0: a third of the volume, shared among its learners; half of that below "+
+				"three learners")
 		set.StringVar(&s.Values, "values", ValuesAuto,
 			"where values are kept: memory, disk (for good), or auto (disk once they are large)")
 	}

@@ -32,6 +32,7 @@ var setByPods = map[string]string{
 	"id":               "the pod's label `app`, which is the name of its Deployment",
 	"listen":           "port `3000`, `4000`, `5000` or `6000` by role, on all addresses",
 	"advertise":        "`$(POD_IP)` and that port; the address changes with every start",
+	"metrics-listen":   "not set: probes and metrics use the node's own port",
 	"gossip-listen":    "`0.0.0.0:7946`",
 	"gossip-advertise": "`$(POD_IP):7946`",
 	"gossip-key-file":  "`/etc/paxos/gossip/key`, from the Secret `paxos-gossip-key`",

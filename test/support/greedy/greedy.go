@@ -90,6 +90,7 @@ type Result struct {
 	Done, Failed int
 	Stalled      int   // calls whose answer had begun when the caller stopped reading
 	Bytes        int64 // of all answers
+	CutOff       int   // failed calls whose node said that it may be cut off
 	FirstError   error
 }
 
@@ -162,6 +163,9 @@ func (c caller) run(ctx context.Context) {
 			c.result.Done++
 		default:
 			c.result.Failed++
+			if strings.Contains(err.Error(), "may be cut off") {
+				c.result.CutOff++
+			}
 			c.result.FirstError, pause = cmp.Or(c.result.FirstError, err), max(pause, retryPause)
 		}
 		c.mu.Unlock()

@@ -51,3 +51,25 @@ func removeCgroups(t testing.TB, dir, events string) {
 	}
 	testutil.Must(t, os.Remove(dir))
 }
+
+// LimitCPU gives a process of MemoryCgroups so many thousandths of a processor, until lift is called.
+func LimitCPU(t testing.TB, pid, thousandths int) (lift func()) {
+	write := func(dir, file string, value any) {
+		testutil.Must(t, os.WriteFile(filepath.Join(dir, file), fmt.Append(nil, value), 0o600))
+	}
+	const v1 = "/sys/fs/cgroup/cpu"
+	if dir, err := os.MkdirTemp(v1, "paxos-test-"); err == nil {
+		write(dir, "cpu.cfs_quota_us", 100*thousandths)
+		write(dir, "cgroup.procs", pid)
+		return func() {
+			write(v1, "cgroup.procs", pid)
+			testutil.Must(t, os.Remove(dir))
+		}
+	}
+	own, err := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
+	testutil.Must(t, err)
+	dir := "/sys/fs/cgroup" + strings.TrimSpace(strings.TrimPrefix(string(own), "0::"))
+	write(filepath.Dir(dir), "cgroup.subtree_control", "+cpu")
+	write(dir, "cpu.max", 100*thousandths)
+	return func() { write(dir, "cpu.max", "max") }
+}

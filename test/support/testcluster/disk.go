@@ -27,10 +27,22 @@ const (
 type diskLimits struct {
 	size  atomic.Int64 // 0 stands for defaultDiskBytes
 	delay atomic.Int64 // of a sync, as a time.Duration
+
+	others atomic.Int64           // bytes of other programs' files
+	volume atomic.Pointer[string] // nil for no name
 }
 
 // SetDiskSize sets the size of the host's disk in bytes. A write that needs more fails with ENOSPC.
 func (h *Host) SetDiskSize(bytes int64) { h.limits.size.Store(bytes) }
+
+// FillDisk makes the disk one of this size, of which other files leave so many bytes free.
+func (h *Host) FillDisk(size, free int64) {
+	h.SetDiskSize(size)
+	h.limits.others.Store(size - free - h.Disk.Used())
+}
+
+// SetVolume sets wal.Space.Volume.
+func (h *Host) SetVolume(name string) { h.limits.volume.Store(&name) }
 
 // SetDiskDelay sets how long each sync takes.
 func (h *Host) SetDiskDelay(d time.Duration) { h.limits.delay.Store(int64(d)) }
@@ -92,8 +104,9 @@ func (v *volume) sync(do func() error) error {
 }
 
 func (v *volume) SpaceOf(string) (wal.Space, error) {
-	used := v.Used()
-	return wal.Space{Used: used, Free: max(0, cmp.Or(v.limits.size.Load(), defaultDiskBytes)-used)}, nil
+	used := v.Used() + v.limits.others.Load()
+	return wal.Space{Used: used, Free: max(0, cmp.Or(v.limits.size.Load(), defaultDiskBytes)-used),
+		Volume: *cmp.Or(v.limits.volume.Load(), new(string))}, nil
 }
 
 type unlocker func()

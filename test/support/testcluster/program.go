@@ -94,7 +94,7 @@ func (h *Host) defaultFlags() []string {
 			"--dns-listen="+h.Address(DNSPort))
 	}
 	if c.Authority != nil {
-		flags = append(flags, h.issueCertificate()...)
+		flags = append(flags, h.IssueCertificate(c.Authority)...)
 	}
 	list := func(name string, role paxos.RoleName, entry func(*Host) string) string {
 		var entries []string
@@ -115,14 +115,14 @@ func (h *Host) defaultFlags() []string {
 		list("learners", paxos.LearnerRole, func(n *Host) string { return string(n.ID(paxos.LearnerRole)) }))
 }
 
-// issueCertificate returns the flags that name a new certificate for the host.
-func (h *Host) issueCertificate() (flags []string) {
+// IssueCertificate returns the flags that name a new certificate for the host.
+func (h *Host) IssueCertificate(by *authority.Authority) (flags []string) {
 	c, nodes := h.cluster, certs.OfMachine(h.Name)
 	if h.Role != "" {
 		nodes = []certs.Node{{Role: h.Role, ID: h.ID(h.Role)}}
 	}
 	dir := c.t.TempDir()
-	c.Authority.Write(c.t, dir, c.Authority.Node(c.t, nodes...))
+	by.Write(c.t, dir, by.Node(c.t, nodes...))
 	for pair := range slices.Chunk(authority.Flags(dir), 2) {
 		flags = append(flags, strings.Join(pair, "="))
 	}

@@ -46,7 +46,7 @@ func New(t testing.TB) *Node {
 		Cluster:   paxos.ClusterID{1},
 		Leader:    "127.0.0.1:3001",
 		Ballot:    1,
-		Proposers: []string{"127.0.0.1:3001"},
+		Proposers: []edge.Proposer{{ID: "proposer1", Address: "127.0.0.1:3001"}},
 		Members:   []edge.Member{{ID: writes.Settings.ID, URL: "http://127.0.0.1:2379"}},
 	})
 	n.Parts = &edge.Parts{

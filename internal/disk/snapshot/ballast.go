@@ -1,0 +1,87 @@
+package snapshot
+
+import (
+	"paxos/internal/disk/wal"
+	"paxos/paxos"
+)
+
+// Deleted data leaves the disk only by a save, and a save needs room. So a learner keeps some room in a file, as
+// CockroachDB does with its ballast. The file is removed for each save that does not make the state larger.
+const (
+	// ballastName has the suffix of unfinished files, so that a start on a full disk may remove it.
+	ballastName = "ballast.tmp"
+	// The ballast has leastBallast, which is more than Options.Room leaves to others, and 1/ballastPart of the
+	// keeper's files, for the values that a save copies out of sparse packs. Files below leastBallast need none.
+	leastBallast = 4 << 20
+	ballastPart  = 8
+	mostBallast  = 36 << 20
+	// The ballast grows only while the disk has room for so many more of its size.
+	ballastMargin = 4
+)
+
+// ballast is the state of the file ballastName.
+type ballast struct {
+	bytes  int64 // that it should have
+	exists bool
+	stored int // storedBytes of the last state that was saved or loaded
+}
+
+// storedBytes returns about the size of a state, or 0 if the state does not tell.
+func storedBytes(state paxos.State) int {
+	if s, ok := state.(interface{ StoredBytes() int }); ok {
+		return s.StoredBytes()
+	}
+	return 0
+}
+
+// findBallast notes the file of an earlier process. state may be nil.
+func (k *Keeper) findBallast(state paxos.State) {
+	if k.ballast.stored = storedBytes(state); k.opts.Room == nil {
+		return
+	}
+	if file, err := k.opts.FS.Open(k.path(ballastName)); err == nil {
+		k.ballast.bytes, _ = file.Size() // or it is made anew
+		k.ballast.exists = file.Close() == nil
+	}
+}
+
+// lendBallast frees the ballast's room for the save of a state, if room is short and the state has not grown.
+func (k *Keeper) lendBallast(state paxos.State) error {
+	room, err := k.room()
+	if b := &k.ballast; err == nil && b.exists && room < b.bytes && storedBytes(state) <= b.stored {
+		return k.dropBallast()
+	}
+	return err
+}
+
+func (k *Keeper) dropBallast() error {
+	k.ballast.exists = false
+	return k.remove([]string{ballastName})
+}
+
+// fitBallast gives the ballast the size that fits the keeper's files, as far as there is room.
+func (k *Keeper) fitBallast() error {
+	b, files := &k.ballast, k.stats.diskBytes.Load()
+	room, err := k.room()
+	if err != nil || k.opts.Room == nil {
+		return err
+	}
+	size := min(leastBallast+files/ballastPart, mostBallast)
+	switch {
+	case files < leastBallast:
+		size = 0
+	case room < ballastMargin*size || max(size-b.bytes, b.bytes-size) < size/4:
+		size = min(b.bytes, 2*size)
+	}
+	if b.exists && size != b.bytes {
+		err = k.dropBallast()
+	}
+	if b.bytes = size; err != nil || b.exists || size == 0 {
+		return err
+	}
+	b.exists = true
+	if err := wal.Occupy(k.opts.FS, k.path(ballastName), size); !wal.NoSpace(err) {
+		return err
+	}
+	return nil // it has what was left
+}

@@ -1,0 +1,76 @@
+package consul
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/consul/api"
+)
+
+func TestScopeElsewhereIsNeverAnsweredFromHere(t *testing.T) {
+	n := newNode(t)
+	n.expect(200, "true", "PUT", "/v1/kv/app/a?dc=DC1&ns=default&partition=default", "kept")
+	for _, elsewhere := range []string{"dc=dc2", "datacenter=dc2", "peer=other", "ns=team", "partition=team",
+		"sameness-group=g", "dc=dc1&dc=dc2"} {
+		for _, route := range n.server.routes {
+			n.expect(400, "Invalid", route.method, route.path+"?recurse&"+elsewhere, "")
+		}
+	}
+	for _, field := range []string{`"Namespace":"team"`, `"Partition":"team"`} {
+		n.expect(400, "Invalid", "PUT", "/v1/txn", `[{"KV":{"Verb":"delete-tree","Key":"app/",`+field+`}}]`)
+		n.expect(400, "Invalid", "PUT", "/v1/session/create", `{`+field+`}`)
+		n.expect(400, "Invalid", "PUT", "/v1/agent/service/register", `{"Name":"web",`+field+`}`)
+		n.expect(400, "Invalid", "PUT", "/v1/catalog/deregister", `{"Node":"db",`+field+`}`)
+	}
+	team := n.clientWith(api.Config{})
+	team.SetHeaders(http.Header{"X-Consul-Namespace": {"team"}})
+	if _, err := team.KV().DeleteTree("app/", nil); err == nil {
+		t.Error("a header has named another namespace")
+	}
+	n.expect(200, "kept", "GET", "/v1/kv/app/a?raw", "")
+}
+
+func TestClusterRoutesNameTheProposers(t *testing.T) {
+	n := newNode(t)
+	self, err := n.client.Agent().Self()
+	if n.ok(err); self["Config"]["Version"] != consulVersion || self["Stats"]["build"] == nil {
+		t.Errorf("the agent is %v", self)
+	}
+	members, err := n.client.Agent().Members(false)
+	if n.ok(err); len(members) != 1 || members[0].Name != "proposer1" || members[0].Port != 3001 {
+		t.Errorf("the members are %+v", members)
+	}
+	raft, err := n.client.Operator().RaftGetConfiguration(nil)
+	if n.ok(err); len(raft.Servers) != 1 || !raft.Servers[0].Leader {
+		t.Errorf("the servers are %+v", raft.Servers)
+	}
+}
+
+func TestReadOfOneInstanceWaitsForAnotherHash(t *testing.T) {
+	n := newNode(t)
+	agent := n.client.Agent()
+	n.ok(agent.ServiceRegister(&api.AgentServiceRegistration{Name: "web", Port: 80}))
+	first, meta, err := agent.Service("web", nil)
+	if n.ok(err); first.ContentHash == "" || meta.LastContentHash != first.ContentHash {
+		t.Fatalf("the hashes are %q and %q", first.ContentHash, meta.LastContentHash)
+	}
+	changes := []*api.AgentServiceRegistration{{Name: "other"}, {Name: "web", Port: 81}}
+	var change func() error
+	change = func() error { // after each read
+		next := changes[0]
+		if changes = changes[1:]; len(changes) > 0 {
+			defer n.afterRead.Store(&change)
+		}
+		return agent.ServiceRegister(next)
+	}
+	n.afterRead.Store(&change)
+	next, _, err := agent.Service("web", &api.QueryOptions{WaitHash: first.ContentHash, WaitTime: patience})
+	if n.ok(err); next.Port != 81 || next.ContentHash == first.ContentHash {
+		t.Errorf("the wait ends with %+v", next)
+	}
+	same, _, err := agent.Service("web", &api.QueryOptions{WaitHash: next.ContentHash, WaitTime: time.Millisecond})
+	if n.ok(err); same.ContentHash != next.ContentHash {
+		t.Errorf("a wait without a change ends with %+v", same)
+	}
+}

@@ -1,0 +1,76 @@
+package assembly
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"paxos/internal/node/routes"
+	"paxos/paxos"
+)
+
+const changesEvery = 500 * time.Millisecond
+
+// changeLog logs each change of the leader, and of a peer's reachability, once.
+type changeLog struct {
+	log    *logrus.Entry
+	leader paxos.NodeID
+	misses map[string]int // for each process that was ever reached, the looks since then
+}
+
+// logChanges logs for this node's process until ctx ends. One node of a machine does that for all.
+func (r *running) logChanges(ctx context.Context, server *routes.Server) error {
+	if r.machine != nil && (routes.HostHealth{Host: r.machine}).Judging().ID != r.settings.ID {
+		return nil
+	}
+	changes, own := changeLog{log: r.Log, misses: map[string]int{}}, processOf(r.settings.ID)
+	return every(ctx, changesEvery, func() error {
+		var reached []string
+		for _, id := range r.hub.Streams() {
+			if processOf(id) != own {
+				reached = append(reached, processOf(id))
+			}
+		}
+		if j := server.Judge(ctx); ctx.Err() == nil {
+			changes.notePeers(reached)
+			changes.noteLeader(j)
+		}
+		return nil
+	})
+}
+
+func processOf(id paxos.NodeID) string { return cmp.Or(id.Machine(), string(id)) }
+
+func (c *changeLog) noteLeader(j routes.Judgement) {
+	switch {
+	case j.Leader == c.leader:
+	case j.Leader == "":
+		c.log.Warnf("%s is no longer known to lead: %s", c.leader, j.Obstacle)
+	default:
+		c.log.Infof("the leader is now %s", j.Leader)
+	}
+	c.leader = j.Leader
+}
+
+// lostAfter is how many looks in a row must miss a peer. Streams reopen, for example when a node learns its cluster.
+const lostAfter = 2
+
+func (c *changeLog) notePeers(reached []string) {
+	for peer := range c.misses {
+		if slices.Contains(reached, peer) {
+			continue
+		}
+		if c.misses[peer]++; c.misses[peer] == lostAfter {
+			c.log.Warnf("%s is no longer reachable", peer)
+		}
+	}
+	for _, peer := range reached {
+		if c.misses[peer] >= lostAfter {
+			c.log.Infof("%s is reachable again", peer)
+		}
+		c.misses[peer] = 0
+	}
+}

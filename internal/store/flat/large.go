@@ -1,0 +1,77 @@
+package flat
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"paxos/client/api"
+	"paxos/internal/base/budget"
+	"paxos/internal/node/serve"
+	"paxos/internal/store"
+	"paxos/internal/store/query"
+	"paxos/kv"
+)
+
+const (
+	// shrinkFactor divides the limit of a range whose answer is too large.
+	shrinkFactor = 4
+	// A read that can never be answered is reported for reportFor, and logged at most every logEvery.
+	reportFor = time.Hour
+	logEvery  = time.Minute
+)
+
+// askWhatFits is ask, but lowers the limit of a range until its answer fits into the memory of both nodes.
+func (s *Store) askWhatFits(ctx context.Context, by store.Caller, fresh Freshness,
+	q *query.Query) (query.Answer, error) {
+	for {
+		a, err := s.ask(ctx, by, fresh, q)
+		if err == nil || !serve.IsAnswerTooLarge(err) {
+			return a, err
+		}
+		r, only := q.OnlyRange()
+		if !only || r.Limit <= 1 {
+			s.noteTooLarge(budget.TicketOf(ctx).Caller(), q)
+			return a, err
+		}
+		r.Limit = max(r.Limit/shrinkFactor, 1)
+		q = query.Range(&r)
+	}
+}
+
+// tooLarge records the reads that no repetition can answer. Their programs may hang for good, and say nothing.
+type tooLarge struct {
+	mu       sync.Mutex
+	report   api.RefusedReads
+	loggedAt time.Time
+}
+
+func (s *Store) noteTooLarge(caller string, q *query.Query) {
+	t, now := &s.tooLarge, time.Now()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if now.Sub(t.report.Last) > reportFor {
+		t.report.Count = 0
+	}
+	t.report = api.RefusedReads{Count: t.report.Count + 1, Last: now, Caller: caller}
+	if now.Sub(t.loggedAt) < logEvery || s.Warn == nil {
+		return
+	}
+	var first kv.Span
+	if ops := q.Txn.Then; len(ops) > 0 && ops[0].Range != nil {
+		first = ops[0].Range.Span
+	}
+	t.loggedAt = now
+	s.Warn("refused a read of %q, of the keys from %.200q on: its answer can never fit into memory. Give the "+
+		"nodes more memory, or let the program read with a limit", caller, first.Key)
+}
+
+// RefusedReads returns the recent reads whose answers were too large, or nil.
+func (s *Store) RefusedReads() *api.RefusedReads {
+	s.tooLarge.mu.Lock()
+	defer s.tooLarge.mu.Unlock()
+	if report := s.tooLarge.report; time.Since(report.Last) <= reportFor {
+		return &report
+	}
+	return nil
+}

@@ -1,0 +1,226 @@
+//go:build full
+
+package cluster
+
+import (
+	"fmt"
+	"net/http"
+	"net/netip"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+
+	"paxos/internal/ctl/exit"
+	"paxos/paxos"
+	"paxos/test/support/authority"
+	"paxos/test/support/testcluster"
+	"paxos/test/support/testutil"
+)
+
+// listLikeAPIServer follows more, as a kube-apiserver does, and returns the number of keys in each page.
+func (c roomyCluster) listLikeAPIServer() (pages []int) {
+	ask := &pb.RangeRequest{Key: []byte("large/"), RangeEnd: []byte("large0"), Limit: 10_000}
+	for more := true; more; {
+		page, err := pb.NewKVClient(c.client.Etcd()).Range(c.t.Context(), ask, grpc.MaxCallRecvMsgSize(1<<30))
+		testutil.Must(c.t, err)
+		if more = int(page.Count) > len(page.Kvs); more != page.More {
+			c.t.Fatalf("%d of %d keys, and more is %v", len(page.Kvs), page.Count, page.More)
+		}
+		pages = append(pages, len(page.Kvs))
+		ask.Key, ask.Revision = append(page.Kvs[len(page.Kvs)-1].Key, 0), page.Header.Revision
+	}
+	return pages
+}
+
+// Of 32 MiB, all callers share 4, and one answer may take 6.
+func TestListingWorksAtEverySizeOfMemory(t *testing.T) {
+	for _, o := range []testcluster.Options{
+		{Machines: 1, Flags: []string{"--values=memory"}},
+		{Machines: 1, Flags: []string{"--values=disk"}},
+		{Nodes: testcluster.OneOfEach(), Flags: []string{"--values=memory"}},
+	} {
+		o.Memory = 32 << 20
+		runRoomy(t, o, func(c roomyCluster) {
+			if c.fill(45); len(c.listLikeAPIServer()) != 1 {
+				t.Errorf("%+v: an answer that memory can hold comes in pages", o)
+			}
+			c.fill(130)
+			sum := 0
+			for _, keys := range c.listLikeAPIServer() {
+				sum += keys
+			}
+			if told := c.Paxosctl("explain").String(); sum != 130 || strings.Contains(told, "can never fit") {
+				t.Errorf("%+v: %d keys were listed:\n%s", o, sum, told)
+			}
+			testutil.Must(t, c.client.Consul("GET /v1/kv/large/?recurse", "").Want(413, "in pages"))
+			c.awaitCtl("explain", "has refused 1 read whose answer can never fit")
+			if !strings.Contains(c.client.Log(), `of the keys from \"large/\" on`) {
+				t.Errorf("%+v: the refusal is not logged", o)
+			}
+		})
+	}
+}
+
+func TestRoomComesBackToADiskThatOtherFilesHaveFilled(t *testing.T) {
+	for free, o := range map[int64]testcluster.Options{1.5e6: {Machines: 1}, 0: {Machines: 3},
+		1: {Nodes: testcluster.OneOfEach()}} {
+		o.Flags = []string{"--values=disk"}
+		testcluster.Run(t, o, func(t *testing.T, cluster *testcluster.Cluster) {
+			c := roomyCluster{cluster, t, cluster.With(paxos.ClientRole)[0], cluster.With(paxos.LearnerRole)[0]}
+			c.Sleep(5 * time.Second) // for the move to disk
+			c.fill(270)
+			for _, h := range c.With(paxos.LearnerRole) {
+				h.Stop() // it saves
+				h.Start()
+			}
+			c.awaitPut("small", "v", http.StatusOK, "")
+			for _, h := range c.With(paxos.LearnerRole) {
+				h.FillDisk(150e6, free)
+			}
+			c.awaitPut("small", "v", http.StatusInsufficientStorage, "")
+			c.deleteAll()
+			c.Logf("%v", c.Paxosctl("compact", "--keep", "1"))
+			c.await("paxos_disk_bytes", func(v float64) bool { return v < 2e6 })
+			c.awaitPut("small", "v", http.StatusOK, "")
+		})
+	}
+}
+
+func TestLearnersOnOneVolumeShareIt(t *testing.T) {
+	runRoomy(t, testcluster.Options{Machines: 3, Flags: []string{"--values=disk"}}, func(c roomyCluster) {
+		for _, h := range c.Hosts {
+			h.SetDiskSize(9e9)
+			h.SetVolume("one")
+		}
+		c.await("paxos_stored_limit_bytes", func(v float64) bool { return v == 1e9 })
+	})
+}
+
+func TestMemberAddRefusesALearnerThatIsTooSmall(t *testing.T) {
+	drive(t, nodesWith(), func(_ *testing.T, c *driver) {
+		c.putNumbered(0, 100)
+		small := c.cluster.AddHost("learner3", paxos.LearnerRole)
+		small.Flags = append(small.Flags, "--state-limit-bytes=65536")
+		small.Start()
+		c.cluster.Sleep(2 * time.Second)
+		c.awaitCtl("member add learner3", exit.Conflict, "--state-limit-bytes allows 65536 at learner3")
+		c.putNumbered(100, 101)
+
+		small.Stop()
+		small.Flags = append(small.Flags, "--state-limit-bytes=1000000")
+		small.Start()
+		c.awaitCtl("member add learner3", exit.OK, "complete")
+		c.putNumbered(101, 102)
+	})
+}
+
+func TestSignsFollowTheMembers(t *testing.T) {
+	drive(t, machinesWith(), func(t *testing.T, c *driver) {
+		c.add("m4")
+		ready := func(name paxos.NodeID, status int, text string) {
+			c.cluster.Await(fmt.Sprint(name, "'s readiness"), func() error {
+				return c.host(name).Do(paxos.AcceptorRole, "GET /machine/readyz", "").Want(status, text)
+			})
+		}
+		ready("m4", http.StatusServiceUnavailable, "is not a member")
+		c.kill("m3")
+		c.do("member replace m3=m4")
+		ready("m4", http.StatusOK, "ok")
+		c.cluster.Within(time.Minute, "etcd's list without m3", func() error {
+			list, err := pb.NewClusterClient(c.host("m1").Etcd()).MemberList(t.Context(), &pb.MemberListRequest{})
+			if err == nil && (len(list.Members) != 3 || strings.Contains(list.String(), "m3")) {
+				return fmt.Errorf("it is %v", list)
+			}
+			return err
+		})
+	})
+}
+
+func TestSurvivorsLogTheLossOfTheLeaderOnce(t *testing.T) {
+	for _, o := range []testcluster.Options{machinesWith(), nodesWith()} {
+		testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) {
+			c.Sleep(2 * time.Second)
+			leader := c.Leader()
+			survivor := c.With(paxos.ClientRole)[0]
+			if survivor == leader {
+				survivor = c.With(paxos.ClientRole)[1]
+			}
+			before := len(survivor.Log())
+			leader.PowerOff()
+			c.Sleep(time.Minute)
+			next := c.Leader().ID(paxos.ProposerRole)
+			leader.Start()
+			c.Sleep(time.Minute)
+			for _, line := range []string{leader.Name + " is no longer reachable", leader.Name + " is reachable again",
+				"the leader is now " + string(next)} {
+				if log := survivor.Log()[before:]; strings.Count(log, line) != 1 {
+					t.Errorf("%q is not logged once:\n%s", line, log)
+				}
+			}
+		})
+	}
+}
+
+func TestMetricsPortNeedsNoTLS(t *testing.T) {
+	for _, o := range []testcluster.Options{{Machines: 1}, {Nodes: testcluster.OneOfEach()}} {
+		o.TLS, o.Flags = true, []string{"--metrics-listen=0.0.0.0:2381"}
+		testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) {
+			for path, want := range map[string]int{"livez": 200, "readyz": 200, "metrics": 200, "health": 404} {
+				for _, h := range c.Hosts {
+					response, err := c.HTTP.Get("http://" + h.Address(2381) + "/" + path)
+					testutil.Must(t, err)
+					if testutil.Must(t, response.Body.Close()); response.StatusCode != want {
+						t.Errorf("/%s of %s: %s", path, h, response.Status)
+					}
+				}
+			}
+		})
+	}
+}
+
+func TestCertificatesByMistakeLeaveNoTrace(t *testing.T) {
+	testcluster.Run(t, testcluster.Options{Machines: 3}, func(t *testing.T, c *testcluster.Cluster) {
+		h := c.Host("m1")
+		flags := h.Flags
+		h.Stop()
+		h.Flags = append(flags[:len(flags):len(flags)], h.IssueCertificate(authority.New(t))...)
+		h.Start()
+		c.Sleep(10 * time.Second)
+		h.Stop()
+		h.Flags = flags
+		h.Start()
+		c.AwaitReady()
+		testutil.Must(t, h.Put("k", "v").Err())
+	})
+}
+
+func TestFullDiskIsNeverCalledOverload(t *testing.T) {
+	runRoomy(t, testcluster.Options{Machines: 1}, func(c roomyCluster) {
+		c.learner.FillDisk(100e9, 100e6)
+		c.awaitPut("small", "v", http.StatusInsufficientStorage, "")
+		var callers sync.WaitGroup
+		for i := range 100 {
+			callers.Go(func() {
+				r := c.client.Put(fmt.Sprint("k", i), strings.Repeat("v", 100_000))
+				if err := r.Want(http.StatusInsufficientStorage, "disk"); err != nil {
+					t.Errorf("%.200v", err)
+				}
+			})
+		}
+		callers.Wait()
+	})
+}
+
+func TestMachineThatRunsIsNeverToBeStarted(t *testing.T) {
+	testcluster.Run(t, testcluster.Options{Machines: 3}, func(t *testing.T, c *testcluster.Cluster) {
+		c.Net.Block(testcluster.UserIP, netip.AddrPortFrom(c.Host("m2").IP, 5001))
+		if told := c.Paxosctl("explain").String(); strings.Contains(told, "start m2") ||
+			!strings.Contains(told, "m2 runs, but m2-learner") {
+			t.Error(told)
+		}
+	})
+}
