@@ -77,7 +77,11 @@ part_processes() {
 }
 
 gate overload
-part_overload() { need_hosts; long_tests -run '^TestOverload$' ./test/integration; }
+part_overload() {
+  need_hosts
+  need_forge kube-apiserver:kubernetes-server=1.34.3
+  long_tests -run '^TestOverload$' ./test/integration
+}
 
 gate memory
 part_memory() { need_hosts; long_tests -run 'NoShapeOfData|DiskAndMemoryStayBounded' ./test/integration; }
@@ -132,7 +136,7 @@ part_foreign() {
   need dig:bind9-dnsutils haproxy patroni /usr/lib/postgresql:postgresql
   need /usr/share/doc/python3-{consul:python3-consul,etcd:python3-etcd,etcd3:python3-etcd3}
   need_forge consul:consul=1.7.3 etcd:etcd=3.4.16 tofu:opentofu=1.11.5 prometheus:prometheus=2.34.0 \
-    traefik:traefik=3.7.1 vault:vault=2.0.1
+    nomad:nomad=1.11.3 traefik:traefik=3.7.1 vault:vault=2.0.1
   tests -C test/foreign .
 }
 

@@ -67,7 +67,10 @@ func program(t testing.TB, name string) string {
 type module struct {
 	path    string
 	name    string   // of its directory in testdata, whose files replace its own
-	removed []string // files that do not compile beside these
+	removed []string // patterns of files that do not compile beside these
+	edits   []string // pairs of texts: in the tests at its top, the second replaces the first
+	// dropped is a replace directive of its own go.mod. If it is set, the module is built with that file, not with ours.
+	dropped string
 }
 
 // prepare copies the module into the cache, with our files. It gives the copy, and a go.mod that uses it: the go
@@ -82,9 +85,18 @@ func (m module) prepare(t *testing.T) (dir, modFile string) {
 		partial := dir + ".partial"
 		testutil.Must(t, os.RemoveAll(partial), os.CopyFS(partial, os.DirFS(source.Dir)), os.Rename(partial, dir))
 	}
-	for _, name := range m.removed {
-		testutil.Must(t, os.RemoveAll(filepath.Join(dir, name)))
+	eachFile := func(pattern string, do func(name string) error) {
+		names, err := filepath.Glob(filepath.Join(dir, pattern))
+		for testutil.Must(t, err); len(names) > 0; names = names[1:] {
+			testutil.Must(t, do(names[0]))
+		}
 	}
+	for _, pattern := range m.removed {
+		eachFile(pattern, os.Remove)
+	}
+	eachFile("*_test.go", func(name string) error {
+		return os.WriteFile(name, []byte(strings.NewReplacer(m.edits...).Replace(string(readFile(t, name)))), 0o644)
+	})
 	ours := filepath.Join("testdata", m.name)
 	testutil.Must(t, fs.WalkDir(os.DirFS(ours), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
@@ -92,6 +104,10 @@ func (m module) prepare(t *testing.T) (dir, modFile string) {
 		}
 		return os.WriteFile(filepath.Join(dir, name), readFile(t, filepath.Join(ours, name)), 0o644)
 	}))
+	if m.dropped != "" {
+		output(t, "go", "mod", "edit", "-C", dir, "-dropreplace", m.dropped)
+		return dir, ""
+	}
 	sums := append(readFile(t, "go.sum"), readFile(t, filepath.Join(dir, "go.sum"))...)
 	testutil.Must(t, os.WriteFile(modFile, readFile(t, "go.mod"), 0o644),
 		os.WriteFile(filepath.Join(home, "go.sum"), sums, 0o644))

@@ -17,6 +17,9 @@
 //   - Suites/clientv3: at least 95 % of etcd's tests of KV, watch, lease, concurrency, naming and recipes must pass.
 //   - Suites/common: etcd's tests with the real etcdctl.
 //   - Suites/apiserver: the tests of Kubernetes' storage/etcd3 and cacher.
+//   - Suites/consul: the tests of Consul's Go client for keys, sessions, locks, the catalog, health and the agent. Each
+//     runs on one real machine, in a network namespace, which needs root.
+//   - Nomad: a job with a service runs through a failover, in such a namespace too.
 //   - Robustness: etcd's test traffic runs on ten processes and on three machines under the faults of cmd/chaos; etcd's
 //     validators check that the history is linearizable and that watches keep every rule. The long form needs root and
 //     FUSE.

@@ -129,6 +129,12 @@ func consulTool(t *testing.T, cluster *local.Cluster) {
 		return startDaemon(t, installed(context.Background(), t, dir, "consul", args...))
 	}
 	mustRun(t, dir, "consul", "kv", "put", address, "-flags=7", "app/mode", "before")
+	for command, want := range map[string]string{"members": "proposer3", "info": "known_servers = 3",
+		"operator raft list-peers": "leader"} {
+		if got := mustRun(t, dir, "consul", append(strings.Fields(command), address)...); !strings.Contains(got, want) {
+			t.Errorf("consul %s prints no %q:\n%s", command, want, got)
+		}
+	}
 	watch := start("watch", address, "-type=key", "-key=app/mode", "cat")
 	watch.waitFor(t, "YmVmb3Jl") // before
 	first := start("lock", address, "job", holdUntilDone)

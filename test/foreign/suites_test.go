@@ -25,6 +25,14 @@ var (
 		"integration/clientv3/ordering_util_test.go", "integration/clientv3/watch/v3_watch_restore_test.go",
 	}}
 	apiserver = module{path: "k8s.io/apiserver", name: "apiserver"}
+	consulAPI = module{
+		path:    "github.com/hashicorp/consul/api",
+		name:    "consul",
+		dropped: "github.com/hashicorp/consul/sdk", // its serf needs an older memberlist than ours
+		removed: []string{"config_entry*_test.go", "connect_intention_test.go", "operator_*_test.go", "peering_test*"},
+		edits: []string{"*testutil.TestServerConfig", "*testutil.TestServerConfig", "*testutil.TestServer",
+			"*storeServer", "testutil.NewTestServerConfigT(", "startStore("},
+	}
 )
 
 // suite is foreign packages whose tests are counted together.
@@ -39,6 +47,8 @@ type suite struct {
 	// The short form runs the tests of shortPackages that match short.
 	shortPackages []string
 	short         string
+	// wanted matches the tests that belong to the suite; "" stands for all.
+	wanted string
 	// leastPercent of the tests must pass, of all but those that skip themselves.
 	leastPercent int
 }
@@ -67,12 +77,20 @@ var suites = []suite{{
 	atOnce:       2,
 	together:     true,
 	leastPercent: 100,
+}, {
+	name:     "consul",
+	module:   consulAPI,
+	packages: []string{"."},
+	atOnce:   4,
+	wanted: "^Test(API_(Client(Acq|CAS|Del|Keys|List|Put|Watch)|KV|Session|Lock|Semaphore|Catalog|Health|Agent|" +
+		"(Node|Service)Maintenance)|Agent)",
 }}
 
 // job is one process of a foreign test program.
 type job struct {
 	program, dir string
 	flags, tests []string
+	isolated     bool // it runs in a network namespace of its own
 
 	output string
 	err    error
@@ -140,6 +158,9 @@ func (s suite) jobs(t *testing.T, leftOut []string) (jobs []*job) {
 	dir, modFile := s.module.prepare(t)
 	bin := cacheDir(t, "bin")
 	build := []string{"test", "-c", "-vet=off", noDebugInfo, "-mod=mod", "-modfile", modFile, "-o", bin + "/"}
+	if modFile == "" {
+		build = []string{"test", "-C", dir, "-c", "-vet=off", noDebugInfo, "-mod=mod", "-o", bin + "/"}
+	}
 	for _, p := range s.packages {
 		build = append(build, path.Join(s.module.path, p))
 	}
@@ -148,9 +169,13 @@ func (s suite) jobs(t *testing.T, leftOut []string) (jobs []*job) {
 	if s.name == "common" {
 		flags = []string{"-bin-dir", filepath.Dir(program(t, "etcdctl"))}
 	}
-	wanted := regexp.MustCompile(cmp.Or(*only, s.short))
+	if s.name == "consul" {
+		flags = []string{"-paxosctl", program(t, "paxosctl")}
+	}
+	wanted := regexp.MustCompile(cmp.Or(*only, s.short, s.wanted))
 	for _, p := range s.packages {
-		whole := job{program: filepath.Join(bin, path.Base(p)+".test"), dir: filepath.Join(dir, p), flags: flags}
+		whole := job{program: filepath.Join(bin, path.Base(path.Join(s.module.path, p))+".test"),
+			dir: filepath.Join(dir, p), flags: flags, isolated: s.name == "consul"}
 		for _, test := range whole.list(t) {
 			if wanted.MatchString(test) && !slices.Contains(leftOut, test) {
 				whole.tests = append(whole.tests, test)
@@ -184,10 +209,14 @@ func (j *job) run(t *testing.T) {
 	if len(j.tests) > 1 {
 		timeout = "-test.timeout=20m"
 	}
-	args := append([]string{"-test.v", timeout, "-test.run", "^(" + strings.Join(j.tests, "|") + ")$"}, j.flags...)
-	cmd := exec.CommandContext(t.Context(), j.program, args...)
+	line := append([]string{j.program, "-test.v", timeout, "-test.run", "^(" + strings.Join(j.tests, "|") + ")$"},
+		j.flags...)
+	if j.isolated {
+		line = onLoopbackOnly(line...)
+	}
+	cmd := exec.CommandContext(t.Context(), line[0], line[1:]...)
 	// Without a variable of the user's, etcdctl and the clients ask only the addresses that the test gives them.
-	cmd.Dir, cmd.Env = j.dir, []string{"TMPDIR=" + os.TempDir()}
+	cmd.Dir, cmd.Env = j.dir, []string{"TMPDIR=" + os.TempDir(), "PATH=" + os.Getenv("PATH")}
 	out, err := cmd.CombinedOutput()
 	j.output, j.err = string(out), err
 }

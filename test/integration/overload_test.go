@@ -32,6 +32,8 @@ func TestOverload(t *testing.T) {
 		return
 	}
 	t.Run("listers", slowListers)
+	t.Run("apiserver", listingAPIServer)
+	t.Run("starved", starvedMachine)
 	for _, api := range []greedy.API{greedy.Etcd, greedy.Gateway, greedy.REST, greedy.Consul} {
 		t.Run("watchers/"+string(api), func(t *testing.T) { stalledWatchers(t, api) })
 	}
@@ -207,6 +209,17 @@ func randomCrowds(t *testing.T, memory, crowds int, each time.Duration) {
 			groups = append(groups, g)
 		}
 		t.Log("crowd", n+1)
-		c.run(each, groups...)
+		lift := func() {}
+		if slow, share := c.hosts[dice.IntN(len(c.hosts))], 100+dice.IntN(400); dice.IntN(3) == 0 {
+			t.Logf("%s has %d thousandths of a processor", slow, share)
+			lift = harness.LimitCPU(t, slow.process.PID(), share)
+		}
+		results := c.run(each, groups...)
+		lift()
+		for _, r := range results {
+			if r.CutOff > 0 {
+				t.Errorf("the links are whole, and %d calls were told that their node is cut off: %v", r.CutOff, r)
+			}
+		}
 	}
 }

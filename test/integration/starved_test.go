@@ -1,0 +1,82 @@
+//go:build release && linux
+
+package integration
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"paxos/client"
+	"paxos/test/support/harness"
+	"paxos/test/support/testutil"
+)
+
+// askAtOnce sends n requests at once to the Consul port of a machine with a tenth of a processor. None may fail.
+func (c *hostCluster) askAtOnce(h *host, n int, request func(i int) *http.Request) {
+	defer harness.LimitCPU(c.t, h.process.PID(), 100)()
+	web := &http.Client{Transport: &http.Transport{DialContext: c.world.Dial}, Timeout: 5 * time.Minute}
+	defer web.CloseIdleConnections()
+	var callers sync.WaitGroup
+	var mu sync.Mutex
+	failures, begun := map[string]int{}, time.Now()
+	for i := range n {
+		callers.Go(func() {
+			response, err := web.Do(request(i))
+			if err == nil {
+				text, _ := io.ReadAll(response.Body)
+				if err = response.Body.Close(); response.StatusCode != http.StatusNotFound {
+					err = fmt.Errorf("%s: %.70s", response.Status, text)
+				}
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				text := err.Error()
+				failures[text[strings.LastIndex(text, `": `)+1:]]++
+			}
+		})
+	}
+	callers.Wait()
+	if c.t.Logf("%d requests took %v", n, time.Since(begun).Round(time.Second)); len(failures) > 0 {
+		c.t.Errorf("failures: %v", failures)
+	}
+}
+
+func (c *hostCluster) consulGet(h *host, path string) *http.Request {
+	r, err := http.NewRequestWithContext(c.t.Context(), http.MethodGet, "http://"+h.Consul+"/v1/kv/"+path, nil)
+	testutil.Must(c.t, err)
+	return r
+}
+
+// starvedMachine must be slow, and must neither refuse callers nor call itself cut off.
+func starvedMachine(t *testing.T) {
+	c := startOnHosts(t, chartMemory)
+	h := c.hosts[1]
+	c.askAtOnce(h, 1500, func(i int) *http.Request { return c.consulGet(h, fmt.Sprint("k", i, "?index=1&wait=5s")) })
+
+	const users = 40
+	admin, err := client.New([]string{c.hosts[0].REST},
+		client.WithHTTPClient(&http.Client{Transport: &http.Transport{DialContext: c.world.Dial}}))
+	testutil.Must(t, err)
+	defer admin.Close()
+	must := func(_ client.UsersChanged, err error) { testutil.Must(t, err) }
+	for i := range users + 1 {
+		name := fmt.Sprint("user", i)
+		if i == users {
+			name = "root"
+		}
+		must(admin.AddUser(harness.Context(t), name, "secret"))
+		must(admin.GrantRole(harness.Context(t), name, "root"))
+	}
+	must(admin.EnableAuth(harness.Context(t)))
+	c.askAtOnce(h, users, func(i int) *http.Request {
+		r := c.consulGet(h, "k")
+		r.SetBasicAuth(fmt.Sprint("user", i), "secret")
+		return r
+	})
+}
