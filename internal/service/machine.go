@@ -34,6 +34,8 @@ type storeMachine struct {
 
 	volume  atomic.Pointer[string] // wal.Space.Volume
 	sharers atomic.Int64           // other learners on that volume
+	// storedAtStart is the size of the state when fitVolume first saw it.
+	storedAtStart int64
 
 	free     int64  // bytes of the volume, as fitVolume last saw them
 	short    bool   // they are too few for a state on disk

@@ -25,6 +25,8 @@ const (
 	// One copy of the state may take 1/volumePart of the volume. Another learner's copy takes as much in a transfer,
 	// and the rest is for dead values and a machine's journal.
 	volumePart = 3
+	// A state that exceeds its share of a volume at the start may grow by 1/growthPart.
+	growthPart = 4
 	// Some file systems report a size that wavers. A limit is stated anew only if it differs by 1/waverPart.
 	waverPart = 32
 	// A learner keeps room for the log of eight saves, which is --snapshot-bytes, but at most 1/reservePart of what
@@ -77,7 +79,11 @@ func (n *storeNode) fitVolume(space wal.Space, noRoom bool) {
 	members.Configuration = cmp.Or(members.Configuration, s.Seeds().Unformed()) // a restored state has none at first
 	size, copies := space.Used+space.Free, int64(packs.Copies(members))
 	m.volume.Store(&space.Volume)
-	most, own := int(cmp.Or(s.StoredLimit, size/volumePart/copies/(1+m.sharers.Load()))), &m.limit.own
+	whole := size / volumePart / copies
+	// Earlier releases did not share a volume, and an upgrade must stop no write.
+	m.storedAtStart = cmp.Or(m.storedAtStart, 1+int64(m.DiskRoom().Used))
+	share := max(whole/(1+m.sharers.Load()), min(whole, m.storedAtStart+m.storedAtStart/growthPart))
+	most, own := int(cmp.Or(s.StoredLimit, share)), &m.limit.own
 	if max(most-own.DiskBytes, own.DiskBytes-most) > most/waverPart {
 		own.DiskBytes = most
 	}
@@ -119,18 +125,18 @@ func (m *storeMachine) CheckLearners(wanted []paxos.NodeID) error {
 
 // CheckNewLearner refuses a learner whose limits would stop all writes as soon as it is a member.
 func (m *storeMachine) CheckNewLearner(id paxos.NodeID, limits client.Limits) error {
-	memory, disk := m.MemoryRoom(), m.DiskRoom()
-	memory.Most, disk.Most = int(cmp.Or(limits.OwnStateBytes, limits.StateBytes)), int(limits.OwnDiskBytes)
-	rooms := []kv.Room{memory}
-	if m.OnDisk() {
-		rooms = append(rooms, disk)
-	}
-	for _, room := range rooms {
-		if room.Used -= room.History; room.Exceeded(true) { // history gives way
+	check := func(room kv.Room, own paxos.Number) error {
+		lowers := room.Most == 0 || int(own) < room.Most-room.Most/waverPart // a full store may replace a machine
+		if room.Most, room.Used = int(own), room.Used-room.History; lowers && room.Exceeded(false) {
 			return fmt.Errorf("the state has %d bytes, and %s allows %d at %s", room.Used, room.Flag, room.Most, id)
 		}
+		return nil
 	}
-	return nil
+	err := check(m.MemoryRoom(), cmp.Or(limits.OwnStateBytes, limits.StateBytes))
+	if err == nil && m.OnDisk() {
+		return check(m.DiskRoom(), limits.OwnDiskBytes)
+	}
+	return err
 }
 
 // packsOutlook is all that decides what a save can free or repair.

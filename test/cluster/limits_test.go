@@ -118,6 +118,20 @@ func TestMemberAddRefusesALearnerThatIsTooSmall(t *testing.T) {
 	})
 }
 
+func TestFullStoreMayReplaceAMachine(t *testing.T) {
+	o := testcluster.Options{Machines: 3, Flags: []string{"--values=memory", "--state-limit-bytes=1000000"}}
+	runRoomy(t, o, func(c roomyCluster) {
+		c.fill(10)
+		c.awaitPut("small", "v", http.StatusInsufficientStorage, "")
+		c.Host("m3").Kill()
+		c.AddHost("m4", "").Start()
+		c.Sleep(2 * time.Second)
+		if r := c.Paxosctl("member", "replace", "m3=m4"); r.Code != exit.OK {
+			t.Error(r)
+		}
+	})
+}
+
 func TestSignsFollowTheMembers(t *testing.T) {
 	drive(t, machinesWith(), func(t *testing.T, c *driver) {
 		c.add("m4")

@@ -13,8 +13,8 @@ func TestMemoryHighIsTheLowestOfAllParents(t *testing.T) {
 	}
 	for own, want := range map[string]uint64{"0::/system.slice/paxos.service\n": 300, "1:cpu:/\n0::/\n": 500, "": 0} {
 		root["proc/self/cgroup"] = &fstest.MapFile{Data: []byte(own)}
-		if got := memoryHigh(root); got != want {
-			t.Errorf("%q: %d, not %d", own, got, want)
+		if got, err := memoryHigh(root); err != nil || got != want {
+			t.Errorf("%q: %d (%v), not %d", own, got, err, want)
 		}
 	}
 }

@@ -1,6 +1,8 @@
 package tuning
 
 import (
+	"cmp"
+	"errors"
 	"io/fs"
 	"math"
 	"os"
@@ -27,33 +29,48 @@ func Memory() int64 {
 	return memory.Load()
 }
 
-var readOnce = sync.OnceFunc(func() { memory.Store(readMemory()) })
+var readOnce = sync.OnceFunc(func() {
+	n, _ := readMemory()
+	memory.Store(n)
+})
 
-func readMemory() (least int64) {
-	high := func() (uint64, error) { return memoryHigh(os.DirFS("/")), nil }
+// readMemory returns the lowest limit that it could read, and whether it could read all. Without a free file descriptor
+// it reads only the machine's memory.
+func readMemory() (least int64, complete bool) {
+	high := func() (uint64, error) { return memoryHigh(os.DirFS("/")) }
+	complete = true
 	for _, read := range []memlimit.Provider{memlimit.FromCgroup, memlimit.FromSystem, high} {
-		if n, err := read(); err == nil && n > 0 && n <= math.MaxInt64 && (least == 0 || int64(n) < least) {
+		n, err := read()
+		if err == nil && n > 0 && n <= math.MaxInt64 && (least == 0 || int64(n) < least) {
 			least = int64(n)
 		}
+		if err != nil && !errors.Is(err, memlimit.ErrNoLimit) && !errors.Is(err, memlimit.ErrNoCgroup) {
+			complete = false
+		}
 	}
-	return least
+	return least, complete
 }
 
 // memoryHigh returns the lowest memory.high of this process's cgroup and its parents, or 0. Above that limit the kernel
 // slows a process down until it is useless. systemd sets it with MemoryHigh.
-func memoryHigh(root fs.FS) (least uint64) {
-	own, _ := fs.ReadFile(root, "proc/self/cgroup") // other systems have no cgroups
-	_, group, found := strings.Cut("\n"+string(own), "\n0::/")
+func memoryHigh(root fs.FS) (least uint64, failure error) {
+	read := func(name string) string {
+		text, err := fs.ReadFile(root, name)
+		if !errors.Is(err, fs.ErrNotExist) {
+			failure = cmp.Or(failure, err)
+		}
+		return string(text)
+	}
+	_, group, found := strings.Cut("\n"+read("proc/self/cgroup"), "\n0::/")
 	group, _, _ = strings.Cut(group, "\n")
 	for group = path.Clean(group); found; group = path.Dir(group) {
-		text, _ := fs.ReadFile(root, path.Join("sys/fs/cgroup", group, "memory.high"))
-		n, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64)
+		n, err := strconv.ParseUint(strings.TrimSpace(read(path.Join("sys/fs/cgroup", group, "memory.high"))), 10, 64)
 		if err == nil && (least == 0 || n < least) {
 			least = n
 		}
 		found = group != "."
 	}
-	return least
+	return least, failure
 }
 
 // memoryLooks is how many looks pass between two readings of the limit.
@@ -69,7 +86,7 @@ func (f *memoryFollower) look() {
 	if f.looks++; f.looks%memoryLooks != 0 {
 		return
 	}
-	if before, now := Memory(), readMemory(); now != before && now > 0 {
+	if now, complete := readMemory(); complete && now != Memory() && now > 0 {
 		if memory.Store(now); f.limitsHeap {
 			limitHeap()
 		}

@@ -21,9 +21,9 @@ const (
 
 // ballast is the state of the file ballastName.
 type ballast struct {
-	bytes  int64 // that it should have
-	exists bool
-	stored int // storedBytes of the last state that was saved or loaded
+	bytes  int64 // 0 if there is no file
+	wanted int64 // the size that it regains on a tight disk
+	stored int   // storedBytes of the last state that was saved or loaded
 }
 
 // storedBytes returns about the size of a state, or 0 if the state does not tell.
@@ -40,22 +40,27 @@ func (k *Keeper) findBallast(state paxos.State) {
 		return
 	}
 	if file, err := k.opts.FS.Open(k.path(ballastName)); err == nil {
-		k.ballast.bytes, _ = file.Size() // or it is made anew
-		k.ballast.exists = file.Close() == nil
+		size, _ := file.Size()
+		_ = file.Close() // it was only read
+		k.ballast.bytes, k.ballast.wanted = max(size, 1), size
 	}
 }
 
 // lendBallast frees the ballast's room for the save of a state, if room is short and the state has not grown.
 func (k *Keeper) lendBallast(state paxos.State) error {
 	room, err := k.room()
-	if b := &k.ballast; err == nil && b.exists && room < b.bytes && storedBytes(state) <= b.stored {
+	b := &k.ballast
+	if isShort := room < b.bytes || k.stats.noRoom.Load(); err == nil && isShort && storedBytes(state) <= b.stored {
 		return k.dropBallast()
 	}
 	return err
 }
 
 func (k *Keeper) dropBallast() error {
-	k.ballast.exists = false
+	if k.ballast.bytes == 0 {
+		return nil
+	}
+	k.ballast.bytes = 0
 	return k.remove([]string{ballastName})
 }
 
@@ -67,21 +72,22 @@ func (k *Keeper) fitBallast() error {
 		return err
 	}
 	size := min(leastBallast+files/ballastPart, mostBallast)
-	switch {
-	case files < leastBallast:
+	if files < leastBallast {
 		size = 0
-	case room < ballastMargin*size || max(size-b.bytes, b.bytes-size) < size/4:
-		size = min(b.bytes, 2*size)
 	}
-	if b.exists && size != b.bytes {
-		err = k.dropBallast()
+	if size < b.wanted || room >= ballastMargin*size {
+		b.wanted = size
 	}
-	if b.bytes = size; err != nil || b.exists || size == 0 {
+	size = max(min(b.wanted, min(room, mostBallast)+b.bytes), 0)
+	if max(size-b.bytes, b.bytes-size) <= size/4 || size < b.bytes && size < b.wanted { // others' files never shrink it
+		return nil
+	}
+	if err := k.dropBallast(); err != nil || size == 0 {
 		return err
 	}
-	b.exists = true
+	b.bytes = size
 	if err := wal.Occupy(k.opts.FS, k.path(ballastName), size); !wal.NoSpace(err) {
 		return err
 	}
-	return nil // it has what was left
+	return k.dropBallast() // the next save tries again
 }

@@ -152,7 +152,8 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	a.write(w)
-	route.measure.Answered(a.status, time.Since(begun), q != nil && q.query.Has("index"))
+	blocks := q != nil && (q.query.Has("index") || q.query.Has("hash"))
+	route.measure.Answered(a.status, time.Since(begun), blocks)
 }
 
 // serve identifies the caller, then reads the body and calls the route's handler. It records the request in the audit

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/net/netutil"
+
 	"paxos/internal/base/budget"
 	"paxos/internal/base/network"
 	"paxos/internal/base/sleep"
@@ -61,8 +63,12 @@ func (o Options) awaitOwnNames(ctx context.Context, s *config.Settings) error {
 	return nil
 }
 
-// limitsEvery is how often a process looks for new limits.
-const limitsEvery = 5 * time.Second
+const (
+	// limitsEvery is how often a process looks for new limits.
+	limitsEvery = 5 * time.Second
+	// probeConnections bounds those of --metrics-listen, which are outside the budget.
+	probeConnections = 32
+)
 
 // besideNodes starts what a process does once for all its nodes: it follows its limits, and serves --metrics-listen.
 func (o Options) besideNodes(s *config.Settings, probes routes.Probes) (stop func(), _ error) {
@@ -77,7 +83,7 @@ func (o Options) besideNodes(s *config.Settings, probes routes.Probes) (stop fun
 		server := probes.NewServer()
 		context.AfterFunc(ctx, func() { _ = server.Close() })
 		running.Go(func() {
-			if err := server.Serve(l); err != http.ErrServerClosed {
+			if err := server.Serve(netutil.LimitListener(l, probeConnections)); err != http.ErrServerClosed {
 				o.Log.WithError(err).Warn("--metrics-listen no longer answers")
 			}
 		})

@@ -173,7 +173,7 @@ func (s *Server) getReadyz(c *gin.Context) error {
 }
 
 func (s *Server) checkReadyz(ctx context.Context) error {
-	return cmp.Or(s.CheckReady(ctx), s.CheckRoom(ctx), s.checkConnections())
+	return cmp.Or(s.CheckReady(ctx), s.CheckRoom(ctx))
 }
 
 // checkConnections returns an error if the node is a client service that refuses the requests of new connections.

@@ -74,13 +74,13 @@ func (h HostHealth) checkReadyz(r *http.Request) error {
 		return err
 	}
 	for _, n := range h.Nodes() {
-		if n.Server == nil {
+		if n.Server == nil || lenient { // a pod that left its Service would get no more renewals
 			continue
 		}
 		if err := n.Server.checkConnections(); err != nil {
 			return err
 		}
-		if !lenient && !n.Server.isMember() {
+		if !n.Server.isMember() {
 			return httpbase.NewProblem("unavailable", http.StatusServiceUnavailable,
 				fmt.Sprintf("%s is not a member, so this machine cannot stand in for another", n.ID),
 				"paxosctl member list shows the members, and paxosctl member add adds this machine")
@@ -193,7 +193,7 @@ func (p Probes) NewServer() *http.Server {
 		}
 	})
 	return &http.Server{Handler: mux, ReadTimeout: probeTimeout, WriteTimeout: probeTimeout,
-		IdleTimeout: 2 * time.Minute, MaxHeaderBytes: httpbase.FewBytes}
+		MaxHeaderBytes: httpbase.FewBytes}
 }
 
 var errStarting = httpbase.NewProblem("starting", http.StatusServiceUnavailable,

@@ -6,11 +6,13 @@ import (
 	"crypto/sha256"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
 
 	"paxos/internal/base/codec"
+	"paxos/internal/base/sleep"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/kv"
@@ -21,7 +23,9 @@ const (
 	disabledFor = time.Second
 	// renewBefore is how long before its token ends a login is made anew, so that no request outlives the token.
 	renewBefore = 2 * serve.MaxTimeout
-	mostLogins  = 10_000
+	// stallLimit is how long passwords wait while none is found right or wrong, because no learner answers.
+	stallLimit = 10 * time.Second
+	mostLogins = 10_000
 )
 
 type digest [sha256.Size]byte
@@ -35,6 +39,7 @@ type Cache struct {
 	// checking lets one password be checked at a time. So each wrong one is counted before the next is tried, and
 	// callers who bring the same right one find it remembered.
 	checking *semaphore.Weighted
+	verdicts atomic.Uint64 // checks that a learner has answered
 
 	mu       sync.RWMutex
 	known    map[digest]store.Login // also those that have ended: their passwords were right
@@ -124,8 +129,7 @@ func (c *Cache) limit(ctx context.Context, proof store.Credentials, check func()
 		return check()
 	}
 	if before, _ := c.Known(proof); before.User == "" { // a password that was right does not queue behind guesses
-		// The wait needs no limit: guesses soon use up their budget, and then leave the queue without a check.
-		if c.Refuses(proof) || c.checking.Acquire(ctx, 1) != nil {
+		if c.Refuses(proof) || !c.awaitTurn(ctx) {
 			return store.Login{}, store.TooManyPasswords()
 		}
 		defer c.checking.Release(1)
@@ -134,6 +138,9 @@ func (c *Cache) limit(ctx context.Context, proof store.Credentials, check func()
 		}
 	}
 	login, err := check()
+	if err == nil || store.IsUnauthenticated(err) {
+		c.verdicts.Add(1)
+	}
 	if store.IsUnauthenticated(err) {
 		c.Forget(proof)
 	}
@@ -141,6 +148,22 @@ func (c *Cache) limit(ctx context.Context, proof store.Credentials, check func()
 		c.limiter.countWrong(proof, c.digestOf(proof))
 	}
 	return login, err
+}
+
+// awaitTurn acquires c.checking, and reports whether it did. It waits for as long as the queue moves.
+func (c *Cache) awaitTurn(ctx context.Context) bool {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if c.checking.TryAcquire(1) {
+		return true
+	}
+	go func() {
+		defer cancel()
+		for seen := c.verdicts.Load(); sleep.For(ctx, stallLimit) && c.verdicts.Load() != seen; {
+			seen = c.verdicts.Load()
+		}
+	}()
+	return c.checking.Acquire(ctx, 1) == nil
 }
 
 func (c *Cache) remember(proof store.Credentials, login store.Login) {
