@@ -227,6 +227,7 @@ func TestDiskMachineOfAnotherClusterStopsItsReplica(t *testing.T) {
 		h, foreign := c.Hosts[0], c.disk(0)
 		propose(t, c.replica(0), "a")
 		h.Stop()
+		dir := h.CopyDisk()
 		h.Wipe()
 		clear(c.disks)
 		h.Start()
@@ -236,10 +237,15 @@ func TestDiskMachineOfAnotherClusterStopsItsReplica(t *testing.T) {
 		h.Start()
 		h.AwaitLog("more commands than the log")
 		c.Sleep(5 * time.Second)
+		hint := testutil.Hint("belong together: put back the ones that do")
 		if h.Running() {
-			wantErrorText(t, c.replica(0).ReadStale(t.Context(), func() { t.Error("it reads") }), "belong together")
+			wantErrorText(t, c.replica(0).ReadStale(t.Context(), func() { t.Error("it reads") }), hint)
+			h.Stop()
 		} else { // it has caught up within Open
-			wantErrorText(t, h.Wait(), "belong together")
+			wantErrorText(t, h.Wait(), hint)
 		}
+		h.PutBack(dir)
+		h.Start()
+		c.wantCount(t, 0, "a", 1)
 	})
 }

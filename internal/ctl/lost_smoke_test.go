@@ -4,6 +4,7 @@ package ctl
 
 import (
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -42,7 +43,8 @@ func TestHintsLeadFromLostAcceptorsToRecover(t *testing.T) {
 	for _, id := range acceptors {
 		testutil.Must(t, os.RemoveAll(m.nodeDirectory(id)))
 	}
-	m.wantWords(m.must(ExitUnavailable, "local", "up", "--detach", "--timeout", "10m"), "are blank", "paxosctl recover")
+	m.wantWords(m.must(ExitUnavailable, "local", "up", "--detach", "--timeout", "10m"), "are blank",
+		testutil.Hint("put their directories back; if the directories are lost for good"))
 	m.run(append([]string{"local", "start", "proposer1", "proposer2", "proposer3", "client1", "client2"},
 		acceptors...)...)
 	explained := m.must(ExitUnavailable, "explain")
@@ -57,6 +59,28 @@ func TestHintsLeadFromLostAcceptorsToRecover(t *testing.T) {
 	m.wantWords(m.must(ExitUnavailable, "explain"), "paxosctl recover")
 	m.must(ExitOK, "recover", "--accept-loss")
 	m.wantWords(m.must(ExitOK, "get", "only"), "copy")
+}
+
+func TestHintsOfALocalClusterThatDoesNotStart(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	m.up()
+	m.must(ExitOK, "put", "only", "copy")
+	c, err := m.cluster()
+	testutil.Must(t, err)
+	m.must(ExitOK, "local", "down")
+	client1, _ := c.Node("client1")
+	other, err := net.Listen("tcp", client1.Address)
+	testutil.Must(t, err)
+	m.wantWords(m.run("local", "up", "--detach"), testutil.Hint("stop that process, or choose other ports"))
+	testutil.Must(t, other.Close())
+
+	saved := filepath.Join(m.dir, "data", "local.json")
+	testutil.Must(t, os.WriteFile(saved, []byte("{"), 0o600))
+	m.wantWords(m.run("local", "up", "--detach"), testutil.Hint("remove it to use the defaults"))
+	testutil.Must(t, os.Remove(saved))
+	m.up()
+	m.until(ExitOK, "get", "only")
 }
 
 func readyz(t *testing.T, c *local.Cluster, id paxos.NodeID) string {

@@ -46,24 +46,29 @@ func drive(t *testing.T, o testcluster.Options, test func(*testing.T, *driver)) 
 		t.Parallel()
 	}
 	testcluster.Run(t, o, func(t *testing.T, cluster *testcluster.Cluster) {
-		c := &driver{API: harness.NewAPI(t, nil, nil), t: t, cluster: cluster}
-		c.Simulated = true
-		c.adoptHosts()
-		operator := cluster.HTTP.Transport.(*http.Transport).Clone()
-		operator.DisableKeepAlives, operator.MaxIdleConnsPerHost = false, 64
-		c.Connect(operator, func() []client.Option {
-			user := operator.Clone()
-			if o.TLS {
-				user.TLSClientConfig = cluster.Authority.Client()
-			}
-			return []client.Option{client.WithHTTPClient(&http.Client{Transport: user}),
-				client.WithAuthorization(c.Authorization)}
-		})
+		c := newDriver(t, cluster)
 		if o.TLS {
 			c.EnableUsers(cluster.Client(), "")
 		}
 		test(t, c)
 	})
+}
+
+func newDriver(t *testing.T, cluster *testcluster.Cluster) *driver {
+	c := &driver{API: harness.NewAPI(t, nil, nil), t: t, cluster: cluster}
+	c.Simulated = true
+	c.adoptHosts()
+	operator := cluster.HTTP.Transport.(*http.Transport).Clone()
+	operator.DisableKeepAlives, operator.MaxIdleConnsPerHost = false, 64
+	c.Connect(operator, func() []client.Option {
+		user := operator.Clone()
+		if cluster.Authority != nil {
+			user.TLSClientConfig = cluster.Authority.Client()
+		}
+		return []client.Option{client.WithHTTPClient(&http.Client{Transport: user}),
+			client.WithAuthorization(c.Authorization)}
+	})
+	return c
 }
 
 // adoptHosts tells the API the cluster's nodes, and slows their disks.

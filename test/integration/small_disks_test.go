@@ -16,6 +16,7 @@ import (
 	"paxos/internal/cluster/local"
 	"paxos/paxos"
 	"paxos/test/support/harness"
+	"paxos/test/support/testutil"
 )
 
 // onSmallDisks moves the directory of each acceptor and learner to a file system of its own. Mounting needs root.
@@ -65,12 +66,25 @@ func TestDiskWithoutInodesSaysSo(t *testing.T) {
 	t.Parallel()
 	c := bootAs(t, local.Options{Args: []string{"--segment-bytes=1048576", "--allow-unsafe-filesystem"}})
 	c.onSmallDisks("size=400m,nr_inodes=30")
+	written := harness.Written{}
+	c.PutNew(written, 5)
 	for n := 0; os.WriteFile(filepath.Join(c.DataDir("acceptor1"), fmt.Sprint("other", n)), nil, 0o600) == nil; n++ {
 	}
 	c.Within(10*time.Second, "acceptor1 names the cause", func() bool {
 		c.Call(http.MethodPut, "client1", "/kv/a", strings.Repeat("v", 200_000))
 		var h client.Health
-		return c.Get("acceptor1", "/health", &h) && h.Disk != nil && strings.Contains(h.Disk.Why, "no inodes left")
+		return c.Get("acceptor1", "/health", &h) && h.Disk != nil &&
+			strings.Contains(h.Disk.Why, testutil.Hint("remove other programs' files"))
 	})
+	others, err := filepath.Glob(filepath.Join(c.DataDir("acceptor1"), "other*"))
+	c.must(err)
+	for _, name := range others {
+		c.must(os.Remove(name))
+	}
+	c.Within(10*time.Second, "acceptor1 has room", func() bool {
+		var h client.Health
+		return c.Get("acceptor1", "/health", &h) && h.Disk != nil && !h.Disk.Full
+	})
+	c.CheckWritten(written)
 	c.CheckAlive()
 }

@@ -52,7 +52,8 @@ func raiseVersion(t *testing.T, old, now Programs) {
 	put("before")
 	m.await("learner1", "client1 is missed", func(paxos.NodeID) string {
 		_, err := c.RaiseVersion(t.Context(), learner.Address)
-		if !errors.Is(err, client.ErrConflict) || !strings.Contains(err.Error(), "[client1]") {
+		if !errors.Is(err, client.ErrConflict) || !strings.Contains(err.Error(), "[client1]") ||
+			!strings.Contains(err.Error(), testutil.Hint("upgrade them first")) {
 			return errorText(err)
 		}
 		return ""

@@ -15,6 +15,7 @@ import (
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
+	"paxos/internal/ctl/plans"
 	"paxos/internal/disk/etcddb"
 	"paxos/internal/disk/scratch"
 	"paxos/internal/disk/snapshot"
@@ -109,7 +110,7 @@ func (r *restoreCmd) refuseMisfits(nodes []diagnose.NodeStatus) error {
 	var limits []client.Limits
 	for _, n := range nodes {
 		if n.Health != nil && n.Health.Limits == nil {
-			return tooOld(n.ID)
+			return plans.TooOld(n.ID)
 		} else if n.Health != nil {
 			limits = append(limits, *n.Health.Limits)
 		}

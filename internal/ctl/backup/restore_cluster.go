@@ -135,7 +135,7 @@ func (r *restoreCmd) refuseOlder(ctx context.Context, p *cli.Cluster, plan plans
 		cancel()
 		switch {
 		case lacksEndpoint(err):
-			return tooOld(n.ID)
+			return plans.TooOld(n.ID)
 		case err != nil && !errors.Is(err, client.ErrConflict):
 			return err
 		}
@@ -147,11 +147,6 @@ func lacksEndpoint(err error) bool {
 	var refused *client.Problem
 	return errors.As(err, &refused) &&
 		(refused.Status == http.StatusNotFound || refused.Status == http.StatusMethodNotAllowed)
-}
-
-func tooOld(id paxos.NodeID) error {
-	return exit.Errorf(exit.Conflict, "no cluster was made; start all nodes with this release, and repeat the command",
-		"%s runs a release that cannot restore", id)
 }
 
 // installState installs the state on the plan's learners concurrently. Those that fail fetch it from the others later.
@@ -192,7 +187,7 @@ func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plan
 			r.Note("%s has the state", a.id)
 			continue
 		case lacksEndpoint(a.err):
-			a.err = tooOld(a.id)
+			a.err = plans.TooOld(a.id)
 		}
 		r.Note("%s did not take the state: %s", a.id, cli.Sentence(a.err))
 		last = a.err

@@ -94,7 +94,9 @@ func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest, wanted Revisio
 		case n.Role == paxos.LearnerRole:
 			plan.Learners = append(plan.Learners, n)
 		case n.Role == paxos.AcceptorRole && len(plan.Config.Acceptors) == 0:
-			plan.Config.Acceptors = n.Health.Acceptors
+			if plan.Config.Acceptors = n.Health.Acceptors; len(plan.Config.Acceptors) == 0 {
+				return plan, TooOld(n.ID)
+			}
 		}
 		if n.Role == paxos.LearnerRole {
 			known = append(known, n.ID)
@@ -138,6 +140,12 @@ func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest, wanted Revisio
 	}
 	plan.Revisions, _ = revisionsOf(plan.Cluster, backup)
 	return plan, nil
+}
+
+// TooOld returns the error for a node whose release cannot restore.
+func TooOld(id paxos.NodeID) error {
+	return exit.Errorf(exit.Conflict, "no cluster was made; start all nodes with this release, and repeat the command",
+		"%s runs a release that cannot restore", id)
 }
 
 // find looks for an existing cluster, and for an unfinished restore.

@@ -196,8 +196,8 @@ func (r *running) refuseOldCluster(ctx context.Context) error {
 			since = time.Now()
 		case time.Since(since) >= oldClusterGrace:
 			return fmt.Errorf("the cluster has version %d, and a machine can join only from version %d on: upgrade "+
-				"all nodes, run paxosctl version --raise, and start this machine again", hub.Version(),
-				paxos.MachinesVersion)
+				"all nodes, repeat paxosctl version --raise until it shows that or a higher version, and start this "+
+				"machine again", hub.Version(), paxos.MachinesVersion)
 		}
 		return nil
 	})

@@ -177,16 +177,12 @@ func (e Environment) whyFull(m diskEnd, d *api.Disk, journal int64, truncate boo
 		what = fmt.Sprintf("the file system at %s, which holds %s, "+
 			"has %d of %d bytes free", e.Disk.MountOf(d.Path), d.Path, d.Free, d.Size)
 	}
-	switch {
-	case truncate:
-		return what + "; the log is truncated automatically, within seconds, when enough learners have newer " +
-			"snapshots: check that learners run and have room, " +
-			"and delete keys and compact if their snapshots are too large"
-	case m.files:
+	if m.files && !truncate {
 		return fmt.Sprintf("%s, and the journal uses %d bytes: remove other files, "+
 			"or give the acceptor a larger disk; deleting keys does not help", what, journal)
 	}
-	return what + ": raise the limit"
+	return what + "; the log is truncated automatically, within seconds, when enough learners have newer snapshots: " +
+		"check that learners run and have room, and delete keys and compact if their snapshots are too large"
 }
 
 // watchSpace tells the acceptor whether its disk is full, as soon as that changes.

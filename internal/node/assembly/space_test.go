@@ -66,7 +66,6 @@ func TestAFullDiskIsNamedWithTheWayOut(t *testing.T) {
 		{true, true, "delete keys", "--disk-limit"},
 		{true, false, "deleting keys does not help", "learners"},
 		{false, true, "check that learners run", "file system"},
-		{false, false, "raise the limit", "delete"},
 	} {
 		why := OS().whyFull(diskEnd{files: c.files}, d, 7, c.truncate)
 		if !strings.Contains(why, c.says) || strings.Contains(why, c.not) || !strings.Contains(why, d.Path) {

@@ -41,6 +41,9 @@ func (h *Host) FillDisk(size, free int64) {
 	h.limits.others.Store(size - free - h.Disk.Used())
 }
 
+// RemoveOtherFiles removes the files of FillDisk.
+func (h *Host) RemoveOtherFiles() { h.limits.others.Store(0) }
+
 // SetVolume sets wal.Space.Volume.
 func (h *Host) SetVolume(name string) { h.limits.volume.Store(&name) }
 

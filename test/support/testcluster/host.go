@@ -1,6 +1,7 @@
 package testcluster
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"net/netip"
@@ -9,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"paxos/internal/base/budget"
 	"paxos/internal/base/network"
 	"paxos/internal/disk/wal/memfs"
 	"paxos/internal/service"
@@ -28,6 +30,8 @@ type Host struct {
 	IP   netip.Addr
 	// Flags, in the form --name=value, replace the cluster's flags of the same names.
 	Flags []string
+	// Limits are those of the process. Limits.Memory replaces Options.Memory.
+	Limits budget.Limits
 	// Disk is replaced by a copy at each Kill.
 	Disk *memfs.Disk
 
@@ -114,7 +118,8 @@ func (h *Host) Start() {
 	disk := &volume{Disk: h.Disk, limits: &h.limits, alive: l.alive}
 	env := service.Environment{Log: l, Systemd: l.notify}
 	env.Network, env.Disk = network.New(l.process), disk
-	env.Limits.Memory = c.options.Memory
+	env.Limits = h.Limits
+	env.Limits.Memory = cmp.Or(h.Limits.Memory, c.options.Memory)
 	run := h.program(env, l)
 	c.lives.Go(func() {
 		defer close(l.ended)

@@ -52,3 +52,6 @@ func Seed(t testing.TB) uint64 {
 	t.Logf("PAXOS_SEED=%d", n)
 	return n
 }
+
+// Hint returns a part of a hint that the calling test goes on to follow. Package test/style looks for these calls.
+func Hint(part string) string { return part }
