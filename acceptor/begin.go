@@ -1,10 +1,6 @@
 package acceptor
 
-import (
-	"fmt"
-
-	"paxos/paxos"
-)
+import "paxos/paxos"
 
 // A restored cluster begins from a state that the learners already hold (docs/design/protocol.md, Initialisation).
 // Such a cluster is formed with the message Begin, instead of Init and Form. Each acceptor writes a floor: the first
@@ -14,14 +10,11 @@ import (
 // acceptor marks the record, by listing its own disk in Stores. An acceptor that finds a marked record but no floor
 // waits for another Begin.
 
-// maxBegin limits the first slot and log time. It is far above any real value, and far below overflow.
-const maxBegin = 1 << 62
-
 // handleBegin handles a Begin from an operator, or from the first acceptor after it has formed.
 func (a *Acceptor) handleBegin(from paxos.NodeID, m paxos.Begin) {
-	why := a.whyInvalid(m)
+	why := a.formation.whyInvalid(m, &a.identity)
 	switch {
-	case from == a.first() && a.cfg.Node != a.first():
+	case from == a.formation.first() && !a.formation.isFirst():
 		if why == "" && !a.Silenced() {
 			a.formFrom(m)
 		}
@@ -31,21 +24,6 @@ func (a *Acceptor) handleBegin(from paxos.NodeID, m paxos.Begin) {
 	default:
 		a.initialise(from, m)
 	}
-}
-
-func (a *Acceptor) whyInvalid(m paxos.Begin) string {
-	switch {
-	case m.NewCluster.IsZero():
-		return "a restored cluster needs an id"
-	case m.NewConfig.Stamp() != a.cfg.Seeds.Stamp():
-		return fmt.Sprintf("the request names the acceptors %v, but the configuration says %v",
-			m.NewConfig.Acceptors, a.cfg.Seeds.Acceptors)
-	case m.First < 2 || m.First > maxBegin || m.Time > maxBegin:
-		return fmt.Sprintf("a log cannot begin at slot %d and log time %d", m.First, m.Time)
-	case a.identity.Standing == paxos.Forming && m.NewCluster != a.identity.Cluster:
-		return fmt.Sprintf("cluster %s is already being formed", a.identity.Cluster)
-	}
-	return ""
 }
 
 // formFrom writes a forming identity and then the floor. After a crash it writes only the missing part.
@@ -58,26 +36,11 @@ func (a *Acceptor) whyInvalid(m paxos.Begin) string {
 // time of the restore and a mark of the backup, so a repeated restore recognises the cluster that it began.
 func (a *Acceptor) formFrom(m paxos.Begin) {
 	if a.identity.Standing == paxos.Blank {
-		a.become(paxos.Identity{Standing: paxos.Forming, Cluster: m.NewCluster, Node: a.cfg.Node,
-			Store:  a.cfg.FreshStore,
-			Config: a.cfg.Seeds, Stores: []paxos.StoreOf{{Acceptor: a.cfg.Node, Store: a.cfg.FreshStore}}})
+		id := a.newIdentity(paxos.Forming, m.NewCluster)
+		id.Stores = []paxos.StoreOf{id.Disk()}
+		a.become(id)
 	}
-	if a.lacksFloor() {
-		a.truncate(m.First, m.Time)
-		a.chosen = a.floor
-		a.persistFloor()
+	if lacksFloor(&a.identity, &a.log) {
+		a.raiseFloor(m.First, m.Time)
 	}
-}
-
-// lacksFloor reports whether the disk is forming a restored cluster and has no floor yet.
-func (a *Acceptor) lacksFloor() bool {
-	return a.identity.Standing == paxos.Forming && len(a.identity.Stores) > 0 && a.floor == 1
-}
-
-// formRequest returns the message with which the first acceptor asks the others to form its cluster.
-func (a *Acceptor) formRequest() paxos.Message {
-	if len(a.identity.Stores) > 0 {
-		return paxos.Begin{NewCluster: a.identity.Cluster, NewConfig: a.identity.Config, First: a.floor, Time: a.time}
-	}
-	return paxos.Form{NewCluster: a.identity.Cluster, NewConfig: a.identity.Config}
 }

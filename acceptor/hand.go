@@ -1,102 +1,79 @@
 package acceptor
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 
+	"paxos/acceptor/internal/trial"
 	"paxos/paxos"
 )
 
-// An acceptor trusts a proposer to keep the rules of Paxos. It cannot trust a person who sends messages by hand, so
-// this file checks the proposer's rules for that person (docs/design/protocol.md, Messages by hand). One acceptor
-// cannot do that alone, because it may have missed a slot. It needs the testimony of a quorum (witness.go).
+// A person may send messages by hand. Package trial checks that they keep the proposer's rules, from what the acceptors
+// testify (witness.go). This file has the checks that one acceptor can make alone.
 
+// A ballot number by hand is at most handNumbers, or at most handLeap above the promise. So the acceptors' promises
+// stay within maxLeap of each other, and of a blank disk's.
 const (
-	// Nodes draw their starts and sessions from 64 random bits. The ids below handIDs are left to people.
-	handIDs = 1 << 32
-	// A ballot number by hand is at most handNumbers, or at most handLeap above the promise. So the acceptors'
-	// promises stay within maxLeap of each other, and of a blank disk's.
 	handNumbers = maxLeap / 2
 	handLeap    = 1 << 10
-	// handAhead is how far a slot may exceed the end of the log. Reads wait until a leader has filled the gap.
-	handAhead = 1 << 10
 )
 
-// Violation is the error for a message that breaks a rule.
-type Violation struct {
-	Rule   string // a short name, such as "value-rule"
-	Detail string // what is wrong with this message
-	Lesson string // the rule, its reason, and how to keep it
-}
-
-func (v *Violation) Error() string { return v.Detail }
+type (
+	// Violation is the error for a message that breaks a rule.
+	Violation = trial.Violation
+	// Trial judges one Accept from a person.
+	Trial = trial.Trial
+	// Question asks an acceptor what it has promised, and what it has accepted in some slots.
+	Question = trial.Question
+	// SlotDigest names a value for a slot.
+	SlotDigest = trial.SlotDigest
+	// Testimony answers a Question.
+	Testimony = trial.Testimony
+	// Cast is an acceptor's vote in a slot.
+	Cast = trial.Cast
+)
 
 // These are the names of the rules.
 const (
-	RuleOwnBallot  = "own-ballot"
-	RuleBallotSize = "ballot-size"
-	RuleMembers    = "settled-members"
-	RulePrepare    = "prepare-first"
-	RuleValue      = "value-rule"
-	RuleOneValue   = "one-value"
-	RuleSlot       = "open-slot"
-	RuleWatermark  = "true-watermark"
-	RuleTime       = "log-time"
-	RuleOwnSession = "own-session"
-	RuleVote       = "true-vote"
-	RulePromise    = "keep-promise"
+	RuleOwnBallot  = trial.RuleOwnBallot
+	RuleBallotSize = trial.RuleBallotSize
+	RuleMembers    = trial.RuleMembers
+	RulePrepare    = trial.RulePrepare
+	RuleValue      = trial.RuleValue
+	RuleOneValue   = trial.RuleOneValue
+	RuleSlot       = trial.RuleSlot
+	RuleWatermark  = trial.RuleWatermark
+	RuleTime       = trial.RuleTime
+	RuleOwnSession = trial.RuleOwnSession
+	RuleVote       = trial.RuleVote
+	RulePromise    = trial.RulePromise
 )
 
-var lessons = map[string]string{
-	RulePromise: "an acceptor that has promised a ballot refuses all lower ones, so that what it reported stays " +
-		"true (Paxos Made Simple, section 2.2, P1a). Begin again with a higher ballot. If a node has overtaken " +
-		"you, POST /hold to all proposers first",
-	RuleOwnBallot: "no two proposers may share a ballot, or it could propose two values for a slot. Nodes draw " +
-		`a random "start"; choose one that begins with eight zeros, such as "0000000000000001"`,
-	RuleBallotSize: "a promise lasts for ever, and later leaders need higher ballots. Choose a number just above " +
-		`the "promise" that POST /survey shows`,
-	RuleMembers: "a leader begins each configuration, by running phase 1 at the old and the new acceptors. " +
-		"Wait until GET /members at a learner shows the change complete",
-	RulePrepare: "phase 2 follows phase 1: only the promises of a quorum show what may have been chosen " +
-		"(Paxos Made Simple, section 2.2). POST /prepare with one ballot to a majority of the acceptors, and take " +
-		"a higher ballot if another proposer has overtaken it",
-	RuleValue: "of the values that a quorum's promises report for a slot, propose the one with the highest ballot, " +
-		`because it may have been chosen (Paxos Made Simple, section 2.2, P2c). Copy it from the "entries" of the ` +
-		"promises, or take a slot for which they report nothing",
-	RuleOneValue: "a ballot proposes one value for a slot, to all acceptors, or the next leader could not tell " +
-		"which was chosen. Send the same value, take another slot, or prepare a higher ballot",
-	RuleSlot: "learners apply slots in order, and never change an applied one. Take the slot after the highest " +
-		"that GET /highest shows at a quorum",
-	RuleWatermark: `"chosen" states that all slots below it are chosen, and the next leader skips them. Omit it`,
-	RuleTime: `only a leader advances the log time, because leases expire by it. Omit "time", or copy it from ` +
-		"a promise",
-	RuleOwnSession: "a command's session and sequence name it, and a second command of that name is taken for a " +
-		`copy. Client services draw a random "session"; choose one like "0000000000000001", with eight zeros`,
-	RuleVote: "a value is chosen when a quorum of acceptors has accepted it, so only an acceptor can report its " +
-		"vote (Paxos Made Simple, section 2.3). POST /accept to the acceptors, and they tell the learners",
-}
+// NewTrial returns the trial of m, whose ballot belongs to the configuration voters.
+func NewTrial(m paxos.Accept, voters *paxos.Configuration) *Trial { return trial.New(m, voters) }
 
-func violation(rule, format string, args ...any) error {
-	return &Violation{Rule: rule, Detail: fmt.Sprintf(format, args...), Lesson: lessons[rule]}
-}
+// QuestionOf returns the question whose answer confirms or refutes votes.
+func QuestionOf(votes []paxos.Vote) Question { return trial.QuestionOf(votes) }
+
+// CheckVotes returns a *Violation unless w, which answers QuestionOf(votes), confirms all votes.
+func CheckVotes(votes []paxos.Vote, w Testimony) error { return trial.CheckVotes(votes, w) }
 
 // Preemption returns the *Violation that explains a Nack with the reason paxos.Preempted.
 func Preemption(acceptor paxos.NodeID, m paxos.Nack) error {
-	return violation(RulePromise, "%s has promised ballot %v, which is above %v", acceptor, m.Promise, m.Ballot)
+	return trial.Violationf(RulePromise, "%s has promised ballot %v, which is above %v", acceptor, m.Promise, m.Ballot)
 }
 
 // CheckPrepare returns a *Violation if promising a ballot from a person could keep later leaders from being elected.
 // It returns nil for a ballot that the acceptor refuses by itself. A promise never endangers a chosen value.
 func (a *Acceptor) CheckPrepare(b paxos.Ballot) error {
-	if !a.canVote() || b.Less(a.promise) {
+	promise := a.voter.Promise
+	if !a.canVote() || b.Less(promise) {
 		return nil
 	}
-	if most := max(handNumbers, a.promise.Number+handLeap); b.Number > most && b.Number-a.promise.Number <= maxLeap {
-		return violation(RuleBallotSize, "ballot number %d is above %d", b.Number, most)
+	if most := max(handNumbers, promise.Number+handLeap); b.Number > most && b.Number-promise.Number <= maxLeap {
+		return trial.Violationf(RuleBallotSize, "ballot number %d is above %d", b.Number, most)
 	}
 	if c := a.known.Configuration.Of(b.Config); c != nil && c.Since == 0 {
-		return violation(RuleMembers, "configuration %d has not begun", c.Number)
+		return trial.Violationf(RuleMembers, "configuration %d has not begun", c.Number)
 	}
 	return nil
 }
@@ -104,219 +81,11 @@ func (a *Acceptor) CheckPrepare(b paxos.Ballot) error {
 // Refusal returns the Nack with which the acceptor would refuse m's ballot or a truncated slot, and whether it would.
 // It changes nothing. Call it between turns.
 func (a *Acceptor) Refusal(m paxos.Accept) (paxos.Nack, bool) {
-	if !a.rejectBallot("", m.Ballot) && !a.rejectUnlessVoter("", m.Ballot) {
-		i := slices.IndexFunc(m.Proposals, func(p paxos.Proposal) bool { return p.Slot < a.floor })
-		if i < 0 {
-			return paxos.Nack{}, false
-		}
-		a.nack("", m.Ballot, m.Proposals[i].Slot, paxos.BelowFloor)
+	if why := a.refuseAccept(m.Ballot); why != paxos.NoReason {
+		return a.newNack(m.Ballot, 0, why), true
 	}
-	return a.drain().Send[0].Message.(paxos.Nack), true
-}
-
-// Trial judges one Accept from a person. The caller asks the voters Question, and calls Judge with the testimony that
-// it has so far. If Judge allows the Accept, the caller asks again with Question.Reserve set, and calls JudgeReserved.
-// Only if that allows it too may an acceptor see the Accept. A permission stays valid, however late that happens.
-type Trial struct {
-	Question Question
-	accept   paxos.Accept
-	voters   *paxos.Configuration
-}
-
-// NewTrial returns the trial of m, whose ballot belongs to the configuration voters.
-func NewTrial(m paxos.Accept, voters *paxos.Configuration) *Trial {
-	t := &Trial{Question: Question{Ballot: m.Ballot}, accept: m, voters: voters}
-	for _, p := range m.Proposals {
-		t.Question.Slots = append(t.Question.Slots, SlotDigest{p.Slot, p.Value.Digest()})
+	if i := slices.IndexFunc(m.Proposals, func(p paxos.Proposal) bool { return p.Slot < a.log.floor }); i >= 0 {
+		return a.newNack(m.Ballot, m.Proposals[i].Slot, paxos.BelowFloor), true
 	}
-	return t
-}
-
-// Judge returns a *Violation unless the testimony proves that a proposer could have sent the Accept.
-//
-// The proof has three parts:
-//   - No node uses the ballot: its start is below 2^32.
-//   - The value rule holds for some quorum that has promised the ballot. That quorum casts no more votes under lower
-//     ballots, so the verdict stays true.
-//   - The ballot proposes nothing else in the slot. Most disks must reserve the slot for this value, so at most one of
-//     two concurrent values passes. Reservations are in memory, so after a restart an acceptor reserves only under
-//     ballots above the promise that it had.
-func (t *Trial) Judge(heard []Testimony) error {
-	heard = t.ofVoters(heard)
-	digests := map[paxos.Slot]paxos.Digest{}
-	for i, p := range t.Question.Slots {
-		if other, twice := digests[p.Slot]; twice && other != p.Digest {
-			return violation(RuleOneValue, "the message has two values for slot %d", p.Slot)
-		}
-		digests[p.Slot] = p.Digest
-		if t.repeats(i, heard) {
-			continue
-		}
-		if err := t.judgeBallot(heard); err != nil {
-			return err
-		}
-		if err := t.judgeProposal(i, heard); err != nil {
-			return err
-		}
-	}
-	if end := logEnd(heard); t.accept.Chosen > end {
-		return violation(RuleWatermark, "slot %d is not chosen, but the chosen watermark is %d", end, t.accept.Chosen)
-	}
-	return nil
-}
-
-// JudgeReserved returns a *Violation unless a quorum has reserved the slots for the Accept's values. Any two such
-// quorums share an acceptor, so no other value passes under this ballot, at any acceptor or time.
-func (t *Trial) JudgeReserved(heard []Testimony) error {
-	heard = t.ofVoters(heard)
-	if count(heard, func(w Testimony) bool { return w.Reserved }) >= t.overHalf() {
-		return nil
-	}
-	for i, p := range t.Question.Slots {
-		if !t.repeats(i, heard) {
-			return violation(RuleOneValue, "ballot %v may have proposed another value for slot %d: fewer than %d "+
-				"acceptors can rule that out; one that has restarted since its promise cannot",
-				t.accept.Ballot, p.Slot, t.overHalf())
-		}
-	}
-	return nil
-}
-
-// overHalf is the size of a quorum for reservations. Two phase 1 quorums may be too small to intersect.
-func (t *Trial) overHalf() int { return len(t.voters.Disks)/2 + 1 }
-
-// ofVoters drops the testimony of disks that have no vote under the ballot, and counts each disk once.
-func (t *Trial) ofVoters(heard []Testimony) (voters []Testimony) {
-	for _, disk := range t.voters.Disks {
-		i := slices.IndexFunc(heard, func(w Testimony) bool {
-			return w.Disk == disk && len(w.Votes) == len(t.Question.Slots)
-		})
-		if i >= 0 {
-			voters = append(voters, heard[i])
-		}
-	}
-	return voters
-}
-
-// repeats reports whether an acceptor has accepted proposal i already. The network may duplicate any message.
-func (t *Trial) repeats(i int, heard []Testimony) bool {
-	same := Cast{t.accept.Ballot, t.Question.Slots[i].Digest}
-	return slices.ContainsFunc(heard, func(w Testimony) bool { return w.Votes[i] == same })
-}
-
-// judgeBallot checks that the ballot is the person's own, and has finished phase 1. An acceptor that has since
-// promised a higher ballot counts too, because it also refuses all lower ones.
-func (t *Trial) judgeBallot(heard []Testimony) error {
-	b, needed := t.accept.Ballot, max(int(t.voters.Read), t.overHalf())
-	if b.Start >= handIDs {
-		return violation(RuleOwnBallot, "ballot %v with start %v may belong to a node", b, b.Start)
-	}
-	exactly := count(heard, func(w Testimony) bool { return w.Promise == b })
-	if exactly == 0 || count(heard, func(w Testimony) bool { return !w.Promise.Less(b) }) < needed {
-		return violation(RulePrepare, "ballot %v needs the promises of %d acceptors, and has %d; %d of %d answer",
-			b, needed, exactly, len(heard), len(t.voters.Disks))
-	}
-	return nil
-}
-
-// judgeProposal checks proposal i. P2c allows its value if there is a quorum of promises in which either no acceptor
-// has voted, or the vote with the highest ballot is for that value. Any quorum will do, as it would for a proposer.
-func (t *Trial) judgeProposal(i int, heard []Testimony) error {
-	b, slot, digest := t.accept.Ballot, t.Question.Slots[i].Slot, t.Question.Slots[i].Digest
-	if !t.voters.BegunBy(slot) {
-		return violation(RuleSlot, "slot %d precedes configuration %d", slot, t.voters.Number)
-	}
-	var adopted paxos.Ballot // the highest ballot below b under which the value was accepted
-	for _, w := range heard {
-		switch vote := w.Votes[i]; {
-		case slot < w.Floor:
-			return violation(RuleSlot, "slot %d is chosen, and %s has truncated it", slot, w.Disk.Acceptor)
-		case vote.Ballot == b:
-			return violation(RuleOneValue, "%s has accepted another value for slot %d under ballot %v",
-				w.Disk.Acceptor, slot, b)
-		case vote.Digest == digest && vote.Ballot.Less(b) && adopted.Less(vote.Ballot):
-			adopted = vote.Ballot
-		}
-	}
-	agreeing, objector := 0, Testimony{}
-	for _, w := range heard {
-		switch {
-		case w.Promise.Less(b):
-		case !adopted.Less(w.Votes[i].Ballot):
-			agreeing++
-		case objector.Votes == nil || objector.Votes[i].Ballot.Less(w.Votes[i].Ballot):
-			objector = w
-		}
-	}
-	switch {
-	case agreeing < int(t.voters.Read) && b.Less(objector.Votes[i].Ballot):
-		return violation(RulePrepare, "ballot %v has overtaken ballot %v in slot %d at %s",
-			objector.Votes[i].Ballot, b, slot, objector.Disk.Acceptor)
-	case agreeing < int(t.voters.Read):
-		return violation(RuleValue, "%s has accepted another value for slot %d under ballot %v",
-			objector.Disk.Acceptor, slot, objector.Votes[i].Ballot)
-	case adopted.IsZero():
-		return t.judgeNewValue(t.accept.Proposals[i], heard)
-	}
-	return nil
-}
-
-// judgeNewValue checks a proposal whose value is the person's own choice.
-func (t *Trial) judgeNewValue(p paxos.Proposal, heard []Testimony) error {
-	if end := logEnd(heard); p.Slot > end+handAhead {
-		return violation(RuleSlot, "slot %d is more than %d above the first unused slot, %d", p.Slot, handAhead, end)
-	}
-	now := t.voters.Time
-	for _, w := range heard {
-		now = max(now, w.Time)
-	}
-	if p.Value.Time > now {
-		return violation(RuleTime, "the value for slot %d has time %d, and the log time is %d",
-			p.Slot, p.Value.Time, now)
-	}
-	if p.Value.Author != 0 {
-		return violation(RuleOwnSession, "the new value for slot %d has an author, which only a leader may set", p.Slot)
-	}
-	for _, c := range p.Value.Commands {
-		switch {
-		case c.Session == 0:
-			return violation(RuleOwnSession, "slot %d has a command without a session, which only a learner may "+
-				"propose first", p.Slot)
-		case c.Session >= handIDs:
-			return violation(RuleOwnSession, "session %v in slot %d may belong to a client service", c.Session, p.Slot)
-		}
-	}
-	return nil
-}
-
-// CheckVotes returns a *Violation unless w confirms all votes. w must answer QuestionOf(votes). An acceptor remembers
-// only its last vote in a slot, so a later vote for the same value confirms an earlier one.
-func CheckVotes(votes []paxos.Vote, w Testimony) error {
-	for i, v := range votes {
-		if i >= len(w.Votes) || v.Ballot.IsZero() || w.Votes[i].Ballot.Less(v.Ballot) ||
-			w.Votes[i].Digest != v.Digest ||
-			v.Value != nil && v.Value.Digest() != v.Digest {
-			return violation(RuleVote, "%s does not confirm the vote for slot %d under ballot %v",
-				cmp.Or(string(w.Disk.Acceptor), "the acceptor"), v.Slot, v.Ballot)
-		}
-	}
-	return nil
-}
-
-// logEnd returns the first slot above all that the witnesses have used.
-func logEnd(heard []Testimony) paxos.Slot {
-	end := paxos.Slot(1)
-	for _, w := range heard {
-		end = max(end, w.Highest+1, w.Floor)
-	}
-	return end
-}
-
-func count(heard []Testimony, match func(Testimony) bool) (n int) {
-	for _, w := range heard {
-		if match(w) {
-			n++
-		}
-	}
-	return n
+	return paxos.Nack{}, false
 }

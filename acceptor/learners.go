@@ -6,76 +6,67 @@ import (
 	"paxos/paxos"
 )
 
-// queueVote queues a vote for the learners. Every vote carries the digest, but only some acceptors attach the value.
-// The learner on this machine always gets the value: that costs no copy, and saves it the wait for a third machine.
-func (a *Acceptor) queueVote(vote paxos.Vote, voters *paxos.Configuration) {
-	if a.neighbour != "" {
-		a.wholeVotes = append(a.wholeVotes, vote)
-	}
-	if !voters.Tells(a.cfg.Node, vote.Slot, a.isLarge(vote)) {
-		vote.Value = nil
-	}
-	a.votes = append(a.votes, vote)
+// unsentVotes holds a turn's votes for the learners. Every vote carries the digest, but only some acceptors attach the
+// value. The learner on this machine always gets the value: that costs no copy, and saves it the wait for a third
+// machine.
+type unsentVotes struct {
+	node, neighbour                    paxos.NodeID // neighbour is the learner on the same machine, or ""
+	pageBytes, largeBytes, besideBytes int          // as in Config
+
+	votes []paxos.Vote
+	whole []paxos.Vote // the same votes, each with its value, for neighbour
 }
 
-func (a *Acceptor) isLarge(v paxos.Vote) bool {
-	return a.cfg.LargeBytes > 0 && valueSize(&v) > a.cfg.LargeBytes
+func newUnsentVotes(cfg Config) unsentVotes {
+	return unsentVotes{node: cfg.Node, neighbour: cfg.Node.Neighbour(paxos.LearnerRole),
+		pageBytes: cfg.PageBytes, largeBytes: cfg.LargeBytes, besideBytes: cfg.BesideBytes}
+}
+
+// add queues votes whose ballot belongs to the configuration voters.
+func (u *unsentVotes) add(votes []paxos.Vote, voters *paxos.Configuration) {
+	if u.neighbour != "" {
+		u.whole = append(u.whole, votes...)
+	}
+	for _, vote := range votes {
+		if !voters.Tells(u.node, vote.Slot, u.isLarge(vote)) {
+			vote.Value = nil
+		}
+		u.votes = append(u.votes, vote)
+	}
+}
+
+func (u *unsentVotes) isLarge(v paxos.Vote) bool {
+	return u.largeBytes > 0 && valueSize(&v) > u.largeBytes
 }
 
 // isLargeBeside is isLarge for a learner that has an acceptor on its own machine.
-func (a *Acceptor) isLargeBeside(v paxos.Vote) bool {
-	return a.isLarge(v) || a.cfg.BesideBytes > 0 && valueSize(&v) > a.cfg.BesideBytes
+func (u *unsentVotes) isLargeBeside(v paxos.Vote) bool {
+	return u.isLarge(v) || u.besideBytes > 0 && valueSize(&v) > u.besideBytes
 }
 
-// withoutLarge returns a message for a learner that gets large values from the acceptor on its own machine.
-func (a *Acceptor) withoutLarge(m paxos.Learn) paxos.Learn {
-	if !slices.ContainsFunc(m.Votes, a.isLargeBeside) {
-		return m
+// withoutLarge returns the votes for a learner that gets large values from the acceptor on its own machine.
+func (u *unsentVotes) withoutLarge(votes []paxos.Vote) []paxos.Vote {
+	if !slices.ContainsFunc(votes, u.isLargeBeside) {
+		return votes
 	}
-	m.Votes = slices.Clone(m.Votes)
-	for i := range m.Votes {
-		if a.isLargeBeside(m.Votes[i]) {
-			m.Votes[i].Value = nil
+	votes = slices.Clone(votes)
+	for i := range votes {
+		if u.isLargeBeside(votes[i]) {
+			votes[i].Value = nil
 		}
 	}
-	return m
+	return votes
 }
 
-// sendVotes sends the queued votes to every learner, in Learn messages of up to PageBytes.
-func (a *Acceptor) sendVotes() {
-	if len(a.votes) == 0 {
-		return
-	}
-	learners := a.known.Configuration.ListedLearners()
-	for len(a.votes) > 0 {
-		m := a.takeLearn(&a.votes)
-		for _, learner := range learners {
-			switch {
-			case learner == a.neighbour:
-			case a.known.Configuration.HasVoterBeside(learner):
-				a.send(learner, a.withoutLarge(m))
-			default:
-				a.send(learner, m)
-			}
-		}
-		a.emit(paxos.Event{Kind: paxos.EventLearn, Slot: m.Votes[0].Slot, Count: len(m.Votes),
-			Ballot: m.Votes[0].Ballot})
-	}
-	for len(a.wholeVotes) > 0 && slices.Contains(learners, a.neighbour) {
-		a.send(a.neighbour, a.takeLearn(&a.wholeVotes))
-	}
-	a.votes, a.wholeVotes = nil, nil
-}
-
-// takeLearn removes the first page from a list of votes, and returns it as a message.
-func (a *Acceptor) takeLearn(list *[]paxos.Vote) paxos.Learn {
+// takePage removes the first page from a list of votes, and returns it.
+func (u *unsentVotes) takePage(list *[]paxos.Vote) []paxos.Vote {
 	votes, n, size := *list, 0, 0
-	for n < len(votes) && (n == 0 || size+valueSize(&votes[n]) <= a.cfg.PageBytes) {
+	for n < len(votes) && (n == 0 || size+valueSize(&votes[n]) <= u.pageBytes) {
 		size += valueSize(&votes[n])
 		n++
 	}
 	*list = votes[n:]
-	return paxos.Learn{Store: a.identity.Store, Life: a.life(), Votes: votes[:n:n]}
+	return votes[:n:n]
 }
 
 func valueSize(v *paxos.Vote) int {
@@ -83,6 +74,35 @@ func valueSize(v *paxos.Vote) int {
 		return 0
 	}
 	return v.Value.Size()
+}
+
+// sendVotes sends the turn's votes to every learner, in Learn messages of up to PageBytes.
+func (a *Acceptor) sendVotes() {
+	u, c := &a.unsent, a.known.Configuration
+	if len(u.votes) == 0 {
+		return
+	}
+	send := func(to paxos.NodeID, votes []paxos.Vote) {
+		a.send(to, paxos.Learn{Store: a.identity.Store, Life: a.life(), Votes: votes})
+	}
+	learners := c.ListedLearners()
+	for len(u.votes) > 0 {
+		page := u.takePage(&u.votes)
+		for _, learner := range learners {
+			switch {
+			case learner == u.neighbour:
+			case c.HasVoterBeside(learner):
+				send(learner, u.withoutLarge(page))
+			default:
+				send(learner, page)
+			}
+		}
+		a.emit(paxos.Event{Kind: paxos.EventLearn, Slot: page[0].Slot, Count: len(page), Ballot: page[0].Ballot})
+	}
+	for len(u.whole) > 0 && slices.Contains(learners, u.neighbour) {
+		send(u.neighbour, u.takePage(&u.whole))
+	}
+	u.votes, u.whole = nil, nil
 }
 
 // handleHighest answers a quorum read with the highest accepted slot (Paxos Quorum Reads, section 3).
@@ -93,12 +113,13 @@ func (a *Acceptor) handleHighest(from paxos.NodeID, m paxos.Highest) {
 		return
 	}
 	reply := paxos.HighestIs{Question: m.Question, Store: a.identity.Store, Life: a.life(),
-		Slot: max(a.highest, a.floor-1), Bound: a.promise.Config}
+		Slot: max(a.log.highest, a.log.floor-1), Bound: a.voter.Promise.Config}
 	if !from.IsLocal() {
 		if m.Keep && a.known.Configuration.ListsLearner(from) {
-			a.keepHistory(m.History)
+			a.persist(a.history.keep(m.History, &a.log))
 		}
-		reply.History, reply.Contradicts = a.history.For(m.History.End()), a.contradicts(m.History)
+		reply.History = a.history.kept.For(m.History.End())
+		reply.Contradicts = a.history.contradicts(m.History, &a.log)
 	}
 	a.send(from, reply)
 }
@@ -110,27 +131,7 @@ func (a *Acceptor) handleCatchUp(from paxos.NodeID, m paxos.CatchUp) {
 		a.nack(from, paxos.Ballot{}, 0, paxos.NotMember)
 		return
 	}
-	if m.Digests {
-		a.send(from, a.digests(m.First))
-		return
-	}
-	entries, next, more := a.page(m.First)
-	votes := make([]paxos.Vote, len(entries))
-	for i, e := range entries {
-		votes[i] = paxos.Vote{Slot: e.Slot, Ballot: e.Ballot, Digest: a.accepted[e.Slot].digest, Value: &entries[i].Value}
-	}
-	a.send(from, paxos.Voted{Store: a.identity.Store, Life: a.life(), First: m.First, Next: next, More: more, Floor: a.floor, Votes: votes})
-}
-
-// digests returns a page of votes without values. It does not read the journal.
-func (a *Acceptor) digests(first paxos.Slot) paxos.Voted {
-	i, _ := slices.BinarySearch(a.slots, first)
-	end := min(i+pageSlots, len(a.slots))
-	m := paxos.Voted{Store: a.identity.Store, Life: a.life(), First: first, Next: max(first, a.floor),
-		More: end < len(a.slots), Floor: a.floor, Votes: make([]paxos.Vote, 0, end-i)}
-	for _, slot := range a.slots[i:end] {
-		v := a.accepted[slot]
-		m.Votes, m.Next = append(m.Votes, paxos.Vote{Slot: slot, Ballot: v.ballot, Digest: v.digest}), slot+1
-	}
-	return m
+	reply := a.log.page(m.First, !m.Digests)
+	reply.Store, reply.Life = a.identity.Store, a.life()
+	a.send(from, reply)
 }

@@ -20,8 +20,10 @@ const (
 	learnerTimeout = 3
 )
 
-// search is the state of an acceptor that has no usable disk and is looking for its cluster.
+// search looks for the cluster of an acceptor that has no usable disk.
 type search struct {
+	tellTicks int // as in Config
+
 	found         []paxos.NodeID       // discovered acceptors
 	learners      map[paxos.NodeID]int // discovered learners, with the tick until which Init waits for each
 	cluster       paxos.ClusterID      // the cluster last heard of
@@ -30,43 +32,53 @@ type search struct {
 	answeredSince int                  // the tick since which enough disks have answered every survey, or 0
 }
 
-// peers returns the other acceptors of the configuration, or of the seeds if there is no configuration.
-func (a *Acceptor) peers() []paxos.NodeID {
-	if !a.known.Done() {
-		return a.otherSeeds()
-	}
-	return a.withoutSelf(a.known.Configuration.Acceptors())
-}
-
-func (a *Acceptor) handleDirectory(d paxos.Directory) {
-	s, before := &a.search, a.search.learners
+func (s *search) hearDirectory(d paxos.Directory, now int) {
+	before := s.learners
 	s.found, s.learners = d.Acceptors, map[paxos.NodeID]int{}
 	for _, id := range d.Learners {
 		until, known := before[id]
 		if !known {
-			until = a.tick + learnerTimeout*a.cfg.TellTicks
+			until = now + learnerTimeout*s.tellTicks
 		}
 		s.learners[id] = until
 	}
 }
 
-// noteLearner ends Init's wait for id, if id is a discovered learner.
-func (a *Acceptor) noteLearner(id paxos.NodeID) {
-	if a.tick < a.search.learners[id] {
-		if a.search.learners[id] = 0; a.identity.Standing == paxos.Blank {
-			a.advanceInit()
-		}
+// hearLearner ends Init's wait for a discovered learner, and reports whether there was such a wait.
+func (s *search) hearLearner(id paxos.NodeID, now int) bool {
+	if now >= s.learners[id] {
+		return false
+	}
+	s.learners[id] = 0
+	return true
+}
+
+// unheardLearners returns the learners for which Init is still waiting.
+func (s *search) unheardLearners(now int) []paxos.NodeID {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.learners)), func(id paxos.NodeID) bool {
+		return now >= s.learners[id]
+	})
+}
+
+func (s *search) hearCluster(cluster paxos.ClusterID, now int) {
+	s.cluster, s.until = cluster, now+clusterMemory*max(1, s.tellTicks)
+}
+
+// judgePoll notes whether the last survey showed that the cluster works without this disk. own may be zero.
+func (s *search) judgePoll(own paxos.ClusterID, now int) {
+	if !s.poll.Done() || !s.poll.Configuration.Complete() || !own.IsZero() && own != s.poll.Cluster {
+		s.answeredSince = 0
+	} else if s.answeredSince == 0 {
+		s.answeredSince = now
 	}
 }
 
-// unheardLearners returns the learners for which a blank disk is still waiting.
-func (a *Acceptor) unheardLearners() (ids []paxos.NodeID) {
-	for _, id := range slices.Sorted(maps.Keys(a.search.learners)) {
-		if a.identity.Standing == paxos.Blank && a.tick < a.search.learners[id] {
-			ids = append(ids, id)
-		}
+// peers returns the other acceptors of the configuration, or of the seeds if there is no configuration.
+func (a *Acceptor) peers() []paxos.NodeID {
+	if !a.known.Done() {
+		return a.formation.otherSeeds()
 	}
-	return ids
+	return without(a.known.Configuration.Acceptors(), a.cfg.Node)
 }
 
 // nonSeeds returns the acceptors that a blank disk has discovered and that are not seeds.
@@ -75,7 +87,7 @@ func (a *Acceptor) nonSeeds() []paxos.NodeID {
 	if a.identity.Standing != paxos.Blank {
 		return nil
 	}
-	return slices.DeleteFunc(a.withoutSelf(a.search.found), a.cfg.Seeds.IsAcceptor)
+	return slices.DeleteFunc(without(a.search.found, a.cfg.Node), a.cfg.Seeds.IsAcceptor)
 }
 
 // handleConfigured persists c if it is a newer configuration of this disk's cluster, and updates the disk's standing.
@@ -92,20 +104,20 @@ func (a *Acceptor) handleConfigured(cluster paxos.ClusterID, c *paxos.Configurat
 		return
 	case a.mute != "" && (a.cfg.Mute != "" || a.mute != whyOtherSeeds(a.cfg, id)):
 		return
-	case c.At <= a.known.At() || a.init.conflict != "" && id.Standing == paxos.Member:
+	case c.At <= a.known.At() || a.formation.conflict != "" && id.Standing == paxos.Member:
 		return
 	}
 	switch listed := c.Lists(id.Disk()); {
 	case id.Standing == paxos.Left:
 	case listed && id.Standing != paxos.Member:
-		id.Standing, a.silentTicks = paxos.Member, 0 // leaders did not contact this disk until now
+		id.Standing, a.leader.silentTicks = paxos.Member, 0 // leaders did not contact this disk until now
 	case !listed && id.Standing != paxos.Waiting:
 		id.Standing = paxos.Left
 	}
 	id.Configuration, id.Stores = c, nil
 	a.mute = ""
 	a.become(id)
-	clear(a.snapshots) // the learners may have changed, and will report again
+	a.truncation.forgetReports()
 	a.emit(paxos.Event{Kind: paxos.EventConfigured, Slot: c.At, Count: int(c.Number)})
 }
 
@@ -119,7 +131,7 @@ func (a *Acceptor) leave() {
 
 func (a *Acceptor) noteCluster(cluster paxos.ClusterID) {
 	first := !a.foundCluster()
-	a.search.cluster, a.search.until = cluster, a.tick+clusterMemory*max(1, a.cfg.TellTicks)
+	a.search.hearCluster(cluster, a.tick)
 	if first && a.mute == "" {
 		a.answerInit(paxos.Initialised{Progress: paxos.InitRefused, Why: a.Why()})
 		a.surveyOthers()
@@ -142,22 +154,15 @@ func (a *Acceptor) tickSearch() {
 	if a.tick%max(1, a.cfg.TellTicks) != 0 || !a.mayHeal() && (a.mute != "" || !a.foundCluster()) {
 		return
 	}
-	if s := &a.search; a.mayHeal() {
-		switch {
-		case !a.othersSuffice():
-			s.answeredSince = 0
-		case s.answeredSince == 0:
-			s.answeredSince = a.tick
-		}
-	}
 	a.surveyOthers()
 	if a.mayHeal() {
+		a.search.judgePoll(a.identity.Cluster, a.tick)
 		a.search.poll = paxos.Adoption{}
 	}
 }
 
 func (a *Acceptor) surveyOthers() {
-	for _, id := range a.withoutSelf(a.search.poll.Candidates(a.cfg.Seeds, a.search.found)) {
+	for _, id := range without(a.search.poll.Candidates(a.cfg.Seeds, a.search.found), a.cfg.Node) {
 		a.send(id, paxos.Survey{})
 	}
 }
@@ -171,17 +176,10 @@ func (a *Acceptor) handleSurveyed(from paxos.NodeID, cluster paxos.ClusterID, m 
 	}
 	poll.Hear(a.cfg.Seeds, from, cluster, m)
 	if poll.Done() && a.mute == "" && a.identity.Standing == paxos.Blank {
-		a.become(paxos.Identity{Standing: paxos.Waiting, Cluster: poll.Cluster, Node: a.cfg.Node,
-			Store:  a.cfg.FreshStore,
-			Config: a.cfg.Seeds, Configuration: poll.Configuration})
+		id := a.newIdentity(paxos.Waiting, poll.Cluster)
+		id.Configuration = poll.Configuration
+		a.become(id)
 	}
-}
-
-// othersSuffice reports whether the last survey showed that the cluster works without this disk.
-func (a *Acceptor) othersSuffice() bool {
-	poll := &a.search.poll
-	return poll.Done() && poll.Configuration.Complete() &&
-		(a.identity.Cluster.IsZero() || a.identity.Cluster == poll.Cluster)
 }
 
 // MayBeginBlank reports whether the disk is damaged and the cluster has worked without it for HealTicks.

@@ -9,24 +9,25 @@ import (
 // Restore replays one journal record. Call it in the order in which the records were written.
 // It returns an error if no acceptor could have written that sequence.
 func (a *Acceptor) Restore(rec paxos.Record) error {
+	v := &a.voter
 	switch rec := rec.(type) {
 	case paxos.PromisedRecord:
-		if !a.promise.Less(rec.Ballot) {
-			return fmt.Errorf("promise %v follows promise %v", rec.Ballot, a.promise)
+		if !v.Promise.Less(rec.Ballot) {
+			return fmt.Errorf("promise %v follows promise %v", rec.Ballot, v.Promise)
 		}
-		a.promise = rec.Ballot
+		v.Promise = rec.Ballot
 	case paxos.AcceptedRecord:
-		if rec.Ballot.Less(a.promise) {
-			return fmt.Errorf("accepted under %v after promise %v", rec.Ballot, a.promise)
+		if rec.Ballot.Less(v.Promise) {
+			return fmt.Errorf("accepted under %v after promise %v", rec.Ballot, v.Promise)
 		}
-		a.promise = rec.Ballot
+		v.Promise = rec.Ballot
 		for _, p := range rec.Proposals {
-			a.put(p, rec.Ballot, p.Value.Digest())
+			a.log.Put(paxos.Vote{Slot: p.Slot, Ballot: rec.Ballot, Digest: p.Value.Digest(), Value: &p.Value})
 		}
-		a.raiseChosen(rec.Chosen)
-		a.noteProgress(rec.Ballot, rec.Chosen)
+		a.log.raiseChosen(rec.Chosen)
+		a.history.noteProgress(rec.Ballot, rec.Chosen)
 	case paxos.HistoryRecord:
-		a.history = rec.History
+		a.history.kept = rec.History
 	case paxos.FloorRecord:
 		if rec.Position == 0 {
 			rec.Position = a.position + 1
@@ -34,25 +35,30 @@ func (a *Acceptor) Restore(rec paxos.Record) error {
 		if rec.Position <= a.position {
 			return fmt.Errorf("floor %d has position %d but follows record %d", rec.Floor, rec.Position, a.position)
 		}
-		if rec.Promise.Less(a.promise) || rec.Floor <= a.floor {
-			return fmt.Errorf("floor %d with promise %v follows floor %d with promise %v", rec.Floor, rec.Promise, a.floor, a.promise)
+		if rec.Promise.Less(v.Promise) || rec.Floor <= a.log.floor {
+			return fmt.Errorf("floor %d with promise %v follows floor %d with promise %v",
+				rec.Floor, rec.Promise, a.log.floor, v.Promise)
 		}
-		a.promise = rec.Promise
-		a.truncate(rec.Floor, rec.Time)
+		v.Promise = rec.Promise
+		a.log.truncate(rec.Floor, rec.Time)
 		a.position = rec.Position - 1
 		if rec.History != nil {
-			a.history = *rec.History
+			a.history.kept = *rec.History
 		}
 	default:
 		return fmt.Errorf("a record of kind %d does not belong in an acceptor's journal", rec.RecordKind())
 	}
 	a.position++
 	a.began = a.position
-	a.evict()
+	a.log.evict()
 	return nil
 }
 
+// persist adds a record to the turn, unless it is nil. The node syncs it before it sends the turn's messages.
 func (a *Acceptor) persist(r paxos.Record) {
+	if r == nil {
+		return
+	}
 	if r.RecordKind() != paxos.IdentityKind {
 		a.position++
 	}

@@ -42,10 +42,16 @@ func (a *Acceptor) updateKnown() {
 	}
 }
 
+// newIdentity returns the first identity of a blank disk.
+func (a *Acceptor) newIdentity(standing paxos.Standing, cluster paxos.ClusterID) paxos.Identity {
+	return paxos.Identity{Standing: standing, Cluster: cluster, Node: a.cfg.Node, Store: a.cfg.FreshStore,
+		Config: a.cfg.Seeds}
+}
+
 // become changes the disk's identity. The change is durable before any message of this turn is sent.
 func (a *Acceptor) become(id paxos.Identity) {
 	a.identity = id
-	a.init.conflict = ""
+	a.formation.conflict = ""
 	a.updateKnown()
 	a.persist(paxos.IdentityRecord{Identity: id})
 	a.emit(paxos.Event{Kind: paxos.EventStanding})
@@ -53,7 +59,7 @@ func (a *Acceptor) become(id paxos.Identity) {
 
 // standing returns the standing that the acceptor reports to other nodes.
 func (a *Acceptor) standing() paxos.Standing {
-	if a.mute != "" || a.init.conflict != "" && a.identity.Standing == paxos.Member {
+	if a.mute != "" || a.formation.conflict != "" && a.identity.Standing == paxos.Member {
 		return paxos.Mute
 	}
 	return a.identity.Standing
@@ -67,8 +73,8 @@ func (a *Acceptor) Why() string {
 	case a.foundCluster():
 		return fmt.Sprintf("this disk is blank, and there is a cluster %s: the disk can join once a quorum of "+
 			"that cluster answers", a.search.cluster)
-	case a.init.conflict != "":
-		return a.init.conflict
+	case a.formation.conflict != "":
+		return a.formation.conflict
 	case a.identity.Standing == paxos.Left && a.known.Done() &&
 		paxos.StoreIn(a.known.Configuration.Disks, a.cfg.Node) == a.identity.Store:
 		return "this disk has left the cluster for a recovery: keep it until paxosctl recover is done"
@@ -81,7 +87,7 @@ func (a *Acceptor) Why() string {
 		return fmt.Sprintf("this disk is new, and waits to be added: run paxosctl member add %s", a.cfg.Node)
 	case a.identity.Standing == paxos.Blank:
 		return "the disk is blank: waiting for the cluster to be initialised (paxosctl init)"
-	case a.lacksFloor():
+	case lacksFloor(&a.identity, &a.log):
 		return "a crash interrupted the restore of this disk: run paxosctl restore again"
 	case a.identity.Standing == paxos.Forming:
 		return "the cluster is being formed: waiting for all acceptors of the configuration"
@@ -91,7 +97,9 @@ func (a *Acceptor) Why() string {
 
 // Silenced reports whether the disk is barred from voting because it is damaged, foreign, or blank in an existing
 // cluster. A disk with standing Waiting is not silenced.
-func (a *Acceptor) Silenced() bool { return a.mute != "" || a.init.conflict != "" || a.foundCluster() }
+func (a *Acceptor) Silenced() bool {
+	return a.mute != "" || a.formation.conflict != "" || a.foundCluster()
+}
 
 // Status describes an acceptor for /view-logs and /health.
 type Status struct {
@@ -119,9 +127,9 @@ type Status struct {
 func (a *Acceptor) Status() Status {
 	return Status{
 		Standing: a.standing(), Why: a.Why(), Cluster: a.identity.Cluster, Store: a.identity.Store, Life: a.life(),
-		Promise: a.promise, Accepted: len(a.accepted), Highest: a.highest, Chosen: a.chosen, Floor: a.floor,
-		Led: a.leader, Silent: a.silentTicks, Configuration: a.known.Configuration, Damaged: a.cfg.Damaged,
-		History: a.history.Recent(),
+		Promise: a.voter.Promise, Accepted: len(a.log.votes), Highest: a.log.highest, Chosen: a.log.chosen,
+		Floor: a.log.floor, Led: a.leader.ballot, Silent: a.leader.silentTicks, Configuration: a.known.Configuration,
+		Damaged: a.cfg.Damaged, History: a.history.kept.Recent(),
 	}
 }
 
@@ -155,14 +163,7 @@ func (a *Acceptor) Discardable() bool {
 }
 
 // Vote returns the ballot under which a slot was last accepted, or the zero ballot.
-func (a *Acceptor) Vote(slot paxos.Slot) paxos.Ballot { return a.accepted[slot].ballot }
+func (a *Acceptor) Vote(slot paxos.Slot) paxos.Ballot { return a.log.Last(slot).Ballot }
 
 // Peek returns the vote in a slot, and whether there is one whose value is in memory or small enough to read quickly.
-func (a *Acceptor) Peek(slot paxos.Slot) (paxos.Entry, bool) {
-	const quickBytes = 32 << 10
-	v, voted := a.accepted[slot]
-	if !voted || v.value == nil && v.size > quickBytes {
-		return paxos.Entry{}, false
-	}
-	return paxos.Entry{Slot: slot, Ballot: v.ballot, Value: a.load(slot, &v)}, true
-}
+func (a *Acceptor) Peek(slot paxos.Slot) (paxos.Entry, bool) { return a.log.peek(slot) }

@@ -13,39 +13,71 @@ const maxSurveys = 8
 // leader has stepped down.
 const longestLag = 5
 
+// leaderWatch knows when a leader was last heard. Proposers survey the acceptors for that, and campaign if a quorum has
+// heard none for a while (docs/design/protocol.md, Elections). It holds only hints, which a restart may lose.
+type leaderWatch struct {
+	ballot      paxos.Ballot // of the last leader or candidate heard from
+	silentTicks uint32       // since then
+	isGone      bool         // that leader's port is closed
+	surveys     []lastSurvey
+}
+
 // lastSurvey is a node's latest survey, kept so that handleGone can answer it again.
 type lastSurvey struct {
 	from   paxos.NodeID
 	survey paxos.Survey
 }
 
-func (a *Acceptor) noteLeader(ballot paxos.Ballot) {
-	a.leader, a.silentTicks, a.leaderGone = ballot, 0, false
+func (w *leaderWatch) hear(ballot paxos.Ballot) { w.ballot, w.silentTicks, w.isGone = ballot, 0, false }
+
+func (w *leaderWatch) tick() { w.silentTicks = min(w.silentTicks+1, 1<<31) }
+
+// silence returns the ticks since the leader was heard. A message that is still arriving counts.
+func (w *leaderWatch) silence(links paxos.Links) uint32 {
+	if w.isGone {
+		return paxos.NobodyListens
+	}
+	link, silent := links.To(w.ballot.Proposer), int(w.silentTicks)
+	if link.LagsWithin(silent) && silent < longestLag*link.Patience {
+		return uint32(link.Lag)
+	}
+	return w.silentTicks
+}
+
+func (w *leaderWatch) remember(from paxos.NodeID, m paxos.Survey) {
+	if from.IsLocal() {
+		return // an HTTP caller cannot get a second reply
+	}
+	w.surveys = slices.DeleteFunc(w.surveys, func(s lastSurvey) bool { return s.from == from })
+	if len(w.surveys) == maxSurveys {
+		w.surveys = slices.Delete(w.surveys, 0, 1)
+	}
+	w.surveys = append(w.surveys, lastSurvey{from, m})
+}
+
+// noteGone takes the hint that a node's port is closed, and returns the surveys whose answers that outdates. The next
+// message from a leader clears the hint.
+func (w *leaderWatch) noteGone(id paxos.NodeID) []lastSurvey {
+	if w.isGone || w.ballot.IsZero() || w.ballot.Proposer != id {
+		return nil
+	}
+	w.isGone = true
+	return w.surveys
 }
 
 func (a *Acceptor) handleSurvey(from paxos.NodeID, m paxos.Survey) {
 	a.answerSurvey(from, m)
-	a.noteLearner(from)
-	if from.IsLocal() {
-		return // an HTTP caller cannot get a second reply
+	a.leader.remember(from, m)
+	if a.search.hearLearner(from, a.tick) && a.identity.Standing == paxos.Blank {
+		a.advanceInit()
 	}
-	a.surveys = slices.DeleteFunc(a.surveys, func(s lastSurvey) bool { return s.from == from })
-	if len(a.surveys) == maxSurveys {
-		a.surveys = slices.Delete(a.surveys, 0, 1)
-	}
-	a.surveys = append(a.surveys, lastSurvey{from, m})
 }
 
-// silence returns the ticks since the leader was heard. A message that is still arriving counts.
-func (a *Acceptor) silence() uint32 {
-	if a.leaderGone {
-		return paxos.NobodyListens
+// handleGone answers the recent surveys again at once, if the leader's port is closed.
+func (a *Acceptor) handleGone(id paxos.NodeID) {
+	for _, s := range a.leader.noteGone(id) {
+		a.answerSurvey(s.from, s.survey)
 	}
-	link, silent := a.cfg.Links.To(a.leader.Proposer), int(a.silentTicks)
-	if link.LagsWithin(silent) && silent < longestLag*link.Patience {
-		return uint32(link.Lag)
-	}
-	return a.silentTicks
 }
 
 func (a *Acceptor) answerSurvey(from paxos.NodeID, m paxos.Survey) {
@@ -55,19 +87,8 @@ func (a *Acceptor) answerSurvey(from paxos.NodeID, m paxos.Survey) {
 	}
 	a.send(from, paxos.Surveyed{
 		Question: m.Question, Standing: a.standing(), Why: a.Why(), Store: a.identity.Store, Life: a.life(),
-		Stores: stores, Promise: a.promise, Led: a.leader, Silent: a.silence(), Chosen: a.chosen, Floor: a.floor,
-		Configuration: a.identity.Configuration, History: a.recentHistory(from),
+		Stores: stores, Promise: a.voter.Promise, Led: a.leader.ballot, Silent: a.leader.silence(a.cfg.Links),
+		Chosen: a.log.chosen, Floor: a.log.floor,
+		Configuration: a.identity.Configuration, History: a.history.recentFor(from),
 	})
-}
-
-// handleGone handles the hint that a node's port is closed. If that node is the leader, the acceptor answers the recent
-// surveys again at once. The next message from a leader clears the hint (docs/design/protocol.md, Elections).
-func (a *Acceptor) handleGone(id paxos.NodeID) {
-	if a.leaderGone || a.leader.IsZero() || a.leader.Proposer != id {
-		return
-	}
-	a.leaderGone = true
-	for _, s := range a.surveys {
-		a.answerSurvey(s.from, s.survey)
-	}
 }

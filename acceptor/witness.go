@@ -3,55 +3,12 @@ package acceptor
 import (
 	"slices"
 
+	"paxos/acceptor/internal/trial"
 	"paxos/paxos"
 )
 
 // maxReservations bounds the memory of a Witness.
 const maxReservations = 1 << 16
-
-// Question asks an acceptor what it has promised, and what it has accepted in some slots.
-type Question struct {
-	Ballot paxos.Ballot `json:"ballot"`
-	Slots  []SlotDigest `json:"slots"`
-	// Reserve also asks the acceptor to reserve the slots for these values under Ballot.
-	Reserve bool `json:"reserve"`
-}
-
-// SlotDigest names a value for a slot.
-type SlotDigest struct {
-	Slot   paxos.Slot   `json:"slot"`
-	Digest paxos.Digest `json:"digest"`
-}
-
-// QuestionOf returns the question whose answer confirms or refutes votes.
-func QuestionOf(votes []paxos.Vote) (q Question) {
-	for _, v := range votes {
-		q.Slots = append(q.Slots, SlotDigest{v.Slot, v.Digest})
-	}
-	return q
-}
-
-// Testimony answers a Question. It describes one moment, and all of it except Reserved is durable.
-type Testimony struct {
-	// Disk is zero if the acceptor may not vote.
-	Disk    paxos.StoreOf `json:"disk"`
-	Promise paxos.Ballot  `json:"promise"`
-	Floor   paxos.Slot    `json:"floor"`
-	Highest paxos.Slot    `json:"highest"`
-	Time    paxos.LogTime `json:"time"`
-	// Free is the first slot above all that nodes have proposed here. Votes by hand do not move it.
-	Free paxos.Slot `json:"free"`
-	// Votes has the last vote in each slot of the question, in order. It is zero for a slot without a vote.
-	Votes []Cast `json:"votes"`
-	// Reserved is set if all slots of the question are now reserved for its values.
-	Reserved bool `json:"reserved"`
-}
-
-// Cast is an acceptor's vote in a slot.
-type Cast struct {
-	Ballot paxos.Ballot `json:"ballot"`
-	Digest paxos.Digest `json:"digest"`
-}
 
 // Witness answers questions about an acceptor. It also remembers for a person what a proposer remembers for itself:
 // which value each ballot has proposed for each slot. It never reserves a slot for two values under one ballot.
@@ -71,7 +28,7 @@ type reservation struct {
 
 // NewWitness returns the witness of an acceptor that has restored its records. An acceptor must have only one.
 func NewWitness(a *Acceptor) *Witness {
-	return &Witness{acceptor: a, forgotten: a.promise, reserved: map[reservation]paxos.Digest{}}
+	return &Witness{acceptor: a, forgotten: a.voter.Promise, reserved: map[reservation]paxos.Digest{}}
 }
 
 // Testify answers q. Call it between turns, when the acceptor's state is durable.
@@ -80,11 +37,11 @@ func (w *Witness) Testify(q Question) Testimony {
 	if !a.canVote() {
 		return Testimony{}
 	}
-	t := Testimony{Disk: a.identity.Disk(), Promise: a.promise, Floor: a.floor, Highest: a.highest, Time: a.time,
-		Free: a.freeSlot()}
+	t := Testimony{Disk: a.identity.Disk(), Promise: a.voter.Promise, Floor: a.log.floor, Highest: a.log.highest,
+		Time: a.log.time, Free: freeSlot(&a.log)}
 	for _, s := range q.Slots {
-		v := a.accepted[s.Slot]
-		t.Votes = append(t.Votes, Cast{v.ballot, v.digest})
+		v := a.log.Last(s.Slot)
+		t.Votes = append(t.Votes, Cast{Ballot: v.Ballot, Digest: v.Digest})
 	}
 	t.Reserved = q.Reserve && w.reserve(q)
 	return t
@@ -95,7 +52,7 @@ func (w *Witness) reserve(q Question) bool {
 	if len(w.reserved) >= maxReservations {
 		*w = *NewWitness(w.acceptor)
 	}
-	if !w.forgotten.Less(q.Ballot) || w.acceptor.promise.Less(q.Ballot) {
+	if !w.forgotten.Less(q.Ballot) || w.acceptor.voter.Promise.Less(q.Ballot) {
 		return false
 	}
 	for _, s := range q.Slots {
@@ -110,10 +67,10 @@ func (w *Witness) reserve(q Question) bool {
 }
 
 // freeSlot returns Testimony.Free.
-func (a *Acceptor) freeSlot() paxos.Slot {
-	free := max(a.chosen, a.floor, 1)
-	for _, slot := range slices.Backward(a.slots) {
-		if slot < free || a.accepted[slot].ballot.Start >= handIDs {
+func freeSlot(log *voteLog) paxos.Slot {
+	free := max(log.chosen, log.floor, 1)
+	for _, slot := range slices.Backward(log.slots) {
+		if slot < free || log.Last(slot).Ballot.Start >= trial.HandIDs {
 			return max(free, slot+1)
 		}
 	}

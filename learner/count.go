@@ -1,32 +1,27 @@
 package learner
 
-import "paxos/paxos"
+import (
+	"errors"
+	"fmt"
 
-// tally holds the votes for one slot.
-type tally struct {
-	votes  map[proposalID]map[paxos.StoreOf]bool
-	values map[paxos.Digest]paxos.Value
-	chosen *proposalID
-}
+	"paxos/paxos"
+)
 
-// proposalID identifies a proposal within a slot. Votes for the same value under different ballots do not add up.
-type proposalID struct {
-	ballot paxos.Ballot
-	digest paxos.Digest
-}
+// These handlers count votes by the rules of tally.go, and apply what is chosen.
+
+const (
+	maxAhead  = 1 << 16 // votes more than this many slots above the applied watermark are dropped, and fetched later
+	maxNotify = 256     // outcomes are sent only for slots this close to the highest slot heard of
+	// aheadBytes is about how many bytes of values a learner holds for slots that it cannot apply yet. It is twice what
+	// a leader has in flight.
+	aheadBytes = 16 << 20
+)
 
 func (l *Learner) handleLearn(from paxos.NodeID, m paxos.Learn) {
 	if l.checkVoter(from, m.Store, m.Life) {
 		l.vouching.sawLeader = true
 		l.countAll(paxos.StoreOf{Acceptor: from, Store: m.Store}, m.Votes)
 	}
-}
-
-func (l *Learner) countAll(from paxos.StoreOf, votes []paxos.Vote) {
-	for i := range votes {
-		l.count(from, &votes[i])
-	}
-	l.advance()
 }
 
 // checkVoter reports whether a message from an acceptor counts. The acceptor's disk must be a voter (see
@@ -44,114 +39,127 @@ func (l *Learner) checkVoter(from paxos.NodeID, store paxos.StoreID, life paxos.
 	return false
 }
 
-// withdraw forgets a disk's votes and its replies to queries. A slot that is chosen stays chosen.
-func (l *Learner) withdraw(disk paxos.StoreOf) {
-	for _, q := range l.reads.inflight {
-		delete(q.replies, disk)
+// handleRemembered withdraws a disk's votes and replies, if another machine shows that they do not count.
+func (l *Learner) handleRemembered(m paxos.Remembered) {
+	if l.lives.Remember(m) {
+		l.reads.withdraw(m.Disk)
+		l.open.withdraw(m.Disk)
+		l.late.withdraw(m.Disk)
 	}
-	for _, tallies := range []map[paxos.Slot]*tally{l.open, l.late} {
-		for _, t := range tallies {
-			for _, voters := range t.votes {
-				delete(voters, disk)
-			}
-		}
+}
+
+func (l *Learner) countAll(from paxos.StoreOf, votes []paxos.Vote) {
+	for _, v := range votes {
+		l.count(from, v)
 	}
+	l.advance()
 }
 
 // count counts a vote, using the voters and the quorum size of the configuration that its ballot names.
 // If the learner does not know that configuration, it only notes in l.horizon that the slot exists.
-func (l *Learner) count(from paxos.StoreOf, v *paxos.Vote) {
+func (l *Learner) count(from paxos.StoreOf, v paxos.Vote) {
 	l.horizon = max(l.horizon, v.Slot)
-	l.sender(from.Acceptor).noteVote(v.Slot)
+	l.sources.noteVote(from.Acceptor, v.Slot)
 	voters := l.known.Configuration.Of(v.Ballot.Config)
 	if v.Slot < 1 || v.Slot > l.next+maxAhead || voters == nil || !voters.Has(from) {
 		return
 	}
 	if v.Slot < l.next {
-		if digest, kept := l.log.digest(v.Slot); kept && digest != v.Digest {
-			l.countLate(from, v, digest, voters.Write)
-		}
+		l.countLate(from, v, voters)
 		return
 	}
-	t := tallyOf(l.open, v.Slot)
-	if _, have := t.values[v.Digest]; !have && v.Value != nil && l.hasRoomFor(v) {
-		// The acceptor in this process has computed the digest from the same bytes.
-		if from.Acceptor != l.neighbour && v.Value.Digest() != v.Digest {
-			l.emit(paxos.Event{Kind: paxos.EventRejected, Peer: from.Acceptor, Slot: v.Slot, Reason: paxos.TwoValues})
+	t := l.open.of(v.Slot)
+	// A learner that is far behind would hold all that is written until it has caught up. So it drops distant values,
+	// and fetches them when their slots are next.
+	if _, have := t.values[v.Digest]; have || v.Value != nil && int(v.Slot-l.next)*v.Value.Size() > aheadBytes {
+		v.Value = nil
+	}
+	// The acceptor in this process has computed the digest from the same bytes.
+	if v.Value != nil && from.Acceptor != l.sources.neighbour && v.Value.Digest() != v.Digest {
+		l.emit(paxos.Event{Kind: paxos.EventRejected, Peer: from.Acceptor, Slot: v.Slot, Reason: paxos.TwoValues})
+		return
+	}
+	if found := t.Add(from, v, voters.IsWriteQuorum); found != TooFewVotes {
+		l.following.source = ""
+		l.noteFinding(found, t, v)
+	}
+}
+
+// noteFinding reports a slot that is chosen. A second value in the same slot is fatal.
+func (l *Learner) noteFinding(found Finding, t *Tally, v paxos.Vote) {
+	switch found {
+	case NewlyChosen:
+		l.emit(paxos.Event{Kind: paxos.EventChosen, Slot: v.Slot, Ballot: v.Ballot,
+			Count: l.cfg.Counting.Of(t.values[v.Digest].Commands...)})
+	case TwoChosen:
+		value := t.values[v.Digest]
+		v.Value = &value
+		l.failTwoValues(t.chosen.digest, v)
+	}
+}
+
+// countLate counts a vote in an applied slot, if it is for another value. A ballot that lost can leave a few such
+// votes, but a quorum of them is fatal.
+func (l *Learner) countLate(from paxos.StoreOf, v paxos.Vote, voters *paxos.Configuration) {
+	applied, kept := l.log.digest(v.Slot)
+	if !kept || applied == v.Digest {
+		return
+	}
+	bare := paxos.Vote{Slot: v.Slot, Ballot: v.Ballot, Digest: v.Digest}
+	if l.late.of(v.Slot).Add(from, bare, voters.IsWriteQuorum) != TooFewVotes {
+		l.failTwoValues(applied, v)
+	}
+}
+
+// advance applies chosen slots in order, each exactly once. It stops at the first slot that is not known to be chosen,
+// or whose value has not arrived, and while the keeper is too far behind.
+func (l *Learner) advance() {
+	for l.out.Broken == nil && l.vouching.checked {
+		t := l.open.chosenAt(l.next)
+		if t == nil {
 			return
 		}
-		t.values[v.Digest] = *v.Value
-	}
-	if p, ok := t.add(from, v, voters.Write); ok {
-		l.following.source = ""
-		l.choose(v.Slot, t, p)
-	}
-}
-
-// aheadBytes is about how many bytes of values a learner holds for slots that it cannot apply yet. It is twice what a
-// leader has in flight.
-const aheadBytes = 16 << 20
-
-// hasRoomFor reports whether to keep a vote's value. A learner that is far behind would otherwise hold all that is
-// written until it has caught up. It fetches the other values when their slots are next.
-func (l *Learner) hasRoomFor(v *paxos.Vote) bool {
-	return int(v.Slot-l.next)*v.Value.Size() <= aheadBytes
-}
-
-func newTally() *tally {
-	return &tally{votes: map[proposalID]map[paxos.StoreOf]bool{}, values: map[paxos.Digest]paxos.Value{}}
-}
-
-func tallyOf(tallies map[paxos.Slot]*tally, slot paxos.Slot) *tally {
-	t := tallies[slot]
-	if t == nil {
-		t = newTally()
-		tallies[slot] = t
-	}
-	return t
-}
-
-// add records a vote, and reports whether a quorum of disks has voted for its proposal (docs/design/protocol.md,
-// Learning).
-func (t *tally) add(from paxos.StoreOf, v *paxos.Vote, quorum uint32) (proposalID, bool) {
-	p := proposalID{v.Ballot, v.Digest}
-	if t.votes[p] == nil {
-		t.votes[p] = map[paxos.StoreOf]bool{}
-	}
-	t.votes[p][from] = true
-	return p, len(t.votes[p]) >= int(quorum)
-}
-
-// choose marks p as chosen. Choosing a different value in the same slot is fatal.
-func (l *Learner) choose(slot paxos.Slot, t *tally, p proposalID) {
-	switch {
-	case t.chosen == nil:
-		t.chosen = &p
-		l.emit(paxos.Event{Kind: paxos.EventChosen, Slot: slot, Ballot: p.ballot,
-			Count: l.cfg.Counting.Of(t.values[p.digest].Commands...)})
-	case t.chosen.digest != p.digest:
-		value := t.values[p.digest]
-		l.failTwoValues(slot, t.chosen.digest, p, &value)
-	}
-}
-
-// keepLate saves the votes in slot l.next for values other than the applied one, so that countLate can add to them.
-func (l *Learner) keepLate(t *tally, digest paxos.Digest) {
-	late := newTally()
-	for p, voters := range t.votes {
-		if p.digest != digest {
-			late.votes[p] = voters
+		value, have := t.Chosen()
+		if !have {
+			l.requestValue(true)
+			return
 		}
-	}
-	if len(late.votes) > 0 {
-		l.late[l.next] = late
+		if l.saver.AwaitsKeeper() || l.missing.isPaused(l.tick) {
+			return
+		}
+		l.apply(paxos.Entry{Slot: l.next, Ballot: t.chosen.ballot, Value: value}, t)
+		l.releaseReads()
 	}
 }
 
-// countLate counts a vote for a value other than the applied one. A ballot that lost can leave a few such votes,
-// but a quorum of them is fatal.
-func (l *Learner) countLate(from paxos.StoreOf, v *paxos.Vote, applied paxos.Digest, quorum uint32) {
-	if p, ok := tallyOf(l.late, v.Slot).add(from, v, quorum); ok {
-		l.failTwoValues(v.Slot, applied, p, v.Value)
+func (l *Learner) apply(entry paxos.Entry, t *Tally) {
+	outcomes, err := l.machine.Apply(entry)
+	if errors.Is(err, paxos.ErrMissingValue) {
+		l.missing = l.missing.paused(l.tick)
+		return
+	} else if err != nil {
+		l.out.Broken = fmt.Errorf("slot %d cannot be applied: %w", entry.Slot, err)
+		return
 	}
+	l.log.push(entry, t.chosen.digest)
+	l.late.keepLosers(l.next, t)
+	delete(l.open, l.next)
+	l.next++
+	l.noteProgress()
+	l.saveIfDue(&entry)
+	if l.log.trim(l.cfg.LogBytes) {
+		l.late.dropBelow(l.log.floor)
+	}
+	l.emit(paxos.Event{Kind: paxos.EventApplied, Slot: entry.Slot, Ballot: entry.Ballot,
+		Count: l.cfg.Counting.Of(entry.Value.Commands...)})
+	if entry.Slot+maxNotify >= l.horizon { // a client that still waits for an older slot will retry
+		l.outcomes.add(entry.Value.Commands, outcomes)
+	}
+}
+
+// noteProgress is called when the state has moved on. It may have another configuration now.
+func (l *Learner) noteProgress() {
+	l.catchUp.noteProgress()
+	l.sources.failed, l.missing = 0, nil
+	l.adoptApplied()
 }

@@ -2,31 +2,39 @@ package learner
 
 import "paxos/paxos"
 
-// A learner that hears too few votes, because a link is broken, gets every slot from another learner. Waiting for
-// PullTicks each time would delay all its reads. So it follows the learner that last helped it, and asks that source as
-// soon as it hears of a new slot. It stops when it counts a quorum of votes itself.
+// following serves a learner that hears too few votes, because a link is broken, and gets every slot from another
+// learner. Waiting for PullTicks each time would delay all its reads. So it follows the learner that last helped it,
+// and asks that source as soon as it hears of a new slot. It stops when it counts a quorum of votes itself.
 type following struct {
+	patience int // Config.FollowTicks
+
 	source paxos.NodeID // "" while the votes suffice
 	slot   paxos.Slot   // the slot that was last requested
 	tick   int          // when it was last requested
 	until  int          // the last tick at which to request it
 }
 
-// follow asks the source for the next slot, if that slot exists. The source may not have applied it yet, so follow
-// repeats an answered request once per tick, for FollowTicks.
+func (f *following) isActive() bool { return f.source != "" && f.patience != 0 }
+
+// admit reports whether to ask for a slot now. The source may not have applied it yet, so an answered request is
+// repeated once per tick, for a while.
+func (f *following) admit(slot paxos.Slot, now int) bool {
+	if f.slot != slot {
+		f.slot, f.until = slot, now+f.patience
+	} else if f.tick == now || now > f.until {
+		return false
+	}
+	f.tick = now
+	return true
+}
+
+// follow asks the source for the next slot, if that slot exists and is not on its way.
 func (l *Learner) follow() {
 	f := &l.following
-	if f.source == "" || l.horizon < l.next || l.cfg.FollowTicks == 0 {
+	if !f.isActive() || l.horizon < l.next || l.catchUp.pulls[f.source].first == l.next {
 		return
 	}
-	if l.pulls[f.source].first == l.next || l.awaitsPage() || l.isFetching() {
-		return
+	if !l.awaitsPage() && !l.isFetching() && f.admit(l.next, l.tick) {
+		l.requestPage(f.source)
 	}
-	if f.slot != l.next {
-		f.slot, f.until = l.next, l.tick+l.cfg.FollowTicks
-	} else if f.tick == l.tick || l.tick > f.until {
-		return
-	}
-	f.tick = l.tick
-	l.requestPage(f.source)
 }

@@ -30,11 +30,106 @@ type diskReport struct {
 	since    int // the tick since which the disk has replied with this standing
 }
 
+// healer knows the acceptors' disks from surveys, and decides when a new disk replaces a lost one.
+//
+// Learners survey all disks every second. The lost disk must have been silent for --heal-after, and the new one waiting
+// for as long, so that a second process with the same id cannot displace a live disk.
+type healer struct {
+	interval, patience int // Config.ReportTicks and Config.HealTicks
+
+	question paxos.Number // of the latest survey
+	disks    map[paxos.StoreOf]*diskReport
+}
+
+func newHealer(interval, patience int) healer {
+	return healer{interval: interval, patience: patience, disks: map[paxos.StoreOf]*diskReport{}}
+}
+
+// hear records a disk's reply to a survey. It asks lives whether a member's disk was rolled back or copied.
+func (h *healer) hear(e *paxos.Envelope, m *paxos.Surveyed, lives *paxos.Lives, now int) {
+	if len(h.disks) >= 8*paxos.MaxMembers {
+		return
+	}
+	disk := Disk{StoreOf: paxos.StoreOf{Acceptor: e.From, Store: m.Store}, Standing: m.Standing, Why: m.Why, At: e.At}
+	old := h.disks[disk.StoreOf]
+	if m.Standing == paxos.Member && !lives.Hear(e.From, m.Store, m.Life) {
+		if disk.Standing, disk.Why = paxos.Mute, lives.Why(e.From, m.Store); disk.Why == "" {
+			if m.Question != h.question || old != nil && old.question >= m.Question {
+				return // a late reply from a process that has ended
+			}
+			disk.Why = fmt.Sprintf("it went back to an older state: its start count fell to %d", m.Life.Starts)
+		}
+	}
+	since := now
+	if old != nil && old.Standing == disk.Standing && h.isRecent(old, now) {
+		since = old.since
+	}
+	h.disks[disk.StoreOf] = &diskReport{disk, m.Question, now, since}
+}
+
+func (h *healer) isRecent(r *diskReport, now int) bool {
+	return now-r.heard <= recentReports*h.interval
+}
+
+// list implements Learner.Disks.
+func (h *healer) list(question paxos.Number, now int) (list []Disk) {
+	for _, r := range h.disks {
+		if h.isRecent(r, now) && r.question >= question {
+			list = append(list, r.Disk)
+		}
+	}
+	slices.SortFunc(list, func(a, b Disk) int {
+		return cmp.Or(cmp.Compare(a.Acceptor, b.Acceptor), cmp.Compare(a.Store, b.Store))
+	})
+	return list
+}
+
+func (h *healer) forgetOld(now int) {
+	maps.DeleteFunc(h.disks, func(_ paxos.StoreOf, r *diskReport) bool {
+		return now-r.heard > max(h.patience, forgetReports*h.interval)
+	})
+}
+
+// healed returns c's members with a new (Waiting) disk of the same acceptor in place of each lost one, and whether
+// there is any such disk. A quorum of disks must answer.
+func (h *healer) healed(c *paxos.Configuration, now int) (next paxos.Set, ok bool) {
+	isVoting := func(disk paxos.StoreOf) bool {
+		r := h.disks[disk]
+		return r != nil && r.Standing == paxos.Member && h.isRecent(r, now)
+	}
+	if h.patience == 0 || c.At == 0 || !c.Complete() || c.Count(isVoting) < c.Lead() {
+		return next, false
+	}
+	next = c.Set
+	next.Disks = slices.Clone(c.Disks)
+	for _, other := range h.list(0, now) {
+		i := slices.IndexFunc(c.Disks, func(d paxos.StoreOf) bool { return d.Acceptor == other.Acceptor })
+		waited := now - h.disks[other.StoreOf].since
+		if i >= 0 && other.mayJoin(c) && waited >= h.patience && h.isLost(c.Disks[i], now) {
+			next.Disks[i] = other.StoreOf
+		}
+	}
+	return next, !next.SameVoters(&c.Set)
+}
+
+// isLost reports whether a listed disk has, for HealTicks, either not replied or replied that it may not vote (Mute).
+// Without that delay, two processes with the same node id would replace each other forever.
+func (h *healer) isLost(disk paxos.StoreOf, now int) bool {
+	switch r := h.disks[disk]; {
+	case r == nil:
+		return true // the disk has not replied in all the time that its replacement has waited
+	case r.Standing == paxos.Mute:
+		return now-r.since >= h.patience
+	default:
+		return now-r.heard >= h.patience && !h.isRecent(r, now)
+	}
+}
+
 // Survey asks all listed or discovered acceptors to describe their disks. It returns the survey's number.
 func (l *Learner) Survey() paxos.Number {
-	l.members.question++
-	l.sendAll(l.surveyTargets(), paxos.Survey{Question: l.members.question})
-	return l.members.question
+	l.healer.question++
+	l.sendAll(l.surveyTargets(), paxos.Survey{Question: l.healer.question})
+	return l.healer.question
 }
 
 func (l *Learner) surveyTargets() []paxos.NodeID {
@@ -52,90 +147,26 @@ func (l *Learner) Answered(question paxos.Number) bool {
 	})
 }
 
+// Disks returns the disks that recently answered the given survey or a later one, sorted by acceptor and store id.
+func (l *Learner) Disks(question paxos.Number) []Disk { return l.healer.list(question, l.tick) }
+
 func (l *Learner) handleSurveyed(e *paxos.Envelope, m paxos.Surveyed) {
 	if l.known.Hear(l.cfg.Seeds, e.From, e.Cluster, m) {
 		l.noteNewConfiguration()
 		l.adoptApplied()
 	}
-	if l.known.At() == 0 || len(l.members.disks) >= 8*paxos.MaxMembers {
-		return
+	if l.known.At() > 0 {
+		l.healer.hear(e, &m, &l.lives, l.tick)
 	}
-	disk := Disk{StoreOf: paxos.StoreOf{Acceptor: e.From, Store: m.Store}, Standing: m.Standing, Why: m.Why, At: e.At}
-	if m.Standing == paxos.Member && !l.lives.Hear(e.From, m.Store, m.Life) {
-		if disk.Standing, disk.Why = paxos.Mute, l.lives.Why(e.From, m.Store); disk.Why == "" {
-			if old := l.members.disks[disk.StoreOf]; m.Question != l.members.question ||
-				old != nil && old.question >= m.Question {
-				return // a late reply from a process that has ended
-			}
-			disk.Why = fmt.Sprintf("it went back to an older state: its start count fell to %d", m.Life.Starts)
-		}
-	}
-	since := l.tick
-	if old := l.members.disks[disk.StoreOf]; old != nil && old.Standing == disk.Standing && l.isRecent(old) {
-		since = old.since
-	}
-	l.members.disks[disk.StoreOf] = &diskReport{disk, m.Question, l.tick, since}
 }
 
-func (l *Learner) isRecent(r *diskReport) bool {
-	return l.tick-r.heard <= recentReports*l.cfg.ReportTicks
-}
-
-// Disks returns the disks that recently answered the given survey or a later one, sorted by acceptor and store id.
-func (l *Learner) Disks(question paxos.Number) []Disk {
-	var list []Disk
-	for _, r := range l.members.disks {
-		if l.isRecent(r) && r.question >= question {
-			list = append(list, r.Disk)
-		}
-	}
-	slices.SortFunc(list, func(a, b Disk) int {
-		return cmp.Or(cmp.Compare(a.Acceptor, b.Acceptor), cmp.Compare(a.Store, b.Store))
-	})
-	return list
-}
-
-// heal proposes to replace each lost disk with a new (Waiting) disk of the same acceptor, if a quorum of disks answers.
-// The change goes through the log like any other, so a minority cannot make it.
-//
-// Learners survey all disks every second. The lost disk must have been silent for --heal-after, and the new one waiting
-// for as long, so that a second process with the same id cannot displace a live disk.
+// heal proposes to replace lost disks. The change goes through the log like any other, so a minority cannot make it.
 func (l *Learner) heal() {
-	maps.DeleteFunc(l.members.disks, func(_ paxos.StoreOf, r *diskReport) bool {
-		return l.tick-r.heard > max(l.cfg.HealTicks, forgetReports*l.cfg.ReportTicks)
-	})
-	c := l.known.Configuration
-	if l.cfg.HealTicks == 0 || !l.listed() || c.At == 0 || !c.Complete() || c.Count(l.isVoting) < c.Lead() {
+	if l.healer.forgetOld(l.tick); !l.listed() {
 		return
 	}
-	next := c.Set
-	next.Disks = slices.Clone(c.Disks)
-	for _, other := range l.Disks(0) {
-		i := slices.IndexFunc(c.Disks, func(d paxos.StoreOf) bool { return d.Acceptor == other.Acceptor })
-		waited := l.tick - l.members.disks[other.StoreOf].since
-		if i >= 0 && other.mayJoin(c) && waited >= l.cfg.HealTicks && l.isLost(c.Disks[i]) {
-			next.Disks[i] = other.StoreOf
-		}
-	}
-	if !next.SameVoters(&c.Set) && (l.cfg.MayHeal == nil || l.cfg.MayHeal()) {
+	c := l.known.Configuration
+	if next, ok := l.healer.healed(c, l.tick); ok && (l.cfg.MayHeal == nil || l.cfg.MayHeal()) {
 		l.Change(paxos.Configure{Base: c.At, Set: next})
-	}
-}
-
-func (l *Learner) isVoting(disk paxos.StoreOf) bool {
-	r := l.members.disks[disk]
-	return r != nil && r.Standing == paxos.Member && l.isRecent(r)
-}
-
-// isLost reports whether a listed disk has, for HealTicks, either not replied or replied that it may not vote (Mute).
-// Without that delay, two processes with the same node id would replace each other forever.
-func (l *Learner) isLost(disk paxos.StoreOf) bool {
-	switch r := l.members.disks[disk]; {
-	case r == nil:
-		return true // the disk has not replied in all the time that its replacement has waited
-	case r.Standing == paxos.Mute:
-		return l.tick-r.since >= l.cfg.HealTicks
-	default:
-		return l.tick-r.heard >= l.cfg.HealTicks && !l.isRecent(r)
 	}
 }

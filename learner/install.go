@@ -18,20 +18,19 @@ type pendingInstall struct {
 // its cluster accepts only a state of that cluster. A repeated request is answered with the saved snapshot's digest, so
 // that the caller can check it.
 func (l *Learner) handleInstallState(from paxos.NodeID, m paxos.InstallState) {
-	s := &l.snapshots
-	last := m.State.Applied() - 1
+	kept, last := l.saver.Kept(), m.State.Applied()-1
 	why := ""
 	switch {
 	case l.known.Done() && l.known.Cluster != m.Cluster:
 		why = fmt.Sprintf("%s belongs to cluster %s", l.cfg.Node, l.known.Cluster)
 	case l.cfg.Store == 0:
 		why = "this learner keeps no snapshots"
-	case s.kept.Slot == last && last > 0:
-		l.send(from, paxos.StateInstalled{Slot: s.kept.Slot, Digest: s.kept.Digest})
+	case kept.Slot == last && last > 0:
+		l.send(from, paxos.StateInstalled{Slot: kept.Slot, Digest: kept.Digest})
 		return
-	case s.install != nil:
+	case l.install != nil:
 		why = "this learner is saving another state"
-	case l.next > 1 || s.kept.Slot > 0:
+	case l.next > 1 || kept.Slot > 0:
 		why = fmt.Sprintf("this learner already has a state, up to slot %d", l.next-1)
 	case l.known.Done() && m.NamesMembers:
 		why = "the cluster already exists, and only its log may change its members"
@@ -42,16 +41,16 @@ func (l *Learner) handleInstallState(from paxos.NodeID, m paxos.InstallState) {
 		l.send(from, paxos.StateInstalled{Why: why})
 		return
 	}
-	s.install = &pendingInstall{from, m.State}
+	l.install = &pendingInstall{from, m.State}
 	l.send(paxos.Keeper, paxos.SaveSnapshot{Cluster: m.Cluster, Config: cmp.Or(m.Config, l.stamp), State: m.State})
 }
 
 func (l *Learner) finishInstall(m paxos.SnapshotSaved) {
-	p := l.snapshots.install
+	p := l.install
 	if p == nil {
 		return
 	}
-	l.snapshots.install = nil
+	l.install = nil
 	if m.NoRoom {
 		l.send(p.asker, paxos.StateInstalled{Why: "this learner's disk has no room for the state"})
 		return

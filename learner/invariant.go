@@ -42,20 +42,20 @@ func (l *Learner) failTie(own paxos.StateIs, states int) {
 	l.out.Broken = broken
 }
 
-// failTwoValues reports that second is chosen in a slot in which the value with digest first was chosen before.
-// value is second's value, or nil if it has not arrived.
-func (l *Learner) failTwoValues(slot paxos.Slot, first paxos.Digest, second proposalID, value *paxos.Value) {
+// failTwoValues reports that a quorum has cast the vote second, in a slot in which the value with digest first was
+// chosen before.
+func (l *Learner) failTwoValues(first paxos.Digest, second paxos.Vote) {
 	if l.out.Broken != nil {
 		return
 	}
 	broken := &InvariantError{Node: l.cfg.Node, Detail: fmt.Sprintf(
 		"two different values are chosen in slot %d: %v and, under ballot %v, %v",
-		slot, first, second.ballot, second.digest)}
-	if entry, _ := l.Peek(slot); entry.Value.Digest() == first {
+		second.Slot, first, second.Ballot, second.Digest)}
+	if entry, _ := l.Peek(second.Slot); entry.Value.Digest() == first {
 		broken.Entries = append(broken.Entries, entry)
 	}
-	if value != nil && value.Digest() == second.digest {
-		broken.Entries = append(broken.Entries, paxos.Entry{Slot: slot, Ballot: second.ballot, Value: *value})
+	if value := second.Value; value != nil && value.Digest() == second.Digest {
+		broken.Entries = append(broken.Entries, paxos.Entry{Slot: second.Slot, Ballot: second.Ballot, Value: *value})
 	}
 	l.out.Broken = broken
 }

@@ -1,10 +1,6 @@
 package learner
 
-import (
-	"maps"
-
-	"paxos/paxos"
-)
+import "paxos/paxos"
 
 // logEntry is an applied entry, kept for lagging learners. Late votes are checked against its digest.
 type logEntry struct {
@@ -52,22 +48,17 @@ func (g *log) page(first paxos.Slot, bytes int) []paxos.Entry {
 	return page
 }
 
-// trim drops the oldest entries until the log fits in limit bytes or has only one entry.
-func (g *log) trim(limit int) {
+// trim drops the oldest entries if the log exceeds limit bytes, and reports whether it does. 0 is no limit. The newest
+// entry always stays.
+func (g *log) trim(limit int) bool {
+	if limit == 0 || g.bytes <= limit {
+		return false
+	}
 	n := 0
-	for ; n < len(g.entries)-1 && g.bytes > limit; n++ {
+	for ; n < len(g.entries)-1 && g.bytes > limit*3/4; n++ { // leave slack, so that trimming is rare
 		g.bytes -= memSize(g.entries[n].entry)
 	}
-	if n > 0 {
-		clear(g.entries[:n]) // free the values now; the array lives on
-		g.entries, g.floor = g.entries[n:], g.floor+paxos.Slot(n)
-	}
-}
-
-func (l *Learner) trimLog() {
-	if l.cfg.LogBytes == 0 || l.log.bytes <= l.cfg.LogBytes {
-		return
-	}
-	l.log.trim(l.cfg.LogBytes * 3 / 4) // leave slack, so that trimming is rare
-	maps.DeleteFunc(l.late, func(slot paxos.Slot, _ *tally) bool { return slot < l.log.floor })
+	clear(g.entries[:n]) // free the values now; the array lives on
+	g.entries, g.floor = g.entries[n:], g.floor+paxos.Slot(n)
+	return true
 }

@@ -13,16 +13,6 @@ import (
 type members struct {
 	left         bool // the learner has left its cluster for a recovery
 	mustAnnounce bool // Flush must announce the configuration
-	disks        map[paxos.StoreOf]*diskReport
-	question     paxos.Number // of the latest survey
-}
-
-// appliedMembers returns the members in the machine's state, which may be older than l.known.
-func (l *Learner) appliedMembers() paxos.Members {
-	if l.cfg.Members == nil {
-		return paxos.Members{}
-	}
-	return l.cfg.Members()
 }
 
 // listed reports whether this learner takes part in a cluster.
@@ -50,7 +40,7 @@ func (l *Learner) handleConfigured(cluster paxos.ClusterID, c *paxos.Configurati
 
 // adoptApplied adopts the machine's configuration if it is newer.
 func (l *Learner) adoptApplied() {
-	if c := l.appliedMembers().Configuration; c != nil && l.known.Take(l.known.Cluster, c) {
+	if c := l.cfg.appliedMembers().Configuration; c != nil && l.known.Take(l.known.Cluster, c) {
 		l.noteNewConfiguration()
 	}
 }
@@ -66,8 +56,8 @@ func (l *Learner) noteNewConfiguration() {
 
 // leave takes the learner out of its cluster, and saves its final state for the recovery.
 func (l *Learner) leave() {
-	l.snapshots.startAt = 0
-	if !l.members.left && l.next-1 > l.snapshots.kept.Slot {
+	l.saver.Hurry()
+	if !l.members.left && l.saver.IsBehind(l.next) {
 		l.saveSnapshot()
 	}
 	l.members.left = true
@@ -77,7 +67,7 @@ func (l *Learner) tickMembers() {
 	if l.members.left {
 		return
 	}
-	if l.tick%max(1, l.cfg.ReportTicks) == 0 {
+	if l.isReportDue() {
 		l.members.mustAnnounce = true
 		l.heal()
 	}
@@ -94,7 +84,7 @@ func (l *Learner) announce() {
 	l.members.mustAnnounce = false
 	header, c := l.Header(), l.known.Configuration
 	if c == nil {
-		header.Cluster, c = l.cfg.Cluster, l.appliedMembers().Configuration
+		header.Cluster, c = l.cfg.Cluster, l.cfg.appliedMembers().Configuration
 	}
 	if c == nil || c.At == 0 || header.Cluster.IsZero() || l.members.left {
 		return
@@ -128,21 +118,21 @@ func (l *Learner) firstConfiguration() [][]byte {
 // the learner save the second snapshot. During that save proposeHold does nothing, because another Hold would trigger
 // a third snapshot.
 func (l *Learner) proposeHold() {
-	m, s := l.appliedMembers(), &l.snapshots
-	if !m.Awaits(l.cfg.Node) || s.kept.Slot < m.Configuration.At {
+	m, kept := l.cfg.appliedMembers(), l.saver.Kept()
+	if !m.Awaits(l.cfg.Node) || kept.Slot < m.Configuration.At {
 		return
 	}
-	if len(m.Configuration.Learners) == 1 && s.kept.Previous < m.Configuration.At && s.saving != 0 {
+	if len(m.Configuration.Learners) == 1 && kept.Previous < m.Configuration.At && l.saver.IsSaving() {
 		return
 	}
-	hold := paxos.Hold{Base: m.Configuration.At, Learner: l.cfg.Node, Previous: s.kept.Previous}
-	l.propose(l.newChore(l.cfg.Encode(hold)))
+	hold := paxos.Hold{Base: m.Configuration.At, Learner: l.cfg.Node, Previous: kept.Previous}
+	l.propose(newChore(l.cfg.Encode(hold), l.next))
 }
 
 // Change proposes a configuration. The proposal may be lost, so repeat the call until the applied configuration
 // changes. It has changed once its At (the slot of its last change) differs from change.Base.
 func (l *Learner) Change(change paxos.Configure) {
 	if l.listed() {
-		l.proposeChores([][]byte{l.cfg.Encode(change)})
+		l.proposeChores(l.cfg.Encode(change))
 	}
 }

@@ -7,27 +7,28 @@ package learner
 // missingPatience is the ticks after which such a wait is a fault, and the longest pause between two tries.
 const missingPatience = 100
 
-// valueWait is the wait of one slot for a value.
+// valueWait is the wait of one slot for a value. Its methods take nil for no wait.
 type valueWait struct {
 	began, retryAt int // ticks
 }
 
-// pause postpones the next try by as long as the wait has lasted.
-func (w *valueWait) pause(tick int) { w.retryAt = tick + min(1+tick-w.began, missingPatience) }
-
-func (l *Learner) awaitValue() {
-	if l.missing == nil {
-		l.missing = &valueWait{began: l.tick}
+// paused returns a wait whose next try is postponed by as long as w has lasted.
+func (w *valueWait) paused(now int) *valueWait {
+	if w == nil {
+		w = &valueWait{began: now}
 	}
-	l.missing.pause(l.tick)
+	w.retryAt = now + min(1+now-w.began, missingPatience)
+	return w
 }
 
+func (w *valueWait) isPaused(now int) bool { return w != nil && now < w.retryAt }
+
 func (l *Learner) tickMissing() {
-	if l.missing == nil || l.tick < l.missing.retryAt {
+	if l.missing == nil || l.missing.isPaused(l.tick) {
 		return
 	}
 	if l.advance(); l.LacksValue() {
-		l.startFetch()
+		l.startDownload()
 	}
 }
 

@@ -32,7 +32,7 @@ var (
 // Plan returns the command that changes the members to w, based on the replies to the given survey.
 // It refuses a change that could leave the cluster stuck, because a change in the log cannot be cancelled.
 func (l *Learner) Plan(w *Wanted, question paxos.Number) (paxos.Configure, error) {
-	m, disks := l.appliedMembers(), l.Disks(question)
+	m, disks := l.cfg.appliedMembers(), l.Disks(question)
 	c := m.Configuration
 	if c == nil {
 		return paxos.Configure{}, ErrNotInLog
@@ -59,7 +59,7 @@ func (l *Learner) Plan(w *Wanted, question paxos.Number) (paxos.Configure, error
 				ErrNoAnswer, n, s.Acceptors(), s.Lead())
 		}
 	}
-	if err := l.checkLearners(&set, c); err != nil {
+	if err := checkLearners(&set, c, paxos.Union(l.peers.Learners, []paxos.NodeID{l.cfg.Node})); err != nil {
 		return change, err
 	}
 	if !w.AtOnce && c.Complete() && !c.Outlasts(&set, answers) {
@@ -124,10 +124,10 @@ func checkRoles(next *paxos.Set, c *paxos.Configuration) error {
 }
 
 // checkLearners requires that every new learner is running, and that enough learners run to complete the change.
-func (l *Learner) checkLearners(next *paxos.Set, c *paxos.Configuration) error {
+func checkLearners(next *paxos.Set, c *paxos.Configuration, running []paxos.NodeID) error {
 	var silent []paxos.NodeID
 	for _, id := range next.Learners {
-		if id == l.cfg.Node || slices.Contains(l.peers.Learners, id) {
+		if slices.Contains(running, id) {
 			continue
 		}
 		if silent = append(silent, id); !slices.Contains(c.Learners, id) {

@@ -1,7 +1,6 @@
 package learner
 
 import (
-	"fmt"
 	"math"
 	"slices"
 
@@ -33,6 +32,7 @@ const (
 // acceptors, so that one acceptor's pause, such as a garbage collection, does not delay them.
 const minQuorumReads = 8
 
+// reads holds the reads that wait, and decides which queries they need. The handlers are in queries.go.
 type reads struct {
 	clock   int64        // the latest monotonic time received
 	freshAt int64        // the state holds every write acknowledged before this time
@@ -79,69 +79,6 @@ func (q *query) countReads() (n int) {
 	return n
 }
 
-func (r *reads) waiting() int {
-	n := len(r.queued)
-	for _, q := range r.inflight {
-		n += len(q.readers)
-	}
-	for _, q := range r.answered {
-		n += len(q.readers)
-	}
-	return n
-}
-
-// HasWaitingReads reports whether a read waits. Its timeout is counted in ticks, which must then come on time.
-func (l *Learner) HasWaitingReads() bool { return l.reads.waiting() > 0 }
-
-// handleAskRead allows a read at once if the state is no older than m.MaxAge, and otherwise queues it.
-// A MaxAge of math.MaxInt64 accepts any state; the caller only wants to know its age.
-func (l *Learner) handleAskRead(from paxos.NodeID, m paxos.AskRead) {
-	r := &l.reads
-	r.clock = max(r.clock, m.At)
-	if m.MaxAge == math.MaxInt64 || m.MaxAge > 0 && r.freshAt > 0 && m.At-r.freshAt <= m.MaxAge {
-		l.send(from, paxos.ReadIs{Ready: true, Since: r.freshAt})
-		return
-	}
-	r.queued = append(r.queued, reader{from, l.tick + max(1, m.Ticks), max(1, m.Reads)})
-}
-
-// startQuery sends one query for all queued reads.
-func (l *Learner) startQuery() {
-	r := &l.reads
-	measuresAge := len(r.inflight) == 0 && r.idle >= idleQuery && r.clock != 0
-	if len(r.inflight) >= maxQueries || !l.listed() || len(r.queued) == 0 && !measuresAge && !l.needsVouching() {
-		return
-	}
-	r.number++
-	q := &query{number: r.number, started: r.clock, readers: r.queued, applied: l.next,
-		replies: map[paxos.StoreOf]paxos.Number{}}
-	r.inflight = append(r.inflight, q)
-	if len(r.queued) > 0 {
-		l.emit(paxos.Event{Kind: paxos.EventRead, Count: len(r.queued)})
-	}
-	r.queued, r.idle = nil, 0
-	l.sendQuery(q)
-}
-
-// sendQuery asks the acceptors for their highest slots. While nothing is written, it asks only the quorum that replied
-// last, and all acceptors if that quorum is silent. Up to 32 queries are in flight, and a reply to a later one counts
-// for the earlier ones too.
-func (l *Learner) sendQuery(q *query) {
-	to, vouched := l.reads.quorum, l.isVouched()
-	if l.vouching.checked {
-		l.vouching.offered = l.history().Last()
-	}
-	q.sentTick, q.timeout = l.tick, quorumRetry
-	if n := q.countReads(); len(to) == 0 || n > 0 && n < minQuorumReads || !vouched {
-		to, q.timeout = l.known.Configuration.ListedDisks(), queryRetry
-	}
-	for _, disk := range to {
-		if !q.answeredBy(disk) || !vouched || l.isAhead(q) {
-			l.send(disk.Acceptor, l.newHighest(disk, q.number, vouched))
-		}
-	}
-}
-
 func (q *query) answeredBy(disk paxos.StoreOf) bool {
 	_, ok := q.replies[disk]
 	return ok
@@ -166,105 +103,146 @@ func (q *query) hasQuorum(c *paxos.Configuration) bool {
 	return isLatest(c.Before) || isLatest(c) && c.Before.Count(q.answeredBy) >= int(c.Before.Read)
 }
 
-func (l *Learner) handleHighestIs(from paxos.NodeID, m paxos.HighestIs) {
-	r := &l.reads
-	last := slices.IndexFunc(r.inflight, func(q *query) bool { return q.number == m.Question })
-	disk, counts := paxos.StoreOf{Acceptor: from, Store: m.Store}, l.checkVoter(from, m.Store, m.Life)
-	l.noteHistory(disk, m, counts)
-	if !counts || l.objects(disk) || !l.trusts(m.History) {
-		return
+func (r *reads) waiting() int {
+	n := len(r.queued)
+	for _, q := range r.inflight {
+		n += len(q.readers)
 	}
-	c := l.known.Configuration
+	for _, q := range r.answered {
+		n += len(q.readers)
+	}
+	return n
+}
+
+// admit reports whether the state is no older than m.MaxAge, and otherwise queues the read. A MaxAge of math.MaxInt64
+// accepts any state; the caller only wants to know its age.
+func (r *reads) admit(from paxos.NodeID, m paxos.AskRead, now int) bool {
+	r.clock = max(r.clock, m.At)
+	if m.MaxAge == math.MaxInt64 || m.MaxAge > 0 && r.freshAt > 0 && m.At-r.freshAt <= m.MaxAge {
+		return true
+	}
+	r.queued = append(r.queued, reader{from, now + max(1, m.Ticks), max(1, m.Reads)})
+	return false
+}
+
+// needsQuery reports whether reads are queued, or the state's age is due to be measured.
+func (r *reads) needsQuery() bool {
+	return len(r.queued) > 0 || len(r.inflight) == 0 && r.idle >= idleQuery && r.clock != 0
+}
+
+// start begins one query for all queued reads.
+func (r *reads) start(applied paxos.Slot) *query {
+	r.number++
+	q := &query{number: r.number, started: r.clock, readers: r.queued, applied: applied,
+		replies: map[paxos.StoreOf]paxos.Number{}}
+	r.inflight, r.queued, r.idle = append(r.inflight, q), nil, 0
+	return q
+}
+
+// address notes that q is sent now, and returns the disks to ask. While nothing is written, that is only the quorum
+// that replied last, and all acceptors if that quorum is silent.
+func (r *reads) address(q *query, c *paxos.Configuration, needsAll bool, now int) []paxos.StoreOf {
+	if n := q.countReads(); len(r.quorum) == 0 || n > 0 && n < minQuorumReads || needsAll {
+		q.sentTick, q.timeout = now, queryRetry
+		return c.ListedDisks()
+	}
+	q.sentTick, q.timeout = now, quorumRetry
+	return r.quorum
+}
+
+// hear counts a disk's reply for its query, and for all earlier ones.
+func (r *reads) hear(disk paxos.StoreOf, m *paxos.HighestIs) {
+	last := slices.IndexFunc(r.inflight, func(q *query) bool { return q.number == m.Question })
 	for _, q := range r.inflight[:last+1] {
 		if q.number == m.Question || !q.answeredBy(disk) { // an earlier query keeps its own reply, which is not higher
 			q.replies[disk] = m.Bound
 			q.highest = max(q.highest, m.Slot)
 		}
 	}
-	r.inflight = slices.DeleteFunc(r.inflight, func(q *query) bool {
-		answered := len(q.replies) > 0 && q.hasQuorum(c)
-		if answered && l.isAhead(q) {
-			if c.Count(q.answeredBy) == len(c.Disks) {
-				l.failHistory(fmt.Sprintf("the log of all acceptors ends at slot %d", q.highest))
-			}
-			return false
-		}
-		if answered {
-			l.noteAnswered(q)
-		}
-		return answered
-	})
-	l.releaseReads()
+}
+
+// withdraw forgets a disk's replies.
+func (r *reads) withdraw(disk paxos.StoreOf) {
+	for _, q := range r.inflight {
+		delete(q.replies, disk)
+	}
 }
 
 // noteAnswered makes the reads of a query that a quorum has answered wait for its slot.
-func (l *Learner) noteAnswered(q *query) {
-	r, c := &l.reads, l.known.Configuration
+func (r *reads) noteAnswered(q *query, c *paxos.Configuration, now int) {
 	// The disks of c need not have the slots up to c.At, and c may be newer than all replies to q.
 	q.highest = max(q.highest, c.At)
 	r.quorum = r.quorum[:0]
 	if q.highest != r.highest {
-		r.highest, r.highestTick = q.highest, l.tick
+		r.highest, r.highestTick = q.highest, now
 	}
-	if l.tick-r.highestTick >= quietTicks {
+	if now-r.highestTick >= quietTicks {
 		for _, disk := range c.ListedDisks() {
 			if q.answeredBy(disk) {
 				r.quorum = append(r.quorum, disk)
 			}
 		}
 	}
-	// Record q.highest in l.horizon, the highest slot heard of. Votes for that slot would also raise l.horizon, but
-	// they might never arrive.
-	l.horizon = max(l.horizon, q.highest)
-	q.finishTick = l.tick
+	q.finishTick = now
 	r.answered = append(r.answered, *q)
 	r.replies = 0
 }
 
-// releaseReads allows the reads whose slot is applied, if the history is vouched for.
-func (l *Learner) releaseReads() {
-	r := &l.reads
-	r.answered = slices.DeleteFunc(r.answered, func(q query) bool {
-		if q.highest >= l.next || !l.isVouched() {
-			return false
-		}
-		for disk := range q.replies {
-			if l.objects(disk) { // to slots that were applied after its reply
-				r.queued = append(r.queued, q.readers...)
-				return true
-			}
-		}
-		r.freshAt = max(r.freshAt, q.started)
-		for _, reader := range q.readers {
-			l.send(reader.to, paxos.ReadIs{Ready: true, Since: q.started})
-		}
-		return true
-	})
+func (r *reads) isOverdue(now int) bool {
+	return slices.ContainsFunc(r.inflight, func(q *query) bool { return now-q.sentTick >= q.timeout })
 }
 
-// tickReads resends the query, asks the proposers to finish slots that block reads, and refuses reads at their
-// deadline. A read never falls back to an older state.
-func (l *Learner) tickReads() {
-	r := &l.reads
-	r.idle++
-	l.resendQuery()
+// requeue gives up the queries in flight if there was no room for another, and reports whether it did. A new query can
+// serve both their reads and the queued ones.
+func (r *reads) requeue() bool {
+	if len(r.quorum) > 0 || len(r.queued) == 0 {
+		return false
+	}
+	var readers []reader
+	for _, q := range r.inflight {
+		readers = append(readers, q.readers...)
+	}
+	r.replies, r.queued, r.inflight = len(r.inflight[0].replies), append(readers, r.queued...), nil
+	return true
+}
+
+// needsFinish reports whether to ask the proposers to finish a slot that blocks reads. It waits until the learner has
+// stalled, because Finish makes the leader propose old slots ahead of new commands.
+func (r *reads) needsFinish(stalled, now int) bool {
 	for i := range r.answered {
-		// Ask only when stalled, because Finish makes the leader propose old slots ahead of new commands.
-		if q := &r.answered[i]; len(q.readers) > 0 && min(l.tick-q.finishTick, l.stalled) >= finishRetry {
-			q.finishTick = l.tick
-			l.requestFinish()
-			break
+		if q := &r.answered[i]; len(q.readers) > 0 && min(now-q.finishTick, stalled) >= finishRetry {
+			q.finishTick = now
+			return true
 		}
+	}
+	return false
+}
+
+// refusal is the answer to a read that has reached its deadline.
+type refusal struct {
+	to paxos.NodeID
+	paxos.ReadIs
+}
+
+// expire removes the reads that have reached their deadline. A read never falls back to an older state.
+func (r *reads) expire(next paxos.Slot, now int) (refused []refusal) {
+	remaining := func(readers []reader, why paxos.ReadIs) []reader {
+		return slices.DeleteFunc(readers, func(r reader) bool {
+			if now >= r.deadline {
+				refused = append(refused, refusal{r.to, why})
+			}
+			return now >= r.deadline
+		})
 	}
 	answering := r.replies
 	for _, q := range r.inflight {
 		answering = max(answering, len(q.replies))
-		q.readers = l.refuseExpired(q.readers, paxos.ReadIs{Answering: answering})
+		q.readers = remaining(q.readers, paxos.ReadIs{Answering: answering})
 	}
-	r.queued = l.refuseExpired(r.queued, paxos.ReadIs{Answering: answering})
+	r.queued = remaining(r.queued, paxos.ReadIs{Answering: answering})
 	for i := range r.answered {
 		q := &r.answered[i]
-		q.readers = l.refuseExpired(q.readers, paxos.ReadIs{Answering: len(q.replies), Missing: l.next})
+		q.readers = remaining(q.readers, paxos.ReadIs{Answering: len(q.replies), Missing: next})
 	}
 	// Drop queries without readers, except the latest.
 	if n := len(r.answered); n > 1 {
@@ -272,41 +250,5 @@ func (l *Learner) tickReads() {
 			return len(q.readers) == 0 && q.number != r.answered[n-1].number
 		})
 	}
-}
-
-// resendQuery sends the newest query again if any query is overdue: the replies serve them all.
-func (l *Learner) resendQuery() {
-	r := &l.reads
-	if !slices.ContainsFunc(r.inflight, func(q *query) bool { return l.tick-q.sentTick >= q.timeout }) {
-		return
-	}
-	if len(r.quorum) == 0 && len(r.queued) > 0 {
-		// There was no room for another query. A new one can serve both the old and the queued reads.
-		var readers []reader
-		for _, q := range r.inflight {
-			readers = append(readers, q.readers...)
-		}
-		r.replies, r.queued, r.inflight = len(r.inflight[0].replies), append(readers, r.queued...), nil
-		l.startQuery()
-		return
-	}
-	r.quorum = r.quorum[:0]
-	newest := r.inflight[len(r.inflight)-1]
-	l.sendQuery(newest)
-	for _, q := range r.inflight {
-		q.sentTick, q.timeout = newest.sentTick, newest.timeout
-	}
-}
-
-func (l *Learner) refuseExpired(readers []reader, why paxos.ReadIs) []reader {
-	if why.Needed = l.cfg.Seeds.Quorum(); l.known.Done() {
-		why.Needed = int(l.known.Configuration.Read)
-	}
-	return slices.DeleteFunc(readers, func(r reader) bool {
-		late := l.tick >= r.deadline
-		if late {
-			l.send(r.to, why)
-		}
-		return late
-	})
+	return refused
 }

@@ -1,83 +1,73 @@
 package learner
 
-import (
-	"cmp"
+// These handlers make room. An acceptor whose disk is nearly full cannot wait for the next regular snapshot, so it asks
+// the learners for extra ones. An extra snapshot covers whatever slot was applied last. It does not change the state,
+// so the regular snapshots keep their slots and contents.
 
-	"paxos/paxos"
-)
-
-// An acceptor whose disk is nearly full cannot wait for the next regular snapshot, so it asks the learners for extra
-// ones. An extra snapshot covers whatever slot was applied last. It does not change the state, so the regular
-// snapshots keep their slots and contents.
-
-// Delays before retrying a snapshot that did not fit on the learner's disk, in multiples of ReportTicks.
-const (
-	saveRetry     = 3  // if an acceptor asks for a snapshot
-	saveRetryIdle = 60 // added to saveRetry if no acceptor asks
-)
-
-// makeRoom takes an extra snapshot. Acceptors truncate only up to the second-newest snapshot, so they need snapshots
-// of two different slots. If no slot was applied since the last snapshot, makeRoom proposes a no-op to get one.
-func (l *Learner) makeRoom() {
-	s := &l.snapshots
-	s.startAt = 0
-	if l.cfg.Store == 0 || !l.known.Done() || s.saving != 0 || l.tick < s.retryAt {
-		return
-	}
-	if l.next-1 > s.kept.Slot {
+// saveExtra takes an extra snapshot. Acceptors truncate only up to the second-newest snapshot, so they need snapshots
+// of two different slots. If no slot was applied since the last snapshot, saveExtra proposes a no-op to get one.
+func (l *Learner) saveExtra() {
+	switch l.saver.Hurry(); {
+	case l.cfg.Store == 0 || !l.known.Done() || !l.saver.MayBeginExtra(l.tick):
+	case l.saver.IsBehind(l.next):
 		l.saveSnapshot()
-		return
-	}
-	if l.cfg.Nothing != nil {
-		s.forceNext = true
-		l.proposeChores([][]byte{l.cfg.Nothing})
-	}
-}
-
-func (l *Learner) handleNoRoom() {
-	s := &l.snapshots
-	s.saving, s.noRoom, s.retryAt = 0, true, l.tick+saveRetry*cmp.Or(l.cfg.ReportTicks, 1)
-	l.emit(paxos.Event{Kind: paxos.EventRejected, Peer: paxos.Keeper, Reason: paxos.DiskFull})
-	l.saveQueued()
-	l.shrink()
-}
-
-// retrySave retries a snapshot that did not fit, because the next regular one may be days away.
-func (l *Learner) retrySave() {
-	s := &l.snapshots
-	due := s.retryAt > 0 && l.tick-s.retryAt >= saveRetryIdle*cmp.Or(l.cfg.ReportTicks, 1)
-	if due && s.saving == 0 && l.next-1 > s.kept.Slot {
-		l.saveSnapshot()
+	case l.cfg.Nothing != nil:
+		l.saver.Force()
+		l.proposeChores(l.cfg.Nothing)
 	}
 }
 
 // RetrySnapshot retries a snapshot that did not fit. Call it when the disk has more room.
 func (l *Learner) RetrySnapshot() {
-	if l.snapshots.retryAt > 0 {
-		l.makeRoom()
+	if l.saver.HasFailed() {
+		l.saveExtra()
+	}
+}
+
+// SaveAgain takes an extra snapshot, unless one is under way. A state with files of its own frees and repairs them only
+// while it is saved, and an idle cluster has no regular snapshots.
+func (l *Learner) SaveAgain() {
+	if !l.saver.HasQueued() && !l.download.IsRunning() && l.listed() {
+		l.saveExtra()
 	}
 }
 
 // shrink helps a state that is too large, for the disk or for Config.Full, to become smaller. The state machine frees
 // discarded data a little at a time, with each slot that it applies (see Config.Sweeping). The writes of clients are
-// blocked, so shrink supplies those slots by proposing no-ops, one at a time. When the state stops shrinking, a
-// snapshot that did not fit may be retried at once.
+// blocked, so shrink supplies those slots by proposing no-ops, one at a time.
 func (l *Learner) shrink() {
-	s := &l.snapshots
-	switch {
-	case !s.noRoom && !s.full || l.cfg.Sweeping == nil || l.cfg.Nothing == nil:
-	case l.cfg.Sweeping():
-		s.shrinking = s.noRoom
-		l.propose(l.newChore(l.cfg.Nothing))
-	case s.shrinking:
-		s.noRoom, s.shrinking, s.retryAt = false, false, l.tick
+	if !l.saver.LacksRoom() && !l.room.Full || l.cfg.Sweeping == nil || l.cfg.Nothing == nil {
+		return
+	}
+	isSweeping := l.cfg.Sweeping()
+	if l.saver.NoteShrinking(isSweeping, l.tick); isSweeping {
+		l.propose(newChore(l.cfg.Nothing, l.next))
 	}
 }
 
-// checkFull tells the acceptors at once when the state exceeds its limit, or has room again.
-func (l *Learner) checkFull() {
-	if s := &l.snapshots; l.cfg.Full != nil && l.cfg.Full() != s.full {
-		s.full = !s.full
+// tickRoom tells the acceptors at once when the state exceeds its limit, or has room again.
+func (l *Learner) tickRoom() {
+	if l.cfg.Full != nil && l.cfg.Full() != l.room.Full {
+		l.room.Full = !l.room.Full
+		l.report()
+	}
+	if l.room.Full && l.isReportDue() {
+		l.shrink() // its last no-op may be lost
+	}
+}
+
+// NoteShortage says whether a state on disk is short of room. The other learners are told at once.
+func (l *Learner) NoteShortage(short bool) {
+	if l.room.SetShort(short, l.tick) {
 		l.report()
 	}
 }
+
+// IsNeeded reports whether too few other learners run and have room for the acceptors to truncate their logs. Only
+// then may a shortage here stop the writes. Otherwise this learner counts as failed until it has room.
+func (l *Learner) IsNeeded() bool {
+	return l.listed() && l.room.IsNeeded(l.cfg.Node, l.known.Configuration, l.tick)
+}
+
+// AwaitsRoom reports whether the learner applies nothing more until its snapshot fits on the disk.
+func (l *Learner) AwaitsRoom() bool { return l.saver.AwaitsRoom() }

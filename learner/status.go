@@ -40,12 +40,14 @@ type Status struct {
 
 // Status returns the current status.
 func (l *Learner) Status() Status {
+	kept := l.saver.Kept()
 	s := Status{
-		Cluster: l.known.Cluster, Applied: l.next, Horizon: l.horizon, Open: len(l.open), Stalled: l.stalled,
-		Floor: l.log.floor, Snapshot: l.snapshots.kept.Slot, Previous: l.snapshots.kept.Previous,
+		Cluster: l.known.Cluster, Applied: l.next, Horizon: l.horizon, Open: len(l.open),
+		Stalled: l.catchUp.stalled, Floor: l.log.floor, Snapshot: kept.Slot, Previous: kept.Previous,
 		Reading: l.reads.waiting(), Behind: l.Behind(), Clones: []paxos.Clone{}, Left: l.members.left,
-		CaughtUp: l.reads.freshAt > 0, Configuration: cmp.Or(l.known.Configuration, l.appliedMembers().Configuration),
-		Lost: l.Lost(), LacksValue: l.LacksValue(), History: l.history().Recent(),
+		Configuration: cmp.Or(l.known.Configuration, l.cfg.appliedMembers().Configuration),
+		CaughtUp:      l.reads.freshAt > 0, Fetched: l.download.Percent(), Lost: l.Lost(), LacksValue: l.LacksValue(),
+		History: l.history().Recent(),
 	}
 	if l.known.Done() {
 		c := l.known.Configuration
@@ -56,11 +58,6 @@ func (l *Learner) Status() Status {
 			}
 		}
 	}
-	if f := l.snapshots.fetch; f != nil && f.total > 0 {
-		s.Fetched = int(min(max(1, 100*f.have/f.total), 100))
-	} else if f != nil && f.size > 0 && f.offset <= f.size {
-		s.Fetched = int(100 * float64(f.offset) / float64(f.size))
-	}
 	return s
 }
 
@@ -68,8 +65,8 @@ func (l *Learner) Status() Status {
 // acceptors' floor, the slot below which their log is truncated. The learner is then too far behind to serve reads,
 // and needs another learner's snapshot.
 func (l *Learner) Behind() paxos.Slot {
-	if l.truncated > l.next {
-		return l.truncated
+	if l.catchUp.truncated > l.next {
+		return l.catchUp.truncated
 	}
 	return 0
 }
@@ -95,9 +92,10 @@ func (l *Learner) Peek(slot paxos.Slot) (entry paxos.Entry, chosen bool) {
 	if _, kept := l.log.digest(slot); kept {
 		return l.log.entries[slot-l.log.floor].entry, true
 	}
-	t := l.open[slot]
-	if t == nil || t.chosen == nil {
+	t := l.open.chosenAt(slot)
+	if t == nil {
 		return entry, false
 	}
-	return paxos.Entry{Slot: slot, Ballot: t.chosen.ballot, Value: t.values[t.chosen.digest]}, true
+	value, _ := t.Chosen()
+	return paxos.Entry{Slot: slot, Ballot: t.chosen.ballot, Value: value}, true
 }

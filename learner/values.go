@@ -2,9 +2,6 @@ package learner
 
 import "paxos/paxos"
 
-// Only one acceptor, the sender, attaches a large value to its vote. If the value of a chosen slot is late, the learner
-// asks another voter for it.
-
 const (
 	// slowPenalty is how many votes a sender whose value was late must send, on time or not, before the learner waits
 	// for it again. So a dead acceptor delays the learner only once, and a slow acceptor delays it rarely.
@@ -13,6 +10,18 @@ const (
 	thinWait = 12
 )
 
+// sources decides from which acceptor a value is expected. Only one acceptor, the sender, attaches a large value to its
+// vote. If the value of a chosen slot is late, the learner asks another voter for it.
+type sources struct {
+	node, neighbour paxos.NodeID // neighbour is the acceptor on the same machine, or ""
+	links           paxos.Links
+
+	senders map[paxos.NodeID]*sender
+	asked   paxos.Slot // the last slot whose value was asked for
+	late    paxos.Slot // the last slot that was chosen at a tick, but had no value
+	failed  int        // requests for the next value that brought none
+}
+
 // sender is what a learner knows about an acceptor as a source of values.
 type sender struct {
 	highest paxos.Slot // of its votes
@@ -20,87 +29,64 @@ type sender struct {
 	silent  bool       // it has not voted since the learner gave up waiting on a thin link
 }
 
-func (l *Learner) sender(id paxos.NodeID) *sender {
-	if l.senders[id] == nil {
-		l.senders[id] = &sender{}
+func newSources(node paxos.NodeID, links paxos.Links) sources {
+	return sources{node: node, neighbour: node.Neighbour(paxos.AcceptorRole), links: links,
+		senders: map[paxos.NodeID]*sender{}}
+}
+
+func (s *sources) of(id paxos.NodeID) *sender {
+	if s.senders[id] == nil {
+		s.senders[id] = &sender{}
 	}
-	return l.senders[id]
+	return s.senders[id]
 }
 
-func (s *sender) noteVote(slot paxos.Slot) {
-	s.highest, s.penalty, s.silent = max(s.highest, slot), max(0, s.penalty-1), false
+func (s *sources) noteVote(from paxos.NodeID, slot paxos.Slot) {
+	a := s.of(from)
+	a.highest, a.penalty, a.silent = max(a.highest, slot), max(0, a.penalty-1), false
 }
 
-// nextSender returns the voter that sends a large value of the next slot to this learner.
-func (l *Learner) nextSender(voters *paxos.Configuration) paxos.NodeID {
-	if voters.HasVoterBeside(l.cfg.Node) {
-		return l.neighbour
+// senderOf returns the voter that sends a large value of a slot to this learner.
+func (s *sources) senderOf(slot paxos.Slot, voters *paxos.Configuration) paxos.NodeID {
+	if voters.HasVoterBeside(s.node) {
+		return s.neighbour
 	}
 	for _, disk := range voters.Disks {
-		if voters.Tells(disk.Acceptor, l.next, true) {
+		if voters.Tells(disk.Acceptor, slot, true) {
 			return disk.Acceptor
 		}
 	}
 	return ""
 }
 
-// awaitsValue reports whether the next value is probably on its way over a thin link, and a second copy would only
-// delay it. Votes arrive in order, so no value follows its sender's vote for the same or a later slot.
-func (l *Learner) awaitsValue() bool {
-	c := l.known.Configuration
-	id := l.nextSender(c)
-	s := l.sender(id)
-	if l.horizon < l.next || s.highest >= l.next || s.silent {
+// isUnderWay reports whether a slot's value, which is missed for so many ticks, is probably on its way over a thin
+// link. A second copy would only delay it. Votes arrive in order, so no value follows its sender's vote for the same or
+// a later slot.
+func (s *sources) isUnderWay(slot paxos.Slot, c *paxos.Configuration, ticks int) bool {
+	id := s.senderOf(slot, c)
+	a := s.of(id)
+	if a.highest >= slot || a.silent {
 		return false
 	}
-	link := l.cfg.Links.To(id)
+	link := s.links.To(id)
 	thin := link.IsThin()
-	if id != l.neighbour {
+	if id != s.neighbour {
 		// If only the sender's link is thin, another voter is faster.
-		thin = c.Count(func(d paxos.StoreOf) bool {
-			return d.Acceptor != id && l.cfg.Links.To(d.Acceptor).IsThin()
-		}) > 0
+		thin = c.Count(func(d paxos.StoreOf) bool { return d.Acceptor != id && s.links.To(d.Acceptor).IsThin() }) > 0
 	}
-	waits := l.behind < link.Patience || link.IsBusy() && l.behind < thinWait*link.Patience
-	s.silent = thin && !waits
+	waits := ticks < link.Patience || link.IsBusy() && ticks < thinWait*link.Patience
+	a.silent = thin && !waits
 	return thin && waits
 }
 
-// requestValue asks a voter for a page of values, if the next slot is chosen but only its digest has arrived. If
-// mayWait is true, the learner rather waits for a sender that has not been late.
-func (l *Learner) requestValue(mayWait bool) {
-	t := l.open[l.next]
-	if t == nil || t.chosen == nil || l.valueAsked == l.next {
-		return
-	}
-	if _, have := t.values[t.chosen.digest]; have {
-		return
-	}
-	voters := l.known.Configuration.Of(t.chosen.ballot.Config)
-	if voters == nil {
-		return // pull will get it from another learner
-	}
-	s := l.sender(l.nextSender(voters))
-	if mayWait && s.penalty == 0 && s.highest < l.next || l.awaitsPage() || l.awaitsValue() {
-		return
-	}
-	if !mayWait {
-		s.penalty = slowPenalty
-	}
-	if source := l.sourceOf(t, voters); source != "" {
-		l.valueAsked = l.next
-		l.requestPage(source)
-	}
-}
-
-// sourceOf returns an acceptor that has voted for the chosen value, or "". The one on this machine comes first, and
-// the next one is tried when a request has failed.
-func (l *Learner) sourceOf(t *tally, voters *paxos.Configuration) paxos.NodeID {
+// choose returns the acceptor to ask for a slot's value, or "". It is one of those that have voted for the value. The
+// one on this machine comes first, and the next one is tried when a request has failed.
+func (s *sources) choose(slot paxos.Slot, voted paxos.Voters, voters *paxos.Configuration) paxos.NodeID {
 	var ids []paxos.NodeID
 	first := 0
 	for _, disk := range voters.Disks {
-		if t.votes[*t.chosen][disk] {
-			if disk.Acceptor == l.neighbour {
+		if voted[disk] {
+			if disk.Acceptor == s.neighbour {
 				first = len(ids)
 			}
 			ids = append(ids, disk.Acceptor)
@@ -109,14 +95,52 @@ func (l *Learner) sourceOf(t *tally, voters *paxos.Configuration) paxos.NodeID {
 	if len(ids) == 0 {
 		return ""
 	}
-	return ids[(first+l.failedSources)%len(ids)]
+	s.asked = slot
+	return ids[(first+s.failed)%len(ids)]
+}
+
+// giveUp reports whether a slot's value was asked for, and counts that request as failed.
+func (s *sources) giveUp(slot paxos.Slot) bool {
+	if s.asked != slot {
+		return false
+	}
+	s.asked = 0
+	s.failed++
+	return true
+}
+
+func (l *Learner) awaitsValue() bool {
+	return l.horizon >= l.next && l.sources.isUnderWay(l.next, l.known.Configuration, l.catchUp.behind)
+}
+
+// requestValue asks a voter for a page of values, if the next slot is chosen but only its digest has arrived. If
+// mayWait is true, the learner rather waits for a sender that has not been late.
+func (l *Learner) requestValue(mayWait bool) {
+	t := l.open.chosenAt(l.next)
+	if t == nil || l.sources.asked == l.next {
+		return
+	}
+	voters := l.known.Configuration.Of(t.chosen.ballot.Config)
+	if _, have := t.Chosen(); have || voters == nil { // without voters, pull will get it from another learner
+		return
+	}
+	s := l.sources.of(l.sources.senderOf(l.next, voters))
+	if mayWait && s.penalty == 0 && s.highest < l.next || l.awaitsPage() || l.awaitsValue() {
+		return
+	}
+	if !mayWait {
+		s.penalty = slowPenalty
+	}
+	if source := l.sources.choose(l.next, t.votes[*t.chosen], voters); source != "" {
+		l.requestPage(source)
+	}
 }
 
 // tickValue ends the wait for a value. The acceptor on the same machine is often just the last one to vote, so the
 // learner waits for it until the second tick.
 func (l *Learner) tickValue() {
-	if t := l.open[l.next]; t != nil && t.chosen != nil {
-		l.requestValue(l.valueLate != l.next && l.known.Configuration.HasVoterBeside(l.cfg.Node))
-		l.valueLate = l.next
+	if l.open.chosenAt(l.next) != nil {
+		l.requestValue(l.sources.late != l.next && l.known.Configuration.HasVoterBeside(l.cfg.Node))
+		l.sources.late = l.next
 	}
 }

@@ -15,65 +15,65 @@ import (
 // added tomorrow too, is compared.
 var projected = map[string]string{
 	"acceptor.Acceptor.cfg":         "told at the start; what differs by start is compared beside the room",
-	"acceptor.Acceptor.silentTicks": "a campaign lets an election timeout pass before it asks",
-	"acceptor.Acceptor.leader":      "a hint, said only in surveys, and used only to name a leader to clients",
-	"acceptor.Acceptor.leaderGone":  "a hint, said only in surveys; nobody is told here that a port is closed",
-	"acceptor.Acceptor.surveys":     "who surveyed, told of that hint",
-	"acceptor.Acceptor.init":        "ticks of a cluster's making, which is over",
+	"acceptor.voteLog.cfg":          "told at the start",
+	"acceptor.Voter.Votes":          "it is Acceptor.log",
+	"acceptor.Acceptor.leader":      "hints, said only in surveys; a campaign lets an election timeout pass first",
+	"acceptor.Acceptor.formation":   "ticks of a cluster's making, which is over",
 	"acceptor.Acceptor.tick":        "a clock",
+	"acceptor.historyKeeper.ballot": "no value has an author here, so all histories are empty",
+	"acceptor.historyKeeper.author": "the same",
+	"acceptor.historyKeeper.chosen": "the same",
+	"proposer.trust.histories":      "the same",
+	"learner.Learner.vouching":      "the same",
 
-	"proposer.Proposer.cfg":            "told at the start; the start itself is compared beside the room",
-	"proposer.Proposer.dice":           "throws only how long a campaign waits",
-	"proposer.Proposer.tick":           "the clock that all waiting is counted by",
-	"proposer.Proposer.question":       "numbers surveys, which are asked and answered within one step",
-	"proposer.Proposer.surveys":        "a campaign uses a new survey; older ones are in maxNumber and chosen",
-	"proposer.Proposer.contacts":       "for people, no rule depends on it",
-	"proposer.Proposer.followingSince": "a tick",
-	"proposer.Proposer.failures":       "how long a campaign waits",
-	"proposer.Proposer.stableTicks":    "ticks",
-	"proposer.Proposer.backoff":        "ticks",
-	"proposer.Proposer.recheck":        "a survey's number",
-	"proposer.Proposer.lastAnswering":  "a hint to clients",
-	"proposer.Proposer.nacked":         "ticks: they matter only with Config.Links",
-	"proposer.Proposer.lastHeard":      "ticks: a leader that hears nobody steps down within its next campaign",
-	"proposer.Proposer.full":           "no disk is full here",
-	"proposer.Proposer.heartbeats":     "numbers heartbeats, and no rule reads the number",
-	"proposer.Proposer.nextFinish":     "a tick; see dumpFinishTimers",
-	"proposer.Proposer.timeTick":       "log time stands still here (TickMillis is 0)",
-	"proposer.Proposer.moveTicks":      "for people",
-	"proposer.move.since":              "a tick: a move is one step up to its Prepare",
-	"proposer.knownConfig.tick":        "a tick: disks say what they know within the step that depends on it",
-	"paxos.Adoption.told":              "when Configured was sent, which is no message here",
-	"proposer.phase1.lastProgress":     "a tick; see dumpFinishTimers",
-	"proposer.phase1.lastSent":         "a tick",
-	"proposer.Proposer.delays":         "ticks",
-	"proposer.inflightSlot.firstSent":  "a tick",
-	"proposer.inflightSlot.sends":      "how long to wait before the next one",
-	"proposer.inflightSlot.requests":   "ticks: they matter only with Config.Links",
-	"proposer.report.request":          "a tick: it matters only with Config.Links",
-	"proposer.inflightSlot.lastSent":   "a tick: nothing is resent here, but any message may arrive again",
+	"proposer.Proposer.cfg":             "told at the start; the start itself is compared beside the room",
+	"proposer.Proposer.tick":            "the clock that all waiting is counted by",
+	"proposer.Proposer.display":         "for people, no rule depends on it",
+	"proposer.Proposer.flow":            "ticks: nothing is resent here, and there is no Config.Links",
+	"proposer.Proposer.forwarder":       "nothing is forwarded here (ProbeTicks is 0)",
+	"proposer.election.dice":            "throws only how long a campaign waits",
+	"proposer.election.question":        "numbers surveys, which are asked and answered within one step",
+	"proposer.election.surveys":         "a campaign uses a new survey; older ones are in maxNumber and Chosen",
+	"proposer.election.followingSince":  "a tick",
+	"proposer.election.failures":        "how long a campaign waits",
+	"proposer.election.stableTicks":     "ticks",
+	"proposer.election.backoff":         "ticks",
+	"proposer.election.recheck":         "a survey's number",
+	"proposer.election.lastAnswering":   "a hint to clients",
+	"proposer.leadership.lastHeard":     "ticks: a leader that hears nobody steps down within its next campaign",
+	"proposer.leadership.full":          "no disk is full here",
+	"proposer.leadership.timeTick":      "log time stands still here (TickMillis is 0)",
+	"proposer.finisher.nextTick":        "a tick; see dumpFinishTimers",
+	"proposer.move.since":               "a tick: a move is one step up to its Prepare",
+	"proposer.knownConfig.tick":         "a tick: disks say what they know within the step that depends on it",
+	"paxos.Adoption.told":               "when Configured was sent, which is no message here",
+	"proposer.preparation.lastProgress": "a tick; see dumpFinishTimers",
+	"proposer.preparation.lastSent":     "a tick",
+	"proposer.report.request":           "a tick: it matters only with Config.Links",
+	"proposer.inflightSlot.firstSent":   "a tick",
+	"proposer.inflightSlot.sends":       "how long to wait before the next one",
+	"proposer.inflightSlot.requests":    "ticks: they matter only with Config.Links",
+	"proposer.inflightSlot.lastSent":    "a tick: nothing is resent here, but any message may arrive again",
 
-	"proposer.Proposer.routes":          "nothing is forwarded here (ProbeTicks is 0)",
-	"proposer.Proposer.proposers":       "the same",
-	"proposer.Proposer.finishForwarded": "the same",
-
-	"acceptor.Acceptor.progress":  "no value has an author here, so all histories are empty",
-	"proposer.Proposer.histories": "the same",
-	"learner.Learner.vouching":    "the same",
-
-	"learner.Learner.following": "no learner is followed here (FollowTicks is 0)",
 	"learner.Learner.cfg":       "told at the start",
+	"learner.sources.links":     "told at the start",
 	"learner.Learner.tick":      "a clock",
-	"learner.Learner.stalled":   "ticks",
-	"learner.Learner.attempts":  "catch-up is asked for by ticks, of which the learner gets none here",
-	"learner.Learner.answered":  "the same",
-	"learner.Learner.pulls":     "the same",
-	"learner.Learner.peer":      "the same",
+	"learner.Learner.following": "no learner is followed here (FollowTicks is 0)",
+	"learner.catchUp.links":     "catch-up is asked for by ticks, of which the learner gets none here",
+	"learner.catchUp.stalled":   "the same",
+	"learner.catchUp.attempts":  "the same",
+	"learner.catchUp.answered":  "the same",
+	"learner.catchUp.pulls":     "the same",
+	"learner.catchUp.peer":      "the same",
 	"learner.Learner.peers":     "nobody is told",
 	"learner.Learner.members":   "they are fixed here",
+	"learner.Learner.healer":    "the same",
 	"learner.Learner.reads":     "nobody reads",
 	"learner.Learner.chores":    "nobody has leases",
-	"learner.Learner.snapshots": "it keeps none",
+	"learner.Learner.saver":     "it keeps no snapshots",
+	"learner.Learner.digests":   "the same",
+	"learner.Learner.download":  "the same",
+	"learner.Learner.room":      "the same",
 }
 
 // withFixedMembers are left out unless the members change (Options.Change).
@@ -81,15 +81,12 @@ var withFixedMembers = map[string]string{
 	"acceptor.Acceptor.identity": "never changes once the disk is a member's",
 	"acceptor.Acceptor.known":    "never changes",
 	"proposer.Proposer.voters":   "the same",
-	"proposer.phase1.own":        "the same",
-	"proposer.phase1.disks":      "the same",
+	"proposer.preparation.own":   "the same",
+	"proposer.preparation.disks": "the same",
 }
 
-// whileLeading are fields of a proposer that mean something only while it leads.
-var whileLeading = map[string]string{
-	"proposer.Proposer.firstLed": "drawn anew by becomeLeader, and read by leaders only",
-	"proposer.Proposer.next":     "the same",
-}
+// whileLeading are fields of proposer.Proposals that mean something only while it has a ballot.
+var whileLeading = map[string]string{"proposer.Proposals.Next": "drawn anew by Begin, and read by leaders only"}
 
 // withoutLives are left out when what nodes say of their disk's past is not
 // carried (Options.Lives): nothing else reads it.
@@ -197,7 +194,7 @@ func dumpFinishTimers(b []byte, p reflect.Value) []byte {
 	var wait, age int64
 	if p.FieldByName("phase").Uint() == uint64(proposer.Leading) {
 		tick := p.FieldByName("tick").Int()
-		wait = max(0, p.FieldByName("nextFinish").Int()-tick)
+		wait = max(0, p.FieldByName("lead").Elem().FieldByName("finisher").FieldByName("nextTick").Int()-tick)
 		if phase1 := p.FieldByName("phase1"); !phase1.IsNil() {
 			age = tick - phase1.Elem().FieldByName("lastProgress").Int()
 		}
@@ -210,7 +207,7 @@ func (d *dumper) dumpStruct(b []byte, v reflect.Value) []byte {
 		b = dumpFinishTimers(b, v)
 	}
 	for _, f := range d.plan(v.Type()) {
-		if !f.leading || v.FieldByName("phase").Uint() == uint64(proposer.Leading) {
+		if !f.leading || !v.FieldByName("ballot").IsZero() {
 			b = d.dump(b, v.Field(f.index))
 		}
 	}

@@ -1,5 +1,12 @@
 package paxos
 
+// Message is implemented by the messages in paxos.go, messages_*.go, routes.go and local.go. Refusals are messages too,
+// not errors.
+type Message interface {
+	Kind() Kind
+	append(b []byte) []byte
+}
+
 // Envelope is a message with its header.
 type Envelope struct {
 	From    NodeID

@@ -1,7 +1,6 @@
 package paxos
 
 import (
-	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -165,41 +164,4 @@ func clip(text string) string {
 		text = text[:40] + "…"
 	}
 	return strconv.Quote(text)
-}
-
-// Ballot is a proposal number (Paxos Made Simple, section 2.2): one attempt to lead, by one start
-// of one proposer. Ballots are ordered by Config, Number, Proposer and Start. The zero Ballot is
-// the lowest, and is never used to propose.
-type Ballot struct {
-	// Config is the number of the Configuration whose disks vote under this ballot.
-	Config Number `json:"config,omitempty"`
-	// Number keeps rising across configurations.
-	Number   Number  `json:"number"`
-	Proposer NodeID  `json:"proposer"`
-	Start    StartID `json:"start"`
-}
-
-// Compare returns -1, 0 or +1 if b is less than, equal to or greater than c.
-func (b Ballot) Compare(c Ballot) int {
-	if b.Config != c.Config {
-		return cmp.Compare(b.Config, c.Config)
-	}
-	return cmp.Or(cmp.Compare(b.Number, c.Number), cmp.Compare(b.Proposer, c.Proposer), cmp.Compare(b.Start, c.Start))
-}
-
-func (b Ballot) Less(c Ballot) bool { return b.Compare(c) < 0 }
-
-func (b Ballot) IsZero() bool { return b == Ballot{} }
-
-// String returns "number.proposer", prefixed with "config:" unless Config is 0, or "none" for the
-// zero Ballot. It omits Start for readability.
-func (b Ballot) String() string {
-	if b.IsZero() {
-		return "none"
-	}
-	text := strconv.FormatUint(uint64(b.Number), 10) + "." + string(b.Proposer)
-	if b.Config > 0 {
-		return strconv.FormatUint(uint64(b.Config), 10) + ":" + text
-	}
-	return text
 }

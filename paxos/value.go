@@ -85,19 +85,6 @@ func (v Value) Size() int {
 // Size estimates the encoded size of c in bytes.
 func (c *Command) Size() int { return 48 + len(c.Client) + len(c.Key) + len(c.Body) }
 
-// Proposal is a value for a slot. Its ballot is that of the enclosing Accept.
-type Proposal struct {
-	Slot  Slot  `json:"slot"`
-	Value Value `json:"value"`
-}
-
-// Entry is a value that was accepted, or chosen, for a slot under a ballot.
-type Entry struct {
-	Slot   Slot   `json:"slot"`
-	Ballot Ballot `json:"ballot"`
-	Value  Value  `json:"value"`
-}
-
 // Digest is the SHA-256 of a value's binary form. Votes are counted by slot,
 // ballot and digest.
 type Digest [sha256.Size]byte
@@ -139,15 +126,6 @@ func (d *Digest) UnmarshalText(text []byte) error {
 		return fmt.Errorf("digest %q: 64 hexadecimal digits are needed", text)
 	}
 	return nil
-}
-
-// Vote states that an acceptor accepted the value with this digest, for a slot under a ballot.
-// Value is optional; a learner that lacks it asks for it.
-type Vote struct {
-	Slot   Slot   `json:"slot"`
-	Ballot Ballot `json:"ballot"`
-	Digest Digest `json:"digest"`
-	Value  *Value `json:"value,omitempty"`
 }
 
 // Verdict says what happened to a command when its slot was applied.

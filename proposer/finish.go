@@ -13,9 +13,41 @@ const (
 	maxFinishBytes = maxInflightBytes
 )
 
+// finisher queues the learners' requests to finish chosen slots. If requests were not served in order, a learner that
+// asks forever could starve another that asks at the same interval (sim, seed 47167).
+type finisher struct {
+	requests []finishRequest // oldest first
+	nextTick int             // the earliest at which to serve another request
+}
+
 type finishRequest struct {
 	from paxos.NodeID
 	paxos.Finish
+}
+
+// add queues a request, or replaces the same learner's.
+func (f *finisher) add(from paxos.NodeID, m paxos.Finish) {
+	if i := slices.IndexFunc(f.requests, func(r finishRequest) bool { return r.from == from }); i >= 0 {
+		f.requests[i].Finish = m
+	} else if len(f.requests) < maxFinishRequests {
+		f.requests = append(f.requests, finishRequest{from, m})
+	}
+}
+
+// take removes the oldest request, if one is due, and returns the part of it to serve from the slots in available. It
+// then pauses, because a learner that reaches too few acceptors asks forever, and would delay new commands.
+func (f *finisher) take(available paxos.Finish, now, pause int) (_ paxos.Finish, ok bool) {
+	if len(f.requests) == 0 || now < f.nextTick {
+		return paxos.Finish{}, false
+	}
+	m := f.requests[0].Finish
+	f.requests = slices.Delete(f.requests, 0, 1)
+	m.First = max(m.First, available.First)
+	if m.Next = min(m.Next, available.Next, m.First+maxFinishSlots); m.First >= m.Next {
+		return paxos.Finish{}, false
+	}
+	f.nextTick = now + pause
+	return m, true
 }
 
 // handleFinish helps a learner that cannot tell from the votes it receives which value was chosen
@@ -31,66 +63,85 @@ func (p *Proposer) handleFinish(from paxos.NodeID, m paxos.Finish) {
 	if p.phase != Leading {
 		return
 	}
-	for ; p.next < m.Next && p.next < p.chosen+paxos.Slot(p.cfg.Window); p.next++ {
-		p.reproposals = append(p.reproposals, paxos.Proposal{Slot: p.next, Value: p.newValue(nil)})
+	for p.proposals.Next < m.Next && p.hasWindow() {
+		p.proposals.Append(p.newValue(nil))
 	}
-	if m.First < 1 || m.First >= min(m.Next, p.chosen) {
+	if m.First < 1 || m.First >= min(m.Next, p.proposals.Chosen) {
 		return
 	}
-	if i := slices.IndexFunc(p.finishRequests, func(r finishRequest) bool { return r.from == from }); i >= 0 {
-		p.finishRequests[i].Finish = m
-	} else if len(p.finishRequests) < maxFinishRequests {
-		p.finishRequests = append(p.finishRequests, finishRequest{from, m})
+	p.lead.finisher.add(from, m)
+	p.serveFinish()
+}
+
+// serveFinish starts phase 1 for the oldest request, if one is due.
+func (p *Proposer) serveFinish() {
+	if p.phase1 != nil || p.proposals.HasUnsent() {
+		return
+	}
+	// Lower slots predate the listed disks, and only learners' snapshots have them.
+	available := paxos.Finish{First: p.adopt.Configuration.Lowest(), Next: p.proposals.Chosen}
+	if m, ok := p.lead.finisher.take(available, p.tick, p.cfg.ElectionTicks/2); ok {
+		p.event(paxos.Event{Kind: paxos.EventFinish, Ballot: p.ballot, Slot: m.First})
+		p.beginPhase1(m.First, m.Next)
+	}
+}
+
+// tickFinish runs the timers of the phase 1 that serves a Finish.
+func (p *Proposer) tickFinish() {
+	if c := p.phase1; c != nil {
+		switch p.awaitPages(); {
+		case p.tick-c.lastProgress >= p.cfg.ElectionTicks:
+			p.phase1 = nil // dead disks must not block other requests; the learner will ask again
+		case p.tick-c.lastSent >= p.cfg.ResendTicks:
+			p.sendPrepares()
+		}
 	}
 	p.serveFinish()
 }
 
-// serveFinish starts phase 1 for the oldest request, if one is due. If requests were not served in order, a learner
-// that asks forever could starve another that asks at the same interval (sim, seed 47167).
-func (p *Proposer) serveFinish() {
-	if len(p.finishRequests) == 0 || p.phase1 != nil || p.tick < p.nextFinish || len(p.reproposals) > 0 {
+// repeatChosen ends the phase 1 that serves a Finish, and proposes the reported values again.
+func (p *Proposer) repeatChosen() {
+	if p.phase1.awaitsValue(p.lead.first) {
 		return
 	}
-	m := p.finishRequests[0]
-	p.finishRequests = slices.Delete(p.finishRequests, 0, 1)
-	if m.First = max(m.First, p.adopt.Configuration.Lowest()); m.First >= min(m.Next, p.chosen) {
-		return // these slots predate the listed disks; only learners' snapshots have them
+	chosen, lost := p.phase1.chosenValues(p.ballot, p.lead.first)
+	if p.phase1 = nil; lost != 0 {
+		p.broken("slot %d is below the chosen watermark %d, but a quorum has no value for it", lost, p.proposals.Chosen)
+		return
 	}
-	// Limit the rate: a learner that reaches too few acceptors asks forever, and would delay new commands.
-	p.nextFinish = p.tick + p.cfg.ElectionTicks/2
-	p.event(paxos.Event{Kind: paxos.EventFinish, Ballot: p.ballot, Slot: m.First})
-	p.phase1 = p.newPhase1(m.First, min(p.chosen, m.Next, m.First+maxFinishSlots))
-	p.sendPrepares()
+	p.proposals.Repeat(chosen)
 }
 
-// shorten lowers the limit of a phase 1 for a Finish to next, if the values below next are large enough.
-func (c *phase1) shorten(next paxos.Slot) {
+// addBelowLimit takes the part of a page that a Finish needs. It lowers the limit if the values so far are large
+// enough. A report that has reached the limit needs no further pages, so an empty one completes it.
+func (c *preparation) addBelowLimit(disk paxos.StoreOf, m paxos.Promise) {
+	m.Entries = slices.DeleteFunc(slices.Clone(m.Entries), func(e paxos.Entry) bool { return e.Slot >= c.limit })
+	c.promises.Add(disk, m)
 	size := 0
-	for slot := c.first; slot < min(next, c.limit); slot++ {
-		size += c.best[slot].Value.Size()
+	for slot := c.first; slot < min(m.Next, c.limit); slot++ {
+		size += c.promises.highest[slot].Value.Size()
 	}
 	if size >= maxFinishBytes {
-		c.limit = min(c.limit, next)
+		c.limit = min(c.limit, m.Next)
+	}
+	if m.Next >= c.limit {
+		c.promises.Add(disk, paxos.Promise{Ballot: m.Ballot})
 	}
 }
 
 // awaitsValue reports whether a phase 1 for a Finish should wait for more than a quorum, because a slot that was chosen
 // before firstLed has no value yet. Only old copies of disks cause that, and a newer disk may still have the value.
-func (c *phase1) awaitsValue(firstLed paxos.Slot) bool {
-	first, complete := c.first, true
-	for _, r := range c.reports {
-		first, complete = max(first, r.floor), complete && r.complete
-	}
-	for slot := first; slot < min(c.limit, firstLed) && !complete; slot++ {
-		if _, ok := c.best[slot]; !ok {
-			return true
+func (c *preparation) awaitsValue(firstLed paxos.Slot) bool {
+	for slot := max(c.first, c.floor); slot < min(c.limit, firstLed); slot++ {
+		if _, ok := c.promises.highest[slot]; !ok {
+			return len(c.promises.promised) < len(c.disks)
 		}
 	}
 	return false
 }
 
-// repropose ends the phase 1 that serves a learner's Finish, and queues the reported values to be proposed again. The
-// requested slots are chosen, so every quorum has their values or has truncated them. There are two cases:
+// chosenValues returns the values to propose again for a Finish. The requested slots are chosen, so every quorum has
+// their values or has truncated them. If not, it returns the first slot that is lost. There are two cases:
 //
 //   - The slot was chosen before our election (below firstLed). The value with the highest ballot is the chosen value.
 //   - We have already proposed a value for the slot. One ballot must not propose two values for a slot, so we repeat
@@ -99,19 +150,17 @@ func (c *phase1) awaitsValue(firstLed paxos.Slot) bool {
 // This phase 1 ignores late promises that answer the Prepare of the election
 // (sim/testdata/late-page-of-an-election.json). Without Finish, the learner of chosen-where-no-learner-hears.json would
 // wait for ever.
-func (p *Proposer) repropose(c *phase1, floor paxos.Slot) {
-	var lower []paxos.Proposal
-	for slot := max(c.first, floor); slot < c.limit; slot++ {
-		e, ok := c.best[slot]
-		if slot >= p.firstLed && (!ok || e.Ballot != p.ballot) {
+func (c *preparation) chosenValues(own paxos.Ballot, firstLed paxos.Slot) (chosen []paxos.Proposal, lost paxos.Slot) {
+	for slot := max(c.first, c.floor); slot < c.limit; slot++ {
+		e, ok := c.promises.highest[slot]
+		if slot >= firstLed && (!ok || e.Ballot != own) {
 			// The Promise was sent before we proposed this slot. The learner will ask again.
 			continue
 		}
 		if !ok {
-			p.broken("slot %d is below the chosen watermark %d, but a quorum has no value for it", slot, p.chosen)
-			return
+			return nil, slot
 		}
-		lower = append(lower, paxos.Proposal{Slot: slot, Value: e.Value})
+		chosen = append(chosen, paxos.Proposal{Slot: slot, Value: e.Value})
 	}
-	p.reproposals = append(lower, p.reproposals...)
+	return chosen, 0
 }

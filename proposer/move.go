@@ -12,6 +12,43 @@ const drainTicks = 2
 // move is a leader's transition to the next configuration. Commands are queued but not proposed.
 type move struct{ since int } // tick
 
+// readiness holds what each disk knows of the newest configuration, until that has begun.
+type readiness map[paxos.StoreOf]knownConfig
+
+// knownConfig records how recent a disk's configuration is (Configuration.At), and when the disk last answered.
+type knownConfig struct {
+	at   paxos.Slot
+	tick int
+}
+
+func (r readiness) hear(disk paxos.StoreOf, at paxos.Slot, newest *paxos.Configuration, now int) {
+	if newest.Since == 0 {
+		r[disk] = knownConfig{max(at, r[disk].at), now}
+	}
+}
+
+// isReady reports whether a leader can be elected in c, the newest configuration, which has not begun yet. Enough new
+// disks must answer and know that configuration, and enough old disks must answer. Even a current leader must count
+// the old disks: if the read quorum is larger than the write quorum, an election needs more disks than leading does.
+//
+// Enough is max(Read, Write) of each configuration. Until then a leader of the previous configuration keeps leading,
+// even if an acceptor has promised a ballot of the newest. An acceptor refuses a ballot whose configuration it does not
+// know; the proposer then sends the configuration and retries. A Finish for slots below Since repeats phase 1 in both
+// configurations, for at most an election timeout. Only replies after the tick since count.
+func (r readiness) isReady(c *paxos.Configuration, since int) bool {
+	answers := func(least paxos.Slot) func(paxos.StoreOf) bool {
+		return func(disk paxos.StoreOf) bool {
+			k, ok := r[disk]
+			return ok && k.tick > since && k.at >= least
+		}
+	}
+	return c.Count(answers(c.At)) >= c.Lead() && c.Before.Count(answers(0)) >= c.Before.Lead()
+}
+
+func (p *Proposer) isNewestReady() bool {
+	return p.readiness.isReady(p.adopt.Configuration, p.tick-p.cfg.ElectionTicks)
+}
+
 // activeConfig returns the configuration in which we lead or would campaign. We stay in the previous configuration
 // until the newest is ready. A campaign in the newest could otherwise halt the cluster: it might fail for lack of new
 // acceptors, and the old disks that had promised its ballot would refuse all ballots of the previous configuration.
@@ -20,47 +57,16 @@ func (p *Proposer) activeConfig() *paxos.Configuration {
 	switch {
 	case p.phase != Following:
 		return p.voters
-	case c.Since != 0 || p.ready():
+	case c.Since != 0 || p.isNewestReady():
 		return c
 	}
 	return c.Before
 }
 
-// ready reports whether a leader can be elected in the newest configuration, which has not begun yet. Enough new
-// disks must answer and know that configuration, and enough old disks must answer. Even a current leader must count
-// the old disks: if the read quorum is larger than the write quorum, an election needs more disks than leading does.
-//
-// Enough is max(Read, Write) of each configuration. Until then a leader of the previous configuration keeps leading,
-// even if an acceptor has promised a ballot of the newest. An acceptor refuses a ballot whose configuration it does not
-// know; the proposer then sends the configuration and retries. A Finish for slots below Since repeats phase 1 in both
-// configurations, for at most an election timeout.
-func (p *Proposer) ready() bool {
-	c := p.adopt.Configuration
-	answers := func(least paxos.Slot) func(paxos.StoreOf) bool {
-		return func(disk paxos.StoreOf) bool {
-			k, ok := p.knownConfigs[disk]
-			return ok && p.tick-k.tick < p.cfg.ElectionTicks && k.at >= least
-		}
-	}
-	return c.Count(answers(c.At)) >= c.Lead() && c.Before.Count(answers(0)) >= c.Before.Lead()
-}
-
-// knownConfig records how recent a disk's configuration is (Configuration.At), and when the disk last answered.
-type knownConfig struct {
-	at   paxos.Slot
-	tick int
-}
-
-func (p *Proposer) recordConfig(disk paxos.StoreOf, at paxos.Slot) {
-	if p.adopt.Configuration.Since == 0 {
-		p.knownConfigs[disk] = knownConfig{max(at, p.knownConfigs[disk].at), p.tick}
-	}
-}
-
 // configChanged reacts to a newer configuration. We step down once a configuration later than our ballot's has begun.
 func (p *Proposer) configChanged() {
 	c := p.adopt.Configuration
-	clear(p.knownConfigs)
+	clear(p.readiness)
 	if c.At > 0 {
 		p.event(paxos.Event{Kind: paxos.EventConfigured, Slot: c.At, Count: int(c.Number)})
 	}
@@ -81,21 +87,14 @@ func (p *Proposer) configChanged() {
 // maybeMove moves a leader to the newest configuration as soon as that is ready.
 func (p *Proposer) maybeMove() {
 	c := p.adopt.Configuration
-	if p.moving == nil {
-		if p.ballot.Config == c.Number || p.stopping != nil || !p.ready() {
+	if p.lead.moving == nil {
+		if p.ballot.Config == c.Number || p.stopping != nil || !p.isNewestReady() {
 			return
 		}
-		p.moving = &move{since: p.tick}
+		p.lead.moving = &move{since: p.tick}
 	}
-	if len(p.inflight) == 0 || p.tick-p.moving.since >= drainTicks {
-		p.abandonInflight()
+	if len(p.lead.inflight) == 0 || p.tick-p.lead.moving.since >= drainTicks {
+		p.abandonInflight(p.lead)
 		p.campaign(c)
-	}
-}
-
-// endMove ends the move, if any, after a won election.
-func (p *Proposer) endMove() {
-	if p.moveTicks = 0; p.moving != nil {
-		p.moveTicks, p.moving = p.tick-p.moving.since+1, nil
 	}
 }

@@ -1,173 +1,128 @@
 package proposer
 
-import "paxos/paxos"
+import (
+	"math"
 
-// phase1 collects the promises for one ballot and the slots in [first, limit). An election has
-// limit 0, which means no limit (Paxos Made Simple, section 3).
-type phase1 struct {
-	first, limit paxos.Slot
-	// own is the ballot's configuration. before is the previous one, or nil if it need not promise.
-	own, before  *paxos.Configuration
-	disks        []paxos.StoreOf // of both configurations
-	reports      map[paxos.StoreOf]*report
-	best         map[paxos.Slot]paxos.Entry // the entry with the highest ballot in each slot
-	lastProgress int                        // tick
-	lastSent     int                        // tick
+	"paxos/paxos"
+)
+
+// These handlers run phase 1, whose rules are in phase1.go.
+
+// campaign starts phase 1 with a new ballot of configuration c, for all slots from the chosen watermark on.
+func (p *Proposer) campaign(c *paxos.Configuration) {
+	number := p.election.begin(p.ballot.Number, p.tick)
+	p.ballot = paxos.Ballot{Config: c.Number, Number: number, Proposer: p.cfg.Node, Start: p.cfg.Start}
+	p.phase, p.voters = Preparing, c
+	p.proposals.Chosen = max(p.proposals.Chosen, p.adopt.At()+1) // all slots up to a configuration's At are chosen
+	p.event(paxos.Event{Kind: paxos.EventCampaign, Ballot: p.ballot, Slot: p.proposals.Chosen})
+	p.beginPhase1(p.proposals.Chosen, 0)
 }
 
-// report tracks one disk's promise, which arrives in pages.
-type report struct {
-	next     paxos.Slot    // the first slot of the next page
-	request  paxos.Request // for that page
-	complete bool
-	floor    paxos.Slot
-	chosen   paxos.Slot
-	time     paxos.LogTime
-}
-
-// newPhase1 returns an empty phase1 for our ballot. The previous configuration may have chosen slots before the
-// ballot's configuration began. For those slots, both configurations must promise (docs/design/membership.md, The
-// rule).
-func (p *Proposer) newPhase1(first, limit paxos.Slot) *phase1 {
-	c := &phase1{first: first, limit: limit, lastProgress: p.tick, own: p.voters, disks: p.voters.Disks,
-		reports: map[paxos.StoreOf]*report{}, best: map[paxos.Slot]paxos.Entry{}}
-	if !c.own.BegunBy(first) {
-		c.before, c.disks = c.own.Before, c.own.ListedDisks()
-	}
-	for _, disk := range c.disks {
-		c.reports[disk] = &report{next: first}
-	}
-	return c
+func (p *Proposer) beginPhase1(first, limit paxos.Slot) {
+	p.phase1 = newPreparation(p.ballot, p.voters, first, limit)
+	p.phase1.lastProgress = p.tick
+	p.sendPrepares()
 }
 
 // sendPrepares is phase 1a. It asks each disk with an incomplete report for its next page.
 func (p *Proposer) sendPrepares() {
-	p.phase1.lastSent = p.tick
-	for _, disk := range p.phase1.disks {
-		if r := p.phase1.reports[disk]; !r.complete && !p.expects(r.request) {
-			p.requestPage(disk.Acceptor, r)
+	c := p.phase1
+	c.lastSent = p.tick
+	for _, disk := range c.disks {
+		if !c.isComplete(disk) && !p.flow.expects(c.reports[disk].request, p.tick) {
+			p.requestPage(disk)
 		}
 	}
-	p.event(paxos.Event{Kind: paxos.EventPrepare, Ballot: p.ballot, Slot: p.phase1.first})
+	p.event(paxos.Event{Kind: paxos.EventPrepare, Ballot: p.ballot, Slot: c.first})
 }
 
-func (p *Proposer) requestPage(from paxos.NodeID, r *report) {
-	r.request = p.cfg.Links.NewRequest(from, p.tick)
-	p.send(from, paxos.Prepare{Ballot: p.ballot, First: r.next})
+func (p *Proposer) requestPage(disk paxos.StoreOf) {
+	r := p.phase1.reports[disk]
+	r.request = p.cfg.Links.NewRequest(disk.Acceptor, p.tick)
+	p.send(disk.Acceptor, paxos.Prepare{Ballot: p.ballot, First: r.next})
 }
 
-// handlePromise handles one page of phase 1b. It ignores a page that is out of order or for another ballot.
-// A report therefore shows the acceptor's state after its promise.
-//
-// A leader repeats phase 1, with the same ballot, when a learner asks it to finish slots (paxos.Finish). A page may
-// then be a late reply to an earlier Prepare, and lack values proposed since. repropose skips those slots.
+// handlePromise handles one page of phase 1b.
 func (p *Proposer) handlePromise(from paxos.NodeID, m paxos.Promise) {
 	disk := paxos.StoreOf{Acceptor: from, Store: m.Store}
-	p.noteHistory(disk, m.History)
-	if !p.counts(disk, m.Life) || p.phase1 == nil || m.Ballot != p.ballot {
+	if p.noteHistory(disk, m.History); !p.counts(disk, m.Life) || p.phase1 == nil || !p.phase1.expects(disk, &m) {
 		return
 	}
-	r := p.phase1.reports[disk]
-	if r == nil || r.complete || m.First != r.next || (m.More && m.Next <= m.First) {
-		return
-	}
-	if p.phase == Leading {
-		p.lastHeard[disk] = p.tick
-	}
-	p.recordContact(from)
-	p.phase1.lastProgress = p.tick
-	r.floor, r.chosen, r.time = max(r.floor, m.Floor), max(r.chosen, m.Chosen, m.History.End()), max(r.time, m.Time)
-	r.next = m.Next
-	limit := p.phase1.limit
-	for _, e := range m.Entries {
-		if limit != 0 && e.Slot >= limit {
-			continue
-		}
-		// The value rule: keep the value with the highest ballot, because only that
-		// value can have been chosen (Paxos Made Simple, section 2.2, P2c).
-		if old, ok := p.phase1.best[e.Slot]; !ok || old.Ballot.Less(e.Ballot) {
-			p.phase1.best[e.Slot] = e
-		}
-	}
-	p.phase1.shorten(m.Next)
-	r.complete = !m.More || (limit != 0 && m.Next >= p.phase1.limit)
-	if !r.complete {
-		p.requestPage(from, r)
-		return
-	}
-	p.event(paxos.Event{Kind: paxos.EventPromise, Peer: from, Ballot: m.Ballot, Slot: p.phase1.first,
-		Count: len(p.phase1.best)})
-	if p.phase1.hasQuorum() && !p.phase1.awaitsValue(p.firstLed) {
-		p.endPhase1()
-	}
-}
-
-// hasQuorum reports whether a read quorum has sent complete reports. If the previous configuration takes part, enough
-// of its disks must also promise, so that the other disks are too few to choose a value or to serve a read.
-func (c *phase1) hasQuorum() bool {
-	complete := func(disk paxos.StoreOf) bool { return c.reports[disk].complete }
-	return c.own.Count(complete) >= int(c.own.Read) && (c.before == nil || c.before.Count(complete) >= c.before.Lead())
-}
-
-func (p *Proposer) endPhase1() {
+	p.noteAlive(disk)
 	c := p.phase1
-	p.phase1 = nil
-	var floor, chosen paxos.Slot
-	time := p.adopt.Configuration.Time
-	for _, r := range c.reports {
-		// floor, chosen and time are valid even in an incomplete report.
-		floor, chosen, time = max(floor, r.floor), max(chosen, r.chosen), max(time, r.time)
-	}
-	if c.limit != 0 {
-		p.repropose(c, floor) // this phase 1 was for a learner's Finish request, not for an election
+	if c.add(disk, m, p.tick); !c.isComplete(disk) {
+		p.requestPage(disk)
 		return
 	}
-	// An acceptor's floor is its first untruncated slot. Its watermark is the first slot not known to be chosen.
-	// Slots below a floor or watermark are chosen, even if no report shows their values.
-	// They must not be filled with no-ops (docs/design/protocol.md, Many slots).
-	p.chosen = max(c.first, floor, chosen)
-	p.becomeLeader(c, time)
+	p.event(paxos.Event{Kind: paxos.EventPromise, Peer: from, Ballot: m.Ballot, Slot: c.first,
+		Count: len(c.promises.highest)})
+	switch {
+	case !c.promises.HasQuorum(c.isQuorum):
+	case p.phase == Preparing:
+		p.becomeLeader()
+	default:
+		p.repeatChosen()
+	}
 }
 
-// becomeLeader schedules a reproposal for each value that may have been chosen, and a no-op for each
-// gap between them. Higher slots are free for new commands (Paxos Made Simple, section 3).
-func (p *Proposer) becomeLeader(c *phase1, time paxos.LogTime) {
-	p.phase, p.failures = Leading, 0
-	p.inflight, p.inflightBytes = map[paxos.Slot]*inflightSlot{}, 0
-	p.lastHeard, p.full = map[paxos.StoreOf]int{}, map[paxos.StoreOf]bool{}
+// becomeLeader ends the phase 1 of an election, and begins phase 2 with what it has dictated.
+func (p *Proposer) becomeLeader() {
+	c := p.phase1
+	// Slots that are known to be chosen must not be filled with no-ops (docs/design/protocol.md, Many slots).
+	first := max(c.first, c.floor, c.chosen)
+	p.display.noteElection(p.lead, p.tick)
+	p.phase, p.phase1, p.lead = Leading, nil, newLeadership(first, max(c.time, p.adopt.Configuration.Time), p.tick)
 	for _, disk := range c.own.Disks {
 		// If the phase 2 quorum (Write) is larger than the phase 1 quorum (Read), the leader also needs disks that
 		// have not promised yet. Give those disks an election timeout to answer.
-		if c.reports[disk].complete || c.own.Write > c.own.Read {
-			p.lastHeard[disk] = p.tick
+		if c.isComplete(disk) || c.own.Write > c.own.Read {
+			p.lead.lastHeard[disk] = p.tick
 		}
 	}
-	p.lastTime, p.timeBase, p.timeTick = time, time, p.tick
-	p.next, p.firstLed, p.nextFinish = p.chosen, p.chosen, 0
-	p.reproposals = nil
-	for _, slot := range sortedKeys(c.best) {
-		if slot < p.firstLed {
-			continue
-		}
-		for ; p.next < slot; p.next++ {
-			p.reproposals = append(p.reproposals, paxos.Proposal{Slot: p.next, Value: p.gapValue()})
-		}
-		p.reproposals = append(p.reproposals, paxos.Proposal{Slot: slot, Value: c.best[slot].Value})
-		p.next = slot + 1
-	}
-	first := p.newValue(nil)
+	own := p.newValue(nil)
+	p.proposals.Chosen = first
+	p.proposals.Begin(p.ballot, c.promises.Dictated(first, gapValue(own)))
 	if c.before != nil {
-		// The new configuration begins here: the old one has chosen nothing from p.next on, and never will.
-		first.Began = c.own.Number
+		// The new configuration begins here: the old one has chosen nothing from this slot on, and never will.
+		own.Began = c.own.Number
 	}
 	// If our quorum has old disks, a no-op starts the second history now. Otherwise a learner that starts later would
 	// spread the lost slots to the other learners, and our first command would conflict with them all.
-	if c.before != nil || p.restarted {
-		p.reproposals = append(p.reproposals, paxos.Proposal{Slot: p.next, Value: first})
-		p.next++
+	if afterRestart := p.election.win(); afterRestart || c.before != nil {
+		p.proposals.Append(own)
 	}
-	p.restarted = false
-	p.endMove()
-	p.event(paxos.Event{Kind: paxos.EventElected, Ballot: p.ballot, Slot: p.firstLed, Count: len(p.reproposals)})
+	p.event(paxos.Event{Kind: paxos.EventElected, Ballot: p.ballot, Slot: first, Count: int(p.proposals.Next - first)})
 	p.sendHeartbeat()
+}
+
+// tickPreparing gives up a campaign that makes no progress, and otherwise repeats its requests.
+func (p *Proposer) tickPreparing() {
+	p.awaitPages()
+	c := p.phase1
+	isLate := func(disk paxos.StoreOf, _ *report) bool {
+		return p.flow.isMerelyLate(disk.Acceptor, c.lastProgress, p.tick)
+	}
+	switch {
+	case p.tick-c.lastProgress >= p.cfg.ElectionTicks && !c.isWaiting(isLate):
+		p.stepDown(paxos.NoQuorum)
+	case p.tick-c.lastSent >= p.cfg.ResendTicks:
+		p.sendPrepares()
+	}
+}
+
+// beyondTheLog is a slot from which on no acceptor has anything to report.
+const beyondTheLog = math.MaxInt64
+
+// awaitPages counts a page that is arriving over a thin link as progress. Meanwhile a candidate asks the acceptors for
+// empty pages, so that they do not miss a leader.
+func (p *Proposer) awaitPages() {
+	c := p.phase1
+	if !c.isWaiting(func(_ paxos.StoreOf, r *report) bool { return p.flow.isArriving(r.request, p.tick) }) {
+		return
+	}
+	if c.lastProgress = p.tick; p.phase == Preparing && p.tick%p.cfg.HeartbeatTicks == 0 {
+		for _, disk := range c.disks {
+			p.send(disk.Acceptor, paxos.Prepare{Ballot: p.ballot, First: beyondTheLog})
+		}
+	}
 }

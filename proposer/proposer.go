@@ -2,13 +2,18 @@
 // phase 1 once for all slots (prepare.go), and then runs phase 2 for each slot (lead.go) until it
 // steps down (stepdown.go). While another proposer leads, it forwards commands around broken links (forward.go).
 //
+// Read phase1.go and phase2.go first, which have the rules of the paper. prepare.go and lead.go call them. This file
+// lists the proposer's parts, and each other file has one extension: a type that decides, and the handlers that ask it.
+//
 // It is a deterministic state machine without a clock, network or disk. It need not store its
 // ballots, because each carries a start id that is new at every start. Package client/session sends
 // it commands, package acceptor votes on them, and package learner reports their outcomes.
 package proposer
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"paxos/paxos"
@@ -61,64 +66,26 @@ func (p Phase) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 type Proposer struct {
 	cfg        Config
 	stamp      paxos.Stamp // of cfg.Seeds
-	dice       paxos.Dice
 	tick       int
 	adopt      paxos.Adoption
-	lives      paxos.Lives
 	discovered []paxos.NodeID // acceptors found by gossip
-
-	histories paxos.Histories
-	disputed  []paxos.StoreOf // the disks whose histories are in dispute
-	author    paxos.Number    // of our new values; 0 before paxos.HistoryVersion
-	restarted bool            // since the last stable leader, an acceptor has started, perhaps on an old disk
 
 	phase     Phase
 	ballot    paxos.Ballot         // our latest ballot
 	voters    *paxos.Configuration // the configuration of ballot
-	maxNumber paxos.Number         // the highest ballot number seen
-	chosen    paxos.Slot           // the chosen watermark: every slot below it is chosen
+	phase1    *preparation         // non-nil during an election, and while a leader serves a Finish
+	proposals Proposals
 
-	// Elections.
-	question       paxos.Number // numbers the latest survey, which asks the acceptors about the leader
-	surveys        map[paxos.StoreOf]surveyReply
-	contacts       map[paxos.NodeID]*contact
-	knownConfigs   map[paxos.StoreOf]knownConfig // updated only until the newest configuration takes effect
-	followingSince int                           // the tick at which we last stopped leading
-	failures       int                           // elections lost in a row
-	stableTicks    int                           // ticks since a quorum last reported no leader
-	backoff        int                           // ticks until the next campaign; -1 if none is due
-	recheck        paxos.Number                  // the survey sent to confirm that the leader is missing, or 0
-	lastAnswering  int                           // how many acceptors answered when we last led
-
-	// Forwarding.
-	proposers       []paxos.NodeID // found by gossip
-	routes          paxos.Routes
-	finishForwarded int // the tick of the last forwarded Finish
-
-	// phase1 is non-nil during an election, and while a leader serves a Finish.
-	phase1 *phase1
-	nacked map[paxos.NodeID]int // the tick of each acceptor's last Nack
-
-	// Leading.
-	firstLed       paxos.Slot             // the chosen watermark at our election
-	nextFinish     int                    // the earliest tick at which to serve another Finish
-	finishRequests []finishRequest        // oldest first
-	next           paxos.Slot             // the first unused slot
-	lastHeard      map[paxos.StoreOf]int  // the tick of each disk's last reply
-	full           map[paxos.StoreOf]bool // disks that are nearly full
-	heartbeats     paxos.Number
-	lastTime       paxos.LogTime
-	timeBase       paxos.LogTime // the log time at timeTick
-	timeTick       int
-	reproposals    []paxos.Proposal // unsent values from phase 1, and no-ops, in slot order
-	inflight       map[paxos.Slot]*inflightSlot
-	inflightBytes  int
-	delays         paxos.Delays
-	queue          queue
-	attempts       attempts
-	stopping       *shutdown
-	moving         *move // non-nil while moving to the next configuration
-	moveTicks      int   // duration of the last move, rounded up
+	trust     trust
+	election  election
+	readiness readiness
+	lead      *leadership // non-nil while we lead, or move to the next configuration
+	flow      flowControl
+	queue     queue
+	attempts  attempts
+	forwarder forwarder
+	stopping  *shutdown // non-nil after Stop or Hold
+	display   display
 
 	placed map[paxos.NodeID][]paxos.Placed // replies that the next Flush sends
 	out    paxos.Effects
@@ -127,14 +94,20 @@ type Proposer struct {
 // New returns a proposer in phase Following.
 func New(cfg Config) *Proposer {
 	return &Proposer{
-		cfg: cfg, stamp: cfg.Seeds.Stamp(), dice: paxos.Dice(cfg.Seed), chosen: 1, backoff: -1,
-		delays: paxos.NewDelays(cfg.ResendTicks), routes: paxos.NewRoutes(cfg.ProbeTicks, cfg.Version),
-		surveys: map[paxos.StoreOf]surveyReply{}, knownConfigs: map[paxos.StoreOf]knownConfig{},
-		contacts: map[paxos.NodeID]*contact{}, placed: map[paxos.NodeID][]paxos.Placed{}, histories: paxos.Histories{},
-		nacked: map[paxos.NodeID]int{},
+		cfg:       cfg,
+		stamp:     cfg.Seeds.Stamp(),
+		proposals: Proposals{Chosen: 1},
+		trust:     trust{histories: paxos.Histories{}},
+		election:  newElection(cfg),
+		readiness: readiness{},
+		flow:      newFlowControl(cfg),
+		forwarder: forwarder{routes: paxos.NewRoutes(cfg.ProbeTicks, cfg.Version)},
+		display:   display{contacts: map[paxos.NodeID]contact{}},
+		placed:    map[paxos.NodeID][]paxos.Placed{},
 	}
 }
 
+// Header implements paxos.Role.
 func (p *Proposer) Header() paxos.Header {
 	return paxos.Header{Node: p.cfg.Node, Cluster: p.adopt.Cluster, Config: p.stamp, At: p.adopt.At()}
 }
@@ -142,46 +115,46 @@ func (p *Proposer) Header() paxos.Header {
 // Step handles one message.
 func (p *Proposer) Step(e paxos.Envelope) paxos.Effects {
 	switch m := e.Message.(type) {
+	case paxos.Promise:
+		p.handlePromise(e.From, m)
+	case paxos.Propose:
+		if !p.forwardPropose(e.From, m) {
+			p.handlePropose(e.From, m)
+		}
+	case paxos.Accepted:
+		p.handleAccepted(e.From, m)
+	case paxos.Nack:
+		p.handleNack(e.From, m)
+	case paxos.Finish:
+		p.forwardFinish(e.From, m)
+		p.handleFinish(e.From, m)
+
 	case paxos.Surveyed:
 		p.handleSurveyed(&e, m)
+	case paxos.Heard:
+		p.handleHeard(&e, m)
+	case paxos.Handover:
+		p.handleHandover(m)
+
 	case paxos.Configured:
 		if p.adopt.Take(e.Cluster, m.Configuration) {
 			p.configChanged()
 		}
 	case paxos.Directory:
-		p.discovered, p.proposers = m.Acceptors, m.Proposers
+		p.discovered, p.forwarder.proposers = m.Acceptors, m.Proposers
 	case paxos.Remembered:
-		if p.lives.Remember(m) && p.phase != Following {
+		if p.trust.lives.Remember(m) && p.phase != Following {
 			p.stepDown(paxos.NoQuorum) // our phase 1 may rest on that disk's promise
 		}
-	case paxos.Promise:
-		p.handlePromise(e.From, m)
-	case paxos.Accepted:
-		p.handleAccepted(e.From, m)
-	case paxos.Heard:
-		if disk := (paxos.StoreOf{Acceptor: e.From, Store: m.Store}); p.recordReply(disk, m.Life, m.Ballot) {
-			p.full[disk] = m.Full
-			p.recordConfig(disk, e.At)
-		}
-	case paxos.Nack:
-		p.handleNack(e.From, m)
-	case paxos.Propose:
-		if !p.forwardPropose(e.From, m) {
-			p.handlePropose(e.From, m)
-		}
+
 	case paxos.Refused:
 		p.forwardRefused(e.From, m)
 	case paxos.Proposed:
-		p.routes.Confirm(e.From)
+		p.forwarder.routes.Confirm(e.From)
 	case paxos.Locate:
 		p.handleLocate(e.From)
 	case paxos.Route:
-		p.handleRoute(e.From, m)
-	case paxos.Finish:
-		p.forwardFinish(e.From, m)
-		p.handleFinish(e.From, m)
-	case paxos.Handover:
-		p.handleHandover(m)
+		p.forwarder.hear(e.From, m, p.cfg.Node)
 	}
 	if m, due := p.adopt.Tell(&e, p.tick, p.cfg.TellTicks); due {
 		p.send(e.From, m)
@@ -207,20 +180,20 @@ func (p *Proposer) Flush() paxos.Effects {
 
 // Tick advances time by one tick.
 func (p *Proposer) Tick() paxos.Effects {
-	if p.tick++; p.heldTicks() == 0 {
+	if p.tick++; p.stopping.heldTicks(p.tick) == 0 {
 		p.Release()
 	}
 	p.tickRoutes()
-	switch {
-	case p.phase == Leading:
+	if p.phase != Leading && p.election.isSurveyDue(p.tick) {
+		p.survey()
+	}
+	switch p.phase {
+	case Following:
+		p.tickFollowing()
+	case Preparing:
+		p.tickPreparing()
+	case Leading:
 		p.tickLeading()
-	default:
-		p.tickSurvey()
-		if p.phase == Preparing {
-			p.tickPreparing()
-		} else {
-			p.tickFollowing()
-		}
 	}
 	return p.effects()
 }
@@ -251,20 +224,6 @@ func (p *Proposer) sendVoters(m paxos.Message) {
 	}
 }
 
-// counts reports whether a message from disk may count toward a quorum. The configuration must list the disk, and the
-// disk must not be a clone (a copy in use beside the original). The message must not predate the acceptor's latest
-// known start, and the disk's history must not be in dispute.
-func (p *Proposer) counts(disk paxos.StoreOf, life paxos.Life) bool {
-	if !p.adopt.IsVoter(disk.Acceptor, disk.Store) || slices.Contains(p.disputed, disk) {
-		return false
-	}
-	ok := p.lives.Hear(disk.Acceptor, disk.Store, life)
-	if !ok && p.lives.Why(disk.Acceptor, disk.Store) != "" {
-		p.event(paxos.Event{Kind: paxos.EventRejected, Peer: disk.Acceptor, Reason: paxos.Cloned})
-	}
-	return ok
-}
-
 func (p *Proposer) event(e paxos.Event) { p.out.Events = append(p.out.Events, e) }
 
 func (p *Proposer) broken(format string, args ...any) {
@@ -273,3 +232,5 @@ func (p *Proposer) broken(format string, args ...any) {
 
 // Known returns what the proposer knows about its cluster.
 func (p *Proposer) Known() *paxos.Adoption { return &p.adopt }
+
+func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }

@@ -31,6 +31,25 @@ type attempt struct {
 	from, to paxos.NodeID
 }
 
+// forward records that a session's latest attempt goes on to another proposer.
+func (a *attempts) forward(session paxos.SessionID, from, to paxos.NodeID) {
+	latest := a.latest[session]
+	latest.from, latest.to = from, to
+	a.latest[session] = latest
+}
+
+// wayBack returns the node to which a proposer's refusal goes on, or "". That is the sender of the session's latest
+// attempt, if that attempt went to this proposer.
+func (a *attempts) wayBack(from paxos.NodeID, m paxos.Refused) paxos.NodeID {
+	if len(m.Commands) == 0 {
+		return ""
+	}
+	if latest := a.latest[m.Commands[0].Session]; latest.to == from && m.Attempt <= latest.number {
+		return latest.from
+	}
+	return ""
+}
+
 // stale reports whether m was seen before, or a later attempt of its session that may not overtake it. If not, it
 // records m.
 func (a *attempts) stale(m paxos.Propose) bool {
@@ -88,6 +107,8 @@ func (q *queue) retriesOf(name paxos.CommandName) []waiter {
 	return q.retries[name]
 }
 
+func (q *queue) isPending(name paxos.CommandName) bool { return q.pending[name] }
+
 func (q *queue) forget(name paxos.CommandName) {
 	delete(q.pending, name)
 	delete(q.retries, name)
@@ -135,7 +156,7 @@ func (q *queue) flowOf(sender paxos.NodeID, large bool) *flow {
 // hasRoom reports whether sender may queue more commands. The sender's queued and new commands together must not
 // exceed the queue's free space. So one sender can fill only about half of the queue (A. Choudhury and E. Hahne,
 // Dynamic Queue Length Thresholds for Shared-Memory Packet Switches, 1998). An empty queue takes any one message.
-func (q *queue) hasRoom(sender paxos.NodeID, more []paxos.Command, cfg Config) bool {
+func (q *queue) hasRoom(sender paxos.NodeID, more []paxos.Command, mostCommands, mostBytes int) bool {
 	if q.count == 0 {
 		return true
 	}
@@ -144,7 +165,7 @@ func (q *queue) hasRoom(sender paxos.NodeID, more []paxos.Command, cfg Config) b
 	for i := range more {
 		bytes += more[i].Size()
 	}
-	return small.count+large.count+len(more) <= cfg.MaxWaiting-q.count && bytes <= cfg.MaxWaitingBytes-q.bytes
+	return small.count+large.count+len(more) <= mostCommands-q.count && bytes <= mostBytes-q.bytes
 }
 
 func (q *queue) len() int { return q.count }

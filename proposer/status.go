@@ -31,15 +31,21 @@ type Status struct {
 	HeldMillis paxos.Number `json:"held_ms,omitempty"`
 }
 
+// Status returns the current status.
 func (p *Proposer) Status() Status {
-	return Status{
+	millis := func(ticks int) paxos.Number { return paxos.Number(ticks) * paxos.Number(p.cfg.TickMillis) }
+	s := Status{
 		Phase: p.phase, Leading: p.phase == Leading, Cluster: p.adopt.Cluster, Ballot: p.ballot, Leader: p.leader(),
-		Chosen: p.chosen, Next: p.next, InFlight: len(p.inflight), Waiting: p.queue.len(),
-		Answering: p.answering(), Needed: p.needed(), Fresh: p.phase != Leading && p.fresh(),
-		Acceptors: p.acceptors(), Configuration: p.adopt.Configuration, Retired: p.stopping != nil && !p.isHeld(),
-		HeldMillis:  paxos.Number(p.heldTicks()) * paxos.Number(p.cfg.TickMillis),
-		MovedMillis: paxos.Number(p.moveTicks) * paxos.Number(p.cfg.TickMillis),
+		Chosen: p.proposals.Chosen, Next: p.proposals.Next, Waiting: p.queue.len(),
+		Answering: p.answering(), Needed: p.needed(), Fresh: p.phase != Leading && p.election.isFresh(p.tick),
+		Acceptors: p.acceptors(), Configuration: p.adopt.Configuration,
+		Retired:    p.stopping != nil && !p.stopping.isHold(),
+		HeldMillis: millis(p.stopping.heldTicks(p.tick)), MovedMillis: millis(p.display.moveTicks),
 	}
+	if p.lead != nil {
+		s.InFlight = len(p.lead.inflight)
+	}
+	return s
 }
 
 // Tolerated returns how many more acceptors may fail. One with a full disk counts as failed. The result is negative
@@ -77,27 +83,32 @@ type Seen struct {
 	Full bool `json:"disk_full"`
 }
 
-// contact records when an acceptor last answered, and its last survey reply.
+// display holds what is only shown to people. No rule depends on it.
+type display struct {
+	contacts   map[paxos.NodeID]contact
+	heartbeats paxos.Number // sent since the start
+	moveTicks  int          // how long the last election took, rounded up, if it was a move
+}
+
+// contact records when an acceptor last answered, and its last survey reply, even if it may not vote.
 type contact struct {
-	tick     int
-	surveyed bool
-	reply    paxos.Surveyed
+	tick  int
+	reply *paxos.Surveyed // or nil
 }
 
-func (p *Proposer) recordContact(id paxos.NodeID) *contact {
-	c := p.contacts[id]
-	if c == nil {
-		c = &contact{}
-		p.contacts[id] = c
+func (d *display) noteContact(id paxos.NodeID, now int) {
+	d.contacts[id] = contact{now, d.contacts[id].reply}
+}
+
+func (d *display) noteSurvey(id paxos.NodeID, m *paxos.Surveyed, now int) {
+	d.contacts[id] = contact{now, m}
+}
+
+// noteElection records an election that we have won. before is the leadership that it continues, or nil.
+func (d *display) noteElection(before *leadership, now int) {
+	if d.moveTicks = 0; before != nil {
+		d.moveTicks = now - before.moving.since + 1
 	}
-	c.tick = p.tick
-	return c
-}
-
-// recordSurvey keeps a survey reply for Status, even if the acceptor may not vote.
-func (p *Proposer) recordSurvey(from paxos.NodeID, m paxos.Surveyed) {
-	c := p.recordContact(from)
-	c.surveyed, c.reply = true, m
 }
 
 // acceptors describes the acceptors of the active configuration, or the seeds until a cluster is adopted.
@@ -112,19 +123,15 @@ func (p *Proposer) acceptors() []Seen {
 	for i, disk := range disks {
 		s, id := &list[i], disk.Acceptor
 		s.Node, s.Answering = id, p.answers(disk)
-		s.Full = p.phase == Leading && p.full[disk]
-		s.Cloned = p.lives.Why(id, disk.Store)
-		if s.Cloned == "" && p.isDisputed(id) && p.histories.Refute(p.adopt.Configuration, p.histories[disk]) {
-			s.Cloned = paxos.OtherHistory
-		}
-		c := p.contacts[id]
-		if c == nil {
+		s.Full = p.phase == Leading && p.lead.full[disk]
+		s.Cloned = p.trust.evidence(disk, p.adopt.Configuration)
+		c, heard := p.display.contacts[id]
+		if !heard {
 			continue
 		}
 		s.Heard = true
 		s.SilentMillis = paxos.Number(p.tick-c.tick) * paxos.Number(p.cfg.TickMillis)
-		if c.surveyed {
-			m := c.reply
+		if m := c.reply; m != nil {
 			s.Standing, s.Why, s.Promise = m.Standing.String(), m.Why, m.Promise
 			s.Stranger = m.Standing == paxos.Member && p.adopt.Done() && !p.adopt.IsVoter(id, m.Store)
 		}

@@ -15,57 +15,75 @@ type shutdown struct {
 	until     int // the tick at which a Hold ends; 0 after Stop
 }
 
+// isHold reports whether the shutdown ends by itself. s may be nil.
+func (s *shutdown) isHold() bool { return s != nil && s.until != 0 }
+
+// heldTicks returns how long a Hold still lasts. s may be nil.
+func (s *shutdown) heldTicks(now int) int {
+	if !s.isHold() {
+		return 0
+	}
+	return max(s.until-now, 0)
+}
+
+// tick counts a leader's tick, and reports whether it is time to step down. s may be nil.
+func (s *shutdown) tick(hasWork bool) bool {
+	if s == nil || s.done {
+		return false
+	}
+	s.ticks--
+	s.done = s.ticks <= 0 || !hasWork
+	return s.done
+}
+
 // stepDown returns a candidate or leader to Following. Queued commands are refused as not applied.
 // Commands in flight are refused as uncertain, because the next leader may still get them chosen.
 func (p *Proposer) stepDown(why paxos.Reason) {
-	led := p.phase == Leading || p.moving != nil
-	if led {
-		p.lastAnswering, p.followingSince = p.answering(), p.tick
+	if p.lead == nil {
+		p.election.lose()
+	} else {
+		p.election.resume(p.answering(), p.tick)
 	}
-	p.phase, p.phase1, p.moving, p.backoff, p.recheck = Following, nil, nil, -1, 0
-	if !led {
-		p.failures++
-	}
+	led := p.lead
+	p.phase, p.phase1, p.lead = Following, nil, nil
 	p.event(paxos.Event{Kind: paxos.EventSteppedDown, Ballot: p.ballot, Reason: why})
-	if !led {
+	if led == nil {
 		return
 	}
-	p.surveys = map[paxos.StoreOf]surveyReply{}
-	p.abandonInflight()
+	p.abandonInflight(led)
 	if why != paxos.NoQuorum {
 		why = paxos.NotLeading
 	}
 	certain := refusals{}
 	commands, waiters := p.queue.take(p.queue.len(), 1<<62)
 	for i := range commands {
-		certain.add(&p.queue, waiters[i], commands[i].Name())
-		p.queue.forget(commands[i].Name())
+		certain.take(&p.queue, waiters[i], commands[i].Name())
 	}
 	p.refuseAll(certain, why, false)
 }
 
 // abandonInflight drops the work of our ballot, and refuses the commands in flight as uncertain.
-func (p *Proposer) abandonInflight() {
+func (p *Proposer) abandonInflight(l *leadership) {
 	uncertain := refusals{}
-	for _, slot := range sortedKeys(p.inflight) {
-		f := p.inflight[slot]
+	for _, slot := range sortedKeys(l.inflight) {
+		f := l.removeInflight(slot)
 		for i, w := range f.waiters {
-			uncertain.add(&p.queue, w, f.value.Commands[i].Name())
+			uncertain.take(&p.queue, w, f.value.Commands[i].Name())
 		}
-		p.removeInflight(slot, f)
 	}
 	p.refuseAll(uncertain, paxos.SteppedDown, true)
-	p.reproposals, p.finishRequests = nil, nil
+	p.proposals.End()
 }
 
 // refusals groups refused commands by waiter.
 type refusals map[waiter][]paxos.CommandName
 
-// add adds a command for its first waiter and for its retries.
-func (r refusals) add(q *queue, first waiter, name paxos.CommandName) {
+// take removes a pending command from q, and adds it for its first waiter and for its retries.
+func (r refusals) take(q *queue, first waiter, name paxos.CommandName) {
 	for _, w := range append([]waiter{first}, q.retriesOf(name)...) {
 		r[w] = append(r[w], name)
 	}
+	q.forget(name)
 }
 
 func (p *Proposer) refuseAll(r refusals, why paxos.Reason, uncertain bool) {
@@ -90,53 +108,38 @@ func (p *Proposer) Hold(ticks, drainTicks int) {
 	switch {
 	case p.stopping == nil:
 		p.stopping = &shutdown{ticks: drainTicks, until: p.tick + max(ticks, 1)}
-	case p.isHeld():
+	case p.stopping.isHold():
 		p.stopping.until = p.tick + max(ticks, 1)
 	}
-	if p.phase == Preparing && p.moving == nil {
+	if p.phase == Preparing && p.lead == nil {
 		p.stepDown(paxos.Stopping)
 	}
-	p.backoff, p.recheck = -1, 0
+	p.election.cancel()
 }
 
 // SetSuccessor names the proposer that a leader asks to campaign when it steps down for a Hold.
 func (p *Proposer) SetSuccessor(id paxos.NodeID) {
-	if p.isHeld() {
+	if p.stopping.isHold() {
 		p.stopping.successor = id
 	}
 }
 
 // Release ends a Hold.
 func (p *Proposer) Release() {
-	if p.isHeld() {
+	if p.stopping.isHold() {
 		p.stopping = nil
 	}
 }
 
-func (p *Proposer) isHeld() bool { return p.stopping != nil && p.stopping.until != 0 }
-
-// heldTicks returns how long a Hold still lasts.
-func (p *Proposer) heldTicks() int {
-	if !p.isHeld() {
-		return 0
-	}
-	return max(p.stopping.until-p.tick, 0)
-}
-
 // Stopped reports whether the shutdown that Stop began is complete.
 func (p *Proposer) Stopped() bool {
-	return p.stopping != nil && (p.stopping.done || p.phase != Leading && p.moving == nil)
+	return p.stopping != nil && (p.stopping.done || p.lead == nil)
 }
 
 func (p *Proposer) tickStopping() {
-	if p.stopping == nil || p.stopping.done {
+	if !p.stopping.tick(p.queue.len() > 0 || len(p.lead.inflight) > 0) {
 		return
 	}
-	p.stopping.ticks--
-	if p.stopping.ticks > 0 && (p.queue.len() > 0 || len(p.inflight) > 0) {
-		return
-	}
-	p.stopping.done = true
 	if p.stopping.successor != "" {
 		p.send(p.stopping.successor, paxos.Handover{Ballot: p.ballot})
 	}

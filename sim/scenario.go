@@ -172,7 +172,7 @@ func (s *Scenario) drawDiskLimit() {
 }
 
 // healing is the bound of the second phase, in election timeouts: the longest
-// random wait after many failed elections is 16 of them (proposer/elect.go).
+// random wait after many failed elections is 16 of them (proposer/election.go).
 const healing = 60
 
 func oneOf(d *rand.Rand, list ...int) int { return list[d.IntN(len(list))] }

@@ -69,7 +69,7 @@ type module struct {
 	name    string   // of its directory in testdata, whose files replace its own
 	removed []string // patterns of files that do not compile beside these
 	edits   []string // pairs of texts: in the tests at its top, the second replaces the first
-	// dropped is a replace directive of its own go.mod. If it is set, the module is built with that file, not with ours.
+	// dropped is a replace directive of its own go.mod. If it is set, the module is built with that file, not ours.
 	dropped string
 }
 

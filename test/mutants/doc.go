@@ -6,7 +6,7 @@
 //	# Bug: what is wrong
 //	# Shipped: which system had such a bug
 //	# Notice: what should detect it
-//	@ acceptor/acceptor.go
+//	@ acceptor/vote.go
 //	-the old lines
 //	+the new lines
 //

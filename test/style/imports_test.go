@@ -14,7 +14,7 @@ var tiers = [][]string{
 	{"internal/base/codec", "internal/base/newfile", "internal/base/plaintext", "internal/base/random",
 		"internal/base/sleep", "internal/base/budget", "internal/base/trees"},
 	{"paxos", "internal/base/network"},
-	{"internal/rsm", "internal/base/human"},
+	{"internal/rsm", "internal/base/human", "acceptor/internal/trial", "learner/internal/snapshots"},
 	{"proposer", "acceptor", "learner", "kv", "client/session", "client/wire"},
 	{"client/api", "internal/rsm/custom"},
 	{"internal/base/calls", "internal/security/certs", "internal/security/tokens", "internal/security/auditlog"},
@@ -95,7 +95,7 @@ var tiers = [][]string{
 
 // pure are the protocol's rooms: same input, same output.
 var pure = []string{"internal/base/codec", "paxos", "internal/rsm", "proposer", "acceptor", "learner", "kv",
-	"client/session", "internal/base/trees"}
+	"client/session", "internal/base/trees", "acceptor/internal/trial", "learner/internal/snapshots"}
 
 // pureImports is all of the standard library that they may use. hash/maphash
 // hashes with a random seed, so that nobody can choose keys that share a hash: it
@@ -112,7 +112,8 @@ var pureShared = []string{"paxos/internal/base/codec", "paxos/paxos", "paxos/int
 // them takes no time. kv has the others for its changes: a value is hashed, moves to a disk while views read it, and
 // shares one allocation with its key until then.
 var pureLibraries = map[string][]string{"github.com/tidwall/btree": {"kv", "internal/base/trees"},
-	"paxos/internal/base/trees":    {"kv", "internal/rsm"},
+	"paxos/internal/base/trees":     {"kv", "internal/rsm"},
+	"paxos/acceptor/internal/trial": {"acceptor"}, "paxos/learner/internal/snapshots": {"learner"},
 	"github.com/cespare/xxhash/v2": {"kv"}, "sync/atomic": {"kv"}, "unsafe": {"kv"}}
 
 // owners are the libraries that only certain packages may know.

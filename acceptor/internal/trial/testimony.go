@@ -1,0 +1,47 @@
+package trial
+
+import "paxos/paxos"
+
+// Question asks an acceptor what it has promised, and what it has accepted in some slots.
+type Question struct {
+	Ballot paxos.Ballot `json:"ballot"`
+	Slots  []SlotDigest `json:"slots"`
+	// Reserve also asks the acceptor to reserve the slots for these values under Ballot.
+	Reserve bool `json:"reserve"`
+}
+
+// SlotDigest names a value for a slot.
+type SlotDigest struct {
+	Slot   paxos.Slot   `json:"slot"`
+	Digest paxos.Digest `json:"digest"`
+}
+
+// QuestionOf returns the question whose answer confirms or refutes votes.
+func QuestionOf(votes []paxos.Vote) (q Question) {
+	for _, v := range votes {
+		q.Slots = append(q.Slots, SlotDigest{v.Slot, v.Digest})
+	}
+	return q
+}
+
+// Testimony answers a Question. It describes one moment, and all of it except Reserved is durable.
+type Testimony struct {
+	// Disk is zero if the acceptor may not vote.
+	Disk    paxos.StoreOf `json:"disk"`
+	Promise paxos.Ballot  `json:"promise"`
+	Floor   paxos.Slot    `json:"floor"`
+	Highest paxos.Slot    `json:"highest"`
+	Time    paxos.LogTime `json:"time"`
+	// Free is the first slot above all that nodes have proposed here. Votes by hand do not move it.
+	Free paxos.Slot `json:"free"`
+	// Votes has the last vote in each slot of the question, in order. It is zero for a slot without a vote.
+	Votes []Cast `json:"votes"`
+	// Reserved is set if all slots of the question are now reserved for its values.
+	Reserved bool `json:"reserved"`
+}
+
+// Cast is an acceptor's vote in a slot.
+type Cast struct {
+	Ballot paxos.Ballot `json:"ballot"`
+	Digest paxos.Digest `json:"digest"`
+}

@@ -1,0 +1,216 @@
+package snapshots
+
+import (
+	"slices"
+
+	"paxos/paxos"
+)
+
+const (
+	partTimeout  = 200     // ticks until another learner is asked for a missing part
+	maxPatience  = 30000   // ticks for which a source of files may be silent, enough for its host to restart
+	bytesPerTick = 1 << 19 // the speed of a transfer on a fast link
+	// offerPatience is the ticks for which a running learner may be silent while it writes an offer. Its Apply may wait
+	// for the view, and asking the next learner would stop that one too.
+	offerPatience = 15000
+)
+
+// Download gets another learner's snapshot part by part, for a learner whose next slots are truncated.
+type Download struct {
+	links paxos.Links
+	// ownBytes says that each learner's snapshot has other bytes, and offers that learners send an Offer.
+	ownBytes, offers bool
+
+	running *fetch // or nil
+	last    *fetch // the last complete download, or nil
+	peer    int    // rotates through the other learners
+}
+
+// NewDownload returns a Download that does not run yet.
+func NewDownload(links paxos.Links, ownBytes, offers bool) Download {
+	return Download{links: links, ownBytes: ownBytes, offers: offers}
+}
+
+// Sources are the other learners that are listed, in order, and the learners that are known to run.
+type Sources struct{ Listed, Running []paxos.NodeID }
+
+// Request is a message to send. There is none if To is "".
+type Request struct {
+	To  paxos.NodeID
+	Ask paxos.SnapshotAsk
+}
+
+// fetch is a snapshot download in progress.
+type fetch struct {
+	from         paxos.NodeID
+	slot         paxos.Slot // 0 asks for the sender's newest snapshot
+	offset, size paxos.Number
+	request      paxos.Request // for the next part
+	writing      bool          // the keeper is writing a part
+	continues    bool          // the request follows a part from the same learner, and is no repetition
+	offered      bool          // the source has begun to write an offer (see Offer)
+	damaged      int           // snapshots discarded since the last good part
+
+	// These fields describe the files that follow a root. Another learner would have to send them all anew.
+	have, total  int64 // as in paxos.PartWritten
+	began, heard int   // the ticks at which the source was chosen, and at which its last part was written
+}
+
+// patience returns how long to keep asking a silent source: about as long as it would take to fetch its files again.
+func (f *fetch) patience() int {
+	if f.have == 0 {
+		return 0
+	}
+	return int(min(max(int64(f.heard-f.began), f.have/bytesPerTick)+2*partTimeout, maxPatience))
+}
+
+// isLate reports whether a part answers an earlier request. If it caused a new one, each repeated request would stay in
+// circulation for the rest of the download, and together they could fill a thin link.
+func (f *fetch) isLate(m paxos.SnapshotPart) bool {
+	return f.continues && m.Slot != 0 && (m.Slot < f.slot || m.Slot == f.slot && m.Offset != f.offset)
+}
+
+// timeout returns how long to wait for a part. It is shorter for the first part, because the learner asked may be dead.
+func (f *fetch) timeout() int {
+	if f.size == 0 {
+		return partTimeout / 4
+	}
+	return partTimeout
+}
+
+// IsRunning reports whether a download has begun and not ended.
+func (d *Download) IsRunning() bool { return d.running != nil }
+
+// IsWriting reports whether the keeper is writing a part.
+func (d *Download) IsWriting() bool { return d.running != nil && d.running.writing }
+
+// IsMoving reports whether a part is being written, or is on its way.
+func (d *Download) IsMoving(now int) bool {
+	return d.running != nil && (d.running.writing || d.links.Expects(d.running.request, now))
+}
+
+// IsOverdue reports whether to call Retry.
+func (d *Download) IsOverdue(now int) bool {
+	return d.running != nil && now-d.running.request.Tick >= d.running.timeout() && !d.IsMoving(now)
+}
+
+// Percent returns the progress of a running download, or 0.
+func (d *Download) Percent() int {
+	switch f := d.running; {
+	case f != nil && f.total > 0:
+		return int(min(max(1, 100*f.have/f.total), 100))
+	case f != nil && f.size > 0 && f.offset <= f.size:
+		return int(100 * float64(f.offset) / float64(f.size))
+	}
+	return 0
+}
+
+// Start begins a download, unless one is running or there is no source.
+func (d *Download) Start(from Sources, now int) Request {
+	if d.running != nil || len(from.Listed) == 0 {
+		return Request{}
+	}
+	f := &fetch{}
+	if d.last != nil { // its source needs to send only its new files
+		f = &fetch{from: d.last.from, have: d.last.total, began: now, heard: now}
+	}
+	d.running, d.last = f, nil
+	return d.Retry(from, now)
+}
+
+// Retry asks the same learner if its files are worth the wait, and otherwise the next one.
+func (d *Download) Retry(from Sources, now int) Request {
+	f := d.running
+	patience := f.patience()
+	if f.offered && slices.Contains(from.Running, f.from) {
+		patience = max(patience, offerPatience)
+	}
+	if now-f.heard < patience && slices.Contains(from.Listed, f.from) {
+		return d.ask(now)
+	}
+	return d.askNext(from.Listed, now)
+}
+
+// askNext continues the download from another learner, at the same offset. If that learner lacks the snapshot, it sends
+// its newest.
+func (d *Download) askNext(listed []paxos.NodeID, now int) Request {
+	if len(listed) == 0 {
+		d.Abandon()
+		return Request{}
+	}
+	d.peer++
+	f := d.running
+	f.from, f.have, f.total, f.began, f.offered = listed[d.peer%len(listed)], 0, 0, now, false
+	return d.ask(now)
+}
+
+func (d *Download) ask(now int) Request {
+	f := d.running
+	f.request, f.writing, f.continues = d.links.NewRequest(f.from, now), false, false
+	return Request{f.from, paxos.SnapshotAsk{Slot: f.slot, Offset: f.offset}}
+}
+
+// Abandon ends a download that is of no use.
+func (d *Download) Abandon() { d.running = nil }
+
+// Expects reports whether a part answers the latest request.
+func (d *Download) Expects(from paxos.NodeID, m paxos.SnapshotPart) bool {
+	f := d.running
+	return f != nil && !f.writing && from == f.from && !f.isLate(m)
+}
+
+// Take takes an expected part, and reports whether the keeper is to write it. If not, its sender is writing an offer,
+// and is asked again after the timeout.
+func (d *Download) Take(m paxos.SnapshotPart, now int) bool {
+	f := d.running
+	if f.continues = false; m.Size == 0 && d.ownBytes {
+		f.slot, f.offset, f.size = 0, 0, 0
+		f.offered, f.heard, f.request = true, now, paxos.Request{Tick: now}
+		return false
+	}
+	f.writing, f.size = true, m.Size
+	return true
+}
+
+// NoteWritten takes the keeper's report of a part that was not the last, and asks for the next.
+func (d *Download) NoteWritten(m paxos.PartWritten, now int) Request {
+	f := d.running
+	f.slot, f.offset, f.damaged, f.heard = m.Slot, m.Next, 0, now
+	if m.Total > 0 {
+		f.have, f.total = m.Have, m.Total
+	} else if d.ownBytes {
+		f.have, f.offered = int64(m.Next), false
+	}
+	r := d.ask(now)
+	f.continues = true
+	return r
+}
+
+// NoteDiscarded takes the keeper's report that the snapshot is damaged or does not fit. The download begins anew, at
+// once from another learner if that may help, and otherwise after the timeout.
+func (d *Download) NoteDiscarded(m paxos.PartWritten, from Sources, now int) Request {
+	f := d.running
+	f.slot, f.offset, f.writing, f.request = 0, 0, false, paxos.Request{Tick: now}
+	if m.NoRoom && m.Total > 0 { // another learner's files would not fit either
+		f.heard = now
+		return Request{}
+	}
+	if m.NoRoom { // until it fits, ask only for the empty part at its end, which states its size
+		f.slot, f.offset = m.Slot, f.size
+	}
+	if f.offered = m.NoRoom && d.offers; f.offered { // a second offer would not fit either
+		f.heard = now
+		return Request{}
+	}
+	if f.damaged++; f.damaged >= len(from.Listed) { // every learner has sent a damaged snapshot
+		return Request{}
+	}
+	return d.askNext(from.Listed, now)
+}
+
+// NoteComplete ends a download whose snapshot is on disk.
+func (d *Download) NoteComplete() {
+	f := d.running
+	f.total = max(f.total, f.have) // no file may have been missing
+	d.running, d.last = nil, f
+}

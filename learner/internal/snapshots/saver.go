@@ -1,0 +1,202 @@
+// Package snapshots makes a learner's decisions about snapshots: when to save one (Saver), whether the learners agree
+// (Digests), whom to ask for one (Download), what to offer (Offer), and who has room (Room).
+//
+// A snapshot is the learner's state on disk. It lets the acceptors truncate the log. All learners take their regular
+// snapshots at the same slots and write the same bytes. So any learner can continue another's transfer, and different
+// digests reveal a faulty learner.
+//
+// The types do not see the learner or each other. Package learner asks them and sends the messages, and the node's
+// paxos.Keeper does the disk I/O. Times are in ticks.
+package snapshots
+
+import "paxos/paxos"
+
+// Delays before retrying a snapshot that did not fit on the learner's disk, in intervals of reports.
+const (
+	saveRetry     = 3  // if an acceptor asks for a snapshot
+	saveRetryIdle = 60 // added to saveRetry if no acceptor asks
+)
+
+// maxUnsaved is the number of snapshots of a state on disk that may be due and not saved. Such a state holds its new
+// values in memory until a snapshot has them, so the learner must not run far ahead of its keeper.
+const maxUnsaved = 4
+
+// Saver decides when the keeper saves a snapshot. It saves one at a time, and queues at most one more.
+type Saver struct {
+	interval    int // of reports
+	mostUnsaved int // bytes; 0 is no bound
+
+	kept   paxos.SnapshotSaved // the newest snapshot on disk
+	lost   paxos.Slot          // of a state on disk that is too damaged to load
+	saving paxos.Slot          // the slot of the snapshot being written, or 0
+	queued *paxos.SaveSnapshot // the snapshot to write next, or nil
+	forced bool                // take a snapshot after the next slot even if none is due
+
+	wanted   bool // a snapshot is due, but the state is not frozen yet
+	wantedAt int  // the tick for which that waits after a failure
+
+	startAt   int // the queued snapshot waits for this tick
+	began     int // the tick at which the last save began
+	lastTicks int // how long the last save took
+
+	due       [maxUnsaved]paxos.Slot // the last slots after which a state on disk was to be saved, oldest first
+	unsaved   int                    // bytes of log that a state on disk has applied since its snapshot did not fit
+	noRoom    bool                   // the last snapshot did not fit on the disk
+	shrinking bool                   // the state has been shrinking since
+	retryAt   int                    // that snapshot is not retried before this tick; 0 if the last snapshot fit
+}
+
+// NewSaver returns the saver of a disk that has the snapshots kept, or a damaged state of the slot lost.
+func NewSaver(kept paxos.SnapshotSaved, lost paxos.Slot, interval, mostUnsaved int) Saver {
+	return Saver{kept: kept, lost: lost, interval: max(1, interval), mostUnsaved: mostUnsaved}
+}
+
+// Kept describes the snapshots on disk.
+func (s *Saver) Kept() paxos.SnapshotSaved { return s.kept }
+
+// Digest returns the digest of the newest snapshot if learners may compare it, or else zero.
+func (s *Saver) Digest() paxos.StateIs {
+	if s.kept.Incomparable {
+		return paxos.StateIs{}
+	}
+	return paxos.StateIs{Slot: s.kept.Slot, Digest: s.kept.Digest}
+}
+
+// IsBehind reports whether a state with the applied watermark next has slots that no snapshot has.
+func (s *Saver) IsBehind(next paxos.Slot) bool { return next-1 > s.kept.Slot }
+
+// Lost returns the slot of the damaged state while the applied watermark next is not above it, and then 0.
+func (s *Saver) Lost(next paxos.Slot) paxos.Slot {
+	if s.lost >= next {
+		return s.lost
+	}
+	return 0
+}
+
+// NoteRestored notes that another state has replaced the damaged one.
+func (s *Saver) NoteRestored() { s.lost = 0 }
+
+// IsSaving reports whether the keeper is writing a snapshot.
+func (s *Saver) IsSaving() bool { return s.saving != 0 }
+
+// HasQueued reports whether a snapshot waits for the keeper.
+func (s *Saver) HasQueued() bool { return s.queued != nil }
+
+// Force makes a snapshot due after the next slot.
+func (s *Saver) Force() { s.forced = true }
+
+// IsForced reports whether Force was called since the last snapshot was taken.
+func (s *Saver) IsForced() bool { return s.forced }
+
+// Queue takes a snapshot to save, in place of any that is queued. The new one must not be skipped: if writes then
+// stopped, no further snapshot would be due, and the acceptors could not truncate the latest slots.
+func (s *Saver) Queue(m paxos.SaveSnapshot) { s.forced, s.queued = false, &m }
+
+// Want is Queue for a machine that may not be able to apply while a view of it is open. Its state is frozen later, when
+// TakeWanted says that the keeper can write it at once, and is passed to Supply.
+func (s *Saver) Want() { s.forced, s.wanted = false, true }
+
+// TakeWanted reports whether to freeze the state now. See Want.
+func (s *Saver) TakeWanted(c *paxos.Configuration, now int) bool {
+	if !s.wanted || now < s.wantedAt || s.awaitsTurn(c, now) {
+		return false
+	}
+	s.wanted = false
+	return true
+}
+
+// Supply queues the snapshot that TakeWanted has asked for.
+func (s *Saver) Supply(m paxos.SaveSnapshot) { s.queued = &m }
+
+// WaitFor makes the next snapshot wait until so many other learners have probably saved theirs, unless one is pending.
+func (s *Saver) WaitFor(learners, now int) {
+	if s.queued == nil && !s.wanted && !s.forced {
+		// The others wait only digestTimeout for this learner's digest, which may have to settle a difference.
+		s.startAt = now + min(s.lastTicks*learners, digestTimeout/2)
+	}
+}
+
+// Hurry ends the wait of WaitFor.
+func (s *Saver) Hurry() { s.startAt = 0 }
+
+func (s *Saver) awaitsTurn(c *paxos.Configuration, now int) bool {
+	return now < s.startAt && c.Complete()
+}
+
+// Next returns the snapshot that the keeper is to save now, or nil.
+func (s *Saver) Next(c *paxos.Configuration, now int) *paxos.SaveSnapshot {
+	m := s.queued
+	if s.saving != 0 || m == nil || s.awaitsTurn(c, now) {
+		return nil
+	}
+	s.saving, s.began, s.startAt, s.queued = m.State.Applied()-1, now, 0, nil
+	return m
+}
+
+// NoteSaved takes the keeper's report of a snapshot that is on disk, and reports whether it is the newest.
+func (s *Saver) NoteSaved(m paxos.SnapshotSaved, now int) bool {
+	if m.Slot == s.saving {
+		s.lastTicks = now - s.began
+	}
+	if m.Slot >= s.saving { // higher if a fetched snapshot overtook the one being saved
+		s.saving = 0
+	}
+	if m.Slot <= s.kept.Slot {
+		return false
+	}
+	s.kept, s.noRoom, s.retryAt, s.unsaved = m, false, 0, 0
+	return true
+}
+
+// NoteNoView notes that the machine gave the keeper no view.
+func (s *Saver) NoteNoView(now int) {
+	s.saving, s.wanted, s.wantedAt = 0, true, now+saveRetry*s.interval
+}
+
+// NoteNoRoom notes that a snapshot did not fit.
+func (s *Saver) NoteNoRoom(now int) {
+	s.saving, s.noRoom, s.retryAt = 0, true, now+saveRetry*s.interval
+}
+
+// HasFailed reports whether the last snapshot did not fit.
+func (s *Saver) HasFailed() bool { return s.retryAt > 0 }
+
+// MayBeginExtra reports whether an extra snapshot may begin now.
+func (s *Saver) MayBeginExtra(now int) bool { return s.saving == 0 && now >= s.retryAt }
+
+// IsRetryDue reports whether to retry a snapshot that did not fit, although nobody asks. The next regular one may be
+// days away.
+func (s *Saver) IsRetryDue(now int) bool {
+	return s.HasFailed() && s.MayBeginExtra(now-saveRetryIdle*s.interval)
+}
+
+// LacksRoom reports whether the state must shrink before a snapshot can fit.
+func (s *Saver) LacksRoom() bool { return s.noRoom }
+
+// NoteShrinking says whether the state still becomes smaller with each slot. When it stops, a snapshot that did not fit
+// may be retried at once.
+func (s *Saver) NoteShrinking(isShrinking bool, now int) {
+	if isShrinking {
+		s.shrinking = s.noRoom
+	} else if s.shrinking {
+		s.noRoom, s.shrinking, s.retryAt = false, false, now
+	}
+}
+
+// NoteDue records that a snapshot of a state on disk is due after a slot.
+func (s *Saver) NoteDue(slot paxos.Slot) {
+	copy(s.due[:], s.due[1:])
+	s.due[maxUnsaved-1] = slot
+}
+
+// NoteUnsaved counts the bytes of a slot that a state on disk has applied, although its last snapshot did not fit.
+func (s *Saver) NoteUnsaved(bytes int) { s.unsaved += bytes }
+
+// AwaitsKeeper reports whether to apply nothing until a save succeeds. A learner whose last snapshot did not fit goes
+// on while its memory lasts, because only later slots can bring the deletions that make room.
+func (s *Saver) AwaitsKeeper() bool {
+	return s.due[0] > s.kept.Slot && s.saving != 0 && !s.HasFailed() || s.AwaitsRoom()
+}
+
+// AwaitsRoom reports whether that memory is used up.
+func (s *Saver) AwaitsRoom() bool { return s.mostUnsaved > 0 && s.unsaved > s.mostUnsaved }

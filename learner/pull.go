@@ -1,0 +1,170 @@
+package learner
+
+import "paxos/paxos"
+
+// These handlers get the slots that a learner has missed, as catchup.go decides, and send slots to other learners.
+
+func (l *Learner) tickCatchUp() {
+	l.catchUp.tick(l.horizon >= l.next)
+	l.tickValue()
+	l.tickMissing()
+	if l.catchUp.isDue(l.horizon >= l.next, l.asksForDigests()) {
+		l.pull()
+	}
+	if l.catchUp.stalled%l.cfg.FinishTicks == 0 && l.horizon >= l.next {
+		l.requestFinish()
+	}
+}
+
+// pull requests the slots from l.next on, unless they are on their way.
+func (l *Learner) pull() {
+	if l.awaitsPage() || l.isFetching() {
+		return
+	}
+	if source := l.catchUp.nextSource(l.otherLearners()); source != "" {
+		l.requestPage(source)
+		return
+	}
+	c := l.known.Configuration
+	if l.next < c.Lowest() {
+		// The disks that chose the missing slots have left, so only a snapshot can help.
+		l.fetchSnapshot(c.Lowest())
+		return
+	}
+	for _, id := range c.ListedAcceptors() {
+		if !l.catchUp.awaitsVotes(id, l.tick) {
+			l.requestVotes(id, l.next)
+		}
+	}
+	if l.asksForDigests() && l.sources.giveUp(l.next) {
+		l.requestValue(false)
+	}
+}
+
+func (l *Learner) asksForDigests() bool { return l.cfg.hasVersion(paxos.FlowVersion) }
+
+func (l *Learner) awaitsPage() bool {
+	return l.catchUp.awaitsPage(l.isLearner(l.catchUp.page.To), l.tick)
+}
+
+// isFetching reports whether the next slot is on its way: in a snapshot, in a page, or with a vote. A learner that
+// waits for its keeper has no use for more slots either.
+func (l *Learner) isFetching() bool {
+	return l.download.IsMoving(l.tick) || l.awaitsPage() && l.catchUp.isPageUseful() || l.awaitsValue() ||
+		l.saver.AwaitsKeeper()
+}
+
+// requestPage asks a learner or an acceptor for the values from l.next on.
+func (l *Learner) requestPage(id paxos.NodeID) {
+	c := &l.catchUp
+	if c.page = c.newRequest(id, l.next, l.tick); l.isLearner(id) {
+		c.pulls[id] = c.page // its answer is welcome even after another node was asked
+	} else {
+		c.page.chosen = l.sources.asked == l.next
+	}
+	l.send(id, paxos.CatchUp{First: l.next})
+}
+
+func (l *Learner) requestVotes(id paxos.NodeID, first paxos.Slot) {
+	l.catchUp.pulls[id] = l.catchUp.newRequest(id, first, l.tick)
+	l.send(id, paxos.CatchUp{First: first, Digests: l.asksForDigests()})
+}
+
+// requestFinish asks the proposers to get a value chosen in every slot from l.next to l.horizon. That sends
+// chosen values to all acceptors again. So while pulls may still bring them, it asks only for the unused slots.
+func (l *Learner) requestFinish() {
+	if l.isFetching() {
+		return
+	}
+	m := paxos.Finish{First: l.next, Next: l.horizon + 1}
+	if l.asksForDigests() && (l.catchUp.behind < l.cfg.FinishTicks || l.awaitsPage()) {
+		m.First = m.Next
+	}
+	l.sendAll(l.peers.Proposers, m)
+	l.emit(paxos.Event{Kind: paxos.EventFinish, Slot: l.next, Count: int(l.horizon + 1 - l.next)})
+}
+
+// handleVoted counts a page of one acceptor's votes. Only a quorum of votes makes a value chosen.
+func (l *Learner) handleVoted(from paxos.NodeID, m paxos.Voted) {
+	c, disk := l.known.Configuration, paxos.StoreOf{Acceptor: from, Store: m.Store}
+	if !l.checkVoter(from, m.Store, m.Life) || !l.trusts(l.vouching.histories[disk]) {
+		return
+	}
+	// If two disks of one acceptor are listed, both answer the same request.
+	twoDisks := len(c.ListedDisks()) > len(c.ListedAcceptors())
+	hasValues := len(m.Votes) > 0 && m.Votes[0].Value != nil
+	isPage := (hasValues || len(m.Votes) == 0) && l.catchUp.matchPage(from, m.First)
+	isPull := (!isPage || !l.asksForDigests()) && l.catchUp.matchPull(from, m.First)
+	if isPage || isPull || twoDisks || hasValues && m.First == l.sources.asked {
+		l.countAll(disk, m.Votes)
+	}
+	switch {
+	case !isPage && !isPull:
+	case m.Floor > l.next:
+		l.fetchSnapshot(m.Floor)
+	case isPull && m.More && m.Next > m.First && m.Next < l.next+maxAhead:
+		l.requestVotes(from, m.Next)
+	}
+}
+
+// handleChosen applies a page of chosen entries from another listed learner.
+func (l *Learner) handleChosen(from paxos.NodeID, m paxos.Chosen) {
+	l.catchUp.matchPage(from, m.First)
+	if !l.isLearner(from) || !l.catchUp.matchPull(from, m.First) || !l.trusts(m.History) {
+		return
+	}
+	l.vouching.notePeer(m.History)
+	limit := l.vouching.limitFor(m.History, l.horizon, l.tick)
+	if m.Watermark = min(m.Watermark, limit); m.Watermark > 0 {
+		l.horizon = max(l.horizon, m.Watermark-1)
+	}
+	for i := 0; i < len(m.Entries) && m.Entries[i].Slot < limit; i++ {
+		l.learn(&m.Entries[i])
+	}
+	before := l.next
+	if l.advance(); l.next > before {
+		l.following.source = from
+	}
+	if m.Floor > l.next {
+		l.pull() // the sender no longer has the slot; try the acceptors
+	}
+	if n := len(m.Entries); n > 0 {
+		l.emit(paxos.Event{Kind: paxos.EventCatchUp, Peer: from, Slot: m.First, Count: n})
+		if l.next > before && l.next < m.Watermark && !l.awaitsPage() && !l.isFetching() {
+			l.requestPage(from)
+			l.catchUp.page.chosen = true
+		}
+	}
+}
+
+// learn takes an entry that another learner has seen chosen.
+func (l *Learner) learn(e *paxos.Entry) {
+	v := paxos.Vote{Slot: e.Slot, Ballot: e.Ballot, Digest: e.Value.Digest(), Value: &e.Value}
+	if e.Slot >= l.next {
+		t := l.open.of(e.Slot)
+		l.noteFinding(t.Learn(v), t, v)
+	} else if applied, kept := l.log.digest(e.Slot); kept && applied != v.Digest {
+		l.failTwoValues(applied, v)
+	}
+}
+
+// handleCatchUp sends a page of entries. Another learner gets an empty page until the history is vouched for.
+func (l *Learner) handleCatchUp(from paxos.NodeID, m paxos.CatchUp) {
+	reply := paxos.Chosen{First: m.First}
+	if from.IsLocal() || l.isVouched() {
+		reply.Watermark, reply.Floor, reply.Entries = l.next, l.log.floor, l.Chosen(m.First, l.cfg.PageBytes)
+		if !from.IsLocal() {
+			reply.History = l.history().For(m.First)
+		}
+	}
+	l.send(from, reply)
+}
+
+// Chosen returns the applied entries from slot first on, up to the given size; the first entry always fits.
+// It returns nil if first is below Floor.
+func (l *Learner) Chosen(first paxos.Slot, bytes int) []paxos.Entry {
+	return l.log.page(max(first, 1), bytes)
+}
+
+// Floor returns the first slot whose entry is in memory.
+func (l *Learner) Floor() paxos.Slot { return l.log.floor }

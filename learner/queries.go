@@ -1,0 +1,125 @@
+package learner
+
+import (
+	"fmt"
+	"slices"
+
+	"paxos/paxos"
+)
+
+// These handlers send the queries of reads.go, and allow or refuse the reads.
+
+// HasWaitingReads reports whether a read waits. Its timeout is counted in ticks, which must then come on time.
+func (l *Learner) HasWaitingReads() bool { return l.reads.waiting() > 0 }
+
+func (l *Learner) handleAskRead(from paxos.NodeID, m paxos.AskRead) {
+	if l.reads.admit(from, m, l.tick) {
+		l.send(from, paxos.ReadIs{Ready: true, Since: l.reads.freshAt})
+	}
+}
+
+// startQuery sends one query for all queued reads, or for the sake of the history.
+func (l *Learner) startQuery() {
+	r := &l.reads
+	if len(r.inflight) >= maxQueries || !l.listed() {
+		return
+	}
+	if !r.needsQuery() && (len(r.inflight) > 0 && !l.vouching.hasNewEra(l.history()) || l.isVouched()) {
+		return
+	}
+	if len(r.queued) > 0 {
+		l.emit(paxos.Event{Kind: paxos.EventRead, Count: len(r.queued)})
+	}
+	l.sendQuery(r.start(l.next))
+}
+
+// sendQuery asks the acceptors for their highest slots.
+func (l *Learner) sendQuery(q *query) {
+	own, isVouched := l.history(), l.isVouched()
+	l.vouching.noteQuery(own)
+	for _, disk := range l.reads.address(q, l.known.Configuration, !isVouched, l.tick) {
+		if !q.answeredBy(disk) || !isVouched || l.isAhead(q) {
+			m := l.vouching.newHighest(disk, own, isVouched)
+			m.Question = q.number
+			l.send(disk.Acceptor, m)
+		}
+	}
+}
+
+func (l *Learner) handleHighestIs(from paxos.NodeID, m paxos.HighestIs) {
+	disk, counts := paxos.StoreOf{Acceptor: from, Store: m.Store}, l.checkVoter(from, m.Store, m.Life)
+	if l.noteHistory(disk, &m, counts); !counts || l.objects(disk) || !l.trusts(m.History) {
+		return
+	}
+	r, c := &l.reads, l.known.Configuration
+	r.hear(disk, &m)
+	r.inflight = slices.DeleteFunc(r.inflight, func(q *query) bool {
+		if len(q.replies) == 0 || !q.hasQuorum(c) {
+			return false
+		}
+		if l.isAhead(q) {
+			if c.Count(q.answeredBy) == len(c.Disks) {
+				l.failHistory(fmt.Sprintf("the log of all acceptors ends at slot %d", q.highest))
+			}
+			return false
+		}
+		r.noteAnswered(q, c, l.tick)
+		l.horizon = max(l.horizon, q.highest) // the votes for that slot might never arrive
+		return true
+	})
+	l.releaseReads()
+}
+
+// releaseReads allows the reads whose slot is applied, if the history is vouched for.
+func (l *Learner) releaseReads() {
+	r := &l.reads
+	r.answered = slices.DeleteFunc(r.answered, func(q query) bool {
+		if q.highest >= l.next || !l.isVouched() {
+			return false
+		}
+		for disk := range q.replies {
+			if l.objects(disk) { // to slots that were applied after its reply
+				r.queued = append(r.queued, q.readers...)
+				return true
+			}
+		}
+		r.freshAt = max(r.freshAt, q.started)
+		for _, reader := range q.readers {
+			l.send(reader.to, paxos.ReadIs{Ready: true, Since: q.started})
+		}
+		return true
+	})
+}
+
+// tickReads resends the query, asks the proposers to finish slots that block reads, and refuses reads at their
+// deadline.
+func (l *Learner) tickReads() {
+	r := &l.reads
+	if r.idle++; r.isOverdue(l.tick) {
+		l.resendQuery()
+	}
+	if r.needsFinish(l.catchUp.stalled, l.tick) {
+		l.requestFinish()
+	}
+	for _, refused := range r.expire(l.next, l.tick) {
+		if refused.Needed = l.cfg.Seeds.Quorum(); l.known.Done() {
+			refused.Needed = int(l.known.Configuration.Read)
+		}
+		l.send(refused.to, refused.ReadIs)
+	}
+}
+
+// resendQuery sends the newest query again, to all acceptors. The replies serve all queries.
+func (l *Learner) resendQuery() {
+	r := &l.reads
+	if r.requeue() {
+		l.startQuery()
+		return
+	}
+	r.quorum = r.quorum[:0]
+	newest := r.inflight[len(r.inflight)-1]
+	l.sendQuery(newest)
+	for _, q := range r.inflight {
+		q.sentTick, q.timeout = newest.sentTick, newest.timeout
+	}
+}

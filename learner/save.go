@@ -1,0 +1,193 @@
+package learner
+
+import (
+	"slices"
+
+	"paxos/learner/internal/snapshots"
+	"paxos/paxos"
+)
+
+// These handlers save snapshots when snapshots.Saver says so, and report them.
+
+func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
+	switch m := m.(type) {
+	case paxos.InstallState:
+		l.handleInstallState(from, m)
+	case paxos.SnapshotAsk:
+		l.handleSnapshotAsk(from, m)
+	case paxos.SnapshotPart:
+		l.handlePart(from, m)
+	case paxos.StateIs:
+		l.handleStateIs(from, m)
+	case paxos.Nack:
+		if m.Reason == paxos.DiskFull && l.known.Done() && l.known.Configuration.ListsAcceptor(from) {
+			l.saveExtra()
+		}
+	default:
+		if from == paxos.Keeper {
+			l.stepKeeper(m)
+		}
+	}
+}
+
+func (l *Learner) stepKeeper(m paxos.Message) {
+	switch m := m.(type) {
+	case paxos.SnapshotSaved:
+		waited := l.saver.AwaitsKeeper()
+		if l.handleSaved(m); waited && !l.members.left {
+			l.advance()
+		}
+	case paxos.PartRead:
+		m.Part.History = l.history().For(0)
+		l.send(m.To, m.Part)
+	case paxos.PartWritten:
+		l.handlePartWritten(m)
+	case paxos.OfferSaved:
+		l.offer.NoteWritten(m.Why == "", l.tick)
+	}
+}
+
+// saveIfDue takes a snapshot after an applied entry, if one is due.
+//
+// All learners take it at the same slot. On machines it would then slow the syncs of all acceptors at once, so each
+// learner waits until those before it have probably finished. A state on disk does not wait: its saves are short, and a
+// late one would hold up the writes.
+func (l *Learner) saveIfDue(entry *paxos.Entry) {
+	if l.shrink(); l.saver.HasFailed() && l.cfg.isOnDisk() {
+		l.saver.NoteUnsaved(entry.Value.Size())
+	}
+	if !l.machine.SnapshotDue() && !l.saver.IsForced() {
+		return
+	}
+	switch c := l.known.Configuration; {
+	case l.cfg.isOnDisk():
+		l.saver.NoteDue(entry.Slot)
+		l.saver.Hurry()
+	case l.cfg.FreezePartial != nil:
+		l.saver.Hurry()
+	case l.cfg.Node.Machine() != "" && c != nil && c.Complete():
+		l.saver.WaitFor(max(0, slices.Index(c.Learners, l.cfg.Node)), l.tick)
+	}
+	l.saveSnapshot()
+}
+
+// saveSnapshot saves the current state, as soon as the keeper is free.
+func (l *Learner) saveSnapshot() {
+	if l.cfg.Checkpoint != nil {
+		l.saver.Want()
+	} else if m, ok := l.Snapshot(); ok {
+		l.saver.Queue(m)
+		l.saveQueued()
+	}
+}
+
+// freezeWanted passes a view of a program's own machine to the keeper, if one is wanted and the keeper is idle.
+func (l *Learner) freezeWanted() {
+	switch phase := l.offer.Phase(); {
+	case l.saver.IsSaving() || phase == snapshots.OfferWriting || l.download.IsWriting():
+	case phase == snapshots.OfferWanted:
+		l.saveOffer()
+	case l.saver.TakeWanted(l.known.Configuration, l.tick):
+		if m, ok := l.Snapshot(); ok {
+			l.saver.Supply(m)
+			l.saveQueued()
+		}
+	}
+}
+
+func (l *Learner) saveQueued() {
+	if m := l.saver.Next(l.known.Configuration, l.tick); m != nil {
+		l.send(paxos.Keeper, *m)
+	}
+}
+
+// Snapshot freezes the current state for the keeper. It reports false if the learner cannot take a snapshot now.
+func (l *Learner) Snapshot() (paxos.SaveSnapshot, bool) {
+	if l.cfg.FreezePartial != nil {
+		return l.snapshotBy(l.cfg.FreezePartial)
+	}
+	return l.snapshotBy(l.machine.Freeze)
+}
+
+func (l *Learner) snapshotBy(freeze func() paxos.State) (paxos.SaveSnapshot, bool) {
+	if l.cfg.Store == 0 || !l.known.Done() {
+		return paxos.SaveSnapshot{}, false
+	}
+	// All learners must write the same header, so it uses the configuration in the state.
+	c := l.cfg.appliedMembers().Configuration
+	if c == nil {
+		if c = l.known.Configuration; c.Number > 0 {
+			// The state is still in configuration 0, which a learner that joined later does not know.
+			return paxos.SaveSnapshot{}, false // the learner will take a snapshot at a later slot
+		}
+	}
+	return paxos.SaveSnapshot{Cluster: l.known.Cluster, Config: c.Stamp(), State: freeze()}, true
+}
+
+// handleSaved handles the keeper's report that a snapshot is on disk and verified, or was not written.
+func (l *Learner) handleSaved(m paxos.SnapshotSaved) {
+	switch {
+	case m.NoView:
+		l.saver.NoteNoView(l.tick)
+	case m.NoRoom && l.install != nil:
+		l.finishInstall(m)
+	case m.NoRoom:
+		l.saver.NoteNoRoom(l.tick)
+		l.emit(paxos.Event{Kind: paxos.EventRejected, Peer: paxos.Keeper, Reason: paxos.DiskFull})
+		l.saveQueued()
+		l.shrink()
+	default:
+		if l.saver.NoteSaved(m, l.tick) {
+			l.emit(paxos.Event{Kind: paxos.EventSnapshot, Slot: m.Slot})
+			if own := l.saver.Digest(); own.Slot > 0 && l.cfg.Checkpoint == nil {
+				l.noteDigest(l.cfg.Node, own)
+			}
+			l.report()
+		}
+		l.finishInstall(m)
+		l.saveQueued()
+	}
+}
+
+// report sends the slots of this learner's snapshots to the acceptors, and the newest digest to the other learners.
+func (l *Learner) report() {
+	if !l.listed() {
+		return
+	}
+	kept := l.saver.Kept()
+	l.sendAll(l.known.Configuration.ListedAcceptors(), paxos.Kept{Store: l.cfg.Store, Last: kept.Slot,
+		Previous: kept.Previous, Full: l.room.Full, Spare: l.cfg.spareBytes()})
+	own := l.saver.Digest()
+	if own.Short = l.room.IsShort(); l.cfg.Checkpoint != nil {
+		if own = l.cfg.Checkpoint(); own.Slot > 0 {
+			l.noteDigest(l.cfg.Node, own)
+		}
+	}
+	if own.Slot > 0 {
+		l.sendAll(l.otherLearners(), l.withEra(own))
+	}
+	if kept.Slot > 0 {
+		l.proposeHold()
+	}
+}
+
+func (l *Learner) tickSnapshots() {
+	if l.cfg.Store == 0 || !l.known.Done() {
+		return
+	}
+	if l.isReportDue() {
+		if l.report(); l.saver.IsRetryDue(l.tick) && l.saver.IsBehind(l.next) {
+			l.saveSnapshot()
+		}
+	}
+	l.tickRoom()
+	l.saveQueued()
+	l.tickTransfers()
+	for _, slot := range l.digests.Overdue(l.tick) {
+		l.compareDigests(slot, true)
+	}
+}
+
+// Lost returns Config.Lost until the learner has fetched a state, or has applied that slot again, and then 0. Until
+// then it must serve no reads, not even stale ones: they would find an empty store where there was a full one.
+func (l *Learner) Lost() paxos.Slot { return l.saver.Lost(l.next) }

@@ -1,0 +1,144 @@
+package learner
+
+import (
+	"math"
+
+	"paxos/paxos"
+)
+
+// holdTicks is how long outcomes wait for the history to be vouched for. Client services ask again for dropped ones.
+const holdTicks = 100
+
+// vouching compares the learner's history with the acceptors'. The handlers are in history.go.
+//
+// After old copies of disks were put back, a learner's state may come from another log than the acceptors now hold.
+// So every query for reads also compares histories (docs/design/protocol.md, Histories). There are two steps:
+//
+//  1. A state from the disk is checked once: a quorum has no objection, and the log reaches as far as the state. Until
+//     then the learner changes nothing, neither here nor elsewhere.
+//  2. A history is vouched for when a quorum has stored its last era. Only then does the learner allow reads, and send
+//     outcomes or entries. This takes one query after each election.
+//
+// In the methods, own is the history of the applied slots, and c the newest configuration.
+type vouching struct {
+	checked   bool
+	histories paxos.Histories
+	replies   map[paxos.StoreOf]historyReply
+	peer      *paxos.History // another learner's, which a quorum has vouched for
+	offered   paxos.Era      // the last era of the history that the acceptors were last asked to keep
+	waited    int            // ticks since the history was last vouched for
+	replyTick int            // of the latest reply from any disk
+	sawLeader bool           // a new vote has arrived since the start
+}
+
+// historyReply is the rest of a disk's latest HighestIs.
+type historyReply struct {
+	question    paxos.Number
+	highest     paxos.Slot
+	contradicts bool
+	offered     bool // the disk has since been asked to keep the history
+}
+
+// newVouching begins with step 2 if the state has no history to check.
+func newVouching(isBlank bool) vouching {
+	return vouching{checked: isBlank, histories: paxos.Histories{}, replies: map[paxos.StoreOf]historyReply{}}
+}
+
+// objects reports whether a disk is known to hold another history than this learner.
+func (v *vouching) objects(disk paxos.StoreOf, own *paxos.History) bool {
+	return v.replies[disk].contradicts || v.histories[disk].Conflicts(own)
+}
+
+// isVouched reports whether a quorum keeps this learner's history. A learner that is cut off from the acceptors relies
+// on the learner that it follows. c may be nil.
+func (v *vouching) isVouched(own *paxos.History, c *paxos.Configuration) bool {
+	if !v.checked || !own.HasEras() || c == nil {
+		return !own.HasEras()
+	}
+	return c.CanVouch(func(disk paxos.StoreOf) bool {
+		return v.histories[disk].Covers(own) && !v.replies[disk].contradicts
+	}) || v.peer.Covers(own) && v.trusts(own, own, c)
+}
+
+// trusts reports whether this learner may take slots from a node with the history h.
+func (v *vouching) trusts(h, own *paxos.History, c *paxos.Configuration) bool {
+	return !h.Conflicts(own) && !v.histories.Dispute(c, h)
+}
+
+// notePeer takes the history of another learner that is trusted.
+func (v *vouching) notePeer(h *paxos.History) {
+	if h.End() > v.peer.End() {
+		v.peer = h
+	}
+}
+
+// limitFor returns the first slot not to take from another learner with the history h. That learner may have kept
+// running while the acceptors' disks were put back. Its history then conflicts with nothing until a leader writes. So
+// until then, and while acceptors answer, a learner takes only the slots up to horizon, which they have named.
+func (v *vouching) limitFor(h *paxos.History, horizon paxos.Slot, now int) paxos.Slot {
+	if h == nil || v.sawLeader || now-v.replyTick > 2*idleQuery {
+		return math.MaxUint64
+	}
+	return horizon + 1
+}
+
+// hasNewEra reports whether the acceptors have not yet been asked to keep the last era.
+func (v *vouching) hasNewEra(own *paxos.History) bool { return v.checked && v.offered != own.Last() }
+
+// noteQuery notes that a query is sent, which offers the last era to the disks that lack it.
+func (v *vouching) noteQuery(own *paxos.History) {
+	if v.checked {
+		v.offered = own.Last()
+	}
+}
+
+// newHighest returns a query's message to a disk. The whole history goes only to a disk that is to keep it.
+func (v *vouching) newHighest(disk paxos.StoreOf, own *paxos.History, isVouched bool) paxos.Highest {
+	reply, heard := v.replies[disk]
+	lacks := !v.histories[disk].Covers(own) && !v.objects(disk, own)
+	if !v.checked || !lacks || isVouched && (!heard || reply.offered) {
+		return paxos.Highest{History: own.For(own.End())}
+	}
+	if heard {
+		reply.offered = true
+		v.replies[disk] = reply
+	}
+	return paxos.Highest{History: own.For(0), Keep: true}
+}
+
+// hear records a disk's reply, unless a later one is known. It reports whether it did.
+func (v *vouching) hear(disk paxos.StoreOf, m *paxos.HighestIs, now int) bool {
+	if m.Question < v.replies[disk].question {
+		return false
+	}
+	v.histories[disk], v.replyTick = m.History, now
+	v.replies[disk] = historyReply{question: m.Question, highest: m.Slot, contradicts: m.Contradicts}
+	return true
+}
+
+// check tries step 1 for a state whose applied watermark is next, and reports whether it has passed just now.
+func (v *vouching) check(own *paxos.History, next paxos.Slot, c *paxos.Configuration) bool {
+	if v.checked {
+		return false
+	}
+	agrees := func(disk paxos.StoreOf) bool {
+		_, heard := v.replies[disk]
+		return heard && !v.objects(disk, own)
+	}
+	highest := c.At
+	for disk, reply := range v.replies {
+		if agrees(disk) {
+			highest = max(highest, reply.highest)
+		}
+	}
+	v.checked = highest+1 >= next && c.CanVouch(agrees)
+	return v.checked
+}
+
+// tick counts a tick, and reports whether outcomes have waited too long for the history to be vouched for.
+func (v *vouching) tick(isVouched bool) (hasExpired bool) {
+	if v.waited++; isVouched {
+		v.waited = 0
+	}
+	return v.waited > holdTicks
+}

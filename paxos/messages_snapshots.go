@@ -1,0 +1,47 @@
+package paxos
+
+// These messages report, compare and transfer snapshots.
+
+// Kept tells an acceptor the slots of a learner's last two snapshots, or 0 for none. Both were synced and read back.
+// Store identifies the learner's disk. A snapshot of slot S includes S.
+type Kept struct {
+	Store    StoreID `json:"store"`
+	Last     Slot    `json:"last"`
+	Previous Slot    `json:"previous"`
+	// Full means that the learner's state is over its limit, so only commands that free space should be admitted.
+	// It is never set before MachinesVersion.
+	Full bool `json:"full,omitempty"`
+	// Spare asks the acceptor to keep up to so many bytes of log for the slowest learner, because the state is costly
+	// to fetch. It is 0 before PacksVersion.
+	Spare Number `json:"spare,omitempty"`
+}
+
+// StateIs sends the digest of a snapshot to the other learners. They all take snapshots at the same
+// slots, and equal logs must produce equal digests.
+type StateIs struct {
+	Slot   Slot   `json:"slot"`
+	Digest Digest `json:"digest"`
+	// Short means that the sender may be unable to save the next snapshot. It is never set before PacksVersion.
+	Short bool `json:"short,omitempty"`
+	// Era is the Era.Sum of Slot in the sender's history. It is 0 before RepairVersion.
+	Era Number `json:"era,omitempty"`
+}
+
+// SnapshotAsk asks a learner for its snapshot of Slot, from byte Offset on. Slot 0 asks for the latest.
+type SnapshotAsk struct {
+	Slot   Slot   `json:"slot"`
+	Offset Number `json:"offset"`
+}
+
+// SnapshotPart answers SnapshotAsk. Size and Digest describe the whole snapshot, so that any
+// learner that has it can send the rest. Slot 0 means that there is no snapshot. If the snapshot is a root, which
+// needs PacksVersion, the offsets from Size on are those of the files that it names.
+type SnapshotPart struct {
+	Slot   Slot   `json:"slot"`
+	Size   Number `json:"size"`
+	Digest Digest `json:"digest"`
+	Offset Number `json:"offset"`
+	Bytes  []byte `json:"bytes"`
+	// History is the sender's, and includes that of the snapshot.
+	History *History `json:"history,omitempty"`
+}

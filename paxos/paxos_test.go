@@ -1,0 +1,134 @@
+package paxos_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"paxos/acceptor"
+	"paxos/learner"
+	"paxos/paxos"
+	"paxos/proposer"
+)
+
+// This test wires up nothing but the four types with the rules of Paxos Made Simple.
+
+const voters, proposers, slots = 3, 3, 2
+
+func isQuorum(v paxos.Voters) bool { return len(v) > voters/2 }
+
+// votes implements acceptor.Votes.
+type votes map[paxos.Slot]paxos.Vote
+
+func (v votes) Last(slot paxos.Slot) paxos.Vote { return v[slot] }
+func (v votes) Put(vote paxos.Vote)             { v[vote.Slot] = vote }
+
+func (v votes) From(paxos.Slot) (entries []paxos.Entry, next paxos.Slot, more bool) {
+	for _, vote := range v {
+		entries = append(entries, paxos.Entry{Slot: vote.Slot, Ballot: vote.Ballot, Value: *vote.Value})
+	}
+	return entries, 0, false
+}
+
+// world is a network of voters, proposers and one learner. A message is the function that handles it.
+type world struct {
+	t        *testing.T
+	messages []func()
+	voters   [voters]acceptor.Voter
+	tallies  [slots + 1]*learner.Tally
+	chosen   map[paxos.Slot]paxos.Digest
+}
+
+func (w *world) send(message func()) { w.messages = append(w.messages, message) }
+
+// broadcast sends a message to all voters.
+func (w *world) broadcast(message func(*acceptor.Voter, paxos.StoreOf)) {
+	for i := range w.voters {
+		w.send(func() { message(&w.voters[i], paxos.StoreOf{Store: paxos.StoreID(i)}) })
+	}
+}
+
+// campaign runs both phases of a ballot, which would like a value of its own in every slot.
+func (w *world) campaign(ballot paxos.Ballot) {
+	promises, leads := proposer.NewPromises(ballot), false
+	w.broadcast(func(v *acceptor.Voter, id paxos.StoreOf) {
+		if promise, _, ok := v.Prepare(paxos.Prepare{Ballot: ballot, First: 1}); ok {
+			w.send(func() {
+				if promises.Add(id, promise); !leads && promises.HasQuorum(isQuorum) {
+					leads = true
+					w.lead(ballot, promises.Dictated(1, paxos.Value{}))
+				}
+			})
+		}
+	})
+}
+
+func (w *world) lead(ballot paxos.Ballot, dictated []paxos.Proposal) {
+	proposals := &proposer.Proposals{Chosen: 1}
+	for proposals.Begin(ballot, dictated); proposals.Next <= slots; {
+		proposals.Append(paxos.Value{Commands: []paxos.Command{{Body: fmt.Append(nil, ballot, proposals.Next)}}})
+	}
+	for proposals.HasUnsent() {
+		accept := paxos.Accept{Ballot: ballot, Proposals: []paxos.Proposal{proposals.Take()}}
+		w.broadcast(func(v *acceptor.Voter, id paxos.StoreOf) {
+			cast, _, _ := v.Accept(accept)
+			for _, vote := range cast {
+				accepted := paxos.Accepted{Ballot: ballot, Slots: []paxos.Slot{vote.Slot}}
+				w.send(func() {
+					if len(proposals.Add(id, accepted, isQuorum)) > 0 {
+						w.seeChosen(vote)
+					}
+				})
+				w.send(func() {
+					if w.tallies[vote.Slot].Add(id, vote, isQuorum) != learner.TooFewVotes {
+						w.seeChosen(vote)
+					}
+				})
+			}
+		})
+	}
+}
+
+// seeChosen is called when a proposer or the learner believes that a value is chosen.
+func (w *world) seeChosen(v paxos.Vote) {
+	if earlier, ok := w.chosen[v.Slot]; ok && earlier != v.Digest {
+		w.t.Fatalf("ballot %v has chosen a second value in slot %d", v.Ballot, v.Slot)
+	}
+	w.chosen[v.Slot] = v.Digest
+}
+
+// deliver takes a message at random. A faulty network loses a fifth of them, and repeats a fifth.
+func (w *world) deliver(dice *rand.Rand, isFaulty bool) {
+	i, fate := dice.IntN(len(w.messages)), dice.IntN(5)
+	message := w.messages[i]
+	if !isFaulty || fate != 0 {
+		w.messages = append(w.messages[:i], w.messages[i+1:]...)
+	}
+	if !isFaulty || fate != 1 {
+		message()
+	}
+}
+
+func TestPaxosChoosesOneValueInASlot(t *testing.T) {
+	for seed := range uint64(1000) {
+		w, dice := &world{t: t, chosen: map[paxos.Slot]paxos.Digest{}}, rand.New(rand.NewPCG(seed, 0))
+		for i := range w.voters {
+			w.voters[i].Votes = votes{}
+		}
+		for slot := range w.tallies {
+			w.tallies[slot] = learner.NewTally()
+		}
+		const ballots = 8 // the last one has a sound network, and no rival
+		for number := range paxos.Number(ballots) {
+			w.campaign(paxos.Ballot{Number: number + 1, Proposer: paxos.NodeID(fmt.Sprint(dice.IntN(proposers)))})
+			for steps := dice.IntN(30); len(w.messages) > 0 && (steps > 0 || number == ballots-1); steps-- {
+				w.deliver(dice, number < ballots-1)
+			}
+		}
+		for slot := paxos.Slot(1); slot <= slots; slot++ {
+			if value, ok := w.tallies[slot].Chosen(); !ok || value.Digest() != w.chosen[slot] {
+				t.Fatalf("seed %d: the learner lacks the chosen value of slot %d", seed, slot)
+			}
+		}
+	}
+}

@@ -1,0 +1,188 @@
+package proposer
+
+import "paxos/paxos"
+
+const (
+	maxDoublings   = 5       // how often the backoff range may double
+	stableTimeouts = 4       // the backoff range resets after this many election timeouts with a leader
+	maxBallotStep  = 1 << 32 // how far a ballot number may exceed an acceptor's promise
+	recentSurveys  = 3       // for how many intervals of surveys a reply counts
+)
+
+// election decides when to campaign, and with which ballot number. Elections only ensure progress; safety does not
+// depend on them (Paxos Made Simple, section 2.4). The handlers are in elect.go.
+//
+// A proposer surveys the acceptors. If a quorum has heard no leader, it waits for a random backoff, surveys again, and
+// campaigns if the quorum still hears none.
+type election struct {
+	timeout, interval int // Config.ElectionTicks and Config.SurveyTicks
+	dice              paxos.Dice
+
+	question  paxos.Number // numbers the latest survey
+	surveys   map[paxos.StoreOf]surveyReply
+	maxNumber paxos.Number // the highest ballot number seen
+	restarted bool         // since the last stable leader, an acceptor has started, perhaps on an old disk
+
+	followingSince int          // the tick at which we last stopped leading
+	lastAnswering  int          // how many acceptors answered then
+	failures       int          // elections lost in a row
+	stableTicks    int          // ticks since a quorum last reported no leader
+	backoff        int          // ticks until the next campaign; -1 if none is due
+	recheck        paxos.Number // the survey sent to confirm that the leader is missing, or 0
+}
+
+type surveyReply struct {
+	paxos.Surveyed
+	tick int // when it arrived
+}
+
+func newElection(cfg Config) election {
+	return election{timeout: cfg.ElectionTicks, interval: cfg.SurveyTicks, dice: paxos.Dice(cfg.Seed),
+		surveys: map[paxos.StoreOf]surveyReply{}, backoff: -1}
+}
+
+func (e *election) isSurveyDue(now int) bool {
+	return (now-e.followingSince)%e.interval == 1%e.interval
+}
+
+func (e *election) nextSurvey() paxos.Survey {
+	e.question++
+	return paxos.Survey{Question: e.question}
+}
+
+// isCurrent reports whether m answers one of the latest surveys, and not one from long ago or before a restart.
+func (e *election) isCurrent(m *paxos.Surveyed) bool {
+	return m.Question+2 >= e.question && m.Question <= e.question
+}
+
+// hear records the reply of a disk that may vote.
+func (e *election) hear(disk paxos.StoreOf, m *paxos.Surveyed, now int) {
+	e.noteBallot(m.Promise)
+	e.restarted = e.restarted || m.Led.IsZero() && m.History != nil
+	e.surveys[disk] = surveyReply{*m, now}
+}
+
+func (e *election) noteBallot(b paxos.Ballot) { e.maxNumber = max(e.maxNumber, b.Number) }
+
+func (e *election) forgetSurveys() { clear(e.surveys) }
+
+// recent returns a disk's last survey reply, and whether it is recent enough to count.
+func (e *election) recent(disk paxos.StoreOf, now int) (surveyReply, bool) {
+	s, ok := e.surveys[disk]
+	return s, ok && now-s.tick <= recentSurveys*e.interval
+}
+
+// isFresh reports whether we began to follow so recently that survey replies may still be missing.
+func (e *election) isFresh(now int) bool { return now-e.followingSince <= recentSurveys*e.interval }
+
+// liveBallot returns the highest ballot whose leader an acceptor has heard lately, or zero.
+func (e *election) liveBallot(now int) (best paxos.Ballot) {
+	for disk := range e.surveys {
+		if s, ok := e.recent(disk, now); ok && int(s.Silent) < e.timeout && best.Less(s.Led) {
+			best = s.Led
+		}
+	}
+	return best
+}
+
+// isLeaderMissing reports whether a quorum of c has heard no leader for an election timeout. It counts only replies
+// with Question >= since. Only what the acceptors hear matters, so a proposer that merely cannot reach the leader does
+// not depose the leader. A disk that has promised a ballot of a later configuration does not count, because it would
+// refuse our ballot.
+func (e *election) isLeaderMissing(c *paxos.Configuration, since paxos.Number, now int) bool {
+	return c.Count(func(disk paxos.StoreOf) bool {
+		s, ok := e.recent(disk, now)
+		return ok && s.Question >= since && int(s.Silent) >= e.timeout && s.Promise.Config <= c.Number
+	}) >= c.Lead()
+}
+
+// tickWithLeader counts a tick at which no election is due.
+func (e *election) tickWithLeader() {
+	e.cancel()
+	if e.stableTicks++; e.stableTicks >= stableTimeouts*e.timeout {
+		e.failures, e.restarted = 0, false // any duel is long over
+	}
+}
+
+// drawBackoff begins the wait before a campaign, and returns its ticks. It reports false if the wait has begun before.
+//
+// The range doubles with each lost election. It is shorter if a quorum finds the leader's port closed. Some backoff
+// must remain, because all proposers learn of a closed port at once and would duel.
+func (e *election) drawBackoff(c *paxos.Configuration, now int) (ticks int, isNew bool) {
+	if e.stableTicks = 0; e.backoff >= 0 {
+		return 0, false
+	}
+	base := max(1, e.timeout/2)
+	if c.Count(func(disk paxos.StoreOf) bool {
+		s, ok := e.recent(disk, now)
+		return ok && s.Silent == paxos.NobodyListens
+	}) >= c.Lead() {
+		base = max(2, e.timeout/8)
+	}
+	e.backoff = e.dice.Below(base << min(e.failures, maxDoublings))
+	return e.backoff, true
+}
+
+// tickBackoff counts the backoff down, and reports whether to send the survey that confirms the leader's absence now.
+func (e *election) tickBackoff() bool {
+	if e.backoff > 0 {
+		e.backoff--
+		return false
+	}
+	if e.recheck != 0 {
+		return false
+	}
+	e.recheck = e.question + 1
+	return true
+}
+
+// isConfirmed reports whether the leader is still missing after the backoff. Another proposer may have won meanwhile.
+func (e *election) isConfirmed(c *paxos.Configuration, now int) bool {
+	return e.recheck != 0 && e.isLeaderMissing(c, e.recheck, now)
+}
+
+// cancel ends the wait before a campaign.
+func (e *election) cancel() { e.backoff, e.recheck = -1, 0 }
+
+// takeHandover reports whether to campaign for the stopping leader of ballot b. If we have seen a higher ballot, the
+// request is stale, and a campaign would only disturb the new leader.
+func (e *election) takeHandover(b paxos.Ballot) bool {
+	if b.Number < e.maxNumber || b.Number-e.maxNumber >= 2 {
+		return false
+	}
+	e.noteBallot(b)
+	return true
+}
+
+// begin begins a campaign, and returns its ballot number. That is above all that we have seen, but at most
+// maxBallotStep above the lowest surveyed promise. It always exceeds our last number, so no ballot is used twice.
+func (e *election) begin(last paxos.Number, now int) paxos.Number {
+	next := e.maxNumber + 1
+	for disk := range e.surveys {
+		if s, ok := e.recent(disk, now); ok {
+			next = min(next, s.Promise.Number+maxBallotStep)
+		}
+	}
+	e.cancel()
+	e.maxNumber = max(next, last+1)
+	return e.maxNumber
+}
+
+// win ends a campaign that succeeded, and reports whether an acceptor had restarted before it.
+func (e *election) win() (afterRestart bool) {
+	afterRestart, e.failures, e.restarted = e.restarted, 0, false
+	return afterRestart
+}
+
+// lose ends a campaign that failed.
+func (e *election) lose() {
+	e.cancel()
+	e.failures++
+}
+
+// resume begins to follow after a leadership, to which so many acceptors answered in the end.
+func (e *election) resume(answering, now int) {
+	e.cancel()
+	e.forgetSurveys()
+	e.lastAnswering, e.followingSince = answering, now
+}

@@ -1,0 +1,77 @@
+package proposer
+
+import (
+	"slices"
+
+	"paxos/paxos"
+)
+
+// trust decides whether a disk's messages count. Paxos assumes that disks never forget, but a disk may be a clone: one
+// that was rolled back or copied. And after old copies of all disks were put back, one acceptor may hold another log
+// than the others, so that its watermark, floor and votes would mix the two (docs/design/protocol.md, Clones and
+// Histories).
+type trust struct {
+	lives     paxos.Lives
+	histories paxos.Histories
+	disputed  []paxos.StoreOf // the disks whose histories are in dispute
+}
+
+// judge reports whether a listed disk's message counts, and if not, whether the disk is a clone. The message must not
+// predate the acceptor's latest known start.
+func (t *trust) judge(disk paxos.StoreOf, life paxos.Life) (counts, isClone bool) {
+	if slices.Contains(t.disputed, disk) {
+		return false, false
+	}
+	counts = t.lives.Hear(disk.Acceptor, disk.Store, life)
+	return counts, !counts && t.lives.Why(disk.Acceptor, disk.Store) != ""
+}
+
+// hearHistory records a listed disk's history, and reports whether that puts any further disk in dispute.
+func (t *trust) hearHistory(disk paxos.StoreOf, h *paxos.History, c *paxos.Configuration) (isNewDispute bool) {
+	before := t.disputed
+	t.histories[disk], t.disputed = h, nil
+	for _, disk := range c.ListedDisks() {
+		if t.histories.Dispute(c, t.histories[disk]) {
+			t.disputed = append(t.disputed, disk)
+			isNewDispute = isNewDispute || !slices.Contains(before, disk)
+		}
+	}
+	return isNewDispute
+}
+
+func (t *trust) disputes(id paxos.NodeID) bool {
+	return slices.ContainsFunc(t.disputed, func(disk paxos.StoreOf) bool { return disk.Acceptor == id })
+}
+
+// evidence returns why a disk will never count again, or "".
+func (t *trust) evidence(disk paxos.StoreOf, c *paxos.Configuration) string {
+	why := t.lives.Why(disk.Acceptor, disk.Store)
+	if why == "" && t.disputes(disk.Acceptor) && t.histories.Refute(c, t.histories[disk]) {
+		return paxos.OtherHistory
+	}
+	return why
+}
+
+// counts reports whether a message from disk may count toward a quorum.
+func (p *Proposer) counts(disk paxos.StoreOf, life paxos.Life) bool {
+	if !p.adopt.IsVoter(disk.Acceptor, disk.Store) {
+		return false
+	}
+	counts, isClone := p.trust.judge(disk, life)
+	if isClone {
+		p.event(paxos.Event{Kind: paxos.EventRejected, Peer: disk.Acceptor, Reason: paxos.Cloned})
+	}
+	return counts
+}
+
+// noteHistory records a disk's history. If that puts a disk in dispute, we forget what that disk may have told us.
+func (p *Proposer) noteHistory(disk paxos.StoreOf, h *paxos.History) {
+	if !p.adopt.IsVoter(disk.Acceptor, disk.Store) || !p.trust.hearHistory(disk, h, p.adopt.Configuration) {
+		return
+	}
+	if p.phase != Following {
+		p.stepDown(paxos.Cloned)
+	}
+	p.proposals.Chosen = 1
+	p.election.forgetSurveys()
+}
