@@ -62,7 +62,7 @@ part_searches() {
 part race 1700
 part_race() {
   local concurrent clusters='FrontEndsShare|ClientResumes|CounterUnderKills'
-  concurrent=$(packages '\./(client|gossip|internal/(base/(budget|calls|network)|node(/transport)?|http/http1|'\
+  concurrent=$(packages '\./(client|gossip|internal/(base/(budget|network)|node(/transport)?|http/(http1|calls)|'\
 'store(/flat|/learners|/logins|/catalog)?|security/(tlsnet|auditlog)|frontend/rest/(reads|writes)))')
   prepare_race
   compile -race $concurrent

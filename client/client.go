@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"paxos/client/wire"
-	"paxos/internal/base/calls"
 	"paxos/internal/base/network"
+	"paxos/internal/http/calls"
 	"paxos/paxos"
 )
 

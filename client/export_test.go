@@ -3,7 +3,7 @@ package client
 import (
 	"time"
 
-	"paxos/internal/base/calls"
+	"paxos/internal/http/calls"
 )
 
 // StreamAtOnce makes the first command open a stream.

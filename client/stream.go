@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"paxos/client/wire"
-	"paxos/internal/base/calls"
+	"paxos/internal/http/calls"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"paxos/client/api"
+	"paxos/internal/base/exit"
 	"paxos/internal/cluster/membership"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/node/serve"
 	"paxos/paxos"
 )

@@ -18,9 +18,9 @@ import (
 	"paxos/internal/base/logging"
 	"paxos/internal/base/sleep"
 	"paxos/internal/disk/snapshot"
-	"paxos/internal/http/httpbase"
 	"paxos/internal/node/assembly"
 	"paxos/internal/node/config"
+	"paxos/internal/node/httpbase"
 	"paxos/internal/node/routes"
 	"paxos/internal/node/serve"
 	"paxos/internal/rsm/custom"
@@ -88,8 +88,7 @@ func open(env assembly.Environment, c *Config, machine any) (*Replica, error) {
 	if err != nil {
 		return nil, err
 	}
-	log, err := logging.New(cmp.Or[io.Writer](c.Log, os.Stderr), s.Common.LogLevel, s.Common.LogFormat,
-		paxos.NodeID(s.Name))
+	log, err := logging.New(cmp.Or[io.Writer](c.Log, os.Stderr), s.Common.LogLevel, s.Common.LogFormat, s.Name)
 	if err != nil {
 		return nil, err
 	}

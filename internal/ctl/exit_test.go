@@ -1,7 +1,7 @@
 package ctl
 
 import (
-	"paxos/internal/ctl/exit"
+	"paxos/internal/base/exit"
 )
 
 // These are short names for the exit codes.

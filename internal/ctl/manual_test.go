@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 )
 
 // manual is docs/reference/cli.md: every command as its own --help tells it.

@@ -15,12 +15,12 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/ctl/auth"
 	"paxos/internal/ctl/backup"
 	"paxos/internal/ctl/bench"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/ctl/inspect"
 	"paxos/internal/ctl/keys"
 	"paxos/internal/ctl/local"

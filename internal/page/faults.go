@@ -12,9 +12,9 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/cluster/local"
-	"paxos/internal/frontend/rest/storeio"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
+	"paxos/internal/store/storeio"
 	"paxos/paxos"
 )
 

@@ -9,11 +9,11 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/cluster/diagnose"
-	"paxos/internal/frontend/rest/storeio"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/page/observe"
+	"paxos/internal/store/storeio"
 	"paxos/paxos"
 )
 

@@ -13,10 +13,10 @@ import (
 
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
-	"paxos/internal/frontend/rest/storeio"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
+	"paxos/internal/store/storeio"
 )
 
 // handRequest is a request that the scene "you" may send to a node.

@@ -8,17 +8,17 @@ import (
 	"unicode/utf8"
 
 	"paxos/internal/cluster/diagnose"
-	"paxos/internal/http/httpbase"
+	"paxos/internal/node/httpbase"
 	"paxos/internal/store/storehttp"
 
 	"github.com/gin-gonic/gin"
 
 	"paxos/acceptor"
 	"paxos/client"
-	"paxos/internal/frontend/rest/storeio"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/internal/page/observe"
 	"paxos/internal/store"
+	"paxos/internal/store/storeio"
 	"paxos/kv"
 	"paxos/paxos"
 )

@@ -10,10 +10,10 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
-	"paxos/internal/frontend/rest/storeio"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/page/scene"
+	"paxos/internal/store/storeio"
 )
 
 // keepaliveEvery keeps proxies from closing the stream of a scene that waits.

@@ -19,10 +19,10 @@ import (
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/cluster/local"
-	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/node/transport"
 	"paxos/internal/page/observe"
 	"paxos/internal/security/certs"
+	"paxos/internal/store/storeio"
 	"paxos/paxos"
 )
 

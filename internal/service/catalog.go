@@ -17,7 +17,7 @@ import (
 	"paxos/internal/node/routes"
 
 	"paxos/internal/frontend/dns"
-	"paxos/internal/http/httpbase"
+	"paxos/internal/node/httpbase"
 	"paxos/internal/store"
 	"paxos/internal/store/catalog"
 	"paxos/internal/store/storeconfig"

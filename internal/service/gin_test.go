@@ -9,7 +9,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 )
 
 // Gin reads GIN_MODE before main begins, so this test starts its own binary again.

@@ -11,7 +11,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/sleep"
-	"paxos/internal/http/httpbase"
+	"paxos/internal/node/httpbase"
 	"paxos/internal/security/certs"
 	"paxos/paxos"
 )

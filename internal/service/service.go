@@ -72,7 +72,7 @@ func RunMachine(ctx context.Context, s *storeconfig.Machine, env Environment) er
 
 func (p *process) run(name paxos.NodeID, run func(assembly.Options) error) error {
 	s := p.nodes[0]
-	log, err := logging.New(p.Log, s.LogLevel, s.LogFormat, name)
+	log, err := logging.New(p.Log, s.LogLevel, s.LogFormat, string(name))
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,6 @@ import (
 
 	"paxos/internal/base/logging"
 	"paxos/internal/base/network"
-	"paxos/paxos"
 )
 
 // readSettings completes the flags from the environment, checks them, and logs the warnings.
@@ -30,7 +29,7 @@ func logWarnings(w io.Writer, flags *pflag.FlagSet, warnings []string) {
 	if name == nil {
 		name = flags.Lookup(machineWord)
 	}
-	log, err := logging.New(w, "warn", flags.Lookup("log-format").Value.String(), paxos.NodeID(name.Value.String()))
+	log, err := logging.New(w, "warn", flags.Lookup("log-format").Value.String(), name.Value.String())
 	for _, warning := range warnings {
 		if err != nil {
 			fmt.Fprintln(w, warning)

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"paxos/internal/base/calls"
+	"paxos/internal/http/calls"
 	"paxos/internal/node"
 	"paxos/internal/node/config"
 	"paxos/internal/node/serve"

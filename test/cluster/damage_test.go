@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/ctl/exit"
+	"paxos/internal/base/exit"
 	"paxos/internal/disk/wal/memfs"
 	"paxos/paxos"
 	"paxos/test/support/harness"

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/ctl/exit"
+	"paxos/internal/base/exit"
 	"paxos/paxos"
 	"paxos/test/support/testcluster"
 	"paxos/test/support/testutil"

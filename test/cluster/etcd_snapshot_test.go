@@ -16,8 +16,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/metadata"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/ctl"
-	"paxos/internal/ctl/exit"
 	"paxos/paxos"
 	"paxos/test/support/testcluster"
 	"paxos/test/support/testutil"

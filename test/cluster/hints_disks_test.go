@@ -13,7 +13,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"paxos/internal/ctl/exit"
+	"paxos/internal/base/exit"
 	"paxos/internal/disk/wal/memfs"
 	"paxos/paxos"
 	"paxos/test/support/testcluster"

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"paxos/internal/ctl/exit"
+	"paxos/internal/base/exit"
 	"paxos/paxos"
 	"paxos/test/support/testcluster"
 )

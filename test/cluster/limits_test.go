@@ -14,7 +14,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
-	"paxos/internal/ctl/exit"
+	"paxos/internal/base/exit"
 	"paxos/paxos"
 	"paxos/test/support/authority"
 	"paxos/test/support/testcluster"

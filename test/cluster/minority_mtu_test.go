@@ -10,7 +10,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"paxos/internal/ctl/exit"
+	"paxos/internal/base/exit"
 	"paxos/paxos"
 	"paxos/test/support/memnet"
 	"paxos/test/support/testcluster"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/internal/ctl/exit"
+	"paxos/internal/base/exit"
 	"paxos/test/support/testcluster"
 	"paxos/test/support/testutil"
 )

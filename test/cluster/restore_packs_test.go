@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/ctl/exit"
+	"paxos/internal/base/exit"
 	"paxos/internal/disk/snapshot"
 	"paxos/kv"
 	"paxos/paxos"

@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/internal/ctl/exit"
+	"paxos/internal/base/exit"
 	"paxos/internal/node/transport"
 	"paxos/paxos"
 	"paxos/test/support/harness"

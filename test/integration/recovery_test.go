@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/cluster/local"
-	"paxos/internal/ctl/exit"
 	"paxos/paxos"
 	"paxos/test/support/harness"
 	"paxos/test/support/testutil"

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/cluster/local"
-	"paxos/internal/ctl/exit"
 	"paxos/paxos"
 	"paxos/test/support/harness"
 	"paxos/test/support/users"

@@ -3,6 +3,7 @@ package style
 import (
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -10,6 +11,26 @@ import (
 func TestInternalHasAtMostTwelveFolders(t *testing.T) {
 	if entries, err := os.ReadDir("../../internal"); err != nil || len(entries) > 12 {
 		t.Errorf("internal has %d entries (%v): put the new package into the folder of its concern", len(entries), err)
+	}
+}
+
+// folders is the order of the folders of internal. Each imports only those before it.
+var folders = []string{"base", "rsm", "security", "http", "disk", "node", "store", "cluster", "page", "frontend",
+	"service", "ctl"}
+
+func TestImportsBetweenFoldersPointOneWay(t *testing.T) {
+	place := func(pkg string) int {
+		return slices.IndexFunc(folders, func(f string) bool { return strings.HasPrefix(pkg+"/", "internal/"+f+"/") })
+	}
+	for _, s := range sources(t) {
+		for _, path := range imports(s) {
+			other, ours := strings.CutPrefix(path, "paxos/")
+			own := place(s.pkg)
+			if ours && !s.test && own >= 0 && !strings.HasSuffix(s.pkg, "test") &&
+				(place(other) > own || own == 0 && place(other) != 0) {
+				t.Errorf("%s imports %s, whose folder is above its own", s.path, path)
+			}
+		}
 	}
 }
 

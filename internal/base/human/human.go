@@ -9,7 +9,6 @@ import (
 	"unicode/utf8"
 
 	"paxos/internal/base/plaintext"
-	"paxos/paxos"
 )
 
 func Count[N ~int | ~uint64](n N, word string) string {
@@ -23,15 +22,17 @@ func OptionalCell(text string) string {
 	return Cell(text)
 }
 
-func Bytes(bytes paxos.Number) string {
-	size, units := float64(bytes), []string{"bytes", "kB", "MB", "GB", "TB"}
-	for len(units) > 1 && size >= 1000 {
-		size, units = size/1000, units[1:]
+func Bytes[N ~uint64](bytes N) string { return size(uint64(bytes)) }
+
+func size(bytes uint64) string {
+	n, units := float64(bytes), []string{"bytes", "kB", "MB", "GB", "TB"}
+	for len(units) > 1 && n >= 1000 {
+		n, units = n/1000, units[1:]
 	}
 	if units[0] == "bytes" {
 		return fmt.Sprintf("%d bytes", bytes)
 	}
-	return fmt.Sprintf("%.3g %s", size, units[0])
+	return fmt.Sprintf("%.3g %s", n, units[0])
 }
 
 func Plural(n int, single, many string) string {
@@ -41,7 +42,7 @@ func Plural(n int, single, many string) string {
 	return many
 }
 
-func List(ids []paxos.NodeID) string {
+func List[ID ~string](ids []ID) string {
 	texts := make([]string, len(ids))
 	for i, id := range ids {
 		texts[i] = string(id)

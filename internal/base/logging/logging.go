@@ -10,12 +10,10 @@ import (
 
 	"github.com/sirupsen/logrus"
 	"golang.org/x/term"
-
-	"paxos/paxos"
 )
 
 // New makes a log on w. Level and format are those of the flags.
-func New(w io.Writer, level, format string, node paxos.NodeID) (*logrus.Entry, error) {
+func New(w io.Writer, level, format string, node string) (*logrus.Entry, error) {
 	log := logrus.New()
 	log.SetOutput(w)
 	parsed, err := logrus.ParseLevel(level)
@@ -28,7 +26,7 @@ func New(w io.Writer, level, format string, node paxos.NodeID) (*logrus.Entry, e
 	} else {
 		log.SetFormatter(&logrus.TextFormatter{FullTimestamp: true, TimestampFormat: "15:04:05.000"})
 	}
-	return log.WithField("node", string(node)), nil
+	return log.WithField("node", node), nil
 }
 
 func terminal(w io.Writer) bool {

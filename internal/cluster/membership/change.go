@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"paxos/client/api"
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
-	"paxos/internal/ctl/exit"
 	"paxos/paxos"
 )
 

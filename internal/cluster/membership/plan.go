@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"paxos/client/api"
-	"paxos/internal/ctl/exit"
+	"paxos/internal/base/exit"
 	"paxos/paxos"
 )
 

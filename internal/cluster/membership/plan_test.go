@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"paxos/client/api"
-	"paxos/internal/ctl/exit"
+	"paxos/internal/base/exit"
 	"paxos/paxos"
 )
 

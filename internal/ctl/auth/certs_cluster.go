@@ -18,10 +18,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/gossip"
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/base/newfile"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/node/config"
 	"paxos/internal/security/certs"
 )

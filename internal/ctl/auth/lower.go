@@ -7,10 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 )
 
 // spreadTime is enough for the nodes to reopen their streams, and so to hear each other's requirement.

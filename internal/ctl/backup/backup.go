@@ -18,11 +18,11 @@ import (
 	"golang.org/x/time/rate"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/base/tuning"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/disk/snapshot"
 	"paxos/paxos"
 )

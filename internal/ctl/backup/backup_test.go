@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/ctl/plans"
 	"paxos/kv"
 	"paxos/paxos"

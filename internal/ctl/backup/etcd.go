@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/ctl/plans"
 	"paxos/internal/disk/etcddb"
 	"paxos/internal/disk/scratch"

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/disk/wal"
 )

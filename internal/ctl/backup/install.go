@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 )
 
 // A learner that takes a state is asked for its health every watchEvery, and may be silent for silenceLimit.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/disk/snapshot"
 	"paxos/kv"
 	"paxos/test/support/testutil"

@@ -11,11 +11,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/ctl/plans"
 	"paxos/internal/disk/packs"
 	"paxos/internal/disk/salvage"

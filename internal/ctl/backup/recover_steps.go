@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/base/random"
 	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/disk/salvage"
 	"paxos/internal/disk/snapshot"
 	"paxos/kv"

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/ctl/plans"
 	"paxos/internal/ctl/transfer"
 	"paxos/internal/disk/etcddb"

@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/base/tuning"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/disk/backups"
 )
 

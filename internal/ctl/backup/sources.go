@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/disk/backups"
 	"paxos/internal/disk/salvage"
 	"paxos/internal/disk/snapshot"

@@ -10,7 +10,7 @@ import (
 	"math"
 	"os"
 
-	"paxos/internal/ctl/exit"
+	"paxos/internal/base/exit"
 	"paxos/internal/ctl/plans"
 	"paxos/internal/disk/scratch"
 	"paxos/internal/disk/snapshot"

@@ -13,9 +13,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 )
 
 type run struct {

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
-	"paxos/internal/ctl/exit"
 	"paxos/paxos"
 )
 

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/cluster/local"
-	"paxos/internal/ctl/exit"
 )
 
 const (

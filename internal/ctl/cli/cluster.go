@@ -12,10 +12,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/cluster/kube"
 	"paxos/internal/cluster/local"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/security/tlsnet"
 	"paxos/paxos"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"paxos/client"
-	"paxos/internal/ctl/exit"
+	"paxos/internal/base/exit"
 )
 
 type endpoints struct {

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/base/network"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/store/storeconfig"
 )
 

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/cluster/kube"
 	"paxos/internal/cluster/local"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/service"
 )
 

@@ -7,8 +7,8 @@ import (
 	"io/fs"
 	"os"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/disk/snapshot"
 )
 

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
-	"paxos/internal/ctl/exit"
 	"paxos/paxos"
 )
 

@@ -15,10 +15,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/cluster/kube"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/node/config"
 	"paxos/internal/service"
 	"paxos/paxos"

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/local"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/node/config"
 	"paxos/paxos"
 )

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/term"
 
 	"paxos/client"
-	"paxos/internal/ctl/exit"
+	"paxos/internal/base/exit"
 	"paxos/internal/node/config"
 	"paxos/internal/store/storeconfig"
 )

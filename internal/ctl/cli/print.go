@@ -18,8 +18,8 @@ import (
 	"golang.org/x/term"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/base/plaintext"
-	"paxos/internal/ctl/exit"
 )
 
 // Printer writes results to standard output and notes to standard error.

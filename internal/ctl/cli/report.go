@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/client"
-	"paxos/internal/ctl/exit"
+	"paxos/internal/base/exit"
 	"paxos/internal/store/storeconfig"
 	"paxos/kv"
 )

@@ -5,8 +5,8 @@ import (
 	"os"
 	"time"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/disk/packs"
 	"paxos/internal/disk/scratch"
 	"paxos/internal/disk/snapshot"

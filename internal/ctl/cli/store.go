@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
-	"paxos/internal/ctl/exit"
 	"paxos/paxos"
 )
 

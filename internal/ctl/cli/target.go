@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/local"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/node/config"
 	"paxos/internal/store/storeconfig"
 	"paxos/paxos"

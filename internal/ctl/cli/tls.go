@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/client"
-	"paxos/internal/ctl/exit"
+	"paxos/internal/base/exit"
 )
 
 func (env *Env) tlsFlags(cmd *cobra.Command) {

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/base/newfile"
-	"paxos/internal/ctl/exit"
 )
 
 // Tokens maps a cluster's addresses to its login, so that no other cluster gets the token.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"paxos/internal/ctl/exit"
+	"paxos/internal/base/exit"
 	"paxos/internal/node/config"
 	"paxos/internal/store/storeconfig"
 )

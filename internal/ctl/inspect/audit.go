@@ -8,10 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/audit"
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 	"paxos/paxos"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"paxos/audit"
-	"paxos/internal/ctl/exit"
+	"paxos/internal/base/exit"
 	"paxos/paxos"
 )
 

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 	"paxos/paxos"
 )
 

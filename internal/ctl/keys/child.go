@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 )
 
 // grace is the time between SIGTERM and SIGKILL.

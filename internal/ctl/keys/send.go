@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 )
 
 // MaxInput limits standard input. A service's limit on a value is lower.

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/cluster/local"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/security/certs"
 	"paxos/paxos"
 )

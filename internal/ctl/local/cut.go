@@ -6,10 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/local"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 )
 
 func localCut(dir *cli.LocalDir) *cobra.Command {

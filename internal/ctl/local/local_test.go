@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 )
 
 func TestADirectoryThatMayNotBeWrittenToHasAWayOut(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/cluster/local"
-	"paxos/internal/ctl/exit"
 )
 
 const (

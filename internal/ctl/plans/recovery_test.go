@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/cluster/diagnose"
-	"paxos/internal/ctl/exit"
 	"paxos/paxos"
 )
 

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
-	"paxos/internal/ctl/exit"
 	"paxos/paxos"
 )
 

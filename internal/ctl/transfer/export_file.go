@@ -8,10 +8,10 @@ import (
 	"os"
 	"path/filepath"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/base/newfile"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/ctl/keyfile"
 )
 

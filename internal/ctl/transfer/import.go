@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/ctl/keyfile"
 	"paxos/paxos"
 )

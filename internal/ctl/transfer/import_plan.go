@@ -13,8 +13,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"paxos/internal/base/exit"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/ctl/keyfile"
 	"paxos/internal/disk/scratch"
 	"paxos/internal/disk/wal"

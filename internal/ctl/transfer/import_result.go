@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"paxos/client"
+	"paxos/internal/base/exit"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/exit"
 	"paxos/internal/ctl/keyfile"
 	"paxos/paxos"
 )

@@ -11,7 +11,7 @@ import (
 
 	"paxos/internal/base/budget"
 	"paxos/internal/base/sleep"
-	"paxos/internal/http/httpbase"
+	"paxos/internal/node/httpbase"
 	"paxos/internal/security/certs"
 	"paxos/internal/security/tlsnet"
 	"paxos/internal/store"

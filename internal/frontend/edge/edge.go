@@ -15,7 +15,7 @@ import (
 	"paxos/client"
 	"paxos/internal/base/budget"
 	"paxos/internal/base/metrics"
-	"paxos/internal/http/httpbase"
+	"paxos/internal/node/httpbase"
 	"paxos/internal/security/tlsnet"
 	"paxos/internal/store/catalog"
 	"paxos/internal/store/flat"

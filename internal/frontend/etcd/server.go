@@ -30,7 +30,7 @@ import (
 	"paxos/internal/base/sleep"
 	"paxos/internal/base/tuning"
 	"paxos/internal/frontend/edge"
-	"paxos/internal/http/httpbase"
+	"paxos/internal/node/httpbase"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/paxos"

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )

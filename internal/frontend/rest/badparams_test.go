@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )

@@ -10,10 +10,10 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/node/config"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 	"paxos/kv"
 )
 

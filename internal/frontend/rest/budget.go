@@ -6,7 +6,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/base/budget"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 )
 
 // exportPatience is how long an export waits for its turn.

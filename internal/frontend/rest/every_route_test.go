@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/routes"
 	"paxos/internal/security/certs"
 	"paxos/paxos"

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"paxos/internal/base/metrics"
-	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/http1"
 	"paxos/internal/node/routes"
 	"paxos/internal/security/certs"
+	"paxos/internal/store/storeio"
 )
 
 // fastRoutes returns the handlers of the fast path. Each one stands in for a gin route: it gives the same answer, or

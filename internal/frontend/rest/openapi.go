@@ -6,7 +6,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 )
 
 // description says what every endpoint of every role takes and answers, for

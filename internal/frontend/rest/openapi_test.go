@@ -14,8 +14,8 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/metrics"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/routes"
 	"paxos/internal/node/serve"
 	"paxos/paxos"

@@ -16,7 +16,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/sleep"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )

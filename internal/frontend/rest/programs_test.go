@@ -14,8 +14,8 @@ import (
 
 	"paxos/client"
 	"paxos/client/wire"
-	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/frontend/rest/streams"
+	"paxos/internal/store/storeio"
 	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/internal/frontend/rest/storeio"
+	"paxos/internal/store/storeio"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )

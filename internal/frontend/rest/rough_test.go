@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/transport"
 	"paxos/paxos"
 	"paxos/test/support/testutil"

@@ -7,11 +7,11 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/frontend/rest/relay"
-	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/frontend/rest/writes"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/routes"
 	"paxos/internal/page"
+	"paxos/internal/store/storeio"
 	"paxos/kv"
 	"paxos/paxos"
 )

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/internal/http/httpio"
 	"paxos/internal/node/config"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/transport"
 	"paxos/paxos"
 	"paxos/test/support/testutil"

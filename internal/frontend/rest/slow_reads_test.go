@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/internal/store/storehttp"
 	"paxos/test/support/testutil"
 )

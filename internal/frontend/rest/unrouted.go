@@ -11,7 +11,7 @@ import (
 	"paxos/gossip"
 	"paxos/internal/frontend/rest/relay"
 	"paxos/internal/frontend/rest/writes"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/routes"
 	"paxos/paxos"
 )

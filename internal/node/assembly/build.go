@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"paxos/internal/base/metrics"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
 	"paxos/internal/node"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/routes"
 	"paxos/internal/node/serve"
 	"paxos/internal/node/transport"

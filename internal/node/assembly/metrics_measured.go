@@ -5,9 +5,9 @@ import (
 
 	"paxos/internal/base/metrics"
 	"paxos/internal/base/tuning"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
 	"paxos/internal/node/config"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/security/tlsnet"
 	"paxos/paxos"
 )

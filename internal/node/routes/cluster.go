@@ -7,7 +7,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client/api"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/tlsnet"
 	"paxos/paxos"

@@ -8,7 +8,7 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/http/http1"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 )
 
 // Frontend adds to a node's HTTP what the users of its state machine need.

@@ -12,8 +12,8 @@ import (
 
 	"paxos/acceptor"
 	"paxos/internal/base/jsonlines"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/security/certs"
 	"paxos/paxos"
 )

@@ -12,8 +12,8 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/base/codec"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/paxos"
 )

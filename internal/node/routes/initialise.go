@@ -14,9 +14,9 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/base/sleep"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
 	"paxos/internal/node"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/paxos"
 )

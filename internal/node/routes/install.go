@@ -14,8 +14,8 @@ import (
 	"paxos/internal/base/random"
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/disk/wal"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/paxos"
 )
 

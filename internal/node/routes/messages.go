@@ -11,8 +11,8 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/base/jsonlines"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/node/transport"
 	"paxos/paxos"

@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"paxos/client/api"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/internal/security/certs"
 	"paxos/paxos"
 )

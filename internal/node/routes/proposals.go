@@ -10,8 +10,8 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/base/random"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/rsm"
 	"paxos/paxos"

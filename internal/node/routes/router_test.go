@@ -10,8 +10,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/internal/http/httpio"
 	"paxos/internal/node/config"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/paxos"
 	"paxos/test/support/testutil"

@@ -5,7 +5,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/paxos"
 )
 

@@ -16,8 +16,8 @@ import (
 	"paxos/internal/base/metrics"
 	"paxos/internal/base/tuning"
 	"paxos/internal/http/http1"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/transport"
 	"paxos/paxos"
 )

@@ -9,7 +9,7 @@ import (
 
 	"paxos/client/session"
 	"paxos/internal/base/sleep"
-	"paxos/internal/http/httpbase"
+	"paxos/internal/node/httpbase"
 	"paxos/paxos"
 	"paxos/proposer"
 )

@@ -12,8 +12,8 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/acceptor"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/rsm"
 	"paxos/paxos"
 )

@@ -6,7 +6,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client/api"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/paxos"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/internal/http/httpbase"
+	"paxos/internal/node/httpbase"
 )
 
 // noRoute answers a request whose path has no route, and lists the paths that have one.

@@ -11,8 +11,8 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client/api"
-	"paxos/internal/http/httpio"
 	"paxos/internal/node"
+	"paxos/internal/node/httpio"
 	"paxos/paxos"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"paxos/internal/base/calls"
+	"paxos/internal/http/calls"
 	"paxos/internal/node"
 	"paxos/paxos"
 )

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"paxos/internal/base/calls"
+	"paxos/internal/http/calls"
 	"paxos/paxos"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/codec"
-	"paxos/internal/http/httpbase"
+	"paxos/internal/node/httpbase"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/certs"
 	"paxos/internal/store"

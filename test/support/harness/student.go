@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"paxos/client"
-	"paxos/internal/ctl/exit"
+	"paxos/internal/base/exit"
 	"paxos/paxos"
 )
 

@@ -9,13 +9,13 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
-	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/http1"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 	"paxos/kv"
 	"paxos/paxos"
 )

@@ -11,7 +11,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/budget"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/storetest"

@@ -6,10 +6,10 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/base/budget"
-	"paxos/internal/frontend/rest/storeio"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 	"paxos/kv"
 )
 

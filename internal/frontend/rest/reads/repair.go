@@ -6,8 +6,8 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/base/codec"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/kv"
 )
 

@@ -4,11 +4,11 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
-	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/frontend/rest/streams"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
+	"paxos/internal/store/storeio"
 	"paxos/kv"
 )
 

@@ -8,15 +8,15 @@ import (
 
 	"paxos/client"
 	"paxos/client/wire"
-	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/frontend/rest/streams"
 	"paxos/internal/http/http1"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
 	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 )
 
 // Of one stream of a client service, how many reads may be in flight, and how many share one

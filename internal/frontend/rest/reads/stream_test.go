@@ -14,11 +14,11 @@ import (
 
 	"paxos/client/wire"
 	"paxos/internal/base/logging"
-	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/frontend/rest/streams"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
+	"paxos/internal/store/storeio"
 	"paxos/internal/store/storetest"
 	"paxos/paxos"
 	"paxos/test/support/testutil"

@@ -9,11 +9,11 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
-	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/http1"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/store/learners"
+	"paxos/internal/store/storeio"
 )
 
 // isForReader reports whether a header of a learner's answer is for its reader.

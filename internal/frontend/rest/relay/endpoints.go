@@ -12,13 +12,13 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client/wire"
-	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/http1"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/learners"
 	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 	"paxos/kv"
 )
 

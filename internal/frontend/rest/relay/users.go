@@ -3,7 +3,7 @@ package relay
 import (
 	"github.com/gin-gonic/gin"
 
-	"paxos/internal/frontend/rest/storeio"
+	"paxos/internal/store/storeio"
 )
 
 // GetAuth passes on GET /auth.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"paxos/client/wire"
-	"paxos/internal/http/httpbase"
+	"paxos/internal/node/httpbase"
 )
 
 // partBytes is the most that is written under one deadline.

@@ -3,5 +3,5 @@
 // those of client/wire.
 //
 // It knows neither commands nor reads: a Handler does. Its neighbours: internal/frontend/rest/writes
-// and internal/frontend/rest/reads have the handlers, internal/base/calls is the other end of both.
+// and internal/frontend/rest/reads have the handlers, internal/http/calls is the other end of both.
 package streams

@@ -14,9 +14,9 @@ import (
 	"paxos/client/wire"
 	"paxos/internal/base/budget"
 	"paxos/internal/base/metrics"
-	"paxos/internal/frontend/rest/storeio"
-	"paxos/internal/http/httpbase"
+	"paxos/internal/node/httpbase"
 	"paxos/internal/node/serve"
+	"paxos/internal/store/storeio"
 )
 
 // Options of a Server.

@@ -9,8 +9,8 @@ import (
 
 	"paxos/client/wire"
 	"paxos/internal/base/budget"
-	"paxos/internal/frontend/rest/storeio"
-	"paxos/internal/http/httpbase"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/store/storeio"
 )
 
 // Handler answers the questions of one stream. Take and Flush are called by the goroutine

@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"context"
 
-	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/http1"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 )
 
 // The endpoints over internal/http/http1. Each reads what the endpoint of the same name reads, and gives up

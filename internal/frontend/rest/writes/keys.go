@@ -12,11 +12,11 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
-	"paxos/internal/frontend/rest/storeio"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
+	"paxos/internal/store/storeio"
 	"paxos/kv"
 	"paxos/paxos"
 )

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"paxos/client"
-	"paxos/internal/http/httpbase"
+	"paxos/internal/node/httpbase"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
 )

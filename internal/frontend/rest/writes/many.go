@@ -15,10 +15,10 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/jsonlines"
-	"paxos/internal/frontend/rest/storeio"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
+	"paxos/internal/store/storeio"
 	"paxos/kv"
 	"paxos/paxos"
 )

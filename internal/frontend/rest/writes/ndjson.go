@@ -16,11 +16,11 @@ import (
 
 	"paxos/internal/base/budget"
 	"paxos/internal/base/jsonlines"
-	"paxos/internal/frontend/rest/storeio"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
+	"paxos/internal/store/storeio"
 	"paxos/kv"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"paxos/client"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/kv"
 	"paxos/paxos"
 )

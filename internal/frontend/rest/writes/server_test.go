@@ -12,10 +12,10 @@ import (
 
 	"paxos/internal/base/budget"
 	"paxos/internal/base/logging"
-	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/http1"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/internal/store"
+	"paxos/internal/store/storeio"
 	"paxos/internal/store/storetest"
 	"paxos/kv"
 	"paxos/test/support/testutil"

@@ -8,8 +8,8 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/jsonlines"
-	"paxos/internal/frontend/rest/storeio"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
+	"paxos/internal/store/storeio"
 	"paxos/kv"
 	"paxos/paxos"
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/kv"
 	"paxos/paxos"
 )

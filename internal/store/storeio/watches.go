@@ -14,7 +14,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/budget"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"

@@ -9,7 +9,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"

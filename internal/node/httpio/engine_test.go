@@ -10,8 +10,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/internal/http/httpbase"
 	"paxos/internal/node/config"
+	"paxos/internal/node/httpbase"
 	"paxos/internal/node/serve"
 )
 

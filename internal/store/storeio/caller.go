@@ -13,7 +13,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/http/http1"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/internal/security/certs"
 	"paxos/internal/store"
 	"paxos/internal/store/logins"

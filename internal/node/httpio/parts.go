@@ -13,7 +13,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/base/budget"
-	"paxos/internal/http/httpbase"
+	"paxos/internal/node/httpbase"
 )
 
 // PartTimeout limits the write of each part of an answer. A reader may be slow, and may follow a stream for days,

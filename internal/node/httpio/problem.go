@@ -10,7 +10,7 @@ import (
 	"paxos/internal/base/budget"
 	"paxos/internal/base/codec"
 	"paxos/internal/base/plaintext"
-	"paxos/internal/http/httpbase"
+	"paxos/internal/node/httpbase"
 	"paxos/internal/node/serve"
 	"paxos/paxos"
 )

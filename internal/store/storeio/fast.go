@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"paxos/internal/http/http1"
-	"paxos/internal/http/httpio"
+	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 )
 
