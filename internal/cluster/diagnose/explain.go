@@ -3,11 +3,11 @@ package diagnose
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 
 	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/human"
 	"paxos/paxos"
 )
@@ -71,7 +71,7 @@ type Node struct {
 	// Cloned is the evidence that an acceptor's disk was rolled back or copied, or "".
 	Cloned string `json:"cloned,omitempty"`
 
-	role      roleState
+	role      api.RoleState
 	disk      *client.Disk // nil if it does not tell
 	lost      bool         // an acceptor's disk is not the one that became a member
 	full      bool         // the leader heard that an acceptor's disk is full
@@ -83,36 +83,6 @@ type Node struct {
 type Remedy struct {
 	Command string `json:"command,omitempty"`
 	Why     string `json:"why"`
-}
-
-// roleState holds the fields of all roles' states that Explain reads.
-type roleState struct {
-	Leading   bool          `json:"leading"`
-	Phase     string        `json:"phase"`
-	Leader    paxos.NodeID  `json:"leader"`
-	Ballot    paxos.Ballot  `json:"ballot"`
-	Answering int           `json:"acceptors_answering"`
-	Needed    int           `json:"acceptors_needed"`
-	Fresh     bool          `json:"fresh"`
-	Held      paxos.Number  `json:"held_ms"`
-	Acceptors []client.Seen `json:"acceptors"`
-
-	Standing string       `json:"standing"`
-	Promise  paxos.Ballot `json:"promise"`
-
-	Applied    paxos.Slot `json:"applied_watermark"`
-	Behind     paxos.Slot `json:"behind_truncated_log"`
-	Fetched    int        `json:"fetched_percent"`
-	Lost       paxos.Slot `json:"damaged_state"`
-	LacksValue bool       `json:"lacks_value"`
-	Pending    int        `json:"pending"`
-	Unknown    int        `json:"unknown"` // commands that had no answer, lately
-
-	Session paxos.SessionID `json:"session"`
-	Last    paxos.Sequence  `json:"last_sequence"`
-
-	Clones []paxos.Clone `json:"clones"`
-	Doubt  string        `json:"history_in_doubt"`
 }
 
 func (e Explanation) FirstCommand() string {
@@ -143,13 +113,9 @@ func Explain(ctx context.Context, c *client.Client, st Status, on Platform) Expl
 		}
 		if n.Health != nil {
 			// Another kind of server may answer at this address.
-			text, err := json.Marshal(n.Health.State)
-			if err == nil {
-				err = json.Unmarshal(text, &x.role)
-			}
-			x.disk = n.Health.Disk
-			if x.Why = n.Health.Why; err != nil {
-				x.Why = "its state cannot be read: " + err.Error()
+			role, err := api.DecodeRoleState(n.Health.State)
+			if x.role, x.disk, x.Why = role, n.Health.Disk, n.Health.Why; err != nil {
+				x.Why = err.Error()
 			}
 		} else if x.Why = n.Problem; x.State != "" && !x.stopped {
 			x.Why = x.State

@@ -25,7 +25,7 @@ func (st Status) LacksRoom() bool {
 		if n.Health == nil {
 			continue
 		}
-		state := n.proposerState()
+		state := n.RoleState()
 		if state.Contact.Full { // a leader of an older release refuses writes for one full disk
 			return true
 		}

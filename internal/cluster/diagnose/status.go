@@ -2,7 +2,6 @@ package diagnose
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/human"
 	"paxos/paxos"
 )
@@ -120,7 +120,7 @@ func (n NodeStatus) Full(st Status) bool {
 	}
 	for _, other := range st.Nodes {
 		if other.ID == st.Leader && other.Health != nil {
-			return slices.ContainsFunc(other.proposerState().Acceptors, func(seen client.Seen) bool {
+			return slices.ContainsFunc(other.RoleState().Acceptors, func(seen client.Seen) bool {
 				return seen.Node == n.ID && seen.Answering && seen.Full
 			})
 		}
@@ -131,26 +131,22 @@ func (n NodeStatus) Full(st Status) bool {
 // Disk returns the node's report of its disk, or nil.
 func (n NodeStatus) Disk() *client.Disk { return n.Health.Disk }
 
-type proposerState struct {
-	Acceptors []client.Seen       `json:"acceptors"`
-	Ballot    paxos.Ballot        `json:"ballot"`
-	Needed    int                 `json:"acceptors_needed"`
-	Contact   struct{ Full bool } `json:"contact"` // of a client service
+// RoleState returns the state of the node's role. What is missing or cannot be read is zero.
+func (n NodeStatus) RoleState() (s api.RoleState) {
+	if n.Health != nil {
+		s, _ = api.DecodeRoleState(n.Health.State) // another kind of server may answer
+	}
+	return s
 }
 
-func (n NodeStatus) proposerState() (state proposerState) {
-	if text, err := json.Marshal(n.Health.State); err == nil {
-		_ = json.Unmarshal(text, &state) // another kind of server may answer
-	}
-	return state
-}
+func (n NodeStatus) HasSnapshot() bool { return n.RoleState().Snapshot > 0 }
 
 func (st *Status) FindLeader() {
 	var best paxos.Ballot
 	for _, n := range st.Nodes {
 		// A leader that was cut off may not have noticed yet: the higher ballot.
-		if n.Health != nil && Leads(*n.Health) && !n.proposerState().Ballot.Less(best) {
-			st.Leader, best = n.ID, n.proposerState().Ballot
+		if n.Health != nil && Leads(*n.Health) && !n.RoleState().Ballot.Less(best) {
+			st.Leader, best = n.ID, n.RoleState().Ballot
 		}
 	}
 }
@@ -187,7 +183,7 @@ func (n NodeStatus) Summary() string {
 			if c := n.Health.Configuration; c != nil && c.Number > 0 {
 				in = fmt.Sprintf(" in configuration %d", c.Number)
 			}
-			return fmt.Sprintf("leads with ballot %v%s; %s %s, %s %s needed", n.proposerState().Ballot, in,
+			return fmt.Sprintf("leads with ballot %v%s; %s %s, %s %s needed", n.RoleState().Ballot, in,
 				n.Field("acceptors_answering"), answer, n.Field("acceptors_needed"), need)
 		}
 		return "follows " + cmp.Or(n.Field("leader"), "nobody")
@@ -218,34 +214,6 @@ func DescribeListener(l client.Listener) string {
 }
 
 func PortTaken(l client.Listener) bool { return strings.HasSuffix(l.Error, syscall.EADDRINUSE.Error()) }
-
-// NodeState holds the fields of a node's state that audit and restore read.
-type NodeState struct {
-	Standing string        `json:"standing"`
-	Store    paxos.StoreID `json:"store"`
-	Promise  paxos.Ballot  `json:"promise"`
-	Floor    paxos.Slot    `json:"floor"`
-	Highest  paxos.Slot    `json:"highest"`
-
-	Applied  paxos.Slot `json:"applied_watermark"`
-	LogFloor paxos.Slot `json:"log_floor"`
-	Snapshot paxos.Slot `json:"snapshot"`
-
-	Clones []paxos.Clone `json:"clones"`
-	Doubt  string        `json:"history_in_doubt"`
-}
-
-func DecodeState[T any](state any, to *T) error {
-	text, err := json.Marshal(state)
-	if err == nil {
-		*to = *new(T)
-		err = json.Unmarshal(text, to)
-	}
-	if err != nil {
-		return fmt.Errorf("its state cannot be read: %w", err)
-	}
-	return nil
-}
 
 // AllBlank reports whether every node answers and none belongs to a cluster. A silent node may hold state, and then
 // init would be wrong advice.
@@ -280,11 +248,6 @@ func (n *NodeStatus) ClusterID() paxos.ClusterID {
 		return *d.Cluster
 	}
 	return n.Health.Cluster
-}
-
-func (n NodeStatus) HasSnapshot() bool {
-	var s NodeState
-	return DecodeState(n.Health.State, &s) == nil && s.Snapshot > 0
 }
 
 // Target is a node and its address.

@@ -5,7 +5,7 @@ import (
 	"io"
 	"slices"
 
-	"paxos/internal/cluster/diagnose"
+	"paxos/client/api"
 	"paxos/internal/ctl/plans"
 	"paxos/internal/disk/salvage"
 	"paxos/kv"
@@ -24,8 +24,8 @@ func (r *recoverCmd) survey(ctx context.Context) (sources []*salvage.Source, _ e
 		}
 		health, err := r.place.Health(ctx, s.Address)
 		if err == nil {
-			s.Health, s.State = &health, plans.NodeState{}
-			err = diagnose.DecodeState(health.State, &s.State)
+			s.Health = &health
+			s.State, err = api.DecodeRoleState(health.State)
 		}
 		if err != nil {
 			return nil, err

@@ -9,6 +9,7 @@ import (
 
 	"paxos/audit"
 	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
 	"paxos/paxos"
@@ -30,7 +31,7 @@ type scannedNode struct {
 	last     uint64 // event
 	events   int
 	lost     uint64 // events that it kept no longer
-	state    diagnose.NodeState
+	state    api.RoleState
 	read     paxos.Slot // the log was read below it
 	from     paxos.Slot // the first slot that was read
 	skipped  paxos.Slot // a slot below which it could not be read
@@ -118,7 +119,7 @@ func (l *scanner) scanEvents(ctx context.Context, n *scannedNode) error {
 		n.events += len(page.Events)
 		n.lost += uint64(page.Lost)
 		n.state.Doubt = "" // the state omits it once it is over
-		if err := diagnose.DecodeState(page.State, &n.state); err != nil {
+		if n.state, err = api.DecodeRoleState(page.State); err != nil {
 			return err
 		}
 		if last := uint64(page.Last); last > n.last && len(page.Events) == maxEvents {

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"paxos/client/api"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
-	"paxos/internal/cluster/diagnose"
 	"paxos/internal/cluster/local"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/security/certs"
@@ -48,9 +48,8 @@ func (u *upCmd) checkDisks(ctx context.Context) error {
 	var blank []paxos.NodeID
 	acceptors := u.cluster.Of(paxos.AcceptorRole)
 	for _, n := range acceptors {
-		var state diagnose.NodeState
 		h, err := u.cluster.Health(ctx, n.ID)
-		if err == nil && diagnose.DecodeState(h.State, &state) == nil && state.Standing == paxos.Blank.String() {
+		if state, _ := api.DecodeRoleState(h.State); err == nil && state.HasStanding(paxos.Blank) {
 			blank = append(blank, n.ID)
 		}
 		if c := h.Configuration; c != nil && len(c.ListedAcceptors()) != len(acceptors) {

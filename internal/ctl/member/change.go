@@ -167,8 +167,7 @@ func (c *memberChange) retireAll(ctx context.Context) error {
 		return t.Role != paxos.ProposerRole || slices.Contains(c.Retire, t.ID)
 	})
 	if !slices.ContainsFunc(cli.Examine(ctx, c.place, others).Nodes, func(n diagnose.NodeStatus) bool {
-		var state struct{ Retired bool }
-		return n.Health != nil && diagnose.DecodeState(n.Health.State, &state) == nil && !state.Retired
+		return n.Health != nil && !n.RoleState().Retired
 	}) {
 		return exit.Errorf(exit.Conflict, "nothing was changed; start another proposer first, or restart a retired one",
 			"no proposer would be left that stands for election")
@@ -237,13 +236,7 @@ func (c *memberChange) paused(ctx context.Context, number paxos.Number) paxos.Nu
 	proposers := slices.DeleteFunc(slices.Clone(c.known),
 		func(t diagnose.Target) bool { return t.Role != paxos.ProposerRole })
 	for _, n := range cli.Examine(ctx, c.place, proposers).Nodes {
-		var state struct {
-			Leading bool         `json:"leading"`
-			Ballot  paxos.Ballot `json:"ballot"`
-			Moved   paxos.Number `json:"moved_ms"`
-		}
-		if n.Health != nil && diagnose.DecodeState(n.Health.State, &state) == nil && state.Leading &&
-			state.Ballot.Config == number {
+		if state := n.RoleState(); state.Leading && state.Ballot.Config == number {
 			return state.Moved
 		}
 	}

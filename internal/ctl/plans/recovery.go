@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
@@ -38,24 +39,7 @@ type Recovery struct {
 // Survivor is a node that answers.
 type Survivor struct {
 	diagnose.NodeStatus
-	State NodeState
-}
-
-// NodeState is what a recovery reads of an acceptor's or a learner's health.
-type NodeState struct {
-	Damaged       bool                 `json:"damaged"`
-	LacksValue    bool                 `json:"lacks_value"`
-	Chosen        paxos.Slot           `json:"chosen_watermark"`
-	Floor         paxos.Slot           `json:"floor"`
-	History       *paxos.History       `json:"history"`
-	Standing      paxos.Standing       `json:"standing"`
-	Store         paxos.StoreID        `json:"store"`
-	Applied       paxos.Slot           `json:"applied_watermark"`
-	CaughtUp      bool                 `json:"caught_up"`
-	Lost          paxos.Slot           `json:"damaged_state"`
-	Configuration *paxos.Configuration `json:"configuration"`
-	Seen          []client.Seen        `json:"acceptors"`
-	Clones        []paxos.Clone        `json:"clones"`
+	State api.RoleState
 }
 
 const unchanged = "nothing was changed; "
@@ -66,9 +50,11 @@ func NewRecovery(nodes []diagnose.NodeStatus, heard []client.SeenDisk, acceptors
 	acceptors, without = ofMachines(nodes, acceptors, paxos.AcceptorRole), ofMachines(nodes, without, paxos.LearnerRole)
 	p := &Recovery{Remaining: []paxos.NodeID{}, Nodes: map[paxos.NodeID]*Survivor{}}
 	for _, n := range nodes {
-		s := &Survivor{NodeStatus: n}
-		if n.Health != nil && diagnose.DecodeState(n.Health.State, &s.State) == nil && !slices.Contains(without, n.ID) {
-			p.Nodes[n.ID] = s
+		if n.Health == nil || slices.Contains(without, n.ID) {
+			continue
+		}
+		if state, err := api.DecodeRoleState(n.Health.State); err == nil {
+			p.Nodes[n.ID] = &Survivor{NodeStatus: n, State: state}
 		}
 	}
 	if err := p.findCluster(); err != nil {
@@ -146,9 +132,9 @@ func (p *Recovery) findCluster() error {
 		}
 	}
 	for _, s := range slices.Concat(p.WithRole(paxos.AcceptorRole), learners) {
-		own, holds := s.ClusterID(), s.State.Applied > 1 || s.State.Standing == paxos.Member
+		own, holds := s.ClusterID(), s.State.Applied > 1 || s.State.HasStanding(paxos.Member)
 		switch {
-		case own == p.Cluster && (s.State.Standing == paxos.Member || s.State.Standing == paxos.Left):
+		case own == p.Cluster && s.State.HasStanding(paxos.Member, paxos.Left):
 			p.Remaining = append(p.Remaining, s.ID)
 		case own != p.Cluster && holds && (p.Configuration == nil || !p.Configuration.Replaces(own)):
 			return exit.Errorf(exit.Conflict,
@@ -177,8 +163,8 @@ func (p *Recovery) refuseWorking(nodes []diagnose.NodeStatus, heard []client.See
 				return false
 			}
 			own := s.ID == disk.Acceptor && s.State.Store == disk.Store
-			answers = answers || own && (s.State.Standing == paxos.Member || s.State.Standing == paxos.Waiting) ||
-				c.Complete() && slices.ContainsFunc(s.State.Seen, func(seen client.Seen) bool {
+			answers = answers || own && s.State.HasStanding(paxos.Member, paxos.Waiting) ||
+				c.Complete() && slices.ContainsFunc(s.State.Acceptors, func(seen client.Seen) bool {
 					return seen.Node == disk.Acceptor && seen.Answering
 				})
 		}
@@ -258,7 +244,7 @@ func (p *Recovery) chooseAcceptors(nodes []diagnose.NodeStatus, named []paxos.No
 				"%s does not answer", id)
 		case s.Role != paxos.AcceptorRole:
 			return exit.Usagef("--onto: %s is a %s", id, s.Role)
-		case s.State.Standing == paxos.Mute && s.Field("damaged") == "":
+		case s.State.HasStanding(paxos.Mute) && !s.State.Damaged:
 			return exit.Errorf(exit.Conflict,
 				unchanged+"start it with a new data directory, and keep the old one"+others,
 				"the disk of %s is intact but belongs elsewhere, so it is left untouched: %s", id, s.Health.Why)

@@ -31,9 +31,7 @@ type voteCount struct {
 // proposerHealth is the part of a proposer's /health that tells how it sees the acceptors.
 type proposerHealth struct {
 	Cluster paxos.ClusterID `json:"cluster"`
-	State   struct {
-		Acceptors []api.Seen `json:"acceptors"`
-	} `json:"state"`
+	State   api.RoleState   `json:"state"`
 }
 
 // followCount keeps s.count of an acceptor current until ctx ends.

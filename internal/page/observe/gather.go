@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/diagnose"
 	"paxos/paxos"
@@ -91,7 +92,7 @@ func (g *gathering) begin(t diagnose.Target) *watched {
 type nodeLog struct {
 	Node    paxos.NodeID   `json:"node"`
 	Start   string         `json:"start"`
-	State   roleState      `json:"state"`
+	State   api.RoleState  `json:"state"`
 	Events  []client.Event `json:"events"`
 	Last    paxos.Number   `json:"last"`
 	Lost    paxos.Number   `json:"lost"`
@@ -137,13 +138,12 @@ func (g *gathering) poll(ctx context.Context, t diagnose.Target, w *watched) {
 
 // NodeOf returns the state in a node's /view-logs.
 func NodeOf(t diagnose.Target, log client.Log) Node {
-	var state roleState
-	_ = diagnose.DecodeState(log.State, &state) // what cannot be read stays zero
+	state, _ := api.DecodeRoleState(log.State) // what cannot be read stays zero
 	return nodeOf(t, state, Timing{})
 }
 
 // nodeOf converts a role's state.
-func nodeOf(t diagnose.Target, s roleState, timing Timing) Node {
+func nodeOf(t diagnose.Target, s api.RoleState, timing Timing) Node {
 	n := Node{ID: t.ID, Role: t.Role, Phase: s.Phase, Leader: s.Leader, Next: max(s.Next, s.Applied), Held: s.Held > 0}
 	if t.Role == paxos.AcceptorRole {
 		n.Phase, n.Next, s.Ballot = s.Standing, s.Highest+1, s.Promise

@@ -57,21 +57,6 @@ type Node struct {
 	TimeoutMillis int64 `json:"timeout_ms,omitempty"`
 }
 
-// roleState has the fields of all roles' states from which a Node is made.
-type roleState struct {
-	Phase    string       `json:"phase"`
-	Standing string       `json:"standing"`
-	Ballot   paxos.Ballot `json:"ballot"`
-	Promise  paxos.Ballot `json:"promise"`
-	Led      paxos.Ballot `json:"led"`
-	Silent   uint32       `json:"silent_ticks"`
-	Leader   paxos.NodeID `json:"leader"`
-	Next     paxos.Slot   `json:"next_slot"`
-	Highest  paxos.Slot   `json:"highest"`
-	Applied  paxos.Slot   `json:"applied_watermark"`
-	Held     paxos.Number `json:"held_ms"`
-}
-
 // Sample has the rates per second and the mean latencies in milliseconds since the previous sample. A latency is nil
 // if nothing was measured.
 type Sample struct {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/cluster/local"
 	"paxos/internal/page/observe"
@@ -25,19 +26,10 @@ type cast struct {
 
 func (c *cast) quorum() int { return int(c.config.Write) }
 
-// nodeState has the fields of the roles' states that scenes read.
-type nodeState struct {
-	Ballot    paxos.Ballot  `json:"ballot"`
-	Answering int           `json:"acceptors_answering"`
-	Led       paxos.Ballot  `json:"led"`
-	Store     paxos.StoreID `json:"store"`
-	Standing  string        `json:"standing"`
-}
-
-func (c *cast) state(id paxos.NodeID) (state nodeState, answers bool) {
+func (c *cast) state(id paxos.NodeID) (state api.RoleState, answers bool) {
 	for _, n := range c.status.Nodes {
 		if n.ID == id && n.Health != nil {
-			return state, diagnose.DecodeState(n.Health.State, &state) == nil
+			return n.RoleState(), true
 		}
 	}
 	return state, false
