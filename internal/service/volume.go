@@ -113,7 +113,7 @@ func (m *storeMachine) CheckLearners(wanted []paxos.NodeID) error {
 	if !m.OnDisk() || len(wanted) >= packs.LearnersWithoutTwins || packs.Copies(m.Members()) > 1 {
 		return nil
 	}
-	room := m.DiskRoom()
+	room := m.DiskRoomAt(wanted)
 	fitsHere := m.shelf.DiskBytes()+int64(m.limit.reserve) <= m.free || !slices.Contains(wanted, m.limit.own.Learner)
 	if room.Most /= 2; fitsHere && !room.Exceeded(false) {
 		return nil

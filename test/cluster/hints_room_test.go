@@ -54,6 +54,17 @@ func TestHintsOnOtherFilesAtALearner(t *testing.T) {
 	})
 }
 
+func TestHintOnOtherFilesAtAMachine(t *testing.T) {
+	mend(t, plain(1, "--values=disk", "--snapshot-bytes=4194304"), func(c *driver) {
+		c.roomy().fill(150)
+		c.restart("") // it saves
+		c.host("m1").FillDisk(100e6, 0)
+		c.ctlHint("explain", "or delete keys to free its learner's room")
+		c.roomy().deleteAll()
+		c.ctl("compact --keep 1") // the store may have compacted by itself
+	})
+}
+
 func TestHintOnAMachineThatStartsOnAFullDisk(t *testing.T) {
 	mend(t, plain(3), func(c *driver) {
 		c.stop("m2")

@@ -108,13 +108,27 @@ func TestMemberAddRefusesALearnerThatIsTooSmall(t *testing.T) {
 		small.Start()
 		c.cluster.Sleep(2 * time.Second)
 		c.awaitCtl("member add learner3", exit.Conflict, "--state-limit-bytes allows 65536 at learner3")
+		small.Kill()
+		if code, out := c.ctl("member add learner3"); code == exit.OK {
+			c.t.Fatalf("a learner that has just crashed was added: %s", out)
+		}
 		c.putNumbered(100, 101)
 
-		small.Stop()
 		small.Flags = append(small.Flags, "--state-limit-bytes=1000000")
 		small.Start()
 		c.awaitCtl("member add learner3", exit.OK, "complete")
 		c.putNumbered(101, 102)
+	})
+}
+
+func TestLimitOfALearnerDoesNotKeepItFromLeaving(t *testing.T) {
+	o := testcluster.Options{Nodes: map[paxos.RoleName]int{paxos.LearnerRole: 3}, Flags: []string{"--values=disk"}}
+	mend(t, o, func(c *driver) {
+		c.roomy().fill(10)
+		c.restart("--stored-limit-bytes=500000", "learner3")
+		c.roomy().awaitPut("small", "v", http.StatusInsufficientStorage, "learner3")
+		c.do("member remove learner3")
+		c.remove("learner3")
 	})
 }
 
@@ -204,6 +218,11 @@ func TestCertificatesByMistakeLeaveNoTrace(t *testing.T) {
 		h.Flags = append(flags[:len(flags):len(flags)], h.IssueCertificate(authority.New(t))...)
 		h.Start()
 		c.Sleep(10 * time.Second)
+		told := c.Paxosctl("explain", "--endpoints", c.Host("m2").URL(testcluster.Port(paxos.ClientRole))).String()
+		if !strings.Contains(told, testutil.Hint("without --tls-cert, --tls-key and --tls-ca")) ||
+			strings.Contains(told, "  start m1") {
+			t.Error(told)
+		}
 		h.Stop()
 		h.Flags = flags
 		h.Start()

@@ -166,6 +166,9 @@ func (e *Explanation) suggestStarts(dead []Node) {
 		why := reasons(byCommand[command])
 		switch at := slices.IndexFunc(e.Restore, func(r Remedy) bool { return r.Command == command }); {
 		case command == "" && e.on.Start == nil:
+			if slices.ContainsFunc(byCommand[command], Node.hasTimedOut) {
+				why += ". A node that runs, but gives no answer in time, is cut off or lacks CPU"
+			}
 			e.add("", "start "+why)
 		case command == "" && e.on.Kubectl != nil:
 			e.add("", "ready according to Kubernetes, but silent: do the NetworkPolicies let the API server's proxy "+

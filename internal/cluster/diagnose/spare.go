@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 
+	"paxos/client"
 	"paxos/internal/base/human"
 	"paxos/paxos"
 )
@@ -90,12 +92,15 @@ func (st Status) isOpeningDisk(n NodeStatus) bool {
 		errors.Is(n.Err, syscall.ECONNREFUSED) && slices.ContainsFunc(st.Nodes, isNeighbour)
 }
 
-// suggestWaiting adds advice for the silent nodes whose machines run, and returns the others.
+// suggestWaiting adds advice for the silent nodes that run, or whose machines do, and returns the others.
 func (e *Explanation) suggestWaiting(silent []Node) (dead []Node) {
 	for _, x := range silent {
 		machine := x.ID.Machine()
 		isNeighbour := func(n Node) bool { return n.Health != nil && n.ID.Machine() == machine }
 		switch {
+		case x.needsTLS():
+			e.add("", fmt.Sprintf("%s runs with TLS, and paxosctl has none: pass --tls-ca; if the other nodes run "+
+				"without TLS, restart %s without --tls-cert, --tls-key and --tls-ca", x.ID, cmp.Or(machine, string(x.ID))))
 		case strings.Contains(x.Why, opensDisk):
 			e.add("", fmt.Sprintf("%s returns by itself; if it does not, make room on the disk of %s", x.ID, machine))
 		case machine != "" && slices.ContainsFunc(slices.Concat(e.Proposers, e.Acceptors, e.Learners, e.Clients),
@@ -115,18 +120,34 @@ func (n NodeStatus) isIsolated() bool {
 
 // mayBeIsolated reports whether a node answers gossip, but not us. Its health may be too large for the network.
 func (x Node) mayBeIsolated() bool {
-	return x.Gossip == "alive" && x.State == "" && errors.Is(x.Err, context.DeadlineExceeded)
+	return x.Gossip == "alive" && x.State == "" && x.hasTimedOut()
 }
 
+func (x Node) hasTimedOut() bool { return errors.Is(x.Err, context.DeadlineExceeded) }
+
+// suggestMTU advises on the nodes that gossip reaches, but larger messages or requests do not.
 func (e *Explanation) suggestMTU() {
-	var ids []paxos.NodeID
+	const mtu = "check the MTU in both directions (ping -M do -s 1472 HOST), then firewalls"
+	var isolated, slow []paxos.NodeID
 	for _, x := range slices.Concat(e.Proposers, e.Acceptors, e.Learners, e.Clients) {
-		if x.isIsolated() || x.mayBeIsolated() {
-			ids = append(ids, x.ID)
+		if x.isIsolated() {
+			isolated = append(isolated, x.ID)
+		} else if x.mayBeIsolated() {
+			slow = append(slow, x.ID)
 		}
 	}
-	if len(ids) > 0 {
-		e.add("", fmt.Sprintf("only small packets seem to pass to or from %s: if that lasts, check the MTU in both "+
-			"directions (ping -M do -s 1472 HOST), then firewalls", human.List(ids)))
+	if len(isolated) > 0 {
+		e.add("", fmt.Sprintf("only small packets seem to pass to or from %s: if that lasts, %s", human.List(isolated),
+			mtu))
 	}
+	if len(slow) > 0 {
+		e.add("", fmt.Sprintf("gossip hears %s, but requests get no answer in time: look for a lack of CPU, and in the "+
+			"log for a lack of file descriptors. If there is neither, %s", human.List(slow), mtu))
+	}
+}
+
+// needsTLS reports whether a node runs, and has refused our request because it came without TLS.
+func (n NodeStatus) needsTLS() bool {
+	p, ok := errors.AsType[*client.Problem](n.Err)
+	return ok && p.Kind() == "needs-tls"
 }

@@ -2,6 +2,7 @@ package keys
 
 import (
 	"context"
+	"errors"
 
 	"github.com/spf13/cobra"
 
@@ -51,7 +52,10 @@ already compacted to that revision.`,
 			revision = uint64(now.Revision) - keep + 1
 		}
 		c, err := p.Compact(ctx, revision)
-		if err != nil {
+		if errors.Is(err, client.ErrCompacted) {
+			return (&exit.Error{Code: exit.NotFound, Err: errors.New(cli.Sentence(err)),
+				Hint: "nothing is left to do: that history is gone, and its room is free or soon will be"}).Because(err)
+		} else if err != nil {
 			return env.WriteError(err)
 		}
 		env.Changed("the history below revision %d is forgotten", revision)

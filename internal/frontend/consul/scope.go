@@ -20,6 +20,7 @@ var scopeParameters = map[string][]string{
 	"dc":             {datacenter},
 	"datacenter":     {datacenter},
 	"ns":             {defaultScope, "*"},
+	"namespace":      {defaultScope, "*"},
 	"partition":      {defaultScope},
 	"peer":           nil,
 	"sameness-group": nil,

@@ -44,6 +44,7 @@ const (
 type diskEnd struct {
 	used, size int64 // as they are judged; a size of 0 is not known, and never full
 	files      bool  // it is the file system's; else --disk-limit-bytes
+	hasLearner bool  // a machine's learner keeps its values on the same file system
 }
 
 func (m diskEnd) percent() float64 { return float64(m.used) / float64(max(m.size, 1)) * 100 }
@@ -137,6 +138,7 @@ func (r *running) lookAtSpace() (paxos.DiskSpace, error) {
 	if full && files.NoInodes {
 		shown.Why = r.whyNoFile(dir)
 	} else if full {
+		m.hasLearner = r.machine != nil
 		shown.Why = r.whyFull(m, shown, journal.DiskBytes, truncate)
 	}
 	r.space.shown.Store(shown)
@@ -177,7 +179,9 @@ func (e Environment) whyFull(m diskEnd, d *api.Disk, journal int64, truncate boo
 		what = fmt.Sprintf("the file system at %s, which holds %s, "+
 			"has %d of %d bytes free", e.Disk.MountOf(d.Path), d.Path, d.Free, d.Size)
 	}
-	if m.files && !truncate {
+	if m.files && !truncate && m.hasLearner {
+		return what + ": remove other files, give the machine a larger disk, or delete keys to free its learner's room"
+	} else if m.files && !truncate {
 		return fmt.Sprintf("%s, and the journal uses %d bytes: remove other files, "+
 			"or give the acceptor a larger disk; deleting keys does not help", what, journal)
 	}

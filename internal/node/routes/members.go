@@ -115,14 +115,15 @@ func (s *Server) ChangeMembers(ctx context.Context, ask *api.MemberChange,
 	if err != nil {
 		return none, err
 	}
-	if err := s.checkNewLearners(ctx, ask.Learners); err != nil {
-		return none, err
-	}
+	unfit := s.checkNewLearners(ctx, ask.Learners)
 	var change paxos.Configure
 	var refusal error
 	done := false
 	if err := s.look(ctx, func() { change, done, refusal = s.plan(ask, question) }); err != nil {
 		return none, err
+	}
+	if refusal == nil && !done {
+		refusal = unfit
 	}
 	if refusal == nil && !done {
 		refusal = s.propose(ctx, &change, timeout)
@@ -324,8 +325,8 @@ func (s *Server) checkRoom(wanted *paxos.Set) error {
 	return nil
 }
 
-// checkNewLearners asks the wanted learners that are not members yet for their limits, and refuses one that could not
-// hold the state.
+// checkNewLearners asks the wanted learners that are not members yet for their limits, and refuses one that does not
+// answer, or could not hold the state.
 func (s *Server) checkNewLearners(ctx context.Context, wanted []paxos.NodeID) (refusal error) {
 	m, ok := s.role.Machine.(boundedMachine)
 	ids := slices.DeleteFunc(slices.Clone(wanted), s.Configuration().ListsLearner)
@@ -333,9 +334,12 @@ func (s *Server) checkNewLearners(ctx context.Context, wanted []paxos.NodeID) (r
 		return nil
 	}
 	healths := s.Healths(ctx, paxos.LearnerRole, ids)
+	if i := slices.Index(healths, nil); i >= 0 {
+		return fmt.Errorf("%w: learner %s is not running, or does not say its limits", learner.ErrNoAnswer, ids[i])
+	}
 	if err := s.look(ctx, func() {
 		for i, h := range healths {
-			if h != nil && h.Limits != nil {
+			if h.Limits != nil {
 				refusal = cmp.Or(refusal, m.CheckNewLearner(ids[i], *h.Limits))
 			}
 		}

@@ -59,7 +59,7 @@ func Refused(reason paxos.Reason, answering, needed int) *Error {
 	switch reason {
 	case paxos.NoQuorum:
 		e.Detail = fmt.Sprintf("no quorum: %d acceptors answer, %d are needed", answering, needed)
-		e.Hint = "it was not applied; start acceptors, then send it again"
+		e.Hint = "it was not applied; start acceptors or repair the network, then send it again"
 		e.Answering, e.Needed = &answering, &needed
 	case paxos.NoCluster:
 		e.Detail = fmt.Sprintf("no quorum of acceptors has said yet which cluster this is: %d of them answered, %d "+
