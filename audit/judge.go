@@ -8,25 +8,23 @@ import (
 
 // Options of a Judge.
 type Options struct {
-	// Live says that calls come in an order in which everything was said before
-	// it was heard. Without it, only the calls of one process are in its order,
-	// and the processes of one acceptor in theirs; what rests on more is judged
-	// in Objections.
+	// Live promises that each message is reported as sent before its effects are reported. Otherwise only the calls of
+	// one process, and the processes of one acceptor, are in order. The rules that need more are then checked at the
+	// end, by Objections.
 	Live bool
-	// Snapshots is how many learners must hold a snapshot before acceptors
-	// truncate what it holds; 0 judges only that slots below a floor are chosen.
-	// Only a Live judge can tell. Among five or more machines, a number above 1 is raised.
+	// Snapshots is how many learners must have a slot in a snapshot before acceptors may truncate it. With 0, the judge
+	// checks only that truncated slots are chosen. It needs Live. Among five or more machines, a number above 1 is
+	// raised.
 	Snapshots int
-	// Absent are acceptors of which nothing is told, though they may have voted.
-	// What would be wrong without their votes only is not objected to.
+	// Absent lists acceptors whose records are not reported, although they may have voted. The judge does not object to
+	// anything that their votes could explain.
 	Absent []paxos.NodeID
 	// UnequalSnapshots says that equal states may write different snapshots, so only checkpoints are compared.
 	UnequalSnapshots bool
 }
 
-// Judge sees what the processes of one cluster do and says what must never
-// happen. A call is judged when it comes; nothing is forgotten. Not safe for
-// concurrent use.
+// Judge is told what the processes of one cluster write and send, and objects when they break a rule. It checks each
+// call at once, and keeps all that it is told. It is not safe for concurrent use.
 type Judge struct {
 	config  paxos.Seeds
 	options Options
@@ -39,8 +37,8 @@ type Judge struct {
 	member *paxos.Identity // the first that was written
 
 	slots slots
-	// base is the first slot of which the judge saw what was voted; below it
-	// everything was chosen and truncated before it looked.
+	// base is the first slot whose votes the judge has seen. The slots below it were chosen and truncated before it
+	// began.
 	base, below paxos.Slot
 	begin       beginning
 	ballots     map[paxos.Ballot]*lead
@@ -57,10 +55,10 @@ type Judge struct {
 	objections []Objection
 }
 
-// node is whoever bears an id, with all the processes that ran under it.
+// node holds all processes that have run under one id.
 type node struct {
 	id        paxos.NodeID
-	acceptor  *acceptor // the disk that a process of it had last, nil if it has had none
+	acceptor  *acceptor // the disk of its latest process, or nil
 	processes map[uint64]*process
 	latest    *process
 }
@@ -71,14 +69,13 @@ type process struct {
 	id   uint64
 	disk *acceptor  // nil unless it is an acceptor's
 	lead *lead      // the last ballot it used
-	next paxos.Slot // it applied, or was given, every slot below
+	next paxos.Slot // it has applied, or restored, all slots below this one
 }
 
 // MaxAcceptors is how many disks are judged, of all configurations together.
 const MaxAcceptors = 64
 
-// NewWith makes a judge. It panics if the configuration has more than
-// MaxAcceptors.
+// NewWith returns a judge. It panics if c has more than MaxAcceptors.
 func NewWith(c paxos.Seeds, o Options) *Judge {
 	if len(c.Acceptors) > MaxAcceptors {
 		panic(fmt.Sprintf("audit: %d acceptors, at most %d are judged", len(c.Acceptors), MaxAcceptors))
@@ -115,9 +112,8 @@ func (j *Judge) process(id paxos.NodeID, number uint64) *process {
 	return n.latest
 }
 
-// Began tells that a process of node starts, with its own number: no other
-// process of that node has it. An acceptor's disk is taken to be as its last
-// process left it, unless Found says more.
+// Began reports that a process has started. Its number must be unique for the node. The judge assumes that an
+// acceptor's disk is as the previous process left it, unless Found is called.
 func (j *Judge) Began(node paxos.NodeID, process uint64) {
 	p := j.process(node, process)
 	if a := p.disk; a != nil {
@@ -126,7 +122,7 @@ func (j *Judge) Began(node paxos.NodeID, process uint64) {
 	}
 }
 
-// Wrote tells that records are durable now: all those of one turn at once.
+// Wrote reports that all records of one turn are durable.
 func (j *Judge) Wrote(node paxos.NodeID, process uint64, records []paxos.Record) {
 	p := j.process(node, process)
 	if p.disk == nil {
@@ -141,8 +137,8 @@ func (j *Judge) Wrote(node paxos.NodeID, process uint64, records []paxos.Record)
 	}
 }
 
-// Said tells what leaves now: all that one turn sends, after what it rests on
-// was written, and after what the machine took in that turn. It ends the turn.
+// Said reports all messages that a turn sends, and ends the turn. Call it after Wrote, and after reporting what the
+// turn has applied.
 func (j *Judge) Said(node paxos.NodeID, process uint64, sent []paxos.Envelope) {
 	p := j.process(node, process)
 	var seen repeated
@@ -160,7 +156,7 @@ func (j *Judge) Said(node paxos.NodeID, process uint64, sent []paxos.Envelope) {
 	}
 }
 
-// Turned is Wrote and Said of one turn.
+// Turned reports a whole turn: it calls Wrote if there are records, and then Said.
 func (j *Judge) Turned(node paxos.NodeID, process uint64, records []paxos.Record, sent []paxos.Envelope) {
 	if len(records) > 0 {
 		j.Wrote(node, process, records)
@@ -168,7 +164,7 @@ func (j *Judge) Turned(node paxos.NodeID, process uint64, records []paxos.Record
 	j.Said(node, process, sent)
 }
 
-// Chosen gives what is chosen in a slot, as far as the judge saw it.
+// Chosen returns the value that the judge has seen chosen in a slot, and whether there is one.
 func (j *Judge) Chosen(slot paxos.Slot) (paxos.Value, bool) {
 	if s := j.slots.look(slot); s != nil && s.chosen != nil {
 		return s.chosen.value, true
@@ -176,5 +172,5 @@ func (j *Judge) Chosen(slot paxos.Slot) (paxos.Value, bool) {
 	return paxos.Value{}, false
 }
 
-// ChosenBelow is the first slot that is not known to be chosen.
+// ChosenBelow returns the first slot that is not known to be chosen.
 func (j *Judge) ChosenBelow() paxos.Slot { return j.below }

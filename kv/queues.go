@@ -9,16 +9,14 @@ import (
 	"slices"
 )
 
-// A place in a lock's or an election's queue is a key, locks/NAME/LEASE: leases,
-// watches and snapshots need to know nothing of queues. The lowest create revision
-// holds, and is the token.
+// Each place in the queue of a lock or an election is a key, locks/NAME/LEASE. So leases, watches and snapshots need no
+// code for queues. A place's token is its key's create revision, and the place with the lowest token holds the lock.
 const (
 	lockPrefix     = "locks/"
 	electionPrefix = "elections/"
 )
 
-// prefix of the keys of a queue. A name has no "/", so that no queue's keys
-// are below those of another.
+// prefix returns the prefix of a queue's keys. A name contains no "/", so the keys of two queues never overlap.
 func (q Queue) prefix(name string) string {
 	if q == Elections {
 		return electionPrefix + name + "/"
@@ -26,7 +24,7 @@ func (q Queue) prefix(name string) string {
 	return lockPrefix + name + "/"
 }
 
-// Queue gives all places of a queue, the holder first.
+// Queue returns all places of a queue, the holder first.
 func (v *View) Queue(q Queue, name string) []Place { return placesOf(name, v.inQueue(q, name), nil) }
 
 // placesOf returns the places of the first keys of a queue.
@@ -42,8 +40,8 @@ func placesOf(name string, keys []*change, later *Loads) []Place {
 	return places
 }
 
-// Place gives the holder of a queue, and behind it the place with a token if that is
-// another one. It makes no list of the queue, however long that is.
+// Place returns the holder of a queue, followed by the place with the given token if that is another one. It does not
+// allocate a list of the whole queue.
 func (v *View) Place(q Queue, name string, token Revision) (places []Place) {
 	return v.readPlace(q, name, token, nil)
 }
@@ -99,8 +97,8 @@ func (s *store) inQueue(q Queue, name string) (list []*change) {
 	return list
 }
 
-// byArrival is the order of a queue. One revision can make more than one of its
-// keys, if a transaction did.
+// byArrival orders the places of a queue. The key breaks a tie, because a transaction can create several places in one
+// revision.
 func byArrival(a, b *change) int {
 	return cmp.Or(cmp.Compare(a.create, b.create), cmp.Compare(a.key(), b.key()))
 }
@@ -157,8 +155,7 @@ func (v *View) acquire(a Acquire) Result {
 	return Result{Lease: l.info(), Place: &place}
 }
 
-// stray gives the first key in a queue that is not the key of a lease, nil if there
-// is none.
+// stray returns the first key in a queue that is not named after its lease, or nil.
 func (s *store) stray(prefix string) (first *change) {
 	s.each(Prefix(prefix), func(c *change) bool {
 		if !ofLease(c, prefix) && (first == nil || byArrival(c, first) < 0) {
@@ -169,7 +166,7 @@ func (s *store) stray(prefix string) (first *change) {
 	return first
 }
 
-// ofLease reports whether a key is queueKey of its lease, without making that.
+// ofLease reports whether a key equals queueKey of its lease. It does not allocate.
 func ofLease(c *change, prefix string) bool {
 	var id [8]byte
 	var digits [2 * len(id)]byte
@@ -180,7 +177,7 @@ func ofLease(c *change, prefix string) bool {
 
 func queueKey(prefix string, id LeaseID) string { return fmt.Sprintf("%s%016x", prefix, uint64(id)) }
 
-// inPlace finds the key with a token in a queue.
+// inPlace returns the place with a token, or nil, and the number of places before it.
 func (s *store) inPlace(q Queue, name string, token Revision) (c *change, ahead int) {
 	s.each(Prefix(q.prefix(name)), func(one *change) bool {
 		if one.create == token {

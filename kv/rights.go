@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// rights are what a role may do: for each access, spans that neither overlap nor touch, in order.
+// rights holds the spans that a role may read and write. Each list is sorted, and its spans neither overlap nor touch.
 type rights struct{ read, write []Span }
 
 // rightsOf merges permissions.
@@ -37,13 +37,12 @@ func merged(permissions []Permission, access Access) (list []Span) {
 	return slices.Clip(out)
 }
 
-// reaches reports whether a span that ends at one place has what another has, that begins no earlier. "\x00" is the
-// end of all keys.
+// reaches reports whether the end of one span is at or beyond the end of another. "\x00" is the end of all keys.
 func reaches(end, other string) bool {
 	return end == "\x00" || other != "\x00" && other <= end
 }
 
-// over gives the span of the list that has a key.
+// over returns the span in list that contains key.
 func over(list []Span, key string) (s Span, found bool) {
 	at, found := slices.BinarySearchFunc(list, key, func(one Span, key string) int { return cmp.Compare(one.Key, key) })
 	if !found {
@@ -55,7 +54,7 @@ func over(list []Span, key string) (s Span, found bool) {
 	return list[at], true
 }
 
-// furthestEnd gives the furthest end of the spans in which a role allows an access to a key.
+// furthestEnd returns the furthest end among the spans of the caller's roles that allow an access to key.
 func (c caller) furthestEnd(access Access, key string) (end string, found bool) {
 	for _, r := range c.roles {
 		list := r.read
@@ -89,8 +88,9 @@ func (c caller) holds(access Access, s Span) bool {
 	}
 }
 
-// mayUseLease says why somebody may not renew or revoke a lease, or attach a key to it; nil if they may write all its
-// keys. It looks at one key in each span of their rights, so a lease with many keys does not slow down its puts.
+// mayUseLease returns nil if the caller may renew or revoke a lease, or attach a key to it. That needs the right to
+// write all of the lease's keys. It checks one key in each span of the caller's rights, so a lease with many keys does
+// not slow down its puts.
 func (c caller) mayUseLease(v *View, id LeaseID) *Failure {
 	c.flat = true // a lease is used through any API, though only front ends write its annotations
 	for at := ""; id != 0 && at != "\x00"; {
@@ -102,16 +102,16 @@ func (c caller) mayUseLease(v *View, id LeaseID) *Failure {
 		if _, _, is := AnnotationOf(key); is {
 			at, allowed = key+"\x00", c.holds(MayWrite, Span{Key: key})
 		} else if at, allowed = c.furthestEnd(MayWrite, key); key < annotationPrefix && reaches(at, annotationPrefix) {
-			at = annotationPrefix // these have the rights of other keys
+			at = annotationPrefix // annotations have the rights of the keys that they describe
 		}
-		if !allowed { // which key that is, they are not told
+		if !allowed { // the message must not reveal the key
 			return failure(FailDenied, "user %q may not write all keys of lease %016x", c.name, uint64(id))
 		}
 	}
 	return nil
 }
 
-// may says why somebody may not access a span, nil if they may.
+// may returns nil if the caller may access a span, and otherwise the failure.
 func (c caller) may(access Access, s Span) *Failure {
 	if c.roles == nil || (access&MayRead == 0 || c.holds(MayRead, s)) &&
 		(access&MayWrite == 0 || c.holds(MayWrite, s)) {

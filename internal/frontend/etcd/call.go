@@ -37,14 +37,16 @@ type budgetedCall struct {
 }
 
 const (
-	// queuedBytes of a stream's small messages may wait in grpc-go, each with messageBytes besides its own. Without
-	// this bound, it would take 64 KiB of them from a stream that nobody reads, and the gateway as much again.
+	// queuedBytes limits the small messages of a stream that wait in grpc-go. Each counts messageBytes more than its
+	// size. Without this limit, grpc-go would queue 64 KiB for a stream that nobody reads, and the gateway as much
+	// again.
 	queuedBytes, messageBytes = 8 << 10, 128
 	// gatewayCallBytes is what the gateway's side of a call takes.
 	gatewayCallBytes = 24 << 10
 )
 
-// openCall returns a call that must be closed. A call cannot wait for its own room, because a waiter would take it too.
+// openCall returns a call that must be closed. It refuses at once if the budget has no room for the call, because a
+// waiting call would use that room too.
 func (s *Server) openCall(ctx context.Context, m *method, stream grpc.ServerStream) (*budgetedCall, error) {
 	c, b := &budgetedCall{ServerStream: stream, server: s, method: m, conn: connectionOf(ctx)}, &s.store.Writes.Budget
 	patience := edge.Patience
@@ -107,7 +109,8 @@ func (c *budgetedCall) widenQueue(watchers int) {
 // Context implements grpc.ServerStream.
 func (c *budgetedCall) Context() context.Context { return &c.ticket }
 
-// sendsInParts says that the large answers of a call are items, of which only a few parts are encoded at a time.
+// sendsInParts lowers the memory that a call reserves for a large answer. Use it if the answer is sent as items, of
+// which only a few parts are encoded at a time.
 func sendsInParts(ctx context.Context) {
 	if t := budget.TicketOf(ctx); t.Copies == nil {
 		t.Copies = func(size int64) int64 { return min(size, 2*partBytes+size/256) }
@@ -124,7 +127,7 @@ type messageReader interface {
 
 // RecvMsg implements grpc.ServerStream.
 func (c *budgetedCall) RecvMsg(v any) error {
-	if c.gateway != nil { // it has reserved the body
+	if c.gateway != nil { // the gateway has reserved room for the body
 		return c.ServerStream.RecvMsg(v)
 	}
 	// If a release of grpc-go lacks these methods, every call fails, and so does every test.
@@ -141,7 +144,7 @@ func (c *budgetedCall) RecvMsg(v any) error {
 		return c.server.most.errMessageSize(size)
 	}
 	t := &c.ticket
-	if c.method.ClientStreams { // another goroutine sends
+	if c.method.ClientStreams { // the call's own ticket belongs to the goroutine that sends
 		t = new(c.server.store.Writes.Budget.Ticket(t.Context, c.caller, &budget.Link{Cut: c.conn.cut}, budget.Forever))
 		defer t.Release()
 	}
@@ -245,8 +248,8 @@ func (c *budgetedCall) SendMsg(v any) error {
 	return c.ServerStream.SendMsg(mem.BufferSlice{mem.SliceBuffer(whole)})
 }
 
-// coverResult reserves room for the large result of a write. That exists already, so it cannot wait. If it is dropped,
-// the outcome is unknown to the client.
+// coverResult reserves room for the large result of a write. It does not wait, because the result is in memory already.
+// If it fails, the client does not learn the write's outcome.
 func (c *budgetedCall) coverResult(size int64) error {
 	if size <= budget.FreeBytes || c.ticket.HasAnswer() {
 		return nil

@@ -121,7 +121,7 @@ func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 	return s
 }
 
-// diskFlags declares what concerns the disk, for the roles that have one.
+// diskFlags declares the flags of the roles that have a disk.
 func (s *Settings) diskFlags(set *pflag.FlagSet) {
 	if !s.MayBe(paxos.AcceptorRole) && !s.MayBe(paxos.LearnerRole) {
 		return
@@ -159,12 +159,12 @@ func (s *Settings) learnerFlags(set *pflag.FlagSet) {
 // MayBe reports whether the settings are for this role. A machine's common settings have no role, and are for all.
 func (s *Settings) MayBe(role paxos.RoleName) bool { return s.Role == role || s.Role == "" }
 
-// HasDisk reports whether a node of this role keeps something.
+// HasDisk reports whether a node of this role has a data directory.
 func (s *Settings) HasDisk() bool {
 	return s.Role == paxos.AcceptorRole || s.Role == paxos.LearnerRole
 }
 
-// Check completes the settings that follow from others and says what is wrong.
+// Check fills in the settings that follow from others, and returns an error for the first invalid one.
 func (s *Settings) Check() error {
 	if err := paxos.CheckNodeID(s.ID); err != nil {
 		return fmt.Errorf("--id: %w", err)
@@ -194,8 +194,8 @@ func (s *Settings) Check() error {
 	return s.checkTLS()
 }
 
-// place checks that the id stands in no list of another role: ids alone tell voters and learners from other nodes. One
-// that stands in none waits to be added.
+// place checks that the node's id is not listed for another role, because nodes recognise acceptors and learners by id
+// alone. An acceptor or learner that is in neither list waits to be added.
 func (s *Settings) place(c paxos.Seeds) error {
 	votes, learns := c.IsAcceptor(s.ID), slices.Contains(c.Learners, s.ID)
 	switch {
@@ -235,7 +235,7 @@ func (s *Settings) ranges() error {
 	return nil
 }
 
-// Bounds of what a learner is told of snapshots.
+// These bound a learner's settings.
 const (
 	leastSnapshotBytes = 1 << 10
 	mostSnapshotBytes  = 1 << 40
@@ -266,7 +266,7 @@ func (s *Settings) diskRanges() error {
 	return nil
 }
 
-// Seeds are the acceptors and learners that the operator names.
+// Seeds returns the acceptors and learners that the operator has named.
 func (s *Settings) Seeds() paxos.Seeds {
 	return paxos.Seeds{Acceptors: ids(s.Acceptors), Learners: ids(s.Learners)}
 }
@@ -279,7 +279,7 @@ func ids(names []string) []paxos.NodeID {
 	return list
 }
 
-// Addresses are the fixed addresses of --peers.
+// Addresses returns the fixed addresses of --peers.
 func (s *Settings) Addresses() (map[paxos.NodeID]string, error) {
 	fixed := map[paxos.NodeID]string{}
 	for _, p := range s.Peers {
@@ -306,9 +306,9 @@ func (s *Settings) Addresses() (map[paxos.NodeID]string, error) {
 	return fixed, nil
 }
 
-// Ticks counts a duration in ticks, at least 1.
+// Ticks converts a duration to ticks, and returns at least 1.
 func (s *Settings) Ticks(d time.Duration) int { return max(1, int(d/s.Tick)) }
 
-// TicksUntil is the number of the tick at which a duration that begins now is over:
-// the next one may come at once.
+// TicksUntil returns after how many ticks a duration that begins now has certainly passed. It adds one, because the
+// next tick may come at once.
 func (s *Settings) TicksUntil(d time.Duration) int { return 1 + int((d+s.Tick-1)/s.Tick) }

@@ -65,7 +65,8 @@ func (c *Client) request(ctx context.Context, q *Question, at attempt) (*Answer,
 		file.Release()
 		open.Release()
 	}
-	// A learner that works on a large answer sends 102 Processing. So does one that is stuck, which a feed must leave.
+	// A learner that works on a large answer sends 102 Processing, which extends the time limit. A stuck learner sends
+	// it too, so a feed of events ignores it and turns to another learner.
 	if q.query != nil && q.query.Kind != query.Feed {
 		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 			Got1xxResponse: func(int, textproto.MIMEHeader) error {
@@ -100,8 +101,8 @@ func (c *Client) begin(ctx context.Context, q *Question, url string) (*Answer, e
 		return nil, err
 	}
 	maps.Copy(request.Header, q.Header)
-	// Even the empty token is sent, which stands for nobody. Otherwise the learner would use the client service's
-	// certificate, which may also be an operator's.
+	// An empty token is sent too, and means an anonymous caller. Without the header, the learner would act for the
+	// client service's certificate, which may have an operator's rights.
 	if request.Header.Get("Authorization") == "" {
 		request.Header.Set("Authorization", "Bearer "+q.Token)
 	}
@@ -145,8 +146,8 @@ func (c *Client) begin(ctx context.Context, q *Question, url string) (*Answer, e
 	return nil, err
 }
 
-// reserve reserves room for an answer of n bytes, and returns how many of them to read at once. An answer that is only
-// passed on never waits, because its learner may hold the room that it would wait for.
+// reserve reserves room for an answer of n bytes, and returns how many of them to read at once. It never waits for an
+// answer that is only passed on, because the learner that sends it may hold the very room that it would wait for.
 func (q *Question) reserve(t *budget.Ticket, n int64) (held int64, _ error) {
 	switch held = min(n, heldBytes); {
 	case q.query != nil:
@@ -159,7 +160,7 @@ func (q *Question) reserve(t *budget.Ticket, n int64) (held int64, _ error) {
 	return held, nil
 }
 
-// isBusy reports whether a learner has refused a question for lack of room. That says nothing of its health.
+// isBusy reports whether a learner has refused a question for lack of room. Such a learner may be healthy.
 func (a *Answer) isBusy() bool {
 	return a != nil && bytes.Contains(a.Body, []byte(budget.ErrBusy.Error()))
 }
@@ -178,7 +179,7 @@ func hasMore(r io.Reader) bool {
 	return n > 0
 }
 
-// timedReader limits each read to partTimeout. Between two reads, the user may take its time.
+// timedReader limits each read to partTimeout. The time between two reads is not limited.
 type timedReader struct {
 	io.Reader
 	alarm *time.Timer

@@ -27,21 +27,21 @@ type EventStream struct {
 	inList bool          // a list of events has begun, and has an element
 }
 
-// BeginEvents begins an answer of events.
+// BeginEvents writes the headers of a stream of events.
 func BeginEvents(c *gin.Context) *EventStream {
 	c.Header("Content-Type", "text/event-stream")
 	c.Header("Cache-Control", "no-cache")
-	c.Header("X-Accel-Buffering", "no") // what nginx would keep back
+	c.Header("X-Accel-Buffering", "no") // nginx would otherwise hold the events back
 	c.Status(http.StatusOK)
 	return &EventStream{to: c.Writer}
 }
 
-// retryMillis is after how many ms a browser asks again.
+// retryMillis is how long a browser waits before it reconnects.
 const retryMillis = 2000
 
-// FailWatch says why there is no watch. A browser's EventSource gives up for good at every
-// status but 200, and shows its page no body. If what is wrong may pass, it gets a stream
-// that says so, ends, and tells it to come back.
+// FailWatch answers a watch that cannot begin. A browser's EventSource gives up for good at any status but 200, and
+// hides the body from its page. So after a temporary failure, a browser gets a stream with one event, which names the
+// problem and asks it to reconnect.
 func FailWatch(c *gin.Context, err error) {
 	if storehttp.Problem(err).Status >= http.StatusInternalServerError && WantsEvents(c) {
 		_ = BeginEvents(c).unavailable(err) // it fails only if the reader is gone
@@ -59,15 +59,15 @@ func (s *EventStream) unavailable(why error) error {
 	return s.Raw(fmt.Appendf(nil, "retry: %d\nevent: unavailable\ndata: %s\n\n", retryMillis, bytes.TrimSpace(problem)))
 }
 
-// WantsEvents reports whether a reader takes events and no problems: a program that takes
-// application/problem+json too gets the status.
+// WantsEvents reports whether the caller accepts only events. A program that also accepts application/problem+json gets
+// the problem with its status.
 func WantsEvents(c *gin.Context) bool {
 	accepted := strings.ToLower(strings.Join(c.Request.Header.Values("Accept"), ","))
 	return strings.Contains(accepted, "text/event-stream") && !strings.Contains(accepted, "application/problem+json")
 }
 
-// eventBuffers are for streams that write. While it has nothing to write, a stream keeps
-// none: thousands wait for hours.
+// eventBuffers lends buffers to streams while they write. An idle stream holds none, because thousands may wait for
+// hours.
 var eventBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, 64<<10) }}
 
 func (s *EventStream) begin() {
@@ -77,10 +77,10 @@ func (s *EventStream) begin() {
 	}
 }
 
-// send writes everything since begin.
+// send sends all that was written since begin.
 func (s *EventStream) send() error {
 	if err := s.out.Flush(); err != nil {
-		return err // the buffer remembers it, and is not used again
+		return err // the buffer keeps the error, so it does not return to the pool
 	}
 	s.out.Reset(nil)
 	eventBuffers.Put(s.out)
@@ -169,8 +169,9 @@ func (s *EventStream) Part(events []kv.Event, last bool) error {
 	return s.send()
 }
 
-// Present implements store.WatchSink: an event for each part, of the form of a change. Only the last one has an
-// id. The first one takes back the id that a browser has, or it would go on from there though not all keys came.
+// Present implements store.WatchSink. It writes each part of the initial keys as an event that looks like a change.
+// Only the last part has an id. The first part clears the browser's last id: if the stream broke, the browser would
+// otherwise resume from that id without the remaining keys.
 func (s *EventStream) Present(p store.Present) error {
 	s.begin()
 	id := kv.Revision(0)
@@ -192,7 +193,7 @@ func (s *EventStream) Present(p store.Present) error {
 	return s.send()
 }
 
-// events writes the rest of a list, and ends its event.
+// events writes the remaining elements of a list, and ends its event.
 func (s *EventStream) events(list []kv.Event) error {
 	if err := s.extendList(list); err != nil {
 		return err
@@ -202,7 +203,8 @@ func (s *EventStream) events(list []kv.Event) error {
 	return err
 }
 
-// extendList writes events one by one: a deleted prefix may be so large that memory has no room for it twice.
+// extendList encodes events one at a time. The deletion of a prefix may have so many that a second copy would not fit
+// into memory.
 func (s *EventStream) extendList(list []kv.Event) error {
 	enc := json.NewEncoder(oneLine{s.out})
 	enc.SetEscapeHTML(false)
@@ -218,7 +220,7 @@ func (s *EventStream) extendList(list []kv.Event) error {
 	return nil
 }
 
-// oneLine takes a whole value from a json.Encoder. It leaves out the line end, and what client.ShownJSON does.
+// oneLine passes each value of a json.Encoder through client.ShownJSON, and drops its line end.
 type oneLine struct{ io.Writer }
 
 func (o oneLine) Write(b []byte) (int, error) {
