@@ -55,7 +55,8 @@ func (m diskEnd) percent() float64 { return float64(m.used) / float64(max(m.size
 func nearest(journal, limit int64, files wal.Space) diskEnd {
 	m := diskEnd{used: journal, size: limit}
 	whole := min(files.Used+files.Free, endBytes)
-	if end := (diskEnd{max(0, whole-files.Free), whole, true}); whole > 0 && (limit == 0 || end.percent() > m.percent()) {
+	end := diskEnd{used: max(0, whole-files.Free), size: whole, files: true}
+	if whole > 0 && (limit == 0 || end.percent() > m.percent()) {
 		return end
 	}
 	return m
