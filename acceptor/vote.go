@@ -5,8 +5,9 @@ import "paxos/paxos"
 // This is the first of four files with the rules of Paxos Made Simple (Lamport, 2001). Read it, then
 // proposer/phase1.go, proposer/phase2.go and learner/tally.go.
 //
-// The paper's proposal number is a ballot here, and no two proposers use the same one. Each position of the log is a
-// slot, and gets a run of Paxos of its own. A value is chosen in a slot once a quorum of acceptors has voted for it
+// The paper's proposal number is a ballot here, and to accept a proposal is to vote for it. A quorum is a majority of
+// the acceptors, unless the cluster sets other sizes with which the quorums of phases 1 and 2 overlap. Each position of
+// the log is a slot, and gets a run of Paxos of its own. A value is chosen in a slot once a quorum has voted for it
 // under one ballot. Messages may be lost, repeated and reordered.
 
 // Voter is the paper's acceptor. It must remember its promise and its votes through every crash. So its methods return
@@ -18,18 +19,20 @@ type Voter struct {
 }
 
 // Votes stores a voter's last vote in each slot. Earlier votes are not needed: the last one has the highest ballot.
+// A digest is the hash of a value.
 type Votes interface {
-	// Last returns the vote in a slot, whose ballot is zero if there is none. It may omit the value.
+	// Last returns the vote in a slot, whose ballot is zero if there is none. It may have only the value's digest.
 	Last(paxos.Slot) paxos.Vote
 	// Put replaces the vote in a slot.
 	Put(paxos.Vote)
-	// From returns the votes from a slot on. If they are many, it returns a page of them, the slot at which the next
-	// page begins, and true.
+	// From returns the votes from a slot on, each with its value. If they are many, it returns a page of them, the slot
+	// at which the next page begins, and true.
 	From(paxos.Slot) (entries []paxos.Entry, next paxos.Slot, more bool)
 }
 
 // Refuses reports whether a ballot comes too late. This is the promise (section 2.2, P1a): once a voter has reported
-// its votes to one ballot, it casts no vote under a lower ballot, so the report stays complete.
+// its votes to one ballot, it casts no vote under a lower ballot, so the report stays complete. The zero ballot stands
+// for no ballot, and nobody may use it.
 func (v *Voter) Refuses(b paxos.Ballot) bool { return b.Less(v.Promise) || b.IsZero() }
 
 // Prepare is phase 1b. Unless the voter refuses m's ballot, it promises that ballot, and reports its votes in all slots
@@ -48,7 +51,8 @@ func (v *Voter) Prepare(m paxos.Prepare) (reply paxos.Promise, record paxos.Reco
 }
 
 // Accept is phase 2b. Unless the voter refuses m's ballot, it votes for m's proposals, whatever it has voted for under
-// lower ballots. The caller sends the votes to the proposer and the learners.
+// lower ballots (P1). The caller sends the votes to the proposer and the learners. The record also keeps m.Chosen, the
+// slot below which all are chosen, so that a later phase 1 can skip them.
 //
 // A correct proposer offers one value for a slot under one ballot. The slots in which m offers a second value get no
 // vote, and are returned as conflicts.

@@ -8,12 +8,14 @@ import "paxos/paxos"
 // Tally is the paper's learner for one slot (section 2.3). The acceptors send it their votes, and it finds out which
 // value is chosen. If votes are lost, it may also hear that from another learner.
 //
+// To save traffic, a vote may have only its value's digest. If no vote brings the value, the caller asks an acceptor.
+//
 // The caller has a Tally for each slot, and applies the chosen values in slot order, without gaps (section 3). So all
 // learners pass through the same states.
 type Tally struct {
 	votes  map[proposalID]paxos.Voters
-	values map[paxos.Digest]paxos.Value // a vote has its value's hash, and only some votes bring the value itself
-	chosen *proposalID                  // nil until a value is known to be chosen
+	values map[paxos.Digest]paxos.Value
+	chosen *proposalID // nil until a value is known to be chosen
 }
 
 // proposalID identifies a proposal within a slot. Votes for the same value under different ballots do not add up: a
@@ -47,13 +49,14 @@ func (t *Tally) Add(from paxos.StoreOf, v paxos.Vote, isQuorum paxos.Quorum) Fin
 	if t.votes[p] == nil {
 		t.votes[p] = paxos.Voters{}
 	}
-	if t.votes[p][from] = true; !isQuorum(t.votes[p]) {
+	t.votes[p][from] = true
+	if !isQuorum(t.votes[p]) {
 		return TooFewVotes
 	}
 	return t.Learn(v)
 }
 
-// Learn takes a vote that a quorum has cast. Add or another learner has counted that quorum.
+// Learn records that v's value is chosen. Either this tally or another learner has counted a quorum for it.
 func (t *Tally) Learn(v paxos.Vote) Finding {
 	switch t.keepValue(v); {
 	case t.chosen == nil:
@@ -71,7 +74,7 @@ func (t *Tally) keepValue(v paxos.Vote) {
 	}
 }
 
-// Chosen returns the chosen value, and whether there is one that has arrived.
+// Chosen returns the chosen value. It reports false until both the decision and the value are known.
 func (t *Tally) Chosen() (paxos.Value, bool) {
 	if t.chosen == nil {
 		return paxos.Value{}, false

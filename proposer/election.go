@@ -9,8 +9,8 @@ const (
 	recentSurveys  = 3       // for how many intervals of surveys a reply counts
 )
 
-// election decides when to campaign, and with which ballot number. Elections only ensure progress; safety does not
-// depend on them (Paxos Made Simple, section 2.4). The handlers are in elect.go.
+// election decides when to campaign, and with which ballot number. Safety needs only that begin never repeats a number;
+// all else ensures progress (Paxos Made Simple, section 2.4). The handlers are in elect.go.
 //
 // A proposer surveys the acceptors. If a quorum has heard no leader, it waits for a random backoff, surveys again, and
 // campaigns if the quorum still hears none.

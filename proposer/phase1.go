@@ -13,13 +13,14 @@ import (
 // Why a chosen value cannot change (section 2.2). Suppose that a quorum votes for the value v in some slot under the
 // ballot b, and take the next higher ballot that proposes anything there:
 //
-//  1. Its proposer first gets promises from a quorum, and any two quorums share a voter.
+//  1. Its proposer first gets promises from a quorum, which shares a voter with the quorum that voted.
 //  2. That voter has voted for v before it promised, because afterwards it would have refused b. So it reports a vote
 //     under b or a higher ballot.
-//  3. The proposer takes the value of the highest ballot that was reported, which is b. So it proposes v.
+//  3. The proposer takes the value of the highest ballot that was reported. That is b, because no ballot in between has
+//     proposed anything in this slot. So it proposes v.
 //
 // The same steps hold for each further ballot in turn, because all ballots between b and that one have proposed v. So
-// no higher ballot proposes another value, and none can get another value chosen.
+// no higher ballot proposes another value (P2b), no voter votes for one (P2a), and none is chosen (P2).
 
 // Promises is phase 1 of one ballot. It finds out which values may have been chosen. A proposer runs it once, for all
 // slots that it does not know to be chosen (section 3).
@@ -29,8 +30,11 @@ type Promises struct {
 	highest  map[paxos.Slot]paxos.Entry // of the reported votes in each slot, the one with the highest ballot
 }
 
-// NewPromises begins phase 1. No other proposer may ever use the ballot. The caller sends a paxos.Prepare with that
-// ballot to the acceptors, which is phase 1a, and passes their replies to Add.
+// NewPromises begins phase 1. The caller sends a paxos.Prepare with the ballot to the acceptors, which is phase 1a, and
+// passes their replies to Add.
+//
+// No ballot may be used twice. So a ballot holds a number, the proposer's name, and a random ID of the proposer's
+// process. That is why a proposer needs no disk, although the paper has it store its highest number.
 func NewPromises(ballot paxos.Ballot) *Promises {
 	return &Promises{ballot: ballot, promised: paxos.Voters{}, highest: map[paxos.Slot]paxos.Entry{}}
 }
@@ -40,12 +44,13 @@ func NewPromises(ballot paxos.Ballot) *Promises {
 func (p *Promises) IsFor(b paxos.Ballot) bool { return b == p.ballot }
 
 // Add takes a voter's promise. If that comes in pages, the caller passes them in order, and the last completes it.
+// A voter is identified by its disk (StoreOf), because an acceptor with a new disk has forgotten its promises.
 func (p *Promises) Add(from paxos.StoreOf, m paxos.Promise) {
 	if !p.IsFor(m.Ballot) {
 		return
 	}
 	for _, e := range m.Entries {
-		// The value rule (section 2.2, P2c): if any reported value was chosen, the one with the highest ballot was.
+		// The value rule (section 2.2, P2c): propose the value of the reported vote with the highest ballot.
 		if old, ok := p.highest[e.Slot]; !ok || old.Ballot.Less(e.Ballot) {
 			p.highest[e.Slot] = e
 		}
@@ -67,7 +72,7 @@ func (p *Promises) Dictated(first paxos.Slot, noop paxos.Value) (dictated []paxo
 	next := first
 	for _, slot := range slices.Sorted(maps.Keys(p.highest)) {
 		if slot < first {
-			continue
+			continue // the proposer has heard during phase 1 that this slot is chosen
 		}
 		for ; next < slot; next++ {
 			dictated = append(dictated, paxos.Proposal{Slot: next, Value: noop})

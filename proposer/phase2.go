@@ -18,7 +18,7 @@ type Proposals struct {
 
 	ballot paxos.Ballot
 	unsent []paxos.Proposal            // in slot order
-	votes  map[paxos.Slot]paxos.Voters // of the slots that are sent, and not yet seen chosen
+	votes  map[paxos.Slot]paxos.Voters // an entry for each slot that is sent, until it is seen chosen
 }
 
 // Begin starts phase 2 of a ballot, with the result of Promises.Dictated for the slots from Chosen on.
@@ -50,20 +50,22 @@ func (p *Proposals) Take() paxos.Proposal {
 // IsFor reports whether a vote under this ballot counts. A vote under an earlier ballot may be for another value.
 func (p *Proposals) IsFor(b paxos.Ballot) bool { return b == p.ballot }
 
-// Add counts a voter's votes, and returns the slots that they make chosen. A vote that arrives twice counts once.
+// Add counts a voter's votes, and returns the slots that they make chosen. A vote that arrives twice counts once. The
+// proposer counts as a learner does, to know which proposals it need not send again.
 func (p *Proposals) Add(from paxos.StoreOf, m paxos.Accepted, isQuorum paxos.Quorum) (chosen []paxos.Slot) {
 	if !p.IsFor(m.Ballot) {
 		return nil
 	}
 	for _, slot := range m.Slots {
 		if voters := p.votes[slot]; voters != nil {
-			if voters[from] = true; isQuorum(voters) {
+			voters[from] = true
+			if isQuorum(voters) {
 				delete(p.votes, slot)
 				chosen = append(chosen, slot)
 			}
 		}
 	}
-	// Slots may be chosen in any order. The watermark stops at the first one that is unsent, or lacks votes.
+	// Slots may be chosen in any order. The watermark stops at the first one that is unsent, or still in p.votes.
 	end := p.Next
 	if p.HasUnsent() {
 		end = p.unsent[0].Slot
@@ -74,10 +76,12 @@ func (p *Proposals) Add(from paxos.StoreOf, m paxos.Accepted, isQuorum paxos.Quo
 	return chosen
 }
 
-// Repeat sends proposals for chosen slots again, before all others. The caller must have their values from phase 1.
+// Repeat queues proposals for chosen slots again, ahead of all others. It serves a learner that has missed the votes:
+// such a learner can have a proposer issue a proposal (section 2.3). The caller must have the values from a phase 1
+// for those slots, under this ballot.
 func (p *Proposals) Repeat(chosen []paxos.Proposal) { p.unsent = append(chosen, p.unsent...) }
 
-// Forget stops counting the votes in a slot below Chosen.
+// Forget gives up a proposal that Repeat has queued and Take has returned.
 func (p *Proposals) Forget(slot paxos.Slot) { delete(p.votes, slot) }
 
 // End ends the ballot's phase 2. The slots that it has sent may still be chosen, and the next phase 1 finds them.
