@@ -118,7 +118,6 @@ func (l *scanner) scanEvents(ctx context.Context, n *scannedNode) error {
 		}
 		n.events += len(page.Events)
 		n.lost += uint64(page.Lost)
-		n.state.Doubt = "" // the state omits it once it is over
 		if n.state, err = api.DecodeRoleState(page.State); err != nil {
 			return err
 		}

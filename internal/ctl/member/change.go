@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
@@ -167,7 +168,11 @@ func (c *memberChange) retireAll(ctx context.Context) error {
 		return t.Role != paxos.ProposerRole || slices.Contains(c.Retire, t.ID)
 	})
 	if !slices.ContainsFunc(cli.Examine(ctx, c.place, others).Nodes, func(n diagnose.NodeStatus) bool {
-		return n.Health != nil && !n.RoleState().Retired
+		if n.Health == nil {
+			return false
+		}
+		state, err := api.DecodeRoleState(n.Health.State)
+		return err == nil && !state.Retired
 	}) {
 		return exit.Errorf(exit.Conflict, "nothing was changed; start another proposer first, or restart a retired one",
 			"no proposer would be left that stands for election")

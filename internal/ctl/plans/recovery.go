@@ -53,7 +53,11 @@ func NewRecovery(nodes []diagnose.NodeStatus, heard []client.SeenDisk, acceptors
 		if n.Health == nil || slices.Contains(without, n.ID) {
 			continue
 		}
-		if state, err := api.DecodeRoleState(n.Health.State); err == nil {
+		state, err := api.DecodeRoleState(n.Health.State)
+		if err == nil && state.Standing != "" {
+			err = new(paxos.Standing).UnmarshalText([]byte(state.Standing)) // a later release may have more of them
+		}
+		if err == nil {
 			p.Nodes[n.ID] = &Survivor{NodeStatus: n, State: state}
 		}
 	}

@@ -29,7 +29,8 @@ func (c *cast) quorum() int { return int(c.config.Write) }
 func (c *cast) state(id paxos.NodeID) (state api.RoleState, answers bool) {
 	for _, n := range c.status.Nodes {
 		if n.ID == id && n.Health != nil {
-			return n.RoleState(), true
+			state, err := api.DecodeRoleState(n.Health.State)
+			return state, err == nil
 		}
 	}
 	return state, false
