@@ -5,9 +5,9 @@ import "paxos/paxos"
 // This is the first of four files with the rules of Paxos Made Simple (Lamport, 2001). Read it, then
 // proposer/phase1.go, proposer/phase2.go and learner/tally.go.
 //
-// The paper's proposal number is a ballot here, and to accept a proposal is to vote for it. A quorum is a majority of
-// the acceptors, unless the cluster sets other sizes with which the quorums of phases 1 and 2 overlap. Each position of
-// the log is a slot, and gets a run of Paxos of its own. A value is chosen in a slot once a quorum has voted for it
+// The paper's proposal number is a ballot here, and to accept a proposal is to vote for it. A quorum is more than half
+// of the acceptors, unless the cluster sets other sizes with which the quorums of phases 1 and 2 overlap. Each position
+// of the log is a slot, and gets a run of Paxos of its own. A value is chosen in a slot once a quorum has voted for it
 // under one ballot. Messages may be lost, repeated and reordered.
 
 // Voter is the paper's acceptor. It must remember its promise and its votes through every crash. So its methods return

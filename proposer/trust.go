@@ -8,8 +8,8 @@ import (
 
 // trust decides whether a disk's messages count. Paxos assumes that disks never forget, but a disk may be a clone: one
 // that was rolled back or copied. And after old copies of all disks were put back, one acceptor may hold another log
-// than the others, so that its watermark, floor and votes would mix the two (docs/design/protocol.md, Clones and
-// Histories).
+// than the others, so that its watermark, floor and votes would mix the two
+// (docs/design/protocol.md, Histories).
 type trust struct {
 	lives     paxos.Lives
 	histories paxos.Histories
