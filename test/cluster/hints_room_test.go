@@ -1,4 +1,4 @@
-//go:build full
+//go:build release
 
 package cluster
 
@@ -12,10 +12,6 @@ import (
 	"paxos/paxos"
 	"paxos/test/support/testcluster"
 )
-
-func (c *driver) roomy() roomyCluster {
-	return roomyCluster{c.cluster, c.t, c.service(), c.cluster.With(paxos.LearnerRole)[0]}
-}
 
 func oneOfEachWith(flags ...string) testcluster.Options {
 	return testcluster.Options{Nodes: testcluster.OneOfEach(), Flags: flags}

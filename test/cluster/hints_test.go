@@ -322,3 +322,7 @@ func TestHintOnARootWithoutAPassword(t *testing.T) {
 		c.do("auth disable --user root --password-file " + password)
 	})
 }
+
+func (c *driver) roomy() roomyCluster {
+	return roomyCluster{c.cluster, c.t, c.service(), c.cluster.With(paxos.LearnerRole)[0]}
+}

@@ -29,6 +29,7 @@ var perNode = map[string]string{
 	"data":             "where the pod's template mounts the claim",
 	"local":            "for nodes that all run on one machine; pods do not",
 	"etcd-listen":      "beside the container's port, by components/etcd",
+	"metrics-listen":   "a further port of the container; pods serve /metrics on their role's port",
 	"consul-listen":    "beside the container's port, by components/consul",
 }
 

@@ -33,7 +33,7 @@ var whom = []line{
 	{"proposer", "proposer", true, "proposer.Proposer.tickStopping"},
 	{"proposer", "client", false, "proposer.Proposer.Flush proposer.Proposer.refuse"},
 	{"proposer", "learner", false, "proposer.Proposer.Flush proposer.Proposer.refuse"},
-	{"acceptor", "acceptor", true, "acceptor.Acceptor.sendInitRequests acceptor.Acceptor.askStanding " +
+	{"acceptor", "acceptor", true, "acceptor.Acceptor.sendInitRequests acceptor.formation.question " +
 		"acceptor.Acceptor.initialise acceptor.Acceptor.surveyOthers"},
 	{"acceptor", "learner", true, "acceptor.Acceptor.Flush internal/node/assembly.running.greetIfTwin"},
 	{"acceptor", "proposer", true, "acceptor.Acceptor.handleSurvey acceptor.Acceptor.handlePrepare " +

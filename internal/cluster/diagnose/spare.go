@@ -100,7 +100,8 @@ func (e *Explanation) suggestWaiting(silent []Node) (dead []Node) {
 		switch {
 		case x.needsTLS():
 			e.add("", fmt.Sprintf("%s runs with TLS, and paxosctl has none: pass --tls-ca; if the other nodes run "+
-				"without TLS, restart %s without --tls-cert, --tls-key and --tls-ca", x.ID, cmp.Or(machine, string(x.ID))))
+				"without TLS, restart %s without --tls-cert, --tls-key and --tls-ca",
+				x.ID, cmp.Or(machine, string(x.ID))))
 		case strings.Contains(x.Why, opensDisk):
 			e.add("", fmt.Sprintf("%s returns by itself; if it does not, make room on the disk of %s", x.ID, machine))
 		case machine != "" && slices.ContainsFunc(slices.Concat(e.Proposers, e.Acceptors, e.Learners, e.Clients),
@@ -141,8 +142,8 @@ func (e *Explanation) suggestMTU() {
 			mtu))
 	}
 	if len(slow) > 0 {
-		e.add("", fmt.Sprintf("gossip hears %s, but requests get no answer in time: look for a lack of CPU, and in the "+
-			"log for a lack of file descriptors. If there is neither, %s", human.List(slow), mtu))
+		e.add("", fmt.Sprintf("gossip hears %s, but requests get no answer in time: look for a lack of CPU, and in "+
+			"the log for a lack of file descriptors. If there is neither, %s", human.List(slow), mtu))
 	}
 }
 
