@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"paxos/internal/base/exit"
-	"paxos/paxos"
 	"paxos/test/support/testcluster"
 )
 
