@@ -79,10 +79,14 @@ func (s *Shelf) collect(p *plan, most int64) (survivors []*kv.Change) {
 	return survivors
 }
 
-// isAuditDue reports whether the next save should walk, so that retired packs can be removed.
+// isAuditDue reports whether the next save should walk, so that retired packs can be removed. A damaged pack
+// goes as soon as it is rewritten, however small it is.
 func (s *Shelf) isAuditDue() bool {
 	var retired, changes int64
 	for _, r := range s.retired {
+		if r.flawed {
+			return true
+		}
 		retired += r.size
 	}
 	for pack := range s.saved.shares {

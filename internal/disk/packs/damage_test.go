@@ -175,3 +175,23 @@ func TestTransferGoesOnPastAnUnreadableSector(t *testing.T) {
 		t.Fatal("no read has failed")
 	}
 }
+
+func TestRewrittenDamagedPackIsRemovedWithoutWaitingForADay(t *testing.T) {
+	l := filled(t, 2000)
+	l.save() // audits
+	damaged := l.files(".pack")[1]
+	l.flip(damaged, 0)
+	for range l.shelf.Stats().Packs {
+		testutil.Must(t, l.shelf.Scan(func(int64) error { return nil }))
+	}
+	for saves := 0; l.shelf.Stats().Untidy; saves++ {
+		if saves == 8 {
+			t.Fatal("the shelf does not get tidy")
+		}
+		l.save()
+	}
+	if slices.Contains(l.files(".pack"), damaged) {
+		t.Errorf("%s is still there", damaged)
+	}
+	l.wantState()
+}

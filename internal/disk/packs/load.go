@@ -87,7 +87,7 @@ func (s *Shelf) Check(files []snapshot.File) error {
 			return err
 		}
 		if known == nil {
-			s.retired[p.stem] = retiredPack{p.size, p.diskBytes()}
+			s.retired[p.stem] = retiredPack{p.size, p.diskBytes(), p.flawed.Load()}
 		}
 		p.changes = nil
 	}

@@ -67,7 +67,10 @@ type Shelf struct {
 }
 
 // retiredPack is a pack on the disk that the newest root does not name.
-type retiredPack struct{ size, diskBytes int64 }
+type retiredPack struct {
+	size, diskBytes int64
+	flawed          bool
+}
 
 // New returns a shelf. It does not touch the disk.
 func New(opts Options) *Shelf {

@@ -173,7 +173,7 @@ func (r *root) Commit() {
 	}
 	for p := range s.saved.shares {
 		if r.shares[p] == nil {
-			p.changes, s.retired[p.stem] = nil, retiredPack{p.size, p.diskBytes()}
+			p.changes, s.retired[p.stem] = nil, retiredPack{p.size, p.diskBytes(), p.flawed.Load()}
 		}
 	}
 	for p, part := range r.shares {
