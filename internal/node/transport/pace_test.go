@@ -16,6 +16,7 @@ import (
 
 	"paxos/internal/base/network"
 	"paxos/internal/base/sleep"
+	"paxos/internal/base/tuning"
 	"paxos/paxos"
 	"paxos/test/support/memnet"
 	"paxos/test/support/testutil"
@@ -31,6 +32,8 @@ type pacedPair struct {
 }
 
 func withPacedPair(t *testing.T, link memnet.Link, test func(*testing.T, *pacedPair)) {
+	// Probes follow the start of the process, by the real clock. Here the seed decides when they come.
+	phase := time.Duration(rand.New(rand.NewPCG(testutil.Seed(t), 0)).Int64N(int64(probeInterval)))
 	synctest.Test(t, func(t *testing.T) {
 		p := &pacedPair{net: memnet.New(), a: newHub(t, newTable()), b: newHub(t, newTable()),
 			values: make(chan paxos.Message, maxQueued), others: make(chan paxos.Message, maxQueued)}
@@ -41,6 +44,7 @@ func withPacedPair(t *testing.T, link memnet.Link, test func(*testing.T, *pacedP
 		testutil.Must(t, err)
 		far, err := l.Accept()
 		testutil.Must(t, err)
+		sleep.For(t.Context(), tuning.UntilNext(probeInterval)+phase)
 		p.serve(t.Context(), p.a, near, "b")
 		p.serve(t.Context(), p.b, far, "a")
 		sleep.For(t.Context(), time.Second)

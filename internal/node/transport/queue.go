@@ -177,8 +177,8 @@ func (q *sendQueue) probe(bytes int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.partial = append(q.partial, make([]byte, bytes)...)
-	if q.window != nil {
-		q.window.remeasure()
+	if q.window != nil && q.window.remeasure() {
+		q.markLocked() // or the bytes after the last mark would still be under way, and count as round trip
 	}
 }
 

@@ -90,9 +90,11 @@ func (w *window) confirm() bool {
 }
 
 // remeasure lets the queues of a congested link drain, and measures the round trip anew. Otherwise a route that has
-// become longer would look congested for ever, and its window would stay small.
-func (w *window) remeasure() {
-	if w.congested && len(w.marks) > 0 {
-		w.delivered, w.unmarked, w.draining, w.roundTrip = 0, 0, true, maxRoundTrip
+// become longer would look congested for ever, and its window would stay small. It reports whether it has begun.
+func (w *window) remeasure() bool {
+	if !w.congested || len(w.marks) == 0 {
+		return false
 	}
+	w.delivered, w.unmarked, w.draining, w.roundTrip = 0, 0, true, maxRoundTrip
+	return true
 }
