@@ -71,6 +71,10 @@ func (n *Node) CutOffAfter() time.Duration {
 	return max(1500*time.Millisecond, n.Settings.RequestTimeout, 2*n.Settings.Election) * 5 / 2
 }
 
+// ProbeKey is the key that a probe reads. It need not exist, and the probe need not be allowed to read it: on a stream,
+// a learner asks the acceptors before it checks rights.
+const ProbeKey = "~"
+
 // cutOff marks a CutOffError.
 type cutOff struct{}
 

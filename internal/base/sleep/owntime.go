@@ -61,7 +61,7 @@ func (s Stopwatch) Elapsed() time.Duration {
 	return now.Sub(s.begun) - (s.lag.lostUntil(now) - s.lost)
 }
 
-// Stop ends the measurement. Elapsed must not be called afterwards.
+// Stop ends the measurement. Elapsed is meaningless afterwards.
 func (s Stopwatch) Stop() {
 	s.lag.mu.Lock()
 	defer s.lag.mu.Unlock()

@@ -88,22 +88,24 @@ func (s *WatchSet) AwaitMatch(ctx context.Context, by store.Caller, w Wait) (kv.
 }
 
 // UnlessCutOff calls read, which belongs to a blocking query, and must not keep that open for longer than a watch. It
-// ends read with a CutOffError after CutOffAfter, or when the set's feed ends with that error.
+// ends read with a CutOffError when the node is cut off, or when the set's feed ends with that error.
 func (s *WatchSet) UnlessCutOff(ctx context.Context, read func(context.Context) error) error {
-	limited, cancel := s.store.node.Lag.WithTimeout(ctx, s.store.node.CutOffAfter())
-	defer cancel()
+	limited, stop := s.store.whileInContact(ctx, s.store.node.CutOffAfter())
+	defer stop()
+	limited, cancel := context.WithCancelCause(limited)
+	defer cancel(nil)
 	if f := s.feed; f != nil {
 		defer context.AfterFunc(f.life, func() {
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			if store.IsCutOff(f.err) {
-				cancel()
+				cancel(f.err)
 			}
 		})()
 	}
 	err := read(limited)
 	if err != nil && !serve.LacksRoom(err) && limited.Err() != nil && ctx.Err() == nil {
-		return s.store.node.CutOffError()
+		return context.Cause(limited)
 	}
 	return err
 }

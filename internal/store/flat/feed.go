@@ -152,7 +152,7 @@ func (f *feed) limitAfter(a *query.Answer) time.Duration {
 // poll asks learners for the next events, within a limit. An answer either advances the feed, or is confirmed
 // by a quorum (see query.Feed). So a node that is cut off gets none, and never takes that for a quiet store.
 func (f *feed) poll(limit time.Duration) (query.Answer, *query.Wanted, error) {
-	ctx, cancel := f.store.node.Lag.WithTimeout(f.life, limit)
+	ctx, cancel := f.store.whileInContact(f.life, limit)
 	defer cancel()
 	for {
 		f.mu.Lock()
@@ -166,7 +166,7 @@ func (f *feed) poll(limit time.Duration) (query.Answer, *query.Wanted, error) {
 		case err == nil || store.IsUnauthenticated(err):
 			return a, q.Wanted, err
 		case ctx.Err() != nil:
-			return a, nil, f.store.node.CutOffError()
+			return a, nil, context.Cause(ctx)
 		}
 		f.store.pause(ctx)
 	}

@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/singleflight"
+
 	"paxos/internal/base/budget"
 	"paxos/internal/base/random"
 	"paxos/internal/node/serve"
@@ -65,6 +67,7 @@ type Store struct {
 	feeds    feeds
 	shared   sharedReads
 	tooLarge tooLarge
+	probes   singleflight.Group // see reachesQuorum
 }
 
 // New makes a store.

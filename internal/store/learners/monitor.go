@@ -8,11 +8,8 @@ import (
 	"time"
 
 	"paxos/client/wire"
+	"paxos/internal/store"
 )
-
-// probeKey is the key that a probe reads. It need not exist, and the probe need not be allowed to read it: on a stream,
-// a learner asks the acceptors before it checks rights.
-const probeKey = "~"
 
 func (c *Client) probeNow(l *learner) {
 	select {
@@ -74,8 +71,8 @@ func (c *Client) probe(l *learner) int32 {
 			<-opening
 		}
 	}
-	q := Question{Method: http.MethodHead, Read: &wire.Read{}, Key: probeKey,
-		Path: func(share time.Duration) string { return "/kv/" + probeKey + "?timeout=" + share.String() }}
+	q := Question{Method: http.MethodHead, Read: &wire.Read{}, Key: store.ProbeKey,
+		Path: func(share time.Duration) string { return "/kv/" + store.ProbeKey + "?timeout=" + share.String() }}
 	got, err := c.askOne(c.closed, &q, attempt{l, c.closed, max(time.Until(end), timeout/2)})
 	if errors.Is(err, errFull) {
 		return l.condition.Load() // the learner was not asked

@@ -40,7 +40,7 @@ func (l *fakeLearner) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch r.URL.Path {
 	case "/query":
 		l.queries.Add(1)
-	case "/kv/" + probeKey:
+	case "/kv/" + store.ProbeKey:
 		l.probes.Add(1)
 	}
 	if fault := l.fault.Load(); fault != nil {

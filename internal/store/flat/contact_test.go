@@ -1,0 +1,91 @@
+package flat
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"paxos/internal/base/sleep"
+	"paxos/internal/node/serve"
+	"paxos/internal/store"
+	"paxos/internal/store/query"
+	"paxos/kv"
+	"paxos/test/support/testutil"
+)
+
+// strainedSource is a learner that still answers reads of one key while it is crowded, and nothing while it is cut off.
+type strainedSource struct {
+	query.Source
+	crowded, cut atomic.Bool
+}
+
+func (s *strainedSource) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
+	if _, small := q.OnlyKey(); s.cut.Load() || s.crowded.Load() && !small {
+		sleep.For(ctx, read.Timeout)
+		return query.Answer{}, &serve.Error{Code: serve.NoLearner, Detail: "no answer"}
+	}
+	return s.Source.Query(ctx, read, q)
+}
+
+// longWaits are the two waits that end when the node is cut off. Each returns nil once it sees a key.
+var longWaits = map[string]func(context.Context, *WatchSet) error{
+	"a blocking read": func(ctx context.Context, set *WatchSet) error {
+		return set.UnlessCutOff(ctx, func(ctx context.Context) (err error) {
+			for err = context.Canceled; err != nil && ctx.Err() == nil; {
+				_, err = set.store.Ask(ctx, store.Caller{}, Linearizable, query.Range(&kv.Range{Span: kv.Prefix("k")}))
+			}
+			return err
+		})
+	},
+	"a watch": func(ctx context.Context, set *WatchSet) error {
+		for {
+			if d, err := set.Next(ctx); err != nil || len(d.Events) > 0 {
+				return err
+			}
+			<-set.Ready()
+		}
+	},
+}
+
+// whileCrowded begins each long wait at a crowded learner, calls then after 10 s, and checks the wait's result.
+func whileCrowded(t *testing.T, then func(*testing.T, *Store, *strainedSource), check func(error, time.Duration) bool) {
+	for name, wait := range longWaits {
+		synctest.Test(t, func(t *testing.T) {
+			s := storeInMemory(t)
+			source := &strainedSource{Source: s.Source}
+			s.Source = source
+			set, _ := watching(t, s, 0)
+			source.crowded.Store(true)
+			ended := make(chan error, 1)
+			go func() { ended <- wait(t.Context(), set) }()
+			if sleep.For(t.Context(), 10*time.Second); len(ended) > 0 {
+				t.Fatalf("%s at a busy node ends with %v", name, <-ended)
+			}
+			begun := time.Now()
+			then(t, s, source)
+			if err := <-ended; !check(err, time.Since(begun)) {
+				t.Errorf("%s ends after %v with %v", name, time.Since(begun), err)
+			}
+		})
+	}
+}
+
+func TestLongWaitsOutlastACrowd(t *testing.T) {
+	whileCrowded(t, func(t *testing.T, s *Store, source *strainedSource) {
+		source.crowded.Store(false)
+		_, err := s.Do(t.Context(), store.Caller{}, kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k"}}}})
+		testutil.Must(t, err)
+	}, func(err error, _ time.Duration) bool { return err == nil })
+}
+
+func TestLongWaitsNoticeACutInACrowd(t *testing.T) {
+	whileCrowded(t, func(_ *testing.T, _ *Store, source *strainedSource) { source.cut.Store(true) },
+		func(err error, after time.Duration) bool { return store.IsCutOff(err) && after < 5*time.Second })
+}
+
+func TestLongWaitsNameAnEndlessCrowd(t *testing.T) {
+	whileCrowded(t, func(*testing.T, *Store, *strainedSource) {},
+		func(err error, _ time.Duration) bool { return CodeOf(err) == serve.Overloaded })
+}
