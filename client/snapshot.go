@@ -82,7 +82,8 @@ func (c *Client) openSnapshot(ctx context.Context, path string, query url.Values
 	ctx, cancel := context.WithCancel(ctx)
 	start := time.Now()
 	late := time.AfterFunc(silenceLimit, cancel)
-	req := &request{method: http.MethodGet, path: path, query: query}
+	req := &request{method: http.MethodGet, path: path, query: query,
+		header: http.Header{"Prefer": {api.PreferPatience}}}
 	response, err := c.send(ctx, base, req, 0)
 	late.Stop()
 	if err != nil {
@@ -110,7 +111,7 @@ func (c *Client) openSnapshot(ctx context.Context, path string, query url.Values
 
 // WriteTo writes the state to w and verifies its digest. Any error other than w's is
 // [ErrUnavailable], and means that the output is incomplete or corrupt. w must not block for long:
-// the learner drops a reader that stalls for 10 s.
+// the learner drops a reader that stalls for 15 minutes, and an older release after 10 s.
 func (s *Snapshot) WriteTo(w io.Writer) (written int64, err error) {
 	sum := sha256.New()
 	for part := make([]byte, 64<<10); ; {

@@ -13,6 +13,9 @@ type log struct {
 	floor   paxos.Slot
 	entries []logEntry
 	bytes   int
+
+	wantedFrom  paxos.Slot // see Learner.KeepLog
+	wantedBytes int
 }
 
 func (g *log) push(e paxos.Entry, d paxos.Digest) {
@@ -48,17 +51,20 @@ func (g *log) page(first paxos.Slot, bytes int) []paxos.Entry {
 	return page
 }
 
-// trim drops the oldest entries if the log exceeds limit bytes, and reports whether it does. 0 is no limit. The newest
-// entry always stays.
+// trim drops the oldest entries if the log exceeds limit bytes, and reports whether it dropped any. A limit of 0 means
+// no limit. It keeps the newest entry, and the wanted entries that fit into wantedBytes.
 func (g *log) trim(limit int) bool {
 	if limit == 0 || g.bytes <= limit {
 		return false
 	}
 	n := 0
 	for ; n < len(g.entries)-1 && g.bytes > limit*3/4; n++ { // leave slack, so that trimming is rare
+		if g.wantedFrom != 0 && g.floor+paxos.Slot(n) >= g.wantedFrom && g.bytes <= g.wantedBytes {
+			break
+		}
 		g.bytes -= memSize(g.entries[n].entry)
 	}
 	clear(g.entries[:n]) // free the values now; the array lives on
 	g.entries, g.floor = g.entries[n:], g.floor+paxos.Slot(n)
-	return true
+	return n > 0
 }

@@ -166,5 +166,11 @@ func (l *Learner) Chosen(first paxos.Slot, bytes int) []paxos.Entry {
 	return l.log.page(max(first, 1), bytes)
 }
 
+// KeepLog keeps the entries from slot first on for an archive, while they take at most so many bytes of memory. A first
+// of 0 keeps none.
+func (l *Learner) KeepLog(first paxos.Slot, bytes int) {
+	l.log.wantedFrom, l.log.wantedBytes = first, bytes
+}
+
 // Floor returns the first slot whose entry is in memory.
 func (l *Learner) Floor() paxos.Slot { return l.log.floor }

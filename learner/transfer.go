@@ -68,7 +68,7 @@ func (l *Learner) restore(from paxos.NodeID, state paxos.State) {
 	}
 	l.next = state.Applied()
 	l.horizon = max(l.horizon, l.next-1)
-	l.log = log{floor: l.next}
+	l.log.floor, l.log.entries, l.log.bytes = l.next, nil, 0
 	l.open.dropBelow(l.next)
 	clear(l.late)
 	l.saver.NoteRestored()

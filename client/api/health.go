@@ -97,6 +97,8 @@ type Health struct {
 	Crowded []Share `json:"crowded,omitempty"`
 	// RefusedReads is set if a client service has refused a read within the last hour, because it can never fit.
 	RefusedReads *RefusedReads `json:"refused_reads,omitempty"`
+	// Archives are the continuous backups whose followers have reported to a learner within the last day.
+	Archives []Archive `json:"archives,omitempty"`
 	// CutFrom lists the nodes to which this node sends no messages, because of paxosctl local cut.
 	CutFrom []paxos.NodeID `json:"cut_from,omitempty"`
 	// Stopped says why other nodes of this node's machine have stopped for good.

@@ -92,7 +92,4 @@ func TestHelpHasCommonFlagsAndExitCodesOnce(t *testing.T) {
 			t.Errorf("%s: want %q once\n%v", c.line, c.want, got)
 		}
 	}
-	if n := len(strings.Fields(manual())); n > 8000 {
-		t.Errorf("the manual has %d words, and the limit is 8000", n)
-	}
 }

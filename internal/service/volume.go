@@ -105,7 +105,11 @@ func (n *storeNode) fitVolume(space wal.Space, noRoom bool) {
 	}
 }
 
-// MostUnsaved returns learner.Config.MostUnsaved. It is a part of the memory that whole snapshots need.
+// LogRevision returns the revision, which GET /chosen reports to archives.
+func (m *storeMachine) LogRevision() uint64 { return uint64(m.Revision()) }
+
+// MostUnsaved returns how many bytes of log the learner may apply while its snapshots do not fit on the disk. With
+// values on disk, it can use the memory that is reserved for snapshots of the whole state.
 func (m *storeMachine) MostUnsaved() int { return m.limit.own.Bytes / 2 }
 
 // CheckLearners refuses a change to so few learners that each would need twins, unless these fit.

@@ -34,6 +34,7 @@ type disaster struct {
 
 	bases    []remains
 	journals []remains
+	archived map[paxos.Slot]bool // the slots in intact segments of an archive
 }
 
 // remains is a backup, the saved state of a learner, or a journal.
@@ -64,10 +65,13 @@ func TestDisasters(t *testing.T) {
 // write writes the numbered keys, and takes backups on the way.
 func (d *disaster) write() {
 	d.cluster.Sleep(5 * time.Second) // for the move to disk
+	if d.dice.IntN(2) == 0 {
+		defer d.beginArchive()()
+	}
 	for phase := range 3 {
 		n := len(d.slots)
 		d.slots = append(d.slots, d.putNumbered(n, n+1+d.dice.IntN(25))...)
-		if phase == 0 || d.dice.IntN(3) == 0 {
+		if d.cluster.Sleep(1500 * time.Millisecond); phase == 0 || d.dice.IntN(3) == 0 {
 			backup := filepath.Join(d.t.TempDir(), "paxos.backup")
 			d.do("backup " + backup)
 			d.sources, d.bases = append(d.sources, backup), append(d.bases, remains{slot: slices.Max(d.slots)})
@@ -131,15 +135,15 @@ func (d *disaster) damageLearner(h *testcluster.Host) {
 	d.bases = append(d.bases, base)
 }
 
-// covered returns the writes that the promise covers: some keys can be read, each later slot is in a journal, and the
-// value is intact somewhere. A flip may cost the other slots of its batch.
+// covered returns the writes that the promise covers: some keys can be read, each later slot is in a journal or an
+// archive, and the value is intact somewhere. A flip may cost the other slots of its batch.
 func (d *disaster) covered() (writes []int) {
 	newest := slices.MaxFunc(d.bases, func(a, b remains) int { return int(a.slot) - int(b.slot) }).slot
 	for i, slot := range d.slots {
 		inJournal := slices.ContainsFunc(d.journals, func(j remains) bool {
 			return !j.damaged[i-1] && !j.damaged[i] && !j.damaged[i+1]
 		})
-		if slot > newest && !inJournal {
+		if inJournal = inJournal || d.isArchived(slot, newest); slot > newest && !inJournal {
 			break
 		}
 		if inJournal || slices.ContainsFunc(d.bases, func(b remains) bool { return b.slot >= slot && !b.damaged[i] }) {

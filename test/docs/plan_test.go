@@ -84,6 +84,8 @@ const needsABucket = "it needs a bucket: internal/ctl runs it with one"
 // changesMembers is why a line is not run that would take nodes from the lines after it.
 const changesMembers = "later lines need the first members: test/integration changes them"
 
+const needsAnArchive = "it needs an archive: test/cluster and test/e2e make one"
+
 const needsOldDirectories = "it needs the directories of a lost cluster: test/cluster has them"
 
 // expectation is what a command line does that is not the rule.
@@ -176,6 +178,13 @@ var plan = []expectation{
 	{page: manual, line: "paxosctl backup list s3://company-backups/paxos -o json | jq -r '.[-1].file'",
 		elsewhere: needsABucket},
 	{page: manual, line: "paxosctl restore s3://company-backups/paxos/NAME", elsewhere: needsABucket},
+	{page: manual, line: "paxosctl backup --to s3://company-backups/paxos --follow --keep-for 7d",
+		elsewhere: needsAnArchive},
+	{page: manual, line: "paxosctl backup changes archive config/ --prefix", elsewhere: needsAnArchive},
+	{page: manual, line: "paxosctl backup changes s3://company-backups/paxos config/port --since '3 days ago'",
+		elsewhere: needsAnArchive},
+	{page: manual, line: "paxosctl restore s3://company-backups/paxos --until '10 minutes ago' --prefix config/",
+		elsewhere: needsAnArchive},
 	{page: manual, line: "paxosctl restore etcd-snapshot.db", elsewhere: "it needs an etcd: test/foreign runs it"},
 	{page: manual, line: "paxosctl bench", elsewhere: fillsTheHistory},
 	{page: manual, line: "paxosctl bench get --clients 256 --consistency stale", elsewhere: fillsTheHistory},

@@ -27,8 +27,10 @@ func shownBy(t *testing.T) (list map[string]*family, shown map[string][]paxos.Ro
 	t.Helper()
 	withFourNodes(t, func(t *testing.T, w *fourNodes) {
 		w.Init()
-		// A metric by route or by learner appears with its first sample.
+		// A metric by route, learner or place appears with its first sample.
 		testutil.Must(t, w.client.Put("first", "1").Err(), w.client.Get("first").Err())
+		testutil.Must(t, w.With(paxos.LearnerRole)[0].Do(paxos.LearnerRole, "PUT /archive",
+			`{"place":"p","next":"1"}`).Err())
 		list, shown = map[string]*family{}, map[string][]paxos.RoleName{}
 		for _, n := range w.Hosts {
 			for name, f := range scrape(t, n) {

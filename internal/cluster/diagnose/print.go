@@ -26,6 +26,7 @@ func (e *Explanation) Rows(row func(...any)) {
 	e.listRows(row)
 	e.strangerRows(row)
 	e.callerRows(row)
+	e.archiveRows(row, time.Now())
 	for _, n := range e.Clients {
 		if n.Health != nil && n.Health.Discovery != "" {
 			row(fmt.Sprintf("discovery: at %s, %s", n.ID, n.Health.Discovery))

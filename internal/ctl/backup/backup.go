@@ -1,40 +1,33 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"encoding/hex"
-	"errors"
-	"fmt"
 	"io"
-	"math"
 	"os"
-	"slices"
 	"strings"
-	"sync"
 	"time"
 
+	"filippo.io/age"
 	"github.com/spf13/cobra"
-	"golang.org/x/time/rate"
 
-	"paxos/client"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/base/tuning"
-	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
+	"paxos/internal/disk/backups"
 	"paxos/internal/disk/snapshot"
 	"paxos/paxos"
 )
 
-// defaultRate is in MB a second. On two shared cores it costs under a tenth of the writes.
-const defaultRate = 10
-
 type backupCmd struct {
 	*cli.Env
-	overwrite bool
-	rate      int  // MB a second; 0 is unlimited
-	stale     bool // take the furthest learner's state, without a quorum
+	overwrite   bool
+	rate        int  // MB a second; 0 is unlimited
+	followsSize bool // --rate was not given
+	encryptTo   []string
+	recipients  []age.Recipient
+	stale       bool // take the furthest learner's state, without a quorum
 }
 
 func Command(env *cli.Env) *cobra.Command {
@@ -57,25 +50,59 @@ read it.`,
 		},
 	}
 	cmd.Flags().BoolVar(&b.overwrite, "overwrite", false, "replace any existing FILE")
-	cmd.Flags().IntVar(&b.rate, "rate", defaultRate,
-		"limit in MB (10^6 bytes) a second; 0 is unlimited")
+	cmd.Flags().IntVar(&b.rate, "rate", 0,
+		"limit in MB (10^6 bytes) a second; 0 is unlimited (default: 10, or more to end within 15m)")
+	cmd.Flags().StringArrayVar(&b.encryptTo, "encrypt-to", nil,
+		"encrypt to this public key of age, or to those in this file; may be repeated")
 	cmd.Flags().BoolVar(&b.stale, "stale", false,
 		"copy the most advanced learner's state, even without a quorum; recent writes may be missing")
 	env.StoreFlags(cmd, "time limit (default: none)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if b.rate < 0 {
-			return exit.Usagef("--rate %d is negative", b.rate)
+		if err := b.readFlags(cmd); err != nil {
+			return err
 		}
-		if _, process := env.Streams.Err.(*os.File); process {
-			_ = tuning.Yield() // optional: spares a cluster on this machine
-		}
+		b.yield()
 		if args[0] == "-" {
 			return b.toOutput(cmd)
 		}
 		return b.toFile(cmd, args[0])
 	}
-	cmd.AddCommand(verifyBackup(&env.Printer), showBackup(&env.Printer))
+	cmd.AddCommand(verifyBackup(&env.Printer), showBackup(&env.Printer), listChanges(&env.Printer))
 	return fileOrVerb(addSchedule(b, cmd))
+}
+
+func (b *backupCmd) readFlags(cmd *cobra.Command) (err error) {
+	if b.rate < 0 {
+		return exit.Usagef("--rate %d is negative", b.rate)
+	}
+	b.followsSize = !cmd.Flags().Changed("rate")
+	b.recipients, err = parseRecipients(b.encryptTo)
+	return err
+}
+
+// yield lowers the priority of the process, which spares a cluster on the same host.
+func (b *backupCmd) yield() {
+	if _, process := b.Streams.Err.(*os.File); process {
+		_ = tuning.Yield() // the backup works without it
+	}
+}
+
+// backUpEncrypted is backUp for a destination that does not encrypt. open is its begin.
+func (b *backupCmd) backUpEncrypted(ctx context.Context, p *cli.Cluster, isStream bool,
+	open func(snapshot.Header) (io.Writer, error)) (Summary, error) {
+	var plain io.WriteCloser
+	begin := func(h snapshot.Header, _ int64) (io.Writer, error) {
+		w, err := open(h)
+		if err == nil {
+			plain, err = backups.Encrypt(w, b.recipients)
+		}
+		return plain, err
+	}
+	s, err := b.backUp(ctx, p, destination{begin, isStream})
+	if err != nil {
+		return s, err
+	}
+	return s, plain.Close()
 }
 
 // toOutput writes the backup to standard output and its summary to standard error.
@@ -87,7 +114,7 @@ func (b *backupCmd) toOutput(cmd *cobra.Command) error {
 		return exit.Usagef("refusing to write a binary backup to a terminal: name a file, or redirect standard output")
 	}
 	return b.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
-		s, err := b.backUp(ctx, p, b.Out)
+		s, err := b.backUpEncrypted(ctx, p, true, func(snapshot.Header) (io.Writer, error) { return b.Out, nil })
 		if err != nil {
 			return err
 		}
@@ -104,7 +131,7 @@ func (b *backupCmd) toFile(cmd *cobra.Command, path string) error {
 	}
 	defer file.Abort()
 	return b.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
-		s, err := b.backUp(ctx, p, file)
+		s, err := b.backUpEncrypted(ctx, p, file.done, file.begin)
 		if err != nil {
 			return err
 		}
@@ -168,188 +195,6 @@ func summaryOf(h snapshot.Header, c stateContents, digest paxos.Digest, bytes in
 		Bytes:           paxos.Number(bytes),
 		Digest:          hex.EncodeToString(digest[:]),
 	}
-}
-
-// restarter is a destination that can discard a partial backup.
-type restarter interface{ restart() error }
-
-// backUp writes one backup to w. If a learner fails, it tries the next, provided that w is still empty or a restarter.
-// A learner waits only a few seconds for a blocked w.
-func (b *backupCmd) backUp(ctx context.Context, p *cli.Cluster, w io.Writer) (Summary, error) {
-	learners, err := b.AddressesOf(ctx, p, paxos.LearnerRole)
-	if err != nil {
-		return Summary{}, err
-	}
-	if b.stale {
-		learners = b.furthestFirst(ctx, p, learners)
-	}
-	last := error(exit.Errorf(exit.Unavailable, "paxosctl members lists the nodes", "no learner is known"))
-	for i, address := range learners {
-		out := &countedWriter{Writer: w}
-		s, err := b.backUpFrom(ctx, p, address, out)
-		if err == nil {
-			return s, nil
-		}
-		problem, _ := errors.AsType[*client.Problem](err)
-		isStranger := problem != nil && problem.Kind() == "wrong-cluster"
-		absent := isStranger || errors.As(err, new(*client.Silence))
-		if !cli.LacksQuorum(last) || !absent { // "no quorum" is the better error
-			last = err
-		}
-		if ctx.Err() != nil || !isStranger && !errors.Is(err, client.ErrUnavailable) || i == len(learners)-1 {
-			break
-		}
-		if out.bytes > 0 {
-			again, ok := w.(restarter)
-			if !ok {
-				break
-			}
-			if err := again.restart(); err != nil {
-				return Summary{}, err
-			}
-		}
-		if sentence, _ := cli.Describe(err); b.Format != "json" { // in JSON, stderr is only for failures
-			b.Note("%s; beginning again with the learner at %s", sentence, learners[i+1])
-		}
-	}
-	return Summary{}, backupError(last)
-}
-
-// furthestFirst sorts learners by how much they have applied, silent ones last.
-func (b *backupCmd) furthestFirst(ctx context.Context, p *cli.Cluster, learners []string) []string {
-	ctx, cancel := context.WithTimeout(ctx, diagnose.AnswerTimeout)
-	defer cancel()
-	type progress struct {
-		address string
-		applied paxos.Slot // 0: it does not answer
-	}
-	list := make([]progress, len(learners))
-	var asking sync.WaitGroup
-	for i, address := range learners {
-		asking.Go(func() {
-			page, _ := p.Chosen(ctx, address, math.MaxUint64, 1) // an empty page says it too
-			list[i] = progress{address, page.Watermark}
-		})
-	}
-	asking.Wait()
-	slices.SortStableFunc(list, func(x, y progress) int { return cmp.Compare(y.applied, x.applied) })
-	sorted := make([]string, len(list))
-	for i, l := range list {
-		sorted[i] = l.address
-		if l.applied == 0 && b.Format != "json" {
-			b.Note("the learner at %s does not answer, and may have newer data", l.address)
-		}
-	}
-	return sorted
-}
-
-// backupError adds a hint for a missing quorum or an incomplete transfer.
-func backupError(err error) error {
-	if cli.LacksQuorum(err) {
-		hint := "start acceptors, or use --stale to copy the most advanced learner's state: the last writes may be " +
-			"missing"
-		return (&exit.Error{Code: exit.Unavailable, Hint: hint, Err: errors.New(cli.Sentence(err))}).Because(err)
-	}
-	if !errors.Is(err, client.ErrUnavailable) || errors.As(err, new(*client.Silence)) ||
-		errors.As(err, new(*client.Problem)) || errors.As(err, new(*exit.Error)) {
-		return err
-	}
-	again := "paxosctl explain shows what is missing; then repeat the backup"
-	return (&exit.Error{Code: exit.Unavailable, Hint: again, Err: errors.New(cli.Sentence(err))}).Because(err)
-}
-
-func (b *backupCmd) backUpFrom(ctx context.Context, p *cli.Cluster, learner string, out *countedWriter) (Summary,
-	error) {
-	begun := time.Now()
-	var how []client.ReadOption
-	if b.stale {
-		how = append(how, client.Stale)
-	}
-	state, err := p.Snapshot(ctx, learner, how...)
-	if err != nil {
-		return Summary{}, err
-	}
-	defer state.Close()
-	if state.Cluster.IsZero() {
-		unnamed := &exit.Error{Code: exit.Unavailable,
-			Hint: "paxosctl restore also takes a copy of a stopped learner's directory",
-			Err:  fmt.Errorf("the learner at %s does not know which cluster its state belongs to", learner)}
-		return Summary{}, unnamed.Because(client.ErrUnavailable) // another one may know
-	}
-	h := snapshot.Header{Cluster: state.Cluster, Config: state.Config, Slot: state.Applied - 1}
-	counter := &stateCounter{}
-	limit := rate.NewLimiter(rate.Inf, 0)
-	if b.rate > 0 {
-		limit = rate.NewLimiter(rate.Limit(b.rate*1e6), maxBurst)
-	}
-	watched := &throttledState{Printer: &b.Printer, ctx: ctx, state: state, counter: counter, limit: limit, told: begun}
-	digest, err := snapshot.Write(out, h, watched)
-	if err != nil {
-		return Summary{}, err
-	}
-	contents, err := counter.Contents()
-	if err == nil && contents.Slot != h.Slot {
-		err = fmt.Errorf("its state is of slot %d", contents.Slot)
-	}
-	if err != nil {
-		return Summary{}, fmt.Errorf("the learner at %s sent something other than the state of slot %d: %w",
-			learner, h.Slot, err)
-	}
-	s := summaryOf(h, contents, digest, out.bytes)
-	s.Learner, s.Millis = learner, paxos.Number(max(time.Since(begun).Milliseconds(), 1))
-	return s, nil
-}
-
-// throttledState counts a state while it is written, limits its rate, and shows progress.
-type throttledState struct {
-	*cli.Printer
-	ctx     context.Context
-	state   io.WriterTo
-	counter *stateCounter
-	limit   *rate.Limiter
-	bytes   int64
-	told    time.Time
-}
-
-// maxBurst limits the bytes written without a pause, because other processes wait meanwhile.
-const maxBurst = 128 << 10
-
-func (s *throttledState) WriteTo(w io.Writer) (int64, error) {
-	n, err := s.state.WriteTo(io.MultiWriter(s, w))
-	if errors.Is(err, client.ErrUnavailable) && errors.Is(s.ctx.Err(), context.DeadlineExceeded) {
-		return n, s.timeoutError()
-	}
-	return n, err
-}
-
-func (s *throttledState) timeoutError() error {
-	return exit.Errorf(exit.Unavailable, "raise --timeout or --rate",
-		"--timeout is too short: only %s of the state were copied", human.Bytes(paxos.Number(s.bytes)))
-}
-
-func (s *throttledState) Write(b []byte) (int, error) {
-	s.bytes += int64(len(b))
-	if time.Since(s.told) > 2*time.Second && cli.IsTerminal(s.Err) && s.Format != "json" {
-		s.told = time.Now()
-		s.Note("%s so far", human.Bytes(paxos.Number(s.bytes)))
-	}
-	for part := range slices.Chunk(b, maxBurst) {
-		if s.limit.WaitN(s.ctx, len(part)) != nil { // fails early if the deadline is too near
-			return 0, s.timeoutError()
-		}
-	}
-	return s.counter.Write(b)
-}
-
-type countedWriter struct {
-	io.Writer
-	bytes int64
-}
-
-func (w *countedWriter) Write(b []byte) (int, error) {
-	n, err := w.Writer.Write(b)
-	w.bytes += int64(n)
-	return n, err
 }
 
 // fileOrVerb rejects a FILE that looks like a misspelt subcommand.

@@ -26,8 +26,8 @@ import (
 
 // loadEtcd reads a snapshot of etcd, or a member's database. whole reads the source from its beginning.
 func (l *loader) loadEtcd(ctx context.Context, name string, from source, whole io.Reader) (*loadedBackup, error) {
-	file, isFile := from.ReadCloser.(*os.File)
-	if !isFile || from.modified == nil { // bbolt maps its file
+	file, isFile := from.Closer.(*os.File)
+	if !isFile || from.modified == nil || from.isEncrypted { // bbolt maps its file
 		var err error
 		if file, err = scratch.Create(0); err == nil {
 			defer func() { _ = file.Close() }()

@@ -87,20 +87,14 @@ func (t *timetable) afterBackup(took time.Duration) time.Duration {
 // due checks cluster and place, and returns the time until the newest backup is one period old. So frequent restarts do
 // not displace older backups.
 func (k *schedule) due(ctx context.Context, p *cli.Cluster) (time.Duration, error) {
-	place, err := backups.At(k.to, k.s3)
-	if err != nil {
+	if err := k.place.Prepare(ctx); err != nil {
 		return 0, placeError(err)
 	}
-	d, err := backups.Begin(ctx, place)
-	if err != nil {
-		return 0, placeError(err)
-	}
-	d.Discard()
 	cluster, err := clusterAt(ctx, p)
 	if err != nil {
 		return 0, err
 	}
-	last, err := backups.Newest(ctx, place, cluster)
+	last, err := backups.Newest(ctx, k.place, cluster)
 	if err != nil {
 		return 0, placeError(err)
 	}

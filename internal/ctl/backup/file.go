@@ -1,8 +1,8 @@
 package backup
 
 import (
-	"bytes"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -21,7 +21,6 @@ type File struct {
 	*os.File
 	path     string
 	replaces snapshot.Header // of the backup that has the name now; without a cluster: any may follow
-	headed   bool            // the header was written
 	unsynced int
 	done     bool
 }
@@ -50,7 +49,7 @@ func CreateFile(path string, overwrite bool) (*File, error) {
 	case !overwrite:
 		if f.replaces, err = cli.BackupHeader(path); err != nil {
 			return nil, exit.Errorf(exit.Conflict, "name another file, or use --overwrite",
-				"%s already exists, and is not a backup", human.Cell(path))
+				"%s already exists, and is not a backup that can be read", human.Cell(path))
 		}
 	}
 	if f.File, err = openPart(path + partSuffix); err != nil {
@@ -84,25 +83,26 @@ func openPart(path string) (*os.File, error) {
 	}
 }
 
-// Write implements io.Writer. The first write must hold the backup's header.
-func (f *File) Write(b []byte) (int, error) {
-	if !f.headed && !f.replaces.Cluster.IsZero() {
-		h, err := snapshot.ReadHeader(bytes.NewReader(b), f.path)
-		if err != nil {
-			return 0, err
-		}
-		const wayOut = "name another file, or use --overwrite"
-		switch old := f.replaces; {
-		case h.Cluster != old.Cluster:
-			return 0, exit.Errorf(exit.Conflict, wayOut, "%s is a backup of the cluster %s, and this is the cluster %s",
-				human.Cell(f.path), old.Cluster, h.Cluster)
-		case h.Slot < old.Slot:
-			return 0, exit.Errorf(exit.Conflict, wayOut,
-				"%s is a backup of slot %d, and the new backup only reaches slot %d",
-				human.Cell(f.path), old.Slot, h.Slot)
-		}
+// begin empties the file for a backup, unless that must not replace the one that is there.
+func (f *File) begin(h snapshot.Header) (io.Writer, error) {
+	const wayOut = "name another file, or use --overwrite"
+	switch old := f.replaces; {
+	case f.done:
+		return f, nil
+	case old.Cluster.IsZero():
+	case h.Cluster != old.Cluster:
+		return nil, exit.Errorf(exit.Conflict, wayOut, "%s is a backup of the cluster %s, and this is the cluster %s",
+			human.Cell(f.path), old.Cluster, h.Cluster)
+	case h.Slot < old.Slot:
+		return nil, exit.Errorf(exit.Conflict, wayOut,
+			"%s is a backup of slot %d, and the new backup only reaches slot %d", human.Cell(f.path), old.Slot, h.Slot)
 	}
-	f.headed = true
+	_, err := f.Seek(0, io.SeekStart)
+	return f, errors.Join(err, f.Truncate(0))
+}
+
+// Write implements io.Writer.
+func (f *File) Write(b []byte) (int, error) {
 	n, err := f.File.Write(b)
 	if f.unsynced += n; err != nil || f.unsynced < syncEvery || f.done {
 		return n, err
@@ -113,15 +113,6 @@ func (f *File) Write(b []byte) (int, error) {
 
 // syncEvery is in bytes. A single large sync would stall the acceptors that share the disk.
 const syncEvery = 4 << 20
-
-func (f *File) restart() error {
-	f.headed = false // another learner may have less
-	if err := f.Truncate(0); err != nil {
-		return err
-	}
-	_, err := f.Seek(0, 0)
-	return err
-}
 
 func (f *File) commit() error {
 	if f.done {

@@ -11,6 +11,7 @@ import (
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
+	"paxos/internal/disk/archive"
 	"paxos/internal/disk/backups"
 	"paxos/paxos"
 )
@@ -25,19 +26,23 @@ enough to detect a truncated backup; verify reads everything. Exit code 3: PLACE
 		Example: "  paxosctl backup list backups\n" +
 			"  paxosctl backup list s3://company-backups/paxos -o json | jq -r '.[-1].file'",
 	}
-	s3Flag(cmd, &s3)
+	s3Flag(cmd, pr, &s3)
 	pr.OutputFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		place, err := backups.At(args[0], s3)
 		if err != nil {
 			return placeError(err)
 		}
+		defer place.Close()
 		found, err := backups.Backups(cmd.Context(), place, paxos.ClusterID{})
 		if errors.Is(err, fs.ErrNotExist) && !strings.HasPrefix(args[0], "s3://") {
 			return exit.Errorf(exit.NotFound, "", "there is no directory %s", human.Cell(args[0]))
 		}
 		if err != nil {
 			return placeError(err)
+		}
+		if files, _ := archive.List(cmd.Context(), place); len(files) > 0 { // the list above has just worked
+			progress(pr, "there is an archive too: see paxosctl backup show %s", human.Quote(args[0]))
 		}
 		list := make([]ListEntry, len(found))
 		for i, b := range found {

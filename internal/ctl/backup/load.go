@@ -24,13 +24,19 @@ type loader struct {
 	s3       backups.S3
 	keysOnly bool                  // the values in a file of etcd are checked, but not kept
 	needs    func(key string) bool // if not nil, selects the keys whose values are kept
+	// hasRunningSources means that the cluster is known, so an archive of several clusters needs no --from-cluster.
+	hasRunningSources bool
 	// These are the flags of the same names.
 	allowOlder, skipLost bool
 	fromCluster          string
+	until                momentFlag
+	revision             uint64
+	identities           identitiesFlag
 
-	salvage salvage.Files
-	spool   cli.Spool
-	files   []io.Closer
+	archives map[string]*openArchive // by the names of the sources
+	salvage  salvage.Files
+	spool    cli.Spool
+	files    []io.Closer
 }
 
 func newLoader(pr *cli.Printer, keysOnly bool) *loader {
@@ -38,6 +44,9 @@ func newLoader(pr *cli.Printer, keysOnly bool) *loader {
 }
 
 func (l *loader) close() {
+	for _, a := range l.archives {
+		a.close()
+	}
 	l.spool.Close()
 	l.salvage.Close()
 	for _, f := range l.files {
@@ -54,7 +63,9 @@ func (l *loader) spill(c *kv.Change) (*kv.Location, error) {
 }
 
 func (l *loader) loadBackup(ctx context.Context, args []string) (*loadedBackup, error) {
-	if l.isOneBackup(args) {
+	if err := l.findArchives(ctx, args); err != nil {
+		return nil, err
+	} else if l.isOneBackup(args) {
 		return l.loadOne(ctx, args[0])
 	}
 	return l.loadSources(ctx, args)

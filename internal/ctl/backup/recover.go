@@ -77,6 +77,7 @@ interrupted, run it again.`,
 	}
 	r := &recoverCmd{Env: env, loader: newLoader(&env.Printer, false)}
 	r.loader.sourceFlags(cmd)
+	r.loader.hasRunningSources = true
 	env.RemoteFlags(cmd)
 	cmd.Flags().Lookup("timeout").Usage = "time limit (default: 30m without progress)"
 	cmd.Flags().BoolVar(&accept, "accept-loss", false, "recover, and accept the loss that the plan shows")
@@ -86,6 +87,9 @@ interrupted, run it again.`,
 		"learners, or their machines, to abandon, with any writes that only they have")
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		defer r.loader.close()
+		if err := r.loader.findArchives(cmd.Context(), args); err != nil {
+			return err
+		}
 		if r.named, r.options, err = r.loader.openSources(cmd.Context(), args); err != nil {
 			return err
 		}

@@ -30,6 +30,9 @@ the command to resume, or to send the state to learners that have none.
 You may name any number of backups and data directories. The result is the newest state in them, plus
 the later slots of the journals. Each value comes from any copy that is intact.
 
+A source may be the place of an archive (paxosctl backup --follow). --until or --revision then ends
+the replay of its log there. The moment is printed, with its revision, before anything changes.
+
 --prefix writes the matching keys into an existing cluster as paxosctl import does, without their
 leases. It skips sent values, locks and elections. Other keys stay. Repeat the command within
 ` + fmt.Sprint(transfer.HoursRemembered) + ` hours to resume.`
@@ -40,11 +43,12 @@ func Restore(env *cli.Env) *cobra.Command {
 	var all, long bool
 	var values string
 	cmd := &cobra.Command{
-		Use: "restore FILE|-|DIRECTORY...", Args: sourceArgs,
+		Use: "restore FILE|-|DIRECTORY|PLACE...", Args: sourceArgs,
 		Short: "Makes a new cluster from a backup or etcd's snapshot, or restores selected keys.",
 		Long:  restoreHelp,
 		Example: `  paxosctl restore paxos.backup
   paxosctl restore s3://company-backups/paxos/NAME
+  paxosctl restore s3://company-backups/paxos --until '10 minutes ago' --prefix config/
   paxosctl restore paxos.backup old/m1 old/m2 old/m3
   paxosctl restore etcd-snapshot.db
   gunzip <paxos.backup.gz | paxosctl restore -

@@ -3,25 +3,28 @@ package backup
 import (
 	"context"
 	"errors"
+	"io"
 	"io/fs"
-	"os"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
-	"paxos/internal/base/tuning"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/disk/backups"
+	"paxos/internal/disk/snapshot"
 )
 
 type schedule struct {
 	*backupCmd
-	s3    backups.S3
-	to    string
-	every time.Duration
-	keep  int
+	s3      backups.S3
+	to      string
+	place   backups.Place
+	every   time.Duration
+	keep    int
+	follow  bool
+	keepFor lengthFlag
 }
 
 const minPeriod = time.Second
@@ -39,21 +42,29 @@ one, ignores unreadable ones, and removes none with --stale. With --every, the f
 the newest stored backup is one period old. Failures are retried with growing pauses. --timeout
 limits each attempt.
 
+--follow keeps an archive there until it is interrupted: a backup, and the log as it grows. paxosctl
+restore --until then goes back to any second. It may be killed and started again at any time.
+
 S3 credentials come only from $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY and $AWS_SESSION_TOKEN, or
 from the keys of $AWS_PROFILE in the shared credentials file. $AWS_REGION is the region; at Amazon,
 requests go to the bucket's own region.`
 	cmd.Example += "\n  paxosctl backup --to backups --keep 24" +
-		"\n  paxosctl backup --to s3://company-backups/paxos --every 1h --keep 24"
+		"\n  paxosctl backup --to s3://company-backups/paxos --every 1h --keep 24" +
+		"\n  paxosctl backup --to s3://company-backups/paxos --follow --keep-for 7d"
 	cmd.Flags().StringVar(&k.to, "to", "", "keep the backup in this directory, or s3://BUCKET/PREFIX")
-	cmd.Flags().DurationVar(&k.every, "every", 0, "with --to: repeat at this period, such as 1h")
+	cmd.Flags().DurationVar(&k.every, "every", 0,
+		"with --to: repeat at this period, such as 1h; with --follow: store new writes so often (default 10s)")
+	cmd.Flags().BoolVar(&k.follow, "follow", false, "with --to: keep archiving the log")
+	cmd.Flags().Var(&k.keepFor, "keep-for",
+		"with --follow: how far back to restore, such as 7d (default: remove nothing)")
 	cmd.Flags().IntVar(&k.keep, "keep", 0,
 		"with --to: number of good backups to keep (default: all)")
-	s3Flag(cmd, &k.s3)
+	s3Flag(cmd, &b.Printer, &k.s3)
 	cmd.Args = func(cmd *cobra.Command, words []string) error {
 		if cmd.Flags().Changed("to") {
 			return cli.ExactArgs()(cmd, words)
 		}
-		for _, name := range []string{"every", "keep", "s3-endpoint"} {
+		for _, name := range []string{"every", "keep", "follow", "keep-for", "s3-endpoint"} {
 			if cmd.Flags().Changed(name) {
 				return exit.Usagef("--%s requires --to", name)
 			}
@@ -70,25 +81,40 @@ requests go to the bucket's own region.`
 	return cmd
 }
 
-func (k *schedule) run(cmd *cobra.Command) error {
+func (k *schedule) checkFlags(cmd *cobra.Command) error {
 	switch flags := cmd.Flags(); {
 	case flags.Changed("every") && k.every < minPeriod:
 		return exit.Usagef("--every %v is too short: the minimum is %v", k.every, minPeriod)
+	case flags.Changed("keep") && k.follow:
+		return exit.Usagef("--keep counts single backups: with --follow, use --keep-for")
 	case flags.Changed("keep") && k.keep < 1:
 		return exit.Errorf(exit.Usage, "omit --keep to keep all backups",
 			"--keep %d: the minimum is --keep 1, because the last good backup is always kept", k.keep)
-	case k.rate < 0:
-		return exit.Usagef("--rate %d is negative", k.rate)
+	case flags.Changed("keep-for") && !k.follow:
+		return exit.Usagef("--keep-for requires --follow: for single backups, use --keep")
+	case flags.Changed("keep-for") && k.keepFor.Duration < leastKeepFor:
+		return exit.Usagef("--keep-for %v is too short: the minimum is 1m; omit it to remove nothing",
+			k.keepFor.Duration)
+	case k.follow && (k.stale || flags.Changed("timeout")):
+		return exit.Usagef("--stale and --timeout cannot be combined with --follow")
 	case flags.Changed("overwrite"):
 		return exit.Usagef("--overwrite is for FILE: with --to nothing is replaced")
 	}
-	// Retrying cannot fix a wrong address.
-	if _, err := backups.At(k.to, k.s3); err != nil {
+	return k.readFlags(cmd)
+}
+
+func (k *schedule) run(cmd *cobra.Command) (err error) {
+	if err := k.checkFlags(cmd); err != nil {
+		return err
+	}
+	if k.place, err = backups.At(k.to, k.s3); err != nil {
 		return placeError(err)
 	}
-	if _, process := k.Streams.Err.(*os.File); process {
-		_ = tuning.Yield() // as without --to
+	defer k.place.Close()
+	if k.follow {
+		return k.runFollower(cmd) // at the usual priority, or it would fall behind on a busy host
 	}
+	k.yield()
 	if k.stale && k.keep > 0 && k.Format != "json" {
 		k.Note("--keep removes nothing with --stale: older backups may have newer data")
 	}
@@ -115,26 +141,27 @@ type storedBackup struct {
 
 // once makes and stores one backup, and prunes older ones.
 func (k *schedule) once(ctx context.Context, p *cli.Cluster) (storedBackup, error) {
-	place, err := backups.At(k.to, k.s3) // each time: credentials change
+	place := k.place
+	if err := place.Prepare(ctx); err != nil {
+		return storedBackup{}, placeError(err)
+	}
+	out := backups.Writer{Place: place, Recipients: k.recipients}
+	defer out.Discard()
+	summary, err := k.backUp(ctx, p, destination{begin: func(h snapshot.Header, size int64) (io.Writer, error) {
+		name := backups.NameOf(h.Cluster, time.Now())
+		if len(k.recipients) > 0 {
+			name += backups.EncryptedSuffix
+		}
+		return out.Begin(ctx, name, size)
+	}})
 	if err != nil {
 		return storedBackup{}, placeError(err)
 	}
-	d, err := backups.Begin(ctx, place)
-	if err != nil {
-		return storedBackup{}, placeError(err)
-	}
-	defer d.Discard()
-	summary, err := k.backUp(d.Context(), p, draft{d})
-	if err = d.Because(err); errors.Is(err, backups.ErrAway) {
-		return storedBackup{}, exit.Errorf(exit.Unavailable, "paxosctl status shows who answers", "%w", err)
-	}
-	if err != nil {
-		return storedBackup{}, err
-	}
+	var onRead func(int)
 	if cli.IsTerminal(k.Err) {
-		d.Progress = k.NewMeter("stored or read back").Add
+		onRead = k.NewMeter("read back").Add
 	}
-	e, err := d.Store(summary.Cluster, time.Now())
+	e, err := out.Store(onRead)
 	if err != nil {
 		return storedBackup{}, placeError(err)
 	}
@@ -154,12 +181,12 @@ func (k *schedule) once(ctx context.Context, p *cli.Cluster) (storedBackup, erro
 	return s, nil
 }
 
-type draft struct{ *backups.Draft }
-
-func (d draft) restart() error { return d.Restart() }
-
 func placeError(err error) error {
 	switch {
+	case errors.As(err, new(*exit.Error)):
+	case errors.Is(err, backups.ErrExpired):
+		return exit.Errorf(exit.Usage, "get a new AWS_SESSION_TOKEN, or keep the credentials in a file that is renewed",
+			"the credentials have expired: %w", err)
 	case errors.Is(err, backups.ErrUsage):
 		return exit.Usagef("%w", err)
 	case errors.Is(err, backups.ErrAway):

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"strings"
 	"time"
 
@@ -23,21 +24,20 @@ import (
 
 func verifyBackup(pr *cli.Printer) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "verify FILE|-",
+		Use:   "verify FILE|-|PLACE",
 		Short: "Checks a backup or etcd's snapshot by loading it.",
 		Args:  sourceArgs,
 		Long: `It holds the keys in memory. FILE may be s3://BUCKET/KEY. Exit code 1: the backup is
 damaged, cut off, or from a newer release. Exit code 2: the file is not a backup. Exit code 4:
-restore would refuse parts of etcd's snapshot.`,
+restore would refuse parts of etcd's snapshot. Of an archive, it reads all files and replays the newest log.`,
 		Example: "  paxosctl backup verify paxos.backup\n  gunzip <paxos.backup.gz | paxosctl backup verify -",
 	}
 	pr.OutputFlag(cmd)
 	l := newLoader(pr, true)
 	l.restoreFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		err := l.readBackup(cmd.Context(), args, func(r io.Reader, _ *stateCounter) (paxos.State, error) {
-			return readState(r, packs.Drop)
-		})
+		decode := func(r io.Reader, _ *stateCounter) (paxos.State, error) { return readState(r, packs.Drop) }
+		err := l.readBackup(cmd.Context(), args, l.verifyArchive, decode)
 		if err == nil && pr.Format != "json" {
 			pr.Note("the backup is whole")
 		}
@@ -48,25 +48,29 @@ restore would refuse parts of etcd's snapshot.`,
 
 func showBackup(pr *cli.Printer) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "show FILE|-",
-		Short:   "Shows the cluster, slot and contents of a backup.",
-		Args:    sourceArgs,
-		Long:    `It checks all checksums and needs little memory. The exit codes are those of verify.`,
+		Use:   "show FILE|-|PLACE",
+		Short: "Shows the contents of a backup, or from when to when an archive can restore.",
+		Args:  sourceArgs,
+		Long: `Of a backup, it checks all checksums and needs little memory. Of an archive, it lists the periods
+and the gaps; with --until or --revision it shows that state. The exit codes are those of verify.`,
 		Example: "  paxosctl backup show paxos.backup\n  paxosctl backup show paxos.backup -o json | jq -r .revision",
 	}
 	pr.OutputFlag(cmd)
 	l := newLoader(pr, true)
 	l.restoreFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return l.readBackup(cmd.Context(), args, func(r io.Reader, passed *stateCounter) (paxos.State, error) {
-			if _, err := io.Copy(io.Discard, r); err != nil {
-				return nil, err
-			}
-			contents, err := passed.Contents()
-			return countedState(contents), err
-		})
+		return l.readBackup(cmd.Context(), args, l.showArchive, countState)
 	}
 	return cmd
+}
+
+// countState reads a state that passes a counter, and keeps only the counts.
+func countState(r io.Reader, passed *stateCounter) (paxos.State, error) {
+	if _, err := io.Copy(io.Discard, r); err != nil {
+		return nil, err
+	}
+	contents, err := passed.Contents()
+	return countedState(contents), err
 }
 
 // countedState is a paxos.State that keeps only counts.
@@ -82,9 +86,14 @@ type showResult struct {
 	Modified *time.Time `json:"modified,omitempty"`
 }
 
-func (l *loader) readBackup(ctx context.Context, args []string,
+func (l *loader) readBackup(ctx context.Context, args []string, ofArchive func(context.Context, *openArchive) error,
 	decode func(io.Reader, *stateCounter) (paxos.State, error)) error {
 	defer l.close()
+	if err := l.findArchives(ctx, args); err != nil {
+		return err
+	} else if a := l.archives[args[0]]; a != nil && len(args) == 1 && !l.hasGoal() && l.fromCluster == "" {
+		return ofArchive(ctx, a)
+	}
 	if !l.isOneBackup(args) {
 		b, err := l.loadSources(ctx, args)
 		if err != nil {
@@ -150,6 +159,8 @@ func sourceName(path string) string {
 
 const whoWrites = "paxosctl backup writes one, and so does etcdctl snapshot save"
 
+var errNotBackup = errors.New("not a backup")
+
 func readError(path string, size int64, err error) error {
 	name := sourceName(path)
 	var damage *snapshot.DamageError
@@ -167,9 +178,9 @@ func readError(path string, size int64, err error) error {
 				what = f.what
 			}
 		}
-		return exit.Errorf(exit.Usage, whoWrites, "%s is not a backup: %s", name, what)
+		return exit.Errorf(exit.Usage, whoWrites, "%s is %w: %s", name, errNotBackup, what)
 	case size == 0:
-		return exit.Errorf(exit.Usage, whoWrites, "%s is empty", name)
+		return exit.Errorf(exit.Usage, whoWrites, "%s is empty", name).(*exit.Error).Because(errNotBackup)
 	case damage.Cut:
 		return exit.Errorf(exit.Failure, "take another backup", "%s is cut off: %s, before the backup does",
 			name, damage.Reason).(*exit.Error).Because(damage)
@@ -204,15 +215,23 @@ func (l *loader) printBackup(s showResult) error {
 	})
 }
 
-func s3Flag(cmd *cobra.Command, s3 *backups.S3) {
+// dialTime limits the opening of a connection to a bucket.
+const dialTime = 10 * time.Second
+
+func s3Flag(cmd *cobra.Command, pr *cli.Printer, s3 *backups.S3) {
+	s3.Dial = func(ctx context.Context, _, address string) (net.Conn, error) {
+		return pr.Network.Dial(ctx, address, dialTime)
+	}
 	cmd.Flags().StringVar(&s3.Endpoint, "s3-endpoint", "",
 		"URL of the S3-compatible store ($AWS_ENDPOINT_URL; default: Amazon's)")
 }
 
 type source struct {
-	io.ReadCloser
-	size     int64      // of a file, or 0
-	modified *time.Time // when a file was last written, nil if that is not known
+	io.Reader
+	io.Closer
+	isEncrypted bool
+	size        int64      // of a file, or 0
+	modified    *time.Time // when a file was last written, nil if that is not known
 }
 
 // peek reports whether the source is a file of etcd, and refuses a root. whole reads it from its beginning.
@@ -231,27 +250,35 @@ func (s source) peek(name string) (whole *bufio.Reader, isEtcd bool, _ error) {
 }
 
 // openSource opens a file, s3://BUCKET/KEY, the newest backup in s3://BUCKET/PLACE/, or standard input for "-".
-func (l *loader) openSource(ctx context.Context, name string) (_ source, err error) {
+func (l *loader) openSource(ctx context.Context, name string) (source, error) {
+	from, err := l.openStored(ctx, name)
+	if err != nil {
+		return source{}, err
+	}
+	return l.decrypted(name, from)
+}
+
+func (l *loader) openStored(ctx context.Context, name string) (_ source, err error) {
 	if isBucketPlace(name) {
 		if name, err = l.newestIn(ctx, name); err != nil {
 			return source{}, err
 		}
 	}
 	if name == "-" {
-		return source{ReadCloser: io.NopCloser(cli.Interruptible(ctx, l.In))}, nil
+		return source{Reader: cli.Interruptible(ctx, l.In), Closer: io.NopCloser(nil)}, nil
 	}
 	if strings.HasPrefix(name, "s3://") {
 		file, err := backups.Open(ctx, name, l.s3)
 		if err != nil {
 			return source{}, placeError(err)
 		}
-		return source{ReadCloser: file}, nil
+		return source{Reader: file, Closer: file, size: file.Size}, nil
 	}
 	file, info, err := cli.OpenFile(name)
 	if err != nil {
 		return source{}, err
 	}
-	s := source{ReadCloser: file}
+	s := source{Reader: file, Closer: file}
 	if info.Mode().IsRegular() {
 		modified := info.ModTime().UTC()
 		s.modified, s.size = &modified, info.Size()

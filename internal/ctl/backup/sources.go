@@ -35,12 +35,37 @@ func (l *loader) sourceFlags(cmd *cobra.Command) {
 		"accept a state that is empty, or older than one of the sources proves")
 	cmd.Flags().BoolVar(&l.skipLost, skipLostFlag[2:], false,
 		"leave out the keys whose values are damaged in all sources")
-	s3Flag(cmd, &l.s3)
+	l.placeFlags(cmd)
+}
+
+// placeFlags adds the flags that reading any backup may need.
+func (l *loader) placeFlags(cmd *cobra.Command) {
+	s3Flag(cmd, l.Printer, &l.s3)
+	cmd.Flags().Var(&l.identities, "identity", "decrypt with the secret keys of age in this file; may be repeated")
 }
 
 // restoreFlags is sourceFlags for a command that has no running nodes among its sources.
 func (l *loader) restoreFlags(cmd *cobra.Command) {
 	l.sourceFlags(cmd)
+	l.clusterFlag(cmd)
+	cmd.Flags().Var(&l.until, "until", "of an archive: the state just before this moment, such as '10 minutes ago'")
+	cmd.Flags().Uint64Var(&l.revision, "revision", 0, "of an archive: the state at this revision")
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		if cmd.Flags().Changed("revision") && (l.revision == 0 || !l.until.IsZero()) {
+			return exit.Usagef("--revision takes a number from 1 on, and cannot be combined with --until")
+		}
+		return nil
+	}
+}
+
+func (l *loader) wantedCluster() (id paxos.ClusterID, _ error) {
+	if l.fromCluster != "" && id.UnmarshalText([]byte(l.fromCluster)) != nil {
+		return id, exit.Usagef("--from-cluster: %.40q is not the id of a cluster", l.fromCluster)
+	}
+	return id, nil
+}
+
+func (l *loader) clusterFlag(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&l.fromCluster, "from-cluster", "",
 		"use only the sources of the cluster with this id, such as the files that a recovery has put aside")
 }
@@ -61,18 +86,32 @@ func isBucketPlace(name string) bool {
 
 // isOneBackup reports whether there is nothing to plan.
 func (l *loader) isOneBackup(args []string) bool {
-	return len(args) == 1 && !isDirectory(args[0]) && l.fromCluster == ""
+	return len(args) == 1 && !isDirectory(args[0]) && l.fromCluster == "" && len(l.archives) == 0
 }
 
 // openSources opens directories, files, buckets and standard input. If the first one is a snapshot or a root in one of
 // the directories, it is the only base.
-func (l *loader) openSources(ctx context.Context, args []string) (all []*salvage.Source, o salvage.Options, _ error) {
+func (l *loader) openSources(ctx context.Context, args []string) (all []*salvage.Source, o salvage.Options, err error) {
 	l.needs = nil // an entry may read any value
+	if o.Cluster, err = l.wantedCluster(); err != nil {
+		return nil, o, err
+	}
+	for _, name := range args {
+		if a := l.archives[name]; a != nil {
+			found, err := l.openArchived(ctx, a, o.Cluster)
+			if all = append(all, found...); err != nil || l.hasGoal() {
+				return all, o, err
+			}
+		}
+	}
 	checked := l.NewMeter("checked")
 	l.salvage = salvage.Files{Load: l.loadBase, Checked: checked.Add,
 		Warn: func(err error) { progress(l.Printer, "%v", err) }}
 	for _, dir := range slices.DeleteFunc(slices.Clone(args), func(name string) bool { return !isDirectory(name) }) {
 		found, err := l.openDirectory(ctx, dir)
+		if l.archives[dir] != nil { // it may have single backups too, also of other clusters
+			found = slices.DeleteFunc(found, func(s *salvage.Source) bool { s.Optional = true; return !isListed(s) })
+		}
 		if all = append(all, found...); err != nil {
 			return nil, o, err
 		}
@@ -80,7 +119,8 @@ func (l *loader) openSources(ctx context.Context, args []string) (all []*salvage
 	for i, name := range args {
 		if known := l.salvage.NameOf(name); known != "" && i == 0 && filepath.Ext(name) != ".backup" {
 			o.Only = known
-		} else if !isDirectory(name) && (known == "" || filepath.Base(name) == salvage.DivergedBackup) {
+		} else if !isDirectory(name) && l.archives[name] == nil &&
+			(known == "" || filepath.Base(name) == salvage.DivergedBackup) {
 			one, err := l.openBackup(ctx, name)
 			if all = append(all, one); err != nil {
 				return nil, o, err
@@ -108,10 +148,47 @@ func (l *loader) openDirectory(ctx context.Context, dir string) ([]*salvage.Sour
 	if err != nil {
 		return nil, cmp.Or(ctx.Err(), exit.Usagef("%w", err))
 	}
+	if newest := newestEncrypted(ctx, dir); newest != "" && l.archives[dir] == nil {
+		one, err := l.openBackup(ctx, newest)
+		return append(found, one), err
+	}
 	if len(found) == 0 {
 		found = append(found, &salvage.Source{Holding: salvage.Holding{Name: dir}})
 	}
 	return found, nil
+}
+
+// newestEncrypted returns the path of the newest backup in a directory, if that one is encrypted.
+func newestEncrypted(ctx context.Context, dir string) string {
+	if place, err := backups.At(dir, backups.S3{}); err == nil {
+		if newest, _ := backups.Newest(ctx, place, paxos.ClusterID{}); newest.Encrypted { // the directory was just read
+			return place.Address(newest.Name)
+		}
+	}
+	return ""
+}
+
+// openArchived returns the sources in a place with an archive. A single backup there counts if it is newer.
+func (l *loader) openArchived(ctx context.Context, a *openArchive, wanted paxos.ClusterID) ([]*salvage.Source, error) {
+	if clusters := a.catalog.Clusters(); l.hasRunningSources && len(clusters) > 1 {
+		wanted = clusters[len(clusters)-1] // the planner refuses it if the nodes are of another cluster
+	}
+	if err := l.narrow(a, wanted); err != nil {
+		return nil, err
+	}
+	sources, err := l.archiveSources(ctx, a, l.chooseGoal)
+	if err != nil || l.hasGoal() {
+		return sources, err
+	}
+	spans := a.catalog.Spans()
+	end := spans[len(spans)-1]
+	progress(l.Printer, "the archive ends at %s, %v ago", bothTimes(end.To), time.Since(end.To).Round(time.Second))
+	single, err := backups.Newest(ctx, a.Place, end.Cluster)
+	if err != nil || !single.Time.After(end.To) || isDirectory(a.address) && !single.Encrypted {
+		return sources, placeError(err)
+	}
+	one, err := l.openBackup(ctx, a.Place.Address(single.Name))
+	return append(sources, one), err
 }
 
 // openBackup reads a file only if the plan needs it. A stream must be read at once.
@@ -178,11 +255,11 @@ func (l *loader) build(ctx context.Context, plan *salvage.Plan, sources []*salva
 	moved func()) (*salvage.Result, error) {
 	applied := l.NewMeter("of the log applied")
 	result, err := plan.Build(ctx, sources, salvage.Builder{Spill: l.spool.Spill, SkipLost: l.skipLost,
-		Applied: func(bytes int) { applied.Add(bytes); moved() }})
+		Revision: kv.Revision(l.revision), Applied: func(bytes int) { applied.Add(bytes); moved() }})
 	if errors.As(err, new(*salvage.LostError)) {
 		return nil, exit.Errorf(exit.Failure, addSources+"; to go on without such keys, add "+skipLostFlag, "%w", err)
 	} else if err != nil {
-		return nil, err
+		return nil, archiveError(err)
 	}
 	if view, hasKeys := result.State.(*kv.View); hasKeys && view.Empty() && !mayBeEmpty && !l.allowOlder {
 		return nil, errOlder(exit.Failure, "the result would be AN EMPTY STORE")
@@ -201,9 +278,6 @@ func (l *loader) loadSources(ctx context.Context, args []string) (*loadedBackup,
 	sources, options, err := l.openSources(ctx, args)
 	if err != nil {
 		return nil, err
-	}
-	if l.fromCluster != "" && options.Cluster.UnmarshalText([]byte(l.fromCluster)) != nil {
-		return nil, exit.Usagef("--from-cluster: %.40q is not the id of a cluster", l.fromCluster)
 	}
 	plan, err := choose(ctx, sources, options)
 	if err != nil {
@@ -225,13 +299,19 @@ func (l *loader) loadSources(ctx context.Context, args []string) (*loadedBackup,
 	if err != nil {
 		return nil, err
 	}
-	progress(l.Printer, "%s; it lacks all writes after slot %d", plan.Result(), plan.Last)
-	for _, line := range plan.Warnings(time.Now()) {
-		progress(l.Printer, "%s", line)
+	if view, hasKeys := result.State.(*kv.View); hasKeys && l.hasGoal() {
+		if err := l.tellGoal(l.archives[args[0]], plan, view); err != nil {
+			return nil, err
+		}
+	} else {
+		progress(l.Printer, "%s; it lacks all writes after slot %d", plan.Result(), plan.Last)
+		for _, line := range plan.Warnings(time.Now()) {
+			progress(l.Printer, "%s", line)
+		}
 	}
-	b := &loadedBackup{name: args[0], header: snapshot.Header{Cluster: plan.Cluster, Slot: plan.Last},
+	b := &loadedBackup{name: args[0], header: snapshot.Header{Cluster: plan.Cluster, Slot: result.State.Applied() - 1},
 		state: result.State, digest: result.Digest, bytes: result.Bytes}
-	if plan.Base >= 0 {
+	if plan.Base >= 0 && l.archives[args[0]] == nil {
 		b.name = plan.Holdings[plan.Base].Name
 	}
 	return b, nil

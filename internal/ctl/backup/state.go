@@ -47,8 +47,8 @@ func holdsOwnState(backup *bufio.Reader) bool {
 
 // loadOwnState loads the backup of a program's own machine. It copies a source that cannot be read again.
 func (l *loader) loadOwnState(ctx context.Context, name string, from source, whole io.Reader) (*loadedBackup, error) {
-	file, isFile := from.ReadCloser.(*os.File)
-	if !isFile || from.modified == nil {
+	file, isFile := from.Closer.(*os.File)
+	if !isFile || from.modified == nil || from.isEncrypted {
 		var err error
 		if file, err = scratch.Create(0); err == nil {
 			l.files = append(l.files, file)

@@ -1,7 +1,6 @@
 package backups
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"net/http"
@@ -30,8 +29,6 @@ func lockedBucket(t *testing.T, names ...string) Place {
 		case r.Method == http.MethodPut:
 		case r.Method == http.MethodDelete:
 			t.Errorf("%s is removed", r.URL.Path)
-		case r.Method == http.MethodHead:
-			http.ServeContent(w, r, "", time.Now(), bytes.NewReader(make([]byte, 1000)))
 		case r.URL.Query().Has("list-type"):
 			fmt.Fprintf(w, "<ListBucketResult><Contents><Key>%s</Key></Contents></ListBucketResult>",
 				strings.Join(names, "</Key></Contents><Contents><Key>"))
@@ -49,17 +46,12 @@ func lockedBucket(t *testing.T, names ...string) Place {
 
 func TestPutSendsAChecksum(t *testing.T) {
 	place := lockedBucket(t, "other")
-	d, err := Begin(t.Context(), place)
-	testutil.Must(t, err)
-	defer d.Discard()
-	_, err = d.Write([]byte("a backup"))
-	_, sought := d.file.Seek(0, io.SeekStart)
-	testutil.Must(t, err, sought, place.put(t.Context(), "name", d))
+	testutil.Must(t, putSmall(t.Context(), place, "name", []byte("a backup")))
 }
 
 func TestArchivedBackupIsListedAndKept(t *testing.T) {
 	cluster := paxos.ClusterID{1}
-	names := []string{nameOf(cluster, time.Unix(1, 0)), nameOf(cluster, time.Unix(2, 0))}
+	names := []string{NameOf(cluster, time.Unix(1, 0)), NameOf(cluster, time.Unix(2, 0))}
 	place := lockedBucket(t, names...)
 	list, err := Backups(t.Context(), place, cluster)
 	if err != nil || len(list) != 2 || list[0].Unread == nil || !strings.Contains(list[0].Unread.Error(), "archived") {

@@ -3,24 +3,20 @@ package backups
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"io"
-	"io/fs"
+	"net"
 	"net/http"
 	"net/url"
 	"os"
 	"path"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 	"gopkg.in/ini.v1"
-
-	"paxos/internal/disk/scratch"
 )
 
 // S3 says where S3 is. What is empty comes from the environment, as with AWS's own
@@ -28,20 +24,24 @@ import (
 type S3 struct {
 	Endpoint string // a URL; the default is Amazon's
 	Region   string // the default is the bucket's own, which it is asked for
+	// Dial, if not nil, opens the connections.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 const (
 	amazon = "https://s3.amazonaws.com"
-	// tries is how often a request is sent before its failure is told.
-	tries = 3
+	// abandonedUpload is the age of an upload whose process was probably killed.
+	abandonedUpload = 24 * time.Hour
 
 	unset = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are not set"
 )
 
 // bucket is a place in an S3-compatible store.
 type bucket struct {
-	*minio.Client
+	minio.Core
 	name, prefix string
+	transport    *http.Transport
+	hasAnswered  atomic.Bool
 }
 
 // bucket gives a place. The credentials are read now; none of them gets into an error.
@@ -56,22 +56,48 @@ func (s S3) bucket(name, prefix string) (*bucket, error) {
 	if err := s3utils.CheckValidBucketName(name); err != nil {
 		return nil, wrong("the bucket %q: %w", name, err)
 	}
-	given, err := secrets()
-	if err != nil {
+	b := &bucket{name: name, prefix: prefix}
+	if _, err := secrets(); err != nil {
 		return nil, err
 	}
-	client, err := minio.New(u.Host, &minio.Options{
-		Creds:      credentials.NewStaticV4(given.AccessKeyID, given.SecretAccessKey, given.SessionToken),
+	if b.transport, err = minio.DefaultTransport(u.Scheme == "https"); err != nil {
+		return nil, err
+	}
+	b.transport.ResponseHeaderTimeout = 0 // each try has its own limit
+	if s.Dial != nil {
+		b.transport.DialContext = s.Dial
+	}
+	b.Client, err = minio.New(u.Host, &minio.Options{
+		Creds:      credentials.New(provider{}),
 		Secure:     u.Scheme == "https",
 		Region:     cmp.Or(s.Region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
-		MaxRetries: tries,
+		Transport:  b.transport,
+		MaxRetries: 1, // see retry
 	})
 	if err != nil {
 		return nil, wrong("S3 endpoint: %w", err)
 	}
-	client.SetS3EnableDualstack(strings.Contains(u.Host, ".dualstack.")) // the library's default is on
-	return &bucket{client, name, prefix}, nil
+	b.SetS3EnableDualstack(strings.Contains(u.Host, ".dualstack.")) // the library's default is on
+	return b, nil
 }
+
+// provider implements credentials.Provider. It reads the credentials anew for each request, because they may be
+// renewed.
+type provider struct{}
+
+func (provider) IsExpired() bool { return true }
+
+func (p provider) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
+	return p.Retrieve()
+}
+
+func (provider) Retrieve() (credentials.Value, error) {
+	found, err := secrets()
+	found.SignerType = credentials.SignatureV4
+	return found, err
+}
+
+func secretsAreVariables() bool { return os.Getenv("AWS_ACCESS_KEY_ID") != "" }
 
 // secrets finds the credentials in the environment, else in the shared credentials file.
 // Nothing else is asked for them, and no address of a cloud.
@@ -123,121 +149,55 @@ func secretsOfProfile(text []byte, file, profile string) (found credentials.Valu
 
 func (b *bucket) key(name string) string { return path.Join(b.prefix, name) }
 
-// aside implements Place.
-func (b *bucket) aside() (string, error) {
-	dir, err := scratch.Dir(0)
-	if err != nil {
-		return "", fmt.Errorf("%w; %s", err, scratch.Hint)
-	}
-	return dir, nil
-}
-
-// put implements Place: an upload has no name before it is whole.
-func (b *bucket) put(ctx context.Context, name string, d *Draft) error {
-	b.tidy(ctx)
-	_, err := b.PutObject(ctx, b.name, b.key(name), d.file, d.size, minio.PutObjectOptions{
-		ContentType:    "application/octet-stream",
-		Progress:       progress(d.moves),
-		SendContentMd5: true, // Object Lock needs a checksum, and every store knows this one
+// Prepare implements Place. The parts of a killed upload cost money, and no list of files shows them. Removing them may
+// fail for lack of the right, which must not prevent a backup.
+func (b *bucket) Prepare(ctx context.Context) error {
+	err := b.retry(ctx, requestTime, func(ctx context.Context) error {
+		for o := range b.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.key(nameBegin), MaxKeys: 1}) {
+			return o.Err
+		}
+		return ctx.Err()
 	})
-	return b.meant(err)
-}
-
-// progress is told how much was sent, by way of being read.
-type progress func(bytes int)
-
-// Read implements io.Reader.
-func (p progress) Read(b []byte) (int, error) { p(len(b)); return len(b), nil }
-
-// tidy removes the parts of uploads whose process was killed: they cost room, and no
-// list of files shows them. That it fails, for want of the right perhaps, is no matter
-// for a new backup.
-func (b *bucket) tidy(ctx context.Context) {
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTime)
+	defer cancel()
 	for left := range b.ListIncompleteUploads(ctx, b.name, b.key(nameBegin), true) {
-		if left.Err == nil && time.Since(left.Initiated) > 24*abandoned {
-			_ = b.RemoveIncompleteUpload(ctx, b.name, left.Key)
+		if left.Err == nil && time.Since(left.Initiated) > abandonedUpload {
+			_ = b.AbortMultipartUpload(ctx, b.name, left.Key, left.UploadID)
 		}
 	}
+	return nil
 }
 
 // List implements Place.
-func (b *bucket) List(ctx context.Context, prefix string) ([]Entry, error) {
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	var list []Entry
-	begin := strings.TrimSuffix(b.key("x"), "x")
-	for o := range b.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: begin + prefix}) {
-		if o.Err != nil {
-			return nil, b.meant(o.Err)
+func (b *bucket) List(ctx context.Context, prefix string) (list []Entry, _ error) {
+	folder := strings.TrimSuffix(b.key("x"), "x")
+	options := minio.ListObjectsOptions{Prefix: folder + prefix}
+	err := b.retry(ctx, requestTime, func(ctx context.Context) error {
+		for o := range b.ListObjectsIter(ctx, b.name, options) {
+			if o.Err != nil {
+				return o.Err
+			}
+			if name := strings.TrimPrefix(o.Key, folder); !strings.Contains(name, "/") {
+				list, options.StartAfter = append(list, Entry{Name: name, Size: o.Size}), o.Key
+			}
 		}
-		if name := strings.TrimPrefix(o.Key, begin); !strings.Contains(name, "/") {
-			list = append(list, Entry{name, o.Size})
-		}
-	}
-	return list, nil
-}
-
-// Open implements Place.
-func (b *bucket) Open(ctx context.Context, name string) (*File, error) {
-	o, err := b.GetObject(ctx, b.name, b.key(name), minio.GetObjectOptions{})
-	if err != nil {
-		return nil, b.meant(err)
-	}
-	info, err := o.Stat()
-	if err != nil {
-		_ = o.Close()
-		return nil, b.meant(err)
-	}
-	return &File{meaning{b, o}, meaning{b, o}, o, info.Size}, nil
+		return ctx.Err()
+	})
+	return list, err
 }
 
 // Remove implements Place.
 func (b *bucket) Remove(ctx context.Context, name string) error {
-	return b.meant(b.RemoveObject(ctx, b.name, b.key(name), minio.RemoveObjectOptions{}))
+	return b.retry(ctx, requestTime, func(ctx context.Context) error {
+		return b.RemoveObject(ctx, b.name, b.key(name), minio.RemoveObjectOptions{})
+	})
 }
+
+// Close implements Place.
+func (b *bucket) Close() { b.transport.CloseIdleConnections() }
 
 // Address implements Place.
 func (b *bucket) Address(name string) string { return scheme + b.name + "/" + b.key(name) }
-
-// meant gives an error of the store the meaning that this package has for it.
-func (b *bucket) meant(err error) error {
-	if err == nil {
-		return nil
-	}
-	var answer minio.ErrorResponse
-	if !errors.As(err, &answer) {
-		return mark(ErrAway, err)
-	}
-	about := fmt.Errorf("the bucket %s: %s (%s)", b.name, strings.TrimSuffix(answer.Message, "."), answer.Code)
-	switch status := answer.StatusCode; {
-	case answer.Code == "InvalidObjectState":
-		return mark(ErrRefused, fmt.Errorf("the object is archived: restore it in the bucket %s first (%s)", b.name,
-			answer.Code))
-	case status == http.StatusNotFound:
-		return mark(fs.ErrNotExist, about)
-	case status == http.StatusRequestTimeout, status == http.StatusTooManyRequests, status >= 500:
-		return mark(ErrAway, about)
-	}
-	return mark(ErrRefused, about)
-}
-
-// meaning is a reader of an object whose errors are meant.
-type meaning struct {
-	b    *bucket
-	from *minio.Object
-}
-
-// Read implements io.Reader.
-func (m meaning) Read(p []byte) (int, error) {
-	return m.result(m.from.Read(p))
-}
-
-// ReadAt implements io.ReaderAt.
-func (m meaning) ReadAt(p []byte, at int64) (int, error) { return m.result(m.from.ReadAt(p, at)) }
-
-func (m meaning) result(n int, err error) (int, error) {
-	if err != nil && !errors.Is(err, io.EOF) {
-		err = m.b.meant(err)
-	}
-	return n, err
-}

@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+	"time"
 
 	"paxos/internal/disk/wal"
 )
@@ -17,36 +19,93 @@ import (
 // directory is a place on a file system, by its path.
 type directory string
 
-// aside implements Place. The directory is made if only it is missing, and not what should
-// lead to it: that may be a volume that is not mounted.
-func (d directory) aside() (string, error) {
+const (
+	partialSuffix = ".partial"
+	// abandonedFile is the age of a partial file whose process was killed.
+	abandonedFile = time.Hour
+	// syncBytes are written between two syncs. A single large sync would stall the acceptors that share the disk.
+	syncBytes = 64 << 20
+)
+
+// Prepare implements Place. It makes a missing directory, but not its parent, which may be a volume that is not
+// mounted.
+func (d directory) Prepare(ctx context.Context) error {
 	err := wal.OS().Mkdir(string(d))
 	if err == nil {
 		err = wal.OS().SyncDir(filepath.Dir(string(d)))
 	}
-	if errors.Is(err, fs.ErrExist) {
-		err = nil
-	}
-	return string(d), d.meant(err)
-}
-
-// put implements Place: the draft is in the directory already, and gets its name.
-func (d directory) put(_ context.Context, name string, draft *Draft) error {
-	if err := draft.file.Sync(); err != nil {
-		return err
-	}
-	if err := os.Rename(draft.file.Name(), d.path(name)); err != nil {
+	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return d.meant(err)
 	}
-	if err := wal.OS().SyncDir(string(d)); err != nil {
-		return err
+	list, err := d.List(ctx, nameBegin)
+	for _, e := range list {
+		if !strings.HasSuffix(e.Name, partialSuffix) {
+			continue
+		}
+		if info, err := os.Stat(d.path(e.Name)); err == nil && time.Since(info.ModTime()) > abandonedFile {
+			_ = os.Remove(d.path(e.Name)) // a failure must not prevent a backup
+		}
 	}
-	file, err := wal.OS().Open(d.path(name))
 	if err != nil {
 		return err
 	}
-	return errors.Join(wal.Forget(file), file.Close()) // it is read back from the disk, and not from memory
+	return putNothing(ctx, d)
 }
+
+// putNothing checks that a directory can be written.
+func putNothing(ctx context.Context, d directory) error {
+	u, err := d.create(ctx, "", 0)
+	if err == nil {
+		u.abort()
+	}
+	return err
+}
+
+// partialFile implements upload.
+type partialFile struct {
+	ctx      context.Context
+	file     *os.File
+	path     string // after commit
+	unsynced int
+}
+
+func (d directory) create(ctx context.Context, name string, _ int64) (upload, error) {
+	file, err := os.CreateTemp(string(d), nameBegin+"*"+nameEnd+partialSuffix)
+	return &partialFile{ctx: ctx, file: file, path: d.path(name)}, d.meant(err)
+}
+
+func (f *partialFile) Write(b []byte) (int, error) {
+	n, err := f.file.Write(b)
+	if f.unsynced += n; err == nil && f.unsynced >= syncBytes {
+		f.unsynced, err = 0, f.file.Sync()
+	}
+	return n, err
+}
+
+func (f *partialFile) commit() error {
+	if err := cmp.Or(f.ctx.Err(), f.file.Sync()); err != nil {
+		return err
+	}
+	if err := os.Rename(f.file.Name(), f.path); err != nil {
+		return err
+	}
+	if err := wal.OS().SyncDir(filepath.Dir(f.path)); err != nil {
+		return err
+	}
+	file, err := wal.OS().Open(f.path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(wal.Forget(file), file.Close()) // so that it is read back from the disk, and not from memory
+}
+
+func (f *partialFile) abort() {
+	_ = f.file.Close()
+	_ = os.Remove(f.file.Name()) // it is gone if it was committed
+}
+
+// Close implements Place.
+func (directory) Close() {}
 
 // List implements Place.
 func (d directory) List(_ context.Context, prefix string) ([]Entry, error) {
@@ -66,7 +125,7 @@ func (d directory) List(_ context.Context, prefix string) ([]Entry, error) {
 		if err != nil {
 			return nil, err
 		}
-		list = append(list, Entry{f.Name(), info.Size()})
+		list = append(list, Entry{Name: f.Name(), Size: info.Size()})
 	}
 	return list, nil
 }

@@ -12,9 +12,11 @@ import (
 	"paxos/paxos"
 )
 
-// Place is where backups are kept. Its errors match fs.ErrNotExist, ErrRefused or
-// ErrAway where one of them is the cause.
+// Place is where backups are kept. Its errors match fs.ErrNotExist, ErrRefused, ErrExpired or ErrAway where one of them
+// is the cause.
 type Place interface {
+	// Prepare checks that the place is there, and removes what killed writers have left. Call it before writing.
+	Prepare(ctx context.Context) error
 	// List tells which files have a name that begins with prefix, sorted by name.
 	List(ctx context.Context, prefix string) ([]Entry, error)
 	// Open opens a file for reading. The context is for all that is read of it.
@@ -23,17 +25,18 @@ type Place interface {
 	Remove(ctx context.Context, name string) error
 	// Address is what Open of this package takes for that name.
 	Address(name string) string
+	// Close closes idle connections.
+	Close()
 
-	// aside is the directory in which a draft is written.
-	aside() (string, error)
-	// put stores a draft under a name: all of it, to last, or nothing.
-	put(ctx context.Context, name string, d *Draft) error
+	create(ctx context.Context, name string, size int64) (upload, error)
 }
 
 // Entry is a file in a place.
 type Entry struct {
 	Name string
 	Size int64
+	// Unverified is set by Files if the file's writer has not read it back.
+	Unverified bool
 }
 
 // File is a file that is read. It must be closed.
@@ -49,6 +52,8 @@ var (
 	ErrUsage = errors.New("wrong")
 	// ErrRefused: the place is there, and does not let us do that.
 	ErrRefused = errors.New("refused")
+	// ErrExpired means that the credentials were valid, but are not any more.
+	ErrExpired = errors.New("expired")
 	// ErrAway: the place did not answer, or only that it cannot do that now.
 	ErrAway = errors.New("not reachable")
 )
@@ -98,6 +103,7 @@ func Open(ctx context.Context, address string, s S3) (*File, error) {
 		if err != nil {
 			return nil, err
 		}
+		b.transport.DisableKeepAlives = true // nobody closes this place
 		return b.Open(ctx, key)
 	}
 	if err := checkPath(address); err != nil {
@@ -128,12 +134,15 @@ func checkPath(address string) error {
 const (
 	nameBegin = "paxos-"
 	nameEnd   = ".backup"
-	timeForm  = "20060102T150405.000Z"
+	// TimeForm is the layout of the times in names.
+	TimeForm = "20060102T150405.000Z"
+	// EncryptedSuffix follows the name of a backup that is encrypted with age.
+	EncryptedSuffix = ".age"
 )
 
-// nameOf is the name of a cluster's backup: names of one cluster sort by time.
-func nameOf(cluster paxos.ClusterID, at time.Time) string {
-	return ofCluster(cluster) + at.UTC().Format(timeForm) + nameEnd
+// NameOf returns the name of a cluster's backup. The names of one cluster sort by time.
+func NameOf(cluster paxos.ClusterID, at time.Time) string {
+	return ofCluster(cluster) + at.UTC().Format(TimeForm) + nameEnd
 }
 
 // ofCluster is how the names of all backups of a cluster begin.

@@ -2,6 +2,7 @@ package backups_test
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"math/rand/v2"
 	"os"
@@ -37,6 +38,7 @@ var placeTests = []struct {
 	{"what is stored is there as it was", storesAndReads},
 	{"a draft that is given up leaves nothing", leavesNothing},
 	{"what is damaged on the way is not kept", noticesDamage},
+	{"what cannot be read back is listed as unverified", flagsTheUnread},
 	{"old ones are removed", prunes},
 	{"the last good one is kept", keepsTheLastGoodOne},
 	{"what is not ours stays", leavesOthers},
@@ -84,14 +86,22 @@ func backupOf(t *testing.T, of paxos.ClusterID, slot paxos.Slot, size int) []byt
 // stored stores a backup.
 func stored(t *testing.T, p backups.Place, of paxos.ClusterID, at time.Time, content []byte) backups.Entry {
 	t.Helper()
-	d, err := backups.Begin(t.Context(), p)
-	testutil.Must(t, err)
-	defer d.Discard()
-	_, err = d.Write(content)
-	testutil.Must(t, err)
-	e, err := d.Store(of, at)
+	e, err := written(t.Context(), t, p, backups.NameOf(of, at), content).Store(nil)
 	testutil.Must(t, err)
 	return e
+}
+
+// written returns a writer with a file that is not stored yet.
+func written(ctx context.Context, t *testing.T, p backups.Place, name string, content []byte) *backups.Writer {
+	t.Helper()
+	w := &backups.Writer{Place: p}
+	t.Cleanup(w.Discard)
+	testutil.Must(t, p.Prepare(ctx))
+	to, err := w.Begin(ctx, name, 0)
+	testutil.Must(t, err)
+	_, err = to.Write(content)
+	testutil.Must(t, err)
+	return w
 }
 
 func names(t *testing.T, p backups.Place) []string {

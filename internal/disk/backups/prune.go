@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"slices"
 	"strings"
@@ -19,6 +20,8 @@ type Backup struct {
 	Cluster paxos.ClusterID
 	Time    time.Time
 	Slot    paxos.Slot // the last one whose effects it has; 0 if it is not ours, or cannot be told
+	// Encrypted means that only its beginning was checked, and that Slot is unknown.
+	Encrypted bool
 	// Damage is what is wrong with it, nil if nothing is seen: what lies between the ends
 	// was read when it was stored, and is not now.
 	Damage error
@@ -73,18 +76,19 @@ func named(ctx context.Context, p Place, cluster paxos.ClusterID) ([]Backup, err
 	if !cluster.IsZero() {
 		prefix = ofCluster(cluster)
 	}
-	entries, err := p.List(ctx, prefix)
+	entries, err := Files(ctx, p, prefix)
 	if err != nil {
 		return nil, err
 	}
 	var list []Backup
 	for _, e := range entries {
 		b := Backup{Entry: e}
-		id, at, _ := strings.Cut(strings.TrimSuffix(strings.TrimPrefix(e.Name, nameBegin), nameEnd), "-")
-		if b.Time, err = time.Parse(timeForm, at); err != nil || b.Cluster.UnmarshalText([]byte(id)) != nil {
+		name := strings.TrimSuffix(e.Name, EncryptedSuffix)
+		id, at, _ := strings.Cut(strings.TrimSuffix(strings.TrimPrefix(name, nameBegin), nameEnd), "-")
+		if b.Time, err = time.Parse(TimeForm, at); err != nil || b.Cluster.UnmarshalText([]byte(id)) != nil {
 			continue
 		}
-		if nameOf(b.Cluster, b.Time) == e.Name {
+		if NameOf(b.Cluster, b.Time) == name {
 			list = append(list, b)
 		}
 	}
@@ -98,6 +102,9 @@ func (b *Backup) look(ctx context.Context, p Place) error {
 	if errors.Is(err, ErrRefused) {
 		b.Unread, err = err, nil
 	}
+	if b.Unverified && b.Damage == nil {
+		b.Damage = errors.New("not verified: it was stored, but not read back")
+	}
 	return err
 }
 
@@ -107,6 +114,9 @@ func (b *Backup) readEnds(ctx context.Context, p Place) error {
 		return err
 	}
 	defer f.Close()
+	if strings.HasSuffix(b.Name, EncryptedSuffix) {
+		return b.readEncrypted(f)
+	}
 	h, _, err := snapshot.Ends(f, f.Size, p.Address(b.Name))
 	switch {
 	case errors.As(err, new(*snapshot.DamageError)), errors.As(err, new(*snapshot.UnknownError)):
@@ -119,6 +129,17 @@ func (b *Backup) readEnds(ctx context.Context, p Place) error {
 		return nil
 	}
 	b.Slot = h.Slot
+	return nil
+}
+
+func (b *Backup) readEncrypted(f *File) error {
+	head := make([]byte, len(EncryptedMark))
+	if _, err := f.ReadAt(head, 0); err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	if b.Encrypted = string(head) == EncryptedMark; !b.Encrypted {
+		b.Damage = errors.New("it is not encrypted with age, as its name says")
+	}
 	return nil
 }
 
@@ -151,8 +172,8 @@ func Prune(ctx context.Context, p Place, cluster paxos.ClusterID, keep int, good
 			if b.isGood() {
 				kept++
 			}
-		case b.Slot != 0:
-			if err := p.Remove(ctx, b.Name); err != nil {
+		case b.Slot != 0 || b.Encrypted:
+			if err := Remove(ctx, p, b.Name); err != nil {
 				return removed, err
 			}
 			removed = append(removed, b.Name)

@@ -1,14 +1,11 @@
 package backups_test
 
 import (
-	"context"
 	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"paxos/internal/disk/backups"
 	"paxos/test/support/testutil"
@@ -96,28 +93,4 @@ func TestCredentialsComeFromTheEnvironmentOrTheFile(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_PROFILE", "half")
 	wants("the environment, before the file", "")
-}
-
-// TestABackupInWhichNothingMovesIsGivenUp has a clock of its own.
-func TestABackupInWhichNothingMovesIsGivenUp(t *testing.T) {
-	w := inDirectory(t)
-	synctest.Test(t, func(t *testing.T) {
-		d, err := backups.Begin(t.Context(), w)
-		testutil.Must(t, err)
-		defer d.Discard()
-		for range 10 {
-			<-time.After(time.Minute)
-			_, err := d.Write([]byte("a little"))
-			testutil.Must(t, err, d.Context().Err())
-		}
-		begun := time.Now()
-		<-d.Context().Done()
-		if silent := time.Since(begun); silent != 2*time.Minute {
-			t.Errorf("it is given up after %v", silent)
-		}
-		err = d.Because(context.Canceled)
-		if !errors.Is(err, backups.ErrAway) || !strings.Contains(err.Error(), "no progress for 2m0s") {
-			t.Error(err)
-		}
-	})
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -21,13 +22,12 @@ import (
 
 func storesAndReads(t *testing.T, w world) {
 	content := backupOf(t, cluster, 7, 20<<20) // more than one part of an upload
-	d, err := backups.Begin(t.Context(), w)
+	d := written(t.Context(), t, w, "first", []byte("what a learner sent before it failed"))
+	to, err := d.Begin(t.Context(), backups.NameOf(cluster, noon.Add(1500*time.Millisecond)), 0)
 	testutil.Must(t, err)
-	_, err = d.Write([]byte("what a learner sent before it failed"))
-	testutil.Must(t, err, d.Restart())
-	_, err = d.Write(content)
+	_, err = to.Write(content)
 	testutil.Must(t, err)
-	e, err := d.Store(cluster, noon.Add(1500*time.Millisecond))
+	e, err := d.Store(nil)
 	testutil.Must(t, err)
 	d.Discard()
 	want := backups.Entry{Name: "paxos-01020300000000000000000000000000-20261223T120001.500Z.backup",
@@ -61,24 +61,17 @@ func storesAndReads(t *testing.T, w world) {
 
 func leavesNothing(t *testing.T, w world) {
 	t.Setenv("TMPDIR", t.TempDir())
-	d, err := backups.Begin(t.Context(), w)
-	testutil.Must(t, err)
-	_, err = d.Write([]byte("half a backup"))
-	testutil.Must(t, err)
-	d.Discard()
+	d := written(t.Context(), t, w, "half", make([]byte, 20<<20))
 	left, err := os.ReadDir(os.TempDir())
+	d.Discard()
 	testutil.Must(t, err)
 	if got := names(t, w); len(got)+len(left) > 0 {
 		t.Errorf("there are %q, and %v aside", got, left)
 	}
 	ctx, stop := context.WithCancel(t.Context())
-	d, err = backups.Begin(ctx, w)
-	testutil.Must(t, err)
-	defer d.Discard()
-	_, err = d.Write(backupOf(t, cluster, 7, 100))
-	testutil.Must(t, err)
+	d = written(ctx, t, w, "whole", backupOf(t, cluster, 7, 100))
 	stop()
-	if _, err := d.Store(cluster, noon); !errors.Is(err, context.Canceled) {
+	if _, err := d.Store(nil); !errors.Is(err, context.Canceled) {
 		t.Errorf("it is stored after it was given up: %v", err)
 	}
 }
@@ -105,12 +98,8 @@ func noticesDamage(t *testing.T, w world) {
 			f.Reader = io.MultiReader(io.LimitReader(f.Reader, 0), bytes.NewReader(make([]byte, f.Size)))
 		},
 	} {
-		d, err := backups.Begin(t.Context(), liar{w.Place, lie})
-		testutil.Must(t, err)
-		defer d.Discard()
-		_, err = d.Write(backupOf(t, cluster, 7, 100))
-		testutil.Must(t, err)
-		if _, err := d.Store(cluster, noon); err == nil || !strings.Contains(err.Error(), "damaged") {
+		d := written(t.Context(), t, liar{w.Place, lie}, backups.NameOf(cluster, noon), backupOf(t, cluster, 7, 100))
+		if _, err := d.Store(nil); err == nil || !strings.Contains(err.Error(), "damaged") {
 			t.Errorf("what is read back is %s: %v", what, err)
 		}
 		if got := names(t, w); len(got) > 0 {
@@ -119,10 +108,25 @@ func noticesDamage(t *testing.T, w world) {
 	}
 }
 
+func flagsTheUnread(t *testing.T, w world) {
+	good := stored(t, w, cluster, noon, backupOf(t, cluster, 7, 100))
+	broken := liar{w.Place, func(f *backups.File) { f.Reader = iotest.ErrReader(io.ErrUnexpectedEOF) }}
+	d := written(t.Context(), t, broken, backups.NameOf(cluster, noon.Add(time.Hour)), backupOf(t, cluster, 8, 100))
+	if _, err := d.Store(nil); err == nil {
+		t.Fatal("it is stored without being read back")
+	}
+	list, err := backups.Backups(t.Context(), w, cluster)
+	testutil.Must(t, err)
+	newest, err := backups.Newest(t.Context(), w, cluster)
+	if err != nil || len(list) != 2 || list[1].Damage == nil || newest.Name != good.Name {
+		t.Errorf("the list is %+v, and the newest %+v, %v", list, newest, err)
+	}
+}
+
 func TestADirectoryIsMadeButNotWhatLeadsToIt(t *testing.T) {
 	p, err := backups.At(filepath.Join(t.TempDir(), "volume", "kept"), backups.S3{})
 	testutil.Must(t, err)
-	if _, err := backups.Begin(t.Context(), p); !errors.Is(err, fs.ErrNotExist) {
+	if err := p.Prepare(t.Context()); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the volume is not mounted: %v", err)
 	}
 }
@@ -135,9 +139,7 @@ func TestDraftsOfKilledProcessesAreRemoved(t *testing.T) {
 			testutil.Must(t, os.Chtimes(w.Address(name), noon.AddDate(-5, 0, 0), noon.AddDate(-5, 0, 0)))
 		}
 	}
-	d, err := backups.Begin(t.Context(), w)
-	testutil.Must(t, err)
-	d.Discard()
+	testutil.Must(t, w.Prepare(t.Context()))
 	if got := names(t, w); !slices.Equal(got, []string{"other.partial", "paxos-2.backup.partial"}) {
 		t.Errorf("%q are left", got)
 	}

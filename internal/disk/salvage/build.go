@@ -14,9 +14,6 @@ import (
 	"paxos/paxos"
 )
 
-// spillEvery is how many bytes of commands are applied before their values leave the memory.
-const spillEvery = 64 << 20
-
 // DamageError is the error of Source.Load for a base that cannot be read. The next best base then takes its place.
 type DamageError struct{ error }
 
@@ -63,6 +60,10 @@ type Builder struct {
 	Applied func(bytes int)
 	// SkipLost leaves out the keys whose values no source has. Otherwise they cause a *LostError.
 	SkipLost bool
+	// Revision, if not 0, ends the replay before the command that would make a higher revision.
+	Revision kv.Revision
+	// Changed, if not nil, is called after each entry that has raised the revision above before.
+	Changed func(m *kv.Machine, before kv.Revision) error
 }
 
 // Result is the state that a plan has made.
@@ -135,52 +136,6 @@ func (p *Plan) Build(ctx context.Context, sources []*Source, b Builder) (_ *Resu
 		err = r.dropLost(view, b.SkipLost)
 	}
 	return r, err
-}
-
-func (p *Plan) replay(ctx context.Context, base *kv.View, sources []*Source, b Builder, r *Result) (*kv.View, error) {
-	m, unspilled := kv.New(), 0
-	if err := m.Restore(base); err != nil {
-		return nil, err
-	}
-	for _, step := range p.Steps {
-		for slot := step.First; slot <= step.Last; slot++ {
-			value, err := sources[step.Source].Vote(ctx, slot, step.Ballot)
-			if err = cmp.Or(err, ctx.Err()); err == nil {
-				err = r.apply(m, paxos.Entry{Slot: slot, Ballot: step.Ballot, Value: *value}, b.SkipLost)
-			}
-			if err != nil {
-				return nil, err
-			}
-			size := 0
-			for _, c := range value.Commands {
-				size += len(c.Body)
-			}
-			b.Applied(size)
-			if r.Bytes, unspilled = r.Bytes+int64(size), unspilled+size; unspilled >= spillEvery {
-				if unspilled, err = 0, m.View().SpillUnsaved(b.Spill); err != nil {
-					return nil, err
-				}
-			}
-		}
-	}
-	return m.View(), nil
-}
-
-func (r *Result) apply(m *kv.Machine, entry paxos.Entry, skipLost bool) error {
-	digest := entry.Value.Digest()
-	r.Digest = sha256.Sum256(append(r.Digest[:], digest[:]...))
-	for {
-		_, err := m.Apply(entry)
-		missing, ok := errors.AsType[*kv.MissingError](err)
-		switch {
-		case !ok || !missing.Change.IsHole():
-			return err
-		case !skipLost:
-			return &LostError{Keys: []string{missing.Change.Head().Key}, Slot: entry.Slot}
-		}
-		missing.Change.Move(&kv.Location{Pack: standIn{}})
-		r.Guessed = cmp.Or(r.Guessed, entry.Slot)
-	}
 }
 
 // dropLost removes the lost values. Those of the history cost nothing, because a new cluster begins without one.

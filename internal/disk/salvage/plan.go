@@ -156,7 +156,7 @@ func (p *Plan) addEntries(own []int) {
 			active, waiting = append(active, waiting[0]), waiting[1:]
 		}
 		active = slices.DeleteFunc(active, func(s Step) bool { return s.Last < slot })
-		best, found := highestVote(active, slot, histories)
+		best, found := p.highestVote(active, slot, histories)
 		if !found {
 			break
 		}
@@ -170,9 +170,13 @@ func (p *Plan) addEntries(own []int) {
 	}
 }
 
-// highestVote skips the votes for a value that a history proves not to be the chosen one.
-func highestVote(votes []Step, slot paxos.Slot, histories []*paxos.History) (best Step, found bool) {
+// highestVote skips the votes for a value that a history proves not to be the chosen one. An archived entry
+// is known to be chosen.
+func (p *Plan) highestVote(votes []Step, slot paxos.Slot, histories []*paxos.History) (best Step, found bool) {
 	for _, vote := range votes {
+		if p.Holdings[vote.Source].Archived {
+			return vote, true
+		}
 		refutes := func(h *paxos.History) bool {
 			era, known := h.At(slot)
 			return known && era.Author != 0 && era.Author != vote.Author

@@ -17,6 +17,8 @@ type Source struct {
 	Vote func(ctx context.Context, slot paxos.Slot, ballot paxos.Ballot) (*paxos.Value, error)
 	// Offer fills the holes for which the source has values. It skips damaged parts without an error.
 	Offer func(context.Context, *Holes) error
+	// Check compares the state after an entry from Vote with what the source knows of that state.
+	Check func(*kv.Machine) error
 
 	base *Base // once it is loaded
 }
@@ -57,7 +59,9 @@ type Holding struct {
 	// Store is the disk that the votes are from, if that is known.
 	Store paxos.StoreID
 	Votes []Run
-	// Chosen is the last slot that an acceptor knows to be chosen.
+	// Archived means that Votes are entries which a learner has applied. They have no ballot and no author.
+	Archived bool
+	// Chosen is the last slot that an acceptor or an archive knows to be chosen.
 	Chosen paxos.Slot
 }
 

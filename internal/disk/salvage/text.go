@@ -15,6 +15,10 @@ func (p *Plan) Sources() (lines []string) {
 		has := "nothing"
 		if h.Base > 0 {
 			has = fmt.Sprintf("a state of slot %d", h.Base)
+		} else if h.Archived && len(h.Votes) > 0 {
+			has = fmt.Sprintf("the log from slot %d to %d", h.Votes[0].First, h.Votes[0].Last)
+		} else if h.Archived {
+			has = "no log to add"
 		} else if len(h.Votes) > 0 {
 			first := slices.MinFunc(h.Votes, func(a, b Run) int { return cmp.Compare(a.First, b.First) })
 			last := slices.MaxFunc(h.Votes, func(a, b Run) int { return cmp.Compare(a.Last, b.Last) })
@@ -47,7 +51,11 @@ func (p *Plan) Result() string {
 	base := &p.Holdings[p.Base]
 	text := fmt.Sprintf("the state is that of %s up to slot %d", human.Cell(base.Name), base.Base)
 	if n := p.Entries(); n > 0 {
-		text += fmt.Sprintf("; journals add %s, up to slot %d", human.Count(n, "slot"), p.Last)
+		who := "journals add"
+		if !slices.ContainsFunc(p.Steps, func(s Step) bool { return !p.Holdings[s.Source].Archived }) {
+			who = "the archive adds"
+		}
+		text += fmt.Sprintf("; %s %s, up to slot %d", who, human.Count(n, "slot"), p.Last)
 	}
 	return text
 }

@@ -64,7 +64,7 @@ func (k *Keeper) dropBallast() error {
 	return k.remove([]string{ballastName})
 }
 
-// fitBallast gives the ballast the size that fits the keeper's files, as far as there is room.
+// fitBallast resizes the ballast in proportion to the keeper's files. It grows only as far as the disk has room.
 func (k *Keeper) fitBallast() error {
 	b, files := &k.ballast, k.stats.diskBytes.Load()
 	room, err := k.room()

@@ -85,6 +85,7 @@ var examples = map[string]example{
 	"POST /kv":                       {path: "/kv", body: `{"commands":[{"value":"x"}]}`, status: 200},
 	"POST /txn":                      {path: "/txn", body: `{"then":[{"range":{"key":"k"}}]}`, status: 200},
 	"POST /lower-tls":                {path: "/lower-tls", status: 200, ignores: true},
+	"PUT /archive":                   {path: "/archive", body: `{"place":"p","next":"1"}`, status: 200},
 	"POST /version":                  {path: "/version", status: 409, ignores: true},
 	"GET /members":                   {path: "/members", status: 200},
 	"POST /members":                  {path: "/members", body: `{"acceptors":["a"],"learners":["l"]}`, status: 409},

@@ -44,6 +44,20 @@ paths:
         "204": {description: "it was taken, and has no answer"}
         default: {$ref: '#/components/responses/Problem'}
       x-problems: [bad-request, no-answer, not-initialised, stopping, stuck, too-large, wrong-cluster, wrong-configuration, wrong-node, wrong-protocol, wrong-release]
+  /archive:
+    put:
+      summary: Report the state of a continuous backup, so that the learner keeps the log that it lacks
+      x-roles: [learner]
+      requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/Archive'}}}}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it is noted"
+          content: {application/json: {schema: {type: object}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, permission-denied, stuck, too-many-archives, too-many-logins, unauthenticated]
   /auth:
     get:
       summary: Whether users are needed, and who asks
@@ -2149,6 +2163,17 @@ components:
         ttl: {type: [string, integer], description: "a duration such as 30s, or a number of seconds"}
         ttl_ms: {$ref: '#/components/schemas/Number'}
         lease: {$ref: '#/components/schemas/LeaseID'}
+    Archive:
+      type: object
+      required: [place, next, age_seconds]
+      properties:
+        place: {type: string}
+        next: {$ref: '#/components/schemas/Number'}
+        empty: {type: boolean, description: it has no base yet}
+        age_seconds: {type: number, description: it can restore all writes that are older}
+        silent_seconds: {type: number, description: since the follower's last report}
+        gap_ended: {type: string, description: the end of the newest period that it cannot restore}
+        problem: {type: string}
     Acquire:
       type: object
       properties:
@@ -2278,6 +2303,7 @@ components:
         cluster_version: {$ref: '#/components/schemas/ClusterVersion'}
         configuration: {$ref: '#/components/schemas/Configuration'}
         strangers: {type: array, items: {type: object}, description: the processes of other clusters that it has met lately}
+        archives: {type: array, items: {$ref: '#/components/schemas/Archive'}}
         refused_reads: {type: object, description: "count, last and caller of the reads that can never fit into memory"}
         crowded: {type: array, items: {type: object}, description: "the shares that callers crowd, with the heaviest callers"}
         cut_from: {type: array, items: {type: string}, description: the nodes from which paxosctl local cut separates it}

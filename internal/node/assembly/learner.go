@@ -72,8 +72,10 @@ func (r *running) makeLearner(ctx context.Context) (none routes.Role, _ error) {
 		HealTicks: healTicks(s), TickMillis: uint64(s.Tick.Milliseconds()), PageBytes: pageBytes, LogBytes: logBytes,
 	}, machine, r.Application.Rules(), r.learner.versions.proposed.Load)
 	r.keepSpare()
+	l := learner.New(config, r.trace.Machine(machine))
 	return routes.Role{
-		Learner:        learner.New(config, r.trace.Machine(machine)),
+		Learner:        l,
+		Archives:       &node.Archives{Learner: l},
 		Rules:          r.Application.Rules(),
 		Starts:         disk.Starts,
 		Disk:           r.showDisk,

@@ -47,6 +47,7 @@ func (r *running) showMetrics() *metrics.Group {
 		r.journalMetrics(set)
 	case r.role.Learner != nil:
 		r.learnerMetrics(g)
+		r.archiveMetrics(g)
 		r.snapshotMetrics(set)
 	default:
 		r.clientMetrics(g)
@@ -214,4 +215,22 @@ func (r *running) snapshotMetrics(set *metrics.Set) {
 
 func sent(counts *node.Counts, kind paxos.Kind) func() float64 {
 	return func() float64 { return float64(counts.SentOf[kind].Load()) }
+}
+
+func (r *running) archiveMetrics(g *metrics.Group) {
+	g.Gauges("paxos_archive_age_seconds", "The continuous backup in this place can restore all writes that are older.",
+		"place", func(emit metrics.Emit) {
+			for _, a := range r.role.Archives.List() {
+				if a.Empty {
+					a.Age = math.Inf(1)
+				}
+				emit(a.Place, a.Age)
+			}
+		})
+	g.Gauges("paxos_archive_gap_timestamp_seconds", "When the newest period ended that the continuous backup in this "+
+		"place cannot restore, in Unix time. 0 if there is none.", "place", func(emit metrics.Emit) {
+		for _, a := range r.role.Archives.List() {
+			emit(a.Place, float64(max(a.GapEnded.Unix(), 0)))
+		}
+	})
 }

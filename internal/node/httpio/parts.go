@@ -25,6 +25,7 @@ type partWriter struct {
 	gin.ResponseWriter
 	control  *http.ResponseController
 	endpoint *Endpoint
+	timeout  time.Duration // of each part
 	drained  bool
 	flushed  bool // it is a stream
 	request  *http.Request
@@ -38,7 +39,7 @@ type partWriter struct {
 // InParts is middleware that makes the following handlers answer in parts. The last deadline covers the bytes that
 // net/http still has to write; net/http removes it before the next request.
 func (e *Endpoint) InParts(c *gin.Context) {
-	w := &partWriter{ResponseWriter: c.Writer, control: Controller(c), endpoint: e}
+	w := &partWriter{ResponseWriter: c.Writer, control: Controller(c), endpoint: e, timeout: e.PartTimeout}
 	ctx := c.Request.Context()
 	if c.Request.Method == http.MethodHead {
 		ctx, w.answered = context.WithCancel(ctx)
@@ -85,7 +86,14 @@ func (w *partWriter) begin() {
 		w.before = nil
 		before()
 	}
-	_ = w.control.SetWriteDeadline(time.Now().Add(w.endpoint.PartTimeout))
+	_ = w.control.SetWriteDeadline(time.Now().Add(w.timeout))
+}
+
+// SetPartTimeout replaces PartTimeout for one answer.
+func SetPartTimeout(c *gin.Context, timeout time.Duration) {
+	if w, ok := partWriterOf(c); ok {
+		w.timeout = timeout
+	}
 }
 
 // BeforeAnswer has call called once, when the status and the header of the answer are final.

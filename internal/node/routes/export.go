@@ -7,12 +7,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"strconv"
+	"time"
 
 	"github.com/gin-gonic/gin"
 
 	"paxos/client/api"
+	"paxos/internal/node"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
@@ -25,8 +28,14 @@ const (
 	mostEntries  = 10000
 )
 
-// getChosen answers GET /chosen: entries of the log, for people. Learners ask over their
-// streams.
+const (
+	// latestTimeout is how long GET /chosen waits for a quorum. The last entries matter most when there is none.
+	latestTimeout = 300 * time.Millisecond
+	// stallTimeout is longer than paxosctl repeats a request to a bucket.
+	stallTimeout = 15 * time.Minute
+)
+
+// getChosen answers GET /chosen: entries of the log, for people and archives. Learners ask over their streams.
 func (s *Server) getChosen(c *gin.Context) error {
 	from, err := httpio.Number(c, "from", 1)
 	if err != nil {
@@ -36,6 +45,9 @@ func (s *Server) getChosen(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
+	forArchive := httpio.Prefers(c, api.PreferLatest)
+	isLatest := forArchive && s.AwaitRead(c.Request.Context(), latestTimeout) == nil
+	described := http.Header{}
 	var got paxos.Envelope
 	var floor paxos.Slot
 	var check func(*gin.Context) error
@@ -43,8 +55,14 @@ func (s *Server) getChosen(c *gin.Context) error {
 		l := s.Learner
 		floor, check = l.Floor(), s.port.Frontend.ExportCheck()
 		entries := l.Chosen(max(paxos.Slot(from), floor), httpio.MessageBytes/2) // from 0 starts at the floor
-		got = l.Header().Envelope("", paxos.Chosen{First: paxos.Slot(from), Watermark: l.Applied(), Floor: floor,
-			Entries: entries[:min(len(entries), limit)]})
+		page := paxos.Chosen{First: paxos.Slot(from), Watermark: l.Applied(), Floor: floor,
+			Entries: entries[:min(len(entries), limit)]}
+		if forArchive {
+			history := &paxos.History{Next: l.Applied(), Eras: s.role.Machine.Eras()}
+			page.History = history.For(min(page.First, l.Applied()))
+			s.describeForArchive(described, isLatest)
+		}
+		got = l.Header().Envelope("", page)
 	}); err != nil {
 		return err
 	}
@@ -56,6 +74,7 @@ func (s *Server) getChosen(c *gin.Context) error {
 			fmt.Sprintf("%s keeps the log from slot %d on", s.Settings.ID, floor),
 			"/snapshot has the effects of earlier slots")
 	}
+	maps.Copy(c.Writer.Header(), described)
 	if c.Request.Header.Get("Accept") == httpio.BinaryForm {
 		httpio.WriteBody(c, http.StatusOK, httpio.BinaryForm, paxos.AppendEnvelope(nil, got))
 		return nil
@@ -136,6 +155,9 @@ func (s *Server) writeState(c *gin.Context, write func(paxos.State, io.Writer) (
 	if cluster.IsZero() && s.role.LearnerDisk != nil {
 		cluster = s.role.LearnerDisk.Cluster() // no quorum has confirmed it since the start
 	}
+	if httpio.Prefers(c, api.PreferPatience) {
+		httpio.SetPartTimeout(c, stallTimeout)
+	}
 	c.Header("Content-Type", "application/octet-stream")
 	c.Header("Trailer", api.HeaderDigest+", "+api.HeaderFailure)
 	c.Header(api.HeaderApplied, strconv.FormatUint(uint64(view.Applied()), 10))
@@ -160,4 +182,40 @@ func (s *Server) writeState(c *gin.Context, write func(paxos.State, io.Writer) (
 	}
 	c.Header(api.HeaderDigest, hex.EncodeToString(digest.Sum(nil)))
 	return nil
+}
+
+// putArchive answers PUT /archive.
+func (s *Server) putArchive(c *gin.Context) error {
+	const hint = "paxosctl backup --follow sends this request"
+	var report api.Archive
+	if err := httpio.ReadJSON(c, httpbase.FewBytes, &report, hint); err != nil {
+		return err
+	}
+	if report.Place == "" || report.Next == 0 || report.Age < 0 {
+		return httpio.BadRequest(errors.New("a report needs a place, a slot next, and an age from 0 on"), hint)
+	}
+	var check func(*gin.Context) error
+	if err := s.Look(c, func() { check = s.port.Frontend.ExportCheck() }); err != nil {
+		return err
+	} else if err := check(c); err != nil {
+		return err
+	}
+	var noted bool
+	if err := s.Look(c, func() { noted = s.role.Archives.Note(report) }); err != nil {
+		return err
+	} else if !noted {
+		return httpbase.NewProblem("too-many-archives", http.StatusConflict,
+			fmt.Sprintf("%s knows of %d other archives", s.Settings.ID, node.MostArchives),
+			"it forgets an archive a day after its last report")
+	}
+	return httpio.Reply(c, http.StatusOK, struct{}{})
+}
+
+// describeForArchive sets the headers of api.PreferLatest. Call it in the loop.
+func (s *Server) describeForArchive(h http.Header, isLatest bool) {
+	h.Set(api.HeaderLatest, strconv.FormatBool(isLatest))
+	h.Set(api.HeaderLogTime, strconv.FormatUint(uint64(s.Learner.LogTime()), 10))
+	if m, ok := s.role.Machine.(interface{ LogRevision() uint64 }); ok {
+		h.Set(api.HeaderLogRevision, strconv.FormatUint(m.LogRevision(), 10))
+	}
 }

@@ -45,6 +45,9 @@ func (s *Server) getHealth(c *gin.Context) error {
 		if h.Configuration = s.Loop.Configuration(); h.Configuration != nil && h.Configuration.At > 0 {
 			h.Acceptors, h.Learners = h.Configuration.Acceptors(), h.Configuration.Learners
 		}
+		if s.role.Archives != nil {
+			h.Archives = s.role.Archives.List()
+		}
 		if s.role.Starts != nil {
 			h.Starts = paxos.Number(s.role.Starts())
 		}

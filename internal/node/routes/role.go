@@ -32,6 +32,7 @@ type Role struct {
 	// These are a learner's. RaiseVersion raises the cluster's version without waiting for --raise-after. Restart
 	// follows LearnerDisk.Stage.
 	Machine        node.Machine
+	Archives       *node.Archives
 	LearnerDisk    *node.LearnerDisk
 	Restart        func(cluster paxos.ClusterID)
 	ClusterVersion func() *api.ClusterVersion

@@ -90,6 +90,7 @@ func (s *Server) learnerRoutes(g Groups) {
 
 	g.Admin.GET("/chosen", s.getChosen, "from", "limit")
 	g.Admin.GET("/snapshot", s.getSnapshot, "latest")
+	g.Admin.PUT("/archive", s.putArchive)
 	g.Admin.POST("/version", s.postVersion, "timeout")
 	g.Open.GET("/slots", s.getSlots, "from", "limit")
 	g.Open.GET("/members", s.getMembers)

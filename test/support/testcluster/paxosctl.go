@@ -23,7 +23,7 @@ func (r Result) String() string {
 	return fmt.Sprintf("exit code %d\nstdout: %s\nstderr: %s", r.Code, r.Out, r.Err)
 }
 
-// Paxosctl runs a command that talks to a cluster, on the test's host. Its endpoints are all client services, unless
+// Paxosctl runs a command on the test's host. Its endpoints are all client services, unless
 // args have --endpoints. With TLS it has an operator's certificate.
 func (c *Cluster) Paxosctl(args ...string) Result {
 	return c.PaxosctlUntil(c.t.Context(), args...)
@@ -31,22 +31,30 @@ func (c *Cluster) Paxosctl(args ...string) Result {
 
 // PaxosctlUntil is like Paxosctl. The end of ctx interrupts the command, as SIGTERM does.
 func (c *Cluster) PaxosctlUntil(ctx context.Context, args ...string) Result {
-	return c.paxosctl(ctx, UserIP, c.With(paxos.ClientRole), args)
+	return c.PreparePaxosctl(args...)(ctx)
+}
+
+// PreparePaxosctl returns a function like PaxosctlUntil, which another goroutine may call while the hosts change.
+func (c *Cluster) PreparePaxosctl(args ...string) func(context.Context) Result {
+	return c.paxosctl(UserIP, c.With(paxos.ClientRole), args)
 }
 
 // Paxosctl is like Cluster.Paxosctl, but runs on this host, with only its client service as the endpoint.
 func (h *Host) Paxosctl(args ...string) Result {
-	return h.cluster.paxosctl(h.cluster.t.Context(), h.IP, []*Host{h}, args)
+	return h.cluster.paxosctl(h.IP, []*Host{h}, args)(h.cluster.t.Context())
 }
 
-func (c *Cluster) paxosctl(ctx context.Context, from netip.Addr, endpoints []*Host, args []string) Result {
+func (c *Cluster) paxosctl(from netip.Addr, endpoints []*Host, args []string) func(context.Context) Result {
 	var flags []string
-	if !slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--endpoints") }) {
+	readsFiles := len(args) > 1 && args[0] == "backup" &&
+		slices.Contains([]string{"show", "verify", "changes"}, args[1])
+	hasEndpoints := slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--endpoints") })
+	if !readsFiles && !hasEndpoints {
 		for _, h := range endpoints {
 			flags = append(flags, "--endpoints", h.Address(Port(paxos.ClientRole)))
 		}
 	}
-	if c.Authority != nil {
+	if !readsFiles && c.Authority != nil {
 		dir := c.t.TempDir()
 		c.Authority.Write(c.t, dir, c.Authority.Operator(c.t, "operator"))
 		for pair := range slices.Chunk(authority.Flags(dir), 2) {
@@ -59,10 +67,12 @@ func (c *Cluster) paxosctl(ctx context.Context, from netip.Addr, endpoints []*Ho
 	if end < 0 {
 		end = len(args)
 	}
-	process := c.Net.Start(from)
-	defer process.Kill()
-	var out, errs syncBuffer
-	code := ctl.Run(ctx, slices.Concat([]string{"paxosctl"}, args[:end], flags, args[end:]),
-		ctl.Streams{In: strings.NewReader(""), Out: &out, Err: &errs, Network: network.New(process)})
-	return Result{code, out.String(), errs.String()}
+	return func(ctx context.Context) Result {
+		process := c.Net.Start(from)
+		defer process.Kill()
+		var out, errs syncBuffer
+		code := ctl.Run(ctx, slices.Concat([]string{"paxosctl"}, args[:end], flags, args[end:]),
+			ctl.Streams{In: strings.NewReader(""), Out: &out, Err: &errs, Network: network.New(process)})
+		return Result{code, out.String(), errs.String()}
+	}
 }

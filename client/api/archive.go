@@ -1,0 +1,43 @@
+package api
+
+import (
+	"time"
+
+	"paxos/paxos"
+)
+
+// Archive is the state of a continuous backup, as its follower (paxosctl backup --follow) reports it to the learners.
+type Archive struct {
+	// Place is the directory or the bucket.
+	Place string `json:"place"`
+	// Next is the first slot that the archive lacks. A learner keeps its log from there on, within a limit.
+	Next paxos.Slot `json:"next"`
+	// Empty means that the archive has no base yet, and can restore nothing.
+	Empty bool `json:"empty,omitempty"`
+	// Age is in seconds. The archive can restore all writes that are older.
+	Age float64 `json:"age_seconds"`
+	// Silent is how many seconds ago the follower has last reported. The learner sets it, and adds it to Age.
+	Silent float64 `json:"silent_seconds,omitempty"`
+	// GapEnded is the end of the newest period that the archive cannot restore, or zero.
+	GapEnded time.Time `json:"gap_ended,omitzero"`
+	// Problem says why the follower cannot store or read, or is empty.
+	Problem string `json:"problem,omitempty"`
+}
+
+// These are the headers of GET /chosen, if the request has PreferLatest.
+const (
+	// HeaderLogTime is the log's time now, in ms. An entry is older by the difference to its own time.
+	HeaderLogTime = "Paxos-Log-Time"
+	// HeaderLatest is "true" if a quorum has confirmed the page's watermark since the request began.
+	HeaderLatest = "Paxos-Latest"
+	// HeaderLogRevision is the store's revision at the page's watermark.
+	HeaderLogRevision = "Paxos-Log-Revision"
+)
+
+// These are values of the header Prefer. Unlike parameters, older releases ignore them.
+const (
+	// PreferLatest makes GET /chosen catch up first, if a quorum answers.
+	PreferLatest = "latest"
+	// PreferPatience makes GET /snapshot wait for minutes while its reader stalls.
+	PreferPatience = "patience"
+)

@@ -1,0 +1,78 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"paxos/client/api"
+	"paxos/paxos"
+)
+
+// LogPage is a page of a learner's log, with what an archive needs besides. Older releases leave History, Now, Revision
+// and IsLatest empty.
+type LogPage struct {
+	paxos.Chosen
+	Cluster paxos.ClusterID
+	// Now is the log's time when the page was made.
+	Now paxos.LogTime
+	// Revision is the store's revision at Watermark.
+	Revision paxos.Number
+	// IsLatest means that every write acknowledged before the call lies below Watermark.
+	IsLatest bool
+}
+
+// ReadLog is [Client.Chosen] for a reader of the whole log: it asks for the largest page, in the binary form.
+func (c *Client) ReadLog(ctx context.Context, address string, from paxos.Slot) (LogPage, error) {
+	n, err := c.node(address)
+	if err != nil {
+		return LogPage{}, err
+	}
+	req := &request{method: http.MethodGet, path: "/chosen", idempotent: true,
+		query:  url.Values{"from": {number(uint64(from))}, "limit": {"10000"}},
+		header: http.Header{"Accept": {"application/x-paxos"}, "Prefer": {api.PreferLatest}}}
+	begun := time.Now()
+	response, err := n.send(ctx, n.addresses[0], req, 0)
+	if err != nil {
+		return LogPage{}, &callError{ErrUnavailable, NoAnswer(n.addresses[0], time.Since(begun), err)}
+	}
+	defer func() { _ = response.Body.Close() }()
+	body, err := io.ReadAll(io.LimitReader(response.Body, answerLimit))
+	if err == nil && response.StatusCode != http.StatusOK {
+		_, err := req.refused(problemOf(response, body))
+		return LogPage{}, err
+	}
+	var page LogPage
+	if err == nil {
+		page, err = decodeLogPage(response.Header, body)
+	}
+	if err != nil {
+		_, err = req.unreadable(n.addresses[0], err)
+	}
+	return page, err
+}
+
+func decodeLogPage(h http.Header, body []byte) (LogPage, error) {
+	envelope, err := paxos.DecodeEnvelope(body)
+	if err != nil {
+		return LogPage{}, err
+	}
+	chosen, ok := envelope.Message.(paxos.Chosen)
+	if !ok {
+		return LogPage{}, errors.New("it is not a page of the log")
+	}
+	now, _ := strconv.ParseUint(h.Get(api.HeaderLogTime), 10, 64) // 0 if the header is missing
+	revision, _ := strconv.ParseUint(h.Get(api.HeaderLogRevision), 10, 64)
+	return LogPage{Chosen: chosen, Cluster: envelope.Cluster, Now: paxos.LogTime(now), Revision: paxos.Number(revision),
+		IsLatest: h.Get(api.HeaderLatest) == "true"}, nil
+}
+
+// ReportArchive tells the learner at address the state of an archive.
+func (c *Client) ReportArchive(ctx context.Context, address string, a api.Archive) error {
+	req := request{method: http.MethodPut, path: "/archive", write: true, idempotent: true}
+	return c.callNode(ctx, address, req, a, &struct{}{})
+}

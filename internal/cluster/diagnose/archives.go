@@ -1,0 +1,62 @@
+package diagnose
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"paxos/client/api"
+	"paxos/internal/base/human"
+)
+
+const (
+	// archiveBehind is the age from which an archive is behind, as for the alert PaxosArchiveBehind.
+	archiveBehind = 5 * time.Minute
+	// followerSilent is much longer than the period of a follower's reports.
+	followerSilent = 30 * time.Second
+	// recentGap is how long a gap is a warning. paxosctl backup show lists all.
+	recentGap = 24 * time.Hour
+)
+
+// archiveRows shows the age of each archive, by the newest report that a learner has.
+func (e Explanation) archiveRows(row func(...any), now time.Time) {
+	newest := map[string]api.Archive{}
+	for _, n := range e.Learners {
+		if n.Health == nil {
+			continue
+		}
+		for _, a := range n.Health.Archives {
+			if other, known := newest[a.Place]; !known || a.Silent < other.Silent {
+				newest[a.Place] = a
+			}
+		}
+	}
+	for _, place := range slices.Sorted(maps.Keys(newest)) {
+		a := newest[place]
+		age, silent := seconds(a.Age), seconds(a.Silent)
+		line := fmt.Sprintf("the archive in %s lacks at most the last %v", human.Cell(place), age)
+		if a.Empty {
+			line = fmt.Sprintf("the archive in %s can restore nothing until its first base is written",
+				human.Cell(place))
+		}
+		switch {
+		case silent >= followerSilent:
+			row(fmt.Sprintf("warning: %s: paxosctl backup --follow has not reported for %v", line, silent))
+		case a.Problem != "":
+			row(fmt.Sprintf("warning: %s: %s", line, human.Cell(a.Problem)))
+		case age >= archiveBehind, a.Empty:
+			row("warning: " + line)
+		default:
+			row("backup: " + line)
+		}
+		if now.Sub(a.GapEnded) < recentGap {
+			row(fmt.Sprintf("warning: the archive in %s has a gap that ended at %s UTC: see paxosctl backup show %s",
+				human.Cell(place), a.GapEnded.UTC().Format(time.DateTime), human.Quote(place)))
+		}
+	}
+}
+
+func seconds(n float64) time.Duration {
+	return time.Duration(n * float64(time.Second)).Round(time.Second)
+}

@@ -1,0 +1,291 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"paxos/internal/base/exit"
+	"paxos/internal/base/human"
+	"paxos/internal/disk/archive"
+	"paxos/internal/disk/backups"
+	"paxos/internal/disk/salvage"
+	"paxos/internal/disk/snapshot"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// checksAtOnce is how many segments are checked at once.
+const checksAtOnce = 8
+
+// openArchive is a place with an archive.
+type openArchive struct {
+	archive.Reader
+	address   string
+	catalog   archive.Catalog
+	revisions map[string]paxos.Number // of the segments that were checked, by name; 0 is unknown
+	log       *archive.Log            // of the last sources
+}
+
+func (a *openArchive) close() {
+	if a.log != nil {
+		a.log.Close()
+	}
+	a.Place.Close()
+}
+
+// findArchives lists the places among the sources of a command.
+func (l *loader) findArchives(ctx context.Context, args []string) error {
+	l.archives = map[string]*openArchive{}
+	for _, name := range args {
+		isFile := slices.Contains([]string{".backup", backups.EncryptedSuffix, archive.BaseSuffix}, path.Ext(name))
+		if !isDirectory(name) && (!strings.HasPrefix(name, "s3://") || isFile) {
+			continue
+		}
+		place, err := backups.At(name, l.s3)
+		if err != nil {
+			return placeError(err)
+		}
+		catalog, err := archive.List(ctx, place)
+		if err == nil && len(catalog) > 0 {
+			l.archives[name] = &openArchive{Reader: archive.Reader{Place: place, Identities: l.identities.all},
+				address: name, catalog: catalog, revisions: map[string]paxos.Number{}}
+			continue
+		}
+		// The name may be that of a file, which needs no right to list.
+		if place.Close(); err != nil && (!errors.Is(err, backups.ErrRefused) || l.hasGoal()) {
+			return placeError(err)
+		}
+	}
+	switch {
+	case !l.hasGoal():
+	case len(args) > 1:
+		return exit.Usagef("--until and --revision take one archive, and no other source")
+	case len(l.archives) == 0:
+		return errNoArchive(args[0])
+	}
+	return nil
+}
+
+func errNoArchive(name string) error {
+	return exit.Errorf(exit.Usage, "name the place into which paxosctl backup --follow writes",
+		"%s is not an archive", sourceName(name))
+}
+
+func (l *loader) hasGoal() bool { return !l.until.IsZero() || l.revision != 0 }
+
+// narrow keeps the files of one cluster. It never guesses, because unrelated clusters may share a place.
+func (l *loader) narrow(a *openArchive, wanted paxos.ClusterID) error {
+	clusters := a.catalog.Clusters()
+	if len(clusters) == 1 && (wanted.IsZero() || !l.hasGoal()) {
+		return nil
+	} else if slices.Contains(clusters, wanted) {
+		a.catalog = a.catalog.Of(wanted)
+		return nil
+	}
+	var ends []string
+	for _, id := range clusters {
+		ends = append(ends, fmt.Sprintf("%s until %s", id, utcTime(a.catalog.Of(id).Newest().Time)))
+	}
+	return exit.Errorf(exit.Usage, "name the cluster, as in --from-cluster "+clusters[len(clusters)-1].String(),
+		"%s has the archives of %s: %s", human.Cell(a.address), human.Count(len(clusters), "cluster"),
+		strings.Join(ends, ", "))
+}
+
+// selection is a base of a span, and the last slot to apply to it.
+type selection struct {
+	span archive.Span
+	base archive.File
+	last paxos.Slot
+}
+
+// archiveSources returns a base and the log after it. It checks all their files first. If one is damaged, it calls
+// choose again, which then finds a way around that file, or an earlier end.
+func (l *loader) archiveSources(ctx context.Context, a *openArchive,
+	choose func(context.Context, *openArchive) (selection, error)) ([]*salvage.Source, error) {
+	for {
+		s, err := choose(ctx, a)
+		var sources []*salvage.Source
+		if err == nil {
+			sources, err = l.openSelection(ctx, a, s)
+		}
+		damage, isDamaged := errors.AsType[*archive.DamageError](err)
+		if !isDamaged {
+			return sources, archiveError(err)
+		}
+		progress(l.Printer, "%v", damage)
+		a.catalog.MarkDamaged(damage.File, damage.Why)
+	}
+}
+
+func archiveError(err error) error {
+	if errors.Is(err, backups.ErrEncrypted) && !errors.As(err, new(*exit.Error)) {
+		return decryptionError(err)
+	}
+	return placeError(err)
+}
+
+func (l *loader) openSelection(ctx context.Context, a *openArchive, s selection) ([]*salvage.Source, error) {
+	s.span.Segments = slices.DeleteFunc(slices.Clone(s.span.Segments), func(f archive.File) bool {
+		return f.Last <= s.base.Last || f.First > s.last
+	})
+	meter := l.NewMeter("of the log checked")
+	for some := range slices.Chunk(s.span.Segments, checksAtOnce) {
+		if err := a.checkSegments(ctx, some, meter.Add); err != nil {
+			return nil, err
+		}
+		if end := some[len(some)-1]; l.revision != 0 && uint64(a.revisions[end.Name()]) > l.revision {
+			s.last = end.Last
+			break
+		}
+	}
+	b, err := l.loadOne(ctx, a.Place.Address(s.base.Name()))
+	if err != nil {
+		return nil, baseError(s.base, err)
+	} else if b.header.Cluster != s.base.Cluster || b.header.Slot != s.base.Last {
+		return nil, &archive.DamageError{File: s.base, Why: "it has another state than its name says"}
+	}
+	base := salvage.OfBase(b.name, b.header.Cluster, b.base())
+	base.Saved = s.base.Time
+	if a.log != nil {
+		a.log.Close()
+	}
+	a.log = a.Log(ctx, s.span)
+	log, err := a.log.Source(a.address, s.last)
+	if err == nil && !l.hasGoal() {
+		log.Chosen = max(log.Chosen, a.catalog.Newest().Last) // a gap before the end makes the plan an older one
+	}
+	return []*salvage.Source{base, log}, err
+}
+
+// baseError turns an error of reading a base into an archive.DamageError, if it is one.
+func baseError(base archive.File, err error) error {
+	if errors.As(err, new(*snapshot.DamageError)) || errors.Is(err, errUndecryptable) || errors.Is(err, errNotBackup) {
+		return &archive.DamageError{File: base, Why: "it is damaged or cut off"}
+	}
+	return err
+}
+
+// checkSegments verifies the segments that it has not verified before.
+func (a *openArchive) checkSegments(ctx context.Context, files []archive.File, checked func(bytes int)) error {
+	var checking errgroup.Group
+	segments := make([]*archive.Segment, len(files))
+	for i, f := range files {
+		if _, known := a.revisions[f.Name()]; !known {
+			checking.Go(func() (err error) {
+				segments[i], err = a.Check(ctx, f)
+				return err
+			})
+		}
+	}
+	err := checking.Wait()
+	for _, s := range segments {
+		if s != nil {
+			a.revisions[s.Name()] = s.Revision
+			checked(int(s.Size))
+		}
+	}
+	return err
+}
+
+// chooseGoal selects what --until or --revision asks for, or else the end of the archive.
+func (l *loader) chooseGoal(ctx context.Context, a *openArchive) (selection, error) {
+	spans := a.catalog.Spans()
+	switch {
+	case len(spans) == 0:
+		return selection{}, exit.Errorf(exit.NotFound, "", "%s has no base that can be used", human.Cell(a.address))
+	case l.revision != 0:
+		return l.chooseRevision(ctx, a, spans)
+	case !l.until.IsZero():
+		return l.chooseMoment(ctx, a, spans)
+	}
+	return wholeOf(spans[len(spans)-1]), nil
+}
+
+func wholeOf(s archive.Span) selection { return selection{s, s.Bases[len(s.Bases)-1], s.Last} }
+
+func (l *loader) chooseMoment(ctx context.Context, a *openArchive, spans []archive.Span) (selection, error) {
+	moment := l.until.Time
+	for _, s := range slices.Backward(spans) {
+		if s.Has(moment) {
+			last, err := a.SlotBefore(ctx, s, moment)
+			return selection{s, s.BaseAt(moment), last}, err
+		}
+	}
+	show := "paxosctl backup show " + human.Quote(a.address) + " lists what it can restore"
+	for _, s := range slices.Backward(spans) {
+		if s.To.After(moment) {
+			continue
+		} else if l.allowOlder {
+			l.until.Time = s.To
+			return wholeOf(s), nil
+		}
+		return selection{}, exit.Errorf(exit.NotFound, "nothing was changed; to take the state of that time, add "+
+			allowOlderFlag+"; "+show, "the archive does not reach %s: its last earlier state is of %s. A follower "+
+			"stores new writes within 10 s", utcTime(moment), utcTime(s.To))
+	}
+	return selection{}, exit.Errorf(exit.NotFound, "nothing was changed; "+show, "the archive begins after %s",
+		bothTimes(moment))
+}
+
+func (l *loader) chooseRevision(ctx context.Context, a *openArchive, spans []archive.Span) (selection, error) {
+	for _, s := range slices.Backward(spans) {
+		for _, base := range slices.Backward(s.Bases) {
+			if revision, err := l.revisionOf(ctx, a, base); err != nil || uint64(revision) <= l.revision {
+				return selection{s, base, s.Last}, err
+			}
+		}
+	}
+	return selection{}, exit.Errorf(exit.NotFound, "nothing was changed", "the archive begins after revision %d",
+		l.revision)
+}
+
+var errEnough = errors.New("the rest is not needed")
+
+// revisionOf reads only the beginning of a base.
+func (l *loader) revisionOf(ctx context.Context, a *openArchive, base archive.File) (revision kv.Revision, _ error) {
+	name := a.Place.Address(base.Name())
+	opened, err := l.openSource(ctx, name)
+	if err != nil {
+		return 0, baseError(base, err)
+	}
+	defer opened.Close()
+	from := &snapshot.Stoppable{Reader: opened}
+	_, _, _, err = snapshot.Load(from, name, func(r io.Reader) (paxos.State, error) {
+		view, err := kv.ReadHeader(r)
+		if err == nil {
+			revision, err = view.Revision(), errEnough
+			from.Stop(err)
+		}
+		return nil, err
+	})
+	if revision != 0 {
+		return revision, nil
+	}
+	return 0, baseError(base, err)
+}
+
+// tellGoal says which state an archive has given. It fails if that is not the revision that was asked for.
+func (l *loader) tellGoal(a *openArchive, plan *salvage.Plan, state *kv.View) error {
+	moment, ok := a.log.TimeOf(state.Applied() - 1)
+	if !l.until.IsZero() {
+		moment = l.until.Time
+	} else if !ok {
+		moment = plan.Holdings[plan.Base].Saved
+	}
+	if l.revision != 0 && uint64(state.Revision()) != l.revision && !l.allowOlder {
+		return exit.Errorf(exit.NotFound, "nothing was changed; to take that one, add "+allowOlderFlag,
+			"the archive does not have revision %d: its last earlier one is %d, of %s", l.revision, state.Revision(),
+			utcTime(moment))
+	}
+	progress(l.Printer, "the state is that of %s, %v ago, at revision %d", bothTimes(moment),
+		time.Since(moment).Round(time.Second), state.Revision())
+	return nil
+}

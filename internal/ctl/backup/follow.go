@@ -1,0 +1,152 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/internal/base/exit"
+	"paxos/internal/base/human"
+	"paxos/internal/base/sleep"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/disk/archive"
+	"paxos/internal/disk/backups"
+	"paxos/paxos"
+)
+
+const (
+	defaultSegmentTime = 10 * time.Second
+	reconnectPause     = 2 * time.Second
+	leastKeepFor       = time.Minute
+)
+
+var errOwnState = exit.Errorf(exit.Usage, "use --every instead of --follow",
+	"the cluster runs a program's own state machine, whose log only that program can apply")
+
+// followCmd is paxosctl backup --follow.
+type followCmd struct {
+	*schedule
+	cmd *cobra.Command
+
+	printing   sync.Mutex
+	lastReport string
+	hasStored  bool
+	pageTime   time.Duration // see learnerPool.ReadLog
+}
+
+// runFollower keeps an archive until it is interrupted. Only an error that a person must mend ends it early, and only
+// before anything was stored.
+func (k *schedule) runFollower(cmd *cobra.Command) error {
+	place := k.place
+	ctx, f := cmd.Context(), &followCmd{schedule: k, cmd: cmd, pageTime: leastPageTime}
+	follower := &archive.Follower{Place: place, Address: absolute(k.to), Every: cmp.Or(k.every, defaultSegmentTime),
+		KeepFor: k.keepFor.Duration, Recipients: k.recipients, Failed: f.report, Note: f.note,
+		Stored: func(file archive.File) { f.printStored(place, file) }}
+	var err error
+	for prepared := false; ctx.Err() == nil; sleep.For(ctx, reconnectPause) {
+		if !prepared {
+			err = place.Prepare(ctx)
+			prepared = err == nil
+		}
+		if prepared {
+			err = f.follow(ctx, follower)
+		}
+		if err = placeError(err); err == nil || ctx.Err() != nil {
+			continue
+		}
+		if !f.hasStored && slices.Contains([]int{exit.Usage, exit.NotFound, exit.Denied}, cli.ExitCode(err)) {
+			return err
+		}
+		f.report(err)
+	}
+	if !f.hasStored && f.lastReport != "" && err != nil {
+		return exit.Status(cli.ExitCode(err))
+	}
+	return nil
+}
+
+// absolute returns a place's address in a form that fits any working directory.
+func absolute(address string) string {
+	if path, err := filepath.Abs(address); err == nil && !strings.HasPrefix(address, "s3://") {
+		return path
+	}
+	return strings.TrimSuffix(address, "/")
+}
+
+// follow finds the cluster anew, because it may have been replaced.
+func (f *followCmd) follow(ctx context.Context, follower *archive.Follower) error {
+	p, err := f.FindCluster(ctx)
+	if err != nil {
+		return err
+	}
+	defer p.Close()
+	if _, err := clusterAt(ctx, p); err != nil {
+		return err
+	}
+	pool := &learnerPool{followCmd: f, cluster: p}
+	if err := pool.discover(ctx); err != nil {
+		return err
+	}
+	for _, address := range pool.addresses() {
+		if h, err := p.Health(ctx, address); err == nil && h.Custom {
+			return errOwnState
+		} else if err == nil {
+			break
+		}
+	}
+	return follower.Run(ctx, pool)
+}
+
+// report prints an error, unless it is the same as the last one.
+func (f *followCmd) report(err error) {
+	f.printing.Lock()
+	defer f.printing.Unlock()
+	if errors.Is(err, backups.ErrExpired) || errors.Is(err, backups.ErrRefused) {
+		err = placeError(err)
+	}
+	if sentence := cli.Sentence(err); sentence != f.lastReport {
+		f.lastReport = sentence
+		f.Report(f.cmd, nil, err)
+	}
+}
+
+func (f *followCmd) note(format string, args ...any) {
+	f.printing.Lock()
+	defer f.printing.Unlock()
+	f.lastReport = ""
+	progress(&f.Printer, format, args...)
+}
+
+// storedFile is a line of the follower's output.
+type storedFile struct {
+	File  string       `json:"file"`
+	Base  bool         `json:"base"`
+	Slot  paxos.Slot   `json:"slot"`
+	Time  time.Time    `json:"time"`
+	Bytes paxos.Number `json:"bytes"`
+}
+
+// printStored prints each base and the first segment, and in JSON all segments. A broken output must not stop the
+// backup.
+func (f *followCmd) printStored(place backups.Place, file archive.File) {
+	f.printing.Lock()
+	defer f.printing.Unlock()
+	s := storedFile{place.Address(file.Name()), file.IsBase, file.Last, file.Time.UTC(), paxos.Number(file.Size)}
+	switch {
+	case f.Format == "json":
+		_ = f.PrintJSON(s, "")
+	case file.IsBase:
+		fmt.Fprintf(f.Out, "%s  a base of slot %d, %s\n", human.Cell(s.File), s.Slot, human.Bytes(s.Bytes))
+	case !f.hasStored:
+		f.Note("following the cluster %s from slot %d on", file.Cluster, file.First)
+	}
+	f.hasStored = true
+}

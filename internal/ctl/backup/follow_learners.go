@@ -1,0 +1,140 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"paxos/client"
+	"paxos/client/api"
+	"paxos/internal/base/exit"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/disk/archive"
+	"paxos/internal/disk/snapshot"
+	"paxos/paxos"
+)
+
+const (
+	discoverEvery = 10 * time.Second
+	leastPageTime = 2 * time.Second
+	mostPageTime  = time.Minute
+)
+
+// learnerPool implements archive.Cluster. It asks the learners in turn, so that one which is cut off or behind delays
+// the archive by only one poll.
+type learnerPool struct {
+	*followCmd
+	cluster *cli.Cluster
+
+	discovered time.Time  // only for Report
+	turn       int        // only for ReadLog
+	truncated  paxos.Slot // only for ReadLog: the last slot that a learner no longer had
+
+	mu       sync.Mutex
+	learners []string
+	failed   sync.Map // of errors, by address. ReadLog skips such a learner until it answers a report.
+}
+
+func (p *learnerPool) discover(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*p.cluster.AnswerTimeout())
+	defer cancel()
+	p.discovered = time.Now()
+	learners, err := p.AddressesOf(ctx, p.cluster, paxos.LearnerRole)
+	if err == nil && len(learners) > 0 {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.learners = learners
+	}
+	return err
+}
+
+// addresses returns the learners, those that have failed last.
+func (p *learnerPool) addresses() []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	working := slices.DeleteFunc(slices.Clone(p.learners), func(a string) bool { return p.failure(a) != nil })
+	for _, address := range p.learners {
+		if !slices.Contains(working, address) {
+			working = append(working, address)
+		}
+	}
+	return working
+}
+
+func (p *learnerPool) failure(address string) error {
+	stored, _ := p.failed.Load(address)
+	err, _ := stored.(error)
+	return err
+}
+
+// ReadLog implements archive.Cluster.
+func (p *learnerPool) ReadLog(ctx context.Context, from paxos.Slot) (client.LogPage, error) {
+	learners, last := p.addresses(), errNoLearner()
+	for range learners {
+		p.turn++
+		address := learners[p.turn%len(learners)]
+		if err := p.failure(address); err != nil {
+			last = err
+			continue
+		}
+		page, err := p.readPage(ctx, address, from)
+		switch problem, _ := errors.AsType[*client.Problem](err); {
+		case problem != nil && problem.Kind() == "truncated":
+			p.truncated = from
+		case err != nil:
+			last = err
+			p.failed.Store(address, err)
+		case p.truncated != from || len(page.Entries) > 0 || page.IsLatest:
+			return page, nil
+		}
+	}
+	if p.truncated == from {
+		return client.LogPage{}, archive.ErrTruncated
+	}
+	return client.LogPage{}, last
+}
+
+// readPage allows more time after a timeout, because a page may be large and the link slow.
+func (p *learnerPool) readPage(ctx context.Context, address string, from paxos.Slot) (client.LogPage, error) {
+	ctx, cancel := context.WithTimeout(ctx, p.pageTime)
+	defer cancel()
+	begun := time.Now()
+	page, err := p.cluster.ReadLog(ctx, address, from)
+	if err == nil || errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		p.pageTime = min(max(2*time.Since(begun), p.pageTime/2, leastPageTime), mostPageTime)
+	}
+	if err == nil && page.Cluster.IsZero() {
+		err = exit.Errorf(exit.Unavailable, "", "the learner at %s does not know its cluster yet", address)
+	}
+	return page, err
+}
+
+// WriteState implements archive.Cluster.
+func (p *learnerPool) WriteState(ctx context.Context, begin func(snapshot.Header, int64) (io.Writer, error)) error {
+	_, err := p.backUpFromAny(ctx, p.cluster, p.addresses(), destination{begin: begin})
+	if err != nil {
+		return errors.New(cli.Sentence(placeError(err)))
+	}
+	return nil
+}
+
+// Report implements archive.Cluster. A learner of an older release refuses the report, and so shows that it runs.
+func (p *learnerPool) Report(ctx context.Context, a api.Archive) {
+	if time.Since(p.discovered) >= discoverEvery {
+		_ = p.discover(ctx) // the learners may still answer while no client service does
+	}
+	ctx, cancel := context.WithTimeout(ctx, p.cluster.AnswerTimeout())
+	defer cancel()
+	var reporting sync.WaitGroup
+	for _, address := range p.addresses() {
+		reporting.Go(func() {
+			if err := p.cluster.ReportArchive(ctx, address, a); err == nil || errors.As(err, new(*client.Problem)) {
+				p.failed.Delete(address)
+			}
+		})
+	}
+	reporting.Wait()
+}

@@ -1,0 +1,86 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"paxos/internal/base/sleep"
+	"paxos/internal/disk/backups"
+	"paxos/internal/disk/snapshot"
+)
+
+// keepBases writes a base whenever one is due, and removes the files that are no longer needed.
+func (s *session) keepBases(ctx context.Context) {
+	period := pruneEvery
+	if s.KeepFor > 0 {
+		period = min(period, s.KeepFor/4)
+	}
+	for pruned := (time.Time{}); ctx.Err() == nil; sleep.For(ctx, time.Second) {
+		if s.progress.needsBase() {
+			s.persist(ctx, writingBase, func() error { return s.writeBase(ctx) })
+		}
+		if time.Since(pruned) >= period {
+			pruned = time.Now()
+			s.attempt(ctx, pruning, func() error { return s.prune(ctx) })
+		}
+	}
+}
+
+// writeBase names the base only after the log has reached it, or the archive would seem to have a gap before it.
+func (s *session) writeBase(ctx context.Context) error {
+	var base File
+	out := backups.Writer{Place: s.Place, Recipients: s.Recipients}
+	defer out.Discard()
+	err := s.cluster.WriteState(ctx, func(h snapshot.Header, size int64) (io.Writer, error) {
+		if h.Cluster != s.timeline.Cluster {
+			return nil, fmt.Errorf("%w: it is that of the cluster %s", errForked, h.Cluster)
+		}
+		base = File{Timeline: s.timeline, IsBase: true, First: 1, Last: h.Slot, Time: roundUp(time.Now())}
+		return out.Begin(ctx, base.Name(), size)
+	})
+	for err == nil && !s.progress.hasLogUpTo(base.Last) {
+		sleep.For(ctx, pollEvery)
+		err = ctx.Err()
+	}
+	if err != nil {
+		return err
+	}
+	stored, err := out.Store(nil)
+	if base.Size = stored.Size; err == nil {
+		s.progress.add(base, checkpoint{})
+		s.Stored(base)
+	}
+	return err
+}
+
+// prune lists the archive anew, and so also notices files that somebody else has removed.
+func (s *session) prune(ctx context.Context) error {
+	if err := s.Place.Prepare(ctx); err != nil {
+		return err
+	}
+	s.progress.beginListing()
+	all, err := List(ctx, s.Place)
+	if err != nil {
+		return err
+	}
+	catalog, removed := all.Of(s.timeline.Cluster), map[string]bool{}
+	if s.KeepFor > 0 {
+		for _, f := range catalog.Unneeded(time.Now().Add(-s.KeepFor)) {
+			if err = s.remove(ctx, f); err != nil {
+				break
+			}
+			removed[f.Name()] = true
+		}
+	}
+	s.progress.endListing(catalog.Where(func(f File) bool { return !removed[f.Name()] }))
+	return err
+}
+
+func (s *session) remove(ctx context.Context, f File) error {
+	if f.IsBase {
+		return backups.Remove(ctx, s.Place, f.Name())
+	}
+	return s.Place.Remove(ctx, f.Name())
+}

@@ -1,0 +1,189 @@
+package archive
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"time"
+
+	"filippo.io/age"
+	"github.com/klauspost/compress/zstd"
+
+	"paxos/internal/base/codec"
+	"paxos/internal/disk/backups"
+	"paxos/paxos"
+)
+
+// A segment's file is
+//
+//	mark | header, in JSON | body | SHA-256 of all before
+//
+// Header and body each follow their length. The body is compressed with zstd, and then perhaps encrypted with age. It
+// has the times of the entries, as a list of differences in ms, and then a paxos.Chosen in its binary envelope. Nothing
+// else is secret, so a follower needs no key to continue an archive.
+const (
+	segmentMark = "paxos-log\x01"
+	// mostBodyBytes bounds the memory for a body. It is far above segmentBytes and one more page.
+	mostBodyBytes = 256 << 20
+)
+
+// header is the part of a segment that is never encrypted.
+type header struct {
+	// Name shows that the file was not renamed.
+	Name string `json:"name"`
+	// History ends at or before the last slot. Revision is that after the last slot. Both may be unknown.
+	History   *paxos.History `json:"history,omitempty"`
+	Revision  paxos.Number   `json:"revision,omitempty"`
+	Encrypted bool           `json:"encrypted,omitempty"`
+}
+
+// Segment is the entries of consecutive slots.
+type Segment struct {
+	File
+	History  *paxos.History
+	Revision paxos.Number
+	Entries  []paxos.Entry
+	// Times has a time for each entry, which is not before the moment at which it was proposed. They never fall.
+	Times []time.Time
+
+	encrypted bool
+	body      []byte // as stored, until Reader.Read has opened it
+}
+
+// DamageError says that a file of an archive is damaged or gone. Others may make up for it: see Catalog.MarkDamaged.
+type DamageError struct {
+	File File
+	Why  string
+}
+
+func (e *DamageError) Error() string { return e.File.Name() + " cannot be used: " + e.Why }
+
+func (s *Segment) encode(compressor *zstd.Encoder, recipients []age.Recipient) ([]byte, error) {
+	var before int64
+	body := codec.PutList(nil, s.Times, func(b []byte, t time.Time) []byte {
+		b, before = codec.PutUint(b, uint64(t.UnixMilli()-before)), t.UnixMilli()
+		return b
+	})
+	body = paxos.AppendEnvelope(body, paxos.Envelope{Message: paxos.Chosen{First: s.First, Entries: s.Entries}})
+	body = compressor.EncodeAll(body, nil)
+	if len(recipients) > 0 {
+		var sealed bytes.Buffer
+		w, err := age.Encrypt(&sealed, recipients...)
+		if err != nil {
+			return nil, err
+		}
+		_, err = w.Write(body)
+		if err = errors.Join(err, w.Close()); err != nil {
+			return nil, err
+		}
+		body = sealed.Bytes()
+	}
+	head, err := json.Marshal(header{s.Name(), s.History, s.Revision, len(recipients) > 0})
+	content := codec.PutBytes(codec.PutBytes([]byte(segmentMark), head), body)
+	sum := sha256.Sum256(content)
+	return append(content, sum[:]...), err
+}
+
+// decodeSegment checks a file, and reads its header.
+func decodeSegment(f File, content []byte) (*Segment, error) {
+	end := len(content) - sha256.Size
+	if end < len(segmentMark) || sha256.Sum256(content[:end]) != [sha256.Size]byte(content[end:]) {
+		return nil, &DamageError{f, "it does not match its checksum"}
+	}
+	if !bytes.HasPrefix(content, []byte(segmentMark)) {
+		return nil, fmt.Errorf("%s is intact, but from a newer release: read it with that one", f.Name())
+	}
+	r := codec.NewReader(content[len(segmentMark):end])
+	head, body := r.Bytes("header"), r.Bytes("body")
+	var h header
+	if err := errors.Join(r.End(paxos.ErrFormat), json.Unmarshal(head, &h)); err != nil {
+		return nil, &DamageError{f, err.Error()}
+	} else if h.Name != f.Name() {
+		return nil, &DamageError{f, fmt.Sprintf("it was written as %.200q", h.Name)}
+	}
+	return &Segment{File: f, History: h.History, Revision: h.Revision, encrypted: h.Encrypted, body: body}, nil
+}
+
+// open fills in Entries and Times.
+func (s *Segment) open(identities []age.Identity) (err error) {
+	var body io.Reader = bytes.NewReader(s.body)
+	if s.encrypted {
+		if body, err = backups.Decrypt(body, identities); err != nil {
+			return fmt.Errorf("%s: %w", s.Name(), err)
+		}
+	}
+	decompressor, err := zstd.NewReader(body, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(mostBodyBytes))
+	if err != nil {
+		return err
+	}
+	defer decompressor.Close()
+	plain, err := io.ReadAll(io.LimitReader(decompressor, mostBodyBytes))
+	if s.body = nil; err == nil {
+		err = s.decodeBody(plain)
+	}
+	if err != nil {
+		return &DamageError{s.File, err.Error()}
+	}
+	return nil
+}
+
+func (s *Segment) decodeBody(body []byte) error {
+	r := codec.NewReader(body)
+	var millis int64
+	for range r.Length(1, "times") {
+		millis += int64(r.Uint("time"))
+		s.Times = append(s.Times, time.UnixMilli(millis))
+	}
+	envelope, err := paxos.DecodeEnvelope(r.Rest())
+	if err != nil {
+		return err
+	}
+	chosen, _ := envelope.Message.(paxos.Chosen)
+	s.Entries = chosen.Entries
+	if len(s.Times) != len(s.Entries) || s.First+paxos.Slot(len(s.Entries)) != s.Last+1 ||
+		!areFrom(s.First, s.Entries) {
+		return errors.New("it has other slots than its name says")
+	}
+	return nil
+}
+
+// areFrom reports whether entries are those of the slots from first on.
+func areFrom(first paxos.Slot, entries []paxos.Entry) bool {
+	for i := range entries {
+		if entries[i].Slot != first+paxos.Slot(i) {
+			return false
+		}
+	}
+	return true
+}
+
+// Reader reads the segments of a place.
+type Reader struct {
+	Place      backups.Place
+	Identities []age.Identity
+}
+
+// Check verifies a segment's checksum, and returns it without entries. It needs no identity.
+func (r Reader) Check(ctx context.Context, f File) (*Segment, error) {
+	content, err := backups.ReadAll(ctx, r.Place, f.Name())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, &DamageError{f, "it is gone"}
+	} else if err != nil {
+		return nil, err
+	}
+	return decodeSegment(f, content)
+}
+
+// Read returns a whole segment.
+func (r Reader) Read(ctx context.Context, f File) (*Segment, error) {
+	s, err := r.Check(ctx, f)
+	if err != nil {
+		return nil, err
+	}
+	return s, s.open(r.Identities)
+}

@@ -1,0 +1,112 @@
+package archive
+
+import (
+	"bytes"
+	"errors"
+	"testing"
+	"time"
+
+	"filippo.io/age"
+	"github.com/google/go-cmp/cmp"
+	"github.com/klauspost/compress/zstd"
+
+	"paxos/client"
+	"paxos/internal/disk/backups"
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+const secret = "a secret value"
+
+// pageOf returns the page of the slots from first on, which have these log times.
+func pageOf(first paxos.Slot, now paxos.LogTime, times ...paxos.LogTime) client.LogPage {
+	page := client.LogPage{Cluster: timeline.Cluster, Now: now, IsLatest: true, Revision: 7}
+	for i, at := range times {
+		page.Entries = append(page.Entries, paxos.Entry{Slot: first + paxos.Slot(i), Ballot: paxos.Ballot{Number: 1},
+			Value: paxos.Value{Time: at, Author: 1, Commands: []paxos.Command{{Session: 1, Sequence: 1,
+				Body: []byte(secret)}}}})
+	}
+	page.Watermark = first + paxos.Slot(len(times))
+	page.History = &paxos.History{Next: page.Watermark, Eras: paxos.ExtendEras(nil, 1, 1)}
+	return page
+}
+
+func tailAfterSlot4() *tail { return newTail(startAt(timeline, pageOf(5, 0), timeOf(0))) }
+
+func encoded(t testing.TB, recipients ...age.Recipient) (*Segment, []byte) {
+	tail := tailAfterSlot4()
+	testutil.Must(t, tail.add(pageOf(5, 9000, 1000, 8000), timeOf(100), timeOf(100)))
+	compressor, err := zstd.NewWriter(nil)
+	testutil.Must(t, err)
+	s := tail.cut()
+	content, err := s.encode(compressor, recipients)
+	testutil.Must(t, err)
+	return s, content
+}
+
+func TestSegmentIsReadAsWritten(t *testing.T) {
+	key, err := age.GenerateX25519Identity()
+	testutil.Must(t, err)
+	want, content := encoded(t, key.Recipient())
+	got, err := decodeSegment(want.File, content)
+	if testutil.Must(t, err); bytes.Contains(content, []byte(secret)) ||
+		!errors.Is(got.open(nil), backups.ErrEncrypted) {
+		t.Error("it can be read without its key")
+	}
+	testutil.Must(t, got.open([]age.Identity{key}))
+	if diff := cmp.Diff([]any{want.Entries, want.Times, want.History, want.Revision},
+		[]any{got.Entries, got.Times, got.History, got.Revision}); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestSegmentShowsEveryFlipCutAndOtherName(t *testing.T) {
+	s, content := encoded(t)
+	wantDamage := func(f File, content []byte) {
+		if _, err := decodeSegment(f, content); !errors.As(err, new(*DamageError)) {
+			t.Fatalf("%s with %q: %v", f.Name(), content, err)
+		}
+	}
+	for i := range content {
+		flipped := bytes.Clone(content)
+		flipped[i] ^= 1
+		wantDamage(s.File, flipped)
+		wantDamage(s.File, content[:i])
+	}
+	wantDamage(segment(7, 8), content)
+}
+
+func FuzzSegmentBody(f *testing.F) {
+	s, _ := encoded(f)
+	f.Add(paxos.AppendEnvelope([]byte{2, 1, 1}, paxos.Envelope{Message: paxos.Chosen{Entries: s.Entries}}))
+	f.Fuzz(func(t *testing.T, body []byte) {
+		got := Segment{File: s.File}
+		if got.decodeBody(body) == nil && (len(got.Entries) != 2 || len(got.Times) != 2) {
+			t.Errorf("%d entries and %d times", len(got.Entries), len(got.Times))
+		}
+	})
+}
+
+func TestTailDatesEntriesByTheLogsTime(t *testing.T) {
+	s, _ := encoded(t)
+	for i, chosen := range []time.Time{timeOf(92), timeOf(99)} {
+		if late := s.Times[i].Sub(chosen); late < 0 || late > 2*timeError {
+			t.Errorf("the entry of %v has the time %v", chosen, s.Times[i])
+		}
+	}
+}
+
+func TestTailRefusesAnotherLog(t *testing.T) {
+	otherCluster, otherAuthor, rolledBack, lagging := pageOf(5, 0, 1), pageOf(5, 0, 1), pageOf(3, 0), pageOf(3, 0)
+	otherCluster.Cluster, lagging.IsLatest = paxos.ClusterID{2}, false
+	otherAuthor.History.Eras = paxos.ExtendEras(nil, 1, 3)
+	for _, page := range []client.LogPage{otherCluster, otherAuthor, rolledBack} {
+		if err := tailAfterSlot4().add(page, timeOf(1), timeOf(1)); !errors.Is(err, errForked) {
+			t.Errorf("%+v: %v", page, err)
+		}
+	}
+	tail := tailAfterSlot4()
+	if testutil.Must(t, tail.add(lagging, timeOf(1), timeOf(1))); tail.reached != (checkpoint{}) {
+		t.Errorf("a learner that lags confirms %+v", tail.reached)
+	}
+}

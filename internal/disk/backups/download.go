@@ -1,0 +1,110 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+)
+
+// download reads an object. After a failure it continues where it was, provided that the object is still the same.
+type download struct {
+	ctx    context.Context
+	bucket *bucket
+	key    string
+	info   minio.ObjectInfo
+
+	at   int64
+	body io.Reader // from at on, or nil
+	end  func()    // of the request for body
+}
+
+// Open implements Place. It sends no HEAD, whose answer would not say why it is refused.
+func (b *bucket) Open(ctx context.Context, name string) (*File, error) {
+	d := &download{ctx: ctx, bucket: b, key: b.key(name), end: func() {}}
+	if err := b.retry(ctx, requestTime, d.request); err != nil {
+		return nil, err
+	}
+	return &File{d, d, d, d.info.Size}, nil
+}
+
+// request asks for the bytes from d.at on. The answer outlives try, which only limits the wait for its header.
+func (d *download) request(try context.Context) error {
+	ctx, cancel := context.WithCancel(d.ctx)
+	defer context.AfterFunc(try, cancel)()
+	body, info, _, err := d.bucket.GetObject(ctx, d.bucket.name, d.key, d.options(d.at, 0))
+	if err != nil {
+		cancel()
+		return err
+	}
+	if d.body, d.end = body, func() { _ = body.Close(); cancel() }; d.at == 0 {
+		d.info = info
+	}
+	return nil
+}
+
+// options asks for the bytes from first to last. A last of 0 means the end of the object.
+func (d *download) options(first, last int64) (o minio.GetObjectOptions) {
+	if first > 0 || last > 0 {
+		_ = o.SetRange(first, last) // the range is valid
+	}
+	if d.info.ETag != "" {
+		_ = o.SetMatchETag(d.info.ETag) // it is not empty
+	}
+	return o
+}
+
+func (d *download) Read(p []byte) (n int, _ error) {
+	if d.at >= d.info.Size {
+		return 0, io.EOF
+	}
+	err := d.bucket.retry(d.ctx, requestTime, func(try context.Context) (err error) {
+		if d.body == nil {
+			if err := d.request(try); err != nil {
+				return err
+			}
+		}
+		silent := time.AfterFunc(requestTime, d.end)
+		defer silent.Stop()
+		if n, err = d.body.Read(p); err != nil {
+			_ = d.Close()
+		}
+		if d.at += int64(n); n > 0 {
+			return nil
+		} else if errors.Is(err, io.EOF) {
+			return io.ErrUnexpectedEOF
+		}
+		return err
+	})
+	return n, err
+}
+
+func (d *download) ReadAt(p []byte, at int64) (int, error) {
+	n := int(max(0, min(int64(len(p)), d.info.Size-at)))
+	if n > 0 {
+		err := d.bucket.retry(d.ctx, requestTime, func(ctx context.Context) error {
+			body, _, _, err := d.bucket.GetObject(ctx, d.bucket.name, d.key, d.options(at, at+int64(n)-1))
+			if err != nil {
+				return err
+			}
+			defer body.Close()
+			_, err = io.ReadFull(body, p[:n])
+			return err
+		})
+		if err != nil {
+			return 0, err
+		}
+	}
+	if n < len(p) {
+		return n, io.EOF
+	}
+	return n, nil
+}
+
+func (d *download) Close() error {
+	d.end()
+	d.body = nil
+	return nil
+}

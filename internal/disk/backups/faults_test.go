@@ -1,0 +1,186 @@
+//go:build full
+
+package backups_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"paxos/internal/base/network"
+	"paxos/internal/disk/backups"
+	"paxos/test/support/memnet"
+	"paxos/test/support/mockbucket"
+	"paxos/test/support/testutil"
+)
+
+// mock is a place in a mock bucket, in simulated time.
+type mock struct {
+	backups.Place
+	*mockbucket.Store
+	credentials string
+}
+
+func (m mock) setToken(t *testing.T, token string) {
+	text := "[default]\naws_access_key_id = id\naws_secret_access_key = secret\naws_session_token = " + token
+	testutil.Must(t, os.WriteFile(m.credentials+".new", []byte(text), 0o600),
+		os.Rename(m.credentials+".new", m.credentials))
+}
+
+func withMock(t *testing.T, test func(*testing.T, mock)) {
+	m := mock{Store: &mockbucket.Store{}, credentials: filepath.Join(t.TempDir(), "credentials")}
+	m.setToken(t, "first")
+	for name, value := range map[string]string{"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": "", "AWS_PROFILE": "",
+		"AWS_SHARED_CREDENTIALS_FILE": m.credentials} {
+		t.Setenv(name, value)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		const address = "127.62.0.9:9000"
+		process := memnet.New().Start(netip.MustParseAddrPort(address).Addr())
+		defer process.Kill()
+		host := network.New(process)
+		listener, err := host.Listen(t.Context(), address)
+		testutil.Must(t, err)
+		server := &http.Server{Handler: m.Store, ReadHeaderTimeout: time.Hour}
+		go func() { _ = server.Serve(listener) }()
+		defer server.Close()
+		m.Place, err = backups.At("s3://bucket/paxos", backups.S3{Endpoint: "http://" + address,
+			Dial: func(ctx context.Context, _, to string) (net.Conn, error) { return host.Dial(ctx, to, time.Second) }})
+		testutil.Must(t, err, m.Prepare(t.Context()))
+		defer m.Close()
+		test(t, m)
+	})
+}
+
+// wantStored stores a file of two parts, and checks that nothing else is left.
+func (m mock) wantStored(t *testing.T) {
+	t.Helper()
+	content := bytes.Repeat([]byte("0123456"), 5<<19)
+	e := stored(t, m, cluster, noon, content)
+	if keys, uploads := m.Keys(); len(keys) != 1 || uploads > 0 || !bytes.Equal(m.Object("paxos/"+e.Name), content) {
+		t.Errorf("the bucket has %q and %d uploads, or another content", keys, uploads)
+	}
+}
+
+// during returns a Fault that applies another one for a time, from the first request that matches.
+func during(length time.Duration, matches func(*http.Request) bool, fault mockbucket.Fault) mockbucket.Fault {
+	var end atomic.Int64
+	return func(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter)) {
+		if matches(r) {
+			end.CompareAndSwap(0, time.Now().Add(length).UnixNano())
+		}
+		if time.Now().UnixNano() < end.Load() {
+			fault(w, r, serve)
+			return
+		}
+		serve(w)
+	}
+}
+
+func isSecondPart(r *http.Request) bool { return r.URL.Query().Get("partNumber") == "2" }
+
+func isReadBack(r *http.Request) bool {
+	return r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, ".backup")
+}
+
+func TestUploadOutlastsFaults(t *testing.T) {
+	hang := func(_ http.ResponseWriter, r *http.Request, _ func(http.ResponseWriter)) { <-r.Context().Done() }
+	for name, fault := range map[string]mockbucket.Fault{
+		"throttled parts":       during(4*time.Minute, isSecondPart, mockbucket.Throttling),
+		"a hanging part":        during(time.Second, isSecondPart, hang),
+		"a lost completion":     during(time.Millisecond, mockbucket.IsCompletion, mockbucket.CutAnswer),
+		"a read-back that ends": during(time.Minute, isReadBack, mockbucket.CutAnswer),
+		"a slow completion": during(time.Second, mockbucket.IsCompletion,
+			func(w http.ResponseWriter, _ *http.Request, serve func(http.ResponseWriter)) {
+				<-time.After(mockbucket.SlowCompletion)
+				serve(w)
+			}),
+	} {
+		t.Run(name, func(t *testing.T) {
+			withMock(t, func(t *testing.T, m mock) {
+				m.SetFault(fault)
+				m.wantStored(t)
+			})
+		})
+	}
+}
+
+func TestUploadTakesARenewedToken(t *testing.T) {
+	withMock(t, func(t *testing.T, m mock) {
+		var expired atomic.Bool
+		m.SetFault(func(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter)) {
+			if isSecondPart(r) && !expired.Swap(true) {
+				time.AfterFunc(time.Minute, func() { m.setToken(t, "second") })
+			}
+			if expired.Load() && r.Header.Get("X-Amz-Security-Token") != "second" {
+				mockbucket.Refuse(w, http.StatusBadRequest, "ExpiredToken")
+				return
+			}
+			serve(w)
+		})
+		m.wantStored(t)
+	})
+}
+
+func TestRequestsEndWithTheirCause(t *testing.T) {
+	refusing := func(status int, code string) mockbucket.Fault {
+		return func(w http.ResponseWriter, _ *http.Request, _ func(http.ResponseWriter)) {
+			mockbucket.Refuse(w, status, code)
+		}
+	}
+	for want, fault := range map[error]mockbucket.Fault{
+		backups.ErrAway:    mockbucket.Away,
+		backups.ErrExpired: refusing(http.StatusBadRequest, "ExpiredToken"),
+		backups.ErrRefused: refusing(http.StatusForbidden, "AccessDenied"),
+	} {
+		withMock(t, func(t *testing.T, m mock) {
+			m.SetFault(fault)
+			begun := time.Now()
+			_, err := m.Open(t.Context(), "name")
+			if took := time.Since(begun); !errors.Is(err, want) || took > backups.Patience+time.Minute ||
+				errors.Is(err, backups.ErrRefused) != (took == 0) {
+				t.Errorf("want %v, got %v after %v", want, err, took)
+			}
+		})
+	}
+}
+
+func TestStoreNeedsNoRightToDelete(t *testing.T) {
+	withMock(t, func(t *testing.T, m mock) {
+		m.SetFault(func(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter)) {
+			if r.Method == http.MethodDelete {
+				mockbucket.Refuse(w, http.StatusForbidden, "AccessDenied")
+				return
+			}
+			serve(w)
+		})
+		e := stored(t, m, cluster, noon, backupOf(t, cluster, 7, 100))
+		if newest, err := backups.Newest(t.Context(), m, cluster); err != nil || newest.Name != e.Name {
+			t.Errorf("%+v, %v", newest, err)
+		}
+	})
+}
+
+func TestListIsWholeInAnUnreliableBucket(t *testing.T) {
+	seed := testutil.Seed(t)
+	withMock(t, func(t *testing.T, m mock) {
+		for i := range 500 {
+			m.SetObject(fmt.Sprint("paxos/", i), []byte("x"))
+		}
+		m.SetFault(mockbucket.Unreliable(seed))
+		if got := names(t, m); len(got) != 500 {
+			t.Errorf("%d names", len(got))
+		}
+	})
+}

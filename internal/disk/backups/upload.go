@@ -1,0 +1,148 @@
+package backups
+
+import (
+	"bytes"
+	"context"
+	"crypto/md5" // #nosec G501 -- the checksum that every S3-compatible store knows, and Object Lock needs
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io/fs"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+)
+
+const (
+	// All parts of an upload but the last have one size, which some stores require. Two are in memory.
+	leastPartBytes = 16 << 20
+	mostParts      = 10000
+	// slowestUpload, in bytes a second, adds to the time that a try may take.
+	slowestUpload = 64 << 10
+)
+
+var putOptions = minio.PutObjectOptions{ContentType: "application/octet-stream"}
+
+// bucketUpload sends one part while the next is written. A file below the size of a part takes a single request.
+type bucketUpload struct {
+	ctx       context.Context
+	cancel    context.CancelFunc
+	bucket    *bucket
+	key       string
+	partBytes int
+
+	id        string // of the multipart upload, once it has begun and until it is complete
+	next      []byte
+	sending   []byte
+	sent      chan error // of the part in sending, or nil
+	completed []minio.CompletePart
+}
+
+// create implements Place. The parts leave room for a file that is a quarter larger than expected.
+func (b *bucket) create(ctx context.Context, name string, size int64) (upload, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	return &bucketUpload{ctx: ctx, cancel: cancel, bucket: b, key: b.key(name),
+		partBytes: int(max(leastPartBytes, size/mostParts*5/4))}, nil
+}
+
+func (u *bucketUpload) Write(b []byte) (written int, _ error) {
+	for written < len(b) {
+		if len(u.next) == u.partBytes {
+			if err := u.sendNext(); err != nil {
+				return written, err
+			}
+		}
+		n := min(len(b)-written, u.partBytes-len(u.next))
+		u.next, written = append(u.next, b[written:written+n]...), written+n
+	}
+	return written, nil
+}
+
+// sendNext waits for the previous part, and begins to send the next one.
+func (u *bucketUpload) sendNext() error {
+	err := u.awaitPart()
+	if err == nil && u.id == "" {
+		err = u.bucket.retry(u.ctx, requestTime, func(ctx context.Context) (err error) {
+			u.id, err = u.bucket.NewMultipartUpload(ctx, u.bucket.name, u.key, putOptions)
+			return err
+		})
+	}
+	if err != nil {
+		return err
+	} else if len(u.completed) == mostParts {
+		return fmt.Errorf("%s needs more than %d parts: the store is much larger than its learner said", u.key,
+			mostParts)
+	}
+	u.sending, u.next, u.sent = u.next, u.sending[:0], make(chan error, 1)
+	go func() { u.sent <- u.sendPart() }()
+	return nil
+}
+
+func (u *bucketUpload) awaitPart() error {
+	if u.sent == nil {
+		return nil
+	}
+	err := <-u.sent
+	u.sent = nil
+	return err
+}
+
+func (u *bucketUpload) sendPart() error {
+	number := len(u.completed) + 1
+	options := minio.PutObjectPartOptions{Md5Base64: checksumOf(u.sending), DisableContentSha256: true}
+	return u.bucket.retry(u.ctx, timeToSend(u.sending), func(ctx context.Context) error {
+		part, err := u.bucket.PutObjectPart(ctx, u.bucket.name, u.key, u.id, number, bytes.NewReader(u.sending),
+			int64(len(u.sending)), options)
+		if err == nil {
+			u.completed = append(u.completed, minio.CompletePart{PartNumber: number, ETag: part.ETag})
+		}
+		return err
+	})
+}
+
+func checksumOf(b []byte) string {
+	sum := md5.Sum(b) // #nosec G401 -- see the import
+	return base64.StdEncoding.EncodeToString(sum[:])
+}
+
+func timeToSend(b []byte) time.Duration {
+	return requestTime + time.Duration(len(b)/slowestUpload)*time.Second
+}
+
+func (u *bucketUpload) commit() error {
+	if u.id == "" {
+		checksum, options := checksumOf(u.next), putOptions
+		options.DisableContentSha256 = true
+		return u.bucket.retry(u.ctx, timeToSend(u.next), func(ctx context.Context) error {
+			_, err := u.bucket.PutObject(ctx, u.bucket.name, u.key, bytes.NewReader(u.next), int64(len(u.next)),
+				checksum, "", options)
+			return err
+		})
+	}
+	if err := u.sendNext(); err != nil {
+		return err
+	} else if err := u.awaitPart(); err != nil {
+		return err
+	}
+	tries := 0
+	err := u.bucket.retry(u.ctx, completionTime, func(ctx context.Context) error {
+		tries++
+		_, err := u.bucket.CompleteMultipartUpload(ctx, u.bucket.name, u.key, u.id, u.completed, putOptions)
+		return err
+	})
+	// An earlier try may have succeeded without an answer. Reading the file back shows whether it has.
+	if err == nil || tries > 1 && errors.Is(err, fs.ErrNotExist) {
+		u.id, err = "", nil
+	}
+	return err
+}
+
+func (u *bucketUpload) abort() {
+	u.cancel()
+	if _ = u.awaitPart(); u.id != "" { // its error is the cancellation
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(u.ctx), cleanUpTime)
+		defer cancel()
+		_ = u.bucket.AbortMultipartUpload(ctx, u.bucket.name, u.key, u.id) // otherwise a later Prepare does it
+		u.id = ""
+	}
+}

@@ -1,0 +1,101 @@
+//go:build release
+
+package cluster
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"paxos/internal/base/exit"
+	"paxos/paxos"
+	"paxos/test/support/mockbucket"
+	"paxos/test/support/testutil"
+)
+
+// putNoise writes so many MB that cannot be compressed, into so many keys.
+func (c *driver) putNoise(megabytes, keys int) {
+	value := make([]byte, 1_000_000)
+	source := rand.NewChaCha8([32]byte{})
+	for i := range megabytes {
+		_, _ = source.Read(value)
+		c.must(c.cluster.Hosts[0].Put(fmt.Sprint("noise/", i%keys), string(value)).Err())
+	}
+}
+
+func TestArchiveIsWholeInAnUnreliableBucket(t *testing.T) {
+	seed := testutil.Seed(t)
+	drive(t, machinesWith(), func(t *testing.T, c *driver) {
+		store, place := c.newBucket()
+		c.putNoise(60, 60) // a base of several parts, which the learner must hold while one of them fails
+		unreliable := mockbucket.Unreliable(seed)
+		var throttledUntil atomic.Int64
+		store.SetFault(func(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter)) {
+			if r.URL.Query().Has("partNumber") {
+				throttledUntil.CompareAndSwap(0, time.Now().Add(time.Minute).UnixNano())
+			}
+			switch {
+			case time.Now().UnixNano() < throttledUntil.Load():
+				mockbucket.Throttling(w, r, serve)
+			case throttledUntil.Load() == 0: // a store that has never answered is given up soon
+				serve(w)
+			default:
+				unreliable(w, r, serve)
+			}
+		})
+		stop := c.follow(place)
+		for i := range 40 {
+			c.putNumbered(i, i+1)
+			c.cluster.Sleep(5 * time.Second)
+		}
+		c.awaitArchive(30 * time.Minute)
+		if r := stop(); r.Code != exit.OK || strings.Contains(r.Err, "fails") || strings.Contains(r.Err, "again") {
+			t.Error(r)
+		}
+		store.SetFault(nil)
+		if a := c.archiveIn(place); len(a.Periods) != 1 || len(a.Damage) > 0 {
+			t.Errorf("%+v", a)
+		}
+		c.wantRestored(40, place)
+	})
+}
+
+func TestArchiveTellsTheGapAfterAnHourWithoutItsBucket(t *testing.T) {
+	drive(t, machinesWith("--history-bytes=1000000"), func(t *testing.T, c *driver) {
+		store, place := c.newBucket()
+		stop := c.follow(place)
+		c.putNumbered(0, 1)
+		c.awaitArchive(segmentTime)
+		store.SetFault(mockbucket.Away)
+		begun := time.Now()
+		for i := 1; i <= 60; i++ {
+			c.putNoise(6, 1) // each write must succeed at its first try
+			c.putNumbered(i, i+1)
+			c.cluster.Sleep(time.Minute)
+		}
+		wantText(t, c.do("explain"), "warning: the archive in s3://bucket/paxos lacks at most the last 1h",
+			"storing the log fails")
+		metric := func(name string) float64 {
+			return c.cluster.Hosts[0].Metric(paxos.LearnerRole, name)
+		}
+		if age := metric("paxos_archive_age_seconds"); age < time.Since(begun).Seconds() {
+			t.Errorf("the age is %v s", age)
+		}
+		store.SetFault(nil)
+		c.awaitArchive(time.Minute)
+		periods, gapEnd := c.archiveIn(place).Periods, metric("paxos_archive_gap_timestamp_seconds")
+		if len(periods) != 3 || !periods[1].Gap || gapEnd != float64(periods[1].To.Unix()) {
+			t.Fatalf("%+v", periods)
+		}
+		wantText(t, c.do("explain")+c.do("backup show "+place)+stop().Err, "has a gap that ended", "no: GAP",
+			"the archive has a gap")
+		inGap := place + " --until " + begun.Add(50*time.Minute).Format(time.RFC3339)
+		c.awaitCtl("backup show "+inGap, exit.NotFound, "--allow-older")
+		c.do("backup show --allow-older " + inGap)
+		c.wantRestored(61, place)
+	})
+}

@@ -1,0 +1,275 @@
+//go:build full
+
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"paxos/client"
+	"paxos/internal/base/exit"
+	"paxos/kv"
+	"paxos/paxos"
+	"paxos/test/support/testcluster"
+	"paxos/test/support/testutil"
+)
+
+// archivedRun gives a cluster random commands and faults, beside a follower. It keeps the cluster's own state after
+// each.
+type archivedRun struct {
+	*driver
+	dice   *rand.Rand
+	place  string
+	states []*kv.View
+	leases []kv.LeaseID
+	stop   func() testcluster.Result
+	added  int
+}
+
+func TestArchiveRestoresDrawnRevisions(t *testing.T) {
+	first := testutil.Seed(t)
+	for seed := first; seed < first+testutil.Size[uint64](1, 4); seed++ {
+		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
+			o := nodesWith("--values="+[]string{"memory", "disk"}[seed/2%2], "--snapshot-bytes=16384")
+			o.Machines = 3 * int(seed%2)
+			drive(t, o, func(_ *testing.T, c *driver) {
+				r := &archivedRun{driver: c, dice: rand.New(rand.NewPCG(seed, 77)), place: c.t.TempDir()}
+				r.play(testutil.Size(4, 24))
+				r.judge(testutil.Size(6, 100))
+			})
+		})
+	}
+}
+
+func (r *archivedRun) play(faults int) {
+	r.stop = r.follow(r.place + " --every 2s")
+	r.awaitArchive(segmentTime)
+	r.record()
+	kinds, offset := []func(){r.killLeader, r.killFollower, r.replaceLearner, r.restartAll}, r.dice.IntN(4)
+	for i := range faults {
+		for range 10 {
+			r.command()
+			r.record()
+		}
+		kinds[(i+offset)%len(kinds)]()
+		r.record()
+	}
+	r.awaitArchive(3 * segmentTime)
+	r.stop()
+}
+
+func stateAt(h *testcluster.Host) (*kv.View, error) {
+	answer := h.Do(paxos.LearnerRole, "GET /snapshot?latest", "")
+	if err := answer.Err(); err != nil {
+		return nil, err
+	}
+	return kv.Read(bytes.NewReader([]byte(answer.Body)))
+}
+
+func (r *archivedRun) record() {
+	r.cluster.Await("the state", func() error {
+		state, err := stateAt(r.cluster.With(paxos.LearnerRole)[0])
+		if err == nil {
+			r.states = append(r.states, state)
+		}
+		return err
+	})
+}
+
+func (r *archivedRun) key() string { return fmt.Sprintf("%d/%d", r.dice.IntN(3), r.dice.IntN(8)) }
+
+// command gives one command. The cluster may refuse it.
+func (r *archivedRun) command() {
+	ctx, cancel := context.WithTimeout(r.t.Context(), time.Minute)
+	defer cancel()
+	c, name := r.cluster.Client(), fmt.Sprint("n", r.dice.IntN(2))
+	defer c.Close()
+	var err error
+	switch kind := r.dice.IntN(14); kind {
+	case 0:
+		_, err = c.DeletePrefix(ctx, r.key()[:2])
+	case 1:
+		_, err = c.Txn(ctx, client.Txn{If: []client.Condition{client.Missing(r.key())},
+			Then: []client.Operation{client.ThenPut(r.key(), "then"), client.ThenPut("txn", name)}})
+	case 2:
+		_, err = c.Increment(ctx, "counter", 1)
+	case 3:
+		_, err = c.Send(ctx, name)
+	case 4:
+		err = r.cluster.With(paxos.ClientRole)[0].Consul("PUT /v1/kv/"+r.key()+"?flags=7", name).Err()
+	case 5, 6:
+		err = r.putWithLease(ctx, c, []time.Duration{time.Hour, 5 * time.Second}[kind-5])
+	case 7:
+		if len(r.leases) > 0 {
+			_, err = c.Revoke(ctx, r.leases[r.dice.IntN(len(r.leases))])
+		}
+	case 8:
+		_, _ = c.AddRole(ctx, name)
+		_, _ = c.AddUser(ctx, name, "")
+		_, err = c.GrantRole(ctx, name, name)
+	case 9:
+		_, err = c.DeleteUser(ctx, name)
+	case 10:
+		_, err = c.Compact(ctx, uint64(r.states[len(r.states)-1].Revision()))
+	default:
+		r.putAtOnce(ctx, c)
+	}
+	if errors.Is(err, client.ErrUnknown) || errors.Is(err, client.ErrUnavailable) {
+		r.t.Fatal(err)
+	}
+}
+
+// putWithLease lets a short lease end.
+func (r *archivedRun) putWithLease(ctx context.Context, c *client.Client, ttl time.Duration) error {
+	lease, err := c.Grant(ctx, ttl)
+	if r.record(); err != nil {
+		return err
+	}
+	r.leases = append(r.leases, lease.ID)
+	_, err = c.Put(ctx, r.key(), "leased", client.WithLease(lease.ID))
+	if r.record(); ttl < time.Minute {
+		r.cluster.Sleep(ttl + time.Second)
+	}
+	return err
+}
+
+// putAtOnce makes several revisions in one slot, and in one bundle.
+func (r *archivedRun) putAtOnce(ctx context.Context, c *client.Client) {
+	var putting sync.WaitGroup
+	for i := range 12 {
+		key := r.key()
+		putting.Go(func() {
+			if _, err := c.Put(ctx, key, strings.Repeat("v", 40*i)); err != nil {
+				r.t.Error(err)
+			}
+		})
+	}
+	putting.Wait()
+}
+
+func (r *archivedRun) killLeader() {
+	leader := r.cluster.Leader()
+	leader.Kill()
+	r.cluster.Sleep(3 * time.Second)
+	leader.Start()
+	r.cluster.AwaitReady()
+}
+
+// killFollower spoils the newest segment, as a kill before its upload or its read-back would.
+func (r *archivedRun) killFollower() {
+	r.stop()
+	segments := r.segmentsIn(r.place)
+	r.spoil(r.place, segments[len(segments)-1], r.dice.IntN(2) == 0)
+	r.command()
+	r.stop = r.follow(r.place + " --every 2s")
+	r.awaitArchive(segmentTime)
+}
+
+func (r *archivedRun) replaceLearner() {
+	r.added++
+	old, name := paxos.NodeID(r.cluster.With(paxos.LearnerRole)[0].Name), paxos.NodeID(fmt.Sprint("m", 3+r.added))
+	if roleInName(old) != "" {
+		name = paxos.NodeID(fmt.Sprint("learner", 2+r.added))
+	}
+	r.add(name)
+	r.awaitCtl(fmt.Sprintf("member replace %s=%s", old, name), exit.OK, "")
+	r.remove(old)
+	r.cluster.AwaitReady()
+}
+
+func (r *archivedRun) restartAll() {
+	for _, h := range r.cluster.Hosts {
+		h.Stop()
+		h.Start()
+		r.cluster.AwaitReady()
+		r.cluster.Sleep(time.Second)
+	}
+}
+
+// contents is what the test compares.
+type contents struct {
+	Keys   []kv.KeyValue
+	Leases []kv.LeaseID
+	Users  []string
+}
+
+// contentsOf takes the keys from one state, at a revision, and the rest from another.
+func (r *archivedRun) contentsOf(keys *kv.View, revision kv.Revision, rest *kv.View) contents {
+	found, failure := keys.Range(kv.Range{Span: kv.Prefix(""), Revision: revision})
+	if failure != nil {
+		r.t.Fatalf("revision %d: %+v", revision, failure)
+	}
+	c := contents{Keys: found.KVs, Leases: rest.Leases(), Users: rest.Users().Roles()}
+	for _, name := range rest.Users().Names() {
+		roles, _ := rest.Users().RolesOf(name)
+		c.Users = append(c.Users, fmt.Sprint(name, roles))
+	}
+	return c
+}
+
+func (r *archivedRun) judge(restores int) {
+	if a := r.archiveIn(r.place); slices.ContainsFunc(a.Periods, isGap) {
+		r.t.Fatalf("%+v", a)
+	}
+	first, last := r.states[0].Revision(), r.states[len(r.states)-1].Revision()
+	for range restores {
+		revision := first + kv.Revision(r.dice.IntN(int(last-first)+1))
+		reaching := slices.IndexFunc(r.states, func(s *kv.View) bool { return s.Revision() >= revision })
+		within := 0
+		for i, s := range r.states {
+			if s.Revision() <= revision {
+				within = i
+			}
+		}
+		h, _ := restoreOntoNewMachine(r.t, r.cluster, r.place, "--allow-older", fmt.Sprint("--revision=", revision))
+		restored, err := stateAt(h)
+		r.must(err)
+		h.Kill()
+		if diff := cmp.Diff(r.contentsOf(r.states[reaching], revision, r.states[within]),
+			r.contentsOf(restored, 0, restored)); diff != "" {
+			r.t.Fatalf("revision %d (-cluster +restored):\n%s", revision, diff)
+		}
+	}
+	r.t.Logf("%d revisions from %d to %d are restored as they were", restores, first, last)
+}
+
+// beginArchive starts a follower. end stops it, and removes or damages some of its segments.
+func (d *disaster) beginArchive() (end func()) {
+	place := d.t.TempDir()
+	stop := d.follow(place + " --every 1s")
+	d.awaitArchive(segmentTime)
+	return func() {
+		stop()
+		d.sources, d.archived = append(d.sources, place), map[paxos.Slot]bool{}
+		for _, f := range d.segmentsIn(place) {
+			if d.dice.IntN(4) == 0 {
+				d.spoil(place, f, d.dice.IntN(2) == 0)
+				continue
+			}
+			for slot := f.First; slot <= f.Last; slot++ {
+				d.archived[slot] = true
+			}
+		}
+	}
+}
+
+// isArchived reports whether the archive has all slots from a base up to a later slot.
+func (d *disaster) isArchived(slot, base paxos.Slot) bool {
+	for next := base + 1; next <= slot; next++ {
+		if !d.archived[next] {
+			return false
+		}
+	}
+	return slot > base
+}

@@ -1,0 +1,118 @@
+//go:build release
+
+package release
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"paxos/internal/cluster/local"
+	"paxos/internal/disk/archive"
+	"paxos/internal/disk/backups"
+	"paxos/internal/disk/salvage"
+	"paxos/internal/disk/snapshot"
+	"paxos/kv"
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+func TestArchiveFollowsAnUpgrade(t *testing.T) {
+	forReleases(t, []Release{Last()}, followUpgrade)
+}
+
+// followUpgrade upgrades one node after another under writes, raises the version, and kills the follower on the way.
+func followUpgrade(t *testing.T, old, now Programs) {
+	m := start(t, old, now, local.Options{Args: []string{"--snapshot-slots=500", "--history-revisions=0"}}, turns...)
+	dir, services := t.TempDir(), []string{m.Of(paxos.ClientRole)[0].Address, m.Of(paxos.ClientRole)[1].Address}
+	follow := func() (kill func()) {
+		follower := exec.CommandContext(t.Context(), now.Ctl, "backup", "--follow", "--every", "1s", "--to", dir,
+			"--endpoints", strings.Join(services, ","))
+		follower.Stderr = os.Stderr
+		testutil.Must(t, follower.Start())
+		return func() { _ = follower.Process.Signal(syscall.SIGKILL); _ = follower.Wait() }
+	}
+	kill := follow()
+	defer func() { kill() }()
+	m.Await(stepLimit, "the archive has a base", func() bool { return len(spansIn(t, dir)) > 0 })
+	load := Use(t, old, now, 100*time.Millisecond, services)
+	for i, id := range turns {
+		m.await(id, string(id)+" can be missed", m.spare)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		testutil.Must(t, m.Stop(ctx, id))
+		cancel()
+		m.switchTo(turns[i+1:]...)
+		testutil.Must(t, m.Start(id))
+		if m.await(id, string(id)+" is ready", m.ready); i%4 == 0 {
+			kill()
+			kill = follow()
+		}
+	}
+	m.Await(stepLimit, "the version is raised", func() bool {
+		v, err := m.Store().RaiseVersion(t.Context(), m.Of(paxos.LearnerRole)[0].Address)
+		return err == nil && v.Version == paxos.Reads
+	})
+	load.End()
+	answer, err := m.Read("learner1", "/snapshot?latest")
+	testutil.Must(t, err)
+	cluster, err := kv.Read(strings.NewReader(string(answer)))
+	testutil.Must(t, err)
+	m.Await(stepLimit, "the archive has all slots", func() bool {
+		return spansIn(t, dir)[0].Last >= cluster.Applied()-1
+	})
+	compareRevisions(t, dir, cluster)
+}
+
+func placeAt(t *testing.T, dir string) backups.Place {
+	place, err := backups.At(dir, backups.S3{})
+	testutil.Must(t, err)
+	return place
+}
+
+func spansIn(t *testing.T, dir string) []archive.Span {
+	catalog, err := archive.List(t.Context(), placeAt(t, dir))
+	if testutil.Must(t, err); len(catalog.Spans()) > 1 {
+		t.Fatalf("the archive has the gaps %v", catalog.Gaps())
+	}
+	return catalog.Spans()
+}
+
+// compareRevisions replays an archive up to drawn revisions, and compares the keys with the history in a state.
+func compareRevisions(t *testing.T, dir string, cluster *kv.View) {
+	span := spansIn(t, dir)[0]
+	file, err := os.Open(filepath.Join(dir, span.Bases[0].Name()))
+	testutil.Must(t, err)
+	defer file.Close()
+	_, base, _, err := snapshot.Load(file, "the base", func(r io.Reader) (paxos.State, error) { return kv.Read(r) })
+	testutil.Must(t, err)
+	first, dice := max(base.(*kv.View).Revision(), cluster.Compacted()), rand.New(rand.NewPCG(testutil.Seed(t), 0))
+	for range 100 {
+		revision := first + kv.Revision(dice.Uint64N(uint64(cluster.Revision()-first)+1))
+		log := archive.Reader{Place: placeAt(t, dir)}.Log(t.Context(), span)
+		entries, err := log.Source(dir, span.Last)
+		testutil.Must(t, err)
+		sources := []*salvage.Source{salvage.OfBase("the base", span.Cluster, &salvage.Base{State: base}), entries}
+		plan, err := salvage.Choose(t.Context(), sources, salvage.Options{})
+		testutil.Must(t, err)
+		result, err := plan.Build(t.Context(), sources, salvage.Builder{Revision: revision, Applied: func(int) {},
+			Spill: func(*kv.Change) (*kv.Location, error) { return nil, nil }})
+		testutil.Must(t, err)
+		log.Close()
+		want, _ := cluster.Range(kv.Range{Span: kv.Prefix(""), Revision: revision})
+		got, _ := result.State.(*kv.View).Range(kv.Range{Span: kv.Prefix("")})
+		if fmt.Sprint(want.KVs) != fmt.Sprint(got.KVs) {
+			t.Fatalf("revision %d (-cluster +archive):\n%s", revision, cmp.Diff(want.KVs, got.KVs))
+		}
+	}
+	t.Logf("100 revisions from %d to %d are as they were", first, cluster.Revision())
+}

@@ -1,0 +1,54 @@
+package mockbucket
+
+import (
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"sync"
+	"time"
+
+	"paxos/internal/base/sleep"
+)
+
+// SlowCompletion is how long Unreliable takes to complete an upload. Amazon documents several minutes as normal.
+const SlowCompletion = 130 * time.Second
+
+// Away is a Fault that cuts every connection.
+func Away(http.ResponseWriter, *http.Request, func(http.ResponseWriter)) { panic(http.ErrAbortHandler) }
+
+// Throttling is a Fault that refuses every request for now.
+func Throttling(w http.ResponseWriter, _ *http.Request, _ func(http.ResponseWriter)) {
+	Refuse(w, http.StatusServiceUnavailable, "SlowDown")
+}
+
+// CutAnswer is a Fault that carries a request out, and cuts the connection in the middle of the answer.
+func CutAnswer(w http.ResponseWriter, _ *http.Request, serve func(http.ResponseWriter)) {
+	answer := httptest.NewRecorder()
+	if serve(answer); answer.Header().Get("Content-Length") != "" {
+		for name, values := range answer.Header() {
+			w.Header()[name] = values
+		}
+		w.WriteHeader(answer.Code)
+		_, _ = w.Write(answer.Body.Bytes()[:answer.Body.Len()/2])
+		w.(http.Flusher).Flush()
+	}
+	panic(http.ErrAbortHandler)
+}
+
+// Unreliable returns a Fault that fails about a third of the requests in all those ways, and completes uploads slowly.
+func Unreliable(seed uint64) Fault {
+	var mu sync.Mutex
+	dice := rand.New(rand.NewPCG(seed, 3))
+	return func(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter)) {
+		mu.Lock()
+		drawn := dice.IntN(9)
+		if mu.Unlock(); IsCompletion(r) {
+			sleep.For(r.Context(), SlowCompletion)
+		}
+		if faults := []Fault{Away, Throttling, CutAnswer}; drawn < len(faults) {
+			faults[drawn](w, r, serve)
+			return
+		}
+		serve(w)
+	}
+}
