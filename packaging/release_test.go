@@ -53,7 +53,8 @@ func TestRelease(t *testing.T) {
 		t.Log(shell(t, dist, "lintian --fail-on error paxos_1.0.0_amd64.deb"))
 		for _, list := range []string{"dpkg -c paxos_1.0.0_arm64.deb", "rpm -q -l -p paxos_1.0.0_arm64.rpm"} {
 			wantAll(t, shell(t, dist, list), "/usr/bin/paxosctl", "/usr/bin/paxos-node", "/usr/bin/kubectl-paxos",
-				"/etc/paxos/paxos.env", "/system/paxos.service", "/man1/paxosctl-put.1.gz", "/completions/paxosctl")
+				"/etc/paxos/paxos.env", "/system/paxos.service", "/system/paxos-archive.service",
+				"/man1/paxosctl-put.1.gz", "/completions/paxosctl")
 		}
 	})
 	t.Run("archive", func(t *testing.T) {

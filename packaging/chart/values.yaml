@@ -64,6 +64,23 @@ backup:
   # A Secret with BACKUP_TO=s3://... and the credentials (docs/operate/backup.md). Without it, backups go to a volume.
   bucketSecret: ""
   storage: {size: 10Gi, className: ""}
+  # In MB a second. 0 means 10, or as much more as a backup needs to end within 15 minutes.
+  rate: 0
+  # After so long a backup is given up. 0 means 55 minutes, or 72 s for each GiB of storage.size if that is more.
+  deadlineSeconds: 0
+  # Public keys of age, to which the backups are encrypted.
+  encryptTo: []
+
+# A continuous backup, which can restore any second (docs/operate/archive.md).
+archive:
+  enabled: false
+  # A Secret with BACKUP_TO=s3://... and the credentials.
+  bucketSecret: ""
+  # How far back it can restore. "" removes nothing.
+  keepFor: 7d
+  # As for backup.
+  rate: 0
+  encryptTo: []
 
 monitoring:
   # A PodMonitor and alert rules for the Prometheus operator, and a dashboard for Grafana's sidecar.

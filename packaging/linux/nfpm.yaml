@@ -25,6 +25,7 @@ contents:
   - {dst: /etc/paxos, type: dir}
   - {src: linux/paxos.env, dst: /etc/paxos/paxos.env, type: config|noreplace}
   - {src: linux/paxos.service, dst: /usr/lib/systemd/system/paxos.service}
+  - {src: linux/paxos-archive.service, dst: /usr/lib/systemd/system/paxos-archive.service}
   - {src: linux/paxos.sysusers, dst: /usr/lib/sysusers.d/paxos.conf}
   - {src: man/man1/*.gz, dst: /usr/share/man/man1/}
   - {src: completions/paxosctl.bash, dst: /usr/share/bash-completion/completions/paxosctl}

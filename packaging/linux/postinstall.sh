@@ -5,6 +5,7 @@ set -e
 systemd-sysusers paxos.conf
 [ -d /run/systemd/system ] || exit 0
 systemctl daemon-reload
+systemctl try-restart paxos-archive.service
 
 state() { systemctl show --property=ActiveState --value paxos.service; }
 

@@ -4,7 +4,7 @@ set -e
 
 case $1 in
   remove | 0)
-    systemctl --no-reload disable paxos.service
-    if [ -d /run/systemd/system ]; then systemctl stop paxos.service; fi
+    systemctl --no-reload disable paxos.service paxos-archive.service
+    if [ -d /run/systemd/system ]; then systemctl stop paxos.service paxos-archive.service; fi
     ;;
 esac

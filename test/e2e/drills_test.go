@@ -43,6 +43,7 @@ var drills = []struct {
 	{"rollout", rollout, false, time.Minute},
 	{"verdict", verdict, false, 3 * time.Minute},
 	{"backup", backup, false, 3 * time.Minute},
+	{"archive", archive, false, 6 * time.Minute},
 	{"recovery", recovery, false, 2 * time.Minute},
 	{"cleanup", cleanup, false, 3 * time.Minute},
 	{"members", members, false, 6 * time.Minute},

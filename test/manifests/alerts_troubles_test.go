@@ -113,6 +113,16 @@ var troubles = map[string]trouble{
 	}, map[string]float64{"PaxosCallerCertificateEnds": 29}},
 	"the audit log": {at("paxos_audit_lines_lost_total", risen(120), "client1"),
 		map[string]float64{"PaxosAuditLinesLost": 2}},
+	"a stalled archive": {func(w watched) {
+		w.put("paxos_archive_age_seconds", "learner1", steady(400), `place="s3://bucket"`)
+	}, map[string]float64{"PaxosArchiveBehind": 400}},
+	"an archive that the learners have forgotten": {func(w watched) {
+		w.put("paxos_archive_age_seconds", "learner1", course{3, 0, 1}, `place="s3://bucket"`)
+	}, map[string]float64{"PaxosArchiveBehind": 3}},
+	"a gap in the archive": {func(w watched) {
+		w.put("paxos_archive_age_seconds", "learner1", steady(3), `place="s3://bucket"`)
+		w.put("paxos_archive_gap_timestamp_seconds", "learner1", steady(60*minutes-100), `place="s3://bucket"`)
+	}, map[string]float64{"PaxosArchiveGap": 100}},
 	"two versions": {func(w watched) {
 		w.lose("client2")
 		w.put("paxos_build_info", "client2", steady(1), `version="v2",commit="def"`)

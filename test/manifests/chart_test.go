@@ -123,7 +123,8 @@ func TestChartOpensDNSAndLetsChecksOut(t *testing.T) {
 
 func TestChartsPodsAreRestrictedAndLackTheAuthoritysKey(t *testing.T) {
 	const all = "tls.enabled=true,users.enabled=true,etcd.enabled=true,backup.enabled=true,monitoring.enabled=true"
-	for _, values := range []string{all, all + ",backup.bucketSecret=bucket", all + ",renderOnly=true"} {
+	for _, values := range []string{all, all + ",backup.bucketSecret=bucket", all + ",renderOnly=true",
+		all + ",archive.enabled=true,archive.bucketSecret=bucket,archive.rate=50,archive.encryptTo={age1abc}"} {
 		for _, pod := range podsOf(chart(t, values)) {
 			c := pod.Spec.Containers[0]
 			if why := refused(&pod); why != nil {
@@ -136,12 +137,23 @@ func TestChartsPodsAreRestrictedAndLackTheAuthoritysKey(t *testing.T) {
 	}
 }
 
+func TestChartsBackupDeadlineFollowsTheVolumes(t *testing.T) {
+	for values, want := range map[string]int64{"storage.size=20Gi": 3300, "storage.size=1Ti": 73300,
+		"storage.size=100Gi,backup.rate=2": 35800, "backup.deadlineSeconds=9000": 9000} {
+		job := of[*batchv1.CronJob](chart(t, "backup.enabled=true,"+values))[0]
+		if got := *job.Spec.JobTemplate.Spec.ActiveDeadlineSeconds; got != want {
+			t.Errorf("%s: the deadline is %d s, not %d", values, got, want)
+		}
+	}
+}
+
 func TestChartRefusesWrongValues(t *testing.T) {
 	for values, says := range map[string]string{
 		"machines=4":               "machines",
 		"replicas=3":               "replicas",
 		"storage.size=much":        "size",
 		"checkNetworks={10.0.0.1}": "checkNetworks",
+		"archive.enabled=true":     "needs archive.bucketSecret",
 		"uid=0":                    "uid",
 		"dnsEgress[0].to[0].ipBlock.cidr=10.0.0.10/32": "ports",
 		"users.enabled=true":                           "needs tls.enabled",

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
@@ -19,7 +20,7 @@ func checkBackup(r *rendered) []string {
 	jobs := of[*batchv1.CronJob](r)
 	if !strings.HasPrefix(r.name, combined+"backup") {
 		f.expect("number of CronJobs", len(jobs), 0)
-		return f
+		return append(f, checkFollower(r)...)
 	}
 	if len(jobs) != 1 || jobs[0].Name != "backup" || len(jobs[0].Spec.JobTemplate.Spec.Template.Spec.Containers) != 1 {
 		return []string{"there is not one CronJob backup with one container"}
@@ -58,14 +59,32 @@ func checkBackup(r *rendered) []string {
 	return append(f, checkBackupsPlace(r, pod.Spec, c)...)
 }
 
-// checkBackupsPlace: a directory on the claim, or what the Secret says, with room aside.
+// checkFollower checks the one Deployment of components/archive that is not a node.
+func checkFollower(r *rendered) (f findings) {
+	if r.name != combined+"archive" {
+		return nil
+	}
+	all := of[*appsv1.Deployment](r)
+	i := slices.IndexFunc(all, func(d *appsv1.Deployment) bool { return d.Name == "backup" })
+	if i < 0 || all[i].Spec.Template.Labels["role"] != "" {
+		return findings{"there is no Deployment backup without a role"}
+	}
+	pod, c := all[i].Spec.Template.Spec, container(all[i])
+	f.expect("image", c.Image, container(nodes(r)[0]).Image)
+	f.expect("command line", slices.Concat(c.Command, c.Args),
+		[]string{"paxosctl", "backup", "--to", "$(BACKUP_TO)", "--follow", "--keep-for", "7d"})
+	return slices.Concat(f, soft("backup", pod), unbound("backup", c), checkOwnKey("backup", pod, true),
+		checkBackupsPlace(r, pod, c))
+}
+
+// checkBackupsPlace: a directory on the claim, or what the Secret says.
 func checkBackupsPlace(r *rendered, pod corev1.PodSpec, c corev1.Container) []string {
 	var f findings
-	if len(pod.Volumes) != 2 || len(c.VolumeMounts) != 2 || pod.Volumes[0].Name != c.VolumeMounts[0].Name {
-		return []string{"there is not one volume that is mounted, beside the certificate"}
-	}
-	volume, at := pod.Volumes[0], c.VolumeMounts[0].MountPath
 	if r.name == combined+"backup" {
+		if len(pod.Volumes) != 2 || len(c.VolumeMounts) != 2 || pod.Volumes[0].Name != c.VolumeMounts[0].Name {
+			return []string{"there is not one volume that is mounted, beside the certificate"}
+		}
+		volume, at := pod.Volumes[0], c.VolumeMounts[0].MountPath
 		// The volume's own root may have a lost+found, and may belong to somebody else.
 		f.expect("the directory above BACKUP_TO", path.Dir(env(c, "BACKUP_TO")), at)
 		claims := of[*corev1.PersistentVolumeClaim](r)
@@ -82,9 +101,7 @@ func checkBackupsPlace(r *rendered, pod corev1.PodSpec, c corev1.Container) []st
 	if len(c.EnvFrom) != 1 || c.EnvFrom[0].SecretRef == nil || c.EnvFrom[0].SecretRef.Name != "paxos-backup" {
 		f.say("the variables do not come from the Secret paxos-backup")
 	}
-	if volume.EmptyDir == nil || volume.EmptyDir.SizeLimit.IsZero() || at != "/tmp" {
-		f.say("there is no bounded room at /tmp, where a backup is put aside")
-	}
+	f.expect("volumes, with the certificate", len(pod.Volumes), 1)
 	return f
 }
 

@@ -21,7 +21,7 @@ var shapes = map[string]shape{
 	"base": {3, false}, "kind": {3, true}, "minikube": {3, true}, "five-acceptors": {5, true}, "production": {3, false},
 	combined + "nodeports": {3, true}, combined + "ingress": {3, false}, combined + "monitoring": {3, false}, combined + "operators": {3, false},
 	combined + "prometheus-operator": {3, false}, combined + "backup": {3, false}, combined +
-		"backup-to-bucket": {3, false},
+		"backup-to-bucket": {3, false}, combined + "archive": {3, false},
 	combined + "tls": {3, false}, combined + "tls-only": {3, false}, combined + "users": {3, false},
 	combined + "etcd": {3, false}, combined + "consul": {3, false}, allFronts: {3, true},
 }

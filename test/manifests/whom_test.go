@@ -56,7 +56,7 @@ var whom = []line{
 // errands are what the backup's pod asks of whom. It is no node: nobody asks it anything.
 var errands = []line{
 	{"backup", "client", true, "internal/ctl/cli.Env.Gossip"},
-	{"backup", "learner", true, "client.Client.Snapshot"},
+	{"backup", "learner", true, "client.Client.Snapshot client.Client.ReadLog client.Client.ReportArchive"},
 }
 
 func mayOpen(from, to string) bool {
@@ -78,7 +78,7 @@ var openings = map[string]opening{
 	"base": {}, "kind": {nodeports: true}, "minikube": {nodeports: true}, "five-acceptors": {nodeports: true}, "production": {prometheus: true, server: true},
 	combined + "nodeports": {nodeports: true}, combined + "monitoring": {prometheus: true}, combined + "ingress": {}, combined + "operators": {server: true},
 	combined + "prometheus-operator": {}, combined + "backup": {}, combined + "backup-to-bucket": {bucket: true},
-	combined + "tls": {}, combined + "tls-only": {}, combined + "users": {},
+	combined + "archive": {bucket: true}, combined + "tls": {}, combined + "tls-only": {}, combined + "users": {},
 	combined + "etcd": {etcd: true}, combined + "consul": {consul: true},
 	allFronts: {nodeports: true, etcd: true, consul: true},
 }

@@ -9,15 +9,8 @@
   value:
     - secretRef:
         name: paxos-backup
-# A backup is written here before it is sent. Allow a third of a learner's volume.
-- op: replace
+# The backup streams into the bucket, and needs no volume.
+- op: remove
   path: /spec/jobTemplate/spec/template/spec/containers/0/volumeMounts/0
-  value:
-    name: aside
-    mountPath: /tmp
-- op: replace
+- op: remove
   path: /spec/jobTemplate/spec/template/spec/volumes/0
-  value:
-    name: aside
-    emptyDir:
-      sizeLimit: 4Gi

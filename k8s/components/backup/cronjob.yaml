@@ -21,7 +21,7 @@ spec:
         app.kubernetes.io/name: paxos-backup
         app.kubernetes.io/part-of: paxos
     spec:
-      # Four tries, with growing pauses, which end before the next hour's.
+      # Four tries, with growing pauses.
       backoffLimit: 3
       # Exit code 1 is not tried again: the backup may be stored, with only the removal of older ones failed.
       # Each further try would store another one, and push a good one out of --keep.
@@ -29,6 +29,7 @@ spec:
         rules:
           - action: FailJob
             onExitCodes: {operator: In, values: [1]}
+      # paxosctl aims at 15 minutes, whatever the size. If disk or network cannot keep up, raise this deadline.
       activeDeadlineSeconds: 3300
       template:
         metadata:

@@ -371,3 +371,25 @@ spec:
             summary: 'The audit log of {{ $labels.node }} has gaps'
             description: '{{ $labels.node }} loses {{ $value | humanize }} lines per second: the disk of its audit log is full or slow.'
             runbook: docs/operate/monitoring.md#paxosauditlineslost
+        - alert: PaxosArchiveBehind
+          expr: >-
+            min by (namespace, cluster, place) (paxos_archive_age_seconds) > 300
+            or (max by (namespace, cluster, place) (max_over_time(paxos_archive_age_seconds[6h]))
+            unless max by (namespace, cluster, place) (paxos_archive_age_seconds))
+          for: 10m
+          labels:
+            severity: warning
+          annotations:
+            summary: 'The archive in {{ $labels.place }} is behind'
+            description: 'The continuous backup lacks the writes of more than five minutes, or its follower no longer reports.'
+            runbook: docs/operate/monitoring.md#paxosarchivebehind
+        - alert: PaxosArchiveGap
+          expr: >-
+            time() - max by (namespace, cluster, place) (paxos_archive_gap_timestamp_seconds > 0) < 3600
+          for: 1m
+          labels:
+            severity: warning
+          annotations:
+            summary: 'The archive in {{ $labels.place }} has a gap'
+            description: 'A period that ended {{ $value | humanizeDuration }} ago cannot be restored.'
+            runbook: docs/operate/monitoring.md#paxosarchivegap

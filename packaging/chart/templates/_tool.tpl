@@ -4,13 +4,14 @@ The spec of a pod that runs paxosctl as an operator. Takes a dict:
   commands  lists of arguments, which run one after the other
   volume    optional: the source of a volume, and in mountPath where it goes
   secret    optional: a Secret with further variables
+  lasting   optional: true if the command is to run for ever
 */}}
 {{- define "paxos.toolPod" -}}
 {{ include "paxos.pod" .root }}
-restartPolicy: Never
+restartPolicy: {{ if .lasting }}Always{{ else }}Never{{ end }}
 initContainers:
   {{- if .root.Values.tls.enabled }}
-  {{- include "paxos.certificate" (list .root "operator" "chart" "--days=1") | nindent 2 }}
+  {{- include "paxos.certificate" (list .root "operator" "chart" (ternary "--days=3650" "--days=1" (not (empty .lasting)))) | nindent 2 }}
   {{- end }}
   {{- range initial .commands }}
   {{- include "paxos.toolCommand" (set $ "args" .) | nindent 2 }}
@@ -74,4 +75,12 @@ spec:
     {{- with .mountPath }}
     - {name: files, mountPath: {{ . }}}
     {{- end }}
+{{- end }}
+
+{{/* The flags of paxosctl backup, as a list in JSON. Takes .Values.backup or .Values.archive. */}}
+{{- define "paxos.backupFlags" -}}
+{{- $flags := list }}
+{{- with .rate }}{{ $flags = append $flags (printf "--rate=%d" (int .)) }}{{ end }}
+{{- range .encryptTo }}{{ $flags = append $flags (print "--encrypt-to=" .) }}{{ end }}
+{{- toJson $flags }}
 {{- end }}

@@ -6,10 +6,15 @@
 {{- $pod := dict "mountPath" "/backups" "volume" (dict "persistentVolumeClaim" (dict "claimName" "backups")) }}
 {{- if .bucketSecret }}
   {{- $to = "$(BACKUP_TO)" }}
-  {{- $pod = dict "mountPath" "/tmp" "volume" (dict "emptyDir" (dict "sizeLimit" .storage.size)) "secret" .bucketSecret }}
+  {{- $pod = dict "secret" .bucketSecret }}
 {{- end }}
 {{- $_ := set $pod "root" $ }}
-{{- $_ = set $pod "commands" (list (list "backup" "--to" $to "--keep" (int .keep | toString))) }}
+{{- $_ = set $pod "commands" (list (concat (list "backup" "--to" $to "--keep" (int .keep | toString))
+  (include "paxos.backupFlags" . | fromJsonArray))) }}
+{{- /* By default, the largest store that the machines' volumes hold may be copied and read back at 10 MB/s, or at rate. */}}
+{{- $size := $.Values.storage.size | default "20Gi" }}
+{{- $megabytes := mul (regexFind "[0-9]+" $size) (get (dict "M" 1 "G" 1074 "T" 1099512) (regexFind "[MGT]" $size)) }}
+{{- $deadline := .deadlineSeconds | default (max 3300 (div (mul 2 $megabytes) (mul 3 (min 10 (.rate | default 10))))) }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -26,7 +31,7 @@ spec:
       backoffLimit: 3
       podFailurePolicy:
         rules: [{action: FailJob, onExitCodes: {operator: In, values: [1]}}]
-      activeDeadlineSeconds: 3300
+      activeDeadlineSeconds: {{ int64 $deadline }}
       template:
         metadata:
           labels: { {{- include "paxos.toolLabels" . }}}
