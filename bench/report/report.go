@@ -96,6 +96,10 @@ const (
 	// So are those of overload.
 	SmallP99 Figure = "small p99, ms"
 	CatchUp  Figure = "catch-up, s"
+
+	// So are those of an archive.
+	Replay       Figure = "replay, % of the writes' time"
+	FollowerPeak Figure = "follower, MiB at most"
 )
 
 // unit returns the words that follow a value of f: its name, or the part after the comma.

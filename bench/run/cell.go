@@ -77,7 +77,7 @@ func (b *bench) measure(ctx context.Context, c report.Cell) (report.Result, erro
 	if len(r.More) > 0 {
 		b.say("%s: %v", c, r.More)
 	}
-	if op := load.Op(c.Op); op == large || op == catchUp {
+	if op := load.Op(c.Op); op == large || op == catchUp || op == archivedBase {
 		return r, nil
 	}
 	if r.Idle > 0 {
@@ -113,6 +113,8 @@ func (s settings) spec(c report.Cell) load.Spec {
 	switch spec.Op {
 	case load.Get:
 		spec.Keys = min(spec.Keys, max(filled/c.Users, 1))
+	case archivedPut:
+		spec.Op = load.Put
 	case pacedPut:
 		spec.Op, spec.Rate = load.Put, pacedRate
 	}

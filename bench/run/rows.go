@@ -20,6 +20,7 @@ type plan struct {
 	ours       string // "system protocol"
 	peers      string // the same of each peer, with commas; "" for none
 	op         load.Op
+	peerOp     load.Op // "" stands for op
 	users      int
 	size       int           // bytes of a value; 0 stands for usual
 	keys       int           // that are written first
@@ -39,6 +40,7 @@ func (p plan) row() report.Row {
 		if i == 0 {
 			r.Ours = cell
 		} else if system != "" {
+			cell.Op = string(cmp.Or(p.peerOp, p.op))
 			r.Peers = append(r.Peers, cell)
 		}
 	}
@@ -152,7 +154,7 @@ func allRows() (rows []report.Row) {
 		p.ours, p.peers = ourMachines, cmp.Or(p.peers, etcdMachines)
 		rows = append(rows, p.row())
 	}
-	for _, p := range otherPlans() {
+	for _, p := range slices.Concat(otherPlans(), archivePlans()) {
 		rows = append(rows, p.row())
 	}
 	return rows

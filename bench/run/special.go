@@ -22,6 +22,7 @@ const (
 var specials = map[load.Op]func(b *bench, ctx context.Context, sys system.System, r *report.Result) error{
 	failover: (*bench).failover, silence: (*bench).failover, endurance: (*bench).endurance, idle: (*bench).idle,
 	count: (*bench).count, large: (*bench).large,
+	archivedPut: (*bench).archivedPut, archivedBase: (*bench).archivedBase,
 	listers: (*bench).overload, bulk: (*bench).overload, catchUp: (*bench).overload,
 }
 

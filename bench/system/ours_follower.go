@@ -1,0 +1,51 @@
+package system
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+
+	"paxos/paxos"
+)
+
+// Follower is a running paxosctl backup --follow.
+type Follower struct{ process *exec.Cmd }
+
+// Follow starts a follower, and returns when its first base is stored. The program is that of paxosctl.
+func (o *Ours) Follow(ctx context.Context, program string, args ...string) (*Follower, error) {
+	endpoint := o.cluster.Of(paxos.ClientRole)[0].Address
+	process := Paxosctl(ctx, program, append([]string{"backup", "--follow", "--endpoints", endpoint}, args...)...)
+	out, err := process.StdoutPipe()
+	if err = errors.Join(err, process.Start()); err != nil {
+		return nil, err
+	}
+	f, lines := &Follower{process}, bufio.NewScanner(out)
+	if !lines.Scan() || !strings.Contains(lines.Text(), "a base of") {
+		return nil, fmt.Errorf("the follower has stored no base: %w", f.Stop())
+	}
+	go func() {
+		for lines.Scan() { // or the pipe would fill
+		}
+	}()
+	return f, nil
+}
+
+// Paxosctl returns a command that has the credentials of a mock bucket, and no other variables.
+func Paxosctl(ctx context.Context, program string, args ...string) *exec.Cmd {
+	process := exec.CommandContext(ctx, program, args...)
+	process.Env, process.Stderr = []string{"AWS_ACCESS_KEY_ID=id", "AWS_SECRET_ACCESS_KEY=secret"}, os.Stderr
+	return process
+}
+
+// Weigh returns what the follower has used so far.
+func (f *Follower) Weigh() (Weight, error) { return Weigh([]int{f.process.Process.Pid}) }
+
+// Stop lets the follower store what it has read, and waits for its end.
+func (f *Follower) Stop() error {
+	return errors.Join(f.process.Process.Signal(syscall.SIGTERM), f.process.Wait())
+}
