@@ -95,4 +95,9 @@ func (l *Learner) propose(commands ...paxos.Command) {
 
 // LogTime estimates the timestamp, in milliseconds, that the leader would assign now.
 // Without a leader the real log time stops, but the estimate keeps advancing.
-func (l *Learner) LogTime() paxos.LogTime { return l.chores.timeAt(l.tick) }
+func (l *Learner) LogTime() paxos.LogTime {
+	if now := l.machine.Time(); now != l.chores.time { // no tick has followed the last slot yet
+		return now
+	}
+	return l.chores.timeAt(l.tick)
+}

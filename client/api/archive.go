@@ -10,9 +10,11 @@ import (
 type Archive struct {
 	// Place is the directory or the bucket.
 	Place string `json:"place"`
-	// Next is the first slot that the archive lacks. A learner keeps its log from there on, within a limit.
+	// Next is the first slot that the archive lacks. A learner keeps its log from there on, within a limit. It is 0
+	// if the follower cannot read its place. The learner then takes only Problem, and keeps the rest of the last
+	// report.
 	Next paxos.Slot `json:"next"`
-	// Empty means that the archive has no base yet, and can restore nothing.
+	// Empty means that the follower knows of no base, so the archive may be unable to restore anything.
 	Empty bool `json:"empty,omitempty"`
 	// Age is in seconds. The archive can restore all writes that are older.
 	Age float64 `json:"age_seconds"`

@@ -35,6 +35,7 @@ func TestArchiveRefusesWrongCommands(t *testing.T) {
 		"backup --to x --keep-for 7d":                        {ExitUsage, "--keep-for requires --follow"},
 		"backup --to x --follow --keep-for 7":                {ExitUsage, "such as 36h or 7d"},
 		"backup --to x --follow --keep-for 0s":               {ExitUsage, "the minimum is 1m"},
+		"backup --to x --follow --keep-for 6M":               {ExitUsage, "M is ambiguous"},
 		"backup --to x --follow --stale":                     {ExitUsage, "cannot be combined"},
 		"backup --to x --encrypt-to age1wrong":               {ExitUsage, "--encrypt-to"},
 		"backup --to no/such/x --follow":                     {ExitNotFound, "no/such"},

@@ -41,6 +41,10 @@ func (a *Archives) Note(report api.Archive) bool {
 	} else if a.reports == nil {
 		a.reports = map[string]archiveReport{}
 	}
+	if last, known := a.reports[report.Place]; known && report.Next == 0 {
+		last.Age, last.Problem = last.Age+time.Since(last.at).Seconds(), report.Problem
+		report = last.Archive
+	}
 	a.reports[report.Place] = archiveReport{report, time.Now()}
 	a.keepLog()
 	return true
@@ -50,7 +54,7 @@ func (a *Archives) keepLog() {
 	maps.DeleteFunc(a.reports, func(_ string, r archiveReport) bool { return time.Since(r.at) > forgetArchive })
 	var first paxos.Slot
 	for _, r := range a.reports {
-		if first == 0 || r.Next < first {
+		if first == 0 || r.Next != 0 && r.Next < first {
 			first = r.Next
 		}
 	}

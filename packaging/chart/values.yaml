@@ -78,6 +78,8 @@ archive:
   bucketSecret: ""
   # How far back it can restore. "" removes nothing.
   keepFor: 7d
+  # How often new writes are stored, each time in a new file.
+  every: 10s
   # As for backup.
   rate: 0
   encryptTo: []

@@ -140,7 +140,7 @@ func undoDelete(t *testing.T, c *driver) {
 	secret := place + " --identity " + keyFile
 	c.awaitCtl("restore --prefix config/ --until 1s "+secret, exit.NotFound, "the archive does not reach")
 	c.awaitArchive(segmentTime)
-	wantText(t, c.do("explain"), "backup: the archive in "+place+" lacks at most the last")
+	wantText(t, c.do("explain"), "backup: the archive in ", place+" lacks at most the last")
 	c.awaitCtl("backup changes "+place+" config/", exit.Usage, "--identity")
 
 	var changes []backup.Change
@@ -218,11 +218,38 @@ func TestArchiveKeepsHistoriesAndClustersApart(t *testing.T) {
 			t.Fatalf("%+v", periods)
 		}
 		c.wantRestored(6, fmt.Sprint(place, " --revision ", firstEnd))
+		if got := c.do("backup changes " + place + " key --prefix"); strings.Count(got, " put ") < 4 {
+			t.Errorf("the first history is missing in:\n%s", got)
+		}
 
 		h, _ := restoreOntoNewMachine(t, c.cluster, place)
 		c.follow(place + " --endpoints " + h.Address(testcluster.Port(paxos.ClientRole)))
 		c.awaitCtl("backup show --until 1s "+place, exit.Usage, testutil.Hint("name the cluster, as in --from-cluster"))
 		c.wantRestored(2, place+" --from-cluster "+periods[0].Cluster.String())
+	})
+}
+
+func TestArchiveHidesNoSingleBackup(t *testing.T) {
+	drive(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *driver) {
+		store, place := c.newBucket()
+		store.SetFault(mockbucket.Away)
+		stop := c.follow(place)
+		c.awaitCtl("explain", exit.OK, "has no base that its follower knows of: the backup location does not answer")
+		store.SetFault(nil)
+		c.awaitArchive(segmentTime)
+		stop()
+		c.putNumbered(0, 2)
+		c.do("backup --to " + place)
+		c.wantRestored(2, place)
+		keys, _ := store.Keys()
+		store.SetObject(keys[slices.IndexFunc(keys, func(k string) bool { return strings.HasSuffix(k, ".base") })], nil)
+		h, _ := restoreOntoNewMachine(t, c.cluster, strings.Fields(place)...)
+		c.must(h.Put(numberedKey(2), numberedValue(2)).Err())
+		c.do("backup --to " + place + " --endpoints " + h.Address(testcluster.Port(paxos.ClientRole)))
+		successor, err := h.Health(paxos.LearnerRole)
+		c.must(err)
+		c.awaitCtl("restore "+place, exit.Usage, "--from-cluster "+successor.Cluster.String())
+		c.wantRestored(3, place+" --from-cluster "+successor.Cluster.String())
 	})
 }
 

@@ -37,8 +37,7 @@ func (e Explanation) archiveRows(row func(...any), now time.Time) {
 		age, silent := seconds(a.Age), seconds(a.Silent)
 		line := fmt.Sprintf("the archive in %s lacks at most the last %v", human.Cell(place), age)
 		if a.Empty {
-			line = fmt.Sprintf("the archive in %s can restore nothing until its first base is written",
-				human.Cell(place))
+			line = fmt.Sprintf("the archive in %s has no base that its follower knows of", human.Cell(place))
 		}
 		switch {
 		case silent >= followerSilent:
@@ -51,8 +50,8 @@ func (e Explanation) archiveRows(row func(...any), now time.Time) {
 			row("backup: " + line)
 		}
 		if now.Sub(a.GapEnded) < recentGap {
-			row(fmt.Sprintf("warning: the archive in %s has a gap that ended at %s UTC: see paxosctl backup show %s",
-				human.Cell(place), a.GapEnded.UTC().Format(time.DateTime), human.Quote(place)))
+			row(fmt.Sprintf("warning: the archive in %s has a gap that ended at %s UTC: see paxosctl backup show",
+				human.Cell(place), a.GapEnded.UTC().Format(time.DateTime)))
 		}
 	}
 }

@@ -3,11 +3,8 @@ package backup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -25,79 +22,7 @@ import (
 // checksAtOnce is how many segments are checked at once.
 const checksAtOnce = 8
 
-// openArchive is a place with an archive.
-type openArchive struct {
-	archive.Reader
-	address   string
-	catalog   archive.Catalog
-	revisions map[string]paxos.Number // of the segments that were checked, by name; 0 is unknown
-	log       *archive.Log            // of the last sources
-}
-
-func (a *openArchive) close() {
-	if a.log != nil {
-		a.log.Close()
-	}
-	a.Place.Close()
-}
-
-// findArchives lists the places among the sources of a command.
-func (l *loader) findArchives(ctx context.Context, args []string) error {
-	l.archives = map[string]*openArchive{}
-	for _, name := range args {
-		isFile := slices.Contains([]string{".backup", backups.EncryptedSuffix, archive.BaseSuffix}, path.Ext(name))
-		if !isDirectory(name) && (!strings.HasPrefix(name, "s3://") || isFile) {
-			continue
-		}
-		place, err := backups.At(name, l.s3)
-		if err != nil {
-			return placeError(err)
-		}
-		catalog, err := archive.List(ctx, place)
-		if err == nil && len(catalog) > 0 {
-			l.archives[name] = &openArchive{Reader: archive.Reader{Place: place, Identities: l.identities.all},
-				address: name, catalog: catalog, revisions: map[string]paxos.Number{}}
-			continue
-		}
-		// The name may be that of a file, which needs no right to list.
-		if place.Close(); err != nil && (!errors.Is(err, backups.ErrRefused) || l.hasGoal()) {
-			return placeError(err)
-		}
-	}
-	switch {
-	case !l.hasGoal():
-	case len(args) > 1:
-		return exit.Usagef("--until and --revision take one archive, and no other source")
-	case len(l.archives) == 0:
-		return errNoArchive(args[0])
-	}
-	return nil
-}
-
-func errNoArchive(name string) error {
-	return exit.Errorf(exit.Usage, "name the place into which paxosctl backup --follow writes",
-		"%s is not an archive", sourceName(name))
-}
-
 func (l *loader) hasGoal() bool { return !l.until.IsZero() || l.revision != 0 }
-
-// narrow keeps the files of one cluster. It never guesses, because unrelated clusters may share a place.
-func (l *loader) narrow(a *openArchive, wanted paxos.ClusterID) error {
-	clusters := a.catalog.Clusters()
-	if len(clusters) == 1 && (wanted.IsZero() || !l.hasGoal()) {
-		return nil
-	} else if slices.Contains(clusters, wanted) {
-		a.catalog = a.catalog.Of(wanted)
-		return nil
-	}
-	var ends []string
-	for _, id := range clusters {
-		ends = append(ends, fmt.Sprintf("%s until %s", id, utcTime(a.catalog.Of(id).Newest().Time)))
-	}
-	return exit.Errorf(exit.Usage, "name the cluster, as in --from-cluster "+clusters[len(clusters)-1].String(),
-		"%s has the archives of %s: %s", human.Cell(a.address), human.Count(len(clusters), "cluster"),
-		strings.Join(ends, ", "))
-}
 
 // selection is a base of a span, and the last slot to apply to it.
 type selection struct {
@@ -159,9 +84,7 @@ func (l *loader) openSelection(ctx context.Context, a *openArchive, s selection)
 	}
 	a.log = a.Log(ctx, s.span)
 	log, err := a.log.Source(a.address, s.last)
-	if err == nil && !l.hasGoal() {
-		log.Chosen = max(log.Chosen, a.catalog.Newest().Last) // a gap before the end makes the plan an older one
-	}
+
 	return []*salvage.Source{base, log}, err
 }
 
@@ -195,12 +118,14 @@ func (a *openArchive) checkSegments(ctx context.Context, files []archive.File, c
 	return err
 }
 
+var errNoBase = errors.New("no base that can be used")
+
 // chooseGoal selects what --until or --revision asks for, or else the end of the archive.
 func (l *loader) chooseGoal(ctx context.Context, a *openArchive) (selection, error) {
 	spans := a.catalog.Spans()
 	switch {
 	case len(spans) == 0:
-		return selection{}, exit.Errorf(exit.NotFound, "", "%s has no base that can be used", human.Cell(a.address))
+		return selection{}, exit.Errorf(exit.NotFound, "", "%s has %w", human.Cell(a.address), errNoBase)
 	case l.revision != 0:
 		return l.chooseRevision(ctx, a, spans)
 	case !l.until.IsZero():
@@ -213,6 +138,10 @@ func wholeOf(s archive.Span) selection { return selection{s, s.Bases[len(s.Bases
 
 func (l *loader) chooseMoment(ctx context.Context, a *openArchive, spans []archive.Span) (selection, error) {
 	moment := l.until.Time
+	if end := spans[len(spans)-1].To; time.Until(end) > archive.ClockSlack {
+		return selection{}, exit.Errorf(exit.Conflict, "nothing was changed; use --revision",
+			"the archive ends in the future, at %s, so its times or this host's clock are wrong", utcTime(end))
+	}
 	for _, s := range slices.Backward(spans) {
 		if s.Has(moment) {
 			last, err := a.SlotBefore(ctx, s, moment)
@@ -224,7 +153,7 @@ func (l *loader) chooseMoment(ctx context.Context, a *openArchive, spans []archi
 		if s.To.After(moment) {
 			continue
 		} else if l.allowOlder {
-			l.until.Time = s.To
+			l.until = momentFlag{Time: s.To}
 			return wholeOf(s), nil
 		}
 		return selection{}, exit.Errorf(exit.NotFound, "nothing was changed; to take the state of that time, add "+
@@ -238,13 +167,36 @@ func (l *loader) chooseMoment(ctx context.Context, a *openArchive, spans []archi
 func (l *loader) chooseRevision(ctx context.Context, a *openArchive, spans []archive.Span) (selection, error) {
 	for _, s := range slices.Backward(spans) {
 		for _, base := range slices.Backward(s.Bases) {
-			if revision, err := l.revisionOf(ctx, a, base); err != nil || uint64(revision) <= l.revision {
-				return selection{s, base, s.Last}, err
+			if revision, err := l.revisionOf(ctx, a, base); err != nil {
+				return selection{}, err
+			} else if uint64(revision) <= l.revision {
+				return selection{s, base, s.Last}, l.refuseTwoHistories(ctx, a, spans, s, revision)
 			}
 		}
 	}
 	return selection{}, exit.Errorf(exit.NotFound, "nothing was changed", "the archive begins after revision %d",
 		l.revision)
+}
+
+// refuseTwoHistories fails if a span before the chosen one has the revision too. That span then ends above the revision
+// of the chosen base, which only old copies of the cluster's disks can cause.
+func (l *loader) refuseTwoHistories(ctx context.Context, a *openArchive, spans []archive.Span, chosen archive.Span,
+	base kv.Revision) error {
+	for _, s := range spans {
+		if s.Timeline == chosen.Timeline || !s.To.Before(chosen.From) || len(s.Segments) == 0 {
+			continue
+		}
+		last := s.Segments[len(s.Segments)-1:]
+		if err := a.checkSegments(ctx, last, func(int) {}); err != nil {
+			return err
+		}
+		if end := uint64(a.revisions[last[0].Name()]); end > uint64(base) && end >= l.revision {
+			return exit.Errorf(exit.Conflict, "nothing was changed; use --until",
+				"revision %d is ambiguous: the cluster "+
+					"went back to an earlier revision after %s", l.revision, utcTime(s.To))
+		}
+	}
+	return nil
 }
 
 var errEnough = errors.New("the rest is not needed")
@@ -287,5 +239,9 @@ func (l *loader) tellGoal(a *openArchive, plan *salvage.Plan, state *kv.View) er
 	}
 	progress(l.Printer, "the state is that of %s, %v ago, at revision %d", bothTimes(moment),
 		time.Since(moment).Round(time.Second), state.Revision())
+	if l.until.isRelative {
+		progress(l.Printer, "if you repeat the command, write --until %s, or it takes a later state",
+			moment.UTC().Format(time.RFC3339Nano))
+	}
 	return nil
 }

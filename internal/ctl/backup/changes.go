@@ -93,7 +93,9 @@ func (c *changesCmd) run(ctx context.Context, address string) error {
 	for from := c.since.Time; err == nil; {
 		var span archive.Span
 		err = c.replay(ctx, a, func(ctx context.Context, a *openArchive) (s selection, err error) {
-			s, err = c.chooseSpan(ctx, a, from)
+			if s, err = c.chooseSpan(ctx, a, from); s.span.From.After(from) {
+				c.lastRevision = 0 // after a gap the cluster may have gone back, and used revisions again
+			}
 			span = s.span
 			return s, err
 		}, func(m *kv.Machine, before kv.Revision) error { return c.add(a.log, m, before) })

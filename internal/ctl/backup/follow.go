@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"paxos/client/api"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/base/sleep"
@@ -34,7 +36,8 @@ var errOwnState = exit.Errorf(exit.Usage, "use --every instead of --follow",
 // followCmd is paxosctl backup --follow.
 type followCmd struct {
 	*schedule
-	cmd *cobra.Command
+	cmd    *cobra.Command
+	giveUp context.CancelCauseFunc
 
 	printing   sync.Mutex
 	lastReport string
@@ -42,12 +45,14 @@ type followCmd struct {
 	pageTime   time.Duration // see learnerPool.ReadLog
 }
 
-// runFollower keeps an archive until it is interrupted. Only an error that a person must mend ends it early, and only
-// before anything was stored.
+// runFollower keeps an archive until it is interrupted. Expired credentials end it early. So does another error that a
+// person must mend, but only before anything was stored.
 func (k *schedule) runFollower(cmd *cobra.Command) error {
 	place := k.place
-	ctx, f := cmd.Context(), &followCmd{schedule: k, cmd: cmd, pageTime: leastPageTime}
-	follower := &archive.Follower{Place: place, Address: absolute(k.to), Every: cmp.Or(k.every, defaultSegmentTime),
+	ctx, giveUp := context.WithCancelCause(cmd.Context())
+	defer giveUp(nil)
+	f := &followCmd{schedule: k, cmd: cmd, giveUp: giveUp, pageTime: leastPageTime}
+	follower := &archive.Follower{Place: place, Address: reportedName(k.to), Every: cmp.Or(k.every, defaultSegmentTime),
 		KeepFor: k.keepFor.Duration, Recipients: k.recipients, Failed: f.report, Note: f.note,
 		Stored: func(file archive.File) { f.printStored(place, file) }}
 	var err error
@@ -62,23 +67,41 @@ func (k *schedule) runFollower(cmd *cobra.Command) error {
 		if err = placeError(err); err == nil || ctx.Err() != nil {
 			continue
 		}
+		if !prepared || errors.Is(err, backups.ErrAway) || errors.Is(err, backups.ErrRefused) {
+			f.reportObstacle(ctx, err)
+		}
 		if !f.hasStored && slices.Contains([]int{exit.Usage, exit.NotFound, exit.Denied}, cli.ExitCode(err)) {
 			return err
 		}
 		f.report(err)
 	}
-	if !f.hasStored && f.lastReport != "" && err != nil {
+	if errors.Is(context.Cause(ctx), backups.ErrExpired) {
+		return exit.Status(exit.Unavailable)
+	} else if !f.hasStored && f.lastReport != "" && err != nil {
 		return exit.Status(cli.ExitCode(err))
 	}
 	return nil
 }
 
-// absolute returns a place's address in a form that fits any working directory.
-func absolute(address string) string {
-	if path, err := filepath.Abs(address); err == nil && !strings.HasPrefix(address, "s3://") {
-		return path
+// reportedName returns the name by which learners tell places apart. Two hosts may have a directory of one path.
+func reportedName(address string) string {
+	if strings.HasPrefix(address, "s3://") {
+		return strings.TrimSuffix(address, "/")
 	}
-	return strings.TrimSuffix(address, "/")
+	host, _ := os.Hostname()         // then it is empty
+	path, _ := filepath.Abs(address) // as above
+	return host + ":" + path
+}
+
+// reportObstacle tells the learners why a follower cannot begin, so that explain and the alert show it.
+func (f *followCmd) reportObstacle(ctx context.Context, obstacle error) {
+	p, err := f.FindCluster(ctx)
+	if err != nil {
+		return
+	}
+	defer p.Close()
+	pool := &learnerPool{followCmd: f, cluster: p}
+	pool.Report(ctx, api.Archive{Place: reportedName(f.to), Empty: true, Problem: fmt.Sprintf("%.500s", obstacle)})
 }
 
 // follow finds the cluster anew, because it may have been replaced.
@@ -109,6 +132,9 @@ func (f *followCmd) follow(ctx context.Context, follower *archive.Follower) erro
 func (f *followCmd) report(err error) {
 	f.printing.Lock()
 	defer f.printing.Unlock()
+	if errors.Is(err, backups.ErrExpired) && backups.SecretsAreVariables() {
+		f.giveUp(err) // only a new process can have new ones
+	}
 	if errors.Is(err, backups.ErrExpired) || errors.Is(err, backups.ErrRefused) {
 		err = placeError(err)
 	}

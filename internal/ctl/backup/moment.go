@@ -23,11 +23,16 @@ var (
 		"m": time.Minute, "min": time.Minute, "minute": time.Minute, "h": time.Hour, "hr": time.Hour, "hour": time.Hour,
 		"d": day, "day": day, "w": 7 * day, "week": 7 * day,
 	}
+	capitalM    = regexp.MustCompile(`\d\s*M($|[^A-Za-z])`)
+	errCapitalM = errors.New("M is ambiguous: write minutes as m, and months in days, such as 180d")
 	dateAndTime = regexp.MustCompile(`^(\d{4}-\d\d-\d\d)(?:T|\s+)(\d\d?:\d\d)(:\d\d(?:[.,]\d+)?)?\s*(\S*)$`)
 )
 
 // parseLength reads a length of time such as 7d, 1h30m or "2 hours 5 minutes".
 func parseLength(text string) (time.Duration, error) {
+	if capitalM.MatchString(text) {
+		return 0, errCapitalM
+	}
 	var length float64
 	for rest := strings.ToLower(strings.TrimSpace(text)); ; {
 		part := lengthPart.FindStringSubmatch(rest)
@@ -54,11 +59,14 @@ func parseLength(text string) (time.Duration, error) {
 // parseMoment reads a moment in the past: a length of time ago, or a date and a time. Without a zone, these are in the
 // zone of now. It refuses a text that could mean two moments.
 func parseMoment(text string, now time.Time) (time.Time, error) {
-	text = strings.ToUpper(strings.TrimSpace(text))
-	if length, err := parseLength(strings.TrimSuffix(text, "AGO")); err == nil {
+	if capitalM.MatchString(text) {
+		return time.Time{}, errCapitalM
+	}
+	text = strings.ToLower(strings.TrimSpace(text))
+	if length, err := parseLength(strings.TrimSuffix(text, "ago")); err == nil {
 		return now.Add(-length).Truncate(time.Millisecond), nil
 	}
-	parts := dateAndTime.FindStringSubmatch(text)
+	parts := dateAndTime.FindStringSubmatch(strings.ToUpper(text))
 	if parts == nil {
 		return time.Time{}, errors.New("it needs a date as year-month-day and a time of day, or a length of time")
 	}
@@ -121,12 +129,16 @@ func bothTimes(t time.Time) string {
 }
 
 // momentFlag is a pflag.Value for parseMoment.
-type momentFlag struct{ time.Time }
+type momentFlag struct {
+	time.Time
+	isRelative bool // the same text means another moment later
+}
 
 func (f *momentFlag) Set(text string) (err error) {
 	if f.Time, err = parseMoment(text, time.Now()); err != nil {
 		return fmt.Errorf("%w; %s", err, timeHint)
 	}
+	f.isRelative = !dateAndTime.MatchString(strings.ToUpper(strings.TrimSpace(text)))
 	return nil
 }
 

@@ -37,6 +37,7 @@ func TestParseMoment(t *testing.T) {
 		"12:00":                      "year-month-day",
 		"03/04/2026 10:00":           "year-month-day",
 		"2 months ago":               "a length of time",
+		"6M ago":                     "M is ambiguous",
 		"10 ago":                     "a length of time",
 		"99999999 weeks ago":         "a length of time",
 		"":                           "a length of time",

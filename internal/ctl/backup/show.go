@@ -91,7 +91,14 @@ func (l *loader) readBackup(ctx context.Context, args []string, ofArchive func(c
 	defer l.close()
 	if err := l.findArchives(ctx, args); err != nil {
 		return err
-	} else if a := l.archives[args[0]]; a != nil && len(args) == 1 && !l.hasGoal() && l.fromCluster == "" {
+	} else if a := l.archives[args[0]]; a != nil && len(args) == 1 && !l.hasGoal() {
+		wanted, err := l.wantedCluster()
+		if err == nil && !wanted.IsZero() {
+			err = l.narrow(a, wanted)
+		}
+		if err != nil {
+			return err
+		}
 		return ofArchive(ctx, a)
 	}
 	if !l.isOneBackup(args) {

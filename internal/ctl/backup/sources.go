@@ -168,29 +168,6 @@ func newestEncrypted(ctx context.Context, dir string) string {
 	return ""
 }
 
-// openArchived returns the sources in a place with an archive. A single backup there counts if it is newer.
-func (l *loader) openArchived(ctx context.Context, a *openArchive, wanted paxos.ClusterID) ([]*salvage.Source, error) {
-	if clusters := a.catalog.Clusters(); l.hasRunningSources && len(clusters) > 1 {
-		wanted = clusters[len(clusters)-1] // the planner refuses it if the nodes are of another cluster
-	}
-	if err := l.narrow(a, wanted); err != nil {
-		return nil, err
-	}
-	sources, err := l.archiveSources(ctx, a, l.chooseGoal)
-	if err != nil || l.hasGoal() {
-		return sources, err
-	}
-	spans := a.catalog.Spans()
-	end := spans[len(spans)-1]
-	progress(l.Printer, "the archive ends at %s, %v ago", bothTimes(end.To), time.Since(end.To).Round(time.Second))
-	single, err := backups.Newest(ctx, a.Place, end.Cluster)
-	if err != nil || !single.Time.After(end.To) || isDirectory(a.address) && !single.Encrypted {
-		return sources, placeError(err)
-	}
-	one, err := l.openBackup(ctx, a.Place.Address(single.Name))
-	return append(sources, one), err
-}
-
 // openBackup reads a file only if the plan needs it. A stream must be read at once.
 func (l *loader) openBackup(ctx context.Context, name string) (*salvage.Source, error) {
 	if info, err := os.Stat(name); name != "-" && err == nil && info.Mode().IsRegular() {

@@ -1,9 +1,11 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"paxos/internal/base/sleep"
@@ -11,20 +13,23 @@ import (
 	"paxos/internal/disk/snapshot"
 )
 
-// keepBases writes a base whenever one is due, and removes the files that are no longer needed.
+// keepBases writes a base whenever one is due.
 func (s *session) keepBases(ctx context.Context) {
+	for ; ctx.Err() == nil; sleep.For(ctx, time.Second) {
+		if s.progress.needsBase() {
+			s.persist(ctx, writingBase, func() error { return s.writeBase(ctx) })
+		}
+	}
+}
+
+// keepPruning removes the files that are no longer needed. It waits for no base, which may be failing for lack of room.
+func (s *session) keepPruning(ctx context.Context) {
 	period := pruneEvery
 	if s.KeepFor > 0 {
 		period = min(period, s.KeepFor/4)
 	}
-	for pruned := (time.Time{}); ctx.Err() == nil; sleep.For(ctx, time.Second) {
-		if s.progress.needsBase() {
-			s.persist(ctx, writingBase, func() error { return s.writeBase(ctx) })
-		}
-		if time.Since(pruned) >= period {
-			pruned = time.Now()
-			s.attempt(ctx, pruning, func() error { return s.prune(ctx) })
-		}
+	for ; ctx.Err() == nil; sleep.For(ctx, period) {
+		s.attempt(ctx, pruning, func() error { return s.prune(ctx) })
 	}
 }
 
@@ -57,9 +62,7 @@ func (s *session) writeBase(ctx context.Context) error {
 
 // prune lists the archive anew, and so also notices files that somebody else has removed.
 func (s *session) prune(ctx context.Context) error {
-	if err := s.Place.Prepare(ctx); err != nil {
-		return err
-	}
+	unprepared := s.Place.Prepare(ctx) // it fails on a full disk, where removing matters most
 	s.progress.beginListing()
 	all, err := List(ctx, s.Place)
 	if err != nil {
@@ -74,8 +77,8 @@ func (s *session) prune(ctx context.Context) error {
 			removed[f.Name()] = true
 		}
 	}
-	s.progress.endListing(catalog.Where(func(f File) bool { return !removed[f.Name()] }))
-	return err
+	s.progress.endListing(slices.DeleteFunc(catalog, func(f File) bool { return removed[f.Name()] }), time.Now())
+	return cmp.Or(err, unprepared)
 }
 
 func (s *session) remove(ctx context.Context, f File) error {

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unique"
 
 	"paxos/internal/disk/backups"
 	"paxos/paxos"
@@ -70,11 +71,13 @@ type Catalog []File
 // List returns the catalog of a place. It leaves out files with other names.
 func List(ctx context.Context, p backups.Place) (c Catalog, _ error) {
 	entries, err := backups.Files(ctx, p, namePrefix)
+	c = make(Catalog, 0, len(entries))
 	for _, e := range entries {
 		if f, ok := parseName(e.Name); ok {
 			if f.Size = e.Size; e.Unverified {
 				f.Damage = "it was stored, but not read back"
 			}
+			f.ID = unique.Make(f.ID).Value() // or each file would keep its whole name in memory
 			c = append(c, f)
 		}
 	}
@@ -87,7 +90,14 @@ func (c Catalog) Of(cluster paxos.ClusterID) Catalog {
 }
 
 // Where returns the files for which keep holds.
-func (c Catalog) Where(keep func(File) bool) (kept Catalog) {
+func (c Catalog) Where(keep func(File) bool) Catalog {
+	n := 0
+	for _, f := range c { // a catalog may be large, so the result is not grown step by step
+		if keep(f) {
+			n++
+		}
+	}
+	kept := make(Catalog, 0, n)
 	for _, f := range c {
 		if keep(f) {
 			kept = append(kept, f)
@@ -113,6 +123,15 @@ func (c Catalog) Newest() File {
 		return File{}
 	}
 	return slices.MaxFunc(c, compareAge)
+}
+
+func (c Catalog) newestSegment() (newest File) {
+	for _, f := range c {
+		if !f.IsBase && compareAge(f, newest) > 0 {
+			newest = f
+		}
+	}
+	return newest
 }
 
 func compareAge(a, b File) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Last, b.Last)) }
@@ -172,12 +191,17 @@ func spansOf(bases, segments []File) (spans []Span) {
 		s := &spans[len(spans)-1]
 		s.Bases, s.To = append(s.Bases, base), later(s.To, base.Time)
 		for ; len(segments) > 0 && segments[0].First <= s.Last+1; segments = segments[1:] {
-			if next := segments[0]; next.Last > s.Last {
-				s.Segments, s.Last, s.To = append(s.Segments, next), next.Last, later(s.To, next.Time)
-			}
+			s.extend(segments[0])
 		}
 	}
 	return spans
+}
+
+// extend adds a segment that leaves no gap, unless it has no new slot.
+func (s *Span) extend(next File) {
+	if next.Last > s.Last {
+		s.Segments, s.Last, s.To = append(s.Segments, next), next.Last, later(s.To, next.Time)
+	}
 }
 
 func later(a, b time.Time) time.Time {
@@ -215,8 +239,7 @@ func (c Catalog) Gaps() (gaps []Period) {
 		}
 		end = later(end, s.To)
 	}
-	last := c.Where(func(f File) bool { return !f.IsBase }).Newest()
-	if last.Time.After(end) && last.Last != newest.Last {
+	if last := c.newestSegment(); last.Time.After(end) && last.Last != newest.Last {
 		gaps = append(gaps, Period{end, last.Time})
 	}
 	return gaps

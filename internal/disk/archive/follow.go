@@ -96,6 +96,7 @@ func (f *Follower) Run(ctx context.Context, c Cluster) error {
 	var running sync.WaitGroup
 	running.Go(func() { s.storeSegments(writing, compressor) })
 	running.Go(func() { s.keepBases(following) })
+	running.Go(func() { s.keepPruning(following) })
 	running.Go(func() {
 		for ; following.Err() == nil; sleep.For(following, reportEvery) {
 			c.Report(following, s.progress.report(f.Address, time.Now()))
@@ -145,7 +146,7 @@ func (s *session) resume(ctx context.Context) (*tail, error) {
 		s.segments <- queuedSegment{Segment: last}
 	}
 	s.timeline, s.progress.last = last.Timeline, last.File
-	s.progress.endListing(catalog)
+	s.progress.endListing(catalog, time.Now())
 	return newTail(last), nil
 }
 

@@ -2,6 +2,7 @@ package archive
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -15,6 +16,8 @@ const (
 	// counts as at least leastSegmentBytes, because each costs a restore a request.
 	leastLogBytes     = 64 << 20
 	leastSegmentBytes = 64 << 10
+	// ClockSlack is by how much the times in an archive may be ahead of a clock, before one of them counts as wrong.
+	ClockSlack = time.Minute
 )
 
 // job is one of the things that a follower does at once.
@@ -67,7 +70,12 @@ func (p *progress) add(f File, reached checkpoint) {
 		if p.catalog, p.added = append(p.catalog, f), append(p.added, f); !f.IsBase {
 			p.last = f
 		}
-		p.survey()
+		if p.span != nil && !f.IsBase && f.First <= p.span.Last+1 { // the usual case needs no look at other files
+			p.span.extend(f)
+			p.noteStored(f.Time, time.Now())
+		} else {
+			p.survey(time.Now())
+		}
 		p.advance(reached)
 		p.advance(p.reached)
 	})
@@ -76,7 +84,7 @@ func (p *progress) add(f File, reached checkpoint) {
 func (p *progress) beginListing() { p.update(func() { p.added = nil }) }
 
 // endListing replaces the catalog. A listing may lack the files that were stored meanwhile.
-func (p *progress) endListing(listed Catalog) {
+func (p *progress) endListing(listed Catalog, now time.Time) {
 	p.update(func() {
 		for _, f := range p.added {
 			if !slices.ContainsFunc(listed, func(g File) bool { return g.Last == f.Last && g.Name() == f.Name() }) {
@@ -87,15 +95,22 @@ func (p *progress) endListing(listed Catalog) {
 			listed.MarkDamaged(f, f.Damage) // no listing shows that
 		}
 		p.catalog, p.complete = listed, time.Time{}
-		p.survey()
+		p.survey(now)
 		p.advance(p.reached)
 	})
 }
 
-func (p *progress) survey() {
+// noteStored takes the time of a write that can be restored. One in the future is from a wrong clock.
+func (p *progress) noteStored(t, now time.Time) {
+	if t.Sub(now) < time.Second {
+		p.complete = later(p.complete, t)
+	}
+}
+
+func (p *progress) survey(now time.Time) {
 	p.span, p.gapEnded = nil, time.Time{}
 	for _, s := range p.catalog.Spans() {
-		if p.complete = later(p.complete, s.To); s.Timeline == p.last.Timeline && s.Last >= p.last.Last {
+		if p.noteStored(s.To, now); s.Timeline == p.last.Timeline && s.Last >= p.last.Last {
 			p.span = &s
 		}
 	}
@@ -152,6 +167,10 @@ func (p *progress) report(place string, now time.Time) (a api.Archive) {
 	p.update(func() {
 		a = api.Archive{Place: place, Next: p.last.Last + 1, Empty: p.complete.IsZero(), GapEnded: p.gapEnded,
 			Problem: cmp.Or(p.problems[:]...)}
+		if ahead := p.last.Time.Sub(now); ahead > ClockSlack && a.Problem == "" {
+			a.Problem = fmt.Sprintf("the archive's last time is %v ahead of the follower's clock, so new writes get "+
+				"wrong times", ahead.Round(time.Second))
+		}
 		if !a.Empty {
 			a.Age = max(now.Sub(p.complete).Seconds(), 0)
 		}

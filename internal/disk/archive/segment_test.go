@@ -3,6 +3,7 @@ package archive
 import (
 	"bytes"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -93,6 +94,25 @@ func TestTailDatesEntriesByTheLogsTime(t *testing.T) {
 		if late := s.Times[i].Sub(chosen); late < 0 || late > 2*timeError {
 			t.Errorf("the entry of %v has the time %v", chosen, s.Times[i])
 		}
+	}
+}
+
+func TestTailDatesNoEntryBeforeAPageThatLackedIt(t *testing.T) {
+	tail := tailAfterSlot4()
+	testutil.Must(t, tail.add(pageOf(5, 0), timeOf(5000), timeOf(5000)),
+		tail.add(pageOf(5, 3_600_000, 1), timeOf(5001), timeOf(5001)))
+	if got := tail.cut().Time; got.Before(timeOf(5000)) {
+		t.Errorf("its time is %v", got)
+	}
+}
+
+func TestProgressTrustsNoTimeInTheFuture(t *testing.T) {
+	var p progress
+	p.last = segment(6, 9000)
+	p.endListing(Catalog{base(5), p.last}, timeOf(100))
+	p.noteReached(checkpoint{9001, timeOf(100)})
+	if a := p.report("place", timeOf(700)); a.Age != 600 || !strings.Contains(a.Problem, "clock") {
+		t.Errorf("%+v", a)
 	}
 }
 

@@ -85,7 +85,8 @@ func (t *tail) add(page client.LogPage, asked, arrived time.Time) error {
 			t.openedAt = arrived
 		}
 		age := time.Duration(now-e.Value.Time)*time.Millisecond - timeError
-		s.Last, s.Time, s.Revision = e.Slot, later(s.Time, roundUp(arrived.Add(-max(age, 0)))), 0
+		proposed := later(arrived.Add(-max(age, 0)), t.reached.time) // it was not chosen at the last checkpoint
+		s.Last, s.Time, s.Revision = e.Slot, later(s.Time, roundUp(proposed)), 0
 		s.Entries, s.Times, t.bytes = append(s.Entries, e), append(s.Times, s.Time), t.bytes+e.Value.Size()
 	}
 	if h := historyUpTo(page.History, s.Last); h != nil {

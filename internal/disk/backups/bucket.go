@@ -97,7 +97,8 @@ func (provider) Retrieve() (credentials.Value, error) {
 	return found, err
 }
 
-func secretsAreVariables() bool { return os.Getenv("AWS_ACCESS_KEY_ID") != "" }
+// SecretsAreVariables reports whether the credentials come from the environment, where nobody can renew them.
+func SecretsAreVariables() bool { return os.Getenv("AWS_ACCESS_KEY_ID") != "" }
 
 // secrets finds the credentials in the environment, else in the shared credentials file.
 // Nothing else is asked for them, and no address of a cloud.

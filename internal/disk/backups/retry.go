@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,12 +29,19 @@ const (
 	strangerTries = 3
 )
 
+var regionCodes = []string{"AuthorizationHeaderMalformed", "InvalidRegion"}
+
 // retry sends a request until it succeeds, is refused, or has failed for Patience. limit is for each try.
 func (b *bucket) retry(ctx context.Context, limit time.Duration, request func(context.Context) error) error {
 	var failingSince time.Time
 	for tries, pause := 1, firstPause; ; tries, pause = tries+1, min(2*pause, lastPause) {
 		limited, cancel := context.WithTimeout(ctx, limit)
-		err := b.meant(request(limited))
+		err := request(limited)
+		if answer, _ := errors.AsType[minio.ErrorResponse](err); tries == 1 &&
+			slices.Contains(regionCodes, answer.Code) {
+			err = request(limited) // the library has just learned the bucket's region
+		}
+		err = b.meant(err)
 		cancel()
 		if err == nil {
 			b.hasAnswered.Store(true)
@@ -53,7 +61,7 @@ func (b *bucket) retry(ctx context.Context, limit time.Duration, request func(co
 
 // mayPass reports whether a later try may succeed. Another program can renew a file of credentials, but not variables.
 func (b *bucket) mayPass(err error) bool {
-	return errors.Is(err, ErrAway) || errors.Is(err, ErrExpired) && !secretsAreVariables()
+	return errors.Is(err, ErrAway) || errors.Is(err, ErrExpired) && !SecretsAreVariables()
 }
 
 // meant gives an error of the store the meaning that this package has for it.

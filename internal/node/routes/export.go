@@ -191,8 +191,8 @@ func (s *Server) putArchive(c *gin.Context) error {
 	if err := httpio.ReadJSON(c, httpbase.FewBytes, &report, hint); err != nil {
 		return err
 	}
-	if report.Place == "" || report.Next == 0 || report.Age < 0 {
-		return httpio.BadRequest(errors.New("a report needs a place, a slot next, and an age from 0 on"), hint)
+	if report.Place == "" || report.Age < 0 {
+		return httpio.BadRequest(errors.New("a report needs a place, and an age from 0 on"), hint)
 	}
 	var check func(*gin.Context) error
 	if err := s.Look(c, func() { check = s.port.Frontend.ExportCheck() }); err != nil {

@@ -1,5 +1,5 @@
-# The pod has no label "role": it is not a node. It needs no disk, and two at once do no harm. It has no probes, because
-# a restart mends nothing. The learners report the archive's age.
+# The pod has no label "role": it is not a node. It needs no disk, and two at once do no harm. It needs no probes: it
+# repeats what fails, and the learners report the archive's age. Restart it after a change of its Secret.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

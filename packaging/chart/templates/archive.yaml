@@ -4,6 +4,9 @@
 {{- if .enabled }}
 {{- $secret := required "archive.enabled needs archive.bucketSecret: see docs/operate/archive.md" .bucketSecret }}
 {{- $command := concat (list "backup" "--to" "$(BACKUP_TO)" "--follow") (include "paxos.backupFlags" . | fromJsonArray) }}
+{{- with .every }}
+  {{- $command = concat $command (list "--every" .) }}
+{{- end }}
 {{- with .keepFor }}
   {{- $command = concat $command (list "--keep-for" .) }}
 {{- end }}
