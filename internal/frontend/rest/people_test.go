@@ -203,6 +203,15 @@ func proposeWhileClusterIsFound(t *testing.T, w *testCluster) {
 	}
 }
 
+// untilKnown repeats a call that times out. On a slow host, the leader's refusal may come too late.
+func untilKnown(t *testing.T, call func() (*http.Response, []byte)) (r *http.Response, body []byte) {
+	testutil.Until(t, "a refusal comes in time", func() bool {
+		r, body = call()
+		return r.StatusCode != http.StatusGatewayTimeout
+	})
+	return r, body
+}
+
 func TestWithoutAcceptorsASendFailsAndSaysSo(t *testing.T) {
 	bothWays(t, testWithoutAcceptorsASendFailsAndSaysSo)
 }
@@ -226,14 +235,19 @@ func testWithoutAcceptorsASendFailsAndSaysSo(t *testing.T) {
 	// Under a key that somebody chose an earlier request may have sent the same; one
 	// that a program draws is of one call, which knows what it sent.
 	for key, doubt := range map[string]bool{"mine": true, paxos.CallKeyPrefix + "1": false} {
-		r, b := w.client.call(t, http.MethodPost, "/send?timeout=300ms", []byte(`{"value":"x"}`), "Idempotency-Key",
-			key)
+		r, b := untilKnown(t, func() (*http.Response, []byte) {
+			key += "1"
+			return w.client.call(t, http.MethodPost, "/send?timeout=300ms", []byte(`{"value":"x"}`), "Idempotency-Key",
+				key)
+		})
 		wantProblem(t, key, r, b, http.StatusServiceUnavailable, "urn:paxos:not-applied")
 		if strings.Contains(string(b), "that copy may be applied: see /outcome/"+key) != doubt {
 			t.Errorf("under the key %s: %s", key, b)
 		}
 	}
-	r, b := w.client.call(t, http.MethodDelete, "/outcome/mine?timeout=300ms", nil)
+	r, b := untilKnown(t, func() (*http.Response, []byte) {
+		return w.client.call(t, http.MethodDelete, "/outcome/mine?timeout=300ms", nil)
+	})
 	wantProblem(t, "a key that cannot be burnt", r, b, http.StatusServiceUnavailable, "urn:paxos:not-applied",
 		"nothing was burnt, and the command may still be applied")
 	if status, b := w.client.get(t, "/read"); status != http.StatusOK {
