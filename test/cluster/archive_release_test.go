@@ -3,17 +3,24 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"filippo.io/age"
+
 	"paxos/internal/base/exit"
 	"paxos/paxos"
 	"paxos/test/support/mockbucket"
+	"paxos/test/support/testcluster"
 	"paxos/test/support/testutil"
 )
 
@@ -97,5 +104,95 @@ func TestArchiveTellsTheGapAfterAnHourWithoutItsBucket(t *testing.T) {
 		c.awaitCtl("backup show "+inGap, exit.NotFound, "--allow-older")
 		c.do("backup show --allow-older " + inGap)
 		c.wantRestored(61, place)
+	})
+}
+
+func TestArchiveIsIdleWithTheClusterAndSurvivesItsFollower(t *testing.T) {
+	drive(t, machinesWith(), func(t *testing.T, c *driver) {
+		store, place := c.newBucket()
+		stop := c.follow(place)
+		c.putNumbered(0, 3)
+		c.awaitArchive(segmentTime)
+		before, _ := store.Keys()
+		c.cluster.Sleep(3 * segmentTime)
+		if after, _ := store.Keys(); !slices.Equal(before, after) {
+			t.Errorf("an idle cluster turns %q into %q", before, after)
+		}
+		stop()
+		c.putNumbered(3, 4)
+		c.cluster.Sleep(5 * time.Second)
+		moment := time.Now()
+		c.cluster.Sleep(time.Second)
+		for range 8 { // more than a learner keeps for its peers
+			c.must(c.cluster.Hosts[0].Put("large", strings.Repeat("x", 900_000)).Err())
+		}
+		c.putNumbered(4, 5)
+		c.cluster.Sleep(30 * time.Second)
+		wantText(t, c.do("explain"), "paxosctl backup --follow has not reported for")
+		c.follow(place)
+		c.follow(place)
+		c.awaitArchive(segmentTime)
+		if periods := c.archiveIn(place).Periods; len(periods) != 1 || periods[0].Bases != 1 {
+			t.Errorf("%+v", periods)
+		}
+		c.wantRestored(4, place+" --until "+moment.Format(time.RFC3339Nano))
+		c.wantRestored(5, place)
+	})
+}
+
+func TestArchiveRemovesOnlyWhatThePeriodDoesNotNeed(t *testing.T) {
+	drive(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *driver) {
+		store, place := c.newBucket()
+		c.follow(place + " --keep-for 1m --every 1s")
+		c.awaitArchive(segmentTime)
+		first, _ := store.Keys()
+		c.putNumbered(0, 1)
+		c.cluster.Sleep(2 * time.Second)
+		keys, _ := store.Keys()
+		large := slices.DeleteFunc(keys, func(key string) bool { return slices.Contains(first, key) })[0]
+		store.SetObject(large, make([]byte, 64<<20)) // the next listing makes a base due
+		c.cluster.Sleep(30 * time.Second)
+		c.putNumbered(1, 2)
+		c.cluster.Sleep(10 * time.Second)
+		if store.Object(first[0]) == nil || store.Object(first[1]) == nil {
+			t.Error("the first base is removed within the period")
+		}
+		c.cluster.Sleep(time.Minute)
+		if keys, _ := store.Keys(); slices.Contains(keys, first[0]) || slices.Contains(keys, first[1]) {
+			t.Errorf("the first base stays: %q", keys)
+		}
+		c.wantRestored(2, place)
+	})
+}
+
+func TestArchiveGetsANewBaseAfterDamageOrANewKey(t *testing.T) {
+	drive(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *driver) {
+		place, keyFile := t.TempDir(), filepath.Join(t.TempDir(), "key")
+		stop := c.follow(place + " --every 1s")
+		write := func(i int) {
+			c.putNumbered(i, i+1)
+			c.awaitArchive(segmentTime)
+		}
+		write(0)
+		bases, err := filepath.Glob(place + "/*.base")
+		c.must(errors.Join(err, os.Remove(bases[0])))
+		c.cluster.Sleep(35 * time.Second)
+		write(1)
+		c.wantRestored(2, place)
+
+		write(2)
+		stop()
+		segments := c.segmentsIn(place)
+		c.spoil(place, segments[len(segments)-2], true)
+		c.awaitCtl("backup verify "+place, exit.Failure, "--follow --anew")
+		for _, flags := range []string{"--anew", "--encrypt-to", "--encrypt-to"} {
+			key, err := age.GenerateX25519Identity()
+			c.must(errors.Join(err, os.WriteFile(keyFile, []byte(key.String()), 0o600)))
+			stop = c.follow(place + " " + strings.Replace(flags, "-to", "-to "+key.Recipient().String(), 1))
+			c.awaitArchive(segmentTime)
+			stop()
+			c.wantRestored(3, place+" --identity "+keyFile)
+		}
+		c.awaitCtl("backup --follow --to "+place, exit.Usage, "this follower would not encrypt")
 	})
 }

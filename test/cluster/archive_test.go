@@ -3,16 +3,12 @@
 package cluster
 
 import (
-	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -20,103 +16,10 @@ import (
 
 	"paxos/internal/base/exit"
 	"paxos/internal/ctl/backup"
-	"paxos/internal/disk/archive"
-	"paxos/internal/disk/backups"
 	"paxos/paxos"
 	"paxos/test/support/mockbucket"
 	"paxos/test/support/testcluster"
-	"paxos/test/support/testutil"
 )
-
-func init() { // parallel tests cannot set variables
-	_ = os.Setenv("AWS_ACCESS_KEY_ID", "id")
-	_ = os.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
-}
-
-// segmentTime is a little longer than a follower needs to store a write.
-const segmentTime = 12 * time.Second
-
-// follow runs a follower until stop, which returns its result.
-func (c *driver) follow(place string) (stop func() testcluster.Result) {
-	ctx, cancel := context.WithCancel(c.t.Context())
-	ended := make(chan testcluster.Result, 1)
-	run := c.cluster.PreparePaxosctl(strings.Fields("backup --follow --rate 0 --to " + place)...)
-	go func() { ended <- run(ctx) }()
-	stop = sync.OnceValue(func() testcluster.Result { cancel(); return <-ended })
-	c.t.Cleanup(func() { c.t.Log("the follower: ", stop()) })
-	return stop
-}
-
-// newBucket returns a mock bucket, and the words that name a place in it.
-func (c *driver) newBucket() (_ *mockbucket.Store, place string) {
-	address, store := testcluster.UserIP.String()+":9000", &mockbucket.Store{}
-	listener, err := c.cluster.User.Listen(c.t.Context(), address)
-	c.must(err)
-	server := &http.Server{Handler: store, ReadHeaderTimeout: time.Hour}
-	go func() { _ = server.Serve(listener) }()
-	c.t.Cleanup(func() { _ = server.Close() })
-	return store, "s3://bucket/paxos --s3-endpoint http://" + address
-}
-
-func (c *driver) archiveIn(place string) (summary backup.ArchiveSummary) {
-	c.t.Helper()
-	c.must(json.Unmarshal([]byte(c.do("backup show -o json "+place)), &summary))
-	return summary
-}
-
-func (c *driver) awaitArchive(limit time.Duration) {
-	c.t.Helper()
-	wanted := time.Now()
-	c.cluster.Within(limit, "the archive has all writes", func() error {
-		h, err := c.cluster.With(paxos.LearnerRole)[0].Health(paxos.LearnerRole)
-		if a := h.Archives; err != nil || len(a) == 0 || a[0].Empty || a[0].Age > time.Since(wanted).Seconds() {
-			c.cluster.Sleep(time.Second)
-			return fmt.Errorf("%+v, %v", a, err)
-		}
-		return nil
-	})
-}
-
-// wantRestored restores a place onto a new machine, and checks that it has exactly the first n numbered keys.
-func (c *driver) wantRestored(n int, line string) {
-	c.t.Helper()
-	h, _ := restoreOntoNewMachine(c.t, c.cluster, strings.Fields(line)...)
-	defer h.Kill()
-	for i := range n {
-		c.must(h.Get(numberedKey(i)).Want(http.StatusOK, numberedValue(i)))
-	}
-	c.must(h.Get(numberedKey(n)).Want(http.StatusNotFound, ""))
-}
-
-func isGap(p backup.ArchivePeriod) bool { return p.Gap }
-
-// segmentsIn returns the segments of a directory that have entries, in the order of their slots.
-func (c *driver) segmentsIn(dir string) archive.Catalog {
-	place, err := backups.At(dir, backups.S3{})
-	c.must(err)
-	files, err := archive.List(c.t.Context(), place)
-	c.must(err)
-	slices.SortFunc(files, func(a, b archive.File) int { return cmp.Compare(a.Last, b.Last) })
-	return slices.DeleteFunc(files, func(f archive.File) bool { return f.IsBase || f.First > f.Last })
-}
-
-// spoil removes a segment, or cuts it off.
-func (c *driver) spoil(dir string, f archive.File, remove bool) {
-	if path := filepath.Join(dir, f.Name()); remove {
-		c.must(os.Remove(path))
-	} else {
-		c.must(os.Truncate(path, f.Size/2))
-	}
-}
-
-func wantText(t *testing.T, got string, parts ...string) {
-	t.Helper()
-	for _, part := range parts {
-		if !strings.Contains(got, part) {
-			t.Errorf("%q is missing in:\n%s", part, got)
-		}
-	}
-}
 
 func TestArchiveUndoesADelete(t *testing.T) {
 	for name, o := range map[string]testcluster.Options{"nodes": nodesWith(),
@@ -152,39 +55,6 @@ func undoDelete(t *testing.T, c *driver) {
 		changes[2].Time.Format(time.DateTime+" UTC")+" (local time", fmt.Sprint("at revision ", changes[1].Revision))
 	wantText(t, c.do("get config/port")+c.do("get other"), "80", "later")
 	c.do("backup verify " + secret)
-}
-
-func TestArchiveIsIdleWithTheClusterAndSurvivesItsFollower(t *testing.T) {
-	drive(t, machinesWith(), func(t *testing.T, c *driver) {
-		store, place := c.newBucket()
-		stop := c.follow(place)
-		c.putNumbered(0, 3)
-		c.awaitArchive(segmentTime)
-		before, _ := store.Keys()
-		c.cluster.Sleep(3 * segmentTime)
-		if after, _ := store.Keys(); !slices.Equal(before, after) {
-			t.Errorf("an idle cluster turns %q into %q", before, after)
-		}
-		stop()
-		c.putNumbered(3, 4)
-		c.cluster.Sleep(5 * time.Second)
-		moment := time.Now()
-		c.cluster.Sleep(time.Second)
-		for range 8 { // more than a learner keeps for its peers
-			c.must(c.cluster.Hosts[0].Put("large", strings.Repeat("x", 900_000)).Err())
-		}
-		c.putNumbered(4, 5)
-		c.cluster.Sleep(30 * time.Second)
-		wantText(t, c.do("explain"), "paxosctl backup --follow has not reported for")
-		c.follow(place)
-		c.follow(place)
-		c.awaitArchive(segmentTime)
-		if periods := c.archiveIn(place).Periods; len(periods) != 1 || periods[0].Bases != 1 {
-			t.Errorf("%+v", periods)
-		}
-		c.wantRestored(4, place+" --until "+moment.Format(time.RFC3339Nano))
-		c.wantRestored(5, place)
-	})
 }
 
 func TestArchiveKeepsHistoriesAndClustersApart(t *testing.T) {
@@ -224,7 +94,7 @@ func TestArchiveKeepsHistoriesAndClustersApart(t *testing.T) {
 
 		h, _ := restoreOntoNewMachine(t, c.cluster, place)
 		c.follow(place + " --endpoints " + h.Address(testcluster.Port(paxos.ClientRole)))
-		c.awaitCtl("backup show --until 1s "+place, exit.Usage, testutil.Hint("name the cluster, as in --from-cluster"))
+		c.awaitCtl("backup show --until 1s "+place, exit.Usage, "--from-cluster ID")
 		c.wantRestored(2, place+" --from-cluster "+periods[0].Cluster.String())
 	})
 }
@@ -248,33 +118,8 @@ func TestArchiveHidesNoSingleBackup(t *testing.T) {
 		c.do("backup --to " + place + " --endpoints " + h.Address(testcluster.Port(paxos.ClientRole)))
 		successor, err := h.Health(paxos.LearnerRole)
 		c.must(err)
-		c.awaitCtl("restore "+place, exit.Usage, "--from-cluster "+successor.Cluster.String())
+		c.awaitCtl("restore "+place, exit.Usage, successor.Cluster.String())
 		c.wantRestored(3, place+" --from-cluster "+successor.Cluster.String())
-	})
-}
-
-func TestArchiveRemovesOnlyWhatThePeriodDoesNotNeed(t *testing.T) {
-	drive(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *driver) {
-		store, place := c.newBucket()
-		c.follow(place + " --keep-for 1m --every 1s")
-		c.awaitArchive(segmentTime)
-		first, _ := store.Keys()
-		c.putNumbered(0, 1)
-		c.cluster.Sleep(2 * time.Second)
-		keys, _ := store.Keys()
-		large := slices.DeleteFunc(keys, func(key string) bool { return slices.Contains(first, key) })[0]
-		store.SetObject(large, make([]byte, 64<<20)) // the next listing makes a base due
-		c.cluster.Sleep(30 * time.Second)
-		c.putNumbered(1, 2)
-		c.cluster.Sleep(10 * time.Second)
-		if store.Object(first[0]) == nil || store.Object(first[1]) == nil {
-			t.Error("the first base is removed within the period")
-		}
-		c.cluster.Sleep(time.Minute)
-		if keys, _ := store.Keys(); slices.Contains(keys, first[0]) || slices.Contains(keys, first[1]) {
-			t.Errorf("the first base stays: %q", keys)
-		}
-		c.wantRestored(2, place)
 	})
 }
 

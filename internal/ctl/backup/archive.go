@@ -157,11 +157,12 @@ func (l *loader) chooseMoment(ctx context.Context, a *openArchive, spans []archi
 			return wholeOf(s), nil
 		}
 		return selection{}, exit.Errorf(exit.NotFound, "nothing was changed; to take the state of that time, add "+
-			allowOlderFlag+"; "+show, "the archive does not reach %s: its last earlier state is of %s. A follower "+
-			"stores new writes within 10 s", utcTime(moment), utcTime(s.To))
+			allowOlderFlag+"; "+show, "the archive does not reach %s: its last earlier state is of %s. Either nothing "+
+			"was written since, or the follower is behind: paxosctl explain tells which", utcTime(moment),
+			utcTime(s.To))
 	}
-	return selection{}, exit.Errorf(exit.NotFound, "nothing was changed; "+show, "the archive begins after %s",
-		bothTimes(moment))
+	return selection{}, exit.Errorf(exit.NotFound, "nothing was changed; "+show, "the archive begins after %s, at %s",
+		utcTime(moment), utcTime(spans[0].From))
 }
 
 func (l *loader) chooseRevision(ctx context.Context, a *openArchive, spans []archive.Span) (selection, error) {

@@ -84,7 +84,7 @@ func (l *loader) narrow(a *openArchive, wanted paxos.ClusterID) error {
 	for _, id := range clusters {
 		ends = append(ends, fmt.Sprintf("%s until %s", id, utcTime(a.catalog.Of(id).Newest().Time)))
 	}
-	return exit.Errorf(exit.Usage, "name the cluster, as in --from-cluster "+clusters[len(clusters)-1].String(),
+	return exit.Errorf(exit.Usage, "choose one of them with --from-cluster ID",
 		"%s has the files of %s: %s", human.Cell(a.address), human.Count(len(clusters), "cluster"),
 		strings.Join(ends, ", "))
 }
@@ -135,8 +135,8 @@ func (l *loader) openEnd(ctx context.Context, a *openArchive) ([]*salvage.Source
 	end := spans[len(spans)-1]
 	progress(l.Printer, "the archive ends at %s, %v ago", bothTimes(end.To), time.Since(end.To).Round(time.Second))
 	if newest.Time.After(end.To) && newest.Last < end.Last && newest.Timeline != end.Timeline && !l.allowOlder {
-		return nil, end.To, errOlder(exit.Failure, "after that, the cluster went on with another history, of which the "+
-			"archive has no base")
+		return nil, end.To, errOlder(exit.Failure, "after that, the cluster went on with another history, of "+
+			"which the archive has no base")
 	}
 	log := sources[1]
 	log.Chosen = max(log.Chosen, newest.Last) // after a gap at the end, the planner finds its result too old

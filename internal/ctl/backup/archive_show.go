@@ -101,6 +101,8 @@ func (a *openArchive) markDamage(err error) (isIntact bool, _ error) {
 	return err == nil, err
 }
 
+const anewHint = "only the listed periods can be restored; to get a new base, run paxosctl backup --follow --anew"
+
 // verifyArchive reads all files of an archive, replays the newest log of each cluster, and lists the periods.
 func (l *loader) verifyArchive(ctx context.Context, a *openArchive) error {
 	damaged, meter := 0, l.NewMeter("of the log checked")
@@ -126,7 +128,7 @@ func (l *loader) verifyArchive(ctx context.Context, a *openArchive) error {
 	if err := l.showArchive(ctx, a); err != nil {
 		return err
 	} else if damaged > 0 {
-		return exit.Errorf(exit.Failure, "the listed periods can still be restored", "the archive has %s",
+		return exit.Errorf(exit.Failure, anewHint, "the archive has %s",
 			human.Count(damaged, "damaged file"))
 	}
 	return l.replayNewest(ctx, a)
@@ -143,18 +145,22 @@ func (l *loader) verifyBase(ctx context.Context, name string) error {
 }
 
 func (l *loader) replayNewest(ctx context.Context, a *openArchive) error {
-	all := a.catalog
+	all, allGaps := a.catalog, 0
 	for _, cluster := range all.Clusters() {
 		a.catalog = all.Of(cluster)
 		if len(a.catalog.Spans()) == 0 {
-			return exit.Errorf(exit.Failure, "", "the archive of the cluster %s has no complete base", cluster)
+			return exit.Errorf(exit.Failure, anewHint, "the archive of the cluster %s has no complete base", cluster)
 		}
 		if err := l.replay(ctx, a, l.chooseGoal, nil); err != nil {
 			return err
 		}
-		if gaps := len(a.catalog.Gaps()); gaps > 0 {
-			progress(l.Printer, "the archive of the cluster %s has %s", cluster, human.Count(gaps, "gap"))
+		spans, gaps := a.catalog.Spans(), a.catalog.Gaps()
+		if n := len(gaps); n > 0 && !gaps[n-1].From.Before(spans[len(spans)-1].To) {
+			return exit.Errorf(exit.Failure, anewHint, "the archive of the cluster %s ends in a gap, so its newest "+
+				"writes cannot be restored", cluster)
 		}
+		allGaps += len(gaps)
 	}
+	progress(l.Printer, "all files are intact, and the newest state can be restored; gaps before it: %d", allGaps)
 	return nil
 }

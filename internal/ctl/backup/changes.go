@@ -170,7 +170,7 @@ func (c *changesCmd) print() error {
 	if c.omitted > 0 {
 		progress(c.Printer, "%s left out: see --limit and --until", human.Count(c.omitted, "earlier change"))
 	} else if len(c.changes) == 0 {
-		progress(c.Printer, "the archive has no such change since %s; --since looks further back",
+		progress(c.Printer, "the archive has no such change since %s: see --since and --prefix",
 			utcTime(c.since.Time))
 	}
 	return c.Print(append([]Change{}, c.changes...), func(row func(...any)) {

@@ -53,7 +53,7 @@ func (k *schedule) runFollower(cmd *cobra.Command) error {
 	defer giveUp(nil)
 	f := &followCmd{schedule: k, cmd: cmd, giveUp: giveUp, pageTime: leastPageTime}
 	follower := &archive.Follower{Place: place, Address: reportedName(k.to), Every: cmp.Or(k.every, defaultSegmentTime),
-		KeepFor: k.keepFor.Duration, Recipients: k.recipients, Failed: f.report, Note: f.note,
+		KeepFor: k.keepFor.Duration, Recipients: k.recipients, Anew: k.anew, Failed: f.report, Note: f.note,
 		Stored: func(file archive.File) { f.printStored(place, file) }}
 	var err error
 	for prepared := false; ctx.Err() == nil; sleep.For(ctx, reconnectPause) {
@@ -125,7 +125,10 @@ func (f *followCmd) follow(ctx context.Context, follower *archive.Follower) erro
 			break
 		}
 	}
-	return follower.Run(ctx, pool)
+	if err = follower.Run(ctx, pool); errors.Is(err, archive.ErrWasEncrypted) {
+		return exit.Errorf(exit.Usage, "add --encrypt-to; to go on in plain text, add --anew", "%w", err)
+	}
+	return err
 }
 
 // report prints an error, unless it is the same as the last one.
@@ -160,7 +163,7 @@ type storedFile struct {
 	Bytes paxos.Number `json:"bytes"`
 }
 
-// printStored prints each base and the first segment, and in JSON all segments. A broken output must not stop the
+// printStored prints each base, and in JSON each segment too. A broken output must not stop the
 // backup.
 func (f *followCmd) printStored(place backups.Place, file archive.File) {
 	f.printing.Lock()
@@ -171,8 +174,7 @@ func (f *followCmd) printStored(place backups.Place, file archive.File) {
 		_ = f.PrintJSON(s, "")
 	case file.IsBase:
 		fmt.Fprintf(f.Out, "%s  a base of slot %d, %s\n", human.Cell(s.File), s.Slot, human.Bytes(s.Bytes))
-	case !f.hasStored:
-		f.Note("following the cluster %s from slot %d on", file.Cluster, file.First)
+
 	}
 	f.hasStored = true
 }

@@ -18,13 +18,13 @@ import (
 
 type schedule struct {
 	*backupCmd
-	s3      backups.S3
-	to      string
-	place   backups.Place
-	every   time.Duration
-	keep    int
-	follow  bool
-	keepFor lengthFlag
+	s3           backups.S3
+	to           string
+	place        backups.Place
+	every        time.Duration
+	keep         int
+	follow, anew bool
+	keepFor      lengthFlag
 }
 
 const minPeriod = time.Second
@@ -55,6 +55,7 @@ requests go to the bucket's own region.`
 	cmd.Flags().DurationVar(&k.every, "every", 0,
 		"with --to: repeat at this period, such as 1h; with --follow: store new writes so often (default 10s)")
 	cmd.Flags().BoolVar(&k.follow, "follow", false, "with --to: keep archiving the log")
+	cmd.Flags().BoolVar(&k.anew, "anew", false, "with --follow: begin with a new base, as after damage")
 	cmd.Flags().Var(&k.keepFor, "keep-for",
 		"with --follow: how far back to restore, such as 7d (default: remove nothing)")
 	cmd.Flags().IntVar(&k.keep, "keep", 0,
@@ -64,7 +65,7 @@ requests go to the bucket's own region.`
 		if cmd.Flags().Changed("to") {
 			return cli.ExactArgs()(cmd, words)
 		}
-		for _, name := range []string{"every", "keep", "follow", "keep-for", "s3-endpoint"} {
+		for _, name := range []string{"every", "keep", "follow", "keep-for", "anew", "s3-endpoint"} {
 			if cmd.Flags().Changed(name) {
 				return exit.Usagef("--%s requires --to", name)
 			}
@@ -90,6 +91,8 @@ func (k *schedule) checkFlags(cmd *cobra.Command) error {
 	case flags.Changed("keep") && k.keep < 1:
 		return exit.Errorf(exit.Usage, "omit --keep to keep all backups",
 			"--keep %d: the minimum is --keep 1, because the last good backup is always kept", k.keep)
+	case k.anew && !k.follow:
+		return exit.Usagef("--anew requires --follow")
 	case flags.Changed("keep-for") && !k.follow:
 		return exit.Usagef("--keep-for requires --follow: for single backups, use --keep")
 	case flags.Changed("keep-for") && k.keepFor.Duration < leastKeepFor:

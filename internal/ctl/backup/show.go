@@ -38,7 +38,7 @@ restore would refuse parts of etcd's snapshot. Of an archive, it reads all files
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		decode := func(r io.Reader, _ *stateCounter) (paxos.State, error) { return readState(r, packs.Drop) }
 		err := l.readBackup(cmd.Context(), args, l.verifyArchive, decode)
-		if err == nil && pr.Format != "json" {
+		if err == nil && pr.Format != "json" && len(l.archives) == 0 {
 			pr.Note("the backup is whole")
 		}
 		return err

@@ -60,7 +60,7 @@ func (l *loader) restoreFlags(cmd *cobra.Command) {
 
 func (l *loader) wantedCluster() (id paxos.ClusterID, _ error) {
 	if l.fromCluster != "" && id.UnmarshalText([]byte(l.fromCluster)) != nil {
-		return id, exit.Usagef("--from-cluster: %.40q is not the id of a cluster", l.fromCluster)
+		return id, exit.Usagef("--from-cluster: %.40q is not the id of a cluster, which has 32 digits", l.fromCluster)
 	}
 	return id, nil
 }

@@ -19,6 +19,8 @@ const (
 	// BaseSuffix ends the name of a base.
 	BaseSuffix    = ".base"
 	segmentSuffix = ".log"
+
+	unverified = "it was stored, but not read back"
 )
 
 // Timeline names one history of one cluster.
@@ -30,6 +32,8 @@ type Timeline struct {
 // File is a base or a segment, as far as its name tells.
 type File struct {
 	Timeline
+	// Writer is drawn by each follower, so that two never write the same name.
+	Writer string
 	IsBase bool
 	// First is 1 for a base. A segment without entries marks where a follower began, and its First is Last + 1.
 	First, Last paxos.Slot
@@ -46,14 +50,14 @@ func (f File) Name() string {
 	if f.IsBase {
 		suffix = BaseSuffix
 	}
-	return fmt.Sprintf("%s%s-%s-%d-%d-%s%s", namePrefix, f.Cluster, f.ID, f.First, f.Last,
-		f.Time.UTC().Format(backups.TimeForm), suffix)
+	return fmt.Sprintf("%s%s-%s-%d-%d-%s-%s%s", namePrefix, f.Cluster, f.ID, f.First, f.Last,
+		f.Time.UTC().Format(backups.TimeForm), f.Writer, suffix)
 }
 
 func parseName(name string) (f File, ok bool) {
 	stem, isBase := strings.CutSuffix(name, BaseSuffix)
 	fields := strings.Split(strings.TrimPrefix(strings.TrimSuffix(stem, segmentSuffix), namePrefix), "-")
-	if len(fields) != 5 {
+	if len(fields) != 6 {
 		return f, false
 	}
 	// A field that cannot be parsed yields another name.
@@ -61,7 +65,8 @@ func parseName(name string) (f File, ok bool) {
 	first, _ := strconv.ParseUint(fields[2], 10, 63)
 	last, _ := strconv.ParseUint(fields[3], 10, 63)
 	f.Time, _ = time.Parse(backups.TimeForm, fields[4])
-	f.ID, f.IsBase, f.First, f.Last = fields[1], isBase, paxos.Slot(first), paxos.Slot(last)
+	f.IsBase, f.First, f.Last = isBase, paxos.Slot(first), paxos.Slot(last)
+	f.ID, f.Writer = unique.Make(fields[1]).Value(), unique.Make(fields[5]).Value() // these do not keep name in memory
 	return f, f.Name() == name && first > 0 && first <= last+1
 }
 
@@ -75,9 +80,8 @@ func List(ctx context.Context, p backups.Place) (c Catalog, _ error) {
 	for _, e := range entries {
 		if f, ok := parseName(e.Name); ok {
 			if f.Size = e.Size; e.Unverified {
-				f.Damage = "it was stored, but not read back"
+				f.Damage = unverified
 			}
-			f.ID = unique.Make(f.ID).Value() // or each file would keep its whole name in memory
 			c = append(c, f)
 		}
 	}
@@ -139,7 +143,7 @@ func compareAge(a, b File) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compa
 // MarkDamaged keeps a file out of all later spans.
 func (c Catalog) MarkDamaged(f File, why string) {
 	for i := range c {
-		if c[i].Name() == f.Name() {
+		if c[i].Last == f.Last && c[i].Name() == f.Name() {
 			c[i].Damage = why
 		}
 	}

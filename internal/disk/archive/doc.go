@@ -5,11 +5,11 @@
 // segment has the entries of consecutive slots, and their times. The names alone say what can be restored (Catalog), so
 // there is no index to lock or to repair:
 //
-//	paxos-archive-CLUSTER-TIMELINE-FIRST-LAST-TIME.base
-//	paxos-archive-CLUSTER-TIMELINE-FIRST-LAST-TIME.log
+//	paxos-archive-CLUSTER-TIMELINE-FIRST-LAST-TIME-WRITER.base
+//	paxos-archive-CLUSTER-TIMELINE-FIRST-LAST-TIME-WRITER.log
 //
 // All files of one timeline are of one history of one cluster. So two followers may write overlapping segments, and
-// either will do. A follower begins a new timeline when the cluster's log contradicts its own.
+// either will do. A follower begins a new timeline when the cluster's log contradicts its own, or its keys change.
 //
 // The package does not restore: a Log is one more source for package salvage.
 package archive

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -24,6 +25,7 @@ import (
 const (
 	pollEvery   = 250 * time.Millisecond
 	reportEvery = 2 * time.Second
+	checkEvery  = 30 * time.Second // of the newest base
 	pruneEvery  = time.Hour
 	// eagerBytes in a page make the next poll follow at once. A learner of an older release keeps only 4 MiB.
 	eagerBytes = 256 << 10
@@ -37,6 +39,9 @@ const (
 
 // ErrTruncated means that a learner no longer has a slot, and no other has sent it.
 var ErrTruncated = errors.New("the learners no longer have that slot")
+
+// ErrWasEncrypted refuses to continue an encrypted archive in plain text.
+var ErrWasEncrypted = errors.New("the archive is encrypted, and this follower would not encrypt")
 
 // Cluster is what a follower needs of a cluster. Its methods are called concurrently.
 type Cluster interface {
@@ -57,6 +62,8 @@ type Follower struct {
 	// Every is how long a segment stays open. KeepFor is how far back the archive must reach; 0 removes nothing.
 	Every, KeepFor time.Duration
 	Recipients     []age.Recipient
+	// Anew begins a timeline, and so a base, even if the archive could be continued. Run clears it.
+	Anew bool
 	// Stored is told of each new file, Failed of a problem when it begins, and Note of other events.
 	Stored func(File)
 	Failed func(error)
@@ -68,8 +75,10 @@ type session struct {
 	*Follower
 	cluster  Cluster
 	timeline Timeline
+	writer   string
 	progress progress
 	segments chan queuedSegment
+	relist   chan struct{} // wakes keepPruning
 }
 
 type queuedSegment struct {
@@ -80,7 +89,8 @@ type queuedSegment struct {
 // Run follows a cluster until ctx ends, no learner answers, or the cluster's log contradicts the archive. It stores all
 // that it has read before it returns, however long that takes. Call it again to continue.
 func (f *Follower) Run(ctx context.Context, c Cluster) error {
-	s := &session{Follower: f, cluster: c, segments: make(chan queuedSegment, queuedSegments)}
+	s := &session{Follower: f, cluster: c, writer: drawID(), relist: make(chan struct{}, 1),
+		segments: make(chan queuedSegment, queuedSegments)}
 	t, err := s.resume(ctx)
 	if err != nil {
 		return err
@@ -112,6 +122,8 @@ func (f *Follower) Run(ctx context.Context, c Cluster) error {
 	return err
 }
 
+func drawID() string { return fmt.Sprintf("%08x", uint32(random.ID())) }
+
 // resume returns a tail after the newest intact segment, if the cluster's log continues it. Otherwise it begins a
 // timeline.
 func (s *session) resume(ctx context.Context) (*tail, error) {
@@ -128,35 +140,48 @@ func (s *session) resume(ctx context.Context) (*tail, error) {
 	if err != nil {
 		return nil, err
 	}
-	if last != nil {
-		page, err := s.cluster.ReadLog(ctx, last.Last+1)
-		if errors.Is(err, ErrTruncated) {
-			page = now // readLog decides whether that is a gap
-		} else if err != nil {
-			return nil, err
-		}
-		if err := newTail(last).check(page); err != nil {
-			s.Note("%v, so a new base is needed", err)
-			last = nil
-		}
-	}
-	if last == nil {
-		last = startAt(Timeline{now.Cluster, fmt.Sprintf("%08x", uint32(random.ID()))}, now, time.Now())
+	if continues, err := s.mayContinue(ctx, last, now); err != nil {
+		return nil, err
+	} else if !continues {
+		last = startAt(Timeline{now.Cluster, drawID()}, now, time.Now())
 		last.Time = later(last.Time, roundUp(catalog.Newest().Time)) // it must be the newest, whatever the clock says
 		s.segments <- queuedSegment{Segment: last}
 	}
-	s.timeline, s.progress.last = last.Timeline, last.File
+	s.Note("following the cluster %s from slot %d on", last.Cluster, last.Last+1)
+	s.Anew, s.timeline, s.progress.last = false, last.Timeline, last.File
 	s.progress.endListing(catalog, time.Now())
 	return newTail(last), nil
 }
 
+// mayContinue reports whether to continue after a segment, which may be nil. now is a page at the log's end.
+func (s *session) mayContinue(ctx context.Context, last *Segment, now client.LogPage) (bool, error) {
+	switch {
+	case last == nil || s.Anew:
+		return false, nil
+	case last.keys != "" && len(s.Recipients) == 0:
+		return false, ErrWasEncrypted
+	case last.keys != keysOf(s.Recipients):
+		s.Note("the archive is not encrypted to these keys, so a new base is needed")
+		return false, nil
+	}
+	page, err := s.cluster.ReadLog(ctx, last.Last+1)
+	if errors.Is(err, ErrTruncated) {
+		page = now // readLog decides whether that is a gap
+	} else if err != nil {
+		return false, err
+	}
+	if err := newTail(last).check(page); err != nil {
+		s.Note("%v, so a new base is needed", err)
+		return false, nil
+	}
+	return true, nil
+}
+
 // lastSegment returns the newest intact segment, or nil. Its writer may have been killed before it read the file back.
 func (s *session) lastSegment(ctx context.Context, c Catalog) (*Segment, error) {
-	for {
-		f := c.Where(func(f File) bool { return !f.IsBase && f.Damage == "" }).Newest()
-		if f.First == 0 {
-			return nil, nil
-		}
+	segments := c.Where(func(f File) bool { return !f.IsBase })
+	slices.SortFunc(segments, compareAge)
+	for _, f := range slices.Backward(segments) {
 		segment, err := Reader{Place: s.Place}.Check(ctx, f)
 		damage, isDamaged := errors.AsType[*DamageError](err)
 		if !isDamaged {
@@ -165,6 +190,7 @@ func (s *session) lastSegment(ctx context.Context, c Catalog) (*Segment, error) 
 		s.Note("%v", damage)
 		c.MarkDamaged(f, damage.Why)
 	}
+	return nil, nil
 }
 
 // readLog queues the log's entries in segments.
@@ -224,6 +250,7 @@ func (s *session) skipGap(ctx context.Context, t *tail) error {
 // storeSegments stores the queued segments in their order. After ctx has ended, it only empties the queue.
 func (s *session) storeSegments(ctx context.Context, compressor *zstd.Encoder) {
 	for segment := range s.segments {
+		segment.Writer = s.writer
 		s.persist(ctx, storing, func() error {
 			content, err := segment.encode(compressor, s.Recipients)
 			if err == nil {

@@ -91,7 +91,7 @@ func (p *progress) endListing(listed Catalog, now time.Time) {
 				listed = append(listed, f)
 			}
 		}
-		for _, f := range p.catalog.Where(func(f File) bool { return f.Damage != "" && !f.IsBase }) {
+		for _, f := range p.catalog.Where(func(f File) bool { return f.Damage != "" && f.Damage != unverified }) {
 			listed.MarkDamaged(f, f.Damage) // no listing shows that
 		}
 		p.catalog, p.complete = listed, time.Time{}
@@ -138,6 +138,24 @@ func (p *progress) advance(c checkpoint) {
 func (p *progress) hasLogUpTo(slot paxos.Slot) (has bool) {
 	p.update(func() { p.wanted, has = slot, p.last.Last >= slot })
 	return has
+}
+
+func (p *progress) newestBase() (base File, ok bool) {
+	p.update(func() {
+		if ok = p.span != nil; ok {
+			base = p.span.Bases[len(p.span.Bases)-1]
+		}
+	})
+	return base, ok
+}
+
+func (p *progress) markDamaged(f File, why string) {
+	p.update(func() {
+		p.catalog.MarkDamaged(f, why)
+		p.added.MarkDamaged(f, why)
+		p.complete = time.Time{}
+		p.survey(time.Now())
+	})
 }
 
 func (p *progress) needsBase() (needs bool) {

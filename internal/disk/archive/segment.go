@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"time"
 
 	"filippo.io/age"
@@ -37,9 +38,10 @@ type header struct {
 	// Name shows that the file was not renamed.
 	Name string `json:"name"`
 	// History ends at or before the last slot. Revision is that after the last slot. Both may be unknown.
-	History   *paxos.History `json:"history,omitempty"`
-	Revision  paxos.Number   `json:"revision,omitempty"`
-	Encrypted bool           `json:"encrypted,omitempty"`
+	History  *paxos.History `json:"history,omitempty"`
+	Revision paxos.Number   `json:"revision,omitempty"`
+	// Keys is the result of keysOf.
+	Keys string `json:"keys,omitempty"`
 }
 
 // Segment is the entries of consecutive slots.
@@ -51,8 +53,8 @@ type Segment struct {
 	// Times has a time for each entry, which is not before the moment at which it was proposed. They never fall.
 	Times []time.Time
 
-	encrypted bool
-	body      []byte // as stored, until Reader.Read has opened it
+	keys string
+	body []byte // as stored, until Reader.Read has opened it
 }
 
 // DamageError says that a file of an archive is damaged or gone. Others may make up for it: see Catalog.MarkDamaged.
@@ -62,6 +64,19 @@ type DamageError struct {
 }
 
 func (e *DamageError) Error() string { return e.File.Name() + " cannot be used: " + e.Why }
+
+// keysOf returns a hash of a set of public keys, or "" if it is empty.
+func keysOf(recipients []age.Recipient) string {
+	var keys []string
+	for _, r := range recipients {
+		keys = append(keys, fmt.Sprint(r))
+	}
+	if slices.Sort(keys); len(keys) == 0 {
+		return ""
+	}
+	sum := sha256.Sum256(fmt.Append(nil, keys))
+	return fmt.Sprintf("%x", sum[:8])
+}
 
 func (s *Segment) encode(compressor *zstd.Encoder, recipients []age.Recipient) ([]byte, error) {
 	var before int64
@@ -83,7 +98,7 @@ func (s *Segment) encode(compressor *zstd.Encoder, recipients []age.Recipient) (
 		}
 		body = sealed.Bytes()
 	}
-	head, err := json.Marshal(header{s.Name(), s.History, s.Revision, len(recipients) > 0})
+	head, err := json.Marshal(header{s.Name(), s.History, s.Revision, keysOf(recipients)})
 	content := codec.PutBytes(codec.PutBytes([]byte(segmentMark), head), body)
 	sum := sha256.Sum256(content)
 	return append(content, sum[:]...), err
@@ -106,13 +121,13 @@ func decodeSegment(f File, content []byte) (*Segment, error) {
 	} else if h.Name != f.Name() {
 		return nil, &DamageError{f, fmt.Sprintf("it was written as %.200q", h.Name)}
 	}
-	return &Segment{File: f, History: h.History, Revision: h.Revision, encrypted: h.Encrypted, body: body}, nil
+	return &Segment{File: f, History: h.History, Revision: h.Revision, keys: h.Keys, body: body}, nil
 }
 
 // open fills in Entries and Times.
 func (s *Segment) open(identities []age.Identity) (err error) {
 	var body io.Reader = bytes.NewReader(s.body)
-	if s.encrypted {
+	if s.keys != "" {
 		if body, err = backups.Decrypt(body, identities); err != nil {
 			return fmt.Errorf("%s: %w", s.Name(), err)
 		}

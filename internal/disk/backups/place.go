@@ -125,6 +125,8 @@ func checkPath(address string) error {
 	switch kind, _, other := strings.Cut(address, "://"); {
 	case address == "":
 		return wrong("the backup location is empty")
+	case strings.HasPrefix(strings.ToLower(address), "s3:"):
+		return wrong("%q is not of the form s3://BUCKET/PREFIX", address)
 	case other:
 		return wrong("%s:// is not supported for backups: use a directory or s3://BUCKET/PREFIX", kind)
 	}

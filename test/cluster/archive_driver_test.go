@@ -1,0 +1,115 @@
+//go:build full
+
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"paxos/internal/ctl/backup"
+	"paxos/internal/disk/archive"
+	"paxos/internal/disk/backups"
+	"paxos/paxos"
+	"paxos/test/support/mockbucket"
+	"paxos/test/support/testcluster"
+)
+
+func init() { // parallel tests cannot set variables
+	_ = os.Setenv("AWS_ACCESS_KEY_ID", "id")
+	_ = os.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+}
+
+// segmentTime is a little longer than a follower needs to store a write.
+const segmentTime = 12 * time.Second
+
+// follow runs a follower until stop, which returns its result.
+func (c *driver) follow(place string) (stop func() testcluster.Result) {
+	ctx, cancel := context.WithCancel(c.t.Context())
+	ended := make(chan testcluster.Result, 1)
+	run := c.cluster.PreparePaxosctl(strings.Fields("backup --follow --rate 0 --to " + place)...)
+	go func() { ended <- run(ctx) }()
+	stop = sync.OnceValue(func() testcluster.Result { cancel(); return <-ended })
+	c.t.Cleanup(func() { c.t.Log("the follower: ", stop()) })
+	return stop
+}
+
+// newBucket returns a mock bucket, and the words that name a place in it.
+func (c *driver) newBucket() (_ *mockbucket.Store, place string) {
+	address, store := testcluster.UserIP.String()+":9000", &mockbucket.Store{}
+	listener, err := c.cluster.User.Listen(c.t.Context(), address)
+	c.must(err)
+	server := &http.Server{Handler: store, ReadHeaderTimeout: time.Hour}
+	go func() { _ = server.Serve(listener) }()
+	c.t.Cleanup(func() { _ = server.Close() })
+	return store, "s3://bucket/paxos --s3-endpoint http://" + address
+}
+
+func (c *driver) archiveIn(place string) (summary backup.ArchiveSummary) {
+	c.t.Helper()
+	c.must(json.Unmarshal([]byte(c.do("backup show -o json "+place)), &summary))
+	return summary
+}
+
+func (c *driver) awaitArchive(limit time.Duration) {
+	c.t.Helper()
+	wanted := time.Now()
+	c.cluster.Within(limit, "the archive has all writes", func() error {
+		h, err := c.cluster.With(paxos.LearnerRole)[0].Health(paxos.LearnerRole)
+		if a := h.Archives; err != nil || len(a) == 0 || a[0].Empty || a[0].Age > time.Since(wanted).Seconds() {
+			c.cluster.Sleep(time.Second)
+			return fmt.Errorf("%+v, %v", a, err)
+		}
+		return nil
+	})
+}
+
+// wantRestored restores a place onto a new machine, and checks that it has exactly the first n numbered keys.
+func (c *driver) wantRestored(n int, line string) {
+	c.t.Helper()
+	h, _ := restoreOntoNewMachine(c.t, c.cluster, strings.Fields(line)...)
+	defer h.Kill()
+	for i := range n {
+		c.must(h.Get(numberedKey(i)).Want(http.StatusOK, numberedValue(i)))
+	}
+	c.must(h.Get(numberedKey(n)).Want(http.StatusNotFound, ""))
+}
+
+func isGap(p backup.ArchivePeriod) bool { return p.Gap }
+
+// segmentsIn returns the segments of a directory that have entries, in the order of their slots.
+func (c *driver) segmentsIn(dir string) archive.Catalog {
+	place, err := backups.At(dir, backups.S3{})
+	c.must(err)
+	files, err := archive.List(c.t.Context(), place)
+	c.must(err)
+	slices.SortFunc(files, func(a, b archive.File) int { return cmp.Compare(a.Last, b.Last) })
+	return slices.DeleteFunc(files, func(f archive.File) bool { return f.IsBase || f.First > f.Last })
+}
+
+// spoil removes a segment, or cuts it off.
+func (c *driver) spoil(dir string, f archive.File, remove bool) {
+	if path := filepath.Join(dir, f.Name()); remove {
+		c.must(os.Remove(path))
+	} else {
+		c.must(os.Truncate(path, f.Size/2))
+	}
+}
+
+func wantText(t *testing.T, got string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(got, part) {
+			t.Errorf("%q is missing in:\n%s", part, got)
+		}
+	}
+}
