@@ -176,9 +176,10 @@ func (r *archivedRun) killFollower() {
 	r.awaitArchive(segmentTime)
 }
 
+// replaceLearner keeps the first one, through which new hosts join.
 func (r *archivedRun) replaceLearner() {
 	r.added++
-	old, name := paxos.NodeID(r.cluster.With(paxos.LearnerRole)[0].Name), paxos.NodeID(fmt.Sprint("m", 3+r.added))
+	old, name := paxos.NodeID(r.cluster.With(paxos.LearnerRole)[1].Name), paxos.NodeID(fmt.Sprint("m", 3+r.added))
 	if roleInName(old) != "" {
 		name = paxos.NodeID(fmt.Sprint("learner", 2+r.added))
 	}
