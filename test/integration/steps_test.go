@@ -101,7 +101,9 @@ func (l *crashing) write(ctx context.Context, to *client.Client, i, n int) error
 // lease makes a lease that nobody renews, with a key that goes with it.
 func (l *crashing) lease(ctx context.Context, to *client.Client) error {
 	lease, err := to.Grant(ctx, time.Second)
-	if err != nil {
+	if errors.Is(err, client.ErrNotFound) {
+		return nil // it ended before the answer to a repeated request
+	} else if err != nil {
 		return err
 	}
 	l.mu.Lock()
