@@ -17,11 +17,12 @@ const readAhead = 8
 
 // Log reads the entries of a span, in ascending slots. Call Close in the end.
 type Log struct {
-	reader  Reader
-	span    Span
-	waiting []File // not yet fetched
-	coming  []fetch
-	current *Segment
+	reader   Reader
+	span     Span
+	waiting  []File // not yet fetched
+	coming   []fetch
+	current  *Segment
+	previous File
 
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -50,6 +51,9 @@ func (l *Log) seek(slot paxos.Slot) (err error) {
 	if l.current != nil && l.current.First <= slot && slot <= l.current.Last {
 		return nil
 	}
+	if l.current != nil {
+		l.previous = l.current.File
+	}
 	l.coming = slices.DeleteFunc(l.coming, func(f fetch) bool { return f.last < slot })
 	for ; len(l.waiting) > 0 && len(l.coming) < readAhead; l.waiting = l.waiting[1:] {
 		if f := l.waiting[0]; f.Last >= slot {
@@ -66,12 +70,12 @@ func (l *Log) seek(slot paxos.Slot) (err error) {
 	return fmt.Errorf("the archive lacks slot %d", slot)
 }
 
-// TimeOf returns the time of the entry that was read last, or of an earlier one in its segment. ok is false for others.
+// TimeOf returns the time of the entry that was read last, or of the one before it. ok is false if neither was read.
 func (l *Log) TimeOf(slot paxos.Slot) (_ time.Time, ok bool) {
 	if s := l.current; s != nil && s.First <= slot && slot <= s.Last {
 		return s.Times[slot-s.First], true
 	}
-	return time.Time{}, false
+	return l.previous.Time, l.previous.First > 0 && slot == l.previous.Last
 }
 
 // SlotBefore returns the last slot of a span whose time is before a moment. It is at least that of a base.

@@ -84,13 +84,14 @@ func (r *replay) applyPart(before *kv.View, entry paxos.Entry) (err error) {
 		part := paxos.Entry{Slot: entry.Slot, Ballot: entry.Ballot, Value: kv.FirstCommands(entry.Value, n)}
 		err = errors.Join(err, r.machine.Restore(before), r.result.apply(r.machine, part, r.SkipLost))
 	}
-	applyFirst(sort.Search(paxos.Counting(kv.Commands).Of(entry.Value.Commands...), func(n int) bool {
+	allowed := sort.Search(paxos.Counting(kv.Commands).Of(entry.Value.Commands...), func(n int) bool {
 		applyFirst(n + 1)
 		return r.machine.Revision() > r.Revision
-	}))
-	if err == nil && r.machine.Revision() > r.Revision { // the slot itself makes a revision, as when a lease ends
-		return r.machine.Restore(before)
+	})
+	if allowed == 0 { // an empty slot would still advance the log's time, and so end leases
+		return errors.Join(err, r.machine.Restore(before))
 	}
+	applyFirst(allowed)
 	return err
 }
 
