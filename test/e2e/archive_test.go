@@ -45,7 +45,7 @@ func archive(w *world) {
 		sleep.For(w.t.Context(), mostLost)
 		w.kubectl("delete", "namespace", namespace)
 	})
-	w.kubectl("create", "namespace", namespace)
+	w.kubectl("apply", "-f", "k8s/base/namespace.yaml")
 	deploy()
 	w.succeeds(w.paxosctl("restore", archivePlace), "now")
 	w.start()
