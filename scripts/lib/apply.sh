@@ -83,7 +83,8 @@ function flush(  file, i, reads, template, pods) {
   file = "rest.yaml"
   if (kind == "Namespace") file = "namespace.yaml"
   pods = kind == "Deployment" || kind == "StatefulSet"
-  if (pods) {
+  # The Deployment of components/archive is not a node, so it takes no turn.
+  if (pods && name != "backup") {
     if (name !~ /^[a-z0-9][a-z0-9-]*$/) bad("Deployment " name)
     file = "deployment-" name ".yaml"
   }

@@ -23,6 +23,7 @@ look() {
   for name in "$@"; do wanted[$name]=yes; done
   DEPLOYED=() PENDING=() IDLE=() MOVING=() WHY=() TROUBLED=()
   deployments=$(kube get deployments --request-timeout=10s -o "jsonpath=$_DEPLOYMENTS") || return 1
+  deployments=$(sed '/^backup|/d' <<<"$deployments") # that of components/archive, which is not a node
   [[ -n $deployments ]] || deployments=$(_machine_nodes)
   while IFS='|' read -r name role want generation seen have updated ready; do
     [[ -n $name ]] || continue

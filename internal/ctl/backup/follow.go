@@ -111,8 +111,8 @@ func (f *followCmd) follow(ctx context.Context, follower *archive.Follower) erro
 		return err
 	}
 	defer p.Close()
-	if _, err := clusterAt(ctx, p); err != nil {
-		return err
+	if _, err := clusterAt(ctx, p); err != nil { // its hint would be to initialise a cluster that may await a restore
+		return exit.Errorf(cli.ExitCode(err), "", "waiting for the cluster: %s", cli.Sentence(err))
 	}
 	pool := &learnerPool{followCmd: f, cluster: p}
 	if err := pool.discover(ctx); err != nil {
