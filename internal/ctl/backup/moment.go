@@ -24,7 +24,7 @@ var (
 		"d": day, "day": day, "w": 7 * day, "week": 7 * day,
 	}
 	capitalM    = regexp.MustCompile(`\d\s*M($|[^A-Za-z])`)
-	errCapitalM = errors.New("M is ambiguous: write minutes as m, and months in days, such as 180d")
+	errCapitalM = errors.New("a capital M is ambiguous: write minutes as m, and months in days, such as 180d")
 	dateAndTime = regexp.MustCompile(`^(\d{4}-\d\d-\d\d)(?:T|\s+)(\d\d?:\d\d)(:\d\d(?:[.,]\d+)?)?\s*(\S*)$`)
 )
 
