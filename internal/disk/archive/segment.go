@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"filippo.io/age"
+	"github.com/cespare/xxhash/v2"
 	"github.com/klauspost/compress/zstd"
 
 	"paxos/internal/base/codec"
@@ -22,13 +24,14 @@ import (
 
 // A segment's file is
 //
-//	mark | header, in JSON | body | SHA-256 of all before
+//	mark | header, in JSON | body | XXH64 of all before, big-endian
 //
 // Header and body each follow their length. The body is compressed with zstd, and then perhaps encrypted with age. It
 // has the times of the entries, as a list of differences in ms, and then a paxos.Chosen in its binary envelope. Nothing
 // else is secret, so a follower needs no key to continue an archive.
 const (
-	segmentMark = "paxos-log\x01"
+	segmentMark   = "paxos-log\x01"
+	checksumBytes = 8
 	// mostBodyBytes bounds the memory for a body. It is far above segmentBytes and one more page.
 	mostBodyBytes = 256 << 20
 )
@@ -100,14 +103,13 @@ func (s *Segment) encode(compressor *zstd.Encoder, recipients []age.Recipient) (
 	}
 	head, err := json.Marshal(header{s.Name(), s.History, s.Revision, keysOf(recipients)})
 	content := codec.PutBytes(codec.PutBytes([]byte(segmentMark), head), body)
-	sum := sha256.Sum256(content)
-	return append(content, sum[:]...), err
+	return binary.BigEndian.AppendUint64(content, xxhash.Sum64(content)), err
 }
 
 // decodeSegment checks a file, and reads its header.
 func decodeSegment(f File, content []byte) (*Segment, error) {
-	end := len(content) - sha256.Size
-	if end < len(segmentMark) || sha256.Sum256(content[:end]) != [sha256.Size]byte(content[end:]) {
+	end := len(content) - checksumBytes
+	if end < len(segmentMark) || xxhash.Sum64(content[:end]) != binary.BigEndian.Uint64(content[end:]) {
 		return nil, &DamageError{f, "it does not match its checksum"}
 	}
 	if !bytes.HasPrefix(content, []byte(segmentMark)) {
@@ -125,19 +127,21 @@ func decodeSegment(f File, content []byte) (*Segment, error) {
 }
 
 // open fills in Entries and Times.
-func (s *Segment) open(identities []age.Identity) (err error) {
-	var body io.Reader = bytes.NewReader(s.body)
+func (s *Segment) open(identities []age.Identity) error {
 	if s.keys != "" {
-		if body, err = backups.Decrypt(body, identities); err != nil {
+		compressed, err := backups.Decrypt(bytes.NewReader(s.body), identities)
+		if err != nil {
 			return fmt.Errorf("%s: %w", s.Name(), err)
+		} else if s.body, err = io.ReadAll(compressed); err != nil {
+			return &DamageError{s.File, err.Error()}
 		}
 	}
-	decompressor, err := zstd.NewReader(body, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(mostBodyBytes))
+	decompressor, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(mostBodyBytes))
 	if err != nil {
 		return err
 	}
 	defer decompressor.Close()
-	plain, err := io.ReadAll(io.LimitReader(decompressor, mostBodyBytes))
+	plain, err := decompressor.DecodeAll(s.body, nil)
 	if s.body = nil; err == nil {
 		err = s.decodeBody(plain)
 	}

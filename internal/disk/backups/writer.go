@@ -157,6 +157,7 @@ func ReadAll(ctx context.Context, p Place, name string) ([]byte, error) {
 	}
 	defer f.Close()
 	var content bytes.Buffer
+	content.Grow(int(min(f.Size, leastPartBytes)) + bytes.MinRead)
 	_, err = content.ReadFrom(f.Reader)
 	return content.Bytes(), err
 }
