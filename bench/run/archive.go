@@ -23,10 +23,12 @@ const (
 	archivedBase load.Op = "archived-base"
 
 	archivePlace = "s3://bucket/bench"
+	// fillTries is how often a put of the fill is sent. The fill is not measured, and a put may time out.
+	fillTries = 10
 )
 
-// withFollower runs a follower into a mock bucket, and calls during. It then calls after with the words that start
-// paxosctl and name the bucket.
+// withFollower runs a follower into a mock bucket, and calls during. It then calls after with the path of paxosctl
+// and the flag that names the bucket.
 func (b *bench) withFollower(ctx context.Context, sys system.System, during func(*system.Follower) error,
 	after func(program, endpoint string) error) error {
 	program, err := b.kit.build(ctx, "paxosctl")
@@ -88,7 +90,11 @@ func fillWithNoise(ctx context.Context, sys system.System, r *report.Result) err
 			value, source := make([]byte, r.Size), rand.NewChaCha8([32]byte{byte(n)})
 			for i := n; i < r.Keys && err == nil; i += r.Users {
 				_, _ = source.Read(value) // it cannot fail
-				err = user.Put(ctx, fmt.Sprint("bench/", i), value)
+				for range fillTries {
+					if err = user.Put(ctx, fmt.Sprint("bench/", i), value); err == nil {
+						break
+					}
+				}
 			}
 			return err
 		})
