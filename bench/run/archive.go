@@ -13,6 +13,7 @@ import (
 	"paxos/bench/load"
 	"paxos/bench/report"
 	"paxos/bench/system"
+	"paxos/internal/base/sleep"
 	"paxos/test/support/mockbucket"
 )
 
@@ -23,8 +24,8 @@ const (
 	archivedBase load.Op = "archived-base"
 
 	archivePlace = "s3://bucket/bench"
-	// fillTries is how often a put of the fill is sent. The fill is not measured, and a put may time out.
-	fillTries = 10
+	// fillTries is how often a put of the fill is sent. The fill is not measured, and may stall during a save.
+	fillTries = 60
 )
 
 // withFollower runs a follower into a mock bucket, and calls during. It then calls after with the path of paxosctl
@@ -91,7 +92,7 @@ func fillWithNoise(ctx context.Context, sys system.System, r *report.Result) err
 			for i := n; i < r.Keys && err == nil; i += r.Users {
 				_, _ = source.Read(value) // it cannot fail
 				for range fillTries {
-					if err = user.Put(ctx, fmt.Sprint("bench/", i), value); err == nil {
+					if err = user.Put(ctx, fmt.Sprint("bench/", i), value); err == nil || !sleep.For(ctx, time.Second) {
 						break
 					}
 				}
