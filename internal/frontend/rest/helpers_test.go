@@ -155,6 +155,7 @@ func (n *testNode) makeRole(t testing.TB, s *storeconfig.Settings, p *routes.Rol
 		c := learner.Config{Node: s.ID, Seeds: c, PullTicks: 10, FinishTicks: 50, BeatTicks: 20, ReportTicks: 100,
 			PageBytes: 1 << 20}
 		p.Machine, p.Learner = m, learner.New(node.Connect(c, m, p.Rules, func() *rsm.Raise { return nil }), m)
+		p.Archives = &node.Archives{Learner: p.Learner}
 		return p.Learner
 	default:
 		p.Session = session.New(session.Config{Node: s.ID, Seeds: c,
