@@ -36,6 +36,16 @@ type Snapshot struct {
 // before the call, unless opts set another consistency. The caller must close it. After
 // [ErrUnavailable], try another learner.
 func (c *Client) Snapshot(ctx context.Context, address string, opts ...ReadOption) (*Snapshot, error) {
+	return c.snapshot(ctx, address, nil, opts)
+}
+
+// PatientSnapshot is [Client.Snapshot] for a reader that may stall for up to 15 minutes, as an upload may. The learner
+// keeps that state, and serves no other snapshot, for so long. An older release is not patient.
+func (c *Client) PatientSnapshot(ctx context.Context, address string, opts ...ReadOption) (*Snapshot, error) {
+	return c.snapshot(ctx, address, http.Header{"Prefer": {api.PreferPatience}}, opts)
+}
+
+func (c *Client) snapshot(ctx context.Context, address string, h http.Header, opts []ReadOption) (*Snapshot, error) {
 	n, err := c.node(address)
 	if err != nil {
 		return nil, err
@@ -65,7 +75,7 @@ func (c *Client) Snapshot(ctx context.Context, address string, opts ...ReadOptio
 	if err := n.call(soon, req, &header); err != nil {
 		return nil, err
 	}
-	s, err := n.openSnapshot(ctx, "/snapshot", query)
+	s, err := n.openSnapshot(ctx, "/snapshot", query, h)
 	if err != nil {
 		return nil, err
 	}
@@ -77,13 +87,12 @@ func (c *Client) Snapshot(ctx context.Context, address string, opts ...ReadOptio
 	return s, nil
 }
 
-func (c *Client) openSnapshot(ctx context.Context, path string, query url.Values) (*Snapshot, error) {
+func (c *Client) openSnapshot(ctx context.Context, path string, query url.Values, h http.Header) (*Snapshot, error) {
 	base := c.addresses[0]
 	ctx, cancel := context.WithCancel(ctx)
 	start := time.Now()
 	late := time.AfterFunc(silenceLimit, cancel)
-	req := &request{method: http.MethodGet, path: path, query: query,
-		header: http.Header{"Prefer": {api.PreferPatience}}}
+	req := &request{method: http.MethodGet, path: path, query: query, header: h}
 	response, err := c.send(ctx, base, req, 0)
 	late.Stop()
 	if err != nil {
@@ -111,7 +120,7 @@ func (c *Client) openSnapshot(ctx context.Context, path string, query url.Values
 
 // WriteTo writes the state to w and verifies its digest. Any error other than w's is
 // [ErrUnavailable], and means that the output is incomplete or corrupt. w must not block for long:
-// the learner drops a reader that stalls for 15 minutes, and an older release after 10 s.
+// the learner drops a reader that stalls for 10 s, unless the snapshot is a patient one.
 func (s *Snapshot) WriteTo(w io.Writer) (written int64, err error) {
 	sum := sha256.New()
 	for part := make([]byte, 64<<10); ; {

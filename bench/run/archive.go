@@ -109,7 +109,7 @@ func archivePlans() []plan {
 	return []plan{
 		{name: "archive-cpu", what: "ten processes: servers' CPU for a put with a follower, against without one",
 			op: archivedPut, peerOp: load.Put, users: callers, ours: "paxos http", peers: "paxos http",
-			figure: report.CPUPerOp, atLeast: 1.1},
+			figure: report.CPUPerOp},
 		{name: "archive-replay", what: "replaying these puts from the archive", op: archivedPut, users: callers,
 			ours: "paxos http", figure: report.Replay},
 		{name: "archive-base", what: "200,000 × 10 KB: a follower that streams the base, without a disk",

@@ -98,7 +98,7 @@ func (b *backupCmd) backUpEncrypted(ctx context.Context, p *cli.Cluster, isStrea
 		}
 		return plain, err
 	}
-	s, err := b.backUp(ctx, p, destination{begin, isStream})
+	s, err := b.backUp(ctx, p, destination{begin: begin, isStream: isStream})
 	if err != nil {
 		return s, err
 	}

@@ -35,6 +35,8 @@ type destination struct {
 	begin func(h snapshot.Header, size int64) (io.Writer, error)
 	// isStream means that it can begin only once.
 	isStream bool
+	// mayStall means that a write may block for minutes, while a request to a bucket is repeated.
+	mayStall bool
 }
 
 func errNoLearner() error {
@@ -154,7 +156,11 @@ func (b *backupCmd) backUpFrom(ctx context.Context, p *cli.Cluster, learner stri
 		how = append(how, client.Stale)
 	}
 	size := sizeAt(ctx, p, learner)
-	state, err := p.Snapshot(ctx, learner, how...)
+	open := p.Snapshot
+	if out.mayStall {
+		open = p.PatientSnapshot
+	}
+	state, err := open(ctx, learner, how...)
 	if err != nil {
 		return Summary{}, err
 	}

@@ -49,7 +49,7 @@ func CreateFile(path string, overwrite bool) (*File, error) {
 	case !overwrite:
 		if f.replaces, err = cli.BackupHeader(path); err != nil {
 			return nil, exit.Errorf(exit.Conflict, "name another file, or use --overwrite",
-				"%s already exists, and is not a backup that can be read", human.Cell(path))
+				"%s already exists, and is encrypted or is not a backup", human.Cell(path))
 		}
 	}
 	if f.File, err = openPart(path + partSuffix); err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -134,6 +135,8 @@ func (k *schedule) run(cmd *cobra.Command) (err error) {
 	}), s.left)
 }
 
+func (k *schedule) isBucket() bool { return strings.HasPrefix(k.to, "s3://") }
+
 type storedBackup struct {
 	Summary
 	// Removed are the addresses of older ones.
@@ -150,13 +153,14 @@ func (k *schedule) once(ctx context.Context, p *cli.Cluster) (storedBackup, erro
 	}
 	out := backups.Writer{Place: place, Recipients: k.recipients}
 	defer out.Discard()
-	summary, err := k.backUp(ctx, p, destination{begin: func(h snapshot.Header, size int64) (io.Writer, error) {
+	begin := func(h snapshot.Header, size int64) (io.Writer, error) {
 		name := backups.NameOf(h.Cluster, time.Now())
 		if len(k.recipients) > 0 {
 			name += backups.EncryptedSuffix
 		}
 		return out.Begin(ctx, name, size)
-	}})
+	}
+	summary, err := k.backUp(ctx, p, destination{begin: begin, mayStall: k.isBucket()})
 	if err != nil {
 		return storedBackup{}, placeError(err)
 	}
