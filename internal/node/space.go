@@ -33,12 +33,12 @@ func (d *Disk) Admit(turn uint64, e paxos.Envelope) error {
 	for i := range m.Proposals {
 		size += int64(m.Proposals[i].Value.Size())
 	}
-	size += size/64 + proposalBytes*int64(len(m.Proposals))
 	// Small proposals may use half of the reserve, because deletes are small.
 	reserve := cmp.Or(d.opts.SegmentBytes, wal.DefaultSegmentBytes) / reservedPart
 	if size < reserve/64 {
 		reserve /= 2
 	}
+	size += size/64 + proposalBytes*int64(len(m.Proposals))
 	if d.let+size > left-reserve {
 		return fmt.Errorf("%s has no room for %d bytes: %d are left, and %d of them are reserved", d.dir, size, left-d.let, reserve)
 	}
