@@ -1,8 +1,12 @@
 # Turns the events of go test -json into a report. It fails if a test failed or skipped itself, or if none passed.
 def name: "\(.Package) \(.Test)";
 def count(action): map(select(.Test and .Action == action)) | length;
+def names(condition): map(select(condition) | name);
 
-(map(select(.Action == "pass" or .Action == "skip" and .Test == null) | {key: name, value: true}) | from_entries) as $fine
+# go test counts the panic of a stray goroutine as output of the last test, even if that has passed.
+(names(.Action == "pass" or .Action == "skip" and .Test == null)
+  - names(.Output // "" | startswith("panic: ") or startswith("fatal error: "))
+  | map({key: ., value: true}) | from_entries) as $fine
 | (.[] | select(.Output and (($fine[name] | not) and (.Output | startswith("=== ") | not) or (.Output | startswith("ok  "))))
   | .Output),
   (.[] | select(.Test and (.Action == "fail" or .Action == "skip")) | "\(.Action | ascii_upcase): \(name)\n"),
