@@ -25,8 +25,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// archivedRun gives a cluster random commands and faults, beside a follower. It keeps the cluster's own state after
-// each.
+// archivedRun tests a cluster with random commands and faults, beside a follower. It keeps the cluster's own state
+// after each.
 type archivedRun struct {
 	*driver
 	dice   *rand.Rand
@@ -89,7 +89,7 @@ func (r *archivedRun) record() {
 
 func (r *archivedRun) key() string { return fmt.Sprintf("%d/%d", r.dice.IntN(3), r.dice.IntN(8)) }
 
-// command gives one command. The cluster may refuse it.
+// command sends one command. The cluster may refuse it.
 func (r *archivedRun) command() {
 	ctx, cancel := context.WithTimeout(r.t.Context(), time.Minute)
 	defer cancel()

@@ -123,6 +123,29 @@ func TestArchiveHidesNoSingleBackup(t *testing.T) {
 	})
 }
 
+func TestArchiveContinuesAnotherSourceAfterAGap(t *testing.T) {
+	drive(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *driver) {
+		place, single := t.TempDir(), filepath.Join(t.TempDir(), "paxos.backup")
+		stop := c.follow(place)
+		c.awaitArchive(3 * segmentTime)
+		c.putNumbered(0, 2)
+		c.awaitArchive(3 * segmentTime)
+		c.do("backup " + single)
+		gap := c.segmentsIn(place)
+		c.putNumbered(2, 4)
+		c.awaitArchive(3 * segmentTime)
+		stop()
+		c.spoil(place, gap[len(gap)-1], true)
+		c.awaitCtl("backup verify "+place, exit.Failure, "")
+		c.wantRestored(4, place+" "+single)
+
+		bases, _ := filepath.Glob(filepath.Join(place, "*.base"))
+		c.must(os.Truncate(bases[0], 10))
+		c.ctlHint("backup show --revision 1 "+place, "its log can still continue a backup")
+		c.wantRestored(4, place+" "+single)
+	})
+}
+
 func TestEncryptedBackupsAreKeptAndRestored(t *testing.T) {
 	drive(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *driver) {
 		key, err := age.GenerateX25519Identity()

@@ -24,7 +24,7 @@ const checksAtOnce = 8
 
 func (l *loader) hasGoal() bool { return !l.until.IsZero() || l.revision != 0 }
 
-// selection is a base of a span, and the last slot to apply to it.
+// selection is a base of a span, and the last slot to apply to it. Without a base, the log is for another source.
 type selection struct {
 	span archive.Span
 	base archive.File
@@ -71,6 +71,14 @@ func (l *loader) openSelection(ctx context.Context, a *openArchive, s selection)
 			break
 		}
 	}
+	if a.log != nil {
+		a.log.Close()
+	}
+	a.log = a.Log(ctx, s.span)
+	log, err := a.log.Source(a.address, s.last)
+	if err != nil || !s.base.IsBase {
+		return []*salvage.Source{log}, err
+	}
 	b, err := l.loadOne(ctx, a.Place.Address(s.base.Name()))
 	if err != nil {
 		return nil, baseError(s.base, err)
@@ -79,13 +87,7 @@ func (l *loader) openSelection(ctx context.Context, a *openArchive, s selection)
 	}
 	base := salvage.OfBase(b.name, b.header.Cluster, b.base())
 	base.Saved = s.base.Time
-	if a.log != nil {
-		a.log.Close()
-	}
-	a.log = a.Log(ctx, s.span)
-	log, err := a.log.Source(a.address, s.last)
-
-	return []*salvage.Source{base, log}, err
+	return []*salvage.Source{base, log}, nil
 }
 
 // baseError turns an error of reading a base into an archive.DamageError, if it is one.
@@ -118,14 +120,17 @@ func (a *openArchive) checkSegments(ctx context.Context, files []archive.File, c
 	return err
 }
 
-var errNoBase = errors.New("no base that can be used")
+func errNoBase(a *openArchive) error {
+	return exit.Errorf(exit.NotFound, "its log can still continue a backup or a learner's directory: "+addSources,
+		"%s has no base that can be used", human.Cell(a.address))
+}
 
 // chooseGoal selects what --until or --revision asks for, or else the end of the archive.
 func (l *loader) chooseGoal(ctx context.Context, a *openArchive) (selection, error) {
 	spans := a.catalog.Spans()
 	switch {
 	case len(spans) == 0:
-		return selection{}, exit.Errorf(exit.NotFound, "", "%s has %w", human.Cell(a.address), errNoBase)
+		return selection{}, errNoBase(a)
 	case l.revision != 0:
 		return l.chooseRevision(ctx, a, spans)
 	case !l.until.IsZero():
@@ -193,8 +198,8 @@ func (l *loader) refuseTwoHistories(ctx context.Context, a *openArchive, spans [
 		}
 		if end := uint64(a.revisions[last[0].Name()]); end > uint64(base) && end >= l.revision {
 			return exit.Errorf(exit.Conflict, "nothing was changed; use --until",
-				"revision %d is ambiguous: the cluster "+
-					"went back to an earlier revision after %s", l.revision, utcTime(s.To))
+				"revision %d is ambiguous: the cluster went back to an earlier revision after %s", l.revision,
+				utcTime(s.To))
 		}
 	}
 	return nil
@@ -225,7 +230,7 @@ func (l *loader) revisionOf(ctx context.Context, a *openArchive, base archive.Fi
 	return 0, baseError(base, err)
 }
 
-// tellGoal says which state an archive has given. It fails if that is not the revision that was asked for.
+// tellGoal says which state was made from an archive. It fails if that is not the revision that was asked for.
 func (l *loader) tellGoal(a *openArchive, plan *salvage.Plan, state *kv.View) error {
 	moment, ok := a.log.TimeOf(state.Applied() - 1)
 	if !l.until.IsZero() {

@@ -89,8 +89,10 @@ func (l *loader) narrow(a *openArchive, wanted paxos.ClusterID) error {
 		strings.Join(ends, ", "))
 }
 
-// openArchived returns the sources in a place with an archive. The place may have single backups too.
-func (l *loader) openArchived(ctx context.Context, a *openArchive, wanted paxos.ClusterID) ([]*salvage.Source, error) {
+// openArchived returns the sources in a place with an archive. The place may have single backups too. isAlone
+// means that the command has no other source.
+func (l *loader) openArchived(ctx context.Context, a *openArchive, wanted paxos.ClusterID,
+	isAlone bool) ([]*salvage.Source, error) {
 	if l.hasGoal() {
 		if err := l.narrow(a, wanted); err != nil {
 			return nil, err
@@ -114,9 +116,9 @@ func (l *loader) openArchived(ctx context.Context, a *openArchive, wanted paxos.
 		return nil, err
 	}
 	a.catalog = a.catalog.Where(func(f archive.File) bool { return f.First > 0 })
-	sources, end, err := l.openEnd(ctx, a)
-	if single.Name == "" || !wanted.IsZero() && single.Cluster != wanted || err == nil && !single.Time.After(end) ||
-		err != nil && !errors.Is(err, errNoBase) {
+	hasSingle := single.Name != "" && (wanted.IsZero() || single.Cluster == wanted)
+	sources, end, err := l.openEnd(ctx, a, isAlone && !hasSingle)
+	if err != nil || !hasSingle || !single.Time.After(end) {
 		return sources, err
 	} else if isDirectory(a.address) && !single.Encrypted {
 		return sources, nil // openDirectory adds it
@@ -125,20 +127,31 @@ func (l *loader) openArchived(ctx context.Context, a *openArchive, wanted paxos.
 	return append(sources, one), err
 }
 
-// openEnd returns the sources of an archive's newest state, and its time.
-func (l *loader) openEnd(ctx context.Context, a *openArchive) ([]*salvage.Source, time.Time, error) {
-	sources, err := l.archiveSources(ctx, a, l.chooseGoal)
-	if err != nil {
-		return nil, time.Time{}, err
+// openEnd returns an archive's newest base and all of the log after it. end is the last moment that they restore
+// without the help of other sources.
+func (l *loader) openEnd(ctx context.Context, a *openArchive, needsBase bool) (_ []*salvage.Source, end time.Time,
+	_ error) {
+	var last selection
+	newest := a.catalog.Newest()
+	sources, err := l.archiveSources(ctx, a, func(context.Context, *openArchive) (selection, error) {
+		if spans := a.catalog.Spans(); len(spans) > 0 {
+			last = wholeOf(spans[len(spans)-1])
+		} else if last = (selection{span: archive.Span{Timeline: newest.Timeline}}); needsBase {
+			return last, errNoBase(a)
+		}
+		all := a.catalog.AcrossGaps(last.span)
+		return selection{all, last.base, all.Last}, nil
+	})
+	if end = last.span.To; err != nil {
+		return nil, end, err
+	} else if last.base.IsBase {
+		progress(l.Printer, "the archive ends at %s, %v ago", bothTimes(end), time.Since(end).Round(time.Second))
 	}
-	spans, newest := a.catalog.Spans(), a.catalog.Newest()
-	end := spans[len(spans)-1]
-	progress(l.Printer, "the archive ends at %s, %v ago", bothTimes(end.To), time.Since(end.To).Round(time.Second))
-	if newest.Time.After(end.To) && newest.Last < end.Last && newest.Timeline != end.Timeline && !l.allowOlder {
-		return nil, end.To, errOlder(exit.Failure, "after that, the cluster went on with another history, of "+
+	if newest.Time.After(end) && newest.Last < last.last && newest.Timeline != last.span.Timeline && !l.allowOlder {
+		return nil, end, errOlder(exit.Failure, "after that, the cluster went on with another history, of "+
 			"which the archive has no base")
 	}
-	log := sources[1]
+	log := sources[len(sources)-1]
 	log.Chosen = max(log.Chosen, newest.Last) // after a gap at the end, the planner finds its result too old
-	return sources, end.To, nil
+	return sources, end, nil
 }

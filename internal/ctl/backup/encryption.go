@@ -100,7 +100,7 @@ func (l *loader) decrypted(name string, from source) (source, error) {
 // errUndecryptable marks damage that age has found.
 var errUndecryptable = errors.New("it is damaged or cut off")
 
-// decryptionError gives a meaning to an error of age, which may also be one of the place below it.
+// decryptionError explains an error of age, which may also be one of the place below it.
 func decryptionError(err error) error {
 	switch {
 	case errors.Is(err, backups.ErrEncrypted):

@@ -98,7 +98,7 @@ func (l *loader) openSources(ctx context.Context, args []string) (all []*salvage
 	}
 	for _, name := range args {
 		if a := l.archives[name]; a != nil {
-			found, err := l.openArchived(ctx, a, o.Cluster)
+			found, err := l.openArchived(ctx, a, o.Cluster, len(args) == 1 && !l.hasRunningSources)
 			if all = append(all, found...); err != nil || l.hasGoal() {
 				return all, o, err
 			}

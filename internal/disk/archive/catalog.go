@@ -166,12 +166,8 @@ type Span struct {
 
 // Spans returns all spans, in the order of their ends.
 func (c Catalog) Spans() (spans []Span) {
-	intact := c.Where(func(f File) bool { return f.Damage == "" })
-	slices.SortFunc(intact, func(a, b File) int {
-		return cmp.Or(cmp.Compare(a.First, b.First), cmp.Compare(a.Last, b.Last), a.Time.Compare(b.Time))
-	})
 	bases, segments := map[Timeline][]File{}, map[Timeline][]File{}
-	for _, f := range intact {
+	for _, f := range c.intact() {
 		if f.IsBase {
 			bases[f.Timeline] = append(bases[f.Timeline], f)
 		} else {
@@ -185,6 +181,25 @@ func (c Catalog) Spans() (spans []Span) {
 		return cmp.Or(a.To.Compare(b.To), cmp.Compare(a.Last, b.Last), cmp.Compare(a.ID, b.ID))
 	})
 	return spans
+}
+
+// intact returns the files without damage, in the order of their slots.
+func (c Catalog) intact() Catalog {
+	files := c.Where(func(f File) bool { return f.Damage == "" })
+	slices.SortFunc(files, func(a, b File) int {
+		return cmp.Or(cmp.Compare(a.First, b.First), cmp.Compare(a.Last, b.Last), a.Time.Compare(b.Time))
+	})
+	return files
+}
+
+// AcrossGaps returns s with all later segments of its timeline. Only another source can fill the gaps between them.
+func (c Catalog) AcrossGaps(s Span) Span {
+	for _, f := range c.intact() {
+		if f.Timeline == s.Timeline && !f.IsBase && f.First <= f.Last {
+			s.extend(f)
+		}
+	}
+	return s
 }
 
 func spansOf(bases, segments []File) (spans []Span) {
@@ -201,7 +216,7 @@ func spansOf(bases, segments []File) (spans []Span) {
 	return spans
 }
 
-// extend adds a segment that leaves no gap, unless it has no new slot.
+// extend adds a segment, unless it has no new slot.
 func (s *Span) extend(next File) {
 	if next.Last > s.Last {
 		s.Segments, s.Last, s.To = append(s.Segments, next), next.Last, later(s.To, next.Time)

@@ -110,7 +110,12 @@ func (l *Log) Source(name string, last paxos.Slot) (*salvage.Source, error) {
 	if len(l.waiting) == 0 {
 		return s, nil
 	}
-	s.Votes = []salvage.Run{{First: l.waiting[0].First, Last: last}}
+	for _, f := range l.waiting {
+		if n := len(s.Votes); n == 0 || f.First > s.Votes[n-1].Last+1 {
+			s.Votes = append(s.Votes, salvage.Run{First: f.First})
+		}
+		s.Votes[len(s.Votes)-1].Last = min(f.Last, last)
+	}
 	newest, err := l.reader.Check(l.ctx, l.waiting[len(l.waiting)-1])
 	if err == nil && newest.History != nil {
 		s.History = &paxos.History{Next: min(newest.History.Next, last+1), Eras: newest.History.Eras}

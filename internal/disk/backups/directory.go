@@ -159,7 +159,7 @@ func (d directory) Address(name string) string { return d.path(name) }
 
 func (d directory) path(name string) string { return filepath.Join(string(d), name) }
 
-// meant gives an error of the file system the meaning that this package has for it.
+// meant turns an error of the file system into one of this package.
 func (d directory) meant(err error) error {
 	if errors.Is(err, syscall.ENOTDIR) {
 		return wrong("%s is not a directory: keep backups in a directory or in s3://BUCKET/PREFIX", string(d))

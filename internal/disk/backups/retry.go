@@ -64,7 +64,7 @@ func (b *bucket) mayPass(err error) bool {
 	return errors.Is(err, ErrAway) || errors.Is(err, ErrExpired) && !SecretsAreVariables()
 }
 
-// meant gives an error of the store the meaning that this package has for it.
+// meant turns an error of the store into one of this package.
 func (b *bucket) meant(err error) error {
 	answer, isAnswer := errors.AsType[minio.ErrorResponse](err)
 	if err == nil {

@@ -24,7 +24,7 @@ const cleanUpTime = 5 * time.Second
 // upload is a file that is being written, and has no name yet.
 type upload interface {
 	io.Writer
-	// commit gives the file its name: all of it, durably, or nothing.
+	// commit stores the file under its name: all of it, durably, or nothing.
 	commit() error
 	// abort frees what was written, unless it was committed.
 	abort()
