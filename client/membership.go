@@ -50,7 +50,7 @@ func (c *Client) LeftState(ctx context.Context, address string) (*Snapshot, erro
 	if err != nil {
 		return nil, err
 	}
-	return n.openSnapshot(ctx, "/recover", nil, nil)
+	return n.openSnapshot(ctx, request{path: "/recover"}, never)
 }
 
 // Voted returns a page of the values that the acceptor at address has accepted, starting at slot from.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"paxos/client/api"
+	"paxos/internal/base/sleep"
 	"paxos/paxos"
 )
 
@@ -30,6 +31,7 @@ type Snapshot struct {
 	base     string
 	response *http.Response
 	cancel   context.CancelFunc
+	isAlive  func() bool // reports whether a silent learner is a replica that lives: see limitSilence
 }
 
 // Snapshot requests the state of the learner at address. It includes every write acknowledged
@@ -54,12 +56,12 @@ func (c *Client) snapshot(ctx context.Context, address string, h http.Header, op
 	defer cancel()
 	// A linearizable read makes the learner catch up.
 	latest, err := n.Count(soon, One("a"), opts...)
-	query := url.Values{}
+	query, isAlive := url.Values{}, never
 	switch p, _ := errors.AsType[*Problem](err); {
 	case p != nil && p.Status == http.StatusForbidden:
 		p.Detail = "a backup needs the role root"
 	case p != nil && p.Kind() == "not-found": // a program's own state machine has no keys
-		if err = nil; readOptions(opts).consistency != Stale {
+		if err, isAlive = nil, func() bool { return n.isLive(ctx) }; readOptions(opts).consistency != Stale {
 			query.Set("latest", "true")
 		}
 	}
@@ -72,10 +74,13 @@ func (c *Client) snapshot(ctx context.Context, address string, h http.Header, op
 	// Every page of /chosen has the learner's configuration, even an empty page.
 	behind := url.Values{"from": {number(uint64(math.MaxUint64))}}
 	req := request{method: http.MethodGet, path: "/chosen", query: behind, idempotent: true}
-	if err := n.call(soon, req, &header); err != nil {
+	for err = n.call(soon, req, &header); errors.As(err, new(*Silence)) && isAlive(); {
+		err = n.call(ctx, req, &header)
+	}
+	if err != nil {
 		return nil, err
 	}
-	s, err := n.openSnapshot(ctx, "/snapshot", query, h)
+	s, err := n.openSnapshot(ctx, request{path: "/snapshot", query: query, header: h}, isAlive)
 	if err != nil {
 		return nil, err
 	}
@@ -87,20 +92,35 @@ func (c *Client) snapshot(ctx context.Context, address string, h http.Header, op
 	return s, nil
 }
 
-func (c *Client) openSnapshot(ctx context.Context, path string, query url.Values, h http.Header) (*Snapshot, error) {
-	base := c.addresses[0]
+func never() bool { return false }
+
+// isLive reports whether the client's one node passes its liveness probe.
+func (c *Client) isLive(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, callLimit)
+	defer cancel()
+	response, err := c.send(ctx, c.addresses[0], &request{method: http.MethodGet, path: "/livez"}, 0)
+	return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
+}
+
+// limitSilence cancels the transfer unless stop is called within silenceLimit. A program's own state machine may take
+// any time to write its state.
+func (s *Snapshot) limitSilence() (stop func()) {
+	limit, end := sleep.Limit(context.Background(), silenceLimit, s.isAlive)
+	spare := context.AfterFunc(limit, s.cancel)
+	return func() { spare(); end() }
+}
+
+func (c *Client) openSnapshot(ctx context.Context, req request, isAlive func() bool) (*Snapshot, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	start := time.Now()
-	late := time.AfterFunc(silenceLimit, cancel)
-	req := &request{method: http.MethodGet, path: path, query: query, header: h}
-	response, err := c.send(ctx, base, req, 0)
-	late.Stop()
-	if err != nil {
+	s, start := &Snapshot{base: c.addresses[0], cancel: cancel, isAlive: isAlive}, time.Now()
+	req.method = http.MethodGet
+	stop := s.limitSilence()
+	response, err := c.send(ctx, s.base, &req, 0)
+	if stop(); err != nil {
 		cancel()
-		return nil, &callError{ErrUnavailable, NoAnswer(base, time.Since(start), err)}
+		return nil, &callError{ErrUnavailable, NoAnswer(s.base, time.Since(start), err)}
 	}
-	s := &Snapshot{base: base, response: response, cancel: cancel}
-	if response.StatusCode != http.StatusOK {
+	if s.response = response; response.StatusCode != http.StatusOK {
 		defer s.Close()
 		text, _ := io.ReadAll(io.LimitReader(response.Body, 1<<20))
 		_, err := req.refused(problemOf(response, text))
@@ -149,10 +169,9 @@ func (s *Snapshot) WriteTo(w io.Writer) (written int64, err error) {
 	return written, s.broken("the state does not match its digest: it was changed in transit")
 }
 
-// read fills p as far as possible. It cancels the request after silenceLimit.
+// read fills p as far as possible.
 func (s *Snapshot) read(p []byte) (int, error) {
-	late := time.AfterFunc(silenceLimit, s.cancel)
-	defer late.Stop()
+	defer s.limitSilence()()
 	n, err := io.ReadFull(s.response.Body, p)
 	if errors.Is(err, io.ErrUnexpectedEOF) && n > 0 {
 		// The next read tells the end of the body from a broken connection.

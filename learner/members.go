@@ -122,11 +122,27 @@ func (l *Learner) proposeHold() {
 	if !m.Awaits(l.cfg.Node) || kept.Slot < m.Configuration.At {
 		return
 	}
+	if l.cfg.FreezePartial != nil && awaitsNewcomer(m, l.cfg.Node, l.peers.Learners) {
+		return
+	}
 	if len(m.Configuration.Learners) == 1 && kept.Previous < m.Configuration.At && l.saver.IsSaving() {
 		return
 	}
 	hold := paxos.Hold{Base: m.Configuration.At, Learner: l.cfg.Node, Previous: kept.Previous}
 	l.propose(newChore(l.cfg.Encode(hold), l.next))
+}
+
+// awaitsNewcomer reports whether the learner self is to withhold its Hold, because a running newcomer has sent none. A
+// newcomer is a learner that the change adds, or whose machine has a new disk. It may be fetching an offer from before
+// the change, and a complete change would make the slots after that offer unavailable (see snapshots.Offer.Expire).
+func awaitsNewcomer(m paxos.Members, self paxos.NodeID, running []paxos.NodeID) bool {
+	c := m.Configuration
+	isNew := func(id paxos.NodeID) bool {
+		acceptor := id.Neighbour(paxos.AcceptorRole)
+		return !slices.Contains(c.Before.Learners, id) ||
+			paxos.StoreIn(c.Disks, acceptor) != paxos.StoreIn(c.Before.Disks, acceptor)
+	}
+	return !isNew(self) && slices.ContainsFunc(running, func(id paxos.NodeID) bool { return m.Awaits(id) && isNew(id) })
 }
 
 // Change proposes a configuration. The proposal may be lost, so repeat the call until the applied configuration

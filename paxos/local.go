@@ -33,6 +33,8 @@ type Submit struct {
 	Ticks int
 	// NoWait returns the command's name at once; the session still submits the command.
 	NoWait bool
+	// UntilChosen returns as soon as the command is known to be chosen, without waiting for a learner.
+	UntilChosen bool
 }
 
 // Settled answers Submit.
@@ -56,7 +58,7 @@ const (
 	FateNotApplied
 	// FateUnknown: a copy may still be chosen. Retry with the same key.
 	FateUnknown
-	// FatePending: the user did not wait (NoWait).
+	// FatePending: the user did not wait for the outcome (NoWait, UntilChosen).
 	FatePending
 )
 

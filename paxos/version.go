@@ -35,6 +35,8 @@ const (
 	LeadVersion Number = 5
 	// RepairVersion adds StateIs.Era, so that learners compare only states of one history.
 	RepairVersion Number = 6
+	// TasksVersion adds named tasks to the claims of replica.Replica.LeadTask (package custom).
+	TasksVersion Number = 6
 	// Reads is the newest version that this program can read. It is also the number of this release.
 	Reads Number = 6
 )

@@ -14,12 +14,16 @@ import (
 // drainLimit is how long Close waits for calls. Without a quorum they would take a minute.
 const drainLimit = 3 * time.Second
 
-// Close refuses new calls, and ends the context of Lead. It gives that work and running calls 3 s to finish. It then
-// hands the leadership over, stops the replica, and returns Err. When it returns, the replica no longer uses the state
-// machine, the directory or the ports. It is safe to call it again.
+// Close refuses new calls, and ends the context of Lead. It gives that work and running calls 3 s to finish, and the
+// calls longer while the state machine works. It makes the input of a running Restore fail. It then hands the
+// leadership over, stops the replica, and returns Err. When it returns, the replica no longer uses the state machine,
+// the directory or the ports. It is safe to call it again.
 func (r *Replica) Close() error {
 	r.beginClosing()
-	ctx, cancel := context.WithTimeout(r.closed, drainLimit)
+	r.guard.Interrupt()
+	ctx, cancel := sleep.Limit(r.closed, drainLimit, func() bool {
+		return r.guard.IsBusy() && r.calls.Load() > r.leads.Load()
+	})
 	defer cancel()
 	for r.calls.Load() > 0 && ctx.Err() == nil {
 		sleep.For(ctx, time.Millisecond)
@@ -40,7 +44,7 @@ func (r *Replica) stampTime(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*lastAttempt)
 	defer cancel()
 	if (routes.HostHealth{Host: r.host}).Judge(ctx).Leader == client.Settings.ID.Neighbour(paxos.ProposerRole) {
-		_ = r.submitBody(ctx, custom.Stamp) // it has no result, and at most a second is lost without it
+		_ = r.submitBody(ctx, custom.Stamp, untilChosen) // at most a second is lost without it
 	}
 }
 

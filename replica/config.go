@@ -7,14 +7,17 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/spf13/pflag"
 
 	"paxos/internal/base/network"
 	"paxos/internal/node/config"
+	"paxos/paxos"
 )
 
-// Config says who a replica is. Name, Members and Dir are required. No environment variable changes it.
+// Config says who a replica is. Name and Dir are required, and either Members, or Address and Join.
+// No environment variable changes it.
 type Config struct {
 	// Name identifies this replica, and must never change.
 	Name string
@@ -25,8 +28,15 @@ type Config struct {
 	// Dir is the data directory, on a real disk. Open creates it.
 	Dir string
 
-	// Address is the HOST or HOST:PORT of a replica that is not in Members. paxosctl member add makes it a member.
+	// Address is the HOST or HOST:PORT of a replica that is not in Members. [Replica.AddMember] makes it a member.
 	Address string
+	// Join has the HOST or HOST:PORT of running replicas, separated by commas. One is enough, and it is needed only
+	// until Dir knows the members. A replica with Join never creates a cluster by itself, as the only one in Members
+	// otherwise does.
+	Join string
+	// Reader makes a replica that has the state and takes all calls, but neither votes nor orders commands. It must not
+	// be in Members. Readers add no failure that the cluster survives, and no quorum waits for them.
+	Reader bool
 	// TLSCert, TLSKey and TLSAuthority are PEM files, as paxosctl certs writes them for a machine. With them only nodes
 	// and operators of the cluster can send messages or read the state. GossipKey is a file that protects gossip.
 	TLSCert, TLSKey, TLSAuthority, GossipKey string
@@ -58,6 +68,10 @@ func (c *Config) settings(n *network.Network) (m *config.Machine, warnings []str
 	flags := []string{"--log-level=warn", "--tuning=none", "--machine=" + c.Name, "--machines=" + c.Members,
 		"--data=" + c.Dir, "--address=" + c.Address, "--tls-cert=" + c.TLSCert, "--tls-key=" + c.TLSKey,
 		"--tls-ca=" + c.TLSAuthority, "--gossip-key-file=" + c.GossipKey}
+	if c.Reader {
+		flags = append(flags, "--roles=learner,client")
+	}
+	m.JoinAt = strings.FieldsFunc(c.Join, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 	for _, flag := range c.Flags {
 		name, _, _ := strings.Cut(flag, "=")
 		name, isFlag := strings.CutPrefix(name, "--")
@@ -70,7 +84,11 @@ func (c *Config) settings(n *network.Network) (m *config.Machine, warnings []str
 		return nil, nil, fmt.Errorf("Config.Flags: %w", cmp.Or(err, fmt.Errorf("%q is not a flag", set.Arg(0))))
 	}
 	if warnings, err = m.ReadFlags(set, n); err != nil {
-		err = fmt.Errorf("%s", fieldNames.Replace(err.Error()))
+		return nil, nil, fmt.Errorf("%s", fieldNames.Replace(err.Error()))
 	}
-	return m, warnings, err
+	if c.Reader && m.Common.Seeds().IsAcceptor(paxos.NodeOf(m.Name, paxos.AcceptorRole)) {
+		return nil, nil, fmt.Errorf("Config.Reader: %s is in Config.Members, whose replicas vote; a reader needs "+
+			"Config.Address and Config.Join instead", m.Name)
+	}
+	return m, warnings, nil
 }

@@ -17,7 +17,8 @@ import (
 // and is never copied into memory. The rules of [StateMachine] apply, and no [Replica.Read] runs while a batch is open.
 // An error of any method but Freeze stops the replica with a [MachineError].
 //
-// It may also be a [Syncer] or a [Digester]. A digest must leave the receipts out, because they differ by replica.
+// It should be an [Emptier], and may be a [Syncer], a [BatchLimiter], a [ConcurrentReader] or a [Digester]. A digest
+// must leave the receipts out, because they differ by replica.
 type DiskMachine interface {
 	// Begin opens a batch. Only one is open at a time, and no other method is called until it has ended.
 	Begin() (Batch, error)
@@ -65,6 +66,20 @@ type View = interface {
 type Syncer interface {
 	// Sync makes all committed batches durable. The log is truncated only behind a Sync.
 	Sync() error
+}
+
+// BatchLimiter is a [DiskMachine] that limits its batches. With one command in a batch, a command that fails may roll
+// the whole transaction back, as INSERT OR ROLLBACK does in SQL. Batch.Apply then begins another one for the receipt.
+type BatchLimiter interface {
+	// MaxBatch returns the most commands in a batch, or 0 for no limit of its own. Replicas may differ in it.
+	MaxBatch() int
+}
+
+// Emptier is a [DiskMachine] that can tell whether it has data. OpenDisk refuses it if it has data but no receipts,
+// because the other replicas would never get that data: see [Replica.InitFrom].
+type Emptier interface {
+	// IsEmpty reports whether the machine is as a new one. It is called only while the machine has applied no command.
+	IsEmpty() (bool, error)
 }
 
 // OpenDisk is [Open] for a machine that keeps its own disk. It continues where the machine stands. The machine's files

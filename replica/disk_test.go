@@ -137,12 +137,18 @@ func (c diskCluster) fill(t *testing.T, n int) {
 }
 
 func runOnDisk(t *testing.T, o testcluster.Options, test func(*testing.T, diskCluster)) {
+	runWrapped(t, o, func(d *diskCounts) replica.DiskMachine { return d }, test)
+}
+
+// runWrapped is runOnDisk for machines that add methods to diskCounts.
+func runWrapped(t *testing.T, o testcluster.Options, wrap func(*diskCounts) replica.DiskMachine,
+	test func(*testing.T, diskCluster)) {
 	disks := map[string]*diskCounts{}
 	o.DiskMachine = func(host string) replica.DiskMachine {
 		if disks[host] == nil {
 			disks[host] = &diskCounts{}
 		}
-		return disks[host]
+		return wrap(disks[host])
 	}
 	testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) { test(t, diskCluster{c, disks}) })
 }

@@ -21,7 +21,8 @@ import (
 )
 
 // StateMachine is the state that is replicated. A replica calls one of its methods at a time, and none during
-// [Replica.Read]. Your program must not change the state in any other way, and no method may call the replica.
+// [Replica.Read], unless it is a [ConcurrentReader]. Your program must not change the state in any other way, and no
+// method may call the replica.
 //
 // If a method panics, or Restore returns an error, the replica stops applying and reports a [MachineError]. It still
 // votes, and loses no data. Mend the code and open the replica again. A snapshot that fails is logged and tried again.
@@ -57,4 +58,12 @@ type Digester interface {
 	// Digest returns equal bytes for equal states. It is called at most about once a second. All replicas must
 	// compute it in the same way: to add or change it, stop them all.
 	Digest() []byte
+}
+
+// ConcurrentReader is a StateMachine or a [DiskMachine] that can be read while it applies commands, as SQLite in WAL
+// mode and bbolt can. A slow read then delays no command, and a slow command no [Replica.ReadStale].
+type ConcurrentReader interface {
+	// ReadsBesideWrites is called once, by Open. If it returns true, the functions of Read and ReadStale run beside all
+	// methods but Restore. They must then see no part of a batch before its Commit.
+	ReadsBesideWrites() bool
 }

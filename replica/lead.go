@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"paxos/internal/base/random"
@@ -15,126 +14,127 @@ import (
 )
 
 const (
-	// termLife is how long a term outlives its last renewal, in log time. It is longer than an election.
-	termLife = 4 * time.Second
-	// termMargin is how much earlier the leader's context ends, by its own clock.
-	termMargin = 500 * time.Millisecond
-	renewEvery = 500 * time.Millisecond
-	claimEvery = 50 * time.Millisecond
+	claimEvery   = 50 * time.Millisecond
+	maxTaskBytes = 255
 )
-
-// termKey is the key of a leader's term in its context. It holds Config.Members, because a term means nothing to
-// another cluster.
-type termKey string
-
-// leadership is the value under a termKey.
-type leadership struct {
-	term uint64
-	end  context.CancelCauseFunc // of the leader's context
-}
 
 // Lead calls work whenever this replica leads. Call it at every replica that may do the work: one of the calls in the
 // cluster leads at a time. When work begins, this replica has applied all commands of earlier leaders.
 //
 // The context of work ends when this replica may be replaced, with the cause [ErrNotLeading]. work must then return,
-// and Lead waits for its next turn. A command that is proposed under that context, or one derived from it, is never
-// applied after a successor has begun, however long the process was paused. Other effects of work have no such fence.
+// and Lead waits for its next turn. A slow read or command does not end it. A command that is proposed under that
+// context, or one derived from it, is never applied after a successor has begun, however long the process was paused.
+// To fence other effects of work, use [Term].
 //
 // Lead returns nil if work returns while its context lives. It returns an error when ctx ends, or the replica is
 // closed or has failed. A successor then begins at once, and after a crash in about five seconds.
 func (r *Replica) Lead(ctx context.Context, work func(context.Context)) error {
-	if !r.enter() {
+	return r.LeadTask(ctx, "", work)
+}
+
+// LeadTask is Lead for one of several tasks. Each name, of up to 255 bytes, has its own leader. Lead's task is "".
+func (r *Replica) LeadTask(ctx context.Context, task string, work func(context.Context)) error {
+	if len(task) > maxTaskBytes {
+		return fmt.Errorf("replica: lead: %w: a task's name has at most %d bytes", ErrTooLarge, maxTaskBytes)
+	} else if !r.enter() {
 		return fmt.Errorf("replica: lead: %w", ErrClosed)
 	}
 	defer r.leave()
-	r.needsRaise.Store(true)
+	r.leads.Add(1)
+	defer r.leads.Add(-1)
+	if _, isRunning := r.tasks.LoadOrStore(task, true); isRunning {
+		r.log.Warnf("a second call leads the task %q, and waits for the first; if both are to run, give each its "+
+			"own name with LeadTask", task)
+	} else {
+		defer r.tasks.Delete(task)
+	}
+	claim := custom.Claim{Duration: paxos.LogTime(termLife.Milliseconds()), Task: task}
+	r.need(claim.Version())
 	ctx, stop := r.whileServing(ctx)
 	defer stop()
-	defer time.AfterFunc(termLife, r.warnOfVersion).Stop()
+	defer time.AfterFunc(termLife, func() { r.warnOfVersion(claim.Version()) }).Stop()
 	for ; ctx.Err() == nil; sleep.For(ctx, claimEvery) {
-		if term := r.freeTerm(ctx); term != 0 && r.serveTerm(ctx, term, work) {
+		claim.Holder = random.ID()
+		if t := r.freeTerm(ctx, claim); t != nil && t.serve(ctx, work) {
 			return nil
 		}
 	}
 	return fmt.Errorf("replica: lead: %w", context.Cause(ctx))
 }
 
-func (r *Replica) warnOfVersion() {
-	if n := r.learner.Load(); n != nil && n.Loop.Configuration() != nil && !n.HasVersion(paxos.LeadVersion) {
-		r.log.Warnf("Lead waits for cluster version %d: see paxosctl version", paxos.LeadVersion)
+func (r *Replica) warnOfVersion(version paxos.Number) {
+	if n := r.learner.Load(); n != nil && n.Loop.Configuration() != nil && !n.HasVersion(version) {
+		r.log.Warnf("Lead waits for cluster version %d, which needs all members: start or remove those that "+
+			"paxosctl version names", version)
 	}
 }
 
-// freeTerm returns the next term if the last one seems to have ended, and otherwise 0.
-func (r *Replica) freeTerm(ctx context.Context) (term uint64) {
+// freeTerm returns the next term of the claim's task if the last one seems to have ended, and otherwise nil.
+func (r *Replica) freeTerm(ctx context.Context, claim custom.Claim) (free *term) {
 	if n := r.learner.Load(); n != nil {
 		_ = n.Inspect(ctx, func() { // a learner that does not respond should not lead
-			last := n.machine.Tenure()
-			if n.machine.Version() >= paxos.LeadVersion && !n.Learner.Outside() && n.Learner.LogTime() >= last.Until {
-				term = last.Term + 1
+			if n.machine.Version() >= claim.Version() && !n.Learner.Outside() &&
+				n.Learner.LogTime() >= n.machine.Tenure(claim.Task).Until {
+				claim.Term = n.machine.LastTerm() + 1
+				free = &term{replica: r, learner: n, cluster: n.Learner.Header().Cluster, claim: claim}
 			}
 		})
 	}
-	return term
+	return free
 }
 
-// serveTerm claims a term, and calls work if it gets it. It reports whether work has returned by itself.
-func (r *Replica) serveTerm(ctx context.Context, term uint64, work func(context.Context)) (done bool) {
-	ctx, end := context.WithCancelCause(ctx)
-	defer end(nil)
-	expiry := time.AfterFunc(termLife-termMargin, func() { end(ErrNotLeading) })
-	defer expiry.Stop()
-	claim := custom.Claim{Term: term, Holder: random.ID(), Duration: paxos.LogTime(termLife.Milliseconds())}
-	err := r.renew(ctx, claim, expiry)
-	if errors.Is(err, ErrNotApplied) {
-		return false
-	}
-	defer r.resign(claim)
-	if err != nil {
-		return false
-	}
-	var renewals sync.WaitGroup
-	defer renewals.Wait()
-	defer end(ErrNotLeading)
-	renewals.Go(func() {
-		for sleep.For(ctx, renewEvery) {
-			if errors.Is(r.renew(ctx, claim, expiry), ErrNotLeading) {
-				end(ErrNotLeading)
-			}
+// Term returns the term of a context that [Replica.Lead] has passed to its work, or of one derived from it. It returns
+// 0 for any other context.
+//
+// Each term is higher than all earlier ones of any task, also after a restore. So it is a fencing token: send it with
+// each request to another system, which refuses the request if it has seen a higher term for that task.
+func Term(ctx context.Context) uint64 {
+	l, _ := ctx.Value(leadershipKey{}).(leadership)
+	return l.term
+}
+
+type leadershipKey struct{}
+
+// leadership is the value of a leader's context under leadershipKey.
+type leadership struct {
+	term    uint64
+	replica *Replica
+	cluster paxos.ClusterID
+	end     context.CancelCauseFunc // of the leader's context
+	outer   context.Context         // that of Lead, which may be a leader's in another cluster
+}
+
+// leadershipOf returns the innermost leadership of ctx in this replica's cluster, or zero. A term means nothing to
+// another cluster.
+func (r *Replica) leadershipOf(ctx context.Context) (leadership, error) {
+	l, _ := ctx.Value(leadershipKey{}).(leadership)
+	for l.term != 0 && l.replica != r {
+		n, err := r.await(ctx, &r.client)
+		if err != nil {
+			return l, err
 		}
-	})
-	work(context.WithValue(ctx, r.termKey, leadership{term, end}))
-	return cmp.Or(ctx.Err(), r.closing.Err(), r.Err()) == nil
-}
-
-// renew proposes a claim, and postpones the expiry if it succeeds. Other replicas may have answered the claim, so it
-// also waits for this one: a replica that has fallen behind, or is no longer a member, must not lead.
-func (r *Replica) renew(ctx context.Context, claim custom.Claim, expiry *time.Timer) error {
-	sent := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, termLife)
-	defer cancel()
-	if err := r.submitBody(ctx, claim.Encode()); err != nil {
-		return err
+		var own paxos.ClusterID
+		if err := n.Inspect(ctx, func() { own = n.role.Core().Header().Cluster }); err != nil {
+			return l, cmp.Or(contextError(ctx), err)
+		}
+		switch {
+		case own == l.cluster:
+			return l, nil
+		case own.IsZero():
+			return l, errors.New("the context is that of another replica's Lead, and this one has no cluster yet")
+		}
+		l, _ = l.outer.Value(leadershipKey{}).(leadership)
 	}
-	if err := r.Read(ctx, func() {}); err != nil {
-		return err
-	}
-	expiry.Reset(termLife - termMargin - time.Since(sent))
-	return nil
-}
-
-// resign lets a successor begin before the term has run out.
-func (r *Replica) resign(claim custom.Claim) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	claim.Duration = 0
-	_ = r.submitBody(ctx, claim.Encode()) // otherwise the term runs out
+	return l, nil
 }
 
 // contextError is ctx.Err. If the end of a term has ended ctx, it also matches ErrNotLeading.
 func contextError(ctx context.Context) error {
-	if errors.Is(context.Cause(ctx), ErrNotLeading) {
+	switch cause := context.Cause(ctx); {
+	case errors.Is(cause, ErrNotLeading):
 		return fmt.Errorf("%w: %w", ErrNotLeading, ctx.Err())
+	case errors.Is(cause, context.DeadlineExceeded): // see sleep.Limit
+		return context.DeadlineExceeded
 	}
 	return ctx.Err()
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"paxos/client/api"
@@ -13,8 +14,9 @@ import (
 	"paxos/paxos"
 )
 
-// AddMember makes a replica a member, as paxosctl member add does. First open that replica on a new directory, with the
-// old Config.Members and its own Config.Address. Call AddMember at a member.
+// AddMember makes a replica a member, as paxosctl member add does. First open that replica on a new directory, with its
+// own Config.Address, and a member's in Config.Join. Call AddMember at a member. A replica with [Config.Reader] becomes
+// a member that does not vote. To make it vote, open it without Reader, and add it again.
 //
 // It returns nil when the change is complete, which may take as long as a transfer of the state. It refuses a change
 // after which too few members would answer or have room. If ctx ends during the change, the error matches [ErrUnknown],
@@ -94,11 +96,13 @@ func (r *Replica) discover(ctx context.Context, p *membership.Plan, names []stri
 			return err
 		}
 		for _, name := range names {
-			if p.RoleOf(paxos.NodeOf(name, paxos.AcceptorRole)) == "" {
+			// A reader that is to vote from now on may just have restarted.
+			if p.RoleOf(paxos.NodeOf(name, paxos.AcceptorRole)) == "" &&
+				!slices.Contains(p.Now.Running, paxos.NodeOf(name, paxos.LearnerRole)) {
 				return fmt.Errorf("%s is not a member, and no replica of that name runs", name)
 			}
 		}
-		if !n.HasVersion(paxos.MachinesVersion) {
+		if !n.HasVersion(paxos.MachinesVersion) || p.Now.Configuration.At == 0 {
 			return fmt.Errorf("the cluster does not have version %d yet", paxos.MachinesVersion)
 		}
 		return nil

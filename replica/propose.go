@@ -18,8 +18,8 @@ import (
 )
 
 // Propose has a command applied once at every replica, and returns its result. It works at any replica, and waits
-// through elections until ctx ends, but no longer than a minute. Its error matches [ErrNotApplied] or [ErrUnknown].
-// A command may have 1 MiB, or what --max-value-bytes allows, and a result 4 MiB.
+// through elections until ctx ends, but no longer than a minute unless the state machine is busy. Its error matches
+// [ErrNotApplied] or [ErrUnknown]. A command may have 1 MiB, or what --max-value-bytes allows, and a result 4 MiB.
 //
 // The result is that of this replica's state machine. If the machine is seconds late, it may be the result on which a
 // majority of the replicas agree. If it has stopped applying, the agreement of all replicas in reach is enough.
@@ -52,22 +52,25 @@ func (r *Replica) ProposeOnce(ctx context.Context, key string, command []byte) (
 	if key != "" {
 		key = keyPrefix + key
 	}
+	leader, err := r.leadershipOf(ctx)
+	if err != nil {
+		return nil, notApplied(err)
+	}
 	p, _ := r.spares.Get().(*proposal)
 	if p == nil {
 		p = &proposal{answered: make(chan answer, 1)}
 	}
 	p.key, p.command = key, append(p.command[:0], command...)
-	leader, leads := ctx.Value(r.termKey).(leadership)
-	p.term, p.isBody = leader.term, false
-	if result, err = r.submit(ctx, p); leads && errors.Is(err, ErrNotLeading) {
+	p.term, p.kind = leader.term, usersCommand
+	if result, err = r.submit(ctx, p); leader.term != 0 && errors.Is(err, ErrNotLeading) {
 		leader.end(ErrNotLeading) // after a pause of the host, its clock may not know
 	}
 	return result, err
 }
 
 // submitBody is Propose for one of package custom's own commands. It also works while Close waits for calls.
-func (r *Replica) submitBody(ctx context.Context, body []byte) error {
-	_, err := r.submit(ctx, &proposal{command: bytes.Clone(body), isBody: true, answered: make(chan answer, 1)})
+func (r *Replica) submitBody(ctx context.Context, body []byte, kind proposalKind) error {
+	_, err := r.submit(ctx, &proposal{command: bytes.Clone(body), kind: kind, answered: make(chan answer, 1)})
 	return err
 }
 
@@ -90,6 +93,8 @@ func (r *Replica) submit(ctx context.Context, p *proposal) (result []byte, err e
 		case !a.retry:
 			r.spares.Put(p) // not on the other paths, where the loop may still have it
 			return bytes.Clone(a.result), a.err
+		case time.Until(deadline) < lastAttempt && r.guard.IsBusy() && time.Until(deadlineOf(ctx)) >= lastAttempt:
+			deadline = deadlineOf(ctx) // the session opens only when the state machine has reached its first command
 		case time.Until(deadline) < lastAttempt:
 			return nil, a.err
 		default:
@@ -125,15 +130,25 @@ func unknown(cause error) error { return fmt.Errorf("replica: %w: %w", ErrUnknow
 type proposal struct {
 	key      string
 	command  []byte
-	isBody   bool   // command is not a user's, and goes into no bundle
+	kind     proposalKind
 	term     uint64 // see custom.Options
 	ticks    int
 	answered chan answer // once for each attempt
 }
 
+type proposalKind int
+
+// The last two kinds are the bodies of package custom's own commands, which go into no bundle.
+const (
+	usersCommand proposalKind = iota
+	untilApplied
+	untilChosen // so it does not wait for any state machine, and has no result
+)
+
 // joins reports whether two proposals may share a bundle.
 func (p *proposal) joins(q *proposal) bool {
-	return p.ticks == q.ticks && p.term == q.term && p.key == "" && q.key == "" && !p.isBody && !q.isBody
+	return p.ticks == q.ticks && p.term == q.term && p.key == "" && q.key == "" &&
+		p.kind == usersCommand && q.kind == usersCommand
 }
 
 type answer struct {
@@ -162,7 +177,8 @@ func (s *service) appendBundles(to []node.Question, list []*proposal) []node.Que
 		bundled := slices.Clone(list[:len(commands)])
 		list = list[len(commands):]
 		s.proposals.CountUnanswered(len(bundled))
-		submit := paxos.Submit{Key: first.key, Body: s.bodyOf(first, commands), Ticks: first.ticks}
+		submit := paxos.Submit{Key: first.key, Body: s.bodyOf(first, commands), Ticks: first.ticks,
+			UntilChosen: first.kind == untilChosen}
 		to = append(to, node.Question{Envelope: s.Envelope(submit), Told: func(e paxos.Envelope, err error) {
 			s.proposals.CountUnanswered(-len(bundled))
 			answerAll(bundled, e, err)
@@ -172,7 +188,7 @@ func (s *service) appendBundles(to []node.Question, list []*proposal) []node.Que
 }
 
 func (s *service) bodyOf(first *proposal, commands [][]byte) []byte {
-	if first.isBody {
+	if first.kind != usersCommand {
 		return bytes.Clone(first.command) // the proposal is reused
 	}
 	options := custom.Options{Term: first.term}
@@ -201,6 +217,7 @@ func answerAll(bundled []*proposal, e paxos.Envelope, err error) {
 	switch failure := serve.FateError(&settled, ""); {
 	case err != nil:
 		rest.err = unknown(fmt.Errorf("%w: %w", ErrClosed, err))
+	case settled.Fate == paxos.FatePending:
 	case failure == nil:
 		err := custom.EachResult(settled.Outcome.Result, func(status custom.Status, result []byte) {
 			if len(bundled) > 0 {

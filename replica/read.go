@@ -9,13 +9,16 @@ import (
 	"io"
 	"time"
 
+	"paxos/internal/base/sleep"
 	"paxos/internal/disk/snapshot"
+	"paxos/internal/node/serve"
 	"paxos/paxos"
 )
 
 // Read calls f when this replica has applied every command that was acknowledged, at any replica, before the call. No
-// method of the state machine runs during f, so f should be quick. Calls of f may overlap, so f must only read. It
-// must not call the replica. After an error f was not called. Read waits until ctx ends, but no longer than a minute.
+// method of the state machine runs during f, unless it is a [ConcurrentReader]. So a slow f delays the next command,
+// and the reads after that. Calls of f may overlap, so f must only read. It must not call the replica. After an error f
+// was not called. Read waits until ctx ends, but no longer than a minute unless the state machine is busy.
 func (r *Replica) Read(ctx context.Context, f func()) error {
 	return r.withLearner(ctx, "read", func(ctx context.Context, n *service) error { return n.readLatest(ctx, f) })
 }
@@ -25,8 +28,7 @@ func (s *service) readLatest(ctx context.Context, f func()) error {
 		return errNotMember
 	}
 	// An attempt ends before the deadline, so that the error can name its cause.
-	deadline, _ := ctx.Deadline()
-	if err := s.AwaitRead(ctx, min(s.Settings.RequestTimeout, time.Until(deadline)/2)); err != nil {
+	if err := s.AwaitRead(ctx, min(s.Settings.RequestTimeout, time.Until(deadlineOf(ctx))/2)); err != nil {
 		return err
 	}
 	return s.machine.ReadCaughtUp(ctx, f)
@@ -49,15 +51,19 @@ func (s *service) checkState(ctx context.Context) (refusal error) {
 	if s.hasState.Load() && !s.isOutside() {
 		return nil
 	}
-	err := s.Loop.Inspect(ctx, func() {
-		if why := s.Behind(); why != "" {
-			refusal = errors.New(why)
-		} else if !s.isResumed && !s.Learner.Status().CaughtUp {
-			refusal = errors.New("this replica began without a state, and needs a quorum to catch up once")
-		}
-		s.hasState.Store(refusal == nil)
-	})
+	err := s.Loop.Inspect(ctx, func() { refusal = s.noteState() })
 	return cmp.Or(err, refusal)
+}
+
+// noteState is checkState in the loop.
+func (s *service) noteState() (refusal error) {
+	if why := s.Behind(); why != "" {
+		refusal = errors.New(why)
+	} else if !s.isResumed && !s.Learner.Status().CaughtUp {
+		refusal = errors.New("this replica began without a state, and needs a quorum to catch up once")
+	}
+	s.hasState.Store(refusal == nil)
+	return refusal
 }
 
 var errNotMember = errors.New("this replica is not a member of the cluster: see AddMember")
@@ -114,13 +120,13 @@ func (w backupWriter) Write(b []byte) (int, error) {
 	return w.to.Write(b)
 }
 
-// withLearner runs the call with this name. It repeats attempt until that succeeds, for a minute at most.
+// withLearner runs the call with this name. It repeats attempt until that succeeds, within the limit of Read.
 func (r *Replica) withLearner(ctx context.Context, name string, attempt func(context.Context, *service) error) error {
 	if !r.enter() {
 		return fmt.Errorf("replica: %s: %w", name, ErrClosed)
 	}
 	defer r.leave()
-	ctx, cancel := context.WithDeadline(ctx, deadlineOf(ctx))
+	ctx, cancel := sleep.Limit(ctx, serve.MaxTimeout, r.guard.IsBusy)
 	defer cancel()
 	for last := error(nil); ; { // last is why the previous attempt failed
 		n, err := r.await(ctx, &r.learner)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"sync"
@@ -20,7 +19,6 @@ import (
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/node/assembly"
 	"paxos/internal/node/config"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/routes"
 	"paxos/internal/node/serve"
 	"paxos/internal/rsm/custom"
@@ -40,11 +38,13 @@ type Replica struct {
 	initial     snapshot.Single // see custom.InitialState
 	heldInitial heldState       // see initialState
 	keyLife     time.Duration
-	termKey     any                   // of type termKey
-	needsRaise  atomic.Bool           // the program uses a feature of the newest cluster version
+	name        string
+	isReader    bool
+	tasks       sync.Map              // the names for which LeadTask runs
+	needed      atomic.Uint64         // the cluster version whose features the program uses
 	snapshotErr atomic.Pointer[error] // the result of the latest snapshot
 
-	calls        atomic.Int64    // see enter
+	calls, leads atomic.Int64    // see enter
 	closing      context.Context // ends when Close is called
 	beginClosing context.CancelFunc
 
@@ -96,25 +96,29 @@ func open(env assembly.Environment, c *Config, machine any) (*Replica, error) {
 		log.Warn(warning)
 	}
 	r := &Replica{settings: s.Common, failed: make(chan struct{}), log: log, keyLife: c.KeyLife,
-		termKey: termKey(c.Members), initial: snapshot.NewSingle(env.Disk, filepath.Join(s.Common.Data, "initial"))}
+		name: s.Name, isReader: c.Reader, initial: snapshot.NewSingle(env.Disk,
+			filepath.Join(s.Common.Data, "initial"))}
 	r.closing, r.beginClosing = context.WithCancel(context.Background())
 	var once sync.Once
 	r.fail = func(err error) { once.Do(func() { r.err = err; close(r.failed) }) }
 	r.guard = custom.NewGuard(machine, custom.GuardOptions{OnSlow: r.noteSlow, OnSnapshot: r.noteSnapshot})
-	r.needsRaise.Store(c.KeyLife != 0 || r.guard.HasOwnDisk())
+	if c.KeyLife != 0 || r.guard.HasOwnDisk() {
+		r.need(paxos.LeadVersion)
+	}
 	if err := r.checkOwnDisk(env); err != nil {
 		return nil, err
 	}
 	r.host = assembly.NewMachine(s, assembly.Options{Environment: env, Application: application{r}, Log: log,
-		Version: "library", Custom: true})
+		Version: "library", Custom: true, Busy: r.guard.IsBusy})
 	r.host.OnLearnerStop = func(err error) {
 		if errors.As(err, new(*learner.InvariantError)) {
-			err = diverged(err, r.settings.Data)
+			r.fail(diverged(err, r.settings.Data))
+		} else if !errors.Is(err, custom.ErrInterrupted) {
+			r.fail(err)
 		}
-		r.fail(err)
 	}
 	r.start()
-	for r.client.Load() == nil || r.learner.Load() == nil || r.acceptor.Load() == nil {
+	for r.client.Load() == nil || r.learner.Load() == nil || r.acceptor.Load() == nil && !r.isReader {
 		if r.Err() != nil {
 			return nil, r.Close()
 		}
@@ -122,6 +126,13 @@ func open(env assembly.Environment, c *Config, machine any) (*Replica, error) {
 	}
 	r.isOpen.Store(true)
 	return r, nil
+}
+
+// need makes the replica raise the cluster's version as soon as it can, if that is below version.
+func (r *Replica) need(version paxos.Number) {
+	for old := r.needed.Load(); old < uint64(version) && !r.needed.CompareAndSwap(old, uint64(version)); {
+		old = r.needed.Load()
+	}
 }
 
 func (r *Replica) noteSlow(method string, slot paxos.Slot) {
@@ -149,41 +160,6 @@ func (r *Replica) start() {
 	}()
 }
 
-// Init creates the cluster, as paxosctl init does, and waits until it serves. Call it once, at any replica, when all
-// Members run. Calling it again on the same disk does no harm. Never call it at each start: if all disks were
-// lost, it would hide the loss behind an empty cluster. A cluster of one needs no Init.
-func (r *Replica) Init(ctx context.Context) error {
-	acceptor, err := r.await(ctx, &r.acceptor)
-	if err == nil {
-		err = acceptor.server.Init(ctx)
-	}
-	if problem, ok := errors.AsType[*httpbase.ProblemDetails](err); ok && problem.Status == http.StatusConflict {
-		return errors.New("replica: init: this replica's disk is empty, but another has the state of a cluster; " +
-			"open it without Init, and it joins that cluster")
-	} else if err != nil {
-		return fmt.Errorf("replica: init: %w", err)
-	}
-	for err = r.Check(ctx); err != nil && r.Err() == nil && r.pause(ctx) == nil; {
-		err = r.Check(ctx)
-	}
-	if err == nil {
-		r.awaitRaise(ctx)
-	}
-	return err
-}
-
-// awaitRaise waits a little for a new cluster to get the newest version. That needs all members, so a failure just
-// after Init would otherwise hold up Lead and changes of members.
-func (r *Replica) awaitRaise(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	if n := r.learner.Load(); n != nil && r.settings.RaiseAfter != 0 {
-		_ = n.Loop.Await(ctx, func() bool { // the cluster serves in any case
-			return n.machine.Version() == paxos.Reads || !n.machine.Empty() && !r.needsRaise.Load()
-		})
-	}
-}
-
 // Check returns nil if this replica has caught up, reaches a leader with a quorum, and does not count as failed because
 // its disk is full. Otherwise it says why not. It is the judgement of /machine/readyz, but the replica must also be
 // a member.
@@ -199,7 +175,7 @@ func (r *Replica) Check(ctx context.Context) error {
 		host.CheckRoom(ctx))
 }
 
-// deadlineOf returns when a call that begins now must end.
+// deadlineOf returns when a call that begins now must end, unless the state machine is busy then.
 func deadlineOf(ctx context.Context) time.Time {
 	latest := time.Now().Add(serve.MaxTimeout)
 	if deadline, ok := ctx.Deadline(); ok && deadline.Before(latest) {

@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -70,6 +71,11 @@ func (s *service) Run(ctx context.Context, server *routes.Server) {
 		paxos.ClientRole: &r.client, paxos.LearnerRole: &r.learner, paxos.AcceptorRole: &r.acceptor}
 	if current := byRole[s.Settings.Role]; current != nil {
 		current.Store(s)
+		var priming sync.WaitGroup
+		defer priming.Wait()
+		if s.machine != nil { // so that the first stale read does not wait for a slow command
+			priming.Go(func() { _ = s.Loop.Await(ctx, func() bool { return s.noteState() == nil }) })
+		}
 		s.checkHistory(ctx)
 		s.raiseIfNeeded(ctx)
 		<-ctx.Done()
@@ -98,8 +104,8 @@ func (s *service) raiseIfNeeded(ctx context.Context) {
 	if s.machine == nil || s.Settings.RaiseAfter == 0 {
 		return
 	}
-	for !s.HasVersion(paxos.LeadVersion) && sleep.For(ctx, raiseEvery) {
-		if s.replica.needsRaise.Load() {
+	for !s.HasVersion(paxos.Reads) && sleep.For(ctx, raiseEvery) {
+		if !s.HasVersion(paxos.Number(s.replica.needed.Load())) {
 			attempt, cancel := context.WithTimeout(ctx, s.Settings.RequestTimeout)
 			_, _ = s.role.RaiseVersion(attempt) // it is tried again
 			cancel()

@@ -20,13 +20,15 @@ type Status struct {
 	// Leader is the replica that orders the commands, or "" if this replica reaches none that serves. It need not be
 	// the replica at which Lead runs.
 	Leader string
-	// Term counts how often a call of Lead has begun to lead.
+	// Term is the latest term of any task (see [Term]), or 0.
 	Term uint64
 
 	// Members has the sorted names of the members, or is nil if they are not known yet. While Changing is set, it has
 	// the new members, and the old ones are still needed.
 	Members  []string
 	Changing bool
+	// Readers has the sorted names of the members that do not vote (see [Config.Reader]). They are not in Members.
+	Readers []string
 	// Running has the sorted names of the replicas that gossip believes to run, members or not.
 	Running []string
 
@@ -65,7 +67,7 @@ func (s *service) status() Status {
 	status := Status{
 		Name:         s.Settings.ID.Machine(),
 		Version:      int(s.machine.Version()),
-		Term:         s.machine.Tenure().Term,
+		Term:         s.machine.LastTerm(),
 		Running:      namesOf(s.Learner.Running()),
 		Applied:      s.machine.Index(),
 		Slot:         uint64(l.Applied - 1),
@@ -79,6 +81,11 @@ func (s *service) status() Status {
 	}
 	if c := l.Configuration; c != nil {
 		status.Members, status.Changing = namesOf(c.Acceptors()), !c.Complete()
+		for _, name := range namesOf(c.Learners) {
+			if !slices.Contains(status.Members, name) {
+				status.Readers = append(status.Readers, name)
+			}
+		}
 	}
 	if err := s.replica.snapshotErr.Load(); err != nil {
 		status.SnapshotErr = *err

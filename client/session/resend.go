@@ -65,11 +65,13 @@ func (s *Session) isUnderWay(p *pending) bool {
 	return s.cfg.Links.HasKept(p.request, s.tick)
 }
 
-// notePlaces records where commands were chosen.
+// notePlaces records where commands were chosen, and answers the users who wait only for that.
 func (s *Session) notePlaces(placed []paxos.Placed) {
 	for _, at := range placed {
 		if p := s.pending[at.Sequence]; p != nil && p.command.Session == at.Session {
-			p.slot = at.Slot
+			if p.slot = at.Slot; p.untilChosen {
+				s.settle(at.Sequence, p, paxos.Settled{Fate: paxos.FatePending})
+			}
 		}
 	}
 }

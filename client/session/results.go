@@ -17,7 +17,7 @@ import (
 // a learner that skipped the command by a snapshot reports it.
 func (s *Session) acceptsOutcome(p *pending, from paxos.NodeID, o paxos.Outcome) bool {
 	own, members := s.cfg.OwnLearner, s.adopt.Configuration
-	if own == "" || from == own || p.user == "" {
+	if own == "" || from == own || p.user == "" || p.untilChosen {
 		return true
 	}
 	p.proposer = "" // it got the command chosen, so do not avoid it

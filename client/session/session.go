@@ -34,6 +34,9 @@ type Config struct {
 	// then be set too, and reports whether that learner has stopped for good.
 	OwnLearner        paxos.NodeID
 	OwnLearnerStopped func() bool
+	// OwnLearnerBusy, if set, reports whether that learner waits for a user's code. A command that may be chosen then
+	// outlives its deadline.
+	OwnLearnerBusy func() bool
 
 	TouchTicks   int
 	SurveyTicks  int // between surveys of the acceptors, until the cluster is known
@@ -105,10 +108,11 @@ type pending struct {
 	deadline    int
 	retryAt     int // the tick at which it is sent again
 	// open lists the attempts that were not definitely refused. While there is one, the command may take effect.
-	open    []paxos.Number
-	refusal paxos.Refused // the last one, to explain a 503
-	renamed bool
-	reports []Report // the first of each learner, until acceptsOutcome accepts one
+	open        []paxos.Number
+	refusal     paxos.Refused // the last one, to explain a 503
+	renamed     bool
+	untilChosen bool     // see paxos.Submit
+	reports     []Report // the first of each learner, until acceptsOutcome accepts one
 }
 
 // New returns a session that does not know its cluster yet.
@@ -181,6 +185,11 @@ func (s *Session) Tick() paxos.Effects {
 		p := s.pending[sequence]
 		switch {
 		case p == nil:
+		case s.tick >= p.deadline && len(p.open) > 0 && s.cfg.OwnLearnerBusy != nil && s.cfg.OwnLearnerBusy():
+			p.deadline = s.tick + s.cfg.ResendTicks
+			if s.due.add(p.deadline, sequence); s.tick == p.retryAt {
+				s.tickRetry(p)
+			}
 		case s.tick >= p.deadline:
 			s.giveUp(sequence, p)
 		case s.tick == p.retryAt:
@@ -215,7 +224,7 @@ func (s *Session) submit(from paxos.NodeID, m paxos.Submit) {
 		return
 	}
 	p := s.enqueue(paxos.Command{Key: m.Key, Body: m.Body})
-	p.user, p.deadline = from, s.tick+max(1, m.Ticks)
+	p.user, p.deadline, p.untilChosen = from, s.tick+max(1, m.Ticks), m.UntilChosen
 	s.due.add(p.deadline, p.command.Sequence)
 	if m.NoWait {
 		s.send(from, paxos.Settled{Fate: paxos.FatePending, Name: p.command.Name()})

@@ -30,6 +30,7 @@ func main() {
 	flag.StringVar(&config.Members, "members", "m1=127.0.0.1", "all replicas, as NAME=HOST,…")
 	flag.StringVar(&config.Dir, "dir", "jobs-data", "the data directory")
 	flag.StringVar(&config.Address, "address", "", "this replica's HOST, if it joins later")
+	flag.StringVar(&config.Join, "join", "", "the HOST of a running replica")
 	listen := flag.String("listen", "127.0.0.1:8080", "the address of the HTTP API")
 	create := flag.Bool("init", false, "create the cluster: only once, at one replica")
 	flag.Parse()

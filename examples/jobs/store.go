@@ -78,6 +78,16 @@ func (s *store) Receipts() (all [][]byte, err error) {
 	return all, err
 }
 
+// IsEmpty lets the replica refuse a file whose jobs the others would never get.
+func (s *store) IsEmpty() (isEmpty bool, err error) {
+	err = s.View(func(tx *bbolt.Tx) error {
+		first, _ := tx.Bucket(jobs).Cursor().First()
+		isEmpty = first == nil
+		return nil
+	})
+	return isEmpty, err
+}
+
 // view is a read transaction. Its WriteTo writes a database file.
 type view struct{ *bbolt.Tx }
 

@@ -22,7 +22,6 @@ import (
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/cluster/local"
 	backupcmd "paxos/internal/ctl/backup"
-	"paxos/internal/ctl/plans"
 	"paxos/internal/ctl/transfer"
 	"paxos/internal/disk/snapshot"
 	"paxos/kv"
@@ -175,7 +174,7 @@ func TestABackupBecomesANewCluster(t *testing.T) {
 	m.until(ExitOK, "get", "color")
 	m.healsEmptiedLearners(backup)
 	if ids := m.clusters(); len(ids) != 1 || ids[0] != made.Cluster.String() ||
-		uint64(made.Slot)+1 != plans.RestoredAt(made.Cluster) || made.Revision < 1e12 || made.Revision >= 1e14 {
+		uint64(made.Slot)+1 != made.Cluster.RestoredAt() || made.Revision < 1e12 || made.Revision >= 1e14 {
 		t.Errorf("there are the clusters %v, and %+v was made", ids, made)
 	}
 

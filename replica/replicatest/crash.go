@@ -84,7 +84,7 @@ func (c *diskCheck) checkBatches() {
 	c.with(nil, func(m *instance) {
 		from := 0
 		for to := 1; to <= len(c.steps); to++ {
-			if to == len(c.steps) || c.steps[to].Slot != c.steps[from].Slot {
+			if to == m.batchEnd(from, len(c.steps)) || c.steps[to].Slot != c.steps[from].Slot {
 				run.addBatch(m, from, to)
 				from = to
 			}

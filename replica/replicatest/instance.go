@@ -72,13 +72,24 @@ func (m *instance) commit(r replica.Receipt) {
 	m.batch = nil
 }
 
+// batchEnd returns where a batch of steps[from:to] must end, by the machine's limit.
+func (m *instance) batchEnd(from, to int) int {
+	if limiter, ok := m.machine.(replica.BatchLimiter); ok && limiter.MaxBatch() > 0 {
+		return min(to, from+limiter.MaxBatch())
+	}
+	return to
+}
+
 // advance applies and commits steps[from:to].
 func (m *instance) advance(from, to int) {
+	end := m.batchEnd(from, to)
 	m.begin()
-	for i := from; i < to; i++ {
+	for i := from; i < end; i++ {
 		m.apply(i)
 	}
-	m.commit(newReceipt(from, to))
+	if m.commit(newReceipt(from, end)); end < to {
+		m.advance(end, to)
+	}
 }
 
 // newReceipt returns the receipt of steps[from:to]. Like a real one, it is not valid text.
@@ -135,11 +146,12 @@ func (m *instance) compareState(n int) string {
 	return ""
 }
 
-// compare is compareState, and also compares the results of all later commands, in a batch that it rolls back.
+// compare is compareState, and also compares the results of the later commands that fit into one batch, which it
+// rolls back.
 func (m *instance) compare(n int) string {
 	d := m.compareState(n)
 	m.begin()
-	for i := n; i < len(m.steps) && d == ""; i++ {
+	for i := n; i < m.batchEnd(n, len(m.steps)) && d == ""; i++ {
 		d = m.compareResult(i)
 	}
 	m.call("Rollback", m.batch.Rollback)

@@ -168,7 +168,8 @@ func (c *Plan) errUnknownNode(id paxos.NodeID) error {
 	if err := paxos.CheckNodeID(id); err != nil {
 		return exit.Usagef("%w", err)
 	}
-	hint := "start it with a new data directory; paxosctl member list shows the nodes"
+	hint := "start it with a new data directory, and with the address of a running member in --join or Config.Join; " +
+		"paxosctl member list shows the nodes"
 	if c.AddCommand != nil {
 		hint = c.AddCommand(id) + " starts it; paxosctl member list shows the nodes"
 	}

@@ -93,7 +93,7 @@ type firstState interface {
 }
 
 func successor(state paxos.State, plan plans.Restore) firstState {
-	now := plans.RestoredAt(plan.Cluster)
+	now := plan.Cluster.RestoredAt()
 	if own, ok := state.(*custom.State); ok {
 		return own.Successor(now)
 	}

@@ -32,8 +32,9 @@ type memberChange struct {
 	asked string // address of the learner that reported Now
 	steps []memberStep
 
-	known      []diagnose.Target // all nodes
-	discovered time.Time
+	known       []diagnose.Target // all nodes
+	discovered  time.Time
+	hasReplicas bool
 }
 
 type memberStep struct {
@@ -50,11 +51,10 @@ func changeCommand(env *cli.Env, cmd *cobra.Command,
 	edit func(*memberChange, *client.MemberChange, []string) error) *cobra.Command {
 	atOnce := false
 	env.RemoteFlags(cmd)
-	cmd.Flags().Lookup("timeout").Usage = "how long to wait (default: 5m)"
+	cmd.Flags().Lookup("timeout").Usage = "how long to wait (default: 5m, and no limit for package replica)"
 	cmd.Flags().BoolVar(&atOnce, "at-once", false,
 		"change in one step; losing the new nodes meanwhile may require paxosctl recover")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		env.Timeout = cmp.Or(env.Timeout, changeTimeout)
 		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
 			c := &memberChange{Env: env, place: p, steps: []memberStep{}}
 			if c.Warn = env.Note; p.Local != nil {
@@ -62,6 +62,11 @@ func changeCommand(env *cli.Env, cmd *cobra.Command,
 			}
 			if err := c.discover(ctx); err != nil {
 				return err
+			}
+			if env.Timeout == 0 && !c.hasReplicas { // nobody knows how long a program's own Restore takes
+				var cancel context.CancelFunc
+				ctx, cancel = context.WithTimeout(ctx, changeTimeout)
+				defer cancel()
 			}
 			c.Change.Cluster, c.Observer = c, c
 			want, err := c.Want(ctx, func(want *client.MemberChange) error { return edit(c, want, args) })
@@ -94,7 +99,7 @@ func (c *memberChange) discover(ctx context.Context) (err error) {
 		exit.Errorf(exit.Unavailable, "paxosctl explain says why", "no learner that knows the members answers")
 	for _, n := range cli.Examine(ctx, c.place, learners).Nodes {
 		if h := n.Health; h != nil && h.Fit() && diagnose.Newer(newest, h.Configuration) != newest {
-			newest, c.asked = h.Configuration, n.Address
+			newest, c.asked, c.hasReplicas = h.Configuration, n.Address, h.Custom
 		} else if h != nil && h.Fit() && h.Configuration == nil {
 			err = exit.Errorf(exit.Conflict, "upgrade all nodes", "%s runs a release whose members cannot change", n.ID)
 		}

@@ -1,8 +1,6 @@
 package plans
 
 import (
-	"crypto/sha256"
-	"encoding/binary"
 	"slices"
 	"time"
 
@@ -50,24 +48,14 @@ const (
 	EarlierRevisions Revisions = ""
 )
 
-// restoredID returns the id of a cluster restored at a Unix time in microseconds: the time, then a hash of all that its
-// first state depends on. So a repeated restore recognises its cluster, and installs the same state.
-func restoredID(at uint64, backup paxos.Digest, revisions Revisions) (id paxos.ClusterID) {
-	binary.LittleEndian.PutUint64(id[:8], at) // ids that people compare differ in their first digits
-	sum := sha256.Sum256(slices.Concat(id[:8], backup[:], []byte(revisions)))
-	copy(id[8:], sum[:])
-	if revisions == EarlierRevisions {
-		return id
-	}
-	return id.Marked()
+func restoredID(at uint64, backup paxos.Digest, revisions Revisions) paxos.ClusterID {
+	return paxos.RestoredID(at, backup, string(revisions))
 }
-
-func RestoredAt(id paxos.ClusterID) uint64 { return binary.LittleEndian.Uint64(id[:8]) }
 
 // revisionsOf reports whether a cluster was restored from a backup, and with which revisions.
 func revisionsOf(id paxos.ClusterID, backup paxos.Digest) (Revisions, bool) {
 	for _, revisions := range []Revisions{ShortRevisions, LongRevisions, EarlierRevisions} {
-		if restoredID(RestoredAt(id), backup, revisions) == id {
+		if restoredID(id.RestoredAt(), backup, revisions) == id {
 			return revisions, true
 		}
 	}

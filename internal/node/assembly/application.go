@@ -39,6 +39,8 @@ type Options struct {
 	// Custom is true for a program's own state machine. Its nodes and the store's share no stream and no directory:
 	// one command of the wrong kind in the log would stop all learners for good.
 	Custom bool
+	// Busy, if not nil, reports whether the learner waits for that state machine. No time limit then ends its work.
+	Busy func() bool
 
 	budget  budget.Budget                  // set by Run and NewMachine
 	serving *atomic.Pointer[routes.Server] // set by Run: the node, while it serves

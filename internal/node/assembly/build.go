@@ -91,6 +91,9 @@ func (r *running) newServer(life context.Context, endLife func()) (_ *routes.Ser
 	served := &serve.Node{Settings: r.settings, Loop: r.loop, Started: time.Now(), Life: life,
 		ClusterVersion: r.hub.Version, Learner: r.role.Learner, Misplaced: r.misplaced, Isolated: r.isIsolated,
 		Budget: r.budget}
+	if r.learner != nil {
+		served.Busy = r.Busy
+	}
 	if session := r.role.Session; session != nil {
 		r.loop.AfterTurns(func() { served.LacksRoom.Store(session.LacksRoom()) })
 	}

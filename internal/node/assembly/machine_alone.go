@@ -1,10 +1,14 @@
 package assembly
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"slices"
 	"time"
 
 	"paxos/internal/base/sleep"
+	"paxos/internal/node/config"
 	"paxos/paxos"
 )
 
@@ -40,4 +44,21 @@ func (m *Machine) initialiseAlone(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// refuseFounder fails if a machine would create a cluster on an empty directory, although its directory shows that its
+// cluster has grown. After a lost disk it would acknowledge writes in a second cluster.
+func (r *running) refuseFounder(c *paxos.Configuration) error {
+	if r.machine == nil || !r.machine.settings.Alone || c == nil {
+		return nil
+	}
+	own := r.settings.ID.Machine()
+	for _, id := range slices.Concat(c.Acceptors(), c.Learners) {
+		if id.Machine() != own {
+			return fmt.Errorf("%w: the cluster of %s also has %s, but with these settings it would create a second "+
+				"cluster after a lost disk: start it with %s", ErrUsage, own, cmp.Or(id.Machine(), string(id)),
+				config.JoinAdvice(r.Custom))
+		}
+	}
+	return nil
 }

@@ -106,7 +106,7 @@ func (r *running) makeAcceptor(ctx context.Context) (none routes.Role, _ error) 
 		r.Log.Warnf("this acceptor does not vote: %s", why)
 	}
 	return routes.Role{Acceptor: a, Rules: r.Application.Rules(), Starts: disk.Starts, Disk: r.showDisk,
-		Leave: r.leave, Join: r.joinRecovered}, nil
+		Leave: r.leave, Join: r.joinRecovered}, r.refuseFounder(a.Known().Configuration)
 }
 
 // clusterVersion may be called once the hub exists, which is before the loop runs.
@@ -136,7 +136,7 @@ func (r *running) makeSession() routes.Role {
 		own = s.ID.Neighbour(paxos.LearnerRole)
 	}
 	c := session.New(session.Config{Node: s.ID, OwnLearner: own, OwnLearnerStopped: r.machine.learnerStopped,
-		Counting: r.Application.Rules().Count, Seeds: s.Seeds(),
+		OwnLearnerBusy: r.Busy, Counting: r.Application.Rules().Count, Seeds: s.Seeds(),
 		Session: paxos.SessionID(random.ID()), Seed: random.ID(),
 		ProbeTicks: s.Ticks(s.Election / probesPerPeriod), Version: r.clusterVersion, Links: r.link,
 		SurveyTicks: s.Ticks(pullAfter), ResendTicks: s.Ticks(sendAgainAfter), RetryTicks: s.Ticks(retryAfter),

@@ -22,6 +22,8 @@ const (
 	firstVersionEvery = 100 * time.Millisecond
 	// heardWithin is how long a node that has gone still counts.
 	heardWithin = time.Minute
+	// youth is the log time in which a cluster of replicas is new: see presumedReads.
+	youth = time.Minute
 )
 
 // versions is what a learner knows of the cluster's version, and when it raises it.
@@ -33,6 +35,8 @@ type versions struct {
 	since time.Time                  // from then on all nodes have read the next version; zero if they do not
 	asked int                        // requests that wait for the version to be raised
 	now   api.ClusterVersion
+
+	isYoung atomic.Bool
 }
 
 // keepVersion tells the disk and the other nodes which version the cluster has. A learner raises it as well.
@@ -63,6 +67,7 @@ func (r *running) lookAtVersion(ctx context.Context) (first bool, err error) {
 		empty := false
 		if r.loop.Inspect(ctx, func() {
 			version, empty = r.role.Machine.Version(), r.role.Machine.Empty()
+			r.learner.versions.isYoung.Store(r.Custom && r.role.Machine.Time() < paxos.LogTime(youth.Milliseconds()))
 		}) != nil {
 			return false, nil // the node is stopping
 		}
@@ -204,7 +209,7 @@ func (r *running) missing(version paxos.Number, now time.Time) []paxos.NodeID {
 	reads := r.hub.Reads()
 	reads[r.settings.ID] = paxos.Reads
 	for _, id := range nodes {
-		if reads[id] < version {
+		if cmp.Or(reads[id], r.presumedReads(id)) < version {
 			missing = append(missing, id)
 		}
 		if id != r.settings.ID {
@@ -213,4 +218,25 @@ func (r *running) missing(version paxos.Number, now time.Time) []paxos.NodeID {
 	}
 	slices.Sort(missing)
 	return missing
+}
+
+// presumedReads returns the version that a node reads although it does not answer, or 0.
+//
+// Every release that runs machines reads paxos.MachinesVersion, so a dead machine can always be removed. A new cluster
+// of replicas has no earlier release to go back to. There a dead replica counts with the release that it last stated to
+// any node of this machine, or its death just after init would keep everybody from leading.
+func (r *running) presumedReads(id paxos.NodeID) (reads paxos.Number) {
+	if r.machine == nil || id.Machine() == "" {
+		return 0
+	}
+	for _, role := range paxos.Roles() {
+		if n, serves := r.machine.node(role); serves && r.learner.versions.isYoung.Load() {
+			for peer, stated := range n.hub.LastReads() {
+				if peer.Machine() == id.Machine() {
+					reads = max(reads, stated)
+				}
+			}
+		}
+	}
+	return max(reads, paxos.MachinesVersion)
 }

@@ -41,6 +41,8 @@ type Machine struct {
 	Bind        string
 	Roles       []string
 	LearnerData string
+	// JoinAt has the addresses of other machines, in the form of Address. It adds to --join, and is not a flag.
+	JoinAt []string
 	// Common has the flags that the machine's nodes share. Its Role is empty.
 	Common *Settings
 
@@ -63,7 +65,8 @@ func MachineFlags(set *pflag.FlagSet) *Machine {
 	m := &Machine{Common: Flags(all, ""), flags: set}
 	set.StringVar(&m.Name, "machine", "", "this machine's name, which must never change (required)")
 	set.StringSliceVar(&m.Machines, "machines", nil, "the machines that the cluster begins with, as NAME=HOST, comma "+
-		"separated; HOST:PORT moves the client service from port 6001, and the other ports with it (required)")
+		"separated; HOST:PORT moves the client service from port 6001, and the other ports with it (required, "+
+		"unless the machine joins with --join and --address)")
 	set.StringVar(&m.Address, "address", "", "HOST or HOST:PORT at which others reach this machine "+
 		"(default: its entry in --machines)")
 	set.StringVar(&m.Bind, "bind", "", "host to listen on, such as 0.0.0.0 (default: the host of --address)")
@@ -165,8 +168,12 @@ func (m *Machine) places() (own place, all []place, err error) {
 		own = all[i]
 	}
 	switch {
-	case len(all) == 0:
+	case len(all)+len(m.JoinAt)+len(m.Common.Join) == 0:
 		err = errors.New("--machines is required, such as m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3")
+	case len(all) == 0 && m.Name == unknownFounder:
+		err = fmt.Errorf("--machine: a machine named %s needs --machines", m.Name)
+	case len(all) == 0 && m.Address == "":
+		err = errors.New("--address is required for a machine that joins without --machines")
 	case m.Address != "":
 		own, err = parsePlace("--address", m.Name, m.Address)
 	case own.name != "":
@@ -192,7 +199,9 @@ func (m *Machine) Check() error {
 	if err = cmp.Or(err, m.checkRoles(), checkHost("--bind", m.Bind)); err != nil {
 		return err
 	}
-	m.complete(own, all)
+	if err := m.complete(own, all); err != nil {
+		return err
+	}
 	m.Nodes, m.Host, m.Ports = nil, own.host, map[paxos.RoleName]uint16{}
 	for _, role := range paxos.Roles() {
 		if !slices.Contains(m.Roles, string(role)) {
@@ -227,17 +236,40 @@ func (m *Machine) checkRoles() error {
 	return nil
 }
 
+// unknownFounder stands for the first machines of a cluster, at a machine that was not told their names. Seeds that
+// lack the machine itself keep it from creating a cluster.
+const unknownFounder = "first-machine"
+
+// JoinAdvice names the setting that keeps a machine or a replica from creating a cluster by itself.
+func JoinAdvice(isReplica bool) string {
+	if isReplica {
+		return "another replica's address in Config.Join"
+	}
+	return "--join and another machine's gossip address, such as HOST:16001"
+}
+
 // complete fills in the common settings that follow from --machines.
-func (m *Machine) complete(own place, all []place) {
+func (m *Machine) complete(own place, all []place) error {
 	c := m.Common
-	m.Alone = len(all) == 1 && all[0].name == m.Name && len(c.Join)+len(c.Acceptors)+len(c.Learners) == 0
+	m.Alone = len(all) == 1 && all[0].name == m.Name &&
+		len(c.Join)+len(m.JoinAt)+len(c.Acceptors)+len(c.Learners) == 0
 	c.GossipListen = UsualForm(c.GossipListen, c.GossipListen)
 	_, gossipPort, _ := HostPort("--gossip-listen", c.GossipListen) // the node's own check reports a wrong one
+	for _, address := range m.JoinAt {
+		p, err := parsePlace("Config.Join", "", Trim(address))
+		if err != nil {
+			return err
+		}
+		c.Join = append(c.Join, p.at(cmp.Or(gossipPort, p.port+gossipAbove)))
+	}
+	if len(all) == 0 {
+		all = []place{{name: unknownFounder}}
+	}
 	var acceptors, learners []string
 	for _, p := range all {
 		acceptors = append(acceptors, string(paxos.NodeOf(p.name, paxos.AcceptorRole)))
 		learners = append(learners, string(paxos.NodeOf(p.name, paxos.LearnerRole)))
-		if p.name != m.Name {
+		if p.name != m.Name && p.host != "" {
 			c.Join = append(c.Join, p.at(cmp.Or(gossipPort, p.port+gossipAbove)))
 		}
 	}
@@ -255,6 +287,7 @@ func (m *Machine) complete(own place, all []place) {
 	if !m.flags.Changed("heartbeat") {
 		c.Heartbeat = max(c.Election/heartbeatsPerTimeout, c.Tick) // an idle machine wakes once for each
 	}
+	return nil
 }
 
 // node returns the settings of one of the machine's nodes.

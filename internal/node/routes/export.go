@@ -51,7 +51,7 @@ func (s *Server) getChosen(c *gin.Context) error {
 	var got paxos.Envelope
 	var floor paxos.Slot
 	var check func(*gin.Context) error
-	if err := s.Look(c, func() {
+	if err := s.look(c.Request.Context(), func() {
 		l := s.Learner
 		floor, check = l.Floor(), s.port.Frontend.ExportCheck()
 		entries := l.Chosen(max(paxos.Slot(from), floor), httpio.MessageBytes/2) // from 0 starts at the floor
@@ -143,7 +143,7 @@ func (s *Server) writeState(c *gin.Context, write func(paxos.State, io.Writer) (
 	var check func(*gin.Context) error
 	var view paxos.State
 	var cluster paxos.ClusterID
-	if err := s.Look(c, func() {
+	if err := s.look(c.Request.Context(), func() {
 		view, cluster, check = s.role.Machine.Freeze(), s.Learner.Header().Cluster, newCheck()
 	}); err != nil {
 		return err
@@ -195,13 +195,13 @@ func (s *Server) putArchive(c *gin.Context) error {
 		return httpio.BadRequest(errors.New("a report needs a place, and an age from 0 on"), hint)
 	}
 	var check func(*gin.Context) error
-	if err := s.Look(c, func() { check = s.port.Frontend.ExportCheck() }); err != nil {
+	if err := s.look(c.Request.Context(), func() { check = s.port.Frontend.ExportCheck() }); err != nil {
 		return err
 	} else if err := check(c); err != nil {
 		return err
 	}
 	var noted bool
-	if err := s.Look(c, func() { noted = s.role.Archives.Note(report) }); err != nil {
+	if err := s.look(c.Request.Context(), func() { noted = s.role.Archives.Note(report) }); err != nil {
 		return err
 	} else if !noted {
 		return httpbase.NewProblem("too-many-archives", http.StatusConflict,

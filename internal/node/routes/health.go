@@ -148,9 +148,10 @@ func (s *Server) getLivez(c *gin.Context) error {
 	return replyOK(c)
 }
 
-// CheckLive returns an error if the node's loop is stuck.
+// CheckLive returns an error if the node's loop is stuck. A slow state machine does not count: after a restart it would
+// begin the same work again.
 func (s *Server) CheckLive() error {
-	if s.Loop.Idle() > stuckAfter {
+	if s.Loop.Idle() > stuckAfter && !s.IsBusy() {
 		stuck := s.Stuck(errors.New("stuck"))
 		stuck.Hint = "the disk may be stuck"
 		return stuck

@@ -63,26 +63,44 @@ func (s *Server) checkInit(ctx context.Context, timeout time.Duration, force boo
 
 // Init does at an acceptor what paxosctl init does. It waits for all other acceptors and learners until ctx ends.
 func (s *Server) Init(ctx context.Context) error {
+	if err := s.AwaitBlank(ctx); err != nil {
+		return err
+	}
+	return s.Form(ctx, paxos.Init{})
+}
+
+// AwaitBlank returns nil when all learners have said that they have no state, or if this acceptor is not blank.
+func (s *Server) AwaitBlank(ctx context.Context) error {
+	return s.repeatInit(ctx, func() (bool, error) {
+		err := s.checkInit(ctx, s.Settings.RequestTimeout, false)
+		return err == nil || errors.As(err, new(*httpbase.ProblemDetails)), err
+	})
+}
+
+// Form repeats a paxos.Init or a paxos.Begin at this acceptor, until all acceptors are members of a cluster.
+func (s *Server) Form(ctx context.Context, request paxos.Message) error {
+	return s.repeatInit(ctx, func() (bool, error) {
+		own, _ := s.header(ctx) // Do fails too
+		got, err := s.Loop.Do(ctx, own.Envelope(own.Node, request))
+		made, answered := got.Message.(paxos.Initialised)
+		if answered && made.Progress == paxos.InitRefused {
+			return true, errors.New(made.Why)
+		}
+		return answered && made.Progress != paxos.InitForming, err
+	})
+}
+
+// repeatInit repeats a step of an initialisation until that reports its end, and logs what it waits for.
+func (s *Server) repeatInit(ctx context.Context, step func() (isDone bool, _ error)) error {
 	report := time.Now().Add(clusterTimeout)
 	for waitsFor := "the acceptors have not all answered"; ; {
 		if time.Now().After(report) {
 			s.Log.Warnf("init waits: %s; all members must run, and have the same list of members", waitsFor)
 			report = time.Now().Add(time.Minute)
 		}
-		err := s.checkInit(ctx, s.Settings.RequestTimeout, false)
-		var got paxos.Envelope
-		if err == nil {
-			own, _ := s.header(ctx) // Do fails too
-			got, err = s.Loop.Do(ctx, own.Envelope(own.Node, paxos.Init{}))
-		}
-		switch made, answered := got.Message.(paxos.Initialised); {
-		case errors.As(err, new(*httpbase.ProblemDetails)), errors.Is(err, node.ErrStopped):
+		if isDone, err := step(); isDone || errors.Is(err, node.ErrStopped) {
 			return err
-		case answered && made.Progress == paxos.InitRefused:
-			return errors.New(made.Why)
-		case answered && made.Progress != paxos.InitForming:
-			return nil
-		case err != nil && ctx.Err() == nil:
+		} else if err != nil && ctx.Err() == nil {
 			waitsFor = err.Error()
 		}
 		if !sleep.For(ctx, learnersEvery) {

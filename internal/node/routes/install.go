@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net/http"
 
@@ -28,31 +29,39 @@ const installHint = "nothing was changed; paxosctl restore builds a new cluster 
 // A request waits for the one before it, also if that one's caller is gone: a restore that is repeated at once then
 // finds the state saved.
 func (s *Server) putSnapshot(c *gin.Context) error {
-	if err := s.installing.Acquire(c.Request.Context(), 1); err != nil {
-		return s.LoopError(err, paxos.KindLocal)
+	installed, err := s.Install(c.Request.Context(), s.SlowBody(c))
+	if err != nil {
+		return err
+	}
+	return httpio.Reply(c, http.StatusOK, installed)
+}
+
+// Install is PUT /snapshot. Once it has read the body, it goes on even if ctx ends.
+func (s *Server) Install(ctx context.Context, body io.Reader) (none api.Installed, _ error) {
+	if err := s.installing.Acquire(ctx, 1); err != nil {
+		return none, s.LoopError(err, paxos.KindLocal)
 	}
 	defer s.installing.Release(1)
 	var own paxos.Header
 	var applied paxos.Slot
-	if err := s.Look(c, func() { own, applied = s.Learner.Header(), s.Learner.Applied() }); err != nil {
-		return err
+	if err := s.look(ctx, func() { own, applied = s.Learner.Header(), s.Learner.Applied() }); err != nil {
+		return none, err
 	}
 	if !own.Cluster.IsZero() && applied > 1 { // before all of the body has come
-		return notBlank(fmt.Sprintf("%s belongs to cluster %s", own.Node, own.Cluster))
+		return none, notBlank(fmt.Sprintf("%s belongs to cluster %s", own.Node, own.Cluster))
 	}
-	in, err := s.importBody(c, applied > 1)
+	in, err := s.importBody(body, applied > 1)
 	if err != nil {
-		return importError(err)
+		return none, importError(err)
 	}
-	installed, err := s.install(context.WithoutCancel(c.Request.Context()), own, in)
+	installed, err := s.install(context.WithoutCancel(ctx), own, in)
 	if err != nil {
-		return err
+		return none, err
 	}
 	if installed.Slot != in.Slot || installed.Digest != in.SavedDigest {
-		return notBlank(fmt.Sprintf("%s already has another state, at slot %d", own.Node, installed.Slot))
+		return none, notBlank(fmt.Sprintf("%s already has another state, at slot %d", own.Node, installed.Slot))
 	}
-	return httpio.Reply(c, http.StatusOK,
-		api.Installed{Learner: own.Node, Cluster: in.Cluster, Slot: in.Slot, Digest: in.FileDigest})
+	return api.Installed{Learner: own.Node, Cluster: in.Cluster, Slot: in.Slot, Digest: in.FileDigest}, nil
 }
 
 // putRecovered answers PUT /recover: a learner that has left its cluster saves the state in the body, and restarts in
@@ -90,17 +99,17 @@ func importError(err error) error {
 
 // importBody reads the state in the body. A learner that has a state only compares digests, so a repeated request
 // needs no room on the disk.
-func (s *Server) importBody(c *gin.Context, hasState bool) (snapshot.Imported, error) {
+func (s *Server) importBody(body io.Reader, hasState bool) (snapshot.Imported, error) {
 	disk, mode := s.role.LearnerDisk, snapshot.ToSave
 	switch {
 	case disk == nil:
-		return snapshot.ImportWhole(s.SlowBody(c), "the body", s.role.Rules.ReadState)
+		return snapshot.ImportWhole(body, "the body", s.role.Rules.ReadState)
 	case hasState:
 		mode = snapshot.ToCompare
 	case disk.Cluster().IsZero():
 		mode = snapshot.ToSaveFirst
 	}
-	return disk.Keeper.Import(s.SlowBody(c), "the body", mode)
+	return disk.Keeper.Import(body, "the body", mode)
 }
 
 // install gives a state to the learner. It removes the state's files only after a refusal: if the loop has stopped,

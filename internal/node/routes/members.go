@@ -12,6 +12,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client/api"
+	"paxos/internal/node/config"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
@@ -180,7 +181,7 @@ func (s *Server) checkMachines(ask *api.MemberChange) error {
 	if grows && s.port.Host != nil && s.port.Host.IsAlone() {
 		return httpbase.NewProblem("machine-alone", http.StatusConflict,
 			own+" initialises itself on an empty directory, so after a lost disk it would begin a second cluster",
-			unchanged+"from now on start "+own+" with --join and a new machine's gossip address, such as HOST:16001")
+			unchanged+"from now on start "+own+" with "+config.JoinAdvice(s.program != nil))
 	}
 	if id := s.firstMachine(ask); id != "" && s.role.Machine.Version() < paxos.MachinesVersion {
 		return httpbase.NewProblem("wrong-release", http.StatusConflict,

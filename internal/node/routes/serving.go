@@ -1,6 +1,7 @@
 package routes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"paxos/client/session"
 	"paxos/internal/base/sleep"
 	"paxos/internal/node/httpbase"
+	"paxos/internal/node/serve"
 	"paxos/paxos"
 	"paxos/proposer"
 )
@@ -163,7 +165,7 @@ func (s *Server) followReadiness(ctx context.Context) {
 
 // mayBeBusy reports whether this is a replica's learner, and a turn may be all that keeps it from responding.
 func (s *Server) mayBeBusy() bool {
-	return s.wasReady.Load() && s.ready.Load() && s.Life.Err() == nil && s.CheckLive() == nil && !s.IsIsolated()
+	return s.wasReady.Load() && s.ready.Load() && s.Life.Err() == nil && s.Loop.Idle() <= stuckAfter && !s.IsIsolated()
 }
 
 // awaitProgress reports whether a learner that mayBeBusy applies a command or ends a turn, and is still ready then.
@@ -203,16 +205,12 @@ func (h HostHealth) JudgeUnderLoad(ctx context.Context) Judgement {
 	return j
 }
 
-// look calls f in the loop. It waits longer for a replica's learner.
+// look calls f in the loop. It waits for as long as a replica's state machine works.
 func (s *Server) look(ctx context.Context, f func()) error {
-	err := s.Inspect(ctx, f)
-	if err != nil && s.mayBeBusy() {
-		ctx, cancel := context.WithTimeout(ctx, 2*stuckAfter) // this turn and the next
-		defer cancel()
-		err = s.Loop.Inspect(ctx, f)
-	}
-	if err != nil {
-		return s.Stuck(err)
+	ctx, cancel := sleep.Limit(ctx, s.Settings.RequestTimeout, s.IsBusy)
+	defer cancel()
+	if err := s.Loop.Inspect(ctx, f); err != nil {
+		return s.Stuck(fmt.Errorf("%w: %w", serve.ErrIdle, cmp.Or(context.Cause(ctx), err)))
 	}
 	return nil
 }

@@ -33,8 +33,10 @@ type Node struct {
 	Misplaced func() string
 	// Isolated, if not nil, reports whether paxos.IsIsolated holds.
 	Isolated func() bool
-	Budget   budget.Budget // of the whole process
-	Lag      sleep.Lag
+	// Busy, if not nil, reports whether the loop waits for a program's own state machine.
+	Busy   func() bool
+	Budget budget.Budget // of the whole process
+	Lag    sleep.Lag
 	// LacksRoom follows session.Session.LacksRoom at a client service.
 	LacksRoom atomic.Bool
 
@@ -43,6 +45,9 @@ type Node struct {
 
 // IsIsolated reports whether paxos.IsIsolated holds. Any goroutine may call it.
 func (n *Node) IsIsolated() bool { return n.Isolated != nil && n.Isolated() }
+
+// IsBusy reports whether the loop waits for a program's own state machine. Any goroutine may call it.
+func (n *Node) IsBusy() bool { return n.Busy != nil && n.Busy() }
 
 // IsolatedError is the error of a request that an isolated node refuses.
 func IsolatedError(code Code, id paxos.NodeID) *Error {
@@ -99,6 +104,9 @@ var ErrIdle = errors.New("the node's main loop is not responding")
 
 // Inspect calls look in the loop, between two turns, and waits for it.
 func (n *Node) Inspect(ctx context.Context, look func()) error {
+	if n.IsBusy() && n.Loop.Idle() > n.Settings.RequestTimeout {
+		return ErrIdle // an answer shows that the process lives
+	}
 	ctx, cancel := context.WithTimeout(ctx, n.Settings.RequestTimeout)
 	defer cancel()
 	if err := n.Loop.Inspect(ctx, look); err != nil {
@@ -110,6 +118,10 @@ func (n *Node) Inspect(ctx context.Context, look func()) error {
 // Stuck is the error of a loop that gave no answer. It suspects the disk only if the loop has missed its ticks.
 func (n *Node) Stuck(err error) *Error {
 	idle := n.Loop.Idle()
+	if n.IsBusy() {
+		return NewError(Stuck, fmt.Sprintf("%s has waited %v for the program's state machine", n.Settings.ID,
+			idle.Round(time.Millisecond)), "try again later")
+	}
 	if idle < 3*n.Settings.Tick && errors.Is(err, context.DeadlineExceeded) {
 		return NewError(Stuck, fmt.Sprintf("%s is busy, and gave no answer within the timeout", n.Settings.ID),
 			"try again with a longer timeout")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"strconv"
 	"sync"
@@ -70,6 +71,13 @@ func (h *Hub) Reads() map[paxos.NodeID]paxos.Number {
 		open[id] = h.versions.reads[id]
 	}
 	return open
+}
+
+// LastReads is like Reads, but also has the peers whose streams have closed.
+func (h *Hub) LastReads() map[paxos.NodeID]paxos.Number {
+	h.versions.mu.Lock()
+	defer h.versions.mu.Unlock()
+	return maps.Clone(h.versions.reads)
 }
 
 // Greet opens an outgoing stream to a node unless one exists, to learn which version the node can read.

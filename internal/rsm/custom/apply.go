@@ -3,7 +3,9 @@ package custom
 import (
 	"bytes"
 	"crypto/sha256"
+	"hash/crc32"
 	"math"
+	"slices"
 	"time"
 
 	"paxos/internal/rsm"
@@ -46,7 +48,7 @@ func (m *Machine) executeBundle(key string, o Options, bundle []byte, at paxos.O
 		}
 	}
 	switch {
-	case o.Term != 0 && o.Term != m.state.tenure.Term:
+	case o.Term != 0 && !m.state.tenures.hasTerm(o.Term):
 		at.Result = refuseAll(bundle, NotLeading)
 	case m.Crowding(key) != nil:
 		at.Result = refuseAll(bundle, NoRoomForKey)
@@ -69,13 +71,19 @@ func refuseAll(bundle []byte, why Status) (results []byte) {
 }
 
 func (m *Machine) applyBundle(bundle []byte, note *rsm.KeyNote) (results []byte) {
-	if slot := note.Outcome.Slot; m.HasOwnDisk() {
-		results = m.applyToDisk(bundle, note)
+	// The log keeps the bundle for other learners, and the user's machine may change or keep what it gets.
+	commands, results := m.parts[:0], m.scratch[:0]
+	_ = eachCommand(bytes.Clone(bundle), func(c []byte) { commands = append(commands, slices.Clip(c)) }) // see Decode
+	if slot := uint64(note.Outcome.Slot); m.HasOwnDisk() {
+		whole := appliedBundle{checksum: crc32.Checksum(bundle, castagnoli), time: m.Time(), KeyNote: *note}
+		results = m.applyToDisk(results, commands, whole)
 	} else if timed, ok := m.guard.machine.(timedApplier); ok {
-		results = m.applyEach(bundle, func(c []byte) []byte { return timed.ApplyAt(uint64(slot), m.logTime(), c) })
+		results = m.applyEach(results, commands, func(c []byte) []byte { return timed.ApplyAt(slot, m.logTime(), c) })
 	} else {
-		results = m.applyEach(bundle, m.guard.memory.Apply)
+		results = m.applyEach(results, commands, m.guard.memory.Apply)
 	}
+	clear(commands)
+	m.parts, m.scratch = commands, results
 	hash := sha256.New()
 	hash.Write(m.state.results[:])
 	hash.Write(results)
@@ -85,24 +93,21 @@ func (m *Machine) applyBundle(bundle []byte, note *rsm.KeyNote) (results []byte)
 
 func (m *Machine) logTime() time.Duration { return time.Duration(m.Time()) * time.Millisecond }
 
-// applyEach counts and applies the commands of a bundle. The results are valid until its next call.
-func (m *Machine) applyEach(bundle []byte, apply func(command []byte) []byte) (results []byte) {
-	results = m.scratch[:0]
-	// The log keeps the bundle for other learners, and the user's machine may change or keep what it gets.
-	_ = eachCommand(bytes.Clone(bundle), func(command []byte) { // Decode has checked it
+// applyEach counts and applies commands of a bundle, and appends to the results of its earlier commands.
+func (m *Machine) applyEach(results []byte, commands [][]byte, apply func(command []byte) []byte) []byte {
+	for _, command := range commands {
 		if len(results) >= fullResultBytes {
 			results = appendResult(results, Deferred, nil)
-			return
+			continue
 		}
 		m.state.commands++
-		if result := apply(command[:len(command):len(command)]); len(result) > MaxResultBytes {
+		if result := apply(command); len(result) > MaxResultBytes {
 			results = appendResult(results, ResultLost, nil)
 		} else {
 			results = appendResult(results, Applied, result)
 		}
 		m.progress.Add(1)
-	})
-	m.scratch = results
+	}
 	return results
 }
 

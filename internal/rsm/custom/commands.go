@@ -16,7 +16,7 @@ import (
 //	bundle:              | version | 64 | count | count × (length | command) |
 //	check:               | version | 65 |
 //	bundle with Options: | version | 66 | term | life of keys | bundle |
-//	Claim:               | version | 67 | term | holder | duration |
+//	Claim:               | version | 67 | term | holder | duration | from paxos.TasksVersion on, if any: task |
 //
 // The result of a bundle has one part for each command: | Status | length | result |. That of a Claim has one part.
 const (
@@ -64,7 +64,7 @@ func Bundle(commands ...[]byte) []byte {
 
 // Options apply to all commands of a bundle.
 type Options struct {
-	Term uint64 // if not 0, the commands take effect only during this term (see Claim)
+	Term uint64 // if not 0, the commands take effect only during this term, of whichever task (see Claim)
 	// KeyLife counts for a bundle with an idempotency key. It becomes rsm.Bounds.KeyLife, for earlier keys too.
 	KeyLife paxos.LogTime
 }
@@ -90,6 +90,10 @@ func unwrap(body []byte) (o Options, bundle []byte) {
 	}
 	return o, body
 }
+
+func isBundle(c paxos.Command) bool { return hasOp(c.Body, opBundle) || hasOp(c.Body, opOptions) }
+
+func isCheck(c paxos.Command) bool { return string(c.Body) == string(check) }
 
 func hasOp(body []byte, op byte) bool {
 	return len(body) > 2 && body[0] == rsm.BodyVersion && body[1] == op
@@ -129,7 +133,7 @@ func EachResult(results []byte, f func(Status, []byte)) error {
 func decode(c *paxos.Command, maxBytes int) (command any, traits rsm.Traits, err error) {
 	_, bundle := unwrap(c.Body)
 	switch {
-	case string(c.Body) == string(check):
+	case isCheck(*c):
 		return nil, rsm.Traits{Idempotent: true}, nil
 	case hasOp(c.Body, opClaim):
 		command, err = decodeClaim(c.Body)

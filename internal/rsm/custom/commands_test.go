@@ -20,18 +20,18 @@ func TestClaimFencesEarlierTerms(t *testing.T) {
 		want  Status
 	}{
 		{"a command before its term", 0, during(1), NotLeading},
-		{"a claim that skips a term", 0, Claim{2, 7, 100}.Encode(), NotLeading},
-		{"the first claim", 0, Claim{1, 7, 100}.Encode(), Applied},
-		{"a rival for the same term", 0, Claim{1, 8, 100}.Encode(), NotLeading},
-		{"a renewal", 50, Claim{1, 7, 100}.Encode(), Applied},
-		{"an early successor", 99, Claim{2, 8, 100}.Encode(), NotLeading},
+		{"a claim that skips a term", 0, Claim{2, 7, 100, ""}.Encode(), NotLeading},
+		{"the first claim", 0, Claim{1, 7, 100, ""}.Encode(), Applied},
+		{"a rival for the same term", 0, Claim{1, 8, 100, ""}.Encode(), NotLeading},
+		{"a renewal", 50, Claim{1, 7, 100, ""}.Encode(), Applied},
+		{"an early successor", 99, Claim{2, 8, 100, ""}.Encode(), NotLeading},
 		{"a command before the successor", 1, during(1), Applied},
-		{"the successor", 0, Claim{2, 8, 100}.Encode(), Applied},
+		{"the successor", 0, Claim{2, 8, 100, ""}.Encode(), Applied},
 		{"a command after the successor", 0, during(1), NotLeading},
-		{"a late renewal", 0, Claim{1, 7, 100}.Encode(), NotLeading},
-		{"a resignation", 0, Claim{2, 8, 0}.Encode(), Applied},
-		{"a renewal after the resignation", 0, Claim{2, 8, 100}.Encode(), NotLeading},
-		{"a claim after the resignation", 0, Claim{3, 7, 100}.Encode(), Applied},
+		{"a late renewal", 0, Claim{1, 7, 100, ""}.Encode(), NotLeading},
+		{"a resignation", 0, Claim{2, 8, 0, ""}.Encode(), Applied},
+		{"a renewal after the resignation", 0, Claim{2, 8, 100, ""}.Encode(), NotLeading},
+		{"a claim after the resignation", 0, Claim{3, 7, 100, ""}.Encode(), Applied},
 	} {
 		if got := h.choose(step.after, h.send("", step.body)); got[0] != step.want {
 			t.Errorf("%s has the status %d, want %d", step.what, got[0], step.want)
@@ -41,8 +41,42 @@ func TestClaimFencesEarlierTerms(t *testing.T) {
 		t.Errorf("%d commands were applied, want 1", h.chain.Index)
 	}
 	old := newHistory(t, paxos.LeadVersion-1)
-	if old.choose(0, old.send("", Claim{1, 7, 100}.Encode()))[0] != NotLeading {
+	if old.choose(0, old.send("", Claim{1, 7, 100, ""}.Encode()))[0] != NotLeading {
 		t.Error("a term has begun that no snapshot of this version would hold")
+	}
+}
+
+func TestClaimsOfTasksAreIndependent(t *testing.T) {
+	h := newHistory(t, paxos.TasksVersion)
+	during := func(term uint64) []byte { return Options{Term: term}.Wrap(Bundle(nil)) }
+	for _, step := range []struct {
+		what  string
+		after paxos.LogTime
+		body  []byte
+		want  Status
+	}{
+		{"the first task", 0, Claim{1, 7, 100, "a"}.Encode(), Applied},
+		{"a second task in the same term", 0, Claim{1, 8, 100, "b"}.Encode(), NotLeading},
+		{"the second task", 0, Claim{2, 8, 500, "b"}.Encode(), Applied},
+		{"a command of the first", 0, during(1), Applied},
+		{"a renewal under the other's name", 0, Claim{1, 7, 100, "b"}.Encode(), NotLeading},
+		{"a successor for the first", 100, Claim{3, 9, 100, "a"}.Encode(), Applied},
+		{"a command of the replaced leader", 0, during(1), NotLeading},
+		{"a command of the second", 0, during(2), Applied},
+		{"a third task, which forgets the ended first", 100, Claim{4, 7, 100, "c"}.Encode(), Applied},
+		{"a renewal of the forgotten task", 0, Claim{3, 9, 100, "a"}.Encode(), NotLeading},
+	} {
+		if got := h.choose(step.after, h.send("", step.body)); got[0] != step.want {
+			t.Errorf("%s has the status %d, want %d", step.what, got[0], step.want)
+		}
+	}
+	saved, err := stored(h.memory.Freeze())
+	if err != nil || len(saved.tenures) != 2 || !slices.Equal(saved.tenures, h.memory.state.tenures) {
+		t.Errorf("the snapshot has %+v, %v", saved.tenures, err)
+	}
+	old := newHistory(t, paxos.TasksVersion-1)
+	if old.choose(0, old.send("", Claim{1, 7, 100, "a"}.Encode()))[0] != NotLeading {
+		t.Error("a task has begun that no snapshot of this version would hold")
 	}
 }
 
@@ -56,8 +90,8 @@ func TestBundleDefersCommandsAfterALargeResult(t *testing.T) {
 
 // FuzzDecoders reads its input as a command, a result, a receipt and a state.
 func FuzzDecoders(f *testing.F) {
-	h := newHistory(f, paxos.LeadVersion)
-	h.choose(1, h.send("", Claim{1, 7, 100}.Encode()), h.send("", check),
+	h := newHistory(f, paxos.Reads)
+	h.choose(1, h.send("", Claim{1, 7, 100, "task"}.Encode()), h.send("", check),
 		h.send("key", Options{1, 1000}.Wrap(Bundle([]byte("a")))))
 	for _, c := range h.sent {
 		f.Add(c.Body)

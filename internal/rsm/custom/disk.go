@@ -1,8 +1,9 @@
 package custom
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"maps"
 	"time"
@@ -40,7 +41,8 @@ type (
 	}
 )
 
-// A batch ends with the learner's turn, or after the bundle that reaches one of these.
+// A batch ends with the learner's turn, or after the bundle that reaches one of these. Only a limit of the user's
+// machine ends it within a bundle.
 const (
 	batchCommands = 4096
 	batchBytes    = 4 << 20 // of commands and results
@@ -55,6 +57,7 @@ type diskState struct {
 	index   uint64                   // of the last committed command
 	replays map[uint64]appliedBundle // by the index before the bundle
 
+	maxBatch    int    // commands; 0 if the machine sets no limit
 	receipt     []byte // of the open batch
 	batchBytes  int
 	slotResults int // bytes
@@ -78,16 +81,34 @@ func (m *Machine) Replaying() bool { return m.state.commands < m.disk.index }
 // Index returns the index of the last command that the user's machine has applied.
 func (m *Machine) Index() uint64 { return max(m.state.commands, m.disk.index) }
 
-// StoredIndex returns the index of the last command in a DiskMachine that has no owner yet.
+// StoredIndex returns the index of the last command in a DiskMachine that has no owner yet. It fails if the machine has
+// no command, and says that it has data.
 func (g *Guard) StoredIndex() (index uint64, err error) {
 	err = g.call("Receipts", 0, func() (err error) {
-		index, _, err = readReceipts(g.disk)
+		if index, _, err = readReceipts(g.disk); err == nil && index == 0 {
+			must("IsEmpty", g.checkEmpty())
+		}
 		return err
 	})
 	return index, err
 }
 
+func (g *Guard) checkEmpty() error {
+	machine, ok := g.machine.(emptier)
+	if !ok {
+		return nil
+	}
+	if isEmpty, err := machine.IsEmpty(); isEmpty || err != nil {
+		return err
+	}
+	return errors.New("the machine has data but no receipts, so the other replicas would never get that data; move " +
+		"its files aside, open all replicas on new directories with empty machines, and pass the data to InitFrom")
+}
+
 func (m *Machine) readReceipts() (err error) {
+	if limiter, ok := m.guard.machine.(batchLimiter); ok {
+		m.disk.maxBatch = min(max(limiter.MaxBatch(), 0), batchCommands)
+	}
 	m.disk.index, m.disk.replays, err = readReceipts(m.guard.disk)
 	if err == nil && m.disk.index == 0 && m.config.Initial != nil { // its files may be those of a StateMachine
 		m.isUsed, err = m.config.Initial.Exists()
@@ -110,33 +131,51 @@ func (m *Machine) checkReceipts() error {
 	return nil
 }
 
-// applyToDisk applies a bundle in the open batch, unless the machine has applied it before.
-func (m *Machine) applyToDisk(bundle []byte, note *rsm.KeyNote) (results []byte) {
-	d, before, sum := &m.disk, m.state.commands, crc32.Checksum(bundle, castagnoli)
-	if m.Replaying() {
-		stored := d.replays[before]
-		if stored.checksum != sum || stored.Outcome.Slot != note.Outcome.Slot {
+// applyToDisk is applyEach for the commands of a whole bundle. It takes the results of those that the machine has
+// applied before from the receipts.
+func (m *Machine) applyToDisk(results []byte, commands [][]byte, bundle appliedBundle) []byte {
+	d := &m.disk
+	for len(commands) > 0 && m.Replaying() {
+		before := m.state.commands
+		stored, parts := d.replays[before], 0
+		err := EachResult(stored.Outcome.Result, func(Status, []byte) { parts++ })
+		if err != nil || stored.checksum != bundle.checksum || stored.Outcome.Slot != bundle.Outcome.Slot ||
+			parts > len(commands) {
 			must("Receipts", fmt.Errorf("its command %d is not that of the log; %s", before+1, DiskHint))
 		}
 		delete(d.replays, before)
 		m.state.commands += stored.commands
-		d.slotResults += len(stored.Outcome.Result)
-		return stored.Outcome.Result
+		results, commands = append(results, stored.Outcome.Result...), commands[parts:]
+	}
+	for len(commands) > 0 {
+		results, commands = m.applyToBatch(results, commands, bundle)
+	}
+	d.slotResults += len(results)
+	return results
+}
+
+// applyToBatch applies as many commands as the batch has room for, and returns the others.
+func (m *Machine) applyToBatch(results []byte, commands [][]byte, piece appliedBundle) (_ []byte, rest [][]byte) {
+	d, before, from, n := &m.disk, m.state.commands, len(results), len(commands)
+	if d.maxBatch > 0 {
+		n = min(n, d.maxBatch-int(before-d.index))
 	}
 	m.begin()
-	results = m.applyEach(bundle, func(command []byte) []byte {
+	results, rest = m.applyEach(results, commands[:n], func(command []byte) []byte {
+		d.batchBytes += len(command)
 		result, err := m.guard.batch.Apply(m.state.commands, m.logTime(), command)
 		must("Apply", err)
 		return result
-	})
-	applied := appliedBundle{sum, m.state.commands - before, m.Time(), *note}
-	applied.Outcome.Result = results
-	d.receipt = applied.append(d.receipt)
-	d.slotResults, d.batchBytes = d.slotResults+len(results), d.batchBytes+len(bundle)+len(results)
-	if d.batchBytes >= batchBytes || m.state.commands-d.index >= batchCommands {
+	}), commands[n:]
+	if len(results) >= fullResultBytes { // the rest is deferred, and a receipt needs a command in each piece
+		results, rest = m.applyEach(results, rest, nil), nil
+	}
+	piece.commands, piece.Outcome.Result = m.state.commands-before, results[from:]
+	d.receipt, d.batchBytes = piece.append(d.receipt), d.batchBytes+len(results)-from
+	if d.batchBytes >= batchBytes || int(m.state.commands-d.index) >= cmp.Or(d.maxBatch, batchCommands) {
 		m.commit()
 	}
-	return results
+	return results, rest
 }
 
 // addReceipts brings a frozen state up to a machine that is Replaying: its slot, its time and its idempotency keys.
@@ -215,8 +254,13 @@ func (m *Machine) restoreDisk(data storedData) error {
 	if d.index > 0 && d.index >= index {
 		return nil
 	}
-	if err := data.open(m.guard.disk.Restore); err != nil {
+	if err := data.open(m.guard.restore); err != nil {
 		return err
+	}
+	last, _, err := readReceipts(m.guard.disk)
+	if must("Receipts", err); last > index {
+		return fmt.Errorf("the snapshot has the receipts of another cluster, up to command %d; leave them out of "+
+			"the data for InitFrom, and begin again on new directories", last)
 	}
 	m.begin() // the snapshot need not have had receipts
 	m.commit()

@@ -89,6 +89,9 @@ func (l *testLearner) run(point int) (crashed bool) {
 		if l.counts["crashes"]++; l.isSyncer {
 			l.disk.versions = l.disk.versions[:1+l.dice.IntN(len(l.disk.versions))]
 		}
+		if l.disk.maxBatch > 0 { // the program's next version
+			l.disk.maxBatch = 1 + l.dice.IntN(3)
+		}
 		if len(l.snapshots) == 2 && l.snapshots[1].data == nil && l.dice.IntN(3) == 0 {
 			l.counts["damaged snapshots"]++
 			l.snapshots = l.snapshots[:1]
@@ -101,7 +104,7 @@ func (l *testLearner) run(point int) (crashed bool) {
 }
 
 func TestDiskMachineSurvivesACrashAtEveryPoint(t *testing.T) {
-	seeds, counts := testutil.Size[uint64](2, 60), map[string]int{}
+	seeds, counts := testutil.Size[uint64](3, 60), map[string]int{}
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			h := drawHistory(t, seed)
@@ -109,6 +112,7 @@ func TestDiskMachineSurvivesACrashAtEveryPoint(t *testing.T) {
 			for point, crashed := 0, true; crashed; point++ {
 				l := testLearner{history: h, dice: rand.New(rand.NewPCG(seed, 1)), disk: newDiskChain(),
 					isSyncer: seed%2 == 1, offers: offers, counts: counts}
+				l.disk.maxBatch = int(seed % 3)
 				crashed = l.run(point)
 			}
 		})

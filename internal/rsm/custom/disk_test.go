@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -23,7 +24,7 @@ func (h *history) applyNext(m *Machine) error {
 		return a.Verdict == b.Verdict && a.Slot == b.Slot && a.Position == b.Position && bytes.Equal(a.Result, b.Result)
 	}):
 		return fmt.Errorf("slot %d has other outcomes", want.entry.Slot)
-	case m.state.fields != want.fields:
+	case !reflect.DeepEqual(m.state.fields, want.fields):
 		return fmt.Errorf("slot %d leads to %+v, want %+v", want.entry.Slot, m.state.fields, want.fields)
 	case check.Slot == want.checkpoint.Slot && check.Digest != want.checkpoint.Digest:
 		return fmt.Errorf("slot %d has another checkpoint", check.Slot)

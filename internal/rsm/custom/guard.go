@@ -1,13 +1,14 @@
 package custom
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -22,8 +23,8 @@ const SlowAfter = time.Second
 // exclusive is the weight of a call that excludes all others. A reader has the weight 1.
 const exclusive = math.MaxInt32
 
-// ErrReplaced means that a learner has stopped or started anew, and its earlier Machine is gone.
-var ErrReplaced = errors.New("the learner has stopped, or started anew")
+// ErrInterrupted is wrapped by the error of a Restore that Guard.Interrupt has ended.
+var ErrInterrupted = errors.New("the replica is closing")
 
 // GuardOptions configure a Guard. Each function may be nil, and any goroutine may call it.
 type GuardOptions struct {
@@ -43,15 +44,31 @@ type Guard struct {
 	disk    DiskMachine
 	views   sync.WaitGroup // that are not finished
 
-	lock   *semaphore.Weighted // unlike a sync.RWMutex, it lets a reader give up
-	batch  Batch               // if not nil, the owner keeps the lock between its calls
-	owner  *Machine
-	failed error // after a failed call the state is unknown, so no other call is made
+	// A call excludes the readers that hold lock. If the machine reads beside its writes, its readers hold restoring
+	// instead, which only Restore excludes. Unlike a sync.RWMutex, a semaphore lets a reader give up.
+	lock, restoring *semaphore.Weighted
+	readsBeside     bool
+
+	isLocked bool  // by the owner
+	batch    Batch // if not nil, the owner keeps the lock between its calls
+
+	owner         atomic.Pointer[Machine]
+	failed        atomic.Pointer[error] // after a failed call the state is unknown, so no other call is made
+	isInterrupted atomic.Bool
+
+	// See IsBusy. The two times count from created.
+	created    time.Time
+	busyUntil  atomic.Int64
+	graceUntil time.Duration
 }
 
 // NewGuard returns a guard for a StateMachine or a DiskMachine.
 func NewGuard(machine any, o GuardOptions) *Guard {
-	g := &Guard{options: o, machine: machine, lock: semaphore.NewWeighted(exclusive)}
+	g := &Guard{options: o, machine: machine, lock: semaphore.NewWeighted(exclusive),
+		restoring: semaphore.NewWeighted(exclusive), created: time.Now()}
+	if reader, ok := machine.(concurrentReader); ok {
+		g.readsBeside = reader.ReadsBesideWrites()
+	}
 	if g.disk, _ = machine.(DiskMachine); g.disk == nil {
 		g.memory = machine.(StateMachine)
 	}
@@ -69,36 +86,115 @@ func (g *Guard) SeesTime() bool {
 
 // Close waits until no reader and no view uses the user's machine, and lets none begin. The owner must have stopped.
 func (g *Guard) Close() {
-	_ = g.lock.Acquire(context.Background(), exclusive) // fails only when the context ends
-	g.owner = nil
-	g.lock.Release(exclusive)
+	g.owner.Store(nil)
+	for _, lock := range []*semaphore.Weighted{g.lock, g.restoring} {
+		_ = lock.Acquire(context.Background(), exclusive) // fails only when the context ends
+		lock.Release(exclusive)
+	}
 	g.views.Wait()
+}
+
+// Interrupt makes the input of a running Restore fail, and that of all later ones.
+func (g *Guard) Interrupt() { g.isInterrupted.Store(true) }
+
+// mostGrace bounds how long the guard stays busy after a call.
+const mostGrace = 2 * time.Second
+
+// IsBusy reports whether the owner is in a call of the user's machine, or waits for readers before one. No time limit
+// may then end work that waits for the owner. After a call the guard stays busy for as long again, up to mostGrace, so
+// that the result can arrive. Any goroutine may call IsBusy.
+func (g *Guard) IsBusy() bool { return int64(time.Since(g.created)) < g.busyUntil.Load() }
+
+func (g *Guard) beginWork() (begun time.Duration) {
+	g.busyUntil.Store(math.MaxInt64)
+	return time.Since(g.created)
+}
+
+func (g *Guard) endWork(begun time.Duration) {
+	now := time.Since(g.created)
+	g.graceUntil = max(g.graceUntil, now+min(now-begun, mostGrace))
+	g.busyUntil.Store(int64(g.graceUntil))
+}
+
+// failure returns the error of the call that has failed, or nil.
+func (g *Guard) failure() error {
+	if err := g.failed.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// lockWithin takes the lock for the next call, unless readers hold it for longer than limit.
+func (g *Guard) lockWithin(limit time.Duration) bool {
+	if !g.isLocked {
+		ctx, cancel := context.WithTimeout(context.Background(), limit)
+		defer cancel()
+		g.isLocked = g.lock.TryAcquire(exclusive) || g.lock.Acquire(ctx, exclusive) == nil
+	}
+	return g.isLocked
 }
 
 // call runs f alone. Its error is a *learner.MachineError. Only the owner may call it.
 func (g *Guard) call(method string, slot paxos.Slot, f func() error) error {
-	if g.batch == nil {
+	defer g.endWork(g.beginWork())
+	if !g.isLocked {
 		_ = g.lock.Acquire(context.Background(), exclusive)
 	}
 	if g.options.OnSlow != nil {
 		defer time.AfterFunc(SlowAfter, func() { g.options.OnSlow(method, slot) }).Stop()
 	}
-	if g.failed == nil {
-		g.failed = protect(method, slot, f)
+	g.isLocked = true
+	err := g.failure()
+	if err == nil {
+		err = protect(method, slot, f)
 	}
-	if g.failed != nil && g.batch != nil {
+	if err != nil {
+		g.failed.Store(new(err))
+	}
+	if err != nil && g.batch != nil {
 		g.rollBack()
 	}
-	if g.batch == nil {
-		defer g.lock.Release(exclusive)
+	if g.isLocked = g.batch != nil; !g.isLocked {
+		g.lock.Release(exclusive)
 	}
-	return g.failed
+	return err
+}
+
+// callRestore is call for a function that may replace the user's state.
+func (g *Guard) callRestore(slot paxos.Slot, f func() error) error {
+	defer g.endWork(g.beginWork())
+	_ = g.restoring.Acquire(context.Background(), exclusive)
+	defer g.restoring.Release(exclusive)
+	return g.call("Restore", slot, f)
+}
+
+// restore calls the user's Restore, within callRestore.
+func (g *Guard) restore(snapshot io.Reader) error {
+	in := &interruptible{Reader: snapshot, guard: g}
+	if err := g.machine.(restorer).Restore(in); !in.hasFailed {
+		return err
+	}
+	return ErrInterrupted
+}
+
+type interruptible struct {
+	io.Reader
+	guard     *Guard
+	hasFailed bool
+}
+
+func (r *interruptible) Read(b []byte) (int, error) {
+	if r.hasFailed = r.guard.isInterrupted.Load(); r.hasFailed {
+		return 0, ErrInterrupted
+	}
+	return r.Reader.Read(b)
 }
 
 // rollBack ends the open batch. The user's machine then lacks commands that its owner has applied, so it has no owner.
 func (g *Guard) rollBack() {
 	_ = protect("Rollback", 0, g.batch.Rollback) // the next owner reads the receipts
-	g.batch, g.owner = nil, nil
+	g.batch = nil
+	g.owner.Store(nil)
 }
 
 // methodError is the panic of must.
@@ -129,38 +225,4 @@ func protect(method string, slot paxos.Slot, f func() error) (err error) {
 		}
 	}()
 	return f()
-}
-
-// Read calls f while no method of the user's machine runs, and no batch is open. Any goroutine may call it, and several
-// calls of f may overlap. It fails if m no longer has the user's machine.
-func (m *Machine) Read(ctx context.Context, f func()) error {
-	g := m.guard
-	if err := g.lock.Acquire(ctx, 1); err != nil {
-		return fmt.Errorf("the state machine is busy: %w", err)
-	}
-	defer g.lock.Release(1)
-	switch {
-	case g.failed != nil:
-		return g.failed
-	case g.owner != m:
-		return ErrReplaced
-	}
-	f()
-	return nil
-}
-
-// ErrAhead is wrapped by an error of ReadCaughtUp.
-var ErrAhead = errors.New("the machine has more commands than the log")
-
-// ReadCaughtUp is Read at a learner that has applied all that was chosen when it started. A DiskMachine that is still
-// ahead then has the commands of another log.
-func (m *Machine) ReadCaughtUp(ctx context.Context, f func()) (ahead error) {
-	err := m.Read(ctx, func() {
-		if m.Replaying() {
-			ahead = fmt.Errorf("%w (%d, %d); %s", ErrAhead, m.Index(), m.state.commands, DiskHint)
-		} else {
-			f()
-		}
-	})
-	return cmp.Or(err, ahead)
 }

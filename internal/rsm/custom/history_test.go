@@ -108,14 +108,14 @@ func drawHistory(t testing.TB, seed uint64) *history {
 }
 
 func (h *history) drawCommand(dice *rand.Rand) paxos.Command {
-	command, term := fmt.Append(nil, len(h.sent)), h.memory.Tenure().Term
+	command, term := fmt.Append(nil, len(h.sent)), h.memory.LastTerm()
 	switch dice.IntN(8) {
 	case 0:
 		return h.sent[max(0, len(h.sent)-1-dice.IntN(8))]
 	case 1:
 		return paxos.Command{Body: [][]byte{check, check, Stamp}[dice.IntN(3)]}
 	case 2:
-		return h.send("", Claim{term + min(1, dice.Uint64N(3)), dice.Uint64N(2), 600}.Encode())
+		return h.send("", Claim{term + min(1, dice.Uint64N(3)), dice.Uint64N(2), 600, ""}.Encode())
 	case 3:
 		return h.send("", Options{Term: max(2, term) - dice.Uint64N(2)}.Wrap(Bundle(command, command)))
 	case 4, 5:

@@ -10,6 +10,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"io"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -32,6 +33,10 @@ type (
 	freezer  interface{ Freeze() io.WriterTo }
 	digester interface{ Digest() []byte }
 	syncer   interface{ Sync() error }
+
+	concurrentReader interface{ ReadsBesideWrites() bool }
+	batchLimiter     interface{ MaxBatch() int }
+	emptier          interface{ IsEmpty() (bool, error) }
 )
 
 // restorer is a StateMachine or a DiskMachine.
@@ -60,9 +65,10 @@ type Machine struct {
 	config  Config
 	state   State // without data, which is in the user's machine
 	guard   *Guard
-	scratch []byte // for the results of a bundle
-	decoded []any  // for each command of the slot: the result of decode
-	isUsed  bool   // the user's machine may hold a state of earlier times
+	parts   [][]byte // the commands of a bundle
+	scratch []byte   // for their results
+	decoded []any    // for each command of the slot: the result of decode
+	isUsed  bool     // the user's machine may hold a state of earlier times
 	disk    diskState
 
 	progress atomic.Uint64
@@ -82,7 +88,7 @@ func New(guard *Guard, c Config) *Machine {
 		method, prepare = "Receipts", m.readReceipts
 	}
 	_ = guard.call(method, 0, func() error { // Start returns the error
-		guard.owner = m
+		guard.owner.Store(m)
 		return prepare()
 	})
 	return m
@@ -100,12 +106,16 @@ func (m *Machine) keepInitial() (err error) {
 
 // Start makes sure that the user's machine can continue from the restored state.
 func (m *Machine) Start() error {
-	return m.guard.call("Restore", m.Applied()-1, func() error {
+	return m.guard.callRestore(m.Applied()-1, func() error {
 		if m.HasOwnDisk() {
 			must("Receipts", m.checkReceipts())
 		}
 		if m.isUsed {
-			return m.config.Initial.Read(m.guard.machine.(restorer).Restore)
+			return m.config.Initial.Read(m.guard.restore)
+		}
+		if m.HasOwnDisk() && m.Index() == 0 {
+			must("IsEmpty", m.guard.checkEmpty())
+			_, m.unchecked = m.guard.machine.(digester) // the replicas may have begun with different data
 		}
 		return nil
 	})
@@ -120,6 +130,9 @@ func (m *Machine) Stop() {
 
 // Apply implements learner.Machine. If the user's machine fails, the error is a *learner.MachineError.
 func (m *Machine) Apply(entry paxos.Entry) (outcomes []paxos.Outcome, err error) {
+	if !m.callsUser(entry.Value.Commands) {
+		return m.Machine.Apply(entry)
+	}
 	if failed := m.guard.call("Apply", entry.Slot, func() error {
 		outcomes, err = m.Machine.Apply(entry)
 		return nil
@@ -129,10 +142,22 @@ func (m *Machine) Apply(entry paxos.Entry) (outcomes []paxos.Outcome, err error)
 	return outcomes, err
 }
 
+// digestWait is how long a check waits for readers. New readers queue behind it meanwhile.
+const digestWait = 20 * time.Millisecond
+
+// callsUser reports whether a slot needs a call of the guard. The package's own commands do not wait for readers.
+func (m *Machine) callsUser(commands []paxos.Command) bool {
+	if m.guard.isLocked || m.guard.failure() != nil || slices.ContainsFunc(commands, isBundle) {
+		return true
+	}
+	_, hasDigest := m.guard.machine.(digester)
+	return hasDigest && slices.ContainsFunc(commands, isCheck) && m.guard.lockWithin(digestWait)
+}
+
 // Restore implements learner.Machine, for a state that Skim returned.
 func (m *Machine) Restore(state paxos.State) error {
 	s := state.(*State)
-	return m.guard.call("Restore", s.Applied()-1, func() error {
+	return m.guard.callRestore(s.Applied()-1, func() error {
 		m.commit()
 		m.state, m.Bounds.KeyLife = State{State: s.Thaw(), fields: s.fields}, s.keyLife
 		m.checkpoint, m.unchecked, m.isUsed = paxos.StateIs{}, true, false
@@ -144,7 +169,7 @@ func (m *Machine) Restore(state paxos.State) error {
 		case data == nil:
 			return errors.New("the directory belongs to a DiskMachine: use OpenDisk")
 		}
-		return data.open(m.guard.memory.Restore)
+		return data.open(m.guard.restore)
 	})
 }
 
@@ -163,7 +188,10 @@ func (m *Machine) takeCheckpoint(slot paxos.Slot) {
 	}
 	hash, begun := sha256.New(), time.Now()
 	hash.Write(m.state.results[:])
-	if d, ok := m.guard.machine.(digester); ok {
+	if d, ok := m.guard.machine.(digester); ok && !m.guard.isLocked { // a slow reader has the machine
+		m.checkAt = m.Time() + paxos.LogTime(checkEvery.Milliseconds())
+		return
+	} else if ok {
 		m.commit()
 		hash.Write(d.Digest())
 	}

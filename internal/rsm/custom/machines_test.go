@@ -46,6 +46,7 @@ func (contents) Close() error                         { return nil }
 type diskChain struct {
 	versions []contents // the last synced one, and all since
 	batch    *contents
+	maxBatch int
 	crashIn  int // points until the crash; none comes if it is negative
 }
 
@@ -76,6 +77,8 @@ func (d *diskChain) committed() contents {
 	}
 	return d.versions[len(d.versions)-1]
 }
+
+func (d *diskChain) MaxBatch() int { return d.maxBatch }
 
 func (d *diskChain) Digest() []byte { c := d.committed(); return c.Chain.Digest() }
 
@@ -111,6 +114,9 @@ func (d *diskChain) Begin() (Batch, error) {
 func (d *diskChain) Apply(index uint64, logTime time.Duration, command []byte) ([]byte, error) {
 	if index != d.batch.Chain.Index+1 {
 		return nil, fmt.Errorf("index %d follows %d", index, d.batch.Chain.Index)
+	}
+	if before := d.versions[len(d.versions)-1].Chain.Index; d.maxBatch > 0 && int(index-before) > d.maxBatch {
+		return nil, fmt.Errorf("a batch has the commands %d to %d", before+1, index)
 	}
 	return d.batch.Chain.ApplyAt(0, logTime, command), d.point()
 }

@@ -16,7 +16,7 @@ import (
 //	bundle: | checksum | commands | time | slot | position | length, results | length, key | with a key: SHA-256 |
 const receiptForm = 1
 
-// appliedBundle is a bundle in a receipt.
+// appliedBundle is a bundle in a receipt, or the piece of a bundle that fits into the batch.
 type appliedBundle struct {
 	checksum    uint32 // of the bundle; it tells the log of another cluster
 	commands    uint64 // that were not deferred

@@ -16,7 +16,8 @@ import (
 //
 //	| mark | header (a record) | the table of package rsm | the user's snapshot, up to the end |
 //	header: | version | applied | time | 2 horizons | fresh bytes | commands | sessions | notes | keys |
-//	        | hash of the results (32 bytes) | from version 5 on: life of keys, Tenure, eras | members |
+//	        | hash of the results (32 bytes) | from version 5 on: life of keys, tenures, eras | members |
+//	tenures: in version 5 | term | holder | until |, and later | count | count × (term | holder | until | task) |
 const (
 	Mark        = "sm\x01"
 	PartialMark = "sp\x01"
@@ -34,14 +35,22 @@ type fields struct {
 	commands uint64        // that the user's machine has applied; so it is the index of the last one
 	results  paxos.Digest  // a chain of hashes over all of their results
 	keyLife  paxos.LogTime // see Options
-	tenure   Tenure
+	tenures  tenures
 }
 
-// Successor returns the first state of a new cluster that continues from s (see rsm.State.Succeed).
+// Successor returns the first state of a new cluster that continues from s (see rsm.State.Succeed). Its terms exceed
+// those that the old cluster may have issued after s, because they fence effects outside the cluster.
 func (s *State) Successor(now uint64) *State {
 	next := *s
-	next.Succeed(now)
+	if next.Succeed(now); s.Version() >= paxos.LeadVersion {
+		next.tenures = tenures{{Term: rsm.SkipTo(s.tenures.lastTerm(), now)}}
+	}
 	return &next
+}
+
+// Imported returns a state that has nothing but a user's snapshot, which counts as its first command.
+func Imported(snapshot io.WriterTo) *State {
+	return &State{State: rsm.NewState(), fields: fields{commands: 1}, data: snapshot}
 }
 
 // WriteTo implements paxos.State.
@@ -65,7 +74,7 @@ func (s *State) WriteTo(w io.Writer) (int64, error) {
 		b = codec.PutUint(b, n)
 	}
 	if b = append(b, s.results[:]...); h.Version >= paxos.LeadVersion {
-		b = s.tenure.append(codec.PutUint(b, s.keyLife))
+		b = s.tenures.append(codec.PutUint(b, s.keyLife), h.Version)
 	}
 	out.Write(h.AppendLists(b))
 	s.WriteTable(out)
@@ -165,7 +174,7 @@ func (s *State) readHeader(r *codec.Reader, h *rsm.Header) {
 	h.Sessions, h.Notes, h.Keys = r.Int("sessions"), r.Int("notes"), r.Int("keys")
 	r.Fixed(s.results[:], "hash of the results")
 	if h.Version >= paxos.LeadVersion {
-		s.keyLife, s.tenure = paxos.LogTime(r.Uint("life of keys")), readTenure(r)
+		s.keyLife, s.tenures = paxos.LogTime(r.Uint("life of keys")), readTenures(r, h.Version)
 	}
 	h.ReadLists(r)
 	s.SetHeader(h, r)

@@ -1,56 +1,129 @@
 package custom
 
 import (
+	"slices"
+
 	"paxos/internal/base/codec"
 	"paxos/internal/rsm"
 	"paxos/paxos"
 )
 
-// Tenure says which caller of replica.Replica.Lead leads. It is a lease with a fencing token (M. Burrows, The Chubby
-// Lock Service, section 2.4). Time only decides when the next term may begin. Safety rests on the term, which each
-// command of a leader carries (see Options).
+// Tenure says which caller of replica.Replica.LeadTask leads a task. It is a lease with a fencing token (M. Burrows,
+// The Chubby Lock Service, section 2.4). Time only decides when the next term may begin. Safety rests on the term,
+// which each command of a leader carries (see Options). All tasks draw their terms from one sequence.
 type Tenure struct {
 	Term   uint64
 	Holder uint64 // a random id, or 0 after it has resigned
 	Until  paxos.LogTime
+	Task   string // "" before paxos.TasksVersion
 }
 
-func (t Tenure) append(b []byte) []byte {
+func (t Tenure) appendNumbers(b []byte) []byte {
 	return codec.PutUint(codec.PutUint(codec.PutUint(b, t.Term), t.Holder), t.Until)
 }
 
-func readTenure(r *codec.Reader) Tenure {
-	return Tenure{r.Uint("term"), r.Uint("holder"), paxos.LogTime(r.Uint("time"))}
+func readTenureNumbers(r *codec.Reader) Tenure {
+	return Tenure{Term: r.Uint("term"), Holder: r.Uint("holder"), Until: paxos.LogTime(r.Uint("time"))}
 }
 
-// Tenure returns the latest tenure, which may have ended.
-func (m *Machine) Tenure() Tenure { return m.state.tenure }
+// tenures has the latest tenure of each task, in the order of their terms. Frozen states share it, so it never changes.
+type tenures []Tenure
 
-// Claim begins the next term if the current one has ended, or sets the end of the holder's current term.
+func (ts tenures) of(task string) Tenure {
+	if i := slices.IndexFunc(ts, func(t Tenure) bool { return t.Task == task }); i >= 0 {
+		return ts[i]
+	}
+	return Tenure{}
+}
+
+func (ts tenures) hasTerm(term uint64) bool {
+	return slices.ContainsFunc(ts, func(t Tenure) bool { return t.Term == term })
+}
+
+func (ts tenures) lastTerm() uint64 {
+	if len(ts) == 0 {
+		return 0
+	}
+	return ts[len(ts)-1].Term
+}
+
+func (ts tenures) append(b []byte, version paxos.Number) []byte {
+	if version < paxos.TasksVersion {
+		return ts.of("").appendNumbers(b)
+	}
+	return codec.PutList(b, ts, func(b []byte, t Tenure) []byte { return codec.PutBytes(t.appendNumbers(b), t.Task) })
+}
+
+func readTenures(r *codec.Reader, version paxos.Number) (ts tenures) {
+	if version < paxos.TasksVersion {
+		if t := readTenureNumbers(r); t != (Tenure{}) {
+			return tenures{t}
+		}
+		return nil
+	}
+	for n := r.Length(4, "tenures"); n > 0 && !r.Failed(); n-- {
+		t := readTenureNumbers(r)
+		t.Task = r.String("task")
+		ts = append(ts, t)
+	}
+	return ts
+}
+
+// Tenure returns the latest tenure of a task, which may have ended, or zero.
+func (m *Machine) Tenure(task string) Tenure { return m.state.tenures.of(task) }
+
+// LastTerm returns the latest term of any task.
+func (m *Machine) LastTerm() uint64 { return m.state.tenures.lastTerm() }
+
+// Claim begins the next term if the task's current one has ended, or sets the end of the holder's current term.
 type Claim struct {
 	Term, Holder uint64
 	Duration     paxos.LogTime // in milliseconds from now; 0 resigns
+	Task         string
 }
 
 // Encode returns the body of the command.
 func (c Claim) Encode() []byte {
-	return Tenure{c.Term, c.Holder, c.Duration}.append([]byte{rsm.BodyVersion, opClaim})
+	b := Tenure{Term: c.Term, Holder: c.Holder, Until: c.Duration}.appendNumbers([]byte{rsm.BodyVersion, opClaim})
+	if c.Task == "" {
+		return b
+	}
+	return codec.PutBytes(b, c.Task)
+}
+
+// Version returns the cluster version that the claim needs.
+func (c Claim) Version() paxos.Number {
+	if c.Task == "" {
+		return paxos.LeadVersion
+	}
+	return paxos.TasksVersion
 }
 
 func decodeClaim(body []byte) (Claim, error) {
 	r := codec.NewReader(body[2:])
-	t := readTenure(&r)
-	return Claim{t.Term, t.Holder, t.Until}, r.End(rsm.ErrUnknownCommand)
+	t := readTenureNumbers(&r)
+	if r.Len() > 0 {
+		t.Task = r.String("task")
+	}
+	return Claim{t.Term, t.Holder, t.Until, t.Task}, r.End(rsm.ErrUnknownCommand)
 }
 
 func (m *Machine) claim(c Claim) Status {
-	t := &m.state.tenure
-	renews, follows := c.Term == t.Term && c.Holder == t.Holder, c.Term == t.Term+1 && m.Time() >= t.Until
-	if !renews && !follows || m.Version() < paxos.LeadVersion {
+	all, old := slices.Clone(m.state.tenures), m.Tenure(c.Task)
+	next := Tenure{c.Term, c.Holder, m.Time() + c.Duration, c.Task}
+	if c.Duration == 0 {
+		next.Holder = 0 // a late renewal must not undo this
+	}
+	switch {
+	case m.Version() < c.Version() || c.Term == 0:
+		return NotLeading
+	case c.Term == old.Term && c.Holder == old.Holder:
+		all[slices.Index(all, old)] = next
+	case c.Term == all.lastTerm()+1 && m.Time() >= old.Until:
+		all = append(slices.DeleteFunc(all, func(t Tenure) bool { return m.Time() >= t.Until }), next)
+	default:
 		return NotLeading
 	}
-	if *t = (Tenure{c.Term, c.Holder, m.Time() + c.Duration}); c.Duration == 0 {
-		t.Holder = 0 // a late renewal must not undo this
-	}
+	m.state.tenures = all
 	return Applied
 }

@@ -11,7 +11,8 @@ const (
 	maxPatience  = 30000   // ticks for which a source of files may be silent, enough for its host to restart
 	bytesPerTick = 1 << 19 // the speed of a transfer on a fast link
 	// offerPatience is the ticks for which a running learner may be silent while it writes an offer. Its Apply may wait
-	// for the view, and asking the next learner would stop that one too.
+	// for the view, and asking the next learner would stop that one too. It doubles with each such source, so that a
+	// download outlasts the slowest view.
 	offerPatience = 15000
 )
 
@@ -49,6 +50,7 @@ type fetch struct {
 	writing      bool          // the keeper is writing a part
 	continues    bool          // the request follows a part from the same learner, and is no repetition
 	offered      bool          // the source has begun to write an offer (see Offer)
+	impatient    int           // sources that were left while they wrote an offer
 	damaged      int           // snapshots discarded since the last good part
 
 	// These fields describe the files that follow a root. Another learner would have to send them all anew.
@@ -123,10 +125,13 @@ func (d *Download) Retry(from Sources, now int) Request {
 	f := d.running
 	patience := f.patience()
 	if f.offered && slices.Contains(from.Running, f.from) {
-		patience = max(patience, offerPatience)
+		patience = max(patience, offerPatience<<min(f.impatient, 16))
 	}
 	if now-f.heard < patience && slices.Contains(from.Listed, f.from) {
 		return d.ask(now)
+	}
+	if f.offered {
+		f.impatient++
 	}
 	return d.askNext(from.Listed, now)
 }

@@ -51,8 +51,8 @@ func (o *Offer) NoteRead(m paxos.SnapshotAsk, now int) {
 }
 
 // Expire reports whether the keeper is to remove the offer: if nobody has asked for a while, or if the slots after it
-// lie below available. A change of members, such as healing the receiver's own acceptor, can make them unavailable.
-// The receiver would fetch all of this offer, and then need another.
+// lie below available. A change of members can make them unavailable. The receiver would fetch all of this offer, and
+// then need another.
 func (o *Offer) Expire(available paxos.Slot, now int) bool {
 	if isStale := o.phase == OfferReady && o.slot+1 < available; o.phase < OfferReady || now < o.until && !isStale {
 		return false

@@ -30,6 +30,8 @@ type Host struct {
 	IP   netip.Addr
 	// Flags, in the form --name=value, replace the cluster's flags of the same names.
 	Flags []string
+	// Configure, if set, changes the settings of a replica.
+	Configure func(*replica.Config)
 	// Limits are those of the process. Limits.Memory replaces Options.Memory.
 	Limits budget.Limits
 	// Disk is replaced by a copy at each Kill.

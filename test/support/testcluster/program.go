@@ -55,6 +55,9 @@ func (h *Host) program(env service.Environment, l *life) func(ctx context.Contex
 		return func(ctx context.Context) error { return service.RunMachine(ctx, s, env) }
 	}
 	settings, machine := replica.Config{Flags: h.arguments(set), Log: l, KeyLife: c.options.KeyLife}, any(nil)
+	if h.Configure != nil {
+		h.Configure(&settings)
+	}
 	if c.options.DiskMachine != nil {
 		machine = c.options.DiskMachine(h.Name)
 	} else {

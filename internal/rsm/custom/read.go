@@ -1,0 +1,59 @@
+package custom
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"golang.org/x/sync/semaphore"
+)
+
+var (
+	// ErrReplaced means that a learner has stopped or started anew, and its earlier Machine is gone.
+	ErrReplaced = errors.New("the learner has stopped, or started anew")
+	// ErrAhead is wrapped by an error of ReadCaughtUp.
+	ErrAhead = errors.New("the machine has more commands than the log")
+)
+
+// Read calls f while no method of the user's machine runs, and no batch is open. If the machine reads beside its
+// writes, f only excludes Restore. Any goroutine may call Read, and several calls of f may overlap. It fails if m no
+// longer has the user's machine.
+func (m *Machine) Read(ctx context.Context, f func()) error {
+	if m.guard.readsBeside {
+		return m.readUnder(ctx, m.guard.restoring, f)
+	}
+	return m.readUnder(ctx, m.guard.lock, f)
+}
+
+// ReadCaughtUp is Read at a learner that has applied all that was chosen when it started. A DiskMachine that is still
+// ahead then has the commands of another log. It always waits for an open batch, whose results may be sent already.
+func (m *Machine) ReadCaughtUp(ctx context.Context, f func()) (ahead error) {
+	err := m.readUnder(ctx, m.guard.lock, func() {
+		if m.Replaying() {
+			ahead = fmt.Errorf("%w (%d, %d); %s", ErrAhead, m.Index(), m.state.commands, DiskHint)
+		} else if !m.guard.readsBeside {
+			f()
+		}
+	})
+	switch {
+	case err != nil:
+		return err
+	case ahead == nil && m.guard.readsBeside:
+		return m.Read(ctx, f)
+	}
+	return ahead
+}
+
+func (m *Machine) readUnder(ctx context.Context, lock *semaphore.Weighted, f func()) error {
+	if err := lock.Acquire(ctx, 1); err != nil {
+		return fmt.Errorf("the state machine is busy: %w", err)
+	}
+	defer lock.Release(1)
+	if err := m.guard.failure(); err != nil {
+		return err
+	} else if m.guard.owner.Load() != m {
+		return ErrReplaced
+	}
+	f()
+	return nil
+}

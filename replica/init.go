@@ -1,0 +1,249 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"time"
+
+	"paxos/client/api"
+	"paxos/internal/base/sleep"
+	"paxos/internal/disk/snapshot"
+	"paxos/internal/node/httpbase"
+	"paxos/internal/rsm/custom"
+	"paxos/learner"
+	"paxos/paxos"
+)
+
+// Init creates the cluster, as paxosctl init does, and waits until it serves. Call it once, at any replica, when all
+// Members run. Calling it again on the same disk does no harm. Never call it at each start: if all disks were
+// lost, it would hide the loss behind an empty cluster. A cluster of one needs no Init.
+func (r *Replica) Init(ctx context.Context) error {
+	acceptor, err := r.founder(ctx)
+	if err == nil {
+		err = acceptor.server.Init(ctx)
+	}
+	if isConflict(err) {
+		return errors.New("replica: init: this replica's disk is empty, but another has the state of a cluster; " +
+			"open it without Init, and it joins that cluster")
+	} else if err != nil {
+		return fmt.Errorf("replica: init: %w", err)
+	}
+	return r.awaitService(ctx)
+}
+
+// InitFrom is Init for a cluster that begins with existing data, in the form that the machine's Restore reads. That may
+// be a database's file, or the snapshot of a Raft library. The data counts as the first command.
+//
+// All Members must run on new directories, with empty machines. A cluster of one needs its own address in
+// [Config.Join], or it has created itself already. Keep the data, and propose nothing, until InitFrom has returned nil:
+// enough replicas then have it. After an error, repeat the call at the same replica, with the same data.
+func (r *Replica) InitFrom(ctx context.Context, data io.ReadSeeker) error {
+	hash, file := sha256.New(), rereadable{ctx, data}
+	_, err := file.WriteTo(hash)
+	if err == nil {
+		r.need(paxos.LeadVersion)
+		err = r.beginWith(ctx, custom.Imported(file), paxos.Digest(hash.Sum(nil)))
+	}
+	if err != nil {
+		return fmt.Errorf("replica: init: %w", err)
+	}
+	return nil
+}
+
+// Restore is InitFrom for a file that [Replica.Backup] or paxosctl backup wrote. It does what paxosctl restore does, so
+// the new cluster also remembers the idempotency keys.
+func (r *Replica) Restore(ctx context.Context, backup io.ReadSeeker) error {
+	file := rereadable{ctx, backup}
+	state, digest, err := file.load(func(r io.Reader) (paxos.State, error) { return custom.Skim(r) })
+	if err == nil {
+		skimmed := state.(*custom.State)
+		skimmed.SetSource(func(read func(io.Reader) error) error {
+			_, _, err := file.load(func(r io.Reader) (paxos.State, error) { return skimmed, read(r) })
+			return err
+		})
+		err = r.beginWith(ctx, skimmed, digest)
+	}
+	if err != nil {
+		return fmt.Errorf("replica: restore: %w", err)
+	}
+	return nil
+}
+
+// rereadable reads a user's file, until ctx ends.
+type rereadable struct {
+	ctx  context.Context
+	file io.ReadSeeker
+}
+
+func (f rereadable) Read(b []byte) (int, error) {
+	if err := f.ctx.Err(); err != nil {
+		return 0, err
+	}
+	return f.file.Read(b)
+}
+
+// WriteTo writes the whole file.
+func (f rereadable) WriteTo(w io.Writer) (int64, error) {
+	if _, err := f.file.Seek(0, io.SeekStart); err != nil {
+		return 0, err
+	}
+	return io.Copy(w, struct{ io.Reader }{f})
+}
+
+// load reads the whole file as a backup.
+func (f rereadable) load(decode func(io.Reader) (paxos.State, error)) (paxos.State, paxos.Digest, error) {
+	if _, err := f.file.Seek(0, io.SeekStart); err != nil {
+		return nil, paxos.Digest{}, err
+	}
+	_, state, digest, err := snapshot.Load(struct{ io.Reader }{f}, "the backup", decode)
+	return state, digest, err
+}
+
+var errNotNew = errors.New("a replica already has the state of a cluster, which may be newer; keep the present " +
+	"directories, and open all replicas on new ones (a cluster of one with its own address in Config.Join)")
+
+// beginWith creates a cluster from a state. Only this replica installs it, and the others fetch it as after a lost
+// disk.
+func (r *Replica) beginWith(ctx context.Context, state *custom.State, digest paxos.Digest) error {
+	if !r.enter() {
+		return ErrClosed
+	}
+	defer r.leave()
+	ctx, stop := r.whileServing(ctx)
+	defer stop()
+	acceptor, err := r.founder(ctx)
+	if err != nil {
+		return err
+	}
+	id, isInstalled, err := r.restoredID(ctx, acceptor, digest)
+	if err != nil {
+		return err
+	}
+	seeds, first := acceptor.Settings.Seeds(), state.Successor(id.RestoredAt())
+	if !isInstalled {
+		err = r.install(ctx, snapshot.Header{Cluster: id, Config: seeds.Stamp(), Slot: first.Applied() - 1}, first)
+	}
+	if err == nil {
+		err = acceptor.server.Form(ctx,
+			paxos.Begin{NewCluster: id, NewConfig: seeds, First: first.Applied(), Time: first.Time()})
+	}
+	if err == nil {
+		err = r.awaitService(ctx)
+	}
+	if err == nil {
+		err = r.awaitCopies(ctx)
+	}
+	return cmp.Or(r.Err(), err)
+}
+
+// restoredWay is that of paxosctl restore (see paxos.RestoredID).
+const restoredWay = "short"
+
+// restoredID returns the id of the cluster that begins with some data. It is that of an earlier call, if that call has
+// installed the state.
+func (r *Replica) restoredID(ctx context.Context, acceptor *service, digest paxos.Digest) (id paxos.ClusterID,
+	isInstalled bool, _ error) {
+	n, err := r.await(ctx, &r.learner)
+	if err != nil {
+		return id, false, err
+	}
+	if id = n.role.LearnerDisk.Cluster(); id == paxos.RestoredID(id.RestoredAt(), digest, restoredWay) {
+		return id, n.role.LearnerDisk.Keeper.Stats().Last > 0, nil
+	}
+	if id.IsZero() {
+		err = acceptor.server.AwaitBlank(ctx)
+	}
+	if !id.IsZero() || isConflict(err) || acceptor.Loop.Configuration() != nil {
+		err = errNotNew
+	}
+	return paxos.RestoredID(uint64(time.Now().UnixMicro()), digest, restoredWay), false, err
+}
+
+func (r *Replica) install(ctx context.Context, header snapshot.Header, state *custom.State) error {
+	n, err := r.await(ctx, &r.learner)
+	if err != nil {
+		return err
+	}
+	body, w := io.Pipe()
+	written := make(chan struct{})
+	go func() {
+		defer close(written)
+		_, err := snapshot.Write(w, header, state)
+		w.CloseWithError(err)
+	}()
+	_, err = n.server.Install(ctx, body)
+	body.CloseWithError(io.ErrClosedPipe)
+	<-written
+	return cmp.Or(contextError(ctx), err)
+}
+
+const copiesEvery = 100 * time.Millisecond
+
+// awaitCopies waits until the state is on as many disks as a change of members would wait for.
+func (r *Replica) awaitCopies(ctx context.Context) error {
+	for {
+		n, err := r.await(ctx, &r.learner)
+		if err != nil {
+			return err
+		}
+		c := n.Configuration()
+		healths := n.server.Healths(ctx, paxos.LearnerRole, c.Learners)
+		if len(slices.DeleteFunc(healths, lacksState)) >= min(c.Copies(), len(c.Learners)) {
+			return nil
+		} else if !sleep.For(ctx, copiesEvery) {
+			return fmt.Errorf("too few replicas have the state yet: %w", contextError(ctx))
+		}
+	}
+}
+
+func lacksState(h *api.Health) bool {
+	if h == nil || h.Status != "ok" {
+		return true
+	}
+	var status learner.Status
+	text, err := json.Marshal(h.State)
+	return err != nil || json.Unmarshal(text, &status) != nil || status.Snapshot == 0
+}
+
+// founder returns the acceptor of a replica that may create a cluster.
+func (r *Replica) founder(ctx context.Context) (*service, error) {
+	if r.isReader || !r.settings.Seeds().IsAcceptor(paxos.NodeOf(r.name, paxos.AcceptorRole)) {
+		return nil, errors.New("only a replica in Config.Members can create a cluster; AddMember admits any other")
+	}
+	return r.await(ctx, &r.acceptor)
+}
+
+func isConflict(err error) bool {
+	problem, ok := errors.AsType[*httpbase.ProblemDetails](err)
+	return ok && problem.Status == http.StatusConflict
+}
+
+// awaitService waits until a new cluster serves.
+func (r *Replica) awaitService(ctx context.Context) (err error) {
+	for err = r.Check(ctx); err != nil && r.Err() == nil && r.pause(ctx) == nil; {
+		err = r.Check(ctx)
+	}
+	if err == nil {
+		r.awaitRaise(ctx)
+	}
+	return err
+}
+
+// awaitRaise waits a little for a new cluster to get the newest version. That needs all members, so a failure just
+// after Init would otherwise hold up Lead and changes of members.
+func (r *Replica) awaitRaise(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	if n := r.learner.Load(); n != nil && r.settings.RaiseAfter != 0 {
+		_ = n.Loop.Await(ctx, func() bool { // the cluster serves in any case
+			return n.machine.Version() == paxos.Reads || !n.machine.Empty() && r.needed.Load() == 0
+		})
+	}
+}
