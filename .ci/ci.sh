@@ -134,6 +134,13 @@ part_bench() {
   tests -C bench $own
 }
 
+part sqlite 150 examples/sqlite replica internal/rsm go.mod
+part_sqlite() {
+  lint_new examples/sqlite examples/sqlite $release
+  compile -C examples/sqlite ./...
+  tests -C examples/sqlite ./...
+}
+
 # Only the gate runs these tests.
 part lint-gate 0 test/foreign test/e2e go.mod
 part_lint_gate() {

@@ -123,11 +123,12 @@ gate modules .
 part_modules() {
   need_forge helm:kubernetes-helm=4.2.0
   local module
-  for module in test/etcd test/manifests test/foreign bench packaging; do lint "$module" $full; done
+  for module in test/etcd test/manifests test/foreign bench packaging examples/sqlite; do lint "$module" $full; done
   lint . $e2e ./test/e2e
   tests -C test/etcd ./...
   tests -C test/manifests ./...
   tests -C bench ./...
+  tests -C examples/sqlite -tags $release ./...
 }
 
 gate foreign

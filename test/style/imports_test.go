@@ -57,7 +57,8 @@ var tiers = [][]string{
 	{"sim/topology", "model/members"},
 	{"internal/frontend/rest", "sim", "model"},
 	{"replica/replicatest"},
-	{"examples/counter", "examples/vehicles", "examples/banks", "examples/jobs"},
+	{"examples/counter", "examples/vehicles", "examples/banks", "examples/jobs", "examples/sqlite/database"},
+	{"examples/sqlite"},
 	// Above rest and below the programs: what the four programs and paxosctl
 	// share, so that a local cluster runs the very code of the programs.
 	{"internal/service", "internal/cluster/kube"},
@@ -137,6 +138,7 @@ var owners = map[string][]string{
 	"github.com/hanwen/go-fuse/": {"test/chaos/lossfs"},
 	"filippo.io/age": {"internal/disk/backups", "internal/disk/archive", "internal/ctl/backup",
 		"test/cluster"},
+	"github.com/ncruces/":   {"examples/sqlite", "examples/sqlite/database"},
 	"github.com/klauspost/": {"internal/disk/archive"},
 	"github.com/minio/":     {"internal/disk/backups", "test/support/seaweed"},
 	"go.etcd.io/": {"test/foreign", "internal/frontend/etcd", "test/etcd", "bench/peers/etcd",
@@ -237,6 +239,7 @@ func TestOnlyTheJournalAndTheSnapshotsKnowFiles(t *testing.T) {
 	allowed := append(proof, "internal/disk/wal", "internal/cluster/local", "internal/disk/backups",
 		"internal/base/newfile",
 		"internal/security/certs", "internal/security/auditlog", "packaging", "examples/banks", "examples/jobs",
+		"examples/sqlite", "examples/sqlite/database",
 		"replica/replicatest",                           // copies the files of a user's machine
 		"internal/disk/salvage",                         // only reads, in paxosctl
 		"internal/disk/scratch", "internal/disk/etcddb") // temporary files

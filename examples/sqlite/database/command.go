@@ -1,0 +1,48 @@
+package database
+
+import (
+	"bytes"
+	"encoding/json"
+	"time"
+)
+
+// Statement is one or more SQL statements. Each takes as many of Args as it has parameters.
+type Statement struct {
+	SQL  string `json:"sql"`
+	Args []any  `json:"args,omitempty"`
+}
+
+// Result is that of the last statement. If Error is set, the statements had no effect.
+type Result struct {
+	Columns      []string `json:"columns,omitempty"`
+	Rows         [][]any  `json:"rows,omitempty"`
+	Changes      int64    `json:"changes,omitempty"`
+	LastInsertID int64    `json:"last_insert_id,omitempty"`
+	Error        string   `json:"error,omitempty"`
+}
+
+// command is a Statement, or sets the clock.
+type command struct {
+	Statement
+	Clock int64 `json:"clock,omitempty"` // Unix time in milliseconds
+}
+
+// Command returns the command that executes s. Its result is a Result in JSON.
+func (s Statement) Command() ([]byte, error) { return json.Marshal(s) }
+
+// SetClock returns the command that tells the database the time. Between two of them, it counts log time.
+func SetClock(now time.Time) []byte {
+	data, _ := json.Marshal(command{Clock: now.UnixMilli()}) // a number always encodes
+	return data
+}
+
+func (c *command) decode(data []byte) error {
+	in := json.NewDecoder(bytes.NewReader(data))
+	in.UseNumber()
+	return in.Decode(c)
+}
+
+func (r Result) encode() []byte {
+	data, _ := json.Marshal(r) // see readRow
+	return data
+}

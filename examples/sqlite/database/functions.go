@@ -1,0 +1,116 @@
+package database
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ncruces/go-sqlite3"
+)
+
+// dateFunctions has the number of the argument that is the time, for each function. Without it, the time is now.
+var dateFunctions = map[string]int{"date": 0, "time": 0, "datetime": 0, "julianday": 0, "unixepoch": 0, "strftime": 1,
+	"timediff": 1, "current_date": 0, "current_time": 0, "current_timestamp": 0}
+
+// replaceFunctions makes the writer's functions return the same at all replicas, or fail. That also covers defaults and
+// triggers, which rewriting the SQL would miss.
+func (db *DB) replaceFunctions() (err error) {
+	replace := func(name string, flags sqlite3.FunctionFlag, f func(sqlite3.Context, []sqlite3.Value) error) {
+		err = errors.Join(err, db.writer.CreateFunction(name, -1, flags|sqlite3.INNOCUOUS,
+			func(c sqlite3.Context, args ...sqlite3.Value) {
+				if err := f(c, args); err != nil {
+					c.ResultError(err)
+				}
+			}))
+	}
+	for _, name := range []string{"changes", "total_changes", "sqlite_version", "sqlite_source_id", "uuid"} {
+		refusal := fmt.Errorf("%s() differs by replica", name)
+		replace(name, 0, func(sqlite3.Context, []sqlite3.Value) error { return refusal })
+	}
+	replace("random", 0, func(c sqlite3.Context, _ []sqlite3.Value) error {
+		c.ResultInt64(db.dice().Int64() - db.dice().Int64())
+		return nil
+	})
+	replace("randomblob", 0, db.randomBlob)
+	for name := range dateFunctions {
+		replace(name, sqlite3.DETERMINISTIC, func(c sqlite3.Context, args []sqlite3.Value) error {
+			return db.date(c, name, args)
+		})
+	}
+	return err
+}
+
+// dice depends only on the command's index, so its numbers are no secrets.
+func (db *DB) dice() *rand.Rand {
+	db.current.draws++
+	return rand.New(rand.NewPCG(db.current.index, db.current.draws))
+}
+
+func (db *DB) randomBlob(c sqlite3.Context, args []sqlite3.Value) error {
+	if len(args) != 1 || args[0].Int64() > maxValueBytes {
+		return fmt.Errorf("randomblob() takes one size, of at most %d", maxValueBytes)
+	}
+	blob, dice := make([]byte, max(args[0].Int64(), 1)), db.dice()
+	for i := range blob {
+		blob[i] = byte(dice.Uint64())
+	}
+	c.ResultBlob(blob)
+	return nil
+}
+
+// date calls SQLite's own function, with the database's time in place of the host's.
+func (db *DB) date(c sqlite3.Context, name string, values []sqlite3.Value) (err error) {
+	args := make([]any, len(values))
+	for i, v := range values {
+		if v.Type() != sqlite3.NULL {
+			args[i] = v.Text()
+		}
+	}
+	if at := dateFunctions[name]; len(args) == at || len(args) > at && isWord(args[at], "subsec", "subsecond") {
+		args = slices.Insert(args, at, any("now"))
+	}
+	for i := 0; i < len(args) && err == nil; i++ {
+		if isWord(args[i], "now") {
+			args[i], err = db.now()
+		} else if isWord(args[i], "localtime", "utc") {
+			err = errors.New("the time zone differs by replica")
+		}
+	}
+	if err != nil {
+		return err
+	}
+	name = strings.TrimPrefix(strings.Replace(name, "timestamp", "datetime", 1), "current_")
+	rows, err := db.clock.own(fmt.Sprintf("SELECT %s(%s)", name,
+		strings.TrimPrefix(strings.Repeat(",?", len(args)), ",")),
+		args...)
+	if err != nil {
+		return err
+	}
+	switch v := rows[0][0].(type) {
+	case string:
+		c.ResultText(v)
+	case int64:
+		c.ResultInt64(v)
+	case float64:
+		c.ResultFloat(v)
+	}
+	return nil
+}
+
+func isWord(arg any, words ...string) bool {
+	text, _ := arg.(string)
+	text, _, _ = strings.Cut(text, "\x00") // where SQLite stops reading
+	return slices.Contains(words, strings.ToLower(text))
+}
+
+func (db *DB) now() (string, error) {
+	rows, err := db.writer.own("SELECT zero_ms FROM replica_clock")
+	if err != nil || len(rows) == 0 {
+		return "", errors.Join(err, errors.New("the database's clock is not set yet: try again"))
+	}
+	zero, _ := rows[0][0].(int64)
+	return time.UnixMilli(zero).Add(db.current.logTime).UTC().Format("2006-01-02 15:04:05.000"), nil
+}

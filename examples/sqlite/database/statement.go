@@ -1,0 +1,238 @@
+package database
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ncruces/go-sqlite3"
+)
+
+const (
+	maxValueBytes  = 16 << 20
+	maxResultBytes = 512 << 10 // its JSON then fits into a replica's result
+)
+
+// conn is a connection that one goroutine uses at a time.
+type conn struct {
+	*sqlite3.Conn
+	prepared map[string]*sqlite3.Stmt // see own
+	isUsers  bool                     // the statement that runs
+}
+
+func openConn(path string, flags sqlite3.OpenFlag) (*conn, error) {
+	opened, err := sqlite3.OpenFlags(path, flags)
+	if err != nil {
+		return nil, err
+	}
+	c := &conn{Conn: opened, prepared: map[string]*sqlite3.Stmt{}}
+	c.Limit(sqlite3.LIMIT_LENGTH, maxValueBytes)
+	return c, errors.Join(c.BusyTimeout(time.Minute), c.SetAuthorizer(c.authorize))
+}
+
+func (c *conn) close() (err error) {
+	if c == nil {
+		return nil
+	}
+	for _, stmt := range c.prepared {
+		err = errors.Join(err, stmt.Close())
+	}
+	return errors.Join(err, c.Close())
+}
+
+// authorize keeps users from the transaction, from other files, and from all that only one connection would have.
+func (c *conn) authorize(action sqlite3.AuthorizerActionCode, name, _, schema, _ string) sqlite3.AuthorizerReturnCode {
+	isAllowed := true
+	switch action {
+	case sqlite3.AUTH_TRANSACTION, sqlite3.AUTH_SAVEPOINT, sqlite3.AUTH_ATTACH:
+		isAllowed = false
+	case sqlite3.AUTH_INSERT:
+		isAllowed = schema != "temp"
+	case sqlite3.AUTH_PRAGMA:
+		isAllowed = slices.Contains([]string{"table_info", "index_list", "foreign_key_list", "quick_check"},
+			strings.ToLower(name))
+	}
+	if isAllowed || !c.isUsers {
+		return sqlite3.AUTH_OK
+	}
+	return sqlite3.AUTH_DENY
+}
+
+// own runs one of this package's statements, which it keeps prepared.
+func (c *conn) own(sql string, args ...any) (rows [][]any, err error) {
+	stmt := c.prepared[sql]
+	if stmt == nil {
+		if stmt, _, err = c.Prepare(sql); err != nil {
+			return nil, err
+		}
+		c.prepared[sql] = stmt
+	}
+	return execute(stmt, args, math.MaxInt)
+}
+
+func (c *conn) do(sql string, args ...any) error {
+	_, err := c.own(sql, args...)
+	return err
+}
+
+// usersError is a fault of a statement that SQLite does not report.
+type usersError string
+
+func (e usersError) Error() string { return string(e) }
+
+// isUsersFault reports whether every replica gets the same error. Any other one is that of the disk or the memory.
+func isUsersFault(err error) bool {
+	var code sqlite3.ErrorCode
+	return errors.As(err, new(usersError)) || errors.As(err, &code) && (slices.Contains([]sqlite3.ErrorCode{
+		sqlite3.ERROR, sqlite3.CONSTRAINT, sqlite3.MISMATCH, sqlite3.TOOBIG, sqlite3.RANGE, sqlite3.AUTH}, code) ||
+		code == sqlite3.FULL && errors.Unwrap(err) == nil) // AUTOINCREMENT has run out of numbers
+}
+
+// users runs a user's statements.
+func (c *conn) users(s Statement) (result Result, _ error) {
+	if lower := strings.ToLower(s.SQL); strings.Contains(lower, "replica_receipts") ||
+		strings.Contains(lower, "replica_clock") {
+		return result, usersError("the tables replica_receipts and replica_clock are reserved")
+	}
+	c.isUsers = true
+	defer func() { c.isUsers = false }()
+	c.SetLastInsertRowID(0)
+	changes := c.TotalChanges()
+	for s.SQL != "" {
+		stmt, rest, err := c.Prepare(s.SQL)
+		if err != nil {
+			return result, err
+		} else if stmt == nil {
+			break // only comments are left
+		}
+		n := min(stmt.BindCount(), len(s.Args))
+		result.Rows, err = execute(stmt, s.Args[:n], maxResultBytes)
+		result.Columns, s = make([]string, stmt.ColumnCount()), Statement{rest, s.Args[n:]}
+		for i := range result.Columns {
+			result.Columns[i] = stmt.ColumnName(i)
+		}
+		if _ = stmt.Close(); err != nil { // Close repeats the error
+			return result, err
+		}
+	}
+	if len(s.Args) > 0 {
+		return result, usersError(fmt.Sprintf("%d arguments have no parameter", len(s.Args)))
+	}
+	result.Changes, result.LastInsertID = c.TotalChanges()-changes, c.LastInsertRowID()
+	return result, nil
+}
+
+// execute returns the rows of a statement, unless they have more than room bytes.
+func execute(stmt *sqlite3.Stmt, args []any, room int) (rows [][]any, _ error) {
+	defer func() { _ = stmt.Reset() }() // it repeats the error
+	if len(args) != stmt.BindCount() {
+		return nil, usersError(fmt.Sprintf("a statement has %d parameters, and %d arguments", stmt.BindCount(),
+			len(args)))
+	}
+	for i, arg := range args {
+		if err := bind(stmt, i+1, arg); err != nil {
+			return nil, err
+		}
+	}
+	for stmt.Step() {
+		row, bytes, err := readRow(stmt)
+		if room -= bytes; err == nil && room < 0 {
+			err = usersError(fmt.Sprintf("the rows have more than %d bytes: add a LIMIT", maxResultBytes))
+		}
+		if err != nil {
+			return nil, err
+		}
+		rows = append(rows, row)
+	}
+	return rows, stmt.Err()
+}
+
+func bind(stmt *sqlite3.Stmt, param int, arg any) error {
+	switch v := arg.(type) {
+	case nil:
+		return stmt.BindNull(param)
+	case bool:
+		return stmt.BindBool(param, v)
+	case int64:
+		return stmt.BindInt64(param, v)
+	case float64:
+		return stmt.BindFloat(param, v)
+	case string:
+		return stmt.BindText(param, v)
+	case []byte:
+		return stmt.BindBlob(param, v)
+	case json.Number:
+		if n, err := v.Int64(); err == nil {
+			return stmt.BindInt64(param, n)
+		}
+		f, _ := v.Float64() // one that is too large is infinite, as in SQL
+		return stmt.BindFloat(param, f)
+	}
+	return usersError("an argument must be a string, a number, a boolean or null")
+}
+
+// readRow returns values that JSON can encode, and about their size.
+func readRow(stmt *sqlite3.Stmt) (row []any, bytes int, _ error) {
+	row = make([]any, stmt.ColumnCount())
+	err := stmt.Columns(row...)
+	for i, value := range row {
+		switch bytes += 8; v := value.(type) {
+		case string:
+			bytes += len(v)
+		case []byte:
+			bytes += len(v)
+		case float64:
+			if math.IsInf(v, 0) {
+				row[i] = fmt.Sprint(v)
+			}
+		}
+	}
+	return row, bytes, err
+}
+
+// Query runs statements that only read, in one transaction, until ctx ends. Call it within the replica's Read or
+// ReadStale. Any number of goroutines may do that at once.
+func (db *DB) Query(ctx context.Context, s Statement) (Result, error) {
+	c, err := db.beginRead()
+	if err != nil {
+		return Result{}, err
+	}
+	before := c.SetInterrupt(ctx)
+	result, err := c.users(s)
+	if c.SetInterrupt(before); errors.Is(err, sqlite3.READONLY) || isUsersFault(err) {
+		result, err = Result{Error: err.Error()}, nil
+	}
+	return result, errors.Join(err, db.endRead(c))
+}
+
+// beginRead returns a connection that sees the batches that are committed now.
+func (db *DB) beginRead() (c *conn, err error) {
+	select {
+	case c = <-db.readers:
+	default:
+		c, err = openConn(db.path(), sqlite3.OPEN_READONLY)
+	}
+	if err == nil {
+		err = c.Exec("BEGIN; SELECT 1 FROM replica_clock")
+	}
+	if err != nil {
+		return nil, errors.Join(err, c.close())
+	}
+	return c, nil
+}
+
+func (db *DB) endRead(c *conn) error {
+	if c.GetAutocommit() || c.Exec("ROLLBACK") == nil {
+		select {
+		case db.readers <- c:
+			return nil
+		default:
+		}
+	}
+	return c.close()
+}
