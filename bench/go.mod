@@ -4,6 +4,8 @@ go 1.26.0
 
 replace paxos => ../
 
+replace paxos/examples/sqlite => ../examples/sqlite
+
 require (
 	github.com/hashicorp/raft v1.7.3
 	github.com/hashicorp/raft-boltdb/v2 v2.3.1
@@ -17,6 +19,12 @@ require (
 	golang.org/x/sys v0.49.0
 	google.golang.org/grpc v1.86.0
 	paxos v0.0.0
+)
+
+require (
+	github.com/ncruces/go-sqlite3 v0.37.0 // indirect
+	github.com/ncruces/go-sqlite3-wasm/v6 v6.5.35401 // indirect
+	github.com/ncruces/julianday v1.0.0 // indirect
 )
 
 require (
@@ -142,6 +150,7 @@ require (
 	google.golang.org/protobuf v1.36.12 // indirect
 	gopkg.in/natefinch/lumberjack.v2 v2.2.1 // indirect
 	k8s.io/utils v0.0.0-20260626114624-be93311217bd // indirect
+	paxos/examples/sqlite v0.0.0
 	sigs.k8s.io/yaml v1.6.0 // indirect
 )
 

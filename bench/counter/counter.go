@@ -2,6 +2,7 @@
 // are goroutines inside the three processes (bench/counter/replicas), so no client and no HTTP is measured.
 //
 // The variant Jobs runs the queue of examples/jobs instead. There an increment is a job: added, taken and finished.
+// The variants SQL and SingleSQL run the database of examples/sqlite, where it is an insert.
 package counter
 
 import (
@@ -26,8 +27,10 @@ const (
 	Variant = "counter"
 	// Jobs is the variant with its state on disk. hashicorp/raft has no interface for that.
 	Jobs = "jobs"
-	// PayloadBytes is the size of a job's payload.
-	PayloadBytes = 256
+	// SQL has batches where the library has them, and SingleSQL one command in each transaction.
+	SQL, SingleSQL = "sql", "sql-single"
+	// PayloadBytes is the size of a job's payload, and RowBytes that of a row.
+	PayloadBytes, RowBytes = 256, 100
 	// Package is the program of the members.
 	Package = "paxos/bench/counter/replicas"
 )

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -66,7 +67,7 @@ func (k *kit) buildIn(ctx context.Context, dir, pkg string) (string, error) {
 // make makes a system by its name; a variant of ours stands behind a slash.
 func (k *kit) make(ctx context.Context, name string) (system.System, error) {
 	kind, variant, _ := strings.Cut(name, "/")
-	if variant == counter.Variant || variant == counter.Jobs {
+	if slices.Contains([]string{counter.Variant, counter.Jobs, counter.SQL, counter.SingleSQL}, variant) {
 		program, err := k.buildIn(ctx, filepath.Join(k.root, "bench"), counter.Package)
 		return counter.New(kind, variant, program), err
 	}

@@ -34,13 +34,14 @@ type place struct {
 
 var systems = map[string]func(place) (member, error){
 	"paxos/counter": openReplica, "raft/counter": openRaft, "dragonboat/counter": openDragonboat,
-	"paxos/jobs": openReplicaJobs, "dragonboat/jobs": openDragonboatJobs}
+	"paxos/jobs": openReplicaJobs, "dragonboat/jobs": openDragonboatJobs,
+	"paxos/sql": openReplicaSQL(256), "paxos/sql-single": openReplicaSQL(1), "raft/sql": openRaftSQL}
 
 func main() {
 	var p place
 	flag.IntVar(&p.number, "number", 0, "this member's place in -members, from 0")
 	flag.StringVar(&p.dir, "data", "", "the data directory")
-	system := flag.String("system", "paxos/counter", "paxos, raft or dragonboat, then /counter or /jobs")
+	system := flag.String("system", "paxos/counter", "paxos, raft or dragonboat, then /counter, /jobs or /sql")
 	addresses := flag.String("members", "", "HOST:PORT of all members, with commas")
 	listen := flag.String("http", "127.0.0.1:0", "the address for the bench")
 	flag.Parse()

@@ -21,8 +21,14 @@ type raftMember struct {
 	counts counts
 }
 
-// openRaft uses the library's usual store, and its largest batches.
-func openRaft(p place) (member, error) {
+func openRaft(p place) (_ member, err error) {
+	m := &raftMember{counts: counts{}}
+	m.raft, err = newRaft(p, m)
+	return m, err
+}
+
+// newRaft uses the library's usual store, and its largest batches.
+func newRaft(p place, fsm raft.FSM) (*raft.Raft, error) {
 	const cachedLogs, connections = 4096, 3
 	address := p.addresses[p.number]
 	config := raft.DefaultConfig()
@@ -35,15 +41,15 @@ func openRaft(p place) (member, error) {
 	if err = errors.Join(snapshotsErr, storeErr, logsErr, err); err != nil {
 		return nil, err
 	}
-	m := &raftMember{counts: counts{}}
-	if m.raft, err = raft.NewRaft(config, m, logs, store, snapshots, transport); err != nil {
+	r, err := raft.NewRaft(config, fsm, logs, store, snapshots, transport)
+	if err != nil {
 		return nil, err
 	}
 	var all raft.Configuration
 	for _, a := range p.addresses {
 		all.Servers = append(all.Servers, raft.Server{ID: raft.ServerID(a), Address: raft.ServerAddress(a)})
 	}
-	return m, m.raft.BootstrapCluster(all).Error()
+	return r, r.BootstrapCluster(all).Error()
 }
 
 func (m *raftMember) increment(context.Context) error { return m.raft.Apply(page, 0).Error() }
@@ -64,8 +70,8 @@ func (m *raftMember) Apply(l *raft.Log) any {
 }
 
 func (m *raftMember) Snapshot() (raft.FSMSnapshot, error) {
-	var s raftSnapshot
-	return &s, m.counts.Snapshot(&s)
+	var b bytes.Buffer
+	return raftSnapshot{&b}, m.counts.Snapshot(&b)
 }
 
 func (m *raftMember) Restore(r io.ReadCloser) error {
@@ -74,11 +80,15 @@ func (m *raftMember) Restore(r io.ReadCloser) error {
 	return m.counts.Restore(r)
 }
 
-type raftSnapshot struct{ bytes.Buffer }
+type raftSnapshot struct{ io.WriterTo }
 
-func (s *raftSnapshot) Persist(sink raft.SnapshotSink) error {
+func (s raftSnapshot) Persist(sink raft.SnapshotSink) error {
 	_, err := s.WriteTo(sink)
 	return errors.Join(err, sink.Close())
 }
 
-func (*raftSnapshot) Release() {}
+func (s raftSnapshot) Release() {
+	if view, ok := s.WriterTo.(io.Closer); ok {
+		_ = view.Close() // it was only read
+	}
+}
