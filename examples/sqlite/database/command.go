@@ -10,6 +10,8 @@ import (
 type Statement struct {
 	SQL  string `json:"sql"`
 	Args []any  `json:"args,omitempty"`
+	// NoForeignKeys is for rebuilding a table, whose DROP would otherwise delete the rows that refer to it.
+	NoForeignKeys bool `json:"no_foreign_keys,omitempty"`
 }
 
 // Result is that of the last statement. If Error is set, the statements had no effect.

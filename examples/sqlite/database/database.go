@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"time"
@@ -38,7 +39,9 @@ type step struct {
 	command
 	index   uint64
 	logTime time.Duration
-	draws   uint64 // random numbers so far
+
+	draws        uint64 // random numbers so far
+	hasLastRowid bool   // after which SQLite would draw rowids at random
 }
 
 // Open opens or creates the database in dir. maxBatch is the result of MaxBatch.
@@ -51,11 +54,14 @@ func Open(dir string, maxBatch int) (_ *DB, err error) {
 		db.clock, err = openConn(":memory:", sqlite3.OPEN_READWRITE)
 	}
 	if err == nil { // a commit is atomic, and Sync makes it durable
-		err = db.writer.Exec("PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; PRAGMA foreign_keys=ON;" +
-			"PRAGMA journal_size_limit=67108864;" + schema)
+		err = db.writer.Exec("PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; PRAGMA journal_size_limit=67108864;" +
+			schema)
 	}
 	if err == nil {
-		err = db.replaceFunctions()
+		db.writer.isWriter, err = true, db.replaceFunctions()
+		db.writer.UpdateHook(func(op sqlite3.AuthorizerActionCode, _, _ string, rowid int64) {
+			db.current.hasLastRowid = db.current.hasLastRowid || rowid == math.MaxInt64 && op != sqlite3.AUTH_DELETE
+		})
 	}
 	if err != nil {
 		return nil, errors.Join(err, db.Close())
@@ -143,9 +149,14 @@ func (b batch) run(s step) (Result, error) {
 	if b.current = s; s.Clock != 0 {
 		return Result{}, b.writer.do("REPLACE INTO replica_clock VALUES(1, ?)", s.Clock-s.logTime.Milliseconds())
 	}
+	if _, err := b.writer.Config(sqlite3.DBCONFIG_ENABLE_FKEY, !s.NoForeignKeys); err != nil {
+		return Result{}, err
+	}
 	result, err := b.writer.users(s.Statement)
 	if broken, _, _ := b.writer.Status(sqlite3.DBSTATUS_DEFERRED_FKS, false); err == nil && broken != 0 {
 		err = usersError("a deferred FOREIGN KEY constraint failed") // Commit would fail, too late for this result
+	} else if err == nil && b.current.hasLastRowid {
+		err = usersError("the largest rowid is reserved")
 	}
 	return result, err
 }

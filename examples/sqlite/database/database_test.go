@@ -24,7 +24,7 @@ const tables = `
 	CREATE TABLE IF NOT EXISTS children(parent REFERENCES parents DEFERRABLE INITIALLY DEFERRED);`
 
 func commandOf(sql string, args ...any) []byte {
-	data, _ := Statement{sql, args}.Command()
+	data, _ := Statement{SQL: sql, Args: args}.Command()
 	return data
 }
 
@@ -90,19 +90,24 @@ func TestFailedStatementIsOnlyItsCallersError(t *testing.T) {
 		"INSERT OR FAIL INTO parents(id) VALUES(2), (1)":              "UNIQUE",
 		"INSERT INTO children VALUES(7)":                              "deferred FOREIGN KEY",
 		"INSERT INTO parents(id) VALUES(9223372036854775807), (NULL)": "full",
-		"COMMIT":                          "not authorized",
-		"RELEASE command":                 "not authorized",
-		"PRAGMA foreign_keys=OFF":         "not authorized",
-		"ATTACH 'other.db' AS other":      "not authorized",
-		"CREATE TEMP TABLE t(a)":          "not authorized",
-		"VACUUM":                          "within a transaction",
-		"DELETE FROM Replica_Receipts":    "reserved",
-		"SELECT changes()":                "differs by replica",
-		"SELECT date('now', 'LocalTime')": "differs by replica",
-		"SELECT zeroblob(1e9)":            "too big",
-		"SELECT zeroblob(1e6)":            "add a LIMIT",
-		"SELECT ?":                        "1 parameters, and 0 arguments",
-		"SELEKT":                          "syntax error",
+		"INSERT INTO children(rowid) VALUES(9223372036854775807)":     "largest rowid",
+		"SELECT * FROM sqlite_master":                                 "reserved",
+		"EXPLAIN SELECT * FROM parents":                               "differs by replica",
+		"SELECT 1" + strings.Repeat(" UNION ALL SELECT 1", 400):       "too many terms",
+		"SELECT 1" + strings.Repeat("+1", 900):                        "too large",
+		"COMMIT":                                                      "not authorized",
+		"RELEASE command":                                             "not authorized",
+		"PRAGMA foreign_keys=OFF":                                     "not authorized",
+		"ATTACH 'other.db' AS other":                                  "not authorized",
+		"CREATE TEMP TABLE t(a)":                                      "not authorized",
+		"VACUUM":                                                      "within a transaction",
+		"DELETE FROM Replica_Receipts":                                "reserved",
+		"SELECT changes()":                                            "differs by replica",
+		"SELECT date('now', 'LocalTime')":                             "differs by replica",
+		"SELECT zeroblob(1e9)":                                        "too big",
+		"SELECT zeroblob(1e6)":                                        "add a LIMIT",
+		"SELECT ?":                                                    "1 parameters, and 0 arguments",
+		"SELEKT":                                                      "syntax error",
 	} {
 		good, bad := commandOf("INSERT INTO children VALUES(1)"), commandOf("INSERT INTO children VALUES(1);"+sql)
 		results := applyAll(t, db, bad, good, bad, good)
@@ -113,6 +118,17 @@ func TestFailedStatementIsOnlyItsCallersError(t *testing.T) {
 			succeeded, " 1]]") {
 			t.Fatalf("after %s, the counts are %s", sql, got)
 		}
+	}
+}
+
+func TestTableIsRebuiltWithoutForeignKeys(t *testing.T) {
+	db := open(t)
+	rebuild, _ := Statement{SQL: "ALTER TABLE a RENAME TO old; CREATE TABLE a(id INTEGER PRIMARY KEY); DROP TABLE old",
+		NoForeignKeys: true}.Command()
+	applyAll(t, db, commandOf("CREATE TABLE a(id INTEGER PRIMARY KEY);"+
+		"CREATE TABLE b(a REFERENCES a ON DELETE CASCADE); INSERT INTO a VALUES(1); INSERT INTO b VALUES(1)"), rebuild)
+	if got := query(t, db, "SELECT count(*) FROM b") + query(t, db, "SELECT count(*) FROM a"); got != "[[1]][[0]]" {
+		t.Errorf("the counts are %s", got)
 	}
 }
 

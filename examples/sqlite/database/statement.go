@@ -18,11 +18,17 @@ const (
 	maxResultBytes = 512 << 10 // its JSON then fits into a replica's result
 )
 
+// depths keep SQLite within the driver's small stack, beyond which it panics.
+var depths = map[sqlite3.LimitCategory]int{
+	sqlite3.LIMIT_COMPOUND_SELECT: 100, sqlite3.LIMIT_EXPR_DEPTH: 100, sqlite3.LIMIT_PARSER_DEPTH: 100,
+	sqlite3.LIMIT_TRIGGER_DEPTH: 20}
+
 // conn is a connection that one goroutine uses at a time.
 type conn struct {
 	*sqlite3.Conn
 	prepared map[string]*sqlite3.Stmt // see own
-	isUsers  bool                     // the statement that runs
+	isWriter bool
+	isUsers  bool // the statement that runs
 }
 
 func openConn(path string, flags sqlite3.OpenFlag) (*conn, error) {
@@ -32,6 +38,9 @@ func openConn(path string, flags sqlite3.OpenFlag) (*conn, error) {
 	}
 	c := &conn{Conn: opened, prepared: map[string]*sqlite3.Stmt{}}
 	c.Limit(sqlite3.LIMIT_LENGTH, maxValueBytes)
+	for limit, most := range depths {
+		c.Limit(limit, most)
+	}
 	return c, errors.Join(c.BusyTimeout(time.Minute), c.SetAuthorizer(c.authorize))
 }
 
@@ -46,7 +55,8 @@ func (c *conn) close() (err error) {
 }
 
 // authorize keeps users from the transaction, from other files, and from all that only one connection would have.
-func (c *conn) authorize(action sqlite3.AuthorizerActionCode, name, _, schema, _ string) sqlite3.AuthorizerReturnCode {
+func (c *conn) authorize(action sqlite3.AuthorizerActionCode, name, value, schema,
+	_ string) sqlite3.AuthorizerReturnCode {
 	isAllowed := true
 	switch action {
 	case sqlite3.AUTH_TRANSACTION, sqlite3.AUTH_SAVEPOINT, sqlite3.AUTH_ATTACH:
@@ -55,7 +65,7 @@ func (c *conn) authorize(action sqlite3.AuthorizerActionCode, name, _, schema, _
 		isAllowed = schema != "temp"
 	case sqlite3.AUTH_PRAGMA:
 		isAllowed = slices.Contains([]string{"table_info", "index_list", "foreign_key_list", "quick_check"},
-			strings.ToLower(name))
+			strings.ToLower(name)) || !c.isWriter && value == ""
 	}
 	if isAllowed || !c.isUsers {
 		return sqlite3.AUTH_OK
@@ -95,9 +105,11 @@ func isUsersFault(err error) bool {
 
 // users runs a user's statements.
 func (c *conn) users(s Statement) (result Result, _ error) {
-	if lower := strings.ToLower(s.SQL); strings.Contains(lower, "replica_receipts") ||
-		strings.Contains(lower, "replica_clock") {
-		return result, usersError("the tables replica_receipts and replica_clock are reserved")
+	for _, table := range []string{"replica_receipts", "replica_clock", "sqlite_schema", "sqlite_master",
+		"sqlite_stat"} {
+		if c.isWriter && strings.Contains(strings.ToLower(s.SQL), table) { // these differ by replica, or are ours
+			return result, usersError(table + " is reserved: only a query may name it")
+		}
 	}
 	c.isUsers = true
 	defer func() { c.isUsers = false }()
@@ -105,19 +117,24 @@ func (c *conn) users(s Statement) (result Result, _ error) {
 	changes := c.TotalChanges()
 	for s.SQL != "" {
 		stmt, rest, err := c.Prepare(s.SQL)
-		if err != nil {
+		if errors.Is(err, sqlite3.AUTH) {
+			return result, fmt.Errorf("%w: a request is one transaction, so leave out BEGIN, COMMIT, savepoints, "+
+				"ATTACH, temporary objects and pragmas", err)
+		} else if err != nil {
 			return result, err
 		} else if stmt == nil {
 			break // only comments are left
 		}
 		n := min(stmt.BindCount(), len(s.Args))
 		result.Rows, err = execute(stmt, s.Args[:n], maxResultBytes)
-		result.Columns, s = make([]string, stmt.ColumnCount()), Statement{rest, s.Args[n:]}
+		result.Columns, s = make([]string, stmt.ColumnCount()), Statement{SQL: rest, Args: s.Args[n:]}
 		for i := range result.Columns {
 			result.Columns[i] = stmt.ColumnName(i)
 		}
 		if _ = stmt.Close(); err != nil { // Close repeats the error
 			return result, err
+		} else if c.isWriter && slices.Contains(result.Columns, "opcode") && result.Columns[0] == "addr" {
+			return result, usersError("EXPLAIN differs by replica: only a query may use it")
 		}
 	}
 	if len(s.Args) > 0 {
@@ -197,17 +214,17 @@ func readRow(stmt *sqlite3.Stmt) (row []any, bytes int, _ error) {
 
 // Query runs statements that only read, in one transaction, until ctx ends. Call it within the replica's Read or
 // ReadStale. Any number of goroutines may do that at once.
-func (db *DB) Query(ctx context.Context, s Statement) (Result, error) {
+func (db *DB) Query(ctx context.Context, s Statement) (result Result, err error) {
 	c, err := db.beginRead()
 	if err != nil {
-		return Result{}, err
+		return result, err
 	}
-	before := c.SetInterrupt(ctx)
-	result, err := c.users(s)
-	if c.SetInterrupt(before); errors.Is(err, sqlite3.READONLY) || isUsersFault(err) {
-		result, err = Result{Error: err.Error()}, nil
+	defer func() { err = errors.Join(err, db.endRead(c)) }()
+	defer c.SetInterrupt(c.SetInterrupt(ctx))
+	if result, err = c.users(s); errors.Is(err, sqlite3.READONLY) || isUsersFault(err) {
+		return Result{Error: err.Error()}, nil
 	}
-	return result, errors.Join(err, db.endRead(c))
+	return result, err
 }
 
 // beginRead returns a connection that sees the batches that are committed now.
