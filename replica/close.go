@@ -44,7 +44,7 @@ func (r *Replica) stampTime(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*lastAttempt)
 	defer cancel()
 	if (routes.HostHealth{Host: r.host}).Judge(ctx).Leader == client.Settings.ID.Neighbour(paxos.ProposerRole) {
-		_ = r.submitBody(ctx, custom.Stamp, untilChosen) // at most a second is lost without it
+		_ = r.submitBody(ctx, custom.Stamp) // at most a second is lost without it
 	}
 }
 

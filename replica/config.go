@@ -30,9 +30,9 @@ type Config struct {
 
 	// Address is the HOST or HOST:PORT of a replica that is not in Members. [Replica.AddMember] makes it a member.
 	Address string
-	// Join has the HOST or HOST:PORT of running replicas, separated by commas. One is enough, and it is needed only
-	// until Dir knows the members. A replica with Join never creates a cluster by itself, as the only one in Members
-	// otherwise does.
+	// Join has the HOST or HOST:PORT of running replicas, separated by commas. One is enough, and it need not run
+	// once Dir knows the members. A replica with Join never creates a cluster by itself, as the only one in Members
+	// otherwise does. So that one needs Join for good when its cluster grows.
 	Join string
 	// Reader makes a replica that has the state and takes all calls, but neither votes nor orders commands. It must not
 	// be in Members. Readers add no failure that the cluster survives, and no quorum waits for them.

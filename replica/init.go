@@ -106,13 +106,16 @@ func (f rereadable) load(decode func(io.Reader) (paxos.State, error)) (paxos.Sta
 	return state, digest, err
 }
 
-var errNotNew = errors.New("a replica already has the state of a cluster, which may be newer; keep the present " +
-	"directories, and open all replicas on new ones (a cluster of one with its own address in Config.Join)")
+var errNotNew = errors.New("a replica already has the state of a cluster, which may be newer; to go on with that " +
+	"cluster, leave out this call; to begin another, keep the present directories, and open all replicas on new ones")
 
 // beginWith creates a cluster from a state. Only this replica installs it, and the others fetch it as after a lost
 // disk.
 func (r *Replica) beginWith(ctx context.Context, state *custom.State, digest paxos.Digest) error {
-	if !r.enter() {
+	if r.host.IsAlone() {
+		return errors.New("a cluster of one has created itself already, at Open; open the replica on a new " +
+			"directory, with its own address in Config.Join")
+	} else if !r.enter() {
 		return ErrClosed
 	}
 	defer r.leave()

@@ -99,6 +99,10 @@ func TestReaderServesButDoesNotVote(t *testing.T) {
 		reader.Start()
 		testutil.Must(t, c.replica(0).AddMember(ctx, "r1"))
 		wantMembers(t, c.replica(0), "m1 m2 m3 r1")
+		reader.Stop()
+		isReader = true
+		reader.Start()
+		wantErrorText(t, reader.Wait(), "belongs to a replica that may vote")
 	})
 }
 

@@ -22,9 +22,9 @@ const (
 // cluster leads at a time. When work begins, this replica has applied all commands of earlier leaders.
 //
 // The context of work ends when this replica may be replaced, with the cause [ErrNotLeading]. work must then return,
-// and Lead waits for its next turn. A slow read or command does not end it. A command that is proposed under that
-// context, or one derived from it, is never applied after a successor has begun, however long the process was paused.
-// To fence other effects of work, use [Term].
+// and Lead waits for its next turn. A slow read or command does not end it, and neither does one that hangs. A command
+// that is proposed under that context, or one derived from it, is never applied after a successor has begun, however
+// long the process was paused. To fence other effects of work, use [Term].
 //
 // Lead returns nil if work returns while its context lives. It returns an error when ctx ends, or the replica is
 // closed or has failed. A successor then begins at once, and after a crash in about five seconds.
@@ -33,9 +33,12 @@ func (r *Replica) Lead(ctx context.Context, work func(context.Context)) error {
 }
 
 // LeadTask is Lead for one of several tasks. Each name, of up to 255 bytes, has its own leader. Lead's task is "".
+// Tasks cannot be nested: ctx must not be a leader's in the same cluster.
 func (r *Replica) LeadTask(ctx context.Context, task string, work func(context.Context)) error {
 	if len(task) > maxTaskBytes {
 		return fmt.Errorf("replica: lead: %w: a task's name has at most %d bytes", ErrTooLarge, maxTaskBytes)
+	} else if outer, _ := r.leadershipOf(ctx); outer.term != 0 {
+		return errors.New("replica: lead: the context is that of another task, whose term would not fence this one")
 	} else if !r.enter() {
 		return fmt.Errorf("replica: lead: %w", ErrClosed)
 	}
@@ -72,7 +75,7 @@ func (r *Replica) warnOfVersion(version paxos.Number) {
 // freeTerm returns the next term of the claim's task if the last one seems to have ended, and otherwise nil.
 func (r *Replica) freeTerm(ctx context.Context, claim custom.Claim) (free *term) {
 	if n := r.learner.Load(); n != nil {
-		_ = n.Inspect(ctx, func() { // a learner that does not respond should not lead
+		_ = n.Loop.Inspect(ctx, func() { // a learner that does not respond should not lead
 			if n.machine.Version() >= claim.Version() && !n.Learner.Outside() &&
 				n.Learner.LogTime() >= n.machine.Tenure(claim.Task).Until {
 				claim.Term = n.machine.LastTerm() + 1
@@ -86,8 +89,9 @@ func (r *Replica) freeTerm(ctx context.Context, claim custom.Claim) (free *term)
 // Term returns the term of a context that [Replica.Lead] has passed to its work, or of one derived from it. It returns
 // 0 for any other context.
 //
-// Each term is higher than all earlier ones of any task, also after a restore. So it is a fencing token: send it with
-// each request to another system, which refuses the request if it has seen a higher term for that task.
+// Each term is higher than all earlier ones of any task, also after restoring a backup of cluster version 6 or later.
+// So it is a fencing token: send it with each request to another system, which refuses the request if it has seen a
+// higher term for that task.
 func Term(ctx context.Context) uint64 {
 	l, _ := ctx.Value(leadershipKey{}).(leadership)
 	return l.term

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"time"
 
 	"paxos/client/api"
 	"paxos/internal/base/exit"
 	"paxos/internal/cluster/membership"
+	"paxos/internal/node/assembly"
 	"paxos/internal/node/serve"
 	"paxos/paxos"
 )
@@ -148,4 +150,14 @@ func (o ownLearner) FullDisks(ctx context.Context, ids []paxos.NodeID) []paxos.N
 		return nil // Submit fails too
 	}
 	return n.server.FullDisks(ctx, ids)
+}
+
+// checkReader refuses a reader on a voter's directory. The cluster would lack that vote, and nothing would say why.
+func (r *Replica) checkReader(env assembly.Environment) error {
+	names, _ := env.Disk.ReadDir(filepath.Join(r.settings.Data, string(paxos.AcceptorRole)))
+	if !r.isReader || len(names) == 0 {
+		return nil
+	}
+	return fmt.Errorf("Config.Reader: %s belongs to a replica that may vote; a reader needs a directory and a name "+
+		"of its own", r.settings.Data)
 }

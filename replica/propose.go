@@ -61,16 +61,17 @@ func (r *Replica) ProposeOnce(ctx context.Context, key string, command []byte) (
 		p = &proposal{answered: make(chan answer, 1)}
 	}
 	p.key, p.command = key, append(p.command[:0], command...)
-	p.term, p.kind = leader.term, usersCommand
+	p.term, p.isBody = leader.term, false
 	if result, err = r.submit(ctx, p); leader.term != 0 && errors.Is(err, ErrNotLeading) {
 		leader.end(ErrNotLeading) // after a pause of the host, its clock may not know
 	}
 	return result, err
 }
 
-// submitBody is Propose for one of package custom's own commands. It also works while Close waits for calls.
-func (r *Replica) submitBody(ctx context.Context, body []byte, kind proposalKind) error {
-	_, err := r.submit(ctx, &proposal{command: bytes.Clone(body), kind: kind, answered: make(chan answer, 1)})
+// submitBody is Propose for one of package custom's own commands. It returns as soon as the command is chosen, so it
+// waits for no state machine. It also works while Close waits for calls.
+func (r *Replica) submitBody(ctx context.Context, body []byte) error {
+	_, err := r.submit(ctx, &proposal{command: bytes.Clone(body), isBody: true, answered: make(chan answer, 1)})
 	return err
 }
 
@@ -130,25 +131,15 @@ func unknown(cause error) error { return fmt.Errorf("replica: %w: %w", ErrUnknow
 type proposal struct {
 	key      string
 	command  []byte
-	kind     proposalKind
+	isBody   bool   // command is not a user's, and goes into no bundle
 	term     uint64 // see custom.Options
 	ticks    int
 	answered chan answer // once for each attempt
 }
 
-type proposalKind int
-
-// The last two kinds are the bodies of package custom's own commands, which go into no bundle.
-const (
-	usersCommand proposalKind = iota
-	untilApplied
-	untilChosen // so it does not wait for any state machine, and has no result
-)
-
 // joins reports whether two proposals may share a bundle.
 func (p *proposal) joins(q *proposal) bool {
-	return p.ticks == q.ticks && p.term == q.term && p.key == "" && q.key == "" &&
-		p.kind == usersCommand && q.kind == usersCommand
+	return p.ticks == q.ticks && p.term == q.term && p.key == "" && q.key == "" && !p.isBody && !q.isBody
 }
 
 type answer struct {
@@ -178,7 +169,7 @@ func (s *service) appendBundles(to []node.Question, list []*proposal) []node.Que
 		list = list[len(commands):]
 		s.proposals.CountUnanswered(len(bundled))
 		submit := paxos.Submit{Key: first.key, Body: s.bodyOf(first, commands), Ticks: first.ticks,
-			UntilChosen: first.kind == untilChosen}
+			UntilChosen: first.isBody}
 		to = append(to, node.Question{Envelope: s.Envelope(submit), Told: func(e paxos.Envelope, err error) {
 			s.proposals.CountUnanswered(-len(bundled))
 			answerAll(bundled, e, err)
@@ -188,7 +179,7 @@ func (s *service) appendBundles(to []node.Question, list []*proposal) []node.Que
 }
 
 func (s *service) bodyOf(first *proposal, commands [][]byte) []byte {
-	if first.kind != usersCommand {
+	if first.isBody {
 		return bytes.Clone(first.command) // the proposal is reused
 	}
 	options := custom.Options{Term: first.term}

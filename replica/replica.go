@@ -105,7 +105,7 @@ func open(env assembly.Environment, c *Config, machine any) (*Replica, error) {
 	if c.KeyLife != 0 || r.guard.HasOwnDisk() {
 		r.need(paxos.LeadVersion)
 	}
-	if err := r.checkOwnDisk(env); err != nil {
+	if err := cmp.Or(r.checkOwnDisk(env), r.checkReader(env)); err != nil {
 		return nil, err
 	}
 	r.host = assembly.NewMachine(s, assembly.Options{Environment: env, Application: application{r}, Log: log,

@@ -170,6 +170,7 @@ func TestOpenNamesWhatIsWrong(t *testing.T) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
+	wantErrorText(t, c.Replicas[0].InitFrom(t.Context(), strings.NewReader("")), "its own address in Config.Join")
 	propose(t, c.Replicas[0], "a")
 }
 

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -122,6 +123,38 @@ func TestLeadKeepsItsTermThroughSlowCalls(t *testing.T) {
 		c.Isolate(c.Hosts[first.replica])
 		next(10 * time.Second) // a busy replica loses its term as any other
 		<-ended
+	})
+}
+
+func TestLeadBeginsUnderSlowCommands(t *testing.T) {
+	t.Parallel()
+	run(t, replicas(3), newSlowCounts, func(t *testing.T, c cluster[*counts]) {
+		ctx, stop := context.WithCancel(t.Context())
+		var callers sync.WaitGroup
+		defer callers.Wait()
+		defer stop()
+		for i := range 3 {
+			r := c.replica(i)
+			callers.Go(func() {
+				for ctx.Err() == nil {
+					_, _ = r.Propose(ctx, []byte("5s"))
+				}
+			})
+		}
+		c.Sleep(time.Second)
+		first := leadEverywhere(t, c)(90 * time.Second)
+		wantErrorText(t, c.replica(0).LeadTask(first.ctx, "inner", nil), "that of another task")
+	})
+}
+
+func TestSlowApplyEndsNoChangeOfMembers(t *testing.T) {
+	t.Parallel()
+	run(t, replicas(3), newSlowCounts, func(t *testing.T, c cluster[*counts]) {
+		_, _ = c.replica(0).Propose(within(t, time.Second), []byte("30s"))
+		if got := c.Paxosctl("member", "remove", "m3"); got.Code != 0 {
+			t.Fatal(got)
+		}
+		wantMembers(t, c.replica(0), "m1 m2")
 	})
 }
 

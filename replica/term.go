@@ -22,15 +22,18 @@ const (
 
 // term is one turn of a task at this replica.
 //
-// A renewal counts as soon as it is chosen, so that no state machine can delay it. It was sent within the term, so it
-// precedes every claim that could succeed. Only a host that was paused can be wrong about that: its learner then finds
-// the successor, and its commands are fenced in any case.
+// Renewals begin before the claim is applied, and count as soon as they are chosen, so that no state machine can delay
+// them. A renewal is sent within the term, so it precedes every claim that could succeed. Only a host that was paused
+// can be wrong about that: its learner then finds the successor, and its commands are fenced in any case.
 type term struct {
 	replica *Replica
 	learner *service
 	cluster paxos.ClusterID
 	claim   custom.Claim
 	expiry  *time.Timer
+
+	isRefused  bool // the first claim has had no effect
+	hasRenewed bool // a renewal may have begun the term in its place
 }
 
 // serve claims the term, and calls work if it gets it. It reports whether work has returned by itself.
@@ -40,39 +43,34 @@ func (t *term) serve(outer context.Context, work func(context.Context)) (done bo
 	defer end(nil)
 	t.expiry = time.AfterFunc(termLife-termMargin, func() { end(ErrNotLeading) })
 	defer t.expiry.Stop()
-	err := t.submit(ctx, untilApplied)
-	if errors.Is(err, ErrNotApplied) {
+	if errors.Is(t.submit(ctx), ErrNotApplied) {
 		return false
 	}
 	defer t.resign()
 	var keeping sync.WaitGroup
 	defer keeping.Wait()
 	defer end(ErrNotLeading)
-	if err != nil {
+	keeping.Go(func() { t.keep(ctx) })
+	if r.Read(ctx, func() {}) != nil || t.learner.Loop.Inspect(ctx, func() { t.isRefused = t.isOver() }) != nil ||
+		t.isRefused {
 		return false
 	}
-	keeping.Go(func() { t.keep(ctx); end(ErrNotLeading) })
 	keeping.Go(func() { _ = t.learner.Loop.Await(ctx, t.isOver); end(ErrNotLeading) })
-	if r.Read(ctx, func() {}) != nil {
-		return false
-	}
 	work(context.WithValue(ctx, leadershipKey{}, leadership{t.claim.Term, r, t.cluster, end, outer}))
 	return cmp.Or(ctx.Err(), r.closing.Err(), r.Err()) == nil
 }
 
-func (t *term) submit(ctx context.Context, kind proposalKind) error {
+func (t *term) submit(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, termLife)
 	defer cancel()
-	return t.replica.submitBody(ctx, t.claim.Encode(), kind)
+	return t.replica.submitBody(ctx, t.claim.Encode())
 }
 
-// keep renews the term until ctx ends, or a renewal is refused.
+// keep renews the term until ctx ends.
 func (t *term) keep(ctx context.Context) {
 	for sleep.For(ctx, renewEvery) {
 		sent := time.Now()
-		if err := t.submit(ctx, untilChosen); errors.Is(err, ErrNotLeading) {
-			return
-		} else if err == nil && t.isHealthy(ctx) {
+		if t.hasRenewed = true; t.submit(ctx) == nil && t.isHealthy(ctx) {
 			t.expiry.Reset(termLife - termMargin - time.Since(sent))
 		}
 	}
@@ -86,16 +84,19 @@ func (t *term) isHealthy(ctx context.Context) bool {
 	return t.learner.IsBusy() || t.learner.AwaitRead(ctx, limit) == nil || t.learner.IsBusy()
 }
 
-// isOver reports whether the learner knows of a successor, or is no longer a member. It must be called in the loop.
+// isOver reports whether the task has another holder, or the learner is no longer a member. It must be called in the
+// loop, once that has applied the claim.
 func (t *term) isOver() bool {
-	m := t.learner.machine
-	return m.LastTerm() >= t.claim.Term && m.Tenure(t.claim.Task).Term != t.claim.Term || t.learner.Learner.Outside()
+	return t.learner.machine.Tenure(t.claim.Task).Holder != t.claim.Holder || t.learner.Learner.Outside()
 }
 
 // resign lets a successor begin before the term has run out.
 func (t *term) resign() {
+	if t.isRefused && !t.hasRenewed {
+		return
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	t.claim.Duration = 0
-	_ = t.submit(ctx, untilChosen) // otherwise the term runs out
+	_ = t.submit(ctx) // otherwise the term runs out
 }

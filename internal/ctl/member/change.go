@@ -14,6 +14,7 @@ import (
 	"paxos/client/api"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
+	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/cluster/membership"
 	"paxos/internal/ctl/cli"
@@ -60,7 +61,7 @@ func changeCommand(env *cli.Env, cmd *cobra.Command,
 			if c.Warn = env.Note; p.Local != nil {
 				c.AddCommand = func(id paxos.NodeID) string { return env.LocalCommand("add", []paxos.NodeID{id}) }
 			}
-			if err := c.discover(ctx); err != nil {
+			if err := c.discoverFirst(ctx); err != nil {
 				return err
 			}
 			if env.Timeout == 0 && !c.hasReplicas { // nobody knows how long a program's own Restore takes
@@ -78,6 +79,24 @@ func changeCommand(env *cli.Env, cmd *cobra.Command,
 		})
 	}
 	return cmd
+}
+
+// discoverFirst waits for learners that may be in a slow call of a program's own state machine.
+func (c *memberChange) discoverFirst(ctx context.Context) error {
+	isReplica := func(n diagnose.NodeStatus) bool {
+		return n.Health != nil && n.Health.Custom && !n.Health.Cluster.IsZero() && len(n.Health.Stopped) == 0
+	}
+	for tries := 0; ; tries++ {
+		err := c.discover(ctx)
+		if err == nil || !slices.ContainsFunc(cli.Examine(ctx, c.place, c.known).Nodes, isReplica) {
+			return err
+		} else if tries == 0 {
+			c.Note("waiting for a learner: the state machines may be busy")
+		}
+		if !sleep.For(ctx, time.Second) {
+			return err
+		}
+	}
 }
 
 func (c *memberChange) discover(ctx context.Context) (err error) {
