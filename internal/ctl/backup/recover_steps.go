@@ -64,7 +64,7 @@ func errChanged(what string) error { return fmt.Errorf("%s has less than it had 
 // leaveAll must run first, or writes would be acknowledged after the state was fetched.
 func (r *recoverCmd) leaveAll(ctx context.Context) error {
 	for _, s := range slices.Concat(r.plan.WithRole(paxos.AcceptorRole), r.plan.WithRole(paxos.LearnerRole)) {
-		if err := r.step(ctx, s.Address, client.RecoveryStep{Step: "leave"}); err != nil {
+		if err := r.step(ctx, s.NodeStatus, client.RecoveryStep{Step: "leave"}); err != nil {
 			return err
 		}
 		r.Changed("nodes have left cluster %s", r.plan.Cluster)
@@ -104,7 +104,7 @@ func (r *recoverCmd) formCluster(ctx context.Context, cluster paxos.ClusterID, s
 	next := state.Recovered(uint64(time.Now().UnixMicro()), paxos.NewSet(disks, p.Learners), paxos.InsteadOf(instead))
 	header := snapshot.Header{Cluster: cluster, Config: next.Members().Configuration.Stamp(), Slot: next.Applied() - 1}
 	for _, id := range p.Learners {
-		err := installWatching(ctx, r.place, p.Nodes[id].NodeStatus, func(ctx context.Context) error {
+		err := callWatching(ctx, r.place, p.Nodes[id].NodeStatus, func(ctx context.Context) error {
 			_, err := r.place.InstallRecovered(ctx, p.Nodes[id].Address, func(w io.Writer) error {
 				return cli.WriteState(io.MultiWriter(w, r.progress("sent to "+string(id))), header, next)
 			})
@@ -120,7 +120,7 @@ func (r *recoverCmd) formCluster(ctx context.Context, cluster paxos.ClusterID, s
 	}
 	for _, disk := range disks {
 		join := client.RecoveryStep{Step: "join", Cluster: cluster, Store: disk.Store}
-		if err := r.step(ctx, p.Nodes[disk.Acceptor].Address, join); err != nil {
+		if err := r.step(ctx, p.Nodes[disk.Acceptor].NodeStatus, join); err != nil {
 			return err
 		}
 		if err := r.awaitCluster(ctx, disk.Acceptor, cluster); err != nil {
@@ -131,10 +131,12 @@ func (r *recoverCmd) formCluster(ctx context.Context, cluster paxos.ClusterID, s
 }
 
 // step sends one step to a node. Without a deadline, the client would give up after seconds.
-func (r *recoverCmd) step(ctx context.Context, address string, step client.RecoveryStep) error {
+func (r *recoverCmd) step(ctx context.Context, node diagnose.NodeStatus, step client.RecoveryStep) error {
 	ctx, cancel := context.WithTimeout(ctx, stallLimit)
 	defer cancel()
-	return r.place.Recover(ctx, address, step)
+	return callWatching(ctx, r.place, node, func(ctx context.Context) error {
+		return r.place.Recover(ctx, node.Address, step)
+	})
 }
 
 // awaitCluster waits until a node has restarted in a cluster. A learner first loads its state.

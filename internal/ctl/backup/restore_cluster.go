@@ -161,7 +161,7 @@ func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plan
 	var written atomic.Int64
 	for _, n := range plan.Learners {
 		go func() {
-			answers <- answer{n.ID, installWatching(ctx, p, n, func(ctx context.Context) error {
+			answers <- answer{n.ID, callWatching(ctx, p, n, func(ctx context.Context) error {
 				_, err := p.Install(ctx, n.Address, func(w io.Writer) error {
 					return cli.WriteState(sumWriter{w, &written}, header, next)
 				})
