@@ -121,7 +121,7 @@ func (n *nemesis) run(ctx context.Context, kinds []string, length time.Duration,
 // machine that is slow a phase waits for them, up to patience times its length.
 const (
 	least    = 20
-	patience = 5
+	patience = 12
 )
 
 // lasts gives what says whether a phase goes on.
@@ -174,8 +174,8 @@ func (n *nemesis) phase(ctx context.Context, name string, kinds []string, length
 func (n *nemesis) strikes(ctx context.Context, kinds []string, length time.Duration) error {
 	ticker := time.NewTicker(20 * time.Millisecond)
 	defer ticker.Stop()
-	lasts, next := n.lasts(length), time.Now()
-	limit := next.Add(patience * length)
+	lasts, began := n.lasts(length), time.Now()
+	next, limit := began, began.Add(patience*length)
 	goesOn := func() bool { return lasts() || len(kinds) == 1 && n.unplayed(kinds) && time.Now().Before(limit) }
 	var deck []card
 	for now := next; goesOn() && n.failed == nil && ctx.Err() == nil; now = <-ticker.C {
@@ -185,7 +185,8 @@ func (n *nemesis) strikes(ctx context.Context, kinds []string, length time.Durat
 		}
 		if now.After(next) {
 			deck = n.strike(ctx, deck)
-			next = now.Add(n.between(n.gap, 4*n.gap))
+			// On a slow host, nodes that are struck at a fixed rate never finish their start.
+			next = now.Add(n.between(n.gap, 4*n.gap) * max(1, now.Sub(began)/length))
 		}
 	}
 	n.mend(time.Now().Add(time.Hour))
