@@ -28,7 +28,7 @@ func TestACellOfOursAndOfAPeerIsMeasured(t *testing.T) {
 	file := filepath.Join(dir, "bench.json")
 	var out, progress bytes.Buffer
 	code := Command(t.Context(), []string{"-root", here, "-rows", "rest-puts", "-pairs", "1", "-dir", dir,
-		"-json", file, "-warmup", "100ms", "-interval", "100ms", "-intervals", "2"}, &out, &progress)
+		"-json", file, "-warmup", "500ms", "-interval", "1s", "-intervals", "2"}, &out, &progress)
 	if code != 0 {
 		t.Fatalf("exit %d\n%s\n%s", code, &progress, &out)
 	}
