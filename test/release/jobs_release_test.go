@@ -3,14 +3,14 @@
 package release
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"paxos/test/support/harness"
@@ -33,18 +33,18 @@ func buildJobs(t *testing.T) (old, now string) {
 func TestJobQueueOfTheLastReleaseBuildsAndOpensItsDirectory(t *testing.T) {
 	old, now := buildJobs(t)
 	dir, host := harness.Dir(t), fmt.Sprintf("127.79.%d.%d", rand.IntN(256), 1+rand.IntN(254))
-	await := func(method, path, key, want string) {
-		t.Helper()
-		testutil.Until(t, method+" "+path+" answers "+want, func() bool {
+	var ids []uint64
+	call := func(method, path, key string) (job struct {
+		ID   uint64
+		Done bool
+	}) {
+		testutil.Until(t, method+" "+path+" succeeds", func() bool {
 			req, _ := http.NewRequestWithContext(t.Context(), method, "http://"+host+":8080"+path, nil)
 			req.Header.Set("Idempotency-Key", key)
 			answer, err := http.DefaultClient.Do(req)
-			if err != nil {
-				return false
-			}
-			body, _ := io.ReadAll(answer.Body)
-			return answer.Body.Close() == nil && strings.Contains(strings.ToLower(string(body)), want)
+			return err == nil && errors.Join(json.NewDecoder(answer.Body).Decode(&job), answer.Body.Close()) == nil
 		})
+		return job
 	}
 	for n, program := range []string{old, now, now} {
 		queue := exec.CommandContext(t.Context(), program, append([]string{"-members", "m1=" + host, "-dir", dir,
@@ -52,9 +52,13 @@ func TestJobQueueOfTheLastReleaseBuildsAndOpensItsDirectory(t *testing.T) {
 		queue.Stderr = t.Output()
 		testutil.Must(t, queue.Start())
 		t.Cleanup(func() { _ = queue.Wait() })
-		for id := 1; id <= n+1; id++ { // the earlier keys return their first results
-			await(http.MethodPost, "/jobs", fmt.Sprint(id), fmt.Sprintf(`"id":%d`, id))
-			await(http.MethodGet, fmt.Sprint("/jobs/", id), "", `"done":true`)
+		ids = append(ids, call(http.MethodPost, "/jobs", fmt.Sprint(n)).ID)
+		for key, id := range ids {
+			if again := call(http.MethodPost, "/jobs", fmt.Sprint(key)).ID; again != id || key > 0 && id <= ids[key-1] {
+				t.Fatalf("key %d returns job %d; the jobs are %v", key, again, ids)
+			}
+			isDone := func() bool { return call(http.MethodGet, fmt.Sprint("/jobs/", id), "").Done }
+			testutil.Until(t, "the job is done", isDone)
 		}
 		testutil.Must(t, queue.Process.Signal(os.Kill))
 		_, _ = queue.Process.Wait()
