@@ -23,6 +23,9 @@ var depths = map[sqlite3.LimitCategory]int{
 	sqlite3.LIMIT_COMPOUND_SELECT: 100, sqlite3.LIMIT_EXPR_DEPTH: 100, sqlite3.LIMIT_PARSER_DEPTH: 100,
 	sqlite3.LIMIT_TRIGGER_DEPTH: 20}
 
+// reserved has the tables that are this package's, or differ by replica.
+var reserved = []string{"replica_receipts", "replica_clock", "sqlite_schema", "sqlite_master", "sqlite_stat"}
+
 // conn is a connection that one goroutine uses at a time.
 type conn struct {
 	*sqlite3.Conn
@@ -105,9 +108,9 @@ func isUsersFault(err error) bool {
 
 // users runs a user's statements.
 func (c *conn) users(s Statement) (result Result, _ error) {
-	for _, table := range []string{"replica_receipts", "replica_clock", "sqlite_schema", "sqlite_master",
-		"sqlite_stat"} {
-		if c.isWriter && strings.Contains(strings.ToLower(s.SQL), table) { // these differ by replica, or are ours
+	lower := strings.ToLower(s.SQL)
+	for _, table := range reserved {
+		if c.isWriter && strings.Contains(lower, table) {
 			return result, usersError(table + " is reserved: only a query may name it")
 		}
 	}
