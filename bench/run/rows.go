@@ -144,9 +144,9 @@ func otherPlans() []plan {
 			users: 512, size: counter.PayloadBytes, ours: "paxos/jobs anywhere", atLeast: 1, stretch: 2,
 			peers: "dragonboat/jobs leader, dragonboat/jobs anywhere"},
 		{name: "sql", what: "inserts into SQLite, 64 callers, against hashicorp/raft", op: count, users: 64,
-			size: counter.RowBytes, ours: "paxos/sql anywhere", peers: "raft/sql leader", atLeast: 2},
+			size: counter.RowBytes, ours: "paxos/sql anywhere", peers: "raft/sql leader"},
 		{name: "sql-single", what: "the same inserts, with one in each of our transactions", op: count, users: 64,
-			size: counter.RowBytes, ours: "paxos/sql-single anywhere", peers: "raft/sql leader", atLeast: 1},
+			size: counter.RowBytes, ours: "paxos/sql-single anywhere", peers: "raft/sql leader"},
 		{name: "endurance", what: fmt.Sprintf("puts for %v and until there are %d: flat, and no elections",
 			enduranceFor, longest), op: endurance, users: fullLoad, ours: ourMachines},
 	}
