@@ -160,7 +160,7 @@ func TestHintsOnMembers(t *testing.T) {
 			c.start(id)
 		}
 
-		c.ctlHint("member add acceptor4", "start it with a new data directory; paxosctl member list")
+		c.ctlHint("member add acceptor4", "start it with a new data directory, and with the address")
 		c.add("acceptor4")
 		c.kill("learner2")
 		c.cluster.Sleep(time.Minute)
