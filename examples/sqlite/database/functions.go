@@ -43,7 +43,7 @@ func (db *DB) replaceFunctions() (err error) {
 	return err
 }
 
-// dice depends only on the command's index, so its numbers are no secrets.
+// dice returns a source that depends only on the command's index. Anyone can predict its numbers.
 func (db *DB) dice() *rand.Rand {
 	db.current.draws++
 	return rand.New(rand.NewPCG(db.current.index, db.current.draws))

@@ -68,7 +68,8 @@ func (db *DB) Restore(r io.Reader) error {
 	})
 }
 
-// adapt gives a database the writer's size of pages, and this package's tables. Its receipts are another replica's.
+// adapt converts a database to the writer's page size, and creates this package's tables. It deletes the receipts,
+// which are another replica's.
 func (db *DB) adapt(path string) (err error) {
 	c, err := openConn(path, sqlite3.OPEN_READWRITE)
 	defer func() { err = errors.Join(err, c.close()) }()
