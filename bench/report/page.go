@@ -11,7 +11,11 @@ import (
 
 // blocks are the generated parts of a page, by the name that stands in its marks:
 // "<!-- bench: rows -->" … "<!-- end -->", as internal/base/figures has them.
-var blocks = map[string]func([]Comparison) string{"rows": rowTable, "sources": sources}
+var blocks = map[string]func([]Comparison) string{
+	"rows":    func(list []Comparison) string { return rowTable(list, false) },
+	"tails":   func(list []Comparison) string { return rowTable(list, true) },
+	"sources": sources,
+}
 
 const (
 	begin = "<!-- bench: "

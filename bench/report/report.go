@@ -22,6 +22,7 @@ type Cell struct {
 	Size     int    `json:"size"`               // bytes of a value
 	Keys     int    `json:"keys,omitempty"`     // of a large store
 	Delay    int    `json:"delay_ms,omitempty"` // between two machines, one way
+	Pace     int    `json:"pace,omitempty"`     // puts a second, of a steady load
 }
 
 // String is a cell in a line.
@@ -82,6 +83,11 @@ const (
 	// LeaderP50 is a peer's p50 at its leader's machine, but ours at the slowest machine.
 	LeaderP50 Figure = "leader, ms"
 
+	// These figures describe the slowest requests.
+	P99     Figure = "p99, ms"
+	P999    Figure = "p99.9, ms"
+	Slowest Figure = "slowest, ms"
+
 	// The figures of a large store are in Result.More.
 	FillCPU     Figure = "fill, s"
 	FillWritten Figure = "written, MiB"
@@ -110,6 +116,9 @@ func (f Figure) unit() string {
 	return string(f)
 }
 
+// IsTail reports whether f describes the slowest requests. A page has a table of its own for these.
+func (f Figure) IsTail() bool { return f == P99 || f == P999 || f == Slowest || f == SmallP99 }
+
 // Lower says that less of it is better.
 func (f Figure) Lower() bool { return f != Rate }
 
@@ -120,6 +129,12 @@ func (f Figure) Of(r Result) float64 {
 		return r.Rate
 	case P50:
 		return r.P50
+	case P99:
+		return r.P99
+	case P999:
+		return r.P999
+	case Slowest:
+		return r.Longest
 	case Outage:
 		return r.Outage
 	case PSS:

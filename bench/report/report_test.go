@@ -121,8 +121,7 @@ func TestAPagesBlocksAreMadeAnew(t *testing.T) {
 	}
 	for _, want := range []string{"# A\n", "between\n", "behind\n",
 		"| puts of all | a second | 30,000 | 10,000 | 3.00 × | 2.90–3.10 |\n",
-		"\n- `go run ./cmd/bench`, 2026-01-02 03:04:05 UTC, commit `abc1234`, on 2 cores, 8 GiB of memory, ext4, " +
-			"linux, go1\n"} {
+		"\nMeasured on 2 cores, 8 GiB of memory, ext4, linux, go1.\n"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is not in\n%s", want, text)
 		}
@@ -142,10 +141,11 @@ func TestAPagesBlocksAreMadeAnew(t *testing.T) {
 		t.Errorf("made twice it is another page: %v", err)
 	}
 	second := list[0]
-	second.Name, second.Commit = "gets", "def5678"
-	if text, err := Page(page, append(list, second)); err != nil || !strings.Contains(text, "- `puts`: `go run") ||
-		!strings.Contains(text, "- `gets`: `go run") {
-		t.Errorf("of two runs it does not say which row is of which: %v\n%s", err, text)
+	second.What, second.Commit, second.Figure = "slow puts", "def5678", P99
+	text, err = Page(page+"<!-- bench: tails -->\n<!-- end -->", append(list, second))
+	if err != nil || strings.Count(text, "Measured on") != 1 || strings.Count(text, "puts of all") != 1 ||
+		strings.Index(text, "slow puts") < strings.Index(text, "behind") {
+		t.Errorf("want the host once, and each row in its own table: %v\n%s", err, text)
 	}
 	if text, err := Page(page, list[1:]); err != nil || strings.Count(text, "Not measured yet.") != 2 {
 		t.Errorf("without a demanded row: %v\n%s", err, text)

@@ -43,12 +43,15 @@ func demanded(list []Comparison) []Comparison {
 	return slices.DeleteFunc(slices.Clone(list), func(c Comparison) bool { return c.AtLeast == 0 })
 }
 
-// rowTable returns a page's table of results. Only Text shows the bounds of the rows.
-func rowTable(list []Comparison) string {
+// rowTable returns a page's table of the slowest requests, or of the other results. Only Text shows the bounds.
+func rowTable(list []Comparison, tails bool) string {
 	var b strings.Builder
 	b.WriteString("| load | unit | ours | peer | ratio | lowest–highest |\n")
 	b.WriteString("| --- | --- | ---: | ---: | ---: | ---: |\n")
 	for _, c := range demanded(list) {
+		if c.Figure.IsTail() != tails {
+			continue
+		}
 		ours, peer, _ := c.Sides()
 		ratios := c.Ratios()
 		median := times(Median(ratios))
@@ -64,26 +67,15 @@ func rowTable(list []Comparison) string {
 // lost reports whether the peer is better.
 func (c Comparison) lost() bool { return Median(c.Ratios()) > 1 == c.Figure.Lower() }
 
-// sources is a page's list of the commands and machines that gave the demanded
-// rows, each once. It names the rows if there are several.
+// sources returns a page's list of the hosts on which the demanded rows were measured. The file of results has each
+// row's command, commit and date.
 func sources(list []Comparison) string {
-	rows := map[Source][]string{}
-	var order []Source
+	hosts := map[string]bool{}
 	for _, c := range demanded(list) {
-		if rows[c.Source] == nil {
-			order = append(order, c.Source)
-		}
-		rows[c.Source] = append(rows[c.Source], "`"+c.Name+"`")
+		c.Machine.Call = "" // it differs from run to run
+		hosts["Measured on "+c.Machine.String()+".\n"] = true
 	}
-	var b strings.Builder
-	for _, s := range order {
-		of := ""
-		if len(order) > 1 {
-			of = strings.Join(rows[s], ", ") + ": "
-		}
-		fmt.Fprintf(&b, "- %s`%s`, %s UTC, commit `%s`, on %s\n", of, s.Command, s.Date, s.Commit, s.Machine)
-	}
-	return b.String()
+	return strings.Join(slices.Sorted(maps.Keys(hosts)), "")
 }
 
 // Sides are the medians of a row's figure, ours and the best peer's of each

@@ -49,6 +49,9 @@ func (b *bench) measure(ctx context.Context, c report.Cell) (report.Result, erro
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	sys, err := b.kit.system(ctx, c)
+	if err == nil && (c.Pace > 0 || load.Op(c.Op) == large) {
+		err = b.awaitCalm(ctx)
+	}
 	if err != nil {
 		return r, err
 	}
@@ -82,6 +85,10 @@ func (b *bench) measure(ctx context.Context, c report.Cell) (report.Result, erro
 	}
 	if r.Idle > 0 {
 		b.say("%s: %.2f %% of a core", c, r.Idle)
+		return r, nil
+	}
+	if c.Pace > 0 {
+		b.say("%s: p50 %.2f ms, p99 %.1f ms, p99.9 %.1f ms, at most %.1f ms", c, r.P50, r.P99, r.P999, r.Longest)
 		return r, nil
 	}
 	if r.Outage > 0 {

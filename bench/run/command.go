@@ -110,9 +110,9 @@ func parse(args []string, stdout, stderr io.Writer) (o *options, code int, ok bo
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	flags.StringVar(&o.rowNames, "rows", "demanded",
-		"the rows to measure, separated by commas: names, patterns such as put-*, demanded (about an hour), or all")
+		"the rows to measure, separated by commas: names, patterns such as put-*, demanded (two hours), or all")
 	flags.BoolVar(&o.list, "list", false, "list the rows that -rows means, and end")
-	flags.IntVar(&o.pairs, "pairs", 3, "how often each row with a demand is measured; the others are measured once")
+	flags.IntVar(&o.pairs, "pairs", 3, "how often each row with a peer is measured; the others are measured once")
 	flags.StringVar(&o.only, "only", "", "only these systems, separated by commas, and their variants: paxos, "+
 		strings.Join(peers.Names(), ", ")+"; ratios need both sides, so it cannot replace a row of -json")
 	flags.StringVar(&o.dir, "dir", ".", "a directory on a real disk, for the data of all servers")

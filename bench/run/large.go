@@ -108,6 +108,7 @@ func (l *largeRun) fill(ctx context.Context) error {
 	}
 	r := l.result
 	r.Ops, r.Rate = int64(r.Keys), float64(r.Keys)/time.Since(begun).Seconds()
+	r.Longest = ms(l.jobs.Slowest)
 	r.Errors = map[string]int64{"repeated transactions": l.jobs.Retries.Load()}
 	w, err := awaitQuiet(ctx, l.sys.Processes())
 	r.Memory, r.Peak, r.PSS = w.Memory, w.Peak, w.Owned

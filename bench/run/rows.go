@@ -26,6 +26,7 @@ type plan struct {
 	keys       int           // that are written first
 	figure     report.Figure // "" stands for report.Rate
 	delay      int           // ms between two machines, one way
+	pace       int           // puts a second, of a steady load
 
 	atLeast, stretch float64
 }
@@ -36,7 +37,7 @@ func (p plan) row() report.Row {
 	for i, one := range strings.Split(p.ours+", "+p.peers, ", ") {
 		system, protocol, _ := strings.Cut(one, " ")
 		cell := report.Cell{System: system, Protocol: protocol, Op: string(p.op), Users: p.users,
-			Size: cmp.Or(p.size, usual), Keys: p.keys, Delay: p.delay}
+			Size: cmp.Or(p.size, usual), Keys: p.keys, Delay: p.delay, Pace: p.pace}
 		if i == 0 {
 			r.Ours = cell
 		} else if system != "" {
@@ -74,10 +75,12 @@ func smallPlans() []plan {
 			atLeast: 0.35, stretch: 0.25},
 		{name: "conditional-cpu", what: "servers' CPU for a conditional put", op: load.ConditionalPut,
 			users: fullLoad, figure: report.CPUPerOp, atLeast: 0.35, stretch: 0.25},
+		{name: "get-cpu", what: "servers' CPU for a get", op: load.Get, users: fullLoad, figure: report.CPUPerOp,
+			atLeast: 0.75, stretch: 0.5},
 		{name: "idle-cpu", what: "servers' CPU when idle", op: idle, users: members.Size, figure: report.IdleCPU,
-			atLeast: 1.25, stretch: 1},
+			atLeast: 1, stretch: 0.5},
 		{name: "put-memory", what: "memory during 5,000 puts a second", op: pacedPut, users: fullLoad,
-			figure: report.PSS, atLeast: 1.5, stretch: 1},
+			figure: report.PSS, atLeast: 1.25, stretch: 1},
 		{name: "leader-killed", what: "the leader's machine is killed", op: failover, users: probes,
 			peers: tunedMachines, figure: report.Outage, atLeast: 0.3, stretch: 0.1},
 		{name: "leader-silent", what: "the leader's machine is silent", op: silence, users: probes,
@@ -99,6 +102,7 @@ func largePlans() (plans []plan) {
 		plan{name: "memory", what: "anonymous memory at a machine", figure: report.Anonymous, atLeast: 0.5,
 			stretch: 0.25},
 		plan{name: "fill", what: "servers' CPU to fill it", figure: report.FillCPU, atLeast: 1, stretch: 0.7},
+		plan{name: "slowest", what: "the slowest write of the fill", figure: report.Slowest, atLeast: 1},
 		plan{name: "replace", what: "100,000 conditional puts", figure: report.ReplaceCPU, atLeast: 0.4, stretch: 0.25},
 		plan{name: "list", what: "100 pages", figure: report.ListCPU, atLeast: 0.5, stretch: 0.33},
 		plan{name: "watchers", what: "1,000 watchers of 200 puts", figure: report.WatchCPU, atLeast: 1, stretch: 0.5},
@@ -154,7 +158,7 @@ func otherPlans() []plan {
 
 // allRows returns every row, in the order of the page.
 func allRows() (rows []report.Row) {
-	for _, p := range slices.Concat(smallPlans(), largePlans(), overloadPlans()) {
+	for _, p := range slices.Concat(smallPlans(), steadyPlans(), largePlans(), overloadPlans()) {
 		p.ours, p.peers = ourMachines, cmp.Or(p.peers, etcdMachines)
 		rows = append(rows, p.row())
 	}

@@ -82,8 +82,8 @@ func (b *bench) rows(ctx context.Context, rows []report.Row) ([]report.Compariso
 	for pair := range b.pairs {
 		had := results{}
 		for i, row := range rows {
-			// Rows without a demand are measured once.
-			if row.AtLeast == 0 && pair > 0 {
+			// A row without a peer has no pairs.
+			if len(row.Peers) == 0 && pair > 0 {
 				continue
 			}
 			b.say("pair %d of %d: %s", pair+1, b.pairs, row.Name)

@@ -21,7 +21,7 @@ const (
 // specials measure a system that runs.
 var specials = map[load.Op]func(b *bench, ctx context.Context, sys system.System, r *report.Result) error{
 	failover: (*bench).failover, silence: (*bench).failover, endurance: (*bench).endurance, idle: (*bench).idle,
-	count: (*bench).count, large: (*bench).large,
+	count: (*bench).count, large: (*bench).large, steady: (*bench).steady, maintenance: (*bench).steady,
 	archivedPut: (*bench).archivedPut, archivedBase: (*bench).archivedBase,
 	listers: (*bench).overload, bulk: (*bench).overload, catchUp: (*bench).overload,
 }

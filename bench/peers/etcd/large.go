@@ -5,7 +5,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -34,6 +36,8 @@ type Large struct {
 	replaced []atomic.Bool // for each key, whether Replace has written it
 	// Retries counts the transactions of Fill that failed and were sent again.
 	Retries atomic.Int64
+	// Slowest is the longest time that a transaction of Fill took, with its retries.
+	Slowest time.Duration
 }
 
 // NewLarge returns the jobs for a store of so many keys. The user must be from a way of this package.
@@ -78,14 +82,16 @@ func each(n, callers int, f func(int) error) error {
 func (l *Large) Fill(ctx context.Context) error {
 	const maxPuts, maxBytes, maxRetries, pause = 100, 200_000, 60, 500 * time.Millisecond
 	keys, batch := len(l.replaced), min(maxPuts, max(1, maxBytes/l.size))
-	return each((keys+batch-1)/batch, Fillers, func(n int) error {
+	took := make([]time.Duration, (keys+batch-1)/batch)
+	defer func() { l.Slowest = slices.Max(took) }()
+	return each(len(took), Fillers, func(n int) error {
 		var puts []clientv3.Op
 		for i := n * batch; i < min((n+1)*batch, keys); i++ {
 			puts = append(puts, clientv3.OpPut(podKey(i), l.value(i)))
 		}
-		for try := 0; ; try++ {
+		for try, begun := 0, time.Now(); ; try++ {
 			_, err := l.client.Txn(ctx).Then(puts...).Commit()
-			if err == nil || try == maxRetries || load.Wait(ctx, pause) != nil {
+			if took[n] = time.Since(begun); err == nil || try == maxRetries || load.Wait(ctx, pause) != nil {
 				return err
 			}
 			l.Retries.Add(1)
@@ -199,10 +205,41 @@ func (l *Large) Replace(ctx context.Context, puts int) error {
 		case (n+1)%compactEvery != 0:
 			return nil
 		}
-		_, err = l.client.Compact(ctx, done.Header.Revision-keptRevisions)
-		if errors.Is(err, rpctypes.ErrCompacted) { // the store has compacted further by itself
-			return nil
-		}
-		return err
+		return l.compact(ctx, done.Header.Revision-keptRevisions)
 	})
+}
+
+func (l *Large) compact(ctx context.Context, revision int64) error {
+	_, err := l.client.Compact(ctx, revision)
+	if errors.Is(err, rpctypes.ErrCompacted) { // the store has compacted further by itself
+		return nil
+	}
+	return err
+}
+
+// BackUp reads a snapshot of the whole store, as etcdctl snapshot save does, and discards it.
+func (l *Large) BackUp(ctx context.Context) error {
+	got, err := l.client.SnapshotWithVersion(ctx)
+	if err != nil {
+		return err
+	}
+	size, err := io.Copy(io.Discard, got.Snapshot)
+	if least := int64(len(l.replaced) * l.size); err == nil && size < least {
+		err = fmt.Errorf("the snapshot has %d bytes, but the values have %d", size, least)
+	}
+	return errors.Join(err, got.Snapshot.Close())
+}
+
+// ThinOut deletes three quarters of the namespaces, one after another, and compacts the history. Keys that were
+// written together are in different namespaces, so every file of values is then mostly dead.
+func (l *Large) ThinOut(ctx context.Context) error {
+	var revision int64
+	for namespace := range 750 {
+		done, err := l.client.Delete(ctx, fmt.Sprintf("%sns-%04d/", podPrefix, namespace), clientv3.WithPrefix())
+		if err != nil {
+			return err
+		}
+		revision = done.Header.Revision
+	}
+	return l.compact(ctx, revision)
 }
