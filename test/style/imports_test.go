@@ -13,7 +13,7 @@ import (
 var tiers = [][]string{
 	{"internal/base/codec", "internal/base/newfile", "internal/base/plaintext", "internal/base/random",
 		"internal/base/sleep", "internal/base/budget", "internal/base/trees"},
-	{"paxos", "internal/base/network"},
+	{"paxos", "internal/base/network", "internal/base/pace"},
 	{"internal/rsm", "internal/base/human", "acceptor/internal/trial", "learner/internal/snapshots"},
 	{"proposer", "acceptor", "learner", "kv", "client/session", "client/wire"},
 	{"client/api", "internal/rsm/custom"},

@@ -14,7 +14,7 @@ var largeBuffers sync.Pool // of *[]byte
 
 // takeBuffer returns an empty buffer for at least need bytes. If it has to make one, that has room for at least wanted.
 func takeBuffer(need, wanted int) []byte {
-	if need > keptBufferBytes {
+	if need > largeBatchBytes { // a batch grows record by record, and each new buffer would be a copy
 		if pooled, ok := largeBuffers.Get().(*[]byte); ok && cap(*pooled) >= need {
 			return (*pooled)[:0]
 		}

@@ -80,6 +80,17 @@ func ForgetBefore(f File, offset int64) error {
 	return Forget(f)
 }
 
+// WriteBack starts to write a range of a file to the disk, if f supports that. It makes nothing durable, and a failure
+// of that write is reported by the next Sync.
+func WriteBack(f File, offset, size int64) error {
+	if f, ok := f.(interface {
+		WriteBack(offset, size int64) error
+	}); ok {
+		return f.WriteBack(offset, size)
+	}
+	return nil
+}
+
 // reserve extends a file to size with blocks that read as zeros, if f supports that.
 func reserve(f File, size int64) error {
 	if f, ok := f.(interface{ Reserve(size int64) error }); ok {

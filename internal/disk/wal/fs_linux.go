@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"github.com/cespare/xxhash/v2"
+	"golang.org/x/sys/unix"
 )
 
 // From statfs(2).
@@ -71,12 +72,24 @@ func (f osFile) Forget() error { return f.ForgetBefore(0) }
 // ForgetBefore is Forget for the bytes before an offset; 0 stands for the end.
 func (f osFile) ForgetBefore(offset int64) error {
 	_, _, errno := syscall.Syscall6(syscall.SYS_FADVISE64, f.Fd(), 0, uintptr(offset), fadviseDontNeed, 0, 0)
-	// The call is only advice. If it is unsupported or forbidden, the file is unaffected.
+	return f.adviceError("fadvise", errno)
+}
+
+// WriteBack starts to write the changed pages of a range.
+func (f osFile) WriteBack(offset, size int64) error {
+	errno, _ := unix.SyncFileRange(int(f.Fd()), offset, size, unix.SYNC_FILE_RANGE_WRITE).(syscall.Errno)
+	return f.adviceError("sync_file_range", errno)
+}
+
+// adviceError returns the error of a call that is only advice. If it is unsupported or forbidden, the file is
+// unaffected.
+func (f osFile) adviceError(call string, errno syscall.Errno) error {
 	switch errno {
-	case 0, syscall.EINVAL, syscall.ENOSYS, syscall.ESPIPE, syscall.EPERM, syscall.EACCES, syscall.EOPNOTSUPP:
+	case 0, syscall.EINTR, syscall.EINVAL, syscall.ENOSYS, syscall.ESPIPE, syscall.EPERM, syscall.EACCES,
+		syscall.EOPNOTSUPP:
 		return nil
 	}
-	return &os.PathError{Op: "fadvise", Path: f.Name(), Err: errno}
+	return &os.PathError{Op: call, Path: f.Name(), Err: errno}
 }
 
 // Reserve allocates the blocks of the first size bytes.

@@ -1,12 +1,15 @@
 package wal
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"paxos/internal/base/pace"
 )
 
 // maxFreeing limits the file descriptors that one drop holds.
@@ -30,6 +33,7 @@ type Journal struct {
 	meanBatch int    // the bytes of recent batches, as a moving average
 	again     reader
 	freeing   sync.WaitGroup // see free
+	closing   atomic.Bool    // Close waits for freeing
 
 	coming    *preparation // nil until the segment after current is requested
 	ready     *segment     // the result of coming, if it succeeded
@@ -135,16 +139,21 @@ func (j *Journal) remove(from, to uint64) error {
 // free closes removed segments, in the background unless the journal needs their space now. Freeing can take longer
 // than an election timeout, and all acceptors truncate at the same moment, so the leader would lose its quorum.
 func (j *Journal) free(files []File) {
-	closeAll := func() {
+	if j.opts.Inline || j.coming == nil || !j.roomy() {
 		for _, f := range files {
 			_ = f.Close() // nothing was written to it
 		}
+		return
 	}
-	if j.opts.Inline || j.coming == nil || !j.roomy() {
-		closeAll()
-	} else {
-		j.freeing.Go(closeAll)
-	}
+	j.freeing.Go(func() {
+		steps := pace.Begin(backgroundParts)
+		for _, f := range files {
+			_ = f.Close()
+			if !j.closing.Load() {
+				steps.Rest(context.Background())
+			}
+		}
+	})
 }
 
 // Close waits for the journal's goroutines and closes its files. It does not sync: unsynced records are discarded.
@@ -153,6 +162,7 @@ func (j *Journal) Close() error {
 	if j.coming != nil && j.ready == nil && j.comingErr == nil {
 		j.receive(<-j.coming.done)
 	}
+	j.closing.Store(true)
 	j.freeing.Wait()
 	return j.closeFiles()
 }
@@ -191,6 +201,7 @@ func (j *Journal) fail(err error) error {
 	}
 	if j.coming != nil {
 		j.coming.stop.Store(true)
+		j.coming.hurry()
 	}
 	return j.err
 }
@@ -222,6 +233,8 @@ func (j *Journal) flush() error {
 	// Prepare the next segment only once current holds a batch, so that the journal ends in at most one empty segment.
 	if j.coming == nil {
 		j.prepareNext()
+	} else if j.offset > j.current.size/4*3 {
+		j.coming.hurry()
 	}
 	return nil
 }
@@ -273,6 +286,7 @@ func (j *Journal) roll(need int64) error {
 // await returns the next segment, with room for need bytes. It waits for the preparation or creates the segment itself.
 func (j *Journal) await(need int64) (*segment, error) {
 	if j.coming != nil && j.ready == nil && j.comingErr == nil {
+		j.coming.hurry()
 		j.receive(<-j.coming.done)
 	}
 	if j.comingErr != nil {
@@ -322,5 +336,8 @@ func (j *Journal) receive(p prepared) {
 }
 
 func (j *Journal) plan(number uint64, size int64) segmentPlan {
-	return segmentPlan{segmentHeader{binding: j.bind, number: number, size: size}, j.meanBatch >= largeBatchBytes}
+	return segmentPlan{
+		segmentHeader:   segmentHeader{binding: j.bind, number: number, size: size},
+		forLargeBatches: j.meanBatch >= largeBatchBytes,
+	}
 }

@@ -210,7 +210,7 @@ func (r *recovery) settle(j *Journal) error {
 		case current:
 			j.current = s
 		case current + 1:
-			j.ready, j.coming = s, &preparation{done: make(chan prepared)}
+			j.ready, j.coming = s, &preparation{done: make(chan prepared), hurry: func() {}}
 		default:
 			// This segment was fully synced before the current segment came into use.
 			s.leave()

@@ -1,12 +1,14 @@
 package wal
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"path/filepath"
 	"sync/atomic"
 
+	"paxos/internal/base/pace"
 	"paxos/paxos"
 )
 
@@ -39,6 +41,8 @@ var (
 type segmentPlan struct {
 	segmentHeader
 	forLargeBatches bool
+	// leisure lasts while the journal can do without the segment. It is nil if the journal waits for the segment.
+	leisure context.Context
 }
 
 // largeBatchBytes is the mean size of batches from which a segment is reserved, and not filled with zeros.
@@ -78,17 +82,25 @@ func createSegment(fsys FS, dir string, h segmentPlan, stop *atomic.Bool) (*segm
 	return s, nil
 }
 
-// fill writes a segment's header and zeros. For small batches it writes the zeros instead of reserving space, because
+// fill writes a segment's header and zeros. For small batches it writes the zeros even if it can reserve the space:
 // the first write to each reserved block also updates the file system's metadata, which turns one disk write into two.
 // For large batches that costs less than to write every byte twice.
 func fill(file File, h segmentPlan, stop *atomic.Bool) error {
 	if _, err := file.WriteAt(h.encode(), 0); err != nil {
 		return err
 	}
-	if !h.forLargeBatches || reserve(file, h.size) != nil {
-		if err := zero(file, SectorBytes, h.size, stop); err != nil {
-			return err
-		}
+	var err error
+	switch {
+	case reserve(file, h.size) != nil:
+		err = zero(file, SectorBytes, h.size, stop)
+	case h.forLargeBatches:
+	case h.leisure == nil:
+		err = zero(file, SectorBytes, h.size, stop)
+	default:
+		err = zeroSlowly(h.leisure, file, h.size)
+	}
+	if err != nil {
+		return err
 	}
 	if stop.Load() {
 		return errStopped
@@ -111,6 +123,25 @@ func zero(file File, from, to int64, stop *atomic.Bool) error {
 			return err
 		}
 		from += n
+	}
+	return nil
+}
+
+// backgroundParts lets the journal's background work take an eighth of the time.
+const backgroundParts = 8
+
+// zeroSlowly writes zeros into a reserved segment until leisure ends. The remaining blocks read as zeros too.
+func zeroSlowly(leisure context.Context, file File, size int64) error {
+	steps := pace.Begin(backgroundParts)
+	for at := int64(SectorBytes); at < size && steps.Rest(leisure); {
+		n := min(size-at, pace.StepBytes-at%pace.StepBytes)
+		if _, err := file.WriteAt(zeros[:n], at); err != nil {
+			return err
+		}
+		if err := file.SyncData(); err != nil {
+			return err
+		}
+		at += n
 	}
 	return nil
 }
@@ -166,8 +197,9 @@ func (s *segment) check(bind Binding) error {
 
 // preparation is a segment that is created ahead of time, so that roll need not wait for the zeros to reach the disk.
 type preparation struct {
-	done chan prepared
-	stop atomic.Bool
+	done  chan prepared
+	stop  atomic.Bool
+	hurry context.CancelFunc // ends the plan's leisure
 }
 
 type prepared struct {
@@ -176,7 +208,7 @@ type prepared struct {
 }
 
 func prepare(fsys FS, dir string, h segmentPlan, inline bool, made func(error)) *preparation {
-	p := &preparation{done: make(chan prepared, 1)}
+	p := &preparation{done: make(chan prepared, 1), hurry: func() {}}
 	run := func() {
 		s, err := createSegment(fsys, dir, h, &p.stop)
 		made(err)
@@ -185,6 +217,7 @@ func prepare(fsys FS, dir string, h segmentPlan, inline bool, made func(error)) 
 	if inline {
 		run()
 	} else {
+		h.leisure, p.hurry = context.WithCancel(context.Background())
 		go run()
 	}
 	return p

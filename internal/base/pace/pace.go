@@ -1,0 +1,46 @@
+// Package pace keeps background work from delaying requests. Such work shares a disk with the journal, whose sync waits
+// for all that the disk was given before. It often shares the process's only processor too. So it proceeds in small
+// steps, and rests after each.
+//
+// The package does no I/O and sets no rate: a step takes longer on a slow or busy disk, and so does its rest.
+package pace
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"paxos/internal/base/sleep"
+)
+
+// StepBytes is the most that background work should hand to a disk at once.
+const StepBytes = 256 << 10
+
+const (
+	// leastRest makes short steps share a rest. On a busy host even a short rest lasts until other threads yield.
+	leastRest = 2 * time.Millisecond
+	// longestRest limits a rest. A disk that needs longer than this for one step slows the work enough.
+	longestRest = 100 * time.Millisecond
+)
+
+// Pace spaces the steps of one task. Only one goroutine may use it.
+type Pace struct {
+	restPerWork time.Duration
+	began       time.Time     // the end of the last rest
+	owed        time.Duration // the part of the last rest that is put off until the next
+}
+
+// Begin returns the pace of a task that begins now, and works during one of so many parts of the time.
+func Begin(parts int) *Pace { return &Pace{restPerWork: time.Duration(parts - 1), began: time.Now()} }
+
+// Rest ends a step, and reports whether ctx is still active. The length of a rest is random. Nodes begin the same work
+// at the same slot, and this makes them take turns, so that a quorum is seldom busy.
+func (p *Pace) Rest(ctx context.Context) bool {
+	if mean := min(time.Since(p.began)*p.restPerWork, longestRest); mean >= leastRest {
+		owed := rand.N(mean / 2) // #nosec G404 -- jitter needs no secret
+		sleep.For(ctx, p.owed+mean-owed)
+		p.owed = owed
+		p.began = time.Now()
+	}
+	return ctx.Err() == nil
+}
