@@ -63,17 +63,26 @@ func concat[T string | []byte](a, b T) string {
 // heldValue is a value in memory, apart from its key. It implements Pack.
 type heldValue struct {
 	Location
+	hash  atomic.Uint64 // replaces Location.Hash; 0 until it is needed
 	text  string
 	items int // if not 0, the value is known to be a JSON array of so many items
 }
 
 func (v *heldValue) Load(*Location, int) string { return v.text }
 
+// sum returns the value's hash. A save needs it first, so the learner's loop need not compute it.
+func (v *heldValue) sum() uint64 {
+	if v.hash.Load() == 0 {
+		v.hash.Store(xxhash.Sum64String(v.text))
+	}
+	return v.hash.Load()
+}
+
 // withValue gives a new change its value, without copying it.
 func (c *change) withValue(value string, items int) *change {
 	if c.valueSize = uint32(len(value)); value != "" {
 		v := &heldValue{text: value, items: items}
-		v.Location = Location{Pack: v, Hash: xxhash.Sum64String(value)}
+		v.Location = Location{Pack: v}
 		c.location.Store(&v.Location)
 	}
 	return c
@@ -140,6 +149,9 @@ func (c *change) Head() Head {
 		Size: c.valueSize}
 	if at := c.Location(); at != nil {
 		h.Hash = at.Hash
+		if held, ok := at.Pack.(*heldValue); ok {
+			h.Hash = held.sum()
+		}
 	} else if c.valueSize > 0 {
 		h.Hash = xxhash.Sum64String(c.Value())
 	}

@@ -1,6 +1,7 @@
 package learner_test
 
 import (
+	"strings"
 	"testing"
 
 	"paxos/learner"
@@ -36,6 +37,33 @@ func TestOnDiskLearnerWaitsForItsKeeper(t *testing.T) {
 	}
 	if kept := sentOf[paxos.Kept](d)["a1"]; kept[0].Spare != 7 {
 		t.Errorf("%+v", kept)
+	}
+}
+
+func TestOnDiskLearnerSlowsDownBeforeItWaitsForItsKeeper(t *testing.T) {
+	d := newOnDisk(t)
+	for slot := range paxos.Slot(10) {
+		v := vote(slot+1, ballot(1), strings.Repeat("x", 1<<20))
+		d.learn("a1", v)
+		d.learn("a2", bare(v))
+	}
+	// Two snapshots are due after slot 4, three after slot 6, and four after slot 8.
+	for tick, want := range []paxos.Slot{6, 7, 7, 8, 8, 8, 9, 9, 9, 9, 9} {
+		if d.l.Applied() != want || !d.l.IsKeeperBehind() {
+			t.Fatalf("at tick %d it has applied the slots below %d, want %d", tick, d.l.Applied(), want)
+		}
+		d.tick(1)
+	}
+}
+
+func TestOnDiskLearnerSavesTheQueuedStateInPlaceOfAnAbandonedOne(t *testing.T) {
+	d := newOnDisk(t)
+	d.chosen(1, 2, 3, 4)
+	d.sent = nil
+	d.from(paxos.Keeper, paxos.SnapshotSaved{NoView: true})
+	saves := sentOf[paxos.SaveSnapshot](d)[paxos.Keeper]
+	if len(saves) != 1 || saves[0].State.Applied() != 5 || d.l.IsKeeperBehind() {
+		t.Errorf("the keeper is asked for %+v", saves)
 	}
 }
 

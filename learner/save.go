@@ -53,8 +53,8 @@ func (l *Learner) stepKeeper(m paxos.Message) {
 // learner waits until those before it have probably finished. A state on disk does not wait: its saves are short, and a
 // late one would hold up the writes.
 func (l *Learner) saveIfDue(entry *paxos.Entry) {
-	if l.shrink(); l.saver.HasFailed() && l.cfg.isOnDisk() {
-		l.saver.NoteUnsaved(entry.Value.Size())
+	if l.shrink(); l.cfg.isOnDisk() {
+		l.saver.NoteApplied(entry.Value.Size())
 	}
 	if !l.machine.SnapshotDue() && !l.saver.IsForced() {
 		return
@@ -101,6 +101,9 @@ func (l *Learner) saveQueued() {
 	}
 }
 
+// IsKeeperBehind reports whether a state with values on disk waits until the keeper has saved an older state.
+func (l *Learner) IsKeeperBehind() bool { return l.saver.HasQueued() && l.cfg.isOnDisk() }
+
 // Snapshot freezes the current state for the keeper. It reports false if the learner cannot take a snapshot now.
 func (l *Learner) Snapshot() (paxos.SaveSnapshot, bool) {
 	if l.cfg.FreezePartial != nil {
@@ -129,6 +132,7 @@ func (l *Learner) handleSaved(m paxos.SnapshotSaved) {
 	switch {
 	case m.NoView:
 		l.saver.NoteNoView(l.tick)
+		l.saveQueued()
 	case m.NoRoom && l.install != nil:
 		l.finishInstall(m)
 	case m.NoRoom:
@@ -179,6 +183,9 @@ func (l *Learner) tickSnapshots() {
 		if l.report(); l.saver.IsRetryDue(l.tick) && l.saver.IsBehind(l.next) {
 			l.saveSnapshot()
 		}
+	}
+	if l.saver.Tick() {
+		l.advance()
 	}
 	l.tickRoom()
 	l.saveQueued()

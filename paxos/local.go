@@ -106,7 +106,8 @@ type SnapshotSaved struct {
 	Incomparable bool
 	// NoRoom means that the snapshot did not fit on the disk. Older snapshots are unchanged.
 	NoRoom bool
-	// NoView means that the state returned ErrNoView. Older snapshots are unchanged.
+	// NoView means that the state returned ErrNoView, or that the keeper has abandoned it for a newer state. Older
+	// snapshots are unchanged.
 	NoView bool
 }
 

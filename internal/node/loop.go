@@ -95,7 +95,7 @@ type Loop struct {
 	answers       []told    // the current turn's answers to local callers
 	sum           paxos.Effects
 	awaited       []*awaited
-	after         func() // set by AfterTurns; may be nil
+	after         []func() // see AfterTurns
 	events        ring
 	local         atomic.Uint64
 	turned        atomic.Int64 // when the last turn ended, in Unix nanoseconds
@@ -129,7 +129,7 @@ func New(opts Options) *Loop {
 func (l *Loop) Configuration() *paxos.Configuration { return l.configuration.Load() }
 
 // AfterTurns makes the loop call look after every turn, when the role's state is durable. Call it before Run.
-func (l *Loop) AfterTurns(look func()) { l.after = look }
+func (l *Loop) AfterTurns(look func()) { l.after = append(l.after, look) }
 
 // Counts returns the loop's counters.
 func (l *Loop) Counts() *Counts { return &l.counts }
@@ -207,8 +207,8 @@ func (l *Loop) Turn(batch []Item, ticks int) error {
 		l.settle(&batch[i])
 	}
 	l.checkAwaited()
-	if l.after != nil {
-		l.after()
+	for _, look := range l.after {
+		look()
 	}
 	l.counts.Turns.Add(1)
 	l.turned.Store(l.opts.Now().UnixNano())

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"paxos/internal/base/failpoint"
@@ -85,6 +86,7 @@ type Keeper struct {
 	stats    counts
 	ballast  ballast
 	yield    func() error // like breathe, but does not pause
+	behind   atomic.Bool  // see SetBehind
 
 	unoffered  offerRefusal
 	transfer   Transfer              // of opts.Shelf, or nil

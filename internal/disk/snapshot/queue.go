@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"paxos/internal/base/sleep"
+	"paxos/internal/base/pace"
 	"paxos/paxos"
 )
 
@@ -62,28 +62,23 @@ func (q *queue) next(readsOnly bool) (m paxos.Message, ok bool) {
 }
 
 // Run executes queued tasks and passes their replies to answer. It returns nil when ctx is done, or the first error
-// from Do or answer. While it writes or verifies a snapshot, Run serves reads between chunks, and pauses for as long as
-// it has worked (up to longestPause), so that it works about half of the time. It does not pause while it saves or
-// receives a root: that work grows with the writes, which would have to wait for it.
+// from Do or answer. While it writes or verifies a snapshot, Run serves reads between chunks, and keeps to a pace. It
+// does not rest while it is behind (see SetBehind) or receives a root, because writes would have to wait for that.
 func (k *Keeper) Run(ctx context.Context, answer func(context.Context, paxos.Message) error) error {
-	worked := time.Now()
+	var steps *pace.Pace
 	k.yield = func() error {
 		runtime.Gosched() // a machine may have one processor
 		return k.serve(ctx, answer, true)
 	}
 	k.breathe = func() error {
-		if err := k.serve(ctx, answer, true); err != nil {
-			return err
+		if !k.behind.Load() {
+			steps.Rest(ctx)
 		}
-		if took := time.Since(worked); took >= leastWork {
-			sleep.For(ctx, min(took, longestPause))
-			worked = time.Now()
-		}
-		return ctx.Err()
+		return k.serve(ctx, answer, true)
 	}
 	var err error
 	for scanned := time.Now(); err == nil; {
-		worked = time.Now()
+		steps = pace.Begin(keeperParts)
 		if err = k.serve(ctx, answer, false); err != nil {
 			break
 		}
@@ -91,7 +86,7 @@ func (k *Keeper) Run(ctx context.Context, answer func(context.Context, paxos.Mes
 		case <-ctx.Done():
 		case <-k.queue.wake:
 		case scanned = <-k.nextScan(scanned):
-			worked = time.Now()
+			steps = pace.Begin(keeperParts)
 			err = k.opts.Shelf.Scan(func(int64) error { return k.breathe() })
 		}
 	}
@@ -100,6 +95,14 @@ func (k *Keeper) Run(ctx context.Context, answer func(context.Context, paxos.Mes
 	}
 	return err
 }
+
+// keeperParts lets the keeper work during half of the time.
+const keeperParts = 2
+
+// SetBehind says whether a newer state with values on disk waits for the keeper. The learner holds the new values in
+// memory, and soon stops applying. So the keeper no longer rests, and abandons a snapshot of a whole state, which that
+// newer state replaces. Any goroutine may call it.
+func (k *Keeper) SetBehind(is bool) { k.behind.Store(is) }
 
 // yieldAfter is yield as a Pause.
 func (k *Keeper) yieldAfter(int64) error { return k.yield() }
@@ -118,6 +121,7 @@ func (k *Keeper) SaveLast(ctx context.Context, m paxos.SaveSnapshot) (paxos.Snap
 		k.failed = nil
 	}
 	k.breathe, k.yield = ctx.Err, ctx.Err
+	k.SetBehind(false)
 	answers, err := k.Do(m)
 	if err != nil {
 		return paxos.SnapshotSaved{}, err
@@ -144,13 +148,6 @@ func (k *Keeper) serve(ctx context.Context, answer func(context.Context, paxos.M
 	}
 	return ctx.Err()
 }
-
-// leastWork is the minimum work between two pauses. On a busy machine even a short pause lasts as long as other threads
-// hold the CPU. With a pause after every chunk, a save would last until the next snapshot is due.
-const leastWork = 2 * time.Millisecond
-
-// longestPause limits a pause. A disk that needs longer than this for one chunk already slows the keeper enough.
-const longestPause = 100 * time.Millisecond
 
 // Stats holds a keeper's counters.
 type Stats struct {

@@ -204,6 +204,27 @@ func TestASnapshotGivesWayHalfOfTheTime(t *testing.T) {
 	})
 }
 
+func TestKeeperThatIsBehindAbandonsAWholeSnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := memfs.NewWith(dir)
+		k, _ := open(t, disk)
+		mustSave(t, k, stateAt(1, 10))
+		var e ears
+		stop, ended := run(t, k, e.hear)
+		s := &laborious{toy: stateAt(9, 0), pieces: 1000, each: time.Millisecond}
+		k.Take(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: s})
+		<-time.After(100 * time.Millisecond)
+		k.SetBehind(true)
+		<-time.After(10 * time.Millisecond)
+		if heard := e.heard(); len(heard) != 1 || heard[0] != (paxos.SnapshotSaved{NoView: true}) ||
+			len(disk.Files()) != 1 || k.Stats().Last != 1 {
+			t.Errorf("answers %+v, files %q", heard, disk.Files())
+		}
+		stop()
+		testutil.Must(t, wait(t, ended))
+	})
+}
+
 func TestAFailureEndsTheKeeperAndNothingIsAnsweredOverIt(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	k, _ := open(t, disk)

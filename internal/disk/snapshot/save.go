@@ -96,15 +96,20 @@ func (k *Keeper) pause(written int64) error { return errors.Join(k.spare(written
 
 // stage writes a state to the named temporary file. If the shelf takes the state, it writes and returns a root.
 func (k *Keeper) stage(name string, h Header, state paxos.State) (w keptFile, root Root, err error) {
-	paced := k.breathe
-	defer func() { k.breathe = paced }()
-	if k.breathe = k.yield; k.opts.Shelf != nil {
+	if k.opts.Shelf != nil {
 		if root, err = k.opts.Shelf.Stage(state, k.pause); err != nil {
 			return w, nil, err
 		}
 	}
 	if root == nil {
-		k.breathe = paced
+		paced := k.breathe
+		defer func() { k.breathe = paced }()
+		k.breathe = func() error {
+			if k.behind.Load() {
+				return paxos.ErrNoView // see SetBehind
+			}
+			return paced()
+		}
 		w.which, err = k.writeAside(name, h, state)
 		return w, nil, err
 	}

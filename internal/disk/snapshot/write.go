@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"paxos/internal/base/failpoint"
+	"paxos/internal/base/pace"
 	"paxos/internal/disk/wal"
 	"paxos/paxos"
 )
@@ -17,10 +18,11 @@ const syncBytes = 4 << 20
 
 // syncedFile writes a file sequentially and syncs it at intervals.
 type syncedFile struct {
-	file     wal.File
-	at       int64
-	unsynced int64
-	sync     int64 // bytes between two syncs
+	file       wal.File
+	at         int64
+	unsynced   int64
+	handedOver int64 // the disk was told to write the bytes before this offset
+	sync       int64 // bytes between two syncs
 }
 
 // NewSyncingWriter returns a writer of an empty file, which syncs at intervals. The caller must sync at the end.
@@ -33,14 +35,24 @@ func (f *syncedFile) Write(b []byte) (int, error) {
 	}
 	f.at += int64(n)
 	if f.unsynced += int64(n); f.unsynced < f.sync {
-		return n, nil
+		return n, f.writeBack()
 	}
-	f.unsynced = 0
+	f.unsynced, f.handedOver = 0, f.at
 	if err := f.file.Sync(); err != nil {
 		return n, err
 	}
 	// Free the page cache for newer data.
 	return n, wal.Forget(f.file)
+}
+
+// writeBack hands a step of bytes to the disk, so that the next sync finds little to write.
+func (f *syncedFile) writeBack() error {
+	from := f.handedOver
+	if f.at-from < pace.StepBytes {
+		return nil
+	}
+	f.handedOver = f.at
+	return wal.WriteBack(f.file, from, f.at-from)
 }
 
 // sink splits the bytes of a state into chunks. It holds one chunk in memory.

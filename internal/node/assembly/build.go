@@ -93,6 +93,7 @@ func (r *running) newServer(life context.Context, endLife func()) (_ *routes.Ser
 		Budget: r.budget}
 	if r.learner != nil {
 		served.Busy = r.Busy
+		r.loop.AfterTurns(func() { r.learner.disk.Keeper.SetBehind(r.role.Learner.IsKeeperBehind()) })
 	}
 	if session := r.role.Session; session != nil {
 		r.loop.AfterTurns(func() { served.LacksRoom.Store(session.LacksRoom()) })

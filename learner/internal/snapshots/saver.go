@@ -21,6 +21,10 @@ const (
 // values in memory until a snapshot has them, so the learner must not run far ahead of its keeper.
 const maxUnsaved = 4
 
+// Before that bound stops a learner, it applies only so many bytes in a tick, by the number of snapshots that are due
+// and not saved. That leaves the disk to the keeper, and delays many writes a little instead of a few for long.
+var brakedBytes = [maxUnsaved + 1]int{maxUnsaved - 2: 1 << 20, maxUnsaved - 1: 384 << 10}
+
 // Saver decides when the keeper saves a snapshot. It saves one at a time, and queues at most one more.
 type Saver struct {
 	interval    int // of reports
@@ -40,6 +44,7 @@ type Saver struct {
 	lastTicks int // how long the last save took
 
 	due       [maxUnsaved]paxos.Slot // the last slots after which a state on disk was to be saved, oldest first
+	applied   int                    // bytes that count against brakedBytes; a large slot takes several ticks
 	unsaved   int                    // bytes of log that a state on disk has applied since its snapshot did not fit
 	noRoom    bool                   // the last snapshot did not fit on the disk
 	shrinking bool                   // the state has been shrinking since
@@ -148,9 +153,9 @@ func (s *Saver) NoteSaved(m paxos.SnapshotSaved, now int) bool {
 	return true
 }
 
-// NoteNoView notes that the machine gave the keeper no view.
+// NoteNoView notes that the keeper got no view from the machine, or has abandoned a snapshot for the queued one.
 func (s *Saver) NoteNoView(now int) {
-	s.saving, s.wanted, s.wantedAt = 0, true, now+saveRetry*s.interval
+	s.saving, s.wanted, s.wantedAt = 0, s.queued == nil, now+saveRetry*s.interval
 }
 
 // NoteNoRoom notes that a snapshot did not fit.
@@ -189,13 +194,44 @@ func (s *Saver) NoteDue(slot paxos.Slot) {
 	s.due[maxUnsaved-1] = slot
 }
 
-// NoteUnsaved counts the bytes of a slot that a state on disk has applied, although its last snapshot did not fit.
-func (s *Saver) NoteUnsaved(bytes int) { s.unsaved += bytes }
+// NoteApplied counts the bytes of a slot that a state on disk has applied.
+func (s *Saver) NoteApplied(bytes int) {
+	if s.HasFailed() {
+		s.unsaved += bytes
+	} else if brakedBytes[s.backlog()] > 0 {
+		s.applied += bytes
+	}
+}
 
-// AwaitsKeeper reports whether to apply nothing until a save succeeds. A learner whose last snapshot did not fit goes
-// on while its memory lasts, because only later slots can bring the deletions that make room.
+// Tick begins a tick, and reports whether the learner may now apply slots that had to wait.
+func (s *Saver) Tick() bool {
+	waited := s.AwaitsKeeper()
+	if most := brakedBytes[s.backlog()]; most > 0 {
+		s.applied = max(0, s.applied-most)
+	} else {
+		s.applied = 0
+	}
+	return waited && !s.AwaitsKeeper()
+}
+
+// AwaitsKeeper reports whether to apply nothing until a save succeeds, or Tick allows it. A learner whose last snapshot
+// did not fit goes on while its memory lasts, because only later slots can bring the deletions that make room.
 func (s *Saver) AwaitsKeeper() bool {
-	return s.due[0] > s.kept.Slot && s.saving != 0 && !s.HasFailed() || s.AwaitsRoom()
+	n := s.backlog()
+	return n == maxUnsaved || brakedBytes[n] > 0 && s.applied >= brakedBytes[n] || s.AwaitsRoom()
+}
+
+// backlog returns how many snapshots of a state on disk are due and not saved, or 0 if waiting would not help.
+func (s *Saver) backlog() (n int) {
+	if s.saving == 0 || s.HasFailed() {
+		return 0
+	}
+	for _, slot := range s.due {
+		if slot > s.kept.Slot {
+			n++
+		}
+	}
+	return n
 }
 
 // AwaitsRoom reports whether that memory is used up.
