@@ -24,7 +24,7 @@ const (
 	// abandonedFile is the age of a partial file whose process was killed.
 	abandonedFile = time.Hour
 	// syncBytes are written between two syncs. A single large sync would stall the acceptors that share the disk.
-	syncBytes = 64 << 20
+	syncBytes = 4 << 20
 )
 
 // Prepare implements Place. It makes a missing directory, but not its parent, which may be a volume that is not

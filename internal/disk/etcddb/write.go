@@ -49,7 +49,13 @@ func Create(size int64) (*Writer, error) {
 		return nil, errors.Join(err, file.Close())
 	}
 	open := func(string, int, os.FileMode) (*os.File, error) { return file, nil }
-	db, err := bbolt.Open(file.Name(), 0o600, &bbolt.Options{NoSync: true, NoGrowSync: true, OpenFile: open})
+	db, err := bbolt.Open(file.Name(), 0o600, &bbolt.Options{
+		NoSync:     true,
+		NoGrowSync: true,
+		// Mapping a large file anew stalls the whole process. Until a page is used, it costs only addresses.
+		InitialMmapSize: int(4 * size),
+		OpenFile:        open,
+	})
 	if err != nil {
 		return nil, errors.Join(err, remainder.Close())
 	}
