@@ -110,6 +110,18 @@ func TestAShelfChangesNoAnswer(t *testing.T) {
 	}
 }
 
+func TestCacheHoldsFewSmallValues(t *testing.T) {
+	cfg := configOf("a1")
+	cfg.Shelf, cfg.KeepBytes = &fakeShelf{}, 1<<30
+	r := acceptor.NewRecovery(cfg, identity("a1"))
+	for slot := range paxos.Slot(3000) {
+		r.Take(paxos.AcceptedRecord{Ballot: ballot(1, "p1"), Proposals: []paxos.Proposal{at(slot+1, "v")}})
+	}
+	if n := r.Acceptor("", false).InMemory() / at(1, "v").Value.Size(); n != 1024 {
+		t.Errorf("%d values are in memory", n)
+	}
+}
+
 // Recovery needs no more memory than a running acceptor, however long the journal is.
 func TestARecoveryShelvesAsItGoes(t *testing.T) {
 	shelf := &fakeShelf{disk: disk{identity: identity("a1")}}

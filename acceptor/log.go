@@ -10,6 +10,9 @@ import (
 // pageSlots limits the entries in a page, because the acceptor cannot vote while it reads entries from the journal.
 const pageSlots = 512
 
+// cachedSlots limits the values in memory. A small value takes several times its size there.
+const cachedSlots = 2 * pageSlots
+
 // Shelf reads accepted values back from the acceptor's journal. Once a value is synced, Value must return it
 // unchanged until its slot is truncated.
 type Shelf interface {
@@ -160,8 +163,8 @@ func (l *voteLog) uncache(v *storedVote) {
 	}
 }
 
-// evict drops the oldest values from memory until the rest fit in keepBytes. Call it only after Restore or at the end
-// of a turn (one batch of messages). Every evicted value is then on disk before the next message can ask for it.
+// evict drops the oldest values from memory until the rest fit in keepBytes and cachedSlots. Call it only after Restore
+// or at the end of a turn. Every evicted value is then on disk before the next message can ask for it.
 func (l *voteLog) evict() {
 	for ; len(l.cached) > 0; l.cached = l.cached[1:] {
 		key := l.cached[0]
@@ -169,7 +172,7 @@ func (l *voteLog) evict() {
 		if !has || v.ballot != key.ballot {
 			continue // truncated or superseded
 		}
-		if l.cachedBytes <= l.cfg.keepBytes {
+		if l.cachedBytes <= l.cfg.keepBytes && len(l.cached) <= cachedSlots {
 			return
 		}
 		l.uncache(&v)

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/sirupsen/logrus"
 
@@ -80,6 +82,19 @@ func TestMachinePassesMessagesInMemoryAndNeverWaits(t *testing.T) {
 			t.Errorf("%s came message %d, want %d", c.where, got, c.want)
 		}
 	}
+}
+
+func TestMachineKeepsOnlyItsOwnStreamsOpenWithoutKeepalives(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var m Machine
+		learner, acceptor := hubOn(t, &m, "m1-learner", Neighbour{}), hubOn(t, &m, "m1-acceptor", Neighbour{})
+		acceptFrom(t, acceptor, "m1-learner", learner.Start())
+		acceptFrom(t, acceptor, "m2-learner", "another process")
+		<-time.After(2 * readTimeout)
+		if open := acceptor.Streams(); len(open) != 1 || open[0] != "m1-learner" {
+			t.Errorf("after a silence, the streams to %v are open", open)
+		}
+	})
 }
 
 func TestMachineTellsWhatItHeardOfAnotherMachinesDisk(t *testing.T) {

@@ -18,7 +18,8 @@ import (
 
 // A stream ends if nothing arrives for readTimeout, or if the peer does not accept maxWriteBytes within writeTimeout.
 // So a stalled peer loses its stream and delays no other peer. A node that hears but is not heard notices only when
-// its peers end their streams, so readTimeout is part of the time in which signs of health follow a cut.
+// its peers end their streams, so readTimeout is part of the time in which signs of health follow a cut. A stream
+// within one process cannot be cut, so it has no keepalives and no readTimeout.
 const (
 	keepaliveInterval = 500 * time.Millisecond
 	readTimeout       = 2 * time.Second
@@ -108,7 +109,10 @@ func (r *progressReader) Read(b []byte) (int, error) {
 }
 
 func (s *stream) read() error {
-	in := frameReader{from: bufio.NewReaderSize(&progressReader{from: s.Buffered, conn: s.Conn}, readBuffer)}
+	in := frameReader{from: s.Buffered}
+	if s.beside == nil {
+		in.from = bufio.NewReaderSize(&progressReader{from: s.Buffered, conn: s.Conn}, readBuffer)
+	}
 	if s.Paced {
 		in.signal = s.handleSignal
 	}
@@ -157,6 +161,9 @@ func (s *stream) handleSignal(kind frameKind) error {
 func (s *stream) write(ctx context.Context) error {
 	keepalive := time.NewTimer(tuning.UntilNext(keepaliveInterval))
 	defer keepalive.Stop()
+	if s.beside != nil {
+		keepalive.Stop()
+	}
 	probed := tuning.Periods(probeInterval)
 	var buf []byte
 	var spare []queuedMessage
@@ -167,7 +174,7 @@ func (s *stream) write(ctx context.Context) error {
 		case <-keepalive.C:
 			keepalive.Reset(tuning.UntilNext(keepaliveInterval))
 			s.queue.addKeepalive()
-			if period := tuning.Periods(probeInterval); period != probed && s.beside == nil {
+			if period := tuning.Periods(probeInterval); period != probed {
 				probed = period
 				s.queue.probe(s.paddingBytes())
 			}
