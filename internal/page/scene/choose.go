@@ -4,7 +4,7 @@ var chooseScene = &Scene{
 	Name:  "choose",
 	Title: text("Choosing a value", "Escolher um valor"),
 	About: text("One value goes through both phases. The next one needs no phase 1.",
-		"Um valor passa pelas duas fases. O seguinte dispensa a fase 1."),
+		"Um valor passa pelas duas fases. O próximo dispensa a fase 1."),
 	steps:     7,
 	proposers: 2,
 	acceptors: 3,
@@ -15,7 +15,7 @@ func choose(p *play) {
 	old := p.leader
 	p.say(text("%s leads, so it finished phase 1 long ago. To see both phases, we make it give up, and watch its "+
 		"successor.",
-		"%s lidera, portanto terminou a fase 1 há muito. Para ver as duas fases, vamos fazê-lo desistir e "+
+		"%s lidera, portanto terminou a fase 1 faz tempo. Para ver as duas fases, vamos fazê-lo desistir e "+
 			"observar o sucessor.", old))
 	p.ask(text("A proposer that wants to lead asks the %d acceptors for promises. How many does it need?",
 		"Um proposer que quer liderar pede promessas aos %d acceptors. De quantas precisa?", len(p.acceptors)), 1,

@@ -52,7 +52,7 @@ func election(p *play) {
 	p.label(slot, old, "red")
 	p.say(text("%s sent Accept for “red” in slot %d. We have cut some links, so only %s received it. Then the leader "+
 		"died without warning.",
-		"%s enviou Accept com “red” no slot %d. Cortamos algumas ligações, e só %s o recebeu. Depois o líder morreu "+
+		"%s enviou Accept com “red” no slot %d. Cortamos algumas conexões, e só %s o recebeu. Depois o líder morreu "+
 			"sem aviso.",
 		p.leader, slot, voter), p.seen.slot(slot).ballot(old))
 

@@ -11,9 +11,9 @@ import (
 
 var partitionScene = &Scene{
 	Name:  "partition",
-	Title: text("A cut network", "Uma rede partida"),
+	Title: text("A cut network", "Uma partição"),
 	About: text("The network splits in two. Only the majority goes on, and in the end all agree.",
-		"A rede se parte em duas. Só a maioria continua, e no fim todos concordam."),
+		"A rede se divide em duas. Só a maioria continua, e no fim todos concordam."),
 	Local:     true,
 	steps:     7,
 	proposers: 2,
@@ -31,9 +31,9 @@ func partition(p *play) {
 		p.put(service, "ready", "yes", p.learners)
 	}
 	p.say(text("For this scene the cluster has %d acceptors, so a quorum is %d.",
-		"Nesta cena o cluster tem %d acceptors, então um quórum são %d.", len(p.acceptors), p.quorum()))
+		"Nesta cena o cluster tem %d acceptors, então o quórum é de %d.", len(p.acceptors), p.quorum()))
 	p.ask(text("We will cut the leader off with %d of the acceptors, and send it “red” at once. Will that be chosen?",
-		"Vamos isolar o líder com %d dos acceptors e enviar-lhe logo “red”. Esse valor será escolhido?",
+		"Vamos isolar o líder com %d dos acceptors e logo enviar “red” a ele. Esse valor será escolhido?",
 		len(p.acceptors)-p.quorum()), 1,
 		text("Yes, it is the leader", "Sim, ele é o líder"), text("No, that is not a quorum", "Não, isso não é quórum"))
 

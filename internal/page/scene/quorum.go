@@ -40,7 +40,7 @@ func quorum(p *play) {
 		"Sim. %s aceitaram o slot %d, e %d de %d formam um quórum.", voters, slot, p.quorum(),
 		len(p.acceptors)), p.seen.slot(slot))
 	p.ask(text("Now we stop %s too. What happens to a write?",
-		"Agora paramos também %s. O que acontece a uma escrita?", processes(last)), 1,
+		"Agora paramos também %s. O que acontece com uma escrita?", processes(last)), 1,
 		text("The remaining acceptors choose it", "Os acceptors restantes a escolhem"),
 		text("It gets an error", "Ela recebe um erro"))
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"io/fs"
+	"regexp"
 	"testing"
 
 	"paxos/test/support/testutil"
@@ -23,5 +24,14 @@ func TestPageIsAtMost300KBCompressed(t *testing.T) {
 	}))
 	if t.Logf("%d bytes", all.Len()); all.Len() > 300_000 {
 		t.Error("the page is too large")
+	}
+}
+
+func TestPortugueseIsBrazilianWithTheTermsOfTheCourse(t *testing.T) {
+	texts, err := Files.ReadFile("static/texts/pt.js")
+	testutil.Must(t, err)
+	unwanted := regexp.MustCompile(`(?i)em falta|ligaç|\bvistas?\b|'seguinte|serviços? cliente|retido| stale`)
+	if found := unwanted.FindAll(texts, -1); found != nil {
+		t.Errorf("the page says %q", found)
 	}
 }
