@@ -53,6 +53,10 @@ TEXT[nodes.unknown]='there is no %s "%s"; there are: %s'
 TEXT[http.none]='no answer'
 TEXT[http.strange]='the answer is not understood; is this a node of the cluster?'
 TEXT[http.status]='HTTP status %s'
+TEXT[http.translated]='%s [in English: %s]'
+
+# The nodes describe their problems in English, so only other languages have sentences for them.
+declare -gA PROBLEM_TEXT=()
 
 TEXT[usage.option]='unknown option "%s"; a value that begins with a hyphen needs -- before it (see --help)'
 TEXT[usage.argument]='%s needs %s (see --help)'

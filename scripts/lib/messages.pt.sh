@@ -54,6 +54,37 @@ TEXT[nodes.unknown]='não há %s "%s"; existem: %s'
 TEXT[http.none]='sem resposta'
 TEXT[http.strange]='a resposta não é entendida; isto é um nó do cluster?'
 TEXT[http.status]='status HTTP %s'
+TEXT[http.translated]='%s [em inglês: %s]'
+
+# What the nodes' problems mean, by type. "other" stands for the types that are not listed.
+declare -gA PROBLEM_TEXT=(
+  [bad-request]='o pedido é inválido'
+  [burnt]='esta chave de idempotência foi descartada'
+  [compacted]='essa parte do histórico foi compactada'
+  [disk-full]='um disco ou o armazenamento está cheio; apague chaves'
+  [key-reused]='esta chave de idempotência já foi usada em outra escrita'
+  [needs-certificate]='é necessário um certificado de operador'
+  [needs-tls]='o nó exige TLS; use https://'
+  [no-answer]='o nó não respondeu a tempo'
+  [no-learner]='nenhum learner respondeu; veja paxosctl explain'
+  [no-quorum]='não há quórum de acceptors; veja paxosctl explain'
+  [no-such-key]='essa chave não existe'
+  [not-applied]='o cluster não pôde aceitar a escrita; tente de novo, ou veja paxosctl explain'
+  [not-applied-yet]='o learner ainda não aplicou o slot de que a leitura precisa'
+  [not-found]='o nó não tem esse caminho'
+  [not-initialised]='o nó ainda não conhece o seu cluster'
+  [not-leading]='este proposer não é o líder'
+  [overloaded]='o nó está sobrecarregado; tente mais tarde'
+  [permission-denied]='você não tem permissão para isso'
+  [starting]='o nó ainda está iniciando'
+  [stopping]='o nó está parando; use outro'
+  [stuck]='o nó está travado, provavelmente pelo disco'
+  [too-large]='o pedido excede o limite de tamanho'
+  [unauthenticated]='é necessário fazer login'
+  [unavailable]='a máquina não está atendendo; use outra'
+  [unknown]='a escrita não foi confirmada a tempo'
+  [other]='o nó informou um erro'
+)
 
 TEXT[usage.option]='opção desconhecida "%s"; um valor que começa com hífen precisa de -- antes dele (veja --help)'
 TEXT[usage.argument]='%s precisa de %s (veja --help)'
@@ -101,8 +132,8 @@ TEXT[outcome.burnt]='%s: descartado; nada será aplicado com esta chave, nunca.'
 TEXT[outcome.not-seen]='%s: não visto até agora. Isso não é nunca: uma cópia ainda pode estar a caminho.'
 TEXT[outcome.other]='%s: %s.'
 
-TEXT[read.end]='%s valores mostrados de %s, como %s os aplicou: leituras "stale" podem não ter os mais novos.'
-TEXT[read.end.one]='%s valor mostrado de %s, como %s os aplicou: leituras "stale" podem não ter os mais novos.'
+TEXT[read.end]='%s valores mostrados de %s, como %s os aplicou: leituras desatualizadas podem não ter os mais novos.'
+TEXT[read.end.one]='%s valor mostrado de %s, como %s os aplicou: leituras desatualizadas podem não ter os mais novos.'
 TEXT[read.more]='Enter para mais, q para parar: '
 TEXT[read.cut]=' … (%s bytes)'
 TEXT[responses.head]='LEARNER     STATUS      SLOT.POS    SESSÃO            SEQUÊNCIA  VALOR'
@@ -135,7 +166,7 @@ TEXT[status.raw]='Todos os campos: %s'
 TEXT[status.raw.forward]='Todos os campos: %s, enquanto isto roda: %s'
 TEXT[status.status]='status'
 TEXT[status.started]='iniciado'
-TEXT[members.head]='Configuração %s: %s acceptors são um quórum, %s podem falhar.
+TEXT[members.head]='Configuração %s: o quórum é de %s; falhas de acceptors toleradas: %s.
 NÓ          É            DIZ'
 TEXT[members.member]='membro'
 TEXT[members.leaves]='saindo'
@@ -190,7 +221,7 @@ Sem uma escolha, um menu interativo. Uma escolha é seu número ou seu nome:
   6 leader              quem lidera
   7 propose VALOR       envia direto a um proposer
   8 system              o status de todos os nós
-  9 put CHAVE VALOR     grava um valor em uma chave do armazém
+  9 put CHAVE VALOR     grava um valor em uma chave do armazenamento
  10 get CHAVE           lê uma chave
  11 delete CHAVE        apaga uma chave
  12 list [PREFIXO]      lista as chaves que começam com um texto, ou todas

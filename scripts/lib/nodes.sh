@@ -348,7 +348,7 @@ why() {
     json_get .hint || true
     json_plain "$REPLY"
     hint=$REPLY
-    REPLY=$detail${hint:+ ($hint)}
+    text_problem "${JSON[.type]-}" "$detail${hint:+ ($hint)}"
   elif [[ $1 == 2* ]]; then
     text http.strange
   else

@@ -2,7 +2,7 @@
 # What the scripts say: sentences by name, from all files *.LANGUAGE.sh beside
 # this one, so that another language is other files and nothing else.
 
-declare -gA TEXT=()
+declare -gA TEXT=() PROBLEM_TEXT=()
 
 # The language is that of the locale, installed or not.
 LOCALE=${LC_ALL:-${LC_MESSAGES:-${LANG:-en}}}
@@ -61,6 +61,16 @@ text() {
   shift
   # shellcheck disable=SC2059 # the format is one of our own sentences
   printf -v REPLY -- "${TEXT[$name]}" "$@"
+}
+
+# text_problem TYPE DETAIL sets REPLY to a node's problem in the user's language. The English
+# detail follows, because only it has the names and numbers.
+text_problem() {
+  local kind=${1#urn:paxos:}
+  REPLY=$2
+  [[ -n ${PROBLEM_TEXT[other]-} ]] || return 0
+  [[ $kind =~ ^[a-z-]+$ ]] || kind=other
+  text http.translated "${PROBLEM_TEXT[$kind]-${PROBLEM_TEXT[other]}}" "$2"
 }
 
 # say prints a sentence, complain prints it to stderr.

@@ -55,3 +55,16 @@ func TestStatusSummary(t *testing.T) {
 		})
 	}
 }
+
+func TestProblemsAreExplainedInPortuguese(t *testing.T) {
+	t.Parallel()
+	for kind, want := range map[string]string{
+		"urn:paxos:no-quorum": "não há quórum",
+		"urn:paxos:new":       "o nó informou um erro",
+		"":                    "o nó informou um erro",
+	} {
+		s := pretend(t, says(503, `{"type":"`+kind+`","detail":"1 of 3 answer","hint":"wait"}`))
+		s.run(t, "--lang", "pt", "get", "door").want(t, 5, want, "[em inglês: 1 of 3 answer (wait)]")
+		s.run(t, "get", "door").want(t, 5, ": 1 of 3 answer (wait)\n")
+	}
+}
