@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"paxos/internal/cluster/diagnose"
+	"paxos/internal/cluster/local"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/store/storehttp"
 
@@ -63,6 +64,9 @@ func labelOf(vote paxos.Entry) observe.Label {
 	l := observe.Label{Slot: vote.Slot, Ballot: vote.Ballot.String(), Verb: "no-op"}
 	for i, command := range vote.Value.Commands {
 		g := kv.GistOf(command.Body)
+		if g.Verb == "delete" && g.Span.End == "" && local.IsProbeKey(g.Span.Key) {
+			g.Verb = "other"
+		}
 		if l.Verb = g.Verb; g.Verb == "other" { // such as the opening of a session
 			continue
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"paxos/internal/cluster/local"
 	"paxos/internal/page/observe"
 	"paxos/kv"
 	"paxos/paxos"
@@ -15,6 +16,9 @@ import (
 func TestLabelNamesTheFirstCommandOfAUser(t *testing.T) {
 	put := func(key, value string) []byte {
 		return kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: value}}}})
+	}
+	remove := func(key string) []byte {
+		return kv.Encode(kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Span{Key: key}}}}})
 	}
 	bundle := kv.AppendBundle(nil, kv.Bundle{{Body: put("a", "1")}, {Body: put("b", "2")}})
 	refusable := kv.Txn{Fences: []kv.Fence{{Lock: "l", Token: 1}},
@@ -26,6 +30,8 @@ func TestLabelNamesTheFirstCommandOfAUser(t *testing.T) {
 	}{
 		{nil, observe.Label{Verb: "no-op"}},
 		{[][]byte{kv.Encode(refusable)}, observe.Label{Verb: "txn"}},
+		{[][]byte{remove(local.NewProbeKey())}, observe.Label{Verb: "other"}},
+		{[][]byte{remove("paxosctl-mine")}, observe.Label{Verb: "delete", Key: []byte("paxosctl-mine")}},
 		{[][]byte{{0xff}}, observe.Label{Verb: "other"}},
 		{[][]byte{kv.Encode(kv.Open{}), bundle, put("c", "3")},
 			observe.Label{Verb: "put", Key: []byte("a"), Value: []byte("1"), More: 2}},

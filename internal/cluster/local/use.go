@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -22,13 +23,21 @@ const (
 	useWait  = 2 * time.Second
 )
 
+var probeKey = regexp.MustCompile(`^paxosctl-[A-Z2-7]{26,}$`)
+
+// NewProbeKey returns the name of a key that does not exist. Deleting it tests that writes work.
+func NewProbeKey() string { return "paxosctl-" + rand.Text() }
+
+// IsProbeKey reports whether a name has the form that NewProbeKey returns.
+func IsProbeKey(name string) bool { return probeKey.MatchString(name) }
+
 // WaitUse waits until each client service that runs has answered a write and a
 // linearizable read. Who leads and who has joined says less: a learner may still have
 // much of the log to apply.
 func (c *Cluster) WaitUse(ctx context.Context, tell Tell) error {
 	// No key has this name. To delete nothing is a write that changes nothing, takes
 	// nobody's idempotency key, and is let in while disks are full.
-	path := "/kv/paxosctl-" + rand.Text() + "?timeout=" + useWait.String()
+	path := "/kv/" + NewProbeKey() + "?timeout=" + useWait.String()
 	var mu sync.Mutex
 	answered := map[paxos.NodeID]int{} // of the two questions
 	say := tell.changes()

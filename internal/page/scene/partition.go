@@ -1,6 +1,7 @@
 package scene
 
 import (
+	"context"
 	"errors"
 	"slices"
 
@@ -27,9 +28,7 @@ func partition(p *play) {
 		p.settle(stepTimeout)
 	}
 	p.check(len(p.learners) > 1 && len(p.services) > 1, "this scene needs two learners and two client services")
-	for _, service := range p.services { // a service's first write opens a session, which takes a slot of its own
-		p.put(service, "ready", "yes", p.learners)
-	}
+	p.openSessions()
 	p.say(text("For this scene the cluster has %d acceptors, so a quorum is %d.",
 		"Nesta cena o cluster tem %d acceptors, então o quórum é de %d.", len(p.acceptors), p.quorum()))
 	p.ask(text("We will cut the leader off with %d of the acceptors, and send it “red” at once. Will that be chosen?",
@@ -68,6 +67,17 @@ func partition(p *play) {
 		text("The minority's, which came first", "O da minoria, que veio primeiro"),
 		text("The majority's", "O da maioria"), text("Both", "Os dois"))
 	p.reunite(slot, old, within(p.learners, minority)[0])
+}
+
+// openSessions sends a write that changes nothing through each client service. A service's first write opens a session,
+// which would otherwise take the slot that the scene is about.
+func (p *play) openSessions() {
+	probe := func(ctx context.Context, c *client.Client) (client.Written, error) {
+		return c.Delete(ctx, local.NewProbeKey())
+	}
+	for _, service := range p.services {
+		p.awaitApplied(p.write(service, probe).Slot, p.learners)
+	}
 }
 
 // reunite heals the cut, and shows that a learner of the minority does not apply the value of the old ballot.

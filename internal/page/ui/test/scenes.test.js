@@ -96,6 +96,9 @@ const checks = {
       assert.deepEqual(await Promise.all(slots.map((s) => valueInLog(page, node('learner', n), s))), ['red', 'blue']);
     }
   },
+  'partition-1': (page) => eventually(async () => {
+    assert.match(await page.locator('[data-cell*=learner] bdi').last().innerText(), /[⚙∅]/);
+  }),
   async 'partition-4'(page, sentence) {
     const [upper, lower] = await Promise.all(['.majority', '.minority'].map((s) => page.locator(s).boundingBox()));
     assert.ok(upper && lower && upper.y + upper.height < lower.y, 'the sides are not apart');

@@ -30,6 +30,31 @@ async function register(name, status, output) {
   }
 }
 
+test('a fresh log shows only bookkeeping', async () => {
+  const { labels } = await api('/ui/api/values?from=1&limit=16');
+  assert.ok(labels.length > 0);
+  assert.deepEqual(labels.filter((/** @type {Label} */ l) => !['other', 'no-op'].includes(l.verb)), []);
+});
+
+/** @type {(node: string, message: string, body?: unknown) => Promise<any>} */
+const byHand = (node, message, body) =>
+  api(`/ui/api/hand/${node}/${message}`, { method: 'POST', body: JSON.stringify(body) });
+
+/** @param {'hold' | 'release'} message */
+const tellProposers = (message) => Promise.all([1, 2, 3].map((n) => byHand(`proposer${n}`, message)));
+
+test('a no-op has one sign at acceptors and learners', async () => {
+  await tellProposers('hold');
+  const gap = Number((await byHand('acceptor1', 'prepare', { ballot: 1000 })).answer.slot);
+  await byHand('acceptor2', 'prepare', { ballot: 1000 });
+  for (const n of [1, 2]) await byHand(`acceptor${n}`, 'accept', { ballot: 1000, slot: gap + 1, value: 'blue' });
+  await tellProposers('release');
+  const page = await cluster.open(`log/${gap}`);
+  for (const role of ['acceptor', 'learner']) {
+    await page.locator(`[data-cell^=${role}][data-cell*=" ${gap} "]`, { hasText: '∅' }).first().waitFor();
+  }
+});
+
 test('every view is accessible in both themes and on a phone', async () => {
   for (const value of ['red', 'green', 'blue']) await put('config/color', value);
   await put('config/db/host', 'db.internal');
@@ -198,7 +223,7 @@ test('a reader of one prefix logs in, and sees and may do no more', async () => 
   await page.goto(`${at(6001)}/ui/#/log`);
   await eventually(async () => assert.deepEqual(
     (await page.locator('.card > .loaded [data-cell^=learner1] bdi').allInnerTexts())
-      .filter((word) => word !== '⚙').slice(-2), ['teal', 'hidden']));
+      .filter((word) => !'⚙∅'.includes(word)).slice(-2), ['teal', 'hidden']));
   await page.goto(`${at(6001)}/ui/#/cluster/acceptor1`);
   await page.getByText('chosen watermark').waitFor();
   assert.equal(await page.getByRole('button', { name: 'Kill' }).count(), 0);

@@ -12,10 +12,12 @@ const signs = { applied: '✓', 'no-op': '∅', unknown: '?', internal: '⚙' };
 
 /** @param {{state: string, name?: import('../lib/labels.js').Name, ballot?: string}} props */
 function Slot({ state, name, ballot }) {
-  const isBookkeeping = /^(other|no-op|lease-)/.test(name?.verb ?? '');
-  const word = state !== 'no-op' && name && (isBookkeeping ? signs.internal : name.word);
+  const isBookkeeping = /^(other|lease-)/.test(name?.verb ?? '');
+  const isNoOp = state === 'no-op' || name?.verb === 'no-op';
+  const word = isNoOp ? signs['no-op'] : isBookkeeping ? signs.internal : name?.word;
+  const sign = state === 'no-op' ? name && signs.applied : signs[state]; // the legend has no name, and no tick
   return html`<span class="cell ${state} tint-${name?.tint ?? 'grey'}">
-    <span>${signs[state] && html`<i aria-hidden="true">${signs[state]}</i>`}${word && html`<bdi>${word}</bdi>`}</span>
+    <span>${sign && html`<i aria-hidden="true">${sign}</i>`}${word && html`<bdi>${word}</bdi>`}</span>
     ${ballot && html`<small>${ballot}</small>`}
   </span>`;
 }

@@ -193,7 +193,7 @@ export function Picture({ replay, onEnd, cast, slot, hides = [], ...look }) {
       <${Logs} sides=${sides} rows=${frame.rows} from=${from} columns=${columns} withBallots=${Boolean(cast)}
         selected=${withValues ? frame.slot : 0} winner=${frame.chosen && frame.ballot}
         address=${look.inert ? undefined : (/** @type {number} */ n) => `#/log/${n}`} />
-      <${LogLegend} states=${['accepted', 'chosen', 'applied', 'gap', 'unknown', 'internal']} />
+      <${LogLegend} states=${['accepted', 'chosen', 'applied', 'gap', 'unknown', 'internal', 'no-op']} />
     </div>`}
     <figcaption>
       <${Caption} beat=${beat} replay=${replay} inert=${look.inert} />
