@@ -55,6 +55,16 @@ test('a no-op has one sign at acceptors and learners', async () => {
   }
 });
 
+test('held proposers are explained, and nothing offers to fix them', async (t) => {
+  const page = await cluster.open('cluster');
+  await tellProposers('hold');
+  t.after(() => tellProposers('release'));
+  await page.getByText('held on purpose').waitFor();
+  assert.doesNotMatch(await page.locator('main').innerText(), /fix it/);
+  await page.getByRole('link', { name: 'Health' }).click();
+  await page.getByRole('heading', { name: 'The proposers are held' }).waitFor();
+});
+
 test('every view is accessible in both themes and on a phone', async () => {
   for (const value of ['red', 'green', 'blue']) await put('config/color', value);
   await put('config/db/host', 'db.internal');

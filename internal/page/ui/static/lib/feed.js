@@ -36,6 +36,13 @@ export const roles = new Map([['you', 'proposer'], ['rival', 'proposer']]);
 /** @param {Role} role */
 export const nodesOf = (role) => cluster.value.nodes.filter((n) => n.role === role);
 
+/** Reports whether the cluster lacks a leader only because a person holds the proposers, as in a round by hand. */
+export function isHeld() {
+  const { quorum } = cluster.value.diagnosis ?? {};
+  const running = nodesOf('proposer').filter((n) => !n.away);
+  return running.length > 0 && running.every((n) => n.held) && !(quorum && quorum.voting < quorum.needed);
+}
+
 /**
  * Returns the name of a node's machine, or "".
  * @param {string} node

@@ -1,11 +1,18 @@
 // What went wrong with a request, and what the user can do about it.
 import { outcome, Problem, staleReads } from '../lib/api.js';
+import { cluster, isHeld } from '../lib/feed.js';
 import { html, useState } from '../lib/html.js';
 import { duration, t, term } from '../lib/i18n.js';
 import { useAction } from '../lib/load.js';
 import { clock, useStore } from '../lib/store.js';
 
 /** @typedef {import('../vendor/preact.js').ComponentChildren} Children */
+
+/** Links to the diagnosis. A hold is deliberate, so it is explained instead. */
+export function Remedy() {
+  useStore(cluster);
+  return isHeld() ? html`<span>${t('cluster.held')}</span>` : html`<a href="#/health">${t('failure.health')}</a>`;
+}
 
 /**
  * Offers to look up or cancel a write whose outcome is unknown.
@@ -20,7 +27,7 @@ function Unknown({ idempotencyKey }) {
   return html`<div class="notice bad" role="alert">
     <strong>${t('failure.unknown')}</strong>
     <p>${t(action.error ? 'outcome.silent' : status ? 'outcome.not-seen' : 'outcome.about')}
-      ${' '}<a href="#/health">${t('failure.health')}</a></p>
+      ${' '}<${Remedy} /></p>
     <div class="actions">
       <button type="button" disabled=${action.busy} onClick=${() => ask('GET')}>${t('outcome.ask')}</button>
       <button type="button" disabled=${action.busy} onClick=${() => ask('DELETE')}>${t('outcome.cancel')}</button>
@@ -39,7 +46,7 @@ export function Failure({ error, children }) {
     <strong>${t(problem.kind === 'permission-denied' ? 'failure.denied' : 'failure.title')}</strong>
     ${problem.kind ? html`<p lang="en"><bdi>${problem.message}</bdi>. ${problem.hint}</p>`
       : html`<p>${t('failure.silent')}</p>`}
-    <div class="actions">${children}${problem.status > 500 && html`<a href="#/health">${t('failure.health')}</a>`}</div>
+    <div class="actions">${children}${problem.status > 500 && html`<${Remedy} />`}</div>
   </div>`;
 }
 

@@ -92,6 +92,7 @@ export default {
   'cluster.leads': '{node} leads with ballot {ballot}',
   'cluster.leadsUnseen': '{node} leads, but this page cannot reach it',
   'cluster.nobody': 'There is no leader',
+  'cluster.held': 'The proposers are held on purpose. Writes resume when they are released.',
   'cluster.unknown': 'The leader is unknown',
   'picture.old': 'Not live.',
   'cluster.quorum': '{voting} of {all} acceptors vote. A quorum is {needed}.',

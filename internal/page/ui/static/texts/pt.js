@@ -95,6 +95,7 @@ export default {
   'cluster.leads': '{node} lidera com o ballot {ballot}',
   'cluster.leadsUnseen': '{node} lidera, mas esta página não o alcança',
   'cluster.nobody': 'Não há líder',
+  'cluster.held': 'Os proposers estão suspensos de propósito. As escritas voltam quando forem liberados.',
   'cluster.unknown': 'Não se sabe quem lidera',
   'picture.old': 'Não está ao vivo.',
   'cluster.quorum': '{voting} de {all} acceptors votam. O quórum é {needed}.',

@@ -2,7 +2,7 @@
 import { call, sleep, write } from '../lib/api.js';
 import { compareBallots } from '../lib/ballot.js';
 import { lastElection } from '../lib/election.js';
-import { cluster, nodesOf, quorumOf, votesNeeded } from '../lib/feed.js';
+import { cluster, isHeld, nodesOf, quorumOf, votesNeeded } from '../lib/feed.js';
 import { html, useMemo, useState } from '../lib/html.js';
 import { count, t } from '../lib/i18n.js';
 import { useAction } from '../lib/load.js';
@@ -11,7 +11,7 @@ import { useStore } from '../lib/store.js';
 import { concerns, sentence, story } from '../lib/story.js';
 import { ShapeIcon, Status, submitted } from '../parts/basics.js';
 import { MissingEvents } from '../parts/diagram.js';
-import { Failure } from '../parts/failure.js';
+import { Failure, Remedy } from '../parts/failure.js';
 import { Legend, Picture } from '../parts/picture.js';
 import { LoginForm } from './login.js';
 import { NodePanel } from './node.js';
@@ -25,12 +25,12 @@ function Headline() {
   }
   const leader = nodesOf('proposer').filter((n) => n.phase === 'leading' && !n.away)
     .sort((a, b) => compareBallots(b.ballot, a.ballot))[0];
-  const tone = !diagnosis?.writes.possible ? 'bad' : diagnosis.quorum.tolerated ? 'good' : 'warn';
+  const tone = isHeld() ? 'warn' : !diagnosis?.writes.possible ? 'bad' : diagnosis.quorum.tolerated ? 'good' : 'warn';
   return html`<header class="headline">
     <h1>${leader ? t('cluster.leads', { node: leader.node, ballot: leader.ballot })
       : diagnosis?.writes.possible ? t('cluster.leadsUnseen', { node: diagnosis.leader }) : t('cluster.nobody')}</h1>
     <p>${diagnosis ? html`<${Status} tone=${tone}>${t('cluster.quorum', quorumOf(diagnosis))}<//>
-      ${tone !== 'good' && html` <a href="#/health">${t('failure.health')}</a>`}` : t('loading')}</p>
+      ${tone !== 'good' && html` <${Remedy} />`}` : t('loading')}</p>
   </header>`;
 }
 

@@ -1,5 +1,5 @@
 // The Health view: the diagnosis of paxosctl explain, who hears whom, charts, and the nodes' facts.
-import { cluster, nodesOf, quorumOf } from '../lib/feed.js';
+import { cluster, isHeld, nodesOf, quorumOf } from '../lib/feed.js';
 import { html } from '../lib/html.js';
 import { count, language, listNodes, size, t, term } from '../lib/i18n.js';
 import { useStore } from '../lib/store.js';
@@ -79,7 +79,8 @@ export function HealthView() {
       ${status === 'live' ? html`<${Verdicts} d=${d} />` : html`<section class="card">
         <h2><${Status} tone="warn">${t('health.unknown')}<//></h2><p class="soft">${t('health.unknownWhy')}</p>
       </section>`}
-      ${d.restore.length > 0 && html`<section class="card"><h2>${t('health.remedies')}</h2>
+      ${d.restore.length > 0 && html`<section class="card">
+        <h2>${t(isHeld() ? 'you.move.hold' : 'health.remedies')}</h2>
         ${d.restore.map((r) => html`<p lang="en">${r.why}</p>${r.command && html`<${Command} line=${r.command} />`}`)}
       </section>`}
       <div class="columns">
