@@ -43,7 +43,8 @@ func TestByHandGuideWorksAfterHistoryAndChangedMembers(t *testing.T) {
 		for _, v := range all {
 			got = append(got, v.Value)
 		}
-		if want := []string{"before", "blue", "after blue", "truce"}; !slices.Equal(got, want) {
+		want := []string{"before", "blue", "after blue", "yellow", "after yellow", "truce"}
+		if !slices.Equal(got, want) {
 			t.Errorf("the log has %q, want %q", got, want)
 		}
 	})

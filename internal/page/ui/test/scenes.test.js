@@ -66,6 +66,26 @@ async function checkLooks(page, name) {
 }
 
 /**
+ * Checks in both languages that no timer covers another label at a phone's width.
+ * @param {Page} page
+ * @param {string} name
+ */
+async function checkOnPhone(page, name) {
+  const size = page.viewportSize() ?? laptop.viewport;
+  await page.setViewportSize({ width: 360, height: 740 });
+  for (const [button, language] of [['Português', 'pt'], ['English', 'en']]) {
+    await page.getByRole('button', { name: button }).dispatchEvent('click');
+    await photograph(page, `${name}-phone-${language}`);
+    assert.deepEqual(await page.$$eval('.timer.runs, .lanes h2, .node strong, .machine > b', (labels) =>
+      labels.filter((timer) => timer.matches('.timer') && labels.some((other) => {
+        const [a, b] = [timer.getBoundingClientRect(), other.getBoundingClientRect()];
+        return other !== timer && a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
+      })).map((timer) => timer.textContent)), [], name);
+  }
+  await page.setViewportSize(size);
+}
+
+/**
  * What some steps must show in their last frame: the values of the learners, and any further text.
  * @type {Record<string, [string, RegExp?]>}
  */
@@ -245,6 +265,24 @@ test('you choose blue, every broken rule is named, and the rival must adopt blue
   await page.getByRole('button', { name: 'Play again' }).waitFor();
   await eventually(() => put('after', 'the game'));
   assert.deepEqual((await api('/read')).values.map((/** @type {any} */ v) => v.value), ['blue', nasty]);
+});
+
+test('of two reported values the lower ballot is refused with the reason, and the higher is chosen', async (t) => {
+  const page = await play('you');
+  t.after(() => page.close());
+  await page.getByRole('button', { name: 'Choose between two values' }).click();
+  await page.getByText('Which value must you propose?').waitFor();
+  assert.match(await page.locator('.moves li').first().innerText(), /\.you: blue[^]*\.rival: red/);
+  assert.equal(await (await move(page, 'Propose blue')).locator('[data-rule=value-rule]').count(), 2);
+  assert.match(await page.getByRole('alert').innerText(), /red may have been chosen. But blue was not/);
+  await checkValues(page, '', /red[^]*votes: 1, needed: 2/);
+  await checkLooks(page, 'two-values-refused');
+  await checkOnPhone(page, 'two-values-refused');
+  await move(page, 'Propose red');
+  await checkValues(page, 'red', /chosen/);
+  await checkLooks(page, 'two-values-chosen');
+  await page.getByRole('link', { name: 'Leave the scene' }).click();
+  await eventually(() => put('after', 'the choice'));
 });
 
 test('in random games no ballot has two values, and each refusal follows from the screen', async (t) => {

@@ -109,6 +109,13 @@ export const granted = (move) => move.replies.filter((reply) => reply.status ===
 export const reported = (move, reply) => reply.answer.entries?.find((entry) => entry.slot === move.slot);
 
 /**
+ * Returns the votes that the promises of a move report, the highest ballot last.
+ * @param {Move} move
+ */
+export const reportedVotes = (move) => granted(move).flatMap((reply) => reported(move, reply) ?? [])
+  .sort((a, b) => compareBallots(a.ballot, b.ballot));
+
+/**
  * Returns the value that a quorum has accepted under one ballot, if there is one.
  * @param {Move[]} moves of one slot
  * @param {number} needed
@@ -123,6 +130,13 @@ const highestPromise = () => parseBallot(nodesOf('acceptor').map((n) => n.ballot
 
 /** Returns a round number above all promises. */
 export const freeNumber = () => 10 * Math.floor(highestPromise().number / 10) + 10;
+
+/**
+ * Returns a number above all promises, including those of moves that the feed has not reported yet.
+ * @param {Move[]} moves
+ */
+const numberAfter = (moves) => Math.max(freeNumber(),
+  ...moves.filter((m) => m.ballot && granted(m).length).map((m) => parseBallot(m.ballot).number + 10));
 
 /**
  * Returns the ballot that the acceptors make of a player's number.
@@ -142,11 +156,28 @@ export const ballotOf = (proposer, number) => formatBallot({ ...highestPromise()
 export function rivalMessage(moves, wish, needed) {
   const last = moves.findLast((m) => m.who === 'rival');
   if (last?.kind !== 'prepare' || granted(last).length < needed) {
-    const used = moves.filter((m) => granted(m).length).map((m) => parseBallot(m.ballot).number + 10);
-    return { who: 'rival', kind: 'prepare', ballot: ballotOf('rival', Math.max(freeNumber(), ...used)) };
+    return { who: 'rival', kind: 'prepare', ballot: ballotOf('rival', numberAfter(moves)) };
   }
-  const votes = granted(last).flatMap((reply) => reported(last, reply) ?? [])
-    .sort((a, b) => compareBallots(a.ballot, b.ballot));
-  const value = votes.at(-1)?.value ?? wish;
+  const value = reportedVotes(last).at(-1)?.value ?? wish;
   return { who: 'rival', kind: 'accept', ballot: last.ballot, value, isAdopted: value !== wish };
+}
+
+/**
+ * Returns messages for an unused slot, each with its receivers. Both players get one vote, and the promises for the
+ * last Prepare report both votes.
+ * @param {Move[]} moves
+ * @param {number} needed
+ * @returns {[Message, string[]][]}
+ */
+export function splitVote(moves, needed) {
+  const acceptors = nodesOf('acceptor').filter((n) => n.phase === 'member').map((n) => n.node);
+  const [yours, rivals, number] = [acceptors.slice(0, needed), acceptors.slice(-needed), numberAfter(moves)];
+  const [first, second] = [ballotOf('you', number), ballotOf('rival', number + 10)];
+  return [
+    [{ who: 'you', kind: 'prepare', ballot: first }, yours],
+    [{ who: 'you', kind: 'accept', ballot: first, value: 'blue' }, yours.slice(0, 1)],
+    [{ who: 'rival', kind: 'prepare', ballot: second }, rivals],
+    [{ who: 'rival', kind: 'accept', ballot: second, value: 'red' }, yours.slice(-1)],
+    [{ who: 'you', kind: 'prepare', ballot: ballotOf('you', number + 20) }, yours],
+  ];
 }

@@ -368,6 +368,14 @@ export default {
   'you.aboutRival': 'The rival wants another value. Let it move between your messages.',
   'you.let': 'Let the rival send {kind}',
   'you.nextSlot': 'Next slot',
+  'you.split': 'Choose between two values',
+  'you.choice':
+    'You and the rival each got one vote. You have prepared a higher ballot, and the promises report both votes. '
+    + 'Which value must you propose?',
+  'you.propose': 'Propose {value}',
+  'you.wrongChoice':
+    'Refused. A proposer sees only its promises: with the other acceptors’ votes, {higher} may have been chosen. '
+    + 'But {lower} was not, or ballot {ballot} would have had to adopt it. Take the value with the highest ballot.',
   'you.moves': 'Moves',
   'you.you': 'You',
   'you.rival': 'The rival',

@@ -373,6 +373,14 @@ export default {
   'you.aboutRival': 'O rival quer outro valor. Deixe-o jogar entre as suas mensagens.',
   'you.let': 'Deixar o rival enviar {kind}',
   'you.nextSlot': 'Próximo slot',
+  'you.split': 'Escolher entre dois valores',
+  'you.choice':
+    'Você e o rival conseguiram um voto cada. Você preparou um ballot maior, e as promessas informam os dois votos. '
+    + 'Qual valor você deve propor?',
+  'you.propose': 'Propor {value}',
+  'you.wrongChoice':
+    'Recusado. Um proposer só vê as suas promessas: com os votos dos outros acceptors, {higher} pode ter sido '
+    + 'escolhido. Já {lower} não foi, senão o ballot {ballot} teria de adotá-lo. Use o valor com o maior ballot.',
   'you.moves': 'Lances',
   'you.you': 'Você',
   'you.rival': 'O rival',

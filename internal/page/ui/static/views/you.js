@@ -2,7 +2,7 @@
 import { utf8 } from '../lib/bytes.js';
 import { cluster, nodesOf } from '../lib/feed.js';
 import {
-  ballotOf, chosenValue, freeNumber, granted, holdProposers, reported, rivalMessage, send,
+  ballotOf, chosenValue, freeNumber, granted, holdProposers, reported, reportedVotes, rivalMessage, send, splitVote,
 } from '../lib/hand.js';
 import { html, useEffect, useState } from '../lib/html.js';
 import { count, t, term } from '../lib/i18n.js';
@@ -83,6 +83,27 @@ function MoveForm({ busy, onMove }) {
 }
 
 /**
+ * Asks which of two reported values to propose. Both buttons send a real Accept.
+ * @param {{prepare: Move, last: Move, busy?: boolean, onMove: (message: Message, acceptors: string[]) => void}} props
+ */
+function Choice({ prepare, last, busy, onMove }) {
+  const [lower, higher] = reportedVotes(prepare);
+  /** @param {string} value */
+  const propose = (value) =>
+    onMove({ who: 'you', kind: 'accept', ballot: prepare.ballot, value }, granted(prepare).map((r) => r.node));
+  return html`<div class="sketch">${[lower, higher].map(({ ballot, value }) =>
+      html`<p><${Word} value=${value} />${t('phase.playing', { ballot })}</p>`)}</div>
+    <div class="actions">${[lower, higher].map(({ value }) =>
+      html`<button disabled=${busy} onClick=${() => propose(value ?? '')}>${t('you.propose', { value })}</button>`)}
+    </div>
+    ${breaksValueRule(last) && html`<p class="notice warn" role="alert">
+      ${t('you.wrongChoice', { lower: lower.value, higher: higher.value, ballot: higher.ballot })}</p>`}`;
+}
+
+/** @param {Move} move */
+const breaksValueRule = (move) => move.replies.every((r) => r.answer.detail?.startsWith('value-rule'));
+
+/**
  * Returns the nodes of the game's picture: the players in place of the proposers.
  * @param {Move[]} moves
  * @returns {NodeState[]}
@@ -114,6 +135,7 @@ function Round({ heading, onIdle }) {
   const action = useAction();
   const [moves, setMoves] = useState(/** @type {Move[]} */ ([]));
   const [slot, setSlot] = useState(/** @type {string | undefined} */ (undefined)); // the first answer tells it
+  const [question, setQuestion] = useState(/** @type {Move | undefined} */ (undefined)); // ends a split vote
   useEffect(() => {
     const { held, release } = holdProposers();
     action.run(async () => setMoves([await held]));
@@ -123,11 +145,24 @@ function Round({ heading, onIdle }) {
     const timer = setTimeout(onIdle, idleMillis);
     return () => clearTimeout(timer);
   }, [moves]);
-  /** @type {(message: Omit<Message, 'slot'>, acceptors: string[]) => unknown} */
-  const play = (message, acceptors) => action.run(async () => {
-    const move = await send({ ...message, slot }, acceptors);
+  /** @type {(message: Message, acceptors: string[]) => Promise<Move>} */
+  const makeMove = async (message, acceptors) => {
+    const move = await send(message, acceptors);
     setSlot(move.slot);
     setMoves((earlier) => [...earlier, move]);
+    if (!breaksValueRule(move)) setQuestion(undefined);
+    return move;
+  };
+  /** @type {(message: Omit<Message, 'slot'>, acceptors: string[]) => unknown} */
+  const play = (message, acceptors) => action.run(() => makeMove({ ...message, slot }, acceptors));
+  const split = () => action.run(async () => {
+    /** @type {Move | undefined} */
+    let last;
+    for (const [message, acceptors] of splitVote(moves, needed)) {
+      last = await makeMove({ ...message, slot: last?.slot ?? slot }, acceptors);
+      if (granted(last).length < acceptors.length) return; // the list of moves says why
+    }
+    if (last && reportedVotes(last).length === 2) setQuestion(last);
   });
   const round = moves.filter((m) => m.kind !== 'hold' && m.slot === slot);
   const chosen = chosenValue(round, needed);
@@ -137,14 +172,16 @@ function Round({ heading, onIdle }) {
   return html`<div class="stage game">
     <section class="card step" data-step=${chosen === undefined ? 'open' : 'chosen'}>
       ${heading}
-      <p role="status">${chosen === undefined ? t('you.goal', { needed })
+      <p role="status">${chosen === undefined ? t(question ? 'you.choice' : 'you.goal', { needed })
         : html`<${Word} value=${chosen} /> ${t('you.chosen', { slot: count(slot ?? 0) })}`}</p>
       <${Failure} error=${action.error} />
-      ${moves.length > 0 && html`<${MoveForm} busy=${action.busy} onMove=${play} />
+      ${question && html`<${Choice} prepare=${question} last=${moves.at(-1)} busy=${action.busy} onMove=${play} />`}
+      ${!question && moves.length > 0 && html`<${MoveForm} busy=${action.busy} onMove=${play} />
         <p class="soft">${t('you.aboutRival')}</p>
         <div class="actions">
           <button disabled=${action.busy} onClick=${() => play(rival, rivalQuorum)}>
             ${t('you.let', { kind: rival.kind === 'accept' ? 'Accept' : 'Prepare' })}</button>
+          ${round.length === 0 && html`<button disabled=${action.busy} onClick=${split}>${t('you.split')}</button>`}
           ${(chosen !== undefined || isTaken) && html`<button onClick=${() => setSlot(String(Number(slot) + 1))}>
             ${t('you.nextSlot')}</button>`}
         </div>`}
