@@ -334,6 +334,7 @@ test('a sent value is replayed truly, and the picture goes live again', async ()
     await page.getByRole('heading', { name: move === 'hold' ? 'There is no leader' : 'leads with' }).waitFor();
     await eventually(async () => assert.equal(await page.getByText('timed out').count(), move === 'hold' ? 3 : 0));
     await photograph(page, `timers-${move}`);
+    await checkOnPhone(page, `timers-${move}`);
   }
   await sendAndPause(page, 'red');
   for (const step = page.getByRole('button', { name: 'Step' }); await step.isEnabled(); await step.click()) {
