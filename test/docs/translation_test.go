@@ -113,6 +113,15 @@ func TestEveryLessonShowsAnOutput(t *testing.T) {
 	}
 }
 
+func TestWebPageHasTheCurrentCourse(t *testing.T) {
+	for language, source := range map[string]string{"en": coursePage, "pt": translations[coursePage]} {
+		both := pages(t, source, "internal/page/ui/static/vendor/course."+language+".txt")
+		if !slices.Equal(both[0].lines, both[1].lines) {
+			t.Errorf("the web page has an old course: cp %s %s", source, both[1].path)
+		}
+	}
+}
+
 func TestOutputsDiffer(t *testing.T) {
 	const shown = "slot 9: … under 100.you"
 	for printed, want := range map[string]bool{

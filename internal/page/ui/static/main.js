@@ -10,6 +10,7 @@ import { theme, useStore } from './lib/store.js';
 import { FaultBanner, OldBanner } from './parts/banners.js';
 import { Confirm } from './parts/basics.js';
 import { ClusterView } from './views/cluster.js';
+import { CourseView } from './views/course.js';
 import { HealthView } from './views/health.js';
 import { KeysView } from './views/keys.js';
 import { LeasesView, LocksView, ServicesView, ValuesView } from './views/lists.js';
@@ -18,7 +19,7 @@ import { LoginForm } from './views/login.js';
 import { ScenesView } from './views/scenes.js';
 
 const views = {
-  cluster: ClusterView, log: LogView, health: HealthView, scenes: ScenesView,
+  cluster: ClusterView, log: LogView, health: HealthView, scenes: ScenesView, course: CourseView,
   keys: KeysView, leases: LeasesView, locks: LocksView, services: ServicesView, values: ValuesView,
 };
 

@@ -84,6 +84,7 @@ test('every view is accessible in both themes and on a phone', async () => {
     values: ['values', 'teste123'],
     health: ['health', 'Writes work'],
     scenes: ['scenes', 'A lost disk'],
+    course: ['course', 'Two reported values'],
   };
   /** @type {Record<string, import('playwright-core').BrowserContextOptions>} */
   const looks = { light: {}, dark: { colorScheme: 'dark' }, phone: { viewport: { width: 375, height: 740 } } };
@@ -98,6 +99,14 @@ test('every view is accessible in both themes and on a phone', async () => {
     await page.close();
   }
   assert.deepEqual(found, []);
+});
+
+test('the first screen links to the course, in the reader\'s language', async () => {
+  const page = await cluster.open('cluster', { locale: 'pt-BR' });
+  const [course] = await Promise.all([page.context().waitForEvent('page', { timeout: 60000 }),
+    page.getByRole('link', { name: 'Faça o curso' }).click()]);
+  await course.getByRole('heading', { name: 'O Paxos em quatro arquivos' }).waitFor({ timeout: 60000 });
+  assert.doesNotMatch(await course.locator('main').innerText(), /`|\*\*|\]\(|&\w+;/, 'raw Markdown');
 });
 
 test('a value is sent with the keyboard, and replayed, in Portuguese and without motion', async () => {

@@ -1,4 +1,5 @@
-// Copies the pinned libraries and their licences from node_modules to static/vendor.
+// Copies the pinned libraries and their licences from node_modules to static/vendor. It also copies the course, because
+// go:embed cannot reach docs/.
 // With --check it only reports the files that differ.
 import { readFileSync, writeFileSync } from 'node:fs';
 
@@ -31,14 +32,18 @@ const files = {
   'uplot.css': read('node_modules/uplot/dist/uPlot.min.css'),
   'diff.js': `${module('diff/dist/diff.min.js')}\nexport const { diffWordsWithSpace } = globalThis.Diff;\n`,
   'diff.d.ts': "export { diffWordsWithSpace } from 'diff';\n",
-  'licences.txt': ['preact', 'htm', 'uplot', 'diff'].map(licence).join('\n\n'),
+  'marked.js': module('marked/lib/marked.esm.js'),
+  'marked.d.ts': "export * from 'marked';\n",
+  'course.en.txt': read('../../../docs/guides/course.md'),
+  'course.pt.txt': read('../../../docs/guides/course.pt-BR.md'),
+  'licences.txt': ['preact', 'htm', 'uplot', 'diff', 'marked'].map(licence).join('\n\n'),
 };
 
 for (const [name, content] of Object.entries(files)) {
   if (!process.argv.includes('--check')) {
     writeFileSync(new URL(`static/vendor/${name}`, root), content);
   } else if (read(`static/vendor/${name}`) !== content) {
-    console.error(`static/vendor/${name} differs from the pinned version: run npm run vendor`);
+    console.error(`static/vendor/${name} differs from its source: run npm run vendor`);
     process.exitCode = 1;
   }
 }

@@ -6,6 +6,7 @@ export default {
   'nav.keys': 'Keys',
   'nav.health': 'Health',
   'nav.scenes': 'Scenes',
+  'nav.course': 'Course',
   'nav.store': 'The store',
   'nav.leases': 'Leases',
   'nav.locks': 'Locks',
@@ -328,6 +329,7 @@ export default {
   'chart.read_ms': 'Read',
   'chart.peak': 'peak {n}',
 
+  'course.take': 'Take the course',
   'scene.about': 'Short lessons on consensus. Each scene runs on these nodes, and then restores the cluster.',
   'scene.all': 'All scenes',
   'scene.leave': 'Leave the scene',

@@ -9,6 +9,7 @@ export default {
   'nav.keys': 'Chaves',
   'nav.health': 'Saúde',
   'nav.scenes': 'Cenas',
+  'nav.course': 'Curso',
   'nav.store': 'O armazenamento',
   'nav.leases': 'Leases',
   'nav.locks': 'Locks',
@@ -331,6 +332,7 @@ export default {
   'chart.read_ms': 'Leitura',
   'chart.peak': 'pico {n}',
 
+  'course.take': 'Faça o curso',
   'scene.about': 'Lições curtas sobre consenso. Cada cena roda nestes nós, e depois restaura o cluster.',
   'scene.all': 'Todas as cenas',
   'scene.leave': 'Sair da cena',

@@ -13,6 +13,7 @@ import { ShapeIcon, Status, submitted } from '../parts/basics.js';
 import { MissingEvents } from '../parts/diagram.js';
 import { Failure, Remedy } from '../parts/failure.js';
 import { Legend, Picture } from '../parts/picture.js';
+import { CourseLink } from './course.js';
 import { LoginForm } from './login.js';
 import { NodePanel } from './node.js';
 
@@ -116,6 +117,7 @@ export function ClusterView({ item }) {
       <${Headline} />
       <div class="actions end">
         ${election && html`<button onClick=${() => setReplay({ ...election })}>${t('cluster.election')}</button>`}
+        <${CourseLink} />
         <a class="button primary" href="#/scenes/problem">${t('cluster.start')}</a>
       </div>
     </div>

@@ -13,6 +13,7 @@ import { Failure, loaded } from '../parts/failure.js';
 import { Diagram } from '../parts/diagram.js';
 import { Picture } from '../parts/picture.js';
 import { Sketch } from '../parts/sketch.js';
+import { CourseLink } from './course.js';
 import { Game } from './you.js';
 
 /** @param {Bilingual} text */
@@ -147,7 +148,8 @@ export function ScenesView({ item }) {
     const at = scenes.findIndex((s) => s.name === item);
     const following = scenes.slice(at + 1).find((s) => !s.obstacle);
     if (at >= 0) return html`<${Stage} key=${item} scene=${scenes[at]} following=${following} />`;
-    return html`<header class="headline"><h1>${t('nav.scenes')}</h1><p class="soft">${t('scene.about')}</p></header>
+    return html`<header class="headline"><h1>${t('nav.scenes')}</h1>
+        <p class="soft">${t('scene.about')} <${CourseLink} /></p></header>
       <ol class="scenes">${scenes.map((s, i) => html`<li><a class="card" href="#/scenes/${s.name}">
         <span class="number" aria-hidden="true">${i + 1}</span>
         <h2>${say(s.title)}</h2>
