@@ -1,5 +1,4 @@
-// The texts in Brazilian Portuguese, with the terms of docs/guides/course.pt-BR.md. The words of the protocol stay
-// English, as in the nodes' events.
+// The texts in Brazilian Portuguese, with the terms of docs/guides/course.pt-BR.md. The protocol's words stay English.
 
 /** @type {typeof import('./en.js').default} */
 export default {
@@ -357,8 +356,7 @@ export default {
   'sketch.quorum': 'um quórum',
   'sketch.other': 'outro quórum',
   'sketch.shared': 'O acceptor do meio está nos dois.',
-  'you.warning':
-    'No jogo, os proposers de verdade ficam suspensos: escritas falham, e leituras podem esperar. '
+  'you.warning': 'No jogo, os proposers de verdade ficam suspensos: escritas falham, e leituras podem esperar. '
     + 'Seus valores ficam no log.',
   'you.idle': 'Você não joga há cinco minutos, então os proposers de verdade voltam a liderar.',
   'you.adopts': 'O rival queria outro valor, mas uma promessa informou este. Então ele tem de adotá-lo.',
@@ -376,9 +374,8 @@ export default {
   'you.let': 'Deixar o rival enviar {kind}',
   'you.nextSlot': 'Próximo slot',
   'you.split': 'Escolher entre dois valores',
-  'you.choice':
-    'Você e o rival conseguiram um voto cada. Você preparou um ballot maior, e as promessas informam os dois votos. '
-    + 'Qual valor você deve propor?',
+  'you.choice': 'Você e o rival conseguiram um voto cada. Você preparou um ballot maior, e as promessas informam '
+    + 'os dois votos. Qual valor você deve propor?',
   'you.propose': 'Propor {value}',
   'you.wrongChoice':
     'Recusado. Um proposer só vê as suas promessas: com os votos dos outros acceptors, {higher} pode ter sido '
