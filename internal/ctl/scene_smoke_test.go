@@ -9,9 +9,11 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
+	"paxos/client"
 	"paxos/internal/cluster/local"
 	"paxos/internal/page/scene"
 	"paxos/paxos"
@@ -90,6 +92,38 @@ func TestEveryScenePlaysInATerminalWithTLSAndUsers(t *testing.T) {
 	}
 	if members := m.line(ExitOK, "member list").out; strings.Contains(members, "acceptor4") {
 		t.Errorf("a guest stayed: %s", members)
+	}
+	m.line(ExitOK, "local down")
+}
+
+func TestDuelRefusesBothRivalsUntilARandomWait(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	m.line(ExitOK, "local up --tls --machines 3 --detach --allow-unsafe-filesystem --port-offset "+m.offset)
+	var story []string
+	var winners, losers []paxos.NodeID
+	for lines := json.NewDecoder(strings.NewReader(m.line(ExitOK, "scene -o json duel").out)); lines.More(); {
+		var step scene.Step
+		testutil.Must(t, lines.Decode(&step))
+		for _, kind := range []string{"backoff", "elected", "accept", "nack", "chosen"} {
+			i := slices.IndexFunc(step.Events, func(e client.Event) bool { return e.Kind == kind })
+			if i < 0 {
+				continue
+			}
+			switch story = append(story, kind); kind {
+			case "elected":
+				winners = append(winners, step.Events[i].Node)
+			case "nack":
+				losers = append(losers, step.Events[i].Peer)
+			}
+		}
+	}
+	const want = "elected accept nack elected accept nack backoff elected accept chosen"
+	if got := strings.Join(story, " "); got != want || winners[0] != losers[1] || winners[1] != losers[0] {
+		t.Errorf("the duel shows %q, want %q; %v were elected, and %v refused", got, want, winners, losers)
+	}
+	if values := m.line(ExitOK, "read").out; strings.Contains(values, "red") || strings.Contains(values, "blue") {
+		t.Errorf("a refused value was chosen: %s", values)
 	}
 	m.line(ExitOK, "local down")
 }

@@ -3,6 +3,7 @@ package scene
 import (
 	"slices"
 
+	"paxos/client"
 	"paxos/internal/cluster/local"
 	"paxos/paxos"
 )
@@ -10,56 +11,179 @@ import (
 var duelScene = &Scene{
 	Name:  "duel",
 	Title: text("A duel", "Um duelo"),
-	About: text("Two candidates campaign at once and split the vote. Chance ends the duel.",
-		"Dois candidatos concorrem ao mesmo tempo e dividem os votos. O acaso encerra o duelo."),
+	About: text("Two proposers outbid each other, and nothing is chosen. A random wait ends the duel.",
+		"Dois proposers cobrem o lance um do outro, e nada é escolhido. Uma espera aleatória encerra o duelo."),
 	Local:     true,
-	steps:     5,
+	steps:     9,
 	proposers: 3,
 	acceptors: 3,
 	script:    duel,
 }
 
+// maxBouts limits how often the rivals outbid each other, until two Accepts in a row are refused.
+const maxBouts = 60
+
 func duel(p *play) {
-	rivals := p.followers[:2]
-	for i, rival := range rivals {
-		p.inject(local.Cut, one(rival), except(p.acceptors, p.acceptors[i])...)
+	p.leadAway() // the scene pauses both rivals
+	if p.err != nil {
+		return
 	}
-	p.hold(slices.Concat(p.followers[2:], one(p.leader))...)
-	p.say(text("Duels are rare, so we arrange one. The leader has given up, %s reaches only %s, and %s only %s.",
-		"Duelos são raros, então preparamos um. O líder desistiu, %s só alcança %s, e %s só alcança %s.",
-		rivals[0], p.acceptors[0], rivals[1], p.acceptors[1]))
-	p.ask(text("Both will campaign at the same moment. Who will lead?",
-		"Os dois vão se candidatar no mesmo instante. Quem vai liderar?"), 2,
-		text("The one with the higher ballot", "O que tiver o ballot maior"), text("Both", "Os dois"),
-		text("Neither", "Nenhum"))
+	rivals := []paxos.NodeID{p.leader, apart(p.followers, p.services[0])[0]}
+	p.hold(except(p.followers, rivals...)...)
+	p.say(text("Duels are rare, so we arrange one between %s. Whenever one has its promises, we pause it before its "+
+		"Accept, and tell the other to campaign without waiting.",
+		"Duelos são raros, então preparamos um entre %s. Sempre que um tem as suas promessas, nós o pausamos antes do "+
+			"Accept, e mandamos o outro se candidatar sem esperar.", rivals))
+	p.ask(text("Both reach a quorum. One will propose “red”, and then the other “blue”. Which value will be chosen?",
+		"Os dois alcançam um quórum. Um vai propor “red”, e depois o outro, “blue”. Qual valor será escolhido?"), 2,
+		text("“red”", "“red”"), text("“blue”", "“blue”"), text("Neither", "Nenhum"))
+
+	for _, b := range p.playBouts(rivals) {
+		p.show(b.outbid)
+		p.show(b.refused)
+	}
+	p.electByChance(rivals)
 
 	p.mark()
-	for _, rival := range rivals {
-		if p.err == nil {
-			p.must(p.Faults.Post(p.ctx, rival, "/handover", paxos.Handover{Ballot: p.ballot}, nil))
+	slot := p.put(p.services[0], "truce", "green", p.learners)
+	p.say(text("Nobody interrupts phase 2 now, so the next value, “green”, is chosen in slot %d. A duel delays the "+
+		"decision, but never makes it wrong.",
+		"Agora ninguém interrompe a fase 2, e o próximo valor, “green”, é escolhido no slot %d. Um duelo adia a "+
+			"decisão, mas nunca a torna errada.", slot), p.written(slot))
+	p.restart()
+}
+
+// bout is one exchange of a duel: a rival outbids the leader, and the acceptors refuse the leader's Accept.
+type bout struct {
+	outbid, refused Step
+	winner          string // the rival's ballot
+}
+
+// boutScript has what differs between the bouts: the leader's value, and the end of the last sentence.
+type boutScript struct {
+	value  string
+	ending Text
+}
+
+var boutScripts = []boutScript{
+	{"red", text("Only a higher ballot can help.", "Só um ballot maior resolve.")},
+	{"blue", text("Neither value has a vote, and this could go on forever.",
+		"Nenhum dos valores tem voto, e isso poderia durar para sempre.")},
+}
+
+// playBouts returns two bouts in a row, one lost by each rival.
+func (p *play) playBouts(rivals []paxos.NodeID) (bouts []bout) {
+	for try := 0; len(bouts) < len(boutScripts) && p.err == nil; try++ {
+		p.check(try < maxBouts, "the leader stepped down each time before the value reached it")
+		p.settle(stepTimeout)
+		if len(bouts) > 0 && bouts[0].winner != p.ballot.String() {
+			bouts = nil
+		}
+		b, ok := p.playBout(except(rivals, p.leader)[0], boutScripts[len(bouts)])
+		// Votes for another user's write would blur the picture, but a busy cluster has no bout without them.
+		if isQuiet := len(p.seen.kind("accepted")) == 0; ok && (isQuiet || try >= 2*attempts) {
+			bouts = append(bouts, b)
+		} else {
+			bouts = nil
 		}
 	}
-	p.await("both candidates got one promise and gave up", func() bool {
-		return len(p.seen.kind("promise").at(rivals...).nodes()) == 2 &&
-			len(p.seen.kind("stepped-down").at(rivals...).nodes()) == 2
-	})
-	p.check(len(p.seen.kind("elected")) == 0, "a candidate was elected without a quorum")
-	p.say(text("Neither. Each candidate got one promise, and %d are needed, so both gave up. Nothing is chosen "+
-		"meanwhile, but nothing goes wrong.",
-		"Nenhum. Cada candidato recebeu uma promessa, e são precisas %d, então os dois desistiram. Nada é escolhido "+
-			"nesse tempo, mas nada dá errado.", p.quorum()),
-		p.seen.kind("campaign", "prepare", "promise", "stepped-down"))
+	return bouts
+}
 
-	p.mark()
-	p.heal(local.Cut)
-	elected := p.awaitEvent("a candidate won", func() events { return p.seen.kind("elected") })
-	backoffs := p.seen.kind("backoff")
+// playBout pauses the leader while the rival outbids it, and then lets it propose a value. It reports false if the
+// acceptors saw no Accept, usually because the answer to a heartbeat deposed the leader first.
+func (p *play) playBout(rival paxos.NodeID, script boutScript) (b bout, ok bool) {
+	p.votes = nil // or the picture would show the slot that was chosen before the duel
+	old, voters := p.ballot.String(), apart(p.acceptors, p.leader)
+	defer p.heal(local.Pause, local.Cut)
+	if own := except(p.acceptors, voters...); len(own) > 0 {
+		p.inject(local.Cut, one(p.leader), own...) // a paused machine's acceptor misses the Prepare, and would vote
+	}
+	if p.err != nil {
+		return b, false
+	}
+	proposal, err := openProposal(p.ctx, p.Faults, p.leader, script.value)
+	if p.must(err); err != nil {
+		return b, false
+	}
+	defer proposal.close()
+
+	p.inject(local.Pause, one(p.leader))
+	elected, ok := p.outbid(rival, voters)
+	if !ok {
+		return b, false
+	}
+	b.winner = elected.Ballot
+	b.outbid = p.report(text("%s has promises for ballot %s. But before it sends Accept, %s outbids it: the acceptors "+
+		"promise ballot %s.",
+		"%s tem promessas para o ballot %s. Mas antes que envie Accept, %s cobre o lance: os acceptors prometem o "+
+			"ballot %s.", p.leader, old, rival, elected.Ballot), p.seen.phase1(elected.Ballot))
+
+	proposal.send()
+	p.heal(local.Pause)
+	refusals := p.awaitRefusals(elected, voters)
+	if len(refusals) == 0 {
+		return b, false
+	}
+	slot := refusals.kind("accept").first().Slot
+	p.label(slot, old, script.value)
+	b.refused = p.report(text("%s wakes up, believes that it still leads, and sends Accept for “%s” in slot %d. "+
+		"Too late: the acceptors refuse ballot %s. "+script.ending.EN,
+		"%s acorda, acha que ainda lidera e envia Accept com “%s” no slot %d. Tarde demais: os acceptors recusam o "+
+			"ballot %s. "+script.ending.PT, p.leader, script.value, slot, old), refusals)
+	return b, true
+}
+
+// outbid tells the rival to campaign at once, and returns its election. It reports whether all voters have promised,
+// so that none can vote under the leader's ballot any more.
+func (p *play) outbid(rival paxos.NodeID, voters []paxos.NodeID) (elected client.Event, ok bool) {
+	if p.err == nil {
+		p.must(p.Faults.Post(p.ctx, rival, "/handover", paxos.Handover{Ballot: p.ballot}, nil))
+	}
+	ok = p.until(settleTimeout, func() bool {
+		p.collect()
+		elected = p.seen.kind("elected").at(rival).first()
+		return len(p.seen.kind("promise").ballot(elected.Ballot).at(voters...).nodes()) == len(voters)
+	})
+	return elected, ok
+}
+
+// awaitRefusals waits until the outbid leader steps down. It returns the events of its refused Accept, or nil.
+func (p *play) awaitRefusals(elected client.Event, voters []paxos.NodeID) events {
+	late := func(kinds ...string) events { return p.seen.ballot(p.ballot.String()).after(elected).kind(kinds...) }
+	happens := func(done func() bool) bool {
+		return p.until(settleTimeout, func() bool { p.collect(); return done() })
+	}
+	if !happens(func() bool { return len(late("stepped-down")) > 0 }) || len(late("accept").at(p.leader)) == 0 ||
+		!happens(func() bool { return len(late("accept").at(voters...).nodes()) == len(voters) }) {
+		return nil
+	}
+	return late("accept", "nack", "stepped-down")
+}
+
+// electByChance leaves the rivals without a leader, and shows how their random waits decide the election. It tries
+// again if the waits were too close to tell apart.
+func (p *play) electByChance(rivals []paxos.NodeID) {
+	var elected client.Event
+	var backoffs events
+	for range attempts {
+		p.hold(rivals...)
+		p.mark()
+		p.votes = nil
+		p.release(rivals...)
+		elected = p.awaitEvent("a rival was elected", func() events { return p.seen.kind("elected") })
+		p.collect() // the other nodes may have answered before the election
+		backoffs = p.seen.kind("backoff")
+		own := backoffs.at(elected.Node).first().Count
+		if slices.ContainsFunc(backoffs, func(e client.Event) bool { return e.Count > own }) &&
+			len(p.seen.kind("campaign")) == 1 {
+			break
+		}
+	}
 	p.check(len(backoffs) > 0, "no proposer waited before its campaign")
-	p.say(text("The network works again. Each defeat doubles the range of a candidate's random wait (%s). %s got a "+
-		"quorum first, and leads with ballot %s.",
-		"A rede voltou. Cada derrota dobra o intervalo da espera aleatória de um candidato (%s). %s obteve um quórum "+
-			"primeiro e lidera com o ballot %s.",
-		waits(backoffs), elected.Node, elected.Ballot),
-		backoffs, p.seen.phase1(elected.Ballot))
-	p.restart()
+	p.say(text("We make both start over by their own rule: wait a random time (%s), and campaign only if there is "+
+		"still no leader. %s wins with ballot %s, and its rival keeps quiet.",
+		"Fazemos os dois recomeçarem pela sua própria regra: esperar um tempo aleatório (%s) e só se candidatar se "+
+			"ainda não houver líder. %s vence com o ballot %s, e o rival fica quieto.",
+		waits(backoffs), elected.Node, elected.Ballot), backoffs, p.seen.phase1(elected.Ballot))
 }

@@ -44,7 +44,7 @@ func (h *holds) release(ctx context.Context) (err error) {
 	return err
 }
 
-// hold keeps proposers from leading until restart.
+// hold keeps proposers from leading until release or restart.
 func (p *play) hold(ids ...paxos.NodeID) {
 	p.holds.mu.Lock()
 	defer p.holds.mu.Unlock()
@@ -59,6 +59,20 @@ func (p *play) hold(ids ...paxos.NodeID) {
 			return c.Hold(ctx, address, length)
 		}
 		p.must(p.holds.send[id](p.ctx, faultTTL))
+	}
+}
+
+// release ends the holds of some proposers.
+func (p *play) release(ids ...paxos.NodeID) {
+	p.holds.mu.Lock()
+	defer p.holds.mu.Unlock()
+	for _, id := range ids {
+		if p.err != nil {
+			return
+		}
+		if p.must(p.holds.send[id](p.ctx, 0)); p.err == nil {
+			delete(p.holds.send, id)
+		}
 	}
 }
 

@@ -225,6 +225,11 @@ func (list events) ballot(ballot string) events {
 	return list.where(func(e client.Event) bool { return e.Ballot == ballot })
 }
 
+// after returns the events that are later than another. Only the nodes of a local cluster share a clock.
+func (list events) after(earlier client.Event) events {
+	return list.where(func(e client.Event) bool { return e.Time > earlier.Time })
+}
+
 // slot returns the events of phase 2 and of learning for the given slots.
 func (list events) slot(slots ...paxos.Slot) events {
 	return list.kind("accept", "accepted", "learn", "chosen", "applied", "notify").where(func(e client.Event) bool {

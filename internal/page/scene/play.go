@@ -193,14 +193,17 @@ func (p *play) show(step Step) {
 }
 
 // say tells what happened, with the events that show it.
-func (p *play) say(t Text, evidence ...events) {
+func (p *play) say(t Text, evidence ...events) { p.show(p.report(t, evidence...)) }
+
+// report returns the step that say shows, for a scene that cannot wait for the viewer yet.
+func (p *play) report(t Text, evidence ...events) Step {
 	step := Step{Kind: Say, Text: t, Waits: true}
 	if all := slices.Concat(evidence...).sorted(); len(all) > 0 && p.err == nil {
 		step.Events = all[:min(len(all), maxEvidence)]
 		step.Before = p.before(step.Events)
 		p.told = append(p.told, step.Events...)
 	}
-	p.show(step)
+	return step
 }
 
 // before returns the moment before some events. The viewer has seen the events of earlier steps, so they count as past
@@ -214,6 +217,9 @@ func (p *play) before(evidence events) *Moment {
 		n := p.marked[t.ID]
 		if n.ID, n.Role, n.Held = t.ID, t.Role, p.holds.has(t.ID); p.away(t.ID) {
 			n.Away = string(local.Stopped)
+			if p.Faults != nil && local.StatusIn(p.Faults.Dir, t.ID) == local.Paused {
+				n.Away = string(local.Paused)
+			}
 		}
 		m.Nodes = append(m.Nodes, n)
 	}

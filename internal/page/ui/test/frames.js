@@ -56,7 +56,7 @@ function checkFrame(frame, before, past) {
     /** @param {string[]} kinds */
     const own = (...kinds) => past.filter((e) => e.node === node && kinds.includes(e.kind));
     if (role === 'acceptor') assert.equal(value !== '', votes.some((e) => e.node === node), `the vote of ${node}`);
-    if (/stopped|does not vote/.test(says)) continue;
+    if (/stopped|paused|does not vote/.test(says)) continue;
     if (role === 'acceptor') {
       const promised = own('promise', 'accepted').reduce((b, e) => (rank(e.ballot) > rank(b) ? e.ballot : b), ballot);
       assert.equal(says, promised ? `promised ${promised}` : 'votes', node);

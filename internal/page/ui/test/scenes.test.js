@@ -96,6 +96,9 @@ const shown = {
   'counter-4': ['+1', /count: 3/],
   'election-3': ['', /red[^]*votes: 1, needed: 2/],
   'election-5': ['red'],
+  'duel-4': ['', /votes: 0, needed: 2/],
+  'duel-6': ['', /votes: 0, needed: 2/],
+  'duel-8': ['green'],
   'partition-3': ['', /red[^]*votes: \d, needed/],
   'partition-4': ['blue'],
   'quorum-2': ['red'],
@@ -116,6 +119,8 @@ const checks = {
       assert.deepEqual(await Promise.all(slots.map((s) => valueInLog(page, node('learner', n), s))), ['red', 'blue']);
     }
   },
+  'duel-6': (page) => checkOnPhone(page, 'duel-6'),
+  'duel-7': (page) => checkOnPhone(page, 'duel-7'),
   'partition-1': (page) => eventually(async () => {
     assert.match(await page.locator('[data-cell*=learner] bdi').last().innerText(), /[⚙∅]/);
   }),
@@ -169,7 +174,8 @@ for (const scene of ['problem', 'choose', 'counter', 'election', 'duel', 'quorum
         assert.equal(step.kind === 'done', n === step.of, `step ${n} of ${step.of} is of the kind ${step.kind}`);
         if (step.before && step.events) {
           await checkReplay(page, step.before, step.events, async ([first]) => (
-            ['backoff', 'promise', 'accept'].includes(first?.kind) && photograph(page, `${scene}-${n}-${first.kind}`)));
+            ['backoff', 'promise', 'accept', 'nack'].includes(first?.kind) &&
+              photograph(page, `${scene}-${n}-${first.kind}`)));
         }
         if (`${scene}-${n}` in shown) await checkValues(page, ...shown[`${scene}-${n}`]);
         await checks[`${scene}-${n}`]?.(page, step.text.en);
