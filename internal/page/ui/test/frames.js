@@ -122,7 +122,7 @@ export async function checkReplay(page, before, events, look) {
       checkFrame(frame, before, past);
       checkLogs(frame, before, past);
       for (const [node, wait] of new Map(beat.filter((e) => e.kind === 'backoff').map((e) => [e.node, e.count ?? 0]))) {
-        assert.equal(frame.boxes[node].timer.replace(',', ''), `wait: ${wait} ms`);
+        assert.equal(frame.boxes[node].timer.replace(',', ''), `wait: ${wait}\u00a0ms`);
       }
     } catch (error) {
       assert.fail(`${frame.position}: ${error}\n${JSON.stringify({ frame, before, events })}`);

@@ -104,7 +104,7 @@ export default {
   timer: 'election timer',
   'timer.about': 'Election timer: it expires after {timeout} ms without a heartbeat.',
   'timer.expired': 'timed out',
-  'timer.wait': 'wait: {millis} ms',
+  'timer.wait': 'wait: {millis}\u00a0ms',
   'picture.live': 'Live. Select a node to look inside.',
   'picture.inert': 'Live.',
   'picture.rate': 'Live: {rate} commands a second.',

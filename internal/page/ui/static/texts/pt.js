@@ -106,7 +106,7 @@ export default {
   timer: 'temporizador de eleição',
   'timer.about': 'Temporizador de eleição: expira após {timeout} ms sem heartbeat.',
   'timer.expired': 'expirou',
-  'timer.wait': 'espera: {millis} ms',
+  'timer.wait': 'espera: {millis}\u00a0ms',
   'picture.live': 'Ao vivo. Selecione um nó para vê-lo por dentro.',
   'picture.inert': 'Ao vivo.',
   'picture.rate': 'Ao vivo: {rate} comandos por segundo.',
