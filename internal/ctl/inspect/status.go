@@ -160,7 +160,8 @@ func shortVersion(version string) string {
 func Leader(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "leader", Short: "Shows which proposer leads.", Args: cli.ExactArgs(),
-		Long:    `Exit code 5: no proposer leads, so nothing can be written.`,
+		Long: `Every slot below CHOSEN BELOW is chosen; that slot itself may still be free. ACCEPTORS answer the
+leader, and NEEDED of them are a quorum. Exit code 5: no proposer leads, so nothing can be written.`,
 		Example: "  paxosctl leader\n  curl -s -X POST $(paxosctl leader -o json | jq -r .address)/propose -d '{\"value\":\"x\"}'",
 	}
 	env.ProposersFlag(cmd)
@@ -184,7 +185,7 @@ func Leader(env *cli.Env) *cobra.Command {
 			return err
 		}
 		return env.Print(l, func(row func(...any)) {
-			row("LEADER", "ADDRESS", "BALLOT", "CHOSEN", "ACCEPTORS", "NEEDED")
+			row("LEADER", "ADDRESS", "BALLOT", "CHOSEN BELOW", "ACCEPTORS", "NEEDED")
 			row(l.Leader, human.Dash(l.Address), l.Ballot, l.Chosen, l.Answering, l.Needed)
 		})
 	})
