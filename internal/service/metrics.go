@@ -24,7 +24,7 @@ func (n *storeNode) addMetrics() {
 	}
 }
 
-const watchers = "Watches, and waits for locks and elections, that are open at this node; there is room for 10000."
+const watchers = "Watches, and waits for locks and elections, that are open at this node. Its memory limits them."
 
 func (n *storeNode) machineMetrics(g *metrics.Group) {
 	m := n.machine
