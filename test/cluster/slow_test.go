@@ -146,3 +146,30 @@ func TestExplainShowsTheProgressOfASnapshot(t *testing.T) {
 		})
 	})
 }
+
+// The timeouts are those of docs/operate/sizing.md#slow-links.
+func TestSlowLinksWorkWithTheDocumentedTimeouts(t *testing.T) {
+	for roundTrip, flags := range map[time.Duration][]string{
+		80 * time.Millisecond:  nil,
+		200 * time.Millisecond: {"--election-timeout=1s", "--request-timeout=4s"},
+		600 * time.Millisecond: {"--election-timeout=3s", "--request-timeout=12s"},
+	} {
+		testcluster.Run(t, testcluster.Options{Machines: 3, Flags: flags}, func(t *testing.T, c *testcluster.Cluster) {
+			for _, from := range c.Hosts {
+				for _, to := range c.Except(from) {
+					c.SetLink(from, to, memnet.Link{Delay: roundTrip / 2})
+				}
+			}
+			leader, before := c.Leader(), countCandidacies(c)
+			for _, h := range c.Hosts {
+				c.Sleep(5 * time.Second)
+				testutil.Must(t, h.Put("k", "v").Err())
+			}
+			if n := countCandidacies(c) - before; n != 0 {
+				t.Errorf("with a round trip of %v, proposers stood in %v elections", roundTrip, n)
+			}
+			c.Isolate(leader)
+			c.Within(50*roundTrip, "a put", func() error { return c.Except(leader)[0].Put("k", "v").Err() })
+		})
+	}
+}
