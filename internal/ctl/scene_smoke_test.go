@@ -122,7 +122,7 @@ func TestDuelRefusesBothRivalsUntilARandomWait(t *testing.T) {
 	if got := strings.Join(story, " "); got != want || winners[0] != losers[1] || winners[1] != losers[0] {
 		t.Errorf("the duel shows %q, want %q; %v were elected, and %v refused", got, want, winners, losers)
 	}
-	if values := m.line(ExitOK, "read").out; strings.Contains(values, "red") || strings.Contains(values, "blue") {
+	if values := m.line(ExitOK, "read").out; strings.Contains(values, "tea") || strings.Contains(values, "milk") {
 		t.Errorf("a refused value was chosen: %s", values)
 	}
 	m.line(ExitOK, "local down")

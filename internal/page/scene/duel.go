@@ -34,9 +34,9 @@ func duel(p *play) {
 		"Accept, and tell the other to campaign without waiting.",
 		"Duelos são raros, então preparamos um entre %s. Sempre que um tem as suas promessas, nós o pausamos antes do "+
 			"Accept, e mandamos o outro se candidatar sem esperar.", rivals))
-	p.ask(text("Both reach a quorum. One will propose “red”, and then the other “blue”. Which value will be chosen?",
-		"Os dois alcançam um quórum. Um vai propor “red”, e depois o outro, “blue”. Qual valor será escolhido?"), 2,
-		text("“red”", "“red”"), text("“blue”", "“blue”"), text("Neither", "Nenhum"))
+	p.ask(text("Both reach a quorum. One will propose “tea”, and then the other “milk”. Which value will be chosen?",
+		"Os dois alcançam um quórum. Um vai propor “tea”, e depois o outro, “milk”. Qual valor será escolhido?"), 2,
+		text("“tea”", "“tea”"), text("“milk”", "“milk”"), text("Neither", "Nenhum"))
 
 	for _, b := range p.playBouts(rivals) {
 		p.show(b.outbid)
@@ -65,9 +65,10 @@ type boutScript struct {
 	ending Text
 }
 
+// boutScripts avoids the values of other scenes, which the log may still show as chosen.
 var boutScripts = []boutScript{
-	{"red", text("Only a higher ballot can help.", "Só um ballot maior resolve.")},
-	{"blue", text("Neither value has a vote, and this could go on forever.",
+	{"tea", text("Only a higher ballot can help.", "Só um ballot maior resolve.")},
+	{"milk", text("Neither value has a vote, and this could go on forever.",
 		"Nenhum dos valores tem voto, e isso poderia durar para sempre.")},
 }
 
