@@ -52,6 +52,8 @@
 //
 // A frame has at most 32 MiB, and a keepalive is sent every 0.5 s. A stream ends after 2 s of silence, when a write
 // takes 2 s, or at a frame that is malformed, names another sender than Paxos-From, or is not for the receiver's role.
+// A stream within one process has no keepalives, and may be silent.
+//
 // Nodes reopen a lost stream within a second. A message is dropped if it is too large, is of another cluster, or does
 // not fit into the queue for its peer (8192 messages, or budget.Shares.Link).
 package transport
