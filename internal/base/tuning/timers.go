@@ -2,9 +2,8 @@ package tuning
 
 import "time"
 
-// epoch is the moment from which all aligned timers of the process count. It is a full second of the wall clock. So
-// processes with synchronised clocks send their routine messages together, when the receivers are awake anyway.
-var epoch = func(now time.Time) time.Time { return now.Add(-time.Duration(now.Nanosecond())) }(time.Now())
+// epoch is the moment from which all aligned timers of the process count.
+var epoch = time.Now()
 
 // Periods returns how many periods have passed since the process started.
 func Periods(period time.Duration) int64 {
