@@ -272,6 +272,9 @@ func (r *recoverCmd) planRows(row func(...any)) {
 	row("acceptors:", fmt.Sprintf("%s; %d may fail", human.List(p.Acceptors), (len(p.Acceptors)-1)/2))
 	row("learners:", human.List(p.Learners))
 	row("may be missing:", p.Missing(fmt.Sprintf("SLOT %d", p.Applied-1)))
+	if !r.options.NoEntries {
+		row("not kept:", "old revisions; if keys were deleted by mistake, export them first (docs/operate/recovery.md)")
+	}
 	for _, line := range p.Warnings {
 		row("warning:", line)
 	}
