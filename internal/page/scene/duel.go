@@ -20,8 +20,8 @@ var duelScene = &Scene{
 	script:    duel,
 }
 
-// maxBouts limits how often the rivals outbid each other, until two Accepts in a row are refused.
-const maxBouts = 60
+// maxTries limits the tries at two refused Accepts in a row, and at a clear election. Both depend on a race.
+const maxTries = 60
 
 func duel(p *play) {
 	p.leadAway() // the scene pauses both rivals
@@ -75,7 +75,7 @@ var boutScripts = []boutScript{
 // playBouts returns two bouts in a row, one lost by each rival.
 func (p *play) playBouts(rivals []paxos.NodeID) (bouts []bout) {
 	for try := 0; len(bouts) < len(boutScripts) && p.err == nil; try++ {
-		p.check(try < maxBouts, "the leader stepped down each time before the value reached it")
+		p.check(try < maxTries, "the leader stepped down each time before the value reached it")
 		p.settle(stepTimeout)
 		if len(bouts) > 0 && bouts[0].winner != p.ballot.String() {
 			bouts = nil
@@ -167,7 +167,8 @@ func (p *play) awaitRefusals(elected client.Event, voters []paxos.NodeID) events
 func (p *play) electByChance(rivals []paxos.NodeID) {
 	var elected client.Event
 	var backoffs events
-	for range attempts {
+	for try := 0; p.err == nil; try++ {
+		p.check(try < maxTries, "the random waits were too close to tell apart each time")
 		p.hold(rivals...)
 		p.mark()
 		p.votes = nil
@@ -181,7 +182,6 @@ func (p *play) electByChance(rivals []paxos.NodeID) {
 			break
 		}
 	}
-	p.check(len(backoffs) > 0, "no proposer waited before its campaign")
 	p.say(text("We make both start over by their own rule: wait a random time (%s), and campaign only if there is "+
 		"still no leader. %s wins with ballot %s, and its rival keeps quiet.",
 		"Fazemos os dois recomeçarem pela sua própria regra: esperar um tempo aleatório (%s) e só se candidatar se "+
