@@ -3,6 +3,9 @@ package run
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
 	"time"
 
 	"paxos/bench/load"
@@ -20,8 +23,8 @@ const (
 
 const (
 	maintainedBytes = 10_000 // of a value in the store that is maintained
-	// afterCompaction is the time that the servers get to free the room of the deleted values.
-	afterCompaction = 20 * time.Second
+	// maintenanceTime is the same for both sides, because further quiet puts would lower a quantile.
+	maintenanceTime = time.Minute
 )
 
 func steadyPlans() []plan {
@@ -87,7 +90,7 @@ func (b *bench) prepareMaintenance(ctx context.Context, sys system.System, way s
 	w, err := awaitQuiet(ctx, sys.Processes())
 	b.say("the fill took %.1f s of CPU, and its slowest write %.0f ms", w.CPU, ms(jobs.Slowest))
 	return func(ctx context.Context) error {
-		begun := time.Now()
+		begun, before := time.Now(), b.packBytes()
 		if err := jobs.BackUp(ctx); err != nil {
 			return err
 		}
@@ -95,6 +98,21 @@ func (b *bench) prepareMaintenance(ctx context.Context, sys system.System, way s
 		if err := jobs.ThinOut(ctx); err != nil {
 			return err
 		}
-		return load.Wait(ctx, afterCompaction)
+		err := load.Wait(ctx, max(maintenanceTime-time.Since(begun), maintenanceTime/4))
+		if after := b.packBytes(); err == nil && after > before/4*3 {
+			return fmt.Errorf("the packs were not collected: %d of %d bytes remain", after, before)
+		}
+		return err
 	}, err
+}
+
+// packBytes returns the size of all packs of the system that runs. A peer has none.
+func (b *bench) packBytes() (sum int64) {
+	_ = filepath.Walk(b.dir, func(path string, info fs.FileInfo, err error) error {
+		if err == nil && filepath.Ext(path) == ".pack" { // a file may have been removed meanwhile
+			sum += info.Size()
+		}
+		return nil
+	})
+	return sum
 }
