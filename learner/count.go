@@ -124,7 +124,7 @@ func (l *Learner) advance() {
 			l.requestValue(true)
 			return
 		}
-		if l.saver.AwaitsKeeper() || l.missing.isPaused(l.tick) {
+		if !l.saver.MayApply() || l.missing.isPaused(l.tick) {
 			return
 		}
 		l.apply(paxos.Entry{Slot: l.next, Ballot: t.chosen.ballot, Value: value}, t)

@@ -33,7 +33,7 @@ func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
 func (l *Learner) stepKeeper(m paxos.Message) {
 	switch m := m.(type) {
 	case paxos.SnapshotSaved:
-		waited := l.saver.AwaitsKeeper()
+		waited := !l.saver.MayApply()
 		if l.handleSaved(m); waited && !l.members.left {
 			l.advance()
 		}
@@ -50,7 +50,7 @@ func (l *Learner) stepKeeper(m paxos.Message) {
 // saveIfDue takes a snapshot after an applied entry, if one is due.
 //
 // All learners take it at the same slot. On machines it would then slow the syncs of all acceptors at once, so each
-// learner waits until those before it have probably finished. A state on disk does not wait: its saves are short, and a
+// learner waits until those before it have probably finished. A state on disk does not wait: its saves are small, and a
 // late one would hold up the writes.
 func (l *Learner) saveIfDue(entry *paxos.Entry) {
 	if l.shrink(); l.cfg.isOnDisk() {

@@ -30,7 +30,7 @@ type Pace struct {
 	owed        time.Duration // the part of the last rest that is put off until the next
 }
 
-// Begin returns the pace of a task that begins now, and works during one of so many parts of the time.
+// Begin returns the pace of a task that begins now, and works during 1/parts of the time.
 func Begin(parts int) *Pace { return &Pace{restPerWork: time.Duration(parts - 1), began: time.Now()} }
 
 // Rest ends a step, and reports whether ctx is still active. The length of a rest is random. Nodes begin the same work

@@ -71,7 +71,7 @@ func (k *Keeper) Run(ctx context.Context, answer func(context.Context, paxos.Mes
 		return k.serve(ctx, answer, true)
 	}
 	k.breathe = func() error {
-		if !k.behind.Load() {
+		if !k.behind.Load() { // otherwise it keeps even its processor, or the writes would outrun it
 			steps.Rest(ctx)
 		}
 		return k.serve(ctx, answer, true)

@@ -15,6 +15,9 @@ import (
 // maxFreeing limits the file descriptors that one drop holds.
 const maxFreeing = 512
 
+// leisurelyBytes must be free on a disk for free to rest. An acceptor counts as full well below that.
+const leisurelyBytes = 1 << 30
+
 // Journal is an open journal. Only Stats is safe for concurrent use.
 type Journal struct {
 	fs   FS
@@ -33,7 +36,7 @@ type Journal struct {
 	meanBatch int    // the bytes of recent batches, as a moving average
 	again     reader
 	freeing   sync.WaitGroup // see free
-	closing   atomic.Bool    // Close waits for freeing
+	closing   atomic.Bool    // ends the rests of freeing
 
 	coming    *preparation // nil until the segment after current is requested
 	ready     *segment     // the result of coming, if it succeeded
@@ -149,7 +152,7 @@ func (j *Journal) free(files []File) {
 		steps := pace.Begin(backgroundParts)
 		for _, f := range files {
 			_ = f.Close()
-			if !j.closing.Load() {
+			if !j.closing.Load() && j.hasFree(leisurelyBytes) {
 				steps.Rest(context.Background())
 			}
 		}

@@ -107,7 +107,10 @@ func MountOf(dir string) string {
 
 // roomy reports whether the disk has room for another segment and SpareBytes. It returns true if the free space is
 // unknown. Without room, the journal keeps working until the current segment is full.
-func (j *Journal) roomy() bool {
+func (j *Journal) roomy() bool { return j.hasFree(j.opts.SegmentBytes + SpareBytes) }
+
+// hasFree is roomy for any number of bytes. Any goroutine may call it.
+func (j *Journal) hasFree(bytes int64) bool {
 	fsys, tells := j.fs.(interface {
 		SpaceOf(dir string) (Space, error)
 	})
@@ -115,7 +118,7 @@ func (j *Journal) roomy() bool {
 		return true
 	}
 	space, err := fsys.SpaceOf(j.dir)
-	return err != nil || space == Space{} || space.Free >= j.opts.SegmentBytes+SpareBytes && !space.NoInodes
+	return err != nil || space == Space{} || space.Free >= bytes && !space.NoInodes
 }
 
 // prepareNext starts the preparation of the next segment, if the disk has room for it.

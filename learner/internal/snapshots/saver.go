@@ -21,8 +21,8 @@ const (
 // values in memory until a snapshot has them, so the learner must not run far ahead of its keeper.
 const maxUnsaved = 4
 
-// Before that bound stops a learner, it applies only so many bytes in a tick, by the number of snapshots that are due
-// and not saved. That leaves the disk to the keeper, and delays many writes a little instead of a few for long.
+// brakedBytes is how much a learner applies in a tick, by the number of snapshots that are due and not saved; 0 is no
+// limit. That leaves the disk to the keeper, and delays many writes a little before maxUnsaved stops all of them.
 var brakedBytes = [maxUnsaved + 1]int{maxUnsaved - 2: 1 << 20, maxUnsaved - 1: 384 << 10}
 
 // Saver decides when the keeper saves a snapshot. It saves one at a time, and queues at most one more.
@@ -205,21 +205,24 @@ func (s *Saver) NoteApplied(bytes int) {
 
 // Tick begins a tick, and reports whether the learner may now apply slots that had to wait.
 func (s *Saver) Tick() bool {
-	waited := s.AwaitsKeeper()
+	waited := !s.MayApply()
 	if most := brakedBytes[s.backlog()]; most > 0 {
 		s.applied = max(0, s.applied-most)
 	} else {
 		s.applied = 0
 	}
-	return waited && !s.AwaitsKeeper()
+	return waited && s.MayApply()
 }
 
-// AwaitsKeeper reports whether to apply nothing until a save succeeds, or Tick allows it. A learner whose last snapshot
-// did not fit goes on while its memory lasts, because only later slots can bring the deletions that make room.
-func (s *Saver) AwaitsKeeper() bool {
-	n := s.backlog()
-	return n == maxUnsaved || brakedBytes[n] > 0 && s.applied >= brakedBytes[n] || s.AwaitsRoom()
+// MayApply reports whether the learner may apply a slot now. If not, a save or Tick will allow it.
+func (s *Saver) MayApply() bool {
+	most := brakedBytes[s.backlog()]
+	return !s.AwaitsKeeper() && (most == 0 || s.applied < most)
 }
+
+// AwaitsKeeper reports whether to apply nothing until a save succeeds. A learner whose last snapshot did not fit goes
+// on while its memory lasts, because only later slots can bring the deletions that make room.
+func (s *Saver) AwaitsKeeper() bool { return s.backlog() == maxUnsaved || s.AwaitsRoom() }
 
 // backlog returns how many snapshots of a state on disk are due and not saved, or 0 if waiting would not help.
 func (s *Saver) backlog() (n int) {
