@@ -65,6 +65,9 @@ func (q quorum) summary() string {
 	if q.Guessed {
 		return fmt.Sprintf("not known, since no proposer says who the acceptors are: at least %d of at least %d; %s", q.Needed, len(q.Configured), votes)
 	}
+	if q.Tolerated > max(0, q.Voting-q.Needed) { // an acceptor may be too slow for paxosctl, or out of its reach
+		votes += " and the leader hears others too"
+	}
 	return fmt.Sprintf("%d of %d acceptors; %s, %d more may fail", q.Needed, len(q.Configured), votes, q.Tolerated)
 }
 
