@@ -60,6 +60,7 @@ func weigh(pid int) (w Weight, err error) {
 		return w, err
 	}
 	w.Peak, err = number(pid, "status", "VmHWM:", 1024)
+	w.Peak = max(w.Peak, w.Memory) // Linux does not record the peak before it reclaims pages
 	return w, err
 }
 
