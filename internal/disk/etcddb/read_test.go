@@ -34,7 +34,7 @@ func key(name string, create, mod, version, lease int64) *mvccpb.KeyValue {
 // database returns the bytes of a database that is compacted at revision 5, after change has added to it.
 func database(t *testing.T, change func(*bbolt.Tx) error) []byte {
 	t.Helper()
-	w, err := Create(0)
+	w, err := Create(t.Context(), 0)
 	testutil.Must(t, err)
 	testutil.Must(t, w.db.Update(createBuckets), w.put(membersBucket, []byte("1"), nil))
 	for _, k := range []*mvccpb.KeyValue{key("a", 2, 3, 2, 0), key("locks/x", 4, 4, 1, 7), key("gone", 5, 5, 1, 7)} {
@@ -250,7 +250,7 @@ func TestReadTakesAnAppendixOnlyAsAWhole(t *testing.T) {
 			importer.Put(kv.KeyValue{Key: kv.Leased.Key(name), Create: at, Mod: at, Version: 1}))
 	}
 	view, _ := importer.Finish(9999)
-	w, err := Create(0)
+	w, err := Create(t.Context(), 0)
 	testutil.Must(t, err)
 	testutil.Must(t, w.Fill(bytes.NewReader(saved(t, &Database{State: view})), true))
 	content := contentOf(t, w)

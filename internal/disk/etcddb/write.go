@@ -2,6 +2,7 @@ package etcddb
 
 import (
 	"cmp"
+	"context"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
 	"google.golang.org/protobuf/proto"
 
+	"paxos/internal/base/pace"
 	"paxos/internal/disk/scratch"
 	"paxos/kv"
 )
@@ -22,15 +24,23 @@ var buckets = []string{keyBucket, metaBucket, leaseBucket, alarmBucket, "cluster
 	authBucket, usersBucket, rolesBucket}
 
 const (
-	// BatchBytes is about how much a Writer collects in memory. Each record counts with the page that it may change.
-	BatchBytes = 2 << 20
-	pageBytes  = 4096
+	// BatchBytes is about how much a Writer collects in memory. It syncs each batch, because the kernel would write
+	// them all at once, and stall the journal.
+	BatchBytes  = 2 << 20
+	recordBytes = 128 // that a record takes in memory besides its value
+	pageBytes   = 4096
+	freeBytes   = 16 << 20 // that Close frees in one step
+	// writerParts lets a Writer work during half of the time.
+	writerParts = 2
 )
 
 // Writer turns a state into a database that both etcdutl and Read restore. It is compacted at the state's revision.
 type Writer struct {
 	db        *bbolt.DB
+	file      *os.File // of db
+	sorter    *sorter
 	remainder *os.File
+	rest      func() error // ends a step of work
 	appendix  appendix
 	batch     *bbolt.Tx // nil between two batches
 	batched   int       // bytes
@@ -38,15 +48,19 @@ type Writer struct {
 	newest    kv.Revision // of the changes
 }
 
-// Create begins a database of about the given size in temporary files (see package scratch).
-func Create(size int64) (*Writer, error) {
+// Create begins a database of about the given size in temporary files (see package scratch). When ctx ends, Fill fails.
+func Create(ctx context.Context, size int64) (*Writer, error) {
 	file, err := scratch.Create(size)
 	if err != nil {
 		return nil, err
 	}
-	remainder, err := scratch.Create(0)
+	unsorted, err := scratch.Create(size)
 	if err != nil {
 		return nil, errors.Join(err, file.Close())
+	}
+	remainder, err := scratch.Create(0)
+	if err != nil {
+		return nil, errors.Join(err, file.Close(), unsorted.Close())
 	}
 	open := func(string, int, os.FileMode) (*os.File, error) { return file, nil }
 	db, err := bbolt.Open(file.Name(), 0o600, &bbolt.Options{
@@ -57,9 +71,11 @@ func Create(size int64) (*Writer, error) {
 		OpenFile:        open,
 	})
 	if err != nil {
-		return nil, errors.Join(err, remainder.Close())
+		return nil, errors.Join(err, unsorted.Close(), remainder.Close())
 	}
-	return &Writer{db: db, remainder: remainder}, nil
+	steps := pace.Begin(writerParts)
+	rest := func() error { steps.Rest(ctx); return ctx.Err() }
+	return &Writer{db: db, file: file, sorter: &sorter{file: unsorted, rest: rest}, remainder: remainder, rest: rest}, nil
 }
 
 // Fill writes a state, which it reads in the binary form of package kv. confirmed says that a quorum has vouched for
@@ -77,6 +93,9 @@ func (w *Writer) Fill(state io.Reader, confirmed bool) error {
 		if err := w.Delete("", revision); err != nil {
 			return err
 		}
+	}
+	if err := w.sorter.drain(func(key, value []byte) error { return w.put(keyBucket, key, value) }); err != nil {
+		return err
 	}
 	return cmp.Or(w.writeUsers(users), w.writeAppendix(confirmed), w.writeMeta(revision), w.commit())
 }
@@ -99,7 +118,7 @@ func (w *Writer) Grant(l kv.LeaseInfo) error {
 
 // Put implements kv.Exporter.
 func (w *Writer) Put(k kv.KeyValue) error {
-	return w.putMessage(keyBucket, w.nextChange(k.Mod), &mvccpb.KeyValue{
+	return w.addChange(w.nextChange(k.Mod), &mvccpb.KeyValue{
 		Key:            []byte(kv.FlatName(k.Key)),
 		Value:          []byte(k.Value),
 		CreateRevision: int64(k.Create),
@@ -111,7 +130,15 @@ func (w *Writer) Put(k kv.KeyValue) error {
 
 // Delete implements kv.Exporter.
 func (w *Writer) Delete(key string, at kv.Revision) error {
-	return w.putMessage(keyBucket, append(w.nextChange(at), 't'), &mvccpb.KeyValue{Key: []byte(kv.FlatName(key))})
+	return w.addChange(append(w.nextChange(at), 't'), &mvccpb.KeyValue{Key: []byte(kv.FlatName(key))})
+}
+
+func (w *Writer) addChange(key []byte, change *mvccpb.KeyValue) error {
+	value, err := proto.Marshal(change)
+	if err != nil {
+		return err
+	}
+	return w.sorter.add(key, value)
 }
 
 // nextChange returns the key of a new change. Places in a revision need only differ.
@@ -159,10 +186,12 @@ func (w *Writer) put(bucket string, key, value []byte) (err error) {
 			return err
 		}
 	}
-	if err := w.batch.Bucket([]byte(bucket)).Put(key, value); err != nil {
+	b := w.batch.Bucket([]byte(bucket))
+	b.FillPercent = 1 // records come in order
+	if err := b.Put(key, value); err != nil {
 		return err
 	}
-	if w.batched += pageBytes + len(value); w.batched < BatchBytes {
+	if w.batched += recordBytes + len(value); w.batched < BatchBytes {
 		return nil
 	}
 	return w.commit()
@@ -173,7 +202,7 @@ func (w *Writer) commit() error {
 	if w.batch, w.batched = nil, 0; batch == nil {
 		return nil
 	}
-	return batch.Commit()
+	return cmp.Or(batch.Commit(), w.db.Sync(), w.rest())
 }
 
 // Copy writes the database and its appendix to the writer that open returns for their size in bytes.
@@ -193,5 +222,16 @@ func (w *Writer) Close() (err error) {
 	if w.batch != nil {
 		err = w.batch.Rollback()
 	}
-	return errors.Join(err, w.db.Close(), w.remainder.Close())
+	w.freeSlowly(w.file)
+	w.freeSlowly(w.sorter.file)
+	return errors.Join(err, w.db.Close(), w.sorter.file.Close(), w.remainder.Close())
+}
+
+// freeSlowly returns a file's blocks in steps, because freeing all at once stalls the disk.
+func (w *Writer) freeSlowly(file *os.File) {
+	info, err := file.Stat()
+	for at := int64(0); err == nil && at < info.Size(); at += freeBytes {
+		scratch.Free(file, at, freeBytes)
+		_ = w.rest() // after the end of the context, it frees without rests
+	}
 }

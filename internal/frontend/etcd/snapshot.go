@@ -39,7 +39,7 @@ func (s *maintenanceService) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenan
 	}
 	defer s.snapshotting.Release(1)
 	limits, _ := s.limits(stream.Context()) // without them the size is unknown
-	db, err := etcddb.Create(int64(limits.DiskUsedBytes))
+	db, err := etcddb.Create(stream.Context(), int64(limits.DiskUsedBytes))
 	if err != nil {
 		return status.Errorf(codes.FailedPrecondition, "%v; at the client service, %s", err, scratch.Hint)
 	}

@@ -1,0 +1,57 @@
+package etcddb
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"runtime"
+	"syscall"
+	"testing"
+
+	"paxos/kv"
+	"paxos/test/support/testutil"
+)
+
+func TestSorterReturnsAllChangesInOrderAndFreesTheirRoom(t *testing.T) {
+	const changes = 2000
+	change := func(n int) (key, value []byte) {
+		key = append(revisionKey(kv.Revision(n/3), uint64(n)), "t"[:n%2]...)
+		if n == 7 {
+			return key, bytes.Repeat(key, BatchBytes/revisionBytes+1)
+		}
+		return key, bytes.Repeat(key, n%500)
+	}
+	w, err := Create(t.Context(), 0)
+	testutil.Must(t, err)
+	for i := range changes {
+		testutil.Must(t, w.sorter.add(change(i*7919%changes)))
+	}
+	if runs := w.sorter.runs.Len(); runs < 3 {
+		t.Fatalf("only %d runs have left the memory", runs)
+	}
+	next := 0
+	testutil.Must(t, w.sorter.drain(func(key, value []byte) error {
+		if wantKey, want := change(next); !bytes.Equal(key, wantKey) || !bytes.Equal(value, want) {
+			t.Fatalf("change %d is %x with %d bytes, want %x with %d", next, key, len(value), wantKey, len(want))
+		}
+		next++
+		return nil
+	}))
+	var stat syscall.Stat_t
+	testutil.Must(t, syscall.Fstat(int(w.sorter.file.Fd()), &stat), w.Close())
+	if next != changes || runtime.GOOS == "linux" && stat.Blocks*512 > stat.Size/3 {
+		t.Errorf("%d of %d changes came, and %d of %d bytes remain", next, changes, stat.Blocks*512, stat.Size)
+	}
+}
+
+func TestWriterStopsWhenItsCallerHasGone(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	w, err := Create(ctx, 0)
+	cancel()
+	testutil.Must(t, err)
+	view, _ := kv.NewImporter().Finish(9)
+	if err := w.Fill(bytes.NewReader(saved(t, &Database{State: view})), true); !errors.Is(err, context.Canceled) {
+		t.Errorf("Fill returns %v", err)
+	}
+	testutil.Must(t, w.Close())
+}

@@ -1,0 +1,8 @@
+//go:build !linux
+
+package scratch
+
+import "os"
+
+// Free does nothing on this system, where only closing a file returns its blocks.
+func Free(*os.File, int64, int64) {}
