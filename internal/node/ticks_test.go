@@ -56,3 +56,19 @@ func TestLoopThatRestsWakesLessAndLosesNoTick(t *testing.T) {
 		}
 	})
 }
+
+func TestRestThatEndsLateLosesNoTick(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const tick, rest = 10 * time.Millisecond, 5
+		clock := newRestingClock(tick, rest)
+		clock.quiet = restAfter
+		<-clock.timer.C
+		clock.take()
+		<-time.After(rest*tick - time.Microsecond)
+		ticks := clock.take()
+		<-time.After(rest*tick + 2*time.Microsecond)
+		if ticks += clock.take(); ticks != 2*rest {
+			t.Errorf("two rests had %d ticks, want %d", ticks, 2*rest)
+		}
+	})
+}

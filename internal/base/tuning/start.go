@@ -12,6 +12,7 @@ func Start(names []string) {
 	follower := memoryFollower{limitsHeap: tunesCollector(names)}
 	looks := append(tuners(names), follower.look)
 	go func() {
+		<-time.After(UntilNext(lookInterval))
 		for range time.Tick(lookInterval) {
 			for _, look := range looks {
 				look()

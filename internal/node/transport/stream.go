@@ -98,9 +98,10 @@ type progressReader struct {
 }
 
 func (r *progressReader) Read(b []byte) (int, error) {
-	// Setting a deadline is costly, so let it age a little.
-	if now := time.Now(); r.deadline.Sub(now) < readTimeout*9/10 {
-		r.deadline = now.Add(readTimeout)
+	// Setting a deadline is costly, so let it age a little. Go may wake even for a deadline that has been moved.
+	const grain = readTimeout / 20
+	if now := time.Now(); r.deadline.Sub(now) < readTimeout-2*grain {
+		r.deadline = now.Add(readTimeout - grain + tuning.UntilNext(grain))
 		if err := r.conn.SetReadDeadline(r.deadline); err != nil {
 			return 0, err
 		}
@@ -164,7 +165,7 @@ func (s *stream) write(ctx context.Context) error {
 	if s.beside != nil {
 		keepalive.Stop()
 	}
-	probed := tuning.Periods(probeInterval)
+	probed := tuning.OwnGrid.Periods(probeInterval)
 	var buf []byte
 	var spare []queuedMessage
 	for {
@@ -174,7 +175,7 @@ func (s *stream) write(ctx context.Context) error {
 		case <-keepalive.C:
 			keepalive.Reset(tuning.UntilNext(keepaliveInterval))
 			s.queue.addKeepalive()
-			if period := tuning.Periods(probeInterval); period != probed {
+			if period := tuning.OwnGrid.Periods(probeInterval); period != probed {
 				probed = period
 				s.queue.probe(s.paddingBytes())
 			}
