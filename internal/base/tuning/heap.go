@@ -17,6 +17,14 @@ const (
 	percentStep  = 20 // percent by which the percentage must differ to be set
 )
 
+// A heap below smallBytes is collected in a few milliseconds. So it is collected up to collectionsPerLook times between
+// two looks, as long as each time frees leastGarbage.
+const (
+	smallBytes         = 64 << 20
+	leastGarbage       = 6 << 20
+	collectionsPerLook = 4
+)
+
 // After a load a node would keep the heap that the load needed: at rest Go collects
 // every two minutes only. So a node collects once when it has come to rest, and returns
 // what is free to the machine, if that is worth it.
@@ -78,6 +86,7 @@ type heapTuner struct {
 
 func (t *heapTuner) look() {
 	h := readHeap()
+	recent := h.allocated - t.allocated
 	t.countRest(h.allocated)
 	now := time.Now()
 	if t.crowdHasLeft(now, h, runtime.NumGoroutine()) {
@@ -90,12 +99,17 @@ func (t *heapTuner) look() {
 		t.returned, t.returnedAt = true, now
 		h = readHeap()
 	}
-	t.setPercent(percentFor(h))
+	t.setPercent(percentFor(h.live, recent))
 }
 
-func percentFor(h heapSizes) int {
-	usual := min(max(garbageBytes*100/max(h.live, 1), minPercent), maxPercent)
-	return int(max(usual, allowedGarbage.Load()*100/max(h.live, garbageBytes)))
+// percentFor returns by how much a heap may grow, after so many bytes were allocated since the last look.
+func percentFor(live, recent uint64) int {
+	live = max(live, 1)
+	usual := min(max(garbageBytes*100/live, minPercent), maxPercent)
+	if live < smallBytes {
+		usual = min(usual, max(leastGarbage, recent/collectionsPerLook)*100/live)
+	}
+	return int(max(usual, allowedGarbage.Load()*100/max(live, garbageBytes)))
 }
 
 // setPercent stops the world for a moment, and so not for a small difference.

@@ -10,8 +10,16 @@ import (
 
 func TestALargeHeapKeepsLessGarbage(t *testing.T) {
 	for live, want := range map[uint64]int{0: maxPercent, 8: maxPercent, 32: 75, 1024: minPercent} {
-		if got := percentFor(heapSizes{live: live << 20}); got != want {
+		if got := percentFor(live<<20, 1<<30); got != want {
 			t.Errorf("%d MiB live: got %d %%, want %d %%", live, got, want)
+		}
+	}
+}
+
+func TestOnlyASmallHeapKeepsLessGarbageUnderALightLoad(t *testing.T) {
+	for _, c := range []struct{ live, recent, want uint64 }{{4, 0, 100}, {40, 0, 15}, {40, 40, 25}, {64, 0, 50}} {
+		if got := percentFor(c.live<<20, c.recent<<20); uint64(got) != c.want {
+			t.Errorf("%+v: got %d %%", c, got)
 		}
 	}
 }

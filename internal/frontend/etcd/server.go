@@ -55,7 +55,7 @@ const (
 	readBytes = 16 << 10
 	// workers are goroutines that keep their grown stacks from call to call. They take calls in turn, so each
 	// one holds a stack of 16 KiB, and the collector shrinks those that wait for long. Other calls get new goroutines.
-	workers = 256
+	workers = 192
 )
 
 // What grpc-go and its gateway log is what callers did wrong, and they are told. It would go to stderr past the node's
