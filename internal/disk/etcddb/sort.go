@@ -107,10 +107,13 @@ func (s *sorter) drain(put func(key, value []byte) error) error {
 		if err := put(head.key(), b[:size]); err != nil {
 			return err
 		}
-		if r.head, r.next = recordHead(b[size:]), r.next+int64(len(b)); len(r.head.key()) > 0 {
+		r.head, r.next = recordHead(b[size:]), r.next+int64(len(b))
+		end := r.next
+		if len(r.head.key()) > 0 {
 			heap.Push(&s.runs, r)
+			end -= end % (BatchBytes / 4)
 		}
-		if end := r.next - r.next%(BatchBytes/4); end > r.freed {
+		if end > r.freed {
 			scratch.Free(s.file, r.freed, end-r.freed)
 			r.freed = end
 		}

@@ -39,7 +39,7 @@ func TestSorterReturnsAllChangesInOrderAndFreesTheirRoom(t *testing.T) {
 	}))
 	var stat syscall.Stat_t
 	testutil.Must(t, syscall.Fstat(int(w.sorter.file.Fd()), &stat), w.Close())
-	if next != changes || runtime.GOOS == "linux" && stat.Blocks*512 > stat.Size/3 {
+	if next != changes || runtime.GOOS == "linux" && stat.Blocks*512 > stat.Size/20 {
 		t.Errorf("%d of %d changes came, and %d of %d bytes remain", next, changes, stat.Blocks*512, stat.Size)
 	}
 }

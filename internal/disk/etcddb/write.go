@@ -46,10 +46,12 @@ type Writer struct {
 	batched   int       // bytes
 	changes   uint64
 	newest    kv.Revision // of the changes
+	filled    bool
 }
 
 // Create begins a database of about the given size in temporary files (see package scratch). When ctx ends, Fill fails.
 func Create(ctx context.Context, size int64) (*Writer, error) {
+	size += size / 2 // for unused parts of pages, and what the sorter has not freed yet
 	file, err := scratch.Create(size)
 	if err != nil {
 		return nil, err
@@ -67,7 +69,7 @@ func Create(ctx context.Context, size int64) (*Writer, error) {
 		NoSync:     true,
 		NoGrowSync: true,
 		// Mapping a large file anew stalls the whole process. Until a page is used, it costs only addresses.
-		InitialMmapSize: int(4 * size),
+		InitialMmapSize: int(3 * size),
 		OpenFile:        open,
 	})
 	if err != nil {
@@ -97,7 +99,9 @@ func (w *Writer) Fill(state io.Reader, confirmed bool) error {
 	if err := w.sorter.drain(func(key, value []byte) error { return w.put(keyBucket, key, value) }); err != nil {
 		return err
 	}
-	return cmp.Or(w.writeUsers(users), w.writeAppendix(confirmed), w.writeMeta(revision), w.commit())
+	err = cmp.Or(w.writeUsers(users), w.writeAppendix(confirmed), w.writeMeta(revision), w.commit())
+	w.filled = err == nil
+	return err
 }
 
 func createBuckets(tx *bbolt.Tx) error {
@@ -222,16 +226,17 @@ func (w *Writer) Close() (err error) {
 	if w.batch != nil {
 		err = w.batch.Rollback()
 	}
-	w.freeSlowly(w.file)
-	w.freeSlowly(w.sorter.file)
+	if w.filled { // otherwise the disk may be full
+		w.freeSlowly()
+	}
 	return errors.Join(err, w.db.Close(), w.sorter.file.Close(), w.remainder.Close())
 }
 
-// freeSlowly returns a file's blocks in steps, because freeing all at once stalls the disk.
-func (w *Writer) freeSlowly(file *os.File) {
-	info, err := file.Stat()
+// freeSlowly returns the database's blocks in steps, because freeing all at once stalls the disk.
+func (w *Writer) freeSlowly() {
+	info, err := w.file.Stat()
 	for at := int64(0); err == nil && at < info.Size(); at += freeBytes {
-		scratch.Free(file, at, freeBytes)
+		scratch.Free(w.file, at, freeBytes)
 		_ = w.rest() // after the end of the context, it frees without rests
 	}
 }

@@ -19,7 +19,7 @@ const leastSize = 4096
 type maintenanceService struct {
 	*Server
 	pb.UnimplementedMaintenanceServer
-	snapshotting *semaphore.Weighted // one at a time: each takes as much disk as the state has
+	snapshotting *semaphore.Weighted // one at a time: each takes more disk than the state has
 }
 
 // requireRoot fails unless the caller of a call may do everything. Only they may list roles.
