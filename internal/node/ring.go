@@ -15,7 +15,7 @@ type Stamped struct {
 }
 
 // ringEvents bounds the events in a ring, in addition to the bound on chunks. The newest chunk is always kept.
-const ringEvents = 1 << 13
+const ringEvents = 10_000
 
 // ring holds the most recent events without locks. One goroutine publishes at most one chunk per turn, and any number
 // of goroutines read. Events are formatted only on request.

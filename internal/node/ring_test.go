@@ -94,7 +94,7 @@ func TestEventsThatAreNoLongerKeptAreCountedAsLost(t *testing.T) {
 			t.Fatalf("%s: %d events made, %d kept, %d lost", name, made, len(events), lost)
 		}
 		testutil.Must(t, gapless(events, lost+1))
-		if most := 1<<16 + c.each; len(events) > most && c.turns > 1 {
+		if most := 10_000 + c.each; len(events) > most && c.turns > 1 {
 			t.Errorf("%s: %d events are kept, at most %d should be", name, len(events), most)
 		}
 		if _, _, lost := l.Events(made-1, 1, false, all); lost != 0 {

@@ -20,8 +20,8 @@ type restingClock struct {
 }
 
 func newRestingClock(period time.Duration, rest int) *restingClock {
-	return &restingClock{period: period, rest: rest, last: tuning.Periods(period),
-		timer: time.NewTimer(tuning.UntilNext(period))}
+	last, wait := tuning.OwnPeriods(period)
+	return &restingClock{period: period, rest: rest, last: last, timer: time.NewTimer(wait)}
 }
 
 // step returns the number of ticks between two wake-ups.
@@ -37,14 +37,25 @@ func (c *restingClock) isResting() bool { return c.step() > 1 }
 // take returns the number of ticks that are due. As with a time.Ticker, a loop that was delayed loses ticks: its peers
 // were probably delayed too, and must not appear silent.
 func (c *restingClock) take() int {
-	now := tuning.Periods(c.period)
-	ticks := int(min(now-c.last, int64(c.step())))
+	now, _ := tuning.OwnPeriods(c.period)
+	most := c.step()
+	if c.isResting() {
+		most++ // a rest may end just before a tick, and the next rest just after one
+	}
+	ticks := int(min(now-c.last, int64(most)))
 	c.last, c.quiet = now, c.quiet+ticks
 	return ticks
 }
 
-// arm sets the timer for the next wake-up.
-func (c *restingClock) arm() { c.timer.Reset(tuning.UntilNext(c.period * time.Duration(c.step()))) }
+// arm sets the timer for the next wake-up. Only rests end together with those of other processes: two proposers that
+// ticked at the same moments would duel whenever they drew the same backoff.
+func (c *restingClock) arm() {
+	_, wait := tuning.OwnPeriods(c.period)
+	if c.isResting() {
+		wait = tuning.UntilNext(c.period * time.Duration(c.rest))
+	}
+	c.timer.Reset(wait)
+}
 
 // wake ends a rest.
 func (c *restingClock) wake() {

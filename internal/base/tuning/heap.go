@@ -17,8 +17,8 @@ const (
 	percentStep  = 20 // percent by which the percentage must differ to be set
 )
 
-// A heap below smallBytes is collected in a few milliseconds. So it is collected up to collectionsPerLook times between
-// two looks, as long as each time frees leastGarbage.
+// A heap below smallBytes is the exception, because collecting it takes only milliseconds. That happens up to
+// collectionsPerLook times between two looks, as long as each time frees leastGarbage.
 const (
 	smallBytes         = 64 << 20
 	leastGarbage       = 6 << 20

@@ -2,31 +2,36 @@ package tuning
 
 import "time"
 
-// A Grid divides time into periods, from an origin on. Timers that are set by one grid fire together. It follows the
-// monotonic clock, so setting the wall clock does not move it.
-type Grid struct{ origin time.Time }
-
 var (
-	// OwnGrid begins at the start of this process, so no other process shares it.
-	OwnGrid = Grid{time.Now()}
-	// sharedGrid begins at the last full second of the wall clock before that.
-	sharedGrid = Grid{OwnGrid.origin.Add(-time.Duration(OwnGrid.origin.Nanosecond()))}
+	started = time.Now()
+	// epoch is the moment from which all aligned timers count: the last full second before the start. It has a
+	// monotonic reading, so setting the wall clock does not move them.
+	epoch = started.Add(-time.Duration(started.Nanosecond()))
 )
 
-// Periods returns how many periods have passed.
-func (g Grid) Periods(period time.Duration) int64 {
-	since := time.Since(g.origin)
-	return int64((since - intoPeriod(since, period)) / period)
+// Periods returns how many periods have passed since the epoch.
+func Periods(period time.Duration) int64 {
+	passed, _ := divide(time.Since(epoch), period)
+	return passed
 }
 
-// UntilNext returns the time until the next period begins.
-func (g Grid) UntilNext(period time.Duration) time.Duration {
-	return period - intoPeriod(time.Since(g.origin), period)
+// UntilNext returns the time until the next period begins. Timers that are set to it fire together, so an idle process
+// wakes once for all of them. If the period divides a second, so do those of all processes whose clocks agree, and
+// their messages find each other awake.
+func UntilNext(period time.Duration) time.Duration {
+	_, left := divide(time.Since(epoch), period)
+	return left
 }
 
-// intoPeriod returns since modulo period. since is negative by the clock of testing/synctest.
-func intoPeriod(since, period time.Duration) time.Duration { return (since%period + period) % period }
+// OwnPeriods is Periods and UntilNext for periods that no other process shares. They begin earlier, by up to three
+// quarters of their length. So none begins just after an aligned timer, which may be a little late.
+func OwnPeriods(period time.Duration) (passed int64, untilNext time.Duration) {
+	return divide(time.Since(epoch)+started.Sub(epoch)%(period-period/4), period)
+}
 
-// UntilNext is for the timers of an idle node. Its grid is the same in all processes whose clocks agree, so a process
-// wakes once for all its timers, and for the messages that the others send at theirs.
-func UntilNext(period time.Duration) time.Duration { return sharedGrid.UntilNext(period) }
+// divide returns the whole periods in since, and the rest of the next. since is negative by the clock of
+// testing/synctest.
+func divide(since, period time.Duration) (passed int64, left time.Duration) {
+	into := (since%period + period) % period
+	return int64((since - into) / period), period - into
+}

@@ -165,7 +165,7 @@ func (s *stream) write(ctx context.Context) error {
 	if s.beside != nil {
 		keepalive.Stop()
 	}
-	probed := tuning.OwnGrid.Periods(probeInterval)
+	probed := tuning.Periods(probeInterval)
 	var buf []byte
 	var spare []queuedMessage
 	for {
@@ -175,7 +175,7 @@ func (s *stream) write(ctx context.Context) error {
 		case <-keepalive.C:
 			keepalive.Reset(tuning.UntilNext(keepaliveInterval))
 			s.queue.addKeepalive()
-			if period := tuning.OwnGrid.Periods(probeInterval); period != probed {
+			if period := tuning.Periods(probeInterval); period != probed {
 				probed = period
 				s.queue.probe(s.paddingBytes())
 			}
