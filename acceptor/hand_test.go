@@ -69,7 +69,8 @@ func TestTrialKeepsTheRulesOfAProposer(t *testing.T) {
 	mine, rival := ballot(5, "me"), ballot(6, "rival")
 	prepare := paxos.Prepare{Ballot: mine}
 	prepared := func(c *court) { c.send(prepare, 0, 1, 2) }
-	ofNode, ofLearner := at(2, "red"), at(2, "red")
+	ofNode, ofLearner, withChecksums := at(2, "red"), at(2, "red"), at(2, "red")
+	withChecksums.Value.Checksums = true
 	ofNode.Value.Commands[0].Session, ofLearner.Value.Commands[0].Session = 1<<40, 0
 	for name, tc := range map[string]struct {
 		before func(*court) // the leader has had "red" chosen in slot 1, which acceptor 2 missed
@@ -107,6 +108,7 @@ func TestTrialKeepsTheRulesOfAProposer(t *testing.T) {
 		"a later time":     {prepared, accept(mine, at(2, "yellow")), acceptor.RuleTime},
 		"a node's session": {prepared, accept(mine, ofNode), acceptor.RuleOwnSession},
 		"no session":       {prepared, accept(mine, ofLearner), acceptor.RuleOwnSession},
+		"checksums":        {prepared, accept(mine, withChecksums), acceptor.RuleOwnSession},
 		"an adopted command without a session": {
 			func(c *court) { c.send(accept(leader, ofLearner), 0, 1); prepared(c) }, accept(mine, ofLearner), ""},
 		"a false watermark": {prepared,

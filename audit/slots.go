@@ -93,7 +93,8 @@ func (s *slot) vote(bit uint64, ballot paxos.Ballot) *offer {
 }
 
 func equalValues(a, b *paxos.Value) bool {
-	if a.Time != b.Time || a.Began != b.Began || a.Author != b.Author || len(a.Commands) != len(b.Commands) {
+	if a.Time != b.Time || a.Began != b.Began || a.Author != b.Author || a.Checksums != b.Checksums ||
+		len(a.Commands) != len(b.Commands) {
 		return false
 	}
 	for i := range a.Commands {

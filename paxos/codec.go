@@ -103,21 +103,22 @@ func (v Value) append(to []byte) []byte { return appendCommands(v.appendHead(to)
 
 // appendHead appends everything but the commands.
 func (v Value) appendHead(to []byte) []byte {
-	if v.Author != 0 {
+	if to = codec.PutFlag(to, v.Checksums); v.Author != 0 {
 		to = codec.PutID(codec.PutMark(to), v.Author)
 	}
 	return codec.PutUint(codec.PutOptional(to, v.Began), v.Time)
 }
 
-func readValue(r *reader) Value {
-	var author Number
-	if r.Mark() {
-		if author = Number(r.ID("author")); author == 0 {
+func readValue(r *reader) (v Value) {
+	if v.Checksums = r.Flag(); r.Mark() {
+		if v.Author = Number(r.ID("author")); v.Author == 0 {
 			r.Fail("author")
 		}
 	}
-	began := Number(r.Optional("configuration that began"))
-	return Value{LogTime(r.Uint("log time")), codec.ReadList(r, minCommandSize, "commands", readCommand), began, author}
+	v.Began = Number(r.Optional("configuration that began"))
+	v.Time = LogTime(r.Uint("log time"))
+	v.Commands = codec.ReadList(r, minCommandSize, "commands", readCommand)
+	return v
 }
 
 func (p Proposal) append(to []byte) []byte { return p.Value.append(codec.PutUint(to, p.Slot)) }

@@ -47,7 +47,7 @@ type fourthSource struct{ source }
 type fifthSource struct{ source }
 
 var (
-	sixthVersion  = []string{"StateIs.Era"}
+	sixthVersion  = []string{"StateIs.Era", "Value.Checksums"}
 	secondVersion = []string{"Ballot.Config", "Value.Began", "Surveyed.Configuration", "HighestIs.Bound",
 		"Identity.Configuration"}
 	laterVersions = []string{"Kept.Full", "Propose.Forward"}

@@ -1,13 +1,5 @@
 package paxos
 
-import (
-	"crypto/sha256"
-	"encoding/hex"
-	"fmt"
-
-	"paxos/internal/base/codec"
-)
-
 // Command is one client operation. The protocol carries Body; the state machine (kv) interprets it.
 type Command struct {
 	// Session and Sequence name the command. Copies with the same name take effect once, whichever
@@ -53,6 +45,8 @@ type Value struct {
 	// Author identifies the leader that created the value (see History). A leader that proposes the value again keeps
 	// it. It is 0 before HistoryVersion.
 	Author Number `json:"author,omitempty"`
+	// Checksums selects a cheaper Digest for large bodies. Only the Author sets it, from ChecksumsVersion on.
+	Checksums bool `json:"checksums,omitempty"`
 }
 
 // Counting returns how many user commands a body bundles. A nil Counting counts each body as one.
@@ -84,49 +78,6 @@ func (v Value) Size() int {
 
 // Size estimates the encoded size of c in bytes.
 func (c *Command) Size() int { return 48 + len(c.Client) + len(c.Key) + len(c.Body) }
-
-// Digest is the SHA-256 of a value's binary form. Votes are counted by slot,
-// ballot and digest.
-type Digest [sha256.Size]byte
-
-// digestBuffer is roughly how many bytes Digest buffers before it hashes them.
-const digestBuffer = 1 << 10
-
-// Digest hashes v in pieces, to avoid encoding a whole batch in memory.
-func (v Value) Digest() (d Digest) {
-	h := sha256.New()
-	b := v.appendHead(make([]byte, 0, digestBuffer))
-	b = codec.PutUint(b, len(v.Commands))
-	for i := range v.Commands {
-		c := &v.Commands[i]
-		if b = c.appendHead(b); len(b)+len(c.Body) > digestBuffer {
-			h.Write(b)
-			h.Write(c.Body)
-			b = b[:0]
-		} else {
-			b = append(b, c.Body...)
-		}
-	}
-	h.Write(b)
-	h.Sum(d[:0])
-	return d
-}
-
-// String returns the first 8 hexadecimal digits.
-func (d Digest) String() string { return hex.EncodeToString(d[:4]) }
-
-// MarshalText returns all 64 digits.
-func (d Digest) MarshalText() ([]byte, error) { return []byte(hex.EncodeToString(d[:])), nil }
-
-func (d *Digest) UnmarshalText(text []byte) error {
-	if len(text) != 2*len(d) {
-		return fmt.Errorf("digest %q: 64 hexadecimal digits are needed", text)
-	}
-	if _, err := hex.Decode(d[:], text); err != nil {
-		return fmt.Errorf("digest %q: 64 hexadecimal digits are needed", text)
-	}
-	return nil
-}
 
 // Verdict says what happened to a command when its slot was applied.
 type Verdict uint8

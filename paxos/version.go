@@ -37,6 +37,8 @@ const (
 	RepairVersion Number = 6
 	// TasksVersion adds named tasks to the claims of replica.Replica.LeadTask (package custom).
 	TasksVersion Number = 6
+	// ChecksumsVersion adds Value.Checksums.
+	ChecksumsVersion Number = 6
 	// Reads is the newest version that this program can read. It is also the number of this release.
 	Reads Number = 6
 )

@@ -150,10 +150,16 @@ func (p *Proposer) hasWindow() bool {
 
 // newValue returns a value for the end of the log.
 func (p *Proposer) newValue(commands []paxos.Command) paxos.Value {
-	if p.lead.author == 0 && p.cfg.Version != nil && p.cfg.Version() >= paxos.HistoryVersion {
+	if p.lead.author == 0 && p.hasVersion(paxos.HistoryVersion) {
 		p.lead.author = p.ballot.Author()
 	}
-	return paxos.Value{Time: p.lead.logTime(p.tick, p.cfg.TickMillis), Commands: commands, Author: p.lead.author}
+	v := paxos.Value{Time: p.lead.logTime(p.tick, p.cfg.TickMillis), Commands: commands, Author: p.lead.author}
+	v.Checksums = v.Author != 0 && v.HasLargeBody() && p.hasVersion(paxos.ChecksumsVersion)
+	return v
+}
+
+func (p *Proposer) hasVersion(v paxos.Number) bool {
+	return p.cfg.Version != nil && p.cfg.Version() >= v
 }
 
 // handleAccepted counts the votes of phase 2b, and tells everyone who sent a command where it was chosen.

@@ -170,10 +170,8 @@ func (d *Disk) keepBatch(records []paxos.Record) error {
 		return fmt.Errorf("a record for %s, which has no journal", d.dir)
 	}
 	// A leader may learn of the version before this node does, and use it on a stream that is already open.
-	if d.whose.Version < paxos.HistoryVersion && slices.ContainsFunc(records, hasHistory) {
-		if err := d.Raise(paxos.HistoryVersion); err != nil && !wal.NoSpace(err) {
-			return err
-		}
+	if err := d.Raise(versionOf(records)); err != nil && !wal.NoSpace(err) {
+		return err
 	}
 	var floor paxos.Slot
 	for _, rec := range records {
@@ -198,11 +196,22 @@ func (d *Disk) keepBatch(records []paxos.Record) error {
 	return nil
 }
 
-// hasHistory reports whether a record can be the first to need paxos.HistoryVersion.
-func hasHistory(rec paxos.Record) bool {
-	accepted, _ := rec.(paxos.AcceptedRecord)
-	return rec.RecordKind() == paxos.HistoryKind ||
-		slices.ContainsFunc(accepted.Proposals, func(p paxos.Proposal) bool { return p.Value.Author != 0 })
+// versionOf returns the highest version that one of the records can be the first to need, or 0.
+func versionOf(records []paxos.Record) (version paxos.Number) {
+	for _, rec := range records {
+		if rec.RecordKind() == paxos.HistoryKind {
+			version = paxos.HistoryVersion
+		}
+		accepted, _ := rec.(paxos.AcceptedRecord)
+		for _, p := range accepted.Proposals {
+			if p.Value.Checksums {
+				return paxos.ChecksumsVersion
+			} else if p.Value.Author != 0 {
+				version = paxos.HistoryVersion
+			}
+		}
+	}
+	return version
 }
 
 func (d *Disk) keepIdentity(id paxos.Identity) error {

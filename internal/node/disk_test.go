@@ -215,6 +215,23 @@ func TestARecordOfANewerReleaseEndsTheProcess(t *testing.T) {
 	}
 }
 
+func TestDiskStoresTheVersionThatAValueNeeds(t *testing.T) {
+	for want, v := range map[paxos.Number]paxos.Value{
+		0:                      {},
+		paxos.HistoryVersion:   {Author: 1},
+		paxos.ChecksumsVersion: {Author: 1, Checksums: true},
+	} {
+		disk := newMember(t)
+		d, _ := open(t, disk)
+		record := accepted(2, "first").(paxos.AcceptedRecord)
+		record.Proposals = append(record.Proposals, paxos.Proposal{Slot: 3, Value: v})
+		testutil.Must(t, errors.Join(d.Keep([]paxos.Record{record}), d.Close()))
+		if stored, _, err := wal.ReadIdentity(disk, dir); err != nil || stored.Version != want {
+			t.Errorf("after %+v the disk has version %d, want %d; error: %v", v, stored.Version, want, err)
+		}
+	}
+}
+
 func TestTheVersionIsDurableAndOnlyRises(t *testing.T) {
 	disk := newMember(t)
 	d, _ := open(t, disk)

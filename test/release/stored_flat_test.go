@@ -106,3 +106,10 @@ func rootCommands(records []paxos.Record) (bodies [][]byte) {
 	}
 	return bodies
 }
+
+func lacksChecksums(records []paxos.Record) bool {
+	return !slices.ContainsFunc(records, func(r paxos.Record) bool {
+		accepted, _ := r.(paxos.AcceptedRecord)
+		return slices.ContainsFunc(accepted.Proposals, func(p paxos.Proposal) bool { return p.Value.Checksums })
+	})
+}

@@ -69,6 +69,7 @@ func storeToday(t *testing.T, o local.Options, dir string) {
 		return lacks(m.answer("learner1 /health"), fmt.Sprintf(`{"cluster_version":{"version":"%d"}}`, paxos.Reads))
 	})
 	m.fill()
+	m.write([]string{"PUT /kv/checksummed - " + strings.Repeat("c", 4096)})
 	m.keep(filepath.Join(dir, fmt.Sprint("version", paxos.Reads)))
 }
 
@@ -88,6 +89,9 @@ func (m *mixed) open(from, pattern string) {
 	}
 	if filepath.Base(from) >= fmt.Sprint("version", paxos.LimitVersion) && lacksLimit(records) {
 		m.t.Error("the journal lacks a learner's limit")
+	}
+	if filepath.Base(from) >= fmt.Sprint("version", paxos.ChecksumsVersion) && lacksChecksums(records) {
+		m.t.Error("the journal lacks a value with checksums")
 	}
 	kinds := map[paxos.RecordKind]int{}
 	for _, r := range records {

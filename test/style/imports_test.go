@@ -112,11 +112,11 @@ var pureShared = []string{"paxos/internal/base/codec", "paxos/paxos", "paxos/int
 
 // pureLibraries are what a pure room may import besides. States are kept in copy-on-write trees, so that freezing
 // them takes no time. kv has the others for its changes: a value is hashed, moves to a disk while views read it, and
-// shares one allocation with its key until then.
+// shares one allocation with its key until then. A digest in paxos uses the same hash.
 var pureLibraries = map[string][]string{"github.com/tidwall/btree": {"kv", "internal/base/trees"},
 	"paxos/internal/base/trees":     {"kv", "internal/rsm"},
 	"paxos/acceptor/internal/trial": {"acceptor"}, "paxos/learner/internal/snapshots": {"learner"},
-	"github.com/cespare/xxhash/v2": {"kv"}, "sync/atomic": {"kv"}, "unsafe": {"kv"}}
+	"github.com/cespare/xxhash/v2": {"kv", "paxos"}, "sync/atomic": {"kv"}, "unsafe": {"kv"}}
 
 // owners are the libraries that only certain packages may know.
 var owners = map[string][]string{

@@ -109,8 +109,14 @@ func (r *Reader) Optional(what string) uint64 {
 }
 
 // Mark reads the bytes of PutMark if they come next, and reports whether they did.
-func (r *Reader) Mark() bool {
-	if len(r.b) < 2 || r.b[0] != 0x81 || r.b[1] != 0 {
+func (r *Reader) Mark() bool { return r.skipEscape(0x81) }
+
+// Flag reads what PutFlag has appended.
+func (r *Reader) Flag() bool { return r.skipEscape(0x82) }
+
+// skipEscape takes first and a zero if they come next. Together they are not the shortest form of any number.
+func (r *Reader) skipEscape(first byte) bool {
+	if len(r.b) < 2 || r.b[0] != first || r.b[1] != 0 {
 		return false
 	}
 	r.b = r.b[2:]
@@ -245,6 +251,14 @@ func PutOptional[T ~uint64](b []byte, n T) []byte {
 // PutMark announces a field that may be left out. No number begins with these bytes, not even an optional one. So the
 // field may stand before either, or at the end.
 func PutMark(b []byte) []byte { return append(b, 0x81, 0) }
+
+// PutFlag appends a bool that is left out if it is false. It may stand before a mark, or wherever a mark may.
+func PutFlag(b []byte, v bool) []byte {
+	if v {
+		return append(b, 0x82, 0)
+	}
+	return b
+}
 
 // PutID appends an id.
 func PutID[T ~uint64](b []byte, id T) []byte { return binary.BigEndian.AppendUint64(b, uint64(id)) }

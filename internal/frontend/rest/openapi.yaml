@@ -2853,6 +2853,8 @@ components:
       type: object
       properties:
         began: {$ref: '#/components/schemas/Number'}
+        author: {$ref: '#/components/schemas/Number'}
+        checksums: {type: boolean}
         time: {$ref: '#/components/schemas/Number'}
         commands: {type: array, items: {$ref: '#/components/schemas/PaxosCommand'}}
     PaxosVote:

@@ -1,0 +1,33 @@
+package proposer_test
+
+import (
+	"testing"
+
+	"paxos/paxos"
+	"paxos/proposer"
+)
+
+func TestChecksumsNeedALargeBodyAndTheirVersion(t *testing.T) {
+	for _, c := range []struct {
+		version paxos.Number
+		bytes   int
+		want    bool
+	}{
+		{paxos.ChecksumsVersion - 1, 4096, false},
+		{paxos.ChecksumsVersion, 4095, false},
+		{paxos.ChecksumsVersion, 4096, true},
+	} {
+		cfg := configOf("p1", 7)
+		cfg.Version = func() paxos.Number { return c.version }
+		l := &lab{t: t, p: proposer.New(cfg)}
+		l.elect()
+		put := command(1)
+		put.Body = make([]byte, c.bytes)
+		l.from("c1", paxos.Propose{Attempt: 1, Commands: []paxos.Command{put}})
+		l.flush()
+		sent := l.proposals("a1")
+		if len(sent) != 1 || sent[0].Value.Checksums != c.want || sent[0].Value.Author == 0 {
+			t.Errorf("%+v: the leader proposes %v", c, sent)
+		}
+	}
+}
