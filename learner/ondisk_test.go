@@ -48,7 +48,7 @@ func TestOnDiskLearnerSlowsDownBeforeItWaitsForItsKeeper(t *testing.T) {
 		d.learn("a2", bare(v))
 	}
 	// Two snapshots are due after slot 4, three after slot 6, and four after slot 8.
-	for tick, want := range []paxos.Slot{6, 7, 7, 8, 8, 8, 9, 9, 9, 9, 9} {
+	for tick, want := range []paxos.Slot{6, 6, 7, 7, 7, 7, 7, 7, 8, 8, 8, 8, 8, 8, 9, 9, 9, 9, 9, 9, 9} {
 		if d.l.Applied() != want || !d.l.IsKeeperBehind() {
 			t.Fatalf("at tick %d it has applied the slots below %d, want %d", tick, d.l.Applied(), want)
 		}
