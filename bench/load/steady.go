@@ -21,6 +21,8 @@ type Steady struct {
 	Way  system.Way
 	Rate int // puts a second
 	Size int // bytes of a value
+	// Repeats, if not nil, reports whether a put that has ended with this error is sent again. Its latency goes on.
+	Repeats func(error) bool
 
 	mu   sync.Mutex
 	took []time.Duration // by the number of the put
@@ -53,7 +55,7 @@ func (s *Steady) put(ctx context.Context, n int, value []byte, due time.Time) er
 	ctx, cancel := context.WithTimeout(ctx, steadyPatience)
 	defer cancel()
 	user, err := s.Way.User(n)
-	if err == nil {
+	for again := err == nil; again; again = err != nil && s.Repeats != nil && s.Repeats(err) {
 		err = user.Put(ctx, steadyKey(n), value)
 	}
 	s.mu.Lock()

@@ -59,7 +59,8 @@ func (b *bench) steady(ctx context.Context, sys system.System, r *report.Result)
 		}
 	}
 	b.status("%s: measuring", r.Cell)
-	puts, profiles := &load.Steady{Way: way, Rate: r.Pace, Size: r.Size}, b.profiling(ctx, sys, r.Cell, b.warmup)
+	puts := &load.Steady{Way: way, Rate: r.Pace, Size: r.Size, Repeats: etcd.IsTimeout}
+	profiles := b.profiling(ctx, sys, r.Cell, b.warmup)
 	err = puts.Run(ctx, func(ctx context.Context) error { return errors.Join(load.Wait(ctx, b.warmup), during(ctx)) })
 	if err = errors.Join(err, profiles()); err != nil {
 		return err

@@ -78,6 +78,21 @@ func each(n, callers int, f func(int) error) error {
 	return group.Wait()
 }
 
+// IsTimeout reports whether a server has stopped waiting for a write. etcd does so after seven seconds.
+func IsTimeout(err error) bool {
+	return errors.Is(err, rpctypes.ErrTimeout) || errors.Is(err, rpctypes.ErrTimeoutDueToLeaderFail)
+}
+
+// outlastTimeouts repeats a write that times out, a few times at most. The write must be safe to apply twice.
+func outlastTimeouts[T any](write func() (T, error)) (T, error) {
+	const maxRepeats = 8
+	for repeats := 0; ; repeats++ {
+		if done, err := write(); !IsTimeout(err) || repeats == maxRepeats {
+			return done, err
+		}
+	}
+}
+
 // Fill writes all keys, in transactions.
 func (l *Large) Fill(ctx context.Context) error {
 	const maxPuts, maxBytes, maxRetries, pause = 100, 200_000, 60, 500 * time.Millisecond
@@ -196,7 +211,9 @@ func (l *Large) Replace(ctx context.Context, puts int) error {
 		i := rand.IntN(len(l.replaced))
 		l.replaced[i].Store(true)
 		exists := clientv3.Compare(clientv3.ModRevision(podKey(i)), ">", 0)
-		done, err := l.client.Txn(ctx).If(exists).Then(clientv3.OpPut(podKey(i), l.value(i))).Commit()
+		done, err := outlastTimeouts(func() (*clientv3.TxnResponse, error) {
+			return l.client.Txn(ctx).If(exists).Then(clientv3.OpPut(podKey(i), l.value(i))).Commit()
+		})
 		switch {
 		case err != nil:
 			return err
@@ -210,7 +227,7 @@ func (l *Large) Replace(ctx context.Context, puts int) error {
 }
 
 func (l *Large) compact(ctx context.Context, revision int64) error {
-	_, err := l.client.Compact(ctx, revision)
+	_, err := outlastTimeouts(func() (*clientv3.CompactResponse, error) { return l.client.Compact(ctx, revision) })
 	if errors.Is(err, rpctypes.ErrCompacted) { // the store has compacted further by itself
 		return nil
 	}
@@ -235,7 +252,9 @@ func (l *Large) BackUp(ctx context.Context) error {
 func (l *Large) ThinOut(ctx context.Context) error {
 	var revision int64
 	for namespace := range 750 {
-		done, err := l.client.Delete(ctx, fmt.Sprintf("%sns-%04d/", podPrefix, namespace), clientv3.WithPrefix())
+		done, err := outlastTimeouts(func() (*clientv3.DeleteResponse, error) {
+			return l.client.Delete(ctx, fmt.Sprintf("%sns-%04d/", podPrefix, namespace), clientv3.WithPrefix())
+		})
 		if err != nil {
 			return err
 		}
