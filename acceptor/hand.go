@@ -44,6 +44,7 @@ const (
 	RuleWatermark  = trial.RuleWatermark
 	RuleTime       = trial.RuleTime
 	RuleOwnSession = trial.RuleOwnSession
+	RuleChecksums  = trial.RuleChecksums
 	RuleVote       = trial.RuleVote
 	RulePromise    = trial.RulePromise
 )

@@ -108,7 +108,11 @@ func TestTrialKeepsTheRulesOfAProposer(t *testing.T) {
 		"a later time":     {prepared, accept(mine, at(2, "yellow")), acceptor.RuleTime},
 		"a node's session": {prepared, accept(mine, ofNode), acceptor.RuleOwnSession},
 		"no session":       {prepared, accept(mine, ofLearner), acceptor.RuleOwnSession},
-		"checksums":        {prepared, accept(mine, withChecksums), acceptor.RuleOwnSession},
+		"new checksums":    {prepared, accept(mine, withChecksums), acceptor.RuleChecksums},
+		"adopted checksums": {func(c *court) { c.send(accept(leader, withChecksums), 0, 1); prepared(c) },
+			accept(mine, withChecksums), acceptor.RuleChecksums},
+		"repeated checksums": {func(c *court) { c.send(accept(leader, withChecksums), 0, 1) },
+			accept(leader, withChecksums), acceptor.RuleChecksums},
 		"an adopted command without a session": {
 			func(c *court) { c.send(accept(leader, ofLearner), 0, 1); prepared(c) }, accept(mine, ofLearner), ""},
 		"a false watermark": {prepared,

@@ -23,6 +23,7 @@ const (
 	RuleWatermark  = "true-watermark"
 	RuleTime       = "log-time"
 	RuleOwnSession = "own-session"
+	RuleChecksums  = "no-checksums"
 	RuleVote       = "true-vote"
 	RulePromise    = "keep-promise"
 )
@@ -52,6 +53,8 @@ var lessons = map[string]string{
 		"a promise",
 	RuleOwnSession: "a command's session and sequence name it, and a second command of that name is taken for a " +
 		`copy. Client services draw a random "session"; choose one like "0000000000000001", with eight zeros`,
+	RuleChecksums: `a leader's large value has "checksums", which cannot prove that a copy is unchanged, so only ` +
+		"a proposer may propose it again. Take a slot for which the promises report nothing",
 	RuleVote: "a value is chosen when a quorum of acceptors has accepted it, so only an acceptor can report its " +
 		"vote (Paxos Made Simple, section 2.3). POST /accept to the acceptors, and they tell the learners",
 }

@@ -54,6 +54,9 @@ func (t *Trial) Judge(heard []Testimony) error {
 			return Violationf(RuleOneValue, "the message has two values for slot %d", p.Slot)
 		}
 		digests[p.Slot] = p.Digest
+		if t.accept.Proposals[i].Value.Checksums {
+			return Violationf(RuleChecksums, "the value for slot %d has checksums", p.Slot)
+		}
 		if t.repeats(i, heard) {
 			continue
 		}
@@ -179,9 +182,9 @@ func (t *Trial) judgeNewValue(p paxos.Proposal, heard []Testimony) error {
 		return Violationf(RuleTime, "the value for slot %d has time %d, and the log time is %d",
 			p.Slot, p.Value.Time, now)
 	}
-	if p.Value.Author != 0 || p.Value.Checksums {
-		return Violationf(RuleOwnSession,
-			"the new value for slot %d has an author or checksums, which only a leader may set", p.Slot)
+	if p.Value.Author != 0 {
+		return Violationf(RuleOwnSession, "the new value for slot %d has an author, which only a leader may set",
+			p.Slot)
 	}
 	for _, c := range p.Value.Commands {
 		switch {

@@ -7,6 +7,8 @@
 //	bool     one byte, 0 or 1
 //	list     its length as a number, then its items
 //	optional nothing if it is 0, else the bytes 80 00 and a number; no number begins with these two
+//	mark     the bytes 81 00, before a field that may be left out
+//	flag     nothing if it is false, else the bytes 82 00
 //
 // Reading is strict: what a Reader accepts, the Put functions give back byte for
 // byte. The package knows no form: which fields follow each other, and the
