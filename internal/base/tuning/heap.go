@@ -17,8 +17,9 @@ const (
 	percentStep  = 20 // percent by which the percentage must differ to be set
 )
 
-// A heap below smallBytes is the exception, because collecting it takes only milliseconds. That happens up to
-// collectionsPerLook times between two looks, as long as each time frees leastGarbage.
+// A heap below smallBytes is the exception, because collecting it takes only milliseconds. Under a steady load that
+// happens up to collectionsPerLook times between two looks, as long as each time frees leastGarbage. A heap at rest
+// keeps its usual room, because a burst may begin before the next look.
 const (
 	smallBytes         = 64 << 20
 	leastGarbage       = 6 << 20
@@ -106,7 +107,7 @@ func (t *heapTuner) look() {
 func percentFor(live, recent uint64) int {
 	live = max(live, 1)
 	usual := min(max(garbageBytes*100/live, minPercent), maxPercent)
-	if live < smallBytes {
+	if live < smallBytes && recent > restBytes {
 		usual = min(usual, max(leastGarbage, recent/collectionsPerLook)*100/live)
 	}
 	return int(max(usual, allowedGarbage.Load()*100/max(live, garbageBytes)))
