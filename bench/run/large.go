@@ -51,7 +51,7 @@ func (b *bench) large(ctx context.Context, sys system.System, r *report.Result) 
 		return err
 	}
 	l := &largeRun{bench: b, sys: sys, jobs: etcd.NewLarge(user, r.Keys, r.Size), result: r}
-	r.More = map[report.Figure]float64{}
+	l.jobs.Repeats, r.More = repeatsOf(r.Cell), map[report.Figure]float64{}
 	for _, s := range []step{
 		{"fill", report.FillCPU, l.fill},
 		{"list", report.ListCPU, l.list},

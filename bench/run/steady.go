@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"paxos/bench/load"
@@ -54,12 +55,12 @@ func (b *bench) steady(ctx context.Context, sys system.System, r *report.Result)
 			return err
 		}
 		defer func() { _ = own.Close() }()
-		if during, err = b.prepareMaintenance(ctx, sys, own, r.Keys); err != nil {
+		if during, err = b.prepareMaintenance(ctx, sys, own, r.Cell); err != nil {
 			return err
 		}
 	}
 	b.status("%s: measuring", r.Cell)
-	puts := &load.Steady{Way: way, Rate: r.Pace, Size: r.Size, Repeats: etcd.IsTimeout}
+	puts := &load.Steady{Way: way, Rate: r.Pace, Size: r.Size, Repeats: repeatsOf(r.Cell)}
 	profiles := b.profiling(ctx, sys, r.Cell, b.warmup)
 	err = puts.Run(ctx, func(ctx context.Context) error { return errors.Join(load.Wait(ctx, b.warmup), during(ctx)) })
 	if err = errors.Join(err, profiles()); err != nil {
@@ -77,14 +78,24 @@ func (b *bench) steady(ctx context.Context, sys system.System, r *report.Result)
 	return err
 }
 
+// repeatsOf returns the errors after which a cell's write is sent again. Only a peer may time out; if we do, the row
+// fails.
+func repeatsOf(c report.Cell) func(error) bool {
+	if strings.HasPrefix(c.System, "paxos") {
+		return nil
+	}
+	return etcd.IsTimeout
+}
+
 // prepareMaintenance fills a store, and returns the function that maintains it.
 func (b *bench) prepareMaintenance(ctx context.Context, sys system.System, way system.Way,
-	keys int) (func(context.Context) error, error) {
+	c report.Cell) (func(context.Context) error, error) {
 	user, err := way.User(0)
 	if err != nil {
 		return nil, err
 	}
-	jobs := etcd.NewLarge(user, keys, maintainedBytes)
+	jobs := etcd.NewLarge(user, c.Keys, maintainedBytes)
+	jobs.Repeats = repeatsOf(c)
 	if err := jobs.Fill(ctx); err != nil {
 		return nil, err
 	}

@@ -34,6 +34,8 @@ type Large struct {
 	client   *clientv3.Client
 	size     int           // bytes of a value
 	replaced []atomic.Bool // for each key, whether Replace has written it
+	// Repeats, if not nil, reports whether a write after the fill that has ended with this error is sent again.
+	Repeats func(error) bool
 	// Retries counts the transactions of Fill that failed and were sent again.
 	Retries atomic.Int64
 	// Slowest is the longest time that a transaction of Fill took, with its retries.
@@ -83,11 +85,11 @@ func IsTimeout(err error) bool {
 	return errors.Is(err, rpctypes.ErrTimeout) || errors.Is(err, rpctypes.ErrTimeoutDueToLeaderFail)
 }
 
-// outlastTimeouts repeats a write that times out, a few times at most. The write must be safe to apply twice.
-func outlastTimeouts[T any](write func() (T, error)) (T, error) {
+// outlastTimeouts repeats a write as l.Repeats says, a few times at most. The write must be safe to apply twice.
+func outlastTimeouts[T any](l *Large, write func() (T, error)) (T, error) {
 	const maxRepeats = 8
 	for repeats := 0; ; repeats++ {
-		if done, err := write(); !IsTimeout(err) || repeats == maxRepeats {
+		if done, err := write(); l.Repeats == nil || !l.Repeats(err) || repeats == maxRepeats {
 			return done, err
 		}
 	}
@@ -211,7 +213,7 @@ func (l *Large) Replace(ctx context.Context, puts int) error {
 		i := rand.IntN(len(l.replaced))
 		l.replaced[i].Store(true)
 		exists := clientv3.Compare(clientv3.ModRevision(podKey(i)), ">", 0)
-		done, err := outlastTimeouts(func() (*clientv3.TxnResponse, error) {
+		done, err := outlastTimeouts(l, func() (*clientv3.TxnResponse, error) {
 			return l.client.Txn(ctx).If(exists).Then(clientv3.OpPut(podKey(i), l.value(i))).Commit()
 		})
 		switch {
@@ -227,7 +229,9 @@ func (l *Large) Replace(ctx context.Context, puts int) error {
 }
 
 func (l *Large) compact(ctx context.Context, revision int64) error {
-	_, err := outlastTimeouts(func() (*clientv3.CompactResponse, error) { return l.client.Compact(ctx, revision) })
+	_, err := outlastTimeouts(l, func() (*clientv3.CompactResponse, error) {
+		return l.client.Compact(ctx, revision)
+	})
 	if errors.Is(err, rpctypes.ErrCompacted) { // the store has compacted further by itself
 		return nil
 	}
@@ -252,7 +256,7 @@ func (l *Large) BackUp(ctx context.Context) error {
 func (l *Large) ThinOut(ctx context.Context) error {
 	var revision int64
 	for namespace := range 750 {
-		done, err := outlastTimeouts(func() (*clientv3.DeleteResponse, error) {
+		done, err := outlastTimeouts(l, func() (*clientv3.DeleteResponse, error) {
 			return l.client.Delete(ctx, fmt.Sprintf("%sns-%04d/", podPrefix, namespace), clientv3.WithPrefix())
 		})
 		if err != nil {
