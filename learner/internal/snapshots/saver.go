@@ -24,7 +24,7 @@ const maxUnsaved = 4
 // brakedBytes is how much a learner applies in a tick, by the number of snapshots that are due and not saved; 0 is no
 // limit. That leaves the disk to the keeper, and delays many writes a little before maxUnsaved stops all of them.
 //
-// The limits leave a few seconds for the first save after the values move to disk, which has 256 MiB.
+// With the default tick, the limits leave a few seconds for the first save of values on disk, which has 256 MiB.
 var brakedBytes = [maxUnsaved + 1]int{maxUnsaved - 2: 384 << 10, maxUnsaved - 1: 192 << 10}
 
 // Saver decides when the keeper saves a snapshot. It saves one at a time, and queues at most one more.
