@@ -44,7 +44,7 @@ func (e *Explanation) Rows(row func(...any)) {
 			fmt.Sprintf("%d of %d", x.answering(), len(e.Quorum.Configured)), human.Dash(x.Why))
 	}
 	row()
-	row("LEARNER", "HEALTH", "APPLIED", "WHY")
+	row("LEARNER", "HEALTH", "APPLIED BELOW", "WHY")
 	for _, x := range e.Learners {
 		row(x.ID, health(x), applied(x), human.Dash(x.Why))
 	}
