@@ -37,7 +37,8 @@ func TestSteadyKeepsItsRateAtASlowStore(t *testing.T) {
 func TestSteadyCountsARepeatedPutFromItsFirstTry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &store{keys: map[string]string{}, late: time.Millisecond, refuse: 150}
-		puts := &Steady{Way: s, Rate: 100, Size: 100, Repeats: func(err error) bool { return errors.Is(err, errRefused) }}
+		puts := &Steady{Way: s, Rate: 100, Size: 100}
+		puts.Repeats = func(err error) bool { return errors.Is(err, errRefused) }
 		err := puts.Run(t.Context(), func(ctx context.Context) error { return Wait(ctx, 1995*time.Millisecond) })
 		if got := puts.Pauses(s.late); err != nil || len(s.keys) != 200 || got != "2 ms at 1 s" {
 			t.Errorf("%d keys, the pauses %q, %v", len(s.keys), got, err)

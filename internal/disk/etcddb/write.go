@@ -77,7 +77,8 @@ func Create(ctx context.Context, size int64) (*Writer, error) {
 	}
 	steps := pace.Begin(writerParts)
 	rest := func() error { steps.Rest(ctx); return ctx.Err() }
-	return &Writer{db: db, file: file, sorter: &sorter{file: unsorted, rest: rest}, remainder: remainder, rest: rest}, nil
+	changes := &sorter{file: unsorted, rest: rest}
+	return &Writer{db: db, file: file, sorter: changes, remainder: remainder, rest: rest}, nil
 }
 
 // Fill writes a state, which it reads in the binary form of package kv. confirmed says that a quorum has vouched for
