@@ -17,13 +17,13 @@ const (
 	percentStep  = 20 // percent by which the percentage must differ to be set
 )
 
-// A heap below smallBytes is the exception, because collecting it takes only milliseconds. Under a steady load that
-// happens up to collectionsPerLook times between two looks, as long as each time frees leastGarbage. A heap at rest
-// keeps its usual room, because a burst may begin before the next look.
+// A heap below smallBytes is the exception, because it is quick to collect. Under a steady load it is collected up to
+// collectionsPerLook times between two looks, as long as each time frees leastGarbage. More often would slow a busy
+// node. A heap at rest keeps its usual room, because a burst may begin before the next look.
 const (
 	smallBytes         = 64 << 20
 	leastGarbage       = 6 << 20
-	collectionsPerLook = 4
+	collectionsPerLook = 2
 )
 
 // After a load a node would keep the heap that the load needed: at rest Go collects
