@@ -116,9 +116,11 @@ const (
 const lastAttempt = 250 * time.Millisecond
 
 // ticksBefore returns how long the session may pursue a command. That ends shortly before the deadline, so that the
-// caller can still hear "not applied". It is rounded down to four bits, because only equal waits share a bundle.
+// caller can still hear "not applied", but is at least half of the time. It is rounded down to four bits, because only
+// equal waits share a bundle.
 func (r *Replica) ticksBefore(deadline time.Time) int {
-	ticks := r.settings.Ticks(time.Until(deadline) - lastAttempt/2)
+	left := time.Until(deadline)
+	ticks := r.settings.Ticks(left - min(lastAttempt, left)/2)
 	dropped := max(bits.Len(uint(ticks))-4, 0)
 	return ticks >> dropped << dropped
 }

@@ -103,6 +103,17 @@ func TestConcurrentReaderAndItsWritesDoNotWaitForEachOther(t *testing.T) {
 		})
 }
 
+func TestProposeUsesAShortDeadline(t *testing.T) {
+	t.Parallel()
+	run(t, replicas(1), newSlowCounts, func(t *testing.T, c cluster[*counts]) {
+		propose(t, c.replica(0), "0s")
+		c.Sleep(2 * time.Second) // the new cluster's own commands are over
+		c.Hosts[0].SetDiskDelay(15 * time.Millisecond)
+		_, err := c.replica(0).Propose(within(t, 100*time.Millisecond), []byte("0s"))
+		testutil.Must(t, err)
+	})
+}
+
 func TestLeadKeepsItsTermThroughSlowCalls(t *testing.T) {
 	t.Parallel()
 	run(t, replicas(3), newSlowCounts, func(t *testing.T, c cluster[*counts]) {
