@@ -23,9 +23,15 @@ const maxUnsaved = 4
 
 // brakedBytes is how much a learner applies in a tick, by the number of snapshots that are due and not saved; 0 is no
 // limit. That leaves the disk to the keeper, and delays many writes a little before maxUnsaved stops all of them.
-//
-// With the default tick, the limits leave a few seconds for the first save of values on disk, which has 256 MiB.
-var brakedBytes = [maxUnsaved + 1]int{maxUnsaved - 2: 384 << 10, maxUnsaved - 1: 192 << 10}
+var brakedBytes = [maxUnsaved + 1]int{gentleBacklog: 384 << 10, gentleBacklog + 1: 192 << 10}
+
+// A learner with memory to spare applies up to gentleBytes at the first step of the brake, however many snapshots
+// become due. With the default tick that leaves seven seconds for the first save of values on disk, which has 256 MiB.
+const (
+	gentleBacklog = maxUnsaved - 2
+	gentleBytes   = 128 << 20
+	gentlePart    = 4 // at most this part of the bound on unsaved bytes
+)
 
 // Saver decides when the keeper saves a snapshot. It saves one at a time, and queues at most one more.
 type Saver struct {
@@ -47,6 +53,7 @@ type Saver struct {
 
 	due       [maxUnsaved]paxos.Slot // the last slots after which a state on disk was to be saved, oldest first
 	applied   int                    // bytes that count against brakedBytes; a large slot takes several ticks
+	braked    int                    // bytes applied since the brake began to act
 	unsaved   int                    // bytes of log that a state on disk has applied since its snapshot did not fit
 	noRoom    bool                   // the last snapshot did not fit on the disk
 	shrinking bool                   // the state has been shrinking since
@@ -192,7 +199,9 @@ func (s *Saver) NoteShrinking(isShrinking bool, now int) {
 
 // NoteDue records that a snapshot of a state on disk is due after a slot.
 func (s *Saver) NoteDue(slot paxos.Slot) {
-	copy(s.due[:], s.due[1:])
+	if s.backlog() != gentleBacklog || s.braked >= min(gentleBytes, s.mostUnsaved/gentlePart) {
+		copy(s.due[:], s.due[1:])
+	}
 	s.due[maxUnsaved-1] = slot
 }
 
@@ -201,7 +210,9 @@ func (s *Saver) NoteApplied(bytes int) {
 	if s.HasFailed() {
 		s.unsaved += bytes
 	} else if brakedBytes[s.backlog()] > 0 {
-		s.applied += bytes
+		s.applied, s.braked = s.applied+bytes, s.braked+bytes
+	} else {
+		s.braked = 0
 	}
 }
 
