@@ -12,6 +12,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"paxos/internal/base/failpoint"
 	"paxos/internal/disk/snapshot"
@@ -51,6 +52,7 @@ type Shelf struct {
 
 	retired      map[string]retiredPack // by stem
 	pressure     pressure               // at the last save
+	stagedAt     time.Time              // when the last save began, or else the shelf was made
 	scanned      string                 // the stem of the pack that was scanned last
 	dayHasPassed bool                   // all packs were scanned since the last walk
 	urgent       urgentScans
@@ -82,7 +84,7 @@ func New(opts Options) *Shelf {
 		opts.Warn = func(error) {}
 	}
 	return &Shelf{opts: opts, saved: &plan{}, retired: map[string]retiredPack{}, reserved: map[string]bool{},
-		pressure: roomy, repairs: repairs{all: map[*kv.Location]repair{}}}
+		pressure: roomy, stagedAt: time.Now(), repairs: repairs{all: map[*kv.Location]repair{}}}
 }
 
 func (s *Shelf) path(name string) string { return filepath.Join(s.opts.Dir, name) }

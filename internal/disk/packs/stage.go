@@ -9,6 +9,7 @@ import (
 	"io"
 	"slices"
 	"syscall"
+	"time"
 
 	"paxos/internal/base/failpoint"
 	"paxos/internal/disk/snapshot"
@@ -37,6 +38,10 @@ func Copies(members paxos.Members) int {
 	return 1
 }
 
+// bulkRate is how many bytes a second make a bulk load. Other new packs stay in the page cache, because new values are
+// usually read soon. Those of a bulk load would only displace the values that are in use.
+const bulkRate = 10 << 20
+
 // Stage implements snapshot.Shelf.
 func (s *Shelf) Stage(state paxos.State, pause snapshot.Pause) (snapshot.Root, error) {
 	view, ok := state.(*kv.View)
@@ -47,17 +52,19 @@ func (s *Shelf) Stage(state paxos.State, pause snapshot.Pause) (snapshot.Root, e
 	if err != nil {
 		return nil, err
 	}
-	room /= int64(Copies(view.Members()))
+	r := &root{batch: batch{shelf: s, pause: pause, copies: Copies(view.Members())}, view: view}
+	room /= int64(r.batch.copies)
 	s.pressure = s.pressureAt(room)
-	r := &root{batch: batch{shelf: s, pause: pause}, view: view}
 	if r.plan, r.walked, err = s.makePlan(view, s.isAuditDue()); err != nil {
 		return nil, err
 	}
+	var fresh int64
 	for _, c := range r.unsaved {
-		room -= weight(c)
+		fresh += weight(c)
 	}
+	r.batch.isBulk, s.stagedAt = float64(fresh) > bulkRate*time.Since(s.stagedAt).Seconds(), time.Now()
 	// Survivors get packs of their own, because they tend to live longer than new changes.
-	if err := r.write(r.unsaved, s.collect(r.plan, room/2)); err != nil {
+	if err := r.write(r.unsaved, s.collect(r.plan, (room-fresh)/2)); err != nil {
 		return nil, errors.Join(err, r.Abort())
 	}
 	r.unsaved = nil

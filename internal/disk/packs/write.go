@@ -13,6 +13,7 @@ import (
 
 	"paxos/internal/base/failpoint"
 	"paxos/internal/disk/snapshot"
+	"paxos/internal/disk/wal"
 	"paxos/kv"
 )
 
@@ -22,6 +23,8 @@ type batch struct {
 	pause   snapshot.Pause
 	written int64
 	packs   []*newPack
+	copies  int  // that each pack is to get
+	isBulk  bool // see bulkRate
 
 	out   *bufio.Writer // to the last pack, or nil if that is finished
 	heads []byte        // of the last pack
@@ -128,7 +131,17 @@ func (b *batch) finish() error {
 	if err := p.verify(p.files()[0], p.locationOf, b.rest); err != nil {
 		return fmt.Errorf("reading it back: %w", err)
 	}
-	return nil
+	return b.spareCache(p.pack)
+}
+
+// spareCache drops a pack of a bulk load from the page cache, once it has all its copies.
+func (b *batch) spareCache(p *pack) (err error) {
+	if b.isBulk && len(p.files()) >= b.copies {
+		for _, f := range p.files() {
+			err = errors.Join(err, wal.Forget(f.File))
+		}
+	}
+	return err
 }
 
 // addTwin gives a pack with one copy a second one. Its name is not durable yet.
@@ -158,7 +171,7 @@ func (b *batch) addTwin(p *pack, at func(index int) *kv.Location) error {
 		return errors.Join(err, twin.Close(), b.shelf.remove(p.stem+tempSuffix))
 	}
 	p.setFiles(source, twin)
-	return nil
+	return b.spareCache(p)
 }
 
 // discard removes the packs that no root has adopted. Nobody may read their values afterwards.
