@@ -55,13 +55,23 @@ func (s *Steady) put(ctx context.Context, n int, value []byte, due time.Time) er
 	ctx, cancel := context.WithTimeout(ctx, steadyPatience)
 	defer cancel()
 	user, err := s.Way.User(n)
-	for again := err == nil; again; again = err != nil && s.Repeats != nil && s.Repeats(err) {
-		err = user.Put(ctx, steadyKey(n), value)
+	if err == nil {
+		err = Repeat(ctx, s.Repeats, func() error { return user.Put(ctx, steadyKey(n), value) })
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.took[n] = time.Since(due)
 	return err
+}
+
+// Repeat calls write again after each error for which repeats, if not nil, reports true. It gives up when ctx ends.
+func Repeat(ctx context.Context, repeats func(error) bool, write func() error) error {
+	const pause = 100 * time.Millisecond // so that refused writes do not add to a server's load
+	for {
+		if err := write(); err == nil || repeats == nil || !repeats(err) || Wait(ctx, pause) != nil {
+			return err
+		}
+	}
 }
 
 // Latencies returns the sorted latencies of the puts that were due after the warm-up. Call it after Run.

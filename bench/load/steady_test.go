@@ -40,7 +40,7 @@ func TestSteadyCountsARepeatedPutFromItsFirstTry(t *testing.T) {
 		puts := &Steady{Way: s, Rate: 100, Size: 100}
 		puts.Repeats = func(err error) bool { return errors.Is(err, errRefused) }
 		err := puts.Run(t.Context(), func(ctx context.Context) error { return Wait(ctx, 1995*time.Millisecond) })
-		if got := puts.Pauses(s.late); err != nil || len(s.keys) != 200 || got != "2 ms at 1 s" {
+		if got := puts.Pauses(s.late); err != nil || len(s.keys) != 200 || got != "102 ms at 1 s" {
 			t.Errorf("%d keys, the pauses %q, %v", len(s.keys), got, err)
 		}
 	})

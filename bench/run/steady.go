@@ -78,13 +78,12 @@ func (b *bench) steady(ctx context.Context, sys system.System, r *report.Result)
 	return err
 }
 
-// repeatsOf returns the errors after which a cell's write is sent again. Only a peer may time out; if we do, the row
-// fails.
+// repeatsOf returns the errors after which a cell's write is sent again. Only a peer may stall; if we do, the row fails.
 func repeatsOf(c report.Cell) func(error) bool {
 	if strings.HasPrefix(c.System, "paxos") {
 		return nil
 	}
-	return etcd.IsTimeout
+	return etcd.IsStalled
 }
 
 // prepareMaintenance fills a store, and returns the function that maintains it.

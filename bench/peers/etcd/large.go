@@ -80,19 +80,22 @@ func each(n, callers int, f func(int) error) error {
 	return group.Wait()
 }
 
-// IsTimeout reports whether a server has stopped waiting for a write. etcd does so after seven seconds.
-func IsTimeout(err error) bool {
-	return errors.Is(err, rpctypes.ErrTimeout) || errors.Is(err, rpctypes.ErrTimeoutDueToLeaderFail)
+// IsStalled reports whether a write has failed because a server applies nothing. etcd stops waiting after seven
+// seconds, and refuses writes while 5,000 are not applied.
+func IsStalled(err error) bool {
+	return errors.Is(err, rpctypes.ErrTimeout) || errors.Is(err, rpctypes.ErrTimeoutDueToLeaderFail) ||
+		errors.Is(err, rpctypes.ErrTooManyRequests)
 }
 
-// outlastTimeouts repeats a write as l.Repeats says, a few times at most. The write must be safe to apply twice.
-func outlastTimeouts[T any](l *Large, write func() (T, error)) (T, error) {
-	const maxRepeats = 8
-	for repeats := 0; ; repeats++ {
-		if done, err := write(); l.Repeats == nil || !l.Repeats(err) || repeats == maxRepeats {
-			return done, err
-		}
-	}
+// outlastStall repeats a write as l.Repeats says, for a minute at most. The write must be safe to apply twice.
+func outlastStall[T any](ctx context.Context, l *Large, write func() (T, error)) (done T, err error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	err = load.Repeat(ctx, l.Repeats, func() error {
+		done, err = write()
+		return err
+	})
+	return done, err
 }
 
 // Fill writes all keys, in transactions.
@@ -213,7 +216,7 @@ func (l *Large) Replace(ctx context.Context, puts int) error {
 		i := rand.IntN(len(l.replaced))
 		l.replaced[i].Store(true)
 		exists := clientv3.Compare(clientv3.ModRevision(podKey(i)), ">", 0)
-		done, err := outlastTimeouts(l, func() (*clientv3.TxnResponse, error) {
+		done, err := outlastStall(ctx, l, func() (*clientv3.TxnResponse, error) {
 			return l.client.Txn(ctx).If(exists).Then(clientv3.OpPut(podKey(i), l.value(i))).Commit()
 		})
 		switch {
@@ -229,7 +232,7 @@ func (l *Large) Replace(ctx context.Context, puts int) error {
 }
 
 func (l *Large) compact(ctx context.Context, revision int64) error {
-	_, err := outlastTimeouts(l, func() (*clientv3.CompactResponse, error) {
+	_, err := outlastStall(ctx, l, func() (*clientv3.CompactResponse, error) {
 		return l.client.Compact(ctx, revision)
 	})
 	if errors.Is(err, rpctypes.ErrCompacted) { // the store has compacted further by itself
@@ -256,7 +259,7 @@ func (l *Large) BackUp(ctx context.Context) error {
 func (l *Large) ThinOut(ctx context.Context) error {
 	var revision int64
 	for namespace := range 750 {
-		done, err := outlastTimeouts(l, func() (*clientv3.DeleteResponse, error) {
+		done, err := outlastStall(ctx, l, func() (*clientv3.DeleteResponse, error) {
 			return l.client.Delete(ctx, fmt.Sprintf("%sns-%04d/", podPrefix, namespace), clientv3.WithPrefix())
 		})
 		if err != nil {
