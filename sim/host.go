@@ -253,7 +253,7 @@ func (w *World) proposerConfig(h *host) proposer.Config {
 
 func routesVersion() paxos.Number { return paxos.RoutesVersion }
 
-// proposerVersion tells proposers of paxos.HistoryVersion once the raise is chosen.
+// proposerVersion tells proposers of paxos.HistoryVersion and later ones once the raise is chosen.
 func (w *World) proposerVersion() paxos.Number {
 	if w.scenario.version() < paxos.HistoryVersion {
 		return routesVersion()

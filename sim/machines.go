@@ -76,6 +76,9 @@ func (s *Scenario) ids(role paxos.RoleName, n int) (list []paxos.NodeID) {
 
 // version returns the version to which the learners raise a cluster that has Members.
 func (s *Scenario) version() paxos.Number {
+	if s.Members != nil && s.Members.Checksums {
+		return paxos.ChecksumsVersion
+	}
 	if s.Members != nil && s.Members.Histories {
 		return paxos.HistoryVersion
 	}

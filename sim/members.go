@@ -36,6 +36,8 @@ type Members struct {
 	Recovered bool `json:"recovered,omitempty"`
 	// Histories raises the cluster to paxos.HistoryVersion.
 	Histories bool `json:"histories,omitempty"`
+	// Checksums raises it further, to paxos.ChecksumsVersion.
+	Checksums bool `json:"checksums,omitempty"`
 }
 
 // check says what is wrong with the members of a scenario.
@@ -88,7 +90,14 @@ func (s *Scenario) drawMembers() {
 		s.Members.Recovered, s.Members.Raise = true, 0
 	}
 	s.Members.Histories = d.IntN(2) == 0
+	s.Members.Checksums = s.Members.Histories && d.IntN(2) == 0
+	if s.Members.Checksums && s.Bulk > 0 && s.DiskLimit == 0 { // a small disk has no room for such values
+		s.Bulk, s.Network.Bandwidth = checksumFactor*s.Bulk, checksumFactor*s.Network.Bandwidth
+	}
 }
+
+// checksumFactor makes bulky values so large that their digests use checksums.
+const checksumFactor = 3
 
 // changes is what a world knows of its members. No node knows as much.
 type changes struct {

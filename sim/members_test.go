@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+
+	"paxos/paxos"
 )
 
 func TestTheMembersOfAScenarioAreChecked(t *testing.T) {
@@ -66,5 +68,25 @@ func TestARecoveredClusterServesAndChangesItsMembers(t *testing.T) {
 	c := w.members().Configuration
 	if len(r.Objections) > 0 || r.Recovered != 1 || r.Writes < 50 || c.Number != 2 || !c.Complete() {
 		t.Errorf("%v, %d recovered, %d writes, the configuration %+v", r.Objections, r.Recovered, r.Writes, c)
+	}
+}
+
+func TestValuesWithChecksumsSurviveFaults(t *testing.T) {
+	for seed, played := uint64(1), 0; played < 2; seed++ {
+		s := DrawChanging(seed)
+		if !(paxos.Value{Commands: []paxos.Command{{Body: make([]byte, s.Bulk)}}}).HasLargeBody() {
+			continue
+		}
+		played++
+		w, checked := newWorld(&s, nil), 0
+		r := w.run()
+		for slot := range w.judge.ChosenBelow() {
+			if v, _ := w.judge.Chosen(slot); v.Checksums {
+				checked++
+			}
+		}
+		if len(r.Objections) > 0 || checked == 0 {
+			t.Errorf("seed %d: %d values with checksums were chosen: %v", seed, checked, r.Objections)
+		}
 	}
 }
