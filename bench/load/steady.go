@@ -21,11 +21,13 @@ type Steady struct {
 	Way  system.Way
 	Rate int // puts a second
 	Size int // bytes of a value
-	// Repeats, if not nil, reports whether a put that has ended with this error is sent again. Its latency goes on.
-	Repeats func(error) bool
+	// Excuses, if not nil, reports whether a put that has failed with this error counts as answered. It is not sent
+	// again, because that would prolong the servers' stall.
+	Excuses func(error) bool
 
-	mu   sync.Mutex
-	took []time.Duration // by the number of the put
+	mu      sync.Mutex
+	took    []time.Duration // by the number of the put
+	excused map[int]bool
 }
 
 // steadyPatience is how long one put of a Steady may take.
@@ -33,7 +35,7 @@ const steadyPatience = time.Minute
 
 func steadyKey(n int) string { return fmt.Sprintf("steady/%08x", uint32(n)*0x9e3779b1) } // in no order
 
-// Run sends puts until during returns, and waits for their answers. It fails if any put fails.
+// Run sends puts until during returns, and waits for their answers. It fails if a put fails without an excuse.
 func (s *Steady) Run(ctx context.Context, during func(context.Context) error) error {
 	group, ctx := errgroup.WithContext(ctx)
 	sending, stop := context.WithCancel(ctx)
@@ -41,6 +43,7 @@ func (s *Steady) Run(ctx context.Context, during func(context.Context) error) er
 		defer stop()
 		return during(ctx)
 	})
+	s.excused = map[int]bool{}
 	pace, values := newPace(float64(s.Rate), time.Now()), NewValues(s.Size)
 	for n, due := 0, pace.next(); Wait(sending, time.Until(due)) == nil; n, due = n+1, pace.next() {
 		s.mu.Lock()
@@ -56,23 +59,19 @@ func (s *Steady) put(ctx context.Context, n int, value []byte, due time.Time) er
 	defer cancel()
 	user, err := s.Way.User(n)
 	if err == nil {
-		err = Repeat(ctx, s.Repeats, func() error { return user.Put(ctx, steadyKey(n), value) })
+		err = user.Put(ctx, steadyKey(n), value)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.took[n] = time.Since(due)
+	if err != nil && s.Excuses != nil && s.Excuses(err) {
+		s.excused[n], err = true, nil
+	}
 	return err
 }
 
-// Repeat calls write again after each error for which repeats, if not nil, reports true. It gives up when ctx ends.
-func Repeat(ctx context.Context, repeats func(error) bool, write func() error) error {
-	const pause = 100 * time.Millisecond // so that refused writes do not add to a server's load
-	for {
-		if err := write(); err == nil || repeats == nil || !repeats(err) || Wait(ctx, pause) != nil {
-			return err
-		}
-	}
-}
+// Excused returns the number of puts that have failed with an excuse. Call it after Run.
+func (s *Steady) Excused() int { return len(s.excused) }
 
 // Latencies returns the sorted latencies of the puts that were due after the warm-up. Call it after Run.
 func (s *Steady) Latencies(warmup time.Duration) []time.Duration {
@@ -96,7 +95,9 @@ func (s *Steady) Pauses(limit time.Duration) string {
 
 // Check reads a sample of the keys back, each through another user than its writer, and returns their number.
 func (s *Steady) Check(ctx context.Context, sample int) (int, error) {
-	values, drawn := NewValues(s.Size), rand.Perm(len(s.took))[:min(sample, len(s.took))]
+	values := NewValues(s.Size)
+	drawn := slices.DeleteFunc(rand.Perm(len(s.took)), func(n int) bool { return s.excused[n] })
+	drawn = drawn[:min(sample, len(drawn))]
 	for _, n := range drawn {
 		user, err := s.Way.User(n + 1)
 		if err != nil {

@@ -34,14 +34,17 @@ func TestSteadyKeepsItsRateAtASlowStore(t *testing.T) {
 	})
 }
 
-func TestSteadyCountsARepeatedPutFromItsFirstTry(t *testing.T) {
+func TestSteadyNeitherRepeatsNorChecksAnExcusedPut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &store{keys: map[string]string{}, late: time.Millisecond, refuse: 150}
 		puts := &Steady{Way: s, Rate: 100, Size: 100}
-		puts.Repeats = func(err error) bool { return errors.Is(err, errRefused) }
+		puts.Excuses = func(err error) bool { return errors.Is(err, errRefused) }
 		err := puts.Run(t.Context(), func(ctx context.Context) error { return Wait(ctx, 1995*time.Millisecond) })
-		if got := puts.Pauses(s.late); err != nil || len(s.keys) != 200 || got != "102 ms at 1 s" {
-			t.Errorf("%d keys, the pauses %q, %v", len(s.keys), got, err)
+		if err != nil || len(s.keys) != 199 || puts.Excused() != 1 || len(puts.Latencies(0)) != 200 {
+			t.Errorf("%d keys, %d excused, %d latencies, %v", len(s.keys), puts.Excused(), len(puts.Latencies(0)), err)
+		}
+		if n, err := puts.Check(t.Context(), 1000); n != 199 || err != nil {
+			t.Errorf("%d keys were read back: %v", n, err)
 		}
 	})
 }

@@ -51,7 +51,7 @@ func (b *bench) large(ctx context.Context, sys system.System, r *report.Result) 
 		return err
 	}
 	l := &largeRun{bench: b, sys: sys, jobs: etcd.NewLarge(user, r.Keys, r.Size), result: r}
-	l.jobs.Repeats, r.More = repeatsOf(r.Cell), map[report.Figure]float64{}
+	l.jobs.Repeats, r.More = excusesOf(r.Cell), map[report.Figure]float64{}
 	for _, s := range []step{
 		{"fill", report.FillCPU, l.fill},
 		{"list", report.ListCPU, l.list},
@@ -66,6 +66,7 @@ func (b *bench) large(ctx context.Context, sys system.System, r *report.Result) 
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 	}
+	r.Errors = map[string]int64{"repeated transactions": l.jobs.Retries.Load()}
 	return nil
 }
 
@@ -109,7 +110,6 @@ func (l *largeRun) fill(ctx context.Context) error {
 	r := l.result
 	r.Ops, r.Rate = int64(r.Keys), float64(r.Keys)/time.Since(begun).Seconds()
 	r.Longest = ms(l.jobs.Slowest)
-	r.Errors = map[string]int64{"repeated transactions": l.jobs.Retries.Load()}
 	w, err := awaitQuiet(ctx, l.sys.Processes())
 	r.Memory, r.Peak, r.PSS = w.Memory, w.Peak, w.Owned
 	r.More[report.FillWritten] = float64(w.Written) / members.Size / mebibyte

@@ -60,7 +60,7 @@ func (b *bench) steady(ctx context.Context, sys system.System, r *report.Result)
 		}
 	}
 	b.status("%s: measuring", r.Cell)
-	puts := &load.Steady{Way: way, Rate: r.Pace, Size: r.Size, Repeats: repeatsOf(r.Cell)}
+	puts := &load.Steady{Way: way, Rate: r.Pace, Size: r.Size, Excuses: excusesOf(r.Cell)}
 	profiles := b.profiling(ctx, sys, r.Cell, b.warmup)
 	err = puts.Run(ctx, func(ctx context.Context) error { return errors.Join(load.Wait(ctx, b.warmup), during(ctx)) })
 	if err = errors.Join(err, profiles()); err != nil {
@@ -72,14 +72,17 @@ func (b *bench) steady(ctx context.Context, sys system.System, r *report.Result)
 	}
 	at := func(quantile float64) time.Duration { return took[int(quantile*float64(len(took)-1))] }
 	r.Ops, r.Rate = int64(len(took)), float64(r.Pace)
+	if n := puts.Excused(); n > 0 {
+		r.Errors = map[string]int64{"puts given up or refused": int64(n)}
+	}
 	r.P50, r.P99, r.P999, r.Longest = ms(at(0.5)), ms(at(0.99)), ms(at(0.999)), ms(at(1))
 	b.say("%s: the slowest puts took %s", r.Cell, puts.Pauses(at(0.998)))
 	r.Checked, err = puts.Check(ctx, b.sample)
 	return err
 }
 
-// repeatsOf returns the errors after which a cell's write is sent again. Only a peer may stall; if we do, the row fails.
-func repeatsOf(c report.Cell) func(error) bool {
+// excusesOf returns the test for errors that do not fail a cell. Only a peer may stall; if we do, the row fails.
+func excusesOf(c report.Cell) func(error) bool {
 	if strings.HasPrefix(c.System, "paxos") {
 		return nil
 	}
@@ -94,7 +97,7 @@ func (b *bench) prepareMaintenance(ctx context.Context, sys system.System, way s
 		return nil, err
 	}
 	jobs := etcd.NewLarge(user, c.Keys, maintainedBytes)
-	jobs.Repeats = repeatsOf(c)
+	jobs.Repeats = excusesOf(c)
 	if err := jobs.Fill(ctx); err != nil {
 		return nil, err
 	}

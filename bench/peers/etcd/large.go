@@ -36,7 +36,7 @@ type Large struct {
 	replaced []atomic.Bool // for each key, whether Replace has written it
 	// Repeats, if not nil, reports whether a write after the fill that has ended with this error is sent again.
 	Repeats func(error) bool
-	// Retries counts the transactions of Fill that failed and were sent again.
+	// Retries counts the writes that failed and were sent again.
 	Retries atomic.Int64
 	// Slowest is the longest time that a transaction of Fill took, with its retries.
 	Slowest time.Duration
@@ -87,15 +87,15 @@ func IsStalled(err error) bool {
 		errors.Is(err, rpctypes.ErrTooManyRequests)
 }
 
-// outlastStall repeats a write as l.Repeats says, for a minute at most. The write must be safe to apply twice.
-func outlastStall[T any](ctx context.Context, l *Large, write func() (T, error)) (done T, err error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	err = load.Repeat(ctx, l.Repeats, func() error {
-		done, err = write()
-		return err
-	})
-	return done, err
+// outlastStall repeats a write as l.Repeats says, but not after a minute. The write must be safe to apply twice.
+func outlastStall[T any](ctx context.Context, l *Large, write func() (T, error)) (T, error) {
+	const pause = 500 * time.Millisecond
+	for begun := time.Now(); ; l.Retries.Add(1) {
+		done, err := write()
+		if l.Repeats == nil || !l.Repeats(err) || time.Since(begun) > time.Minute || load.Wait(ctx, pause) != nil {
+			return done, err
+		}
+	}
 }
 
 // Fill writes all keys, in transactions.
