@@ -8,7 +8,7 @@ import (
 	"paxos/kv"
 )
 
-func TestOnlyABulkLoadLeavesThePageCacheAlone(t *testing.T) {
+func TestStageDropsOnlyBulkPacksFromTheCache(t *testing.T) {
 	const keys, valueBytes = 500, 100
 	for loadTime, wantCached := range map[time.Duration]bool{time.Second: true, time.Millisecond: false} {
 		synctest.Test(t, func(t *testing.T) {

@@ -40,7 +40,7 @@ func Copies(members paxos.Members) int {
 
 // bulkRate is how many bytes a second make a bulk load. Other new packs stay in the page cache, because new values are
 // usually read soon. Those of a bulk load would only displace the values that are in use.
-const bulkRate = 10 << 20
+const bulkRate = 8 << 20
 
 // Stage implements snapshot.Shelf.
 func (s *Shelf) Stage(state paxos.State, pause snapshot.Pause) (snapshot.Root, error) {

@@ -23,7 +23,7 @@ type batch struct {
 	pause   snapshot.Pause
 	written int64
 	packs   []*newPack
-	copies  int  // that each pack is to get
+	copies  int  // how many each pack gets
 	isBulk  bool // see bulkRate
 
 	out   *bufio.Writer // to the last pack, or nil if that is finished
@@ -131,11 +131,11 @@ func (b *batch) finish() error {
 	if err := p.verify(p.files()[0], p.locationOf, b.rest); err != nil {
 		return fmt.Errorf("reading it back: %w", err)
 	}
-	return b.spareCache(p.pack)
+	return b.dropFromCache(p.pack)
 }
 
-// spareCache drops a pack of a bulk load from the page cache, once it has all its copies.
-func (b *batch) spareCache(p *pack) (err error) {
+// dropFromCache drops a pack of a bulk load from the page cache, once it has all its copies.
+func (b *batch) dropFromCache(p *pack) (err error) {
 	if b.isBulk && len(p.files()) >= b.copies {
 		for _, f := range p.files() {
 			err = errors.Join(err, wal.Forget(f.File))
@@ -171,7 +171,7 @@ func (b *batch) addTwin(p *pack, at func(index int) *kv.Location) error {
 		return errors.Join(err, twin.Close(), b.shelf.remove(p.stem+tempSuffix))
 	}
 	p.setFiles(source, twin)
-	return b.spareCache(p)
+	return b.dropFromCache(p)
 }
 
 // discard removes the packs that no root has adopted. Nobody may read their values afterwards.
