@@ -69,6 +69,7 @@ type Config struct {
 	OnDisk     func() bool
 	SpareBytes paxos.Number
 	// MostUnsaved is how many bytes of log such a state may apply while its snapshot does not fit; 0 is no bound.
+	// A bound also says that there is memory to spare: the learner then brakes gently for longer when its disk is slow.
 	MostUnsaved int
 	// Sweeping, if set, reports whether a compaction is still freeing old history. While it is, every applied slot
 	// makes the state smaller.

@@ -56,22 +56,28 @@ func TestOnDiskLearnerSlowsDownBeforeItWaitsForItsKeeper(t *testing.T) {
 	}
 }
 
+// A snapshot is due after every second slot, so the brake begins after slot 4.
 func TestOnDiskLearnerWithMemoryToSpareBrakesGentlyForLonger(t *testing.T) {
-	d := newFixtureWith(t, &machine{due: 2}, func(c *learner.Config) {
-		withDisk(c)
-		c.OnDisk, c.MostUnsaved = func() bool { return true }, 4*5<<20
-	})
-	for slot := range paxos.Slot(16) {
-		v := vote(slot+1, ballot(1), strings.Repeat("x", 1<<20))
-		d.learn("a1", v)
-		d.learn("a2", bare(v))
-	}
-	// The brake begins after slot 4. The snapshots after slots 6 and 8 are within its first 5 MiB, and do not count.
-	if d.tick(14); d.l.Applied() != 11 {
-		t.Fatalf("at the gentle step it has applied the slots below %d, want 11", d.l.Applied())
-	}
-	if d.tick(100); d.l.Applied() != 13 {
-		t.Fatalf("it stops below slot %d, want 13", d.l.Applied())
+	for name, c := range map[string]struct {
+		valueBytes int
+		want       paxos.Slot
+	}{
+		"two snapshots fit into 5 MiB": {1 << 20, 13},
+		"at most four do not count":    {1, 17},
+		"none fits, so all four count": {3 << 20, 9},
+	} {
+		d := newFixtureWith(t, &machine{due: 2}, func(c *learner.Config) {
+			withDisk(c)
+			c.OnDisk, c.MostUnsaved = func() bool { return true }, 4*5<<20
+		})
+		for slot := range c.want + 2 {
+			v := vote(slot+1, ballot(1), strings.Repeat("x", c.valueBytes))
+			d.learn("a1", v)
+			d.learn("a2", bare(v))
+		}
+		if d.tick(200); d.l.Applied() != c.want {
+			t.Errorf("%s: it stops below slot %d, want %d", name, d.l.Applied(), c.want)
+		}
 	}
 }
 

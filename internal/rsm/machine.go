@@ -157,7 +157,8 @@ const (
 const incrementPart = 8
 
 // unsavedIncrements is how many increments a learner with a slow disk holds in memory. Together they may take as much
-// as the state's limit: that is the memory which whole snapshots need for a second state.
+// as the state's limit: that is the memory which whole snapshots need for a second state. A learner holds more of them
+// only if their log is below an eighth of that limit.
 const unsavedIncrements = 5
 
 // increment holds the arguments of CountIncrement.

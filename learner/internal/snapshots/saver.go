@@ -17,20 +17,21 @@ const (
 	saveRetryIdle = 60 // added to saveRetry if no acceptor asks
 )
 
-// maxUnsaved is the number of snapshots of a state on disk that may be due and not saved. Such a state holds its new
-// values in memory until a snapshot has them, so the learner must not run far ahead of its keeper.
+// maxUnsaved is the number of snapshots of a state on disk that may be due and not saved, besides excused ones. Such a
+// state holds its new values in memory until a snapshot has them, so the learner must not run far ahead of its keeper.
 const maxUnsaved = 4
 
 // brakedBytes is how much a learner applies in a tick, by the number of snapshots that are due and not saved; 0 is no
 // limit. That leaves the disk to the keeper, and delays many writes a little before maxUnsaved stops all of them.
 var brakedBytes = [maxUnsaved + 1]int{gentleBacklog: 384 << 10, gentleBacklog + 1: 192 << 10}
 
-// A learner with memory to spare applies up to gentleBytes at the first step of the brake, however many snapshots
-// become due. With the default tick that leaves seven seconds for the first save of values on disk, which has 256 MiB.
+// At the gentle level of the brake, up to maxExcused further snapshots may become due without counting. With the
+// default tick, that leaves nine seconds for the first save of values on disk, which has 256 MiB. Their log may take
+// 1/excusedPart of mostUnsaved, and the learner can hold that twice: for the save that runs, and for the next.
 const (
 	gentleBacklog = maxUnsaved - 2
-	gentleBytes   = 128 << 20
-	gentlePart    = 4 // at most this part of the bound on unsaved bytes
+	maxExcused    = 4
+	excusedPart   = 4
 )
 
 // Saver decides when the keeper saves a snapshot. It saves one at a time, and queues at most one more.
@@ -54,6 +55,7 @@ type Saver struct {
 	due       [maxUnsaved]paxos.Slot // the last slots after which a state on disk was to be saved, oldest first
 	applied   int                    // bytes that count against brakedBytes; a large slot takes several ticks
 	braked    int                    // bytes applied since the brake began to act
+	excused   int                    // snapshots since then that are missing in due; see maxExcused
 	unsaved   int                    // bytes of log that a state on disk has applied since its snapshot did not fit
 	noRoom    bool                   // the last snapshot did not fit on the disk
 	shrinking bool                   // the state has been shrinking since
@@ -199,7 +201,9 @@ func (s *Saver) NoteShrinking(isShrinking bool, now int) {
 
 // NoteDue records that a snapshot of a state on disk is due after a slot.
 func (s *Saver) NoteDue(slot paxos.Slot) {
-	if s.backlog() != gentleBacklog || s.braked >= min(gentleBytes, s.mostUnsaved/gentlePart) {
+	if s.backlog() == gentleBacklog && s.excused < maxExcused && s.braked < s.mostUnsaved/excusedPart {
+		s.excused++ // the new snapshot takes the place of the queued one
+	} else {
 		copy(s.due[:], s.due[1:])
 	}
 	s.due[maxUnsaved-1] = slot
@@ -212,7 +216,7 @@ func (s *Saver) NoteApplied(bytes int) {
 	} else if brakedBytes[s.backlog()] > 0 {
 		s.applied, s.braked = s.applied+bytes, s.braked+bytes
 	} else {
-		s.braked = 0
+		s.braked, s.excused = 0, 0
 	}
 }
 
