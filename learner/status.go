@@ -34,6 +34,8 @@ type Status struct {
 	Lost paxos.Slot `json:"damaged_state,omitempty"`
 	// LacksValue is the result of Learner.LacksValue.
 	LacksValue bool `json:"lacks_value,omitempty"`
+	// Braked is true while the learner applies less, or nothing, because its disk has not saved the earlier values.
+	Braked bool `json:"braked,omitempty"`
 	// History is the end of the history of the applied slots, or nil.
 	History *paxos.History `json:"history,omitempty"`
 }
@@ -47,7 +49,7 @@ func (l *Learner) Status() Status {
 		Reading: l.reads.waiting(), Behind: l.Behind(), Clones: []paxos.Clone{}, Left: l.members.left,
 		Configuration: cmp.Or(l.known.Configuration, l.cfg.appliedMembers().Configuration),
 		CaughtUp:      l.reads.freshAt > 0, Fetched: l.download.Percent(), Lost: l.Lost(), LacksValue: l.LacksValue(),
-		History: l.history().Recent(),
+		Braked: l.saver.IsBraked(), History: l.history().Recent(),
 	}
 	if l.known.Done() {
 		c := l.known.Configuration

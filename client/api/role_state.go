@@ -47,6 +47,7 @@ type RoleState struct {
 	Fetched    int           `json:"fetched_percent"`
 	Lost       paxos.Slot    `json:"damaged_state"`
 	LacksValue bool          `json:"lacks_value"`
+	Braked     bool          `json:"braked"`
 	CaughtUp   bool          `json:"caught_up"`
 	Clones     []paxos.Clone `json:"clones"`
 	Doubt      string        `json:"history_in_doubt"`

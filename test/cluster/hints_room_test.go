@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -117,6 +118,23 @@ func TestHintOnALearnerThatAwaitsRoom(t *testing.T) {
 		c.roomy().fill(40)
 		c.ctlHint("explain", "applies no more writes until it can save their values")
 		c.host("m1").RemoveOtherFiles()
+	})
+}
+
+func TestHintOnLearnersWithSlowDisks(t *testing.T) {
+	mend(t, oneOfEachWith("--values=disk", "--snapshot-bytes=8000"), func(c *driver) {
+		c.cluster.Sleep(5 * time.Second) // for the move to disk
+		learner := c.host("learner1")
+		learner.SetDiskDelay(time.Minute)
+		c.awaitText("a write", "504", func() string {
+			return fmt.Sprint(c.service().Put("large", strings.Repeat("x", 2000)).Status)
+		})
+		c.roomy().await("paxos_braked", func(v float64) bool { return v == 1 })
+		c.ctlHint("explain", "learner1 waits until its disk has saved the earlier values: if that lasts, write less")
+		if _, out := c.ctl("explain"); strings.Contains(out, "check the network") {
+			c.t.Errorf("explain blames the network:\n%s", out)
+		}
+		learner.SetDiskDelay(0)
 	})
 }
 

@@ -144,6 +144,10 @@ func (e *Explanation) suggestForLearners() {
 			e.add("", fmt.Sprintf("%s lacks slots that the acceptors have truncated: it needs a snapshot from a "+
 				"running learner, or its own former directory", x.ID))
 		}
+		if x.role.Braked && e.service.Obstacles != nil {
+			e.add("", fmt.Sprintf("%s waits until its disk has saved the earlier values: if that lasts, write less, "+
+				"or give it a faster disk", x.ID))
+		}
 		if d := x.disk; d != nil && !d.Full && d.Size > 0 && d.Size < snapshotsOnDisk*d.State {
 			e.add("", fmt.Sprintf("give %s a larger volume: it has %s, and snapshots need three times the state of %s",
 				x.ID, human.Bytes(d.Size), human.Bytes(d.State)))

@@ -97,6 +97,8 @@ func (r *running) learnerMetrics(g *metrics.Group) {
 			}
 			return r.seconds(st.Stalled)
 		})
+	g.Gauge("paxos_braked", "1 while it slows or stops writes, because its disk has not saved the earlier values.",
+		func() float64 { return metrics.Bool(st.Braked) })
 	g.Gauge("paxos_outside", outside, func() float64 { return metrics.Bool(l.Outside()) })
 	g.Gauge("paxos_open_slots", "Slots whose votes it counts.", func() float64 { return float64(st.Open) })
 	g.Gauge("paxos_behind_truncated_log",

@@ -237,6 +237,9 @@ func (s *Saver) MayApply() bool {
 	return !s.AwaitsKeeper() && (most == 0 || s.applied < most)
 }
 
+// IsBraked reports whether the learner applies less, or nothing, until a save succeeds.
+func (s *Saver) IsBraked() bool { return s.backlog() >= gentleBacklog }
+
 // AwaitsKeeper reports whether to apply nothing until a save succeeds. A learner whose last snapshot did not fit goes
 // on while its memory lasts, because only later slots can bring the deletions that make room.
 func (s *Saver) AwaitsKeeper() bool { return s.backlog() == maxUnsaved || s.AwaitsRoom() }
