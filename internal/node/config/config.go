@@ -149,7 +149,7 @@ func (s *Settings) diskFlags(set *pflag.FlagSet) {
 
 func (s *Settings) learnerFlags(set *pflag.FlagSet) {
 	set.IntVar(&s.SnapshotBytes, "snapshot-bytes", 256<<20, "bytes of log between two snapshots; rises to a "+
-		"quarter of the state's size; the same on all learners")
+		"quarter of the state's size; an eighth of it with values on disk; the same on all learners")
 	set.Uint64Var(&s.SnapshotSlots, "snapshot-slots", 100000,
 		"most slots between two snapshots; the same on all learners")
 	set.DurationVar(&s.RaiseAfter, "raise-after", 10*time.Minute, "how long all nodes must have run a newer release "+
