@@ -15,6 +15,9 @@ need_buckets() { need_forge weed:seaweedfs=4.18; }
 
 long_tests() { PAXOS_LONG=1 tests -tags $release "$@"; }
 
+# figures FLAG NAME prints the arguments with which a tool records its counts for testing.md, if CI_FIGURES is set.
+figures() { [[ ! ${CI_FIGURES-} ]] || echo "$1 docs/figures/$2.json"; }
+
 gate tests
 part_tests() { long_tests $(packages -v -e "$real" -e "$apart" -e '\./test/cluster'); }
 
@@ -23,7 +26,7 @@ part_clusters() { long_tests ./test/cluster; }
 
 gate searches
 part_searches() {
-  step go run ./cmd/sim -seed "$((PAXOS_SEED % 1000000000 + 1))" -seeds 5000
+  step go run ./cmd/sim -seed "$((PAXOS_SEED % 1000000000 + 1))" -seeds 5000 $(figures -last simulation-short)
   step go run ./cmd/crash
   step go run ./cmd/model -short -least 5000000
   step go run ./cmd/model -members -short
@@ -31,11 +34,12 @@ part_searches() {
 
 gate mutants
 part_mutants() {
-  if [[ $list ]]; then go run ./cmd/mutants -list; else go run ./cmd/mutants -seeds 1200 -for 20m; fi
+  [[ ! $list ]] || { go run ./cmd/mutants -list && return; }
+  go run ./cmd/mutants -seeds 1200 -for 20m $(figures -sums mutants)
 }
 
 gate fuzz
-part_fuzz() { step scripts/fuzz.sh 30s; }
+part_fuzz() { step scripts/fuzz.sh 30s $(figures -sums fuzzing); }
 
 # Left out are packages in which one goroutine does all the work, and tests whose point is a size.
 gate race
