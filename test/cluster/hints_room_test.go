@@ -130,7 +130,7 @@ func TestHintOnLearnersWithSlowDisks(t *testing.T) {
 			return fmt.Sprint(c.service().Put("large", strings.Repeat("x", 2000)).Status)
 		})
 		c.roomy().await("paxos_braked", func(v float64) bool { return v == 1 })
-		c.ctlHint("explain", "learner1 waits until its disk has saved the earlier values: if that lasts, write less")
+		c.ctlHint("explain", "waits until its disk has saved the earlier values: if that lasts, write less")
 		if _, out := c.ctl("explain"); strings.Contains(out, "check the network") {
 			c.t.Errorf("explain blames the network:\n%s", out)
 		}

@@ -185,6 +185,7 @@ func TestStrangersWhoAskAndGoLeaveNothingBehind(t *testing.T) {
 			testutil.Must(t, s.Close())
 		}
 	}
+	testutil.Until(t, "all streams have begun", func() bool { return n.hub.Opened.Load() == 50*3 })
 	testutil.Until(t, "nothing of the strangers is left", func() bool {
 		n.hub.mu.RLock()
 		defer n.hub.mu.RUnlock()
