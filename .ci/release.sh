@@ -183,7 +183,10 @@ gate installs .
 part_installs() { drills -run "$installs"; }
 
 gate first-hour .
-part_first_hour() { drills -run 'TestFirstHour|TestCompose'; }
+part_first_hour() {
+  docker compose version >/dev/null 2>&1 || need_forge docker-compose:docker-compose=5.5.1
+  drills -run 'TestFirstHour|TestCompose'
+}
 
 gate busy
 part_busy() {
