@@ -57,12 +57,21 @@ func followUpgrade(t *testing.T, old, now Programs) {
 			kill()
 			kill = follow()
 		}
+		// A killed follower loses its open segment. After a restart of both learners, nobody would have those slots.
+		if id == "learner1" {
+			awaitArchive(t, m, dir)
+		}
 	}
 	m.Await(stepLimit, "the version is raised", func() bool {
 		v, err := m.Store().RaiseVersion(t.Context(), m.Of(paxos.LearnerRole)[0].Address)
 		return err == nil && v.Version == paxos.Reads
 	})
 	load.End()
+	compareRevisions(t, dir, awaitArchive(t, m, dir))
+}
+
+// awaitArchive returns the state of learner1, once the archive has all its slots.
+func awaitArchive(t *testing.T, m *mixed, dir string) *kv.View {
 	answer, err := m.Read("learner1", "/snapshot?latest")
 	testutil.Must(t, err)
 	cluster, err := kv.Read(strings.NewReader(string(answer)))
@@ -70,7 +79,7 @@ func followUpgrade(t *testing.T, old, now Programs) {
 	m.Await(stepLimit, "the archive has all slots", func() bool {
 		return spansIn(t, dir)[0].Last >= cluster.Applied()-1
 	})
-	compareRevisions(t, dir, cluster)
+	return cluster
 }
 
 func placeAt(t *testing.T, dir string) backups.Place {
