@@ -146,6 +146,23 @@ func TestArchiveContinuesAnotherSourceAfterAGap(t *testing.T) {
 	})
 }
 
+func TestArchiveSuppliesAValueThatANewerStateHasLost(t *testing.T) {
+	o := testcluster.Options{Machines: 1, Flags: []string{"--values=disk", "--snapshot-bytes=16384"}}
+	drive(t, o, func(t *testing.T, c *driver) {
+		c.cluster.Sleep(5 * time.Second) // for the move to disk
+		place, h := t.TempDir(), c.cluster.Hosts[0]
+		stop := c.follow(place)
+		c.awaitArchive(3 * segmentTime)
+		c.putNumbered(0, 50)
+		c.awaitArchive(3 * segmentTime)
+		stop()
+		c.kill()
+		c.damageValue(h, 3)
+		h.Wipe(paxos.AcceptorRole)
+		c.wantRestored(50, c.copyOut(h)+" "+place)
+	})
+}
+
 func TestEncryptedBackupsAreKeptAndRestored(t *testing.T) {
 	drive(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *driver) {
 		key, err := age.GenerateX25519Identity()

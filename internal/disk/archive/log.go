@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -99,7 +100,7 @@ func (r Reader) SlotBefore(ctx context.Context, s Span, moment time.Time) (paxos
 // Source returns the entries up to slot last as a source for the planner.
 func (l *Log) Source(name string, last paxos.Slot) (*salvage.Source, error) {
 	s := &salvage.Source{Holding: salvage.Holding{Name: name, Cluster: l.span.Cluster, Chosen: last, Archived: true},
-		Check: l.check}
+		Check: l.check, Offer: l.offer}
 	s.Vote = func(_ context.Context, slot paxos.Slot, _ paxos.Ballot) (*paxos.Value, error) {
 		if err := l.seek(slot); err != nil {
 			return nil, err
@@ -121,6 +122,28 @@ func (l *Log) Source(name string, last paxos.Slot) (*salvage.Source, error) {
 		s.History = &paxos.History{Next: min(newest.History.Next, last+1), Eras: newest.History.Eras}
 	}
 	return s, err
+}
+
+// offer fills holes from the entries. It reads the span by itself, because a replay may follow.
+func (l *Log) offer(ctx context.Context, holes *salvage.Holes) error {
+	log := l.reader.Log(ctx, l.span)
+	defer log.Close()
+	for _, f := range l.span.Segments {
+		if holes.AreFilled() {
+			break
+		}
+		if err := log.seek(f.Last); errors.As(err, new(*DamageError)) {
+			continue
+		} else if err != nil {
+			return err
+		}
+		for _, entry := range log.current.Entries {
+			if err := holes.OfferVote(entry.Slot, &entry.Value); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // check compares a replayed state with what the learner had after the same slot. An era's sum covers all earlier eras,
