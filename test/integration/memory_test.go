@@ -67,7 +67,8 @@ var dataShapes = []dataShape{
 		write: func(i int) write { return manyPuts(i%64*1000, 1000) }},
 	{name: "lists", writes: 2000, free: "k/", write: func(i int) write {
 		return txnOf(8, func(n int) string {
-			return fmt.Sprintf(`{"append":{"key":"k/%d","item":%q}}`, n, hugeValue[:400])
+			const items = 2500 // a list is one value, of at most 1 MiB
+			return fmt.Sprintf(`{"append":{"key":"k/%d/%d","item":%q}}`, i/items, n, hugeValue[:400])
 		})
 	}},
 	{name: "sent values", free: "values/", write: func(int) write {
