@@ -162,9 +162,11 @@ part_gosec() {
     $(go list -deps ./cmd/node ./cmd/paxosctl ./replica | sed -n "s#^$(go list -m)/#./#p")
 }
 
-# It has no inputs, so it always runs: the database changes by itself.
+# It has no inputs, so it always runs: the database changes by itself. CI_VULNDB is the URL of a copy of the database.
 part govulncheck 0
-part_govulncheck() { step go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./cmd/node ./cmd/paxosctl; }
+part_govulncheck() {
+  step go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ${CI_VULNDB:+-db "$CI_VULNDB"} ./cmd/node ./cmd/paxosctl
+}
 
 # The drills on kind need Docker and kubectl: see go doc ./test/e2e.
 drills() {
