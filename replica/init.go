@@ -182,7 +182,7 @@ func (r *Replica) install(ctx context.Context, header snapshot.Header, state *cu
 		w.CloseWithError(err)
 	}()
 	_, err = n.server.Install(ctx, body)
-	body.CloseWithError(io.ErrClosedPipe)
+	_ = body.CloseWithError(io.ErrClosedPipe)
 	<-written
 	return cmp.Or(contextError(ctx), err)
 }

@@ -17,7 +17,7 @@ import (
 	"paxos/internal/disk/backups"
 )
 
-const secretKeyPrefix = "AGE-SECRET-KEY-"
+const secretKeyPrefix = "AGE-SECRET-KEY-" // #nosec G101 -- how every key begins, not a key
 
 // parseRecipients reads the values of --encrypt-to: public keys of age, or files that list such keys. No error repeats
 // a value, which may be a secret key by mistake.

@@ -61,7 +61,7 @@ func createIn(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := os.Remove(file.Name()); err != nil {
+	if err := os.Remove(file.Name()); err != nil { // #nosec G703 -- the operator names the directory
 		return nil, errors.Join(err, file.Close())
 	}
 	return file, nil
