@@ -48,10 +48,10 @@ func lines(t *testing.T, path string) []string {
 	return strings.Split(strings.TrimSpace(string(text)), "\n")
 }
 
-// until waits long: the store alone takes a quarter of a minute to begin.
+// until waits long: a request to a bucket that has gone is repeated for backups.Patience before it fails.
 func (s *scheduled) until(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	for end := time.Now().Add(5 * testutil.Patience); !holds(); time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(backups.Patience + testutil.Patience); !holds(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("%s: never; it says\n%s", what, strings.Join(lines(t, s.err), "\n"))
 		}
