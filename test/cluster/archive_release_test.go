@@ -72,7 +72,7 @@ func TestArchiveIsWholeInAnUnreliableBucket(t *testing.T) {
 }
 
 func TestArchiveTellsTheGapAfterAnHourWithoutItsBucket(t *testing.T) {
-	drive(t, machinesWith("--history-bytes=1000000"), func(t *testing.T, c *driver) {
+	drive(t, plain(3, "--history-bytes=1000000"), func(t *testing.T, c *driver) { // test certificates last an hour
 		store, place := c.newBucket()
 		stop := c.follow(place)
 		c.putNumbered(0, 1)

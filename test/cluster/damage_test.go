@@ -177,7 +177,11 @@ func TestValueThatIsLostEverywhereCostsOnlyItsKey(t *testing.T) {
 		}
 		c.wantNumbered(1, 240)
 		c.awaitCtl("backup "+filepath.Join(t.TempDir(), "backup"), exit.Unavailable, key)
-		c.awaitCtl("explain", exit.OK, key)
+		if harness.Secure() { // health needs no login, so it must not show keys
+			c.awaitCtl("explain", exit.OK, "lost the values of 1 key: its log names them")
+		} else {
+			c.awaitCtl("explain", exit.OK, key)
+		}
 
 		dir := c.copyOut(m1)
 		c.awaitCtl("restore "+dir, exit.Failure, key)
@@ -282,7 +286,7 @@ func TestLearnerOfAnotherHistoryStopsNoOther(t *testing.T) {
 }
 
 func TestSnapshotSettingsMayRollBelowVersion5(t *testing.T) {
-	drive(t, nodesWith("--raise-after=0"), func(_ *testing.T, c *driver) {
+	drive(t, plain(0, "--raise-after=0"), func(_ *testing.T, c *driver) { // version 1 has no users
 		c.putNumbered(0, 20)
 		for i, h := range c.cluster.With(paxos.LearnerRole) {
 			h.Flags = append(h.Flags, "--snapshot-bytes=10000")

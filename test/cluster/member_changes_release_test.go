@@ -3,9 +3,11 @@
 package cluster
 
 import (
+	"path"
 	"slices"
 	"testing"
 
+	"paxos/internal/security/tlsnet"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
@@ -68,6 +70,9 @@ func TestADamagedDiskIsPutAsideAndHeals(t *testing.T) {
 		c.kill(disk.Acceptor)
 		h := c.host(disk.Acceptor)
 		for _, name := range h.Disk.Files() {
+			if path.Base(name) == tlsnet.RuleFile { // see TestHintsOnTheTLSRequirement
+				continue
+			}
 			f, err := h.Disk.Open(name)
 			c.must(err)
 			_, err = f.WriteAt([]byte("rot"), 40)

@@ -121,7 +121,7 @@ func TestRecoverTakesFromARemainingDiskWhatNoLearnerHas(t *testing.T) {
 
 // The nodes remember the raised version, which the recovered state lacks.
 func TestRecoveredStateFromBeforeARaiseIsRaisedAgain(t *testing.T) {
-	drive(t, nodesWith("--raise-after=0"), func(t *testing.T, c *driver) {
+	drive(t, plain(0, "--raise-after=0"), func(t *testing.T, c *driver) { // version 1 has no users
 		c.PutNew(harness.Written{}, 5)
 		c.stop(c.IDs(paxos.LearnerRole)...)
 		c.start(c.IDs(paxos.LearnerRole)...)
