@@ -41,16 +41,19 @@ func (c *catchUp) tick(isBehind bool) {
 	}
 }
 
-// isDue reports whether to pull now. It backs off while no node answers, because repeated requests for a large page
-// would only delay the reply. It also backs off in an idle cluster: it has asked for a while, and has heard of no slot
-// that it lacks.
+// hasAskedAll reports whether a learner and the acceptors have had their turns since the last slot was applied.
+func (c *catchUp) hasAskedAll() bool { return c.attempts >= 2 }
+
+// isDue reports whether to pull now. Once it has asked all, it backs off while no node answers, because repeated
+// requests for a large page would only delay the reply. It also backs off in an idle cluster: it has asked for a while,
+// and has heard of no slot that it lacks.
 func (c *catchUp) isDue(isBehind, hasDigests bool) bool {
 	if c.behind == c.interval && hasDigests {
 		return true // the backoff of an idle time is over
 	}
 	n := c.stalled / c.interval
 	idle := n > maxBackoff && !isBehind
-	return c.stalled%c.interval == 0 && (c.answered && !idle || n&(n-1) == 0 || n%maxBackoff == 0)
+	return c.stalled%c.interval == 0 && (!c.hasAskedAll() || c.answered && !idle || n&(n-1) == 0 || n%maxBackoff == 0)
 }
 
 // nextSource returns the learner to pull from, or "" for the acceptors. The two alternate, so that neither a dead

@@ -77,7 +77,7 @@ func (l *Learner) requestFinish() {
 		return
 	}
 	m := paxos.Finish{First: l.next, Next: l.horizon + 1}
-	if l.asksForDigests() && (l.catchUp.behind < l.cfg.FinishTicks || l.awaitsPage()) {
+	if l.asksForDigests() && (l.catchUp.behind < l.cfg.FinishTicks || !l.catchUp.hasAskedAll() || l.awaitsPage()) {
 		m.First = m.Next
 	}
 	l.sendAll(l.peers.Proposers, m)

@@ -67,3 +67,23 @@ func TestLearnerWaitsForAValueWhileItsLinkMakesProgress(t *testing.T) {
 	d.tick(1)
 	d.wantValuesFrom("a1")
 }
+
+// A Finish of chosen slots sends their values to all acceptors again.
+func TestLearnerThatWaitedInVainPullsBeforeItAsksForAFinish(t *testing.T) {
+	link := paxos.Link{Losses: 1, Patience: finishTicks}
+	d := newThinFixture(t, &link)
+	d.learn("a1", bare(vote(2, ballot(1), "s2")))
+	d.tick(9 * pullTicks)
+	d.wantValuesFrom()
+	link.Calm = 1000
+	d.tick(pullTicks)
+	for _, m := range sentOf[paxos.Finish](d)["p1"] {
+		if m.First < m.Next {
+			t.Errorf("it sends %+v before it has pulled", m)
+		}
+	}
+	link.Losses++
+	if asked := d.pulls(3 * pullTicks); len(asked) < len(config.Acceptors) {
+		t.Errorf("it asks only %v", asked)
+	}
+}
