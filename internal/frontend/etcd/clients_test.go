@@ -147,6 +147,21 @@ func TestLeaseIDsAreLargeAndDifferAmongClusters(t *testing.T) {
 	}
 }
 
+func TestLeasesOfOneMemberAreListedInTheOrderOfTheirGrants(t *testing.T) {
+	m := newMember(t)
+	leases := pb.NewLeaseClient(m.conn)
+	var granted, listed []int64
+	for range 20 {
+		granted = append(granted, must(leases.LeaseGrant(m.ctx, &pb.LeaseGrantRequest{TTL: 60})).ID)
+	}
+	for _, l := range must(leases.LeaseLeases(m.ctx, &pb.LeaseLeasesRequest{})).Leases {
+		listed = append(listed, l.ID)
+	}
+	if !slices.Equal(listed, granted) {
+		t.Errorf("granted %v, listed %v", granted, listed)
+	}
+}
+
 func TestMemberThatIsAwayIsListedUntilRemoved(t *testing.T) {
 	m := newMember(t)
 	before := m.Now.Load()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync/atomic"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -28,6 +29,14 @@ const renewalsAtOnce = 512
 type leaseService struct {
 	*Server
 	pb.UnimplementedLeaseServer
+	// lastID counts from a random id. Leases are listed by id, and etcd's tests expect them in the order of the grants.
+	lastID atomic.Uint64
+}
+
+func newLeaseService(s *Server) *leaseService {
+	service := &leaseService{Server: s}
+	service.lastID.Store(uint64(flat.NewLeaseID()) &^ (1 << 61)) // so that it never counts to 2^63
+	return service
 }
 
 func (s *leaseService) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
@@ -35,7 +44,7 @@ func (s *leaseService) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) 
 		return nil, rpctypes.ErrGRPCLeaseTTLTooLarge
 	}
 	ttl := min(max(r.TTL, leastTTL), kv.MaxTTL/second)
-	id := cmp.Or(kv.LeaseID(r.ID), flat.NewLeaseID())
+	id := cmp.Or(kv.LeaseID(r.ID), kv.LeaseID(s.lastID.Add(1)))
 	result, err := s.do(ctx, kv.Grant{ID: id, TTL: paxos.LogTime(ttl * second)})
 	if err != nil {
 		return nil, err

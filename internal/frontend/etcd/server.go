@@ -137,7 +137,7 @@ func (s *Server) register(to *grpc.Server, snapshotting *semaphore.Weighted) {
 	server := registrar{s, to}
 	pb.RegisterKVServer(server, &kvService{Server: s})
 	pb.RegisterWatchServer(server, &watchService{Server: s})
-	pb.RegisterLeaseServer(server, &leaseService{Server: s})
+	pb.RegisterLeaseServer(server, newLeaseService(s))
 	pb.RegisterClusterServer(server, &clusterService{Server: s})
 	pb.RegisterMaintenanceServer(server, &maintenanceService{Server: s, snapshotting: snapshotting})
 	pb.RegisterAuthServer(server, &authService{Server: s})
