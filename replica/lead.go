@@ -52,10 +52,11 @@ func (r *Replica) LeadTask(ctx context.Context, task string, work func(context.C
 		defer r.tasks.Delete(task)
 	}
 	claim := custom.Claim{Duration: paxos.LogTime(termLife.Milliseconds()), Task: task}
-	r.need(claim.Version())
+	version := claim.Version()
+	r.need(version)
 	ctx, stop := r.whileServing(ctx)
 	defer stop()
-	defer time.AfterFunc(termLife, func() { r.warnOfVersion(claim.Version()) }).Stop()
+	defer time.AfterFunc(termLife, func() { r.warnOfVersion(version) }).Stop()
 	for ; ctx.Err() == nil; sleep.For(ctx, claimEvery) {
 		claim.Holder = random.ID()
 		if t := r.freeTerm(ctx, claim); t != nil && t.serve(ctx, work) {
