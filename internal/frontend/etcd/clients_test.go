@@ -162,6 +162,21 @@ func TestLeasesOfOneMemberAreListedInTheOrderOfTheirGrants(t *testing.T) {
 	}
 }
 
+func TestGrantAvoidsAnIDThatACallerHasChosen(t *testing.T) {
+	m := newMember(t)
+	grant := func(id int64) int64 {
+		return must(pb.NewLeaseClient(m.conn).LeaseGrant(m.ctx, &pb.LeaseGrantRequest{ID: id, TTL: 60})).ID
+	}
+	first := grant(0)
+	grant(first + 2)
+	grant(first + 3)
+	for range 3 {
+		if id := grant(0); id == first+2 || id == first+3 {
+			t.Errorf("the id %d is granted twice", id)
+		}
+	}
+}
+
 func TestMemberThatIsAwayIsListedUntilRemoved(t *testing.T) {
 	m := newMember(t)
 	before := m.Now.Load()

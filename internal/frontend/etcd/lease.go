@@ -44,8 +44,12 @@ func (s *leaseService) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) 
 		return nil, rpctypes.ErrGRPCLeaseTTLTooLarge
 	}
 	ttl := min(max(r.TTL, leastTTL), kv.MaxTTL/second)
-	id := cmp.Or(kv.LeaseID(r.ID), kv.LeaseID(s.lastID.Add(1)))
-	result, err := s.do(ctx, kv.Grant{ID: id, TTL: paxos.LogTime(ttl * second)})
+	grant := kv.Grant{ID: cmp.Or(kv.LeaseID(r.ID), kv.LeaseID(s.lastID.Add(1))), TTL: paxos.LogTime(ttl * second)}
+	result, err := s.do(ctx, grant)
+	if r.ID == 0 && errors.Is(err, rpctypes.ErrGRPCLeaseExist) { // a caller has chosen that id
+		grant.ID = flat.NewLeaseID()
+		result, err = s.do(ctx, grant)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -126,18 +126,18 @@ func New(p *edge.Parts) (*Server, error) {
 	}
 	s.grpcOverHTTP = grpc.NewServer(options...)
 	s.grpc = grpc.NewServer(append(options, grpc.NumStreamWorkers(workers))...)
-	snapshotting := semaphore.NewWeighted(1)
-	s.register(s.grpc, snapshotting)
-	s.register(s.grpcOverHTTP, snapshotting)
+	leases, snapshotting := newLeaseService(s), semaphore.NewWeighted(1)
+	s.register(s.grpc, leases, snapshotting)
+	s.register(s.grpcOverHTTP, leases, snapshotting)
 	s.methods = s.methodMeters(s.grpc)
 	return s, nil
 }
 
-func (s *Server) register(to *grpc.Server, snapshotting *semaphore.Weighted) {
+func (s *Server) register(to *grpc.Server, leases *leaseService, snapshotting *semaphore.Weighted) {
 	server := registrar{s, to}
 	pb.RegisterKVServer(server, &kvService{Server: s})
 	pb.RegisterWatchServer(server, &watchService{Server: s})
-	pb.RegisterLeaseServer(server, newLeaseService(s))
+	pb.RegisterLeaseServer(server, leases)
 	pb.RegisterClusterServer(server, &clusterService{Server: s})
 	pb.RegisterMaintenanceServer(server, &maintenanceService{Server: s, snapshotting: snapshotting})
 	pb.RegisterAuthServer(server, &authService{Server: s})
