@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"paxos/paxos"
 )
@@ -126,24 +125,6 @@ func (s *cutTrial) mustServe(p pattern, leader paxos.NodeID) (puts, gets []paxos
 	informed := p.connected(learners, hearing(learners, p.near(acceptors, leader))...)
 	puts = p.near(p.near(clients, p.connected(s.api.IDs(paxos.ProposerRole), leader)...), informed...)
 	return puts, p.near(clients, hearing(informed, acceptors)...)
-}
-
-// oneWayLife is how long a link that is cut in one direction still delivers in the other.
-const oneWayLife = 2 * time.Second
-
-// cutOffLate returns the client services that cannot serve, but reach a learner that a quorum answers. That learner is
-// up to date while votes still arrive over a link that is cut one way, so they are cut off only after oneWayLife.
-func (s *cutTrial) cutOffLate(p pattern, serving []paxos.NodeID) []paxos.NodeID {
-	clients := s.api.IDs(paxos.ClientRole)
-	if clients[0].Machine() != "" {
-		return nil
-	}
-	answered := slices.DeleteFunc(slices.Clone(s.api.IDs(paxos.LearnerRole)), func(id paxos.NodeID) bool {
-		return !s.isQuorum(p.near(s.api.IDs(paxos.AcceptorRole), id))
-	})
-	return slices.DeleteFunc(p.near(clients, answered...), func(id paxos.NodeID) bool {
-		return slices.Contains(serving, id)
-	})
 }
 
 func TestLinkPatternsAreAllUpToSymmetry(t *testing.T) {

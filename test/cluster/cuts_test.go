@@ -100,7 +100,6 @@ func (s *cutTrial) check(phase string, p pattern) {
 	defer load.Wait()
 	const pause = 500 * time.Millisecond
 	var due []string
-	began := time.Now()
 	for i := range cutBound / pause {
 		s.mu.Lock()
 		due = slices.Clone(s.written) // their events have one pause to arrive
@@ -118,8 +117,11 @@ func (s *cutTrial) check(phase string, p pattern) {
 		leader = s.Leader().ID(paxos.ProposerRole)
 	}
 	puts, gets := s.mustServe(p, leader)
-	late := s.cutOffLate(p, puts)
-	s.checkWatches(phase, due, func(at paxos.NodeID) bool { return !slices.Contains(late, at) })
+	for _, w := range s.watches {
+		if missing := w.missing(due); len(missing) > 0 {
+			s.t.Errorf("after the %s, %s is open and lacks %q", phase, w.name, missing)
+		}
+	}
 	for _, h := range s.With(paxos.ClientRole) {
 		checking.Go(func() {
 			put, get := s.checkSigns(h, phase)
@@ -130,19 +132,6 @@ func (s *cutTrial) check(phase string, p pattern) {
 		})
 	}
 	checking.Wait()
-	if len(late) > 0 {
-		s.Sleep(time.Until(began.Add(cutBound + oneWayLife)))
-		s.checkWatches(phase, due, func(at paxos.NodeID) bool { return slices.Contains(late, at) })
-	}
-}
-
-// checkWatches checks that the watches at some client services have all keys, or have ended.
-func (s *cutTrial) checkWatches(phase string, keys []string, includes func(at paxos.NodeID) bool) {
-	for _, w := range s.watches {
-		if missing := w.missing(keys); includes(w.at) && len(missing) > 0 {
-			s.t.Errorf("after the %s, %s is open and lacks %q", phase, w.name, missing)
-		}
-	}
 }
 
 func (s *cutTrial) putWatched(h *testcluster.Host, key string) {

@@ -24,7 +24,6 @@ const watchedPrefix, watchedEnd = "w/", "w0"
 // keyWatch is one watch of watchedPrefix.
 type keyWatch struct {
 	name string
-	at   paxos.NodeID
 
 	mu   sync.Mutex
 	text strings.Builder // all that it has received, with keys in quotes
@@ -53,7 +52,7 @@ func (s *cutTrial) openWatches() {
 	}
 	for _, h := range s.With(paxos.ClientRole) {
 		for api, watch := range apis {
-			w := &keyWatch{name: fmt.Sprintf("the watch of %s at %s", api, h), at: h.ID(paxos.ClientRole)}
+			w := &keyWatch{name: fmt.Sprintf("the watch of %s at %s", api, h)}
 			s.watches = append(s.watches, w)
 			go func() {
 				err := watch(h, w)

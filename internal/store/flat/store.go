@@ -68,6 +68,8 @@ type Store struct {
 	shared   sharedReads
 	tooLarge tooLarge
 	probes   singleflight.Group // see reachesQuorum
+	// stuckReads counts the attempts that failed because a learner lacked a slot.
+	stuckReads atomic.Uint64
 }
 
 // New makes a store.
@@ -231,6 +233,9 @@ func (s *Store) askLearners(ctx context.Context, how asking, q *query.Query) (a 
 		begun := time.Now()
 		if a, err = s.queryFresh(ctx, read, how.fresh, q); err != nil && time.Since(begun) > timeout/2 {
 			timeout *= 2
+		}
+		if CodeOf(err) == serve.NotAppliedYet {
+			s.stuckReads.Add(1)
 		}
 		return err
 	})
