@@ -55,6 +55,9 @@ func Run(ctx context.Context, line []string, s Streams) int {
 	env, args := cli.NewEnv(s, Commands), line[1:]
 	defer env.Network.EndLookups()
 	env.Kube.Plugin = name == Plugin
+	env.Completes = slices.ContainsFunc(args, func(arg string) bool {
+		return arg == cobra.ShellCompRequestCmd || arg == cobra.ShellCompNoDescRequestCmd
+	})
 	root := newRoot(env)
 	strict(root)
 	root.SetArgs(verbFirst(args))

@@ -109,8 +109,7 @@ func (f *options) flags(cmd *cobra.Command) {
 	flags.BoolVarP(&f.verbose, "verbose", "v", false, "show progress even without a terminal")
 	flags.StringVar(&f.freshness, "consistency", "linearizable", "for reads: linearizable, session, bounded or stale")
 	flags.DurationVar(&f.maxAge, "max-age", 0, "with bounded: maximum age, such as 500ms")
-	_ = cmd.RegisterFlagCompletionFunc("consistency",
-		cobra.FixedCompletions([]string{"linearizable", "session", "bounded", "stale"}, cobra.ShellCompDirectiveNoFileComp))
+	f.CompleteFlag(cmd, "consistency", cli.OneOf("linearizable", "session", "bounded", "stale"))
 	f.StoreFlags(cmd, "time limit of each operation (default 10s)")
 }
 

@@ -37,8 +37,8 @@ func (env *Env) kubeFlags(cmd *cobra.Command) {
 		"context of the kubeconfig, implies --kube ($PAXOS_CONTEXT, else the current one)")
 	cmd.Flags().StringVarP(&env.Kube.namespace, "namespace", "n", kube.DefaultNamespace,
 		"with --kube: namespace of the nodes")
-	_ = cmd.RegisterFlagCompletionFunc("context", cobra.NoFileCompletions)
-	_ = cmd.RegisterFlagCompletionFunc("namespace", cobra.NoFileCompletions)
+	env.CompleteFlag(cmd, "context", cobra.NoFileCompletions)
+	env.CompleteFlag(cmd, "namespace", cobra.NoFileCompletions)
 }
 
 func (env *Env) resolveKube(flags *pflag.FlagSet) error {

@@ -25,7 +25,8 @@ import (
 // Printer writes results to standard output and notes to standard error.
 type Printer struct {
 	Streams
-	Format string // the value of -o
+	Format    string // the value of -o
+	Completes bool   // the output is for a shell that completes a command line
 
 	rewrite     func(string) string // adapts the command lines in a note; may be nil
 	stopWarning func()              // cancels the warning of WarnIfSlow; may be nil
@@ -153,7 +154,7 @@ func (pr *Printer) OutputFlag(cmd *cobra.Command, formats ...string) {
 	cmd.Flags().StringVarP(&pr.Format, "output", "o", "", about)
 	// All commands share the value: the default is each command's own.
 	cmd.Flags().Lookup("output").DefValue = formats[0]
-	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
+	pr.CompleteFlag(cmd, "output", OneOf(formats...))
 	annotate(cmd, "formats", strings.Join(formats, ","))
 }
 

@@ -37,12 +37,11 @@ type Freshness struct {
 	token  string
 }
 
-func (f *Freshness) AddFlags(cmd *cobra.Command) {
+func (f *Freshness) AddFlags(env *Env, cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.name, "consistency", "linearizable", "linearizable, session, bounded or stale")
 	cmd.Flags().DurationVar(&f.maxAge, "max-age", 0, "with bounded: maximum age, such as 500ms")
 	cmd.Flags().StringVar(&f.token, "session-token", "", "with session: session_token of an earlier JSON answer")
-	_ = cmd.RegisterFlagCompletionFunc("consistency",
-		cobra.FixedCompletions([]string{"linearizable", "session", "bounded", "stale"}, cobra.ShellCompDirectiveNoFileComp))
+	env.CompleteFlag(cmd, "consistency", OneOf("linearizable", "session", "bounded", "stale"))
 }
 
 func (f *Freshness) Option() (client.ReadOption, error) {

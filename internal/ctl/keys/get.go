@@ -40,7 +40,7 @@ learner has.`,
 		ValidArgsFunction: completeKeys(env, 1),
 	}
 	g.SpanFlags.AddFlags(cmd)
-	g.Freshness.AddFlags(cmd)
+	g.Freshness.AddFlags(env, cmd)
 	cmd.Flags().Uint64Var(&g.revision, "revision", 0, "read at this revision (default: latest)")
 	cmd.Flags().IntVar(&g.limit, "limit", 0, "maximum number of keys (default: all)")
 	cmd.Flags().BoolVar(&g.keysOnly, "keys-only", false, "leave the values out")

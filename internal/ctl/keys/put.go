@@ -35,7 +35,7 @@ On success it is on the disks of a quorum of acceptors. Exit code 4: a condition
 	cmd.Flags().Var(&ttl, "ttl", "delete the key after this time, at least 1s")
 	cmd.Flags().BoolVar(&keep, "keep-lease", false, "leave the key attached to its lease (default: detach it)")
 	cmd.Flags().BoolVar(&prev, "prev", false, "show the key as it was before")
-	_ = cmd.RegisterFlagCompletionFunc("lease", completeLeases(env))
+	env.CompleteFlag(cmd, "lease", completeLeases(env))
 	cli.Exclusive(cmd, "lease", "keep-lease", "ttl")
 	env.StoreFlags(cmd, cli.RetryUsage)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -236,7 +236,7 @@ func serviceList(env *cli.Env) *cobra.Command {
 		Example: "  paxosctl service list web",
 		Args:    cobra.MaximumNArgs(1),
 	}
-	fresh.AddFlags(cmd)
+	fresh.AddFlags(env, cmd)
 	env.StoreFlags(cmd, cli.RetryUsage)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		option, err := fresh.Option()

@@ -81,8 +81,8 @@ values/, locks/ and elections/ are left out unless --prefix names them.`,
 	cmd.Flags().Uint64Var(&f.revision, "revision", 0, "read at this revision (default: latest)")
 	cmd.Flags().BoolVar(&f.noLeased, "no-leased", false, "leave out keys that are attached to a lease")
 	cmd.Flags().BoolVar(&f.overwrite, "overwrite", false, "replace any existing FILE")
-	f.Freshness.AddFlags(cmd)
-	formatFlag(cmd, &f.format, "jsonl or csv (default: csv if FILE ends with .csv, else jsonl)")
+	f.Freshness.AddFlags(env, cmd)
+	formatFlag(env, cmd, &f.format, "jsonl or csv (default: csv if FILE ends with .csv, else jsonl)")
 	env.StoreFlags(cmd, "time limit of each page (default 10s)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		path := "-"
@@ -107,13 +107,13 @@ values/, locks/ and elections/ are left out unless --prefix names them.`,
 	return cmd
 }
 
-func formatFlag(cmd *cobra.Command, format *string, about string, more ...keyfile.Format) {
+func formatFlag(env *cli.Env, cmd *cobra.Command, format *string, about string, more ...keyfile.Format) {
 	cmd.Flags().StringVar(format, "format", "", about)
 	var names []string
 	for _, one := range append([]keyfile.Format{keyfile.JSONLines, keyfile.CSV}, more...) {
 		names = append(names, string(one))
 	}
-	_ = cmd.RegisterFlagCompletionFunc("format", cobra.FixedCompletions(names, cobra.ShellCompDirectiveNoFileComp))
+	env.CompleteFlag(cmd, "format", cli.OneOf(names...))
 }
 
 func parseFormat(text string, more ...keyfile.Format) (keyfile.Format, error) {

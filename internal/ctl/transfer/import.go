@@ -68,7 +68,7 @@ touched. After a complete import, or with --anew, all keys are written again.`,
   gunzip -c backup.jsonl.gz | paxosctl import -
   paxosctl import --prefix config/ --to-prefix test/config/ backup.jsonl`,
 	}
-	formatFlag(cmd, &f.format, "jsonl, csv, etcd or consul (default: detected)", keyfile.Etcd, keyfile.Consul)
+	formatFlag(env, cmd, &f.format, "jsonl, csv, etcd or consul (default: detected)", keyfile.Etcd, keyfile.Consul)
 	cmd.Flags().StringVar(&f.prefix, "prefix", "", "only keys that begin with this")
 	cmd.Flags().StringVar(&f.toPrefix, "to-prefix", "", "replace --prefix with this")
 	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "only count new, changed and equal keys")
