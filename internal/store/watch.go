@@ -71,10 +71,10 @@ func (n *Node) CutOffAfter() time.Duration {
 	return max(1500*time.Millisecond, n.Settings.RequestTimeout, 2*n.Settings.Election) * 5 / 2
 }
 
-// StuckAfter replaces CutOffAfter while a learner reaches a quorum but lacks a slot: 2.5 s with the default settings.
-// Only an election has to fit in. It is shorter because that state may begin 2 s after a cut, when a link that still
-// delivers in one direction times out.
-func (n *Node) StuckAfter() time.Duration { return max(n.CutOffAfter()*2/3, 5*n.Settings.Election) }
+// BehindAfter replaces CutOffAfter for a learner that reaches a quorum, lacks a slot and gets no new revision: 2.5 s
+// with the default settings. Only an election has to fit in. It is shorter because that state may begin 2 s after a
+// cut, when a link that still delivers in one direction times out.
+func (n *Node) BehindAfter() time.Duration { return max(n.CutOffAfter()*2/3, 5*n.Settings.Election) }
 
 // ProbeKey is the key that a probe reads. It need not exist, and the probe need not be allowed to read it: on a stream,
 // a learner asks the acceptors before it checks rights.

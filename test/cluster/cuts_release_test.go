@@ -19,11 +19,16 @@ func TestCutsOfLargerClusters(t *testing.T) {
 	if testutil.Long() {
 		seed, patterns = testutil.Seed(t), map[int]uint64{0: 24, 5: 24}
 	}
-	// client2 is left with learner1, which hears the leader's quorum only until the one-way links time out.
-	tryCut(t, "stuck learner", 0, func(s *cutTrial) pattern {
-		return s.breakLinks(pattern{{From: "acceptor3", To: s.Leader().Name}, {From: "learner1", To: "acceptor2"},
-			{From: "learner2", To: "learner1"}, {From: "learner2", To: "client2"}}, memnet.Link{Cut: true})
-	})
+	// learner1 hears the leader's quorum only until the one-way links time out, and learner2 is of no use to client2.
+	for name, more := range map[string]pattern{
+		"alone":             {{"learner2", "client2"}},
+		"beside a lost one": {{"learner2", "acceptor1"}, {"learner2", "acceptor2"}},
+	} {
+		tryCut(t, "a learner falls behind/"+name, 0, func(s *cutTrial) pattern {
+			p := pattern{{"acceptor3", s.Leader().Name}, {"learner1", "acceptor2"}, {"learner2", "learner1"}}
+			return s.breakLinks(append(p, more...), memnet.Link{Cut: true})
+		})
+	}
 	for machines, probability := range map[int]float64{5: 0.3, 0: 0.12} {
 		// Random cuts may miss one broken link between the leader and a client service.
 		tryCut(t, fmt.Sprint(machines, " machines/detour"), machines, func(s *cutTrial) pattern {

@@ -90,7 +90,7 @@ func (s *WatchSet) AwaitMatch(ctx context.Context, by store.Caller, w Wait) (kv.
 // UnlessCutOff calls read, which belongs to a blocking query, and must not keep that open for longer than a watch. It
 // ends read with a CutOffError when the node is cut off, or when the set's feed ends with that error.
 func (s *WatchSet) UnlessCutOff(ctx context.Context, read func(context.Context) error) error {
-	limited, stop := s.store.whileInContact(ctx, s.store.node.CutOffAfter())
+	limited, stop := s.store.whileInContact(ctx, s.store.node.CutOffAfter)
 	defer stop()
 	limited, cancel := context.WithCancelCause(limited)
 	defer cancel(nil)

@@ -18,16 +18,13 @@ const longestDelay = 30 * time.Second
 // that: it may be waiting for memory or a connection. So after half of the limit, small probes decide.
 //
 // The context's cause is a CutOffError if the limit passes without a successful probe, or if CutOffAfter passes after
-// the last one. It is serve.ErrBusy after longestDelay. While a learner lacks a slot, StuckAfter bounds the limit.
-func (s *Store) whileInContact(parent context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+// the last one. It is serve.ErrBusy after longestDelay. The limit may shrink until the probes begin.
+func (s *Store) whileInContact(parent context.Context,
+	limit func() time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(parent)
-	watch, stuckBefore := s.node.Lag.Start(), s.stuckReads.Load()
-	probing := time.AfterFunc(limit/2, func() {
-		end := limit
-		if s.stuckReads.Load() > stuckBefore {
-			end = min(limit, s.node.StuckAfter())
-		}
-		for s.reachesQuorum(ctx, end-watch.Elapsed()) {
+	watch := s.node.Lag.Start()
+	probing := time.AfterFunc(limit()/2, func() {
+		for end := limit(); s.reachesQuorum(ctx, end-watch.Elapsed()); {
 			if watch.Elapsed() >= longestDelay {
 				cancel(serve.ErrBusy)
 				return

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sort"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"paxos/internal/base/budget"
@@ -152,14 +153,20 @@ func (f *feed) limitAfter(a *query.Answer) time.Duration {
 // poll asks learners for the next events, within a limit. An answer either advances the feed, or is confirmed
 // by a quorum (see query.Feed). So a node that is cut off gets none, and never takes that for a quiet store.
 func (f *feed) poll(limit time.Duration) (query.Answer, *query.Wanted, error) {
-	ctx, cancel := f.store.whileInContact(f.life, limit)
+	how := asking{fresh: Serializable, patience: Patience, lackedSlot: new(atomic.Bool)}
+	ctx, cancel := f.store.whileInContact(f.life, func() time.Duration {
+		if how.lackedSlot.Load() { // a learner that is merely slow would have had a new revision
+			return min(limit, f.store.node.BehindAfter())
+		}
+		return limit
+	})
 	defer cancel()
 	for {
 		f.mu.Lock()
-		by, q := f.by, &query.Query{Kind: query.Feed, Revision: f.revision + 1, Users: f.users, Prev: true}
-		q.Wanted = f.wantedNow()
+		q := &query.Query{Kind: query.Feed, Revision: f.revision + 1, Users: f.users, Prev: true}
+		how.by, q.Wanted = f.by, f.wantedNow()
 		f.mu.Unlock()
-		a, err := f.store.ask(ctx, by, Serializable, q)
+		a, err := f.store.askAlone(ctx, how, q)
 		switch {
 		case f.life.Err() != nil:
 			return a, nil, &serve.Error{Code: serve.Stopping, Detail: "the node is stopping"}

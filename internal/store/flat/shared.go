@@ -3,6 +3,7 @@ package flat
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"paxos/internal/base/budget"
@@ -16,6 +17,8 @@ type asking struct {
 	by       store.Caller
 	fresh    Freshness
 	patience time.Duration
+	// lackedSlot, unless nil, is set when an attempt fails because a learner has not applied a slot.
+	lackedSlot *atomic.Bool
 }
 
 // readKey is equal for callers who can share an answer.
@@ -46,11 +49,10 @@ type sharedRead struct {
 // ask asks a learner. The answer may be shared, so nobody may change it. It counts in the ticket of ctx until the next
 // call with that ticket.
 func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *query.Query) (query.Answer, error) {
-	how, t := asking{by, fresh, patience(ctx)}, budget.TicketOf(ctx)
+	how, t := asking{by: by, fresh: fresh, patience: patience(ctx)}, budget.TicketOf(ctx)
 	// Single keys are batched on their stream. A caller with a body must wait with that hold, or it could deadlock.
 	// A shared read waits in the turn of its first caller, who must not be a greedy one.
-	if _, oneKey := q.OnlyKey(); oneKey || q.Kind == query.Feed || t.HasBody() ||
-		s.node.Budget.Memory.HoldsBackAnother(t.Caller()) {
+	if _, oneKey := q.OnlyKey(); oneKey || t.HasBody() || s.node.Budget.Memory.HoldsBackAnother(t.Caller()) {
 		return s.askAlone(ctx, how, q)
 	}
 	t.DropAnswer()

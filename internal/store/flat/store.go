@@ -68,8 +68,6 @@ type Store struct {
 	shared   sharedReads
 	tooLarge tooLarge
 	probes   singleflight.Group // see reachesQuorum
-	// stuckReads counts the attempts that failed because a learner lacked a slot.
-	stuckReads atomic.Uint64
 }
 
 // New makes a store.
@@ -234,8 +232,8 @@ func (s *Store) askLearners(ctx context.Context, how asking, q *query.Query) (a 
 		if a, err = s.queryFresh(ctx, read, how.fresh, q); err != nil && time.Since(begun) > timeout/2 {
 			timeout *= 2
 		}
-		if CodeOf(err) == serve.NotAppliedYet {
-			s.stuckReads.Add(1)
+		if how.lackedSlot != nil && CodeOf(err) == serve.NotAppliedYet {
+			how.lackedSlot.Store(true)
 		}
 		return err
 	})
