@@ -168,6 +168,9 @@ func (r *archivedRun) killLeader() {
 
 // killFollower spoils the newest segment, as a kill before its upload or its read-back would.
 func (r *archivedRun) killFollower() {
+	if len(r.segmentsIn(r.place)) == 0 { // it is the first fault
+		r.awaitArchive(segmentTime)
+	}
 	r.stop()
 	segments := r.segmentsIn(r.place)
 	r.spoil(r.place, segments[len(segments)-1], r.dice.IntN(2) == 0)
