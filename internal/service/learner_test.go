@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"syscall"
 	"testing"
 
 	"paxos/client"
 	"paxos/internal/disk/wal"
+	"paxos/internal/disk/wal/memfs"
 	"paxos/internal/service"
 	"paxos/kv"
 	"paxos/paxos"
@@ -92,6 +94,27 @@ func TestALearnerRefusesADiskThatIsNotItsOwn(t *testing.T) {
 		testutil.Must(t, wal.WriteIdentity(l.Disk, l.Dir(l.Role), stored))
 		l.Start()
 		send(c, "two")
+	})
+}
+
+func TestALearnerRetriesAFailedWriteOfItsPeers(t *testing.T) {
+	testcluster.Run(t, fourNodes, func(t *testing.T, c *testcluster.Cluster) {
+		l := c.Host("learner1")
+		isSaved := func() bool { return len(filesEnding(l, "peers.json")) == 1 }
+		c.Until("the peers are saved", isSaved)
+		l.Stop()
+		testutil.Must(t, l.Disk.Remove(l.Dir(l.Role)+"/peers.json"))
+		l.Disk.Inject(func(op memfs.Op) *memfs.Fault {
+			if op.Kind == memfs.WriteOp && strings.Contains(op.Name, "peers.json") {
+				return &memfs.Fault{Err: syscall.EIO}
+			}
+			return nil
+		})
+		l.Start()
+		l.AwaitLog("cannot save the members' addresses, retrying")
+		send(c, "one")
+		l.Disk.Inject(nil)
+		c.Until("the peers are saved again", isSaved)
 	})
 }
 

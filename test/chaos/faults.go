@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -109,15 +110,17 @@ func (n *nemesis) spoil(victim *node, how string, b *broken) {
 	}
 }
 
-// trouble is what a disk does whose operations fail; it counts them. A short
-// write ends between two sectors: kernels write whole pages, and a journal takes
+// trouble is what a disk does whose operations fail. It counts them, except those of peers.json: that file is only a
+// hint, so its node must go on. A short write ends between two sectors: kernels write whole pages, and a journal takes
 // a sector of which only a part was written for a damaged one.
 func trouble(how string, failed *atomic.Int64) func(memfs.Op) *memfs.Fault {
-	fail := func(f memfs.Fault) *memfs.Fault {
-		failed.Add(1)
-		return &f
-	}
 	return func(op memfs.Op) *memfs.Fault {
+		fail := func(f memfs.Fault) *memfs.Fault {
+			if !strings.Contains(op.Name, "peers.json") {
+				failed.Add(1)
+			}
+			return &f
+		}
 		write := op.Kind == memfs.WriteOp
 		sync := op.Kind == memfs.SyncOp || op.Kind == memfs.SyncDataOp || op.Kind == memfs.SyncDirOp
 		switch {

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"paxos/client"
+	"paxos/internal/disk/wal/memfs"
 	"paxos/test/support/testutil"
 )
 
@@ -194,6 +196,19 @@ func TestKeysAreGivenUpForFreshOnes(t *testing.T) {
 	}
 	if len(uses) < 390 {
 		t.Errorf("only %d keys", len(uses))
+	}
+}
+
+// A learner that is not yet a member writes nothing but its peers' addresses.
+func TestOnlyAFailedWriteOfDataMustEndANode(t *testing.T) {
+	for how, kind := range map[string]memfs.Kind{"failed write": memfs.WriteOp, "failed sync": memfs.SyncOp} {
+		for name, want := range map[string]int64{"peers.json.tmp": 0, "identity.tmp": 1, "1.wal": 1} {
+			var failed atomic.Int64
+			fault := trouble(how, &failed)(memfs.Op{Kind: kind, Name: "learner/" + name})
+			if fault == nil || failed.Load() != want {
+				t.Errorf("a %s of %s: the fault is %v and counts as %d, want %d", how, name, fault, failed.Load(), want)
+			}
+		}
 	}
 }
 
