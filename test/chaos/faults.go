@@ -6,7 +6,8 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"strings"
+	"path"
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -69,7 +70,7 @@ func (n *nemesis) slow(victim *node, whom string, b *broken) {
 const endLimit = 15 * time.Second
 
 // spoil makes a disk fail until its node ends by itself, as it must, and starts
-// the node again when the disk is well. A node that writes nothing meanwhile does
+// the node again when the disk is well. A node that writes no data meanwhile does
 // not notice.
 func (n *nemesis) spoil(victim *node, how string, b *broken) {
 	var failed atomic.Int64
@@ -110,13 +111,18 @@ func (n *nemesis) spoil(victim *node, how string, b *broken) {
 	}
 }
 
-// trouble is what a disk does whose operations fail. It counts them, except those of peers.json: that file is only a
-// hint, so its node must go on. A short write ends between two sectors: kernels write whole pages, and a journal takes
-// a sector of which only a part was written for a damaged one.
+// isDispensable reports whether a node must go on when it cannot write this file.
+func isDispensable(name string) bool {
+	return slices.Contains([]string{"peers.json.tmp", "tls-required.tmp", "spare.tmp"}, path.Base(name))
+}
+
+// trouble is what a disk does whose operations fail. It counts them, except those of dispensable files. A short write
+// ends between two sectors: kernels write whole pages, and a journal takes a sector of which only a part was written
+// for a damaged one.
 func trouble(how string, failed *atomic.Int64) func(memfs.Op) *memfs.Fault {
 	return func(op memfs.Op) *memfs.Fault {
 		fail := func(f memfs.Fault) *memfs.Fault {
-			if !strings.Contains(op.Name, "peers.json") {
+			if !isDispensable(op.Name) {
 				failed.Add(1)
 			}
 			return &f

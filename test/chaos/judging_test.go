@@ -199,10 +199,11 @@ func TestKeysAreGivenUpForFreshOnes(t *testing.T) {
 	}
 }
 
-// A learner that is not yet a member writes nothing but its peers' addresses.
+// A learner that is not yet a member writes only files that it can do without.
 func TestOnlyAFailedWriteOfDataMustEndANode(t *testing.T) {
 	for how, kind := range map[string]memfs.Kind{"failed write": memfs.WriteOp, "failed sync": memfs.SyncOp} {
-		for name, want := range map[string]int64{"peers.json.tmp": 0, "identity.tmp": 1, "1.wal": 1} {
+		for name, want := range map[string]int64{"peers.json.tmp": 0, "tls-required.tmp": 0, "spare.tmp": 0,
+			"identity.tmp": 1, "1.wal": 1, "1.snapshot.tmp": 1} {
 			var failed atomic.Int64
 			fault := trouble(how, &failed)(memfs.Op{Kind: kind, Name: "learner/" + name})
 			if fault == nil || failed.Load() != want {
