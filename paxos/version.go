@@ -39,6 +39,9 @@ const (
 	TasksVersion Number = 6
 	// ChecksumsVersion adds Value.Checksums.
 	ChecksumsVersion Number = 6
+	// OldestVersion is the version of the last release. A node speaks only to nodes that read it, and a cluster below
+	// it takes no new data until it is raised. Stored data of every lower version still opens.
+	OldestVersion Number = 6
 	// Reads is the newest version that this program can read. It is also the number of this release.
 	Reads Number = 6
 )
