@@ -34,6 +34,10 @@ part_format() {
   local files
   files=$(building gofmt -l . | sed '/node_modules/d')
   [[ ! $files ]] || { echo "not formatted: $files" && return 1; }
+  # A line of Go that is new since the last release has at most 120 columns, unless it has a raw string. A tab is 4.
+  git diff -U0 "$last_release" -- '*.go' | sed -n 's/\t/    /g; /`/d; /^[-+]/p' >"$tmp/changed"
+  ! sed -n 's/^+//p' "$tmp/changed" | LC_ALL=C.UTF-8 grep -E '.{121}' |
+    grep -v -x -F -f <(sed -n 's/^-//p' "$tmp/changed") --label 'over 120 columns' -H
 }
 
 part lint 0

@@ -243,7 +243,7 @@ func TestDiskMachineOfAnotherClusterStopsItsReplica(t *testing.T) {
 		h.Start()
 		h.AwaitLog("more commands than the log")
 		c.Sleep(5 * time.Second)
-		hint := testutil.Hint("belong together: put back the ones that do")
+		hint := "belong together: put back the ones that do"
 		if h.Running() {
 			wantErrorText(t, c.replica(0).ReadStale(t.Context(), func() { t.Error("it reads") }), hint)
 			h.Stop()

@@ -22,7 +22,7 @@ func TestDivergenceOfAllNamesTheWayThatKeepsTheState(t *testing.T) {
 		c.hook = func(command string) []byte { return results[command] }
 		return c
 	}
-	way := regexp.MustCompile(testutil.Hint("open all replicas on new directories") + `.* paxosctl restore (\S+)`)
+	way := regexp.MustCompile("open all replicas on new directories" + `.* paxosctl restore (\S+)`)
 	run(t, replicas(3, "--snapshot-slots=8"), create, func(t *testing.T, c cluster[*counts]) {
 		for range 30 {
 			propose(t, c.replica(0), "a")

@@ -44,7 +44,7 @@ func TestHintsLeadFromLostAcceptorsToRecover(t *testing.T) {
 		testutil.Must(t, os.RemoveAll(m.nodeDirectory(id)))
 	}
 	m.wantWords(m.must(ExitUnavailable, "local", "up", "--detach", "--timeout", "10m"), "are blank",
-		testutil.Hint("put their directories back; if the directories are lost for good"))
+		"put their directories back; if the directories are lost for good")
 	m.run(append([]string{"local", "start", "proposer1", "proposer2", "proposer3", "client1", "client2"},
 		acceptors...)...)
 	explained := m.must(ExitUnavailable, "explain")
@@ -72,12 +72,12 @@ func TestHintsOfALocalClusterThatDoesNotStart(t *testing.T) {
 	client1, _ := c.Node("client1")
 	other, err := net.Listen("tcp", client1.Address)
 	testutil.Must(t, err)
-	m.wantWords(m.run("local", "up", "--detach"), testutil.Hint("stop that process, or choose other ports"))
+	m.wantWords(m.run("local", "up", "--detach"), "stop that process, or choose other ports")
 	testutil.Must(t, other.Close())
 
 	saved := filepath.Join(m.dir, "data", "local.json")
 	testutil.Must(t, os.WriteFile(saved, []byte("{"), 0o600))
-	m.wantWords(m.run("local", "up", "--detach"), testutil.Hint("remove it to use the defaults"))
+	m.wantWords(m.run("local", "up", "--detach"), "remove it to use the defaults")
 	testutil.Must(t, os.Remove(saved))
 	m.up()
 	m.until(ExitOK, "get", "only")

@@ -2,8 +2,7 @@
 
 package cluster
 
-// The tests of hints cause a fault, wait for the hint, and do what it says. test/style demands one for each hint that
-// tells an operator to stop, delete, restart or change something.
+// The tests of hints cause a fault, wait for the hint, and do what it says.
 
 import (
 	"fmt"

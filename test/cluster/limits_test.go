@@ -219,7 +219,7 @@ func TestCertificatesByMistakeLeaveNoTrace(t *testing.T) {
 		h.Start()
 		c.Sleep(10 * time.Second)
 		told := c.Paxosctl("explain", "--endpoints", c.Host("m2").URL(testcluster.Port(paxos.ClientRole))).String()
-		if !strings.Contains(told, testutil.Hint("without --tls-cert, --tls-key and --tls-ca")) ||
+		if !strings.Contains(told, "without --tls-cert, --tls-key and --tls-ca") ||
 			strings.Contains(told, "  start m1") {
 			t.Error(told)
 		}

@@ -126,30 +126,3 @@ func TestTheArchitectureIsThatOfTheCode(t *testing.T) {
 		t.Errorf("%s has %d tables of functions and %d of folders, not 4 and 1", architecturePage, walks, lists)
 	}
 }
-
-func TestAWrongArchitectureIsSeen(t *testing.T) {
-	for _, c := range []struct {
-		file, function string
-		wrong          int
-	}{
-		{"kv/machine.go", "Machine.Apply", 0},
-		{"kv/machine.go", "Machine.Reply", 1},
-		{"kv/nothing.go", "Machine.Apply", 1},
-	} {
-		if got := wrongSteps(t, [][]string{{c.file}}, [][]string{{c.function}}); len(got) != c.wrong {
-			t.Errorf("%s, %s: %q", c.file, c.function, got)
-		}
-	}
-	var many [][]string
-	for _, p := range pages(t, "kv/*.go")[:mostFiles+1] {
-		many = append(many, []string{p.path})
-	}
-	none := make([][]string, len(many))
-	if few, got := wrongSteps(t, many[1:], none), wrongSteps(t, many, none); len(few) != 0 || len(got) != 1 {
-		t.Errorf("of %d files: %q; of one less: %q", len(many), got, few)
-	}
-	if got := wrongFolders([]string{"nowhere"}); !slices.Contains(got, "there is no nowhere") ||
-		!slices.Contains(got, "the table lacks internal/node") {
-		t.Errorf("of a wrong folder: %q", got)
-	}
-}

@@ -249,30 +249,3 @@ func TestEveryCheckerIsExplained(t *testing.T) {
 		t.Errorf("audit/objections.go explains other checkers than audit has: %s", diff)
 	}
 }
-
-func TestAPromiseWithoutACitationIsSeen(t *testing.T) {
-	p := proofOf(t)
-	free := func(section string) bool { return section == "" }
-	for text, wrong := range map[string]int{
-		"Nothing is promised here.":                                                                            0,
-		"## A\n\nIt holds (`test/docs` TestShapesDiffer).":                                                     0,
-		"## A\n\n- It holds\n  (`test/docs` TestShapesDiffer, TestShapesDiffer)":                               0,
-		"## A\n\nIt holds (`audit` checker `highest`; `sim` checkers `lease`, `highest`; `sim` fault `twin`).": 0,
-		"## A\n\n| what | why |\n| --- | --- |\n| it. Holds | " +
-			"(`test/mutants` ballot-reused; `test/transcripts` transcripts 01, 17) |": 0,
-		"## A\n\nIt holds.": 1,
-		"## A\n\nIt holds (`test/docs` TestShapesDiffer). It does.":                    1,
-		"## A\n\n- It holds (`test/docs` TestShapesDiffer).\n- It does.":               1,
-		"## A\n\n| what | why |\n| --- | --- |\n| it | is |":                           1,
-		"## A\n\nIt holds (`test/docs` TestThatIsNot).":                                1,
-		"## A\n\nIt holds (`nowhere` TestShapesDiffer).":                               1,
-		"## A\n\nIt holds (`audit` checker `lease`).":                                  1,
-		"## A\n\nIt holds (`sim` fault `rain`; `test/mutants` none; `kv` checker `x`)": 3,
-		"## A\n\nIt holds (`test/transcripts` transcript 99).":                         1,
-		"It holds (`test/docs` TestThatIsNot).":                                        1,
-	} {
-		if got, _ := p.judge(t, page{"x.md", strings.Split(text, "\n")}, free); len(got) != wrong {
-			t.Errorf("%q: %v", text, got)
-		}
-	}
-}

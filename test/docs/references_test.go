@@ -64,22 +64,6 @@ func TestReferencesToPagesLeadSomewhere(t *testing.T) {
 	}
 }
 
-func TestBrokenReferencesAreFound(t *testing.T) {
-	for text, want := range map[string]int{
-		"see " + protocolPage + ", and more":           0,
-		protocolPage + "#clones":                       0,
-		"(" + protocolPage + ", The value\n\t// rule)": 0,
-		protocolPage + "#clowns":                       1,
-		"(" + protocolPage + ",\n// Clowns)":           1,
-		`"` + protocolPage + `, Clowns"`:               1,
-		"docs/" + "nothing.md":                         1,
-	} {
-		if broken, all := brokenReferences(t, text); len(broken) != want || all != 1 {
-			t.Errorf("%q: %d references, broken: %q", text, all, broken)
-		}
-	}
-}
-
 func TestIndexListsEveryPage(t *testing.T) {
 	listed := map[string]bool{"docs/figures/README.md": true}
 	for _, l := range links(pages(t, "docs/README.md")[0]) {

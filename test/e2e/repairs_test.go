@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"paxos/paxos"
-	"paxos/test/support/testutil"
 )
 
 // What the deploy script repairs, or goes on in spite of.
@@ -65,7 +64,7 @@ func upgradeWithLostDisk(w *world) {
 	w.kubectl("delete", "persistentvolumeclaim", string(id))
 	w.scale(1, id)
 	w.within(podLimit, "explain names the claim", func() bool {
-		return strings.Contains(w.paxosctl("explain").all(), testutil.Hint("create the claim again"))
+		return strings.Contains(w.paxosctl("explain").all(), "create the claim again")
 	})
 	p := w.deploy("--image", image)
 	w.t.Logf("deployed another image in %v:\n%s", p.took.Round(100*time.Millisecond), p.stderr)

@@ -16,7 +16,6 @@ import (
 	"paxos/internal/cluster/local"
 	"paxos/paxos"
 	"paxos/test/support/harness"
-	"paxos/test/support/testutil"
 )
 
 // onSmallDisks moves the directory of each acceptor and learner to a file system of its own. Mounting needs root.
@@ -74,7 +73,7 @@ func TestDiskWithoutInodesSaysSo(t *testing.T) {
 		c.Call(http.MethodPut, "client1", "/kv/a", strings.Repeat("v", 200_000))
 		var h client.Health
 		return c.Get("acceptor1", "/health", &h) && h.Disk != nil &&
-			strings.Contains(h.Disk.Why, testutil.Hint("remove other programs' files"))
+			strings.Contains(h.Disk.Why, "remove other programs' files")
 	})
 	others, err := filepath.Glob(filepath.Join(c.DataDir("acceptor1"), "other*"))
 	c.must(err)

@@ -1,6 +1,6 @@
 // Package style tests the rules for code that CONTRIBUTING.md lists: which package
 // may import which, what the packages of the protocol may use, how long a function
-// or a file may be, which words are used, and which libraries and folders must stay.
+// or a file may be, and which libraries and folders must stay.
 //
 // It has no code of its own and is imported by nobody.
 package style

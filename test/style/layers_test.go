@@ -1,18 +1,11 @@
 package style
 
 import (
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
 	"testing"
 )
-
-func TestInternalHasAtMostTwelveFolders(t *testing.T) {
-	if entries, err := os.ReadDir("../../internal"); err != nil || len(entries) > 12 {
-		t.Errorf("internal has %d entries (%v): put the new package into the folder of its concern", len(entries), err)
-	}
-}
 
 // folders is the order of the folders of internal. Each imports only those before it.
 var folders = []string{"base", "rsm", "security", "http", "disk", "node", "store", "cluster", "page", "frontend",

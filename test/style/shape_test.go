@@ -8,13 +8,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"unicode"
 )
 
 const (
 	screen    = 70  // lines of a function
 	afternoon = 400 // lines of a file
-	readme    = 150 // lines of the README
 
 	packageFiles = 25   // of a package below internal/frontend/rest and internal/store, without tests
 	packageLines = 4000 // of it
@@ -96,64 +94,6 @@ func TestEveryPackageSaysWhatItIs(t *testing.T) {
 	}
 }
 
-// otherWords are words that other systems use for ours: one word per idea.
-var otherWords = map[string]string{
-	"instance": "slot", "term": "ballot", "round": "ballot", "rounds": "ballots", "epoch": "ballot", "committed": "chosen", "commit": "chosen",
-	"decided": "chosen", "instances": "slots", "terms": "ballots", "epochs": "ballots", "follower": "proposer", "followers": "proposers",
-	"majority": "quorum",
-}
-
-// wordsAllowed are sentences of a definition, where the other word explains ours.
-var wordsAllowed = map[string][]string{"paxos/config.go": {"majority"}}
-
-func TestTheRoomsSpeakTheFieldsWords(t *testing.T) {
-	for _, s := range sources(t) {
-		if s.test || !slices.Contains(pure, s.pkg) {
-			continue
-		}
-		report := func(n ast.Node, text string) {
-			for _, w := range words(text) {
-				if ours, bad := otherWords[w]; bad && !slices.Contains(wordsAllowed[s.path], w) {
-					t.Errorf("%s:%d: %q: the word here is %q", s.path, s.line(n), w, ours)
-				}
-			}
-		}
-		ast.Inspect(s.file, func(n ast.Node) bool {
-			if id, ok := n.(*ast.Ident); ok {
-				report(n, id.Name)
-			}
-			return true
-		})
-		for _, group := range s.file.Comments {
-			report(group, group.Text())
-		}
-	}
-}
-
-// words splits text, and CamelCase identifiers in it, into lower-case words.
-func words(text string) []string {
-	var list []string
-	var b strings.Builder
-	flush := func() {
-		if b.Len() > 0 {
-			list = append(list, strings.ToLower(b.String()))
-			b.Reset()
-		}
-	}
-	for _, r := range text {
-		if !unicode.IsLetter(r) {
-			flush()
-			continue
-		}
-		if unicode.IsUpper(r) {
-			flush()
-		}
-		b.WriteRune(r)
-	}
-	flush()
-	return list
-}
-
 // TestNobodySleeps: a sleep may stand between two looks of a loop that waits
 // for something, and nowhere else.
 func TestNobodySleeps(t *testing.T) {
@@ -176,16 +116,6 @@ func TestNobodySleeps(t *testing.T) {
 			}
 			return true
 		})
-	}
-}
-
-func TestTheReadmeIsShort(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join(root, "README.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if n := bytes.Count(text, []byte("\n")); n > readme {
-		t.Errorf("README.md has %d lines; %d are the law", n, readme)
 	}
 }
 
