@@ -8,10 +8,10 @@ help: ## this list
 
 up: ## a local cluster of ten nodes, until Ctrl-C
 	$(COMPILING)
-	go run -tags nomsgpack ./cmd/paxosctl local up
+	go run ./cmd/paxosctl local up
 
 down: ## stop the local cluster
-	go run -tags nomsgpack ./cmd/paxosctl local down
+	go run ./cmd/paxosctl local down
 
 test: ## the quick tests, which need only Go
 	go test ./...
@@ -27,4 +27,4 @@ transcripts: ## write the golden conversations anew; read the diff
 
 bin: ## paxosctl, and the program of all nodes, in bin/
 	$(COMPILING)
-	go build -tags nomsgpack -o bin/ ./cmd/paxosctl ./cmd/node
+	go build -o bin/ ./cmd/paxosctl ./cmd/node

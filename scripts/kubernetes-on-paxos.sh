@@ -178,7 +178,7 @@ start_etcd() {
 }
 
 echo "compiling; the first build takes about five minutes of processor time" >&2
-go build -C "$(dirname "$0")/.." -tags nomsgpack -o "$(cd "$dir" && pwd)/" ./cmd/paxosctl ./test/kubernetes
+go build -C "$(dirname "$0")/.." -o "$(cd "$dir" && pwd)/" ./cmd/paxosctl ./test/kubernetes
 start_cluster
 if [[ -n $integration ]]; then
   start_etcd

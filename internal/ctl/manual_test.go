@@ -43,7 +43,7 @@ Every command except those of ` + "`local`" + ` can go through the API server's 
 list pods and deployments, and to get, create, update and delete pods/proxy and services/proxy. A missing context or
 right is exit code 2, a namespace without nodes exit code 3. Nodes are found by their Deployments.
 ` + "`--proposers` and `--acceptors` may name Services, such as `acceptor1:4000`; their environment variables are ignored.\n\n" +
-	"To install the plugin: `go build -tags nomsgpack -o ~/.local/bin/kubectl-paxos ./cmd/paxosctl`.\n\n" +
+	"To install the plugin: `go build -o ~/.local/bin/kubectl-paxos ./cmd/paxosctl`.\n\n" +
 	"The proxy rewrites paths. So keys such as `/a`, `a//b` and `a/../b` are refused with exit code 2, as are\n" +
 	"idempotency keys and names of locks and elections that have a slash. For these, use\n" +
 	"`kubectl -n paxos port-forward service/client1 6001:6000` with `--endpoints 127.0.0.1:6001`.\n"

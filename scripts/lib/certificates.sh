@@ -142,7 +142,7 @@ _paxosctl_find() {
   ! _paxosctl_from_image || return 0
   rm -f -- "$PAXOSCTL"
   ! command -v go >/dev/null || say compile.paxosctl
-  if ! command -v go >/dev/null || ! go build -C "$ROOT" -tags nomsgpack -o "$PAXOSCTL" ./cmd/paxosctl; then
+  if ! command -v go >/dev/null || ! go build -C "$ROOT" -o "$PAXOSCTL" ./cmd/paxosctl; then
     complain tls.notool
     return 1
   fi

@@ -100,6 +100,6 @@ _name_paxosctl() {
   local name
   ! command -v paxosctl >/dev/null || return 0
   for name in run.tls run.page.kube deploy.mute members.next tls.users; do
-    TEXT[$name]=${TEXT[$name]/paxosctl /go run -tags nomsgpack ./cmd/paxosctl }
+    TEXT[$name]=${TEXT[$name]/paxosctl /go run ./cmd/paxosctl }
   done
 }

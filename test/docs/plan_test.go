@@ -16,7 +16,7 @@ import (
 
 // change turns a command line into the one that is run:
 //
-//   - "go run -tags nomsgpack ./cmd/paxosctl" becomes the program that it builds, since go run
+//   - "go run ./cmd/paxosctl" becomes the program that it builds, since go run
 //     hides exit codes (the README's first command is run as it stands);
 //   - ports are moved by the offset, and addresses that stand for another
 //     machine's acceptors become this one's;
@@ -29,7 +29,7 @@ func (c *cluster) change(line string) string {
 		return fmt.Sprintf("cd %q && %s -port %d", c.module, line, 6001+c.other)
 	}
 	line = strings.Replace(line, `-w '\n'`, `-w '\n%{stderr}status %{http_code}\n'`, 1) // it overrides .curlrc
-	line = strings.ReplaceAll(line, "go run -tags nomsgpack ./cmd/paxosctl", "paxosctl")
+	line = strings.ReplaceAll(line, "go run ./cmd/paxosctl", "paxosctl")
 	line = asksNewPassword.ReplaceAllString(line, "$0 --new-password-file secret")
 	line = asksPassword.ReplaceAllString(line, "$0 --password-file secret")
 	line = otherMachine.ReplaceAllString(line, "127.0.0.1:400$1")
@@ -55,7 +55,7 @@ var (
 
 // firstCommand is the README's: it is run as it stands, but for the directory
 // and the ports, and stays in the background while the pages are played.
-const firstCommand = "go run -tags nomsgpack ./cmd/paxosctl local up"
+const firstCommand = "go run ./cmd/paxosctl local up"
 
 // order lists the pages in the order in which they are played. The manual has
 // independent examples, so nodes that one of its blocks stops are started again.
@@ -127,15 +127,15 @@ var plan = []expectation{
 	{page: coursePage, line: "scripts/monitor.sh", exit: 143, endless: true},
 
 	{page: storePage, line: "curl -s '127.0.0.1:6002/kv/config/?prefix'", contains: []string{`"config/colour"`, `"config/size"`}},
-	{page: storePage, line: "go run -tags nomsgpack ./cmd/paxosctl get config/ --prefix -o table",
+	{page: storePage, line: "go run ./cmd/paxosctl get config/ --prefix -o table",
 		contains: []string{"config/colour ", "config/size "}},
 	{page: storePage, line: "curl -s 127.0.0.1:6001/outcome/visit-1", contains: []string{`"applied"`}},
 	{page: storePage, line: `curl -s -X PUT 127.0.0.1:6001/kv/config/colour -H 'If-None-Match: *' -d 'red'`, status: "412"},
 	{page: storePage, line: "curl -s -N '127.0.0.1:6001/watch?prefix=config/&from=2'", exit: 143, endless: true},
-	{page: storePage, line: "go run -tags nomsgpack ./cmd/paxosctl watch config/ --from 2", endless: true},
-	{page: storePage, line: "go run -tags nomsgpack ./cmd/paxosctl watch config/ --initial", endless: true},
+	{page: storePage, line: "go run ./cmd/paxosctl watch config/ --from 2", endless: true},
+	{page: storePage, line: "go run ./cmd/paxosctl watch config/ --initial", endless: true},
 	{page: storePage, line: `curl -s -X PUT 127.0.0.1:6001/kv/job -H 'If-Fence: press:1' -d 'by nobody who holds it'`, status: "412"},
-	{page: storePage, line: `go run -tags nomsgpack ./cmd/paxosctl elect scheduler node-7 -- echo "I lead"`,
+	{page: storePage, line: `go run ./cmd/paxosctl elect scheduler node-7 -- echo "I lead"`,
 		contains: []string{"I lead\n"}},
 
 	{page: apiPage, line: "curl -s -N '127.0.0.1:5001/view-logs?format=text&follow=1'", exit: 143, endless: true},
@@ -158,7 +158,7 @@ var plan = []expectation{
 	{page: securityPage, elsewhere: needsKubernetes,
 		line: "scripts/kubectl.sh get secret paxos-tls-client1 -o jsonpath='{.data.ca\\.crt}' | " +
 			"base64 -d |   curl -sS --cacert /dev/stdin https://127.0.0.1:30601/health"},
-	{page: backupPage, line: "go run -tags nomsgpack ./cmd/paxosctl backup paxos.backup --kube",
+	{page: backupPage, line: "go run ./cmd/paxosctl backup paxos.backup --kube",
 		elsewhere: needsKubernetes},
 
 	// The manual's examples are in the order of their commands' names, and each stands alone.

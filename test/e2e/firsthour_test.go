@@ -51,13 +51,13 @@ func TestFirstHourOnMinikube(t *testing.T) {
 	u.deployAndUse(`Using the minikube cluster "minikube".`)
 	u.loseDisk()
 	u.rebindVolume()
-	u.enter("go run -tags nomsgpack ./cmd/paxosctl backup paxos.backup --kube")
+	u.enter("go run ./cmd/paxosctl backup paxos.backup --kube")
 
 	u.restart()
 	u.enter("kubectl -n paxos scale deployment --all --replicas=0")
 	u.enter("kubectl -n paxos delete pvc -l 'role in (acceptor,learner)'")
 	u.enter("scripts/deploy-paxos-k8s.sh", "Erased the data of deleted claims")
-	u.enter("go run -tags nomsgpack ./cmd/paxosctl restore paxos.backup --kube")
+	u.enter("go run ./cmd/paxosctl restore paxos.backup --kube")
 	u.enter("scripts/run.sh", " leads.")
 	u.enter("scripts/paxos-client.sh get colour", "green")
 
@@ -71,7 +71,7 @@ func TestFirstHourOnMinikube(t *testing.T) {
 
 // try runs a line of bash in the clone.
 func (u user) try(line string) process {
-	line = strings.ReplaceAll(line, "go run -tags nomsgpack ./cmd/paxosctl", tool(u.t))
+	line = strings.ReplaceAll(line, "go run ./cmd/paxosctl", tool(u.t))
 	return u.run(2*scriptLimit, "", "env", "-C", u.clone, "bash", "-c", line)
 }
 

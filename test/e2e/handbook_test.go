@@ -126,7 +126,7 @@ func change(w *world, line string) string {
 	line = strings.ReplaceAll(line, "scripts/kubectl.sh", "scripts/kubectl.sh --context "+kubectx)
 	line = strings.ReplaceAll(line, "; break; }", "; exit 1; }") // a loop that gives up fails the test
 	line = strings.ReplaceAll(line, " paxos.backup", " '"+filepath.Join(w.scratch, "paxos.backup")+"'")
-	line = strings.ReplaceAll(line, "go run -tags nomsgpack ./cmd/paxosctl", tool(w.t))
+	line = strings.ReplaceAll(line, "go run ./cmd/paxosctl", tool(w.t))
 	if rest, ok := strings.CutPrefix(line, "paxosctl "); ok {
 		line = tool(w.t) + " " + rest
 	}
@@ -157,12 +157,12 @@ var plan = []expectation{
 	{page: kubernetesPage, line: "scripts/fault-test.sh", elsewhere: "verdict"},
 	{page: kubernetesPage, line: `scripts/paxos-client.sh --kube send "with one acceptor"`, exit: 5, soon: true,
 		contains: []string{"Not applied"}},
-	{page: kubernetesPage, line: "go run -tags nomsgpack ./cmd/paxosctl explain --kube", nth: 3, exit: 5,
+	{page: kubernetesPage, line: "go run ./cmd/paxosctl explain --kube", nth: 3, exit: 5,
 		contains: []string{"writes: NO"}},
 	{page: kubernetesPage, line: "scripts/kubectl.sh get deployment acceptor3", contains: []string{"0/1"}},
 	{page: kubernetesPage, line: "scripts/kubectl.sh scale deployment acceptor1 --replicas=2",
 		exit: 1, contains: []string{policy}},
-	{page: kubernetesPage, line: "go run -tags nomsgpack ./cmd/paxosctl leader --kube", soon: true,
+	{page: kubernetesPage, line: "go run ./cmd/paxosctl leader --kube", soon: true,
 		contains: []string{"proposer"}},
 	{page: kubernetesPage, line: "scripts/kubectl.sh drain -l kubernetes.io/os=linux " +
 		"--pod-selector=app.kubernetes.io/part-of=paxos --timeout=20s", exit: 1,
@@ -172,6 +172,6 @@ var plan = []expectation{
 	{page: "README.md", line: "scripts/cleanup-paxos-k8s.sh", elsewhere: "cleanup"},
 	{page: "docs/reference/cli.md", line: "paxosctl scene quorum --kube --lang pt", elsewhere: "the page"},
 	{page: "docs/reference/cli.md", line: "paxosctl ui --kube", elsewhere: "the page"},
-	{page: kubernetesPage, line: "go run -tags nomsgpack ./cmd/paxosctl read --kube",
+	{page: kubernetesPage, line: "go run ./cmd/paxosctl read --kube",
 		contains: []string{"teste123\n", "healed\n", "everything is back\n"}},
 }

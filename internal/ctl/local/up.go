@@ -337,7 +337,7 @@ func (u *upCmd) warnTakenPorts(list []NodeRow) {
 func (u *upCmd) printNextSteps(list []NodeRow) {
 	self := human.Quote(os.Args[0])
 	if exe, err := os.Executable(); err == nil && strings.Contains(exe, "go-build") {
-		self = "go run -tags nomsgpack ./cmd/paxosctl" // as the README starts it
+		self = "go run ./cmd/paxosctl" // as the README starts it
 	}
 	at := ""
 	if u.DataGiven {
