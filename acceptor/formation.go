@@ -139,7 +139,7 @@ func (f *formation) conflictWith(id paxos.NodeID, own *paxos.Identity) string {
 	case !known || m.Standing == paxos.Blank || m.Standing == paxos.Mute:
 	case blank && m.Standing == paxos.Member:
 		return fmt.Sprintf("this disk is blank, and %s is a member of cluster %s: the disk can join "+
-			"once the cluster has version 2", id, m.Current)
+			"once a quorum of the others runs", id, m.Current)
 	case blank && f.isFirst():
 		return fmt.Sprintf("this disk is blank, but %s is forming cluster %s, which only this acceptor "+
 			"can have created; if no other acceptor is a member, start all acceptors with new data directories, "+

@@ -149,7 +149,7 @@ func TestALostDiskIsNeverMadeAMemberAgain(t *testing.T) {
 			w.pass(130)
 		}
 		if s := w.nodes[lost].Status(); s.Standing == paxos.Member ||
-			!strings.Contains(s.Why, "once the cluster has version 2") {
+			!strings.Contains(s.Why, "once a quorum of the others runs") {
 			t.Errorf("%s lost its disk: %+v", lost, s)
 		}
 		if len(w.failures) > 0 {
@@ -308,7 +308,7 @@ func TestAFormingAcceptorIsEnrolledOnlyWithItsOwnDiskAndCluster(t *testing.T) {
 func TestABlankAcceptorThatHearsOfAMemberFormsForNobody(t *testing.T) {
 	a := acceptor.New(configOf("a2"), paxos.Identity{})
 	step(a, "a3", paxos.Formed{Standing: paxos.Member, Current: cluster, Store: 13})
-	if why := a.Why(); !strings.Contains(why, "once the cluster has version 2") {
+	if why := a.Why(); !strings.Contains(why, "once a quorum of the others runs") {
 		t.Errorf("it says: %s", why)
 	}
 	out := step(a, "a1", paxos.Form{NewCluster: cluster, NewConfig: config})

@@ -83,7 +83,7 @@ func (a *Acceptor) handleGone(id paxos.NodeID) {
 func (a *Acceptor) answerSurvey(from paxos.NodeID, m paxos.Survey) {
 	stores := a.identity.Stores
 	if c := a.identity.Configuration; c != nil && from.IsLocal() {
-		stores = c.Disks // for older programs, which ignore Configuration
+		stores = c.Disks // a person who asks sees the present disks
 	}
 	a.send(from, paxos.Surveyed{
 		Question: m.Question, Standing: a.standing(), Why: a.Why(), Store: a.identity.Store, Life: a.life(),

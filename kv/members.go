@@ -8,10 +8,6 @@ func (v *View) Members() paxos.Members { return v.log.Members() }
 // WantsMembers reports whether the first configuration may be brought into the log, and is not there yet.
 func (v *View) WantsMembers() bool { return v.log.WantsMembers() }
 
-// MayHeal reports whether a change of the members would wait for as many snapshots as they need. Before
-// paxos.MachinesVersion it waits for two, which are too few for five machines.
-func (v *View) MayHeal() bool { return v.log.MayHeal() }
-
 // Recovered returns the state with which a new cluster takes the place of this one's, and of those in instead. It is
 // the Successor, with a configuration that is complete from its first slot on.
 func (v *View) Recovered(now uint64, set paxos.Set, instead []paxos.ClusterID) *View {

@@ -47,8 +47,8 @@ func (c *catchUp) hasAskedAll() bool { return c.attempts >= 2 }
 // isDue reports whether to pull now. Once it has asked all, it backs off while no node answers, because repeated
 // requests for a large page would only delay the reply. It also backs off in an idle cluster: it has asked for a while,
 // and has heard of no slot that it lacks.
-func (c *catchUp) isDue(isBehind, hasDigests bool) bool {
-	if c.behind == c.interval && hasDigests {
+func (c *catchUp) isDue(isBehind bool) bool {
+	if c.behind == c.interval {
 		return true // the backoff of an idle time is over
 	}
 	n := c.stalled / c.interval

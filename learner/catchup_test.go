@@ -46,7 +46,8 @@ func TestALearnerThatAnotherCannotHelpAsksTheAcceptorsAtOnce(t *testing.T) {
 	d.tick(pullTicks)
 	d.sent = nil
 	d.from("l2", paxos.Chosen{First: 1, Watermark: 50, Floor: 40})
-	want := map[paxos.NodeID][]paxos.CatchUp{"a1": {{First: 1}}, "a2": {{First: 1}}, "a3": {{First: 1}}}
+	votes := []paxos.CatchUp{{First: 1, Digests: true}}
+	want := map[paxos.NodeID][]paxos.CatchUp{"a1": votes, "a2": votes, "a3": votes}
 	if diff := cmp.Diff(want, sentOf[paxos.CatchUp](d)); diff != "" {
 		t.Error(diff)
 	}
@@ -108,7 +109,8 @@ func TestOneAcceptorsPagesAreItsVotesAndNoMore(t *testing.T) {
 	}
 	page("a1", 1, 2, true)
 	d.mustApply()
-	if diff := cmp.Diff(map[paxos.NodeID][]paxos.CatchUp{"a1": {{First: 2}}}, sentOf[paxos.CatchUp](d)); diff != "" {
+	want := map[paxos.NodeID][]paxos.CatchUp{"a1": {{First: 2, Digests: true}}}
+	if diff := cmp.Diff(want, sentOf[paxos.CatchUp](d)); diff != "" {
 		t.Error(diff)
 	}
 	page("a1", 2, 3, false)

@@ -26,8 +26,6 @@ type Config struct {
 	PageBytes int // size limit for the values in a Chosen message, and for the results in a Notify message
 	Links     paxos.Links
 	Counting  paxos.Counting
-	// Version returns the cluster version, as far as this node knows it. Nil means the first version.
-	Version func() paxos.Number
 
 	// Catching up.
 
@@ -64,8 +62,8 @@ type Config struct {
 
 	// Room.
 
-	// OnDisk, if set, reports whether the state lives in files, so that a snapshot writes only what has changed. That
-	// needs paxos.PacksVersion. The learner then sends SpareBytes as paxos.Kept.Spare.
+	// OnDisk, if set, reports whether the state lives in files, so that a snapshot writes only what has changed. The
+	// learner then sends SpareBytes as paxos.Kept.Spare.
 	OnDisk     func() bool
 	SpareBytes paxos.Number
 	// MostUnsaved is how many bytes of log such a state may apply while its snapshot does not fit; 0 is no bound.
@@ -99,17 +97,13 @@ type Config struct {
 	WantsMembers func() bool
 	// HealTicks is how long a disk must be silent before a waiting disk replaces it; 0 means never.
 	HealTicks int
-	// MayHeal, if not nil, reports whether the state allows that now.
-	MayHeal func() bool
 }
-
-func (c *Config) hasVersion(least paxos.Number) bool { return c.Version != nil && c.Version() >= least }
 
 func (c *Config) isOnDisk() bool { return c.OnDisk != nil && c.OnDisk() }
 
 // spareBytes returns the value of paxos.Kept.Spare.
 func (c *Config) spareBytes() paxos.Number {
-	if c.isOnDisk() || c.FreezePartial != nil && c.hasVersion(paxos.PacksVersion) {
+	if c.isOnDisk() || c.FreezePartial != nil {
 		return c.SpareBytes
 	}
 	return 0

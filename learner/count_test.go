@@ -98,7 +98,7 @@ func TestAVoteWithoutItsValueCountsAndTheValueMayComeLater(t *testing.T) {
 	d.mustApply()
 	d.tick(2 * pullTicks) // first another learner is asked, then the acceptors
 	asked := sentOf[paxos.CatchUp](d)
-	if diff := cmp.Diff([]paxos.CatchUp{{First: 1}}, asked["a3"]); diff != "" || len(asked["l2"]) != 1 {
+	if diff := cmp.Diff([]paxos.CatchUp{{First: 1, Digests: true}}, asked["a3"]); diff != "" || len(asked["l2"]) != 1 {
 		t.Fatalf("asked %v: %s", asked, diff)
 	}
 	d.from("a3", paxos.Voted{Store: 13, First: 1, Next: 2, Votes: []paxos.Vote{vote(1, ballot(7), "x")}})

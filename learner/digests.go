@@ -43,15 +43,13 @@ func (l *Learner) compareDigests(slot paxos.Slot, timedOut bool) {
 // a learner with a newer disk has another state for a good reason.
 func (l *Learner) digestCounts(id paxos.NodeID, m paxos.StateIs) bool {
 	era, _ := l.history().At(m.Slot)
-	return l.isLearner(id) && (m.Era == era.Sum || m.Era == l.withEra(paxos.StateIs{Slot: m.Slot}).Era)
+	return l.isLearner(id) && m.Era == era.Sum
 }
 
-// withEra adds to a digest the history that it belongs to, if the other learners can read that.
+// withEra adds to a digest the history that it belongs to.
 func (l *Learner) withEra(m paxos.StateIs) paxos.StateIs {
-	if l.cfg.hasVersion(paxos.RepairVersion) {
-		era, _ := l.history().At(m.Slot)
-		m.Era = era.Sum
-	}
+	era, _ := l.history().At(m.Slot)
+	m.Era = era.Sum
 	return m
 }
 

@@ -166,7 +166,7 @@ func (l *Learner) heal() {
 		return
 	}
 	c := l.known.Configuration
-	if next, ok := l.healer.healed(c, l.tick); ok && (l.cfg.MayHeal == nil || l.cfg.MayHeal()) {
+	if next, ok := l.healer.healed(c, l.tick); ok {
 		l.Change(paxos.Configure{Base: c.At, Set: next})
 	}
 }

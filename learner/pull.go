@@ -8,7 +8,7 @@ func (l *Learner) tickCatchUp() {
 	l.catchUp.tick(l.horizon >= l.next)
 	l.tickValue()
 	l.tickMissing()
-	if l.catchUp.isDue(l.horizon >= l.next, l.asksForDigests()) {
+	if l.catchUp.isDue(l.horizon >= l.next) {
 		l.pull()
 	}
 	if l.catchUp.stalled%l.cfg.FinishTicks == 0 && l.horizon >= l.next {
@@ -36,12 +36,10 @@ func (l *Learner) pull() {
 			l.requestVotes(id, l.next)
 		}
 	}
-	if l.asksForDigests() && l.sources.giveUp(l.next) {
+	if l.sources.giveUp(l.next) {
 		l.requestValue(false)
 	}
 }
-
-func (l *Learner) asksForDigests() bool { return l.cfg.hasVersion(paxos.FlowVersion) }
 
 func (l *Learner) awaitsPage() bool {
 	return l.catchUp.awaitsPage(l.isLearner(l.catchUp.page.To), l.tick)
@@ -67,7 +65,7 @@ func (l *Learner) requestPage(id paxos.NodeID) {
 
 func (l *Learner) requestVotes(id paxos.NodeID, first paxos.Slot) {
 	l.catchUp.pulls[id] = l.catchUp.newRequest(id, first, l.tick)
-	l.send(id, paxos.CatchUp{First: first, Digests: l.asksForDigests()})
+	l.send(id, paxos.CatchUp{First: first, Digests: true})
 }
 
 // requestFinish asks the proposers to get a value chosen in every slot from l.next to l.horizon. That sends
@@ -77,7 +75,7 @@ func (l *Learner) requestFinish() {
 		return
 	}
 	m := paxos.Finish{First: l.next, Next: l.horizon + 1}
-	if l.asksForDigests() && (l.catchUp.behind < l.cfg.FinishTicks || !l.catchUp.hasAskedAll() || l.awaitsPage()) {
+	if l.catchUp.behind < l.cfg.FinishTicks || !l.catchUp.hasAskedAll() || l.awaitsPage() {
 		m.First = m.Next
 	}
 	l.sendAll(l.peers.Proposers, m)
@@ -94,7 +92,7 @@ func (l *Learner) handleVoted(from paxos.NodeID, m paxos.Voted) {
 	twoDisks := len(c.ListedDisks()) > len(c.ListedAcceptors())
 	hasValues := len(m.Votes) > 0 && m.Votes[0].Value != nil
 	isPage := (hasValues || len(m.Votes) == 0) && l.catchUp.matchPage(from, m.First)
-	isPull := (!isPage || !l.asksForDigests()) && l.catchUp.matchPull(from, m.First)
+	isPull := !isPage && l.catchUp.matchPull(from, m.First)
 	if isPage || isPull || twoDisks || hasValues && m.First == l.sources.asked {
 		l.countAll(disk, m.Votes)
 	}

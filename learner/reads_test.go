@@ -116,8 +116,8 @@ func newFixtureWithRead(t *testing.T, slot paxos.Slot) *fixture {
 func TestASlotThatStaysOpenIsFinishedForAReadSoon(t *testing.T) {
 	d := newFixtureWithRead(t, 1)
 	d.tick(10)
-	if got := sentOf[paxos.Finish](d)["p1"]; len(got) != 1 || got[0] != (paxos.Finish{First: 1, Next: 2}) {
-		t.Errorf("%+v", got)
+	if got := sentOf[paxos.Finish](d)["p1"]; len(got) != 1 || got[0] != (paxos.Finish{First: 2, Next: 2}) {
+		t.Errorf("while pulls may still bring the slot, only unused ones are to be finished: %+v", got)
 	}
 	d.chosen(1)
 	if len(d.told("r1")) != 1 {
@@ -135,7 +135,7 @@ func TestALearnerHasNothingFinishedForAReadWhileItAdvances(t *testing.T) {
 		t.Errorf("it advances, and asks to finish %+v", got)
 	}
 	d.tick(10)
-	if got := sentOf[paxos.Finish](d)["p1"]; len(got) != 1 || got[0] != (paxos.Finish{First: 5, Next: 5001}) {
+	if got := sentOf[paxos.Finish](d)["p1"]; len(got) != 1 || got[0] != (paxos.Finish{First: 5001, Next: 5001}) {
 		t.Errorf("it stands still, and asks to finish %+v", got)
 	}
 }

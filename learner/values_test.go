@@ -11,7 +11,6 @@ import (
 // newThinFixture returns a learner whose links are all as link says.
 func newThinFixture(t *testing.T, link *paxos.Link) *fixture {
 	return newFixtureWith(t, &machine{}, func(c *learner.Config) {
-		c.Version = func() paxos.Number { return paxos.FlowVersion }
 		c.Links = func(paxos.NodeID) paxos.Link { return *link }
 	})
 }

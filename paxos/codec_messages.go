@@ -129,7 +129,7 @@ var decoders = map[Kind]func(*reader) Message{
 		return Accepted{readBallot(r), StoreID(r.ID("store")), readLife(r), codec.ReadList(r, 1, "slots", readSlot)}
 	},
 	KindNack: func(r *reader) Message {
-		return Nack{readBallot(r), readSlot(r), Reason(r.Enum(len(reasons)-1, "reason")), readBallot(r), readSlot(r)}
+		return Nack{readBallot(r), readSlot(r), Reason(r.Enum(int(lastSentReason), "reason")), readBallot(r), readSlot(r)}
 	},
 	KindHeartbeat: func(r *reader) Message {
 		return Heartbeat{readBallot(r), Number(r.Uint("count")), readSlot(r)}
@@ -174,7 +174,7 @@ var decoders = map[Kind]func(*reader) Message{
 	KindProposed: func(r *reader) Message { return Proposed{codec.ReadList(r, 11, "placed", readPlaced)} },
 	KindRefused: func(r *reader) Message {
 		return Refused{Number(r.Uint("attempt")), codec.ReadList(r, 9, "commands", readName),
-			Reason(r.Enum(len(reasons)-1, "reason")), r.Bool("uncertain"), r.node("leader"),
+			Reason(r.Enum(int(lastSentReason), "reason")), r.Bool("uncertain"), r.node("leader"),
 			r.Uint32("answering"), r.Uint32("needed")}
 	},
 	KindNotify: func(r *reader) Message {

@@ -192,6 +192,9 @@ func TestTheListOfMessagesIsComplete(t *testing.T) {
 
 func TestTheEnumerationsHaveAsManyWordsAsTheTestsSay(t *testing.T) {
 	for typ, n := range enumSizes {
+		if typ == reflect.TypeFor[paxos.Reason]() {
+			n++ // no message has OldVersion
+		}
 		for i := range n + 1 {
 			v := reflect.New(typ).Elem()
 			v.SetUint(uint64(i))

@@ -8,7 +8,6 @@ type Propose struct {
 	Attempt  Number    `json:"attempt"`
 	Commands []Command `json:"commands"`
 	// Forward asks a proposer that does not lead to send the message on towards the leader, instead of refusing it.
-	// It is never set before RoutesVersion.
 	Forward bool `json:"forward,omitempty"`
 }
 

@@ -27,7 +27,7 @@ type HighestIs struct {
 // CatchUp asks for the slots from First on. A learner answers with Chosen, an acceptor with Voted.
 type CatchUp struct {
 	First Slot `json:"first"`
-	// Digests asks an acceptor for its votes without their values. It is never set before FlowVersion.
+	// Digests asks an acceptor for its votes without their values.
 	Digests bool `json:"digests,omitempty"`
 }
 

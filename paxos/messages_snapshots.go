@@ -9,10 +9,9 @@ type Kept struct {
 	Last     Slot    `json:"last"`
 	Previous Slot    `json:"previous"`
 	// Full means that the learner's state is over its limit, so only commands that free space should be admitted.
-	// It is never set before MachinesVersion.
 	Full bool `json:"full,omitempty"`
 	// Spare asks the acceptor to keep up to so many bytes of log for the slowest learner, because the state is costly
-	// to fetch. It is 0 before PacksVersion.
+	// to fetch.
 	Spare Number `json:"spare,omitempty"`
 }
 
@@ -21,9 +20,9 @@ type Kept struct {
 type StateIs struct {
 	Slot   Slot   `json:"slot"`
 	Digest Digest `json:"digest"`
-	// Short means that the sender may be unable to save the next snapshot. It is never set before PacksVersion.
+	// Short means that the sender may be unable to save the next snapshot.
 	Short bool `json:"short,omitempty"`
-	// Era is the Era.Sum of Slot in the sender's history. It is 0 before RepairVersion.
+	// Era is the Era.Sum of Slot in the sender's history.
 	Era Number `json:"era,omitempty"`
 }
 

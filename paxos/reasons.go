@@ -35,11 +35,16 @@ const (
 	Cloned
 	// UnknownConfiguration: the acceptor does not know the ballot's configuration yet.
 	UnknownConfiguration
+	// OldVersion: the cluster is below OldestVersion. A client service tells only its users so.
+	OldVersion
 )
+
+// lastSentReason is the highest Reason that a message between nodes may have.
+const lastSentReason = UnknownConfiguration
 
 var reasons = []string{"none", "preempted", "below-floor", "too-far", "not-member", "two-values",
 	"not-leading", "no-quorum", "overloaded", "stopping", "stepped-down", "no-learner", "disk-full", "no-cluster",
-	"cloned", "unknown-configuration"}
+	"cloned", "unknown-configuration", "old-version"}
 
 func (r Reason) String() string { return enumName(reasons, int(r)) }
 

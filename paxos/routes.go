@@ -7,7 +7,7 @@ import (
 	"paxos/internal/base/codec"
 )
 
-// Locate asks a proposer for its route to the leader. It is never sent before RoutesVersion.
+// Locate asks a proposer for its route to the leader.
 type Locate struct{}
 
 // Route answers Locate. It is only a hint about where to send commands.
@@ -61,7 +61,6 @@ const (
 // that heals.
 type Routes struct {
 	interval int
-	version  func() Number
 	tick     int
 	asked    int          // the tick of the latest probe
 	replies  []RouteReply // the latest of each proposer, sorted by From
@@ -75,16 +74,8 @@ type RouteReply struct {
 	Tick int
 }
 
-// NewRoutes returns a Routes that probes with Locate every interval ticks, once version returns at least
-// RoutesVersion. If interval is 0 or version is nil, it never does.
-func NewRoutes(interval int, version func() Number) Routes {
-	return Routes{interval: interval, version: version}
-}
-
-// Enabled reports whether Locate may be sent.
-func (r *Routes) Enabled() bool {
-	return r.interval > 0 && r.version != nil && r.version() >= RoutesVersion
-}
+// NewRoutes returns a Routes that probes with Locate every interval ticks, or never if interval is 0.
+func NewRoutes(interval int) Routes { return Routes{interval: interval} }
 
 // Best returns the reply that offers the shortest route, or the zero value if no recent reply offers one.
 func (r *Routes) Best() RouteReply { return r.best }
@@ -100,7 +91,7 @@ func (r *Routes) Tick(found []NodeID) []NodeID {
 	if r.best.From != "" && !r.isRecent(r.best) {
 		r.choose()
 	}
-	if r.interval == 0 || r.tick%r.interval != 0 || !r.Enabled() {
+	if r.interval == 0 || r.tick%r.interval != 0 {
 		return nil
 	}
 	previous := r.asked

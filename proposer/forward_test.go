@@ -11,10 +11,10 @@ import (
 
 const probeTicks = electionTicks / 2
 
-// newRoutingLab returns a proposer in a cluster of the given version, whose acceptors hear a leader.
-func newRoutingLab(t *testing.T, version paxos.Number) *lab {
+// newRoutingLab returns a proposer whose acceptors hear a leader.
+func newRoutingLab(t *testing.T) *lab {
 	cfg := configOf("p1", 7)
-	cfg.ProbeTicks, cfg.Version = probeTicks, func() paxos.Number { return version }
+	cfg.ProbeTicks = probeTicks
 	l := &lab{t: t, p: proposer.New(cfg)}
 	l.from("p1", paxos.Directory{Proposers: []paxos.NodeID{"p1", "p2", "p3"}})
 	l.calm(4*surveyTicks, map[paxos.NodeID]uint32{"a1": 0, "a2": 0})
@@ -24,7 +24,7 @@ func newRoutingLab(t *testing.T, version paxos.Number) *lab {
 
 // newForwarder returns a proposer that reaches the leader p2.
 func newForwarder(t *testing.T) *lab {
-	l := newRoutingLab(t, paxos.RoutesVersion)
+	l := newRoutingLab(t)
 	l.from("p2", paxos.Route{Leader: "p2", Chosen: 5})
 	l.sent = nil
 	return l
@@ -66,7 +66,7 @@ func TestForwardSendsAnAttemptOnceAndReturnsItsRefusal(t *testing.T) {
 }
 
 func TestForwardNeverFollowsARefusal(t *testing.T) {
-	l := newRoutingLab(t, paxos.RoutesVersion)
+	l := newRoutingLab(t)
 	l.from("c1", forward(1))
 	if refusals := sentOf[paxos.Refused](l); len(refusals) != 1 || refusals[0].Uncertain {
 		t.Fatalf("without a route: %+v", refusals)
@@ -130,15 +130,5 @@ func TestLocateIsAnsweredWithTheRoute(t *testing.T) {
 	l.from("c1", paxos.Locate{})
 	if routes := sentOf[paxos.Route](l); len(routes) != 1 || routes[0].Leader != "p1" || routes[0].Hops != 0 {
 		t.Fatalf("the leader answers %+v", routes)
-	}
-}
-
-func TestLocateWaitsForTheClusterVersion(t *testing.T) {
-	for version, want := range map[paxos.Number]int{paxos.RoutesVersion - 1: 0, paxos.RoutesVersion: 2} {
-		l := newRoutingLab(t, version)
-		l.tick(probeTicks)
-		if got := len(sentOf[paxos.Locate](l)); got != want {
-			t.Errorf("version %d: %d proposers were asked, want %d", version, got, want)
-		}
 	}
 }

@@ -34,7 +34,8 @@ type Config struct {
 	ResendTicks    int // minimum wait before an unanswered message is resent
 	ProbeTicks     int // interval of Locate messages; 0 means that nothing is forwarded
 
-	// Version returns the cluster version, as far as this node knows it. Nil means the first version.
+	// Version returns the cluster version, as far as this node knows it. It decides the form of new values, which
+	// acceptors store. Nil means the first version.
 	Version func() paxos.Number
 	Links   paxos.Links
 
@@ -101,7 +102,7 @@ func New(cfg Config) *Proposer {
 		election:  newElection(cfg),
 		readiness: readiness{},
 		flow:      newFlowControl(cfg),
-		forwarder: forwarder{routes: paxos.NewRoutes(cfg.ProbeTicks, cfg.Version)},
+		forwarder: forwarder{routes: paxos.NewRoutes(cfg.ProbeTicks)},
 		display:   display{contacts: map[paxos.NodeID]contact{}},
 		placed:    map[paxos.NodeID][]paxos.Placed{},
 	}

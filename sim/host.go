@@ -234,7 +234,7 @@ func (w *World) beginLearner(p *process) error {
 func (w *World) learnerConfig(p *process, found snapshot.Found) learner.Config {
 	return node.Connect(learner.Config{Node: p.host.id, Seeds: p.host.seeds,
 		PullTicks: 2, FollowTicks: w.scenario.probeTicks(), FinishTicks: 5, BeatTicks: 3, ReportTicks: 10,
-		ChoreTicks: 3, Links: w.linksOf(p.host), Version: w.learnerVersion,
+		ChoreTicks: 3, Links: w.linksOf(p.host),
 		TickMillis: tickMillis, PageBytes: w.scenario.PageBytes, LogBytes: w.scenario.LogBytes,
 		Store: p.learning.Store(), Kept: found.Kept, Question: paxos.Number(w.draw() >> 1),
 		Lost: found.Lost, SpareBytes: w.scenario.spareBytes(),
@@ -272,7 +272,7 @@ func (s *Scenario) probeTicks() int {
 
 func (w *World) sessionConfig(h *host) session.Config {
 	return session.Config{Node: h.id, Counting: w.rules.Count, Seeds: w.config, Session: paxos.SessionID(w.draw()),
-		Seed: w.draw(), SurveyTicks: 2, ResendTicks: 3, ProbeTicks: w.scenario.probeTicks(), Version: routesVersion,
+		Seed: w.draw(), SurveyTicks: 2, ResendTicks: 3, ProbeTicks: w.scenario.probeTicks(),
 		RetryTicks: 2, AbandonTicks: 300, KeptOutcomes: 8, MaxPending: 64, MaxBytes: 1 << 12, Links: w.linksOf(h),
 		Open: rsm.Encode(rsm.Open{}), Touch: rsm.Encode(rsm.Touch{}), TouchTicks: 200, PendingBytes: 1 << 16}
 }

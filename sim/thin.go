@@ -65,11 +65,3 @@ func (w *World) linksOf(h *host) paxos.Links {
 		return paxos.Link{}
 	}
 }
-
-// learnerVersion lets learners ask for digests in the worlds with a bandwidth. The others test the older way.
-func (w *World) learnerVersion() paxos.Number {
-	if w.scenario.Network.Bandwidth == 0 {
-		return paxos.FirstVersion
-	}
-	return paxos.FlowVersion
-}

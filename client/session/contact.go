@@ -15,6 +15,7 @@ const (
 	NoQuorum   Problem = "no-quorum"   // too few acceptors answer
 	NoLeader   Problem = "no-leader"   // enough acceptors answer, but no leader is in reach
 	NoLearner  Problem = "no-learner"  // no learner reports, or none applies what is chosen
+	OldVersion Problem = "old-version" // the cluster is still below paxos.OldestVersion
 )
 
 // Contact says whether a command would be applied now. It is kept up to date while the session is idle too.
@@ -47,6 +48,8 @@ func (c Contact) Why() string {
 		return "no leader is in reach, directly or through another proposer"
 	case NoLearner:
 		return "no learner in reach applies the chosen slots"
+	case OldVersion:
+		return fmt.Sprintf("the cluster is not yet raised to version %d", paxos.OldestVersion)
 	}
 	return ""
 }
@@ -59,8 +62,6 @@ type contacts struct {
 	leader paxos.RouteReply // the latest route to a leader
 	// caughtUp is the last tick at which a learner made progress, or had applied all slots known to be chosen.
 	caughtUp int
-	// led is the tick at which each acceptor last said that it hears a leader. It is used before paxos.RoutesVersion.
-	led map[paxos.NodeID]int
 }
 
 // tickContact sends the probes that are due.
@@ -71,11 +72,6 @@ func (s *Session) tickContact() {
 	}
 	for _, id := range proposers {
 		s.send(id, paxos.Locate{})
-	}
-	if s.tick%s.cfg.ProbeTicks == 0 && !s.routes.Enabled() {
-		for _, id := range s.adopt.Configuration.ListedAcceptors() {
-			s.send(id, paxos.Survey{})
-		}
 	}
 	s.followRoute()
 	if s.applied >= s.contacts.leader.Chosen {
@@ -106,25 +102,6 @@ func (s *Session) followRoute() {
 	}
 }
 
-// hearOfLeader counts a leader as in reach if a quorum of acceptors hears it. That stands in for Locate, which older
-// releases do not answer. It misses a broken link between this node and the leader alone.
-func (s *Session) hearOfLeader(from paxos.NodeID, m paxos.Surveyed) {
-	if !s.adopt.IsVoter(from, m.Store) || m.Led.IsZero() || int64(m.Silent) >= int64(2*s.cfg.ProbeTicks) ||
-		s.routes.Enabled() {
-		return
-	}
-	s.contacts.led[from] = s.tick
-	c := s.adopt.Configuration
-	hearing := c.Count(func(disk paxos.StoreOf) bool {
-		at, ok := s.contacts.led[disk.Acceptor]
-		return ok && s.tick-at <= 2*s.cfg.ProbeTicks
-	})
-	if hearing >= int(c.Write) {
-		route := paxos.Route{Leader: m.Led.Proposer, Chosen: m.Chosen}
-		s.contacts.leader = paxos.RouteReply{Route: route, From: route.Leader, Tick: s.tick}
-	}
-}
-
 // LacksRoom reports whether the leader last said that no quorum has room.
 func (s *Session) LacksRoom() bool { return s.routes.Best().Full }
 
@@ -147,6 +124,9 @@ func (s *Session) contact() Contact {
 			c.Problem = ""
 		}
 	}
+	if c.OK() && s.isClusterOld() {
+		c.Problem = OldVersion
+	}
 	return c
 }
 
@@ -157,13 +137,6 @@ func (s *Session) explainNoLeader() Contact {
 		if s.isRecent(reply.Tick) && int(reply.Answering) >= c.Answering {
 			c = Contact{Problem: NoLeader, Answering: int(reply.Answering), Needed: int(reply.Needed)}
 		}
-	}
-	if s.cfg.ProbeTicks > 0 && !s.routes.Enabled() {
-		c = Contact{Problem: NoLeader, Needed: s.adopt.Configuration.Lead()}
-		c.Answering = s.adopt.Configuration.Count(func(disk paxos.StoreOf) bool {
-			at, ok := s.heard[disk.Acceptor]
-			return ok && s.isRecent(at)
-		})
 	}
 	if c.Answering < c.Needed {
 		c.Problem = NoQuorum

@@ -22,9 +22,9 @@ type network struct {
 	located []paxos.NodeID                 // who got a Locate in the last run
 }
 
-func newNetwork(t *testing.T, version paxos.Number, changes ...func(*session.Config)) *network {
+func newNetwork(t *testing.T, changes ...func(*session.Config)) *network {
 	cfg := session.Config{Node: "c1", Seeds: config, Session: mine, SurveyTicks: 2,
-		ProbeTicks: probeTicks, Version: func() paxos.Number { return version },
+		ProbeTicks:  probeTicks,
 		ResendTicks: 100, RetryTicks: retryTicks, MaxPending: maxPending, MaxBytes: maxBytes}
 	for _, change := range changes {
 		change(&cfg)
@@ -65,7 +65,7 @@ func (n *network) mustHave(want session.Contact) {
 }
 
 func TestDetourIsTakenOnlyWhileTheLeaderIsOutOfReach(t *testing.T) {
-	n := newNetwork(t, paxos.RoutesVersion)
+	n := newNetwork(t)
 	n.answers["p1"], n.answers["p2"] = direct, detour
 	n.run(1)
 	if n.run(2); !slices.Equal(n.located, []paxos.NodeID{"p1", "p1"}) {
@@ -98,7 +98,7 @@ func TestDetourIsTakenOnlyWhileTheLeaderIsOutOfReach(t *testing.T) {
 
 func TestDetourIsUnknownUnlessItsRefusalReturns(t *testing.T) {
 	for refused, want := range map[bool]paxos.Fate{false: paxos.FateUnknown, true: paxos.FateNotApplied} {
-		n := newNetwork(t, paxos.RoutesVersion)
+		n := newNetwork(t)
 		n.answers["p2"] = detour
 		n.run(1)
 		n.submit("u1", "x", 1)
@@ -126,7 +126,7 @@ func TestContactNamesTheProblemWhileIdle(t *testing.T) {
 		{map[paxos.NodeID]paxos.Message{"p1": paxos.Route{Leader: "p1", Chosen: 6}},
 			session.Contact{Problem: session.NoLearner, Leader: "p1"}},
 	} {
-		n := newNetwork(t, paxos.RoutesVersion)
+		n := newNetwork(t)
 		n.answers["p1"] = direct
 		n.run(2)
 		for id, m := range c.change {
@@ -137,24 +137,4 @@ func TestContactNamesTheProblemWhileIdle(t *testing.T) {
 		n.run(6)
 		n.mustHave(c.want)
 	}
-}
-
-func TestContactAsksTheAcceptorsBeforeRoutesVersion(t *testing.T) {
-	n := newNetwork(t, paxos.RoutesVersion-1)
-	hears := func(id paxos.NodeID, silent uint32) {
-		n.answers[id] = paxos.Surveyed{Standing: paxos.Member, Store: paxos.StoreIn(stores, id),
-			Led: paxos.Ballot{Number: 1, Proposer: "p1"}, Silent: silent}
-	}
-	hears("a1", 0)
-	hears("a2", 0)
-	if n.run(2); n.located != nil {
-		t.Fatalf("Locate was sent to %v", n.located)
-	}
-	n.mustHave(session.Contact{Leader: "p1"})
-	hears("a2", 2*probeTicks)
-	n.run(13)
-	n.mustHave(session.Contact{Problem: session.NoLeader, Answering: 2, Needed: 2})
-	delete(n.answers, "a2")
-	n.run(11)
-	n.mustHave(session.Contact{Problem: session.NoQuorum, Answering: 1, Needed: 2})
 }

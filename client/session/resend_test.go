@@ -18,7 +18,7 @@ func TestLargeCommandIsResentOnlyIfItOrItsOutcomeMayBeLost(t *testing.T) {
 		},
 	} {
 		link := paxos.Link{Losses: 1, Patience: resendTicks, Calm: 1000}
-		n := newNetwork(t, paxos.RoutesVersion, func(c *session.Config) {
+		n := newNetwork(t, func(c *session.Config) {
 			c.ResendTicks, c.Links = resendTicks, func(paxos.NodeID) paxos.Link { return link }
 		})
 		n.answers["p1"] = direct
@@ -35,7 +35,7 @@ func TestLargeCommandIsResentOnlyIfItOrItsOutcomeMayBeLost(t *testing.T) {
 
 func TestSmallCommandOvertakesWhatACongestedLinkCannotTake(t *testing.T) {
 	link := paxos.Link{Losses: 1, Patience: resendTicks}
-	n := newNetwork(t, paxos.RoutesVersion, func(c *session.Config) {
+	n := newNetwork(t, func(c *session.Config) {
 		c.ResendTicks, c.Links = resendTicks, func(paxos.NodeID) paxos.Link { return link }
 	})
 	n.answers["p1"] = direct

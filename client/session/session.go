@@ -23,9 +23,11 @@ type Config struct {
 	Seed    uint64          // for random choices, such as that of a proposer
 
 	Counting paxos.Counting
-	// Version returns the cluster version, as far as this node knows it. Nil means the first version.
+	Links    paxos.Links
+	// Version, if set, returns the cluster's version as far as this node knows it. While that is below
+	// paxos.OldestVersion, the session sends only the commands for which Frees reports that they add no data.
 	Version func() paxos.Number
-	Links   paxos.Links
+	Frees   func(body []byte) bool
 	// Open is the body of the command that opens the session; if it is nil, the session counts as
 	// open. Touch is the body of the command that keeps it alive after TouchTicks without a
 	// command.
@@ -123,7 +125,7 @@ func New(cfg Config) *Session {
 		due:       schedule{at: map[int][]paxos.Sequence{}},
 		abandoned: map[paxos.Sequence]int{}, large: map[paxos.Sequence]int{}, heard: map[paxos.NodeID]int{},
 		learners: map[paxos.NodeID]learnerReport{},
-		routes:   paxos.NewRoutes(cfg.ProbeTicks, cfg.Version), contacts: contacts{led: map[paxos.NodeID]int{}},
+		routes:   paxos.NewRoutes(cfg.ProbeTicks),
 	}
 }
 
@@ -145,7 +147,6 @@ func (s *Session) Step(e paxos.Envelope) paxos.Effects {
 		s.adopt.Hear(s.cfg.Seeds, e.From, e.Cluster, m)
 		if m.Standing == paxos.Member {
 			s.heard[e.From] = s.tick
-			s.hearOfLeader(e.From, m)
 		}
 	case paxos.Route:
 		s.handleRoute(e.From, m)
@@ -163,7 +164,7 @@ func (s *Session) Step(e paxos.Envelope) paxos.Effects {
 func (s *Session) Flush() paxos.Effects {
 	if len(s.unsent) > 0 && s.adopt.Done() && s.applied > 0 {
 		if s.ensureOpen() {
-			held := s.holdBack()
+			held := append(s.holdUntilRaised(), s.holdBack()...)
 			s.propose(s.unsent)
 			s.unsent = append(s.unsent[:0], held...)
 		} else if i := slices.Index(s.unsent, s.opening); i >= 0 {

@@ -13,7 +13,6 @@ type Machine interface {
 	Members() paxos.Members
 	Eras() []paxos.Era
 	WantsMembers() bool
-	MayHeal() bool
 	Version() paxos.Number
 	// Empty reports whether no user has ever changed the state.
 	Empty() bool
@@ -47,7 +46,7 @@ const ownDiskSpares = 4
 // the learner should propose to raise the cluster's version, or nil.
 func Connect(c learner.Config, m Machine, rules rsm.Rules, raise func() *rsm.Raise) learner.Config {
 	c.Counting, c.Nothing, c.Encode = rules.Count, rules.Nothing, rsm.Encode
-	c.Members, c.MayHeal, c.Sweeping, c.Full, c.Eras = m.Members, m.MayHeal, m.Sweeping, m.Full, m.Eras
+	c.Members, c.Sweeping, c.Full, c.Eras = m.Members, m.Sweeping, m.Full, m.Eras
 	c.Chores = func(now paxos.LogTime) [][]byte {
 		if r := raise(); r != nil && r.Version > m.Version() {
 			return append(m.Chores(now), rsm.Encode(*r))

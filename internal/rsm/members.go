@@ -7,13 +7,6 @@ func (s *State) WantsMembers() bool {
 	return s.version >= paxos.MembersVersion && s.members.Configuration == nil
 }
 
-// MayHeal reports whether a change of members would wait for enough snapshots. Before paxos.MachinesVersion it waits
-// for two, which are too few for five machines.
-func (s *State) MayHeal() bool {
-	c := s.members.Configuration
-	return s.version >= paxos.MachinesVersion || c == nil || c.Copies() <= 2
-}
-
 // ChangeMembers applies a paxos.Configure or a paxos.Hold to the members of a cluster with the given version. It also
 // reports whether a snapshot is due.
 func ChangeMembers(m paxos.Members, command any, at paxos.Position, version paxos.Number) (paxos.Members, bool) {

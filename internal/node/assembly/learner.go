@@ -65,7 +65,7 @@ func (r *running) makeLearner(ctx context.Context) (none routes.Role, _ error) {
 	config := node.Connect(learner.Config{
 		Node: s.ID, Seeds: s.Seeds(), Question: paxos.Number(random.ID() >> 1),
 		Store: disk.Store(), Kept: found.Kept, Cluster: disk.Cluster(), Left: disk.Left(),
-		Version: r.clusterVersion, Links: r.link,
+		Links: r.link,
 		Lost: found.Lost, SpareBytes: spareSnapshots * paxos.Number(s.SnapshotBytes),
 		PullTicks: s.Ticks(pullAfter), FollowTicks: s.Ticks(pullAfter), FinishTicks: s.Ticks(finishAfter),
 		BeatTicks: s.Ticks(reportEvery), ReportTicks: s.Ticks(reportSnapshots), ChoreTicks: s.Ticks(choresEvery),
