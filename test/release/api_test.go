@@ -7,9 +7,13 @@ import (
 	"go/parser"
 	"go/printer"
 	"go/token"
+	"go/types"
+	"iter"
 	"maps"
 	"os"
+	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -17,177 +21,250 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// The API of the release is kept as a list, since a clone may lack the history that has
-// the release itself.
-var releaseTree = flag.String("release", "", "write testdata/api.txt anew, from the `directory` that holds the release's files")
+var releaseTree = flag.String("release", "", "write testdata/api.txt from the release's files in this `directory`")
 
-const golden = "testdata/api.txt"
+// apiFile lists the API of the last release. It is stored, because a clone may lack the release's commit.
+const apiFile = "testdata/api.txt"
 
-// public lists the packages that users import.
+// public lists the packages that the user docs show.
 var public = []string{"client", "replica", "replica/replicatest"}
 
-// TestTheGoClientHasWhatTheLastReleaseHad: each function, method, field with its tag,
-// constant and variable of the public packages, and of the types of kv and paxos that they
-// name, is there with the same type. More may be.
+// valueMethod matches the methods by which a program prints, encodes or tests a value of an exposed type. The other
+// methods of such a type belong to the protocol, and may change.
+var valueMethod = regexp.MustCompile(`^(String|Error|IsZero|(Unm|M)arshal(Text|JSON))$`)
+
+// TestTheGoClientHasWhatTheLastReleaseHad checks that each name in the public packages has kept its type, and each
+// field its tag. It also checks the fields and the value methods of the types that these packages expose.
 func TestTheGoClientHasWhatTheLastReleaseHad(t *testing.T) {
 	if *releaseTree != "" {
-		testutil.Must(t, os.WriteFile(golden, []byte(strings.Join(listing(t, *releaseTree), "\n")+"\n"), 0o644))
+		testutil.Must(t, os.WriteFile(apiFile, []byte(strings.Join(listAPI(t, *releaseTree), "\n")+"\n"), 0o644))
 	}
-	want, err := os.ReadFile(golden)
+	text, err := os.ReadFile(apiFile)
 	testutil.Must(t, err)
-	lines := strings.Split(strings.TrimSpace(string(want)), "\n")
-	now := listing(t, "../..")
-	for _, line := range lines {
-		if _, there := slices.BinarySearch(now, line); !there {
-			t.Errorf("this is gone, or another: %s", line)
+	released, now := strings.Split(strings.TrimSpace(string(text)), "\n"), listAPI(t, "../..")
+	for _, line := range released {
+		if _, found := slices.BinarySearch(now, line); !found {
+			t.Errorf("removed or changed: %s", line)
 		}
 	}
-	if len(lines) < 300 || !slices.Contains(lines, "client method (*Client) Put(context.Context, string, string, ...WriteOption) (Written, error)") {
-		t.Errorf("the list has %d lines, and not what it is for", len(lines))
+	for _, line := range []string{
+		"client method (*Client) Put(context.Context, string, string, ...WriteOption) (Written, error)",
+		"client method (*Health) Fit() bool",
+		"kv method (LeaseID) String() string",
+	} {
+		if !slices.Contains(released, line) {
+			t.Errorf("%s lacks %s", apiFile, line)
+		}
 	}
 }
 
-// surface lists what packages export.
-type surface struct {
-	t     *testing.T
-	lines map[string]bool
-	used  map[string]bool // kv.Type and paxos.Type that were named
+// typeName names a type by the directory of its package.
+type typeName struct{ dir, name string }
+
+// apiList collects the lines of apiFile from the source tree in root.
+type apiList struct {
+	t       *testing.T
+	root    string
+	files   map[string][]*ast.File // by directory
+	lines   map[string]bool
+	exposed map[typeName]bool
+	listed  map[typeName]bool // definitions, which may be listed under an alias
 }
 
-// listing is sorted. Of kv and paxos it has the types that the public packages name.
-func listing(t *testing.T, root string) []string {
-	t.Helper()
-	s := surface{t, map[string]bool{}, map[string]bool{}}
-	for _, name := range public {
-		s.add(filepath.Join(root, name), name, func(string) bool { return true })
-	}
-	if _, err := os.Stat(filepath.Join(root, "client", "api")); err == nil {
-		s.add(filepath.Join(root, "client", "api"), "client", func(typ string) bool {
-			return s.lines["client type "+typ+" api."+typ] // an alias has the fields and methods of its type
-		})
-	}
-	named := maps.Clone(s.used) // what these name in turn is their own affair
-	for _, name := range []string{"kv", "paxos"} {
-		s.add(filepath.Join(root, name), name, func(typ string) bool { return named[name+"."+typ] })
-	}
-	return slices.Sorted(maps.Keys(s.lines))
+// scope is the place of a declaration.
+type scope struct {
+	dir  string
+	file *ast.File
 }
 
-// add lists a package; of types, and what belongs to them, only those that are wanted.
-func (s *surface) add(dir, name string, wanted func(typ string) bool) {
-	s.t.Helper()
-	names, err := filepath.Glob(filepath.Join(dir, "*.go"))
-	testutil.Must(s.t, err)
-	for _, path := range names {
-		if strings.HasSuffix(path, "_test.go") {
+// listAPI returns the sorted lines of apiFile for a source tree.
+func listAPI(t *testing.T, root string) []string {
+	l := apiList{t, root, map[string][]*ast.File{}, map[string]bool{}, map[typeName]bool{}, map[typeName]bool{}}
+	for _, dir := range public {
+		for in, d := range l.declarations(dir) {
+			l.addPublic(in, d)
+		}
+	}
+	// The types that an exposed type names in turn are not held.
+	for typ := range maps.Clone(l.exposed) {
+		if !l.listed[typ] {
+			l.addType(typ, typ, valueMethod.MatchString)
+		}
+	}
+	return slices.Sorted(maps.Keys(l.lines))
+}
+
+// declarations yields the top-level declarations of a package.
+func (l *apiList) declarations(dir string) iter.Seq2[scope, ast.Node] {
+	if l.files[dir] == nil {
+		names, err := filepath.Glob(filepath.Join(l.root, dir, "*.go"))
+		testutil.Must(l.t, err)
+		for _, name := range names {
+			if !strings.HasSuffix(name, "_test.go") {
+				file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
+				testutil.Must(l.t, err)
+				l.files[dir] = append(l.files[dir], file)
+			}
+		}
+	}
+	return func(yield func(scope, ast.Node) bool) {
+		for _, file := range l.files[dir] {
+			for _, d := range file.Decls {
+				if !yield(scope{dir, file}, d) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// addPublic lists a declaration of a public package.
+func (l *apiList) addPublic(in scope, d ast.Node) {
+	switch d := d.(type) {
+	case *ast.FuncDecl:
+		if d.Recv == nil && d.Name.IsExported() && !in.namesInternalType(d.Type) {
+			l.lines[in.dir+" func "+d.Name.Name+strings.TrimPrefix(l.text(in, d.Type), "func")] = true
+		}
+	case *ast.GenDecl:
+		for _, spec := range d.Specs {
+			switch spec := spec.(type) {
+			case *ast.ValueSpec:
+				l.addValues(in, d.Tok, spec)
+			case *ast.TypeSpec:
+				name := typeName{in.dir, spec.Name.Name}
+				definition, isForeign := in.resolve(spec.Type)
+				if !isForeign || !spec.Assign.IsValid() {
+					definition = name
+				}
+				if spec.Name.IsExported() {
+					l.addType(name, definition, ast.IsExported)
+				}
+			}
+		}
+	}
+}
+
+func (l *apiList) addValues(in scope, kind token.Token, spec *ast.ValueSpec) {
+	for i, name := range spec.Names {
+		if !name.IsExported() {
 			continue
 		}
-		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
-		testutil.Must(s.t, err)
-		for _, d := range file.Decls {
-			switch d := d.(type) {
-			case *ast.FuncDecl:
-				s.function(name, d, wanted)
-			case *ast.GenDecl:
-				for _, spec := range d.Specs {
-					s.spec(name, d.Tok, spec, wanted)
+		line := in.dir + " " + kind.String() + " " + name.Name
+		if kind == token.CONST && i < len(spec.Values) {
+			line += " = " + l.text(in, spec.Values[i])
+		}
+		l.lines[line] = true
+	}
+}
+
+// addType lists the fields and the wanted methods of a definition under a name. The two differ for an alias.
+func (l *apiList) addType(name, definition typeName, wanted func(method string) bool) {
+	l.listed[definition] = true
+	for in, d := range l.declarations(definition.dir) {
+		switch d := d.(type) {
+		case *ast.FuncDecl:
+			if d.Recv == nil || !wanted(d.Name.Name) {
+				continue
+			}
+			receiver := types.ExprString(d.Recv.List[0].Type)
+			if base, _, _ := strings.Cut(strings.TrimPrefix(receiver, "*"), "["); base == definition.name {
+				receiver = strings.Replace(receiver, base, name.name, 1)
+				signature := strings.TrimPrefix(l.text(in, d.Type), "func")
+				l.lines[name.dir+" method ("+receiver+") "+d.Name.Name+signature] = true
+			}
+		case *ast.GenDecl:
+			for _, spec := range d.Specs {
+				if spec, ok := spec.(*ast.TypeSpec); ok && spec.Name.Name == definition.name {
+					l.addFields(in, name.dir+" type "+name.name, spec.Type)
 				}
 			}
 		}
 	}
 }
 
-func (s *surface) function(name string, d *ast.FuncDecl, wanted func(string) bool) {
-	if !d.Name.IsExported() {
+func (l *apiList) addFields(in scope, prefix string, typ ast.Expr) {
+	structure, ok := typ.(*ast.StructType)
+	if !ok {
+		l.lines[prefix+" "+l.text(in, typ)] = true
 		return
 	}
-	signature := strings.TrimPrefix(s.text(d.Type), "func")
-	if d.Recv == nil {
-		if slices.Contains(public, name) {
-			s.lines[name+" func "+d.Name.Name+signature] = true
+	l.lines[prefix+" struct"] = true
+	for _, f := range structure.Fields.List {
+		tag := ""
+		if f.Tag != nil {
+			tag = " " + f.Tag.Value
 		}
-		return
-	}
-	on := s.text(d.Recv.List[0].Type)
-	if typ := strings.TrimPrefix(on, "*"); ast.IsExported(typ) && wanted(typ) {
-		s.lines[name+" method ("+on+") "+d.Name.Name+signature] = true
-	}
-}
-
-func (s *surface) spec(name string, kind token.Token, spec ast.Spec, wanted func(string) bool) {
-	switch spec := spec.(type) {
-	case *ast.ValueSpec:
-		for i, n := range spec.Names {
-			if !n.IsExported() || !slices.Contains(public, name) {
-				continue
-			}
-			line := name + " " + kind.String() + " " + n.Name
-			if kind == token.CONST && i < len(spec.Values) {
-				line += " = " + s.text(spec.Values[i])
-			}
-			s.lines[line] = true
+		if len(f.Names) == 0 {
+			l.lines[prefix+", embeds "+l.text(in, f.Type)+tag] = true
 		}
-	case *ast.TypeSpec:
-		if !spec.Name.IsExported() || !wanted(spec.Name.Name) {
-			return
-		}
-		line := name + " type " + spec.Name.Name
-		fields, ok := spec.Type.(*ast.StructType)
-		if !ok {
-			s.lines[line+" "+s.text(spec.Type)] = true
-			return
-		}
-		s.lines[line+" struct"] = true
-		for _, f := range fields.Fields.List {
-			if len(f.Names) > 0 && !slices.ContainsFunc(f.Names, (*ast.Ident).IsExported) {
-				continue
-			}
-			typ, tag := s.text(f.Type), ""
-			if f.Tag != nil {
-				tag = " " + f.Tag.Value
-			}
-			if len(f.Names) == 0 {
-				s.lines[line+", embeds "+typ+tag] = true
-			}
-			for _, n := range f.Names {
-				if n.IsExported() {
-					s.lines[line+", "+n.Name+" "+typ+tag] = true
-				}
+		for _, name := range f.Names {
+			if name.IsExported() {
+				l.lines[prefix+", "+name.Name+" "+l.text(in, f.Type)+tag] = true
 			}
 		}
 	}
 }
 
-// text is a type or a value on one line, without the names of parameters; it notes the
-// types of kv and paxos in it.
-func (s *surface) text(of ast.Node) string {
+// text returns a type or a value on one line, without the names of parameters. It records the types in it that belong
+// to other packages of this module than the public ones.
+func (l *apiList) text(in scope, of ast.Node) string {
 	ast.Inspect(of, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.FuncType:
-			for _, list := range []*ast.FieldList{n.Params, n.Results} {
-				if list != nil {
-					unname(list)
-				}
-			}
+			removeNames(n.Params)
+			removeNames(n.Results)
 		case *ast.SelectorExpr:
-			if in, ok := n.X.(*ast.Ident); ok && (in.Name == "kv" || in.Name == "paxos") {
-				s.used[in.Name+"."+n.Sel.Name] = true
+			if typ, ok := in.resolve(n); ok && !slices.Contains(public, typ.dir) {
+				l.exposed[typ] = true
+			}
+			return false
+		case *ast.Ident:
+			if n.IsExported() && !slices.Contains(public, in.dir) {
+				l.exposed[typeName{in.dir, n.Name}] = true
 			}
 		}
 		return true
 	})
 	var b bytes.Buffer
-	testutil.Must(s.t, printer.Fprint(&b, token.NewFileSet(), of))
+	testutil.Must(l.t, printer.Fprint(&b, token.NewFileSet(), of))
 	return strings.Join(strings.Fields(b.String()), " ")
 }
 
-// unname leaves a parameter's type for each of its names.
-func unname(list *ast.FieldList) {
-	var bare []*ast.Field
-	for _, f := range list.List {
-		for range max(1, len(f.Names)) {
-			bare = append(bare, &ast.Field{Type: f.Type})
+// resolve returns the type that a node such as kv.LeaseID names, and reports whether that is a type of this module.
+func (in scope) resolve(n ast.Node) (typeName, bool) {
+	selector, ok := n.(*ast.SelectorExpr)
+	if !ok {
+		return typeName{}, false
+	}
+	for _, spec := range in.file.Imports {
+		dir, isOurs := strings.CutPrefix(strings.Trim(spec.Path.Value, `"`), "paxos/")
+		if pkg, ok := selector.X.(*ast.Ident); ok && isOurs && pkg.Name == path.Base(dir) {
+			return typeName{dir, selector.Sel.Name}, true
 		}
 	}
-	list.List = bare
+	return typeName{}, false
+}
+
+// namesInternalType reports whether a signature has a type that no other module can import.
+func (in scope) namesInternalType(signature ast.Node) bool {
+	for n := range ast.Preorder(signature) {
+		if typ, ok := in.resolve(n); ok && strings.HasPrefix(typ.dir, "internal/") {
+			return true
+		}
+	}
+	return false
+}
+
+// removeNames leaves one unnamed parameter for each name in a list, which may be nil.
+func removeNames(list *ast.FieldList) {
+	if list == nil {
+		return
+	}
+	var unnamed []*ast.Field
+	for _, f := range list.List {
+		for range max(1, len(f.Names)) {
+			unnamed = append(unnamed, &ast.Field{Type: f.Type})
+		}
+	}
+	list.List = unnamed
 }
