@@ -3,7 +3,6 @@
 package release
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -27,14 +26,13 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// TestArchiveFollowsAnUpgrade upgrades one node after another under writes, raises the version, and kills the follower
+// on the way.
 func TestArchiveFollowsAnUpgrade(t *testing.T) {
-	forReleases(t, []Release{Last()}, followUpgrade)
-}
-
-// followUpgrade upgrades one node after another under writes, raises the version, and kills the follower on the way.
-func followUpgrade(t *testing.T, old, now Programs) {
-	m := start(t, old, now, local.Options{Args: []string{"--snapshot-slots=500", "--history-revisions=0"}}, turns...)
-	dir, services := t.TempDir(), []string{m.Of(paxos.ClientRole)[0].Address, m.Of(paxos.ClientRole)[1].Address}
+	t.Parallel()
+	old, now := lastRelease(t), today(t)
+	m := start(t, old, local.Options{Args: []string{"--snapshot-slots=500", "--history-revisions=0"}})
+	dir, services := t.TempDir(), m.services()
 	follow := func() (kill func()) {
 		follower := exec.CommandContext(t.Context(), now.Ctl, "backup", "--follow", "--every", "1s", "--to", dir,
 			"--endpoints", strings.Join(services, ","))
@@ -46,14 +44,8 @@ func followUpgrade(t *testing.T, old, now Programs) {
 	defer func() { kill() }()
 	m.Await(stepLimit, "the archive has a base", func() bool { return len(spansIn(t, dir)) > 0 })
 	load := Use(t, old, now, 100*time.Millisecond, services)
-	for i, id := range turns {
-		m.await(id, string(id)+" can be missed", m.spare)
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		testutil.Must(t, m.Stop(ctx, id))
-		cancel()
-		m.switchTo(turns[i+1:]...)
-		testutil.Must(t, m.Start(id))
-		if m.await(id, string(id)+" is ready", m.ready); i%4 == 0 {
+	for i, id := range m.processes() {
+		if m.replace(id, now); i%4 == 0 {
 			kill()
 			kill = follow()
 		}

@@ -1,4 +1,6 @@
-// Package release tests the promises to users of earlier releases: their programs compile and work unchanged, their
-// nodes work beside today's, and their data opens. It also provides the releases' files and programs to test/chaos and
-// test/e2e.
+// Package release tests the promises to users of earlier releases. Programs that were written for the last release
+// compile and work unchanged, its nodes work beside today's, and the data of every release opens.
+//
+// Only the last release is built. Older ones are present as the data that they stored, in testdata. The package also
+// provides the last release's files and programs to test/chaos and test/e2e.
 package release

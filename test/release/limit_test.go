@@ -4,7 +4,6 @@ package release
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -17,13 +16,6 @@ var ballast = []string{"PUT /kv/ballast - " + strings.Repeat("b", 64<<10), "DELE
 
 // journalLimit is the limit that the stored journal holds.
 var journalLimit = kv.Limit{Learner: "learner1", Bytes: 123_456_789}
-
-// changeLimit makes the learner state journalLimit after its next start.
-func (m *mixed) changeLimit() {
-	o := m.Options
-	o.Args = append(slices.Clone(o.Args), fmt.Sprint("--state-limit-bytes=", journalLimit.Bytes))
-	m.SetOptions(o)
-}
 
 func lacksLimit(records []paxos.Record) bool {
 	compacting := journalLimit // from paxos.CompactionVersion on

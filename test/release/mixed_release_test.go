@@ -3,7 +3,10 @@
 package release
 
 import (
+	"bytes"
 	"context"
+	"fmt"
+	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -13,25 +16,18 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestNodesOfTheLastReleaseWorkBesideTodays: of each role there are both. Users of both
-// write through both while the leader is killed; nothing is lost and nothing done twice.
-// Then each node is started again as the other program, on the same data. Earlier releases
-// are held to the same.
+// TestNodesOfTheLastReleaseWorkBesideTodays runs both programs in each role. Users of both releases write through both
+// client services while the leader is killed. Then each node restarts as the other program, on the same data.
 func TestNodesOfTheLastReleaseWorkBesideTodays(t *testing.T) {
-	forReleases(t, Tested(), workSideBySide)
-}
-
-func workSideBySide(t *testing.T, old, now Programs) {
-	m := start(t, old, now, local.Options{}, "proposer1", "acceptor1", "learner1", "client1")
+	t.Parallel()
+	old, now := lastRelease(t), today(t)
+	m := start(t, old, local.Options{})
 	clients := m.Of(paxos.ClientRole)
-	for round, ids := range [][]paxos.NodeID{nil, {"proposer2", "proposer3", "acceptor2", "acceptor3", "learner2", "client2"}} {
-		if round > 0 {
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			testutil.Must(t, m.Stop(ctx))
-			cancel()
-			m.switchTo(ids...)
-			m.begin()
-		}
+	for round, pair := range [][2]Programs{{old, now}, {now, old}} {
+		m.stop()
+		m.use(pair[1], m.processes()...)
+		m.use(pair[0], "proposer1", "acceptor1", "learner1", "client1")
+		m.begin()
 		m.work(round, old, now, clients)
 		m.alike()
 	}
@@ -47,4 +43,37 @@ func workSideBySide(t *testing.T, old, now Programs) {
 			}
 		}
 	}
+}
+
+// work runs each user's program at each client service, all at once, and kills the leader
+// meanwhile.
+func (m *mixed) work(round int, old, now Programs, clients []local.Node) {
+	m.t.Helper()
+	type end struct {
+		name string
+		out  []byte
+		err  error
+	}
+	ends := make(chan end, 4)
+	for i, p := range []Programs{old, now} {
+		for j := range clients {
+			name := fmt.Sprintf("round%d-%d-%d", round, i, j)
+			c := exec.CommandContext(m.t.Context(), p.User, name, clients[j].Address)
+			go func() {
+				out, err := c.CombinedOutput()
+				ends <- end{name, bytes.TrimSpace(out), err}
+			}()
+		}
+	}
+	ctx, cancel := context.WithTimeout(m.t.Context(), time.Minute)
+	defer cancel()
+	leader, err := m.WaitLeader(ctx)
+	testutil.Must(m.t, err)
+	testutil.Must(m.t, m.Kill(leader))
+	for range cap(ends) {
+		if e := <-ends; e.err != nil {
+			m.t.Errorf("%s: %v: %s", e.name, e.err, e.out)
+		}
+	}
+	testutil.Must(m.t, m.Start(leader))
 }

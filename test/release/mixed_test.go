@@ -3,14 +3,12 @@
 package release
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -57,66 +55,111 @@ func compile(t *testing.T, commit string, build func(testing.TB, string) Program
 
 func today(t *testing.T) Programs { return compile(t, "today", BuildToday) }
 
-// forReleases runs a test in parallel for each of the releases, with that release's programs and today's.
-func forReleases(t *testing.T, list []Release, test func(t *testing.T, old, now Programs)) {
-	t.Parallel()
-	for _, r := range list {
-		t.Run(r.Commit, func(t *testing.T) {
-			t.Parallel()
-			test(t, compile(t, r.Commit, r.Build), today(t))
-		})
-	}
-}
+func lastRelease(t *testing.T) Programs { return compile(t, Last().Commit, Last().Build) }
 
-// mixed is a cluster in which some nodes are of the release.
+// mixed is a cluster in which each process has its own program.
 type mixed struct {
 	*harness.Cluster
 	t        *testing.T
-	switchTo func(old ...paxos.NodeID)
+	wrapper  string                  // the script that starts a node with its program
+	programs map[paxos.NodeID]string // by process
 }
 
-// start starts a cluster whose nodes are of the release if they are named, else today's.
-func start(t *testing.T, old, now Programs, o local.Options, ids ...paxos.NodeID) *mixed {
+// stopped returns a cluster of which no node runs yet. All processes have the given programs.
+func stopped(t *testing.T, p Programs, o local.Options) *mixed {
 	t.Helper()
-	m := stopped(t, old, now, o, ids...)
+	dir := t.TempDir()
+	m := &mixed{t: t, wrapper: filepath.Join(dir, "node"), programs: map[paxos.NodeID]string{}}
+	o.Dir, o.PortOffset, o.Program = filepath.Join(dir, "cluster"), ports.Offset(t), []string{"sh", m.wrapper}
+	m.Cluster = harness.New(t, o)
+	m.use(p, m.processes()...)
+	return m
+}
+
+// start returns a new cluster that takes writes, and has at least the last release's version.
+func start(t *testing.T, p Programs, o local.Options) *mixed {
+	t.Helper()
+	m := stopped(t, p, o)
+	m.Boot(2 * time.Minute)
+	m.AwaitVersion(Last().Version)
 	m.begin()
 	return m
 }
 
-// stopped is a cluster of which no node runs yet.
-func stopped(t *testing.T, old, now Programs, o local.Options, ids ...paxos.NodeID) *mixed {
-	t.Helper()
-	dir := t.TempDir()
-	wrapper := filepath.Join(dir, "node")
-	m := &mixed{t: t, switchTo: func(ids ...paxos.NodeID) {
-		var script strings.Builder
-		script.WriteString("case \" $* \" in\n")
-		for _, id := range ids {
-			fmt.Fprintf(&script, "*' --id %s '*|*' --id=%s '*) exec '%s' node \"$@\" ;;\n", id, id, old.Ctl)
+// processes returns the nodes or machines, in the order in which docs/operate/upgrade.md replaces them.
+func (m *mixed) processes() (list []paxos.NodeID) {
+	for _, role := range []paxos.RoleName{paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole, paxos.ProposerRole} {
+		for _, id := range m.IDs(role) {
+			if process := local.ProcessOf(id); !slices.Contains(list, process) {
+				list = append(list, process)
+			}
 		}
-		fmt.Fprintf(&script, "esac\nexec '%s' node \"$@\"\n", now.Ctl)
-		testutil.Must(t, os.WriteFile(wrapper, []byte(script.String()), 0o600))
-	}}
-	m.switchTo(ids...)
-	o.Dir, o.PortOffset, o.Program = filepath.Join(dir, "cluster"), ports.Offset(t), []string{"sh", wrapper}
-	m.Cluster = harness.New(t, o)
-	return m
+	}
+	return list
+}
+
+// services returns the addresses of the client services.
+func (m *mixed) services() (addresses []string) {
+	for _, n := range m.Of(paxos.ClientRole) {
+		addresses = append(addresses, n.Address)
+	}
+	return addresses
+}
+
+// use sets the programs with which these processes start from now on.
+func (m *mixed) use(p Programs, processes ...paxos.NodeID) {
+	for _, id := range processes {
+		m.programs[id] = p.Ctl
+	}
+	script := "case $3 in\n" // the arguments begin with ROLE --id ID, or machine --machine NAME
+	for id, program := range m.programs {
+		script += fmt.Sprintf("%s) exec '%s' node \"$@\" ;;\n", id, program)
+	}
+	testutil.Must(m.t, os.WriteFile(m.wrapper, []byte(script+"esac\n"), 0o600))
+}
+
+// addFlags gives further flags to the nodes that start from now on.
+func (m *mixed) addFlags(flags ...string) {
+	o := m.Options
+	o.Args = slices.Concat(o.Args, flags)
+	m.SetOptions(o)
+}
+
+// stop ends these processes gracefully, or all if there are none.
+func (m *mixed) stop(processes ...paxos.NodeID) {
+	m.t.Helper()
+	ctx, cancel := context.WithTimeout(m.t.Context(), testutil.Patience)
+	defer cancel()
+	testutil.Must(m.t, m.Stop(ctx, local.NodesOf(processes...)...))
+}
+
+// replace restarts a process with other programs, as a rolling upgrade does. It waits until the cluster can do without
+// the process, and afterwards until the process is ready.
+func (m *mixed) replace(process paxos.NodeID, p Programs) {
+	m.t.Helper()
+	nodes := local.NodesOf(process)
+	for _, id := range nodes {
+		m.await(id, string(id)+" can be missed", m.spare)
+	}
+	m.stop(process)
+	m.use(p, process)
+	testutil.Must(m.t, m.Start(nodes...))
+	for _, id := range nodes {
+		m.await(id, string(id)+" is ready", m.ready)
+	}
 }
 
 // begin starts all nodes, and waits until they take writes.
 func (m *mixed) begin() { m.BootReady(2 * time.Minute) }
 
-// alike waits until both learners have written the same snapshot.
+// alike waits until all learners give the same snapshot.
 func (m *mixed) alike() {
 	m.t.Helper()
-	users, err := client.New([]string{m.Of(paxos.ClientRole)[0].Address})
-	testutil.Must(m.t, err)
-	defer users.Close()
-	var seen [2][sha256.Size]byte
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
-		for i, n := range m.Of(paxos.LearnerRole) {
-			// As a backup does, from learners of the release too.
-			s, err := users.Snapshot(m.t.Context(), n.Address)
+	store := m.Store()
+	m.Await(testutil.Patience, "the learners' states are equal", func() bool {
+		sums := map[string]bool{}
+		for _, n := range m.Of(paxos.LearnerRole) {
+			s, err := store.Snapshot(m.t.Context(), n.Address)
 			testutil.Must(m.t, err)
 			sum := sha256.New()
 			_, err = s.WriteTo(sum)
@@ -125,44 +168,53 @@ func (m *mixed) alike() {
 			if s.Config.IsZero() || s.Cluster.IsZero() {
 				m.t.Fatalf("%s does not say whose state it has: %+v", n.ID, s)
 			}
-			seen[i] = [sha256.Size]byte(sum.Sum(nil))
+			sums[string(sum.Sum(nil))] = true
 		}
-		if seen[0] == seen[1] {
-			return
-		}
-	}
-	m.t.Fatalf("the learners' states differ: %x, %x", seen[0], seen[1])
+		return len(sums) == 1
+	})
 }
 
-// work runs each user's program at each client service, all at once, and kills the leader
-// meanwhile.
-func (m *mixed) work(round int, old, now Programs, clients []local.Node) {
+// await waits until why returns no objection about the node.
+func (m *mixed) await(id paxos.NodeID, what string, why func(paxos.NodeID) string) {
 	m.t.Helper()
-	type end struct {
-		name string
-		out  []byte
-		err  error
+	var last string
+	done := func() bool { last = why(id); return last == "" }
+	if err := harness.Until(m.t.Context(), time.Minute, what, done); err != nil {
+		m.t.Fatalf("%v: %s; %s: %+v", err, last, id, m.State(id))
 	}
-	ends := make(chan end, 4)
-	for i, p := range []Programs{old, now} {
-		for j := range clients {
-			name := fmt.Sprintf("round%d-%d-%d", round, i, j)
-			c := exec.CommandContext(m.t.Context(), p.User, name, clients[j].Address)
-			go func() {
-				out, err := c.CombinedOutput()
-				ends <- end{name, bytes.TrimSpace(out), err}
-			}()
+}
+
+// ready returns why a node is not ready, or "".
+func (m *mixed) ready(id paxos.NodeID) string {
+	if _, err := m.Read(id, "/readyz"); err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
+// spare says why a node cannot be stopped, as scripts/lib/turns.sh does: the leader must
+// hear all other acceptors, and the other learners must be ready.
+func (m *mixed) spare(id paxos.NodeID) string {
+	switch n, _ := m.Node(id); n.Role {
+	case paxos.AcceptorRole:
+		for _, p := range m.Of(paxos.ProposerRole) {
+			var l client.Leader
+			if m.Get(p.ID, "/leader", &l) && l.Leading {
+				for _, seen := range l.Acceptors {
+					if seen.Node != id && !seen.Answering {
+						return fmt.Sprintf("%s does not hear %s", p.ID, seen.Node)
+					}
+				}
+				return ""
+			}
+		}
+		return "nobody leads"
+	case paxos.LearnerRole:
+		for _, other := range m.IDs(paxos.LearnerRole) {
+			if why := m.ready(other); other != id && why != "" {
+				return why
+			}
 		}
 	}
-	ctx, cancel := context.WithTimeout(m.t.Context(), time.Minute)
-	defer cancel()
-	leader, err := m.WaitLeader(ctx)
-	testutil.Must(m.t, err)
-	testutil.Must(m.t, m.Kill(leader))
-	for range cap(ends) {
-		if e := <-ends; e.err != nil {
-			m.t.Errorf("%s: %v: %s", e.name, e.err, e.out)
-		}
-	}
-	testutil.Must(m.t, m.Start(leader))
+	return ""
 }

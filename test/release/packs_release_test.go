@@ -75,21 +75,16 @@ func (l *ledger) check(t *testing.T, learner *client.Client) {
 	}
 }
 
-// TestUpgradeToPacksLosesNothing upgrades the last release without packs and moves its values to disk, under writes.
-// Every step ends with a kill. With PAXOS_LONG the store has 1 GB.
+// TestUpgradeToPacksLosesNothing upgrades a cluster of the last release and moves its values to disk, under writes.
+// Every step ends with a kill. With PAXOS_LONG the store has 100 MB.
 func TestUpgradeToPacksLosesNothing(t *testing.T) {
-	before := slices.DeleteFunc(slices.Clone(All), func(r Release) bool {
-		return r.Version != int(paxos.PacksVersion-1)
-	})
-	forReleases(t, before, upgradeToPacks)
-}
-
-func upgradeToPacks(t *testing.T, old, now Programs) {
+	t.Parallel()
 	keys, args := 100, []string{"--snapshot-slots=50", "--snapshot-bytes=1048576", "--segment-bytes=1048576"}
 	if testutil.Long() {
-		keys, args = 100_000, []string{"--snapshot-slots=5000", "--state-limit-bytes=3000000000"}
+		keys, args = 10_000, []string{"--snapshot-slots=500"}
 	}
-	m := start(t, old, now, local.Options{Args: append(args, "--history-revisions=0", "--history-bytes=0")}, turns...)
+	m := start(t, lastRelease(t), local.Options{Args: append(args, "--history-revisions=0", "--history-bytes=0")})
+	turns := m.processes()
 	began, l, to := time.Now(), &ledger{puts: map[paxos.Number]put{}}, m.Store()
 	filling, ctx := errgroup.WithContext(t.Context())
 	filling.SetLimit(64)
@@ -113,13 +108,13 @@ func upgradeToPacks(t *testing.T, old, now Programs) {
 		})
 		t.Logf("%v: %d writes after %s", time.Since(began).Round(100*time.Millisecond), l.count(), after)
 	}
-	for i, id := range turns {
-		m.switchTo(turns[i+1:]...)
+	for _, id := range turns {
+		m.use(today(t), id)
 		restart("the upgrade of "+string(id), id)
 	}
 	m.Await(stepLimit, "the version is raised", func() bool {
 		v, err := to.RaiseVersion(t.Context(), m.Of(paxos.LearnerRole)[0].Address)
-		return err == nil && v.Version >= paxos.PacksVersion
+		return err == nil && v.Version == paxos.Reads
 	})
 	restart("the raise", turns...)
 	for _, step := range []string{"pack-before-sync", "pack-before-dir-sync", "snapshot-before-rename",

@@ -16,7 +16,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// stepLimit allows for a start with 1 GB in memory, on a busy machine.
+// stepLimit allows for a start with a large store, on a busy host.
 const stepLimit = 10 * time.Minute
 
 type put struct {
@@ -57,6 +57,6 @@ func TestStoredPacksAreReadWhole(t *testing.T) {
 		storeToday(t, o, dir)
 	}
 	for version := paxos.PacksVersion; version <= paxos.Reads; version++ {
-		stopped(t, Programs{}, today(t), one).open(filepath.Join(dir, fmt.Sprint("version", version)), "*.root")
+		stopped(t, today(t), one).open(filepath.Join(dir, fmt.Sprint("version", version)), "*.root")
 	}
 }

@@ -3,147 +3,172 @@
 package release
 
 import (
-	"bytes"
-	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"paxos/client"
 	"paxos/internal/cluster/local"
-	"paxos/internal/disk/wal"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
 
-// TestTheLastReleaseLeavesARaisedClusterAlone takes the last release that does not read today's version. While one
-// node runs that release, the version cannot be raised. After the raise, its programs name the release that is needed,
-// and change nothing on any disk.
-func TestTheLastReleaseLeavesARaisedClusterAlone(t *testing.T) {
-	older := slices.DeleteFunc(slices.Clone(All), func(r Release) bool {
-		return r.Version >= int(paxos.Reads)
+// nextVersion is the version of the release that follows the last one.
+var nextVersion = max(paxos.Reads, Last().Version+1)
+
+// nextRelease returns today's programs, built to read nextVersion even while today's tree has no new format.
+func nextRelease(t *testing.T) Programs {
+	if paxos.Reads == nextVersion {
+		return today(t)
+	}
+	return compile(t, "next", func(t testing.TB, dir string) Programs {
+		testutil.DependOnProduct(t)
+		source := filepath.Join(testutil.Root(t), "paxos", "version.go")
+		text, err := os.ReadFile(source)
+		testutil.Must(t, err)
+		before, after, found := strings.Cut(string(text), fmt.Sprint("\tReads Number = ", paxos.Reads))
+		if !found {
+			t.Fatalf("%s does not define Reads", source)
+		}
+		changed, overlay := filepath.Join(t.TempDir(), "version.go"), filepath.Join(t.TempDir(), "overlay.json")
+		replace, err := json.Marshal(map[string]any{"Replace": map[string]string{source: changed}})
+		testutil.Must(t, err, os.WriteFile(overlay, replace, 0o600),
+			os.WriteFile(changed, fmt.Append(nil, before, "\tReads Number = ", nextVersion, after), 0o600))
+		ctl, err := testutil.Builder{Flags: []string{"-overlay", overlay}}.Build("paxos/cmd/paxosctl", dir)
+		testutil.Must(t, err)
+		return Programs{Ctl: ctl}
 	})
-	forReleases(t, older[len(older)-1:], raiseVersion)
 }
 
-func raiseVersion(t *testing.T, old, now Programs) {
-	m := start(t, old, now, local.Options{Args: []string{"--snapshot-slots=20"}}, "client1")
-	learner, _ := m.Node("learner1")
-	service, _ := m.Node("client2")
-	c, err := client.New([]string{service.Address})
-	testutil.Must(t, err)
+// TestTheLastReleaseLeavesARaisedClusterAlone upgrades a cluster to a release with a higher version. The version stays
+// while one node runs the last release, and with --raise-after 0, so a node can go back. After the raise, the last
+// release's nodes name the release that is needed, and change nothing on their disks.
+func TestTheLastReleaseLeavesARaisedClusterAlone(t *testing.T) {
+	t.Parallel()
+	old, next := lastRelease(t), nextRelease(t)
+	m := start(t, old, local.Options{Args: []string{"--snapshot-slots=20"}})
+	store, learner := m.Store(), m.Of(paxos.LearnerRole)[0].Address
 	put := func(value string) {
 		t.Helper()
 		for range 50 {
-			_, err := c.Put(t.Context(), "key", value)
+			_, err := store.Put(t.Context(), "key", value)
 			testutil.Must(t, err)
 		}
 	}
 	put("before")
-	m.await("learner1", "client1 is missed", func(paxos.NodeID) string {
-		_, err := c.RaiseVersion(t.Context(), learner.Address)
-		if !errors.Is(err, client.ErrConflict) || !strings.Contains(err.Error(), "[client1]") ||
-			!strings.Contains(err.Error(), testutil.Hint("upgrade them first")) {
-			return errorText(err)
-		}
-		return ""
+	m.addFlags("--raise-after=0")
+	for _, id := range m.processes() {
+		m.replace(id, next)
+	}
+	m.await("learner1", "all nodes read the next version, and it is not raised", func(paxos.NodeID) string {
+		return lacks(m.answer("learner1 /health"),
+			fmt.Sprintf(`{"cluster_version":{"version":"%d","missing":[],"raised_in_seconds":null}}`, Last().Version))
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	testutil.Must(t, m.Stop(ctx, "client1"))
-	m.switchTo()
-	testutil.Must(t, m.Start("client1"))
+	put("held")
+	m.replace("learner2", old)
+	m.await("learner1", "learner2 holds the raise", func(paxos.NodeID) string {
+		return lacks(m.answer("learner1 /health"), `{"cluster_version":{"missing":["learner2"]}}`)
+	})
+	if _, err := store.RaiseVersion(t.Context(), learner); !errors.Is(err, client.ErrConflict) ||
+		!strings.Contains(err.Error(), "[learner2]") ||
+		!strings.Contains(err.Error(), testutil.Hint("upgrade them first")) {
+		t.Fatalf("a raise beside the last release: %v", err)
+	}
+	m.replace("learner2", next)
 	m.await("learner1", "the version is raised", func(paxos.NodeID) string {
-		v, err := c.RaiseVersion(t.Context(), learner.Address)
-		if err != nil || v.Version != paxos.Reads {
-			return errorText(err)
+		if v, err := store.RaiseVersion(t.Context(), learner); err != nil || v.Version != nextVersion {
+			return fmt.Sprint(v, err)
 		}
 		return ""
 	})
 	put("after")
-	dirs := map[paxos.NodeID]string{}
-	for _, n := range m.Nodes() {
-		if n.Role == paxos.AcceptorRole || n.Role == paxos.LearnerRole {
-			dirs[n.ID] = m.DataDir(n.ID)
-			m.await(n.ID, string(n.ID)+" has heard of it", func(id paxos.NodeID) string {
-				if s, _, err := wal.ReadIdentity(wal.OS(), dirs[id]); err != nil || s.Version != paxos.Reads ||
-					n.Role == paxos.AcceptorRole && s.Configuration == nil {
-					return "its identity does not say so: " + errorText(err)
-				}
-				return ""
-			})
-		}
-	}
-	testutil.Must(t, m.Stop(ctx))
-	for id, dir := range dirs {
-		before := files(t, dir)
-		n, _ := m.Node(id)
-		said := startOld(t, old, n, dir)
-		cause := fmt.Sprintf("release %d or a later one", paxos.Reads)
-		if !strings.Contains(said, cause) || strings.Contains(said, "emptied") {
-			t.Errorf("the last release's %s says %s", id, said)
-		}
-		if !maps.Equal(before, files(t, dir)) {
-			t.Errorf("the last release's %s changed something", id)
-		}
-	}
+	m.checkLastReleaseRefuses(nextVersion)
+	m.use(next, m.processes()...)
 	m.begin()
-	if got, err := c.Get(t.Context(), "key"); err != nil || *got.Value != "after" {
+	if got, err := store.Get(t.Context(), "key"); err != nil || got.Text() != "after" {
 		t.Errorf("afterwards: %+v, %v", got, err)
 	}
 	m.alike()
 }
 
-func errorText(err error) string {
-	if err == nil {
-		return "no error"
+// TestAClusterOfTodayGoesBackToTheLastRelease takes a cluster that today's nodes made back to the last release. Once
+// today's version is higher, such a cluster is born with it, and the last release must refuse its directories.
+func TestAClusterOfTodayGoesBackToTheLastRelease(t *testing.T) {
+	t.Parallel()
+	for name, o := range shapes {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m := start(t, today(t), withFrequentSnapshots(o))
+			if paxos.Reads > Last().Version {
+				m.checkLastReleaseRefuses(paxos.Reads)
+			} else {
+				m.rollUnderLoad(lastRelease(t))
+			}
+		})
 	}
-	return err.Error()
 }
 
-// startOld starts a node of the last release on a directory, and returns what it says before it ends.
-func startOld(t *testing.T, old Programs, n local.Node, dir string) string {
-	t.Helper()
-	c := exec.Command(old.Ctl, "node", string(n.Role), "--id", string(n.ID), "--data", dir, "--allow-unsafe-filesystem",
-		"--listen", n.Address)
-	var said bytes.Buffer
-	c.Stdout, c.Stderr = &said, &said
-	testutil.Must(t, c.Start())
-	ended := make(chan error, 1)
-	go func() { ended <- c.Wait() }()
-	select {
-	case err := <-ended:
-		if err == nil {
-			t.Errorf("%s ended: %v", n.ID, err)
+// checkLastReleaseRefuses stops a cluster of a higher version, and starts the last release on each of its directories.
+func (m *mixed) checkLastReleaseRefuses(version paxos.Number) {
+	m.t.Helper()
+	needed := fmt.Sprintf("release %d or a later one", version)
+	withDisks := append(m.IDs(paxos.AcceptorRole), m.IDs(paxos.LearnerRole)...)
+	for _, id := range withDisks {
+		m.Await(testutil.Patience, string(id)+" has stored the version", func() bool {
+			identity, err := os.ReadFile(filepath.Join(m.DataDir(id), "identity"))
+			return err == nil && strings.Contains(string(identity), needed)
+		})
+	}
+	m.stop()
+	for _, id := range withDisks {
+		if said := m.startRefused(local.ProcessOf(id), lastRelease(m.t)); !strings.Contains(said, needed) ||
+			strings.Contains(said, "emptied") {
+			m.t.Errorf("the last release's %s says %s", id, said)
 		}
-	case <-time.After(testutil.Patience):
-		t.Errorf("%s goes on", n.ID)
-		testutil.Must(t, c.Process.Signal(syscall.SIGTERM))
-		<-ended
 	}
-	return said.String()
 }
 
-// files are the digests of all files but the lock, which bears the name of who took it last.
-func files(t *testing.T, dir string) map[string][sha256.Size]byte {
+// startRefused starts a process with programs that must exit and leave its directory unchanged. It returns what the
+// process printed.
+func (m *mixed) startRefused(process paxos.NodeID, p Programs) string {
+	m.t.Helper()
+	nodes := local.NodesOf(process)
+	before := digests(m.t, m.DataDir(process))
+	testutil.Must(m.t, os.Truncate(m.LogFile(nodes[0]), 0))
+	m.use(p, process)
+	testutil.Must(m.t, m.Start(nodes...))
+	hasEnded := func() bool { return m.State(nodes[0]).Status == local.Stopped }
+	m.Await(testutil.Patience, string(process)+" exits", hasEnded)
+	if diff := cmp.Diff(before, digests(m.t, m.DataDir(process))); diff != "" {
+		m.t.Errorf("%s changed its directory (-before +after):\n%s", process, diff)
+	}
+	said, err := os.ReadFile(m.LogFile(nodes[0]))
+	testutil.Must(m.t, err)
+	return string(said)
+}
+
+// digests returns the digest of each file below dir, which may be missing. It leaves out the locks, which hold the name
+// of their last owner.
+func digests(t *testing.T, dir string) map[string]string {
 	t.Helper()
-	found := map[string][sha256.Size]byte{}
+	found := map[string]string{}
 	testutil.Must(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if path == dir && errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
 		if err != nil || entry.IsDir() || entry.Name() == "LOCK" {
 			return err
 		}
-		b, err := os.ReadFile(path)
-		found[path] = sha256.Sum256(b)
+		content, err := os.ReadFile(path)
+		found[strings.TrimPrefix(path, dir)] = fmt.Sprintf("%x", sha256.Sum256(content))
 		return err
 	}))
 	return found

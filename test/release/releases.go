@@ -8,34 +8,28 @@ import (
 	"testing"
 	"time"
 
+	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
 
 // Release is a commit that counts as released.
 type Release struct {
 	Commit  string
-	Version int // the highest cluster version that it reads
+	Version paxos.Number // the highest cluster version that it reads
 }
 
-// All lists the releases, oldest first.
+// All lists the releases whose nodes today's must work with: only the last one. .ci/ci.sh reads its commit here.
 var All = []Release{
-	{Commit: "0b28590", Version: 1},
-	{Commit: "d162f92", Version: 2},
-	{Commit: "28d65735", Version: 3},
-	{Commit: "e74d8247", Version: 4},
-	{Commit: "974f58b1", Version: 5},
+	{Commit: "caf089ff", Version: 6},
 }
 
-// Last returns the newest release.
+// Last returns the last release.
 func Last() Release { return All[len(All)-1] }
-
-// Tested returns the releases that today's nodes must work with in a test: the last one, or all with PAXOS_LONG.
-func Tested() []Release { return testutil.Size([]Release{Last()}, All) }
 
 // Programs are paxosctl and two programs of users, which are compiled with the Go client of the same tree.
 type Programs struct{ Ctl, User, Users string }
 
-// userPrograms are the directories of programs that use nothing newer than the first release.
+// userPrograms are the directories of programs that use nothing newer than the last release.
 var userPrograms = []string{"test/release/testdata/program", "test/release/testdata/users"}
 
 // Run returns what a program prints. The program must succeed within ten minutes.

@@ -3,7 +3,6 @@
 package release
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -17,7 +16,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"paxos/internal/cluster/local"
 	"paxos/internal/disk/wal"
@@ -41,8 +39,6 @@ var one = local.Options{Proposers: 1, Acceptors: 1, Learners: 1, Clients: 1,
 // directories that a release left, and answer every question as its own did.
 func TestWhatAReleaseStoredIsReadWhole(t *testing.T) {
 	t.Parallel()
-	// No node is of a release, whose programs need not be built any more.
-	old, now := Programs{}, today(t)
 	if *store {
 		storeToday(t, one, stored)
 	}
@@ -53,18 +49,18 @@ func TestWhatAReleaseStoredIsReadWhole(t *testing.T) {
 	}
 	for _, r := range releases {
 		t.Run(r.Name(), func(t *testing.T) {
-			stopped(t, old, now, one).open(filepath.Join(stored, r.Name()), "*.snapshot")
+			stopped(t, today(t), one).open(filepath.Join(stored, r.Name()), "*.snapshot")
 		})
 	}
 }
 
 // storeToday fills a cluster of today's programs, and keeps its directories in dir.
 func storeToday(t *testing.T, o local.Options, dir string) {
-	if last := Last(); last.Version == int(paxos.Reads) {
+	if last := Last(); last.Version == paxos.Reads {
 		t.Fatalf("version %d was released with %s, so its directories must not change; a new form needs a "+
 			"higher paxos.Reads", last.Version, last.Commit)
 	}
-	m := start(t, Programs{}, today(t), o)
+	m := start(t, today(t), o)
 	m.await("learner1", "the cluster has today's version", func(paxos.NodeID) string {
 		return lacks(m.answer("learner1 /health"), fmt.Sprintf(`{"cluster_version":{"version":"%d"}}`, paxos.Reads))
 	})
@@ -239,10 +235,8 @@ func (m *mixed) fill() {
 		many = append(many, fmt.Sprintf("PUT /kv/many/%d - %d", i%3, i))
 	}
 	m.write(many)
-	ctx, cancel := context.WithTimeout(m.t.Context(), time.Minute)
-	defer cancel()
-	testutil.Must(m.t, m.Stop(ctx))
-	m.changeLimit()
+	m.stop()
+	m.addFlags(fmt.Sprint("--state-limit-bytes=", journalLimit.Bytes))
 	m.begin()
 	m.write([]string{`POST /compact - {"revision":"165"}`, `DELETE /kv/many/0 - `, `PUT /kv/colour last-1 blue`,
 		`POST /send order-3 {"value":"three pears"}`, `PUT /kv/expires/replaced?ttl=8000h - 2`,
@@ -283,14 +277,12 @@ func (m *mixed) write(requests []string) {
 // copies their directories beside it.
 func (m *mixed) keep(to string) {
 	m.t.Helper()
-	ctx, cancel := context.WithTimeout(m.t.Context(), time.Minute)
-	defer cancel()
-	testutil.Must(m.t, m.Stop(ctx, "client1", "proposer1"))
+	m.stop("client1", "proposer1")
 	var text strings.Builder
 	for _, q := range m.questions() {
 		fmt.Fprintf(&text, "%s\n%s\n\n", q, m.answer(q))
 	}
-	testutil.Must(m.t, m.Stop(ctx))
+	m.stop()
 	testutil.Must(m.t, os.RemoveAll(to))
 	for _, id := range []paxos.NodeID{"acceptor1", "learner1"} {
 		testutil.Must(m.t, os.CopyFS(filepath.Join(to, string(id)), os.DirFS(m.DataDir(id))))

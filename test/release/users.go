@@ -27,18 +27,17 @@ type running struct {
 	output bytes.Buffer
 }
 
-// Use starts the users of the last release and today's, who write until End. Of each, some
-// speak to one client service first, and some to the other. Each of the 32 waits for the
-// pause between two rounds of writes.
-func Use(t testing.TB, old, now Programs, pause time.Duration, services []string) *Load {
+// Use starts the users of the last release and today's, who work until End. Each client service is the first choice of
+// some of them. Each user waits for the pause between two rounds. env has further variables for testdata/users.
+func Use(t testing.TB, old, now Programs, pause time.Duration, services []string, env ...string) *Load {
 	t.Helper()
 	l := &Load{t: t}
-	services = slices.Clone(services)
 	for _, user := range []struct{ of, program string }{{"release", old.Users}, {"tree", now.Users}} {
 		for i := range services {
-			slices.Reverse(services)
-			args := append([]string{pause.String(), fmt.Sprintf("%s-%d", user.of, i)}, services...)
+			name := fmt.Sprintf("%s-%d", user.of, i)
+			args := slices.Concat([]string{pause.String(), name}, services[i:], services[:i])
 			r := &running{Cmd: exec.CommandContext(t.Context(), user.program, args...)}
+			r.Env = append(r.Environ(), env...)
 			stdin, err := r.StdinPipe()
 			testutil.Must(t, err)
 			r.stdin, r.Stdout, r.Stderr = stdin, &r.output, &r.output

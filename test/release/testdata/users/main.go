@@ -2,7 +2,7 @@
 // compile and work unchanged. Its users write through the services named by its arguments,
 // from the third on, until its standard input ends. The first is how long each of them
 // waits between two rounds, the second the prefix of their keys. Then it prints as JSON
-// what they were told, and what of it was not so.
+// what they were told, and what of it was not so. With ROOT_PASSWORD they work as root, and also log in.
 package main
 
 import (
@@ -41,7 +41,7 @@ type users struct {
 
 func main() {
 	pause, wrong := time.ParseDuration(os.Args[1])
-	c, err := client.New(os.Args[3:])
+	c, err := client.New(os.Args[3:], credentials()...)
 	if err := errors.Join(wrong, err); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(2)
@@ -52,7 +52,7 @@ func main() {
 		close(u.end)
 	}()
 	var group sync.WaitGroup
-	for _, use := range []func(){u.count, u.keys, u.send, u.lock, u.lease, u.keepLease, u.watch, u.curl} {
+	for _, use := range []func(){u.count, u.keys, u.send, u.lock, u.lease, u.keepLease, u.watch, u.curl, u.login} {
 		group.Go(use)
 	}
 	group.Wait()

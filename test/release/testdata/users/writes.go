@@ -281,6 +281,9 @@ func post(service, key, idempotency string) (int, error) {
 	}
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("Idempotency-Key", idempotency)
+	if password != "" {
+		r.SetBasicAuth("root", password)
+	}
 	answer, err := web.Do(r)
 	if err != nil {
 		return 0, err
