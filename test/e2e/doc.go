@@ -3,11 +3,17 @@
 // acknowledged. Every drill prints its time beside its bound; it fails at five
 // times the bound, so that a slow day is no failure and a hang is.
 //
+//	.ci/run release kind
+//
+// runs TestReadmeOnKind, which the gate includes: the README's commands in a
+// clone of the last commit, and the chart's upgrade from the last release.
+//
 //	.ci/run release drills installs first-hour
 //
-// runs all drills in their order, on a kind cluster of their own, paxos-e2e, with a kubeconfig of their own. It takes
-// about an hour on two cores. The tests have the build tag e2e. One drill makes the cluster, and deploys if it finds
-// none:
+// runs all other drills in their order, on a kind cluster of their own,
+// paxos-e2e, with a kubeconfig of their own. It takes one to two hours on two
+// cores. The tests have the build tag e2e. One drill makes the cluster, and
+// deploys if it finds none:
 //
 //	go test -tags e2e -v -timeout 100m -run TestOnKubernetes/leader ./test/e2e
 //

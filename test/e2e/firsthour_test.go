@@ -19,10 +19,11 @@ type user struct {
 	clone string
 	// stop and start are the commands that stop and start the cluster.
 	stop, start string
+	entered     *strings.Builder // all lines so far
 }
 
 func newUser(t *testing.T, stop, start string) user {
-	u := user{&world{t: t}, t.TempDir(), stop, start}
+	u := user{&world{t: t}, t.TempDir(), stop, start, &strings.Builder{}}
 	clusters, err := kind().List()
 	u.must(err)
 	if slices.Contains(clusters, "paxos") {
@@ -33,9 +34,15 @@ func newUser(t *testing.T, stop, start string) user {
 	return u
 }
 
-func TestFirstHourOnKind(t *testing.T) {
+// newKindUser returns a user whose scripts make a kind cluster. The cluster ends with the test.
+func newKindUser(t *testing.T) user {
 	u := newUser(t, "docker stop paxos-control-plane", "docker start paxos-control-plane")
 	t.Cleanup(func() { u.must(kind().Delete("paxos", os.Getenv("KUBECONFIG"))) })
+	return u
+}
+
+func TestFirstHourOnKind(t *testing.T) {
+	u := newKindUser(t)
 	u.deployAndUse(`Using the kind cluster "paxos".`)
 	u.loseDisk()
 	u.restart()
@@ -78,6 +85,7 @@ func (u user) try(line string) process {
 // enter runs a line that must succeed, and print all the texts.
 func (u user) enter(line string, texts ...string) process {
 	u.t.Helper()
+	u.entered.WriteString(line + "\n")
 	p := u.try(line)
 	u.t.Logf("$ %s (%v)\n%s", line, p.took.Round(time.Second), lastLines(p.all(), 25))
 	if p.exit != 0 || slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(p.all(), text) }) {

@@ -49,13 +49,20 @@ func lastRelease(w *world) {
 	}
 }
 
-// releasedImage builds the image of the last release from its files, and loads it. It
-// stays, so that the next run has nothing to compile.
+// releasedImage builds the image of the last release, and loads it.
 func (w *world) releasedImage(tree string) (image string) {
+	w.t.Helper()
+	image = w.buildReleasedImage(tree)
+	w.load(image)
+	return image
+}
+
+// buildReleasedImage builds the image of the last release from its files. The image stays, so that the next run has
+// nothing to compile.
+func (w *world) buildReleasedImage(tree string) (image string) {
 	w.t.Helper()
 	image = "paxos:e2e-release"
 	p := w.do(scriptLimit, "docker", "build", "--network", "host", "--tag", image, tree)
 	w.t.Logf("the image of the last release was built in %v", p.took.Round(100*time.Millisecond))
-	w.load(image)
 	return image
 }
