@@ -46,7 +46,7 @@ var mainPackages = map[string]string{
 	"etcdutl": "go.etcd.io/etcd/etcdutl/v3",
 }
 
-// built has the paths of the programs that are up to date. No tests run in parallel.
+// built has the paths of the programs that are up to date. A test builds its programs before it calls t.Parallel.
 var built = map[string]string{}
 
 // program builds paxosctl or one of mainPackages, once, and returns its path.

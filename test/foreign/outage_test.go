@@ -24,8 +24,10 @@ func TestOutage(t *testing.T) {
 		outlast(t, start(t, 3), 15*time.Second, 8*time.Second, 4*time.Second)
 		return
 	}
+	program(t, "paxosctl") // before the parallel tests ask for it
 	for name, machines := range map[string]int{"ten nodes": 0, "machines": 3} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			const ttl = 20 * time.Second
 			outlast(t, start(t, machines), 5*time.Minute, ttl, ttl*14/15)
 		})

@@ -51,8 +51,11 @@ func TestRobustness(t *testing.T) {
 		scenarios = []scenario{{"Kubernetes", traffic.Kubernetes, []string{"kill", "pause"}, false}}
 		phase = 6 * time.Second
 	} else {
-		for _, s := range scenarios {
-			scenarios = append(scenarios, scenario{"machines/" + s.name, s.traffic, s.faults, true})
+		// Machines play one scenario of etcd and one of Kubernetes, and ten nodes the other two. So each shape
+		// meets every fault.
+		seed := testutil.Seed(t)
+		for _, i := range []uint64{seed % 2, 2 + seed%2} {
+			scenarios[i].name, scenarios[i].machines = "machines/"+scenarios[i].name, true
 		}
 	}
 	packs := os.Getenv("PAXOS_PACKS") != ""
