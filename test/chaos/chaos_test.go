@@ -27,6 +27,7 @@ func play(t *testing.T, o Options) {
 	}
 	o.Program, o.Dir = harness.Program(t, t.TempDir(), flags...), harness.Dir(t)
 	o.Seed, o.Tell = testutil.Seed(t), t.Logf
+	o.Secure = !o.Mistakes && testutil.Secure(t)
 	possible, why := Possible(o.Dir)
 	wanted := o.Faults
 	o.Faults = slices.DeleteFunc(possible, func(fault string) bool { return !slices.Contains(wanted, fault) })

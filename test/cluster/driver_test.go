@@ -30,19 +30,19 @@ type driver struct {
 	cluster *testcluster.Cluster
 }
 
-// nodesWith describes ten nodes, which have TLS under PAXOS_SECURE.
+// nodesWith describes ten nodes, for which the seed draws TLS.
 func nodesWith(flags ...string) testcluster.Options {
-	return testcluster.Options{Flags: flags, TLS: harness.Secure()}
+	return testcluster.Options{Flags: flags, DrawTLS: true}
 }
 
 // machinesWith is like nodesWith, for three machines.
 func machinesWith(flags ...string) testcluster.Options {
-	return testcluster.Options{Machines: 3, Flags: flags, TLS: harness.Secure()}
+	return testcluster.Options{Machines: 3, Flags: flags, DrawTLS: true}
 }
 
 // drive is testcluster.Run with a driver. With TLS, the test works as a user who is not root.
 func drive(t *testing.T, o testcluster.Options, test func(*testing.T, *driver)) {
-	if !o.TLS { // a process has one semaphore for hashing passwords, and bubbles cannot share it
+	if o = o.Drawn(t); !o.TLS { // a process has one semaphore for hashing passwords, and bubbles cannot share it
 		t.Parallel()
 	}
 	testcluster.Run(t, o, func(t *testing.T, cluster *testcluster.Cluster) {

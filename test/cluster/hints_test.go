@@ -39,7 +39,7 @@ func mend(t *testing.T, o testcluster.Options, scenario func(c *driver)) {
 	})
 }
 
-// plain describes so many machines, or else ten nodes, without TLS even under PAXOS_SECURE.
+// plain describes so many machines, or else ten nodes, that never draw TLS.
 func plain(machines int, flags ...string) testcluster.Options {
 	return testcluster.Options{Machines: machines, Flags: flags}
 }

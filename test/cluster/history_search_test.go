@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -18,14 +19,17 @@ import (
 	"paxos/test/support/testutil"
 )
 
-var historyScenarios = flag.Uint64("scenarios", 4, "how many scenarios TestHistorySearch runs, from PAXOS_SEED on")
+var scenariosFlag = flag.Uint64("scenarios", 0, "how many scenarios a search plays, from PAXOS_SEED on")
+
+// scenarios returns how many scenarios a search plays: -scenarios, or else the count of its form.
+func scenarios(short, long uint64) uint64 { return cmp.Or(*scenariosFlag, testutil.Size(short, long)) }
 
 // TestHistorySearch mixes cuts, kills and old copies of any set of disks. Learners never serve different histories.
 // Unless an acceptor's disk is put back, no learner stops and no write is lost. Without any old copy, all serve in the
 // end. The seed fixes the faults, but not the order of goroutines.
 func TestHistorySearch(t *testing.T) {
 	first := testutil.Seed(t)
-	for seed := first; seed < first+*historyScenarios; seed++ {
+	for seed := first; seed < first+scenarios(4, 4); seed++ {
 		t.Run(fmt.Sprint("PAXOS_SEED=", seed), func(t *testing.T) {
 			t.Parallel()
 			dice := rand.New(rand.NewPCG(seed, 0))

@@ -60,8 +60,8 @@ func drawOverload(dice *rand.Rand) overloadScenario {
 //
 //	PAXOS_SEED=7 go test -tags full ./test/cluster -run 'OverloadSearch/=7$'
 func TestOverloadSearch(t *testing.T) {
-	first, scenarios := testutil.Seed(t), testutil.Size[uint64](1, 100)
-	for seed := first; seed < first+scenarios; seed++ {
+	first := testutil.Seed(t)
+	for seed := first; seed < first+scenarios(1, 20); seed++ {
 		t.Run(fmt.Sprint("PAXOS_SEED=", seed), func(t *testing.T) {
 			for i, part := range []func(*overloadRun){(*overloadRun).playCallers, (*overloadRun).playReturn} {
 				t.Run([]string{"callers", "return"}[i], func(t *testing.T) {

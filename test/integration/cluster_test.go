@@ -53,7 +53,7 @@ func start(t *testing.T, args ...string) *cluster {
 // waits for a leader.
 func bootAs(t *testing.T, o local.Options) *cluster {
 	t.Helper()
-	o.TLS = harness.Secure()
+	o.TLS = testutil.Secure(t)
 	c := bootExactly(t, o)
 	if o.TLS {
 		c.enableUsers("")
@@ -61,7 +61,7 @@ func bootAs(t *testing.T, o local.Options) *cluster {
 	return c
 }
 
-// bootExactly is bootAs whatever PAXOS_SECURE says.
+// bootExactly is bootAs without the draw of TLS and users.
 func bootExactly(t *testing.T, o local.Options) *cluster {
 	t.Helper()
 	c := newCluster(t, o)

@@ -10,8 +10,8 @@
 //
 // TestOverload has the greedy callers of test/support/greedy, memory cgroups and thin links.
 //
-// Rights are taken away, and certificates and keys exchanged, under load. With
-// PAXOS_SECURE=1 the other tests have TLS too, and work as a user who is not root.
+// Rights are taken away, and certificates and keys exchanged, under load. In the other tests, testutil.Secure draws
+// whether they have TLS too, and work as a user who is not root.
 //
 // CI runs the tests with the build tag "full", and the gate adds those with the tag "release". Each test has a cluster
 // of its own, and all but those that measure run in parallel.

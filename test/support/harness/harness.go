@@ -79,6 +79,3 @@ func tail(path string) string {
 	}
 	return string(text[max(0, len(text)-1500):])
 }
-
-// Secure reports whether PAXOS_SECURE asks for TLS and users in the tests that do not choose.
-func Secure() bool { return os.Getenv("PAXOS_SECURE") != "" }

@@ -26,6 +26,7 @@ import (
 	"paxos/paxos"
 	"paxos/replica"
 	"paxos/test/support/memnet"
+	"paxos/test/support/testutil"
 )
 
 // Options describe a cluster. The zero value is the README's ten nodes.
@@ -46,10 +47,19 @@ type Options struct {
 	Names bool
 	// TLS gives every process a certificate, and the test that of an operator.
 	TLS bool
+	// DrawTLS sets TLS if testutil.Secure says so.
+	DrawTLS bool
 	// Memory is the bytes that each process divides into its budget. The state's limit does not follow it.
 	Memory int64
 	// Stopped leaves Start and Init to the test.
 	Stopped bool
+}
+
+// Drawn returns the options with DrawTLS decided.
+func (o Options) Drawn(t testing.TB) Options {
+	t.Helper()
+	o.TLS, o.DrawTLS = o.TLS || o.DrawTLS && testutil.Secure(t), false
+	return o
 }
 
 var tenNodes = map[paxos.RoleName]int{
@@ -70,12 +80,13 @@ type Cluster struct {
 // if a socket or a goroutine outlives its process. A bubble allows neither t.Run nor t.Parallel: call them outside.
 func Run(t *testing.T, o Options, test func(*testing.T, *Cluster)) {
 	t.Helper()
+	o = o.Drawn(t)
 	inBubble(t, o.TLS, func(b *bubble) { test(b.t, b.NewCluster(o)) })
 }
 
 // NewCluster adds another cluster to the network. Its hosts have other addresses, and may have the same names.
 func (b *bubble) NewCluster(o Options) *Cluster {
-	c := &Cluster{bubble: b, options: o}
+	c := &Cluster{bubble: b, options: o.Drawn(b.t)}
 	for i := range o.Machines {
 		c.AddHost(fmt.Sprint("m", i+1), "")
 	}

@@ -42,14 +42,22 @@ func Until(t testing.TB, what string, holds func() bool) {
 // Seed is drawn for every run, and printed; PAXOS_SEED gives one again.
 func Seed(t testing.TB) uint64 {
 	t.Helper()
-	n := uint64(time.Now().UnixNano())
-	if text := os.Getenv("PAXOS_SEED"); text != "" {
-		var err error
-		if n, err = strconv.ParseUint(text, 10, 64); err != nil {
-			t.Fatalf("PAXOS_SEED: %v", err)
-		}
-	}
+	n := seedOr(t, uint64(time.Now().UnixNano()))
 	t.Logf("PAXOS_SEED=%d", n)
+	return n
+}
+
+// seedOr returns PAXOS_SEED, or otherwise if that is not set.
+func seedOr(t testing.TB, otherwise uint64) uint64 {
+	t.Helper()
+	text := os.Getenv("PAXOS_SEED")
+	if text == "" {
+		return otherwise
+	}
+	n, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		t.Fatalf("PAXOS_SEED: %v", err)
+	}
 	return n
 }
 
