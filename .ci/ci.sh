@@ -1,37 +1,23 @@
-# shellcheck shell=bash disable=SC2154,SC2046,SC2086 # steps.sh sets the variables; lists of packages are split into words
+# shellcheck shell=bash disable=SC2154,SC2046,SC2086 # steps.sh sets the variables; package lists are split into words
 # The parts of CI, in their order. A budget is about what its part takes today: see "Costs" in docs/design/testing.md.
 
 # CI plays what the author of the sources played.
-seed() { echo $((16#$(hash_of '*.go'))); }
-
-# test_files prints the test files that go list selects with these arguments.
-test_files() {
-  go list -f '{{range .TestGoFiles}}{{$.Dir}}/{{println .}}{{end}}{{range .XTestGoFiles}}{{$.Dir}}/{{println .}}{{end}}' \
-    "$@" | sort -u
-}
-
-# full_tests FLAGS PACKAGE... runs the tests that the tag full adds to these packages.
-full_tests() {
-  local files names dirs
-  files=$(comm -13 <(test_files "${@:2}") <(test_files -tags $full "${@:2}"))
-  names=$(grep -h -o -P '^func \K(Test|Fuzz)\w*' $files | paste -s -d '|')
-  dirs=$(dirname $files | sort -u)
-  compile -tags $full $dirs
-  tests -tags $full $1 -run "^($names)\$" $dirs
-}
+seed() { echo $((16#$(files_of '*.go' | hash_files))); }
 
 last_release=$(grep -o -P '\{Commit: "\K\w+' test/release/releases.go | tail -n 1)
 
-# lint_new FOLDER MODULE TAGS [PACKAGE] lints a folder whose code has changed since the last release. The gate lints all.
+# lint_new FOLDER MODULE TAGS [PACKAGE] lints a folder whose code has changed since the last release.
 lint_new() {
-  if ! git diff --quiet -I '^\s*//' "$last_release" -- "$1/*.go" || [[ $(git ls-files -o --exclude-standard "$1") ]]; then
+  if ! git diff --quiet -I '^\s*//' "$last_release" -- "$1/*.go" ||
+    [[ $(git ls-files -o --exclude-standard "$1") ]]; then
     lint "${@:2}"
   fi
 }
 
-part format 0
+part format
 part_format() {
   local files
+  [[ ! $list ]] || return 0
   files=$(building gofmt -l . | sed '/node_modules/d')
   [[ ! $files ]] || { echo "not formatted: $files" && return 1; }
   # A line of Go that is new since the last release has at most 120 columns, unless it has a raw string. A tab is 4.
@@ -40,38 +26,44 @@ part_format() {
     grep -v -x -F -f <(sed -n 's/^-//p' "$tmp/changed") --label 'over 120 columns' -H
 }
 
-part lint 0
+part lint
 part_lint() { lint . $release; }
 
 # Many tests wait, so three packages at once keep two processors busy.
 part quick 2000
 part_quick() {
+  reads .
   compile ./...
   tests -p 3 $(grep -m 1 -x 'go test \./\.\.\.' README.md | cut -d ' ' -f 3-) # the README's command
 }
 
 part full 5700
 part_full() {
+  reads_pages
+  reads docs/guides/course.md
+  builds ./cmd/...
   building step go tool -n nm >/dev/null
-  full_tests '-p 3' $(packages -v -e "$real" -e "$apart")
+  added_tests $full '-p 3' $(packages -v -e "$real" -e "$apart")
 }
 
 part searches 1800
 part_searches() {
+  builds ./cmd/sim
   building step go build -o "$tmp/" ./cmd/sim
   step "$tmp/sim" -seeds 1200 # every mutant that the simulator finds, it finds within these
 }
 
 # The packages with most goroutines, and whole clusters that cover all front ends and replica.
+race_clusters='FrontEndsShare|ClientResumes|CounterUnderKills'
 part race 1700
 part_race() {
-  local concurrent clusters='FrontEndsShare|ClientResumes|CounterUnderKills'
+  local concurrent
   concurrent=$(packages '\./(client|gossip|internal/(base/(budget|network)|node(/transport)?|http/(http1|calls)|'\
 'store(/flat|/learners|/logins|/catalog)?|security/(tlsnet|auditlog)|frontend/rest/(reads|writes)))')
   prepare_race
   compile -race $concurrent
   compile -race -tags $full ./test/cluster
-  tests -race -cpu 1 -tags $full -run "$clusters" ./test/cluster &
+  tests -race -cpu 1 -tags $full -run "$race_clusters" ./test/cluster &
   local in_clusters=$! status=0
   tests -race -cpu 1 -skip 'Walk|TakenForAClone|ACrashAtAny' $concurrent || status=1
   wait "$in_clusters" && return "$status"
@@ -81,27 +73,30 @@ part_race() {
 part processes 2300
 part_processes() {
   need_hosts
-  mkdir "$tmp/last"
-  git archive "$last_release" | tar -x -C "$tmp/last"
+  reads_pages
+  reads '*.md' scripts examples
+  builds ./cmd/...
+  mkdir -p "$tmp/last"
+  [[ $list ]] || git archive "$last_release" | tar -x -C "$tmp/last"
   building step go build -C "$tmp/last" -o /dev/null ./cmd/paxosctl
   building step go build -o /dev/null ./cmd/paxosctl
-  full_tests '-p 2 -parallel 1' $(packages "$real")
+  added_tests $full '-p 2 -parallel 1' $(packages "$real")
 }
 
-# The side parts. The gate repeats them after a change of any source.
+# The side parts. CI has no time to run them after each change of the product, so paths replace their inputs. The gate
+# runs them with all their inputs.
 
 part page 550 internal/page test/browser
 part_page() {
-  need_browser
-  step npm run --prefix internal/page/ui --silent check
+  check_page
   building step go build -o /dev/null ./cmd/paxosctl
-  full_tests '' ./test/browser
+  added_tests $full '' ./test/browser
 }
 
 part scripts 4000 scripts k8s test/scripts test/e2e/testdata .gitattributes .ci/{run,timed,report.jq}
 part_scripts() {
   need bats shellcheck curl
-  full_tests '' ./test/scripts
+  added_tests $full '' ./test/scripts
 }
 
 part etcd 550 test/etcd kv internal/{rsm,base/trees,disk/packs,disk/snapshot} go.mod
@@ -114,6 +109,8 @@ part_etcd() {
 part manifests 600 test/manifests k8s packaging/chart internal/{node/config,store/storeconfig} \
   docs/reference/settings.md Dockerfile go.mod
 part_manifests() {
+  reads k8s packaging/chart docs/reference/settings.md Dockerfile 'compose*.yaml'
+  builds ./cmd/paxosctl
   need_forge helm:kubernetes-helm=4.2.0
   lint_new test/manifests test/manifests $full
   compile -C test/manifests ./...

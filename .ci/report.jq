@@ -10,5 +10,7 @@ def names(condition): map(select(condition) | name);
 | (.[] | select(.Output and (($fine[name] | not) and (.Output | startswith("=== ") | not) or (.Output | startswith("ok  "))))
   | .Output),
   (.[] | select(.Test and (.Action == "fail" or .Action == "skip")) | "\(.Action | ascii_upcase): \(name)\n"),
-  "\(count("pass")) passed, \(count("fail")) failed, \(count("skip")) skipped\n",
+  "\(count("pass")) passed, \(count("fail")) failed, \(count("skip")) skipped\(
+    names(.Output // "" | contains("PAXOS_SECURE=1, drawn")) | unique | length
+    | if . > 0 then "; \(.) drew TLS and users" else "" end)\n",
   if count("pass") == 0 or count("fail") + count("skip") > 0 then "" | halt_error(1) else empty end

@@ -19,6 +19,43 @@ building() { GOGC=400 GOMEMLIMIT=3GiB timed "$tmp/building" "$@"; }
 # step runs a command that is not go test. --list only prints it.
 step() { if [[ $list ]]; then echo "$*"; else "$@"; fi; }
 
+# reads PATHSPEC... names files that a part reads, beside the sources of its tests and programs.
+reads() { [[ ! $noting ]] || files_of "$@" >>"$tmp/inputs"; }
+
+# builds PACKAGE... names programs that a part or its tests build.
+builds() { [[ ! $noting ]] || sources "$@" >>"$tmp/inputs"; }
+
+# sources [-C MODULE] ARGUMENT... prints the files of this repository from which go builds packages and their imports.
+sources() {
+  local module=.
+  [[ $1 != -C ]] || { module=$2 && shift 2; }
+  # shellcheck disable=SC2016 # the template has variables of its own
+  go list -C "$module" -e -deps -f '{{$dir := .Dir}}{{range .GoFiles}}{{$dir}}/{{println .}}{{end}}
+{{- range .EmbedFiles}}{{$dir}}/{{println .}}{{end}}{{with .Module}}{{println .GoMod}}{{end}}' "$@" |
+    sed -n "\#//#d; s#^$PWD/##p" | sed '/go\.mod$/{p; s/mod$/sum/}'
+}
+
+# note_tests notes the inputs of go test with these arguments: the sources of the tests and of all that they import, the
+# other files beside the tests, and their testdata.
+note_tests() {
+  local selection=() data
+  echo "$*" >>"$tmp/steps"
+  while [[ $# -gt 0 ]]; do
+    case $1 in
+      -C | -tags) selection+=("$1" "$2") && shift ;;
+      -run | -skip) shift ;;
+      -race | . | ./* | /*) selection+=("$1") ;;
+    esac
+    shift
+  done
+  [[ ${selection[0]} == -C ]] || selection=(-C . "${selection[@]}")
+  sources "${selection[@]:0:2}" -test "${selection[@]:2}" >>"$tmp/inputs"
+  mapfile -t data < <(go list "${selection[@]:0:2}" -e -f '{{.Dir}}' "${selection[@]:2}")
+  files_of "${data[@]/%//testdata}" >>"$tmp/inputs"
+  data=("${data[@]/#/:(glob)}")
+  files_of "${data[@]/%//*}" ':!*.go' ':!*.md' >>"$tmp/inputs"
+}
+
 # need installs the missing programs from Debian. An argument is PROGRAM, or PROGRAM:PACKAGE if the names differ; a
 # PROGRAM that begins with a slash is any file of the package.
 need() {
@@ -28,8 +65,8 @@ need() {
   done
   [[ ${#missing[@]} -gt 0 && ! $list ]] || return 0
   echo "installing ${missing[*]}"
-  building apt-get update -qq
-  building apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
+  building flock "$work/.installing" apt-get update -qq
+  building flock "$work/.installing" apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
 }
 
 # need_forge installs missing programs from conda-forge. An argument is PROGRAM:PACKAGE=VERSION.
@@ -41,13 +78,26 @@ need_forge() {
     if [[ $list ]] || command -v "$program" >/dev/null; then continue; fi
     command -v micromamba >/dev/null || { echo "install $program, or micromamba, which installs it" && return 1; }
     echo "installing ${tool##*:}"
-    building micromamba create -y -q -p "$cache/$program" -c conda-forge "${tool##*:}" >/dev/null
+    # The other lane may have installed the program meanwhile, and may be running it.
+    (
+      flock 9
+      [[ -x $cache/$program/bin/$program ]] ||
+        building micromamba create -y -q -p "$cache/$program" -c conda-forge "${tool##*:}" >/dev/null
+    ) 9>"$work/.installing"
   done
 }
 
 need_browser() {
   need npm chromium chromium-headless-shell
   building step npm ci --prefix internal/page/ui --silent --ignore-scripts
+}
+
+# check_page runs the web page's own checks.
+check_page() {
+  need_browser
+  reads internal/page/ui
+  builds ./cmd/paxosctl
+  step npm run --prefix internal/page/ui --silent check
 }
 
 need_hosts() { need curl strace ip:iproute2 iptables-restore:iptables; }
@@ -71,13 +121,33 @@ compile() {
 tests() {
   local status=0 events=$tmp/events.$BASHPID
   if [[ $list ]]; then
-    list_tests "$@"
+    if [[ $noting ]]; then note_tests "$@"; else list_tests "$@"; fi
     return
   fi
   need jq
   go test "$@" -json -count=1 -timeout 2h -exec "$CI_ROOT/.ci/timed" >"$events" || status=$?
   jq -j -s -f "$CI_ROOT/.ci/report.jq" "$events" || status=1
   return "$status"
+}
+
+# long_tests runs tests of all levels in their long form.
+long_tests() { PAXOS_LONG=1 tests -tags $release "$@"; }
+
+# test_files prints the test files that go list selects with these arguments.
+test_files() {
+  go list -f '{{range .TestGoFiles}}{{$.Dir}}/{{println .}}{{end}}
+{{- range .XTestGoFiles}}{{$.Dir}}/{{println .}}{{end}}' "$@" | sort -u
+}
+
+# added_tests TAGS FLAGS PACKAGE... runs the tests that the build tags add to these packages.
+# shellcheck disable=SC2086 # the lists are split into words
+added_tests() {
+  local files names dirs
+  files=$(comm -13 <(test_files "${@:3}") <(test_files -tags "$1" "${@:3}"))
+  names=$(grep -h -o -P '^func \K(Test|Fuzz)\w*' $files | paste -s -d '|')
+  dirs=$(dirname $files | sed "s#^$PWD/#./#" | sort -u)
+  compile -tags "$1" $dirs
+  tests -tags "$1" $2 -run "^($names)\$" $dirs
 }
 
 # list_tests prints the arguments of go test, and the tests that they select. It fails if they select none.
@@ -98,6 +168,12 @@ packages() { go list -f '{{.Dir}}' ./... | sed "s#^$PWD/#./#" | grep -x -E "$@";
 real='\./(internal/(ctl|service|disk/backups)|test/(integration|release|replica|docs|chaos.*|support/netns))'
 # These packages have parts of their own.
 apart='\./test/(scripts|browser)'
+
+# The quick tests of these packages read the whole tree, or a page that records the gate's results.
+readers='\./(test/(style|docs)|internal/base/figures)'
+
+# reads_pages names the files outside their packages that the tests of the product's packages compare with the code.
+reads_pages() { reads docs/reference docs/operate/monitoring.md k8s/{base,components/monitoring} packaging/linux; }
 
 # prepare_race prepares a part for go test -race, which must also get -cpu 1: the detector crashes if two threads fire
 # the timers of one simulated clock (golang/go#78156). With the detector in its cipher, bcrypt would outlast a client.

@@ -16,21 +16,29 @@ awk 'BEGIN { for (i = 0; i < 500000; i++) s += i }'
 STUB
   cat >../bin/go <<'STUB'
 #!/bin/sh
-[ "$1" != test ] || printf '%s\n' "$EVENTS"
+case $1 in
+  test) printf '%s\n' "$EVENTS" ;;
+  list) exec "$REAL_GO" "$@" ;;
+esac
 STUB
   chmod +x ../bin/*
+  REAL_GO=$(command -v go) GOCACHE=$(go env GOCACHE)
+  export REAL_GO GOCACHE
   PATH=$BATS_TEST_TMPDIR/bin:$PATH
   cat >.ci/ci.sh <<'PARTS'
 seed() { echo 7; }
-work() { for _ in $(seq 20); do gofmt; done; }
+called() { echo "$1" >>"$CALLS"; }
+work() { [[ $list ]] || for _ in $(seq 20); do gofmt; done; }
 part good 0
-part_good() { echo good >>"$CALLS"; }
+part_good() { step called good; }
 part bad 0
-part_bad() { false; echo bad >>"$CALLS"; }
+part_bad() { false; step called bad; }
 part side 0 side
 part_side() { echo side >>"$CALLS"; [[ ! ${FAIL-} ]]; }
 part dear 2
 part_dear() { work; }
+part over 11
+part_over() { work; }
 part cold 10
 part_cold() { building work; building work; }
 part go-tests 0
@@ -66,19 +74,77 @@ PARTS
   [[ $(wc -l <"$CALLS") == 7 ]]
 }
 
-@test "a part fails far over its budget, but building does not count" {
-  run .ci/run dear cold
-  [[ $status == 1 && $output == *'FAILED: over 1.5 times its budget'* && $output == *'.ci/run dear' ]]
+@test "an overrun of a budget is printed, and fails at three times; building does not count" {
+  run .ci/run dear over cold
+  [[ $status == 1 && $output == *'.ci/run dear' ]]
+  grep -E '^dear .* FAILED, at [0-9.]+ times its budget$' <<<"$output"
+  grep -E '^over .* passed, at [12]\.[0-9]+ times its budget$' <<<"$output"
+  grep -E '^cold .* passed$' <<<"$output"
+}
+
+# ran_after FILE changes a file, runs the gate, and prints the parts that ran.
+ran_after() {
+  echo >>"$1"
+  .ci/run release | sed -n 's/^== \([ab]\)$/\1/p' | paste -s -d ' '
+}
+
+@test "a change runs only the parts that test, link, build or read the file" {
+  local name
+  mkdir -p a/testdata b both tool
+  printf 'module m\ngo 1.26\n' >go.mod
+  for name in a b; do
+    printf 'package %s\nimport _ "m/both"\n' $name >$name/$name.go
+    echo "package $name" >$name/${name}_test.go
+  done
+  printf '//go:build full\n\npackage b\n' >b/full_test.go
+  printf 'package both\nimport _ "embed"\n//go:embed text\nvar text string\n' >both/both.go
+  echo 'package both' >both/both_test.go
+  echo 'package main' >tool/main.go
+  touch both/text a/testdata/case b/beside.txt run.md other.md
+  cat >.ci/release.sh <<'PARTS'
+seed() { echo $RANDOM; }
+part a
+part_a() { builds ./tool; tests -run ./b ./a; }
+part b
+part_b() { reads run.md; tests -tags full ./b; }
+PARTS
+  export EVENTS='{"Action":"pass","Package":"p","Test":"TestA"}'
+  [[ $(ran_after other.md) == 'a b' ]]
+  for name in other.md both/both_test.go; do [[ $(ran_after $name) == '' ]] || return 1; done
+  for name in a/a_test.go a/testdata/case tool/main.go; do [[ $(ran_after $name) == a ]] || return 1; done
+  for name in b/full_test.go b/beside.txt run.md; do [[ $(ran_after $name) == b ]] || return 1; done
+  for name in both/both.go both/text go.mod; do [[ $(ran_after $name) == 'a b' ]] || return 1; done
+  run .ci/run release --inputs b
+  [[ $output == *$'b b/full_test.go\nb both/both.go'* && $output != *a_test.go* ]]
+}
+
+@test "the lanes run side by side, and a further part only if it is named" {
+  mkfifo ../meeting
+  cat >.ci/release.sh <<'PARTS'
+seed() { echo 7; }
+part left
+part_left() { step timeout 60 cat ../meeting; }
+beside right
+part_right() { step timeout 60 sh -c 'echo met >../meeting'; step test -z "${FAIL-}"; }
+further long
+part_long() { step touch "$CALLS"; }
+PARTS
+  run .ci/run release
+  [[ $status == 0 && $output == *met* && ${lines[-1]} == *'did not run'*': long' && ! -e $CALLS ]]
+  FAIL=1 run .ci/run release
+  [[ $status == 1 && $output == *'.ci/run release right' ]]
+  run .ci/run release long
+  [[ $status == 0 && $output != *'did not run'* && -e $CALLS ]]
 }
 
 @test "tests fail if one is skipped or none runs, and show only the output of those that did not pass" {
   local passed='{"Action":"output","Package":"p","Test":"TestA","Output":"quiet\n"}
 {"Action":"pass","Package":"p","Test":"TestA"}'
-  EVENTS=$passed run .ci/run go-tests
+  EVENTS=$passed run .ci/run --again go-tests
   [[ $status == 0 && $output == *'1 passed, 0 failed'* && $output != *quiet* ]]
   EVENTS=$passed'{"Action":"output","Package":"p","Test":"TestB","Output":"no root\n"}
-{"Action":"skip","Package":"p","Test":"TestB"}' run .ci/run go-tests
+{"Action":"skip","Package":"p","Test":"TestB"}' run .ci/run --again go-tests
   [[ $status == 1 && $output == *'no root'*'SKIP: p TestB'* ]]
-  EVENTS='{"Action":"pass","Package":"p"}' run .ci/run go-tests
+  EVENTS='{"Action":"pass","Package":"p"}' run .ci/run --again go-tests
   [[ $status == 1 ]]
 }
