@@ -79,7 +79,7 @@ func TestTheLastReleaseLeavesARaisedClusterAlone(t *testing.T) {
 	})
 	if _, err := store.RaiseVersion(t.Context(), learner); !errors.Is(err, client.ErrConflict) ||
 		!strings.Contains(err.Error(), "[learner2]") ||
-		!strings.Contains(err.Error(), testutil.Hint("upgrade them first")) {
+		!strings.Contains(err.Error(), "upgrade them first") {
 		t.Fatalf("a raise beside the last release: %v", err)
 	}
 	m.replace("learner2", next)

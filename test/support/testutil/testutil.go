@@ -60,6 +60,3 @@ func seedOr(t testing.TB, otherwise uint64) uint64 {
 	}
 	return n
 }
-
-// Hint returns a part of a hint that the calling test goes on to follow. Package test/style looks for these calls.
-func Hint(part string) string { return part }
