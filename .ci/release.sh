@@ -29,7 +29,8 @@ part format
 part style
 part_style() {
   reads .
-  tests $(packages "$readers")
+  tests -tags $full ./test/style
+  tests $(packages "$readers" | grep -v style) # the part docs has the other tests of test/docs
 }
 
 part tests
