@@ -19,7 +19,7 @@ test: ## the quick tests, which need only Go
 ci: ## what CI runs; needs root, and installs what is missing
 	.ci/run
 
-gate: ## every test in its long form, before a release; .ci/run release -h lists its parts
+gate: ## every suite in its long form, before a release; .ci/run release -h lists its parts
 	.ci/run release
 
 transcripts: ## write the golden conversations anew; read the diff

@@ -20,9 +20,9 @@
 //   - Suites/consul: the tests of Consul's Go client for keys, sessions, locks, the catalog, health and the agent. Each
 //     runs on one real machine, in a network namespace, which needs root.
 //   - Nomad: a job with a service runs through a failover, in such a namespace too.
-//   - Robustness: etcd's test traffic runs on ten processes and on three machines under the faults of cmd/chaos; etcd's
-//     validators check that the history is linearizable and that watches keep every rule. The long form needs root and
-//     FUSE.
+//   - Robustness: etcd's test traffic runs under the faults of cmd/chaos, half on ten processes and half on three
+//     machines; etcd's validators check that the history is linearizable and that watches keep every rule. The long
+//     form needs root and FUSE.
 //
 // With -short each is a part of itself. The tree has no foreign code: it comes from the module proxy, in the versions
 // of go.mod, and is built in the user's cache directory. It is not test/etcd, which compares the state machine with
