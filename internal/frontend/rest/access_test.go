@@ -172,6 +172,7 @@ func accessRequest(t *testing.T, n *testNode, route routeKey, outcome string) *h
 		r.Header.Set("Connection", "Upgrade")
 		r.Header.Set("Upgrade", protocols[route.Path])
 		r.Header.Set(transport.HeaderFrom, "proposer1")
+		r.Header.Set(transport.HeaderReads, fmt.Sprint(paxos.Reads))
 		r.Header.Set(transport.HeaderTo, string(n.id))
 		r.Header.Set(transport.HeaderConfig, members.Stamp().String())
 	}

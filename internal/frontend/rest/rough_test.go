@@ -136,7 +136,7 @@ func testGarbageAfterAnUpgradeEndsThatStreamOnly(t *testing.T) {
 	healthy := dial(t, w.acceptor, "proposer7")
 	upgrade := func(more string) string {
 		return "POST /accept HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: " + transport.Protocol + "\r\n" +
-			transport.HeaderFrom + ": proposer9\r\n" +
+			transport.HeaderFrom + ": proposer9\r\n" + transport.HeaderReads + ": " + fmt.Sprint(paxos.Reads) + "\r\n" +
 			transport.HeaderTo + ": acceptor1\r\n" + transport.HeaderConfig + ": " + members.Stamp().String() + "\r\n" +
 			more
 	}

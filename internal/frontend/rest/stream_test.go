@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -35,7 +36,8 @@ func knock(t testing.TB, n *testNode, from paxos.NodeID, headers ...string) (*ht
 	t.Helper()
 	return n.call(t, http.MethodPost, streamPath(n.id), nil,
 		append([]string{"Connection", "Upgrade", "Upgrade", transport.Protocol, transport.HeaderFrom, string(from),
-			transport.HeaderTo, string(n.id), transport.HeaderConfig, members.Stamp().String()}, headers...)...)
+			transport.HeaderTo, string(n.id), transport.HeaderConfig, members.Stamp().String(),
+			transport.HeaderReads, fmt.Sprint(paxos.Reads)}, headers...)...)
 }
 
 // streamPath is an endpoint at which a node's streams are opened.

@@ -257,6 +257,6 @@ func (s *Server) openStream(c *gin.Context) error {
 		return err
 	}
 	s.links.Hub.Accept(transport.Connection{Conn: conn, Socket: httpbase.Innermost(conn), Buffered: buffered.Reader,
-		Peer: peer, Role: role, Start: header.Get(transport.HeaderStart), Paced: transport.IsPaced(header)})
+		Peer: peer, Role: role, Start: header.Get(transport.HeaderStart)})
 	return nil
 }

@@ -33,8 +33,8 @@
 //
 // The message is an envelope as paxos.AppendEnvelope encodes it: a head for each receiver, then the body.
 //
-// If both nodes read paxos.FlowVersion, the stream is paced (pace.go, window.go, lag.go). The top four bits of the
-// length are then a frameKind, and a large message travels in parts:
+// Streams are paced (pace.go, window.go, lag.go). The top four bits of the length are a frameKind, and a large message
+// travels in parts:
 //
 //	sender     begin  part  mark  Heartbeat  part  mark  ... the window is full ...  part  mark
 //	receiver                      receipt                receipt
@@ -44,8 +44,8 @@
 //   - Paxos-From is the sender and Paxos-To the receiver. Any other node answers 421.
 //   - Paxos-Config is the envelope's config, such as 0/aad810bf77eff520. Until the log has a configuration, a receiver
 //     with another config answers 409.
-//   - Paxos-Reads is the highest cluster version that the sender can read, 1 by default. If that is too low, the answer
-//     is 409 with Paxos-Version.
+//   - Paxos-Reads is the highest cluster version that the sender can read, 1 by default. If that is below the cluster's
+//     version or paxos.OldestVersion, the answer is 409 with Paxos-Version.
 //   - Paxos-Start is random for each process, so two processes under one id each get their own answers.
 //
 // # Limits

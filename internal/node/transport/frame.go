@@ -16,7 +16,7 @@ const MaxFrameBytes = 32 << 20
 
 const frameHeader = 8 // bytes
 
-// frameKind is in the top bits of a frame's length. Only a paced stream has other kinds than wholeFrame.
+// frameKind is in the top bits of a frame's length.
 type frameKind uint8
 
 const kindShift = 28
@@ -95,7 +95,7 @@ func appendKeepalive(b []byte) []byte { return appendHeader(b, wholeFrame, 0) }
 type frameReader struct {
 	from   io.Reader
 	bodies io.Reader             // if not nil, it replaces from for the bytes of messages
-	signal func(frameKind) error // handles frames that have only a header; nil unless the stream is paced
+	signal func(frameKind) error // handles frames that have only a header
 	parts  assembler
 	kind   frameKind // of the last frame
 	head   [frameHeader]byte
@@ -113,7 +113,7 @@ func (r *frameReader) next() ([]byte, error) {
 	switch {
 	case h.length > MaxFrameBytes:
 		return nil, fmt.Errorf("%w: %d bytes, at most %d are allowed", errFrame, h.length, MaxFrameBytes)
-	case h.kind > lagFrame || h.kind > wholeFrame && r.signal == nil || h.kind > partFrame && h.length > 0:
+	case h.kind > lagFrame || h.kind > partFrame && h.length > 0:
 		return nil, fmt.Errorf("%w: kind %d with %d bytes", errFrame, h.kind, h.length)
 	case h.kind > partFrame:
 		return nil, r.signal(h.kind)

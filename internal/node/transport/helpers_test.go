@@ -193,5 +193,7 @@ func wantSurveyed(t testing.TB, s *testStream, question paxos.Number) {
 // framed appends an envelope's frame, made in one piece.
 func framed(b []byte, e paxos.Envelope) []byte { return appendFrame(b, &e) }
 
-// readFrame reads one frame of a stream that is not paced.
-func readFrame(r io.Reader) ([]byte, error) { return (&frameReader{from: r}).next() }
+// readFrame reads one frame, and ignores it if it is a signal.
+func readFrame(r io.Reader) ([]byte, error) {
+	return (&frameReader{from: r, signal: func(frameKind) error { return nil }}).next()
+}

@@ -121,7 +121,7 @@ func (h *Hub) pass(s *stream, m queuedMessage) {
 		if m.envelope.Message.Kind() == paxos.KindPropose {
 			s.queue.lose() // the leader drops an attempt that is overtaken
 		}
-	} else if h.machine != nil && s.Paced && m.size > minAbridgedBytes {
+	} else if h.machine != nil && m.size > minAbridgedBytes {
 		switch message := m.envelope.Message.(type) {
 		case paxos.Propose:
 			h.machine.sent.add(message.Commands)
@@ -303,7 +303,7 @@ func (h *Hub) Streams() []paxos.NodeID {
 	}
 	for id, streams := range h.inbound {
 		// The answer to the handshake may have been lost.
-		if slices.ContainsFunc(streams, func(s *stream) bool { return !s.Paced || s.heard.Load() }) {
+		if slices.ContainsFunc(streams, func(s *stream) bool { return s.heard.Load() }) {
 			peers = append(peers, id)
 		}
 	}

@@ -3,6 +3,7 @@ package transport
 import (
 	"bufio"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -60,7 +61,8 @@ func (p *peer) welcome(t testing.TB, conn net.Conn) {
 	t.Cleanup(func() { _ = conn.Close() })
 	_, _ = conn.Write([]byte("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: " + Protocol +
 		"\r\n" +
-		HeaderFrom + ": " + string(p.id) + "\r\n" + HeaderStart + ": " + p.start + "\r\n\r\n"))
+		HeaderFrom + ": " + string(p.id) + "\r\n" + HeaderStart + ": " + p.start + "\r\n" +
+		HeaderReads + ": " + fmt.Sprint(paxos.Reads) + "\r\n\r\n"))
 	p.streams <- &testStream{Conn: conn, in: in}
 }
 
@@ -256,12 +258,13 @@ func TestARequestReachesOneOfTwoProcessesUnderOneID(t *testing.T) {
 	second := dial(t, n, "proposer9", "second")
 	testutil.Until(t, "both streams", func() bool { return n.incoming("proposer9") == 1 })
 	propose := paxos.Envelope{From: "acceptor1", To: "proposer9", Message: paxos.Propose{Attempt: 7}}
-	n.hub.Send([]paxos.Envelope{propose, heard("proposer9", 2)})
+	n.hub.Send([]paxos.Envelope{propose})
 	if e, err := dialled.next(); err != nil || e.Message.Kind() != paxos.KindPropose {
 		t.Errorf("the dialled process got %+v, %v", e, err)
 	}
+	n.hub.Send([]paxos.Envelope{heard("proposer9", 2)})
 	wantHeard(t, dialled, 2)
-	// Streams keep the order: had the request come here, it would be first.
+	// Had the request come here too, it would be first.
 	wantHeard(t, second, 2)
 }
 

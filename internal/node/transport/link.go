@@ -215,6 +215,6 @@ func (l *link) upgrade(s *stream, address, endpoint string) error {
 		return err
 	}
 	s.Start = response.Header.Get(HeaderStart)
-	s.Paced, s.beside, s.busyAt = IsPaced(response.Header), l.hub.machine.hubOf(s), &l.hub.busyAt
+	s.beside, s.busyAt = l.hub.machine.hubOf(s), &l.hub.busyAt
 	return s.Conn.SetDeadline(time.Time{})
 }

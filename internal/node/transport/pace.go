@@ -11,15 +11,15 @@ import (
 	"paxos/paxos"
 )
 
-// A paced stream holds messages with values back until its window has room, and cuts large ones into parts. All other
+// A stream holds messages with values back until its window has room, and cuts large ones into parts. All other
 // messages pass them. The methods of sendQueue whose names end in Locked need q.mu.
 
 // answerTime is how long a peer may take to answer, besides the round trip.
 const answerTime = 400 * time.Millisecond
 
-// pacing is the part of a sendQueue that only a paced stream uses.
+// pacing is the part of a sendQueue that is in use while its stream is open.
 type pacing struct {
-	window    *window         // nil unless the stream is paced
+	window    *window         // nil while no stream is open
 	held      []queuedMessage // oldest first
 	heldBytes int
 	heldSince time.Time // since when held has not been empty, or zero
@@ -72,7 +72,7 @@ func (q *sendQueue) releaseLocked() {
 }
 
 // overtakeLocked reports whether m goes before the held messages, outside the window. What is to be forwarded keeps
-// its order, because a leader of an older release drops an overtaken attempt.
+// its order, because a leader drops an overtaken attempt.
 func (q *sendQueue) overtakeLocked(m queuedMessage) bool {
 	if len(q.held) == 0 || q.overtaken >= minWindow/marksPerWindow || !isSmallPropose(m) ||
 		m.envelope.Message.(paxos.Propose).Forward || slices.ContainsFunc(q.held, isSmallPropose) {
@@ -139,7 +139,7 @@ func (q *sendQueue) isCongestedLocked() bool {
 	return q.window.congested || !q.heldSince.IsZero() && q.window.now.Sub(q.heldSince) > congestedDelay
 }
 
-// describe returns the state of q's stream. Its Losses is 0 if the peer is of an older release, and reports no losses.
+// describe returns the state of q's stream. Its Losses is 0 while no stream is open.
 func (q *sendQueue) describe(now time.Time, tick time.Duration) paxos.Link {
 	q.mu.Lock()
 	defer q.mu.Unlock()

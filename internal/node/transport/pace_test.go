@@ -53,7 +53,7 @@ func withPacedPair(t *testing.T, link memnet.Link, test func(*testing.T, *pacedP
 }
 
 func (p *pacedPair) serve(ctx context.Context, h *Hub, conn net.Conn, peer paxos.NodeID) {
-	s := &stream{Connection: Connection{Conn: conn, Socket: conn, Buffered: conn, Peer: peer, Paced: true},
+	s := &stream{Connection: Connection{Conn: conn, Socket: conn, Buffered: conn, Peer: peer},
 		queue: newSendQueue(&h.Lost), busyAt: &h.busyAt}
 	s.handle = func(e paxos.Envelope) error {
 		if e.Message.Kind().CarriesValues() {

@@ -52,7 +52,6 @@ type Connection struct {
 	Peer     paxos.NodeID
 	Role     paxos.RoleName // the role in the peer's certificate; "" without a certificate
 	Start    string         // the peer's Hub.Start, which identifies its process
-	Paced    bool           // see IsPaced
 }
 
 type stream struct {
@@ -62,7 +61,7 @@ type stream struct {
 	handle func(paxos.Envelope) error
 	beside *Hub          // the peer's; nil unless the peer is in this process
 	busyAt *atomic.Int64 // see Hub.busyAt
-	heard  atomic.Bool   // a signal has arrived; the peer of a paced stream sends one as soon as its handshake ends
+	heard  atomic.Bool   // a signal has arrived; the peer sends one as soon as its handshake ends
 
 	machine     *Machine     // this node's; may be nil
 	highestSlot paxos.Slot   // see abridge; guarded by Hub.sending
@@ -75,9 +74,7 @@ func (s *stream) run(ctx context.Context) error {
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { _ = s.Conn.Close() })
 	defer stop()
-	if s.Paced {
-		s.queue.pace()
-	}
+	s.queue.pace()
 	s.queue.attach(tlsnet.DirectWriterOf(s.Socket))
 	defer s.queue.detach()
 	wrote := make(chan error, 1)
@@ -110,12 +107,9 @@ func (r *progressReader) Read(b []byte) (int, error) {
 }
 
 func (s *stream) read() error {
-	in := frameReader{from: s.Buffered}
+	in := frameReader{from: s.Buffered, signal: s.handleSignal}
 	if s.beside == nil {
 		in.from = bufio.NewReaderSize(&progressReader{from: s.Buffered, conn: s.Conn}, readBuffer)
-	}
-	if s.Paced {
-		in.signal = s.handleSignal
 	}
 	for {
 		message, err := in.next()
@@ -137,7 +131,7 @@ func (s *stream) read() error {
 			return fmt.Errorf("%s is a %s by its certificate and may not send %s", s.Peer, s.Role, kind)
 		}
 		leads := kind == paxos.KindHeartbeat || kind == paxos.KindPrepare
-		if leads && s.Paced && s.beside == nil && in.bodies == nil {
+		if leads && s.beside == nil && in.bodies == nil {
 			in.bodies = lagReader{in.from, s.queue}
 		}
 		if in.kind == abridgedFrame && !s.machine.restore(e.Message) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"strconv"
 	"sync"
@@ -13,7 +12,7 @@ import (
 )
 
 // In the handshake, each side states the newest cluster version that it can read, and the cluster's version as far as
-// it knows. A node that omits these headers runs a release that predates versions.
+// it knows. A missing header counts as paxos.FirstVersion.
 const (
 	HeaderReads   = "Paxos-Reads"
 	HeaderVersion = "Paxos-Version"
@@ -23,7 +22,7 @@ const (
 type versions struct {
 	mu      sync.Mutex
 	cluster paxos.Number
-	reads   map[paxos.NodeID]paxos.Number // each peer's HeaderReads in its latest handshake
+	reads   map[paxos.NodeID]paxos.Number // each peer's HeaderReads in its latest accepted handshake
 	newer   error                         // from the first dialled peer with a version above paxos.Reads
 	risen   func(paxos.Number) error      // set by OnRaise; may be nil
 }
@@ -71,13 +70,6 @@ func (h *Hub) Reads() map[paxos.NodeID]paxos.Number {
 		open[id] = h.versions.reads[id]
 	}
 	return open
-}
-
-// LastReads is like Reads, but also has the peers whose streams have closed.
-func (h *Hub) LastReads() map[paxos.NodeID]paxos.Number {
-	h.versions.mu.Lock()
-	defer h.versions.mu.Unlock()
-	return maps.Clone(h.versions.reads)
 }
 
 // Greet opens an outgoing stream to a node unless one exists, to learn which version the node can read.
@@ -128,7 +120,8 @@ func (h *Hub) SetVersions(header http.Header) {
 }
 
 // CheckVersions records the versions in a peer's handshake. It returns an error if either side cannot read the
-// cluster's version, or if the OnRaise function fails. The stream must not open then.
+// cluster's version, if the peer does not read paxos.OldestVersion, or if the OnRaise function fails. The stream must
+// not open then.
 func (h *Hub) CheckVersions(peer paxos.NodeID, header http.Header) error {
 	reads, cluster := versionIn(header, HeaderReads), versionIn(header, HeaderVersion)
 	if cluster > paxos.Reads {
@@ -142,17 +135,13 @@ func (h *Hub) CheckVersions(peer paxos.NodeID, header http.Header) error {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.reads[peer] = reads
 	v.cluster = max(v.cluster, cluster)
-	if reads < v.cluster {
-		return &OlderError{Peer: peer, Reads: reads, Version: v.cluster}
+	if needed := max(v.cluster, paxos.OldestVersion); reads < needed {
+		return &OlderError{Peer: peer, Reads: reads, Needed: needed}
 	}
+	v.reads[peer] = reads
 	return nil
 }
-
-// IsPaced reports whether the stream with the sender of a handshake has flow control. That depends on the releases of
-// the two nodes, not on the cluster's version.
-func IsPaced(header http.Header) bool { return versionIn(header, HeaderReads) >= paxos.FlowVersion }
 
 func versionIn(header http.Header, name string) paxos.Number {
 	n, err := strconv.ParseUint(header.Get(name), 10, 64)
@@ -162,14 +151,13 @@ func versionIn(header http.Header, name string) paxos.Number {
 	return max(paxos.Number(n), paxos.FirstVersion)
 }
 
-// OlderError reports that a peer cannot read the cluster's version.
+// OlderError reports that a peer's release is too old for this node, or for the cluster's version.
 type OlderError struct {
-	Peer           paxos.NodeID
-	Reads, Version paxos.Number
+	Peer          paxos.NodeID
+	Reads, Needed paxos.Number
 }
 
 // Error names the release that the peer needs.
 func (e *OlderError) Error() string {
-	return fmt.Sprintf("the cluster has version %d, and %s reads up to version %d: "+
-		"it needs release %[1]d or a later one", e.Version, e.Peer, e.Reads)
+	return fmt.Sprintf("%s reads up to cluster version %d: it needs release %d or a later one", e.Peer, e.Reads, e.Needed)
 }

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -19,21 +20,19 @@ func says(reads, cluster string) http.Header {
 	return h
 }
 
-// A stream is refused as soon as one of both sides does not read the cluster's version.
-func TestStreamsAreRefusedToWhoDoesNotReadTheClustersVersion(t *testing.T) {
+func TestStreamIsRefusedUnlessBothSidesReadTheVersion(t *testing.T) {
 	h := newHub(t, newTable())
-	if err := h.CheckVersions("old1", says("", "")); err != nil {
-		t.Errorf("before the version is raised: %v", err)
+	want := fmt.Sprintf("it needs release %d or a later one", paxos.OldestVersion)
+	for _, reads := range []string{"", fmt.Sprint(paxos.OldestVersion - 1)} {
+		if err := h.CheckVersions("old1", says(reads, "1")); !errors.As(err, new(*OlderError)) ||
+			!strings.Contains(err.Error(), want) {
+			t.Errorf("a node that reads %q: %v", reads, err)
+		}
 	}
-	if err := h.CheckVersions("learner1", says("2", "2")); err != nil || h.Version() != 2 {
+	if err := h.CheckVersions("learner1", says(fmt.Sprint(paxos.OldestVersion), "2")); err != nil || h.Version() != 2 {
 		t.Errorf("a learner that says version 2: %v, version %d", err, h.Version())
 	}
-	err := h.CheckVersions("old1", says("", ""))
-	if !errors.As(err, new(*OlderError)) ||
-		!strings.Contains(err.Error(), "old1 reads up to version 1: it needs release 2") {
-		t.Errorf("an old node: %v", err)
-	}
-	err = h.CheckVersions("new1", says("9", "9"))
+	err := h.CheckVersions("new1", says("9", "9"))
 	if !errors.As(err, new(*paxos.NewerError)) || !strings.Contains(err.Error(), "use release 9 or a later one") ||
 		h.Version() != 2 {
 		t.Errorf("a node of another age: %v, version %d", err, h.Version())
@@ -54,12 +53,12 @@ func TestAPeerIsToldOfTheVersionByANewStream(t *testing.T) {
 	h := newHub(t, resolver)
 	h.Greet("learner1")
 	old.stream(t)
-	testutil.Until(t, "what it reads", func() bool { return h.Reads()["learner1"] == 1 && len(h.Streams()) == 1 })
+	testutil.Until(t, "what it reads", func() bool { return h.Reads()["learner1"] == paxos.Reads })
 	h.Raise(1)
 	if old.dials.Load() != 1 || len(h.Streams()) != 1 {
 		t.Error("its stream ended, and it knew the version")
 	}
-	h.Raise(2)
+	h.Raise(paxos.Reads + 1)
 	old.stream(t)
 	testutil.Until(t, "the end of the streams to one that does not read it", func() bool {
 		return len(h.Streams()) == 0
