@@ -71,19 +71,14 @@ func TestDeathJustAfterInitStopsNeitherLeadNorRemoval(t *testing.T) {
 				testutil.Must(t, c.Hosts[0].Do(paxos.AcceptorRole, "POST /init", "{}").Err())
 				c.Hosts[2].Kill()
 				lead := func() error { return c.replica(0).Lead(within(t, 10*time.Second), func(context.Context) {}) }
-				if !restarts {
-					testutil.Must(t, lead())
-				} else {
+				if restarts {
 					for _, h := range c.Hosts[:2] {
 						h.Kill()
 						h.Start()
 					}
-					wantErrorText(t, lead(), "deadline")
-					wantHint(t, c.Hosts[0].Log(), "start or remove those that paxosctl version names")
 				}
-				testutil.Must(t, c.replica(0).RemoveMember(within(t, patience), "m3"))
-				c.Sleep(time.Minute) // for so long its proposer still counts
 				testutil.Must(t, lead())
+				testutil.Must(t, c.replica(0).RemoveMember(within(t, patience), "m3"))
 			})
 		})
 	}

@@ -48,7 +48,6 @@ func (r *Replica) InitFrom(ctx context.Context, data io.ReadSeeker) error {
 	hash, file := sha256.New(), rereadable{ctx, data}
 	_, err := file.WriteTo(hash)
 	if err == nil {
-		r.need(paxos.LeadVersion)
 		err = r.beginWith(ctx, custom.Imported(file), paxos.Digest(hash.Sum(nil)))
 	}
 	if err != nil {
@@ -141,9 +140,20 @@ func (r *Replica) beginWith(ctx context.Context, state *custom.State, digest pax
 		err = r.awaitService(ctx)
 	}
 	if err == nil {
+		r.raiseNewCluster(ctx)
 		err = r.awaitCopies(ctx)
 	}
 	return cmp.Or(r.Err(), err)
+}
+
+// raiseNewCluster gives a cluster that begins with a backup the newest version that its replicas read. If one of them
+// has just failed, the cluster serves all the same, and is raised as after an upgrade.
+func (r *Replica) raiseNewCluster(ctx context.Context) {
+	if n := r.learner.Load(); n != nil {
+		ctx, cancel := context.WithTimeout(ctx, r.settings.RequestTimeout)
+		defer cancel()
+		_, _ = n.role.RaiseVersion(ctx)
+	}
 }
 
 // restoredWay is that of paxosctl restore (see paxos.RestoredID).
@@ -233,20 +243,5 @@ func (r *Replica) awaitService(ctx context.Context) (err error) {
 	for err = r.Check(ctx); err != nil && r.Err() == nil && r.pause(ctx) == nil; {
 		err = r.Check(ctx)
 	}
-	if err == nil {
-		r.awaitRaise(ctx)
-	}
 	return err
-}
-
-// awaitRaise waits a little for a new cluster to get the newest version. That needs all members, so a failure just
-// after Init would otherwise hold up Lead and changes of members.
-func (r *Replica) awaitRaise(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	if n := r.learner.Load(); n != nil && r.settings.RaiseAfter != 0 {
-		_ = n.Loop.Await(ctx, func() bool { // the cluster serves in any case
-			return n.machine.Version() == paxos.Reads || !n.machine.Empty() && r.needed.Load() == 0
-		})
-	}
 }

@@ -52,11 +52,8 @@ func (r *Replica) LeadTask(ctx context.Context, task string, work func(context.C
 		defer r.tasks.Delete(task)
 	}
 	claim := custom.Claim{Duration: paxos.LogTime(termLife.Milliseconds()), Task: task}
-	version := claim.Version()
-	r.need(version)
 	ctx, stop := r.whileServing(ctx)
 	defer stop()
-	defer time.AfterFunc(termLife, func() { r.warnOfVersion(version) }).Stop()
 	for ; ctx.Err() == nil; sleep.For(ctx, claimEvery) {
 		claim.Holder = random.ID()
 		if t := r.freeTerm(ctx, claim); t != nil && t.serve(ctx, work) {
@@ -66,18 +63,11 @@ func (r *Replica) LeadTask(ctx context.Context, task string, work func(context.C
 	return fmt.Errorf("replica: lead: %w", context.Cause(ctx))
 }
 
-func (r *Replica) warnOfVersion(version paxos.Number) {
-	if n := r.learner.Load(); n != nil && n.Loop.Configuration() != nil && !n.HasVersion(version) {
-		r.log.Warnf("Lead waits for cluster version %d, which needs all members: start or remove those that "+
-			"paxosctl version names", version)
-	}
-}
-
 // freeTerm returns the next term of the claim's task if the last one seems to have ended, and otherwise nil.
 func (r *Replica) freeTerm(ctx context.Context, claim custom.Claim) (free *term) {
 	if n := r.learner.Load(); n != nil {
 		_ = n.Loop.Inspect(ctx, func() { // a learner that does not respond should not lead
-			if n.machine.Version() >= claim.Version() && !n.Learner.Outside() &&
+			if n.machine.Version() >= paxos.OldestVersion && !n.Learner.Outside() &&
 				n.Learner.LogTime() >= n.machine.Tenure(claim.Task).Until {
 				claim.Term = n.machine.LastTerm() + 1
 				free = &term{replica: r, learner: n, cluster: n.Learner.Header().Cluster, claim: claim}

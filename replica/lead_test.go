@@ -82,7 +82,6 @@ func TestLeadFencesAReplacedLeader(t *testing.T) {
 	})
 }
 
-// A cluster that gets a command before its version is raised would otherwise wait for --raise-after.
 func TestLeadBeginsAtOnceInANewCluster(t *testing.T) {
 	t.Parallel()
 	o := replicas(1)

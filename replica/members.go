@@ -104,8 +104,8 @@ func (r *Replica) discover(ctx context.Context, p *membership.Plan, names []stri
 				return fmt.Errorf("%s is not a member, and no replica of that name runs", name)
 			}
 		}
-		if !n.HasVersion(paxos.MachinesVersion) || p.Now.Configuration.At == 0 {
-			return fmt.Errorf("the cluster does not have version %d yet", paxos.MachinesVersion)
+		if p.Now.Configuration.At == 0 {
+			return errors.New("the first members are not in the log yet")
 		}
 		return nil
 	})

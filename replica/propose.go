@@ -185,7 +185,7 @@ func (s *service) bodyOf(first *proposal, commands [][]byte) []byte {
 		return bytes.Clone(first.command) // the proposal is reused
 	}
 	options := custom.Options{Term: first.term}
-	if first.key != "" && s.HasVersion(paxos.LeadVersion) {
+	if first.key != "" {
 		options.KeyLife = paxos.LogTime(s.replica.keyLife.Milliseconds())
 	}
 	return options.Wrap(custom.Bundle(commands...))

@@ -41,7 +41,6 @@ type Replica struct {
 	name        string
 	isReader    bool
 	tasks       sync.Map              // the names for which LeadTask runs
-	needed      atomic.Uint64         // the cluster version whose features the program uses
 	snapshotErr atomic.Pointer[error] // the result of the latest snapshot
 
 	calls, leads atomic.Int64    // see enter
@@ -102,9 +101,6 @@ func open(env assembly.Environment, c *Config, machine any) (*Replica, error) {
 	var once sync.Once
 	r.fail = func(err error) { once.Do(func() { r.err = err; close(r.failed) }) }
 	r.guard = custom.NewGuard(machine, custom.GuardOptions{OnSlow: r.noteSlow, OnSnapshot: r.noteSnapshot})
-	if c.KeyLife != 0 || r.guard.HasOwnDisk() {
-		r.need(paxos.LeadVersion)
-	}
 	if err := cmp.Or(r.checkOwnDisk(env), r.checkReader(env)); err != nil {
 		return nil, err
 	}
@@ -126,13 +122,6 @@ func open(env assembly.Environment, c *Config, machine any) (*Replica, error) {
 	}
 	r.isOpen.Store(true)
 	return r, nil
-}
-
-// need makes the replica raise the cluster's version as soon as it can, if that is below version.
-func (r *Replica) need(version paxos.Number) {
-	for old := r.needed.Load(); old < uint64(version) && !r.needed.CompareAndSwap(old, uint64(version)); {
-		old = r.needed.Load()
-	}
 }
 
 func (r *Replica) noteSlow(method string, slot paxos.Slot) {

@@ -5,12 +5,10 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/sirupsen/logrus"
 
 	"paxos/gossip"
-	"paxos/internal/base/sleep"
 	"paxos/internal/node"
 	"paxos/internal/node/assembly"
 	"paxos/internal/node/routes"
@@ -77,7 +75,6 @@ func (s *service) Run(ctx context.Context, server *routes.Server) {
 			priming.Go(func() { _ = s.Loop.Await(ctx, func() bool { return s.noteState() == nil }) })
 		}
 		s.checkHistory(ctx)
-		s.raiseIfNeeded(ctx)
 		<-ctx.Done()
 		current.Store(nil)
 	}
@@ -97,22 +94,6 @@ func (s *service) checkHistory(ctx context.Context) {
 	}
 }
 
-const raiseEvery = 100 * time.Millisecond
-
-// raiseIfNeeded raises the cluster's version as soon as the program needs that, and all replicas allow it.
-func (s *service) raiseIfNeeded(ctx context.Context) {
-	if s.machine == nil || s.Settings.RaiseAfter == 0 {
-		return
-	}
-	for !s.HasVersion(paxos.Reads) && sleep.For(ctx, raiseEvery) {
-		if !s.HasVersion(paxos.Number(s.replica.needed.Load())) {
-			attempt, cancel := context.WithTimeout(ctx, s.Settings.RequestTimeout)
-			_, _ = s.role.RaiseVersion(attempt) // it is tried again
-			cancel()
-		}
-	}
-}
-
 func (s *service) Close() {
 	if s.machine != nil {
 		s.machine.Stop()
@@ -121,5 +102,4 @@ func (s *service) Close() {
 
 func (*service) Frontend() routes.Frontend              { return nil }
 func (*service) Identity() *tlsnet.Identity             { return nil }
-func (*service) HoldsRaise(paxos.Number) bool           { return false }
 func (*service) Shutdown(context.Context) (wait func()) { return func() {} }

@@ -154,6 +154,8 @@ type ClusterVersion struct {
 	// RaisedIn is the number of seconds until Next becomes the version. It is 0 if that is unknown,
 	// or will not happen automatically.
 	RaisedIn float64 `json:"raised_in_seconds,omitempty"`
+	// Oldest is the lowest version at which the learner's release takes new data. Release 6 omits it.
+	Oldest paxos.Number `json:"oldest,omitempty"`
 }
 
 // Event is one protocol event of /view-logs.

@@ -253,6 +253,9 @@ func (d *Disk) Raise(version paxos.Number) error {
 	return err
 }
 
+// Version returns the cluster's version as the disk has recorded it, or 0.
+func (d *Disk) Version() paxos.Number { return d.whose.Version }
+
 // Starts returns how often the acceptor has started with this disk, or 0 while the disk is blank.
 func (d *Disk) Starts() uint64 { return d.starts }
 

@@ -174,6 +174,9 @@ func (d *LearnerDisk) Left() bool { return d.stored.Load().Standing == paxos.Lef
 // Cluster returns the cluster that the disk is bound to, or zero if it is not yet bound.
 func (d *LearnerDisk) Cluster() paxos.ClusterID { return d.stored.Load().Cluster }
 
+// Version returns the cluster's version as the disk has recorded it, or 0.
+func (d *LearnerDisk) Version() paxos.Number { return d.stored.Load().Version }
+
 // Store returns the id of the disk itself.
 func (d *LearnerDisk) Store() paxos.StoreID { return d.stored.Load().Store }
 

@@ -42,22 +42,22 @@ func WithOwnDisk(m Machine) DiskMachine {
 // transfer, the learner must fetch the whole state again.
 const ownDiskSpares = 4
 
-// Connect completes a learner's settings with what the learner needs from its machine. raise returns the command that
-// the learner should propose to raise the cluster's version, or nil.
+// Connect completes a learner's settings with what the learner needs from its machine. raise returns the version to
+// which the learner should raise the cluster, or nil. The learner proposes all steps to it together.
 func Connect(c learner.Config, m Machine, rules rsm.Rules, raise func() *rsm.Raise) learner.Config {
 	c.Counting, c.Nothing, c.Encode = rules.Count, rules.Nothing, rsm.Encode
 	c.Members, c.Sweeping, c.Full, c.Eras = m.Members, m.Sweeping, m.Full, m.Eras
 	c.Chores = func(now paxos.LogTime) [][]byte {
-		if r := raise(); r != nil && r.Version > m.Version() {
-			return append(m.Chores(now), rsm.Encode(*r))
+		bodies := m.Chores(now)
+		if r := raise(); r != nil {
+			for step := m.Version() + 1; step <= r.Version; step++ {
+				bodies = append(bodies, rsm.Encode(rsm.Raise{Version: step}))
+			}
 		}
-		return m.Chores(now)
+		return bodies
 	}
 	// The first configuration is proposed together with the version that allows it, so that one slot does both.
-	c.WantsMembers = func() bool {
-		r := raise()
-		return m.WantsMembers() || r != nil && r.Version == paxos.MembersVersion
-	}
+	c.WantsMembers = func() bool { return m.WantsMembers() || m.Version() < paxos.MembersVersion && raise() != nil }
 	if own, ok := m.(interface{ Checkpoint() paxos.StateIs }); ok {
 		c.Checkpoint = own.Checkpoint
 	}

@@ -44,7 +44,7 @@ type ExpireSession struct {
 // Raise makes Version the cluster's version, if it is the next one. Learners propose it when all nodes read Version.
 type Raise struct {
 	Version paxos.Number
-	// IfEmpty makes the command do nothing if a user has ever changed the state.
+	// IfEmpty makes the command do nothing if a user has ever changed the state. Only stored logs have it.
 	IfEmpty bool
 }
 

@@ -31,10 +31,12 @@ func (s *State) position() paxos.Position { return paxos.Position{Slot: s.next -
 
 // Recover gives the members in set to a state that has just succeeded (see Succeed). Their configuration is complete
 // from its first slot on. It replaces old, which may be nil, and the clusters in instead.
+//
+// The state also gets paxos.OldestVersion at once, because client services remember that the old cluster had it.
 func (s *State) Recover(old *paxos.Configuration, set paxos.Set, instead []paxos.ClusterID) {
 	c := &paxos.Configuration{At: s.next - 1, Time: s.time, Set: set, Since: s.next, Instead: instead}
 	if old != nil {
 		c.Number, c.Instead = old.Number+1, paxos.InsteadOf(instead, old.Instead)
 	}
-	s.version, s.members = max(s.version, paxos.MembersVersion), paxos.Members{Configuration: c}
+	s.version, s.members = max(s.version, paxos.OldestVersion), paxos.Members{Configuration: c}
 }

@@ -162,7 +162,7 @@ func (n *storeNode) followJudgement(ctx context.Context, server *routes.Server) 
 	}
 }
 
-// followCluster keeps the status of the front ends, and tells others of them once the cluster's version allows that.
+// followCluster keeps the status of the front ends, and tells others of them once the cluster is known.
 func (n *storeNode) followCluster(ctx context.Context, _ *routes.Server) {
 	var cluster paxos.ClusterID
 	ticker := time.NewTicker(judgeEvery)
@@ -174,7 +174,7 @@ func (n *storeNode) followCluster(ctx context.Context, _ *routes.Server) {
 			if n.Loop.Inspect(ctx, func() { found <- n.Session.Header().Cluster }) != nil {
 				return
 			}
-			if cluster = <-found; !cluster.IsZero() && n.Hub.Version() > paxos.FirstVersion {
+			if cluster = <-found; !cluster.IsZero() {
 				if soon = nil; n.Gossip.SetEtcd(n.edges.etcdURL) != nil {
 					n.Log.Warnf("other etcd members will not list this node: "+
 						"%q is too long for gossip", n.edges.etcdURL)

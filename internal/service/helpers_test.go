@@ -19,8 +19,6 @@ var (
 	fourNodes = testcluster.Options{Nodes: testcluster.OneOfEach(),
 		Flags: []string{"--segment-bytes=65536", "--snapshot-slots=10"}}
 	fourHosts = testcluster.Options{Nodes: fourNodes.Nodes, Flags: fourNodes.Flags, Stopped: true}
-	// firstVersion never raises its version, so its members are those of its flags.
-	firstVersion = testcluster.Options{Nodes: fourNodes.Nodes, Flags: []string{"--raise-after=0"}}
 )
 
 // start starts a host, with these flags in place of its earlier ones.

@@ -68,7 +68,7 @@ func identityOf(t *testing.T, l *testcluster.Host) wal.Stored {
 }
 
 func TestALearnerRefusesADiskThatIsNotItsOwn(t *testing.T) {
-	testcluster.Run(t, firstVersion, func(t *testing.T, c *testcluster.Cluster) {
+	testcluster.Run(t, fourNodes, func(t *testing.T, c *testcluster.Cluster) {
 		l := c.Host("learner1")
 		send(c, "one")
 		// With the origin in this file, the learner still reaches the acceptors after its cluster id is changed below.
@@ -80,6 +80,7 @@ func TestALearnerRefusesADiskThatIsNotItsOwn(t *testing.T) {
 		}
 		renamed, resized, foreign := stored, stored, stored
 		renamed.Node, resized.Config.Acceptors = "learner2", []paxos.NodeID{"acceptor7"}
+		resized.Version = paxos.FirstVersion // whose members are those of its flags
 		foreign.Cluster = paxos.ClusterID{9}
 		for want, other := range map[string]wal.Stored{
 			"belongs to learner2, this is learner1":                     renamed,

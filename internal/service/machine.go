@@ -2,7 +2,6 @@ package service
 
 import (
 	"bytes"
-	"cmp"
 	"slices"
 	"sync/atomic"
 
@@ -10,7 +9,6 @@ import (
 
 	"paxos/internal/base/budget"
 	"paxos/internal/base/failpoint"
-	"paxos/internal/base/tuning"
 	"paxos/internal/disk/packs"
 	"paxos/internal/node"
 	"paxos/kv"
@@ -56,7 +54,6 @@ func (p *process) NewMachine(disk *node.LearnerDisk, log *logrus.Entry) node.Mac
 	m.lost.Store(&lostKeys{})
 	m.limit.own = kv.Limit{Learner: s.ID, Bytes: int(s.StateBytes()), Compacts: s.HistoryBytes > 0}
 	m.limit.own.DiskBytes = int(s.StoredLimit) // see fitVolume
-	m.limit.earlier = kv.Limit{Learner: s.ID, Bytes: int(cmp.Or(s.StateLimit, tuning.Memory()/2))}
 	m.limit.most.Store(s.StateBytes())
 	return m
 }

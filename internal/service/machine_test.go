@@ -63,12 +63,3 @@ func TestMachineAloneRefusesToGrow(t *testing.T) {
 		})
 	})
 }
-
-func TestMachineRefusesAClusterBelowVersion3(t *testing.T) {
-	testcluster.Run(t, firstVersion, func(t *testing.T, c *testcluster.Cluster) {
-		m := c.AddHost("m1", "")
-		start(m, "--machines=m1="+m.HostName(), "--join="+c.Host("acceptor1").Address(testcluster.GossipPort),
-			"--acceptors=acceptor1", "--learners=learner1")
-		_ = wantEnd(t, m, "a machine can join only from version 3 on")
-	})
-}

@@ -9,7 +9,6 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"paxos/kv"
-	"paxos/paxos"
 )
 
 // Shares of the state's limit, in percent.
@@ -22,17 +21,13 @@ const (
 // shortHistoryPart is the part of its reserve that a learner leaves to history while its disk is short of room.
 const shortHistoryPart = 32
 
-// stateLimit is a learner's part in bounding the state. From paxos.LimitVersion on, the learner states its limit in the
-// log, and the state machine refuses writes. Before, the learner tells the acceptors, and the leader refuses writes.
+// stateLimit is a learner's part in bounding the state. The learner states its limit in the log, and the state machine
+// refuses writes.
 type stateLimit struct {
-	own kv.Limit
-	// earlier is the limit before paxos.LimitVersion. It counts Sizes.StoredBytes, as release 3 does, so that an
-	// upgrade stops no write.
-	earlier    kv.Limit
+	own        kv.Limit
 	stored     atomic.Int64           // about the size of a snapshot, as judge last saw it
 	used, most atomic.Int64           // the size that counts, and the limit in force, at the same moment
 	cause      atomic.Pointer[string] // nil unless the state is full
-	outgrown   atomic.Bool            // the state would be full from paxos.LimitVersion on
 
 	ownMemory, ownDisk atomic.Int64 // of own, for other goroutines than the loop
 	diskUsed, diskMost atomic.Int64 // of kv.View.DiskRoom, while the values are on disk
@@ -84,26 +79,12 @@ func historyWithin(limit, others int) int {
 	return min(mostHistoryPercent*percent, max(fillPercent*percent-others, leastHistoryPercent*percent))
 }
 
-// noteOutgrown records whether the state would be full from paxos.LimitVersion on.
-func (l *stateLimit) noteOutgrown(charged int, log *logrus.Entry) {
-	outgrown := l.own.Exceeded(charged, l.outgrown.Load())
-	if was := l.outgrown.Swap(outgrown); outgrown && !was {
-		log.Warnf("the cluster version is not raised to %d automatically, because the state would then be full: it "+
-			"takes %d bytes of memory, and --state-limit-bytes allows %d", paxos.LimitVersion, charged, l.own.Bytes)
-	}
-}
-
 // judge notes whether the state is full, and reports whether the leader has to refuse writes. It must be called in the
 // loop.
 func (l *stateLimit) judge(machine *kv.Machine, log *logrus.Entry) bool {
 	sizes, limit, was := machine.Sizes(), l.inForce(machine), l.isFull()
 	l.stored.Store(int64(sizes.StoredBytes))
 	size, byLeader := sizes.ChargedBytes, false
-	if version := machine.Version(); version < paxos.LimitVersion {
-		size, limit = sizes.StoredBytes, l.earlier
-		byLeader = version >= paxos.MachinesVersion && limit.Exceeded(size, was)
-		l.noteOutgrown(sizes.ChargedBytes, log)
-	}
 	l.used.Store(int64(size))
 	l.most.Store(int64(limit.Bytes))
 	if disk := machine.DiskRoom(); machine.OnDisk() {

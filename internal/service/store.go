@@ -161,11 +161,6 @@ func (n *storeNode) Run(ctx context.Context, server *routes.Server) {
 	n.followFaults(ctx)
 }
 
-// HoldsRaise holds a raise that would stop all writes, and end the way back.
-func (n *storeNode) HoldsRaise(version paxos.Number) bool {
-	return version == paxos.LimitVersion && n.machine.limit.outgrown.Load()
-}
-
 func (n *storeNode) Close() {
 	n.process.reader.CompareAndSwap(n.Reader, nil)
 	if c := n.process.copier.Load(); c != nil && c.node == n {

@@ -80,7 +80,7 @@ func (n *storeNode) fitVolume(space wal.Space, noRoom bool) {
 	size, copies := space.Used+space.Free, int64(packs.Copies(members))
 	m.volume.Store(&space.Volume)
 	whole := size / volumePart / copies
-	// Earlier releases did not share a volume, and an upgrade must stop no write.
+	// A store may have grown while it had the volume to itself, and a restart must stop no write.
 	m.storedAtStart = cmp.Or(m.storedAtStart, 1+int64(m.DiskRoom().Used))
 	share := max(whole/(1+m.sharers.Load()), min(whole, m.storedAtStart+m.storedAtStart/growthPart))
 	most, own := int(cmp.Or(s.StoredLimit, share)), &m.limit.own

@@ -285,24 +285,6 @@ func TestLearnerOfAnotherHistoryStopsNoOther(t *testing.T) {
 	})
 }
 
-func TestSnapshotSettingsMayRollBelowVersion5(t *testing.T) {
-	drive(t, plain(0, "--raise-after=0"), func(_ *testing.T, c *driver) { // version 1 has no users
-		c.putNumbered(0, 20)
-		for i, h := range c.cluster.With(paxos.LearnerRole) {
-			h.Flags = append(h.Flags, "--snapshot-bytes=10000")
-			h.Stop()
-			h.Start()
-			c.putNumbered(20+25*i, 45+25*i)
-			c.cluster.Sleep(time.Second)
-			c.stop(c.IDs(paxos.LearnerRole)...) // both save the state of the same slot
-			c.start()
-			c.cluster.Sleep(time.Minute)
-		}
-		c.cluster.AwaitReady()
-		c.wantNumbered(0, 70)
-	})
-}
-
 func TestRestoreOfALostValueLeavesOtherKeysAlone(t *testing.T) {
 	withPacks(t, 10, func(t *testing.T, c *driver) {
 		m1, key, backup := c.host("m1"), numberedKey(0), filepath.Join(t.TempDir(), "backup")

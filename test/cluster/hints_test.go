@@ -186,23 +186,14 @@ func TestHintsOnListsBeforeInit(t *testing.T) {
 	})
 }
 
-func TestHintsOnTheFirstVersion(t *testing.T) {
-	mend(t, plain(0, "--raise-after=0"), func(c *driver) {
-		c.restart("--acceptors=acceptor1,acceptor2", "acceptor1", "acceptor2")
-		c.ctlHint("explain", "as on the acceptors' disks; no data is lost")
-		c.restart("--acceptors=acceptor1,acceptor2,acceptor3", "acceptor1", "acceptor2")
-		c.awaitServing()
-
+func TestHintOnAMachineInTheDirectoryOfASingleNode(t *testing.T) {
+	mend(t, plain(0), func(c *driver) {
 		m := c.cluster.AddHost("m1", "")
 		m.Flags = []string{"--machines=m1=" + m.HostName(), "--join=" + c.service().Address(testcluster.GossipPort),
 			"--acceptors=acceptor1,acceptor2,acceptor3", "--learners=learner1,learner2"}
 		m.Disk = c.host("learner1").CopyDisk()
 		c.exitHint("m1", "give the machine a new directory")
 		m.Wipe()
-		c.exitHint("m1", "repeat paxosctl version --raise until it shows that or a higher version")
-		c.awaitText("the version", fmt.Sprint("cluster version ", paxos.Reads), func() string {
-			return c.cluster.Paxosctl("version", "--raise").Out
-		})
 		c.start("m1")
 		c.awaitCtl("member add m1", exit.OK, "")
 	})

@@ -12,16 +12,7 @@ import (
 	"paxos/internal/base/exit"
 	"paxos/paxos"
 	"paxos/test/support/harness"
-	"paxos/test/support/testcluster"
 )
-
-func TestMachinesRaiseTheVersionThoughUsersWroteFirst(t *testing.T) {
-	drive(t, testcluster.Options{Machines: 3, Flags: []string{"--raise-after=0"}}, func(t *testing.T, c *driver) {
-		c.CheckServes("m1-client", "at version 1")
-		c.restartWith("--raise-after=1h")
-		c.AwaitVersion(paxos.MachinesVersion)
-	})
-}
 
 func TestMachinesAreAddedReplacedAndRemovedByName(t *testing.T) {
 	drive(t, machinesWith(), func(t *testing.T, c *driver) {

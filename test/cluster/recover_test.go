@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"paxos/internal/base/exit"
 	"paxos/paxos"
@@ -116,24 +115,5 @@ func TestRecoverTakesFromARemainingDiskWhatNoLearnerHas(t *testing.T) {
 			t.Errorf("%d slots came from the disk, and it vouches for revision %d", r.FromDisks, r.Revision)
 		}
 		c.PutNew(written, 1)
-	})
-}
-
-// The nodes remember the raised version, which the recovered state lacks.
-func TestRecoveredStateFromBeforeARaiseIsRaisedAgain(t *testing.T) {
-	drive(t, plain(0, "--raise-after=0"), func(t *testing.T, c *driver) { // version 1 has no users
-		c.PutNew(harness.Written{}, 5)
-		c.stop(c.IDs(paxos.LearnerRole)...)
-		c.start(c.IDs(paxos.LearnerRole)...)
-		c.awaitCtl("version --raise", exit.OK, "")
-		c.cluster.Sleep(3 * time.Second) // until all nodes have heard of it
-		c.kill(c.IDs(paxos.LearnerRole)...)
-		c.lose(c.IDs(paxos.AcceptorRole)...)
-		c.start(c.IDs(paxos.LearnerRole)...)
-		c.recover("")
-		c.PutNew(harness.Written{}, 5)
-		c.awaitCtl("version --raise", exit.OK, "")
-		c.PutNew(harness.Written{}, 5)
-		c.AwaitEqualStates()
 	})
 }

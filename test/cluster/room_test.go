@@ -22,12 +22,7 @@ type roomyCluster struct {
 func runRoomy(t *testing.T, o testcluster.Options, test func(roomyCluster)) {
 	o.Flags = append(o.Flags, "--snapshot-bytes=4194304")
 	testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) {
-		r := roomyCluster{c, t, c.With(paxos.ClientRole)[0], c.With(paxos.LearnerRole)[0]}
-		c.Await("the newest version", func() error {
-			health := r.learner.Do(paxos.LearnerRole, "GET /health", "")
-			return health.Want(http.StatusOK, fmt.Sprintf(`{"version":"%d"`, paxos.Reads))
-		})
-		test(r)
+		test(roomyCluster{c, t, c.With(paxos.ClientRole)[0], c.With(paxos.LearnerRole)[0]})
 	})
 }
 

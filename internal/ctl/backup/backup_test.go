@@ -1,21 +1,12 @@
 package backup
 
 import (
-	"io"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
 
-	"paxos/client"
-	"paxos/internal/base/exit"
-	"paxos/internal/cluster/diagnose"
-	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/plans"
 	"paxos/kv"
-	"paxos/paxos"
-	"paxos/test/support/testutil"
 )
 
 func TestPausesGrowWithinThePeriodAndBackupsDoNotPileUp(t *testing.T) {
@@ -40,40 +31,6 @@ func TestPausesGrowWithinThePeriodAndBackupsDoNotPileUp(t *testing.T) {
 		if pause := times.afterFailure(); pause > firstPause {
 			t.Errorf("--every %v: after a backup the first pause is %v", every, pause)
 		}
-	}
-}
-
-// Nodes of release 1 know neither endpoint, and say so in this way.
-func TestNodesThatCannotRestoreAreNamed(t *testing.T) {
-	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/problem+json")
-		if r.URL.Path == "/begin" {
-			w.WriteHeader(http.StatusNotFound)
-			_, _ = io.WriteString(w, `{"type":"urn:paxos:not-found","status":404,"detail":"acceptor1 has no /begin"}`)
-			return
-		}
-		w.WriteHeader(http.StatusMethodNotAllowed)
-		_, _ = io.WriteString(w, `{"type":"urn:paxos:wrong-method","status":405,"detail":"/snapshot takes no PUT"}`)
-	}))
-	defer old.Close()
-	c, err := client.New([]string{old.URL})
-	testutil.Must(t, err)
-	defer c.Close()
-	r := &restoreCmd{Env: cli.NewEnv(cli.Streams{Out: io.Discard, Err: io.Discard}, nil)}
-	at := func(id paxos.NodeID) []diagnose.NodeStatus {
-		return []diagnose.NodeStatus{{Target: diagnose.Target{ID: id, Address: old.URL}}}
-	}
-	plan := plans.Restore{Cluster: paxos.ClusterID{1}, Acceptors: at("acceptor1"), Learners: at("learner1"),
-		Needed: 1}
-	err = r.refuseOlder(t.Context(), &cli.Cluster{Client: c}, plan)
-	if cli.ExitCode(err) != exit.Conflict ||
-		!strings.Contains(err.Error(), "acceptor1 runs a release that cannot restore") {
-		t.Errorf("an acceptor: %v", err)
-	}
-	_, err = r.installState(t.Context(), &cli.Cluster{Client: c}, plan, &loadedBackup{}, kv.New().View().Successor(0))
-	if cli.ExitCode(err) != exit.Conflict ||
-		!strings.Contains(err.Error(), "learner1 runs a release that cannot restore") {
-		t.Errorf("a learner: %v", err)
 	}
 }
 

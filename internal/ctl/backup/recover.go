@@ -119,9 +119,6 @@ func (r *recoverCmd) recover(ctx context.Context) error {
 	if why := r.shortfall(); why != "" {
 		return errOlder(exit.Conflict, "nothing was changed: "+why)
 	}
-	if err := r.refuseEarlierRelease(ctx); err != nil {
-		return err
-	}
 	out, err := r.run(ctx)
 	if err != nil {
 		return err
@@ -243,20 +240,6 @@ func (r *recoverCmd) checkRoom() error {
 	}
 	if base.Running {
 		return r.loader.spool.CheckRoom(base.PackBytes)
-	}
-	return nil
-}
-
-// refuseEarlierRelease finds learners that cannot keep their old state beside the new one. The others refuse an empty
-// state with another status.
-func (r *recoverCmd) refuseEarlierRelease(ctx context.Context) error {
-	for _, id := range r.plan.Learners {
-		soon, cancel := context.WithTimeout(ctx, r.place.AnswerTimeout())
-		_, err := r.place.InstallRecovered(soon, r.plan.Nodes[id].Address, func(io.Writer) error { return nil })
-		if cancel(); lacksEndpoint(err) {
-			return exit.Errorf(exit.Conflict, "nothing was changed; run paxosctl backup --stale, start all nodes with "+
-				"this release, and add that backup to the command", "%s runs an earlier release", id)
-		}
 	}
 	return nil
 }

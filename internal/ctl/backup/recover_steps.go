@@ -47,6 +47,7 @@ func (r *recoverCmd) run(ctx context.Context) (*recoverResult, error) {
 	if _, err := r.place.AwaitReads(ctx); err != nil && !errors.Is(err, client.ErrDenied) {
 		return nil, err
 	}
+	r.RaiseNewCluster(ctx, r.place)
 	return out, nil
 }
 

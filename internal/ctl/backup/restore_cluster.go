@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net/http"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -60,11 +59,6 @@ func (r *restoreCmd) createCluster(ctx context.Context, p *cli.Cluster) error {
 	}
 	next := successor(b.state, plan)
 	out := RestoreResult{Cluster: plan.Cluster, Slot: next.Applied() - 1}
-	if !plan.Begun {
-		if err := r.refuseOlder(ctx, p, plan); err != nil {
-			return err
-		}
-	}
 	if out.Warning = b.revisionWarning(plan, next); out.Warning != "" {
 		progress(&r.Printer, "%s", out.Warning)
 	}
@@ -87,6 +81,9 @@ func (r *restoreCmd) createCluster(ctx context.Context, p *cli.Cluster) error {
 	}
 	if err != nil {
 		return err
+	}
+	if !out.Already {
+		r.RaiseNewCluster(ctx, p)
 	}
 	out.Keys, out.Revision = int(latest.Count), latest.Revision
 	out.Millis = paxos.Number(max(time.Since(begun).Milliseconds(), 1))
@@ -126,29 +123,6 @@ func (r *restoreCmd) newPlan(nodes []diagnose.NodeStatus) (plans.Restore, error)
 	return plan, err
 }
 
-// refuseOlder finds acceptors that cannot restore, before anything changes. Newer ones reject an empty Begin as a
-// conflict.
-func (r *restoreCmd) refuseOlder(ctx context.Context, p *cli.Cluster, plan plans.Restore) error {
-	for _, n := range plan.Acceptors {
-		soon, cancel := context.WithTimeout(ctx, diagnose.AnswerTimeout)
-		_, err := p.Begin(soon, n.Address, paxos.Begin{})
-		cancel()
-		switch {
-		case lacksEndpoint(err):
-			return plans.TooOld(n.ID)
-		case err != nil && !errors.Is(err, client.ErrConflict):
-			return err
-		}
-	}
-	return nil
-}
-
-func lacksEndpoint(err error) bool {
-	var refused *client.Problem
-	return errors.As(err, &refused) &&
-		(refused.Status == http.StatusNotFound || refused.Status == http.StatusMethodNotAllowed)
-}
-
 // installState installs the state on the plan's learners concurrently. Those that fail fetch it from the others later.
 func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plans.Restore, b *loadedBackup,
 	next firstState) ([]paxos.NodeID, error) {
@@ -181,13 +155,10 @@ func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plan
 				human.Bytes(paxos.Number(b.bytes)*paxos.Number(len(plan.Learners))))
 			continue
 		}
-		switch {
-		case a.err == nil:
+		if a.err == nil {
 			have = append(have, a.id)
 			r.Note("%s has the state", a.id)
 			continue
-		case lacksEndpoint(a.err):
-			a.err = plans.TooOld(a.id)
 		}
 		r.Note("%s did not take the state: %s", a.id, cli.Sentence(a.err))
 		last = a.err

@@ -3,13 +3,10 @@ package member
 import (
 	"cmp"
 	"context"
-	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"paxos/client"
-	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
 	"paxos/paxos"
 )
@@ -48,7 +45,7 @@ initialised cluster is not changed. "local up" does this itself.`,
 		}
 		env.Changed("the cluster %s is initialised", made.Cluster)
 		if made.Progress == "done" {
-			awaitVersion(ctx, env, p)
+			env.RaiseNewCluster(ctx, p)
 		}
 		return env.Print(made, func(row func(...any)) {
 			row("CLUSTER", "INITIALISED")
@@ -83,20 +80,4 @@ func form(ctx context.Context, env *cli.Env, p *cli.Cluster,
 		env.Note("warning: %s; a cluster exists, so other acceptors can only join it: see paxosctl member add", lists)
 	}
 	return made, err
-}
-
-// awaitVersion waits briefly for a new cluster to reach the newest version. After the first write that takes
-// --raise-after, and until then no disk heals.
-func awaitVersion(ctx context.Context, env *cli.Env, p *cli.Cluster) {
-	ctx, cancel := context.WithTimeout(ctx, 2*diagnose.AnswerTimeout)
-	defer cancel()
-	learners, _ := env.AddressesOf(ctx, p, paxos.LearnerRole) // init may know of the acceptors alone
-	ticker := time.NewTicker(pollInterval)
-	defer ticker.Stop()
-	for slices.ContainsFunc(learners, func(address string) bool {
-		h, err := p.Health(ctx, address)
-		return err == nil && h.ClusterVersion != nil && h.ClusterVersion.Next != 0
-	}) {
-		<-ticker.C
-	}
 }

@@ -23,7 +23,6 @@ import (
 	"paxos/internal/node/routes"
 	"paxos/internal/rsm"
 	"paxos/internal/security/tlsnet"
-	"paxos/paxos"
 )
 
 // ErrUsage is wrapped by errors that mean a wrong setting.
@@ -84,8 +83,6 @@ type Service interface {
 	Identity() *tlsnet.Identity
 	// Run runs beside the loop, until ctx ends.
 	Run(ctx context.Context, server *routes.Server)
-	// HoldsRaise reports whether the cluster must not be raised to this version unless an operator asks for it.
-	HoldsRaise(paxos.Number) bool
 	// Shutdown begins to end the users' requests, until ctx ends. The loop runs until wait has returned.
 	Shutdown(ctx context.Context) (wait func())
 	// Close is called last.

@@ -12,6 +12,7 @@ import (
 	"paxos/internal/node/serve"
 	"paxos/internal/node/transport"
 	"paxos/internal/security/tlsnet"
+	"paxos/paxos"
 )
 
 // build makes the role, its streams and its loop.
@@ -28,21 +29,23 @@ func (r *running) build(ctx context.Context) (err error) {
 	if r.role, err = r.makeRole(ctx); err != nil {
 		return err
 	}
-	fixed, err := r.settings.Addresses()
-	if err != nil {
+	if err := r.buildHub(r.configuration); err != nil {
 		return err
 	}
-	r.book = newBook(r.settings, fixed, r.configuration)
-	if r.hub, err = r.newHub(); err != nil {
-		return err
-	}
+	r.hub.Raise(r.versionOnDisk())
 	r.loop = r.newLoop()
 	return nil
 }
 
-func (r *running) newHub() (hub *transport.Hub, err error) {
+// buildHub makes the address book and the streams. known returns the node's configuration, or nil.
+func (r *running) buildHub(known func() *paxos.Configuration) error {
 	s := r.settings
-	hub = transport.NewHub(s.ID, s.Seeds().Stamp(), r.book, r.Log)
+	fixed, err := s.Addresses()
+	if err != nil {
+		return err
+	}
+	r.book = newBook(s, fixed, known)
+	hub := transport.NewHub(s.ID, s.Seeds().Stamp(), r.book, r.Log)
 	hub.Dialer = tlsnet.Dialer{Network: r.Network, Cluster: r.lineage, Policy: s.TLS.Policy}
 	if r.Custom {
 		hub.Protocol = "x-paxos-replica/1"
@@ -52,7 +55,8 @@ func (r *running) newHub() (hub *transport.Hub, err error) {
 			r.Log.Warnf("keeping the current certificate, because the new files cannot be used: %v", err)
 		})
 	}
-	return hub, err
+	r.hub = hub
+	return err
 }
 
 func (r *running) newLoop() *node.Loop {

@@ -26,7 +26,7 @@ type learning struct {
 	heard  paxos.Adoption // what acceptors of another cluster state; of the loop
 	others chan error     // room for one: a quorum of them does
 
-	versions  versions
+	raiser    *raiser
 	tooLittle atomic.Int64 // the result of roomIn when a snapshot last did not fit
 }
 
@@ -50,8 +50,8 @@ func (r *running) makeLearner(ctx context.Context) (none routes.Role, _ error) {
 	if err != nil {
 		return none, err
 	}
-	r.learner = &learning{disk: disk, config: s.Seeds(), others: make(chan error, 1)}
-	r.learner.versions.seen = map[paxos.NodeID]time.Time{}
+	r.learner = &learning{disk: disk, config: s.Seeds(), others: make(chan error, 1),
+		raiser: newRaiser(paxos.Reads, s.RaiseAfter)}
 	for _, what := range found.Damaged {
 		r.Log.Warnf("a snapshot was refused, and stays on the disk for now: %s", what)
 	}
@@ -66,11 +66,11 @@ func (r *running) makeLearner(ctx context.Context) (none routes.Role, _ error) {
 		Node: s.ID, Seeds: s.Seeds(), Question: paxos.Number(random.ID() >> 1),
 		Store: disk.Store(), Kept: found.Kept, Cluster: disk.Cluster(), Left: disk.Left(),
 		Links: r.link,
-		Lost: found.Lost, SpareBytes: spareSnapshots * paxos.Number(s.SnapshotBytes),
+		Lost:  found.Lost, SpareBytes: spareSnapshots * paxos.Number(s.SnapshotBytes),
 		PullTicks: s.Ticks(pullAfter), FollowTicks: s.Ticks(pullAfter), FinishTicks: s.Ticks(finishAfter),
 		BeatTicks: s.Ticks(reportEvery), ReportTicks: s.Ticks(reportSnapshots), ChoreTicks: s.Ticks(choresEvery),
 		HealTicks: healTicks(s), TickMillis: uint64(s.Tick.Milliseconds()), PageBytes: pageBytes, LogBytes: logBytes,
-	}, machine, r.Application.Rules(), r.learner.versions.proposed.Load)
+	}, machine, r.Application.Rules(), r.learner.raiser.proposal)
 	r.keepSpare()
 	l := learner.New(config, r.trace.Machine(machine))
 	return routes.Role{
@@ -84,7 +84,7 @@ func (r *running) makeLearner(ctx context.Context) (none routes.Role, _ error) {
 		Restart:        r.restartRecovered,
 		Machine:        machine,
 		LearnerDisk:    disk,
-		ClusterVersion: r.learner.clusterVersion,
+		ClusterVersion: r.learner.raiser.status,
 		RaiseVersion:   r.raiseNow,
 	}, nil
 }

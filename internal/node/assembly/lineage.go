@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -164,41 +162,4 @@ func (r *running) keepCluster(ctx context.Context, group *errgroup.Group) {
 	if r.settings.HasDisk() {
 		group.Go(func() error { r.rememberPeers(ctx); return nil })
 	}
-	if r.machine != nil {
-		group.Go(func() error { return r.refuseOldCluster(ctx) })
-	}
-}
-
-// oldClusterGrace is how long a machine waits before it believes that its cluster is too old. A cluster that has just
-// been initialised or restarted reaches its version within that time.
-const oldClusterGrace = 3 * time.Second
-
-// refuseOldCluster ends a machine that has joined a cluster of single nodes below paxos.MachinesVersion. Nodes of an
-// older release cannot find the machine, so writes would stop if its proposer led.
-func (r *running) refuseOldCluster(ctx context.Context) error {
-	hub, since := r.hub, time.Time{}
-	return every(ctx, versionEvery, func() error {
-		c := r.configuration()
-		if c == nil || hub.Version() >= paxos.MachinesVersion ||
-			slices.ContainsFunc(c.ListedAcceptors(), func(id paxos.NodeID) bool { return id.Machine() != "" }) {
-			return nil
-		}
-		// Only a learner knows the version for certain.
-		for _, id := range c.ListedLearners() {
-			if id != r.settings.ID {
-				hub.Greet(id)
-			}
-		}
-		switch {
-		case !slices.ContainsFunc(hub.Streams(), c.ListsLearner):
-			since = time.Time{}
-		case since.IsZero():
-			since = time.Now()
-		case time.Since(since) >= oldClusterGrace:
-			return fmt.Errorf("the cluster has version %d, and a machine can join only from version %d on: upgrade "+
-				"all nodes, repeat paxosctl version --raise until it shows that or a higher version, and start this "+
-				"machine again", hub.Version(), paxos.MachinesVersion)
-		}
-		return nil
-	})
 }

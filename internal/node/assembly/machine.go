@@ -85,6 +85,11 @@ func (m *Machine) Run(ctx context.Context) (err error) {
 		return err
 	}
 	defer stopGossip(m.gossip)
+	if o.hasOldDirectories(s.Nodes...) {
+		if err := o.checkBeforeOpening(ctx, s.Nodes[0], m.gossip); err != nil {
+			return err
+		}
+	}
 	return m.runNodes(ctx)
 }
 

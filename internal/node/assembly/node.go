@@ -74,6 +74,9 @@ func Run(ctx context.Context, s *config.Settings, o Options) error {
 		return err
 	}
 	defer stop()
+	if err := o.checkSingleNode(ctx, s); err != nil {
+		return err
+	}
 	return runNode(ctx, s, o, nil)
 }
 
@@ -167,6 +170,7 @@ func (r *running) serve(ctx context.Context) error {
 	group.Go(func() error { r.watch(groupCtx); return nil })
 	group.Go(func() error { r.service.Run(groupCtx, server); return nil })
 	group.Go(func() error { return r.keepVersion(groupCtx) })
+	group.Go(func() error { return r.refuseHeldCluster(groupCtx) })
 	group.Go(func() error { return r.followMembers(groupCtx) })
 	group.Go(func() error { return r.awaitRestart(groupCtx) })
 	group.Go(func() error { return r.watchIsolation(groupCtx, server) })
@@ -182,6 +186,7 @@ func (r *running) serve(ctx context.Context) error {
 		group.Go(func() error { return r.ofMachineAlone(r.keepSnapshots(loopCtx)) })
 		group.Go(func() error { r.watchSnapshotRoom(groupCtx); return nil })
 		group.Go(func() error { r.logDisputes(groupCtx); return nil })
+		group.Go(func() error { return r.raiseOldCluster(groupCtx) })
 		group.Go(func() error { return r.bindDisk(groupCtx) })
 		group.Go(func() error { return r.ofLearnerAlone(r.refuseOthers(groupCtx)) })
 		group.Go(func() error { r.tellTime(groupCtx, server.Clock); return nil })

@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// peersName is a file in the directory of an acceptor or a learner. Older releases ignore it.
+	// peersName is a file in the directory of an acceptor or a learner.
 	peersName = "peers.json"
 	// peersEvery is how often a node compares that file with its configuration. Changes of gossip count at once.
 	peersEvery = time.Second

@@ -131,7 +131,7 @@ func (r *reader) readFlag(set *pflag.FlagSet, f *pflag.Flag) error {
 			r.warnf("%s", warning)
 		}
 	case f.Name == "cluster-name" && value != in.Text:
-		// Older releases gossip under the exact text, so the flag keeps it for an upgrade.
+		// Nodes of the last release gossip under the exact text, so the flag keeps it for an upgrade.
 		if f.Changed {
 			value = in.Text
 		}

@@ -65,10 +65,10 @@ func (s *Server) askCount(ctx context.Context, own *acceptor.Status) voteCount {
 	known := s.links.Gossip.Of
 	soon, cancel := context.WithTimeout(ctx, countLimit)
 	defer cancel()
-	learners := getFromAll[api.Membership](soon, s, paxos.LearnerRole, known(paxos.LearnerRole), "/members")
+	learners := getFromAll[api.Membership](soon, s.links.Hub, paxos.LearnerRole, known(paxos.LearnerRole), "/members")
 	soon, cancel = context.WithTimeout(ctx, countLimit)
 	defer cancel()
-	proposers := getFromAll[proposerHealth](soon, s, paxos.ProposerRole, known(paxos.ProposerRole), "/health")
+	proposers := getFromAll[proposerHealth](soon, s.links.Hub, paxos.ProposerRole, known(paxos.ProposerRole), "/health")
 	count := judgeCount(s.Settings.ID, own, learners, proposers)
 	if len(learners)+len(proposers) == 0 {
 		count.refusal = amongStrangers(own.Cluster, s.strangers())

@@ -163,7 +163,8 @@ func (s *Server) testimonyOf(ctx context.Context, id paxos.NodeID, q witnessQues
 	}
 	for _, address := range s.links.Hub.Addresses(id) {
 		var answer acceptor.Testimony
-		if s.askNode(ctx, certs.Node{Role: paxos.AcceptorRole, ID: id}, address+"/witness", q, &answer) == nil {
+		witness := certs.Node{Role: paxos.AcceptorRole, ID: id}
+		if askNode(ctx, s.links.Hub, witness, address+"/witness", q, &answer) == nil {
 			return answer
 		}
 	}
@@ -246,7 +247,7 @@ func (s *Server) checkContent(m paxos.Message) error {
 
 func (s *Server) checkCommands(commands []paxos.Command) error {
 	for _, c := range commands {
-		if c.Session != 0 && s.role.Rules.Raises(c.Body) { // nodes of an older release would stop
+		if c.Session != 0 && s.role.Rules.Raises(c.Body) { // nodes of the last release might stop
 			return errors.New("only learners raise the cluster version; ask one at POST /version")
 		}
 		if err := checkName("client", c.Client); err != nil {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client/api"
 	"paxos/internal/base/sleep"
 	"paxos/internal/node"
 	"paxos/internal/node/httpbase"
@@ -116,10 +115,10 @@ func (s *Server) checkLearnersBlank(ctx context.Context, timeout time.Duration, 
 	defer cancel()
 	var silent []string
 	ids := s.Settings.Seeds().Learners
-	answers := getFromAll[api.Health](ctx, s, paxos.LearnerRole, ids, "/health")
+	answers := Healths(ctx, s.links.Hub, paxos.LearnerRole, ids)
 	// Gossip may not have found the learners yet.
 	for !force && slices.Contains(answers, nil) && sleep.For(ctx, learnersEvery) {
-		for i, h := range getFromAll[api.Health](ctx, s, paxos.LearnerRole, ids, "/health") {
+		for i, h := range Healths(ctx, s.links.Hub, paxos.LearnerRole, ids) {
 			answers[i] = cmp.Or(h, answers[i])
 		}
 	}

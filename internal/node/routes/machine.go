@@ -46,8 +46,7 @@ func (s *Server) getMachineLivez(c *gin.Context) error {
 	return replyOK(c)
 }
 
-// headerAllow is a header and not a parameter, because older releases refuse unknown parameters, and one chart must be
-// able to probe them too.
+// headerAllow names the obstacles that a probe accepts.
 const headerAllow = "Paxos-Allow"
 
 func (s *Server) getMachineReadyz(c *gin.Context) error {

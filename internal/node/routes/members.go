@@ -183,22 +183,7 @@ func (s *Server) checkMachines(ask *api.MemberChange) error {
 			own+" initialises itself on an empty directory, so after a lost disk it would begin a second cluster",
 			unchanged+"from now on start "+own+" with "+config.JoinAdvice(s.program != nil))
 	}
-	if id := s.firstMachine(ask); id != "" && s.role.Machine.Version() < paxos.MachinesVersion {
-		return httpbase.NewProblem("wrong-release", http.StatusConflict,
-			fmt.Sprintf("%s runs on a machine, and machines need cluster version %d", id, paxos.MachinesVersion),
-			unchanged+"paxosctl version says what is missing")
-	}
 	return nil
-}
-
-// firstMachine returns a wanted member that runs on a machine, or "". Older releases cannot find such a node.
-func (s *Server) firstMachine(ask *api.MemberChange) paxos.NodeID {
-	for _, m := range s.links.Gossip.Members() {
-		if m.Machine != "" && (slices.Contains(ask.Acceptors, m.ID) || slices.Contains(ask.Learners, m.ID)) {
-			return m.ID
-		}
-	}
-	return ""
 }
 
 // propose proposes a change until the configuration is another one.
@@ -233,7 +218,7 @@ func membersProblem(err error) error {
 		return httpio.BadRequest(err, membersHint)
 	case errors.Is(err, learner.ErrNotInLog):
 		return httpbase.NewProblem("not-in-log", status, err.Error(),
-			unchanged+"changing members needs cluster version 2: see paxosctl version")
+			unchanged+"the members are written to the log as soon as a quorum runs: try again")
 	case errors.Is(err, learner.ErrNoAnswer):
 		return httpbase.NewProblem("too-few-answer", status, err.Error(),
 			unchanged+"paxosctl member list shows the members")

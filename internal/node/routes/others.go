@@ -11,13 +11,14 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/node/httpio"
+	"paxos/internal/node/transport"
 	"paxos/internal/security/certs"
 	"paxos/paxos"
 )
 
 // askNode asks another node of this cluster, and decodes the JSON of its answer. target is host:port/path. It posts
 // question as JSON, or sends a GET if question is nil.
-func (s *Server) askNode(ctx context.Context, n certs.Node, target string, question, into any) error {
+func askNode(ctx context.Context, hub *transport.Hub, n certs.Node, target string, question, into any) error {
 	method, body := http.MethodGet, []byte(nil)
 	if question != nil {
 		method = http.MethodPost
@@ -27,8 +28,8 @@ func (s *Server) askNode(ctx context.Context, n certs.Node, target string, quest
 	if err != nil {
 		return err
 	}
-	s.links.Hub.Dialer.SetCluster(request.Header)
-	asker := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: s.links.Hub.Dialer.To(n)}}
+	hub.Dialer.SetCluster(request.Header)
+	asker := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: hub.Dialer.To(n)}}
 	defer asker.CloseIdleConnections() // also ends a dial, which net/http lets outlive its request
 	response, err := asker.Do(request)
 	if err != nil {
@@ -45,18 +46,25 @@ func (s *Server) askNode(ctx context.Context, n certs.Node, target string, quest
 func (s *Server) Healths(ctx context.Context, role paxos.RoleName, ids []paxos.NodeID) []*api.Health {
 	ctx, cancel := context.WithTimeout(ctx, s.Settings.RequestTimeout)
 	defer cancel()
-	return getFromAll[api.Health](ctx, s, role, ids, "/health")
+	return Healths(ctx, s.links.Hub, role, ids)
+}
+
+// Healths is like Server.Healths, for a node that may not serve yet. It waits until ctx ends.
+func Healths(ctx context.Context, hub *transport.Hub, role paxos.RoleName, ids []paxos.NodeID) []*api.Health {
+	return getFromAll[api.Health](ctx, hub, role, ids, "/health")
 }
 
 // getFromAll asks nodes of a role at once, and returns their answers in their order: nil for a node that has given
 // none when ctx ends.
-func getFromAll[T any](ctx context.Context, s *Server, role paxos.RoleName, ids []paxos.NodeID, path string) []*T {
+func getFromAll[T any](ctx context.Context, hub *transport.Hub, role paxos.RoleName, ids []paxos.NodeID,
+	path string) []*T {
 	answers := make([]*T, len(ids))
 	var asking sync.WaitGroup
 	for i, id := range ids {
 		asking.Go(func() {
-			for _, address := range s.links.Hub.Addresses(id) {
-				if answer := new(T); s.askNode(ctx, certs.Node{Role: role, ID: id}, address+path, nil, answer) == nil {
+			for _, address := range hub.Addresses(id) {
+				answer := new(T)
+				if askNode(ctx, hub, certs.Node{Role: role, ID: id}, address+path, nil, answer) == nil {
 					answers[i] = answer
 					return
 				}

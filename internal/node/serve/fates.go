@@ -75,10 +75,13 @@ func Refused(reason paxos.Reason, answering, needed int) *Error {
 		e.Detail = "no proposer leads at the moment"
 		e.Hint = "it was not applied; send it again. If this lasts, paxosctl explain says why: proposers may be held"
 	case paxos.DiskFull:
-		return NewError(DiskFull, "a disk that the cluster needs is almost full or, before cluster version 4, "+
-			"the state is over --state-limit-bytes; it was not applied",
+		return NewError(DiskFull, "a disk that the cluster needs is almost full; it was not applied",
 			`paxosctl explain, or "disk" in the nodes' /health, names the cause and the remedy; `+
 				`deletes and compaction are still accepted`)
+	case paxos.OldVersion:
+		e.Detail = fmt.Sprintf("the cluster takes no new data until it has version %d", paxos.OldestVersion)
+		e.Hint = "it was not applied; send it again. The version is raised as soon as a quorum, a proposer and a " +
+			"learner run, and no learner of an earlier release does"
 	case paxos.NoLearner:
 		e.Detail = "no learner has reported to this client service yet"
 		e.Hint = "it was not applied; start a learner, or wait for one that was just started: it loads its snapshot " +

@@ -42,7 +42,7 @@ type fields struct {
 // those that the old cluster may have issued after s, because they fence effects outside the cluster.
 func (s *State) Successor(now uint64) *State {
 	next := *s
-	if next.Succeed(now); s.Version() >= paxos.TasksVersion { // an earlier release may have begun this restore
+	if next.Succeed(now); s.Version() >= paxos.TasksVersion { // the last release may have begun this restore
 		next.tenures = tenures{{Term: rsm.SkipTo(s.tenures.lastTerm(), now)}}
 	}
 	return &next

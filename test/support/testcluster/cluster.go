@@ -144,15 +144,12 @@ func (c *Cluster) Start() {
 	}
 }
 
-// Init initialises the cluster, and waits until it serves with the newest version that its flags allow.
+// Init initialises the cluster, and waits until it serves with the newest version.
 func (c *Cluster) Init() {
 	c.t.Helper()
 	first := c.With(paxos.AcceptorRole)[0]
 	c.Await("init", func() error { return first.Do(paxos.AcceptorRole, "POST /init", "").Err() })
 	c.AwaitReady()
-	if slices.Contains(c.options.Flags, "--raise-after=0") {
-		return
-	}
 	for _, h := range c.With(paxos.LearnerRole) {
 		c.Await("the newest version", func() error {
 			health, err := h.Health(paxos.LearnerRole)

@@ -1,0 +1,30 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/base/sleep"
+	"paxos/internal/cluster/diagnose"
+	"paxos/paxos"
+)
+
+const raiseEvery = 100 * time.Millisecond
+
+// RaiseNewCluster gives a cluster that was just made the newest version that its nodes read, and waits briefly until
+// its learners have that version. It never fails: the cluster exists, and its learners also raise it by themselves.
+func (env *Env) RaiseNewCluster(ctx context.Context, p *Cluster) {
+	ctx, cancel := context.WithTimeout(ctx, 2*diagnose.AnswerTimeout)
+	defer cancel()
+	learners, _ := env.AddressesOf(ctx, p, paxos.LearnerRole) // init may know of the acceptors alone
+	for _, address := range learners {
+		// A learner refuses until it knows its cluster, and has heard from all nodes.
+		for isRefused := true; isRefused; {
+			_, err := p.RaiseVersion(ctx, address)
+			_, hasAnswered := errors.AsType[*client.Problem](err)
+			isRefused = hasAnswered && !errors.Is(err, client.ErrDenied) && sleep.For(ctx, raiseEvery)
+		}
+	}
+}

@@ -1,0 +1,112 @@
+package assembly
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"paxos/client/api"
+	"paxos/internal/rsm"
+	"paxos/paxos"
+)
+
+// heardWithin is how long a proposer or client service that has gone still holds up a raise.
+const heardWithin = time.Minute
+
+// raiser decides which cluster version a learner proposes. Any goroutine may call its methods.
+type raiser struct {
+	newest paxos.Number  // the version that this release reads
+	after  time.Duration // --raise-after
+
+	mu        sync.Mutex
+	seen      map[paxos.NodeID]time.Time // proposers and client services
+	since     time.Time                  // from then on all nodes have read the next version; zero if they do not
+	due       paxos.Number               // the version for which after has passed, or 0
+	requested []paxos.Number             // the versions for which callers of request wait
+	last      api.ClusterVersion
+}
+
+func newRaiser(newest paxos.Number, after time.Duration) *raiser {
+	return &raiser{newest: newest, after: after, seen: map[paxos.NodeID]time.Time{}}
+}
+
+// recent notes the nodes that gossip finds now, and returns all that it has found within heardWithin.
+func (r *raiser) recent(found []paxos.NodeID, now time.Time) []paxos.NodeID {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, id := range found {
+		r.seen[id] = now
+	}
+	maps.DeleteFunc(r.seen, func(_ paxos.NodeID, at time.Time) bool { return now.Sub(at) > heardWithin })
+	return slices.Collect(maps.Keys(r.seen))
+}
+
+// observe takes the learner's version, and the newest version that each node reads. The next version becomes due when
+// all nodes have read it for r.after. That applies only to upgrades: raiseOldCluster raises the lower versions.
+func (r *raiser) observe(version paxos.Number, reads map[paxos.NodeID]paxos.Number, now time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if version < r.last.Version {
+		return // another goroutine has looked later
+	}
+	r.last, r.due = api.ClusterVersion{Version: version, Missing: []paxos.NodeID{}}, 0
+	if version < r.newest {
+		r.last.Next = max(version+1, paxos.OldestVersion)
+	}
+	if version < paxos.OldestVersion || version == r.newest {
+		return
+	}
+	for _, id := range slices.Sorted(maps.Keys(reads)) {
+		if reads[id] < r.last.Next {
+			r.last.Missing = append(r.last.Missing, id)
+		}
+	}
+	if len(r.last.Missing) > 0 || r.after == 0 {
+		r.since = time.Time{}
+		return
+	}
+	if r.since.IsZero() {
+		r.since = now
+	}
+	left := r.after - now.Sub(r.since)
+	if r.last.RaisedIn = max(left, time.Second).Seconds(); left <= 0 {
+		r.due = r.last.Next
+	}
+}
+
+// request makes a version due at once, until the caller withdraws the request.
+func (r *raiser) request(version paxos.Number) (withdraw func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.requested = append(r.requested, version)
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		i := slices.Index(r.requested, version)
+		r.requested = slices.Delete(r.requested, i, i+1)
+	}
+}
+
+// proposal returns the raise that the learner should propose, or nil.
+func (r *raiser) proposal() *rsm.Raise {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	version := r.due
+	for _, requested := range r.requested {
+		version = max(version, requested)
+	}
+	if version == 0 {
+		return nil
+	}
+	return &rsm.Raise{Version: version}
+}
+
+// status returns the version as of the last call of observe.
+func (r *raiser) status() *api.ClusterVersion {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	status := r.last
+	status.Oldest = paxos.OldestVersion
+	return &status
+}

@@ -1,0 +1,41 @@
+package replica_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+func TestReplicasAreBornAtTheNewestVersion(t *testing.T) {
+	t.Parallel()
+	for name, way := range map[string]struct {
+		replicas int
+		create   func(*testing.T, diskCluster) error
+	}{
+		"by itself": {1, func(*testing.T, diskCluster) error { return nil }},
+		"Init":      {3, func(t *testing.T, c diskCluster) error { return c.replica(0).Init(within(t, time.Minute)) }},
+		"InitFrom": {3, func(t *testing.T, c diskCluster) error {
+			return c.replica(0).InitFrom(within(t, time.Minute), snapshotOf(t, diskContents{Index: 1}))
+		}},
+	} {
+		for _, after := range []time.Duration{0, time.Hour} {
+			t.Run(fmt.Sprint(name, ", ", after), func(t *testing.T) {
+				t.Parallel()
+				o := replicas(way.replicas, fmt.Sprint("--raise-after=", after))
+				o.Stopped = true
+				runOnDisk(t, o, func(t *testing.T, c diskCluster) {
+					c.Start()
+					testutil.Must(t, way.create(t, c))
+					propose(t, c.replica(0), "a")
+					status, err := c.replica(0).Status(within(t, time.Minute))
+					if err != nil || status.Version != int(paxos.Reads) {
+						t.Errorf("after the first command, the version is %d; error: %v", status.Version, err)
+					}
+				})
+			})
+		}
+	}
+}
