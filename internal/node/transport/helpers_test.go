@@ -159,8 +159,9 @@ func dial(t testing.TB, n *node, from paxos.NodeID, start string) *testStream {
 
 // next gives the next message, or an error when the stream has ended.
 func (s *testStream) next() (paxos.Envelope, error) {
+	in := frameReader{from: s.in, signal: s.confirm}
 	for {
-		b, err := readFrame(s.in)
+		b, err := in.next()
 		if err != nil {
 			return paxos.Envelope{}, err
 		}
@@ -168,6 +169,14 @@ func (s *testStream) next() (paxos.Envelope, error) {
 			return paxos.DecodeEnvelope(b)
 		}
 	}
+}
+
+// confirm answers a mark, so that the peer's window stays open. If the peer has closed the stream, next reports that.
+func (s *testStream) confirm(kind frameKind) error {
+	if kind == markFrame || kind == congestedMarkFrame {
+		_, _ = s.Write(appendHeader(nil, receiptFrame, 0))
+	}
+	return nil
 }
 
 func (s *testStream) send(t testing.TB, m paxos.Message) {

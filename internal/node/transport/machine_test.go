@@ -31,6 +31,9 @@ func acceptFrom(t *testing.T, h *Hub, peer paxos.NodeID, start string) <-chan pa
 	frames, opened := make(chan paxos.Envelope, 8), h.Opened.Load()
 	go h.Accept(Connection{Conn: near, Socket: near, Buffered: near, Peer: peer, Start: start})
 	go func() {
+		_, _ = far.Write(appendHeader(nil, markFrame, 0)) // as every peer does first
+	}()
+	go func() {
 		var head []byte
 		for b := make([]byte, 1); !strings.HasSuffix(string(head), "\r\n\r\n"); head = append(head, b[0]) {
 			if _, err := far.Read(b); err != nil {

@@ -216,7 +216,6 @@ func TestWhatSeveralPeersGetIsWhatOneWould(t *testing.T) {
 	say(paxos.Accept{Proposals: proposals}, ids...)
 	say(paxos.Accept{Proposals: proposals, Chosen: 3}, ids...)
 	say(paxos.Accept{Proposals: proposals, Chosen: 3, Ballot: paxos.Ballot{Number: 2}}, ids[1], ids[0])
-	say(paxos.Heard{Count: 8}, ids...)
 	h.Send(sent)
 	for _, e := range sent {
 		got, err := peers[e.To].next()
