@@ -131,7 +131,7 @@ func (l Limits) check(o any) error {
 		left := l.Operations
 		return l.txn(&o, &left)
 	case Flat:
-		l.AnyKeys, l.ValueBytes = true, l.FlatValueBytes()
+		l.ValueBytes = l.FlatValueBytes()
 		left := l.Operations
 		return l.txn(&o.Txn, &left)
 	case Renew:
@@ -158,7 +158,6 @@ func (l Limits) check(o any) error {
 }
 
 // FlatOperations is how many times Limits.Operations a Flat may have. One operation of Consul's becomes up to eleven.
-// Nodes that do not read paxos.OwnersVersion allow no more than Limits.Operations.
 const FlatOperations = 2
 
 // FlatValueBytes bounds a value of a Flat. It is half as much again as ValueBytes, so that the default is etcd's.
@@ -188,15 +187,12 @@ func ttl(t paxos.LogTime) error {
 	return nil
 }
 
-func (l Limits) expiry(p *Put) error {
+func expiry(p *Put) error {
 	switch {
 	case p.TTL == 0:
 		return nil
 	case p.Lease != 0 || p.KeepLease:
 		return errors.New("a put cannot have both a time to live and a lease")
-	case l.NoExpiry:
-		return fmt.Errorf("a put with a time to live needs a cluster of version %d, but this node has not seen "+
-			"that version; see paxosctl version, and its flag --raise", paxos.ExpiryVersion)
 	}
 	return ttl(p.TTL)
 }
@@ -216,8 +212,8 @@ func queueName(name string) error {
 }
 
 func (l Limits) key(key string) error {
-	if key == "" || !l.AnyKeys && !utf8.ValidString(key) {
-		return errors.New("a key is UTF-8 of at least one byte")
+	if key == "" {
+		return errors.New("a key has at least one byte")
 	}
 	if len(key) > l.KeyBytes {
 		return Oversize("a key of %d bytes, at most %d are allowed", len(key), l.KeyBytes)
@@ -293,7 +289,7 @@ func (l Limits) op(o *Op, left *int) error {
 		if o.Put.KeepValue && o.Put.Value != "" || o.Put.KeepLease && o.Put.Lease != 0 {
 			return errors.New("a put cannot both keep and set its value or lease")
 		}
-		return errors.Join(l.writable(o.Put.Key), l.value(o.Put.Value), l.expiry(o.Put))
+		return errors.Join(l.writable(o.Put.Key), l.value(o.Put.Value), expiry(o.Put))
 	case o.Delete != nil:
 		return l.span(o.Delete.Span)
 	case o.Range != nil:

@@ -28,7 +28,6 @@ func TestCheckKeepsNonsenseOut(t *testing.T) {
 		want    string
 	}{
 		"no key":             {ops(kv.Op{Put: &kv.Put{}}), "at least one byte"},
-		"a key, no UTF-8":    {ops(kv.Op{Increment: &kv.Increment{Key: "\xff"}}), "UTF-8"},
 		"a long key":         {ops(kv.Op{Append: &kv.ListAppend{Key: strings.Repeat("k", 4097), Item: "1"}}), "4097"},
 		"a long end":         {ops(kv.Op{Range: &kv.Range{Span: kv.Span{Key: "k", End: strings.Repeat("k", 4097)}}}), "end"},
 		"a long value":       {ops(kv.Op{Put: &kv.Put{Key: "k", Value: strings.Repeat("k", 1<<20+1)}}), "1048577"},

@@ -74,15 +74,8 @@ func TestPutWithTTLKeepsItsTimeThroughRetriesAndFailures(t *testing.T) {
 func TestPutWithTTLIsChecked(t *testing.T) {
 	leased := expiring("k", 5000)
 	leased.Then[0].Put.Lease = 7
-	for want, c := range map[string]struct {
-		kv.Limits
-		txn kv.Txn
-	}{
-		"version 4":    {kv.Limits{NoExpiry: true}, expiring("k", 5000)},
-		"is from 1000": {txn: expiring("k", 999)},
-		"and a lease":  {txn: leased},
-	} {
-		err := c.Check(paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(c.txn)})
+	for want, txn := range map[string]kv.Txn{"is from 1000": expiring("k", 999), "and a lease": leased} {
+		err := kv.Check(paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(txn)})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}

@@ -106,20 +106,6 @@ func (s Span) Shows(key string) bool { return s.has(key) && (!isHidden(key) || i
 // Has reports whether a span has a key, hidden or not.
 func (s Span) Has(key string) bool { return s.has(key) }
 
-// FromHidden returns the part of a span from its first hidden key on, which Shows all of its keys. It reports false
-// if the span has no hidden key.
-func (s Span) FromHidden() (Span, bool) {
-	if isHidden(s.Key) {
-		return s, true
-	}
-	for i := range ownAreas {
-		if first := ownAreas[i].hidden.Key; s.has(first) {
-			return Span{first, s.End}, true
-		}
-	}
-	return Span{}, false
-}
-
 // spanPieces is room for the pieces of a span.
 type spanPieces [len(ownAreas) + 1]Span
 

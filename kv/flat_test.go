@@ -143,8 +143,7 @@ func TestOnlyAFlatTransactionSortsAndReadsMore(t *testing.T) {
 	b, s := newUsersBook(t), &sequences{}
 	large := kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k", Value: strings.Repeat("v", 3<<19)}}}}
 	sorted := kv.Txn{Then: []kv.Op{{Range: &kv.Range{Span: kv.Span{Key: "k"}, Sort: kv.Sort{Descending: true}}}}}
-	binary := kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "\xff"}}}}
-	for i, txn := range []kv.Txn{large, sorted, binary} {
+	for i, txn := range []kv.Txn{large, sorted} {
 		if kv.Check(s.command(kv.Encode(txn))) == nil || kv.Check(s.command(kv.Encode(kv.Flat{Txn: txn}))) != nil {
 			t.Errorf("transaction %d is not taken as a Flat alone", i)
 		}

@@ -92,7 +92,7 @@ type player struct {
 func (p *player) apply(command any) kv.Result {
 	p.next++
 	c := paxos.Command{Session: 1, Sequence: p.next, Confirmed: p.next, Body: kv.Encode(command)}
-	if err := kv.Check(c); err != nil && !bytes.Contains(c.Body, []byte{0xff}) { // one key is no UTF-8
+	if err := kv.Check(c); err != nil {
 		p.Fatalf("%+v: %v", command, err)
 	}
 	before := p.b.m.Sizes()

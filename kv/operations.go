@@ -341,10 +341,6 @@ type Limits struct {
 	// ListBytes is the most that an append may allow its list to have, and then
 	// it must say how much; 0 leaves it to who wrote the command.
 	ListBytes int
-	// AnyKeys admits keys that are not UTF-8. They need a cluster of version 2.
-	AnyKeys bool
-	// NoExpiry refuses a Put with a TTL, as a cluster before paxos.ExpiryVersion must.
-	NoExpiry bool
 }
 
 // Bounds that hold for every log, whatever the Limits at admission were.

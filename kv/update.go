@@ -45,7 +45,7 @@ func readUpdate(body []byte) (u update, ok bool) {
 
 // admits reports whether an update is within the limits. If not, the check of a Flat says what is wrong.
 func (l Limits) admits(u *update) bool {
-	l.AnyKeys, l.ValueBytes = true, l.FlatValueBytes()
+	l.ValueBytes = l.FlatValueBytes()
 	return l.Operations*FlatOperations >= updateOperations && l.plain(u.put[:]) == nil
 }
 

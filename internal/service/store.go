@@ -105,7 +105,7 @@ func (n *storeNode) start() (err error) {
 		}
 		n.Store, n.Logins = store.New(n.Shared, n.Learners), logins.New(n.Shared, n.Learners)
 		n.Store.Pursues = n.Role.Session.Pursues
-		n.flat = flat.New(flat.Options{Writes: n.Store, Source: n.Learners, Logins: n.Logins, Version: n.Hub.Version,
+		n.flat = flat.New(flat.Options{Writes: n.Store, Source: n.Learners, Logins: n.Logins,
 			OpenState: n.Learners.OpenState, Warn: n.Log.Warnf})
 		if n.Catalog, err = n.newCatalog(); err != nil {
 			return err

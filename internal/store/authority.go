@@ -15,7 +15,6 @@ import (
 	"paxos/internal/node/serve"
 	"paxos/internal/security/tokens"
 	"paxos/kv"
-	"paxos/paxos"
 )
 
 // Credentials are what a caller proves to be somebody with: a token, a certificate, or a name and a password.
@@ -97,7 +96,7 @@ func EnableUsers() kv.EnableUsers {
 
 // KeepRootLogin returns the command to submit for a change of users. Without TLS it is one that cannot lock root out.
 func (n *Node) KeepRootLogin(change any) any {
-	if n.Settings.TLS.On() || n.ClusterVersion == nil || n.ClusterVersion() < paxos.OwnersVersion {
+	if n.Settings.TLS.On() {
 		return change
 	}
 	return kv.KeepRootLogin(change)

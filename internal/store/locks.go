@@ -53,7 +53,7 @@ func (s *Store) Acquire(ctx context.Context, call Call, ask Acquire) (PlaceResul
 	if ask.TTL == 0 && ask.Lease == 0 {
 		ask.TTL = defaultTTL
 	}
-	a, err := s.try(context.WithoutCancel(ctx), call, ask.Acquire, s.Limits())
+	a, err := s.try(context.WithoutCancel(ctx), call, ask.Acquire)
 	if err == nil && a.Failure != nil && a.Failure.Code == kv.FailTTL && ask.TTL == 0 {
 		a.Failure = &kv.Failure{Code: kv.FailNoLease,
 			Detail: fmt.Sprintf("there is no lease %v, and the request has no ttl for a new one", ask.Lease)}

@@ -21,13 +21,8 @@ type Node struct {
 	UsersSeen atomic.Bool
 }
 
-// Limits are what the store takes, as the settings and the cluster's version say.
-func (n *Node) Limits() kv.Limits {
-	limits := LimitsOf(n.Settings)
-	limits.AnyKeys = n.HasVersion(paxos.FirstVersion + 1)
-	limits.NoExpiry = !n.HasVersion(paxos.ExpiryVersion)
-	return limits
-}
+// Limits returns the limits in the settings.
+func (n *Node) Limits() kv.Limits { return LimitsOf(n.Settings) }
 
 // LimitsOf returns the limits in s.
 func LimitsOf(s *storeconfig.Settings) kv.Limits {
@@ -36,7 +31,6 @@ func LimitsOf(s *storeconfig.Settings) kv.Limits {
 
 // Rules returns the rules for the store's commands and states.
 func Rules(limits kv.Limits) rsm.Rules {
-	limits.AnyKeys = true // a client service sends such keys only when the cluster's version allows them
 	check := func(c paxos.Command) error {
 		_, err := CheckCommand(c, limits)
 		return err

@@ -30,11 +30,9 @@ func TestNewRequestJudgesAPutAsCheckDoes(t *testing.T) {
 				wantErr)
 		}
 	}
-	for _, limits.AnyKeys = range []bool{false, true} {
-		for _, command := range commands {
-			same(Call{Caller: Caller{Address: "a"}}, command, limits)
-			same(Call{Key: "\xff"}, command, limits)
-		}
+	for _, command := range commands {
+		same(Call{Caller: Caller{Address: "a"}}, command, limits)
+		same(Call{Key: "\xff"}, command, limits)
 	}
 	// The value is within its limit, but the body is not.
 	limits.ValueBytes = 2 << 20
@@ -43,7 +41,7 @@ func TestNewRequestJudgesAPutAsCheckDoes(t *testing.T) {
 
 func TestNewRequestDoesNotParseAValidPut(t *testing.T) {
 	var command any = kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "key", Value: "value", Prev: true}}}}}
-	limits := kv.Limits{KeyBytes: 64, ValueBytes: 100, AnyKeys: true}
+	limits := kv.Limits{KeyBytes: 64, ValueBytes: 100}
 	encoding := testing.AllocsPerRun(1000, func() { kv.Encode(command) })
 	if got := testing.AllocsPerRun(1000, func() { _, _ = newRequest(Call{}, command, limits) }); got > encoding {
 		t.Errorf("%v allocations, but encoding needs only %v", got, encoding)

@@ -3,7 +3,6 @@ package store
 import (
 	"cmp"
 	"context"
-	"errors"
 	"sync"
 	"time"
 
@@ -85,22 +84,13 @@ func CheckCommand(c paxos.Command, limits kv.Limits) (bundles bool, err error) {
 // Check makes a request of a command.
 func (s *Store) Check(call Call, body []byte) (Request, error) { return check(call, body, s.Limits()) }
 
-var errBinaryKey = errors.New("a key that is not UTF-8 needs a cluster of version 2, " +
-	"but this node has not seen that version")
-
 func check(call Call, body []byte, limits kv.Limits) (Request, error) {
 	command := paxos.Command{Session: 1, Sequence: 1, Key: call.Key, Body: body}
 	bundles, err := CheckCommand(command, limits)
-	if err == nil {
-		return Request{Key: call.Key, Body: body, bundles: bundles, by: call.Caller}, nil
+	if err != nil {
+		return Request{}, serve.Invalid(err, "")
 	}
-	if !limits.AnyKeys {
-		limits.AnyKeys = true
-		if _, other := CheckCommand(command, limits); other == nil {
-			return Request{}, serve.Invalid(errBinaryKey, "nothing was changed; paxosctl version says what is missing")
-		}
-	}
-	return Request{}, serve.Invalid(err, "")
+	return Request{Key: call.Key, Body: body, bundles: bundles, by: call.Caller}, nil
 }
 
 // newRequest encodes and checks a command. A single valid put is accepted by its fields. Any other command is parsed
@@ -112,7 +102,7 @@ func newRequest(call Call, command any, limits kv.Limits) (Request, error) {
 		t, valueBytes = flat.Txn, limits.FlatValueBytes()
 	}
 	if p := OnlyPut(t); p != nil && call.Key == "" && len(body) <= limits.ValueBytes+serve.BodyMargin &&
-		limits.AnyKeys && p.TTL == 0 && p.Key != "" && len(p.Key) <= limits.KeyBytes && !kv.Reserved(p.Key) &&
+		p.TTL == 0 && p.Key != "" && len(p.Key) <= limits.KeyBytes && !kv.Reserved(p.Key) &&
 		len(p.Value) <= valueBytes && !(p.KeepValue && p.Value != "") && !(p.KeepLease && p.Lease != 0) {
 		return Request{Body: body, bundles: plain && *p == kv.Put{Key: p.Key, Value: p.Value}, by: call.Caller}, nil
 	}
@@ -185,21 +175,16 @@ type CommandResult struct {
 
 // Do submits a command of kv.Encode and waits for its result. It fails if the state machine refuses the command.
 func (s *Store) Do(ctx context.Context, call Call, command any) (CommandResult, error) {
-	return s.DoWithin(ctx, call, command, s.Limits())
-}
-
-// DoWithin is like Do, for a front end with its own limits.
-func (s *Store) DoWithin(ctx context.Context, call Call, command any, limits kv.Limits) (CommandResult, error) {
-	a, err := s.try(ctx, call, command, limits)
+	a, err := s.try(ctx, call, command)
 	if err == nil && a.Failure != nil {
 		err = a.failure()
 	}
 	return a, err
 }
 
-// try is like DoWithin, but leaves the state machine's failures to its caller.
-func (s *Store) try(ctx context.Context, call Call, command any, limits kv.Limits) (CommandResult, error) {
-	r, err := newRequest(call, command, limits)
+// try is like Do, but leaves the state machine's failures to its caller.
+func (s *Store) try(ctx context.Context, call Call, command any) (CommandResult, error) {
+	r, err := newRequest(call, command, s.Limits())
 	if err != nil {
 		return CommandResult{}, err
 	}
@@ -207,7 +192,7 @@ func (s *Store) try(ctx context.Context, call Call, command any, limits kv.Limit
 	case kv.KeepAlive, kv.Renew:
 		r.urgent = true
 	}
-	if t, flat := command.(kv.Flat); flat && call.Key == "" && t.MayBundle() && s.HasVersion(paxos.MachinesVersion) {
+	if t, flat := command.(kv.Flat); flat && call.Key == "" && t.MayBundle() {
 		r.bundles = true
 		if a, err := s.await(ctx, r, call); err != nil || a.Failure == nil || a.Failure.Code != kv.FailResult {
 			return a, err

@@ -259,7 +259,7 @@ func (f *importCmd) planWith(format keyfile.Format, seen map[uint64]int) (*impor
 
 // importable rejects a key that no cluster accepts.
 func importable(e keyfile.Entry) error {
-	most := kv.Limits{KeyBytes: 1 << 16, ValueBytes: kv.MaxValue, AnyKeys: true}
+	most := kv.Limits{KeyBytes: 1 << 16, ValueBytes: kv.MaxValue}
 	if err := most.Check(paxos.Command{Session: 1, Sequence: 1,
 		Body: kv.EncodePut(e.Key, []byte(e.Value))}); err != nil {
 		return lineError(e, err)

@@ -11,7 +11,6 @@ import (
 	"paxos/internal/store"
 	"paxos/internal/store/catalog"
 	"paxos/kv"
-	"paxos/paxos"
 )
 
 const (
@@ -132,15 +131,6 @@ func TestCatalogRegisterRefusesBadInputWithoutEffect(t *testing.T) {
 	if n.annotations(kv.Catalog) != 0 {
 		t.Error("a refused request has changed the store")
 	}
-}
-
-func TestNodesChangeOnlyWhenAllReleasesKnowThem(t *testing.T) {
-	n := newNode(t)
-	n.Store.Version = func() paxos.Number { return 4 }
-	n.expect(400, "version", "PUT", drainPath+"true", "")
-	n.expect(400, "version", "PUT", externalPath, `{"Node":"n","Address":"10.0.0.9"}`)
-	n.register("a")
-	n.expect(200, "true", "PUT", "/v1/catalog/deregister", `{"Node":"ip-127-0-0-1"}`)
 }
 
 func TestListsShowTheServicesThatAUserMayRead(t *testing.T) {

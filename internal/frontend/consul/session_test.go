@@ -108,10 +108,10 @@ func TestALockHasOneHolder(t *testing.T) {
 	}
 }
 
-func TestSessionsOfTheCallerAreListedUnderTheClientServiceToo(t *testing.T) {
+func TestSessionsAreListedByNode(t *testing.T) {
 	n := newNode(t)
-	own := n.session(api.SessionEntry{})
-	n.session(api.SessionEntry{Node: "other"})
+	own := n.session(api.SessionEntry{Node: "client1"})
+	n.session(api.SessionEntry{})
 	if list, _, err := n.client.Session().Node("client1", nil); err != nil || len(list) != 1 || list[0].ID != own {
 		t.Errorf("got %v, %v; want only the session %s", list, err, own)
 	}

@@ -12,7 +12,6 @@ import (
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/kv"
-	"paxos/paxos"
 )
 
 // createSession makes the leases, and then the annotations that describe the session and name its owner. If a step
@@ -33,7 +32,7 @@ func (s *Server) createSession(ctx context.Context, r *request) (answer, error) 
 	put := &kv.Put{Key: sessionSpan(made.ID).Key, Value: encode(options), Lease: leaseOf(made.ID)}
 	puts := []kv.Op{{Put: put}}
 	for _, lease := range made.leases() {
-		if r.by.User != "" && s.Store.Version() >= paxos.OwnersVersion {
+		if r.by.User != "" {
 			puts = append(puts, kv.Op{Put: &kv.Put{Key: kv.OwnerKey(r.by.User, lease), Lease: lease}})
 		}
 	}
@@ -121,17 +120,13 @@ func (s *Server) readSessions(ctx context.Context, r *request, span kv.Span, nod
 	if err != nil {
 		return answer{}, err
 	}
-	alias := node
-	if node == string(s.Settings.ID) { // programs of release 4 know the caller's node by this name
-		alias = s.Catalog.NodeOf(r.peer.Address).Name
-	}
 	var list []*session
 	for _, annotation := range found.responses[0].KVs {
 		one, err := sessionOf(&annotation)
 		if err != nil {
 			return answer{}, err
 		}
-		if node == "" || one.Node == node || one.Node == alias {
+		if node == "" || one.Node == node {
 			list = append(list, one)
 		}
 	}

@@ -134,7 +134,6 @@ func testBadWritesAreRefused(t *testing.T) {
 	large := strings.Repeat("x", 1<<20+1)
 	w.refuses(t, []*testNode{w.client}, map[string]badRequest{
 		"a put without a key":      {"PUT", "/kv/", "x", nil, 400, "a key is needed"},
-		"a put of a bad key":       {"PUT", "/kv/%ff", "x", nil, 400, "UTF-8"},
 		"a put of a long key":      {"PUT", "/kv/" + strings.Repeat("k", 4097), "x", nil, 413, "4097 bytes"},
 		"a large value":            {"PUT", "/kv/k", large, nil, 413, "1048577 bytes, at most 1048576"},
 		"a bad lease":              {"PUT", "/kv/k?lease=7", "x", nil, 400, "16 hexadecimal digits"},

@@ -21,22 +21,6 @@ import (
 // The key b\xff is Yv8= in base64.
 const binaryKey, shownBinary, replaced = "b\xff", `"key_base64":"Yv8="`, `\ufffd`
 
-func TestAClusterOfVersion1TakesNoBinaryKey(t *testing.T) {
-	bothWays(t, testAClusterOfVersion1TakesNoBinaryKey)
-}
-
-func testAClusterOfVersion1TakesNoBinaryKey(t *testing.T) {
-	w := newTestCluster(t, "--request-timeout=10s")
-	take(t, w.client.address,
-		step{"", "PUT /kv/b%FF", "1", 400, "needs a cluster of version 2", ""},
-		step{"", "DELETE /kv/b%FF", "", 400, "needs a cluster of version 2", ""},
-		step{"", "POST /txn", `{"then":[{"put":{` + shownBinary + `,"value":""}}]}`, 400, "version 2", ""},
-		step{"", "GET /kv/b%FF", "", 404, `b\\xff`, ""})
-	if _, err := goClient(t, w).Put(t.Context(), binaryKey, "1"); !errors.Is(err, client.ErrBadRequest) {
-		t.Errorf("over a stream: %v", err)
-	}
-}
-
 func goClient(t *testing.T, w *testCluster) *client.Client {
 	c, err := client.New([]string{w.client.address})
 	testutil.Must(t, err)

@@ -232,9 +232,6 @@ func testAStuckLoopIsSaidToBeStuck(t *testing.T) {
 				"/kv": "?prefix", "DELETE /lock/x": "?token=1",
 				"DELETE /election/x": "?token=1",
 				"PUT /election/x":    "?token=1"}[strings.TrimPrefix(route.Method+" "+path, "GET ")]
-			if roleOf(id) == paxos.ClientRole {
-				n.hub.Raise(paxos.FirstVersion + 1) // else it refuses to change users, and asks nobody
-			}
 			r, b := n.call(t, route.Method, path, []byte(body))
 			status := http.StatusServiceUnavailable // of a client service's read, since it knows no learner
 			if roleOf(id) == paxos.ClientRole && route.Method != http.MethodGet && !isMessage(route.Path) {

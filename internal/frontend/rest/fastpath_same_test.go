@@ -42,7 +42,7 @@ var edgeCases = []edgeCase{
 	{"client1", requestText("PUT /kv/a?prev", "1"), 200, false},
 	{"client1", requestText("PUT /kv/a", "1", `If-Match: "1"`), 412, false},
 	{"client1", requestText("PUT /kv/"+longKey, "1"), 413, false},
-	{"client1", requestText("PUT /kv/%ff", "1"), 400, true},
+	{"client1", requestText("PUT /kv/%ff", "1"), 200, true},
 	{"client1", requestText("PUT /kv/", "1"), 400, false},
 	{"client1", requestText("PUT /kv", "1"), 405, false},
 	{"client1", requestText("POST /kv/n", `{"increment":"5"}`), 200, true},
@@ -84,7 +84,7 @@ var edgeCases = []edgeCase{
 	{"learner1", requestText("GET /kv/a?consistency=bounded&max_age=1s", ""), 200, false},
 	{"learner1", requestText("GET /kv/a?revision=1", ""), 404, false},
 	{"learner1", requestText("GET /kv/a?prefix", ""), 200, false},
-	{"learner1", requestText("GET /kv/%ff", ""), 404, true},
+	{"learner1", requestText("GET /kv/%ff", ""), 200, true},
 }
 
 var asGuest = "Authorization: " + client.Basic("guest", "secret")

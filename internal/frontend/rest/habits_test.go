@@ -61,7 +61,7 @@ var examples = map[string]example{
 	"GET /kv/*key":                   {path: "/kv/k", status: 200, selects: true},
 	"GET /read":                      {path: "/read?limit=1", status: 200},
 	"GET /services":                  {path: "/services", status: 200},
-	"POST /services":                 {path: "/services", body: `{"name":"web","lease":"00000000000000ab"}`, status: 409},
+	"POST /services":                 {path: "/services", body: `{"name":"web","lease":"00000000000000ab"}`, status: 404},
 	"GET /lease":                     {path: "/lease", status: 200},
 	"GET /lease/:id":                 {path: "/lease/00000000000000ab", status: 404},
 	"GET /lock/:name":                {path: "/lock/free", status: 200},

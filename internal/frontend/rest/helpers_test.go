@@ -186,7 +186,7 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 	measured := metrics.New(string(id), string(s.Role))
 	life, end := context.WithCancel(context.Background())
 	endpoint := &httpio.Endpoint{Log: quiet(), PartTimeout: patience,
-		Node: &serve.Node{Settings: s.Settings, Started: time.Now(), Life: life, ClusterVersion: n.hub.Version,
+		Node: &serve.Node{Settings: s.Settings, Started: time.Now(), Life: life,
 			Budget: budget.New(budget.Limits{}, true)},
 		Measures: httpio.Measures{Requests: measured.Requests("requests", "Requests.", "seconds", "Their time.")}}
 	p := Parts{Shared: &store.Node{Node: endpoint.Node, Settings: s}}
@@ -222,8 +222,7 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 		p.Learners = learners.New(p.Shared, n.hub, n.hub.Dialer, nil)
 		p.Store, p.Logins = store.New(p.Shared, p.Learners), logins.New(p.Shared, p.Learners)
 		p.Catalog = catalog.New(catalog.Options{Settings: s, Address: func() string { return address },
-			Store: flat.New(flat.Options{Writes: p.Store, Source: p.Learners, Logins: p.Logins,
-				Version: n.hub.Version})})
+			Store: flat.New(flat.Options{Writes: p.Store, Source: p.Learners, Logins: p.Logins})})
 	}
 	n.server = New(endpoint, role, links, p)
 	n.routed = routes.New(endpoint, role, links, routes.Port{Frontend: n.server, EndLife: end, Version: "test",

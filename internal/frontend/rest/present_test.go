@@ -184,19 +184,3 @@ func testThePresentKeysOutliveALearner(t *testing.T) {
 			err)
 	}
 }
-
-func TestWatchAvoidsALearnerOfRelease1(t *testing.T) {
-	t.Parallel()
-	w, first := newTwoLearners(t)
-	w.book.set(first.id, inFront(t, first, func(r *http.Request) (int, string) {
-		if r.URL.Path == "/query" {
-			return http.StatusNotFound, `{"type":"urn:paxos:not-found","status":404}`
-		}
-		return 0, ""
-	}))
-	watch := w.client.watch(t, "prefix=&initial")
-	watch.want("begin 2:", "keys 2:put a=1 of 2;", "end 2:")
-	w.put(t, "a", "y")
-	watch.want("3:put a=y;")
-	watch.stop()
-}

@@ -10,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"paxos/paxos"
-
 	"paxos/client"
 	"paxos/kv"
 	"paxos/test/support/testutil"
@@ -33,13 +31,6 @@ func TestPutWithTTLHasOneLease(t *testing.T) { bothWays(t, testPutWithTTLHasOneL
 
 func testPutWithTTLHasOneLease(t *testing.T) {
 	w := newTestCluster(t)
-	r, b := w.client.call(t, http.MethodPut, "/kv/k?ttl=1h", nil)
-	if r.StatusCode != http.StatusBadRequest || !strings.Contains(string(b), "needs a cluster of version 4") {
-		t.Fatalf("before the version is raised: %d %s", r.StatusCode, b)
-	}
-	for version := paxos.FirstVersion + 1; version <= paxos.ExpiryVersion; version++ {
-		w.raiseTo(t, version)
-	}
 	for _, query := range []string{"ttl=", "ttl=soon", "ttl=-1s", "ttl=0", "ttl=999ms", "ttl=1h&keep_lease"} {
 		r, b := w.client.call(t, http.MethodPut, "/kv/k?"+query, nil)
 		if r.StatusCode != http.StatusBadRequest || !strings.Contains(string(b), "ttl") {

@@ -13,9 +13,8 @@ import (
 	"paxos/paxos"
 )
 
-// How long an address is not asked for a stream again: where there is none (an older node, a proxy
-// that passes no Upgrade on), and where one could not be opened, or ended soon, which doubles up to
-// LongestPause.
+// How long an address is not asked for a stream again: where there is none (behind a proxy that passes no Upgrade
+// on), and where one could not be opened, or ended soon, which doubles up to LongestPause.
 const (
 	NoStreamPause = time.Minute
 	firstPause    = 100 * time.Millisecond

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -21,7 +20,6 @@ import (
 // fakeNode is an acceptor that has one new event whenever it is asked.
 type fakeNode struct {
 	sync.Mutex
-	old      bool // it refuses the parameter newest
 	start    string
 	last     paxos.Number
 	requests int
@@ -33,9 +31,7 @@ func (n *fakeNode) RoundTrip(r *http.Request) (*http.Response, error) {
 	defer n.Unlock()
 	n.requests++
 	w := httptest.NewRecorder()
-	if n.old && r.URL.Query().Has("newest") {
-		w.WriteHeader(http.StatusBadRequest)
-	} else if r.URL.Path == "/view-logs" {
+	if r.URL.Path == "/view-logs" {
 		n.last++
 		n.since = append(n.since, r.URL.Query().Get("since"))
 		_ = json.NewEncoder(w).Encode(nodeLog{Node: "acceptor1", Start: n.start, Last: n.last,
@@ -107,18 +103,6 @@ func TestFeedReadsARestartedNodeFromItsFirstEvent(t *testing.T) {
 				t.Errorf("it was asked since %s", got)
 			}
 		})
-	})
-}
-
-func TestFeedShowsANodeOfAnOlderRelease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f, n := newFeed()
-		n.old = true
-		s := subscribe(t, f)
-		defer s.Close()
-		if got := string(<-s.Frames()); !strings.Contains(got, `"accepted"`) || strings.Contains(got, `"away"`) {
-			t.Errorf("got %s", got)
-		}
 	})
 }
 

@@ -5,9 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -102,11 +100,6 @@ type nodeLog struct {
 // newest returns a node's state, and its newest events after a number.
 func (g *gathering) newest(ctx context.Context, t diagnose.Target, since paxos.Number) (log nodeLog, err error) {
 	err = g.getJSON(ctx, t, fmt.Sprintf("/view-logs?newest&since=%d&limit=%d", since, eventsPerRound), &log)
-	if r, ok := errors.AsType[*refusal](err); ok && r.status == http.StatusBadRequest { // an older release
-		err = g.getJSON(ctx, t, fmt.Sprintf("/view-logs?limit=%d", eventsPerRound), &log)
-		log.Events = slices.DeleteFunc(log.Events, func(e client.Event) bool { return e.Number <= since })
-		log.Lost = log.Last - min(log.Last, since+paxos.Number(len(log.Events)))
-	}
 	return log, err
 }
 

@@ -35,14 +35,6 @@ type Source struct {
 // Timing has the settings from which an acceptor's election timer is computed.
 type Timing struct{ Tick, Heartbeat, Election time.Duration }
 
-// refusal is a node's answer with another status than 200.
-type refusal struct {
-	node   paxos.NodeID
-	status int
-}
-
-func (r *refusal) Error() string { return fmt.Sprintf("%s answered with status %d", r.node, r.status) }
-
 // Get returns the body of a node's answer at path.
 func (s *Source) Get(ctx context.Context, t diagnose.Target, path string) ([]byte, error) {
 	if t.Address == "" {
@@ -61,7 +53,7 @@ func (s *Source) Get(ctx context.Context, t diagnose.Target, path string) ([]byt
 	}
 	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode != http.StatusOK {
-		return nil, &refusal{t.ID, response.StatusCode}
+		return nil, fmt.Errorf("%s answered with status %d", t.ID, response.StatusCode)
 	}
 	return io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes))
 }

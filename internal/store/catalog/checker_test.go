@@ -16,7 +16,6 @@ import (
 	"paxos/internal/base/network"
 	"paxos/internal/store/flat"
 	"paxos/kv"
-	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
 
@@ -269,30 +268,5 @@ func TestTermEndsWhenItsLeaseIsNotRenewed(t *testing.T) {
 	defer cancel()
 	if err := s.newTerm(1).keepLease(ctx, flat.NewLeaseID(), time.Now()); err == nil {
 		t.Error("the term goes on")
-	}
-}
-
-func TestWhatOlderCheckersMisreadNeedsVersion5(t *testing.T) {
-	s := newSite(t)
-	s.Store.Version = func() paxos.Number { return 4 }
-	s.register("web", "a", Check{ID: "tcp", TCP: "localhost:80", Interval: time.Second, FailuresBeforeCritical: 1})
-	before := s.Store.Revision()
-	add := func(c Check) error {
-		c.ID, c.Interval = "new", time.Second
-		return s.AddCheck(t.Context(), host7, "a", c)
-	}
-	for what, err := range map[string]error{
-		"no host":     add(Check{TCP: ":80"}),
-		"successes":   add(Check{TCP: "localhost:80", SuccessBeforePassing: 2}),
-		"failures":    add(Check{TCP: "localhost:80", FailuresBeforeCritical: 2}),
-		"maintenance": s.SetNodeMaintenance(t.Context(), host7, "why"),
-		"external":    s.RegisterExternal(t.Context(), host7.Caller, ExternalRegistration{Node: host7.Node}),
-	} {
-		if err == nil || !strings.Contains(err.Error(), "version 5") {
-			t.Errorf("%s: got %v", what, err)
-		}
-	}
-	if s.Store.Revision() != before {
-		t.Error("a refused request has written")
 	}
 }

@@ -23,8 +23,7 @@ const assistantsWait = 2 * time.Second
 // long as an instance does not answer. Meanwhile the other client services, its assistants, probe that instance too and
 // publish theirs. The probe that came furthest counts. Only the checker writes statuses and removes instances.
 //
-// A finding has the lease of its author's term, so a dead assistant cannot vouch for an instance for long. Older
-// releases skip these keys, and do not assist.
+// A finding has the lease of its author's term, so a dead assistant cannot vouch for an instance for long.
 type finding struct {
 	outcome
 	term kv.LeaseID

@@ -5,14 +5,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/netip"
 	"strings"
 
 	"paxos/internal/node/serve"
 	"paxos/internal/store/flat"
 	"paxos/kv"
-	"paxos/paxos"
 )
 
 const (
@@ -20,8 +18,6 @@ const (
 	nodeMaintenanceID = "_node_maintenance"
 	// mostNodeBytes bounds the JSON of a Node.
 	mostNodeBytes = 16 << 10
-	// nodesVersion is the first version of the cluster in which nodes have keys, and checks can be static.
-	nodesVersion paxos.Number = 5
 )
 
 // Node is the host from which an instance was registered, or one that RegisterExternal has named. Its JSON is on disks.
@@ -142,10 +138,6 @@ func (r *Registry) changeNode(ctx context.Context, by Caller, edit func(*Node) e
 		before := encode(now.Node)
 		if err := edit(&now.Node); err != nil || encode(now.Node) == before {
 			return err
-		}
-		if version := r.Store.Version(); version < nodesVersion { // older releases would ignore the checks
-			return serve.Invalid(fmt.Errorf("changing a node needs cluster version %d, but it is %d: finish the "+
-				"upgrade, or wait a moment if the cluster is new", nodesVersion, version), "")
 		}
 		if err := now.validate(); err != nil {
 			return serve.Invalid(err, "")

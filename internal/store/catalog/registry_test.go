@@ -22,7 +22,6 @@ import (
 	"paxos/internal/store/query"
 	"paxos/internal/store/storetest"
 	"paxos/kv"
-	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
 
@@ -39,16 +38,14 @@ var host7 = Caller{Node: Node{Name: "ip-10-0-0-7", Address: "10.0.0.7"}}
 
 func newSite(t *testing.T) *site {
 	writes, reader := storetest.New(t)
-	writes.ClusterVersion = func() paxos.Number { return paxos.Reads }
 	writes.Settings.Catalog.Networks = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 	s := &site{t: t, source: query.Learner{Reader: reader}}
 	s.Registry = New(Options{
 		Network:  network.New(network.OS()),
 		Settings: writes.Settings,
-		Store: flat.New(flat.Options{Writes: writes, Source: s, Logins: logins.New(writes.Node, reader),
-			Version: writes.ClusterVersion}),
-		IsOwn: func(netip.AddrPort) bool { return false },
-		Log:   storetest.Log{TB: t},
+		Store:    flat.New(flat.Options{Writes: writes, Source: s, Logins: logins.New(writes.Node, reader)}),
+		IsOwn:    func(netip.AddrPort) bool { return false },
+		Log:      storetest.Log{TB: t},
 	})
 	s.timing = timing{10 * time.Millisecond, 10 * time.Second, 100 * time.Millisecond}
 	return s

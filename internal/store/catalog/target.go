@@ -9,11 +9,7 @@ import (
 	"strings"
 
 	"paxos/internal/base/network"
-	"paxos/paxos"
 )
-
-// thresholdsVersion is the first cluster version whose checkers know thresholds, and an empty or unspecified host.
-const thresholdsVersion paxos.Number = 5
 
 // forbidden are ranges that no probe may reach, besides link-local and multicast addresses: "this network", broadcast,
 // and the metadata services of Alibaba, Azure, Oracle, AWS and Google that are not link-local.
@@ -155,11 +151,6 @@ func (r *Registry) admitProbe(node Node, c *Check) error {
 	host, port, err := c.target()
 	if err != nil {
 		return err
-	}
-	if (isUnspecified(host) || max(c.SuccessBeforePassing, c.FailuresBeforeCritical) > 1) &&
-		r.Store.Version() < thresholdsVersion {
-		return fmt.Errorf("fields SuccessBeforePassing and FailuresBeforeCritical, and a probe without a host, need a "+
-			"cluster of version %d; see paxosctl version", thresholdsVersion)
 	}
 	ips, field := literal(host), "field "+strings.ToUpper(c.Kind())
 	if hasLoopback(ips) && node.Address == "" {

@@ -12,14 +12,12 @@ import (
 	"paxos/internal/store/query"
 	"paxos/internal/store/storetest"
 	"paxos/kv"
-	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
 
 func storeInMemory(t *testing.T) *Store {
 	writes, reader := storetest.New(t)
-	return New(Options{Writes: writes, Source: query.Learner{Reader: reader}, Logins: logins.New(writes.Node, reader),
-		Version: func() paxos.Number { return paxos.Reads }})
+	return New(Options{Writes: writes, Source: query.Learner{Reader: reader}, Logins: logins.New(writes.Node, reader)})
 }
 
 // putAndFeed writes a key, and waits until the set's feed has the event.

@@ -48,7 +48,6 @@ type feed struct {
 	revision kv.Revision  // up to which it has all events
 	users    uint64       // the revision of the users with whose rights they were read
 	first    kv.Revision  // from which on recent has all events
-	partial  kv.Revision  // up to which recent may lack reserved keys, because an older learner answered
 	learner  paxos.NodeID // that answered last
 	recent   []batch
 	bytes    int
@@ -208,10 +207,6 @@ func (f *feed) take(a *query.Answer, wanted *query.Wanted) {
 		f.keep(batch{a.Events, a.Next - 1, query.EventsSize(a.Events) + eventRoom*len(a.Events), wanted})
 		f.queueConcerned(keys)
 	}
-	if !a.Succeeded && a.Next-1 > f.revision {
-		f.partial = a.Next - 1
-		f.queueIf(func(w *Watcher) bool { return w.hidden })
-	}
 	f.revision, f.learner, f.onDisk = a.Next-1, a.Source.Learner, f.onDisk || a.OnDisk
 	for set := range f.waiting {
 		set.wake()
@@ -256,13 +251,9 @@ func (f *feed) queueConcerned(keys []string) {
 	}
 }
 
-func (f *feed) queueAll() { f.queueIf(func(*Watcher) bool { return true }) }
-
-func (f *feed) queueIf(concerned func(*Watcher) bool) {
+func (f *feed) queueAll() {
 	for w := range f.eachWatcher {
-		if concerned(w) {
-			w.queue(f.revision + 1)
-		}
+		w.queue(f.revision + 1)
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -280,20 +279,5 @@ func TestAReadOutlastsMissingLearnersAndSeesTheNodesWrites(t *testing.T) {
 	a, err := s.Ask(t.Context(), nobody, flat.Serializable, query.Range(&kv.Range{Span: kv.Span{Key: "k"}}))
 	if err != nil || a.Responses[0].Count != 1 || source.last.Seen != a.Applied-1 {
 		t.Errorf("%+v, %v, by %+v", a, err, source.last)
-	}
-}
-
-func TestNothingIsSentToAClusterOfVersion1(t *testing.T) {
-	s := edgetest.New(t).Store
-	before := applied(t, s)
-	var version atomic.Uint64
-	s.Version = func() paxos.Number { return paxos.FirstVersion + paxos.Number(version.Load()) }
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	if _, err := s.Do(ctx, nobody, kv.Flat{Txn: put("k", "")}); flat.CodeOf(err) != kv.FailVersion {
-		t.Error(err)
-	}
-	if version.Store(1); applied(t, s) != before {
-		t.Error("a command was applied")
 	}
 }

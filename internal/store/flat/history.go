@@ -72,25 +72,9 @@ func (s *Store) wholeRevision(ctx context.Context, by store.Caller, q query.Quer
 	return a, err
 }
 
-// history asks a query.History. The caller may change the list of events. If the learner ignores q.Keys, history asks
-// for the hidden keys separately, and puts them last in each revision.
+// history asks a query.History. The caller may change the list of events.
 func (s *Store) history(ctx context.Context, by store.Caller, q query.Query) (query.Answer, error) {
 	a, err := s.ask(ctx, by, Serializable, &q)
 	a.Events = slices.Clone(a.Events)
-	span := q.Span
-	rest, hasHidden := span.FromHidden()
-	if err != nil || !q.Keys || a.Succeeded || !hasHidden || rest == span {
-		return a, err
-	}
-	q.Span = rest
-	more, err := s.ask(ctx, by, Serializable, &q)
-	for _, e := range more.Events {
-		if !span.Shows(e.KV.Key) {
-			a.Events = append(a.Events, e)
-		}
-	}
-	a.Next = min(a.Next, more.Next)
-	a.Events = slices.DeleteFunc(a.Events, func(e kv.Event) bool { return e.KV.Mod >= a.Next })
-	slices.SortStableFunc(a.Events, func(x, y kv.Event) int { return cmp.Compare(x.KV.Mod, y.KV.Mod) })
 	return a, err
 }

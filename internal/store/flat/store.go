@@ -35,16 +35,13 @@ const (
 	retryPause = 25 * time.Millisecond
 	// fullFor is how long the disks count as full after a write was refused for that.
 	fullFor = time.Minute
-	// version is the first of a cluster whose learners answer queries and apply kv.Flat.
-	version = paxos.FirstVersion + 1
 )
 
 // Options are what a Store stands on.
 type Options struct {
-	Writes  *store.Store
-	Source  query.Source
-	Logins  *logins.Cache
-	Version func() paxos.Number // of the cluster
+	Writes *store.Store
+	Source query.Source
+	Logins *logins.Cache
 	// Warn logs a line. It may be nil.
 	Warn func(format string, args ...any)
 	// OpenState streams one frozen state of the source's learner, in the binary form of package kv.
@@ -75,13 +72,11 @@ func New(o Options) *Store { return newStore(o.Writes.Node, o) }
 
 // NewAtLearner returns a store for the watches and waits at a learner's own port. It cannot write or log in.
 func NewAtLearner(r *store.Reader) *Store {
-	return newStore(r.Node, Options{Source: query.Learner{Reader: r},
-		Version: func() paxos.Number { return paxos.Reads }})
+	return newStore(r.Node, Options{Source: query.Learner{Reader: r}})
 }
 
 func newStore(n *store.Node, o Options) *Store {
 	s := &Store{Options: o, node: n, limits: n.Limits()}
-	s.limits.AnyKeys = true
 	s.renewals.queues = map[kv.Identity][]*renewal{}
 	s.shared.next = map[readKey]*sharedRead{}
 	s.feeds.byUser = map[kv.Identity]*feed{}
@@ -121,12 +116,7 @@ func patience(ctx context.Context) time.Duration {
 
 // retry calls try until it succeeds, fails for good, or the time is over. Try gets the time that is left.
 func (s *Store) retry(ctx context.Context, passing func(*serve.Error) bool, try func(left time.Duration) error) error {
-	return s.retryFor(ctx, patience(ctx), passing, func(left time.Duration) error {
-		if err := s.TooOld(); err != nil {
-			return err
-		}
-		return try(left)
-	})
+	return s.retryFor(ctx, patience(ctx), passing, try)
 }
 
 // retryFor does not count the time in which this process waits for a processor.
@@ -140,21 +130,10 @@ func (s *Store) retryFor(ctx context.Context, whole time.Duration, passing func(
 			return nil
 		}
 		e, ok := errors.AsType[*serve.Error](err)
-		if !ok || s.node.IsIsolated() || e.Code != kv.FailVersion && !passing(e) ||
-			whole-watch.Elapsed() < 2*retryPause || !s.pause(ctx) {
+		if !ok || s.node.IsIsolated() || !passing(e) || whole-watch.Elapsed() < 2*retryPause || !s.pause(ctx) {
 			return s.orStopping(err)
 		}
 	}
-}
-
-// TooOld fails while the cluster may have nodes that would not know what is sent. A node that has just started does
-// not know better for a moment.
-func (s *Store) TooOld() error {
-	if s.Version() >= version {
-		return nil
-	}
-	return &serve.Error{Code: kv.FailVersion, Detail: fmt.Sprintf("this API needs a cluster of version %d, "+
-		"but %s has not seen that version; see paxosctl status and paxosctl version", version, s.node.Settings.ID)}
 }
 
 // pause reports whether the call and the node go on after it.
@@ -224,9 +203,6 @@ func (s *Store) askLearners(ctx context.Context, how asking, q *query.Query) (a 
 	// A silent learner must not take all the time, and a large answer may need more than the first attempt has.
 	timeout := s.node.Timeout(0)
 	err := s.retryFor(ctx, how.patience, mayPassOrIsBusy, func(left time.Duration) (err error) {
-		if err := s.TooOld(); err != nil && !q.IsForWatch() { // REST's watches work at every version
-			return err
-		}
 		read := store.Read{Caller: how.by, Timeout: min(timeout, left)}
 		begun := time.Now()
 		if a, err = s.queryFresh(ctx, read, how.fresh, q); err != nil && time.Since(begun) > timeout/2 {
@@ -262,7 +238,7 @@ func (s *Store) Do(ctx context.Context, by store.Caller, command any) (kv.Result
 			// Wait briefly for a truncation. A refusal at the caller's deadline would look like a timeout.
 			left = min(left/2, 2*s.node.Settings.RequestTimeout)
 		}
-		done, err = s.Writes.DoWithin(ctx, store.Call{Caller: by, Timeout: left}, command, s.limitsOf(command))
+		done, err = s.Writes.Do(ctx, store.Call{Caller: by, Timeout: left}, command)
 		return err
 	})
 	s.see(done.Command.Slot, done.Revision)
@@ -273,15 +249,6 @@ func (s *Store) Do(ctx context.Context, by store.Caller, command any) (kv.Result
 		s.ForgetFull()
 	}
 	return done.Result, err
-}
-
-// limitsOf returns the limits that all nodes of the cluster have for a command.
-func (s *Store) limitsOf(command any) kv.Limits {
-	limits := s.limits
-	if _, flat := command.(kv.Flat); flat && s.Version() < paxos.OwnersVersion {
-		limits.Operations = max(1, limits.Operations/kv.FlatOperations)
-	}
-	return limits
 }
 
 // Txn submits a transaction, or asks a learner if the transaction only reads. A put that needs no kv.Flat may be

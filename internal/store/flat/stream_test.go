@@ -3,7 +3,6 @@ package flat_test
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -57,38 +56,18 @@ func follow(t *testing.T, s *flat.Store, sub flat.Subscription) keySink {
 	return sink
 }
 
-// release4 answers as a learner of that release.
-type release4 struct{ query.Source }
-
-func (r release4) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
-	old := *q
-	old.Keys = false
-	a, err := r.Source.Query(ctx, read, &old)
-	if q.Kind == query.Feed {
-		a.Events = slices.DeleteFunc(a.Events, func(e kv.Event) bool { return kv.Reserved(e.KV.Key) })
-		a.Succeeded = false
-	}
-	return a, err
-}
-
 func TestStreamSeesReservedKeys(t *testing.T) {
-	for _, old := range []bool{false, true} {
-		options := edgetest.New(t).Store.Options
-		if old {
-			options.Source = release4{options.Source}
-		}
-		s := flat.New(options)
-		watch := func(span kv.Span, from kv.Revision) keySink {
-			return follow(t, s, flat.Subscription{Watch: store.Watch{Span: span, From: from}})
-		}
-		do(t, s, nobody, put("a", ""), kv.Acquire{Name: "l", TTL: 60000}, put("z", ""))
-		all, locks := watch(kv.Span{Key: "a", End: "zz"}, 1), watch(kv.Prefix("locks/"), 0)
-		all.want(t, "a", "locks", "z")
-		for range 3 {
-			do(t, s, nobody, put("b", ""), kv.Acquire{Name: "l", TTL: 60000})
-			all.want(t, "b", "locks")
-			locks.want(t, "locks")
-		}
+	s := edgetest.New(t).Store
+	watch := func(span kv.Span, from kv.Revision) keySink {
+		return follow(t, s, flat.Subscription{Watch: store.Watch{Span: span, From: from}})
+	}
+	do(t, s, nobody, put("a", ""), kv.Acquire{Name: "l", TTL: 60000}, put("z", ""))
+	all, locks := watch(kv.Span{Key: "a", End: "zz"}, 1), watch(kv.Prefix("locks/"), 0)
+	all.want(t, "a", "locks", "z")
+	for range 3 {
+		do(t, s, nobody, put("b", ""), kv.Acquire{Name: "l", TTL: 60000})
+		all.want(t, "b", "locks")
+		locks.want(t, "locks")
 	}
 }
 

@@ -37,7 +37,7 @@ func (w *Watch) bytes() int64 { return int64(watcherBytes + len(w.Span.Key) + le
 type Watcher struct {
 	Watch
 	set         *WatchSet
-	hidden      bool // its span has hidden keys, and it gets their events too
+	hidden      bool // it gets the events of hidden keys too
 	position    int  // the changes of the revision next that were delivered in parts
 	lacksValues bool // recent events lack values that it needs
 
@@ -165,9 +165,7 @@ func (s *WatchSet) add(by store.Caller, watch Watch, a *query.Answer) *Watcher {
 	} else if w.From.IsOfLostCluster(a.Compacted) {
 		w.next = a.Compacted - 1 // so the watcher is told to read again
 	}
-	if s.native {
-		_, w.hidden = w.Span.FromHidden()
-	}
+	w.hidden = s.native
 	s.watchers[w] = true
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
@@ -254,8 +252,7 @@ func (s *WatchSet) next(ctx context.Context, t *budget.Ticket) (Delivery, error)
 	case w == nil || err != nil:
 		s.feed.mu.Unlock()
 		return Delivery{}, err
-	case w.users != s.feed.users || w.next < s.feed.first || w.next <= w.compacted,
-		w.hidden && w.next <= s.feed.partial, w.position > 0, w.lacksValues:
+	case w.users != s.feed.users || w.next < s.feed.first || w.next <= w.compacted, w.position > 0, w.lacksValues:
 		s.feed.mu.Unlock()
 		t.JoinHost()
 		return s.readHistory(ctx, by, w)

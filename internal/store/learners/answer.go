@@ -115,12 +115,8 @@ func (c *Client) begin(ctx context.Context, q *Question, url string) (*Answer, e
 		return nil, err
 	}
 	a := &Answer{Status: response.StatusCode, Header: response.Header, Close: func() { _ = response.Body.Close() }}
-	switch {
-	case q.Method == http.MethodHead:
+	if q.Method == http.MethodHead {
 		return a, nil
-	case q.query != nil && a.Status == http.StatusNotFound && (q.query.Kind == query.Status || q.query.IsForWatch()):
-		a.Close()
-		return nil, errors.New("it is of release 1, and has no /query")
 	}
 	most := q.mostBytes()
 	if n := response.ContentLength; n > budget.FreeBytes && n <= most && a.Status < http.StatusInternalServerError {

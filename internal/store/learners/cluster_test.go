@@ -31,7 +31,7 @@ func TestLearnerOfAnotherClusterNeverAnswers(t *testing.T) {
 	})
 	stranger.fault.Store(&refuse)
 	s, _ := storetest.New(t)
-	s.Settings.Learners, s.ClusterVersion = []string{"learner1"}, func() paxos.Number { return paxos.Reads }
+	s.Settings.Learners = []string{"learner1"}
 	s.Settings.RequestTimeout = 10 * time.Second
 	c := New(s.Node, fixedBook{"learner1": stranger.address},
 		tlsnet.Dialer{Cluster: func() paxos.Lineage { return ours }}, nil)

@@ -11,7 +11,6 @@ import (
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
 	"paxos/kv"
-	"paxos/paxos"
 )
 
 // passwordTimeouts is how many times longer than a read a password may take: its hash needs a processor.
@@ -19,9 +18,6 @@ const passwordTimeouts = 3
 
 // Login implements store.Authority: a learner checks the credentials.
 func (c *Client) Login(ctx context.Context, proof store.Credentials, ttl time.Duration) (store.Login, error) {
-	if c.ClusterVersion() == paxos.FirstVersion {
-		return store.Login{}, nil // there can be no users
-	}
 	request, timeout := http.Request{Header: http.Header{}}, c.Timeout(0)
 	switch {
 	case proof.Token != "":

@@ -48,9 +48,6 @@ func (c *Client) Query(ctx context.Context, read store.Read, q *query.Query) (qu
 	}
 	a.Source = store.Source{Consistency: cmp.Or(read.Consistency, store.Linearizable), Learner: got.from.id,
 		Revision: a.Revision, Applied: a.Applied, Age: got.age()}
-	if a.Source.Age < 0 && read.Consistency == store.Bounded { // older learners keep the bound, but tell no age
-		a.Source.Age = read.MaxAge.Milliseconds()
-	}
 	return a, err
 }
 

@@ -194,7 +194,7 @@ func (c *Client) AwaitPlace(ctx context.Context, read store.Read, header http.He
 	return got, nil
 }
 
-// Limits returns a learner's limits, which need no user. They are zero at older releases.
+// Limits returns a learner's limits, which need no user.
 func (c *Client) Limits(ctx context.Context) (client.Limits, error) {
 	got, err := c.Ask(ctx, Question{Method: http.MethodGet, Timeout: c.Timeout(0),
 		Path: func(time.Duration) string { return "/health" }})

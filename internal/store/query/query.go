@@ -21,14 +21,13 @@ const (
 	Status Kind = iota // Span, which the caller must be allowed to read unless it is zero: Number is the state's bytes
 	Read               // Txn, which only reads: Succeeded and Responses
 	// History returns the Events of Span from Revision on, with Prev, and Next. With Keys it includes hidden keys, and
-	// confirms that with Succeeded. Learners up to release 4 ignore Keys.
+	// confirms that with Succeeded.
 	//
 	// If values are on disk, an answer with a Position has only a part of the revision Next. Ask for the rest with that
 	// Position, or for the whole revision with WholeBytes. The answer is a Gap if its values exceed those bytes.
 	History
 	// Feed waits a moment for Revision, or for other users than those of Users. It gives the Events from that
-	// revision on that the caller may read, and Next; or Next and Gap. It sets Succeeded, except at learners up to
-	// release 4, which leave out reserved keys.
+	// revision on that the caller may read, and Next; or Next and Gap. It sets Succeeded.
 	Feed
 	Lease  // Lease, Keys: Leases has it, or is empty
 	Leases // Leases, of which only the ids are told.
@@ -60,7 +59,7 @@ type Query struct {
 	Keys     bool
 	Name     string
 
-	// Set these only after an answer with OnDisk, because learners up to release 4 refuse them.
+	// These are set only after an answer with OnDisk.
 	Wanted     *Wanted // of History and Feed
 	Position   int     // see kv.EventPage
 	WholeBytes int
@@ -88,9 +87,6 @@ func (q *Query) OnlyRange() (r kv.Range, only bool) {
 	return *t.Then[0].Range, true
 }
 
-// IsForWatch reports whether a query asks for events.
-func (q *Query) IsForWatch() bool { return q.Kind == Feed || q.Kind == History }
-
 // Answer is what a learner says. Of the state, AnswerOfKey tells only Revision and Applied.
 type Answer struct {
 	Revision     kv.Revision
@@ -109,7 +105,7 @@ type Answer struct {
 	Permissions []kv.Permission
 	Number      uint64
 
-	OnDisk   bool // the state's values are on disk, so the cluster has paxos.PacksVersion
+	OnDisk   bool // the state's values are on disk
 	Position int  // only with OnDisk
 
 	// Source is not in the binary form. A learner in another process tells the age in a header.

@@ -40,7 +40,7 @@ var (
 )
 
 // UnknownVariable is a variable that looks like a setting, and that no program of this project reads. It is never
-// taken for the setting that it resembles: older releases ignored it, so that could move a node away from its data.
+// taken for the setting that it resembles: that could move a node away from its data.
 type UnknownVariable struct {
 	Name, Nearest string
 	Similar       bool // Name is probably a misspelling of Nearest

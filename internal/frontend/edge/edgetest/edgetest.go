@@ -40,7 +40,6 @@ type Node struct {
 // New makes a node with an empty store, which ends with the test.
 func New(t testing.TB) *Node {
 	writes, reader := storetest.New(t)
-	writes.ClusterVersion = func() paxos.Number { return paxos.Reads }
 	n := &Node{Reader: reader}
 	n.Now.Store(&edge.Status{
 		Cluster:   paxos.ClusterID{1},
@@ -52,10 +51,9 @@ func New(t testing.TB) *Node {
 	n.Parts = &edge.Parts{
 		Settings: writes.Settings,
 		Store: flat.New(flat.Options{
-			Writes:  writes,
-			Source:  query.Learner{Reader: reader},
-			Logins:  logins.New(writes.Node, reader),
-			Version: writes.ClusterVersion,
+			Writes: writes,
+			Source: query.Learner{Reader: reader},
+			Logins: logins.New(writes.Node, reader),
 			OpenState: func(ctx context.Context, by store.Caller, _ store.Source) (io.ReadCloser, error) {
 				return openState(ctx, reader, by)
 			},

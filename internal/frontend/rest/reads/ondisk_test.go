@@ -43,8 +43,7 @@ func newDiskLearner(t *testing.T) *diskLearner {
 }
 
 func (l *diskLearner) do(command any) kv.Revision {
-	done, err := flat.New(flat.Options{Writes: l.store, Version: l.feed.Version}).Do(l.t.Context(), store.Caller{},
-		command)
+	done, err := flat.New(flat.Options{Writes: l.store}).Do(l.t.Context(), store.Caller{}, command)
 	testutil.Must(l.t, err)
 	return done.Revision
 }

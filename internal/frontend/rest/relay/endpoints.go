@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -174,12 +173,8 @@ func (r *Relay) passTo(c *gin.Context, path string, query url.Values) error {
 
 // question returns the request that a learner gets in place of the user's.
 func question(c *gin.Context, path string, query url.Values, timeout time.Duration) learners.Question {
-	q := learners.Question{Method: http.MethodGet, Header: learnerHeader(c.Request),
+	return learners.Question{Method: c.Request.Method, Header: learnerHeader(c.Request),
 		Token: storeio.CallerOf(c).Token, Timeout: timeout, Path: learners.WithTimeout(path, query)}
-	if strings.HasPrefix(c.FullPath(), "/kv") {
-		q.Method = c.Request.Method // older learners take HEAD there alone
-	}
-	return q
 }
 
 func (r *Relay) ask(c *gin.Context, q learners.Question) error {

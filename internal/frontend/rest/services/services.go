@@ -50,9 +50,6 @@ func (s *Server) Post(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := s.Catalog.Store.TooOld(); err != nil {
-		return err
-	}
 	ctx, cancel := context.WithTimeout(c.Request.Context(), s.Timeout(timeout))
 	defer cancel()
 	by := catalog.Caller{Caller: storeio.CallerOf(c), Node: s.Catalog.NodeOf(c.Request.RemoteAddr)}

@@ -2,7 +2,6 @@ package writes
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
 
 	"github.com/gin-gonic/gin"
@@ -13,17 +12,12 @@ import (
 	"paxos/internal/store"
 	"paxos/internal/store/storeio"
 	"paxos/kv"
-	"paxos/paxos"
 )
 
 func (s *Server) changeUsers(c *gin.Context, command any) error {
 	call, err := s.unconditional(c, "")
 	if err != nil {
 		return err
-	}
-	if version := s.ClusterVersion(); version == paxos.FirstVersion { // whose learners would not know the command
-		return store.FailureError(&kv.Failure{Code: kv.FailVersion,
-			Detail: fmt.Sprintf("users need a cluster of version %d, and this one has version %d", version+1, version)})
 	}
 	done, err := s.store.Do(c.Request.Context(), call, s.Node.KeepRootLogin(command))
 	if err != nil {
