@@ -158,8 +158,7 @@ func (g *Gossip) SetLeader(h Hint) {
 	}
 }
 
-// SetEtcd publishes the URL of this node's etcd API. Call it only if the cluster's version is at
-// least 2: older releases cannot decode metadata that has a URL.
+// SetEtcd publishes the URL of this node's etcd API.
 func (g *Gossip) SetEtcd(url string) error {
 	next := g.table.ownMetadata()
 	next.Etcd = url

@@ -46,16 +46,13 @@ type metadata struct {
 	REST    string
 	Started uint64 // Unix milliseconds, by the process's own clock
 	Hint    Hint
-	Etcd    string    // URL of the etcd API; omitted if empty, so that release 1 can decode the rest
-	Ports   [4]uint16 // of a machine's nodes, in the order of roles; 0 for a role that it does not run
-
-	StatesCluster bool          // false for a process of a release before 4
-	Lineage       paxos.Lineage // zero while the process has no cluster
+	Etcd    string        // URL of the etcd API; omitted if empty
+	Ports   [4]uint16     // of a machine's nodes, in the order of roles; 0 for a role that it does not run
+	Lineage paxos.Lineage // zero while the process has no cluster
 }
 
-// Older releases ignore a process whose metadata has a field that they do not know. So the lineage takes the place of
-// the hint's Ballot.Proposer, which only repeats the hint's Leader. It has the form of a node id: lineagePrefix, and
-// then the cluster and the origin in base32.
+// On the wire, the lineage takes the place of the hint's Ballot.Proposer, which only repeats the hint's Leader. It has
+// the form of a node id: lineagePrefix, and then the cluster and the origin in base32.
 const lineagePrefix = "cluster-"
 
 var lineageEncoding = base32.StdEncoding.WithPadding(base32.NoPadding)
@@ -64,19 +61,20 @@ func encodeLineage(l paxos.Lineage) paxos.NodeID {
 	return paxos.NodeID(lineagePrefix + lineageEncoding.EncodeToString(slices.Concat(l.Cluster[:], l.Origin[:])))
 }
 
-// decodeLineage moves the lineage out of the decoded hint, if it is there.
-func (m *metadata) decodeLineage() {
+// decodeLineage moves the lineage out of the decoded hint, and reports whether it was there.
+func (m *metadata) decodeLineage() bool {
 	ballot := &m.Hint.Ballot
 	text, found := strings.CutPrefix(string(ballot.Proposer), lineagePrefix)
 	b, err := lineageEncoding.DecodeString(text)
 	const size = len(paxos.ClusterID{})
 	if !found || err != nil || len(b) != 2*size {
-		return
+		return false
 	}
-	if m.StatesCluster, ballot.Proposer = true, ""; !ballot.IsZero() {
+	if ballot.Proposer = ""; !ballot.IsZero() {
 		ballot.Proposer = m.Hint.Leader
 	}
 	m.Lineage = paxos.Lineage{Cluster: paxos.ClusterID(b[:size]), Origin: paxos.ClusterID(b[size:])}
+	return true
 }
 
 // The first byte of encoded metadata is its version. A process with an unknown version is ignored.
@@ -125,10 +123,7 @@ func (m metadata) encode() []byte {
 	b = codec.PutBytes(b, m.REST)
 	b = codec.PutBytes(codec.PutUint(b, m.Started), m.Hint.Leader)
 	ballot := m.Hint.Ballot
-	if m.StatesCluster {
-		ballot.Proposer = encodeLineage(m.Lineage)
-	}
-	b = codec.PutID(codec.PutBytes(codec.PutUint(b, ballot.Number), ballot.Proposer), ballot.Start)
+	b = codec.PutID(codec.PutBytes(codec.PutUint(b, ballot.Number), encodeLineage(m.Lineage)), ballot.Start)
 	if m.Etcd != "" {
 		b = codec.PutBytes(b, m.Etcd)
 	}
@@ -158,7 +153,9 @@ func decodeMetadata(b []byte) (metadata, error) {
 	m.REST, m.Started, m.Hint.Leader = r.String("address"), r.Uint("start"), paxos.NodeID(r.String("leader"))
 	m.Hint.Ballot = paxos.Ballot{Number: paxos.Number(r.Uint("ballot number")),
 		Proposer: paxos.NodeID(r.String("ballot proposer")), Start: paxos.StartID(r.ID("ballot start"))}
-	m.decodeLineage()
+	if !m.decodeLineage() {
+		r.Fail("lineage")
+	}
 	if r.Len() > 0 {
 		if m.Etcd = r.String("etcd"); m.Etcd == "" {
 			r.Fail("etcd")
@@ -209,8 +206,7 @@ func checkREST(address string) error {
 // panics on any update that exceeds its limit.
 func (m metadata) checkSize() error {
 	longest := paxos.NodeID(strings.Repeat("x", 63))
-	m.Hint = Hint{longest, paxos.Ballot{Number: math.MaxUint64, Proposer: longest}}
-	m.StatesCluster = false // the lineage is shorter than the id that it replaces
+	m.Hint = Hint{longest, paxos.Ballot{Number: math.MaxUint64}}
 	if n := len(m.encode()); n > memberlist.MetaMaxSize {
 		return fmt.Errorf("metadata may grow to %d bytes (limit %d): the REST address has %d bytes, shorten it by %d",
 			n, memberlist.MetaMaxSize, len(m.REST), n-memberlist.MetaMaxSize)

@@ -32,7 +32,7 @@ type Options struct {
 	// REST is the advertised host:port of this node's HTTP API.
 	REST string
 	// Ports makes this process a machine, with a node of each of these roles at these ports. Node is then the
-	// machine's name, Role is not used, and REST is a host without a port. Releases before 3 ignore a machine.
+	// machine's name, Role is not used, and REST is a host without a port.
 	Ports map[paxos.RoleName]uint16
 	// Label is the cluster's name, at most 255 bytes. Packets with another label are ignored.
 	Label string
@@ -64,8 +64,7 @@ type Options struct {
 }
 
 func (o Options) metadata(now time.Time) metadata {
-	m := metadata{ID: o.Node, REST: o.REST, Started: uint64(now.UnixMilli()), StatesCluster: true,
-		Lineage: o.Lineage}
+	m := metadata{ID: o.Node, REST: o.REST, Started: uint64(now.UnixMilli()), Lineage: o.Lineage}
 	for i, role := range roles {
 		m.Ports[i] = o.Ports[role]
 	}

@@ -143,8 +143,9 @@ func TestNotes(t *testing.T) {
 func TestTheCardsFormIsTheOneOnRecord(t *testing.T) {
 	ballot := paxos.Ballot{Number: 300, Proposer: "p1", Start: 1 << 56}
 	m := metadata{ID: "c1", Role: paxos.ClientRole, REST: "h:1", Started: 200, Hint: Hint{"p2", ballot}}
-	if got, want := fmt.Sprintf("%x", m.encode()),
-		"0102633106636c69656e7403683a31c801027032ac020270310100000000000000"; got != want {
+	lineage := fmt.Sprintf("3c%x", "cluster-"+strings.Repeat("A", 52))
+	want := "0102633106636c69656e7403683a31c801027032ac02" + lineage + "0100000000000000"
+	if got := fmt.Sprintf("%x", m.encode()); got != want {
 		t.Errorf("%s, and %s is on record", got, want)
 	}
 }

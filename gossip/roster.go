@@ -81,7 +81,7 @@ func (r *roster) all() map[paxos.NodeID]rosterEntry {
 }
 
 // clusterKey is the key of an entry whose URL is the sender's cluster. memberlist exchanges state with a member's
-// address even after a stranger has taken it over. Older releases skip the entry, because its key is not a node id.
+// address even after a stranger has taken it over. The key is not a node id.
 const clusterKey = "/cluster"
 
 func (r *roster) encode(own paxos.Lineage, now time.Time) []byte {

@@ -94,13 +94,9 @@ func (s *sightings) recent(now time.Time) []sighting {
 	})
 }
 
-// admits reports whether a process with metadata own lets a new process into its member list. A process of an older
-// release states no cluster, and is admitted. A process that has no cluster yet is admitted only by its like: it must
-// choose a cluster first, or it would join two.
+// admits reports whether a process with metadata own lets a new process into its member list. A process that has no
+// cluster yet is admitted only by its like: it must choose a cluster first, or it would join two.
 func admits(own, other metadata) bool {
-	if !other.StatesCluster {
-		return true
-	}
 	return own.Lineage.IsZero() == other.Lineage.IsZero() && !own.Lineage.Excludes(other.Lineage)
 }
 
@@ -136,8 +132,8 @@ func (d *delegate) NotifyAlive(n *memberlist.Node) error {
 	return errors.New(refusalPrefix)
 }
 
-// checkList refuses the member list of another cluster as a whole, because NotifyAlive would admit those of its
-// processes that run an older release. A process without a cluster refuses every list that has a cluster.
+// checkList refuses the member list of another cluster as a whole. A process without a cluster refuses every list
+// that has a cluster.
 func (d *delegate) checkList(nodes []*memberlist.Node) error {
 	own := d.table.ownMetadata().Lineage
 	var other paxos.Lineage

@@ -1,7 +1,6 @@
 package gossip
 
 import (
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -154,19 +153,10 @@ func TestBlankNamesakeKeepsNobodyElseOut(t *testing.T) {
 	}
 }
 
-// An older release must find a valid hint, and no further field.
-func TestLineageHasTheFormOfAHint(t *testing.T) {
+func TestMetadataCarriesLineageAndHint(t *testing.T) {
 	hint := Hint{"p1", paxos.Ballot{Number: 7, Proposer: "p1", Start: 9}}
-	m := metadata{ID: "p1", Role: paxos.ProposerRole, REST: "127.0.0.1:3001", Hint: hint, StatesCluster: true,
+	m := metadata{ID: "p1", Role: paxos.ProposerRole, REST: "127.0.0.1:3001", Hint: hint,
 		Lineage: paxos.Lineage{Cluster: clusterB.Cluster, Origin: clusterA.Cluster}}
-	older := metadata{ID: m.ID, Role: m.Role, REST: m.REST, Hint: hint}
-	if got, err := decodeMetadata(older.encode()); err != nil || got != older || !admits(m, got) {
-		t.Errorf("an older release's metadata: %+v, %v", got, err)
-	}
-	older.Hint.Ballot.Proposer = encodeLineage(m.Lineage)
-	if err := older.check(); err != nil || !reflect.DeepEqual(older.encode(), m.encode()) {
-		t.Errorf("an older release reads %q: %v", m.encode(), err)
-	}
 	if got, err := decodeMetadata(m.encode()); err != nil || got != m {
 		t.Errorf("decoded %+v, %v", got, err)
 	}

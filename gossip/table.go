@@ -199,8 +199,7 @@ func (t *processTable) needsNoJoin(address string) bool {
 	defer t.mu.Unlock()
 	own := t.processes[t.self].meta.Lineage
 	for _, p := range t.processes {
-		mayHaveCluster := !p.meta.StatesCluster || !p.meta.Lineage.IsZero()
-		if p.address == address && p.state == Alive && !t.isStranger(p) && (!own.IsZero() || !mayHaveCluster) {
+		if p.address == address && p.state == Alive && !t.isStranger(p) && (!own.IsZero() || p.meta.Lineage.IsZero()) {
 			return true
 		}
 	}
