@@ -17,9 +17,6 @@ const (
 	// Processors gives a process no more processors than it needs.
 	Processors = "processors"
 
-	// scheduling has no effect. Releases up to version 3 know it, so it is accepted.
-	scheduling = "scheduling"
-
 	all  = "all"
 	none = "none"
 )
@@ -34,7 +31,7 @@ func Has(value []string, name string) bool {
 
 // Check says what is wrong with a value of --tuning.
 func Check(value []string) error {
-	unknown := func(name string) bool { return !slices.Contains(Names, name) && name != scheduling }
+	unknown := func(name string) bool { return !slices.Contains(Names, name) }
 	alone := len(value) == 1 && (value[0] == all || value[0] == none)
 	if alone || len(value) > 0 && !slices.ContainsFunc(value, unknown) {
 		return nil

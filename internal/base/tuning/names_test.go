@@ -15,7 +15,7 @@ func TestAValueOfTuningNamesWhatIsOn(t *testing.T) {
 		{"none", true, ""},
 		{"monitor", true, "monitor"},
 		{"monitor,collector", true, "collector monitor"},
-		{"scheduling,monitor", true, "monitor"},
+		{"fast,monitor", false, ""},
 		{"all,monitor", false, ""},
 		{"none,monitor", false, ""},
 		{"fast", false, ""},

@@ -43,7 +43,7 @@ func TestTheFlagCountsMoreThanTheVariable(t *testing.T) {
 	}{
 		{"all", "node --tuning=none", false},
 		{"all", "node --tuning collector --id monitor", false},
-		{"none", "node --tuning collector --tuning=scheduling,monitor", true},
+		{"none", "node --tuning collector --tuning=processors,monitor", true},
 	} {
 		_, awake := lookUp(Environment([]string{"PAXOS_TUNING=" + c.variable}, strings.Fields(c.args)), "GODEBUG")
 		if awake != c.awake {
