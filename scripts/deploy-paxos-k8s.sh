@@ -37,8 +37,6 @@ source "$LIB/configuration.sh"
 source "$LIB/members.sh"
 # shellcheck source=lib/turns.sh
 source "$LIB/turns.sh"
-# shellcheck source=lib/voters.sh
-source "$LIB/voters.sh"
 # shellcheck source=lib/apply.sh
 source "$LIB/apply.sh"
 # shellcheck source=lib/certificates.sh
@@ -136,7 +134,7 @@ main() {
     machines_plan
   else
     members_plan
-    voters_check
+    seeds_check
   fi
   volumes_sweep
   volumes_check
@@ -155,7 +153,6 @@ main() {
     fi
     await_ready $((SECONDS + PATIENCE)) "${AWAITED[@]}"
     tls_lower
-    MISLED=()
   done
   certificates_drop
   if [[ -n $STARTED ]]; then await_alive $((SECONDS + PATIENCE)); fi

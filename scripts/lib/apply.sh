@@ -218,16 +218,12 @@ apply_all() {
   done
   turns ${old[@]+"${old[@]}"} || return 1
   [[ -n $HEALS ]] || MUTE+=(${LOST[@]+"${LOST[@]}"})
-  versions_mix || return 1
   files_of ${new[@]+"${new[@]}"}
   apply_files "$WORK/namespace.yaml" "$WORK/rest.yaml" ${FILES[@]+"${FILES[@]}"} || return 1
-  voters_restart || return 1
   for name in ${DOWN[@]+"${DOWN[@]}"}; do say apply.upgrade "$name"; done
   for name in ${BACK[@]+"${BACK[@]}"}; do say apply.back "$name"; done
   files_of ${STAY[@]+"${STAY[@]}"} ${DOWN[@]+"${DOWN[@]}"}
   ((${#FILES[@]} == 0)) || apply_files "${FILES[@]}" || return 1
-  # What was misled votes, or leads, again: the others are missed less then.
-  ((${#GO[@]} == 0 || ${#MISLED[@]} == 0)) || await_ready $((SECONDS + PATIENCE)) "${MISLED[@]}" || return 1
   for name in ${GO[@]+"${GO[@]}"}; do
     _upgrade "$name" $((SECONDS + PATIENCE)) || return 1
   done

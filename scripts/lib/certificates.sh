@@ -22,7 +22,7 @@ tls_check() {
     setting_of "$WORK/rest.yaml" PAXOS_TLS_REQUIRE
     REPLY=${REPLY:-all}
   elif ! grep -q '^  PAXOS_TLS_CERT:' "$WORK/rest.yaml"; then
-    REPLY=off # the manifests of a release without TLS
+    REPLY=off # these manifests do not support TLS
   fi
   [[ -z $REPLY || -z $WANTED || $REPLY == "$WANTED" ]] || usage tls.overlay "$WANTED" "$REPLY"
   WANTED=${REPLY:-$WANTED}
@@ -74,7 +74,6 @@ tls_lower() {
   local name=${AWAITED[0]} deadline=$((SECONDS + PATIENCE))
   ! is_compact || name=${NAMES[0]}-1-client
   until operator_ask POST "$name" /lower-tls 6 && [[ $ANSWER == *'"lowered":false'* ]]; do
-    [[ $SAID != *'error: 404'* ]] || return 0 # an older release remembers no requirement
     ((SECONDS < deadline)) || { complain tls.notlowered "${SAID:-$ANSWER}"; return 1; }
     pause 1
   done

@@ -96,19 +96,11 @@ TEXT[members.copied]='Not in the overlay, so deployed as a copy of the first nod
 TEXT[members.out]='In the overlay but not a member, so left unchanged: %s. --add deploys such a node.'
 TEXT[members.next]='To make them members: paxosctl member add %s --context %s
 Then run this again: it sets the disruption budgets.'
-TEXT[voters.map]='The ConfigMap says that the acceptors are %s; the disks say %s. Correcting the ConfigMap to match the disks.'
-TEXT[voters.node]='%s was started with the wrong acceptors, %s.'
-TEXT[voters.lost]='%s does not know which cluster this is: it was started with the wrong acceptors, or is still starting.'
-TEXT[voters.again]='Started again, with the right acceptors: %s'
-TEXT[voters.fixed]='refused: the acceptors of this network are %s, as their disks say, and the overlay has %s. Use an overlay with the first list: nothing is lost. From cluster version 2 on, the members can change (docs/operate/members.md, On Kubernetes).'
-TEXT[voters.unknown]='refused: the ConfigMap says that the acceptors are %s, the overlay says %s, and no acceptor answers. Start one: its disk has the right list.'
+TEXT[members.seeds]='refused: the ConfigMap says that the acceptors are %s, the overlay says %s, and no node reports the members. Start the nodes, or use an overlay with the first list.'
 
 TEXT[turn.waiting]='%s cannot be stopped safely yet: %s'
 TEXT[turn.noleader]='no proposer leads'
 TEXT[turn.unheard]='%s does not hear %s'
-TEXT[turn.elder]='refused: %s runs a release from before 0b28590, which is incompatible with this one. Stop all nodes, and run this again; the data is kept, but you cannot downgrade afterwards:
-  kubectl --context %s -n paxos scale deployment --all --replicas=0
-  kubectl --context %s -n paxos wait --for=delete pod --all --timeout=120s'
 TEXT[turn.pause]='Nothing can be written until %s is back: %s does not vote, and does not heal.'
 TEXT[turn.changing]='a change of members is not complete'
 TEXT[turn.refused]='stopped before %s, which the cluster still needs: %s. The remaining nodes are unchanged. Repair the other nodes and run this again; --force continues anyway and may lose the quorum.'

@@ -96,19 +96,11 @@ TEXT[members.copied]='Fora do overlay, e implantado como o primeiro nó desse pa
 TEXT[members.out]='No overlay, sem ser membro, e deixado como está: %s. --add implanta um nó assim.'
 TEXT[members.next]='Para torná-los membros: paxosctl member add %s --context %s
 Depois execute isto de novo: isso ajusta os orçamentos de interrupção.'
-TEXT[voters.map]='O ConfigMap diz que os acceptors são %s; os discos dizem %s, e é isso que vale. O ConfigMap recebe a lista certa.'
-TEXT[voters.node]='%s foi iniciado com os acceptors errados, %s.'
-TEXT[voters.lost]='%s não sabe qual é o cluster: foi iniciado com os acceptors errados, ou ainda está começando.'
-TEXT[voters.again]='Reiniciados, com os acceptors certos: %s'
-TEXT[voters.fixed]='recusado: os acceptors desta rede são %s, como dizem os discos, e o overlay tem %s. Use um overlay com a primeira lista: nada se perde. A partir da versão 2 do cluster, os membros podem mudar (docs/operate/members.md#on-kubernetes).'
-TEXT[voters.unknown]='recusado: o ConfigMap diz que os acceptors são %s, o overlay diz %s, e nenhum acceptor responde que pudesse dizer qual está certo. Inicie um: o disco dele sabe.'
+TEXT[members.seeds]='recusado: o ConfigMap diz que os acceptors são %s, o overlay diz %s, e nenhum nó informa os membros. Inicie os nós, ou use um overlay com a primeira lista.'
 
 TEXT[turn.waiting]='%s ainda não pode faltar: %s'
 TEXT[turn.noleader]='nenhum proposer lidera'
 TEXT[turn.unheard]='%s não ouve %s'
-TEXT[turn.elder]='recusado: %s roda uma versão anterior a 0b28590, que não funciona junto com esta. Pare todos os nós e rode isto de novo; os dados ficam, e não há volta:
-  kubectl --context %s -n paxos scale deployment --all --replicas=0
-  kubectl --context %s -n paxos wait --for=delete pod --all --timeout=120s'
 TEXT[turn.pause]='Nada pode ser escrito até %s voltar: %s não vota, e não se recupera.'
 TEXT[turn.changing]='uma mudança de membros não está completa'
 TEXT[turn.refused]='parado antes de %s, que não pode faltar: %s. Os nós depois dele continuam como estavam. Conserte os outros e execute de novo; --force segue assim mesmo, e pode tirar o quórum.'

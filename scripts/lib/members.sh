@@ -61,6 +61,40 @@ members_plan() {
   [[ -z ${COPIED[*]-}${LEFT_OUT[*]-}$BUDGETS ]] || render
 }
 
+# seeds_check refuses an overlay with other first acceptors than the ConfigMap has, unless the members are in
+# the log, or every acceptor waits to be initialised.
+seeds_check() {
+  local there want name waiting=''
+  ((CONFIG_AT == 0)) || return 0
+  there=$(kube get configmap paxos-config --ignore-not-found -o 'jsonpath={.data.PAXOS_ACCEPTORS}') || return 1
+  _sorted "$there"
+  there=$REPLY
+  setting_of "$WORK/rest.yaml" PAXOS_ACCEPTORS
+  _sorted "$REPLY"
+  want=$REPLY
+  [[ -n $there && -n $want && $there != "$want" ]] || return 0
+  for name in ${DEPLOYED[@]+"${DEPLOYED[@]}"}; do
+    [[ ${ROLES[$name]-} == acceptor ]] || continue
+    waiting=''
+    [[ " ${IDLE[*]-} " != *" $name "* ]] || break
+    node_get "$name" /health || break
+    [[ ${JSON[.status]-} == waiting ]] || break
+    waiting=yes
+  done
+  [[ -z $waiting ]] || return 0
+  json_show "$there"
+  complain members.seeds "$REPLY" "$want"
+  return "$EXIT_ERROR"
+}
+
+# _sorted TEXT sets REPLY to the ids in it, sorted, with commas between them.
+_sorted() {
+  local -a ids
+  read -r -a ids <<<"${1//[,\"\']/ }"
+  REPLY=$(printf '%s\n' "${ids[@]-}" | LC_ALL=C sort -u | tr '\n' ,)
+  REPLY=${REPLY%,}
+}
+
 # _is_wanted NAME, with claims and changed, succeeds if the node is to run. Where nobody
 # tells the configuration, a claim beyond the overlay shows that the members have changed.
 _is_wanted() {

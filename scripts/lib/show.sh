@@ -157,17 +157,14 @@ show_status() {
   show_health_command "$1"
 }
 
-# show_serving prints the node's own judgement. The status "ok" alone is not a
-# yes: older releases report it without a leader too.
+# show_serving prints the node's own judgement.
 show_serving() {
   local status=${JSON[.status]-} serving=${JSON[.serving]-} why
   json_plain "${JSON[.why]:-${status:--}}"
   why=$REPLY
-  if [[ $serving == false || ${status:-ok} != ok ]]; then
+  if [[ $serving != true || ${status:-ok} != ok ]]; then
     text status.serving.no "$why"
     paint 31 "$REPLY"
-  elif [[ $serving != true ]]; then
-    text status.serving.unknown
   elif [[ ${JSON[.state.contact.full]-} == true ]]; then
     text status.serving.full
     paint 33 "$REPLY"

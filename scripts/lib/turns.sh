@@ -9,27 +9,18 @@ DOWN=() # those that do not run, or never became ready
 BACK=() # those that were scaled to zero, and come back
 GO=()   # those that run, and must be stopped
 MUTE=() # acceptors that do not vote and do not heal: nobody waits for them
-OTHER=''  # whether some of DOWN and GO get another image
 LACK='' # why a node cannot be missed now
 
 # What decides whether a pod is replaced.
 # shellcheck disable=SC2016 # the template's own dollars
 _TURN='{{define "one"}}{{.kind}}/{{.metadata.name}}|{{.spec.replicas}}|{{printf "%q" (print .spec.template)}}{{"\n"}}{{end}}{{if eq .kind "List"}}{{range .items}}{{template "one" .}}{{end}}{{else}}{{template "one" .}}{{end}}'
 
-# _other_image WAS IS succeeds if two descriptions of a pod name different images.
-_other_image() {
-  local image='image: ?([^]; ]+)' was
-  [[ $1 =~ $image ]] || return 1
-  was=${BASH_REMATCH[1]}
-  [[ $2 =~ $image && ${BASH_REMATCH[1]} != "$was" ]]
-}
-
 # turns NAME… sorts Deployments that are there already into STAY, DOWN and GO.
 turns() {
   local name is was
   local -a FILES=()
   local -A live=() next=()
-  STAY=() DOWN=() BACK=() GO=() MUTE=() OTHER=''
+  STAY=() DOWN=() BACK=() GO=() MUTE=()
   (($# > 0)) || return 0
   files_of "$@"
   FILES=("${FILES[@]/#/--filename=}")
@@ -41,7 +32,6 @@ turns() {
     [[ " ${LOST[*]-} " == *" $name "* ]] || ! _mute "$name" || MUTE+=("$name")
     was=${live[Deployment/$name]#*|} is=${next[Deployment/$name]#*|}
     [[ ${was%%|*} != 0 || ${is%%|*} == 0 ]] || BACK+=("$name")
-    ! _other_image "$was" "$is" || OTHER=yes
     if [[ ${is#*|} == "${was#*|}" && (${is%%|*} != 0 || ${was%%|*} == 0) ]]; then
       STAY+=("$name")
     elif _down "$name"; then
@@ -52,26 +42,9 @@ turns() {
   done
 }
 
-# Releases from before 0b28590 cannot read a command of the log that has several
-# writes, which later ones make. In /metrics, this sentence ended so in theirs alone.
-_ELDER='Messages and looks that wait for the loop; there is room for 4096.'$'\n'
-
-# versions_mix refuses another image while a node runs that must not meet it.
-versions_mix() {
-  local name
-  [[ -n $OTHER ]] || return 0
-  for name in "${DEPLOYED[@]}"; do
-    if [[ " ${IDLE[*]-} " != *" $name "* ]] && node_ask GET "$name" /metrics 6 && [[ $ANSWER == *"$_ELDER"* ]]; then
-      complain turn.elder "$name" "$CONTEXT" "$CONTEXT"
-      return 1
-    fi
-  done
-}
-
-# _mute NAME succeeds if it is an acceptor that will not vote by itself: one that was
-# started with a wrong list will.
+# _mute NAME succeeds if it is an acceptor that will not vote by itself.
 _mute() {
-  [[ ${ROLES[$1]-} == acceptor && " ${PENDING[*]-} " == *" $1 "* && " ${MISLED[*]-} " != *" $1 "* ]] || return 1
+  [[ ${ROLES[$1]-} == acceptor && " ${PENDING[*]-} " == *" $1 "* ]] || return 1
   node_get "$1" /health && _stays_mute "$1"
 }
 

@@ -71,7 +71,7 @@ unready() {
 @test "members that the overlay lacks are upgraded, and one that was removed does not come back" {
   configured acceptor2 acceptor3 acceptor4 acceptor5 acceptor6
   rm "$WORLD"/objects/*-acceptor1
-  echo acceptor7,acceptor8 >"$WORLD/voters"
+  echo acceptor7,acceptor8 >"$WORLD/seeds"
   run -0 "$DEPLOY" --timeout 2
   said 'not a member, so left unchanged: acceptor1.'
   grep -q 'minAvailable: 3$' "$WORLD/objects/PodDisruptionBudget-acceptors"
@@ -132,4 +132,13 @@ unready() {
   run -0 "$SCRIPTS/run.sh" --timeout 2
   said 'acceptor1   acceptor  left'
   never '*acceptor1:http/proxy/init*'
+}
+
+@test "other first acceptors are refused while no node reports the members, except before initialisation" {
+  echo acceptor1,acceptor2,acceptor9 >"$WORLD/seeds"
+  run -1 "$DEPLOY" --timeout 1
+  said 'the acceptors are acceptor1,acceptor2,acceptor9' 'no node reports the members'
+  never 'changed *'
+  echo '{"status":"waiting"}' | tee "$WORLD"/acceptor{1,2}.health
+  run -0 "$DEPLOY" --timeout 1
 }

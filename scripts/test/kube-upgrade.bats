@@ -84,25 +84,6 @@ setup() {
   [[ $output != *'Nothing can be written'* ]]
 }
 
-@test "another image is refused beside nodes that cannot read what it writes" {
-  deployed
-  voting
-  printf '# HELP paxos_inbox_messages Messages and looks that wait for the loop; there is room for 4096.\n# TYPE paxos_inbox_messages gauge\n' >"$WORLD/learner1.metrics"
-  # Other settings are no other program.
-  sed -i 's/kind: Trap/kind: Other/' "$WORLD/render.yaml"
-  run -0 "$DEPLOY"
-  echo bbbbbbbbbbbb >"$WORLD/image"
-  : >"$LOG"
-  run -1 "$DEPLOY"
-  said 'learner1 runs a release from before 0b28590' 'scale deployment --all --replicas=0' 'wait --for=delete pod --all'
-  never 'changed *'
-  # Stopped as it says, they start together.
-  all_nodes
-  sed -i 's/|1|1|1|1|1|1$/|0|1|1|||/' "$WORLD/deployments"
-  run -0 "$DEPLOY" --timeout 1
-  called 'changed Deployment/learner1 configured'
-}
-
 @test "after each acceptor the leader must hear it again" {
   deployed
   voting

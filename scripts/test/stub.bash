@@ -218,7 +218,6 @@ stub_kubectl() {
   case "$*" in
     'version '*) printf 'Client Version: v%s\nServer Version: v%s\n' "${KUBECTL_STUB:-1.34.1}" "${SERVER_STUB:-1.34.4}" ;;
     'get --raw '*) kubectl_raw "$3" ;;
-    'create --raw '*/survey*) cat >/dev/null; kubectl_raw "$3" ;;
     'create --raw '*)
       cat >/dev/null
       [[ ! -e $WORLD/dial ]] || kubectl_raw "$3"
@@ -231,7 +230,7 @@ stub_kubectl() {
     'get configmap '*TLS*) kubectl_tls ;;
     'get namespace paxos '*) answer namespace ;;
     'get namespaces '*) answer namespaces ;;
-    'get configmap paxos-config '*) answer voters ;;
+    'get configmap paxos-config '*) answer seeds ;;
     'get secret '*) [[ ! -e $WORLD/secret ]] || echo secret/paxos-gossip-key ;;
     'get --filename='*.spec.template*) kubectl_turns "$WORLD/objects" "$@" ;;
     'get --filename='*) kubectl_prints "$@" ;;

@@ -35,7 +35,6 @@ func TestStatusSummary(t *testing.T) {
 			`{"status":"waiting","why":"no cluster","state":{"leader":""}}`,
 			[]string{"cannot serve writes now: no cluster", "Leader: none known"},
 		},
-		"older release": {`{"status":"ok"}`, []string{"does not report whether it can serve"}},
 		"hostile text": {
 			strings.ReplaceAll(`{"node":@,"status":@,"why":@,"serving":@,`+
 				`"state":{"pending":@,"unknown":@,"contact":{"leader":@,"via":@}}}`, "@", hostileText),
