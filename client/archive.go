@@ -13,8 +13,7 @@ import (
 	"paxos/paxos"
 )
 
-// LogPage is a page of a learner's log, with what an archive needs besides. Older releases leave History, Now, Revision
-// and IsLatest empty.
+// LogPage is a page of a learner's log, with what an archive needs besides.
 type LogPage struct {
 	paxos.Chosen
 	Cluster paxos.ClusterID

@@ -39,7 +39,7 @@ type Member struct {
 type Members struct {
 	Node    paxos.NodeID `json:"node"`
 	Members []Member     `json:"members"`
-	// Lineage is the cluster of the members. It is zero if Node has none yet, or runs an older release.
+	// Lineage is the cluster of the members. It is zero if Node has none yet.
 	Lineage paxos.Lineage `json:"lineage,omitzero"`
 }
 
@@ -266,13 +266,13 @@ func (c *Client) follow(ctx context.Context, address string, which Events, yield
 // ClusterVersion returns the cluster's version as the learner at address knows it.
 func (c *Client) ClusterVersion(ctx context.Context, address string) (v ClusterVersion, err error) {
 	h, err := c.Health(ctx, address)
-	if err == nil && h.ClusterVersion == nil {
-		return ClusterVersion{Version: paxos.FirstVersion}, nil // the learner's release predates versions
+	if err != nil {
+		return v, err
 	}
-	if err == nil {
-		v = *h.ClusterVersion
+	if h.ClusterVersion == nil {
+		return v, fmt.Errorf("%w: %s is not a learner", ErrBadRequest, address)
 	}
-	return v, err
+	return *h.ClusterVersion, nil
 }
 
 // RaiseVersion asks the learner at address to raise the cluster's version now. It returns

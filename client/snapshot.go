@@ -42,7 +42,7 @@ func (c *Client) Snapshot(ctx context.Context, address string, opts ...ReadOptio
 }
 
 // PatientSnapshot is [Client.Snapshot] for a reader that may stall for up to 15 minutes, as an upload may. The learner
-// keeps that state, and serves no other snapshot, for so long. An older release is not patient.
+// keeps that state, and serves no other snapshot, for so long.
 func (c *Client) PatientSnapshot(ctx context.Context, address string, opts ...ReadOption) (*Snapshot, error) {
 	return c.snapshot(ctx, address, http.Header{"Prefer": {api.PreferPatience}}, opts)
 }

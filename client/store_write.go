@@ -63,7 +63,7 @@ func WithLease(lease kv.LeaseID) WriteOption {
 func KeepLease() WriteOption { return writeOption(func(w *writing) { w.keep = true }) }
 
 // WithTTL makes a put's key expire after ttl, from 1 s to a year. A later put replaces that time, or removes it unless
-// it has WithTTL or [KeepLease]. The cluster must have version 4.
+// it has WithTTL or [KeepLease].
 func WithTTL(ttl time.Duration) WriteOption { return writeOption(func(w *writing) { w.ttl = &ttl }) }
 
 // WithPrev makes a put or a delete return the previous keys and values in [Written.Prev].

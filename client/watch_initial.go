@@ -15,8 +15,7 @@ import (
 // If the watch falls behind a compaction, it starts again with the current keys. It returns
 // [ErrCompacted] only after three starts in a row that did not reach PresentEnd.
 //
-// WatchInitial cannot be combined with [WatchFrom] or WatchOnly("delete"). It works with services
-// of release 1.
+// WatchInitial cannot be combined with [WatchFrom] or WatchOnly("delete").
 func WatchInitial() WatchOption { return func(w *watching) { w.initial = &initialRead{} } }
 
 type initialRead struct {

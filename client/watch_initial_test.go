@@ -13,13 +13,11 @@ import (
 )
 
 // paged serves the keys k0 to k4 at revision 9, one per page, and then the change of revision 10.
-// It behaves like a service of release 1. before may answer a request instead.
+// before may answer a request instead.
 func paged(t *testing.T, before func(w http.ResponseWriter, r *http.Request) bool) string {
 	return service(t, func(w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()
 		switch {
-		case q.Has("initial"):
-			refusal(w, 400, "bad-request")
 		case before(w, r):
 		case r.URL.Path == "/watch":
 			if q.Get("from") != "10" {

@@ -36,7 +36,7 @@ const (
 	HeaderLogRevision = "Paxos-Log-Revision"
 )
 
-// These are values of the header Prefer. Unlike parameters, older releases ignore them.
+// These are values of the header Prefer.
 const (
 	// PreferLatest makes GET /chosen catch up first, if a quorum answers.
 	PreferLatest = "latest"

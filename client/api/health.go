@@ -50,8 +50,7 @@ type Health struct {
 	Role    paxos.RoleName  `json:"role"`
 	Cluster paxos.ClusterID `json:"cluster"`
 	// Acceptors lists the configuration's acceptors. Until the configuration is in the log, it is
-	// the node's --acceptors, and nodes with different lists refuse each other. Older releases omit
-	// it.
+	// the node's --acceptors, and nodes with different lists refuse each other.
 	Acceptors []paxos.NodeID `json:"acceptors,omitempty"`
 	// Learners is like Acceptors, for learners (--learners).
 	Learners []paxos.NodeID `json:"learners,omitempty"`
@@ -64,7 +63,7 @@ type Health struct {
 	Status string `json:"status"`
 	Why    string `json:"why,omitempty"`
 	// Serving reports whether the node's process reaches a leader with a quorum, and Leader names
-	// that leader. Older releases and single learners omit both.
+	// that leader. Single learners omit both.
 	Serving *bool        `json:"serving,omitempty"`
 	Leader  paxos.NodeID `json:"leader,omitempty"`
 	Version string       `json:"version"`
@@ -82,10 +81,10 @@ type Health struct {
 	// NeedsCertificate reports whether the node refuses keys to callers without a certificate.
 	NeedsCertificate bool `json:"needs_certificate,omitempty"`
 	// TLSRequire is the node's own --tls-require, and TLSEnforced the cluster's, which may be stricter. Both are empty
-	// without TLS, and at older releases.
+	// without TLS.
 	TLSRequire  string `json:"tls_require,omitempty"`
 	TLSEnforced string `json:"tls_enforced,omitempty"`
-	// Limits are omitted by older releases, and for a program's own state machine.
+	// Limits are omitted for a program's own state machine.
 	Limits *Limits `json:"limits,omitempty"`
 	// ClusterVersion is set only by learners.
 	ClusterVersion *ClusterVersion `json:"cluster_version,omitempty"`

@@ -36,7 +36,7 @@ type Read struct {
 	Timeout   time.Duration
 	Freshness Freshness
 	JSON      bool       // the answer shall be JSON; else it is the bare value
-	Binary    bool       // the answer shall be that of a query (internal/store/query); it needs a cluster of version 2
+	Binary    bool       // the answer shall be that of a query (internal/store/query)
 	Seen      paxos.Slot // of AfterSession; 0 for none
 	Key       []byte     // not percent-encoded
 }

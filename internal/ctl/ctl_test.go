@@ -120,7 +120,7 @@ func TestEveryExitCodeMeansWhatItSays(t *testing.T) {
 		{"a settled command", ExitConflict, answers(t, 200, client.Outcome{Status: "confirmed"}), "burn k", "long ago"},
 		{"a value like a flag", ExitUsage, ports.Closed(t), "send -dash", "paxosctl send -- -dash"},
 		{"a hint for users of REST", ExitUnavailable, answers(t, 503, client.Problem{Type: "urn:paxos:no-learner",
-			Hint: "see /gossip/nodes for who is there"}), "read", "paxosctl members lists the nodes"},
+			Hint: "see /gossip/nodes for a list of the nodes"}), "read", "paxosctl members lists the nodes"},
 		{"an unknown outcome without a name", ExitUnknown, answers(t, 502, "no"), "send v", "look for the value with paxosctl read"},
 	} {
 		got := run(t.Context(), strings.NewReader(""), append(strings.Fields(x.line), "--endpoints", x.at)...)

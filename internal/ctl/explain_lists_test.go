@@ -11,8 +11,8 @@ import (
 var three, four = []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3"}, []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3", "acceptor4"}
 
 // addAcceptor4 is a mistake in the ConfigMap after which acceptor1 and the
-// proposers were restarted. Nodes of release 1 do not tell their list.
-func (h *hamlet) addAcceptor4(tells bool) {
+// proposers were restarted.
+func (h *hamlet) addAcceptor4() {
 	h.nobodyLeads(0)
 	for _, id := range []paxos.NodeID{"proposer1", "proposer2", "proposer3"} {
 		h.startedAnew(id)
@@ -23,9 +23,6 @@ func (h *hamlet) addAcceptor4(tells bool) {
 	}
 	h.health["acceptor1"].Status = "mute"
 	h.health["acceptor1"].Why = "the disk was made for the acceptors [acceptor1 acceptor2 acceptor3], the configuration says [acceptor1 acceptor2 acceptor3 acceptor4]"
-	if !tells {
-		return
-	}
 	for id, health := range h.health {
 		health.Acceptors = three
 		if id == "acceptor1" || strings.HasPrefix(string(id), "proposer") {
@@ -35,8 +32,7 @@ func (h *hamlet) addAcceptor4(tells bool) {
 }
 
 func init() {
-	explainScenes["acceptor-added"] = explainScene{func(h *hamlet) { h.addAcceptor4(true) }, ExitUnavailable}
-	explainScenes["acceptor-added-in-the-last-release"] = explainScene{func(h *hamlet) { h.addAcceptor4(false) }, ExitUnavailable}
+	explainScenes["acceptor-added"] = explainScene{(*hamlet).addAcceptor4, ExitUnavailable}
 	explainScenes["one-learner-has-another-list"] = explainScene{func(h *hamlet) {
 		for _, health := range h.health {
 			health.Acceptors = three
@@ -44,8 +40,7 @@ func init() {
 		h.health["learner2"].Acceptors = four
 		h.startedAnew("learner2")
 	}, ExitOK}
-	explainScenes["rolling-upgrade"] = explainScene{func(h *hamlet) { h.upgrade(0) }, ExitOK}
-	explainScenes["versions-that-do-not-mix"] = explainScene{func(h *hamlet) { h.upgrade(3) }, ExitUnavailable}
+	explainScenes["rolling-upgrade"] = explainScene{(*hamlet).upgrade, ExitOK}
 	explainScenes["disk-full-as-it-says"] = explainScene{func(h *hamlet) {
 		h.health["acceptor3"].Disk = &client.Disk{Full: true, Used: 95_000_000_000, Size: 100_000_000_000, Free: 5_000_000_000, Path: "/data/paxos", Why: "the file system at /data has 5000000000 of 100000000000 bytes free: remove other files; deleting keys does not help"}
 	}, ExitOK}
@@ -55,64 +50,36 @@ func init() {
 // explain mend the ConfigMap and restart who read the wrong one.
 func TestAWrongListOfAcceptorsIsPutRightAndNothingIsDeleted(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for _, tells := range []bool{true, false} {
-		h := newHamlet(t)
-		h.addAcceptor4(tells)
-		h.onKube()
-		got := run(t.Context(), nil, "explain", "--kube")
-		for _, want := range []string{
-			"writes: NO: nodes were started with different lists of acceptors, and refuse each other: proposer1, proposer2, proposer3, acceptor1 with acceptor1, acceptor2, acceptor3, acceptor4; the cluster has acceptor1, acceptor2, acceptor3\n",
-			"quorum: 2 of 3 acceptors; 2 vote, 0 more may fail\n",
-			"\n  kubectl --context here -n paxos patch configmap paxos-config --type merge -p '{\"data\":{\"PAXOS_ACCEPTORS\":\"acceptor1,acceptor2,acceptor3\"}}'  # ",
-			"\n  kubectl --context here -n paxos rollout restart deployment proposer1 proposer2 proposer3 acceptor1  ",
-		} {
-			if !strings.Contains(got.out, want) {
-				t.Errorf("want %q", want)
-			}
+	h := newHamlet(t)
+	h.addAcceptor4()
+	h.onKube()
+	got := run(t.Context(), nil, "explain", "--kube")
+	for _, want := range []string{
+		"writes: NO: nodes were started with different lists of acceptors, and refuse each other: proposer1, proposer2, proposer3, acceptor1 with acceptor1, acceptor2, acceptor3, acceptor4; the cluster has acceptor1, acceptor2, acceptor3\n",
+		"quorum: 2 of 3 acceptors; 2 vote, 0 more may fail\n",
+		"\n  kubectl --context here -n paxos patch configmap paxos-config --type merge -p '{\"data\":{\"PAXOS_ACCEPTORS\":\"acceptor1,acceptor2,acceptor3\"}}'  # ",
+		"\n  kubectl --context here -n paxos rollout restart deployment proposer1 proposer2 proposer3 acceptor1  ",
+	} {
+		if !strings.Contains(got.out, want) {
+			t.Errorf("want %q", want)
 		}
-		for _, bad := range []string{"deploy-paxos-k8s.sh", "cleanup", "human", "\n  acceptor4"} {
-			if strings.Contains(got.out+got.err, bad) {
-				t.Errorf("%q is of no help", bad)
-			}
+	}
+	for _, bad := range []string{"deploy-paxos-k8s.sh", "cleanup", "human", "\n  acceptor4"} {
+		if strings.Contains(got.out+got.err, bad) {
+			t.Errorf("%q is of no help", bad)
 		}
-		if got.code != ExitUnavailable || t.Failed() {
-			t.Fatalf("%v", got)
-		}
+	}
+	if got.code != ExitUnavailable || t.Failed() {
+		t.Fatalf("%v", got)
 	}
 }
 
-// upgrade is when only the client services have the new version; so many writes of
-// each have had no answer.
-func (h *hamlet) upgrade(unanswered int) {
+// upgrade is when only the client services have the new version.
+func (h *hamlet) upgrade() {
 	for id, health := range h.health {
 		health.Version = "1734c60"
 		if strings.HasPrefix(string(id), "client") {
-			health.Version, h.state[id]["unknown"] = "0b28590", unanswered
-		}
-	}
-}
-
-// TestOldCommandsAreNoPresentTrouble: commands without an answer tell only of versions that do not mix if they
-// were sent to the proposer that leads, and no later one was answered.
-func TestOldCommandsAreNoPresentTrouble(t *testing.T) {
-	t.Chdir(t.TempDir())
-	for name, test := range map[string]struct {
-		learned paxos.Slot // of the last command
-		sent    string     // when the last command was; the leader was elected at 12:00
-		code    int
-	}{
-		"the last command was answered":        {9, "2026-11-22T12:01:00Z", ExitOK},
-		"none was sent since the election":     {0, "2026-11-22T11:59:00Z", ExitOK},
-		"none was answered since the election": {0, "2026-11-22T12:01:00Z", ExitUnavailable},
-	} {
-		h := newHamlet(t)
-		h.upgrade(3)
-		h.learned = test.learned
-		h.latest = map[paxos.NodeID]string{"proposer2": "2026-11-22T12:00:00Z", "client1": test.sent,
-			"client2": test.sent}
-		_, entry := h.start(func(_ int, address string) string { return address })
-		if got := run(t.Context(), nil, "explain", "--endpoints", entry); got.code != test.code {
-			t.Errorf("%s: want exit code %d: %v", name, test.code, got)
+			health.Version = "0b28590"
 		}
 	}
 }

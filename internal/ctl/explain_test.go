@@ -22,9 +22,6 @@ type hamlet struct {
 	order  []paxos.NodeID
 	// pending are nodes on Kubernetes whose pods are not scheduled, and why.
 	pending map[paxos.NodeID]string
-	// latest is when a node's newest protocol event was, and learned the slot of any command that is asked for.
-	latest  map[paxos.NodeID]string
-	learned paxos.Slot
 }
 
 var hamletRoles = map[string]paxos.RoleName{"p": paxos.ProposerRole, "a": paxos.AcceptorRole, "l": paxos.LearnerRole, "c": paxos.ClientRole}
@@ -122,17 +119,11 @@ func (h *hamlet) start(gossip func(i int, address string) string) (addresses map
 		addresses[id] = ports.Closed(h.t)
 		if health := h.health[id]; health != nil {
 			health.State = h.state[id]
-			addresses[id] = answers(h.t, http.StatusOK, struct {
-				*client.Health
-				Events []client.Event `json:"events"`
-			}{health, []client.Event{{Time: h.latest[id]}}})
+			addresses[id] = answers(h.t, http.StatusOK, health)
 		}
 		members.Members = append(members.Members, client.Member{ID: id, Role: hamletRoles[string(id[:1])], REST: gossip(i, addresses[id]), State: "alive"})
 	}
-	return addresses, answers(h.t, http.StatusOK, struct {
-		client.Members
-		Slot paxos.Slot `json:"slot"`
-	}{members, h.learned})
+	return addresses, answers(h.t, http.StatusOK, members)
 }
 
 var mute = map[string]any{"heard": true, "silent_ms": "1200", "standing": "mute"}

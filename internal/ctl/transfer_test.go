@@ -25,7 +25,7 @@ func pages(t *testing.T, keys ...client.KV) (at string, requests func() []string
 	var asked []string
 	at = made(t, func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/kv/"+transfer.LastingPrefix) {
-			w.WriteHeader(http.StatusBadRequest) // as a release of version 1 does
+			_ = json.NewEncoder(w).Encode(client.Keys{Freshness: client.Freshness{Revision: 7, SessionToken: "07"}})
 			return
 		}
 		query := r.URL.Query()
@@ -58,7 +58,7 @@ func TestAnExportIsOfOneRevision(t *testing.T) {
 		!strings.Contains(got.err, "this includes 1 key with a lease") {
 		t.Error(got)
 	}
-	if diff := cmp.Diff([]string{"", "p session 07"}, requests()); diff != "" {
+	if diff := cmp.Diff([]string{"session 07", "p session 07"}, requests()); diff != "" {
 		t.Error(diff)
 	}
 	got = run(t.Context(), nil, "export", "--prefix", "a", "--endpoints", at, "--no-leased", "--format", "csv")
@@ -78,7 +78,7 @@ func TestWhatTheStoreAloneWritesIsLeftOutUnlessItIsNamed(t *testing.T) {
 		`{"key":"m","value":"1"}`+"\n" {
 		t.Error(got)
 	}
-	if diff := cmp.Diff([]string{"", "p session 07", "pp session 07 names", "ppp session 07 names",
+	if diff := cmp.Diff([]string{"session 07", "p session 07", "pp session 07 names", "ppp session 07 names",
 		"pppp session 07 names", "pppp session 07", "ppppp session 07"}, requests()); diff != "" {
 		t.Error(diff)
 	}
@@ -160,7 +160,7 @@ func TestNothingIsAskedOfAnybodyForAFileThatIsWrong(t *testing.T) {
 		{"a large value", lines(a, `{"key":"b","value":"`+strings.Repeat("a", kv.MaxValue+1)+`"}`), "",
 			"line 2: a value of 4194305 bytes, at most 4194304"},
 		{"a key that is nothing but the prefix", lines(a), "--prefix a --to-prefix=",
-			"line 1: a key is UTF-8 of at least one byte"},
+			"line 1: a key has at least one byte"},
 		{"half a line", a + "\n" + b[:9], "", "line 2: the JSON ends too early"},
 		{"another format", lines(a), "--format csv", "line 1: no row names the columns"},
 		{"an unknown format", lines(a), "--format xml", `--format "xml" is neither jsonl nor csv`},

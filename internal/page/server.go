@@ -52,7 +52,6 @@ func New(e *storeio.Endpoint, c Cluster) *Server {
 	s.source = &observe.Source{Targets: s.targets, Platform: s.platform(), Place: s.place,
 		HTTP:   &http.Client{Transport: c.Hub.Dialer.Bind(nodes), Timeout: time.Minute},
 		Timing: observe.Timing{Tick: e.Settings.Tick, Heartbeat: e.Settings.Heartbeat, Election: e.Settings.Election}}
-	s.source.Client, _ = s.clientFor(e.Settings.Advertise, "") // the settings have checked the address
 	s.feed = observe.NewFeed(s.source)
 	return s
 }

@@ -2,7 +2,6 @@ package diagnose
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 
@@ -37,9 +36,8 @@ type Explanation struct {
 	service Service
 	hidden  bool // a client service serves, while the network hides a node from us
 
-	lacksRoom  bool     // the quorum needs a full disk
-	fullState  string   // why a learner's state is over its limit, or ""
-	unanswered []string // client services whose writes get no answer
+	lacksRoom bool   // the quorum needs a full disk
+	fullState string // why a learner's state is over its limit, or ""
 }
 
 type verdict struct {
@@ -94,8 +92,8 @@ func (e Explanation) FirstCommand() string {
 	return ""
 }
 
-// Explain draws conclusions from st. It uses c only if the nodes run different versions.
-func Explain(ctx context.Context, c *client.Client, st Status, on Platform) Explanation {
+// Explain draws conclusions from st.
+func Explain(st Status, on Platform) Explanation {
 	e := Explanation{on: on, Leader: st.Leader, Restore: []Remedy{}, fullState: st.FullState(),
 		lacksRoom: st.LacksRoom()}
 	e.service = st.Service(on.Endpoints)
@@ -133,7 +131,6 @@ func Explain(ctx context.Context, c *client.Client, st Status, on Platform) Expl
 	e.markDisks()
 	e.countFullAsFailed()
 	e.checkFormation()
-	e.findUnanswered(ctx, c)
 	if e.hidden {
 		e.Leader = cmp.Or(e.Leader, e.service.Leader)
 	}

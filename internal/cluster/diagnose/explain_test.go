@@ -40,11 +40,11 @@ func TestExplainJudgesWritesAndReads(t *testing.T) {
 		{"l", false, false, "start l"},
 		{"u", false, false, "start u"},
 	} {
-		e := Explain(t.Context(), nil, statusWithout(c.silent), Platform{Start: start})
+		e := Explain(statusWithout(c.silent), Platform{Start: start})
 		if e.Writes.Possible != c.writes || e.Reads.Possible != c.reads || e.FirstCommand() != c.command {
 			t.Errorf("without %q: %+v, %+v, %+v", c.silent, e.Writes, e.Reads, e.Restore)
 		}
-		bare := Explain(t.Context(), nil, statusWithout(c.silent), Platform{})
+		bare := Explain(statusWithout(c.silent), Platform{})
 		if bare.Writes != e.Writes || bare.FirstCommand() != "" || len(bare.Restore) != len(e.Restore) {
 			t.Errorf("without %q and a platform: %+v, %+v", c.silent, bare.Writes, bare.Restore)
 		}
@@ -55,7 +55,7 @@ func TestExplainNamesAHold(t *testing.T) {
 	st := statusWithout("")
 	st.Nodes[0].Health.State = map[string]any{"acceptors_answering": 3, "held_ms": "5000"}
 	st.Leader = ""
-	e := Explain(t.Context(), nil, st, Platform{})
+	e := Explain(st, Platform{})
 	if said := fmt.Sprint(e.Writes, e.Restore); !strings.Contains(said, "are held") ||
 		!strings.Contains(said, "DELETE /hold") {
 		t.Errorf("it says %s", said)
@@ -65,7 +65,7 @@ func TestExplainNamesAHold(t *testing.T) {
 func TestExplainNamesNodesThatAskForNoCertificate(t *testing.T) {
 	st := statusWithout("")
 	st.Nodes[5].Health.NeedsCertificate = true
-	said := fmt.Sprint(Explain(t.Context(), nil, st, Platform{}).Restore)
+	said := fmt.Sprint(Explain(st, Platform{}).Restore)
 	if !strings.Contains(said, "at u, but not at p, a") {
 		t.Errorf("it says %s", said)
 	}
@@ -78,7 +78,7 @@ func TestExplainPromisesNoReadsBetweenTwoHistories(t *testing.T) {
 	st.Nodes = append(st.Nodes, NodeStatus{Target: Target{ID: "m", Role: paxos.LearnerRole},
 		Health: &client.Health{Role: paxos.LearnerRole, Status: "waiting",
 			State: map[string]any{"history_in_doubt": "b has another history than m"}}})
-	e := Explain(t.Context(), nil, st, Platform{})
+	e := Explain(st, Platform{})
 	if e.Reads.Possible || !strings.Contains(fmt.Sprint(e.Reads), "b has another history") {
 		t.Errorf("it says %+v", e.Reads)
 	}

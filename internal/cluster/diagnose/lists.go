@@ -30,11 +30,6 @@ func listsOf(x Node) (given, onDisk []paxos.NodeID) {
 		return nil, nil
 	}
 	given = x.Health.Acceptors
-	if len(given) == 0 { // a node of an older version
-		for _, seen := range x.role.Acceptors {
-			given = append(given, seen.Node)
-		}
-	}
 	if said := foreignList.FindStringSubmatch(x.Health.Why); said != nil {
 		return idsOf(said[2]), idsOf(said[1])
 	}

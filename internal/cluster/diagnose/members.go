@@ -61,8 +61,7 @@ func (e *Explanation) lostDiskRemedy(x Node) Remedy {
 		return Remedy{"paxosctl member replace " + string(x.ID),
 			lost + ". This command admits its new disk now, instead of after --heal-after"}
 	case e.Configuration == nil && e.Quorum.Voting >= e.Quorum.Needed:
-		return Remedy{"", lost + ". Its new disk is admitted automatically once the cluster has version 2" +
-			e.quorumWithout()}
+		return Remedy{"", lost + ". Its new disk is admitted automatically" + e.quorumWithout()}
 	}
 	return Remedy{"", fmt.Sprintf("%s. Put back %s, not an older copy of it%s",
 		lost, disk, e.quorumWithout())}
@@ -130,7 +129,7 @@ func DescribeConfiguration(c *paxos.Configuration) string {
 	text := fmt.Sprintf("configuration %d: %s", c.Number, membership.Describe(&c.Set))
 	switch {
 	case c.At == 0:
-		return text + "; it cannot change before the cluster has version 2 (paxosctl version)"
+		return text + "; it cannot change before it is in the log (paxosctl version)"
 	case c.Since == 0:
 		return text + "; it has not begun: a leader needs a quorum of the old acceptors and of the new"
 	case !c.Complete():

@@ -94,9 +94,6 @@ func (e *Explanation) suggestRemedies() {
 	if len(e.Restore) == 0 {
 		e.suggestLinks()
 	}
-	if e.unanswered != nil {
-		e.add("", "bring all nodes to one version; the documentation of an incompatible release says how")
-	}
 }
 
 func (e *Explanation) suggestForming() {

@@ -9,7 +9,7 @@ import (
 )
 
 // Service is what the client services say of their own writes. Each one knows that better than an observer, who may
-// reach nodes that it does not, or the other way round. Those of older releases say nothing.
+// reach nodes that it does not, or the other way round.
 type Service struct {
 	// Leader is the leader that a client service reaches, or "" if none does.
 	Leader paxos.NodeID

@@ -38,9 +38,7 @@ func TestExplainFollowsTheJudgementOfClientServices(t *testing.T) {
 		"the service that is cut off": {on: Platform{Endpoints: []string{"https://client2:1"}},
 			want: "NO: proposer1 leads, but writes fail at client2: cut"},
 		"the other service is silent": {change: func(st *Status) { st.Nodes[3].Health = nil }, want: "NO"},
-		"an older release": {change: func(st *Status) { st.Nodes[4].Health.Serving = nil },
-			on: Platform{Endpoints: []string{"client2:1"}}, want: "yes"},
-		"the leader is hidden": {change: hideLeader, want: "yes, through proposer1, which does not answer from here"},
+		"the leader is hidden":        {change: hideLeader, want: "yes, through proposer1, which does not answer from here"},
 		"the leader was just killed": {change: hideLeader,
 			on: Platform{State: func(paxos.NodeID) string { return "stopped" }}, want: "NO: no proposer answers"},
 	} {
@@ -48,7 +46,7 @@ func TestExplainFollowsTheJudgementOfClientServices(t *testing.T) {
 		if c.change != nil {
 			c.change(&st)
 		}
-		e := Explain(t.Context(), nil, st, c.on)
+		e := Explain(st, c.on)
 		if !strings.HasPrefix(e.Writes.Sentence, c.want) || e.Writes.Possible != strings.HasPrefix(c.want, "yes") {
 			t.Errorf("%s: got %+v, want %q", name, e.Writes, c.want)
 		}

@@ -28,7 +28,7 @@ func (st Status) LacksRoom() bool {
 			continue
 		}
 		state := n.RoleState()
-		if state.Contact.Full { // a leader of an older release refuses writes for one full disk
+		if state.Contact.Full { // the leader has told this client service so
 			return true
 		}
 		if n.ID != st.Leader {

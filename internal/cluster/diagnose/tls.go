@@ -40,7 +40,7 @@ func TLSDifference(list []NodeStatus) string {
 		if n.Health == nil {
 			continue
 		}
-		value := cmp.Or(n.Health.TLSRequire, "unknown (an older release)")
+		value := n.Health.TLSRequire
 		if n.Health.CertificateEnds.IsZero() {
 			value = "no TLS"
 		}

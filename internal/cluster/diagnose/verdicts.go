@@ -33,18 +33,12 @@ func (e *Explanation) writes() verdict {
 		return no("no learner is ready, so writes cannot be confirmed%s", reasonsNotReady(e.Learners))
 	case len(ready(e.Clients)) == 0:
 		return no("no client service is ready%s", reasonsNotReady(e.Clients))
-	case e.unanswered != nil:
-		return no("nodes run different versions, and writes get no answer (%s): these versions may not work together",
-			strings.Join(e.unanswered, ", "))
 	case e.service.Refused:
 		return no("%s leads, but %s", e.Leader, e.service.Sentence())
 	}
 	yes := fmt.Sprintf("yes, through %s, which does not answer from here", e.Leader)
 	if leader != nil {
 		yes = fmt.Sprintf("yes, through %s (ballot %v)", leader.ID, leader.role.Ballot)
-	}
-	if len(e.versions()) > 1 {
-		yes += ", if the different versions of the nodes work together"
 	}
 	if full := e.fullAcceptors(); full != "" {
 		yes += fmt.Sprintf("; the disk of %s is full, which counts as a failure", full)

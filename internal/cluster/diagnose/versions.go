@@ -2,11 +2,8 @@ package diagnose
 
 import (
 	"cmp"
-	"context"
-	"fmt"
 	"slices"
 
-	"paxos/client"
 	"paxos/internal/base/human"
 	"paxos/paxos"
 )
@@ -41,36 +38,5 @@ func (e *Explanation) versionRows(row func(...any)) {
 			nodes = "all nodes that answer"
 		}
 		row("version: " + v.version + ", of " + nodes)
-	}
-}
-
-// findUnanswered lists the client services whose writes get no answer while versions differ, unless one gets answers.
-// It ignores writes sent before the current election.
-func (e *Explanation) findUnanswered(ctx context.Context, p *client.Client) {
-	leader := e.leader()
-	if leader == nil || len(e.versions()) < 2 {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, AnswerTimeout)
-	defer cancel()
-	newest := func(x Node, kind string) (at string) {
-		log, _ := p.Events(ctx, x.Address, client.Events{Limit: 1, Kinds: []string{kind}})
-		for _, event := range log.Events {
-			at = event.Time
-		}
-		return at
-	}
-	elected := newest(*leader, "elected")
-	for _, x := range e.Clients {
-		if !x.ready() {
-			continue
-		}
-		// An error counts as no answer.
-		last, _ := p.OutcomeOf(ctx, x.role.Session, x.role.Last-paxos.Sequence(x.role.Pending))
-		if x.role.Unknown == 0 || last.Slot > 0 || newest(x, "propose") < elected {
-			e.unanswered = nil
-			return
-		}
-		e.unanswered = append(e.unanswered, fmt.Sprintf("%d at %s", x.role.Unknown, x.ID))
 	}
 }

@@ -248,7 +248,7 @@ func (f *Faults) awaitCuts(ctx context.Context, c *Cluster) error {
 			}
 			return ""
 		})
-		return len(late) == 0 && err == nil, fmt.Sprintf("%v to apply the cuts; is their release older?", late), err
+		return len(late) == 0 && err == nil, fmt.Sprintf("%v to apply the cuts", late), err
 	})
 }
 

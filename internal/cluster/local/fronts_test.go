@@ -58,7 +58,6 @@ func TestListingNodesParsesTheFlagsOnce(t *testing.T) {
 	}
 }
 
-// The program of release 1 refuses flags that it does not know.
 func TestFrontEndsAreOpenedByVariables(t *testing.T) {
 	t.Setenv("PAXOS_ETCD_LISTEN", "127.0.0.1:1")
 	c, err := New(Options{Dir: "x"})

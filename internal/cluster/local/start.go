@@ -220,7 +220,7 @@ func Arguments(n Node, all []Node) []string {
 func environment(n Node, argv []string) []string {
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "PAXOS_PEERS=") })
 	if n.Role == paxos.ClientRole {
-		// Not flags: an older program refuses those that it does not know, and ignores such variables.
+		// These are variables, so that the user's flags override them.
 		env = append(env, config.EnvName("etcd-listen")+"="+n.Etcd, config.EnvName("consul-listen")+"="+n.Consul,
 			config.EnvName("dns-listen")+"="+n.DNS)
 		env = slices.Insert(env, 0, config.EnvName("check-networks")+"=127.0.0.0/8,::1") // the user's own comes later

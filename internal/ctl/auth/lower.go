@@ -50,7 +50,7 @@ func lowerTLS(ctx context.Context, env *cli.Env, p *cli.Cluster) error {
 	case difference != "":
 		return exit.Errorf(exit.Conflict, hint, "%s", difference)
 	case nodes[0].Health.TLSRequire == "":
-		return exit.Errorf(exit.Conflict, "nothing was changed", "the nodes have no TLS, or run an older release")
+		return exit.Errorf(exit.Conflict, "nothing was changed", "the nodes have no TLS")
 	}
 	wanted := nodes[0].Health.TLSRequire
 	nodes = slices.DeleteFunc(nodes, func(n diagnose.NodeStatus) bool { return !n.EnforcesMoreTLS() })

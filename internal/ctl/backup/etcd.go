@@ -15,7 +15,6 @@ import (
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/ctl/plans"
 	"paxos/internal/disk/etcddb"
 	"paxos/internal/disk/scratch"
 	"paxos/internal/disk/snapshot"
@@ -109,9 +108,7 @@ func etcdError(name string, err error) error {
 func (r *restoreCmd) refuseMisfits(nodes []diagnose.NodeStatus) error {
 	var limits []client.Limits
 	for _, n := range nodes {
-		if n.Health != nil && n.Health.Limits == nil {
-			return plans.TooOld(n.ID)
-		} else if n.Health != nil {
+		if n.Health != nil && n.Health.Limits != nil {
 			limits = append(limits, *n.Health.Limits)
 		}
 	}

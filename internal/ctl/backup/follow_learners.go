@@ -121,7 +121,7 @@ func (p *learnerPool) WriteState(ctx context.Context, begin func(snapshot.Header
 	return nil
 }
 
-// Report implements archive.Cluster. A learner of an older release refuses the report, and so shows that it runs.
+// Report implements archive.Cluster. Even a learner that refuses the report shows that it runs.
 func (p *learnerPool) Report(ctx context.Context, a api.Archive) {
 	if time.Since(p.discovered) >= discoverEvery {
 		_ = p.discover(ctx) // the learners may still answer while no client service does

@@ -90,11 +90,6 @@ var hintReplacer = strings.NewReplacer(
 	"see /livez", "see paxosctl status", "send less in one request", "nothing was changed",
 	"look up the outcome, or DELETE it to cancel the command if it is not yet applied; "+
 		"a resend with the same Idempotency-Key is safe", unknownHint,
-	// Older nodes send these phrases.
-	"see /gossip/nodes for who is there", "paxosctl members lists the nodes",
-	"ask /gossip/nodes where that node is", "paxosctl members shows that node's address",
-	"ask its outcome, or DELETE it to be sure that it never applies; a resend with the same Idempotency-Key is safe",
-	unknownHint,
 )
 
 const unknownHint = "paxosctl outcome shows the outcome; paxosctl burn cancels the command if it is not yet " +

@@ -40,7 +40,7 @@ is unreachable. Exit code 2: the API server denies access to the nodes.`,
 		if err := cli.CheckProxy(st, true); err != nil {
 			return err
 		}
-		e := diagnose.Explain(ctx, p.Client, st, platformOf(env, p))
+		e := diagnose.Explain(st, platformOf(env, p))
 		for i, r := range e.Restore {
 			e.Restore[i].Command = env.Rewrite(r.Command)
 		}

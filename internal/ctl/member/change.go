@@ -119,8 +119,6 @@ func (c *memberChange) discover(ctx context.Context) (err error) {
 	for _, n := range cli.Examine(ctx, c.place, learners).Nodes {
 		if h := n.Health; h != nil && h.Fit() && diagnose.Newer(newest, h.Configuration) != newest {
 			newest, c.asked, c.hasReplicas = h.Configuration, n.Address, h.Custom
-		} else if h != nil && h.Fit() && h.Configuration == nil {
-			err = exit.Errorf(exit.Conflict, "upgrade all nodes", "%s runs a release whose members cannot change", n.ID)
 		}
 	}
 	if c.asked == "" {

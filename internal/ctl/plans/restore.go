@@ -82,9 +82,7 @@ func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest, wanted Revisio
 		case n.Role == paxos.LearnerRole:
 			plan.Learners = append(plan.Learners, n)
 		case n.Role == paxos.AcceptorRole && len(plan.Config.Acceptors) == 0:
-			if plan.Config.Acceptors = n.Health.Acceptors; len(plan.Config.Acceptors) == 0 {
-				return plan, TooOld(n.ID)
-			}
+			plan.Config.Acceptors = n.Health.Acceptors
 		}
 		if n.Role == paxos.LearnerRole {
 			known = append(known, n.ID)

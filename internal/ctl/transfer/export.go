@@ -245,10 +245,8 @@ func (f *exportCmd) write(ctx context.Context, p *cli.Cluster, r *exportResult, 
 		}
 		if shown == nil {
 			f.Answered()
-			r.Revision = cmp.Or(r.Revision, paxos.Number(f.revision), k.Revision)
 			shown = startProgress(&f.Printer, int(k.Count), cli.IsTerminal(out))
 			defer shown.end()
-			opts[0] = client.SessionAfter(k.SessionToken)
 		}
 		// There may be millions of reserved keys, so skip their values.
 		if named && slices.ContainsFunc(k.Keys, func(k client.KV) bool { return !f.leavesOut(k.Key) }) {
@@ -327,9 +325,6 @@ func (f *exportCmd) readAnnotations(ctx context.Context, p *cli.Cluster, r *expo
 		k, err := withTimeout(ctx, f.Env, func(ctx context.Context) (client.Keys, error) {
 			return p.Page(ctx, client.Prefix(LastingPrefix+f.prefix), page, opts...)
 		})
-		if page == "" && errors.Is(err, client.ErrBadRequest) {
-			return opts, nil // releases of version 1 have none, and refuse their prefix
-		}
 		if err != nil {
 			return nil, f.incompleteError(r, err)
 		}

@@ -27,7 +27,7 @@ const (
 	reportEvery = 2 * time.Second
 	checkEvery  = 30 * time.Second // of the newest base
 	pruneEvery  = time.Hour
-	// eagerBytes in a page make the next poll follow at once. A learner of an older release keeps only 4 MiB.
+	// eagerBytes in a page make the next poll follow at once.
 	eagerBytes = 256 << 10
 	// giveUpAfter is how long no learner may answer, or have the next slot. A learner may just be restarting.
 	giveUpAfter = 5 * time.Second

@@ -78,7 +78,7 @@ func (t *tail) add(page client.LogPage, asked, arrived time.Time) error {
 	}
 	s, now := &t.open, page.Now
 	for i := range page.Entries {
-		now = max(now, page.Entries[i].Value.Time) // an older release tells no time
+		now = max(now, page.Entries[i].Value.Time) // so that no entry's age is negative
 	}
 	for _, e := range page.Entries {
 		if len(s.Entries) == 0 {

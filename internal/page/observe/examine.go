@@ -23,7 +23,7 @@ const (
 func (g *gathering) examine(ctx context.Context) {
 	var before totals
 	for ctx.Err() == nil {
-		e := diagnose.Explain(ctx, g.Client, g.status(ctx), g.Platform)
+		e := diagnose.Explain(g.status(ctx), g.Platform)
 		var samples []Sample
 		if time.Since(before.at) >= sampleEvery {
 			now := g.totals(ctx)

@@ -22,10 +22,8 @@ const maxAnswerBytes = 4 << 20
 
 // Source says which nodes there are, and how to reach them.
 type Source struct {
-	Targets func() []diagnose.Target
-	HTTP    *http.Client
-	// Client uses HTTP too. The diagnosis needs it while nodes run different versions.
-	Client   *client.Client
+	Targets  func() []diagnose.Target
+	HTTP     *http.Client
 	Platform diagnose.Platform
 	// Place returns further facts for the feed. They are sent whenever their JSON changes.
 	Place  func() any

@@ -7,7 +7,7 @@ import (
 )
 
 // HeaderCluster carries the paxos.Lineage of the sender of a request. A node of another cluster refuses the request
-// with 409. Older releases neither send nor read the header.
+// with 409.
 const HeaderCluster = "Paxos-Cluster"
 
 // Lineage returns the cluster of the node that dials, or zero.

@@ -26,7 +26,6 @@ func (r Requirement) Exceeds(other Requirement) bool {
 	return slices.Index(ascending, r) > slices.Index(ascending, other)
 }
 
-// Older releases ignore both of these.
 const (
 	// HeaderRule carries the Rule that a node knows, in its requests and in the handshake of a stream.
 	HeaderRule = "Paxos-Tls"
