@@ -126,7 +126,7 @@ func (s Span) pieces(flat bool, room *spanPieces) []Span {
 
 // Flat is a transaction of a front end with a flat space of names. Its keys and spans are those of FlatKey and
 // FlatSpan, or of an Annotation. A span leaves out hidden keys, unless it begins with one. Its ranges may have a Sort
-// and a Filter, and it may read MaxFlatResult. It needs a cluster of version 2.
+// and a Filter, and it may read MaxFlatResult.
 type Flat struct{ Txn }
 
 // DecodeFlat is the inverse of Encode for a Flat. Its error wraps ErrFormat.

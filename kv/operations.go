@@ -179,7 +179,7 @@ type Grant struct {
 type KeepAlive struct{ ID LeaseID }
 
 // Renew is a KeepAlive for each of 1 to MaxRenewals leases. Its result has a Response for each: Count is the TTL in
-// seconds, 0 if the lease is not renewed; More says that the user may not renew it. It needs a cluster of version 2.
+// seconds, 0 if the lease is not renewed; More says that the user may not renew it.
 type Renew struct{ IDs []LeaseID }
 
 // Revoke ends a lease and deletes its keys, in one revision.
