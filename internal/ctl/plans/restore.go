@@ -128,12 +128,6 @@ func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest, wanted Revisio
 	return plan, nil
 }
 
-// TooOld returns the error for a node whose release cannot restore.
-func TooOld(id paxos.NodeID) error {
-	return exit.Errorf(exit.Conflict, "no cluster was made; start all nodes with this release, and repeat the command",
-		"%s runs a release that cannot restore", id)
-}
-
 // find looks for an existing cluster, and for an unfinished restore.
 func (p *Restore) find(nodes []diagnose.NodeStatus, backup paxos.Digest) error {
 	of := map[paxos.ClusterID][]paxos.NodeID{}
