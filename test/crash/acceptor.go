@@ -146,7 +146,7 @@ func (a *acceptorOwner) records(s step) []paxos.Record {
 	accept := func(sizes ...int) paxos.Record {
 		rec := paxos.AcceptedRecord{Ballot: ballot}
 		for _, size := range sizes {
-			rec.Proposals = append(rec.Proposals, paxos.Proposal{Slot: slot, Value: valueOf(slot, size)})
+			rec.Proposals = append(rec.Proposals, paxos.Proposal{Slot: slot, Value: valueOf(ballot, slot, size)})
 			slot++
 		}
 		return rec
@@ -169,7 +169,8 @@ func (a *acceptorOwner) records(s step) []paxos.Record {
 		for _, size := range s.sizes {
 			list = append(list, accept(size))
 		}
-		return list
+		eras := paxos.ExtendEras(now.history.Eras, max(now.highest+1, now.floor), ballot.Author())
+		return append(list, paxos.HistoryRecord{History: paxos.History{Next: slot, Eras: eras}})
 	case "floor":
 		list := []paxos.Record{}
 		if len(s.sizes) > 0 {
@@ -180,14 +181,17 @@ func (a *acceptorOwner) records(s step) []paxos.Record {
 			return append(list, accept(30))
 		}
 		return append(list, paxos.FloorRecord{Floor: floor, Time: paxos.LogTime(floor), Promise: ballot,
-			Position: paxos.Number(now.given + len(list) + 1)})
+			Position: paxos.Number(now.given + len(list) + 1), History: now.history.For(1)})
 	}
 	return []paxos.Record{paxos.PromisedRecord{Ballot: ballot}}
 }
 
-func valueOf(slot paxos.Slot, size int) paxos.Value {
-	return paxos.Value{Time: paxos.LogTime(slot), Commands: []paxos.Command{
+// valueOf returns a value in the form that a leader of the newest version gives it.
+func valueOf(ballot paxos.Ballot, slot paxos.Slot, size int) paxos.Value {
+	v := paxos.Value{Time: paxos.LogTime(slot), Author: ballot.Author(), Commands: []paxos.Command{
 		{Session: 5, Sequence: paxos.Sequence(slot), Admitted: slot, Client: "c1", Body: filler(uint64(slot), size)}}}
+	v.Checksums = v.HasLargeBody()
+	return v
 }
 
 // acceptorLife draws a life. That of seed 0 has in it: the initialisation with a start

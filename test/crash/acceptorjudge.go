@@ -22,6 +22,7 @@ type memory struct {
 	floor    paxos.Slot
 	highest  paxos.Slot // that was ever accepted
 	votes    map[paxos.Slot]vote
+	history  paxos.History
 	given    int // records that the journal was ever given
 }
 
@@ -62,6 +63,8 @@ func (m *memory) take(rec paxos.Record) {
 		}
 	case paxos.FloorRecord:
 		m.promise, m.floor = rec.Promise, rec.Floor
+	case paxos.HistoryRecord:
+		m.history = rec.History
 	}
 }
 
@@ -188,7 +191,7 @@ func sameRecord(x, y paxos.Record) bool {
 	a, ok1 := x.(paxos.AcceptedRecord)
 	b, ok2 := y.(paxos.AcceptedRecord)
 	if !ok1 || !ok2 {
-		return ok1 == ok2 && x == y
+		return reflect.DeepEqual(x, y)
 	}
 	return a.Ballot == b.Ballot && a.Chosen == b.Chosen && slices.EqualFunc(a.Proposals, b.Proposals, func(p, q paxos.Proposal) bool {
 		return p.Slot == q.Slot && sameValue(p.Value, q.Value)
@@ -196,7 +199,10 @@ func sameRecord(x, y paxos.Record) bool {
 }
 
 func sameValue(a, b paxos.Value) bool {
-	return a.Time == b.Time && slices.EqualFunc(a.Commands, b.Commands, func(c, d paxos.Command) bool {
+	if a.Time != b.Time || a.Author != b.Author || a.Checksums != b.Checksums {
+		return false
+	}
+	return slices.EqualFunc(a.Commands, b.Commands, func(c, d paxos.Command) bool {
 		return c.Session == d.Session && c.Sequence == d.Sequence && c.Confirmed == d.Confirmed && c.Admitted == d.Admitted &&
 			c.Client == d.Client && c.Key == d.Key && bytes.Equal(c.Body, d.Body)
 	})

@@ -26,13 +26,13 @@ step in it, in order; all others are drawn.
   go run ./cmd/crash -states 10000000 -for 50m -sums docs/figures/crash.json
                                          a leg of a long run; it begins where the last one ended
   go run ./cmd/crash -at learner:7       one life
-  go run ./cmd/crash -at acceptor:0/105+4!0.1.0.1/4fk/9!0
+  go run ./cmd/crash -at acceptor:0/111+4!0.1.0.1/4fk/9!0
                                          one state, as a failure names it
 
 A PLACE is a life, and for each start in it where that ended, and how:
 
   acceptor:0  the life of an acceptor (learner, packs) that is drawn from seed 0
-  /105        after 105 changes of the disk since the start: what is created,
+  /111        after 111 changes of the disk since the start: what is created,
               written, synced, renamed or removed
   +4          and after 4 sectors of 512 bytes of the next, which is a write
   !0.1.0.1    the power went: of each thing that was not durable, in this order,

@@ -33,7 +33,7 @@ type script struct {
 func (s *script) commands() (list []any) {
 	switch s.model.Applied() {
 	case 1:
-		for version := paxos.FirstVersion + 1; version <= paxos.PacksVersion; version++ {
+		for version := paxos.FirstVersion + 1; version <= paxos.Reads; version++ {
 			list = append(list, kv.Raise{Version: version})
 		}
 		if !s.twins {
@@ -57,10 +57,16 @@ func (s *script) commands() (list []any) {
 	return append(list, kv.Txn{Then: []kv.Op{op}})
 }
 
+// leaderSlots is the number of slots after which another leader writes the log, so that states have several eras.
+const leaderSlots = 7
+
 // extend draws the log up to a slot.
 func (s *script) extend(to paxos.Slot) error {
 	for slot := s.model.Applied(); slot <= to; slot++ {
 		entry, first := paxos.Entry{Slot: slot}, 10*paxos.Sequence(slot)
+		if slot > 1 {
+			entry.Value.Author = paxos.Number(1 + slot/leaderSlots)
+		}
 		for i, command := range s.commands() {
 			c := paxos.Command{Sequence: first + paxos.Sequence(i), Admitted: slot, Body: kv.Encode(command)}
 			switch command.(type) {
