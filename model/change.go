@@ -246,7 +246,7 @@ func (m *membersMachine) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
 		m.members, _ = m.members.Begin(e.Value.Began, at)
 	}
 	for _, c := range e.Value.Commands {
-		m.members, _ = rsm.ChangeMembers(m.members, m.commands[string(c.Body)], at, paxos.MembersVersion)
+		m.members, _ = rsm.ChangeMembers(m.members, m.commands[string(c.Body)], at, paxos.Reads)
 	}
 	return m.applied.Apply(e)
 }

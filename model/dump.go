@@ -20,7 +20,7 @@ var projected = map[string]string{
 	"acceptor.Acceptor.leader":      "hints, said only in surveys; a campaign lets an election timeout pass first",
 	"acceptor.Acceptor.formation":   "ticks of a cluster's making, which is over",
 	"acceptor.Acceptor.tick":        "a clock",
-	"acceptor.historyKeeper.ballot": "no value has an author here, so all histories are empty",
+	"acceptor.historyKeeper.ballot": "no learner reports a history here, so all histories are empty",
 	"acceptor.historyKeeper.author": "the same",
 	"acceptor.historyKeeper.chosen": "the same",
 	"proposer.trust.histories":      "the same",

@@ -113,6 +113,7 @@ func (o *Options) newProposer(id paxos.NodeID, starts uint32) proposerRoom {
 		Node: id, Seeds: configuration, Start: paxos.StartID(starts), Seed: 1,
 		ElectionTicks: electionTicks, HeartbeatTicks: 1, SurveyTicks: surveyTicks, ResendTicks: never,
 		Window: o.Window, MaxBatch: 1, MaxBatchBytes: 1 << 10, MaxWaiting: 8, MaxWaitingBytes: 1 << 20,
+		Version: func() paxos.Number { return paxos.Reads },
 	})
 	if o.plant.proposer != nil {
 		return o.plant.proposer(p)
