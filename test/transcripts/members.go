@@ -28,9 +28,9 @@ func membersMayChange(s *Stage, _ string) error {
 	return nil
 }
 
-// keepMembers gives a learner that is about to start a disk, and a state of the version that has members.
+// keepMembers gives a learner that is about to start a disk, and lets it write the members into the log.
 func (s *Stage) keepMembers(a *actor, cfg *learner.Config) {
-	a.machine, a.snapshot = opened(kv.Raise{Version: paxos.MembersVersion}), 0
+	a.snapshot = 0
 	cfg.Store, cfg.ReportTicks, cfg.HealTicks = paxos.StoreID(s.draw()), reportTicks, healTicks
 	cfg.Members, cfg.WantsMembers, cfg.Encode = a.machine.Members, a.machine.WantsMembers, kv.Encode
 	cfg.Chores = func(paxos.LogTime) [][]byte { return nil }

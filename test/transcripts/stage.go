@@ -66,7 +66,8 @@ type actor struct {
 // NewStage makes an empty stage.
 func NewStage() *Stage {
 	return &Stage{
-		cuts: map[link]bool{}, quiet: map[string]bool{}, answers: map[string]string{},
+		cuts: map[link]bool{}, answers: map[string]string{},
+		quiet:    map[string]bool{paxos.KindHighest.String(): true, paxos.KindHighestIs.String(): true},
 		sizes:    sizes{page: 1 << 20, window: 64, batch: 64},
 		verdicts: verdicts{proposed: map[paxos.CommandName]bool{}, denied: map[paxos.CommandName]bool{}},
 	}
@@ -143,13 +144,13 @@ func (s *Stage) start(a *actor) {
 	case paxos.ProposerRole:
 		n := s.draw()
 		a.role = proposer.New(proposer.Config{Node: a.id, Seeds: s.config, Start: paxos.StartID(n), Seed: n + 5,
-			TickMillis:    100,
+			TickMillis: 100, Version: func() paxos.Number { return paxos.Reads },
 			ElectionTicks: 10, HeartbeatTicks: 3, SurveyTicks: 3, ResendTicks: 6, Window: s.sizes.window,
 			MaxBatch: s.sizes.batch, MaxBatchBytes: 1 << 20, MaxWaiting: 1000, MaxWaitingBytes: 1 << 20})
 	case paxos.LearnerRole:
 		a.machine = opened()
 		cfg := learner.Config{Node: a.id, Seeds: s.config, PullTicks: 5, FinishTicks: 20, BeatTicks: 5,
-			PageBytes: s.sizes.page}
+			PageBytes: s.sizes.page, Eras: a.machine.Eras}
 		if s.changing {
 			s.keepMembers(a, &cfg)
 		}
@@ -163,17 +164,16 @@ func (s *Stage) start(a *actor) {
 	s.Gossip("")
 }
 
-// opened is an empty store in which every session is open that a transcript may
-// draw: transcripts are about what comes then. It lies in slot 0, which no log has,
-// with the given commands.
-func opened(commands ...any) *kv.Machine {
+// opened returns an empty store of the newest version, in which every session is open that a transcript may draw.
+// Transcripts are about what comes then. The commands lie in slot 0, which no log has.
+func opened() *kv.Machine {
 	m := kv.New()
 	e := paxos.Entry{}
 	for n := range 200 {
 		e.Value.Commands = append(e.Value.Commands, paxos.Command{Session: paxos.SessionID(n + 1), Sequence: 1 << 62, Body: kv.Encode(kv.Open{})})
 	}
-	for _, c := range commands {
-		e.Value.Commands = append(e.Value.Commands, paxos.Command{Body: kv.Encode(c)})
+	for v := paxos.FirstVersion + 1; v <= paxos.Reads; v++ {
+		e.Value.Commands = append(e.Value.Commands, paxos.Command{Body: kv.Encode(kv.Raise{Version: v})})
 	}
 	if _, err := m.Apply(e); err != nil {
 		panic(err)
@@ -246,7 +246,9 @@ func (s *Stage) write(a *actor, rec paxos.Record) {
 	} else {
 		a.disk = append(a.disk, rec)
 	}
-	s.say(string(a.id)+" writes", s.recordText(rec))
+	if rec.RecordKind() != paxos.HistoryKind || !s.quiet[paxos.KindHighest.String()] {
+		s.say(string(a.id)+" writes", s.recordText(rec))
+	}
 }
 
 // Crash ends a node at once: what it did not write is forgotten.

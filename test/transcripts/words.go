@@ -60,6 +60,7 @@ var chores = map[string][]string{
 	"heartbeats": {"heartbeat", "heard"},
 	"surveys":    {"survey", "surveyed"},
 	"reports":    {paxos.KindKept.String(), paxos.KindStateIs.String()},
+	"histories":  {paxos.KindHighest.String(), paxos.KindHighestIs.String()},
 	"init":       {"init", "initialised", "form", "formed", "enroll", "begin"},
 }
 
@@ -179,6 +180,13 @@ func (s *Stage) learningText(m paxos.Message) string {
 	switch m := m.(type) {
 	case paxos.Learn:
 		return "learn: I accepted " + votesText(m.Votes)
+	case paxos.Highest:
+		if m.Keep {
+			return "highest: keep " + historyText(m.History)
+		}
+		return "highest: which is your highest slot?"
+	case paxos.HighestIs:
+		return fmt.Sprintf("highest-is: slot %d; I keep %s", m.Slot, historyText(m.History))
 	case paxos.CatchUp:
 		return fmt.Sprintf("catch-up: what do you know from slot %d on?", m.First)
 	case paxos.Chosen:

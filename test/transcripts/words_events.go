@@ -19,6 +19,8 @@ func (s *Stage) recordText(rec paxos.Record) string {
 			return fmt.Sprintf("its log begins at slot %d", r.Floor)
 		}
 		return fmt.Sprintf("truncated below slot %d", r.Floor)
+	case paxos.HistoryRecord:
+		return historyText(&r.History)
 	case paxos.IdentityRecord:
 		id := r.Identity
 		text := fmt.Sprintf("%v of %s, with %s", id.Standing, s.names.cluster(id.Cluster), s.names.store(id.Store))
@@ -34,6 +36,13 @@ func (s *Stage) recordText(rec paxos.Record) string {
 		return text
 	}
 	return fmt.Sprintf("a record of kind %d", rec.RecordKind())
+}
+
+func historyText(h *paxos.History) string {
+	if !h.HasEras() {
+		return "no history"
+	}
+	return fmt.Sprintf("the history whose last era begins at slot %d", h.Last().First)
 }
 
 // sayEvent prints what a role did without a message; all else that a role
