@@ -23,6 +23,7 @@ builds the simulator with it, and lets the swarm judge it. First the program
 without a bug is judged: of what it passes, mutants get no seed more. Caught is
 what the swarm finds within -for, with a seed that replays it. The few that no swarm
 can see, since they are in what the simulator builds for itself, name a Go test.
+Each mutant first meets the seed that docs/figures/mutants.json names for it.
 
   go run ./cmd/mutants                                    all of them
   go run ./cmd/mutants -only ballot-reused,gap-never-filled
@@ -43,6 +44,7 @@ type options struct {
 	sums    string
 	program string
 	swarm   Swarm
+	likely  map[string]uint64 // see recordedSeeds
 }
 
 // Run is the command mutants; it gives the exit code.
@@ -143,6 +145,9 @@ func (o *options) hunt(ctx context.Context, chosen []Mutant, stdout, stderr io.W
 	if err != nil {
 		return 0, err
 	}
+	if o.likely, err = recordedSeeds(root); err != nil {
+		return 0, err
+	}
 	dir, err := os.MkdirTemp("", "mutants")
 	if err != nil {
 		return 0, err
@@ -229,7 +234,7 @@ func (o *options) one(ctx context.Context, root, dir string, m Mutant) (Verdict,
 	if err := Build(ctx, root, overlay, o.program, program); err != nil {
 		return Verdict{}, err
 	}
-	return o.swarm.Judge(ctx, program)
+	return o.swarm.judgeFrom(ctx, program, o.likely[m.Name])
 }
 
 func verdict(v Verdict, err error) string {
@@ -241,7 +246,7 @@ func verdict(v Verdict, err error) string {
 	case !v.Caught():
 		return fmt.Sprintf("survived %d seeds", v.Seeds)
 	}
-	return fmt.Sprintf("caught by %s at seed %d, after %.1f s", v.Checker, v.Seed, v.Took.Seconds())
+	return fmt.Sprintf(caughtFormat+", after %.1f s", v.Checker, v.Seed, v.Took.Seconds())
 }
 
 // short is a text that fits into a line of a table.

@@ -1,0 +1,41 @@
+package mutants
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+
+	"paxos/internal/base/figures"
+)
+
+// recordedFile has the verdicts of the last full run, from the top of the repository.
+const recordedFile = "docs/figures/mutants.json"
+
+// caughtFormat begins the note of a mutant that was caught.
+const caughtFormat = "caught by %s at seed %d"
+
+// recordedSeeds returns, by name, the seed that caught each mutant in the last full run.
+func recordedSeeds(root string) (map[string]uint64, error) {
+	file, err := figures.Read(filepath.Join(root, recordedFile))
+	seeds := map[string]uint64{}
+	for name, note := range file.Notes() {
+		var checker string
+		var seed uint64
+		if _, err := fmt.Sscanf(note, caughtFormat, &checker, &seed); err == nil {
+			seeds[name] = seed
+		}
+	}
+	return seeds, err
+}
+
+// judgeFrom is Judge, but first plays one seed that is likely to fail. That seed must be one of the swarm's, because
+// only those are known to pass without a bug.
+func (s Swarm) judgeFrom(ctx context.Context, program string, likely uint64) (Verdict, error) {
+	if likely >= s.First && likely < s.First+uint64(s.Seeds) {
+		one := Swarm{First: likely, Seeds: 1, For: s.For, Workers: 1}
+		if v, err := one.Judge(ctx, program); err != nil || v.Caught() {
+			return v, err
+		}
+	}
+	return s.Judge(ctx, program)
+}
