@@ -98,6 +98,9 @@ func (w *World) checkAcknowledged(c *call, o paxos.Outcome) {
 	if !c.applied {
 		w.object("acknowledged", "", o.Slot, "%s is told to be applied, and no learner applied it", c.idempotencyKey())
 	}
+	if w.now < w.scenario.UpgradeAt {
+		w.counts.OldWrites++
+	}
 	slot := o.Slot
 	if n := len(w.acked); n > 0 {
 		slot = max(slot, w.acked[n-1].slot)

@@ -48,8 +48,9 @@ func TestEveryChainOfFiveMachinesIsServed(t *testing.T) {
 func playCut(t *testing.T, n int, cut []pair) {
 	t.Helper()
 	s := calmMachines(n)
-	s.Routes, s.Users, s.Members.HealTicks, s.Safety = true, n, 0, 1000*second
+	s.Users, s.Members.HealTicks, s.Safety = n, 0, 1000*second
 	s.SnapshotSlots, s.Think = 1000, 400_000
+	s.LogBytes = 4 << 20 // as in a node: a learner that hears no quorum lives on the log of the learner that it follows
 	w := newWorld(&s, nil)
 	w.pass(60*second, func() bool { return w.counts.Writes >= 20 })
 	machines := slices.Clone(w.machines)

@@ -16,6 +16,10 @@
 // World.heal says what), and the core must make progress
 // within a bound. At last all heals, and all learners must have one state.
 //
+// Every cluster is born at paxos.Reads, with routes, histories, checksums and paced streams. A tenth of them are born
+// one version earlier instead, and are upgraded during the first phase. Independently, half of the worlds have machines,
+// and half have packs. The members change in two of three worlds without machines.
+//
 // In a world of machines (DrawMachines) the four nodes of a machine crash, pause, are cut off and lose their disks
 // together, and the core is a quorum of whole machines. Some of these worlds end with an old volume that is put back.
 //
@@ -36,11 +40,11 @@
 //   - clone: an old disk put back that still counts with a node that heard the newer
 //     one, or with a node of its own machine
 //   - codec: a message that does not come back from its binary form
-//   - convergence: a learner that, at the very end, does not get what is chosen
+//   - convergence: a learner that, at the very end, does not get what is chosen; a
+//     version that is not raised by then
 //   - counted: a leader without a quorum's promises of its own ballot; a value
 //     called chosen without a quorum's votes
-//   - form: a message or command of cluster version 2 while nodes may run that read
-//     only version 1
+//   - form: a value in a form that is newer than the cluster's version
 //   - healing: a disk that is given up although it is whole, or replaced although it
 //     speaks
 //   - idempotency: a user's own key that is said to be used by something else

@@ -246,35 +246,20 @@ func (w *World) proposerConfig(h *host) proposer.Config {
 	return proposer.Config{Node: h.id, Counting: w.rules.Count, Seeds: w.config, TellTicks: tellTicks,
 		Start: paxos.StartID(w.draw()), Seed: w.draw(), TickMillis: tickMillis,
 		ElectionTicks: s.ElectionTicks, HeartbeatTicks: s.HeartbeatTicks, SurveyTicks: max(1, s.ElectionTicks/4), ResendTicks: 2,
-		ProbeTicks: s.probeTicks(), Version: w.proposerVersion, Links: w.linksOf(h),
+		ProbeTicks: s.probeTicks(), Version: w.version, Links: w.linksOf(h),
 		Window: s.Window, MaxBatch: s.Batch, MaxBatchBytes: 1 << 16, MaxWaiting: 64, MaxWaitingBytes: 1 << 16,
 		Frees: func(c paxos.Command) bool { return w.rules.Frees(c.Body) }}
 }
 
-func routesVersion() paxos.Number { return paxos.RoutesVersion }
-
-// proposerVersion tells proposers of paxos.HistoryVersion and later ones once the raise is chosen.
-func (w *World) proposerVersion() paxos.Number {
-	if w.scenario.version() < paxos.HistoryVersion {
-		return routesVersion()
-	}
-	w.members() // applies what is chosen
-	return max(routesVersion(), w.changes.truth.Version())
-}
-
-// probeTicks returns the interval of Locate messages, or 0 in a world without routes.
-func (s *Scenario) probeTicks() int {
-	if !s.Routes {
-		return 0
-	}
-	return max(1, s.ElectionTicks/2)
-}
+// probeTicks returns the interval of Locate messages.
+func (s *Scenario) probeTicks() int { return max(1, s.ElectionTicks/2) }
 
 func (w *World) sessionConfig(h *host) session.Config {
 	return session.Config{Node: h.id, Counting: w.rules.Count, Seeds: w.config, Session: paxos.SessionID(w.draw()),
-		Seed: w.draw(), SurveyTicks: 2, ResendTicks: 3, ProbeTicks: w.scenario.probeTicks(),
+		Seed: w.draw(), SurveyTicks: 2, ResendTicks: 3, ProbeTicks: w.scenario.probeTicks(), Version: w.sessionVersion,
 		RetryTicks: 2, AbandonTicks: 300, KeptOutcomes: 8, MaxPending: 64, MaxBytes: 1 << 12, Links: w.linksOf(h),
-		Open: rsm.Encode(rsm.Open{}), Touch: rsm.Encode(rsm.Touch{}), TouchTicks: 200, PendingBytes: 1 << 16}
+		Open: rsm.Encode(rsm.Open{}), Touch: rsm.Encode(rsm.Touch{}), TouchTicks: 200, PendingBytes: 1 << 16,
+		Frees: w.rules.Frees}
 }
 
 // end ends a process: what it was about to say is not said.

@@ -18,9 +18,9 @@ type machine struct {
 	full              bool         // its learner reports a state that is over the limit
 }
 
-// DrawMachines is Draw for a world of three or five machines. Its members change only by healing.
-func DrawMachines(seed uint64) Scenario {
-	s, d := DrawFixed(seed), rand.New(rand.NewPCG(seed, 0x3ac1))
+// drawMachines turns the nodes into three or five machines.
+func (s *Scenario) drawMachines() {
+	d := rand.New(rand.NewPCG(s.Seed, 0x3ac1))
 	s.Machines, s.Doomed, s.Users = true, 0, 2+d.IntN(6)
 	s.setMachines(oneOf(d, 3, 3, 5))
 	s.Members = &Members{HealTicks: oneOf(d, 0, 10, 10, 40), Recovered: s.Restored && d.IntN(2) == 0}
@@ -41,7 +41,6 @@ func DrawMachines(seed uint64) Scenario {
 		}
 	}
 	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
-	return s
 }
 
 func (s *Scenario) setMachines(n int) { s.Acceptors, s.Proposers, s.Learners, s.Clients = n, n, n, n }
@@ -55,8 +54,8 @@ func (s *Scenario) checkShape() error {
 		return errors.New("machines need the same number of nodes of each role, at least three")
 	case s.Machines && (m == nil || m.Acceptors+m.Learners+m.Twins > 0 || m.LearnerLoss):
 		return errors.New("machines need members without spares, twins and learner_loss")
-	case s.Packs != nil && (s.version() < paxos.PacksVersion || s.Packs.Bytes < 1):
-		return errors.New("packs need members with histories, and a positive size")
+	case s.Packs != nil && s.Packs.Bytes < 1:
+		return errors.New("packs need a positive size")
 	case m != nil:
 		return m.check(s)
 	}
@@ -74,26 +73,11 @@ func (s *Scenario) ids(role paxos.RoleName, n int) (list []paxos.NodeID) {
 	return list
 }
 
-// version returns the version to which the learners raise a cluster that has Members.
-func (s *Scenario) version() paxos.Number {
-	if s.Members != nil && s.Members.Checksums {
-		return paxos.ChecksumsVersion
-	}
-	if s.Members != nil && s.Members.Histories {
-		return paxos.HistoryVersion
-	}
-	if s.Machines {
-		return paxos.MachinesVersion
-	}
-	return paxos.MembersVersion
-}
-
 // formMachines groups the hosts, if the scenario has machines.
 func (w *World) formMachines() {
 	if !w.scenario.Machines {
 		return
 	}
-	w.counts.Machines = 1
 	for _, a := range w.hosts[:w.scenario.Acceptors] {
 		m := &machine{acceptor: a, learner: w.byID[a.id.Neighbour(paxos.LearnerRole)][0], lives: &paxos.Lives{}}
 		for _, role := range paxos.Roles() {
@@ -171,7 +155,6 @@ func (c *Counts) countMachineFaults() {
 // ofMachines returns, by name, the counts of the things that happen only in worlds of machines.
 func (c *Counts) ofMachines() map[string]int64 {
 	named := map[string]int64{
-		"seeds with machines":         c.Machines,
 		"machines with an old volume": c.OldVolumes,
 		"conditional puts in bundles": c.Conditional,
 		"ticks put off by a rest":     c.Rested,

@@ -192,6 +192,7 @@ func (w *World) arrive(i int32) {
 		w.tell(l.From, "✗", h.id, l.Message)
 		return
 	}
+	w.links[l.from.host.number][h.number].silentSince = 0
 	p := h.processes[0]
 	if len(h.processes) > 1 {
 		p = h.processes[w.dice.IntN(len(h.processes))]

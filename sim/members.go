@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -24,26 +23,20 @@ type Members struct {
 	Learners  int `json:"learners"`
 	Twins     int `json:"twins"`
 	// OwnSeeds gives the spares other seeds than the cluster was made with.
-	OwnSeeds bool `json:"own_seeds"`
-	// Raise is the time until which nodes may run that read only version 1.
-	Raise     int64 `json:"raise"`
-	HealTicks int   `json:"heal_ticks"`
+	OwnSeeds  bool `json:"own_seeds"`
+	HealTicks int  `json:"heal_ticks"`
 	// Tidy deletes the disks of those who have left as soon as that is allowed.
 	Tidy bool `json:"tidy"`
 	// LearnerLoss lets one learner lose its disk, or die. There are always two learners then.
 	LearnerLoss bool `json:"learner_loss"`
 	// Recovered makes a cluster that is Restored as paxosctl recover does: its first configuration is in the state.
 	Recovered bool `json:"recovered,omitempty"`
-	// Histories raises the cluster to paxos.HistoryVersion.
-	Histories bool `json:"histories,omitempty"`
-	// Checksums raises it further, to paxos.ChecksumsVersion.
-	Checksums bool `json:"checksums,omitempty"`
 }
 
 // check says what is wrong with the members of a scenario.
 func (m *Members) check(s *Scenario) error {
 	switch {
-	case min(m.Acceptors, m.Learners, m.Twins, m.HealTicks) < 0 || m.Raise < 0:
+	case min(m.Acceptors, m.Learners, m.Twins, m.HealTicks) < 0:
 		return errors.New("no count and no time of its members may be negative")
 	case s.Acceptors+m.Acceptors+m.Twins > audit.MaxAcceptors:
 		return fmt.Errorf("at most %d disks are judged, spares and twins included", audit.MaxAcceptors)
@@ -51,8 +44,8 @@ func (m *Members) check(s *Scenario) error {
 		return errors.New("it has more twins than acceptors")
 	case m.LearnerLoss && s.Learners < 2:
 		return errors.New("learner_loss needs two learners")
-	case m.Recovered && (!s.Restored || m.Raise != 0):
-		return errors.New("recovered needs restored, and a raise of 0")
+	case m.Recovered && !s.Restored:
+		return errors.New("recovered needs restored")
 	}
 	return nil
 }
@@ -65,7 +58,7 @@ func (s *Scenario) drawMembers() {
 	d := rand.New(rand.NewPCG(s.Seed, 0xc0f1))
 	s.Members = &Members{
 		Acceptors: 1 + d.IntN(4), Learners: d.IntN(3), Twins: oneOf(d, 0, 0, 1), OwnSeeds: d.IntN(2) == 0,
-		Raise: int64(oneOf(d, 0, 0, 3, 8)) * second, HealTicks: oneOf(d, 0, 10, 10, 40), Tidy: d.IntN(2) == 0,
+		HealTicks: oneOf(d, 0, 10, 10, 40), Tidy: d.IntN(2) == 0,
 		LearnerLoss: s.Learners > 1 && d.IntN(2) == 0,
 	}
 	hosts := s.Acceptors + s.Proposers + s.Learners + s.Clients + s.Members.Acceptors + s.Members.Learners +
@@ -86,18 +79,8 @@ func (s *Scenario) drawMembers() {
 				For: 1 + d.Int64N(3*second), Dice: d.Uint64()})
 	}
 	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
-	if s.Restored && d.IntN(2) == 0 {
-		s.Members.Recovered, s.Members.Raise = true, 0
-	}
-	s.Members.Histories = d.IntN(2) == 0
-	s.Members.Checksums = s.Members.Histories && d.IntN(2) == 0
-	if s.Members.Checksums && s.Bulk > 0 && s.DiskLimit == 0 { // a small disk has no room for such values
-		s.Bulk, s.Network.Bandwidth = checksumFactor*s.Bulk, checksumFactor*s.Network.Bandwidth
-	}
+	s.Members.Recovered = s.Restored && d.IntN(2) == 0
 }
-
-// checksumFactor makes bulky values so large that their digests use checksums.
-const checksumFactor = 3
 
 // changes is what a world knows of its members. No node knows as much.
 type changes struct {
@@ -146,12 +129,18 @@ func (w *World) addSpares() {
 	if m.Recovered {
 		w.joinRecovered()
 	}
-	if w.changes.truth = w.newMachine(); w.scenario.Program != nil {
-		w.changes.truth = newCustom(&w.applied, rsm.Options{})
+}
+
+// newTruth returns the machine to which the world applies the chosen log.
+func (w *World) newTruth() node.Machine {
+	if w.scenario.Program != nil {
+		return newCustom(&w.applied, rsm.Options{})
 	}
+	truth := w.newMachine()
 	if w.past != nil {
-		_ = w.changes.truth.Restore(w.past.state) // which is a kv.View
+		_ = truth.Restore(w.past.state) // which is a kv.View
 	}
+	return truth
 }
 
 func (w *World) wakeSpares() {
@@ -166,23 +155,11 @@ func (w *World) wakeSpares() {
 	}
 }
 
-// raise returns the command by which a learner raises the version now, or nil.
-func (w *World) raise(p *process) *rsm.Raise {
-	if m := w.scenario.Members; m != nil && w.now >= m.Raise && p.machine.Version() < w.scenario.version() {
-		return &rsm.Raise{Version: p.machine.Version() + 1}
-	}
-	return nil
-}
-
 // withMembers lets a learner take part in changes, and lets the world see them.
 func (w *World) withMembers(p *process, cfg learner.Config) learner.Config {
-	m, machine := w.scenario.Members, p.machine
-	if m == nil {
-		return cfg
-	}
-	p.members, cfg.HealTicks, cfg.Cluster = map[paxos.StoreOf]int{}, m.HealTicks, p.learning.Cluster()
+	p.members, cfg.HealTicks, cfg.Cluster = map[paxos.StoreOf]int{}, w.healTicks(), p.learning.Cluster()
 	if own := p.host.machine; own != nil {
-		cfg.Full = func() bool { return own.full && machine.Version() >= paxos.MachinesVersion }
+		cfg.Full = func() bool { return own.full }
 	}
 	cfg.Encode = func(command any) []byte {
 		if change, ok := command.(paxos.Configure); ok {
@@ -196,9 +173,6 @@ func (w *World) withMembers(p *process, cfg learner.Config) learner.Config {
 // members are those of the chosen log.
 func (w *World) members() paxos.Members {
 	truth := w.changes.truth
-	if truth == nil {
-		return paxos.Members{}
-	}
 	for value, chosen := w.judge.Chosen(truth.Applied()); chosen; value, chosen = w.judge.Chosen(truth.Applied()) {
 		old := truth.Members().Configuration
 		if _, err := truth.Apply(paxos.Entry{Slot: truth.Applied(), Value: value}); err != nil {
@@ -363,20 +337,5 @@ func (p *process) hearsMembers() {
 				p.members[h.identity.Disk()] = p.ticked
 			}
 		}
-	}
-}
-
-var configureHead = rsm.Encode(paxos.Configure{})[:2]
-
-// checkForm demands that nothing of version 2 is sent while nodes may run that do not read it.
-func (w *World) checkForm(p *process, e *paxos.Envelope) {
-	if m := w.scenario.Members; m != nil && w.now >= m.Raise {
-		return
-	}
-	propose, _ := e.Message.(paxos.Propose)
-	isConfigure := func(c paxos.Command) bool { return bytes.HasPrefix(c.Body, configureHead) }
-	if e.At > 0 || e.Message.Kind() == paxos.KindConfigured || slices.ContainsFunc(propose.Commands, isConfigure) {
-		w.object("form", p.host.id, 0, "it sends a %v of version 2, and nodes may run that read only version 1",
-			e.Message.Kind())
 	}
 }

@@ -30,7 +30,6 @@ func TestTheMembersOfAScenarioAreChecked(t *testing.T) {
 		{Members{Learners: -1}, "negative"},
 		{Members{Twins: -1}, "negative"},
 		{Members{HealTicks: -1}, "negative"},
-		{Members{Raise: -1}, "negative"},
 		{Members{Acceptors: 62}, "at most 64 disks"},
 		{Members{Twins: 4}, "more twins"},
 		{Members{LearnerLoss: true}, "two learners"},

@@ -97,7 +97,7 @@ func FaultKinds() (list []FaultKind) {
 	return paxos.Union(list)
 }
 
-// hitsMachines reports whether DrawMachines draws faults of this kind. A machine has no twin: its directory is locked.
+// hitsMachines reports whether drawMachines draws faults of this kind. A machine has no twin: its directory is locked.
 func (k FaultKind) hitsMachines() bool {
 	return k != Twin && slices.ContainsFunc(mixture, func(s share) bool { return s.kind == k })
 }

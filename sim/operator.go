@@ -11,7 +11,7 @@ import (
 // faultMembers does what operators do, with less care than paxosctl, and what happens to them meanwhile.
 func (w *World) faultMembers(f *Fault, done *deed) bool {
 	c := w.members().Configuration
-	if c == nil || w.calm || w.recovering() {
+	if c == nil || w.scenario.Members == nil || w.calm || w.recovering() {
 		return false
 	}
 	d := rand.New(rand.NewPCG(f.Dice, 0x09e7))
@@ -142,9 +142,6 @@ func (w *World) askForChange(d *rand.Rand, change paxos.Configure) bool {
 		return false
 	}
 	p := learners[d.IntN(len(learners))]
-	if w.scenario.Machines && p.machine.Version() < paxos.MachinesVersion {
-		return false // as POST /members does
-	}
 	w.tellf(p.host.id, "is asked for %+v", change)
 	w.changes.operator = true
 	p.learner.Change(change)

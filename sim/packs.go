@@ -29,25 +29,21 @@ type Packs struct {
 	Spare paxos.Number `json:"spare"`
 }
 
-// DrawPacks is Draw for a world whose values move to tiny packs at a random slot. Every fourth one has machines.
-func DrawPacks(seed uint64) Scenario {
-	s, d := DrawChanging(seed), rand.New(rand.NewPCG(seed, 0x9ac5))
-	if seed%4 == 0 {
-		s = DrawMachines(seed)
-	}
-	s.Members.Histories, s.SnapshotSlots = true, min(s.SnapshotSlots, uint64(oneOf(d, 4, 15, 40)))
+// drawPacks moves the values to tiny packs at a random slot.
+func (s *Scenario) drawPacks() {
+	d := rand.New(rand.NewPCG(s.Seed, 0x9ac5))
+	s.SnapshotSlots = min(s.SnapshotSlots, uint64(oneOf(d, 4, 15, 40)))
 	s.Packs = &Packs{
 		After:     paxos.Slot(d.IntN(oneOf(d, 1, 20, 80))),
 		Bytes:     int64(oneOf(d, 4, 16, 64) * (50 + s.Bulk)),
 		Revisions: uint64(oneOf(d, 2, 10, 40)),
 		Spare:     paxos.Number(oneOf(d, 0, 1000, 10_000)),
 	}
-	if s.Members.LearnerLoss {
+	if s.Members != nil && s.Members.LearnerLoss {
 		s.Faults = append(s.Faults, Fault{At: s.Safety/2 + d.Int64N(s.Safety/2), Kind: BitFlip,
 			Host: s.Acceptors + s.Proposers + d.IntN(s.Learners), For: 1 + d.Int64N(second), Dice: d.Uint64()})
 		slices.SortStableFunc(s.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
 	}
-	return s
 }
 
 // newShelf returns the shelf of a learner that starts, or nil in a world without packs.
@@ -127,7 +123,6 @@ func (w *World) countRoots(task paxos.Message, answers []paxos.Message) {
 // ofPacks returns, by name, the counts of the things that happen only in worlds with packs.
 func (c *Counts) ofPacks() map[string]int64 {
 	return map[string]int64{
-		"seeds with packs":       c.Packs,
 		"roots saved":            c.RootsSaved,
 		"roots fetched":          c.RootsFetched,
 		"damaged packs found":    c.Flaws,

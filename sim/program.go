@@ -23,7 +23,7 @@ type Program struct {
 
 // DrawProgram is DrawMachines for a world that replicates p. It takes snapshots often, and its users are busy.
 func DrawProgram(seed uint64, p *Program) Scenario {
-	s := DrawMachines(seed)
+	s := variant{layout: wholeMachines, hasUpgrade: variantOf(seed).hasUpgrade}.draw(seed)
 	s.Program, s.Restored, s.Members.Recovered, s.OldVolume = p, false, false, false
 	s.SnapshotSlots, s.Think, s.DiskLimit = min(s.SnapshotSlots, 15), min(s.Think, 250_000), 0
 	s.ChunkBytes = 8000 // a user's state may be large

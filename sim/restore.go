@@ -13,7 +13,9 @@ import (
 // drawRestored lets every fifth world begin from the state of a cluster that is gone.
 // It has dice of its own, as drawDiskLimit has.
 func (s *Scenario) drawRestored() {
-	s.Restored = rand.New(rand.NewPCG(s.Seed, 0xbac)).IntN(5) == 0
+	d := rand.New(rand.NewPCG(s.Seed, 0xbac))
+	s.Restored = d.IntN(5) == 0
+	s.OldBackup = s.Restored && d.IntN(3) == 0
 }
 
 // firstSlot is where the log of a restored cluster begins. It is further from slot 1 than any node looks ahead. It is
@@ -28,25 +30,37 @@ type past struct {
 }
 
 // newPast makes a state of keys that no user of the world calls for.
-func newPast(seed uint64) *past {
-	m := kv.New()
-	commands := []any{kv.Grant{ID: 7, TTL: 3_600_000}}
+func newPast(s *Scenario) *past {
+	m, version := kv.New(), s.birthVersion()
+	if s.OldBackup && (s.Members == nil || !s.Members.Recovered) {
+		version = paxos.FirstVersion
+	}
+	for m.Version() < version {
+		mustApply(m, paxos.Command{Body: kv.Encode(kv.Raise{Version: m.Version() + 1})})
+	}
+	commands := []any{kv.Open{}, kv.Grant{ID: 7, TTL: 3_600_000}}
 	for i := range 20 {
 		commands = append(commands,
 			kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: fmt.Sprint("before/", i%12), Value: fmt.Sprint(i), Lease: 7}}}})
 	}
 	for i, c := range commands {
-		value := paxos.Value{Time: paxos.LogTime(1000 * i), Commands: []paxos.Command{{Session: 1,
-			Sequence: paxos.Sequence(i), Key: fmt.Sprint("past-", i), Body: kv.Encode(c)}}}
-		if _, err := m.Apply(paxos.Entry{Slot: m.Applied(), Value: value}); err != nil {
-			panic(err) // these commands are known
-		}
+		mustApply(m, paxos.Command{Session: 1, Sequence: paxos.Sequence(i + 1), Admitted: m.Applied(),
+			Key: fmt.Sprint("past-", i), Body: kv.Encode(c)})
 	}
 	p := &past{state: m.View().Successor(firstSlot), machine: m}
 	for i := range p.cluster {
-		p.cluster[i] = byte(seed>>(i%8*8)) | 1
+		p.cluster[i] = byte(s.Seed>>(i%8*8)) | 1
 	}
 	return p
+}
+
+// mustApply applies a command in a slot of its own, a second after the slot before.
+func mustApply(m *kv.Machine, c paxos.Command) {
+	value := paxos.Value{Time: m.Time() + 1000, Commands: []paxos.Command{c}}
+	outcomes, err := m.Apply(paxos.Entry{Slot: m.Applied(), Value: value})
+	if err != nil || outcomes[0].Verdict != paxos.Applied {
+		panic(fmt.Sprintf("sim: a command of the past was not applied: %v, %v", outcomes, err))
+	}
 }
 
 // joinRecovered gives the first acceptors and learners the identities with which paxosctl recover lets them start anew,
@@ -69,17 +83,7 @@ func (w *World) joinRecovered() {
 		}
 	}
 	m := w.past.machine
-	value := paxos.Value{Commands: []paxos.Command{
-		{Sequence: 1, Body: kv.Encode(kv.Raise{Version: paxos.MembersVersion})},
-		{Sequence: 2, Body: kv.Encode(paxos.Configure{Set: paxos.NewSet(lost, w.config.Learners)})},
-	}}
-	if w.scenario.Machines {
-		raise := paxos.Command{Sequence: 3, Body: kv.Encode(kv.Raise{Version: paxos.MachinesVersion})}
-		value.Commands = append(value.Commands, raise)
-	}
-	if _, err := m.Apply(paxos.Entry{Slot: m.Applied(), Value: value}); err != nil {
-		panic(err) // these commands are known
-	}
+	mustApply(m, paxos.Command{Body: kv.Encode(paxos.Configure{Set: paxos.NewSet(lost, w.config.Learners)})})
 	w.past.state = m.View().Recovered(firstSlot, paxos.NewSet(disks, w.config.Learners), []paxos.ClusterID{{2}})
 }
 

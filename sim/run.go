@@ -50,6 +50,10 @@ type Counts struct {
 	PutAside  int64 // damaged disks that began blank
 	Faults    map[FaultKind]int64
 
+	Upgrades          int64 // worlds that play the upgrade
+	OldWrites         int64 // writes that were acknowledged before an upgrade
+	MachinesWithPacks int64 // worlds that have both
+
 	Packs        int64 // worlds with packs
 	RootsSaved   int64
 	RootsFetched int64
@@ -114,12 +118,7 @@ func (w *World) result() Result {
 	c.countMachineFaults()
 	seen := w.judge.Counts()
 	c.Slots, c.Leaders, c.Micros = int64(seen.Chosen), int64(seen.Elections), w.now
-	if c.Changes = seen.Changes; w.scenario.Members == nil {
-		c.Fixed = 1
-	}
-	if w.scenario.Packs != nil {
-		c.Packs = 1
-	}
+	c.Changes = seen.Changes
 	if w.scenario.Program != nil {
 		w.members() // applies the chosen log
 	}
@@ -175,7 +174,8 @@ func (w *World) chooseCore() {
 	need := map[paxos.RoleName]int{paxos.AcceptorRole: w.config.Quorum(), paxos.ProposerRole: 1, paxos.LearnerRole: w.scenario.Learners - w.snapshots() + 1, paxos.ClientRole: 1}
 	for _, i := range w.dice.Perm(len(w.hosts)) {
 		h := w.hosts[i]
-		if !w.formed || !h.lost && need[h.role] > 0 {
+		isWhole := !h.lost && (h.role != paxos.AcceptorRole || h.member) // a disk that was emptied waits
+		if !w.formed || isWhole && need[h.role] > 0 {
 			h.core = true
 			need[h.role]--
 		}
@@ -234,8 +234,8 @@ func (w *World) repair(h *host) {
 }
 
 // converge heals everything, lets nobody call any more, and waits until all
-// learners have applied all that is chosen. Their states must be equal then,
-// and be what the chosen log makes of an empty state.
+// learners have applied all that is chosen, and the version is raised. Their states
+// must be equal then, and be what the chosen log makes of an empty state.
 func (w *World) converge() {
 	w.over = true
 	w.tell("", "ALL HEALS", "", nil)
@@ -249,7 +249,9 @@ func (w *World) converge() {
 	}
 	bound := w.now + (2*int64(w.scenario.Healing))*w.scenario.electionTimeout()
 	if !w.pass(bound, w.converged) && len(w.objects) == 0 && !w.changes.hopeless {
-		w.object("convergence", "", w.judge.ChosenBelow(), "all healed, and learners did not get what is chosen below slot %d", w.judge.ChosenBelow())
+		w.object("convergence", "", w.judge.ChosenBelow(),
+			"all healed, and learners did not get what is chosen below slot %d, or version %d is not version %d",
+			w.judge.ChosenBelow(), w.version(), w.targetVersion())
 	}
 	if len(w.objects) == 0 && !w.changes.hopeless {
 		w.checkStates()
@@ -278,7 +280,7 @@ func (w *World) converged() bool {
 			return false
 		}
 	}
-	return learners > 0
+	return learners > 0 && w.version() == w.targetVersion()
 }
 
 // checkStates demands that each learner's state is what a machine has that

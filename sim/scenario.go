@@ -52,6 +52,8 @@ type Scenario struct {
 	MaxAge int64 `json:"max_age,omitempty"`
 	// Restored: the cluster begins from the state of another one.
 	Restored bool `json:"restored,omitempty"`
+	// OldBackup gives that state paxos.FirstVersion, unless the cluster is recovered.
+	OldBackup bool `json:"old_backup,omitempty"`
 	// Members, unless nil, makes the members change.
 	Members *Members `json:"members,omitempty"`
 	// Machines makes one machine of the i-th nodes of all roles. OldVolume ends the world with putVolumeBack.
@@ -59,9 +61,9 @@ type Scenario struct {
 	OldVolume bool `json:"old_volume,omitempty"`
 	// Readers are further users who only read, all at the first machine, so that its queries overlap.
 	Readers int `json:"readers,omitempty"`
-	// Routes lets client services and proposers send commands around broken links, as from paxos.RoutesVersion on.
-	Routes bool `json:"routes,omitempty"`
-	// Packs, unless nil, moves the values to disk. It needs Members.Histories.
+	// UpgradeAt, unless 0, is the time until which nodes may run that read only the previous version.
+	UpgradeAt int64 `json:"upgrade_at,omitempty"`
+	// Packs, unless nil, moves the values to disk.
 	Packs *Packs `json:"packs,omitempty"`
 	// Safety is how long the first phase is; Healing is the bound of the
 	// second, in election timeouts; 0 leaves both later phases out.
@@ -87,8 +89,8 @@ type Network struct {
 	// port is closed when it has ended. With it goes that some find so of one
 	// that is there.
 	Gone int `json:"gone"`
-	// Bandwidth is the bytes of values that each link carries in a second; 0 means no limit.
-	Bandwidth int64 `json:"bandwidth,omitempty"`
+	// Bandwidth is the bytes of values that each link carries in a second.
+	Bandwidth int64 `json:"bandwidth"`
 }
 
 const (
@@ -100,30 +102,8 @@ const (
 	million    = 1_000_000
 )
 
-// Draw gives the scenario of a seed. Each draws its own cluster, its own
-// network and its own mixture of faults, and leaves most kinds of fault out:
-// what many kinds together hide, few show (Groce et al., Swarm Testing, ISSTA
-// 2012, section 2). Every eighth world has machines. In half of the others the members change.
-func Draw(seed uint64) Scenario {
-	if seed%8 == 0 {
-		return DrawMachines(seed)
-	}
-	s := DrawFixed(seed)
-	if rand.New(rand.NewPCG(seed, 0x3e3)).IntN(2) == 0 {
-		s.drawMembers()
-	}
-	return s
-}
-
-// DrawChanging is Draw for a world whose members change.
-func DrawChanging(seed uint64) Scenario {
-	s := DrawFixed(seed)
-	s.drawMembers()
-	return s
-}
-
-// DrawFixed is Draw for a world of cluster version 1, whose members never change.
-func DrawFixed(seed uint64) Scenario {
+// drawNodes returns a world of single nodes whose members never change. The other variants build on it.
+func drawNodes(seed uint64) Scenario {
 	d := rand.New(rand.NewPCG(seed, 0x5ca1ab1e))
 	s := Scenario{
 		Seed: seed, Acceptors: oneOf(d, 3, 3, 3, 3, 5, 5, 1), Proposers: 1 + d.IntN(4), Learners: oneOf(d, 2, 2, 3, 3, 1), Clients: 1 + d.IntN(2), Users: 1 + d.IntN(6),
@@ -151,17 +131,32 @@ func DrawFixed(seed uint64) Scenario {
 	if d.IntN(8) == 0 {
 		n.Deaf = oneOf(d, 300_000, 600_000)
 	}
-	s.Routes = rand.New(rand.NewPCG(seed, 0x407e)).IntN(2) == 0
 	s.drawFaults(d)
 	if d.IntN(3) > 0 {
 		n.Gone = oneOf(d, 300_000, 900_000, million)
 	}
+	s.drawDeafLearners()
 	s.drawDiskLimit()
+	if s.DiskLimit == 0 { // a small disk has no room for such values
+		s.Bulk *= checksumFactor
+	}
 	s.drawBandwidth()
 	s.drawMaxAge()
 	s.drawRestored()
 	return s
 }
+
+// drawDeafLearners makes the learners of every twelfth world miss most votes, while many messages are late or come
+// twice. A learner asks the leader to finish a chosen slot only after its pulls have failed, which is rare otherwise.
+func (s *Scenario) drawDeafLearners() {
+	if d, n := rand.New(rand.NewPCG(s.Seed, 0xdeaf)), &s.Network; d.IntN(12) == 0 {
+		n.Deaf, n.Twice = oneOf(d, 850_000, 950_000), 200_000
+		n.Late, n.LateMost = 400_000, s.electionTimeout()*int64(4+d.IntN(7))
+	}
+}
+
+// checksumFactor makes bulky values so large that their digests use checksums.
+const checksumFactor = 3
 
 // drawDiskLimit gives every sixth world small disks. It has dice of its own: what
 // else a seed draws does not depend on it.
@@ -196,7 +191,7 @@ func Parse(text []byte) (s Scenario, err error) {
 		return s, fmt.Errorf("this is not a scenario: %w", err)
 	}
 	least := min(s.Acceptors, s.Proposers, s.Learners, s.Clients, s.Users, s.ElectionTicks, s.HeartbeatTicks, s.Window, s.Batch, s.PageBytes, s.ChunkBytes, s.LogBytes)
-	if least < 1 || s.Network.Bandwidth < 0 ||
+	if least < 1 || s.Network.Bandwidth < 1 || s.UpgradeAt < 0 ||
 		s.Network.Most < s.Network.Least || s.SyncMost < s.SyncLeast || s.Think < 1 || s.Safety < 1 {
 		return s, errors.New("this is not a scenario: every kind of node, and every time and size, must be positive")
 	}

@@ -36,7 +36,6 @@ func TestAFailureIsShrunk(t *testing.T) {
 		}
 	}
 	s.Healing = 1 // no core makes progress in a single election timeout, always
-	s.Routes = false
 	for len(Run(&s, nil).Objections) == 0 {
 		s.Seed++
 	}

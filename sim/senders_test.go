@@ -11,7 +11,6 @@ import (
 )
 
 // TestSendersAreThoseThatStreamsExpect: a node whose certificate names its role is believed only what that role sends.
-// In every second world the members change.
 func TestSendersAreThoseThatStreamsExpect(t *testing.T) {
 	roles := []paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole}
 	missing := map[string]bool{}
@@ -23,10 +22,7 @@ func TestSendersAreThoseThatStreamsExpect(t *testing.T) {
 		}
 	}
 	for seed := uint64(1); seed <= 20 || len(missing) > 0 && seed <= 1000; seed++ {
-		s := DrawFixed(seed)
-		if seed%2 == 0 {
-			s = DrawChanging(seed)
-		}
+		s := Draw(seed)
 		w := newWorld(&s, nil)
 		w.plant = func(e paxos.Envelope) bool {
 			if from := w.byID[e.From]; from != nil && w.byID[e.To] != nil {

@@ -82,7 +82,8 @@ var simplifications = []func(*Scenario){
 	func(s *Scenario) { s.Packs = nil },
 	func(s *Scenario) { s.Members = nil },
 	func(s *Scenario) { s.OldVolume = false },
-	func(s *Scenario) { s.Routes = false },
+	func(s *Scenario) { s.UpgradeAt = 0 },
+	func(s *Scenario) { s.Network.Bandwidth = gigabit },
 	func(s *Scenario) { s.Readers /= 2 },
 	func(s *Scenario) {
 		if s.Machines {
@@ -93,7 +94,6 @@ var simplifications = []func(*Scenario){
 	ofMembers(func(m *Members) { m.Learners = max(0, m.Learners-1) }),
 	ofMembers(func(m *Members) { m.Twins = 0 }),
 	ofMembers(func(m *Members) { m.OwnSeeds = false }),
-	ofMembers(func(m *Members) { m.Raise = 0 }),
 	ofMembers(func(m *Members) { m.HealTicks = 0 }),
 	ofMembers(func(m *Members) { m.Tidy = false }),
 	ofMembers(func(m *Members) { m.LearnerLoss = false }),

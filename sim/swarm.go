@@ -57,6 +57,7 @@ func (c *Counts) Add(o Counts) {
 		{&c.Machines, o.Machines}, {&c.OldVolumes, o.OldVolumes}, {&c.Conditional, o.Conditional},
 		{&c.Rested, o.Rested}, {&c.Packs, o.Packs}, {&c.RootsSaved, o.RootsSaved}, {&c.RootsFetched, o.RootsFetched},
 		{&c.Flaws, o.Flaws}, {&c.Unreadable, o.Unreadable},
+		{&c.Upgrades, o.Upgrades}, {&c.OldWrites, o.OldWrites}, {&c.MachinesWithPacks, o.MachinesWithPacks},
 	} {
 		*f.to += f.from
 	}
@@ -157,6 +158,7 @@ var enough = []struct {
 	{"snapshots that a learner went on from", 0.1, func(s *Sums) int64 { return s.Installed }},
 	{"full disks that had room again", 0.05, func(s *Sums) int64 { return s.Room }},
 	{"clusters formed from a state", 0.05, func(s *Sums) int64 { return s.Restored }},
+	{"writes before an upgrade", 0.5, func(s *Sums) int64 { return s.OldWrites }},
 	{"clusters recovered", 0.01, func(s *Sums) int64 { return s.Recovered }},
 }
 
@@ -179,7 +181,7 @@ func (s *Sums) Enough() error {
 			lacks = append(lacks, fmt.Errorf("too little happened: %d %s in %d seeds, at least %g each are demanded", n, e.what, s.Seeds, e.least))
 		}
 	}
-	if s.Fixed >= 1000 && s.PutBack < s.Fixed/100 {
+	if s.Fixed >= 500 && s.PutBack < s.Fixed/100 {
 		lacks = append(lacks, fmt.Errorf("too little happened: %d disks put back in %d seeds", s.PutBack, s.Fixed))
 	}
 	if s.RootsFetched < s.Packs/10 || s.Flaws < s.Packs/1000 {
@@ -213,12 +215,13 @@ func (s *Sums) Named() map[string]int64 {
 		"disks with room again": s.Room, "clusters restored": s.Restored, "leaders": s.Leaders,
 		"writes acknowledged": s.Writes, "reads answered": s.Reads, "bounded reads answered": s.Bounded,
 		"changes of members": s.Changes, "changes completed": s.Completed, "disks healed": s.Healed,
-		"disks put aside": s.PutAside, "seeds with fixed members": s.Fixed, "clusters recovered": s.Recovered,
+		"disks put aside": s.PutAside, "writes before an upgrade": s.OldWrites, "clusters recovered": s.Recovered,
 		"calls judged": s.Judged, "simulated seconds": s.Micros / second, "faults": s.AllFaults(), "violations": int64(len(s.Failures)),
 	}
 	for _, kind := range slices.Sorted(maps.Keys(s.Faults)) {
 		named["fault: "+string(kind)] = s.Faults[kind]
 	}
+	maps.Copy(named, s.mix())
 	if s.Machines > 0 {
 		maps.Copy(named, s.ofMachines())
 	}

@@ -7,15 +7,19 @@ import (
 	"paxos/paxos"
 )
 
-// In a world with Network.Bandwidth, links behave as paced streams do: values queue for them, other messages
-// pass the values, and the roles know of losses and congestion.
+// Links behave as paced streams do: values queue for them, other messages pass the values, and the roles know of losses
+// and congestion.
 
 // linkPatience is paxos.Link.Patience.
 const linkPatience = 3
 
-// drawBandwidth limits the links in a third of the scenarios. It uses a separate random source, so that it does not
+// gigabit is the bandwidth of a link that no world fills, in bytes per second.
+const gigabit = 125_000_000
+
+// drawBandwidth makes the links thin in a third of the scenarios. It uses a separate random source, so that it does not
 // change what else a seed draws.
 func (s *Scenario) drawBandwidth() {
+	s.Network.Bandwidth = gigabit
 	if d := rand.New(rand.NewPCG(s.Seed, 0xba4d)); d.IntN(3) == 0 {
 		s.Network.Bandwidth = int64(oneOf(d, 10, 100, 10_000) * (1000 + 2*s.Bulk))
 	}
@@ -24,7 +28,7 @@ func (s *Scenario) drawBandwidth() {
 // transmit puts a message on its link, and returns when it arrives.
 func (w *World) transmit(from, to *host, m paxos.Message, leaves, delay int64) int64 {
 	bandwidth := w.scenario.Network.Bandwidth
-	if bandwidth == 0 || !m.Kind().CarriesValues() || to.machine != nil && to.isWith(from) {
+	if !m.Kind().CarriesValues() || to.machine != nil && to.isWith(from) {
 		return leaves + delay
 	}
 	l := &w.links[from.number][to.number]
@@ -38,22 +42,30 @@ func (w *World) transmit(from, to *host, m paxos.Message, leaves, delay int64) i
 // lose counts a lost message.
 func (w *World) lose(from, to *host) {
 	w.counts.Lost++
-	w.links[from.number][to.number].losses++
+	l := &w.links[from.number][to.number]
+	if l.losses++; l.cuts > 0 && l.silentSince == 0 {
+		l.silentSince = w.now
+	}
+}
+
+// streamTimeout is the silence after which the transport ends a stream.
+const streamTimeout = 2 * second
+
+// hasStream reports whether the link is whole, or has been cut so briefly that its stream is still open.
+func (l *link) hasStream(now int64) bool {
+	return l.cuts == 0 || l.silentSince == 0 || now-l.silentSince < streamTimeout
 }
 
 // linksOf returns what a host's role knows about its links. Messages that are late, or die with a process, are not
 // reported, so the hints are sometimes wrong.
 func (w *World) linksOf(h *host) paxos.Links {
 	bandwidth := w.scenario.Network.Bandwidth
-	if bandwidth == 0 {
-		return nil
-	}
 	return func(id paxos.NodeID) paxos.Link {
 		for _, peer := range w.byID[id] {
-			if len(peer.processes) == 0 {
+			out, in := &w.links[h.number][peer.number], &w.links[peer.number][h.number]
+			if len(peer.processes) == 0 || !out.hasStream(w.now) || !in.hasStream(w.now) {
 				continue
 			}
-			out, in := &w.links[h.number][peer.number], &w.links[peer.number][h.number]
 			link := paxos.Link{Losses: int64(peer.processes[0].index+1)<<32 + out.losses + in.losses,
 				Calm: math.MaxInt32, Patience: linkPatience,
 				Room: int((tick - max(0, out.freeAt-w.now)) * bandwidth / second)}

@@ -31,7 +31,7 @@ func (n *network) Send(envelopes []paxos.Envelope) {
 	for i := range envelopes {
 		w.tell(p.host.id, "→", envelopes[i].To, envelopes[i].Message)
 		w.checkLead(p, envelopes[i].Message)
-		w.checkForm(p, &envelopes[i])
+		w.checkForm(p, envelopes[i].Message)
 		w.post(p, leaves, envelopes[i])
 	}
 }
@@ -45,7 +45,7 @@ func (w *World) turn(p *process, ticks int) {
 	p.wrote, p.spoke = false, false
 	p.latency = w.scenario.SyncLeast + w.dice.Int64N(w.scenario.SyncMost-w.scenario.SyncLeast+1) + p.stall
 	p.hearsWishes()
-	if p.members != nil {
+	if p.learner != nil {
 		p.hearsMembers()
 	}
 	p.lead.ticked = p.ticked

@@ -155,8 +155,7 @@ func (u *user) swapping(c *call) {
 	c.kind, c.old = swap, u.seen[c.key]
 	txn := kv.Txn{If: []kv.Compare{is(c.key, c.old)}, Then: []kv.Op{{Put: &kv.Put{Key: c.key, Value: c.value}}}}
 	c.body = kv.Encode(txn)
-	if u.w.scenario.Machines && u.past != nil && c.number%2 == 0 &&
-		u.w.changes.truth.Version() >= paxos.MachinesVersion {
+	if u.w.scenario.Machines && u.past != nil && c.number%2 == 0 {
 		txn.Else = []kv.Op{{Range: &kv.Range{Span: kv.Span{Key: c.key}}}}
 		c.conditional, c.body = true, kv.Encode(kv.Flat{Txn: txn})
 	}

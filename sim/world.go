@@ -75,6 +75,7 @@ type link struct {
 	slow int64 // the most that is added to each message
 
 	losses                 int64
+	silentSince            int64 // when a cut lost its first message; 0 once a message has passed
 	freeAt, congestedUntil int64 // when all values have left, and the last one that had to queue
 }
 
@@ -86,8 +87,9 @@ func newWorld(s *Scenario, trace io.Writer) *World {
 		calls: map[string]*call{}, bundles: map[string][]*call{}, leases: newLeases(), trace: trace,
 	}
 	w.counts.Faults = map[FaultKind]int64{}
+	w.counts.countVariant(s)
 	if s.Restored {
-		w.past = newPast(s.Seed)
+		w.past = newPast(s)
 		w.acked = []acknowledged{{0, w.past.state.Applied() - 1}} // no read may miss what the cluster begins with
 	}
 	w.judge = audit.NewWith(w.config, audit.Options{Live: true, Snapshots: heldBy, UnequalSnapshots: s.Program != nil})
@@ -108,6 +110,7 @@ func newWorld(s *Scenario, trace io.Writer) *World {
 	}
 	w.formMachines()
 	w.addSpares()
+	w.changes.truth = w.newTruth()
 	w.links = make([][]link, len(w.hosts))
 	for i := range w.links {
 		w.links[i] = make([]link, len(w.hosts))
@@ -264,11 +267,6 @@ func (w *World) allMembers() bool {
 
 // gossip tells a process whom discovery has found, and who is said to lead.
 func (w *World) gossip(p *process) {
-	changing := w.scenario.Members != nil
-	if p.host.role != paxos.LearnerRole && p.host.role != paxos.ClientRole && !changing &&
-		(p.host.role != paxos.ProposerRole || !w.scenario.Routes) {
-		return
-	}
 	var m paxos.Directory
 	for _, h := range w.hosts {
 		if w.lies > 0 && w.dice.IntN(2) == 0 {
@@ -276,11 +274,11 @@ func (w *World) gossip(p *process) {
 		}
 		switch h.role {
 		case paxos.AcceptorRole:
-			if changing && !h.dormant && !slices.Contains(m.Acceptors, h.id) {
+			if !h.dormant && !slices.Contains(m.Acceptors, h.id) {
 				m.Acceptors = append(m.Acceptors, h.id)
 			}
 		case paxos.LearnerRole:
-			if changing && !h.dormant {
+			if !h.dormant {
 				m.Learners = append(m.Learners, h.id)
 			}
 		case paxos.ProposerRole:

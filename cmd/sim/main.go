@@ -27,7 +27,9 @@ const usage = `usage: sim [flags]
 
 Simulates clusters: one seed, one world, with faults of all kinds. Judged are
 the protocol's invariants, what users were told, and that a healed core makes
-progress. The same seed always gives the same world.
+progress. The same seed always gives the same world. The lines that begin with
+"seeds" show the mix: half of the worlds have machines, half have packs (values
+on disk), and a tenth play the upgrade from the previous version.
 
   go run ./cmd/sim -seeds 5000           seeds 1 to 5000
   go run ./cmd/sim -machines -seeds 500  only worlds of three or five machines
@@ -80,7 +82,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	flags.IntVar(&o.workers, "workers", runtime.NumCPU(), "worlds at once")
 	flags.BoolVar(&o.failFast, "fail-fast", false, "end at the first seed that fails")
 	flags.BoolVar(&o.members, "members", false, "the members change in every world, and none has machines")
-	flags.BoolVar(&o.machines, "machines", false, "every world has three or five machines, not every eighth one")
+	flags.BoolVar(&o.machines, "machines", false, "every world has three or five machines, not every second one")
 	flags.BoolVar(&o.packs, "packs", false, "the values move to tiny packs at a random slot, in every world")
 	flags.BoolVar(&o.verbose, "v", false, "print the conversation of one seed or scenario")
 	flags.BoolVar(&o.shrink, "shrink", false, "look for the smallest scenario that fails as this seed or scenario does, and print it")

@@ -10,7 +10,6 @@ import (
 // kept says of each scenario that is kept which mutant is the bug that it showed.
 var kept = map[string]string{
 	"chosen-where-no-learner-hears": "own-slots-not-finished",
-	"healing-before-version-3":      "heals-with-two-copies",
 	"late-page-of-an-election":      "finish-believes-late-pages",
 	"learner-that-is-passed-over":   "finish-request-dropped",
 	"old-volume-answers-first":      "old-volume-still-counted",

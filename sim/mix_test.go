@@ -1,0 +1,63 @@
+package sim
+
+import (
+	"maps"
+	"testing"
+
+	"paxos/paxos"
+)
+
+func TestDrawHasTheMixThatShips(t *testing.T) {
+	const seeds = 1200
+	for _, first := range []uint64{1, 22_876_001} {
+		sums, upgrades := Sums{Seeds: seeds}, Counts{}
+		for seed := first; seed < first+seeds; seed++ {
+			s := Draw(seed)
+			if sums.countVariant(&s); s.UpgradeAt > 0 {
+				upgrades.countVariant(&s)
+			}
+			if s.Network.Bandwidth < 1 || s.UpgradeAt >= s.Safety {
+				t.Fatalf("seed %d has no paced streams, or no faults after its upgrade: %+v", seed, s)
+			}
+		}
+		want := map[string]int64{
+			"seeds born at the newest version": seeds * 9 / 10,
+			"seeds with an upgrade":            seeds / 10,
+			"seeds with fixed members":         seeds / 6,
+			"seeds with machines":              seeds / 2,
+			"seeds with packs":                 seeds / 2,
+			"seeds with machines and packs":    seeds / 4,
+		}
+		got := sums.Named()
+		if maps.DeleteFunc(got, func(name string, _ int64) bool { return want[name] == 0 }); !maps.Equal(got, want) {
+			t.Errorf("from seed %d on the mix is %v, want %v", first, got, want)
+		}
+		if upgrades.Machines != seeds/20 || upgrades.Packs != seeds/20 || upgrades.Fixed != seeds/60 {
+			t.Errorf("from seed %d on the upgrades have another mix: %+v", first, upgrades)
+		}
+	}
+}
+
+func TestWorldServesAtTheVersionOfItsBirthUntilItsUpgrade(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*Scenario)
+		birth  paxos.Number
+	}{
+		"new":               {func(*Scenario) {}, paxos.Reads},
+		"old backup":        {func(s *Scenario) { s.Restored, s.OldBackup = true, true }, paxos.Reads},
+		"upgrade":           {func(s *Scenario) { s.UpgradeAt = 8 * second }, paxos.Reads - 1},
+		"restored, upgrade": {func(s *Scenario) { s.Restored, s.UpgradeAt = true, 8*second }, paxos.Reads - 1},
+	} {
+		s := calmScenario(1)
+		s.Think = 300_000
+		c.change(&s)
+		w := newWorld(&s, nil)
+		hasPut := func() bool { return w.users[0].past != nil }
+		if !w.pass(8*second-1, hasPut) || w.version() != c.birth {
+			t.Errorf("%s: put %t, at version %d, want version %d", name, hasPut(), w.version(), c.birth)
+		}
+		if w.pass(9*second, nil); w.version() != paxos.Reads || len(w.objects) > 0 {
+			t.Errorf("%s: the version ends as %d: %v", name, w.version(), w.objects)
+		}
+	}
+}
