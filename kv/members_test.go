@@ -105,7 +105,7 @@ func TestARecoveredStateHasACompleteConfigurationAndNamesTheOldClusters(t *testi
 		t.Errorf("goes on at slot %d: %s", twice.Applied(), diff)
 	}
 	old := readBack(t, filled(t).m.View().Recovered(1000, soleDisk("a3"), []paxos.ClusterID{{1}}))
-	if old.Version() != paxos.MembersVersion || old.Members().Configuration == nil {
+	if old.Version() != paxos.OldestVersion || old.Members().Configuration == nil {
 		t.Errorf("a state of version 1 became one of version %d with %+v", old.Version(), old.Members())
 	}
 }

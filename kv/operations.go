@@ -70,8 +70,7 @@ type Put struct {
 	KeepValue bool
 	KeepLease bool
 	Prev      bool // give the key as it was before
-	// TTL, in place of Lease, attaches the key to a new lease, which also ends as soon as it has no key. It needs
-	// paxos.ExpiryVersion.
+	// TTL, in place of Lease, attaches the key to a new lease, which also ends as soon as it has no key.
 	TTL paxos.LogTime
 }
 

@@ -4,9 +4,10 @@ import "fmt"
 
 // A cluster's version names the formats and rules that all its nodes understand. It is stored in
 // the log, and only kv.Raise increases it. No node writes or sends a format that is newer than the cluster's version.
-// So an upgraded node can be downgraded until the version is raised.
+// So an upgraded node can be downgraded until the version is raised. The versions below OldestVersion matter only to
+// what is stored: a log must replay under the rules with which it was written.
 const (
-	// FirstVersion is the initial version, and is assumed for a node that states none.
+	// FirstVersion is the version at which every log begins.
 	FirstVersion Number = 1
 	// MembersVersion is the first version in which the configuration is in the log and can change.
 	MembersVersion Number = 2
@@ -16,25 +17,17 @@ const (
 	// MachinesVersion lets machines join (see NodeOf and Set.Copies). It also adds conditional puts in bundles, the
 	// limit on the state's size, and snapshots that become rarer as the state grows.
 	MachinesVersion Number = 3
-	// RoutesVersion adds Locate, Route and Propose.Forward, by which commands go around a broken link.
-	RoutesVersion Number = 4
 	// LimitVersion puts the learners' limits on the state's size into the log (kv.Limit), so that the state machine
 	// enforces them. It also frees compacted history as fast as new history is made.
 	LimitVersion Number = 4
-	// ExpiryVersion lets a put grant the lease of its key (kv.Put.TTL).
-	ExpiryVersion Number = 4
 	// HistoryVersion adds Value.Author, and the History in messages, journals and snapshots.
 	HistoryVersion Number = 5
 	// CompactionVersion lets the state machine compact the history that is in the way of a write (kv.Limit.Compacts).
 	CompactionVersion Number = 5
-	// FlowVersion adds CatchUp.Digests, and flow control on streams.
-	FlowVersion Number = 5
 	// PacksVersion lets a state keep its values on disk (kv.MoveValues), and learners save and send roots and packs.
 	PacksVersion Number = 5
 	// LeadVersion adds the claims of replica.Replica.Lead, and a chosen life of idempotency keys (package custom).
 	LeadVersion Number = 5
-	// RepairVersion adds StateIs.Era, so that learners compare only states of one history.
-	RepairVersion Number = 6
 	// TasksVersion adds named tasks to the claims of replica.Replica.LeadTask (package custom).
 	TasksVersion Number = 6
 	// ChecksumsVersion adds Value.Checksums.

@@ -75,13 +75,13 @@ func TestADamagedDiskIsAliveAndDoesNotVote(t *testing.T) {
 		a.Stop()
 		segment := a.Dir(a.Role) + "/0000000000000001.wal"
 		flipBit(t, a, segment, func(int) int { return 20 })
-		h := health(t, start(a))
-		if h.Status != "mute" || !strings.Contains(h.Why, segment+" is damaged at byte 0") || h.Starts != 2 {
+		start(a)
+		c.Await("the acceptor", func() error { return a.Do(a.Role, "GET /livez", "").Err() })
+		if h := health(t, a); h.Status != "mute" || !strings.Contains(h.Why, segment+" is damaged at byte 0") || h.Starts != 2 {
 			t.Errorf("/health says %+v", h)
 		}
 		path, body := question(3)
-		testutil.Must(t, a.Do(a.Role, "GET /livez", "").Err(),
-			a.Do(a.Role, "GET /readyz", "").Want(http.StatusServiceUnavailable, ""),
+		testutil.Must(t, a.Do(a.Role, "GET /readyz", "").Want(http.StatusServiceUnavailable, ""),
 			a.Do(a.Role, "POST "+path, body).Want(http.StatusConflict, `"reason":"not-member"`))
 	})
 }

@@ -199,6 +199,9 @@ func (s *Stage) learningText(m paxos.Message) string {
 	case paxos.Voted:
 		return fmt.Sprintf("voted: %s%s", joinTexts(votesText(m.Votes), pageEnd(m.More, m.Next, len(m.Votes), "nothing")), marks(0, m.Floor))
 	case paxos.Finish:
+		if m.First == m.Next {
+			return fmt.Sprintf("finish: please fill the unused slots below %d", m.Next)
+		}
 		return fmt.Sprintf("finish: please get slots %d to %d chosen", m.First, m.Next-1)
 	case paxos.Notify:
 		var parts []string

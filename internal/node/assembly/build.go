@@ -93,8 +93,7 @@ func (r *running) newServer(life context.Context, endLife func()) (_ *routes.Ser
 		host = r.machine
 	}
 	served := &serve.Node{Settings: r.settings, Loop: r.loop, Started: time.Now(), Life: life,
-		ClusterVersion: r.hub.Version, Learner: r.role.Learner, Misplaced: r.misplaced, Isolated: r.isIsolated,
-		Budget: r.budget}
+		Learner: r.role.Learner, Misplaced: r.misplaced, Isolated: r.isIsolated, Budget: r.budget}
 	if r.learner != nil {
 		served.Busy = r.Busy
 		r.loop.AfterTurns(func() { r.learner.disk.Keeper.SetBehind(r.role.Learner.IsKeeperBehind()) })

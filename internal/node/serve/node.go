@@ -24,8 +24,6 @@ type Node struct {
 	Loop     *node.Loop
 	Started  time.Time
 	Life     context.Context // ends when the node begins to stop
-	// ClusterVersion returns the cluster's version, as far as this node was told; nil stands for the first one.
-	ClusterVersion func() paxos.Number
 	// Learner is nil at other roles. Only the loop may touch it.
 	Learner *learner.Learner
 	// Misplaced, if not nil, returns why a learner's directory seems to be another cluster's, or "". It is called in
@@ -39,8 +37,6 @@ type Node struct {
 	Lag    sleep.Lag
 	// LacksRoom follows session.Session.LacksRoom at a client service.
 	LacksRoom atomic.Bool
-
-	version atomic.Uint64 // the last result of ClusterVersion, which never falls, and takes a lock
 }
 
 // IsIsolated reports whether paxos.IsIsolated holds. Any goroutine may call it.
@@ -64,19 +60,6 @@ func (n *Node) Configuration() *paxos.Configuration {
 		return c
 	}
 	return n.Settings.Seeds().Unformed()
-}
-
-// HasVersion reports whether the node knows that the cluster has at least this version.
-func (n *Node) HasVersion(version paxos.Number) bool {
-	if n.version.Load() >= uint64(version) {
-		return true
-	}
-	if n.ClusterVersion == nil {
-		return false
-	}
-	now := n.ClusterVersion()
-	n.version.Store(uint64(now))
-	return now >= version
 }
 
 // Timeout is how long a caller waits; 0 stands for the node's own.

@@ -1,0 +1,112 @@
+//go:build full
+
+package cluster
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"paxos/internal/disk/snapshot"
+	"paxos/kv"
+	"paxos/paxos"
+	"paxos/test/support/testcluster"
+	"paxos/test/support/testutil"
+)
+
+// firstVersionBackup writes a backup of cluster version 1 with one key, and returns its name.
+func firstVersionBackup(t *testing.T) string {
+	machine := kv.New()
+	put := kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "old", Value: "v"}}}}
+	_, err := machine.Apply(paxos.Entry{Slot: 1, Value: paxos.Value{Commands: []paxos.Command{
+		{Session: 1, Sequence: 1, Admitted: 1, Body: kv.Encode(kv.Open{})},
+		{Session: 1, Sequence: 2, Admitted: 1, Body: kv.Encode(put)},
+	}}})
+	testutil.Must(t, err)
+	var backup bytes.Buffer
+	_, err = snapshot.Write(&backup, snapshot.Header{Cluster: paxos.ClusterID{8}, Slot: 1}, machine.View())
+	name := filepath.Join(t.TempDir(), "backup")
+	testutil.Must(t, err, os.WriteFile(name, backup.Bytes(), 0o600))
+	return name
+}
+
+// writeFirst repeats a put with a ttl, which old versions lack, until it is applied. Only "not applied" may come before.
+func writeFirst(c *driver) <-chan error {
+	host, written := c.cluster.With(paxos.ClientRole)[0], make(chan error, 1)
+	go func() {
+		for end := time.Now().Add(time.Minute); ; c.cluster.Sleep(10 * time.Millisecond) {
+			got := host.Do(paxos.ClientRole, "PUT /kv/first?ttl=1h", "v")
+			if got.Status != 0 && got.Status != http.StatusServiceUnavailable || time.Now().After(end) {
+				written <- got.Err()
+				return
+			}
+		}
+	}()
+	return written
+}
+
+func TestClusterIsBornAtTheNewestVersion(t *testing.T) {
+	initialise := func(c *driver) { c.do("init") }
+	restore := func(c *driver) {
+		c.do("restore " + firstVersionBackup(c.t))
+		c.must(c.cluster.With(paxos.ClientRole)[0].Get("old").Want(http.StatusOK, "v"))
+	}
+	for name, way := range map[string]struct {
+		machines int
+		create   func(*driver)
+	}{
+		"init of nodes":       {0, initialise},
+		"init of machines":    {3, initialise},
+		"POST /init":          {3, func(c *driver) { c.must(c.host("m1").Do(paxos.AcceptorRole, "POST /init", "").Err()) }},
+		"a machine by itself": {1, func(*driver) {}},
+		"restore to nodes":    {0, restore},
+		"restore to machines": {3, restore},
+	} {
+		for _, after := range []time.Duration{0, time.Hour} {
+			t.Run(fmt.Sprint(name, ", ", after), func(t *testing.T) {
+				o := plain(way.machines, fmt.Sprint("--raise-after=", after))
+				o.Stopped = true
+				drive(t, o, func(_ *testing.T, c *driver) {
+					c.cluster.Start()
+					written := writeFirst(c)
+					c.cluster.Sleep(2 * time.Second)
+					way.create(c)
+					c.must(<-written)
+					c.AwaitVersion(paxos.Reads)
+				})
+			})
+		}
+	}
+}
+
+// Learners that are killed before their first snapshot have a state of version 1, while the client services remember
+// the newest version.
+func TestClusterIsRecoveredAtTheNewestVersion(t *testing.T) {
+	for _, after := range []time.Duration{0, time.Hour} {
+		t.Run(fmt.Sprint(after), func(t *testing.T) {
+			drive(t, plain(0, fmt.Sprint("--raise-after=", after)), func(_ *testing.T, c *driver) {
+				c.kill(c.IDs(paxos.LearnerRole)...)
+				c.lose(c.IDs(paxos.AcceptorRole)...)
+				c.start(c.IDs(paxos.LearnerRole)...)
+				c.recover("--allow-older")
+				c.must(<-writeFirst(c))
+				c.AwaitVersion(paxos.Reads)
+			})
+		})
+	}
+}
+
+// The learner that runs must not wait for the one that is absent, nor for a proposer that has just gone.
+func TestClusterIsBornThoughNodesDieJustAfterInit(t *testing.T) {
+	drive(t, testcluster.Options{Stopped: true}, func(_ *testing.T, c *driver) {
+		c.cluster.Start()
+		c.cluster.Sleep(2 * time.Second)
+		c.must(c.host("acceptor1").Do(paxos.AcceptorRole, "POST /init", "").Err())
+		c.cluster.Isolate(c.hosts("learner2", "acceptor3", "proposer3")...)
+		c.must(<-writeFirst(c))
+	})
+}
