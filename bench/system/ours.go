@@ -64,7 +64,7 @@ func (o *Ours) Start(ctx context.Context, dir string) error {
 	if _, err := o.cluster.WaitReady(ctx, nil); err != nil {
 		return err
 	}
-	o.cluster.WaitVersion(ctx) // as paxosctl does, before anything is stored
+	o.cluster.WaitVersion(ctx) // as paxosctl does
 	way, err := o.Way("http")
 	if err != nil {
 		return err

@@ -110,7 +110,7 @@ func startCluster(t *testing.T, dir string, offset int) *local.Cluster {
 	_, err = c.Initialise(ctx, nil)
 	testutil.Must(t, err)
 	leads(t, c)
-	c.WaitVersion(t.Context()) // after a first write the cluster would stay at version 1
+	c.WaitVersion(t.Context())
 	return c
 }
 

@@ -363,8 +363,8 @@ func waitsToBeAdded(h *client.Health) bool {
 // versionLimit is how long WaitVersion waits at most.
 const versionLimit = 3 * time.Second
 
-// WaitVersion waits until a new cluster has the newest version that its nodes read, which takes a moment. After the
-// first write it would take as long as --raise-after says. Nothing is wrong if that does not come.
+// WaitVersion waits until all learners of a new cluster report its first version, so that the members can be changed at
+// once. It returns after versionLimit in any case.
 func (c *Cluster) WaitVersion(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, versionLimit)
 	defer cancel()
