@@ -36,3 +36,46 @@ func TestARunSaysHowManyStatesWait(t *testing.T) {
 		}
 	}
 }
+
+func TestASmallSpaceIsVisitedToItsEndAndIsTheSameEveryTime(t *testing.T) {
+	for name, o := range small {
+		t.Run(name, func(t *testing.T) {
+			one := visit(t, o)
+			if !one.Complete || one.States < 100 {
+				t.Fatalf("%+v", one)
+			}
+			o.Workers = 2
+			two := visit(t, o)
+			if one.States != two.States || one.Families != two.Families || one.Transitions != two.Transitions || one.Depth != two.Depth || one.Chosen != two.Chosen {
+				t.Errorf("one worker: %+v\ntwo workers: %+v", one, two)
+			}
+			t.Logf("%d states for %d, %d transitions, depth %d, %d times chosen", one.States, one.Families, one.Transitions, one.Depth, one.Chosen)
+			if o.Commands > 0 && one.Chosen == 0 {
+				t.Error("nothing was ever chosen")
+			}
+		})
+	}
+}
+
+// TestEqualRoomsDoEqualThings: a room that is reached in two ways, and written
+// down as one, goes on as one. Were a field left out of the comparison that
+// matters, some step would tell the two apart.
+func TestEqualRoomsDoEqualThings(t *testing.T) {
+	for name, o := range map[string]Options{
+		"crashes and restarts": {Campaigns: [2]int{2, 1}, Commands: 2, Slots: 2, Crashes: 1, Restarts: 1, Beats: true, Finish: true},
+		"pages and lives":      {Campaigns: [2]int{2, 1}, Commands: 2, Slots: 2, Crashes: 1, Restarts: 1, Pages: true, Lives: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o.Window, o.Workers, o.States = 2, 1, 300_000
+			s := newSearch(o)
+			if r := s.run(context.Background()); r.Violation != nil {
+				t.Fatal(r.Violation)
+			}
+			twins, compared := s.w.compareTwins(t)
+			if twins < 100 || compared < 1000 {
+				t.Errorf("%d rooms were reached in two ways, %d steps were compared: too few", twins, compared)
+			}
+			t.Logf("%d rooms reached in two ways, %d steps compared", twins, compared)
+		})
+	}
+}

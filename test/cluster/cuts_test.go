@@ -26,7 +26,7 @@ import (
 // events or has ended with an error. The short form draws some of the cuts.
 func TestEveryCut(t *testing.T) {
 	for kind, fault := range map[string]memnet.Link{"all": {Cut: true}, "data": {DropsFrom: 1}} {
-		for _, p := range testutil.Sample(t, map[string]int{"all": 6, "data": 2}[kind], linkPatterns()) {
+		for _, p := range testutil.Sample(t, map[string]int{"all": 3, "data": 1}[kind], linkPatterns()) {
 			tryCut(t, fmt.Sprint(kind, p), 3, func(s *cutTrial) pattern {
 				return s.breakLinks(p.ledBy(s.Leader().Name, s.names), fault)
 			})

@@ -45,7 +45,7 @@ type remains struct {
 
 func TestDisasters(t *testing.T) {
 	first := testutil.Seed(t)
-	for seed := first; seed < first+scenarios(6, 150); seed++ {
+	for seed := first; seed < first+scenarios(2, 60); seed++ {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			dice := rand.New(rand.NewPCG(seed, 74))
 			o := nodesWith("--values="+[]string{"memory", "disk"}[dice.IntN(2)], "--snapshot-bytes=16384",

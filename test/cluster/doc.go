@@ -11,6 +11,6 @@
 //   - QuorumConnected (tag release): a proposer with a quorum leads in each topology that the simulator plays.
 //   - HistorySearch: under seeded cuts, kills and old copies of any disks, connected nodes never serve different
 //     histories. Without old copies no learner stops.
-//   - OverloadSearch: under seeded thin links, slow and full disks and greedy callers there is no election, no renewed
-//     lease ends, and a returning machine is sent at most 1.5 times what it needs.
+//   - OverloadSearch (tag release): under seeded thin links, slow and full disks and greedy callers there is no
+//     election, no renewed lease ends, and a returning machine is sent at most 1.5 times what it needs.
 package cluster

@@ -29,7 +29,7 @@ func scenarios(short, long uint64) uint64 { return cmp.Or(*scenariosFlag, testut
 // end. The seed fixes the faults, but not the order of goroutines.
 func TestHistorySearch(t *testing.T) {
 	first := testutil.Seed(t)
-	for seed := first; seed < first+scenarios(4, 4); seed++ {
+	for seed := first; seed < first+scenarios(2, 12); seed++ {
 		t.Run(fmt.Sprint("PAXOS_SEED=", seed), func(t *testing.T) {
 			t.Parallel()
 			dice := rand.New(rand.NewPCG(seed, 0))
