@@ -17,8 +17,8 @@
 // within a bound. At last all heals, and all learners must have one state.
 //
 // Every cluster is born at paxos.Reads, with routes, histories, checksums and paced streams. A tenth of them are born
-// one version earlier instead, and are upgraded during the first phase. Independently, half of the worlds have machines,
-// and half have packs. The members change in two of three worlds without machines.
+// one version earlier instead, and are upgraded during the first phase. Independently, half of the worlds have
+// machines, and half have packs. The members change in two of three worlds without machines.
 //
 // In a world of machines (DrawMachines) the four nodes of a machine crash, pause, are cut off and lose their disks
 // together, and the core is a quorum of whole machines. Some of these worlds end with an old volume that is put back.

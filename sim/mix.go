@@ -32,7 +32,8 @@ func variantOf(seed uint64) variant {
 }
 
 // Draw returns the scenario of a seed. Each seed draws its own cluster, network and mixture of faults, and leaves most
-// kinds of fault out: few kinds show what many kinds together hide (Groce et al., Swarm Testing, ISSTA 2012, section 2).
+// kinds of fault out: few kinds show what many kinds together hide (Groce et al., Swarm Testing, ISSTA 2012,
+// section 2).
 func Draw(seed uint64) Scenario { return variantOf(seed).draw(seed) }
 
 // DrawChanging is Draw for a world of single nodes whose members change.

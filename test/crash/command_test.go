@@ -44,7 +44,9 @@ func TestTheCommandCountsAndGoesOnWhereTheSumsEnd(t *testing.T) {
 }
 
 func TestTheCommandJudgesOneState(t *testing.T) {
-	for _, at := range []string{"acceptor:0/99999!0", "elsewhere", "learner:0/1f!0", "acceptor:0/111+4!0.1.0.1.1", "acceptor:0/111+4!2"} {
+	for _, at := range []string{
+		"acceptor:0/99999!0", "elsewhere", "learner:0/1f!0", "acceptor:0/111+4!0.1.0.1.1", "acceptor:0/111+4!2",
+	} {
 		if code, _, err := run("-at", at); code != 2 || !strings.Contains(err, "-at: ") {
 			t.Errorf("%s: exit %d: %s", at, code, err)
 		}
@@ -74,13 +76,17 @@ func TestTheExamplesOfTheHelpArePlaces(t *testing.T) {
 func TestAPlaceIsToldInWords(t *testing.T) {
 	for at, want := range map[string][]string{
 		"acceptor:0/111+4!0.1.0.1/4fk/9!0": {
-			"start 1: 111 changes of the disk are done, and 4 sectors of the next: to write 3584 bytes into /data/0000000000000005.wal from byte 512 on\n  the power goes; of what was not durable:\n",
+			"start 1: 111 changes of the disk are done, and 4 sectors of the next: to write 3584 bytes into " +
+				"/data/0000000000000005.wal from byte 512 on\n  the power goes; of what was not durable:\n",
 			"\n    /data/0000000000000005.wal, sector 3: as it was before\n    /data/0000000000000005.wal, sector 4: survived\n",
 			"\nstart 2: 4 changes of the disk are done; to sync /data/identity.tmp was tried and has failed\n  the process dies, and the power stays",
 			"\nstart 3: 9 changes of the disk are done; the next is to sync the data of /data/0000000000000004.wal\n  the power goes; everything was durable\n",
 		},
-		"acceptor:0/90+2!1.0.1": {".wal.tmp created: survived\n", ".wal.tmp, growth to 1536 bytes: lost\n", ".wal.tmp, sector 0: survived, as far as the file reaches\n"},
-		"learner:0/5!1.1":       {"the next is to sync directory /data\n", "/data/identity.tmp created: survived\n", "/data/identity.tmp renamed to /data/identity: survived\n"},
+		"acceptor:0/90+2!1.0.1": {
+			".wal.tmp created: survived\n", ".wal.tmp, growth to 1536 bytes: lost\n",
+			".wal.tmp, sector 0: survived, as far as the file reaches\n",
+		},
+		"learner:0/5!1.1": {"the next is to sync directory /data\n", "/data/identity.tmp created: survived\n", "/data/identity.tmp renamed to /data/identity: survived\n"},
 	} {
 		_, out, err := run("-at", at)
 		for _, text := range want {
