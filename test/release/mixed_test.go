@@ -138,14 +138,20 @@ func (m *mixed) stop(processes ...paxos.NodeID) {
 func (m *mixed) replace(process paxos.NodeID, p Programs) {
 	m.t.Helper()
 	nodes := local.NodesOf(process)
-	for _, id := range nodes {
-		m.await(id, string(id)+" can be missed", m.spare)
-	}
+	m.awaitSpare(process)
 	m.stop(process)
 	m.use(p, process)
 	testutil.Must(m.t, m.Start(nodes...))
 	for _, id := range nodes {
 		m.await(id, string(id)+" is ready", m.ready)
+	}
+}
+
+// awaitSpare waits until the cluster can do without a process.
+func (m *mixed) awaitSpare(process paxos.NodeID) {
+	m.t.Helper()
+	for _, id := range local.NodesOf(process) {
+		m.await(id, string(id)+" can be missed", m.spare)
 	}
 }
 

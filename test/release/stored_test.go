@@ -41,6 +41,7 @@ func TestWhatAReleaseStoredIsReadWhole(t *testing.T) {
 	t.Parallel()
 	if *store {
 		storeToday(t, one, stored)
+		storeClusters(t, paxos.Reads, today(t), today(t), today(t))
 	}
 	releases, err := os.ReadDir(stored)
 	testutil.Must(t, err)
@@ -73,9 +74,7 @@ func storeToday(t *testing.T, o local.Options, dir string) {
 // match the pattern.
 func (m *mixed) open(from, pattern string) {
 	m.t.Helper()
-	for _, id := range []paxos.NodeID{"acceptor1", "learner1"} {
-		testutil.Must(m.t, os.CopyFS(m.DataDir(id), os.DirFS(filepath.Join(from, string(id)))))
-	}
+	m.copyDirectories(from)
 	records := m.records()
 	if filepath.Base(from) != "version1" && lacksFlat(records) {
 		m.t.Errorf("the journal lacks one of the commands %v", flatNumbers)
@@ -101,21 +100,36 @@ func (m *mixed) open(from, pattern string) {
 	if n := m.filesOf("learner1", pattern); len(n) != 2 {
 		m.t.Errorf("the learner has the snapshots %v, and not two", n)
 	}
-	text, err := os.ReadFile(filepath.Join(from, "answers.txt"))
+	testutil.Must(m.t, m.Start("acceptor1", "learner1"))
+	m.t.Logf("%d answers were compared; records by kind: %v", m.compareAnswers(from), kinds)
+}
+
+func (m *mixed) copyDirectories(from string) {
+	m.t.Helper()
+	for _, id := range m.withDisks() {
+		testutil.Must(m.t, os.CopyFS(m.DataDir(id), os.DirFS(filepath.Join(from, string(id)))))
+	}
+}
+
+// compareAnswers asks the questions that are stored in a directory, and returns their number. It does not compare the
+// ignored fields of the answers.
+func (m *mixed) compareAnswers(dir string, ignored ...string) int {
+	m.t.Helper()
+	text, err := os.ReadFile(filepath.Join(dir, "answers.txt"))
 	testutil.Must(m.t, err)
 	answers := strings.Split(strings.TrimSpace(string(text)), "\n\n")
-	testutil.Must(m.t, m.Start("acceptor1", "learner1"))
 	m.await("learner1", "it has applied the whole log", func(paxos.NodeID) string {
 		question, want, _ := strings.Cut(answers[0], "\n")
-		return lacks(m.answer(question), want)
+		return lacks(m.answer(question), want, ignored...)
 	})
 	for _, answer := range answers {
 		question, want, _ := strings.Cut(answer, "\n")
-		if got := m.answer(question); lacks(got, want) != "" {
-			m.t.Errorf("%s: %s\nis   %s\nnot  %s", question, lacks(got, want), got, want)
+		got := m.answer(question)
+		if why := lacks(got, want, ignored...); why != "" {
+			m.t.Errorf("%s: %s\nis   %s\nnot  %s", question, why, got, want)
 		}
 	}
-	m.t.Logf("%d answers were compared; records by kind: %v", len(answers), kinds)
+	return len(answers)
 }
 
 // records gives the records of the acceptor's journal.
@@ -130,12 +144,15 @@ func (m *mixed) records() []paxos.Record {
 	return found.Records
 }
 
-// lacks says what of an answer in JSON another one has not, "" if it has all. More may be
-// there, and people are told things in other words.
-func lacks(got, want string) string {
+// lacks returns the first part of the JSON want that got does not have, or "". It does not compare texts for people,
+// nor the ignored fields of the outermost object.
+func lacks(got, want string, ignored ...string) string {
 	var is, was any
 	if err := errors.Join(json.Unmarshal([]byte(got), &is), json.Unmarshal([]byte(want), &was)); err != nil {
 		return err.Error()
+	}
+	if fields, ok := was.(map[string]any); ok {
+		maps.DeleteFunc(fields, func(name string, _ any) bool { return slices.Contains(ignored, name) })
 	}
 	return missing("", is, was)
 }
@@ -204,7 +221,8 @@ var written = []string{
 	`POST /kv/list - {"append":{"a":1}}`,
 	`PUT /kv/gone - 1`, `DELETE /kv/gone - `, `PUT /kv/dir/1 - 1`, `PUT /kv/dir/2 - 2`,
 	`DELETE /kv/dir/?prefix delete-1 `,
-	`POST /txn txn-1 {"if":[{"key":"colour","value":"green"}],"then":[{"put":{"key":"txn","value":"yes"}},{"increment":{"key":"visits","by":"1"}}]}`,
+	`POST /txn txn-1 {"if":[{"key":"colour","value":"green"}],` +
+		`"then":[{"put":{"key":"txn","value":"yes"}},{"increment":{"key":"visits","by":"1"}}]}`,
 	`POST /lease - {"ttl":"8760h","lease":"00000000000000a1"}`, `PUT /kv/nodes/a?lease=00000000000000a1 - up`,
 	`POST /lease - {"ttl":"8760h","lease":"00000000000000a2"}`, `PUT /kv/nodes/b?lease=00000000000000a2 - up`,
 	`DELETE /lease/00000000000000a2 - `,

@@ -22,10 +22,10 @@ const rootPassword = "secret"
 var shapes = map[string]local.Options{"nodes": {}, "machines": {Machines: 3}}
 
 // TestAnUpgradeAndTheWayBackFailNoWrite upgrades a cluster of the last release process by process, and takes it back.
-// Meanwhile users of both releases write, read, watch, lock and log in. The short form draws one shape.
+// Meanwhile users of both releases write, read, watch, lock and log in. The short form has only machines.
 func TestAnUpgradeAndTheWayBackFailNoWrite(t *testing.T) {
 	t.Parallel()
-	for _, shape := range testutil.Sample(t, 1, []string{"nodes", "machines"}) {
+	for _, shape := range testutil.Size([]string{"machines"}, []string{"machines", "nodes"}) {
 		t.Run(shape, func(t *testing.T) {
 			t.Parallel()
 			old, now := lastRelease(t), today(t)
@@ -44,9 +44,7 @@ func withFrequentSnapshots(o local.Options) local.Options {
 // rollUnderLoad replaces all processes with each of the programs in turn. No user may notice it.
 func (m *mixed) rollUnderLoad(programs ...Programs) {
 	m.t.Helper()
-	m.write([]string{`PUT /auth/users/root - {"password":"` + rootPassword + `"}`,
-		`PUT /auth/users/root/roles/root - `, `POST /auth/enable - `})
-	m.actAsRoot()
+	m.enableUsers()
 	load := Use(m.t, lastRelease(m.t), today(m.t), 10*time.Millisecond, m.services(), "ROOT_PASSWORD="+rootPassword)
 	for _, p := range programs {
 		for _, process := range m.processes() {
@@ -67,6 +65,14 @@ func (m *mixed) rollUnderLoad(programs ...Programs) {
 		m.t.Errorf("%s writes were made under a lock, and their sum is %s: %v", writes.Text(), sum.Text(), err)
 	}
 	m.alike()
+}
+
+// enableUsers adds root, and makes the store need users.
+func (m *mixed) enableUsers() {
+	m.t.Helper()
+	m.write([]string{`PUT /auth/users/root - {"password":"` + rootPassword + `"}`,
+		`PUT /auth/users/root/roles/root - `, `POST /auth/enable - `})
+	m.actAsRoot()
 }
 
 // actAsRoot makes Store return clients of root.
