@@ -3,17 +3,13 @@
 package release
 
 import (
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 
 	"paxos/client"
 	"paxos/internal/cluster/local"
@@ -129,47 +125,9 @@ func (m *mixed) checkLastReleaseRefuses(version paxos.Number) {
 	}
 	m.stop()
 	for _, id := range withDisks {
-		if said := m.startRefused(local.ProcessOf(id), lastRelease(m.t)); !strings.Contains(said, needed) ||
-			strings.Contains(said, "emptied") {
+		said := m.startRefused(local.ProcessOf(id), lastRelease(m.t), "LOCK") // which names its last owner
+		if !strings.Contains(said, needed) || strings.Contains(said, "emptied") {
 			m.t.Errorf("the last release's %s says %s", id, said)
 		}
 	}
-}
-
-// startRefused starts a process with programs that must exit and leave its directory unchanged. It returns what the
-// process printed.
-func (m *mixed) startRefused(process paxos.NodeID, p Programs) string {
-	m.t.Helper()
-	nodes := local.NodesOf(process)
-	before := digests(m.t, m.DataDir(process))
-	testutil.Must(m.t, os.Truncate(m.LogFile(nodes[0]), 0))
-	m.use(p, process)
-	testutil.Must(m.t, m.Start(nodes...))
-	hasEnded := func() bool { return m.State(nodes[0]).Status == local.Stopped }
-	m.Await(testutil.Patience, string(process)+" exits", hasEnded)
-	if diff := cmp.Diff(before, digests(m.t, m.DataDir(process))); diff != "" {
-		m.t.Errorf("%s changed its directory (-before +after):\n%s", process, diff)
-	}
-	said, err := os.ReadFile(m.LogFile(nodes[0]))
-	testutil.Must(m.t, err)
-	return string(said)
-}
-
-// digests returns the digest of each file below dir, which may be missing. It leaves out the locks, which hold the name
-// of their last owner.
-func digests(t *testing.T, dir string) map[string]string {
-	t.Helper()
-	found := map[string]string{}
-	testutil.Must(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		if path == dir && errors.Is(err, fs.ErrNotExist) {
-			return nil
-		}
-		if err != nil || entry.IsDir() || entry.Name() == "LOCK" {
-			return err
-		}
-		content, err := os.ReadFile(path)
-		found[strings.TrimPrefix(path, dir)] = fmt.Sprintf("%x", sha256.Sum256(content))
-		return err
-	}))
-	return found
 }

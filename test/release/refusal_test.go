@@ -1,0 +1,180 @@
+//go:build full
+
+package release
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"paxos/internal/cluster/local"
+	"paxos/paxos"
+	"paxos/test/support/harness"
+	"paxos/test/support/testutil"
+)
+
+// heldCluster returns a cluster of the last release that --raise-after 0 holds below paxos.OldestVersion.
+func heldCluster(t *testing.T, shape string, isStored bool) *mixed {
+	t.Helper()
+	var m *mixed
+	if isStored {
+		m = storedCluster{paxos.OldestVersion - 1, shape}.load(t, lastRelease(t))
+	} else {
+		m = stopped(t, lastRelease(t), shapes[shape])
+	}
+	m.addFlags("--raise-after=0")
+	m.Boot(2 * time.Minute)
+	m.CheckServes(m.IDs(paxos.ClientRole)[0], "held")
+	return m
+}
+
+// raise repeats the last release's paxosctl version --raise until the cluster has that release's version. Just after
+// a machine has restarted, the command succeeds at a lower version, as the learner does not yet know what it reads.
+func (m *mixed) raise() {
+	m.t.Helper()
+	m.await("paxosctl", "the version is raised", func(paxos.NodeID) string {
+		if _, err := m.ctl(lastRelease(m.t), "version", "--raise"); err != nil {
+			return err.Error()
+		}
+		return lacks(m.answer(string(m.IDs(paxos.LearnerRole)[0])+" /health"),
+			fmt.Sprintf(`{"cluster_version":{"version":"%d"}}`, Last().Version))
+	})
+	m.AwaitVersion(Last().Version)
+}
+
+// TestNodeRefusesAClusterThatIsHeldTooLow replaces one process of each kind in a cluster of the last release that is
+// held below paxos.OldestVersion. The process must name the way out, and leave the way back open.
+func TestNodeRefusesAClusterThatIsHeldTooLow(t *testing.T) {
+	t.Parallel()
+	type held struct {
+		shape    string
+		isStored bool
+	}
+	cases := testutil.Size([]held{{"machines", true}},
+		[]held{{"machines", true}, {"machines", false}, {"nodes", true}, {"nodes", false}})
+	for _, c := range cases {
+		t.Run(fmt.Sprintf("%s/stored=%t", c.shape, c.isStored), func(t *testing.T) {
+			t.Parallel()
+			m := heldCluster(t, c.shape, c.isStored)
+			processes, ignored := []paxos.NodeID{"acceptor1", "learner1", "client1", "proposer1"}, []string{}
+			if c.shape == "machines" { // a machine locks its directory before it asks, and a lock names its owner
+				processes, ignored = []paxos.NodeID{"m1"}, []string{"LOCK"}
+			}
+			for _, process := range processes {
+				m.awaitSpare(process)
+				m.stop(process)
+				said := m.startRefused(process, today(t), ignored...)
+				if !strings.Contains(said, "paxosctl version --raise") {
+					t.Errorf("today's %s says %s", process, said)
+				}
+				m.replace(process, lastRelease(t))
+			}
+			m.raise()
+			for _, process := range processes {
+				m.replace(process, today(t))
+			}
+			m.CheckServes(m.IDs(paxos.ClientRole)[0], "raised")
+			m.alike()
+			m.CheckAlive()
+		})
+	}
+}
+
+// TestNodeStaysBesideALoneSurvivorThatReplays starts today's nodes beside the only running learner of a raised cluster.
+// That learner is of the last release and has no snapshot, so it reports version 1. Today's nodes know no better: the
+// only directory that they have is a learner's from before the raise.
+func TestNodeStaysBesideALoneSurvivorThatReplays(t *testing.T) {
+	t.Parallel()
+	for _, shape := range testutil.Size([]string{"machines"}, []string{"machines", "nodes"}) {
+		t.Run(shape, func(t *testing.T) {
+			t.Parallel()
+			m, outdated := heldCluster(t, shape, false), t.TempDir()
+			survivor, newcomers := paxos.NodeID("m1"), []paxos.NodeID{"m2"}
+			if shape == "nodes" {
+				survivor, newcomers = "learner1", []paxos.NodeID{"learner2", "client1", "proposer1"}
+			}
+			dir := m.DataDir(m.IDs(paxos.LearnerRole)[1])
+			m.stop(newcomers[0])
+			testutil.Must(t, os.CopyFS(outdated, os.DirFS(dir)))
+			m.run(newcomers[0])
+			m.raise()
+			testutil.Must(t, m.Kill(), os.RemoveAll(m.DataDir(newcomers[0])), os.CopyFS(dir, os.DirFS(outdated)))
+
+			m.run(survivor)
+			learner := m.IDs(paxos.LearnerRole)[0]
+			m.await(learner, "the survivor reports version 1", func(paxos.NodeID) string {
+				return lacks(m.answer(string(learner)+" /health"), `{"cluster_version":{"version":"1"}}`)
+			})
+			m.use(today(t), newcomers...)
+			m.run(newcomers...)
+			m.awaitGossip(local.NodesOf(newcomers...), learner)
+			isNewcomer := func(id paxos.NodeID) bool { return slices.Contains(newcomers, id) }
+			m.run(slices.DeleteFunc(m.processes(), isNewcomer)...)
+			got, err := m.Store().Get(harness.Context(t), "served")
+			if err != nil || got.Text() != "held" {
+				t.Errorf("with a quorum: %v, %v", got, err)
+			}
+			m.AwaitVersion(Last().Version)
+			m.CheckAlive()
+		})
+	}
+}
+
+// awaitGossip waits until these nodes have heard of a peer.
+func (m *mixed) awaitGossip(nodes []paxos.NodeID, peer paxos.NodeID) {
+	m.t.Helper()
+	for _, id := range nodes {
+		m.await(id, fmt.Sprint(id, " has heard of ", peer), func(paxos.NodeID) string {
+			if text, err := m.Read(id, "/gossip/nodes"); !strings.Contains(string(text), string(peer)) {
+				return fmt.Sprintf("%s, %v", text, err)
+			}
+			return ""
+		})
+	}
+}
+
+// startRefused starts a process with programs that must exit, and must change no file in its directory but those with
+// the ignored names. It returns what the process printed.
+func (m *mixed) startRefused(process paxos.NodeID, p Programs, ignored ...string) string {
+	m.t.Helper()
+	nodes := local.NodesOf(process)
+	before := digests(m.t, m.DataDir(process), ignored)
+	testutil.Must(m.t, os.Truncate(m.LogFile(nodes[0]), 0))
+	m.use(p, process)
+	testutil.Must(m.t, m.Start(nodes...))
+	hasEnded := func() bool { return m.State(nodes[0]).Status == local.Stopped }
+	m.Await(testutil.Patience, string(process)+" exits", hasEnded)
+	if diff := cmp.Diff(before, digests(m.t, m.DataDir(process), ignored)); diff != "" {
+		m.t.Errorf("%s changed its directory (-before +after):\n%s", process, diff)
+	}
+	said, err := os.ReadFile(m.LogFile(nodes[0]))
+	testutil.Must(m.t, err)
+	return string(said)
+}
+
+// digests returns the digest of each file below dir, which may be missing.
+func digests(t *testing.T, dir string, ignored []string) map[string]string {
+	t.Helper()
+	found := map[string]string{}
+	testutil.Must(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if path == dir && errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+		if err != nil || entry.IsDir() || slices.Contains(ignored, entry.Name()) {
+			return err
+		}
+		content, err := os.ReadFile(path)
+		found[strings.TrimPrefix(path, dir)] = fmt.Sprintf("%x", sha256.Sum256(content))
+		return err
+	}))
+	return found
+}
