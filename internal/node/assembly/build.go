@@ -2,9 +2,12 @@ package assembly
 
 import (
 	"context"
+	"fmt"
 	"time"
 
+	"paxos/audit"
 	"paxos/internal/base/metrics"
+	"paxos/internal/base/random"
 	"paxos/internal/node"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
@@ -118,4 +121,22 @@ func (r *running) newServer(life context.Context, endLife func()) (_ *routes.Ser
 	}
 	return routes.New(n.Endpoint, n.Role, n.Links, routes.Port{Frontend: r.service.Frontend(), Host: host,
 		Guard: n.Guard, Faults: n.Faults, Metrics: n.Metrics.Handler(), Version: r.Version, EndLife: endLife}), nil
+}
+
+// beginTrace begins the trace of this process, if a test of real processes
+// asks for it by audit.TraceVariable. Like failpoints it is no setting: nobody
+// who runs a cluster wants a second log as large as the first.
+func (r *running) beginTrace() error {
+	dir := r.TraceDir
+	if dir == "" {
+		return nil
+	}
+	w, err := audit.Create(dir,
+		audit.Start{Node: r.settings.ID, Process: random.ID(), Seeds: r.settings.Seeds(), Started: time.Now()})
+	if err != nil {
+		return fmt.Errorf("%s: %w", audit.TraceVariable, err)
+	}
+	r.trace = w
+	r.Log.Warnf("tracing this process to %s, for a test", dir)
+	return nil
 }

@@ -26,7 +26,7 @@ type learning struct {
 	heard  paxos.Adoption // what acceptors of another cluster state; of the loop
 	others chan error     // room for one: a quorum of them does
 
-	raiser    *raiser
+	raiser    *node.Raiser
 	tooLittle atomic.Int64 // the result of roomIn when a snapshot last did not fit
 }
 
@@ -51,7 +51,7 @@ func (r *running) makeLearner(ctx context.Context) (none routes.Role, _ error) {
 		return none, err
 	}
 	r.learner = &learning{disk: disk, config: s.Seeds(), others: make(chan error, 1),
-		raiser: newRaiser(paxos.Reads, s.RaiseAfter)}
+		raiser: node.NewRaiser(paxos.Reads, s.RaiseAfter)}
 	for _, what := range found.Damaged {
 		r.Log.Warnf("a snapshot was refused, and stays on the disk for now: %s", what)
 	}
@@ -70,7 +70,7 @@ func (r *running) makeLearner(ctx context.Context) (none routes.Role, _ error) {
 		PullTicks: s.Ticks(pullAfter), FollowTicks: s.Ticks(pullAfter), FinishTicks: s.Ticks(finishAfter),
 		BeatTicks: s.Ticks(reportEvery), ReportTicks: s.Ticks(reportSnapshots), ChoreTicks: s.Ticks(choresEvery),
 		HealTicks: healTicks(s), TickMillis: uint64(s.Tick.Milliseconds()), PageBytes: pageBytes, LogBytes: logBytes,
-	}, machine, r.Application.Rules(), r.learner.raiser.proposal)
+	}, machine, r.Application.Rules(), r.learner.raiser.Proposal)
 	r.keepSpare()
 	l := learner.New(config, r.trace.Machine(machine))
 	return routes.Role{
@@ -84,7 +84,7 @@ func (r *running) makeLearner(ctx context.Context) (none routes.Role, _ error) {
 		Restart:        r.restartRecovered,
 		Machine:        machine,
 		LearnerDisk:    disk,
-		ClusterVersion: r.learner.raiser.status,
+		ClusterVersion: r.learner.raiser.Status,
 		RaiseVersion:   r.raiseNow,
 	}, nil
 }

@@ -46,7 +46,7 @@ func (r *running) raiseOldCluster(ctx context.Context) error {
 		}
 		withdraw := func() {}
 		if len(r.earlierLearners(ctx)) == 0 {
-			withdraw = r.learner.raiser.request(r.firstVersion(empty))
+			withdraw = r.learner.raiser.Request(r.firstVersion(empty))
 		}
 		attempt, cancel := context.WithTimeout(ctx, versionEvery)
 		_, _ = r.awaitVersion(attempt, paxos.OldestVersion) // the next round looks again

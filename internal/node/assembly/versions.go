@@ -37,7 +37,7 @@ func (r *running) lookAtVersion(ctx context.Context) error {
 			return nil // the node is stopping
 		}
 		r.hub.Raise(version)
-		r.learner.raiser.observe(version, r.readsOfNodes(), time.Now())
+		r.learner.raiser.Observe(version, r.readsOfNodes(), time.Now())
 	}
 	return r.raiseDisk(ctx, version)
 }
@@ -77,7 +77,7 @@ func (r *running) readsOfNodes() map[paxos.NodeID]paxos.Number {
 	c := cmp.Or(r.configuration(), r.settings.Seeds().Unformed())
 	found := slices.Concat(r.gossip.Of(paxos.ProposerRole), r.gossip.Of(paxos.ClientRole))
 	stated, reads := r.hub.Reads(), map[paxos.NodeID]paxos.Number{r.settings.ID: paxos.Reads}
-	for _, id := range slices.Concat(c.ListedAcceptors(), c.ListedLearners(), r.learner.raiser.recent(found, time.Now())) {
+	for _, id := range slices.Concat(c.ListedAcceptors(), c.ListedLearners(), r.learner.raiser.Recent(found, time.Now())) {
 		if id != r.settings.ID {
 			reads[id] = stated[id]
 			r.hub.Greet(id)
@@ -92,18 +92,18 @@ func (r *running) raiseNow(ctx context.Context) (api.ClusterVersion, error) {
 	raiser := r.learner.raiser
 	version, err := r.awaitVersion(ctx, paxos.OldestVersion) // see raiseOldCluster
 	if err != nil {
-		return *raiser.status(), err
+		return *raiser.Status(), err
 	}
 	reads := r.readsOfNodes()
 	if target := slices.Min(slices.Collect(maps.Values(reads))); target > version {
-		defer raiser.request(target)()
+		defer raiser.Request(target)()
 		if version, err = r.awaitVersion(ctx, target); err != nil {
-			return *raiser.status(), err
+			return *raiser.Status(), err
 		}
 	}
 	r.hub.Raise(version)
-	raiser.observe(version, reads, time.Now())
-	return *raiser.status(), nil
+	raiser.Observe(version, reads, time.Now())
+	return *raiser.Status(), nil
 }
 
 // awaitVersion waits until the learner's state has at least the given version, and returns its version.

@@ -1,4 +1,4 @@
-package assembly
+package node
 
 import (
 	"maps"
@@ -14,8 +14,8 @@ import (
 // heardWithin is how long a proposer or client service that has gone still holds up a raise.
 const heardWithin = time.Minute
 
-// raiser decides which cluster version a learner proposes. Any goroutine may call its methods.
-type raiser struct {
+// Raiser decides which cluster version a learner proposes. Any goroutine may call its methods.
+type Raiser struct {
 	newest paxos.Number  // the version that this release reads
 	after  time.Duration // --raise-after
 
@@ -23,16 +23,17 @@ type raiser struct {
 	seen      map[paxos.NodeID]time.Time // proposers and client services
 	since     time.Time                  // from then on all nodes have read the next version; zero if they do not
 	due       paxos.Number               // the version for which after has passed, or 0
-	requested []paxos.Number             // the versions for which callers of request wait
+	requested []paxos.Number             // the versions for which callers of Request wait
 	last      api.ClusterVersion
 }
 
-func newRaiser(newest paxos.Number, after time.Duration) *raiser {
-	return &raiser{newest: newest, after: after, seen: map[paxos.NodeID]time.Time{}}
+// NewRaiser returns a Raiser for a release that reads the versions up to newest. after is --raise-after.
+func NewRaiser(newest paxos.Number, after time.Duration) *Raiser {
+	return &Raiser{newest: newest, after: after, seen: map[paxos.NodeID]time.Time{}}
 }
 
-// recent notes the nodes that gossip finds now, and returns all that it has found within heardWithin.
-func (r *raiser) recent(found []paxos.NodeID, now time.Time) []paxos.NodeID {
+// Recent notes the nodes that gossip finds now, and returns all that it has found within heardWithin.
+func (r *Raiser) Recent(found []paxos.NodeID, now time.Time) []paxos.NodeID {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, id := range found {
@@ -42,9 +43,10 @@ func (r *raiser) recent(found []paxos.NodeID, now time.Time) []paxos.NodeID {
 	return slices.Collect(maps.Keys(r.seen))
 }
 
-// observe takes the learner's version, and the newest version that each node reads. The next version becomes due when
-// all nodes have read it for r.after. That applies only to upgrades: raiseOldCluster raises the lower versions.
-func (r *raiser) observe(version paxos.Number, reads map[paxos.NodeID]paxos.Number, now time.Time) {
+// Observe takes the learner's version, and the newest version that each node reads. The next version becomes due when
+// all nodes have read it for r.after. That applies only to upgrades: a version below paxos.OldestVersion
+// is raised on request.
+func (r *Raiser) Observe(version paxos.Number, reads map[paxos.NodeID]paxos.Number, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if version < r.last.Version {
@@ -75,8 +77,8 @@ func (r *raiser) observe(version paxos.Number, reads map[paxos.NodeID]paxos.Numb
 	}
 }
 
-// request makes a version due at once, until the caller withdraws the request.
-func (r *raiser) request(version paxos.Number) (withdraw func()) {
+// Request makes a version due at once, until the caller withdraws the request.
+func (r *Raiser) Request(version paxos.Number) (withdraw func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.requested = append(r.requested, version)
@@ -88,8 +90,8 @@ func (r *raiser) request(version paxos.Number) (withdraw func()) {
 	}
 }
 
-// proposal returns the raise that the learner should propose, or nil.
-func (r *raiser) proposal() *rsm.Raise {
+// Proposal returns the raise that the learner should propose, or nil.
+func (r *Raiser) Proposal() *rsm.Raise {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	version := r.due
@@ -102,8 +104,8 @@ func (r *raiser) proposal() *rsm.Raise {
 	return &rsm.Raise{Version: version}
 }
 
-// status returns the version as of the last call of observe.
-func (r *raiser) status() *api.ClusterVersion {
+// Status returns the version as of the last call of Observe.
+func (r *Raiser) Status() *api.ClusterVersion {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	status := r.last

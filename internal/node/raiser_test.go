@@ -1,4 +1,4 @@
-package assembly
+package node
 
 import (
 	"slices"
@@ -10,28 +10,28 @@ import (
 
 const nextRelease = paxos.OldestVersion + 1
 
-func wantProposal(t *testing.T, r *raiser, want paxos.Number) {
+func wantProposal(t *testing.T, r *Raiser, want paxos.Number) {
 	t.Helper()
 	var got paxos.Number
-	if raise := r.proposal(); raise != nil {
+	if raise := r.Proposal(); raise != nil {
 		got = raise.Version
 	}
 	if got != want {
-		t.Fatalf("version %d is proposed, want %d; status: %+v", got, want, r.status())
+		t.Fatalf("version %d is proposed, want %d; status: %+v", got, want, r.Status())
 	}
 }
 
 func TestRaiserWaitsUntilAllNodesHaveLongReadTheNextVersion(t *testing.T) {
-	r, now := newRaiser(nextRelease, time.Minute), time.Now()
+	r, now := NewRaiser(nextRelease, time.Minute), time.Now()
 	observe := func(later time.Duration, reads paxos.Number) {
 		now = now.Add(later)
-		r.observe(paxos.OldestVersion, map[paxos.NodeID]paxos.Number{"l1": nextRelease, "a1": reads}, now)
+		r.Observe(paxos.OldestVersion, map[paxos.NodeID]paxos.Number{"l1": nextRelease, "a1": reads}, now)
 	}
 	observe(0, nextRelease)
 	for _, reads := range []paxos.Number{paxos.OldestVersion, 0} { // a1 goes back, or is silent
 		observe(time.Hour, reads)
-		if wantProposal(t, r, 0); !slices.Equal(r.status().Missing, []paxos.NodeID{"a1"}) {
-			t.Errorf("a1 reads %d, and the status is %+v", reads, r.status())
+		if wantProposal(t, r, 0); !slices.Equal(r.Status().Missing, []paxos.NodeID{"a1"}) {
+			t.Errorf("a1 reads %d, and the status is %+v", reads, r.Status())
 		}
 	}
 	observe(0, nextRelease)
@@ -39,16 +39,16 @@ func TestRaiserWaitsUntilAllNodesHaveLongReadTheNextVersion(t *testing.T) {
 	wantProposal(t, r, 0)
 	observe(time.Second, nextRelease)
 	wantProposal(t, r, nextRelease)
-	r.observe(nextRelease, nil, now)
+	r.Observe(nextRelease, nil, now)
 	wantProposal(t, r, 0)
 }
 
 func TestRaiserWithoutADelayWaitsForARequest(t *testing.T) {
-	r, now := newRaiser(nextRelease, 0), time.Now()
-	r.observe(paxos.OldestVersion, nil, now)
-	r.observe(paxos.OldestVersion, nil, now.Add(time.Hour))
+	r, now := NewRaiser(nextRelease, 0), time.Now()
+	r.Observe(paxos.OldestVersion, nil, now)
+	r.Observe(paxos.OldestVersion, nil, now.Add(time.Hour))
 	wantProposal(t, r, 0)
-	first, second := r.request(nextRelease), r.request(nextRelease)
+	first, second := r.Request(nextRelease), r.Request(nextRelease)
 	first()
 	wantProposal(t, r, nextRelease)
 	second()
@@ -57,8 +57,8 @@ func TestRaiserWithoutADelayWaitsForARequest(t *testing.T) {
 
 // A learner that replays its log passes through the old versions, whichever version the cluster has.
 func TestRaiserProposesNothingForAnOldState(t *testing.T) {
-	r, now := newRaiser(nextRelease, time.Minute), time.Now()
-	r.observe(paxos.FirstVersion, nil, now)
-	r.observe(paxos.FirstVersion, nil, now.Add(time.Hour))
+	r, now := NewRaiser(nextRelease, time.Minute), time.Now()
+	r.Observe(paxos.FirstVersion, nil, now)
+	r.Observe(paxos.FirstVersion, nil, now.Add(time.Hour))
 	wantProposal(t, r, 0)
 }
