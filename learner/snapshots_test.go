@@ -2,6 +2,7 @@ package learner_test
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
@@ -116,6 +117,21 @@ func TestALearnerGoesOnFromItsSnapshot(t *testing.T) {
 	d.from("l2", paxos.CatchUp{First: 2})
 	if diff := cmp.Diff([]paxos.Chosen{{First: 2, Watermark: 7, Floor: 6}}, sentOf[paxos.Chosen](d)["l2"]); diff != "" {
 		t.Error("a page must not begin with a gap: ", diff)
+	}
+}
+
+// A snapshot that a release before 5 saved when it stopped depends on that learner's settings.
+func TestDigestOfAnIncomparableSnapshotIsNotReported(t *testing.T) {
+	for _, incomparable := range []bool{false, true} {
+		d := newFixtureWith(t, &machine{from: 5}, func(c *learner.Config) {
+			withDisk(c)
+			c.Kept = paxos.SnapshotSaved{Slot: 5, Digest: paxos.Digest{1}, Incomparable: incomparable}
+		})
+		d.tick(100)
+		isOwn := func(m paxos.StateIs) bool { return m.Slot == 5 }
+		if reported := slices.ContainsFunc(sentOf[paxos.StateIs](d)["l2"], isOwn); reported == incomparable {
+			t.Errorf("incomparable: %t, reported: %t", incomparable, reported)
+		}
 	}
 }
 

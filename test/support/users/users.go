@@ -5,10 +5,8 @@ package users
 import (
 	"context"
 	"errors"
-	"time"
 
 	"paxos/client"
-	"paxos/internal/base/sleep"
 )
 
 // The user, and the one role that the user has.
@@ -18,19 +16,9 @@ const (
 	Role     = "workers"
 )
 
-// Enable adds the user, who may read and write below the prefixes, and root. It waits until a new cluster has a
-// version with users.
+// Enable adds the user, who may read and write below the prefixes, and root.
 func Enable(ctx context.Context, c *client.Client, prefixes ...string) error {
-	addRoot := func() error {
-		_, err := c.AddUser(ctx, "root", "root's "+Password)
-		return err
-	}
-	err := addRoot()
-	for p := new(client.Problem); errors.As(err, &p) && p.Kind() == "old-version"; err = addRoot() {
-		if !sleep.For(ctx, 50*time.Millisecond) {
-			return err
-		}
-	}
+	_, err := c.AddUser(ctx, "root", "root's "+Password)
 	check := func(_ client.UsersChanged, failed error) { err = errors.Join(err, failed) }
 	check(c.GrantRole(ctx, "root", "root"))
 	check(c.AddUser(ctx, Name, Password))
