@@ -64,7 +64,8 @@ const (
 	Wipe          FaultKind = "wipe"           // the disks of those who have left are deleted
 	// an acceptor, a proposer and a learner hear only each other, for many changes
 	LongAgo FaultKind = "long-ago"
-	// a learner that knows a configuration which has not begun hears only the answers to its reads
+	// all disks are replaced, and a learner that knows of this, but not that it has begun, hears only the
+	// answers to its reads
 	Unaware FaultKind = "unaware"
 	// when a proposer next stands in a configuration that has not begun, another one is asked to stand as well
 	Rival FaultKind = "rival"

@@ -39,6 +39,7 @@ func (w *World) faultMembers(f *Fault, done *deed) bool {
 	case Unaware:
 		done.unaware, done.longer = w.byID[c.Learners[d.IntN(len(c.Learners))]][0], 3*second
 		done.unaware.unaware++
+		w.askForChange(d, paxos.Configure{Base: c.At, Set: w.drawSet(d, f.Kind, c)}) // may fail: another may come
 		return true
 	}
 	return false
@@ -77,6 +78,8 @@ func (w *World) drawSet(d *rand.Rand, kind FaultKind, c *paxos.Configuration) pa
 		leave = 1 + d.IntN(2)
 	case ReplaceMember:
 		leave, come = 1, 1
+	case Unaware: // the old disks know nothing of what the new ones choose
+		leave, come = len(disks), len(waiting)
 	case AnyMembers:
 		leave, come = d.IntN(len(disks)+1), d.IntN(len(waiting)+1)
 	}
