@@ -3,7 +3,7 @@ package paxos
 import "fmt"
 
 // A cluster's version names the formats and rules that all its nodes understand. It is stored in
-// the log, and only kv.Raise increases it. No node writes or sends a format that is newer than the cluster's version.
+// the log, and only rsm.Raise increases it. No node writes or sends a format that is newer than the cluster's version.
 // So an upgraded node can be downgraded until the version is raised. The versions below OldestVersion matter only to
 // what is stored: a log must replay under the rules with which it was written.
 const (

@@ -1,16 +1,17 @@
-package node
+package node_test
 
 import (
 	"slices"
 	"testing"
 	"time"
 
+	"paxos/internal/node"
 	"paxos/paxos"
 )
 
 const nextRelease = paxos.OldestVersion + 1
 
-func wantProposal(t *testing.T, r *Raiser, want paxos.Number) {
+func wantProposal(t *testing.T, r *node.Raiser, want paxos.Number) {
 	t.Helper()
 	var got paxos.Number
 	if raise := r.Proposal(); raise != nil {
@@ -22,7 +23,7 @@ func wantProposal(t *testing.T, r *Raiser, want paxos.Number) {
 }
 
 func TestRaiserWaitsUntilAllNodesHaveLongReadTheNextVersion(t *testing.T) {
-	r, now := NewRaiser(nextRelease, time.Minute), time.Now()
+	r, now := node.NewRaiser(nextRelease, time.Minute), time.Now()
 	observe := func(later time.Duration, reads paxos.Number) {
 		now = now.Add(later)
 		r.Observe(paxos.OldestVersion, map[paxos.NodeID]paxos.Number{"l1": nextRelease, "a1": reads}, now)
@@ -44,7 +45,7 @@ func TestRaiserWaitsUntilAllNodesHaveLongReadTheNextVersion(t *testing.T) {
 }
 
 func TestRaiserWithoutADelayWaitsForARequest(t *testing.T) {
-	r, now := NewRaiser(nextRelease, 0), time.Now()
+	r, now := node.NewRaiser(nextRelease, 0), time.Now()
 	r.Observe(paxos.OldestVersion, nil, now)
 	r.Observe(paxos.OldestVersion, nil, now.Add(time.Hour))
 	wantProposal(t, r, 0)
@@ -57,7 +58,7 @@ func TestRaiserWithoutADelayWaitsForARequest(t *testing.T) {
 
 // A learner that replays its log passes through the old versions, whichever version the cluster has.
 func TestRaiserProposesNothingForAnOldState(t *testing.T) {
-	r, now := NewRaiser(nextRelease, time.Minute), time.Now()
+	r, now := node.NewRaiser(nextRelease, time.Minute), time.Now()
 	r.Observe(paxos.FirstVersion, nil, now)
 	r.Observe(paxos.FirstVersion, nil, now.Add(time.Hour))
 	wantProposal(t, r, 0)

@@ -52,8 +52,8 @@ func (m *storeMachine) wantsDisk() bool {
 func (m *storeMachine) mayMoveValues() bool {
 	obstacle, size := "", m.DiskRoom().Used
 	switch {
-	case m.Version() < paxos.PacksVersion:
-		obstacle = "the cluster's version is too low: see paxosctl version"
+	case m.Version() < paxos.OldestVersion:
+		return false // it is about to be raised
 	case size > m.limit.own.DiskBytes:
 		obstacle = "they exceed --stored-limit-bytes: raise it, or enlarge the disk"
 	case int64(packs.Copies(m.Members())*size+m.limit.reserve) > m.free:

@@ -14,13 +14,14 @@ import (
 const raiseEvery = 100 * time.Millisecond
 
 // RaiseNewCluster gives a cluster that was just made the newest version that its nodes read, and waits briefly until
-// its learners have that version. It never fails: the cluster exists, and its learners also raise it by themselves.
+// its learners have that version. It never fails, because the cluster exists. Its learners reach
+// paxos.OldestVersion by themselves, and a newer version as after an upgrade.
 func (env *Env) RaiseNewCluster(ctx context.Context, p *Cluster) {
 	ctx, cancel := context.WithTimeout(ctx, 2*diagnose.AnswerTimeout)
 	defer cancel()
 	learners, _ := env.AddressesOf(ctx, p, paxos.LearnerRole) // init may know of the acceptors alone
 	for _, address := range learners {
-		// A learner refuses until it knows its cluster, and has heard from all nodes.
+		// A learner that knows no cluster yet, or has not heard from all nodes, refuses.
 		for isRefused := true; isRefused; {
 			_, err := p.RaiseVersion(ctx, address)
 			_, hasAnswered := errors.AsType[*client.Problem](err)

@@ -104,6 +104,8 @@ func describeVersion(v client.ClusterVersion) string {
 	words := fmt.Sprint(v.Version)
 	switch {
 	case v.Next == 0:
+	case v.Version < v.Oldest:
+		words += fmt.Sprintf("; raised to %d as soon as a quorum runs", v.Next)
 	case len(v.Missing) > 0:
 		words += fmt.Sprintf("; not known to read version %d: %s", v.Next, human.List(v.Missing))
 	case v.RaisedIn > 0:

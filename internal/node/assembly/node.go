@@ -170,7 +170,7 @@ func (r *running) serve(ctx context.Context) error {
 	group.Go(func() error { r.watch(groupCtx); return nil })
 	group.Go(func() error { r.service.Run(groupCtx, server); return nil })
 	group.Go(func() error { return r.keepVersion(groupCtx) })
-	group.Go(func() error { return r.refuseHeldCluster(groupCtx) })
+	group.Go(func() error { return r.watchReleases(groupCtx) })
 	group.Go(func() error { return r.followMembers(groupCtx) })
 	group.Go(func() error { return r.awaitRestart(groupCtx) })
 	group.Go(func() error { return r.watchIsolation(groupCtx, server) })

@@ -77,7 +77,8 @@ func (r *running) readsOfNodes() map[paxos.NodeID]paxos.Number {
 	c := cmp.Or(r.configuration(), r.settings.Seeds().Unformed())
 	found := slices.Concat(r.gossip.Of(paxos.ProposerRole), r.gossip.Of(paxos.ClientRole))
 	stated, reads := r.hub.Reads(), map[paxos.NodeID]paxos.Number{r.settings.ID: paxos.Reads}
-	for _, id := range slices.Concat(c.ListedAcceptors(), c.ListedLearners(), r.learner.raiser.Recent(found, time.Now())) {
+	recent := r.learner.raiser.Recent(found, time.Now())
+	for _, id := range slices.Concat(c.ListedAcceptors(), c.ListedLearners(), recent) {
 		if id != r.settings.ID {
 			reads[id] = stated[id]
 			r.hub.Greet(id)

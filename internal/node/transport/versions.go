@@ -159,5 +159,6 @@ type OlderError struct {
 
 // Error names the release that the peer needs.
 func (e *OlderError) Error() string {
-	return fmt.Sprintf("%s reads up to cluster version %d: it needs release %d or a later one", e.Peer, e.Reads, e.Needed)
+	return fmt.Sprintf("%s reads up to cluster version %d: it needs release %d or a later one",
+		e.Peer, e.Reads, e.Needed)
 }

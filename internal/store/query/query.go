@@ -21,13 +21,13 @@ const (
 	Status Kind = iota // Span, which the caller must be allowed to read unless it is zero: Number is the state's bytes
 	Read               // Txn, which only reads: Succeeded and Responses
 	// History returns the Events of Span from Revision on, with Prev, and Next. With Keys it includes hidden keys, and
-	// confirms that with Succeeded.
+	// confirms that with Succeeded, which client services of the last release read.
 	//
 	// If values are on disk, an answer with a Position has only a part of the revision Next. Ask for the rest with that
 	// Position, or for the whole revision with WholeBytes. The answer is a Gap if its values exceed those bytes.
 	History
 	// Feed waits a moment for Revision, or for other users than those of Users. It gives the Events from that
-	// revision on that the caller may read, and Next; or Next and Gap. It sets Succeeded.
+	// revision on that the caller may read, and Next; or Next and Gap. It sets Succeeded, as History does.
 	Feed
 	Lease  // Lease, Keys: Leases has it, or is empty
 	Leases // Leases, of which only the ids are told.
