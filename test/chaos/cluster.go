@@ -266,8 +266,8 @@ func (c *cluster) form(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if c.changing || c.etcd || c.packs || c.mark != "" {
-		// If users write first, the cluster stays at version 1, with fixed members, for --raise-after.
+	if c.changing {
+		// Members can change only once the log has the first configuration.
 		if err := harness.Until(ctx, time.Minute, "the first configuration to be in the log", func() bool {
 			var h client.Health
 			return c.get(ctx, first, "/health", &h) && h.Configuration != nil && h.Configuration.At > 0

@@ -36,8 +36,7 @@ func (c *cluster) packFlags(n *node) []string {
 	if !c.packs || n.Role != paxos.LearnerRole && !c.machines {
 		return nil
 	}
-	// Users begin to write before the version has risen.
-	flags := []string{"--snapshot-bytes=262144", "--snapshot-slots=100", "--raise-after=1s"}
+	flags := []string{"--snapshot-bytes=262144", "--snapshot-slots=100"}
 	if !c.etcd { // a guest compacts by itself
 		flags = append(flags, "--history-revisions=1000")
 	}
