@@ -37,7 +37,7 @@ func TestAnUpgradeAndTheWayBackFailNoWrite(t *testing.T) {
 }
 
 func withFrequentSnapshots(o local.Options) local.Options {
-	o.Args = []string{"--snapshot-slots=500", "--segment-bytes=1048576"}
+	o.Args = []string{testutil.Size("--snapshot-slots=200", "--snapshot-slots=500"), "--segment-bytes=1048576"}
 	return o
 }
 
@@ -45,7 +45,8 @@ func withFrequentSnapshots(o local.Options) local.Options {
 func (m *mixed) rollUnderLoad(programs ...Programs) {
 	m.t.Helper()
 	m.enableUsers()
-	load := Use(m.t, lastRelease(m.t), today(m.t), 10*time.Millisecond, m.services(), "ROOT_PASSWORD="+rootPassword)
+	pause := testutil.Size(50*time.Millisecond, 10*time.Millisecond)
+	load := Use(m.t, lastRelease(m.t), today(m.t), pause, m.services(), "ROOT_PASSWORD="+rootPassword)
 	for _, p := range programs {
 		for _, process := range m.processes() {
 			for _, id := range local.NodesOf(process) {
