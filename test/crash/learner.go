@@ -60,6 +60,9 @@ type toy struct {
 
 func (s toy) Applied() paxos.Slot { return s.slot + 1 }
 
+// Version makes the keeper record the newest version in the identity before its first snapshot.
+func (toy) Version() paxos.Number { return paxos.Reads }
+
 func (s toy) WriteTo(w io.Writer) (int64, error) {
 	b := binary.LittleEndian.AppendUint64(nil, uint64(s.slot))
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(s.body)))
