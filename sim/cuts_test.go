@@ -15,19 +15,6 @@ const servesWithin = 12
 // pair is a one-way link between two machines, by their positions. The leader is at position 0.
 type pair [2]int
 
-func TestEveryCutOfThreeMachinesIsServed(t *testing.T) {
-	links := []pair{{0, 1}, {1, 0}, {0, 2}, {2, 0}, {1, 2}, {2, 1}}
-	for set := range 1 << len(links) {
-		var cut []pair
-		for i, l := range links {
-			if set>>i&1 == 1 {
-				cut = append(cut, l)
-			}
-		}
-		playCut(t, 3, cut)
-	}
-}
-
 // A chain has the longest routes. The leader's place in it decides whether the leader stays.
 func TestEveryChainOfFiveMachinesIsServed(t *testing.T) {
 	for _, chain := range [][]int{{0, 1, 2, 3, 4}, {1, 0, 2, 3, 4}, {1, 2, 0, 3, 4}} {

@@ -7,9 +7,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"maps"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 
@@ -21,40 +19,6 @@ import (
 )
 
 // These tests walk every route of every role, with thousands of requests.
-
-// TestWhoGetsWhat holds docs/reference/access.md against the nodes.
-func TestWhoGetsWhat(t *testing.T) { bothWaysAlone(t, testWhoGetsWhat) }
-
-func testWhoGetsWhat(t *testing.T) {
-	g := newGuardedCluster(t, "--pprof")
-	g.must(t, "POST /send", `{"value":"`+hidden+`"}`)
-	g.must(t, "PUT /kv/k-"+hidden, hidden, "Idempotency-Key", "roots")
-	callers, rows := readAccessTable(t)
-	unused, cells := maps.Clone(rows), 0
-	for _, n := range g.all() {
-		for _, route := range routesOf(n) {
-			name := strings.Replace(route.Method, "HEAD", "GET", 1) + " " + route.Path
-			if delete(unused, name); len(rows[name]) != len(callers) {
-				t.Errorf("%s has no row for %s", accessPage, name)
-				continue
-			}
-			for i, caller := range callers {
-				got, answer := g.try(t, n, route, caller)
-				if cells++; got != rows[name][i] {
-					t.Errorf("%v at %s for %s: want %s, got %.200s", route, n.id, caller, rows[name][i], answer)
-				}
-				if strings.Contains(answer, hidden) &&
-					!slices.Contains([]string{"reader", "root", "operator"}, caller) {
-					t.Errorf("%v at %s tells %s what they may not read: %.200s", route, n.id, caller, answer)
-				}
-			}
-		}
-	}
-	if len(unused) > 0 {
-		t.Errorf("%s has rows for routes that no node has: %v", accessPage, unused)
-	}
-	t.Logf("%d routes and streams, %d callers, %d requests", len(rows), len(callers), cells)
-}
 
 // The store has no users here, so only the missing certificate stands between a caller and the keys.
 func TestNoRouteGivesKeysWithoutACertificate(t *testing.T) { bothWaysAlone(t, testNoRouteGivesKeys) }

@@ -1,0 +1,33 @@
+//go:build release
+
+package node_test
+
+import (
+	"bytes"
+	"path"
+	"testing"
+)
+
+func TestWalkAnyFlippedByte(t *testing.T) {
+	t.Parallel()
+	w := newWalked(t)
+	disk, mute, same := w.disk(t), 0, 0
+	for name, content := range w.files {
+		for at := 0; at < len(content); at += stride {
+			masks := []byte{0x01, 0x80, 0xff, content[at]}
+			if content[at] == 0 {
+				masks = masks[at%3:][:1] // most of the files; one will do
+			}
+			for _, mask := range masks {
+				flipped := bytes.Clone(content)
+				flipped[at] ^= mask
+				if w.sound(t, w.outcome(t, disk, name, flipped), "byte %d of %s xor %#x", at, path.Base(name), mask) {
+					mute++
+				} else {
+					same++
+				}
+			}
+		}
+	}
+	t.Logf("%d flips: %d times mute, %d times the same acceptor", mute+same, mute, same)
+}
