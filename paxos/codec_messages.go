@@ -129,7 +129,9 @@ var decoders = map[Kind]func(*reader) Message{
 		return Accepted{readBallot(r), StoreID(r.ID("store")), readLife(r), codec.ReadList(r, 1, "slots", readSlot)}
 	},
 	KindNack: func(r *reader) Message {
-		return Nack{readBallot(r), readSlot(r), Reason(r.Enum(int(lastSentReason), "reason")), readBallot(r), readSlot(r)}
+		return Nack{
+			readBallot(r), readSlot(r), Reason(r.Enum(int(lastSentReason), "reason")), readBallot(r), readSlot(r),
+		}
 	},
 	KindHeartbeat: func(r *reader) Message {
 		return Heartbeat{readBallot(r), Number(r.Uint("count")), readSlot(r)}

@@ -55,9 +55,12 @@ func TestAWrongListOfAcceptorsIsPutRightAndNothingIsDeleted(t *testing.T) {
 	h.onKube()
 	got := run(t.Context(), nil, "explain", "--kube")
 	for _, want := range []string{
-		"writes: NO: nodes were started with different lists of acceptors, and refuse each other: proposer1, proposer2, proposer3, acceptor1 with acceptor1, acceptor2, acceptor3, acceptor4; the cluster has acceptor1, acceptor2, acceptor3\n",
+		"writes: NO: nodes were started with different lists of acceptors, and refuse each other: " +
+			"proposer1, proposer2, proposer3, acceptor1 with acceptor1, acceptor2, acceptor3, acceptor4; " +
+			"the cluster has acceptor1, acceptor2, acceptor3\n",
 		"quorum: 2 of 3 acceptors; 2 vote, 0 more may fail\n",
-		"\n  kubectl --context here -n paxos patch configmap paxos-config --type merge -p '{\"data\":{\"PAXOS_ACCEPTORS\":\"acceptor1,acceptor2,acceptor3\"}}'  # ",
+		"\n  kubectl --context here -n paxos patch configmap paxos-config --type merge " +
+			"-p '{\"data\":{\"PAXOS_ACCEPTORS\":\"acceptor1,acceptor2,acceptor3\"}}'  # ",
 		"\n  kubectl --context here -n paxos rollout restart deployment proposer1 proposer2 proposer3 acceptor1  ",
 	} {
 		if !strings.Contains(got.out, want) {

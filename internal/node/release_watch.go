@@ -59,10 +59,10 @@ func (w *ReleaseWatch) Judge(reports []LearnerReport, now time.Time) (isClear bo
 		if w.keeper == "" || v.Version > w.version {
 			w.keeper, w.version, w.since = r.ID, v.Version, now
 		} else if now.Sub(w.since) >= ReleaseGrace {
-			return false, fmt.Errorf("the cluster has version %d, and %s runs an earlier release; this release joins "+
-				"only from version %d on. Start the earlier release here again. If that is release %[3]d, run paxosctl "+
-				"version --raise, and repeat the upgrade; from an older one, stop all nodes, replace them all, and "+
-				"start them", w.version, r.ID, paxos.OldestVersion)
+			return false, fmt.Errorf("the cluster has version %d, and %s runs an earlier release; this release "+
+				"joins only from version %d on. Start the earlier release here again. If that is release %[3]d, "+
+				"run paxosctl version --raise, and repeat the upgrade; from an older one, stop all nodes, "+
+				"replace them all, and start them", w.version, r.ID, paxos.OldestVersion)
 		}
 	}
 	return isClear, nil

@@ -77,7 +77,8 @@ func TestADamagedDiskIsAliveAndDoesNotVote(t *testing.T) {
 		flipBit(t, a, segment, func(int) int { return 20 })
 		start(a)
 		c.Await("the acceptor", func() error { return a.Do(a.Role, "GET /livez", "").Err() })
-		if h := health(t, a); h.Status != "mute" || !strings.Contains(h.Why, segment+" is damaged at byte 0") || h.Starts != 2 {
+		h := health(t, a)
+		if h.Status != "mute" || !strings.Contains(h.Why, segment+" is damaged at byte 0") || h.Starts != 2 {
 			t.Errorf("/health says %+v", h)
 		}
 		path, body := question(3)

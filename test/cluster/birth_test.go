@@ -34,7 +34,8 @@ func firstVersionBackup(t *testing.T) string {
 	return name
 }
 
-// writeFirst repeats a put with a ttl, which old versions lack, until it is applied. Only "not applied" may come before.
+// writeFirst repeats a put with a ttl, which old versions lack, until it is applied. Only "not applied" may come
+// before.
 func writeFirst(c *driver) <-chan error {
 	host, written := c.cluster.With(paxos.ClientRole)[0], make(chan error, 1)
 	go func() {
@@ -51,6 +52,7 @@ func writeFirst(c *driver) <-chan error {
 
 func TestClusterIsBornAtTheNewestVersion(t *testing.T) {
 	initialise := func(c *driver) { c.do("init") }
+	postInit := func(c *driver) { c.must(c.host("m1").Do(paxos.AcceptorRole, "POST /init", "").Err()) }
 	restore := func(c *driver) {
 		c.do("restore " + firstVersionBackup(c.t))
 		c.must(c.cluster.With(paxos.ClientRole)[0].Get("old").Want(http.StatusOK, "v"))
@@ -61,7 +63,7 @@ func TestClusterIsBornAtTheNewestVersion(t *testing.T) {
 	}{
 		"init of nodes":       {0, initialise},
 		"init of machines":    {3, initialise},
-		"POST /init":          {3, func(c *driver) { c.must(c.host("m1").Do(paxos.AcceptorRole, "POST /init", "").Err()) }},
+		"POST /init":          {3, postInit},
 		"a machine by itself": {1, func(*driver) {}},
 		"restore to nodes":    {0, restore},
 		"restore to machines": {3, restore},

@@ -86,7 +86,10 @@ func TestAPlaceIsToldInWords(t *testing.T) {
 			".wal.tmp created: survived\n", ".wal.tmp, growth to 1536 bytes: lost\n",
 			".wal.tmp, sector 0: survived, as far as the file reaches\n",
 		},
-		"learner:0/5!1.1": {"the next is to sync directory /data\n", "/data/identity.tmp created: survived\n", "/data/identity.tmp renamed to /data/identity: survived\n"},
+		"learner:0/5!1.1": {
+			"the next is to sync directory /data\n", "/data/identity.tmp created: survived\n",
+			"/data/identity.tmp renamed to /data/identity: survived\n",
+		},
 	} {
 		_, out, err := run("-at", at)
 		for _, text := range want {

@@ -38,7 +38,8 @@ func TestExplainFollowsTheJudgementOfClientServices(t *testing.T) {
 		"the service that is cut off": {on: Platform{Endpoints: []string{"https://client2:1"}},
 			want: "NO: proposer1 leads, but writes fail at client2: cut"},
 		"the other service is silent": {change: func(st *Status) { st.Nodes[3].Health = nil }, want: "NO"},
-		"the leader is hidden":        {change: hideLeader, want: "yes, through proposer1, which does not answer from here"},
+		"the leader is hidden": {change: hideLeader,
+			want: "yes, through proposer1, which does not answer from here"},
 		"the leader was just killed": {change: hideLeader,
 			on: Platform{State: func(paxos.NodeID) string { return "stopped" }}, want: "NO: no proposer answers"},
 	} {
