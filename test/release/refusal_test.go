@@ -37,17 +37,20 @@ func heldCluster(t *testing.T, shape string, isStored bool) *mixed {
 	return m
 }
 
-// raise repeats the last release's paxosctl version --raise until the cluster has that release's version. Just after
-// a machine has restarted, the command succeeds at a lower version, as the learner does not yet know what it reads.
+// raise repeats paxosctl version --raise while it fails. Just after a machine has restarted, a learner of the last
+// release does not know yet what that machine reads, and raises the cluster half-way.
 func (m *mixed) raise() {
 	m.t.Helper()
 	m.await("paxosctl", "the version is raised", func(paxos.NodeID) string {
-		if _, err := m.ctl(lastRelease(m.t), "version", "--raise"); err != nil {
+		if _, err := m.ctl(today(m.t), "version", "--raise"); err != nil {
 			return err.Error()
 		}
-		return lacks(m.answer(string(m.IDs(paxos.LearnerRole)[0])+" /health"),
-			fmt.Sprintf(`{"cluster_version":{"version":"%d"}}`, Last().Version))
+		return ""
 	})
+	out, err := m.ctl(today(m.t), "version")
+	if want := fmt.Sprintf("cluster version %d\n", Last().Version); err != nil || !strings.Contains(out, want) {
+		m.t.Errorf("after the raise, paxosctl version says %q, %v", out, err)
+	}
 	m.AwaitVersion(Last().Version)
 }
 
@@ -75,6 +78,11 @@ func TestNodeRefusesAClusterThatIsHeldTooLow(t *testing.T) {
 				said := m.startRefused(process, today(t), ignored...)
 				if !strings.Contains(said, "paxosctl version --raise") {
 					t.Errorf("today's %s says %s", process, said)
+				}
+				if c.shape == "machines" {
+					if out, err := m.ctl(today(t), "version", "--raise"); err == nil {
+						t.Errorf("a raise without %s succeeds: %s", process, out)
+					}
 				}
 				m.replace(process, lastRelease(t))
 			}

@@ -13,13 +13,16 @@ import (
 	"paxos/client"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
+	"paxos/internal/base/sleep"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/service"
 	"paxos/paxos"
 )
 
-// versionTimeout applies if the user named no cluster.
-const versionTimeout = time.Second
+const (
+	versionTimeout = time.Second // applies if the user named no cluster
+	raisePoll      = 100 * time.Millisecond
+)
 
 var errNoCluster = errors.New("no cluster is known")
 
@@ -58,6 +61,9 @@ data, and leaves it untouched. paxosctl status shows each node's release.`,
 				row("cluster version " + describeVersion(v))
 			}
 		})
+		if err != nil && !named && env.Format != "json" {
+			env.Tell("no cluster has answered; name yours with --endpoints, --data or --context")
+		}
 		if told != nil || !named {
 			return told
 		}
@@ -89,7 +95,7 @@ func clusterVersion(env *cli.Env, cmd *cobra.Command, named, raise bool) (v clie
 	err = exit.Errorf(exit.Unavailable, "paxosctl members lists the nodes", "no learner is known")
 	for _, address := range learners {
 		if raise {
-			v, err = p.RaiseVersion(ctx, address)
+			v, err = raiseFully(ctx, p, address)
 		} else {
 			v, err = p.ClusterVersion(ctx, address)
 		}
@@ -100,18 +106,39 @@ func clusterVersion(env *cli.Env, cmd *cobra.Command, named, raise bool) (v clie
 	return v, err
 }
 
+// raiseFully raises the version as far as the learner reads, and waits until the learner reports that. One request may
+// succeed half-way, if a node is not known to read the next version. The learner then refuses the next request.
+func raiseFully(ctx context.Context, p *cli.Cluster, address string) (client.ClusterVersion, error) {
+	for {
+		raised, err := p.RaiseVersion(ctx, address)
+		if errors.Is(err, client.ErrConflict) {
+			return raised, exit.Errorf(exit.Conflict, "start the nodes that are down, upgrade those of an older "+
+				"release, and repeat the command", "%s", cli.Sentence(err))
+		} else if err != nil {
+			return raised, err
+		}
+		v, err := p.ClusterVersion(ctx, address)
+		if err != nil || v.Next == 0 && v.Version >= raised.Version {
+			return v, err
+		}
+		if !sleep.For(ctx, raisePoll) {
+			return v, context.Cause(ctx)
+		}
+	}
+}
+
 func describeVersion(v client.ClusterVersion) string {
 	words := fmt.Sprint(v.Version)
 	switch {
 	case v.Next == 0:
 	case v.Version < v.Oldest:
-		words += fmt.Sprintf("; raised to %d as soon as a quorum runs", v.Next)
+		words += fmt.Sprintf("; raised to %d as soon as the cluster is made and a quorum runs", v.Next)
 	case len(v.Missing) > 0:
 		words += fmt.Sprintf("; not known to read version %d: %s", v.Next, human.List(v.Missing))
 	case v.RaisedIn > 0:
 		words += fmt.Sprintf("; all nodes read version %d, raised in %s", v.Next, rounded(v.RaisedIn))
 	default:
-		words += fmt.Sprintf("; all nodes read version %d, raised by paxosctl version --raise", v.Next)
+		words += fmt.Sprintf("; all nodes read version %d; to raise it, run paxosctl version --raise", v.Next)
 	}
 	return words
 }
