@@ -3,10 +3,8 @@ package backup
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"time"
 
@@ -120,9 +118,6 @@ func (r *recoverCmd) recover(ctx context.Context) error {
 	}
 	if why := r.shortfall(); why != "" {
 		return errOlder(exit.Conflict, "nothing was changed: "+why)
-	}
-	if err := r.checkLearners(ctx); err != nil {
-		return err
 	}
 	out, err := r.run(ctx)
 	if err != nil {
@@ -245,22 +240,6 @@ func (r *recoverCmd) checkRoom() error {
 	}
 	if base.Running {
 		return r.loader.spool.CheckRoom(base.PackBytes)
-	}
-	return nil
-}
-
-// checkLearners refuses learners that cannot take a recovered state, because nodes leave their cluster for good before
-// the state is sent. The other learners refuse an empty state with another status.
-func (r *recoverCmd) checkLearners(ctx context.Context) error {
-	for _, id := range r.plan.Learners {
-		soon, cancel := context.WithTimeout(ctx, r.place.AnswerTimeout())
-		_, err := r.place.InstallRecovered(soon, r.plan.Nodes[id].Address, func(io.Writer) error { return nil })
-		cancel()
-		p, isRefusal := errors.AsType[*client.Problem](err)
-		if isRefusal && (p.Status == http.StatusNotFound || p.Status == http.StatusMethodNotAllowed) {
-			return exit.Errorf(exit.Conflict, "nothing was changed; run paxosctl backup --stale, start all nodes with "+
-				"this release, and add that backup to the command", "%s runs an earlier release", id)
-		}
 	}
 	return nil
 }
