@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"sync/atomic"
@@ -169,6 +170,10 @@ func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plan
 		again := "no cluster was made; repeat the command"
 		if plan.Begun {
 			again = "repeat the command"
+		}
+		if len(have) > 0 && errors.Is(last, client.ErrConflict) {
+			hint = fmt.Sprintf("another command has made a cluster meanwhile; give %s a new data directory",
+				human.List(have))
 		}
 		return nil, exit.Errorf(max(cli.ExitCode(last), exit.Failure), cmp.Or(hint, again),
 			"%d of %d learners have the state, but %d are needed: %w",

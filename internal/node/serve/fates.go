@@ -64,8 +64,8 @@ func Refused(reason paxos.Reason, answering, needed int) *Error {
 	case paxos.NoCluster:
 		e.Detail = fmt.Sprintf("no quorum of acceptors has said yet which cluster this is: %d of them answered, %d "+
 			"are needed", answering, needed)
-		e.Hint = "it was not applied; initialise a new cluster once (paxosctl init, on Kubernetes scripts/run.sh); " +
-			"in an existing cluster, start acceptors"
+		e.Hint = "it was not applied; start acceptors, or see paxosctl explain if their disks are lost; " +
+			"only a new cluster needs paxosctl init (on Kubernetes scripts/run.sh)"
 		e.Answering, e.Needed = &answering, &needed
 	case paxos.Overloaded:
 		e.Detail = "too many commands are waiting"
