@@ -136,12 +136,10 @@ func TestCommandsFailWhenOneNodeRefusesAStep(t *testing.T) {
 	m.must(ExitOK, "local", "down")
 	testutil.Must(t, os.RemoveAll(filepath.Join(m.dir, "data")))
 	g = m.upBlank()
-	for _, step := range []string{"acceptor2 POST /begin", "learner1 PUT /snapshot"} {
+	for _, step := range []string{"learner1 PUT /snapshot", "learner2 PUT /snapshot", "acceptor1 POST /begin"} {
 		g.wantFailure(step, "restore", backup)
 		g.wantBlank()
 	}
-	g.wantFailure("learner2 PUT /snapshot", "restore", backup)
-	g.wantBlank()
 	m.must(ExitOK, "restore", backup)
 	m.until(ExitOK, "put", "later", "value")
 
