@@ -42,7 +42,7 @@ func TestValuesMoveByThemselvesOnlyInANewCluster(t *testing.T) {
 			_, err := m.Apply(paxos.Entry{Slot: m.Applied(), Value: value})
 			testutil.Must(t, err)
 		}
-		for m.Version() < paxos.PacksVersion {
+		for m.Version() < paxos.OldestVersion {
 			apply(kv.Raise{Version: m.Version() + 1})
 		}
 		session := func(n paxos.Sequence, command any) paxos.Command {
