@@ -31,7 +31,8 @@ const (
 
 var regionCodes = []string{"AuthorizationHeaderMalformed", "InvalidRegion"}
 
-// retry sends a request until it succeeds, is refused, or has failed for Patience. limit is for each try.
+// retry sends a request until it succeeds, is refused, or has failed for Patience. limit is for each try. A longer
+// limit is also the patience, or a few slow completions would waste a whole upload.
 func (b *bucket) retry(ctx context.Context, limit time.Duration, request func(context.Context) error) error {
 	var failingSince time.Time
 	for tries, pause := 1, firstPause; ; tries, pause = tries+1, min(2*pause, lastPause) {
@@ -52,7 +53,8 @@ func (b *bucket) retry(ctx context.Context, limit time.Duration, request func(co
 		switch {
 		case ctx.Err() != nil:
 			return fmt.Errorf("aborted: %w", context.Cause(ctx))
-		case !b.mayPass(err), !b.hasAnswered.Load() && tries == strangerTries, time.Since(failingSince) >= Patience:
+		case !b.mayPass(err), !b.hasAnswered.Load() && tries == strangerTries,
+			time.Since(failingSince) >= max(Patience, limit):
 			return err
 		}
 		sleep.For(ctx, pause)
