@@ -17,7 +17,7 @@ setup() {
   for name in kube-apiserver kube-controller-manager kube-scheduler; do
     stub $name "[ \$1 != --version ] || exec echo Kubernetes v1.34.0; echo \$\$ >>$STUBS/pids; exec sleep 60"
   done
-  stub go "cp $STUBS/paxosctl $STUBS/kubernetes \$7"
+  stub go "cp $STUBS/paxosctl $STUBS/kubernetes \$5"
   stub paxosctl "echo \$2 >>$STUBS/verbs; [ \$2 != up ] || mkdir \$5"
   stub kubernetes "until [ \$(wc -l <$STUBS/pids) = 4 ]; do sleep 0.1; done; exit \${VERDICT:-0}"
   stub curl "echo '{\"listeners\": [{\"api\": \"etcd\", \"address\": \"stub\"}]}'"
