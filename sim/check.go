@@ -3,6 +3,7 @@ package sim
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 	"sort"
 
 	"github.com/anishathalye/porcupine"
@@ -283,7 +284,8 @@ func (w *World) checkHistory() {
 	w.counts.Judged += int64(len(w.history))
 	for key, operations := range of {
 		taken := 0
-		if porcupine.CheckOperations(register(&taken), operations) {
+		if porcupine.CheckOperations(register(new(0)), withoutUnseenWrites(operations)) ||
+			porcupine.CheckOperations(register(&taken), operations) {
 			continue
 		}
 		if taken > decidedWithin {
@@ -293,4 +295,19 @@ func (w *World) checkHistory() {
 		}
 		return
 	}
+}
+
+// withoutUnseenWrites leaves out the pending writes whose values nobody has read. Each of them doubles the search. If
+// the rest is linearizable, so is the whole, because these writes may come last.
+func withoutUnseenWrites(operations []porcupine.Operation) []porcupine.Operation {
+	seen := map[string]bool{"": true}
+	for _, o := range operations {
+		if c := o.Input.(*call); c.kind == read {
+			seen[c.value] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(operations), func(o porcupine.Operation) bool {
+		c := o.Input.(*call)
+		return c.fate == pending && !seen[c.value]
+	})
 }
