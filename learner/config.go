@@ -51,6 +51,8 @@ type Config struct {
 	// Lost is the slot of a state on that disk that is too damaged to load, or 0.
 	Lost        paxos.Slot
 	ReportTicks int // interval for reporting snapshots and the configuration
+	// InterimTicks, if set, returns how long an applied slot may be in no snapshot before an interim one is taken.
+	InterimTicks func() int
 	// Checkpoint, if set, returns a slot and a digest of the state after it, or zero. Learners then compare these, and
 	// not the digests of their snapshots. It is for a machine whose equal states may write different bytes.
 	Checkpoint func() paxos.StateIs

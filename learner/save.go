@@ -59,16 +59,31 @@ func (l *Learner) saveIfDue(entry *paxos.Entry) {
 	if !l.machine.SnapshotDue() && !l.saver.IsForced() {
 		return
 	}
-	switch c := l.known.Configuration; {
+	switch {
 	case l.cfg.isOnDisk():
 		l.saver.NoteDue(entry.Slot)
 		l.saver.Hurry()
 	case l.cfg.FreezePartial != nil:
 		l.saver.Hurry()
-	case l.cfg.Node.Machine() != "" && c != nil && c.Complete():
-		l.saver.WaitFor(max(0, slices.Index(c.Learners, l.cfg.Node)), l.tick)
+	default:
+		l.awaitTurn()
 	}
 	l.saveSnapshot()
+}
+
+func (l *Learner) awaitTurn() {
+	if c := l.known.Configuration; l.cfg.Node.Machine() != "" && c != nil && c.Complete() {
+		l.saver.WaitFor(max(0, slices.Index(c.Learners, l.cfg.Node)), l.tick)
+	}
+}
+
+// saveInterimIfDue saves the slots that have been only in memory for too long. The journals may lack them: a machine's
+// acceptor misses the slots that are chosen while it is down, and the others' disks may be lost.
+func (l *Learner) saveInterimIfDue() {
+	if l.cfg.InterimTicks != nil && l.saver.IsInterimDue(l.next, l.cfg.InterimTicks(), l.tick) {
+		l.awaitTurn()
+		l.saver.WantInterim()
+	}
 }
 
 // saveSnapshot saves the current state, as soon as the keeper is free.
@@ -81,7 +96,7 @@ func (l *Learner) saveSnapshot() {
 	}
 }
 
-// freezeWanted passes a view of a program's own machine to the keeper, if one is wanted and the keeper is idle.
+// freezeWanted passes a view of the state to the keeper, if one is wanted and the keeper is idle.
 func (l *Learner) freezeWanted() {
 	switch phase := l.offer.Phase(); {
 	case l.saver.IsSaving() || phase == snapshots.OfferWriting || l.download.IsWriting():
@@ -188,6 +203,7 @@ func (l *Learner) tickSnapshots() {
 		l.advance()
 	}
 	l.tickRoom()
+	l.saveInterimIfDue()
 	l.saveQueued()
 	l.tickTransfers()
 	for _, slot := range l.digests.Overdue(l.tick) {

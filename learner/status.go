@@ -14,9 +14,10 @@ type Status struct {
 	Open    int             `json:"slots_open"`
 	Stalled int             `json:"ticks_without_progress"`
 	Floor   paxos.Slot      `json:"log_floor"`
-	// Snapshot and Previous are the slots of the snapshots on disk, or 0.
+	// Snapshot and Previous are the slots of the regular snapshots on disk, and Interim is that of a newer one, or 0.
 	Snapshot paxos.Slot `json:"snapshot"`
 	Previous paxos.Slot `json:"previous_snapshot"`
+	Interim  paxos.Slot `json:"interim_snapshot,omitempty"`
 	Reading  int        `json:"reads_waiting"`
 	Behind   paxos.Slot `json:"behind_truncated_log"`
 	// Clones lists the acceptors whose disks were rolled back or copied. Their votes never count again.
@@ -49,7 +50,7 @@ func (l *Learner) Status() Status {
 		Reading: l.reads.waiting(), Behind: l.Behind(), Clones: []paxos.Clone{}, Left: l.members.left,
 		Configuration: cmp.Or(l.known.Configuration, l.cfg.appliedMembers().Configuration),
 		CaughtUp:      l.reads.freshAt > 0, Fetched: l.download.Percent(), Lost: l.Lost(), LacksValue: l.LacksValue(),
-		Braked: l.saver.IsBraked(), History: l.history().Recent(),
+		Braked: l.saver.IsBraked(), History: l.history().Recent(), Interim: kept.Interim,
 	}
 	if l.known.Done() {
 		c := l.known.Configuration

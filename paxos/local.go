@@ -95,13 +95,17 @@ type SaveSnapshot struct {
 	Cluster ClusterID
 	Config  Stamp
 	State   State
+	// Interim marks a snapshot that is due by time. The next snapshot replaces it, and it displaces no regular one.
+	Interim bool
 }
 
 // SnapshotSaved answers a SaveSnapshot or the last WritePart, once the snapshot is synced and read
-// back. Previous is the slot of the older snapshot that remains, or 0.
+// back. Slot and Previous are those of the two regular snapshots, or 0.
 type SnapshotSaved struct {
 	Slot, Previous Slot
 	Digest         Digest
+	// Interim is the slot of an interim snapshot, which is newer than both, or 0.
+	Interim Slot
 	// Incomparable means that Digest depends on this learner's settings, so another digest would prove nothing.
 	Incomparable bool
 	// NoRoom means that the snapshot did not fit on the disk. Older snapshots are unchanged.
@@ -110,6 +114,9 @@ type SnapshotSaved struct {
 	// snapshots are unchanged.
 	NoView bool
 }
+
+// Newest returns the slot of the newest snapshot of either kind, or 0.
+func (s SnapshotSaved) Newest() Slot { return max(s.Slot, s.Interim) }
 
 // SaveOffer asks the keeper to store a state only for other learners to fetch, in place of the last such offer.
 // Without a State it just removes that offer, and has no answer. No offer survives a restart.

@@ -34,4 +34,6 @@ type Disk struct {
 	LostKeys   []string `json:"lost_keys,omitempty"`
 	// Saved is when a learner wrote its newest snapshot, if that is known.
 	Saved time.Time `json:"saved,omitzero"`
+	// SavesWithin is the number of seconds after which a learner's disk has a write that the learner has applied.
+	SavesWithin int `json:"saves_within_seconds,omitempty"`
 }

@@ -43,12 +43,14 @@ type RoleState struct {
 	// A learner has these.
 	LogFloor   paxos.Slot    `json:"log_floor"`
 	Snapshot   paxos.Slot    `json:"snapshot"`
+	Interim    paxos.Slot    `json:"interim_snapshot"`
 	Behind     paxos.Slot    `json:"behind_truncated_log"`
 	Fetched    int           `json:"fetched_percent"`
 	Lost       paxos.Slot    `json:"damaged_state"`
 	LacksValue bool          `json:"lacks_value"`
 	Braked     bool          `json:"braked"`
 	CaughtUp   bool          `json:"caught_up"`
+	Left       bool          `json:"left"`
 	Clones     []paxos.Clone `json:"clones"`
 	Doubt      string        `json:"history_in_doubt"`
 

@@ -58,7 +58,7 @@ func (n *storeNode) watchVolume(ctx context.Context) {
 			n.fitVolume(space, keeper.NoRoom)
 			n.noteLostKeys(lost)
 			now := packsOutlook{stats, m.DiskRoom().Used, m.short}
-			now.Untidy = now.Untidy || now.Copies > packs.Copies(m.Members())
+			now.Untidy = needsTidying(stats, keeper) || now.Copies > packs.Copies(m.Members())
 			if m.OnDisk() && saves.isDue(now, keeper, time.Now()) {
 				n.Role.Learner.SaveAgain()
 			}
@@ -90,6 +90,9 @@ func (n *storeNode) fitVolume(space wal.Space, noRoom bool) {
 	own.Bytes = int(s.StateBytes()) // the process's memory may change
 	m.limit.ownMemory.Store(int64(own.Bytes))
 	m.limit.ownDisk.Store(int64(own.DiskBytes))
+	if m.OnDisk() {
+		m.limit.diskUsed.Store(int64(m.DiskRoom().Used)) // recover needs it of a learner that has found no quorum
+	}
 	usable := space.Free + m.disk.Keeper.Stats().DiskBytes // other files may take the rest
 	needed := min(copies*int64(s.SnapshotBytes), min(size, usable)/reservePart)
 	m.limit.reserve = int(needed)
@@ -148,6 +151,13 @@ type packsOutlook struct {
 	packs.Stats
 	stored int // bytes of the state
 	short  bool
+}
+
+// needsTidying reports whether the packs call for an extra snapshot. That is a regular one, which lets the acceptors
+// truncate. So a little garbage that an interim snapshot has left waits for the next save.
+func needsTidying(shelf packs.Stats, keeper snapshot.Stats) bool {
+	garbage := shelf.DiskBytes - shelf.KeptBytes*int64(shelf.Copies)
+	return shelf.NeedsRepair || shelf.Untidy && (keeper.Newest == keeper.Last || garbage > packs.DefaultPackBytes)
 }
 
 // futileSaves is how many extra saves in a row may change nothing. Three remove a pack: one retires it, one displaces

@@ -22,6 +22,7 @@ func (e *Explanation) Rows(row func(...any)) {
 		row("members: " + DescribeConfiguration(c))
 	}
 	e.versionRows(row)
+	e.savingRow(row)
 	e.certificateRows(row, time.Now())
 	e.listRows(row)
 	e.strangerRows(row)
@@ -58,6 +59,19 @@ func (e *Explanation) Rows(row func(...any)) {
 		row(x.ID, x.Health.Status, cmp.Or(string(x.role.Leader), "whoever leads"), x.role.Pending, human.Dash(x.Why))
 	}
 	e.restoreRows(row)
+}
+
+// savingRow says how old a write may be that no learner's disk has yet.
+func (e *Explanation) savingRow(row func(...any)) {
+	seconds := 0
+	for _, x := range e.Learners {
+		if x.disk != nil {
+			seconds = max(seconds, x.disk.SavesWithin)
+		}
+	}
+	if seconds > 0 {
+		row(fmt.Sprintf("saves:  each learner has a write on its own disk within %d s", seconds))
+	}
 }
 
 func (q quorum) summary() string {

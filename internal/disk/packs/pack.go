@@ -105,7 +105,7 @@ func isDamage(err error) bool { return errors.As(err, new(*snapshot.DamageError)
 func (p *pack) noteFlaw(err error) {
 	if !p.flawed.Swap(true) {
 		p.shelf.flaws.Add(1)
-		p.shelf.untidy.Store(true)
+		p.shelf.needsRepair.Store(true)
 		p.shelf.opts.Warn(err)
 	}
 }

@@ -123,7 +123,7 @@ func (p *pack) Repair(c *kv.Change) bool {
 		s.opts.Warn(&kv.MissingError{Change: c})
 	}
 	if value != "" {
-		s.untidy.Store(true)
+		s.needsRepair.Store(true)
 	}
 	return value != ""
 }

@@ -65,7 +65,8 @@ type Shelf struct {
 	repairs repairs
 	flaws   atomic.Int64
 	removed atomic.Int64
-	untidy  atomic.Bool
+	// The next save would free room, or would repair a pack.
+	hasGarbage, needsRepair atomic.Bool
 }
 
 // retiredPack is a pack on the disk that the newest root does not name.
@@ -160,6 +161,8 @@ type Stats struct {
 	Short     bool  // room was short at the last save
 	// Untidy means that a save would free room or repair a pack, even if nothing has changed.
 	Untidy bool
+	// NeedsRepair is the second of these reasons.
+	NeedsRepair bool
 }
 
 // Stats returns the shelf's figures.
@@ -167,7 +170,8 @@ func (s *Shelf) Stats() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	stats := s.stats
-	stats.Flaws, stats.Removed, stats.Untidy = s.flaws.Load(), s.removed.Load(), s.untidy.Load()
+	stats.Flaws, stats.Removed, stats.NeedsRepair = s.flaws.Load(), s.removed.Load(), s.needsRepair.Load()
+	stats.Untidy = stats.NeedsRepair || s.hasGarbage.Load()
 	s.repairs.mu.Lock()
 	defer s.repairs.mu.Unlock()
 	stats.Repairs, stats.Lost = s.repairs.count, s.repairs.lost
@@ -181,15 +185,18 @@ func (s *Shelf) count() {
 	all, kept := s.saved.weights()
 	stats := Stats{Packs: len(s.saved.shares), Copies: s.copies, KeptBytes: kept, Short: s.pressure == short}
 	stats.Files = int64(s.copies * len(s.retired))
-	s.untidy.Store(s.isWasteful(all, kept) || s.isAuditDue())
+	s.hasGarbage.Store(s.isWasteful(all, kept) || s.isAuditDue())
+	s.needsRepair.Store(false)
 	for p := range s.saved.shares {
 		stats.Files += int64(len(p.files()))
 		if stats.DiskBytes += p.diskBytes(); p.flawed.Load() || len(p.files()) < s.copies {
-			s.untidy.Store(true)
+			s.needsRepair.Store(true)
 		}
 	}
 	for _, r := range s.retired {
-		stats.DiskBytes += r.diskBytes
+		if stats.DiskBytes += r.diskBytes; r.flawed {
+			s.needsRepair.Store(true)
+		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

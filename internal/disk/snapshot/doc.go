@@ -58,6 +58,7 @@
 //
 //	SLOT.snapshot               complete, synced and read back; the newest two are kept
 //	SLOT.root                   the same for a root; it counts among the two
+//	SLOT.interim                empty; marks the newest snapshot or root as one that does not count (interim.go)
 //	SLOT.snapshot.tmp           being written; removed at the next start
 //	offer.snapshot.tmp          see paxos.SaveOffer
 //	import.snapshot.tmp         the copy of a backup, until its Skimmed state is restored

@@ -135,6 +135,8 @@ type keptFile struct {
 	saved time.Time // zero if unknown
 	// incomparable is as in paxos.SnapshotSaved. It is known only of the newest file.
 	incomparable bool
+	unread       bool // it was not verified, because it is large
+	interim      bool // see interim.go
 }
 
 func isIncomparable(state paxos.State) bool {

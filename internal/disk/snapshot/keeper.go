@@ -12,7 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"paxos/internal/base/failpoint"
 	"paxos/internal/disk/wal"
 	"paxos/paxos"
 )
@@ -71,12 +70,11 @@ type Found struct {
 // Keeper manages the snapshots of one learner in one directory. Only one goroutine may call Do; while Run is running,
 // that is Run's goroutine.
 //
-// At a start, the newest snapshot is verified while it is decoded. The older one is verified too, unless it exceeds 128
+// At a start, the newest snapshot is verified while it is decoded. An older one is verified too, unless it exceeds 128
 // MiB; it is then kept, but does not count for truncation.
 type Keeper struct {
 	opts     Options
 	kept     []keptFile   // newest first
-	unread   paxos.Slot   // the one of them that was not verified, or 0
 	unusable []paxos.Slot // roots that are damaged, or name damaged files; see tidy
 	incoming *incoming
 	offer    which        // see paxos.SaveOffer; zero if there is none
@@ -117,10 +115,10 @@ func Open(opts Options) (*Keeper, Found, error) {
 		err = k.take(names, &found)
 	}
 	if err == nil {
-		err = k.undoFirstSave()
+		err = cmp.Or(k.removeStaleMarks(names), k.undoFirstSave())
 	}
 	// A transfer that was about to end has put its files on the shelf, where no root names them yet.
-	if last, _ := k.slots(); err == nil && (k.incoming == nil || k.incoming.slot <= last) {
+	if err == nil && (k.incoming == nil || k.incoming.slot <= k.newest()) {
 		err = k.prune()
 	}
 	if err != nil {
@@ -171,7 +169,7 @@ func (k *Keeper) remove(names []string) error {
 	return k.opts.FS.SyncDir(k.opts.Dir)
 }
 
-// take verifies the complete snapshots, newest first, until it has found two that are intact.
+// take verifies the complete snapshots, newest first, until it has found two regular ones that are intact.
 func (k *Keeper) take(names []string, found *Found) error {
 	var older []string // not verified, because two newer snapshots are intact
 	for i := len(names) - 1; i >= 0; i-- {
@@ -179,7 +177,7 @@ func (k *Keeper) take(names []string, found *Found) error {
 		if slot == 0 {
 			continue
 		}
-		if len(k.kept) == 2 {
+		if len(k.regular()) == 2 {
 			older = append(older, names[i])
 			continue
 		}
@@ -189,6 +187,7 @@ func (k *Keeper) take(names []string, found *Found) error {
 			err = k.setAside(names[i], names)
 		} else if err == nil {
 			w.incomparable = isIncomparable(state)
+			w.interim = len(k.regular()) == 0 && slices.Contains(names, markName(slot))
 			k.kept = append(k.kept, w)
 			if state != nil {
 				found.State = state
@@ -237,7 +236,7 @@ func (k *Keeper) look(name string, slot paxos.Slot, decode bool) (w keptFile, st
 	case w.size <= int64(k.opts.Sizes.Previous):
 		_, _, err = verify(file, path, k.breathe)
 	default:
-		k.unread = slot
+		w.unread = true
 	}
 	return w, state, err
 }
@@ -271,28 +270,6 @@ func (k *Keeper) setAside(name string, names []string) error {
 	return k.remove(remove)
 }
 
-// prune removes all complete snapshots but the newest two, and any transfer that would not yield a newer snapshot.
-func (k *Keeper) prune() error {
-	if last, _ := k.slots(); k.incoming != nil && k.incoming.slot <= last {
-		if err := k.throwAway(); err != nil {
-			return err
-		}
-	}
-	if len(k.kept) <= 2 {
-		return k.tidy()
-	}
-	var names []string
-	for _, w := range k.kept[2:] {
-		names = append(names, w.name())
-	}
-	k.kept = k.kept[:2:2]
-	failpoint.Hit("snapshot-before-delete")
-	if err := k.remove(names); err != nil {
-		return err
-	}
-	return k.tidy()
-}
-
 // keep durably renames a complete, synced and verified file to its final name, and records it as the newest snapshot.
 func (k *Keeper) keep(from string, w keptFile, cluster paxos.ClusterID, renamed func()) error {
 	if k.opts.Cluster.IsZero() {
@@ -314,27 +291,6 @@ func (k *Keeper) keep(from string, w keptFile, cluster paxos.ClusterID, renamed 
 	k.kept = append([]keptFile{w}, k.kept...)
 	k.unusable = slices.DeleteFunc(k.unusable, func(slot paxos.Slot) bool { return rootName(slot) == w.name() })
 	return nil
-}
-
-// slots returns the slots of the two newest complete snapshots. 0 means none, or one that was not verified.
-func (k *Keeper) slots() (last, previous paxos.Slot) {
-	if len(k.kept) > 0 {
-		last = k.kept[0].slot
-	}
-	if len(k.kept) > 1 && k.kept[1].slot != k.unread {
-		previous = k.kept[1].slot
-	}
-	return last, previous
-}
-
-func (k *Keeper) saved() paxos.SnapshotSaved {
-	var s paxos.SnapshotSaved
-	if s.Slot, s.Previous = k.slots(); s.Slot != 0 {
-		if s.Digest, s.Incomparable = k.kept[0].digest, k.kept[0].incomparable; k.kept[0].root != nil {
-			s.Digest = k.kept[0].root.digest
-		}
-	}
-	return s
 }
 
 // Do runs one task and returns its replies, in order. The first error is final: after a failed write or sync the state

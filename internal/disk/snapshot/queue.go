@@ -151,7 +151,8 @@ func (k *Keeper) serve(ctx context.Context, answer func(context.Context, paxos.M
 
 // Stats holds a keeper's counters.
 type Stats struct {
-	Last, Previous paxos.Slot
+	Last, Previous paxos.Slot    // of the regular snapshots
+	Newest         paxos.Slot    // of the newest snapshot, which may be an interim one
 	LastBytes      int64         // size of the newest complete snapshot
 	LastSaved      time.Time     // when it was written, or zero if that is unknown
 	DiskBytes      int64         // total size of the snapshots, the shelf and the unfinished transfer
@@ -164,16 +165,15 @@ type Stats struct {
 }
 
 type counts struct {
-	last, previous, lastBytes, diskBytes, took, saved, taken, partsRead atomic.Int64
-	lastSaved                                                           atomic.Pointer[time.Time]
-	refusedBytes                                                        atomic.Int64
-	noRoom                                                              atomic.Bool
+	lastBytes, diskBytes, took, saved, taken, partsRead atomic.Int64
+	slots                                               atomic.Pointer[paxos.SnapshotSaved]
+	lastSaved                                           atomic.Pointer[time.Time]
+	refusedBytes                                        atomic.Int64
+	noRoom                                              atomic.Bool
 }
 
 func (k *Keeper) count() {
-	last, previous := k.slots()
-	k.stats.last.Store(int64(last))
-	k.stats.previous.Store(int64(previous))
+	k.stats.slots.Store(new(k.saved()))
 	size := k.offer.size
 	for n, w := range k.kept {
 		if n == 0 {
@@ -194,10 +194,20 @@ func (k *Keeper) count() {
 // Stats returns the keeper's counters. It may be called from any goroutine.
 func (k *Keeper) Stats() Stats {
 	s := &k.stats
+	slots := s.slots.Load()
 	return Stats{
-		Last: paxos.Slot(s.last.Load()), Previous: paxos.Slot(s.previous.Load()), LastBytes: s.lastBytes.Load(), DiskBytes: s.diskBytes.Load(),
-		LastTook: time.Duration(s.took.Load()), Saved: s.saved.Load(), Taken: s.taken.Load(), PartsRead: s.partsRead.Load(),
-		PartsDropped: k.queue.dropped.Load(), NoRoom: s.noRoom.Load(), RefusedBytes: s.refusedBytes.Load(),
-		LastSaved: *cmp.Or(s.lastSaved.Load(), new(time.Time)),
+		Last:         slots.Slot,
+		Previous:     slots.Previous,
+		Newest:       slots.Newest(),
+		LastBytes:    s.lastBytes.Load(),
+		LastSaved:    *cmp.Or(s.lastSaved.Load(), new(time.Time)),
+		DiskBytes:    s.diskBytes.Load(),
+		LastTook:     time.Duration(s.took.Load()),
+		Saved:        s.saved.Load(),
+		Taken:        s.taken.Load(),
+		PartsRead:    s.partsRead.Load(),
+		PartsDropped: k.queue.dropped.Load(),
+		NoRoom:       s.noRoom.Load(),
+		RefusedBytes: s.refusedBytes.Load(),
 	}
 }

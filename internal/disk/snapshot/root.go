@@ -148,7 +148,7 @@ func (k *Keeper) undoFirstSave() error {
 // tidy removes unusable roots, and lets the shelf remove the files that no root names. It removes nothing while an
 // unusable root is newer than all intact ones: its files may hold the only copy of a value.
 func (k *Keeper) tidy() error {
-	last, _ := k.slots()
+	last := k.newest()
 	if k.opts.Shelf == nil || last == 0 || len(k.unusable) > 0 && slices.Max(k.unusable) > last {
 		return nil
 	}

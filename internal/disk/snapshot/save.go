@@ -23,6 +23,12 @@ func (k *Keeper) save(m paxos.SaveSnapshot) ([]paxos.Message, error) {
 		return nil, err
 	}
 	answers, err := k.saveInRoom(m)
+	if err == nil && answers[0].(paxos.SnapshotSaved).NoRoom && len(k.kept) > 2 {
+		// An interim snapshot must not take the room of a save. As a regular one it displaces the oldest file.
+		if err = k.promote(); err == nil {
+			answers, err = k.saveInRoom(m)
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -39,8 +45,12 @@ func (k *Keeper) saveInRoom(m paxos.SaveSnapshot) ([]paxos.Message, error) {
 	if err := checkHeader(name, h, k.opts.Cluster); err != nil {
 		return nil, err
 	}
-	if last, _ := k.slots(); h.Slot <= last {
-		return []paxos.Message{k.saved()}, nil
+	if h.Slot <= k.newest() {
+		var err error
+		if !m.Interim {
+			err = k.promote()
+		}
+		return []paxos.Message{k.saved()}, err
 	}
 	if err := k.dropFiles(h.Slot); err != nil {
 		return nil, err
@@ -52,7 +62,7 @@ func (k *Keeper) saveInRoom(m paxos.SaveSnapshot) ([]paxos.Message, error) {
 	}
 	begin := time.Now()
 	aside := strings.TrimSuffix(name, wholeSuffix) + asideSuffix
-	w, root, err := k.stage(aside, h, m.State)
+	w, root, err := k.stageMarked(aside, h, m)
 	if errors.Is(err, paxos.ErrNoView) {
 		return []paxos.Message{paxos.SnapshotSaved{NoView: true}}, k.remove([]string{aside})
 	}

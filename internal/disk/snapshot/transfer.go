@@ -17,7 +17,7 @@ import (
 const PartBytes = 1 << 20
 
 // readPart reads a part of a complete snapshot for another learner. If the keeper has no snapshot of the requested slot
-// (0 never matches), readPart returns the first part of the newest snapshot.
+// (0 never matches), readPart returns the first part of the one that it offers.
 func (k *Keeper) readPart(m paxos.ReadPart) ([]paxos.Message, error) {
 	if m.Offer {
 		return k.readOffer(m)
@@ -25,7 +25,7 @@ func (k *Keeper) readPart(m paxos.ReadPart) ([]paxos.Message, error) {
 	part, err := k.partFor(m.Ask)
 	if notWhole(err) != "" {
 		// A newer root may not need the damaged file. Otherwise the receiver must ask another learner.
-		if part, err = (paxos.SnapshotPart{}), nil; m.Ask.Slot != k.kept[0].slot {
+		if part, err = (paxos.SnapshotPart{}), nil; m.Ask.Slot != k.offered().slot {
 			part, err = k.partFor(paxos.SnapshotAsk{})
 		}
 	}
@@ -37,7 +37,7 @@ func (k *Keeper) partFor(ask paxos.SnapshotAsk) (part paxos.SnapshotPart, err er
 	if len(k.kept) == 0 {
 		return part, nil
 	}
-	w, offset := k.kept[0], int64(0)
+	w, offset := k.offered(), int64(0)
 	for _, other := range k.kept {
 		if other.slot == ask.Slot {
 			w, offset = other, int64(min(ask.Offset, paxos.Number(other.size+sizeOf(other.files()))))
@@ -155,7 +155,7 @@ func refused(m paxos.WritePart, why string) []paxos.Message {
 
 // refuse returns the reason to reject snapshot w regardless of its content, or "" if there is none.
 func (k *Keeper) refuse(w which) string {
-	last, _ := k.slots()
+	last := k.newest()
 	switch {
 	case w.slot == 0:
 		return "it has no snapshot"

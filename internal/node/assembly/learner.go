@@ -58,9 +58,9 @@ func (r *running) makeLearner(ctx context.Context) (none routes.Role, _ error) {
 	machine := r.Application.NewMachine(disk, r.Log)
 	if found.State != nil {
 		if err := machine.Restore(found.State); err != nil {
-			return none, fmt.Errorf("the snapshot of slot %d in %s: %w", found.Kept.Slot, dir, err)
+			return none, fmt.Errorf("the snapshot of slot %d in %s: %w", found.Kept.Newest(), dir, err)
 		}
-		r.Log.Infof("resuming from the snapshot of slot %d", found.Kept.Slot)
+		r.Log.Infof("resuming from the snapshot of slot %d", found.Kept.Newest())
 	}
 	config := node.Connect(learner.Config{
 		Node: s.ID, Seeds: s.Seeds(), Question: paxos.Number(random.ID() >> 1),
@@ -70,6 +70,7 @@ func (r *running) makeLearner(ctx context.Context) (none routes.Role, _ error) {
 		PullTicks: s.Ticks(pullAfter), FollowTicks: s.Ticks(pullAfter), FinishTicks: s.Ticks(finishAfter),
 		BeatTicks: s.Ticks(reportEvery), ReportTicks: s.Ticks(reportSnapshots), ChoreTicks: s.Ticks(choresEvery),
 		HealTicks: healTicks(s), TickMillis: uint64(s.Tick.Milliseconds()), PageBytes: pageBytes, LogBytes: logBytes,
+		InterimTicks: func() int { return s.Ticks(r.learner.savesWithin() - interimMargin) },
 	}, machine, r.Application.Rules(), r.learner.raiser.Proposal)
 	r.keepSpare()
 	l := learner.New(config, r.trace.Machine(machine))
@@ -168,6 +169,20 @@ func (r *running) logDisputes(ctx context.Context) {
 // duration says nothing about the next one.
 func (l *learning) savesIncrements() bool { return l.disk.Shelf != nil && l.disk.Shelf.DiskBytes() > 0 }
 
+const (
+	// A learner's disk has all that it applied up to leastSavesWithin before. The save begins interimMargin earlier.
+	leastSavesWithin = time.Minute
+	interimMargin    = 15 * time.Second
+	// interimRate bounds what interim snapshots write on average, in bytes a second.
+	interimRate = 1 << 20
+)
+
+// savesWithin returns how long an applied slot may be only in memory. That grows with the size of a snapshot or root.
+func (l *learning) savesWithin() time.Duration {
+	pause := time.Duration(l.disk.Keeper.Stats().LastBytes/interimRate) * time.Second
+	return max(leastSavesWithin, pause+interimMargin)
+}
+
 // keepSnapshots lets the keeper work as long as the loop does.
 func (r *running) keepSnapshots(ctx context.Context) error {
 	transfer := transferLog{log: r.Log}
@@ -206,7 +221,7 @@ func (r *running) saveLast() {
 	// A regular snapshot pauses for half of its time.
 	takes := cmp.Or(stats.LastTook/2, time.Duration(stats.LastBytes/usualSaveRate)*time.Second)
 	slow := takes > lastSnapshotLimit && !r.learner.savesIncrements()
-	if r.Custom && node.WithOwnDisk(r.role.Machine) == nil || l.Left() || l.Applied() <= stats.Last+1 || slow {
+	if r.Custom && node.WithOwnDisk(r.role.Machine) == nil || l.Left() || l.Applied() <= stats.Newest+1 || slow {
 		return
 	}
 	m, ok := l.Snapshot()

@@ -281,7 +281,7 @@ func (r *running) showDisk() *api.Disk {
 		d.Cluster = &cluster
 	}
 	stats := r.learner.disk.Keeper.Stats()
-	d.Saved = stats.LastSaved.UTC()
+	d.Saved, d.SavesWithin = stats.LastSaved.UTC(), int(r.learner.savesWithin()/time.Second)
 	d.Full = stats.NoRoom || files.NoInodes || d.Size > 0 && files.Free < learnerSpare+stats.RefusedBytes
 	if files.NoInodes {
 		d.Why = r.whyNoFile(dir)

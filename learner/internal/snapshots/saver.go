@@ -3,7 +3,8 @@
 //
 // A snapshot is the learner's state on disk. It lets the acceptors truncate the log. All learners take their regular
 // snapshots at the same slots and write the same bytes. So any learner can continue another's transfer, and different
-// digests reveal a faulty learner.
+// digests reveal a faulty learner. Between regular snapshots a learner saves interim ones, by time. Those only keep
+// its own disk recent, and are not reported.
 //
 // The types do not see the learner or each other. Package learner asks them and sends the messages, and the node's
 // paxos.Keeper does the disk I/O. Times are in ticks.
@@ -48,6 +49,10 @@ type Saver struct {
 	wanted   bool // a snapshot is due, but the state is not frozen yet
 	wantedAt int  // the tick for which that waits after a failure
 
+	interim   bool       // the snapshot that is wanted, queued or being written is an interim one
+	covered   paxos.Slot // the newest slot that a snapshot had, or was about to have, at the last tick
+	coveredAt int        // the last tick at which that slot changed, or was the last applied one
+
 	startAt   int // the queued snapshot waits for this tick
 	began     int // the tick at which the last save began
 	lastTicks int // how long the last save took
@@ -70,7 +75,7 @@ func NewSaver(kept paxos.SnapshotSaved, lost paxos.Slot, interval, mostUnsaved i
 // Kept describes the snapshots on disk.
 func (s *Saver) Kept() paxos.SnapshotSaved { return s.kept }
 
-// Digest returns the digest of the newest snapshot if learners may compare it, or else zero.
+// Digest returns the digest of the newest regular snapshot if learners may compare it, or else zero.
 func (s *Saver) Digest() paxos.StateIs {
 	if s.kept.Incomparable {
 		return paxos.StateIs{}
@@ -78,7 +83,7 @@ func (s *Saver) Digest() paxos.StateIs {
 	return paxos.StateIs{Slot: s.kept.Slot, Digest: s.kept.Digest}
 }
 
-// IsBehind reports whether a state with the applied watermark next has slots that no snapshot has.
+// IsBehind reports whether a state with the applied watermark next has slots that no regular snapshot has.
 func (s *Saver) IsBehind(next paxos.Slot) bool { return next-1 > s.kept.Slot }
 
 // Lost returns the slot of the damaged state while the applied watermark next is not above it, and then 0.
@@ -106,11 +111,26 @@ func (s *Saver) IsForced() bool { return s.forced }
 
 // Queue takes a snapshot to save, in place of any that is queued. The new one must not be skipped: if writes then
 // stopped, no further snapshot would be due, and the acceptors could not truncate the latest slots.
-func (s *Saver) Queue(m paxos.SaveSnapshot) { s.forced, s.queued = false, &m }
+func (s *Saver) Queue(m paxos.SaveSnapshot) {
+	s.wanted = s.wanted && !s.interim
+	s.forced, s.interim, s.queued = false, false, &m
+}
 
 // Want is Queue for a machine that may not be able to apply while a view of it is open. Its state is frozen later, when
 // TakeWanted says that the keeper can write it at once, and is passed to Supply.
-func (s *Saver) Want() { s.forced, s.wanted = false, true }
+func (s *Saver) Want() { s.forced, s.interim, s.wanted = false, false, true }
+
+// IsInterimDue reports whether slots below the applied watermark next have been unsaved for so many ticks, and no
+// snapshot is under way. Call it at each tick. If a snapshot did not fit, IsRetryDue decides instead.
+func (s *Saver) IsInterimDue(next paxos.Slot, after, now int) bool {
+	if covered := max(s.kept.Newest(), s.saving); covered != s.covered || covered >= next-1 {
+		s.covered, s.coveredAt = covered, now
+	}
+	return now-s.coveredAt >= after && s.saving == 0 && s.queued == nil && !s.wanted && !s.HasFailed()
+}
+
+// WantInterim is Want for an interim snapshot. A regular one that becomes due meanwhile takes its place.
+func (s *Saver) WantInterim() { s.interim, s.wanted = true, true }
 
 // TakeWanted reports whether to freeze the state now. See Want.
 func (s *Saver) TakeWanted(c *paxos.Configuration, now int) bool {
@@ -146,18 +166,20 @@ func (s *Saver) Next(c *paxos.Configuration, now int) *paxos.SaveSnapshot {
 		return nil
 	}
 	s.saving, s.began, s.startAt, s.queued = m.State.Applied()-1, now, 0, nil
+	m.Interim = s.interim
 	return m
 }
 
-// NoteSaved takes the keeper's report of a snapshot that is on disk, and reports whether it is the newest.
+// NoteSaved takes the keeper's report of a snapshot that is on disk, and reports whether it has a new regular one.
 func (s *Saver) NoteSaved(m paxos.SnapshotSaved, now int) bool {
-	if m.Slot == s.saving {
+	if m.Newest() == s.saving {
 		s.lastTicks = now - s.began
 	}
-	if m.Slot >= s.saving { // higher if a fetched snapshot overtook the one being saved
+	if m.Newest() >= s.saving { // higher if a fetched snapshot overtook the one being saved
 		s.saving = 0
 	}
 	if m.Slot <= s.kept.Slot {
+		s.kept.Interim = max(s.kept.Interim, m.Interim)
 		return false
 	}
 	s.kept, s.noRoom, s.retryAt, s.unsaved = m, false, 0, 0

@@ -1,0 +1,101 @@
+//go:build full
+
+package cluster
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"path"
+	"slices"
+	"testing"
+	"time"
+
+	"paxos/internal/base/exit"
+	"paxos/paxos"
+	"paxos/test/support/testcluster"
+	"paxos/test/support/testutil"
+)
+
+// snapshotFiles returns the names of a host's snapshots, roots and marks.
+func snapshotFiles(h *testcluster.Host) []string {
+	return slices.DeleteFunc(h.Disk.Files(), func(name string) bool {
+		return !slices.Contains([]string{".snapshot", ".root", ".interim"}, path.Ext(name))
+	})
+}
+
+// allFiles returns the content of each file of each host.
+func (c *driver) allFiles() map[string]string {
+	files := map[string]string{}
+	for _, h := range c.hosts() {
+		for _, name := range h.Disk.Files() {
+			content, err := h.Disk.Content(name)
+			c.must(err)
+			files[h.Name+name] = string(content)
+		}
+	}
+	return files
+}
+
+func TestSurvivorHasTheWritesThatItsJournalLacks(t *testing.T) {
+	for _, values := range []string{"memory", "disk"} {
+		t.Run(values, func(t *testing.T) {
+			drive(t, machinesWith("--values="+values), func(_ *testing.T, c *driver) {
+				c.putNumbered(0, 1)
+				c.stop("m1")
+				c.putNumbered(1, 2)
+				c.start()
+				c.cluster.AwaitReady()
+				c.putNumbered(2, 52)
+				c.awaitCtl("explain", exit.OK, "on its own disk within 60 s")
+				c.cluster.Sleep(time.Minute)
+				for _, h := range c.hosts() {
+					h.PowerOff()
+				}
+				c.lose("m2", "m3")
+				c.start()
+				c.recover("")
+				c.wantNumbered(0, 52)
+			})
+		})
+	}
+}
+
+func TestSingleLearnersSaveByTimeAndThenRest(t *testing.T) {
+	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+		c.putNumbered(0, 5)
+		c.cluster.Sleep(time.Minute)
+		before := c.allFiles()
+		if c.cluster.Sleep(3 * time.Minute); !maps.Equal(c.allFiles(), before) {
+			t.Errorf("an idle cluster has changed its files: %v", snapshotFiles(c.host("learner1")))
+		}
+		c.kill()
+		c.lose(c.IDs(paxos.AcceptorRole)...)
+		c.start()
+		c.recover("")
+		c.wantNumbered(0, 5)
+	})
+}
+
+func TestSavesByTimeLeaveTheWholeLogToTheAcceptors(t *testing.T) {
+	for _, values := range []string{"memory", "disk"} {
+		t.Run(values, func(t *testing.T) {
+			drive(t, nodesWith("--values="+values), func(t *testing.T, c *driver) {
+				writes, at := testutil.Size(200, 5000), c.host("client1")
+				for i, begun := 0, time.Now(); i < writes; i++ {
+					c.must(at.Put(numberedKey(i), "v").Err())
+					c.cluster.Sleep(time.Until(begun.Add(10 * time.Minute * time.Duration(i+1) / time.Duration(writes))))
+				}
+				learner := c.host("learner1")
+				if saves := learner.Metric(paxos.LearnerRole, "paxos_snapshots_saved_total"); saves < 10 || saves > 15 {
+					t.Errorf("%v saves in ten minutes: %v", saves, snapshotFiles(learner))
+				}
+				c.lose(c.IDs(paxos.LearnerRole)...)
+				c.cluster.Await("all keys", func() error {
+					return at.Do(paxos.ClientRole, "GET /kv/key?prefix&count_only", "").
+						Want(http.StatusOK, fmt.Sprintf(`"count":"%d"`, writes))
+				})
+			})
+		})
+	}
+}
