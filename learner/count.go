@@ -39,7 +39,7 @@ func (l *Learner) checkVoter(from paxos.NodeID, store paxos.StoreID, life paxos.
 	return false
 }
 
-// handleRemembered withdraws a disk's votes and replies, if another machine shows that they do not count.
+// handleRemembered withdraws a disk's votes and replies, if an acceptor shows that they do not count.
 func (l *Learner) handleRemembered(m paxos.Remembered) {
 	if l.lives.Remember(m) {
 		l.reads.withdraw(m.Disk)

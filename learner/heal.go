@@ -21,6 +21,7 @@ type Disk struct {
 	Standing paxos.Standing
 	Why      string
 	At       paxos.Slot // the slot in which the configuration on the disk last changed
+	Life     paxos.Life
 }
 
 type diskReport struct {
@@ -50,7 +51,8 @@ func (h *healer) hear(e *paxos.Envelope, m *paxos.Surveyed, lives *paxos.Lives, 
 	if len(h.disks) >= 8*paxos.MaxMembers {
 		return
 	}
-	disk := Disk{StoreOf: paxos.StoreOf{Acceptor: e.From, Store: m.Store}, Standing: m.Standing, Why: m.Why, At: e.At}
+	disk := Disk{StoreOf: paxos.StoreOf{Acceptor: e.From, Store: m.Store}, Standing: m.Standing, Why: m.Why, At: e.At,
+		Life: m.Life}
 	old := h.disks[disk.StoreOf]
 	if m.Standing == paxos.Member && !lives.Hear(e.From, m.Store, m.Life) {
 		if disk.Standing, disk.Why = paxos.Mute, lives.Why(e.From, m.Store); disk.Why == "" {

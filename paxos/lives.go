@@ -18,8 +18,8 @@ type Life struct {
 	Position Number `json:"position"`
 }
 
-// Lives detects disks that were rolled back or copied (docs/design/protocol.md, Clones). It knows only the
-// messages that one node has received since it started.
+// Lives detects disks that were rolled back or copied (docs/design/protocol.md, Clones). It knows the messages that
+// one node has received since it started, and what it was told to Remember.
 //
 // A disk that was not rolled back or copied keeps two invariants through any crash. First, Starts is incremented
 // durably before any message is sent, so no two runs report the same Starts. Second, a Position is reported only
@@ -107,34 +107,32 @@ func (l *Lives) Clones(stores []StoreOf) []Clone {
 	return list
 }
 
-// Remembered is what another machine has heard of a disk. It is a local message to a proposer or a learner.
+// Remembered is what an acceptor's process has heard of a disk, also before its last start. It is a local message to a
+// proposer or a learner.
 //
-// A machine whose volume is put back to an older state has just started, so its proposer and its learner remember
-// nothing about the acceptor beside them. They would count that acceptor, and with one other disk could overwrite a
-// chosen value. So they take over what the other machines remember, before any message of those machines counts.
+// A proposer or a learner that has just started remembers nothing. It would count an old copy of a disk, and with one
+// other disk could overwrite a chosen value. So it takes over what an acceptor remembers, before any message of that
+// acceptor counts.
 type Remembered struct {
 	Disk StoreOf `json:"disk"`
 	Life Life    `json:"life"`
 	Why  string  `json:"why,omitempty"` // if set, the disk is a clone
 }
 
-// Of returns what is known of an acceptor's disks, sorted by store id.
-func (l *Lives) Of(acceptor NodeID) (list []Remembered) {
+// All returns what is known of all disks, sorted by acceptor and store id.
+func (l *Lives) All() (list []Remembered) {
 	for disk, h := range l.disks {
-		if disk.Acceptor == acceptor {
-			list = append(list, Remembered{disk, h.Life, h.why})
-		}
+		list = append(list, Remembered{disk, h.Life, h.why})
 	}
-	slices.SortFunc(list, func(a, b Remembered) int { return cmp.Compare(a.Disk.Store, b.Disk.Store) })
+	slices.SortFunc(list, func(a, b Remembered) int {
+		return cmp.Or(cmp.Compare(a.Disk.Acceptor, b.Disk.Acceptor), cmp.Compare(a.Disk.Store, b.Disk.Store))
+	})
 	return list
 }
 
 // Remember treats m like a late message from the disk, and takes over its verdict. It reports whether messages that
 // have counted so far would count no more. The caller must then withdraw them, or they could form a quorum with the
-// messages of the machine that sent m.
-//
-// A machine's proposer and learner restart together with its old disk, and remember nothing. So another machine sends m
-// before its own messages count. The learner then withdraws open votes and replies, and the proposer steps down.
+// messages of the acceptor that sent m: the learner withdraws open votes and replies, and the proposer steps down.
 func (l *Lives) Remember(m Remembered) (withdraw bool) {
 	var before diskHistory
 	if h := l.disks[m.Disk]; h != nil {

@@ -165,7 +165,7 @@ func (c *Counts) ofMachines() map[string]int64 {
 	return named
 }
 
-// noteLife is the Admit of a machine's loops. It does what transport.Machine.Hear does.
+// noteLife is the Admit of a machine's loops. It does what transport.Memory.Hear does.
 func (p *process) noteLife(e paxos.Envelope) error {
 	store, life := paxos.LifeIn(e.Message)
 	if c := p.loop.Configuration(); c != nil && c.Lists(paxos.StoreOf{Acceptor: e.From, Store: store}) {
@@ -182,7 +182,7 @@ func (w *World) openStream(from, to *process) {
 		return
 	}
 	to.streams[from] = true
-	for _, m := range from.lives.Of(to.host.machine.acceptor.id) {
+	for _, m := range from.lives.All() {
 		w.tell(to.host.id, "←", from.host.id, m)
 		w.give(to, paxos.Envelope{To: to.host.id, Message: m})
 	}

@@ -26,6 +26,8 @@ type SeenDisk struct {
 	Why      string         `json:"why,omitempty"`
 	// At is the slot of the configuration on the disk.
 	At paxos.Slot `json:"at"`
+	// Life counts the acceptor's starts and records. It is zero unless the disk votes.
+	Life paxos.Life `json:"life,omitzero"`
 }
 
 // MemberChange lists all members of the next configuration.

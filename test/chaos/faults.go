@@ -113,7 +113,8 @@ func (n *nemesis) spoil(victim *node, how string, b *broken) {
 
 // isDispensable reports whether a node must go on when it cannot write this file.
 func isDispensable(name string) bool {
-	return slices.Contains([]string{"peers.json.tmp", "tls-required.tmp", "spare.tmp"}, path.Base(name))
+	hints := []string{"peers.json.tmp", "lives.tmp", "tls-required.tmp", "spare.tmp"}
+	return slices.Contains(hints, path.Base(name))
 }
 
 // trouble is what a disk does whose operations fail. It counts them, except those of dispensable files. A short write

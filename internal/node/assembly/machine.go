@@ -30,6 +30,7 @@ type Machine struct {
 	settings *config.Machine
 	gossip   *gossip.Gossip
 	hubs     transport.Machine
+	lives    transport.Memory
 	metrics  *metrics.Page
 
 	mu      sync.Mutex
@@ -196,13 +197,8 @@ func (r *running) ofMachineAlone(err error) error {
 
 // enter connects a node to its neighbours, before it serves. The node calls leave when it has stopped.
 func (m *Machine) enter(r *running, server *routes.Server) (leave func()) {
-	role, neighbour := r.settings.Role, transport.Neighbour{Offer: server.Offer}
-	if role == paxos.ProposerRole || role == paxos.LearnerRole {
-		neighbour.Remember = func(heard paxos.Remembered) error {
-			return r.loop.Submit(server.Life, paxos.Envelope{To: r.settings.ID, Message: heard})
-		}
-	}
-	m.hubs.Join(r.hub, neighbour)
+	role := r.settings.Role
+	m.hubs.Join(r.hub, server.Offer)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.serving[role] = servingNode{r, server}
@@ -211,17 +207,6 @@ func (m *Machine) enter(r *running, server *routes.Server) (leave func()) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		delete(m.serving, role)
-	}
-}
-
-// hearingLives wraps admit, so that the machine remembers what its nodes hear of the acceptors' disks.
-func (r *running) hearingLives(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
-	return func(e paxos.Envelope) error {
-		err := admit(e)
-		if err == nil {
-			r.machine.hubs.Hear(e, r.configuration())
-		}
-		return err
 	}
 }
 

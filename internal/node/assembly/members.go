@@ -123,6 +123,8 @@ func (r *running) restartRecovered(cluster paxos.ClusterID) {
 		"files to *%s", cluster, wal.AsideSuffix)})
 }
 
+func (r *running) beginBlank(why string) { r.requestRestart(&restart{why: why, anew: true}) }
+
 func (r *running) requestRestart(again *restart) {
 	select {
 	case r.restarts <- again:

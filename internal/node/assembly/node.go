@@ -149,6 +149,7 @@ func (r *running) join(ctx context.Context) (err error) {
 func (r *running) serve(ctx context.Context) error {
 	life, endLife := context.WithCancel(context.Background())
 	defer endLife()
+	r.connectLives(life)
 	server, err := r.newServer(life, endLife)
 	if err != nil {
 		return err
@@ -181,6 +182,7 @@ func (r *running) serve(ctx context.Context) error {
 	}
 	if r.disk != nil {
 		group.Go(func() error { return r.watchSpace(groupCtx) })
+		group.Go(func() error { r.saveLives(groupCtx); return nil })
 	}
 	if r.learner != nil {
 		group.Go(func() error { return r.ofMachineAlone(r.keepSnapshots(loopCtx)) })

@@ -106,7 +106,7 @@ func (r *running) makeAcceptor(ctx context.Context) (none routes.Role, _ error) 
 		r.Log.Warnf("this acceptor does not vote: %s", why)
 	}
 	return routes.Role{Acceptor: a, Rules: r.Application.Rules(), Starts: disk.Starts, Disk: r.showDisk,
-		Leave: r.leave, Join: r.joinRecovered}, r.refuseFounder(a.Known().Configuration)
+		Leave: r.leave, Join: r.joinRecovered, BeginBlank: r.beginBlank}, r.refuseFounder(a.Known().Configuration)
 }
 
 // clusterVersion may be called once the hub exists, which is before the loop runs.

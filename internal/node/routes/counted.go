@@ -26,6 +26,8 @@ type voteCount struct {
 	// confirmed says that a learner has heard this process, or that the disk became a member while it ran.
 	confirmed bool
 	refusal   string // why the votes do not count, and the remedy; "" if they do
+	// isReplaceable says that the disk is a clone, and that a learner hears a quorum without it.
+	isReplaceable bool
 }
 
 // proposerHealth is the part of a proposer's /health that tells how it sees the acceptors.
@@ -34,9 +36,10 @@ type proposerHealth struct {
 	State   api.RoleState   `json:"state"`
 }
 
-// followCount keeps s.count of an acceptor current until ctx ends.
+// followCount keeps s.count of an acceptor current until ctx ends. A clone can never vote again, so it begins blank
+// once the cluster has run without it for --heal-after, as a damaged disk does.
 func (s *Server) followCount(ctx context.Context) {
-	for {
+	for neededAt := time.Now(); ; {
 		var own acceptor.Status
 		if s.Loop.Inspect(ctx, func() { own = s.role.Acceptor.Status() }) != nil {
 			return
@@ -49,6 +52,11 @@ func (s *Server) followCount(ctx context.Context) {
 		now.confirmed = now.confirmed || before.confirmed
 		if s.count.Store(&now); now.refusal != before.refusal && now.refusal != "" {
 			s.Log.Warnf("this acceptor's votes do not count: %s", now.refusal)
+		}
+		if !now.isReplaceable {
+			neededAt = time.Now()
+		} else if after := s.Settings.HealAfter; after > 0 && time.Since(neededAt) >= after {
+			s.role.BeginBlank("its disk was rolled back or copied, and the cluster has run without it for --heal-after")
 		}
 		wait := countLater
 		if now.refusal != "" || !now.confirmed && time.Since(s.Started) < clusterTimeout {
@@ -69,11 +77,36 @@ func (s *Server) askCount(ctx context.Context, own *acceptor.Status) voteCount {
 	soon, cancel = context.WithTimeout(ctx, countLimit)
 	defer cancel()
 	proposers := getFromAll[proposerHealth](soon, s.links.Hub, paxos.ProposerRole, known(paxos.ProposerRole), "/health")
+	s.rememberLives(own.Cluster, learners)
 	count := judgeCount(s.Settings.ID, own, learners, proposers)
 	if len(learners)+len(proposers) == 0 {
 		count.refusal = amongStrangers(own.Cluster, s.strangers())
 	}
 	return count
+}
+
+// rememberLives takes over what the learners have heard of the voting disks.
+func (s *Server) rememberLives(own paxos.ClusterID, learners []*api.Membership) {
+	for _, m := range learners {
+		if m == nil || m.Cluster != own || m.Configuration == nil || s.links.Hub.Memory == nil {
+			continue
+		}
+		for _, d := range m.Disks {
+			if d.Standing == paxos.Member && m.Configuration.Lists(d.StoreOf) {
+				s.links.Hub.Memory.Remember(paxos.Remembered{Disk: d.StoreOf, Life: d.Life})
+			}
+		}
+	}
+}
+
+// hearsQuorum reports whether enough disks answer a learner as members to elect a leader.
+func hearsQuorum(m *api.Membership) bool {
+	c := m.Configuration
+	return c != nil && c.Complete() && c.Lead() <= c.Count(func(disk paxos.StoreOf) bool {
+		return slices.ContainsFunc(m.Disks, func(d api.SeenDisk) bool {
+			return d.StoreOf == disk && d.Standing == paxos.Member
+		})
+	})
 }
 
 // amongStrangers returns why the votes of an acceptor that finds no learner or proposer do not count, if its seeds
@@ -104,7 +137,7 @@ func judgeCount(id paxos.NodeID, own *acceptor.Status, learners []*api.Membershi
 		for _, d := range m.Disks {
 			if d.Acceptor == id && d.Store == own.Store {
 				if count.confirmed = true; d.Standing == paxos.Mute {
-					copied = d.Why
+					copied, count.isReplaceable = d.Why, count.isReplaceable || hearsQuorum(m)
 				}
 			}
 		}

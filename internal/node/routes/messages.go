@@ -246,10 +246,8 @@ func (s *Server) openStream(c *gin.Context) error {
 	if err := s.links.Hub.HearRule(peer, role, header); err != nil {
 		return httpio.BadRequest(err, "")
 	}
-	if role == "" || role == paxos.AcceptorRole {
-		if err := s.links.Hub.HearLives(peer, header); err != nil {
-			return httpio.BadRequest(err, "")
-		}
+	if err := s.links.Hub.HearLives(role, header); err != nil {
+		return httpio.BadRequest(err, "")
 	}
 	c.Status(http.StatusSwitchingProtocols)
 	conn, buffered, err := c.Writer.Hijack()

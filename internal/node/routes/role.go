@@ -29,6 +29,9 @@ type Role struct {
 	Leave  func(context.Context) error
 	Join   func(cluster paxos.ClusterID, store paxos.StoreID)
 
+	// BeginBlank makes an acceptor put its files aside, and start again with a blank disk.
+	BeginBlank func(why string)
+
 	// These are a learner's. RaiseVersion raises the cluster's version without waiting for --raise-after. Restart
 	// follows LearnerDisk.Stage.
 	Machine        node.Machine

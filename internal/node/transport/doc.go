@@ -16,7 +16,7 @@
 //	  |     Connection: Upgrade, Upgrade: x-paxos/1               |
 //	  |     Paxos-From, Paxos-Start, Paxos-To, Paxos-Config       | checks cluster, protocol, node ids,
 //	  |     Paxos-Reads, Paxos-Version, Paxos-Padding             | seeds, certificate and versions
-//	  |     [Paxos-Cluster], [Paxos-Life]                         |
+//	  |     [Paxos-Cluster], [Paxos-Life], [Paxos-Other-Lives]    |
 //	  |<- 101 Switching Protocols --------------------------------|
 //	  |     the same headers, without Paxos-To and Paxos-Config   |
 //	  | checks cluster, Paxos-From and versions                   |

@@ -32,6 +32,10 @@ type Hub struct {
 	Dialer tlsnet.Dialer
 	// Protocol is the header Upgrade of its streams. Nodes with different ones do not connect.
 	Protocol string
+	// Memory is what an acceptor tells its peers. Remember, which may block, passes that to a proposer or a learner.
+	// Both are nil for the other roles. Set them before the first Send.
+	Memory   *Memory
+	Remember func(paxos.Remembered) error
 
 	self   paxos.NodeID
 	start  string
@@ -39,8 +43,8 @@ type Hub struct {
 	log    *logrus.Entry
 	handle func(paxos.Envelope) error
 
-	machine   *Machine // nil if the process has one node
-	neighbour Neighbour
+	machine *Machine // nil if the process has one node
+	offer   func(paxos.Envelope) bool
 
 	mu      sync.RWMutex
 	links   map[paxos.NodeID]*link
@@ -115,7 +119,7 @@ func (h *Hub) enqueue(q *sendQueue, m queuedMessage) {
 // pass sends m to the peer of an open stream, in memory if possible.
 func (h *Hub) pass(s *stream, m queuedMessage) {
 	if s.beside != nil {
-		if s.beside.neighbour.Offer(m.envelope) {
+		if s.beside.offer(m.envelope) {
 			return
 		}
 		if m.envelope.Message.Kind() == paxos.KindPropose {

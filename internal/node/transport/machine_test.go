@@ -3,7 +3,6 @@ package transport
 import (
 	"io"
 	"net"
-	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -15,12 +14,12 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func hubOn(t *testing.T, m *Machine, id paxos.NodeID, n Neighbour) *Hub {
+func hubOn(t *testing.T, m *Machine, id paxos.NodeID, offer func(paxos.Envelope) bool) *Hub {
 	log := logrus.New()
 	log.SetOutput(io.Discard)
 	h := NewHub(id, paxos.Stamp{}, newTable(), logrus.NewEntry(log))
 	h.Handle(func(paxos.Envelope) error { return nil })
-	m.Join(h, n)
+	m.Join(h, offer)
 	t.Cleanup(h.Close)
 	return h
 }
@@ -57,15 +56,15 @@ func acceptFrom(t *testing.T, h *Hub, peer paxos.NodeID, start string) <-chan pa
 func TestMachinePassesMessagesInMemoryAndNeverWaits(t *testing.T) {
 	var m Machine
 	inbox := make(chan paxos.Envelope, 1)
-	learner := hubOn(t, &m, "m1-learner", Neighbour{Offer: func(e paxos.Envelope) bool {
+	learner := hubOn(t, &m, "m1-learner", func(e paxos.Envelope) bool {
 		select {
 		case inbox <- e:
 			return true
 		default:
 			return false
 		}
-	}})
-	acceptor := hubOn(t, &m, "m1-acceptor", Neighbour{})
+	})
+	acceptor := hubOn(t, &m, "m1-acceptor", nil)
 	send := func(question paxos.Number) {
 		m := paxos.Survey{Question: question}
 		acceptor.Send([]paxos.Envelope{{From: "m1-acceptor", To: "m1-learner", Message: m}})
@@ -90,7 +89,7 @@ func TestMachinePassesMessagesInMemoryAndNeverWaits(t *testing.T) {
 func TestMachineKeepsOnlyItsOwnStreamsOpenWithoutKeepalives(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var m Machine
-		learner, acceptor := hubOn(t, &m, "m1-learner", Neighbour{}), hubOn(t, &m, "m1-acceptor", Neighbour{})
+		learner, acceptor := hubOn(t, &m, "m1-learner", nil), hubOn(t, &m, "m1-acceptor", nil)
 		acceptFrom(t, acceptor, "m1-learner", learner.Start())
 		acceptFrom(t, acceptor, "m2-learner", "another process")
 		<-time.After(2 * readTimeout)
@@ -98,28 +97,4 @@ func TestMachineKeepsOnlyItsOwnStreamsOpenWithoutKeepalives(t *testing.T) {
 			t.Errorf("after a silence, the streams to %v are open", open)
 		}
 	})
-}
-
-func TestMachineTellsWhatItHeardOfAnotherMachinesDisk(t *testing.T) {
-	var m1, m2 Machine
-	var told []paxos.Remembered
-	teller := hubOn(t, &m2, "m2-acceptor", Neighbour{})
-	hearer := hubOn(t, &m1, "m1-proposer", Neighbour{Remember: func(r paxos.Remembered) error {
-		told = append(told, r)
-		return nil
-	}})
-	disk, life := paxos.StoreOf{Acceptor: "m1-acceptor", Store: 7}, paxos.Life{Starts: 2, Run: 9, Position: 40}
-	c := paxos.First([]paxos.StoreOf{disk}, nil)
-	m2.Hear(paxos.Envelope{From: disk.Acceptor, Message: paxos.Learn{Store: 7, Life: life}}, c)
-	m2.Hear(paxos.Envelope{From: disk.Acceptor, Message: paxos.Learn{Store: 8, Life: life}}, c) // not listed
-	header := http.Header{}
-	teller.tellLives("m1-proposer", header)
-	testutil.Must(t, hearer.HearLives("m2-client", header), hearer.HearLives("m2-acceptor", header))
-	if len(told) != 1 || told[0] != (paxos.Remembered{Disk: disk, Life: life}) {
-		t.Errorf("the proposer was told %+v", told)
-	}
-	header.Set(HeaderLife, strings.Replace(header.Get(HeaderLife), "m1-", "m3-", 1))
-	if hearer.HearLives("m2-acceptor", header) == nil {
-		t.Error("a header about a third machine was accepted")
-	}
 }
