@@ -260,14 +260,7 @@ func TestInterruptedRecoveryLosesNothing(t *testing.T) {
 	const line = "recover --without m2,m3 --onto m1 --accept-loss"
 	for name, fails := range map[string]func(*driver){
 		"a signal": func(c *driver) {
-			ctx, cancel := context.WithCancel(c.t.Context())
-			done := make(chan struct{})
-			go func() { defer close(done); c.cluster.PaxosctlUntil(ctx, strings.Fields(line)...) }()
-			for waited := 0; !hasFilesAside(c.host("m1")) && waited < 30_000; waited++ {
-				c.cluster.Sleep(time.Millisecond)
-			}
-			cancel()
-			<-done
+			c.interruptRecovery(line, c.host("m1"))
 		},
 		"a full disk": func(c *driver) {
 			m1 := c.host("m1")

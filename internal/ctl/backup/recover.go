@@ -45,6 +45,8 @@ type recoverCmd struct {
 type recoverResult struct {
 	Plan    *plans.Recovery `json:"plan"`
 	Cluster paxos.ClusterID `json:"cluster"`
+	// Replaced are the clusters whose place it takes, the latest first.
+	Replaced []paxos.ClusterID `json:"replaced"`
 	// Slot, Revision and LogTime are those of the state that the recovery began with. Up to them nothing is missing.
 	Slot     paxos.Slot    `json:"slot"`
 	Revision paxos.Number  `json:"revision"`
@@ -63,7 +65,7 @@ func Recover(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "recover [DIRECTORY|BACKUP]...",
 		Short: "Makes a new cluster from all that is left, after a quorum of disks is lost for good.",
-		Long: `Start all acceptors, and leave the learners running: their memory is newer than their snapshots.
+		Long: `Start all acceptors, and leave the learners running: only their memory may have the last minute.
 Name all backups, and the data directories that no node runs on or that are damaged. The result is
 the newest state among all these, plus the later slots of the journals.
 
@@ -124,7 +126,7 @@ func (r *recoverCmd) recover(ctx context.Context) error {
 		return err
 	}
 	return r.Print(out, func(row func(...any)) {
-		row(fmt.Sprintf("cluster %s takes the place of %s", out.Cluster, r.plan.Cluster))
+		row(fmt.Sprintf("cluster %s takes the place of %s", out.Cluster, out.Replaced[0]))
 		row(fmt.Sprintf("it has %d keys, and is complete up to slot %d and revision %d", out.Keys, out.Slot,
 			out.Revision))
 		if out.FromDisks > 0 {
@@ -233,7 +235,7 @@ func (r *recoverCmd) checkRoom() error {
 		need *= 2
 	}
 	for _, id := range r.plan.Learners {
-		if h := r.plan.Nodes[id].Health; h.Disk != nil && h.Disk.Size > 0 && h.Disk.Free < need {
+		if h := r.plan.Nodes[id].Health; h.Disk != nil && h.Disk.Size > 0 && h.Disk.Free < need && !r.plan.HasJoined(id) {
 			return exit.Errorf(exit.Unavailable, "enlarge its disk, or run paxosctl backup --stale and restore that "+
 				"elsewhere", "%s needs %d free bytes for the recovered state, and has %d", id, need, h.Disk.Free)
 		}
@@ -261,8 +263,14 @@ func (r *recoverCmd) planRows(row func(...any)) {
 	for _, line := range p.Warnings {
 		row("warning:", line)
 	}
-	if source := p.Nodes[p.Source]; source != nil && source.State.CaughtUp && p.Source.Machine() != "" {
-		row("until then:", fmt.Sprintf("do not restart %s: its memory is newer than its snapshot", p.Source.Machine()))
+	if source := p.Nodes[p.Source]; source != nil && source.HasUnsaved() && p.Source.Machine() != "" {
+		row("until then:", fmt.Sprintf("do not restart %s: it has not saved its last writes yet", p.Source.Machine()))
+	}
+	if p.Resumes {
+		row("resumes:", "an earlier run has made this cluster's first state, and was interrupted")
+	} else if len(p.Unseen) > 0 {
+		row("if cut off:", fmt.Sprintf("%s may still be serving without you. When the link returns, the new cluster "+
+			"ends them, and ALL THEIR LATER WRITES ARE LOST", human.List(p.Unseen)))
 	}
 	flags := "--accept-loss"
 	if r.shortfall() != "" {

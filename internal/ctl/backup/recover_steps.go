@@ -37,9 +37,10 @@ func (r *recoverCmd) run(ctx context.Context) (*recoverResult, error) {
 	if len(result.Skipped) > 0 {
 		out.Missing = "the keys " + salvage.QuoteKeys(result.Skipped) + ". Apart from these: " + out.Missing
 	}
-	if random.Fill(out.Cluster[:]); r.plan.Cluster.IsMarked() {
-		out.Cluster = out.Cluster.Marked()
+	if out.Cluster = r.plan.Cluster; !r.plan.Resumes {
+		out.Cluster, state = r.successor(state)
 	}
+	out.Replaced = state.Members().Configuration.Instead
 	if err := r.formCluster(ctx, out.Cluster, state); err != nil {
 		return nil, errUnfinished(err)
 	}
@@ -65,12 +66,15 @@ func errChanged(what string) error { return fmt.Errorf("%s has less than it had 
 // leaveAll must run first, or writes would be acknowledged after the state was fetched.
 func (r *recoverCmd) leaveAll(ctx context.Context) error {
 	for _, s := range slices.Concat(r.plan.WithRole(paxos.AcceptorRole), r.plan.WithRole(paxos.LearnerRole)) {
+		if r.plan.HasJoined(s.ID) {
+			continue
+		}
 		if err := r.step(ctx, s.NodeStatus, client.RecoveryStep{Step: "leave"}); err != nil {
 			return err
 		}
-		r.Changed("nodes have left cluster %s", r.plan.Cluster)
+		r.Changed("nodes have left the old cluster")
 	}
-	r.Note("all acceptors and learners that answer have left cluster %s", r.plan.Cluster)
+	r.Note("all acceptors and learners that answer have left the old cluster")
 	return nil
 }
 
@@ -92,8 +96,12 @@ func (r *recoverCmd) buildState(ctx context.Context) (*salvage.Result, error) {
 	return result, nil
 }
 
-func (r *recoverCmd) formCluster(ctx context.Context, cluster paxos.ClusterID, state *kv.View) error {
+// successor returns the id and the first state of a new cluster.
+func (r *recoverCmd) successor(state *kv.View) (cluster paxos.ClusterID, _ *kv.View) {
 	p := r.plan
+	if random.Fill(cluster[:]); p.Cluster.IsMarked() {
+		cluster = cluster.Marked()
+	}
 	var disks []paxos.StoreOf
 	for _, id := range p.Acceptors {
 		disks = append(disks, paxos.StoreOf{Acceptor: id, Store: paxos.StoreID(random.ID())})
@@ -102,9 +110,15 @@ func (r *recoverCmd) formCluster(ctx context.Context, cluster paxos.ClusterID, s
 	if c := p.Configuration; c != nil {
 		instead = append(instead, c.Instead...)
 	}
-	next := state.Recovered(uint64(time.Now().UnixMicro()), paxos.NewSet(disks, p.Learners), paxos.InsteadOf(instead))
-	header := snapshot.Header{Cluster: cluster, Config: next.Members().Configuration.Stamp(), Slot: next.Applied() - 1}
-	for _, id := range p.Learners {
+	now := uint64(time.Now().UnixMicro())
+	return cluster, state.Recovered(now, paxos.NewSet(disks, p.Learners), paxos.InsteadOf(instead))
+}
+
+// formCluster gives the first state to the learners, and then their disks to the acceptors.
+func (r *recoverCmd) formCluster(ctx context.Context, cluster paxos.ClusterID, next *kv.View) error {
+	p, c := r.plan, next.Members().Configuration
+	header := snapshot.Header{Cluster: cluster, Config: c.Stamp(), Slot: next.Applied() - 1}
+	for _, id := range slices.DeleteFunc(slices.Clone(p.Learners), p.HasJoined) {
 		err := callWatching(ctx, r.place, p.Nodes[id].NodeStatus, func(ctx context.Context) error {
 			_, err := r.place.InstallRecovered(ctx, p.Nodes[id].Address, func(w io.Writer) error {
 				return cli.WriteState(io.MultiWriter(w, r.progress("sent to "+string(id))), header, next)
@@ -119,7 +133,10 @@ func (r *recoverCmd) formCluster(ctx context.Context, cluster paxos.ClusterID, s
 		}
 		r.Note("%s has the state", id)
 	}
-	for _, disk := range disks {
+	for _, disk := range c.Disks {
+		if p.HasJoined(disk.Acceptor) {
+			continue
+		}
 		join := client.RecoveryStep{Step: "join", Cluster: cluster, Store: disk.Store}
 		if err := r.step(ctx, p.Nodes[disk.Acceptor].NodeStatus, join); err != nil {
 			return err

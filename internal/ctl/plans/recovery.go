@@ -32,6 +32,10 @@ type Recovery struct {
 	Learners  []paxos.NodeID `json:"learners"`
 	// Doubt says why acknowledged writes may be missing, "" if none can be.
 	Doubt string `json:"doubt"`
+	// Unseen are the acceptors whose old disks do not answer, if they would be a quorum. They may only be cut off.
+	Unseen []paxos.NodeID `json:"unseen_quorum,omitempty"`
+	// Resumes means that Cluster is that of an interrupted recovery. It is completed, and not replaced.
+	Resumes bool `json:"resumes,omitempty"`
 
 	Nodes map[paxos.NodeID]*Survivor `json:"-"` // the nodes that answer
 }
@@ -40,6 +44,11 @@ type Recovery struct {
 type Survivor struct {
 	diagnose.NodeStatus
 	State api.RoleState
+}
+
+// HasUnsaved reports whether a learner has applied slots that only its memory may have.
+func (s *Survivor) HasUnsaved() bool {
+	return s.State.CaughtUp && s.State.Applied-1 > max(s.State.Snapshot, s.State.Interim)
 }
 
 const unchanged = "nothing was changed; "
@@ -75,7 +84,30 @@ func NewRecovery(nodes []diagnose.NodeStatus, heard []client.SeenDisk, acceptors
 	if err := p.chooseLearners(nodes, without); err != nil {
 		return nil, err
 	}
-	return p, p.chooseAcceptors(nodes, acceptors)
+	if err := p.chooseAcceptors(nodes, acceptors); err != nil {
+		return nil, err
+	}
+	p.Unseen, p.Resumes = p.unseenQuorum(), p.isInterrupted()
+	return p, nil
+}
+
+// unseenQuorum implements Recovery.Unseen. A node that answers from a new disk counts, because it may be a new host.
+func (p *Recovery) unseenQuorum() []paxos.NodeID {
+	c := p.Configuration
+	isUnseen := func(disk paxos.StoreOf) bool {
+		s := p.Nodes[disk.Acceptor]
+		return s == nil || s.State.Store != disk.Store && !s.State.Damaged
+	}
+	if c == nil || c.Count(isUnseen) < c.Lead() {
+		return nil
+	}
+	var ids []paxos.NodeID
+	for _, disk := range c.Disks {
+		if isUnseen(disk) {
+			ids = append(ids, disk.Acceptor)
+		}
+	}
+	return ids
 }
 
 // isKnown reports whether id is one of the nodes, or a learner in the configuration of one.

@@ -113,13 +113,14 @@ func (s *Server) getSnapshot(c *gin.Context) error {
 	})
 }
 
-// getLeftState answers GET /recover: the same of a learner that has left its cluster. Nobody can log in to that one.
+// getLeftState answers GET /recover: the same of a learner that has left its cluster, or whose recovered cluster has
+// not begun yet. Nobody can log in to such a learner.
 // The state has holes for the values that are lost, because the caller may find them elsewhere.
 func (s *Server) getLeftState(c *gin.Context) error {
 	return s.writeState(c, writeWithHoles, func() func(*gin.Context) error {
-		left := s.Learner.Left()
+		status := s.Learner.Status()
 		return func(*gin.Context) error {
-			if left {
+			if status.Left || !status.CaughtUp && status.Configuration.BeginsRecoveredAt(status.Applied) {
 				return nil
 			}
 			return httpbase.NewProblem("not-left", http.StatusConflict, "this learner has not left its cluster",
