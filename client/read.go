@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"net/http"
@@ -13,17 +14,29 @@ import (
 // Read returns a page of the values appended by [Client.Send], in log order, starting at from. The
 // zero Cursor is the start of the log. limit is at most 10,000; 0 means 100.
 //
-// The read is stale: it returns what one learner has applied. A service keeps using the same
-// learner while that learner is up.
-func (c *Client) Read(ctx context.Context, from Cursor, limit int) (p Page, err error) {
-	query := url.Values{"from": {number(max(1, from.Slot))}}
+// The read is linearizable. Without a quorum, a learner that has caught up since its start answers within two seconds
+// with what it has, and the page's Consistency is "stale".
+func (c *Client) Read(ctx context.Context, from Cursor, limit int) (Page, error) {
+	req := request{method: http.MethodGet, path: "/read", query: url.Values{}, idempotent: true}
+	return c.readValues(ctx, from, limit, req)
+}
+
+// ReadWith is like [Client.Read], but fails unless the page has the given consistency.
+func (c *Client) ReadWith(ctx context.Context, from Cursor, limit int, consistency Consistency) (Page, error) {
+	req := c.readRequest("/read", []ReadOption{consistency})
+	req.query.Set("consistency", cmp.Or(req.query.Get("consistency"), Linearizable.name))
+	return c.readValues(ctx, from, limit, req)
+}
+
+func (c *Client) readValues(ctx context.Context, from Cursor, limit int, req request) (p Page, err error) {
+	req.query.Set("from", number(max(1, from.Slot)))
 	if from.Position > 0 {
-		query.Set("position", strconv.FormatUint(uint64(from.Position), 10))
+		req.query.Set("position", strconv.FormatUint(uint64(from.Position), 10))
 	}
 	if limit != 0 {
-		query.Set("limit", strconv.Itoa(limit))
+		req.query.Set("limit", strconv.Itoa(limit))
 	}
-	return p, c.call(ctx, request{method: http.MethodGet, path: "/read", query: query, idempotent: true}, &p)
+	return p, c.call(ctx, req, &p)
 }
 
 // ReadSlot waits until a slot is applied and returns its values. A slot with a no-op or with other
@@ -34,7 +47,7 @@ func (c *Client) ReadSlot(ctx context.Context, slot paxos.Slot) (p Page, err err
 	return p, c.call(ctx, req, &p)
 }
 
-// ReadAll yields all applied values, starting at from. It reads page by page, and continues at the
+// ReadAll yields all applied values, starting at from. It reads each page with [Client.Read], and continues at the
 // right place even if another learner answers. It stops after the first error.
 func (c *Client) ReadAll(ctx context.Context, from Cursor) iter.Seq2[Value, error] {
 	return func(yield func(Value, error) bool) {

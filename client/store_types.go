@@ -36,8 +36,10 @@ type Freshness struct {
 	Applied  paxos.Slot   `json:"applied_watermark"`
 	// Consistency is the read's guarantee. Age is the most by which the state may be out of date,
 	// in milliseconds, or nil if that is unknown.
-	Consistency string       `json:"consistency"`
-	Age         *int64       `json:"age_ms,omitempty"`
+	Consistency string `json:"consistency"`
+	Age         *int64 `json:"age_ms,omitempty"`
+	// NotCaughtUp means that the learner has heard no quorum since its start, and may lack any number of writes.
+	NotCaughtUp bool         `json:"not_caught_up,omitempty"`
 	Learner     paxos.NodeID `json:"learner"`
 	// SessionToken, passed to SessionAfter, makes a later read see at least this state.
 	SessionToken string `json:"session_token"`
@@ -364,6 +366,7 @@ const (
 	HeaderApplied     = "Paxos-Applied"
 	HeaderConsistency = "Paxos-Consistency"
 	HeaderAge         = "Paxos-Age-Ms"
+	HeaderNotCaughtUp = "Paxos-Not-Caught-Up"
 	HeaderLearner     = "Paxos-Learner"
 	HeaderToken       = "Paxos-Session-Token" // #nosec G101 -- the name of a header
 	HeaderFence       = "If-Fence"

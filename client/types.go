@@ -45,8 +45,9 @@ type Page struct {
 	Applied paxos.Slot `json:"applied_watermark"`
 	// Count is the total number of values at this learner.
 	Count paxos.Number `json:"count"`
-	// Consistency is "stale": the learner answers with what it has applied.
+	// Consistency is the read's guarantee. It is "stale" if no quorum has answered. NotCaughtUp is as in [Freshness].
 	Consistency string       `json:"consistency"`
+	NotCaughtUp bool         `json:"not_caught_up,omitempty"`
 	Learner     paxos.NodeID `json:"learner"`
 }
 

@@ -55,7 +55,7 @@ note() {
 }
 
 show_values() {
-  local name=$1 slot=${FROM:-1} position=0 shown=0 limit i query more='' learner count
+  local name=$1 slot=${FROM:-1} position=0 shown=0 limit i query more='' learner count stale=''
   local -a rows=(slot more)
   [[ -z $MENU ]] || rows=() # long values are cut there
   while :; do
@@ -86,6 +86,8 @@ show_values() {
     learner=$REPLY
     field .count
     count=$REPLY
+    field .consistency
+    [[ $REPLY != stale || -n $SLOT ]] || stale=1
     json_get .more || true
     more=$REPLY
     # Values that come without an end to the page would be read for ever.
@@ -96,6 +98,7 @@ show_values() {
   done
   [[ -n ${learner-} ]] || return 0
   if ((shown == 1)); then note read.end.one "$shown" "$count" "$learner"; else note read.end "$shown" "$count" "$learner"; fi
+  [[ -z $stale ]] || note read.stale
 }
 
 # show_rows prints the values in ROWS as show_value does, all at once.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"slices"
 	"sync"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
@@ -110,15 +110,18 @@ func (b *backupCmd) furthestFirst(ctx context.Context, p *cli.Cluster, learners 
 	ctx, cancel := context.WithTimeout(ctx, diagnose.AnswerTimeout)
 	defer cancel()
 	type progress struct {
-		address string
-		applied paxos.Slot // 0: it does not answer
+		address  string
+		id       paxos.NodeID
+		applied  paxos.Slot // 0: it does not answer
+		caughtUp bool
 	}
 	list := make([]progress, len(learners))
 	var asking sync.WaitGroup
 	for i, address := range learners {
 		asking.Go(func() {
-			page, _ := p.Chosen(ctx, address, math.MaxUint64, 1) // an empty page says it too
-			list[i] = progress{address, page.Watermark}
+			health, _ := p.Health(ctx, address) // an unhealthy learner describes itself too
+			state, _ := api.DecodeRoleState(health.State)
+			list[i] = progress{address, health.Node, state.Applied, state.CaughtUp}
 		})
 	}
 	asking.Wait()
@@ -128,6 +131,8 @@ func (b *backupCmd) furthestFirst(ctx context.Context, p *cli.Cluster, learners 
 		sorted[i] = l.address
 		if l.applied == 0 && b.Format != "json" {
 			b.Note("the learner at %s does not answer, and may have newer data", l.address)
+		} else if i == 0 && b.Format != "json" {
+			b.WarnIfNotCaughtUp(client.Freshness{NotCaughtUp: !l.caughtUp, Learner: l.id})
 		}
 	}
 	return sorted

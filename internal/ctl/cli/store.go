@@ -44,21 +44,29 @@ func (f *Freshness) AddFlags(env *Env, cmd *cobra.Command) {
 	env.CompleteFlag(cmd, "consistency", OneOf("linearizable", "session", "bounded", "stale"))
 }
 
-func (f *Freshness) Option() (client.ReadOption, error) {
+// Option returns the consistency that the flags name.
+func (f *Freshness) Option() (none client.Consistency, _ error) {
 	if f.token != "" {
 		if f.name != "session" {
-			return nil, exit.Usagef("--session-token requires --consistency session")
+			return none, exit.Usagef("--session-token requires --consistency session")
 		}
 		return client.SessionAfter(f.token), nil
 	}
 	if f.name == "session" {
-		return nil, exit.Usagef("--consistency session needs --session-token")
+		return none, exit.Usagef("--consistency session needs --session-token")
 	}
 	l, err := client.ParseConsistency(cmp.Or(etcdLevels[f.name], f.name), f.maxAge)
 	if err != nil {
-		return nil, exit.Usagef("--consistency, --max-age: %w", err)
+		return none, exit.Usagef("--consistency, --max-age: %w", err)
 	}
 	return l, nil
+}
+
+// WarnIfNotCaughtUp says if an answer is from a learner that has not caught up.
+func (pr *Printer) WarnIfNotCaughtUp(f client.Freshness) {
+	if f.NotCaughtUp {
+		pr.Note("%s has not caught up since its start, so any number of writes may be missing", f.Learner)
+	}
 }
 
 // WriteError adds a hint to the error of a write.

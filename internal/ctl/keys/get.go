@@ -81,7 +81,7 @@ learner has.`,
 }
 
 func (g *getCmd) printCount(k client.Keys, err error) error {
-	switch {
+	switch g.WarnIfNotCaughtUp(k.Freshness); {
 	case err != nil:
 		return err
 	case g.Format == "json" || g.Format == "ndjson":
@@ -93,7 +93,7 @@ func (g *getCmd) printCount(k client.Keys, err error) error {
 
 func (g *getCmd) printOne(key string) func(client.Got, error) error {
 	return func(got client.Got, err error) error {
-		switch {
+		switch g.WarnIfNotCaughtUp(got.Freshness); {
 		case errors.Is(err, client.ErrNotFound):
 			return exit.Errorf(exit.NotFound,
 				"paxosctl get --prefix "+human.Quote(directory(key))+" shows what is there", "there is no key %q", key)
@@ -155,6 +155,7 @@ func (g *getCmd) printRange(ctx context.Context, p *cli.Cluster, span client.Key
 		}
 		if page == "" {
 			all = k
+			g.WarnIfNotCaughtUp(k.Freshness)
 		} else if g.Format == "json" || g.Format == "table" {
 			all.Keys = append(all.Keys, k.Keys...)
 		}

@@ -17,6 +17,7 @@ import (
 )
 
 type readFlags struct {
+	cli.Freshness
 	slot  uint64
 	from  string
 	limit int
@@ -27,30 +28,45 @@ func Read(env *cli.Env) *cobra.Command {
 	var r readFlags
 	cmd := &cobra.Command{
 		Use: "read", Short: "Shows the values in log order.", Args: cli.ExactArgs(),
-		Long:    `One learner answers, so the result may be stale. It is one page unless you give --all.`,
+		Long: `The read is linearizable. Without a quorum it shows what a learner has, and says so, unless you
+name a --consistency. It is one page unless you give --all.`,
 		Example: "  paxosctl read\n  paxosctl read --from 120 --limit 10\n  paxosctl read --slot 42\n  paxosctl read --all -o json | jq -r '.values[].value'",
 	}
 	cmd.Flags().Uint64Var(&r.slot, "slot", 0, "the values of this slot only; wait until it is applied")
 	cmd.Flags().StringVar(&r.from, "from", "1", "SLOT or SLOT.POSITION to begin with")
 	cmd.Flags().IntVar(&r.limit, "limit", 100, "values of a page, 1 to 10000")
 	cmd.Flags().BoolVar(&r.all, "all", false, "all values from there on, not one page")
+	r.Freshness.AddFlags(env, cmd)
 	env.RemoteFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		from, err := r.check(cmd.Flags())
 		if err != nil {
 			return err
 		}
+		consistency, err := r.Option()
+		if err != nil {
+			return err
+		}
 		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
-			switch {
-			case r.all:
-				return printAll(ctx, env, p, from)
-			case r.slot != 0:
+			if r.slot != 0 {
 				page, err := p.ReadSlot(ctx, paxos.Slot(r.slot))
 				return printPage(env, page, err)
-			default:
-				page, err := p.Read(ctx, from, r.limit)
-				return printPage(env, page, err)
 			}
+			isExplicit, hasWarned := cmd.Flags().Changed("consistency"), false
+			read := func(from client.Cursor, limit int) (page client.Page, err error) {
+				if isExplicit {
+					page, err = p.ReadWith(ctx, from, limit, consistency)
+				} else {
+					page, err = p.Read(ctx, from, limit)
+				}
+				hasWarned = hasWarned || warnIfOld(env, page, isExplicit)
+				return page, err
+			}
+			if r.all {
+				return printAll(env, read, from)
+			}
+			page, err := read(from, r.limit)
+			return printPage(env, page, err)
 		})
 	}
 	return cmd
@@ -85,6 +101,16 @@ func (r readFlags) check(flags *pflag.FlagSet) (client.Cursor, error) {
 	return from, nil
 }
 
+// warnIfOld says if a page may lack more than the user expects, and reports whether it did.
+func warnIfOld(env *cli.Env, page client.Page, isExplicit bool) bool {
+	isFallback := !isExplicit && page.Consistency == "stale"
+	if isFallback {
+		env.Note("stale: no quorum answers, so this is what %s has, and newer values may be missing", page.Learner)
+	}
+	env.WarnIfNotCaughtUp(client.Freshness{NotCaughtUp: page.NotCaughtUp, Learner: page.Learner})
+	return isFallback || page.NotCaughtUp
+}
+
 func printPage(env *cli.Env, page client.Page, err error) error {
 	if err != nil {
 		return err
@@ -101,7 +127,7 @@ func printPage(env *cli.Env, page client.Page, err error) error {
 }
 
 // printAll streams the values, which may not fit in memory.
-func printAll(ctx context.Context, env *cli.Env, p *cli.Cluster, from client.Cursor) error {
+func printAll(env *cli.Env, read func(client.Cursor, int) (client.Page, error), from client.Cursor) error {
 	asJSON := env.Format == "json"
 	line := func(v client.Value) error {
 		_, err := fmt.Fprintf(env.Out, "%-8d  %-8d  %s\n", v.Slot, v.Position, human.Cell(v.Value))
@@ -113,7 +139,8 @@ func printAll(ctx context.Context, env *cli.Env, p *cli.Cluster, from client.Cur
 		line = func(v client.Value) error { return printCompact(env, v) }
 	}
 	before := begin
-	for v, err := range p.ReadAll(ctx, from) {
+	for more := true; more; {
+		page, err := read(from, 1000)
 		if err != nil {
 			// Keep the output well-formed. The exit code shows that it is incomplete.
 			if before != begin {
@@ -121,11 +148,14 @@ func printAll(ctx context.Context, env *cli.Env, p *cli.Cluster, from client.Cur
 			}
 			return err
 		}
-		fmt.Fprint(env.Out, before)
-		if err := line(v); err != nil {
-			return err
+		for _, v := range page.Values {
+			fmt.Fprint(env.Out, before)
+			if err := line(v); err != nil {
+				return err
+			}
+			before = separator
 		}
-		before = separator
+		from, more = page.Next, page.More && len(page.Values) > 0
 	}
 	if before == begin {
 		fmt.Fprint(env.Out, begin)

@@ -329,6 +329,7 @@ func (f *exportCmd) readAnnotations(ctx context.Context, p *cli.Cluster, r *expo
 			return nil, f.incompleteError(r, err)
 		}
 		if page == "" {
+			f.WarnIfNotCaughtUp(k.Freshness)
 			r.Revision = cmp.Or(paxos.Number(f.revision), k.Revision)
 			opts[0], opts[1] = client.SessionAfter(k.SessionToken), client.AtRevision(uint64(r.Revision))
 		}

@@ -2058,6 +2058,7 @@ components:
         Paxos-Applied: {schema: {type: string}}
         Paxos-Consistency: {schema: {type: string}}
         Paxos-Age-Ms: {schema: {type: string}}
+        Paxos-Not-Caught-Up: {schema: {type: string}}
         Paxos-Learner: {schema: {type: string}}
         Paxos-Session-Token: {schema: {type: string}}
         ETag: {schema: {type: string}}
@@ -2274,6 +2275,7 @@ components:
         applied_watermark: {$ref: '#/components/schemas/Number'}
         consistency: {type: string}
         age_ms: {type: integer}
+        not_caught_up: {type: boolean}
         learner: {type: string}
         session_token: {type: string}
     Health:
@@ -2339,7 +2341,7 @@ components:
         holders: {type: array, items: {type: string}}
         disks:
           type: array
-          items: {type: object, properties: {acceptor: {type: string}, store: {type: string}, standing: {type: string}, why: {type: string}, at: {$ref: '#/components/schemas/Number'}}}
+          items: {type: object, properties: {acceptor: {type: string}, store: {type: string}, standing: {type: string}, why: {type: string}, at: {$ref: '#/components/schemas/Number'}, life: {type: object}}}
         running_learners: {type: array, items: {type: string}}
         warning: {type: string}
     MemberChange:
@@ -2408,6 +2410,7 @@ components:
         applied_watermark: {$ref: '#/components/schemas/Number'}
         consistency: {type: string}
         age_ms: {type: integer}
+        not_caught_up: {type: boolean}
         learner: {type: string}
         session_token: {type: string}
     Leader:
@@ -2495,6 +2498,7 @@ components:
         applied_watermark: {$ref: '#/components/schemas/Number'}
         consistency: {type: string}
         age_ms: {type: integer}
+        not_caught_up: {type: boolean}
         learner: {type: string}
         session_token: {type: string}
     OpAnswer:
@@ -2563,6 +2567,7 @@ components:
         applied_watermark: {$ref: '#/components/schemas/Number'}
         count: {$ref: '#/components/schemas/Number'}
         consistency: {type: string}
+        not_caught_up: {type: boolean}
         learner: {type: string}
     ShortMessage:
       type: object
@@ -2945,6 +2950,7 @@ components:
         applied_watermark: {$ref: '#/components/schemas/Number'}
         consistency: {type: string}
         age_ms: {type: integer}
+        not_caught_up: {type: boolean}
         learner: {type: string}
         session_token: {type: string}
     RangeOp:

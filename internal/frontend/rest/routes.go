@@ -124,7 +124,8 @@ func readRoutes(g routes.Groups, h stateReader) {
 	queueParameters := append([]string{"token"}, storeio.ReadParameters...)
 	g.User.GET("/kv", h.GetKV, append([]string{"start"}, storeio.RangeParameters...)...)
 	g.User.GET("/kv/*key", h.GetKV, storeio.RangeParameters...)
-	g.User.GET("/read", h.GetRead, slices.Concat(storeio.ValueParameters, storeio.KeyParameters)...)
+	g.User.GET("/read", h.GetRead,
+		slices.Concat(storeio.ValueParameters, storeio.KeyParameters, storeio.FreshnessParameters)...)
 	g.User.GET("/lease", h.GetLeases, storeio.ReadParameters...)
 	g.User.GET("/lease/:id", h.GetLease, storeio.ReadParameters...)
 	g.User.GET("/lock/:name", h.GetQueue(kv.Locks), queueParameters...)

@@ -84,3 +84,11 @@ func (c Command) OutcomePath() string {
 	b := codec.AppendHex(append(make([]byte, 0, 48), "/outcome/"...), uint64(c.Session))
 	return string(strconv.AppendUint(append(b, '/'), uint64(c.Sequence), 10))
 }
+
+// CodeOf returns the code of an *Error, and "" for any other error.
+func CodeOf(err error) Code {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Code
+	}
+	return ""
+}

@@ -3,7 +3,7 @@ package learners
 import (
 	"bytes"
 	"context"
-	"errors"
+	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"time"
 
+	"paxos/client"
 	"paxos/internal/base/budget"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
@@ -162,12 +163,18 @@ func (a *Answer) isBusy() bool {
 }
 
 // lacksValue reports whether the learner works, but has lost a value of this answer.
-func (a *Answer) lacksValue() bool {
-	if a != nil && a.call != nil {
-		e, ok := errors.AsType[*serve.Error](a.call.err)
-		return ok && e.Code == store.ValueLost
+func (a *Answer) lacksValue() bool { return a != nil && a.Code() == store.ValueLost }
+
+// Code returns the code of the learner's problem, or "" if there is none.
+func (a *Answer) Code() serve.Code {
+	if a.call != nil {
+		return serve.CodeOf(a.call.err)
 	}
-	return a != nil && bytes.Contains(a.Body, []byte(":"+store.ValueLost+`"`))
+	var problem client.Problem
+	if a.Status < http.StatusBadRequest || json.Unmarshal(a.Body, &problem) != nil {
+		return ""
+	}
+	return serve.Code(problem.Kind())
 }
 
 func hasMore(r io.Reader) bool {

@@ -167,7 +167,9 @@ func (c *Client) Ask(ctx context.Context, q Question) (*Answer, error) {
 		case err != nil:
 			failed.silent = append(failed.silent, l.silence(time.Since(begun), err))
 		default:
-			failed.refusal = got
+			if failed.refusal == nil || failed.refusal.Code() != serve.NotAppliedYet { // that learner hears a quorum
+				failed.refusal = got
+			}
 			if got.Status == http.StatusGatewayTimeout && !slices.Contains(tried, l) {
 				behind = l
 			}

@@ -88,6 +88,9 @@ func WriteSource(w httpio.ResponseWriter, s store.Source) client.Freshness {
 	if s.Age >= 0 {
 		f.Age = &s.Age
 		w.Number(client.HeaderAge, uint64(s.Age))
+	} else {
+		f.NotCaughtUp = true
+		w.Header(client.HeaderNotCaughtUp, "true")
 	}
 	w.Number(client.HeaderRevision, uint64(f.Revision))
 	w.Number(client.HeaderApplied, uint64(f.Applied))

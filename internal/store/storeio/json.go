@@ -101,6 +101,9 @@ func (o *JSONObject) freshness(f client.Freshness) {
 	if f.Age != nil {
 		o.plain("age_ms", *f.Age)
 	}
+	if f.NotCaughtUp {
+		o.bool("not_caught_up", true)
+	}
 	o.text("learner", string(f.Learner))
 	o.text("session_token", f.SessionToken)
 }

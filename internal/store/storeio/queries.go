@@ -111,8 +111,11 @@ func ParseRange(c *gin.Context, span kv.Span) (r RangeQuery, err error) {
 	return r, nil
 }
 
-// KeyParameters are those of GET /read that are about a key.
-var KeyParameters = []string{"key", "consistency", "max_age", "session_token", "revision"}
+// KeyParameters are those of GET /read that are about a key, and FreshnessParameters those that apply to values too.
+var (
+	KeyParameters       = []string{"key", "revision"}
+	FreshnessParameters = []string{"consistency", "max_age", "session_token"}
+)
 
 // CheckReadKey says what is wrong with a read of a key by ?key=.
 func (e *Endpoint) CheckReadKey(c *gin.Context, key string) error {

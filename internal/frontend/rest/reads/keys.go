@@ -47,7 +47,7 @@ func (s *Server) GetRead(c *gin.Context) error {
 		if err := httpio.Misplaced(c, storeio.KeyParameters, "key"); err != nil {
 			return err
 		}
-		return s.GetValues(c)
+		return s.readValues(c)
 	}
 	if err := s.CheckReadKey(c, key); err != nil {
 		return err

@@ -2,7 +2,6 @@ package reads
 
 import (
 	"net/http"
-	"slices"
 
 	"github.com/gin-gonic/gin"
 
@@ -12,62 +11,7 @@ import (
 	"paxos/internal/store/storehttp"
 	"paxos/internal/store/storeio"
 	"paxos/kv"
-	"paxos/paxos"
 )
-
-// GetValues answers GET /get-values: what this learner has applied, in log order. With
-// ?slot=N it waits until that slot is applied, and gives its values.
-func (s *Server) GetValues(c *gin.Context) error {
-	ask, err := storeio.ParseValues(c)
-	if err != nil {
-		return err
-	}
-	if ask.Slot != 0 {
-		timeout, err := s.ParseTimeout(c)
-		if err != nil {
-			return err
-		}
-		if err := s.reader.AwaitSlot(c.Request.Context(), ask.Slot, timeout); err != nil {
-			return err
-		}
-		if _, given := c.GetQuery("from"); !given {
-			ask.From, ask.Position = ask.Slot, 0
-		}
-	}
-	return replyPage(c, func() (pageReader, error) {
-		view, err := s.reader.Applied(c.Request.Context(), storeio.CallerOf(c))
-		return func(size *pageSize) (any, error) { return s.values(view, ask, size) }, err
-	})
-}
-
-func (s *Server) values(view kv.UserView, ask storeio.ValuesQuery, size *pageSize) (client.Page, error) {
-	values, more, count, fail := view.Deferring(&size.loads).Values(ask.From, ask.Position, size.limit(ask.Limit))
-	if fail != nil {
-		return client.Page{}, store.FailureError(fail)
-	}
-	if n := slices.IndexFunc(values, func(v kv.Value) bool { return ask.Slot != 0 && v.Slot != ask.Slot }); n >= 0 {
-		values, more = values[:n], false
-	}
-	loaded, err := size.load(len(values))
-	if err != nil {
-		return client.Page{}, err
-	}
-	values, more = values[:loaded], more || loaded < len(values)
-	page := client.Page{Values: make([]client.Value, 0, len(values)), More: more, Applied: view.Applied(),
-		Count: paxos.Number(count), Consistency: string(store.Stale), Learner: s.Settings.ID}
-	for _, v := range values {
-		if !size.add("", v.Value) {
-			page.More = true
-			break
-		}
-		page.Values = append(page.Values, client.Value(v))
-		page.Next = client.Cursor{Slot: v.Slot, Position: v.Position + 1}
-	}
-	if len(page.Values) == 0 {
-		page.Next = client.Cursor{Slot: ask.From, Position: ask.Position}
-	}
-	return page, nil
-}
 
 // GetLeases answers GET /lease.
 func (s *Server) GetLeases(c *gin.Context) error {

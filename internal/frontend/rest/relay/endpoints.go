@@ -13,6 +13,7 @@ import (
 	"paxos/client/wire"
 	"paxos/internal/http/http1"
 	"paxos/internal/node/httpio"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/learners"
@@ -77,16 +78,40 @@ func (r *Relay) passRead(c *gin.Context) error {
 }
 
 // GetRead passes on GET /read.
-func (r *Relay) GetRead(c *gin.Context) (err error) {
+func (r *Relay) GetRead(c *gin.Context) error {
 	if key, given := c.GetQuery("key"); given {
-		err = r.CheckReadKey(c, key)
-	} else if err = httpio.Misplaced(c, storeio.KeyParameters, "key"); err == nil {
-		_, err = storeio.ParseValues(c)
+		if err := r.CheckReadKey(c, key); err != nil {
+			return err
+		}
+		return r.pass(c)
 	}
+	if err := httpio.Misplaced(c, storeio.KeyParameters, "key"); err != nil {
+		return err
+	}
+	ask, err := storeio.ParseValues(c)
 	if err != nil {
 		return err
 	}
-	return r.pass(c)
+	read, err := r.ParseRead(c)
+	if err != nil {
+		return err
+	} else if !storeio.MayFallBack(c, ask) {
+		return r.pass(c)
+	}
+	return reply(c, func() (got *learners.Answer, err error) {
+		storeio.FallBack(read.Timeout, func(attempt storeio.Attempt, timeout time.Duration) serve.Code {
+			if got != nil {
+				got.Close()
+			}
+			q := question(c, c.Request.URL.EscapedPath(), c.Request.URL.Query(), timeout)
+			q.Header.Set(storeio.HeaderAttempt, string(attempt))
+			if got, err = r.Learners.Ask(c.Request.Context(), q); err != nil {
+				return serve.CodeOf(err)
+			}
+			return got.Code()
+		})
+		return got, err
+	})
 }
 
 // GetLease passes on GET /lease/ID.
@@ -178,9 +203,14 @@ func question(c *gin.Context, path string, query url.Values, timeout time.Durati
 }
 
 func (r *Relay) ask(c *gin.Context, q learners.Question) error {
+	return reply(c, func() (*learners.Answer, error) { return r.Learners.Ask(c.Request.Context(), q) })
+}
+
+// reply passes on the answer that ask returns. It asks again if it had to wait for memory.
+func reply(c *gin.Context, ask func() (*learners.Answer, error)) error {
 	t := httpio.TicketOf(c)
 	return t.Fit(c.Request.Context(), func() error {
-		got, err := r.Learners.Ask(c.Request.Context(), q)
+		got, err := ask()
 		if err != nil {
 			return err
 		}
