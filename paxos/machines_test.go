@@ -57,7 +57,7 @@ func TestRememberedVerdictOnACloneIsTakenOver(t *testing.T) {
 	var old, fresh paxos.Lives
 	old.Hear("a1", 1, paxos.Life{Starts: 1, Run: 1, Position: 9})
 	old.Hear("a1", 1, paxos.Life{Starts: 2, Run: 2, Began: 4, Position: 4})
-	for _, heard := range old.Of("a1") {
+	for _, heard := range old.All() {
 		fresh.Remember(heard)
 	}
 	if fresh.Hear("a1", 1, paxos.Life{Starts: 3, Run: 3, Began: 20, Position: 20}) {

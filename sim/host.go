@@ -1,7 +1,9 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"time"
 
 	"paxos/acceptor"
@@ -238,6 +240,7 @@ func (w *World) learnerConfig(p *process, found snapshot.Found) learner.Config {
 		TickMillis: tickMillis, PageBytes: w.scenario.PageBytes, LogBytes: w.scenario.LogBytes,
 		Store: p.learning.Store(), Kept: found.Kept, Question: paxos.Number(w.draw() >> 1),
 		Lost: found.Lost, SpareBytes: w.scenario.spareBytes(),
+		InterimTicks: func() int { return cmp.Or(w.scenario.InterimTicks, math.MaxInt) },
 	}, p.machine.Machine, w.rules, func() *rsm.Raise { return w.raise(p) })
 }
 

@@ -33,6 +33,8 @@ type Scenario struct {
 	SegmentBytes   int64  `json:"segment_bytes"`
 	ChunkBytes     int    `json:"chunk_bytes"` // of snapshots
 	LogBytes       int    `json:"log_bytes"`   // that learners keep for others
+	// InterimTicks is how long a learner leaves an applied slot unsaved; 0 is longer than a world lasts.
+	InterimTicks int `json:"interim_ticks,omitempty"`
 	// DiskLimit is how large an acceptor's journal may be in the first phase
 	// before only what frees room is taken; 0: as large as it wants.
 	DiskLimit int64 `json:"disk_limit,omitempty"`

@@ -91,15 +91,17 @@ func (c *driver) damageValue(h *testcluster.Host, i int) {
 }
 
 // copyOut copies a host's data directory to a real one.
-func (c *driver) copyOut(h *testcluster.Host) string {
+func (c *driver) copyOut(h *testcluster.Host) string { return c.copyDiskOut(h, h.Disk) }
+
+func (c *driver) copyDiskOut(h *testcluster.Host, disk *memfs.Disk) string {
 	dir, top := filepath.Join(c.t.TempDir(), h.Name), h.Dir(paxos.LearnerRole)
 	if h.Role == "" {
 		top = path.Dir(top)
 	}
 	c.must(os.Mkdir(dir, 0o700))
-	for _, name := range h.Disk.Files() {
+	for _, name := range disk.Files() {
 		if inner, ok := strings.CutPrefix(name, top); ok {
-			content, err := h.Disk.Content(name)
+			content, err := disk.Content(name)
 			c.must(err)
 			c.must(os.MkdirAll(filepath.Dir(dir+inner), 0o700))
 			c.must(os.WriteFile(dir+inner, content, 0o400))

@@ -71,6 +71,10 @@ func (d *disaster) write() {
 	for phase := range 3 {
 		n := len(d.slots)
 		d.slots = append(d.slots, d.putNumbered(n, n+1+d.dice.IntN(25))...)
+		if phase == 0 { // the backup below has the slots that some journals then lack
+			d.disturbEachDisk()
+			d.wantEachDiskCurrent()
+		}
 		if d.cluster.Sleep(1500 * time.Millisecond); phase == 0 || d.dice.IntN(3) == 0 {
 			backup := filepath.Join(d.t.TempDir(), "paxos.backup")
 			d.do("backup " + backup)

@@ -10,7 +10,7 @@
 //   - CutsOfLarger (tag release): the same for a few cuts of five machines and of ten nodes.
 //   - QuorumConnected (tag release): a proposer with a quorum leads in each topology that the simulator plays.
 //   - HistorySearch: under seeded cuts, kills and old copies of any disks, connected nodes never serve different
-//     histories. Without old copies no learner stops.
+//     histories. Without old copies no learner stops. One old copy whose later life was heard loses no write.
 //   - OverloadSearch (tag release): under seeded thin links, slow and full disks and greedy callers there is no
 //     election, no renewed lease ends, and a returning machine is sent at most 1.5 times what it needs.
 package cluster

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,6 +29,22 @@ func scenarios(short, long uint64) uint64 { return cmp.Or(*scenariosFlag, testut
 // Unless an acceptor's disk is put back, no learner stops and no write is lost. Without any old copy, all serve in the
 // end. The seed fixes the faults, but not the order of goroutines.
 func TestHistorySearch(t *testing.T) {
+	searchHistories(t, func(s *historySearch, seed uint64) {
+		if seed%4 == 0 {
+			s.play(nil)
+		} else {
+			s.play(s.putBack)
+		}
+	})
+}
+
+// TestHistorySearchWithAKnownCopy puts back one disk whose later life the other acceptors have heard, and restarts all
+// nodes. No learner stops, and no write is lost.
+func TestHistorySearchWithAKnownCopy(t *testing.T) {
+	searchHistories(t, func(s *historySearch, _ uint64) { s.play(sync.OnceFunc(s.putBackKnownCopy)) })
+}
+
+func searchHistories(t *testing.T, play func(s *historySearch, seed uint64)) {
 	first := testutil.Seed(t)
 	for seed := first; seed < first+scenarios(2, 12); seed++ {
 		t.Run(fmt.Sprint("PAXOS_SEED=", seed), func(t *testing.T) {
@@ -35,9 +52,8 @@ func TestHistorySearch(t *testing.T) {
 			dice := rand.New(rand.NewPCG(seed, 0))
 			machines := []int{0, 0, 3, 3, 3, 5}[dice.IntN(6)]
 			runHistory(t, machines, false, func(r *historyRun) {
-				s := historySearch{historyRun: r, dice: dice, copies: map[*testcluster.Host][]*memfs.Disk{},
-					down: map[*testcluster.Host]bool{}}
-				s.play(seed%4 != 0)
+				play(&historySearch{historyRun: r, dice: dice, copies: map[*testcluster.Host][]*memfs.Disk{},
+					down: map[*testcluster.Host]bool{}}, seed)
 			})
 		})
 	}
@@ -51,7 +67,9 @@ type historySearch struct {
 	forgot bool // an acceptor's disk was put back
 }
 
-func (s *historySearch) play(withCopies bool) {
+// play plays a scenario. putBack, if not nil, puts old copies back.
+func (s *historySearch) play(putBack func()) {
+	withCopies := putBack != nil
 	for step := range 10 {
 		s.writeSome()
 		for _, h := range s.Hosts {
@@ -61,7 +79,7 @@ func (s *historySearch) play(withCopies bool) {
 			}
 		}
 		if withCopies && (step == 4 || step > 4 && s.dice.IntN(8) == 0) {
-			s.putBack()
+			putBack()
 		} else {
 			s.injectFault()
 		}
@@ -158,7 +176,38 @@ func (s *historySearch) putBack() {
 	if s.forgot {
 		s.acknowledged = nil
 	}
+	if s.dice.IntN(3) > 0 {
+		for _, h := range slices.DeleteFunc(slices.Clone(acceptors), (*testcluster.Host).Running) {
+			forgetLives(h)
+		}
+	}
 	s.start(slices.DeleteFunc(s.someHosts(1), func(h *testcluster.Host) bool { return slices.Contains(late, h) }))
+}
+
+// putBackKnownCopy lets a bare quorum choose a write, puts back the disk of one of these acceptors, and starts it with
+// those that have missed the write.
+func (s *historySearch) putBackKnownCopy() {
+	acceptors := slices.DeleteFunc(s.someHosts(1), func(h *testcluster.Host) bool { return !h.Has(paxos.AcceptorRole) })
+	victim, missing, witnesses := acceptors[0], acceptors[1:len(acceptors)/2+1], acceptors[len(acceptors)/2+1:]
+	s.Heal()
+	s.end(victim, (*testcluster.Host).Kill)
+	copied := victim.CopyDisk()
+	s.start(s.Hosts)
+	s.Sleep(10 * time.Second)
+	for _, h := range missing {
+		s.end(h, []func(*testcluster.Host){(*testcluster.Host).PowerOff, s.stop}[s.dice.IntN(2)])
+	}
+	at := s.With(paxos.ClientRole)[0]
+	if victim.Has(paxos.ClientRole) {
+		at = victim
+	}
+	s.mustWrite(at, 1)
+	for _, h := range s.Hosts {
+		s.end(h, (*testcluster.Host).Kill)
+	}
+	victim.PutBack(copied)
+	s.start(slices.DeleteFunc(s.someHosts(1), func(h *testcluster.Host) bool { return slices.Contains(witnesses, h) }))
+	s.Sleep(5 * time.Second)
 }
 
 func (s *historySearch) start(hosts []*testcluster.Host) {

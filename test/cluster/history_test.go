@@ -142,6 +142,13 @@ func (r *historyRun) savedKeys(h *testcluster.Host) (keys []string, stopped bool
 	return historyKey.FindAllString(string(text), -1), true
 }
 
+// forgetLives removes what a host's acceptor remembers of other disks, so that only histories reveal old copies.
+func forgetLives(h *testcluster.Host) {
+	if h.Has(paxos.AcceptorRole) {
+		_ = h.Disk.Remove(path.Join(h.Dir(paxos.AcceptorRole), "lives")) // it may not be saved yet
+	}
+}
+
 // putBackNightlyCopies ends, copies and starts each host in turn, with writes in between. Then it kills all hosts, and
 // puts the copies back. It returns the keys in the newest copy.
 func (r *historyRun) putBackNightlyCopies(end func(*testcluster.Host), hosts ...*testcluster.Host) (keys []string) {
@@ -159,6 +166,7 @@ func (r *historyRun) putBackNightlyCopies(end func(*testcluster.Host), hosts ...
 	}
 	for i, h := range hosts {
 		h.PutBack(copies[i])
+		forgetLives(h)
 	}
 	keys, r.acknowledged = r.acknowledged, nil
 	return keys

@@ -1,0 +1,104 @@
+package snapshot_test
+
+import (
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"paxos/internal/disk/snapshot"
+	"paxos/internal/disk/wal/memfs"
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+func saveInterim(k *snapshot.Keeper, slot paxos.Slot) (paxos.SnapshotSaved, error) {
+	answers, err := k.Do(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: stateAt(slot, 900), Interim: true})
+	if err != nil {
+		return paxos.SnapshotSaved{}, err
+	}
+	return answers[0].(paxos.SnapshotSaved), nil
+}
+
+// withInterim returns a disk with the regular snapshots 2 and 4, and the interim snapshot 6.
+func withInterim(t *testing.T) (*memfs.Disk, *snapshot.Keeper) {
+	disk := memfs.NewWith(dir)
+	k, _ := open(t, disk)
+	mustSave(t, k, stateAt(2, 900))
+	mustSave(t, k, stateAt(4, 900))
+	for _, slot := range []paxos.Slot{5, 6} {
+		_, err := saveInterim(k, slot)
+		testutil.Must(t, err)
+	}
+	return disk, k
+}
+
+// wantKept restarts the keeper, and demands the slots of the previous, the last and the interim snapshot.
+func wantKept(t *testing.T, disk *memfs.Disk, want ...paxos.Slot) {
+	t.Helper()
+	_, found := open(t, disk)
+	got := []paxos.Slot{found.Kept.Previous, found.Kept.Slot, found.Kept.Interim}
+	marks := int(min(want[2], 1))
+	if !slices.Equal(got, want) || !same(found.State, stateAt(slices.Max(want), 900)) ||
+		len(files(disk, ".interim")) != marks || len(files(disk, ".snapshot")) != 2+marks {
+		t.Errorf("kept %v, want %v: %v", got, want, disk.Files())
+	}
+}
+
+func TestInterimSnapshotDisplacesOnlyItsLike(t *testing.T) {
+	disk, k := withInterim(t)
+	if offered := part(t, k, 0, 0).Slot; offered != 4 {
+		t.Errorf("other learners get slot %d", offered)
+	}
+	wantKept(t, disk.Clone(), 2, 4, 6)
+	mustSave(t, k, stateAt(7, 900))
+	wantKept(t, disk, 4, 7, 0)
+}
+
+func TestInterimSnapshotServesAsTheRegularOneOfItsSlot(t *testing.T) {
+	disk, k := withInterim(t)
+	mustSave(t, k, stateAt(6, 900))
+	wantKept(t, disk, 4, 6, 0)
+}
+
+func TestInterimSnapshotTakesNoRoomFromASave(t *testing.T) {
+	disk, k := withInterim(t)
+	oldest := files(disk, ".snapshot")[0]
+	isFull := true
+	disk.Inject(func(op memfs.Op) *memfs.Fault {
+		if isFull = isFull && op.Name != oldest; isFull && op.Kind == memfs.WriteOp && strings.HasSuffix(op.Name, ".tmp") {
+			return &memfs.Fault{Err: syscall.ENOSPC}
+		}
+		return nil
+	})
+	mustSave(t, k, stateAt(7, 900))
+	wantKept(t, disk, 6, 7, 0)
+}
+
+func TestInterimSnapshotStaysOneThroughAPowerCut(t *testing.T) {
+	for name, pick := range pickers() {
+		for n, isSaved := 0, false; !isSaved; n++ {
+			disk, k := withInterim(t)
+			cut(disk, n)
+			_, err := saveInterim(k, 8)
+			disk.Crash(pick)
+			_, found := open(t, disk.Clone())
+			if isSaved = err == nil; isSaved || found.Kept.Interim == 8 {
+				wantKept(t, disk, 2, 4, 8)
+			} else {
+				wantKept(t, disk, 2, 4, 6)
+			}
+			if t.Failed() {
+				t.Fatalf("the power went at operation %d, and %s survived", n, name)
+			}
+		}
+	}
+}
+
+// The last release takes an interim snapshot for a regular one, and the acceptors' floor may then rest on it.
+func TestInterimSnapshotBelowARegularOneIsRegular(t *testing.T) {
+	disk, k := withInterim(t)
+	mustSave(t, k, stateAt(7, 900))
+	testutil.Must(t, disk.Put(strings.Replace(files(disk, ".snapshot")[0], ".snapshot", ".interim", 1), nil))
+	wantKept(t, disk, 4, 7, 0)
+}
