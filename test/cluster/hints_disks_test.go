@@ -42,7 +42,7 @@ func TestHintsOnADiskThatWasRolledBack(t *testing.T) {
 		old := c.host("acceptor2").CopyDisk()
 		c.putNumbered(0, hintKeys)
 		c.putBack("acceptor2", old)
-		c.ctlHint("explain", "Start it with a new data directory. Keep the old directory")
+		c.ctlHint("explain", "start it with a new data directory, and keep the old one")
 		c.httpHint("acceptor2", "GET /readyz", "and keep the old one until the other nodes have admitted the new one")
 		c.renew("acceptor2")
 	})

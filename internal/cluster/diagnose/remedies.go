@@ -220,9 +220,9 @@ func (e *Explanation) cloneRemedy(x Node) string {
 			"which may have the only copy of some writes, and start it with a new one (%s)%s",
 			x.ID, x.Cloned, historyPage, e.quorumWithout())
 	}
-	return fmt.Sprintf("%s's disk was rolled back or copied: %s. It may have forgotten what it promised or accepted, so its votes are refused. "+
-		"Start it with a new data directory. Keep the old directory until the other nodes have admitted the new "+
-		"one, and never start an acceptor on the old one again%s",
+	return fmt.Sprintf("%s's disk was rolled back or copied: %s. It may have forgotten what it promised or accepted, "+
+		"so its votes are refused. It begins anew once the others have worked without it for --heal-after. To be "+
+		"faster, start it with a new data directory, and keep the old one until it votes%s",
 		x.ID, x.Cloned, e.quorumWithout())
 }
 
