@@ -89,6 +89,40 @@ func (r *running) newLoop() *node.Loop {
 	return node.New(opts)
 }
 
+// connectLives prepares the hub for the handshakes. ctx ends when the loop takes no more messages.
+func (r *running) connectLives(ctx context.Context) {
+	switch r.settings.Role {
+	case paxos.ProposerRole, paxos.LearnerRole:
+		r.hub.Remember = func(heard paxos.Remembered) error {
+			return r.loop.Submit(ctx, paxos.Envelope{To: r.settings.ID, Message: heard})
+		}
+	case paxos.AcceptorRole:
+		if r.hub.Memory = new(transport.Memory); r.machine != nil {
+			r.hub.Memory = &r.machine.lives
+		}
+		r.lives = node.NewLivesFile(r.Disk, r.settings.Data)
+		stored, err := r.lives.Read()
+		if err != nil {
+			r.Log.Warnf("ignoring the file lives: %v", err)
+		}
+		for _, heard := range stored {
+			r.hub.Memory.Remember(heard)
+		}
+	}
+}
+
+// hearingLives wraps admit, so that a machine remembers what its nodes hear of the disks. A single acceptor hears no
+// other, and asks the learners (see routes.Server.askCount).
+func (r *running) hearingLives(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
+	return func(e paxos.Envelope) error {
+		err := admit(e)
+		if err == nil {
+			r.machine.lives.Hear(e, r.configuration())
+		}
+		return err
+	}
+}
+
 // newServer starts the application, and returns the server of the node's HTTP port. Gossip must have started.
 func (r *running) newServer(life context.Context, endLife func()) (_ *routes.Server, err error) {
 	var host routes.Host

@@ -156,10 +156,13 @@ func (r *running) misplaced() string {
 		"--machines and --join", r.settings.ID, id, around.Cluster)
 }
 
-// keepCluster starts the goroutines that bind the node to its cluster, and that remember the members.
+// keepCluster starts the goroutines that bind the node to its cluster, and that remember the other nodes.
 func (r *running) keepCluster(ctx context.Context, group *errgroup.Group) {
 	group.Go(func() error { r.publishCluster(ctx); return nil })
 	if r.settings.HasDisk() {
 		group.Go(func() error { r.rememberPeers(ctx); return nil })
+	}
+	if r.lives != nil {
+		group.Go(func() error { r.rememberLives(ctx); return nil })
 	}
 }

@@ -37,6 +37,7 @@ type running struct {
 	service  Service
 	lock     wal.Unlocker
 	disk     *node.Disk
+	lives    *node.LivesFile // of an acceptor
 	learner  *learning
 	space    space
 	isolated atomic.Bool // see isIsolated
@@ -182,7 +183,6 @@ func (r *running) serve(ctx context.Context) error {
 	}
 	if r.disk != nil {
 		group.Go(func() error { return r.watchSpace(groupCtx) })
-		group.Go(func() error { r.saveLives(groupCtx); return nil })
 	}
 	if r.learner != nil {
 		group.Go(func() error { return r.ofMachineAlone(r.keepSnapshots(loopCtx)) })

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"paxos/gossip"
+	"paxos/internal/base/sleep"
 	"paxos/internal/base/tuning"
 	"paxos/internal/disk/wal"
 	"paxos/internal/node/config"
@@ -112,6 +113,20 @@ func (r *running) rememberPeers(ctx context.Context) {
 		case <-time.After(tuning.UntilNext(peersEvery)):
 		case <-ctx.Done():
 			return
+		}
+	}
+}
+
+// rememberLives keeps an acceptor's node.LivesFile current, and saves it once more when ctx ends.
+func (r *running) rememberLives(ctx context.Context) {
+	for isRunning, isFailing := true, false; isRunning; {
+		isRunning = sleep.For(ctx, tuning.UntilNext(peersEvery))
+		if c := r.configuration(); c != nil {
+			err := r.lives.Save(r.hub.Memory.All(), c, !isRunning)
+			if err != nil && !isFailing {
+				r.Log.Warnf("cannot save the file lives, retrying: %v", err)
+			}
+			isFailing = err != nil
 		}
 	}
 }
