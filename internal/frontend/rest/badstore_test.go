@@ -85,7 +85,7 @@ func testBadReadsAreRefused(t *testing.T) {
 		"a star and a tag":     {"GET", "/kv/k", "", []string{"If-None-Match", `*, "1"`}, 400, "with tags"},
 		"a read of no key":     {"GET", "/read?key=", "", nil, 400, "a key is needed"},
 		"a read of both":       {"GET", "/read?key=a&limit=1", "", nil, 400, "in log order"},
-		"values, linearizable": {"GET", "/read?consistency=linearizable", "", nil, 400, "requires key"},
+		"values of a revision": {"GET", "/read?revision=1", "", nil, 400, "requires key"},
 		"a bad lease":          {"GET", "/lease/1", "", nil, 400, "16 hexadecimal digits"},
 		"lease 0":              {"GET", "/lease/0000000000000000", "", nil, 400, "16 hexadecimal digits"},
 		"a lock with a slash":  {"GET", "/lock/a%2Fb", "", nil, 400, `without \"/\"`},

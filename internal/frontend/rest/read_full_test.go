@@ -26,7 +26,7 @@ func testLargeValuesComeInPages(t *testing.T) {
 			apply(t, learner, slot+1, strings.Repeat("x", size))
 		}
 	}))
-	path, got, pages := "/read?timeout=20s", 0, 0
+	path, got, pages := "/read?consistency=stale&timeout=20s", 0, 0
 	for more := true; more; pages++ {
 		status, b := reader.get(t, path)
 		var page client.Page
@@ -42,7 +42,7 @@ func testLargeValuesComeInPages(t *testing.T) {
 		if page.Count != values || !more && got != values {
 			t.Fatalf("%d of %d values, more: %v", got, page.Count, more)
 		}
-		path = fmt.Sprintf("/read?timeout=20s&from=%d&position=%d", page.Next.Slot, page.Next.Position)
+		path = fmt.Sprintf("/read?consistency=stale&timeout=20s&from=%d&position=%d", page.Next.Slot, page.Next.Position)
 	}
 	if 6*valuesBytes+storeio.ValuesMost*100 > 64<<20 { // six bytes each, escaped, and what is around the values
 		t.Error("a page may be larger than what is passed on")

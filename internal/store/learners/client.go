@@ -115,6 +115,8 @@ type Question struct {
 	Path    func(share time.Duration) string // returns path and query for a learner that may take this long
 	Read    *wire.Read                       // the same request for a stream; nil if a stream cannot carry it
 	Key     string                           // of Read
+	// AfterNoQuorum, if not 0, is the time for the other learners once one has found no quorum.
+	AfterNoQuorum time.Duration
 
 	waits   bool         // the learner may answer at the end of its time, so it gets all of it
 	decoded bool         // the whole answer is decoded here, and not passed on
@@ -167,8 +169,9 @@ func (c *Client) Ask(ctx context.Context, q Question) (*Answer, error) {
 		case err != nil:
 			failed.silent = append(failed.silent, l.silence(time.Since(begun), err))
 		default:
-			if failed.refusal == nil || failed.refusal.Code() != serve.NotAppliedYet { // that learner hears a quorum
-				failed.refusal = got
+			failed.noteRefusal(got)
+			if left := q.AfterNoQuorum; left > 0 && left < time.Until(end) && got.Code() == serve.NoQuorum {
+				end = time.Now().Add(left)
 			}
 			if got.Status == http.StatusGatewayTimeout && !slices.Contains(tried, l) {
 				behind = l
@@ -199,6 +202,13 @@ type failures struct {
 	refusal *Answer
 	silent  []string
 	full    bool
+}
+
+// noteRefusal keeps the last refusal, or that of a learner which is merely behind, because that learner hears a quorum.
+func (f *failures) noteRefusal(got *Answer) {
+	if f.refusal == nil || f.refusal.Code() != serve.NotAppliedYet {
+		f.refusal = got
+	}
 }
 
 // result returns the result of the question when all learners have failed.

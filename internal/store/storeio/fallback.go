@@ -24,8 +24,9 @@ const (
 const (
 	// HeaderAttempt is a header, and not a parameter, because a learner of the last release must ignore it.
 	HeaderAttempt = "Paxos-Attempt"
-	// quorumPatience leaves time to answer within two seconds.
-	quorumPatience = 1400 * time.Millisecond
+	// QuorumPatience is how long the first learner waits for a quorum, and then all others together. Twice that leaves
+	// time to answer within two seconds.
+	QuorumPatience = 700 * time.Millisecond
 )
 
 // MayFallBack reports whether a request for values leaves its consistency to the cluster. The values of one slot are
@@ -39,12 +40,7 @@ func MayFallBack(c *gin.Context, ask ValuesQuery) bool {
 // The last attempt's outcome is that of the read.
 func FallBack(timeout time.Duration, try func(Attempt, time.Duration) serve.Code) {
 	end := time.Now().Add(timeout)
-	rest := func() time.Duration { return max(time.Until(end), time.Millisecond) }
-	code := try(WithQuorum, min(quorumPatience, timeout*3/4))
-	if code == serve.NotAppliedYet || code == serve.NoLearner { // a learner is slow, and may well have a quorum
-		code = try(WithQuorum, rest()*3/4)
-	}
-	if code == serve.NoQuorum {
-		try(WithoutQuorum, rest())
+	if try(WithQuorum, timeout*3/4) == serve.NoQuorum {
+		try(WithoutQuorum, max(time.Until(end), timeout/4))
 	}
 }

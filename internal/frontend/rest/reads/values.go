@@ -46,13 +46,13 @@ func (s *Server) replyValues(c *gin.Context, isFreshByDefault bool) error {
 		var state valueState
 		switch ctx, attempt := c.Request.Context(), storeio.Attempt(c.GetHeader(storeio.HeaderAttempt)); {
 		case !isFreshByDefault || !storeio.MayFallBack(c, ask):
-			state.view, state.source, state.err = s.reader.State(ctx, read)
+			state = s.readState(ctx, read)
 		case attempt != "":
-			state = s.attempt(ctx, read, attempt)
+			state = s.attempt(ctx, read, attempt, storeio.QuorumPatience)
 		default:
 			storeio.FallBack(read.Timeout, func(attempt storeio.Attempt, timeout time.Duration) serve.Code {
 				read.Timeout = timeout
-				state = s.attempt(ctx, read, attempt)
+				state = s.attempt(ctx, read, attempt, 2*storeio.QuorumPatience)
 				return serve.CodeOf(state.err)
 			})
 		}
@@ -67,14 +67,29 @@ type valueState struct {
 	err    error
 }
 
-func (s *Server) attempt(ctx context.Context, read store.Read, attempt storeio.Attempt) (state valueState) {
-	if read.Consistency = store.Linearizable; attempt == storeio.WithoutQuorum {
+func (s *Server) readState(ctx context.Context, read store.Read) (state valueState) {
+	state.view, state.source, state.err = s.reader.State(ctx, read)
+	return state
+}
+
+// attempt waits for a quorum only as long as patience. A learner that hears one has the read's whole time to catch up.
+func (s *Server) attempt(ctx context.Context, read store.Read, attempt storeio.Attempt,
+	patience time.Duration) valueState {
+	if attempt == storeio.WithoutQuorum {
 		read.Consistency = store.Stale
+		state := s.readState(ctx, read)
+		if state.err == nil && state.source.Age < 0 {
+			state.err = serve.NewError(serve.NoQuorum,
+				fmt.Sprintf("no quorum answers, and %s has not caught up since its start", s.Settings.ID),
+				"start acceptors, or take what it has with ?consistency=stale")
+		}
+		return state
 	}
-	if state.view, state.source, state.err = s.reader.State(ctx, read); state.err == nil && state.source.Age < 0 {
-		state.err = serve.NewError(serve.NoQuorum,
-			fmt.Sprintf("no quorum answers, and %s has not caught up since its start", s.Settings.ID),
-			"start acceptors, or take what it has with ?consistency=stale")
+	rest := read.Timeout - patience
+	read.Consistency, read.Timeout = store.Linearizable, min(read.Timeout, patience)
+	state := s.readState(ctx, read)
+	if read.Timeout = rest; rest > 0 && state.err != nil && serve.CodeOf(state.err) != serve.NoQuorum {
+		return s.readState(ctx, read)
 	}
 	return state
 }

@@ -105,6 +105,9 @@ func (r *Relay) GetRead(c *gin.Context) error {
 			}
 			q := question(c, c.Request.URL.EscapedPath(), c.Request.URL.Query(), timeout)
 			q.Header.Set(storeio.HeaderAttempt, string(attempt))
+			if attempt == storeio.WithQuorum {
+				q.AfterNoQuorum = storeio.QuorumPatience
+			}
 			if got, err = r.Learners.Ask(c.Request.Context(), q); err != nil {
 				return serve.CodeOf(err)
 			}
