@@ -80,6 +80,9 @@ func initFrom(ctx context.Context, r *replica.Replica, path string) error {
 	if start, _ := io.ReadAll(io.LimitReader(file, 16)); string(start) != "SQLite format 3\x00" {
 		return fmt.Errorf("%s is not a database file of SQLite", path)
 	}
+	if err := database.CheckFile(path); err != nil {
+		return fmt.Errorf("check %s: %w", path, err)
+	}
 	return r.InitFrom(ctx, file)
 }
 

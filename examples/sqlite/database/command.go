@@ -27,10 +27,15 @@ type Result struct {
 type command struct {
 	Statement
 	Clock int64 `json:"clock,omitempty"` // Unix time in milliseconds
+	// IsStrict is false in the commands of earlier releases. Other replicas may have applied such a command already,
+	// so the rules that would change its effect or its result do not hold for it.
+	IsStrict bool `json:"strict,omitempty"`
 }
 
 // Command returns the command that executes s. Its result is a Result in JSON.
-func (s Statement) Command() ([]byte, error) { return json.Marshal(s) }
+func (s Statement) Command() ([]byte, error) {
+	return json.Marshal(command{Statement: s, IsStrict: true})
+}
 
 // SetClock returns the command that tells the database the time. Between two of them, it counts log time.
 func SetClock(now time.Time) []byte {

@@ -1,12 +1,13 @@
 // Package database is SQLite as a replica.DiskMachine. This file has its batches and receipts, statement.go runs SQL,
-// functions.go makes that deterministic, and snapshot.go copies the database.
+// and snapshot.go copies the database. The other files make a write end with the same result at all replicas:
+// write.go has the rules, functions.go the time and the random numbers, shadow.go keeps the time out of indexes, and
+// driver.go tells a statement's faults from the host's.
 package database
 
 import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"os"
 	"path/filepath"
 	"time"
@@ -21,17 +22,24 @@ const schema = `
 	CREATE TABLE IF NOT EXISTS replica_receipts(idx INTEGER PRIMARY KEY, data BLOB);
 	CREATE TABLE IF NOT EXISTS replica_clock(id INTEGER PRIMARY KEY, zero_ms INTEGER);`
 
+// reloadSchema makes a connection plan queries as one that is just opened, since a plan decides the order of rows.
+// SQLite would keep statistics that are rolled back or deleted.
+const reloadSchema = "PRAGMA writable_schema=RESET"
+
 // DB implements replica.DiskMachine, Syncer, BatchLimiter, ConcurrentReader and Emptier.
 type DB struct {
 	dir      string
 	maxBatch int
 	writer   *conn
 	readers  chan *conn // idle ones
-	clock    *conn      // in memory, with SQLite's own functions for dates
+	builtins *conn      // in memory, with SQLite's own functions
+	shadows  shadows
+	maxSteps int // of a strict command
 
 	done     []step // the commands of the open batch that have succeeded
 	current  step
-	obsolete uint64 // receipts below it are deleted
+	effects  effects // of the statement that the writer runs
+	obsolete uint64  // receipts below it are deleted
 }
 
 // step is a command with its place in the log.
@@ -42,31 +50,36 @@ type step struct {
 
 	draws        uint64 // random numbers so far
 	hasLastRowid bool   // after which SQLite would draw rowids at random
+	hasNewPlans  bool   // it changes an index or the query planner's statistics
+	hasBadIndex  bool   // SQLite has found one, and may refuse writes until the transaction ends
 }
 
 // Open opens or creates the database in dir. maxBatch is the result of MaxBatch.
 func Open(dir string, maxBatch int) (_ *DB, err error) {
-	db := &DB{dir: dir, maxBatch: maxBatch, readers: make(chan *conn, 8)}
+	db := &DB{dir: dir, maxBatch: maxBatch, readers: make(chan *conn, 8), shadows: shadows{}, maxSteps: maxSteps}
 	if err := errors.Join(os.MkdirAll(dir, 0o700), os.RemoveAll(db.scratch())); err != nil {
 		return nil, err
 	}
-	if db.writer, err = openConn(db.path(), sqlite3.OPEN_READWRITE|sqlite3.OPEN_CREATE); err == nil {
-		db.clock, err = openConn(":memory:", sqlite3.OPEN_READWRITE)
-	}
-	if err == nil { // a commit is atomic, and Sync makes it durable
-		err = db.writer.Exec("PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; PRAGMA journal_size_limit=67108864;" +
-			schema)
-	}
-	if err == nil {
-		db.writer.isWriter, err = true, db.replaceFunctions()
-		db.writer.UpdateHook(func(op sqlite3.AuthorizerActionCode, _, _ string, rowid int64) {
-			db.current.hasLastRowid = db.current.hasLastRowid || rowid == math.MaxInt64 && op != sqlite3.AUTH_DELETE
-		})
+	if db.builtins, err = openConn(":memory:", sqlite3.OPEN_READWRITE); err == nil {
+		err = db.openWriter()
 	}
 	if err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
 	return db, nil
+}
+
+func (db *DB) openWriter() (err error) {
+	if db.writer, err = openWriterConn(db.path()); err != nil {
+		return err
+	}
+	db.writer.UpdateHook(db.noteRowid)
+	if err := errors.Join(db.replaceFunctions(), db.writer.SetAuthorizer(db.authorize)); err != nil {
+		return err
+	}
+	// A commit is atomic, and Sync makes it durable.
+	return db.writer.Exec("PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; PRAGMA journal_size_limit=67108864;" +
+		schema)
 }
 
 func (db *DB) path() string { return filepath.Join(db.dir, "sql.db") }
@@ -76,7 +89,7 @@ func (db *DB) Close() (err error) {
 	for len(db.readers) > 0 {
 		err = errors.Join(err, (<-db.readers).close())
 	}
-	return errors.Join(err, db.clock.close(), db.writer.close())
+	return errors.Join(err, db.shadows.close(), db.builtins.close(), db.writer.close())
 }
 
 // MaxBatch implements replica.BatchLimiter.
@@ -137,7 +150,15 @@ func (b batch) Apply(index uint64, logTime time.Duration, data []byte) ([]byte, 
 	case err == nil:
 		b.done = append(b.done, s)
 	case !isUsersFault(err): // the replica stops
-	case hasSavepoint && !b.writer.GetAutocommit():
+	case b.writer.hasPanicked:
+		result, err = Result{Error: err.Error()}, cmp.Or(b.writer.close(), b.shadows.close())
+		if err == nil {
+			err = b.openWriter()
+		}
+		if err == nil {
+			err = b.redo()
+		}
+	case hasSavepoint && !b.writer.GetAutocommit() && !b.current.hasNewPlans && !b.current.hasBadIndex:
 		result, err = Result{Error: err.Error()}, b.writer.Exec("ROLLBACK TO command; RELEASE command")
 	default:
 		result, err = Result{Error: err.Error()}, b.redo()
@@ -152,18 +173,23 @@ func (b batch) run(s step) (Result, error) {
 	if _, err := b.writer.Config(sqlite3.DBCONFIG_ENABLE_FKEY, !s.NoForeignKeys); err != nil {
 		return Result{}, err
 	}
-	result, err := b.writer.users(s.Statement)
-	if broken, _, _ := b.writer.Status(sqlite3.DBSTATUS_DEFERRED_FKS, false); err == nil && broken != 0 {
-		err = usersError("a deferred FOREIGN KEY constraint failed") // Commit would fail, too late for this result
-	} else if err == nil && b.current.hasLastRowid {
-		err = usersError("the largest rowid is reserved")
+	result, err := b.write()
+	if b.current.hasLastRowid && (err == nil || s.IsStrict && isUsersFault(err)) {
+		return result, usersError("the largest rowid is reserved") // any other error may be due to a random rowid
+	} else if err != nil {
+		return result, err
+	}
+	if broken, _, _ := b.writer.Status(sqlite3.DBSTATUS_DEFERRED_FKS, false); broken != 0 {
+		return result, usersError("a deferred FOREIGN KEY constraint failed") // Commit would fail, too late
+	} else if b.current.hasNewPlans {
+		err = b.writer.Exec(reloadSchema)
 	}
 	return result, err
 }
 
 // redo begins the transaction anew, as after INSERT OR ROLLBACK. A batch of one command has nothing to repeat.
 func (b batch) redo() error {
-	err := cmp.Or(b.Rollback(), b.writer.do("BEGIN IMMEDIATE"))
+	err := cmp.Or(b.Rollback(), b.writer.Exec(reloadSchema), b.writer.do("BEGIN IMMEDIATE"))
 	for i := 0; i < len(b.done) && err == nil; i++ {
 		_, err = b.run(b.done[i])
 	}

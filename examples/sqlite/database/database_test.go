@@ -89,7 +89,7 @@ func TestFailedStatementIsOnlyItsCallersError(t *testing.T) {
 		"INSERT OR ROLLBACK INTO parents(id) VALUES(1)":               "UNIQUE",
 		"INSERT OR FAIL INTO parents(id) VALUES(2), (1)":              "UNIQUE",
 		"INSERT INTO children VALUES(7)":                              "deferred FOREIGN KEY",
-		"INSERT INTO parents(id) VALUES(9223372036854775807), (NULL)": "full",
+		"INSERT INTO parents(id) VALUES(9223372036854775807), (NULL)": "largest rowid",
 		"INSERT INTO children(rowid) VALUES(9223372036854775807)":     "largest rowid",
 		"SELECT * FROM sqlite_master":                                 "reserved",
 		"EXPLAIN SELECT * FROM parents":                               "differs by replica",

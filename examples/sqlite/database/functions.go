@@ -15,6 +15,13 @@ import (
 var dateFunctions = map[string]int{"date": 0, "time": 0, "datetime": 0, "julianday": 0, "unixepoch": 0, "strftime": 1,
 	"timediff": 1, "current_date": 0, "current_time": 0, "current_timestamp": 0}
 
+// maxDateArgs bounds the statements that callBuiltin keeps prepared.
+const maxDateArgs = 100
+
+// inexactFunctions are computed by package math, whose last digits differ by processor.
+var inexactFunctions = []string{"acos", "acosh", "asin", "asinh", "atan", "atan2", "atanh", "cos", "cosh", "exp", "ln",
+	"log", "log10", "log2", "pow", "power", "sin", "sinh", "tan", "tanh"}
+
 // replaceFunctions makes the writer's functions return the same at all replicas, or fail. That also covers defaults and
 // triggers, which rewriting the SQL would miss.
 func (db *DB) replaceFunctions() (err error) {
@@ -40,6 +47,18 @@ func (db *DB) replaceFunctions() (err error) {
 			return db.date(c, name, args)
 		})
 	}
+	for _, name := range inexactFunctions {
+		replace(name, sqlite3.DETERMINISTIC, func(c sqlite3.Context, values []sqlite3.Value) error {
+			if db.current.IsStrict {
+				return fmt.Errorf("%s() differs by processor: only a query may use it", name)
+			}
+			args := make([]any, len(values))
+			for i, v := range values {
+				args[i] = goValue(v)
+			}
+			return db.callBuiltin(c, name, args)
+		})
+	}
 	return err
 }
 
@@ -63,17 +82,23 @@ func (db *DB) randomBlob(c sqlite3.Context, args []sqlite3.Value) error {
 
 // date calls SQLite's own function, with the database's time in place of the host's.
 func (db *DB) date(c sqlite3.Context, name string, values []sqlite3.Value) (err error) {
-	args := make([]any, len(values))
+	args, room := make([]any, len(values)), maxValueBytes
 	for i, v := range values {
-		if v.Type() != sqlite3.NULL {
+		if room -= len(v.RawText()); room < 0 || i == maxDateArgs {
+			return fmt.Errorf("%s() takes at most %d arguments of %d bytes in all", name, maxDateArgs, maxValueBytes)
+		} else if v.Type() != sqlite3.NULL {
 			args[i] = v.Text()
 		}
 	}
 	if at := dateFunctions[name]; len(args) == at || len(args) > at && isWord(args[at], "subsec", "subsecond") {
 		args = slices.Insert(args, at, any("now"))
 	}
+	if name == "timediff" && len(args) > 0 && isWord(args[0], "subsec", "subsecond") {
+		args[0] = "now"
+	}
 	for i := 0; i < len(args) && err == nil; i++ {
 		if isWord(args[i], "now") {
+			db.noteNow(name)
 			args[i], err = db.now()
 		} else if isWord(args[i], "localtime", "utc") {
 			err = errors.New("the time zone differs by replica")
@@ -82,10 +107,12 @@ func (db *DB) date(c sqlite3.Context, name string, values []sqlite3.Value) (err 
 	if err != nil {
 		return err
 	}
-	name = strings.TrimPrefix(strings.Replace(name, "timestamp", "datetime", 1), "current_")
-	rows, err := db.clock.own(fmt.Sprintf("SELECT %s(%s)", name,
-		strings.TrimPrefix(strings.Repeat(",?", len(args)), ",")),
-		args...)
+	return db.callBuiltin(c, strings.TrimPrefix(strings.Replace(name, "timestamp", "datetime", 1), "current_"), args)
+}
+
+// callBuiltin sets the result of c to that of SQLite's own function.
+func (db *DB) callBuiltin(c sqlite3.Context, name string, args []any) error {
+	rows, err := db.builtins.own(fmt.Sprintf("SELECT %s(%s)", name, parameters(len(args))), args...)
 	if err != nil {
 		return err
 	}
@@ -98,6 +125,23 @@ func (db *DB) date(c sqlite3.Context, name string, values []sqlite3.Value) (err 
 		c.ResultFloat(v)
 	}
 	return nil
+}
+
+func parameters(n int) string { return strings.TrimPrefix(strings.Repeat(",?", n), ",") }
+
+func goValue(v sqlite3.Value) any {
+	switch v.Type() {
+	case sqlite3.INTEGER:
+		return v.Int64()
+	case sqlite3.FLOAT:
+		return v.Float()
+	case sqlite3.TEXT:
+		return v.Text()
+	case sqlite3.BLOB:
+		return v.Blob([]byte{})
+	default:
+		return nil
+	}
 }
 
 func isWord(arg any, words ...string) bool {

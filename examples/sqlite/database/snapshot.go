@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -76,7 +77,8 @@ func (db *DB) adapt(path string) (err error) {
 	if err != nil {
 		return err
 	}
-	err = c.Exec("PRAGMA synchronous=OFF; PRAGMA journal_mode=OFF; DROP TABLE IF EXISTS replica_receipts;" + schema)
+	err = c.Exec(skipBadSchema + "PRAGMA synchronous=OFF; PRAGMA journal_mode=OFF;" +
+		"DROP TABLE IF EXISTS replica_receipts;" + schema)
 	if err != nil {
 		return err
 	}
@@ -88,7 +90,41 @@ func (db *DB) adapt(path string) (err error) {
 	return c.Exec(fmt.Sprintf("PRAGMA page_size=%d; VACUUM", wanted[0][0]))
 }
 
-// uri names a copy, which need not be durable.
+// CheckFile returns an error if writes to the database at path could stop the replicas, or make them differ.
+func CheckFile(path string) (err error) {
+	c, err := openConn(fileURI(path, "immutable=1"), sqlite3.OPEN_READONLY|sqlite3.OPEN_URI)
+	defer func() { err = errors.Join(err, c.close()) }()
+	if err != nil {
+		return err
+	}
+	tables, err := c.own("SELECT name, wr FROM pragma_table_list WHERE schema = 'main' AND type = 'table'")
+	if err != nil {
+		return err
+	}
+	for _, table := range tables {
+		name := sqlite3.QuoteIdentifier(table[0].(string))
+		rows, err := c.own("PRAGMA integrity_check(" + name + ")")
+		if err != nil && !isUsersFault(err) { // such as an unknown collation, with which writes fail too
+			return err
+		} else if err == nil && rows[0][0] != "ok" {
+			return fmt.Errorf("table %s is damaged: %v", name, rows[0][0])
+		} else if table[1] != int64(0) {
+			continue // WITHOUT ROWID
+		}
+		if rows, err = c.own("SELECT max(_rowid_) FROM " + name); err != nil && !isUsersFault(err) {
+			return err
+		} else if err == nil && rows[0][0] == int64(math.MaxInt64) {
+			return fmt.Errorf("table %s has the largest rowid, after which each replica would draw its own", name)
+		}
+	}
+	return nil
+}
+
+func fileURI(path, query string) string {
+	return "file:" + (&url.URL{Path: filepath.Clean(path)}).EscapedPath() + "?" + query
+}
+
+// uri names a copy, which need not be durable. See also skipBadSchema.
 func uri(file *os.File) string {
-	return "file:" + (&url.URL{Path: file.Name()}).EscapedPath() + "?_pragma=synchronous(OFF)"
+	return fileURI(file.Name(), "_pragma=writable_schema(ON)&_pragma=synchronous(OFF)")
 }

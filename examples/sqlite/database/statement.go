@@ -26,12 +26,18 @@ var depths = map[sqlite3.LimitCategory]int{
 // reserved has the tables that are this package's, or differ by replica.
 var reserved = []string{"replica_receipts", "replica_clock", "sqlite_schema", "sqlite_master", "sqlite_stat"}
 
+// skipBadSchema lets a connection with SQLite's own functions open a database with an index on CURRENT_TIMESTAMP, which
+// a command that is not strict can create.
+const skipBadSchema = "PRAGMA writable_schema=ON;"
+
 // conn is a connection that one goroutine uses at a time.
 type conn struct {
 	*sqlite3.Conn
 	prepared map[string]*sqlite3.Stmt // see own
 	isWriter bool
 	isUsers  bool // the statement that runs
+	// hasPanicked is true once the driver has panicked. Only close may then be called.
+	hasPanicked bool
 }
 
 func openConn(path string, flags sqlite3.OpenFlag) (*conn, error) {
@@ -39,6 +45,10 @@ func openConn(path string, flags sqlite3.OpenFlag) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	return newConn(opened)
+}
+
+func newConn(opened *sqlite3.Conn) (*conn, error) {
 	c := &conn{Conn: opened, prepared: map[string]*sqlite3.Stmt{}}
 	c.Limit(sqlite3.LIMIT_LENGTH, maxValueBytes)
 	for limit, most := range depths {
@@ -50,6 +60,8 @@ func openConn(path string, flags sqlite3.OpenFlag) (*conn, error) {
 func (c *conn) close() (err error) {
 	if c == nil {
 		return nil
+	} else if c.hasPanicked {
+		return abandon(c.Conn)
 	}
 	for _, stmt := range c.prepared {
 		err = errors.Join(err, stmt.Close())
@@ -78,6 +90,7 @@ func (c *conn) authorize(action sqlite3.AuthorizerActionCode, name, value, schem
 
 // own runs one of this package's statements, which it keeps prepared.
 func (c *conn) own(sql string, args ...any) (rows [][]any, err error) {
+	defer c.SetInterrupt(c.SetInterrupt(context.Background())) // its steps are not the user's
 	stmt := c.prepared[sql]
 	if stmt == nil {
 		if stmt, _, err = c.Prepare(sql); err != nil {
@@ -85,6 +98,7 @@ func (c *conn) own(sql string, args ...any) (rows [][]any, err error) {
 		}
 		c.prepared[sql] = stmt
 	}
+	defer func() { _ = stmt.ClearBindings() }() // it cannot fail
 	return execute(stmt, args, math.MaxInt)
 }
 
@@ -103,11 +117,12 @@ func isUsersFault(err error) bool {
 	var code sqlite3.ErrorCode
 	return errors.As(err, new(usersError)) || errors.As(err, &code) && (slices.Contains([]sqlite3.ErrorCode{
 		sqlite3.ERROR, sqlite3.CONSTRAINT, sqlite3.MISMATCH, sqlite3.TOOBIG, sqlite3.RANGE, sqlite3.AUTH}, code) ||
-		code == sqlite3.FULL && errors.Unwrap(err) == nil) // AUTOINCREMENT has run out of numbers
+		code == sqlite3.FULL) // AUTOINCREMENT has run out of numbers: see writerVFS
 }
 
-// users runs a user's statements.
-func (c *conn) users(s Statement) (result Result, _ error) {
+// users runs a user's statements, each with run.
+func (c *conn) users(s Statement, run func(*sqlite3.Stmt, []any) ([][]any, error)) (result Result, err error) {
+	defer c.recoverPanic(&err)
 	lower := strings.ToLower(s.SQL)
 	for _, table := range reserved {
 		if c.isWriter && strings.Contains(lower, table) {
@@ -129,7 +144,7 @@ func (c *conn) users(s Statement) (result Result, _ error) {
 			break // only comments are left
 		}
 		n := min(stmt.BindCount(), len(s.Args))
-		result.Rows, err = execute(stmt, s.Args[:n], maxResultBytes)
+		result.Rows, err = run(stmt, s.Args[:n])
 		result.Columns, s = make([]string, stmt.ColumnCount()), Statement{SQL: rest, Args: s.Args[n:]}
 		for i := range result.Columns {
 			result.Columns[i] = stmt.ColumnName(i)
@@ -145,6 +160,17 @@ func (c *conn) users(s Statement) (result Result, _ error) {
 	}
 	result.Changes, result.LastInsertID = c.TotalChanges()-changes, c.LastInsertRowID()
 	return result, nil
+}
+
+// executeUsers executes a user's statement. The names of its columns count as a part of its rows.
+func executeUsers(stmt *sqlite3.Stmt, args []any) ([][]any, error) {
+	room := maxResultBytes
+	for i := range stmt.ColumnCount() {
+		if room -= len(stmt.ColumnName(i)); room < 0 {
+			return nil, usersError(fmt.Sprintf("the names of the columns have more than %d bytes", maxResultBytes))
+		}
+	}
+	return execute(stmt, args, room)
 }
 
 // execute returns the rows of a statement, unless they have more than room bytes.
@@ -205,7 +231,9 @@ func readRow(stmt *sqlite3.Stmt) (row []any, bytes int, _ error) {
 		case string:
 			bytes += len(v)
 		case []byte:
-			bytes += len(v)
+			if bytes += len(v); v == nil {
+				row[i] = []byte{} // JSON would write null
+			}
 		case float64:
 			if math.IsInf(v, 0) {
 				row[i] = fmt.Sprint(v)
@@ -224,7 +252,7 @@ func (db *DB) Query(ctx context.Context, s Statement) (result Result, err error)
 	}
 	defer func() { err = errors.Join(err, db.endRead(c)) }()
 	defer c.SetInterrupt(c.SetInterrupt(ctx))
-	if result, err = c.users(s); errors.Is(err, sqlite3.READONLY) || isUsersFault(err) {
+	if result, err = c.users(s, executeUsers); errors.Is(err, sqlite3.READONLY) || isUsersFault(err) {
 		return Result{Error: err.Error()}, nil
 	}
 	return result, err
@@ -235,7 +263,9 @@ func (db *DB) beginRead() (c *conn, err error) {
 	select {
 	case c = <-db.readers:
 	default:
-		c, err = openConn(db.path(), sqlite3.OPEN_READONLY)
+		if c, err = openConn(db.path(), sqlite3.OPEN_READONLY); err == nil {
+			err = c.Exec(skipBadSchema)
+		}
 	}
 	if err == nil {
 		err = c.Exec("BEGIN; SELECT 1 FROM replica_clock")
@@ -247,7 +277,7 @@ func (db *DB) beginRead() (c *conn, err error) {
 }
 
 func (db *DB) endRead(c *conn) error {
-	if c.GetAutocommit() || c.Exec("ROLLBACK") == nil {
+	if !c.hasPanicked && (c.GetAutocommit() || c.Exec("ROLLBACK") == nil) {
 		select {
 		case db.readers <- c:
 			return nil

@@ -1,0 +1,191 @@
+package database
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/ncruces/go-sqlite3"
+)
+
+const (
+	// maxSteps bounds the instructions of SQLite's virtual machine in a command. A timeout would differ by replica.
+	maxSteps = 250_000_000
+	// laxFactor multiplies it for a command that is not strict, which had no bound when it was proposed.
+	laxFactor = 8
+	// stepsPerCheck is the interval at which the driver asks for the error of a connection's context.
+	stepsPerCheck = 1000
+)
+
+// stepBudget is a context that ends after a number of checks. Each row of a result costs a check too.
+type stepBudget struct {
+	context.Context
+	checks int
+}
+
+func (b *stepBudget) Err() error {
+	if b.checks--; b.checks < 0 {
+		return context.DeadlineExceeded
+	}
+	return nil
+}
+
+// effects records what one statement does, while the writer prepares and executes it.
+type effects struct {
+	definedTable string // it creates or alters this table, or creates an index on it
+	droppedTable string
+	buildsIndex  bool
+	readsClock   bool
+	checksRows   bool               // in their shadows
+	shadows      map[string]*shadow // by table; nil for a table that needs none
+	err          error              // of checkRow, which cannot return it
+}
+
+// authorize is the writer's authorizer.
+func (db *DB) authorize(action sqlite3.AuthorizerActionCode, name, value, schema,
+	inner string) sqlite3.AuthorizerReturnCode {
+	if !db.writer.isUsers || !db.current.IsStrict {
+		return db.writer.authorize(action, name, value, schema, inner)
+	}
+	switch action {
+	case sqlite3.AUTH_CREATE_TABLE:
+		if !strings.HasPrefix(name, "sqlite_") {
+			db.effects.definedTable = name
+		}
+	case sqlite3.AUTH_ALTER_TABLE:
+		db.effects.definedTable = value
+	case sqlite3.AUTH_CREATE_INDEX:
+		db.effects.definedTable, db.current.hasNewPlans = value, true
+	case sqlite3.AUTH_REINDEX:
+		db.effects.buildsIndex = true
+	case sqlite3.AUTH_DROP_TABLE:
+		db.effects.droppedTable = name
+	case sqlite3.AUTH_DROP_INDEX, sqlite3.AUTH_ANALYZE:
+		db.current.hasNewPlans = true
+	case sqlite3.AUTH_READ: // an imported view or trigger may name a reserved table
+		if inner != "" && slices.ContainsFunc(reserved, func(r string) bool { return strings.HasPrefix(name, r) }) {
+			return sqlite3.AUTH_DENY
+		}
+	}
+	return db.writer.authorize(action, name, value, schema, inner)
+}
+
+func (db *DB) noteRowid(op sqlite3.AuthorizerActionCode, _, _ string, rowid int64) {
+	if rowid == math.MaxInt64 && op != sqlite3.AUTH_DELETE {
+		db.current.hasLastRowid = true
+	}
+}
+
+// noteNow is called when a function reads the clock. CURRENT_TIMESTAMP and its like need no check of rows, because
+// SQLite refuses them in an index when it is created.
+func (db *DB) noteNow(function string) {
+	db.effects.readsClock = true
+	if db.current.IsStrict && !strings.HasPrefix(function, "current_") {
+		db.effects.checksRows = true
+		db.writer.PreUpdateHook(db.checkRow)
+	}
+}
+
+// write runs the statements of the current command.
+func (db *DB) write() (Result, error) {
+	steps := db.maxSteps
+	if !db.current.IsStrict {
+		steps *= laxFactor
+	} else if strings.Contains(db.current.SQL, "\x00") {
+		return Result{}, usersError("the SQL has a NUL, at which SQLite would stop reading")
+	}
+	budget := &stepBudget{context.Background(), steps / stepsPerCheck}
+	if len(db.shadows) > maxShadows {
+		if err := db.shadows.close(); err != nil {
+			return Result{}, err
+		}
+	}
+	db.effects = effects{}
+	result, err := db.writer.users(db.current.Statement, func(stmt *sqlite3.Stmt, args []any) ([][]any, error) {
+		defer func() { db.effects = effects{} }()
+		// Only the execution counts: whether Prepare reads the schema differs by replica.
+		defer db.writer.SetInterrupt(db.writer.SetInterrupt(budget))
+		return db.executeWrite(stmt, args)
+	})
+	if errors.Is(err, sqlite3.INTERRUPT) {
+		err = usersError(fmt.Sprintf("the request takes more than %d steps: split it", steps))
+	}
+	return result, err
+}
+
+func (db *DB) executeWrite(stmt *sqlite3.Stmt, args []any) (rows [][]any, err error) {
+	e := &db.effects
+	if e.droppedTable != "" {
+		db.writer.PreUpdateHook(db.checkRow)
+	}
+	if db.current.IsStrict {
+		rows, err = executeUsers(stmt, args)
+	} else {
+		rows, err = execute(stmt, args, maxResultBytes)
+		nullEmptyBlobs(rows)
+	}
+	db.writer.PreUpdateHook(nil) // it slows every write down
+	switch {
+	case errors.Is(err, sqlite3.CORRUPT) && db.isTimedIndexFault(err):
+		db.current.hasBadIndex = true
+		return nil, usersError("an index of this table depends on the time, and is out of date: drop the index")
+	case err != nil && !isUsersFault(err) && !errors.Is(err, sqlite3.INTERRUPT):
+		return nil, err
+	case err != nil || e.err != nil:
+		return nil, cmp.Or(e.err, err)
+	case e.buildsIndex && e.readsClock:
+		return nil, usersError("non-deterministic use of the current time in an index")
+	case e.definedTable != "":
+		_, err = db.shadows.get(db.writer, e.definedTable)
+	}
+	return rows, err
+}
+
+// isTimedIndexFault reports whether a corruption is due to an index on the current time, and so is at all replicas.
+// Only a command that is not strict can fill such an index.
+func (db *DB) isTimedIndexFault(corruption error) bool {
+	if errors.Is(corruption, sqlite3.CORRUPT_INDEX) && db.effects.readsClock {
+		return true
+	}
+	rows, _ := db.writer.own(`SELECT 1 FROM sqlite_schema WHERE type = 'index' AND
+		lower(sql) REGEXP '''now''|\bcurrent_(date|time|timestamp)\b|(date|time|julianday|unixepoch) *\( *\)'`)
+	return len(rows) > 0 // after an error, the corruption is the disk's
+}
+
+// nullEmptyBlobs makes rows what the release that proposed their command has returned. Replicas compare results.
+func nullEmptyBlobs(rows [][]any) {
+	for _, row := range rows {
+		for i, value := range row {
+			if blob, ok := value.([]byte); ok && len(blob) == 0 {
+				row[i] = nil
+			}
+		}
+	}
+}
+
+// checkRow is called before a row changes, in a statement that drops a table or has read the clock.
+func (db *DB) checkRow(row sqlite3.PreUpdateData) {
+	e := &db.effects
+	switch {
+	case e.err != nil || strings.HasPrefix(row.Table, "sqlite_"):
+	case e.droppedTable != "" && row.Table != e.droppedTable:
+		e.err = usersError(fmt.Sprintf(`DROP TABLE %s would change rows of %s: send "no_foreign_keys": true to keep `+
+			"them, or delete them first", e.droppedTable, row.Table))
+	case e.checksRows && row.Op != sqlite3.AUTH_DELETE:
+		s, ok := e.shadows[row.Table]
+		if !ok {
+			s, e.err = db.shadows.get(db.writer, row.Table)
+			if e.shadows == nil {
+				e.shadows = map[string]*shadow{}
+			}
+			e.shadows[row.Table] = s
+		}
+		if s != nil {
+			e.err = s.check(row)
+		}
+	}
+}
