@@ -99,6 +99,14 @@ func reserve(f File, size int64) error {
 	return errors.ErrUnsupported
 }
 
+// keepInPlace asks that an empty file be overwritten in place, if f supports that. A copy-on-write file system
+// otherwise needs new blocks for each write, so the space of the file would be of no use on a full disk.
+func keepInPlace(f File) {
+	if f, ok := f.(interface{ KeepInPlace() }); ok {
+		f.KeepInPlace()
+	}
+}
+
 // OS returns the operating system's file system.
 func OS() Volume { return osFS{} }
 

@@ -95,6 +95,28 @@ func (f osFile) adviceError(call string, errno syscall.Errno) error {
 // Reserve allocates the blocks of the first size bytes.
 func (f osFile) Reserve(size int64) error { return syscall.Fallocate(int(f.Fd()), 0, 0, size) }
 
+// From ioctl_iflags(2).
+const (
+	flagCompress   = 0x4
+	flagNoCompress = 0x400
+	flagNoCOW      = 0x800000
+)
+
+// KeepInPlace is chattr +C. It ignores errors: most file systems lack the flag, and the file works without it.
+func (f osFile) KeepInPlace() {
+	fd := int(f.Fd())
+	flags, err := unix.IoctlGetUint32(fd, unix.FS_IOC_GETFLAGS)
+	if err != nil {
+		return
+	}
+	// btrfs refuses the flag for a file that has inherited one of these from its directory.
+	if plain := flags &^ (flagCompress | flagNoCompress); plain != flags {
+		flags = plain
+		_ = unix.IoctlSetPointerInt(fd, unix.FS_IOC_SETFLAGS, int(flags))
+	}
+	_ = unix.IoctlSetPointerInt(fd, unix.FS_IOC_SETFLAGS, int(flags|flagNoCOW))
+}
+
 func fdatasync(f *os.File) error {
 	for {
 		err := syscall.Fdatasync(int(f.Fd()))

@@ -118,3 +118,54 @@ func TestAReserveThatFoundNoRoomIsCompletedAtTheNextStart(t *testing.T) {
 		t.Errorf("it had %d bytes, and has %d", len(short), len(whole))
 	}
 }
+
+// copyOnWrite is a disk like btrfs: when it is full, only a file that was marked while it was empty can be overwritten.
+type copyOnWrite struct {
+	*memfs.Disk
+	inPlace map[string]bool
+}
+
+func (d *copyOnWrite) Create(name string) (wal.File, error) {
+	f, err := d.Disk.Create(name)
+	return markableFile{f, func() { d.inPlace[strings.TrimSuffix(name, ".tmp")] = true }}, err
+}
+
+func (d *copyOnWrite) fillUp() {
+	d.Inject(func(op memfs.Op) *memfs.Fault {
+		if op.Kind == memfs.CreateOp || op.Kind == memfs.WriteOp && !d.inPlace[strings.TrimSuffix(op.Name, ".tmp")] {
+			return &memfs.Fault{Err: syscall.ENOSPC}
+		}
+		return nil
+	})
+}
+
+type markableFile struct {
+	wal.File
+	mark func()
+}
+
+func (f markableFile) KeepInPlace() {
+	if size, err := f.Size(); err == nil && size == 0 {
+		f.mark()
+	}
+}
+
+func TestJournalWritesOnAFullCopyOnWriteDisk(t *testing.T) {
+	for _, isOld := range []bool{false, true} {
+		disk := &copyOnWrite{memfs.NewWith(dir), map[string]bool{}}
+		j, _ := mustOpen(t, disk, small(true))
+		all := put(t, j, 10)
+		if isOld { // an earlier release has made the segments, and the journal outgrows them
+			clear(disk.inPlace)
+			for j.Stats().Segments < 4 {
+				all = append(all, put(t, j, 1000)...)
+			}
+		}
+		disk.fillUp()
+		all = append(all, put(t, j, 10)...)
+		testutil.Must(t, j.Close())
+		j, got := mustOpen(t, disk, small(false))
+		same(t, got, all)
+		testutil.Must(t, j.Close())
+	}
+}

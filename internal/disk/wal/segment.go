@@ -86,6 +86,7 @@ func createSegment(fsys FS, dir string, h segmentPlan, stop *atomic.Bool) (*segm
 // the first write to each reserved block also updates the file system's metadata, which turns one disk write into two.
 // For large batches that costs less than to write every byte twice.
 func fill(file File, h segmentPlan, stop *atomic.Bool) error {
+	keepInPlace(file)
 	if _, err := file.WriteAt(h.encode(), 0); err != nil {
 		return err
 	}

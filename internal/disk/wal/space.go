@@ -43,6 +43,7 @@ func KeepSpare(fsys FS, dir string) {
 	if err != nil {
 		return
 	}
+	keepInPlace(f) // or its zeros may be compressed to nothing
 	_, _ = f.WriteAt(zeros[:spareFileBytes], 0)
 	_ = f.Close()
 }
