@@ -29,11 +29,31 @@ type Disk struct {
 	// Volume is the same at all learners whose directories are on one file system. It may be empty.
 	Volume string `json:"volume,omitempty"`
 	// LostValues counts the keys whose value is damaged on a learner's disk, and that no other learner has sent.
-	// LostKeys quotes the first of them, unless the store needs a login or a certificate.
+	// LostKeys quotes the first of them, unless the store needs a login or a certificate. If the learner waits for a
+	// value, its key comes first.
 	LostValues int      `json:"lost_values,omitempty"`
 	LostKeys   []string `json:"lost_keys,omitempty"`
 	// Saved is when a learner wrote its newest snapshot, if that is known.
 	Saved time.Time `json:"saved,omitzero"`
 	// SavesWithin is the number of seconds after which a learner's disk has a write that the learner has applied.
 	SavesWithin int `json:"saves_within_seconds,omitempty"`
+}
+
+// Losses lists the values that are damaged on a learner's disk, and that no other learner has sent.
+type Losses struct {
+	// Waits reports that the learner cannot apply its next slot without a damaged value. Values lists that value once
+	// the other learners have failed to send it.
+	Waits bool `json:"waits"`
+	// Values has at most 1,000 values, and begins with the awaited one.
+	Values []LostValue `json:"values"`
+}
+
+// LostValue names the value that a key got at a revision.
+type LostValue struct {
+	Key      []byte       `json:"key_base64"`
+	Revision paxos.Number `json:"revision"`
+	Hash     paxos.Number `json:"hash"` // XXH64
+	// Current reports that the key still has this value, and Awaited that the next slot needs it.
+	Current bool `json:"current"`
+	Awaited bool `json:"awaited"`
 }

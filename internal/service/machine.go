@@ -28,6 +28,7 @@ type storeMachine struct {
 	budget  *budget.Budget // nil until the node starts
 
 	missing chan *kv.MissingError // room for one: the value that the next slot needs
+	awaited awaitedValue
 	lost    atomic.Pointer[lostKeys]
 
 	volume  atomic.Pointer[string] // wal.Space.Volume

@@ -13,8 +13,10 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/frontend/rest/reads"
 	"paxos/internal/security/certs"
+	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -30,6 +32,8 @@ const (
 	retriesAtOnce = 100
 	// shownKeys bounds the lost keys that /health lists.
 	shownKeys = 20
+	// listedLosses bounds the values that GET /repair lists.
+	listedLosses = 1000
 )
 
 // copier gets copies of damaged values from the other learners. Any goroutine may use it.
@@ -104,12 +108,67 @@ func (c *copier) ask(address string, h kv.Head) (string, error) {
 func (m *storeMachine) apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 	outcomes, err := m.Machine.Apply(entry)
 	if missing, ok := errors.AsType[*kv.MissingError](err); ok {
+		m.awaited = awaitedValue{entry.Slot, missing.Change}
 		select {
 		case m.missing <- missing:
 		default: // the next try asks again
 		}
 	}
 	return outcomes, err
+}
+
+// awaitedValue is the value that a slot has missed at its last try. Only the loop may touch it.
+type awaitedValue struct {
+	slot   paxos.Slot
+	change *kv.Change
+}
+
+// awaitedChange returns the change whose value the next slot needs, or nil. It must be called in the loop.
+func (m *storeMachine) awaitedChange() *kv.Change {
+	if m.awaited.slot != m.Applied() {
+		m.awaited = awaitedValue{}
+	}
+	return m.awaited.change
+}
+
+// putAwaitedFirst reorders lost changes, and reports whether the next slot needs the first one.
+func (m *storeMachine) putAwaitedFirst(lost []*kv.Change) bool {
+	awaited := m.awaitedChange()
+	i := slices.IndexFunc(lost, func(c *kv.Change) bool { return awaited != nil && c.Location() == awaited.Location() })
+	if i >= 0 {
+		lost[i], lost[0] = lost[0], awaited
+	}
+	return i >= 0
+}
+
+// losses describes lost changes. It must be called in the loop.
+func (m *storeMachine) losses(lost []*kv.Change) api.Losses {
+	out, isAwaited := api.Losses{Waits: m.awaitedChange() != nil}, m.putAwaitedFirst(lost)
+	for i, c := range lost[:min(len(lost), listedLosses)] {
+		h := c.Head()
+		out.Values = append(out.Values, api.LostValue{
+			Key:      []byte(h.Key),
+			Revision: paxos.Number(h.Mod),
+			Hash:     paxos.Number(h.Hash),
+			Current:  m.Shows(c),
+			Awaited:  isAwaited && i == 0,
+		})
+	}
+	return out
+}
+
+// valueAdvice implements serve.Node.ValueAdvice.
+func (n *storeNode) valueAdvice() string {
+	advice := "start all learners; if none has it, run "
+	if c := n.machine.awaitedChange(); c != nil && n.keysArePublic() {
+		return advice + store.RestoreCommand(c.Head().Key)
+	}
+	return advice + store.RestoreCommand("KEY") + " with the key that paxosctl explain shows to an operator"
+}
+
+// keysArePublic reports whether everybody may read the names of keys. It must be called in the loop.
+func (n *storeNode) keysArePublic() bool {
+	return !n.machine.Users().Enabled() && !n.Settings.TLS.NeedsCertificate()
 }
 
 // repairValues repairs the values that commands need, and retries the lost ones in turn, until ctx ends.
@@ -132,7 +191,7 @@ func (n *storeNode) repairValues(ctx context.Context) {
 	}
 }
 
-// lostKeys are the keys whose present values a learner has found neither on its disk nor at another learner.
+// lostKeys are the keys whose present or awaited values a learner has found neither on its disk nor at another learner.
 type lostKeys struct {
 	count int
 	shown []string
@@ -141,9 +200,10 @@ type lostKeys struct {
 // noteLostKeys must be called in the loop. It hides the names from /health if not everybody may read them.
 func (n *storeNode) noteLostKeys(lost []*kv.Change) {
 	m := n.machine
-	lost = slices.DeleteFunc(lost, func(c *kv.Change) bool { return !m.Shows(c) })
+	m.putAwaitedFirst(lost)
+	lost = slices.DeleteFunc(lost, func(c *kv.Change) bool { return !m.Shows(c) && c != m.awaitedChange() })
 	keys := &lostKeys{count: len(lost)}
-	if !m.Users().Enabled() && !n.Settings.TLS.NeedsCertificate() {
+	if n.keysArePublic() {
 		for _, c := range lost[:min(len(lost), shownKeys)] {
 			keys.shown = append(keys.shown, strconv.Quote(c.Head().Key))
 		}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"paxos/client"
+	"paxos/client/api"
 	"paxos/gossip"
 	"paxos/internal/base/metrics"
 	"paxos/internal/frontend/rest"
@@ -95,6 +96,8 @@ func (n *storeNode) start() (err error) {
 	case paxos.LearnerRole:
 		n.Reader = store.NewReader(n.Shared, n.machine.Machine)
 		n.Reader.Asked, n.Logins = n.Measures.Asked, logins.New(n.Shared, n.Reader)
+		n.Reader.Losses = func() api.Losses { return n.machine.losses(n.machine.shelf.Lost()) }
+		n.Reader.Supply, n.Shared.ValueAdvice = n.machine.shelf.Supply, n.valueAdvice
 		n.process.reader.Store(n.Reader)
 		n.process.copier.Store(newCopier(n))
 	case paxos.ClientRole:

@@ -9,7 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"paxos/client/api"
 	"paxos/internal/base/budget"
+	"paxos/internal/base/human"
 	"paxos/internal/node/serve"
 	"paxos/kv"
 	"paxos/paxos"
@@ -25,6 +27,9 @@ type Reader struct {
 	Asked func(took time.Duration, answered bool)
 	// LogTime estimates the time of the log, in the loop.
 	LogTime func() paxos.LogTime
+	// Losses lists the lost values, in the loop. Supply is packs.Shelf.Supply.
+	Losses func() api.Losses
+	Supply func(value string) (repaired int)
 
 	users atomic.Pointer[kv.Users] // nil before the first turn
 
@@ -35,6 +40,7 @@ type Reader struct {
 // NewReader makes a reader; the loop must not run yet.
 func NewReader(n *Node, m *kv.Machine) *Reader {
 	r := &Reader{Node: n, Machine: m, Watches: &WatchLimit{Budget: &n.Budget}, LogTime: n.Learner.LogTime}
+	r.Losses, r.Supply = func() api.Losses { return api.Losses{} }, func(string) int { return 0 }
 	r.linearizable = serve.NewGatherer(n.Node, r.appendQuestions, refuseLookups)
 	r.linearizable.HoldsAll = true
 	r.waiters.New = newLookupWaiter
@@ -87,11 +93,17 @@ const ValueLost serve.Code = "value-lost"
 
 // LostError converts a *kv.MissingError, and returns any other error unchanged.
 func LostError(err error) error {
-	if !errors.Is(err, paxos.ErrMissingValue) {
+	missing, ok := errors.AsType[*kv.MissingError](err)
+	if !ok {
 		return err
 	}
 	return serve.NewError(ValueLost, err.Error(), "start all learners; if none has the value, overwrite or delete "+
-		"the key, without asking for its previous value, or use paxosctl restore --exact --prefix KEY BACKUP")
+		"the key, without asking for its previous value, or run "+RestoreCommand(missing.Change.Head().Key))
+}
+
+// RestoreCommand returns the command that takes the lost value of a key from a backup or another source.
+func RestoreCommand(key string) string {
+	return "paxosctl restore --exact --prefix " + human.Quote(key) + " SOURCE..."
 }
 
 func (r *Reader) lookUp(ctx context.Context, read Read, keys []KeyRead) (Lookup, error) {

@@ -178,11 +178,7 @@ func TestValueThatIsLostEverywhereCostsOnlyItsKey(t *testing.T) {
 		}
 		c.wantNumbered(1, 240)
 		c.awaitCtl("backup "+filepath.Join(t.TempDir(), "backup"), exit.Unavailable, key)
-		if c.cluster.Authority != nil { // health needs no login, so it must not show keys
-			c.awaitCtl("explain", exit.OK, "lost the values of 1 key: its log names them")
-		} else {
-			c.awaitCtl("explain", exit.OK, key)
-		}
+		c.awaitCtl("explain", exit.OK, "restore --exact --prefix "+key)
 
 		dir := c.copyOut(m1)
 		c.awaitCtl("restore "+dir, exit.Failure, key)

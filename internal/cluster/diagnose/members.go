@@ -1,11 +1,12 @@
 package diagnose
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
+	"paxos/client"
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/membership"
 	"paxos/paxos"
@@ -95,9 +96,9 @@ func (e *Explanation) suggestRecovery() {
 	}
 }
 
-// mayGoOn reports whether a learner can apply more slots, or may do so when it runs.
+// mayGoOn reports whether a learner can apply more slots, or may do so when it runs or gets a lost value.
 func mayGoOn(x Node) bool {
-	return !x.extra && (x.Health == nil || x.role.Fetched > 0 || !x.role.LacksValue && x.role.Behind == 0)
+	return !x.extra && (x.Health == nil || x.role.Fetched > 0 || x.role.Behind == 0)
 }
 
 // suggestWayBack has the steps of docs/operate/recovery.md.
@@ -113,15 +114,32 @@ func (e *Explanation) suggestWayBack(when string) {
 
 // suggestForLostValues names the keys whose values no learner has sent to another.
 func (e *Explanation) suggestForLostValues(x Node) {
+	var d client.Disk
+	if x.disk != nil {
+		d = *x.disk
+	}
+	keys, first := "its log names them", "KEY"
+	if len(d.LostKeys) > 0 {
+		keys = strings.Join(d.LostKeys, ", ")
+		if key, err := strconv.Unquote(d.LostKeys[0]); err == nil {
+			first = human.Quote(key)
+		}
+	}
+	restore := "paxosctl restore --exact --prefix " + first + " SOURCE..."
 	if x.role.LacksValue {
+		waitsToo := func(y Node) bool { return y.role.LacksValue && y.role.Applied == x.role.Applied }
+		if e.Learners[slices.IndexFunc(e.Learners, waitsToo)].ID != x.ID {
+			return // the advice is the same
+		}
 		e.add("", fmt.Sprintf("start all learners: %s cannot apply slot %d without a value that is damaged there",
 			x.ID, x.role.Applied))
-	}
-	if d := x.disk; d != nil && d.LostValues > 0 {
-		keys := cmp.Or(strings.Join(d.LostKeys, ", "), "its log names them")
-		e.add("", fmt.Sprintf("%s has lost the values of %s: %s. Start all learners. If none has a copy, write or "+
-			"delete each key without asking for its previous value, or use paxosctl restore --exact --prefix KEY "+
-			"BACKUP; then run paxosctl compact, or backups fail", x.ID, human.Count(d.LostValues, "key"), keys))
+		e.add("", "if no learner has the value, name backups, archives or data directories in "+restore)
+		e.add("", "if no source has it either, paxosctl recover --skip-lost-values gives the key up: see "+
+			"docs/operate/recovery.md")
+	} else if d.LostValues > 0 {
+		e.add("", fmt.Sprintf("%s has lost the values of %s: %s. Start all learners. If none has a copy, use %s for "+
+			"each key. Or write or delete it without asking for its previous value; then run paxosctl compact, or "+
+			"backups fail", x.ID, human.Count(d.LostValues, "key"), keys, restore))
 	}
 }
 

@@ -35,7 +35,10 @@ the replay of its log there. The moment is printed, with its revision, before an
 
 --prefix writes the matching keys into an existing cluster as paxosctl import does, without their
 leases. It skips sent values, locks and elections. Other keys stay. Repeat the command within
-` + fmt.Sprint(transfer.HoursRemembered) + ` hours to resume.`
+` + fmt.Sprint(transfer.HoursRemembered) + ` hours to resume.
+
+--prefix first hands the learners the values that they have lost. If they were waiting for one, they
+go on, and its key is not written again.`
 
 // Restore returns the command paxosctl restore.
 func Restore(env *cli.Env) *cobra.Command {
@@ -91,7 +94,8 @@ func Restore(env *cli.Env) *cobra.Command {
 			return err
 		}
 		if view, hasKeys := b.state.(*kv.View); written && hasKeys {
-			return r.Run(cmd, b.name, view)
+			base, _ := b.replayedFrom.(*kv.View)
+			return r.Run(cmd, b.name, view, base)
 		} else if written {
 			return exit.Usagef("--prefix: the backup is of a program's own state machine, and has no keys")
 		}
@@ -109,6 +113,8 @@ type loadedBackup struct {
 	bytes     int64
 	etcd      *etcddb.Database // nil unless the file is etcd's
 	wasRaised bool             // the file has an earlier cluster version than state
+	// replayedFrom is the base of state, or nil. It may have values that later slots have replaced.
+	replayedFrom paxos.State
 }
 
 // revisionWarning says why the revisions of the new cluster may be too long or too low, or returns "".

@@ -287,7 +287,7 @@ func (l *loader) loadSources(ctx context.Context, args []string) (*loadedBackup,
 		}
 	}
 	b := &loadedBackup{name: args[0], header: snapshot.Header{Cluster: plan.Cluster, Slot: result.State.Applied() - 1},
-		state: result.State, digest: result.Digest, bytes: result.Bytes}
+		state: result.State, digest: result.Digest, bytes: result.Bytes, replayedFrom: result.Complete}
 	if plan.Base >= 0 && l.archives[args[0]] == nil {
 		b.name = plan.Holdings[plan.Base].Name
 	}

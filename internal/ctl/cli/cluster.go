@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -283,8 +284,23 @@ func (p *Cluster) AnswerTimeout() time.Duration {
 	return diagnose.AnswerTimeout
 }
 
+// lostKeysAt returns the api.Disk.LostKeys that a learner hides from /health, if the caller is an operator.
+func lostKeysAt(ctx context.Context, p *Cluster, address string) (quoted []string) {
+	const most = 20
+	losses, _ := p.Losses(ctx, address) // without them, explain points to the learner's log
+	for _, v := range losses.Values {
+		if (v.Current || v.Awaited) && len(quoted) < most {
+			quoted = append(quoted, strconv.Quote(string(v.Key)))
+		}
+	}
+	return quoted
+}
+
 func ask(ctx context.Context, p *Cluster, t diagnose.Target) diagnose.NodeStatus {
 	h, err := p.Health(ctx, t.Address)
+	if d := h.Disk; d != nil && d.LostValues > 0 && len(d.LostKeys) == 0 {
+		d.LostKeys = lostKeysAt(ctx, p, t.Address)
+	}
 	status := diagnose.StatusOf(t, h, err)
 	if err != nil {
 		status.Problem, _ = Describe(err)

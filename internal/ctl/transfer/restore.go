@@ -38,6 +38,8 @@ type PrefixResult struct {
 	Millis paxos.Number `json:"took_ms"`
 	// Registrations are the catalog's instances and nodes that were written. Keys does not count them.
 	Registrations int `json:"registrations,omitempty"`
+	// Repaired counts the keys whose lost values were handed to the learners.
+	Repaired int `json:"repaired,omitempty"`
 
 	reasons map[string]int // divides Left
 	catalog []kv.KeyValue  // to write
@@ -58,41 +60,77 @@ func (out *PrefixResult) leaveOut(keys int, why string) {
 	out.reasons[why] += keys
 }
 
-func (r *PrefixRestore) Run(cmd *cobra.Command, name string, state *kv.View) error {
+// Run hands the learners the lost values that state or base has, and writes the keys of state. base is the state from
+// which state was replayed, or nil.
+func (r *PrefixRestore) Run(cmd *cobra.Command, name string, state, base *kv.View) error {
 	begun := time.Now()
 	out := PrefixResult{Prefix: r.Prefix}
 	keys := r.selectKeys(state, &out)
+	var noKeys error
 	if len(keys)+len(out.catalog) == 0 {
-		return r.errNoKeys(name, state)
+		noKeys = r.errNoKeys(name, state)
 	}
-	f := &importCmd{Env: r.Env, anew: r.Anew, source: ofBackup(state, keys), repeat: "repeat the command"}
-	plan, err := f.plan(keyfile.JSONLines)
-	if err != nil {
-		return err
+	s := &supplier{env: r.Env, states: []*kv.View{state}}
+	if base != nil {
+		s.states = append(s.states, base)
 	}
-	return r.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
-		r.Timeout = cmp.Or(r.Timeout, importTimeout)
-		w := &importWriter{importCmd: f, to: p, plan: plan, begun: begun}
-		if err = w.tryLimits(ctx); err == nil {
-			err = w.run(ctx)
+	err := r.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+		s.cluster = p
+		if err := s.run(ctx); err != nil {
+			return err
 		}
-		if err != nil {
-			return w.stopped(cmd.Context(), err)
+		if out.Repaired = len(s.repaired); out.Repaired > 0 {
+			noKeys = nil
+			r.Note("handed the lost values of %s to the learners", human.Count(out.Repaired, "key"))
+		} else if noKeys != nil {
+			return noKeys
 		}
-		done := w.result()
-		f.tellBefore(done)
-		out.Keys, out.Last = done.Keys, done.Revision
-		r.Changed("%s of %s are written", human.Count(out.Keys, "key"), name)
-		if err := r.writeCatalog(ctx, p, &out); err != nil {
-			return fmt.Errorf("the keys are written, but not all services: %w", err)
+		if len(s.resumed) > 0 {
+			r.Note("the learners go on with the writes that have waited, so %s will not be written again",
+				human.Count(len(s.resumed), "key"))
 		}
-		r.tellOmissions(state, &out)
+		keys = slices.DeleteFunc(keys, func(k kv.KeyValue) bool {
+			return s.resumed[strings.TrimPrefix(k.Key, LastingPrefix)]
+		})
+		if len(keys)+len(out.catalog) > 0 {
+			f := &importCmd{Env: r.Env, anew: r.Anew, source: ofBackup(state, keys), repeat: "repeat the command"}
+			w := &importWriter{importCmd: f, to: p, begun: begun}
+			if err := r.write(ctx, cmd, w, &out); err != nil {
+				return err
+			}
+			r.Changed("%s of %s are written", human.Count(out.Keys, "key"), name)
+			if err := r.writeCatalog(ctx, p, &out); err != nil {
+				return fmt.Errorf("the keys are written, but not all services: %w", err)
+			}
+			r.tellOmissions(state, &out)
+		}
 		out.Millis = paxos.Number(max(time.Since(begun).Milliseconds(), 1))
 		return r.Print(out, func(row func(...any)) {
 			row("KEYS", "LEFT OUT", "REVISION", "TIME")
 			row(out.Keys, out.Left, out.Last, time.Duration(out.Millis)*time.Millisecond)
 		})
 	})
+	if s.cluster == nil { // the cluster was not found
+		return cmp.Or(noKeys, err)
+	}
+	return err
+}
+
+func (r *PrefixRestore) write(ctx context.Context, cmd *cobra.Command, w *importWriter, out *PrefixResult) (err error) {
+	if w.plan, err = w.importCmd.plan(keyfile.JSONLines); err != nil {
+		return err
+	}
+	r.Timeout = cmp.Or(r.Timeout, importTimeout)
+	if err = w.tryLimits(ctx); err == nil {
+		err = w.run(ctx)
+	}
+	if err != nil {
+		return w.stopped(cmd.Context(), err)
+	}
+	done := w.result()
+	w.tellBefore(done)
+	out.Keys, out.Last = done.Keys, done.Revision
+	return nil
 }
 
 // writeCatalog writes each registration that the cluster lacks. An existing one describes a running program, and stays.

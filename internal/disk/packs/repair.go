@@ -99,6 +99,20 @@ func (s *Shelf) Lost() []*kv.Change {
 	return lost
 }
 
+// Supply repairs the lost changes that have the size and the hash of a value, and returns their number. Any goroutine
+// may call it.
+func (s *Shelf) Supply(value string) (repaired int) {
+	hash := xxhash.Sum64String(value)
+	for _, c := range s.Lost() {
+		if h := c.Head(); len(value) == int(h.Size) && hash == h.Hash {
+			s.repairs.note(c.Location(), repair{c, value})
+			s.needsRepair.Store(true)
+			repaired++
+		}
+	}
+	return repaired
+}
+
 // fetch returns another learner's copy of a value, or "". The head's hash decides, not the sender.
 func (s *Shelf) fetch(h kv.Head) string {
 	if s.opts.Copies == nil {

@@ -40,7 +40,8 @@ type Options struct {
 	Copies func(kv.Head) iter.Seq[string]
 }
 
-// Shelf is the packs of one learner. It implements snapshot.Shelf. Any goroutine may call Import, Lost and Stats.
+// Shelf is the packs of one learner. It implements snapshot.Shelf. Any goroutine may call Import, Lost, Supply and
+// Stats.
 type Shelf struct {
 	opts Options
 

@@ -69,7 +69,7 @@ func statusOf(err error) error {
 	case kv.FailVersion, store.TooManyLogins: // clients try again only after this code
 		return status.Error(codes.Unavailable, e.Detail)
 	case store.ValueLost:
-		return status.Error(codes.DataLoss, e.Detail)
+		return status.Error(codes.DataLoss, e.Detail+"; "+e.Hint)
 	case serve.Internal:
 		return status.Error(codes.Internal, e.Detail)
 	}

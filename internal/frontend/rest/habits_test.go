@@ -93,6 +93,8 @@ var examples = map[string]example{
 	"POST /witness":                  {path: "/witness", body: `{}`, status: 409},   // it names no cluster
 	"GET /recover":                   {path: "/recover", status: 409},
 	"PUT /recover":                   {path: "/recover", body: "x", status: 409, ignores: true},
+	"GET /repair":                    {path: "/repair", status: 200},
+	"PUT /repair":                    {path: "/repair", body: "x", status: 404},
 	"POST /repair":                   {path: "/repair", body: "x", status: 400},
 	"POST /recover":                  {path: "/recover", body: `{"step":"none"}`, status: 400},
 	"POST /compact":                  {path: "/compact", body: `{"revision":"9000000"}`, status: 400},

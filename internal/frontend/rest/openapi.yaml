@@ -1545,6 +1545,21 @@ paths:
         default: {$ref: '#/components/responses/Problem'}
       x-problems: [bad-request, no-answer, not-initialised, stopping, stuck, too-large, wrong-cluster, wrong-configuration, wrong-node, wrong-protocol, wrong-release]
   /repair:
+    get:
+      summary: The values that this learner has lost, and whether it waits for one
+      x-roles: [learner]
+      responses:
+        "200": {$ref: '#/components/responses/object'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, stopping, stuck]
+    put:
+      summary: Hand a lost value to this learner, which checks its hash
+      x-roles: [learner]
+      requestBody: {$ref: '#/components/requestBodies/bytes'}
+      responses:
+        "200": {$ref: '#/components/responses/object'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, no-such-key, too-large]
     post:
       summary: A value that is damaged at the learner that asks
       x-roles: [learner]

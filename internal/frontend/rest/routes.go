@@ -37,6 +37,8 @@ func (s *Server) AddRoutes(g routes.Groups) {
 			append([]string{"key", "session", "sequence"}, storeio.ReadParameters...)...)
 		g.User.POST("/query", s.reads.PostQuery, storeio.ReadParameters...)
 		g.Peer.POST("/repair", s.reads.PostRepair)
+		g.Operator.GET("/repair", s.reads.GetRepair)
+		g.Operator.PUT("/repair", s.reads.PutRepair)
 	case paxos.ClientRole:
 		storeRoutes(g, s.writes, s.relay, s.getResponses)
 		g.User.GET("/services", s.services.Get, append([]string{"name", "after"}, storeio.ReadParameters...)...)

@@ -29,6 +29,8 @@ type Node struct {
 	// Misplaced, if not nil, returns why a learner's directory seems to be another cluster's, or "". It is called in
 	// the loop, and only until a quorum of acceptors has confirmed the learner's cluster.
 	Misplaced func() string
+	// ValueAdvice, if not nil, says how to supply the damaged value that a learner waits for. It is called in the loop.
+	ValueAdvice func() string
 	// Isolated, if not nil, reports whether paxos.IsIsolated holds.
 	Isolated func() bool
 	// Busy, if not nil, reports whether the loop waits for a program's own state machine.

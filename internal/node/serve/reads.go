@@ -27,8 +27,12 @@ func (n *Node) Behind() string {
 		return fmt.Sprintf("%s applies no more writes until it can save their values: remove other files from its "+
 			"disk, or enlarge it", n.Settings.ID)
 	case n.Learner.LacksValue():
+		advice := "paxosctl explain names the way out"
+		if n.ValueAdvice != nil {
+			advice = n.ValueAdvice()
+		}
 		return fmt.Sprintf("%s cannot apply slot %d, which needs a value that is damaged here and that no other "+
-			"learner has sent: paxosctl explain names the way out", n.Settings.ID, n.Learner.Applied())
+			"learner has sent: %s", n.Settings.ID, n.Learner.Applied(), advice)
 	case n.Misplaced != nil && !n.Learner.Known().Done():
 		return n.Misplaced()
 	case n.Learner.Behind() == 0:
@@ -42,7 +46,7 @@ func (n *Node) Behind() string {
 // BehindError is the error of a read at a learner that is Behind.
 func BehindError(why string) *Error {
 	return NewError(Behind, why,
-		"ask another learner; if all give this answer, restore the directory of a learner that had a snapshot")
+		"ask another learner; if all give this answer, paxosctl explain names the way out")
 }
 
 // ReadError says why a read has no answer, nil if it has one.

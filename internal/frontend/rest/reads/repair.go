@@ -5,9 +5,11 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"paxos/client/api"
 	"paxos/internal/base/codec"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
+	"paxos/internal/store/storeio"
 	"paxos/kv"
 )
 
@@ -39,4 +41,29 @@ func (s *Server) PostRepair(c *gin.Context) error {
 	}
 	httpio.WriteBody(c, http.StatusOK, "application/octet-stream", []byte(value))
 	return nil
+}
+
+// GetRepair answers GET /repair with the values that this learner has lost.
+func (s *Server) GetRepair(c *gin.Context) error {
+	var losses api.Losses
+	if err := s.Look(c, func() { losses = s.reader.Losses() }); err != nil {
+		return err
+	}
+	if losses.Values == nil {
+		losses.Values = []api.LostValue{}
+	}
+	return storeio.Reply(c, http.StatusOK, losses)
+}
+
+// PutRepair answers PUT /repair, whose body is a lost value. It does not use the log, which may be waiting for it.
+func (s *Server) PutRepair(c *gin.Context) error {
+	value, err := httpio.ReadBody(c, kv.MaxValue)
+	if err != nil {
+		return err
+	}
+	if s.reader.Supply(string(value)) == 0 {
+		return httpbase.NewProblem("no-such-key", http.StatusNotFound, "this learner has lost no value with that hash",
+			"GET /repair lists the lost values")
+	}
+	return storeio.Reply(c, http.StatusOK, struct{}{})
 }

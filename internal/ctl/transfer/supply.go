@@ -1,0 +1,161 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"paxos/client"
+	"paxos/client/api"
+	"paxos/internal/base/exit"
+	"paxos/internal/base/human"
+	"paxos/internal/base/sleep"
+	"paxos/internal/ctl/cli"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// supplyPause is the time between two looks at learners that wait for a value.
+const supplyPause = 100 * time.Millisecond
+
+// supplier hands lost values to the learners directly, because no write is applied while they wait for one.
+type supplier struct {
+	env     *cli.Env
+	cluster *cli.Cluster
+	states  []*kv.View // of the source
+
+	sent     map[delivery]bool
+	repaired map[string]bool // keys of which a value was handed over
+	// resumed has the keys whose present values were handed to a waiting learner. The commands that have waited may
+	// change these keys, so a write of the source's value could undo them.
+	resumed map[string]bool
+}
+
+// delivery is one value for one learner.
+type delivery struct {
+	address, key string
+	revision     paxos.Number
+}
+
+// learnerLosses is a learner's answer to GET /repair.
+type learnerLosses struct {
+	api.Losses
+	address string
+}
+
+// run hands over each lost value that the source has, until no learner waits for one. A slot may need several values,
+// and reveals one at a time. run fails if all learners wait for a value that the source lacks.
+func (s *supplier) run(ctx context.Context) error {
+	s.sent, s.repaired, s.resumed = map[delivery]bool{}, map[string]bool{}, map[string]bool{}
+	// Who cannot reach the learners may still write keys. If the cluster is down, the write says so.
+	addresses, _ := s.env.AddressesOf(ctx, s.cluster, paxos.LearnerRole)
+	patience := cmp.Or(s.env.Timeout, importTimeout)
+	for end := time.Now().Add(patience); ; {
+		learners, err := s.ask(ctx, addresses)
+		if err != nil {
+			return err
+		}
+		before := len(s.sent)
+		for _, l := range learners {
+			if err := s.supply(ctx, l); err != nil {
+				return err
+			}
+		}
+		goesOn := func(l learnerLosses) bool { return !l.Waits }
+		switch {
+		case len(s.sent) > before:
+			end = time.Now().Add(patience)
+		case len(learners) == 0 || slices.ContainsFunc(learners, goesOn): // the others catch up from that one
+			return nil
+		case !slices.ContainsFunc(learners, s.mayGoOn):
+			return s.errLacks(learners[0].Values[0])
+		case time.Now().After(end):
+			return exit.Errorf(exit.Unavailable, "see paxosctl explain, and repeat the command",
+				"the learners still wait for a damaged value")
+		}
+		if !sleep.For(ctx, supplyPause) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// ask returns the losses of the learners that tell them. It fails only if a learner waits, and all refuse to tell.
+func (s *supplier) ask(ctx context.Context, addresses []string) (learners []learnerLosses, refusal error) {
+	ctx, cancel := context.WithTimeout(ctx, s.cluster.AnswerTimeout())
+	defer cancel()
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	for _, address := range addresses {
+		asking.Go(func() {
+			losses, err := s.cluster.Losses(ctx, address)
+			isStuck := errors.Is(err, client.ErrDenied) && s.lacksValue(ctx, address)
+			mu.Lock()
+			defer mu.Unlock()
+			if err == nil {
+				learners = append(learners, learnerLosses{losses, address})
+			} else if isStuck {
+				refusal = fmt.Errorf("the learner at %s waits for a lost value: %w", address, err)
+			}
+		})
+	}
+	if asking.Wait(); len(learners) > 0 {
+		return learners, nil
+	}
+	return nil, refusal
+}
+
+func (s *supplier) lacksValue(ctx context.Context, address string) bool {
+	health, _ := s.cluster.Health(ctx, address) // an unhealthy learner describes itself too
+	state, _ := api.DecodeRoleState(health.State)
+	return state.LacksValue
+}
+
+// supply sends a learner the values that it has lost and the source has, each once.
+func (s *supplier) supply(ctx context.Context, l learnerLosses) error {
+	for _, lost := range l.Values {
+		d := delivery{l.address, string(lost.Key), lost.Revision}
+		value := s.copyOf(lost)
+		if value == "" || s.sent[d] {
+			continue
+		}
+		limited, cancel := context.WithTimeout(ctx, cmp.Or(s.env.Timeout, importTimeout))
+		err := s.cluster.SupplyValue(limited, l.address, value)
+		if cancel(); err != nil && !errors.Is(err, client.ErrNotFound) { // another learner may have been faster
+			return fmt.Errorf("hand the value of %s to the learner at %s: %w", human.Cell(d.key), l.address, err)
+		}
+		s.sent[d], s.repaired[d.key] = true, true
+		if l.Waits && lost.Current {
+			s.resumed[d.key] = true
+		}
+	}
+	return nil
+}
+
+func (s *supplier) copyOf(lost api.LostValue) (value string) {
+	for _, state := range s.states {
+		if value == "" {
+			value = state.CopyOf(string(lost.Key), kv.Revision(lost.Revision), uint64(lost.Hash))
+		}
+	}
+	return value
+}
+
+// mayGoOn reports whether a learner that waits is not known to need a value that the source lacks.
+func (s *supplier) mayGoOn(l learnerLosses) bool {
+	return len(l.Values) == 0 || !l.Values[0].Awaited || s.copyOf(l.Values[0]) != ""
+}
+
+func (s *supplier) errLacks(lost api.LostValue) error {
+	key, done := string(lost.Key), "nothing was changed"
+	if len(s.repaired) > 0 {
+		done = "the lost values of " + human.Count(len(s.repaired), "key") + " were handed over"
+	}
+	return exit.Errorf(exit.Unavailable, done+"; name a source that has this value in paxosctl restore --exact "+
+		"--prefix "+human.Quote(key)+" SOURCE..., or give the key up with paxosctl recover --skip-lost-values",
+		"the learners wait for the value that %s got at revision %d, which is not among the selected values",
+		human.Cell(key), lost.Revision)
+}
