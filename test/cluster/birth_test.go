@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -79,6 +80,35 @@ func TestClusterIsBornAtTheNewestVersion(t *testing.T) {
 					way.create(c)
 					c.must(<-written)
 					c.AwaitVersion(paxos.Reads)
+				})
+			})
+		}
+	}
+}
+
+func TestInitAndRestoreWaitForNodesThatStart(t *testing.T) {
+	for _, machines := range []int{0, 3} {
+		for _, line := range []string{"init", "init --timeout 20s", "restore"} {
+			t.Run(fmt.Sprint(machines, " machines, ", line), func(t *testing.T) {
+				words := strings.Fields(line)
+				if line == "restore" {
+					words = append(words, firstVersionBackup(t))
+				}
+				drive(t, testcluster.Options{Machines: machines, Stopped: true}, func(t *testing.T, c *driver) {
+					run, ended := c.cluster.PreparePaxosctl(words...), make(chan testcluster.Result, 1)
+					go func() { ended <- run(t.Context()) }()
+					learners := c.cluster.With(paxos.LearnerRole)
+					last := learners[len(learners)-1]
+					c.cluster.Sleep(2 * time.Second)
+					for _, h := range c.cluster.Except(last) {
+						h.Start()
+					}
+					c.cluster.Sleep(13 * time.Second)
+					last.Start()
+					if r := <-ended; r.Code != 0 {
+						t.Fatal(r)
+					}
+					c.must(<-writeFirst(c))
 				})
 			})
 		}

@@ -22,10 +22,10 @@ type restoreCmd struct {
 	longRevisions bool
 }
 
-var restoreHelp = `All nodes must run and be blank: started with new directories and not initialised (paxosctl local up
---blank). The new cluster has everything in the backup. Its revisions start far above the backup's,
-and older history is compacted, so that old watchers notice. The whole file is checked first. Repeat
-the command to resume, or to send the state to learners that have none.
+var restoreHelp = `It waits for the nodes, which must be blank: started with new directories and not initialised
+(paxosctl local up --blank). The new cluster has everything in the backup. Its revisions start far
+above the backup's, and older history is compacted, so that old watchers notice. The whole file is
+checked first. Repeat the command to resume, or to send the state to learners that have none.
 
 You may name any number of backups and data directories. The result is the newest state in them, plus
 the later slots of the journals. Each value comes from any copy that is intact.
@@ -100,7 +100,7 @@ func Restore(env *cli.Env) *cobra.Command {
 			return exit.Usagef("--prefix: the backup is of a program's own state machine, and has no keys")
 		}
 		b.placeValues(&env.Printer, values)
-		return env.WithCluster(cmd, (&restoreCmd{env, b, long}).createCluster)
+		return (&restoreCmd{env, b, long}).run(cmd)
 	}
 	return cmd
 }

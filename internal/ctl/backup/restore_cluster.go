@@ -36,20 +36,8 @@ type RestoreResult struct {
 // continues from it.
 func (r *restoreCmd) createCluster(ctx context.Context, p *cli.Cluster) error {
 	b, begun := r.backup, time.Now()
-	list, err := r.Nodes(ctx, p)
-	if err != nil {
-		return err
-	}
-	nodes := cli.Examine(ctx, p, list).Nodes
 	_, hasKeys := b.state.(*kv.View)
-	for _, n := range nodes {
-		if n.Health != nil && n.Health.Custom == hasKeys {
-			kinds := map[bool]string{true: "the key-value store", false: "a program's own state machine"}
-			return exit.Errorf(exit.Usage, "nothing was changed", "the backup is of %s, but %s runs %s", kinds[hasKeys],
-				n.ID, kinds[!hasKeys])
-		}
-	}
-	plan, err := r.newPlan(nodes)
+	nodes, plan, err := r.awaitPlan(ctx, p)
 	if err != nil {
 		return err
 	}

@@ -14,22 +14,21 @@ import (
 	"paxos/paxos"
 )
 
-const (
-	// FormTimeout is how long the acceptors may take to form a cluster.
-	FormTimeout = 30 * time.Second
-	// learnerTimeout is how long they may take to find learners that have just started.
-	learnerTimeout = 10 * time.Second
-)
+// FormTimeout is how long the nodes may take to start and form a cluster.
+const FormTimeout = 30 * time.Second
+
+// ErrNoAcceptor is the error of a command that needs an acceptor's address.
+var ErrNoAcceptor = exit.Errorf(exit.Unavailable, "name some with --acceptors", "no acceptor is known")
 
 // Form asks the acceptors in turn until the cluster exists. later is the hint for a timeout.
 func (env *Env) Form(ctx context.Context, acceptors []string, later string,
 	ask func(context.Context, string) (client.Initialised, error)) (client.Initialised, error) {
 	if len(acceptors) == 0 {
-		return client.Initialised{}, exit.Errorf(exit.Unavailable, "name some with --acceptors", "no acceptor is known")
+		return client.Initialised{}, ErrNoAcceptor
 	}
 	ticker := time.NewTicker(200 * time.Millisecond)
 	defer ticker.Stop()
-	told, heard, begun := map[string]bool{}, false, time.Now()
+	told, heard := map[string]bool{}, false
 	var noLearner error // the last refusal for a learner that does not answer
 	for turn := 0; ; turn++ {
 		pending := "the acceptors to form the cluster"
@@ -38,9 +37,7 @@ func (env *Env) Form(ctx context.Context, acceptors []string, later string,
 		cancel()
 		if lacksLearner(err) {
 			sentence, hint := Describe(err)
-			if noLearner = exit.Errorf(exit.Unavailable, hint, "%s", sentence); time.Since(begun) > learnerTimeout {
-				return made, noLearner
-			}
+			noLearner = exit.Errorf(exit.Unavailable, hint, "%s", sentence)
 		}
 		switch {
 		case errors.Is(err, client.ErrConflict), errors.Is(err, client.ErrBadRequest), errors.Is(err, client.ErrNotFound):

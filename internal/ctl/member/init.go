@@ -15,9 +15,9 @@ func Init(env *cli.Env) *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
 		Use: "init", Short: "Initialises a new cluster.", Args: cli.ExactArgs(),
-		Long: `All configured acceptors and learners must answer and have empty disks. A silent learner is exit
-code 5, because it may have the only copy of an earlier cluster (see paxosctl recover). An
-initialised cluster is not changed. "local up" does this itself.`,
+		Long: `It waits for all configured acceptors and learners, which must have empty disks. A learner that stays
+silent is exit code 5, because it may have the only copy of an earlier cluster (see paxosctl
+recover). An initialised cluster is not changed. "local up" does this itself.`,
 		Example: "  paxosctl init\n  paxosctl init --acceptors 10.0.0.11:4001,10.0.0.12:4001 --timeout 1m",
 	}
 	env.AcceptorsFlag(cmd)
@@ -25,16 +25,16 @@ initialised cluster is not changed. "local up" does this itself.`,
 	cmd.Flags().Lookup("timeout").Usage = "how long to wait (default: 30s)"
 	cmd.Flags().BoolVar(&force, "force", false, "ignore silent learners that have never run")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		p, err := env.FindCluster(cmd.Context())
-		if err != nil {
-			return err
-		}
-		defer p.Close()
 		if env.Timeout == 0 {
 			env.Timeout = cli.FormTimeout
 		}
 		ctx, cancel := env.CommandContext(cmd)
 		defer cancel()
+		p, err := env.AwaitCluster(ctx)
+		if err != nil {
+			return err
+		}
+		defer p.Close()
 		ask := p.Initialise
 		if force {
 			ask = p.ForceInitialise
@@ -58,7 +58,13 @@ initialised cluster is not changed. "local up" does this itself.`,
 // form asks the acceptors to form the cluster, unless their lists differ.
 func form(ctx context.Context, env *cli.Env, p *cli.Cluster,
 	ask func(context.Context, string) (client.Initialised, error)) (made client.Initialised, err error) {
-	acceptors, err := env.AddressesOf(ctx, p, paxos.AcceptorRole)
+	var acceptors []string
+	err = env.AwaitNodes(ctx, func() (err error) {
+		if acceptors, err = env.AddressesOf(ctx, p, paxos.AcceptorRole); err == nil && len(acceptors) == 0 {
+			return cli.ErrNoAcceptor
+		}
+		return err
+	})
 	if err != nil {
 		return made, err
 	}
