@@ -59,7 +59,8 @@ func (c *Client) KeepAliveUntil(ctx context.Context, lease kv.LeaseID) error {
 	l, err := c.KeepAlive(ctx, lease)
 	switch {
 	case err == nil:
-		return c.renewLoop(ctx, lease, l.ttl(), start)
+		l.ID = lease
+		return c.renewLoop(ctx, l, start, nil)
 	case ctx.Err() != nil:
 		return nil
 	}
@@ -76,9 +77,10 @@ var errLost = errors.New("the lease could not be renewed in time")
 func renewAfter(ttl time.Duration) time.Duration { return ttl/3 - rand.N(ttl/6+1) }
 
 // renewLoop keeps renewing a lease that was last renewed at since or later. It returns nil when ctx
-// ends, and an error as soon as the lease may have ended.
-func (c *Client) renewLoop(ctx context.Context, lease kv.LeaseID, ttl time.Duration, since time.Time) error {
-	for {
+// ends, and an error as soon as the lease may have ended. It reports each renewal to renewed, unless that is nil.
+func (c *Client) renewLoop(ctx context.Context, first Leased, since time.Time,
+	renewed func(time.Time, time.Duration)) error {
+	for lease, ttl := first.ID, first.ttl(); ; {
 		// Log time may run slightly faster than our clock.
 		end := since.Add(ttl - ttl/10)
 		if !sleep.For(ctx, time.Until(since.Add(renewAfter(ttl)))) {
@@ -90,7 +92,9 @@ func (c *Client) renewLoop(ctx context.Context, lease kv.LeaseID, ttl time.Durat
 		done()
 		switch {
 		case err == nil:
-			since, ttl = start, l.ttl()
+			if since, ttl = start, l.ttl(); renewed != nil {
+				renewed(since, ttl)
+			}
 		case ctx.Err() != nil:
 			return nil
 		case errors.Is(err, ErrNotFound):

@@ -23,6 +23,8 @@ type queueing struct {
 	ttl   time.Duration
 	lease kv.LeaseID
 	value string
+	// renewed is the function of OnRenewal, or nil.
+	renewed func(since time.Time, ttl time.Duration)
 }
 
 const defaultTTL = 30 * time.Second
@@ -37,6 +39,13 @@ func OnLease(lease kv.LeaseID) LockOption { return func(q *queueing) { q.lease =
 
 // Owner sets a text that identifies the holder to others, as [Place.Value].
 func Owner(text string) LockOption { return func(q *queueing) { q.value = text } }
+
+// OnRenewal calls f after the grant and after each renewal of the lock's lease, also during the wait
+// for the lock. Unless it is revoked, the lease lasts for at least ttl from since, as far as the
+// leader's clock is right. Calls do not overlap, and f must not block.
+func OnRenewal(f func(since time.Time, ttl time.Duration)) LockOption {
+	return func(q *queueing) { q.renewed = f }
+}
 
 // Lock is a held lock. Its lease is renewed in the background until Unlock. If the lock may have
 // been lost, its Context ends.
@@ -177,8 +186,11 @@ func (c *Client) acquire(ctx context.Context, root, name string, opts []LockOpti
 		place: Place{Name: name, Lease: lease.ID}}
 	// The lock outlives ctx.
 	h.ctx, h.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
+	if q.renewed != nil {
+		q.renewed(start, lease.ttl())
+	}
 	go func() {
-		if err := c.renewLoop(h.ctx, lease.ID, lease.ttl(), start); err != nil {
+		if err := c.renewLoop(h.ctx, lease, start, q.renewed); err != nil {
 			h.cancel(err)
 		}
 	}()

@@ -17,6 +17,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/cluster/diagnose"
+	"paxos/internal/ctl/guard"
 	"paxos/internal/ctl/inspect"
 	"paxos/paxos"
 	"paxos/test/support/ports"
@@ -26,7 +27,7 @@ import (
 // The test's own program stands in for paxosctl where a process is needed:
 // for the commands of local, and for the nodes that they start.
 func TestMain(m *testing.M) {
-	if os.Getenv("BE_PAXOSCTL") == "1" {
+	if os.Getenv("BE_PAXOSCTL") == "1" || guard.IsGuard(os.Args) {
 		os.Exit(Main(os.Args, Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}))
 	}
 	testutil.CollectRarely()

@@ -21,6 +21,7 @@ import (
 	"paxos/internal/ctl/backup"
 	"paxos/internal/ctl/bench"
 	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/guard"
 	"paxos/internal/ctl/inspect"
 	"paxos/internal/ctl/keys"
 	"paxos/internal/ctl/local"
@@ -37,6 +38,9 @@ const Plugin = "kubectl-paxos"
 
 // Main calls Run with a context that the first signal cancels. A second signal ends the process.
 func Main(line []string, s Streams) int {
+	if guard.IsGuard(line) {
+		return guard.Main(line)
+	}
 	signaled, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	ctx, interrupt := context.WithCancelCause(context.Background())

@@ -162,6 +162,10 @@ func locks(t *testing.T, gone func() bool) (at string, asked func() string) {
 	var mu sync.Mutex
 	var list []string
 	at = made(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/watch" {
+			<-r.Context().Done()
+			return
+		}
 		mu.Lock()
 		list = append(list, r.Method+" "+r.URL.Path)
 		mu.Unlock()
@@ -201,12 +205,12 @@ func TestACommandRunsWhileALockIsHeld(t *testing.T) {
 	if got.code != 137 {
 		t.Error(got)
 	}
-	// The lease ends only once the command is ready for its signal.
+	// The next holder may be at work already, so the command gets no time to clean up.
 	ready := filepath.Join(t.TempDir(), "ready")
 	at, _ = locks(t, func() bool { _, err := os.Stat(ready); return err == nil })
 	got = run(t.Context(), nil, "lock", "--ttl", "3s", "--endpoints", at, "l", "--", "sh", "-c",
 		`trap 'echo told to end; kill $!; exit 3' TERM; sleep 60 >/dev/null 2>&1 & : >"$0"; wait`, ready)
-	if got.code != ExitConflict || got.out != "told to end\n" || !strings.Contains(got.err, "was lost: there is no such lease") {
+	if got.code != ExitConflict || got.out != "" || !strings.Contains(got.err, "was lost: there is no such lease") {
 		t.Errorf("a lock that is lost: %v", got)
 	}
 }

@@ -62,7 +62,7 @@ var tiers = [][]string{
 	// Above rest and below the programs: what the four programs and paxosctl
 	// share, so that a local cluster runs the very code of the programs.
 	{"internal/service", "internal/cluster/kube"},
-	{"internal/ctl/cli"},
+	{"internal/ctl/cli", "internal/ctl/guard"},
 	{"internal/ctl/keys", "internal/ctl/inspect", "internal/ctl/transfer", "internal/ctl/member", "internal/ctl/local",
 		"internal/ctl/auth", "internal/ctl/bench", "internal/ctl/show"},
 	{"internal/ctl/backup"}, // restore --prefix writes as import does

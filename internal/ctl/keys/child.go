@@ -15,10 +15,11 @@ import (
 
 	"paxos/internal/base/exit"
 	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/guard"
 )
 
 // grace is the time between SIGTERM and SIGKILL.
-const grace = 5 * time.Second
+const grace = guard.Grace
 
 // programOf splits args at "--" and checks both parts.
 func programOf(cmd *cobra.Command, args []string, names ...string) (words, program []string, err error) {
@@ -67,7 +68,7 @@ func newChild(ctx context.Context, env *cli.Env, program []string, input io.Read
 	c.Stdin, c.Stdout, c.Stderr = input, env.Out, env.Err
 	// In its own process group, it could not read the terminal or receive Ctrl-C.
 	c.group = !cli.IsTerminal(input)
-	c.SysProcAttr = childAttributes(c.group)
+	c.SysProcAttr = guard.Attributes(c.group)
 	c.Cancel = func() error { return c.signalAll(syscall.SIGTERM) }
 	c.WaitDelay = grace
 	return c

@@ -9,14 +9,6 @@ import (
 	"syscall"
 )
 
-const killedHelp = "If paxosctl itself is killed, so is COMMAND (SIGKILL), but not\n" +
-	"what COMMAND has started; the lock ends with its TTL."
-
-// childAttributes makes the kernel kill the child when this process, which holds its lock, dies.
-func childAttributes(group bool) *syscall.SysProcAttr {
-	return &syscall.SysProcAttr{Setpgid: group, Pdeathsig: syscall.SIGKILL}
-}
-
 // groupRuns reports whether a process group has a member that has not ended. Zombies do not count, because the first
 // process of a container may never collect them.
 func groupRuns(group int) bool {

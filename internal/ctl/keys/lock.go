@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,12 +13,6 @@ import (
 	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
 )
-
-// holding is a lock or a leadership.
-type holding interface {
-	Context() context.Context
-	Place() client.Place
-}
 
 const untilHeld = "how long to wait (default: no limit)"
 
@@ -33,10 +26,13 @@ func Lock(env *cli.Env) *cobra.Command {
 PAXOS_FENCE and PAXOS_LEASE. Without COMMAND, paxosctl prints the token and holds the lock until
 interrupted.
 
-If the lock is lost, COMMAND gets SIGTERM, then SIGKILL after 5 s, and the exit code is 4. A paused
+COMMAND ends before the lock does, even if paxosctl is killed or stopped. An interrupt sends SIGTERM,
+and SIGKILL after 5 s. Without a renewal they come at 90 % and 95 % of the TTL. If somebody revokes
+the lock, SIGKILL comes at once. The exit code of a lost lock is 4. If the whole host is paused,
 COMMAND may outlive its lock, so it should write with --fence or the header If-Fence.
 
-` + killedHelp,
+On Linux, all processes that COMMAND starts end with it, daemons too. On macOS its process group
+does, unless standard input is a terminal.`,
 		Example: "  paxosctl lock backup -- ./backup.sh\n  paxosctl lock backup -- sh -c 'paxosctl put --fence \"$PAXOS_FENCE\" backup/last \"$(date)\"'\n" +
 			"  paxosctl lock --try backup -- ./backup.sh\n  paxosctl lock --show backup",
 		ValidArgsFunction: completeQueue(env, "locks/"),
@@ -61,58 +57,15 @@ COMMAND may outlive its lock, so it should write with --fence or the header If-F
 			if try {
 				take = p.TryLock
 			}
-			l, err := take(ctx, words[0], client.TTL(time.Duration(ttl)), client.Owner(ownerOr(owner)))
+			h := newHolder(env, p, program)
+			l, err := take(ctx, words[0], client.TTL(time.Duration(ttl)), client.Owner(ownerOr(owner)), h.renewals())
 			if err != nil {
 				return env.WriteError(err)
 			}
-			environment := append(lockEnvironment(l.Place()), "PAXOS_LOCK="+words[0], "PAXOS_FENCE="+fenceOf(l.Place()))
-			return hold(cmd.Context(), env, l, l.Unlock, program, environment)
+			return h.hold(cmd.Context(), l, l.Unlock, "PAXOS_LOCK="+words[0], "PAXOS_FENCE="+fenceOf(l.Place()))
 		})
 	}
 	return cmd
-}
-
-func lockEnvironment(p client.Place) []string {
-	return []string{"PAXOS_TOKEN=" + strconv.FormatUint(uint64(p.Token), 10), "PAXOS_LEASE=" + p.Lease.String()}
-}
-
-// hold runs program while h is held, or waits for an interrupt, and then releases h.
-func hold(ctx context.Context, env *cli.Env, h holding, letGo func(context.Context) error, program,
-	environment []string) error {
-	lost := h.Context()
-	running, stop := context.WithCancel(ctx)
-	defer stop()
-	defer context.AfterFunc(lost, stop)()
-	var ended error
-	if len(program) > 0 {
-		ended = runProgram(running, env, program, env.In, environment...)
-	} else {
-		if err := printPlace(env, h.Place()); err != nil {
-			ended = err
-		} else {
-			<-running.Done()
-		}
-	}
-	if lost.Err() != nil {
-		sentence := cli.Sentence(context.Cause(lost))
-		if errors.Is(context.Cause(lost), client.ErrUnknown) {
-			sentence = "its lease could not be renewed in time"
-		}
-		hint := "any new holder has a higher token, so writes with --fence are safe"
-		return (&exit.Error{Code: exit.Conflict, Hint: hint,
-			Err: fmt.Errorf("%q was lost: %s", h.Place().Name, sentence)}).Because(context.Cause(lost))
-	}
-	// Release even after an interrupt, so that the next holder need not wait for the TTL.
-	after, cancel := context.WithTimeout(context.WithoutCancel(ctx), grace)
-	defer cancel()
-	if err := letGo(after); err != nil {
-		sentence := cli.Sentence(err)
-		env.Note("%q was not released, and ends with its lease: %s", h.Place().Name, sentence)
-		if ended == nil {
-			return (&exit.Error{Code: cli.ExitCode(err), Err: errors.New(sentence)}).Because(err)
-		}
-	}
-	return ended
 }
 
 func printPlace(env *cli.Env, p client.Place) error {
@@ -144,9 +97,7 @@ func Elect(env *cli.Env) *cobra.Command {
 		Use: "elect NAME [VALUE] [-- COMMAND...]", Short: "Takes part in an election, or watches it.",
 		Long: `It waits until it leads, publishes VALUE, and runs COMMAND as paxosctl lock does, with
 PAXOS_ELECTION, PAXOS_TOKEN and PAXOS_LEASE. Without COMMAND it leads until interrupted. With
---leader, exit code 3 means that nobody leads.
-
-` + killedHelp,
+--leader, exit code 3 means that nobody leads.`,
 		Example:           "  paxosctl elect scheduler 10.0.0.7:80 -- ./scheduler\n  paxosctl elect scheduler --leader -o value\n  paxosctl elect scheduler --observe",
 		ValidArgsFunction: completeQueue(env, "elections/"),
 	}
@@ -177,12 +128,12 @@ PAXOS_ELECTION, PAXOS_TOKEN and PAXOS_LEASE. Without COMMAND it leads until inte
 			case observe:
 				return printLeaders(ctx, env, e)
 			}
-			l, err := e.Campaign(ctx, words[1], client.TTL(time.Duration(ttl)))
+			h := newHolder(env, p, program)
+			l, err := e.Campaign(ctx, words[1], client.TTL(time.Duration(ttl)), h.renewals())
 			if err != nil {
 				return env.WriteError(err)
 			}
-			return hold(cmd.Context(), env, l, l.Resign, program,
-				append(lockEnvironment(l.Place()), "PAXOS_ELECTION="+words[0]))
+			return h.hold(cmd.Context(), l, l.Resign, "PAXOS_ELECTION="+words[0])
 		})
 	}
 	return cmd

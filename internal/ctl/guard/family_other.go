@@ -1,0 +1,35 @@
+//go:build unix && !linux
+
+package guard
+
+import (
+	"os"
+	"syscall"
+	"time"
+)
+
+// Attributes returns the attributes of a child. Only Linux can tie the child to this process's life.
+func Attributes(ownGroup bool) *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: ownGroup} }
+
+func executable() (string, error) { return os.Executable() }
+
+// becomeReaper does nothing: only Linux lets a process adopt its orphaned descendants.
+func becomeReaper() {}
+
+func adoptOrphans() (kill func()) { return func() {} }
+
+// signal sends a signal to the program, and to its process group if it has one. Sending fails if they have ended.
+func (f *family) signal(s syscall.Signal) {
+	if f.ownGroup {
+		_ = syscall.Kill(-f.leader, s)
+	} else {
+		_ = syscall.Kill(f.leader, s)
+	}
+}
+
+// awaitStrays waits for the rest of the program's process group.
+func (f *family) awaitStrays() {
+	for f.ownGroup && syscall.Kill(-f.leader, 0) == nil {
+		<-time.After(killPause)
+	}
+}

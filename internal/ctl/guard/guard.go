@@ -1,0 +1,166 @@
+// Package guard runs a program so that neither it nor its descendants outlive a lease.
+//
+// A process that is killed or stopped cannot end its children. So a second process, the guard, stands between paxosctl
+// and the program. It is the same executable. It kills all its descendants when paxosctl is gone, or has not extended
+// the deadline. The package knows nothing of the cluster: internal/ctl/keys holds the lock and sends the deadlines.
+package guard
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"strconv"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	// Grace is the longest time between SIGTERM and SIGKILL.
+	Grace = 5 * time.Second
+	// linger is how long descendants may go on after the program has exited. A filter of its output needs a moment.
+	linger = time.Second
+	// socketFlag begins the guard's only argument, which ends with the descriptor of its socket.
+	socketFlag = "--guard-socket="
+	// leastSocket keeps that descriptor away from those that the program inherits and os/exec uses.
+	leastSocket = 100
+)
+
+// order is a message to the guard. The first has the program: as an argument, pkill -f PROGRAM would match the guard.
+type order struct {
+	Program   [][]byte // not strings, which JSON would force into UTF-8
+	OwnGroup  bool
+	Deadline  time.Duration // on the clock of now; it never moves back
+	Terminate bool
+	Kill      bool
+}
+
+// Report is the guard's only answer. The guard sends it when it has no descendant left.
+type Report struct {
+	Status     int    // the program's exit code, or 128 plus the number of its signal
+	StartError string // why the program could not be started
+	Expired    bool   // the deadline has passed
+	Abandoned  bool   // the program has exited by itself and left processes, which the guard has ended
+}
+
+// now reads a clock that all processes share. A deadline on it stays right however long an order is under way.
+func now() time.Duration {
+	var t unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &t) // every supported system has this clock
+	return time.Duration(t.Nano())
+}
+
+func onClock(t time.Time) time.Duration { return now() + time.Until(t) }
+
+// Options describe a program to run.
+type Options struct {
+	// Cmd is the program, of which Args, Env and the three streams count.
+	Cmd *exec.Cmd
+	// OwnGroup gives the program its own process group. It then cannot read the terminal or receive Ctrl-C.
+	OwnGroup bool
+	// Adopt makes this process end the descendants if the guard is killed. It must start no other process meanwhile.
+	Adopt bool
+	// Deadlines delivers the times at which all descendants get SIGKILL. Run waits for the first.
+	Deadlines <-chan time.Time
+	// Closing Terminate sends SIGTERM to all descendants, and SIGKILL after Grace. Closing Kill sends SIGKILL.
+	Terminate, Kill <-chan struct{}
+}
+
+// Run runs a program under a guard, and returns when all its descendants have ended.
+func Run(o Options) (Report, error) {
+	killOrphans := func() {}
+	if o.Adopt {
+		killOrphans = adoptOrphans()
+	}
+	guard, socket, err := start(o.Cmd)
+	if err != nil {
+		return Report{}, fmt.Errorf("start its guard: %w", err)
+	}
+	defer socket.Close()
+	done := make(chan struct{})
+	defer close(done)
+	go o.sendOrders(json.NewEncoder(socket), done)
+	var report Report
+	if err = json.NewDecoder(socket).Decode(&report); err != nil {
+		killOrphans()
+		return report, fmt.Errorf("its guard has ended: %w", cmp.Or(guard.Wait(), err))
+	}
+	if err := guard.Wait(); !errors.Is(err, exec.ErrWaitDelay) { // that is about input which nobody reads
+		return report, err
+	}
+	return report, nil
+}
+
+// sendOrders sends orders until done is closed, or the guard has ended.
+func (o Options) sendOrders(to *json.Encoder, done <-chan struct{}) {
+	next := order{OwnGroup: o.OwnGroup, Deadline: onClock(<-o.Deadlines)}
+	for _, word := range o.Cmd.Args {
+		next.Program = append(next.Program, []byte(word))
+	}
+	for to.Encode(next) == nil {
+		select {
+		case deadline := <-o.Deadlines:
+			next = order{Deadline: onClock(deadline)}
+		case <-o.Terminate:
+			next, o.Terminate = order{Terminate: true}, nil
+		case <-o.Kill:
+			next, o.Kill = order{Kill: true}, nil
+		case <-done:
+			return
+		}
+	}
+}
+
+// start starts a guard with the environment and the streams of a program, and returns the socket to it.
+func start(program *exec.Cmd) (*exec.Cmd, net.Conn, error) {
+	self, err := executable()
+	if err != nil {
+		return nil, nil, err
+	}
+	ours, theirs, err := socketPair()
+	if err != nil {
+		return nil, nil, err
+	}
+	defer ours.Close()
+	defer theirs.Close()
+	// ExtraFiles would replace descriptors that the user has opened for the program.
+	inherited, err := unix.FcntlInt(theirs.Fd(), unix.F_DUPFD, leastSocket)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer syscall.Close(inherited)
+	socket, err := net.FileConn(ours)
+	if err != nil {
+		return nil, nil, err
+	}
+	guard := &exec.Cmd{
+		Path:      self,
+		Args:      []string{"guard", socketFlag + strconv.Itoa(inherited)}, // pkill paxosctl must not match it
+		Env:       program.Env,
+		Stdin:     program.Stdin,
+		Stdout:    program.Stdout,
+		Stderr:    program.Stderr,
+		WaitDelay: Grace,
+	}
+	if err := guard.Start(); err != nil {
+		return nil, nil, errors.Join(err, socket.Close())
+	}
+	return guard, socket, nil
+}
+
+func socketPair() (a, b *os.File, _ error) {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
+	if err != nil {
+		return nil, nil, err
+	}
+	syscall.CloseOnExec(pair[0])
+	syscall.CloseOnExec(pair[1])
+	return os.NewFile(uintptr(pair[0]), "guard"), os.NewFile(uintptr(pair[1]), "paxosctl"), nil
+}

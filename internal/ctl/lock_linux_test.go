@@ -1,0 +1,170 @@
+//go:build full
+
+package ctl
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"paxos/client"
+	"paxos/test/support/testutil"
+)
+
+// family is a script that ignores SIGTERM, with a grandchild and a daemon. It prints its parent when all three run. All
+// hold the standard output, which therefore ends with the last of them.
+const family = `trap '' TERM
+sh -c 'sleep 120; true' &
+(setsid sh -c "echo $PPID; exec sleep 120" &)
+`
+
+// heldCommand is a paxosctl that runs a script under a lock or an election.
+type heldCommand struct {
+	*exec.Cmd
+	t   *testing.T
+	out *bufio.Reader
+	err fmt.Stringer
+}
+
+func newHeldCommand(t *testing.T, at, verb, script string) *heldCommand {
+	m := &machine{t, t.TempDir(), "0"}
+	cmd, _, errs := m.command(append(strings.Fields(verb), "--endpoints", at, "--", "sh", "-c", script)...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	return &heldCommand{Cmd: cmd, t: t, err: errs}
+}
+
+func (c *heldCommand) start() {
+	from, to, err := os.Pipe()
+	c.Stdout, c.out = to, bufio.NewReader(from)
+	testutil.Must(c.t, err, c.Start(), to.Close(), from.SetReadDeadline(time.Now().Add(testutil.Patience)))
+	c.t.Cleanup(func() { _, _ = c.Process.Kill(), from.Close() })
+}
+
+func (c *heldCommand) line() string {
+	c.t.Helper()
+	line, err := c.out.ReadString('\n')
+	testutil.Must(c.t, err)
+	return strings.TrimSpace(line)
+}
+
+// wantEnd waits for paxosctl and for all processes that have its output.
+func (c *heldCommand) wantEnd(code int, says string) {
+	c.t.Helper()
+	if _, err := io.Copy(io.Discard, c.out); err != nil {
+		c.t.Fatalf("a process goes on: %v", err)
+	}
+	if _ = c.Wait(); c.ProcessState.ExitCode() != code || !strings.Contains(c.err.String(), says) {
+		c.t.Errorf("got %v, %q; want %d, %q", c.ProcessState, c.err, code, says)
+	}
+}
+
+func TestLockEndsAllProcessesOfItsCommand(t *testing.T) {
+	t.Parallel()
+	const toPaxosctl, toJob, toGuard, toNobody = 0, 1, 2, 3
+	for name, c := range map[string]struct {
+		verb, last string
+		to         int
+		signal     syscall.Signal
+		code       int
+		says       string
+	}{
+		"killed":        {"lock l", "wait", toPaxosctl, syscall.SIGKILL, -1, ""},
+		"job killed":    {"elect e v", "wait", toJob, syscall.SIGKILL, -1, ""},
+		"guard killed":  {"lock l", "wait", toGuard, syscall.SIGKILL, 1, "guard"},
+		"interrupted":   {"lock l", "wait", toPaxosctl, syscall.SIGTERM, 137, ""},
+		"command exits": {"lock l", "exit 9", toNobody, 0, 9, "had left running"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			held := newHeldCommand(t, lastingLock(t, nil), c.verb, family+c.last)
+			held.start()
+			parent, err := strconv.Atoi(held.line())
+			testutil.Must(t, err)
+			if c.to != toNobody {
+				testutil.Must(t, syscall.Kill([]int{held.Process.Pid, -held.Process.Pid, parent}[c.to], c.signal))
+			}
+			held.wantEnd(c.code, c.says)
+		})
+	}
+}
+
+// lastingLock is a client service whose lease needs no renewal. Its watch reports a deletion once deleted is closed.
+func lastingLock(t *testing.T, deleted <-chan struct{}) string {
+	return made(t, func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.URL.Path == "/watch":
+			select {
+			case <-deleted:
+				fmt.Fprint(w, "event: change\nid: 8\n", `data: {"revision":"8","events":[{"type":"delete"}]}`, "\n\n")
+			case <-r.Context().Done():
+			}
+		case strings.HasPrefix(r.URL.Path, "/lease"):
+			_ = json.NewEncoder(w).Encode(client.Leased{Lease: client.Lease{ID: 0xab, TTL: 3_600_000}})
+		default:
+			place := client.Place{Name: "l", Key: "locks/l/x", Held: true, Token: 7, Lease: 0xab}
+			if r.Method == http.MethodGet {
+				_ = json.NewEncoder(w).Encode(client.Queue{Holder: &place})
+			} else {
+				_ = json.NewEncoder(w).Encode(client.Placed{Place: place})
+			}
+		}
+	})
+}
+
+func TestLockWhoseKeyIsDeletedEndsItsCommand(t *testing.T) {
+	t.Parallel()
+	deleted := make(chan struct{})
+	held := newHeldCommand(t, lastingLock(t, deleted), "lock l", family+"wait")
+	held.start()
+	held.line()
+	close(deleted)
+	held.wantEnd(ExitConflict, "its key was deleted")
+}
+
+func TestLockEndsItsCommandWhilePaxosctlIsStopped(t *testing.T) {
+	t.Parallel()
+	at, _ := locks(t, func() bool { return false })
+	held := newHeldCommand(t, at, "lock l", `(setsid sh -c 'echo $$; exec sleep 120' &); sleep 120`)
+	held.start()
+	daemon := "/proc/" + held.line()
+	testutil.Must(t, held.Process.Signal(syscall.SIGSTOP))
+	testutil.Until(t, "the daemon is gone", func() bool { _, err := os.Stat(daemon); return err != nil })
+	testutil.Must(t, held.Process.Signal(syscall.SIGCONT))
+	held.wantEnd(ExitConflict, "could not be renewed in time")
+}
+
+func TestLockLeavesTheTerminalAndOpenFilesToItsCommand(t *testing.T) {
+	t.Parallel()
+	keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR|syscall.O_NOCTTY, 0)
+	if err != nil {
+		t.Skip(err)
+	}
+	defer keyboard.Close()
+	number, err := unix.IoctlGetInt(int(keyboard.Fd()), unix.TIOCGPTN)
+	testutil.Must(t, err, unix.IoctlSetPointerInt(int(keyboard.Fd()), unix.TIOCSPTLCK, 0))
+	terminal, err := os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|syscall.O_NOCTTY, 0)
+	testutil.Must(t, err)
+	defer terminal.Close()
+	held := newHeldCommand(t, lastingLock(t, nil), "lock l",
+		`trap '' TERM; trap 'exit 7' INT; read a; read b <&3; echo $a $b; while :; do sleep 0.1; done`)
+	held.Stdin, held.ExtraFiles = terminal, []*os.File{terminal}
+	held.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
+	held.start()
+	fmt.Fprint(keyboard, "one\ntwo\n")
+	if got := held.line(); got != "one two" {
+		t.Errorf("got %q", got)
+	}
+	fmt.Fprint(keyboard, "\x03")
+	held.wantEnd(7, "")
+}
