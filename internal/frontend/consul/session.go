@@ -9,9 +9,11 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
+	"paxos/internal/store/catalog"
 	"paxos/internal/store/flat"
 	"paxos/kv"
 	"paxos/paxos"
@@ -39,10 +41,8 @@ const (
 type session struct {
 	ID string
 	sessionOptions
-	NodeChecks    []string // there are none
-	ServiceChecks []string
-	CreateIndex   index
-	ModifyIndex   index
+	CreateIndex index
+	ModifyIndex index
 }
 
 // sessionOptions are what its maker says of a session. Their JSON is on disks.
@@ -52,6 +52,30 @@ type sessionOptions struct {
 	LockDelay lockDelay
 	Behavior  string
 	TTL       string
+
+	Checks        []string `json:",omitempty"`
+	NodeChecks    []string
+	ServiceChecks []serviceCheck
+}
+
+type serviceCheck struct{ ID, Namespace string }
+
+// agentCheck is the check of a node's agent. There are no agents, so it never fails.
+const agentCheck = "serfHealth"
+
+// dependent returns what ties the session to the checks that it names.
+func (s *session) dependent() catalog.Dependent {
+	ids := slices.Concat(s.Checks, s.NodeChecks)
+	for _, c := range s.ServiceChecks {
+		ids = append(ids, c.ID)
+	}
+	return catalog.Dependent{
+		Lease:      leaseOf(s.ID),
+		Node:       s.Node,
+		Checks:     slices.DeleteFunc(ids, func(id string) bool { return id == agentCheck }),
+		DelayLease: s.delayLease(),
+		Delay:      time.Duration(s.LockDelay),
+	}
 }
 
 // lockDelay is written as a number of nanoseconds.
@@ -84,6 +108,11 @@ func (s *Server) parseSession(body []byte) (o sessionOptions, lasts time.Duratio
 	if len(bytes.TrimSpace(body)) > 0 {
 		var scope bodyScope
 		if err := cmp.Or(json.Unmarshal(body, &o), json.Unmarshal(body, &scope), scope.check()); err != nil {
+			return o, 0, badRequest("Request decode failed: %v", err)
+		}
+	}
+	for _, c := range o.ServiceChecks {
+		if err := checkScope("ns", c.Namespace); err != nil {
 			return o, 0, badRequest("Request decode failed: %v", err)
 		}
 	}
@@ -148,12 +177,14 @@ func sessionSpan(id string) kv.Span { return kv.Span{Key: kv.Public.Key(sessionP
 func sessionOf(annotation *kv.KeyValue) (*session, error) {
 	s := &session{
 		ID:          strings.TrimPrefix(annotation.Key, sessionSpan("").Key),
-		NodeChecks:  []string{},
 		CreateIndex: index(annotation.Create),
 		ModifyIndex: index(annotation.Mod),
 	}
 	if err := json.Unmarshal([]byte(annotation.Value), &s.sessionOptions); err != nil {
 		return nil, fmt.Errorf("session %q cannot be read: %w", s.ID, err)
+	}
+	if s.NodeChecks == nil {
+		s.NodeChecks = []string{}
 	}
 	return s, nil
 }

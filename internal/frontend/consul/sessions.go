@@ -14,8 +14,8 @@ import (
 	"paxos/kv"
 )
 
-// createSession makes the leases, and then the annotations that describe the session and name its owner. If a step
-// fails, nobody learns the ID, and the leases end by themselves.
+// createSession makes the leases, and then the annotations that describe the session, name its owner and bind it
+// to its checks. If a step fails, nobody learns the ID, and the leases end by themselves.
 func (s *Server) createSession(ctx context.Context, r *request) (answer, error) {
 	options, lasts, err := s.parseSession(r.body)
 	if err != nil {
@@ -23,6 +23,10 @@ func (s *Server) createSession(ctx context.Context, r *request) (answer, error) 
 	}
 	options.Node = cmp.Or(options.Node, s.Catalog.NodeOf(r.peer.Address).Name)
 	made := session{ID: newSessionID(), sessionOptions: options}
+	puts, err := s.Catalog.Bind(ctx, r.by, made.dependent())
+	if err != nil {
+		return answer{}, err
+	}
 	for _, lease := range made.leases() {
 		if _, err := s.Store.Do(ctx, r.by, kv.Grant{ID: lease, TTL: logTime(lasts)}); err != nil {
 			return answer{}, err
@@ -30,7 +34,7 @@ func (s *Server) createSession(ctx context.Context, r *request) (answer, error) 
 		lasts += time.Duration(options.LockDelay)
 	}
 	put := &kv.Put{Key: sessionSpan(made.ID).Key, Value: encode(options), Lease: leaseOf(made.ID)}
-	puts := []kv.Op{{Put: put}}
+	puts = append(puts, kv.Op{Put: put})
 	for _, lease := range made.leases() {
 		if r.by.User != "" {
 			puts = append(puts, kv.Op{Put: &kv.Put{Key: kv.OwnerKey(r.by.User, lease), Lease: lease}})

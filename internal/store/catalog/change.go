@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -105,9 +106,13 @@ func (r *Registry) replace(ctx context.Context, by store.Caller, old, now *Insta
 		t.Then = []kv.Op{{Delete: &kv.Delete{Span: kv.Span{Key: Span(old.Name).Key}}}}
 	}
 	t.If = append(t.If, conditions...)
+	t.Then = append(t.Then, cutBonds(cmp.Or(now, old).Node.Name, old.conditions(), now.conditions())...)
 	result, err := r.Store.Do(ctx, by, kv.Flat{Txn: t})
-	if err != nil || result.Succeeded {
+	if err != nil {
 		return err
+	} else if result.Succeeded {
+		r.revokeDependents(ctx, result)
+		return nil
 	}
 	for _, taken := range keysOf(result.Responses) {
 		for _, id := range now.checkIDs() {

@@ -92,7 +92,12 @@ func (j *job) record(ctx context.Context, c Check, result Result) {
 	if result.Reported != "" && (result.Reported != was.Reported || was.Output == "" || hasNewOutput) {
 		j.state.written = time.Now()
 		put := &kv.Put{Key: resultKey(i.key(), c.ID), Value: encode(result), Lease: i.Lease}
-		_, _ = j.write(ctx, kv.Op{Put: put}, modIs(i.key(), i.Mod)) // or the next probe writes
+		op := kv.Op{Put: put}
+		if result.Reported == Critical {
+			bonds := &kv.Delete{Span: kv.Prefix(bondsKey(i.Node.Name, c.ID))}
+			op = kv.Op{Txn: &kv.Txn{Then: []kv.Op{op, {Delete: bonds}}}}
+		}
+		_, _ = j.write(ctx, op, modIs(i.key(), i.Mod)) // or the next probe writes
 	}
 }
 

@@ -12,10 +12,12 @@
 //	kv.Public   catalog/NODE/n/                Node                    none
 //	kv.Public   catalog/NODE/s/ID              key of the Definition   Instance.Lease
 //	kv.Public   catalog/NODE/c/CHECK           key of the Definition   Instance.Lease
+//	kv.Public   catalog//d/LEASE               Dependent               Dependent.DelayLease, or else Dependent.Lease
+//	kv.Public   catalog//b/NODE/CHECK/LEASE    none: it is a bond      Dependent.Lease
 //
-// Segments are escaped as in a URL, and NAME and NODE are in lower case. The last two annotations are pointers: they
-// find an instance by one of its IDs, and keep these unique on a node. When Instance.Lease ends, the result of a TTL
-// check stays until its own lease ends, and counts for nothing.
+// Segments are escaped as in a URL, and NAME and NODE are in lower case. The annotations with the key of a Definition
+// are pointers: they find an instance by one of its IDs, and keep these unique on a node. When Instance.Lease ends, the
+// result of a TTL check stays until its own lease ends, and counts for nothing.
 package catalog
 
 import (
@@ -34,6 +36,9 @@ var (
 	pointersKey = kv.Public.Key("catalog/")
 	findingsKey = kv.Catalog.Key(Prefix + "f/")
 	checkerKey  = kv.Catalog.Key(Prefix + "checker")
+
+	dependentsKey = pointersKey + "/"
+	recordsKey    = dependentsKey + "d/"
 )
 
 // subject returns the prefix whose rights are those of a service, or of all services if name is "".
@@ -74,6 +79,17 @@ func checkPointer(node, id string) string { return pointer(node, "c", id) }
 
 func pointer(node, kind, id string) string {
 	return pointersKey + nameSegment(node) + "/" + kind + "/" + url.PathEscape(id)
+}
+
+func (d *Dependent) key() string { return recordsKey + d.Lease.String() }
+
+func (d *Dependent) bondKey(checkID string) string {
+	return bondsKey(d.Node, checkID) + d.Lease.String()
+}
+
+// bondsKey begins the keys of a check's bonds.
+func bondsKey(node, checkID string) string {
+	return dependentsKey + "b/" + nameSegment(node) + "/" + url.PathEscape(checkID) + "/"
 }
 
 // splitKey returns the service's segment and the definition's key of a key in Span(""), or "" and "" for another key.

@@ -29,14 +29,33 @@ const (
 // store cannot be reached.
 type mirror struct {
 	changed chan struct{} // has a value after this client service has changed the catalog
-	mu      sync.RWMutex
-	table   *Table // nil before the first read, and while the catalog's user is refused
+	// dependentsChanged has a value after a change of a table that has dependents.
+	dependentsChanged chan struct{}
+
+	mu    sync.RWMutex
+	table *Table // nil before the first read, and while the catalog's user is refused
 }
 
-func (m *mirror) wake() {
+func (m *mirror) wake() { notify(m.changed) }
+
+func (m *mirror) wakeReaper() { notify(m.dependentsChanged) }
+
+func notify(c chan<- struct{}) {
 	select {
-	case m.changed <- struct{}{}:
+	case c <- struct{}{}:
 	default:
+	}
+}
+
+// apply applies events to the table, which must not be nil.
+func (m *mirror) apply(events []kv.Event) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for i := range events {
+		m.table.apply(&events[i].KV)
+	}
+	if len(events) > 0 && len(m.table.dependents.records) > 0 {
+		m.wakeReaper()
 	}
 }
 
@@ -44,6 +63,9 @@ func (m *mirror) set(t *Table) (old *Table) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	old, m.table = m.table, t
+	if t != nil && len(t.dependents.records) > 0 {
+		m.wakeReaper()
+	}
 	return old
 }
 
@@ -58,19 +80,20 @@ func (r *Registry) Look(read func(*Table)) bool {
 	return r.mirror.table != nil
 }
 
-// Run keeps the copy of the catalog, and takes turns as the checker, until ctx ends.
+// Run keeps the copy of the catalog, takes turns as the checker, and ends dependents, until ctx ends.
 func (r *Registry) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { r.runChecker(ctx) })
+	running.Go(func() { r.runReaper(ctx) })
 	for ctx.Err() == nil {
 		pause, err := emptyPause, r.follow(ctx)
 		switch code := flat.CodeOf(err); {
 		case code == kv.FailUnauthenticated || code == kv.FailDenied:
 			pause, err = refusedPause, fmt.Errorf("%w: %w", errNoUser, err)
 			// A store with users whose programs need only keys has no trouble.
-			if had := r.mirror.set(nil); had != nil && len(had.checked) > 0 || r.Settings.DNSListen != "" ||
-				r.User != (store.Credentials{}) {
+			if had := r.mirror.set(nil); had != nil && len(had.checked)+len(had.dependents.records) > 0 ||
+				r.Settings.DNSListen != "" || r.User != (store.Credentials{}) {
 				r.setTrouble(&r.copyTrouble, err)
 			}
 		case code == kv.FailResult:
@@ -114,37 +137,38 @@ func (r *Registry) asUser(ctx context.Context, audited bool, do func(store.Calle
 // follow reads the catalog. If that is not empty, follow applies its changes until the watch fails. It returns only the
 // error of the read.
 func (r *Registry) follow(ctx context.Context) error {
-	span := kv.Catalog.Span(kv.Prefix(Prefix))
+	span, dependents := kv.Catalog.Span(kv.Prefix(Prefix)), kv.Prefix(dependentsKey)
 	return r.asUser(ctx, false, func(by store.Caller) error {
 		fresh := flat.Freshness{MaxAge: mirrorAge, OutageAge: flat.KnownAge}
-		found, err := r.Store.Txn(ctx, by, fresh, kv.Txn{Then: []kv.Op{rangeOf(span)}})
+		found, err := r.Store.Txn(ctx, by, fresh, kv.Txn{Then: []kv.Op{rangeOf(span), rangeOf(dependents)}})
 		if err != nil {
 			return err
 		}
 		r.setTrouble(&r.copyTrouble, nil)
-		table := NewTable(found.Responses[0].KVs)
-		if r.mirror.set(table); len(found.Responses[0].KVs) > 0 {
-			r.watch(ctx, by, table, flat.Watch{Span: span, From: found.Revision + 1})
+		keys := keysOf(found.Responses)
+		if r.mirror.set(NewTable(keys)); len(keys) > 0 {
+			r.watch(ctx, by, found.Revision+1, span, dependents)
 		}
 		return nil
 	})
 }
 
 // watch returns when the login has ended, the history is compacted, or no learner answers. A new read mends all three.
-func (r *Registry) watch(ctx context.Context, by store.Caller, table *Table, w flat.Watch) {
+func (r *Registry) watch(ctx context.Context, by store.Caller, from kv.Revision, spans ...kv.Span) {
 	set := r.Store.NewWatchSet()
 	defer set.Close()
-	_, _, err := set.Add(ctx, by, w)
+	var err error
+	for _, span := range spans {
+		if _, _, err = set.Add(ctx, by, flat.Watch{Span: span, From: from}); err != nil {
+			return
+		}
+	}
 	for err == nil && ctx.Err() == nil {
 		var d flat.Delivery
 		if d, err = set.Next(ctx); d.Err != nil {
 			return
 		}
-		r.mirror.mu.Lock()
-		for i := range d.Events {
-			table.apply(&d.Events[i].KV)
-		}
-		r.mirror.mu.Unlock()
+		r.mirror.apply(d.Events)
 		if d.Watcher == nil && err == nil {
 			select {
 			case <-set.Ready():

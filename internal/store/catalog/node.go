@@ -68,14 +68,15 @@ type nodeRecord struct {
 	// Copying is true until all instances have this Node. If a change fails halfway, the next one finishes it.
 	Copying bool `json:"copying,omitempty"`
 
-	mod kv.Revision
+	mod    kv.Revision
+	stored []StaticCheck // the checks at mod
 }
 
 func readNode(k *kv.KeyValue) (n nodeRecord) {
 	if k.Version == 0 || json.Unmarshal([]byte(k.Value), &n) != nil {
 		n = nodeRecord{}
 	}
-	n.mod = k.Mod
+	n.mod, n.stored = k.Mod, n.Checks
 	return n
 }
 
@@ -117,12 +118,14 @@ func (r *Registry) writeNode(ctx context.Context, by Caller, n *nodeRecord) erro
 			t.Then = append(t.Then, kv.Op{Delete: &kv.Delete{Span: kv.Span{Key: key}}})
 		}
 	}
+	t.Then = append(t.Then, cutBonds(by.Node.Name, conditionsOf(n.stored), conditionsOf(n.Checks))...)
 	result, err := r.Store.Do(ctx, by.Caller, kv.Flat{Txn: t})
 	if err != nil || !result.Succeeded {
 		return cmp.Or(err, flat.ErrConflict)
 	}
-	n.mod = result.Revision
+	n.mod, n.stored = result.Revision, n.Checks
 	r.mirror.wake()
+	r.revokeDependents(ctx, result)
 	return nil
 }
 
@@ -189,7 +192,7 @@ func (r *Registry) DeregisterNode(ctx context.Context, by Caller) error {
 		if err != nil || old.mod == 0 {
 			return err
 		}
-		return r.writeNode(ctx, by, &nodeRecord{mod: old.mod})
+		return r.writeNode(ctx, by, &nodeRecord{mod: old.mod, stored: old.stored})
 	})
 	if err != nil {
 		return err

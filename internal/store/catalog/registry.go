@@ -50,7 +50,8 @@ type Registry struct {
 
 // New returns a registry. It has no copy and no checker until Run.
 func New(o Options) *Registry {
-	return &Registry{Options: o, timing: realTiming, mirror: mirror{changed: make(chan struct{}, 1)}}
+	return &Registry{Options: o, timing: realTiming,
+		mirror: mirror{changed: make(chan struct{}, 1), dependentsChanged: make(chan struct{}, 1)}}
 }
 
 // ErrUnknown is wrapped by the error of an ID that the node does not have.
@@ -122,13 +123,18 @@ func (r *Registry) admit(by Caller, c *Check) error {
 	if err := c.validate(); err != nil {
 		return err
 	}
-	if c.needsChecker() && by.User != "" && (r.User == store.Credentials{} || errors.Is(r.Trouble(), errNoUser)) {
+	if c.needsChecker() && r.lacksUser(by.Caller) {
 		return fmt.Errorf("fields HTTP, TCP and DeregisterCriticalServiceAfter are refused: %w", errNoUser)
 	}
 	if !c.isProbe() {
 		return nil
 	}
 	return r.admitProbe(by.Node, c)
+}
+
+// lacksUser reports whether the store has users, as the caller shows, and the catalog has none that works.
+func (r *Registry) lacksUser(by store.Caller) bool {
+	return by.User != "" && (r.User == store.Credentials{} || errors.Is(r.Trouble(), errNoUser))
 }
 
 // changeService calls edit with a copy of the instance of an ID.

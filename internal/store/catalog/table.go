@@ -21,6 +21,8 @@ type Table struct {
 	recorded map[string]Node                 // the nodes with keys, by segment
 	checker  kv.KeyValue                     // zero if there is no checker
 	findings findings
+
+	dependents dependents // only the copy has them
 }
 
 type nodeUse struct {
@@ -89,6 +91,8 @@ func (t *Table) apply(k *kv.KeyValue) {
 		t.checker = *k
 	case strings.HasPrefix(k.Key, findingsKey):
 		t.findings.apply(k)
+	case strings.HasPrefix(k.Key, dependentsKey):
+		t.dependents.apply(k)
 	case strings.HasPrefix(k.Key, nodesKey):
 		delete(t.recorded, k.Key[len(nodesKey):])
 		if n := readNode(k); n.Name != "" {

@@ -1,0 +1,201 @@
+package consul
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/consul/api"
+
+	"paxos/internal/store"
+	"paxos/internal/store/catalog"
+	"paxos/kv"
+)
+
+var asRoot = store.Caller{Identity: kv.Identity{User: kv.Root}}
+
+// runCatalog runs the catalog as another client service would, until the test ends.
+func (n *node) runCatalog() {
+	ctx, cancel := context.WithCancel(n.t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { catalog.New(n.Catalog.Options).Run(ctx) })
+	n.t.Cleanup(func() { cancel(); running.Wait() })
+}
+
+// lockWith makes a session from a body, and acquires a key with it.
+func (n *node) lockWith(key, body string, header ...string) (id string) {
+	n.t.Helper()
+	_, made := n.call("PUT", "/v1/session/create", body, header...)
+	if _, err := fmt.Sscanf(made, `{"ID":%q}`, &id); err != nil {
+		n.t.Fatal(made)
+	}
+	n.expect(200, "true", "PUT", "/v1/kv/"+key+"?acquire="+id, "", header...)
+	return id
+}
+
+// expireChecks ends the leases of all results of checks, as their TTLs would.
+func (n *node) expireChecks() {
+	found, err := n.Store.Do(n.t.Context(), asRoot, kv.Flat{Txn: kv.Txn{Then: []kv.Op{rangeOf(catalog.Span(""))}}})
+	n.ok(err)
+	for _, k := range found.Responses[0].KVs {
+		if k.Lease != 0 {
+			_, err := n.Store.Do(n.t.Context(), asRoot, kv.Revoke{ID: k.Lease})
+			n.ok(err)
+		}
+	}
+}
+
+const (
+	externalChecks = `{"Node":"ext","Address":"10.0.0.9","Service":{"Service":"db"},"Checks":[` +
+		`{"CheckID":"host","Status":%q},{"CheckID":"sql","ServiceID":"db","Status":%q}]}`
+	onServiceCheck = `{"Checks":["serfHealth","service:a"],"LockDelay":0}`
+)
+
+func TestSessionEndsWithTheWriteThatFailsItsCheck(t *testing.T) {
+	const onHost, onSQL = `{"Node":"ext","NodeChecks":["host"]}`, `{"Node":"EXT","ServiceChecks":[{"ID":"sql"}]}`
+	for _, c := range []struct{ session, path, body string }{
+		{onServiceCheck, "agent/check/fail/service:a", ""},
+		{onServiceCheck, "agent/check/update/service:a", `{"Status":"critical"}`},
+		{onServiceCheck, "agent/check/deregister/service:a", ""},
+		{onServiceCheck, "agent/service/deregister/a", ""},
+		{onServiceCheck, "agent/service/register?replace-existing-checks=true", `{"Name":"web","ID":"a"}`},
+		{onHost, "catalog/register", fmt.Sprintf(externalChecks, "critical", "passing")},
+		{onHost, "catalog/deregister", `{"Node":"ext","CheckID":"host"}`},
+		{onHost, "catalog/deregister", `{"Node":"ext"}`},
+		{onSQL, "catalog/register", fmt.Sprintf(externalChecks, "passing", "critical")},
+		{onSQL, "catalog/deregister", `{"Node":"ext","ServiceID":"db"}`},
+	} {
+		n := newNode(t)
+		n.register("a")
+		n.register("a/b")
+		n.expect(200, "", "PUT", "/v1/catalog/register", fmt.Sprintf(externalChecks, "passing", "passing"))
+		id, other := n.lockWith("k", c.session), n.lockWith("other", `{"Checks":["service:a/b","service:a/b"]}`)
+
+		n.register("a", "new-tag")
+		n.expect(200, "", "PUT", "/v1/agent/check/warn/service:a", "")
+		n.expect(200, "", "PUT", "/v1/agent/service/maintenance/a?enable=true", "")
+		n.expect(200, "", "PUT", "/v1/catalog/register", fmt.Sprintf(externalChecks, "warning", "warning"))
+		n.expect(200, id, "PUT", "/v1/session/renew/"+id, "")
+
+		n.expect(200, "", "PUT", "/v1/"+c.path, c.body)
+		n.expect(404, "not found", "PUT", "/v1/session/renew/"+id, "")
+		if n.get("k").Session != "" || n.get("other").Session != other {
+			t.Errorf("%v: got %+v and %+v", c, n.get("k"), n.get("other"))
+		}
+	}
+}
+
+func TestSessionWithAMissingOrCriticalCheckIsRefused(t *testing.T) {
+	n := newNode(t)
+	n.register("a")
+	n.expect(500, "Missing check 'service:a'", "PUT", "/v1/session/create", `{"Node":"x","Checks":["service:a"]}`)
+	n.expect(200, "", "PUT", "/v1/agent/check/fail/service:a", "")
+	for _, form := range []string{`{"checks":[%q]}`, `{"NodeChecks":[%q]}`, `{"ServiceChecks":[{"ID":%q}]}`} {
+		n.expect(500, "Missing check 'b' registration", "PUT", "/v1/session/create", fmt.Sprintf(form, "b"))
+		n.expect(500, "'service:a' is in critical state", "PUT", "/v1/session/create", fmt.Sprintf(form, "service:a"))
+	}
+	n.expect(200, "[]", "GET", "/v1/session/list", "")
+}
+
+func TestSessionEndsAfterItsCheckHasExpired(t *testing.T) {
+	t.Parallel()
+	for name, expire := range map[string]func(*node){
+		"while a client service watches": func(n *node) {
+			n.runCatalog()
+			n.await("the copy is watched", func() bool { return n.Store.Watching() > 0 })
+			n.expireChecks()
+		},
+		"and recovered unseen": func(n *node) {
+			n.expireChecks()
+			n.expect(200, "", "PUT", "/v1/agent/check/pass/service:a", "")
+			n.runCatalog()
+		},
+		"and the catalog is empty": func(n *node) {
+			n.write(deleteOf(catalog.Span("")), deleteOf(kv.Public.Span(kv.Prefix("catalog/ip-"))))
+			n.runCatalog()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newNode(t)
+			n.register("a")
+			n.lockWith("k", `{"Checks":["service:a"],"Behavior":"delete"}`)
+			expire(n)
+			n.await("the key is deleted", func() bool { return n.get("k") == nil })
+		})
+	}
+}
+
+func TestSessionEndsWhenItsProbeFails(t *testing.T) {
+	t.Parallel()
+	var status atomic.Int32
+	status.Store(200)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(int(status.Load()))
+	}))
+	defer server.Close()
+	n := newNode(t)
+	n.Settings.Catalog.Networks = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
+	n.ok(n.client.Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "a",
+		Check: &api.AgentServiceCheck{HTTP: server.URL, Interval: "1s", Status: "passing"}}))
+	n.lockWith("k", onServiceCheck)
+	status.Store(500)
+	n.runCatalog()
+	n.await("the lock is free", func() bool { return n.get("k").Session == "" })
+}
+
+func TestSessionThatACheckEndsKeepsItsLockDelay(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	n.register("a")
+	n.lockWith("k", `{"Checks":["service:a"],"LockDelay":"500ms"}`)
+	next := &api.KVPair{Key: "k", Session: n.session(api.SessionEntry{})}
+	n.expect(200, "", "PUT", "/v1/agent/check/fail/service:a", "")
+	n.no(n.kv.Acquire(next, nil))
+	begun := time.Now()
+	n.runCatalog() // the client service that ended the session is gone
+	n.await("the next session gets the lock", func() bool {
+		got, _, err := n.kv.Acquire(next, nil)
+		return got && err == nil
+	})
+	if took, left := time.Since(begun), n.annotations(kv.Public); took < 500*time.Millisecond || left != 3 {
+		t.Errorf("after %v, %d annotations are left; want two pointers and a session", took, left)
+	}
+}
+
+func TestSessionOfAnotherUserEndsWithItsCheck(t *testing.T) {
+	n := newNode(t)
+	n.register("a")
+	n.do(kv.AddRole{Name: "services"})
+	n.do(kv.GrantPermission{Role: "services",
+		Permission: kv.Permission{Span: kv.Prefix(catalog.Prefix), Access: kv.MayReadWrite}})
+	as := n.enableUsers()
+	for _, user := range []string{"ann", "bob"} {
+		_, err := n.Store.Do(t.Context(), asRoot, kv.GrantRole{User: user, Role: "services"})
+		n.ok(err)
+	}
+	n.expect(400, "--catalog-user", "PUT", "/v1/session/create", onServiceCheck, as("ann")...)
+	n.Catalog.User = store.Credentials{Certificate: "bob"}
+	n.expect(403, "Permission denied", "PUT", "/v1/session/create", onServiceCheck, as("reader")...)
+	id := n.lockWith("app/x", onServiceCheck, as("ann")...)
+	n.expect(200, id, "PUT", "/v1/session/renew/"+id, "", as("ann")...)
+	n.expect(200, "", "PUT", "/v1/agent/check/fail/service:a", "", as("bob")...)
+	n.expect(404, "not found", "PUT", "/v1/session/renew/"+id, "", as("ann")...)
+
+	// The catalog's user learns of a new session by its watch, and finds the session's check expired.
+	n.expect(200, "", "PUT", "/v1/agent/check/pass/service:a", "", as("bob")...)
+	n.runCatalog()
+	n.await("the copy is watched", func() bool { return n.Store.Watching() > 1 })
+	id = n.lockWith("app/x", onServiceCheck, as("ann")...)
+	n.expireChecks()
+	n.await("the lock is free", func() bool {
+		_, entry := n.call("GET", "/v1/kv/app/x", "", as("ann")...)
+		return !strings.Contains(entry, id)
+	})
+}
