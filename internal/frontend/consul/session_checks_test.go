@@ -199,3 +199,14 @@ func TestSessionOfAnotherUserEndsWithItsCheck(t *testing.T) {
 		return !strings.Contains(entry, id)
 	})
 }
+
+func TestSessionOutlivesAServiceCheckWithTheIDOfItsNodeCheck(t *testing.T) {
+	n := newNode(t)
+	n.expect(200, "", "PUT", "/v1/catalog/register", fmt.Sprintf(externalChecks, "passing", "passing"))
+	id := n.lockWith("app/x", `{"Node":"ext","NodeChecks":["host"]}`)
+	for _, status := range []string{"passing", "critical"} {
+		n.expect(200, "", "PUT", "/v1/catalog/register", `{"Node":"ext","Address":"10.0.0.9","SkipNodeUpdate":true,`+
+			`"Service":{"Service":"mine"},"Checks":[{"CheckID":"host","ServiceID":"mine","Status":"`+status+`"}]}`)
+	}
+	n.expect(200, "", "PUT", "/v1/session/renew/"+id, "")
+}

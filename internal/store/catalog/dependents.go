@@ -64,6 +64,9 @@ func (i *Instance) conditions() map[string]condition {
 	}
 	all := conditionsOf(i.OwnChecks())
 	delete(all, maintenancePrefix+i.ID) // it is never healthy
+	for _, c := range i.Node.Checks {
+		delete(all, c.ID) // or the right to one service could end the dependents of its node's check
+	}
 	return all
 }
 
@@ -73,8 +76,8 @@ func (r *Registry) readCondition(ctx context.Context, by Caller, id string) (con
 		return missing, nil
 	}
 	i, _, err := r.load(ctx, by, flat.Linearizable, lookup{pointer: checkPointer(by.Node.Name, id)})
-	if err != nil || i != nil {
-		return i.conditions()[id], err
+	if own := i.conditions()[id]; err != nil || own != missing {
+		return own, err
 	}
 	node, err := r.loadNode(ctx, by)
 	return conditionsOf(node.Checks)[id], err
