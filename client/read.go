@@ -48,7 +48,8 @@ func (c *Client) ReadSlot(ctx context.Context, slot paxos.Slot) (p Page, err err
 }
 
 // ReadAll yields all applied values, starting at from. It reads each page with [Client.Read], and continues at the
-// right place even if another learner answers. It stops after the first error.
+// right place even if another learner answers. Without a quorum the values may be stale; [Client.ReadWith] fails
+// instead. It stops after the first error.
 func (c *Client) ReadAll(ctx context.Context, from Cursor) iter.Seq2[Value, error] {
 	return func(yield func(Value, error) bool) {
 		for {

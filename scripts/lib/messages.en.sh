@@ -104,7 +104,7 @@ TEXT[outcome.burnt]='%s: ruled out; nothing will ever be applied under this key.
 TEXT[outcome.not-seen]='%s: not seen so far. It may still be applied: a copy may be on its way.'
 TEXT[outcome.other]='%s: %s.'
 
-TEXT[read.stale]='No quorum answers, so this read is stale: it may lack the newest values.'
+TEXT[read.stale]='No quorum has confirmed this read, so it is stale: it may lack the newest values.'
 TEXT[read.end]='%s values shown of %s, as %s has applied them.'
 TEXT[read.end.one]='%s value shown of %s, as %s has applied them.'
 TEXT[read.more]='Enter for more, q to stop: '

@@ -132,7 +132,7 @@ TEXT[outcome.burnt]='%s: descartado; nada será aplicado com esta chave, nunca.'
 TEXT[outcome.not-seen]='%s: não visto até agora. Isso não é nunca: uma cópia ainda pode estar a caminho.'
 TEXT[outcome.other]='%s: %s.'
 
-TEXT[read.stale]='Nenhum quórum responde, então esta leitura é desatualizada: podem faltar os valores mais novos.'
+TEXT[read.stale]='Nenhum quórum confirmou esta leitura, então ela é desatualizada: podem faltar os valores mais novos.'
 TEXT[read.end]='%s valores mostrados de %s, como %s os aplicou.'
 TEXT[read.end.one]='%s valor mostrado de %s, como %s os aplicou.'
 TEXT[read.more]='Enter para mais, q para parar: '

@@ -140,7 +140,7 @@ func TestHintsOnTheWayBack(t *testing.T) {
 		c.kill("acceptor2", "acceptor3")
 		c.putBack("acceptor1", memfs.New())
 		c.putBack("acceptor3", c.host("acceptor2").Disk)
-		c.ctlHint("explain", "1. restart no learner or machine that still runs")
+		c.ctlHint("explain", "1. save what the running learners have")
 		c.ctlHint("explain", "2. delete nothing")
 		c.ctlHint("recover", "start it; if its data directory is lost, give it a new one")
 		c.renew("acceptor2")

@@ -84,7 +84,7 @@ func TestSavesByTimeLeaveTheWholeLogToTheAcceptors(t *testing.T) {
 				writes, at := testutil.Size(200, 5000), c.host("client1")
 				for i, begun := 0, time.Now(); i < writes; i++ {
 					c.must(at.Put(numberedKey(i), "v").Err())
-					c.cluster.Sleep(time.Until(begun.Add(10 * time.Minute * time.Duration(i+1) / time.Duration(writes))))
+					c.cluster.Sleep(10*time.Minute*time.Duration(i+1)/time.Duration(writes) - time.Since(begun))
 				}
 				learner := c.host("learner1")
 				if saves := learner.Metric(paxos.LearnerRole, "paxos_snapshots_saved_total"); saves < 10 || saves > 15 {

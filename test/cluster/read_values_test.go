@@ -53,7 +53,7 @@ func TestReadWithoutAQuorum(t *testing.T) {
 		}
 		wantStale(at)
 		wantStale(first)
-		c.awaitCtl("read --all", exit.OK, "stale: no quorum answers")
+		c.awaitCtl("read --all", exit.OK, "stale: no quorum has confirmed")
 		c.awaitCtl("read --consistency linearizable", exit.Unavailable, "no quorum")
 
 		for _, h := range []*testcluster.Host{first, second} {

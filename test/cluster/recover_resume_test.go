@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"paxos/internal/base/exit"
+	"paxos/paxos"
 	"paxos/test/support/testcluster"
 )
 
@@ -53,4 +54,34 @@ func (c *driver) interruptRecovery(line string, h *testcluster.Host) {
 	if r := <-done; r.Code == exit.OK || !hasFilesAside(h) {
 		c.t.Fatalf("recover was not interrupted: %v", r)
 	}
+}
+
+// TestRecoveryThatMayHaveServedIsNotResumed loses the quorum of a recovered cluster, which has served without m3.
+func TestRecoveryThatMayHaveServedIsNotResumed(t *testing.T) {
+	drive(t, machinesWith(), func(t *testing.T, c *driver) {
+		c.putNumbered(0, 3)
+		c.lose("m1", "m2")
+		c.awaitCtl("recover", exit.OK, "Nothing was changed")
+		m3, done := c.host("m3"), make(chan testcluster.Result)
+		go func() { done <- c.cluster.Paxosctl("recover", "--accept-loss") }()
+		for waited := 0; !hasJournalAside(m3); waited++ {
+			if c.cluster.Sleep(time.Millisecond); waited == 30_000 {
+				t.Fatalf("m3's acceptor does not join: %v", <-done)
+			}
+		}
+		if hasJournalAside(c.host("m1")) || hasJournalAside(c.host("m2")) {
+			t.Error("the acceptor with the old disk is not the first to join")
+		}
+		c.cluster.Isolate(m3)
+		<-done
+		c.lose("m1", "m2")
+		c.cluster.Heal()
+		c.awaitCtl("recover", exit.OK, "ALL THEIR LATER WRITES ARE LOST")
+	})
+}
+
+func hasJournalAside(h *testcluster.Host) bool {
+	return slices.ContainsFunc(h.Disk.Files(), func(name string) bool {
+		return strings.HasPrefix(name, h.Dir(paxos.AcceptorRole)) && strings.HasSuffix(name, ".aside")
+	})
 }

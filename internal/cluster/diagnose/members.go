@@ -104,7 +104,7 @@ func mayGoOn(x Node) bool {
 // suggestWayBack has the steps of docs/operate/recovery.md.
 func (e *Explanation) suggestWayBack(when string) {
 	e.add("", when+", follow the steps of docs/operate/recovery.md:")
-	e.add("", "1. restart no learner or machine that still runs; paxosctl backup --stale FILE saves its state")
+	e.add("", "1. save what the running learners have: paxosctl backup --stale FILE")
 	e.add("", "2. delete nothing: keep every data directory and every backup")
 	e.add("", "3. start the nodes that are down, on new directories if theirs are lost; do not run paxosctl init")
 	e.add("", "4. ask paxosctl explain again; if the cluster still does not serve:")

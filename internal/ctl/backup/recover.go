@@ -127,8 +127,12 @@ func (r *recoverCmd) recover(ctx context.Context) error {
 	}
 	return r.Print(out, func(row func(...any)) {
 		row(fmt.Sprintf("cluster %s takes the place of %s", out.Cluster, out.Replaced[0]))
-		row(fmt.Sprintf("it has %d keys, and is complete up to slot %d and revision %d", out.Keys, out.Slot,
-			out.Revision))
+		if r.plan.Resumes { // the state's slot and revision have already jumped
+			row(fmt.Sprintf("it has %d keys", out.Keys))
+		} else {
+			row(fmt.Sprintf("it has %d keys, and is complete up to slot %d and revision %d", out.Keys, out.Slot,
+				out.Revision))
+		}
 		if out.FromDisks > 0 {
 			row(fmt.Sprintf("%d more slots come from the remaining disks; these slots may include "+
 				"unacknowledged writes, and may lack acknowledged writes", out.FromDisks))
@@ -152,6 +156,8 @@ func (r *recoverCmd) planWithRetry(ctx context.Context, onto, without []paxos.No
 	if err := r.weighEvidence(ctx); err != nil {
 		return err
 	}
+	// A resumed recovery must send the very state that some learners have already.
+	r.plan.Resumes = r.plan.Resumes && !r.loader.skipLost && r.evidence.Last+1 == r.plan.Configuration.Since
 	return r.checkRoom()
 }
 
@@ -234,8 +240,8 @@ func (r *recoverCmd) checkRoom() error {
 	if len(r.plan.Learners) < packs.LearnersWithoutTwins {
 		need *= 2
 	}
-	for _, id := range r.plan.Learners {
-		if h := r.plan.Nodes[id].Health; h.Disk != nil && h.Disk.Size > 0 && h.Disk.Free < need && !r.plan.HasJoined(id) {
+	for _, id := range slices.DeleteFunc(slices.Clone(r.plan.Learners), r.plan.HasJoined) {
+		if h := r.plan.Nodes[id].Health; h.Disk != nil && h.Disk.Size > 0 && h.Disk.Free < need {
 			return exit.Errorf(exit.Unavailable, "enlarge its disk, or run paxosctl backup --stale and restore that "+
 				"elsewhere", "%s needs %d free bytes for the recovered state, and has %d", id, need, h.Disk.Free)
 		}

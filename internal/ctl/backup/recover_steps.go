@@ -14,6 +14,7 @@ import (
 	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/plans"
 	"paxos/internal/disk/salvage"
 	"paxos/internal/disk/snapshot"
 	"paxos/kv"
@@ -102,10 +103,7 @@ func (r *recoverCmd) successor(state *kv.View) (cluster paxos.ClusterID, _ *kv.V
 	if random.Fill(cluster[:]); p.Cluster.IsMarked() {
 		cluster = cluster.Marked()
 	}
-	var disks []paxos.StoreOf
-	for _, id := range p.Acceptors {
-		disks = append(disks, paxos.StoreOf{Acceptor: id, Store: paxos.StoreID(random.ID())})
-	}
+	disks := p.NewDisks(func() paxos.StoreID { return paxos.StoreID(random.ID()) })
 	instead := []paxos.ClusterID{p.Cluster}
 	if c := p.Configuration; c != nil {
 		instead = append(instead, c.Instead...)
@@ -133,7 +131,7 @@ func (r *recoverCmd) formCluster(ctx context.Context, cluster paxos.ClusterID, n
 		}
 		r.Note("%s has the state", id)
 	}
-	for _, disk := range c.Disks {
+	for _, disk := range plans.JoinOrder(c) {
 		if p.HasJoined(disk.Acceptor) {
 			continue
 		}

@@ -105,7 +105,7 @@ func (r readFlags) check(flags *pflag.FlagSet) (client.Cursor, error) {
 func warnIfOld(env *cli.Env, page client.Page, isExplicit bool) bool {
 	isFallback := !isExplicit && page.Consistency == "stale"
 	if isFallback {
-		env.Note("stale: no quorum answers, so this is what %s has, and newer values may be missing", page.Learner)
+		env.Note("stale: no quorum has confirmed what %s has, so newer values may be missing", page.Learner)
 	}
 	env.WarnIfNotCaughtUp(client.Freshness{NotCaughtUp: page.NotCaughtUp, Learner: page.Learner})
 	return isFallback || page.NotCaughtUp

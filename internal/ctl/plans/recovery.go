@@ -299,6 +299,9 @@ func idsOfRole(nodes []diagnose.NodeStatus, role paxos.RoleName) (ids []paxos.No
 }
 
 func (p *Recovery) Missing(last string) string {
+	if p.Resumes {
+		return "what the plan of the interrupted run has named"
+	}
 	if p.Doubt == "" {
 		return "no write that a client service acknowledged: every learner has run since before the loss. A value " +
 			"that only a proposer confirmed, at /propose, may be missing"

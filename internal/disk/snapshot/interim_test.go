@@ -66,7 +66,8 @@ func TestInterimSnapshotTakesNoRoomFromASave(t *testing.T) {
 	oldest := files(disk, ".snapshot")[0]
 	isFull := true
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
-		if isFull = isFull && op.Name != oldest; isFull && op.Kind == memfs.WriteOp && strings.HasSuffix(op.Name, ".tmp") {
+		isFull = isFull && op.Name != oldest
+		if isFull && op.Kind == memfs.WriteOp && strings.HasSuffix(op.Name, ".tmp") {
 			return &memfs.Fault{Err: syscall.ENOSPC}
 		}
 		return nil

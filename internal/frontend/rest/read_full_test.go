@@ -42,7 +42,8 @@ func testLargeValuesComeInPages(t *testing.T) {
 		if page.Count != values || !more && got != values {
 			t.Fatalf("%d of %d values, more: %v", got, page.Count, more)
 		}
-		path = fmt.Sprintf("/read?consistency=stale&timeout=20s&from=%d&position=%d", page.Next.Slot, page.Next.Position)
+		path = fmt.Sprintf("/read?consistency=stale&timeout=20s&from=%d&position=%d",
+			page.Next.Slot, page.Next.Position)
 	}
 	if 6*valuesBytes+storeio.ValuesMost*100 > 64<<20 { // six bytes each, escaped, and what is around the values
 		t.Error("a page may be larger than what is passed on")

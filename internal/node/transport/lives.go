@@ -11,7 +11,7 @@ import (
 )
 
 // An acceptor's handshake reports what its process has heard of disks. Each value of these headers is the JSON of a
-// paxos.Remembered. HeaderLife has the disks of the receiver's own machine, and the last release reads only that header.
+// paxos.Remembered. HeaderLife has the disks of the receiver's own machine, and the last release reads no other.
 const (
 	HeaderLife       = "Paxos-Life"
 	HeaderOtherLives = "Paxos-Other-Lives"
