@@ -102,6 +102,11 @@ func (u user) deployAndUse(choice string) {
 	u.enter("kubectl wait --for=delete pod -l app=acceptor1 -n paxos --timeout=60s")
 	u.enter("scripts/paxos-client.sh put colour green")
 	u.enter("timeout 15 scripts/monitor.sh; test $? = 124", "scaled to zero", `value: put "colour" "green"`)
+	u.enter(`printf '2\nwith two\n3\nq\n' | scripts/paxos-client.sh`, "\t\"with two\"")
+	u.enter("kubectl scale deployment acceptor2 acceptor3 -n paxos --replicas=0")
+	u.enter("kubectl wait --for=delete pod -l 'app in (acceptor2,acceptor3)' -n paxos --timeout=60s")
+	u.enter(`printf '3\nq\n' | scripts/paxos-client.sh`, "\t\"teste123\"", "\t\"with two\"", "so it is stale")
+	u.enter("kubectl scale deployment acceptor2 acceptor3 -n paxos --replicas=1")
 	u.enter("kubectl scale deployment acceptor1 -n paxos --replicas=1")
 	u.enter("scripts/run.sh", "10 pods are ready")
 }
