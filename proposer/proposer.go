@@ -144,9 +144,7 @@ func (p *Proposer) Step(e paxos.Envelope) paxos.Effects {
 	case paxos.Directory:
 		p.discovered, p.forwarder.proposers = m.Acceptors, m.Proposers
 	case paxos.Remembered:
-		if p.trust.lives.Remember(m) && p.phase != Following {
-			p.stepDown(paxos.NoQuorum) // our phase 1 may rest on that disk's promise
-		}
+		p.handleRemembered(m)
 
 	case paxos.Refused:
 		p.forwardRefused(e.From, m)

@@ -50,6 +50,9 @@ func (h *Hub) tellLives(peer paxos.NodeID, header http.Header) {
 		return
 	}
 	for _, r := range h.Memory.All() {
+		if r.Disk.Acceptor == h.self {
+			continue // its own messages say that
+		}
 		name := HeaderOtherLives
 		if peer.Machine() != "" && r.Disk.Acceptor == peer.Neighbour(paxos.AcceptorRole) {
 			name = HeaderLife
