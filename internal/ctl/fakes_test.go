@@ -73,6 +73,9 @@ func (l *learner) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_ = json.NewEncoder(w).Encode(client.Keys{Freshness: client.Freshness{Applied: l.applied}})
 	case "/chosen":
 		_ = json.NewEncoder(w).Encode(map[string]any{"config": paxos.Stamp{Acceptors: 9}, "watermark": l.holds})
+	case "/health":
+		state := map[string]any{"applied_watermark": l.holds, "caught_up": true}
+		_ = json.NewEncoder(w).Encode(map[string]any{"node": "learner1", "status": "ok", "state": state})
 	case "/snapshot":
 		l.asked++
 		w.Header().Set("Trailer", client.HeaderDigest)

@@ -148,7 +148,7 @@ func TestCommandsFailWhenOneNodeRefusesAStep(t *testing.T) {
 	m.run("local", "start")
 	for _, step := range []string{"acceptor3 POST /recover leave", "learner2 POST /recover leave",
 		"acceptor3 POST /catch-up", "learner1 PUT /recover", "learner2 PUT /recover",
-		"acceptor2 POST /recover join"} {
+		"acceptor1 POST /recover join"} {
 		g.wantFailure(step, "recover", "--accept-loss")
 	}
 	m.until(ExitOK, "recover", "--accept-loss")

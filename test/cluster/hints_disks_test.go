@@ -128,7 +128,7 @@ func TestHintsOnALostValue(t *testing.T) {
 			c.damageValue(h, 0)
 		}
 		c.httpHint("m1-client", "GET /kv/"+numberedKey(0), "if none has the value, overwrite or delete the key")
-		c.ctlHint("explain", "If none has a copy, write or delete each key")
+		c.ctlHint("explain", "If none has a copy, use paxosctl restore --exact --prefix key0000")
 		c.do("restore --exact --prefix " + numberedKey(0) + " " + backup)
 		c.do("compact --keep 1")
 		c.backUp("")
@@ -238,6 +238,7 @@ func (c *driver) putBackOldCopies(first int) {
 	c.awaitServing()
 	c.putNumbered(first, first+40)
 	c.stop()
+	forgetLives(c.host("m3"))
 	c.putBack("m1", one)
 	c.putBack("m2", two)
 	c.putNumbered(100, 101)

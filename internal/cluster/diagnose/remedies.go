@@ -75,7 +75,7 @@ func (e *Explanation) suggestRemedies() {
 			e.add("", fmt.Sprintf("%s will switch to an empty disk once a quorum of the others has answered "+
 				"for --heal-after: %s", x.ID, x.Why))
 		case x.Health != nil && x.Health.Status == "mute":
-			e.add("", fmt.Sprintf("%s does not vote until an operator has checked its disk: %s", x.ID, x.Why))
+			e.add("", fmt.Sprintf("%s does not vote: %s", x.ID, x.Why))
 		case x.full && (x.disk == nil || x.disk.Why == ""): // others say below what helps
 			e.add("paxosctl compact --keep 1", fmt.Sprintf("frees room on the disk of %s, after you delete unneeded "+
 				"keys; deletes and compaction are still accepted", x.ID))
