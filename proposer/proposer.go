@@ -144,7 +144,9 @@ func (p *Proposer) Step(e paxos.Envelope) paxos.Effects {
 	case paxos.Directory:
 		p.discovered, p.forwarder.proposers = m.Acceptors, m.Proposers
 	case paxos.Remembered:
-		p.handleRemembered(m)
+		if p.trust.lives.Remember(m) && p.phase != Following {
+			p.stepDown(paxos.NoQuorum) // our phase 1 may rest on that disk's promise
+		}
 
 	case paxos.Refused:
 		p.forwardRefused(e.From, m)

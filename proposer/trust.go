@@ -64,20 +64,6 @@ func (p *Proposer) counts(disk paxos.StoreOf, life paxos.Life) bool {
 	return counts
 }
 
-// handleRemembered ends a ballot whose phase 1 may rest on the promise of an old copy. A leader goes on if it merely
-// hears of a later start on another machine: that is usually a restart, and each acceptor that promised has already
-// told it what it remembers.
-func (p *Proposer) handleRemembered(m paxos.Remembered) {
-	if !p.trust.lives.Remember(m) || p.phase == Following {
-		return
-	}
-	id := m.Disk.Acceptor
-	isBeside := id.Machine() != "" && id.Machine() == p.cfg.Node.Machine()
-	if p.phase != Leading || isBeside || p.trust.lives.Why(id, m.Disk.Store) != "" {
-		p.stepDown(paxos.NoQuorum)
-	}
-}
-
 // noteHistory records a disk's history. If that puts a disk in dispute, we forget what that disk may have told us.
 func (p *Proposer) noteHistory(disk paxos.StoreOf, h *paxos.History) {
 	if !p.adopt.IsVoter(disk.Acceptor, disk.Store) || !p.trust.hearHistory(disk, h, p.adopt.Configuration) {

@@ -207,7 +207,7 @@ func (s *historySearch) putBackKnownCopy() {
 	}
 	victim.PutBack(copied)
 	s.start(slices.DeleteFunc(s.someHosts(1), func(h *testcluster.Host) bool { return slices.Contains(witnesses, h) }))
-	s.Sleep(5 * time.Second)
+	s.Sleep(10 * time.Second)
 }
 
 func (s *historySearch) start(hosts []*testcluster.Host) {

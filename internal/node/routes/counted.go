@@ -85,14 +85,15 @@ func (s *Server) askCount(ctx context.Context, own *acceptor.Status) voteCount {
 	return count
 }
 
-// rememberLives takes over what the learners have heard of the voting disks.
+// rememberLives takes over what the learners have heard of the disks. That includes the disks that they refuse, because
+// a clone's later start may contradict nothing.
 func (s *Server) rememberLives(own paxos.ClusterID, learners []*api.Membership) {
 	for _, m := range learners {
 		if m == nil || m.Cluster != own || m.Configuration == nil || s.links.Hub.Memory == nil {
 			continue
 		}
 		for _, d := range m.Disks {
-			if d.Standing == paxos.Member && m.Configuration.Lists(d.StoreOf) {
+			if m.Configuration.Lists(d.StoreOf) {
 				s.links.Hub.Memory.Remember(paxos.Remembered{Disk: d.StoreOf, Life: d.Life})
 			}
 		}
