@@ -19,6 +19,7 @@ x-machine: &machine
   environment:
     PAXOS_MACHINES: m1=m1,m2=m2,m3=m3
     PAXOS_BIND: 0.0.0.0
+    PAXOS_INSECURE: "true" # keep the ports on 127.0.0.1: whoever reaches one can read and write every key
     PAXOS_DATA: /data/paxos
     TMPDIR: /data # for files as large as the store
     PAXOS_ENDPOINTS: m1:6001,m2:6001,m3:6001 # for paxosctl, which otherwise looks for the ten nodes of "local up"

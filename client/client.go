@@ -114,10 +114,8 @@ func New(addresses []string, opts ...Option) (*Client, error) {
 		}
 		c.addresses = append(c.addresses, base)
 	}
-	if c.authorization != "" {
-		h := *c.http
-		h.Transport = authTransport{cmp.Or(h.Transport, http.DefaultTransport), c.authorization}
-		c.http = &h
+	if err := c.authorize(addresses); err != nil {
+		return nil, err
 	}
 	c.http = bind(c.http, paxos.Lineage{Cluster: c.cluster})
 	if c.http.Timeout == 0 {

@@ -1,12 +1,22 @@
 package client
 
 import (
+	"cmp"
 	"encoding/base64"
+	"errors"
+	"fmt"
 	"net/http"
+	"net/url"
+	"strings"
+
+	"paxos/internal/base/network"
 )
 
 // WithUser authenticates with a name and a password. A service verifies them once and caches the
 // result for an hour.
+//
+// Credentials go to another host without TLS only if its address is written with http://. Otherwise [New] returns
+// [ErrPlainCredentials].
 func WithUser(name, password string) Option { return WithAuthorization(Basic(name, password)) }
 
 // WithToken authenticates with a token from [Client.Login].
@@ -27,14 +37,43 @@ func Bearer(token string) string { return "Bearer " + token }
 // behind a proxy that consumes Authorization, such as the Kubernetes API server.
 const HeaderAuthorization = "Paxos-Authorization"
 
+// ErrPlainCredentials is wrapped by the error of [New] if a password or a token would be sent unencrypted to another
+// host, whose address does not begin with http://.
+var ErrPlainCredentials = errors.New("the password or token would be sent unencrypted")
+
+// authorize makes the Client send its credentials. given are its addresses as the caller has written them.
+func (c *Client) authorize(given []string) error {
+	if c.authorization == "" {
+		return nil
+	}
+	t := authTransport{RoundTripper: cmp.Or(c.http.Transport, http.DefaultTransport), authorization: c.authorization}
+	for i, address := range given {
+		u, _ := url.Parse(c.addresses[i]) // baseURL has parsed it
+		if strings.Contains(address, "://") {
+			t.allowsPlain = t.allowsPlain || u.Scheme == "http"
+		} else if !isPrivate(u) {
+			return fmt.Errorf("%w to %s: use TLS, or allow it by writing %s", ErrPlainCredentials, u.Host, u)
+		}
+	}
+	h := *c.http
+	h.Transport, c.http = t, &h
+	return nil
+}
+
+// isPrivate reports whether no other host can read a request to u.
+func isPrivate(u *url.URL) bool { return u.Scheme == "https" || network.IsLoopbackHost(u.Hostname()) }
+
 type authTransport struct {
 	http.RoundTripper
 	authorization string
+	allowsPlain   bool // also for the nodes whose addresses come from gossip
 }
 
 func (a authTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	r = r.Clone(r.Context())
-	r.Header.Set("Authorization", a.authorization)
+	if a.allowsPlain || isPrivate(r.URL) {
+		r = r.Clone(r.Context())
+		r.Header.Set("Authorization", a.authorization)
+	}
 	return a.RoundTripper.RoundTrip(r)
 }
 

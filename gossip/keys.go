@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/hashicorp/memberlist"
 )
@@ -93,13 +94,40 @@ func parseKey(text string) ([]byte, error) {
 	return key, nil
 }
 
-// keyring keeps memberlist's keys in sync with a file. It is not safe for concurrent use.
+// lines returns the keys in the order of their use, with nil for plainLine.
+func (s keySet) lines() [][]byte {
+	switch {
+	case s.plain.sends:
+		return slices.Concat([][]byte{nil}, s.keys)
+	case s.plain.receives:
+		return slices.Concat(s.keys, [][]byte{nil})
+	}
+	return s.keys
+}
+
+// Keys returns the keys that this process accepts, first the one that it uses. nil stands for no key. The caller must
+// not change them.
+func (g *Gossip) Keys() [][]byte {
+	if g.keys == nil {
+		return [][]byte{nil}
+	}
+	return *g.keys.published.Load()
+}
+
+// AcceptsPlain reports whether this process accepts gossip without a key.
+func (g *Gossip) AcceptsPlain() bool {
+	return slices.ContainsFunc(g.Keys(), func(key []byte) bool { return key == nil })
+}
+
+// keyring keeps memberlist's keys in sync with a file. Only published is safe for concurrent use.
 type keyring struct {
 	path    string
 	ring    *memberlist.Keyring
 	log     *asyncLog
 	current keySet // current.plain is fixed at the start, because memberlist reads it without a lock
 	warning string // the last warning, so that it is logged only once
+
+	published atomic.Pointer[[][]byte] // current.lines()
 }
 
 func openKeyring(path string, config *memberlist.Config, n *asyncLog) (*keyring, error) {
@@ -115,7 +143,9 @@ func openKeyring(path string, config *memberlist.Config, n *asyncLog) (*keyring,
 	if set.plain.receives {
 		n.warnf("gossip: anybody may join without a key, because %s has the line %s", path, plainLine)
 	}
-	return &keyring{path: path, ring: config.Keyring, log: n, current: set}, nil
+	k := &keyring{path: path, ring: config.Keyring, log: n, current: set}
+	k.published.Store(new(set.lines()))
+	return k, nil
 }
 
 // reload reads the file again. It keeps the current keys if the file is unusable.
@@ -124,6 +154,7 @@ func (k *keyring) reload() {
 	if err == nil && !slices.EqualFunc(set.keys, k.current.keys, bytes.Equal) {
 		if err = k.install(set.keys); err == nil {
 			k.current.keys = set.keys
+			k.published.Store(new(k.current.lines()))
 			k.log.infof("gossip: the keys are %v", set)
 		}
 	}

@@ -16,5 +16,26 @@ func (c ClusterID) Marked() ClusterID {
 	return c
 }
 
-// IsMarked reports whether c comes from Marked.
-func (c ClusterID) IsMarked() bool { return c == c.Marked() }
+// IsMarked reports whether c comes from Marked or Closed.
+func (c ClusterID) IsMarked() bool { return c == c.Marked() || c.IsClosed() }
+
+// Closed is like Marked, but inverts the checksum. It marks a cluster that must not serve a caller without a
+// credential. That is in the id, because the id is older than every state of the cluster, and every node has it.
+func (c ClusterID) Closed() ClusterID {
+	binary.BigEndian.PutUint32(c[markAt:], ^crc32.ChecksumIEEE(c[:markAt]))
+	return c
+}
+
+// IsClosed reports whether c comes from Closed.
+func (c ClusterID) IsClosed() bool { return c == c.Closed() }
+
+// MarkedLike returns c with the mark of another id, if that has one.
+func (c ClusterID) MarkedLike(other ClusterID) ClusterID {
+	switch {
+	case other.IsClosed():
+		return c.Closed()
+	case other.IsMarked():
+		return c.Marked()
+	}
+	return c
+}

@@ -32,11 +32,13 @@ const (
 	TasksVersion Number = 6
 	// ChecksumsVersion adds Value.Checksums.
 	ChecksumsVersion Number = 6
+	// TokensVersion binds the tokens of users to their cluster and its gossip key. Earlier tokens end.
+	TokensVersion Number = 7
 	// OldestVersion is the version of the last release. A node speaks only to nodes that read it, and a cluster below
 	// it takes no new data until it is raised. Stored data of every lower version still opens.
 	OldestVersion Number = 6
 	// Reads is the newest version that this program can read. It is also the number of this release.
-	Reads Number = 6
+	Reads Number = 7
 )
 
 // NewerError reports data that a newer release wrote. The data is not damaged.

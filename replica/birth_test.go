@@ -4,10 +4,12 @@ package replica_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"paxos/paxos"
+	"paxos/replica"
 	"paxos/test/support/testutil"
 )
 
@@ -40,4 +42,25 @@ func TestReplicasAreBornAtTheNewestVersion(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestOpenReplicasNeedConsent(t *testing.T) {
+	t.Parallel()
+	o := replicas(3, "--bind=0.0.0.0")
+	o.Stopped = true
+	runOnDisk(t, o, func(t *testing.T, c diskCluster) {
+		c.Start()
+		for _, err := range []error{c.replica(0).Init(within(t, time.Minute)),
+			c.replica(0).InitFrom(within(t, time.Minute), snapshotOf(t, diskContents{Index: 1}))} {
+			if err == nil || !strings.Contains(err.Error(), "Config.Insecure") {
+				t.Errorf("a new cluster: %v", err)
+			}
+		}
+		for _, h := range c.Hosts {
+			h.Stop()
+			h.Configure = func(c *replica.Config) { c.Insecure = true }
+		}
+		c.Start()
+		testutil.Must(t, c.replica(0).Init(within(t, time.Minute)))
+	})
 }

@@ -40,6 +40,9 @@ type Config struct {
 	// TLSCert, TLSKey and TLSAuthority are PEM files, as paxosctl certs writes them for a machine. With them only nodes
 	// and operators of the cluster can send messages or read the state. GossipKey is a file that protects gossip.
 	TLSCert, TLSKey, TLSAuthority, GossipKey string
+	// Insecure allows a new cluster without these four files, although other hosts can reach it. Anybody who reaches a
+	// port can then read and change the state.
+	Insecure bool
 	// KeyLife is how long [Replica.ProposeOnce] remembers a key: at least a second, and by default 24 hours. Give all
 	// replicas the same, because the life that came with the latest key counts for all keys.
 	KeyLife time.Duration
@@ -68,6 +71,9 @@ func (c *Config) settings(n *network.Network) (m *config.Machine, warnings []str
 	flags := []string{"--log-level=warn", "--tuning=none", "--machine=" + c.Name, "--machines=" + c.Members,
 		"--data=" + c.Dir, "--address=" + c.Address, "--tls-cert=" + c.TLSCert, "--tls-key=" + c.TLSKey,
 		"--tls-ca=" + c.TLSAuthority, "--gossip-key-file=" + c.GossipKey}
+	if c.Insecure {
+		flags = append(flags, "--insecure")
+	}
 	if c.Reader {
 		flags = append(flags, "--roles=learner,client")
 	}

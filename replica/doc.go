@@ -1,7 +1,8 @@
 // Package replica replicates a state machine of your own with Multi-Paxos. Write the three methods of [StateMachine],
 // and call [Open] in each of three or five processes:
 //
-//	config := replica.Config{Name: "m1", Members: "m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3", Dir: dir}
+//	config := replica.Config{Name: "m1", Members: "m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3", Dir: dir,
+//		TLSCert: "m1.crt", TLSKey: "m1.key", TLSAuthority: "ca.crt", GossipKey: "gossip.key"} // see paxosctl certs
 //	r, err := replica.Open(config, machine)
 //	err = r.Init(ctx)                      // once for the cluster
 //	result, err := r.Propose(ctx, command) // at any replica; applied once

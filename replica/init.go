@@ -17,6 +17,7 @@ import (
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/rsm/custom"
+	"paxos/internal/security/access"
 	"paxos/learner"
 	"paxos/paxos"
 )
@@ -33,9 +34,17 @@ func (r *Replica) Init(ctx context.Context) error {
 		return errors.New("replica: init: this replica's disk is empty, but another has the state of a cluster; " +
 			"open it without Init, and it joins that cluster")
 	} else if err != nil {
-		return fmt.Errorf("replica: init: %w", err)
+		return fmt.Errorf("replica: init: %w", withAccessAdvice(err))
 	}
 	return r.awaitService(ctx)
+}
+
+// withAccessAdvice words the refusal of an open cluster for a program, and returns other errors unchanged.
+func withAccessAdvice(err error) error {
+	if p, ok := errors.AsType[*httpbase.ProblemDetails](err); ok && p.Kind() == "open-cluster" {
+		return fmt.Errorf("%s; %s", p.Detail, access.Advice(true))
+	}
+	return err
 }
 
 // InitFrom is Init for a cluster that begins with existing data, in the form that the machine's Restore reads. That may
@@ -149,10 +158,13 @@ func (r *Replica) beginWith(ctx context.Context, state *custom.State, digest pax
 // raiseNewCluster gives a cluster that begins with a backup the newest version that its replicas read. If one of them
 // has just failed, the cluster serves all the same, and is raised as after an upgrade.
 func (r *Replica) raiseNewCluster(ctx context.Context) {
-	if n := r.learner.Load(); n != nil {
-		ctx, cancel := context.WithTimeout(ctx, r.settings.RequestTimeout)
-		defer cancel()
-		_, _ = n.role.RaiseVersion(ctx)
+	ctx, cancel := context.WithTimeout(ctx, r.settings.RequestTimeout)
+	defer cancel()
+	for n := r.learner.Load(); n != nil; {
+		v, err := n.role.RaiseVersion(ctx)
+		if err != nil || len(v.Missing) == 0 || !sleep.For(ctx, copiesEvery) { // a stream may still be opening
+			return
+		}
 	}
 }
 
@@ -171,7 +183,7 @@ func (r *Replica) restoredID(ctx context.Context, acceptor *service, digest paxo
 		return id, n.role.LearnerDisk.Keeper.Stats().Last > 0, nil
 	}
 	if id.IsZero() {
-		err = acceptor.server.AwaitBlank(ctx)
+		err = withAccessAdvice(acceptor.server.AwaitBlank(ctx))
 	}
 	if !id.IsZero() || isConflict(err) || acceptor.Loop.Configuration() != nil {
 		err = errNotNew

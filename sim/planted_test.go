@@ -165,9 +165,9 @@ var plants = map[string]func(w *World){
 			}
 		})
 	},
-	// A leader uses checksums in a cluster that awaits its upgrade.
+	// A leader uses checksums before the cluster's version allows them.
 	"form": func(w *World) {
-		w.checkForm(w.leader(), paxos.Accept{Proposals: []paxos.Proposal{{Value: paxos.Value{Checksums: true}}}})
+		w.checkFormAt(paxos.ChecksumsVersion-1, w.leader(), &paxos.Proposal{Value: paxos.Value{Checksums: true}})
 	},
 	// A learner proposes, unasked, to do without a disk that answers its surveys.
 	"healing": func(w *World) {
@@ -233,9 +233,6 @@ func TestEveryCheckerObjectsToWhatIsPlantedForIt(t *testing.T) {
 			s.SnapshotSlots, s.Safety = 15, 12*second
 			if checker == "healing" || checker == "ready" {
 				s.Members = &Members{HealTicks: 40}
-			}
-			if checker == "form" {
-				s.UpgradeAt = s.Safety
 			}
 			w := newWorld(&s, nil)
 			if w.pass(8*second, nil); len(w.objects) > 0 || w.counts.Writes < 50 || w.counts.Reads < 20 {

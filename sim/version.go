@@ -55,14 +55,18 @@ func (w *World) raise(p *process) *rsm.Raise {
 func (w *World) checkForm(p *process, m paxos.Message) {
 	accept, _ := m.(paxos.Accept)
 	for i := range accept.Proposals {
-		proposal, needed := &accept.Proposals[i], paxos.FirstVersion
-		if proposal.Value.Checksums {
-			needed = paxos.ChecksumsVersion
-		} else if proposal.Value.Author != 0 {
-			needed = paxos.HistoryVersion
-		}
-		if v := w.version(); v < needed {
-			w.object("form", p.host.id, proposal.Slot, "its value needs version %d, and the cluster has %d", needed, v)
-		}
+		w.checkFormAt(w.version(), p, &accept.Proposals[i])
+	}
+}
+
+func (w *World) checkFormAt(v paxos.Number, p *process, proposal *paxos.Proposal) {
+	needed := paxos.FirstVersion
+	if proposal.Value.Checksums {
+		needed = paxos.ChecksumsVersion
+	} else if proposal.Value.Author != 0 {
+		needed = paxos.HistoryVersion
+	}
+	if v < needed {
+		w.object("form", p.host.id, proposal.Slot, "its value needs version %d, and the cluster has %d", needed, v)
 	}
 }

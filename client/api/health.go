@@ -84,6 +84,13 @@ type Health struct {
 	// without TLS.
 	TLSRequire  string `json:"tls_require,omitempty"`
 	TLSEnforced string `json:"tls_enforced,omitempty"`
+	// Access says what the node's settings make of a new cluster: "users" and "certificates" close it, "insecure" and
+	// "loopback" leave it open, and "exposed" forbids it.
+	Access string `json:"access,omitempty"`
+	// PlainGossip reports whether the node accepts gossip without a key.
+	PlainGossip bool `json:"plain_gossip,omitempty"`
+	// Users is set only by learners of the store: UsersEnabled, UsersDisabled or UsersPending.
+	Users string `json:"users,omitempty"`
 	// Limits are omitted for a program's own state machine.
 	Limits *Limits `json:"limits,omitempty"`
 	// ClusterVersion is set only by learners.
@@ -105,6 +112,13 @@ type Health struct {
 	// Strangers are the processes of other clusters that the node has met lately.
 	Strangers []Stranger `json:"strangers,omitempty"`
 }
+
+// The values of Health.Users. While users are pending, a learner serves only operators.
+const (
+	UsersEnabled  = "enabled"
+	UsersDisabled = "disabled"
+	UsersPending  = "pending"
+)
 
 // Fit reports whether the node can take its part, whatever the state of the others. A fit acceptor votes.
 func (h *Health) Fit() bool {
@@ -180,3 +194,7 @@ type Stranger struct {
 	// Seed reports whether the node tries to join that address: its settings name it, or a member had it.
 	Seed bool `json:"seed,omitempty"`
 }
+
+// HeaderProgram, with any value, shows that a request is not from a web page, because no page can set a header whose
+// name begins with Sec-. A node then accepts any name in the header Host.
+const HeaderProgram = "Sec-Paxos-Program"

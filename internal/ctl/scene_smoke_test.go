@@ -59,7 +59,7 @@ func TestEveryScenePlaysInATerminalWithTLSAndUsers(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	for _, line := range []string{"local up --tls --detach --allow-unsafe-filesystem --port-offset " + m.offset,
-		"user add root --no-password", "auth enable --add-root", "auth enable --add-root", "put mine untouched"} {
+		"auth enable --add-root", "put mine untouched"} {
 		m.line(ExitOK, line)
 	}
 	m.line(ExitUsage, "scene hamlet", "lists them")

@@ -37,8 +37,8 @@ func TestALocalClusterSpeaksTLS(t *testing.T) {
 	}
 	directory := certs.Directory(filepath.Join(m.dir, "data", "certs"))
 	if got := run(t.Context(), nil, "get", "color", "--endpoints", at, "--tls-ca",
-		directory.AuthorityFile()); got.out != "green" {
-		t.Errorf("as a user: %v", got)
+		directory.AuthorityFile()); got.code != ExitDenied {
+		t.Errorf("without a credential: %v", got)
 	}
 	renewed, err := directory.Renew(directory.Certificate("client1"), 0, false)
 	if err != nil || time.Until(renewed.NotAfter) < 9*365*24*time.Hour {

@@ -25,8 +25,8 @@ func TestUsersImportBackUpAndRestore(t *testing.T) {
 		}
 	}
 	for _, line := range []string{"local up --tls --detach --allow-unsafe-filesystem --port-offset " + m.offset,
-		"user add root --no-password", "user grant-role root root", "user add ann --new-password-file DIR/password",
-		"role add app", "role grant app write app/ --prefix", "user grant-role ann app", "auth enable",
+		"user add ann --new-password-file DIR/password",
+		"role add app", "role grant app write app/ --prefix", "user grant-role ann app",
 		"import DIR/keys", "backup DIR/backup", "login ann --password-file DIR/password"} {
 		must(ExitOK, line, "")
 	}

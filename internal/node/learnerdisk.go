@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"sync/atomic"
 
 	"paxos/internal/disk/snapshot"
@@ -182,6 +183,11 @@ func (d *LearnerDisk) Store() paxos.StoreID { return d.stored.Load().Store }
 
 // Starts returns how often the learner has started with this disk.
 func (d *LearnerDisk) Starts() uint64 { return d.stored.Load().Starts }
+
+// File returns a small file of the state machine's own, in the learner's directory.
+func (d *LearnerDisk) File(name string) snapshot.Single {
+	return snapshot.NewSingle(d.fs, filepath.Join(d.dir, name))
+}
 
 // Close closes the files. All saved snapshots are already durable.
 func (d *LearnerDisk) Close() error { return d.Keeper.Close() }

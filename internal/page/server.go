@@ -61,7 +61,7 @@ func (s *Server) clientFor(address, authorization string) (*client.Client, error
 	if authorization != "" {
 		options = append(options, client.WithAuthorization(authorization))
 	}
-	return client.New([]string{address}, options...)
+	return client.New([]string{"http://" + address}, options...) // dial adds TLS, if the node has it
 }
 
 // dial connects only to nodes of the cluster. With TLS, it checks that the certificate names the node.

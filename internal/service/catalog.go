@@ -31,7 +31,8 @@ func (n *storeNode) newCatalog() (*catalog.Registry, error) {
 		return nil, fmt.Errorf("%w: --catalog-password-file: %w", ErrUsage, err)
 	}
 	return catalog.New(catalog.Options{Settings: n.Settings, Store: n.flat, User: user, IsOwn: n.isOwnPort,
-		Address: n.Gossip.Address, Peers: n.countOtherClients, Network: n.Network, Log: n.Log}), nil
+		IsClosed: n.isClosed, Address: n.Gossip.Address, Peers: n.countOtherClients, Network: n.Network,
+		Log: n.Log}), nil
 }
 
 // countOtherClients includes those that gossip has lately declared dead, because they may only be cut off.

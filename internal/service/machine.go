@@ -25,6 +25,7 @@ type storeMachine struct {
 	history kv.History // how much of it to keep
 	values  string     // --values
 	limit   stateLimit
+	rights  rightsFile
 	budget  *budget.Budget // nil until the node starts
 
 	missing chan *kv.MissingError // room for one: the value that the next slot needs
@@ -49,6 +50,7 @@ func (p *process) NewMachine(disk *node.LearnerDisk, log *logrus.Entry) node.Mac
 		shelf:   disk.Shelf.(*packs.Shelf),
 		log:     log,
 		values:  s.Values,
+		rights:  rightsFile{disk: disk, log: log},
 		missing: make(chan *kv.MissingError, 1),
 		history: kv.History{Revisions: s.HistoryRevisions, Bytes: s.HistoryBytes},
 	}

@@ -107,6 +107,7 @@ func (c *copier) ask(address string, h kv.Head) (string, error) {
 // apply has a missing value repaired beside the loop. The learner tries the slot again.
 func (m *storeMachine) apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 	outcomes, err := m.Machine.Apply(entry)
+	m.rights.keep(m.Users(), false) // before anybody hears of the outcomes
 	if missing, ok := errors.AsType[*kv.MissingError](err); ok {
 		m.awaited = awaitedValue{entry.Slot, missing.Change}
 		select {
@@ -168,7 +169,8 @@ func (n *storeNode) valueAdvice() string {
 
 // keysArePublic reports whether everybody may read the names of keys. It must be called in the loop.
 func (n *storeNode) keysArePublic() bool {
-	return !n.machine.Users().Enabled() && !n.Settings.TLS.NeedsCertificate()
+	return n.Reader.UsersState() == api.UsersDisabled && !n.machine.Users().Enabled() &&
+		!n.Settings.TLS.NeedsCertificate()
 }
 
 // repairValues repairs the values that commands need, and retries the lost ones in turn, until ctx ends.

@@ -18,6 +18,7 @@ import (
 	"paxos/internal/rsm"
 	"paxos/internal/security/auditlog"
 	"paxos/internal/security/tlsnet"
+	"paxos/internal/security/tokens"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/learners"
@@ -55,7 +56,7 @@ func (p *process) Rules() rsm.Rules { return store.Rules(store.LimitsOf(p.nodes[
 func (p *process) Start(built assembly.Node) (assembly.Service, error) {
 	s := p.settingsOf(built.Settings.Role)
 	n := &storeNode{Node: built, Settings: s, process: p}
-	n.Shared = &store.Node{Node: built.Node, Settings: s}
+	n.Shared = &store.Node{Node: built.Node, Settings: s, Cluster: n.cluster, Tokens: n.tokens}
 	n.machine, _ = built.Machine.(*storeMachine)
 	if s.AuditLog != "" {
 		out, err := openAuditLog(s)
@@ -75,6 +76,12 @@ func (p *process) Start(built assembly.Node) (assembly.Service, error) {
 		return nil, err
 	}
 	return n, nil
+}
+
+func (n *storeNode) cluster() paxos.ClusterID { return n.Hub.Dialer.Lineage().Cluster }
+
+func (n *storeNode) tokens() tokens.Source {
+	return tokens.Source{Cluster: n.cluster(), Version: n.Hub.Version(), Secrets: n.Gossip.Keys()}
 }
 
 func openAuditLog(s *storeconfig.Settings) (io.WriteCloser, error) {
@@ -98,6 +105,7 @@ func (n *storeNode) start() (err error) {
 		n.Reader.Asked, n.Logins = n.Measures.Asked, logins.New(n.Shared, n.Reader)
 		n.Reader.Losses = func() api.Losses { return n.machine.losses(n.machine.shelf.Lost()) }
 		n.Reader.Supply, n.Shared.ValueAdvice = n.machine.shelf.Supply, n.valueAdvice
+		n.guardRights()
 		n.process.reader.Store(n.Reader)
 		n.process.copier.Store(newCopier(n))
 	case paxos.ClientRole:
@@ -132,6 +140,9 @@ func (n *storeNode) describe(h *client.Health) {
 	}
 	h.Limits = &client.Limits{KeyBytes: paxos.Number(n.Settings.MaxKeyBytes),
 		ValueBytes: paxos.Number(n.Settings.MaxValueBytes)}
+	if n.Reader != nil {
+		h.Users = n.Reader.UsersState()
+	}
 	if n.machine != nil && h.Disk != nil {
 		n.machine.lost.Load().describe(h.Disk)
 		if volume := n.machine.volume.Load(); volume != nil {
@@ -157,6 +168,9 @@ func (n *storeNode) Run(ctx context.Context, server *routes.Server) {
 		running.Go(func() { n.watchVolume(ctx) })
 		running.Go(func() { n.countSharers(ctx, server) })
 		running.Go(func() { n.repairValues(ctx) })
+	}
+	if n.Store != nil {
+		running.Go(func() { n.closeClusters(ctx) })
 	}
 	if n.Host == nil {
 		running.Go(func() { n.process.tellSystemd(ctx, server, n.Log) })

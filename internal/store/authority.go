@@ -13,7 +13,6 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"paxos/internal/node/serve"
-	"paxos/internal/security/tokens"
 	"paxos/kv"
 )
 
@@ -94,14 +93,6 @@ func EnableUsers() kv.EnableUsers {
 	return kv.EnableUsers{TokenKey: string(key)}
 }
 
-// KeepRootLogin returns the command to submit for a change of users. Without TLS it is one that cannot lock root out.
-func (n *Node) KeepRootLogin(change any) any {
-	if n.Settings.TLS.On() {
-		return change
-	}
-	return kv.KeepRootLogin(change)
-}
-
 // nobodysHash takes as long to compare as anybody's: so nobody learns which users there are.
 const nobodysHash = "$2a$10$azCYfb.6o5USf4Q09k9sXOS59k6YYRewdgoelFeWnKp7ybkVMblCy"
 
@@ -148,7 +139,7 @@ func (r *Reader) Login(ctx context.Context, c Credentials, ttl time.Duration) (L
 	if err != nil {
 		return Login{}, err
 	}
-	login, refusal := LoginAmong(ctx, users, c, ttl)
+	login, refusal := r.LoginAmong(ctx, users, c, ttl)
 	if login.User != "" {
 		return login, nil
 	}
@@ -157,15 +148,21 @@ func (r *Reader) Login(ctx context.Context, c Credentials, ttl time.Duration) (L
 		(e.Code == serve.NotAppliedYet || e.Code == serve.Behind) {
 		return Login{}, err
 	}
-	if err != nil || view.Users() == users {
+	if err != nil || view.Users() == users && serve.CodeOf(refusal) != serve.Behind {
 		return login, refusal
 	}
-	return LoginAmong(ctx, view.Users(), c, ttl)
+	return r.LoginAmong(ctx, view.Users(), c, ttl)
 }
 
 // LoginAmong checks credentials against the users of one state.
-func LoginAmong(ctx context.Context, users *kv.Users, c Credentials, ttl time.Duration) (_ Login, err error) {
+func (r *Reader) LoginAmong(ctx context.Context, users *kv.Users, c Credentials, ttl time.Duration) (Login, error) {
+	if c.Certificate == kv.Root && r.isLockedWith(users) {
+		return Login{Identity: operator, Root: true, Token: operatorToken, Until: time.Now().Add(operatorTTL)}, nil
+	}
+	err := r.admit(users, kv.Identity{})
 	switch {
+	case err != nil:
+		return Login{}, err
 	case !users.Enabled():
 		return Login{}, nil
 	case c == Credentials{}:
@@ -174,9 +171,9 @@ func LoginAmong(ctx context.Context, users *kv.Users, c Credentials, ttl time.Du
 	if ttl == 0 || c.Certificate != "" && ttl > DefaultTTL { // a token must not outlive a certificate by much
 		ttl = DefaultTTL
 	}
-	login := Login{Token: c.Token, Until: time.Now().Add(ttl)}
+	keys, login := r.Tokens().Keys(users), Login{Token: c.Token, Until: time.Now().Add(ttl)}
 	if c.Token != "" {
-		login.Identity, login.Until, err = tokens.Read(users, c.Token)
+		login.Identity, login.Until, err = keys.Read(c.Token)
 		if err != nil || time.Now().After(login.Until) {
 			return Login{}, unauthenticated("the token belongs to another cluster, or has expired")
 		}
@@ -188,7 +185,7 @@ func LoginAmong(ctx context.Context, users *kv.Users, c Credentials, ttl time.Du
 	}
 	login.Root = users.IsRoot(login.Identity)
 	if c.Token == "" {
-		login.Token = tokens.New(users, login.Identity, login.Until)
+		login.Token = keys.New(login.Identity, login.Until)
 	}
 	return login, nil
 }

@@ -80,6 +80,9 @@ func (s *Store) Acquire(ctx context.Context, call Call, ask Acquire) (PlaceResul
 				s.abandon(call.Caller, kv.Release{Queue: ask.Queue, Name: ask.Name, Token: a.Place.Token}))
 		}
 		return out, ctx.Err()
+	case IsUnauthenticated(err): // the token has ended; the caller logs in again, and finds its place by key or lease
+		s.abandonUnnamed(call, ask.Acquire, a.Place.Token)
+		return out, err
 	case out.Held && err != nil:
 		return out, a.about(unsure(ask.Queue, ask.Name))
 	case out.Held, ask.Stay && out.Ahead > 0:
@@ -87,17 +90,21 @@ func (s *Store) Acquire(ctx context.Context, call Call, ask Acquire) (PlaceResul
 	case out.Ahead == 0:
 		return out, a.about(lost(ask.Name))
 	case IsCutOff(err):
-		// With a key or a lease, the caller can get the same place at another node, and a late release would take
-		// the lock from its holder.
-		if call.Key == "" && ask.Lease == 0 {
-			// If this fails, the place ends with its lease.
-			_ = s.abandon(call.Caller, kv.Release{Queue: ask.Queue, Name: ask.Name, Token: a.Place.Token})
-		}
+		s.abandonUnnamed(call, ask.Acquire, a.Place.Token)
 		return out, a.about(serve.NewError(serve.Unknown, s.CutOffError().Detail,
 			"the request may stay in the queue until its lease ends; send it to another node, with the same "+
 				"Idempotency-Key or lease to keep its place"))
 	}
 	return out, s.leave(ctx, call.Caller, ask.Acquire, out.Place)
+}
+
+// abandonUnnamed leaves a queue, unless the caller can find its place again by a key or a lease. A late release would
+// then take the lock from its holder.
+func (s *Store) abandonUnnamed(call Call, ask kv.Acquire, token kv.Revision) {
+	if call.Key == "" && ask.Lease == 0 {
+		// If this fails, the place ends with its lease.
+		_ = s.abandon(call.Caller, kv.Release{Queue: ask.Queue, Name: ask.Name, Token: token})
+	}
 }
 
 func placeResult(a *CommandResult, err error) (PlaceResult, error) {

@@ -28,8 +28,8 @@ type Lookup struct {
 	err    error
 	behind string
 	took   time.Duration
-	view   *kv.View    // without Keys
-	fail   *kv.Failure // why the caller may read nothing
+	view   *kv.View // without Keys
+	denied error    // why the caller may read nothing
 }
 
 // KeyRead is a read of one key.
@@ -104,15 +104,15 @@ func (l *Lookup) answer(e paxos.Envelope, err error) {
 	if err == nil {
 		l.Source.Revision, l.Source.Applied, l.behind = r.Machine.Revision(), r.Machine.Applied(), r.Behind()
 		now := kv.UserView{}
-		if l.Keys == nil {
+		if r.observeUsers(); l.Keys == nil {
 			l.view = r.Machine.View()
 		} else {
-			now, l.fail = r.Machine.As(l.Read.Caller.Identity)
+			now, l.denied = r.viewAs(r.Machine, l.Read.Caller)
 		}
 		for i := range l.Keys {
 			k := &l.Keys[i]
 			k.Skipped = k.Skipped || l.Read.Consistency == Session && k.Seen != 0 && k.Seen >= l.Source.Applied
-			if l.is.Ready && l.behind == "" && !k.Skipped && k.Denied == nil && l.fail == nil {
+			if l.is.Ready && l.behind == "" && !k.Skipped && k.Denied == nil && l.denied == nil {
 				var fail *kv.Failure
 				if k.Stored, fail = now.Find(k.Key); fail != nil {
 					k.Denied = FailureError(fail)
@@ -138,10 +138,7 @@ func (l *Lookup) Finish() error {
 	if err := r.ReadError(l.is, l.err, l.behind); err != nil {
 		return err
 	}
-	if l.fail != nil {
-		return FailureError(l.fail)
-	}
-	return nil
+	return l.denied
 }
 
 // report tells Asked how long the acceptors were waited for.

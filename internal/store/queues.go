@@ -87,7 +87,7 @@ func (r *Reader) readQueue(ctx context.Context, read Read, q PlaceQuery) (queueS
 	if err != nil {
 		return now, err
 	}
-	user, err := viewAs(view, read.Caller)
+	user, err := r.viewAs(view, read.Caller)
 	if err != nil {
 		return now, err
 	}

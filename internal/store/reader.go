@@ -31,7 +31,8 @@ type Reader struct {
 	Losses func() api.Losses
 	Supply func(value string) (repaired int)
 
-	users atomic.Pointer[kv.Users] // nil before the first turn
+	users       atomic.Pointer[kv.Users] // nil before the first turn
+	leastRights atomic.Uint64            // see RequireRights
 
 	linearizable *serve.Gatherer[*Lookup]
 	waiters      sync.Pool // of *lookupWaiter
@@ -44,11 +45,7 @@ func NewReader(n *Node, m *kv.Machine) *Reader {
 	r.linearizable = serve.NewGatherer(n.Node, r.appendQuestions, refuseLookups)
 	r.linearizable.HoldsAll = true
 	r.waiters.New = newLookupWaiter
-	n.Loop.AfterTurns(func() {
-		if users := m.Users(); users != r.users.Load() {
-			r.users.Store(users)
-		}
-	})
+	n.Loop.AfterTurns(r.observeUsers)
 	return r
 }
 
@@ -59,7 +56,7 @@ func (r *Reader) State(ctx context.Context, read Read) (kv.UserView, Source, err
 	if err != nil {
 		return kv.UserView{}, source, err
 	}
-	user, err := viewAs(view, read.Caller)
+	user, err := r.viewAs(view, read.Caller)
 	return user, source, err
 }
 
@@ -150,16 +147,7 @@ func (r *Reader) Applied(ctx context.Context, by Caller) (kv.UserView, error) {
 	if now.behind != "" {
 		return kv.UserView{}, serve.BehindError(now.behind)
 	}
-	return viewAs(now.view, by)
-}
-
-// viewAs gives a state as a caller may see it.
-func viewAs(view *kv.View, by Caller) (kv.UserView, error) {
-	user, fail := view.As(by.Identity)
-	if fail != nil {
-		return kv.UserView{}, FailureError(fail)
-	}
-	return user, nil
+	return r.viewAs(now.view, by)
 }
 
 // AwaitSlot waits until a slot is applied.

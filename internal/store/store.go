@@ -15,6 +15,7 @@ import (
 type Caller struct {
 	Address     string // from which the request came
 	Operator    string // whose certificate the connection has, "" if no operator's
+	IsService   bool   // the connection has a client service's certificate
 	kv.Identity        // nobody, if the store needs no users
 	Token       string // which proves to learners who it is
 	// Unaudited keeps the caller's reads and commands out of the audit log, because a front end records the request.

@@ -20,7 +20,9 @@ data:
   PAXOS_CLUSTER_NAME: paxos
   PAXOS_PEERS: ""
 
-  # Public names that a sidecar of the pod passes on over loopback, if there is one.
+  # A new cluster has no users, so whoever reaches it may read and write every key. components/users turns this off.
+  PAXOS_INSECURE: "true"
+  # Public names that callers use, such as that of an Ingress. IP addresses and the names of the Services always pass.
   PAXOS_HOSTS: ""
 
   # What etcd's clients find in the member list, with components/etcd.

@@ -186,7 +186,7 @@ _issue() {
   case $1 in
     operator | backup)
       file=operator.$1
-      _certs operator "$1" || return 1
+      _certs operator "$1" --days 3650 || return 1
       ;;
     *)
       # Of components too, so that adding one needs no new certificate.

@@ -36,7 +36,7 @@ requires() {
   run -0 "$DEPLOY"
   never 'paxosctl *' 'stored *'
   run -0 "$DEPLOY" --renew
-  said 'valid for a year: 6'
+  said 'Certificates made: 6'
   never 'stored paxos-authority' 'changed Deployment*configured'
 }
 

@@ -174,7 +174,8 @@ func (c *cluster) setCommand(n *node, program string, flags []string) {
 			args = append(args, "--etcd-listen", n.etcdAddress())
 		}
 		cmd := c.place.Command(context.Background(), n.name, program, args...)
-		cmd.Env = append(os.Environ(), audit.TraceVariable+"="+l.traces)
+		// The last release would refuse the flag --insecure, and ignores its variable.
+		cmd.Env = append(os.Environ(), audit.TraceVariable+"="+l.traces, fmt.Sprint("PAXOS_INSECURE=", !n.secure))
 		return cmd
 	}
 }

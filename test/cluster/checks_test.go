@@ -28,7 +28,7 @@ type checkSite struct {
 }
 
 func runCheckSite(t *testing.T, o testcluster.Options, test func(*checkSite)) {
-	o.Stopped, o.Flags = true, append(o.Flags, "--check-networks=192.0.2.0/24,127.0.0.0/8")
+	o.Stopped, o.Flags = true, append(o.Flags, "--check-networks=192.0.2.0/24,127.0.0.0/8", "--insecure=true")
 	testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) {
 		for i, h := range c.Hosts {
 			h.IP = netip.AddrFrom4([4]byte{192, 0, 2, byte(i + 1)})

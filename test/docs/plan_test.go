@@ -48,7 +48,7 @@ func (c *cluster) change(line string) string {
 
 var (
 	localPort       = regexp.MustCompile(`127\.0\.0\.1:[0-9]+`)
-	asksNewPassword = regexp.MustCompile(`^paxosctl user (add|passwd) \w+$`)
+	asksNewPassword = regexp.MustCompile(`^paxosctl user (add|passwd) \w+( --prefix \S+)?$`)
 	asksPassword    = regexp.MustCompile(`^paxosctl login \w+$`)
 	otherMachine    = regexp.MustCompile(`10\.0\.0\.1([1-3]):4001`)
 )
@@ -171,7 +171,8 @@ var plan = []expectation{
 	{page: manual, line: "paxosctl role add reports", before: "paxosctl role delete reports || true"},
 	{page: manual, line: "paxosctl role delete reports", after: "paxosctl role add reports"},
 	{page: manual, line: "paxosctl user add alice", before: "paxosctl user delete alice || true"},
-	{page: manual, line: "paxosctl user add alice --new-password-file secret", before: "paxosctl user delete alice"},
+	{page: manual, line: "paxosctl user add alice --new-password-file secret",
+		before: "paxosctl user delete alice || true"},
 	{page: manual, line: "paxosctl user add alice --no-password", before: "paxosctl user delete alice"},
 	{page: manual, line: "paxosctl user delete alice", after: "paxosctl user add alice"},
 	{page: manual, line: "paxosctl backup --to s3://company-backups/paxos --every 1h --keep 24",

@@ -37,7 +37,8 @@ func packages(w *world) {
 	w.t.Log(r.enter("set -o pipefail; ssh m1 systemd-analyze security --threshold=25 paxos | tail -n 1").stdout)
 	r.enter("ssh m1 'echo PAXOS_CONSUL_LISTEN=127.0.0.1:8500 >>/etc/paxos/paxos.env'")
 
-	api, err := client.New(endpoints,
+	r.enter("echo secret >password && paxosctl user add app --all --new-password-file password")
+	api, err := client.New(endpoints, client.WithUser("app", "secret"),
 		client.WithTLSFiles(client.TLSFiles{Authorities: filepath.Join(r.dir, "certs", "ca.crt")}))
 	w.must(err)
 	users := &world{t: w.t, api: api}
@@ -60,7 +61,9 @@ func packages(w *world) {
 	l.end()
 	l.allAcknowledged()
 	r.bootsWithoutAQuorum()
-	w.wantText(r.enter("ssh m1 'curl -s --cacert /etc/paxos/ca.crt https://127.0.0.1:8500/v1/kv/color?raw'"), "green")
+	const consul = "ssh m1 curl -si --cacert /etc/paxos/ca.crt https://127.0.0.1:8500/v1/kv/color?raw"
+	w.wantText(r.enter(consul), " 403")
+	w.wantText(r.enter(consul+" -u app:secret"), "green")
 
 	r.enter("ssh m1 'apt-get purge -y paxos && ! pidof paxos-node && ls /var/lib/paxos/acceptor/* /etc/paxos/m1.key'")
 	r.enter("paxosctl put color blue") // needs the vote of the new m3

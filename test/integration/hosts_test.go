@@ -59,7 +59,7 @@ func startOnHosts(t *testing.T, memory int, flags ...string) *hostCluster {
 		h.process.Log = h.data + ".log"
 		h.process.Command = func() *exec.Cmd {
 			return exec.Command("sh", slices.Concat([]string{
-				"-c", enter + ` && exec "$@"`, "sh", "nsenter", "--net=" + world.Path(name),
+				"-c", enter + ` && PAXOS_INSECURE=true exec "$@"`, "sh", "nsenter", "--net=" + world.Path(name),
 				cmp.Or(os.Getenv("PAXOS_TEST_PROGRAM"), program), "node", "machine",
 				"--machine", name, "--machines", strings.Join(machines, ","), "--data", h.data,
 				"--etcd-listen", h.Etcd, "--consul-listen", h.Consul, "--dns-listen", h.DNS,

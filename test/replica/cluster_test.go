@@ -100,7 +100,8 @@ func memberList(w *netns.World, names ...string) string {
 // start starts a counter, with further flags of its own.
 func (c *cluster) start(name string, own ...string) {
 	args := append(own, "-name", name, "-members", memberList(c.World, members...), "-dir", filepath.Join(c.dir, name),
-		"-listen", ":8080", "--", "--snapshot-slots=200", "--heal-after=1s", "--segment-bytes=1048576")
+		"-listen", ":8080", "--", "--snapshot-slots=200", "--heal-after=1s", "--segment-bytes=1048576",
+		"--insecure")
 	if !slices.Contains(members, name) {
 		args = append(args, "--address="+c.Address(name).String())
 	}

@@ -69,6 +69,7 @@ func newQueue(t *testing.T, program, prepare string, flags ...string) *queue {
 				"nsenter", "--net=" + w.Path(name), // unlike ip netns exec, it leaves the cgroup's limit visible
 				program, "-name", name, "-members", memberList(w, members...), "-dir", q.dirs[name], "-listen", ":8080",
 				fmt.Sprint("-init=", !q.isCreated && name == "m1"), "--", "--heal-after=1s", "--log-level=info",
+				"--insecure",
 			}, harness.DiskFlags(dir), flags)...)
 		}}
 	}

@@ -53,7 +53,7 @@ func (m *paxosMember) start(p place, open func(replica.Config) (*replica.Replica
 		return err
 	}
 	m.name, m.proposer = fmt.Sprint("m", p.number), netip.AddrPortFrom(own.Addr(), own.Port()-3000).String()
-	m.Replica, err = open(replica.Config{Name: m.name, Members: strings.Join(list, ","), Dir: p.dir})
+	m.Replica, err = open(replica.Config{Name: m.name, Members: strings.Join(list, ","), Dir: p.dir, Insecure: true})
 	if err == nil && p.number == 0 {
 		err = m.Init(context.Background())
 	}

@@ -73,6 +73,7 @@ func OurMachines(program string, args []string, delay time.Duration) system.Syst
 	m := &machines{args: args, delay: delay}
 	m.System, m.Program, m.Leads = "paxos", program, m.leads
 	m.Env = tuning.Environment(os.Environ(), args) // else a node executes itself again, and may outlive the bench
+	m.Env = append(m.Env, "PAXOS_INSECURE=true")   // a baseline may lack the flag
 	return m
 }
 

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -120,4 +121,10 @@ func (n *Network) EndLookups() {
 		l.cancel()
 		<-l.done
 	}
+}
+
+// IsLoopbackHost reports whether a host is written as localhost or as a loopback address. It resolves no name.
+func IsLoopbackHost(host string) bool {
+	ip, _ := netip.ParseAddr(host)
+	return ip.IsLoopback() || strings.EqualFold(host, "localhost")
 }

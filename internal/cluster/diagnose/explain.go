@@ -13,15 +13,16 @@ import (
 
 // Explanation says why the cluster can or cannot write and read.
 type Explanation struct {
-	Writes    verdict      `json:"writes"`
-	Reads     verdict      `json:"reads"`
-	Leader    paxos.NodeID `json:"leader"`
-	Quorum    quorum       `json:"quorum"`
-	Acceptors []Node       `json:"acceptors"`
-	Proposers []Node       `json:"proposers"`
-	Learners  []Node       `json:"learners"`
-	Clients   []Node       `json:"clients"`
-	Restore   []Remedy     `json:"restore"`
+	Writes    verdict       `json:"writes"`
+	Reads     verdict       `json:"reads"`
+	Access    accessVerdict `json:"access"`
+	Leader    paxos.NodeID  `json:"leader"`
+	Quorum    quorum        `json:"quorum"`
+	Acceptors []Node        `json:"acceptors"`
+	Proposers []Node        `json:"proposers"`
+	Learners  []Node        `json:"learners"`
+	Clients   []Node        `json:"clients"`
+	Restore   []Remedy      `json:"restore"`
 	// Configuration is the newest that a node knows to be in the log, nil for none.
 	Configuration *paxos.Configuration `json:"configuration,omitempty"`
 	// Lists are there only if nodes were started with different ones.
@@ -98,7 +99,7 @@ func Explain(st Status, on Platform) Explanation {
 		lacksRoom: st.LacksRoom()}
 	e.service = st.Service(on.Endpoints)
 	e.hidden = e.service.Leader != "" && st.Hidden(on.State)
-	e.Strangers = findStrangers(st)
+	e.Strangers, e.Access = findStrangers(st), findAccess(st.Nodes)
 	byRole := map[paxos.RoleName]*[]Node{paxos.AcceptorRole: &e.Acceptors, paxos.ProposerRole: &e.Proposers,
 		paxos.LearnerRole: &e.Learners, paxos.ClientRole: &e.Clients}
 	for _, list := range byRole {

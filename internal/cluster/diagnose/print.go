@@ -18,6 +18,7 @@ func (e *Explanation) Rows(row func(...any)) {
 	row("reads:  " + e.Reads.Sentence)
 	row("quorum: " + e.Quorum.summary())
 	row("leader: " + cmp.Or(string(e.Leader), "nobody"))
+	row("access: " + e.Access.Sentence)
 	if c := e.Configuration; c != nil && c.Number > 0 {
 		row("members: " + DescribeConfiguration(c))
 	}

@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -9,10 +10,15 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	"paxos/internal/security/certs"
 )
 
 // OperatorSecret has the certificate of an operator, its key, and the authorities.
 const OperatorSecret = "paxos-tls-operator" // #nosec G101 -- the name of a Secret
+
+// AuthoritySecret has the authority and its key.
+const AuthoritySecret = "paxos-authority" // #nosec G101 -- the name of a Secret
 
 // forwardedHost is the name that each node's certificate has for those who come by a port-forward.
 const forwardedHost = "localhost"
@@ -23,15 +29,14 @@ const (
 	idleTimeout = time.Minute
 )
 
-// Secure finds out whether the nodes require TLS. If they do, and the user may read OperatorSecret, requests go
-// through port-forwards with that certificate: the API server's proxy cannot present one. Other users stay with the
-// proxy. Call it before the first RoundTrip.
+// Secure finds out whether the nodes require TLS. If they do, and the user may read OperatorSecret or AuthoritySecret,
+// requests go through port-forwards with an operator's certificate: the API server's proxy cannot present one. Other
+// users stay with the proxy. Call it before the first RoundTrip.
 func (c *Cluster) Secure(ctx context.Context) error {
-	namespace := "/api/v1/namespaces/" + url.PathEscape(c.Namespace)
 	var settings struct {
 		Data map[string]string `json:"data"`
 	}
-	if err := c.get(ctx, namespace+"/configmaps/paxos-config", &settings); err != nil {
+	if err := c.get(ctx, c.objectPath("configmaps", "paxos-config"), &settings); err != nil {
 		return unlessHidden(err)
 	}
 	// While a cluster moves to TLS or from it, some nodes have no certificate.
@@ -39,20 +44,9 @@ func (c *Cluster) Secure(ctx context.Context) error {
 		return nil
 	}
 	c.proxyScheme = "https:"
-	var secret struct {
-		Data map[string][]byte `json:"data"`
-	}
-	if err := c.get(ctx, namespace+"/secrets/"+OperatorSecret, &secret); err != nil {
-		return unlessHidden(err)
-	}
-	config, err := operatorConfig(secret.Data)
-	if err != nil {
-		return &Error{
-			Kind:   BadConfig,
-			Detail: fmt.Sprintf("the Secret %s cannot be used: %v", OperatorSecret, err),
-			Hint:   c.Deploy() + " --renew renews all certificates",
-			Err:    err,
-		}
+	config, err := c.findOperator(ctx, cmp.Or(settings.Data["PAXOS_CLUSTER_NAME"], certs.DefaultCluster))
+	if config == nil {
+		return err
 	}
 	c.tunnels = &http.Transport{
 		DialContext:         c.forward,
@@ -65,6 +59,50 @@ func (c *Cluster) Secure(ctx context.Context) error {
 	return nil
 }
 
+func (c *Cluster) objectPath(kind, name string) string {
+	return "/api/v1/namespaces/" + url.PathEscape(c.Namespace) + "/" + kind + "/" + name
+}
+
+// secret returns the files of a Secret, or nil if it is missing or hidden.
+func (c *Cluster) secret(ctx context.Context, name string) (map[string][]byte, error) {
+	var secret struct {
+		Data map[string][]byte `json:"data"`
+	}
+	err := c.get(ctx, c.objectPath("secrets", name), &secret)
+	return secret.Data, unlessHidden(err)
+}
+
+// findOperator returns the TLS of an operator, or nil if the user may read neither Secret. If OperatorSecret is missing
+// or unusable, it makes a certificate from the authority, which it keeps in memory only.
+func (c *Cluster) findOperator(ctx context.Context, cluster string) (*tls.Config, error) {
+	var unusable error
+	for _, name := range []string{OperatorSecret, AuthoritySecret} {
+		files, err := c.secret(ctx, name)
+		if err != nil {
+			return nil, err
+		} else if files == nil {
+			continue
+		}
+		own, err := tls.X509KeyPair(files["tls.crt"], files["tls.key"])
+		if name == AuthoritySecret {
+			own, err = certs.NewOperator(files["ca.crt"], files["ca.key"], cluster, "kube")
+		}
+		if err == nil {
+			var config *tls.Config
+			if config, err = operatorConfig(own, files["ca.crt"]); err == nil {
+				return config, nil
+			}
+		}
+		unusable = cmp.Or(unusable, error(&Error{
+			Kind:   BadConfig,
+			Detail: fmt.Sprintf("the Secret %s cannot be used: %v", name, err),
+			Hint:   c.Deploy() + " --renew renews all certificates",
+			Err:    err,
+		}))
+	}
+	return nil, unusable
+}
+
 // unlessHidden drops the error of an object that is missing, or that the user may not read.
 func unlessHidden(err error) error {
 	if e, ok := errors.AsType[*Error](err); ok && (e.Kind == NotDeployed || e.Kind == Forbidden) {
@@ -73,16 +111,12 @@ func unlessHidden(err error) error {
 	return err
 }
 
-func operatorConfig(files map[string][]byte) (*tls.Config, error) {
-	own, err := tls.X509KeyPair(files["tls.crt"], files["tls.key"])
-	if err != nil {
-		return nil, err
-	}
+func operatorConfig(own tls.Certificate, authoritiesPEM []byte) (*tls.Config, error) {
 	if end := own.Leaf.NotAfter; time.Now().After(end) {
 		return nil, fmt.Errorf("its certificate expired on %s", end.Format(time.DateOnly))
 	}
 	authorities := x509.NewCertPool()
-	if !authorities.AppendCertsFromPEM(files["ca.crt"]) {
+	if !authorities.AppendCertsFromPEM(authoritiesPEM) {
 		return nil, errors.New("its ca.crt has no certificate in PEM")
 	}
 	return &tls.Config{

@@ -38,6 +38,7 @@ func secrets(t *testing.T) (node, operator map[string][]byte) {
 	files := func(name string) map[string][]byte {
 		return map[string][]byte{
 			"ca.crt":  must(os.ReadFile(dir.AuthorityFile())),
+			"ca.key":  must(os.ReadFile(dir.Key("ca"))),
 			"tls.crt": must(os.ReadFile(dir.Certificate(name))),
 			"tls.key": must(os.ReadFile(dir.Key(name))),
 		}
@@ -50,7 +51,7 @@ func withTLS(t *testing.T, require string, node, operator map[string][]byte) *ap
 	n := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, certs.NamesIn(r.TLS.PeerCertificates[0], "paxos").Operator)
 	}))
-	n.TLS = must(operatorConfig(node))
+	n.TLS = must(operatorConfig(must(tls.X509KeyPair(node["tls.crt"], node["tls.key"])), node["ca.crt"]))
 	n.TLS.ClientAuth, n.TLS.ClientCAs = tls.RequireAndVerifyClientCert, n.TLS.RootCAs
 	n.StartTLS()
 	t.Cleanup(n.Close)
@@ -144,6 +145,28 @@ func TestADamagedSecretSaysHowToRenewIt(t *testing.T) {
 		err := withTLS(t, "nodes", node, operator).open().Secure(t.Context())
 		if !errors.As(err, &e) || !strings.Contains(e.Hint, "--renew") {
 			t.Errorf("without %s: %v", file, err)
+		}
+	}
+}
+
+func TestAuthoritySecretReplacesAnOperatorSecret(t *testing.T) {
+	for _, state := range []string{"missing", "damaged"} {
+		node, operator := secrets(t)
+		delete(operator, "tls.key")
+		s := withTLS(t, "all", node, operator)
+		s.more["secrets/"+AuthoritySecret] = s.more["secrets/"+OperatorSecret]
+		if state == "missing" {
+			delete(s.more, "secrets/"+OperatorSecret)
+		}
+		c := s.open()
+		defer c.CloseIdleConnections()
+		if err := c.Secure(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		response := must(c.RoundTrip(must(http.NewRequest("GET", "http://client1:6000/health", nil))))
+		defer response.Body.Close()
+		if got := string(must(io.ReadAll(response.Body))); got != "kube" {
+			t.Errorf("with a %s Secret the caller is %q", state, got)
 		}
 	}
 }

@@ -15,6 +15,8 @@ import (
 	"path"
 	"strings"
 	"sync/atomic"
+
+	"paxos/client/api"
 )
 
 // RoundTrip implements http.RoundTripper: what is meant for client1:6000, the
@@ -43,6 +45,7 @@ func (c *Cluster) RoundTrip(request *http.Request) (*http.Response, error) {
 		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }, WroteHeaders: func() { written.Add(1) }})
 	passed := request.Clone(traced)
 	passed.URL, passed.Host = c.rewritten(to.path, request.URL), ""
+	passed.Header.Set(api.HeaderProgram, "paxosctl") // the API server passes its own name on as the Host
 	response, err := c.transport.RoundTrip(passed)
 	if err != nil {
 		// HTTP/2 tells that the headers are written only when they are out, and

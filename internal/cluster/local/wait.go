@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/client/api"
 	"paxos/paxos"
 )
 
@@ -364,13 +365,14 @@ func waitsToBeAdded(h *client.Health) bool {
 const versionLimit = 3 * time.Second
 
 // WaitVersion waits until all learners of a new cluster report its first version, so that the members can be changed at
-// once. It returns after versionLimit in any case.
+// once, and serve users. It returns after versionLimit in any case.
 func (c *Cluster) WaitVersion(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, versionLimit)
 	defer cancel()
 	_ = poll(ctx, askEvery, func() (bool, string, error) {
 		old := c.ask(ctx, c.Of(paxos.LearnerRole), func(ctx context.Context, n Node) string {
-			if h, err := c.Health(ctx, n.ID); err != nil || h.ClusterVersion != nil && h.ClusterVersion.Next != 0 {
+			h, err := c.Health(ctx, n.ID)
+			if err != nil || h.ClusterVersion != nil && h.ClusterVersion.Next != 0 || h.Users == api.UsersPending {
 				return string(n.ID)
 			}
 			return ""

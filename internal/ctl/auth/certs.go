@@ -23,7 +23,7 @@ const (
 	day             = 24 * time.Hour
 	defaultCerts    = "certs"
 	authorityDays   = 3650
-	certificateDays = 365
+	certificateDays = 365 // of users and operators
 	maxDays         = 36500
 )
 
@@ -34,6 +34,8 @@ type certsCmd struct {
 	days    int
 	// ifMissing keeps a certificate that exists, instead of refusing the command.
 	ifMissing bool
+	// yearly names a certificate that lasts certificateDays at most, whatever --days says.
+	yearly string
 }
 
 func Certs(pr *cli.Printer) *cobra.Command {
@@ -54,7 +56,10 @@ there. NAME.crt and NAME.key go to their owner. To revoke a certificate, replace
 func (c *certsCmd) flags(cmd *cobra.Command, days int) {
 	cmd.Flags().StringVar(&c.dir, "dir", defaultCerts, "directory of the certificates")
 	_ = cmd.MarkFlagDirname("dir")
-	if days > 0 {
+	if days == maxDays {
+		cmd.Flags().IntVar(&c.days, "days", days, "validity in days (default: as long as the authority)")
+		cmd.Flags().Lookup("days").DefValue = "0"
+	} else if days > 0 {
 		cmd.Flags().IntVar(&c.days, "days", days, "validity in days, limited by the authority's")
 	}
 	c.OutputFlag(cmd)
@@ -179,7 +184,11 @@ func (c *certsCmd) issue(names []string, templates []*x509.Certificate) error {
 		files = append(files, c.directory().Certificate(name))
 	}
 	for i, name := range names {
-		if _, err := c.directory().Issue(name, templates[i], valid); err != nil && !isKept(err) {
+		life := valid
+		if name == c.yearly {
+			life = min(valid, certificateDays*day)
+		}
+		if _, err := c.directory().Issue(name, templates[i], life); err != nil && !isKept(err) {
 			return c.withHint(err)
 		}
 	}
@@ -224,7 +233,7 @@ localhost, 127.0.0.1, ::1 and each --host.`,
   paxosctl certs node client/gate --host paxos.example.org,10.0.0.7
   paxosctl certs node acceptor1 learner1 --shared machine1`,
 	}
-	c.flags(cmd, certificateDays)
+	c.flags(cmd, maxDays)
 	c.clusterFlag(cmd, "the cluster's name (default: the authority's)")
 	cmd.Flags().StringSliceVar(&hosts, "host", nil,
 		"DNS names and addresses at which users reach the nodes, comma separated")

@@ -44,16 +44,17 @@ type clusterCmd struct {
 }
 
 func certsCluster(pr *cli.Printer) *cobra.Command {
-	c := &clusterCmd{certsCmd: certsCmd{Printer: pr, ifMissing: true}}
+	c := &clusterCmd{certsCmd: certsCmd{Printer: pr, ifMissing: true,
+		yearly: personFile("operator", operatorName)}}
 	cmd := &cobra.Command{
 		Use: "cluster NAME=HOST...", Short: "Makes all keys, certificates and settings that a list of machines needs.",
 		Long: `It makes an authority, a gossip key, and certificates for each machine and for the operator admin, and
 keeps those that exist. NAME.tar has a machine's files and settings: unpack it in /etc/paxos there.
-operator.env points paxosctl at the cluster. After "certs renew", run this command again to update the
-archives.`,
+operator.env points paxosctl at the cluster. The operator's certificate lasts a year, and paxosctl renews
+it when needed. After "certs renew", run this command again to update the archives.`,
 		Example: "  paxosctl certs cluster m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3",
 	}
-	c.flags(cmd, certificateDays)
+	c.flags(cmd, maxDays)
 	c.clusterFlag(cmd, `the cluster's name (default: the authority's, or "`+certs.DefaultCluster+`")`)
 	cmd.Flags().StringSliceVar(&c.hosts, "host", nil, "further names and addresses of all machines, comma separated")
 	cmd.Flags().StringSliceVar(&c.added, "added", nil, "machines that join the cluster later, as NAME=HOST")

@@ -26,7 +26,7 @@ func certsMachine(pr *cli.Printer) *cobra.Command {
 		Example: "  paxosctl certs machine m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3\n" +
 			"  paxosctl certs machine m4 --host paxos.example.org",
 	}
-	c.flags(cmd, certificateDays)
+	c.flags(cmd, maxDays)
 	c.ifMissingFlag(cmd)
 	c.clusterFlag(cmd, "the cluster's name (default: the authority's)")
 	cmd.Flags().StringSliceVar(&hosts, "host", nil, "further DNS names and addresses of all machines, comma separated")

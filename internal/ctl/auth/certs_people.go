@@ -12,6 +12,9 @@ import (
 	"paxos/internal/security/certs"
 )
 
+// followerName is the operator whose certificate nobody is there to renew.
+const followerName = "backup"
+
 type person struct {
 	kind, short, long, example string
 	template                   func(cluster, name string) (*x509.Certificate, error)
@@ -29,7 +32,9 @@ func certsUser(pr *cli.Printer) *cobra.Command {
 func certsOperator(pr *cli.Printer) *cobra.Command {
 	return certsPerson(pr, person{
 		kind: "operator", short: "Makes the certificate of an operator.",
-		long:     `Whoever has operator.NAME.crt and its key may do everything that nodes and the user root may do.`,
+		long: `Whoever has operator.NAME.crt and its key may do everything that nodes and the user root may do.
+paxosctl renews it while it lies beside ca.key. The operator ` + followerName + ` is for a backup service on another
+host, so by default it lasts as long as the authority.`,
 		example:  "  paxosctl certs operator alice\n  paxosctl certs operator alice --days 7 --dir /etc/paxos/certs",
 		template: certs.ForOperator,
 	})
@@ -41,7 +46,7 @@ func certsPerson(pr *cli.Printer, p person) *cobra.Command {
 		Args: cli.ExactArgs("NAME")}
 	c.flags(cmd, certificateDays)
 	c.ifMissingFlag(cmd)
-	cmd.RunE = func(_ *cobra.Command, args []string) error {
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := certs.CheckName(p.kind, args[0]); err != nil {
 			return exit.Usagef("%w", err)
 		}
@@ -54,6 +59,9 @@ func certsPerson(pr *cli.Printer, p person) *cobra.Command {
 			return exit.Usagef("%w", err)
 		}
 		name := personFile(p.kind, args[0])
+		if name == personFile("operator", followerName) && !cmd.Flags().Changed("days") {
+			c.days = maxDays
+		}
 		if err := c.issue([]string{name}, []*x509.Certificate{template}); err != nil {
 			return err
 		}

@@ -32,7 +32,8 @@ removes the old authority from ca.crt.`,
   paxosctl certs renew --forget`,
 	}
 	r.flags(cmd, 0)
-	cmd.Flags().IntVar(&r.days, "days", 0, "validity in days (default: as before; 3650 for an authority)")
+	cmd.Flags().IntVar(&r.days, "days", 0,
+		"validity in days (default: as before, but for nodes as long as the authority; 3650 for an authority)")
 	cmd.Flags().BoolVar(&r.newKey, "new-key", false, "make new keys too")
 	cmd.Flags().BoolVar(&r.authority, "authority", false, "make a new authority, and keep the old one in ca.crt")
 	cmd.Flags().BoolVar(&r.forget, "forget", false, "remove old authorities from ca.crt")

@@ -52,8 +52,8 @@ func showCommand(env *cli.Env, cmd *cobra.Command,
 func Command(env *cli.Env) *cobra.Command {
 	return cli.Group(&cobra.Command{
 		Use: "auth", Short: "Enables and disables authentication.",
-		Long: `Before you enable it, give the user root the role root. An operator's certificate allows everything,
-including resetting a lost password.`,
+		Long: `A new cluster with TLS and a gossip key enables it itself. Elsewhere, first give the user root the role
+root, as below. An operator's certificate allows everything, including resetting a lost password.`,
 		Example: "  paxosctl user add root\n  paxosctl user grant-role root root\n  paxosctl auth enable\n  " +
 			"paxosctl auth status",
 	}, authEnable(env), changeCommand(env,
@@ -163,19 +163,6 @@ func names(row func(...any), head string, list []string) {
 	for _, name := range list {
 		row(human.Cell(name))
 	}
-}
-
-func userAdd(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "add NAME", Short: "Adds a user without rights, and asks for a password.",
-		Args: cli.ExactArgs("NAME"),
-		Long: `Exit code 4: the user exists.`,
-		Example: "  paxosctl user add alice\n  paxosctl user add alice --new-password-file secret\n  paxosctl user " +
-			"add alice --no-password"}
-	password := newPasswordFlags(env, cmd)
-	return changeCommand(env, cmd, "user %s is added",
-		func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
-			return p.AddUser(ctx, args[0], *password)
-		})
 }
 
 func userPassword(env *cli.Env) *cobra.Command {

@@ -100,9 +100,8 @@ func (r *recoverCmd) buildState(ctx context.Context) (*salvage.Result, error) {
 // successor returns the id and the first state of a new cluster.
 func (r *recoverCmd) successor(state *kv.View) (cluster paxos.ClusterID, _ *kv.View) {
 	p := r.plan
-	if random.Fill(cluster[:]); p.Cluster.IsMarked() {
-		cluster = cluster.Marked()
-	}
+	random.Fill(cluster[:])
+	cluster = cluster.MarkedLike(p.Cluster)
 	disks := p.NewDisks(func() paxos.StoreID { return paxos.StoreID(random.ID()) })
 	instead := []paxos.ClusterID{p.Cluster}
 	if c := p.Configuration; c != nil {

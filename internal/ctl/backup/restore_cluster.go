@@ -64,7 +64,7 @@ func (r *restoreCmd) createCluster(ctx context.Context, p *cli.Cluster) error {
 	r.Changed("the cluster %s was restored from %s", plan.Cluster, b.name)
 	latest, err := p.AwaitReads(ctx)
 	if view, ok := next.(*kv.View); ok && errors.Is(err, client.ErrDenied) {
-		r.Tell("the cluster has the users of the backup, and needs a login; if root has no password, it needs TLS")
+		r.Tell("the cluster needs a login; if root has no password, it needs TLS")
 		all, _ := view.Range(kv.Range{Span: kv.Prefix(""), CountOnly: true}) // the present cannot be compacted
 		latest.Count, latest.Revision, err = paxos.Number(all.Count), paxos.Number(view.Revision()), nil
 	}
@@ -73,10 +73,27 @@ func (r *restoreCmd) createCluster(ctx context.Context, p *cli.Cluster) error {
 	}
 	if !out.Already {
 		r.RaiseNewCluster(ctx, p)
+		r.tellUsers(next)
 	}
 	out.Keys, out.Revision = int(latest.Count), latest.Revision
 	out.Millis = paxos.Number(max(time.Since(begun).Milliseconds(), 1))
 	return r.printResult(out, hasKeys)
+}
+
+// tellUsers says that old passwords and rights are back, and who is root by them.
+func (r *restoreCmd) tellUsers(next firstState) {
+	view, ok := next.(*kv.View)
+	if !ok || len(view.Users().Names()) == 0 {
+		return
+	}
+	var roots []string
+	for _, name := range view.Users().Names() {
+		if roles, _ := view.Users().RolesOf(name); slices.Contains(roles, kv.Root) {
+			roots = append(roots, human.Cell(name))
+		}
+	}
+	r.Tell("the users, passwords and rights are those of the backup: repeat any later change, such as a deleted "+
+		"user; the role root belongs to %s", cmp.Or(human.List(roots), "nobody"))
 }
 
 func (r *restoreCmd) printResult(out RestoreResult, hasKeys bool) error {

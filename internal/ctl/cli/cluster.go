@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -83,7 +84,10 @@ func (env *Env) FindCluster(ctx context.Context) (*Cluster, error) {
 	if p.authorization, err = env.authorization(p); err != nil {
 		return nil, err
 	}
-	if p.Client, err = p.ClientFor(p.Endpoints); err != nil {
+	if p.Client, err = p.ClientFor(p.Endpoints); errors.Is(err, client.ErrPlainCredentials) {
+		return nil, exit.Errorf(exit.Usage, "nothing was sent; --tls-ca FILE or $PAXOS_TLS_CA turns TLS on",
+			"%s: %w", given.source, err)
+	} else if err != nil {
 		return nil, exit.Usagef("%s: %w", given.source, err)
 	}
 	env.awaitEndpoints(ctx, p)

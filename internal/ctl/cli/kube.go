@@ -103,10 +103,37 @@ func (p *Cluster) ClientFor(addresses []string) (*client.Client, error) {
 		if p.authorization != "" {
 			options = append(options, client.WithAuthorization(p.authorization))
 		}
-		return client.New(addresses, options...)
+		return client.New(p.withScheme(addresses), options...)
 	}
 	return client.New(addresses, client.WithHTTPClient(&http.Client{Transport: kubeTransport{p.Kube, p.authorization},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}))
+}
+
+// withScheme writes http:// before the addresses if an endpoint has it, because that allows credentials without TLS.
+func (p *Cluster) withScheme(addresses []string) []string {
+	if p.Secure || !slices.ContainsFunc(p.Endpoints, func(e string) bool { return strings.HasPrefix(e, "http://") }) {
+		return addresses
+	}
+	written := slices.Clone(addresses)
+	for i, address := range written {
+		if !strings.Contains(address, "://") && !slices.Contains(p.Endpoints, address) {
+			written[i] = "http://" + address
+		}
+	}
+	return written
+}
+
+// Accepts reports whether a user can log in with a password.
+func (p *Cluster) Accepts(ctx context.Context, name, password string) bool {
+	other := *p
+	other.authorization = client.Basic(name, password)
+	c, err := other.ClientFor(p.Endpoints)
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	login, err := c.Login(ctx, 0)
+	return err == nil && login.Enabled
 }
 
 // kubeTransport sends requests through the API server, which consumes the header Authorization.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/diagnose"
 	"paxos/paxos"
@@ -14,8 +15,8 @@ import (
 const raiseEvery = 100 * time.Millisecond
 
 // RaiseNewCluster gives a cluster that was just made the newest version that its nodes read, and waits briefly until
-// its learners have that version. It never fails, because the cluster exists. Its learners reach
-// paxos.OldestVersion by themselves, and a newer version as after an upgrade.
+// its learners have that version and, in a closed cluster, users. It never fails, because the cluster exists. Its
+// learners reach paxos.OldestVersion by themselves, and a newer version as after an upgrade.
 func (env *Env) RaiseNewCluster(ctx context.Context, p *Cluster) {
 	ctx, cancel := context.WithTimeout(ctx, 2*diagnose.AnswerTimeout)
 	defer cancel()
@@ -26,6 +27,10 @@ func (env *Env) RaiseNewCluster(ctx context.Context, p *Cluster) {
 			_, err := p.RaiseVersion(ctx, address)
 			_, hasAnswered := errors.AsType[*client.Problem](err)
 			isRefused = hasAnswered && !errors.Is(err, client.ErrDenied) && sleep.For(ctx, raiseEvery)
+		}
+		for isPending := true; isPending; {
+			h, _ := p.Health(ctx, address)
+			isPending = h.Users == api.UsersPending && sleep.For(ctx, raiseEvery)
 		}
 	}
 }

@@ -10,6 +10,8 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/exit"
+	"paxos/internal/base/human"
+	"paxos/internal/security/certs"
 )
 
 func (env *Env) tlsFlags(cmd *cobra.Command) {
@@ -55,6 +57,11 @@ func (env *Env) tlsFor(p *Cluster, known bool, given endpoints) (files client.TL
 		}
 		return none, false, err
 	}
+	if renewed, err := certs.RenewOperator(files.Certificate); err != nil {
+		env.Tell("warning: cannot renew %s: %v", human.Cell(files.Certificate), err)
+	} else if renewed {
+		env.Tell("renewed %s, which was near or past its end", human.Cell(files.Certificate))
+	}
 	if _, err := files.Config(); err != nil {
 		return none, false, exit.Errorf(exit.Usage,
 			"see --tls-ca, --tls-cert and --tls-key, and $PAXOS_TLS_CA, $PAXOS_TLS_CERT and $PAXOS_TLS_KEY", "%w", err)
@@ -70,7 +77,7 @@ func (env *Env) tlsHint(err error) string {
 		return "nothing was changed; there is no TLS at that port: leave out --tls-ca, --tls-cert and --tls-key"
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return "nothing was changed; there is no TLS at that port: use http:// instead of https://, and unset " +
-			"$PAXOS_TLS_CA"
+			"$PAXOS_TLS_CA; or restart that node with its certificates"
 	case strings.Contains(text, " is not trusted: "):
 		return "nothing was changed; --tls-ca FILE names the authority to trust, such as certs/ca.crt"
 	case strings.Contains(text, " does not trust the certificate's authority"):

@@ -7,6 +7,7 @@ import (
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
+	"paxos/internal/security/access"
 	"paxos/paxos"
 )
 
@@ -55,7 +56,7 @@ func restoredID(at uint64, backup paxos.Digest, revisions Revisions) paxos.Clust
 // revisionsOf reports whether a cluster was restored from a backup, and with which revisions.
 func revisionsOf(id paxos.ClusterID, backup paxos.Digest) (Revisions, bool) {
 	for _, revisions := range []Revisions{ShortRevisions, LongRevisions, EarlierRevisions} {
-		if restoredID(id.RestoredAt(), backup, revisions) == id {
+		if made := restoredID(id.RestoredAt(), backup, revisions); id == made || id == made.Closed() {
 			return revisions, true
 		}
 	}
@@ -122,10 +123,28 @@ func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest, wanted Revisio
 			answer, len(known), max(1, plan.Needed), human.List(silent))
 	}
 	if plan.Cluster.IsZero() {
-		plan.Cluster = restoredID(uint64(time.Now().UnixMicro()), backup, wanted)
+		plan.Cluster, err = withAccess(restoredID(uint64(time.Now().UnixMicro()), backup, wanted), nodes)
 	}
 	plan.Revisions, _ = revisionsOf(plan.Cluster, backup)
-	return plan, nil
+	return plan, err
+}
+
+// withAccess marks the id of a new cluster as closed, if its nodes close it. It refuses nodes that are open without
+// consent.
+func withAccess(id paxos.ClusterID, nodes []diagnose.NodeStatus) (paxos.ClusterID, error) {
+	modes, isReplica := map[paxos.NodeID]access.Mode{}, false
+	for _, n := range nodes {
+		if n.Health != nil {
+			modes[n.ID], isReplica = access.Mode(n.Health.Access), n.Health.Custom
+		}
+	}
+	isClosed, err := access.CheckNewCluster(modes)
+	if err != nil {
+		return id, exit.Errorf(exit.Usage, "nothing was changed; "+access.Advice(isReplica), "%w", err)
+	} else if isClosed {
+		return id.Closed(), nil
+	}
+	return id, nil
 }
 
 // find looks for an existing cluster, and for an unfinished restore.

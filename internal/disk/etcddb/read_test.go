@@ -265,3 +265,17 @@ func TestReadTakesAnAppendixOnlyAsAWhole(t *testing.T) {
 		}
 	}
 }
+
+func TestEachKindOfRightIsTranslatedAlone(t *testing.T) {
+	for kind, want := range map[authpb.Permission_Type]kv.Access{authpb.Permission_READ: kv.MayRead,
+		authpb.Permission_WRITE: kv.MayWrite, authpb.Permission_READWRITE: kv.MayRead | kv.MayWrite} {
+		role := &authpb.Role{Name: []byte("r"), KeyPermission: []*authpb.Permission{{PermType: kind, Key: []byte("a")}}}
+		addRole := func(tx *bbolt.Tx) error { return putMessage(tx, rolesBucket, role.Name, role) }
+		db, err := read(t, database(t, addRole))
+		testutil.Must(t, err)
+		got, _ := db.State.Users().PermissionsOf("r")
+		if len(got) != 1 || got[0].Access != want || !proto.Equal(roleRecord("r", got), role) {
+			t.Errorf("%v is read as %v, and written as %v", kind, got, roleRecord("r", got))
+		}
+	}
+}

@@ -192,8 +192,8 @@ func TestAnIdentityOfANewerReleaseIsNoDamage(t *testing.T) {
 	for text, says := range map[string]string{
 		strings.Replace(json, `"format": 1`, `"format": 3, "colour": "blue"`,
 			1): "use the release that wrote it",
-		strings.Replace(json, `"acceptor2",`, `"acceptor2 in a cluster of version 7, etc.",`,
-			1): "use release 7 or a later one",
+		strings.Replace(json, `"acceptor2",`, `"acceptor2 in a cluster of version 70, etc.",`,
+			1): "use release 70 or a later one",
 	} {
 		testutil.Must(t, disk.Put(dir+"/identity", identityFile(text)))
 		_, found, err := wal.ReadIdentity(disk, dir)

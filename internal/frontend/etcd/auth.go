@@ -23,7 +23,11 @@ type authService struct {
 
 // change has a command applied that changes users, and gives the header of its answer.
 func (s *authService) change(ctx context.Context, command any) (*pb.ResponseHeader, error) {
-	result, err := s.do(ctx, s.store.Writes.KeepRootLogin(command))
+	prepared, err := s.store.Writes.PrepareChange(command)
+	if err != nil {
+		return nil, statusOf(err)
+	}
+	result, err := s.do(ctx, prepared)
 	if err == nil {
 		s.store.Logins.ForgetChanged(command)
 	}

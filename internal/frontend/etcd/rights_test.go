@@ -1,6 +1,7 @@
 package etcd_test
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -97,4 +98,26 @@ func TestLoginThatIsNotCheckedNowIsUnavailable(t *testing.T) {
 		t.Errorf("clientv3 would not try again after %v", err)
 	}
 	must(auth.Authenticate(m.ctx, right))
+}
+
+func TestEachKindOfRightWorksAlone(t *testing.T) {
+	m := newMember(t)
+	auth := pb.NewAuthClient(m.conn)
+	enableUsers(m.ctx, auth)
+	as := func(name string) context.Context {
+		token := must(auth.Authenticate(m.ctx, &pb.AuthenticateRequest{Name: name, Password: "secret"})).Token
+		return metadata.AppendToOutgoingContext(m.ctx, "token", token)
+	}
+	root, ann, key := as("root"), as("ann"), []byte("a")
+	for kind, want := range map[authpb.Permission_Type][2]bool{authpb.Permission_READ: {true, false},
+		authpb.Permission_WRITE: {false, true}, authpb.Permission_READWRITE: {true, true}} {
+		must(auth.RoleGrantPermission(root, &pb.AuthRoleGrantPermissionRequest{Name: "ann",
+			Perm: &authpb.Permission{PermType: kind, Key: key}}))
+		got := [2]bool{errorOf(m.Range(ann, &pb.RangeRequest{Key: key})) == nil,
+			errorOf(m.Put(ann, &pb.PutRequest{Key: key})) == nil}
+		shown := must(auth.RoleGet(ann, &pb.AuthRoleGetRequest{Role: "ann"})).Perm[0].PermType
+		if got != want || shown != kind {
+			t.Errorf("%v is shown as %v, and allows to read and to write: %v", kind, shown, got)
+		}
+	}
 }

@@ -41,6 +41,7 @@ import (
 	"paxos/internal/store/learners"
 	"paxos/internal/store/logins"
 	"paxos/internal/store/storeconfig"
+	"paxos/internal/store/storetest"
 	"paxos/kv"
 	"paxos/learner"
 	"paxos/paxos"
@@ -189,7 +190,7 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 		Node: &serve.Node{Settings: s.Settings, Started: time.Now(), Life: life,
 			Budget: budget.New(budget.Limits{}, true)},
 		Measures: httpio.Measures{Requests: measured.Requests("requests", "Requests.", "seconds", "Their time.")}}
-	p := Parts{Shared: &store.Node{Node: endpoint.Node, Settings: s}}
+	p := Parts{Shared: &store.Node{Node: endpoint.Node, Settings: s, Tokens: storetest.Tokens}}
 	role := routes.Role{Rules: store.Rules(store.LimitsOf(s)),
 		RaiseVersion: func(context.Context) (client.ClusterVersion, error) {
 			return client.ClusterVersion{Version: 1, Next: 2, Missing: []paxos.NodeID{"acceptor1"}}, nil

@@ -743,7 +743,7 @@ paths:
           description: "a refusal that is a message"
           content: {application/json: {schema: {$ref: '#/components/schemas/PaxosInitialised'}}}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, no-answer, no-learner, not-initialised, stopping, stuck, too-large, wrong-cluster, wrong-configuration, wrong-node, wrong-protocol, wrong-release]
+      x-problems: [bad-request, no-answer, no-learner, not-initialised, open-cluster, stopping, stuck, too-large, wrong-cluster, wrong-configuration, wrong-node, wrong-protocol, wrong-release]
   /initialised:
     post:
       summary: The message of this name, by hand; or, with Upgrade, a stream of messages
@@ -2313,6 +2313,9 @@ components:
         certificate_ends: {type: string, format: date-time}
         tls_require: {type: string, description: "this node's --tls-require"}
         tls_enforced: {type: string, description: "the cluster's requirement, which may be stricter"}
+        access: {type: string, enum: [users, certificates, loopback, insecure, exposed], description: "what the node's settings make of a new cluster"}
+        plain_gossip: {type: boolean, description: whether the node accepts gossip without a key}
+        users: {type: string, enum: [enabled, disabled, pending], description: "at a learner; while they are pending, it serves only operators"}
         needs_certificate: {type: boolean, description: whether keys are refused to callers without a certificate}
         limits:
           type: object

@@ -131,7 +131,7 @@ func (s *Server) ValueOf(command []byte) (text string, ok bool) {
 // ExportCheck implements routes.Frontend.
 func (s *Server) ExportCheck() func(*gin.Context) error {
 	users := s.parts.Reader.Machine.Users()
-	return func(c *gin.Context) error { return reads.CheckRoot(c, users) }
+	return func(c *gin.Context) error { return s.reads.CheckRoot(c, users) }
 }
 
 // AddHealth implements routes.Frontend.

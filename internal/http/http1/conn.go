@@ -30,16 +30,16 @@ const (
 )
 
 type conn struct {
-	listener *Listener
-	nc       net.Conn
-	loopback bool
-	held     *budget.Connection
-	ticket   budget.Ticket // of the current request
-	remote   string        // the address, from the first request on
-	socket   *socket       // of nc; nil if it can only be read as any other
-	state    atomic.Int32
-	known    bool // Options.Secure was asked, if there is one
-	peer     any  // what it said
+	listener   *Listener
+	nc         net.Conn
+	checksHost bool // see Options.AllowHost
+	held       *budget.Connection
+	ticket     budget.Ticket // of the current request
+	remote     string        // the address, from the first request on
+	socket     *socket       // of nc; nil if it can only be read as any other
+	state      atomic.Int32
+	known      bool // Options.Secure was asked, if there is one
+	peer       any  // what it said
 
 	buf        []byte                  // small or large
 	start, end int                     // of what was read and not yet answered
@@ -241,7 +241,7 @@ func (c *conn) route() Handler {
 	if c.ticket.SetCaller(c.remote); c.held.IsSurplus() {
 		return nil
 	}
-	if c.request.bodyBytes > c.listener.opts.MaxBodyBytes || c.loopback && !c.listener.opts.AllowHost(c.request.host) {
+	if o := &c.listener.opts; c.request.bodyBytes > o.MaxBodyBytes || c.checksHost && !o.AllowHost(c.request.host) {
 		return nil
 	}
 	return c.listener.opts.Route(&c.request)

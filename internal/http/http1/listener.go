@@ -26,6 +26,8 @@ type Options struct {
 	// AllowHost reports whether a request that came over loopback may name that
 	// host. One that may not is left to net/http.
 	AllowHost func(host []byte) bool
+	// CheckAllHosts applies AllowHost to all other requests too.
+	CheckAllHosts bool
 	// OnPanic gets the value of a handler's panic; the connection is closed.
 	OnPanic func(any)
 	// OnAcceptError gets each error of accepting a connection.
@@ -119,7 +121,8 @@ func (l *Listener) Serve(inner net.Listener) {
 
 func (l *Listener) newConn(nc net.Conn) *conn {
 	at, tcp := nc.LocalAddr().(*net.TCPAddr)
-	c := &conn{listener: l, nc: nc, socket: newSocket(nc), loopback: tcp && at.IP.IsLoopback()}
+	c := &conn{listener: l, nc: nc, socket: newSocket(nc),
+		checksHost: l.opts.CheckAllHosts || tcp && at.IP.IsLoopback()}
 	c.held = budget.ConnectionOf(nc)
 	c.ticket = l.opts.Budget.Ticket(context.Background(), "", &budget.Link{Cut: c.abort}, 0)
 	return c

@@ -61,6 +61,9 @@ func (m *Machine) Run(ctx context.Context) (err error) {
 	defer o.Network.EndLookups()
 	common := *s.Nodes[0]
 	common.ID = paxos.NodeID(s.Name)
+	if err := o.checkAloneAccess(s); err != nil {
+		return err
+	}
 	if dir := s.Common.Data; dir != "" {
 		lock, err := o.takeMachineDirectory(ctx, filepath.Clean(dir), &common)
 		if err != nil {

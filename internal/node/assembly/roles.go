@@ -73,7 +73,9 @@ func (r *running) makeAcceptor(ctx context.Context) (none routes.Role, _ error) 
 		TellTicks: s.Ticks(reportSnapshots), HealTicks: healTicks(s), Links: r.link,
 	}
 	random.Fill(config.FreshCluster[:])
-	config.FreshCluster = config.FreshCluster.Marked()
+	if config.FreshCluster = config.FreshCluster.Marked(); s.IsProtected() {
+		config.FreshCluster = config.FreshCluster.Closed()
+	}
 	var recovery *acceptor.Recovery
 	var traced []paxos.Record
 	begin := func(disk *node.Disk, id paxos.Identity) func(paxos.Record) {

@@ -33,7 +33,10 @@ type Settings struct {
 	Name            string
 	GossipKeyFile   string
 	TLS             TLS
+	Insecure        bool
 	Local           bool
+	// OtherListeners are the addresses of the application's own ports, or "". They are not a flag.
+	OtherListeners []string
 
 	Acceptors []string
 	Learners  []string
@@ -83,7 +86,7 @@ func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 	set.StringVar(&s.MetricsListen, "metrics-listen", "",
 		"host:port for /metrics, /livez and /readyz of the whole process, without TLS (default: none)")
 	set.StringSliceVar(&s.Hosts, "hosts", nil,
-		"public names that a local proxy sends in the Host header, comma separated; *: any")
+		"public names that the Host header may have over loopback, or with --insecure; comma separated; *: any")
 	set.StringVar(&s.GossipListen, "gossip-listen", "", "host:port for gossip, TCP and UDP (default: --listen with port + 10000)")
 	set.StringVar(&s.GossipAdvertise, "gossip-advertise", "",
 		"host:port that other nodes use for gossip (default: --gossip-listen)")
@@ -94,6 +97,8 @@ func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 		"file with a base64 AES key (16, 24 or 32 bytes) on each line: the first encrypts gossip, all decrypt; "+
 			"read again when it changes")
 	s.TLS.flags(set)
+	set.BoolVar(&s.Insecure, "insecure", false,
+		"allow a new cluster in which anybody who reaches a port may read and change all data")
 	set.BoolVar(&s.Local, "local", false, "all nodes run on this host: notice failures sooner")
 	set.StringSliceVar(&s.Acceptors, "acceptors", []string{"acceptor1", "acceptor2", "acceptor3"},
 		"ids of the initial acceptors, which are contacted first; change members later with paxosctl member")

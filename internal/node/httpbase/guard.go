@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 
+	"paxos/client/api"
 	"paxos/internal/node/config"
 	"paxos/internal/node/serve"
 )
@@ -20,7 +21,11 @@ var crossOrigin = http.NewCrossOriginProtection()
 // may write, and any page can make a browser reach the ports of its machine. Programs send neither Origin nor
 // Sec-Fetch-Site, and are not affected.
 type Guard struct {
-	names [][]byte // allowed over loopback, besides the names that no page can have
+	// ChecksAll is set if the header Host is checked on all addresses, and not only on loopback. A container cannot
+	// tell that its port is published on the loopback of its host.
+	ChecksAll bool
+
+	names [][]byte // allowed besides the names that no page can have
 	any   bool
 }
 
@@ -29,11 +34,11 @@ type Guard struct {
 // ICANN keeps for private use. A container reaches its host's loopback as
 // host.docker.internal.
 var localSuffixes = [][]byte{[]byte(".localhost"), []byte(".test"), []byte(".svc"), []byte(".cluster.local"),
-	[]byte(".internal")}
+	[]byte(".internal"), []byte(".paxos-gossip")}
 
-// NewGuard returns a guard that allows the names of --hosts, this node, its machine and its peers.
+// NewGuard returns a guard that allows the names of --hosts, this node, its Services, its machine and its peers.
 func NewGuard(s *config.Settings) *Guard {
-	g := &Guard{}
+	g := &Guard{ChecksAll: s.Insecure}
 	add := func(name string) {
 		g.any = g.any || name == "*"
 		g.names = append(g.names, []byte(strings.TrimSuffix(name, ".")))
@@ -54,10 +59,16 @@ func NewGuard(s *config.Settings) *Guard {
 	if name, err := os.Hostname(); err == nil {
 		add(name)
 	}
+	// Other names in the namespace stay foreign, because it may be called like a top-level domain.
+	if namespace := os.Getenv("POD_NAMESPACE"); namespace != "" {
+		for _, service := range []string{string(s.ID), string(s.Role), "etcd", "consul"} {
+			add(service + "." + namespace)
+		}
+	}
 	return g
 }
 
-// AllowsHost reports whether a request over loopback may name this host, with or without a port. The owner of a public
+// AllowsHost reports whether a request may name this host, with or without a port. The owner of a public
 // domain can point it to 127.0.0.1 (DNS rebinding), and a browser then treats that owner's pages as ours. Nobody owns
 // an address, or a name without a dot.
 func (g *Guard) AllowsHost(host []byte) bool {
@@ -88,11 +99,11 @@ func (g *Guard) AllowsHost(host []byte) bool {
 // Refuse returns an error if a page of another site makes the request, or if a handler would misread its body.
 // With anyHost, the header Host is not checked.
 func (g *Guard) Refuse(r *http.Request, anyHost bool) error {
-	if OverLoopback(r) && !g.AllowsHost([]byte(r.Host)) && !anyHost {
+	anyHost = anyHost || r.Header.Get(api.HeaderProgram) != ""
+	if (g.ChecksAll || OverLoopback(r)) && !g.AllowsHost([]byte(r.Host)) && !anyHost {
 		return NewProblem("foreign-host", http.StatusMisdirectedRequest,
 			fmt.Sprintf("%.100q is not a name of this node", r.Host),
-			"use localhost or an IP address; if a proxy on this host forwards its own name, "+
-				"add that name to --hosts (PAXOS_HOSTS)")
+			"use localhost or an IP address, or add that name to --hosts (PAXOS_HOSTS)")
 	}
 	if err := crossOrigin.Check(r); err != nil {
 		return NewProblem("foreign-origin", http.StatusForbidden,

@@ -3,11 +3,14 @@ package httpbase
 import (
 	"errors"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/sirupsen/logrus"
 
+	"paxos/client/api"
 	"paxos/internal/node/config"
 )
 
@@ -63,5 +66,22 @@ func TestFaultsAreLoggedOnceInAWhile(t *testing.T) {
 	f.AcceptFailed(errors.New("again"))
 	if last := heard.lines[len(heard.lines)-1]; !strings.Contains(last, "again") || !strings.Contains(last, "2 more") {
 		t.Errorf("the log ends with %q", last)
+	}
+}
+
+func TestInsecureNodeChecksTheHostOnAllAddresses(t *testing.T) {
+	t.Setenv("POD_NAMESPACE", "dev")
+	for _, insecure := range []bool{false, true} {
+		g := NewGuard(&config.Settings{ID: "client1", Role: "client", Insecure: insecure})
+		for host, own := range map[string]bool{"10.0.0.1:6001": true, "client.dev:6001": true, "client1.dev": true,
+			"etcd.dev:2379": true, "m-1.paxos-gossip:6000": true, "site.dev:6001": false} {
+			r := httptest.NewRequest(http.MethodGet, "http://"+host+"/kv/k", nil)
+			if err := g.Refuse(r, false); (err == nil) != (own || !insecure) {
+				t.Errorf("%s, insecure: %t: %v", host, insecure, err)
+			}
+			if r.Header.Set(api.HeaderProgram, "test"); g.Refuse(r, false) != nil {
+				t.Errorf("a program is refused as %s", host)
+			}
+		}
 	}
 }

@@ -39,7 +39,8 @@ func (s *Server) getHealth(c *gin.Context) error {
 		Start:   s.links.Hub.Start(),
 		Started: s.Started.UTC().Format(time.RFC3339), Uptime: time.Since(s.Started).Seconds(),
 		Acceptors: s.Settings.Seeds().Acceptors, Learners: s.Settings.Seeds().Learners,
-		CutFrom: s.links.Hub.CutFrom(), Stopped: s.stoppedNeighbours(), Strangers: s.strangers()}
+		CutFrom: s.links.Hub.CutFrom(), Stopped: s.stoppedNeighbours(), Strangers: s.strangers(),
+		Access: string(s.Settings.Access()), PlainGossip: s.links.Gossip.AcceptsPlain()}
 	err := s.Look(c, func() {
 		h.State, h.Cluster = s.state(), s.role.Core().Header().Cluster
 		if h.Configuration = s.Loop.Configuration(); h.Configuration != nil && h.Configuration.At > 0 {
@@ -177,7 +178,19 @@ func (s *Server) getReadyz(c *gin.Context) error {
 }
 
 func (s *Server) checkReadyz(ctx context.Context) error {
-	return cmp.Or(s.CheckReady(ctx), s.CheckRoom(ctx))
+	return cmp.Or(s.checkCertificate(), s.CheckReady(ctx), s.CheckRoom(ctx))
+}
+
+// checkCertificate returns an error if the node's certificate has expired. Open streams outlive it, so the node may
+// still seem to work.
+func (s *Server) checkCertificate() error {
+	identity := s.links.Hub.Dialer.Identity
+	if identity == nil || time.Now().Before(identity.Ends()) {
+		return nil
+	}
+	return httpbase.NewProblem("unavailable", http.StatusServiceUnavailable,
+		fmt.Sprintf("the certificate of %s expired at %s", s.Settings.ID, identity.Ends().UTC().Format(time.RFC3339)),
+		"renew it (paxosctl certs renew); the node reads the new file without a restart")
 }
 
 // checkConnections returns an error if the node is a client service that refuses the requests of new connections.

@@ -8,15 +8,18 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/gin-gonic/gin"
 
+	"paxos/client/api"
 	"paxos/internal/base/sleep"
 	"paxos/internal/node"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
+	"paxos/internal/security/access"
 	"paxos/paxos"
 )
 
@@ -57,7 +60,32 @@ func (s *Server) checkInit(ctx context.Context, timeout time.Duration, force boo
 	if !blank {
 		return nil
 	}
-	return s.checkLearnersBlank(ctx, timeout, force)
+	if err := s.checkLearnersBlank(ctx, timeout, force); err != nil {
+		return err
+	}
+	return s.checkAccess(ctx)
+}
+
+// checkAccess refuses a cluster that would be open without consent. It asks all nodes that gossip has found.
+func (s *Server) checkAccess(ctx context.Context) error {
+	roles := paxos.Roles()
+	healths := make([][]*api.Health, len(roles))
+	var asking sync.WaitGroup
+	for i, role := range roles {
+		asking.Go(func() { healths[i] = s.Healths(ctx, role, s.links.Gossip.Of(role)) })
+	}
+	asking.Wait()
+	nodes := map[paxos.NodeID]access.Mode{s.Settings.ID: s.Settings.Access()}
+	for _, h := range slices.Concat(healths...) {
+		if h != nil {
+			nodes[h.Node] = access.Mode(h.Access)
+		}
+	}
+	if _, err := access.CheckNewCluster(nodes); err != nil && s.isBlank(ctx) {
+		return httpbase.NewProblem("open-cluster", http.StatusBadRequest, err.Error(),
+			unchanged+access.Advice(false))
+	}
+	return nil
 }
 
 // Init does at an acceptor what paxosctl init does. It waits for all other acceptors and learners until ctx ends.

@@ -65,6 +65,11 @@ func (h HostHealth) checkReadyz(r *http.Request) error {
 		return httpio.BadRequest(fmt.Errorf("%s: %.40q is unknown", headerAllow, allow),
 			"the only value is uninitialised")
 	}
+	for _, n := range h.Nodes() {
+		if n.Server != nil && n.Server.checkCertificate() != nil {
+			return n.Server.checkCertificate()
+		}
+	}
 	ctx := r.Context()
 	if err := h.CheckReady(ctx); err != nil {
 		return err

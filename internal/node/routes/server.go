@@ -145,6 +145,7 @@ func (s *Server) Shutdown(ctx context.Context, stopLoop func()) {
 func (s *Server) newListener() *http1.Listener {
 	options := http1.Options{
 		AllowHost:      s.port.Guard.AllowsHost,
+		CheckAllHosts:  s.port.Guard.ChecksAll,
 		OnPanic:        s.port.Faults.Panicked,
 		OnAcceptError:  s.port.Faults.AcceptFailed,
 		FirstTimeout:   headerTimeout,

@@ -157,16 +157,23 @@ func (d Directory) Files() ([]string, error) {
 	return list, err
 }
 
-// defaultValid is how long a renewed certificate is good if the old one does not tell.
-const defaultValid = 365 * 24 * time.Hour
+// defaultValid is how long a renewed certificate is good if the old one does not tell. Sign shortens longestValid to
+// the life of the authority.
+const defaultValid, longestValid = 365 * 24 * time.Hour, 100 * 365 * 24 * time.Hour
 
-// validAgain is for how long a certificate was made. One that ended with its authority
-// does not tell.
+// validAgain returns the life of a renewed certificate. That is the old life, unless the authority had cut it short.
+// A node's certificate of a year or more gets the life of the authority, because no node can renew its own.
 func validAgain(old, authority *x509.Certificate) time.Duration {
-	if !old.NotAfter.Before(authority.NotAfter) {
+	life := old.NotAfter.Sub(old.NotBefore) - clockDifference
+	wasCut := !old.NotAfter.Before(authority.NotAfter)
+	isNode := len(NamesIn(old, Cluster(old)).Nodes) > 0
+	switch {
+	case isNode && (wasCut || life >= defaultValid), wasCut && life > defaultValid:
+		return longestValid
+	case wasCut:
 		return defaultValid
 	}
-	return old.NotAfter.Sub(old.NotBefore) - clockDifference
+	return life
 }
 
 // Renew replaces the certificate in a file by one for the same names; if valid is 0, it

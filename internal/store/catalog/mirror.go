@@ -127,7 +127,7 @@ func (r *Registry) setTrouble(trouble *atomic.Pointer[error], err error) {
 
 // asUser calls do as the catalog's user.
 func (r *Registry) asUser(ctx context.Context, audited bool, do func(store.Caller) error) error {
-	call := r.Store.NewCall(store.Caller{Unaudited: !audited}, r.User)
+	call := r.Store.NewCall(store.Caller{Unaudited: !audited}, r.user())
 	for call.Next(ctx) {
 		call.Err = do(call.By)
 	}

@@ -27,6 +27,8 @@ type Options struct {
 	Network  *network.Network // for probes
 	// User proves who the copy and the checker are, if the store has users. It is zero without --catalog-user.
 	User store.Credentials
+	// IsClosed, if not nil, reports whether the cluster was made closed. Root then stands in for a missing User.
+	IsClosed func() bool
 	// IsOwn reports whether an address is a port of the cluster.
 	IsOwn func(netip.AddrPort) bool
 	// Address returns this host's IP:port in gossip.
@@ -132,9 +134,16 @@ func (r *Registry) admit(by Caller, c *Check) error {
 	return r.admitProbe(by.Node, c)
 }
 
+func (r *Registry) user() store.Credentials {
+	if r.User == (store.Credentials{}) && r.IsClosed != nil && r.IsClosed() {
+		return store.Credentials{Certificate: kv.Root}
+	}
+	return r.User
+}
+
 // lacksUser reports whether the store has users, as the caller shows, and the catalog has none that works.
 func (r *Registry) lacksUser(by store.Caller) bool {
-	return by.User != "" && (r.User == store.Credentials{} || errors.Is(r.Trouble(), errNoUser))
+	return by.User != "" && (r.user() == store.Credentials{} || errors.Is(r.Trouble(), errNoUser))
 }
 
 // changeService calls edit with a copy of the instance of an ID.

@@ -70,6 +70,9 @@ func (a *Answer) decode(into any) error {
 	}
 	e := &serve.Error{Code: serve.Code(p.Kind()), Detail: p.Detail, Hint: p.Hint, Answering: p.Answering,
 		Needed: p.Needed}
+	if e.Code == serve.NotAppliedYet && a.Status == http.StatusServiceUnavailable { // see httpbase.Problem
+		e.Code = serve.Behind
+	}
 	if n, err := strconv.ParseUint(a.Header.Get(client.HeaderCompacted), 10, 64); err == nil {
 		e.Extra = kv.Revision(n)
 	}
@@ -150,7 +153,9 @@ func (c *Client) persist(ctx context.Context, timeout time.Duration,
 			}
 			continue
 		}
-		last = err
+		if last = err; store.IsUnauthenticated(err) { // only another login can help
+			return err
+		}
 		if !sleep.For(ctx, min(pause, time.Until(end))) {
 			break
 		}

@@ -69,7 +69,7 @@ func (c *Cache) digestOf(proof store.Credentials) digest {
 // Known gives a login without asking anybody. If known is false and the login has a user, it has ended.
 func (c *Cache) Known(proof store.Credentials) (login store.Login, known bool) {
 	if proof == (store.Credentials{}) {
-		return store.Login{}, !c.node.UsersSeen.Load()
+		return store.Login{}, !c.node.UsersSeen.Load() && !c.node.NeedsUsers()
 	}
 	key, now := c.digestOf(proof), time.Now()
 	c.mu.RLock()

@@ -9,8 +9,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"paxos/internal/node/config"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
+	"paxos/internal/store/storeconfig"
 	"paxos/kv"
 	"paxos/test/support/testutil"
 )
@@ -38,7 +40,7 @@ func (a *fakeAuthority) Login(ctx context.Context, c store.Credentials, _ time.D
 func withCache(t *testing.T, test func(*testing.T, *Cache, *fakeAuthority)) {
 	synctest.Test(t, func(t *testing.T) {
 		a := &fakeAuthority{}
-		test(t, New(&store.Node{Node: &serve.Node{}}, a), a)
+		test(t, New(&store.Node{Settings: &storeconfig.Settings{Settings: &config.Settings{}}}, a), a)
 	})
 }
 

@@ -26,7 +26,8 @@ type Catalog struct {
 func (c *Catalog) flags(set *pflag.FlagSet) {
 	set.StringSliceVar(&c.networks, "check-networks", nil,
 		"ranges that HTTP and TCP health checks may connect to, such as 10.0.0.0/8 (default: none)")
-	set.StringVar(&c.User, "catalog-user", "", "user as whom DNS and health checks act, if the store has users")
+	set.StringVar(&c.User, "catalog-user", "",
+		"user as whom DNS and health checks act, if the store has users (in a cluster made closed: root)")
 	set.StringVar(&c.PasswordFile, "catalog-password-file", "",
 		"file with the password of --catalog-user; not needed with TLS")
 	set.BoolVar(&c.OneNode, "catalog-one-node", false,

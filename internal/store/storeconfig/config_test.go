@@ -165,6 +165,7 @@ var wrong = map[string]string{
 	"--tls-key=k":                     "set all three or none",
 	"--tls-ca=a":                      "set all three or none",
 	"--tls-require=all":               `--tls-require: "all" needs --tls-cert, --tls-key and --tls-ca`,
+	"--insecure=perhaps":              "--insecure",
 	"--local=perhaps":                 "--local",
 	"--pprof=perhaps":                 "--pprof",
 	"--data=x":                        "unknown flag: --data",

@@ -44,6 +44,7 @@ func (s *Settings) checkEdges() error {
 	for _, address := range []*string{&s.EtcdListen, &s.ConsulListen, &s.DNSListen} {
 		*address = config.UsualForm(*address, *address) // listening fails if that is the wrong reading
 	}
+	s.OtherListeners = []string{s.EtcdListen, s.ConsulListen, s.DNSListen}
 	for _, a := range [][2]string{{"--etcd-listen", s.EtcdListen}, {"--consul-listen", s.ConsulListen},
 		{"--dns-listen", s.DNSListen}} {
 		if _, _, err := config.HostPort(a[0], a[1]); a[1] != "" && err != nil {

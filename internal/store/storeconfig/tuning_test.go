@@ -44,6 +44,7 @@ var setByPods = map[string]string{
 
 // whyOther says why a setting of k8s/base/config.yaml is not the default.
 var whyOther = map[string]string{
+	"insecure":         "the course and the drills use plain REST; `production` and the Helm chart turn it off",
 	"join":             "the headless Service, which has the addresses of all pods",
 	"disk-limit-bytes": "the volume has 2 GiB",
 	"snapshot-bytes":   "an acceptor keeps one to two times this much log, and its journal's limit is 512 MiB here",

@@ -47,7 +47,7 @@ type caller struct {
 
 // Identify is middleware that authenticates the caller. The following handlers get the result from CallerOf.
 func (e *Endpoint) Identify(c *gin.Context) {
-	one := caller{logins: e.Logins, proof: CredentialsOf(c.Request)}
+	one := caller{logins: e.Logins, proof: origin(c.Request).Vouched(CredentialsOf(c.Request))}
 	login, remembered := e.Logins.Known(one.proof)
 	if !remembered {
 		var err error
@@ -85,7 +85,8 @@ func EndedLogin(c *gin.Context) error {
 
 // origin is what the connection of a request tells of its caller.
 func origin(r *http.Request) store.Caller {
-	return store.Caller{Address: r.RemoteAddr, Operator: httpio.Peer(r.Context()).Operator}
+	peer := httpio.Peer(r.Context())
+	return store.Caller{Address: r.RemoteAddr, Operator: peer.Operator, IsService: peer.HasRole(paxos.ClientRole)}
 }
 
 // IsIdentified reports whether Identify has let a request pass.

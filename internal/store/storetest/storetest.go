@@ -12,6 +12,7 @@ import (
 	"paxos/internal/base/budget"
 	"paxos/internal/node"
 	"paxos/internal/node/serve"
+	"paxos/internal/security/tokens"
 	"paxos/internal/store"
 	"paxos/internal/store/storeconfig"
 	"paxos/kv"
@@ -33,7 +34,7 @@ func New(t testing.TB) (*store.Store, *store.Reader) {
 	}
 	loop := node.New(node.Options{Role: role, Network: nowhere{}, Tick: settings.Tick, Now: time.Now})
 	ctx, cancel := context.WithCancel(context.Background())
-	n := &store.Node{Settings: settings,
+	n := &store.Node{Settings: settings, Tokens: Tokens,
 		Node: &serve.Node{Settings: settings.Settings, Loop: loop, Started: time.Now(), Life: ctx,
 			Budget: budget.New(budget.Limits{}, true)}}
 	reader := store.NewReader(n, role.machine)
@@ -139,3 +140,6 @@ func (r *role) Header() paxos.Header { return paxos.Header{Node: r.id} }
 type nowhere struct{}
 
 func (nowhere) Send([]paxos.Envelope) {}
+
+// Tokens is store.Node.Tokens for a node without gossip.
+func Tokens() tokens.Source { return tokens.Source{Version: paxos.Reads, Secrets: [][]byte{nil}} }

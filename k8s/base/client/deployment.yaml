@@ -17,11 +17,6 @@ spec:
               value: 0.0.0.0:6000
             - name: PAXOS_ADVERTISE
               value: $(POD_IP):6000
-            # For the kubectl lines that the web page shows.
-            - name: POD_NAMESPACE
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.namespace
             # Below the memory limit, so that the garbage collector works
             # harder before the kernel ends the process.
             - name: GOMEMLIMIT

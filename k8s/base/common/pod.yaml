@@ -86,6 +86,14 @@
   value:
     name: PAXOS_GOSSIP_KEY_FILE
     value: /etc/paxos/gossip/key
+# For the names of its Services, and the kubectl lines that the web page shows.
+- op: add
+  path: /spec/template/spec/containers/0/env/5
+  value:
+    name: POD_NAMESPACE
+    valueFrom:
+      fieldRef:
+        fieldPath: metadata.namespace
 - op: add
   path: /spec/template/spec/containers/0/envFrom
   value:

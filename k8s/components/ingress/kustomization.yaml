@@ -6,3 +6,13 @@ apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:
   - ingress.yaml
+patches:
+  # The host of ingress.yaml. A cluster without users refuses names that it does not know.
+  - patch: |-
+      apiVersion: v1
+      kind: ConfigMap
+      metadata:
+        name: paxos-config
+        namespace: paxos
+      data:
+        PAXOS_HOSTS: paxos.local

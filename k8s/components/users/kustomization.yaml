@@ -1,6 +1,6 @@
-# The store needs users. That is kept in the log, where no manifest can put it:
-# scripts/run.sh reads this annotation, adds the user root, and enables users. It needs
-# TLS, because root has no password: an operator's certificate stands for it.
+# The store needs users. A new cluster enables them itself. In an existing one, scripts/run.sh reads this annotation,
+# adds the user root, and enables users. It needs TLS, because root has no password: an operator's certificate stands
+# for it.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:
@@ -12,3 +12,5 @@ patches:
         namespace: paxos
         annotations:
           paxos/users: required
+      data:
+        PAXOS_INSECURE: "false"

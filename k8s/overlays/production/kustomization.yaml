@@ -10,7 +10,7 @@
 #   - the Secrets with the gossip key and the certificates, which the deploy script
 #     makes (docs/operate/security.md#on-kubernetes).
 #
-# Everybody needs TLS. scripts/run.sh initialises the network and enables users.
+# Everybody needs TLS. scripts/run.sh initialises the network, which needs users from the start.
 #
 # It needs Kubernetes 1.31, and a new network: volumes keep the class and the
 # access mode that they were claimed with.

@@ -17,10 +17,13 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
 
+	"paxos/gossip"
 	"paxos/internal/base/sleep"
 	"paxos/internal/disk/wal/memfs"
 	"paxos/paxos"
@@ -47,6 +50,8 @@ type Options struct {
 	Names bool
 	// TLS gives every process a certificate, and the test that of an operator.
 	TLS bool
+	// GossipKey gives the processes a gossip key. With TLS, a new cluster is then closed.
+	GossipKey bool
 	// DrawTLS sets TLS if testutil.Secure says so.
 	DrawTLS bool
 	// Memory is the bytes that each process divides into its budget. The state's limit does not follow it.
@@ -69,7 +74,8 @@ var tenNodes = map[paxos.RoleName]int{
 // Cluster is a cluster in a bubble. Any goroutine may send requests, but only the test's may start or end a host.
 type Cluster struct {
 	*bubble
-	Hosts []*Host
+	Hosts         []*Host
+	GossipKeyFile string // "" without Options.GossipKey
 
 	options  Options
 	founders []*Host // the hosts that the cluster began with
@@ -87,6 +93,10 @@ func Run(t *testing.T, o Options, test func(*testing.T, *Cluster)) {
 // NewCluster adds another cluster to the network. Its hosts have other addresses, and may have the same names.
 func (b *bubble) NewCluster(o Options) *Cluster {
 	c := &Cluster{bubble: b, options: o.Drawn(b.t)}
+	if o.GossipKey {
+		c.GossipKeyFile = filepath.Join(b.t.TempDir(), "gossip.key")
+		testutil.Must(b.t, os.WriteFile(c.GossipKeyFile, []byte(gossip.NewKey()), 0o600))
+	}
 	for i := range o.Machines {
 		c.AddHost(fmt.Sprint("m", i+1), "")
 	}

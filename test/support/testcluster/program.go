@@ -99,6 +99,12 @@ func (h *Host) defaultFlags() []string {
 	if c.Authority != nil {
 		flags = append(flags, h.IssueCertificate(c.Authority)...)
 	}
+	if c.GossipKeyFile != "" {
+		flags = append(flags, "--gossip-key-file="+c.GossipKeyFile)
+	}
+	if c.options.Names { // a node cannot tell that a name is on loopback
+		flags = append(flags, "--insecure=true")
+	}
 	list := func(name string, role paxos.RoleName, entry func(*Host) string) string {
 		var entries []string
 		for _, other := range c.founders {

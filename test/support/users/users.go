@@ -19,6 +19,9 @@ const (
 // Enable adds the user, who may read and write below the prefixes, and root.
 func Enable(ctx context.Context, c *client.Client, prefixes ...string) error {
 	_, err := c.AddUser(ctx, "root", "root's "+Password)
+	if errors.Is(err, client.ErrConflict) { // a closed cluster has root from the start
+		_, err = c.SetPassword(ctx, "root", "root's "+Password)
+	}
 	check := func(_ client.UsersChanged, failed error) { err = errors.Join(err, failed) }
 	check(c.GrantRole(ctx, "root", "root"))
 	check(c.AddUser(ctx, Name, Password))

@@ -142,9 +142,10 @@ const mostTokens = 1000
 func (s *readStream) callerOf(token []byte) (store.Caller, error) {
 	login, known := s.logins[string(token)]
 	if !known || !s.stream.Now.Before(login.Until) {
+		proof := s.stream.Caller.Origin.Vouched(store.Credentials{Token: string(token)})
 		users, err := s.server.reader.Users(s.stream.Context)
 		if err == nil {
-			login, err = store.LoginAmong(s.stream.Context, users, store.Credentials{Token: string(token)}, 0)
+			login, err = s.server.reader.LoginAmong(s.stream.Context, users, proof, 0)
 		}
 		if err != nil {
 			return store.Caller{}, err

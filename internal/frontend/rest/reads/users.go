@@ -103,7 +103,7 @@ func (s *Server) GetRole(c *gin.Context) error {
 func (s *Server) Root(c *gin.Context) {
 	users, err := s.reader.Users(c.Request.Context())
 	if err == nil {
-		err = CheckRoot(c, users)
+		err = s.CheckRoot(c, users)
 	}
 	if err != nil {
 		httpio.Fail(c, err)
@@ -112,9 +112,6 @@ func (s *Server) Root(c *gin.Context) {
 
 // CheckRoot refuses who is not root among these users. Who gives a state away checks its users again: a learner that
 // was blank a moment ago may have all keys now.
-func CheckRoot(c *gin.Context, users *kv.Users) error {
-	if who := storeio.CallerOf(c).Identity; !users.IsRoot(who) {
-		return store.FailureError(users.RootNeeded(who))
-	}
-	return nil
+func (s *Server) CheckRoot(c *gin.Context, users *kv.Users) error {
+	return s.reader.CheckRoot(users, storeio.CallerOf(c).Identity)
 }

@@ -19,7 +19,11 @@ func (s *Server) changeUsers(c *gin.Context, command any) error {
 	if err != nil {
 		return err
 	}
-	done, err := s.store.Do(c.Request.Context(), call, s.Node.KeepRootLogin(command))
+	prepared, err := s.Node.PrepareChange(command)
+	if err != nil {
+		return err
+	}
+	done, err := s.store.Do(c.Request.Context(), call, prepared)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,46 @@
+package client_test
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+	"testing"
+
+	"paxos/client"
+)
+
+func TestCredentialsNeedTLSOrConsent(t *testing.T) {
+	for address, want := range map[string]struct{ refused, toItself, toOthers bool }{
+		"db.example.org:6001":         {refused: true},
+		"10.0.0.1:6001":               {refused: true},
+		"127.0.0.1:6001":              {toItself: true},
+		"localhost:6001":              {toItself: true},
+		"https://db.example.org:6001": {toItself: true},
+		"http://db.example.org:6001":  {toItself: true, toOthers: true},
+	} {
+		sent := map[string]bool{}
+		record := headerSpy(func(r *http.Request) { sent[r.URL.Host] = r.Header.Get("Authorization") != "" })
+		c, err := client.New([]string{address}, client.WithUser("ann", "secret"),
+			client.WithHTTPClient(&http.Client{Transport: record}))
+		if errors.Is(err, client.ErrPlainCredentials) != want.refused {
+			t.Errorf("%s: %v", address, err)
+		}
+		if err != nil {
+			continue
+		}
+		_, _ = c.Health(t.Context(), address) // the headerSpy answers nothing
+		_, _ = c.Health(t.Context(), "10.0.0.2:5001")
+		if sent[address[strings.LastIndex(address, "/")+1:]] != want.toItself ||
+			sent["10.0.0.2:5001"] != want.toOthers {
+			t.Errorf("%s: the password goes to %v", address, sent)
+		}
+	}
+}
+
+// headerSpy is a transport that reaches nobody.
+type headerSpy func(*http.Request)
+
+func (r headerSpy) RoundTrip(request *http.Request) (*http.Response, error) {
+	r(request)
+	return nil, errors.ErrUnsupported
+}

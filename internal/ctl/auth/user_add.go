@@ -1,0 +1,127 @@
+package auth
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/base/exit"
+	"paxos/internal/base/human"
+	"paxos/internal/ctl/cli"
+)
+
+const replaceHint = "nothing was changed; --replace sets the password and the rights, also after an interrupted command"
+
+// userAddCmd is "user add".
+type userAddCmd struct {
+	env      *cli.Env
+	password *string
+	prefixes []string
+	all      bool
+	replace  bool
+}
+
+func userAdd(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "add NAME", Short: "Adds a user, and asks for a password.", Args: cli.ExactArgs("NAME"),
+		Long: `With --prefix or --all it also gives the user a role of the same name, which may read and write those
+keys. Otherwise the user has no rights. Exit code 4: the user exists, or that role has other rights.`,
+		Example: "  paxosctl user add app --prefix app/\n  paxosctl user add alice --new-password-file secret\n" +
+			"  paxosctl user add alice --no-password"}
+	a := &userAddCmd{env: env}
+	cmd.Flags().StringArrayVar(&a.prefixes, "prefix", nil, "let the user read and write these keys; may be repeated")
+	cmd.Flags().BoolVar(&a.all, "all", false, "let the user read and write all keys")
+	cmd.Flags().BoolVar(&a.replace, "replace", false,
+		"if the user exists, replace the password, and the rights of that role")
+	cli.Exclusive(cmd, "prefix", "all")
+	a.password = newPasswordFlags(env, cmd)
+	return changeCommand(env, cmd, "user %s is added", a.run)
+}
+
+// run adds the user first, so that of two commands at once only one touches the role.
+func (a *userAddCmd) run(ctx context.Context, p *cli.Cluster, args []string) (changed client.UsersChanged, err error) {
+	name := args[0]
+	rights, err := a.rights(name)
+	if err == nil && len(rights) > 0 && !a.replace {
+		err = checkRoleIsFree(ctx, p, name, rights)
+	}
+	if err != nil {
+		return changed, err
+	}
+	changed, err = p.AddUser(ctx, name, *a.password)
+	if errors.Is(err, client.ErrConflict) {
+		if !a.replace {
+			return changed, exit.Errorf(exit.Conflict, replaceHint, "there is a user %s already", human.Cell(name))
+		}
+		changed, err = a.setPassword(ctx, p, name)
+	}
+	if err != nil || len(rights) == 0 {
+		return changed, err
+	}
+	if err := setRole(ctx, p, name, rights); err != nil {
+		return changed, err
+	}
+	return p.GrantRole(ctx, name, name)
+}
+
+func (a *userAddCmd) rights(name string) (rights []client.Permission, _ error) {
+	if name == "" {
+		return nil, exit.Usagef("the name is empty: is a variable not set?")
+	}
+	if slices.Contains(a.prefixes, "") {
+		return nil, exit.Usagef("an empty --prefix matches all keys: is a variable not set? Use --all for all keys")
+	}
+	if a.all {
+		a.prefixes = []string{""}
+	}
+	if name == "root" && len(a.prefixes) > 0 {
+		return nil, exit.Usagef("the role root allows everything, so it takes no --prefix or --all")
+	}
+	for _, prefix := range a.prefixes {
+		rights = append(rights, client.Permission{Key: prefix, Prefix: true, Access: "readwrite"})
+	}
+	return rights, nil
+}
+
+// setRole gives a role exactly these rights.
+func setRole(ctx context.Context, p *cli.Cluster, name string, rights []client.Permission) error {
+	if _, err := p.AddRole(ctx, name); err != nil && !errors.Is(err, client.ErrConflict) {
+		return err
+	}
+	for _, right := range rights {
+		if _, err := p.GrantPermission(ctx, name, right); err != nil {
+			return err
+		}
+	}
+	role, err := p.Role(ctx, name)
+	for _, has := range role.Permissions {
+		if err == nil && !slices.Contains(rights, has) {
+			_, err = p.RevokePermission(ctx, name, has)
+		}
+	}
+	return err
+}
+
+func checkRoleIsFree(ctx context.Context, p *cli.Cluster, name string, rights []client.Permission) error {
+	role, err := p.Role(ctx, name)
+	if errors.Is(err, client.ErrNotFound) {
+		return nil
+	}
+	isOther := func(has client.Permission) bool { return !slices.Contains(rights, has) }
+	if slices.ContainsFunc(role.Permissions, isOther) {
+		return exit.Errorf(exit.Conflict,
+			"nothing was changed; choose another name, or add --replace, which changes that role for all who have it",
+			"there is a role %s with other rights", human.Cell(name))
+	}
+	return err
+}
+
+// setPassword keeps a password that is already right, because a change would end the user's logins.
+func (a *userAddCmd) setPassword(ctx context.Context, p *cli.Cluster, name string) (client.UsersChanged, error) {
+	if *a.password != "" && p.Accepts(ctx, name, *a.password) {
+		return client.UsersChanged{}, nil
+	}
+	return p.SetPassword(ctx, name, *a.password)
+}

@@ -1,0 +1,33 @@
+package config
+
+import (
+	"net"
+	"slices"
+
+	"paxos/internal/base/network"
+	"paxos/internal/security/access"
+)
+
+// IsProtected reports whether the node has TLS and a gossip key, and not --insecure.
+func (s *Settings) IsProtected() bool {
+	return s.TLS.ForNodes() && s.GossipKeyFile != "" && !s.Insecure
+}
+
+// Access returns what these settings make of a new cluster.
+func (s *Settings) Access() access.Mode {
+	isReachable := func(address string) bool {
+		host, _, _ := net.SplitHostPort(address)
+		return address != "" && !network.IsLoopbackHost(host)
+	}
+	switch {
+	case s.Insecure:
+		return access.Insecure
+	case s.IsProtected() && s.TLS.NeedsCertificate():
+		return access.Certificates
+	case s.IsProtected():
+		return access.Users
+	case isReachable(s.Listen) || isReachable(s.GossipListen) || slices.ContainsFunc(s.OtherListeners, isReachable):
+		return access.Exposed
+	}
+	return access.Loopback
+}

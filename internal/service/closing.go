@@ -1,0 +1,58 @@
+package service
+
+import (
+	"context"
+	"time"
+
+	"paxos/internal/base/sleep"
+	"paxos/internal/base/tuning"
+	"paxos/internal/node/serve"
+	"paxos/internal/store"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// A client service looks at its cluster's id every closeEvery, and tries every closeRetry while users are missing.
+const closeEvery, closeRetry = time.Second, 50 * time.Millisecond
+
+// closeClusters enables the users of each cluster that was made closed, until ctx ends. A recovery gives a running
+// client service another cluster, whose state may predate the users.
+func (n *storeNode) closeClusters(ctx context.Context) {
+	var closed paxos.ClusterID
+	for pause := closeRetry; n.Settings.IsProtected() && sleep.For(ctx, pause); {
+		switch cluster := n.Shared.Cluster(); {
+		case cluster.IsZero():
+			pause = 4 * closeRetry
+		case cluster == closed || !n.Shared.NeedsUsers():
+			pause = tuning.UntilNext(closeEvery)
+		case n.enableUsers(ctx) == nil:
+			closed = cluster
+		default:
+			pause = min(2*pause, closeEvery)
+		}
+	}
+}
+
+// isClosed reports whether the node is known to belong to a cluster that was made closed.
+func (n *storeNode) isClosed() bool { return n.Settings.TLS.On() && n.cluster().IsClosed() }
+
+// enableUsers makes root a user without a password, and enables users. In the backup of an open cluster, anybody may
+// have set that password. The commands name no user, so the state machine refuses them once users are enabled.
+// Several client services may therefore do this at once.
+func (n *storeNode) enableUsers(ctx context.Context) error {
+	login, err := n.Learners.Login(ctx, store.Credentials{Certificate: kv.Root}, 0)
+	if err != nil || login.User != "" && !login.IsLocked() {
+		return err
+	}
+	for _, command := range []any{kv.AddUser{Name: kv.Root}, kv.ChangePassword{Name: kv.Root},
+		kv.GrantRole{User: kv.Root, Role: kv.Root}, store.EnableUsers()} {
+		_, err := n.Store.Do(ctx, store.Call{}, command)
+		if store.IsUnauthenticated(err) {
+			return nil
+		} else if err != nil && serve.CodeOf(err) != kv.FailUserExists {
+			return err
+		}
+	}
+	n.Log.Info("users are enabled, because this cluster was made closed")
+	return nil
+}

@@ -1,0 +1,89 @@
+package service
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"paxos/internal/node"
+	"paxos/internal/store"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+const (
+	rightsName = "rights"
+	// rightsRetry is the pause after a failure to write the file.
+	rightsRetry = time.Second
+)
+
+// rightsFile has the newest revision of users that a learner has applied while users were enabled. A restart takes the
+// learner back to a snapshot, whose rights may be older. Only the loop may call its methods, or its owner before that.
+type rightsFile struct {
+	disk    *node.LearnerDisk
+	log     *logrus.Entry
+	stored  storedRights // zero if the file is missing, damaged or of another cluster
+	retryAt time.Time
+}
+
+type storedRights struct {
+	Cluster  paxos.ClusterID `json:"cluster"`
+	Revision uint64          `json:"revision"`
+}
+
+// read returns the revision that the learner's users must have. Without a file that is ifMissing.
+func (f *rightsFile) read(ifMissing uint64) uint64 {
+	var found storedRights
+	err := f.disk.File(rightsName).Read(func(from io.Reader) error { return json.NewDecoder(from).Decode(&found) })
+	switch {
+	case errors.Is(err, fs.ErrNotExist) || err == nil && found.Cluster != f.disk.Cluster():
+		return ifMissing
+	case err != nil:
+		f.log.Warnf("serving only operators until this learner has caught up: the file %s: %v", rightsName, err)
+		return store.UnknownRights
+	}
+	f.stored = found
+	return found.Revision
+}
+
+func (f *rightsFile) exists() bool { return !f.stored.Cluster.IsZero() }
+
+// keep makes the revision of enabled users durable. With create, it also writes a file that says there were none.
+func (f *rightsFile) keep(users *kv.Users, create bool) {
+	next := storedRights{}
+	if users.Enabled() {
+		next.Revision = users.Revision()
+	}
+	if next.Revision <= f.stored.Revision && (!create || f.exists()) || time.Now().Before(f.retryAt) {
+		return
+	}
+	if next.Cluster = f.disk.Cluster(); next.Cluster.IsZero() {
+		return
+	}
+	err := f.disk.File(rightsName).Write(func(to io.Writer) error { return json.NewEncoder(to).Encode(next) })
+	if err == nil {
+		f.stored, f.retryAt = next, time.Time{}
+		return
+	}
+	// A full disk must not stop the learner, which has to apply the deletes that make room.
+	if f.retryAt.IsZero() {
+		f.log.Warnf("cannot write the file %s, retrying: %v", rightsName, err)
+	}
+	f.retryAt = time.Now().Add(rightsRetry)
+}
+
+// guardRights locks the learner until it has the rights that it had before. A learner with TLS and a new disk cannot
+// know whether its cluster has users, so it waits until it has caught up.
+func (n *storeNode) guardRights() {
+	file, ifMissing := &n.machine.rights, uint64(0)
+	distrusts := n.Settings.TLS.ForNodes() && !n.Settings.Insecure
+	if distrusts {
+		ifMissing = store.UnknownRights
+	}
+	n.Reader.RequireRights(file.read(ifMissing))
+	n.Loop.AfterTurns(func() { file.keep(n.machine.Users(), distrusts && !file.exists() && !n.Reader.IsLocked()) })
+}

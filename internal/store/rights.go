@@ -1,0 +1,150 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"paxos/client/api"
+	"paxos/internal/node/serve"
+	"paxos/internal/security/access"
+	"paxos/kv"
+)
+
+// A learner checks each read against the users of the state that it reads. Some states have rights that no longer
+// hold, or do not hold yet. With such a state the learner is locked, and serves only operators.
+
+// UnknownRights is the revision of users that a learner needs if it cannot tell which one it has applied before. The
+// learner is then locked until it has caught up.
+const UnknownRights = math.MaxUint64
+
+// operator is the identity of an operator at a locked learner. No user's login has the generation 0.
+var operator = kv.Identity{User: kv.Root}
+
+// A locked learner cannot sign a token for an operator, because its state may have no key. It gives operatorToken in
+// its place, which proves nothing: see Caller.Vouched. operatorTTL is too short for the login to be cached.
+const operatorToken, operatorTTL = "operator", time.Minute
+
+// Vouched returns the credentials of a request that this caller passes on to a learner. A client service sends
+// operatorToken only for an operator whose certificate it has seen. Never call Vouched for a login, where a client
+// service passes on whatever a user has sent.
+func (c Caller) Vouched(proof Credentials) Credentials {
+	if c.IsService && proof.Token == operatorToken {
+		return Credentials{Certificate: kv.Root}
+	}
+	return proof
+}
+
+// IsLocked reports whether the login comes from a learner that serves only operators.
+func (l Login) IsLocked() bool { return l.Identity == operator }
+
+// NeedsUsers reports whether the node's cluster was made closed, and depends on users for that. A node that does not
+// know its cluster yet goes by its settings.
+func (n *Node) NeedsUsers() bool {
+	if !n.Settings.IsProtected() || n.Settings.TLS.NeedsCertificate() {
+		return false
+	}
+	cluster := n.Cluster()
+	return cluster.IsZero() || cluster.IsClosed()
+}
+
+// PrepareChange returns the command to submit for a change of users, or why the change is refused. Without TLS the
+// command cannot lock root out.
+func (n *Node) PrepareChange(change any) (any, error) {
+	_, enables := change.(kv.EnableUsers)
+	_, disables := change.(kv.DisableUsers)
+	switch s := n.Settings; {
+	case enables && !s.TLS.ForNodes() && s.Access() == access.Exposed:
+		return nil, serve.Invalid(errors.New("users protect nothing without TLS between the nodes: an acceptor gives "+
+			"all values to anybody who reaches it"), "nothing was changed; "+access.Advice(false))
+	case disables && n.NeedsUsers():
+		return nil, serve.Invalid(errors.New("this cluster was made closed, and needs its users"),
+			"nothing was changed; to open it to anybody, first restart all nodes with --insecure (PAXOS_INSECURE=true)")
+	case s.TLS.On():
+		return change, nil
+	}
+	return kv.KeepRootLogin(change), nil
+}
+
+// RequireRights locks the learner until its users have a revision, which may be UnknownRights. Call it before the loop
+// runs.
+func (r *Reader) RequireRights(revision uint64) { r.leastRights.Store(revision) }
+
+// observeUsers publishes the users of the present state. It must be called in the loop.
+func (r *Reader) observeUsers() {
+	users := r.Machine.Users()
+	if users != r.users.Load() {
+		r.users.Store(users)
+	}
+	if r.leastRights.Load() == UnknownRights && r.Learner.Status().CaughtUp {
+		r.leastRights.Store(users.Revision())
+	}
+}
+
+// IsLocked reports whether the learner's present state is only for operators.
+func (r *Reader) IsLocked() bool {
+	users := r.users.Load()
+	return users == nil || r.isLockedWith(users)
+}
+
+// UsersState returns the value of api.Health.Users.
+func (r *Reader) UsersState() string {
+	switch {
+	case r.IsLocked():
+		return api.UsersPending
+	case r.users.Load().Enabled():
+		return api.UsersEnabled
+	}
+	return api.UsersDisabled
+}
+
+func (r *Reader) isLockedWith(users *kv.Users) bool {
+	return users.Revision() < r.leastRights.Load() || !users.Enabled() && r.NeedsUsers()
+}
+
+// admit returns an error if a state with these users is not for the caller.
+func (r *Reader) admit(users *kv.Users, who kv.Identity) error {
+	if who == operator || !r.isLockedWith(users) {
+		return nil
+	}
+	if r.Cluster().IsZero() {
+		return r.NoCluster()
+	}
+	hint := "try again; if no quorum returns, use an operator's certificate, or see paxosctl recover"
+	if !r.Settings.TLS.On() {
+		hint = "try again; if no quorum returns, see paxosctl recover"
+	}
+	return serve.NewError(serve.Behind,
+		fmt.Sprintf("%s has not applied the cluster's newest users and rights yet, so it serves only operators",
+			r.Settings.ID), hint)
+}
+
+// CheckRoot returns an error unless the caller may see all of a state with these users.
+func (r *Reader) CheckRoot(users *kv.Users, who kv.Identity) error {
+	if err := r.admit(users, who); err != nil {
+		return err
+	}
+	if !users.IsRoot(who) {
+		return FailureError(users.RootNeeded(who))
+	}
+	return nil
+}
+
+// state is a *kv.View, or in the loop the *kv.Machine.
+type state interface {
+	Users() *kv.Users
+	As(kv.Identity) (kv.UserView, *kv.Failure)
+}
+
+// viewAs returns a state as a caller may see it.
+func (r *Reader) viewAs(view state, by Caller) (kv.UserView, error) {
+	if err := r.admit(view.Users(), by.Identity); err != nil {
+		return kv.UserView{}, err
+	}
+	user, fail := view.As(by.Identity)
+	if fail != nil {
+		return kv.UserView{}, FailureError(fail)
+	}
+	return user, nil
+}

@@ -1,0 +1,325 @@
+//go:build full
+
+package cluster
+
+import (
+	"crypto/x509"
+	"fmt"
+	"io"
+	"net/http"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"paxos/client"
+	"paxos/gossip"
+	"paxos/internal/base/exit"
+	"paxos/internal/security/certs"
+	"paxos/paxos"
+	"paxos/test/support/testcluster"
+	"paxos/test/support/testutil"
+)
+
+// runClosed runs a test with nodes that close a new cluster. They are not started. Such tests hash passwords, so they
+// do not run in parallel.
+func runClosed(t *testing.T, machines int, test func(*testing.T, *driver)) {
+	o := testcluster.Options{Machines: machines, TLS: true, GossipKey: true, Stopped: true}
+	testcluster.Run(t, o, func(t *testing.T, cluster *testcluster.Cluster) { test(t, newDriver(t, cluster)) })
+}
+
+func (c *driver) passwordFile(password string) string {
+	file := filepath.Join(c.t.TempDir(), "password")
+	c.must(os.WriteFile(file, []byte(password+"\n"), 0o600))
+	return file
+}
+
+// addApp adds the user app with its prefix, and returns its header.
+func (c *driver) addApp() string {
+	c.do("user add app --prefix app/ --new-password-file " + c.passwordFile("secret"))
+	return "Authorization: " + client.Basic("app", "secret")
+}
+
+func (c *driver) wantOutput(line string, code int, texts ...string) {
+	c.t.Helper()
+	got, out := c.ctl(line)
+	if got != code || slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(out, text) }) {
+		c.t.Errorf("paxosctl %s: want exit code %d and %q, got %d:\n%s", line, code, texts, got, out)
+	}
+}
+
+func TestClosedClusterNeverServesAnOutsider(t *testing.T) {
+	initialise := func(c *driver) { c.do("init") }
+	postInit := func(c *driver) { c.must(c.host("m1").Do(paxos.AcceptorRole, "POST /init", "").Err()) }
+	restore := func(c *driver) { c.do("restore " + firstVersionBackup(c.t)) }
+	type way struct {
+		name     string
+		machines int
+		create   func(*driver)
+	}
+	for _, w := range testutil.Sample(t, 2, []way{
+		{"init of nodes", 0, initialise},
+		{"init of machines", 3, initialise},
+		{"POST /init", 3, postInit},
+		{"a machine by itself", 1, func(*driver) {}},
+		{"restore to nodes", 0, restore},
+		{"restore to machines", 3, restore},
+	}) {
+		t.Run(w.name, func(t *testing.T) {
+			runClosed(t, w.machines, func(t *testing.T, c *driver) {
+				o, stop := startOutsider(t, c.cluster)
+				defer stop()
+				c.start()
+				c.cluster.Sleep(2 * time.Second)
+				o.tryAll()
+				w.create(c)
+				c.awaitCtl("explain", exit.OK, "access: closed: callers need a user")
+				c.do("put private v")
+				o.tryAll()
+				if w.machines != 1 { // the first snapshot, if there is one, has no users
+					c.kill()
+					c.lose(c.IDs(paxos.AcceptorRole)[1:]...)
+					c.start()
+					c.cluster.Sleep(2 * time.Second)
+					o.tryAll()
+					c.recover("--allow-older")
+					c.awaitCtl("explain", exit.OK, "access: closed: callers need a user")
+				}
+				c.wantOutput("get private", exit.OK, "v")
+				c.wantOutput("auth disable", exit.Usage, "made closed", "--insecure")
+				for _, line := range []string{"get --prefix planted", "get --prefix +", "user list"} {
+					if _, out := c.ctl(line); strings.Contains(out, "planted\n") || strings.Contains(out, "+\n") {
+						t.Errorf("paxosctl %s:\n%s", line, out)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestClosedClusterServesItsProgramAndDiscovery(t *testing.T) {
+	runClosed(t, 3, func(_ *testing.T, c *driver) {
+		for i, h := range c.cluster.Hosts { // on loopback, credentials may always be sent
+			h.IP = netip.AddrFrom4([4]byte{192, 0, 2, byte(i + 1)})
+		}
+		c.start()
+		c.do("init")
+		app, m1 := c.addApp(), c.host("m1")
+		c.must(m1.Do(paxos.ClientRole, "PUT /kv/app/k", "v", app).Err())
+		c.must(m1.Do(paxos.ClientRole, "GET /ui/api/values", "", app).Err())
+		c.must(m1.Do(paxos.ClientRole, "PUT /kv/other", "v", app).Want(http.StatusForbidden, "app"))
+		c.must(m1.Consul("PUT /v1/agent/service/register", `{"Name":"web","Address":"10.0.0.7"}`).Err())
+		c.cluster.Await("DNS", func() error {
+			if answer, err := m1.DNS("web.service.consul", dns.TypeA); err != nil || len(answer.Answer) != 1 {
+				return fmt.Errorf("%v, %w", answer, err)
+			}
+			return nil
+		})
+		c.restartWith("--insecure=true")
+		c.awaitCtl("auth disable", exit.OK, "")
+		c.awaitCtl("explain", exit.OK, "access: open: whoever reaches a port")
+	})
+}
+
+func TestOpenClusterNeedsConsent(t *testing.T) {
+	const exposed = "--bind=0.0.0.0"
+	o := plain(3, exposed)
+	o.Stopped = true
+	drive(t, o, func(_ *testing.T, c *driver) {
+		c.host("m1").Flags = []string{"--insecure=true"}
+		c.start()
+		c.cluster.Sleep(2 * time.Second)
+		for _, line := range []string{"init", "restore " + firstVersionBackup(c.t)} {
+			c.wantOutput(line, exit.Usage, "can reach m2, m3", "TLS and a gossip key", "--insecure")
+		}
+		c.must(c.host("m1").Do(paxos.AcceptorRole, "POST /init", "").Want(http.StatusBadRequest, "open-cluster"))
+		c.restartWith("--insecure=true")
+		c.do("init") // so the refusals have changed nothing
+		c.do("put k v")
+
+		// An existing cluster keeps its mode.
+		c.restartWith("--insecure=false")
+		c.awaitCtl("explain", exit.OK, "access: open")
+		c.must(c.host("m1").Do(paxos.ClientRole, "PUT /auth/users/root", `{"password":"x"}`).Err())
+		c.do("user grant-role root root")
+		c.wantOutput("auth enable", exit.Usage, "without TLS", "--insecure")
+		c.kill()
+		c.lose("m2-acceptor", "m3-acceptor")
+		c.start()
+		c.recover("")
+		c.wantOutput("get k", exit.OK, "v")
+	})
+}
+
+func TestMachineRefusesToInitialiseItselfOpen(t *testing.T) {
+	o := plain(1, "--consul-listen=0.0.0.0:8500")
+	o.Stopped = true
+	drive(t, o, func(t *testing.T, c *driver) {
+		m1 := c.host("m1")
+		m1.Start()
+		if err := m1.Wait(); err == nil || !strings.Contains(err.Error(), "--insecure") || len(m1.Disk.Files()) > 0 {
+			t.Errorf("the machine ends with %v, and has the files %q", err, m1.Disk.Files())
+		}
+		c.restartWith("--insecure=true")
+		c.awaitCtl("put k v", exit.OK, "")
+		c.restartWith("--insecure=false")
+		c.awaitCtl("get k", exit.OK, "v")
+	})
+}
+
+func TestTokenOfARestoredCopyIsRefused(t *testing.T) {
+	runClosed(t, 3, func(t *testing.T, c *driver) {
+		c.start()
+		c.do("init")
+		c.addApp()
+		trial := newDriver(t, c.cluster.NewCluster(testcluster.Options{Machines: 3, GossipKey: true, Stopped: true}))
+		trial.start()
+		trial.wantOutput("restore "+c.backUp(""), exit.OK, "are those of the backup", "the role root belongs to root")
+		var login client.Login
+		c.must(trial.host("m1").Do(paxos.ClientRole, "POST /auth/login", "").Decode(&login))
+		bearer := "Authorization: " + client.Bearer(login.Token)
+		c.must(trial.host("m2").Do(paxos.ClientRole, "PUT /kv/k", "v", bearer).Err())
+		c.must(c.host("m2").Do(paxos.ClientRole, "PUT /kv/k", "v", bearer).Want(http.StatusUnauthorized, "token"))
+	})
+}
+
+// The cluster has TLS, and is not made closed: so only the file rights knows that the snapshot is too old.
+func TestLearnerNeverServesOlderRights(t *testing.T) {
+	o := testcluster.Options{Machines: 3, TLS: true, GossipKey: true, Flags: []string{"--insecure=true"}}
+	testcluster.Run(t, o, func(t *testing.T, cluster *testcluster.Cluster) {
+		c := newDriver(t, cluster)
+		app, m1 := c.addApp(), c.host("m1")
+		anonymous := "Authorization: " + client.Basic("nobody", "x")
+		c.do("put app/k private")
+		for change, caller := range [][2]string{{"auth enable --add-root", anonymous}, {"user delete app", app}} {
+			c.cluster.Sleep(time.Minute) // for a snapshot
+			read := func(role paxos.RoleName, headers ...string) testcluster.Response {
+				return m1.Do(role, "GET /kv/app/k?consistency=stale", "", headers...)
+			}
+			c.must(read(paxos.ClientRole, caller[1]).Want(http.StatusOK, "private"))
+			c.do(caller[0])
+			c.cluster.Sleep(time.Second)
+			c.kill()
+			c.start("m1")
+			c.cluster.Sleep(5 * time.Second)
+			for _, role := range []paxos.RoleName{paxos.LearnerRole, paxos.ClientRole} {
+				if err := read(role, caller[1]).Want(http.StatusServiceUnavailable, "only operators"); err != nil {
+					t.Errorf("change %d, %s: %v", change, role, err)
+				}
+				c.must(read(role).Want(http.StatusOK, "private"))
+			}
+			c.start()
+			c.cluster.AwaitReady()
+			c.must(read(paxos.ClientRole, caller[1]).Want(http.StatusUnauthorized, ""))
+		}
+	})
+}
+
+func TestNodeWithAnExpiredCertificateIsNotReady(t *testing.T) {
+	o := testcluster.Options{Machines: 3, TLS: true}
+	testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) {
+		m1, dir := c.Host("m1"), t.TempDir()
+		issue := func(life time.Duration) {
+			names := c.Authority.Node(t, certs.OfMachine("m1")...).Leaf.URIs
+			template := x509.Certificate{URIs: names, NotAfter: time.Now().Add(life)}
+			c.Authority.Write(t, dir, c.Authority.Issue(t, template))
+		}
+		issue(20 * time.Second)
+		m1.Stop()
+		m1.Flags = []string{"--tls-cert=" + dir + "/cert.pem", "--tls-key=" + dir + "/key.pem", "--metrics-listen=" +
+			m1.Address(9000)}
+		m1.Start()
+		probe := func(status int, text string) func() error {
+			return func() error {
+				response, err := c.HTTP.Get("http://" + m1.Address(9000) + "/readyz")
+				if err != nil {
+					return err
+				}
+				defer response.Body.Close()
+				body, _ := io.ReadAll(response.Body)
+				return testcluster.Response{Status: response.StatusCode, Body: string(body)}.Want(status, text)
+			}
+		}
+		c.Await("readiness", probe(http.StatusOK, "ok"))
+		c.Await("the end", probe(http.StatusServiceUnavailable, "expired"))
+		issue(time.Hour)
+		c.Await("the renewal", probe(http.StatusOK, "ok"))
+	})
+}
+
+func TestUserAddGivesExactlyItsPrefixes(t *testing.T) {
+	runClosed(t, 1, func(_ *testing.T, c *driver) {
+		c.start()
+		c.awaitCtl("explain", exit.OK, "callers need a user")
+		app, m1 := c.addApp(), c.host("m1")
+		c.do("role add other")
+		c.do("role grant other read secrets/ --prefix")
+		c.wantOutput("user add other --prefix o/ --no-password", exit.Conflict, "other rights")
+		c.wantOutput("user add app --prefix more/ --no-password", exit.Conflict, "--replace")
+		c.wantOutput("user add new --prefix= --no-password", exit.Usage, "--all")
+		c.must(m1.Do(paxos.ClientRole, "PUT /kv/more/k", "v", app).Want(http.StatusForbidden, ""))
+
+		var login client.Login
+		c.must(m1.Do(paxos.ClientRole, "POST /auth/login", "", app).Decode(&login))
+		token := "Authorization: " + client.Bearer(login.Token)
+		c.do("user add app --prefix more/ --replace --new-password-file " + c.passwordFile("secret"))
+		c.must(m1.Do(paxos.ClientRole, "PUT /kv/more/k", "v", token).Err())
+		c.must(m1.Do(paxos.ClientRole, "PUT /kv/app/k", "v", token).Want(http.StatusForbidden, ""))
+		c.do("user add app --all --replace --new-password-file " + c.passwordFile("another"))
+		c.must(m1.Do(paxos.ClientRole, "PUT /kv/k", "v", app).Want(http.StatusUnauthorized, ""))
+		c.must(m1.Do(paxos.ClientRole, "PUT /kv/k", "v", "Authorization: "+client.Basic("app", "another")).Err())
+	})
+}
+
+func TestUserAddTwiceAtOnceKeepsTheWinnersRights(t *testing.T) {
+	runClosed(t, 1, func(t *testing.T, c *driver) {
+		c.start()
+		c.awaitCtl("explain", exit.OK, "callers need a user")
+		password, prefixes, codes := c.passwordFile("secret"), []string{"a/", "b/"}, make([]int, 2)
+		var running sync.WaitGroup
+		for i, prefix := range prefixes {
+			add := c.cluster.PreparePaxosctl("user", "add", "app", "--prefix", prefix, "--new-password-file", password)
+			running.Go(func() { codes[i] = add(t.Context()).Code })
+		}
+		running.Wait()
+		winner := slices.Index(codes, exit.OK)
+		if winner < 0 || codes[1-winner] != exit.Conflict {
+			t.Fatalf("the exit codes are %v", codes)
+		}
+		app, m1 := "Authorization: "+client.Basic("app", "secret"), c.host("m1")
+		c.must(m1.Do(paxos.ClientRole, "PUT /kv/"+prefixes[winner]+"k", "v", app).Err())
+		c.must(m1.Do(paxos.ClientRole, "PUT /kv/"+prefixes[1-winner]+"k", "v", app).Want(http.StatusForbidden, ""))
+	})
+}
+
+func TestWaitingLockOutlivesItsToken(t *testing.T) {
+	runClosed(t, 3, func(t *testing.T, c *driver) {
+		c.start()
+		c.do("init")
+		program := c.cluster.Client(c.host("m1"))
+		holder, err := program.Lock(t.Context(), "printer", client.TTL(time.Minute))
+		c.must(err)
+		c.must(os.WriteFile(c.cluster.GossipKeyFile, []byte(gossip.NewKey()), 0o600))
+		c.cluster.Sleep(20 * time.Second)
+		got := make(chan error, 1)
+		go func() {
+			next, err := program.Lock(t.Context(), "printer", client.TTL(time.Minute))
+			if err == nil {
+				err = next.Unlock(t.Context())
+			}
+			got <- err
+		}()
+		c.cluster.Sleep(time.Second)
+		c.must(holder.Unlock(t.Context()))
+		released := time.Now()
+		if err := <-got; err != nil || time.Since(released) > time.Second {
+			t.Errorf("the next holder waited %v: %v", time.Since(released), err)
+		}
+	})
+}
