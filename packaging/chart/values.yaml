@@ -23,22 +23,28 @@ upgradeWhileUnready: false
 # Variables of all machines, as strings, such as PAXOS_LOG_LEVEL: debug (docs/reference/settings.md).
 settings: {}
 
-# Whether the chart makes the Secrets paxos-gossip-key (key) and paxos-authority (ca.crt, ca.key). With false, or
-# with renderOnly, it uses existing Secrets of these names.
+# Whether the chart makes the Secrets paxos-gossip-key (key), paxos-authority (ca.crt, ca.key) and paxos-program
+# (password). With false, or with renderOnly, it uses existing Secrets of these names.
 # Helm keeps a copy of the keys that it makes in its own Secrets.
 createSecrets: true
 
+# With "auto", a new cluster gets TLS and users, and an existing one stays as it is. With false for either, whoever
+# reaches a new cluster may read and write every key. renderOnly needs true or false.
 tls:
-  # An upgrade cannot change this.
-  enabled: false
+  enabled: auto
   # "nodes" lets users connect without TLS too. After an upgrade from "all", also run "paxosctl lower-tls".
+  # A running cluster moves to TLS in three upgrades: with "none", "nodes" and "all".
   require: all
   # Names at which users connect, besides those of the Services.
   hosts: []
 
 users:
-  # Needs TLS. The user root has no password. To turn users off again, also run "paxosctl auth disable".
-  enabled: false
+  # true also enables users in an existing cluster, which needs TLS. The user root has no password.
+  # To turn users off again, upgrade with false, and run "paxosctl auth disable".
+  enabled: auto
+  # The user whose password is in the Secret paxos-program. It may read and write all keys with the prefix. Each
+  # upgrade restores its password and rights; with an empty name the chart leaves them alone.
+  program: {name: program, prefix: ""}
 
 etcd:
   enabled: false
@@ -48,8 +54,8 @@ consul:
   enabled: false
   port: 8500
 
-# DNS about registered services, at the Service "dns" (docs/guides/services.md). With users, DNS and health checks also
-# need settings.PAXOS_CATALOG_USER.
+# DNS about registered services, at the Service "dns" (docs/guides/services.md). It asks for no user. If users were
+# enabled after the installation, DNS and health checks also need settings.PAXOS_CATALOG_USER=root.
 dns:
   enabled: false
   port: 8600

@@ -19,13 +19,16 @@ const (
 	helmUninstall = "helm uninstall paxos -n paxos --cascade foreground --wait"
 )
 
-// chart: by the commands of installPage, Helm installs a cluster, upgrades it and rolls it back without a failed write,
-// and installs it again on its old volumes.
+// chart: by the commands of installPage, Helm installs a closed cluster, upgrades it and rolls it back without a failed
+// write, and installs it again on its old volumes.
 func chart(w *world) {
 	w.nothing()
 	r := w.newChartReader()
 	r.follow("With Helm")
 	w.exposeClients()
+	w.refusesOutsiders()
+	r.writesFromAPod()
+	undo := w.asProgram("https")
 	l := w.write(4)
 	l.goesOn(20)
 	r.follow("Upgrade the chart")
@@ -36,11 +39,13 @@ func chart(w *world) {
 	w.machinesReady(20 * time.Second)
 	l.end()
 	l.allAcknowledged()
-	w.judgeAt("m-1-learner", "m-3-learner")
+	w.judgeRead()
+	undo()
 	w.wantText(w.kubectl("events", "--for", "pod/m-1"), "paxos:1.0.1")
 	w.wantText(w.kubectl("exec", "m-1", "--", "node", "--version"), "1.0.0")
 
 	w.wantText(r.follow("Restore into the chart"), "green")
+	r.enter("helm upgrade paxos paxos-1.0.0.tgz -n restored --reuse-values")
 	w.kubectl("delete", "namespace", "restored", "--wait=false")
 	r.refusesUnsafeChanges()
 	r.installsAgain()
@@ -59,7 +64,8 @@ func (w *world) newChartReader() *reader {
 	return r
 }
 
-// upgradesTheLastReleasesChart shows that no immutable field has changed, and that no new value is required.
+// upgradesTheLastReleasesChart shows that no immutable field has changed, and that no new value is required. The
+// release stays open, until it is closed.
 func (r *reader) upgradesTheLastReleasesChart() {
 	defer r.do(scriptLimit, "kubectl", "--context", kubectx, "delete", "namespace", namespace)
 	tree := release.Last().Tree(r.t)
@@ -70,6 +76,9 @@ func (r *reader) upgradesTheLastReleasesChart() {
 	r.enter(helmUpgrade + " --reuse-values --wait --set image.tag=1.0.1")
 	r.wantText(r.enter("paxosctl get color --kube"), "green")
 	r.kubectl("get", "--raw", "/api/v1/namespaces/paxos/services/client:6001/proxy/kv/color")
+	r.enter(helmUpgrade + " --reset-then-reuse-values --wait")
+	r.wantText(r.enter("paxosctl explain --kube"), "access: open")
+	r.closesTheCluster()
 }
 
 func (w *world) twoMachinesReady() {
@@ -79,7 +88,7 @@ func (w *world) twoMachinesReady() {
 
 func (r *reader) refusesUnsafeChanges() {
 	r.wantText(r.try(helmUpgrade+" --set machines=5"), "the cluster has 3 machines")
-	r.wantText(r.try(helmUpgrade+" --set tls.enabled=true"), "cannot change tls.enabled")
+	r.wantText(r.try(helmUpgrade+" --set tls.enabled=false"), "cannot turn tls.enabled off")
 	r.kubectl("patch", "statefulset", "m", "--patch", `{"spec":{"replicas":2,"ordinals":{"start":2}}}`)
 	r.kubectl("wait", "--for=delete", "pod/m-1")
 	r.wantText(r.try(helmRollback), "paxos-pre-rollback")
@@ -87,10 +96,12 @@ func (r *reader) refusesUnsafeChanges() {
 }
 
 func (r *reader) installsAgain() {
-	r.wantText(r.follow("Install again, with TLS and users"), "green")
-	// The machines of this upgrade get ready only if it keeps the keys.
+	r.wantText(r.follow("Install again"), "green")
+	// The machines of this upgrade get ready only if it keeps the keys. It also makes a new password for programs.
+	r.kubectl("delete", "secret", "paxos-program")
 	r.enter(helmUpgrade + " --reset-then-reuse-values --wait --set etcd.enabled=true,consul.enabled=true," +
-		"dns.enabled=true,checkNetworks={10.244.0.0/16},settings.PAXOS_CATALOG_USER=root")
+		"dns.enabled=true,checkNetworks={10.244.0.0/16}")
+	r.writesFromAPod()
 	r.findsAService()
 	r.wantText(r.enter("paxosctl auth status --kube"), "true")
 	const etcd = "/api/v1/namespaces/paxos/services/https:etcd:etcd/proxy"
@@ -100,7 +111,7 @@ func (r *reader) installsAgain() {
 	r.kubectl("wait", "--for=condition=complete", "--timeout=55s", "job/backup-now")
 }
 
-// findsAService asks the Service dns from the cluster's node. DNS acts as a user who has no password.
+// findsAService asks the Service dns from the cluster's node.
 func (r *reader) findsAService() {
 	r.try("paxosctl service run web --port 80 --address 10.1.2.3 --ttl 5m --kube -- sh -c 'kill -9 $PPID'")
 	address := r.kubectl("get", "service", "dns", "-o", "jsonpath={.spec.clusterIP}").stdout

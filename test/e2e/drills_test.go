@@ -51,7 +51,7 @@ var drills = []struct {
 	{"last release", lastRelease, true, 7 * time.Minute},
 	{"to TLS", toTLS, true, 4 * time.Minute},
 	{"machines", machines, true, 9 * time.Minute},
-	{"chart", chart, true, 11 * time.Minute},
+	{"chart", chart, true, 16 * time.Minute},
 	{"template", helmTemplate, true, 6 * time.Minute},
 	{"packages", packages, true, 9 * time.Minute},
 	{"from etcd", fromEtcd, true, 13 * time.Minute},

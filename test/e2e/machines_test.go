@@ -75,7 +75,7 @@ func (w *world) exposeClients() {
 	}
 	w.within(5*time.Second, "both ports answer", func() bool {
 		var health struct{}
-		return get("client1", "/health", &health) == 200 && get("client2", "/health", &health) == 200
+		return get("client1", "/health", &health) != 0 && get("client2", "/health", &health) != 0
 	})
 }
 

@@ -22,9 +22,8 @@ func helmTemplate(w *world) {
 	defer w.do(scriptLimit, "kubectl", "--context", kubectx, "delete", "--ignore-not-found", "namespace/"+namespace,
 		"validatingadmissionpolicy/paxos-upgrades-paxos", "validatingadmissionpolicybinding/paxos-upgrades-paxos")
 	r.follow("With Argo CD or helm template")
-	r.enter("paxosctl certs operator admin && kubectl -n paxos create secret generic paxos-tls-operator " +
-		"--from-file=certs/ca.crt,tls.crt=certs/operator.admin.crt,tls.key=certs/operator.admin.key")
 	r.enter("paxosctl put color green --kube")
+	r.writesFromAPod()
 	for _, version := range pageVersions {
 		r.enter(syncChart(version, ""))
 		r.enter("kubectl -n paxos rollout status statefulset m --timeout=5m")

@@ -81,7 +81,7 @@ func podsOf(r *rendered) (pods []corev1.PodTemplateSpec) {
 func TestChartEqualsTheCompactOverlay(t *testing.T) {
 	// The chart may share its namespace with other programs, and it does the work of the scripts.
 	want := copiesByName(rendering(t, compact), "Namespace paxos", "NetworkPolicy default-deny")
-	got := copiesByName(chart(t, "storage.size=5Gi"), "Secret paxos-gossip-key",
+	got := copiesByName(chart(t, "storage.size=5Gi,tls.enabled=false"), "Secret paxos-gossip-key",
 		"Job paxos-post-install", "Job paxos-pre-rollback", "Pod paxos-test", "NetworkPolicy paxosctl")
 	delete(got["StatefulSet m"].(*appsv1.StatefulSet).Spec.Template.Annotations, "paxos/settings")
 	// The overlay always mounts the certificate that the deploy script may make.
@@ -94,7 +94,7 @@ func TestChartEqualsTheCompactOverlay(t *testing.T) {
 }
 
 func TestChartOfFiveMachinesKeepsAQuorumOfThree(t *testing.T) {
-	r := chart(t, "machines=5,etcd.enabled=true,consul.enabled=true,settings.PAXOS_LOG_LEVEL=debug")
+	r := chart(t, "machines=5,etcd.enabled=true,consul.enabled=true,settings.PAXOS_LOG_LEVEL=debug,tls.enabled=false")
 	set := of[*appsv1.StatefulSet](r)[0]
 	s := machineIn(t, r, "m-5", "10.1.2.3").Common
 	if *set.Spec.Replicas != 5 || len(s.Acceptors) != 5 || s.LogLevel != "debug" || s.ConsulListen == "" {
@@ -106,7 +106,7 @@ func TestChartOfFiveMachinesKeepsAQuorumOfThree(t *testing.T) {
 }
 
 func TestChartOpensDNSAndLetsChecksOut(t *testing.T) {
-	r := chart(t, "dns.enabled=true,checkNetworks={10.244.0.0/16,fd00::/64}")
+	r := chart(t, "dns.enabled=true,checkNetworks={10.244.0.0/16,fd00::/64},tls.enabled=false")
 	nodes := machineIn(t, r, "m-1", "10.1.2.3").Nodes
 	if s := nodes[len(nodes)-1]; s.DNSListen == "" || len(s.Catalog.Networks) != 2 {
 		t.Errorf("a pod has the settings %+v", s)
@@ -156,11 +156,42 @@ func TestChartRefusesWrongValues(t *testing.T) {
 		"archive.enabled=true":     "needs archive.bucketSecret",
 		"uid=0":                    "uid",
 		"dnsEgress[0].to[0].ipBlock.cidr=10.0.0.10/32": "ports",
-		"users.enabled=true":                           "needs tls.enabled",
+		"users.enabled=true,tls.enabled=false":         "needs tls.enabled",
+		"tls.require=none":                             "would leave a new cluster open",
+		"renderOnly=true,tls.enabled=true":             "set tls.enabled and users.enabled",
+		"users.program.name=root":                      "name",
 		"settings.PAXOS_MACHINES=a=b":                  "is set by the chart",
 	} {
 		if _, err := helmTemplate(values); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: want an error with %q, got %v", values, says, err)
 		}
+	}
+}
+
+func TestChartClosesANewClusterUnlessItIsToldNotTo(t *testing.T) {
+	for values, want := range map[string]struct {
+		insecure     string
+		tls, program bool
+	}{
+		"":                    {"false", true, true},
+		"users.program.name=": {"false", true, false},
+		"createSecrets=false": {"false", true, false},
+		"users.enabled=false": {"true", true, false},
+		"tls.enabled=false":   {"true", false, false},
+	} {
+		objects := copiesByName(chart(t, values))
+		settings := objects["ConfigMap paxos-config"].(*corev1.ConfigMap).Data
+		hook := objects["Job paxos-post-install"].(*batchv1.Job).Spec.Template.Spec.Containers[0].Args
+		if settings["PAXOS_INSECURE"] != want.insecure || (settings["PAXOS_TLS_CERT"] != "") != want.tls ||
+			(objects["Secret paxos-program"] != nil) != want.program || (hook[0] == "user") != want.program {
+			t.Errorf("%q: the last command is %q, and the settings are %v", values, hook, settings)
+		}
+	}
+}
+
+func TestProductionIsNotInsecure(t *testing.T) {
+	settings := copiesByName(rendering(t, "production"))["ConfigMap paxos-config"].(*corev1.ConfigMap).Data
+	if settings["PAXOS_INSECURE"] != "false" || settings["PAXOS_TLS_REQUIRE"] != "all" {
+		t.Errorf("the settings are %v", settings)
 	}
 }

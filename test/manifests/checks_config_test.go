@@ -44,7 +44,8 @@ var differs = map[string]map[string]string{
 		"snapshot-bytes":   "acceptors hold the log of one to two snapshots, below that limit",
 		"etcd-advertise":   "a pod's address changes, and no certificate names it",
 	},
-	"five-acceptors": {"acceptors": "there are five"},
+	"five-acceptors":     {"acceptors": "there are five"},
+	combined + "ingress": {"hosts": "the name of the Ingress"},
 }
 
 var roles = []paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole}
@@ -91,6 +92,9 @@ func checkTunables(r *rendered) []string {
 		reason := differs[""][name] + differs[r.name][name]
 		if strings.HasPrefix(name, "tls-") && required[r.name] != "" {
 			reason = "it has TLS (checkTLS)"
+		}
+		if name == "insecure" && configMap(r, configName).Annotations["paxos/users"] == "" {
+			reason = "it has no users"
 		}
 		if same := flag.Value.String() == flag.DefValue; !same && reason == "" {
 			f.say("%s=%q is not the default %s, and there is no reason", key, value, flag.DefValue)

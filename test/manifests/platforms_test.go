@@ -46,7 +46,7 @@ func TestServicesOfMachinesHaveAPortForBrowsers(t *testing.T) {
 }
 
 func TestMachinesAdvertiseTheirPodsAddressOfEitherFamily(t *testing.T) {
-	for _, r := range []*rendered{rendering(t, compact), chart(t, "")} {
+	for _, r := range []*rendered{rendering(t, compact), chart(t, "tls.enabled=false")} {
 		for _, ip := range []string{"10.1.2.3", "fd00:10:244::5", "fd00:1:2:3:4:5:6:7"} {
 			client := machineIn(t, r, "m-1", ip).Nodes[3]
 			if client.Advertise != net.JoinHostPort(ip, "6000") ||

@@ -14,10 +14,11 @@ app.kubernetes.io/name: paxos, app.kubernetes.io/part-of: paxos
 app.kubernetes.io/name: paxosctl, app.kubernetes.io/part-of: paxos
 {{- end }}
 
-{{/* The annotations that admission.yaml keeps from changing. */}}
+{{/* The annotations that admission.yaml compares. */}}
 {{- define "paxos.fixed" -}}
 paxos/machines: {{ quote .Values.machines }}
 paxos/tls: {{ quote .Values.tls.enabled }}
+paxos/tls-require: {{ quote .Values.tls.require }}
 {{- end }}
 
 {{/* The fields of every pod. */}}

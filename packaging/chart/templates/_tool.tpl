@@ -10,7 +10,7 @@ The spec of a pod that runs paxosctl as an operator. Takes a dict:
 {{ include "paxos.pod" .root }}
 restartPolicy: {{ if .lasting }}Always{{ else }}Never{{ end }}
 initContainers:
-  {{- if .root.Values.tls.enabled }}
+  {{- if include "paxos.tls" .root }}
   {{- include "paxos.certificate" (list .root "operator" "chart" (ternary "--days=3650" "--days=1" (not (empty .lasting)))) | nindent 2 }}
   {{- end }}
   {{- range initial .commands }}
@@ -19,7 +19,7 @@ initContainers:
 containers:
   {{- include "paxos.toolCommand" (set $ "args" (last .commands)) | nindent 2 }}
 volumes:
-  {{- if .root.Values.tls.enabled }}
+  {{- if include "paxos.tls" .root }}
   {{- include "paxos.tlsVolumes" . | nindent 2 }}
   {{- end }}
   {{- with .volume }}
@@ -63,13 +63,13 @@ spec:
     {{- end }}
     - {name: PAXOS_ENDPOINTS, value: {{ join "," $endpoints | quote }}}
     - {name: GOMEMLIMIT, value: 220MiB}
-    {{- if .root.Values.tls.enabled }}
+    {{- if include "paxos.tls" .root }}
     - {name: PAXOS_TLS_CA, value: /etc/paxos/ca/ca.crt}
     - {name: PAXOS_TLS_CERT, value: /etc/paxos/tls/operator.chart.crt}
     - {name: PAXOS_TLS_KEY, value: /etc/paxos/tls/operator.chart.key}
     {{- end }}
   volumeMounts:
-    {{- if .root.Values.tls.enabled }}
+    {{- if include "paxos.tls" .root }}
     {{- include "paxos.tlsMounts" . | nindent 4 }}
     {{- end }}
     {{- with .mountPath }}

@@ -28,10 +28,16 @@ spec:
       messageExpression: >-
         'the cluster has ' + variables.was['paxos/machines'] + ' machines, which an upgrade cannot change: ' +
         'set machines=' + variables.was['paxos/machines']
-    - expression: "!('paxos/tls' in variables.changed)"
+    - expression: >-
+        !('paxos/tls' in variables.changed) ||
+        variables.is['paxos/tls'] == 'true' && variables.is[?'paxos/tls-require'].orValue('') == 'none'
       message: >-
-        an upgrade cannot change tls.enabled, because old and new machines would not hear each other: keep it, or
-        delete the StatefulSet m, the ConfigMap paxos-config and the PodDisruptionBudget first, which keeps the data
+        an upgrade cannot change tls.enabled at once, because old and new machines would not hear each other: keep it,
+        or turn it on with tls.require=none, then nodes, then all
+    - expression: >-
+        !('paxos/tls-require' in variables.changed) || variables.was['paxos/tls'] == 'false' ||
+        variables.is['paxos/tls-require'] == 'nodes' || variables.was['paxos/tls-require'] == 'nodes'
+      message: tls.require moves between none and all only by way of nodes
     - expression: >-
         request.resource.resource != 'statefulsets' || object.spec.template == oldObject.spec.template ||
         oldObject.status.?readyReplicas.orValue(0) >= int(variables.was['paxos/machines']) ||

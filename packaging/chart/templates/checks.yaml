@@ -1,7 +1,15 @@
 {{- if include "paxos.enabled" . }}
 {{- /* Refusals. This file renders nothing. Under "helm template", lookup finds nothing: see admission.yaml. */}}
-{{- if and .Values.users.enabled (not .Values.tls.enabled) }}
-  {{- fail "users.enabled needs tls.enabled: without TLS anybody can pose as a node" }}
+{{- $access := include "paxos.access" . | fromJson }}
+{{- $isAuto := has "auto" (list (toString .Values.tls.enabled) (toString .Values.users.enabled)) }}
+{{- $tlsForNodes := and $access.tls (ne .Values.tls.require "none") }}
+{{- if and .Values.renderOnly $isAuto }}
+  {{- fail (cat "renderOnly cannot see whether the cluster has TLS and users: set tls.enabled and users.enabled,"
+    "both to true for a new cluster, and as they were for an existing one (false if you never set them)") }}
+{{- else if and $access.users (not $tlsForNodes) }}
+  {{- fail "users.enabled needs tls.enabled, and tls.require nodes or all: without TLS anybody can pose as a node" }}
+{{- else if and $access.isNew (not $tlsForNodes) (ne $access.insecure "true") }}
+  {{- fail "tls.require=none would leave a new cluster open: omit it, or set users.enabled=false" }}
 {{- end }}
 
 {{- $own := "^PAXOS_(TLS_.*|GOSSIP_.*|.*_LISTEN|MACHINES?|ACCEPTORS|LEARNERS|CLUSTER_NAME|ADDRESS|BIND|.*DATA|ROLES)$" }}
@@ -12,9 +20,15 @@
 {{- end }}
 
 {{- with lookup "v1" "ConfigMap" .Release.Namespace "paxos-config" }}
-  {{- if eq (empty .data.PAXOS_TLS_CERT) $.Values.tls.enabled }}
-    {{- fail (cat "an upgrade cannot change tls.enabled, because old and new machines would not hear each other:"
-      "keep it with --reset-then-reuse-values, or uninstall and install again, which keeps the data") }}
+  {{- $was := empty .data.PAXOS_TLS_CERT | ternary "off" .data.PAXOS_TLS_REQUIRE }}
+  {{- $is := $access.tls | ternary $.Values.tls.require "off" }}
+  {{- if and (eq $is "off") (ne $was "off") }}
+    {{- fail "an upgrade cannot turn tls.enabled off: omit it, or undo its first step with helm rollback" }}
+  {{- else if and (eq $is "none") (has $was (list "nodes" "all")) }}
+    {{- fail "tls.require=none is only for the first step to TLS: the running machines require more" }}
+  {{- else if has (print $was "/" $is) (list "off/nodes" "off/all" "none/all") }}
+    {{- fail (cat "a running cluster moves to TLS in three upgrades, or old and new machines would not hear each other:"
+      "set tls.enabled=true with tls.require=none, then nodes, then all; it is now at" $was) }}
   {{- end }}
 {{- end }}
 
@@ -28,7 +42,8 @@
     {{- fail (cat "only" $ready "of" $machines "machines are ready, so an upgrade could take the quorum away:"
       "bring the others back, undo a broken upgrade with helm rollback, or set upgradeWhileUnready=true") }}
   {{- end }}
-  {{- range list "paxos-gossip-key" (ternary "paxos-authority" "" $.Values.tls.enabled) | compact }}
+  {{- $hadTLS := dig "data" "PAXOS_TLS_CERT" "" (lookup "v1" "ConfigMap" $.Release.Namespace "paxos-config") }}
+  {{- range list "paxos-gossip-key" (empty $hadTLS | ternary "" "paxos-authority") | compact }}
     {{- if not (lookup "v1" "Secret" $.Release.Namespace .) }}
       {{- fail (printf "the Secret %s is missing, and the running machines would refuse a new one: put it back" .) }}
     {{- end }}

@@ -1,15 +1,21 @@
 {{- if include "paxos.enabled" . }}
 {{- /* The defaults are those of k8s/base/config.yaml. */}}
-{{- $data := omit (.Files.Get "files/config.yaml" | fromYaml).data "PAXOS_ACCEPTORS" "PAXOS_LEARNERS" }}
+{{- $data := omit (.Files.Get "files/config.yaml" | fromYaml).data "PAXOS_ACCEPTORS" "PAXOS_LEARNERS"
+  "PAXOS_INSECURE" }}
+{{- $access := include "paxos.access" . | fromJson }}
 {{- $machines := list }}
 {{- range $i := until (int .Values.machines) }}
   {{- $machines = append $machines (printf "m-%d=m-%[1]d.paxos-gossip:6000" (add1 $i)) }}
 {{- end }}
-{{- $scheme := ternary "https" "http" .Values.tls.enabled }}
+{{- $scheme := include "paxos.scheme" . }}
 {{- $_ := set $data "PAXOS_MACHINES" (join "," $machines) }}
 {{- $_ = set $data "PAXOS_HEARTBEAT" "100ms" }}
 {{- $_ = set $data "PAXOS_ETCD_ADVERTISE" (printf "%s://etcd.%s.svc:%v" $scheme .Release.Namespace .Values.etcd.port) }}
-{{- if .Values.tls.enabled }}
+{{- with $access.insecure }}
+  {{- $_ = set $data "PAXOS_INSECURE" . }}
+{{- end }}
+{{- if $access.tls }}
+  {{- $_ = set $data "PAXOS_HOSTS" (join "," .Values.tls.hosts) }}
   {{- /* Each pod overrides the certificate with its own. paxosctl reads here that the cluster has TLS. */}}
   {{- $_ = set $data "PAXOS_TLS_CERT" "/etc/paxos/tls/POD.crt" }}
   {{- $_ = set $data "PAXOS_TLS_CA" "/etc/paxos/ca/ca.crt" }}
@@ -26,6 +32,8 @@ metadata:
   {{- if .Values.renderOnly }}
   annotations:
     {{- include "paxos.fixed" . | nindent 4 }}
+  {{- else if $access.program }}
+  annotations: {paxos/program: "true"}
   {{- end }}
 data:
   {{- toYaml $data | nindent 2 }}

@@ -3,10 +3,18 @@
 {{- $init := list
   (list "init" "--acceptors=m-1-acceptor:4000,m-2-acceptor:4000,m-3-acceptor:4000" "--timeout=2m")
   (list "get" "helm-test/" "--prefix" "--count" "--timeout=2m") }}
-{{- $users := list (list "auth" "enable" "--add-root" "--timeout=2m") }}
-{{- if .Values.users.enabled }}
-  {{- $init = concat $init $users }}
+{{- $access := include "paxos.access" . | fromJson }}
+{{- $users := ternary (list (list "auth" "enable" "--add-root" "--timeout=2m")) list $access.users }}
+{{- $program := list }}
+{{- $pod := dict "root" . }}
+{{- with $access.program }}
+  {{- $prefix := dig "program" "prefix" "" $.Values.users }}
+  {{- $program = list (list "user" "add" . (empty $prefix | ternary "--all" (print "--prefix=" $prefix)) "--replace"
+    "--new-password-file=/etc/paxos/program/password" "--timeout=2m") }}
+  {{- $_ := set $pod "volume" (dict "secret" (dict "secretName" "paxos-program" "defaultMode" 288)) }}
+  {{- $_ = set $pod "mountPath" "/etc/paxos/program" }}
 {{- end }}
+{{- $init = concat $init $program $users }}
 
 {{- if .Values.renderOnly }}
 {{- if .Values.initialise }}
@@ -30,19 +38,20 @@ spec:
         metadata:
           labels: { {{- include "paxos.toolLabels" . }}}
         spec:
-          {{- include "paxos.toolPod" (dict "root" . "commands" $init) | nindent 10 }}
+          {{- include "paxos.toolPod" (set $pod "commands" $init) | nindent 10 }}
 {{- end }}
-{{- if .Values.users.enabled }}
+{{- if $users }}
 ---
 # It tries again until the cluster is initialised or restored.
-{{ include "paxos.job" (dict "root" . "name" "enable-users" "backoffLimit" 1000 "commands" $users) }}
+{{ include "paxos.job" (dict "root" . "name" "enable-users" "backoffLimit" 1000
+  "commands" (concat $program $users) "volume" $pod.volume "mountPath" $pod.mountPath) }}
 {{- end }}
 
 {{- else }}
 {{- /* A rollback is not rendered, so checks.yaml cannot refuse it. Kubernetes replaces the last pod first. */}}
 {{- $jobs := dict "pre-rollback" (list (list "explain" (printf "--can-stop=m-%v" .Values.machines))) }}
-{{- if .Values.users.enabled }}
-  {{- $_ := set $jobs "post-upgrade" $users }}
+{{- with concat $program $users }}
+  {{- $_ := set $jobs "post-upgrade" . }}
 {{- end }}
 {{- if .Values.initialise }}
   {{- $_ := set $jobs "post-install" $init }}
@@ -69,7 +78,7 @@ spec:
     metadata:
       labels: { {{- include "paxos.toolLabels" . }}}
     spec:
-      {{- include "paxos.toolPod" (dict "root" $ "commands" $commands) | nindent 6 }}
+      {{- include "paxos.toolPod" (set $pod "commands" $commands) | nindent 6 }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -1,6 +1,6 @@
 {{- if include "paxos.enabled" . }}
 {{- /* k8s/overlays/compact explains these fields, and test/manifests holds the two equal. */}}
-{{- $tls := .Values.tls.enabled }}
+{{- $tls := (include "paxos.access" . | fromJson).tls }}
 {{- $probe := ternary "port: acceptor, scheme: HTTPS" "port: acceptor" $tls }}
 apiVersion: apps/v1
 kind: StatefulSet

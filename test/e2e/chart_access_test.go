@@ -1,0 +1,107 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net/http"
+	"strings"
+
+	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"paxos/client"
+)
+
+// programPod writes a key with the Secret for programs, as the chart's notes say. The image has paxosctl, and no curl.
+const programPod = `{"spec":{"volumes":[{"name":"paxos","secret":{"secretName":"paxos-program"}}],
+"containers":[{"name":"program","image":%q,"volumeMounts":[{"name":"paxos","mountPath":"/paxos"}],
+"command":["paxosctl","put","by-pod","written","--endpoints=https://client.paxos:6001","--tls-ca=/paxos/ca.crt",
+"--user=program","--password-file=/paxos/password"]}]}}`
+
+// writesFromAPod runs programPod with the image of the machines.
+func (r *reader) writesFromAPod() {
+	image := r.kubectl("get", "pod", "m-1", "-o", "jsonpath={.spec.containers[0].image}").stdout
+	r.kubectl("run", "program", "--image", image, "--restart=Never", "--overrides", fmt.Sprintf(programPod, image))
+	r.kubectl("wait", "--for=jsonpath={.status.phase}=Succeeded", "--timeout=55s", "pod/program")
+	r.kubectl("delete", "pod", "program")
+	r.wantText(r.enter("paxosctl get by-pod --kube"), "written")
+}
+
+// programSecret returns the files of the Secret for programs, and a configuration that trusts its authority.
+func (w *world) programSecret() (map[string][]byte, *tls.Config) {
+	w.t.Helper()
+	ctx, cancel := w.ctx()
+	defer cancel()
+	secret, err := w.kube.CoreV1().Secrets(namespace).Get(ctx, "paxos-program", meta.GetOptions{})
+	w.must(err)
+	authorities := x509.NewCertPool()
+	authorities.AppendCertsFromPEM(secret.Data["ca.crt"])
+	return secret.Data, &tls.Config{RootCAs: authorities}
+}
+
+// asProgram makes the world's writers use the Secret for programs, until undo is called.
+func (w *world) asProgram(scheme string) (undo func()) {
+	w.t.Helper()
+	files, trust := w.programSecret()
+	at := strings.NewReplacer("http://", scheme+"://")
+	program, err := client.New([]string{at.Replace(url("client1")), at.Replace(url("client2"))}, client.WithTLS(trust),
+		client.WithUser(string(files["username"]), string(files["password"])))
+	w.must(err)
+	anonymous := w.api
+	w.api = program
+	return func() { program.Close(); w.api = anonymous }
+}
+
+// judgeRead judges the values that the world's client reads.
+func (w *world) judgeRead() {
+	w.t.Helper()
+	ctx, cancel := w.ctx()
+	defer cancel()
+	var values []client.Value
+	for value, err := range w.api.ReadAll(ctx, client.Cursor{Slot: 1}) {
+		w.must(err)
+		values = append(values, value)
+	}
+	if wrong := w.told.Judge(values); len(wrong) > 0 {
+		w.t.Errorf("%d values are wrong; the first: %s", len(wrong), wrong[0])
+	}
+}
+
+func (w *world) refusesOutsiders() {
+	w.t.Helper()
+	_, trust := w.programSecret()
+	outsider := http.Client{Transport: &http.Transport{TLSClientConfig: trust, DisableKeepAlives: true}}
+	for scheme, want := range map[string]int{"http": http.StatusBadRequest, "https": http.StatusUnauthorized} {
+		address := strings.Replace(url("client1"), "http", scheme, 1)
+		response, err := outsider.Get(address + "/kv/color?consistency=stale")
+		w.must(err)
+		if _ = response.Body.Close(); response.StatusCode != want {
+			w.t.Errorf("an outsider gets %s over %s", response.Status, scheme)
+		}
+	}
+}
+
+// closesTheCluster takes an open release through the three upgrades of security.md. No write may fail.
+func (r *reader) closesTheCluster() {
+	r.wantText(r.try(helmUpgrade+" --set tls.enabled=true"), "in three upgrades")
+	r.exposeClients()
+	upgrade := func(values string) {
+		l := r.write(2)
+		l.goesOn(20)
+		r.enter(helmUpgrade + " --reset-then-reuse-values --wait --set " + values)
+		l.goesOn(20)
+		l.end()
+		l.allAcknowledged()
+	}
+	upgrade("tls.enabled=true,tls.require=none")
+	undo := r.asProgram("http")
+	upgrade("tls.require=nodes")
+	undo()
+	defer r.asProgram("https")()
+	upgrade("tls.require=all,users.enabled=true")
+	r.judgeRead()
+	r.refusesOutsiders()
+	r.wantText(r.enter("paxosctl explain --kube"), "access: closed")
+}
