@@ -23,6 +23,7 @@ import (
 	"paxos/internal/base/exit"
 	"paxos/internal/security/certs"
 	"paxos/paxos"
+	"paxos/test/support/memnet"
 	"paxos/test/support/testcluster"
 	"paxos/test/support/testutil"
 )
@@ -295,6 +296,21 @@ func TestUserAddTwiceAtOnceKeepsTheWinnersRights(t *testing.T) {
 		app, m1 := "Authorization: "+client.Basic("app", "secret"), c.host("m1")
 		c.must(m1.Do(paxos.ClientRole, "PUT /kv/"+prefixes[winner]+"k", "v", app).Err())
 		c.must(m1.Do(paxos.ClientRole, "PUT /kv/"+prefixes[1-winner]+"k", "v", app).Want(http.StatusForbidden, ""))
+	})
+}
+
+func TestOperatorIsServedByALearnerThatLacksRootsNewPassword(t *testing.T) {
+	runClosed(t, 3, func(t *testing.T, c *driver) {
+		c.start()
+		c.do("init")
+		m1, m2 := c.host("m1"), c.host("m2")
+		for _, from := range []*testcluster.Host{m2, c.host("m3")} {
+			c.cluster.SetLink(from, m1, memnet.Link{Delay: 100 * time.Millisecond})
+		}
+		changed := m2.Paxosctl("user", "passwd", "root", "--new-password-file", c.passwordFile("secret"))
+		if put := m1.Paxosctl("put", "k", "v"); changed.Code != exit.OK || put.Code != exit.OK {
+			t.Errorf("%v\n%v", changed, put)
+		}
 	})
 }
 

@@ -56,7 +56,9 @@ func (e *Endpoint) Identify(c *gin.Context) {
 			return
 		}
 	}
-	one.Caller, one.unchecked = origin(c.Request).As(login), remembered || login.User == ""
+	one.Caller = origin(c.Request).As(login)
+	// A learner that lags gives a certificate the login of an older password, although the certificate stays good.
+	one.unchecked = remembered || login.User == "" || one.proof.Certificate != ""
 	name := one.Name()
 	told := c.GetHeader(storehttp.HeaderCaller)
 	if told != "" && one.User == "" && e.Settings.Role == paxos.LearnerRole {
