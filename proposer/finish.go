@@ -115,6 +115,9 @@ func (p *Proposer) repeatChosen() {
 // addBelowLimit takes the part of a page that a Finish needs. It lowers the limit if the values so far are large
 // enough. A report that has reached the limit needs no further pages, so an empty one completes it.
 func (c *preparation) addBelowLimit(disk paxos.StoreOf, m paxos.Promise) {
+	if m.Floor > c.first {
+		c.limit = c.first // the learner needs a snapshot, and later slots are of no use to it before that
+	}
 	m.Entries = slices.DeleteFunc(slices.Clone(m.Entries), func(e paxos.Entry) bool { return e.Slot >= c.limit })
 	c.promises.Add(disk, m)
 	size := 0

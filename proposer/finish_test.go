@@ -119,13 +119,15 @@ func TestALatePageOfTheElectionSaysNothingOfWhatWasProposedSince(t *testing.T) {
 	}
 }
 
-func TestFinishProposesNothingBelowTheFloor(t *testing.T) {
+// Such a learner needs a snapshot. If it cannot store one, it asks for ever, and the repeats would fill a thin link.
+func TestFinishProposesNothingForALearnerBelowTheFloor(t *testing.T) {
 	l := behind(t)
 	l.from("l1", paxos.Finish{First: 1, Next: 4})
 	l.promise("a2", paxos.Promise{First: 1, Next: 3, Floor: 3})
 	l.promise("a3", paxos.Promise{First: 1, Next: 4, Entries: []paxos.Entry{entry(1, paxos.Ballot{}, "a"), entry(2, paxos.Ballot{}, "b"), entry(3, paxos.Ballot{}, "c")}})
+	l.propose(1, 1)
 	l.flush()
-	if diff := cmp.Diff([]string{"3:c"}, shown(l.proposals("a1"))); diff != "" {
+	if diff := cmp.Diff([]string{"4:body 1"}, shown(l.proposals("a1"))); diff != "" {
 		t.Error(diff)
 	}
 }
