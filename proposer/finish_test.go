@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"paxos/paxos"
+	"paxos/proposer"
 )
 
 // behind returns a leader whose chosen watermark was 4 when it was elected.
@@ -324,5 +325,20 @@ func TestLeaderStaysWhenAFinishedSlotIsTruncated(t *testing.T) {
 	l.flush()
 	if diff := cmp.Diff([]string{"3:c", "4:body 1"}, shown(l.proposals("a1"))); diff != "" {
 		t.Error(diff)
+	}
+}
+
+// With a window of one slot, no later vote would move the watermark.
+func TestWatermarkPassesASlotThatIsChosenWhileRepeatsWait(t *testing.T) {
+	p, ballot := proposer.Proposals{Chosen: 4}, paxos.Ballot{Number: 1}
+	p.Begin(ballot, nil)
+	p.Append(paxos.Value{})
+	sent := p.Take()
+	p.Append(paxos.Value{})
+	p.Repeat([]paxos.Proposal{{Slot: 2}})
+	p.Add(paxos.StoreOf{}, paxos.Accepted{Ballot: ballot, Slots: []paxos.Slot{sent.Slot}},
+		func(paxos.Voters) bool { return true })
+	if p.Chosen != 5 {
+		t.Errorf("the watermark is %d, want 5: slot 4 is chosen, and slot 5 is unsent", p.Chosen)
 	}
 }

@@ -67,8 +67,11 @@ func (p *Proposals) Add(from paxos.StoreOf, m paxos.Accepted, isQuorum paxos.Quo
 	}
 	// Slots may be chosen in any order. The watermark stops at the first one that is unsent, or still in p.votes.
 	end := p.Next
-	if p.HasUnsent() {
-		end = p.unsent[0].Slot
+	for _, proposal := range p.unsent {
+		if proposal.Slot >= p.Chosen { // those before it are repeats
+			end = proposal.Slot
+			break
+		}
 	}
 	for p.Chosen < end && p.votes[p.Chosen] == nil {
 		p.Chosen++
