@@ -53,3 +53,16 @@ func TestChoresAreProposedAtTheLogsTimeAndOnce(t *testing.T) {
 		t.Errorf("%v", got)
 	}
 }
+
+func TestLearnerBehindTheTruncatedLogProposesNoChores(t *testing.T) {
+	asked := 0
+	d := newFixtureWith(t, &machine{}, func(c *learner.Config) {
+		c.ChoreTicks, c.Chores = 1, func(paxos.LogTime) [][]byte { asked++; return nil }
+	})
+	d.chosen(1)
+	d.truncated(50)
+	before := asked
+	if d.tick(5); before == 0 || asked != before {
+		t.Errorf("it looked for chores %d times before it was behind, and %d times afterwards", before, asked-before)
+	}
+}
