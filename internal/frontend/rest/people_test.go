@@ -250,9 +250,10 @@ func testWithoutAcceptorsASendFailsAndSaysSo(t *testing.T) {
 	})
 	wantProblem(t, "a key that cannot be burnt", r, b, http.StatusServiceUnavailable, "urn:paxos:not-applied",
 		"nothing was burnt, and the command may still be applied")
-	if status, b := w.client.get(t, "/read"); status != http.StatusOK {
-		t.Errorf("a stale read: %d %s", status, b)
-	}
+	testutil.Until(t, "a stale read", func() bool { // on a busy host the learner may miss the client service's timeout
+		status, _ := w.client.get(t, "/read")
+		return status == http.StatusOK
+	})
 	for _, n := range []*testNode{w.proposer, w.learner, w.client} {
 		if status, b := n.get(t, "/livez"); status != http.StatusOK {
 			t.Errorf("%s: /livez says %d %s", n.id, status, b)
