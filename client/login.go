@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"strings"
 
+	"paxos/client/api"
 	"paxos/internal/base/network"
 )
 
@@ -58,6 +59,12 @@ func (c *Client) authorize(given []string) error {
 	h := *c.http
 	h.Transport, c.http = t, &h
 	return nil
+}
+
+// hasLoginEnded reports whether a service has refused a request because of a login that it had cached.
+func hasLoginEnded(err error) bool {
+	p, ok := errors.AsType[*Problem](err)
+	return ok && p.Detail == api.DetailLoginEnded
 }
 
 // isPrivate reports whether no other host can read a request to u.

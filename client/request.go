@@ -101,6 +101,9 @@ func (c *Client) tryAll(b budget, req *request, answer any) error {
 		}
 		at := (first + i) % len(c.addresses)
 		next, err := c.tryOne(b.share(req, len(c.addresses)-i), at, req, answer)
+		if err != nil && hasLoginEnded(err) { // the service has now forgotten it, and logs in again
+			next, err = c.tryOne(b.share(req, len(c.addresses)-i), at, req, answer)
+		}
 		if err == nil {
 			if !c.answered.Load() {
 				c.answered.Store(true)

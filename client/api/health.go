@@ -198,3 +198,6 @@ type Stranger struct {
 // HeaderProgram, with any value, shows that a request is not from a web page, because no page can set a header whose
 // name begins with Sec-. A node then accepts any name in the header Host.
 const HeaderProgram = "Sec-Paxos-Program"
+
+// DetailLoginEnded is the detail of a problem after which the same request logs in again. Nothing was changed.
+const DetailLoginEnded = "the login has just expired"

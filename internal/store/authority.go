@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
+	"paxos/client/api"
 	"paxos/internal/node/serve"
 	"paxos/kv"
 )
@@ -220,7 +221,7 @@ func unauthenticated(detail string) *serve.Error {
 
 // LoginEnded is the error of a call whose login was remembered and is not good any more. The next one logs in anew.
 func LoginEnded() *serve.Error {
-	return serve.NewError(serve.NotApplied, "the login has just expired", "nothing was changed; send it again")
+	return serve.NewError(serve.NotApplied, api.DetailLoginEnded, "nothing was changed; send it again")
 }
 
 // TooManyPasswords is the error of a password that was not checked.

@@ -314,6 +314,27 @@ func TestOperatorIsServedByALearnerThatLacksRootsNewPassword(t *testing.T) {
 	})
 }
 
+func TestSendWithCredentialsSurvivesTheEnablingOfUsers(t *testing.T) {
+	drive(t, plain(3), func(t *testing.T, c *driver) {
+		c.do("user add root --new-password-file " + c.passwordFile("secret"))
+		c.do("user grant-role root root")
+		program, err := client.New([]string{c.host("m1").URL(testcluster.Port(paxos.ClientRole))},
+			client.WithUser("root", "secret"),
+			client.WithHTTPClient(&http.Client{Transport: &http.Transport{DialContext: c.cluster.Dial}}))
+		c.must(err)
+		defer program.Close()
+		send := func() {
+			for range 50 { // so many that they use a stream
+				_, err := program.Send(t.Context(), "v")
+				c.must(err)
+			}
+		}
+		send()
+		c.must(c.host("m2").Do(paxos.ClientRole, "POST /auth/enable", "").Err())
+		send()
+	})
+}
+
 func TestWaitingLockOutlivesItsToken(t *testing.T) {
 	runClosed(t, 3, func(t *testing.T, c *driver) {
 		c.start()
