@@ -24,6 +24,7 @@ import (
 	"paxos/internal/security/certs"
 	"paxos/paxos"
 	"paxos/test/support/memnet"
+	"paxos/test/support/outsider"
 	"paxos/test/support/testcluster"
 	"paxos/test/support/testutil"
 )
@@ -55,6 +56,22 @@ func (c *driver) wantOutput(line string, code int, texts ...string) {
 	}
 }
 
+func (c *driver) startOutsider() *outsider.Outsider {
+	var ports []outsider.Port
+	for _, h := range c.cluster.Hosts {
+		for _, role := range paxos.Roles() {
+			if h.Has(role) {
+				ports = append(ports, outsider.Port{API: role, Address: h.Address(testcluster.Port(role))})
+			}
+		}
+		if h.Has(paxos.ClientRole) {
+			ports = append(ports, outsider.Port{API: outsider.Etcd, Address: h.Address(testcluster.EtcdPort)},
+				outsider.Port{API: outsider.Consul, Address: h.Address(testcluster.ConsulPort)})
+		}
+	}
+	return outsider.Start(c.t, outsider.Options{Ports: ports, Pause: 100 * time.Millisecond, Dial: c.cluster.Dial})
+}
+
 func TestClosedClusterNeverServesAnOutsider(t *testing.T) {
 	initialise := func(c *driver) { c.do("init") }
 	postInit := func(c *driver) { c.must(c.host("m1").Do(paxos.AcceptorRole, "POST /init", "").Err()) }
@@ -74,21 +91,21 @@ func TestClosedClusterNeverServesAnOutsider(t *testing.T) {
 	}) {
 		t.Run(w.name, func(t *testing.T) {
 			runClosed(t, w.machines, func(t *testing.T, c *driver) {
-				o, stop := startOutsider(t, c.cluster)
-				defer stop()
+				o := c.startOutsider()
+				defer o.Stop()
 				c.start()
 				c.cluster.Sleep(2 * time.Second)
-				o.tryAll()
+				o.TryAll()
 				w.create(c)
 				c.awaitCtl("explain", exit.OK, "access: closed: callers need a user")
 				c.do("put private v")
-				o.tryAll()
+				o.TryAll()
 				if w.machines != 1 { // the first snapshot, if there is one, has no users
 					c.kill()
 					c.lose(c.IDs(paxos.AcceptorRole)[1:]...)
 					c.start()
 					c.cluster.Sleep(2 * time.Second)
-					o.tryAll()
+					o.TryAll()
 					c.recover("--allow-older")
 					c.awaitCtl("explain", exit.OK, "access: closed: callers need a user")
 				}

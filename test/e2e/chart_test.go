@@ -24,7 +24,9 @@ const (
 func chart(w *world) {
 	w.nothing()
 	r := w.newChartReader()
+	o := w.outsiderAtPods()
 	r.follow("With Helm")
+	o.TryAll()
 	w.exposeClients()
 	w.refusesOutsiders()
 	r.writesFromAPod()
@@ -37,6 +39,8 @@ func chart(w *world) {
 	w.wantText(r.try(helmUpgrade), "only 2 of 3 machines are ready")
 	r.enter(helmRollback)
 	w.machinesReady(20 * time.Second)
+	o.TryAll()
+	o.Stop()
 	l.end()
 	l.allAcknowledged()
 	w.judgeRead()

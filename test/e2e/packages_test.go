@@ -28,12 +28,17 @@ func packages(w *world) {
 	r := w.newReader()
 	r.enter(overDocker)
 	var endpoints []string
+	var addresses []netip.Addr
 	for i, host := range hosts {
 		address := r.boot(host)
+		addresses = append(addresses, address)
 		r.changes = append(r.changes, fmt.Sprint("10.0.0.", i+1), address.String())
 		endpoints = append(endpoints, fmt.Sprintf("https://%s:6001", address))
 	}
+	o := w.outsiderAtHosts(addresses)
+	defer o.Stop()
 	r.follow("Three machines in five commands")
+	o.TryAll()
 	w.t.Log(r.enter("set -o pipefail; ssh m1 systemd-analyze security --threshold=25 paxos | tail -n 1").stdout)
 	r.enter("ssh m1 'echo PAXOS_CONSUL_LISTEN=127.0.0.1:8500 >>/etc/paxos/paxos.env'")
 
@@ -51,6 +56,7 @@ func packages(w *world) {
 	w.wantText(r.try("paxosctl explain --can-stop m1"), "the quorum needs m1")
 	r.follow("Replace a lost machine")
 	r.follow("Upgrade the package")
+	o.TryAll()
 	l.goesOn(20)
 	for _, host := range hosts {
 		w.wantText(r.enter("ssh "+host+" '/proc/$(systemctl show -P MainPID paxos)/exe --version'"), "1.0.1")
@@ -152,8 +158,5 @@ func (r *reader) boot(host string) netip.Addr {
 	r.within(10*time.Second, host+" has booted", func() bool {
 		return r.try("ssh "+host+" systemctl is-active basic.target").exit == 0
 	})
-	p := r.do(kubectlLimit, "docker", "inspect", "--format", "{{.NetworkSettings.Networks.kind.IPAddress}}", container)
-	address, err := netip.ParseAddr(strings.TrimSpace(p.stdout))
-	r.must(err)
-	return address
+	return r.containerAddress(container)
 }

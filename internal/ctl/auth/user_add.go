@@ -85,7 +85,7 @@ func (a *userAddCmd) rights(name string) (rights []client.Permission, _ error) {
 	return rights, nil
 }
 
-// setRole gives a role exactly these rights.
+// setRole creates a role if it is missing, and replaces its rights.
 func setRole(ctx context.Context, p *cli.Cluster, name string, rights []client.Permission) error {
 	if _, err := p.AddRole(ctx, name); err != nil && !errors.Is(err, client.ErrConflict) {
 		return err

@@ -50,7 +50,7 @@ type Options struct {
 	Names bool
 	// TLS gives every process a certificate, and the test that of an operator.
 	TLS bool
-	// GossipKey gives the processes a gossip key. With TLS, a new cluster is then closed.
+	// GossipKey encrypts the gossip. With TLS, a new cluster is then closed.
 	GossipKey bool
 	// DrawTLS sets TLS if testutil.Secure says so.
 	DrawTLS bool

@@ -1,0 +1,70 @@
+//go:build release
+
+package release
+
+import (
+	"net/http"
+	"os/exec"
+	"testing"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/cluster/local"
+	"paxos/paxos"
+	"paxos/test/support/outsider"
+	"paxos/test/support/testutil"
+)
+
+// TestClosedClusterServesNoOutsiderDuringAnUpgrade closes a cluster of the last release by its users. An outsider tries
+// all ports while the machines are upgraded, taken back, upgraded again and raised.
+func TestClosedClusterServesNoOutsiderDuringAnUpgrade(t *testing.T) {
+	t.Parallel()
+	old, now := lastRelease(t), today(t)
+	m := stopped(t, old, local.Options{Machines: 3, TLS: true})
+	m.Boot(2 * time.Minute)
+	files, _ := m.TLS()
+	operator, err := files.Config()
+	testutil.Must(t, err)
+	m.Connect(&http.Transport{TLSClientConfig: operator}, func() []client.Option {
+		return []client.Option{client.WithTLS(operator)}
+	})
+	m.AwaitVersion(Last().Version)
+	m.begin()
+	m.addFlags("--raise-after=0")
+	asOperator := func(p Programs, args ...string) {
+		command := exec.CommandContext(t.Context(), p.Ctl, args...)
+		command.Env = append(command.Environ(), "PAXOS_DATA="+m.Options.Dir)
+		if out, err := command.CombinedOutput(); err != nil {
+			t.Fatalf("paxosctl %q: %v\n%s", args, err, out)
+		}
+	}
+	asOperator(old, "put", "private", "v")
+	asOperator(old, "auth", "enable", "--add-root")
+	m.alike()
+
+	o := outsider.Start(t, outsider.Options{Ports: m.ports(), Pause: 200 * time.Millisecond})
+	defer o.Stop()
+	for _, p := range []Programs{now, old, now} {
+		for _, process := range m.processes() {
+			m.replace(process, p)
+			o.TryAll()
+		}
+	}
+	asOperator(now, "version", "--raise")
+	m.AwaitVersion(paxos.Reads)
+	o.TryAll()
+	if keys, err := m.Store().Count(t.Context(), client.Prefix("p")); keys.Count != 1 {
+		t.Errorf("%d keys begin with p, want only private: %v", keys.Count, err)
+	}
+}
+
+func (m *mixed) ports() (list []outsider.Port) {
+	for _, n := range m.Nodes() {
+		list = append(list, outsider.Port{API: n.Role, Address: n.Address})
+		if n.Role == paxos.ClientRole {
+			list = append(list, outsider.Port{API: outsider.Etcd, Address: n.Etcd},
+				outsider.Port{API: outsider.Consul, Address: n.Consul})
+		}
+	}
+	return list
+}
