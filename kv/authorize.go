@@ -184,7 +184,7 @@ func (c caller) refuses(v *View, command any) *Failure {
 		return c.may(MayReadWrite, o.Queue.Span(o.Name))
 	case Proclaim:
 		return c.may(MayReadWrite, o.Queue.Span(o.Name))
-	case burn, userCommand: // a command's name tells nothing of whose it would be
+	case burn, Skip, userCommand: // a command's name tells nothing of whose it would be
 		return NotRoot(c.name)
 	}
 	return nil

@@ -128,6 +128,9 @@ func (l Limits) check(o any) error {
 		if o.selects() {
 			return errors.New("a range with a sort or a filter needs the etcd or Consul API")
 		}
+		if o.comparesDeletion() { // only a front end knows whether the cluster's version allows it
+			return errors.New("only a restore may compare the deletion of a key")
+		}
 		left := l.Operations
 		return l.txn(&o, &left)
 	case Flat:
@@ -140,6 +143,8 @@ func (l Limits) check(o any) error {
 		}
 	case Grant:
 		return ttl(o.TTL)
+	case Skip:
+		return l.skip(o)
 	case Acquire:
 		if o.TTL != 0 || o.Lease == 0 { // 0: it counts on its lease
 			if err := ttl(o.TTL); err != nil {
@@ -170,6 +175,12 @@ func (l Limits) FlatValueBytes() int {
 func (t *Txn) selects() bool {
 	has := func(o Op) bool { return o.Range != nil && o.Range.Selects() || o.Txn != nil && o.Txn.selects() }
 	return slices.ContainsFunc(t.Then, has) || slices.ContainsFunc(t.Else, has)
+}
+
+func (t *Txn) comparesDeletion() bool {
+	nested := func(o Op) bool { return o.Txn != nil && o.Txn.comparesDeletion() }
+	return slices.ContainsFunc(t.If, func(c Compare) bool { return c.Target == TargetDeletion }) ||
+		slices.ContainsFunc(t.Then, nested) || slices.ContainsFunc(t.Else, nested)
 }
 
 // permission checks the span of a permission.

@@ -104,7 +104,7 @@ func putCompare(b []byte, c Compare) []byte {
 
 func readCompare(r *codec.Reader) Compare {
 	c := Compare{Span: readSpan(r)}
-	c.Target = Target(r.Enum(int(TargetLease), "target"))
+	c.Target = Target(r.Enum(int(TargetDeletion), "target"))
 	c.Relation = Relation(r.Enum(int(Less), "relation"))
 	if c.Target == TargetValue {
 		c.Value = r.String("value")

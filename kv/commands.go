@@ -57,6 +57,9 @@ const (
 	// Since paxos.PacksVersion.
 	opMoveValues = 37
 	opDiskLimit  = 38
+
+	// Since paxos.UndoVersion.
+	opSkip = 39
 )
 
 // ErrUnknownCommand is wrapped by the error of a command that this version
@@ -103,7 +106,7 @@ func Burn(name paxos.CommandName) []byte {
 
 // Encode is the body of a command: Open, Touch, ExpireSession, Txn, Flat, Bundle, Grant,
 // KeepAlive, Renew, Revoke, Expire, Compact, Acquire, Release, Proclaim, Raise, paxos.Configure,
-// paxos.Hold, Limit, MoveValues, or one that changes users.
+// paxos.Hold, Limit, MoveValues, Skip, or one that changes users.
 // It panics on any other type. Whether the command makes sense, Check tells.
 func Encode(command any) []byte {
 	b := []byte{bodyVersion, 0}
@@ -155,6 +158,9 @@ func Encode(command any) []byte {
 		}
 	case MoveValues:
 		b[1] = opMoveValues
+	case Skip:
+		b[1] = opSkip
+		b = codec.PutList(codec.PutUint(b, c.Above), c.Spans, putSpan)
 	case userCommand:
 		b[1] = c.op()
 		b = c.put(b)
@@ -243,6 +249,8 @@ func readOperands(op byte, t *txnReader) any {
 			r.String("value")}
 	case opMoveValues:
 		return MoveValues{}
+	case opSkip:
+		return Skip{Revision(r.Uint("revision")), codec.ReadList(r, 2, "spans", readSpan)}
 	case opDiskLimit:
 		l := readLimit(r)
 		if l.Compacts, l.DiskBytes = r.Bool("compacts"), r.Int("limit on the disk"); l.DiskBytes == 0 {

@@ -52,6 +52,12 @@ func Describe(body []byte) Description {
 		return Description{Verb: "lease-revoke", Subject: c.ID.String()}
 	case Compact:
 		return Description{Verb: "compact", Subject: strconv.FormatUint(uint64(c.Revision), 10)}
+	case Skip:
+		d := Description{Verb: "raise-revision", Subject: strconv.FormatUint(uint64(c.Above), 10)}
+		for _, span := range c.Spans {
+			d.Keys = append(d.Keys, KeyUse{Span: span})
+		}
+		return d
 	case Acquire:
 		return Description{Verb: "acquire", Keys: []KeyUse{{Span: c.Queue.Span(c.Name)}}}
 	case Release:

@@ -5,10 +5,10 @@ package kv
 // next is the first revision that it has not looked at, which is Revision()+1 if it has seen all.
 //
 // With prev, events have the key as it was before, unless that is below the compacted revision. Events fails with
-// FailCompacted if from is below that revision.
+// FailCompacted if from is below WatchableFrom.
 func (v *View) Events(from Revision, s Span, limit, bytes int, prev bool) (events []Event, next Revision,
 	fail *Failure) {
-	return UserView{view: v}.events(from, &EventPage{Limit: limit, Bytes: bytes, Prev: prev}, s.has)
+	return UserView{view: v}.events(from, s, &EventPage{Limit: limit, Bytes: bytes, Prev: prev}, s.has)
 }
 
 // EventPage says how much of the history is read at once. Events explains the first three fields.
@@ -31,7 +31,7 @@ func (u UserView) SpanEvents(from Revision, s Span, page EventPage) ([]Event, Re
 	if fail := u.caller.may(MayRead, s); fail != nil {
 		return nil, 0, fail
 	}
-	return u.events(from, &page, s.has)
+	return u.events(from, s, &page, s.has)
 }
 
 // FlatEvents is SpanEvents for the keys that a span Shows.
@@ -39,12 +39,15 @@ func (u UserView) FlatEvents(from Revision, s Span, page EventPage) ([]Event, Re
 	if fail := u.caller.may(MayRead, s); fail != nil {
 		return nil, 0, fail
 	}
-	return u.events(from, &page, s.Shows)
+	return u.events(from, s, &page, s.Shows)
 }
 
-// ReadableEvents is Events for all keys that the user may read. If it has to skip revisions, because they are compacted
-// or their events have more than most bytes, it returns no events, and whole is false.
+// ReadableEvents is Events for all keys that the user may read. If it has to leave out revisions, because they are
+// compacted, lie before a Skip, or have events of more than most bytes, it returns no events, and whole is false.
 func (u UserView) ReadableEvents(from Revision, page EventPage, most int) (events []Event, next Revision, whole bool) {
+	if end := u.view.gaps.end(); from < end {
+		return nil, end + 1, false
+	}
 	steps, next, fail := u.view.selectSteps(from, &page, func(s *step) bool {
 		if most < 0 || u.caller.roles != nil && !u.caller.holds(MayRead, Span{Key: s.key()}) {
 			return false
@@ -61,7 +64,12 @@ func (u UserView) ReadableEvents(from Revision, page EventPage, most int) (event
 	return u.eventsOf(steps, &page), next, true
 }
 
-func (u UserView) events(from Revision, page *EventPage, has func(key string) bool) ([]Event, Revision, *Failure) {
+func (u UserView) events(from Revision, s Span, page *EventPage,
+	has func(key string) bool) ([]Event, Revision, *Failure) {
+	if first := u.view.WatchableFrom(s); from < first && first > u.view.compacted {
+		return nil, 0, failure(FailCompacted, "keys of this range were imported at revision %d; %d is asked for", first,
+			from)
+	}
 	steps, next, fail := u.view.selectSteps(from, page, func(s *step) bool { return has(s.key()) })
 	return u.eventsOf(steps, page), next, fail
 }

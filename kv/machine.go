@@ -141,7 +141,16 @@ func (m application) BeginSlot(entry *paxos.Entry) {
 }
 
 func (m application) Execute(c *paxos.Command, at paxos.Outcome) paxos.Outcome {
-	o := &m.operations[at.Position]
+	o, before := &m.operations[at.Position], m.revision
+	at = m.executeOperation(c, o, at)
+	if m.revision > before {
+		_, isExpiry := o.other.(Expire)
+		m.authors.note(before+1, Author{o.who.User, isExpiry})
+	}
+	return at
+}
+
+func (m *Machine) executeOperation(c *paxos.Command, o *operation, at paxos.Outcome) paxos.Outcome {
 	if c.Session == 0 {
 		at.Result = bytes.Clone(m.execute(at, o.other))
 		return at
@@ -289,6 +298,8 @@ func (m *Machine) perform(at paxos.Outcome, o any) Result {
 		m.dropLimitsOfFormerMembers()
 	case Limit:
 		m.setLimit(at, o)
+	case Skip:
+		return Result{Failure: m.skip(o)}
 	case MoveValues:
 		m.moving = m.moving || at.Session == 0
 	case Acquire:

@@ -129,6 +129,9 @@ const (
 	TargetMod
 	TargetValue
 	TargetLease
+	// TargetDeletion is the revision at which Key was deleted. It is 0 if the key exists, or if the history has no
+	// deletion of it. It needs paxos.UndoVersion.
+	TargetDeletion
 )
 
 // Relation is how it is compared.
@@ -149,7 +152,7 @@ type Compare struct {
 	Span
 	Target   Target
 	Relation Relation
-	Number   uint64 // of TargetVersion, TargetCreate, TargetMod, TargetLease
+	Number   uint64 // of all targets but TargetValue
 	Value    string // of TargetValue
 }
 

@@ -38,6 +38,9 @@ func (s *store) read(r Range, left *budget) (RangeResult, *Failure) {
 	if fail := s.readable(r.Revision); fail != nil {
 		return RangeResult{}, fail
 	}
+	if s.gaps.isForeign(&r) {
+		return RangeResult{}, failure(FailCompacted, "revision %d is from before these keys were imported", r.Revision)
+	}
 	if left.flat && r.Revision == s.revision && s.sub == 0 {
 		r.Revision = 0
 	}

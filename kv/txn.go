@@ -135,6 +135,10 @@ func (w *work) choose(t *Txn) *Failure {
 // holds reports whether a condition holds for all keys of its span; if there
 // are none, it is asked of a key whose numbers are all 0.
 func (w *work) holds(c Compare) bool {
+	if c.Target == TargetDeletion {
+		w.looks--
+		return c.holdsFor(&KeyValue{Mod: w.lastDeletion(c.Key)})
+	}
 	holds, any := true, false
 	for _, piece := range c.Span.pieces(w.flat, &spanPieces{}) {
 		w.each(piece, func(k *change) bool {
@@ -163,7 +167,7 @@ func (c *Compare) holdsFor(kv *KeyValue) bool {
 		order = cmp.Compare(kv.Version, c.Number)
 	case TargetCreate:
 		order = cmp.Compare(uint64(kv.Create), c.Number)
-	case TargetMod:
+	case TargetMod, TargetDeletion:
 		order = cmp.Compare(uint64(kv.Mod), c.Number)
 	case TargetLease:
 		order = cmp.Compare(uint64(kv.Lease), c.Number)

@@ -52,6 +52,9 @@ func (u UserView) Revision() Revision { return u.view.Revision() }
 // Compacted is the revision below which the history is forgotten.
 func (u UserView) Compacted() Revision { return u.view.Compacted() }
 
+// WatchableFrom is that of the View.
+func (u UserView) WatchableFrom(s Span) Revision { return u.view.WatchableFrom(s) }
+
 // Sizes are those of the View.
 func (u UserView) Sizes() Sizes { return u.view.Sizes() }
 

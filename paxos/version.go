@@ -34,6 +34,8 @@ const (
 	ChecksumsVersion Number = 6
 	// TokensVersion binds the tokens of users to their cluster and its gossip key. Earlier tokens end.
 	TokensVersion Number = 7
+	// UndoVersion adds kv.Skip, and conditions on the last deletion of a key (kv.TargetDeletion).
+	UndoVersion Number = 7
 	// OldestVersion is the version of the last release. A node speaks only to nodes that read it, and a cluster below
 	// it takes no new data until it is raised. Stored data of every lower version still opens.
 	OldestVersion Number = 6
