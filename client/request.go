@@ -29,7 +29,8 @@ type request struct {
 	attempt      time.Duration // time limit per address if the request is idempotent, or 0
 	// command is the request's form for streams, or nil. If it is set, ensureHTTP fills in the HTTP
 	// fields when they are needed.
-	command command
+	command  command
+	attempts int // so far
 }
 
 // budget is the time that a call or an attempt may take.
@@ -137,7 +138,7 @@ func (c *Client) tryAll(b budget, req *request, answer any) error {
 // tryOne sends the request to one address, over a stream if possible. next reports whether the
 // caller may try another address.
 func (c *Client) tryOne(b budget, at int, req *request, answer any) (next bool, err error) {
-	if req.command != nil {
+	if req.attempts++; req.command != nil {
 		if s := c.streamTo(&b, at); s != nil {
 			if next, err, taken := tryStream(b, s, req); taken {
 				return next, err

@@ -17,9 +17,10 @@ type Node struct {
 	*serve.Node
 	Settings *storeconfig.Settings // extends those of serve.Node
 	Audit    *auditlog.Log         // nil for none
-	// Cluster returns the node's cluster, or zero. Tokens returns what a learner signs tokens with. Any goroutine may
-	// call them.
+	// Cluster returns the node's cluster, or zero. Version returns a version that the cluster has reached. Tokens
+	// returns what a learner signs tokens with. Any goroutine may call them.
 	Cluster func() paxos.ClusterID
+	Version func() paxos.Number
 	Tokens  func() tokens.Source
 	// UsersSeen is set while the store seems to need users. Callers without a login are then checked at a learner
 	// first, so that they cannot fill the log with commands that are refused.

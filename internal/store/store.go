@@ -94,6 +94,13 @@ func check(call Call, body []byte, limits kv.Limits) (Request, error) {
 	return Request{Key: call.Key, Body: body, bundles: bundles, by: call.Caller}, nil
 }
 
+// CheckFlat is Check for a flat transaction. A conditional put shares a bundle, so its Else must be empty.
+func (s *Store) CheckFlat(call Call, t kv.Flat) (Request, error) {
+	r, err := s.Check(call, kv.Encode(t))
+	r.bundles = call.Key == "" && t.MayBundle()
+	return r, err
+}
+
 // newRequest encodes and checks a command. A single valid put is accepted by its fields. Any other command is parsed
 // again by check, which also says what is wrong.
 func newRequest(call Call, command any, limits kv.Limits) (Request, error) {

@@ -3,6 +3,7 @@
 package release
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -252,7 +253,9 @@ func (m *mixed) fill() {
 	for i := range 150 {
 		many = append(many, fmt.Sprintf("PUT /kv/many/%d - %d", i%3, i))
 	}
-	m.write(many)
+	m.write(many[:100])
+	m.write(imported("in-a-snapshot"))
+	m.write(many[100:])
 	m.stop()
 	m.addFlags(fmt.Sprint("--state-limit-bytes=", journalLimit.Bytes))
 	m.begin()
@@ -262,6 +265,15 @@ func (m *mixed) fill() {
 	m.proposeOwners(4)
 	m.proposeConditional(6, journalKey)
 	m.proposeFlat(2, "in the journal")
+	m.write(imported("in-the-journal"))
+}
+
+// imported returns the requests of paxos.UndoVersion: a skip of revisions, and a restore that compares a deletion.
+func imported(key string) []string {
+	name := base64.StdEncoding.EncodeToString([]byte(key))
+	return []string{fmt.Sprintf(`POST /revision - {"above":"1","prefixes_base64":[%q]}`, name),
+		fmt.Sprintf(`POST /kv - {"commands":[{"restore":{"key_base64":%q,"value_base64":"dg==","mod_revision":"0",`+
+			`"seen_at":"1"}}]}`, name)}
 }
 
 var tokenPattern = regexp.MustCompile(`"token":"([0-9]+)"`)

@@ -60,6 +60,15 @@ func FlagsAnnotation(key string, flags uint64) (annotation, value string) {
 	return kv.Lasting.Key(key), encode(extras{Flags: flags})
 }
 
+// CopyFlags returns the value of the annotation to, with the flags of the annotation from. Its lock stays. An empty
+// value stands for a key without an annotation.
+func CopyFlags(to, from string) (value string, differs bool) {
+	var target, source extras
+	_, _ = json.Unmarshal([]byte(to), &target), json.Unmarshal([]byte(from), &source) // what is unreadable has no flags
+	differs, target.Flags = target.Flags != source.Flags, source.Flags
+	return encode(target), differs
+}
+
 func encode(v any) string {
 	b, _ := json.Marshal(v) // it is given only structs of numbers and texts
 	return string(b)

@@ -91,7 +91,7 @@ func (s *Server) record(e auditlog.Entry, status int, revision string) {
 // spanOf returns the keys that a request names in its path or query.
 func (s *Server) spanOf(c *gin.Context, route string) (span kv.Span, named bool) {
 	switch route {
-	case "/kv":
+	case "/kv", "/changes":
 		span, err := s.PathSpan(c)
 		return span, err == nil
 	case "/watch":

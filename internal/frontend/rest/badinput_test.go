@@ -152,7 +152,7 @@ func testEveryEndpointRefusesWhatItDoesNotKnow(t *testing.T) {
 			if r.Header.Get("Allow") == "" {
 				t.Errorf("PATCH %s: no Allow header", path)
 			}
-			if path == "/outcome/0000000000000001" || strings.HasPrefix(path, "/kv") ||
+			if path == "/outcome/0000000000000001" || strings.HasPrefix(path, "/kv") || path == "/changes/k" ||
 				slices.Contains([]string{"/lease", "/election", "/lock", "/ui", "/ui/static/*file"}, path) {
 				continue // with a slash it is another path
 			}

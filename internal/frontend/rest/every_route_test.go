@@ -182,8 +182,9 @@ func testAStuckLoopIsSaidToBeStuck(t *testing.T) {
 			path := concrete(route.Path)
 			body := map[string]string{"/propose": `{"value":"x"}`, "/send": `{"value":"x"}`,
 				"/accept": `{"proposals":[{"slot":"1"}]}`, "/kv/k": `{"increment":"1"}`,
-				"/kv":    `{"commands":[{"value":"x"}]}`,
-				"/lease": `{"ttl":"10s"}`, "/compact": `{"revision":"1"}`, "/auth/users/x": `{"no_password":true}`,
+				"/kv":       `{"commands":[{"value":"x"}]}`,
+				"/revision": `{"above":"1","prefixes_base64":["eg=="]}`,
+				"/lease":    `{"ttl":"10s"}`, "/compact": `{"revision":"1"}`, "/auth/users/x": `{"no_password":true}`,
 				"/query": readOfK, "/services": `{"name":"web","lease":"00000000000000ab"}`,
 				"/recover": `{"step":"join","cluster":"` + strings.Repeat("ab", 16) +
 					`","store":"0000000000000001"}`,

@@ -190,7 +190,8 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 		Node: &serve.Node{Settings: s.Settings, Started: time.Now(), Life: life,
 			Budget: budget.New(budget.Limits{}, true)},
 		Measures: httpio.Measures{Requests: measured.Requests("requests", "Requests.", "seconds", "Their time.")}}
-	p := Parts{Shared: &store.Node{Node: endpoint.Node, Settings: s, Tokens: storetest.Tokens}}
+	p := Parts{Shared: &store.Node{Node: endpoint.Node, Settings: s, Tokens: storetest.Tokens,
+		Version: func() paxos.Number { return paxos.Reads }}}
 	role := routes.Role{Rules: store.Rules(store.LimitsOf(s)),
 		RaiseVersion: func(context.Context) (client.ClusterVersion, error) {
 			return client.ClusterVersion{Version: 1, Next: 2, Missing: []paxos.NodeID{"acceptor1"}}, nil

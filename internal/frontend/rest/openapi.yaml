@@ -411,6 +411,50 @@ paths:
         "204": {description: "it was taken, and has no answer"}
         default: {$ref: '#/components/responses/Problem'}
       x-problems: [bad-request, no-answer, not-initialised, stopping, stuck, too-large, wrong-cluster, wrong-configuration, wrong-node, wrong-protocol, wrong-release]
+  /changes/{key}:
+    parameters:
+      - {$ref: '#/components/parameters/PathKey'}
+    get:
+      summary: The newest changes of a key or a range, and who made them
+      x-roles: [learner, client]
+      parameters:
+        - {$ref: '#/components/parameters/start'}
+        - {$ref: '#/components/parameters/prefix'}
+        - {$ref: '#/components/parameters/end'}
+        - {$ref: '#/components/parameters/limit'}
+        - {$ref: '#/components/parameters/consistency'}
+        - {$ref: '#/components/parameters/max_age'}
+        - {$ref: '#/components/parameters/session_token'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/SessionToken'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/LastChanges'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, no-answer, no-learner, no-quorum, not-applied-yet, overloaded, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated]
+  /revision:
+    post:
+      summary: Raise the revision before an import from etcd
+      x-roles: [client]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/RaiseRevision'}}}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/Written'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, not-applied, old-version, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown, value-too-large]
   /compact:
     post:
       summary: Forget the history below a revision
@@ -2540,13 +2584,47 @@ components:
         txn: {$ref: '#/components/schemas/Txn'}
     Order:
       type: object
-      description: exactly one of value, put, delete and increment; key is the idempotency key
+      description: exactly one of value, put, delete, increment and restore; key is the idempotency key
       properties:
         value: {type: string}
         put: {$ref: '#/components/schemas/PutOp'}
         delete: {$ref: '#/components/schemas/DeleteOp'}
         increment: {$ref: '#/components/schemas/IncrementOp'}
+        restore: {$ref: '#/components/schemas/Restore'}
         key: {type: string, maxLength: 256}
+    Restore:
+      type: object
+      description: a conditional put of paxosctl restore
+      properties:
+        key_base64: {type: string, contentEncoding: base64}
+        value_base64: {type: string, contentEncoding: base64}
+        lease: {type: string}
+        mod_revision: {$ref: '#/components/schemas/Number'}
+        seen_at: {$ref: '#/components/schemas/Number'}
+        annotation: {type: object, description: "Consul's flags, with value_base64, lease and mod_revision"}
+    RaiseRevision:
+      type: object
+      required: [above, prefixes_base64]
+      properties:
+        above: {$ref: '#/components/schemas/Number'}
+        prefixes_base64: {type: array, items: {type: string, contentEncoding: base64}}
+    LastChanges:
+      type: object
+      properties:
+        changes:
+          type: array
+          items:
+            type: object
+            properties:
+              revision: {$ref: '#/components/schemas/Number'}
+              type: {type: string, enum: [put, delete]}
+              key: {type: string}
+              key_base64: {type: string, contentEncoding: base64}
+              keys: {type: integer}
+              user: {type: string}
+              expired: {type: boolean}
+        more: {type: boolean}
+        compacted: {$ref: '#/components/schemas/Number'}
     Orders:
       type: object
       required: [commands]

@@ -81,6 +81,7 @@ func storeRoutes(g routes.Groups, w *writes.Server, reads *relay.Relay, getRespo
 	g.User.POST("/kv", w.PostMany, "import", "timeout")
 	g.User.POST("/txn", w.PostTxn, "timeout")
 	g.User.POST("/compact", w.Compact, "timeout")
+	g.User.POST("/revision", w.PostRevision, "timeout")
 
 	g.User.POST("/lease", w.PostLease, "timeout")
 	g.User.POST("/lease/:id/keepalive", w.PostKeepAlive, "timeout")
@@ -108,6 +109,7 @@ func storeRoutes(g routes.Groups, w *writes.Server, reads *relay.Relay, getRespo
 // stateReader has the handlers that read the store. A learner answers from its state; a client service asks a learner.
 type stateReader interface {
 	GetKV(*gin.Context) error
+	GetChanges(*gin.Context) error
 	GetRead(*gin.Context) error
 	GetLease(*gin.Context) error
 	GetLeases(*gin.Context) error
@@ -126,6 +128,8 @@ func readRoutes(g routes.Groups, h stateReader) {
 	queueParameters := append([]string{"token"}, storeio.ReadParameters...)
 	g.User.GET("/kv", h.GetKV, append([]string{"start"}, storeio.RangeParameters...)...)
 	g.User.GET("/kv/*key", h.GetKV, storeio.RangeParameters...)
+	g.User.GET("/changes/*key", h.GetChanges,
+		append([]string{"start", "prefix", "end", "limit"}, storeio.ReadParameters...)...)
 	g.User.GET("/read", h.GetRead,
 		slices.Concat(storeio.ValueParameters, storeio.KeyParameters, storeio.FreshnessParameters)...)
 	g.User.GET("/lease", h.GetLeases, storeio.ReadParameters...)

@@ -82,6 +82,10 @@ func (f *filler) find(bytes int64) error {
 		return lack
 	case fail.Code == kv.FailResult:
 		return budget.ErrTooLarge
+	case fail.Code == kv.FailCompacted && f.query.Kind == History:
+		e := store.FailureError(fail)
+		e.Extra = view.WatchableFrom(f.query.Span)
+		return e
 	default:
 		return store.StateError(view, fail)
 	}

@@ -38,7 +38,7 @@ func (l Learner) Query(ctx context.Context, read store.Read, q *Query) (Answer, 
 	if err != nil {
 		return Answer{}, err
 	}
-	a := Answer{Revision: view.Revision(), Applied: view.Applied(), Compacted: view.Compacted(),
+	a := Answer{Revision: view.Revision(), Applied: view.Applied(), Compacted: view.WatchableFrom(q.Span),
 		Users: view.UsersRevision(), UsersEnabled: view.Status().Enabled, OnDisk: view.OnDisk(), Source: source}
 	switch q.Kind {
 	case Lease:

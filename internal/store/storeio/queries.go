@@ -111,6 +111,16 @@ func ParseRange(c *gin.Context, span kv.Span) (r RangeQuery, err error) {
 	return r, nil
 }
 
+// ParseChanges reads the keys and the limit of GET /changes.
+func (e *Endpoint) ParseChanges(c *gin.Context) (span kv.Span, limit int, err error) {
+	const usual, most = 100, 1000
+	if span, err = e.PathSpan(c); err != nil {
+		return span, 0, httpio.BadRequest(err, "for example /changes/config/port, or /changes/config/?prefix")
+	}
+	limit, err = httpio.Limit(c, usual, most)
+	return span, limit, err
+}
+
 // KeyParameters are those of GET /read that are about a key, and FreshnessParameters those that apply to values too.
 var (
 	KeyParameters       = []string{"key", "revision"}

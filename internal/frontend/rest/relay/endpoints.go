@@ -66,6 +66,14 @@ func streamedRead(read store.Read, asJSON bool) *wire.Read {
 	return &wire.Read{Freshness: learners.Freshness(read.Consistency), JSON: asJSON, Seen: read.Seen}
 }
 
+// GetChanges passes on GET /changes.
+func (r *Relay) GetChanges(c *gin.Context) error {
+	if _, _, err := r.ParseChanges(c); err != nil {
+		return err
+	}
+	return r.passRead(c)
+}
+
 // GetLeases passes on GET /lease.
 func (r *Relay) GetLeases(c *gin.Context) error { return r.passRead(c) }
 

@@ -32,6 +32,7 @@ type commandJSON struct {
 	Put       *client.PutOp       `json:"put"`
 	Delete    *client.DeleteOp    `json:"delete"`
 	Increment *client.IncrementOp `json:"increment"`
+	Restore   *client.RestoreOp   `json:"restore"`
 	Key       string              `json:"key"` // the idempotency key
 }
 
@@ -50,8 +51,11 @@ type pendingCommand struct {
 }
 
 func (s *Server) newCommand(o commandJSON) (*pendingCommand, error) {
-	if given := count(o.Value != nil, o.Put != nil, o.Delete != nil, o.Increment != nil); given != 1 {
+	if given := count(o.Value != nil, o.Put != nil, o.Delete != nil, o.Increment != nil, o.Restore != nil); given != 1 {
 		return nil, fmt.Errorf("exactly one of value, put, delete and increment is needed, not %d", given)
+	}
+	if o.Restore != nil {
+		return s.newRestore(store.Call{Key: o.Key}, o.Restore)
 	}
 	c := &pendingCommand{}
 	var body []byte

@@ -23,6 +23,10 @@ type record struct {
 	Mod         *paxos.Number `json:"mod_revision"`
 	Version     *paxos.Number `json:"version"`
 	client.Freshness
+	// The marks of paxosctl export.
+	Leased bool `json:"leased"`
+	First  bool `json:"first"`
+	Last   bool `json:"last"`
 }
 
 const (
@@ -60,6 +64,10 @@ func (s *Server) readLine(b []byte, imported bool) (*pendingCommand, error) {
 	if r.Value == nil && r.ValueBase64 == nil {
 		return nil, httpio.BadRequest(errors.New("the line has no value; "+
 			"keys exported without values cannot be written"), recordHint)
+	}
+	if r.Leased {
+		return nil, httpio.BadRequest(errors.New("the key had a lease, and is left out"),
+			`to keep the key permanently, omit "leased"`)
 	}
 	c, err := s.newCommand(commandJSON{Put: &client.PutOp{Key: r.Key, KeyBase64: r.KeyBase64, Value: r.Value,
 		ValueBase64: r.ValueBase64, Lease: r.Lease}})

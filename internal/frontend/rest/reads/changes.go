@@ -1,0 +1,42 @@
+package reads
+
+import (
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/node/httpio"
+	"paxos/internal/store"
+	"paxos/internal/store/storeio"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// GetChanges answers GET /changes/KEY: the newest changes of a key or a range, and who made them.
+func (s *Server) GetChanges(c *gin.Context) error {
+	span, limit, err := s.ParseChanges(c)
+	if err != nil {
+		return err
+	}
+	view, _, err := s.state(c)
+	if err != nil {
+		return err
+	}
+	out := client.KeyChanges{Changes: []client.KeyChange{}, Compacted: paxos.Number(view.Compacted())}
+	err = httpio.TicketOf(c).Work(c.Request.Context(), func() error { // it may walk the whole history
+		var groups []kv.ChangeGroup
+		var fail *kv.Failure
+		if groups, out.More, fail = view.LastChanges(span, limit); fail != nil {
+			return store.FailureError(fail)
+		}
+		for _, g := range groups {
+			out.Changes = append(out.Changes, client.KeyChangeOf(g))
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return storeio.Reply(c, http.StatusOK, out)
+}

@@ -1,0 +1,72 @@
+package writes
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/node/httpio"
+	"paxos/internal/store"
+	"paxos/internal/store/storeio"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// newRestore makes the command that puts a key back. It is flat, so that it takes the values of all APIs.
+func (s *Server) newRestore(call store.Call, r *client.RestoreOp) (*pendingCommand, error) {
+	key := string(r.Key)
+	if _, _, isAnnotation := kv.AnnotationOf(key); isAnnotation { // a kv.Flat could forge sessions and owners
+		return nil, errors.New("restore: the key is one of the store's own")
+	}
+	var t kv.Flat
+	addRestored(&t.Txn, key, &r.RestoredValue)
+	if r.SeenAt != 0 && s.store.Version() >= paxos.UndoVersion {
+		t.If = append(t.If, kv.Compare{Span: kv.Span{Key: key}, Target: kv.TargetDeletion, Relation: kv.Less,
+			Number: uint64(r.SeenAt) + 1})
+	}
+	if r.Annotation != nil {
+		addRestored(&t.Txn, kv.Lasting.Key(key), r.Annotation)
+	}
+	request, err := s.store.CheckFlat(call, t)
+	return &pendingCommand{Pending: store.Pending{Request: request}, write: &store.Write{Op: t.Then[0]}}, err
+}
+
+func addRestored(t *kv.Txn, key string, r *client.RestoredValue) {
+	if r.Mod != nil {
+		t.If = append(t.If, kv.Compare{Span: kv.Span{Key: key}, Target: kv.TargetMod, Number: uint64(*r.Mod)})
+	}
+	t.Then = append(t.Then, kv.Op{Put: &kv.Put{Key: key, Value: string(r.Value), Lease: r.Lease}})
+}
+
+// PostRevision answers POST /revision: it raises the revision before an import from another store.
+func (s *Server) PostRevision(c *gin.Context) error {
+	const hint = `for example {"above":"6312","prefixes_base64":["L3JlZ2lzdHJ5Lw=="]}`
+	var ask client.RevisionRaise
+	if err := httpio.ReadJSON(c, httpio.MessageBytes, &ask, hint); err != nil {
+		return err
+	}
+	if ask.Above == 0 || len(ask.Prefixes) == 0 {
+		return httpio.BadRequest(errors.New(`the fields "above" and "prefixes_base64" are needed`), hint)
+	}
+	call, err := s.unconditional(c, hint)
+	if err != nil {
+		return err
+	}
+	if version := s.store.Version(); version < paxos.UndoVersion { // a learner of the last release would stop
+		return store.FailureError(&kv.Failure{Code: kv.FailVersion, Detail: fmt.Sprintf(
+			"raising the revision needs cluster version %d, and the cluster has %d", paxos.UndoVersion, version)})
+	}
+	skip := kv.Skip{Above: kv.Revision(ask.Above)}
+	for _, prefix := range ask.Prefixes {
+		skip.Spans = append(skip.Spans, kv.FlatSpan(kv.Prefix(string(prefix))))
+	}
+	done, err := s.store.Do(c.Request.Context(), call, skip)
+	if err != nil {
+		return err
+	}
+	return storeio.Reply(c, http.StatusOK, client.Written{Revision: paxos.Number(done.Revision), Succeeded: true,
+		Command: s.command(done.Command)})
+}
