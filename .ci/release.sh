@@ -146,7 +146,7 @@ part_govulncheck() {
 # The second lane starts real processes, and mostly waits for them.
 
 # These tests are in further parts, because they take long and need the host to themselves.
-measuring='^TestOverload$|WithALargeState|NoShapeOfData|DiskAndMemoryStayBounded'
+measuring='^TestOverload$|ADeletedNamespace|WithALargeState|NoShapeOfData|DiskAndMemoryStayBounded'
 
 beside releases
 part_releases() {
@@ -230,7 +230,12 @@ part_fuzz() {
 }
 
 further disasters
-part_disasters() { long_tests ./test/cluster -run '^TestDisasters$' -scenarios 500; }
+part_disasters() {
+  need_hosts
+  need_forge kube-apiserver:kubernetes-server=1.34.3
+  long_tests ./test/cluster -run '^TestDisasters$' -scenarios 500
+  long_tests -run ADeletedNamespace ./test/integration
+}
 
 further race-clusters
 part_race_clusters() {

@@ -15,10 +15,11 @@ import (
 // Pages without values may be longer than pages with them, because a page is bounded in bytes too.
 func TestAnExportHasEveryValueWhereverPagesEnd(t *testing.T) {
 	keys := []string{"a", "elections/1", "elections/2", "f", "locks/1", "locks/2", "m", "values/1", "values/2", "z"}
-	want := ""
-	for _, key := range []string{"a", "f", "m", "z"} {
-		want += `{"key":"` + key + `","value":"1"}` + "\n"
-	}
+	const want = `{"key":"a","value":"1","first":true}
+{"key":"f","value":"1"}
+{"key":"m","value":"1"}
+{"key":"z","value":"1","last":true}
+`
 	for withValues := 1; withValues <= 5; withValues++ {
 		for keysOnly := withValues; keysOnly <= 7; keysOnly++ {
 			at := made(t, func(w http.ResponseWriter, r *http.Request) {

@@ -22,7 +22,6 @@ import (
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/cluster/local"
 	backupcmd "paxos/internal/ctl/backup"
-	"paxos/internal/ctl/transfer"
 	"paxos/internal/disk/snapshot"
 	"paxos/kv"
 	"paxos/paxos"
@@ -258,24 +257,21 @@ func (m *machine) restoresKeys(c *client.Client, backup string) {
 		testutil.Must(m.t, err)
 		return *g.Value
 	}
-	m.must(ExitOK, "restore", backup, "--prefix", "c")
+	m.must(ExitOK, "restore", backup, "--prefix", "c", "--overwrite")
 	if value("color") != "red" || value("once") != "since" || value("new") != "since" {
 		m.t.Errorf("color is %s, once %s, new %s", value("color"), value("once"), value("new"))
 	}
-	got := m.must(ExitOK, "restore", backup, "--prefix", "", "--all", "--from", "lasts", "-o", "json")
-	var written transfer.PrefixResult
-	testutil.Must(m.t, json.Unmarshal([]byte(got.out), &written))
-	if written.Keys != 2 || written.Left != 4 || written.Leased != 1 || value("once") != "1" ||
-		value("new") != "since" {
-		m.t.Errorf("%+v; once is %s, new %s", written, value("once"), value("new"))
+	got := m.must(ExitOK, "restore", backup, "--prefix", "", "--all", "--from", "lasts", "--overwrite", "-o", "json")
+	var counts struct {
+		Keys, Equal int
+		Left        int `json:"left_out"`
 	}
-	for _, key := range []string{"lasts", "once"} {
-		if g, err := c.Get(ctx, key); err != nil || g.Mod != written.Last {
-			m.t.Errorf("%s: %+v, %v; want both keys at revision %d", key, g, err, written.Last)
-		}
+	testutil.Must(m.t, json.Unmarshal([]byte(got.out), &counts))
+	if counts.Keys != 1 || counts.Equal != 1 || counts.Left != 4 || value("once") != "1" || value("new") != "since" {
+		m.t.Errorf("%+v; once is %s, new %s", counts, value("once"), value("new"))
 	}
 	if got := m.must(ExitNotFound, "restore", backup, "--prefix", "nothing/"); !strings.Contains(got.err,
-		"paxosctl backup show "+backup) {
+		"has no key for --prefix nothing/") {
 		m.t.Error(got)
 	}
 	if got := m.must(ExitNotFound, "restore", backup, "--prefix", "c", "--from", "zzz"); !strings.Contains(got.err,

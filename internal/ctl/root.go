@@ -64,7 +64,8 @@ func Run(ctx context.Context, line []string, s Streams) int {
 	})
 	root := newRoot(env)
 	strict(root)
-	root.SetArgs(verbFirst(args))
+	env.Line = verbFirst(args)
+	root.SetArgs(env.Line)
 	cmd, err := root.ExecuteContextC(ctx)
 	err = env.CheckOutput(err)
 	switch {
@@ -175,7 +176,7 @@ plugin kubectl paxos, and --kube is the default.`,
 		"values": {keys.Send(env), keys.Read(env), keys.Outcome(env), keys.Burn(env)},
 		"keys": {keys.Put(env), keys.Get(env), keys.Del(env), keys.CAS(env), keys.Incr(env), keys.Append(env),
 			keys.Txn(env), keys.Watch(env), keys.Compact(env),
-			transfer.Export(env), transfer.Import(env)},
+			transfer.Export(env), transfer.Import(env, backup.LoadEtcd)},
 		"leases": {keys.Lease(env), keys.Lock(env), keys.Elect(env), keys.Service(env)},
 		"nodes": {member.Init(env), backup.Restore(env), inspect.Status(env), inspect.Explain(env), inspect.Leader(env),
 			inspect.Members(env), member.Command(env),
@@ -216,6 +217,8 @@ var flagHints = map[string]string{
 	"hex":              "-o json has value_base64 for binary values",
 	"i":                "paxosctl txn prompts for its parts on a terminal",
 	"interactive":      "paxosctl txn prompts for its parts on a terminal",
+	"to-prefix":        "paxosctl import takes --to-prefix, also with etcd's snapshot",
+	"anew":             "restore --prefix compares again whenever it is repeated; --overwrite writes keys that differ",
 }
 
 // placeFlags select the cluster. The value reports whether the flag takes an argument.

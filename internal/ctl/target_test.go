@@ -29,7 +29,8 @@ const someLease = "0000000000000001"
 
 // neededArguments are the arguments without which a command stops before it looks for its cluster.
 var neededArguments = map[string]string{
-	"append": "k 1", "backup": "out", "burn": "k", "cas": "k a b", "compact": "1", "del": "k --prefix", "elect": "e v",
+	"backup changes": "k",
+	"append":         "k 1", "backup": "out", "burn": "k", "cas": "k a b", "compact": "1", "del": "k --prefix", "elect": "e v",
 	"get": "k", "import": "keys.jsonl", "incr": "k", "lease grant": "10s", "lease info": someLease,
 	"lease keep-alive": someLease, "lease revoke": someLease,
 	"lock": "l", "login": "u --password-file password", "member add": "m4",

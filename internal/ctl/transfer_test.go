@@ -13,7 +13,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"paxos/client"
-	"paxos/internal/ctl/transfer"
 	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/support/ports"
@@ -24,7 +23,7 @@ func pages(t *testing.T, keys ...client.KV) (at string, requests func() []string
 	var lock sync.Mutex
 	var asked []string
 	at = made(t, func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, "/kv/"+transfer.LastingPrefix) {
+		if strings.HasPrefix(r.URL.Path, "/kv/"+kv.Lasting.Key("")) {
 			_ = json.NewEncoder(w).Encode(client.Keys{Freshness: client.Freshness{Revision: 7, SessionToken: "07"}})
 			return
 		}
@@ -53,7 +52,8 @@ func TestAnExportIsOfOneRevision(t *testing.T) {
 	at, requests := pages(t, client.KV{Key: "a", Value: text("1")},
 		client.KV{Key: "b", ValueBase64: []byte{0xff}, Lease: &lease})
 	got := run(t.Context(), nil, "export", "--prefix", "a", "--endpoints", at)
-	if got.code != ExitOK || got.out != `{"key":"a","value":"1"}`+"\n"+`{"key":"b","value_base64":"/w=="}`+"\n" ||
+	if got.code != ExitOK || got.out != `{"key":"a","value":"1","first":true}`+"\n"+
+		`{"key":"b","value_base64":"/w==","leased":true,"last":true}`+"\n" ||
 		!strings.Contains(got.err, "2 keys as of revision 7 in ") ||
 		!strings.Contains(got.err, "this includes 1 key with a lease") {
 		t.Error(got)
@@ -74,8 +74,8 @@ func TestWhatTheStoreAloneWritesIsLeftOutUnlessItIsNamed(t *testing.T) {
 		keys = append(keys, client.KV{Key: key, Value: text("1")})
 	}
 	at, requests := pages(t, keys...)
-	if got := run(t.Context(), nil, "export", "--endpoints", at); got.out != `{"key":"a","value":"1"}`+"\n"+
-		`{"key":"m","value":"1"}`+"\n" {
+	if got := run(t.Context(), nil, "export", "--endpoints", at); got.out !=
+		`{"key":"a","value":"1","first":true}`+"\n"+`{"key":"m","value":"1","last":true}`+"\n" {
 		t.Error(got)
 	}
 	if diff := cmp.Diff([]string{"session 07", "p session 07", "pp session 07 names", "ppp session 07 names",
@@ -191,7 +191,7 @@ func TestTheClustersLimitsAreKnownBeforeTheFirstKeyIsWritten(t *testing.T) {
 	var lock sync.Mutex
 	var keys []string
 	at := made(t, func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get("Upgrade") != "" {
+		if r.Header.Get("Upgrade") != "" || r.URL.Path == "/kv" { // the last release knows no command restore
 			w.WriteHeader(http.StatusBadRequest)
 			return
 		}

@@ -95,6 +95,15 @@ func TestLostValuesOfOneSlotAreHandedOverInTurn(t *testing.T) {
 	})
 }
 
+func TestLostValueDoesNotUndoTheDeleteThatWaitedForIt(t *testing.T) {
+	withLostValues(t, false, func(_ *testing.T, c *driver, backup string) {
+		key := numberedKey(0)
+		c.stopLearners("DELETE /kv/"+key+"?prev", "")
+		c.wantOutput("restore --exact --prefix "+key+" "+backup, exit.OK, "1 key left out", "have waited")
+		c.must(c.host("m1").Get(key).Want(http.StatusNotFound, ""))
+	})
+}
+
 func TestLostValueIsHandedOverFromADirectory(t *testing.T) {
 	withLostValues(t, false, func(_ *testing.T, c *driver, backup string) {
 		key := numberedKey(0)

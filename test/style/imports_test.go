@@ -65,8 +65,8 @@ var tiers = [][]string{
 	{"internal/service", "internal/cluster/kube"},
 	{"internal/ctl/cli", "internal/ctl/guard"},
 	{"internal/ctl/keys", "internal/ctl/inspect", "internal/ctl/transfer", "internal/ctl/member", "internal/ctl/local",
-		"internal/ctl/auth", "internal/ctl/bench", "internal/ctl/show"},
-	{"internal/ctl/backup"}, // restore --prefix writes as import does
+		"internal/ctl/auth", "internal/ctl/bench", "internal/ctl/show", "internal/ctl/undo"},
+	{"internal/ctl/backup"},
 	{"internal/ctl"},
 	{"cmd/proposer", "cmd/acceptor", "cmd/learner", "cmd/client", "cmd/node", "cmd/paxosctl"},
 	{"test/support/testutil"},
@@ -156,6 +156,7 @@ var owners = map[string][]string{
 
 // commandLine lists the packages of paxosctl that may use cobra and open files.
 var commandLine = []string{"internal/ctl", "internal/ctl/cli", "internal/ctl/keys", "internal/ctl/inspect",
+	"internal/ctl/undo",
 	"internal/ctl/backup", "internal/ctl/transfer", "internal/ctl/member", "internal/ctl/local", "internal/ctl/auth",
 	"internal/ctl/bench", "internal/ctl/show"}
 

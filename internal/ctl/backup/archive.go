@@ -230,8 +230,9 @@ func (l *loader) revisionOf(ctx context.Context, a *openArchive, base archive.Fi
 	return 0, baseError(base, err)
 }
 
-// tellGoal says which state was made from an archive. It fails if that is not the revision that was asked for.
-func (l *loader) tellGoal(a *openArchive, plan *salvage.Plan, state *kv.View) error {
+// tellGoal says which state was made from an archive, and returns its time. It fails if that is not the revision that
+// was asked for.
+func (l *loader) tellGoal(a *openArchive, plan *salvage.Plan, state *kv.View) (time.Time, error) {
 	moment, ok := a.log.TimeOf(state.Applied() - 1)
 	if !l.until.IsZero() {
 		moment = l.until.Time
@@ -239,7 +240,7 @@ func (l *loader) tellGoal(a *openArchive, plan *salvage.Plan, state *kv.View) er
 		moment = plan.Holdings[plan.Base].Saved
 	}
 	if l.revision != 0 && uint64(state.Revision()) != l.revision && !l.allowOlder {
-		return exit.Errorf(exit.NotFound, "nothing was changed; to take that one, add "+allowOlderFlag,
+		return moment, exit.Errorf(exit.NotFound, "nothing was changed; to take that one, add "+allowOlderFlag,
 			"the archive does not have revision %d: its last earlier one is %d, of %s", l.revision, state.Revision(),
 			utcTime(moment))
 	}
@@ -249,5 +250,5 @@ func (l *loader) tellGoal(a *openArchive, plan *salvage.Plan, state *kv.View) er
 		progress(l.Printer, "if you repeat the command, write --until %s, or it takes a later state",
 			moment.UTC().Format(time.RFC3339Nano))
 	}
-	return nil
+	return moment, nil
 }

@@ -67,7 +67,7 @@ read it.`,
 		}
 		return b.toFile(cmd, args[0])
 	}
-	cmd.AddCommand(verifyBackup(&env.Printer), showBackup(&env.Printer), listChanges(&env.Printer))
+	cmd.AddCommand(verifyBackup(&env.Printer), showBackup(&env.Printer), listChanges(env))
 	return fileOrVerb(addSchedule(b, cmd))
 }
 

@@ -1,30 +1,30 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"paxos/client"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/disk/archive"
 	"paxos/internal/disk/salvage"
 	"paxos/kv"
-	"paxos/paxos"
 )
 
-// Change is the puts or the deletes of one revision, among the keys that were asked for.
+// Change is a change with its time. The store's own history has no times.
 type Change struct {
-	Time     time.Time    `json:"time"`
-	Revision paxos.Number `json:"revision"`
-	Type     string       `json:"type"` // "put" or "delete"
-	Key      string       `json:"key"`  // the first one
-	Keys     int          `json:"keys"`
+	Time time.Time `json:"time,omitzero"`
+	client.KeyChange
 }
 
 type changesCmd struct {
@@ -37,15 +37,23 @@ type changesCmd struct {
 	lastRevision kv.Revision
 }
 
-func listChanges(pr *cli.Printer) *cobra.Command {
-	c := &changesCmd{loader: newLoader(pr, false)}
+func listChanges(env *cli.Env) *cobra.Command {
+	c := &changesCmd{loader: newLoader(&env.Printer, false)}
 	cmd := &cobra.Command{
-		Use: "changes PLACE KEY", Args: cli.ExactArgs("PLACE", "KEY"),
-		Short: "Lists when a key or a prefix was changed, by an archive.",
-		Long: `It replays the archive, and needs no cluster. To undo a change, give its time to restore --until, or the
-revision before it to restore --revision.`,
+		Use:   "changes [PLACE] KEY",
+		Short: "Lists when a key or a prefix was changed, and by whom.",
+		Long: `With PLACE it replays that archive, and needs no cluster. Otherwise it reads the store's own history, which
+has no times, and knows the users only since the learner's start. To undo a change, give its time to
+restore --until, or the revision before it to restore --revision.`,
 		Example: "  paxosctl backup changes archive config/ --prefix\n" +
-			"  paxosctl backup changes s3://company-backups/paxos config/port --since '3 days ago'",
+			"  paxosctl backup changes s3://company-backups/paxos config/port --since '3 days ago'\n" +
+			"  paxosctl backup changes config/ --prefix",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 1 {
+				return cli.ExactArgs("PLACE", "KEY")(cmd, args)
+			}
+			return cli.ExactArgs("KEY")(cmd, args)
+		},
 	}
 	isPrefix := cmd.Flags().Bool("prefix", false, "all keys that begin with KEY")
 	cmd.Flags().Var(&c.since, "since", "leave out earlier changes (default: 1 day ago)")
@@ -53,14 +61,17 @@ revision before it to restore --revision.`,
 	cmd.Flags().IntVar(&c.limit, "limit", 100, "show only so many of the newest changes")
 	c.placeFlags(cmd)
 	c.clusterFlag(cmd)
-	pr.OutputFlag(cmd)
+	env.RemoteFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		defer c.close()
-		if c.keys = (kv.Span{Key: args[1]}); *isPrefix {
-			c.keys = kv.Prefix(args[1])
+		if c.keys = (kv.Span{Key: args[len(args)-1]}); *isPrefix {
+			c.keys = kv.Prefix(c.keys.Key)
 		}
 		if c.limit < 1 {
 			return exit.Usagef("--limit %d: the minimum is 1", c.limit)
+		}
+		if len(args) == 1 {
+			return c.ofStore(env, cmd)
 		}
 		if c.since.IsZero() {
 			c.since.Time = time.Now().Add(-day)
@@ -73,6 +84,31 @@ revision before it to restore --revision.`,
 		return c.run(cmd.Context(), args[0])
 	}
 	return cmd
+}
+
+// ofStore lists the changes in the history of a running cluster.
+func (c *changesCmd) ofStore(env *cli.Env, cmd *cobra.Command) error {
+	if !c.since.IsZero() || !c.upTo.IsZero() || c.fromCluster != "" ||
+		strings.HasPrefix(c.keys.Key, "s3://") {
+		return exit.Errorf(exit.Usage, "name the archive's PLACE, and then the KEY",
+			"%s: with one argument it reads the store's history, which has no times", cmd.CommandPath())
+	}
+	list, err := cli.FromCluster(env, cmd, func(ctx context.Context, p *cli.Cluster) (client.KeyChanges, error) {
+		return p.LastChanges(ctx, client.From(c.keys.Key, c.keys.End), c.limit)
+	})
+	if err != nil {
+		return err
+	}
+	for _, change := range list.Changes {
+		change.Key = cmp.Or(string(change.KeyBase64), change.Key)
+		c.changes = append(c.changes, Change{KeyChange: change})
+	}
+	if list.More {
+		progress(c.Printer, "earlier changes are left out: see --limit")
+	} else if list.Compacted > 0 {
+		progress(c.Printer, "the history begins at revision %d; an archive has earlier changes", list.Compacted)
+	}
+	return c.print()
 }
 
 var errNoMoreSpans = errors.New("no span is left")
@@ -108,6 +144,12 @@ func (c *changesCmd) run(ctx context.Context, address string) error {
 		if gap.To.After(c.since.Time) && gap.From.Before(c.upTo.Time) {
 			progress(c.Printer, "the archive has no changes from %s to %s: a gap", utcTime(gap.From), utcTime(gap.To))
 		}
+	}
+	if c.omitted > 0 {
+		progress(c.Printer, "%s left out: see --limit and --until", human.Count(c.omitted, "earlier change"))
+	} else if len(c.changes) == 0 {
+		progress(c.Printer, "the archive has no such change since %s: see --since and --prefix",
+			utcTime(c.since.Time))
 	}
 	return c.print()
 }
@@ -147,19 +189,10 @@ func (c *changesCmd) add(log *archive.Log, m *kv.Machine, before kv.Revision) er
 	if when.Before(c.since.Time) || m.Revision() <= c.lastRevision { // the spans of two followers may overlap
 		return nil
 	}
-	events, _, failure := m.Events(max(before+1, c.lastRevision+1, m.Compacted()), c.keys, 0, 0, false)
-	if c.lastRevision = m.Revision(); failure != nil {
-		return fmt.Errorf("the changes of slot %d: %v", m.Applied()-1, failure)
-	}
-	for _, e := range events {
-		change := Change{when.UTC(), paxos.Number(e.KV.Mod), "put", e.KV.Key, 1}
-		if e.Type != kv.PutEvent {
-			change.Type = "delete"
-		}
-		if n := len(c.changes); n > 0 && c.changes[n-1].Revision == change.Revision &&
-			c.changes[n-1].Type == change.Type {
-			c.changes[n-1].Keys++
-		} else if c.changes = append(c.changes, change); n == c.limit {
+	groups, _ := m.LastChanges(c.keys, max(before, c.lastRevision), math.MaxInt)
+	c.lastRevision = m.Revision()
+	for _, g := range groups {
+		if c.changes = append(c.changes, Change{when.UTC(), client.KeyChangeOf(g)}); len(c.changes) > c.limit {
 			c.changes, c.omitted = c.changes[1:], c.omitted+1
 		}
 	}
@@ -167,20 +200,22 @@ func (c *changesCmd) add(log *archive.Log, m *kv.Machine, before kv.Revision) er
 }
 
 func (c *changesCmd) print() error {
-	if c.omitted > 0 {
-		progress(c.Printer, "%s left out: see --limit and --until", human.Count(c.omitted, "earlier change"))
-	} else if len(c.changes) == 0 {
-		progress(c.Printer, "the archive has no such change since %s: see --since and --prefix",
-			utcTime(c.since.Time))
-	}
 	return c.Print(append([]Change{}, c.changes...), func(row func(...any)) {
-		row("TIME", "REVISION", "CHANGE", "KEY")
+		row("TIME", "REVISION", "CHANGE", "KEY", "BY")
 		for _, change := range c.changes {
-			key := human.Cell(change.Key)
+			when, key, by := "-", human.Cell(kv.FlatName(change.Key)), "-"
+			if !change.Time.IsZero() {
+				when = utcTime(change.Time)
+			}
 			if change.Keys > 1 {
 				key += fmt.Sprintf(" and %d more", change.Keys-1)
 			}
-			row(utcTime(change.Time), change.Revision, change.Type, key)
+			if change.Expired {
+				by = "(expiry)"
+			} else if change.User != "" {
+				by = human.Cell(change.User)
+			}
+			row(when, change.Revision, change.Type, key, by)
 		}
 	})
 }

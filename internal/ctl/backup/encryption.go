@@ -81,6 +81,9 @@ func (f *identitiesFlag) Set(name string) error {
 func (f *identitiesFlag) String() string { return "" }
 func (f *identitiesFlag) Type() string   { return "file" }
 
+// MayRepeat implements cli.Repeatable.
+func (f *identitiesFlag) MayRepeat() {}
+
 // decrypted returns the plain text of a source. One that is not encrypted stays as it is.
 func (l *loader) decrypted(name string, from source) (source, error) {
 	in := bufio.NewReader(from.Reader)

@@ -67,6 +67,17 @@ func (l *loader) loadEtcd(ctx context.Context, name string, from source, whole i
 	return &loadedBackup{name: name, state: db.State, digest: db.Digest, bytes: int64(sizes.StoredBytes), etcd: db}, nil
 }
 
+// LoadEtcd reads a file of etcd for paxosctl import. The values can be read until leave is called.
+func LoadEtcd(ctx context.Context, pr *cli.Printer, name string, file *os.File) (_ *kv.View, leave func(), _ error) {
+	l := newLoader(pr, false)
+	b, err := l.loadEtcd(ctx, name, source{Closer: file, modified: new(time.Time)}, nil)
+	if err != nil {
+		l.close()
+		return nil, nil, err
+	}
+	return b.etcd.State, l.close, nil
+}
+
 func copyError(name string, err error) error {
 	return exit.Errorf(exit.Failure, "name a file, or "+scratch.Hint,
 		"copying %s to a temporary file: %w", sourceName(name), err)

@@ -77,6 +77,14 @@ func (l *loader) loadOne(ctx context.Context, name string) (*loadedBackup, error
 		return nil, err
 	}
 	l.files = append(l.files, from)
+	b, err := l.loadOpened(ctx, name, from)
+	if err == nil && from.modified != nil {
+		b.time = *from.modified
+	}
+	return b, err
+}
+
+func (l *loader) loadOpened(ctx context.Context, name string, from source) (*loadedBackup, error) {
 	whole, isEtcd, err := from.peek(name)
 	if err != nil {
 		return nil, err

@@ -1,15 +1,16 @@
 package backup
 
 import (
-	"fmt"
+	"context"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"paxos/internal/base/exit"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/plans"
-	"paxos/internal/ctl/transfer"
+	"paxos/internal/ctl/undo"
 	"paxos/internal/disk/etcddb"
 	"paxos/internal/disk/snapshot"
 	"paxos/kv"
@@ -22,7 +23,7 @@ type restoreCmd struct {
 	longRevisions bool
 }
 
-var restoreHelp = `It waits for the nodes, which must be blank: started with new directories and not initialised
+const restoreHelp = `It waits for the nodes, which must be blank: started with new directories and not initialised
 (paxosctl local up --blank). The new cluster has everything in the backup. Its revisions start far
 above the backup's, and older history is compacted, so that old watchers notice. The whole file is
 checked first. Repeat the command to resume, or to send the state to learners that have none.
@@ -33,21 +34,23 @@ the later slots of the journals. Each value comes from any copy that is intact.
 A source may be the place of an archive (paxosctl backup --follow). --until or --revision then ends
 the replay of its log there. The moment is printed, with its revision, before anything changes.
 
---prefix writes the matching keys into an existing cluster as paxosctl import does, without their
-leases. It skips sent values, locks and elections. Other keys stay. Repeat the command within
-` + fmt.Sprint(transfer.HoursRemembered) + ` hours to resume.
+--prefix or --match brings keys back into a running cluster. Without a source, --revision takes them
+from the store's own history. The command compares first, and writes the missing keys. If any key
+differs, it lists those, writes nothing, and exits with 4: --missing or --overwrite then decides.
+It deletes nothing, and never touches an equal key. A key that another writer changes meanwhile
+stays as that writer left it (exit code 4). A leased key returns only if its lease still lives. Sent
+values, locks and elections do not return. Repeat the command to resume.
 
---prefix first hands the learners the values that they have lost. If they were waiting for one, they
-go on, and its key is not written again.`
+It first hands the learners the values that they have lost. If they were waiting for one, they go on,
+and its key is not written again.`
 
 // Restore returns the command paxosctl restore.
 func Restore(env *cli.Env) *cobra.Command {
-	r := &transfer.PrefixRestore{Env: env}
-	var all, long bool
+	var long bool
 	var values string
 	cmd := &cobra.Command{
-		Use: "restore FILE|-|DIRECTORY|PLACE...", Args: sourceArgs,
-		Short: "Makes a new cluster from a backup or etcd's snapshot, or restores selected keys.",
+		Use:   "restore [FILE|-|DIRECTORY|PLACE...]",
+		Short: "Makes a new cluster from a backup or etcd's snapshot, or brings selected keys back.",
 		Long:  restoreHelp,
 		Example: `  paxosctl restore paxos.backup
   paxosctl restore s3://company-backups/paxos/NAME
@@ -55,54 +58,65 @@ func Restore(env *cli.Env) *cobra.Command {
   paxosctl restore paxos.backup old/m1 old/m2 old/m3
   paxosctl restore etcd-snapshot.db
   gunzip <paxos.backup.gz | paxosctl restore -
-  paxosctl restore paxos.backup --prefix config/
-  paxosctl restore paxos.backup --prefix config/ --from config/m`,
+  paxosctl restore paxos.backup --prefix config/ --dry-run
+  paxosctl restore paxos.backup --prefix config/ --missing`,
 	}
-	cmd.Flags().StringVar(&r.Prefix, "prefix", "", "write keys with this prefix into an existing cluster")
-	cmd.Flags().BoolVar(&all, "all", false, "confirm --prefix '', which selects all keys")
-	cmd.Flags().StringVar(&r.From, "from", "", "with --prefix: leave out the keys before this one")
-	cmd.Flags().BoolVar(&r.Exact, "exact", false, "with --prefix: write only the key that equals the prefix")
-	cmd.Flags().BoolVar(&r.Anew, "anew", false, "with --prefix: start over instead of resuming")
+	keys := undo.NewCommand(env, cmd)
 	cmd.Flags().BoolVar(&long, "long-revisions", false, "begin above a lost cluster whose revisions had 16 digits")
 	cmd.Flags().StringVar(&values, "values", "auto", "auto, disk or memory; values on disk stay there")
 	l := newLoader(&env.Printer, false)
 	l.restoreFlags(cmd)
 	env.StoreFlags(cmd, "time limit (default: 30s without progress)")
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 && !keys.IsEmpty() && cmd.Flags().Changed("revision") {
+			return nil
+		} else if len(args) == 0 && !keys.IsEmpty() {
+			return exit.Errorf(exit.Usage, "name a backup or an archive, or give --revision to use the store's own "+
+				"history; paxosctl backup changes KEY lists its revisions", "%s: the source is missing",
+				cmd.CommandPath())
+		}
+		return sourceArgs(cmd, args)
+	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		defer l.close()
 		defer kv.Catch(&err)
-		written := cmd.Flags().Changed("prefix")
-		for _, name := range []string{"from", "anew", "all", "exact"} {
-			if cmd.Flags().Changed(name) && !written {
-				return exit.Usagef("--%s requires --prefix", name)
-			}
-		}
-		if written && (long || values != "auto") {
+		switch err := keys.Check(cmd); {
+		case err != nil:
+			return err
+		case !keys.IsEmpty() && (long || values != "auto"):
 			return exit.Usagef("--long-revisions or --values is for a new cluster, and cannot be used with --prefix")
-		}
-		if !slices.Contains([]string{"auto", "disk", "memory"}, values) {
+		case !slices.Contains([]string{"auto", "disk", "memory"}, values):
 			return exit.Usagef("--values takes auto, disk or memory")
-		}
-		if written && r.Prefix == "" && !all {
-			return exit.Usagef("an empty --prefix matches all keys: is a variable not set? Add --all to write them")
-		}
-		if written {
-			l.needs = r.Needs
+		case !keys.IsEmpty():
+			return l.undo(cmd.Context(), keys, args)
 		}
 		b, err := l.loadBackup(cmd.Context(), args)
 		if err != nil {
 			return err
 		}
-		if view, hasKeys := b.state.(*kv.View); written && hasKeys {
-			base, _ := b.replayedFrom.(*kv.View)
-			return r.Run(cmd, b.name, view, base)
-		} else if written {
-			return exit.Usagef("--prefix: the backup is of a program's own state machine, and has no keys")
-		}
 		b.placeValues(&env.Printer, values)
 		return (&restoreCmd{env, b, long}).run(cmd)
 	}
 	return cmd
+}
+
+// undo loads the sources of restore --prefix, and runs it.
+func (l *loader) undo(ctx context.Context, keys *undo.Command, args []string) error {
+	if len(args) == 0 {
+		return keys.RunFromHistory(ctx, kv.Revision(l.revision), l.spool.Spill)
+	}
+	l.needs = keys.Needs
+	b, err := l.loadBackup(ctx, args)
+	if err != nil {
+		return err
+	}
+	state, hasKeys := b.state.(*kv.View)
+	if !hasKeys {
+		return exit.Usagef("--prefix: the backup is of a program's own state machine, and has no keys")
+	}
+	base, _ := b.replayedFrom.(*kv.View)
+	return keys.Run(ctx, &undo.Source{Name: sourceName(b.name), Cluster: b.header.Cluster, Time: b.time, State: state,
+		Base: base, IsEtcd: b.etcd != nil && !b.etcd.Whole})
 }
 
 type loadedBackup struct {
@@ -111,6 +125,7 @@ type loadedBackup struct {
 	state     paxos.State
 	digest    paxos.Digest
 	bytes     int64
+	time      time.Time        // of the state, or of its file; zero if it is not known
 	etcd      *etcddb.Database // nil unless the file is etcd's
 	wasRaised bool             // the file has an earlier cluster version than state
 	// replayedFrom is the base of state, or nil. It may have values that later slots have replaced.

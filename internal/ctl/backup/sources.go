@@ -49,7 +49,7 @@ func (l *loader) restoreFlags(cmd *cobra.Command) {
 	l.sourceFlags(cmd)
 	l.clusterFlag(cmd)
 	cmd.Flags().Var(&l.until, "until", "of an archive: the state just before this moment, such as '10 minutes ago'")
-	cmd.Flags().Uint64Var(&l.revision, "revision", 0, "of an archive: the state at this revision")
+	cmd.Flags().Uint64Var(&l.revision, "revision", 0, "of an archive or the store: the state at this revision")
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if cmd.Flags().Changed("revision") && (l.revision == 0 || !l.until.IsZero()) {
 			return exit.Usagef("--revision takes a number from 1 on, and cannot be combined with --until")
@@ -276,8 +276,10 @@ func (l *loader) loadSources(ctx context.Context, args []string) (*loadedBackup,
 	if err != nil {
 		return nil, err
 	}
+	b := &loadedBackup{name: args[0], header: snapshot.Header{Cluster: plan.Cluster, Slot: result.State.Applied() - 1},
+		state: result.State, digest: result.Digest, bytes: result.Bytes, replayedFrom: result.Complete}
 	if view, hasKeys := result.State.(*kv.View); hasKeys && l.hasGoal() {
-		if err := l.tellGoal(l.archives[args[0]], plan, view); err != nil {
+		if b.time, err = l.tellGoal(l.archives[args[0]], plan, view); err != nil {
 			return nil, err
 		}
 	} else {
@@ -286,8 +288,6 @@ func (l *loader) loadSources(ctx context.Context, args []string) (*loadedBackup,
 			progress(l.Printer, "%s", line)
 		}
 	}
-	b := &loadedBackup{name: args[0], header: snapshot.Header{Cluster: plan.Cluster, Slot: result.State.Applied() - 1},
-		state: result.State, digest: result.Digest, bytes: result.Bytes, replayedFrom: result.Complete}
 	if plan.Base >= 0 && l.archives[args[0]] == nil {
 		b.name = plan.Holdings[plan.Base].Name
 	}

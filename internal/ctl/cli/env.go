@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"os"
@@ -32,6 +33,7 @@ type Env struct {
 	Login   credentials
 	Kube    KubeFlags
 	Cluster *Cluster // the cluster that the command found, or nil
+	Line    []string // the arguments, without the program's name
 	Started bool     // the command line was parsed
 
 	endpoints, proposers, acceptors []string
@@ -55,7 +57,7 @@ func (env *Env) Begin(cmd *cobra.Command) error {
 	if err := env.checkFormat(cmd); err != nil {
 		return err
 	}
-	if err := positiveTimeout(cmd); err != nil {
+	if err := cmp.Or(refuseRepeatedFlags(cmd, env.Line), positiveTimeout(cmd)); err != nil {
 		return err
 	}
 	for group := range strings.SplitSeq(cmd.Annotations["exclusive"], ";") {
@@ -114,6 +116,13 @@ func (env *Env) WithTimeout(ctx context.Context) (context.Context, context.Cance
 		return ctx, func() {}
 	}
 	return context.WithTimeout(ctx, env.Timeout)
+}
+
+// WithinTimeout gives one request of a long command its own --timeout.
+func WithinTimeout[T any](ctx context.Context, env *Env, ask func(context.Context) (T, error)) (T, error) {
+	ctx, cancel := env.WithTimeout(ctx)
+	defer cancel()
+	return ask(ctx)
 }
 
 const completionTimeout = 500 * time.Millisecond

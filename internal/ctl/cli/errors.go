@@ -102,6 +102,14 @@ func translateHint(hint string) string {
 	return hintReplacer.Replace(hint)
 }
 
+// KindOf returns the kind of the problem with which a node has answered, or "".
+func KindOf(err error) string {
+	if problem, ok := errors.AsType[*client.Problem](err); ok {
+		return problem.Kind()
+	}
+	return ""
+}
+
 // LacksQuorum reports whether a node refused because too few acceptors answer.
 func LacksQuorum(err error) bool {
 	p, ok := errors.AsType[*client.Problem](err)
@@ -109,6 +117,5 @@ func LacksQuorum(err error) bool {
 }
 
 func lacksLearner(err error) bool {
-	p, ok := errors.AsType[*client.Problem](err)
-	return ok && p.Kind() == "no-learner"
+	return KindOf(err) == "no-learner"
 }

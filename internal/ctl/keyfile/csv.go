@@ -23,6 +23,8 @@ const (
 	asJSON     = "json"
 	asBase64   = "base64"
 	bothBase64 = "base64-both"
+	// leasedMark stands alone, or follows an encoding and a plus sign.
+	leasedMark = "leased"
 )
 
 var columns = []string{keyColumn, valueColumn, encodingColumn}
@@ -221,6 +223,9 @@ func (r *csvReader) entry(row []string, line int) (Entry, error) {
 	}
 	e := Entry{Key: cells[0], Value: cells[1], Line: line}
 	encoding := strings.ToLower(strings.TrimSpace(cells[2]))
+	if encoding, e.Leased = strings.CutSuffix(encoding, leasedMark); e.Leased {
+		encoding = strings.TrimSuffix(encoding, "+")
+	}
 	switch encoding {
 	case "":
 		if e.Key != strings.TrimSpace(e.Key) {

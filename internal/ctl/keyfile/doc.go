@@ -1,7 +1,8 @@
 // Package keyfile reads and writes files of keys and values: JSON Lines and CSV.
 //
 // In JSON Lines each line is {"key":"a","value":"1"}, or has key_base64 or value_base64 for what is no
-// text: the words of the REST answers, and of POST /kv?import.
+// text: the words of the REST answers, and of POST /kv?import. A Writer adds "first":true to the first line and
+// "last":true to the last, so that a Reader notices a file that is cut off. A leased key has "leased":true.
 //
 // In CSV the columns are key, value and encoding:
 //
@@ -13,7 +14,7 @@
 // encoding is empty where the cells are the texts themselves. With json, a cell that begins with
 // a quotation mark is a JSON string: so is written what a spreadsheet would change, such as 007,
 // a date, or what it takes for a formula. With base64 the value is base64, and the key is as with
-// json. With base64-both the key is base64 too.
+// json. With base64-both the key is base64 too. A leased key has leased there, or json+leased and the like.
 //
 // A Reader also takes the dumps of etcdctl and Consul, and keys cut out of them. It decides once for the whole
 // file what is base64.

@@ -2,6 +2,8 @@ package keyfile
 
 import (
 	"fmt"
+
+	"paxos/kv"
 )
 
 // Format is a form of files of keys.
@@ -24,7 +26,10 @@ type Entry struct {
 	IsName   bool
 	Flags    uint64 // Consul's
 	HasFlags bool   // the file states them, if only as 0
-	Line     int    // where it begins in the file that it was read from
+	// Leased says that the key had a lease. Lease is its id if the source has the lease's time to live too, and else 0.
+	Leased bool
+	Lease  kv.LeaseID
+	Line   int // where it begins in the file that it was read from
 }
 
 // Error says what is wrong with a file, and what to do.

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"strconv"
 	"unicode/utf8"
 
 	"paxos/internal/base/jsonlines"
@@ -30,20 +31,27 @@ type jsonReader struct {
 	marked bool // a line ends with textMark
 	// asWritten says that the file begins as a Writer writes it.
 	asWritten bool
+	// unfinished counts the lines with the field first, less those with last. Exports may have been joined or sorted.
+	unfinished int
+	revision   uint64 // the highest one in etcd's dump
 }
 
 // listed is the beginning of an answer that holds keys: of etcdctl get -w json, and of paxosctl get
 // -o json.
 var listed = regexp.MustCompile(`^\s*\{\s*(?:"count"\s*:\s*\d+\s*,\s*)?` +
-	`(?:"header"\s*:\s*\{[^{}]*\}\s*,\s*)?"(kvs|keys)"\s*:\s*\[`)
+	`(?:"header"\s*:\s*(\{[^{}]*\})\s*,\s*)?"(kvs|keys)"\s*:\s*\[`)
 
 func newJSONReader(body *bufio.Reader, given Format) *jsonReader {
 	r := &jsonReader{objects: jsonlines.Reader{In: body, Most: mostBytes, Noun: "key", Sized: true}}
 	head, _ := body.Peek(peeked)
 	r.asText, r.asWritten = given == JSONLines, bytes.HasPrefix(head, plainForms[0][0])
 	if at := listed.FindSubmatchIndex(head); at != nil {
-		if r.maker, r.stated = JSONLines, true; string(head[at[2]:at[3]]) == "kvs" {
+		if r.maker, r.stated = JSONLines, true; string(head[at[4]:at[5]]) == "kvs" {
 			r.maker = Etcd
+		}
+		var header struct{ Revision json.RawMessage }
+		if at[2] >= 0 && json.Unmarshal(head[at[2]:at[3]], &header) == nil {
+			r.noteRevision(header.Revision)
 		}
 		r.before = bytes.Count(head[:at[1]], []byte("\n"))
 		_, _ = body.Discard(at[1])
@@ -53,6 +61,13 @@ func newJSONReader(body *bufio.Reader, given Format) *jsonReader {
 		r.maker, r.stated = given, true
 	}
 	return r
+}
+
+// noteRevision takes a number of etcd's, which its gateway writes as a string. Anything else counts as 0.
+func (r *jsonReader) noteRevision(field json.RawMessage) {
+	if n, err := strconv.ParseUint(string(bytes.Trim(field, `"`)), 10, 63); err == nil && r.maker == Etcd {
+		r.revision = max(r.revision, n)
+	}
 }
 
 func (r *jsonReader) next() (Entry, error) {
@@ -87,6 +102,10 @@ func (r *jsonReader) end(line int) error {
 	if r.maker == Etcd && !r.valued && r.last > 0 {
 		return fault(r.last, "write the file again without --keys-only", "no key has a value")
 	}
+	if r.unfinished > 0 {
+		return fault(r.last, `export it again; if you have removed lines on purpose, remove the field "first" too`,
+			`the export is cut off: its first key announces a key with "last":true, and there is none`)
+	}
 	if !r.objects.Inside {
 		return io.EOF
 	}
@@ -118,7 +137,7 @@ func (r *jsonReader) cannotRead(line int, err error) error {
 }
 
 // jsonEntry is a key as reads of the store write it; with flags, as consul kv export does; of etcdctl,
-// the key is base64 too. What says when a key was written, and its lease, is not imported.
+// the key is base64 too. What says when a key was written is not imported.
 type jsonEntry struct {
 	Key         *string         `json:"key"`
 	KeyBase64   []byte          `json:"key_base64"`
@@ -131,6 +150,27 @@ type jsonEntry struct {
 	Mod         json.RawMessage `json:"mod_revision"`
 	Version     json.RawMessage `json:"version"`
 	Lease       json.RawMessage `json:"lease"`
+	marks
+}
+
+// marks are the fields that only an export has.
+type marks struct {
+	Leased bool `json:"leased,omitempty"`
+	// First is on the line of the first key, and announces Last on that of the last key.
+	First bool `json:"first,omitempty"`
+	Last  bool `json:"last,omitempty"`
+}
+
+// noteMarks takes the fields that are not about the key and its value.
+func (r *jsonReader) noteMarks(o *jsonEntry, e *Entry) {
+	if o.First {
+		r.unfinished++
+	}
+	if o.Last {
+		r.unfinished--
+	}
+	r.noteRevision(o.Mod)
+	e.Leased = o.Leased || len(bytes.Trim(o.Lease, `"0`)) > 0 && string(o.Lease) != "null"
 }
 
 // nullValue is how Consul's HTTP API writes an empty value.
@@ -190,7 +230,7 @@ func (r *jsonReader) entry(b []byte) (e Entry, err error) {
 	}
 	r.valued = r.valued || o.Value != nil
 	e = Entry{Key: string(o.KeyBase64), Value: string(o.ValueBase64), IsName: foreign, HasFlags: o.Flags != nil}
-	if o.Key != nil {
+	if r.noteMarks(&o, &e); o.Key != nil {
 		e.Key = *o.Key
 	}
 	if o.Flags != nil {

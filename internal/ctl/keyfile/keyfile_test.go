@@ -106,8 +106,9 @@ func TestFilesAreReadableByOthers(t *testing.T) {
 	list := []Entry{{Key: "config/color", Value: "green"}, {Key: "config/code", Value: "007"},
 		{Key: "config/logo", Value: "\x89PNG"}, {Key: "<a>", Value: ""}}
 	for format, want := range map[Format]string{
-		JSONLines: `{"key":"config/color","value":"green"}` + "\n" + `{"key":"config/code","value":"007"}` + "\n" +
-			`{"key":"config/logo","value_base64":"iVBORw=="}` + "\n" + `{"key":"<a>","value":""}` + "\n",
+		JSONLines: `{"key":"config/color","value":"green","first":true}` + "\n" +
+			`{"key":"config/code","value":"007"}` + "\n" + `{"key":"config/logo","value_base64":"iVBORw=="}` + "\n" +
+			`{"key":"<a>","value":"","last":true}` + "\n",
 		CSV: "\ufeffkey,value,encoding\nconfig/color,green,\n" +
 			"config/code,\"\"\"007\"\"\",json\nconfig/logo,iVBORw==,base64\n<a>,,\n",
 	} {

@@ -92,6 +92,14 @@ func (r *Reader) end() error {
 	return doubt
 }
 
+// Revision returns, after the last key, the highest revision in a dump of etcd. Other files have 0.
+func (r *Reader) Revision() uint64 {
+	if lines, isJSON := r.entries.(*jsonReader); isJSON {
+		return lines.revision
+	}
+	return 0
+}
+
 // Warning returns, after the last key, why the values may not have been meant as text; else nil.
 func (r *Reader) Warning() *Error { return r.warning }
 

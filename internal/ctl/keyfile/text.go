@@ -48,7 +48,7 @@ func text(in io.Reader) (r *bufio.Reader, wide bool, err error) {
 		}
 	}
 	if len(head) > boltMagicAt && bytes.HasPrefix(head[boltMagicAt:], []byte(boltMagic)) {
-		return nil, false, fault(0, "paxosctl restore reads etcd's snapshots; with --prefix, into an existing cluster",
+		return nil, false, fault(0, "name the file itself: a snapshot cannot be read from a pipe",
 			"it is an etcd snapshot or another bbolt database")
 	}
 	if wideText := utf16Of(head); wideText != nil {

@@ -19,6 +19,7 @@ type Writer struct {
 	out     *bufio.Writer
 	rows    *csv.Writer // nil of JSON Lines
 	hasLine bool        // of JSON Lines
+	held    *Entry      // of JSON Lines: the latest key, which is not written yet
 	signs   base64Signs
 	marked  bool // a line has textMark
 }
@@ -40,14 +41,30 @@ func NewWriter(out io.Writer, format Format) (*Writer, error) {
 // Write adds a key.
 func (w *Writer) Write(e Entry) error {
 	if w.rows != nil {
-		return w.rows.Write(row(e))
+		cells := row(e)
+		if e.Leased {
+			cells[2] = strings.TrimPrefix(cells[2]+"+"+leasedMark, "+")
+		}
+		return w.rows.Write(cells)
+	}
+	err := w.writeHeld(false)
+	w.held = &e
+	return err
+}
+
+// writeHeld writes the line of the key before, now that it is known whether that is the last one.
+func (w *Writer) writeHeld(isLast bool) error {
+	e := w.held
+	if w.held = nil; e == nil {
+		return nil
 	}
 	line := struct {
 		Key         *string `json:"key,omitempty"`
 		KeyBase64   []byte  `json:"key_base64,omitempty"`
 		Value       *string `json:"value,omitempty"`
 		ValueBase64 []byte  `json:"value_base64,omitempty"`
-	}{Key: &e.Key}
+		marks
+	}{Key: &e.Key, marks: marks{Leased: e.Leased, First: !w.hasLine, Last: isLast}}
 	if !utf8.ValidString(e.Key) {
 		line.Key, line.KeyBase64 = nil, []byte(e.Key)
 	}
@@ -59,7 +76,7 @@ func (w *Writer) Write(e Entry) error {
 	w.hasLine = true
 	text := jsonLine(line)
 	if !w.marked {
-		w.signs.add(&e)
+		w.signs.add(e)
 		if doubt, _ := w.signs.doubt(); doubt != nil && w.signs.mostlyText() {
 			text, w.marked = append(text[:len(text)-1], textMark+"\n"...), true
 		}
@@ -77,9 +94,12 @@ func jsonLine(v any) []byte {
 	return plaintext.JSON(b.Bytes())
 }
 
-// Flush writes what is not written yet. JSON Lines of no keys are one empty line: a file of no bytes is what a
+// Flush ends the file. JSON Lines of no keys are one empty line: a file of no bytes is what a
 // program leaves that has failed, and a Reader refuses it.
 func (w *Writer) Flush() error {
+	if err := w.writeHeld(true); err != nil {
+		return err
+	}
 	if w.rows == nil && !w.hasLine {
 		w.hasLine = true
 		if err := w.out.WriteByte('\n'); err != nil {

@@ -13,18 +13,18 @@ import (
 // An annotation of the kind kv.Lasting, such as Consul's flags, goes wherever its subject goes: --prefix selects it by
 // the subject, and --to-prefix renames that.
 
-// LastingPrefix begins the keys of kv.Lasting annotations, such as Consul's flags. --prefix and --to-prefix apply to an
+// lastingPrefix begins the keys of kv.Lasting annotations, such as Consul's flags. --prefix and --to-prefix apply to an
 // annotation's subject.
-var LastingPrefix = kv.Lasting.Key("")
+var lastingPrefix = kv.Lasting.Key("")
 
 // cutPrefix splits a key, or the subject of a lasting annotation, into the parts before and after prefix.
 func cutPrefix(key, prefix string) (head, rest string, has bool) {
 	if isAnnotation(key) && !isAnnotation(prefix) {
-		subject, lasts := strings.CutPrefix(key, LastingPrefix)
+		subject, lasts := strings.CutPrefix(key, lastingPrefix)
 		if !lasts {
 			return "", key, prefix == ""
 		}
-		head, key = LastingPrefix, subject
+		head, key = lastingPrefix, subject
 	}
 	rest, has = strings.CutPrefix(key, prefix)
 	return head, rest, has
@@ -40,14 +40,14 @@ func isAnnotation(key string) bool {
 // on each other.
 func copiedAlone(key string, leased bool, prefix string) bool {
 	return !isAnnotation(key) || isAnnotation(prefix) ||
-		prefix == "" && !leased && !strings.HasPrefix(key, LastingPrefix) && !catalog.HasKey(key)
+		prefix == "" && !leased && !strings.HasPrefix(key, lastingPrefix) && !catalog.HasKey(key)
 }
 
 // annotations maps subjects to their lasting annotations.
 type annotations map[string]kv.KeyValue
 
 func (list annotations) add(k kv.KeyValue) {
-	if subject, is := strings.CutPrefix(k.Key, LastingPrefix); is {
+	if subject, is := strings.CutPrefix(k.Key, lastingPrefix); is {
 		list[subject] = k
 	}
 }

@@ -61,7 +61,8 @@ quotation marks is a JSON string. The quotation marks keep spreadsheets from alt
 007, dates and formulas. The encoding base64 means that the value is in base64, and base64-both that
 the key is too. Excel cuts cells at 32,767 characters.
 
-Leased keys are exported without their lease, so they do not expire after an import. Keys below
+The first line has "first":true and the last "last":true, so that import refuses a file that is cut
+off. A leased key has "leased":true, or leased in its encoding, and import leaves it out. Keys below
 values/, locks/ and elections/ are left out unless --prefix names them.`,
 		Example: `  paxosctl export backup.jsonl
   paxosctl export --prefix config/ config.csv
@@ -206,8 +207,8 @@ func (f *exportCmd) leaseNote(r *exportResult) string {
 	case f.noLeased:
 		return fmt.Sprintf("; %s with a lease left out", human.Count(r.Leased, "key"))
 	}
-	return fmt.Sprintf("; this includes %s with a lease. An import does not restore leases; "+
-		"--no-leased leaves such keys out", human.Count(r.Leased, "key"))
+	return fmt.Sprintf("; this includes %s with a lease, which an import leaves out unless it has --leased",
+		human.Count(r.Leased, "key"))
 }
 
 func (f *exportCmd) noteCatalog() {
@@ -231,9 +232,9 @@ func (f *exportCmd) write(ctx context.Context, p *cli.Cluster, r *exportResult, 
 	if err != nil {
 		return err
 	}
-	var shown *progress
+	var shown *cli.Progress
 	for page, named := "", false; ; {
-		k, err := withTimeout(ctx, f.Env, func(ctx context.Context) (client.Keys, error) {
+		k, err := cli.WithinTimeout(ctx, f.Env, func(ctx context.Context) (client.Keys, error) {
 			if named {
 				return p.Page(ctx, client.Prefix(f.prefix), page,
 					append(opts[:len(opts):len(opts)], client.KeysOnly())...)
@@ -245,8 +246,12 @@ func (f *exportCmd) write(ctx context.Context, p *cli.Cluster, r *exportResult, 
 		}
 		if shown == nil {
 			f.Answered()
-			shown = startProgress(&f.Printer, int(k.Count), cli.IsTerminal(out))
-			defer shown.end()
+			printer := f.Printer
+			if cli.IsTerminal(out) { // the keys themselves show the progress
+				printer.Format = "json"
+			}
+			shown = printer.StartProgress("read", int(k.Count))
+			defer shown.End()
 		}
 		// There may be millions of reserved keys, so skip their values.
 		if named && slices.ContainsFunc(k.Keys, func(k client.KV) bool { return !f.leavesOut(k.Key) }) {
@@ -256,7 +261,7 @@ func (f *exportCmd) write(ctx context.Context, p *cli.Cluster, r *exportResult, 
 		if err := f.add(w, r, k.Keys); err != nil {
 			return err
 		}
-		shown.add(len(k.Keys))
+		shown.Add(len(k.Keys))
 		named = len(k.Keys) > 0 && f.leavesOut(k.Keys[len(k.Keys)-1].Key)
 		if page = k.Page; page == "" {
 			return w.Flush()
@@ -307,6 +312,7 @@ func (f *exportCmd) add(w *keyfile.Writer, r *exportResult, keys []client.KV) er
 			entries = append(entries, keyfile.Entry{Key: a.Key, Value: a.Value})
 		}
 		for _, e := range entries {
+			e.Leased = k.Lease != nil
 			if err := w.Write(e); err != nil {
 				return err
 			}
@@ -322,8 +328,8 @@ func (f *exportCmd) readAnnotations(ctx context.Context, p *cli.Cluster, r *expo
 	opts := []client.ReadOption{fresh, client.AtRevision(f.revision), client.PageSize(exportPage)}
 	f.annotations = annotations{}
 	for page := ""; ; {
-		k, err := withTimeout(ctx, f.Env, func(ctx context.Context) (client.Keys, error) {
-			return p.Page(ctx, client.Prefix(LastingPrefix+f.prefix), page, opts...)
+		k, err := cli.WithinTimeout(ctx, f.Env, func(ctx context.Context) (client.Keys, error) {
+			return p.Page(ctx, client.Prefix(lastingPrefix+f.prefix), page, opts...)
 		})
 		if err != nil {
 			return nil, f.incompleteError(r, err)
@@ -342,9 +348,9 @@ func (f *exportCmd) readAnnotations(ctx context.Context, p *cli.Cluster, r *expo
 	}
 }
 
-// withTimeout gives one request its own --timeout.
-func withTimeout[T any](ctx context.Context, env *cli.Env, ask func(context.Context) (T, error)) (T, error) {
-	ctx, cancel := env.WithTimeout(ctx)
-	defer cancel()
-	return ask(ctx)
+func perSecond(keys int, took time.Duration) float64 {
+	if took <= 0 {
+		return 0
+	}
+	return float64(int(float64(keys) / took.Seconds()))
 }

@@ -12,6 +12,7 @@ import (
 	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/keyfile"
+	"paxos/kv"
 	"paxos/paxos"
 )
 
@@ -22,8 +23,10 @@ type importCmd struct {
 	prefix, toPrefix string
 	toPrefixGiven    bool
 	dryRun, anew     bool
+	withLeased       bool
+	noRaise          bool
 	source           keySource
-	repeat           string // what continues a run that did not end
+	snapshot         *kv.View // of etcd, or nil
 }
 
 type importResult struct {
@@ -32,6 +35,7 @@ type importResult struct {
 	// Written counts this run's keys, Before those of an interrupted run.
 	Written  int          `json:"written"`
 	Before   int          `json:"before"`
+	Leased   int          `json:"leased_left_out,omitempty"`
 	Revision paxos.Number `json:"revision"`
 	Seconds  float64      `json:"seconds"`
 	Rate     float64      `json:"per_second"`
@@ -48,21 +52,30 @@ type dryRunResult struct {
 // importTimeout is the default timeout of a block. It outlasts a restart of the cluster.
 const importTimeout = time.Minute
 
-func Import(env *cli.Env) *cobra.Command {
-	f := &importCmd{Env: env, repeat: "import the same file again"}
-	cmd := &cobra.Command{
-		Use: "import FILE|-", SuggestFor: []string{"restore", "load"},
-		Short: "Writes the keys of a file into the store.", Args: cli.ExactArgs("FILE"),
-		Long: `It reads JSON Lines and CSV, also as spreadsheets save them, and the output of consul kv export and
-etcdctl get -w json. A Consul key's flags are stored in an extra key, which the counts include. An
-existing key gets the file's value and loses its lease; other keys stay.
+var importHelp = `It reads JSON Lines and CSV, also as spreadsheets save them, etcd's snapshot, and the output of
+consul kv export and etcdctl get -w json. A Consul key's flags are stored in an extra key, which the
+counts include. An existing key gets the file's value and loses its lease; other keys stay.
+
+Keys of etcd's snapshot keep their leases, which begin their time to live anew. Other files lack
+that time, so their leased keys are left out, unless you add --leased.
+
+Before it writes keys of etcd, it raises the store's revision above etcd's, which only root may do.
+Watches of the imported prefix must then read the keys again. Other watches go on.
 
 It checks the whole file first: a bad line is exit code 2, and nothing is written. Then it writes up
 to ` + fmt.Sprint(BlockKeys) + ` keys in each revision, so readers see a partial import. A later failure
 is exit code 1, or 6 if the cluster did not answer.
 
 To resume, import the same file again within 23 hours: keys that were already written are not
-touched. After a complete import, or with --anew, all keys are written again.`,
+touched. After a complete import, or with --anew, all keys are written again.`
+
+// Import returns the command paxosctl import.
+func Import(env *cli.Env, loadEtcd EtcdLoader) *cobra.Command {
+	f := &importCmd{Env: env}
+	cmd := &cobra.Command{
+		Use: "import FILE|-", SuggestFor: []string{"restore", "load"},
+		Short: "Writes the keys of a file into the store.", Args: cli.ExactArgs("FILE"),
+		Long: importHelp,
 		Example: `  paxosctl import backup.jsonl
   paxosctl import --dry-run config.csv
   gunzip -c backup.jsonl.gz | paxosctl import -
@@ -73,8 +86,11 @@ touched. After a complete import, or with --anew, all keys are written again.`,
 	cmd.Flags().StringVar(&f.toPrefix, "to-prefix", "", "replace --prefix with this")
 	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "only count new, changed and equal keys")
 	cmd.Flags().BoolVar(&f.anew, "anew", false, "start over instead of resuming")
+	cmd.Flags().BoolVar(&f.withLeased, "leased", false, "also write the leased keys of a file, which then never expire")
+	cmd.Flags().BoolVar(&f.noRaise, "no-raise", false, "keep the store's revision: only if no program has etcd's")
 	env.StoreFlags(cmd, "time limit of each block (default 1m)")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		defer kv.Catch(&err)
 		format, err := parseFormat(f.format, keyfile.Etcd, keyfile.Consul)
 		if err != nil {
 			return err
@@ -86,12 +102,18 @@ touched. After a complete import, or with --anew, all keys are written again.`,
 			return err
 		}
 		defer leave()
-		f.source = f.ofFile(file)
+		if f.source = f.ofFile(file); isEtcdSnapshot(file) {
+			if f.snapshot, leave, err = loadEtcd(cmd.Context(), &env.Printer, args[0], file); err != nil {
+				return err
+			}
+			defer leave()
+			f.source = f.ofSnapshot
+		}
 		plan, err := f.plan(format)
 		if err != nil {
 			return err
 		}
-		if plan.keys == 0 && plan.left > 0 {
+		if plan.keys+plan.leased == 0 && plan.left > 0 {
 			return exit.Errorf(exit.NotFound,
 				"nothing was changed; "+human.Count(plan.left, "other key")+" can be imported without --prefix",
 				"%s has no key that begins with %s", human.Cell(args[0]), human.Quote(f.prefix))
@@ -117,10 +139,14 @@ func (f *importCmd) run(ctx context.Context, p *cli.Cluster, plan *importPlan) e
 	if plan.left > 0 {
 		f.Tell("%s left out: they do not begin with %s", human.Count(plan.left, "key"), human.Quote(f.prefix))
 	}
+	if plan.leased > 0 {
+		f.Tell("%s left out: the file does not say when their leases end; --leased writes them without a lease",
+			human.Count(plan.leased, "key"))
+	}
 	if plan.keys == 0 {
 		f.Tell("there are no keys to import")
 	}
-	w := &importWriter{importCmd: f, to: p, plan: plan, begun: time.Now()}
+	w := &importWriter{importCmd: f, to: p, plan: plan, begun: time.Now(), granted: map[kv.LeaseID]kv.LeaseID{}}
 	err := w.tryLimits(ctx)
 	f.Answered()
 	if err == nil && f.dryRun {
@@ -135,6 +161,9 @@ func (f *importCmd) run(ctx context.Context, p *cli.Cluster, plan *importPlan) e
 	f.Changed("%s imported", human.Count(plan.keys, "key"))
 	r := w.result()
 	f.tellBefore(r)
+	if w.ended > 0 {
+		f.Tell("%s left out: their leases have ended", human.Count(w.ended, "key"))
+	}
 	return f.Print(r, func(row func(...any)) {
 		row("KEYS", "WRITTEN", "BEFORE", "REVISION", "SECONDS", "KEYS/S")
 		row(r.Keys, r.Written, r.Before, r.Revision, fmt.Sprintf("%.1f", r.Seconds), fmt.Sprintf("%.0f", r.Rate))

@@ -52,6 +52,8 @@ func newBlock(entries []keyfile.Entry) block {
 type importPlan struct {
 	format                   keyfile.Format
 	keys, left               int      // left out by --prefix
+	leased                   int      // keys that are left out because of their lease
+	origin                   origin   // of a file of etcd
 	columns                  []string // that are no part of a key
 	warning                  *keyfile.Error
 	sums                     [][sha256.Size]byte
@@ -114,7 +116,7 @@ func spool(in io.Reader, format keyfile.Format) (*os.File, func(), error) {
 	return nil, nil, exit.Errorf(exit.Usage, "nothing was changed", "%w", err)
 }
 
-// keySource returns the same keys on each call. It may record findings in the plan.
+// keySource returns the same keys on each call. It records its findings in the plan.
 type keySource func(*importPlan) iter.Seq2[keyfile.Entry, error]
 
 func (f *importCmd) ofFile(file *os.File) keySource {
@@ -139,23 +141,40 @@ func (f *importCmd) readFile(file *os.File, p *importPlan, yield func(keyfile.En
 	for {
 		e, err := r.Next()
 		if errors.Is(err, io.EOF) {
-			p.warning = r.Warning()
+			p.warning, p.origin.revision = r.Warning(), r.Revision()
 			return nil
-		}
-		if err != nil {
+		} else if err != nil || !yield(e, nil) {
 			return err
 		}
-		var wanted bool
-		if e.Key, wanted = f.storedKey(&e); !wanted {
-			p.left++
-			continue
-		}
-		if !yield(e, nil) {
-			return nil
-		}
-		if e.Flags != 0 {
-			if e.Key, e.Value = consul.FlagsAnnotation(e.Key, e.Flags); !yield(e, nil) {
-				return nil
+	}
+}
+
+// entries yields the selected keys under their new names, each followed by its flags.
+func (f *importCmd) entries(p *importPlan) iter.Seq2[keyfile.Entry, error] {
+	return func(yield func(keyfile.Entry, error) bool) {
+		for e, err := range f.source(p) {
+			var wanted bool
+			switch e.Key, wanted = f.storedKey(&e); {
+			case err != nil:
+				yield(e, err)
+				return
+			case !wanted:
+				p.left++
+				continue
+			case e.IsName:
+				p.origin.add(kv.FlatName(e.Key))
+			}
+			if e.Leased && e.Lease == 0 && !f.withLeased {
+				p.leased++
+				continue
+			}
+			if !yield(e, nil) {
+				return
+			}
+			if e.Flags != 0 {
+				if e.Key, e.Value = consul.FlagsAnnotation(e.Key, e.Flags); !yield(e, nil) {
+					return
+				}
 			}
 		}
 	}
@@ -181,7 +200,7 @@ func (f *importCmd) blocks(p *importPlan) iter.Seq2[block, error] {
 	return func(yield func(block, error) bool) {
 		var entries []keyfile.Entry
 		size := 0
-		for e, err := range annotationsLast(f.source(p)) {
+		for e, err := range annotationsLast(f.entries(p)) {
 			if err != nil {
 				yield(block{}, err)
 				return
@@ -245,7 +264,7 @@ func (f *importCmd) planWith(format keyfile.Format, seen map[uint64]int) (*impor
 				p.longestKey = keyfile.Entry{Key: e.Key, Line: e.Line}
 			}
 			if len(e.Value) > len(p.longestValue.Value) {
-				p.longestValue = keyfile.Entry{Value: e.Value, Line: e.Line}
+				p.longestValue = e
 			}
 			if p.binaryKey.Key == "" && !utf8.ValidString(e.Key) {
 				p.binaryKey = keyfile.Entry{Key: e.Key, Line: e.Line}
@@ -268,7 +287,11 @@ func importable(e keyfile.Entry) error {
 }
 
 func lineError(e keyfile.Entry, err error) error {
+	place := fmt.Sprintf("line %d", e.Line)
+	if e.Line == 0 { // a snapshot has no lines
+		place = fmt.Sprintf("key %.100q", kv.FlatName(e.Key))
+	}
 	return (&exit.Error{Code: exit.Usage,
 		Hint: "delete the line; --prefix imports some of the keys, --to-prefix imports them under other names",
-		Err:  fmt.Errorf("line %d: %s; nothing was imported", e.Line, cli.Sentence(err))}).Because(err)
+		Err:  fmt.Errorf("%s: %s; nothing was imported", place, cli.Sentence(err))}).Because(err)
 }

@@ -19,12 +19,13 @@ import (
 func (w *importWriter) result() importResult {
 	took := time.Since(w.begun)
 	return importResult{Format: w.plan.format, Keys: w.plan.keys, Written: w.written, Before: w.before,
+		Leased:   w.plan.leased + w.ended,
 		Revision: paxos.Number(w.revision),
 		Seconds:  took.Seconds(), Rate: perSecond(w.written, took)}
 }
 
 func (w *importWriter) again() string {
-	return w.repeat + ": it resumes, and writes nothing twice"
+	return "import the same file again: it resumes, and writes nothing twice"
 }
 
 func (w *importWriter) stopped(ctx context.Context, err error) error {
@@ -59,8 +60,8 @@ func (w *importWriter) stopped(ctx context.Context, err error) error {
 type comparison struct{ missing, changed, equal atomic.Int64 }
 
 func (w *importWriter) compare(ctx context.Context) error {
-	shown := startProgress(&w.Printer, w.plan.keys, false)
-	defer shown.end()
+	shown := w.StartProgress("compared", w.plan.keys)
+	defer shown.End()
 	var all comparison
 	g, soon := errgroup.WithContext(ctx)
 	g.SetLimit(maxInflight)
@@ -69,14 +70,14 @@ func (w *importWriter) compare(ctx context.Context) error {
 			return errors.Join(g.Wait(), err)
 		}
 		g.Go(func() error {
-			defer shown.add(len(b.entries))
+			defer shown.Add(len(b.entries))
 			return w.compareBlock(soon, b.entries, &all)
 		})
 	}
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	shown.end()
+	shown.End()
 	r := dryRunResult{w.plan.format, w.plan.keys, int(all.missing.Load()), int(all.changed.Load()),
 		int(all.equal.Load())}
 	return w.Print(r, func(row func(...any)) {
@@ -88,7 +89,7 @@ func (w *importWriter) compare(ctx context.Context) error {
 // compareBlock reads keys in one transaction, or in halves if the values are too large.
 func (w *importWriter) compareBlock(ctx context.Context, entries []keyfile.Entry, all *comparison) error {
 	if len(entries) == 1 {
-		got, err := withTimeout(ctx, w.Env, func(ctx context.Context) (client.Got, error) {
+		got, err := cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (client.Got, error) {
 			return w.to.Get(ctx, entries[0].Key)
 		})
 		if err != nil && !errors.Is(err, client.ErrNotFound) {
@@ -101,7 +102,7 @@ func (w *importWriter) compareBlock(ctx context.Context, entries []keyfile.Entry
 	for _, e := range entries {
 		txn.Then = append(txn.Then, client.ThenGet(client.One(e.Key)))
 	}
-	answer, err := withTimeout(ctx, w.Env,
+	answer, err := cli.WithinTimeout(ctx, w.Env,
 		func(ctx context.Context) (client.Written, error) { return w.to.Txn(ctx, txn) })
 	if errors.Is(err, client.ErrBadRequest) {
 		half := len(entries) / 2

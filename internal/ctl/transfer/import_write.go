@@ -35,16 +35,21 @@ type importWriter struct {
 
 	mu              sync.Mutex
 	written, before int
-	revision        uint64 // of the last block
-	inDoubt         bool   // the outcome of a block is unknown
+	revision        uint64                    // of the last block
+	inDoubt         bool                      // the outcome of a block is unknown
+	ended           int                       // keys whose lease has ended before they could be written
+	granted         map[kv.LeaseID]kv.LeaseID // by etcd's ids; only the loop of run uses it
 }
 
 func (w *importWriter) run(ctx context.Context) error {
 	if err := w.findRun(ctx); err != nil {
 		return err
 	}
-	shown := startProgress(&w.Printer, w.plan.keys, false)
-	defer shown.end()
+	if err := w.raiseRevision(ctx); err != nil {
+		return err
+	}
+	shown := w.StartProgress("written", w.plan.keys)
+	defer shown.End()
 	g, soon := errgroup.WithContext(ctx)
 	g.SetLimit(maxInflight)
 	place, subjects := 0, false // subjects: keys that may have annotations are in flight
@@ -63,6 +68,9 @@ func (w *importWriter) run(ctx context.Context) error {
 			g.SetLimit(maxInflight)
 		}
 		subjects = !isAnnotation(b.entries[0].Key)
+		if err := w.grantLeases(ctx, b.entries); err != nil {
+			return errors.Join(g.Wait(), err)
+		}
 		name := fmt.Sprintf("%s-%d", w.name, place)
 		g.Go(func() error {
 			if soon.Err() != nil {
@@ -72,7 +80,7 @@ func (w *importWriter) run(ctx context.Context) error {
 			if err := w.put(ctx, name, b.entries); err != nil {
 				return err
 			}
-			shown.add(len(b.entries))
+			shown.Add(len(b.entries))
 			return nil
 		})
 		place++
@@ -85,10 +93,10 @@ func (w *importWriter) run(ctx context.Context) error {
 	}
 	if err := w.mark(ctx, "end"); err != nil {
 		// The import is done. If the mark was applied, to repeat the import would write every key again.
-		shown.end()
+		shown.End()
 		w.Tell("all keys are written, and there is nothing to repeat. "+
 			"The cluster may not have recorded that the import ended (%s): "+
-			"to write the same keys again within %d hours, use --anew", cli.Sentence(err), HoursRemembered)
+			"to write the same keys again within %d hours, use --anew", cli.Sentence(err), hoursRemembered)
 	}
 	return nil
 }
@@ -104,22 +112,22 @@ func (w *importWriter) tryLimits(ctx context.Context) error {
 		tried = append(tried, w.plan.binaryKey)
 	}
 	for _, e := range tried {
-		key := cmp.Or(e.Key, w.plan.longestKey.Key, "a")
-		_, err := withTimeout(ctx, w.Env, func(ctx context.Context) (client.Written, error) {
+		key := cmp.Or(e.Key, "a")
+		_, err := cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (client.Written, error) {
 			// After Missing, the comparison never reads a value. The present value of the key may be lost.
 			return w.to.Txn(ctx, client.Txn{If: []client.Condition{client.Missing(key), client.ValueIs(key, e.Value)}})
 		})
-		if errors.Is(err, client.ErrBadRequest) && e.Line > 0 {
+		if isTooLarge(err) && e.Value != "" {
+			err = w.tryLarge(ctx, key, e.Value, err)
+		}
+		if errors.Is(err, client.ErrBadRequest) {
 			return lineError(e, err)
-		} else if errors.Is(err, client.ErrBadRequest) {
-			return exit.Errorf(exit.Usage, "raise --max-key-bytes or --max-value-bytes, or choose another --prefix",
-				"key %.100q: %s; nothing was written", key, cli.Sentence(err))
 		}
 		if err != nil && !lacksRight(err) { // sizes are checked before rights, and to write is enough
 			return err
 		}
 	}
-	answer, err := withTimeout(ctx, w.Env, func(ctx context.Context) (client.Written, error) {
+	answer, err := cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (client.Written, error) {
 		return w.to.Txn(ctx, client.Txn{})
 	})
 	w.now = uint64(answer.Revision)
@@ -128,18 +136,21 @@ func (w *importWriter) tryLimits(ctx context.Context) error {
 
 // lacksRight reports whether a logged-in user was denied.
 func lacksRight(err error) bool {
-	p, ok := errors.AsType[*client.Problem](err)
-	return ok && p.Type == "urn:paxos:"+kv.FailDenied
+	return cli.KindOf(err) == kv.FailDenied
 }
 
-// HoursRemembered is how long a run can be resumed. Runs are named by their starting hour, and idempotency keys last a
+func isTooLarge(err error) bool { return cli.KindOf(err) == "too-large" }
+
+func hasNoLease(err error) bool { return cli.KindOf(err) == kv.FailNoLease }
+
+// hoursRemembered is how long a run can be resumed. Runs are named by their starting hour, and idempotency keys last a
 // day.
-const HoursRemembered = 23
+const hoursRemembered = 23
 
 // findRun resumes the last run of these keys if it is unfinished and --anew is not set. Otherwise it begins a run.
 func (w *importWriter) findRun(ctx context.Context) error {
 	hour := time.Now().Unix() / 3600
-	for back := -1; back <= HoursRemembered; back++ { // another machine's clock may be ahead
+	for back := -1; back <= hoursRemembered; back++ { // another machine's clock may be ahead
 		number := 0
 		for ; ; number++ {
 			has, err := w.marked(ctx, hour-int64(back), number, "begin")
@@ -176,7 +187,7 @@ func (w *importWriter) runName(hour int64, number int) string {
 }
 
 func (w *importWriter) marked(ctx context.Context, hour int64, number int, what string) (bool, error) {
-	o, err := withTimeout(ctx, w.Env, func(ctx context.Context) (client.Outcome, error) {
+	o, err := cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (client.Outcome, error) {
 		return w.to.Outcome(ctx, w.runName(hour, number)+"-"+what)
 	})
 	if lacksRight(err) {
@@ -186,38 +197,46 @@ func (w *importWriter) marked(ctx context.Context, hour int64, number int, what 
 }
 
 func (w *importWriter) mark(ctx context.Context, what string) error {
-	_, err := withTimeout(ctx, w.Env, func(ctx context.Context) (client.Written, error) {
+	_, err := cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (client.Written, error) {
 		return w.to.Txn(ctx, client.Txn{}, client.Key(w.name+"-"+what))
 	})
 	return err
 }
 
-// put writes keys at one revision, or in halves if the cluster allows fewer operations.
+// put writes keys at one revision, or in halves if the cluster allows fewer operations, or a lease has ended.
 func (w *importWriter) put(ctx context.Context, name string, entries []keyfile.Entry) error {
 	var txn client.Txn
 	for _, e := range entries {
-		txn.Then = append(txn.Then, client.ThenPut(e.Key, e.Value))
-		if e.HasFlags && e.Flags == 0 { // the key may have had others
+		put := client.ThenPut(e.Key, e.Value)
+		if e.Lease != 0 {
+			put.Put.Lease = &e.Lease
+		}
+		if txn.Then = append(txn.Then, put); e.HasFlags && e.Flags == 0 { // the key may have had others
 			annotation, _ := consul.FlagsAnnotation(e.Key, 0)
 			txn.Then = append(txn.Then, client.ThenDelete(client.One(annotation)))
 		}
 	}
-	answer, err := withTimeout(ctx, w.Env, func(ctx context.Context) (client.Written, error) {
+	answer, err := cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (client.Written, error) {
 		return w.to.Txn(ctx, txn, client.Key(name))
 	})
-	if half := len(entries) / 2; errors.Is(err, client.ErrBadRequest) && half > 0 {
+	if half := len(entries) / 2; half > 0 && (errors.Is(err, client.ErrBadRequest) || hasNoLease(err)) {
 		return errors.Join(w.put(ctx, name+"a", entries[:half]), w.put(ctx, name+"b", entries[half:]))
+	}
+	revision := uint64(answer.Revision)
+	if isTooLarge(err) {
+		revision, err = w.putLarge(ctx, name, &entries[0])
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if err != nil {
+	switch w.revision = max(w.revision, revision); {
+	case hasNoLease(err):
+		w.ended++
+	case err != nil:
 		w.inDoubt = w.inDoubt || errors.Is(err, client.ErrUnknown)
 		return err
-	}
-	w.revision = max(w.revision, uint64(answer.Revision))
-	if uint64(answer.Revision) > w.now {
+	case revision > w.now:
 		w.written += len(entries)
-	} else {
+	default:
 		w.before += len(entries)
 	}
 	return nil

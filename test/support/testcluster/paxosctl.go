@@ -47,7 +47,7 @@ func (h *Host) Paxosctl(args ...string) Result {
 func (c *Cluster) paxosctl(from netip.Addr, endpoints []*Host, args []string) func(context.Context) Result {
 	var flags []string
 	readsFiles := len(args) > 1 && args[0] == "backup" &&
-		slices.Contains([]string{"show", "verify", "changes"}, args[1])
+		slices.Contains([]string{"show", "verify"}, args[1])
 	hasEndpoints := slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--endpoints") })
 	if !readsFiles && !hasEndpoints {
 		for _, h := range endpoints {

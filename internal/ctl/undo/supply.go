@@ -1,4 +1,4 @@
-package transfer
+package undo
 
 import (
 	"cmp"
@@ -35,6 +35,15 @@ type supplier struct {
 	resumed map[string]bool
 }
 
+func newSupplier(u *run) *supplier {
+	s := &supplier{env: u.Env, cluster: u.cluster, states: []*kv.View{u.source.State}, sent: map[delivery]bool{},
+		repaired: map[string]bool{}, resumed: map[string]bool{}}
+	if u.source.Base != nil {
+		s.states = append(s.states, u.source.Base)
+	}
+	return s
+}
+
 // delivery is one value for one learner.
 type delivery struct {
 	address, key string
@@ -50,10 +59,9 @@ type learnerLosses struct {
 // run hands over each lost value that the source has, until no learner waits for one. A slot may need several values,
 // and reveals one at a time. run fails if all learners wait for a value that the source lacks.
 func (s *supplier) run(ctx context.Context) error {
-	s.sent, s.repaired, s.resumed = map[delivery]bool{}, map[string]bool{}, map[string]bool{}
 	// Who cannot reach the learners may still write keys. If the cluster is down, the write says so.
 	addresses, _ := s.env.AddressesOf(ctx, s.cluster, paxos.LearnerRole)
-	patience := cmp.Or(s.env.Timeout, importTimeout)
+	patience := cmp.Or(s.env.Timeout, writeTimeout)
 	for end := time.Now().Add(patience); ; {
 		learners, err := s.ask(ctx, addresses)
 		if err != nil {
@@ -122,7 +130,7 @@ func (s *supplier) supply(ctx context.Context, l learnerLosses) error {
 		if value == "" || s.sent[d] {
 			continue
 		}
-		limited, cancel := context.WithTimeout(ctx, cmp.Or(s.env.Timeout, importTimeout))
+		limited, cancel := context.WithTimeout(ctx, cmp.Or(s.env.Timeout, writeTimeout))
 		err := s.cluster.SupplyValue(limited, l.address, value)
 		if cancel(); err != nil && !errors.Is(err, client.ErrNotFound) { // another learner may have been faster
 			return fmt.Errorf("hand the value of %s to the learner at %s: %w", human.Cell(d.key), l.address, err)

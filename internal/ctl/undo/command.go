@@ -1,0 +1,172 @@
+package undo
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/internal/base/exit"
+	"paxos/internal/base/human"
+	"paxos/internal/ctl/cli"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// Command has the flags of an undo.
+type Command struct {
+	*cli.Env
+	Selection
+	dryRun, onlyMissing, overwrite bool
+}
+
+// NewCommand adds the flags to paxosctl restore.
+func NewCommand(env *cli.Env, cmd *cobra.Command) *Command {
+	c, flags := &Command{Env: env}, cmd.Flags()
+	flags.StringArrayVar(&c.prefixes, "prefix", nil, "bring back the keys with this prefix; may be repeated")
+	flags.StringArrayVar(&c.patterns, "match", nil,
+		"bring back the keys with this pattern, where * is any text; may be repeated")
+	flags.BoolVar(&c.all, "all", false, "confirm --prefix '', which selects all keys")
+	flags.StringVar(&c.from, "from", "", "with --prefix: leave out the keys before this one")
+	flags.BoolVar(&c.exact, "exact", false, "with --prefix: only the key that equals the prefix")
+	flags.BoolVar(&c.dryRun, "dry-run", false, "with --prefix: print the plan, and change nothing")
+	flags.BoolVar(&c.onlyMissing, "missing", false, "with --prefix: write the missing keys, and keep those that differ")
+	flags.BoolVar(&c.overwrite, "overwrite", false, "with --prefix: also write the keys that differ")
+	cli.Exclusive(cmd, "missing", "overwrite")
+	return c
+}
+
+// Check validates the flags. Call it before any other method.
+func (c *Command) Check(cmd *cobra.Command) error {
+	for _, name := range []string{"from", "all", "exact", "dry-run", "missing", "overwrite"} {
+		if cmd.Flags().Changed(name) && c.IsEmpty() {
+			return exit.Usagef("--%s requires --prefix or --match", name)
+		}
+	}
+	return c.compile()
+}
+
+// run is one undo at a cluster.
+type run struct {
+	*Command
+	cluster   *cli.Cluster
+	clusterID paxos.ClusterID // zero if no client service has told it
+	source    *Source
+	begun     time.Time
+	// resumed has the keys for whose lost values the learners were waiting. The commands that waited may change them.
+	resumed map[string]bool
+}
+
+// Run brings the selected keys of a source back. The caller must defer kv.Catch.
+func (c *Command) Run(ctx context.Context, source *Source) error {
+	u, err := c.connect(ctx)
+	if err != nil {
+		return cmp.Or(c.checkHasKeys(source), err)
+	}
+	defer u.cluster.Close()
+	u.source = source
+	return u.undo(ctx)
+}
+
+// RunFromHistory is like Run, and takes the keys from an old revision of the store itself.
+func (c *Command) RunFromHistory(ctx context.Context, revision kv.Revision, spill kv.Spill) error {
+	u, err := c.connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer u.cluster.Close()
+	if u.source, err = u.readHistory(ctx, revision, spill); err != nil {
+		return err
+	}
+	return u.undo(ctx)
+}
+
+func (c *Command) connect(ctx context.Context) (*run, error) {
+	cluster, err := cli.WithinTimeout(ctx, c.Env, c.FindCluster)
+	if err != nil {
+		return nil, err
+	}
+	u := &run{Command: c, cluster: cluster, begun: time.Now()}
+	for i := 0; i < len(cluster.Endpoints) && u.clusterID.IsZero(); i++ {
+		limited, cancel := context.WithTimeout(ctx, cluster.AnswerTimeout())
+		health, _ := cluster.Health(limited, cluster.Endpoints[i]) // if the cluster is down, the first read says so
+		cancel()
+		u.clusterID = health.Cluster
+	}
+	return u, nil
+}
+
+func (u *run) undo(ctx context.Context) error {
+	defer u.WarnIfSlow()()
+	supplier := newSupplier(u)
+	u.resumed = supplier.resumed
+	p, err := u.supplyAndCompare(ctx, supplier)
+	if err != nil {
+		return err
+	}
+	r := u.newResult(p, len(supplier.repaired))
+	switch {
+	case u.source.IsEtcd && u.source.State.Revision() > p.seenAt:
+		return exit.Errorf(exit.Usage, "nothing was changed; paxosctl import takes the same file, raises the "+
+			"revision and keeps the leases", "%s is from an etcd at revision %d, and not from the past of this "+
+			"cluster, which is at %d", human.Cell(u.source.Name), u.source.State.Revision(), p.seenAt)
+	case u.dryRun:
+		return u.printPlan(r, p, func(state) bool { return true })
+	case r.Different > 0 && !u.onlyMissing && !u.overwrite:
+		return cmp.Or(u.printPlan(r, p, func(s state) bool { return s == different }), exit.Errorf(exit.Conflict,
+			"nothing was written; --missing keeps these keys and writes the missing ones, --overwrite writes both",
+			"%s %s from the source", human.Count(r.Different, "key"), human.Plural(r.Different, "differs", "differ")))
+	}
+	u.tell("%s", r.heading())
+	w := &writer{run: u, seenAt: p.seenAt}
+	if err := w.writeAll(ctx, p); err != nil {
+		return err
+	}
+	r.addOutcomes(p, w.revision)
+	if err := u.writeCatalog(ctx, r); err != nil {
+		return err
+	}
+	return u.report(r, p, w.refusal)
+}
+
+// supplyAndCompare hands the learners their lost values first. The comparison may reveal further ones.
+func (u *run) supplyAndCompare(ctx context.Context, s *supplier) (p *plan, err error) {
+	keys := u.count(u.source.State)
+	for {
+		before := len(s.repaired)
+		if !u.dryRun {
+			if err := s.run(ctx); err != nil {
+				return nil, err
+			}
+		}
+		if len(s.repaired) == 0 && p == nil && keys == 0 {
+			if err := u.checkHasKeys(u.source); err != nil {
+				return nil, err
+			}
+		}
+		if p != nil && len(s.repaired) == before {
+			return p, nil
+		}
+		if p, err = u.compare(ctx, keys); err != nil || p.lost == 0 {
+			return p, u.readError(err)
+		}
+	}
+}
+
+func (u *run) readError(err error) error {
+	if cli.KindOf(err) != kv.FailDenied {
+		return err
+	}
+	// The store's own sentence may name the hidden keys that hold Consul's flags.
+	return exit.Errorf(exit.Denied, "nothing was changed; paxosctl role get ROLE lists a role's rights",
+		"you may not read all keys that %s may select; a pattern needs all keys with the text before its first *",
+		u.Selection.String())
+}
+
+// tell writes a note, unless the output is JSON.
+func (c *Command) tell(format string, args ...any) {
+	if c.Format != "json" {
+		c.Note(format, args...)
+	}
+}

@@ -1,0 +1,106 @@
+package undo
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"paxos/client"
+	"paxos/internal/base/exit"
+	"paxos/internal/base/human"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/store/catalog"
+	"paxos/kv"
+)
+
+// Why keys are left out.
+const (
+	whyReserved   = "only the store writes below values/, locks/ and elections/"
+	whyLeased     = "Consul's sessions, reports of TTL checks and services with a lease end with their leases"
+	whyRegistered = "their services or nodes are registered now"
+	whyWaited     = "the learners go on with the commands that have waited for their values"
+	whyEnded      = "their leases have ended"
+)
+
+// reserved counts the keys with a selected prefix that only the store writes.
+func (s *Selection) reserved(state *kv.View) (n int) {
+	for _, own := range cli.ReservedPrefixes {
+		var spans []kv.Span
+		for _, prefix := range s.prefixes {
+			if !s.exact && (strings.HasPrefix(own, prefix) || strings.HasPrefix(prefix, own)) {
+				spans = append(spans, kv.Prefix(max(own, prefix)))
+			}
+		}
+		for _, span := range merge(spans) {
+			if span.Key = max(span.Key, s.from); span.Key < span.End {
+				found, _ := state.Range(kv.Range{Span: span, CountOnly: true})
+				n += found.Count
+			}
+		}
+	}
+	return n
+}
+
+// catalog returns the selected keys of the catalog of services, and counts the hidden keys that have a lease.
+func (s *Selection) catalog(state *kv.View) (keys []kv.KeyValue, leased int) {
+	if !s.hasCatalog() {
+		return nil, 0
+	}
+	for _, kind := range []kv.Annotation{kv.Catalog, kv.Leased, kv.Owner, kv.Public} {
+		found, _ := state.Range(kv.Range{Span: kv.Prefix(kind.Key(""))})
+		for _, k := range found.KVs {
+			if k.Lease != 0 {
+				leased++
+			} else if catalog.HasKey(k.Key) {
+				keys = append(keys, k)
+			}
+		}
+	}
+	return keys, leased
+}
+
+// writeCatalog writes each registration that the cluster lacks. An existing one describes a running program, and stays.
+func (u *run) writeCatalog(ctx context.Context, r *result) error {
+	all, _ := u.catalog(u.source.State)
+	for _, keys := range catalog.GroupKeys(all) {
+		var txn client.Txn
+		for _, k := range keys {
+			txn.If, txn.Then = append(txn.If, client.Missing(k.Key)), append(txn.Then, client.ThenPut(k.Key, k.Value))
+		}
+		done, err := cli.WithinTimeout(ctx, u.Env, func(ctx context.Context) (client.Written, error) {
+			return u.cluster.Txn(ctx, txn)
+		})
+		switch {
+		case err != nil:
+			return fmt.Errorf("the keys are written, but not all services: %w", err)
+		case done.Succeeded:
+			r.Registrations, r.Revision = r.Registrations+1, done.Revision
+		default:
+			r.leaveOut(len(keys), whyRegistered)
+		}
+	}
+	return nil
+}
+
+// checkHasKeys fails if the source has nothing to bring back, and says why.
+func (c *Command) checkHasKeys(source *Source) error {
+	services, leased := c.catalog(source.State)
+	if c.count(source.State)+len(services) > 0 {
+		return nil
+	}
+	whole := c.Selection
+	whole.from = ""
+	if before := whole.count(source.State); before > 0 {
+		return exit.Errorf(exit.NotFound, "nothing was changed; leave --from out to write them all",
+			"--from %s leaves out %s: no key sorts at or after that value", human.Quote(c.from),
+			human.Count(before, "key"))
+	}
+	const hint = "nothing was changed; they come back only with a restore of the whole cluster"
+	if reserved := whole.reserved(source.State); reserved > 0 {
+		return exit.Errorf(exit.NotFound, hint, "%s left out on purpose: %s", human.Count(reserved, "key"), whyReserved)
+	} else if leased > 0 {
+		return exit.Errorf(exit.NotFound, hint, "%s left out on purpose: %s", human.Count(leased, "key"), whyLeased)
+	}
+	return exit.Errorf(exit.NotFound, "nothing was changed; check the spelling, or take an earlier state",
+		"%s has no key for %s", source.Name, c.Selection.String())
+}

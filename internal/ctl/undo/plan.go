@@ -1,0 +1,241 @@
+package undo
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"paxos/client"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/frontend/consul"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// state says how a key of the store compares with the source, or what became of its write.
+type state string
+
+const (
+	missing      state = "missing" // also if its value is lost
+	different    state = "different"
+	equal        state = "equal"
+	createdSince state = "created since"
+	leaseEnded   state = "lease ended"
+
+	written      state = "written"
+	changedSince state = "changed meanwhile"
+	refused      state = "refused"
+)
+
+// item is a selected key. It has no value, so a plan needs memory only for names.
+type item struct {
+	key          string
+	state        state
+	create, then kv.Revision // in the source
+	now          kv.Revision // in the store; 0 if the key is missing
+	lease        kv.LeaseID
+	annotation   *client.RestoredValue // to write with the key, or nil
+	isInDoubt    bool                  // an earlier write of it may have been applied
+}
+
+// plan is the result of a comparison.
+type plan struct {
+	items  []item // in the order of their keys, without the equal ones
+	equal  int
+	lost   int         // keys that exist with a lost value
+	waited int         // keys that are left to the commands that have waited for their values
+	seenAt kv.Revision // no key was read before this revision
+}
+
+func (p *plan) count(s state) (n int) {
+	for i := range p.items {
+		if p.items[i].state == s {
+			n++
+		}
+	}
+	return n
+}
+
+// liveKey is a key of the store.
+type liveKey struct {
+	client.KV
+	isLost bool
+}
+
+// planner compares the store with a source. It reads each page at the present revision, so no compaction can stop it.
+type planner struct {
+	*run
+	plan
+	leases      map[kv.LeaseID]bool
+	annotations map[string]client.KV // the lasting ones of the store, by subject
+	progress    *cli.Progress
+}
+
+func (u *run) compare(ctx context.Context, keys int) (*plan, error) {
+	leases, err := cli.WithinTimeout(ctx, u.Env, func(ctx context.Context) (client.Leases, error) {
+		return u.cluster.Leases(ctx)
+	})
+	if u.Answered(); err != nil {
+		return nil, err
+	}
+	p := &planner{run: u, leases: map[kv.LeaseID]bool{}, annotations: map[string]client.KV{},
+		progress: u.StartProgress("compared", keys)}
+	defer p.progress.End()
+	p.seenAt = kv.Revision(leases.Revision)
+	for _, id := range leases.Leases {
+		p.leases[id] = true
+	}
+	for _, span := range u.spans {
+		err := u.readAll(ctx, kv.Lasting.Span(span), 0, func(a client.KV) error {
+			p.annotations[strings.TrimPrefix(a.Key, kv.Lasting.Key(""))] = a
+			return nil
+		})
+		if err == nil {
+			err = p.compareSpan(ctx, span)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return &p.plan, nil
+}
+
+func (p *planner) compareSpan(ctx context.Context, rest kv.Span) error {
+	for done := ""; ; {
+		live, more, err := p.readPage(ctx, rest, done)
+		if err != nil {
+			return err
+		}
+		piece := rest
+		if done != "" {
+			piece.Key = done + "\x00"
+		}
+		if more && len(live) == 0 { // the page had room only for the key that is done
+			rest.Key, done = piece.Key, ""
+			continue
+		} else if more {
+			done = live[len(live)-1].Key
+			piece.End, rest.Key = done+"\x00", done // a longer start could exceed the limit on keys
+		}
+		if p.comparePage(p.keysIn(p.source.State, piece), live); !more {
+			return nil
+		}
+	}
+}
+
+// readPage reads the first keys of a span, apart from skipped. If a value is lost, it reads the values one by one.
+func (p *planner) readPage(ctx context.Context, span kv.Span, skipped string) (live []liveKey, more bool, _ error) {
+	read := func(opts ...client.ReadOption) (client.Keys, error) {
+		return cli.WithinTimeout(ctx, p.Env, func(ctx context.Context) (client.Keys, error) {
+			return p.cluster.Page(ctx, client.From(span.Key, span.End), "", append(opts, client.PageSize(pageKeys))...)
+		})
+	}
+	page, err := read()
+	lacksValues := isLost(err)
+	if lacksValues {
+		page, err = read(client.KeysOnly())
+	}
+	for _, k := range page.Keys {
+		one := liveKey{KV: k}
+		if lacksValues && p.has(k.Key) && err == nil {
+			one, err = p.readKey(ctx, k)
+		}
+		if k.Key != skipped {
+			live = append(live, one)
+		}
+	}
+	return live, page.More, err
+}
+
+// readKey adds the value to a key. A key that is gone by now has the revision 0.
+func (u *run) readKey(ctx context.Context, k client.KV) (liveKey, error) {
+	got, err := cli.WithinTimeout(ctx, u.Env, func(ctx context.Context) (client.Got, error) {
+		return u.cluster.Get(ctx, k.Key)
+	})
+	switch {
+	case isLost(err):
+		return liveKey{k, true}, nil
+	case errors.Is(err, client.ErrNotFound):
+		return liveKey{KV: client.KV{Key: k.Key}}, nil
+	}
+	return liveKey{KV: got.KV}, err
+}
+
+func isLost(err error) bool { return cli.KindOf(err) == "value-lost" }
+
+// comparePage merges two sorted lists of the same range.
+func (p *planner) comparePage(old []kv.KeyValue, live []liveKey) {
+	defer p.progress.Add(len(old))
+	live = slices.DeleteFunc(live, func(k liveKey) bool { return k.Mod == 0 || !p.has(k.Key) })
+	for len(old)+len(live) > 0 {
+		switch {
+		case len(old) == 0 || len(live) > 0 && live[0].Key < old[0].Key:
+			p.items = append(p.items, item{key: live[0].Key, state: createdSince, now: kv.Revision(live[0].Mod)})
+			live = live[1:]
+		case len(live) == 0 || old[0].Key < live[0].Key:
+			p.add(&old[0], nil)
+			old = old[1:]
+		default:
+			p.add(&old[0], &live[0])
+			old, live = old[1:], live[1:]
+		}
+	}
+}
+
+// add compares a key of the source with the store's, which may be nil.
+func (p *planner) add(old *kv.KeyValue, live *liveKey) {
+	if p.resumed[old.Key] {
+		p.waited++
+		return
+	}
+	it := item{key: old.Key, state: missing, create: old.Create, then: old.Mod, lease: old.Lease}
+	if live != nil {
+		it.now, it.annotation = kv.Revision(live.Mod), p.restoredFlags(old, live)
+	} else if value := p.source.annotation(old); value != "" {
+		it.annotation = &client.RestoredValue{Value: []byte(value)}
+	}
+	switch {
+	case live == nil:
+	case live.isLost:
+		if p.lost++; live.Lease != nil && *live.Lease != old.Lease { // the write would take it off its lease
+			it.state = different
+		}
+	case it.annotation == nil && live.Text() == p.source.value(old.Key):
+		p.equal++
+		return
+	default:
+		it.state = different
+	}
+	if old.Lease != 0 && !p.lives(old.Lease) {
+		it.state = leaseEnded
+	}
+	p.items = append(p.items, it)
+}
+
+// restoredFlags returns the annotation that gives a key its old flags of Consul, or nil if it has them. A session that
+// holds the key keeps it.
+func (p *planner) restoredFlags(old *kv.KeyValue, live *liveKey) *client.RestoredValue {
+	now := p.annotations[old.Key]
+	restored := &client.RestoredValue{Mod: new(now.Mod)}
+	if now.Mod < live.Create {
+		now = client.KV{}
+	} else if now.Lease != nil {
+		restored.Lease = *now.Lease
+	}
+	then := p.source.annotation(old)
+	if now.Text() == then {
+		return nil
+	}
+	value, differs := consul.CopyFlags(now.Text(), then)
+	if restored.Value = []byte(value); !differs {
+		return nil
+	}
+	return restored
+}
+
+// lives reports whether the store has the very lease that the source names.
+func (p *planner) lives(id kv.LeaseID) bool {
+	isSameCluster := p.source.Cluster == p.clusterID && p.clusterID != paxos.ClusterID{}
+	return p.leases[id] && (isSameCluster || id >= kv.FirstUniqueLease)
+}

@@ -1,0 +1,195 @@
+package undo
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/base/exit"
+	"paxos/internal/base/human"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// result is the report of an undo.
+type result struct {
+	Source         string          `json:"source"`
+	SourceCluster  paxos.ClusterID `json:"source_cluster,omitzero"`
+	SourceTime     time.Time       `json:"source_time,omitzero"`
+	SourceRevision paxos.Number    `json:"source_revision"`
+	Cluster        paxos.ClusterID `json:"cluster,omitzero"`
+	// SeenAt is the revision of the comparison: any later change of a key wins. Revision is that of the last write, or
+	// else SeenAt.
+	SeenAt   paxos.Number `json:"compared_at"`
+	Revision paxos.Number `json:"revision"`
+
+	// These count the keys as the plan saw them.
+	Missing      int `json:"missing"`
+	Different    int `json:"different"`
+	Equal        int `json:"equal"`
+	CreatedSince int `json:"created_since"`
+
+	Written   int `json:"keys"`
+	Conflicts int `json:"changed_meanwhile"`
+	Refused   int `json:"refused,omitempty"`
+	Left      int `json:"left_out"` // the notes say why
+	// LeaseEnded counts the missing and different keys whose lease has ended. Left includes them.
+	LeaseEnded int `json:"lease_ended"`
+	// Registrations are the catalog's instances and nodes that were written. Written does not count them.
+	Registrations int `json:"registrations,omitempty"`
+	// Repaired counts the keys whose lost values were handed to the learners.
+	Repaired int          `json:"repaired,omitempty"`
+	Millis   paxos.Number `json:"took_ms"`
+	// List has the keys of a plan, or else the keys whose writes have failed.
+	List []listedKey `json:"list,omitempty"`
+
+	reasons map[string]int // divides Left
+}
+
+type listedKey struct {
+	State     state        `json:"state"`
+	Key       string       `json:"key"`
+	KeyBase64 client.Bytes `json:"key_base64,omitempty"`
+	// These are the revisions of the key's last change, in the source and in the store. 0 means that it is missing.
+	Then paxos.Number `json:"source_revision"`
+	Now  paxos.Number `json:"revision"`
+}
+
+func (u *run) newResult(p *plan, repaired int) *result {
+	r := &result{
+		Source:         u.source.Name,
+		SourceCluster:  u.source.Cluster,
+		SourceTime:     u.source.Time.UTC(),
+		SourceRevision: paxos.Number(u.source.State.Revision()),
+		Cluster:        u.clusterID,
+		SeenAt:         paxos.Number(p.seenAt),
+		Revision:       paxos.Number(p.seenAt),
+		Missing:        p.count(missing),
+		Different:      p.count(different),
+		Equal:          p.equal,
+		CreatedSince:   p.count(createdSince),
+		LeaseEnded:     p.count(leaseEnded),
+		Repaired:       repaired,
+		reasons:        map[string]int{},
+	}
+	_, leased := u.catalog(u.source.State)
+	r.leaveOut(leased, whyLeased)
+	r.leaveOut(u.reserved(u.source.State), whyReserved)
+	r.leaveOut(r.LeaseEnded, whyEnded)
+	r.leaveOut(p.waited, whyWaited)
+	if repaired > 0 {
+		u.tell("handed the lost values of %s to the learners", human.Count(repaired, "key"))
+	}
+	return r
+}
+
+func (r *result) leaveOut(keys int, why string) {
+	if keys > 0 {
+		r.Left, r.reasons[why] = r.Left+keys, r.reasons[why]+keys
+	}
+}
+
+func (r *result) addOutcomes(p *plan, revision uint64) {
+	r.Written, r.Conflicts, r.Refused = p.count(written), p.count(changedSince), p.count(refused)
+	r.Revision = max(r.Revision, paxos.Number(revision))
+	ended := p.count(leaseEnded)
+	r.leaveOut(ended-r.LeaseEnded, whyEnded)
+	r.LeaseEnded = ended
+}
+
+// heading names the source and the cluster.
+func (r *result) heading() string {
+	source, target := fmt.Sprintf("%s, at revision %d", r.Source, r.SourceRevision), "the cluster"
+	if !r.SourceTime.IsZero() {
+		source += r.SourceTime.Format(", of " + time.DateTime + " UTC")
+	}
+	if !r.SourceCluster.IsZero() && r.SourceCluster != r.Cluster {
+		source += fmt.Sprintf(", of another cluster: %s", r.SourceCluster)
+	}
+	if !r.Cluster.IsZero() {
+		target = "cluster " + r.Cluster.String()
+	}
+	return fmt.Sprintf("from  %s\ninto  %s, at revision %d, of %s UTC", source, target, r.Revision,
+		time.Now().UTC().Format(time.DateTime))
+}
+
+func (r *result) list(p *plan, isListed func(state) bool) {
+	for _, it := range p.items {
+		if name := kv.FlatName(it.key); isListed(it.state) {
+			r.List = append(r.List,
+				listedKey{it.state, name, client.BinaryKey(name), paxos.Number(it.then), paxos.Number(it.now)})
+		}
+	}
+}
+
+func (r *result) listRows(row func(...any)) {
+	if len(r.List) == 0 {
+		return
+	}
+	cell := func(revision paxos.Number) any {
+		if revision == 0 {
+			return "-"
+		}
+		return revision
+	}
+	row("STATE", "REVISION THEN", "NOW", "KEY")
+	for _, k := range r.List {
+		row(k.State, cell(k.Then), cell(k.Now), human.Cell(k.Key))
+	}
+	row()
+}
+
+// printPlan prints the keys in some states, and the counts of all.
+func (u *run) printPlan(r *result, p *plan, isListed func(state) bool) error {
+	r.list(p, isListed)
+	u.tellOmissions(r)
+	return u.Print(r, func(row func(...any)) {
+		row(r.heading() + "\n")
+		r.listRows(row)
+		row("MISSING", "DIFFERENT", "EQUAL", "CREATED SINCE", "LEFT OUT")
+		row(r.Missing, r.Different, r.Equal, r.CreatedSince, r.Left)
+	})
+}
+
+// report prints what the writer has done. It fails unless all keys that were to be written are.
+func (u *run) report(r *result, p *plan, refusal error) error {
+	u.Changed("%s of %s are written", human.Count(r.Written, "key"), r.Source)
+	if r.Registrations > 0 {
+		u.tell("restored %s in the catalog of services", human.Count(r.Registrations, "registration"))
+	}
+	u.tellOmissions(r)
+	r.list(p, func(s state) bool { return s == changedSince || s == refused })
+	r.Millis = paxos.Number(max(time.Since(u.begun).Milliseconds(), 1))
+	err := u.Print(r, func(row func(...any)) {
+		r.listRows(row)
+		row("WRITTEN", "MISSING", "DIFFERENT", "EQUAL", "CREATED SINCE", "LEFT OUT", "REVISION", "TIME")
+		row(r.Written, r.Missing, r.Different, r.Equal, r.CreatedSince, r.Left, r.Revision,
+			time.Duration(r.Millis)*time.Millisecond)
+	})
+	switch {
+	case err != nil:
+		return err
+	case refusal != nil:
+		return exit.Errorf(exit.Failure, "the other keys are written; raise --max-key-bytes or --max-value-bytes, and "+
+			"repeat the command", "the cluster has refused %s; the first is %w", human.Count(r.Refused, "key"), refusal)
+	case r.Conflicts > 0:
+		return exit.Errorf(exit.Conflict, "the other keys are written; --dry-run compares again",
+			"another writer has changed %s meanwhile, and that change stays", human.Count(r.Conflicts, "key"))
+	}
+	return nil
+}
+
+// tellOmissions names all that the source has below the prefixes, and that does not come back.
+func (u *run) tellOmissions(r *result) {
+	for _, why := range slices.Sorted(maps.Keys(r.reasons)) {
+		u.Note("%s left out: %s", human.Count(r.reasons[why], "key"), why)
+	}
+	state := u.source.State
+	users, roles, leases := len(state.Users().Names()), len(state.Users().Roles()), state.Sizes().Leases
+	if slices.Contains(u.prefixes, "") && users+roles+leases > 0 {
+		u.Note("%s, %s and %s left out: only a restore of the whole cluster brings them back",
+			human.Count(users, "user"), human.Count(roles, "role"), human.Count(leases, "lease"))
+	}
+}

@@ -1,0 +1,120 @@
+package undo
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"paxos/internal/base/exit"
+	"paxos/internal/base/human"
+	"paxos/kv"
+)
+
+// Selection names the keys of an undo. A key matches as it is stored, or by its name in etcd's and Consul's APIs.
+type Selection struct {
+	prefixes, patterns []string
+	from               string
+	exact, all         bool
+
+	expressions []*regexp.Regexp // of patterns
+	spans       []kv.Span        // have all selected keys; they are sorted, and do not overlap
+}
+
+// IsEmpty reports whether no flag selects keys.
+func (s *Selection) IsEmpty() bool { return len(s.prefixes)+len(s.patterns) == 0 }
+
+func (s *Selection) compile() error {
+	if (slices.Contains(s.prefixes, "") || slices.Contains(s.patterns, "*")) && !s.all {
+		return exit.Usagef("an empty --prefix matches all keys: is a variable not set? Add --all to write them")
+	}
+	for _, prefix := range s.prefixes {
+		if !s.exact {
+			s.addSpan(kv.Prefix(prefix))
+		} else {
+			s.addSpan(kv.Span{Key: prefix, End: prefix + "\x00"})
+		}
+	}
+	for _, pattern := range s.patterns {
+		expression, err := regexp.Compile(`(?s)^` + strings.ReplaceAll(regexp.QuoteMeta(pattern), `\*`, ".*") + "$")
+		if err != nil || pattern == "" {
+			return exit.Usagef("--match %s: a pattern is UTF-8 text, in which * stands for any text",
+				human.Quote(pattern))
+		}
+		prefix, _, _ := strings.Cut(pattern, "*")
+		s.addSpan(kv.Prefix(prefix))
+		s.expressions = append(s.expressions, expression)
+	}
+	s.spans = merge(s.spans)
+	return nil
+}
+
+func (s *Selection) addSpan(names kv.Span) {
+	if s.spans = append(s.spans, kv.FlatSpan(names)); !kv.Reserved(names.Key) {
+		s.spans = append(s.spans, names)
+	}
+}
+
+// merge sorts ranges, and joins overlapping ones.
+func merge(spans []kv.Span) (merged []kv.Span) {
+	slices.SortFunc(spans, func(a, b kv.Span) int { return strings.Compare(a.Key, b.Key) })
+	for _, span := range spans {
+		if n := len(merged) - 1; n < 0 || !merged[n].Has(span.Key) {
+			merged = append(merged, span)
+		} else if span.End == "\x00" || !merged[n].Has(span.End) {
+			merged[n].End = span.End
+		}
+	}
+	return merged
+}
+
+// has reports whether a key is selected. The store's own keys never are.
+func (s *Selection) has(key string) bool {
+	if _, _, isAnnotation := kv.AnnotationOf(key); isAnnotation || kv.Reserved(key) {
+		return false
+	}
+	name := kv.FlatName(key)
+	return s.matches(name) || name != key && s.matches(key)
+}
+
+func (s *Selection) matches(name string) bool {
+	hasPrefix := func(prefix string) bool { return name == prefix || !s.exact && strings.HasPrefix(name, prefix) }
+	hasPattern := func(e *regexp.Regexp) bool { return e.MatchString(name) }
+	return name >= s.from &&
+		(slices.ContainsFunc(s.prefixes, hasPrefix) || slices.ContainsFunc(s.expressions, hasPattern))
+}
+
+// hasCatalog reports whether the catalog of services is selected.
+func (s *Selection) hasCatalog() bool {
+	return slices.Contains(s.prefixes, "") && !s.exact && s.from == ""
+}
+
+// Needs reports whether an undo may read the value of a key.
+func (s *Selection) Needs(key string) bool {
+	key = strings.TrimPrefix(key, kv.Lasting.Key(""))
+	return s.hasCatalog() || s.matches(key) || s.has(key) // the learners may have lost the value of a lock
+}
+
+// keysIn returns the selected keys of a state within a span, without their values.
+func (s *Selection) keysIn(state *kv.View, span kv.Span) []kv.KeyValue {
+	found, _ := state.Range(kv.Range{Span: span, KeysOnly: true, NoCount: true}) // the present is never compacted
+	return slices.DeleteFunc(found.KVs, func(k kv.KeyValue) bool { return !s.has(k.Key) })
+}
+
+func (s *Selection) count(state *kv.View) (n int) {
+	for _, span := range s.spans {
+		n += len(s.keysIn(state, span))
+	}
+	return n
+}
+
+// String returns the flags that select the keys.
+func (s *Selection) String() string {
+	var words []string
+	for _, prefix := range s.prefixes {
+		words = append(words, "--prefix "+human.Quote(prefix))
+	}
+	for _, pattern := range s.patterns {
+		words = append(words, "--match "+human.Quote(pattern))
+	}
+	return strings.Join(words, " ")
+}

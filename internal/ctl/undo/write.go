@@ -1,0 +1,191 @@
+package undo
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/base/exit"
+	"paxos/internal/base/human"
+	"paxos/internal/base/sleep"
+	"paxos/internal/ctl/cli"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// The limits of one request. A single key may exceed listBytes.
+const (
+	listKeys  = 1000
+	listBytes = 1 << 20
+)
+
+const (
+	// writeTimeout is the default time limit of one list. It outlasts a restart of the cluster.
+	writeTimeout = time.Minute
+	retryPause   = 100 * time.Millisecond
+)
+
+// writer carries a plan out. It sends one list at a time, so the keys return in the order of their creation.
+type writer struct {
+	*run
+	seenAt   kv.Revision
+	revision uint64 // of the last write
+	refusal  error  // of the first key that the cluster cannot take
+}
+
+// write is an item with its command.
+type write struct {
+	*item
+	command client.RestoreCommand
+}
+
+// writeAll writes the missing keys of a plan, and with --overwrite the different ones. It updates their states.
+func (w *writer) writeAll(ctx context.Context, p *plan) error {
+	var items []*item
+	for i := range p.items {
+		switch it := &p.items[i]; {
+		case it.state != missing && (it.state != different || !w.overwrite):
+		case it.now > p.seenAt: // it was changed during the comparison
+			it.state = changedSince
+		default:
+			items = append(items, it)
+		}
+	}
+	slices.SortStableFunc(items, func(a, b *item) int { return cmp.Compare(a.create, b.create) })
+	progress := w.StartProgress("written", len(items))
+	defer progress.End()
+	for rest := items; len(rest) > 0; {
+		list := w.nextList(rest)
+		if err := w.writeList(ctx, list); err != nil {
+			progress.End()
+			return w.stopped(ctx, items, err)
+		}
+		progress.Add(len(list))
+		rest = rest[len(list):]
+	}
+	return nil
+}
+
+// nextList loads the values of the first items.
+func (w *writer) nextList(items []*item) (list []write) {
+	for size := 0; len(list) < min(listKeys, len(items)) && size < listBytes; {
+		it := items[len(list)]
+		restore := client.RestoreOp{Key: []byte(it.key), SeenAt: paxos.Number(w.seenAt), Annotation: it.annotation}
+		restore.Value, restore.Lease, restore.Mod = []byte(w.source.value(it.key)), it.lease, new(paxos.Number(it.now))
+		list = append(list, write{it, client.RestoreCommand{Restore: restore}})
+		size += len(it.key) + len(restore.Value)
+	}
+	return list
+}
+
+// writeList repeats the writes whose outcome is open, until the time limit.
+func (w *writer) writeList(ctx context.Context, list []write) error {
+	limited, cancel := context.WithTimeout(ctx, cmp.Or(w.Timeout, writeTimeout))
+	defer cancel()
+	for {
+		commands := make([]client.RestoreCommand, len(list))
+		for i := range list {
+			commands[i] = list[i].command
+		}
+		results, err := w.cluster.PutBack(limited, commands)
+		if cli.KindOf(err) == "too-large" {
+			return w.writeHalves(ctx, list, err)
+		} else if err != nil {
+			return err
+		}
+		var open []write
+		var last, fatal error
+		for i, result := range results {
+			switch err := w.settle(ctx, list[i], result); {
+			case err == nil:
+			case mayPass(err):
+				open, last = append(open, list[i]), err
+			default:
+				fatal = cmp.Or(fatal, fmt.Errorf("key %s: %w", shown(list[i].key), err))
+			}
+		}
+		if list = open; fatal != nil || len(list) == 0 || !sleep.For(limited, retryPause) {
+			return cmp.Or(fatal, last)
+		}
+	}
+}
+
+func mayPass(err error) bool {
+	return errors.Is(err, client.ErrUnknown) || errors.Is(err, client.ErrUnavailable) && cli.KindOf(err) != kv.FailFull
+}
+
+// writeHalves finds the part of a list that exceeds the cluster's limits, and writes the rest.
+func (w *writer) writeHalves(ctx context.Context, list []write, tooLarge error) error {
+	if half := len(list) / 2; half > 0 {
+		if err := w.writeList(ctx, list[:half]); err != nil {
+			return err
+		}
+		return w.writeList(ctx, list[half:])
+	}
+	list[0].state = refused
+	w.refusal = cmp.Or(w.refusal, fmt.Errorf("key %s: %s", shown(list[0].key), cli.Sentence(tooLarge)))
+	return nil
+}
+
+// settle records the outcome of a write. It returns an error if the write has none.
+func (w *writer) settle(ctx context.Context, one write, result client.RestoreResult) error {
+	one.isInDoubt = one.isInDoubt || result.WasRepeated || errors.Is(result.Err, client.ErrUnknown)
+	switch kind := cli.KindOf(result.Err); {
+	case result.Err == nil:
+		one.state, w.revision = written, max(w.revision, result.Revision)
+	case kind == kv.FailNoLease:
+		one.state = leaseEnded
+	case kind != "condition-failed":
+		return result.Err
+	case !one.isInDoubt:
+		one.state = changedSince
+	default: // the other writer may be an earlier copy of this command
+		live, err := w.readKey(ctx, client.KV{Key: one.key})
+		if err != nil {
+			return err
+		}
+		if one.state = changedSince; live.Mod != 0 && live.Text() == string(one.command.Restore.Value) {
+			one.state, w.revision = written, max(w.revision, uint64(live.Mod))
+		}
+	}
+	return nil
+}
+
+// stopped returns the error of an undo that has ended early. Unavailable, Usage and Denied must mean that nothing was
+// written.
+func (w *writer) stopped(ctx context.Context, items []*item, err error) error {
+	const again = "repeat the command: it compares again, and writes the rest"
+	done, isInDoubt := 0, errors.Is(err, client.ErrUnknown)
+	for _, it := range items {
+		if it.state == written {
+			done++
+		}
+		isInDoubt = isInDoubt || it.isInDoubt && (it.state == missing || it.state == different)
+	}
+	if ctx.Err() != nil {
+		w.Tell("%d of %d keys are written, perhaps some more; %s", done, len(items), again)
+		return exit.ErrInterrupted
+	}
+	code, hint := cli.ExitCode(err), again+"; paxosctl explain shows what is wrong"
+	switch {
+	case errors.Is(err, client.ErrDenied):
+		hint = "once you may write all the keys, " + again
+	case errors.Is(err, client.ErrBadRequest):
+		hint = "if the cluster runs an earlier release, use the paxosctl of that release"
+	}
+	switch {
+	case isInDoubt, code == exit.Unavailable && done > 0:
+		code = exit.Unknown
+	case done > 0:
+		code = exit.Failure
+	}
+	return (&exit.Error{Code: code, Hint: hint,
+		Err: fmt.Errorf("%d of %d keys are written, then: %s", done, len(items), cli.Sentence(err))}).Because(err)
+}
+
+// shown returns the name under which a key was stored, for a message.
+func shown(key string) string { return human.Cell(kv.FlatName(key)) }

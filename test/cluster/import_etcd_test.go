@@ -1,0 +1,160 @@
+//go:build full
+
+package cluster
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"paxos/internal/base/exit"
+	"paxos/internal/disk/etcddb"
+	"paxos/kv"
+	"paxos/paxos"
+	"paxos/test/support/testcluster"
+)
+
+const (
+	etcdRevision = 6312
+	etcdLease    = 0x694d_0000_0000_0007
+)
+
+// etcdDump has /registry/pod, and /registry/event with a lease.
+const etcdDump = `{"header":{"cluster_id":1,"revision":6312},"kvs":[
+{"key":"L3JlZ2lzdHJ5L2V2ZW50","create_revision":6200,"mod_revision":6200,"version":1,"value":"dg==","lease":7587},
+{"key":"L3JlZ2lzdHJ5L3BvZA==","create_revision":6100,"mod_revision":6100,"version":1,"value":"dg=="}],"count":2}`
+
+func (c *driver) file(content string) string {
+	name := filepath.Join(c.t.TempDir(), "file")
+	c.must(os.WriteFile(name, []byte(content), 0o600))
+	return name
+}
+
+// watchEtcd opens a watch of a prefix, and returns a function that waits for its next response.
+func (c *driver) watchEtcd(h *testcluster.Host, prefix string, from paxos.Number) (next func() *pb.WatchResponse) {
+	stream, err := pb.NewWatchClient(h.Etcd()).Watch(c.t.Context())
+	c.must(err)
+	c.must(stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
+		CreateRequest: &pb.WatchCreateRequest{Key: []byte(prefix), RangeEnd: []byte(kv.Prefix(prefix).End),
+			StartRevision: int64(from)}}}))
+	next = func() *pb.WatchResponse {
+		response, err := stream.Recv()
+		c.must(err)
+		return response
+	}
+	next() // says that it is created
+	return next
+}
+
+func TestImportFromEtcdEndsOnlyTheWatchesOfItsPrefix(t *testing.T) {
+	runPlain(t, func(t *testing.T, c *driver) {
+		m1 := c.host("m1")
+		c.do("put /other/k old")
+		old := c.revision()
+		c.do("put /other/k new")
+		early, other := c.watchEtcd(m1, "/registry/services/", etcdRevision+1), c.watchEtcd(m1, "/other/", 0)
+		c.wantOutput("import "+c.file(etcdDump), exit.OK, "1 key left out", "above etcd's 6312")
+		if c.wantValues("/registry/pod", "v", "/registry/event", ""); c.key("/registry/pod").Mod <= etcdRevision {
+			t.Errorf("the revision has gone back: %+v", c.key("/registry/pod"))
+		}
+		c.do("put /other/k newest")
+		if got := other(); got.Canceled || string(got.Events[0].Kv.Value) != "newest" {
+			t.Errorf("another prefix is told %v", got)
+		}
+		if got := early(); !got.Canceled || got.CompactRevision <= etcdRevision {
+			t.Errorf("a watcher that came before the import is told %v", got)
+		}
+		c.cluster.Sleep(2 * time.Minute) // for a snapshot, and for a compaction that counts the skipped revisions
+		c.restartWith()
+		c.cluster.AwaitReady()
+		for _, from := range []paxos.Number{old, etcdRevision - 500, etcdRevision + 1} {
+			told := c.watchEtcd(m1, "/registry/", from)()
+			if !told.Canceled || told.CompactRevision <= etcdRevision {
+				t.Fatalf("a watcher from revision %d is told %v", from, told)
+			}
+			if got := c.watchEtcd(m1, "/registry/", paxos.Number(told.CompactRevision))(); len(got.Events) != 1 {
+				t.Errorf("a watcher from revision %d is told %v", told.CompactRevision, got)
+			}
+		}
+		c.must(m1.Do(paxos.ClientRole, "GET /watch?prefix=/registry/&from=6000", "").Want(http.StatusGone, ""))
+		c.must(m1.Get("%2Fregistry/?prefix&revision=6000").Want(http.StatusGone, "imported"))
+		c.must(m1.Get(fmt.Sprint("%2Fother/k?revision=", old)).Want(http.StatusOK, "old"))
+		if got := c.watchEtcd(m1, "/other/", old)(); len(got.Events) != 3 {
+			t.Errorf("a watcher of another prefix's history is told %v", got)
+		}
+	}, "--history-revisions=100")
+}
+
+// etcdSnapshot writes a file in etcd's format.
+func (c *driver) etcdSnapshot() string {
+	keys := kv.NewImporter()
+	c.must(keys.Grant(etcdLease, 30_000, 30_000))
+	c.must(keys.Grant(1, 30_000, 30_000))
+	c.must(keys.Put(kv.KeyValue{Key: "/registry/taken", Value: "v", Create: 5, Mod: 5, Version: 1, Lease: 1}))
+	c.must(keys.Put(kv.KeyValue{Key: "/elsewhere", Value: "v", Create: 2, Mod: 2, Version: 1}))
+	c.must(keys.Put(kv.KeyValue{Key: "/registry/event", Value: "v", Create: 3, Mod: 3, Version: 1, Lease: etcdLease}))
+	c.must(keys.Put(kv.KeyValue{Key: "/registry/pod", Value: "v", Create: 4, Mod: 6000, Version: 2}))
+	view, _ := keys.Finish(etcdRevision)
+	var state, content bytes.Buffer
+	_, err := view.WriteTo(&state)
+	c.must(err)
+	w, err := etcddb.Create(c.t.Context(), 0)
+	c.must(err)
+	defer w.Close()
+	c.must(w.Fill(&state, true))
+	c.must(w.Copy(func(int64) io.Writer { return &content }))
+	sum := sha256.Sum256(content.Bytes())
+	return c.file(content.String() + string(sum[:]))
+}
+
+func TestImportFromEtcdsSnapshotKeepsLeases(t *testing.T) {
+	runClosed(t, 3, func(t *testing.T, c *driver) {
+		c.start()
+		c.do("init")
+		c.addApp()
+		line := "import " + c.etcdSnapshot() + " --prefix /registry/ --to-prefix app/"
+		c.wantOutput(line+" --user app --password-file "+c.passwordFile("secret"), exit.Denied, "only root")
+		c.wantOutput("get app/pod", exit.NotFound)
+		c.wantOutput("lease grant 1h", exit.OK, kv.LeaseID(1).String())
+		c.do(line + " --anew")
+		c.wantOutput("get app/taken", exit.OK, "v")
+		c.cluster.Sleep(20 * time.Second)
+		c.wantOutput("get -o json app/event", exit.OK, kv.LeaseID(etcdLease).String())
+		c.cluster.Sleep(20 * time.Second)
+		c.wantOutput("get app/event", exit.NotFound)
+		c.wantOutput("get app/taken", exit.NotFound)
+		c.wantOutput("get app/pod", exit.OK, "v")
+		c.wantOutput("get /elsewhere", exit.NotFound)
+	})
+}
+
+func TestImportLeavesLeasedKeysOutAndRefusesACutExport(t *testing.T) {
+	runPlain(t, func(t *testing.T, c *driver) {
+		c.do("put k/a v")
+		c.do("put k/leased v --ttl 1h")
+		c.do("put k/z v")
+		lines := c.cluster.Paxosctl("export").Out
+		for _, export := range []string{lines, c.cluster.Paxosctl("export", "--format", "csv").Out} {
+			c.do("del --prefix k/")
+			c.wantOutput("import "+c.file(export), exit.OK, "1 key left out", "--leased")
+			c.wantValues("k/a", "v", "k/leased", "", "k/z", "v")
+			c.do("import --leased " + c.file(export))
+			c.wantValues("k/leased", "v")
+		}
+		c.do("del --prefix k/")
+		c.must(c.host("m1").Do(paxos.ClientRole, "POST /kv?import", lines).Want(http.StatusOK, "had a lease"))
+		c.wantValues("k/a", "v", "k/leased", "", "k/z", "v")
+		c.do("del --prefix k/")
+		c.wantOutput("import "+c.file(lines[:strings.LastIndex(lines, "{")]), exit.Usage, "cut off")
+		c.wantValues("k/a", "")
+	})
+}

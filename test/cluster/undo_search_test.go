@@ -1,0 +1,213 @@
+//go:build full
+
+package cluster
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"paxos/client"
+	"paxos/internal/base/exit"
+	"paxos/internal/base/sleep"
+	"paxos/kv"
+	"paxos/paxos"
+	"paxos/test/support/memnet"
+	"paxos/test/support/testcluster"
+	"paxos/test/support/testutil"
+)
+
+// undoScenario is a store with an accident, and writers who work during the undo.
+type undoScenario struct {
+	*driver
+	dice   *rand.Rand
+	keys   []string
+	leases map[string]kv.LeaseID // of the keys in the source; 0 for none
+	ended  map[kv.LeaseID]bool
+}
+
+// TestUndoSearch draws keys, leases, locks, an accident, writers on all three APIs, and kills of the tool and of a
+// machine. The store's history then shows what the undo has written, because only it writes the value "old".
+func TestUndoSearch(t *testing.T) {
+	first := testutil.Seed(t)
+	for i := range uint64(testutil.Size(3, 60)) {
+		t.Run(fmt.Sprint(first+i), func(t *testing.T) {
+			runPlain(t, func(t *testing.T, c *driver) {
+				s := &undoScenario{driver: c, dice: rand.New(rand.NewPCG(first+i, 0)),
+					leases: map[string]kv.LeaseID{}, ended: map[kv.LeaseID]bool{}}
+				s.play()
+			}, "--max-operations=16") // so an undo needs several requests
+		})
+	}
+}
+
+func (s *undoScenario) play() {
+	s.fill()
+	source := undoSources[[]string{"backup", "history", "archive"}[s.dice.IntN(3)]](s.driver)
+	for _, key := range s.keys {
+		if s.dice.IntN(4) > 0 {
+			s.change(s.dice, s.host("m3"), key)
+		}
+	}
+	mode := []string{"--missing", "--overwrite"}[s.dice.IntN(2)]
+	line := strings.Fields("restore -o json --prefix k/ " + mode + " " + source)
+	for _, h := range s.cluster.Hosts {
+		s.cluster.Net.SetLink(testcluster.UserIP, h.IP, memnet.Link{Delay: 10 * time.Millisecond})
+	}
+	for range s.dice.IntN(3) {
+		s.undoBesideWriters(line, time.Duration(s.dice.IntN(1500))*time.Millisecond)
+	}
+	s.undoBesideWriters(line, time.Hour)
+
+	s.do(strings.Join(line, " "))
+	for key, lease := range s.leases {
+		now := s.key(key)
+		if now.Mod == 0 && !s.ended[lease] || mode == "--overwrite" && lease == 0 && now.Text() != "old" {
+			s.t.Errorf("%s is not back: %+v", key, now)
+		}
+	}
+	for _, lease := range s.leases {
+		s.revoke(lease)
+	}
+	for key, lease := range s.leases {
+		if lease != 0 && s.key(key).Text() == "old" {
+			s.t.Errorf("%s has outlived its lease", key)
+		}
+	}
+}
+
+// fill stores keys through all APIs. Some have a lease, and some are the keys of etcd's locks.
+func (s *undoScenario) fill() {
+	m1, ctx := s.host("m1"), s.t.Context()
+	for i := range 60 {
+		key := fmt.Sprintf("k/%02d", i)
+		s.keys, s.leases[key] = append(s.keys, key), 0
+		switch kind := s.dice.IntN(5); kind {
+		case 0:
+			s.must(m1.Put(key, "old").Err())
+		case 1:
+			s.must(m1.Consul("PUT /v1/kv/"+key+"?flags=9", "old").Err())
+		default:
+			if kind > 2 {
+				lease, err := s.Store().Grant(ctx, time.Hour)
+				s.must(err)
+				s.leases[key] = lease.ID
+			}
+			_, err := pb.NewKVClient(m1.Etcd()).Put(ctx,
+				&pb.PutRequest{Key: []byte(key), Value: []byte("old"), Lease: int64(s.leases[key])})
+			s.must(err)
+		}
+	}
+}
+
+func (s *undoScenario) revoke(lease kv.LeaseID) {
+	if lease != 0 && !s.ended[lease] {
+		_, err := s.Store().Revoke(s.t.Context(), lease)
+		s.must(err)
+		s.ended[lease] = true
+	}
+}
+
+// change writes or deletes a key through one of the APIs, or ends its lease. A failure leaves the outcome unknown.
+func (s *undoScenario) change(dice *rand.Rand, h *testcluster.Host, key string) {
+	switch dice.IntN(7) {
+	case 0:
+		h.Put(key, "new")
+	case 1:
+		h.Consul("PUT /v1/kv/"+key, "new")
+	case 2:
+		h.Request(testcluster.EtcdPort, "POST /v3/kv/put",
+			fmt.Sprintf(`{"key":%q,"value":"bmV3"}`, base64.StdEncoding.EncodeToString([]byte(key))))
+	case 3:
+		h.Consul("DELETE /v1/kv/"+key, "")
+	case 4:
+		s.revoke(s.leases[key])
+	default:
+		h.Do(paxos.ClientRole, "DELETE /kv/"+key, "")
+	}
+}
+
+// undoBesideWriters runs the tool until it ends or is killed, and judges what it has written.
+func (s *undoScenario) undoBesideWriters(line []string, life time.Duration) {
+	before, run := s.revision(), s.cluster.PreparePaxosctl(line...)
+	writing, stop := context.WithCancel(s.t.Context())
+	var working sync.WaitGroup
+	dice := rand.New(rand.NewPCG(s.dice.Uint64(), 0))
+	working.Go(func() {
+		for sleep.For(writing, time.Duration(dice.IntN(20))*time.Millisecond) {
+			s.change(dice, s.host("m3"), s.keys[dice.IntN(len(s.keys))])
+		}
+	})
+	var got testcluster.Result
+	working.Go(func() {
+		defer stop()
+		ctx, cancel := context.WithTimeout(s.t.Context(), life)
+		defer cancel()
+		got = run(ctx)
+	})
+	killsMachine := s.dice.IntN(3) == 0
+	if killsMachine {
+		s.cluster.Sleep(time.Duration(s.dice.IntN(1500)) * time.Millisecond)
+		s.host("m1").Kill()
+	}
+	if working.Wait(); killsMachine {
+		s.start("m1")
+		s.cluster.AwaitReady()
+	}
+	s.cluster.Sleep(15 * time.Second) // for the commands of a killed tool
+	if got.Code == exit.OK || got.Code == exit.Conflict || life == time.Hour {
+		s.judge(got, before, killsMachine)
+	}
+}
+
+// judge compares the tool's report with the store's history above a revision.
+func (s *undoScenario) judge(got testcluster.Result, before paxos.Number, mayHaveRepeated bool) {
+	var report struct {
+		undoReport
+		SeenAt paxos.Number `json:"compared_at"`
+		List   []struct{ Key string }
+	}
+	if err := json.Unmarshal([]byte(got.Out), &report); err != nil || report.SeenAt < before {
+		s.t.Fatalf("%v: %v", err, got)
+	}
+	if counted := report.Missing + report.Different + report.Equal + report.LeaseEnded; counted < len(s.keys) ||
+		(got.Code == exit.Conflict) != (report.Conflicts > 0) || len(report.List) != report.Conflicts {
+		s.t.Errorf("the counts contradict each other: %v", got)
+	}
+	written, overwritten := 0, 0
+	for _, key := range s.keys {
+		changes, err := s.Store().LastChanges(s.t.Context(), client.One(key), 1000)
+		s.must(err)
+		for i, change := range changes.Changes {
+			if change.Revision <= before || change.Type != "put" || s.valueAt(key, change.Revision) != "old" {
+				continue
+			}
+			if written++; i+1 < len(changes.Changes) {
+				overwritten++
+			}
+			if i > 0 && changes.Changes[i-1].Revision > report.SeenAt {
+				s.t.Errorf("the undo has replaced revision %d of %s, and compared at %d", changes.Changes[i-1].Revision,
+					key, report.SeenAt)
+			}
+		}
+	}
+	// If an answer was lost, a write that another writer has replaced since counts as that writer's.
+	uncounted := written - report.Written
+	if uncounted < 0 || uncounted > 0 && (!mayHaveRepeated || uncounted > overwritten) {
+		s.t.Errorf("the history has %d writes of the undo: %v", written, got)
+	}
+}
+
+func (s *undoScenario) valueAt(key string, revision paxos.Number) string {
+	got, err := s.Store().Get(s.t.Context(), key, client.AtRevision(uint64(revision)))
+	s.must(err)
+	return got.Text()
+}
