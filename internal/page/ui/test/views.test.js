@@ -239,6 +239,8 @@ test('a reader of one prefix logs in, and sees and may do no more', async () => 
     await api(`/kv/${key}?timeout=30s`, { method: 'PUT', body: 'teal', headers: root });
     await page.locator('[data-node=learner1] .chip', { hasText: word }).waitFor();
   }
+  await page.goto(`${at(6001)}/ui/#/keys?key=config/color`);
+  await page.getByText('Changed by root.').waitFor();
   await page.goto(`${at(6001)}/ui/#/log`);
   await eventually(async () => assert.deepEqual(
     (await page.locator('.card > .loaded [data-cell^=learner1] bdi').allInnerTexts())

@@ -126,6 +126,20 @@ export async function consulFields(kv, signal) {
 }
 
 /**
+ * Returns the users who made the last changes of a key, by revision, as far as the learner knows them.
+ * @param {string} key
+ * @param {number} limit
+ * @param {AbortSignal} signal
+ * @returns {Promise<Map<string, string | undefined>>}
+ */
+export async function authors(key, limit, signal) {
+  /** @type {{changes: {revision: string, user?: string}[]}} */
+  const { changes } = await readStore(
+    `changes/?start=${escaped(key)}&end=${escaped(`${key}\0`)}&limit=${Math.min(limit, 1000)}`, signal);
+  return new Map(changes.map(({ revision, user }) => [revision, user]));
+}
+
+/**
  * Returns up to limit earlier versions of a key, newest first, and whether older ones were compacted.
  * @param {KeyValue} kv
  * @param {number} limit

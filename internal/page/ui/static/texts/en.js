@@ -234,6 +234,8 @@ export default {
   'key.version': 'v{n}',
   'key.versionColumn': 'Version',
   'key.revision': 'Revision',
+  'key.by': 'Changed by {user}.',
+  'key.user': 'Changed by',
   'key.history': 'History',
   'key.older': 'Show older versions',
   'key.compacted': 'Older versions were compacted.',

@@ -235,6 +235,8 @@ export default {
   'key.version': 'v{n}',
   'key.versionColumn': 'Versão',
   'key.revision': 'Revisão',
+  'key.by': 'Alterada por {user}.',
+  'key.user': 'Alterada por',
   'key.history': 'Histórico',
   'key.older': 'Mostrar versões anteriores',
   'key.compacted': 'As versões anteriores foram compactadas.',

@@ -2,7 +2,7 @@
 import { textOf } from '../lib/bytes.js';
 import { html, useMemo, useState } from '../lib/html.js';
 import { count, t } from '../lib/i18n.js';
-import { change, history, keyOf, valueOf } from '../lib/keys.js';
+import { authors, change, history, keyOf, valueOf } from '../lib/keys.js';
 import { useAction, useLoad } from '../lib/load.js';
 import { Confirm, Table } from '../parts/basics.js';
 import { Failure, loaded } from '../parts/failure.js';
@@ -84,17 +84,21 @@ function Version({ old, all, writable }) {
 export function History({ kv, writable }) {
   const [limit, setLimit] = useState(5);
   const [opened, setOpened] = useState(''); // a revision
-  const state = useLoad((signal) => history(kv, limit, signal), [kv.mod_revision, limit]);
-  return html`<h3>${t('key.history')}</h3>${loaded(state, ({ versions, compacted }) => {
+  const state = useLoad(async (signal) => (
+    { ...await history(kv, limit, signal), users: await authors(keyOf(kv), limit + 1, signal) }
+  ), [kv.mod_revision, limit]);
+  return html`<h3>${t('key.history')}</h3>${loaded(state, ({ versions, compacted, users }) => {
+    const hasUsers = versions.some((version) => users.get(version.mod_revision));
     const all = [kv, ...versions];
     const old = versions.find((other) => other.mod_revision === opened);
     return html`<${Table} label=${t('key.history')}
-      columns=${[t('key.versionColumn'), t('key.revision'), t('key.value')]}>
+      columns=${[t('key.versionColumn'), t('key.revision'), ...hasUsers ? [t('key.user')] : [], t('key.value')]}>
       ${versions.map((version, newer) => html`<tr>
         <td><button class="quiet" aria-expanded=${version === old}
           onClick=${() => setOpened(version === old ? '' : version.mod_revision)}>
           ${t('history.version', { n: count(version.version) })}</button></td>
         <td>${version.mod_revision}</td>
+        ${hasUsers && html`<td>${users.get(version.mod_revision)}</td>`}
         <td class="wrap"><${Excerpt} bytes=${valueOf(version)} other=${valueOf(all[newer])} /></td>
       </tr>`)}
     <//>

@@ -2,7 +2,7 @@
 import { lineEndOf } from '../lib/bytes.js';
 import { html, useState } from '../lib/html.js';
 import { count, t } from '../lib/i18n.js';
-import { change, consulFields, isAnnotation, keyOf, read, valueOf } from '../lib/keys.js';
+import { authors, change, consulFields, isAnnotation, keyOf, read, valueOf } from '../lib/keys.js';
 import { useAction, useLive } from '../lib/load.js';
 import { login, mayWrite } from '../lib/login.js';
 import { useStore } from '../lib/store.js';
@@ -39,11 +39,13 @@ function Actions({ kv, session, onEdit }) {
 /**
  * @param {string} name
  * @param {AbortSignal} signal
- * @returns {Promise<{kv?: KeyValue, flags?: string, session?: string}>}
+ * @returns {Promise<{kv?: KeyValue, flags?: string, session?: string, user?: string}>}
  */
 async function load(name, signal) {
   const kv = isAnnotation(name) ? undefined : await read(name, signal);
-  return { kv, ...kv && await consulFields(kv, signal) };
+  if (!kv) return {};
+  const [fields, users] = await Promise.all([consulFields(kv, signal), authors(name, 1, signal)]);
+  return { kv, ...fields, user: users.get(kv.mod_revision) };
 }
 
 /** @param {{name: string, closed: string}} props */
@@ -62,9 +64,10 @@ export function KeyPanel({ name, closed }) {
       </a></header>
     ${tooLate && html`<p class="notice warn" role="alert">${t('key.tooLate')}</p>`}
     ${edited ? html`<${Editor} base=${edited} now=${state.data ? state.data.kv : edited}
-      onDone=${(/** @type {boolean} */ late) => edit(null, late)} />` : loaded(state, ({ kv, flags, session }) => {
+      onDone=${(/** @type {boolean} */ late) => edit(null, late)} />` : loaded(state, ({ kv, flags, session, user }) => {
       if (!kv) return html`<p class="empty">${t(isAnnotation(name) ? 'key.internal' : 'key.missing')}</p>`;
       return html`<p class="soft">${t('key.facts', { version: count(kv.version), revision: kv.mod_revision })}
+          ${user && ` ${t('key.by', { user })}`}
           ${kv.lease && html` <a href="#/leases">${t('key.lease', { id: kv.lease })}</a>`}</p>
         ${(flags || session) && html`<p class="soft">
           ${flags && t('key.flags', { flags })} ${session && t('key.session', { session })}</p>`}
