@@ -29,10 +29,9 @@ const someLease = "0000000000000001"
 
 // neededArguments are the arguments without which a command stops before it looks for its cluster.
 var neededArguments = map[string]string{
-	"backup changes": "k",
-	"append":         "k 1", "backup": "out", "burn": "k", "cas": "k a b", "compact": "1", "del": "k --prefix", "elect": "e v",
+	"append": "k 1", "backup": "out", "burn": "k", "cas": "k a b", "compact": "1", "del": "k --prefix", "elect": "e v",
 	"get": "k", "import": "keys.jsonl", "incr": "k", "lease grant": "10s", "lease info": someLease,
-	"lease keep-alive": someLease, "lease revoke": someLease,
+	"lease keep-alive": someLease, "lease revoke": someLease, "backup changes": "k",
 	"lock": "l", "login": "u --password-file password", "member add": "m4",
 	"member quorum": "--write 2", "member remove": "m3", "member replace": "m3=m4", "outcome": "k", "put": "k v",
 	"restore": "backup", "role add": "r", "role delete": "r", "role get": "r", "role grant": "r read k",

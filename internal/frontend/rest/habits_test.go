@@ -97,7 +97,7 @@ var examples = map[string]example{
 	"PUT /repair":                    {path: "/repair", body: "x", status: 404},
 	"POST /repair":                   {path: "/repair", body: "x", status: 400},
 	"POST /recover":                  {path: "/recover", body: `{"step":"none"}`, status: 400},
-	"POST /revision":                 {path: "/revision", body: `{"above":"1","prefixes_base64":["eg=="]}`, status: 200},
+	"POST /revision":                 {path: "/revision", body: `{"above":"1","prefixes_base64":["eg=="]}`, status: 409},
 	"GET /changes/*key":              {path: "/changes/k", status: 200},
 	"POST /compact":                  {path: "/compact", body: `{"revision":"9000000"}`, status: 400},
 	"POST /lease":                    {path: "/lease", body: `{"ttl":"60s"}`, status: 200},
