@@ -66,7 +66,7 @@ func TestRestoreOfAStateOnDisk(t *testing.T) {
 			says(exit.OK, "", "backup", backup)
 			etcd, err := saveEtcdSnapshot(t, h, "")
 			testutil.Must(t, err, h.Put("a", "changed").Err())
-			says(exit.OK, "", "restore", backup, "--prefix", "a")
+			says(exit.OK, "", "restore", backup, "--prefix", "a", "--overwrite")
 			c.Sleep(time.Second) // for all learners
 			learners[0].Stop()
 			learners[1].Stop()
