@@ -87,8 +87,8 @@ func TestClusterIsBornAtTheNewestVersion(t *testing.T) {
 }
 
 func TestInitAndRestoreWaitForNodesThatStart(t *testing.T) {
-	for _, machines := range []int{0, 3} {
-		for _, line := range []string{"init", "init --timeout 20s", "restore"} {
+	for _, machines := range testutil.Sample(t, 1, []int{0, 3}) {
+		for _, line := range testutil.Sample(t, 2, []string{"init", "init --timeout 20s", "restore"}) {
 			t.Run(fmt.Sprint(machines, " machines, ", line), func(t *testing.T) {
 				words := strings.Fields(line)
 				if line == "restore" {

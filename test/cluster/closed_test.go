@@ -81,7 +81,7 @@ func TestClosedClusterNeverServesAnOutsider(t *testing.T) {
 		machines int
 		create   func(*driver)
 	}
-	for _, w := range testutil.Sample(t, 2, []way{
+	for _, w := range testutil.Sample(t, 1, []way{
 		{"init of nodes", 0, initialise},
 		{"init of machines", 3, initialise},
 		{"POST /init", 3, postInit},

@@ -78,7 +78,7 @@ func TestSingleLearnersSaveByTimeAndThenRest(t *testing.T) {
 }
 
 func TestSavesByTimeLeaveTheWholeLogToTheAcceptors(t *testing.T) {
-	for _, values := range []string{"memory", "disk"} {
+	for _, values := range testutil.Size([]string{"memory"}, []string{"memory", "disk"}) {
 		t.Run(values, func(t *testing.T) {
 			drive(t, nodesWith("--values="+values), func(t *testing.T, c *driver) {
 				writes, at := testutil.Size(200, 5000), c.host("client1")

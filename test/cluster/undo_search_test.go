@@ -38,7 +38,7 @@ type undoScenario struct {
 // machine. The store's history then shows what the undo has written, because only it writes the value "old".
 func TestUndoSearch(t *testing.T) {
 	first := testutil.Seed(t)
-	for i := range uint64(testutil.Size(3, 60)) {
+	for i := range uint64(testutil.Size(1, 60)) {
 		t.Run(fmt.Sprint(first+i), func(t *testing.T) {
 			runPlain(t, func(t *testing.T, c *driver) {
 				s := &undoScenario{driver: c, dice: rand.New(rand.NewPCG(first+i, 0)),

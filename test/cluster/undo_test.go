@@ -6,9 +6,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -24,6 +26,7 @@ import (
 	"paxos/paxos"
 	"paxos/test/support/memnet"
 	"paxos/test/support/testcluster"
+	"paxos/test/support/testutil"
 )
 
 // undoReport is what restore --prefix prints as JSON.
@@ -89,13 +92,13 @@ var undoSources = map[string]func(*driver) string{
 }
 
 func TestUndoComparesFirst(t *testing.T) {
-	for name, sourceOf := range undoSources {
+	for _, name := range testutil.Sample(t, 2, slices.Sorted(maps.Keys(undoSources))) {
 		t.Run(name, func(t *testing.T) {
 			runPlain(t, func(t *testing.T, c *driver) {
 				for _, key := range []string{"a/second", "a/changed", "a/equal", "b/deleted", "a/first", "c/other"} {
 					c.do("put " + key + " old")
 				}
-				both := sourceOf(c) + " --prefix a/ --prefix b/"
+				both := undoSources[name](c) + " --prefix a/ --prefix b/"
 				for _, line := range []string{"del a/first", "del a/second", "del b/deleted", "del c/other",
 					"put a/changed new", "put a/created new"} {
 					c.do(line)
