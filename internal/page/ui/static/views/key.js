@@ -64,7 +64,8 @@ export function KeyPanel({ name, closed }) {
       </a></header>
     ${tooLate && html`<p class="notice warn" role="alert">${t('key.tooLate')}</p>`}
     ${edited ? html`<${Editor} base=${edited} now=${state.data ? state.data.kv : edited}
-      onDone=${(/** @type {boolean} */ late) => edit(null, late)} />` : loaded(state, ({ kv, flags, session, user }) => {
+      onDone=${(/** @type {boolean} */ late) => edit(null, late)} />` : loaded(state, (found) => {
+      const { kv, flags, session, user } = found;
       if (!kv) return html`<p class="empty">${t(isAnnotation(name) ? 'key.internal' : 'key.missing')}</p>`;
       return html`<p class="soft">${t('key.facts', { version: count(kv.version), revision: kv.mod_revision })}
           ${user && ` ${t('key.by', { user })}`}
