@@ -33,6 +33,9 @@ type Pace struct {
 // Begin returns the pace of a task that begins now, and works during 1/parts of the time.
 func Begin(parts int) *Pace { return &Pace{restPerWork: time.Duration(parts - 1), began: time.Now()} }
 
+// SetParts makes the task work during 1/parts of the time from now on.
+func (p *Pace) SetParts(parts int) { p.restPerWork = time.Duration(parts - 1) }
+
 // Rest ends a step, and reports whether ctx is still active. The length of a rest is random. Nodes begin the same work
 // at the same slot, and this makes them take turns, so that a quorum is seldom busy.
 func (p *Pace) Rest(ctx context.Context) bool {

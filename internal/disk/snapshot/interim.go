@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"paxos/paxos"
 )
@@ -33,6 +34,8 @@ func (k *Keeper) stageMarked(name string, h Header, m paxos.SaveSnapshot) (w kep
 	if !m.Interim {
 		return k.stage(name, h, m.State)
 	}
+	k.interimBegan = time.Now()
+	defer func() { k.interimBegan = time.Time{} }()
 	if err = k.mark(h.Slot); err == nil {
 		w, root, err = k.stage(name, h, m.State)
 	}

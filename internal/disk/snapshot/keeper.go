@@ -86,6 +86,8 @@ type Keeper struct {
 	yield    func() error // like breathe, but does not pause
 	behind   atomic.Bool  // see SetBehind
 
+	interimBegan time.Time // zero unless an interim snapshot is being written
+
 	unoffered  offerRefusal
 	transfer   Transfer              // of opts.Shelf, or nil
 	repeated   string                // the last file that arrived damaged, and was requested again

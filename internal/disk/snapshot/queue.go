@@ -72,6 +72,7 @@ func (k *Keeper) Run(ctx context.Context, answer func(context.Context, paxos.Mes
 	}
 	k.breathe = func() error {
 		if !k.behind.Load() { // otherwise it keeps even its processor, or the writes would outrun it
+			steps.SetParts(k.parts())
 			steps.Rest(ctx)
 		}
 		return k.serve(ctx, answer, true)
@@ -96,8 +97,20 @@ func (k *Keeper) Run(ctx context.Context, answer func(context.Context, paxos.Mes
 	return err
 }
 
-// keeperParts lets the keeper work during half of the time.
-const keeperParts = 2
+const (
+	// keeperParts lets the keeper work during half of the time.
+	keeperParts = 2
+	// No write waits for an interim snapshot, so it begins more gently. A large one must still end in time.
+	gentleParts = 12
+	gentleTime  = 4 * time.Second
+)
+
+func (k *Keeper) parts() int {
+	if time.Since(k.interimBegan) < gentleTime {
+		return gentleParts
+	}
+	return keeperParts
+}
 
 // SetBehind says whether a newer state with values on disk waits for the keeper. The learner holds the new values in
 // memory, and soon stops applying. So the keeper no longer rests, and abandons a snapshot of a whole state, which that
