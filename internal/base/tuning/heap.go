@@ -18,11 +18,13 @@ const (
 )
 
 // A heap below smallBytes is the exception, because it is quick to collect. Under a steady load it is collected up to
-// collectionsPerLook times between two looks, as long as each time frees leastGarbage. More often would slow a busy
-// node. A heap at rest keeps its usual room, because a burst may begin before the next look.
+// collectionsPerLook times between two looks, as long as each time frees leastGarbage, and one part in garbagePart of
+// what is live. More often would slow a busy node. A heap at rest keeps its usual room, because a burst may begin
+// before the next look.
 const (
 	smallBytes         = 64 << 20
 	leastGarbage       = 6 << 20
+	garbagePart        = 4
 	collectionsPerLook = 2
 )
 
@@ -108,7 +110,7 @@ func percentFor(live, recent uint64) int {
 	live = max(live, 1)
 	usual := min(max(garbageBytes*100/live, minPercent), maxPercent)
 	if live < smallBytes && recent > restBytes {
-		usual = min(usual, max(leastGarbage, recent/collectionsPerLook)*100/live)
+		usual = min(usual, max(leastGarbage, live/garbagePart, recent/collectionsPerLook)*100/live)
 	}
 	return int(max(usual, allowedGarbage.Load()*100/max(live, garbageBytes)))
 }

@@ -17,7 +17,8 @@ func TestALargeHeapKeepsLessGarbage(t *testing.T) {
 }
 
 func TestOnlyASmallHeapKeepsLessGarbageUnderALightLoad(t *testing.T) {
-	cases := []struct{ live, recent, want uint64 }{{4, 2, 100}, {40, 0, 60}, {40, 2, 15}, {40, 40, 50}, {64, 2, 50}}
+	cases := []struct{ live, recent, want uint64 }{
+		{4, 2, 100}, {20, 2, 30}, {40, 0, 60}, {40, 2, 25}, {40, 40, 50}, {64, 2, 50}}
 	for _, c := range cases {
 		if got := percentFor(c.live<<20, c.recent<<20); uint64(got) != c.want {
 			t.Errorf("%+v: got %d %%", c, got)
