@@ -149,12 +149,15 @@ func TestOpenClusterNeedsConsent(t *testing.T) {
 	const exposed = "--bind=0.0.0.0"
 	o := plain(3, exposed)
 	o.Stopped = true
-	drive(t, o, func(_ *testing.T, c *driver) {
+	drive(t, o, func(t *testing.T, c *driver) {
 		c.host("m1").Flags = []string{"--insecure=true"}
 		c.start()
 		c.cluster.Sleep(2 * time.Second)
 		for _, line := range []string{"init", "restore " + firstVersionBackup(c.t)} {
 			c.wantOutput(line, exit.Usage, "can reach m2, m3", "TLS and a gossip key", "--insecure")
+		}
+		if _, out := c.ctl("explain"); !strings.Contains(out, "first start all nodes with TLS") {
+			t.Errorf("explain recommends an init that is refused:\n%s", out)
 		}
 		c.must(c.host("m1").Do(paxos.AcceptorRole, "POST /init", "").Want(http.StatusBadRequest, "open-cluster"))
 		c.restartWith("--insecure=true")

@@ -159,7 +159,7 @@ func TestChartRefusesWrongValues(t *testing.T) {
 		"users.enabled=true,tls.enabled=false":         "needs tls.enabled",
 		"tls.require=none":                             "would leave a new cluster open",
 		"renderOnly=true,tls.enabled=true":             "set tls.enabled and users.enabled",
-		"users.program.name=root":                      "name",
+		"users.program.name=root":                      "choose another name",
 		"settings.PAXOS_MACHINES=a=b":                  "is set by the chart",
 	} {
 		if _, err := helmTemplate(values); err == nil || !strings.Contains(err.Error(), says) {

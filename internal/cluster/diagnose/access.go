@@ -1,11 +1,13 @@
 package diagnose
 
 import (
+	"fmt"
 	"slices"
 
 	"paxos/client/api"
 	"paxos/internal/security/access"
 	"paxos/internal/security/tlsnet"
+	"paxos/paxos"
 )
 
 // accessVerdict says who gets the cluster's data, as far as the nodes that answer tell.
@@ -61,4 +63,24 @@ func closedAccess(healths []*api.Health, how string) accessVerdict {
 		how += ", and may connect without TLS"
 	}
 	return accessVerdict{Closed: true, Sentence: "closed: " + how}
+}
+
+// CheckNewCluster is access.CheckNewCluster for the nodes that answer. advice names the ways out of its error.
+func CheckNewCluster(nodes []NodeStatus) (isClosed bool, advice string, err error) {
+	modes, isReplica := map[paxos.NodeID]access.Mode{}, false
+	for _, n := range nodes {
+		if n.Health != nil {
+			modes[n.ID], isReplica = access.Mode(n.Health.Access), n.Health.Custom
+		}
+	}
+	isClosed, err = access.CheckNewCluster(modes)
+	return isClosed, access.Advice(isReplica), err
+}
+
+// consentRemedy returns what must be done before these nodes can make a cluster, or "".
+func consentRemedy(nodes []NodeStatus) string {
+	if _, advice, err := CheckNewCluster(nodes); err != nil {
+		return fmt.Sprintf("first %s: %v", advice, err)
+	}
+	return ""
 }

@@ -30,9 +30,10 @@ type Explanation struct {
 	// Strangers are the processes of other clusters that nodes have met lately.
 	Strangers []stranger `json:"strangers,omitempty"`
 
-	on     Platform
-	formed formation
-	voters []paxos.NodeID // the acceptors that are on the acceptors' disks, nil if none tells
+	on      Platform
+	formed  formation
+	consent string         // what a new cluster of these nodes needs first, or ""
+	voters  []paxos.NodeID // the acceptors that are on the acceptors' disks, nil if none tells
 
 	service Service
 	hidden  bool // a client service serves, while the network hides a node from us
@@ -100,6 +101,7 @@ func Explain(st Status, on Platform) Explanation {
 	e.service = st.Service(on.Endpoints)
 	e.hidden = e.service.Leader != "" && st.Hidden(on.State)
 	e.Strangers, e.Access = findStrangers(st), findAccess(st.Nodes)
+	e.consent = consentRemedy(st.Nodes)
 	byRole := map[paxos.RoleName]*[]Node{paxos.AcceptorRole: &e.Acceptors, paxos.ProposerRole: &e.Proposers,
 		paxos.LearnerRole: &e.Learners, paxos.ClientRole: &e.Clients}
 	for _, list := range byRole {

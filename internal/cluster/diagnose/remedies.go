@@ -97,6 +97,9 @@ func (e *Explanation) suggestRemedies() {
 }
 
 func (e *Explanation) suggestForming() {
+	if e.formed.init && e.consent != "" {
+		e.add("", e.consent)
+	}
 	if e.formed.unfinished {
 		e.add("", "if paxosctl restore was interrupted, repeat that command; otherwise:")
 	}

@@ -7,7 +7,6 @@ import (
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
-	"paxos/internal/security/access"
 	"paxos/paxos"
 )
 
@@ -132,15 +131,9 @@ func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest, wanted Revisio
 // withAccess marks the id of a new cluster as closed, if its nodes close it. It refuses nodes that are open without
 // consent.
 func withAccess(id paxos.ClusterID, nodes []diagnose.NodeStatus) (paxos.ClusterID, error) {
-	modes, isReplica := map[paxos.NodeID]access.Mode{}, false
-	for _, n := range nodes {
-		if n.Health != nil {
-			modes[n.ID], isReplica = access.Mode(n.Health.Access), n.Health.Custom
-		}
-	}
-	isClosed, err := access.CheckNewCluster(modes)
+	isClosed, advice, err := diagnose.CheckNewCluster(nodes)
 	if err != nil {
-		return id, exit.Errorf(exit.Usage, "nothing was changed; "+access.Advice(isReplica), "%w", err)
+		return id, exit.Errorf(exit.Usage, "nothing was changed; "+advice, "%w", err)
 	} else if isClosed {
 		return id.Closed(), nil
 	}

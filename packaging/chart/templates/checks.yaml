@@ -8,6 +8,8 @@
     "both to true for a new cluster, and as they were for an existing one (false if you never set them)") }}
 {{- else if and $access.users (not $tlsForNodes) }}
   {{- fail "users.enabled needs tls.enabled, and tls.require nodes or all: without TLS anybody can pose as a node" }}
+{{- else if eq (dig "program" "name" "" .Values.users) "root" }}
+  {{- fail "users.program.name cannot be root, which may change users and members: choose another name" }}
 {{- else if and $access.isNew (not $tlsForNodes) (ne $access.insecure "true") }}
   {{- fail "tls.require=none would leave a new cluster open: omit it, or set users.enabled=false" }}
 {{- end }}
