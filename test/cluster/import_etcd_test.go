@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/bbolt"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"paxos/internal/base/exit"
@@ -73,7 +74,7 @@ func TestImportFromEtcdEndsOnlyTheWatchesOfItsPrefix(t *testing.T) {
 		if got := early(); !got.Canceled || got.CompactRevision <= etcdRevision {
 			t.Errorf("a watcher that came before the import is told %v", got)
 		}
-		c.cluster.Sleep(2 * time.Minute) // for a snapshot, and for a compaction that counts the skipped revisions
+		c.cluster.Sleep(70 * time.Second) // for a snapshot, and for a compaction that counts the skipped revisions
 		c.restartWith()
 		c.cluster.AwaitReady()
 		for _, from := range []paxos.Number{old, etcdRevision - 500, etcdRevision + 1} {
@@ -112,8 +113,17 @@ func (c *driver) etcdSnapshot() string {
 	defer w.Close()
 	c.must(w.Fill(&state, true))
 	c.must(w.Copy(func(int64) io.Writer { return &content }))
-	sum := sha256.Sum256(content.Bytes())
-	return c.file(content.String() + string(sum[:]))
+	name := c.file(content.String())
+	db, err := bbolt.Open(name, 0o600, nil)
+	c.must(err)
+	c.must(db.Update(func(tx *bbolt.Tx) error { // a file without members would count as one of this store
+		return tx.Bucket([]byte("members")).Put([]byte("1"), []byte("{}"))
+	}))
+	c.must(db.Close())
+	saved, err := os.ReadFile(name)
+	c.must(err)
+	sum := sha256.Sum256(saved)
+	return c.file(string(saved) + string(sum[:]))
 }
 
 func TestImportFromEtcdsSnapshotKeepsLeases(t *testing.T) {
@@ -137,6 +147,13 @@ func TestImportFromEtcdsSnapshotKeepsLeases(t *testing.T) {
 	})
 }
 
+func TestUndoRefusesTheSnapshotOfAnEtcdThatIsAhead(t *testing.T) {
+	runPlain(t, func(t *testing.T, c *driver) {
+		c.wantOutput("restore --prefix /registry/ "+c.etcdSnapshot(), exit.Usage, "paxosctl import")
+		c.wantValues("/registry/pod", "")
+	})
+}
+
 func TestImportLeavesLeasedKeysOutAndRefusesACutExport(t *testing.T) {
 	runPlain(t, func(t *testing.T, c *driver) {
 		c.do("put k/a v")
@@ -154,7 +171,14 @@ func TestImportLeavesLeasedKeysOutAndRefusesACutExport(t *testing.T) {
 		c.must(c.host("m1").Do(paxos.ClientRole, "POST /kv?import", lines).Want(http.StatusOK, "had a lease"))
 		c.wantValues("k/a", "v", "k/leased", "", "k/z", "v")
 		c.do("del --prefix k/")
-		c.wantOutput("import "+c.file(lines[:strings.LastIndex(lines, "{")]), exit.Usage, "cut off")
+		cut := lines[:strings.LastIndex(lines, "{")]
+		c.wantOutput("import "+c.file(cut), exit.Usage, "cut off")
 		c.wantValues("k/a", "")
+		for body, isCut := range map[string]bool{lines: false, cut: true} {
+			answer := c.host("m1").Do(paxos.ClientRole, "POST /kv?import", body)
+			if err := answer.Want(http.StatusOK, "cut off"); (err == nil) != isCut {
+				t.Errorf("%s is answered with %v", body, answer)
+			}
+		}
 	})
 }

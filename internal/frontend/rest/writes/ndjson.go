@@ -65,16 +65,17 @@ type pendingLine struct {
 // as they are settled, with a bounded number on their way. A sender who does not read the answers is not
 // read from either.
 type ndjsonRequest struct {
-	server   *Server
-	by       store.Caller
-	forget   func()        // see forgetOnce
-	timeout  time.Duration // of each command
-	control  *http.ResponseController
-	in       jsonlines.Reader
-	body     *budget.BodyReader // holds the line that is being read
-	results  *store.Results
-	imported bool // keys as a read gives them, and no commands
-	explain  bool // say of the first value with a key that it went into the log
+	server    *Server
+	by        store.Caller
+	forget    func()        // see forgetOnce
+	timeout   time.Duration // of each command
+	control   *http.ResponseController
+	in        jsonlines.Reader
+	body      *budget.BodyReader // holds the line that is being read
+	results   *store.Results
+	imported  bool // keys as a read gives them, and no commands
+	lastIsDue bool // the first key of an export has announced its last one
+	explain   bool // say of the first value with a key that it went into the log
 
 	waiting  atomic.Int64  // the charge of lines that are not answered
 	answered chan struct{} // a line was
@@ -141,6 +142,9 @@ func (r *ndjsonRequest) read() {
 		case err == nil:
 			r.take(text)
 		case errors.Is(err, io.EOF) && len(text) == 0:
+			if r.lastIsDue {
+				r.refuse(httpio.BadRequest(errCutExport, "the keys so far were submitted; export the file again"), "")
+			}
 			return
 		default:
 			r.refuse(r.endError(err), "")
@@ -191,7 +195,7 @@ func (r *ndjsonRequest) endError(err error) error {
 // take takes a line: one command or, if line feeds were lost, several. If one of them is wrong, none is
 // taken.
 func (r *ndjsonRequest) take(text []byte) {
-	c, err := r.server.readLine(text, r.imported)
+	c, err := r.readLine(text)
 	switch {
 	case err == nil:
 		r.start(c)
@@ -199,7 +203,7 @@ func (r *ndjsonRequest) take(text []byte) {
 		r.refuse(err, keyNamedIn(text))
 	default:
 		for one := range jsonlines.Objects(text) {
-			if c, err = r.server.readLine(one, r.imported); err != nil || !r.makeRoom() {
+			if c, err = r.readLine(one); err != nil || !r.makeRoom() {
 				return
 			}
 			r.start(c)
@@ -226,7 +230,7 @@ func (r *ndjsonRequest) holdsSeveral(text []byte) (holds bool) {
 		if len(one) == len(bytes.TrimSpace(text)) { // the line itself, which was refused
 			return false
 		}
-		if _, err := r.server.readLine(one, r.imported); err != nil {
+		if _, err := r.readLine(one); err != nil {
 			return false
 		}
 		holds = true

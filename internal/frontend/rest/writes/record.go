@@ -43,11 +43,14 @@ const (
 		`post {"value":"…"} to add a value to the log`
 )
 
+var errCutExport = errors.New(`the export is cut off: its first key announces a key with "last":true, and there is none`)
+
 // isExported reports whether it is a read's: no command has these fields.
 func (r *record) isExported() bool { return r.Create != nil || r.Mod != nil || r.Version != nil }
 
-// readLine reads a line of /kv or /send. Imported: each line is a record.
-func (s *Server) readLine(b []byte, imported bool) (*pendingCommand, error) {
+// readLine reads a line of /kv or /send. In an import, each line is a record.
+func (req *ndjsonRequest) readLine(b []byte) (*pendingCommand, error) {
+	s, imported := req.server, req.imported
 	var wrong error
 	if !imported {
 		var c *pendingCommand
@@ -61,6 +64,11 @@ func (s *Server) readLine(b []byte, imported bool) (*pendingCommand, error) {
 	} else if err != nil {
 		return nil, httpio.BadRequest(err, recordHint)
 	}
+	req.lastIsDue = (req.lastIsDue || r.First) && !r.Last
+	return s.putRecord(&r)
+}
+
+func (s *Server) putRecord(r *record) (*pendingCommand, error) {
 	if r.Value == nil && r.ValueBase64 == nil {
 		return nil, httpio.BadRequest(errors.New("the line has no value; "+
 			"keys exported without values cannot be written"), recordHint)
