@@ -22,7 +22,7 @@ type RestoreOp struct {
 type RestoredValue struct {
 	Value []byte     `json:"value_base64"`
 	Lease kv.LeaseID `json:"lease,omitempty"`
-	// Mod is the revision that the key must have, where 0 means that it is missing. nil is no condition.
+	// Mod, if set, is the revision that the key must have. A missing key has the revision 0.
 	Mod *paxos.Number `json:"mod_revision,omitempty"`
 }
 

@@ -8,12 +8,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 
 	"paxos/client"
 	"paxos/internal/base/exit"
@@ -32,6 +34,7 @@ type undoScenario struct {
 	keys   []string
 	leases map[string]kv.LeaseID // of the keys in the source; 0 for none
 	ended  map[kv.LeaseID]bool
+	locks  []func() // each ends the holder of a lock, and takes it for another
 }
 
 // TestUndoSearch draws keys, leases, locks, an accident, writers on all three APIs, and kills of the tool and of a
@@ -82,30 +85,82 @@ func (s *undoScenario) play() {
 			s.t.Errorf("%s has outlived its lease", key)
 		}
 	}
+	for _, handOver := range s.locks {
+		handOver()
+	}
 }
 
-// fill stores keys through all APIs. Some have a lease, and some are the keys of etcd's locks.
+// fill stores keys through all APIs. Some have a lease, and some are held as locks of etcd or Consul.
 func (s *undoScenario) fill() {
-	m1, ctx := s.host("m1"), s.t.Context()
+	m1 := s.host("m1")
 	for i := range 60 {
-		key := fmt.Sprintf("k/%02d", i)
-		s.keys, s.leases[key] = append(s.keys, key), 0
-		switch kind := s.dice.IntN(5); kind {
+		key, lease := fmt.Sprintf("k/%02d", i), kv.LeaseID(0)
+		switch s.dice.IntN(7) {
 		case 0:
 			s.must(m1.Put(key, "old").Err())
 		case 1:
 			s.must(m1.Consul("PUT /v1/kv/"+key+"?flags=9", "old").Err())
+		case 2:
+			s.holdConsulLock(key)
+		case 3:
+			lease = s.grant()
+			key = s.holdEtcdLock(key, lease)
+			s.putAtEtcd(key, lease)
+		case 4:
+			s.putAtEtcd(key, 0)
 		default:
-			if kind > 2 {
-				lease, err := s.Store().Grant(ctx, time.Hour)
-				s.must(err)
-				s.leases[key] = lease.ID
-			}
-			_, err := pb.NewKVClient(m1.Etcd()).Put(ctx,
-				&pb.PutRequest{Key: []byte(key), Value: []byte("old"), Lease: int64(s.leases[key])})
-			s.must(err)
+			lease = s.grant()
+			s.putAtEtcd(key, lease)
 		}
+		s.keys, s.leases[key] = append(s.keys, key), lease
 	}
+}
+
+func (s *undoScenario) grant() kv.LeaseID {
+	lease, err := s.Store().Grant(s.t.Context(), time.Hour)
+	s.must(err)
+	return lease.ID
+}
+
+func (s *undoScenario) putAtEtcd(key string, lease kv.LeaseID) {
+	_, err := pb.NewKVClient(s.host("m2").Etcd()).Put(s.t.Context(),
+		&pb.PutRequest{Key: []byte(key), Value: []byte("old"), Lease: int64(lease)})
+	s.must(err)
+}
+
+// holdEtcdLock takes a lock, and returns its key.
+func (s *undoScenario) holdEtcdLock(name string, lease kv.LeaseID) string {
+	take := func(lease kv.LeaseID) string {
+		ctx, cancel := context.WithTimeout(s.t.Context(), 10*time.Second)
+		defer cancel()
+		held, err := v3lockpb.NewLockClient(s.host("m2").Etcd()).Lock(ctx,
+			&v3lockpb.LockRequest{Name: []byte(name), Lease: int64(lease)})
+		s.must(err)
+		return string(held.Key)
+	}
+	key := take(lease)
+	s.locks = append(s.locks, func() {
+		if s.key(key).Text() != "new" { // a writer's put takes the key off its lease, as in etcd
+			take(s.grant())
+		}
+	})
+	return key
+}
+
+func (s *undoScenario) holdConsulLock(key string) {
+	m2 := s.host("m2")
+	take := func() string {
+		var session struct{ ID string }
+		s.must(m2.Consul("PUT /v1/session/create", `{"LockDelay":"1ms"}`).Decode(&session))
+		s.must(m2.Consul("PUT /v1/kv/"+key+"?acquire="+session.ID, "old").Want(http.StatusOK, "true"))
+		return session.ID
+	}
+	holder := take()
+	s.locks = append(s.locks, func() {
+		s.must(m2.Consul("PUT /v1/session/destroy/"+holder, "").Err())
+		s.cluster.Sleep(time.Second)
+		take()
+	})
 }
 
 func (s *undoScenario) revoke(lease kv.LeaseID) {

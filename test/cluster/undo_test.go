@@ -75,7 +75,7 @@ var undoSources = map[string]func(*driver) string{
 	"backup":  func(c *driver) string { return c.backUp("") },
 	"history": func(c *driver) string { return fmt.Sprint("--revision ", c.revision()) },
 	"directory": func(c *driver) string {
-		c.cluster.Sleep(2 * time.Minute) // for a snapshot
+		c.cluster.Sleep(time.Minute) // for a snapshot
 		return c.copyOut(c.host("m1"))
 	},
 	"archive": func(c *driver) string {
@@ -264,7 +264,7 @@ func TestUndoCountsALostValueAsMissing(t *testing.T) {
 		c.do("put " + numberedKey(50) + " earlier")
 		backup := c.backUp("")
 		c.putNumbered(50, 100)
-		c.cluster.Sleep(2 * time.Minute)
+		c.cluster.Sleep(time.Minute) // for a snapshot
 		c.restartWith()
 		for _, h := range c.cluster.Hosts {
 			c.damageValue(h, 50)

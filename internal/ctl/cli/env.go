@@ -118,7 +118,7 @@ func (env *Env) WithTimeout(ctx context.Context) (context.Context, context.Cance
 	return context.WithTimeout(ctx, env.Timeout)
 }
 
-// WithinTimeout gives one request of a long command its own --timeout.
+// WithinTimeout calls ask with a context that ends after --timeout. A long command uses it for each request.
 func WithinTimeout[T any](ctx context.Context, env *Env, ask func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := env.WithTimeout(ctx)
 	defer cancel()

@@ -98,7 +98,7 @@ func (p *Cluster) AwaitReads(ctx context.Context) (client.Keys, error) {
 	for {
 		soon, stop := context.WithTimeout(ctx, diagnose.AnswerTimeout)
 		latest, err := p.Count(soon, client.Prefix(""))
-		if problem, ok := errors.AsType[*client.Problem](err); ok && problem.Kind() == "not-found" {
+		if KindOf(err) == "not-found" {
 			if h, _ := p.Health(soon, p.Endpoints[0]); h.Custom && h.Serving != nil && *h.Serving {
 				err = nil
 			}
