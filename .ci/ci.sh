@@ -37,13 +37,24 @@ part_quick() {
   tests -p 3 $(grep -m 1 -x 'go test \./\.\.\.' README.md | cut -d ' ' -f 3-) # the README's command
 }
 
+# Tests in simulated time cost a fifth less on one processor, where no goroutine wakes another thread.
+simulated='\./(test/cluster|replica.*)'
+# These take two seconds or more each, so only the gate runs them.
+dear='ReadsWithTheLeaderCutOff|LostValuesOfOneSlot|MachinesAreAddedReplaced|HintsOnMembers|HandMessagesAtRandom|'\
+'LostValueIsHandedOverFromADirectory|HistorySearchWithAKnownCopy|CheckRemovesOnlyWhat|RandomKillsAndRestarts|'\
+'^TestDisasters$|UndoCountsALostValue|SingleLearnersSaveByTime|^TestEveryCut$|CounterUnderKillsCuts'
 part full 5700
 part_full() {
   reads_pages
   reads docs/guides/course.md
   builds ./cmd/...
   building step go tool -n nm >/dev/null
-  added_tests $full '-p 3' $(packages -v -e "$real" -e "$apart")
+  compile -tags $full $(packages "$simulated")
+  export GOGC=300
+  added_tests $full "-p 2 -cpu 1 -skip $dear" $(packages "$simulated") &
+  local in_simulated=$! status=0
+  added_tests $full '-p 2' $(packages -v -e "$real" -e "$apart" -e "$simulated") || status=1
+  wait "$in_simulated" && return "$status"
 }
 
 part searches 1800

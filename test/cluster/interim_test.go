@@ -66,7 +66,7 @@ func TestSingleLearnersSaveByTimeAndThenRest(t *testing.T) {
 		c.putNumbered(0, 5)
 		c.cluster.Sleep(time.Minute)
 		before := c.allFiles()
-		if c.cluster.Sleep(3 * time.Minute); !maps.Equal(c.allFiles(), before) {
+		if c.cluster.Sleep(testutil.Size(time.Minute, 3*time.Minute)); !maps.Equal(c.allFiles(), before) {
 			t.Errorf("an idle cluster has changed its files: %v", snapshotFiles(c.host("learner1")))
 		}
 		c.kill()
@@ -81,14 +81,16 @@ func TestSavesByTimeLeaveTheWholeLogToTheAcceptors(t *testing.T) {
 	for _, values := range testutil.Size([]string{"memory"}, []string{"memory", "disk"}) {
 		t.Run(values, func(t *testing.T) {
 			drive(t, nodesWith("--values="+values), func(t *testing.T, c *driver) {
-				writes, at := testutil.Size(200, 5000), c.host("client1")
+				minutes := testutil.Size(4, 10)
+				writes, at := testutil.Size(100, 5000), c.host("client1")
 				for i, begun := 0, time.Now(); i < writes; i++ {
 					c.must(at.Put(numberedKey(i), "v").Err())
-					c.cluster.Sleep(10*time.Minute*time.Duration(i+1)/time.Duration(writes) - time.Since(begun))
+					c.cluster.Sleep(time.Minute*time.Duration(minutes*(i+1))/time.Duration(writes) - time.Since(begun))
 				}
 				learner := c.host("learner1")
-				if saves := learner.Metric(paxos.LearnerRole, "paxos_snapshots_saved_total"); saves < 10 || saves > 15 {
-					t.Errorf("%v saves in ten minutes: %v", saves, snapshotFiles(learner))
+				saves := int(learner.Metric(paxos.LearnerRole, "paxos_snapshots_saved_total"))
+				if saves < minutes || saves > minutes*3/2 {
+					t.Errorf("%d saves in %d minutes: %v", saves, minutes, snapshotFiles(learner))
 				}
 				c.lose(c.IDs(paxos.LearnerRole)...)
 				c.cluster.Await("all keys", func() error {

@@ -18,10 +18,7 @@ func TestRandomKillsAndRestarts(t *testing.T) {
 	seed := testutil.Seed(t)
 	drive(t, nodesWith(), func(t *testing.T, c *driver) {
 		h := history.New("value-")
-		length := 8 * time.Second
-		if testutil.Long() {
-			length = 30 * time.Second
-		}
+		length := testutil.Size(8*time.Second, 30*time.Second)
 		load := c.StartSenders(h, 8)
 		faults := c.breakThings(rand.New(rand.NewPCG(seed, 1)), length)
 		load.Stop()
