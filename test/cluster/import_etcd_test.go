@@ -173,6 +173,7 @@ func TestImportLeavesLeasedKeysOutAndRefusesACutExport(t *testing.T) {
 		c.do("del --prefix k/")
 		cut := lines[:strings.LastIndex(lines, "{")]
 		c.wantOutput("import "+c.file(cut), exit.Usage, "cut off")
+		c.wantOutput("import "+c.file(lines[strings.Index(lines, "\n")+1:]), exit.Usage, "lost its beginning")
 		c.wantValues("k/a", "")
 		for body, isCut := range map[string]bool{lines: false, cut: true} {
 			answer := c.host("m1").Do(paxos.ClientRole, "POST /kv?import", body)

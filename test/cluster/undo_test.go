@@ -150,6 +150,15 @@ func TestUndoKeepsKeysOnTheirLeases(t *testing.T) {
 		c.wantUndo(backup+" --prefix app/", exit.OK, undoReport{Missing: 1, Equal: 1, Written: 1, LeaseEnded: 1})
 		c.wantValues("app/held", "v", "app/deleted", "v", "app/expired", "")
 
+		c.do("put own/k v")
+		permanent := c.backUp("") + " --prefix own/"
+		c.do("put own/k v --lease " + lease.ID.String())
+		c.wantUndo(permanent, exit.Conflict, undoReport{Different: 1})
+		c.wantOutput("restore --overwrite --prefix typo/ "+permanent, exit.OK, "has no key for --prefix typo/")
+		if got := c.key("own/k"); got.Lease != nil {
+			t.Errorf("a key that was permanent ends with a lease: %+v", got)
+		}
+
 		// Another cluster counts its leases from 1 too.
 		other := newDriver(t, c.cluster.NewCluster(plain(1)))
 		other.awaitCtl("lease grant 1h", exit.OK, lease.ID.String())

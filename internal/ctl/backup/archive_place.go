@@ -67,7 +67,8 @@ func (l *loader) findArchives(ctx context.Context, args []string) error {
 }
 
 func errNoArchive(name string) error {
-	return exit.Errorf(exit.Usage, "name the place into which paxosctl backup --follow writes",
+	return exit.Errorf(exit.Usage, "name the place into which paxosctl backup --follow writes; a single backup has "+
+		"one state, and takes no --until or --revision",
 		"%s is not an archive", sourceName(name))
 }
 

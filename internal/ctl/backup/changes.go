@@ -103,6 +103,10 @@ func (c *changesCmd) ofStore(env *cli.Env, cmd *cobra.Command) error {
 		change.Key = cmp.Or(string(change.KeyBase64), change.Key)
 		c.changes = append(c.changes, Change{KeyChange: change})
 	}
+	if len(list.Changes) == 0 {
+		progress(c.Printer, "the store's history has no change of %s; for a prefix, add --prefix",
+			human.Quote(c.keys.Key))
+	}
 	if list.More {
 		progress(c.Printer, "earlier changes are left out: see --limit")
 	} else if list.Compacted > 0 {

@@ -111,7 +111,7 @@ func decryptionError(err error) error {
 	case errors.Is(err, backups.ErrAway), errors.Is(err, backups.ErrRefused), errors.Is(err, backups.ErrExpired):
 		return placeError(err)
 	}
-	return exit.Errorf(exit.Failure, "take another backup", "%w: %w", err, errUndecryptable)
+	return exit.Errorf(exit.Failure, useAnother, "%w: %w", err, errUndecryptable)
 }
 
 type decryptingReader struct {

@@ -74,6 +74,9 @@ func Restore(env *cli.Env) *cobra.Command {
 			return exit.Errorf(exit.Usage, "name a backup or an archive, or give --revision to use the store's own "+
 				"history; paxosctl backup changes KEY lists its revisions", "%s: the source is missing",
 				cmd.CommandPath())
+		} else if len(args) == 0 && cmd.Flags().Changed("revision") {
+			return exit.Errorf(exit.Usage, "add --prefix to bring keys back, or name an archive to make a new cluster",
+				"%s: --revision alone selects nothing", cmd.CommandPath())
 		}
 		return sourceArgs(cmd, args)
 	}

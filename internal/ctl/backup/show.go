@@ -164,7 +164,10 @@ func sourceName(path string) string {
 	return human.Cell(path)
 }
 
-const whoWrites = "paxosctl backup writes one, and so does etcdctl snapshot save"
+const (
+	whoWrites  = "paxosctl backup writes one, and so does etcdctl snapshot save; paxosctl import reads JSON and CSV"
+	useAnother = "use another copy, or an earlier backup"
+)
 
 var errNotBackup = errors.New("not a backup")
 
@@ -189,10 +192,10 @@ func readError(path string, size int64, err error) error {
 	case size == 0:
 		return exit.Errorf(exit.Usage, whoWrites, "%s is empty", name).(*exit.Error).Because(errNotBackup)
 	case damage.Cut:
-		return exit.Errorf(exit.Failure, "take another backup", "%s is cut off: %s, before the backup does",
+		return exit.Errorf(exit.Failure, useAnother, "%s is cut off: %s, before the backup does",
 			name, damage.Reason).(*exit.Error).Because(damage)
 	}
-	return exit.Errorf(exit.Failure, "take another backup", "%s is damaged at byte %d: %s", name, damage.Offset,
+	return exit.Errorf(exit.Failure, useAnother, "%s is damaged at byte %d: %s", name, damage.Offset,
 		damage.Reason).(*exit.Error).Because(damage)
 }
 

@@ -106,6 +106,10 @@ func (r *jsonReader) end(line int) error {
 		return fault(r.last, `export it again; if you have removed lines on purpose, remove the field "first" too`,
 			`the export is cut off: its first key announces a key with "last":true, and there is none`)
 	}
+	if r.unfinished < 0 {
+		return fault(r.last, `export it again; if you have removed lines on purpose, remove the field "last" too`,
+			`the export has lost its beginning: it has a key with "last":true, and none with "first":true`)
+	}
 	if !r.objects.Inside {
 		return io.EOF
 	}

@@ -61,9 +61,10 @@ quotation marks is a JSON string. The quotation marks keep spreadsheets from alt
 007, dates and formulas. The encoding base64 means that the value is in base64, and base64-both that
 the key is too. Excel cuts cells at 32,767 characters.
 
-The first line has "first":true and the last "last":true, so that import refuses a file that is cut
-off. A leased key has "leased":true, or leased in its encoding, and import leaves it out. Keys below
-values/, locks/ and elections/ are left out unless --prefix names them.`,
+In JSON Lines, the first line has "first":true and the last "last":true, so that import refuses
+a file that is cut off. CSV has no such marks. A leased key has "leased":true, or leased in its
+encoding, and import leaves it out. Keys below values/, locks/ and elections/ are left out unless
+--prefix names them.`,
 		Example: `  paxosctl export backup.jsonl
   paxosctl export --prefix config/ config.csv
   paxosctl export | gzip >backup.jsonl.gz

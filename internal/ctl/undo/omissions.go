@@ -101,6 +101,7 @@ func (c *Command) checkHasKeys(source *Source) error {
 	} else if leased > 0 {
 		return exit.Errorf(exit.NotFound, hint, "%s left out on purpose: %s", human.Count(leased, "key"), whyLeased)
 	}
-	return exit.Errorf(exit.NotFound, "nothing was changed; check the spelling, or take an earlier state",
+	return exit.Errorf(exit.NotFound, "nothing was changed; check the spelling, or take an earlier state; --exact "+
+		"and --match need the whole name, and only --match takes *",
 		"%s has no key for %s", source.Name, c.Selection.String())
 }

@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -201,7 +202,7 @@ func (p *planner) add(old *kv.KeyValue, live *liveKey) {
 		if p.lost++; live.Lease != nil && *live.Lease != old.Lease { // the write would take it off its lease
 			it.state = different
 		}
-	case it.annotation == nil && live.Text() == p.source.value(old.Key):
+	case it.annotation == nil && live.Text() == p.source.value(old.Key) && !p.leaseDiffers(old, live):
 		p.equal++
 		return
 	default:
@@ -211,6 +212,12 @@ func (p *planner) add(old *kv.KeyValue, live *liveKey) {
 		it.state = leaseEnded
 	}
 	p.items = append(p.items, it)
+}
+
+// leaseDiffers reports whether a key would end at another time than in the source. If the source's lease has ended, the
+// key's owner has written it again.
+func (p *planner) leaseDiffers(old *kv.KeyValue, live *liveKey) bool {
+	return *cmp.Or(live.Lease, new(kv.LeaseID)) != old.Lease && (old.Lease == 0 || p.lives(old.Lease))
 }
 
 // restoredFlags returns the annotation that gives a key its old flags of Consul, or nil if it has them. A session that

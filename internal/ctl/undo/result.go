@@ -124,7 +124,8 @@ func (r *result) list(p *plan, isListed func(state) bool) {
 	}
 }
 
-func (r *result) listRows(row func(...any)) {
+// listRows prints the listed keys. now is the title of their revisions in the store.
+func (r *result) listRows(row func(...any), now string) {
 	if len(r.List) == 0 {
 		return
 	}
@@ -134,7 +135,7 @@ func (r *result) listRows(row func(...any)) {
 		}
 		return revision
 	}
-	row("STATE", "REVISION THEN", "NOW", "KEY")
+	row("STATE", "REVISION THEN", now, "KEY")
 	for _, k := range r.List {
 		row(k.State, cell(k.Then), cell(k.Now), human.Cell(k.Key))
 	}
@@ -147,7 +148,7 @@ func (u *run) printPlan(r *result, p *plan, isListed func(state) bool) error {
 	u.tellOmissions(r)
 	return u.Print(r, func(row func(...any)) {
 		row(r.heading() + "\n")
-		r.listRows(row)
+		r.listRows(row, "NOW")
 		row("MISSING", "DIFFERENT", "EQUAL", "CREATED SINCE", "LEFT OUT")
 		row(r.Missing, r.Different, r.Equal, r.CreatedSince, r.Left)
 	})
@@ -163,7 +164,7 @@ func (u *run) report(r *result, p *plan, refusal error) error {
 	r.list(p, func(s state) bool { return s == changedSince || s == refused })
 	r.Millis = paxos.Number(max(time.Since(u.begun).Milliseconds(), 1))
 	err := u.Print(r, func(row func(...any)) {
-		r.listRows(row)
+		r.listRows(row, "WHEN COMPARED")
 		row("WRITTEN", "MISSING", "DIFFERENT", "EQUAL", "CREATED SINCE", "LEFT OUT", "REVISION", "TIME")
 		row(r.Written, r.Missing, r.Different, r.Equal, r.CreatedSince, r.Left, r.Revision,
 			time.Duration(r.Millis)*time.Millisecond)
@@ -187,6 +188,9 @@ func (u *run) tellOmissions(r *result) {
 		u.Note("%s left out: %s", human.Count(r.reasons[why], "key"), why)
 	}
 	state := u.source.State
+	for _, flag := range u.unused(state) {
+		u.Note("warning: %s has no key for %s: check the spelling", u.source.Name, flag)
+	}
 	users, roles, leases := len(state.Users().Names()), len(state.Users().Roles()), state.Sizes().Leases
 	if slices.Contains(u.prefixes, "") && users+roles+leases > 0 {
 		u.Note("%s, %s and %s left out: only a restore of the whole cluster brings them back",

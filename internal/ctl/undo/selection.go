@@ -25,7 +25,8 @@ func (s *Selection) IsEmpty() bool { return len(s.prefixes)+len(s.patterns) == 0
 
 func (s *Selection) compile() error {
 	if (slices.Contains(s.prefixes, "") || slices.Contains(s.patterns, "*")) && !s.all {
-		return exit.Usagef("an empty --prefix matches all keys: is a variable not set? Add --all to write them")
+		return exit.Usagef("an empty --prefix or --match '*' selects all keys: is a variable not set? Add --all " +
+			"to write them")
 	}
 	for _, prefix := range s.prefixes {
 		if !s.exact {
@@ -105,6 +106,23 @@ func (s *Selection) count(state *kv.View) (n int) {
 		n += len(s.keysIn(state, span))
 	}
 	return n
+}
+
+// unused returns the flags that select no key of a state.
+func (s *Selection) unused(state *kv.View) (flags []string) {
+	var each []Selection
+	for _, prefix := range s.prefixes {
+		each = append(each, Selection{prefixes: []string{prefix}, exact: s.exact, all: true})
+	}
+	for _, pattern := range s.patterns {
+		each = append(each, Selection{patterns: []string{pattern}, all: true})
+	}
+	for _, one := range each {
+		if len(each) > 1 && one.compile() == nil && one.count(state) == 0 {
+			flags = append(flags, one.String())
+		}
+	}
+	return flags
 }
 
 // String returns the flags that select the keys.
