@@ -23,6 +23,9 @@ type LogPage struct {
 	Revision paxos.Number
 	// IsLatest means that every write acknowledged before the call lies below Watermark.
 	IsLatest bool
+	// Learner is the address that has answered, and Date the time of its clock, in whole seconds.
+	Learner string
+	Date    time.Time
 }
 
 // ReadLog is [Client.Chosen] for a reader of the whole log: it asks for the largest page, in the binary form.
@@ -48,6 +51,7 @@ func (c *Client) ReadLog(ctx context.Context, address string, from paxos.Slot) (
 	var page LogPage
 	if err == nil {
 		page, err = decodeLogPage(response.Header, body)
+		page.Learner = address
 	}
 	if err != nil {
 		_, err = req.unreadable(n.addresses[0], err)
@@ -66,8 +70,9 @@ func decodeLogPage(h http.Header, body []byte) (LogPage, error) {
 	}
 	now, _ := strconv.ParseUint(h.Get(api.HeaderLogTime), 10, 64) // 0 if the header is missing
 	revision, _ := strconv.ParseUint(h.Get(api.HeaderLogRevision), 10, 64)
+	date, _ := http.ParseTime(h.Get("Date"))
 	return LogPage{Chosen: chosen, Cluster: envelope.Cluster, Now: paxos.LogTime(now), Revision: paxos.Number(revision),
-		IsLatest: h.Get(api.HeaderLatest) == "true"}, nil
+		IsLatest: h.Get(api.HeaderLatest) == "true", Date: date}, nil
 }
 
 // ReportArchive tells the learner at address the state of an archive.

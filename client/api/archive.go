@@ -22,9 +22,15 @@ type Archive struct {
 	Silent float64 `json:"silent_seconds,omitempty"`
 	// GapEnded is the end of the newest period that the archive cannot restore, or zero.
 	GapEnded time.Time `json:"gap_ended,omitzero"`
+	// Forked is when the follower found that the cluster has lost writes which the archive has. It is zero after
+	// RecentFork.
+	Forked time.Time `json:"forked,omitzero"`
 	// Problem says why the follower cannot store or read, or is empty.
 	Problem string `json:"problem,omitempty"`
 }
+
+// RecentFork is how long a follower reports another history.
+const RecentFork = 24 * time.Hour
 
 // These are the headers of GET /chosen, if the request has PreferLatest.
 const (

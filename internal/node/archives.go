@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -17,6 +18,10 @@ const (
 	// forgetArchive is how long after its follower's last report a learner still shows an archive, and keeps log for
 	// it.
 	forgetArchive = 24 * time.Hour
+	// A place is on trial until its follower has reported for trialTime. It may be mistyped, so it raises no alert once
+	// its follower has been silent for trialSilence. If the follower never could use it, it is then forgotten.
+	trialTime    = 5 * time.Minute
+	trialSilence = 30 * time.Second
 	// A learner keeps log for archives in one part in archiveShare of its memory, and in at most mostArchiveBytes.
 	archiveShare     = 32
 	mostArchiveBytes = 256 << 20
@@ -31,27 +36,50 @@ type Archives struct {
 
 type archiveReport struct {
 	api.Archive
-	at time.Time
+	first, at time.Time
 }
+
+func (r archiveReport) isOnTrial() bool { return r.at.Sub(r.first) < trialTime }
 
 // Note records a report, and reports whether there was room for it.
 func (a *Archives) Note(report api.Archive) bool {
-	if _, known := a.reports[report.Place]; !known && len(a.List()) == MostArchives {
+	last, known := a.reports[report.Place]
+	if !known && !a.makeRoom(report) {
 		return false
-	} else if a.reports == nil {
-		a.reports = map[string]archiveReport{}
-	}
-	if last, known := a.reports[report.Place]; known && report.Next == 0 {
+	} else if !known {
+		last.first = time.Now()
+	} else if report.Next == 0 {
 		last.Age, last.Problem = last.Age+time.Since(last.at).Seconds(), report.Problem
 		report = last.Archive
 	}
-	a.reports[report.Place] = archiveReport{report, time.Now()}
+	a.reports[report.Place] = archiveReport{report, last.first, time.Now()}
 	a.keepLog()
 	return true
 }
 
+// makeRoom forgets a place that never worked, or else the longest silent one, in favour of a place that works.
+func (a *Archives) makeRoom(report api.Archive) bool {
+	if a.reports == nil {
+		a.reports = map[string]archiveReport{}
+	}
+	if a.keepLog(); len(a.reports) < MostArchives {
+		return true
+	}
+	least := slices.MinFunc(slices.Collect(maps.Values(a.reports)), func(x, y archiveReport) int {
+		return cmp.Or(cmp.Compare(min(x.Next, 1), min(y.Next, 1)), x.at.Compare(y.at))
+	})
+	if report.Next == 0 || least.Next != 0 && time.Since(least.at) < trialSilence {
+		return false
+	}
+	delete(a.reports, least.Place)
+	return true
+}
+
 func (a *Archives) keepLog() {
-	maps.DeleteFunc(a.reports, func(_ string, r archiveReport) bool { return time.Since(r.at) > forgetArchive })
+	maps.DeleteFunc(a.reports, func(_ string, r archiveReport) bool {
+		silence := time.Since(r.at)
+		return silence > forgetArchive || r.Next == 0 && r.isOnTrial() && silence > trialSilence
+	})
 	var first paxos.Slot
 	for _, r := range a.reports {
 		if first == 0 || r.Next != 0 && r.Next < first {
@@ -75,4 +103,12 @@ func (a *Archives) List() (list []api.Archive) {
 		list = append(list, r.Archive)
 	}
 	return list
+}
+
+// Watched is List without the places that should raise no alert.
+func (a *Archives) Watched() []api.Archive {
+	return slices.DeleteFunc(a.List(), func(listed api.Archive) bool {
+		r := a.reports[listed.Place]
+		return r.isOnTrial() && (r.Next == 0 || time.Since(r.at) > trialSilence)
+	})
 }

@@ -90,6 +90,16 @@ archive:
   rate: 0
   encryptTo: []
 
+# For the pods of backup and archive, if they use a bucket.
+bucket:
+  # A Secret whose ca.crt is the authority of the bucket's certificate.
+  caSecret: ""
+  # The pods then run as the ServiceAccount paxos-backup, to which your cloud can give a role.
+  serviceAccount: {create: false, annotations: {}}
+  # Further volumes, such as a projected token or a file of credentials.
+  volumes: []
+  volumeMounts: []
+
 monitoring:
   # A PodMonitor and alert rules for the Prometheus operator, and a dashboard for Grafana's sidecar.
   enabled: false

@@ -34,9 +34,13 @@ const segmentTime = 12 * time.Second
 
 // follow runs a follower until stop, which returns its result.
 func (c *driver) follow(place string) (stop func() testcluster.Result) {
+	return c.followWithClock(0, place)
+}
+
+func (c *driver) followWithClock(ahead time.Duration, place string) (stop func() testcluster.Result) {
 	ctx, cancel := context.WithCancel(c.t.Context())
 	ended := make(chan testcluster.Result, 1)
-	run := c.cluster.PreparePaxosctl(strings.Fields("backup --follow --rate 0 --to " + place)...)
+	run := c.cluster.PrepareWithClock(ahead, strings.Fields("backup --follow --rate 0 --to "+place)...)
 	go func() { ended <- run(ctx) }()
 	stop = sync.OnceValue(func() testcluster.Result { cancel(); return <-ended })
 	c.t.Cleanup(func() { c.t.Log("the follower: ", stop()) })
@@ -52,6 +56,12 @@ func (c *driver) newBucket() (_ *mockbucket.Store, place string) {
 	go func() { _ = server.Serve(listener) }()
 	c.t.Cleanup(func() { _ = server.Close() })
 	return store, "s3://bucket/paxos --s3-endpoint http://" + address
+}
+
+func (c *driver) clusterID() paxos.ClusterID {
+	h, err := c.cluster.With(paxos.LearnerRole)[0].Health(paxos.LearnerRole)
+	c.must(err)
+	return h.Cluster
 }
 
 func (c *driver) archiveIn(place string) (summary backup.ArchiveSummary) {
@@ -92,12 +102,12 @@ func (c *driver) segmentsIn(dir string) archive.Catalog {
 	c.must(err)
 	files, err := archive.List(c.t.Context(), place)
 	c.must(err)
-	slices.SortFunc(files, func(a, b archive.File) int { return cmp.Compare(a.Last, b.Last) })
-	return slices.DeleteFunc(files, func(f archive.File) bool { return f.IsBase || f.First > f.Last })
+	slices.SortFunc(files, func(a, b *archive.File) int { return cmp.Compare(a.Last, b.Last) })
+	return slices.DeleteFunc(files, func(f *archive.File) bool { return f.IsBase || f.IsMark() })
 }
 
 // spoil removes a segment, or cuts it off.
-func (c *driver) spoil(dir string, f archive.File, remove bool) {
+func (c *driver) spoil(dir string, f *archive.File, remove bool) {
 	if path := filepath.Join(dir, f.Name()); remove {
 		c.must(os.Remove(path))
 	} else {

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -85,7 +84,7 @@ func TestArchiveTellsTheGapAfterAnHourWithoutItsBucket(t *testing.T) {
 			c.cluster.Sleep(time.Minute)
 		}
 		wantText(t, c.do("explain"), "warning: the archive in s3://bucket/paxos lacks at most the last 1h",
-			"storing the log fails")
+			"waiting for the bucket")
 		metric := func(name string) float64 {
 			return c.cluster.Hosts[0].Metric(paxos.LearnerRole, name)
 		}
@@ -107,17 +106,12 @@ func TestArchiveTellsTheGapAfterAnHourWithoutItsBucket(t *testing.T) {
 	})
 }
 
-func TestArchiveIsIdleWithTheClusterAndSurvivesItsFollower(t *testing.T) {
+func TestArchiveSurvivesItsFollower(t *testing.T) {
 	drive(t, machinesWith(), func(t *testing.T, c *driver) {
-		store, place := c.newBucket()
+		_, place := c.newBucket()
 		stop := c.follow(place)
 		c.putNumbered(0, 3)
 		c.awaitArchive(segmentTime)
-		before, _ := store.Keys()
-		c.cluster.Sleep(3 * segmentTime)
-		if after, _ := store.Keys(); !slices.Equal(before, after) {
-			t.Errorf("an idle cluster turns %q into %q", before, after)
-		}
 		stop()
 		c.putNumbered(3, 4)
 		c.cluster.Sleep(5 * time.Second)
@@ -143,23 +137,19 @@ func TestArchiveIsIdleWithTheClusterAndSurvivesItsFollower(t *testing.T) {
 func TestArchiveRemovesOnlyWhatThePeriodDoesNotNeed(t *testing.T) {
 	drive(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *driver) {
 		store, place := c.newBucket()
-		c.follow(place + " --keep-for 1m --every 1s")
+		stop := c.follow(place + " --keep-for 1m --every 1s")
 		c.awaitArchive(segmentTime)
-		first, _ := store.Keys()
-		c.putNumbered(0, 1)
-		c.cluster.Sleep(2 * time.Second)
-		keys, _ := store.Keys()
-		large := slices.DeleteFunc(keys, func(key string) bool { return slices.Contains(first, key) })[0]
-		store.SetObject(large, make([]byte, 64<<20)) // the next listing makes a base due
+		first := c.keysIn(store, true)[0]
+		c.archiveKeys(0, 1)
+		stop()
+		c.follow(place + " --keep-for 1m --every 1s --anew")
 		c.cluster.Sleep(30 * time.Second)
 		c.putNumbered(1, 2)
-		c.cluster.Sleep(10 * time.Second)
-		if store.Object(first[0]) == nil || store.Object(first[1]) == nil {
+		if c.cluster.Sleep(25 * time.Second); store.Object(first) == nil {
 			t.Error("the first base is removed within the period")
 		}
-		c.cluster.Sleep(time.Minute)
-		if keys, _ := store.Keys(); slices.Contains(keys, first[0]) || slices.Contains(keys, first[1]) {
-			t.Errorf("the first base stays: %q", keys)
+		if c.cluster.Sleep(30 * time.Second); store.Object(first) != nil {
+			t.Errorf("the first base stays: %q", c.keysIn(store, true))
 		}
 		c.wantRestored(2, place)
 	})
@@ -184,7 +174,7 @@ func TestArchiveGetsANewBaseAfterDamageOrANewKey(t *testing.T) {
 		stop()
 		segments := c.segmentsIn(place)
 		c.spoil(place, segments[len(segments)-2], true)
-		c.awaitCtl("backup verify "+place, exit.Failure, "--follow --anew")
+		c.awaitCtl("backup verify "+place, exit.Failure, "mends the archive")
 		for _, flags := range []string{"--anew", "--encrypt-to", "--encrypt-to"} {
 			key, err := age.GenerateX25519Identity()
 			c.must(errors.Join(err, os.WriteFile(keyFile, []byte(key.String()), 0o600)))

@@ -84,9 +84,10 @@ func TestArchiveKeepsHistoriesAndClustersApart(t *testing.T) {
 		c.awaitArchive(3 * segmentTime)
 		c.wantRestored(2, place)
 		periods := c.archiveIn(place).Periods
-		if len(periods) != 3 || !periods[1].Gap || periods[0].Revision != firstEnd {
+		if len(periods) != 3 || !periods[1].OtherHistory || periods[0].Revision != firstEnd {
 			t.Fatalf("%+v", periods)
 		}
+		wantText(t, c.do("explain")+c.do("backup verify "+place), "has had another history since", "ANOTHER HISTORY")
 		c.wantRestored(6, fmt.Sprint(place, " --revision ", firstEnd))
 		if got := c.do("backup changes " + place + " key --prefix"); strings.Count(got, " put ") < 4 {
 			t.Errorf("the first history is missing in:\n%s", got)

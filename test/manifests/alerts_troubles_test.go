@@ -123,6 +123,9 @@ var troubles = map[string]trouble{
 		w.put("paxos_archive_age_seconds", "learner1", steady(3), `place="s3://bucket"`)
 		w.put("paxos_archive_gap_timestamp_seconds", "learner1", steady(60*minutes-100), `place="s3://bucket"`)
 	}, map[string]float64{"PaxosArchiveGap": 100}},
+	"another history than the archive's": {func(w watched) {
+		w.put("paxos_archive_other_history", "learner1", steady(1), `place="s3://bucket"`)
+	}, map[string]float64{"PaxosArchiveOtherHistory": 1}},
 	"two versions": {func(w watched) {
 		w.lose("client2")
 		w.put("paxos_build_info", "client2", steady(1), `version="v2",commit="def"`)

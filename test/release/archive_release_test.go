@@ -82,10 +82,11 @@ func placeAt(t *testing.T, dir string) backups.Place {
 
 func spansIn(t *testing.T, dir string) []archive.Span {
 	catalog, err := archive.List(t.Context(), placeAt(t, dir))
-	if testutil.Must(t, err); len(catalog.Spans()) > 1 {
-		t.Fatalf("the archive has the gaps %v", catalog.Gaps())
+	survey := catalog.Survey(time.Now())
+	if testutil.Must(t, err); len(survey.Spans) > 1 {
+		t.Fatalf("the archive has the gaps %v", survey.Gaps())
 	}
-	return catalog.Spans()
+	return survey.Spans
 }
 
 // compareRevisions replays an archive up to drawn revisions, and compares the keys with the history in a state.
@@ -102,7 +103,7 @@ func compareRevisions(t *testing.T, dir string, cluster *kv.View) {
 		log := archive.Reader{Place: placeAt(t, dir)}.Log(t.Context(), span)
 		entries, err := log.Source(dir, span.Last)
 		testutil.Must(t, err)
-		sources := []*salvage.Source{salvage.OfBase("the base", span.Cluster, &salvage.Base{State: base}), entries}
+		sources := []*salvage.Source{salvage.OfBase("the base", span.Bases[0].Cluster, &salvage.Base{State: base}), entries}
 		plan, err := salvage.Choose(t.Context(), sources, salvage.Options{})
 		testutil.Must(t, err)
 		result, err := plan.Build(t.Context(), sources, salvage.Builder{Revision: revision, Applied: func(int) {},

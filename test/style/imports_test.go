@@ -142,6 +142,7 @@ var owners = map[string][]string{
 		"test/cluster"},
 	"github.com/ncruces/":   {"examples/sqlite", "examples/sqlite/database"},
 	"github.com/klauspost/": {"internal/disk/archive"},
+	"github.com/aws/":       {"internal/disk/backups"},
 	"github.com/minio/":     {"internal/disk/backups", "test/support/seaweed"},
 	"go.etcd.io/": {"test/foreign", "internal/frontend/etcd", "test/etcd", "bench/peers/etcd",
 		"internal/disk/etcddb", "test/cluster", "test/support/greedy",

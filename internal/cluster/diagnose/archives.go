@@ -49,6 +49,11 @@ func (e Explanation) archiveRows(row func(...any), now time.Time) {
 		default:
 			row("backup: " + line)
 		}
+		if now.Sub(a.Forked) < api.RecentFork {
+			row(fmt.Sprintf("warning: the cluster has lost writes, and has had another history since %s UTC; the "+
+				"archive in %s still has them: see paxosctl backup show", a.Forked.UTC().Format(time.DateTime),
+				human.Cell(place)))
+		}
 		if now.Sub(a.GapEnded) < recentGap {
 			row(fmt.Sprintf("warning: the archive in %s has a gap that ended at %s UTC: see paxosctl backup show",
 				human.Cell(place), a.GapEnded.UTC().Format(time.DateTime)))

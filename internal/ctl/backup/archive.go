@@ -7,10 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
+	"paxos/internal/ctl/cli"
 	"paxos/internal/disk/archive"
 	"paxos/internal/disk/backups"
 	"paxos/internal/disk/salvage"
@@ -19,34 +18,35 @@ import (
 	"paxos/paxos"
 )
 
-// checksAtOnce is how many segments are checked at once.
-const checksAtOnce = 8
-
 func (l *loader) hasGoal() bool { return !l.until.IsZero() || l.revision != 0 }
 
 // selection is a base of a span, and the last slot to apply to it. Without a base, the log is for another source.
 type selection struct {
 	span archive.Span
-	base archive.File
+	base *archive.File
 	last paxos.Slot
 }
 
 // archiveSources returns a base and the log after it. It checks all their files first. If one is damaged, it calls
 // choose again, which then finds a way around that file, or an earlier end.
-func (l *loader) archiveSources(ctx context.Context, a *openArchive,
-	choose func(context.Context, *openArchive) (selection, error)) ([]*salvage.Source, error) {
+func (l *loader) archiveSources(ctx context.Context, a *openPlace,
+	choose func(context.Context, *openPlace) (selection, error)) ([]*salvage.Source, error) {
 	for {
+		before := a.damaged
 		s, err := choose(ctx, a)
 		var sources []*salvage.Source
-		if err == nil {
+		if err == nil && a.damaged == before {
 			sources, err = l.openSelection(ctx, a, s)
 		}
-		damage, isDamaged := errors.AsType[*archive.DamageError](err)
-		if !isDamaged {
+		if damage, ok := errors.AsType[*archive.DamageError](err); ok {
+			err = l.judge(ctx, a, damage.File, damage)
+		}
+		switch {
+		case err != nil && a.lacksKey != nil && cli.ExitCode(err) == exit.NotFound:
+			return nil, archiveError(a.lacksKey)
+		case err != nil || a.damaged == before:
 			return sources, archiveError(err)
 		}
-		progress(l.Printer, "%v", damage)
-		a.catalog.MarkDamaged(damage.File, damage.Why)
 	}
 }
 
@@ -57,77 +57,51 @@ func archiveError(err error) error {
 	return placeError(err)
 }
 
-func (l *loader) openSelection(ctx context.Context, a *openArchive, s selection) ([]*salvage.Source, error) {
-	s.span.Segments = slices.DeleteFunc(slices.Clone(s.span.Segments), func(f archive.File) bool {
-		return f.Last <= s.base.Last || f.First > s.last
+// openSelection returns nothing if it has found damage.
+func (l *loader) openSelection(ctx context.Context, a *openPlace, s selection) ([]*salvage.Source, error) {
+	s.span.Segments = s.span.Segments.Where(func(f *archive.File) bool {
+		return (s.base == nil || f.Last > s.base.Last) && f.First <= s.last
 	})
-	meter := l.NewMeter("of the log checked")
+	meter, before := l.NewMeter("of the log checked"), a.damaged
 	for some := range slices.Chunk(s.span.Segments, checksAtOnce) {
-		if err := a.checkSegments(ctx, some, meter.Add); err != nil {
+		if err := l.checkSegments(ctx, a, some, true, meter.Add); err != nil {
 			return nil, err
 		}
-		if end := some[len(some)-1]; l.revision != 0 && uint64(a.revisions[end.Name()]) > l.revision {
+		if end := some[len(some)-1]; l.revision != 0 && uint64(a.checked[end]) > l.revision {
 			s.last = end.Last
 			break
 		}
 	}
-	if a.log != nil {
+	if a.damaged > before {
+		return nil, nil
+	} else if a.log != nil {
 		a.log.Close()
 	}
 	a.log = a.Log(ctx, s.span)
 	log, err := a.log.Source(a.address, s.last)
-	if err != nil || !s.base.IsBase {
+	if err != nil || s.base == nil {
 		return []*salvage.Source{log}, err
 	}
 	b, err := l.loadOne(ctx, a.Place.Address(s.base.Name()))
 	if err != nil {
-		return nil, baseError(s.base, err)
+		return nil, l.judgeBase(ctx, a, s.base, err)
 	} else if b.header.Cluster != s.base.Cluster || b.header.Slot != s.base.Last {
-		return nil, &archive.DamageError{File: s.base, Why: "it has another state than its name says"}
+		return nil, l.judge(ctx, a, s.base, errors.New("it has another state than its name says"))
 	}
+	progress(l.Printer, "taking %s, of the cluster %s", human.Cell(b.name), s.base.Cluster)
 	base := salvage.OfBase(b.name, b.header.Cluster, b.base())
-	base.Saved = s.base.Time
+	base.Saved = s.base.Moment()
 	return []*salvage.Source{base, log}, nil
 }
 
-// baseError turns an error of reading a base into an archive.DamageError, if it is one.
-func baseError(base archive.File, err error) error {
-	if errors.As(err, new(*snapshot.DamageError)) || errors.Is(err, errUndecryptable) || errors.Is(err, errNotBackup) {
-		return &archive.DamageError{File: base, Why: "it is damaged or cut off"}
-	}
-	return err
-}
-
-// checkSegments verifies the segments that it has not verified before.
-func (a *openArchive) checkSegments(ctx context.Context, files []archive.File, checked func(bytes int)) error {
-	var checking errgroup.Group
-	segments := make([]*archive.Segment, len(files))
-	for i, f := range files {
-		if _, known := a.revisions[f.Name()]; !known {
-			checking.Go(func() (err error) {
-				segments[i], err = a.Check(ctx, f)
-				return err
-			})
-		}
-	}
-	err := checking.Wait()
-	for _, s := range segments {
-		if s != nil {
-			a.revisions[s.Name()] = s.Revision
-			checked(int(s.Size))
-		}
-	}
-	return err
-}
-
-func errNoBase(a *openArchive) error {
+func errNoBase(a *openPlace) error {
 	return exit.Errorf(exit.NotFound, "its log can still continue a backup or a learner's directory: "+addSources,
 		"%s has no base that can be used", human.Cell(a.address))
 }
 
 // chooseGoal selects what --until or --revision asks for, or else the end of the archive.
-func (l *loader) chooseGoal(ctx context.Context, a *openArchive) (selection, error) {
-	spans := a.catalog.Spans()
+func (l *loader) chooseGoal(ctx context.Context, a *openPlace) (selection, error) {
+	spans := a.survey().Spans
 	switch {
 	case len(spans) == 0:
 		return selection{}, errNoBase(a)
@@ -141,15 +115,16 @@ func (l *loader) chooseGoal(ctx context.Context, a *openArchive) (selection, err
 
 func wholeOf(s archive.Span) selection { return selection{s, s.Bases[len(s.Bases)-1], s.Last} }
 
-func (l *loader) chooseMoment(ctx context.Context, a *openArchive, spans []archive.Span) (selection, error) {
+func (l *loader) chooseMoment(ctx context.Context, a *openPlace, spans []archive.Span) (selection, error) {
 	moment := l.until.Time
-	if end := spans[len(spans)-1].To; time.Until(end) > archive.ClockSlack {
-		return selection{}, exit.Errorf(exit.Conflict, "nothing was changed; use --revision",
-			"the archive ends in the future, at %s, so its times or this host's clock are wrong", utcTime(end))
-	}
 	for _, s := range slices.Backward(spans) {
 		if s.Has(moment) {
 			last, err := a.SlotBefore(ctx, s, moment)
+			i := slices.IndexFunc(s.Segments, func(f *archive.File) bool { return f.Last > last })
+			if err == nil && i >= 0 && s.Segments[i].IsMistimed() {
+				l.Note("warning: the follower's clock was wrong then, so some writes before that moment may be " +
+					"missing; --revision is exact")
+			}
 			return selection{s, s.BaseAt(moment), last}, err
 		}
 	}
@@ -162,19 +137,19 @@ func (l *loader) chooseMoment(ctx context.Context, a *openArchive, spans []archi
 			return wholeOf(s), nil
 		}
 		return selection{}, exit.Errorf(exit.NotFound, "nothing was changed; to take the state of that time, add "+
-			allowOlderFlag+"; "+show, "the archive does not reach %s: its last earlier state is of %s. Either nothing "+
-			"was written since, or the follower is behind: paxosctl explain tells which", utcTime(moment),
+			allowOlderFlag+"; "+show, "the archive does not reach %s: its last earlier state is of %s. A running "+
+			"follower stores the last seconds shortly; paxosctl explain says if it is behind", utcTime(moment),
 			utcTime(s.To))
 	}
 	return selection{}, exit.Errorf(exit.NotFound, "nothing was changed; "+show, "the archive begins after %s, at %s",
 		utcTime(moment), utcTime(spans[0].From))
 }
 
-func (l *loader) chooseRevision(ctx context.Context, a *openArchive, spans []archive.Span) (selection, error) {
+func (l *loader) chooseRevision(ctx context.Context, a *openPlace, spans []archive.Span) (selection, error) {
 	for _, s := range slices.Backward(spans) {
 		for _, base := range slices.Backward(s.Bases) {
 			if revision, err := l.revisionOf(ctx, a, base); err != nil {
-				return selection{}, err
+				return selection{}, l.judgeBase(ctx, a, base, err)
 			} else if uint64(revision) <= l.revision {
 				return selection{s, base, s.Last}, l.refuseTwoHistories(ctx, a, spans, s, revision)
 			}
@@ -186,17 +161,17 @@ func (l *loader) chooseRevision(ctx context.Context, a *openArchive, spans []arc
 
 // refuseTwoHistories fails if a span before the chosen one has the revision too. That span then ends above the revision
 // of the chosen base, which only old copies of the cluster's disks can cause.
-func (l *loader) refuseTwoHistories(ctx context.Context, a *openArchive, spans []archive.Span, chosen archive.Span,
+func (l *loader) refuseTwoHistories(ctx context.Context, a *openPlace, spans []archive.Span, chosen archive.Span,
 	base kv.Revision) error {
 	for _, s := range spans {
-		if s.Timeline == chosen.Timeline || !s.To.Before(chosen.From) || len(s.Segments) == 0 {
+		if s.History == chosen.History || !s.To.Before(chosen.From) || len(s.Segments) == 0 {
 			continue
 		}
 		last := s.Segments[len(s.Segments)-1:]
-		if err := a.checkSegments(ctx, last, func(int) {}); err != nil {
+		if err := l.checkSegments(ctx, a, last, true, func(int) {}); err != nil {
 			return err
 		}
-		if end := uint64(a.revisions[last[0].Name()]); end > uint64(base) && end >= l.revision {
+		if end := uint64(a.checked[last[0]]); end > uint64(base) && end >= l.revision {
 			return exit.Errorf(exit.Conflict, "nothing was changed; use --until",
 				"revision %d is ambiguous: the cluster went back to an earlier revision after %s", l.revision,
 				utcTime(s.To))
@@ -208,11 +183,11 @@ func (l *loader) refuseTwoHistories(ctx context.Context, a *openArchive, spans [
 var errEnough = errors.New("the rest is not needed")
 
 // revisionOf reads only the beginning of a base.
-func (l *loader) revisionOf(ctx context.Context, a *openArchive, base archive.File) (revision kv.Revision, _ error) {
+func (l *loader) revisionOf(ctx context.Context, a *openPlace, base *archive.File) (revision kv.Revision, _ error) {
 	name := a.Place.Address(base.Name())
 	opened, err := l.openSource(ctx, name)
 	if err != nil {
-		return 0, baseError(base, err)
+		return 0, err
 	}
 	defer opened.Close()
 	from := &snapshot.Stoppable{Reader: opened}
@@ -227,12 +202,12 @@ func (l *loader) revisionOf(ctx context.Context, a *openArchive, base archive.Fi
 	if revision != 0 {
 		return revision, nil
 	}
-	return 0, baseError(base, err)
+	return 0, err
 }
 
 // tellGoal says which state was made from an archive, and returns its time. It fails if that is not the revision that
 // was asked for.
-func (l *loader) tellGoal(a *openArchive, plan *salvage.Plan, state *kv.View) (time.Time, error) {
+func (l *loader) tellGoal(a *openPlace, plan *salvage.Plan, state *kv.View) (time.Time, error) {
 	moment, ok := a.log.TimeOf(state.Applied() - 1)
 	if !l.until.IsZero() {
 		moment = l.until.Time

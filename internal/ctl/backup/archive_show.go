@@ -10,6 +10,7 @@ import (
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/disk/archive"
+	"paxos/internal/disk/backups"
 	"paxos/internal/disk/packs"
 	"paxos/paxos"
 )
@@ -19,6 +20,8 @@ type ArchivePeriod struct {
 	Cluster paxos.ClusterID `json:"cluster"`
 	archive.Period
 	Gap bool `json:"gap"`
+	// OtherHistory marks the gap after which the cluster went on without the last writes before it.
+	OtherHistory bool `json:"other_history,omitempty"`
 	// Revision is the last one of the period, or 0 if that is unknown.
 	Revision paxos.Number `json:"revision,omitempty"`
 	Bases    int          `json:"bases"`
@@ -33,134 +36,158 @@ type ArchiveSummary struct {
 	Damage []string `json:"damage"`
 }
 
-// showArchive lists an archive's periods. It reads only the last segment of each.
-func (l *loader) showArchive(ctx context.Context, a *openArchive) error {
-	summary, err := a.summarize(ctx)
-	if err != nil {
-		return archiveError(err)
+// showArchive lists an archive's periods. It reads only the ends of each base, and the last segment of each period.
+func (l *loader) showArchive(ctx context.Context, a *openPlace) error {
+	a.damaged = toldDamage // the result names them all
+	summary := ArchiveSummary{Periods: []ArchivePeriod{}, Damage: []string{}}
+	for _, cluster := range a.catalog.Clusters() {
+		survey, err := l.checkEnds(ctx, a, a.catalog.Of(cluster))
+		if err != nil {
+			return archiveError(err)
+		}
+		summary.Periods = append(summary.Periods, a.periodsOf(cluster, survey)...)
+	}
+	for _, f := range a.catalog {
+		if f.Damage != "" {
+			summary.Damage = append(summary.Damage, f.Name()+" cannot be used: "+f.Damage)
+		}
 	}
 	if len(summary.Periods) == 0 {
 		progress(l.Printer, "the archive can restore nothing: it has no complete base")
 	}
-	return l.Print(summary, func(row func(...any)) {
-		row("CLUSTER", "RESTORES", "FROM", "TO", "LAST REVISION", "BASES", "SEGMENTS", "SIZE")
-		for _, p := range summary.Periods {
-			// Rounding inwards makes both times fit for --until.
-			if from := utcTime(p.From.Add(time.Second - 1)); p.Gap {
-				row(p.Cluster, "no: GAP", utcTime(p.From), utcTime(p.To.Add(time.Second-1)), "-", "-", "-", "-")
-			} else {
-				row(p.Cluster, "yes", min(from, utcTime(p.To)), utcTime(p.To), human.Dash(p.Revision), p.Bases,
-					p.Segments, human.Bytes(p.Bytes))
-			}
-		}
-		for _, line := range summary.Damage {
-			row(line)
-		}
-	})
+	return l.Print(summary, summary.rows)
 }
 
-func (a *openArchive) summarize(ctx context.Context) (ArchiveSummary, error) {
-	summary := ArchiveSummary{Periods: []ArchivePeriod{}, Damage: []string{}}
-	for _, cluster := range a.catalog.Clusters() {
-		var periods []ArchivePeriod
-		for _, s := range a.catalog.Of(cluster).Spans() {
-			p := ArchivePeriod{Cluster: cluster, Period: s.Period, Bases: len(s.Bases), Segments: len(s.Segments)}
-			for _, f := range slices.Concat(s.Bases, s.Segments) {
-				p.Bytes += paxos.Number(f.Size)
+func (summary ArchiveSummary) rows(row func(...any)) {
+	row("CLUSTER", "RESTORES", "FROM", "TO", "LAST REVISION", "BASES", "SEGMENTS", "SIZE")
+	for _, p := range summary.Periods {
+		// Rounding inwards makes both times fit for --until.
+		from, why := utcTime(p.From.Add(time.Second-1)), "no: GAP"
+		if p.OtherHistory {
+			why = "no: ANOTHER HISTORY"
+		}
+		if p.Gap {
+			row(p.Cluster, why, utcTime(p.From), utcTime(p.To.Add(time.Second-1)), "-", "-", "-", "-")
+		} else {
+			row(p.Cluster, "yes", min(from, utcTime(p.To)), utcTime(p.To), human.Dash(p.Revision), p.Bases, p.Segments,
+				human.Bytes(p.Bytes))
+		}
+	}
+	if slices.ContainsFunc(summary.Periods, func(p ArchivePeriod) bool { return p.OtherHistory }) {
+		row("the cluster has lost writes, and went on with another history; the period before that still has them")
+	}
+	for _, line := range summary.Damage {
+		row(line)
+	}
+}
+
+// checkEnds returns the survey of some files, in which each span ends with a file that is known to be intact.
+func (l *loader) checkEnds(ctx context.Context, a *openPlace, files archive.Catalog) (archive.Survey, error) {
+	for _, f := range files {
+		if _, known := a.checked[f]; f.IsBase && f.Damage == "" && !known {
+			if err := l.judge(ctx, a, f, backups.CheckEnds(ctx, a.Place, f.Name())); err != nil {
+				return archive.Survey{}, err
 			}
-			if last := s.Segments[max(len(s.Segments), 1)-1:]; len(last) > 0 {
-				if isIntact, err := a.markDamage(a.checkSegments(ctx, last, func(int) {})); err != nil {
-					return summary, err
-				} else if !isIntact {
-					return a.summarize(ctx)
+		}
+	}
+	for {
+		survey, before := files.Survey(a.now()), a.damaged
+		for _, s := range survey.Spans {
+			for _, f := range slices.Backward(s.Segments) {
+				if err := l.checkSegments(ctx, a, archive.Catalog{f}, false, func(int) {}); err != nil {
+					return survey, err
+				} else if f.Damage == "" {
+					break
 				}
-				p.Revision = a.revisions[last[0].Name()]
 			}
-			periods = append(periods, p)
 		}
-		for _, gap := range a.catalog.Of(cluster).Gaps() {
-			periods = append(periods, ArchivePeriod{Cluster: cluster, Period: gap, Gap: true})
+		if a.damaged == before {
+			return survey, nil
 		}
-		slices.SortStableFunc(periods, func(x, y ArchivePeriod) int { return x.From.Compare(y.From) })
-		summary.Periods = append(summary.Periods, periods...)
+	}
+}
+
+func (a *openPlace) periodsOf(cluster paxos.ClusterID, survey archive.Survey) (periods []ArchivePeriod) {
+	for _, s := range survey.Spans {
+		p := ArchivePeriod{Cluster: cluster, Period: s.Period, Bases: len(s.Bases), Segments: len(s.Segments)}
+		for _, f := range slices.Concat(s.Bases, s.Segments) {
+			p.Bytes, p.Revision = p.Bytes+paxos.Number(f.Size), a.checked[f]
+		}
+		periods = append(periods, p)
+	}
+	for _, gap := range survey.Gaps() {
+		periods = append(periods, ArchivePeriod{Cluster: cluster, Period: gap.Period, Gap: true, OtherHistory: gap.IsFork})
+	}
+	slices.SortStableFunc(periods, func(x, y ArchivePeriod) int { return x.From.Compare(y.From) })
+	return periods
+}
+
+// verifyArchive reads all files of an archive, lists the periods, and replays the newest log of each cluster.
+func (l *loader) verifyArchive(ctx context.Context, a *openPlace) error {
+	a.catalog.DropDoubts()
+	a.damaged = toldDamage // showArchive names them all
+	segments := a.catalog.Where(func(f *archive.File) bool { return !f.IsBase && !f.IsMark() })
+	if err := l.checkSegments(ctx, a, segments, false, l.NewMeter("of the log checked").Add); err != nil {
+		return archiveError(err)
 	}
 	for _, f := range a.catalog {
-		if f.Damage != "" {
-			summary.Damage = append(summary.Damage, (&archive.DamageError{File: f, Why: f.Damage}).Error())
-		}
-	}
-	return summary, nil
-}
-
-// markDamage enters an archive.DamageError into the catalog, and returns any other error.
-func (a *openArchive) markDamage(err error) (isIntact bool, _ error) {
-	if damage, ok := errors.AsType[*archive.DamageError](err); ok {
-		a.catalog.MarkDamaged(damage.File, damage.Why)
-		return false, nil
-	}
-	return err == nil, err
-}
-
-const anewHint = "only the listed periods can be restored; to get a new base, run paxosctl backup --follow --anew"
-
-// verifyArchive reads all files of an archive, replays the newest log of each cluster, and lists the periods.
-func (l *loader) verifyArchive(ctx context.Context, a *openArchive) error {
-	damaged, meter := 0, l.NewMeter("of the log checked")
-	bases := a.catalog.Where(func(f archive.File) bool { return f.IsBase && f.Damage == "" })
-	segments := a.catalog.Where(func(f archive.File) bool { return !f.IsBase })
-	for some := range slices.Chunk(segments, checksAtOnce) {
-		for err := a.checkSegments(ctx, some, meter.Add); err != nil; err = a.checkSegments(ctx, some, meter.Add) {
-			damage, ok := errors.AsType[*archive.DamageError](err)
-			if !ok {
+		if f.IsBase && f.Damage == "" {
+			if err := l.verifyBase(ctx, a, f); err != nil {
 				return archiveError(err)
 			}
-			a.catalog.MarkDamaged(damage.File, damage.Why)
-			a.revisions[damage.File.Name()], damaged = 0, damaged+1
 		}
-	}
-	for _, base := range bases {
-		if isIntact, err := a.markDamage(baseError(base, l.verifyBase(ctx, a.Place.Address(base.Name())))); err != nil {
-			return err
-		} else if !isIntact {
-			damaged++
+		if _, isRead := a.checked[f]; isRead {
+			a.Acquit(ctx, f)
 		}
 	}
 	if err := l.showArchive(ctx, a); err != nil {
 		return err
-	} else if damaged > 0 {
-		return exit.Errorf(exit.Failure, anewHint, "the archive has %s",
-			human.Count(damaged, "damaged file"))
 	}
-	return l.replayNewest(ctx, a)
-}
-
-func (l *loader) verifyBase(ctx context.Context, name string) error {
-	from, err := l.openSource(ctx, name)
-	if err != nil {
-		return err
-	}
-	defer from.Close()
-	_, err = l.decodeStream(ctx, name, from, func(r io.Reader) (paxos.State, error) { return readState(r, packs.Drop) })
-	return err
-}
-
-func (l *loader) replayNewest(ctx context.Context, a *openArchive) error {
-	all, allGaps := a.catalog, 0
+	all := a.catalog
 	for _, cluster := range all.Clusters() {
 		a.catalog = all.Of(cluster)
-		if len(a.catalog.Spans()) == 0 {
-			return exit.Errorf(exit.Failure, anewHint, "the archive of the cluster %s has no complete base", cluster)
-		}
-		if err := l.replay(ctx, a, l.chooseGoal, nil); err != nil {
+		if err := l.verifyCluster(ctx, a, cluster); err != nil {
 			return err
 		}
-		spans, gaps := a.catalog.Spans(), a.catalog.Gaps()
-		if n := len(gaps); n > 0 && !gaps[n-1].From.Before(spans[len(spans)-1].To) {
-			return exit.Errorf(exit.Failure, anewHint, "the archive of the cluster %s ends in a gap, so its newest "+
-				"writes cannot be restored", cluster)
-		}
-		allGaps += len(gaps)
 	}
-	progress(l.Printer, "all files are intact, and the newest state can be restored; gaps before it: %d", allGaps)
+	progress(l.Printer, "all listed periods can be restored, and the newest state was replayed")
+	return nil
+}
+
+func (l *loader) verifyBase(ctx context.Context, a *openPlace, base *archive.File) error {
+	name := a.Place.Address(base.Name())
+	from, err := l.openSource(ctx, name)
+	if errors.Is(err, backups.ErrEncrypted) { // an earlier key may be lost or retired
+		a.checked[base] = 0
+		return l.judge(ctx, a, base, backups.CheckWhole(ctx, a.Place, base.Name()))
+	} else if err == nil {
+		defer from.Close()
+		_, err = l.decodeStream(ctx, name, from, func(r io.Reader) (paxos.State, error) { return readState(r, packs.Drop) })
+	}
+	if err == nil {
+		a.checked[base] = 0
+	}
+	return l.judgeBase(ctx, a, base, err)
+}
+
+const mendHint = "a running follower mends the archive within an hour, and a new one at once; then run verify again"
+
+// verifyCluster fails if the newest state cannot be restored, or if damaged files have cost a period.
+func (l *loader) verifyCluster(ctx context.Context, a *openPlace, cluster paxos.ClusterID) error {
+	survey := a.survey()
+	if !survey.HasEnd() {
+		return exit.Errorf(exit.Failure, mendHint, "the last writes of the cluster %s cannot be restored", cluster)
+	}
+	lost := a.catalog.AsIfIntact().Survey(a.now()).Slots() > survey.Slots()
+	clear(a.checked) // they were not checked for their keys
+	if err := l.replay(ctx, a, l.chooseGoal, nil); err != nil {
+		return err
+	} else if a.lacksKey != nil && !a.survey().HasEnd() {
+		return archiveError(a.lacksKey)
+	} else if lost {
+		return exit.Errorf(exit.Failure, "a running follower stores lost segments again while the learners have "+
+			"them; otherwise copy the files back, or remove them to accept the loss",
+			"the newest state of the cluster %s can be restored, but damaged files have cost an earlier period", cluster)
+	}
 	return nil
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -73,11 +72,11 @@ restore --until, or the revision before it to restore --revision.`,
 		if len(args) == 1 {
 			return c.ofStore(env, cmd)
 		}
-		if c.since.IsZero() {
+		if c.askCluster(env); c.since.IsZero() {
 			c.since.Time = time.Now().Add(-day)
 		}
 		if c.upTo.IsZero() {
-			c.upTo.Time = time.Now().Add(day) // the follower's clock may be ahead
+			c.upTo.Time = time.Now().AddDate(100, 0, 0) // this host's clock may be behind
 		} else if !c.since.Before(c.upTo.Time) {
 			return exit.Usagef("--until is not after --since, which is %s", utcTime(c.since.Time))
 		}
@@ -89,7 +88,7 @@ restore --until, or the revision before it to restore --revision.`,
 // ofStore lists the changes in the history of a running cluster.
 func (c *changesCmd) ofStore(env *cli.Env, cmd *cobra.Command) error {
 	if !c.since.IsZero() || !c.upTo.IsZero() || c.fromCluster != "" ||
-		strings.HasPrefix(c.keys.Key, "s3://") {
+		isBucket(c.keys.Key) {
 		return exit.Errorf(exit.Usage, "name the archive's PLACE, and then the KEY",
 			"%s: with one argument it reads the store's history, which has no times", cmd.CommandPath())
 	}
@@ -118,34 +117,43 @@ func (c *changesCmd) ofStore(env *cli.Env, cmd *cobra.Command) error {
 var errNoMoreSpans = errors.New("no span is left")
 
 func (c *changesCmd) run(ctx context.Context, address string) error {
-	cluster, err := c.wantedCluster()
-	if err == nil {
-		err = c.findArchives(ctx, []string{address})
-	}
-	a := c.archives[address]
+	err := c.findPlaces(ctx, []string{address})
+	a := c.archiveIn(address)
 	if err != nil {
 		return err
 	} else if a == nil {
 		return errNoArchive(address)
-	} else if err := c.narrow(a, cluster); err != nil {
+	}
+	a.singles = nil
+	if err := c.narrow(ctx, a); err != nil {
 		return err
 	}
-	for from := c.since.Time; err == nil; {
+	a.catalog.DropDoubts()
+	for from, begun := c.since.Time, a.now(); err == nil; {
 		var span archive.Span
-		err = c.replay(ctx, a, func(ctx context.Context, a *openArchive) (s selection, err error) {
+		err = c.replay(ctx, a, func(ctx context.Context, a *openPlace) (s selection, err error) {
 			if s, err = c.chooseSpan(ctx, a, from); s.span.From.After(from) {
 				c.lastRevision = 0 // after a gap the cluster may have gone back, and used revisions again
 			}
 			span = s.span
 			return s, err
 		}, func(m *kv.Machine, before kv.Revision) error { return c.add(a.log, m, before) })
-		from = span.To.Add(time.Millisecond)
+		if from = span.Latest().Add(time.Millisecond); !span.Latest().Equal(span.To) || span.To.After(begun) {
+			err = cmp.Or(err, errNoMoreSpans) // its last files are mistimed, so it is the last one, and ends now
+		}
 	}
 	if !errors.Is(err, errNoMoreSpans) {
 		return err
+	} else if a.lacksKey != nil && len(c.changes) == 0 {
+		return archiveError(a.lacksKey)
 	}
-	for _, gap := range a.catalog.Gaps() {
-		if gap.To.After(c.since.Time) && gap.From.Before(c.upTo.Time) {
+	for _, gap := range a.survey().Gaps() {
+		switch {
+		case !gap.To.After(c.since.Time) || !gap.From.Before(c.upTo.Time):
+		case gap.IsFork:
+			progress(c.Printer, "at %s the cluster went on with another history, which lacks the last changes before %s",
+				utcTime(gap.To), utcTime(gap.From))
+		default:
 			progress(c.Printer, "the archive has no changes from %s to %s: a gap", utcTime(gap.From), utcTime(gap.To))
 		}
 	}
@@ -159,9 +167,9 @@ func (c *changesCmd) run(ctx context.Context, address string) error {
 }
 
 // chooseSpan selects the first span that reaches a moment.
-func (c *changesCmd) chooseSpan(ctx context.Context, a *openArchive, from time.Time) (selection, error) {
-	spans := slices.DeleteFunc(a.catalog.Spans(), func(s archive.Span) bool {
-		return s.To.Before(from) || !s.From.Before(c.upTo.Time)
+func (c *changesCmd) chooseSpan(ctx context.Context, a *openPlace, from time.Time) (selection, error) {
+	spans := slices.DeleteFunc(a.survey().Spans, func(s archive.Span) bool {
+		return s.Latest().Before(from) || !s.From.Before(c.upTo.Time)
 	})
 	if len(spans) == 0 || !from.Before(c.upTo.Time) {
 		return selection{}, errNoMoreSpans
@@ -172,8 +180,8 @@ func (c *changesCmd) chooseSpan(ctx context.Context, a *openArchive, from time.T
 }
 
 // replay applies a selection's log to its base, and keeps no result.
-func (l *loader) replay(ctx context.Context, a *openArchive,
-	pick func(context.Context, *openArchive) (selection, error),
+func (l *loader) replay(ctx context.Context, a *openPlace,
+	pick func(context.Context, *openPlace) (selection, error),
 	changed func(*kv.Machine, kv.Revision) error) error {
 	sources, err := l.archiveSources(ctx, a, pick)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -47,27 +48,53 @@ type followCmd struct {
 
 // runFollower keeps an archive until it is interrupted. Expired credentials end it early. So does another error that a
 // person must mend, but only before anything was stored.
-func (k *schedule) runFollower(cmd *cobra.Command) error {
-	place := k.place
+func (k *schedule) runFollower(cmd *cobra.Command) (err error) {
+	if k.TakeSignals != nil { // by default a crash ends with 2, after which a supervisor gives up
+		debug.SetTraceback("crash")
+	}
 	ctx, giveUp := context.WithCancelCause(cmd.Context())
 	defer giveUp(nil)
 	f := &followCmd{schedule: k, cmd: cmd, giveUp: giveUp, pageTime: leastPageTime}
-	follower := &archive.Follower{Place: place, Address: reportedName(k.to), Every: cmp.Or(k.every, defaultSegmentTime),
-		KeepFor: k.keepFor.Duration, Recipients: k.recipients, Anew: k.anew, Failed: f.report, Note: f.note,
-		Stored: func(file archive.File) { f.printStored(place, file) }}
-	var err error
-	for prepared := false; ctx.Err() == nil; sleep.For(ctx, reconnectPause) {
-		if !prepared {
-			err = place.Prepare(ctx)
-			prepared = err == nil
+	waits := &waitNotes{every: time.Minute, note: func(text string) { f.note("%s", text) }}
+	k.s3.Waiting = waits.add
+	if k.place, err = backups.At(k.to, k.s3); err != nil {
+		return placeError(err)
+	}
+	defer k.place.Close()
+	err = f.keepFollowing(ctx, &archive.Follower{Place: k.place, Address: reportedName(k.to),
+		Every: cmp.Or(k.every, defaultSegmentTime), KeepFor: k.keepFor.Duration, Recipients: k.recipients, Anew: k.anew,
+		Now: k.Now, Stored: f.printStored, Failed: f.report, Note: f.note, Waiting: waits.current})
+	if errors.Is(context.Cause(ctx), backups.ErrExpired) {
+		return exit.Status(exit.Unavailable)
+	}
+	return err
+}
+
+// keepFollowing returns nil only if the archive has all writes that the follower could know of.
+func (f *followCmd) keepFollowing(ctx context.Context, follower *archive.Follower) error {
+	outcome, isPrepared := fmt.Errorf("%w: the follower had not begun", archive.ErrUnstored), false
+	for ; ctx.Err() == nil; sleep.For(ctx, reconnectPause) {
+		var err error
+		if !isPrepared {
+			err = f.place.Prepare(ctx)
+			isPrepared = err == nil
 		}
-		if prepared {
+		if isPrepared {
 			err = f.follow(ctx, follower)
+		}
+		isOfPlace := !isPrepared || errors.Is(err, backups.ErrAway) || errors.Is(err, backups.ErrRefused)
+		switch {
+		case err == nil, errors.Is(err, archive.ErrUnstored):
+			outcome = err
+		case ctx.Err() != nil:
+		case isOfPlace || !follower.HasBegun():
+			outcome = exit.Status(cli.ExitCode(followerError(placeError(err))))
+		default: // the cluster is away, and all that it has sent is stored
+			outcome = nil
 		}
 		if err = placeError(err); err == nil || ctx.Err() != nil {
 			continue
-		}
-		if !prepared || errors.Is(err, backups.ErrAway) || errors.Is(err, backups.ErrRefused) {
+		} else if isOfPlace {
 			f.reportObstacle(ctx, err)
 		}
 		if !f.hasStored && slices.Contains([]int{exit.Usage, exit.NotFound, exit.Denied}, cli.ExitCode(err)) {
@@ -75,17 +102,29 @@ func (k *schedule) runFollower(cmd *cobra.Command) error {
 		}
 		f.report(err)
 	}
-	if errors.Is(context.Cause(ctx), backups.ErrExpired) {
-		return exit.Status(exit.Unavailable)
-	} else if !f.hasStored && f.lastReport != "" && err != nil {
-		return exit.Status(cli.ExitCode(err))
+	if errors.Is(outcome, archive.ErrUnstored) {
+		f.report(exit.Errorf(exit.Failure, "start the follower again: the learners keep the log for it", "%w", outcome))
+		return exit.Status(exit.Failure) // any other error would count as the interrupt
 	}
-	return nil
+	return outcome
+}
+
+// followerError keeps exit code 2 for a wrong command line, after which systemd leaves the follower down.
+func followerError(err error) error {
+	e, ok := errors.AsType[*exit.Error](err)
+	switch {
+	case !ok || e.Code != exit.Usage:
+	case errors.Is(err, backups.ErrExpired):
+		e.Code = exit.Unavailable
+	case errors.Is(err, backups.ErrRefused), errors.Is(err, backups.ErrCredentials):
+		e.Code = exit.Denied
+	}
+	return err
 }
 
 // reportedName returns the name by which learners tell places apart. Two hosts may have a directory of one path.
 func reportedName(address string) string {
-	if strings.HasPrefix(address, "s3://") {
+	if isBucket(address) {
 		return strings.TrimSuffix(address, "/")
 	}
 	host, _ := os.Hostname()         // then it is empty
@@ -100,7 +139,7 @@ func (f *followCmd) reportObstacle(ctx context.Context, obstacle error) {
 		return
 	}
 	defer p.Close()
-	pool := &learnerPool{followCmd: f, cluster: p}
+	pool := f.newPool(p)
 	pool.Report(ctx, api.Archive{Place: reportedName(f.to), Empty: true, Problem: fmt.Sprintf("%.500s", obstacle)})
 }
 
@@ -114,7 +153,7 @@ func (f *followCmd) follow(ctx context.Context, follower *archive.Follower) erro
 	if _, err := clusterAt(ctx, p); err != nil { // its hint would be to initialise a cluster that may await a restore
 		return exit.Errorf(cli.ExitCode(err), "", "waiting for the cluster: %s", cli.Sentence(err))
 	}
-	pool := &learnerPool{followCmd: f, cluster: p}
+	pool := f.newPool(p)
 	if err := pool.discover(ctx); err != nil {
 		return err
 	}
@@ -165,16 +204,15 @@ type storedFile struct {
 
 // printStored prints each base, and in JSON each segment too. A broken output must not stop the
 // backup.
-func (f *followCmd) printStored(place backups.Place, file archive.File) {
+func (f *followCmd) printStored(file *archive.File) {
 	f.printing.Lock()
 	defer f.printing.Unlock()
-	s := storedFile{place.Address(file.Name()), file.IsBase, file.Last, file.Time.UTC(), paxos.Number(file.Size)}
+	s := storedFile{f.place.Address(file.Name()), file.IsBase, file.Last, file.Time.UTC(), paxos.Number(file.Size)}
 	switch {
 	case f.Format == "json":
 		_ = f.PrintJSON(s, "")
 	case file.IsBase:
 		fmt.Fprintf(f.Out, "%s  a base of slot %d, %s\n", human.Cell(s.File), s.Slot, human.Bytes(s.Bytes))
-
 	}
 	f.hasStored = true
 }

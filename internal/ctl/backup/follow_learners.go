@@ -29,13 +29,19 @@ type learnerPool struct {
 	*followCmd
 	cluster *cli.Cluster
 
-	discovered time.Time  // only for Report
-	turn       int        // only for ReadLog
-	truncated  paxos.Slot // only for ReadLog: the last slot that a learner no longer had
+	discovered time.Time // only for Report
+
+	reading   chan struct{} // has a value during ReadLog
+	turn      int
+	truncated paxos.Slot // the last slot that a learner no longer had
 
 	mu       sync.Mutex
 	learners []string
 	failed   sync.Map // of errors, by address. ReadLog skips such a learner until it answers a report.
+}
+
+func (f *followCmd) newPool(cluster *cli.Cluster) *learnerPool {
+	return &learnerPool{followCmd: f, cluster: cluster, reading: make(chan struct{}, 1)}
 }
 
 func (p *learnerPool) discover(ctx context.Context) error {
@@ -72,6 +78,8 @@ func (p *learnerPool) failure(address string) error {
 
 // ReadLog implements archive.Cluster.
 func (p *learnerPool) ReadLog(ctx context.Context, from paxos.Slot) (client.LogPage, error) {
+	p.reading <- struct{}{}
+	defer func() { <-p.reading }()
 	learners, last := p.addresses(), errNoLearner()
 	for range learners {
 		p.turn++

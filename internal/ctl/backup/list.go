@@ -27,6 +27,7 @@ enough to detect a truncated backup; verify reads everything. Exit code 3: PLACE
 			"  paxosctl backup list s3://company-backups/paxos -o json | jq -r '.[-1].file'",
 	}
 	s3Flag(cmd, pr, &s3)
+	s3TimeoutFlag(cmd, &s3)
 	pr.OutputFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		place, err := backups.At(args[0], s3)

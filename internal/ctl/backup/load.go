@@ -24,8 +24,10 @@ type loader struct {
 	s3       backups.S3
 	keysOnly bool                  // the values in a file of etcd are checked, but not kept
 	needs    func(key string) bool // if not nil, selects the keys whose values are kept
-	// hasRunningSources means that the cluster is known, so an archive of several clusters needs no --from-cluster.
+	// hasRunningSources means that the command takes the state of running nodes too.
 	hasRunningSources bool
+	// running, if not nil, returns the id of the running cluster, or zero.
+	running func(context.Context) paxos.ClusterID
 	// These are the flags of the same names.
 	allowOlder, skipLost bool
 	fromCluster          string
@@ -33,10 +35,10 @@ type loader struct {
 	revision             uint64
 	identities           identitiesFlag
 
-	archives map[string]*openArchive // by the names of the sources
-	salvage  salvage.Files
-	spool    cli.Spool
-	files    []io.Closer
+	places  map[string]*openPlace // by the names of the sources
+	salvage salvage.Files
+	spool   cli.Spool
+	files   []io.Closer
 }
 
 func newLoader(pr *cli.Printer, keysOnly bool) *loader {
@@ -44,7 +46,7 @@ func newLoader(pr *cli.Printer, keysOnly bool) *loader {
 }
 
 func (l *loader) close() {
-	for _, a := range l.archives {
+	for _, a := range l.places {
 		a.close()
 	}
 	l.spool.Close()
@@ -63,12 +65,28 @@ func (l *loader) spill(c *kv.Change) (*kv.Location, error) {
 }
 
 func (l *loader) loadBackup(ctx context.Context, args []string) (*loadedBackup, error) {
-	if err := l.findArchives(ctx, args); err != nil {
+	if err := l.findPlaces(ctx, args); err != nil {
 		return nil, err
 	} else if l.isOneBackup(args) {
 		return l.loadOne(ctx, args[0])
+	} else if a, err := l.placeOfSingles(ctx, args); err != nil {
+		return nil, err
+	} else if a != nil {
+		return l.loadSingle(ctx, a)
 	}
 	return l.loadSources(ctx, args)
+}
+
+// placeOfSingles returns the only source if it is a place whose newest single backup needs no plan, or else nil.
+func (l *loader) placeOfSingles(ctx context.Context, args []string) (*openPlace, error) {
+	a := l.places[args[0]]
+	if a == nil || len(args) > 1 {
+		return nil, nil
+	}
+	if err := l.narrow(ctx, a); err != nil || len(a.catalog) > 0 || !a.needsLoading() {
+		return nil, err
+	}
+	return a, nil
 }
 
 func (l *loader) loadOne(ctx context.Context, name string) (*loadedBackup, error) {

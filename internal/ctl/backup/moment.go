@@ -4,10 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
 	"regexp"
 	"strconv"
 	"strings"
 	"time"
+	_ "time/tzdata" // the image has no zones
 )
 
 const (
@@ -25,7 +27,7 @@ var (
 	}
 	capitalM    = regexp.MustCompile(`\d\s*M($|[^A-Za-z])`)
 	errCapitalM = errors.New("a capital M is ambiguous: write minutes as m, and months in days, such as 180d")
-	dateAndTime = regexp.MustCompile(`^(\d{4}-\d\d-\d\d)(?:T|\s+)(\d\d?:\d\d)(:\d\d(?:[.,]\d+)?)?\s*(\S*)$`)
+	dateAndTime = regexp.MustCompile(`^(\d{4}-\d\d-\d\d)(?:[Tt]|\s+)(\d\d?:\d\d)(:\d\d(?:[.,]\d+)?)?\s*(\S*)$`)
 )
 
 // parseLength reads a length of time such as 7d, 1h30m or "2 hours 5 minutes".
@@ -62,11 +64,11 @@ func parseMoment(text string, now time.Time) (time.Time, error) {
 	if capitalM.MatchString(text) {
 		return time.Time{}, errCapitalM
 	}
-	text = strings.ToLower(strings.TrimSpace(text))
-	if length, err := parseLength(strings.TrimSuffix(text, "ago")); err == nil {
+	text = strings.TrimSpace(text)
+	if length, err := parseLength(strings.TrimSuffix(strings.ToLower(text), "ago")); err == nil {
 		return now.Add(-length).Truncate(time.Millisecond), nil
 	}
-	parts := dateAndTime.FindStringSubmatch(strings.ToUpper(text))
+	parts := dateAndTime.FindStringSubmatch(text)
 	if parts == nil {
 		return time.Time{}, errors.New("it needs a date as year-month-day and a time of day, or a length of time")
 	}
@@ -86,11 +88,20 @@ func parseMoment(text string, now time.Time) (time.Time, error) {
 
 // inZone returns the moment at which the clocks of a zone show wall. An empty zone means local.
 func inZone(wall time.Time, zone string, local *time.Location) (time.Time, error) {
-	switch zone {
-	case "Z", "UTC", "GMT":
+	switch upper := strings.ToUpper(zone); {
+	case upper == "Z", upper == "UTC", upper == "GMT":
 		return wall, nil
-	case "":
+	case zone == "" && !obeysTZ(local):
+		return time.Time{}, fmt.Errorf("TZ=%s is not the name of a zone: add a zone to the time, such as "+
+			"Europe/Paris or -03:00", os.Getenv("TZ"))
+	case zone == "":
 		return inLocation(wall, local)
+	case strings.Contains(zone, "/"):
+		named, err := time.LoadLocation(zone)
+		if err != nil {
+			return time.Time{}, fmt.Errorf("there is no zone %s: write it like Europe/Paris", zone)
+		}
+		return inLocation(wall, named)
 	}
 	for _, layout := range []string{offsetForm, "-0700", "-07"} {
 		if t, err := time.Parse(layout, zone); err == nil {
@@ -98,7 +109,14 @@ func inZone(wall time.Time, zone string, local *time.Location) (time.Time, error
 			return wall.Add(-time.Duration(offset) * time.Second), nil
 		}
 	}
-	return time.Time{}, fmt.Errorf("%s is ambiguous: use the 24-hour clock, and UTC or an offset such as -05:00", zone)
+	return time.Time{}, fmt.Errorf("%s is ambiguous: use the 24-hour clock, and UTC, an offset such as -05:00 or a "+
+		"zone such as Europe/Paris", zone)
+}
+
+// obeysTZ reports whether a location is the one that date(1) uses. Go takes UTC for a TZ that it cannot load.
+func obeysTZ(local *time.Location) bool {
+	tz := strings.TrimPrefix(os.Getenv("TZ"), ":")
+	return local.String() != "UTC" || tz == "" || tz == "UTC" || tz == "UTC0"
 }
 
 // inLocation tries the offsets before and after wall, which differ when the clocks are changed.
@@ -125,6 +143,9 @@ func inLocation(wall time.Time, local *time.Location) (time.Time, error) {
 func utcTime(t time.Time) string { return t.UTC().Format(time.DateTime + " UTC") }
 
 func bothTimes(t time.Time) string {
+	if !obeysTZ(time.Local) {
+		return utcTime(t)
+	}
 	return fmt.Sprintf("%s (local time %s)", utcTime(t), t.Local().Format(time.DateTime+" "+offsetForm))
 }
 
@@ -138,7 +159,7 @@ func (f *momentFlag) Set(text string) (err error) {
 	if f.Time, err = parseMoment(text, time.Now()); err != nil {
 		return fmt.Errorf("%w; %s", err, timeHint)
 	}
-	f.isRelative = !dateAndTime.MatchString(strings.ToUpper(strings.TrimSpace(text)))
+	f.isRelative = !dateAndTime.MatchString(strings.TrimSpace(text))
 	return nil
 }
 

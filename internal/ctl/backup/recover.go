@@ -80,6 +80,8 @@ interrupted, run it again.`,
 	r := &recoverCmd{Env: env, loader: newLoader(&env.Printer, false)}
 	r.loader.sourceFlags(cmd)
 	r.loader.hasRunningSources = true
+	cmd.Flags().StringVar(&r.loader.fromCluster, "from-cluster", "",
+		"of a place with several clusters: take the files of this one (default: the running one)")
 	env.RemoteFlags(cmd)
 	cmd.Flags().Lookup("timeout").Usage = "time limit (default: 30m without progress)"
 	cmd.Flags().BoolVar(&accept, "accept-loss", false, "recover, and accept the loss that the plan shows")
@@ -89,12 +91,14 @@ interrupted, run it again.`,
 		"learners, or their machines, to abandon, with any writes that only they have")
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		defer r.loader.close()
-		if err := r.loader.findArchives(cmd.Context(), args); err != nil {
+		r.loader.askCluster(env)
+		if err := r.loader.findPlaces(cmd.Context(), args); err != nil {
 			return err
 		}
 		if r.named, r.options, err = r.loader.openSources(cmd.Context(), args); err != nil {
 			return err
 		}
+		r.options.Cluster = paxos.ClusterID{} // the nodes decide
 		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
 			ctx, cancel := context.WithCancelCause(ctx)
 			defer cancel(nil)

@@ -91,8 +91,10 @@ func Restore(env *cli.Env) *cobra.Command {
 		case !slices.Contains([]string{"auto", "disk", "memory"}, values):
 			return exit.Usagef("--values takes auto, disk or memory")
 		case !keys.IsEmpty():
+			l.askCluster(env)
 			return l.undo(cmd.Context(), keys, args)
 		}
+		l.s3.Timeout = env.Timeout
 		b, err := l.loadBackup(cmd.Context(), args)
 		if err != nil {
 			return err

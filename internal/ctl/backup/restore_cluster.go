@@ -22,14 +22,17 @@ import (
 )
 
 type RestoreResult struct {
-	Cluster  paxos.ClusterID `json:"cluster"`
-	Already  bool            `json:"already"` // it was made before, and nothing was changed
-	Keys     int             `json:"keys"`
-	Revision paxos.Number    `json:"revision"`
-	Slot     paxos.Slot      `json:"slot"` // the last one before the new log
-	Learners []paxos.NodeID  `json:"learners,omitempty"`
-	Millis   paxos.Number    `json:"took_ms"`
-	Warning  string          `json:"warning,omitempty"` // about the revisions
+	Cluster paxos.ClusterID `json:"cluster"`
+	// Source is the file or the place that was taken, and SourceCluster the cluster that has written it.
+	Source        string          `json:"source"`
+	SourceCluster paxos.ClusterID `json:"source_cluster,omitzero"`
+	Already       bool            `json:"already"` // it was made before, and nothing was changed
+	Keys          int             `json:"keys"`
+	Revision      paxos.Number    `json:"revision"`
+	Slot          paxos.Slot      `json:"slot"` // the last one before the new log
+	Learners      []paxos.NodeID  `json:"learners,omitempty"`
+	Millis        paxos.Number    `json:"took_ms"`
+	Warning       string          `json:"warning,omitempty"` // about the revisions
 }
 
 // createCluster installs the state on the learners. Once enough have saved it, the acceptors form a cluster whose log
@@ -47,7 +50,10 @@ func (r *restoreCmd) createCluster(ctx context.Context, p *cli.Cluster) error {
 		}
 	}
 	next := successor(b.state, plan)
-	out := RestoreResult{Cluster: plan.Cluster, Slot: next.Applied() - 1}
+	out := RestoreResult{Cluster: plan.Cluster, Slot: next.Applied() - 1, Source: b.name, SourceCluster: b.header.Cluster}
+	if !out.SourceCluster.IsZero() {
+		progress(&r.Printer, "restoring %s, of the cluster %s", sourceName(b.name), out.SourceCluster)
+	}
 	if out.Warning = b.revisionWarning(plan, next); out.Warning != "" {
 		progress(&r.Printer, "%s", out.Warning)
 	}

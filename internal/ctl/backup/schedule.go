@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"io/fs"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -46,9 +45,9 @@ limits each attempt.
 --follow keeps an archive there until it is interrupted: a backup, and the log as it grows. paxosctl
 restore --until then goes back to any second. It may be killed and started again at any time.
 
-S3 credentials come only from $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY and $AWS_SESSION_TOKEN, or
-from the keys of $AWS_PROFILE in the shared credentials file. $AWS_REGION is the region; at Amazon,
-requests go to the bucket's own region.`
+Credentials, region and endpoint come from the variables and files of AWS's own tools: keys, profiles,
+web identity, container credentials and $AWS_CA_BUNDLE. An instance's metadata service is asked only
+with AWS_EC2_METADATA_DISABLED=false. At Amazon, requests go to the bucket's own region.`
 	cmd.Example += "\n  paxosctl backup --to backups --keep 24" +
 		"\n  paxosctl backup --to s3://company-backups/paxos --every 1h --keep 24" +
 		"\n  paxosctl backup --to s3://company-backups/paxos --follow --keep-for 7d"
@@ -56,7 +55,7 @@ requests go to the bucket's own region.`
 	cmd.Flags().DurationVar(&k.every, "every", 0,
 		"with --to: repeat at this period, such as 1h; with --follow: store new writes so often (default 10s)")
 	cmd.Flags().BoolVar(&k.follow, "follow", false, "with --to: keep archiving the log")
-	cmd.Flags().BoolVar(&k.anew, "anew", false, "with --follow: begin with a new base, as after damage")
+	cmd.Flags().BoolVar(&k.anew, "anew", false, "with --follow: write a new base now, also in plain text")
 	cmd.Flags().Var(&k.keepFor, "keep-for",
 		"with --follow: how far back to restore, such as 7d (default: remove nothing)")
 	cmd.Flags().IntVar(&k.keep, "keep", 0,
@@ -111,13 +110,13 @@ func (k *schedule) run(cmd *cobra.Command) (err error) {
 	if err := k.checkFlags(cmd); err != nil {
 		return err
 	}
+	if k.follow {
+		return followerError(k.runFollower(cmd)) // at the usual priority, or it would fall behind on a busy host
+	}
 	if k.place, err = backups.At(k.to, k.s3); err != nil {
 		return placeError(err)
 	}
 	defer k.place.Close()
-	if k.follow {
-		return k.runFollower(cmd) // at the usual priority, or it would fall behind on a busy host
-	}
 	k.yield()
 	if k.stale && k.keep > 0 && k.Format != "json" {
 		k.Note("--keep removes nothing with --stale: older backups may have newer data")
@@ -135,7 +134,7 @@ func (k *schedule) run(cmd *cobra.Command) (err error) {
 	}), s.left)
 }
 
-func (k *schedule) isBucket() bool { return strings.HasPrefix(k.to, "s3://") }
+func (k *schedule) isBucket() bool { return isBucket(k.to) }
 
 type storedBackup struct {
 	Summary
@@ -194,11 +193,13 @@ func placeError(err error) error {
 	case errors.Is(err, backups.ErrExpired):
 		return exit.Errorf(exit.Usage, "get a new AWS_SESSION_TOKEN, or keep the credentials in a file that is renewed",
 			"the credentials have expired: %w", err)
-	case errors.Is(err, backups.ErrUsage):
+	case errors.Is(err, backups.ErrUsage), errors.Is(err, backups.ErrCredentials):
 		return exit.Usagef("%w", err)
 	case errors.Is(err, backups.ErrAway):
 		return exit.Errorf(exit.Unavailable, "is the S3 store reachable? See --s3-endpoint",
 			"the backup location does not answer: %w", err)
+	case errors.Is(err, backups.ErrCold):
+		return exit.Errorf(exit.Usage, "", "%w", err)
 	case errors.Is(err, backups.ErrRefused):
 		return exit.Errorf(exit.Usage, "you need permission to list, read, write and remove backups there", "%w", err)
 	case errors.Is(err, fs.ErrNotExist):

@@ -1,12 +1,11 @@
 package backup
 
 import (
-	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"strings"
 	"time"
 
@@ -15,8 +14,6 @@ import (
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/disk/backups"
-	"paxos/internal/disk/etcddb"
 	"paxos/internal/disk/packs"
 	"paxos/internal/disk/snapshot"
 	"paxos/paxos"
@@ -35,10 +32,11 @@ restore would refuse parts of etcd's snapshot. Of an archive, it reads all files
 	pr.OutputFlag(cmd)
 	l := newLoader(pr, true)
 	l.restoreFlags(cmd)
+	s3TimeoutFlag(cmd, &l.s3)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		decode := func(r io.Reader, _ *stateCounter) (paxos.State, error) { return readState(r, packs.Drop) }
 		err := l.readBackup(cmd.Context(), args, l.verifyArchive, decode)
-		if err == nil && pr.Format != "json" && len(l.archives) == 0 {
+		if err == nil && pr.Format != "json" && l.archiveIn(args[0]) == nil {
 			pr.Note("the backup is whole")
 		}
 		return err
@@ -58,6 +56,7 @@ and the gaps; with --until or --revision it shows that state. The exit codes are
 	pr.OutputFlag(cmd)
 	l := newLoader(pr, true)
 	l.restoreFlags(cmd)
+	s3TimeoutFlag(cmd, &l.s3)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return l.readBackup(cmd.Context(), args, l.showArchive, countState)
 	}
@@ -86,20 +85,31 @@ type showResult struct {
 	Modified *time.Time `json:"modified,omitempty"`
 }
 
-func (l *loader) readBackup(ctx context.Context, args []string, ofArchive func(context.Context, *openArchive) error,
-	decode func(io.Reader, *stateCounter) (paxos.State, error)) error {
+type stateDecoder func(io.Reader, *stateCounter) (paxos.State, error)
+
+func (l *loader) readBackup(ctx context.Context, args []string, ofArchive func(context.Context, *openPlace) error,
+	decode stateDecoder) (err error) {
 	defer l.close()
-	if err := l.findArchives(ctx, args); err != nil {
+	if err := l.findPlaces(ctx, args); err != nil {
 		return err
-	} else if a := l.archives[args[0]]; a != nil && len(args) == 1 && !l.hasGoal() {
-		wanted, err := l.wantedCluster()
-		if err == nil && !wanted.IsZero() {
-			err = l.narrow(a, wanted)
+	} else if a := l.archiveIn(args[0]); a != nil && len(args) == 1 && !l.hasGoal() {
+		if l.fromCluster != "" {
+			err = l.narrow(ctx, a)
 		}
-		if err != nil {
-			return err
+		if err == nil && len(a.catalog) > 0 {
+			return ofArchive(ctx, a)
 		}
-		return ofArchive(ctx, a)
+	}
+	a, other := l.placeOfSingles(ctx, args)
+	if err = cmp.Or(err, other); err != nil {
+		return err
+	} else if a != nil {
+		// It is about the newest backup, so that one's failure is the result.
+		isTaken, other := l.takeSingle(ctx, a, nil, func(name string) error { err = l.readOne(ctx, name, decode); return nil })
+		if other == nil && !isTaken {
+			return errNoBackup(a.address)
+		}
+		return cmp.Or(other, err)
 	}
 	if !l.isOneBackup(args) {
 		b, err := l.loadSources(ctx, args)
@@ -108,7 +118,10 @@ func (l *loader) readBackup(ctx context.Context, args []string, ofArchive func(c
 		}
 		return l.showLoaded(b, nil)
 	}
-	path := args[0]
+	return l.readOne(ctx, args[0], decode)
+}
+
+func (l *loader) readOne(ctx context.Context, path string, decode stateDecoder) error {
 	from, err := l.openSource(ctx, path)
 	if err != nil {
 		return err
@@ -223,75 +236,4 @@ func (l *loader) printBackup(s showResult) error {
 			row(line.name, line.value)
 		}
 	})
-}
-
-// dialTime limits the opening of a connection to a bucket.
-const dialTime = 10 * time.Second
-
-func s3Flag(cmd *cobra.Command, pr *cli.Printer, s3 *backups.S3) {
-	s3.Dial = func(ctx context.Context, _, address string) (net.Conn, error) {
-		return pr.Network.Dial(ctx, address, dialTime)
-	}
-	cmd.Flags().StringVar(&s3.Endpoint, "s3-endpoint", "",
-		"URL of the S3-compatible store ($AWS_ENDPOINT_URL; default: Amazon's)")
-}
-
-type source struct {
-	io.Reader
-	io.Closer
-	isEncrypted bool
-	size        int64      // of a file, or 0
-	modified    *time.Time // when a file was last written, nil if that is not known
-}
-
-// peek reports whether the source is a file of etcd, and refuses a root. whole reads it from its beginning.
-func (s source) peek(name string) (whole *bufio.Reader, isEtcd bool, _ error) {
-	in := bufio.NewReader(s)
-	head, err := in.Peek(max(etcddb.HeadBytes, snapshot.RootHeadBytes))
-	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, false, err
-	}
-	if snapshot.IsRoot(head) {
-		return nil, false, exit.Errorf(exit.Usage,
-			"name the learner's whole directory, and those of other learners if you have them",
-			"%s is not a backup: it is a root, whose keys and values are in a learner's .pack files", sourceName(name))
-	}
-	return in, etcddb.IsDatabase(head), nil
-}
-
-// openSource opens a file, s3://BUCKET/KEY, the newest backup in s3://BUCKET/PLACE/, or standard input for "-".
-func (l *loader) openSource(ctx context.Context, name string) (source, error) {
-	from, err := l.openStored(ctx, name)
-	if err != nil {
-		return source{}, err
-	}
-	return l.decrypted(name, from)
-}
-
-func (l *loader) openStored(ctx context.Context, name string) (_ source, err error) {
-	if isBucketPlace(name) {
-		if name, err = l.newestIn(ctx, name); err != nil {
-			return source{}, err
-		}
-	}
-	if name == "-" {
-		return source{Reader: cli.Interruptible(ctx, l.In), Closer: io.NopCloser(nil)}, nil
-	}
-	if strings.HasPrefix(name, "s3://") {
-		file, err := backups.Open(ctx, name, l.s3)
-		if err != nil {
-			return source{}, placeError(err)
-		}
-		return source{Reader: file, Closer: file, size: file.Size}, nil
-	}
-	file, info, err := cli.OpenFile(name)
-	if err != nil {
-		return source{}, err
-	}
-	s := source{Reader: file, Closer: file}
-	if info.Mode().IsRegular() {
-		modified := info.ModTime().UTC()
-		s.modified, s.size = &modified, info.Size()
-	}
-	return s, nil
 }

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -80,13 +79,9 @@ func isDirectory(name string) bool {
 	return name != "-" && err == nil && info.IsDir()
 }
 
-func isBucketPlace(name string) bool {
-	return strings.HasPrefix(name, "s3://") && strings.HasSuffix(name, "/")
-}
-
 // isOneBackup reports whether there is nothing to plan.
 func (l *loader) isOneBackup(args []string) bool {
-	return len(args) == 1 && !isDirectory(args[0]) && l.fromCluster == "" && len(l.archives) == 0
+	return len(args) == 1 && !isDirectory(args[0]) && l.fromCluster == "" && len(l.places) == 0
 }
 
 // openSources opens directories, files, buckets and standard input. If the first one is a snapshot or a root in one of
@@ -97,8 +92,8 @@ func (l *loader) openSources(ctx context.Context, args []string) (all []*salvage
 		return nil, o, err
 	}
 	for _, name := range args {
-		if a := l.archives[name]; a != nil {
-			found, err := l.openArchived(ctx, a, o.Cluster, len(args) == 1 && !l.hasRunningSources)
+		if a := l.places[name]; a != nil {
+			found, err := l.openPlaced(ctx, a, len(args) == 1 && !l.hasRunningSources)
 			if all = append(all, found...); err != nil || l.hasGoal() {
 				return all, o, err
 			}
@@ -109,7 +104,10 @@ func (l *loader) openSources(ctx context.Context, args []string) (all []*salvage
 		Warn: func(err error) { progress(l.Printer, "%v", err) }}
 	for _, dir := range slices.DeleteFunc(slices.Clone(args), func(name string) bool { return !isDirectory(name) }) {
 		found, err := l.openDirectory(ctx, dir)
-		if l.archives[dir] != nil { // it may have single backups too, also of other clusters
+		if a := l.places[dir]; a != nil && !a.only.IsZero() {
+			found = slices.DeleteFunc(found, func(s *salvage.Source) bool { return s.Cluster != a.only })
+		}
+		if l.archiveIn(dir) != nil { // it may have single backups too
 			found = slices.DeleteFunc(found, func(s *salvage.Source) bool { s.Optional = true; return !isListed(s) })
 		}
 		if all = append(all, found...); err != nil {
@@ -119,7 +117,7 @@ func (l *loader) openSources(ctx context.Context, args []string) (all []*salvage
 	for i, name := range args {
 		if known := l.salvage.NameOf(name); known != "" && i == 0 && filepath.Ext(name) != ".backup" {
 			o.Only = known
-		} else if !isDirectory(name) && l.archives[name] == nil &&
+		} else if !isDirectory(name) && l.places[name] == nil &&
 			(known == "" || filepath.Base(name) == salvage.DivergedBackup) {
 			one, err := l.openBackup(ctx, name)
 			if all = append(all, one); err != nil {
@@ -148,24 +146,10 @@ func (l *loader) openDirectory(ctx context.Context, dir string) ([]*salvage.Sour
 	if err != nil {
 		return nil, cmp.Or(ctx.Err(), exit.Usagef("%w", err))
 	}
-	if newest := newestEncrypted(ctx, dir); newest != "" && l.archives[dir] == nil {
-		one, err := l.openBackup(ctx, newest)
-		return append(found, one), err
-	}
 	if len(found) == 0 {
 		found = append(found, &salvage.Source{Holding: salvage.Holding{Name: dir}})
 	}
 	return found, nil
-}
-
-// newestEncrypted returns the path of the newest backup in a directory, if that one is encrypted.
-func newestEncrypted(ctx context.Context, dir string) string {
-	if place, err := backups.At(dir, backups.S3{}); err == nil {
-		if newest, _ := backups.Newest(ctx, place, paxos.ClusterID{}); newest.Encrypted { // the directory was just read
-			return place.Address(newest.Name)
-		}
-	}
-	return ""
 }
 
 // openBackup reads a file only if the plan needs it. A stream must be read at once.
@@ -175,10 +159,19 @@ func (l *loader) openBackup(ctx context.Context, name string) (*salvage.Source, 
 			return s, nil
 		}
 	}
+	s, err := l.loadAsSource(ctx, name)
+	// A name that is mistyped, or the name of another kind of file, is no damage.
+	if code := cli.ExitCode(err); isSourceFault(err) && ctx.Err() == nil && code != exit.NotFound &&
+		(code != exit.Usage || errors.Is(err, backups.ErrCold)) {
+		l.Note("warning: %s; if it was the newest source, the result lacks its last writes", cli.Sentence(err))
+		return &salvage.Source{Holding: salvage.Holding{Name: sourceName(name), Damage: cli.Sentence(err)}}, nil
+	}
+	return s, err
+}
+
+func (l *loader) loadAsSource(ctx context.Context, name string) (*salvage.Source, error) {
 	b, err := l.loadOne(ctx, name)
-	if e, ok := errors.AsType[*exit.Error](err); ok && e.Code == exit.Failure && l.spool.Err() == nil {
-		return nil, exit.Errorf(e.Code, "nothing was changed; leave that file out of the command", "%w", e.Err)
-	} else if err != nil {
+	if err != nil {
 		return nil, err
 	}
 	if _, hasKeys := b.state.(*kv.View); b.etcd != nil || !hasKeys {
@@ -186,20 +179,6 @@ func (l *loader) openBackup(ctx context.Context, name string) (*salvage.Source, 
 			"%s cannot be combined with other sources", sourceName(name))
 	}
 	return salvage.OfBase(sourceName(b.name), b.header.Cluster, b.base()), nil
-}
-
-// newestIn returns the address of the newest backup in a bucket's place.
-func (l *loader) newestIn(ctx context.Context, address string) (string, error) {
-	place, err := backups.At(address, l.s3)
-	if err != nil {
-		return "", placeError(err)
-	}
-	newest, err := backups.Newest(ctx, place, paxos.ClusterID{})
-	if err == nil && newest.Name == "" {
-		return "", exit.Errorf(exit.NotFound, "paxosctl backup list shows what is there", "%s has no backup",
-			human.Cell(address))
-	}
-	return place.Address(newest.Name), placeError(err)
 }
 
 func (b *loadedBackup) base() *salvage.Base {
@@ -279,7 +258,7 @@ func (l *loader) loadSources(ctx context.Context, args []string) (*loadedBackup,
 	b := &loadedBackup{name: args[0], header: snapshot.Header{Cluster: plan.Cluster, Slot: result.State.Applied() - 1},
 		state: result.State, digest: result.Digest, bytes: result.Bytes, replayedFrom: result.Complete}
 	if view, hasKeys := result.State.(*kv.View); hasKeys && l.hasGoal() {
-		if b.time, err = l.tellGoal(l.archives[args[0]], plan, view); err != nil {
+		if b.time, err = l.tellGoal(l.places[args[0]], plan, view); err != nil {
 			return nil, err
 		}
 	} else {
@@ -288,7 +267,7 @@ func (l *loader) loadSources(ctx context.Context, args []string) (*loadedBackup,
 			progress(l.Printer, "%s", line)
 		}
 	}
-	if plan.Base >= 0 && l.archives[args[0]] == nil {
+	if plan.Base >= 0 && l.archiveIn(args[0]) == nil {
 		b.name = plan.Holdings[plan.Base].Name
 	}
 	return b, nil

@@ -21,6 +21,7 @@ type Streams struct {
 	In       io.Reader
 	Out, Err io.Writer
 	Network  *network.Network // to the nodes at endpoints; nil means that of the operating system
+	Now      func() time.Time // the clock of this host, for what is stored with a time; nil means time.Now
 	// TakeSignals sends signals to a channel from now on, and no signal interrupts the command any more. It is nil
 	// unless the command is the whole process.
 	TakeSignals func(chan<- os.Signal, ...os.Signal)
@@ -45,6 +46,9 @@ type Env struct {
 func NewEnv(s Streams, newRoot func() *cobra.Command) *Env {
 	if s.Network == nil {
 		s.Network = network.New(network.OS())
+	}
+	if s.Now == nil {
+		s.Now = time.Now
 	}
 	env := &Env{}
 	env.Streams, env.newRoot, env.rewrite = s, newRoot, env.Rewrite

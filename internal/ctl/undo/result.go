@@ -105,7 +105,9 @@ func (r *result) heading() string {
 	if !r.SourceTime.IsZero() {
 		source += r.SourceTime.Format(", of " + time.DateTime + " UTC")
 	}
-	if !r.SourceCluster.IsZero() && r.SourceCluster != r.Cluster {
+	if !r.SourceCluster.IsZero() && r.SourceCluster == r.Cluster {
+		source += ", of the same cluster"
+	} else if !r.SourceCluster.IsZero() {
 		source += fmt.Sprintf(", of another cluster: %s", r.SourceCluster)
 	}
 	if !r.Cluster.IsZero() {

@@ -19,209 +19,181 @@ const (
 	// BaseSuffix ends the name of a base.
 	BaseSuffix    = ".base"
 	segmentSuffix = ".log"
-
-	unverified = "it was stored, but not read back"
+	// forkSuffix ends the id of a timeline that began because the cluster's log contradicted the archive.
+	forkSuffix = "x"
 )
 
-// Timeline names one history of one cluster.
+// Timeline names a series of files that one follower after another has continued.
 type Timeline struct {
 	Cluster paxos.ClusterID `json:"cluster"`
 	ID      string          `json:"timeline"`
 }
 
+func (t Timeline) isFork() bool { return strings.HasSuffix(t.ID, forkSuffix) }
+
 // File is a base or a segment, as far as its name tells.
 type File struct {
 	Timeline
-	// Writer is drawn by each follower, so that two never write the same name.
-	Writer string
-	IsBase bool
-	// First is 1 for a base. A segment without entries marks where a follower began, and its First is Last + 1.
+	// Writer is drawn, so that no name is written twice. Era is the result of eraOf for slot Last, or "".
+	Writer, Era string
+	// First is 1 for a base, and Last + 1 for a mark.
 	First, Last paxos.Slot
-	// Time is not before the moment at which the value of slot Last was proposed.
+	// Time is not before the moment at which the value of slot Last was proposed, if the writer's clock was right.
 	Time time.Time
 	Size int64
 	// Damage says why the file cannot be used, or is empty.
 	Damage string
+	IsBase bool
+	// isDoubted means that Damage is only from the listing. isNoted means that the place has a note of damage.
+	isDoubted, isNoted bool
+
+	corrected *time.Time // set by Survey if Time is wrong
+}
+
+// IsMark reports whether the file is a segment without entries.
+func (f *File) IsMark() bool { return f.First > f.Last }
+
+// Moment returns Time, or the time of a later file if Survey has found that Time is wrong.
+func (f *File) Moment() time.Time { return *cmp.Or(f.corrected, &f.Time) }
+
+// IsMistimed reports whether Survey has found that the writer's clock was wrong.
+func (f *File) IsMistimed() bool { return f.corrected != nil }
+
+// eraOf returns a short name for a history up to a slot, or "" if that is not known.
+func eraOf(h *paxos.History, slot paxos.Slot) string {
+	if era, known := h.At(slot); known && era.Sum != 0 {
+		return fmt.Sprintf("%016x", uint64(era.Sum))
+	}
+	return ""
 }
 
 // Name returns the file's name in its place.
-func (f File) Name() string {
+func (f *File) Name() string {
 	suffix := segmentSuffix
 	if f.IsBase {
 		suffix = BaseSuffix
+	}
+	if f.Era != "" {
+		suffix = "." + f.Era + suffix
 	}
 	return fmt.Sprintf("%s%s-%s-%d-%d-%s-%s%s", namePrefix, f.Cluster, f.ID, f.First, f.Last,
 		f.Time.UTC().Format(backups.TimeForm), f.Writer, suffix)
 }
 
-func parseName(name string) (f File, ok bool) {
+func parseName(name string) (_ *File, ok bool) {
 	stem, isBase := strings.CutSuffix(name, BaseSuffix)
 	fields := strings.Split(strings.TrimPrefix(strings.TrimSuffix(stem, segmentSuffix), namePrefix), "-")
 	if len(fields) != 6 {
-		return f, false
+		return nil, false
 	}
 	// A field that cannot be parsed yields another name.
+	f := &File{IsBase: isBase}
 	_ = f.Cluster.UnmarshalText([]byte(fields[0]))
 	first, _ := strconv.ParseUint(fields[2], 10, 63)
 	last, _ := strconv.ParseUint(fields[3], 10, 63)
 	f.Time, _ = time.Parse(backups.TimeForm, fields[4])
-	f.IsBase, f.First, f.Last = isBase, paxos.Slot(first), paxos.Slot(last)
-	f.ID, f.Writer = unique.Make(fields[1]).Value(), unique.Make(fields[5]).Value() // these do not keep name in memory
+	f.First, f.Last = paxos.Slot(first), paxos.Slot(last)
+	writer, era, _ := strings.Cut(fields[5], ".")
+	// These do not keep name in memory.
+	f.ID, f.Writer, f.Era = unique.Make(fields[1]).Value(), unique.Make(writer).Value(), unique.Make(era).Value()
 	return f, f.Name() == name && first > 0 && first <= last+1
 }
 
-// Catalog is the files of an archive.
-type Catalog []File
+// Catalog is the files of an archive. Catalogs and surveys share their files.
+type Catalog []*File
 
-// List returns the catalog of a place. It leaves out files with other names.
-func List(ctx context.Context, p backups.Place) (c Catalog, _ error) {
+// List returns the catalog of a place.
+func List(ctx context.Context, p backups.Place) (Catalog, error) {
 	entries, err := backups.Files(ctx, p, namePrefix)
-	c = make(Catalog, 0, len(entries))
+	return CatalogOf(entries), err
+}
+
+// CatalogOf leaves out the entries with other names.
+func CatalogOf(entries []backups.Entry) (c Catalog) {
 	for _, e := range entries {
-		if f, ok := parseName(e.Name); ok {
-			if f.Size = e.Size; e.Unverified {
-				f.Damage = unverified
-			}
-			c = append(c, f)
+		f, ok := parseName(e.Name)
+		if !ok {
+			continue
+		}
+		switch f.Size, f.isNoted = e.Size, e.Damaged; {
+		case e.Size == 0:
+			f.Damage = "it is empty"
+		case e.Cold:
+			f.Damage, f.isDoubted = "it is in cold storage", true
+		case e.Damaged:
+			f.Damage, f.isDoubted = "it was found damaged, or could not be read", true
+		case e.Unverified:
+			f.Damage, f.isDoubted = "it was stored, but not read back", true
+		}
+		c = append(c, f)
+	}
+	return c
+}
+
+// DropDoubts forgets what others have found. It is for a caller who reads each file whole before it relies on it.
+func (c Catalog) DropDoubts() {
+	for _, f := range c {
+		if f.isDoubted {
+			f.Damage = ""
 		}
 	}
-	return c, err
+}
+
+// AsIfIntact returns copies of the files, without their damage.
+func (c Catalog) AsIfIntact() (copies Catalog) {
+	for _, f := range c {
+		copies = append(copies, new(*f))
+		copies.end().Damage = ""
+	}
+	return copies
 }
 
 // Of returns the files of one cluster.
 func (c Catalog) Of(cluster paxos.ClusterID) Catalog {
-	return c.Where(func(f File) bool { return f.Cluster == cluster })
+	return c.Where(func(f *File) bool { return f.Cluster == cluster })
 }
 
 // Where returns the files for which keep holds.
-func (c Catalog) Where(keep func(File) bool) Catalog {
-	n := 0
-	for _, f := range c { // a catalog may be large, so the result is not grown step by step
-		if keep(f) {
-			n++
-		}
-	}
-	kept := make(Catalog, 0, n)
-	for _, f := range c {
-		if keep(f) {
-			kept = append(kept, f)
-		}
-	}
-	return kept
+func (c Catalog) Where(keep func(*File) bool) Catalog {
+	return slices.DeleteFunc(slices.Clone(c), func(f *File) bool { return !keep(f) })
 }
 
-// Clusters returns the clusters that have files, the one with the newest file last.
+// Clusters returns the clusters that have files, in the order of their newest files.
 func (c Catalog) Clusters() (all []paxos.ClusterID) {
+	newest := map[paxos.ClusterID]time.Time{}
 	for _, f := range c {
-		if !slices.Contains(all, f.Cluster) {
+		if _, known := newest[f.Cluster]; !known {
 			all = append(all, f.Cluster)
 		}
+		newest[f.Cluster] = later(newest[f.Cluster], f.Time)
 	}
-	slices.SortFunc(all, func(a, b paxos.ClusterID) int { return compareAge(c.Of(a).Newest(), c.Of(b).Newest()) })
+	slices.SortFunc(all, func(a, b paxos.ClusterID) int { return newest[a].Compare(newest[b]) })
 	return all
 }
 
-// Newest returns the newest file, even if it is damaged, or the zero File.
-func (c Catalog) Newest() File {
-	if len(c) == 0 {
-		return File{}
-	}
-	return slices.MaxFunc(c, compareAge)
-}
+// byEnd orders files by their last slots, and then by their times.
+func byEnd(a, b *File) int { return cmp.Or(cmp.Compare(a.Last, b.Last), a.Time.Compare(b.Time)) }
 
-func (c Catalog) newestSegment() (newest File) {
+// timelines returns the files of each timeline, in the order of byEnd. The longest timeline comes first.
+func (c Catalog) timelines() (all []Catalog) {
+	index := map[Timeline]int{}
 	for _, f := range c {
-		if !f.IsBase && compareAge(f, newest) > 0 {
-			newest = f
+		if _, known := index[f.Timeline]; !known {
+			index[f.Timeline], all = len(all), append(all, nil)
 		}
+		all[index[f.Timeline]] = append(all[index[f.Timeline]], f)
 	}
-	return newest
-}
-
-func compareAge(a, b File) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Last, b.Last)) }
-
-// MarkDamaged keeps a file out of all later spans.
-func (c Catalog) MarkDamaged(f File, why string) {
-	for i := range c {
-		if c[i].Last == f.Last && c[i].Name() == f.Name() {
-			c[i].Damage = why
-		}
+	for _, files := range all {
+		slices.SortFunc(files, byEnd)
 	}
-}
-
-// Period is the time between two moments.
-type Period struct {
-	From time.Time `json:"from"`
-	To   time.Time `json:"to"`
-}
-
-// Span is a base and the unbroken log after it. It can restore every moment of its period.
-type Span struct {
-	Timeline
-	Period
-	Last paxos.Slot
-	// Bases and Segments are in the order of their slots. Segments may overlap.
-	Bases, Segments []File
-}
-
-// Spans returns all spans, in the order of their ends.
-func (c Catalog) Spans() (spans []Span) {
-	bases, segments := map[Timeline][]File{}, map[Timeline][]File{}
-	for _, f := range c.intact() {
-		if f.IsBase {
-			bases[f.Timeline] = append(bases[f.Timeline], f)
-		} else {
-			segments[f.Timeline] = append(segments[f.Timeline], f)
-		}
-	}
-	for timeline := range bases {
-		spans = append(spans, spansOf(bases[timeline], segments[timeline])...)
-	}
-	slices.SortFunc(spans, func(a, b Span) int {
-		return cmp.Or(a.To.Compare(b.To), cmp.Compare(a.Last, b.Last), cmp.Compare(a.ID, b.ID))
+	slices.SortFunc(all, func(a, b Catalog) int {
+		return cmp.Or(byEnd(b.end(), a.end()), cmp.Compare(a[0].ID, b[0].ID))
 	})
-	return spans
+	return all
 }
 
-// intact returns the files without damage, in the order of their slots.
-func (c Catalog) intact() Catalog {
-	files := c.Where(func(f File) bool { return f.Damage == "" })
-	slices.SortFunc(files, func(a, b File) int {
-		return cmp.Or(cmp.Compare(a.First, b.First), cmp.Compare(a.Last, b.Last), a.Time.Compare(b.Time))
-	})
-	return files
-}
-
-// AcrossGaps returns s with all later segments of its timeline. Only another source can fill the gaps between them.
-func (c Catalog) AcrossGaps(s Span) Span {
-	for _, f := range c.intact() {
-		if f.Timeline == s.Timeline && !f.IsBase && f.First <= f.Last {
-			s.extend(f)
-		}
-	}
-	return s
-}
-
-func spansOf(bases, segments []File) (spans []Span) {
-	for _, base := range bases {
-		if len(spans) == 0 || base.Last > spans[len(spans)-1].Last {
-			spans = append(spans, Span{Timeline: base.Timeline, Period: Period{base.Time, base.Time}, Last: base.Last})
-		}
-		s := &spans[len(spans)-1]
-		s.Bases, s.To = append(s.Bases, base), later(s.To, base.Time)
-		for ; len(segments) > 0 && segments[0].First <= s.Last+1; segments = segments[1:] {
-			s.extend(segments[0])
-		}
-	}
-	return spans
-}
-
-// extend adds a segment, unless it has no new slot.
-func (s *Span) extend(next File) {
-	if next.Last > s.Last {
-		s.Segments, s.Last, s.To = append(s.Segments, next), next.Last, later(s.To, next.Time)
-	}
-}
+// end returns the last file. There must be one.
+func (c Catalog) end() *File { return c[len(c)-1] }
 
 func later(a, b time.Time) time.Time {
 	if b.After(a) {
@@ -230,56 +202,9 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// Has reports whether the span can restore a moment.
-func (s Span) Has(moment time.Time) bool { return !moment.Before(s.From) && !moment.After(s.To) }
-
-// BaseAt returns the newest base that is not after a moment, or else the first.
-func (s Span) BaseAt(moment time.Time) File {
-	for _, base := range slices.Backward(s.Bases) {
-		if !base.Time.After(moment) {
-			return base
-		}
+func earlier(a, b time.Time) time.Time {
+	if b.Before(a) {
+		return b
 	}
-	return s.Bases[0]
-}
-
-// Gaps returns the periods that the archive of one cluster cannot restore, between its first base and its newest file.
-func (c Catalog) Gaps() (gaps []Period) {
-	spans := c.Spans()
-	if len(spans) == 0 {
-		return nil
-	}
-	newest := spans[len(spans)-1]
-	slices.SortFunc(spans, func(a, b Span) int { return a.From.Compare(b.From) })
-	end := spans[0].To
-	for _, s := range spans[1:] {
-		if s.From.After(end) {
-			gaps = append(gaps, Period{end, s.From})
-		}
-		end = later(end, s.To)
-	}
-	if last := c.newestSegment(); last.Time.After(end) && last.Last != newest.Last {
-		gaps = append(gaps, Period{end, last.Time})
-	}
-	return gaps
-}
-
-// Unneeded returns the files of one cluster's archive that no moment from cutoff on needs. Bases come first, so that a
-// removal which is interrupted leaves no gap.
-func (c Catalog) Unneeded(cutoff time.Time) Catalog {
-	anchors := map[Timeline]File{} // the base that restores the cutoff
-	ends := map[Timeline]time.Time{}
-	var newestAnchor time.Time
-	for _, f := range c {
-		ends[f.Timeline] = later(ends[f.Timeline], f.Time)
-		if f.IsBase && f.Damage == "" && !f.Time.After(cutoff) && compareAge(f, anchors[f.Timeline]) > 0 {
-			anchors[f.Timeline], newestAnchor = f, later(newestAnchor, f.Time)
-		}
-	}
-	unneeded := c.Where(func(f File) bool {
-		anchor := anchors[f.Timeline]
-		return ends[f.Timeline].Before(newestAnchor) || f.Last < anchor.Last || f.IsBase && f.Time.Before(anchor.Time)
-	})
-	return append(unneeded.Where(func(f File) bool { return f.IsBase }),
-		unneeded.Where(func(f File) bool { return !f.IsBase })...)
+	return a
 }

@@ -20,7 +20,7 @@ const readAhead = 8
 type Log struct {
 	reader   Reader
 	span     Span
-	waiting  []File // not yet fetched
+	waiting  Catalog // not yet fetched
 	coming   []fetch
 	current  *Segment
 	previous File
@@ -76,14 +76,14 @@ func (l *Log) TimeOf(slot paxos.Slot) (_ time.Time, ok bool) {
 	if s := l.current; s != nil && s.First <= slot && slot <= s.Last {
 		return s.Times[slot-s.First], true
 	}
-	return l.previous.Time, l.previous.First > 0 && slot == l.previous.Last
+	return l.previous.Moment(), l.previous.First > 0 && slot == l.previous.Last
 }
 
 // SlotBefore returns the last slot of a span whose time is before a moment. It is at least that of a base.
 func (r Reader) SlotBefore(ctx context.Context, s Span, moment time.Time) (paxos.Slot, error) {
 	last := s.BaseAt(moment).Last
 	for _, f := range s.Segments {
-		if f.Time.Before(moment) || f.Last <= last {
+		if f.Moment().Before(moment) || f.Last <= last {
 			last = max(last, f.Last)
 			continue
 		}
@@ -99,15 +99,15 @@ func (r Reader) SlotBefore(ctx context.Context, s Span, moment time.Time) (paxos
 
 // Source returns the entries up to slot last as a source for the planner.
 func (l *Log) Source(name string, last paxos.Slot) (*salvage.Source, error) {
-	s := &salvage.Source{Holding: salvage.Holding{Name: name, Cluster: l.span.Cluster, Chosen: last, Archived: true},
-		Check: l.check, Offer: l.offer}
+	s := &salvage.Source{Holding: salvage.Holding{Name: name, Cluster: l.span.History.Files[0].Cluster, Chosen: last,
+		Archived: true}, Check: l.check, Offer: l.offer}
 	s.Vote = func(_ context.Context, slot paxos.Slot, _ paxos.Ballot) (*paxos.Value, error) {
 		if err := l.seek(slot); err != nil {
 			return nil, err
 		}
 		return &l.current.Entries[slot-l.current.First].Value, nil
 	}
-	l.waiting = Catalog(l.waiting).Where(func(f File) bool { return f.First <= last })
+	l.waiting = l.waiting.Where(func(f *File) bool { return f.First <= last })
 	if len(l.waiting) == 0 {
 		return s, nil
 	}
@@ -153,9 +153,9 @@ func (l *Log) check(m *kv.Machine) error {
 	switch {
 	case m.Applied()-1 != s.Last:
 	case s.History.Conflicts(&paxos.History{Next: m.Applied(), Eras: m.Eras()}):
-		return &DamageError{s.File, "it is of another history than the state before it"}
+		return &DamageError{&s.File, errors.New("it is of another history than the state before it")}
 	case s.Revision != 0 && s.Revision != paxos.Number(m.Revision()):
-		return &DamageError{s.File, fmt.Sprintf("it leads to revision %d, but the cluster had %d", m.Revision(),
+		return &DamageError{&s.File, fmt.Errorf("it leads to revision %d, but the cluster had %d", m.Revision(),
 			s.Revision)}
 	}
 	return nil

@@ -2,11 +2,11 @@ package archive
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
 
+	"paxos/client"
 	"paxos/client/api"
 	"paxos/paxos"
 )
@@ -16,8 +16,8 @@ const (
 	// counts as at least leastSegmentBytes, because each costs a restore a request.
 	leastLogBytes     = 64 << 20
 	leastSegmentBytes = 64 << 10
-	// ClockSlack is by how much the times in an archive may be ahead of a clock, before one of them counts as wrong.
-	ClockSlack = time.Minute
+	// mostSegments after a base make a new one due, however large it is. That bounds the files of an archive.
+	mostSegments = 50_000
 )
 
 // job is one of the things that a follower does at once.
@@ -26,12 +26,13 @@ type job int
 const (
 	storing job = iota
 	writingBase
-	pruning
+	inspecting
+	timing
 	jobs
 )
 
 func (j job) String() string {
-	return [jobs]string{"storing the log", "writing a base", "removing old files"}[j]
+	return [jobs]string{"storing the log", "writing a base", "checking and removing old files", "timing"}[j]
 }
 
 // longestPause returns the longest pause between two tries. Each try at a base may copy the whole state.
@@ -42,10 +43,13 @@ func (j job) longestPause() time.Duration {
 	return 10 * time.Second
 }
 
-// progress is what the jobs of a follower know of the archive. Its methods may be called concurrently.
+// progress is what the jobs of a follower know of the archive. Its methods may be called concurrently. It shares no
+// file with its callers.
 type progress struct {
 	mu       sync.Mutex
+	timeline Timeline
 	catalog  Catalog // of the cluster
+	isListed bool
 	added    Catalog // since beginListing
 	last     File    // the segment that was stored last
 	reached  checkpoint
@@ -53,9 +57,9 @@ type progress struct {
 	problems [jobs]string
 
 	// These follow from the catalog.
-	span     *Span     // the one that ends with last, or nil
-	complete time.Time // all earlier writes can be restored; zero if none can
-	gapEnded time.Time
+	span             *Span     // the one of the timeline's own files that ends with last, or nil
+	complete         time.Time // all earlier writes can be restored; zero if none can
+	gapEnded, forked time.Time
 }
 
 func (p *progress) update(change func()) {
@@ -65,64 +69,75 @@ func (p *progress) update(change func()) {
 }
 
 // add notes a file that was stored.
-func (p *progress) add(f File, reached checkpoint) {
+func (p *progress) add(stored *File, reached checkpoint, now time.Time) {
+	f := new(*stored)
 	p.update(func() {
 		if p.catalog, p.added = append(p.catalog, f), append(p.added, f); !f.IsBase {
-			p.last = f
+			p.last = *f
 		}
 		if p.span != nil && !f.IsBase && f.First <= p.span.Last+1 { // the usual case needs no look at other files
 			p.span.extend(f)
-			p.noteStored(f.Time, time.Now())
+			p.advance(checkpoint{f.Last + 1, earlier(f.Time, now)})
 		} else {
-			p.survey(time.Now())
+			p.survey(now)
 		}
 		p.advance(reached)
 		p.advance(p.reached)
 	})
 }
 
-func (p *progress) beginListing() { p.update(func() { p.added = nil }) }
+// beginListing returns the segment that was stored last.
+func (p *progress) beginListing() (last File) {
+	p.update(func() { p.added, last = nil, p.last })
+	return last
+}
 
-// endListing replaces the catalog. A listing may lack the files that were stored meanwhile.
+// endListing replaces the catalog. A listing may lack the files that were stored meanwhile, or doubt them.
 func (p *progress) endListing(listed Catalog, now time.Time) {
 	p.update(func() {
+		ends := map[paxos.Slot][]string{}
 		for _, f := range p.added {
-			if !slices.ContainsFunc(listed, func(g File) bool { return g.Last == f.Last && g.Name() == f.Name() }) {
-				listed = append(listed, f)
+			ends[f.Last] = append(ends[f.Last], f.Name())
+		}
+		p.catalog = slices.Clone(p.added)
+		for _, f := range listed {
+			if names := ends[f.Last]; names == nil || !slices.Contains(names, f.Name()) {
+				p.catalog = append(p.catalog, new(*f))
 			}
 		}
-		for _, f := range p.catalog.Where(func(f File) bool { return f.Damage != "" && f.Damage != unverified }) {
-			listed.MarkDamaged(f, f.Damage) // no listing shows that
-		}
-		p.catalog, p.complete = listed, time.Time{}
+		p.isListed, p.complete = true, time.Time{}
 		p.survey(now)
 		p.advance(p.reached)
 	})
 }
 
-// noteStored takes the time of a write that can be restored. One in the future is from a wrong clock.
-func (p *progress) noteStored(t, now time.Time) {
-	if t.Sub(now) < time.Second {
-		p.complete = later(p.complete, t)
-	}
-}
-
 func (p *progress) survey(now time.Time) {
-	p.span, p.gapEnded = nil, time.Time{}
-	for _, s := range p.catalog.Spans() {
-		if p.noteStored(s.To, now); s.Timeline == p.last.Timeline && s.Last >= p.last.Last {
-			p.span = &s
+	p.span, p.gapEnded, p.forked = nil, time.Time{}, time.Time{}
+	all := p.catalog.Survey(now)
+	for _, s := range all.Spans {
+		p.complete = later(p.complete, earlier(s.To, now))
+	}
+	for _, gap := range all.Gaps() {
+		if gap.IsFork {
+			p.forked = gap.To
+		} else {
+			p.gapEnded = gap.To
 		}
 	}
-	if gaps := p.catalog.Gaps(); len(gaps) > 0 {
-		p.gapEnded = gaps[len(gaps)-1].To
+	// Other timelines may need other keys.
+	for _, s := range p.catalog.Where(func(f *File) bool { return f.Timeline == p.timeline }).Survey(now).Spans {
+		if s.Last >= p.last.Last && (p.span == nil || s.Last < p.span.Last) {
+			p.span = &s
+		}
 	}
 }
 
 // noteReached takes the tail's newest checkpoint.
 func (p *progress) noteReached(c checkpoint) (wanted paxos.Slot) {
 	p.update(func() {
-		p.reached, wanted = c, p.wanted
+		if p.reached, wanted = c, p.wanted; !c.time.IsZero() && p.complete.After(c.time.Add(ClockSlack)) {
+			p.complete = c.time // a clock that was ahead is set back
+		}
 		p.advance(c)
 	})
 	return wanted
@@ -140,37 +155,43 @@ func (p *progress) hasLogUpTo(slot paxos.Slot) (has bool) {
 	return has
 }
 
+// restores reports whether a base and the log lead to a slot.
+func (p *progress) restores(slot paxos.Slot) (does bool) {
+	p.update(func() { does = p.span != nil && p.span.Last >= slot || !p.isListed && p.last.Last >= slot })
+	return does
+}
+
+// isOwnHistory reports whether a page is from a learner that has the last stored segment's slots.
+func (p *progress) isOwnHistory(page client.LogPage) (is bool) {
+	p.update(func() {
+		is = page.Cluster == p.last.Cluster && page.Watermark > p.last.Last &&
+			(p.last.Era == "" || p.last.Era == eraOf(page.History, p.last.Last))
+	})
+	return is
+}
+
 func (p *progress) newestBase() (base File, ok bool) {
 	p.update(func() {
 		if ok = p.span != nil; ok {
-			base = p.span.Bases[len(p.span.Bases)-1]
+			base = *p.span.Bases.end()
 		}
 	})
 	return base, ok
 }
 
-func (p *progress) markDamaged(f File, why string) {
-	p.update(func() {
-		p.catalog.MarkDamaged(f, why)
-		p.added.MarkDamaged(f, why)
-		p.complete = time.Time{}
-		p.survey(time.Now())
-	})
-}
-
 func (p *progress) needsBase() (needs bool) {
 	p.update(func() {
-		if needs = p.span == nil; needs {
+		if needs = p.isListed; p.span == nil {
 			return
 		}
-		base, bytes := p.span.Bases[len(p.span.Bases)-1], int64(0)
+		base, bytes, segments := p.span.Bases.end(), int64(0), 0
 		for _, f := range slices.Backward(p.span.Segments) {
 			if f.Last <= base.Last {
 				break
 			}
-			bytes += max(f.Size, leastSegmentBytes)
+			bytes, segments = bytes+max(f.Size, leastSegmentBytes), segments+1
 		}
-		needs = bytes >= max(base.Size, leastLogBytes)
+		needs = bytes >= max(base.Size, leastLogBytes) || segments >= mostSegments
 	})
 	return needs
 }
@@ -181,13 +202,26 @@ func (p *progress) setProblem(j job, problem string) (isNew bool) {
 	return isNew
 }
 
+func (p *progress) problem() (first string) {
+	p.update(func() { first = cmp.Or(p.problems[:]...) })
+	return first
+}
+
+// isFailing reports whether a file cannot be written.
+func (p *progress) isFailing() (is bool) {
+	p.update(func() { is = p.problems[storing]+p.problems[writingBase] != "" })
+	return is
+}
+
+// report leaves Problem empty. Until the first listing has ended, it tells the learners nothing new.
 func (p *progress) report(place string, now time.Time) (a api.Archive) {
 	p.update(func() {
-		a = api.Archive{Place: place, Next: p.last.Last + 1, Empty: p.complete.IsZero(), GapEnded: p.gapEnded,
-			Problem: cmp.Or(p.problems[:]...)}
-		if ahead := p.last.Time.Sub(now); ahead > ClockSlack && a.Problem == "" {
-			a.Problem = fmt.Sprintf("the archive's last time is %v ahead of the follower's clock, so new writes get "+
-				"wrong times", ahead.Round(time.Second))
+		if a = (api.Archive{Place: place, Empty: true}); !p.isListed {
+			return
+		}
+		a.Next, a.Empty, a.GapEnded = p.last.Last+1, p.complete.IsZero(), p.gapEnded
+		if now.Sub(p.forked) < api.RecentFork { // the last release refuses a report with this field
+			a.Forked = p.forked
 		}
 		if !a.Empty {
 			a.Age = max(now.Sub(p.complete).Seconds(), 0)

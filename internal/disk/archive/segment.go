@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"slices"
 	"time"
 
@@ -45,6 +44,8 @@ type header struct {
 	Revision paxos.Number   `json:"revision,omitempty"`
 	// Keys is the result of keysOf.
 	Keys string `json:"keys,omitempty"`
+	// LogTime is the log's time at the time in the name, or 0 if that is unknown.
+	LogTime paxos.LogTime `json:"log_time,omitempty"`
 }
 
 // Segment is the entries of consecutive slots.
@@ -56,17 +57,14 @@ type Segment struct {
 	// Times has a time for each entry, which is not before the moment at which it was proposed. They never fall.
 	Times []time.Time
 
-	keys string
-	body []byte // as stored, until Reader.Read has opened it
-}
+	keys    string
+	logTime paxos.LogTime
+	body    []byte // as stored, until Reader.Read has opened it
 
-// DamageError says that a file of an archive is damaged or gone. Others may make up for it: see Catalog.MarkDamaged.
-type DamageError struct {
-	File File
-	Why  string
+	// These are for the writer.
+	reached checkpoint
+	isIdle  bool // a later file replaces this mark
 }
-
-func (e *DamageError) Error() string { return e.File.Name() + " cannot be used: " + e.Why }
 
 // keysOf returns a hash of a set of public keys, or "" if it is empty.
 func keysOf(recipients []age.Recipient) string {
@@ -101,29 +99,30 @@ func (s *Segment) encode(compressor *zstd.Encoder, recipients []age.Recipient) (
 		}
 		body = sealed.Bytes()
 	}
-	head, err := json.Marshal(header{s.Name(), s.History, s.Revision, keysOf(recipients)})
+	head, err := json.Marshal(header{s.Name(), s.History, s.Revision, keysOf(recipients), s.logTime})
 	content := codec.PutBytes(codec.PutBytes([]byte(segmentMark), head), body)
 	return binary.BigEndian.AppendUint64(content, xxhash.Sum64(content)), err
 }
 
 // decodeSegment checks a file, and reads its header.
-func decodeSegment(f File, content []byte) (*Segment, error) {
+func decodeSegment(f *File, content []byte) (*Segment, error) {
 	end := len(content) - checksumBytes
 	if end < len(segmentMark) || xxhash.Sum64(content[:end]) != binary.BigEndian.Uint64(content[end:]) {
-		return nil, &DamageError{f, "it does not match its checksum"}
+		return nil, errors.New("it does not match its checksum")
 	}
 	if !bytes.HasPrefix(content, []byte(segmentMark)) {
-		return nil, fmt.Errorf("%s is intact, but from a newer release: read it with that one", f.Name())
+		return nil, fmt.Errorf("%s %w", f.Name(), errNewer)
 	}
 	r := codec.NewReader(content[len(segmentMark):end])
 	head, body := r.Bytes("header"), r.Bytes("body")
 	var h header
 	if err := errors.Join(r.End(paxos.ErrFormat), json.Unmarshal(head, &h)); err != nil {
-		return nil, &DamageError{f, err.Error()}
+		return nil, err
 	} else if h.Name != f.Name() {
-		return nil, &DamageError{f, fmt.Sprintf("it was written as %.200q", h.Name)}
+		return nil, fmt.Errorf("it was written as %.200q", h.Name)
 	}
-	return &Segment{File: f, History: h.History, Revision: h.Revision, keys: h.Keys, body: body}, nil
+	return &Segment{File: *f, History: h.History, Revision: h.Revision, keys: h.Keys, logTime: h.LogTime,
+		body: body}, nil
 }
 
 // open fills in Entries and Times.
@@ -131,9 +130,9 @@ func (s *Segment) open(identities []age.Identity) error {
 	if s.keys != "" {
 		compressed, err := backups.Decrypt(bytes.NewReader(s.body), identities)
 		if err != nil {
-			return fmt.Errorf("%s: %w", s.Name(), err)
+			return err
 		} else if s.body, err = io.ReadAll(compressed); err != nil {
-			return &DamageError{s.File, err.Error()}
+			return err
 		}
 	}
 	decompressor, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(mostBodyBytes))
@@ -145,10 +144,12 @@ func (s *Segment) open(identities []age.Identity) error {
 	if s.body = nil; err == nil {
 		err = s.decodeBody(plain)
 	}
-	if err != nil {
-		return &DamageError{s.File, err.Error()}
+	for i := range s.Times {
+		if s.IsMistimed() {
+			s.Times[i] = s.Moment()
+		}
 	}
-	return nil
+	return err
 }
 
 func (s *Segment) decodeBody(body []byte) error {
@@ -187,22 +188,29 @@ type Reader struct {
 	Identities []age.Identity
 }
 
-// Check verifies a segment's checksum, and returns it without entries. It needs no identity.
-func (r Reader) Check(ctx context.Context, f File) (*Segment, error) {
+// Check verifies a segment's checksum, and returns it without entries. It needs no identity. Any failure of that one
+// file is a *DamageError.
+func (r Reader) Check(ctx context.Context, f *File) (s *Segment, _ error) {
 	content, err := backups.ReadAll(ctx, r.Place, f.Name())
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, &DamageError{f, "it is gone"}
-	} else if err != nil {
-		return nil, err
+	if err == nil {
+		s, err = decodeSegment(f, content)
 	}
-	return decodeSegment(f, content)
+	return s, r.blame(ctx, f, err)
 }
 
-// Read returns a whole segment.
-func (r Reader) Read(ctx context.Context, f File) (*Segment, error) {
+// CanOpen fails if no identity opens a segment that Check has returned.
+func (r Reader) CanOpen(s *Segment) (err error) {
+	if s.keys != "" {
+		_, err = backups.Decrypt(bytes.NewReader(s.body), r.Identities)
+	}
+	return err
+}
+
+// Read is Check for a whole segment.
+func (r Reader) Read(ctx context.Context, f *File) (*Segment, error) {
 	s, err := r.Check(ctx, f)
 	if err != nil {
 		return nil, err
 	}
-	return s, s.open(r.Identities)
+	return s, r.blame(ctx, f, s.open(r.Identities))
 }

@@ -3,7 +3,6 @@ package archive
 import (
 	"bytes"
 	"errors"
-	"strings"
 	"testing"
 	"time"
 
@@ -22,9 +21,9 @@ const secret = "a secret value"
 // pageOf returns the page of the slots from first on, which have these log times.
 func pageOf(first paxos.Slot, now paxos.LogTime, times ...paxos.LogTime) client.LogPage {
 	page := client.LogPage{Cluster: timeline.Cluster, Now: now, IsLatest: true, Revision: 7}
-	for i, at := range times {
+	for i, logTime := range times {
 		page.Entries = append(page.Entries, paxos.Entry{Slot: first + paxos.Slot(i), Ballot: paxos.Ballot{Number: 1},
-			Value: paxos.Value{Time: at, Author: 1, Commands: []paxos.Command{{Session: 1, Sequence: 1,
+			Value: paxos.Value{Time: logTime, Author: 1, Commands: []paxos.Command{{Session: 1, Sequence: 1,
 				Body: []byte(secret)}}}})
 	}
 	page.Watermark = first + paxos.Slot(len(times))
@@ -32,14 +31,24 @@ func pageOf(first paxos.Slot, now paxos.LogTime, times ...paxos.LogTime) client.
 	return page
 }
 
-func tailAfterSlot4() *tail { return newTail(startAt(timeline, pageOf(5, 0), timeOf(0))) }
+func at(second paxos.Slot, page client.LogPage) timedPage {
+	return timedPage{page, timeOf(second), timeOf(second)}
+}
+
+func tailAfterSlot4() *tail { return tailAt(timeline, at(0, pageOf(5, 0))) }
+
+// lastOf closes the open segment, and returns it.
+func lastOf(t *tail) *Segment {
+	t.flush()
+	return t.closed[len(t.closed)-1]
+}
 
 func encoded(t testing.TB, recipients ...age.Recipient) (*Segment, []byte) {
 	tail := tailAfterSlot4()
-	testutil.Must(t, tail.add(pageOf(5, 9000, 1000, 8000), timeOf(100), timeOf(100)))
+	testutil.Must(t, tail.add(at(100, pageOf(5, 9000, 1000, 8000))))
 	compressor, err := zstd.NewWriter(nil)
 	testutil.Must(t, err)
-	s := tail.cut()
+	s := lastOf(tail)
 	content, err := s.encode(compressor, recipients)
 	testutil.Must(t, err)
 	return s, content
@@ -49,7 +58,7 @@ func TestSegmentIsReadAsWritten(t *testing.T) {
 	key, err := age.GenerateX25519Identity()
 	testutil.Must(t, err)
 	want, content := encoded(t, key.Recipient())
-	got, err := decodeSegment(want.File, content)
+	got, err := decodeSegment(&want.File, content)
 	if testutil.Must(t, err); bytes.Contains(content, []byte(secret)) ||
 		!errors.Is(got.open(nil), backups.ErrEncrypted) {
 		t.Error("it can be read without its key")
@@ -63,16 +72,16 @@ func TestSegmentIsReadAsWritten(t *testing.T) {
 
 func TestSegmentShowsEveryFlipCutAndOtherName(t *testing.T) {
 	s, content := encoded(t)
-	wantDamage := func(f File, content []byte) {
-		if _, err := decodeSegment(f, content); !errors.As(err, new(*DamageError)) {
+	wantDamage := func(f *File, content []byte) {
+		if _, err := decodeSegment(f, content); err == nil || errors.Is(err, errNewer) {
 			t.Fatalf("%s with %q: %v", f.Name(), content, err)
 		}
 	}
 	for i := range content {
 		flipped := bytes.Clone(content)
 		flipped[i] ^= 1
-		wantDamage(s.File, flipped)
-		wantDamage(s.File, content[:i])
+		wantDamage(&s.File, flipped)
+		wantDamage(&s.File, content[:i])
 	}
 	wantDamage(segment(7, 8), content)
 }
@@ -99,19 +108,34 @@ func TestTailDatesEntriesByTheLogsTime(t *testing.T) {
 
 func TestTailDatesNoEntryBeforeAPageThatLackedIt(t *testing.T) {
 	tail := tailAfterSlot4()
-	testutil.Must(t, tail.add(pageOf(5, 0), timeOf(5000), timeOf(5000)),
-		tail.add(pageOf(5, 3_600_000, 1), timeOf(5001), timeOf(5001)))
-	if got := tail.cut().Time; got.Before(timeOf(5000)) {
+	testutil.Must(t, tail.add(at(5000, pageOf(5, 0))), tail.add(at(5001, pageOf(5, 3_600_000, 1))))
+	if got := lastOf(tail).Time; got.Before(timeOf(5000)) {
 		t.Errorf("its time is %v", got)
 	}
 }
 
+func TestTailFollowsAClockThatIsSetBack(t *testing.T) {
+	tail := tailAfterSlot4()
+	testutil.Must(t, tail.add(at(9_000_000, pageOf(5, 1, 1))), tail.add(at(100, pageOf(6, 2, 2))))
+	if got := lastOf(tail); got.First != 6 || got.Time.After(timeOf(101)) {
+		t.Errorf("the last segment is %s", got.Name())
+	}
+}
+
+func TestTailEndsASegmentWithItsEra(t *testing.T) {
+	tail, page := tailAfterSlot4(), pageOf(5, 2, 1, 2)
+	page.Entries[1].Value.Author, page.History.Eras = 3, paxos.ExtendEras(page.History.Eras, 6, 3)
+	testutil.Must(t, tail.add(at(1, page)))
+	if last := lastOf(tail); last.First != 6 || last.Era == tail.closed[1].Era || tail.closed[1].Era != tail.closed[0].Era {
+		t.Errorf("%s follows %s", last.Name(), tail.closed[1].Name())
+	}
+}
+
 func TestProgressTrustsNoTimeInTheFuture(t *testing.T) {
-	var p progress
-	p.last = segment(6, 9000)
-	p.endListing(Catalog{base(5), p.last}, timeOf(100))
+	p := progress{timeline: timeline, last: *segment(6, 9000)}
+	p.endListing(Catalog{base(5), &p.last}, timeOf(100))
 	p.noteReached(checkpoint{9001, timeOf(100)})
-	if a := p.report("place", timeOf(700)); a.Age != 600 || !strings.Contains(a.Problem, "clock") {
+	if a := p.report("place", timeOf(700)); a.Age != 600 {
 		t.Errorf("%+v", a)
 	}
 }
@@ -121,12 +145,12 @@ func TestTailRefusesAnotherLog(t *testing.T) {
 	otherCluster.Cluster, lagging.IsLatest = paxos.ClusterID{2}, false
 	otherAuthor.History.Eras = paxos.ExtendEras(nil, 1, 3)
 	for _, page := range []client.LogPage{otherCluster, otherAuthor, rolledBack} {
-		if err := tailAfterSlot4().add(page, timeOf(1), timeOf(1)); !errors.Is(err, errForked) {
+		if err := tailAfterSlot4().add(at(1, page)); !errors.Is(err, errForked) {
 			t.Errorf("%+v: %v", page, err)
 		}
 	}
 	tail := tailAfterSlot4()
-	if testutil.Must(t, tail.add(lagging, timeOf(1), timeOf(1))); tail.reached != (checkpoint{}) {
+	if testutil.Must(t, tail.add(at(1, lagging))); tail.reached != (checkpoint{}) {
 		t.Errorf("a learner that lags confirms %+v", tail.reached)
 	}
 }

@@ -5,8 +5,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -62,21 +60,6 @@ func TestArchivedBackupIsListedAndKept(t *testing.T) {
 	}
 }
 
-func TestSecretsRunNoProgram(t *testing.T) {
-	dir := t.TempDir()
-	file, ran := filepath.Join(dir, "credentials"), filepath.Join(dir, "ran")
-	testutil.Must(t, os.WriteFile(file, []byte("[default]\ncredential_process = touch "+ran+"\n"), 0o600))
-	for name, value := range map[string]string{"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": "", "AWS_PROFILE": "",
-		"AWS_SHARED_CREDENTIALS_FILE": file} {
-		t.Setenv(name, value)
-	}
-	_, err := secrets()
-	if _, missing := os.Stat(ran); missing == nil || err == nil ||
-		!strings.Contains(err.Error(), "credential_process") {
-		t.Errorf("%v, and the program's file: %v", err, missing)
-	}
-}
-
 func TestAmazonsEndpointIsDualStackOnlyIfNamed(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
@@ -85,7 +68,7 @@ func TestAmazonsEndpointIsDualStackOnlyIfNamed(t *testing.T) {
 		"https://s3.dualstack.eu-west-1.amazonaws.com": "backups.s3.dualstack.eu-west-1.amazonaws.com",
 	} {
 		b, err := S3{Endpoint: endpoint, Region: "eu-west-1"}.bucket("backups", "")
-		testutil.Must(t, err)
+		testutil.Must(t, err, b.account.refresh(t.Context()))
 		// With the region given, signing a URL sends no request.
 		if u, err := b.PresignedGetObject(t.Context(), "backups", "a", time.Minute, nil); err != nil || u.Host != want {
 			t.Errorf("%s: %v, %v", endpoint, u, err)

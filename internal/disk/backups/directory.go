@@ -49,7 +49,10 @@ func (d directory) Prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return putNothing(ctx, d)
+	if err := putNothing(ctx, d); !wal.NoSpace(err) { // removing old files may make room
+		return err
+	}
+	return nil
 }
 
 // putNothing checks that a directory can be written.
@@ -145,6 +148,18 @@ func (d directory) Open(ctx context.Context, name string) (*File, error) {
 	}
 	return &File{reading{ctx, f}, f, f, info.Size()}, nil
 }
+
+// Peek implements Place.
+func (d directory) Peek(ctx context.Context, name string) (*File, error) { return d.Open(ctx, name) }
+
+// Answers implements Place.
+func (d directory) Answers(context.Context) bool {
+	_, err := os.Stat(string(d))
+	return err == nil
+}
+
+// Clock implements Place.
+func (directory) Clock() ClockReading { return ClockReading{} }
 
 // Remove implements Place.
 func (d directory) Remove(_ context.Context, name string) error {

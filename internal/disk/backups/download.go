@@ -4,7 +4,8 @@ import (
 	"context"
 	"errors"
 	"io"
-	"time"
+	"strconv"
+	"strings"
 
 	"github.com/minio/minio-go/v7"
 )
@@ -25,6 +26,27 @@ type download struct {
 func (b *bucket) Open(ctx context.Context, name string) (*File, error) {
 	d := &download{ctx: ctx, bucket: b, key: b.key(name), end: func() {}}
 	if err := b.retry(ctx, requestTime, d.request); err != nil {
+		return nil, err
+	}
+	return &File{d, d, d, d.info.Size}, nil
+}
+
+// Peek implements Place. It asks for two bytes, because a store bills all that it has begun to send.
+func (b *bucket) Peek(ctx context.Context, name string) (*File, error) {
+	d := &download{ctx: ctx, bucket: b, key: b.key(name), end: func() {}}
+	err := b.retry(ctx, requestTime, func(ctx context.Context) error {
+		body, info, header, err := b.GetObject(ctx, b.name, d.key, d.options(0, 1))
+		if err != nil {
+			return err
+		}
+		if _, size, isPart := strings.Cut(header.Get("Content-Range"), "/"); isPart {
+			_, _ = io.Copy(io.Discard, body) // so that the connection can be used again
+			info.Size, err = strconv.ParseInt(size, 10, 64)
+		}
+		d.info = info
+		return errors.Join(err, body.Close())
+	})
+	if err != nil && !errors.Is(err, errNoSuchRange) { // an empty object has no range
 		return nil, err
 	}
 	return &File{d, d, d, d.info.Size}, nil
@@ -66,8 +88,7 @@ func (d *download) Read(p []byte) (n int, _ error) {
 				return err
 			}
 		}
-		silent := time.AfterFunc(requestTime, d.end)
-		defer silent.Stop()
+		defer context.AfterFunc(try, d.end)()
 		if n, err = d.body.Read(p); err != nil {
 			_ = d.Close()
 		}

@@ -12,8 +12,8 @@ import (
 	"paxos/paxos"
 )
 
-// Place is where backups are kept. Its errors match fs.ErrNotExist, ErrRefused, ErrExpired or ErrAway where one of them
-// is the cause.
+// Place is where backups are kept. Its errors match fs.ErrNotExist or an error of this package, where one of them is
+// the cause.
 type Place interface {
 	// Prepare checks that the place is there, and removes what killed writers have left. Call it before writing.
 	Prepare(ctx context.Context) error
@@ -21,6 +21,12 @@ type Place interface {
 	List(ctx context.Context, prefix string) ([]Entry, error)
 	// Open opens a file for reading. The context is for all that is read of it.
 	Open(ctx context.Context, name string) (*File, error)
+	// Peek is Open for a reader of only a few bytes, through ReadAt.
+	Peek(ctx context.Context, name string) (*File, error)
+	// Answers reports whether the place can be listed now. If so, a failure to read is the fault of that one file.
+	Answers(ctx context.Context) bool
+	// Clock returns the last reading of the place's own clock, or zero if it has none.
+	Clock() ClockReading
 	// Remove removes a file; one that is not there is no error.
 	Remove(ctx context.Context, name string) error
 	// Address is what Open of this package takes for that name.
@@ -35,9 +41,14 @@ type Place interface {
 type Entry struct {
 	Name string
 	Size int64
-	// Unverified is set by Files if the file's writer has not read it back.
-	Unverified bool
+	// Cold means that the file is in cold storage.
+	Cold bool
+	// Files sets Unverified if the file's writer has not read it back, and Damaged after NoteDamage.
+	Unverified, Damaged bool
 }
+
+// ClockReading says that another host's clock showed Date, in whole seconds, between two times of this host.
+type ClockReading struct{ Date, Asked, Arrived time.Time }
 
 // File is a file that is read. It must be closed.
 type File struct {
@@ -52,6 +63,10 @@ var (
 	ErrUsage = errors.New("wrong")
 	// ErrRefused: the place is there, and does not let us do that.
 	ErrRefused = errors.New("refused")
+	// ErrCold is a refusal to read a file in cold storage.
+	ErrCold = errors.New("the object is archived")
+	// ErrCredentials means that there are none, or that the store's certificate is not trusted.
+	ErrCredentials = errors.New("no credentials")
 	// ErrExpired means that the credentials were valid, but are not any more.
 	ErrExpired = errors.New("expired")
 	// ErrAway: the place did not answer, or only that it cannot do that now.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"slices"
 	"strings"
@@ -25,11 +24,12 @@ type Backup struct {
 	// Damage is what is wrong with it, nil if nothing is seen: what lies between the ends
 	// was read when it was stored, and is not now.
 	Damage error
-	// Unread says why the place refuses to let it be read, as it does for an archived object; nil if it was read.
+	// Unread says why it cannot be read, for example because it is in cold storage.
 	Unread error
 }
 
-func (b *Backup) isGood() bool { return b.Damage == nil && b.Unread == nil }
+// IsGood reports whether Look has found nothing wrong.
+func (b *Backup) IsGood() bool { return b.Damage == nil && b.Unread == nil }
 
 // Backups tells which backups are in a place, the oldest first; of one cluster, or of all
 // if it is the zero one. Files with other names are left out.
@@ -40,7 +40,7 @@ func Backups(ctx context.Context, p Place, cluster paxos.ClusterID) ([]Backup, e
 	}
 	there := list[:0]
 	for _, b := range list {
-		err := b.look(ctx, p)
+		err := b.Look(ctx, p)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // somebody has removed it since
 		}
@@ -59,11 +59,11 @@ func Newest(ctx context.Context, p Place, cluster paxos.ClusterID) (Backup, erro
 		return Backup{}, err
 	}
 	for _, b := range slices.Backward(list) {
-		err := b.look(ctx, p)
+		err := b.Look(ctx, p)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return Backup{}, err
 		}
-		if err == nil && b.isGood() {
+		if err == nil && b.IsGood() {
 			return b, nil
 		}
 	}
@@ -77,11 +77,13 @@ func named(ctx context.Context, p Place, cluster paxos.ClusterID) ([]Backup, err
 		prefix = ofCluster(cluster)
 	}
 	entries, err := Files(ctx, p, prefix)
-	if err != nil {
-		return nil, err
-	}
-	var list []Backup
+	return Named(entries), err
+}
+
+// Named returns the entries that have the name of a backup, the oldest first. It reads no file.
+func Named(entries []Entry) (list []Backup) {
 	for _, e := range entries {
+		var err error
 		b := Backup{Entry: e}
 		name := strings.TrimSuffix(e.Name, EncryptedSuffix)
 		id, at, _ := strings.Cut(strings.TrimSuffix(strings.TrimPrefix(name, nameBegin), nameEnd), "-")
@@ -93,13 +95,14 @@ func named(ctx context.Context, p Place, cluster paxos.ClusterID) ([]Backup, err
 		}
 	}
 	slices.SortStableFunc(list, func(a, b Backup) int { return a.Time.Compare(b.Time) })
-	return list, nil
+	return list
 }
 
-// look reads the two ends. A refusal is no error: one file must not keep the others from being listed and removed.
-func (b *Backup) look(ctx context.Context, p Place) error {
+// Look reads the two ends. It fails only if the file is gone, or the place does not answer: one file must not keep the
+// others from being listed, restored and removed.
+func (b *Backup) Look(ctx context.Context, p Place) error {
 	err := b.readEnds(ctx, p)
-	if errors.Is(err, ErrRefused) {
+	if !errors.Is(err, fs.ErrNotExist) && IsOfFile(ctx, p, err) {
 		b.Unread, err = err, nil
 	}
 	if b.Unverified && b.Damage == nil {
@@ -109,7 +112,7 @@ func (b *Backup) look(ctx context.Context, p Place) error {
 }
 
 func (b *Backup) readEnds(ctx context.Context, p Place) error {
-	f, err := p.Open(ctx, b.Name)
+	f, err := p.Peek(ctx, b.Name)
 	if err != nil {
 		return err
 	}
@@ -132,15 +135,11 @@ func (b *Backup) readEnds(ctx context.Context, p Place) error {
 	return nil
 }
 
-func (b *Backup) readEncrypted(f *File) error {
-	head := make([]byte, len(EncryptedMark))
-	if _, err := f.ReadAt(head, 0); err != nil && !errors.Is(err, io.EOF) {
-		return err
-	}
-	if b.Encrypted = string(head) == EncryptedMark; !b.Encrypted {
+func (b *Backup) readEncrypted(f *File) (err error) {
+	if b.Encrypted, err = isEncrypted(f); err == nil && !b.Encrypted {
 		b.Damage = errors.New("it is not encrypted with age, as its name says")
 	}
-	return nil
+	return err
 }
 
 // Prune removes the backups of a cluster that are older than the last keep good ones, and
@@ -163,13 +162,13 @@ func Prune(ctx context.Context, p Place, cluster paxos.ClusterID, keep int, good
 			kept, newer = kept+1, false
 			continue
 		}
-		err := b.look(ctx, p)
+		err := b.Look(ctx, p)
 		switch {
 		case errors.Is(err, fs.ErrNotExist): // somebody else has removed it since
 		case err != nil:
 			return removed, err
 		case newer, kept < keep:
-			if b.isGood() {
+			if b.IsGood() {
 				kept++
 			}
 		case b.Slot != 0 || b.Encrypted:

@@ -7,7 +7,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"io/fs"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -113,7 +112,7 @@ func (u *bucketUpload) commit() error {
 	if u.id == "" {
 		checksum, options := checksumOf(u.next), putOptions
 		options.DisableContentSha256 = true
-		return u.bucket.retry(u.ctx, timeToSend(u.next), func(ctx context.Context) error {
+		return u.name(timeToSend(u.next), func(ctx context.Context) error {
 			_, err := u.bucket.PutObject(ctx, u.bucket.name, u.key, bytes.NewReader(u.next), int64(len(u.next)),
 				checksum, "", options)
 			return err
@@ -124,17 +123,29 @@ func (u *bucketUpload) commit() error {
 	} else if err := u.awaitPart(); err != nil {
 		return err
 	}
-	tries := 0
-	err := u.bucket.retry(u.ctx, completionTime, func(ctx context.Context) error {
-		tries++
+	err := u.name(completionTime, func(ctx context.Context) error {
 		_, err := u.bucket.CompleteMultipartUpload(ctx, u.bucket.name, u.key, u.id, u.completed, putOptions)
 		return err
 	})
-	// An earlier try may have succeeded without an answer. Reading the file back shows whether it has.
-	if err == nil || tries > 1 && errors.Is(err, fs.ErrNotExist) {
-		u.id, err = "", nil
+	if err == nil {
+		u.id = ""
 	}
 	return err
+}
+
+// name sends the request that gives the object its name. A try may succeed without an answer, so it looks for the
+// object before the next one. Reading the file back shows whether it is ours.
+func (u *bucketUpload) name(limit time.Duration, request func(context.Context) error) error {
+	tries := 0
+	return u.bucket.retry(u.ctx, limit, func(ctx context.Context) error {
+		if tries++; tries > 1 {
+			_, err := u.bucket.StatObject(ctx, u.bucket.name, u.key, minio.StatObjectOptions{})
+			if err == nil || errors.Is(u.bucket.meant(err), ErrAway) {
+				return err
+			}
+		}
+		return request(ctx)
+	})
 }
 
 func (u *bucketUpload) abort() {

@@ -6,17 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
-	"strings"
 	"time"
 
 	"filippo.io/age"
-	"github.com/cespare/xxhash/v2"
 )
-
-// A file is unverified while its flag exists and is not empty. The flag is written before the file gets its name, and
-// is cleared after the file was read back. So a kill in between leaves no file that looks good.
-const flagSuffix = ".unverified"
 
 // cleanUpTime limits the requests that follow a failure or an interrupt.
 const cleanUpTime = 5 * time.Second
@@ -35,23 +28,14 @@ type Writer struct {
 	Place Place
 	// Recipients, if there are any, are those for whom the file is encrypted.
 	Recipients []age.Recipient
+	// KeepsChecksum stores a checksum beside an encrypted file, so that CheckWhole needs no key.
+	KeepsChecksum bool
 
 	ctx     context.Context
 	name    string
 	upload  upload
 	written digest
 	plain   io.WriteCloser
-}
-
-// digest counts and hashes the bytes that are written to it.
-type digest struct {
-	sum  *xxhash.Digest
-	size int64
-}
-
-func (d *digest) Write(b []byte) (int, error) {
-	d.size += int64(len(b))
-	return d.sum.Write(b)
 }
 
 // Begin discards what was written, and begins a file of about the given size, or of an unknown one if that is 0. Writes
@@ -62,7 +46,7 @@ func (w *Writer) Begin(ctx context.Context, name string, size int64) (io.Writer,
 	if err != nil {
 		return nil, err
 	}
-	w.ctx, w.name, w.upload, w.written = ctx, name, u, digest{sum: xxhash.New()}
+	w.ctx, w.name, w.upload, w.written = ctx, name, u, newDigest()
 	w.plain, err = Encrypt(io.MultiWriter(u, &w.written), w.Recipients)
 	return w.plain, err
 }
@@ -70,27 +54,27 @@ func (w *Writer) Begin(ctx context.Context, name string, size int64) (io.Writer,
 // Store completes the file, and reads it back. If that fails, the file is gone, or Files lists it as unverified. onRead
 // may be nil; it is told of the bytes that are read back.
 func (w *Writer) Store(onRead func(bytes int)) (Entry, error) {
-	flag := w.name + flagSuffix
-	if err := putSmall(w.ctx, w.Place, flag, []byte("paxosctl has not yet read "+w.name+" back\n")); err != nil {
+	err := w.plain.Close()
+	if err == nil && w.KeepsChecksum && len(w.Recipients) > 0 {
+		err = putSmall(w.ctx, w.Place, w.name+sumSuffix, []byte(w.written.String()))
+	}
+	if err == nil {
+		err = putSmall(w.ctx, w.Place, w.name+unverifiedSuffix, []byte("paxosctl has not yet read "+w.name+" back\n"))
+	}
+	if err == nil {
+		err = w.commitAndVerify(onRead)
+	}
+	if err != nil {
 		return Entry{}, err
 	}
-	if err := w.commitAndVerify(onRead); err != nil {
-		return Entry{}, err
-	}
-	err := w.Place.Remove(w.ctx, flag)
-	if errors.Is(err, ErrRefused) { // credentials that cannot delete protect the backups from an intruder
-		err = putSmall(w.ctx, w.Place, flag, nil)
-	}
-	return Entry{Name: w.name, Size: w.written.size}, err
+	return Entry{Name: w.name, Size: w.written.size}, noteVerified(w.ctx, w.Place, w.name)
 }
 
 func (w *Writer) commitAndVerify(onRead progress) error {
-	if err := w.plain.Close(); err != nil {
-		return err
-	} else if err := w.upload.commit(); err != nil {
+	if err := w.upload.commit(); err != nil {
 		return err
 	}
-	address, found := w.Place.Address(w.name), digest{sum: xxhash.New()}
+	address, found := w.Place.Address(w.name), newDigest()
 	f, err := w.Place.Open(w.ctx, w.name)
 	if err == nil {
 		_, err = io.Copy(io.MultiWriter(&found, onRead), f.Reader)
@@ -99,7 +83,7 @@ func (w *Writer) commitAndVerify(onRead progress) error {
 	if err != nil {
 		return fmt.Errorf("%s was stored but cannot be read back: %w", address, err)
 	}
-	if found.size != w.written.size || found.sum.Sum64() != w.written.sum.Sum64() {
+	if found.String() != w.written.String() {
 		err := fmt.Errorf("%s was damaged when it was stored: the %d bytes read back differ from the %d written",
 			address, found.size, w.written.size)
 		return errors.Join(err, Remove(w.ctx, w.Place, w.name))
@@ -160,29 +144,4 @@ func ReadAll(ctx context.Context, p Place, name string) ([]byte, error) {
 	content.Grow(int(min(f.Size, leastPartBytes)) + bytes.MinRead)
 	_, err = content.ReadFrom(f.Reader)
 	return content.Bytes(), err
-}
-
-// Files is Place.List without the flags. It marks the files that are unverified.
-func Files(ctx context.Context, p Place, prefix string) ([]Entry, error) {
-	list, err := p.List(ctx, prefix)
-	flagged := map[string]bool{}
-	list = slices.DeleteFunc(list, func(e Entry) bool {
-		name, isFlag := strings.CutSuffix(e.Name, flagSuffix)
-		if isFlag && e.Size > 0 {
-			flagged[name] = true
-		}
-		return isFlag
-	})
-	for i := range list {
-		list[i].Unverified = flagged[list[i].Name]
-	}
-	return list, err
-}
-
-// Remove removes a file, and then its flag.
-func Remove(ctx context.Context, p Place, name string) error {
-	if err := p.Remove(ctx, name); err != nil {
-		return err
-	}
-	return p.Remove(ctx, name+flagSuffix)
 }

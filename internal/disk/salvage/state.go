@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"io/fs"
 	"strconv"
 
 	"paxos/internal/disk/snapshot"
@@ -89,7 +90,8 @@ func (s *savedState) readHeader(r io.Reader) error {
 
 func (s *savedState) loadWhole(ctx context.Context) (*Base, error) {
 	base, err := s.files.Load(ctx, s.Name, s.file)
-	if errors.As(err, new(*snapshot.DamageError)) {
+	unread, _ := errors.AsType[*fs.PathError](err)
+	if errors.As(err, new(*snapshot.DamageError)) || unread != nil && unread.Path == s.file.Name() {
 		err = DamageError{err}
 	}
 	return base, err

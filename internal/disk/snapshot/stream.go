@@ -33,6 +33,15 @@ func Load(from io.Reader, name string, decode func(io.Reader) (paxos.State, erro
 	return s.head, state, s.digest, err
 }
 
+// Check is Load without decoding the state.
+func Check(from io.Reader, name string) error {
+	s, err := newSource(from, name, sha256.New())
+	if err == nil {
+		_, err = io.Copy(io.Discard, s)
+	}
+	return err
+}
+
 // ReadHeader reads only the header of the snapshot at the start of a stream. It returns the same errors as Load.
 func ReadHeader(from io.Reader, name string) (Header, error) {
 	s, err := newSource(from, name, nil)

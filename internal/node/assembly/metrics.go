@@ -220,7 +220,7 @@ func sent(counts *node.Counts, kind paxos.Kind) func() float64 {
 func (r *running) archiveMetrics(g *metrics.Group) {
 	g.Gauges("paxos_archive_age_seconds", "The continuous backup in this place can restore all writes that are older.",
 		"place", func(emit metrics.Emit) {
-			for _, a := range r.role.Archives.List() {
+			for _, a := range r.role.Archives.Watched() {
 				if a.Empty {
 					a.Age = math.Inf(1)
 				}
@@ -229,8 +229,14 @@ func (r *running) archiveMetrics(g *metrics.Group) {
 		})
 	g.Gauges("paxos_archive_gap_timestamp_seconds", "When the newest period ended that the continuous backup in this "+
 		"place cannot restore, in Unix time. 0 if there is none.", "place", func(emit metrics.Emit) {
-		for _, a := range r.role.Archives.List() {
+		for _, a := range r.role.Archives.Watched() {
 			emit(a.Place, float64(max(a.GapEnded.Unix(), 0)))
+		}
+	})
+	g.Gauges("paxos_archive_other_history", "1 for a day after the follower has found that the cluster lacks writes "+
+		"which the continuous backup in this place has.", "place", func(emit metrics.Emit) {
+		for _, a := range r.role.Archives.Watched() {
+			emit(a.Place, float64(min(max(a.Forked.Unix(), 0), 1)))
 		}
 	})
 }

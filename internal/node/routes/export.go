@@ -207,7 +207,7 @@ func (s *Server) putArchive(c *gin.Context) error {
 	} else if !noted {
 		return httpbase.NewProblem("too-many-archives", http.StatusConflict,
 			fmt.Sprintf("%s knows of %d other archives", s.Settings.ID, node.MostArchives),
-			"it forgets an archive a day after its last report")
+			"stop the follower of one of them")
 	}
 	return httpio.Reply(c, http.StatusOK, struct{}{})
 }

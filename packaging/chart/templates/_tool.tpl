@@ -3,11 +3,15 @@ The spec of a pod that runs paxosctl as an operator. Takes a dict:
   root      the root context
   commands  lists of arguments, which run one after the other
   volume    optional: the source of a volume, and in mountPath where it goes
-  secret    optional: a Secret with further variables
+  secret    optional: a Secret with a bucket's variables; the values of bucket then apply
   lasting   optional: true if the command is to run for ever
 */}}
 {{- define "paxos.toolPod" -}}
 {{ include "paxos.pod" .root }}
+{{- $_ := set $ "bucket" (ternary (.root.Values.bucket | default dict) dict (not (empty .secret))) }}
+{{- if include "paxos.hasServiceAccount" .bucket }}
+serviceAccountName: paxos-backup
+{{- end }}
 restartPolicy: {{ if .lasting }}Always{{ else }}Never{{ end }}
 initContainers:
   {{- if include "paxos.tls" .root }}
@@ -25,6 +29,17 @@ volumes:
   {{- with .volume }}
   - {{ set . "name" "files" | toJson }}
   {{- end }}
+  {{- with .bucket.caSecret }}
+  - {name: bucket-ca, secret: {secretName: {{ quote . }}}}
+  {{- end }}
+  {{- range .bucket.volumes }}
+  - {{ toJson . }}
+  {{- end }}
+{{- end }}
+
+{{/* Takes .Values.bucket. */}}
+{{- define "paxos.hasServiceAccount" -}}
+{{ with .serviceAccount }}{{ if or .create .annotations }}true{{ end }}{{ end }}
 {{- end }}
 
 {{/*
@@ -63,6 +78,9 @@ spec:
     {{- end }}
     - {name: PAXOS_ENDPOINTS, value: {{ join "," $endpoints | quote }}}
     - {name: GOMEMLIMIT, value: 220MiB}
+    {{- if .bucket.caSecret }}
+    - {name: AWS_CA_BUNDLE, value: /etc/paxos/bucket/ca.crt}
+    {{- end }}
     {{- if include "paxos.tls" .root }}
     - {name: PAXOS_TLS_CA, value: /etc/paxos/ca/ca.crt}
     - {name: PAXOS_TLS_CERT, value: /etc/paxos/tls/operator.chart.crt}
@@ -74,6 +92,12 @@ spec:
     {{- end }}
     {{- with .mountPath }}
     - {name: files, mountPath: {{ . }}}
+    {{- end }}
+    {{- if .bucket.caSecret }}
+    - {name: bucket-ca, mountPath: /etc/paxos/bucket, readOnly: true}
+    {{- end }}
+    {{- range .bucket.volumeMounts }}
+    - {{ toJson . }}
     {{- end }}
 {{- end }}
 

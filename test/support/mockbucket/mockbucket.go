@@ -26,9 +26,25 @@ const pageKeys = 50
 // Fault answers a request in place of the store. It may call serve, which carries the request out.
 type Fault func(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter))
 
+// Kind says how a store differs from a plain bucket of S3.
+type Kind string
+
+const (
+	Plain     Kind = ""
+	Google    Kind = "Google"    // answers 404 to the DELETE of a missing key
+	Locked    Kind = "locked"    // lets no object be replaced or removed
+	Versioned Kind = "versioned" // only hides what is removed, and says so in its answer
+)
+
+// Kinds lists all kinds.
+var Kinds = []Kind{Plain, Google, Locked, Versioned}
+
 // Store implements http.Handler. All buckets exist, and share their keys. The zero value is an empty store.
 type Store struct {
+	Kind Kind // set it before the first request
+
 	mu      sync.Mutex
+	writes  map[string]int
 	fault   Fault
 	objects map[string][]byte
 	uploads map[string]map[int][]byte
@@ -47,6 +63,13 @@ func (s *Store) Keys() (keys []string, uploads int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Sorted(maps.Keys(s.objects)), len(s.uploads)
+}
+
+// Rewritten returns the keys that were the target of more than one PUT.
+func (s *Store) Rewritten() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.writes)), func(key string) bool { return s.writes[key] < 2 })
 }
 
 // Object returns a copy of an object's content, or nil.
@@ -116,11 +139,8 @@ func (s *Store) serve(w http.ResponseWriter, r *http.Request, body []byte) {
 		} else {
 			_, _ = io.WriteString(w, answer)
 		}
-	case r.Method == http.MethodPut:
-		s.SetObject(key, body)
-	case r.Method == http.MethodDelete:
-		s.SetObject(key, nil)
-		w.WriteHeader(http.StatusNoContent)
+	case r.Method == http.MethodPut, r.Method == http.MethodDelete:
+		s.change(w, r.Method, key, body)
 	default:
 		s.mu.Lock()
 		content, exists := s.objects[key]
@@ -129,6 +149,29 @@ func (s *Store) serve(w http.ResponseWriter, r *http.Request, body []byte) {
 			return
 		}
 		http.ServeContent(w, r, "", time.Unix(1, 0), bytes.NewReader(content))
+	}
+}
+
+func (s *Store) change(w http.ResponseWriter, method, key string, body []byte) {
+	s.mu.Lock()
+	_, exists := s.objects[key]
+	if s.writes == nil {
+		s.writes = map[string]int{}
+	}
+	if method == http.MethodPut {
+		s.writes[key]++
+	}
+	switch s.mu.Unlock(); {
+	case exists && s.Kind == Locked:
+		Refuse(w, http.StatusForbidden, "RetentionPolicyNotMet")
+	case method == http.MethodPut:
+		s.SetObject(key, body)
+	case !exists && (s.Kind == Google || s.Kind == Locked):
+		Refuse(w, http.StatusNotFound, "NoSuchKey")
+	default:
+		s.SetObject(key, nil)
+		w.Header().Set("X-Amz-Delete-Marker", strconv.FormatBool(s.Kind == Versioned))
+		w.WriteHeader(http.StatusNoContent)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"paxos/internal/base/network"
 	"paxos/internal/ctl"
@@ -36,15 +37,21 @@ func (c *Cluster) PaxosctlUntil(ctx context.Context, args ...string) Result {
 
 // PreparePaxosctl returns a function like PaxosctlUntil, which another goroutine may call while the hosts change.
 func (c *Cluster) PreparePaxosctl(args ...string) func(context.Context) Result {
-	return c.paxosctl(UserIP, c.With(paxos.ClientRole), args)
+	return c.PrepareWithClock(0, args...)
+}
+
+// PrepareWithClock is PreparePaxosctl on a host whose clock is ahead by so much.
+func (c *Cluster) PrepareWithClock(ahead time.Duration, args ...string) func(context.Context) Result {
+	return c.paxosctl(UserIP, c.With(paxos.ClientRole), ahead, args)
 }
 
 // Paxosctl is like Cluster.Paxosctl, but runs on this host, with only its client service as the endpoint.
 func (h *Host) Paxosctl(args ...string) Result {
-	return h.cluster.paxosctl(h.IP, []*Host{h}, args)(h.cluster.t.Context())
+	return h.cluster.paxosctl(h.IP, []*Host{h}, 0, args)(h.cluster.t.Context())
 }
 
-func (c *Cluster) paxosctl(from netip.Addr, endpoints []*Host, args []string) func(context.Context) Result {
+func (c *Cluster) paxosctl(from netip.Addr, endpoints []*Host, ahead time.Duration,
+	args []string) func(context.Context) Result {
 	var flags []string
 	readsFiles := len(args) > 1 && args[0] == "backup" &&
 		slices.Contains([]string{"show", "verify"}, args[1])
@@ -72,7 +79,8 @@ func (c *Cluster) paxosctl(from netip.Addr, endpoints []*Host, args []string) fu
 		defer process.Kill()
 		var out, errs syncBuffer
 		code := ctl.Run(ctx, slices.Concat([]string{"paxosctl"}, args[:end], flags, args[end:]),
-			ctl.Streams{In: strings.NewReader(""), Out: &out, Err: &errs, Network: network.New(process)})
+			ctl.Streams{In: strings.NewReader(""), Out: &out, Err: &errs, Network: network.New(process),
+				Now: func() time.Time { return time.Now().Add(ahead) }})
 		return Result{code, out.String(), errs.String()}
 	}
 }

@@ -1,0 +1,282 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"paxos/internal/base/exit"
+	"paxos/internal/base/human"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/disk/archive"
+	"paxos/internal/disk/backups"
+	"paxos/internal/disk/salvage"
+	"paxos/paxos"
+)
+
+// openPlace is a directory or a bucket with an archive, with single backups, or with both.
+type openPlace struct {
+	archive.Reader
+	address string
+	catalog archive.Catalog
+	singles []backups.Backup // the oldest first
+	// only is the cluster that was chosen among several, or zero.
+	only paxos.ClusterID
+
+	// checked has the files that were found intact. A segment has its revision there, or 0 if that is unknown.
+	checked  map[*archive.File]paxos.Number
+	damaged  int
+	lacksKey error        // of the first file that no identity opens
+	log      *archive.Log // of the last sources
+}
+
+func (a *openPlace) close() {
+	if a.log != nil {
+		a.log.Close()
+	}
+	a.Place.Close()
+}
+
+// now heeds the bucket's clock, so that a host whose clock is behind takes no file for one of the future.
+func (a *openPlace) now() time.Time {
+	return slices.MaxFunc([]time.Time{time.Now(), a.Place.Clock().Date}, time.Time.Compare)
+}
+
+func (a *openPlace) survey() archive.Survey { return a.catalog.Survey(a.now()) }
+
+// archiveIn returns the place of that name if it has an archive, or nil.
+func (l *loader) archiveIn(name string) *openPlace {
+	if a := l.places[name]; a != nil && len(a.catalog) > 0 {
+		return a
+	}
+	return nil
+}
+
+// findPlaces lists the places among the sources of a command.
+func (l *loader) findPlaces(ctx context.Context, args []string) error {
+	l.places = map[string]*openPlace{}
+	for _, name := range args {
+		isFile := slices.Contains([]string{".backup", backups.EncryptedSuffix, archive.BaseSuffix}, path.Ext(name))
+		if isDirectory(name) || isBucket(name) && !isFile {
+			if err := l.findPlace(ctx, name); err != nil {
+				return err
+			}
+		}
+	}
+	switch {
+	case !l.hasGoal():
+	case len(args) > 1:
+		return exit.Usagef("--until and --revision take one archive, and no other source")
+	case l.archiveIn(args[0]) == nil:
+		return errNoArchive(args[0])
+	}
+	return nil
+}
+
+func isBucket(name string) bool { return strings.HasPrefix(name, "s3://") }
+
+func (l *loader) findPlace(ctx context.Context, name string) error {
+	place, err := backups.At(name, l.s3)
+	if err != nil {
+		return placeError(err)
+	}
+	entries, err := backups.Files(ctx, place, "paxos-")
+	a := &openPlace{Reader: archive.Reader{Place: place, Identities: l.identities.all}, address: name,
+		catalog: archive.CatalogOf(entries), singles: backups.Named(entries), checked: map[*archive.File]paxos.Number{}}
+	if err == nil && len(a.catalog)+len(a.singles) > 0 {
+		l.places[name] = a
+		return nil
+	}
+	place.Close()
+	isFolder := isBucket(name) && strings.HasSuffix(name, "/")
+	switch {
+	case err == nil && isFolder && !l.hasGoal():
+		return errNoBackup(name)
+	case errors.Is(err, backups.ErrRefused) && !isFolder && !l.hasGoal(): // a file needs no right to list
+		return nil
+	}
+	return placeError(err)
+}
+
+func errNoArchive(name string) error {
+	return exit.Errorf(exit.Usage, "name the place into which paxosctl backup --follow writes; a single backup has "+
+		"one state, and takes no --until or --revision", "%s is not an archive", sourceName(name))
+}
+
+func errNoBackup(address string) error {
+	return exit.Errorf(exit.NotFound, "paxosctl backup list shows what is there", "%s has no backup that can be used",
+		human.Cell(address))
+}
+
+// clusters returns the time of each cluster's newest file.
+func (a *openPlace) clusters() map[paxos.ClusterID]time.Time {
+	ends := map[paxos.ClusterID]time.Time{}
+	note := func(id paxos.ClusterID, t time.Time) {
+		if t.After(ends[id]) {
+			ends[id] = t
+		}
+	}
+	for _, f := range a.catalog {
+		note(f.Cluster, f.Time)
+	}
+	for _, b := range a.singles {
+		note(b.Cluster, b.Time)
+	}
+	return ends
+}
+
+// narrow keeps the files of one cluster: that of --from-cluster, the place's only one, or the running one. It never
+// guesses, because unrelated clusters may share a place.
+func (l *loader) narrow(ctx context.Context, a *openPlace) error {
+	wanted, err := l.wantedCluster()
+	ends, why := a.clusters(), ""
+	if err != nil || len(ends) == 1 && (wanted.IsZero() || wanted == a.only) {
+		return err
+	} else if wanted.IsZero() && l.running != nil {
+		wanted, why = l.running(ctx), ", which is running"
+	}
+	if _, has := ends[wanted]; has {
+		progress(l.Printer, "%s: taking the files of the cluster %s%s", human.Cell(a.address), wanted, why)
+		a.only, a.catalog = wanted, a.catalog.Of(wanted)
+		a.singles = slices.DeleteFunc(a.singles, func(b backups.Backup) bool { return b.Cluster != wanted })
+		return nil
+	}
+	var list []string
+	for id, end := range ends {
+		list = append(list, fmt.Sprintf("%s until %s", id, utcTime(end)))
+	}
+	slices.Sort(list)
+	return exit.Errorf(exit.Usage, "nothing was changed; choose one of them with --from-cluster ID",
+		"%s has the files of %s: %s", human.Cell(a.address), human.Count(len(ends), "cluster"),
+		strings.Join(list, ", "))
+}
+
+// askCluster lets the running cluster choose among those of a place.
+func (l *loader) askCluster(env *cli.Env) {
+	l.s3.Timeout = env.Timeout
+	l.running = func(ctx context.Context) paxos.ClusterID {
+		ctx, cancel := context.WithTimeout(ctx, 8*time.Second)
+		defer cancel()
+		p, err := env.FindCluster(ctx)
+		if err != nil {
+			return paxos.ClusterID{} // then the user must choose
+		}
+		defer p.Close()
+		id, _ := clusterAt(ctx, p) // as above
+		return id
+	}
+}
+
+// needsLoading reports whether a place's single backups must be read as a stream. salvage reads a directory's itself.
+func (a *openPlace) needsLoading() bool {
+	return len(a.singles) > 0 &&
+		(isBucket(a.address) || strings.HasSuffix(a.singles[len(a.singles)-1].Name, backups.EncryptedSuffix))
+}
+
+// takeSingle calls take with a place's single backups, from the newest on, until one can be read. It stops at a backup
+// for which isStale holds, and then returns false.
+func (l *loader) takeSingle(ctx context.Context, a *openPlace, isStale func(backups.Backup) bool,
+	take func(address string) error) (isTaken bool, _ error) {
+	for _, b := range slices.Backward(a.singles) {
+		address := a.Place.Address(b.Name)
+		if err := b.Look(ctx, a.Place); errors.Is(err, fs.ErrNotExist) {
+			continue
+		} else if err != nil {
+			return false, placeError(err)
+		} else if !b.IsGood() {
+			l.Note("%s cannot be used: %v", human.Cell(address), cmp.Or(b.Damage, b.Unread))
+			continue
+		} else if isStale != nil && isStale(b) {
+			break
+		}
+		progress(l.Printer, "taking %s, of the cluster %s", human.Cell(address), b.Cluster)
+		err := take(address)
+		if !isSourceFault(err) || !backups.IsOfFile(ctx, a.Place, err) {
+			return true, err
+		}
+		l.Note("%s", cli.Sentence(err))
+	}
+	return false, nil
+}
+
+// loadSingle loads the newest single backup that is intact.
+func (l *loader) loadSingle(ctx context.Context, a *openPlace) (b *loadedBackup, _ error) {
+	isTaken, err := l.takeSingle(ctx, a, nil, func(address string) (err error) {
+		b, err = l.loadOne(ctx, address)
+		return err
+	})
+	if err == nil && !isTaken {
+		err = errNoBackup(a.address)
+	}
+	return b, err
+}
+
+// openPlaced returns the sources in a place, but not the plain backups of a directory. isAlone means that the command
+// has no other source.
+func (l *loader) openPlaced(ctx context.Context, a *openPlace, isAlone bool) (sources []*salvage.Source, err error) {
+	if err := l.narrow(ctx, a); err != nil {
+		return nil, err
+	}
+	a.catalog.DropDoubts()
+	if l.hasGoal() {
+		return l.archiveSources(ctx, a, l.chooseGoal)
+	}
+	var end archive.Span
+	if len(a.catalog) > 0 {
+		if sources, end, err = l.openEnd(ctx, a, isAlone && len(a.singles) == 0); err != nil {
+			return nil, err
+		}
+	}
+	if !a.needsLoading() {
+		return sources, nil
+	}
+	isStale := func(b backups.Backup) bool {
+		return !b.Encrypted && b.Slot <= end.Last || b.Encrypted && !b.Time.After(end.To)
+	}
+	_, err = l.takeSingle(ctx, a, isStale, func(address string) error {
+		one, err := l.loadAsSource(ctx, address)
+		if err == nil {
+			sources = append(sources, one)
+		}
+		return err
+	})
+	return sources, err
+}
+
+// openEnd returns an archive's newest base and all of the log after it. end is what they restore without the help of
+// other sources.
+func (l *loader) openEnd(ctx context.Context, a *openPlace, needsBase bool) (_ []*salvage.Source, end archive.Span,
+	_ error) {
+	var last selection
+	var newest *archive.History
+	sources, err := l.archiveSources(ctx, a, func(context.Context, *openPlace) (selection, error) {
+		survey := a.survey()
+		if newest = survey.Newest(); len(survey.Spans) > 0 {
+			last = wholeOf(survey.Spans[len(survey.Spans)-1])
+		} else if last = (selection{span: archive.Span{History: newest}}); needsBase {
+			return last, errNoBase(a)
+		}
+		all := last.span.AcrossGaps()
+		return selection{all, last.base, all.Last}, nil
+	})
+	if end = last.span; err != nil {
+		return nil, end, err
+	} else if last.base != nil {
+		progress(l.Printer, "the archive ends at %s, %v ago", bothTimes(end.Latest()),
+			time.Since(end.Latest()).Round(time.Second))
+	}
+	known := newest.Files[len(newest.Files)-1].Last
+	if newest != end.History && newest.Ended.After(end.To) && known < last.last && !l.allowOlder {
+		return nil, end, errOlder(exit.Failure, "after that, the cluster went on with another history, of "+
+			"which the archive has no base")
+	}
+	log := sources[len(sources)-1]
+	log.Chosen = max(log.Chosen, known) // after a gap at the end, the planner finds its result too old
+	return sources, end, nil
+}

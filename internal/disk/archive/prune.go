@@ -1,0 +1,89 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"time"
+
+	"paxos/internal/disk/backups"
+)
+
+// prune removes the files that KeepFor does not need. It first reads all of each base that replaces them.
+func (in *inspector) prune(ctx context.Context, c Catalog) error {
+	if time.Since(in.refusedAt) < in.KeepFor/2 {
+		return errLocked // each try would read the base again
+	}
+	for intact := map[*File]bool{}; ; {
+		unneeded, anchors, err := in.findUnneeded(ctx, c.Survey(in.clock.now()))
+		if err != nil || len(unneeded) == 0 {
+			return err
+		}
+		i := slices.IndexFunc(anchors, func(f *File) bool { return !intact[f] })
+		if i < 0 {
+			return in.remove(ctx, c, unneeded)
+		}
+		isDamaged, err := in.judge(ctx, anchors[i], backups.CheckWhole(ctx, in.Place, anchors[i].Name()))
+		if intact[anchors[i]] = !isDamaged; err != nil {
+			return err
+		} else if isDamaged {
+			in.progress.endListing(c, in.clock.now())
+		}
+	}
+}
+
+var errLocked = errors.New("the place refuses to remove files: allow that, or raise --keep-for above its retention")
+
+// findUnneeded goes by the earliest of all clocks. The log's own time is one of them: it follows no wall clock, and
+// never runs fast. So even if all hosts are ahead, no file goes before its time.
+func (in *inspector) findUnneeded(ctx context.Context, s Survey) (unneeded, anchors Catalog, _ error) {
+	for now := in.clock.earliest(); ; {
+		unneeded, anchors = s.Unneeded(now.Add(-in.KeepFor))
+		byLog, err := in.timeByLog(ctx, unneeded, now)
+		if err != nil || !byLog.Before(now) {
+			return unneeded, anchors, err
+		}
+		now = byLog
+	}
+}
+
+// timeByLog returns the time of the newest of some segments, plus the log's time since then. Without such a segment,
+// or if it is from release 6, it returns now.
+func (in *inspector) timeByLog(ctx context.Context, files Catalog, now time.Time) (time.Time, error) {
+	files = files.Where(func(f *File) bool { return !f.IsBase && f.Damage == "" })
+	slices.SortFunc(files, func(a, b *File) int { return b.Moment().Compare(a.Moment()) })
+	for _, f := range files {
+		segment, err := in.reader.Check(ctx, f)
+		if errors.As(err, new(*DamageError)) || err == nil && segment.IsMark() && segment.logTime == 0 {
+			continue
+		} else if err != nil || segment.logTime == 0 {
+			return now, err
+		}
+		end, err := in.readPage(ctx, math.MaxUint64)
+		passed := time.Duration(max(end.Now, segment.logTime)-segment.logTime) * time.Millisecond
+		return f.Moment().Add(passed).Truncate(time.Second), err
+	}
+	return now, nil
+}
+
+func (in *inspector) remove(ctx context.Context, c, unneeded Catalog) (err error) {
+	removed := map[*File]bool{}
+	for _, f := range unneeded {
+		if f.IsBase || f.isNoted {
+			err = backups.Remove(ctx, in.Place, f.Name())
+		} else {
+			err = in.Place.Remove(ctx, f.Name())
+		}
+		if err != nil {
+			break
+		}
+		removed[f] = true
+		delete(in.damage, f.Name())
+	}
+	if errors.Is(err, backups.ErrRefused) {
+		in.refusedAt = time.Now()
+	}
+	in.progress.endListing(c.Where(func(f *File) bool { return !removed[f] }), in.clock.now())
+	return err
+}

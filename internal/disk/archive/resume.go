@@ -1,0 +1,109 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// resume returns a tail that continues the archive where the cluster's log continues it. It begins a timeline if none
+// has this follower's keys, and is of the cluster's history.
+func (s *session) resume(ctx context.Context) (*tail, error) {
+	all, err := List(ctx, s.Place)
+	if err != nil {
+		return nil, err
+	}
+	end, err := s.readEnd(ctx)
+	if err != nil {
+		return nil, err
+	}
+	catalog := all.Of(end.Cluster)
+	last, hasForked, err := s.findLast(ctx, catalog, end)
+	if err != nil {
+		return nil, err
+	}
+	var t *tail
+	switch {
+	case last == nil && hasForked:
+		s.Failed(fmt.Errorf("%w: the cluster has lost writes, and goes on with another history; the archive keeps "+
+			"both", errForked))
+		t = tailAt(Timeline{end.Cluster, drawID() + forkSuffix}, end)
+	case last == nil:
+		t = tailAt(Timeline{end.Cluster, drawID()}, end)
+	case last.keys != keysOf(s.Recipients):
+		s.Note("the archive is not encrypted to these keys, so a new base is needed")
+		last.ID = drawID()
+		t = newTail(last, earlier(last.Time, roundDown(end.asked)))
+		t.cut()
+	default:
+		t, s.progress.last = newTail(last, earlier(last.Time, roundDown(end.asked))), last.File
+	}
+	s.Note("following the cluster %s from slot %d on", end.Cluster, t.next())
+	s.timeline, s.progress.timeline = t.open.Timeline, t.open.Timeline
+	return t, nil
+}
+
+// recentEnd is how long ago a timeline may have ended, and still be continued beside a longer one with other keys.
+const recentEnd = 10 * time.Minute
+
+// findLast returns the last intact segment of the longest timeline that the cluster's log continues, or nil. It prefers
+// a recent timeline with the follower's keys. hasForked reports whether the log contradicts a timeline.
+func (s *session) findLast(ctx context.Context, c Catalog, end timedPage) (last *Segment, hasForked bool, _ error) {
+	isEncrypted := false
+	for _, files := range c.timelines() {
+		if last != nil && end.arrived.Sub(files.end().Time) > recentEnd {
+			continue
+		}
+		head, err := s.lastSegment(ctx, files)
+		if err != nil {
+			return nil, false, err
+		} else if head == nil {
+			continue
+		}
+		isEncrypted = isEncrypted || head.keys != ""
+		switch err := s.checkContinues(ctx, head, end); {
+		case errors.Is(err, errForked):
+			hasForked = true
+		case err != nil:
+			return nil, false, err
+		case head.keys == keysOf(s.Recipients) && (head.keys != "" || !isEncrypted || s.Anew):
+			return head, hasForked, nil
+		case last == nil:
+			last = head
+		}
+	}
+	if isEncrypted && len(s.Recipients) == 0 && !s.Anew {
+		return nil, false, ErrWasEncrypted
+	}
+	return last, hasForked, nil
+}
+
+// checkContinues returns errForked unless the cluster's log continues a segment.
+func (s *session) checkContinues(ctx context.Context, last *Segment, end timedPage) error {
+	page, err := s.cluster.ReadLog(ctx, last.Last+1)
+	if err != nil && !errors.Is(err, ErrTruncated) { // readLog decides whether that is a gap
+		return err
+	} else if err == nil && last.continues(page) != nil {
+		return last.continues(page)
+	}
+	return last.continues(end.LogPage)
+}
+
+// lastSegment returns a timeline's last intact segment, or nil. Its writer may have been killed before it read the file
+// back.
+func (s *session) lastSegment(ctx context.Context, timeline Catalog) (*Segment, error) {
+	for _, f := range slices.Backward(timeline) {
+		if f.IsBase || f.Damage != "" {
+			continue
+		}
+		segment, err := s.reader.Check(ctx, f)
+		damage, err := s.reader.Judge(ctx, f, err)
+		if damage == nil {
+			return segment, err
+		}
+		s.Note("%v", damage)
+	}
+	return nil, nil
+}

@@ -1,0 +1,198 @@
+package archive
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"paxos/paxos"
+)
+
+// Period is the time between two moments.
+type Period struct {
+	From time.Time `json:"from"`
+	To   time.Time `json:"to"`
+}
+
+// Span is a base and the unbroken log after it. It can restore every moment of its period.
+type Span struct {
+	Period
+	History *History
+	Last    paxos.Slot
+	// Bases and Segments are in the order of their slots. Segments may overlap, and none is a mark.
+	Bases, Segments Catalog
+}
+
+// Gap is a period that cannot be restored.
+type Gap struct {
+	Period
+	// IsFork means that the cluster went on with another history, which lacks the last writes before the gap.
+	IsFork bool
+}
+
+// Survey says what the files of one cluster can restore.
+type Survey struct {
+	// Histories and Spans are in the order of their ends.
+	Histories []*History
+	Spans     []Span
+}
+
+// Survey heeds the Damage that the files have now. now is the caller's clock. It takes O(n log n) for n files.
+func (c Catalog) Survey(now time.Time) Survey {
+	s := Survey{Histories: c.histories(now)}
+	for _, h := range s.Histories {
+		s.Spans = append(s.Spans, h.spansOf(h.Files)...)
+	}
+	slices.SortStableFunc(s.Spans, func(a, b Span) int {
+		return cmp.Or(a.To.Compare(b.To), cmp.Compare(a.Last, b.Last))
+	})
+	return s
+}
+
+func (h *History) spansOf(files Catalog) (spans []Span) {
+	bases, segments := files.intact()
+	for _, base := range bases {
+		if len(spans) == 0 || base.Last > spans[len(spans)-1].Last {
+			spans = append(spans, Span{History: h, Period: Period{base.Moment(), base.Moment()}, Last: base.Last})
+		}
+		s := &spans[len(spans)-1]
+		s.Bases = append(s.Bases, base)
+		for s.extend(base); len(segments) > 0 && segments[0].First <= s.Last+1; segments = segments[1:] {
+			s.extend(segments[0])
+		}
+	}
+	return spans
+}
+
+// extend adds a file that leaves no gap.
+func (s *Span) extend(next *File) {
+	if next.Last > s.Last {
+		s.Segments, s.Last = append(s.Segments, next), next.Last
+	}
+	if next.Last == s.Last && !next.IsMistimed() {
+		s.To = later(s.To, next.Time)
+	}
+}
+
+// Has reports whether the span can restore a moment.
+func (s Span) Has(moment time.Time) bool { return !moment.Before(s.From) && !moment.After(s.To) }
+
+// Latest returns a time that no write of the span is after. It is above To if the last files are mistimed.
+func (s Span) Latest() time.Time {
+	if len(s.Segments) == 0 {
+		return s.To
+	}
+	return later(s.To, s.Segments.end().Moment())
+}
+
+// BaseAt returns the newest base that is not after a moment, or else the first.
+func (s Span) BaseAt(moment time.Time) *File {
+	for _, base := range slices.Backward(s.Bases) {
+		if !base.Moment().After(moment) {
+			return base
+		}
+	}
+	return s.Bases[0]
+}
+
+// AcrossGaps returns s with all later segments of its history. Only another source can fill the gaps between them.
+func (s Span) AcrossGaps() Span {
+	_, segments := s.History.Files.intact()
+	s.Segments = slices.Clip(s.Segments)
+	for _, f := range segments {
+		if !f.IsMark() {
+			s.extend(f)
+		}
+	}
+	return s
+}
+
+// Newest returns the history that has ended last. There must be a file.
+func (s Survey) Newest() *History { return s.Histories[len(s.Histories)-1] }
+
+// Gaps returns the periods that cannot be restored, between the first base and the last known write.
+func (s Survey) Gaps() (gaps []Gap) {
+	if len(s.Spans) == 0 {
+		return nil
+	}
+	spans := slices.SortedStableFunc(slices.Values(s.Spans), func(a, b Span) int { return a.From.Compare(b.From) })
+	furthest := spans[0]
+	for _, next := range spans[1:] {
+		if isFork := next.History.forksFrom(furthest); isFork || next.From.After(furthest.To) {
+			gaps = append(gaps, Gap{Period{earlier(furthest.To, next.From), next.From}, isFork})
+		}
+		if next.To.After(furthest.To) {
+			furthest = next
+		}
+	}
+	if h := s.Newest(); !s.HasEnd() && h.Ended.After(furthest.To) {
+		gaps = append(gaps, Gap{Period{furthest.To, h.Ended}, h.forksFrom(furthest)})
+	}
+	return gaps
+}
+
+// Slots counts the states that can be restored.
+func (s Survey) Slots() (n paxos.Slot) {
+	for _, span := range s.Spans {
+		n += span.Last - span.Bases[0].Last + 1
+	}
+	return n
+}
+
+// HasEnd reports whether the last known write can be restored.
+func (s Survey) HasEnd() bool {
+	return slices.ContainsFunc(s.Spans, func(span Span) bool {
+		return span.History == s.Newest() && span.Last == s.Newest().Files.end().Last
+	})
+}
+
+// forksFrom reports whether h has lost writes that an earlier span has. The follower has said so, or the slots show it.
+func (h *History) forksFrom(earlier Span) bool {
+	first := h.Files[0]
+	return h != earlier.History && first.Moment().After(earlier.To) && (first.isFork() || first.Last < earlier.Last)
+}
+
+// Unneeded returns the files that no moment from cutoff on needs, and the bases that replace them. Bases come first, so
+// that a removal which is interrupted leaves no gap. Each timeline keeps a base of its own, because of its keys.
+func (s Survey) Unneeded(cutoff time.Time) (unneeded, anchors Catalog) {
+	var newest *File
+	for _, h := range s.Histories {
+		if anchor := h.Files.anchor(cutoff); anchor != nil && (newest == nil || anchor.Moment().After(newest.Moment())) {
+			newest = anchor
+		}
+	}
+	if newest == nil {
+		return nil, nil
+	}
+	// replacing returns the base that makes the older ones of some files unneeded, and the test for those.
+	replacing := func(files Catalog) func(*File) bool {
+		if !slices.ContainsFunc(files, func(f *File) bool { return !f.Moment().Before(newest.Moment()) }) {
+			return func(*File) bool { return true }
+		}
+		anchor := files.anchor(cutoff)
+		if anchor != nil && !slices.Contains(anchors, anchor) {
+			anchors = append(anchors, anchor)
+		}
+		return func(f *File) bool {
+			return anchor != nil && (f.Last < anchor.Last || f.IsBase && f.Last == anchor.Last && byEnd(f, anchor) < 0)
+		}
+	}
+	for _, h := range s.Histories {
+		inHistory := replacing(h.Files)
+		for _, files := range h.timelines {
+			unneeded = append(unneeded, files.Where(replacing(files)).Where(inHistory)...)
+		}
+	}
+	return append(unneeded.Where(func(f *File) bool { return f.IsBase }),
+		unneeded.Where(func(f *File) bool { return !f.IsBase })...), anchors
+}
+
+// anchor returns the last intact base that is not after a moment, or nil. The files must be in the order of byEnd.
+func (c Catalog) anchor(moment time.Time) *File {
+	for _, f := range slices.Backward(c) {
+		if f.IsBase && f.Damage == "" && !f.Moment().After(moment) {
+			return f
+		}
+	}
+	return nil
+}

@@ -1,0 +1,78 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+)
+
+// A note is a small file that says what is known of the file before its suffix. Each name is written only once, because
+// a bucket with a retention lock lets none be replaced or removed.
+const (
+	// unverifiedSuffix is written before a file gets its name, and removed after the file was read back. So a kill in
+	// between leaves no file that looks good. Release 6 has emptied the note where it could not remove it.
+	unverifiedSuffix = ".unverified"
+	// verifiedSuffix overrides that note, where it cannot be removed.
+	verifiedSuffix = ".verified"
+	// damagedSuffix overrides both.
+	damagedSuffix = ".damaged"
+	// sumSuffix has the size and checksum of an encrypted file, which cannot be checked otherwise without its key.
+	sumSuffix = ".sum"
+)
+
+var noteSuffixes = []string{unverifiedSuffix, verifiedSuffix, damagedSuffix, sumSuffix}
+
+// Files is Place.List without the notes, which it enters into the entries.
+func Files(ctx context.Context, p Place, prefix string) ([]Entry, error) {
+	list, err := p.List(ctx, prefix)
+	notes := map[string]bool{}
+	list = slices.DeleteFunc(list, func(e Entry) bool {
+		isNote := slices.ContainsFunc(noteSuffixes, func(s string) bool { return strings.HasSuffix(e.Name, s) })
+		if isNote && e.Size > 0 {
+			notes[e.Name] = true
+		}
+		return isNote
+	})
+	for i := range list {
+		e := &list[i]
+		e.Unverified = notes[e.Name+unverifiedSuffix] && !notes[e.Name+verifiedSuffix]
+		e.Damaged = notes[e.Name+damagedSuffix]
+	}
+	return list, err
+}
+
+// NoteDamage tells all later listings that a file cannot be used.
+func NoteDamage(ctx context.Context, p Place, name, why string) error {
+	return putSmall(ctx, p, name+damagedSuffix, []byte(name+" cannot be used: "+why+"\n"))
+}
+
+// NoteIntact removes the doubts about a file that was just read whole.
+func NoteIntact(ctx context.Context, p Place, name string) error {
+	if err := p.Remove(ctx, name+damagedSuffix); err != nil && !errors.Is(err, ErrRefused) {
+		return err
+	}
+	return noteVerified(ctx, p, name)
+}
+
+func noteVerified(ctx context.Context, p Place, name string) error {
+	err := p.Remove(ctx, name+unverifiedSuffix)
+	if errors.Is(err, ErrRefused) { // a lock, or credentials that cannot delete, protect the backups from an intruder
+		return putSmall(ctx, p, name+verifiedSuffix, []byte("paxosctl has read "+name+" back\n"))
+	}
+	return err
+}
+
+// Remove removes a file, and then its notes.
+func Remove(ctx context.Context, p Place, name string) error {
+	if err := p.Remove(ctx, name); err != nil {
+		return err
+	}
+	for _, suffix := range noteSuffixes {
+		// A later note is locked a little longer than its file. Without the file it does no harm.
+		if err := p.Remove(ctx, name+suffix); err != nil && !errors.Is(err, ErrRefused) {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,272 @@
+//go:build full
+
+package cluster
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"filippo.io/age"
+
+	"paxos/internal/base/exit"
+	"paxos/internal/ctl/backup"
+	"paxos/paxos"
+	"paxos/test/support/mockbucket"
+	"paxos/test/support/testcluster"
+	"paxos/test/support/testutil"
+)
+
+const searchKeepFor = time.Minute
+
+// badDay is an archive with two followers, and all that goes wrong around it.
+type badDay struct {
+	*driver
+	dice      *rand.Rand
+	store     *mockbucket.Store
+	place, id string
+	keyFile   string
+	flags     [2]string // of each follower
+	stop      [2]func() testcluster.Result
+	served    atomic.Int64 // requests until the bucket is away, or negative
+
+	mu      sync.Mutex
+	damaged map[string]bool
+	cold    map[string]bool
+	probes  []probe
+}
+
+// TestArchiveSearch draws followers, kills, --anew, keys, clocks, damage and the kind of bucket. An oracle then says
+// which moments the intact files cover.
+func TestArchiveSearch(t *testing.T) {
+	first := testutil.Seed(t)
+	for seed := first; seed < first+scenarios(2, 30); seed++ {
+		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
+			drive(t, plain(1), func(_ *testing.T, c *driver) {
+				d := &badDay{driver: c, dice: rand.New(rand.NewPCG(seed, 96)), damaged: map[string]bool{},
+					cold: map[string]bool{}, keyFile: c.file("")}
+				foreign := d.begin()
+				d.play()
+				d.judge()
+				if keys, _ := d.store.Keys(); slices.ContainsFunc(foreign, func(key string) bool {
+					return !slices.Contains(keys, key)
+				}) {
+					c.t.Errorf("files of another cluster are removed: %q", keys)
+				}
+			})
+		})
+	}
+}
+
+// begin returns the keys of another cluster's archive, which may share the place.
+func (d *badDay) begin() (foreign []string) {
+	d.store, d.place = d.newBucket()
+	d.id, d.store.Kind = d.clusterID().String(), mockbucket.Kinds[d.dice.IntN(len(mockbucket.Kinds))]
+	d.served.Store(-1)
+	d.store.SetFault(d.serve)
+	paths, err := filepath.Glob("../../internal/ctl/testdata/archive/*")
+	d.must(err)
+	for _, path := range paths[:len(paths)*d.dice.IntN(2)] {
+		content, err := os.ReadFile(path)
+		d.must(err)
+		foreign = append(foreign, "paxos/"+filepath.Base(path))
+		d.store.SetObject(foreign[len(foreign)-1], content)
+	}
+	encryption := d.newKey()
+	if d.dice.IntN(2) == 0 {
+		encryption = ""
+	}
+	d.flags = [2]string{encryption, encryption}
+	for i := range 1 + d.dice.IntN(2) {
+		d.startFollower(i, "")
+	}
+	return foreign
+}
+
+func (d *badDay) newKey() (flag string) {
+	key, err := age.GenerateX25519Identity()
+	d.must(err)
+	old, err := os.ReadFile(d.keyFile)
+	d.must(err)
+	d.must(os.WriteFile(d.keyFile, fmt.Appendln(old, key), 0o600))
+	return " --encrypt-to " + key.Recipient().String()
+}
+
+// serve is the bucket's fault. It checks that no removal costs a moment within --keep-for.
+func (d *badDay) serve(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter)) {
+	if left := d.served.Load(); left == 0 {
+		mockbucket.Away(w, r, serve)
+	} else if left > 0 {
+		d.served.CompareAndSwap(left, left-1)
+	}
+	key := strings.TrimPrefix(r.URL.Path, "/bucket/")
+	d.mu.Lock()
+	isCold := d.cold[key]
+	switch d.mu.Unlock(); {
+	case r.Method == http.MethodGet && isCold:
+		mockbucket.Refuse(w, http.StatusForbidden, "InvalidObjectState")
+	case r.Method != http.MethodDelete:
+		serve(w)
+	default:
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		before := d.intact()
+		serve(w)
+		for _, p := range d.probes {
+			if time.Since(p.time) <= searchKeepFor && covers(before, p) && !covers(d.intact(), p) {
+				d.t.Errorf("removing %s has cost the moment %+v", key, p)
+			}
+		}
+	}
+}
+
+func (d *badDay) intact() []oracleFile {
+	keys, _ := d.store.Keys()
+	return slices.DeleteFunc(filesOf(d.id, keys), func(f oracleFile) bool { return d.damaged[f.key] })
+}
+
+func (d *badDay) startFollower(i int, flags string) {
+	clocks := []time.Duration{0, 0, 0, 30 * 24 * time.Hour, -30 * 24 * time.Hour, 10 * time.Minute}
+	if d.dice.IntN(4) > 0 {
+		flags += fmt.Sprint(" --keep-for ", searchKeepFor)
+	}
+	off := clocks[d.dice.IntN(len(clocks))]
+	d.t.Logf("follower %d starts, with its clock off by %v:%s%s", i, off, flags, d.flags[i])
+	d.stop[i] = d.followWithClock(off, d.place+" --every 2s"+d.flags[i]+flags)
+}
+
+// endFollower stops a follower, or kills it: then the bucket takes only a few more requests.
+func (d *badDay) endFollower(i int) {
+	if d.stop[i] == nil {
+		return
+	}
+	if d.dice.IntN(2) == 0 {
+		d.served.Store(int64(d.dice.IntN(8)))
+		d.cluster.Sleep(2 * time.Second)
+	}
+	d.stop[i]()
+	d.stop[i] = nil
+	d.served.Store(-1)
+}
+
+func (d *badDay) play() {
+	for range 24 {
+		if d.dice.IntN(4) > 0 {
+			d.must(d.cluster.Hosts[0].Put(fmt.Sprint("k", d.dice.IntN(5)), "v").Err())
+		}
+		d.addProbe()
+		switch i := d.dice.IntN(2); d.dice.IntN(12) {
+		case 0:
+			d.endFollower(i)
+		case 1:
+			d.endFollower(i)
+			d.startFollower(i, "")
+		case 2, 3:
+			d.endFollower(i)
+			d.startFollower(i, " --anew")
+		case 4:
+			d.endFollower(i)
+			d.flags[i] = d.newKey()
+			d.startFollower(i, "")
+		case 5, 6, 7:
+			d.damage()
+		case 8:
+			d.ctl("backup verify " + d.source())
+		}
+	}
+	d.endFollower(0)
+	d.endFollower(1)
+}
+
+// addProbe notes a moment that is well apart from all slots.
+func (d *badDay) addProbe() {
+	applied := func() int {
+		return int(d.cluster.Hosts[0].Metric(paxos.LearnerRole, "paxos_applied_watermark_slot")) - 1
+	}
+	d.cluster.Sleep(time.Second)
+	p := probe{slot: applied(), revision: int(d.revision())}
+	d.cluster.Sleep(1500 * time.Millisecond)
+	p.time = time.Now().Truncate(time.Millisecond).Add(time.Millisecond / 2) // no name has this time
+	d.cluster.Sleep(time.Duration(500+d.dice.IntN(3000)) * time.Millisecond)
+	if applied() == p.slot {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.probes = append(d.probes, p)
+	}
+}
+
+// damage spoils a file in one of all ways. A mark has nothing but its name, so it can only be lost.
+func (d *badDay) damage() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	files := d.intact()
+	if d.dice.IntN(3) == 0 {
+		files = slices.DeleteFunc(files, func(f oracleFile) bool { return !f.isBase })
+	}
+	if len(files) == 0 {
+		return
+	}
+	f := files[d.dice.IntN(len(files))]
+	content, kind := d.store.Object(f.key), d.dice.IntN(6)
+	switch {
+	case kind == 0 || f.first > f.last:
+		content = nil
+	case kind == 1:
+		content = content[:0]
+	case kind == 2:
+		content = content[:d.dice.IntN(len(content))]
+	case kind == 3:
+		d.cold[f.key] = true
+	default:
+		content[d.dice.IntN(len(content))] ^= 1 << d.dice.IntN(8)
+	}
+	d.t.Logf("damage of kind %d: %s", kind, f.key)
+	d.store.SetObject(f.key, content)
+	d.damaged[f.key] = true
+}
+
+func (d *badDay) source() string {
+	return d.place + " --identity " + d.keyFile + " --from-cluster " + d.id
+}
+
+func (d *badDay) judge() {
+	keys, _ := d.store.Keys()
+	d.t.Logf("%v has:\n%s", d.store.Kind, strings.Join(keys, "\n"))
+	if twice := d.store.Rewritten(); slices.ContainsFunc(twice, archiveName.MatchString) {
+		d.t.Errorf("names are written twice: %q", twice)
+	}
+	intact := d.intact()
+	if len(filesOf(d.id, keys)) == 0 {
+		return
+	}
+	// Restores come first, so that they cannot rely on what verify finds.
+	for _, p := range testutil.Sample(d.t, 4, d.probes) {
+		line := "backup show -o json --until " + p.time.Format(time.RFC3339Nano) + " " + d.source()
+		got := d.cluster.Paxosctl(strings.Fields(line)...)
+		var shown backup.Summary
+		if want := covers(intact, p); want != (got.Code == exit.OK) ||
+			want && (json.Unmarshal([]byte(got.Out), &shown) != nil || int(shown.Revision) != p.revision) {
+			d.t.Errorf("the moment %+v is covered: %v, but it gives %v", p, want, got)
+		}
+	}
+	d.ctl("backup verify " + d.source())
+	periods := d.archiveIn(d.source()).Periods
+	for _, p := range d.probes {
+		isListed := slices.ContainsFunc(periods, func(period backup.ArchivePeriod) bool {
+			return !period.Gap && !p.time.Before(period.From) && !p.time.After(period.To)
+		})
+		if isListed != covers(intact, p) {
+			d.t.Errorf("the moment %+v is covered: %v, but show lists %+v", p, !isListed, periods)
+		}
+	}
+}

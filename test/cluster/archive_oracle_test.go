@@ -1,0 +1,60 @@
+//go:build full
+
+package cluster
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// This oracle says which moments some files cover. It uses no code of the product, and knows nothing of timelines.
+
+var archiveName = regexp.MustCompile(`paxos-archive-(\w+)-\w+-(\d+)-(\d+)-([0-9T.]+Z)-[\w.]+\.(base|log)$`)
+
+type oracleFile struct {
+	key         string
+	first, last int
+	time        time.Time
+	isBase      bool
+}
+
+// probe is a moment, with the cluster's last slot and revision then.
+type probe struct {
+	time           time.Time
+	slot, revision int
+}
+
+// filesOf parses the keys of one cluster's archive.
+func filesOf(cluster string, keys []string) (files []oracleFile) {
+	for _, key := range keys {
+		if m := archiveName.FindStringSubmatch(key); m != nil && m[1] == cluster {
+			f := oracleFile{key: key, isBase: m[5] == "base"}
+			f.first, _ = strconv.Atoi(m[2])
+			f.last, _ = strconv.Atoi(m[3])
+			f.time, _ = time.Parse("20060102T150405.000Z", m[4])
+			files = append(files, f)
+		}
+	}
+	return files
+}
+
+// covers reports whether an earlier base and the log lead to a moment, and on to a file that is not older.
+func covers(intact []oracleFile, p probe) bool {
+	hasSlot := func(slot int) bool {
+		return slices.ContainsFunc(intact, func(f oracleFile) bool { return !f.isBase && f.first <= slot && slot <= f.last })
+	}
+	return slices.ContainsFunc(intact, func(base oracleFile) bool {
+		if !base.isBase || base.time.After(p.time) {
+			return false
+		}
+		reached := base.last
+		for hasSlot(reached + 1) {
+			reached++
+		}
+		return slices.ContainsFunc(intact, func(f oracleFile) bool {
+			return p.slot <= f.last && f.last <= reached && !f.time.Before(p.time)
+		})
+	})
+}

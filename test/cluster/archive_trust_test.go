@@ -1,0 +1,240 @@
+//go:build full
+
+package cluster
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"paxos/internal/base/exit"
+	"paxos/paxos"
+	"paxos/test/support/mockbucket"
+	"paxos/test/support/testcluster"
+)
+
+// withBucket runs a test on one machine, beside a mock bucket.
+func withBucket(t *testing.T, test func(c *driver, store *mockbucket.Store, place string)) {
+	drive(t, plain(1), func(_ *testing.T, c *driver) {
+		store, place := c.newBucket()
+		test(c, store, place)
+	})
+}
+
+// keysIn returns the keys of the bases, or of the segments with entries, in the order of their times.
+func (c *driver) keysIn(store *mockbucket.Store, bases bool) (keys []string) {
+	all, _ := store.Keys()
+	files := filesOf(c.clusterID().String(), all)
+	slices.SortFunc(files, func(a, b oracleFile) int { return a.time.Compare(b.time) })
+	for _, f := range files {
+		if f.isBase == bases && f.first <= f.last {
+			keys = append(keys, f.key)
+		}
+	}
+	return keys
+}
+
+func flipByte(store *mockbucket.Store, key string) {
+	content := store.Object(key)
+	content[len(content)/2] ^= 1
+	store.SetObject(key, content)
+}
+
+// archiveKeys writes some numbered keys, each into a segment of its own. The follower must have --every 1s.
+func (c *driver) archiveKeys(from, to int) {
+	for i := from; i < to; i++ {
+		c.putNumbered(i, i+1)
+		c.cluster.Sleep(2 * time.Second)
+	}
+}
+
+func untilNow() string { return " --until " + time.Now().Format(time.RFC3339Nano) }
+
+func TestPruningReadsTheNextBaseFirst(t *testing.T) {
+	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
+		stop := c.follow(place + " --every 1s")
+		c.archiveKeys(0, 2)
+		stop()
+		c.follow(place + " --every 1s --anew --keep-for 1m")
+		c.archiveKeys(2, 3)
+		bases := c.keysIn(store, true)
+		flipByte(store, bases[1])
+		c.cluster.Sleep(40 * time.Second)
+		moment := untilNow()
+		c.cluster.Sleep(50 * time.Second)
+		c.wantRestored(3, place+moment)
+		if damage := c.archiveIn(place).Damage; len(damage) != 1 || store.Object(bases[0]) == nil {
+			c.t.Errorf("show knows of %q, and the bases are %q", damage, c.keysIn(store, true))
+		}
+	})
+}
+
+func TestFollowerMendsWhatVerifyHasFound(t *testing.T) {
+	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
+		store.Kind = mockbucket.Locked
+		c.follow(place + " --every 1s")
+		c.archiveKeys(0, 2)
+		moment := untilNow()
+		c.archiveKeys(2, 4)
+		segments := c.keysIn(store, false)
+		flipByte(store, segments[len(segments)-3])
+		c.wantOutput("backup verify "+place, exit.Failure, "mends the archive")
+		c.cluster.Sleep(35 * time.Second)
+		c.do("backup verify " + place)
+		c.wantRestored(2, place+moment)
+	})
+}
+
+func TestFilesOfTwoPlacesCombine(t *testing.T) {
+	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
+		other := strings.Replace(place, "/paxos", "/other", 1)
+		stops := []func() testcluster.Result{c.follow(place + " --every 1s"), c.follow(other + " --every 1s")}
+		c.archiveKeys(0, 2)
+		stops[0]()
+		c.archiveKeys(2, 4)
+		stops[1]()
+		for _, key := range c.keysIn(store, false) { // the first place has the only base, and the other the later log
+			if name, isOther := strings.CutPrefix(key, "other/"); isOther {
+				store.SetObject("paxos/"+name, store.Object(key))
+			}
+		}
+		c.wantRestored(4, place)
+	})
+}
+
+func TestRunningClusterChoosesItsOwnBackups(t *testing.T) {
+	withBucket(t, func(c *driver, _ *mockbucket.Store, bucket string) {
+		staging := newDriver(c.t, c.cluster.NewCluster(plain(1)))
+		staging.awaitCtl("put config/db staging", exit.OK, "")
+		for _, place := range []string{bucket, c.t.TempDir()} {
+			c.do("put config/db production")
+			c.do("backup --to " + place)
+			c.cluster.Sleep(time.Second)
+			staging.do("backup --to " + place)
+			c.do("del config/db")
+			c.wantOutput("restore --prefix config/ "+place, exit.OK, c.clusterID().String()+", which is running",
+				".backup")
+			c.wantValues("config/db", "production")
+			c.wantOutput("backup show "+place, exit.Usage, "--from-cluster", staging.clusterID().String())
+			c.do(fmt.Sprint("restore --overwrite --prefix config/ ", place, " --from-cluster ", staging.clusterID()))
+			c.wantValues("config/db", "staging")
+		}
+	})
+}
+
+func TestUnreadableFileIsDamage(t *testing.T) {
+	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
+		stops := []func() testcluster.Result{c.follow(place + " --every 1s"), c.follow(place + " --every 1s")}
+		c.archiveKeys(0, 2)
+		stops[0]()
+		stops[1]()
+		segments := c.keysIn(store, false)
+		for _, twin := range segments[len(segments)-2:] {
+			store.SetFault(func(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter)) {
+				if strings.HasSuffix(r.URL.Path, twin) {
+					mockbucket.Refuse(w, http.StatusInternalServerError, "InternalError")
+					return
+				}
+				serve(w)
+			})
+			c.do("del --prefix key")
+			c.do("restore --prefix key --timeout 3s " + place)
+			c.wantNumbered(0, 2)
+		}
+		store.SetFault(func(_ http.ResponseWriter, r *http.Request, _ func(http.ResponseWriter)) { <-r.Context().Done() })
+		begun := time.Now()
+		c.wantOutput("restore --prefix key --timeout 9s "+place, exit.Unavailable, "waiting for the bucket for 8s")
+		if took := time.Since(begun); took > 9*time.Second {
+			c.t.Errorf("it has ended after %v", took)
+		}
+	})
+}
+
+func TestWrongClockRemovesAndHidesNothing(t *testing.T) {
+	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
+		stop := c.follow(place + " --every 1s")
+		c.archiveKeys(0, 2)
+		moment := untilNow()
+		c.archiveKeys(2, 3)
+		stop()
+		c.followWithClock(30*24*time.Hour, place+" --every 1s --anew --keep-for 7d")
+		c.archiveKeys(3, 4)
+		later := untilNow()
+		c.do("del " + numberedKey(0))
+		c.cluster.Sleep(35 * time.Second)
+		c.wantOutput("explain", exit.OK, "the clock of the follower is off by 720h")
+		c.wantOutput("backup changes "+place+" "+numberedKey(0), exit.OK, "delete")
+		c.wantRestored(2, place+moment)
+		c.wantRestored(4, place+later)
+	})
+}
+
+func TestIdleArchiveKnowsThatItIsComplete(t *testing.T) {
+	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
+		store.Kind = mockbucket.Google
+		c.follow(place)
+		c.putNumbered(0, 1)
+		c.cluster.Sleep(2 * segmentTime)
+		before, _ := store.Keys()
+		store.SetFault(func(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter)) {
+			if strings.HasSuffix(r.URL.Path, ".base") && r.Header.Get("Range") == "" {
+				c.t.Error("an idle follower asks for its whole base")
+			}
+			serve(w)
+		})
+		c.cluster.Sleep(3 * segmentTime)
+		if after, _ := store.Keys(); len(after) != len(before) {
+			c.t.Errorf("an idle cluster turns %q into %q", before, after)
+		}
+		store.SetFault(nil)
+		c.wantRestored(1, place+" --until 12s")
+	})
+}
+
+func TestFollowerEndsWithZeroOnlyIfAllIsStored(t *testing.T) {
+	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
+		stop := c.follow(place)
+		c.awaitArchive(segmentTime)
+		c.putNumbered(0, 1)
+		if got := stop(); got.Code != exit.OK {
+			c.t.Error(got)
+		}
+		c.wantRestored(1, place)
+
+		stop = c.follow(place)
+		c.cluster.Sleep(time.Second)
+		store.SetFault(mockbucket.Away)
+		c.putNumbered(1, 2)
+		c.cluster.Sleep(25 * time.Second)
+		c.wantOutput("explain", exit.OK, "waiting for the bucket")
+		if got := stop(); got.Code != exit.Failure || !strings.Contains(got.Err, "lacks the last writes") {
+			c.t.Error(got)
+		}
+	})
+}
+
+func TestMistypedPlacesRaiseNoAlertAndHideNoArchive(t *testing.T) {
+	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
+		store.SetFault(func(w http.ResponseWriter, _ *http.Request, _ func(http.ResponseWriter)) {
+			mockbucket.Refuse(w, http.StatusForbidden, "AccessDenied")
+		})
+		for i := range 9 { // exit code 2 would keep systemd from trying again
+			c.wantOutput("backup --follow --to "+strings.Replace(place, "/paxos", fmt.Sprint("/typo", i), 1), exit.Denied)
+		}
+		store.SetFault(nil)
+		stop := c.follow(strings.Replace(place, "/paxos", "/typo-that-works", 1))
+		c.cluster.Sleep(5 * time.Second)
+		stop()
+		c.follow(place)
+		c.cluster.Sleep(5 * time.Second)
+		c.wantOutput("explain", exit.OK, "backup: the archive in s3://bucket/paxos")
+		c.cluster.Sleep(30 * time.Second)
+		metrics := c.cluster.Hosts[0].Do(paxos.LearnerRole, "GET /metrics", "").Body
+		if strings.Contains(metrics, "typo") || !strings.Contains(metrics, "s3://bucket/paxos") {
+			c.t.Error(metrics)
+		}
+	})
+}
