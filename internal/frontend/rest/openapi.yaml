@@ -2233,6 +2233,7 @@ components:
         age_seconds: {type: number, description: it can restore all writes that are older}
         silent_seconds: {type: number, description: since the follower's last report}
         gap_ended: {type: string, description: the end of the newest period that it cannot restore}
+        forked: {type: string, description: when its follower found that the cluster has lost writes; for a day}
         problem: {type: string}
     Acquire:
       type: object

@@ -375,6 +375,7 @@ spec:
           expr: >-
             min by (namespace, cluster, place) (paxos_archive_age_seconds) > 300
             or (max by (namespace, cluster, place) (max_over_time(paxos_archive_age_seconds[6h]))
+            and max by (namespace, cluster, place) (count_over_time(paxos_archive_age_seconds[6h:1m])) > 6
             unless max by (namespace, cluster, place) (paxos_archive_age_seconds))
           for: 10m
           labels:
@@ -393,3 +394,12 @@ spec:
             summary: 'The archive in {{ $labels.place }} has a gap'
             description: 'A period that ended {{ $value | humanizeDuration }} ago cannot be restored.'
             runbook: docs/operate/monitoring.md#paxosarchivegap
+        - alert: PaxosArchiveOtherHistory
+          expr: max by (namespace, cluster, place) (paxos_archive_other_history) > 0
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: 'The cluster has lost writes that the archive in {{ $labels.place }} has'
+            description: 'Its log no longer continues the archived one. It has gone on with another history.'
+            runbook: docs/operate/monitoring.md#paxosarchiveotherhistory
