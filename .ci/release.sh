@@ -234,6 +234,7 @@ part_disasters() {
   need_hosts
   need_forge kube-apiserver:kubernetes-server=1.34.3
   long_tests ./test/cluster -run '^TestDisasters$' -scenarios 500
+  long_tests ./test/cluster -cpu 1 -run '^TestArchiveSearch$' -scenarios 500
   long_tests -run ADeletedNamespace ./test/integration
 }
 

@@ -43,7 +43,9 @@ func filesOf(cluster string, keys []string) (files []oracleFile) {
 // covers reports whether an earlier base and the log lead to a moment, and on to a file that is not older.
 func covers(intact []oracleFile, p probe) bool {
 	hasSlot := func(slot int) bool {
-		return slices.ContainsFunc(intact, func(f oracleFile) bool { return !f.isBase && f.first <= slot && slot <= f.last })
+		return slices.ContainsFunc(intact, func(f oracleFile) bool {
+			return !f.isBase && f.first <= slot && slot <= f.last
+		})
 	}
 	return slices.ContainsFunc(intact, func(base oracleFile) bool {
 		if !base.isBase || base.time.After(p.time) {

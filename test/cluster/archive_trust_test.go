@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"filippo.io/age"
+
 	"paxos/internal/base/exit"
 	"paxos/paxos"
 	"paxos/test/support/mockbucket"
@@ -72,6 +74,24 @@ func TestPruningReadsTheNextBaseFirst(t *testing.T) {
 	})
 }
 
+func TestEncryptedBaseWithoutAChecksumReplacesNothing(t *testing.T) {
+	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
+		key, err := age.GenerateX25519Identity()
+		c.must(err)
+		place += " --every 1s --encrypt-to " + key.Recipient().String()
+		stop := c.follow(place)
+		c.archiveKeys(0, 2)
+		stop()
+		c.follow(place + " --anew --keep-for 1m")
+		c.archiveKeys(2, 3)
+		bases := c.keysIn(store, true)
+		store.SetObject(bases[1]+".sum", nil) // as release 6 has written it
+		if c.cluster.Sleep(80 * time.Second); store.Object(bases[0]) == nil {
+			c.t.Error("the first base is removed")
+		}
+	})
+}
+
 func TestFollowerMendsWhatVerifyHasFound(t *testing.T) {
 	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
 		store.Kind = mockbucket.Locked
@@ -80,7 +100,8 @@ func TestFollowerMendsWhatVerifyHasFound(t *testing.T) {
 		moment := untilNow()
 		c.archiveKeys(2, 4)
 		segments := c.keysIn(store, false)
-		flipByte(store, segments[len(segments)-3])
+		flipByte(store, segments[len(segments)-2])
+		flipByte(store, segments[len(segments)-4])
 		c.wantOutput("backup verify "+place, exit.Failure, "mends the archive")
 		c.cluster.Sleep(35 * time.Second)
 		c.do("backup verify " + place)
@@ -144,7 +165,9 @@ func TestUnreadableFileIsDamage(t *testing.T) {
 			c.do("restore --prefix key --timeout 3s " + place)
 			c.wantNumbered(0, 2)
 		}
-		store.SetFault(func(_ http.ResponseWriter, r *http.Request, _ func(http.ResponseWriter)) { <-r.Context().Done() })
+		store.SetFault(func(_ http.ResponseWriter, r *http.Request, _ func(http.ResponseWriter)) {
+			<-r.Context().Done()
+		})
 		begun := time.Now()
 		c.wantOutput("restore --prefix key --timeout 9s "+place, exit.Unavailable, "waiting for the bucket for 8s")
 		if took := time.Since(begun); took > 9*time.Second {
@@ -216,13 +239,28 @@ func TestFollowerEndsWithZeroOnlyIfAllIsStored(t *testing.T) {
 	})
 }
 
+func TestFollowerThatNeverGetsThroughRaisesAnAlert(t *testing.T) {
+	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
+		store.SetFault(mockbucket.Throttling)
+		stop := c.follow(place)
+		c.cluster.Sleep(6 * time.Minute)
+		if age := c.cluster.Hosts[0].Metric(paxos.LearnerRole, "paxos_archive_age_seconds"); age < 300 {
+			c.t.Errorf("the age is %v", age)
+		}
+		if got := stop(); got.Code == exit.OK {
+			c.t.Error(got)
+		}
+	})
+}
+
 func TestMistypedPlacesRaiseNoAlertAndHideNoArchive(t *testing.T) {
 	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
 		store.SetFault(func(w http.ResponseWriter, _ *http.Request, _ func(http.ResponseWriter)) {
 			mockbucket.Refuse(w, http.StatusForbidden, "AccessDenied")
 		})
 		for i := range 9 { // exit code 2 would keep systemd from trying again
-			c.wantOutput("backup --follow --to "+strings.Replace(place, "/paxos", fmt.Sprint("/typo", i), 1), exit.Denied)
+			typo := strings.Replace(place, "/paxos", fmt.Sprint("/typo", i), 1)
+			c.wantOutput("backup --follow --to "+typo, exit.Denied)
 		}
 		store.SetFault(nil)
 		stop := c.follow(strings.Replace(place, "/paxos", "/typo-that-works", 1))

@@ -103,7 +103,8 @@ func compareRevisions(t *testing.T, dir string, cluster *kv.View) {
 		log := archive.Reader{Place: placeAt(t, dir)}.Log(t.Context(), span)
 		entries, err := log.Source(dir, span.Last)
 		testutil.Must(t, err)
-		sources := []*salvage.Source{salvage.OfBase("the base", span.Bases[0].Cluster, &salvage.Base{State: base}), entries}
+		start := salvage.OfBase("the base", span.Bases[0].Cluster, &salvage.Base{State: base})
+		sources := []*salvage.Source{start, entries}
 		plan, err := salvage.Choose(t.Context(), sources, salvage.Options{})
 		testutil.Must(t, err)
 		result, err := plan.Build(t.Context(), sources, salvage.Builder{Revision: revision, Applied: func(int) {},

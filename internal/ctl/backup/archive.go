@@ -134,7 +134,8 @@ func (l *loader) chooseMoment(ctx context.Context, a *openPlace, spans []archive
 			continue
 		} else if l.allowOlder {
 			l.until = momentFlag{Time: s.To}
-			return wholeOf(s), nil
+			last, err := a.SlotBefore(ctx, s, s.To.Add(time.Millisecond)) // later files may be mistimed
+			return selection{s, s.BaseAt(s.To), last}, err
 		}
 		return selection{}, exit.Errorf(exit.NotFound, "nothing was changed; to take the state of that time, add "+
 			allowOlderFlag+"; "+show, "the archive does not reach %s: its last earlier state is of %s. A running "+

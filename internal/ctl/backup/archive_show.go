@@ -116,7 +116,8 @@ func (a *openPlace) periodsOf(cluster paxos.ClusterID, survey archive.Survey) (p
 		periods = append(periods, p)
 	}
 	for _, gap := range survey.Gaps() {
-		periods = append(periods, ArchivePeriod{Cluster: cluster, Period: gap.Period, Gap: true, OtherHistory: gap.IsFork})
+		periods = append(periods,
+			ArchivePeriod{Cluster: cluster, Period: gap.Period, Gap: true, OtherHistory: gap.IsFork})
 	}
 	slices.SortStableFunc(periods, func(x, y ArchivePeriod) int { return x.From.Compare(y.From) })
 	return periods
@@ -158,11 +159,16 @@ func (l *loader) verifyBase(ctx context.Context, a *openPlace, base *archive.Fil
 	name := a.Place.Address(base.Name())
 	from, err := l.openSource(ctx, name)
 	if errors.Is(err, backups.ErrEncrypted) { // an earlier key may be lost or retired
+		result := backups.CheckWhole(ctx, a.Place, base.Name())
+		if errors.Is(result, backups.ErrNoChecksum) {
+			return err
+		}
 		a.checked[base] = 0
-		return l.judge(ctx, a, base, backups.CheckWhole(ctx, a.Place, base.Name()))
+		return l.judge(ctx, a, base, result)
 	} else if err == nil {
 		defer from.Close()
-		_, err = l.decodeStream(ctx, name, from, func(r io.Reader) (paxos.State, error) { return readState(r, packs.Drop) })
+		_, err = l.decodeStream(ctx, name, from,
+			func(r io.Reader) (paxos.State, error) { return readState(r, packs.Drop) })
 	}
 	if err == nil {
 		a.checked[base] = 0
@@ -187,7 +193,8 @@ func (l *loader) verifyCluster(ctx context.Context, a *openPlace, cluster paxos.
 	} else if lost {
 		return exit.Errorf(exit.Failure, "a running follower stores lost segments again while the learners have "+
 			"them; otherwise copy the files back, or remove them to accept the loss",
-			"the newest state of the cluster %s can be restored, but damaged files have cost an earlier period", cluster)
+			"the newest state of the cluster %s can be restored, but damaged files have cost an earlier period",
+			cluster)
 	}
 	return nil
 }

@@ -138,8 +138,8 @@ func (c *changesCmd) run(ctx context.Context, address string) error {
 			span = s.span
 			return s, err
 		}, func(m *kv.Machine, before kv.Revision) error { return c.add(a.log, m, before) })
-		if from = span.Latest().Add(time.Millisecond); !span.Latest().Equal(span.To) || span.To.After(begun) {
-			err = cmp.Or(err, errNoMoreSpans) // its last files are mistimed, so it is the last one, and ends now
+		if from = span.Latest().Add(time.Millisecond); from.After(begun) && span.Latest().After(span.To) {
+			err = cmp.Or(err, errNoMoreSpans) // no later file corrects its times, so its end moves with the clock
 		}
 	}
 	if !errors.Is(err, errNoMoreSpans) {
@@ -151,7 +151,7 @@ func (c *changesCmd) run(ctx context.Context, address string) error {
 		switch {
 		case !gap.To.After(c.since.Time) || !gap.From.Before(c.upTo.Time):
 		case gap.IsFork:
-			progress(c.Printer, "at %s the cluster went on with another history, which lacks the last changes before %s",
+			progress(c.Printer, "at %s the cluster went on with another history, without the last changes before %s",
 				utcTime(gap.To), utcTime(gap.From))
 		default:
 			progress(c.Printer, "the archive has no changes from %s to %s: a gap", utcTime(gap.From), utcTime(gap.To))

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -28,7 +29,9 @@ import (
 const (
 	defaultSegmentTime = 10 * time.Second
 	reconnectPause     = 2 * time.Second
-	leastKeepFor       = time.Minute
+	// reportPause is longer than that between the reports of a follower that reads the log.
+	reportPause  = 5 * time.Second
+	leastKeepFor = time.Minute
 )
 
 var errOwnState = exit.Errorf(exit.Usage, "use --every instead of --follow",
@@ -39,6 +42,8 @@ type followCmd struct {
 	*schedule
 	cmd    *cobra.Command
 	giveUp context.CancelCauseFunc
+
+	reported atomic.Int64 // when the learners were last told, in Unix ms
 
 	printing   sync.Mutex
 	lastReport string
@@ -56,7 +61,11 @@ func (k *schedule) runFollower(cmd *cobra.Command) (err error) {
 	defer giveUp(nil)
 	f := &followCmd{schedule: k, cmd: cmd, giveUp: giveUp, pageTime: leastPageTime}
 	waits := &waitNotes{every: time.Minute, note: func(text string) { f.note("%s", text) }}
-	k.s3.Waiting = waits.add
+	k.s3.Waiting = func(waited time.Duration, last error) {
+		if waits.add(waited, last); last != nil && time.Since(f.reportedAt()) > reportPause {
+			f.reportObstacle(ctx, placeError(last))
+		}
+	}
 	if k.place, err = backups.At(k.to, k.s3); err != nil {
 		return placeError(err)
 	}
@@ -87,7 +96,7 @@ func (f *followCmd) keepFollowing(ctx context.Context, follower *archive.Followe
 		case err == nil, errors.Is(err, archive.ErrUnstored):
 			outcome = err
 		case ctx.Err() != nil:
-		case isOfPlace || !follower.HasBegun():
+		case isOfPlace || !follower.HasAll() || cli.ExitCode(err) != exit.Unavailable:
 			outcome = exit.Status(cli.ExitCode(followerError(placeError(err))))
 		default: // the cluster is away, and all that it has sent is stored
 			outcome = nil
@@ -131,6 +140,8 @@ func reportedName(address string) string {
 	path, _ := filepath.Abs(address) // as above
 	return host + ":" + path
 }
+
+func (f *followCmd) reportedAt() time.Time { return time.UnixMilli(f.reported.Load()) }
 
 // reportObstacle tells the learners why a follower cannot begin, so that explain and the alert show it.
 func (f *followCmd) reportObstacle(ctx context.Context, obstacle error) {

@@ -131,6 +131,7 @@ func (p *learnerPool) WriteState(ctx context.Context, begin func(snapshot.Header
 
 // Report implements archive.Cluster. Even a learner that refuses the report shows that it runs.
 func (p *learnerPool) Report(ctx context.Context, a api.Archive) {
+	p.reported.Store(time.Now().UnixMilli())
 	if time.Since(p.discovered) >= discoverEvery {
 		_ = p.discover(ctx) // the learners may still answer while no client service does
 	}

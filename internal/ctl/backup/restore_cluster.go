@@ -50,7 +50,8 @@ func (r *restoreCmd) createCluster(ctx context.Context, p *cli.Cluster) error {
 		}
 	}
 	next := successor(b.state, plan)
-	out := RestoreResult{Cluster: plan.Cluster, Slot: next.Applied() - 1, Source: b.name, SourceCluster: b.header.Cluster}
+	out := RestoreResult{Cluster: plan.Cluster, Slot: next.Applied() - 1, Source: b.name,
+		SourceCluster: b.header.Cluster}
 	if !out.SourceCluster.IsZero() {
 		progress(&r.Printer, "restoring %s, of the cluster %s", sourceName(b.name), out.SourceCluster)
 	}

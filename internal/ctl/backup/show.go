@@ -105,7 +105,10 @@ func (l *loader) readBackup(ctx context.Context, args []string, ofArchive func(c
 		return err
 	} else if a != nil {
 		// It is about the newest backup, so that one's failure is the result.
-		isTaken, other := l.takeSingle(ctx, a, nil, func(name string) error { err = l.readOne(ctx, name, decode); return nil })
+		isTaken, other := l.takeSingle(ctx, a, nil, func(name string) error {
+			err = l.readOne(ctx, name, decode)
+			return nil
+		})
 		if other == nil && !isTaken {
 			return errNoBackup(a.address)
 		}

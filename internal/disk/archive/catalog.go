@@ -47,6 +47,9 @@ type File struct {
 	// isDoubted means that Damage is only from the listing. isNoted means that the place has a note of damage.
 	isDoubted, isNoted bool
 
+	// isUnproven marks a base that the follower cannot check. It may be intact, but replaces no other file.
+	isUnproven bool
+
 	corrected *time.Time // set by Survey if Time is wrong
 }
 

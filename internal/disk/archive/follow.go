@@ -77,11 +77,11 @@ type Follower struct {
 	// Waiting returns why a request to the place is taking long, or "".
 	Waiting func() string
 
-	hasBegun bool
+	hasAll bool
 }
 
-// HasBegun reports whether a call of Run has found where to continue the archive.
-func (f *Follower) HasBegun() bool { return f.hasBegun }
+// HasAll reports whether the archive could restore all that the follower knew of, when Run last followed the log.
+func (f *Follower) HasAll() bool { return f.hasAll }
 
 // session is one run of a follower, on one timeline.
 type session struct {
@@ -107,7 +107,6 @@ func (f *Follower) Run(ctx context.Context, c Cluster) error {
 	} else if err != nil {
 		return err
 	}
-	f.hasBegun = true
 	s.compressor, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1))
 	if err != nil {
 		return err
@@ -115,8 +114,8 @@ func (f *Follower) Run(ctx context.Context, c Cluster) error {
 	writing, stopWriting := outlive(ctx, lastWriteTime)
 	defer stopWriting()
 	following, stopFollowing := context.WithCancel(ctx)
-	var running sync.WaitGroup
-	running.Go(func() { s.storeSegments(writing) })
+	var writer, running sync.WaitGroup
+	writer.Go(func() { s.storeSegments(writing) })
 	running.Go(func() { s.keepBases(following) })
 	running.Go(func() { s.keepInspecting(following) })
 	running.Go(func() { s.keepReporting(following) })
@@ -124,8 +123,11 @@ func (f *Follower) Run(ctx context.Context, c Cluster) error {
 	t.flush()
 	s.queue(t)
 	close(s.segments)
+	writer.Wait() // it may need the room that pruning makes
 	stopFollowing()
-	if running.Wait(); ctx.Err() != nil && (err != nil || !s.progress.restores(t.next()-1)) {
+	running.Wait()
+	f.hasAll = s.progress.restores(t.next()-1) && t.watermark <= t.next() && !errors.Is(err, errForked)
+	if ctx.Err() != nil && (err != nil || !f.hasAll) {
 		return fmt.Errorf("%w: %s", ErrUnstored, cmp.Or(s.problem(), fmt.Sprint(cmp.Or(err, errNoBaseYet))))
 	}
 	return err

@@ -28,6 +28,8 @@ type inspector struct {
 	files            int
 	// damage has what this process has found, by the files' names. The place may have refused the notes.
 	damage map[string]string
+	// unproven has the names of the bases that only their keys could check.
+	unproven map[string]bool
 	// beyondRepair has the missing slots that the learners no longer have.
 	beyondRepair map[paxos.Slot]bool
 	// refusedAt is when the place has last refused to remove a file.
@@ -35,7 +37,8 @@ type inspector struct {
 }
 
 func (s *session) keepInspecting(ctx context.Context) {
-	in := &inspector{session: s, damage: map[string]string{}, beyondRepair: map[paxos.Slot]bool{}}
+	in := &inspector{session: s, damage: map[string]string{}, unproven: map[string]bool{},
+		beyondRepair: map[paxos.Slot]bool{}}
 	period := checkEvery
 	if s.KeepFor > 0 {
 		period = min(period, s.KeepFor/4)
@@ -85,8 +88,13 @@ func (in *inspector) inspect(ctx context.Context) (unprepared error) {
 		}
 	}
 	in.listed, in.files = time.Now(), len(catalog)
-	mended, unmended := in.mend(ctx, catalog, last)
-	catalog = append(catalog, mended...)
+	var unmended error
+	for before := -1; len(catalog) > before && unmended == nil; { // a span that has grown may end at a further hole
+		var mended Catalog
+		before = len(catalog)
+		mended, unmended = in.mend(ctx, catalog, last)
+		catalog = append(catalog, mended...)
+	}
 	in.progress.endListing(catalog, in.clock.now())
 	if in.KeepFor > 0 {
 		err = in.prune(ctx, catalog)

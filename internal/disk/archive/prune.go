@@ -16,21 +16,37 @@ func (in *inspector) prune(ctx context.Context, c Catalog) error {
 		return errLocked // each try would read the base again
 	}
 	for intact := map[*File]bool{}; ; {
-		unneeded, anchors, err := in.findUnneeded(ctx, c.Survey(in.clock.now()))
-		if err != nil || len(unneeded) == 0 {
+		survey := c.Survey(in.clock.now())
+		unneeded, anchors, err := in.findUnneeded(ctx, survey)
+		if err != nil {
 			return err
+		} else if len(unneeded) == 0 {
+			return in.remove(ctx, c, survey.staleMarks(in.clock.earliest().Add(-in.KeepFor)))
 		}
 		i := slices.IndexFunc(anchors, func(f *File) bool { return !intact[f] })
 		if i < 0 {
 			return in.remove(ctx, c, unneeded)
 		}
-		isDamaged, err := in.judge(ctx, anchors[i], backups.CheckWhole(ctx, in.Place, anchors[i].Name()))
-		if intact[anchors[i]] = !isDamaged; err != nil {
+		if intact[anchors[i]], err = in.prove(ctx, anchors[i]); err != nil {
 			return err
-		} else if isDamaged {
+		} else if anchors[i].Damage != "" {
 			in.progress.endListing(c, in.clock.now())
 		}
 	}
+}
+
+// prove reads a base, and reports whether it is intact. If not, no later survey takes it for an anchor.
+func (in *inspector) prove(ctx context.Context, base *File) (bool, error) {
+	result := backups.ErrNoChecksum
+	if !in.unproven[base.Name()] {
+		result = backups.CheckWhole(ctx, in.Place, base.Name())
+	}
+	if base.isUnproven = errors.Is(result, backups.ErrNoChecksum); base.isUnproven {
+		in.unproven[base.Name()] = true
+		return false, nil
+	}
+	isDamaged, err := in.judge(ctx, base, result)
+	return !isDamaged, err
 }
 
 var errLocked = errors.New("the place refuses to remove files: allow that, or raise --keep-for above its retention")
@@ -68,6 +84,9 @@ func (in *inspector) timeByLog(ctx context.Context, files Catalog, now time.Time
 }
 
 func (in *inspector) remove(ctx context.Context, c, unneeded Catalog) (err error) {
+	if len(unneeded) == 0 {
+		return nil
+	}
 	removed := map[*File]bool{}
 	for _, f := range unneeded {
 		if f.IsBase || f.isNoted {

@@ -126,7 +126,8 @@ func TestTailEndsASegmentWithItsEra(t *testing.T) {
 	tail, page := tailAfterSlot4(), pageOf(5, 2, 1, 2)
 	page.Entries[1].Value.Author, page.History.Eras = 3, paxos.ExtendEras(page.History.Eras, 6, 3)
 	testutil.Must(t, tail.add(at(1, page)))
-	if last := lastOf(tail); last.First != 6 || last.Era == tail.closed[1].Era || tail.closed[1].Era != tail.closed[0].Era {
+	last := lastOf(tail)
+	if last.First != 6 || last.Era == tail.closed[1].Era || tail.closed[1].Era != tail.closed[0].Era {
 		t.Errorf("%s follows %s", last.Name(), tail.closed[1].Name())
 	}
 }

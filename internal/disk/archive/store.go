@@ -15,20 +15,18 @@ import (
 // storeSegments stores the queued segments in their order. After ctx has ended, it only empties the queue. The mark of
 // an idle log is removed once a later file says as much.
 func (s *session) storeSegments(ctx context.Context) {
-	lastMark, mayRemove := "", true
+	var lastMark *Segment
+	mayRemove := true
 	for segment := range s.segments {
-		if segment.isIdle && len(s.segments) > 0 {
+		if segment.isIdle && len(s.segments) > 0 ||
+			!s.persist(ctx, storing, func() error { return s.storeSegment(ctx, segment) }) {
 			continue
 		}
-		isStored := s.persist(ctx, storing, func() error { return s.storeSegment(ctx, segment) })
-		if !isStored {
-			continue
+		if lastMark != nil && lastMark.First == segment.First && mayRemove { // a mark that stays is pruned later
+			mayRemove = !errors.Is(s.Place.Remove(ctx, lastMark.Name()), backups.ErrRefused)
 		}
-		if lastMark != "" && mayRemove { // a mark that stays is pruned like any segment
-			mayRemove = !errors.Is(s.Place.Remove(ctx, lastMark), backups.ErrRefused)
-		}
-		if lastMark = segment.Name(); !segment.isIdle {
-			lastMark = ""
+		if lastMark = segment; !segment.isIdle {
+			lastMark = nil
 			s.progress.add(&segment.File, segment.reached, s.clock.now())
 			s.Stored(&segment.File)
 		}

@@ -157,7 +157,8 @@ func (h *History) forksFrom(earlier Span) bool {
 func (s Survey) Unneeded(cutoff time.Time) (unneeded, anchors Catalog) {
 	var newest *File
 	for _, h := range s.Histories {
-		if anchor := h.Files.anchor(cutoff); anchor != nil && (newest == nil || anchor.Moment().After(newest.Moment())) {
+		anchor := h.Files.anchor(cutoff)
+		if anchor != nil && (newest == nil || anchor.Moment().After(newest.Moment())) {
 			newest = anchor
 		}
 	}
@@ -187,10 +188,26 @@ func (s Survey) Unneeded(cutoff time.Time) (unneeded, anchors Catalog) {
 		unneeded.Where(func(f *File) bool { return !f.IsBase })...), anchors
 }
 
+// staleMarks returns the marks before cutoff that a later mark makes unneeded. A locked bucket leaves many behind.
+func (s Survey) staleMarks(cutoff time.Time) (stale Catalog) {
+	for _, h := range s.Histories {
+		for _, files := range h.timelines {
+			for i, f := range files[:len(files)-1] {
+				next := files[i+1]
+				if f.IsMark() && next.IsMark() && next.Last == f.Last && next.Damage == "" &&
+					next.Moment().Before(cutoff) {
+					stale = append(stale, f)
+				}
+			}
+		}
+	}
+	return stale
+}
+
 // anchor returns the last intact base that is not after a moment, or nil. The files must be in the order of byEnd.
 func (c Catalog) anchor(moment time.Time) *File {
 	for _, f := range slices.Backward(c) {
-		if f.IsBase && f.Damage == "" && !f.Moment().After(moment) {
+		if f.IsBase && f.Damage == "" && !f.isUnproven && !f.Moment().After(moment) {
 			return f
 		}
 	}

@@ -86,6 +86,14 @@ func TestUnneededFreesOldFilesAndTimelines(t *testing.T) {
 	}
 }
 
+func TestOnlyMarksThatALaterOneReplacesAreStale(t *testing.T) {
+	c := Catalog{base(5), segment(6, 5), segment(6, 5), segment(6, 5), segment(21, 20)}
+	c[1].Time, c[2].Time, c[3].Time = timeOf(6), timeOf(7), timeOf(8)
+	if got := c.Survey(now).staleMarks(timeOf(100)); !slices.Equal(got, c[1:3]) {
+		t.Errorf("%q", names(got))
+	}
+}
+
 func TestGapsIncludeAnEndWithoutABase(t *testing.T) {
 	c := Catalog{segment(3, 2), base(5), segment(3, 10), segment(21, 30)}
 	if got, want := c.Survey(now).Gaps(), []Gap{{Period: Period{timeOf(10), timeOf(30)}}}; !slices.Equal(got, want) {
@@ -125,7 +133,8 @@ func TestTimesOfAWrongClockAreCorrected(t *testing.T) {
 		unneeded, _ := survey.Unneeded(timeOf(15))
 		if got := survey.Spans[0].Period; got != (Period{timeOf(5), timeOf(60)}) || len(unneeded) > 0 ||
 			!c[2].Moment().Equal(timeOf(30)) || c[4].IsMistimed() {
-			t.Errorf("%v: %v, %q are unneeded, and the file counts as of %v", wrong, got, names(unneeded), c[2].Moment())
+			t.Errorf("%v: %v, %q are unneeded, and the file counts as of %v", wrong, got, names(unneeded),
+				c[2].Moment())
 		}
 	}
 }
@@ -142,7 +151,8 @@ func TestClockGoesByTheMajority(t *testing.T) {
 		clock, at := clock{own: func() time.Time { return time.Now().Add(c.own) }}, time.Now()
 		clock.hear(bucketsClock, backups.ClockReading{Date: at.Add(c.bucket).Round(0), Asked: at, Arrived: at})
 		clock.hear(learnersClock, backups.ClockReading{Date: at.Add(c.learner).Round(0), Asked: at, Arrived: at})
-		if (clock.correction()-c.want).Abs() > time.Minute || (time.Until(clock.earliest())-c.earliest).Abs() > time.Minute ||
+		if (clock.correction()-c.want).Abs() > time.Minute ||
+			(time.Until(clock.earliest())-c.earliest).Abs() > time.Minute ||
 			(clock.problem() == "") != (name == "all right") {
 			t.Errorf("%s: %v, %v, %q", name, clock.correction(), clock.earliest(), clock.problem())
 		}

@@ -16,6 +16,9 @@ import (
 
 var errChanged = errors.New("it differs from what was stored")
 
+// ErrNoChecksum means that only its key can show whether an encrypted file is intact, as with those of release 6.
+var ErrNoChecksum = fmt.Errorf("%w, and has no checksum beside it", ErrEncrypted)
+
 // digest counts and hashes the bytes that are written to it.
 type digest struct {
 	sum  *xxhash.Digest
@@ -34,11 +37,11 @@ func (d *digest) String() string {
 	return fmt.Sprintf("%d bytes, XXH64 %016x\n", d.size, d.sum.Sum64())
 }
 
-// compareWithNote fails if a file's note does not begin with text. A file of release 6 has no note.
+// compareWithNote fails if a file's note does not begin with text.
 func compareWithNote(ctx context.Context, p Place, name, text string) error {
 	note, err := ReadAll(ctx, p, name+sumSuffix)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+		return ErrNoChecksum
 	} else if err == nil && !strings.HasPrefix(string(note), text) {
 		return errChanged
 	}
@@ -63,13 +66,17 @@ func CheckEnds(ctx context.Context, p Place, name string) error {
 	if encrypted, err := isEncrypted(f); err != nil {
 		return err
 	} else if encrypted {
-		return compareWithNote(ctx, p, name, fmt.Sprintf("%d bytes", f.Size))
+		if err := compareWithNote(ctx, p, name, fmt.Sprintf("%d bytes", f.Size)); !errors.Is(err, ErrNoChecksum) {
+			return err
+		}
+		return nil
 	}
 	_, _, err = snapshot.Ends(f, f.Size, name)
 	return err
 }
 
-// CheckWhole reads all of a backup, and fails unless it is intact. It needs no key.
+// CheckWhole reads all of a backup, and fails unless it is intact. It needs no key, unless it returns
+// ErrNoChecksum.
 func CheckWhole(ctx context.Context, p Place, name string) error {
 	f, err := p.Open(ctx, name)
 	if err != nil {
