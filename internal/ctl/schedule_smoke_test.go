@@ -108,7 +108,7 @@ func TestScheduledBackupsGoOnThroughFailures(t *testing.T) {
 	}
 	store.Stop()
 	m.must(ExitOK, "local", "start")
-	s.says(t, "the backup location does not answer")
+	s.says(t, "waiting for the bucket")
 	store.Again(t)
 	s.goesOn(t, 1)
 	if now := good(); now[0].Name != kept[0].Name {
