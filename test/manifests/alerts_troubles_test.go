@@ -117,8 +117,11 @@ var troubles = map[string]trouble{
 		w.put("paxos_archive_age_seconds", "learner1", steady(400), `place="s3://bucket"`)
 	}, map[string]float64{"PaxosArchiveBehind": 400}},
 	"an archive that the learners have forgotten": {func(w watched) {
-		w.put("paxos_archive_age_seconds", "learner1", course{3, 0, 1}, `place="s3://bucket"`)
+		w.put("paxos_archive_age_seconds", "learner1", course{3, 0, 30}, `place="s3://bucket"`)
 	}, map[string]float64{"PaxosArchiveBehind": 3}},
+	"a place that was mistyped once": {func(w watched) {
+		w.put("paxos_archive_age_seconds", "learner1", course{3, 0, 1}, `place="s3://typo"`)
+	}, nil},
 	"a gap in the archive": {func(w watched) {
 		w.put("paxos_archive_age_seconds", "learner1", steady(3), `place="s3://bucket"`)
 		w.put("paxos_archive_gap_timestamp_seconds", "learner1", steady(60*minutes-100), `place="s3://bucket"`)

@@ -160,7 +160,7 @@ func (l *loader) openBackup(ctx context.Context, name string) (*salvage.Source, 
 		}
 	}
 	s, err := l.loadAsSource(ctx, name)
-	// A name that is mistyped, or the name of another kind of file, is no damage.
+	// A missing file, or one of another kind, is the user's mistake and ends the command.
 	if code := cli.ExitCode(err); isSourceFault(err) && ctx.Err() == nil && code != exit.NotFound &&
 		(code != exit.Usage || errors.Is(err, backups.ErrCold)) {
 		l.Note("warning: %s; if it was the newest source, the result lacks its last writes", cli.Sentence(err))

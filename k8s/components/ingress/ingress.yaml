@@ -26,6 +26,8 @@ spec:
           - {path: /kv, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
           - {path: /txn, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
           - {path: /compact, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
+          - {path: /changes, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
+          - {path: /revision, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
           - {path: /lease, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
           - {path: /lock, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
           - {path: /election, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
