@@ -28,6 +28,7 @@ func TestHabitsFromEtcdAndConsulAreTakenOrAnswered(t *testing.T) {
 		{"get --prefix k --keys-only", ExitOK, "keys_only"},
 		{"get --prefix k --limit 3", ExitOK, "limit=3"},
 		{"get --prefix k --rev 5", ExitOK, "revision=5"},
+		{"get --prefix k --rev 010", ExitUsage, "leave out the zeros"},
 		{"get --prefix k --count-only", ExitOK, "count"},
 		{"get --prefix k --consistency s", ExitOK, "consistency=stale"},
 		{"get --prefix k --command-timeout 2s", ExitOK, "GET /kv"},

@@ -161,6 +161,7 @@ func TestNothingIsAskedOfAnybodyForAFileThatIsWrong(t *testing.T) {
 			"line 2: a value of 4194305 bytes, at most 4194304"},
 		{"a key that is nothing but the prefix", lines(a), "--prefix a --to-prefix=",
 			"line 1: a key has at least one byte"},
+		{"a variable that is not set", lines(a), "--to-prefix=", "is a variable not set?"},
 		{"half a line", a + "\n" + b[:9], "", "line 2: the JSON ends too early"},
 		{"another format", lines(a), "--format csv", "line 1: no row names the columns"},
 		{"an unknown format", lines(a), "--format xml", `--format "xml" is neither jsonl nor csv`},

@@ -61,7 +61,7 @@ func (env *Env) Begin(cmd *cobra.Command) error {
 	if err := env.checkFormat(cmd); err != nil {
 		return err
 	}
-	if err := cmp.Or(refuseRepeatedFlags(cmd, env.Line), positiveTimeout(cmd)); err != nil {
+	if err := cmp.Or(refuseMisreadFlags(cmd, env.Line), positiveTimeout(cmd)); err != nil {
 		return err
 	}
 	for group := range strings.SplitSeq(cmd.Annotations["exclusive"], ";") {

@@ -2,6 +2,8 @@ package cli
 
 import (
 	"cmp"
+	"regexp"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -13,8 +15,12 @@ import (
 // Repeatable is the value of a flag that collects all its arguments, as pflag's lists do.
 type Repeatable interface{ MayRepeat() }
 
-// refuseRepeatedFlags fails if a flag that takes one value was given two different ones. pflag keeps only the last.
-func refuseRepeatedFlags(cmd *cobra.Command, line []string) error {
+// octal matches the numbers that pflag reads with base 8.
+var octal = regexp.MustCompile(`^0\d+$`)
+
+// refuseMisreadFlags fails if pflag has read a flag otherwise than it was meant: of two different values it keeps only
+// the last, and it takes 010 for 8.
+func refuseMisreadFlags(cmd *cobra.Command, line []string) error {
 	_, args, err := cmd.Root().Find(line)
 	if err != nil || cmd.DisableFlagParsing {
 		return err
@@ -25,6 +31,10 @@ func refuseRepeatedFlags(cmd *cobra.Command, line []string) error {
 		_, mayRepeat := flag.Value.(Repeatable)
 		if kind := flag.Value.Type(); mayRepeat || kind == "stringSlice" || kind == "stringArray" {
 			return nil
+		}
+		if strings.Contains(flag.Value.Type(), "int") && octal.MatchString(value) {
+			return exit.Errorf(exit.Usage, "leave out the zeros at its beginning",
+				"--%s %s is ambiguous", flag.Name, value)
 		}
 		if earlier, has := first[flag.Name]; has && earlier != value && repeated == nil {
 			repeated = exit.Errorf(exit.Usage, "it takes one value; run the command once for each",

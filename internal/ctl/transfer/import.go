@@ -96,6 +96,9 @@ func Import(env *cli.Env, loadEtcd EtcdLoader) *cobra.Command {
 			return err
 		}
 		f.given, f.toPrefixGiven = format, cmd.Flags().Changed("to-prefix")
+		if f.toPrefixGiven && f.toPrefix == "" && f.prefix == "" {
+			return exit.Usagef("an empty --to-prefix without --prefix renames no key: is a variable not set?")
+		}
 		f.Timeout = cmp.Or(f.Timeout, importTimeout)
 		file, leave, err := f.openInput(cmd.Context(), args[0])
 		if err != nil {
