@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -26,28 +27,29 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestArchiveFollowsAnUpgrade upgrades one node after another under writes, raises the version, and kills the follower
-// on the way.
+// TestArchiveFollowsAnUpgrade upgrades one node after another under writes, and raises the version. On the way it kills
+// the follower of the last release, and today's continues its archive.
 func TestArchiveFollowsAnUpgrade(t *testing.T) {
 	t.Parallel()
 	old, now := lastRelease(t), today(t)
 	m := start(t, old, local.Options{Args: []string{"--snapshot-slots=500", "--history-revisions=0"}})
 	dir, services := t.TempDir(), m.services()
-	follow := func() (kill func()) {
-		follower := exec.CommandContext(t.Context(), now.Ctl, "backup", "--follow", "--every", "1s", "--to", dir,
+	follow := func(p Programs) (kill func()) {
+		follower := exec.CommandContext(t.Context(), p.Ctl, "backup", "--follow", "--every", "1s", "--to", dir,
 			"--endpoints", strings.Join(services, ","))
 		follower.Stderr = os.Stderr
 		testutil.Must(t, follower.Start())
 		return func() { _ = follower.Process.Signal(syscall.SIGKILL); _ = follower.Wait() }
 	}
-	kill := follow()
+	kill := follow(old)
 	defer func() { kill() }()
 	m.Await(stepLimit, "the archive has a base", func() bool { return len(spansIn(t, dir)) > 0 })
+	continuesBackups(t, old, now, services[0])
 	load := Use(t, old, now, 100*time.Millisecond, services)
 	for i, id := range m.processes() {
-		if m.replace(id, now); i%4 == 0 {
+		if m.replace(id, now); i%3 == 2 {
 			kill()
-			kill = follow()
+			kill = follow(now)
 		}
 		// A killed follower loses its open segment. After a restart of both learners, nobody would have those slots.
 		if id == "learner1" {
@@ -60,6 +62,26 @@ func TestArchiveFollowsAnUpgrade(t *testing.T) {
 	})
 	load.End()
 	compareRevisions(t, dir, awaitArchive(t, m, dir))
+	if bases := spansIn(t, dir)[0].Bases; len(bases) != 1 {
+		t.Errorf("today's follower did not continue the last release's archive: it has %d bases", len(bases))
+	}
+	Run(t, dir, now.Ctl, "backup", "verify", dir)
+}
+
+// continuesBackups checks that today's --keep counts and removes the backups of the last release.
+func continuesBackups(t *testing.T, old, now Programs, service string) {
+	dir := t.TempDir()
+	backUp := func(p Programs) []string {
+		Run(t, dir, p.Ctl, "backup", "--to", dir, "--keep", "2", "--endpoints", service)
+		files, err := filepath.Glob(filepath.Join(dir, "*.backup"))
+		testutil.Must(t, err)
+		return files
+	}
+	first := backUp(old)
+	second := backUp(now)
+	if third := backUp(now); len(second) != 2 || len(third) != 2 || slices.Contains(third, first[0]) {
+		t.Errorf("the place has %q, then %q, and then %q", first, second, third)
+	}
 }
 
 // awaitArchive returns the state of learner1, once the archive has all its slots.
