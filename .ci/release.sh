@@ -286,7 +286,7 @@ drills() {
   reads_release
   on_kind "$@"
 }
-installs='TestOnKubernetes/^(users|last_release|to_TLS|machines|chart|template|packages|from_etcd|handbook|overlays)$'
+installs='TestOnKubernetes/^(users|last_release|to_TLS|machines|.*chart|template|packages|from_etcd|handbook|overlays)$'
 
 further drills
 part_drills() { drills -run TestOnKubernetes -skip "$installs"; }

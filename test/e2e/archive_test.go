@@ -6,9 +6,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"net/http"
-	"net/http/httputil"
-	neturl "net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,40 +14,83 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"paxos/internal/base/sleep"
-	"paxos/test/support/seaweed"
 )
 
 const (
+	archivePage  = "docs/operate/archive.md"
 	archivePlace = "s3://backups/paxos"
 	// mostLost is the time of writes that may be missing after the loss of everything but the bucket.
 	mostLost = 15 * time.Second
 )
 
-// archive plays docs/operate/archive.md: it undoes the delete of a prefix, and then restores a deleted namespace.
+// archive plays archivePage with the deploy script: it undoes the delete of a prefix, and then restores a deleted
+// namespace.
 func archive(w *world) {
 	defer w.kubectl("delete", "deployment,networkpolicy", "-l", "app.kubernetes.io/name=paxos-backup")
-	bucket := w.startBucket()
+	bucket := w.startBucket(nil)
 	overlay := w.archiveOverlay(bucket)
 	deploy := func() {
-		w.kubectl("create", "secret", "generic", "paxos-backup", "--from-literal=BACKUP_TO="+archivePlace,
-			"--from-literal=AWS_ACCESS_KEY_ID="+seaweed.Key, "--from-literal=AWS_SECRET_ACCESS_KEY="+seaweed.Secret,
-			"--from-literal=AWS_ENDPOINT_URL=http://"+bucket.String())
+		w.kubectl("create", "secret", "generic", "paxos-backup",
+			"--from-env-file="+w.bucketVariables(w.t.TempDir(), "http://"+bucket.String()))
 		w.deploy("--overlay", overlay)
 	}
 	deploy()
 	w.awaitArchive()
 	w.undoDelete()
 
-	acknowledged := w.writeWhile(func() {
-		sleep.For(w.t.Context(), mostLost)
-		w.kubectl("delete", "namespace", namespace)
-	})
+	acknowledged := w.deleteNamespaceUnderWrites()
 	w.kubectl("apply", "-f", "k8s/base/namespace.yaml")
 	deploy()
 	w.succeeds(w.paxosctl("restore", archivePlace), "now")
 	w.start()
 	w.forget()
 	w.back(ids...)
+	w.checkRestored(acknowledged)
+	w.awaitArchive() // of the new cluster
+}
+
+// chartArchive does the same by the page's commands for the chart. The cluster is closed, and the bucket's certificate
+// is from a private authority.
+func chartArchive(w *world) {
+	w.nothing()
+	r := w.newChartReader()
+	r.follow("With Helm")
+	defer w.kubectl("delete", "namespace", namespace, "--wait=false")
+	r.page, r.fence, r.changes = archivePage, "text", append(r.changes, "s3://company-backups/paxos", archivePlace)
+	endpoint := "https://" + w.startBucket(w.bucketCertificate(r.dir)).String()
+	w.bucketVariables(r.dir, endpoint)
+	r.enter(fmt.Sprintf("export AWS_ENDPOINT_URL=%s AWS_CA_BUNDLE=bucket-ca.crt", endpoint))
+	w.t.Setenv("AWS_ENDPOINT_URL", endpoint)
+	w.wantText(w.readArchive("show", archivePlace), "AWS_CA_BUNDLE")
+	w.t.Setenv("AWS_CA_BUNDLE", filepath.Join(r.dir, "bucket-ca.crt"))
+
+	r.follow("With the chart")
+	w.wantText(w.paxosctl("explain"), "access: closed")
+	w.awaitArchive()
+	w.exposeClients()
+	undo := w.asProgram("https")
+	w.undoDelete()
+	acknowledged := w.deleteNamespaceUnderWrites()
+	undo()
+
+	r.follow("Into the chart")
+	w.exposeClients()
+	w.refusesOutsiders()
+	defer w.asProgram("https")()
+	w.checkRestored(acknowledged)
+	r.follow("With the chart")
+	w.awaitArchive() // of the new cluster
+}
+
+func (w *world) deleteNamespaceUnderWrites() (acknowledged []timedWrite) {
+	return w.writeWhile(func() {
+		sleep.For(w.t.Context(), mostLost)
+		w.do(scriptLimit, "kubectl", "--context", kubectx, "delete", "namespace", namespace)
+	})
+}
+
+// checkRestored fails if a write is missing that is older than mostLost.
+func (w *world) checkRestored(acknowledged []timedWrite) {
 	restored, last := texts(w.keys("e2e/written/")), acknowledged[len(acknowledged)-1].time
 	missing := 0
 	for _, write := range acknowledged {
@@ -62,25 +102,6 @@ func archive(w *world) {
 		}
 	}
 	w.t.Logf("%d of %d acknowledged writes are missing", missing, len(acknowledged))
-	w.awaitArchive() // of the new cluster
-}
-
-// startBucket returns the address at which pods reach a new SeaweedFS on this host.
-func (w *world) startBucket() *net.TCPAddr {
-	store := seaweed.Start(w.t)
-	store.Environment(w.t)
-	store.Bucket(w.t, "backups")
-	store.Write(w.t, "backups", "first", []byte("the first write takes long"))
-	gateway := w.do(time.Minute, "docker", "inspect", name+"-control-plane", "--format",
-		"{{range .NetworkSettings.Networks}}{{.Gateway}}{{end}}")
-	listener, err := net.Listen("tcp", net.JoinHostPort(strings.TrimSpace(gateway.stdout), "0"))
-	w.must(err)
-	target, err := neturl.Parse(store.Endpoint)
-	w.must(err)
-	server := &http.Server{Handler: httputil.NewSingleHostReverseProxy(target), ReadHeaderTimeout: time.Minute}
-	go func() { _ = server.Serve(listener) }()
-	w.t.Cleanup(func() { _ = server.Close() })
-	return listener.Addr().(*net.TCPAddr)
 }
 
 // archiveOverlay writes the overlay of the docs.

@@ -52,6 +52,7 @@ var drills = []struct {
 	{"to TLS", toTLS, true, 4 * time.Minute},
 	{"machines", machines, true, 9 * time.Minute},
 	{"chart", chart, true, 16 * time.Minute},
+	{"archive with the chart", chartArchive, true, 8 * time.Minute},
 	{"template", helmTemplate, true, 6 * time.Minute},
 	{"packages", packages, true, 9 * time.Minute},
 	{"from etcd", fromEtcd, true, 13 * time.Minute},

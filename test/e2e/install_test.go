@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -20,6 +21,8 @@ var pageVersions = []string{"1.0.0", "1.0.1"}
 type reader struct {
 	*world
 	page, dir string
+	// fence is the language of the page's blocks of commands, if it is not sh.
+	fence string
 	// changes are pairs of a word of the page and what the reader puts in its place.
 	changes []string
 }
@@ -44,7 +47,8 @@ func (r *reader) follow(heading string) (last process) {
 	r.t.Helper()
 	text, err := os.ReadFile(filepath.Join(root, r.page))
 	r.must(err)
-	commands := markdown.CommandsUnder(string(text), heading)
+	page := strings.ReplaceAll(string(text), "```"+cmp.Or(r.fence, "sh"), "```sh")
+	commands := markdown.CommandsUnder(page, heading)
 	if len(commands) == 0 {
 		r.t.Fatalf("%s has no commands under %q", r.page, heading)
 	}
