@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"paxos/internal/base/budget"
 	"paxos/internal/node/serve"
 	"paxos/kv"
 )
@@ -30,15 +29,14 @@ type Present struct {
 const presentHint = "watch fewer keys, read faster, or keep more history (--history-revisions, --history-bytes)"
 
 const (
-	// presentAtOnce is how many keys are read at a time, presentBytes about how much.
+	// presentAtOnce is how many keys are read at a time.
 	presentAtOnce = 256
-	presentBytes  = 1 << 20
 	// presentTries is how often in a row the present keys are begun and not told to their end.
 	presentTries = 3
 )
 
 // TellPresent tells the present keys of a span, and gives their revision. If that is compacted before all are
-// told, it begins anew. Read reads a page of them, as a Pager does.
+// told, it begins anew. read returns one page; the range of the first page has no Revision.
 func TellPresent(ctx context.Context, span kv.Span, read func(context.Context, kv.Range) (kv.RangeResult, error),
 	tell func(Present) error) (revision kv.Revision, err error) {
 	for try := 1; ; try++ {
@@ -78,47 +76,6 @@ func tellPresent(ctx context.Context, span kv.Span, read func(context.Context, k
 func IsCompacted(err error) bool {
 	var e *serve.Error
 	return errors.As(err, &e) && e.Code == kv.FailCompacted
-}
-
-// Pager reads the pages of one span in their order. The Range of the first page has no Revision. If a page has fewer
-// keys than there are, More is set.
-type Pager func(context.Context, Read, kv.Range) (kv.RangeResult, error)
-
-// Page is a Pager. It keeps no state for the next page, because a slow reader would hold compacted history.
-func (r *Reader) Page(ctx context.Context, read Read, ask kv.Range) (kv.RangeResult, error) {
-	page, _, err := r.PageFrom(ctx, read, ask)
-	return page, err
-}
-
-// PageFrom is Page, and also returns the source.
-func (r *Reader) PageFrom(ctx context.Context, read Read, ask kv.Range) (kv.RangeResult, Source, error) {
-	view, source, err := r.State(ctx, read)
-	if err != nil {
-		return kv.RangeResult{}, source, err
-	}
-	var loads kv.Loads
-	page, fail := view.Deferring(&loads).Range(ask)
-	if fail != nil {
-		return page, source, StateError(view, fail)
-	}
-	n, size := len(page.KVs), 0
-	for i := range page.KVs {
-		if size += len(page.KVs[i].Key) + len(page.KVs[i].Value); size > presentBytes && i > 0 {
-			n = i
-			break
-		}
-	}
-	n = loads.Shorten(n, presentBytes)
-	if err := budget.TicketOf(ctx).WholeAnswer(KeysBytes(page.KVs[:n]) + loads.Bytes()); err != nil {
-		return kv.RangeResult{}, source, err
-	}
-	if err := loads.Load(); err != nil {
-		return kv.RangeResult{}, source, LostError(err)
-	}
-	if n < len(page.KVs) {
-		page.KVs, page.More = append([]kv.KeyValue(nil), page.KVs[:n]...), true
-	}
-	return page, source, nil
 }
 
 // KeyRoom is about what a key of an answer takes in memory besides its name and value.

@@ -57,7 +57,7 @@ func TestAMirrorEqualsTheStoreAtEveryRevision(t *testing.T) {
 
 // watch tells changes until ctx ends or the sink fails.
 func watch(ctx context.Context, r *store.Reader, what store.Watch, to store.WatchSink) error {
-	w, err := flat.NewAtLearner(r).Subscribe(ctx, flat.Subscription{Watch: what, Pager: r.Page})
+	w, err := flat.NewAtLearner(r).Subscribe(ctx, flat.Subscription{Watch: what})
 	if err != nil {
 		return err
 	}

@@ -85,9 +85,6 @@ data:
   # How long an acceptor's disk must be lost or damaged before a new one takes its place.
   PAXOS_HEAL_AFTER: 1m0s
 
-  # "false" lets gin answer every request: the same answers, for more CPU.
-  PAXOS_FAST_PATH: "true"
-
   # What adapts a node to its load: all, none, or a list (proposer --help).
   PAXOS_TUNING: all
 

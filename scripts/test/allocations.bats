@@ -16,7 +16,7 @@ GO
   PATH=$BATS_TEST_TMPDIR/bin:$PATH
   {
     echo 'BenchmarkASlotOfOthers-2 20000 1 ns/op 1 B/op 1 allocs/op'
-    for name in AHotRequest Command/users=512 ASlot ApplyOfAPut/keys=200000; do
+    for name in Hot/put Command/users=512 ASlot ApplyOfAPut/keys=200000; do
       echo "Benchmark$name-2 20000 51.5 ns/op 1.00 x/op 320 B/op 7 allocs/op"
     done
   } >"$SAYS"
@@ -37,10 +37,10 @@ GO
 
 @test "a benchmark that fails or says nothing is an error, and nothing is kept" {
   FAILS=1 run "$SCRIPTS/allocations.sh" -last "$file"
-  [[ $status == 1 && $output == *'--- FAIL: ./internal/http/http1'* && ! -e $file ]]
+  [[ $status == 1 && $output == *'--- FAIL: ./internal/frontend/rest'* && ! -e $file ]]
   echo PASS >"$SAYS"
   run "$SCRIPTS/allocations.sh" -last "$file"
-  [[ $status == 1 && $output == *'BenchmarkAHotRequest of ./internal/http/http1 did not report'* && ! -e $file ]]
+  [[ $status == 1 && $output == *'BenchmarkHot/put of ./internal/frontend/rest did not report'* && ! -e $file ]]
 }
 
 @test "wrong usage is 2, and help is 0" {

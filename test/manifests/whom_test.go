@@ -50,7 +50,7 @@ var whom = []line{
 	{"client", "proposer", true, "client/session.Session.propose"},
 	{"client", "acceptor", true, "client/session.Session.Tick"},
 	{"client", "client", true, "internal/page/observe.Source.Get"},
-	{"client", "learner", true, "internal/store/learners.Client.Ask internal/store/learners.Client.Query"},
+	{"client", "learner", true, "internal/store/learners.Client.Forward internal/store/learners.Client.Query"},
 }
 
 // errands are what the backup's pod asks of whom. It is no node: nobody asks it anything.

@@ -57,7 +57,7 @@ func TestInternalPackagesHaveFewFiles(t *testing.T) {
 
 // orderly are the packages whose size is limited.
 var orderly = []string{"internal/frontend/rest/", "internal/store/", "internal/node/transport/",
-	"internal/node/routes/", "internal/node/assembly/", "internal/http/http1/", "internal/base/tuning/",
+	"internal/node/routes/", "internal/node/assembly/", "internal/base/tuning/",
 	"internal/frontend/edge/"}
 
 func TestAFunctionFitsAScreenAndAFileAnAfternoon(t *testing.T) {

@@ -10,8 +10,6 @@ import (
 const (
 	// Collector keeps less garbage beside a large state, and returns memory at rest.
 	Collector = "collector"
-	// Connections takes connections back from net/http (see http1.Listener).
-	Connections = "connections"
 	// Monitor keeps Go's monitor thread from deep sleep.
 	Monitor = "monitor"
 	// Processors gives a process no more processors than it needs.
@@ -22,7 +20,7 @@ const (
 )
 
 // Names are those that --tuning may list.
-var Names = []string{Collector, Connections, Monitor, Processors}
+var Names = []string{Collector, Monitor, Processors}
 
 // Has reports whether a value of --tuning turns something on.
 func Has(value []string, name string) bool {

@@ -15,6 +15,7 @@ import (
 
 	"paxos/internal/base/metrics"
 	"paxos/internal/frontend/edge"
+	"paxos/internal/node/httpbase"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/auditlog"
 	"paxos/paxos"
@@ -38,7 +39,7 @@ type Server struct {
 
 	routes []route
 	http   *http.Server
-	conns  *edge.Queue
+	conns  *httpbase.Queue
 	life   context.Context // ends when Shutdown begins
 	stop   context.CancelFunc
 }
@@ -57,7 +58,7 @@ type route struct {
 
 // New makes a server.
 func New(p *edge.Parts) *Server {
-	s := &Server{Parts: p, LeastTTL: leastTTL, conns: edge.NewQueue()}
+	s := &Server{Parts: p, LeastTTL: leastTTL, conns: httpbase.NewQueue()}
 	s.life, s.stop = context.WithCancel(context.Background())
 	s.http = p.NewHTTPServer(http.HandlerFunc(s.serveHTTP))
 	add := s.addRoute

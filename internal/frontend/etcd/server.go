@@ -85,7 +85,7 @@ type Server struct {
 	meters          meters
 	methods         map[string]methodMeter // by path
 
-	grpcConns, httpConns *edge.Queue
+	grpcConns, httpConns *httpbase.Queue
 	life                 context.Context // ends when Shutdown begins
 	stop                 context.CancelCauseFunc
 
@@ -102,8 +102,8 @@ func New(p *edge.Parts) (*Server, error) {
 		memberID:      memberID(p.Settings.ID),
 		most:          newRequestLimits(p.Settings),
 		health:        health.NewServer(),
-		grpcConns:     edge.NewQueue(),
-		httpConns:     edge.NewQueue(),
+		grpcConns:     httpbase.NewQueue(),
+		httpConns:     httpbase.NewQueue(),
 	}
 	s.life, s.stop = context.WithCancelCause(context.Background())
 	s.led, s.meters = s.life, s.newMeters()

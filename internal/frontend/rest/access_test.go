@@ -231,10 +231,6 @@ func (g guardedCluster) try(t *testing.T, n *testNode, route routeKey, caller st
 }
 
 func TestWritesOfNobodyStayOutOfTheLog(t *testing.T) {
-	bothWaysAlone(t, testWritesOfNobodyStayOutOfTheLog)
-}
-
-func testWritesOfNobodyStayOutOfTheLog(t *testing.T) {
 	g := newGuardedCluster(t)
 	nobody := g.client.as(g.authority.Client())
 	for i := range 3 {
@@ -248,10 +244,6 @@ func testWritesOfNobodyStayOutOfTheLog(t *testing.T) {
 
 // The certificate of this cluster's client service is an operator's too.
 func TestNobodyBorrowsTheCertificateOfAClientService(t *testing.T) {
-	bothWaysAlone(t, testNobodyBorrowsTheCertificateOfAClientService)
-}
-
-func testNobodyBorrowsTheCertificateOfAClientService(t *testing.T) {
 	g := newGuardedCluster(t)
 	for _, path := range []string{"/kv/k", "/kv?prefix", "/watch?prefix"} {
 		r, b := g.client.as(g.authority.Client()).call(t, http.MethodGet, path, nil)
@@ -260,17 +252,13 @@ func testNobodyBorrowsTheCertificateOfAClientService(t *testing.T) {
 }
 
 func TestALearnerLimitsWrongPasswords(t *testing.T) {
-	bothWaysAlone(t, testALearnerLimitsWrongPasswords)
-}
-
-func testALearnerLimitsWrongPasswords(t *testing.T) {
 	g := newGuardedCluster(t)
 	guesser := g.learner.as(g.authority.Client())
 	testutil.Until(t, "a guess is not checked", func() bool {
 		r, _ := guesser.call(t, http.MethodPost, "/auth/login", nil, "Authorization", client.Basic("root", "wrong"))
 		return r.StatusCode == http.StatusTooManyRequests
 	})
-	testutil.Until(t, "nor one over internal/http/http1", func() bool {
+	testutil.Until(t, "nor is one with a read", func() bool {
 		r, _ := guesser.call(t, http.MethodGet, "/kv/k", nil, "Authorization", client.Basic("root", "wrong"))
 		return r.StatusCode == http.StatusTooManyRequests && r.Header.Get("Retry-After") != ""
 	})
@@ -278,10 +266,6 @@ func testALearnerLimitsWrongPasswords(t *testing.T) {
 }
 
 func TestAListDropsALoginThatHasEnded(t *testing.T) {
-	bothWaysAlone(t, testAListDropsALoginThatHasEnded)
-}
-
-func testAListDropsALoginThatHasEnded(t *testing.T) {
 	g := newGuardedCluster(t)
 	const list = `{"commands":[{"value":"x"}]}`
 	g.must(t, "POST /kv", list)

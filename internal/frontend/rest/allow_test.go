@@ -11,10 +11,7 @@ import (
 
 // Releases have sent these values. Gin lists methods in the order in which each got its first route.
 func TestAllowKeepsItsOrder(t *testing.T) {
-	bothWays(t, testAllowKeepsItsOrder)
-}
-
-func testAllowKeepsItsOrder(t *testing.T) {
+	t.Parallel()
 	book := newBook()
 	acceptor, client := start(t, book, "acceptor1"), start(t, book, "client1", "--pprof")
 	for _, c := range []struct {

@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"bytes"
 	"net/http"
 	"strconv"
 	"strings"
@@ -9,7 +8,6 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
-	"paxos/internal/http/http1"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/routes"
 	"paxos/internal/security/auditlog"
@@ -40,28 +38,6 @@ func (s *Server) audit(of routes.Class) gin.HandlerFunc {
 			}
 			s.record(e, c.Writer.Status(), c.Writer.Header().Get(client.HeaderRevision))
 		})
-	}
-}
-
-// auditFastGet does the same for GET /kv/KEY over internal/http/http1.
-func (s *Server) auditFastGet(get http1.Handler) http1.Handler {
-	if s.Node.Audit == nil {
-		return get
-	}
-	return func(r *http1.Request, a *http1.Answer) bool {
-		by, known := s.FastCaller(r)
-		if !known || !get(r, a) {
-			return false
-		}
-		if peer, _ := r.Peer.(certs.Names); !s.isRelayed(peer) {
-			e := by.AuditEntry("GET /kv")
-			key, _ := s.FastKey(r)
-			e.Keys = []auditlog.Key{auditlog.KeyOf(kv.Span{Key: key})}
-			_, revision, _ := bytes.Cut(a.Head, []byte(client.HeaderRevision+": "))
-			revision, _, _ = bytes.Cut(revision, []byte("\r"))
-			s.record(e, a.Status, string(revision))
-		}
-		return true
 	}
 }
 

@@ -63,9 +63,7 @@ func wantAudit(t *testing.T, file string, n *testNode, want ...string) {
 	}
 }
 
-func TestTheAuditLogSaysWhoDidWhat(t *testing.T) { bothWaysAlone(t, testTheAuditLogSaysWhoDidWhat) }
-
-func testTheAuditLogSaysWhoDidWhat(t *testing.T) {
+func TestTheAuditLogSaysWhoDidWhat(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "audit")
 	g := newGuardedCluster(t, "--audit-log", file)
 	g.must(t, "PUT /auth/users/ann", `{"password":"`+password+`"}`) // neither it nor its hash may be logged

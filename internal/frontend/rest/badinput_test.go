@@ -41,10 +41,6 @@ func badBodies(m paxos.Message) map[string]string {
 }
 
 func TestBadJSONIsRefusedAtEveryMessageEndpoint(t *testing.T) {
-	bothWaysInTurn(t, testBadJSONIsRefusedAtEveryMessageEndpoint)
-}
-
-func testBadJSONIsRefusedAtEveryMessageEndpoint(t *testing.T) {
 	w := newTestCluster(t)
 	before, tried := runtime.NumGoroutine(), 0
 	for _, n := range w.all() {
@@ -62,10 +58,7 @@ func testBadJSONIsRefusedAtEveryMessageEndpoint(t *testing.T) {
 }
 
 func TestBadBinaryFormsAreRefusedAtEveryMessageEndpoint(t *testing.T) {
-	bothWays(t, testBadBinaryFormsAreRefusedAtEveryMessageEndpoint)
-}
-
-func testBadBinaryFormsAreRefusedAtEveryMessageEndpoint(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for _, n := range w.all() {
 		for _, kind := range taken[roleOf(n.id)] {
@@ -88,9 +81,8 @@ func testBadBinaryFormsAreRefusedAtEveryMessageEndpoint(t *testing.T) {
 	}
 }
 
-func TestMessagesForOthersAreRefused(t *testing.T) { bothWays(t, testMessagesForOthersAreRefused) }
-
-func testMessagesForOthersAreRefused(t *testing.T) {
+func TestMessagesForOthersAreRefused(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for _, n := range w.all() {
 		for _, kind := range taken[roleOf(n.id)] {
@@ -129,10 +121,7 @@ func testMessagesForOthersAreRefused(t *testing.T) {
 }
 
 func TestEveryEndpointRefusesWhatItDoesNotKnow(t *testing.T) {
-	bothWays(t, testEveryEndpointRefusesWhatItDoesNotKnow)
-}
-
-func testEveryEndpointRefusesWhatItDoesNotKnow(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for _, n := range w.all() {
 		paths := map[string]bool{}
@@ -169,9 +158,8 @@ func testEveryEndpointRefusesWhatItDoesNotKnow(t *testing.T) {
 	}
 }
 
-func TestBodiesOverTheLimitAreRefused(t *testing.T) { bothWays(t, testBodiesOverTheLimitAreRefused) }
-
-func testBodiesOverTheLimitAreRefused(t *testing.T) {
+func TestBodiesOverTheLimitAreRefused(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for _, c := range []struct {
 		n     *testNode

@@ -19,9 +19,8 @@ import (
 // badNumbers are what no parameter that counts takes.
 var badNumbers = []string{"-1", tooLarge64, "x", "", "1.5", "0x10", "1e3", "%20", "+1", "１"}
 
-func TestBadParametersAreRefused(t *testing.T) { bothWays(t, testBadParametersAreRefused) }
-
-func testBadParametersAreRefused(t *testing.T) {
+func TestBadParametersAreRefused(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	all := w.all()
 	type parameter struct {
@@ -73,9 +72,8 @@ func testBadParametersAreRefused(t *testing.T) {
 	}
 }
 
-func TestTheLargestNumbersAreAnswered(t *testing.T) { bothWays(t, testTheLargestNumbersAreAnswered) }
-
-func testTheLargestNumbersAreAnswered(t *testing.T) {
+func TestTheLargestNumbersAreAnswered(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	const most = "18446744073709551615"
 	for _, c := range []struct {
@@ -99,9 +97,8 @@ func testTheLargestNumbersAreAnswered(t *testing.T) {
 	}
 }
 
-func TestBadSendsAndOutcomesAreRefused(t *testing.T) { bothWays(t, testBadSendsAndOutcomesAreRefused) }
-
-func testBadSendsAndOutcomesAreRefused(t *testing.T) {
+func TestBadSendsAndOutcomesAreRefused(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for name, c := range map[string]struct {
 		method, path, body string
@@ -147,10 +144,7 @@ func testBadSendsAndOutcomesAreRefused(t *testing.T) {
 }
 
 func TestProposalsThatCannotBeReadAreRefused(t *testing.T) {
-	bothWays(t, testProposalsThatCannotBeReadAreRefused)
-}
-
-func testProposalsThatCannotBeReadAreRefused(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	command := func(fields string) string { return `{"commands":[{` + fields + `}]}` }
 	for name, c := range map[string]struct{ body, words string }{
@@ -189,10 +183,7 @@ func testProposalsThatCannotBeReadAreRefused(t *testing.T) {
 }
 
 func TestKeysWithSlashesAndPlusesFindTheirOutcome(t *testing.T) {
-	bothWays(t, testKeysWithSlashesAndPlusesFindTheirOutcome)
-}
-
-func testKeysWithSlashesAndPlusesFindTheirOutcome(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for _, key := range []string{"plain", "a/b", "a+b c", "100%", "/", "ção?&#", "..", "%2F"} {
 		body, err := json.Marshal(map[string]string{"value": "x", "key": key})

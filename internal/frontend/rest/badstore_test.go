@@ -38,9 +38,8 @@ func (w *testCluster) refuses(t *testing.T, nodes []*testNode, list map[string]b
 	}
 }
 
-func TestBadReadsAreRefused(t *testing.T) { bothWays(t, testBadReadsAreRefused) }
-
-func testBadReadsAreRefused(t *testing.T) {
+func TestBadReadsAreRefused(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "k", "x")
 	_, b := w.client.get(t, "/kv/?prefix&limit=1")
@@ -99,9 +98,8 @@ func testBadReadsAreRefused(t *testing.T) {
 	}
 }
 
-func TestBadWatchesAreRefused(t *testing.T) { bothWays(t, testBadWatchesAreRefused) }
-
-func testBadWatchesAreRefused(t *testing.T) {
+func TestBadWatchesAreRefused(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "k", "x")
 	long := strings.Repeat("k", 4097)
@@ -125,9 +123,8 @@ func testBadWatchesAreRefused(t *testing.T) {
 	})
 }
 
-func TestBadWritesAreRefused(t *testing.T) { bothWays(t, testBadWritesAreRefused) }
-
-func testBadWritesAreRefused(t *testing.T) {
+func TestBadWritesAreRefused(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	deep := strings.Repeat(`{"then":[{"txn":`, 9) + "{}" + strings.Repeat("}]}", 9)
 	many := `{"then":[` + strings.Repeat(`{"delete":{"key":"x"}},`, 1024) + `{"delete":{"key":"x"}}]}`
@@ -194,10 +191,7 @@ func testBadWritesAreRefused(t *testing.T) {
 }
 
 func TestBadWritesOfLeasesAndQueuesAreRefused(t *testing.T) {
-	bothWays(t, testBadWritesOfLeasesAndQueuesAreRefused)
-}
-
-func testBadWritesOfLeasesAndQueuesAreRefused(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	large := strings.Repeat("x", 1<<20+1)
 	w.refuses(t, []*testNode{w.client}, map[string]badRequest{
@@ -229,9 +223,8 @@ func testBadWritesOfLeasesAndQueuesAreRefused(t *testing.T) {
 }
 
 // TestLimitsAreExact: what is just small enough passes.
-func TestLimitsAreExact(t *testing.T) { bothWays(t, testLimitsAreExact) }
-
-func testLimitsAreExact(t *testing.T) {
+func TestLimitsAreExact(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t, "--max-value-bytes", "1000", "--max-key-bytes", "64", "--max-operations", "3")
 	key, value := strings.Repeat("k", 64), strings.Repeat("v", 1000)
 	w.put(t, key, value)
@@ -265,9 +258,8 @@ func TestTheStoreTakesWhatTheLogDoes(t *testing.T) {
 }
 
 // TestOnlyLearnersMaintainTheState: by hand it is refused.
-func TestOnlyLearnersMaintainTheState(t *testing.T) { bothWays(t, testOnlyLearnersMaintainTheState) }
-
-func testOnlyLearnersMaintainTheState(t *testing.T) {
+func TestOnlyLearnersMaintainTheState(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for name, body := range map[string][]byte{"an expiry": kv.Encode(kv.Expire{ID: 1}), "a compaction": kv.Encode(kv.Compact{Revision: 1, Kept: true}), "a put": kv.Append("x")} {
 		text := fmt.Sprintf(`{"commands":[{"session":"0000000000000000","sequence":"1","body":%q}]}`, base64.StdEncoding.EncodeToString(body))

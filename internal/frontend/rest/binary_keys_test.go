@@ -28,9 +28,8 @@ func goClient(t *testing.T, w *testCluster) *client.Client {
 	return c
 }
 
-func TestBinaryKeysAreShownInBase64(t *testing.T) { bothWays(t, testBinaryKeysAreShownInBase64) }
-
-func testBinaryKeysAreShownInBase64(t *testing.T) {
+func TestBinaryKeysAreShownInBase64(t *testing.T) {
+	t.Parallel()
 	log := filepath.Join(t.TempDir(), "audit.log")
 	w := newTestCluster(t, "--request-timeout=10s", "--audit-log", log)
 	w.raise(t)
@@ -76,10 +75,7 @@ func testBinaryKeysAreShownInBase64(t *testing.T) {
 }
 
 func TestTheGoClientKeepsTheBytesOfKeys(t *testing.T) {
-	bothWays(t, testTheGoClientKeepsTheBytesOfKeys)
-}
-
-func testTheGoClientKeepsTheBytesOfKeys(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t, "--request-timeout=10s")
 	w.raise(t)
 	c, ctx := goClient(t, w), t.Context()
@@ -129,9 +125,8 @@ func testTheGoClientKeepsTheBytesOfKeys(t *testing.T) {
 	}
 }
 
-func TestWatchesKeepTheBytesOfKeys(t *testing.T) { bothWays(t, testWatchesKeepTheBytesOfKeys) }
-
-func testWatchesKeepTheBytesOfKeys(t *testing.T) {
+func TestWatchesKeepTheBytesOfKeys(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t, "--request-timeout=10s")
 	w.raise(t)
 	c := goClient(t, w)

@@ -31,10 +31,7 @@ func (n *testNode) getInTime(t *testing.T, path string, headers ...string) (r *h
 }
 
 func TestASnapshotIsFollowedByItsDigest(t *testing.T) {
-	bothWays(t, testASnapshotIsFollowedByItsDigest)
-}
-
-func testASnapshotIsFollowedByItsDigest(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "k", strings.Repeat("x", 1<<20))
 	r, err := web.Get("http://" + w.learner.address + "/snapshot")
@@ -57,9 +54,8 @@ func testASnapshotIsFollowedByItsDigest(t *testing.T) {
 
 // TestTheGoClientTakesASnapshot of all that was acknowledged, and notices one that is not
 // whole.
-func TestTheGoClientTakesASnapshot(t *testing.T) { bothWays(t, testTheGoClientTakesASnapshot) }
-
-func testTheGoClientTakesASnapshot(t *testing.T) {
+func TestTheGoClientTakesASnapshot(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	c, err := client.New([]string{w.client.address})
 	testutil.Must(t, err)

@@ -13,7 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// It measures the process's memory, so it is not parallel. The fast path takes no body of this size.
+// It measures the process's memory, so it is not parallel.
 func TestDecodersRefuseExtremeInputWithLittleMemory(t *testing.T) {
 	w := newTestCluster(t)
 	for _, route := range []struct {

@@ -11,10 +11,7 @@ import (
 // TestAVariableThatIsNotSetDeletesNothing: an empty prefix is that of all keys,
 // and a delete of all of them says so.
 func TestAVariableThatIsNotSetDeletesNothing(t *testing.T) {
-	bothWays(t, testAVariableThatIsNotSetDeletesNothing)
-}
-
-func testAVariableThatIsNotSetDeletesNothing(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "a", "1")
 	w.put(t, "b", "1")
@@ -41,10 +38,7 @@ func testAVariableThatIsNotSetDeletesNothing(t *testing.T) {
 
 // TestAllKeysAreDeletedWhenAllIsSaid, and when programs say it as they did.
 func TestAllKeysAreDeletedWhenAllIsSaid(t *testing.T) {
-	bothWays(t, testAllKeysAreDeletedWhenAllIsSaid)
-}
-
-func testAllKeysAreDeletedWhenAllIsSaid(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for _, path := range []string{"/kv/?prefix&all", "/kv/?prefix=true&all=1", "/kv/?prefix=",
 		"/kv/?prefix=&timeout=5s", "/kv/?prev=&prefix=", "/kv/a?prefix&all"} {

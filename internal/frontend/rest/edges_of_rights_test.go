@@ -11,40 +11,39 @@ import (
 
 // The user may read and write the keys from b up to d.
 func TestRightsEndAtTheirEdges(t *testing.T) {
-	bothWays(t, func(t *testing.T) {
-		w := newTestCluster(t, "--request-timeout=10s")
-		w.raise(t)
-		take(t, w.client.address,
-			step{"", "PUT /auth/users/root", `{"password":"secret"}`, 200, "", ""},
-			step{"", "PUT /auth/users/root/roles/root", "", 200, "", ""},
-			step{"", "PUT /auth/users/ann", `{"password":"secret"}`, 200, "", ""},
-			step{"", "PUT /auth/roles/r", "", 200, "", ""},
-			step{"", "PUT /auth/roles/r/permissions", `{"key":"b","end":"d","access":"readwrite"}`, 200, "", ""},
-			step{"", "PUT /auth/users/ann/roles/r", "", 200, "", ""},
-			step{"", "POST /lease", `{"ttl":"1h","lease":"00000000000000aa"}`, 200, "", ""},
-			step{"", "PUT /kv/a1?lease=00000000000000aa", "hidden", 200, "", ""},
-			step{"", "PUT /kv/d", "hidden", 200, "", ""},
-			step{"", "POST /auth/enable", "", 200, "", ""})
-		ann := client.Basic("ann", "secret")
-		for _, span := range []struct {
-			key, end string
-			status   int
-		}{{"b", "d", 200}, {"c", "e", 403}, {"a", "c", 403}, {"a", "e", 403}, {"b", "d0", 403}} {
-			path := fmt.Sprintf("/kv/%s?end=%s", span.key, span.end)
-			in := func(form string) string {
-				return fmt.Sprintf(form, fmt.Sprintf(`"key":%q,"end":%q`, span.key, span.end))
-			}
-			steps := []step{{line: "GET " + path}, {line: "GET " + path + "&count_only"}, {line: "DELETE " + path},
-				{line: "POST /txn", body: in(`{"if":[{%s,"version":"0"}]}`)},
-				{line: "POST /txn", body: in(`{"else":[{"range":{%s}}]}`)},
-				{line: "POST /txn", body: in(`{"then":[{"txn":{"then":[{"delete":{%s}}]}}]}`)}}
-			if span.status != 200 { // an allowed watch would not end
-				steps = append(steps, step{line: fmt.Sprintf("GET /watch?key=%s&end=%s", span.key, span.end)})
-			}
-			for _, s := range steps {
-				take(t, w.client.address, step{ann, s.line, s.body, span.status, "", "hidden"})
-			}
+	t.Parallel()
+	w := newTestCluster(t, "--request-timeout=10s")
+	w.raise(t)
+	take(t, w.client.address,
+		step{"", "PUT /auth/users/root", `{"password":"secret"}`, 200, "", ""},
+		step{"", "PUT /auth/users/root/roles/root", "", 200, "", ""},
+		step{"", "PUT /auth/users/ann", `{"password":"secret"}`, 200, "", ""},
+		step{"", "PUT /auth/roles/r", "", 200, "", ""},
+		step{"", "PUT /auth/roles/r/permissions", `{"key":"b","end":"d","access":"readwrite"}`, 200, "", ""},
+		step{"", "PUT /auth/users/ann/roles/r", "", 200, "", ""},
+		step{"", "POST /lease", `{"ttl":"1h","lease":"00000000000000aa"}`, 200, "", ""},
+		step{"", "PUT /kv/a1?lease=00000000000000aa", "hidden", 200, "", ""},
+		step{"", "PUT /kv/d", "hidden", 200, "", ""},
+		step{"", "POST /auth/enable", "", 200, "", ""})
+	ann := client.Basic("ann", "secret")
+	for _, span := range []struct {
+		key, end string
+		status   int
+	}{{"b", "d", 200}, {"c", "e", 403}, {"a", "c", 403}, {"a", "e", 403}, {"b", "d0", 403}} {
+		path := fmt.Sprintf("/kv/%s?end=%s", span.key, span.end)
+		in := func(form string) string {
+			return fmt.Sprintf(form, fmt.Sprintf(`"key":%q,"end":%q`, span.key, span.end))
 		}
-		take(t, w.client.address, step{ann, "GET /lease/00000000000000aa", "", 200, `"keys_hidden":true`, "a1\""})
-	})
+		steps := []step{{line: "GET " + path}, {line: "GET " + path + "&count_only"}, {line: "DELETE " + path},
+			{line: "POST /txn", body: in(`{"if":[{%s,"version":"0"}]}`)},
+			{line: "POST /txn", body: in(`{"else":[{"range":{%s}}]}`)},
+			{line: "POST /txn", body: in(`{"then":[{"txn":{"then":[{"delete":{%s}}]}}]}`)}}
+		if span.status != 200 { // an allowed watch would not end
+			steps = append(steps, step{line: fmt.Sprintf("GET /watch?key=%s&end=%s", span.key, span.end)})
+		}
+		for _, s := range steps {
+			take(t, w.client.address, step{ann, s.line, s.body, span.status, "", "hidden"})
+		}
+	}
+	take(t, w.client.address, step{ann, "GET /lease/00000000000000aa", "", 200, `"keys_hidden":true`, "a1\""})
 }

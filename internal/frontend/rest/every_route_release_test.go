@@ -10,9 +10,7 @@ import (
 )
 
 // TestWhoGetsWhat holds docs/reference/access.md against the nodes.
-func TestWhoGetsWhat(t *testing.T) { bothWaysAlone(t, testWhoGetsWhat) }
-
-func testWhoGetsWhat(t *testing.T) {
+func TestWhoGetsWhat(t *testing.T) {
 	g := newGuardedCluster(t, "--pprof")
 	g.must(t, "POST /send", `{"value":"`+hidden+`"}`)
 	g.must(t, "PUT /kv/k-"+hidden, hidden, "Idempotency-Key", "roots")

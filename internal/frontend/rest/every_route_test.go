@@ -21,9 +21,7 @@ import (
 // These tests walk every route of every role, with thousands of requests.
 
 // The store has no users here, so only the missing certificate stands between a caller and the keys.
-func TestNoRouteGivesKeysWithoutACertificate(t *testing.T) { bothWaysAlone(t, testNoRouteGivesKeys) }
-
-func testNoRouteGivesKeys(t *testing.T) {
+func TestNoRouteGivesKeysWithoutACertificate(t *testing.T) {
 	w, a := newSecureCluster(t, "--tls-require=certificates", "--request-timeout=10s")
 	w.raise(t)
 	g := guardedCluster{w, a, map[string]*tls.Config{}}
@@ -50,10 +48,6 @@ func testNoRouteGivesKeys(t *testing.T) {
 
 // TestRoutesAnswerWhomTheirClassNames, where users may come without TLS.
 func TestRoutesAnswerWhomTheirClassNames(t *testing.T) {
-	bothWaysAlone(t, testRoutesAnswerWhomTheirClassNames)
-}
-
-func testRoutesAnswerWhomTheirClassNames(t *testing.T) {
 	w, a := newSecureCluster(t, "--tls-require=nodes", "--pprof")
 	learner := a.Node(t, certs.Node{Role: paxos.LearnerRole, ID: "learner1"})
 	for who, c := range map[string]*tls.Config{"nobody": nil, "TLS alone": a.Client(),
@@ -85,9 +79,7 @@ func testRoutesAnswerWhomTheirClassNames(t *testing.T) {
 }
 
 // TestEveryRouteHasGoodHabits checks what RFC 9110 requires of a server, at each route of each role.
-func TestEveryRouteHasGoodHabits(t *testing.T) { bothWaysAlone(t, testEveryRouteHasGoodHabits) }
-
-func testEveryRouteHasGoodHabits(t *testing.T) {
+func TestEveryRouteHasGoodHabits(t *testing.T) {
 	w := newTestCluster(t)
 	w.put(t, "k", "x")
 	everyRoute(t, w, func(n *testNode, method, path string, e example) {
@@ -108,10 +100,6 @@ func testEveryRouteHasGoodHabits(t *testing.T) {
 // TestEveryRouteAnswersWhoSendsTooMuch, and looks for an answer only then, as
 // Python does; who waits to be told to continue need not send it.
 func TestEveryRouteAnswersWhoSendsTooMuch(t *testing.T) {
-	bothWaysAlone(t, testEveryRouteAnswersWhoSendsTooMuch)
-}
-
-func testEveryRouteAnswersWhoSendsTooMuch(t *testing.T) {
 	w := newTestCluster(t, "--max-value-bytes", "1000")
 	w.put(t, "k", "x")
 	large := bytes.Repeat([]byte(" "), httpio.MessageBytes+1<<20)
@@ -140,26 +128,23 @@ func testEveryRouteAnswersWhoSendsTooMuch(t *testing.T) {
 
 // The client reads only when it has sent its body, and the answer exceeds what the kernel buffers.
 func TestLargeAnswerReachesAClientThatIsStillSending(t *testing.T) {
-	bothWaysAlone(t, func(t *testing.T) {
-		w, value, body := newTestCluster(t), strings.Repeat("v", 1<<20), make([]byte, 40<<20)
-		w.put(t, "k", value)
-		everyRoute(t, w, func(n *testNode, method, path string, _ example) {
-			if method != http.MethodGet || !strings.HasPrefix(path, "/kv/") {
-				return
-			}
-			head := fmt.Sprintf("GET /kv/k HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n", len(body))
-			if r, b := answerOf(t, n.address, method, head, body...); !strings.Contains(string(b), value) {
-				t.Errorf("%s answers %d with %d bytes", n.id, r.StatusCode, len(b))
-			}
-		})
+	w, value, body := newTestCluster(t), strings.Repeat("v", 1<<20), make([]byte, 40<<20)
+	w.put(t, "k", value)
+	everyRoute(t, w, func(n *testNode, method, path string, _ example) {
+		if method != http.MethodGet || !strings.HasPrefix(path, "/kv/") {
+			return
+		}
+		head := fmt.Sprintf("GET /kv/k HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n", len(body))
+		if r, b := answerOf(t, n.address, method, head, body...); !strings.Contains(string(b), value) {
+			t.Errorf("%s answers %d with %d bytes", n.id, r.StatusCode, len(b))
+		}
 	})
 }
 
 // TestAStuckLoopIsSaidToBeStuck: a node whose disk hangs, say, still answers
 // every request, in time and never with what is not so.
-func TestAStuckLoopIsSaidToBeStuck(t *testing.T) { bothWays(t, testAStuckLoopIsSaidToBeStuck) }
-
-func testAStuckLoopIsSaidToBeStuck(t *testing.T) {
+func TestAStuckLoopIsSaidToBeStuck(t *testing.T) {
+	t.Parallel()
 	book := newBook()
 	for _, id := range []paxos.NodeID{"acceptor1", "proposer1", "learner1", "client1"} {
 		n := start(t, book, id, "--request-timeout", "50ms")

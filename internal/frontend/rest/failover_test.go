@@ -24,9 +24,8 @@ func (w *testCluster) awaitReadsAt(t *testing.T, learner *testNode) {
 	})
 }
 
-func TestFrozenLearnerIsAskedOnlyOnce(t *testing.T) { bothWays(t, testFrozenLearnerIsAskedOnlyOnce) }
-
-func testFrozenLearnerIsAskedOnlyOnce(t *testing.T) {
+func TestFrozenLearnerIsAskedOnlyOnce(t *testing.T) {
+	t.Parallel()
 	w, first := newTwoLearners(t, "--request-timeout=10s")
 	frozen, thaw := context.WithCancel(t.Context())
 	defer thaw()
@@ -77,9 +76,9 @@ func TestWatchAndLockWaitsLeaveAStuckLearner(t *testing.T) {
 	}
 }
 
-func TestGinReadsAKeyOverTheStream(t *testing.T) {
+func TestKeyIsReadOverTheStream(t *testing.T) {
 	t.Parallel()
-	w := newTestCluster(t, "--fast-path=false", "--request-timeout=10s")
+	w := newTestCluster(t, "--request-timeout=10s")
 	w.put(t, "a", "1")
 	w.openReads(t)
 	for _, path := range []string{"/kv/a", "/kv/none", "/kv?start=a"} {

@@ -304,10 +304,7 @@ func everyRoute(t *testing.T, w *testCluster, try func(n *testNode, method, path
 
 // TestEveryRouteTellsWhoWaitsToContinue, if it wants the body (10.1.1).
 func TestEveryRouteTellsWhoWaitsToContinue(t *testing.T) {
-	bothWays(t, testEveryRouteTellsWhoWaitsToContinue)
-}
-
-func testEveryRouteTellsWhoWaitsToContinue(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "k", "x")
 	everyRoute(t, w, func(n *testNode, method, path string, e example) {

@@ -176,7 +176,7 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
 	s := storeconfig.Flags(set, roleOf(id))
 	flags = slices.Concat([]string{"--id", string(id), "--listen", address, "--gossip-listen", "127.0.0.1:0",
-		"--acceptors", "acceptor1", "--learners", "learner1", "--tick", "10ms"}, wayFlags(t), flags)
+		"--acceptors", "acceptor1", "--learners", "learner1", "--tick", "10ms"}, flags)
 	if s.HasDisk() {
 		flags = append(flags, "--data", "/data")
 	}

@@ -11,9 +11,8 @@ import (
 const browser = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"
 
 // TestBrowsersGetAPage at every role, and nobody else does.
-func TestBrowsersGetAPage(t *testing.T) { bothWays(t, testBrowsersGetAPage) }
-
-func testBrowsersGetAPage(t *testing.T) {
+func TestBrowsersGetAPage(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for _, n := range w.all() {
 		r, b := n.call(t, http.MethodGet, "/", nil, "Accept", browser)

@@ -27,9 +27,8 @@ func snapshotOf(t *testing.T, config paxos.Stamp) []byte {
 
 // What is no state for this learner is refused with its cause. That a blank learner with a
 // disk takes one is shown by internal/service.
-func TestAStateIsRefusedWithItsCause(t *testing.T) { bothWays(t, testAStateIsRefusedWithItsCause) }
-
-func testAStateIsRefusedWithItsCause(t *testing.T) {
+func TestAStateIsRefusedWithItsCause(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	good := snapshotOf(t, members.Stamp())
 	r, b := w.learner.call(t, http.MethodPut, "/snapshot", good)

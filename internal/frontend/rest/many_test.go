@@ -58,9 +58,8 @@ func kinds(t testing.TB, b []byte) (list []oneAnswer, names string) {
 const manyCommands = `{"value":"x"},{"put":{"key":"a","value":"1"},"key":"mine"},{"put":{"key":"b","value_base64":"/w==","prev":true}},` +
 	`{"increment":{"key":"a","by":"41"}},{"increment":{"key":"b","by":1}},{"delete":{"key":"a","prev":true}},{"delete":{"key":"none"}},{"put":{"key":"c","value":"2"},"key":"mine"}`
 
-func TestEachOfManyHasItsOwnOutcome(t *testing.T) { bothWays(t, testEachOfManyHasItsOwnOutcome) }
-
-func testEachOfManyHasItsOwnOutcome(t *testing.T) {
+func TestEachOfManyHasItsOwnOutcome(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for _, path := range []string{"/send", "/kv"} {
 		name := "mine" + path[1:]
@@ -83,10 +82,7 @@ func testEachOfManyHasItsOwnOutcome(t *testing.T) {
 }
 
 func TestAListThatIsWrongChangesNothing(t *testing.T) {
-	bothWays(t, testAListThatIsWrongChangesNothing)
-}
-
-func testAListThatIsWrongChangesNothing(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	one := `{"put":{"key":"a","value":"1"}}`
 	for what, c := range map[string]struct {
@@ -139,9 +135,8 @@ func testAListThatIsWrongChangesNothing(t *testing.T) {
 }
 
 // TestManyAreUnderWayAtOnce: one after the other would take a turn each.
-func TestManyAreUnderWayAtOnce(t *testing.T) { bothWays(t, testManyAreUnderWayAtOnce) }
-
-func testManyAreUnderWayAtOnce(t *testing.T) {
+func TestManyAreUnderWayAtOnce(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	var list []string
 	for i := range 64 {
@@ -208,9 +203,8 @@ func (s *streaming) want(kind string) oneAnswer {
 	return a
 }
 
-func TestLinesAreAnsweredAsTheyCome(t *testing.T) { bothWays(t, testLinesAreAnsweredAsTheyCome) }
-
-func testLinesAreAnsweredAsTheyCome(t *testing.T) {
+func TestLinesAreAnsweredAsTheyCome(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for _, path := range []string{"/send", "/kv?timeout=5s"} {
 		s := w.client.stream(t, path)
@@ -245,9 +239,8 @@ func testLinesAreAnsweredAsTheyCome(t *testing.T) {
 }
 
 // TestLinesEndWithTheBody: also when many are under way, in their order.
-func TestLinesEndWithTheBody(t *testing.T) { bothWays(t, testLinesEndWithTheBody) }
-
-func testLinesEndWithTheBody(t *testing.T) {
+func TestLinesEndWithTheBody(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	s := w.client.stream(t, "/kv")
 	const n = 3 * store.MostOfOne
@@ -270,9 +263,8 @@ func testLinesEndWithTheBody(t *testing.T) {
 	}
 }
 
-func TestALineThatIsTooLongEndsThem(t *testing.T) { bothWays(t, testALineThatIsTooLongEndsThem) }
-
-func testALineThatIsTooLongEndsThem(t *testing.T) {
+func TestALineThatIsTooLongEndsThem(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	s := w.client.stream(t, "/kv")
 	s.say(`{"value":"x"}` + "\n")
@@ -285,10 +277,7 @@ func testALineThatIsTooLongEndsThem(t *testing.T) {
 }
 
 func TestLinesTakeNoHeadersOfOneCommand(t *testing.T) {
-	bothWays(t, testLinesTakeNoHeadersOfOneCommand)
-}
-
-func testLinesTakeNoHeadersOfOneCommand(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for _, header := range []string{"Idempotency-Key", "If-Match", "If-None-Match", client.HeaderFence} {
 		r, b := w.client.call(t, http.MethodPost, "/kv", []byte(`{"value":"x"}`+"\n"), "Content-Type",
@@ -302,9 +291,7 @@ func testLinesTakeNoHeadersOfOneCommand(t *testing.T) {
 
 // TestWhoDoesNotReadIsNotReadFrom: no more than its share is under way, and it is
 // hung up on in the end.
-func TestWhoDoesNotReadIsNotReadFrom(t *testing.T) { bothWaysAlone(t, testWhoDoesNotReadIsNotReadFrom) }
-
-func testWhoDoesNotReadIsNotReadFrom(t *testing.T) {
+func TestWhoDoesNotReadIsNotReadFrom(t *testing.T) {
 	w := newTestCluster(t)
 	w.client.server.PartTimeout = 300 * time.Millisecond
 	conn, err := net.Dial("tcp", w.client.address)
@@ -329,10 +316,7 @@ func testWhoDoesNotReadIsNotReadFrom(t *testing.T) {
 
 // TestWhoStopsAnswersTheLinesThatItTook, and says that it takes no more.
 func TestWhoStopsAnswersTheLinesThatItTook(t *testing.T) {
-	bothWays(t, testWhoStopsAnswersTheLinesThatItTook)
-}
-
-func testWhoStopsAnswersTheLinesThatItTook(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	s := w.client.stream(t, "/kv")
 	s.say(`{"put":{"key":"a","value":"1"}}` + "\n")
@@ -345,9 +329,8 @@ func testWhoStopsAnswersTheLinesThatItTook(t *testing.T) {
 }
 
 // TestLinesOfAStuckLoopAreUnknown: in time, and each.
-func TestLinesOfAStuckLoopAreUnknown(t *testing.T) { bothWays(t, testLinesOfAStuckLoopAreUnknown) }
-
-func testLinesOfAStuckLoopAreUnknown(t *testing.T) {
+func TestLinesOfAStuckLoopAreUnknown(t *testing.T) {
+	t.Parallel()
 	n := start(t, newBook(), "client1", "--request-timeout", "50ms")
 	held, release := make(chan struct{}), make(chan struct{})
 	go func() { _ = n.loop.Inspect(context.Background(), func() { close(held); <-release }) }()

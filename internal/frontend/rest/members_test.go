@@ -24,9 +24,8 @@ func (w *testCluster) members(t *testing.T) (m client.Membership) {
 	return m
 }
 
-func TestNoConfigurationIsTakenByHand(t *testing.T) { bothWays(t, testNoConfigurationIsTakenByHand) }
-
-func testNoConfigurationIsTakenByHand(t *testing.T) {
+func TestNoConfigurationIsTakenByHand(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "k", "x")
 	refused := func(n *testNode, path, body string) {
@@ -48,10 +47,7 @@ func testNoConfigurationIsTakenByHand(t *testing.T) {
 }
 
 func TestAWrongChangeOfMembersIsRefusedWithItsCause(t *testing.T) {
-	bothWays(t, testAWrongChangeOfMembersIsRefusedWithItsCause)
-}
-
-func testAWrongChangeOfMembersIsRefusedWithItsCause(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	w.raise(t)
 	testutil.Until(t, "the first configuration is in the log", func() bool {
@@ -87,9 +83,8 @@ func testAWrongChangeOfMembersIsRefusedWithItsCause(t *testing.T) {
 	}
 }
 
-func TestAMemberIsNotPutAside(t *testing.T) { bothWays(t, testAMemberIsNotPutAside) }
-
-func testAMemberIsNotPutAside(t *testing.T) {
+func TestAMemberIsNotPutAside(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "k", "x")
 	join := `{"step":"join","cluster":"` + strings.Repeat("ab", 16) + `","store":"0000000000000001"}`
@@ -103,10 +98,7 @@ func testAMemberIsNotPutAside(t *testing.T) {
 }
 
 func TestALearnerThatLagsCallsNoChangeDone(t *testing.T) {
-	bothWays(t, testALearnerThatLagsCallsNoChangeDone)
-}
-
-func testALearnerThatLagsCallsNoChangeDone(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	w.raise(t)
 	testutil.Until(t, "the first configuration is in the log", func() bool { return w.members(t).Configuration.At > 0 })
@@ -121,15 +113,14 @@ func testALearnerThatLagsCallsNoChangeDone(t *testing.T) {
 }
 
 func TestInitWaitsForTheListedLearners(t *testing.T) {
-	bothWays(t, func(t *testing.T) {
-		n := start(t, newBook(), "acceptor1")
-		r, b := n.call(t, http.MethodPost, "/init", nil)
-		wantProblem(t, "without its learner", r, b, http.StatusServiceUnavailable, "learner1", "paxosctl recover")
-		if status, b := n.post(t, "/init?force", ""); status != http.StatusOK || !strings.Contains(string(b), "done") {
-			t.Errorf("by force: %d %s", status, b)
-		}
-		if status, b := n.post(t, "/init", ""); status != http.StatusOK || !strings.Contains(string(b), "already") {
-			t.Errorf("once more: %d %s", status, b)
-		}
-	})
+	t.Parallel()
+	n := start(t, newBook(), "acceptor1")
+	r, b := n.call(t, http.MethodPost, "/init", nil)
+	wantProblem(t, "without its learner", r, b, http.StatusServiceUnavailable, "learner1", "paxosctl recover")
+	if status, b := n.post(t, "/init?force", ""); status != http.StatusOK || !strings.Contains(string(b), "done") {
+		t.Errorf("by force: %d %s", status, b)
+	}
+	if status, b := n.post(t, "/init", ""); status != http.StatusOK || !strings.Contains(string(b), "already") {
+		t.Errorf("once more: %d %s", status, b)
+	}
 }

@@ -131,9 +131,8 @@ func routesOfMachines(t *testing.T, operations map[string]operation) map[string]
 
 // TestTheDescriptionIsTheRoutes: whatever a node answers is described, for its
 // role, with its parameters; and whatever is described is answered.
-func TestTheDescriptionIsTheRoutes(t *testing.T) { bothWays(t, testTheDescriptionIsTheRoutes) }
-
-func testTheDescriptionIsTheRoutes(t *testing.T) {
+func TestTheDescriptionIsTheRoutes(t *testing.T) {
+	t.Parallel()
 	all, operations := described(t)
 	if all["openapi"] != "3.1.0" {
 		t.Errorf("it is of version %v", all["openapi"])

@@ -12,10 +12,7 @@ import (
 // TestTheDocumentedOutcomeOfAValueIsTheLiveOne: docs/reference/api.md shows what became of the
 // value that it sends under order/42.
 func TestTheDocumentedOutcomeOfAValueIsTheLiveOne(t *testing.T) {
-	bothWays(t, testTheDocumentedOutcomeOfAValueIsTheLiveOne)
-}
-
-func testTheDocumentedOutcomeOfAValueIsTheLiveOne(t *testing.T) {
+	t.Parallel()
 	page, err := os.ReadFile("../../../docs/reference/api.md")
 	testutil.Must(t, err)
 	example := regexp.MustCompile("(?s)/outcome/order%2F42\n```\n`200`\n```json\n([^\n]+)").FindSubmatch(page)

@@ -22,10 +22,7 @@ import (
 )
 
 func TestAValueGoesInAtAClientAndComesOutEverywhere(t *testing.T) {
-	bothWays(t, testAValueGoesInAtAClientAndComesOutEverywhere)
-}
-
-func testAValueGoesInAtAClientAndComesOutEverywhere(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for i, value := range []string{"teste123", "", "<&> ção 中 \u2028", strings.Repeat("x", 1<<20)} {
 		body, err := json.Marshal(map[string]string{"value": value})
@@ -58,9 +55,8 @@ func testAValueGoesInAtAClientAndComesOutEverywhere(t *testing.T) {
 	}
 }
 
-func TestAKeyTakesEffectOnce(t *testing.T) { bothWays(t, testAKeyTakesEffectOnce) }
-
-func testAKeyTakesEffectOnce(t *testing.T) {
+func TestAKeyTakesEffectOnce(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	send := func(value, key string, want int) []byte {
 		r, b := w.client.call(t, http.MethodPost, "/send", []byte(`{"value":"`+value+`"}`), "Idempotency-Key", key)
@@ -104,10 +100,7 @@ func testAKeyTakesEffectOnce(t *testing.T) {
 }
 
 func TestASendThatDoesNotWaitSaysWhereToAsk(t *testing.T) {
-	bothWays(t, testASendThatDoesNotWaitSaysWhereToAsk)
-}
-
-func testASendThatDoesNotWaitSaysWhereToAsk(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	status, b := w.client.post(t, "/send?wait=none", `{"value":"x"}`)
 	sent := decode[client.Sent](t, status, b, http.StatusAccepted)
@@ -122,10 +115,7 @@ func testASendThatDoesNotWaitSaysWhereToAsk(t *testing.T) {
 }
 
 func TestAProposerThatDoesNotLeadSaysWhoDoes(t *testing.T) {
-	bothWays(t, testAProposerThatDoesNotLeadSaysWhoDoes)
-}
-
-func testAProposerThatDoesNotLeadSaysWhoDoes(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	other := start(t, w.book, "proposer2")
 	testutil.Must(t, other.loop.Submit(context.Background(),
@@ -213,10 +203,7 @@ func untilKnown(t *testing.T, call func() (*http.Response, []byte)) (r *http.Res
 }
 
 func TestWithoutAcceptorsASendFailsAndSaysSo(t *testing.T) {
-	bothWays(t, testWithoutAcceptorsASendFailsAndSaysSo)
-}
-
-func testWithoutAcceptorsASendFailsAndSaysSo(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "k", "x") // until a learner has reported to it, the client service refuses for that reason
 	w.acceptor.stop()
@@ -262,10 +249,7 @@ func testWithoutAcceptorsASendFailsAndSaysSo(t *testing.T) {
 }
 
 func TestEventsComeInEachFormAndAreFollowed(t *testing.T) {
-	bothWays(t, testEventsComeInEachFormAndAreFollowed)
-}
-
-func testEventsComeInEachFormAndAreFollowed(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	type logs struct {
 		Events     []client.Event
@@ -315,9 +299,8 @@ func testEventsComeInEachFormAndAreFollowed(t *testing.T) {
 	}
 }
 
-func TestEveryNodeTellsWhoItIs(t *testing.T) { bothWays(t, testEveryNodeTellsWhoItIs) }
-
-func testEveryNodeTellsWhoItIs(t *testing.T) {
+func TestEveryNodeTellsWhoItIs(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for _, n := range w.all() {
 		var h client.Health

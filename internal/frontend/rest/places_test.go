@@ -14,10 +14,7 @@ import (
 // TestALockAskedForAgainIsHeldNowOrLost: under one Idempotency-Key the first answer
 // comes again, but nobody is told that he holds what another holds by now.
 func TestALockAskedForAgainIsHeldNowOrLost(t *testing.T) {
-	bothWays(t, testALockAskedForAgainIsHeldNowOrLost)
-}
-
-func testALockAskedForAgainIsHeldNowOrLost(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for _, root := range []string{"/lock/", "/election/"} {
 		ask := func() (*http.Response, []byte) {
@@ -55,10 +52,6 @@ func testALockAskedForAgainIsHeldNowOrLost(t *testing.T) {
 // TestWhoPrefersItIsAnsweredAtOnceAndBriefly: a place is told as soon as it is taken,
 // and of a long queue only what concerns it.
 func TestWhoPrefersItIsAnsweredAtOnceAndBriefly(t *testing.T) {
-	bothWaysAlone(t, testWhoPrefersItIsAnsweredAtOnceAndBriefly)
-}
-
-func testWhoPrefersItIsAnsweredAtOnceAndBriefly(t *testing.T) {
 	w := newTestCluster(t)
 	w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
 	w.acquired(t, "/lock/l?queue&timeout=500ms", `{"ttl":"1h"}`, http.StatusAccepted)
@@ -81,10 +74,7 @@ func testWhoPrefersItIsAnsweredAtOnceAndBriefly(t *testing.T) {
 // TestALeaseAskedForAgainIsToldAsItIsNow: granted or renewed under one Idempotency-Key,
 // it keeps its id, and neither the time that it had at first nor its life.
 func TestALeaseAskedForAgainIsToldAsItIsNow(t *testing.T) {
-	bothWays(t, testALeaseAskedForAgainIsToldAsItIsNow)
-}
-
-func testALeaseAskedForAgainIsToldAsItIsNow(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	grant := func() (*http.Response, []byte) {
 		return w.client.call(t, http.MethodPost, "/lease", []byte(`{"ttl":"1h"}`), "Idempotency-Key", "granted")

@@ -10,9 +10,8 @@ import (
 )
 
 // TestEachRepresentationHasItsTag: a cache takes the same tag for the same bytes.
-func TestEachRepresentationHasItsTag(t *testing.T) { bothWays(t, testEachRepresentationHasItsTag) }
-
-func testEachRepresentationHasItsTag(t *testing.T) {
+func TestEachRepresentationHasItsTag(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "k", "x") // revision 2
 	for _, n := range w.both() {
@@ -43,9 +42,8 @@ func testEachRepresentationHasItsTag(t *testing.T) {
 }
 
 // TestAWriteMayNameSeveralTags, of either representation, and of no key at all.
-func TestAWriteMayNameSeveralTags(t *testing.T) { bothWays(t, testAWriteMayNameSeveralTags) }
-
-func testAWriteMayNameSeveralTags(t *testing.T) {
+func TestAWriteMayNameSeveralTags(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "k", "x")
 	revision := 2

@@ -19,10 +19,6 @@ import (
 
 // TestMirrorsEqualTheStoreAtEveryRevision, whichever way they watch, while keys are written, deleted and compacted.
 func TestMirrorsEqualTheStoreAtEveryRevision(t *testing.T) {
-	bothWaysAlone(t, testMirrorsEqualTheStoreAtEveryRevision)
-}
-
-func testMirrorsEqualTheStoreAtEveryRevision(t *testing.T) {
 	w := newTestCluster(t)
 	seed := testutil.Seed(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)

@@ -23,10 +23,7 @@ import (
 )
 
 func TestAWatchBeginsWithThePresentKeys(t *testing.T) {
-	bothWays(t, testAWatchBeginsWithThePresentKeys)
-}
-
-func testAWatchBeginsWithThePresentKeys(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for _, n := range w.both() {
 		none := n.watch(t, "prefix=none/&initial")
@@ -144,9 +141,8 @@ func inFront(t *testing.T, n *testNode, refuses func(*http.Request) (status int,
 }
 
 // TestThePresentKeysOutliveALearner, though no other one answers at once: none is missing, and none comes twice.
-func TestThePresentKeysOutliveALearner(t *testing.T) { bothWays(t, testThePresentKeysOutliveALearner) }
-
-func testThePresentKeysOutliveALearner(t *testing.T) {
+func TestThePresentKeysOutliveALearner(t *testing.T) {
+	t.Parallel()
 	flags := []string{"--learners", "learner2"}
 	w := newTestCluster(t, flags...)
 	first, second := w.learner, w.startLearner(t, "learner2", flags...)
@@ -174,7 +170,6 @@ func testThePresentKeysOutliveALearner(t *testing.T) {
 	// The mirror takes the present keys in the watch's own goroutine, so the learner stops between two pages.
 	stream, err := w.client.server.relay.Feed.Subscribe(ctx, flat.Subscription{
 		Watch: store.Watch{Span: kv.Prefix(storetest.Mirrored), Initial: true},
-		Pager: w.client.server.relay.Learners.NewPager(),
 	})
 	testutil.Must(t, err)
 	err = stream.Follow(ctx, m)

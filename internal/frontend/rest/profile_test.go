@@ -11,10 +11,7 @@ import (
 var profiling sync.Mutex
 
 func TestProfilesAreThereForWhoAsksForThem(t *testing.T) {
-	bothWays(t, testProfilesAreThereForWhoAsksForThem)
-}
-
-func testProfilesAreThereForWhoAsksForThem(t *testing.T) {
+	t.Parallel()
 	profiling.Lock()
 	defer profiling.Unlock()
 	book := newBook()

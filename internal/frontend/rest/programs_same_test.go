@@ -159,10 +159,7 @@ func unnamed(t *testing.T, prefix string, v any) string {
 }
 
 func TestOverAStreamAWriteIsAnsweredAsOverRequests(t *testing.T) {
-	bothWays(t, testOverAStreamAWriteIsAnsweredAsOverRequests)
-}
-
-func testOverAStreamAWriteIsAnsweredAsOverRequests(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	requests, streamed := ways(t, w.client)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)

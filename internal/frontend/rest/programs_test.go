@@ -99,10 +99,7 @@ func (c *conversation) say(t *testing.T, frames ...[]byte) {
 }
 
 func TestWhatAStreamIsNotForIsRefusedAndTheStreamGoesOn(t *testing.T) {
-	bothWays(t, testWhatAStreamIsNotForIsRefusedAndTheStreamGoesOn)
-}
-
-func testWhatAStreamIsNotForIsRefusedAndTheStreamGoesOn(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	c := converse(t, w.client)
 	list := func(limit int) []byte {
@@ -147,10 +144,7 @@ func testWhatAStreamIsNotForIsRefusedAndTheStreamGoesOn(t *testing.T) {
 }
 
 func TestAMalformedFrameEndsTheStreamWithAReason(t *testing.T) {
-	bothWays(t, testAMalformedFrameEndsTheStreamWithAReason)
-}
-
-func testAMalformedFrameEndsTheStreamWithAReason(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	good := wire.AppendWrite(nil, 1, 0, "", put("k"))
 	for about, bytes := range map[string][]byte{
@@ -193,10 +187,7 @@ func testAMalformedFrameEndsTheStreamWithAReason(t *testing.T) {
 }
 
 func TestAServiceThatStopsAnswersWhatItTookAndTakesNoMore(t *testing.T) {
-	bothWays(t, testAServiceThatStopsAnswersWhatItTookAndTakesNoMore)
-}
-
-func testAServiceThatStopsAnswersWhatItTookAndTakesNoMore(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	c := converse(t, w.client)
 	c.say(t, wire.AppendWrite(nil, 1, 0, "", put("k")))
@@ -236,10 +227,7 @@ func (n *testNode) inFlight() int {
 
 // TestWhoDoesNotReadAnswersDelaysNobodyAndIsNotReadOn: one stream takes nothing.
 func TestWhoDoesNotReadAnswersDelaysNobodyAndIsNotReadOn(t *testing.T) {
-	bothWays(t, testWhoDoesNotReadAnswersDelaysNobodyAndIsNotReadOn)
-}
-
-func testWhoDoesNotReadAnswersDelaysNobodyAndIsNotReadOn(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	deaf := converse(t, w.client)
 	body := kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k", Value: strings.Repeat("v", 1<<10)}},
@@ -267,9 +255,8 @@ func testWhoDoesNotReadAnswersDelaysNobodyAndIsNotReadOn(t *testing.T) {
 
 // TestAFullStreamEndsWithItsProgram: nothing is answered any more, so nothing
 // makes room.
-func TestAFullStreamEndsWithItsProgram(t *testing.T) { bothWays(t, testAFullStreamEndsWithItsProgram) }
-
-func testAFullStreamEndsWithItsProgram(t *testing.T) {
+func TestAFullStreamEndsWithItsProgram(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	near, far := net.Pipe()
 	ended := make(chan error, 1)
@@ -303,10 +290,7 @@ func beside(t *testing.T, n *testNode, streams int) *client.Client {
 }
 
 func TestAnUpgradeToAnotherVersionIsRefused(t *testing.T) {
-	bothWays(t, testAnUpgradeToAnotherVersionIsRefused)
-}
-
-func testAnUpgradeToAnotherVersionIsRefused(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	r, b := w.client.call(t, http.MethodPost, "/send", nil, "Connection", "Upgrade", "Upgrade", "x-paxos-commands/9")
 	wantProblem(t, "another version", r, b, http.StatusUpgradeRequired, wire.Protocol)
@@ -332,10 +316,7 @@ func pair(t testing.TB) (near, far net.Conn) {
 // TestAProgramThatBeatsOnAfterAFaultIsLeft: it is told why, and has a moment to
 // read it, not for ever.
 func TestAProgramThatBeatsOnAfterAFaultIsLeft(t *testing.T) {
-	bothWays(t, testAProgramThatBeatsOnAfterAFaultIsLeft)
-}
-
-func testAProgramThatBeatsOnAfterAFaultIsLeft(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	near, far := pair(t)
 	ended := make(chan error, 1)

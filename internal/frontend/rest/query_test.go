@@ -14,9 +14,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestBadQueriesAreRefused(t *testing.T) { bothWays(t, testBadQueriesAreRefused) }
-
-func testBadQueriesAreRefused(t *testing.T) {
+func TestBadQueriesAreRefused(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t, "--request-timeout=10s")
 	put := query.Query{Kind: query.Read, Txn: kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k"}}}}}}
 	future := query.Range(&kv.Range{Span: kv.Span{Key: "k"}, Revision: 99})
@@ -47,10 +46,6 @@ func testBadQueriesAreRefused(t *testing.T) {
 }
 
 func TestAQueryNeedsTheRightsOfWhatItAsks(t *testing.T) {
-	bothWaysAlone(t, testAQueryNeedsTheRightsOfWhatItAsks)
-}
-
-func testAQueryNeedsTheRightsOfWhatItAsks(t *testing.T) {
 	g := newGuardedCluster(t)
 	g.must(t, "PUT /kv/k", hidden)
 	learner, k := g.learner.as(g.authority.Client()), kv.Span{Key: "k"}
@@ -80,9 +75,8 @@ func testAQueryNeedsTheRightsOfWhatItAsks(t *testing.T) {
 	}
 }
 
-func TestOnlyAQueryHasASortOrAFilter(t *testing.T) { bothWays(t, testOnlyAQueryHasASortOrAFilter) }
-
-func testOnlyAQueryHasASortOrAFilter(t *testing.T) {
+func TestOnlyAQueryHasASortOrAFilter(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t, "--request-timeout=10s")
 	w.raise(t)
 	for _, r := range []kv.Range{{Sort: kv.Sort{Descending: true}}, {Filter: kv.Filter{MinMod: 2}}} {

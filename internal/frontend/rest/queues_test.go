@@ -16,10 +16,7 @@ import (
 )
 
 func TestATimeToLiveMayBeANumberOfSeconds(t *testing.T) {
-	bothWays(t, testATimeToLiveMayBeANumberOfSeconds)
-}
-
-func testATimeToLiveMayBeANumberOfSeconds(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	status, b := w.client.post(t, "/lease", `{"ttl":60}`)
 	if l := decode[client.Leased](t, status, b, http.StatusOK); l.TTL != 60000 {
@@ -27,9 +24,8 @@ func testATimeToLiveMayBeANumberOfSeconds(t *testing.T) {
 	}
 }
 
-func TestPutWithTTLHasOneLease(t *testing.T) { bothWays(t, testPutWithTTLHasOneLease) }
-
-func testPutWithTTLHasOneLease(t *testing.T) {
+func TestPutWithTTLHasOneLease(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for _, query := range []string{"ttl=", "ttl=soon", "ttl=-1s", "ttl=0", "ttl=999ms", "ttl=1h&keep_lease"} {
 		r, b := w.client.call(t, http.MethodPut, "/kv/k?"+query, nil)
@@ -56,9 +52,8 @@ func testPutWithTTLHasOneLease(t *testing.T) {
 	}
 }
 
-func TestALeaseTakesItsKeysAlong(t *testing.T) { bothWays(t, testALeaseTakesItsKeysAlong) }
-
-func testALeaseTakesItsKeysAlong(t *testing.T) {
+func TestALeaseTakesItsKeysAlong(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	status, b := w.client.post(t, "/lease", `{"ttl":"30s"}`)
 	l := decode[client.Leased](t, status, b, http.StatusOK)
@@ -112,10 +107,7 @@ func testALeaseTakesItsKeysAlong(t *testing.T) {
 }
 
 func TestALeaderProclaimsAndALockFences(t *testing.T) {
-	bothWays(t, testALeaderProclaimsAndALockFences)
-}
-
-func testALeaderProclaimsAndALockFences(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	leads := w.acquired(t, "/election/e", `{"value":"a"}`, http.StatusOK)
 	r, b := w.client.call(t, http.MethodPut, fmt.Sprintf("/election/e?token=%d", leads.Token), []byte("b"))
@@ -144,9 +136,8 @@ func testALeaderProclaimsAndALockFences(t *testing.T) {
 
 // TestWhoGoesAwayLeavesTheQueue: a place that nobody waits for would block all
 // behind it until its lease ends.
-func TestWhoGoesAwayLeavesTheQueue(t *testing.T) { bothWays(t, testWhoGoesAwayLeavesTheQueue) }
-
-func testWhoGoesAwayLeavesTheQueue(t *testing.T) {
+func TestWhoGoesAwayLeavesTheQueue(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
 	length := func() (n int) {
@@ -181,10 +172,7 @@ func testWhoGoesAwayLeavesTheQueue(t *testing.T) {
 // TestWhoComesAgainUnderAKeyFindsThePlace: a connection that breaks does not say that
 // its user gave up, and another service may have told him by then that he holds.
 func TestWhoComesAgainUnderAKeyFindsThePlace(t *testing.T) {
-	bothWays(t, testWhoComesAgainUnderAKeyFindsThePlace)
-}
-
-func testWhoComesAgainUnderAKeyFindsThePlace(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	first := w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
 	queue := func() (places []kv.Place) {
@@ -220,9 +208,8 @@ func testWhoComesAgainUnderAKeyFindsThePlace(t *testing.T) {
 }
 
 // TestALeaseThatEndsInTheQueue: the place is gone, and its owner is told.
-func TestALeaseThatEndsInTheQueue(t *testing.T) { bothWays(t, testALeaseThatEndsInTheQueue) }
-
-func testALeaseThatEndsInTheQueue(t *testing.T) {
+func TestALeaseThatEndsInTheQueue(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
 	status, b := w.client.post(t, "/lease", `{"ttl":"1h"}`)

@@ -15,9 +15,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestLargeValuesComeInPages(t *testing.T) { bothWaysAlone(t, testLargeValuesComeInPages) }
-
-func testLargeValuesComeInPages(t *testing.T) {
+func TestLargeValuesComeInPages(t *testing.T) {
 	const values, size = 70, 1_000_000
 	book := newBook()
 	learner, reader := start(t, book, "learner1"), start(t, book, "client1")

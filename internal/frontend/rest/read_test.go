@@ -36,9 +36,8 @@ func late(status int) behave {
 
 func hangsUp(http.ResponseWriter, *http.Request, time.Duration) { panic(http.ErrAbortHandler) }
 
-func TestAReaderWaitsAsLongAsItSaid(t *testing.T) { bothWays(t, testAReaderWaitsAsLongAsItSaid) }
-
-func testAReaderWaitsAsLongAsItSaid(t *testing.T) {
+func TestAReaderWaitsAsLongAsItSaid(t *testing.T) {
+	t.Parallel()
 	const patience = 2 * time.Second // of which a busy machine may take a part
 	for name, c := range map[string]struct {
 		turns  []behave
@@ -85,10 +84,7 @@ const (
 // TestALargeAnswerThatBreaksOffIsNotTakenForAWhole: a small one is had from
 // another learner, of a large one a part is with its reader already.
 func TestALargeAnswerThatBreaksOffIsNotTakenForAWhole(t *testing.T) {
-	bothWays(t, testALargeAnswerThatBreaksOffIsNotTakenForAWhole)
-}
-
-func testALargeAnswerThatBreaksOffIsNotTakenForAWhole(t *testing.T) {
+	t.Parallel()
 	breaks := func(size int) behave {
 		return func(w http.ResponseWriter, _ *http.Request, _ time.Duration) {
 			w.Header().Set("Content-Length", fmt.Sprint(size))

@@ -74,9 +74,8 @@ func (w *testCluster) state(t *testing.T) string {
 }
 
 // TestAnExportCanBePostedBack, as people save it.
-func TestAnExportCanBePostedBack(t *testing.T) { bothWays(t, testAnExportCanBePostedBack) }
-
-func testAnExportCanBePostedBack(t *testing.T) {
+func TestAnExportCanBePostedBack(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	lines, want := exported(t, w)
 	pretty := ""
@@ -113,10 +112,7 @@ func testAnExportCanBePostedBack(t *testing.T) {
 // TestLinesOfKeysAndValuesAreImported where the request says so. Without that they
 // are values of the log, and the answer says how to set keys.
 func TestLinesOfKeysAndValuesAreImported(t *testing.T) {
-	bothWays(t, testLinesOfKeysAndValuesAreImported)
-}
-
-func testLinesOfKeysAndValuesAreImported(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	body := `{"key":"a","value":"1"}` + "\n" + `{"key":"b","value":null,"value_base64":"/w=="}`
 	for _, headers := range [][]string{ndjson, {"Content-Type", "application/x-www-form-urlencoded"}, nil} {
@@ -141,9 +137,8 @@ func testLinesOfKeysAndValuesAreImported(t *testing.T) {
 }
 
 // TestWhatCannotBeImportedIsNamed, and the other lines are taken.
-func TestWhatCannotBeImportedIsNamed(t *testing.T) { bothWays(t, testWhatCannotBeImportedIsNamed) }
-
-func testWhatCannotBeImportedIsNamed(t *testing.T) {
+func TestWhatCannotBeImportedIsNamed(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	revisions := `,"create_revision":"2","mod_revision":"2","version":"1"}`
 	for line, want := range map[string]string{
@@ -183,10 +178,7 @@ func testWhatCannotBeImportedIsNamed(t *testing.T) {
 
 // TestABodyThatIsNoListOfCommandsEndsWhereItIsWrong, and says so.
 func TestABodyThatIsNoListOfCommandsEndsWhereItIsWrong(t *testing.T) {
-	bothWays(t, testABodyThatIsNoListOfCommandsEndsWhereItIsWrong)
-}
-
-func testABodyThatIsNoListOfCommandsEndsWhereItIsWrong(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	one := `{"put":{"key":"a","value":"1"}}`
 	for body, want := range map[string][2]string{

@@ -35,10 +35,6 @@ func raw(t testing.TB, n *testNode, text string) net.Conn {
 const head = "Host: x\r\nContent-Type: application/json\r\n"
 
 func TestHalfSentRequestsDelayNobody(t *testing.T) {
-	bothWaysInTurn(t, testHalfSentRequestsDelayNobody)
-}
-
-func testHalfSentRequestsDelayNobody(t *testing.T) {
 	w := newTestCluster(t)
 	before := runtime.NumGoroutine()
 	var conns []net.Conn
@@ -86,10 +82,7 @@ func answerTo(t testing.TB, n *testNode, text string) (*http.Response, []byte) {
 }
 
 func TestWhatIsNoHTTPIsRefusedOrHungUpOn(t *testing.T) {
-	bothWays(t, testWhatIsNoHTTPIsRefusedOrHungUpOn)
-}
-
-func testWhatIsNoHTTPIsRefusedOrHungUpOn(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for name, text := range map[string]string{
 		"no HTTP at all":  "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03\r\n\r\n",
@@ -128,10 +121,7 @@ func testWhatIsNoHTTPIsRefusedOrHungUpOn(t *testing.T) {
 }
 
 func TestGarbageAfterAnUpgradeEndsThatStreamOnly(t *testing.T) {
-	bothWays(t, testGarbageAfterAnUpgradeEndsThatStreamOnly)
-}
-
-func testGarbageAfterAnUpgradeEndsThatStreamOnly(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	healthy := dial(t, w.acceptor, "proposer7")
 	upgrade := func(more string) string {
@@ -161,10 +151,7 @@ func testGarbageAfterAnUpgradeEndsThatStreamOnly(t *testing.T) {
 }
 
 func TestASlowBodyIsReadAndDelaysNobody(t *testing.T) {
-	bothWays(t, testASlowBodyIsReadAndDelaysNobody)
-}
-
-func testASlowBodyIsReadAndDelaysNobody(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	body := `{"question":"7"}`
 	conn := raw(t, w.acceptor, fmt.Sprintf("POST /survey HTTP/1.1\r\n%sContent-Length: %d\r\n\r\n", head, len(body)))

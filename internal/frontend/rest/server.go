@@ -67,7 +67,8 @@ func New(e *httpio.Endpoint, role routes.Role, links routes.Links, p Parts) *Ser
 		s.reads = reads.New(s.Endpoint, p.Reader)
 		s.streams = s.reads.Streams()
 	case paxos.ClientRole:
-		s.relay = &relay.Relay{Endpoint: s.Endpoint, Learners: p.Learners, Feed: p.Catalog.Store}
+		keys := &reads.Keys{Endpoint: s.Endpoint, Feed: p.Catalog.Store, Watches: p.Learners.Watches}
+		s.relay = &relay.Relay{Keys: keys, Learners: p.Learners}
 		s.writes = writes.New(s.Endpoint, p.Store)
 		s.streams = s.writes.Streams()
 		s.services = &services.Server{Endpoint: s.Endpoint, Catalog: p.Catalog}

@@ -5,9 +5,8 @@ import (
 	"testing"
 )
 
-func TestLearnersThatAreGoneAreNamed(t *testing.T) { bothWays(t, testLearnersThatAreGoneAreNamed) }
-
-func testLearnersThatAreGoneAreNamed(t *testing.T) {
+func TestLearnersThatAreGoneAreNamed(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	address := w.learner.address
 	w.learner.stop()
@@ -20,10 +19,7 @@ func testLearnersThatAreGoneAreNamed(t *testing.T) {
 }
 
 func TestALearnerThatHangsIsSaidToHaveGivenNoAnswer(t *testing.T) {
-	bothWays(t, testALearnerThatHangsIsSaidToHaveGivenNoAnswer)
-}
-
-func testALearnerThatHangsIsSaidToHaveGivenNoAnswer(t *testing.T) {
+	t.Parallel()
 	f := newFakes(t, hangs)
 	r, b := f.client.call(t, http.MethodGet, "/read?slot=1&timeout=300ms", nil)
 	wantProblem(t, "both hang", r, b, http.StatusServiceUnavailable, "learner1 at 127.0.0.1:", "learner2 at 127.0.0.1:",

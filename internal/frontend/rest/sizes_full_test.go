@@ -65,10 +65,6 @@ func TestWhatIsLetInCanBeToldToEverybody(t *testing.T) {
 }
 
 func TestCommandsOverTheLimitAreNotLetIn(t *testing.T) {
-	bothWaysAlone(t, testCommandsOverTheLimitAreNotLetIn)
-}
-
-func testCommandsOverTheLimitAreNotLetIn(t *testing.T) {
 	const most = 2000
 	w := newTestCluster(t, "--max-value-bytes", fmt.Sprint(most))
 	full := largest(most)
@@ -158,10 +154,6 @@ func slotOf(t testing.TB, highest []byte) string {
 }
 
 func TestAcceptsOverTheLimitAreNotLetIn(t *testing.T) {
-	bothWaysAlone(t, testAcceptsOverTheLimitAreNotLetIn)
-}
-
-func testAcceptsOverTheLimitAreNotLetIn(t *testing.T) {
 	w := newTestCluster(t)
 	post := func(commands string) (*http.Response, []byte) {
 		return w.acceptor.call(t, http.MethodPost, "/accept",
@@ -185,10 +177,6 @@ func testAcceptsOverTheLimitAreNotLetIn(t *testing.T) {
 
 // TestTheLargestValueIsLearnedByAll, also by a learner that starts later.
 func TestTheLargestValueIsLearnedByAll(t *testing.T) {
-	bothWaysAlone(t, testTheLargestValueIsLearnedByAll)
-}
-
-func testTheLargestValueIsLearnedByAll(t *testing.T) {
 	flags := []string{"--learners", "learner2", "--max-value-bytes", fmt.Sprint(config.MaxValueLimit)}
 	w := newTestCluster(t, flags...)
 	second := start(t, w.book, "learner2", flags...)

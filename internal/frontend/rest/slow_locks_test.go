@@ -16,10 +16,6 @@ import (
 // TestAQueueKeepsTheOrderOfArrival: whatever the ids of the leases are, and they are
 // the keys under which the places are stored.
 func TestAQueueKeepsTheOrderOfArrival(t *testing.T) {
-	bothWaysAlone(t, testAQueueKeepsTheOrderOfArrival)
-}
-
-func testAQueueKeepsTheOrderOfArrival(t *testing.T) {
 	w := newTestCluster(t)
 	leases := []string{"00000000000000ff", "0000000000000001", "0000000000000010", "000000000000000f"}
 	for _, root := range []string{"/lock/", "/election/"} {
@@ -53,9 +49,7 @@ func testAQueueKeepsTheOrderOfArrival(t *testing.T) {
 	}
 }
 
-func TestALockIsHeldByOneAtATime(t *testing.T) { bothWaysAlone(t, testALockIsHeldByOneAtATime) }
-
-func testALockIsHeldByOneAtATime(t *testing.T) {
+func TestALockIsHeldByOneAtATime(t *testing.T) {
 	w := newTestCluster(t)
 	for root, q := range map[string]kv.Queue{"/lock/": kv.Locks, "/election/": kv.Elections} {
 		first := w.acquired(t, root+"a%20b", `{"ttl":"20s","value":"me"}`, http.StatusOK)

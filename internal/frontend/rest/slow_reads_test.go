@@ -5,22 +5,20 @@ package rest
 import (
 	"encoding/json"
 	"net/http"
-	"net/http/httptest"
 	"strconv"
 	"strings"
 	"testing"
 
 	"paxos/client"
-	"paxos/internal/node/httpio"
+	"paxos/internal/frontend/rest/reads"
 	"paxos/internal/store/storehttp"
 	"paxos/test/support/testutil"
 )
 
 // TestAReadIsAsFreshAsItSays: without a quorum a linearizable read is refused,
 // and whoever wants less gets it, labelled.
-func TestAReadIsAsFreshAsItSays(t *testing.T) { bothWays(t, testAReadIsAsFreshAsItSays) }
-
-func testAReadIsAsFreshAsItSays(t *testing.T) {
+func TestAReadIsAsFreshAsItSays(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	written := w.put(t, "k", "x")
 	// How old a state is, a learner knows once it has asked the acceptors.
@@ -61,13 +59,13 @@ func testAReadIsAsFreshAsItSays(t *testing.T) {
 	}
 }
 
-// The fast listener uses the stream. gin gets a precondition that holds, and that a stream cannot carry. The test
-// runs alone, because a learner's refusal has only half a second to arrive.
+// The client service reads over the stream, and the learner gets the same request. The test runs alone, because a
+// learner's refusal has only half a second to arrive.
 func TestAReadOverTheStreamIsAnsweredAsARequestIs(t *testing.T) {
 	w := newTestCluster(t, "--request-timeout", "2s")
 	escape := strings.NewReplacer(" ", "%20", "é", "%C3%A9", "ö", "%C3%B6")
 	for key, value := range map[string]string{"a": "plain", "b": "\xff\x00", "empty": "", "é / ö": "ü",
-		"large": strings.Repeat("x", httpio.FastBytes+1)} {
+		"large": strings.Repeat("x", reads.StreamedValueBytes+1)} {
 		w.put(t, escape.Replace(key), value)
 	}
 	_, b := w.client.post(t, "/lease", `{"ttl":"100s"}`)
@@ -75,12 +73,6 @@ func TestAReadOverTheStreamIsAnsweredAsARequestIs(t *testing.T) {
 	testutil.Must(t, json.Unmarshal(b, &lease))
 	w.put(t, "leased?lease="+lease.ID.String(), "l")
 	w.openReads(t)
-	requesting := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
-		r.Header.Set("If-None-Match", `"999"`)
-		w.client.routed.Router.Engine.ServeHTTP(out, r)
-	}))
-	defer requesting.Close()
-	both := &comparison{w.client, requesting}
 	for _, c := range []struct {
 		path, header string
 		status       int
@@ -103,20 +95,35 @@ func TestAReadOverTheStreamIsAnsweredAsARequestIs(t *testing.T) {
 		}
 		class := strconv.Itoa(c.status / 100) // the probe that follows a failure gets 404
 		before := w.learner.streamedAs(t, class)
-		got := both.same(t, requestText("GET /kv/"+c.path, "", headers...))
+		got := w.askBoth(t, requestText("GET /kv/"+c.path, "", headers...))
 		// What the learner leaves to a request is not counted.
 		streamed := w.learner.streamedAs(t, class) > before
 		left := c.status == 504 || strings.HasPrefix(c.path, "large")
-		if got.status != c.status || !got.fast || streamed == left {
-			t.Errorf("%s, %s: %d %s, over the fast listener %v, over the stream %v", c.path, c.header, got.status,
-				got.body, got.fast, streamed)
+		if got.status != c.status || streamed == left {
+			t.Errorf("%s, %s: %d %s, over the stream %v", c.path, c.header, got.status, got.body, streamed)
 		}
 	}
 	w.acceptor.stop()
 	before := w.learner.streamed(t)
-	got := both.same(t, requestText("GET /kv/a?timeout=2s", "", "Accept: application/json"))
+	got := w.askBoth(t, requestText("GET /kv/a?timeout=2s", "", "Accept: application/json"))
 	if got.status != http.StatusServiceUnavailable || !strings.Contains(got.body, "no-quorum") ||
 		w.learner.streamed(t) == before {
 		t.Errorf("without a quorum: %+v", got)
 	}
+}
+
+// askBoth sends the same bytes to the client service and the learner, checks that the answers are equal, and returns
+// one. It repeats a read in the same case as getInTime.
+func (w *testCluster) askBoth(t testing.TB, text string) rawResponse {
+	t.Helper()
+	var got, want rawResponse
+	testutil.Until(t, "the learner answers in time", func() bool {
+		got, want = ask(t, w.client.address, text), ask(t, w.learner.address, text)
+		return !strings.Contains(got.body, "gave no answer within")
+	})
+	if got.status != want.status || got.head != want.head || got.body != want.body {
+		t.Errorf("%.300q: the client service answers\n%d\n%s\n%s\nand the learner\n%d\n%s\n%s", text, got.status,
+			got.head, got.body, want.status, want.head, want.body)
+	}
+	return got
 }

@@ -143,13 +143,9 @@ func TestWhoListensIsNotHungUpOn(t *testing.T) {
 // TestIdleConnectionsOutliveThoseOfLoadBalancers: one that is closed first here gets
 // the balancer's next request, and its user a 502.
 func TestIdleConnectionsOutliveThoseOfLoadBalancers(t *testing.T) {
-	bothWays(t, testIdleConnectionsOutliveThoseOfLoadBalancers)
-}
-
-func testIdleConnectionsOutliveThoseOfLoadBalancers(t *testing.T) {
+	t.Parallel()
 	const kept = 10 * time.Minute
 	if got := start(t, newBook(), "client1").routed.HTTP.IdleTimeout; got <= kept {
-		t.Errorf("connections may be idle for %v over net/http, and %v on the fast path, want more than %v", got,
-			got, kept)
+		t.Errorf("connections may be idle for %v, want more than %v", got, kept)
 	}
 }

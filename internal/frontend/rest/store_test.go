@@ -29,9 +29,8 @@ func (w *testCluster) put(t testing.TB, key, value string, headers ...string) cl
 // both are who answers reads: a learner, and a client service for it.
 func (w *testCluster) both() []*testNode { return []*testNode{w.learner, w.client} }
 
-func TestAKeyIsWrittenReadAndDeleted(t *testing.T) { bothWays(t, testAKeyIsWrittenReadAndDeleted) }
-
-func testAKeyIsWrittenReadAndDeleted(t *testing.T) {
+func TestAKeyIsWrittenReadAndDeleted(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	first := w.put(t, "config/color", "red")
 	if first.Revision != 2 || !first.Succeeded || first.Key == nil || first.Key.Create != 2 || first.Key.Version != 1 ||
@@ -99,9 +98,8 @@ func testAKeyIsWrittenReadAndDeleted(t *testing.T) {
 	}
 }
 
-func TestValuesAreAnyBytes(t *testing.T) { bothWays(t, testValuesAreAnyBytes) }
-
-func testValuesAreAnyBytes(t *testing.T) {
+func TestValuesAreAnyBytes(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for name, value := range map[string]string{"empty": "", "bytes": "\xff\x00\xfe", "nul": "\x00",
 		"text": "ção <&> \u2028"} {
@@ -122,9 +120,8 @@ func testValuesAreAnyBytes(t *testing.T) {
 	}
 }
 
-func TestKeysAreAnyText(t *testing.T) { bothWays(t, testKeysAreAnyText) }
-
-func testKeysAreAnyText(t *testing.T) {
+func TestKeysAreAnyText(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for path, key := range map[string]string{"a/b": "a/b", "a%2Fb%20c": "a/b c", "a+b": "a+b", "%2B": "+", "/a": "/a",
 		"a/": "a/", "%C3%A7": "ç", "100%25": "100%", "%3F%23": "?#", "..%2F..": "../.."} {
@@ -137,9 +134,8 @@ func testKeysAreAnyText(t *testing.T) {
 	}
 }
 
-func TestOneKeyIsChangedByWhatItIs(t *testing.T) { bothWays(t, testOneKeyIsChangedByWhatItIs) }
-
-func testOneKeyIsChangedByWhatItIs(t *testing.T) {
+func TestOneKeyIsChangedByWhatItIs(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	post := func(key, body string, status int) client.Written {
 		t.Helper()
@@ -183,9 +179,8 @@ func testOneKeyIsChangedByWhatItIs(t *testing.T) {
 	wantProblem(t, "too much", r, b, http.StatusUnprocessableEntity, "urn:paxos:overflow")
 }
 
-func TestConditionsGuardAWrite(t *testing.T) { bothWays(t, testConditionsGuardAWrite) }
-
-func testConditionsGuardAWrite(t *testing.T) {
+func TestConditionsGuardAWrite(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "k", "1", "If-None-Match", "*")
 	r, b := w.client.call(t, http.MethodPut, "/kv/k", []byte("2"), "If-None-Match", "*")
@@ -214,10 +209,7 @@ func testConditionsGuardAWrite(t *testing.T) {
 }
 
 func TestARangeComesInPagesOfOneRevision(t *testing.T) {
-	bothWays(t, testARangeComesInPagesOfOneRevision)
-}
-
-func testARangeComesInPagesOfOneRevision(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for i := range 7 {
 		w.put(t, fmt.Sprintf("p/%d", i), "old")
@@ -268,9 +260,8 @@ func testARangeComesInPagesOfOneRevision(t *testing.T) {
 	}
 }
 
-func TestATransactionIsExecutedWhole(t *testing.T) { bothWays(t, testATransactionIsExecutedWhole) }
-
-func testATransactionIsExecutedWhole(t *testing.T) {
+func TestATransactionIsExecutedWhole(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "a", "1")
 	status, b := w.client.post(t, "/txn",
@@ -310,10 +301,7 @@ func testATransactionIsExecutedWhole(t *testing.T) {
 }
 
 func TestAnAnswerIsTheSameForTheSameKey(t *testing.T) {
-	bothWays(t, testAnAnswerIsTheSameForTheSameKey)
-}
-
-func testAnAnswerIsTheSameForTheSameKey(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	second := start(t, w.book, "client2")
 	testutil.Must(t, second.loop.Submit(t.Context(), paxos.Envelope{To: second.id,
@@ -344,9 +332,8 @@ func testAnAnswerIsTheSameForTheSameKey(t *testing.T) {
 	}
 }
 
-func TestWhatWasCompactedIsGone(t *testing.T) { bothWays(t, testWhatWasCompactedIsGone) }
-
-func testWhatWasCompactedIsGone(t *testing.T) {
+func TestWhatWasCompactedIsGone(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for _, v := range []string{"1", "2", "3"} {
 		w.put(t, "k", v)

@@ -79,9 +79,8 @@ func (p *peer) ask(t testing.TB, to paxos.NodeID, m paxos.Message) paxos.Message
 	}
 }
 
-func TestStreamsAreRefusedWithAReason(t *testing.T) { bothWays(t, testStreamsAreRefusedWithAReason) }
-
-func testStreamsAreRefusedWithAReason(t *testing.T) {
+func TestStreamsAreRefusedWithAReason(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for name, c := range map[string]struct {
 		headers []string
@@ -122,10 +121,7 @@ func TestAStreamTakesWhatTheRoleTakes(t *testing.T) {
 }
 
 func TestMessagesOnAStreamThatAreForOthersAreRejectedAndTheStreamGoesOn(t *testing.T) {
-	bothWays(t, testMessagesOnAStreamThatAreForOthersAreRejectedAndTheStreamGoesOn)
-}
-
-func testMessagesOnAStreamThatAreForOthersAreRejectedAndTheStreamGoesOn(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	s := dial(t, w.acceptor, "proposer9")
 	before := w.acceptor.loop.Counts().Rejected.Load()
@@ -146,10 +142,7 @@ func testMessagesOnAStreamThatAreForOthersAreRejectedAndTheStreamGoesOn(t *testi
 }
 
 func TestTheThreeWaysInGiveTheSameAnswer(t *testing.T) {
-	bothWays(t, testTheThreeWaysInGiveTheSameAnswer)
-}
-
-func testTheThreeWaysInGiveTheSameAnswer(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	s := dial(t, w.acceptor, "proposer9")
 	ballot := paxos.Ballot{Number: 1000, Proposer: "proposer9", Start: 1}
@@ -194,10 +187,7 @@ func testTheThreeWaysInGiveTheSameAnswer(t *testing.T) {
 }
 
 func TestAnswersComeInTheFormThatIsAskedFor(t *testing.T) {
-	bothWays(t, testAnswersComeInTheFormThatIsAskedFor)
-}
-
-func testAnswersComeInTheFormThatIsAskedFor(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	r, b := w.acceptor.call(t, http.MethodPost, "/survey", []byte("{}"), "Accept", httpio.BinaryForm)
 	if e, err := paxos.DecodeEnvelope(b); err != nil || e.Message.Kind() != paxos.KindSurveyed ||

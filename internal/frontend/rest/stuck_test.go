@@ -36,10 +36,7 @@ func concrete(path string) string {
 
 // TestWhoeverStopsDoesNotCallACommandNotApplied (docs/design/protocol.md, Exactly once).
 func TestWhoeverStopsDoesNotCallACommandNotApplied(t *testing.T) {
-	bothWays(t, testWhoeverStopsDoesNotCallACommandNotApplied)
-}
-
-func testWhoeverStopsDoesNotCallACommandNotApplied(t *testing.T) {
+	t.Parallel()
 	n := start(t, newBook(), "client1")
 	for _, err := range []error{node.ErrStopped, context.DeadlineExceeded, context.Canceled} {
 		if p := storehttp.Problem(n.server.LoopError(err, paxos.KindPropose)); p.Status != http.StatusGatewayTimeout ||
@@ -74,9 +71,8 @@ func testWhoeverStopsDoesNotCallACommandNotApplied(t *testing.T) {
 	}
 }
 
-func TestANodeThatKnowsNoClusterSaysSo(t *testing.T) { bothWays(t, testANodeThatKnowsNoClusterSaysSo) }
-
-func testANodeThatKnowsNoClusterSaysSo(t *testing.T) {
+func TestANodeThatKnowsNoClusterSaysSo(t *testing.T) {
+	t.Parallel()
 	n := start(t, newBook(), "proposer1")
 	r, b := n.call(t, http.MethodPost, "/propose", []byte(`{"value":"x"}`))
 	wantProblem(t, "a proposal", r, b, http.StatusServiceUnavailable, "not-initialised",

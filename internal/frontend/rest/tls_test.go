@@ -14,12 +14,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestAClusterWithTLSServesItsUsers(t *testing.T) { bothWays(t, testAClusterWithTLSServesItsUsers) }
-
-func testAClusterWithTLSServesItsUsers(t *testing.T) {
+func TestAClusterWithTLSServesItsUsers(t *testing.T) {
+	t.Parallel()
 	w, a := newSecureCluster(t)
 	user := w.client.as(a.Client())
-	for _, path := range []string{"/kv/a", "/kv/a?prev"} { // by internal/http/http1, and by net/http
+	for _, path := range []string{"/kv/a", "/kv/a?prev"} {
 		if r, b := user.call(t, http.MethodPut, path, []byte("some value")); r.StatusCode != http.StatusOK {
 			t.Errorf("PUT %s: %d %s", path, r.StatusCode, b)
 		}
@@ -35,9 +34,8 @@ func testAClusterWithTLSServesItsUsers(t *testing.T) {
 	}
 }
 
-func TestWithoutTLSTheWayOutIsSaid(t *testing.T) { bothWays(t, testWithoutTLSTheWayOutIsSaid) }
-
-func testWithoutTLSTheWayOutIsSaid(t *testing.T) {
+func TestWithoutTLSTheWayOutIsSaid(t *testing.T) {
+	t.Parallel()
 	w, _ := newSecureCluster(t)
 	for _, n := range w.all() {
 		for _, path := range []string{"/health", "/kv/a", "/nowhere"} {
@@ -49,9 +47,8 @@ func testWithoutTLSTheWayOutIsSaid(t *testing.T) {
 	wantProblem(t, "a put", r, b, http.StatusBadRequest, "urn:paxos:needs-tls")
 }
 
-func TestNodesSpeakForThemselvesOnly(t *testing.T) { bothWays(t, testNodesSpeakForThemselvesOnly) }
-
-func testNodesSpeakForThemselvesOnly(t *testing.T) {
+func TestNodesSpeakForThemselvesOnly(t *testing.T) {
+	t.Parallel()
 	w, a := newSecureCluster(t)
 	learner := w.acceptor.as(a.Client(a.Node(t, certs.Node{Role: paxos.LearnerRole, ID: "learner1"})))
 	for what, c := range map[string]struct {
@@ -75,10 +72,7 @@ func testNodesSpeakForThemselvesOnly(t *testing.T) {
 // TestAStreamCarriesWhatTheRoleSends: a learner asks, and may not lead. It is one that the
 // cluster lacks, to which the acceptor says nothing else.
 func TestAStreamCarriesWhatTheRoleSends(t *testing.T) {
-	bothWays(t, testAStreamCarriesWhatTheRoleSends)
-}
-
-func testAStreamCarriesWhatTheRoleSends(t *testing.T) {
+	t.Parallel()
 	w, a := newSecureCluster(t)
 	dir, self := t.TempDir(), certs.Node{Role: paxos.LearnerRole, ID: "learner2"}
 	a.Write(t, dir, a.Node(t, self))

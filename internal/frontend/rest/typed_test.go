@@ -15,10 +15,7 @@ import (
 // TestAClientServiceReadsAsALearnerDoes: what a front end without HTTP calls gives the same, whether
 // the state is in the same process or at a learner elsewhere.
 func TestAClientServiceReadsAsALearnerDoes(t *testing.T) {
-	bothWays(t, testAClientServiceReadsAsALearnerDoes)
-}
-
-func testAClientServiceReadsAsALearnerDoes(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	s := w.client.server.writes.Store()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)

@@ -11,10 +11,7 @@ import (
 
 // TestARequestForAClientServiceIsToldSo by nodes of other roles, before anything else.
 func TestARequestForAClientServiceIsToldSo(t *testing.T) {
-	bothWays(t, testARequestForAClientServiceIsToldSo)
-}
-
-func testARequestForAClientServiceIsToldSo(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	hint := func(n *testNode, method, path string) string {
 		r, b := n.call(t, method, path, nil)

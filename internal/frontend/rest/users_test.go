@@ -50,9 +50,7 @@ func take(t *testing.T, address string, steps ...step) {
 	}
 }
 
-func TestTheLifeOfUsers(t *testing.T) { bothWaysAlone(t, testTheLifeOfUsers) }
-
-func testTheLifeOfUsers(t *testing.T) {
+func TestTheLifeOfUsers(t *testing.T) {
 	w := newTestCluster(t, "--request-timeout=10s")
 	w.raise(t)
 	root, reader, writer := client.Basic("root", "secret"), client.Basic("reader", "read"),

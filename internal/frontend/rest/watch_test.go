@@ -14,10 +14,7 @@ import (
 )
 
 func TestAWatchTellsEveryChangeOnceInOrder(t *testing.T) {
-	bothWays(t, testAWatchTellsEveryChangeOnceInOrder)
-}
-
-func testAWatchTellsEveryChangeOnceInOrder(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "a/1", "before")
 	for _, n := range w.both() {
@@ -46,9 +43,8 @@ func testAWatchTellsEveryChangeOnceInOrder(t *testing.T) {
 	}
 }
 
-func TestAWatchOfTheFutureWaits(t *testing.T) { bothWays(t, testAWatchOfTheFutureWaits) }
-
-func testAWatchOfTheFutureWaits(t *testing.T) {
+func TestAWatchOfTheFutureWaits(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for _, n := range w.both() {
 		_, b := n.get(t, "/kv/?prefix&count_only")
@@ -72,9 +68,8 @@ func testAWatchOfTheFutureWaits(t *testing.T) {
 }
 
 // TestAWatchEndsWithItsNode: whoever watches is to ask elsewhere at once.
-func TestAWatchEndsWithItsNode(t *testing.T) { bothWays(t, testAWatchEndsWithItsNode) }
-
-func testAWatchEndsWithItsNode(t *testing.T) {
+func TestAWatchEndsWithItsNode(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for _, n := range []*testNode{w.client, w.learner} {
 		watch := n.watch(t, "prefix=")
@@ -96,10 +91,6 @@ func testAWatchEndsWithItsNode(t *testing.T) {
 }
 
 func TestASlowWatcherIsToldThatItMissedSomething(t *testing.T) {
-	bothWaysAlone(t, testASlowWatcherIsToldThatItMissedSomething)
-}
-
-func testASlowWatcherIsToldThatItMissedSomething(t *testing.T) {
 	w := newTestCluster(t)
 	watch := w.learner.watch(t, "prefix=")
 	if _, err := watch.next(); err != nil {
@@ -139,9 +130,8 @@ func testASlowWatcherIsToldThatItMissedSomething(t *testing.T) {
 // TestAWatchOutlivesItsLearners: two die behind the service, one after the
 // other, and the second comes back; the watch has no gap and tells nothing
 // twice.
-func TestAWatchOutlivesItsLearners(t *testing.T) { bothWays(t, testAWatchOutlivesItsLearners) }
-
-func testAWatchOutlivesItsLearners(t *testing.T) {
+func TestAWatchOutlivesItsLearners(t *testing.T) {
+	t.Parallel()
 	flags := []string{"--learners", "learner2"}
 	w := newTestCluster(t, flags...)
 	second := w.startLearner(t, "learner2", flags...)

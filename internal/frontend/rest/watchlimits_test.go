@@ -21,9 +21,7 @@ func (n *testNode) watches() *store.WatchLimit {
 	return n.server.parts.Learners.Watches
 }
 
-func TestTooManyWatchesAreRefused(t *testing.T) { bothWaysAlone(t, testTooManyWatchesAreRefused) }
-
-func testTooManyWatchesAreRefused(t *testing.T) {
+func TestTooManyWatchesAreRefused(t *testing.T) {
 	w := newTestCluster(t)
 	for _, n := range w.both() {
 		n.watches().Budget = &budget.Budget{Open: budget.NewAccount(budget.Terms{Size: 2 * store.WatchBytes}),
@@ -64,9 +62,8 @@ func wantBrowserToComeBack(t *testing.T, n *testNode, why string) {
 	}
 }
 
-func TestAWaitForALockEndsWithItsNode(t *testing.T) { bothWays(t, testAWaitForALockEndsWithItsNode) }
-
-func testAWaitForALockEndsWithItsNode(t *testing.T) {
+func TestAWaitForALockEndsWithItsNode(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
 	next := w.acquired(t, "/lock/l?timeout=500ms&queue", `{"ttl":"1h"}`, http.StatusAccepted)

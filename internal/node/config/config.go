@@ -65,8 +65,7 @@ type Settings struct {
 	RequestTimeout time.Duration
 	MaxConnections int
 
-	FastPath bool     // internal/http/http1 answers frequent requests before gin sees them
-	Tuning   []string // what internal/base/tuning adapts
+	Tuning []string // what internal/base/tuning adapts
 
 	LogLevel  string
 	LogFormat string
@@ -115,8 +114,6 @@ func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 	set.DurationVar(&s.RequestTimeout, "request-timeout", 1500*time.Millisecond,
 		"timeout of a request that does not set ?timeout=")
 	set.IntVar(&s.MaxConnections, "max-connections", 20000, "limit of open HTTP connections; more wait to be accepted")
-	set.BoolVar(&s.FastPath, "fast-path", true,
-		"answer frequent reads and writes of keys without gin, for less CPU; false: gin answers every request")
 	set.StringSliceVar(&s.Tuning, "tuning", []string{"all"},
 		"automatic tuning to the load: all, none, or some of "+strings.Join(tuning.Names, ", "))
 	set.StringVar(&s.LogLevel, "log-level", "info", "debug, info, warn or error")

@@ -3,7 +3,6 @@ package httpbase
 import (
 	"fmt"
 	stdlog "log"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -50,9 +49,6 @@ func (l *limitedLog) pass(now time.Time) (more string, ok bool) {
 	l.next, l.skipped = now.Add(faultEvery), 0
 	return more, true
 }
-
-// Panicked records the panic of a handler. Call it during the panic.
-func (f *Faults) Panicked(why any) { f.panic(fmt.Sprintf("%v\n%s", why, debug.Stack())) }
 
 func (f *Faults) panic(text string) {
 	f.Panics.Add(1)

@@ -56,7 +56,6 @@ func TestFaultsAreLoggedOnceInAWhile(t *testing.T) {
 	for range 3 {
 		f.AcceptFailed(errors.New("too many open files"))
 		f.Logger().Print("http: panic serving 127.0.0.1:1: as planted\ngoroutine 7")
-		f.Panicked("as planted")
 	}
 	if len(heard.lines) != 2 || !strings.Contains(heard.lines[0], "too many open files") ||
 		!strings.Contains(heard.lines[1], "as planted") {

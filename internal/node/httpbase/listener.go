@@ -88,14 +88,7 @@ func (c *countedConn) Close() error {
 	return c.Conn.Close()
 }
 
-// CloseWrite ends the output and leaves the input open: net/http does so before it closes a
-// connection on which the client still sends.
-func (c *countedConn) CloseWrite() error {
-	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
-		return half.CloseWrite()
-	}
-	return errors.ErrUnsupported
-}
+func (c *countedConn) CloseWrite() error { return closeWrite(c.Conn) }
 
 func (c *countedConn) SyscallConn() (syscall.RawConn, error) {
 	if has, ok := c.Conn.(syscall.Conn); ok {

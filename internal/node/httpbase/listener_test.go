@@ -5,8 +5,6 @@ import (
 	"net"
 	"testing"
 	"time"
-
-	"paxos/internal/http/http1"
 )
 
 func TestAConnectionWithoutAPlaceIsAcceptedWhenAnotherCloses(t *testing.T) {
@@ -57,34 +55,4 @@ func TestAConnectionWithoutAPlaceIsAcceptedWhenAnotherCloses(t *testing.T) {
 	if err := errors.Join(second.Close(), third.Close()); err != nil {
 		t.Error(err)
 	}
-}
-
-// Streams between nodes write to it without waiting.
-func TestTheSocketOfAnAcceptedConnectionIsFound(t *testing.T) {
-	inner, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	l := http1.New(http1.Options{FirstTimeout: time.Minute, IdleTimeout: time.Minute, ReadTimeout: time.Minute,
-		WriteTimeout: time.Minute, Route: func(*http1.Request) http1.Handler { return nil }})
-	served := make(chan struct{})
-	go func() { l.Serve(LimitConnections(inner, ConnectionLimits{Most: 2})); close(served) }()
-	c, err := net.Dial("tcp", inner.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := c.Write([]byte("POST /notify HTTP/1.1\r\nHost: x\r\n\r\n")); err != nil {
-		t.Fatal(err)
-	}
-	accepted, err := l.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, ok := Innermost(accepted).(*net.TCPConn); !ok {
-		t.Errorf("of %T the innermost connection is %T", accepted, Innermost(accepted))
-	}
-	if err := errors.Join(accepted.Close(), c.Close(), l.Close()); err != nil {
-		t.Error(err)
-	}
-	<-served
 }

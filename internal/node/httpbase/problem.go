@@ -2,6 +2,7 @@ package httpbase
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -82,7 +83,7 @@ func Problem(err error) *ProblemDetails {
 	case !errors.As(serve.FromBudget(err), &e):
 		return NewProblem("internal", http.StatusInternalServerError, err.Error(), "")
 	}
-	code, status := e.Code, statuses[e.Code]
+	code, status := e.Code, cmp.Or(e.Status, statuses[e.Code])
 	if code == serve.Behind {
 		code = serve.NotAppliedYet
 	}

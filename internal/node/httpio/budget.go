@@ -2,25 +2,19 @@ package httpio
 
 import (
 	"context"
-	"net"
 	"net/http"
 	"time"
 
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/base/budget"
-	"paxos/internal/http/http1"
 )
 
-type connKey struct{}
-
-func connOf(ctx context.Context) net.Conn {
-	c, _ := ctx.Value(connKey{}).(net.Conn)
-	return c
-}
-
 // IsSurplus reports whether a request's connection is only for peers, probes and renewals. See budget.Port.
-func IsSurplus(c *gin.Context) bool { return http1.IsSurplus(connOf(c.Request.Context())) }
+func IsSurplus(c *gin.Context) bool {
+	conn := connOf(c.Request.Context())
+	return conn != nil && conn.Held.IsSurplus()
+}
 
 // TicketOf returns the ticket that InParts has made for a request.
 func TicketOf(c *gin.Context) *budget.Ticket { return budget.TicketOf(c.Request.Context()) }

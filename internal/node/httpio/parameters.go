@@ -17,6 +17,9 @@ import (
 // be ignored, and the answer would be to another question.
 func Known(names ...string) gin.HandlerFunc {
 	return Handle(func(c *gin.Context) error {
+		if c.Request.URL.RawQuery == "" {
+			return nil
+		}
 		query, err := url.ParseQuery(c.Request.URL.RawQuery)
 		if err != nil {
 			return BadRequest(fmt.Errorf("the parameters cannot be read: %w", err), "")

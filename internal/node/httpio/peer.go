@@ -4,28 +4,33 @@ import (
 	"context"
 	"net"
 
-	"paxos/internal/http/http1"
+	"paxos/internal/node/httpbase"
 	"paxos/internal/security/certs"
 )
 
-type peerKey struct{}
+type connKey struct{}
 
-// WithPeer is the ConnContext of an http.Server behind an http1.Listener, whose Secure
-// gives certs.Names for each connection with TLS.
-func WithPeer(ctx context.Context, c net.Conn) context.Context {
-	ctx = context.WithValue(ctx, connKey{}, c)
-	if names, secure := http1.PeerOf(c).(certs.Names); secure {
-		return context.WithValue(ctx, peerKey{}, names)
-	}
-	return ctx
+// WithConn is the ConnContext of an http.Server whose connections come from an httpbase.Opener.
+func WithConn(ctx context.Context, c net.Conn) context.Context {
+	return context.WithValue(ctx, connKey{}, c)
 }
 
-// Peer gives for whom the certificate speaks with which a request came, by the request's
-// context. Requests of internal/http/http1 have the same in Request.Peer.
+// connOf returns the connection of a request, or nil if the server has no Opener.
+func connOf(ctx context.Context) *httpbase.Conn {
+	c, _ := ctx.Value(connKey{}).(*httpbase.Conn)
+	return c
+}
+
+// Peer returns the names in the certificate of a request's sender. ctx is the request's context.
 func Peer(ctx context.Context) certs.Names {
-	names, _ := ctx.Value(peerKey{}).(certs.Names)
-	return names
+	if c := connOf(ctx); c != nil {
+		return c.Names
+	}
+	return certs.Names{}
 }
 
 // IsSecure reports whether a request came over TLS.
-func IsSecure(ctx context.Context) bool { return ctx.Value(peerKey{}) != nil }
+func IsSecure(ctx context.Context) bool {
+	c := connOf(ctx)
+	return c != nil && c.TLS != nil
+}

@@ -9,7 +9,6 @@ import (
 
 	"paxos/internal/base/budget"
 	"paxos/internal/base/codec"
-	"paxos/internal/base/plaintext"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/serve"
 	"paxos/paxos"
@@ -24,35 +23,7 @@ func Fail(c *gin.Context, err error) {
 	if w, ok := partWriterOf(c); ok && w.refine != nil {
 		err = w.refine(c, err)
 	}
-	WriteProblem(Response{c}, httpbase.Problem(err))
-}
-
-// WriteProblem answers with a problem.
-func WriteProblem(w ResponseWriter, p *httpbase.ProblemDetails) {
-	switch p.Status {
-	case http.StatusServiceUnavailable, http.StatusTooManyRequests:
-		w.Header("Retry-After", "1")
-	case http.StatusUnauthorized:
-		w.Header("WWW-Authenticate", `Basic realm="paxos", charset="UTF-8"`)
-	case http.StatusUpgradeRequired:
-		w.Header("Connection", "Upgrade") // it goes with the header Upgrade (RFC 9110, section 7.8)
-	}
-	writeJSON(w, p.Status, "application/problem+json", p)
-}
-
-// Reply answers in JSON. It returns nil, so that a handler can end with it.
-func Reply(c *gin.Context, status int, v any) error {
-	writeJSON(Response{c}, status, "application/json", v)
-	return nil
-}
-
-func writeJSON(w ResponseWriter, status int, kind string, v any) {
-	b, err := httpbase.EncodeJSON(v)
-	if err != nil {
-		w.Write(http.StatusInternalServerError, "text/plain", []byte(err.Error()))
-		return
-	}
-	w.Write(status, kind, plaintext.JSON(b))
+	Send(c, ProblemResponse(c.Writer.Header(), httpbase.Problem(err)))
 }
 
 // ReadBody reads the whole body, up to limit bytes. It counts in the request's ticket until the request ends.

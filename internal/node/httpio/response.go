@@ -1,64 +1,57 @@
 package httpio
 
 import (
+	"net/http"
 	"strconv"
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/internal/http/http1"
+	"paxos/internal/base/plaintext"
+	"paxos/internal/node/httpbase"
 )
 
-// ResponseWriter writes an answer, over net/http or over internal/http/http1.
-type ResponseWriter interface {
-	Header(name, value string)
-	Number(name string, n uint64) // a header
-	// Buffer is what the body may be appended to, so that it need not be allocated.
-	Buffer() []byte
-	Write(status int, kind string, body []byte)
-	WriteStatus(status int) // without a body
+// Response is the status and the encoded body of an answer.
+type Response struct {
+	Status      int
+	ContentType string // "" if the answer has no body
+	Body        []byte
 }
 
-// Response writes through gin.
-type Response struct{ *gin.Context }
-
-// Number implements ResponseWriter.
-func (r Response) Number(name string, n uint64) { r.Header(name, strconv.FormatUint(n, 10)) }
-
-// Buffer implements ResponseWriter.
-func (r Response) Buffer() []byte { return make([]byte, 0, 512) }
-
-// Write implements ResponseWriter.
-func (r Response) Write(status int, kind string, body []byte) {
-	if err := coverEncoded(r.Context, body); err != nil {
-		Fail(r.Context, err)
-		return
+// Send answers with a response. It refuses a read whose body the budget has no room for.
+func Send(c *gin.Context, r Response) {
+	if r.ContentType == "" {
+		c.Status(r.Status)
+	} else if err := coverEncoded(c, r.Body); err != nil {
+		Fail(c, err)
+	} else {
+		c.Header("Content-Length", strconv.Itoa(len(r.Body))) // a client service reserves room by it
+		WriteBody(c, r.Status, r.ContentType, r.Body)
 	}
-	r.Header("Content-Length", strconv.Itoa(len(body))) // a relay needs it to tell a whole body from a part
-	WriteBody(r.Context, status, kind, body)
 }
 
-// WriteStatus implements ResponseWriter.
-func (r Response) WriteStatus(status int) { r.Status(status) }
-
-// FastResponse writes over internal/http/http1.
-type FastResponse struct{ *http1.Answer }
-
-// Header implements ResponseWriter.
-func (r FastResponse) Header(name, value string) { r.Add(name, value) }
-
-// Number implements ResponseWriter.
-func (r FastResponse) Number(name string, n uint64) {
-	r.Head = append(strconv.AppendUint(append(append(r.Head, name...), ": "...), n, 10), "\r\n"...)
+// Reply answers in JSON. It returns nil, so that a handler can end with it.
+func Reply(c *gin.Context, status int, v any) error {
+	Send(c, jsonResponse(status, "application/json", v))
+	return nil
 }
 
-// Buffer implements ResponseWriter.
-func (r FastResponse) Buffer() []byte { return r.Body[:0] }
-
-// Write implements ResponseWriter.
-func (r FastResponse) Write(status int, kind string, body []byte) {
-	r.Status, r.Body = status, body
-	r.Add("Content-Type", kind)
+// ProblemResponse encodes a problem, and adds the headers that its status requires.
+func ProblemResponse(header http.Header, p *httpbase.ProblemDetails) Response {
+	switch p.Status {
+	case http.StatusServiceUnavailable, http.StatusTooManyRequests:
+		header.Set("Retry-After", "1")
+	case http.StatusUnauthorized:
+		header.Set("WWW-Authenticate", `Basic realm="paxos", charset="UTF-8"`)
+	case http.StatusUpgradeRequired:
+		header.Set("Connection", "Upgrade") // it goes with the header Upgrade (RFC 9110, section 7.8)
+	}
+	return jsonResponse(p.Status, "application/problem+json", p)
 }
 
-// WriteStatus implements ResponseWriter.
-func (r FastResponse) WriteStatus(status int) { r.Status = status }
+func jsonResponse(status int, contentType string, v any) Response {
+	b, err := httpbase.EncodeJSON(v)
+	if err != nil {
+		return Response{http.StatusInternalServerError, "text/plain", []byte(err.Error())}
+	}
+	return Response{status, contentType, plaintext.JSON(b)}
+}

@@ -64,17 +64,13 @@ func needsCertificate(detail string) error {
 		"use an operator's certificate of this cluster, with the URI paxos:CLUSTER/operator/NAME")
 }
 
-// secure is the hook of the fast listener: it gives certs.Names for each connection with TLS.
-func (s *Server) secure(nc net.Conn, first []byte) (net.Conn, any, error) {
-	c, names, err := s.links.Hub.Dialer.Identity.Accept(nc, first, tlsnet.Terms{Policy: s.Settings.TLS.Policy})
-	switch {
-	case err != nil:
+// secure is tlsnet.Identity.Accept on the terms of this port. It reports each refusal.
+func (s *Server) secure(raw net.Conn, first []byte) (*tlsnet.Conn, certs.Names, error) {
+	c, names, err := s.links.Hub.Dialer.Identity.Accept(raw, first, tlsnet.Terms{Policy: s.Settings.TLS.Policy})
+	if err != nil {
 		s.port.Faults.HandshakeFailed(err)
-		return nil, nil, err
-	case c == nil:
-		return nil, nil, nil
 	}
-	return c, names, nil
+	return c, names, err
 }
 
 // checkSender refuses a message that its sender's certificate does not allow. Operators may send all.

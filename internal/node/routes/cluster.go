@@ -13,8 +13,7 @@ import (
 	"paxos/paxos"
 )
 
-// checkCluster refuses a request whose header tlsnet.HeaderCluster names another cluster. Every request with that
-// header passes here, because the fast path leaves unknown headers to gin.
+// checkCluster refuses a request whose header tlsnet.HeaderCluster names another cluster.
 //
 // Users' data needs the very same cluster. For the other routes a common origin is enough, and a node without a
 // cluster answers too: init, restore and recovery depend on that.

@@ -7,7 +7,6 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client/api"
-	"paxos/internal/http/http1"
 	"paxos/internal/node/httpio"
 )
 
@@ -18,8 +17,6 @@ type Frontend interface {
 	// Guards returns a class's middleware, to run before and after the check of certificates.
 	Guards(Class) (before, after []gin.HandlerFunc)
 	AddRoutes(Groups)
-	// FastRouter returns the function that selects the handlers of the fast path, or nil.
-	FastRouter(*Router) func(*http1.Request) http1.Handler
 	// AnswerUnrouted may answer a request that has no route. Otherwise it returns the beginning of a hint, or "".
 	AnswerUnrouted(*gin.Context) (hint string, answered bool)
 
@@ -56,9 +53,8 @@ func (noFrontend) AnswerUnrouted(*gin.Context) (string, bool) {
 	return "this cluster has a state machine of its own, and no keys; ", false
 }
 
-func (noFrontend) ValueOf([]byte) (string, bool)                         { return "", false }
-func (noFrontend) AddRoutes(Groups)                                      {}
-func (noFrontend) FastRouter(*Router) func(*http1.Request) http1.Handler { return nil }
+func (noFrontend) ValueOf([]byte) (string, bool) { return "", false }
+func (noFrontend) AddRoutes(Groups)              {}
 func (noFrontend) ExportCheck() func(*gin.Context) error {
 	return func(*gin.Context) error { return nil }
 }

@@ -50,9 +50,6 @@ func (r *Router) metricOf(c *gin.Context) *metrics.Route {
 	return r.unrouted
 }
 
-// Metric returns the metric of a route.
-func (r *Router) Metric(key Key) *metrics.Route { return r.metrics[key] }
-
 // Has reports whether a route matches a method and an escaped path.
 func (r *Router) Has(method, path string) bool {
 	return slices.ContainsFunc(r.Routes, func(route Route) bool {

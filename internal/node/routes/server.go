@@ -14,8 +14,6 @@ import (
 	"paxos/acceptor"
 	"paxos/gossip"
 	"paxos/internal/base/metrics"
-	"paxos/internal/base/tuning"
-	"paxos/internal/http/http1"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/transport"
@@ -44,7 +42,6 @@ type Server struct {
 	*httpio.Endpoint
 	Router *Router
 	HTTP   *http.Server
-	Fast   *http1.Listener // accepts the connections, and hands them over to HTTP
 
 	role       Role
 	links      Links
@@ -62,7 +59,6 @@ type Server struct {
 const (
 	headerTimeout = 5 * time.Second
 	bodyTimeout   = 30 * time.Second
-	fastTimeout   = time.Second      // the part of these two that the fast path may use
 	idleTimeout   = 12 * time.Minute // longer than load balancers keep what they may still send into: up to 10 min
 	lastTimeout   = 200 * time.Millisecond
 	stuckAfter    = 10 * time.Second // a loop that did not turn for so long
@@ -78,7 +74,6 @@ func New(e *httpio.Endpoint, role Role, links Links, port Port) *Server {
 	s.program, _ = role.Machine.(program)
 	s.count.Store(&voteCount{confirmed: role.Acceptor == nil || role.Acceptor.Status().Standing != paxos.Member})
 	httpio.Quietly(func() { s.Router = s.routes() })
-	s.Fast = s.newListener()
 	s.HTTP = &http.Server{
 		Handler:           s.Router.Engine,
 		ReadHeaderTimeout: headerTimeout,
@@ -86,12 +81,7 @@ func New(e *httpio.Endpoint, role Role, links Links, port Port) *Server {
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    httpbase.FewBytes,
 		ErrorLog:          port.Faults.Logger(),
-		ConnState:         s.Fast.ConnState,
-		ConnContext:       httpio.WithPeer,
-	}
-	if s.Settings.FastPath { // the fast path may have used fastTimeout of each limit
-		s.HTTP.ReadHeaderTimeout -= fastTimeout
-		s.HTTP.ReadTimeout -= fastTimeout
+		ConnContext:       httpio.WithConn,
 	}
 	s.HTTP.RegisterOnShutdown(port.EndLife)
 	return s
@@ -108,25 +98,36 @@ func (s *Server) Serve(l net.Listener) error {
 	if s.program != nil {
 		running.Go(func() { s.followReadiness(s.Life) })
 	}
-	limits := httpbase.ConnectionLimits{Most: s.Settings.MaxConnections, Budget: s.Budget}
-	running.Go(func() { s.Fast.Serve(httpbase.LimitConnections(l, limits)) })
-	err := s.HTTP.Serve(s.Fast)
-	// Shutdown may close the listener a moment before net/http hears of it.
-	if errors.Is(err, http.ErrServerClosed) || errors.Is(err, net.ErrClosed) {
-		return nil
+	conns, failure := httpbase.NewQueue(), make(chan error, 1)
+	accepting, stop := context.WithCancel(context.Background())
+	go func() { failure <- s.accept(accepting, l, conns) }()
+	_ = s.HTTP.Serve(conns) // it returns when the queue is closed: by Shutdown, or by accept
+	stop()
+	return <-failure
+}
+
+// accept puts the connections of l into a queue, after their TLS handshakes. It closes the queue when it returns.
+func (s *Server) accept(ctx context.Context, l net.Listener, conns *httpbase.Queue) error {
+	defer conns.Close()
+	opener := httpbase.Opener{FirstBytes: 1, Timeout: headerTimeout}
+	if s.links.Hub.Dialer.Identity != nil {
+		opener.Secure = s.secure
 	}
-	return err
+	l = httpbase.LimitConnections(l, httpbase.ConnectionLimits{Most: s.Settings.MaxConnections, Budget: s.Budget})
+	return httpbase.AcceptEach(ctx, l, s.port.Faults.AcceptFailed, func(raw net.Conn) {
+		if c, err := opener.Open(ctx, raw); err == nil {
+			conns.Put(c)
+		}
+	})
 }
 
 // Shutdown lets requests finish until ctx ends. Then it stops the loop, so that those that still wait are answered
 // (that their outcome is unknown), and closes what is left.
 func (s *Server) Shutdown(ctx context.Context, stopLoop func()) {
 	wait := func(ctx context.Context) error {
-		drained := make(chan error, 1)
-		go func() { drained <- s.Fast.Shutdown(ctx) }()
 		err := s.HTTP.Shutdown(ctx)
 		s.port.EndLife()
-		return errors.Join(err, s.port.Frontend.WaitForStreams(ctx), <-drained)
+		return errors.Join(err, s.port.Frontend.WaitForStreams(ctx))
 	}
 	err := wait(ctx)
 	stopLoop()
@@ -134,33 +135,7 @@ func (s *Server) Shutdown(ctx context.Context, stopLoop func()) {
 		last, cancel := context.WithTimeout(context.Background(), lastTimeout)
 		_ = wait(last)
 		cancel()
-		s.Fast.Abort()
 		_ = s.HTTP.Close()
 		s.port.Frontend.CutStreams()
 	}
-}
-
-// newListener returns the listener in front of net/http. It does the TLS handshakes, and with --fast-path it answers
-// the requests of the frontend.
-func (s *Server) newListener() *http1.Listener {
-	options := http1.Options{
-		AllowHost:      s.port.Guard.AllowsHost,
-		CheckAllHosts:  s.port.Guard.ChecksAll,
-		OnPanic:        s.port.Faults.Panicked,
-		OnAcceptError:  s.port.Faults.AcceptFailed,
-		FirstTimeout:   headerTimeout,
-		IdleTimeout:    idleTimeout,
-		ReadTimeout:    fastTimeout,
-		WriteTimeout:   s.PartTimeout,
-		MaxBodyBytes:   httpio.FastBytes,
-		Budget:         s.Budget,
-		KeepHandedOver: !tuning.Has(s.Settings.Tuning, tuning.Connections),
-	}
-	if s.links.Hub.Dialer.Identity != nil {
-		options.Secure = s.secure
-	}
-	if s.Settings.FastPath {
-		options.Route = s.port.Frontend.FastRouter(s.Router)
-	}
-	return http1.New(options)
 }

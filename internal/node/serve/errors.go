@@ -48,6 +48,7 @@ type Error struct {
 	Command           *Command     // the command that it is about, if it may be in the log
 	Reason            paxos.Reason // of NotApplied
 	Answering, Needed *int         // of NoQuorum and the like: acceptors
+	Status            int          // of HTTP, if another node has reported the error; otherwise 0
 	Extra             any          // for the application that made the error
 }
 

@@ -47,10 +47,6 @@ type socket struct {
 	direct  *nonBlockingWriter
 	closing atomic.Bool
 
-	// Of SetSocketIO, or nil.
-	readNow  func([]byte) (int, error)
-	writeNow func([]byte) int // guarded by mu
-
 	mu    sync.Mutex
 	keeps bool   // WriteNow is at work: nothing is written
 	kept  []byte // to be written before all else
@@ -66,9 +62,6 @@ func (s *socket) Read(b []byte) (int, error) {
 		n := copy(b, s.read)
 		s.read = s.read[n:]
 		return n, nil
-	}
-	if s.readNow != nil {
-		return s.readNow(b)
 	}
 	return s.Conn.Read(b)
 }
@@ -94,13 +87,6 @@ func (s *socket) Write(b []byte) (int, error) {
 			return 0, err
 		}
 		return len(b), nil
-	case s.writeNow != nil:
-		n := s.writeNow(b)
-		if n == len(b) {
-			return n, nil
-		}
-		rest, err := s.Conn.Write(b[n:])
-		return n + rest, err
 	}
 	return s.Conn.Write(b)
 }
@@ -136,14 +122,6 @@ func (c *Conn) WriteNow(b []byte) (n int, kept bool) {
 		return 0, false
 	}
 	return n, kept
-}
-
-// SetSocketIO implements http1.Layer; crypto/tls keeps a part of a record over a temporary error. No Read may be under
-// way.
-func (c *Conn) SetSocketIO(read func([]byte) (int, error), write func([]byte) int) {
-	c.below.mu.Lock()
-	defer c.below.mu.Unlock()
-	c.below.readNow, c.below.writeNow = read, write
 }
 
 // Close implements net.Conn. It waits for nobody.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"io"
 	"net"
-	"syscall"
 	"testing"
 	"time"
 
@@ -87,30 +86,5 @@ func TestCloseWaitsForNobody(t *testing.T) {
 	testutil.Must(t, from.Close())
 	if took := time.Since(begun); took > 2*time.Second {
 		t.Errorf("it took %v", took)
-	}
-}
-
-func TestARecordSurvivesSocketIOInParts(t *testing.T) {
-	from, to := pair(t)
-	from.SetSocketIO(nil, func(b []byte) int {
-		n, _ := from.below.Conn.Write(b[:len(b)/2])
-		return n
-	})
-	calls := 0
-	to.SetSocketIO(func(b []byte) (int, error) {
-		if calls++; calls%2 == 0 {
-			return 0, syscall.EAGAIN
-		}
-		return to.below.Conn.Read(b[:1])
-	}, nil)
-	_, err := from.Write([]byte("whole"))
-	testutil.Must(t, err, to.SetReadDeadline(time.Now().Add(time.Minute)))
-	got := make([]byte, 16)
-	n, err := to.Read(got)
-	for err == syscall.EAGAIN {
-		n, err = to.Read(got)
-	}
-	if string(got[:n]) != "whole" || calls < 2*n {
-		t.Errorf("%q after %d calls: %v", got[:n], calls, err)
 	}
 }

@@ -104,7 +104,8 @@ func (p *Policy) cutAbove(c net.Conn, satisfied Requirement) {
 	})
 }
 
-// cut ends the output of c at once, and closes c in the background: Close waits for a handler of the fast path.
+// cut ends the output of c at once, and closes c in the background: Close calls back into the policy, whose lock
+// the caller holds.
 func cut(c net.Conn) {
 	if half, ok := c.(interface{ CloseWrite() error }); ok {
 		_ = half.CloseWrite() // or it is closed already

@@ -19,7 +19,6 @@ import (
 type Subscription struct {
 	store.Watch
 	Read          store.Read
-	Pager         store.Pager   // reads the present keys
 	ProgressEvery time.Duration // 0 stands for store.ProgressEvery
 	// Login identifies the caller again after the token of its feed has expired. If Login is nil, the watch ends then.
 	Login func(context.Context) (store.Caller, error)
@@ -31,6 +30,7 @@ type Stream struct {
 	store        *Store
 	status       query.Answer // of the state that last allowed the watch
 	needsPresent bool         // the present keys come next
+	pageSlot     paxos.Slot   // a learner that has applied it has the revision of the present keys
 }
 
 // Subscribe checks a subscription against the store, and decides where it begins. The stream need not be closed.
@@ -129,15 +129,23 @@ func (w *Stream) sendPresent(ctx context.Context, to store.WatchSink) error {
 	return err
 }
 
+// presentBytes is about the size of a page of the present keys.
+const presentBytes = 1 << 20
+
+// readPage keeps no state for the next page, because a slow reader would hold compacted history.
 func (w *Stream) readPage(ctx context.Context, ask kv.Range) (page kv.RangeResult, _ error) {
 	t := budget.TicketOf(ctx)
 	defer t.SetCaller(t.Caller())
 	t.JoinHost()
 	err := t.Fit(ctx, func() error {
 		return w.store.retryFor(ctx, w.store.node.CutOffAfter(), mayPassOrIsBusy, func(left time.Duration) error {
-			got, err := w.Pager(ctx, w.laterRead(max(left, time.Millisecond)), ask)
+			read := w.laterRead(max(left, time.Millisecond))
+			if ask.Revision != 0 {
+				read.Freshness = store.Freshness{Consistency: store.Session, Seen: w.pageSlot}
+			}
+			got, source, err := query.Page{Range: ask, Bytes: presentBytes}.Read(ctx, w.store.Source, read)
 			if err == nil {
-				page = got
+				page, w.pageSlot = got, source.Applied-1
 			}
 			return err
 		})

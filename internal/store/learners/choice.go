@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"paxos/internal/http/calls"
+	"paxos/internal/node/serve"
+	"paxos/internal/store/storehttp"
 	"paxos/paxos"
 )
 
@@ -31,16 +33,20 @@ const (
 	silent
 )
 
-// conditionOf returns what the result of a request shows about a learner.
-func conditionOf(got *Answer, err error) int32 {
+// conditionOf returns what the result of an attempt shows about a learner.
+func conditionOf(err error) int32 {
 	switch {
-	case err != nil:
+	case err == nil:
+		return working
+	case serve.CodeOf(err) == "":
 		return silent
-	case got.Status >= http.StatusInternalServerError:
+	case statusOf(err) >= http.StatusInternalServerError:
 		return lagging
 	}
 	return working
 }
+
+func statusOf(refusal error) int { return storehttp.Problem(refusal).Status }
 
 // learner is a learner at one address.
 type learner struct {

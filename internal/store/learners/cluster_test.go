@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"paxos/client/wire"
 	"paxos/internal/security/tlsnet"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
@@ -38,12 +37,11 @@ func TestLearnerOfAnotherClusterNeverAnswers(t *testing.T) {
 	defer c.Close()
 	ctx, read := t.Context(), store.Read{Timeout: 2 * time.Second}
 	errs := map[string]error{}
-	_, errs["a key"] = c.Ask(ctx, Question{Method: http.MethodGet, Timeout: read.Timeout, Read: &wire.Read{}, Key: "a",
-		Path: WithTimeout("/kv/a", url.Values{})})
+	_, errs["a key"] = c.Query(ctx, read, query.Range(&kv.Range{Span: kv.Span{Key: "a"}}))
 	_, errs["a query"] = c.Query(ctx, read, &query.Query{})
 	_, errs["a login"] = c.Login(ctx, store.Credentials{Token: "t"}, time.Minute)
 	_, errs["a wait"] = c.AwaitPlace(ctx, read, nil, &url.URL{Path: store.QueuePath(kv.Locks, "l")})
-	_, errs["a page"] = c.NewPager()(ctx, read, kv.Range{})
+	_, errs["a forwarded read"] = c.Forward(ctx, read, nil, &url.URL{Path: "/lease"})
 	for what, err := range errs {
 		if err == nil || !strings.Contains(err.Error(), "another cluster") {
 			t.Errorf("%s: got %v, want an error that names the other cluster", what, err)

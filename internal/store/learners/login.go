@@ -2,6 +2,7 @@ package learners
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"net/url"
 	"time"
@@ -18,20 +19,26 @@ const passwordTimeouts = 3
 
 // Login implements store.Authority: a learner checks the credentials.
 func (c *Client) Login(ctx context.Context, proof store.Credentials, ttl time.Duration) (store.Login, error) {
-	request, timeout := http.Request{Header: http.Header{}}, c.Timeout(0)
+	r := &request{method: http.MethodPost, path: "/auth/login", parameters: url.Values{"ttl": {ttl.String()}},
+		header: http.Header{}, token: proof.Token}
+	timeout := c.Timeout(0)
 	switch {
 	case proof.Token != "":
-		request.Header.Set("Authorization", "Bearer "+proof.Token)
 	case proof.Certificate != "":
-		request.Header.Set(storehttp.HeaderCertificate, url.PathEscape(proof.Certificate))
+		r.header.Set(storehttp.HeaderCertificate, url.PathEscape(proof.Certificate))
 	case proof.HasPassword():
-		request.SetBasicAuth(proof.Name, proof.Password)
+		(&http.Request{Header: r.header}).SetBasicAuth(proof.Name, proof.Password)
 		timeout = min(passwordTimeouts*timeout, serve.MaxTimeout)
 	}
-	ask := Question{Method: http.MethodPost, Header: request.Header, Timeout: timeout, login: true,
-		Path: WithTimeout("/auth/login", url.Values{"ttl": {ttl.String()}})}
 	var login client.Login
-	if err := c.get(ctx, ask, &login); err != nil || !login.Enabled {
+	err := c.ask(ctx, question{timeout: timeout}, func(at attempt) error {
+		response, err := c.fetchOne(ctx, at, r)
+		if err != nil {
+			return err
+		}
+		return json.Unmarshal(response.Body, &login)
+	})
+	if err != nil || !login.Enabled {
 		return store.Login{}, err
 	}
 	return store.Login{Identity: kv.Identity{User: login.User, Generation: uint64(login.Generation)}, Root: login.Root,

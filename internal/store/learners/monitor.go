@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"net/url"
 	"slices"
 	"time"
 
-	"paxos/client/wire"
 	"paxos/internal/store"
 )
 
@@ -71,16 +71,16 @@ func (c *Client) probe(l *learner) int32 {
 			<-opening
 		}
 	}
-	q := Question{Method: http.MethodHead, Read: &wire.Read{}, Key: store.ProbeKey,
-		Path: func(share time.Duration) string { return "/kv/" + store.ProbeKey + "?timeout=" + share.String() }}
-	got, err := c.askOne(c.closed, &q, attempt{l, c.closed, max(time.Until(end), timeout/2)})
+	at := attempt{l, c.closed, max(time.Until(end), timeout/2)}
+	_, err := c.readOnStream(&at, store.Read{}, store.ProbeKey)
+	if errors.Is(err, errNeedsRequest) { // unlike a query, this request need not wait for a turn
+		_, err = c.fetchOne(c.closed, at, &request{method: http.MethodGet, path: "/kv/" + store.ProbeKey,
+			parameters: url.Values{}})
+	}
 	if errors.Is(err, errFull) {
 		return l.condition.Load() // the learner was not asked
 	}
-	if err == nil {
-		got.Close()
-	}
-	return conditionOf(got, err)
+	return conditionOf(err)
 }
 
 // evacuate moves the open requests of a learner that has failed a probe, if another learner is in a better condition.

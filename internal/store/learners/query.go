@@ -1,68 +1,55 @@
 package learners
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"io"
+	"errors"
 	"math"
 	"net/http"
 	"strconv"
 	"time"
 
 	"paxos/client"
-	"paxos/client/wire"
 	"paxos/internal/base/budget"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
-	"paxos/internal/store/storehttp"
 )
 
 // queriesAtOnce limits concurrent query requests, because each needs a connection. Further queries take turns.
 const queriesAtOnce = 32
 
 // Query implements query.Source.
-func (c *Client) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
-	ask := Question{Method: http.MethodPost, Token: read.Caller.Token, Timeout: c.Timeout(read.Timeout), query: q,
-		queryAs: &read}
-	ask.Path = func(share time.Duration) string { return WithTimeout("/query", parameters(read))(share) }
-	if key, only := q.OnlyKey(); only && len(key) <= c.Settings.MaxKeyBytes && read.Consistency != store.Bounded {
-		ask.Key, ask.Read = key, &wire.Read{Freshness: Freshness(read.Consistency), Binary: true, Seen: read.Seen}
-	}
-	got, err := c.Ask(ctx, ask)
-	switch {
-	case err != nil:
+func (c *Client) Query(ctx context.Context, read store.Read, q *query.Query) (a query.Answer, _ error) {
+	begun := time.Now()
+	read.Consistency = cmp.Or(read.Consistency, store.Linearizable)
+	how := question{timeout: c.Timeout(read.Timeout), isCounted: q.Kind != query.Feed}
+	err := c.ask(ctx, how, func(at attempt) (err error) {
+		a, err = c.queryOne(ctx, at, read, q)
+		a.Source = store.Source{Consistency: read.Consistency, Learner: at.id, Revision: a.Revision,
+			Applied: a.Applied, Age: a.Source.Age}
+		return err
+	})
+	if err != nil {
 		return query.Answer{}, err
-	case got.call != nil:
-		return got.call.answer, got.call.err
-	case got.Status != http.StatusOK:
-		return query.Answer{}, got.decode(nil)
-	case got.read != nil:
-		defer got.Recycle()
-		got.Body = bytes.Clone(got.Body)
 	}
-	a, err := query.ReadAnswer(got.Body)
-	if err == nil {
-		err = q.Reserve(budget.TicketOf(ctx), a.Bytes())
+	if read.Consistency == store.Linearizable && a.Source.Age < 0 { // a stream tells no age for such a read
+		a.Source.Age = time.Since(begun).Milliseconds()
 	}
-	a.Source = store.Source{Consistency: cmp.Or(read.Consistency, store.Linearizable), Learner: got.from.id,
-		Revision: a.Revision, Applied: a.Applied, Age: got.age()}
-	return a, err
+	return a, q.Reserve(budget.TicketOf(ctx), a.Bytes())
 }
 
-// age returns the age in ms that the answer to a query tells, or -1. On a stream, the age is the only header.
-func (a *Answer) age() int64 {
-	text := a.Header.Get(client.HeaderAge)
-	if value, has := bytes.CutPrefix(a.Head, []byte(client.HeaderAge+":")); has {
-		text = string(bytes.TrimSpace(value))
+// queryOne asks one learner in the cheapest way: by a call, on the stream, or by a request.
+func (c *Client) queryOne(ctx context.Context, at attempt, read store.Read, q *query.Query) (query.Answer, error) {
+	if own := c.ownReader(at.learner); own != nil && q.Kind != query.Feed {
+		return call(ctx, at, own, read, q)
 	}
-	if text != "" { // an error would cost each linearizable read an allocation
-		if age, err := strconv.ParseInt(text, 10, 64); err == nil {
-			return age
+	if key, only := q.OnlyKey(); only && len(key) <= c.Settings.MaxKeyBytes && read.Consistency != store.Bounded {
+		if a, err := c.readOnStream(&at, read, key); !errors.Is(err, errNeedsRequest) {
+			return a, err
 		}
 	}
-	return -1
+	return c.postQuery(ctx, at, read, q)
 }
 
 // ownReader returns the reader of l if l runs in this process, or else nil.
@@ -73,83 +60,60 @@ func (c *Client) ownReader(l *learner) *store.Reader {
 	return c.Own()
 }
 
-type callResult struct {
-	answer query.Answer
-	err    error
-}
-
 // call asks the learner in this process. That checks the rights of the caller, whom this node has identified.
 // The answer shares its keys with the state, and the values that are in memory.
-func call(ctx context.Context, own *store.Reader, q *Question, at attempt) (*Answer, error) {
-	read := *q.queryAs
+func call(ctx context.Context, at attempt, own *store.Reader, read store.Read,
+	q *query.Query) (a query.Answer, err error) {
 	read.Timeout = at.share
-	got := &Answer{Status: http.StatusOK, Close: func() {}, call: &callResult{}}
-	var a query.Answer
-	var err error
-	if q.Read != nil {
+	if key, only := q.OnlyKey(); only {
 		var found store.KeyRead
-		found, a.Source, err = own.Key(at.term, read, q.Key, budget.TicketOf(ctx))
+		found, a.Source, err = own.Key(at.term, read, key, budget.TicketOf(ctx))
 		a = query.AnswerOfKey(&found, a.Source)
 	} else { // it may wait for its turn
 		asking, cancel := context.WithCancel(ctx)
 		defer cancel()
 		defer context.AfterFunc(at.term, cancel)()
-		a, err = query.Learner{Reader: own}.Query(asking, read, q.query)
+		a, err = query.Learner{Reader: own}.Query(asking, read, q)
 	}
 	if serve.LacksRoom(err) {
-		return nil, cmp.Or(at.term.Err(), err)
-	} else if err != nil {
-		got.Status = storehttp.Problem(err).Status
+		err = cmp.Or(at.term.Err(), err)
 	}
-	*got.call = callResult{a, err}
-	return got, nil
+	return a, err
 }
 
-// requestQuery is request for a query. It reads the whole answer.
-func (c *Client) requestQuery(ctx context.Context, q *Question, at attempt) (*Answer, error) {
-	if q.query.Kind != query.Feed { // which mostly waits, and whose answer is small
-		turn := budget.Hold{Account: c.querying, Caller: budget.TicketOf(ctx).Caller()}
+func (c *Client) postQuery(ctx context.Context, at attempt, read store.Read, q *query.Query) (query.Answer, error) {
+	ticket, isFeed := budget.TicketOf(ctx), q.Kind == query.Feed
+	if !isFeed { // which mostly waits, and whose answer is small
+		turn := budget.Hold{Account: c.querying, Caller: ticket.Caller()}
 		if turn.Reserve(ctx, 1, at.share) != nil {
-			return nil, cmp.Or(ctx.Err(), errFull) // the learner was not asked, so it is not silent
+			return query.Answer{}, cmp.Or(ctx.Err(), errFull) // the learner was not asked, so it is not silent
 		}
 		defer turn.Release()
 	}
-	a, err := c.request(ctx, q, at)
-	if err != nil || a.Rest == nil {
-		return a, err
+	response, err := c.send(ctx, at, &request{
+		method:     http.MethodPost,
+		path:       "/query",
+		parameters: parameters(read),
+		token:      read.Caller.Token,
+		body:       q.Append(nil),
+		mostBytes:  math.MaxInt32, // the answer must fit into one gRPC message
+		reserve:    func(bytes int64) error { return q.Reserve(ticket, bytes) },
+		mayExtend:  !isFeed, // a stuck learner sends 102 too, and a feed must then turn to another one
+	})
+	if err == nil {
+		err = response.Err()
 	}
-	defer a.Close()
-	size, _ := strconv.Atoi(a.Header.Get(contentLength)) // an answer with a Rest always has a length
-	whole := make([]byte, size)
-	if _, err := io.ReadFull(a.Rest, whole[copy(whole, a.Body):]); err != nil {
-		return nil, err
+	if err != nil {
+		return query.Answer{}, err
 	}
-	return &Answer{Status: a.Status, Header: a.Header, Body: whole, Close: func() {}}, nil
+	return decodeAnswer(response.Body, response.Header.Get(client.HeaderAge))
 }
 
-// body returns the body of a question's request, or nil.
-func (q *Question) body() io.Reader {
-	if q.query == nil {
-		return nil
+// decodeAnswer decodes the answer to a query. age is in ms, or "" if the learner has told none.
+func decodeAnswer(body []byte, age string) (query.Answer, error) {
+	a, err := query.ReadAnswer(body)
+	if a.Source.Age = -1; err == nil && age != "" {
+		a.Source.Age, err = strconv.ParseInt(age, 10, 64)
 	}
-	return bytes.NewReader(q.query.Append(nil))
-}
-
-// mostBytes bounds the answer. A query's answer must fit into one gRPC message.
-func (q *Question) mostBytes() int64 {
-	if q.query == nil {
-		return answerBytes
-	}
-	return math.MaxInt32
-}
-
-// Freshness converts a consistency to its form on a stream.
-func Freshness(c store.Consistency) wire.Freshness {
-	switch c {
-	case store.Stale:
-		return wire.Stale
-	case store.Session:
-		return wire.AfterSession
-	}
-	return wire.Linearizable
+	return a, err
 }

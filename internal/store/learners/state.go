@@ -32,7 +32,7 @@ func (c *Client) OpenState(ctx context.Context, by store.Caller, of store.Source
 	defer s.alarm.Stop()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+l.address+"/snapshot", nil)
 	if err == nil {
-		request.Header.Set("Authorization", "Bearer "+by.Token) // even the empty one: see begin
+		request.Header.Set("Authorization", "Bearer "+by.Token) // even the empty one: see request.forLearner
 		s.response, err = clusterTransport{c.dialer, c.requests}.RoundTrip(request)
 	}
 	if err != nil {
@@ -57,8 +57,8 @@ type stateReader struct {
 
 func (s *stateReader) checkHeader(of store.Source) error {
 	if s.response.StatusCode != http.StatusOK {
-		body, _ := io.ReadAll(io.LimitReader(s.response.Body, heldBytes)) // without it, decode tells the status
-		return (&Answer{Status: s.response.StatusCode, Body: body, Close: func() {}}).decode(nil)
+		body, _ := io.ReadAll(io.LimitReader(s.response.Body, timedBytes)) // without it, Err tells the status
+		return (&Response{Status: s.response.StatusCode, Body: body}).Err()
 	}
 	applied, err := strconv.ParseUint(s.response.Header.Get(client.HeaderApplied), 10, 64)
 	if err != nil || applied < uint64(of.Applied) {

@@ -1,13 +1,18 @@
 package learners
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
 	"time"
 
+	"paxos/client"
 	"paxos/client/wire"
 	"paxos/internal/http/calls"
+	"paxos/internal/store"
+	"paxos/internal/store/query"
 )
 
 const (
@@ -55,30 +60,53 @@ func (p *pendingRead) free() {
 // may have room.
 var errFull = calls.ErrFull
 
-// read sends a read on the stream. If it returns neither answer nor error, the caller should send a request: there is
-// no stream, it broke, or the learner asked for a request.
-func (at attempt) read(q *Question, timeout time.Duration) (*Answer, error) {
+// errNeedsRequest means that there is no stream, that it broke, or that the learner has asked for a request.
+var errNeedsRequest = errors.New("the read needs a request")
+
+// readOnStream reads one key. It takes the time that it has used out of the attempt's share.
+func (c *Client) readOnStream(at *attempt, read store.Read, key string) (query.Answer, error) {
 	stream := at.stream.Stream()
 	if stream == nil {
 		at.stream.Open()
-		return nil, nil
+		return query.Answer{}, errNeedsRequest
 	}
 	p, _ := at.stream.Spares.Get().(*pendingRead)
 	if p == nil {
 		p = &pendingRead{stream: &at.stream}
 	}
-	p.Read, p.key, p.token = *q.Read, q.Key, q.Token
-	p.Timeout, p.Until, p.Batch = at.share, time.Now().Add(timeout), p.Freshness == wire.Linearizable
-	err := stream.Do(at.term, &p.Call, p)
-	if err == nil {
-		a, err := wire.ReadAnswer(p.Answer)
-		if err == nil && p.Kind == wire.KindAnswer && a.Status != 0 {
-			return &Answer{Status: a.Status, Head: a.Head, Body: a.Body, read: p, Close: func() {}}, nil
+	defer p.free()
+	begun := time.Now()
+	p.Read = wire.Read{Timeout: at.share, Freshness: freshness(read.Consistency), Binary: true, Seen: read.Seen}
+	p.key, p.token = key, read.Caller.Token
+	p.Until, p.Batch = begun.Add(c.waitFor(at.share)), p.Freshness == wire.Linearizable
+	switch err := stream.Do(at.term, &p.Call, p); {
+	case errors.Is(err, errFull), errors.Is(err, context.DeadlineExceeded):
+		return query.Answer{}, err
+	case err == nil && p.Kind == wire.KindAnswer:
+		if a, err := wire.ReadAnswer(p.Answer); err == nil && a.Status != 0 {
+			return decodeFrame(a)
 		}
 	}
-	p.free()
-	if errors.Is(err, errFull) || errors.Is(err, context.DeadlineExceeded) {
-		return nil, err
+	at.share = max(at.share-time.Since(begun), time.Millisecond)
+	return query.Answer{}, cmp.Or(at.term.Err(), errNeedsRequest)
+}
+
+// decodeFrame copies what it returns. The only header of a successful answer is its age.
+func decodeFrame(a wire.Answer) (query.Answer, error) {
+	if a.Status != http.StatusOK {
+		return query.Answer{}, (&Response{Status: a.Status, Body: a.Body}).Err()
 	}
-	return nil, at.term.Err()
+	_, age, _ := bytes.Cut(a.Head, []byte(client.HeaderAge+":"))
+	return decodeAnswer(bytes.Clone(a.Body), string(bytes.TrimSpace(age)))
+}
+
+// freshness converts a consistency to its form on a stream.
+func freshness(c store.Consistency) wire.Freshness {
+	switch c {
+	case store.Stale:
+		return wire.Stale
+	case store.Session:
+		return wire.AfterSession
+	}
+	return wire.Linearizable
 }

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"paxos/client/wire"
 	"paxos/internal/base/budget"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/tlsnet"
@@ -18,6 +17,7 @@ import (
 	"paxos/internal/store/query"
 	"paxos/internal/store/storehttp"
 	"paxos/internal/store/storetest"
+	"paxos/kv"
 	"paxos/paxos"
 )
 
@@ -43,9 +43,9 @@ func openSilentStream(t *testing.T) (*Client, attempt) {
 }
 
 func TestAReadWithoutAnAnswerInTimeIsGivenUp(t *testing.T) {
-	_, at := openSilentStream(t)
-	got, err := at.read(&Question{Read: &wire.Read{}, Key: "a"}, time.Millisecond)
-	if got != nil || !errors.Is(err, context.DeadlineExceeded) {
+	c, at := openSilentStream(t)
+	got, err := c.readOnStream(&at, store.Read{}, "a")
+	if !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("read returned %v, %v", got, err)
 	}
 }
@@ -60,8 +60,8 @@ func (b book) Changed() <-chan struct{}      { return b.changed }
 func TestAReadForWhichThereIsNoRoomIsRefused(t *testing.T) {
 	c, at := openSilentStream(t)
 	// The place of a read that was given up is taken until its answer comes.
-	_, _ = at.read(&Question{Read: &wire.Read{}, Key: "a"}, time.Millisecond)
-	_, err := c.Ask(t.Context(), Question{Timeout: time.Second, Read: &wire.Read{}, Key: "a"})
+	_, _ = c.readOnStream(&at, store.Read{}, "a")
+	_, err := c.Query(t.Context(), store.Read{Timeout: time.Second}, query.Range(&kv.Range{Span: kv.Span{Key: "a"}}))
 	var e *serve.Error
 	if !errors.As(err, &e) || e.Code != serve.Overloaded {
 		t.Errorf("ask gave %v", err)

@@ -1,8 +1,7 @@
-// Package query has the questions that watches and the front ends of etcd and Consul ask a learner, their answers, and
-// the binary forms of both. One answer is from one state.
+// Package query has the questions that all front ends ask a learner, their answers, and the binary forms of both.
+// One answer is from one state.
 //
-// It neither repeats a question nor chooses a learner: internal/store/flat asks, and internal/store/learners carries
-// the question to the learner, where Learner answers it.
+// It does not choose a learner: internal/store/learners carries a question to one, where Learner answers it.
 package query
 
 import (
@@ -19,7 +18,7 @@ type Kind byte
 // The kinds, with the fields of Query that they use, and those of Answer.
 const (
 	Status Kind = iota // Span, which the caller must be allowed to read unless it is zero: Number is the state's bytes
-	Read               // Txn, which only reads: Succeeded and Responses
+	Read               // Txn, which only reads: Succeeded and Responses. With Span and WholeBytes it is a Page
 	// History returns the Events of Span from Revision on, with Prev, and Next. With Keys it includes hidden keys, and
 	// confirms that with Succeeded, which client services of the last release read.
 	//
@@ -59,7 +58,7 @@ type Query struct {
 	Keys     bool
 	Name     string
 
-	// These are set only after an answer with OnDisk.
+	// These are set only after an answer with OnDisk, or in a Page.
 	Wanted     *Wanted // of History and Feed
 	Position   int     // see kv.EventPage
 	WholeBytes int

@@ -155,7 +155,6 @@ var wrong = map[string]string{
 	"--request-timeout=1ms":           "--request-timeout: 1ms is not between 10ms and 1h",
 	"--request-timeout=2h":            "--request-timeout: 2h0m0s is not between 10ms and 1h",
 	"--max-connections=15":            "--max-connections: 15 is less than 16",
-	"--fast-path=perhaps":             "--fast-path",
 	"--tuning=fast":                   `--tuning: "fast" is not all, none or a list of collector, `,
 	"--tuning=":                       `--tuning: "" is not all`,
 	"--tuning=none,monitor":           `--tuning: "none,monitor" is not all`,

@@ -12,16 +12,14 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
-	"paxos/internal/http/http1"
 	"paxos/internal/node/httpio"
-	"paxos/internal/security/certs"
 	"paxos/internal/store"
 	"paxos/internal/store/logins"
 	"paxos/internal/store/storehttp"
 	"paxos/paxos"
 )
 
-// CredentialsOf are those of a request over net/http.
+// CredentialsOf returns the credentials of a request.
 func CredentialsOf(r *http.Request) store.Credentials {
 	peer := httpio.Peer(r.Context())
 	name, err := url.PathUnescape(r.Header.Get(storehttp.HeaderCertificate))
@@ -101,31 +99,6 @@ func CallerOf(c *gin.Context) store.Caller {
 		return origin(c.Request)
 	}
 	return one.Caller
-}
-
-// ForgetFastCaller has the next request with the same credentials log in anew.
-func (e *Endpoint) ForgetFastCaller(r *http1.Request) { e.Logins.Forget(fastCredentials(r)) }
-
-func fastCredentials(r *http1.Request) store.Credentials {
-	peer, _ := r.Peer.(certs.Names)
-	return storehttp.Credentials(string(r.Header(http1.Authorization)), r.RemoteAddr, peer)
-}
-
-// FastCaller is who makes a request of internal/http/http1. It reports false if that is not known yet.
-func (e *Endpoint) FastCaller(r *http1.Request) (store.Caller, bool) {
-	peer, _ := r.Peer.(certs.Names)
-	login, known := e.Logins.Known(fastCredentials(r))
-	return store.Caller{Address: r.RemoteAddr, Operator: peer.Operator}.As(login), known
-}
-
-// RefuseFastGuess answers 429 if a request's password is not checked now, and reports whether it did. A storm of
-// guesses costs several times as much over net/http, which gets it only if there is an audit log.
-func (e *Endpoint) RefuseFastGuess(r *http1.Request, a *http1.Answer) bool {
-	if e.Node.Audit != nil || !e.Logins.Refuses(fastCredentials(r)) {
-		return false
-	}
-	httpio.WriteProblem(httpio.FastResponse{Answer: a}, storehttp.Problem(store.TooManyPasswords()))
-	return true
 }
 
 // StreamCaller is who opened a stream. It logs in again when the login ends, or is refused. One goroutine may call it,

@@ -4,6 +4,7 @@ package storeio
 
 import (
 	"errors"
+	"strconv"
 
 	"github.com/gin-gonic/gin"
 
@@ -26,7 +27,7 @@ type Endpoint struct {
 func Reply(c *gin.Context, status int, v any) error {
 	b, err := storehttp.CompactJSON(v)
 	if err == nil {
-		httpio.Response{Context: c}.Write(status, "application/json", b)
+		httpio.Send(c, httpio.Response{Status: status, ContentType: "application/json", Body: b})
 	}
 	return err
 }
@@ -43,3 +44,5 @@ func RefineError(c *gin.Context, err error) error {
 	}
 	return storehttp.Problem(err)
 }
+
+func numberText(n uint64) string { return strconv.FormatUint(n, 10) }

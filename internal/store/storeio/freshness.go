@@ -3,6 +3,7 @@ package storeio
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"strconv"
 	"time"
 
@@ -80,23 +81,27 @@ func parseToken(text string) (paxos.Slot, error) {
 	return paxos.Slot(n), nil
 }
 
-// WriteSource says in the headers of an answer of which state it is.
-func WriteSource(w httpio.ResponseWriter, s store.Source) client.Freshness {
-	f := client.Freshness{Consistency: string(s.Consistency), Learner: s.Learner, Revision: paxos.Number(s.Revision),
+// WriteSource describes the state of an answer in its header. It returns the same description for a body in JSON.
+func WriteSource(header http.Header, s store.Source) client.Freshness {
+	f := client.Freshness{
+		Consistency:  string(s.Consistency),
+		Learner:      s.Learner,
+		Revision:     paxos.Number(s.Revision),
 		Applied:      s.Applied,
-		SessionToken: storehttp.SessionToken(s.Applied - 1)}
-	if s.Age >= 0 {
-		f.Age = &s.Age
-		w.Number(client.HeaderAge, uint64(s.Age))
-	} else {
-		f.NotCaughtUp = true
-		w.Header(client.HeaderNotCaughtUp, "true")
+		SessionToken: storehttp.SessionToken(s.Applied - 1),
+		NotCaughtUp:  s.Age < 0,
 	}
-	w.Number(client.HeaderRevision, uint64(f.Revision))
-	w.Number(client.HeaderApplied, uint64(f.Applied))
-	w.Header(client.HeaderConsistency, f.Consistency)
-	w.Header(client.HeaderLearner, string(f.Learner))
-	w.Header(client.HeaderToken, f.SessionToken)
-	w.Header("Cache-Control", "no-cache") // a kept answer would be an old one
+	if f.NotCaughtUp {
+		header.Set(client.HeaderNotCaughtUp, "true")
+	} else {
+		f.Age = new(s.Age)
+		header.Set(client.HeaderAge, numberText(uint64(s.Age)))
+	}
+	header.Set(client.HeaderRevision, numberText(uint64(f.Revision)))
+	header.Set(client.HeaderApplied, numberText(uint64(f.Applied)))
+	header.Set(client.HeaderConsistency, f.Consistency)
+	header.Set(client.HeaderLearner, string(f.Learner))
+	header.Set(client.HeaderToken, f.SessionToken)
+	header.Set("Cache-Control", "no-cache") // a cached answer would be stale
 	return f
 }

@@ -149,7 +149,7 @@ func (e *Endpoint) CheckReadKey(c *gin.Context, key string) error {
 // KeyQuery is a request for one key.
 type KeyQuery struct {
 	Revision kv.Revision
-	Has      *Preconditions // nil for none
+	Has      Preconditions
 }
 
 // ParseKeyQuery reads the parameters and headers of a read of one key.
@@ -165,11 +165,9 @@ func ParseKeyQuery(c *gin.Context) (q KeyQuery, err error) {
 		return q, err
 	}
 	q.Revision = kv.Revision(revision)
-	has, err := parsePreconditions(c)
-	if err != nil {
+	if q.Has, err = parsePreconditions(c); err != nil {
 		return q, httpio.BadRequest(err, TagHint)
 	}
-	q.Has = &has
 	return q, nil
 }
 

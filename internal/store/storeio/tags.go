@@ -97,11 +97,11 @@ func parsePreconditions(c *gin.Context) (p Preconditions, err error) {
 	return p, errors.Join(err, noneErr)
 }
 
+// IsSet reports whether a precondition may make the value unnecessary.
+func (p *Preconditions) IsSet() bool { return p.matched || p.noneMatchAny || len(p.noneMatch) > 0 }
+
 // Status is what a read of a key that is there is answered with (RFC 9110, section 13.2.2).
 func (p *Preconditions) Status(now Tag) int {
-	if p == nil {
-		return http.StatusOK
-	}
 	same := func(t Tag) bool { return t.Revision == now.Revision }
 	switch {
 	case p.matched && !p.matchAny && !slices.ContainsFunc(p.match, same):

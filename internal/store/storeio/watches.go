@@ -34,9 +34,8 @@ const (
 )
 
 // ServeWatch answers GET /watch, at a learner or a client service.
-func (e *Endpoint) ServeWatch(c *gin.Context, feed *flat.Store, limit *store.WatchLimit,
-	pager store.Pager) (err error) {
-	sub := flat.Subscription{Pager: pager, Login: func(ctx context.Context) (store.Caller, error) {
+func (e *Endpoint) ServeWatch(c *gin.Context, feed *flat.Store, limit *store.WatchLimit) (err error) {
+	sub := flat.Subscription{Login: func(ctx context.Context) (store.Caller, error) {
 		login, err := e.Logins.Login(ctx, CredentialsOf(c.Request))
 		return origin(c.Request).As(login), err
 	}}
@@ -61,7 +60,7 @@ func (e *Endpoint) ServeWatch(c *gin.Context, feed *flat.Store, limit *store.Wat
 		return nil
 	}
 	if e.Settings.Role == paxos.LearnerRole {
-		WriteSource(httpio.Response{Context: c}, stream.Source())
+		WriteSource(c.Writer.Header(), stream.Source())
 	}
 	if t := httpio.TicketOf(c); t != nil {
 		t.Patience = budget.Forever

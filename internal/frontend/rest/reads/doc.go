@@ -1,7 +1,6 @@
-// Package reads has the endpoints of a learner's state: keys, ranges, values, watches,
-// leases, queues, outcomes, the log and the snapshot, and the streams on which client
-// services read many keys.
+// Package reads has the handlers of REST's reads.
 //
-// It puts into HTTP what store.Reader reads. Its neighbour: internal/store/learners asks
-// these endpoints for the users of a client service.
+// Keys reads keys, ranges, values and watches through a query.Source, so it serves at a learner and at a client service
+// alike. Server adds what only a learner can answer: queries, the stream of reads, changes, leases, queues, outcomes
+// and users. internal/store/learners asks these routes for a client service.
 package reads

@@ -4,218 +4,164 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strconv"
 	"unicode/utf8"
 
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
-	"paxos/internal/http/http1"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
-	"paxos/internal/node/serve"
 	"paxos/internal/store"
+	"paxos/internal/store/flat"
+	"paxos/internal/store/query"
 	"paxos/internal/store/storehttp"
 	"paxos/internal/store/storeio"
 	"paxos/kv"
-	"paxos/paxos"
 )
 
-// AsksStream reports whether a request asks for a stream of reads.
-func AsksStream(c *gin.Context) bool {
-	return c.FullPath() == "/kv" && c.Request.Method == http.MethodGet && httpio.AsksStream(c)
+// Keys answers the reads of keys and values.
+type Keys struct {
+	*storeio.Endpoint
+	Feed    *flat.Store // its Source answers the queries
+	Watches *store.WatchLimit
 }
 
-// GetKV answers GET /kv: one key raw, or a range as JSON. It opens a stream of reads too.
-func (s *Server) GetKV(c *gin.Context) error {
-	if AsksStream(c) {
-		return s.streams.Open(c)
-	}
-	span, err := s.PathSpan(c)
+// GetKV answers GET /kv: one key raw, or a range as JSON.
+func (k *Keys) GetKV(c *gin.Context) error {
+	span, err := k.PathSpan(c)
 	if err != nil {
 		return httpio.BadRequest(err, storeio.SpanHint)
 	}
 	if span.End != "" {
-		return s.keys(c, span)
+		return k.replyRange(c, span)
 	}
-	return s.key(c, span.Key, httpio.WantsJSON(c))
+	return k.replyKey(c, span.Key, httpio.WantsJSON(c))
 }
 
 // GetRead answers GET /read: a key, or the values in log order.
-func (s *Server) GetRead(c *gin.Context) error {
+func (k *Keys) GetRead(c *gin.Context) error {
 	key, given := c.GetQuery("key")
 	if !given {
 		if err := httpio.Misplaced(c, storeio.KeyParameters, "key"); err != nil {
 			return err
 		}
-		return s.readValues(c)
+		return k.replyValues(c, true)
 	}
-	if err := s.CheckReadKey(c, key); err != nil {
+	if err := k.CheckReadKey(c, key); err != nil {
 		return err
 	}
-	return s.key(c, key, true)
+	return k.replyKey(c, key, true)
 }
 
-// key answers one key, as of ?revision= if that is given.
-func (s *Server) key(c *gin.Context, key string, asJSON bool) error {
+// GetWatch answers GET /watch.
+func (k *Keys) GetWatch(c *gin.Context) error { return k.ServeWatch(c, k.Feed, k.Watches) }
+
+// replyKey answers with one key, as of ?revision= if that is given.
+func (k *Keys) replyKey(c *gin.Context, key string, asJSON bool) error {
 	ask, err := storeio.ParseKeyQuery(c)
 	if err != nil {
 		return err
 	}
-	return httpio.TicketOf(c).Fit(c.Request.Context(), func() error {
-		view, fresh, err := s.state(c)
-		if err != nil {
-			return err
+	read, err := k.ParseRead(c)
+	if err != nil {
+		return err
+	}
+	ctx, ticket := c.Request.Context(), httpio.TicketOf(c)
+	return ticket.Fit(ctx, func() error {
+		a := keyAnswer{key: key, has: ask.Has, asJSON: asJSON}
+		// A precondition may spare the value, which may be large or lost.
+		r := kv.Range{Span: kv.Span{Key: key}, Revision: ask.Revision, KeysOnly: ask.Has.IsSet()}
+		err := a.find(ctx, k.Feed.Source, read, r)
+		if err == nil && r.KeysOnly && a.status() == http.StatusOK {
+			r.KeysOnly = false
+			err = a.find(ctx, k.Feed.Source, read, r)
 		}
-		var loads kv.Loads
-		got, fail := view.Deferring(&loads).Range(kv.Range{Span: kv.Span{Key: key}, Revision: ask.Revision})
-		if fail != nil {
-			return store.StateError(view, fail)
+		if err == nil {
+			err = ticket.WholeAnswer(a.bytes())
 		}
-		found := store.KeyRead{Key: key, Found: len(got.KVs) > 0}
-		if found.Found && ask.Has.Status(storeio.Tag{Revision: got.KVs[0].Mod, JSON: asJSON}) == http.StatusOK {
-			if err := httpio.TicketOf(c).WholeAnswer(loads.Bytes()); err != nil {
-				return err
-			}
-			if err := loads.Load(); err != nil {
-				return store.LostError(err)
-			}
-		}
-		if found.Found {
-			found.KV = got.KVs[0]
-		}
-		if err = reserveValue(httpio.TicketOf(c), found.KV.Value, asJSON); err == nil {
-			writeKey(httpio.Response{Context: c}, found, ask.Has, fresh, asJSON)
+		if err == nil {
+			httpio.Send(c, a.response(c.Writer.Header()))
 		}
 		return err
 	})
 }
 
-func writeKey(w httpio.ResponseWriter, k store.KeyRead, has *storeio.Preconditions, fresh client.Freshness,
-	asJSON bool) {
-	if k.Denied != nil {
-		httpio.WriteProblem(w, storehttp.Problem(k.Denied))
-		return
+// keyAnswer is the answer to a read of one key.
+type keyAnswer struct {
+	key    string
+	has    storeio.Preconditions
+	asJSON bool
+
+	found  *kv.KeyValue // nil if there is no such key
+	source store.Source
+}
+
+func (a *keyAnswer) find(ctx context.Context, from query.Source, read store.Read, r kv.Range) error {
+	page, source, err := query.Page{Range: r, Bytes: pageBytes}.Read(ctx, from, read)
+	if a.found, a.source = nil, source; len(page.KVs) > 0 {
+		a.found = &page.KVs[0]
 	}
-	w.Header("Vary", "Accept")
-	if !k.Found {
-		httpio.WriteProblem(w, httpbase.NewProblem("no-such-key", http.StatusNotFound,
-			fmt.Sprintf("there is no key %q", storeio.Clip(k.Key)), ""))
-		return
+	return err
+}
+
+func (a *keyAnswer) tag() storeio.Tag { return storeio.Tag{Revision: a.found.Mod, JSON: a.asJSON} }
+
+func (a *keyAnswer) status() int {
+	if a.found == nil {
+		return http.StatusNotFound
 	}
-	now := storeio.Tag{Revision: k.KV.Mod, JSON: asJSON}
-	w.Header("ETag", now.String())
-	switch has.Status(now) {
+	return a.has.Status(a.tag())
+}
+
+// bytes returns the size of the value in the response.
+func (a *keyAnswer) bytes() int64 {
+	switch {
+	case a.found == nil:
+		return 0
+	case a.asJSON:
+		return textBytes(a.found.Value)
+	}
+	return int64(len(a.found.Value))
+}
+
+// response encodes the answer, and adds its headers.
+func (a *keyAnswer) response(header http.Header) httpio.Response {
+	fresh := storeio.WriteSource(header, a.source)
+	header.Set("Vary", "Accept")
+	if a.found != nil {
+		header.Set("Etag", a.tag().String())
+	}
+	switch status := a.status(); status {
+	case http.StatusNotFound:
+		return httpio.ProblemResponse(header,
+			httpbase.NewProblem("no-such-key", status, fmt.Sprintf("there is no key %q", storeio.Clip(a.key)), ""))
 	case http.StatusNotModified:
-		w.WriteStatus(http.StatusNotModified)
-		return
+		return httpio.Response{Status: status}
 	case http.StatusPreconditionFailed:
-		httpio.WriteProblem(w, httpbase.NewProblem(string(store.ConditionFailed), http.StatusPreconditionFailed,
-			"the key's revision does not match If-Match",
-			"read the key without If-Match to get its current revision"))
-		return
+		return httpio.ProblemResponse(header, httpbase.NewProblem(string(store.ConditionFailed), status,
+			"the key's revision does not match If-Match", "read the key without If-Match to get its current revision"))
 	}
-	if asJSON {
-		got := client.Got{KV: client.ShownKey(k.KV, false), Freshness: fresh}
-		w.Write(http.StatusOK, "application/json", append(storeio.AppendGot(w.Buffer(), got), '\n'))
-		return
+	if !a.asJSON {
+		return rawResponse(header, a.found)
 	}
-	w.Number(client.HeaderCreate, uint64(k.KV.Create))
-	w.Number(client.HeaderMod, uint64(k.KV.Mod))
-	w.Number(client.HeaderVersion, k.KV.Version)
-	if k.KV.Lease != 0 {
-		w.Header(client.HeaderLease, k.KV.Lease.String())
-	}
-	// A value is whatever somebody wrote: no browser shall guess what it is.
-	w.Header("X-Content-Type-Options", "nosniff")
-	kind := "application/octet-stream"
-	if utf8.ValidString(k.KV.Value) {
-		kind = "text/plain; charset=utf-8"
-	}
-	w.Write(http.StatusOK, kind, append(w.Buffer(), k.KV.Value...))
+	got := client.Got{KV: client.ShownKey(*a.found, false), Freshness: fresh}
+	body, _ := storehttp.CompactJSON(got) // a key always encodes
+	return httpio.Response{Status: http.StatusOK, ContentType: "application/json", Body: body}
 }
 
-// FastGet answers GET /kv/KEY over internal/http/http1.
-func (s *Server) FastGet(r *http1.Request, a *http1.Answer) bool {
-	key, ok := s.FastKey(r)
-	if !ok {
-		return false
+// rawResponse has the value as its body, and the key's other fields as headers.
+func rawResponse(header http.Header, key *kv.KeyValue) httpio.Response {
+	header.Set(client.HeaderCreate, strconv.FormatUint(uint64(key.Create), 10))
+	header.Set(client.HeaderMod, strconv.FormatUint(uint64(key.Mod), 10))
+	header.Set(client.HeaderVersion, strconv.FormatUint(key.Version, 10))
+	if key.Lease != 0 {
+		header.Set(client.HeaderLease, key.Lease.String())
 	}
-	read, ok := s.FastRead(r)
-	if !ok {
-		return false
+	header.Set("X-Content-Type-Options", "nosniff") // a browser must not run a value as a page or a script
+	contentType := "application/octet-stream"
+	if utf8.ValidString(key.Value) {
+		contentType = "text/plain; charset=utf-8"
 	}
-	w := httpio.FastResponse{Answer: a}
-	got, source, err := s.reader.Key(context.Background(), read, key, r.Ticket)
-	if serve.LacksRoom(err) { // gin's handler waits for it
-		return false
-	}
-	if store.IsUnauthenticated(err) { // perhaps another login helps
-		s.ForgetFastCaller(r)
-		return false
-	}
-	if err != nil {
-		if source.Learner != "" {
-			storeio.WriteSource(w, source)
-		}
-		httpio.WriteProblem(w, storehttp.Problem(err))
-		return true
-	}
-	asJSON := httpio.NamesJSON(string(r.Header(http1.Accept)))
-	if reserveValue(r.Ticket, got.KV.Value, asJSON) != nil {
-		return false
-	}
-	writeKey(w, got, nil, storeio.WriteSource(w, source), asJSON)
-	return true
-}
-
-func (s *Server) keys(c *gin.Context, span kv.Span) error {
-	ask, err := storeio.ParseRange(c, span)
-	if err != nil {
-		return err
-	}
-	return replyPage(c, func() (pageReader, error) {
-		view, fresh, err := s.state(c)
-		return func(size *pageSize) (any, error) {
-			keys, err := readPage(view, ask, size)
-			keys.Freshness = fresh
-			return keys, err
-		}, err
-	})
-}
-
-func readPage(view kv.UserView, r storeio.RangeQuery, size *pageSize) (client.Keys, error) {
-	ask := r.Range
-	ask.Limit = size.limit(ask.Limit)
-	ask.NoCount = r.Page.Count != 0 // the first page counted
-	if ask.CountOnly {
-		ask.Limit = 0
-	}
-	got, fail := view.Deferring(&size.loads).Range(ask)
-	if fail != nil {
-		return client.Keys{}, store.StateError(view, fail)
-	}
-	loaded, err := size.load(len(got.KVs))
-	if err != nil {
-		return client.Keys{}, err
-	}
-	got.KVs, got.More = got.KVs[:loaded], got.More || loaded < len(got.KVs)
-	keys := client.Keys{Keys: make([]client.KV, 0, len(got.KVs)), Count: paxos.Number(got.Count), More: got.More}
-	if r.Page.Count != 0 {
-		keys.Count = paxos.Number(r.Page.Count)
-	}
-	for _, one := range got.KVs {
-		if !size.add(one.Key, one.Value) {
-			keys.More = true
-			break
-		}
-		keys.Keys = append(keys.Keys, client.ShownKey(one, r.KeysOnly))
-	}
-	if n := len(keys.Keys); keys.More && n > 0 {
-		next := storeio.Page{Revision: r.Revision, Count: uint64(keys.Count), Last: got.KVs[n-1].Key}
-		if next.Revision == 0 {
-			next.Revision = view.Revision()
-		}
-		keys.Page = next.String()
-	}
-	return keys, nil
+	return httpio.Response{Status: http.StatusOK, ContentType: contentType, Body: []byte(key.Value)}
 }

@@ -14,6 +14,7 @@ import (
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
+	"paxos/internal/store/query"
 	"paxos/internal/store/storetest"
 	"paxos/kv"
 	"paxos/test/support/testutil"
@@ -92,7 +93,8 @@ func TestReadsReserveAndLoadOnlyWhatTheyReturn(t *testing.T) {
 	}
 	ticket := l.store.Budget.Ticket(t.Context(), "test", nil, budget.Forever)
 	l.disk.RequireReservations(t, l.store.Budget.Memory)
-	present, err := l.reader.Page(&ticket, store.Read{}, kv.Range{Span: kv.Prefix("k")})
+	page := query.Page{Range: kv.Range{Span: kv.Prefix("k")}, Bytes: 1 << 20}
+	present, _, err := page.Read(&ticket, l.Feed.Source, store.Read{})
 	if err != nil || !present.More || len(present.KVs) != l.disk.Loads() || present.KVs[0].Value != diskValue {
 		t.Errorf("%d present keys, %v", len(present.KVs), err)
 	}

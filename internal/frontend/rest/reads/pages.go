@@ -1,110 +1,132 @@
 package reads
 
 import (
+	"encoding/base64"
 	"net/http"
+	"unicode/utf8"
 
 	"github.com/gin-gonic/gin"
 
+	"paxos/client"
 	"paxos/internal/base/budget"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
+	"paxos/internal/store/query"
 	"paxos/internal/store/storehttp"
 	"paxos/internal/store/storeio"
 	"paxos/kv"
+	"paxos/paxos"
 )
 
 const (
 	// pageBytes is about the most that the keys and values of a page have.
 	pageBytes = 8 << 20
-	// pageShare is the part of the callers' memory that the JSON of one page may take.
-	pageShare = 16
 	// itemBytes is about what an item of a page takes in JSON, besides its texts.
 	itemBytes = 100
 )
 
-// pageSize adds up the items of a page.
-type pageSize struct {
-	raw, encoded int64
-	most         int64 // of encoded
-	isFull       bool
-	isTrial      bool // if the page is full, it is read again with more room
-	ticket       *budget.Ticket
-	loads        kv.Loads
-}
-
-// load reserves and loads the values on disk of the first items, as far as they can fit. It returns how many items
-// have their values.
-func (p *pageSize) load(items int) (int, error) {
-	n := p.loads.Shorten(items, min(p.most, pageBytes))
-	if p.isFull = n < items; p.isFull && p.isTrial {
-		return 0, nil
-	}
-	if err := p.ticket.WholeAnswer(p.loads.Bytes()); err != nil {
-		return 0, err
-	}
-	return n, store.LostError(p.loads.Load())
-}
-
-// add counts an item, and reports whether the page has room for it. The first item always has.
-func (p *pageSize) add(key, value string) bool {
-	raw := p.raw + int64(len(key)+len(value))
-	encoded := p.encoded + itemBytes + storeio.TextBytes(key) + storeio.TextBytes(value)
-	if p.encoded > 0 && (raw > pageBytes || encoded > p.most) {
-		p.isFull = true
-		return false
-	}
-	p.raw, p.encoded = raw, encoded
-	return true
-}
-
-// pageReader returns a page of one state within a size.
-type pageReader func(size *pageSize) (page any, err error)
-
-// replyPage answers with a page when the budget has room for it. A large page is read and encoded in a turn at a
-// processor. begin is called again after a wait for memory, so that no waiter keeps an old state.
-func replyPage(c *gin.Context, begin func() (pageReader, error)) error {
-	var body []byte
-	ctx, t := c.Request.Context(), httpio.TicketOf(c)
-	encode := func(page any, size *pageSize) (err error) {
-		if err = t.WholeAnswer(size.encoded); err == nil {
-			body, err = storehttp.CompactJSON(page)
-		}
+// replyRange answers with one page of a range.
+func (k *Keys) replyRange(c *gin.Context, span kv.Span) error {
+	ask, err := storeio.ParseRange(c, span)
+	if err != nil {
 		return err
 	}
-	err := t.Fit(ctx, func() error {
-		read, err := begin()
+	read, err := k.ParseRead(c)
+	if err != nil {
+		return err
+	}
+	ask.NoCount = ask.Page.Count != 0 // the first page has counted
+	return replyPage(c, pageHandler{
+		read: func(bytes int) (kv.RangeResult, store.Source, error) {
+			return query.Page{Range: ask.Range, Bytes: bytes}.Read(c.Request.Context(), k.Feed.Source, read)
+		},
+		show: func(page kv.RangeResult, source store.Source) any {
+			return shownRange(ask, page, storeio.WriteSource(c.Writer.Header(), source))
+		},
+	})
+}
+
+func shownRange(ask storeio.RangeQuery, page kv.RangeResult, fresh client.Freshness) client.Keys {
+	keys := client.Keys{Keys: make([]client.KV, len(page.KVs)), Count: paxos.Number(page.Count), More: page.More,
+		Freshness: fresh}
+	if ask.NoCount {
+		keys.Count = paxos.Number(ask.Page.Count)
+	}
+	for i, key := range page.KVs {
+		keys.Keys[i] = client.ShownKey(key, ask.KeysOnly)
+	}
+	if n := len(page.KVs); page.More && n > 0 {
+		next := storeio.Page{Revision: ask.Revision, Count: uint64(keys.Count), Last: page.KVs[n-1].Key}
+		if next.Revision == 0 {
+			next.Revision = page.Revision
+		}
+		keys.Page = next.String()
+	}
+	return keys
+}
+
+// pageHandler has the two steps in which pages of keys and of values differ.
+type pageHandler struct {
+	read func(bytes int) (kv.RangeResult, store.Source, error)
+	show func(kv.RangeResult, store.Source) any // returns the body, before it is encoded
+}
+
+// replyPage answers with a page when the budget has room for it. A large page is encoded in a turn at a processor.
+// After a wait for memory the page is read again, so that no waiter keeps an old state.
+func replyPage(c *gin.Context, h pageHandler) error {
+	var body []byte
+	ctx, ticket := c.Request.Context(), httpio.TicketOf(c)
+	err := ticket.Fit(ctx, func() error {
+		room, _ := ticket.Room()
+		most := max(room/query.PageShare, budget.LargeBytes)
+		page, source, err := h.read(int(min(most, pageBytes)))
 		if err != nil {
 			return err
 		}
-		size := &pageSize{most: budget.LargeBytes, isTrial: true, ticket: t}
-		if page, err := read(size); err != nil {
+		size := cutToJSONBytes(&page, most)
+		if err := ticket.WholeAnswer(size); err != nil {
 			return err
-		} else if !size.isFull {
-			return encode(page, size)
 		}
-		return t.Work(ctx, func() error {
-			most, _ := t.Room()
-			size = &pageSize{most: most / pageShare, ticket: t}
-			page, err := read(size)
-			if err != nil {
-				return err
-			}
-			return encode(page, size)
-		})
+		encode := func() (err error) {
+			body, err = storehttp.CompactJSON(h.show(page, source))
+			return err
+		}
+		if size <= budget.LargeBytes {
+			return encode()
+		}
+		return ticket.Work(ctx, encode)
 	})
 	if err == nil {
-		httpio.Response{Context: c}.Write(http.StatusOK, "application/json", body)
+		httpio.Send(c, httpio.Response{Status: http.StatusOK, ContentType: "application/json", Body: body})
 	}
 	return err
 }
 
-// limit returns how many of so many items are worth reading: one more than can fit.
-func (p *pageSize) limit(items int) int { return min(items, int(p.most/itemBytes)+1) }
-
-// reserveValue reserves room for the answer with one value.
-func reserveValue(t *budget.Ticket, value string, asJSON bool) error {
-	if asJSON {
-		return t.WholeAnswer(storeio.TextBytes(value))
+// cutToJSONBytes shortens a page to about so many bytes of JSON, and returns its size. The first key always stays.
+func cutToJSONBytes(page *kv.RangeResult, most int64) (size int64) {
+	for i, key := range page.KVs {
+		next := size + itemBytes + textBytes(key.Key) + textBytes(key.Value)
+		if next > most && i > 0 {
+			page.KVs, page.More = page.KVs[:i], true
+			break
+		}
+		size = next
 	}
-	return t.WholeAnswer(int64(len(value)))
+	return size
+}
+
+// textBytes returns about how many bytes a text takes in JSON, as a string or in base64.
+func textBytes(s string) int64 {
+	if !utf8.ValidString(s) {
+		return int64(base64.StdEncoding.EncodedLen(len(s)))
+	}
+	n := int64(len(s))
+	for i := range len(s) {
+		if c := s[i]; c < ' ' || c == 0x7f {
+			n += 5
+		} else if c == '"' || c == '\\' {
+			n++
+		}
+	}
+	return n
 }

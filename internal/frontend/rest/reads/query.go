@@ -18,7 +18,7 @@ import (
 // leastWorkingPeriod bounds how often a learner says that it still works on a query.
 const leastWorkingPeriod = 10 * time.Millisecond
 
-// PostQuery answers POST /query, by which client services read for the front ends of etcd and Consul.
+// PostQuery answers POST /query, by which client services read keys for all APIs.
 func (s *Server) PostQuery(c *gin.Context) error {
 	read, err := s.ParseRead(c)
 	if err != nil {
@@ -30,7 +30,8 @@ func (s *Server) PostQuery(c *gin.Context) error {
 	}
 	q, err := query.ReadQuery(body)
 	if err == nil { // what is read has no limit but the number of operations
-		limits := kv.Limits{KeyBytes: len(body), ValueBytes: kv.MaxValue, Operations: s.Node.Settings.MaxOperations}
+		limits := kv.Limits{KeyBytes: len(body), ValueBytes: kv.MaxValue,
+			Operations: max(s.Node.Settings.MaxOperations, kv.MostParts)}
 		err = limits.Check(paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(q.Txn)})
 	}
 	if err != nil {
@@ -55,7 +56,7 @@ func (s *Server) PostQuery(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	storeio.WriteSource(httpio.Response{Context: c}, source)
+	storeio.WriteSource(c.Writer.Header(), source)
 	c.Header("Content-Length", strconv.Itoa(len(b)))
 	httpio.WriteBody(c, http.StatusOK, "application/octet-stream", b)
 	return nil

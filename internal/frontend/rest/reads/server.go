@@ -1,6 +1,8 @@
 package reads
 
 import (
+	"net/http"
+
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
@@ -14,15 +16,14 @@ import (
 
 // Server answers reads at a learner.
 type Server struct {
-	*storeio.Endpoint
+	*Keys
 	reader  *store.Reader
-	feed    *flat.Store // for watches and waits
 	streams *streams.Server
 }
 
-// New makes a server.
+// New returns a server.
 func New(e *storeio.Endpoint, r *store.Reader) *Server {
-	s := &Server{Endpoint: e, reader: r, feed: flat.NewAtLearner(r)}
+	s := &Server{Keys: &Keys{Endpoint: e, Feed: flat.NewAtLearner(r), Watches: r.Watches}, reader: r}
 	s.streams = s.newStreams()
 	return s
 }
@@ -30,20 +31,28 @@ func New(e *storeio.Endpoint, r *store.Reader) *Server {
 // Streams are the streams of client services.
 func (s *Server) Streams() *streams.Server { return s.streams }
 
-// GetWatch answers GET /watch.
-func (s *Server) GetWatch(c *gin.Context) error {
-	return s.ServeWatch(c, s.feed, s.reader.Watches, s.reader.Page)
+// AsksStream reports whether a request asks for a stream of reads.
+func AsksStream(c *gin.Context) bool {
+	return c.FullPath() == "/kv" && c.Request.Method == http.MethodGet && httpio.AsksStream(c)
 }
 
-// answer begins the answer of a read: it says of which state it is, or fails.
+// GetKV is Keys.GetKV, but also opens a stream of reads.
+func (s *Server) GetKV(c *gin.Context) error {
+	if AsksStream(c) {
+		return s.streams.Open(c)
+	}
+	return s.Keys.GetKV(c)
+}
+
+// answer describes the source of a read in the header, also if the read has failed. It returns err.
 func answer(c *gin.Context, source store.Source, err error) (freshness client.Freshness, _ error) {
 	if source.Learner != "" {
-		freshness = storeio.WriteSource(httpio.Response{Context: c}, source)
+		freshness = storeio.WriteSource(c.Writer.Header(), source)
 	}
 	return freshness, err
 }
 
-// state gives a state that is as fresh as the request says.
+// state returns a state that is as fresh as the request demands.
 func (s *Server) state(c *gin.Context) (kv.UserView, client.Freshness, error) {
 	read, err := s.ParseRead(c)
 	if err != nil {

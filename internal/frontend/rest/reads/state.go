@@ -66,7 +66,7 @@ func (s *Server) GetQueue(q kv.Queue) httpio.Handler {
 		// A thousand who wait would otherwise be told of each other.
 		brief := token != 0 && httpio.Prefers(c, storehttp.Minimal)
 		places, source, err := s.reader.Places(c.Request.Context(), read,
-			store.PlaceQuery{Queue: q, Name: name, Token: token, Brief: brief}, s.feed.Await)
+			store.PlaceQuery{Queue: q, Name: name, Token: token, Brief: brief}, s.Feed.Await)
 		fresh, err := answer(c, source, err)
 		if err != nil {
 			return err

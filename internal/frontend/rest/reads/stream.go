@@ -1,6 +1,8 @@
 package reads
 
 import (
+	"bytes"
+	"cmp"
 	"fmt"
 	"net/http"
 	"sync"
@@ -9,14 +11,11 @@ import (
 	"paxos/client"
 	"paxos/client/wire"
 	"paxos/internal/frontend/rest/streams"
-	"paxos/internal/http/http1"
-	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
 	"paxos/internal/store/storehttp"
-	"paxos/internal/store/storeio"
 )
 
 // Of one stream of a client service, how many reads may be in flight, and how many share one
@@ -25,6 +24,9 @@ const (
 	streamWindow = 4096
 	mostTogether = 512
 )
+
+// StreamedValueBytes is the largest value that a stream carries. A larger one would hold up the other reads.
+const StreamedValueBytes = 128 << 10
 
 // newStreams serves the streams on which client services read keys, without a request for each.
 func (s *Server) newStreams() *streams.Server {
@@ -36,12 +38,11 @@ func (s *Server) newStreams() *streams.Server {
 // readStream answers the reads of one stream. Those that want the same freshness and came
 // together are one lookup.
 type readStream struct {
-	server  *Server
-	stream  *streams.Stream
-	groups  []*readGroup           // that were not looked up yet; the reader's own
-	logins  map[string]store.Login // by token; the reader's own too
-	scratch http1.Answer
-	source  []byte // the header lines that all answers of one group have
+	server *Server
+	stream *streams.Stream
+	groups []*readGroup           // that were not looked up yet; the reader's own
+	logins map[string]store.Login // by token; the reader's own too
+	body   []byte                 // a buffer for answers
 
 	mu   sync.Mutex
 	done []*readGroup // looked up, and not answered
@@ -189,43 +190,50 @@ func (s *readStream) Answer(out *streams.Output) {
 }
 
 func (s *readStream) answer(out *streams.Output, g *readGroup) {
-	var problem *httpbase.ProblemDetails
-	var fresh client.Freshness
-	a := &s.scratch
-	a.Head = a.Head[:0]
-	if err := g.Finish(); err != nil {
-		problem = storehttp.Problem(err)
-	} else {
-		fresh = storeio.WriteSource(httpio.FastResponse{Answer: a}, g.Source)
-	}
-	s.source = append(s.source[:0], a.Head...)
+	refusal := g.Finish()
 	for i, r := range g.reads {
 		k := g.Keys[i] // a copy, so the stream holds one value at a time
 		var missing error
-		if k.Skipped = k.Skipped || k.Stored.Len() > httpio.FastBytes; !k.Skipped {
+		if k.Skipped = k.Skipped || k.Stored.Len() > StreamedValueBytes; !k.Skipped {
 			k.KV, missing = k.Stored.Peek() // a repair would hold up the other reads
 		}
-		if k.Skipped || missing != nil {
-			out.B = wire.AppendAnswer(out.B, wire.Answer{ID: r.id}) // a request is to ask for it
-			continue
+		var a wire.Answer // without a status, it tells the client service to send a request
+		if !k.Skipped && missing == nil {
+			a = s.encode(r, &k, g.Source, cmp.Or(refusal, k.Denied))
+			s.server.streams.Route.Answered(a.Status, time.Since(g.Begun), false)
 		}
-		a.Status, a.Head, a.Body = http.StatusOK, append(a.Head[:0], s.source...), a.Body[:0]
-		switch {
-		case problem != nil:
-			httpio.WriteProblem(httpio.FastResponse{Answer: a}, problem)
-		case r.binary && k.Denied == nil:
-			found := query.AnswerOfKey(&k, g.Source)
-			a.Head, a.Body = a.Head[:0], found.Append(a.Body)
-			if g.Source.Consistency != store.Linearizable && g.Source.Age >= 0 {
-				httpio.FastResponse{Answer: a}.Number(client.HeaderAge, uint64(g.Source.Age))
-			}
-		default:
-			writeKey(httpio.FastResponse{Answer: a}, k, nil, fresh, r.json)
-		}
-		s.server.streams.Route.Answered(a.Status, time.Since(g.Begun), false)
-		out.B = wire.AppendAnswer(out.B, wire.Answer{ID: r.id, Status: a.Status, Head: a.Head, Body: a.Body})
+		a.ID = r.id
+		out.B = wire.AppendAnswer(out.B, a)
 		out.Part()
 	}
 	s.stream.End(len(g.reads), 0)
 	g.free()
+}
+
+// encode returns the answer to one read, which is valid until the next call. Client services of the last release also
+// ask for the answer of REST.
+func (s *readStream) encode(r streamedRead, k *store.KeyRead, source store.Source, refusal error) wire.Answer {
+	if r.binary && refusal == nil {
+		found := query.AnswerOfKey(k, source)
+		s.body = found.Append(s.body[:0])
+		a := wire.Answer{Status: http.StatusOK, Body: s.body}
+		if source.Consistency != store.Linearizable && source.Age >= 0 {
+			a.Head = fmt.Appendf(nil, "%s: %d\r\n", client.HeaderAge, source.Age)
+		}
+		return a
+	}
+	var response httpio.Response
+	header, found := http.Header{}, keyAnswer{key: k.Key, asJSON: r.json, source: source}
+	if k.Found {
+		found.found = new(k.KV)
+	}
+	if refusal != nil {
+		response = httpio.ProblemResponse(header, storehttp.Problem(refusal))
+	} else {
+		response = found.response(header)
+	}
+	header.Set("Content-Type", response.ContentType)
+	var head bytes.Buffer
+	_ = header.Write(&head) // a buffer takes everything
+	return wire.Answer{Status: response.Status, Head: head.Bytes(), Body: response.Body}
 }

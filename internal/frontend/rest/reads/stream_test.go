@@ -110,7 +110,7 @@ func staleRead(id uint64, key string) []byte {
 
 func TestWhatAStreamCannotAnswerIsLeftToRequests(t *testing.T) {
 	l := newLearner(t)
-	_, err := l.store.Put(t.Context(), store.Call{}, "large", make([]byte, httpio.FastBytes+1))
+	_, err := l.store.Put(t.Context(), store.Call{}, "large", make([]byte, StreamedValueBytes+1))
 	testutil.Must(t, err)
 	c := l.open(t)
 	for name, frame := range map[string][]byte{
@@ -164,7 +164,7 @@ func TestAFrameThatIsNoReadEndsItsStreamAndNoOther(t *testing.T) {
 
 func TestAClientThatDoesNotReadItsAnswersDelaysNobody(t *testing.T) {
 	l := newLearner(t)
-	_, err := l.store.Put(t.Context(), store.Call{}, "a", make([]byte, httpio.FastBytes))
+	_, err := l.store.Put(t.Context(), store.Call{}, "a", make([]byte, StreamedValueBytes))
 	testutil.Must(t, err)
 	deaf, wrote := l.open(t), make(chan struct{})
 	go func() {
@@ -178,7 +178,7 @@ func TestAClientThatDoesNotReadItsAnswersDelaysNobody(t *testing.T) {
 	other := l.open(t)
 	for id := range uint64(50) {
 		other.ask(t, staleRead(id, "a"))
-		if a := other.answer(t); a.ID != id || a.Status != http.StatusOK || len(a.Body) != httpio.FastBytes {
+		if a := other.answer(t); a.ID != id || a.Status != http.StatusOK || len(a.Body) != StreamedValueBytes {
 			t.Fatalf("read %d: status %d, %d bytes", a.ID, a.Status, len(a.Body))
 		}
 	}

@@ -3,7 +3,6 @@ package reads
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -11,115 +10,134 @@ import (
 	"paxos/client"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
+	"paxos/internal/store/query"
 	"paxos/internal/store/storeio"
 	"paxos/kv"
 	"paxos/paxos"
 )
 
-// GetValues answers GET /get-values with what this learner has applied.
-func (s *Server) GetValues(c *gin.Context) error { return s.replyValues(c, false) }
+// Together, these limits let a read of values answer within two seconds if there is no quorum.
+const (
+	quorumPatience   = 1400 * time.Millisecond // for all learners together
+	caughtUpPatience = 300 * time.Millisecond  // to find a learner that has caught up
+)
 
-// readValues answers GET /read without a key.
-func (s *Server) readValues(c *gin.Context) error { return s.replyValues(c, true) }
+// GetValues answers GET /get-values, which is stale unless it asks otherwise.
+func (k *Keys) GetValues(c *gin.Context) error { return k.replyValues(c, false) }
 
-func (s *Server) replyValues(c *gin.Context, isFreshByDefault bool) error {
+func (k *Keys) replyValues(c *gin.Context, isFreshByDefault bool) error {
 	ask, err := storeio.ParseValues(c)
 	if err != nil {
 		return err
 	}
-	read, err := s.ParseRead(c)
+	read, err := k.ParseRead(c)
 	if err != nil {
 		return err
 	}
-	if _, isExplicit := c.GetQuery("consistency"); !isExplicit {
+	_, isExplicit := c.GetQuery("consistency")
+	if !isExplicit {
 		read.Consistency = store.Stale
 	}
-	if ask.Slot != 0 {
-		if err := s.reader.AwaitSlot(c.Request.Context(), ask.Slot, read.Timeout); err != nil {
-			return err
-		}
-		if _, given := c.GetQuery("from"); !given {
-			ask.From, ask.Position = ask.Slot, 0
-		}
+	if _, given := c.GetQuery("from"); !given && ask.Slot != 0 {
+		ask.From, ask.Position = ask.Slot, 0
 	}
-	return replyPage(c, func() (pageReader, error) {
-		var state valueState
-		switch ctx, attempt := c.Request.Context(), storeio.Attempt(c.GetHeader(storeio.HeaderAttempt)); {
-		case !isFreshByDefault || !storeio.MayFallBack(c, ask):
-			state = s.readState(ctx, read)
-		case attempt != "":
-			state = s.attempt(ctx, read, attempt, storeio.QuorumPatience)
-		default:
-			storeio.FallBack(read.Timeout, func(attempt storeio.Attempt, timeout time.Duration) serve.Code {
-				read.Timeout = timeout
-				state = s.attempt(ctx, read, attempt, 2*storeio.QuorumPatience)
-				return serve.CodeOf(state.err)
-			})
-		}
-		return func(size *pageSize) (any, error) { return valuesPage(state.view, state.source, ask, size) }, state.err
+	return replyPage(c, pageHandler{
+		read: func(bytes int) (kv.RangeResult, store.Source, error) {
+			r := valueReader{from: k.Feed.Source, ask: query.Page{Bytes: bytes, Counted: kv.ValueSpan(),
+				Range: kv.Range{Span: kv.ValuesFrom(ask.From, ask.Position), Limit: ask.Limit}}}
+			var err error
+			switch ctx := c.Request.Context(); {
+			case ask.Slot != 0:
+				err = r.readAfter(ctx, read, ask.Slot)
+			case isFreshByDefault && !isExplicit:
+				err = r.readFreshOrCaughtUp(ctx, read)
+			default:
+				err = r.read(ctx, read)
+			}
+			return r.page, r.source, err
+		},
+		show: func(page kv.RangeResult, source store.Source) any { return shownValues(ask, page, source) },
 	})
 }
 
-// valueState is the result of store.Reader.State.
-type valueState struct {
-	view   kv.UserView
+// valueReader reads one page of the log of values. It keeps the result of its last attempt.
+type valueReader struct {
+	from query.Source
+	ask  query.Page
+
+	page   kv.RangeResult
 	source store.Source
-	err    error
 }
 
-func (s *Server) readState(ctx context.Context, read store.Read) (state valueState) {
-	state.view, state.source, state.err = s.reader.State(ctx, read)
-	return state
+func (r *valueReader) read(ctx context.Context, read store.Read) (err error) {
+	r.page, r.source, err = r.ask.Read(ctx, r.from, read)
+	return err
 }
 
-// attempt waits for a quorum only as long as patience. A learner that hears one has the read's whole time to catch up.
-func (s *Server) attempt(ctx context.Context, read store.Read, attempt storeio.Attempt,
-	patience time.Duration) valueState {
-	if attempt == storeio.WithoutQuorum {
-		read.Consistency = store.Stale
-		state := s.readState(ctx, read)
-		if state.err == nil && state.source.Age < 0 {
-			state.err = serve.NewError(serve.NoQuorum,
-				fmt.Sprintf("no quorum answers, and %s has not caught up since its start", s.Settings.ID),
-				"start acceptors, or take what it has with ?consistency=stale")
+// readAfter waits until a slot is applied. The values of that slot are the same at every learner.
+func (r *valueReader) readAfter(ctx context.Context, read store.Read, slot paxos.Slot) error {
+	wanted := read.Consistency
+	read.Freshness = store.Freshness{Consistency: store.Session, Seen: max(read.Seen, slot)}
+	err := r.read(ctx, read)
+	if err == nil && (wanted == store.Linearizable || wanted == store.Bounded) {
+		read.Freshness = store.Freshness{}
+		err = r.read(ctx, read)
+	}
+	r.source.Consistency = wanted
+	return err
+}
+
+// readFreshOrCaughtUp is linearizable. If no quorum answers, it takes the state of a learner that has caught up since
+// its start, so that the log can be read while the acceptors are stopped.
+func (r *valueReader) readFreshOrCaughtUp(ctx context.Context, read store.Read) error {
+	end, least := time.Now().Add(read.Timeout), read.Timeout/4
+	read.Consistency, read.Timeout = store.Linearizable, min(read.Timeout-least, quorumPatience)
+	err := r.read(ctx, read)
+	if code := serve.CodeOf(err); code == serve.NotAppliedYet || code == serve.NoLearner || code == serve.NoAnswer {
+		if read.Timeout = time.Until(end) - least; read.Timeout > time.Millisecond { // a learner may be catching up
+			err = r.read(ctx, read)
 		}
-		return state
 	}
-	rest := read.Timeout - patience
-	read.Consistency, read.Timeout = store.Linearizable, min(read.Timeout, patience)
-	state := s.readState(ctx, read)
-	if read.Timeout = rest; rest > 0 && state.err != nil && serve.CodeOf(state.err) != serve.NoQuorum {
-		return s.readState(ctx, read)
+	if serve.CodeOf(err) != serve.NoQuorum {
+		return err
 	}
-	return state
+	read.Consistency, read.Timeout = store.Stale, max(time.Until(end), least)
+	if err := r.read(ctx, read); err != nil || r.source.Age >= 0 {
+		return err
+	}
+	first := r.source.Learner
+	read.Freshness = store.Freshness{Consistency: store.Bounded, MaxAge: store.LongestMaxAge}
+	read.Timeout = min(read.Timeout, caughtUpPatience)
+	if err = r.read(ctx, read); err != nil && !serve.LacksRoom(err) {
+		return serve.NewError(serve.NoQuorum,
+			fmt.Sprintf("no quorum answers, and %s has not caught up since its start", first),
+			"start acceptors, or take what it has with ?consistency=stale")
+	}
+	r.source.Consistency = store.Stale
+	return err
 }
 
-func valuesPage(view kv.UserView, source store.Source, ask storeio.ValuesQuery, size *pageSize) (client.Page, error) {
-	values, more, count, fail := view.Deferring(&size.loads).Values(ask.From, ask.Position, size.limit(ask.Limit))
-	if fail != nil {
-		return client.Page{}, store.FailureError(fail)
+func shownValues(ask storeio.ValuesQuery, page kv.RangeResult, source store.Source) client.Page {
+	out := client.Page{
+		Values:      make([]client.Value, 0, len(page.KVs)),
+		More:        page.More,
+		Next:        client.Cursor{Slot: ask.From, Position: ask.Position},
+		Applied:     source.Applied,
+		Count:       paxos.Number(page.Count),
+		Consistency: string(source.Consistency),
+		NotCaughtUp: source.Age < 0,
+		Learner:     source.Learner,
 	}
-	if n := slices.IndexFunc(values, func(v kv.Value) bool { return ask.Slot != 0 && v.Slot != ask.Slot }); n >= 0 {
-		values, more = values[:n], false
-	}
-	loaded, err := size.load(len(values))
-	if err != nil {
-		return client.Page{}, err
-	}
-	values, more = values[:loaded], more || loaded < len(values)
-	page := client.Page{Values: make([]client.Value, 0, len(values)), More: more, Applied: view.Applied(),
-		Count: paxos.Number(count), Consistency: string(source.Consistency), NotCaughtUp: source.Age < 0,
-		Learner: source.Learner}
-	for _, v := range values {
-		if !size.add("", v.Value) {
-			page.More = true
+	for _, key := range page.KVs {
+		v, isValue := kv.ValueOf(key)
+		if !isValue {
+			continue
+		} else if ask.Slot != 0 && v.Slot != ask.Slot {
+			out.More = false
 			break
 		}
-		page.Values = append(page.Values, client.Value(v))
-		page.Next = client.Cursor{Slot: v.Slot, Position: v.Position + 1}
+		out.Values = append(out.Values, client.Value(v))
+		out.Next = client.Cursor{Slot: v.Slot, Position: v.Position + 1}
 	}
-	if len(page.Values) == 0 {
-		page.Next = client.Cursor{Slot: ask.From, Position: ask.Position}
-	}
-	return page, nil
+	return out
 }

@@ -1,5 +1,5 @@
-// Package relay has the read endpoints of a client service. It checks a request, sends it to a learner through
-// internal/store/learners, and passes the answer on unchanged. Watches come from the feed of internal/store/flat.
+// Package relay has the reads of a client service. Package reads answers those of keys and values. Changes, leases,
+// queues, outcomes and users have no query: for these, relay checks the request and forwards it to a learner's route.
 //
-// It neither chooses a learner nor retries. internal/frontend/rest/reads answers at the learner.
+// It neither chooses a learner nor retries: internal/store/learners does.
 package relay

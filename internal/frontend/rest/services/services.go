@@ -96,7 +96,7 @@ func (s *Server) Get(c *gin.Context) error {
 	if err := s.Catalog.Trouble(); err != nil {
 		list.Warning = err.Error()
 	}
-	storeio.WriteSource(httpio.Response{Context: c}, found.Source)
+	storeio.WriteSource(c.Writer.Header(), found.Source)
 	return storeio.Reply(c, http.StatusOK, list)
 }
 

@@ -70,8 +70,10 @@ func (s *Server) change(c *gin.Context, key string, readBody func() (store.Write
 	if w.Delete != nil {
 		return storeio.Reply(c, http.StatusOK, s.shownDelete(done))
 	}
-	writeWritten(httpio.Response{Context: c}, s.shownWrite(&w, done))
-	return nil
+	if done.Key != nil {
+		c.Header("Etag", storeio.Tag{Revision: done.Key.Mod}.String())
+	}
+	return storeio.Reply(c, http.StatusOK, s.shownWrite(&w, done))
 }
 
 func (s *Server) value(c *gin.Context) ([]byte, error) {

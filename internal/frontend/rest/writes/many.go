@@ -15,9 +15,9 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/jsonlines"
+	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
-	"paxos/internal/store/storehttp"
 	"paxos/internal/store/storeio"
 	"paxos/kv"
 	"paxos/paxos"
@@ -79,50 +79,44 @@ func (s *Server) newCommand(o commandJSON) (*pendingCommand, error) {
 }
 
 func (s *Server) readCommand(b []byte) (*pendingCommand, error) {
-	o, plain := scanCommand(b)
-	if !plain {
-		o = commandJSON{}
-		if err := paxos.StrictJSON(b, &o); err != nil {
-			return nil, err
-		}
+	var o commandJSON
+	if err := paxos.StrictJSON(b, &o); err != nil {
+		return nil, err
 	}
 	return s.newCommand(o)
 }
 
-// appendAnswer appends what became of a command that is settled: one of "sent", "written" and
-// "problem". It calls forget if the login was refused.
-func (c *pendingCommand) appendAnswer(s *Server, b []byte, forget func()) []byte {
-	o := storeio.JSONObject{B: b}
-	err := c.err
-	switch {
-	case err != nil:
-	case c.write == nil:
-		var sent store.SendResult
-		if sent, err = c.SendResult(); err == nil {
-			o.Field("sent")
-			o.B = storeio.AppendSent(o.B, s.shownSent(sent))
-		}
-	default:
-		var done store.WriteResult
-		if done, err = c.WriteResult(c.write); err == nil {
-			o.Field("written")
-			if c.write.Delete != nil {
-				o.JSON(s.shownDelete(done))
-			} else {
-				o.B = storeio.AppendWritten(o.B, s.shownWrite(c.write, done))
-			}
-		}
+// commandAnswer is the outcome of one of many commands. It has one of Sent, Written and Problem.
+type commandAnswer struct {
+	Sent    *client.Sent             `json:"sent,omitempty"`
+	Written any                      `json:"written,omitempty"`
+	Problem *httpbase.ProblemDetails `json:"problem,omitempty"`
+	Hint    string                   `json:"hint,omitempty"`
+}
+
+// answer returns the outcome of a settled command. It calls forget if the login was refused.
+func (s *Server) answer(c *pendingCommand, forget func()) commandAnswer {
+	a, err := s.successOf(c)
+	if err == nil {
+		return a
+	} else if store.IsUnauthenticated(err) {
+		forget()
 	}
-	if err != nil {
-		if store.IsUnauthenticated(err) {
-			forget()
-		}
-		o.Field("problem")
-		o.JSON(c.problem(err))
-	} else {
-		o.TextIf("hint", c.hint)
+	return commandAnswer{Problem: c.problem(err)}
+}
+
+func (s *Server) successOf(c *pendingCommand) (commandAnswer, error) {
+	if c.err != nil {
+		return commandAnswer{}, c.err
+	} else if c.write == nil {
+		sent, err := c.SendResult()
+		return commandAnswer{Sent: new(s.shownSent(sent)), Hint: c.hint}, err
 	}
-	return o.End()
+	done, err := c.WriteResult(c.write)
+	if c.write.Delete != nil {
+		return commandAnswer{Written: s.shownDelete(done), Hint: c.hint}, err
+	}
+	return commandAnswer{Written: s.shownWrite(c.write, done), Hint: c.hint}, err
 }
 
 // forgetOnce gives a function after which the caller's next request logs in anew.
@@ -141,43 +135,32 @@ func (s *Server) postList(c *gin.Context, b []byte, call store.Call) error {
 		return httpio.BadRequest(err,
 			`for example {"commands":[{"put":{"key":"a","value":"1"}},{"value":"teste123"}]}; `+linesHint)
 	}
-	s.answerList(c.Request.Context(), httpio.Response{Context: c}, commands, call)
-	return nil
-}
-
-func (s *Server) answerList(ctx context.Context, w httpio.ResponseWriter, commands []*pendingCommand,
-	call store.Call) {
 	results := s.store.NewResults(call.Caller)
 	defer results.Close()
-	for _, c := range commands {
-		c.Results = results
+	for _, command := range commands {
+		command.Results = results
 	}
-	if !s.settle(ctx, commands, call) {
-		httpio.WriteProblem(w, storehttp.Problem(s.LoopError(context.DeadlineExceeded, paxos.KindPropose)))
-		return
+	if !s.settle(c.Request.Context(), commands, call) {
+		return s.LoopError(context.DeadlineExceeded, paxos.KindPropose)
 	}
-	forget := s.forgetOnce(call.Caller)
-	out, sep := append(w.Buffer(), `{"answers":`...), byte('[')
-	for _, c := range commands {
-		out, sep = c.appendAnswer(s, append(out, sep), forget), ','
+	answers, forget := make([]commandAnswer, len(commands)), s.forgetOnce(call.Caller)
+	for i, command := range commands {
+		answers[i] = s.answer(command, forget)
 	}
-	w.Write(http.StatusOK, "application/json", append(out, "]}\n"...))
+	return storeio.Reply(c, http.StatusOK, gin.H{"answers": answers})
 }
 
 func (s *Server) readList(b []byte) ([]*pendingCommand, error) {
 	if err := s.checkShape(b, "too many commands, at most %d are allowed"); err != nil {
 		return nil, err
 	}
-	list, plain := scanCommands(b)
-	if !plain {
-		var ask struct {
-			Commands []commandJSON `json:"commands"`
-		}
-		if err := paxos.StrictJSON(b, &ask); err != nil {
-			return nil, err
-		}
-		list = ask.Commands
+	var ask struct {
+		Commands []commandJSON `json:"commands"`
 	}
+	if err := paxos.StrictJSON(b, &ask); err != nil {
+		return nil, err
+	}
+	list := ask.Commands
 	if len(list) == 0 {
 		return nil, fmt.Errorf("commands is empty; 1 to %d are needed", s.Node.Settings.MaxOperations)
 	}

@@ -20,6 +20,7 @@ import (
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
+	"paxos/internal/store/storehttp"
 	"paxos/internal/store/storeio"
 	"paxos/kv"
 )
@@ -296,7 +297,8 @@ func (r *ndjsonRequest) write(w gin.ResponseWriter) bool {
 				return false
 			}
 		}
-		out.b = append(one.appendAnswer(r.server, out.b, r.forget), '\n')
+		line, _ := storehttp.CompactJSON(r.server.answer(one.pendingCommand, r.forget)) // it always encodes
+		out.b = append(out.b, line...)
 		one.DropResult()
 		r.waiting.Add(-one.charge)
 		select {

@@ -59,16 +59,10 @@ func (s *Server) PostSend(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	s.writeSent(httpio.Response{Context: c}, sent)
-	return nil
-}
-
-func (s *Server) writeSent(w httpio.ResponseWriter, sent store.SendResult) {
-	status := http.StatusOK
 	if sent.Pending {
-		status = http.StatusAccepted
+		return storeio.Reply(c, http.StatusAccepted, s.shownSent(sent))
 	}
-	w.Write(status, "application/json", append(storeio.AppendSent(w.Buffer(), s.shownSent(sent)), '\n'))
+	return storeio.Reply(c, http.StatusOK, s.shownSent(sent))
 }
 
 func (s *Server) shownSent(sent store.SendResult) client.Sent {

@@ -1,8 +1,6 @@
 package writes
 
 import (
-	"net/http"
-
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
@@ -68,13 +66,6 @@ type deleted struct {
 func (s *Server) shownDelete(done store.WriteResult) deleted {
 	return deleted{client.Written{Revision: paxos.Number(done.Revision), Succeeded: true, Prev: shownPrev(done.Prev),
 		Command: s.command(done.Command)}, paxos.Number(done.Count)}
-}
-
-func writeWritten(w httpio.ResponseWriter, out client.Written) {
-	if out.Key != nil {
-		w.Header("ETag", storeio.Tag{Revision: kv.Revision(out.Key.Mod)}.String())
-	}
-	w.Write(http.StatusOK, "application/json", append(storeio.AppendWritten(w.Buffer(), out), '\n'))
 }
 
 // unconditional reads what a write has that is not about keys.

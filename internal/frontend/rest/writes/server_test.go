@@ -10,9 +10,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/internal/base/budget"
 	"paxos/internal/base/logging"
-	"paxos/internal/http/http1"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/storeio"
@@ -118,20 +119,15 @@ func TestCommandsOfAListAreRefusedOneByOne(t *testing.T) {
 		release := s.hold(t)
 		defer release()
 		s.fill(t, 2)
-		commands, err := s.readList([]byte(`{"commands":[{"value":"a"},{"value":"b"},{"value":"c"}]}`))
-		testutil.Must(t, err)
-		a, answered := &http1.Answer{}, make(chan struct{})
-		go func() {
-			defer close(answered)
-			s.answerList(t.Context(), httpio.FastResponse{Answer: a}, commands, store.Call{Timeout: time.Second})
-		}()
-		<-time.After(600 * time.Millisecond) // the last one has waited for its turn in vain
-		release()
-		<-answered
-		body := string(a.Body)
-		if a.Status != http.StatusOK || strings.Count(body, `"sent"`) != 2 ||
+		time.AfterFunc(600*time.Millisecond, release) // the last one has waited for its turn in vain
+		recorder := httptest.NewRecorder()
+		c := gin.CreateTestContextOnly(recorder, httpio.NewEngine())
+		c.Request = httptest.NewRequest(http.MethodPost, "/kv", nil)
+		list := []byte(`{"commands":[{"value":"a"},{"value":"b"},{"value":"c"}]}`)
+		testutil.Must(t, s.postList(c, list, store.Call{Timeout: time.Second}))
+		if body := recorder.Body.String(); recorder.Code != http.StatusOK || strings.Count(body, `"sent"`) != 2 ||
 			!strings.Contains(body, `,{"problem":{"type":"urn:paxos:not-applied"`) {
-			t.Errorf("%d %s", a.Status, body)
+			t.Errorf("%d %s", recorder.Code, body)
 		}
 	})
 }

@@ -50,13 +50,6 @@ func (s *Server) PostTxn(c *gin.Context) error {
 }
 
 func (s *Server) readTxn(b []byte) (kv.Txn, error) {
-	if ops, ok := s.scanPuts(b); ok {
-		return kv.Txn{Then: ops}, nil
-	}
-	return s.readAnyTxn(b)
-}
-
-func (s *Server) readAnyTxn(b []byte) (kv.Txn, error) {
 	masked, found := maskItems(b)
 	if err := s.checkShape(masked, "a transaction of more than %d operations and conditions"); err != nil {
 		return kv.Txn{}, err

@@ -1,13 +1,10 @@
 package learners
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -35,48 +32,60 @@ func parameters(r store.Read) url.Values {
 	return query
 }
 
-// WithTimeout returns a Question.Path that sets the parameter timeout in query.
-func WithTimeout(path string, query url.Values) func(time.Duration) string {
-	return func(share time.Duration) string {
-		query.Set("timeout", min(share, serve.MaxTimeout).String())
-		return path + "?" + query.Encode()
+// fetchOne sends a request for JSON to one learner. It returns the response also if that is a refusal.
+func (c *Client) fetchOne(ctx context.Context, at attempt, r *request) (*Response, error) {
+	r.mostBytes = jsonBytes
+	response, err := c.send(ctx, at, r)
+	if err != nil {
+		return nil, err
 	}
+	return response, response.Err()
 }
 
-// get asks learners for something in JSON.
-func (c *Client) get(ctx context.Context, q Question, into any) error {
-	got, err := c.Ask(ctx, q)
+// fetch sends a user's GET to learners. Its connection counts in the user's budget.
+func (c *Client) fetch(ctx context.Context, q question, r *request) (response *Response, err error) {
+	r.method = http.MethodGet
+	if caller := budget.TicketOf(ctx).Caller(); caller != "" {
+		file := budget.Hold{Account: c.Budget.Files, Caller: caller}
+		memory := budget.Hold{Account: c.Budget.Open, Caller: caller}
+		defer file.Release()
+		defer memory.Release()
+		if !file.Try(1) || !memory.Try(budget.ConnectionBytes) {
+			return nil, (&failures{isFull: true}).err()
+		}
+	}
+	err = c.ask(ctx, q, func(at attempt) (err error) {
+		response, err = c.fetchOne(ctx, at, r)
+		return err
+	})
+	return response, err
+}
+
+// get is fetch, and decodes the answer.
+func (c *Client) get(ctx context.Context, q question, r *request, into any) error {
+	response, err := c.fetch(ctx, q, r)
 	if err != nil {
 		return err
 	}
-	return got.decode(into)
+	err = json.Unmarshal(response.Body, into)
+	client.RestoreKeys(into)
+	return err
 }
 
-// decode reads a whole answer: JSON, or a problem.
-func (a *Answer) decode(into any) error {
-	defer a.Close()
-	if a.Status == http.StatusOK {
-		in := io.Reader(bytes.NewReader(a.Body))
-		if a.Rest != nil {
-			in = io.MultiReader(in, a.Rest)
-		}
-		err := json.NewDecoder(in).Decode(into)
-		client.RestoreKeys(into)
-		return err
+// Forward sends a user's GET to a learner's route. Call it in budget.Ticket.Fit. If a learner that works has refused
+// the request, Forward returns that response.
+func (c *Client) Forward(ctx context.Context, read store.Read, header http.Header, to *url.URL) (*Response, error) {
+	return c.forward(ctx, question{timeout: read.Timeout, isCounted: true}, read.Caller, header, to)
+}
+
+func (c *Client) forward(ctx context.Context, q question, by store.Caller, header http.Header,
+	to *url.URL) (*Response, error) {
+	response, err := c.fetch(ctx, q, &request{path: to.EscapedPath(), parameters: to.Query(), header: header,
+		token: by.Token, reserve: budget.TicketOf(ctx).WholeAnswer})
+	if response != nil && conditionOf(err) == working {
+		return response, nil
 	}
-	var p client.Problem
-	if err := json.Unmarshal(a.Body, &p); err != nil {
-		return fmt.Errorf("a learner answered %d", a.Status)
-	}
-	e := &serve.Error{Code: serve.Code(p.Kind()), Detail: p.Detail, Hint: p.Hint, Answering: p.Answering,
-		Needed: p.Needed}
-	if e.Code == serve.NotAppliedYet && a.Status == http.StatusServiceUnavailable { // see httpbase.Problem
-		e.Code = serve.Behind
-	}
-	if n, err := strconv.ParseUint(a.Header.Get(client.HeaderCompacted), 10, 64); err == nil {
-		e.Extra = kv.Revision(n)
-	}
-	return e
+	return nil, err
 }
 
 // Place implements store.Reads.
@@ -90,13 +99,11 @@ func (c *Client) Place(ctx context.Context, read store.Read, q kv.Queue, place s
 	ctx, cancel := c.untilCutOff(ctx)
 	defer cancel()
 	defer context.AfterFunc(c.Life, cancel)()
-	ask := Question{Method: http.MethodGet, Header: http.Header{"Prefer": {storehttp.Minimal}},
-		Token: read.Caller.Token,
-		Path:  WithTimeout(store.QueuePath(q, place.Name), query), waits: true}
+	r := &request{path: store.QueuePath(q, place.Name), parameters: query, token: read.Caller.Token,
+		header: http.Header{"Prefer": {storehttp.Minimal}}}
 	err := c.persist(ctx, read.Timeout, func(share time.Duration) (done bool, err error) {
 		var queue client.Queue
-		ask.Timeout = share
-		if err = c.get(ctx, ask, &queue); err == nil {
+		if err = c.get(ctx, question{timeout: share, waits: true}, r, &queue); err == nil {
 			place = place.In(placesOf(queue))
 		}
 		return place.Ahead == 0, err
@@ -124,9 +131,9 @@ func (c *Client) Lease(ctx context.Context, read store.Read, id kv.LeaseID) (out
 	var gone error
 	err = c.persist(ctx, read.Timeout, func(share time.Duration) (bool, error) {
 		var lease client.Lease
-		err := c.get(ctx, Question{Method: http.MethodGet, Token: read.Caller.Token, Timeout: share, waits: true,
-			Path: WithTimeout("/lease/"+id.String(), parameters(read))}, &lease)
-		if e, ok := errors.AsType[*serve.Error](err); ok && e.Code == store.NoLease {
+		r := &request{path: "/lease/" + id.String(), parameters: parameters(read), token: read.Caller.Token}
+		err := c.get(ctx, question{timeout: share, waits: true}, r, &lease)
+		if serve.CodeOf(err) == store.NoLease {
 			gone, err = err, nil
 		}
 		out = store.Lease{LeaseInfo: kv.LeaseInfo{ID: lease.ID, TTL: paxos.LogTime(lease.TTL), Keys: lease.Keys},
@@ -167,8 +174,8 @@ func (c *Client) persist(ctx context.Context, timeout time.Duration,
 	return last
 }
 
-// AwaitPlace passes on a user's wait for a place in a queue, and returns the learner's answer.
-func (c *Client) AwaitPlace(ctx context.Context, read store.Read, header http.Header, to *url.URL) (*Answer, error) {
+// AwaitPlace is Forward for a user's wait for a place in a queue.
+func (c *Client) AwaitPlace(ctx context.Context, read store.Read, header http.Header, to *url.URL) (*Response, error) {
 	file := budget.Hold{Account: c.Budget.Files, Caller: read.Caller.Name()} // the wait has a connection to its learner
 	if !file.Try(1) {
 		return nil, store.ErrWatches
@@ -180,33 +187,20 @@ func (c *Client) AwaitPlace(ctx context.Context, read store.Read, header http.He
 	}
 	defer done()
 	ctx, cancel := c.untilCutOff(ctx)
+	defer cancel()
 	// The answer must arrive before the user gives up, even if a thousand waits end together. A user who gives up
 	// closes the connection and starts over.
-	got, err := c.Ask(ctx, Question{Method: http.MethodGet, Header: header, Token: read.Caller.Token, waits: true,
-		Timeout: read.Timeout - min(read.Timeout/5, time.Second), Path: WithTimeout(to.EscapedPath(), to.Query())})
+	q := question{timeout: read.Timeout - min(read.Timeout/5, time.Second), waits: true}
+	response, err := c.forward(ctx, q, read.Caller, header, to)
 	if cause := context.Cause(ctx); store.IsCutOff(cause) {
-		err = cause
+		return nil, cause
 	}
-	if err != nil {
-		cancel()
-		return nil, err
-	}
-	closeAnswer := got.Close
-	got.Close = func() { // the rest of a long queue is still read under ctx
-		closeAnswer()
-		cancel()
-	}
-	return got, nil
+	return response, err
 }
 
 // Limits returns a learner's limits, which need no user.
 func (c *Client) Limits(ctx context.Context) (client.Limits, error) {
-	got, err := c.Ask(ctx, Question{Method: http.MethodGet, Timeout: c.Timeout(0),
-		Path: func(time.Duration) string { return "/health" }})
-	if err != nil {
-		return client.Limits{}, err
-	}
 	var health struct{ Limits client.Limits }
-	err = got.decode(&health)
+	err := c.get(ctx, question{timeout: c.Timeout(0), isCounted: true}, &request{path: "/health"}, &health)
 	return health.Limits, err
 }

@@ -1,0 +1,144 @@
+package relay
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/frontend/rest/reads"
+	"paxos/internal/node/httpio"
+	"paxos/internal/store"
+	"paxos/internal/store/learners"
+	"paxos/internal/store/storeio"
+	"paxos/kv"
+)
+
+// Relay answers reads at a client service.
+type Relay struct {
+	*reads.Keys
+	Learners *learners.Client
+}
+
+// GetChanges passes on GET /changes.
+func (r *Relay) GetChanges(c *gin.Context) error {
+	if _, _, err := r.ParseChanges(c); err != nil {
+		return err
+	}
+	return r.passRead(c)
+}
+
+// GetLeases passes on GET /lease.
+func (r *Relay) GetLeases(c *gin.Context) error { return r.passRead(c) }
+
+// GetLease passes on GET /lease/ID.
+func (r *Relay) GetLease(c *gin.Context) error {
+	if _, err := storeio.LeaseID(c); err != nil {
+		return err
+	}
+	return r.passRead(c)
+}
+
+// GetQueue passes on GET /lock/NAME and /election/NAME.
+func (r *Relay) GetQueue(kv.Queue) httpio.Handler {
+	return func(c *gin.Context) error {
+		if _, err := storeio.QueueName(c); err != nil {
+			return err
+		}
+		token, err := storeio.Token(c, false)
+		if err != nil {
+			return err
+		}
+		if token != 0 {
+			return r.forward(c, r.Learners.AwaitPlace, *c.Request.URL)
+		}
+		return r.passRead(c)
+	}
+}
+
+// GetOutcomeOfKey answers GET /outcome/KEY.
+func (r *Relay) GetOutcomeOfKey(c *gin.Context) error {
+	key, err := storeio.CommandKey(c)
+	if err != nil {
+		return err
+	}
+	return r.outcome(c, url.Values{"key": {key}})
+}
+
+// GetOutcomeOfName answers GET /outcome/SESSION/SEQUENCE.
+func (r *Relay) GetOutcomeOfName(c *gin.Context) error {
+	name, err := storeio.CommandName(c.Param("key"), c.Param("sequence"))
+	if err != nil {
+		return err
+	}
+	return r.outcome(c, url.Values{"session": {name.Session.String()},
+		"sequence": {strconv.FormatUint(uint64(name.Sequence), 10)}})
+}
+
+func (r *Relay) outcome(c *gin.Context, query url.Values) error {
+	maps.Copy(query, c.Request.URL.Query())
+	return r.forward(c, r.Learners.Forward, url.URL{Path: "/outcome", RawQuery: query.Encode()})
+}
+
+// GetAuth passes on GET /auth.
+func (r *Relay) GetAuth(c *gin.Context) error { return r.passRead(c) }
+
+// GetUsers passes on GET /auth/users.
+func (r *Relay) GetUsers(c *gin.Context) error { return r.passRead(c) }
+
+// GetRoles passes on GET /auth/roles.
+func (r *Relay) GetRoles(c *gin.Context) error { return r.passRead(c) }
+
+// GetUser passes on GET /auth/users/NAME.
+func (r *Relay) GetUser(c *gin.Context) error { return r.passNamed(c) }
+
+// GetRole passes on GET /auth/roles/NAME.
+func (r *Relay) GetRole(c *gin.Context) error { return r.passNamed(c) }
+
+func (r *Relay) passNamed(c *gin.Context) error {
+	if _, err := storeio.UserName(c, "name"); err != nil {
+		return err
+	}
+	return r.passRead(c)
+}
+
+// passRead forwards a request to the learner's route of the same name.
+func (r *Relay) passRead(c *gin.Context) error {
+	return r.forward(c, r.Learners.Forward, *c.Request.URL)
+}
+
+// forwarder is learners.Client.Forward or AwaitPlace.
+type forwarder func(context.Context, store.Read, http.Header, *url.URL) (*learners.Response, error)
+
+// forward answers with a learner's response. It asks again if it had to wait for memory.
+func (r *Relay) forward(c *gin.Context, ask forwarder, to url.URL) error {
+	read, err := r.ParseRead(c)
+	if err != nil {
+		return err
+	}
+	header := http.Header{}
+	for _, name := range []string{"Prefer", client.HeaderToken} {
+		header[name] = c.Request.Header.Values(name)
+	}
+	return httpio.TicketOf(c).Fit(c.Request.Context(), func() error {
+		got, err := ask(c.Request.Context(), read, header, &to)
+		if err != nil {
+			return err
+		}
+		for name, values := range got.Header {
+			if strings.HasPrefix(name, "Paxos-") || name == "Cache-Control" {
+				c.Writer.Header()[name] = values
+			}
+		}
+		if err := got.Err(); err != nil {
+			return err
+		}
+		httpio.Send(c, httpio.Response{Status: got.Status, ContentType: "application/json", Body: got.Body})
+		return nil
+	})
+}

@@ -1,0 +1,148 @@
+package httpbase
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"paxos/internal/base/budget"
+	"paxos/internal/base/sleep"
+	"paxos/internal/security/certs"
+	"paxos/internal/security/tlsnet"
+)
+
+// acceptPause is the time between a failed Accept and the next attempt.
+const acceptPause = 50 * time.Millisecond
+
+// AcceptEach calls take for each connection, in a new goroutine, until ctx ends or l fails for good. It closes l.
+// It passes each error to failed, and tries again after a temporary one, such as a lack of file descriptors.
+func AcceptEach(ctx context.Context, l net.Listener, failed func(error), take func(net.Conn)) error {
+	defer l.Close()
+	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
+	for {
+		raw, err := l.Accept()
+		if err == nil {
+			go take(raw)
+			continue
+		} else if errors.Is(err, net.ErrClosed) {
+			return nil
+		}
+		failed(err)
+		var temporary interface{ Temporary() bool }
+		if !errors.As(err, &temporary) || !temporary.Temporary() {
+			return err
+		}
+		sleep.For(ctx, acceptPause)
+	}
+}
+
+// Opener prepares accepted connections, which may begin with TLS or without.
+type Opener struct {
+	// FirstBytes is the length of Conn.First.
+	FirstBytes int
+	// Timeout limits the wait for these bytes, once before the handshake and once after it.
+	Timeout time.Duration
+	// Secure is tlsnet.Identity.Accept on the terms of a port. It is nil if the node has no certificate.
+	Secure func(raw net.Conn, first []byte) (*tlsnet.Conn, certs.Names, error)
+}
+
+// Open waits for the first bytes of a request, so that a server's shutdown need not wait for silent connections.
+// It closes raw if it fails, or if ctx ends first.
+func (o Opener) Open(ctx context.Context, raw net.Conn) (_ *Conn, err error) {
+	defer context.AfterFunc(ctx, func() { _ = raw.Close() })()
+	defer func() {
+		if err != nil {
+			_ = raw.Close()
+		}
+	}()
+	c := &Conn{Conn: raw, Held: budget.ConnectionOf(raw), First: make([]byte, o.FirstBytes)}
+	if err := c.readFirst(c.Held.FirstTimeout(o.Timeout)); err != nil || o.Secure == nil {
+		return c, err
+	}
+	if c.TLS, c.Names, err = o.Secure(raw, c.First); err != nil || c.TLS == nil {
+		return c, err
+	}
+	c.Conn = c.TLS
+	return c, c.readFirst(o.Timeout)
+}
+
+// Conn is a connection of an Opener.
+type Conn struct {
+	net.Conn
+	TLS   *tlsnet.Conn // nil without TLS
+	Names certs.Names  // of the peer's certificate
+	Held  *budget.Connection
+	First []byte // has been read already; Read returns it again
+}
+
+func (c *Conn) readFirst(timeout time.Duration) error {
+	_ = c.SetReadDeadline(time.Now().Add(timeout)) // on a closed connection, the read fails too
+	if _, err := io.ReadFull(c.Conn, c.First); err != nil {
+		return err
+	}
+	return c.SetReadDeadline(time.Time{})
+}
+
+// Read implements io.Reader.
+func (c *Conn) Read(b []byte) (int, error) {
+	if len(c.First) == 0 {
+		return c.Conn.Read(b)
+	}
+	n := copy(b, c.First)
+	c.First = c.First[n:]
+	return n, nil
+}
+
+// CloseWrite ends the output. net/http calls it before it closes a connection on which the client still sends.
+func (c *Conn) CloseWrite() error { return closeWrite(c.Conn) }
+
+// Unwrap returns the underlying connection, which lacks First.
+func (c *Conn) Unwrap() net.Conn { return c.Conn }
+
+func closeWrite(c net.Conn) error {
+	if half, ok := c.(interface{ CloseWrite() error }); ok {
+		return half.CloseWrite()
+	}
+	return errors.ErrUnsupported
+}
+
+// Queue is a listener that accepts the connections given to Put.
+type Queue struct {
+	conns  chan net.Conn
+	closed chan struct{}
+	once   sync.Once
+}
+
+// NewQueue returns an empty queue.
+func NewQueue() *Queue { return &Queue{conns: make(chan net.Conn), closed: make(chan struct{})} }
+
+// Put waits until the connection is accepted. It closes the connection if the queue is closed.
+func (q *Queue) Put(c net.Conn) {
+	select {
+	case q.conns <- c:
+	case <-q.closed:
+		_ = c.Close()
+	}
+}
+
+// Accept implements net.Listener.
+func (q *Queue) Accept() (net.Conn, error) {
+	select {
+	case c := <-q.conns:
+		return c, nil
+	case <-q.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+// Close implements net.Listener.
+func (q *Queue) Close() error {
+	q.once.Do(func() { close(q.closed) })
+	return nil
+}
+
+// Addr implements net.Listener.
+func (q *Queue) Addr() net.Addr { return &net.TCPAddr{} }

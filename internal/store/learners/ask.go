@@ -1,0 +1,161 @@
+package learners
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/node/serve"
+	"paxos/internal/store"
+	"paxos/paxos"
+)
+
+// question says how ask divides the time of a read.
+type question struct {
+	timeout   time.Duration
+	waits     bool // the learner may answer at the end of its time, so it gets all of it
+	isCounted bool // in the metric of reads by learner
+}
+
+// attempt is one learner's turn to answer a question.
+type attempt struct {
+	*learner
+	term  context.Context // ends if the question should go to a better learner
+	share time.Duration   // of the question's time
+}
+
+// ask calls try for one learner after another until one answers. Each gets half of the remaining time, the last all of
+// it. try returns a *serve.Error if the learner has refused, and any other error if it gave no answer.
+func (c *Client) ask(ctx context.Context, q question, try func(attempt) error) error {
+	var (
+		end    = time.Now().Add(q.timeout)
+		tried  []*learner
+		behind *learner // it might still answer, if it had more time
+		failed failures
+	)
+	for {
+		r := c.ranking()
+		l, share := r.choose(tried), time.Until(end)
+		if l == nil && share > q.timeout/4 { // the learners after a slow one failed at once
+			l, behind = behind, nil
+		} else if !q.waits && len(tried) < len(r.learners)-1 {
+			share /= 2
+		}
+		if l == nil || len(tried) > 0 && (ctx.Err() != nil || q.waits && share <= 0) {
+			return failed.err()
+		}
+		if c.IsIsolated() && c.ownReader(l) == nil {
+			tried, failed.silent = append(tried, l), []string{string(c.Settings.ID) + " " + paxos.IsIsolated}
+			continue
+		}
+		at, begun := attempt{l, c.enter(l), max(share, time.Millisecond)}, time.Now()
+		err := try(at)
+		l.leave()
+		condition := conditionOf(err)
+		switch {
+		case serve.LacksRoom(err):
+			return err
+		case condition == working:
+			if q.isCounted {
+				c.served.Of(string(l.id)).Add(1)
+			}
+			return err
+		case at.term.Err() != nil && ctx.Err() == nil && time.Now().Before(end):
+			tried = nil // the better learner may be one that has failed this question before
+			continue
+		case errors.Is(err, errFull), c.isCrowdedOut(l, err):
+			failed.isFull = true
+		case condition == silent:
+			failed.noteSilence(l, time.Since(begun), err)
+		default:
+			failed.noteRefusal(err)
+			if statusOf(err) == http.StatusGatewayTimeout && !slices.Contains(tried, l) {
+				behind = l
+			}
+		}
+		if tried = append(tried, l); ctx.Err() == nil && !mayBeHealthy(err) {
+			c.demote(l, condition)
+		}
+	}
+}
+
+// mayBeHealthy reports whether a learner that works can fail so: it has no room now, or has lost one value.
+func mayBeHealthy(err error) bool {
+	code := serve.CodeOf(err)
+	return errors.Is(err, errFull) || code == serve.Overloaded || code == store.ValueLost
+}
+
+// isCrowdedOut reports whether the learner in this process has timed out while callers wait for their turns here.
+func (c *Client) isCrowdedOut(l *learner, err error) bool {
+	return isTimeout(err) && c.ownReader(l) != nil && (c.Budget.Memory.HasWaiters() || c.Budget.Processors.HasWaiters())
+}
+
+// isTimeout reports whether an attempt has run out of time. Its alarm cancels a request.
+func isTimeout(err error) bool {
+	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+}
+
+// failures collects why learners did not answer a question.
+type failures struct {
+	refusal     error
+	silent      []string
+	hasTimedOut bool // one of the silent learners is at least running
+	isFull      bool
+}
+
+// noteRefusal keeps the last refusal, or that of a learner which is merely behind, because that learner hears a quorum.
+func (f *failures) noteRefusal(err error) {
+	if code := serve.CodeOf(f.refusal); code != serve.NotAppliedYet && code != serve.Behind {
+		f.refusal = err
+	}
+}
+
+func (f *failures) noteSilence(l *learner, waited time.Duration, err error) {
+	f.silent, f.hasTimedOut = append(f.silent, l.silence(waited, err)), f.hasTimedOut || isTimeout(err)
+}
+
+// err returns the error of the question when all learners have failed.
+func (f *failures) err() error {
+	switch {
+	case f.isFull:
+		return serve.NewError(serve.Overloaded, "too many reads are waiting at this node",
+			"nothing was changed; try again in a second, or ask another client service or a learner")
+	case f.refusal != nil:
+		return f.refusal
+	case f.hasTimedOut:
+		return serve.NewError(serve.NoLearner, strings.Join(f.silent, "; "),
+			"nothing was changed; the learner is running, but is still catching up or is busy: try again")
+	case len(f.silent) > 0:
+		return noLearner(strings.Join(f.silent, "; "))
+	}
+	return noLearner("no learner is known")
+}
+
+func noLearner(why string) error {
+	return serve.NewError(serve.NoLearner, why,
+		"nothing was changed; start a learner; see /gossip/nodes for a list of the nodes")
+}
+
+// silence describes why a learner did not answer.
+func (l *learner) silence(waited time.Duration, err error) string {
+	if errors.Is(err, context.Canceled) {
+		err = context.DeadlineExceeded // its time was up
+	}
+	quiet := client.NoAnswer(l.address, waited, err)
+	name := string(l.id) + " at " + quiet.Address
+	if what, why, more := strings.Cut(quiet.Why, ": "); more {
+		return fmt.Sprintf("%s %s (%s)", name, what, why)
+	}
+	return name + " " + quiet.Why
+}
+
+// waitFor returns how long to wait for a learner that was given share. A live learner replies by then, if only
+// with an error.
+func (c *Client) waitFor(share time.Duration) time.Duration {
+	return share + min(share, c.Settings.RequestTimeout)/4
+}

@@ -1,0 +1,157 @@
+package learners
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptrace"
+	"net/netip"
+	"net/textproto"
+	"net/url"
+	"strconv"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/base/budget"
+	"paxos/internal/node/serve"
+	"paxos/internal/store/storehttp"
+	"paxos/kv"
+)
+
+const (
+	// jsonBytes bounds an answer in JSON.
+	jsonBytes = 64 << 20
+	// timedBytes is how much of an answer must arrive within the learner's time. Each further read has partTimeout.
+	timedBytes  = 1 << 20
+	partTimeout = 12 * time.Second
+)
+
+// request is an HTTP request to a learner.
+type request struct {
+	method     string
+	path       string     // escaped
+	parameters url.Values // send sets the timeout
+	header     http.Header
+	token      string // proves who asks; "" for nobody
+	body       []byte
+
+	mostBytes int64                   // of the answer
+	reserve   func(bytes int64) error // is called before a large answer is read; may be nil
+	mayExtend bool                    // each "102 Processing" gives the learner more time
+}
+
+// Response is a learner's whole answer to a request.
+type Response struct {
+	Status int
+	Header http.Header
+	Body   []byte
+}
+
+// send asks one learner by a request.
+func (c *Client) send(ctx context.Context, at attempt, r *request) (*Response, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(at.term, cancel)()
+	alarm := time.AfterFunc(c.waitFor(at.share), cancel)
+	defer alarm.Stop()
+	if r.mayExtend {
+		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+			Got1xxResponse: func(int, textproto.MIMEHeader) error {
+				alarm.Reset(2 * c.waitFor(at.share))
+				return nil
+			}})
+	}
+	out, err := r.forLearner(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	in, err := clusterTransport{c.dialer, c.requests}.RoundTrip(out)
+	if err != nil {
+		return nil, err
+	}
+	defer in.Body.Close()
+	body, err := r.readBody(in, alarm)
+	return &Response{Status: in.StatusCode, Header: in.Header, Body: body}, err
+}
+
+func (r *request) forLearner(ctx context.Context, at attempt) (*http.Request, error) {
+	target := "http://" + at.address + r.path
+	if r.parameters != nil {
+		r.parameters.Set("timeout", min(at.share, serve.MaxTimeout).String())
+		target += "?" + r.parameters.Encode()
+	}
+	out, err := http.NewRequestWithContext(ctx, r.method, target, bytes.NewReader(r.body))
+	if err != nil {
+		return nil, err
+	}
+	// An empty token is sent too, and means an anonymous caller. Without the header, the learner would act for the
+	// client service's certificate, which may have an operator's rights.
+	out.Header.Set("Authorization", "Bearer "+r.token)
+	maps.Copy(out.Header, r.header)
+	caller := budget.TicketOf(ctx).Caller()
+	if _, err := netip.ParseAddrPort(caller); err == nil {
+		out.Header.Set(storehttp.HeaderCaller, caller)
+	}
+	return out, nil
+}
+
+func (r *request) readBody(in *http.Response, alarm *time.Timer) ([]byte, error) {
+	size := in.ContentLength
+	if size <= budget.FreeBytes || size > r.mostBytes {
+		return io.ReadAll(http.MaxBytesReader(nil, in.Body, r.mostBytes))
+	}
+	if r.reserve != nil {
+		if err := r.reserve(size); err != nil {
+			return nil, err
+		}
+	}
+	body := make([]byte, size)
+	n, err := io.ReadFull(in.Body, body[:min(size, timedBytes)])
+	if err == nil {
+		_, err = io.ReadFull(timedReader{in.Body, alarm}, body[n:])
+	}
+	return body, err
+}
+
+// Err returns the problem in a response as a *serve.Error, or nil if the status is 200.
+func (r *Response) Err() error {
+	if r.Status == http.StatusOK {
+		return nil
+	}
+	var p client.Problem
+	if json.Unmarshal(r.Body, &p) != nil {
+		return &serve.Error{Code: serve.Internal, Detail: fmt.Sprintf("a learner answered %d", r.Status),
+			Status: max(r.Status, http.StatusInternalServerError)}
+	}
+	e := &serve.Error{
+		Code:      serve.Code(p.Kind()),
+		Detail:    p.Detail,
+		Hint:      p.Hint,
+		Answering: p.Answering,
+		Needed:    p.Needed,
+		Status:    r.Status,
+	}
+	if e.Code == serve.NotAppliedYet && r.Status == http.StatusServiceUnavailable { // see httpbase.Problem
+		e.Code = serve.Behind
+	}
+	if n, err := strconv.ParseUint(r.Header.Get(client.HeaderCompacted), 10, 64); err == nil {
+		e.Extra = kv.Revision(n)
+	}
+	return e
+}
+
+// timedReader limits each read to partTimeout. The time between two reads is not limited.
+type timedReader struct {
+	io.Reader
+	alarm *time.Timer
+}
+
+func (r timedReader) Read(b []byte) (int, error) {
+	r.alarm.Reset(partTimeout)
+	defer r.alarm.Stop()
+	return r.Reader.Read(b)
+}

@@ -1,0 +1,140 @@
+package query
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+
+	"paxos/internal/base/budget"
+	"paxos/internal/node/serve"
+	"paxos/internal/store"
+	"paxos/kv"
+)
+
+// PageShare is the part of the callers' memory that one page may take.
+const PageShare = 16
+
+// Page asks for the first keys of a range. Unlike the ranges of etcd and Consul, it includes the store's own keys.
+type Page struct {
+	kv.Range
+	// Bytes is about the most that the keys and values may have. The first key always fits. It must not be 0.
+	Bytes int
+	// Counted, unless it is zero, is the span whose keys the result counts in place of those of Range.
+	Counted kv.Span
+}
+
+// Read returns the page from one state. Call it in budget.Ticket.Fit.
+//
+// A learner of the last release ignores Bytes. Read then lowers the limit until the answer fits into memory.
+func (p Page) Read(ctx context.Context, from Source, read store.Read) (kv.RangeResult, store.Source, error) {
+	a, err := from.Query(ctx, read, p.query())
+	for err != nil && p.Limit > 1 && serve.IsAnswerTooLarge(err) {
+		p.Limit /= 2
+		a, err = from.Query(ctx, read, p.query())
+	}
+	page := kv.RangeResult{Revision: a.Revision}
+	for _, part := range a.Responses {
+		if page.Count += part.Count; page.More {
+			continue
+		} else if page.KVs == nil {
+			page.KVs = part.KVs
+		} else {
+			page.KVs = slices.Concat(page.KVs, part.KVs)
+		}
+		page.More = part.More
+	}
+	if p.Limit > 0 && len(page.KVs) > p.Limit {
+		page.KVs, page.More = page.KVs[:p.Limit], true
+	}
+	return page, a.Source, err
+}
+
+// query has one range for each part of the span, because a range of a query leaves out hidden keys that it crosses.
+func (p Page) query() *Query {
+	q := &Query{Kind: Read, Span: p.Span, WholeBytes: p.Bytes}
+	hasOwnCount := p.Counted != kv.Span{}
+	for _, span := range p.Split() {
+		part := p.Range
+		part.Span, part.NoCount = span, p.NoCount || hasOwnCount
+		q.Txn.Then = append(q.Txn.Then, kv.Op{Range: &part})
+	}
+	if hasOwnCount {
+		q.Span = p.Counted
+		q.Txn.Then = append(q.Txn.Then, kv.Op{Range: &kv.Range{Span: p.Counted, CountOnly: true}})
+	}
+	return q
+}
+
+// isPage reports whether a query has the form of a Page.
+func (q *Query) isPage() bool {
+	t := &q.Txn
+	return q.Kind == Read && q.WholeBytes > 0 && len(t.Fences)+len(t.If)+len(t.Else) == 0 &&
+		!slices.ContainsFunc(t.Then, func(op kv.Op) bool { return op.Range == nil || op.Range.Selects() })
+}
+
+// fillPage first tries to fill a page with little work, and else waits for a turn at a processor.
+func (f *filler) fillPage(ctx context.Context) error {
+	if fail := f.view.May(kv.MayRead, f.query.Span); fail != nil {
+		return store.FailureError(fail)
+	}
+	room, _ := f.ticket.Room()
+	bytes := min(int64(f.query.WholeBytes), room/PageShare)
+	if scannedKeys(f.view, &f.query.Txn.Txn) < manyKeys {
+		if isFull, err := f.findPage(min(bytes, budget.LargeBytes)); err != nil {
+			return err
+		} else if !isFull || bytes <= budget.LargeBytes {
+			return f.load()
+		}
+	}
+	return f.ticket.Work(ctx, func() error {
+		if _, err := f.findPage(bytes); err != nil {
+			return err
+		}
+		return f.load()
+	})
+}
+
+// findPage reads the ranges in order, which share one limit and so many bytes. It reports whether the bytes ran out.
+func (f *filler) findPage(bytes int64) (isFull bool, _ error) {
+	f.loads, f.answer.Responses, f.answer.Succeeded = &kv.Loads{}, nil, true
+	size, hasEnded := pageSize{most: bytes, loads: f.loads}, false
+	for _, op := range f.query.Txn.Then {
+		r := *op.Range
+		left := cmp.Or(r.Limit, math.MaxInt) - size.keys
+		// One key more than can fit shows whether the range goes on.
+		r.Limit, r.CountOnly = max(1, min(left, int(bytes/store.KeyRoom)+1)), r.CountOnly || hasEnded
+		got, fail := f.view.Deferring(f.loads).Range(r)
+		if fail != nil {
+			return false, store.StateError(f.view, fail)
+		}
+		wanted := got.KVs[:max(0, min(left, len(got.KVs)))]
+		n := size.add(wanted)
+		isFull = isFull || n < len(wanted)
+		got.More = got.More || n < len(got.KVs)
+		hasEnded = hasEnded || got.More
+		clear(got.KVs[n:]) // a slow reader must not keep these values
+		f.answer.Responses = append(f.answer.Responses, kv.Response{KVs: got.KVs[:n], Count: got.Count, More: got.More})
+	}
+	return isFull, nil
+}
+
+// pageSize adds up the keys of a page.
+type pageSize struct {
+	most  int64
+	loads *kv.Loads // has the values that are on disk
+	keys  int
+	bytes int64 // in memory
+}
+
+// add counts the first keys of a list that fit, and returns their number. It cancels the loads of the others.
+func (p *pageSize) add(list []kv.KeyValue) (n int) {
+	for ; n < len(list); n++ {
+		if p.bytes += store.KeysBytes(list[n : n+1]); p.bytes > p.most && p.keys+n > 0 {
+			break
+		}
+	}
+	n = max(0, p.loads.Shorten(p.keys+n, p.most)-p.keys)
+	p.keys += n
+	return n
+}

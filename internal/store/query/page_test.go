@@ -1,0 +1,70 @@
+package query_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+
+	"paxos/internal/store"
+	"paxos/internal/store/query"
+	"paxos/internal/store/storetest"
+	"paxos/kv"
+	"paxos/test/support/testutil"
+)
+
+// lastRelease is a learner that knows no pages.
+type lastRelease struct{ query.Learner }
+
+func (l lastRelease) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
+	return l.Learner.Query(ctx, read, &query.Query{Kind: q.Kind, Txn: q.Txn})
+}
+
+func TestPagesHaveTheKeysOfARangeWithTheHiddenOnes(t *testing.T) {
+	s, reader := storetest.New(t)
+	for i, key := range []string{"a", "b", "f", "locks", "locks0", "m", "values", "w", "x", "y"} {
+		_, err := s.Write(t.Context(), store.Call{},
+			store.Write{Op: kv.Op{Put: &kv.Put{Key: key, Value: strings.Repeat("v", 100*(i%4))}}})
+		testutil.Must(t, err)
+		_, err = s.Send(t.Context(), store.Call{}, key, false)
+		testutil.Must(t, err)
+	}
+	_, err := s.Do(t.Context(), store.Call{}, kv.Acquire{Name: "l", TTL: 3600_000, Value: "holder"})
+	testutil.Must(t, err)
+	spans := []kv.Span{kv.Prefix(""), kv.Prefix("l"), kv.ValueSpan(), {Key: "locks/l", End: "x"}, kv.Prefix("n")}
+	learner := query.Learner{Reader: reader}
+	for _, place := range []string{"memory", "disk"} {
+		if place == "disk" {
+			storetest.MoveValues(t, reader)
+		}
+		view, _, err := reader.State(t.Context(), store.Read{})
+		testutil.Must(t, err)
+		for _, span := range spans {
+			want, _ := view.Range(kv.Range{Span: span})
+			for limit := range 8 {
+				for _, bytes := range []int{1, 250, 700, 1 << 20} {
+					p := query.Page{Range: kv.Range{Span: span, Limit: limit}, Bytes: bytes}
+					checkPages(t, learner, p, want.KVs, 2*bytes+500)
+					checkPages(t, lastRelease{learner}, p, want.KVs, 1<<20)
+				}
+			}
+		}
+	}
+}
+
+// checkPages reads a range page by page.
+func checkPages(t *testing.T, from query.Source, p query.Page, want []kv.KeyValue, mostBytes int) {
+	t.Helper()
+	for more := true; more; {
+		got, _, err := p.Read(t.Context(), from, store.Read{Freshness: store.Freshness{Consistency: store.Stale}})
+		n := len(got.KVs)
+		if err != nil || got.Count != len(want) || !slices.Equal(got.KVs, want[:min(n, len(want))]) ||
+			got.More != (n < len(want)) || got.More && n == 0 || p.Limit > 0 && n > p.Limit ||
+			store.KeysBytes(got.KVs) > int64(mostBytes) {
+			t.Fatalf("%T, %+v: got %+v, %v; the range has %+v", from, p, got, err, want)
+		}
+		if more, want = got.More, want[n:]; more {
+			p.Key = query.After(got.KVs[n-1].Key)
+		}
+	}
+}
