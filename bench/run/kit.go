@@ -71,8 +71,8 @@ func (k *kit) make(ctx context.Context, name string) (system.System, error) {
 		program, err := k.buildIn(ctx, filepath.Join(k.root, "bench"), counter.Package)
 		return counter.New(kind, variant, program), err
 	}
-	if kind == "paxos" {
-		return k.ours(ctx, variant)
+	if name == "paxos" {
+		return k.ours(ctx)
 	}
 	if err := k.peer(ctx, name); err != nil {
 		return nil, err
@@ -107,7 +107,7 @@ func (k *kit) peer(ctx context.Context, name string) error {
 	return err
 }
 
-func (k *kit) ours(ctx context.Context, variant string) (system.System, error) {
+func (k *kit) ours(ctx context.Context) (system.System, error) {
 	path, err := k.own(ctx)
 	if err != nil {
 		return nil, err
@@ -115,13 +115,6 @@ func (k *kit) ours(ctx context.Context, variant string) (system.System, error) {
 	o := &system.Ours{Program: path}
 	if k.pprof {
 		o.Args = append(o.Args, "--pprof")
-	}
-	switch variant {
-	case "":
-	case "no-fast-path":
-		o.Args = append(o.Args, "--fast-path=false")
-	default:
-		return nil, fmt.Errorf("there is no variant %q of paxos", variant)
 	}
 	return o, nil
 }

@@ -57,6 +57,8 @@ const (
 
 	ourMachines   = "paxos" + report.OnMachines + " grpc"
 	etcdMachines  = "etcd" + report.OnMachines + " grpc"
+	ourREST       = "paxos" + report.OnMachines + " http"
+	etcdGateway   = "etcd" + report.OnMachines + " http"
 	tunedMachines = "etcd-tuned" + report.OnMachines + " grpc"
 )
 
@@ -137,10 +139,10 @@ func overloadPlans() []plan {
 // otherPlans do not use etcd's client on both sides.
 func otherPlans() []plan {
 	return []plan{
-		{name: "rest-puts", what: "ten processes: puts of 512 callers over REST, against etcd's gRPC", op: load.Put,
-			users: 512, ours: "paxos http", peers: "etcd grpc", atLeast: 3, stretch: 4.5},
-		{name: "rest-fast-path", what: "the same puts, against ours with gin alone", op: load.Put, users: 512,
-			ours: "paxos http", peers: "paxos/no-fast-path http", atLeast: 1},
+		{name: "rest-puts", what: "puts of 510 callers over REST, against etcd's JSON gateway", op: load.Put,
+			users: fullLoad, ours: ourREST, peers: etcdGateway, atLeast: 3, stretch: 4},
+		{name: "rest-gets", what: "gets of 510 callers over REST, against etcd's JSON gateway", op: load.Get,
+			users: fullLoad, ours: ourREST, peers: etcdGateway, atLeast: 3, stretch: 4},
 		{name: "counter", what: "a counter of your own, 512 callers, against the best Raft library", op: count,
 			users: 512, size: len("home"), ours: "paxos/counter anywhere", atLeast: 1.5, stretch: 3,
 			peers: "raft/counter leader, dragonboat/counter leader, dragonboat/counter anywhere"},

@@ -96,7 +96,7 @@ func TestEveryRowCanBeMeasured(t *testing.T) {
 			}
 		}
 	}
-	for name, want := range map[string]bool{"paxos": true, "paxos/no-fast-path": true, "etcd-tuned": true,
+	for name, want := range map[string]bool{"paxos": true, "paxos/counter": true, "etcd-tuned": true,
 		"etcd/x": false, "x": false} {
 		if measurable(name) != want {
 			t.Errorf("%s can be measured: %v", name, !want)

@@ -136,9 +136,9 @@ func (o *Ours) Way(protocol string) (Way, error) {
 	if protocol != "http" {
 		return nil, fmt.Errorf("paxos over %q: %w", protocol, ErrNot)
 	}
-	way := &restWay{}
+	way := &HTTPWay{NewUser: NewRESTUser}
 	for _, n := range o.cluster.Of(paxos.ClientRole) {
-		way.addresses = append(way.addresses, n.Address)
+		way.Addresses = append(way.Addresses, n.Address)
 	}
 	return way, nil
 }

@@ -2,37 +2,43 @@ package system
 
 import (
 	"context"
+	"net"
 	"net/http"
 	"sync"
 
 	"paxos/bench/wire"
 )
 
-// restWay is users with a connection each.
-type restWay struct {
-	addresses []string
+// HTTPWay gives each user a connection of its own, to the addresses in turn.
+type HTTPWay struct {
+	Addresses []string
+	Dial      func(ctx context.Context, address string) (net.Conn, error) // nil for this host's network
+	NewUser   func(*wire.Conn) User
 
 	mu    sync.Mutex
-	users []*restUser
+	conns []*wire.Conn
 }
 
 // User implements Way.
-func (w *restWay) User(n int) (User, error) {
-	u := &restUser{conn: wire.New(w.addresses[n%len(w.addresses)])}
+func (w *HTTPWay) User(n int) (User, error) {
+	conn := wire.New(w.Addresses[n%len(w.Addresses)])
+	if w.Dial != nil {
+		conn.Dial = w.Dial
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.users = append(w.users, u)
-	return u, nil
+	w.conns = append(w.conns, conn)
+	return w.NewUser(conn), nil
 }
 
 // Close implements Way. No user may be asking any more.
-func (w *restWay) Close() error {
+func (w *HTTPWay) Close() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, u := range w.users {
-		_ = u.conn.Close()
+	for _, conn := range w.conns {
+		_ = conn.Close()
 	}
-	w.users = nil
+	w.conns = nil
 	return nil
 }
 
@@ -41,6 +47,9 @@ type restUser struct {
 	conn   *wire.Conn
 	target []byte
 }
+
+// NewRESTUser returns a user of our REST API.
+func NewRESTUser(conn *wire.Conn) User { return &restUser{conn: conn} }
 
 // Put implements User.
 func (u *restUser) Put(ctx context.Context, key string, value []byte) error {

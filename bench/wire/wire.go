@@ -24,6 +24,8 @@ import (
 type Conn struct {
 	// Limit is the most that a request may take.
 	Limit time.Duration
+	// Dial connects to the server.
+	Dial func(ctx context.Context, address string) (net.Conn, error)
 
 	address string
 	conn    *exchange
@@ -69,7 +71,11 @@ const (
 )
 
 // New is a connection to a host:port; nothing is dialled yet.
-func New(address string) *Conn { return &Conn{Limit: usualLimit, address: address} }
+func New(address string) *Conn { return &Conn{Limit: usualLimit, Dial: dialTCP, address: address} }
+
+func dialTCP(ctx context.Context, address string) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, "tcp", address)
+}
 
 // Get asks an address once, over a connection of its own.
 func Get(ctx context.Context, address, target string) (Answer, error) {
@@ -135,7 +141,9 @@ func (c *Conn) ready(ctx context.Context) error {
 		until = d
 	}
 	if c.conn == nil {
-		dialled, err := (&net.Dialer{Deadline: until}).DialContext(ctx, "tcp", c.address)
+		limited, cancel := context.WithDeadline(ctx, until)
+		defer cancel()
+		dialled, err := c.Dial(limited, c.address)
 		if err != nil {
 			return err
 		}

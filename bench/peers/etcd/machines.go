@@ -59,7 +59,12 @@ func (n *networked) Start(ctx context.Context, dir string) (err error) {
 }
 
 // Way implements system.System.
-func (n *networked) Way(protocol string) (system.Way, error) { return atMachines(n.Network, protocol) }
+func (n *networked) Way(protocol string) (system.Way, error) {
+	if protocol == "http" {
+		return &system.HTTPWay{Addresses: n.etcd.http, Dial: n.Network.Dial, NewUser: newGatewayUser}, nil
+	}
+	return atMachines(n.Network, protocol)
+}
 
 // machines is our cluster as three machines on a members.Network.
 type machines struct {
@@ -135,7 +140,13 @@ func (m *machines) leads(ctx context.Context) (int, error) {
 }
 
 // Way implements system.System.
-func (m *machines) Way(protocol string) (system.Way, error) { return atMachines(m.Network, protocol) }
+func (m *machines) Way(protocol string) (system.Way, error) {
+	if protocol == "http" {
+		return &system.HTTPWay{Addresses: m.Network.Addresses(clientPort), Dial: m.Network.Dial,
+			NewUser: system.NewRESTUser}, nil
+	}
+	return atMachines(m.Network, protocol)
+}
 
 // Elections implements system.Electing.
 func (m *machines) Elections(ctx context.Context) (sum int64, _ error) {
