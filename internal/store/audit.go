@@ -27,7 +27,7 @@ func CommandEntry(by Caller, body []byte) auditlog.Entry {
 	return e
 }
 
-// auditReceiver records what became of a command, also when its caller has stopped waiting.
+// auditReceiver records the outcome of a command, even if its caller has stopped waiting.
 type auditReceiver struct {
 	Receiver
 	log   *auditlog.Log
@@ -54,7 +54,7 @@ func setResult(e *auditlog.Entry, encoded []byte) {
 	e.Verdict = auditlog.OK
 	result, err := kv.DecodeResult(encoded)
 	if err != nil {
-		return // a burn gives an outcome, and no result
+		return // a burn returns an outcome, not a result
 	}
 	e.Revision = paxos.Number(result.Revision)
 	switch {
@@ -63,7 +63,7 @@ func setResult(e *auditlog.Entry, encoded []byte) {
 	case result.Lease != nil:
 		e.Subject = result.Lease.ID.String()
 	case !result.Succeeded:
-		e.Reason = string(ConditionFailed) // the other branch had its effect
+		e.Reason = string(ConditionFailed) // the else branch was applied
 	}
 }
 
@@ -78,7 +78,7 @@ func setFailure(e *auditlog.Entry, code serve.Code) {
 	}
 }
 
-// AuditRequest records what a front end did for a caller, and what became of it.
+// AuditRequest records a request that a front end has served, with the verdict that err implies.
 func (s *Store) AuditRequest(e auditlog.Entry, err error) {
 	switch refusal, ours := errors.AsType[*serve.Error](err); {
 	case err == nil:
@@ -95,7 +95,7 @@ func (s *Store) AuditRequest(e auditlog.Entry, err error) {
 	s.Audit.Record(e)
 }
 
-// AuditRefusal records a command that is not submitted, because of who its caller is.
+// AuditRefusal records a command that was not submitted because its caller lacks a login or a right.
 func (s *Store) AuditRefusal(by Caller, body []byte, err error) {
 	if refusal, ok := errors.AsType[*serve.Error](err); ok && s.Audit != nil {
 		e := CommandEntry(by, body)

@@ -17,8 +17,8 @@ import (
 	"paxos/kv"
 )
 
-// Credentials are what a caller proves to be somebody with: a token, a certificate, or a name and a password.
-// The zero value proves nothing.
+// Credentials prove a caller's identity: a token, a certificate, or a name and a password. The zero value proves
+// nothing.
 type Credentials struct {
 	Token       string
 	Certificate string // the user that a verified certificate names
@@ -33,21 +33,21 @@ func (c Credentials) HasPassword() bool {
 	return c.Token == "" && c.Certificate == "" && c != Credentials{}
 }
 
-// Login is who a caller is. It is the zero value if the store needs no users.
+// Login is an authenticated caller. It is the zero value if the store needs no users.
 type Login struct {
 	kv.Identity
-	Root  bool // they may do everything
+	Root  bool // the user has all rights
 	Token string
 	Until time.Time // when the token ends
 }
 
-// Authority tells who somebody is. A learner's Reader is one; a client service asks that of learners.
+// Authority authenticates callers. A learner's Reader implements it; a client service asks a learner.
 type Authority interface {
-	// Login checks credentials. A new token is good for the ttl; 0 stands for DefaultTTL.
+	// Login checks credentials. A new token is valid for ttl; 0 stands for DefaultTTL.
 	Login(ctx context.Context, c Credentials, ttl time.Duration) (Login, error)
 }
 
-// How long a token is good.
+// The default and the longest lifetime of a token.
 const (
 	DefaultTTL = time.Hour
 	MostTTL    = 30 * 24 * time.Hour
@@ -56,8 +56,8 @@ const (
 // MostPasswordBytes is the most that bcrypt takes.
 const MostPasswordBytes = 72
 
-// hashing lets one password be hashed at a time: that takes a processor for about 60 ms.
-// It belongs to the process, as the processors do.
+// hashing lets one password be hashed at a time, which takes a processor for about 60 ms. It is global because all
+// nodes of a process share the processors.
 var hashing = make(chan struct{}, 1)
 
 // awaitHashing waits for a turn to hash. The caller ends its turn by receiving from hashing.
@@ -72,7 +72,7 @@ func awaitHashing(ctx context.Context) error {
 	return TooManyPasswords()
 }
 
-// HashPassword gives what is kept of a password.
+// HashPassword returns the bcrypt hash of a password.
 func HashPassword(ctx context.Context, password string) (string, error) {
 	if password == "" || len(password) > MostPasswordBytes {
 		return "", serve.Invalid(fmt.Errorf("a password must have 1 to %d bytes, but this one has %d",
@@ -87,14 +87,15 @@ func HashPassword(ctx context.Context, password string) (string, error) {
 	return string(hash), err
 }
 
-// EnableUsers gives the command that enables users, with a new token key.
+// EnableUsers returns the command that enables users, with a new token key.
 func EnableUsers() kv.EnableUsers {
 	key := make([]byte, kv.TokenKeyBytes)
 	_, _ = rand.Read(key) // never fails (crypto/rand)
 	return kv.EnableUsers{TokenKey: string(key)}
 }
 
-// nobodysHash takes as long to compare as anybody's: so nobody learns which users there are.
+// nobodysHash stands in for the hash of an unknown user, so that the duration of a login does not reveal which users
+// exist.
 const nobodysHash = "$2a$10$azCYfb.6o5USf4Q09k9sXOS59k6YYRewdgoelFeWnKp7ybkVMblCy"
 
 func passwordFits(ctx context.Context, hash, password string) (bool, error) {
@@ -118,7 +119,7 @@ func passwordFits(ctx context.Context, hash, password string) (bool, error) {
 	return true, nil
 }
 
-// Users gives the users as this learner has them.
+// Users returns the users as this learner has them.
 func (r *Reader) Users(ctx context.Context) (*kv.Users, error) {
 	if users := r.users.Load(); users != nil {
 		return users, nil
@@ -133,8 +134,8 @@ func (r *Reader) Users(ctx context.Context) (*kv.Users, error) {
 // catchUpLimit is how long a login waits for the newest users. It is short, because stale reads work without a quorum.
 const catchUpLimit = 250 * time.Millisecond
 
-// Login implements Authority. An old state is enough to let somebody in, because each command and read is checked
-// again. It is not enough to refuse somebody, or to say that no users are needed.
+// Login implements Authority. An old state is enough to accept a caller, because each command and read is checked
+// again. It is not enough to refuse a caller, or to say that no users are needed.
 func (r *Reader) Login(ctx context.Context, c Credentials, ttl time.Duration) (Login, error) {
 	users, err := r.Users(ctx)
 	if err != nil {
@@ -209,7 +210,7 @@ func prove(ctx context.Context, users *kv.Users, c Credentials) (kv.Identity, er
 	return who, err
 }
 
-// IsUnauthenticated reports whether an error says that nobody is logged in, or not any more. Nothing was changed then.
+// IsUnauthenticated reports whether err says that the caller has no valid login. Nothing was changed then.
 func IsUnauthenticated(err error) bool {
 	var e *serve.Error
 	return errors.As(err, &e) && e.Code == kv.FailUnauthenticated
@@ -219,7 +220,7 @@ func unauthenticated(detail string) *serve.Error {
 	return serve.NewError(kv.FailUnauthenticated, detail, hints[kv.FailUnauthenticated])
 }
 
-// LoginEnded is the error of a call whose login was remembered and is not good any more. The next one logs in anew.
+// LoginEnded returns the error of a call whose cached login is no longer valid. The next call logs in again.
 func LoginEnded() *serve.Error {
 	return serve.NewError(serve.NotApplied, api.DetailLoginEnded, "nothing was changed; send it again")
 }
@@ -230,8 +231,8 @@ func TooManyPasswords() *serve.Error {
 		"try again in a few seconds; tokens and certificates are still accepted")
 }
 
-// verified spares a right password its bcrypt from the second login on: etcd's client logs in for every stream.
-// A changed password has another hash, so it is verified anew.
+// verified lets a correct password skip bcrypt from the second login on, because etcd's client logs in for every
+// stream. A changed password has another hash, so it is verified again.
 var verified = verifiedPasswords{secret: rand.Text(), sums: map[string][]byte{}}
 
 // verifiedPasswords keeps, for each bcrypt hash, an HMAC of the password that matched it.

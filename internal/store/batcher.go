@@ -17,14 +17,14 @@ import (
 // Submission is a checked command on its way to the loop.
 type Submission struct {
 	Request
-	Ticks    int // for which its sender waits
+	Ticks    int // how long its sender waits
 	NoWait   bool
 	Receiver Receiver
 	bypassed int64 // bytes that it holds of the bypass
 }
 
-// Receiver takes what became of a submission. Settle is called once, in the loop or by who could
-// not hand the submission over, and must not wait.
+// Receiver gets the outcome of a submission. Settle is called once, by the loop or by the goroutine that failed to
+// submit, and must not block.
 type Receiver interface {
 	Settle(*paxos.Settled, error)
 }
@@ -38,7 +38,8 @@ type batcher struct {
 	bypass bypass
 }
 
-// bundleBytes is about the most that a bundle has: a larger one saves little more, and delays its first answers.
+// bundleBytes is the approximate size limit of a bundle. A larger bundle saves little more, and delays its first
+// answers.
 const bundleBytes = 64 << 10
 
 func newBatcher(n *Node) *batcher {
@@ -60,7 +61,7 @@ func (b *batcher) submit(ctx context.Context, timeout time.Duration, list ...Sub
 	b.Add(ctx, timeout, len(list), list...)
 }
 
-// appendQuestions appends the questions that submissions are to the loop.
+// appendQuestions bundles the submissions, and appends a question to the loop for each resulting command.
 func (b *batcher) appendQuestions(to []node.Question, list []Submission) []node.Question {
 	sortByUser(list)
 	most := min(bundleBytes, b.node.Settings.MaxValueBytes)
@@ -74,7 +75,7 @@ func (b *batcher) appendQuestions(to []node.Question, list []Submission) []node.
 	return to
 }
 
-// sortByUser brings submissions of one user together, because a bundle has one.
+// sortByUser groups submissions by user, because a bundle has only one user.
 func sortByUser(list []Submission) {
 	if slices.ContainsFunc(list, func(s Submission) bool { return s.by.Identity != list[0].by.Identity }) {
 		slices.SortStableFunc(list, func(a, b Submission) int {
@@ -83,8 +84,8 @@ func sortByUser(list []Submission) {
 	}
 }
 
-// bundleLength is how many of the first submissions can be one command. All of
-// them wait equally long, so that none is answered too early or too late.
+// bundleLength returns how many of the first submissions can form one command. They must have the same timeout, so that
+// none is answered too early or too late.
 func bundleLength(list []Submission, most int) int {
 	size := 0
 	for i := range list {
@@ -104,7 +105,7 @@ type question struct {
 	receivers []Receiver
 	bypassed  int64
 	bundle    kv.Bundle
-	told      func(paxos.Envelope, error) // made once
+	told      func(paxos.Envelope, error) // the method answer, bound once to save allocations
 }
 
 var questions = sync.Pool{New: func() any { return new(question) }}
@@ -142,7 +143,7 @@ func withUser(who kv.Identity, body []byte) []byte {
 	return kv.AppendAs(make([]byte, 0, len(who.User)+len(body)+16), who, body)
 }
 
-// answer takes the loop's answer, once.
+// answer passes the loop's answer to the receivers, and returns q to the pool.
 func (q *question) answer(e paxos.Envelope, err error) {
 	q.batcher.CountUnanswered(-len(q.receivers))
 	settled, _ := e.Message.(paxos.Settled)

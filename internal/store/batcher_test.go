@@ -56,7 +56,7 @@ type command struct {
 	timeout time.Duration
 }
 
-// submitTogether gives the fates of commands that the loop takes in one turn.
+// submitTogether returns the fates of commands that the loop takes in one turn.
 func submitTogether(t *testing.T, s *store.Store, list []command) []fate {
 	t.Helper()
 	release := hold(t, s)
@@ -92,7 +92,7 @@ func TestCommandsThatComeTogetherAreOneCommandWithAnAnswerEach(t *testing.T) {
 		{"k0", txn(one), time.Second},
 		{"k0", txn(other), time.Second},
 		{"k4", txn(one, one), time.Second},
-		{"k5", txn(one), time.Minute}, // who waits longer is not in the same bundle
+		{"k5", txn(one), time.Minute}, // another timeout, so another bundle
 		{"k6", txn(one), time.Minute},
 		{"", txn(one), time.Second},
 		{"k8", txn(kv.Op{Range: &kv.Range{Span: kv.Span{Key: "a"}}}), time.Second}, // a read is alone

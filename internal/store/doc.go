@@ -1,10 +1,8 @@
-// Package store is what a node does for users, in Go and without HTTP: Store
-// writes for them at a client service, and Reader reads for them from a learner's
-// state. Both check what they are given, wait as long as the caller says, and fail
-// with an *Error, which says what is certain.
+// Package store implements the operations of the key-value store, independently of HTTP. Store writes at a client
+// service, and Reader reads from a learner's state. Both check their input, wait until the caller's timeout, and fail
+// with a *serve.Error whose code says whether the operation may have had an effect.
 //
-// Front ends (internal/frontend/rest is one) read a request, call this package, and write
-// the answer. A check, a limit or a retry that two of them need belongs here.
-// Underneath is the loop of internal/node, with the role of the node in it; storetest
-// puts a state machine there instead, for tests.
+// A front end, such as internal/frontend/rest, parses a request, calls this package, and writes the answer. A check, a
+// limit or a retry that two front ends need belongs here. The package runs on the loop of internal/node, which drives
+// the node's role; storetest replaces that role with a state machine.
 package store

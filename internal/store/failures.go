@@ -23,7 +23,7 @@ func CurrentOf(e *serve.Error) *kv.KeyValue {
 	return current
 }
 
-// CompactedOf returns where the history begins, of an error with the code kv.FailCompacted. Otherwise it returns 0.
+// CompactedOf returns the first revision of the history if e has the code kv.FailCompacted, and otherwise 0.
 func CompactedOf(e *serve.Error) kv.Revision {
 	compacted, _ := e.Extra.(kv.Revision)
 	return compacted
@@ -61,7 +61,7 @@ var hints = map[string]string{
 	kv.FailTTL:      nothingChanged, kv.FailTooLarge: nothingChanged,
 }
 
-// FailureError is the error that a failure of the state machine is.
+// FailureError converts a failure of the state machine to an error with a hint.
 func FailureError(f *kv.Failure) *serve.Error {
 	hint, known := hints[f.Code]
 	if !known {

@@ -40,7 +40,7 @@ func (*slowRole) Flush() paxos.Effects { return paxos.Effects{} }
 func (*slowRole) Tick() paxos.Effects  { return paxos.Effects{} }
 func (*slowRole) Header() paxos.Header { return paxos.Header{Node: "client1"} }
 
-// slowBatcher is a batcher before a slowRole. It needs a bubble of synctest.
+// slowBatcher is a batcher that submits to a slowRole. It needs a bubble of synctest.
 type slowBatcher struct {
 	*batcher
 	t    *testing.T

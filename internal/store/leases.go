@@ -11,7 +11,7 @@ import (
 	"paxos/paxos"
 )
 
-// Lease is a lease, and how many ms are left of it.
+// Lease is a lease with its remaining time in ms.
 type Lease struct {
 	kv.LeaseInfo
 	Remaining paxos.LogTime
@@ -19,7 +19,7 @@ type Lease struct {
 	KeysHidden bool
 }
 
-// LeaseResult is what a command about a lease gave.
+// LeaseResult is the result of a command about a lease.
 type LeaseResult struct {
 	Lease
 	Command  serve.Command
@@ -45,7 +45,7 @@ func (s *Store) Lease(ctx context.Context, call Call, command any) (LeaseResult,
 	if call.Key == "" {
 		return out, nil
 	}
-	// Under a key this may be an old outcome, which does not tell what is left now.
+	// With an idempotency key, this may be the outcome of an earlier request. So read the remaining time.
 	now, err := s.Reads.Lease(ctx, Read{Caller: call.Caller, Timeout: time.Until(end)}, out.ID)
 	var e *serve.Error
 	switch {

@@ -12,19 +12,19 @@ import (
 	"paxos/paxos"
 )
 
-// Locks and elections are queues of keys whose first place holds. A client service
-// writes the queue, and a learner tells when a place has become the first.
+// A lock or an election is a queue of keys, called places. The first place holds the lock, or leads. A client service
+// writes the queue, and a learner reports when a place has become the first.
 
 // defaultTTL is the time to live, in ms, of a lease that Acquire grants.
 const defaultTTL = 30000
 
-// Place is a place in a queue. One that is gone is not held, and nobody is ahead.
+// Place is a place in a queue. If it has left the queue, Held is false and Ahead is 0.
 type Place struct {
 	kv.Place
 	Held bool
 }
 
-// PlaceResult is what a command about a place gave.
+// PlaceResult is the result of a command about a place.
 type PlaceResult struct {
 	Place
 	Command  serve.Command
@@ -34,11 +34,11 @@ type PlaceResult struct {
 // Acquire is a request for a place in a queue.
 type Acquire struct {
 	kv.Acquire
-	Stay   bool // in the queue, if the place does not hold in time
+	Stay   bool // keep the place after the timeout
 	NoWait bool // with Stay: return at once
 }
 
-// QueuePath is where a queue is over REST.
+// QueuePath returns the REST path of a queue.
 func QueuePath(q kv.Queue, name string) string {
 	if q == kv.Elections {
 		return "/election/" + url.PathEscape(name)
@@ -46,8 +46,8 @@ func QueuePath(q kv.Queue, name string) string {
 	return "/lock/" + url.PathEscape(name)
 }
 
-// Acquire takes a place in a queue and waits until it holds. If it does not in time,
-// it leaves the queue, unless it shall stay. When ctx ends, nobody wants the place.
+// Acquire takes a place in a queue, and waits until that place is the first. At the timeout, or when ctx ends, it gives
+// the place up unless ask.Stay is set.
 func (s *Store) Acquire(ctx context.Context, call Call, ask Acquire) (PlaceResult, error) {
 	end := time.Now().Add(s.Timeout(call.Timeout))
 	if ask.TTL == 0 && ask.Lease == 0 {
@@ -73,8 +73,8 @@ func (s *Store) Acquire(ctx context.Context, call Call, ask Acquire) (PlaceResul
 	}
 	switch {
 	case ctx.Err() != nil && !ask.Stay:
-		// Under a key, another request may have been told that this place holds. A
-		// lease that was granted for it ends by itself.
+		// With an idempotency key, another request may have been told that it holds the lock. A lease that was granted
+		// for the place expires by itself.
 		if call.Key == "" || ask.Lease != 0 {
 			return out, errors.Join(ctx.Err(),
 				s.abandon(call.Caller, kv.Release{Queue: ask.Queue, Name: ask.Name, Token: a.Place.Token}))
@@ -127,16 +127,14 @@ func lost(name string) *serve.Error {
 		"request it again with a new Idempotency-Key; the same key gets this answer again")
 }
 
-// unsure is the error of a place that was the first once, if no learner says whether
-// it still is.
+// unsure returns the error for a place that was the first, when no learner confirms that it still is.
 func unsure(q kv.Queue, name string) *serve.Error {
 	return serve.NewError(serve.Unknown,
 		fmt.Sprintf("%q was acquired, but no learner confirmed in time that it is still held", name),
 		"send it again with the same Idempotency-Key, or see "+QueuePath(q, name))
 }
 
-// leave takes a place that does not hold out of its queue. It gives the error of the
-// request that wanted to hold it.
+// leave releases a place that did not become the first in time, and returns the error for its request.
 func (s *Store) leave(ctx context.Context, by Caller, ask kv.Acquire, place Place) error {
 	hint := "the request left the queue; wait longer with ?timeout=, or stay in it with ?queue"
 	release := kv.Release{Queue: ask.Queue, Name: ask.Name, Token: place.Token}
@@ -148,7 +146,7 @@ func (s *Store) leave(ctx context.Context, by Caller, ask kv.Acquire, place Plac
 		hint)
 }
 
-// abandon does the same for a user who is gone.
+// abandon submits the release of a place, and does not wait for the outcome.
 func (s *Store) abandon(by Caller, release kv.Release) error {
 	request := Request{Body: kv.Encode(release), by: by}
 	settled, err := s.submit(context.Background(), request, s.Settings.RequestTimeout, true)
@@ -170,7 +168,7 @@ func (s *Store) Release(ctx context.Context, call Call, release kv.Release) (Pla
 	return out, err
 }
 
-// Proclaim changes the value of a place that holds.
+// Proclaim changes the value of the first place of a queue.
 func (s *Store) Proclaim(ctx context.Context, call Call, p kv.Proclaim) (PlaceResult, error) {
 	end := time.Now().Add(s.Timeout(call.Timeout))
 	a, err := s.Do(ctx, call, p)
@@ -178,7 +176,7 @@ func (s *Store) Proclaim(ctx context.Context, call Call, p kv.Proclaim) (PlaceRe
 	if err != nil || !out.Held || call.Key == "" {
 		return out, err
 	}
-	// Under a key this may be an old outcome.
+	// With an idempotency key, this may be the outcome of an earlier request.
 	now, err := s.Reads.Place(ctx, Read{Caller: call.Caller, Timeout: time.Until(end)}, p.Queue, out.Place)
 	switch {
 	case err != nil:

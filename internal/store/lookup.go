@@ -12,23 +12,24 @@ import (
 	"paxos/paxos"
 )
 
-// Lookup asks a learner for the right to read, and then finds some keys in the loop, or freezes the state.
-// It loads no value, because the loop must not wait for a disk. A lookup may be used again when Done was called.
+// Lookup waits until the learner's state is fresh enough. In the loop, it then finds some keys, or freezes the state if
+// Keys is nil. It loads no value, because the loop must not wait for a disk. A lookup may be reused after Done was
+// called.
 type Lookup struct {
-	Read   Read // Seen is each key's own
+	Read   Read // each key has its own Seen
 	Keys   []KeyRead
 	Done   func() // called once, in the loop or by Start; it must not wait
 	Source Source // after Finish
 	Begun  time.Time
 
 	reader *Reader
-	told   func(paxos.Envelope, error) // made once
+	told   func(paxos.Envelope, error) // the method answer, bound once to save allocations
 	ask    paxos.AskRead
 	is     paxos.ReadIs
 	err    error
 	behind string
 	took   time.Duration
-	view   *kv.View // without Keys
+	view   *kv.View // set if Keys is nil
 	denied error    // why the caller may read nothing
 }
 
@@ -36,9 +37,9 @@ type Lookup struct {
 type KeyRead struct {
 	Key     string
 	Seen    paxos.Slot // of Session
-	Skipped bool       // it was not read: set before, or because the state lacks the slot Seen
-	Denied  error      // the caller may not read it; set before, or by the lookup
-	Found   bool       // the rest is set
+	Skipped bool       // not read: set by the caller, or because the state lacks the slot Seen
+	Denied  error      // why the key may not be read; set by the caller or the lookup
+	Found   bool       // the key exists, and Stored is set
 	Stored  kv.Stored
 	KV      kv.KeyValue // Stored.Read(); a Lookup leaves that to its user
 }
@@ -52,7 +53,7 @@ func (r *Reader) Start(ctx context.Context, l *Lookup) {
 	l.ask = paxos.AskRead{At: r.Clock(), MaxAge: int64(l.Read.MaxAge), Ticks: r.Settings.TicksUntil(l.Read.Timeout),
 		Reads: len(l.Keys)}
 	if l.Read.Consistency == Session || l.Read.Consistency == Stale {
-		l.ask.MaxAge = math.MaxInt64 // it only wants to be told
+		l.ask.MaxAge = math.MaxInt64 // any age will do, but the answer reports it
 	}
 	if l.ask.MaxAge == 0 {
 		r.linearizable.Add(ctx, l.Read.Timeout, l.reads(), l)
@@ -96,7 +97,7 @@ func (r *Reader) appendQuestions(to []node.Question, list []*Lookup) []node.Ques
 
 func refuseLookups(q node.Question, err error) { q.Told(paxos.Envelope{}, err) }
 
-// answer takes the loop's answer, in the loop.
+// answer handles the learner's answer. It runs in the loop.
 func (l *Lookup) answer(e paxos.Envelope, err error) {
 	r := l.reader
 	l.is, _ = e.Message.(paxos.ReadIs)
@@ -124,10 +125,10 @@ func (l *Lookup) answer(e paxos.Envelope, err error) {
 	l.Done()
 }
 
-// Reset makes the lookup as new, but for Done.
+// Reset clears the lookup for reuse, and keeps Done.
 func (l *Lookup) Reset() { *l = Lookup{told: l.told, Done: l.Done} }
 
-// Finish says why there is no answer, nil if there is one. Call it once, after Done.
+// Finish completes Source, and returns the lookup's error. Call it once, after Done.
 func (l *Lookup) Finish() error {
 	r := l.reader
 	l.report(l.took, l.is.Ready)
@@ -141,7 +142,7 @@ func (l *Lookup) Finish() error {
 	return l.denied
 }
 
-// report tells Asked how long the acceptors were waited for.
+// report passes the time that a linearizable lookup waited for the acceptors to Reader.Asked.
 func (l *Lookup) report(took time.Duration, answered bool) {
 	if l.ask.MaxAge != 0 || l.reader.Asked == nil {
 		return
@@ -151,7 +152,7 @@ func (l *Lookup) report(took time.Duration, answered bool) {
 	}
 }
 
-// lookupWaiter waits for a lookup; it gives false if that comes too late.
+// lookupWaiter waits for a lookup. Its value is false after a timeout.
 type lookupWaiter struct {
 	waiter[bool]
 	Lookup

@@ -61,7 +61,7 @@ func TestACommandForWhichTheLoopHasNoRoomIsRefusedAndCountsNoMore(t *testing.T) 
 	}
 }
 
-// seen counts the changes that a watch tells.
+// seen counts the changes that a watch delivers.
 type seen struct {
 	want int
 	done chan struct{}
@@ -78,7 +78,7 @@ func (*seen) Progress(kv.Revision, paxos.NodeID) error { return nil }
 
 func (*seen) Present(store.Present) error { return nil }
 
-// However many watch and wait for locks, a write makes the loop do nothing for one of them.
+// A write causes no work in the loop for each watch or wait for a lock, however many there are.
 func TestWatchesAndWaitsCostTheLoopNothing(t *testing.T) {
 	const waiting, writes = 1000, 50
 	s, r := storetest.New(t)

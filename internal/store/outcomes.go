@@ -6,20 +6,20 @@ import (
 	"paxos/paxos"
 )
 
-// NotSeen is the status of a command of which the state knows nothing.
+// NotSeen is the status of a command that the state has no record of.
 const NotSeen = "not-seen"
 
 // Outcome is what became of a command.
 type Outcome struct {
-	// Status is the verdict of the state machine, or that the command "failed", that a bundle had its effect
-	// "partly", or NotSeen.
+	// Status is the state machine's verdict, "failed", "partly" for a bundle of which some part was not applied, or
+	// NotSeen.
 	Status   string
 	Command  serve.Command
 	Revision kv.Revision // of the store after it, if it was applied alone
-	Result   *kv.Result  // of that too; nil if it is not known here
+	Result   *kv.Result  // nil if it is unknown, or the command is a bundle
 }
 
-// OutcomeOf says what an outcome means.
+// OutcomeOf decodes an outcome of the state machine.
 func OutcomeOf(o paxos.Outcome) Outcome {
 	name := paxos.CommandName{Session: o.Session, Sequence: o.Sequence}
 	out := Outcome{Status: o.Verdict.String(),
@@ -34,12 +34,12 @@ func OutcomeOf(o paxos.Outcome) Outcome {
 			out.Status = "partly"
 		}
 	}); err == nil {
-		return out // revisions and results are of each part
+		return out // a bundle has no single revision or result
 	}
-	_, single := kv.SplitOwner(o.Result) // a burn finds it as the state has it
+	_, single := kv.SplitOwner(o.Result) // the outcome that a burn returns still has its owner
 	result, err := kv.DecodeResult(single)
 	if err != nil {
-		return out // what a burn gives is an outcome itself
+		return out // the result of a burn is itself an outcome
 	}
 	out.Revision, out.Result = result.Revision, &result
 	if result.Failure != nil {

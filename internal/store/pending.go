@@ -10,7 +10,7 @@ import (
 	"paxos/paxos"
 )
 
-// Pending is a command that nobody waits for while it is on its way.
+// Pending is a command that is submitted asynchronously, with Store.Start.
 type Pending struct {
 	Request
 	Results *Results // nil if the result need not be counted
@@ -30,10 +30,11 @@ func (s *Store) Start(ctx context.Context, p *Pending, call Call, over func()) {
 	}
 }
 
-// MostOfOne is the charge that one stream of commands may have waiting.
+// MostOfOne bounds the total Charge of the unanswered commands of one request.
 const MostOfOne = 512
 
-// Charge is what the command counts of MostOfOne: 2 KiB take a cluster as long as one more small command.
+// Charge returns the command's share of MostOfOne: 1, plus 1 for each 2 KiB, which cost a cluster as much time as a
+// small command.
 func (p *Pending) Charge() int64 { return 1 + int64(len(p.Body))>>11 }
 
 // Settle implements Receiver.
@@ -46,27 +47,26 @@ func (p *Pending) Settle(settled *paxos.Settled, err error) {
 // DropResult is called when the answer to a settled command is written.
 func (p *Pending) DropResult() { p.Results.Drop(&p.settled) }
 
-// Late makes a command's outcome unknown, when it was not settled in time.
+// Late returns a stand-in for a command that was not settled in time. Its outcome is unknown.
 func (s *Store) Late(key string) Pending {
 	return Pending{Request: Request{Key: key}, store: s, result: result{err: context.DeadlineExceeded}}
 }
 
-// WriteResult gives the result of a write of one key or range.
+// WriteResult returns the result of a write of one key or range.
 func (p *Pending) WriteResult(w *Write) (WriteResult, error) {
 	return p.store.writeResult(w, &p.settled, p.err, p.Key)
 }
 
-// SendResult gives the result of a value for the log.
+// SendResult returns the result of a value for the log.
 func (p *Pending) SendResult() (SendResult, error) {
 	return p.store.sendResult(&p.settled, p.err, p.Key)
 }
 
-// streamed are the operations that come over streams, by the second byte of their
-// bodies: transactions and values of the log. The others have calls of their own,
-// and some of them are not for users.
+// streamed has the operations that streams may carry, by the second byte of their bodies: transactions and values of
+// the log. The others have their own endpoints, or are not for users.
 var streamed = map[byte]bool{kv.Append("")[1]: true, kv.AppendTxn(nil, kv.Txn{})[1]: true}
 
-// CheckStreamed makes a request of a command that a program encoded itself.
+// CheckStreamed is Check for a command that a client has encoded and sent on a stream.
 func (s *Store) CheckStreamed(call Call, body []byte) (Request, error) {
 	if call.Timeout < time.Millisecond || call.Timeout > serve.MaxTimeout {
 		return Request{}, serve.Invalid(fmt.Errorf("a timeout of %v is not between 1ms and %v", call.Timeout,
@@ -82,7 +82,7 @@ func (s *Store) CheckStreamed(call Call, body []byte) (Request, error) {
 	return check(call, body, limits)
 }
 
-// Submit hands the loop commands of CheckStreamed, which come together. It waits for their turns.
+// Submit hands requests from CheckStreamed to the loop, together where it can. It waits for their turns.
 func (s *Store) Submit(ctx context.Context, list []Submission) {
 	for begun := time.Now(); len(list) > 0; {
 		passing := 0
@@ -104,7 +104,7 @@ func (s *Store) Submit(ctx context.Context, list []Submission) {
 	}
 }
 
-// Outcome says what became of such a command: an error, or nil if it had its effect.
+// Outcome returns the error of a command given to Submit, or nil if the command took effect.
 func (s *Store) Outcome(settled *paxos.Settled, err error, key string) error {
 	switch {
 	case err != nil:

@@ -8,14 +8,14 @@ import (
 	"paxos/kv"
 )
 
-// PresentPart tells apart what a watch tells of the present keys.
+// PresentPart is the kind of a Present.
 type PresentPart string
 
 // The parts, in their order.
 const (
-	PresentBegin PresentPart = "begin" // whatever was told before is out of date
-	PresentKeys  PresentPart = "keys"  // some of the keys; there may be any number of these parts
-	PresentEnd   PresentPart = "end"   // these were all; what changes after the revision follows
+	PresentBegin PresentPart = "begin" // replaces all that the watch has sent before
+	PresentKeys  PresentPart = "keys"  // some of the keys; may occur any number of times
+	PresentEnd   PresentPart = "end"   // all keys were sent; later changes follow
 )
 
 // Present is a part of the keys of a span, all as they are at one revision.
@@ -25,18 +25,18 @@ type Present struct {
 	Keys     []kv.KeyValue // of PresentKeys
 }
 
-// presentHint is for a history that is always compacted before all present keys are told.
+// presentHint is the hint for a watch whose revision is always compacted before all present keys are sent.
 const presentHint = "watch fewer keys, read faster, or keep more history (--history-revisions, --history-bytes)"
 
 const (
 	// presentAtOnce is how many keys are read at a time.
 	presentAtOnce = 256
-	// presentTries is how often in a row the present keys are begun and not told to their end.
+	// presentTries is how often TellPresent starts before it gives up.
 	presentTries = 3
 )
 
-// TellPresent tells the present keys of a span, and gives their revision. If that is compacted before all are
-// told, it begins anew. read returns one page; the range of the first page has no Revision.
+// TellPresent passes the present keys of a span to tell, and returns their revision. It starts over if that revision is
+// compacted meanwhile. read returns one page; the range of the first page has no Revision.
 func TellPresent(ctx context.Context, span kv.Span, read func(context.Context, kv.Range) (kv.RangeResult, error),
 	tell func(Present) error) (revision kv.Revision, err error) {
 	for try := 1; ; try++ {
@@ -72,7 +72,7 @@ func tellPresent(ctx context.Context, span kv.Span, read func(context.Context, k
 	}
 }
 
-// IsCompacted reports whether an error says that the history does not reach back so far.
+// IsCompacted reports whether err says that the requested revision is compacted.
 func IsCompacted(err error) bool {
 	var e *serve.Error
 	return errors.As(err, &e) && e.Code == kv.FailCompacted

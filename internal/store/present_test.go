@@ -19,8 +19,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// Whenever it begins, and however slow it is: a mirror of the present keys and the changes after them has what the
-// store has, at every revision that it is told of.
+// A mirror built from the present keys and the later changes equals the store at every revision, whenever it begins and
+// however slow it is.
 func TestAMirrorEqualsTheStoreAtEveryRevision(t *testing.T) {
 	s, r := storetest.New(t)
 	seed := testutil.Seed(t)
@@ -55,7 +55,7 @@ func TestAMirrorEqualsTheStoreAtEveryRevision(t *testing.T) {
 	}
 }
 
-// watch tells changes until ctx ends or the sink fails.
+// watch sends changes to a sink until ctx ends or the sink fails.
 func watch(ctx context.Context, r *store.Reader, what store.Watch, to store.WatchSink) error {
 	w, err := flat.NewAtLearner(r).Subscribe(ctx, flat.Subscription{Watch: what})
 	if err != nil {

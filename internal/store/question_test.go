@@ -55,7 +55,7 @@ func TestEachCommandOfABundleWithoutResultsIsToldWhatIsCertain(t *testing.T) {
 	}
 }
 
-// What is sent under a new name has its effect once more.
+// A command that is sent again under a new name is applied again.
 func TestAHintDoesNotInviteToWriteTwice(t *testing.T) {
 	for verdict, want := range map[paxos.Verdict]string{
 		paxos.Expired: "an earlier copy may have taken effect: " +

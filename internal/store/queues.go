@@ -101,7 +101,7 @@ func (r *Reader) readQueue(ctx context.Context, read Read, q PlaceQuery) (queueS
 	return now, nil
 }
 
-// In gives the place as it is in its queue now.
+// In returns the current state of the place in queue.
 func (p Place) In(queue []kv.Place) Place {
 	if i := slices.IndexFunc(queue, func(other kv.Place) bool { return other.Token == p.Token }); i >= 0 {
 		return Place{queue[i], queue[i].Ahead == 0}

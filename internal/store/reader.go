@@ -22,8 +22,8 @@ type Reader struct {
 	*Node
 	Machine *kv.Machine // touched in the loop only
 	Watches *WatchLimit
-	// Asked, if not nil, is told how long each linearizable read waited for the
-	// acceptors, and whether they answered.
+	// Asked, if not nil, is called with how long each linearizable read waited for the acceptors, and whether they
+	// answered.
 	Asked func(took time.Duration, answered bool)
 	// LogTime estimates the time of the log, in the loop.
 	LogTime func() paxos.LogTime
@@ -49,8 +49,7 @@ func NewReader(n *Node, m *kv.Machine) *Reader {
 	return r
 }
 
-// State gives a state that is as fresh as asked for. It is frozen: a long answer
-// delays nobody.
+// State returns a state that is as fresh as read demands. The state is frozen, so a long read does not delay the loop.
 func (r *Reader) State(ctx context.Context, read Read) (kv.UserView, Source, error) {
 	view, source, err := r.state(ctx, read)
 	if err != nil {
@@ -60,7 +59,7 @@ func (r *Reader) State(ctx context.Context, read Read) (kv.UserView, Source, err
 	return user, source, err
 }
 
-// state is State for those who look at what the caller may see themselves.
+// state is State without the check of rights, which is left to the caller.
 func (r *Reader) state(ctx context.Context, read Read) (*kv.View, Source, error) {
 	l, err := r.lookUp(ctx, read, nil)
 	return l.view, l.Source, err
@@ -134,8 +133,8 @@ func (r *Reader) lookUp(ctx context.Context, read Read, keys []KeyRead) (Lookup,
 	return got, err
 }
 
-// Applied gives the state as it is, without a word of how old it is. It fails if that is
-// so old that what follows is truncated: then it is of no use to anybody.
+// Applied returns the current state, whatever its age. It fails if the learner is so far behind that the slots after
+// its state are truncated.
 func (r *Reader) Applied(ctx context.Context, by Caller) (kv.UserView, error) {
 	var now struct { // Inspect may still write to it after an error
 		view   *kv.View
@@ -161,7 +160,7 @@ func (r *Reader) AwaitSlot(ctx context.Context, slot paxos.Slot, timeout time.Du
 	return nil
 }
 
-// StateError is the error of a failure to read from a state.
+// StateError converts the failure of a read from view to an error.
 func StateError(view kv.UserView, f *kv.Failure) *serve.Error {
 	e := FailureError(f)
 	if f.Code == kv.FailCompacted {
@@ -176,7 +175,7 @@ func (r *Reader) Lease(ctx context.Context, read Read, id kv.LeaseID) (Lease, er
 	return l, err
 }
 
-// LeaseFrom is Lease, and tells the source.
+// LeaseFrom is like Lease, and also returns the source.
 func (r *Reader) LeaseFrom(ctx context.Context, read Read, id kv.LeaseID) (Lease, Source, error) {
 	view, source, err := r.State(ctx, read)
 	if err != nil {
@@ -192,7 +191,7 @@ func (r *Reader) LeaseFrom(ctx context.Context, read Read, id kv.LeaseID) (Lease
 	return lease, source, err
 }
 
-// WithRemaining tells what is left of a lease.
+// WithRemaining returns the lease with its remaining time.
 func (r *Reader) WithRemaining(ctx context.Context, l kv.LeaseInfo) (Lease, error) {
 	var now paxos.LogTime
 	if err := r.Inspect(ctx, func() { now = r.LogTime() }); err != nil {

@@ -8,7 +8,7 @@ import (
 	"paxos/paxos"
 )
 
-// Consistency says what a read's answer must have seen.
+// Consistency says which writes a read must see.
 type Consistency string
 
 // The consistencies; "" stands for Linearizable.
@@ -29,11 +29,11 @@ type Freshness struct {
 	Seen        paxos.Slot    // of Session
 }
 
-// Read is what every read has besides its own arguments.
+// Read has the options common to all reads.
 type Read struct {
 	Caller Caller
 	Freshness
-	Timeout time.Duration // 0 stands for the node's own
+	Timeout time.Duration // 0 stands for the node's default
 }
 
 // Source is the state that an answer is from.
@@ -42,18 +42,18 @@ type Source struct {
 	Learner     paxos.NodeID
 	Revision    kv.Revision
 	Applied     paxos.Slot
-	// Age is how many ms ago everything that was acknowledged is in the state; -1 if
-	// nobody knows.
+	// Age bounds how stale the state is, in ms: it has every write that was acknowledged longer ago. Age is -1 if it is
+	// unknown.
 	Age int64
 }
 
 // Reads are the reads that a client service needs: internal/store/learners implements them, and
 // storetest does for tests.
 type Reads interface {
-	// Place waits until a place is the first of its queue or gone, or the time is
-	// over, and gives it as it is then. An error says that nobody knows.
+	// Place waits until a place is the first of its queue or gone, or until the timeout, and returns its state. After
+	// an error, that state is unknown.
 	Place(context.Context, Read, kv.Queue, Place) (Place, error)
-	// Lease gives a lease as it is. If there is none, the error's code is NoLease.
+	// Lease returns the current state of a lease. If there is none, the error's code is NoLease.
 	Lease(context.Context, Read, kv.LeaseID) (Lease, error)
 	Authority
 }

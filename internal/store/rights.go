@@ -22,7 +22,7 @@ const UnknownRights = math.MaxUint64
 // operator is the identity of an operator at a locked learner. No user's login has the generation 0.
 var operator = kv.Identity{User: kv.Root}
 
-// A locked learner cannot sign a token for an operator, because its state may have no key. It gives operatorToken in
+// A locked learner cannot sign a token for an operator, because its state may have no key. It returns operatorToken in
 // its place, which proves nothing: see Caller.Vouched. operatorTTL is too short for the login to be cached.
 const operatorToken, operatorTTL = "operator", time.Minute
 

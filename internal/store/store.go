@@ -11,13 +11,13 @@ import (
 	"paxos/paxos"
 )
 
-// Caller is who makes a call, as far as the front end knows.
+// Caller identifies the origin of a call, as far as the front end knows it.
 type Caller struct {
 	Address     string // from which the request came
-	Operator    string // whose certificate the connection has, "" if no operator's
+	Operator    string // the name in an operator's certificate, or ""
 	IsService   bool   // the connection has a client service's certificate
-	kv.Identity        // nobody, if the store needs no users
-	Token       string // which proves to learners who it is
+	kv.Identity        // zero if the store needs no users
+	Token       string // proves the identity to learners
 	// Unaudited keeps the caller's reads and commands out of the audit log, because a front end records the request.
 	Unaudited bool
 }
@@ -25,22 +25,21 @@ type Caller struct {
 // Name returns the name under which the caller takes turns: the user, or else the connection.
 func (c Caller) Name() string { return cmp.Or(c.User, c.Address) }
 
-// As gives the caller after a login.
+// As returns the caller with the identity and the token of a login.
 func (c Caller) As(l Login) Caller {
 	c.Identity, c.Token = l.Identity, l.Token
 	return c
 }
 
-// Call is what every write has besides its own arguments.
+// Call has the options common to all writes.
 type Call struct {
 	Caller  Caller
 	Key     string        // idempotency key, "" for none
-	Timeout time.Duration // 0 stands for the node's own
+	Timeout time.Duration // 0 stands for the node's default
 }
 
-// Store writes for the users of a client service. A write returns when it is chosen
-// and applied, or when its time is over: then the error's code is Unknown, or
-// NotApplied if the command certainly has no effect.
+// Store writes for the users of a client service. A write returns when it is chosen and applied, or at its timeout.
+// After a timeout the error's code is Unknown, or NotApplied if the command certainly has no effect.
 type Store struct {
 	*Node
 	Reads Reads // of learners
@@ -52,7 +51,7 @@ type Store struct {
 	waiters sync.Pool // of *commandWaiter
 }
 
-// New makes a store over a loop in which a client service's session is.
+// New returns a store for a node whose loop runs a client service's session.
 func New(n *Node, reads Reads) *Store {
 	s := &Store{Node: n, Reads: reads, Pursues: func(paxos.Sequence) bool { return false }, batcher: newBatcher(n),
 		window: newWindow(n.Budget.Shares.Session / 2), waiters: sync.Pool{New: newCommandWaiter}}
@@ -63,14 +62,14 @@ func New(n *Node, reads Reads) *Store {
 // Request is a command that was checked, and may be submitted.
 type Request struct {
 	Key     string
-	Body    []byte // as kv.Encode gives it
+	Body    []byte // the output of kv.Encode
 	bundles bool   // it may be part of a bundle
 	urgent  bool   // it renews leases, so it waits for nothing
 	by      Caller
 }
 
-// CheckCommand says what is wrong with a command: it makes no sense, or is too
-// large. bundles tells whether it may be part of a kv.Bundle.
+// CheckCommand returns an error if a command is malformed or too large. bundles reports whether the command may be part
+// of a kv.Bundle.
 func CheckCommand(c paxos.Command, limits kv.Limits) (bundles bool, err error) {
 	if most := limits.ValueBytes + serve.BodyMargin; len(c.Body) > most {
 		return false, kv.Oversize("the command's body has %d bytes, at most %d are allowed", len(c.Body), most)
@@ -82,7 +81,7 @@ func CheckCommand(c paxos.Command, limits kv.Limits) (bundles bool, err error) {
 	return limits.Examine(c)
 }
 
-// Check makes a request of a command.
+// Check validates an encoded command, and returns it as a Request.
 func (s *Store) Check(call Call, body []byte) (Request, error) { return check(call, body, s.Limits()) }
 
 func check(call Call, body []byte, limits kv.Limits) (Request, error) {
@@ -175,7 +174,7 @@ func (s *Store) submission(r Request, timeout time.Duration, noWait bool, to Rec
 	return Submission{Request: r, Ticks: s.Settings.TicksUntil(timeout), NoWait: noWait, Receiver: to}
 }
 
-// CommandResult is a command that took its place in the log, and what it gave.
+// CommandResult is the result of a command, with the command's position in the log.
 type CommandResult struct {
 	kv.Result
 	Command serve.Command
@@ -215,7 +214,7 @@ func (s *Store) await(ctx context.Context, r Request, call Call) (CommandResult,
 	return s.commandResult(&settled, err, call.Key)
 }
 
-// commandResult says what a fate means.
+// commandResult converts the fate of a command to a result or an error.
 func (s *Store) commandResult(settled *paxos.Settled, err error, key string) (CommandResult, error) {
 	if err != nil {
 		return CommandResult{}, s.LoopError(err, paxos.KindPropose)
@@ -244,7 +243,7 @@ func commandOf(settled *paxos.Settled, key string) serve.Command {
 // failure is the error of a command that is in the log and changed nothing.
 func (a *CommandResult) failure() error { return a.about(FailureError(a.Failure)) }
 
-// about says which command an error is about.
+// about attaches the command to e, and returns e.
 func (a *CommandResult) about(e *serve.Error) error {
 	e.Command = &a.Command
 	return e

@@ -6,7 +6,8 @@ import (
 	"paxos/paxos"
 )
 
-// unawaited keeps commands in the window whose senders did not wait. The session never says when it settles these.
+// unawaited tracks the commands in the window whose senders did not wait. The session does not report when it settles
+// them, so unawaited polls it in the loop.
 type unawaited struct {
 	store *Store
 
@@ -23,7 +24,7 @@ func (u *unawaited) add(c *inflightCommand, sequence paxos.Sequence) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.list = append(u.list, unawaitedCommand{c, sequence}); len(u.list) == 1 {
-		go func() { _ = u.store.Loop.Await(u.store.Life, u.releaseSettled) }() // or the node stops
+		go func() { _ = u.store.Loop.Await(u.store.Life, u.releaseSettled) }() // fails only if the node stops
 	}
 }
 

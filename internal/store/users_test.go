@@ -14,8 +14,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// enabled makes a store that needs users: root; reader and writer, who may do that below "a/"; and nobody, who may do
-// nothing.
+// enabled returns a store with users: root, reader and writer with those rights below "a/", and nobody without rights.
 func enabled(t *testing.T) (*store.Store, *store.Reader) {
 	t.Helper()
 	s, r := storetest.New(t)
@@ -87,7 +86,7 @@ func TestLogins(t *testing.T) {
 	}
 	for _, c := range []store.Credentials{{Token: login.Token}, {Name: "reader", Password: "secret"},
 		{Name: "reader"}} {
-		// A login may go by the users of a moment ago. What it gives is then of no use.
+		// A login may still use the earlier users, but the store refuses its token.
 		testutil.Until(t, "a login is refused after the password was changed", func() bool {
 			late, err := r.Login(t.Context(), c, 0)
 			if err == nil {

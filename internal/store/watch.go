@@ -10,24 +10,24 @@ import (
 	"paxos/paxos"
 )
 
-// ProgressEvery is how often a watch says how far it is while nothing changes.
+// ProgressEvery is how often a watch reports its revision while nothing changes.
 const ProgressEvery = 5 * time.Second
 
 // Watch is a request for the changes of a span. internal/store/flat serves it.
 type Watch struct {
 	Span kv.Span
-	From kv.Revision // the first one; 0 for what changes from now on
-	Told bool        // an earlier watch told of what was before From
-	Prev bool        // with each change, tell what was there before
+	From kv.Revision // the first revision to send; 0 for changes from now on
+	Told bool        // the watch resumes one that has delivered all revisions before From
+	Prev bool        // include the previous value in each change
 	Only string      // "put" or "delete"; "" for both
-	// Initial tells the present keys first, unless From is set. When the history does not reach back to From,
-	// it tells them anew, and the watch goes on.
+	// Initial sends the present keys first, unless From is set. If From is compacted, the watch sends the present keys
+	// again and continues.
 	Initial bool
 }
 
 const resyncHint = "read the keys, then watch from that read's revision + 1"
 
-// ResyncHint says what to do when the history does not reach back to where a watch goes on.
+// ResyncHint returns the hint for a watch whose next revision is compacted.
 func (w *Watch) ResyncHint() string {
 	if w.Initial {
 		return presentHint
@@ -38,7 +38,7 @@ func (w *Watch) ResyncHint() string {
 // CheckFrom returns why a watch cannot begin in a store with this history, or nil.
 func (w *Watch) CheckFrom(compacted, revision kv.Revision) error {
 	switch {
-	case w.Told && w.From > revision+1: // another cluster told of that revision
+	case w.Told && w.From > revision+1: // that revision came from another cluster
 		return serve.NewError(kv.FailFuture,
 			fmt.Sprintf("the store is at revision %d and has not reached %d", revision, w.From-1), resyncHint)
 	case w.From != 0 && w.From < compacted:
@@ -48,19 +48,19 @@ func (w *Watch) CheckFrom(compacted, revision kv.Revision) error {
 	return nil
 }
 
-// WatchSink takes what a watch tells. An error ends the watch.
+// WatchSink receives the output of a watch. An error ends the watch.
 type WatchSink interface {
-	// Present brings the present keys of a watch with Initial, part by part.
+	// Present receives the present keys of a watch with Initial, part by part.
 	Present(Present) error
-	// Changes brings all changes of one or more revisions.
+	// Changes receives all changes of one or more revisions.
 	Changes([]kv.Event) error
-	// Progress says that everything up to a revision was told, and which learner serves the watch.
+	// Progress says that all changes up to a revision were sent, and which learner serves the watch.
 	Progress(kv.Revision, paxos.NodeID) error
 }
 
 // PartSink is a WatchSink that can also take a revision that is too large for memory.
 type PartSink interface {
-	// Part brings some changes of one revision, perhaps none. No other method is called until the last part. If the
+	// Part receives some changes of one revision, perhaps none. No other method is called until the last part. If the
 	// watch ends before that, its reader must not take the parts for the whole revision.
 	Part(events []kv.Event, last bool) error
 }

@@ -20,7 +20,7 @@ type WatchLimit struct {
 	open   atomic.Int64
 }
 
-// Open reserves so many bytes for a watch or wait, until done is called.
+// Open reserves memory for a watch or a wait, until done is called.
 func (s *WatchLimit) Open(by Caller, bytes int64) (done func(), _ error) {
 	held := &budget.Hold{Caller: by.Name()}
 	if !s.Budget.TryOpen(held, bytes) {

@@ -21,7 +21,7 @@ const (
 	leastWindow = 64 << 10
 )
 
-// window bounds the bytes of the commands that are submitted and not settled. The session and all behind it are
+// window bounds the bytes of the commands that are submitted and not settled. The session and all later stages are
 // first in, first out, so a backlog must wait here, where callers take turns.
 //
 // Its size is what the cluster has lately delivered in windowDelay and one round trip, plus one command.
@@ -134,5 +134,5 @@ func (s *Store) awaitWindow(ctx context.Context, sub Submission,
 // Window returns the account in which writes take turns.
 func (s *Store) Window() *budget.Account { return s.window.account }
 
-// Waiting returns the bytes of the commands that are on their way.
+// Waiting returns the bytes of the commands in flight.
 func (s *Store) Waiting() int64 { return s.batcher.bypass.inflight.Load() + s.Window().Status().Held }

@@ -25,10 +25,10 @@ type Write struct {
 type WriteResult struct {
 	Command  serve.Command
 	Revision kv.Revision
-	// Key is the key as it is now, unless it was deleted. Its writer knows the
-	// value, which it has only after an increment.
+	// Key is the key after the write, or nil if it was deleted. It has a value only after an increment: otherwise the
+	// writer knows the value.
 	Key  *kv.KeyValue
-	Prev []kv.KeyValue // what was there before, if that was asked for
+	Prev []kv.KeyValue // the previous keys, if the write asked for them
 	// Count is how many keys were deleted, or how many items a list has.
 	Count int
 }
@@ -51,8 +51,8 @@ func (w *Write) Key() string {
 	return w.Append.Key
 }
 
-// Txn is the transaction that does the write. If a condition does not hold, it reads
-// the key instead, for the error.
+// Txn returns the transaction that executes the write. If a condition fails, the transaction reads the key instead, for
+// the error.
 func (w *Write) Txn() kv.Txn {
 	t := kv.Txn{Fences: w.Fences, If: w.If, Then: []kv.Op{w.Op}}
 	if w.Put != nil {
@@ -89,14 +89,14 @@ func (s *Store) Put(ctx context.Context, call Call, key string, value []byte) (W
 	return s.writeResult(&Write{Op: kv.Op{Put: &kv.Put{Key: key}}}, &settled, err, call.Key)
 }
 
-// writeResult gives the result of a write, or says why it had no effect.
+// writeResult returns the result of a write, or says why it had no effect.
 func (s *Store) writeResult(w *Write, settled *paxos.Settled, err error, key string) (WriteResult, error) {
 	a, err := s.commandResult(settled, err, key)
 	switch {
 	case err != nil:
 		return WriteResult{}, err
 	case a.Failure != nil && a.Failure.Code == kv.FailResult && len(w.If) > 0 && !w.readsBefore():
-		return WriteResult{}, a.conditionFailed(nil) // the key as it is now is what is too large
+		return WriteResult{}, a.conditionFailed(nil) // the failed condition read a key that is too large
 	case a.Failure != nil:
 		return WriteResult{}, a.failure()
 	case !a.Succeeded:
@@ -135,8 +135,8 @@ func (a *CommandResult) conditionFailed(read []kv.Response) error {
 	return a.about(e)
 }
 
-// CurrentRevision reads through the log when a key was changed last, 0 if it is not
-// there or nobody knows.
+// CurrentRevision reads the revision of a key's last change, through the log. It returns 0 if the key does not exist or
+// the read fails.
 func (s *Store) CurrentRevision(ctx context.Context, call Call, key string) kv.Revision {
 	call.Key = ""
 	a, err := s.Do(ctx, call, kv.Txn{Then: []kv.Op{readBack(key)}})
@@ -153,8 +153,8 @@ type SendResult struct {
 	Revision kv.Revision // unless it is Pending
 }
 
-// Send adds a value to the log of values. With noWait it returns when the value has
-// a name, under which its outcome can be asked for.
+// Send adds a value to the log of values. With noWait it returns as soon as the command has a name, by which the caller
+// can look up the outcome.
 func (s *Store) Send(ctx context.Context, call Call, value string, noWait bool) (SendResult, error) {
 	r, err := s.Check(call, kv.Append(value))
 	if err != nil {
@@ -175,8 +175,8 @@ func (s *Store) sendResult(settled *paxos.Settled, err error, key string) (SendR
 	return SendResult{Command: a.Command, Revision: a.Revision}, err
 }
 
-// Burn makes sure that a command never takes effect, unless it did before. Body is
-// kv.Burn of the command's name, or kv.BurnKey of its key. It gives the command's outcome.
+// Burn ensures that a command never takes effect, unless it already has, and returns the command's outcome. body is
+// kv.Burn of the command's name, or kv.BurnKey of its key.
 func (s *Store) Burn(ctx context.Context, call Call, body []byte) (paxos.Outcome, error) {
 	r, err := s.Check(call, body)
 	if err != nil {

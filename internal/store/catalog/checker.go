@@ -72,7 +72,7 @@ type term struct {
 	holds   kv.Compare // while the checker has its key
 	checks  map[checkVersion]*checkState
 	jobs    sync.WaitGroup
-	// A job needs a place among all, and one among the slow if its host did not answer last time.
+	// A job needs a place in all, and also one in slow if its host did not answer last time.
 	all, slow *semaphore.Weighted
 	lastReach atomic.Pointer[time.Time] // when a probe last got an answer
 	sweeping  atomic.Bool
@@ -180,7 +180,7 @@ func (t *term) run(ctx context.Context) error {
 		}
 		for version, state := range t.checks {
 			if cutOff && state.host != "" {
-				state.criticalSince = time.Time{} // or the first host that is back would doom the others
+				state.criticalSince = time.Time{} // or the first host that recovers would get the others removed
 			}
 			t.startJob(ctx, work[version], version.at, state, several)
 		}

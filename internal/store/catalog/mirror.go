@@ -15,13 +15,13 @@ import (
 )
 
 const (
-	// emptyPause lies between two reads of an empty catalog. A watch would bring every write of the store to this
-	// client service, although nobody uses the catalog.
+	// emptyPause is the pause between two reads of an empty catalog. A watch would bring every write of the store to
+	// this client service, although nobody uses the catalog.
 	emptyPause = time.Second
 	// mirrorAge is the age at which a read of the catalog looks for a better learner. An idle learner that is not cut
 	// off renews its age sooner.
 	mirrorAge = 3 * time.Second
-	// refusedPause lies between two logins of the catalog's user that are refused.
+	// refusedPause is the pause after the catalog's user was refused.
 	refusedPause = 5 * time.Second
 )
 

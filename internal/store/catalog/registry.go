@@ -25,7 +25,7 @@ type Options struct {
 	Settings *storeconfig.Settings
 	Store    *flat.Store
 	Network  *network.Network // for probes
-	// User proves who the copy and the checker are, if the store has users. It is zero without --catalog-user.
+	// User is the login of the copy and the checker, if the store has users. It is zero without --catalog-user.
 	User store.Credentials
 	// IsClosed, if not nil, reports whether the cluster was made closed. Root then stands in for a missing User.
 	IsClosed func() bool
@@ -59,7 +59,7 @@ func New(o Options) *Registry {
 // ErrUnknown is wrapped by the error of an ID that the node does not have.
 var ErrUnknown = errors.New("unknown")
 
-// Caller is who changes the instances of a node.
+// Caller is a caller with the node whose instances it changes.
 type Caller struct {
 	store.Caller
 	Node Node

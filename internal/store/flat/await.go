@@ -11,9 +11,9 @@ import (
 	"paxos/kv"
 )
 
-// Await waits until a key of one of the spans changes at or after a revision, and gives the revision of a
-// change. It gives 0 if the history does not reach back so far, and the error of ctx if that ends first. It
-// fails with a CutOffError if this node can no longer tell whether keys change.
+// Await waits until a key of one of the spans changes at or after a revision, and returns the revision of a change. It
+// returns 0 if from is compacted, and the error of ctx if that ends first. It fails with a CutOffError if this node can
+// no longer tell whether keys change.
 func (s *Store) Await(ctx context.Context, by store.Caller, from kv.Revision, spans ...kv.Span) (kv.Revision, error) {
 	set := s.NewWatchSet()
 	defer set.Close()

@@ -15,7 +15,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// strainedSource is a learner that still answers reads of one key while it is crowded, and nothing while it is cut off.
+// strainedSource is a learner that answers only reads of one key while it is overloaded, and nothing while it is cut
+// off.
 type strainedSource struct {
 	query.Source
 	crowded, cut atomic.Bool

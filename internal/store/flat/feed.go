@@ -17,24 +17,23 @@ import (
 )
 
 const (
-	// recentBytes is about how much of its last events a feed keeps, and eventRoom what one takes besides its text.
+	// recentBytes is about how many bytes of recent events a feed keeps. eventRoom is the overhead of each event.
 	recentBytes = 4 << 20
 	eventRoom   = 128
 	// compactWait is how long a compaction waits for feeds that are behind it.
 	compactWait = time.Second
 )
 
-// feeds are those of one node. There is one for each user who watches, because a learner tells only what a user may
-// read.
+// feeds has the feeds of one node. Each user who watches has a feed, because a learner returns only the events that the
+// user may read.
 type feeds struct {
 	mu     sync.Mutex
 	byUser map[kv.Identity]*feed
 	count  int // of all watchers
 }
 
-// A feed asks a learner for all events, again and again, keeps the last ones, and queues the watchers whom they
-// concern. It waits for no watcher: one that is slow reads the history at a learner, until it is among the recent
-// events again.
+// A feed polls a learner for all events, keeps the recent ones, and queues the watchers that they concern. It never
+// waits for a watcher: a slow watcher reads the history at a learner until it has caught up with the recent events.
 type feed struct {
 	store *Store
 	who   kv.Identity
@@ -45,19 +44,19 @@ type feed struct {
 	mu       sync.Mutex // guards the rest, and the feed's watchers and sets
 	by       store.Caller
 	err      error        // why the feed has ended
-	revision kv.Revision  // up to which it has all events
+	revision kv.Revision  // the feed has all events up to this revision
 	users    uint64       // the revision of the users with whose rights they were read
-	first    kv.Revision  // from which on recent has all events
+	first    kv.Revision  // recent has all events from this revision on
 	learner  paxos.NodeID // that answered last
 	recent   []batch
 	bytes    int
 	held     budget.Hold               // for recent
 	keys     map[kv.Span]*watcherGroup // watchers of one key
 	ranges   map[kv.Span]*watcherGroup
-	waiting  map[*WatchSet]bool // for the next revision, whomever it concerns
+	waiting  map[*WatchSet]bool // woken at the next revision, whichever keys it changes
 	advanced chan struct{}      // if not nil, it is closed at the next revision
 
-	onDisk     bool          // a learner has said so of the values
+	onDisk     bool          // a learner has reported that values are on disk
 	wanted     *query.Wanted // nil before the first poll with onDisk
 	watchers   int
 	departures int // of watchers, since wanted was made anew
@@ -77,7 +76,7 @@ type watcherGroup struct {
 	queuedAt kv.Revision // the first revision of the last batch that concerned them
 }
 
-// join gives the feed of a caller. A new one begins after the state of an answer.
+// join returns the caller's feed. A new feed begins after the revision of the answer.
 func (s *Store) join(by store.Caller, after *query.Answer) *feed {
 	s.feeds.mu.Lock()
 	defer s.feeds.mu.Unlock()
@@ -115,7 +114,7 @@ func (f *feed) leave() {
 	}
 }
 
-// retire ends a feed, and lets the next caller have a new one. It is called with feeds.mu.
+// retire stops a feed, so that the next caller gets a new one. The caller must hold feeds.mu.
 func (f *feed) retire() {
 	f.stop()
 	if f.store.feeds.byUser[f.who] == f {
@@ -139,8 +138,8 @@ func (f *feed) run() {
 	}
 }
 
-// limitAfter returns how long the poll after an answer may take. A learner that hears but is not heard gets news for
-// some seconds after the cut, so the limit shrinks with the time since a quorum last confirmed its state.
+// limitAfter returns how long the poll after an answer may take. A learner that can receive but not send still learns
+// for some seconds after the cut, so the limit shrinks with the time since a quorum last confirmed its state.
 func (f *feed) limitAfter(a *query.Answer) time.Duration {
 	whole := f.store.node.CutOffAfter()
 	if age := AgeOf(a); age != unknownAge {
@@ -189,7 +188,7 @@ func (f *feed) fail(err error) {
 	f.queueAll()
 }
 
-// take takes an answer to query.Feed.
+// take applies an answer to query.Feed, and wakes the watchers that it concerns.
 func (f *feed) take(a *query.Answer, wanted *query.Wanted) {
 	keys := make([]string, len(a.Events))
 	for i := range a.Events {
@@ -269,7 +268,7 @@ func (f *feed) eachWatcher(yield func(*Watcher) bool) {
 	}
 }
 
-// since appends recent batches from a revision on, up to about so many bytes, and gives the revision after them.
+// since appends recent batches from a revision on, up to about so many bytes, and returns the revision after them.
 func (f *feed) since(list []batch, from kv.Revision, bytes int) (_ []batch, next kv.Revision) {
 	at := sort.Search(len(f.recent), func(i int) bool { return f.recent[i].last >= from })
 	for _, b := range f.recent[at:] {
@@ -313,8 +312,8 @@ func (f *feed) remove(w *Watcher) {
 	}
 }
 
-// Compact forgets the history below a revision. First it lets the feeds of this node get there: a watcher that keeps
-// up shall not lose its place to a compaction that follows a write at once.
+// Compact discards the history below a revision. It first waits for this node's feeds to reach that revision, so that a
+// compaction right after a write does not end a watcher that keeps up.
 func (s *Store) Compact(ctx context.Context, by store.Caller, revision kv.Revision) (kv.Result, error) {
 	s.feeds.mu.Lock()
 	all := make([]*feed, 0, len(s.feeds.byUser))

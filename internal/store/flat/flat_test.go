@@ -37,7 +37,7 @@ func put(key, value string) kv.Txn {
 	return kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: value}}}}
 }
 
-// drain serves a set until its progress has reached a revision, and gives each watcher's revisions or error code.
+// drain serves a set until its progress has reached a revision, and returns each watcher's revisions or error code.
 func drain(t *testing.T, set *flat.WatchSet, to kv.Revision, got map[int64][]string) {
 	t.Helper()
 	for limit := time.After(time.Minute); ; {

@@ -15,7 +15,7 @@ import (
 )
 
 // Freshness bounds the age of the state that answers a query: that state has every write that was acknowledged longer
-// ago. Whatever the bounds are, the state also has all that this node has told anybody.
+// ago. Whatever the bounds are, the state is at least as new as any that this node has served.
 type Freshness struct {
 	MaxAge time.Duration
 	// OutageAge replaces MaxAge while no learner can catch up with a quorum. It is at least MaxAge.
@@ -63,7 +63,7 @@ func (s *Store) queryFresh(ctx context.Context, read store.Read, fresh Freshness
 	seen, begun := paxos.Slot(s.seenSlot.Load()), time.Now()
 	read.Freshness = store.Freshness{Consistency: store.Session, Seen: seen}
 	old, refusal := s.Source.Query(ctx, read, q)
-	if CodeOf(refusal) == kv.FailDenied { // it tells no age, and the right may be newer than that state
+	if CodeOf(refusal) == kv.FailDenied { // a refusal has no age, and the right may be newer than that state
 		old.Source = store.Source{Age: -1}
 	} else if refusal != nil {
 		return old, refusal

@@ -39,7 +39,7 @@ func (s *Store) askWhatFits(ctx context.Context, by store.Caller, fresh Freshnes
 	}
 }
 
-// tooLarge records the reads that no repetition can answer. Their programs may hang for good, and say nothing.
+// tooLarge records the reads that no retry can answer. The programs that send them may hang without reporting an error.
 type tooLarge struct {
 	mu       sync.Mutex
 	report   api.RefusedReads

@@ -9,8 +9,8 @@ import (
 	"paxos/kv"
 )
 
-// renewals are those that wait, by user, since a command has one. A user has an entry while a command of theirs is on
-// its way; what comes meanwhile goes into the next one.
+// renewals queues lease renewals per user, because a command has one user. A user has an entry while a command is in
+// flight; renewals that arrive meanwhile go into the next command.
 type renewals struct {
 	mu     sync.Mutex
 	queues map[kv.Identity][]*renewal
@@ -61,7 +61,7 @@ func (s *Store) renewAll(who kv.Identity) {
 	}
 }
 
-// take gives the renewals of the next command, and their leases. If there are none, it removes the user's entry.
+// take returns the renewals of the next command, and their leases. If there are none, it removes the user's entry.
 func (r *renewals) take(who kv.Identity) (list []*renewal, ids []kv.LeaseID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 	"paxos/internal/store/query"
 )
 
-// asking says for whom and how a query is asked.
+// asking has the caller and the options of a query.
 type asking struct {
 	by       store.Caller
 	fresh    Freshness
@@ -56,7 +56,7 @@ func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *qu
 		return s.askAlone(ctx, how, q)
 	}
 	t.DropAnswer()
-	how.by = store.Caller{Identity: by.Identity, Token: by.Token} // learners are told no more
+	how.by = store.Caller{Identity: by.Identity, Token: by.Token} // learners get only these fields
 	key := readKey{how, string(q.Append(nil)), t != nil}
 	read, first := s.shared.join(key, &s.node.Budget, t.Caller())
 	if first {

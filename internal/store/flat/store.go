@@ -1,6 +1,6 @@
 // Package flat is the store as programs written for etcd and Consul expect it: a call waits while leaders change, no
-// read goes back behind what this node has told anybody, renewals of leases share commands, and watchers share one
-// feed of events. REST's watches and waits for locks use that feed too.
+// read returns an older state than this node has served before, renewals of leases share commands, and watchers share
+// one feed of events. REST's watches and waits for locks use that feed too.
 //
 // It knows neither API. The front ends in internal/frontend/edge turn names into keys (kv.FlatKey) and call it; it
 // writes through internal/store, and asks learners through a query.Source.
@@ -31,13 +31,13 @@ import (
 const (
 	// Patience is how long a call without a deadline is tried. It is etcd's.
 	Patience = 7 * time.Second
-	// retryPause lies between two attempts.
+	// retryPause is the pause between two attempts.
 	retryPause = 25 * time.Millisecond
 	// fullFor is how long the disks count as full after a write was refused for that.
 	fullFor = time.Minute
 )
 
-// Options are what a Store stands on.
+// Options are the dependencies of a Store.
 type Options struct {
 	Writes *store.Store
 	Source query.Source
@@ -55,7 +55,7 @@ type Store struct {
 	node   *store.Node
 	limits kv.Limits
 
-	// The newest that this node has told anybody of.
+	// The newest slot and revision that this node has served.
 	seenSlot, seenRevision atomic.Uint64
 
 	// fullAt is the Unix time in ns at which a write was last refused for lack of room; 0 if one was taken since.
@@ -83,7 +83,7 @@ func newStore(n *store.Node, o Options) *Store {
 	return s
 }
 
-// Revision is the newest that this node has told anybody of, at least 1.
+// Revision returns the newest revision that this node has served, at least 1.
 func (s *Store) Revision() kv.Revision { return kv.Revision(max(s.seenRevision.Load(), 1)) }
 
 func (s *Store) see(slot paxos.Slot, revision kv.Revision) {
@@ -96,7 +96,7 @@ func raise(n *atomic.Uint64, to uint64) {
 	}
 }
 
-// CodeOf gives the code of an error, "" if it has none.
+// CodeOf returns the code of an error, "" if it has none.
 func CodeOf(err error) serve.Code {
 	if e, ok := errors.AsType[*serve.Error](err); ok {
 		return e.Code
@@ -104,8 +104,8 @@ func CodeOf(err error) serve.Code {
 	return ""
 }
 
-// patience gives how long a call is tried. It is a multiple of Patience, or the most: only puts that wait equally
-// long share a command. The context ends the call earlier.
+// patience returns how long a call is retried. It rounds up to a multiple of Patience, at most serve.MaxTimeout,
+// because only puts with the same timeout can be bundled. The context ends the call earlier.
 func patience(ctx context.Context) time.Duration {
 	deadline, has := ctx.Deadline()
 	if !has {
@@ -136,7 +136,7 @@ func (s *Store) retryFor(ctx context.Context, whole time.Duration, passing func(
 	}
 }
 
-// pause reports whether the call and the node go on after it.
+// pause sleeps for retryPause. It returns false if ctx ends or the node stops first.
 func (s *Store) pause(ctx context.Context) bool {
 	timer := time.NewTimer(retryPause)
 	defer timer.Stop()
@@ -149,7 +149,7 @@ func (s *Store) pause(ctx context.Context) bool {
 	return false
 }
 
-// orStopping tells a caller who could not be served that the node stops, if it does.
+// orStopping replaces a temporary error by serve.Stopping if the node is stopping.
 func (s *Store) orStopping(err error) error {
 	if e, ok := errors.AsType[*serve.Error](err); ok && s.node.Life.Err() != nil && (mayPass(e) || isRefusal(e)) {
 		return &serve.Error{Code: serve.Stopping, Detail: fmt.Sprintf("%s is stopping", s.node.Settings.ID)}
@@ -169,7 +169,7 @@ func mayPass(e *serve.Error) bool {
 
 func mayPassOrIsBusy(e *serve.Error) bool { return mayPass(e) || e.Code == serve.Overloaded }
 
-// isRefusal reports whether a command certainly has no effect, and may have one in a moment.
+// isRefusal reports whether a command certainly had no effect, and a retry may succeed.
 func isRefusal(e *serve.Error) bool {
 	return e.Code == serve.NotApplied || e.Code == serve.NotInitialised
 }
@@ -177,7 +177,7 @@ func isRefusal(e *serve.Error) bool {
 // Ask asks a learner, and records that in the audit log. A range with a limit gets fewer keys if they do not fit.
 func (s *Store) Ask(ctx context.Context, by store.Caller, fresh Freshness, q *query.Query) (query.Answer, error) {
 	a, err := s.askWhatFits(ctx, by, fresh, q)
-	if err != nil && fresh != Linearizable && CodeOf(err) == kv.FailFuture { // another node may have told of it
+	if err != nil && fresh != Linearizable && CodeOf(err) == kv.FailFuture { // another node may have served it
 		a, err = s.askWhatFits(ctx, by, Linearizable, q)
 	}
 	if s.node.Audit != nil && !by.Unaudited {
@@ -221,7 +221,7 @@ func (s *Store) askLearners(ctx context.Context, how asking, q *query.Query) (a 
 	return a, err
 }
 
-// Probe says why a read would fail now, nil if it would not. It is in no audit log.
+// Probe returns the error with which a read would fail now, or nil. It is not audited.
 func (s *Store) Probe(ctx context.Context, fresh Freshness) error {
 	if _, err := s.ask(ctx, store.Caller{}, fresh, &query.Query{}); !store.IsUnauthenticated(err) {
 		return err
@@ -343,7 +343,7 @@ func (c *Call) next(ctx context.Context) bool {
 // for a TTL or meet in another cluster, and the store's own ids never count so far.
 func NewLeaseID() kv.LeaseID { return kv.LeaseID(random.ID()>>2 | 1<<62) }
 
-// Login checks credentials, and gives a new token. The login has no user if the store needs none.
+// Login checks credentials, and returns a new token. The login has no user if the store needs none.
 func (s *Store) Login(ctx context.Context, origin store.Caller, proof store.Credentials) (login store.Login, _ error) {
 	err := s.retry(ctx, mayPass, func(time.Duration) (err error) {
 		login, err = s.Logins.NewToken(ctx, proof, 0)

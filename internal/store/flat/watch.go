@@ -22,7 +22,7 @@ type Watch struct {
 	ID   int64 // for the front end
 	Span kv.Span
 	From kv.Revision // the first one; 0 for what happens from now on
-	Prev bool        // events must tell what was there before; without it, ignore their Prev
+	Prev bool        // events need their previous values; if false, ignore their Prev
 
 	KeysOnly          bool // events may lack their values
 	NoPuts, NoDeletes bool // leave out such events
@@ -45,8 +45,8 @@ type Watcher struct {
 	state     watcherState
 	place     int         // in its group
 	next      kv.Revision // events below it were delivered; while it is idle, so were all that the feed has
-	users     uint64      // the revision of the users who were last found to allow it
-	compacted kv.Revision // the store's, when it began; recent events up to there tell more than the history
+	users     uint64      // the revision of the users at its last check of rights
+	compacted kv.Revision // the store's when it began; recent may still have events that are compacted
 }
 
 type watcherState byte
@@ -69,7 +69,7 @@ func (w *Watch) leavesOut(e *kv.Event) bool {
 	return w.NoPuts && e.Type == kv.PutEvent || w.NoDeletes && e.Type == kv.DeleteEvent
 }
 
-// queue has a watcher served, of which the feed has no events left below a revision.
+// queue schedules a watcher for delivery. If it was idle, it has no undelivered events below from.
 func (w *Watcher) queue(from kv.Revision) {
 	switch w.state {
 	case idle:
@@ -83,9 +83,9 @@ func (w *Watcher) queue(from kv.Revision) {
 	w.set.wake()
 }
 
-// WatchSet is the watchers that one goroutine serves for one user. That goroutine waits for Ready, and calls Next
-// until there is nothing. If it passes on each delivery before it calls the set again, Progress is never ahead of the
-// events. Nobody waits for it.
+// WatchSet is the watchers that one goroutine serves for one user. That goroutine waits for Ready, and calls Next until
+// there is no delivery. If it passes on each delivery before it calls the set again, Progress is never ahead of the
+// events. The feed never waits for a set.
 type WatchSet struct {
 	store    *Store
 	feed     *feed       // nil before the first watcher
@@ -93,8 +93,8 @@ type WatchSet struct {
 	open     budget.Hold // for the watchers, unless native
 	ready    chan struct{}
 	watchers map[*Watcher]bool
-	batches  []batch     // room for Next
-	events   [1]kv.Event // the same, for the usual delivery
+	batches  []batch     // a buffer for Next
+	events   [1]kv.Event // a buffer for a delivery of one event
 
 	// The feed's mu guards the rest.
 	queue  []*Watcher
@@ -107,7 +107,7 @@ func (s *Store) NewWatchSet() *WatchSet {
 		open: budget.Hold{Account: s.node.Budget.Open}}
 }
 
-// Ready has a value when Next may have something, or Progress after it had nothing.
+// Ready returns a channel that signals when Next may have a delivery, or when Progress is worth calling again.
 func (s *WatchSet) Ready() <-chan struct{} { return s.ready }
 
 func (s *WatchSet) wake() {
@@ -117,7 +117,7 @@ func (s *WatchSet) wake() {
 	}
 }
 
-// Add begins a watch, and gives the store's revision. A watch without From gets all events above that revision.
+// Add begins a watch, and returns the store's revision. A watch without From gets all events above that revision.
 func (s *WatchSet) Add(ctx context.Context, by store.Caller, watch Watch) (*Watcher, kv.Revision, error) {
 	ctx, cancel := s.whileFed(ctx)
 	defer cancel()
@@ -169,7 +169,7 @@ func (s *WatchSet) add(by store.Caller, watch Watch, a *query.Answer) *Watcher {
 	s.watchers[w] = true
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
-	s.feed.by = by // whose token is likely to end last
+	s.feed.by = by // the newest caller's token is likely to expire last
 	s.feed.add(w)
 	w.queue(0)
 	return w
@@ -181,7 +181,7 @@ func (s *Store) countWatchers(n int) {
 	s.feeds.count += n
 }
 
-// Watching is how many watchers are open.
+// Watching returns the number of open watchers.
 func (s *Store) Watching() int {
 	s.feeds.mu.Lock()
 	defer s.feeds.mu.Unlock()
@@ -217,8 +217,8 @@ func (s *WatchSet) Close() {
 // Delivery is the next events of a watcher, or why it cannot go on.
 type Delivery struct {
 	Watcher     *Watcher
-	Events      []kv.Event  // of whole revisions; there may be none. They are the caller's until its next Next
-	Revision    kv.Revision // up to which the watcher has all events with these
+	Events      []kv.Event  // of whole revisions, perhaps none; valid until the next call of Next
+	Revision    kv.Revision // with these, the watcher has all events up to this revision
 	FromHistory bool        // a learner was asked
 	// IsPart says that Events are only a part of one revision. With More, the set's next delivery continues it.
 	IsPart, More bool
@@ -226,8 +226,8 @@ type Delivery struct {
 	Err error
 }
 
-// Next gives the next delivery; its Watcher is nil if there is none. An error ends the whole set.
-// The delivery counts in the ticket of ctx until the next call.
+// Next returns the next delivery; its Watcher is nil if there is none. An error ends the whole set. The delivery counts
+// in the ticket of ctx until the next call.
 func (s *WatchSet) Next(ctx context.Context) (d Delivery, _ error) {
 	t := budget.TicketOf(ctx)
 	defer t.SetCaller(t.Caller()) // undoes JoinHost
@@ -291,7 +291,7 @@ func (s *WatchSet) next(ctx context.Context, t *budget.Ticket) (Delivery, error)
 	return d, nil
 }
 
-// pop gives the first queued watcher that can be served, nil if there is none.
+// pop returns the first queued watcher that can be served, nil if there is none.
 func (s *WatchSet) pop() *Watcher {
 	for len(s.queue) > 0 {
 		w := s.queue[0]
@@ -307,7 +307,8 @@ func (s *WatchSet) pop() *Watcher {
 	return nil
 }
 
-// Progress gives a revision up to which all watchers have all their events, if that is at least the given one.
+// Progress returns a revision up to which all watchers have got all their events. ok is false if there is none from
+// least on.
 func (s *WatchSet) Progress(least kv.Revision) (revision kv.Revision, ok bool) {
 	if s.feed == nil {
 		return 0, false

@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	// disabledFor is how long the answer is kept that the store needs no users.
+	// disabledFor is how long the cache remembers that the store needs no users.
 	disabledFor = time.Second
-	// renewBefore is how long before its token ends a login is made anew, so that no request outlives the token.
+	// renewBefore is how long before its token expires a login is renewed, so that no request outlives the token.
 	renewBefore = 2 * serve.MaxTimeout
 	// stallLimit is how long passwords wait while none is found right or wrong, because no learner answers.
 	stallLimit = 10 * time.Second
@@ -42,7 +42,7 @@ type Cache struct {
 	verdicts atomic.Uint64 // checks that a learner has answered
 
 	mu       sync.RWMutex
-	known    map[digest]store.Login // also those that have ended: their passwords were right
+	known    map[digest]store.Login // includes expired logins, whose passwords were right
 	disabled time.Time              // until then the store is taken to need no users
 }
 
@@ -66,7 +66,7 @@ func (c *Cache) digestOf(proof store.Credentials) digest {
 	return sha256.Sum256(b)
 }
 
-// Known gives a login without asking anybody. If known is false and the login has a user, it has ended.
+// Known returns a cached login. If known is false and the login has a user, it has expired.
 func (c *Cache) Known(proof store.Credentials) (login store.Login, known bool) {
 	if proof == (store.Credentials{}) {
 		return store.Login{}, !c.node.UsersSeen.Load() && !c.node.NeedsUsers()
@@ -80,7 +80,7 @@ func (c *Cache) Known(proof store.Credentials) (login store.Login, known bool) {
 	return store.Login{}, now.Before(c.disabled)
 }
 
-// Login says who a caller is.
+// Login authenticates a caller, from the cache if it can.
 func (c *Cache) Login(ctx context.Context, proof store.Credentials) (store.Login, error) {
 	if login, known := c.Known(proof); known {
 		return login, nil
@@ -97,13 +97,13 @@ func (c *Cache) Login(ctx context.Context, proof store.Credentials) (store.Login
 	})
 }
 
-// NewToken checks credentials anew, and gives a login whose token is good for the ttl.
+// NewToken checks credentials anew, and returns a login whose token is good for the ttl.
 func (c *Cache) NewToken(ctx context.Context, proof store.Credentials, ttl time.Duration) (store.Login, error) {
 	login, err := c.limit(ctx, proof, func() (store.Login, error) { return c.authority.Login(ctx, proof, ttl) })
 	if login.User != "" && proof.HasPassword() {
 		c.remember(proof, login)
 	}
-	if login.User != "" { // or the new token would be taken for nobody's
+	if login.User != "" { // or the new token would count as anonymous
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.disabled = time.Time{}
@@ -144,7 +144,7 @@ func (c *Cache) limit(ctx context.Context, proof store.Credentials, check func()
 	if store.IsUnauthenticated(err) {
 		c.Forget(proof)
 	}
-	if store.IsUnauthenticated(err) || err != nil && ctx.Err() != nil { // who hangs up has cost a hash too
+	if store.IsUnauthenticated(err) || err != nil && ctx.Err() != nil { // an abandoned check costs a hash too
 		c.limiter.countWrong(proof, c.digestOf(proof))
 	}
 	return login, err
@@ -202,7 +202,7 @@ func (c *Cache) ForgetUser(name string) {
 	c.forgetAll(func(login store.Login) bool { return name == "" || login.User == name })
 }
 
-// ForgetChanged makes those ask again whose logins a command of kv.Encode has changed.
+// ForgetChanged drops the logins that a command of kv.Encode has changed.
 func (c *Cache) ForgetChanged(command any) {
 	switch command := command.(type) {
 	case kv.EnableUsers:
@@ -214,7 +214,7 @@ func (c *Cache) ForgetChanged(command any) {
 	}
 }
 
-// ForgetCaller is Forget for who has only the caller at hand. It looks at all logins.
+// ForgetCaller is like Forget, but finds the logins by the caller's identity. It scans all logins.
 func (c *Cache) ForgetCaller(by store.Caller) {
 	c.forgetAll(func(login store.Login) bool { return login.Identity == by.Identity })
 }

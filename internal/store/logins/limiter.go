@@ -16,8 +16,8 @@ type budget struct {
 	burst     int
 }
 
-// The narrowest budget ends first. So guesses at one name leave the other users of that host their logins, and guesses
-// from one host leave other hosts theirs.
+// The narrowest budget runs out first. So guesses at one name do not lock out the other users of that host, and guesses
+// from one host do not lock out other hosts.
 var (
 	nameBudget = budget{0.2, 10} // for one name from one host
 	hostBudget = budget{1, 20}

@@ -8,7 +8,7 @@ import (
 	"paxos/kv"
 )
 
-// How much of the history one answer has, about. A revision is never split.
+// The approximate limits of the history in one answer. These limits never split a revision.
 const (
 	eventsAtOnce = 2000
 	eventBytes   = 1 << 20
@@ -65,8 +65,8 @@ func AnswerOfKey(k *store.KeyRead, source store.Source) Answer {
 	return a
 }
 
-// await waits for half of a read's time until a Feed has something to tell, and gives the read that follows. If
-// nothing came, that is linearizable: a learner that is cut off fails then, and another one is asked.
+// await waits for up to half of a read's timeout until a Feed has news, and returns the read to make next. Without news
+// that read is linearizable, so a learner that is cut off fails, and the caller asks another one.
 func (l Learner) await(ctx context.Context, read store.Read, q *Query) store.Read {
 	read.Timeout = l.Reader.Timeout(read.Timeout) / 2
 	ctx, cancel := context.WithTimeout(ctx, read.Timeout)
@@ -160,5 +160,5 @@ func (a *Answer) fillUsers(view kv.UserView, q *Query) (fail *kv.Failure) {
 	return fail
 }
 
-// After gives the key with which the next page of a range begins.
+// After returns the key with which the next page of a range begins.
 func After(last string) string { return last + "\x00" }

@@ -12,10 +12,11 @@ import (
 	"paxos/paxos"
 )
 
-// Kind is what is asked. Numbers are on wires: never reuse one.
+// Kind is the type of a query. Its numbers are sent between nodes: never reuse one.
 type Kind byte
 
-// The kinds, with the fields of Query that they use, and those of Answer.
+// The kinds of queries. Each comment names the fields of Query that the kind uses, then the fields of Answer that it
+// sets.
 const (
 	Status Kind = iota // Span, which the caller must be allowed to read unless it is zero: Number is the state's bytes
 	Read               // Txn, which only reads: Succeeded and Responses. With Span and WholeBytes it is a Page
@@ -25,11 +26,11 @@ const (
 	// If values are on disk, an answer with a Position has only a part of the revision Next. Ask for the rest with that
 	// Position, or for the whole revision with WholeBytes. The answer is a Gap if its values exceed those bytes.
 	History
-	// Feed waits a moment for Revision, or for other users than those of Users. It gives the Events from that
+	// Feed waits a moment for Revision, or for other users than those of Users. It returns the Events from that
 	// revision on that the caller may read, and Next; or Next and Gap. It sets Succeeded, as History does.
 	Feed
 	Lease  // Lease, Keys: Leases has it, or is empty
-	Leases // Leases, of which only the ids are told.
+	Leases // Leases, with only their ids
 	Hash   // Revision: Number is a checksum of all names then. Only root may ask.
 	Users  // Names
 	User   // Name: Names of the roles
@@ -40,7 +41,7 @@ const (
 var kindNames = [...]string{"status", "read", "watch", "feed", "lease-get", "lease-list", "hash", "user-list",
 	"user-get", "role-list", "role-get"}
 
-// String gives the verb of the audit log.
+// String returns the verb of the audit log.
 func (k Kind) String() string { return kindNames[k] }
 
 // MostBytes bounds the keys and values that one Read gives.
@@ -69,11 +70,11 @@ func Range(r *kv.Range) *Query {
 	return &Query{Kind: Read, Txn: kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Range: r}}}}}
 }
 
-// OnlyKey gives the key of a query that asks for one key as it is now, and for nothing else. Such a query needs no
+// OnlyKey returns the key of a query that asks for one key as it is now, and for nothing else. Such a query needs no
 // frozen state, and AnswerOfKey answers it.
 func (q *Query) OnlyKey() (key string, only bool) {
 	r, only := q.OnlyRange()
-	r.Limit = 0 // no limit leaves out an only key
+	r.Limit = 0 // a limit makes no difference to one key
 	return r.Key, only && r == kv.Range{Span: kv.Span{Key: r.Key}}
 }
 
@@ -86,7 +87,7 @@ func (q *Query) OnlyRange() (r kv.Range, only bool) {
 	return *t.Then[0].Range, true
 }
 
-// Answer is what a learner says. Of the state, AnswerOfKey tells only Revision and Applied.
+// Answer is a learner's answer to a Query. Of the fields about the state, AnswerOfKey sets only Revision and Applied.
 type Answer struct {
 	Revision     kv.Revision
 	Applied      paxos.Slot
@@ -98,7 +99,7 @@ type Answer struct {
 	Responses   []kv.Response
 	Events      []kv.Event
 	Next        kv.Revision // the first revision that was not looked at
-	Gap         bool        // the events below Next are not told
+	Gap         bool        // the events below Next are omitted
 	Leases      []store.Lease
 	Names       []string
 	Permissions []kv.Permission

@@ -90,7 +90,7 @@ func TestTheDefaultsAreGoodForEveryRole(t *testing.T) {
 	}
 }
 
-// wrong are flags that a proposer does not take, each with what is said of them.
+// wrong maps flags that a proposer refuses to the text of their errors.
 var wrong = map[string]string{
 	"--id=":                           `--id: node id "": 1 to 63 characters are allowed`,
 	"--id=a/b":                        "only letters, digits and hyphens",

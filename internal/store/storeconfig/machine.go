@@ -26,7 +26,7 @@ func MachineFlags(set *pflag.FlagSet) *Machine {
 	return &Machine{Machine: m, Common: addFlags(set, m.Common)}
 }
 
-// Check derives the settings of the machine's nodes, and says what is wrong.
+// Check derives the settings of the machine's nodes, and validates them.
 func (m *Machine) Check() error { return cmp.Or(m.Machine.Check(), m.checkStore()) }
 
 // Read is Settings.Read for a machine.

@@ -84,7 +84,7 @@ func addFlags(set *pflag.FlagSet, node *config.Settings) *Settings {
 	return s
 }
 
-// Check completes the settings that follow from others, and says what is wrong.
+// Check derives the settings that follow from others, and validates all settings.
 func (s *Settings) Check() error { return cmp.Or(s.Settings.Check(), s.checkStore()) }
 
 // Read completes the parsed flags from the environment, and checks the result. The warnings are for the log.

@@ -26,8 +26,7 @@ const (
 	configMap   = "../../../k8s/base/config.yaml"
 )
 
-// setByPods are the settings that each pod has for itself, from its manifest:
-// with what value, and why.
+// setByPods has the settings that each pod gets from its manifest, with the value and the reason.
 var setByPods = map[string]string{
 	"id":               "the pod's label `app`, which is the name of its Deployment",
 	"listen":           "port `3000`, `4000`, `5000` or `6000` by role, on all addresses",
@@ -60,7 +59,7 @@ type flagOf struct {
 	defaults    []string // each once
 }
 
-// flags gives the flags of all roles, in the order in which help shows them.
+// flags returns the flags of all roles, in the order in which help shows them.
 func flags() []*flagOf {
 	var list []*flagOf
 	for _, role := range roles {
@@ -104,7 +103,7 @@ func deployed(t *testing.T) map[string]string {
 	return found
 }
 
-// sized adds to a number of bytes how much that is.
+// sized appends a readable size to a number of bytes.
 func sized(name, value string) string {
 	n, err := strconv.ParseInt(value, 10, 64)
 	if err != nil || !strings.HasSuffix(name, "-bytes") || n < 1<<10 {
@@ -176,8 +175,7 @@ func tuningTable(t *testing.T) string {
 	return b.String() + "| variable | value |\n| --- | --- |\n" + kubernetes.String()
 }
 
-// TestTheTuningTable: docs/reference/settings.md shows every setting, as the flags
-// declare them and as k8s/base sets them.
+// docs/reference/settings.md shows every setting, as the flags declare it and as k8s/base sets it.
 func TestTheTuningTable(t *testing.T) {
 	text, err := os.ReadFile(filepath.FromSlash(tuningPage))
 	if err != nil {
@@ -201,8 +199,7 @@ func TestTheTuningTable(t *testing.T) {
 	}
 }
 
-// TestTheConfigMapHasSettingsOnly: what no role takes would be ignored without
-// a word.
+// A key that no role reads would be silently ignored.
 func TestTheConfigMapHasSettingsOnly(t *testing.T) {
 	settings := deployed(t)
 	for name, value := range settings {

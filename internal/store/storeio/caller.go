@@ -35,7 +35,7 @@ func CredentialsOf(r *http.Request) store.Credentials {
 
 type callerKey struct{}
 
-// caller is who makes a request, as Identify found out.
+// caller is the result of Identify.
 type caller struct {
 	store.Caller
 	logins    *logins.Cache
@@ -72,8 +72,8 @@ func setCaller(c *gin.Context, one caller) {
 	c.Request = c.Request.WithContext(context.WithValue(c.Request.Context(), callerKey{}, one))
 }
 
-// EndedLogin is the error of a request that was refused for its login, if that was remembered: another one may be good.
-// It is nil if nothing better can come of the same request.
+// EndedLogin handles a request whose login was refused. If that login may be out of date, EndedLogin drops it from the
+// cache and returns store.LoginEnded, which invites a retry. It returns nil if a retry cannot help.
 func EndedLogin(c *gin.Context) error {
 	one, found := c.Request.Context().Value(callerKey{}).(caller)
 	if !found || !one.unchecked || one.proof == (store.Credentials{}) {
@@ -83,7 +83,7 @@ func EndedLogin(c *gin.Context) error {
 	return store.LoginEnded()
 }
 
-// origin is what the connection of a request tells of its caller.
+// origin returns the caller as the request's connection identifies it, before any login.
 func origin(r *http.Request) store.Caller {
 	peer := httpio.Peer(r.Context())
 	return store.Caller{Address: r.RemoteAddr, Operator: peer.Operator, IsService: peer.HasRole(paxos.ClientRole)}
@@ -92,7 +92,7 @@ func origin(r *http.Request) store.Caller {
 // IsIdentified reports whether Identify has let a request pass.
 func IsIdentified(c *gin.Context) bool { return c.Request.Context().Value(callerKey{}) != nil }
 
-// CallerOf is who makes a request.
+// CallerOf returns the caller of a request.
 func CallerOf(c *gin.Context) store.Caller {
 	one, found := c.Request.Context().Value(callerKey{}).(caller)
 	if !found {
@@ -101,8 +101,8 @@ func CallerOf(c *gin.Context) store.Caller {
 	return one.Caller
 }
 
-// StreamCaller is who opened a stream. It logs in again when the login ends, or is refused. One goroutine may call it,
-// and any may refuse.
+// StreamCaller is the caller that opened a stream. It logs in again when its login expires or is refused. Only one
+// goroutine may call Caller; any may call Refuse.
 type StreamCaller struct {
 	Origin      store.Caller
 	Credentials store.Credentials
@@ -110,7 +110,7 @@ type StreamCaller struct {
 	refused     atomic.Bool
 }
 
-// Caller gives who asks on the stream at about this time.
+// Caller returns the stream's caller, with a login that is valid at now.
 func (s *StreamCaller) Caller(ctx context.Context, cache *logins.Cache, now time.Time) (store.Caller, error) {
 	if s.refused.CompareAndSwap(true, false) {
 		cache.Forget(s.Credentials)
@@ -125,5 +125,5 @@ func (s *StreamCaller) Caller(ctx context.Context, cache *logins.Cache, now time
 	return s.Origin.As(s.login), nil
 }
 
-// Refuse says that a login was refused, though it had not ended.
+// Refuse records that the store has refused the login before it expired.
 func (s *StreamCaller) Refuse() { s.refused.Store(true) }

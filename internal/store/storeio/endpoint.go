@@ -16,7 +16,7 @@ import (
 	"paxos/internal/store/storehttp"
 )
 
-// Endpoint is what every endpoint of the store has.
+// Endpoint has what all endpoints of the store share.
 type Endpoint struct {
 	*httpio.Endpoint
 	Node   *store.Node

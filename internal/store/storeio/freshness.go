@@ -58,7 +58,7 @@ func (e *Endpoint) ParseRead(c *gin.Context) (r store.Read, err error) {
 	return r, nil
 }
 
-// sessionToken reads what the reader has seen, 0 if it says nothing.
+// sessionToken returns the slot of the request's session token, or 0 if there is none.
 func sessionToken(c *gin.Context) (paxos.Slot, error) {
 	text, given := c.GetQuery("session_token")
 	header := c.Request.Header.Values(client.HeaderToken)

@@ -27,10 +27,10 @@ func Token(c *gin.Context, needed bool) (kv.Revision, error) {
 	return kv.Revision(n), err
 }
 
-// ConditionHeaders are those that only writes of keys take.
+// ConditionHeaders are the headers that only writes of keys accept.
 var ConditionHeaders = []string{"If-Match", "If-None-Match", client.HeaderFence}
 
-// ParseCall reads what every write has.
+// ParseCall parses the options common to all writes.
 func (e *Endpoint) ParseCall(c *gin.Context) (store.Call, error) {
 	timeout, err := e.ParseTimeout(c)
 	if err != nil {
@@ -46,8 +46,8 @@ func (e *Endpoint) ParseCall(c *gin.Context) (store.Call, error) {
 // KeyHeader returns the header Idempotency-Key.
 func KeyHeader(c *gin.Context) []string { return c.Request.Header.Values("Idempotency-Key") }
 
-// IdempotencyKey is what the header says, or a field of the body. An empty key, or two
-// of them, are a mistake of a sender who relies on it.
+// IdempotencyKey returns the key from the header, or else from the body's field. An empty or repeated header, or one
+// that differs from the field, is an error, because the sender relies on the key.
 func IdempotencyKey(header []string, field string) (string, error) {
 	switch {
 	case len(header) == 0:

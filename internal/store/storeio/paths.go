@@ -15,7 +15,7 @@ import (
 	"paxos/paxos"
 )
 
-// pathBytes gives what stands in a path, percent-decoded; a plus is a plus.
+// pathBytes percent-decodes a part of a path. It does not turn a plus into a space.
 func pathBytes(raw, what string) (string, error) {
 	text, err := url.PathUnescape(raw)
 	if err != nil {
@@ -24,7 +24,7 @@ func pathBytes(raw, what string) (string, error) {
 	return text, nil
 }
 
-// PathText gives a name in a path, which is UTF-8.
+// PathText percent-decodes a name in a path, which must be UTF-8.
 func PathText(raw, what string) (string, error) {
 	text, err := pathBytes(raw, what)
 	if err == nil && !utf8.ValidString(text) {
@@ -33,7 +33,7 @@ func PathText(raw, what string) (string, error) {
 	return text, err
 }
 
-// PathKey is the key in /kv/…, in which slashes may stand as they are.
+// PathKey returns the key in /kv/…, whose slashes need not be escaped.
 func (e *Endpoint) PathKey(c *gin.Context) (string, error) {
 	key, err := pathBytes(EscapedKey(c), "key")
 	if err != nil {
@@ -134,7 +134,7 @@ func CommandName(session, sequence string) (name paxos.CommandName, err error) {
 	return name, nil
 }
 
-// Clip gives the beginning of a long text, for a sentence about it.
+// Clip shortens a text to about 80 bytes, for an error message.
 func Clip(text string) string {
 	if len(text) <= 80 {
 		return text

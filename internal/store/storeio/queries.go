@@ -15,7 +15,7 @@ import (
 	"paxos/paxos"
 )
 
-// A page of keys: how many by default and at most.
+// The default and the largest number of keys in a page.
 const (
 	keysDefault = 1000
 	keysMost    = 10000
@@ -25,8 +25,8 @@ const (
 var RangeParameters = slices.Concat([]string{"prefix", "end", "limit", "page", "keys_only", "count_only", "revision"},
 	ReadParameters)
 
-// Page says where a range goes on: as of the revision of its first page, after the last
-// key. Count is how many keys the whole range has.
+// Page is the position at which a range continues: after the key Last, at the revision of the first page. Count is the
+// number of keys in the whole range.
 type Page struct {
 	Revision kv.Revision
 	Count    uint64
@@ -37,14 +37,14 @@ const pageVersion = 1
 
 var errPage = errors.New("parameter page: not a valid page token")
 
-// String is the page as an answer says it.
+// String encodes the page as the token of an answer.
 func (p Page) String() string {
 	b := binary.AppendUvarint([]byte{pageVersion}, uint64(p.Revision))
 	b = append(binary.AppendUvarint(b, p.Count), p.Last...)
 	return base64.RawURLEncoding.EncodeToString(b)
 }
 
-// parsePage takes only what String gives.
+// parsePage is the inverse of Page.String, and accepts no other encoding.
 func parsePage(text string) (p Page, err error) {
 	b, err := base64.RawURLEncoding.Strict().DecodeString(text)
 	if err != nil || len(b) < 4 || b[0] != pageVersion {
@@ -127,7 +127,7 @@ var (
 	FreshnessParameters = []string{"consistency", "max_age", "session_token"}
 )
 
-// CheckReadKey says what is wrong with a read of a key by ?key=.
+// CheckReadKey validates a read of a key by ?key=.
 func (e *Endpoint) CheckReadKey(c *gin.Context, key string) error {
 	for _, name := range ValueParameters {
 		if _, given := c.GetQuery(name); given && name != "timeout" {

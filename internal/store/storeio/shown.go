@@ -9,8 +9,7 @@ import (
 	"paxos/paxos"
 )
 
-// ShownEvent is a change as watches tell it; of a deletion only the key and the revision
-// are known.
+// ShownEvent converts an event to its JSON type. A deletion has only a key and a revision.
 func ShownEvent(e kv.Event) client.KeyEvent {
 	out := client.KeyEvent{Type: "put"}
 	if e.Type == kv.DeleteEvent {
@@ -24,13 +23,13 @@ func ShownEvent(e kv.Event) client.KeyEvent {
 	return out
 }
 
-// ShownPlace is a place in a queue.
+// ShownPlace converts a place to its JSON type.
 func ShownPlace(p store.Place) client.Place {
 	return client.Place{Name: p.Name, Key: p.Key, Held: p.Held, Token: paxos.Number(p.Token), Lease: p.Lease,
 		Value: p.Value, Ahead: p.Ahead}
 }
 
-// ShownLease is a lease.
+// ShownLease converts a lease to its JSON type.
 func ShownLease(l store.Lease) client.Lease {
 	return client.Lease{ID: l.ID, TTL: int64(l.TTL), Remaining: int64(l.Remaining), Keys: l.Keys,
 		KeysHidden: l.KeysHidden}.Shown()
@@ -43,7 +42,7 @@ func ShownCommand(c serve.Command, node paxos.NodeID) client.Command {
 		Outcome:        c.OutcomePath(), Client: node, SessionToken: storehttp.SessionToken(c.Slot)}
 }
 
-// ShownOutcome is what became of a command, and what it gave.
+// ShownOutcome converts an outcome and its result to their JSON type.
 func ShownOutcome(o store.Outcome) (out client.Outcome, err error) {
 	c := o.Command
 	out = client.Outcome{Status: o.Status, Slot: c.Slot, Position: c.Position, Session: c.Session, Sequence: c.Sequence,
@@ -54,8 +53,7 @@ func ShownOutcome(o store.Outcome) (out client.Outcome, err error) {
 	return out, err
 }
 
-// shownResult is what a Written, a Leased, a Placed or a Problem says besides the names of
-// the command.
+// shownResult returns the fields of a Written, a Leased, a Placed or a Problem, without those that name the command.
 func shownResult(r kv.Result) any {
 	switch {
 	case r.Failure != nil:
@@ -72,8 +70,8 @@ func shownResult(r kv.Result) any {
 	}{paxos.Number(r.Revision), r.Succeeded, withoutEmpty(client.ShownAnswers(r.Responses, nil))}
 }
 
-// withoutEmpty leaves empty values out: what a write reads for its answer are keys without
-// values, and which operations asked for them is not kept.
+// withoutEmpty omits empty values. A write reads its keys back without values, and the result does not record which
+// operations asked for values.
 func withoutEmpty(answers []client.OpAnswer) []client.OpAnswer {
 	for i := range answers {
 		for j := range answers[i].Keys {

@@ -8,8 +8,7 @@ import (
 	"paxos/paxos"
 )
 
-// Puts that were bundled share a name: its outcome has no revision, and tells whether all of them
-// had their effect.
+// Bundled puts share a name. Its outcome has no revision, and says whether all of them took effect.
 func TestTheOutcomeOfABundleTellsWhetherAllOfItWasApplied(t *testing.T) {
 	put := func(key, name string) kv.Part {
 		return kv.Part{Key: name, Body: kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: "1"}}}})}

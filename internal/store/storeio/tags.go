@@ -14,16 +14,15 @@ import (
 	"paxos/kv"
 )
 
-// Tag is an entity tag of a key. A key has one revision and two representations: its value,
-// and JSON. Their tags differ, since a browser's cache takes what has the same tag for the
-// same bytes. That of the value is the revision; that of JSON has a zero in front, which
-// nodes and programs that read a number in it take for the same.
+// Tag is an entity tag of a key. A key has one revision and two representations: its raw value, and JSON. Their tags
+// must differ, because a browser's cache assumes that equal tags mean equal bytes. The tag of the value is the
+// revision. The tag of JSON has a leading zero, so it parses as the same number.
 type Tag struct {
 	Revision kv.Revision
 	JSON     bool
 }
 
-// String is the tag as a header has it.
+// String formats the tag for a header.
 func (t Tag) String() string {
 	zero := ""
 	if t.JSON {
@@ -35,9 +34,9 @@ func (t Tag) String() string {
 // TagHint shows the form of conditions.
 const TagHint = `a tag is quoted as in the header ETag, for example "7", and * matches any tag; a fence is LOCK:TOKEN`
 
-// Tags reads a header of entity tags; any is its star. Tags that no key has are left out:
-// they match nothing (RFC 9110, section 13.1). Caches and proxies that compress send such.
-// W/ is ignored, which they add to ours.
+// Tags parses a header of entity tags; any reports whether it is "*". Tags drops the tags that no key can have, which
+// caches and compressing proxies send: they match nothing (RFC 9110, section 13.1). It ignores the prefix W/, which
+// such proxies add.
 func Tags(c *gin.Context, name string) (list []Tag, any bool, err error) {
 	known := 0
 	for _, line := range c.Request.Header.Values(name) {
@@ -63,8 +62,8 @@ func Tags(c *gin.Context, name string) (list []Tag, any bool, err error) {
 	return list, any, nil
 }
 
-// members gives the members of a list of entity tags. A comma between quotes is part of a
-// tag (RFC 9110, section 8.8.3).
+// members returns the members of a list of entity tags. A comma between quotes is part of a tag (RFC 9110, section
+// 8.8.3).
 func members(line string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		begin, quoted := 0, false
@@ -82,7 +81,7 @@ func members(line string) iter.Seq[string] {
 	}
 }
 
-// Preconditions are what a reader of one key says it has.
+// Preconditions are the headers If-Match and If-None-Match of a read of one key.
 type Preconditions struct {
 	match, noneMatch       []Tag
 	matchAny, noneMatchAny bool
@@ -100,7 +99,7 @@ func parsePreconditions(c *gin.Context) (p Preconditions, err error) {
 // IsSet reports whether a precondition may make the value unnecessary.
 func (p *Preconditions) IsSet() bool { return p.matched || p.noneMatchAny || len(p.noneMatch) > 0 }
 
-// Status is what a read of a key that is there is answered with (RFC 9110, section 13.2.2).
+// Status returns the HTTP status for a read of an existing key (RFC 9110, section 13.2.2).
 func (p *Preconditions) Status(now Tag) int {
 	same := func(t Tag) bool { return t.Revision == now.Revision }
 	switch {

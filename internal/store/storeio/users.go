@@ -24,7 +24,7 @@ func shownLogin(l store.Login) client.Login {
 		Expires: l.Until.UTC()}
 }
 
-// parseTTL reads for how long a login is to be good; 0 stands for the usual time.
+// parseTTL parses the lifetime of a login; 0 stands for the default.
 func parseTTL(c *gin.Context) (time.Duration, error) {
 	text := c.DefaultQuery("ttl", "0s")
 	ttl, err := time.ParseDuration(text)
@@ -61,7 +61,7 @@ func ShownPermission(p kv.Permission) client.Permission {
 	return out
 }
 
-// ReadSpan gives the span that a key, and an end or a prefix mean.
+// ReadSpan returns the span of a key, of the range up to end, or of a prefix.
 func ReadSpan(key, end string, prefix bool) (kv.Span, error) {
 	switch {
 	case prefix && end != "":
@@ -90,7 +90,7 @@ func ReadPermission(p client.Permission) (kv.Permission, error) {
 	return kv.Permission{}, fmt.Errorf("access %.40q is not read, write or readwrite", p.Access)
 }
 
-// PostLogin answers POST /auth/login: who somebody is, and a token that says so.
+// PostLogin answers POST /auth/login with the caller's identity and a token.
 func (e *Endpoint) PostLogin(c *gin.Context) error {
 	ttl, err := parseTTL(c)
 	if err != nil {

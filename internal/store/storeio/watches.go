@@ -121,7 +121,7 @@ func (e *Endpoint) ParseWatch(c *gin.Context) (w store.Watch, err error) {
 		return w, httpio.BadRequest(err, "browsers send this header automatically; omit it to start over")
 	}
 	if given {
-		// A watch that waits for a revision ahead is told of all before that.
+		// A watch that waits for a future revision also gets progress events, with ids below from.
 		w.Told = last >= from
 		from = last + 1
 	}
@@ -142,7 +142,7 @@ func (e *Endpoint) watchSpan(c *gin.Context) (kv.Span, error) {
 	return e.Span(prefix+key, prefixed, end, ended)
 }
 
-// lastEventID is the revision up to which an earlier stream came.
+// lastEventID returns the last revision that an earlier stream has delivered.
 func lastEventID(c *gin.Context) (revision uint64, given bool, err error) {
 	header := c.Request.Header.Values("Last-Event-Id")
 	if len(header) == 0 {

@@ -15,7 +15,7 @@ import (
 	"paxos/paxos"
 )
 
-// Mirrored is the prefix of the keys that a Life has, and a Mirror.
+// Mirrored is the prefix of the keys that a Life writes and a Mirror copies.
 const Mirrored = "mirrored/"
 
 // lastKey is written last.
@@ -45,7 +45,7 @@ func NewLife(ctx context.Context, s *store.Store, seed uint64) (*Life, error) {
 
 const lifeKeys = 600
 
-// Run makes so many steps and writes the last key, after which a Mirror ends.
+// Run makes random writes, and then writes the last key, which ends a Mirror.
 func (l *Life) Run(ctx context.Context, steps int) error {
 	defer func() {
 		l.mu.Lock()
@@ -111,7 +111,7 @@ func (l *Life) write(ctx context.Context, ops ...kv.Op) error {
 	return nil
 }
 
-// at gives the keys at a revision, of which the writer may not have heard yet.
+// at returns the keys at a revision. It waits if the writer has not seen that revision yet.
 func (l *Life) at(revision kv.Revision) (map[string]string, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -134,19 +134,19 @@ func (l *Life) await(more int) {
 	}
 }
 
-// Mirror is made only from what a watch with Initial tells of the keys of a Life. It fails at the first revision
-// that is named and has other keys.
+// Mirror rebuilds the keys of a Life from a watch with Initial. It fails at the first revision at which its keys differ
+// from the store's.
 type Mirror struct {
 	Life  *Life
-	Slow  *rand.Rand // if not nil, it reads now and then later than it could
+	Slow  *rand.Rand // if not nil, the mirror pauses at random
 	Begun int        // how often the present keys came
 
-	of   kv.Revision // that the present keys are of, while they come
-	told kv.Revision // up to which everything was told
+	of   kv.Revision // the revision of the present keys, while they arrive
+	told kv.Revision // the last revision that is complete
 	keys map[string]string
 }
 
-// ErrMirrored ends the watch of a mirror that has all.
+// ErrMirrored ends the watch of a mirror that has got the last key.
 var ErrMirrored = errors.New("all is mirrored")
 
 // Present implements store.WatchSink.

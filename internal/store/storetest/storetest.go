@@ -78,7 +78,7 @@ func (l Log) Warnf(format string, args ...any) { l.Logf(format, args...) }
 
 func logTime() paxos.LogTime { return paxos.LogTime(time.Now().UnixMilli()) }
 
-// role is a cluster of one that keeps nothing.
+// role stands in for a cluster: it applies each command at once, in memory.
 type role struct {
 	id       paxos.NodeID
 	machine  *kv.Machine
