@@ -34,7 +34,7 @@ import (
 
 const (
 	accessPage = "../../../docs/reference/access.md"
-	hidden     = "classified" // in keys and values that only the reader and root may learn of
+	hidden     = "classified" // in keys and values that only the reader and root may see
 	password   = "open-sesame"
 )
 
@@ -77,7 +77,7 @@ func (g guardedCluster) must(t *testing.T, line, body string, headers ...string)
 	return b
 }
 
-// readAccessTable gives the callers, and by route what each of them gets.
+// readAccessTable returns the table's callers, and each caller's expected result by route.
 func readAccessTable(t *testing.T) (callers []string, rows map[string][]string) {
 	page, err := os.ReadFile(accessPage)
 	testutil.Must(t, err)
@@ -95,7 +95,7 @@ func readAccessTable(t *testing.T) (callers []string, rows map[string][]string) 
 	return callers, rows
 }
 
-// proofOf gives the TLS and the header Authorization with which a caller asks a node for a path.
+// proofOf returns the TLS and the header Authorization with which a caller asks a node for a path.
 func (g guardedCluster) proofOf(t *testing.T, caller string, n *testNode, path string) (*tls.Config, string) {
 	a := g.authority
 	issueOnce := func(name *url.URL, c x509.Certificate) *tls.Config {
@@ -130,7 +130,7 @@ func (g guardedCluster) proofOf(t *testing.T, caller string, n *testNode, path s
 	return a.Client(), client.Basic(caller, password)
 }
 
-// routesOf gives the routes of a node as they are registered, its page, and its streams.
+// routesOf returns the routes of a node as they are registered, its page, and its streams.
 func routesOf(n *testNode) []routeKey {
 	routes := []routeKey{{Method: "GET", Path: "/"}, {Method: "STREAM", Path: "/:message"}}
 	for _, route := range n.routes {
@@ -179,7 +179,7 @@ func accessRequest(t *testing.T, n *testNode, route routeKey, outcome string) *h
 	return r
 }
 
-// cellOf makes a request, and gives its cell of the table and the answer.
+// cellOf makes a request, and returns its cell of the table and the answer.
 func cellOf(t *testing.T, c *tls.Config, r *http.Request) (cell, answer string) {
 	conn, err := tls.Dial("tcp", r.URL.Host, cheapHandshake(c))
 	testutil.Must(t, err) // with TLS 1.3, a client hears only later that its certificate was refused

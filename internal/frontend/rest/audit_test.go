@@ -21,7 +21,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// auditLines gives a node's whole lines in short, and checks what all of them must have and must lack.
+// auditLines returns a node's whole lines in short, and checks what all of them must have and must lack.
 func auditLines(t *testing.T, file string, n *testNode) (lines []string) {
 	t.Helper()
 	text, err := os.ReadFile(file)

@@ -16,7 +16,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// badNumbers are what no parameter that counts takes.
+// badNumbers are values that every numeric parameter refuses.
 var badNumbers = []string{"-1", tooLarge64, "x", "", "1.5", "0x10", "1e3", "%20", "+1", "１"}
 
 func TestBadParametersAreRefused(t *testing.T) {
@@ -167,7 +167,7 @@ func TestProposalsThatCannotBeReadAreRefused(t *testing.T) {
 	r, b = w.acceptor.call(t, http.MethodPost, "/accept",
 		[]byte(`{"ballot":{"number":"1","proposer":"p","start":"0000000000000001"}}`))
 	wantProblem(t, "an empty Accept", r, b, http.StatusBadRequest, "nothing to accept")
-	// None of it has reached the log, and what is right still does.
+	// None of these proposals has reached the log, and a valid one still does.
 	status, b := w.proposer.post(t, "/propose", `{"value":"right"}`)
 	if status != http.StatusOK {
 		t.Fatalf("a good proposal: %d %s", status, b)

@@ -17,7 +17,7 @@ import (
 	"paxos/kv"
 )
 
-// badRequest is a request that is refused, and words of the refusal.
+// badRequest is a request that is refused, with a part of the expected error.
 type badRequest struct {
 	method, path, body string
 	headers            []string
@@ -222,7 +222,7 @@ func TestBadWritesOfLeasesAndQueuesAreRefused(t *testing.T) {
 	})
 }
 
-// TestLimitsAreExact: what is just small enough passes.
+// A request of exactly the limit is accepted.
 func TestLimitsAreExact(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t, "--max-value-bytes", "1000", "--max-key-bytes", "64", "--max-operations", "3")
@@ -250,14 +250,14 @@ func TestLimitsAreExact(t *testing.T) {
 	wantProblem(t, "a longer list", r, b, http.StatusRequestEntityTooLarge, "urn:paxos:value-too-large")
 }
 
-// TestTheStoreTakesWhatTheLogDoes: the two bounds of a value are one.
+// The store and the log have the same limit for a value.
 func TestTheStoreTakesWhatTheLogDoes(t *testing.T) {
 	if config.MaxValueLimit != kv.MaxValue {
 		t.Errorf("values of %d bytes may be let in, and of %d be stored", config.MaxValueLimit, kv.MaxValue)
 	}
 }
 
-// TestOnlyLearnersMaintainTheState: by hand it is refused.
+// A maintenance command from a user is refused.
 func TestOnlyLearnersMaintainTheState(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)

@@ -161,7 +161,7 @@ func TestWatchesKeepTheBytesOfKeys(t *testing.T) {
 	}
 }
 
-// firstEvents gives the first line of a watch that has a put.
+// firstEvents returns the first line of a watch that has a put.
 func firstEvents(t *testing.T, url string) string {
 	r, err := web.Get(url)
 	testutil.Must(t, err)

@@ -8,8 +8,7 @@ import (
 	"paxos/client"
 )
 
-// TestAVariableThatIsNotSetDeletesNothing: an empty prefix is that of all keys,
-// and a delete of all of them says so.
+// An empty prefix matches all keys, so a delete with it needs ?all.
 func TestAVariableThatIsNotSetDeletesNothing(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -36,7 +35,7 @@ func TestAVariableThatIsNotSetDeletesNothing(t *testing.T) {
 	}
 }
 
-// TestAllKeysAreDeletedWhenAllIsSaid, and when programs say it as they did.
+// The form ?prefix=, which programs send, is accepted too.
 func TestAllKeysAreDeletedWhenAllIsSaid(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestWhoGetsWhat holds docs/reference/access.md against the nodes.
+// The nodes must behave as docs/reference/access.md says.
 func TestWhoGetsWhat(t *testing.T) {
 	g := newGuardedCluster(t, "--pprof")
 	g.must(t, "POST /send", `{"value":"`+hidden+`"}`)

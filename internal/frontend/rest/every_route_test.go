@@ -46,7 +46,7 @@ func TestNoRouteGivesKeysWithoutACertificate(t *testing.T) {
 	}
 }
 
-// TestRoutesAnswerWhomTheirClassNames, where users may come without TLS.
+// Users may connect without TLS here.
 func TestRoutesAnswerWhomTheirClassNames(t *testing.T) {
 	w, a := newSecureCluster(t, "--tls-require=nodes", "--pprof")
 	learner := a.Node(t, certs.Node{Role: paxos.LearnerRole, ID: "learner1"})
@@ -97,8 +97,8 @@ func TestEveryRouteHasGoodHabits(t *testing.T) {
 	})
 }
 
-// TestEveryRouteAnswersWhoSendsTooMuch, and looks for an answer only then, as
-// Python does; who waits to be told to continue need not send it.
+// Some clients, such as Python's, read the answer only after they have sent the whole body. A client that waits for 100
+// Continue need not send the body.
 func TestEveryRouteAnswersWhoSendsTooMuch(t *testing.T) {
 	w := newTestCluster(t, "--max-value-bytes", "1000")
 	w.put(t, "k", "x")
@@ -141,8 +141,8 @@ func TestLargeAnswerReachesAClientThatIsStillSending(t *testing.T) {
 	})
 }
 
-// TestAStuckLoopIsSaidToBeStuck: a node whose disk hangs, say, still answers
-// every request, in time and never with what is not so.
+// A node whose loop is stuck, for example on a disk, still answers every request in time, and never with a false
+// answer.
 func TestAStuckLoopIsSaidToBeStuck(t *testing.T) {
 	t.Parallel()
 	book := newBook()

@@ -37,13 +37,12 @@ func entries(w *testCluster) (list []entry) {
 	return list
 }
 
-// storeBodies are sound ones of each endpoint.
+// storeBodies has valid bodies for each endpoint.
 var storeBodies = []string{`{"join":[]}`, `{"increment":"-1"}`, `{"append":{"A":[1]}}`,
 	`{"swap":{"old":null,"new_base64":"/w=="}}`, `{"ttl":"1s","lease":"00000000000000ab","value":"x"}`,
 	`{"revision":"2"}`, `{"if":[{"key":"a","is":"!=","lease":"00000000000000ab"}],"then":[{"append":{"key":"l","item":[{"X":1}]}},{"txn":{"else":[{"delete":{"key":"","prefix":true}}]}}],"fences":[{"lock":"l","token":1}]}`}
 
-// FuzzBodies: no body makes a node answer 500, say something else than a
-// problem, or stop.
+// FuzzBodies checks that no body makes a node answer 500, return an error that is not a problem, or stop.
 func FuzzBodies(f *testing.F) {
 	w := newTestCluster(f)
 	list := entries(w)
@@ -68,7 +67,7 @@ func FuzzBodies(f *testing.F) {
 	f.Fuzz(func(t *testing.T, i uint8, binary bool, body []byte) {
 		e := list[int(i)%len(list)]
 		if strings.HasPrefix(e.path, "/gossip") && !bytes.Contains(body, []byte(`[]`)) {
-			return // it would knock at whatever address is in it
+			return // the node would connect to any address in the body
 		}
 		r := httptest.NewRequest(http.MethodPost, e.path, bytes.NewReader(body))
 		if binary {

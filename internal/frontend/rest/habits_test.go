@@ -17,8 +17,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// example is a request that a route answers alike each time; # is another number
-// each time.
+// example is a request that a route always answers in the same way. Each # is replaced by a new number.
 type example struct {
 	path, body string
 	status     int
@@ -26,8 +25,7 @@ type example struct {
 	selects    bool // conditions are about a key, which this route writes or reads
 }
 
-// examples has one of every route, by "METHOD /path" as the router has it. What
-// answers GET answers HEAD.
+// examples has a request for every route, by "METHOD /path" as in the router. The example for GET also serves HEAD.
 var examples = map[string]example{
 	"GET /health":                    {path: "/health", status: 200},
 	"GET /livez":                     {path: "/livez", status: 200},
@@ -129,8 +127,8 @@ var examples = map[string]example{
 	"DELETE /election/:name":               {path: "/election/free?token=1", status: 409, ignores: true},
 }
 
-// exampleOf gives the example of a route, of a message's from its kind: one that
-// is for another node changes nothing.
+// exampleOf returns the example of a route. For a Paxos message, it builds one that is addressed to another node, and
+// so changes nothing.
 func exampleOf(n *testNode, method, path string) (example, bool) {
 	if method == http.MethodPost {
 		for _, kind := range taken[roleOf(n.id)] {
@@ -155,11 +153,11 @@ func exampleOf(n *testNode, method, path string) (example, bool) {
 	return e, ok
 }
 
-// habit is something that clients do, and what RFC 9110 wants then.
+// habit is a behaviour of clients, with the answer that RFC 9110 requires.
 type habit struct {
 	name    string
 	headers func(address string) []string
-	// want is the status of the answer; 0 if the habit says nothing here.
+	// want returns the expected status, or 0 if the habit does not apply.
 	want func(method string, e example) int
 }
 
@@ -167,7 +165,7 @@ func headerLines(text ...string) func(string) []string { return func(string) []s
 
 func isWrite(method string) bool { return method != http.MethodGet && method != http.MethodHead }
 
-// asEver: the header is ignored.
+// asEver expects the example's usual status, because the header is ignored.
 func asEver(_ string, e example) int { return e.status }
 
 func ofWrites(status int) func(string, example) int {
@@ -250,8 +248,7 @@ func (e example) text(method, address string, headers []string) string {
 	return b + "\r\n"
 }
 
-// answerOf sends bytes and reads the head of the answer; of a HEAD, it demands
-// that no more comes.
+// answerOf sends a raw request and reads the answer. After a HEAD, it checks that no body follows.
 func answerOf(t *testing.T, address, method, text string, body ...byte) (*http.Response, []byte) {
 	t.Helper()
 	conn, err := net.Dial("tcp", address)
@@ -302,7 +299,7 @@ func everyRoute(t *testing.T, w *testCluster, try func(n *testNode, method, path
 	}
 }
 
-// TestEveryRouteTellsWhoWaitsToContinue, if it wants the body (10.1.1).
+// A route that reads a body must send 100 Continue to a client that waits for it (RFC 9110, section 10.1.1).
 func TestEveryRouteTellsWhoWaitsToContinue(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)

@@ -82,7 +82,7 @@ func (b *addressBook) Addresses(id paxos.NodeID) []string {
 	return slices.Clone(b.addresses[id])
 }
 
-// RoleOf goes by the name, for nodes that have an address.
+// RoleOf derives the role from the name, for nodes that have an address.
 func (b *addressBook) RoleOf(id paxos.NodeID) paxos.RoleName {
 	if len(b.Addresses(id)) == 0 {
 		return ""
@@ -131,7 +131,7 @@ type plainMachine struct{ *kv.Machine }
 func (plainMachine) Chores(paxos.LogTime) [][]byte { return nil }
 func (plainMachine) Full() bool                    { return false }
 
-// makeRole gives the role and what serves it.
+// makeRole returns the node's role, and fills in the parts of p that serve it.
 func (n *testNode) makeRole(t testing.TB, s *storeconfig.Settings, p *routes.Role) paxos.Role {
 	t.Helper()
 	c := s.Seeds()
@@ -167,7 +167,7 @@ func (n *testNode) makeRole(t testing.TB, s *storeconfig.Settings, p *routes.Rol
 	}
 }
 
-// start makes a node and enters it into the book.
+// start starts a node and adds it to the address book.
 func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *testNode {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -264,7 +264,7 @@ func (n *testNode) serve(t testing.TB, l net.Listener, p Parts) {
 	t.Cleanup(n.stop)
 }
 
-// testCluster is one node of each role that know each other, initialised, led.
+// testCluster has one node of each role. It is initialised and has a leader.
 type testCluster struct {
 	acceptor, proposer, learner, client *testNode
 	book                                *addressBook
@@ -328,7 +328,7 @@ func (n *testNode) post(t testing.TB, path, body string) (int, []byte) {
 	return r.StatusCode, b
 }
 
-// wantProblem demands a whole problem+json with this status and these words.
+// wantProblem requires a complete problem+json with this status and these words.
 func wantProblem(t testing.TB, what string, r *http.Response, b []byte, status int, words ...string) {
 	t.Helper()
 	fail := func(why string) { t.Errorf("%s: %s: %d %s", what, why, r.StatusCode, b) }
@@ -358,7 +358,7 @@ func wantProblem(t testing.TB, what string, r *http.Response, b []byte, status i
 	}
 }
 
-// lives demands that a node still answers.
+// lives requires that a node still answers.
 func (n *testNode) lives(t testing.TB) {
 	t.Helper()
 	if status, b := n.get(t, "/health"); status != http.StatusOK {

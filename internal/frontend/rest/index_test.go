@@ -7,10 +7,10 @@ import (
 	"testing"
 )
 
-// browser is what Firefox accepts.
+// browser is the header Accept that Firefox sends.
 const browser = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"
 
-// TestBrowsersGetAPage at every role, and nobody else does.
+// Every role serves the page to browsers, and to no other client.
 func TestBrowsersGetAPage(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)

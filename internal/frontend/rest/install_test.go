@@ -25,8 +25,8 @@ func snapshotOf(t *testing.T, config paxos.Stamp) []byte {
 	return file.Bytes()
 }
 
-// What is no state for this learner is refused with its cause. That a blank learner with a
-// disk takes one is shown by internal/service.
+// A state that does not suit this learner is refused with the cause. The tests of internal/service show that a blank
+// learner with a disk accepts a state.
 func TestAStateIsRefusedWithItsCause(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)

@@ -20,7 +20,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// oneAnswer is what is said of one of many commands.
+// oneAnswer is the answer to one of many commands.
 type oneAnswer struct {
 	Sent    *client.Sent    `json:"sent"`
 	Written *client.Written `json:"written"`
@@ -28,7 +28,7 @@ type oneAnswer struct {
 	Hint    string          `json:"hint"`
 }
 
-// kind names what it is, and of a problem which.
+// kind returns the kind of the answer, or the type of its problem.
 func (a oneAnswer) kind() string {
 	switch {
 	case a.Problem != nil && a.Sent == nil && a.Written == nil:
@@ -134,7 +134,7 @@ func TestAListThatIsWrongChangesNothing(t *testing.T) {
 	}
 }
 
-// TestManyAreUnderWayAtOnce: one after the other would take a turn each.
+// Commands that were submitted one after the other would take a turn each.
 func TestManyAreUnderWayAtOnce(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -155,7 +155,7 @@ func TestManyAreUnderWayAtOnce(t *testing.T) {
 	}
 }
 
-// streaming is a request of lines that is under way.
+// streaming is an NDJSON request in progress.
 type streaming struct {
 	t      testing.TB
 	w      *io.PipeWriter
@@ -183,7 +183,7 @@ func (s *streaming) say(text string) {
 	testutil.Must(s.t, err)
 }
 
-// hear reads an answer, and gives its kind.
+// hear reads an answer, and returns its kind.
 func (s *streaming) hear() (oneAnswer, string) {
 	s.t.Helper()
 	if !s.lines.Scan() {
@@ -238,7 +238,7 @@ func TestLinesAreAnsweredAsTheyCome(t *testing.T) {
 	}
 }
 
-// TestLinesEndWithTheBody: also when many are under way, in their order.
+// All lines are answered in order, even if many are in flight when the body ends.
 func TestLinesEndWithTheBody(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -289,8 +289,7 @@ func TestLinesTakeNoHeadersOfOneCommand(t *testing.T) {
 	wantProblem(t, "wait", r, b, http.StatusBadRequest, "wait")
 }
 
-// TestWhoDoesNotReadIsNotReadFrom: no more than its share is under way, and it is
-// hung up on in the end.
+// A sender that reads no answers has at most its share of commands in flight, and is disconnected in the end.
 func TestWhoDoesNotReadIsNotReadFrom(t *testing.T) {
 	w := newTestCluster(t)
 	w.client.server.PartTimeout = 300 * time.Millisecond
@@ -314,7 +313,7 @@ func TestWhoDoesNotReadIsNotReadFrom(t *testing.T) {
 	w.client.lives(t)
 }
 
-// TestWhoStopsAnswersTheLinesThatItTook, and says that it takes no more.
+// The node also says that it accepts no more lines.
 func TestWhoStopsAnswersTheLinesThatItTook(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -328,7 +327,7 @@ func TestWhoStopsAnswersTheLinesThatItTook(t *testing.T) {
 	<-stopped
 }
 
-// TestLinesOfAStuckLoopAreUnknown: in time, and each.
+// Each line gets its answer in time.
 func TestLinesOfAStuckLoopAreUnknown(t *testing.T) {
 	t.Parallel()
 	n := start(t, newBook(), "client1", "--request-timeout", "50ms")

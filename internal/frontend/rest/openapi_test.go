@@ -22,13 +22,13 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// operation is what the description says of one method of one path.
+// operation is the OpenAPI description of one method of one path.
 type operation struct {
 	roles    []string
 	query    []string // parameters
 	headers  []string
 	problems []string
-	secured  bool // it says what comes without a login
+	secured  bool // it describes the answer to a caller without a login
 }
 
 type object = map[string]any
@@ -129,8 +129,7 @@ func routesOfMachines(t *testing.T, operations map[string]operation) map[string]
 	return answered
 }
 
-// TestTheDescriptionIsTheRoutes: whatever a node answers is described, for its
-// role, with its parameters; and whatever is described is answered.
+// Every route of a node is described, with its role and its parameters, and every described route exists.
 func TestTheDescriptionIsTheRoutes(t *testing.T) {
 	t.Parallel()
 	all, operations := described(t)
@@ -145,7 +144,7 @@ func TestTheDescriptionIsTheRoutes(t *testing.T) {
 			name := route.Method + " " + routeParameter.ReplaceAllString(route.Path, "{$1}")
 			o, ok := operations[name]
 			if get := strings.Replace(name, http.MethodHead, http.MethodGet, 1); !ok && get != name {
-				o, ok = operations[get] // what is said of GET holds for HEAD
+				o, ok = operations[get] // the description of GET covers HEAD
 			}
 			if !ok || !slices.Contains(o.roles, string(roleOf(id))) {
 				t.Errorf("%s of a %s is not described", name, roleOf(id))
@@ -178,7 +177,7 @@ func TestTheDescriptionIsTheRoutes(t *testing.T) {
 	}
 }
 
-// TestTheDescriptionRefersToWhatIsThere, and everything in it is referred to.
+// Every reference resolves, and every component is referred to.
 func TestTheDescriptionRefersToWhatIsThere(t *testing.T) {
 	all, _ := described(t)
 	used := map[string]bool{}
@@ -228,7 +227,7 @@ var raised = map[string]*regexp.Regexp{
 	"*/*.go":                     regexp.MustCompile(`NewProblem\("([a-z_-]+)"`),
 }
 
-// TestTheDescriptionNamesTheProblems: those that the code gives, and no others.
+// The description has the problems that the code returns, and no others.
 func TestTheDescriptionNamesTheProblems(t *testing.T) {
 	_, operations := described(t)
 	named, given := map[string]bool{}, map[string]bool{}
@@ -266,7 +265,7 @@ func TestTheDescriptionNamesTheProblems(t *testing.T) {
 	}
 }
 
-// TestTheDescriptionNamesTheHeaders of requests that the store reads.
+// The description has the request headers that the store reads.
 func TestTheDescriptionNamesTheHeaders(t *testing.T) {
 	_, operations := described(t)
 	for name, headers := range map[string][]string{

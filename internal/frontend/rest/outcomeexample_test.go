@@ -9,8 +9,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestTheDocumentedOutcomeOfAValueIsTheLiveOne: docs/reference/api.md shows what became of the
-// value that it sends under order/42.
+// docs/reference/api.md shows the outcome of the value that it sends under order/42.
 func TestTheDocumentedOutcomeOfAValueIsTheLiveOne(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../../docs/reference/api.md")

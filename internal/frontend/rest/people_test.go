@@ -219,8 +219,8 @@ func TestWithoutAcceptorsASendFailsAndSaysSo(t *testing.T) {
 			return true
 		}
 	})
-	// Under a key that somebody chose an earlier request may have sent the same; one
-	// that a program draws is of one call, which knows what it sent.
+	// With a key that the user chose, an earlier request may have sent the same command. A key that a program generates
+	// belongs to one call, which knows what it has sent.
 	for key, doubt := range map[string]bool{"mine": true, paxos.CallKeyPrefix + "1": false} {
 		r, b := untilKnown(t, func() (*http.Response, []byte) {
 			key += "1"

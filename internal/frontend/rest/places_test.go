@@ -11,8 +11,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestALockAskedForAgainIsHeldNowOrLost: under one Idempotency-Key the first answer
-// comes again, but nobody is told that he holds what another holds by now.
+// A request with the same Idempotency-Key gets the first answer again, unless another caller holds the lock by now.
 func TestALockAskedForAgainIsHeldNowOrLost(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -49,8 +48,7 @@ func TestALockAskedForAgainIsHeldNowOrLost(t *testing.T) {
 	}
 }
 
-// TestWhoPrefersItIsAnsweredAtOnceAndBriefly: a place is told as soon as it is taken,
-// and of a long queue only what concerns it.
+// With the header Prefer, a caller gets its place as soon as it is queued, and only the relevant part of a long queue.
 func TestWhoPrefersItIsAnsweredAtOnceAndBriefly(t *testing.T) {
 	w := newTestCluster(t)
 	w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
@@ -71,8 +69,8 @@ func TestWhoPrefersItIsAnsweredAtOnceAndBriefly(t *testing.T) {
 	}
 }
 
-// TestALeaseAskedForAgainIsToldAsItIsNow: granted or renewed under one Idempotency-Key,
-// it keeps its id, and neither the time that it had at first nor its life.
+// A grant or a renewal that is repeated with the same Idempotency-Key returns the same id, but the current remaining
+// time, or an error if the lease has ended.
 func TestALeaseAskedForAgainIsToldAsItIsNow(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)

@@ -9,7 +9,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestEachRepresentationHasItsTag: a cache takes the same tag for the same bytes.
+// A cache assumes that equal tags mean equal bytes.
 func TestEachRepresentationHasItsTag(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -41,7 +41,7 @@ func TestEachRepresentationHasItsTag(t *testing.T) {
 	}
 }
 
-// TestAWriteMayNameSeveralTags, of either representation, and of no key at all.
+// The tags may be of either representation, or of no key at all.
 func TestAWriteMayNameSeveralTags(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)

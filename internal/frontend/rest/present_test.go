@@ -48,7 +48,7 @@ func TestAWatchBeginsWithThePresentKeys(t *testing.T) {
 		last := w.put(t, "b", "no").Revision
 		all.want(fmt.Sprintf("%d:put a/1=z;", now+2))
 		one.want(fmt.Sprintf("%d:put a/1=z was x\ny;", now+2))
-		// Who has seen them goes on after that, as long as the history does.
+		// A reader that has seen the present keys resumes after them, as long as the history reaches back so far.
 		id := fmt.Sprint(now + 1)
 		n.watch(t, "prefix=a/&initial", "Last-Event-ID", id).want(fmt.Sprintf("%d:put a/1=z;", now+2))
 		status, b := w.client.post(t, "/compact", fmt.Sprintf(`{"revision":"%d"}`, last))
@@ -60,7 +60,7 @@ func TestAWatchBeginsWithThePresentKeys(t *testing.T) {
 	}
 }
 
-// changesTo gives a sink what a stream or the Go client told.
+// changesTo passes the changes from a stream or the Go client to a sink.
 func changesTo(to store.WatchSink, c client.Changes) error {
 	events, keys := make([]kv.Event, len(c.Events)), make([]kv.KeyValue, len(c.Events))
 	for i, e := range c.Events {
@@ -119,7 +119,7 @@ func (h *hook) Present(p store.Present) error {
 	return err
 }
 
-// inFront gives the address of a server that answers some requests in a node's place, as a problem.
+// inFront returns the address of a proxy for a node, which answers some requests itself, with a problem.
 func inFront(t *testing.T, n *testNode, refuses func(*http.Request) (status int, problem string)) string {
 	t.Helper()
 	target, err := url.Parse("http://" + n.address)
@@ -140,7 +140,7 @@ func inFront(t *testing.T, n *testNode, refuses func(*http.Request) (status int,
 	return strings.TrimPrefix(server.URL, "http://")
 }
 
-// TestThePresentKeysOutliveALearner, though no other one answers at once: none is missing, and none comes twice.
+// No key is missing or repeated, even if no other learner answers at once.
 func TestThePresentKeysOutliveALearner(t *testing.T) {
 	t.Parallel()
 	flags := []string{"--learners", "learner2"}

@@ -20,7 +20,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// calls are one of each kind of write, and of each way in which one can fail.
+// calls returns a call for each kind of write, and for each way in which a write can fail.
 func calls(ctx context.Context, c *client.Client, p string) map[string]func() (any, error) {
 	written := func(w client.Written, err error) (any, error) { return w, err }
 	list := map[string]func() (any, error){
@@ -123,7 +123,7 @@ func transactions(ctx context.Context, c *client.Client, p string) map[string]fu
 	}
 }
 
-// unnamed takes out of an answer what no two writes have in common.
+// unnamed removes the fields of an answer that differ between any two writes.
 func unnamed(t *testing.T, prefix string, v any) string {
 	t.Helper()
 	text, err := json.Marshal(v)
@@ -185,7 +185,7 @@ func TestOverAStreamAWriteIsAnsweredAsOverRequests(t *testing.T) {
 	}
 }
 
-// meant is what an error says, and means.
+// meant summarises an error, so that it can be compared.
 func meant(t *testing.T, prefix string, err error) string {
 	if err == nil {
 		return ""
@@ -200,7 +200,7 @@ func meant(t *testing.T, prefix string, err error) string {
 	var p *client.Problem
 	if errors.As(err, &p) {
 		if strings.Contains(p.Detail, "lock") || p.Status == http.StatusRequestEntityTooLarge {
-			return text + p.Type // said in other words
+			return text + p.Type // the wording differs
 		}
 		return text + unnamed(t, prefix, p)
 	}

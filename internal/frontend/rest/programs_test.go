@@ -21,8 +21,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// ways are a Client whose commands are requests, and one whose commands go over
-// a stream.
+// ways returns a Client that sends commands as HTTP requests, and one that sends them over a stream.
 func ways(t *testing.T, n *testNode) (requests, streamed *client.Client) {
 	t.Helper()
 	connect := func(opts ...client.Option) *client.Client {
@@ -48,7 +47,7 @@ func (n *testNode) programs() int {
 	return open
 }
 
-// conversation is a stream that a test speaks by itself.
+// conversation is a stream whose frames the test reads and writes itself.
 type conversation struct {
 	*wire.Frames
 	conn interface {
@@ -78,7 +77,7 @@ func converse(t *testing.T, n *testNode) *conversation {
 	return &conversation{wire.NewFrames(conn), conn}
 }
 
-// next is the next frame that is no beat.
+// next returns the next frame that is not a heartbeat.
 func (c *conversation) next(t *testing.T) (wire.Kind, []byte) {
 	t.Helper()
 	for {
@@ -225,7 +224,7 @@ func (n *testNode) inFlight() int {
 	return commands
 }
 
-// TestWhoDoesNotReadAnswersDelaysNobodyAndIsNotReadOn: one stream takes nothing.
+// The server also stops reading from that stream.
 func TestWhoDoesNotReadAnswersDelaysNobodyAndIsNotReadOn(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -253,8 +252,7 @@ func TestWhoDoesNotReadAnswersDelaysNobodyAndIsNotReadOn(t *testing.T) {
 	testutil.Until(t, "it is over", func() bool { return w.client.programs() == 1 })
 }
 
-// TestAFullStreamEndsWithItsProgram: nothing is answered any more, so nothing
-// makes room.
+// No command is answered any more, so the stream never gets room again.
 func TestAFullStreamEndsWithItsProgram(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -313,8 +311,7 @@ func pair(t testing.TB) (near, far net.Conn) {
 	return near, far
 }
 
-// TestAProgramThatBeatsOnAfterAFaultIsLeft: it is told why, and has a moment to
-// read it, not for ever.
+// The client gets the reason and a short time to read it. Its heartbeats do not extend that time.
 func TestAProgramThatBeatsOnAfterAFaultIsLeft(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -323,7 +320,7 @@ func TestAProgramThatBeatsOnAfterAFaultIsLeft(t *testing.T) {
 	go func() { ended <- w.client.server.streams.Serve(streams.NewConn(near, nil), &storeio.StreamCaller{}) }()
 	go func() { _, _ = io.Copy(io.Discard, far) }()
 	const lastTimeout = 200 * time.Millisecond   // that a stream has for its last frame
-	<-time.After(wire.BeatEvery - lastTimeout/2) // the next sign of life would be given time anew
+	<-time.After(wire.BeatEvery - lastTimeout/2) // the next heartbeat would extend the deadline
 	_, err := far.Write([]byte{0, 0, 0, 1, 99})
 	testutil.Must(t, err)
 	begun := time.Now()

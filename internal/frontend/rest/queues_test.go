@@ -134,8 +134,7 @@ func TestALeaderProclaimsAndALockFences(t *testing.T) {
 	}
 }
 
-// TestWhoGoesAwayLeavesTheQueue: a place that nobody waits for would block all
-// behind it until its lease ends.
+// An abandoned place would block all places behind it until its lease ends.
 func TestWhoGoesAwayLeavesTheQueue(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -169,8 +168,8 @@ func TestWhoGoesAwayLeavesTheQueue(t *testing.T) {
 	}
 }
 
-// TestWhoComesAgainUnderAKeyFindsThePlace: a connection that breaks does not say that
-// its user gave up, and another service may have told him by then that he holds.
+// A broken connection does not show that the caller gave up: another client service may have told it by then that it
+// holds the lock.
 func TestWhoComesAgainUnderAKeyFindsThePlace(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -196,7 +195,7 @@ func TestWhoComesAgainUnderAKeyFindsThePlace(t *testing.T) {
 	away()
 	<-ended
 	testutil.Until(t, "nobody is served", func() bool { return w.learner.server.parts.Reader.Watches.Count() == 0 })
-	for range 3 { // whoever leaves has left by then
+	for range 3 { // an abandoned place would be released by then
 		w.put(t, "k", "x")
 	}
 	w.client.call(t, http.MethodDelete, fmt.Sprintf("/lock/l?token=%d", first.Token), nil)
@@ -207,7 +206,7 @@ func TestWhoComesAgainUnderAKeyFindsThePlace(t *testing.T) {
 	}
 }
 
-// TestALeaseThatEndsInTheQueue: the place is gone, and its owner is told.
+// The place is removed, and its owner gets an error.
 func TestALeaseThatEndsInTheQueue(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)

@@ -21,7 +21,7 @@ func says(status int) behave {
 	}
 }
 
-// late answers when it was told to, at the latest.
+// late returns a learner that answers only at the end of the request's timeout.
 func late(status int) behave {
 	return func(w http.ResponseWriter, r *http.Request, told time.Duration) {
 		timer := time.NewTimer(told)
@@ -81,8 +81,7 @@ const (
 	valuesBytes = 8 << 20
 )
 
-// TestALargeAnswerThatBreaksOffIsNotTakenForAWhole: a small one is had from
-// another learner, of a large one a part is with its reader already.
+// A small answer is fetched again from another learner. Part of a large answer has already reached the reader.
 func TestALargeAnswerThatBreaksOffIsNotTakenForAWhole(t *testing.T) {
 	t.Parallel()
 	breaks := func(size int) behave {

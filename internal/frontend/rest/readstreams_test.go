@@ -29,10 +29,10 @@ func (w *testCluster) openReads(t testing.TB) {
 	})
 }
 
-// streamed is how many questions came over streams.
+// streamed returns how many questions came over streams.
 func (n *testNode) streamed(t testing.TB) int { return n.streamedAs(t, ".") }
 
-// streamedAs is how many of them got a status whose first digit matches a pattern.
+// streamedAs is like streamed, but counts only statuses whose first digit matches a pattern.
 func (n *testNode) streamedAs(t testing.TB, digit string) (questions int) {
 	t.Helper()
 	_, page := n.get(t, "/metrics")
@@ -56,7 +56,7 @@ func (n *testNode) hold(t *testing.T) (release func()) {
 	return release
 }
 
-// Each of them has the answer to its own question.
+// Each read still gets its own answer.
 func TestReadsThatComeTogetherAreOneQuestionToTheAcceptors(t *testing.T) {
 	t.Parallel()
 	const reads = 300
@@ -110,7 +110,7 @@ func TestAReadWhoseStreamIsCutIsAskedAgain(t *testing.T) {
 	}
 }
 
-// cutter passes connections on, until it cuts all of them.
+// cutter forwards connections until it cuts all of them.
 type cutter struct {
 	to, address string
 	mu          sync.Mutex
@@ -162,7 +162,7 @@ func (c *cutter) cut() {
 	c.conns = nil
 }
 
-// Its late answer goes to nobody else.
+// The learner's late answer must not reach another caller.
 func TestALearnerThatDoesNotAnswerInTimeIsNamed(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)

@@ -16,7 +16,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// export are the lines that paxosctl get -o ndjson writes of these keys.
+// export returns the lines that paxosctl get -o ndjson writes for these keys.
 func (w *testCluster) export(t *testing.T, path string) (lines []string) {
 	t.Helper()
 	status, b := w.client.get(t, path)
@@ -28,7 +28,7 @@ func (w *testCluster) export(t *testing.T, path string) (lines []string) {
 	return lines
 }
 
-// postLines posts a body whose length is known, and gives the answers' kinds.
+// postLines posts a body whose length is known, and returns the answers' kinds.
 func (w *testCluster) postLines(t *testing.T, path, body string, headers ...string) (list []oneAnswer, kinds string) {
 	t.Helper()
 	r, b := w.client.call(t, http.MethodPost, path, []byte(body), headers...)
@@ -60,7 +60,7 @@ func escapedKey(key string) string {
 	return strings.NewReplacer(" ", "%20", `"`, "%22", "é", "%C3%A9").Replace(key)
 }
 
-// state are keys and values alone.
+// state returns the store's keys and values, without revisions.
 func (w *testCluster) state(t *testing.T) string {
 	t.Helper()
 	status, b := w.client.get(t, "/kv?prefix")
@@ -73,7 +73,7 @@ func (w *testCluster) state(t *testing.T) string {
 	return string(text)
 }
 
-// TestAnExportCanBePostedBack, as people save it.
+// This holds for the forms in which people save an export.
 func TestAnExportCanBePostedBack(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -109,8 +109,7 @@ func TestAnExportCanBePostedBack(t *testing.T) {
 	}
 }
 
-// TestLinesOfKeysAndValuesAreImported where the request says so. Without that they
-// are values of the log, and the answer says how to set keys.
+// Only ?import makes the lines keys. Without it they are values of the log, and the answer says how to set keys.
 func TestLinesOfKeysAndValuesAreImported(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -136,7 +135,7 @@ func TestLinesOfKeysAndValuesAreImported(t *testing.T) {
 	}
 }
 
-// TestWhatCannotBeImportedIsNamed, and the other lines are taken.
+// The other lines are still imported.
 func TestWhatCannotBeImportedIsNamed(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -176,7 +175,7 @@ func TestWhatCannotBeImportedIsNamed(t *testing.T) {
 	}
 }
 
-// TestABodyThatIsNoListOfCommandsEndsWhereItIsWrong, and says so.
+// The last answer names the error.
 func TestABodyThatIsNoListOfCommandsEndsWhereItIsWrong(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)

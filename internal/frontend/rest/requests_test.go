@@ -32,7 +32,7 @@ import (
 
 const tooLarge64 = "18446744073709551616"
 
-// every is one message of each kind that travels.
+// every has one message of each kind that is sent between nodes.
 var every = []paxos.Message{paxos.Survey{}, paxos.Surveyed{}, paxos.Prepare{}, paxos.Promise{}, paxos.Accept{},
 	paxos.Accepted{}, paxos.Nack{},
 	paxos.Heartbeat{}, paxos.Heard{}, paxos.Highest{}, paxos.HighestIs{}, paxos.Learn{}, paxos.CatchUp{},
@@ -53,7 +53,7 @@ func messageOf(kind paxos.Kind) paxos.Message {
 	panic("there is no message of this kind")
 }
 
-// wrongFields gives, for each field of a message, JSON that is not right there.
+// wrongFields returns invalid JSON values for each field of a message.
 func wrongFields(m paxos.Message) map[string][]string {
 	wrong := map[string][]string{"to": {"1.5", `"not a node"`}, "from": {"{}", `"a/b"`}, "cluster": {"7", `"zz"`},
 		"config": {"[]", `{"number":-1}`}, "message": {`"nonsense"`, "1"}}
@@ -127,16 +127,15 @@ func (w *testCluster) acquired(t testing.TB, path, body string, status int) clie
 	return decode[client.Placed](t, got, b, status)
 }
 
-// fakes are two learners of a client service; what they do depends on who is
-// asked first.
+// fakes are two fake learners of a client service. Their behaviour depends on the order in which they are asked.
 type fakes struct {
 	client *testNode
 	mu     sync.Mutex
 	told   []time.Duration // the timeout in each question
-	asked  []string        // whom
+	asked  []string        // the learner of each question
 }
 
-// behave plays a learner that was told to wait so long.
+// behave is the handler of a fake learner; told is the request's timeout.
 type behave func(w http.ResponseWriter, r *http.Request, told time.Duration)
 
 func hangs(_ http.ResponseWriter, r *http.Request, _ time.Duration) { <-r.Context().Done() }
@@ -194,7 +193,7 @@ func asker(c *tls.Config) *http.Client {
 		Timeout: patience}
 }
 
-// newSecureCluster is one whose nodes share a certificate, which is an operator's too.
+// newSecureCluster returns a cluster whose nodes share a certificate, which is also an operator's.
 func newSecureCluster(t testing.TB, flags ...string) (*testCluster, *authority.Authority) {
 	t.Helper()
 	a, dir := authority.New(t), t.TempDir()
@@ -206,7 +205,7 @@ func newSecureCluster(t testing.TB, flags ...string) (*testCluster, *authority.A
 	return newTestCluster(t, append(authority.Flags(dir), flags...)...), a
 }
 
-// as is a node that somebody else asks.
+// as returns a view of the node whose requests use another TLS configuration.
 func (n *testNode) as(c *tls.Config) *testNode {
 	other := *n
 	if other.web = asker(c); c == nil {
@@ -215,7 +214,7 @@ func (n *testNode) as(c *tls.Config) *testNode {
 	return &other
 }
 
-// raise gives a cluster the version that has users.
+// raise raises a cluster to the version that has users.
 func (w *testCluster) raise(t *testing.T) { w.raiseTo(t, paxos.FirstVersion+1) }
 
 // raiseTo raises the cluster to its next version.
@@ -236,7 +235,7 @@ func (w *testCluster) raiseTo(t *testing.T, next paxos.Number) {
 	}
 }
 
-// seen is a watch of a test.
+// seen is a watch that a test has opened.
 type seen struct {
 	t        testing.TB
 	lines    *bufio.Reader
@@ -303,7 +302,7 @@ func (w *seen) want(list ...string) {
 	}
 }
 
-// told is an event in short, "" for progress.
+// told returns a short form of an event, or "" for progress.
 func told(t testing.TB, e sentEvent) string {
 	t.Helper()
 	_, data, _ := strings.Cut(string(e.Raw), "data: ")
@@ -350,7 +349,7 @@ func told(t testing.TB, e sentEvent) string {
 	return "?"
 }
 
-// startLearner starts another learner, or one again, and waits until it answers.
+// startLearner starts or restarts a learner, and waits until it answers.
 func (w *testCluster) startLearner(t testing.TB, id paxos.NodeID, flags ...string) *testNode {
 	t.Helper()
 	n := start(t, w.book, id, flags...)

@@ -18,8 +18,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestWhatIsLetInCanBeToldToEverybody: a value that was chosen and does not
-// fit into a message would stop the cluster for ever.
+// A chosen value that does not fit into a message would stop the cluster for ever.
 func TestWhatIsLetInCanBeToldToEverybody(t *testing.T) {
 	const page = 1 << 20 // PageBytes, and what a leader puts into a slot, of the services
 	id := paxos.NodeID(strings.Repeat("n", 63))
@@ -107,8 +106,8 @@ func TestCommandsOverTheLimitAreNotLetIn(t *testing.T) {
 	if _, after := w.acceptor.get(t, "/highest"); slotOf(t, before) != slotOf(t, after) {
 		t.Errorf("something was accepted: %s", after)
 	}
-	// What is just small enough passes, and the stream goes on. On a machine that
-	// is busy the proposer may be without a quorum for a moment, and say so.
+	// A command of exactly the limit is accepted, and the stream continues. On a busy machine the proposer may briefly
+	// lack a quorum, and say so.
 	attempt := paxos.Number(1)
 	testutil.Until(t, "the largest command is chosen over a stream", func() bool {
 		attempt++
@@ -135,7 +134,7 @@ func TestCommandsOverTheLimitAreNotLetIn(t *testing.T) {
 	}
 }
 
-// leaderless demands that a refusal is for want of a leader, and not of room.
+// leaderless requires that a refusal is caused by a missing leader, not by a lack of room.
 func leaderless(t testing.TB, m paxos.Message) bool {
 	t.Helper()
 	refused, ok := m.(paxos.Refused)
@@ -175,7 +174,7 @@ func TestAcceptsOverTheLimitAreNotLetIn(t *testing.T) {
 	}
 }
 
-// TestTheLargestValueIsLearnedByAll, also by a learner that starts later.
+// That includes a learner that starts later.
 func TestTheLargestValueIsLearnedByAll(t *testing.T) {
 	flags := []string{"--learners", "learner2", "--max-value-bytes", fmt.Sprint(config.MaxValueLimit)}
 	w := newTestCluster(t, flags...)

@@ -14,8 +14,8 @@ import (
 // commandMargin is what a command may have besides one value (see serve.Admit).
 const commandMargin = 1<<20 - 1024
 
-// largest is the largest command that is let in with this limit of values: a
-// transaction, for a value alone has less.
+// largest returns the largest command that is accepted with this limit of values. It is a transaction, because a single
+// value cannot be that large.
 func largest(limit int) paxos.Command {
 	c := command("")
 	c.Key = strings.Repeat("k", paxos.MaxKeyBytes)

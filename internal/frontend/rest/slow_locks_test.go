@@ -13,8 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestAQueueKeepsTheOrderOfArrival: whatever the ids of the leases are, and they are
-// the keys under which the places are stored.
+// The order does not depend on the ids of the leases, although the places are stored under these ids.
 func TestAQueueKeepsTheOrderOfArrival(t *testing.T) {
 	w := newTestCluster(t)
 	leases := []string{"00000000000000ff", "0000000000000001", "0000000000000010", "000000000000000f"}

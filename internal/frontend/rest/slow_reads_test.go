@@ -15,13 +15,12 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestAReadIsAsFreshAsItSays: without a quorum a linearizable read is refused,
-// and whoever wants less gets it, labelled.
+// Without a quorum a linearizable read is refused. A weaker read is answered, and labelled with its freshness.
 func TestAReadIsAsFreshAsItSays(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	written := w.put(t, "k", "x")
-	// How old a state is, a learner knows once it has asked the acceptors.
+	// A learner knows the age of its state once it has asked the acceptors.
 	if status, b := w.learner.get(t, "/kv/k"); status != http.StatusOK {
 		t.Fatalf("%d %s", status, b)
 	}
@@ -96,7 +95,7 @@ func TestAReadOverTheStreamIsAnsweredAsARequestIs(t *testing.T) {
 		class := strconv.Itoa(c.status / 100) // the probe that follows a failure gets 404
 		before := w.learner.streamedAs(t, class)
 		got := w.askBoth(t, requestText("GET /kv/"+c.path, "", headers...))
-		// What the learner leaves to a request is not counted.
+		// A read that the learner refers to an HTTP request is not counted.
 		streamed := w.learner.streamedAs(t, class) > before
 		left := c.status == 504 || strings.HasPrefix(c.path, "large")
 		if got.status != c.status || streamed == left {

@@ -20,8 +20,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestWhoStopsReadingIsHungUpOn: a reader that goes away without a word, or
-// never reads, must not hold a goroutine and its answer for ever.
+// A reader that disappears, or never reads, must not hold a goroutine and its answer for ever.
 func TestWhoStopsReadingIsHungUpOn(t *testing.T) {
 	t.Parallel()
 	n := start(t, newBook(), "learner1")
@@ -75,7 +74,7 @@ func TestWhoStopsReadingIsHungUpOn(t *testing.T) {
 	}
 }
 
-// TestASlowReaderGetsItAll: slow is not silent.
+// A slow reader is not disconnected like a silent one.
 func TestASlowReaderGetsItAll(t *testing.T) {
 	t.Parallel()
 	rec := &slowWriter{ResponseRecorder: httptest.NewRecorder()}
@@ -107,8 +106,7 @@ func (w *slowWriter) SetWriteDeadline(at time.Time) error {
 	return nil
 }
 
-// TestWhoListensIsNotHungUpOn: the deadline for reading a request is none for
-// its answer.
+// The deadline for reading a request does not apply to its answer.
 func TestWhoListensIsNotHungUpOn(t *testing.T) {
 	t.Parallel()
 	n := start(t, newBook(), "learner1")
@@ -140,8 +138,8 @@ func TestWhoListensIsNotHungUpOn(t *testing.T) {
 	}
 }
 
-// TestIdleConnectionsOutliveThoseOfLoadBalancers: one that is closed first here gets
-// the balancer's next request, and its user a 502.
+// If the node closed an idle connection first, the balancer could send its next request there, and the user would get a
+// 502.
 func TestIdleConnectionsOutliveThoseOfLoadBalancers(t *testing.T) {
 	t.Parallel()
 	const kept = 10 * time.Minute

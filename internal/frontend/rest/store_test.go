@@ -26,7 +26,7 @@ func (w *testCluster) put(t testing.TB, key, value string, headers ...string) cl
 	return decode[client.Written](t, r.StatusCode, b, http.StatusOK)
 }
 
-// both are who answers reads: a learner, and a client service for it.
+// both returns the nodes that answer reads: the learner and the client service.
 func (w *testCluster) both() []*testNode { return []*testNode{w.learner, w.client} }
 
 func TestAKeyIsWrittenReadAndDeleted(t *testing.T) {

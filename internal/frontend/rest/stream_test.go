@@ -31,7 +31,7 @@ var taken = map[paxos.RoleName][]paxos.Kind{
 		paxos.KindConfigured, paxos.KindRoute},
 }
 
-// knock asks for a stream; headers are name, value and change the right ones.
+// knock requests a stream. headers are pairs of name and value, which override the valid ones.
 func knock(t testing.TB, n *testNode, from paxos.NodeID, headers ...string) (*http.Response, []byte) {
 	t.Helper()
 	return n.call(t, http.MethodPost, streamPath(n.id), nil,
@@ -43,7 +43,7 @@ func knock(t testing.TB, n *testNode, from paxos.NodeID, headers ...string) (*ht
 // streamPath is an endpoint at which a node's streams are opened.
 func streamPath(id paxos.NodeID) string { return "/" + taken[roleOf(id)][0].String() }
 
-// peer is another node, with a stream to one.
+// peer plays another node, which has a stream to the node under test.
 type peer struct {
 	h     paxos.Header
 	hub   *transport.Hub

@@ -27,14 +27,14 @@ func isMessage(path string) bool {
 	return slices.ContainsFunc(taken[paxos.ClientRole], func(k paxos.Kind) bool { return "/"+k.String() == path })
 }
 
-// concrete gives a route's path with something in the place of its parameters.
+// concrete returns a route's path with sample values for its parameters.
 func concrete(path string) string {
 	return strings.NewReplacer(":key", "0000000000000001", ":sequence", "1", ":id", "0000000000000001", ":name", "x",
 		":role", "r",
 		"*key", "k").Replace(path)
 }
 
-// TestWhoeverStopsDoesNotCallACommandNotApplied (docs/design/protocol.md, Exactly once).
+// See docs/design/protocol.md, Exactly once.
 func TestWhoeverStopsDoesNotCallACommandNotApplied(t *testing.T) {
 	t.Parallel()
 	n := start(t, newBook(), "client1")
@@ -65,7 +65,7 @@ func TestWhoeverStopsDoesNotCallACommandNotApplied(t *testing.T) {
 	}()
 	testutil.Until(t, "the send is taken", func() bool { return n.loop.Counts().Steps.Load() > 0 })
 	n.stop()
-	// Not only hung up on: told.
+	// The caller gets an answer, not just a closed connection.
 	if got := <-asked; !strings.HasPrefix(got, "504 ") {
 		t.Errorf("a send under way when the node stops: %s", got)
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// A service whose own timeout is longer than the longest that may be asked for waits for that one.
+// If --request-timeout exceeds the longest timeout that a caller may ask for, the service uses that longest timeout.
 func TestALongRequestTimeoutIsNoRefusal(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t, "--request-timeout", "3m")

@@ -69,8 +69,7 @@ func TestNodesSpeakForThemselvesOnly(t *testing.T) {
 		"does not name proposer1")
 }
 
-// TestAStreamCarriesWhatTheRoleSends: a learner asks, and may not lead. It is one that the
-// cluster lacks, to which the acceptor says nothing else.
+// A learner may ask, but may not lead. The test's learner is not a member, so the acceptor sends it nothing else.
 func TestAStreamCarriesWhatTheRoleSends(t *testing.T) {
 	t.Parallel()
 	w, a := newSecureCluster(t)

@@ -12,8 +12,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestAClientServiceReadsAsALearnerDoes: what a front end without HTTP calls gives the same, whether
-// the state is in the same process or at a learner elsewhere.
+// The Go calls of a front end return the same, whether the state is in this process or at a remote learner.
 func TestAClientServiceReadsAsALearnerDoes(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)

@@ -9,7 +9,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestARequestForAClientServiceIsToldSo by nodes of other roles, before anything else.
+// A node of another role says so before it checks anything else.
 func TestARequestForAClientServiceIsToldSo(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)

@@ -13,7 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// step is a request of one user, and its answer; lacks is what that must not say.
+// step is a request of one user, and its expected answer. The answer must not contain lacks.
 type step struct {
 	login, line, body string
 	status            int
@@ -110,7 +110,7 @@ func TestTheLifeOfUsers(t *testing.T) {
 	)
 }
 
-// bearer logs in, and gives the header that the token is for.
+// bearer logs in, and returns the header Authorization with the token.
 func bearer(t *testing.T, n *testNode, authorization string) string {
 	t.Helper()
 	r, b := n.call(t, http.MethodPost, "/auth/login?ttl=1m", nil, "Authorization", authorization)

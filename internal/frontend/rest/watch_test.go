@@ -34,7 +34,7 @@ func TestAWatchTellsEveryChangeOnceInOrder(t *testing.T) {
 			fmt.Sprintf("%d:put a/1=before;", r+4))
 		one.want(fmt.Sprintf("%d:delete a/1;", r+3))
 		span.want(fmt.Sprintf("%d:put a/1=x\ny;", r+1), fmt.Sprintf("%d:put a/1=before;", r+4))
-		// From the past, and on from where another stream ended.
+		// Watch from a past revision, and resume where another stream ended.
 		n.watch(t, fmt.Sprintf("prefix=a/&from=%d", r+3)).want(fmt.Sprintf("%d:put a/2=2;delete a/1;", r+3),
 			fmt.Sprintf("%d:put a/1=before;", r+4))
 		n.watch(t, "prefix=a/&from=2", "Last-Event-ID", fmt.Sprint(r+3)).want(fmt.Sprintf("%d:put a/1=before;", r+4))
@@ -54,20 +54,20 @@ func TestAWatchOfTheFutureWaits(t *testing.T) {
 		w.put(t, "k", "1")
 		w.put(t, "k", "2")
 		later.want(fmt.Sprintf("%d:put k=2;", now.Revision+2))
-		// It goes on waiting elsewhere, with the id of what it was told meanwhile.
+		// The watch resumes at another node, with the id of its last event.
 		w.put(t, "k", "3")
 		again := n.watch(t, fmt.Sprintf("prefix=&from=%d", now.Revision+5), "Last-Event-ID", fmt.Sprint(now.Revision+4))
 		w.put(t, "k", "4")
 		w.put(t, "k", "5")
 		again.want(fmt.Sprintf("%d:put k=5;", now.Revision+5))
-		// But nobody can have been told of what comes after that.
+		// But no stream can have delivered a later id.
 		r, b := n.call(t, http.MethodGet, "/watch?prefix=", nil, "Last-Event-ID", fmt.Sprint(now.Revision+7))
 		wantProblem(t, "an event of another cluster", r, b, http.StatusBadRequest, "urn:paxos:future-revision",
 			fmt.Sprintf("has not reached %d", now.Revision+7))
 	}
 }
 
-// TestAWatchEndsWithItsNode: whoever watches is to ask elsewhere at once.
+// The watcher must be able to move to another node at once.
 func TestAWatchEndsWithItsNode(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -127,9 +127,7 @@ func TestASlowWatcherIsToldThatItMissedSomething(t *testing.T) {
 	}
 }
 
-// TestAWatchOutlivesItsLearners: two die behind the service, one after the
-// other, and the second comes back; the watch has no gap and tells nothing
-// twice.
+// Two learners die, one after the other, and the second comes back. The watch misses no change and repeats none.
 func TestAWatchOutlivesItsLearners(t *testing.T) {
 	t.Parallel()
 	flags := []string{"--learners", "learner2"}

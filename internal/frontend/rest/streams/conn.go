@@ -12,17 +12,17 @@ import (
 // partBytes is the most that is written under one deadline.
 const partBytes = 256 << 10
 
-// Conn is the connection of a stream. The other side may be slow, but not silent: it has
-// wire.SilenceLimit for each sign of life, and wire.WriteLimit for each part that it takes,
-// however long a frame is. One goroutine may read and one may write.
+// Conn is the connection of a stream. The peer may be slow, but not silent: it must send something within
+// wire.SilenceLimit, and accept each part of a write within wire.WriteLimit, however long the frame is. One goroutine
+// may read while another writes.
 type Conn struct {
 	net.Conn
-	first io.Reader // bytes that came with the opening, then the connection
+	first io.Reader // the bytes that came with the handshake, then the connection
 	until time.Time
 }
 
-// NewConn makes a Conn. Early, if not nil, has the bytes that came with the opening, and then
-// those of the connection.
+// NewConn wraps conn. If early is not nil, it must yield the bytes that came with the handshake, and then those of
+// conn.
 func NewConn(conn net.Conn, early io.Reader) *Conn {
 	c := &Conn{Conn: conn}
 	c.first = conn

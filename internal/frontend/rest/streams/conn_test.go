@@ -13,8 +13,8 @@ import (
 	"paxos/client/wire"
 )
 
-// A frame that takes far longer than the limits, in parts, goes through in both directions. A
-// connection on which nothing comes ends.
+// A frame that arrives in parts gets through in both directions, even if it takes far longer than the limits. A silent
+// connection ends.
 func TestASlowConnectionIsKeptAndASilentOneEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()

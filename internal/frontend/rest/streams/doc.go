@@ -1,7 +1,6 @@
-// Package streams serves connections on which many questions wait for their answers at
-// the same time: commands of Go clients, and reads of client services. The frames are
-// those of client/wire.
+// Package streams serves connections that carry many concurrent requests, called questions: the commands of Go clients,
+// and the reads of client services. Package client/wire defines the frames.
 //
-// It knows neither commands nor reads: a Handler does. Its neighbours: internal/frontend/rest/writes
-// and internal/frontend/rest/reads have the handlers, internal/http/calls is the other end of both.
+// It knows neither commands nor reads: a Handler does. internal/frontend/rest/writes and internal/frontend/rest/reads
+// have the handlers, and internal/http/calls is the client of both.
 package streams

@@ -23,12 +23,11 @@ import (
 type Options struct {
 	Protocol string // of the header Upgrade
 	Path     string // for the metrics
-	// Of one stream, how many questions may wait for their answers, and about how many
-	// bytes they may have. Then it is not read on. 0 bytes stand for no bound.
+	// Window and Bytes bound the number and the approximate size of a stream's unanswered questions. At either bound,
+	// the server stops reading the stream. Bytes may be 0, for no bound.
 	Window, Bytes int
-	Keep          bool // what a question holds stays good after Take
-	// Abrupt streams end at once when the node stops, and not when all is answered: whoever
-	// asked asks another node.
+	Keep          bool // the content of a question stays valid after Take
+	// Abrupt ends streams as soon as the node stops, without their pending answers. The peer then asks another node.
 	Abrupt bool
 	// Handle makes the handler of a new stream.
 	Handle func(*Stream) Handler
@@ -51,7 +50,7 @@ func New(e *storeio.Endpoint, o Options) *Server {
 		open: map[*Stream]bool{}}
 }
 
-// Stopping is the error of what comes to a node that stops.
+// Stopping returns the error for a request that reaches a stopping node.
 func Stopping(e *storeio.Endpoint) error {
 	return &serve.Error{Code: serve.Stopping, Detail: fmt.Sprintf("%s is stopping", e.Settings.ID),
 		Hint: "ask another node"}
@@ -91,7 +90,7 @@ func (s *Server) Open(c *gin.Context) error {
 	return nil
 }
 
-// Serve serves a stream until it ends, and says why it did.
+// Serve serves a stream until it ends, and returns the reason.
 func (s *Server) Serve(conn *Conn, by *storeio.StreamCaller) error {
 	stream := newStream(s, conn, by)
 	if !s.enter(stream) {
@@ -101,7 +100,7 @@ func (s *Server) Serve(conn *Conn, by *storeio.StreamCaller) error {
 	return stream.run()
 }
 
-// Count gives the number of open streams, and of their questions that are not answered.
+// Count returns the number of open streams, and of their unanswered questions.
 func (s *Server) Count() (open, questions int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -131,10 +130,10 @@ func (s *Server) leave(stream *Stream) {
 	s.running.Done()
 }
 
-// Wait waits, after the server's life has ended, until all streams have. Those that have
-// not when ctx ends must be cut.
+// Wait waits until all streams have ended. Call it once the node is stopping. If ctx ends first, the caller must call
+// Cut.
 func (s *Server) Wait(ctx context.Context) error {
-	s.mu.Lock() // nobody enters any more
+	s.mu.Lock() // no stream can be added after this
 	none := len(s.open) == 0
 	s.mu.Unlock()
 	if none {

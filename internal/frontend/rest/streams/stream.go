@@ -16,14 +16,13 @@ import (
 // Handler answers the questions of one stream. Take and Flush are called by the goroutine
 // that reads, the others by the one that writes.
 type Handler interface {
-	// Take takes a question, and calls Stream.Begin for it. An error ends the stream.
+	// Take handles a question, and calls Stream.Begin for it. An error ends the stream.
 	Take(kind wire.Kind, content []byte) error
 	// Flush is called when all questions that came together were taken.
 	Flush()
-	// Answer appends the answers that are there since the last call, and calls Stream.End
-	// for them.
+	// Answer appends the answers that have become ready since the last call, and calls Stream.End for them.
 	Answer(*Output)
-	// Overdue is called twice a second, and answers for a loop that does not.
+	// Overdue is called twice a second. It fails the questions that the node's loop has not answered in time.
 	Overdue(now time.Time)
 }
 
@@ -34,7 +33,7 @@ type Output struct {
 	err  error
 }
 
-// Part writes what there is if that has become much.
+// Part writes the buffer if it has reached httpbase.PartBytes.
 func (o *Output) Part() {
 	if len(o.B) >= httpbase.PartBytes {
 		o.write()
@@ -61,11 +60,11 @@ type Stream struct {
 	ticket  budget.Ticket // holds a large frame until its handler has passed it on
 	cancel  context.CancelFunc
 	ready   chan struct{} // there are answers
-	room    chan struct{} // something was answered
+	room    chan struct{} // a question was answered
 
 	mu     sync.Mutex
 	open   int // questions that are not answered
-	bytes  int // of them
+	bytes  int // the size of those questions
 	ending bool
 }
 
@@ -88,10 +87,10 @@ func notify(c chan struct{}) {
 	}
 }
 
-// Ready says that the handler has answers.
+// Ready wakes the writing goroutine. The handler calls it when it has answers.
 func (s *Stream) Ready() { notify(s.ready) }
 
-// Begin counts a question in, of so many bytes.
+// Begin records an unanswered question and its size.
 func (s *Stream) Begin(bytes int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -99,7 +98,7 @@ func (s *Stream) Begin(bytes int) {
 	s.bytes += bytes
 }
 
-// End counts answered questions out.
+// End records that questions of this total size were answered.
 func (s *Stream) End(questions, bytes int) {
 	s.mu.Lock()
 	s.open -= questions
@@ -108,11 +107,11 @@ func (s *Stream) End(questions, bytes int) {
 	notify(s.room)
 }
 
-// Stopping reports whether the node stops: it takes no more questions.
+// Stopping reports whether the node is stopping, and so accepts no more questions.
 func (s *Stream) Stopping() bool { return s.server.endpoint.Life.Err() != nil }
 
-// run serves the stream until it ends; the error says why. When the server's life ends, the
-// other side is told so, and has its last answers.
+// run serves the stream until it ends, and returns the reason. When the node stops, run notifies the peer and still
+// sends the pending answers.
 func (s *Stream) run() error {
 	defer s.cancel()
 	stop := context.AfterFunc(s.Context, func() { _ = s.conn.Close() })
@@ -125,9 +124,9 @@ func (s *Stream) run() error {
 		err := s.write()
 		wrote <- err
 		if err != nil {
-			s.cancel() // no answer makes room any more
+			s.cancel() // the reader may wait for room, which no answer will free
 		}
-		_ = s.conn.SetReadDeadline(time.Unix(1, 0)) // who reads must not wait for ever
+		_ = s.conn.SetReadDeadline(time.Unix(1, 0)) // unblock the reader
 		notify(s.room)
 	}()
 	err := s.read()
@@ -149,10 +148,10 @@ func (s *Stream) run() error {
 // lastFrameLimit bounds the time for the last frame.
 const lastFrameLimit = 200 * time.Millisecond
 
-// close says why the stream ends, if there is a reason, and waits a moment for the other side
-// to have read it: closing a connection with bytes unread takes back what was written.
+// close sends the fault, if there is one, and waits briefly for the peer to close its end. Closing a connection with
+// unread input resets it, and the peer could lose the last frames.
 func (s *Stream) close(fault string) {
-	bare := s.conn.Conn // one deadline is for all of it
+	bare := s.conn.Conn // Conn would extend the deadline
 	_ = bare.SetDeadline(time.Now().Add(lastFrameLimit))
 	if fault != "" {
 		if _, err := bare.Write(wire.AppendWords(nil, wire.KindFault, fault)); err != nil {
@@ -168,7 +167,7 @@ func (s *Stream) close(fault string) {
 // that cannot be read.
 func (s *Stream) read() error {
 	defer s.ticket.Release()
-	defer s.handler.Flush() // what came before that
+	defer s.handler.Flush() // pass on the questions that were already read
 	for {
 		waits := s.in.Waits()
 		kind, content, err := s.next(waits)
@@ -251,7 +250,7 @@ func (s *Stream) write() error {
 			s.handler.Overdue(now)
 			out.B = wire.AppendBeat(out.B)
 		case <-s.ready:
-			runtime.Gosched() // the loop tells all answers of a turn, one by one
+			runtime.Gosched() // let the loop deliver the other answers of its turn
 		}
 		s.handler.Answer(out)
 		if out.write(); out.err != nil {

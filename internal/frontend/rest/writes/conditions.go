@@ -64,8 +64,8 @@ func checkLockName(name string) error {
 	return nil
 }
 
-// matching gives the conditions on a key's revision that If-Match or If-None-Match is for a write.
-// Whichever representation was read, it is the key that must be as it was.
+// matching converts the header If-Match or If-None-Match of a write into conditions on the key's revision. It does not
+// matter which representation of the key a tag came from.
 func (s *Server) matching(c *gin.Context, key, header string) ([]kv.Compare, error) {
 	list, any, err := storeio.Tags(c, header)
 	if err != nil || len(c.Request.Header.Values(header)) == 0 {
@@ -83,7 +83,7 @@ func (s *Server) matching(c *gin.Context, key, header string) ([]kv.Compare, err
 	revisions = slices.Compact(revisions)
 	switch {
 	case any && isNot:
-		return []kv.Compare{compare(kv.Equal, 0)}, nil // it is not there
+		return []kv.Compare{compare(kv.Equal, 0)}, nil // the key must not exist
 	case any:
 		return []kv.Compare{compare(kv.NotEqual, 0)}, nil
 	case isNot:
@@ -93,21 +93,21 @@ func (s *Server) matching(c *gin.Context, key, header string) ([]kv.Compare, err
 		}
 		return all, nil
 	case len(revisions) == 0:
-		return []kv.Compare{compare(kv.Less, 0)}, nil // never
+		return []kv.Compare{compare(kv.Less, 0)}, nil // never true
 	case len(revisions) > 1:
 		return []kv.Compare{compare(kv.Equal, s.likeliest(c, key, revisions))}, nil
 	}
 	return []kv.Compare{compare(kv.Equal, revisions[0])}, nil
 }
 
-// likeliest gives the one of several revisions, in rising order, that the key has now; if it has
-// none of them, or that cannot be told, the last. A transaction demands all of its conditions, and
-// not one of several; but once a key has another revision, it never has this one again.
+// likeliest returns the key's current revision if that is among the sorted revisions, and otherwise the last of them. A
+// transaction cannot test for one of several revisions. Choosing beforehand is safe, because a key never returns to an
+// earlier revision.
 func (s *Server) likeliest(c *gin.Context, key string, revisions []kv.Revision) kv.Revision {
 	last := revisions[len(revisions)-1]
 	call, err := s.ParseCall(c)
 	if err != nil {
-		return last // the write says so
+		return last // the write reports this error
 	}
 	if now := s.store.CurrentRevision(c.Request.Context(), call, key); slices.Contains(revisions, now) {
 		return now

@@ -1,6 +1,5 @@
-// Package writes has the endpoints that write at a client service: keys, transactions, values of
-// the log, leases, locks and elections, and the streams of commands of Go clients.
+// Package writes has a client service's endpoints that write: keys, transactions, values of the log, leases, locks and
+// elections, and the command streams of Go clients.
 //
-// It reads requests and writes answers; internal/store checks and does what they ask. Its
-// neighbour: internal/frontend/rest/relay answers reads.
+// It only parses requests and formats answers; internal/store checks and executes them.
 package writes

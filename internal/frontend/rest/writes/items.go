@@ -8,17 +8,15 @@ import (
 	"unicode/utf8"
 )
 
-// An item of a list is any JSON value. It is a value and not a part of the
-// request: its fields may have any name, its numbers keep all their digits. So
-// items are taken out before the request is read strictly, and a number stands
-// for each.
+// items holds the JSON values that a request appends to lists. An item is user data: its fields may have any name, and
+// its numbers keep all their digits. So each item is replaced by its index here before the request is parsed strictly.
 type items []json.RawMessage
 
-// maskItems takes out "append" of a POST to a key, and "item" of "append" in a
-// transaction. What is no JSON is left for the reader to complain of.
+// maskItems replaces the items in a request by their indexes: "append" in a POST to a key, and "item" of "append" in a
+// transaction. It returns invalid JSON unchanged, so that the parser reports the error.
 func maskItems(b []byte) ([]byte, items) {
 	if !bytes.Contains(b, []byte("append")) && bytes.IndexByte(b, '\\') < 0 {
-		return b, nil // nothing can be called that
+		return b, nil // no field is named "append", not even with escapes
 	}
 	if !json.Valid(b) || !utf8.Valid(b) {
 		return b, nil
@@ -35,19 +33,19 @@ type itemFinder struct {
 	dec    *json.Decoder
 	in     []byte
 	out    []byte
-	copied int // of in
+	copied int // how many bytes of in are processed
 	found  items
 }
 
-// frame is an object or a list that is open.
+// frame is an object or a list whose end has not been read yet.
 type frame struct {
 	object bool
-	name   string // the field under which it stands
+	name   string // the field whose value it is
 }
 
 func (m *itemFinder) walk() error {
 	var open []frame
-	name, field := "", false // field: name is one, and its value comes next
+	name, field := "", false // field is true if the value of name comes next
 	for {
 		if field && isItem(open, name) {
 			if err := m.take(); err != nil {
@@ -58,7 +56,7 @@ func (m *itemFinder) walk() error {
 		}
 		token, err := m.dec.Token()
 		if err != nil {
-			return nil // the end; it was valid
+			return nil // the end of the input, which is valid JSON
 		}
 		inObject := len(open) > 0 && open[len(open)-1].object
 		switch t := token.(type) {
@@ -105,7 +103,7 @@ func (m *itemFinder) take() error {
 	return nil
 }
 
-// of gives the item that a number stands for, without blanks.
+// of returns the item with this index, as compact JSON.
 func (list items) of(number any) (string, error) {
 	i := -1
 	switch n := number.(type) {

@@ -48,7 +48,7 @@ func (s *Server) PutKV(c *gin.Context) error {
 	})
 }
 
-// change does a write of one key. Its conditions are read before its body.
+// change executes a write of one key. It parses the conditions before it reads the body.
 func (s *Server) change(c *gin.Context, key string, readBody func() (store.Write, error)) error {
 	conditions, err := s.conditions(c, key)
 	if err != nil {
@@ -133,9 +133,8 @@ func (s *Server) DeleteKV(c *gin.Context) error {
 	})
 }
 
-// checkAll refuses to delete all keys unless the request says all. The path /kv/$P?prefix is that
-// of all keys if the variable P is not set. What libraries make of an empty parameter, ?prefix=,
-// passes: the Go client says no more.
+// checkAll refuses to delete all keys unless the request has ?all, because /kv/$P?prefix matches all keys if the shell
+// variable P is not set. It allows ?prefix= with the equals sign, which is what the Go client and other libraries send.
 func checkAll(c *gin.Context) error {
 	all, err := httpio.Flag(c, "all")
 	if err != nil {
@@ -158,7 +157,7 @@ func checkAll(c *gin.Context) error {
 const modifyHint = `to set the key to the body, use PUT (curl -X PUT); POST modifies the current value, ` +
 	`for example {"increment":"5"}, {"append":"item"}, or {"swap":{"old":"a","new":"b"}}`
 
-// PostKV answers POST /kv/KEY: it changes a key by what it is.
+// PostKV answers POST /kv/KEY: it increments, appends to or swaps the current value.
 func (s *Server) PostKV(c *gin.Context) error {
 	key, err := s.key(c)
 	if err != nil {
@@ -177,14 +176,14 @@ func (s *Server) PostKV(c *gin.Context) error {
 	})
 }
 
-// changeJSON is what is posted to a key.
+// changeJSON is the body of POST /kv/KEY.
 type changeJSON struct {
 	Increment *integer        `json:"increment"`
 	Append    json.RawMessage `json:"append"`
 	Swap      *swapJSON       `json:"swap"`
 }
 
-// integer is a number with a sign, in either form.
+// integer is a signed number, written as a JSON number or string.
 type integer int64
 
 func (i *integer) UnmarshalJSON(b []byte) error {
@@ -193,7 +192,8 @@ func (i *integer) UnmarshalJSON(b []byte) error {
 	return err
 }
 
-// swapJSON sets the new value if the old one is as said; null: if there is none.
+// swapJSON sets the new value if the current value equals the old one. An old value of null means that the key must not
+// exist.
 type swapJSON struct {
 	Old       json.RawMessage `json:"old"`
 	OldBase64 []byte          `json:"old_base64"`
@@ -238,7 +238,7 @@ func count(all ...bool) (n int) {
 	return n
 }
 
-// read gives the put and its condition. The lease stays what it is.
+// read returns the put and its condition. The key keeps its lease.
 func (w *swapJSON) read(key string) (*kv.Put, kv.Compare, error) {
 	old := kv.Compare{Span: kv.Span{Key: key}, Target: kv.TargetValue, Value: string(w.OldBase64)}
 	put := &kv.Put{Key: key, Value: string(w.NewBase64), KeepLease: true}

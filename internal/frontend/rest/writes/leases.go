@@ -40,7 +40,7 @@ func (d *duration) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// read gives it in ms; 0 if nothing was said.
+// read returns the time to live in ms, or 0 if neither field is set.
 func (t ttlJSON) read() (paxos.LogTime, error) {
 	switch {
 	case t.TTL.text != "" && t.Millis != nil:
@@ -125,8 +125,8 @@ func (s *Server) lease(c *gin.Context, command any, hint string) error {
 		Command:  s.command(done.Command)})
 }
 
-// PostQueue answers POST /lock/NAME and /election/NAME: it takes a place and waits until that holds. If it
-// does not in time, it leaves the queue, unless ?queue says to stay.
+// PostQueue answers POST /lock/NAME and /election/NAME: it joins the queue and waits until its place is the first. At
+// the timeout it leaves the queue, unless the request has ?queue.
 func (s *Server) PostQueue(q kv.Queue) httpio.Handler {
 	return func(c *gin.Context) error {
 		name, err := storeio.QueueName(c)
@@ -185,7 +185,7 @@ func (s *Server) readAcquire(c *gin.Context, q kv.Queue, name string) (ask store
 	return ask, err
 }
 
-// place reads which place a request names, and what every write has.
+// place parses the name and the token of a place in a queue, and the options common to all writes.
 func (s *Server) place(c *gin.Context) (name string, token kv.Revision, call store.Call, err error) {
 	if name, err = storeio.QueueName(c); err != nil {
 		return name, 0, call, err

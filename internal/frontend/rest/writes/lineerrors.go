@@ -12,12 +12,12 @@ import (
 	"paxos/internal/store/storehttp"
 )
 
-// Of thousands of lines one may be refused: its problem says which.
+// A request may have thousands of lines, so the problem of a refused line names its number and its key.
 
 // shownKeyRunes bounds what a problem repeats of a key, which may be refused because it is too long.
 const shownKeyRunes = 256
 
-// problem is what an error of the command is over REST. It names the line and its key.
+// problem converts an error of the command to a REST problem that names the line and its key.
 func (c *pendingCommand) problem(err error) *httpbase.ProblemDetails {
 	p := *storehttp.Problem(err)
 	if c.record && p.Kind() == string(store.NoLease) {
@@ -37,7 +37,7 @@ func (c *pendingCommand) problem(err error) *httpbase.ProblemDetails {
 	return &p
 }
 
-// namedKey gives the key that the command changes; of a value for the log, its idempotency key.
+// namedKey returns the key that the command changes, or the idempotency key of a value for the log.
 func (c *pendingCommand) namedKey() string {
 	if c.write == nil {
 		return c.Key
@@ -45,7 +45,7 @@ func (c *pendingCommand) namedKey() string {
 	return c.write.Key()
 }
 
-// keyNamedIn gives the key that namedKey would give if the line were right, "" if none can be read.
+// keyNamedIn is namedKey for an invalid line. It returns "" if it finds no key.
 func keyNamedIn(line []byte) string {
 	type operation struct {
 		Key       string       `json:"key"`

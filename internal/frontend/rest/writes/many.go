@@ -23,8 +23,8 @@ import (
 	"paxos/paxos"
 )
 
-// Many commands in one request, as a list or line by line. Each is a command of its own, with an
-// outcome of its own: a transaction is what takes effect as a whole.
+// A request may carry many commands, as a list or line by line. Unlike the operations of a transaction, each command
+// has its own outcome.
 
 // commandJSON is one of many commands: a value for the log, or an operation on the store.
 type commandJSON struct {
@@ -44,8 +44,8 @@ type pendingCommand struct {
 	store.Pending
 	write  *store.Write // nil for a value of the log
 	err    error        // the command is wrong, and was not submitted
-	record bool         // the line is a key as a read gives it
-	hint   string       // said besides the answer
+	record bool         // the line is an exported key (see record)
+	hint   string       // added to the answer
 	line   int          // of the request's body, from 1; 0 if it is not read line by line
 	about  string       // the key that the line names, "" if none
 }
@@ -119,13 +119,13 @@ func (s *Server) successOf(c *pendingCommand) (commandAnswer, error) {
 	return commandAnswer{Written: s.shownWrite(c.write, done), Hint: c.hint}, err
 }
 
-// forgetOnce gives a function after which the caller's next request logs in anew.
+// forgetOnce returns a function that drops the caller's cached login, on its first call only.
 func (s *Server) forgetOnce(by store.Caller) func() {
 	return sync.OnceFunc(func() { s.Logins.ForgetCaller(by) })
 }
 
-// postList takes a list of commands, submits all of it at once, and answers when all of it is settled.
-// If one command is wrong in itself, so that it would be next time, nothing is submitted.
+// postList submits a list of commands at once, and answers when all are settled. If any command is invalid, it submits
+// none.
 func (s *Server) postList(c *gin.Context, b []byte, call store.Call) error {
 	commands, err := s.readList(b)
 	if err == nil {
@@ -174,19 +174,19 @@ func (s *Server) readList(b []byte) ([]*pendingCommand, error) {
 	return commands, nil
 }
 
-// unnamed refuses headers that are about one command.
+// unnamed refuses the headers that apply only to a single command: the idempotency key and the conditions.
 func unnamed(c *gin.Context) error {
 	return httpio.Unconditional(c, append([]string{"Idempotency-Key"}, storeio.ConditionHeaders...)...)
 }
 
-// settle submits commands and waits for all of them. It reports false if the loop is stuck, or nobody
-// listens any more: what became of the commands is not known then.
+// settle submits commands and waits for all of them. It returns false if the loop is stuck or ctx ends; the outcomes
+// are then unknown.
 func (s *Server) settle(ctx context.Context, commands []*pendingCommand, call store.Call) bool {
 	timeout := s.store.Timeout(call.Timeout)
 	var left atomic.Int64
 	left.Store(int64(len(commands)))
 	all := make(chan struct{})
-	soon, cancel := context.WithTimeout(ctx, timeout) // for handing over all of them
+	soon, cancel := context.WithTimeout(ctx, timeout) // one limit for submitting all commands
 	defer cancel()
 	for _, c := range commands {
 		s.store.Start(soon, &c.Pending, call, func() {

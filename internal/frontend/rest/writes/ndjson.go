@@ -35,8 +35,8 @@ func isNDJSON(c *gin.Context) bool {
 	return err == nil && (kind == ndjson || kind == "application/ndjson")
 }
 
-// PostMany answers POST /kv: many commands, as a list or line by line; with ?import keys as a read gives
-// them, always line by line.
+// PostMany answers POST /kv, which takes many commands as a list or line by line. With ?import it takes exported keys,
+// always line by line.
 func (s *Server) PostMany(c *gin.Context) error {
 	timeout, err := s.ParseTimeout(c)
 	if err != nil {
@@ -55,16 +55,15 @@ func (s *Server) PostMany(c *gin.Context) error {
 	return s.postList(c, b, store.Call{Caller: storeio.CallerOf(c), Timeout: timeout})
 }
 
-// pendingLine is a line whose command is on its way.
+// pendingLine is a line that has not been answered yet.
 type pendingLine struct {
 	*pendingCommand
-	charge int64         // as store.MostOfOne counts
+	charge int64         // its share of store.MostOfOne
 	over   chan struct{} // closed when it is settled
 }
 
-// ndjsonRequest is a request of commands line by line. They are read as they come, and answered in order
-// as they are settled, with a bounded number on their way. A sender who does not read the answers is not
-// read from either.
+// ndjsonRequest is a request with one command on each line. It submits the lines as they arrive, and answers them in
+// order. The number of unanswered lines is bounded, so reading stops if the sender does not read the answers.
 type ndjsonRequest struct {
 	server    *Server
 	by        store.Caller
@@ -74,14 +73,14 @@ type ndjsonRequest struct {
 	in        jsonlines.Reader
 	body      *budget.BodyReader // holds the line that is being read
 	results   *store.Results
-	imported  bool // keys as a read gives them, and no commands
-	lastIsDue bool // the first key of an export has announced its last one
-	explain   bool // say of the first value with a key that it went into the log
+	imported  bool // the lines are exported keys, not commands
+	lastIsDue bool // an export has begun, and its last key has not arrived yet
+	explain   bool // add valueHint to the first value that has an idempotency key
 
 	waiting  atomic.Int64  // the charge of lines that are not answered
-	answered chan struct{} // a line was
+	answered chan struct{} // signals that a line was answered
 	queue    chan pendingLine
-	gone     context.Context // nobody reads the answers any more
+	gone     context.Context // ends when the answers can no longer be written
 }
 
 func (s *Server) postLines(c *gin.Context, timeout time.Duration) error {
@@ -96,8 +95,7 @@ func (s *Server) postLines(c *gin.Context, timeout time.Duration) error {
 	if err := control.EnableFullDuplex(); err != nil {
 		return err
 	}
-	// A failure to read ends the request's own context, and the lines that were read are answered all the
-	// same.
+	// A read error cancels the request's context, but the lines that were already read must still be answered.
 	gone, stop := context.WithCancel(context.WithoutCancel(c.Request.Context()))
 	defer stop()
 	body := &budget.BodyReader{Ticket: httpio.TicketOf(c), In: c.Request.Body}
@@ -112,11 +110,11 @@ func (s *Server) postLines(c *gin.Context, timeout time.Duration) error {
 			Most: int(s.JSONBytes()),
 			Noun: "command", Sized: c.Request.ContentLength >= 0},
 		answered: make(chan struct{}, 1), queue: make(chan pendingLine, store.MostOfOne), gone: gone}
-	// A node that stops takes no more lines, and answers those that it took.
+	// A stopping node reads no more lines, and answers those that it has read.
 	defer context.AfterFunc(s.Life, r.stopReading)()
 	c.Header("Content-Type", ndjson)
 	c.Status(http.StatusOK)
-	c.Writer.Flush() // a sender may wait for it before it sends
+	c.Writer.Flush() // a sender may wait for the header before it sends lines
 	wrote := make(chan struct{})
 	go func() {
 		defer close(wrote)
@@ -139,7 +137,7 @@ func (r *ndjsonRequest) read() {
 		r.body.Reset()
 		text, err := r.in.Next()
 		switch {
-		case err == nil && len(bytes.TrimSpace(text)) == 0: // an empty line is no command
+		case err == nil && len(bytes.TrimSpace(text)) == 0: // skip empty lines
 		case err == nil:
 			r.take(text)
 		case errors.Is(err, io.EOF) && len(text) == 0:
@@ -156,8 +154,8 @@ func (r *ndjsonRequest) read() {
 
 func (r *ndjsonRequest) isFull() bool { return r.waiting.Load() >= store.MostOfOne }
 
-// makeRoom waits until one more line may be on its way, and gives the next line its time to come. It
-// reports false if nobody reads the answers.
+// makeRoom waits until another line may be submitted, and sets the deadline for reading it. It returns false if the
+// answers can no longer be written.
 func (r *ndjsonRequest) makeRoom() bool {
 	for r.isFull() {
 		select {
@@ -169,13 +167,13 @@ func (r *ndjsonRequest) makeRoom() bool {
 	if r.server.Life.Err() == nil {
 		_ = r.control.SetReadDeadline(time.Now().Add(lineTimeout))
 	}
-	if r.server.Life.Err() != nil { // since then, perhaps
+	if r.server.Life.Err() != nil { // the deadline above may have undone stopReading
 		r.stopReading()
 	}
 	return r.gone.Err() == nil
 }
 
-// endError is the error of a body that ends where it should not.
+// endError returns the error to report for a body that could not be read to its end.
 func (r *ndjsonRequest) endError(err error) error {
 	switch {
 	case r.server.Life.Err() != nil:
@@ -193,8 +191,8 @@ func (r *ndjsonRequest) endError(err error) error {
 		fmt.Sprintf("the next line must arrive within %v", lineTimeout))
 }
 
-// take takes a line: one command or, if line feeds were lost, several. If one of them is wrong, none is
-// taken.
+// take submits a line, which has one command or, if line feeds were lost, several. If any of them is invalid, take
+// submits none.
 func (r *ndjsonRequest) take(text []byte) {
 	c, err := r.readLine(text)
 	switch {
@@ -224,8 +222,8 @@ func (r *ndjsonRequest) start(c *pendingCommand) {
 	r.push(one)
 }
 
-// holdsSeveral reports whether a line is a row of commands, all of them good. It keeps none: they take far more memory
-// than their text.
+// holdsSeveral reports whether a line consists of several commands that are all valid. It discards the parsed commands,
+// which take far more memory than their text.
 func (r *ndjsonRequest) holdsSeveral(text []byte) (holds bool) {
 	for one := range jsonlines.Objects(text) {
 		if len(one) == len(bytes.TrimSpace(text)) { // the line itself, which was refused
@@ -239,7 +237,7 @@ func (r *ndjsonRequest) holdsSeveral(text []byte) (holds bool) {
 	return holds
 }
 
-// refuse answers a line that is no command; key is the one that it names, if any.
+// refuse answers an invalid line with an error. key is the key that the line names, if any.
 func (r *ndjsonRequest) refuse(err error, key string) {
 	one := pendingLine{&pendingCommand{err: err, line: r.in.Line(), about: key}, 1, make(chan struct{})}
 	close(one.over)
@@ -258,7 +256,7 @@ func (r *ndjsonRequest) push(one pendingLine) {
 type ndjsonAnswers struct {
 	to     gin.ResponseWriter
 	b      []byte
-	failed bool // nobody reads them; it stays so
+	failed bool // a write has failed; never reset
 }
 
 func (a *ndjsonAnswers) flush() bool {
@@ -270,7 +268,7 @@ func (a *ndjsonAnswers) flush() bool {
 	return !a.failed
 }
 
-// write answers the lines in order, and reports false if nobody reads the answers.
+// write answers the lines in order. It returns false if the answers can no longer be written.
 func (r *ndjsonRequest) write(w gin.ResponseWriter) bool {
 	out := &ndjsonAnswers{to: w}
 	alarm := time.NewTimer(time.Hour)
@@ -311,7 +309,7 @@ func (r *ndjsonRequest) write(w gin.ResponseWriter) bool {
 	}
 }
 
-// next gives the next line. Before it waits for one, it writes what there is.
+// next returns the next line to answer. It flushes the buffered answers before it waits.
 func (r *ndjsonRequest) next(out *ndjsonAnswers) (one pendingLine, more bool) {
 	select {
 	case one, more = <-r.queue:

@@ -21,7 +21,7 @@ type unreadable struct{ gin.ResponseWriter }
 func (unreadable) Write([]byte) (int, error) { return 0, errors.New("nobody reads") }
 func (unreadable) Flush()                    {}
 
-// Nothing makes room any more for a sender who waits for it.
+// Once the answers cannot be written, a reader that waits for room would wait for ever.
 func TestLinesEndAtTheFirstAnswerThatNobodyReads(t *testing.T) {
 	r := &ndjsonRequest{server: newServer(t), timeout: time.Second, queue: make(chan pendingLine, 1),
 		answered: make(chan struct{}, 1), gone: t.Context()}
@@ -50,7 +50,7 @@ func TestLinesAreBoundedByTheirSizeToo(t *testing.T) {
 	}
 }
 
-// A line may be wrong in itself or refused by the store, however the lines are written.
+// A line may be invalid, or refused by the store. Both are named, whatever the layout of the lines.
 func TestARefusedLineIsNamedByNumberAndKey(t *testing.T) {
 	s := newServer(t)
 	good := `{"key":"a","value":"1"}` + "\n"

@@ -11,8 +11,8 @@ import (
 	"paxos/paxos"
 )
 
-// record is a key as reads of the store write it, such as a line of paxosctl get --prefix KEY -o ndjson.
-// Posted back, it is a put of that key.
+// record is a key in the form in which reads return it, such as a line of paxosctl get --prefix KEY -o ndjson. Posting
+// a record puts that key.
 type record struct {
 	Key         string        `json:"key"`
 	KeyBase64   client.Bytes  `json:"key_base64"`
@@ -45,7 +45,7 @@ const (
 
 var errCutExport = errors.New(`the export is cut off: its first key announces a key with "last":true, and there is none`)
 
-// isExported reports whether it is a read's: no command has these fields.
+// isExported reports whether the record comes from a read. No command has these fields.
 func (r *record) isExported() bool { return r.Create != nil || r.Mod != nil || r.Version != nil }
 
 // readLine reads a line of /kv or /send. In an import, each line is a record.

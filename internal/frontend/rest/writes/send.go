@@ -16,9 +16,8 @@ import (
 	"paxos/paxos"
 )
 
-// PostSend answers POST /send: it takes a value and answers when that is chosen and applied; with
-// ?wait=none it answers at once, with what to ask for later. It takes many commands too, and opens
-// streams of them.
+// PostSend answers POST /send: it submits a value, and answers when the value is chosen and applied. With ?wait=none it
+// answers at once, with the path of the outcome. The route also accepts many commands, and opens command streams.
 func (s *Server) PostSend(c *gin.Context) error {
 	if httpio.AsksStream(c) {
 		return s.streams.Open(c)
@@ -76,13 +75,13 @@ func (s *Server) shownSent(sent store.SendResult) client.Sent {
 	return out
 }
 
-// SendJSON is what is posted to /send and to /propose.
+// SendJSON is the body of POST /send and POST /propose.
 type SendJSON struct {
 	Value *string `json:"value"`
 	Key   string  `json:"key"`
 }
 
-// ReadSend reads and checks it; the header Idempotency-Key is another way to give the key.
+// ReadSend parses and checks a SendJSON. The idempotency key may also come from the header Idempotency-Key.
 func ReadSend(e *storeio.Endpoint, header []string, b []byte) (ask SendJSON, err error) {
 	if err := paxos.StrictJSON(b, &ask); err != nil {
 		return ask, err
@@ -101,8 +100,8 @@ func ReadSend(e *storeio.Endpoint, header []string, b []byte) (ask SendJSON, err
 	return ask, err
 }
 
-// DeleteOutcomeOfKey answers DELETE /outcome/KEY: it makes sure that nothing is ever applied under the
-// key, unless it was.
+// DeleteOutcomeOfKey answers DELETE /outcome/KEY. Unless a command was already applied under the key, it ensures that
+// none ever will be.
 func (s *Server) DeleteOutcomeOfKey(c *gin.Context) error {
 	key, err := storeio.CommandKey(c)
 	if err != nil {

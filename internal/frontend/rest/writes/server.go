@@ -27,10 +27,10 @@ func New(e *storeio.Endpoint, s *store.Store) *Server {
 	return w
 }
 
-// Store is the store that the server writes to.
+// Store returns the store that the server writes to.
 func (s *Server) Store() *store.Store { return s.store }
 
-// Streams are the streams of Go clients.
+// Streams returns the server of the Go clients' command streams.
 func (s *Server) Streams() *streams.Server { return s.streams }
 
 func (s *Server) command(c serve.Command) client.Command {
@@ -57,7 +57,7 @@ func shownPrev(keys []kv.KeyValue) []client.KV {
 	return client.ShownKeys(keys, false)
 }
 
-// deleted is the answer to a delete: unlike other writes, it says 0 where nothing was.
+// deleted is the answer to a delete. Unlike client.Written, it includes a count of 0.
 type deleted struct {
 	client.Written
 	Deleted paxos.Number `json:"deleted"`
@@ -68,7 +68,7 @@ func (s *Server) shownDelete(done store.WriteResult) deleted {
 		Command: s.command(done.Command)}, paxos.Number(done.Count)}
 }
 
-// unconditional reads what a write has that is not about keys.
+// unconditional parses the options of a write that takes no conditions, and refuses condition headers.
 func (s *Server) unconditional(c *gin.Context, hint string) (store.Call, error) {
 	if err := httpio.Unconditional(c, storeio.ConditionHeaders...); err != nil {
 		return store.Call{}, httpio.BadRequest(err, hint)

@@ -81,8 +81,7 @@ func (s *Server) hold(t testing.TB) (release func()) {
 	return sync.OnceFunc(func() { close(free) })
 }
 
-// fill submits small commands, of which nothing is settled while the loop is held, until only so
-// many more are admitted.
+// fill submits small commands until only room more are admitted. The loop must be held, so that none is settled.
 func (s *Server) fill(t testing.TB, room int) {
 	t.Helper()
 	request, err := s.store.Check(store.Call{}, kv.Append("x"))
@@ -132,7 +131,7 @@ func TestCommandsOfAListAreRefusedOneByOne(t *testing.T) {
 	})
 }
 
-// curl -d posts unless it is told -X PUT.
+// curl -d sends a POST unless it has -X PUT.
 func TestAValueThatIsPostedToAKeyIsToldOfPut(t *testing.T) {
 	s := newServer(t)
 	for _, value := range []string{"new", "5", `"text"`, "", `{"color":"red"}`} {

@@ -14,16 +14,16 @@ import (
 	"paxos/paxos"
 )
 
-// How much of one stream may be in flight: a share of what the session holds, so that no program has all
-// of it; and how many commands are handed over together.
+// streamWindow and streamBytes bound the commands in flight on one stream, so that one program cannot fill the session.
+// mostTogether bounds the commands that are submitted in one call.
 const (
 	streamWindow = 2048
 	streamBytes  = 32 << 20
 	mostTogether = 256
 )
 
-// newStreams serves the streams of Go clients: the commands of POST /send, /kv and /txn, without a request
-// for each.
+// newStreams returns the server for the streams of Go clients. A stream carries the commands of POST /send, /kv and
+// /txn without an HTTP request for each.
 func (s *Server) newStreams() *streams.Server {
 	return streams.New(s.Endpoint, streams.Options{Protocol: wire.Protocol, Path: "/send", Window: streamWindow,
 		Bytes: streamBytes, Keep: true,
@@ -39,11 +39,11 @@ type commandStream struct {
 	server   *Server
 	stream   *streams.Stream
 	results  *store.Results
-	together []store.Submission // that came together; the reader's own
+	together []store.Submission // awaits Flush; only the reading goroutine uses it
 
 	mu      sync.Mutex
 	open    map[uint64]*streamedCommand // until their answers are written
-	settled []*streamedCommand          // whose answers are not written
+	settled []*streamedCommand          // their answers are not written yet
 	spare   []*streamedCommand
 }
 
@@ -54,14 +54,14 @@ type streamedCommand struct {
 	key    string
 	bytes  int
 	begun  time.Time
-	due    time.Time // a loop that has not answered by then is stuck
+	due    time.Time // the loop counts as stuck after this time
 
 	// Guarded by stream.mu until it is settled:
 	isSettled bool
 	late      bool // it was answered without the loop, which may still settle it
 	settled   paxos.Settled
 	err       error // of the loop
-	refusal   error // it was not submitted
+	refusal   error // why it was not submitted
 }
 
 var streamedCommands = sync.Pool{New: func() any { return &streamedCommand{} }}

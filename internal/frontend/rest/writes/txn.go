@@ -16,8 +16,7 @@ import (
 
 const txnHint = `for example {"if":[{"key":"a","version":"0"}],"then":[{"put":{"key":"a","value":"1"}}]}`
 
-// PostTxn answers POST /txn: it executes a transaction. What is wrong with one is said with the place
-// where it is wrong.
+// PostTxn answers POST /txn: it executes a transaction. An error names the invalid part.
 func (s *Server) PostTxn(c *gin.Context) error {
 	b, err := httpio.ReadBody(c, s.JSONBytes())
 	if err != nil {
@@ -61,7 +60,7 @@ func (s *Server) readTxn(b []byte) (kv.Txn, error) {
 	return s.txnReader(found).Txn(&words)
 }
 
-// txnReader reads transactions of a body out of which items were taken.
+// txnReader returns a parser for a body whose items maskItems has replaced.
 func (s *Server) txnReader(found items) *client.TxnReader {
 	return &client.TxnReader{KeyBytes: s.Node.Settings.MaxKeyBytes, ValueBytes: s.Settings.MaxValueBytes,
 		Item: found.of}

@@ -39,7 +39,7 @@ func (s *Server) DisableUsers(c *gin.Context) error { return s.changeUsers(c, kv
 
 const passwordHint = `for example {"password": "…"}, or {"no_password": true} for a user with a certificate`
 
-// passwordHash reads a password, and gives what is kept of it.
+// passwordHash reads a password from the body, and returns its hash, or "" for no_password.
 func passwordHash(c *gin.Context) (string, error) {
 	var ask struct {
 		Password   string `json:"password"`
@@ -63,7 +63,7 @@ func (s *Server) setPassword(c *gin.Context, command func(name, hash string) any
 	if err != nil {
 		return err
 	}
-	// The state machine would refuse who is not root, but only after the password has cost a hash.
+	// The state machine would also refuse a caller who is not root, but only after the costly hash.
 	if by := storeio.CallerOf(c); by.Token != "" {
 		login, _ := s.Logins.NewToken(c.Request.Context(), store.Credentials{Token: by.Token}, 0)
 		if login.User != "" && !login.Root {
@@ -89,7 +89,7 @@ func (s *Server) PutPassword(c *gin.Context) error {
 	return s.setPassword(c, func(name, hash string) any { return kv.ChangePassword{Name: name, Hash: hash} })
 }
 
-// named makes the handler of a change that needs a name alone.
+// named returns the handler of a command whose only argument is the name in the path.
 func (s *Server) named(command func(name string) any) httpio.Handler {
 	return func(c *gin.Context) error {
 		name, err := storeio.UserName(c, "name")
@@ -115,7 +115,7 @@ func (s *Server) DeleteRole(c *gin.Context) error {
 	return s.named(func(name string) any { return kv.DeleteRole{Name: name} })(c)
 }
 
-// ofUser makes the handler of a change of a user's roles.
+// ofUser submits a command about the user and the role in the path.
 func (s *Server) ofUser(c *gin.Context, command func(user, role string) any) error {
 	user, err := storeio.UserName(c, "name")
 	if err != nil {
