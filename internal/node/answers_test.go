@@ -30,7 +30,7 @@ func TestAProposeIsAnsweredWhenAllOfItIs(t *testing.T) {
 		{"one refused, and nothing said of the other", []paxos.Message{paxos.Refused{Commands: names(2), Reason: paxos.NoQuorum}},
 			[]bool{true}, paxos.Refused{Commands: names(2), Reason: paxos.NoQuorum, Uncertain: true}},
 	} {
-		a := &asked{}
+		a := &pendingQuestion{}
 		a.expect(paxos.Propose{Commands: []paxos.Command{name(1), name(2), name(2)}})
 		for i, m := range c.answers {
 			got, whole := a.gather(paxos.Envelope{Message: m})

@@ -24,7 +24,7 @@ func (l *Loop) TrySubmit(e paxos.Envelope) error {
 // until all commands are chosen or any is refused. If the message is of a kind that has no answer, Do returns an
 // envelope without a Message once the role has stepped it.
 func (l *Loop) Do(ctx context.Context, e paxos.Envelope) (paxos.Envelope, error) {
-	a := l.waiters.Get().(*asked)
+	a := l.waiters.Get().(*pendingQuestion)
 	if err := l.inbox.put(ctx, l.question(a, e)); err != nil {
 		a.commands, a.placed = nil, nil
 		l.waiters.Put(a)
@@ -47,7 +47,7 @@ func (l *Loop) Do(ctx context.Context, e paxos.Envelope) (paxos.Envelope, error)
 // queued and told is never called. The question cannot be cancelled, so use Ask only for messages that the role
 // eventually answers, as a session answers a Submit.
 func (l *Loop) Ask(ctx context.Context, e paxos.Envelope, told func(paxos.Envelope, error)) error {
-	return l.inbox.put(ctx, l.question(&asked{told: told}, e))
+	return l.inbox.put(ctx, l.question(&pendingQuestion{callback: told}, e))
 }
 
 // Question holds the arguments of one Ask, for AskAll and AskLater.
@@ -62,7 +62,7 @@ func (l *Loop) AskAll(ctx context.Context, questions []Question) (taken int, err
 	var few [64]Item // avoids an allocation; longer lists are rare
 	items := few[:0]
 	for i := range questions {
-		items = append(items, l.question(&asked{told: questions[i].Told}, questions[i].Envelope))
+		items = append(items, l.question(&pendingQuestion{callback: questions[i].Told}, questions[i].Envelope))
 	}
 	return l.inbox.putAll(ctx, items)
 }
@@ -77,12 +77,12 @@ func (l *Loop) AskLater(gather func() []Question) error {
 
 // TryAsk is like Ask, but returns ErrFull instead of blocking if the inbox is full.
 func (l *Loop) TryAsk(e paxos.Envelope, told func(paxos.Envelope, error)) error {
-	_, err := l.inbox.tryPut(l.question(&asked{told: told}, e), false)
+	_, err := l.inbox.tryPut(l.question(&pendingQuestion{callback: told}, e), false)
 	return err
 }
 
 // question returns the item for e. It assigns a new sender id, so a late answer to another question cannot reach a.
-func (l *Loop) question(a *asked, e paxos.Envelope) Item {
+func (l *Loop) question(a *pendingQuestion, e paxos.Envelope) Item {
 	var id [len(paxos.LocalPrefix) + 20]byte
 	a.id = paxos.NodeID(strconv.AppendUint(append(id[:0], paxos.LocalPrefix...), l.local.Add(1), 10))
 	e.From = a.id

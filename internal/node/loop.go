@@ -80,7 +80,7 @@ type Item struct {
 	// inspect, if not nil, replaces the step. The loop calls it at the end of the turn.
 	inspect func()
 	// asked, if not nil, receives the first complete answer to Envelope.
-	asked *asked
+	asked *pendingQuestion
 	// gather, if not nil, returns the questions to step. The loop calls it when the turn reaches this item.
 	gather func() []Question
 }
@@ -90,9 +90,9 @@ type Loop struct {
 	opts          Options
 	inbox         inbox
 	done          chan struct{}
-	asking        map[paxos.NodeID]*asked
-	waiters       sync.Pool // of *asked, for Do
-	answers       []told    // the current turn's answers to local callers
+	asking        map[paxos.NodeID]*pendingQuestion
+	waiters       sync.Pool       // of *pendingQuestion, for Do
+	answers       []pendingAnswer // the current turn's answers to local callers
 	sum           paxos.Effects
 	awaited       []*awaited
 	after         []func() // see AfterTurns
@@ -114,8 +114,14 @@ type Counts struct {
 // New returns a loop. The caller drives it with Run or Turn.
 func New(opts Options) *Loop {
 	room := cmp.Or(opts.Room, usualRoom)
-	l := &Loop{opts: opts, events: newRing(room), inbox: newInbox(room), done: make(chan struct{}), asking: map[paxos.NodeID]*asked{}}
-	l.waiters.New = func() any { return &asked{answer: make(chan answer, 1)} }
+	l := &Loop{
+		opts:   opts,
+		events: newRing(room),
+		inbox:  newInbox(room),
+		done:   make(chan struct{}),
+		asking: map[paxos.NodeID]*pendingQuestion{},
+	}
+	l.waiters.New = func() any { return &pendingQuestion{answer: make(chan answer, 1)} }
 	l.turned.Store(opts.Now().UnixNano())
 	if role, ok := opts.Role.(interface{ Known() *paxos.Adoption }); ok {
 		l.known = role.Known()
@@ -142,11 +148,11 @@ func (l *Loop) stop() {
 	left := l.inbox.close()
 	close(l.done)
 	for _, a := range l.asking {
-		a.tell(paxos.Envelope{}, ErrStopped)
+		a.complete(paxos.Envelope{}, ErrStopped)
 	}
 	for _, item := range left {
 		if item.asked != nil {
-			item.asked.tell(paxos.Envelope{}, ErrStopped)
+			item.asked.complete(paxos.Envelope{}, ErrStopped)
 		}
 		if item.gather != nil {
 			for _, q := range item.gather() {
@@ -167,7 +173,7 @@ func (l *Loop) Turn(batch []Item, ticks int) error {
 		}
 		questions := batch[i].gather()
 		for _, q := range questions {
-			item := l.question(&asked{told: q.Told}, q.Envelope)
+			item := l.question(&pendingQuestion{callback: q.Told}, q.Envelope)
 			l.step(sum, &item)
 		}
 		clear(questions) // gather may reuse the slice, which would keep the messages in memory
@@ -250,7 +256,7 @@ func (l *Loop) step(sum *paxos.Effects, item *Item) {
 		l.counts.Rejected.Add(1)
 		sum.Events = append(sum.Events, paxos.Event{Kind: paxos.EventRejected, Peer: item.Envelope.From})
 		if item.asked != nil {
-			item.asked.tell(paxos.Envelope{}, err)
+			item.asked.complete(paxos.Envelope{}, err)
 			item.asked = nil
 		}
 		return
@@ -287,7 +293,7 @@ func (l *Loop) deliver(send []paxos.Envelope) {
 		if a := l.asker(e.To); a != nil {
 			if whole, ok := a.gather(e); ok {
 				delete(l.asking, e.To)
-				l.answers = append(l.answers, told{a, whole})
+				l.answers = append(l.answers, pendingAnswer{a, whole})
 			}
 			continue
 		}
@@ -299,14 +305,14 @@ func (l *Loop) deliver(send []paxos.Envelope) {
 		l.opts.Network.Send(out)
 	}
 	for _, t := range l.answers {
-		t.asked.tell(t.envelope, nil)
+		t.asked.complete(t.envelope, nil)
 	}
 	clear(l.answers)
 	l.answers = l.answers[:0]
 }
 
 // asker returns the pending local question with this id, or nil.
-func (l *Loop) asker(id paxos.NodeID) *asked {
+func (l *Loop) asker(id paxos.NodeID) *pendingQuestion {
 	if len(l.asking) == 0 || !strings.HasPrefix(string(id), paxos.LocalPrefix) {
 		return nil
 	}
@@ -320,11 +326,11 @@ func (l *Loop) settle(item *Item) {
 	case item.inspect != nil:
 		l.counts.Looks.Add(1)
 		item.inspect()
-	case item.asked != nil && !answered(item.Envelope.Message):
+	case item.asked != nil && !hasReply(item.Envelope.Message):
 		// Look the question up by id: if item.asked was already answered, Do may have reused it for another question.
 		if a := l.asking[item.Envelope.From]; a != nil {
 			delete(l.asking, a.id)
-			a.tell(paxos.Envelope{}, nil)
+			a.complete(paxos.Envelope{}, nil)
 		}
 	}
 }
