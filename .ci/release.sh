@@ -70,7 +70,7 @@ part_searches() {
 part race
 part_race() {
   local single='\./(paxos|acceptor|proposer|learner|kv|audit|model.*|sim|cmd/sim|test/(crash|mutants))' drawn=''
-  local large='CrashDuringRecovery|Survives?Simulation|LargeValuesComeInPages|LetInCanBeToldToEverybody|OverTheLimit|'
+  local large='CrashDuringRecovery|Survives?Simulation|LargeValuesComeInPages|FitIntoEveryMessage|OverTheLimit|'
   large+='TheLargestValueIsLearned|TenThousand|ALearnerLimitsWrongPasswords|NeverRead|MakeRoomForMore'
   prepare_race
   tests -race -cpu 1 -tags $full -skip "$large" $(packages -v -e "$single" -e "$apart" -e '\./test/cluster' \

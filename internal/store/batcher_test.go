@@ -82,7 +82,7 @@ func submitTogether(t *testing.T, s *store.Store, list []command) []fate {
 	return fates
 }
 
-func TestCommandsThatComeTogetherAreOneCommandWithAnAnswerEach(t *testing.T) {
+func TestBundleAnswersEachOfItsCommands(t *testing.T) {
 	s, _ := storetest.New(t)
 	txn := func(ops ...kv.Op) any { return kv.Txn{Then: ops} }
 	one, other := kv.Op{Put: &kv.Put{Key: "a", Value: "1"}}, kv.Op{Put: &kv.Put{Key: "b", Value: "2"}}
@@ -150,7 +150,7 @@ func TestConcurrentPutsAreOneCommand(t *testing.T) {
 	}
 }
 
-func TestMorePutsThanABundleMayHaveAreSeveralCommands(t *testing.T) {
+func TestBundleIsSplitAtItsLimit(t *testing.T) {
 	s, _ := storetest.New(t)
 	list := make([]command, 2*kv.MaxParts)
 	for i := range list {

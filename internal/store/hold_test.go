@@ -94,7 +94,7 @@ func (s *slowBatcher) want(sizes ...int) {
 	s.role.sizes = nil
 }
 
-func TestPutsWaitForEachOtherWhileMoreAreUnanswered(t *testing.T) {
+func TestBatcherHoldsPutsWhileMoreAreUnanswered(t *testing.T) {
 	for name, play := range map[string]func(*slowBatcher){
 		"until they are as many": func(s *slowBatcher) {
 			s.put(serve.HoldFrom - 3)
@@ -161,7 +161,7 @@ func TestAPutThatWaitsWhenTheLoopStopsIsRefused(t *testing.T) {
 	})
 }
 
-func TestACommandThatTheLoopDoesNotTakeIsNotHeldWithPuts(t *testing.T) {
+func TestBatcherDoesNotHoldACommandThatTheLoopRefuses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, got := newSlowBatcher(t, serve.HoldFrom), &told{}
 		s.put(1)

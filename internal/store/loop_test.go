@@ -19,7 +19,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestACommandForWhichTheLoopHasNoRoomIsRefusedAndCountsNoMore(t *testing.T) {
+func TestFullLoopRefusesACommandAndReleasesItsRoom(t *testing.T) {
 	s, _ := storetest.New(t)
 	defer hold(t, s)()
 	fill := paxos.Envelope{To: s.Settings.ID, Message: paxos.AskRead{}}
@@ -143,11 +143,11 @@ func TestWatchesAndWaitsCostTheLoopNothing(t *testing.T) {
 	}
 }
 
-func TestAWaitForAPlaceEndsWhenItsTimeIsOver(t *testing.T) {
-	synctest.Test(t, testAWaitForAPlaceEndsWhenItsTimeIsOver)
+func TestPlaceWaitEndsAtItsTimeout(t *testing.T) {
+	synctest.Test(t, testPlaceWaitEndsAtItsTimeout)
 }
 
-func testAWaitForAPlaceEndsWhenItsTimeIsOver(t *testing.T) {
+func testPlaceWaitEndsAtItsTimeout(t *testing.T) {
 	s, r := storetest.New(t)
 	lock := store.Acquire{Acquire: kv.Acquire{Name: "l"}, Stay: true, NoWait: true}
 	if _, err := s.Acquire(t.Context(), store.Call{}, lock); err != nil {
@@ -167,7 +167,7 @@ func testAWaitForAPlaceEndsWhenItsTimeIsOver(t *testing.T) {
 	}
 }
 
-func TestOneLockGoesThroughManyWaitersInTheOrderOfTokens(t *testing.T) {
+func TestLockPassesToWaitersInTokenOrder(t *testing.T) {
 	const users = 300
 	s, r := storetest.New(t)
 	lock := store.Acquire{Acquire: kv.Acquire{Name: "l", TTL: 3600000}, Stay: true, NoWait: true}
@@ -209,7 +209,7 @@ func TestOneLockGoesThroughManyWaitersInTheOrderOfTokens(t *testing.T) {
 	}
 }
 
-func TestPlaceWaitsOnWhenAPlaceAheadIsReleased(t *testing.T) {
+func TestPlaceKeepsWaitingWhenAPlaceAheadIsReleased(t *testing.T) {
 	s, r := storetest.New(t)
 	feed, lock := flat.NewAtLearner(r), store.Acquire{Acquire: kv.Acquire{Name: "l"}, Stay: true, NoWait: true}
 	var places [4]store.Place

@@ -122,7 +122,7 @@ func TestLargePresentKeysComeOneByOne(t *testing.T) {
 	}
 }
 
-func TestAWatchWhosePresentKeysAreAlwaysCompactedSaysSo(t *testing.T) {
+func TestWatchFailsIfPresentKeysAreAlwaysCompacted(t *testing.T) {
 	s, r := storetest.New(t)
 	if _, err := storetest.NewLife(t.Context(), s, 0); err != nil {
 		t.Fatal(err)
@@ -140,7 +140,7 @@ func TestAWatchWhosePresentKeysAreAlwaysCompactedSaysSo(t *testing.T) {
 	}
 }
 
-func TestAWatchGoesOnWhereItWasOrBeginsAnew(t *testing.T) {
+func TestWatchResumesOrResendsPresentKeys(t *testing.T) {
 	s, r := storetest.New(t)
 	first, err := s.Put(t.Context(), store.Call{}, "k", nil)
 	testutil.Must(t, err)

@@ -20,7 +20,7 @@ func (f *told) Settle(settled *paxos.Settled, err error) {
 	f.times++
 }
 
-func TestEachCommandOfABundleWithoutResultsIsToldWhatIsCertain(t *testing.T) {
+func TestBundleWithoutResultsReportsOnlyWhatIsCertain(t *testing.T) {
 	name := paxos.CommandName{Session: 1, Sequence: 2}
 	applied := paxos.Settled{Fate: paxos.FateKnown, Name: name,
 		Outcome: paxos.Outcome{Verdict: paxos.Applied, Result: []byte("unreadable")}}
@@ -56,7 +56,7 @@ func TestEachCommandOfABundleWithoutResultsIsToldWhatIsCertain(t *testing.T) {
 }
 
 // A command that is sent again under a new name is applied again.
-func TestAHintDoesNotInviteToWriteTwice(t *testing.T) {
+func TestHintDoesNotSuggestADuplicateWrite(t *testing.T) {
 	for verdict, want := range map[paxos.Verdict]string{
 		paxos.Expired: "an earlier copy may have taken effect: " +
 			"check what it should have written before you send it again",

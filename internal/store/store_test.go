@@ -104,7 +104,7 @@ func TestErrorsSayWhatIsWrong(t *testing.T) {
 	}
 }
 
-func TestALockIsHeldByOneAfterTheOther(t *testing.T) {
+func TestLockPassesToTheNextCaller(t *testing.T) {
 	s, _ := storetest.New(t)
 	ask := store.Acquire{Acquire: kv.Acquire{Name: "printer"}}
 	first, err := s.Acquire(t.Context(), store.Call{}, ask)
@@ -152,7 +152,7 @@ func (*changes) Progress(kv.Revision, paxos.NodeID) error { return nil }
 
 func (*changes) Present(store.Present) error { return nil }
 
-func TestAWatchTellsEachChange(t *testing.T) {
+func TestWatchDeliversEachChange(t *testing.T) {
 	s, r := storetest.New(t)
 	w, err := flat.NewAtLearner(r).Subscribe(t.Context(), flat.Subscription{Watch: store.Watch{Span: kv.Prefix("w/")}})
 	if err != nil {
@@ -188,7 +188,7 @@ func TestAValueIsSentOnceUnderItsKey(t *testing.T) {
 	}
 }
 
-func TestANumberInHexadecimalIsWhatIDsSay(t *testing.T) {
+func TestHexNumbersMatchTheFormatOfIDs(t *testing.T) {
 	for _, n := range []uint64{0, 1, 0xfedcba9876543210, 1<<64 - 1} {
 		if got := string(codec.AppendHex(nil, n)); got != paxos.SessionID(n).String() || got != kv.LeaseID(n).String() {
 			t.Errorf("%d is %s", n, got)

@@ -101,7 +101,7 @@ func TestLogins(t *testing.T) {
 }
 
 // An open watch ends when the right is taken away, though nothing is written.
-func TestAWatchEndsWithTheRight(t *testing.T) {
+func TestWatchEndsWhenItsRightIsRevoked(t *testing.T) {
 	s, r := enabled(t)
 	w, err := flat.NewAtLearner(r).Subscribe(t.Context(),
 		flat.Subscription{Read: store.Read{Caller: as(t, r, "reader")}, Watch: store.Watch{Span: kv.Prefix("a/")}})

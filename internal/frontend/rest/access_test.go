@@ -230,7 +230,7 @@ func (g guardedCluster) try(t *testing.T, n *testNode, route routeKey, caller st
 	return cell, answer
 }
 
-func TestWritesOfNobodyStayOutOfTheLog(t *testing.T) {
+func TestAnonymousWritesStayOutOfTheLog(t *testing.T) {
 	g := newGuardedCluster(t)
 	nobody := g.client.as(g.authority.Client())
 	for i := range 3 {
@@ -243,7 +243,7 @@ func TestWritesOfNobodyStayOutOfTheLog(t *testing.T) {
 }
 
 // The certificate of this cluster's client service is an operator's too.
-func TestNobodyBorrowsTheCertificateOfAClientService(t *testing.T) {
+func TestCallerCannotUseTheClientServicesCertificate(t *testing.T) {
 	g := newGuardedCluster(t)
 	for _, path := range []string{"/kv/k", "/kv?prefix", "/watch?prefix"} {
 		r, b := g.client.as(g.authority.Client()).call(t, http.MethodGet, path, nil)

@@ -9,7 +9,7 @@ import (
 )
 
 // An empty prefix matches all keys, so a delete with it needs ?all.
-func TestAVariableThatIsNotSetDeletesNothing(t *testing.T) {
+func TestDeleteWithAnEmptyPrefixIsRefused(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "a", "1")
@@ -36,7 +36,7 @@ func TestAVariableThatIsNotSetDeletesNothing(t *testing.T) {
 }
 
 // The form ?prefix=, which programs send, is accepted too.
-func TestAllKeysAreDeletedWhenAllIsSaid(t *testing.T) {
+func TestDeleteWithAllRemovesAllKeys(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for _, path := range []string{"/kv/?prefix&all", "/kv/?prefix=true&all=1", "/kv/?prefix=",

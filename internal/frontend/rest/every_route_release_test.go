@@ -10,7 +10,7 @@ import (
 )
 
 // The nodes must behave as docs/reference/access.md says.
-func TestWhoGetsWhat(t *testing.T) {
+func TestAccessTableMatchesTheNodes(t *testing.T) {
 	g := newGuardedCluster(t, "--pprof")
 	g.must(t, "POST /send", `{"value":"`+hidden+`"}`)
 	g.must(t, "PUT /kv/k-"+hidden, hidden, "Idempotency-Key", "roots")

@@ -47,7 +47,7 @@ func TestNoRouteGivesKeysWithoutACertificate(t *testing.T) {
 }
 
 // Users may connect without TLS here.
-func TestRoutesAnswerWhomTheirClassNames(t *testing.T) {
+func TestRoutesAdmitTheCallersOfTheirClass(t *testing.T) {
 	w, a := newSecureCluster(t, "--tls-require=nodes", "--pprof")
 	learner := a.Node(t, certs.Node{Role: paxos.LearnerRole, ID: "learner1"})
 	for who, c := range map[string]*tls.Config{"nobody": nil, "TLS alone": a.Client(),
@@ -78,8 +78,8 @@ func TestRoutesAnswerWhomTheirClassNames(t *testing.T) {
 	}
 }
 
-// TestEveryRouteHasGoodHabits checks what RFC 9110 requires of a server, at each route of each role.
-func TestEveryRouteHasGoodHabits(t *testing.T) {
+// TestEveryRouteFollowsRFC9110 checks what RFC 9110 requires of a server, at each route of each role.
+func TestEveryRouteFollowsRFC9110(t *testing.T) {
 	w := newTestCluster(t)
 	w.put(t, "k", "x")
 	everyRoute(t, w, func(n *testNode, method, path string, e example) {
@@ -99,7 +99,7 @@ func TestEveryRouteHasGoodHabits(t *testing.T) {
 
 // Some clients, such as Python's, read the answer only after they have sent the whole body. A client that waits for 100
 // Continue need not send the body.
-func TestEveryRouteAnswersWhoSendsTooMuch(t *testing.T) {
+func TestEveryRouteAnswersAnOversizedBody(t *testing.T) {
 	w := newTestCluster(t, "--max-value-bytes", "1000")
 	w.put(t, "k", "x")
 	large := bytes.Repeat([]byte(" "), httpio.MessageBytes+1<<20)
@@ -143,7 +143,7 @@ func TestLargeAnswerReachesAClientThatIsStillSending(t *testing.T) {
 
 // A node whose loop is stuck, for example on a disk, still answers every request in time, and never with a false
 // answer.
-func TestAStuckLoopIsSaidToBeStuck(t *testing.T) {
+func TestStuckLoopIsReportedOnEveryRoute(t *testing.T) {
 	t.Parallel()
 	book := newBook()
 	for _, id := range []paxos.NodeID{"acceptor1", "proposer1", "learner1", "client1"} {

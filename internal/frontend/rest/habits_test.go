@@ -300,7 +300,7 @@ func everyRoute(t *testing.T, w *testCluster, try func(n *testNode, method, path
 }
 
 // A route that reads a body must send 100 Continue to a client that waits for it (RFC 9110, section 10.1.1).
-func TestEveryRouteTellsWhoWaitsToContinue(t *testing.T) {
+func TestEveryRouteHandlesExpectContinue(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "k", "x")

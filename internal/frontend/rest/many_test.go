@@ -53,12 +53,11 @@ func kinds(t testing.TB, b []byte) (list []oneAnswer, names string) {
 	return all.Answers, names
 }
 
-// manyCommands is a list of all kinds; with none of them the decoder is needed,
-// with the first ones it is not.
+// manyCommands has a command of each kind.
 const manyCommands = `{"value":"x"},{"put":{"key":"a","value":"1"},"key":"mine"},{"put":{"key":"b","value_base64":"/w==","prev":true}},` +
 	`{"increment":{"key":"a","by":"41"}},{"increment":{"key":"b","by":1}},{"delete":{"key":"a","prev":true}},{"delete":{"key":"none"}},{"put":{"key":"c","value":"2"},"key":"mine"}`
 
-func TestEachOfManyHasItsOwnOutcome(t *testing.T) {
+func TestListGivesEachCommandItsOwnOutcome(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for _, path := range []string{"/send", "/kv"} {
@@ -81,7 +80,7 @@ func TestEachOfManyHasItsOwnOutcome(t *testing.T) {
 	}
 }
 
-func TestAListThatIsWrongChangesNothing(t *testing.T) {
+func TestInvalidListChangesNothing(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	one := `{"put":{"key":"a","value":"1"}}`
@@ -135,7 +134,7 @@ func TestAListThatIsWrongChangesNothing(t *testing.T) {
 }
 
 // Commands that were submitted one after the other would take a turn each.
-func TestManyAreUnderWayAtOnce(t *testing.T) {
+func TestManyCommandsAreInFlightAtOnce(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	var list []string
@@ -263,7 +262,7 @@ func TestLinesEndWithTheBody(t *testing.T) {
 	}
 }
 
-func TestALineThatIsTooLongEndsThem(t *testing.T) {
+func TestLinesEndAtAnOversizedLine(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	s := w.client.stream(t, "/kv")
@@ -290,7 +289,7 @@ func TestLinesTakeNoHeadersOfOneCommand(t *testing.T) {
 }
 
 // A sender that reads no answers has at most its share of commands in flight, and is disconnected in the end.
-func TestWhoDoesNotReadIsNotReadFrom(t *testing.T) {
+func TestLinesAreNotReadWhileAnswersAreUnread(t *testing.T) {
 	w := newTestCluster(t)
 	w.client.server.PartTimeout = 300 * time.Millisecond
 	conn, err := net.Dial("tcp", w.client.address)
@@ -314,7 +313,7 @@ func TestWhoDoesNotReadIsNotReadFrom(t *testing.T) {
 }
 
 // The node also says that it accepts no more lines.
-func TestWhoStopsAnswersTheLinesThatItTook(t *testing.T) {
+func TestStoppingNodeAnswersTheLinesItHasRead(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	s := w.client.stream(t, "/kv")

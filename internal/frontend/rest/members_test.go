@@ -24,7 +24,7 @@ func (w *testCluster) members(t *testing.T) (m client.Membership) {
 	return m
 }
 
-func TestNoConfigurationIsTakenByHand(t *testing.T) {
+func TestConfigurationFromAUserIsRefused(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "k", "x")
@@ -97,7 +97,7 @@ func TestAMemberIsNotPutAside(t *testing.T) {
 	w.put(t, "k", "y")
 }
 
-func TestALearnerThatLagsCallsNoChangeDone(t *testing.T) {
+func TestLaggingLearnerDoesNotReportAChangeAsDone(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	w.raise(t)

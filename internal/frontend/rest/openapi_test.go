@@ -130,7 +130,7 @@ func routesOfMachines(t *testing.T, operations map[string]operation) map[string]
 }
 
 // Every route of a node is described, with its role and its parameters, and every described route exists.
-func TestTheDescriptionIsTheRoutes(t *testing.T) {
+func TestOpenAPIMatchesTheRoutes(t *testing.T) {
 	t.Parallel()
 	all, operations := described(t)
 	if all["openapi"] != "3.1.0" {
@@ -178,7 +178,7 @@ func TestTheDescriptionIsTheRoutes(t *testing.T) {
 }
 
 // Every reference resolves, and every component is referred to.
-func TestTheDescriptionRefersToWhatIsThere(t *testing.T) {
+func TestOpenAPIReferencesResolve(t *testing.T) {
 	all, _ := described(t)
 	used := map[string]bool{}
 	var walk func(any)
@@ -228,7 +228,7 @@ var raised = map[string]*regexp.Regexp{
 }
 
 // The description has the problems that the code returns, and no others.
-func TestTheDescriptionNamesTheProblems(t *testing.T) {
+func TestOpenAPINamesTheProblems(t *testing.T) {
 	_, operations := described(t)
 	named, given := map[string]bool{}, map[string]bool{}
 	for _, o := range operations {
@@ -266,7 +266,7 @@ func TestTheDescriptionNamesTheProblems(t *testing.T) {
 }
 
 // The description has the request headers that the store reads.
-func TestTheDescriptionNamesTheHeaders(t *testing.T) {
+func TestOpenAPINamesTheHeaders(t *testing.T) {
 	_, operations := described(t)
 	for name, headers := range map[string][]string{
 		"GET /kv/{key}": {"Accept", "If-Match", "If-None-Match", client.HeaderToken},

@@ -12,7 +12,7 @@ import (
 )
 
 // A request with the same Idempotency-Key gets the first answer again, unless another caller holds the lock by now.
-func TestALockAskedForAgainIsHeldNowOrLost(t *testing.T) {
+func TestRepeatedLockRequestReportsTheCurrentState(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for _, root := range []string{"/lock/", "/election/"} {
@@ -49,7 +49,7 @@ func TestALockAskedForAgainIsHeldNowOrLost(t *testing.T) {
 }
 
 // With the header Prefer, a caller gets its place as soon as it is queued, and only the relevant part of a long queue.
-func TestWhoPrefersItIsAnsweredAtOnceAndBriefly(t *testing.T) {
+func TestQueueHonoursPreferAsyncAndMinimal(t *testing.T) {
 	w := newTestCluster(t)
 	w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
 	w.acquired(t, "/lock/l?queue&timeout=500ms", `{"ttl":"1h"}`, http.StatusAccepted)
@@ -71,7 +71,7 @@ func TestWhoPrefersItIsAnsweredAtOnceAndBriefly(t *testing.T) {
 
 // A grant or a renewal that is repeated with the same Idempotency-Key returns the same id, but the current remaining
 // time, or an error if the lease has ended.
-func TestALeaseAskedForAgainIsToldAsItIsNow(t *testing.T) {
+func TestRepeatedLeaseRequestReportsTheCurrentState(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	grant := func() (*http.Response, []byte) {

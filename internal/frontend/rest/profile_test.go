@@ -10,7 +10,7 @@ import (
 // profiling is held while a test asks for profiles: a process takes only one CPU profile or trace at a time.
 var profiling sync.Mutex
 
-func TestProfilesAreThereForWhoAsksForThem(t *testing.T) {
+func TestProfilesAreServedOnlyWithPprof(t *testing.T) {
 	t.Parallel()
 	profiling.Lock()
 	defer profiling.Unlock()

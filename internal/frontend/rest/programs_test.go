@@ -97,7 +97,7 @@ func (c *conversation) say(t *testing.T, frames ...[]byte) {
 	}
 }
 
-func TestWhatAStreamIsNotForIsRefusedAndTheStreamGoesOn(t *testing.T) {
+func TestStreamRefusesUnsupportedCommandsAndContinues(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	c := converse(t, w.client)
@@ -185,7 +185,7 @@ func TestAMalformedFrameEndsTheStreamWithAReason(t *testing.T) {
 	testutil.Until(t, "all streams are over", func() bool { return w.client.programs() == 0 })
 }
 
-func TestAServiceThatStopsAnswersWhatItTookAndTakesNoMore(t *testing.T) {
+func TestStoppingServiceAnswersPendingCommandsAndRefusesNewOnes(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	c := converse(t, w.client)
@@ -225,7 +225,7 @@ func (n *testNode) inFlight() int {
 }
 
 // The server also stops reading from that stream.
-func TestWhoDoesNotReadAnswersDelaysNobodyAndIsNotReadOn(t *testing.T) {
+func TestStreamWithUnreadAnswersDelaysNoOtherStream(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	deaf := converse(t, w.client)
@@ -253,7 +253,7 @@ func TestWhoDoesNotReadAnswersDelaysNobodyAndIsNotReadOn(t *testing.T) {
 }
 
 // No command is answered any more, so the stream never gets room again.
-func TestAFullStreamEndsWithItsProgram(t *testing.T) {
+func TestFullStreamEndsWhenItsClientDisconnects(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	near, far := net.Pipe()
@@ -271,7 +271,7 @@ func TestAFullStreamEndsWithItsProgram(t *testing.T) {
 	}
 }
 
-// beside is a Client with a stream, which makes so many.
+// beside returns a Client that has opened a stream, and checks that the node then has this many streams.
 func beside(t *testing.T, n *testNode, streams int) *client.Client {
 	t.Helper()
 	c, err := client.New([]string{n.address})
@@ -312,7 +312,7 @@ func pair(t testing.TB) (near, far net.Conn) {
 }
 
 // The client gets the reason and a short time to read it. Its heartbeats do not extend that time.
-func TestAProgramThatBeatsOnAfterAFaultIsLeft(t *testing.T) {
+func TestStreamClosesAfterAFaultDespiteHeartbeats(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	near, far := pair(t)

@@ -52,7 +52,7 @@ func TestPutWithTTLHasOneLease(t *testing.T) {
 	}
 }
 
-func TestALeaseTakesItsKeysAlong(t *testing.T) {
+func TestLeaseEndDeletesItsKeys(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	status, b := w.client.post(t, "/lease", `{"ttl":"30s"}`)
@@ -135,7 +135,7 @@ func TestALeaderProclaimsAndALockFences(t *testing.T) {
 }
 
 // An abandoned place would block all places behind it until its lease ends.
-func TestWhoGoesAwayLeavesTheQueue(t *testing.T) {
+func TestDisconnectedWaiterLeavesTheQueue(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
@@ -170,7 +170,7 @@ func TestWhoGoesAwayLeavesTheQueue(t *testing.T) {
 
 // A broken connection does not show that the caller gave up: another client service may have told it by then that it
 // holds the lock.
-func TestWhoComesAgainUnderAKeyFindsThePlace(t *testing.T) {
+func TestRetryWithTheSameKeyKeepsItsPlace(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	first := w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
@@ -207,7 +207,7 @@ func TestWhoComesAgainUnderAKeyFindsThePlace(t *testing.T) {
 }
 
 // The place is removed, and its owner gets an error.
-func TestALeaseThatEndsInTheQueue(t *testing.T) {
+func TestWaiterLosesItsPlaceWhenItsLeaseEnds(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)

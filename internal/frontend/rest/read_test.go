@@ -36,7 +36,7 @@ func late(status int) behave {
 
 func hangsUp(http.ResponseWriter, *http.Request, time.Duration) { panic(http.ErrAbortHandler) }
 
-func TestAReaderWaitsAsLongAsItSaid(t *testing.T) {
+func TestReadWaitsForItsTimeout(t *testing.T) {
 	t.Parallel()
 	const patience = 2 * time.Second // of which a busy machine may take a part
 	for name, c := range map[string]struct {
@@ -82,7 +82,7 @@ const (
 )
 
 // A small answer is fetched again from another learner. Part of a large answer has already reached the reader.
-func TestALargeAnswerThatBreaksOffIsNotTakenForAWhole(t *testing.T) {
+func TestTruncatedLargeAnswerIsNotTakenAsComplete(t *testing.T) {
 	t.Parallel()
 	breaks := func(size int) behave {
 		return func(w http.ResponseWriter, _ *http.Request, _ time.Duration) {

@@ -57,7 +57,7 @@ func (n *testNode) hold(t *testing.T) (release func()) {
 }
 
 // Each read still gets its own answer.
-func TestReadsThatComeTogetherAreOneQuestionToTheAcceptors(t *testing.T) {
+func TestConcurrentReadsShareOneQuestionToTheAcceptors(t *testing.T) {
 	t.Parallel()
 	const reads = 300
 	w := newTestCluster(t)

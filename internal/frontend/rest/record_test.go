@@ -45,8 +45,8 @@ func (w *testCluster) postLines(t *testing.T, path, body string, headers ...stri
 
 var ndjson = []string{"Content-Type", "application/x-ndjson"}
 
-// exported is a store with text, bytes, an empty value and one that looks like
-// lines; its lines, and how often each kind of them is answered.
+// exported fills a store with text, bytes, an empty value and a value that looks like lines. It returns the exported
+// lines and the state.
 func exported(t *testing.T, w *testCluster) (lines []string, want string) {
 	t.Helper()
 	for key, value := range map[string]string{"a": "1", "b/é \"q\"": "x },\r\n{ [y", "c": "\xff\x00", "d": ""} {
@@ -136,7 +136,7 @@ func TestLinesOfKeysAndValuesAreImported(t *testing.T) {
 }
 
 // The other lines are still imported.
-func TestWhatCannotBeImportedIsNamed(t *testing.T) {
+func TestImportNamesTheRefusedLines(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	revisions := `,"create_revision":"2","mod_revision":"2","version":"1"}`
@@ -176,7 +176,7 @@ func TestWhatCannotBeImportedIsNamed(t *testing.T) {
 }
 
 // The last answer names the error.
-func TestABodyThatIsNoListOfCommandsEndsWhereItIsWrong(t *testing.T) {
+func TestMalformedBodyEndsAtItsFirstError(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	one := `{"put":{"key":"a","value":"1"}}`

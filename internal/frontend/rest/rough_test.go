@@ -81,7 +81,7 @@ func answerTo(t testing.TB, n *testNode, text string) (*http.Response, []byte) {
 	return r, b
 }
 
-func TestWhatIsNoHTTPIsRefusedOrHungUpOn(t *testing.T) {
+func TestInvalidHTTPIsRefusedOrDisconnected(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for name, text := range map[string]string{

@@ -18,7 +18,7 @@ func TestLearnersThatAreGoneAreNamed(t *testing.T) {
 	}
 }
 
-func TestALearnerThatHangsIsSaidToHaveGivenNoAnswer(t *testing.T) {
+func TestHungLearnerIsReportedAsNotAnswering(t *testing.T) {
 	t.Parallel()
 	f := newFakes(t, hangs)
 	r, b := f.client.call(t, http.MethodGet, "/read?slot=1&timeout=300ms", nil)

@@ -19,7 +19,7 @@ import (
 )
 
 // A chosen value that does not fit into a message would stop the cluster for ever.
-func TestWhatIsLetInCanBeToldToEverybody(t *testing.T) {
+func TestAdmittedCommandsFitIntoEveryMessage(t *testing.T) {
 	const page = 1 << 20 // PageBytes, and what a leader puts into a slot, of the services
 	id := paxos.NodeID(strings.Repeat("n", 63))
 	ballot := paxos.Ballot{Number: 1<<64 - 1, Proposer: id, Start: 1<<64 - 1}
@@ -63,7 +63,7 @@ func TestWhatIsLetInCanBeToldToEverybody(t *testing.T) {
 	fits("a page of outcomes in Notify", paxos.Notify{Outcomes: outcomes})
 }
 
-func TestCommandsOverTheLimitAreNotLetIn(t *testing.T) {
+func TestCommandsOverTheLimitAreRefused(t *testing.T) {
 	const most = 2000
 	w := newTestCluster(t, "--max-value-bytes", fmt.Sprint(most))
 	full := largest(most)
@@ -152,7 +152,7 @@ func slotOf(t testing.TB, highest []byte) string {
 	return m.Slot
 }
 
-func TestAcceptsOverTheLimitAreNotLetIn(t *testing.T) {
+func TestAcceptsOverTheLimitAreRefused(t *testing.T) {
 	w := newTestCluster(t)
 	post := func(commands string) (*http.Response, []byte) {
 		return w.acceptor.call(t, http.MethodPost, "/accept",

@@ -21,7 +21,7 @@ import (
 )
 
 // A reader that disappears, or never reads, must not hold a goroutine and its answer for ever.
-func TestWhoStopsReadingIsHungUpOn(t *testing.T) {
+func TestStalledReaderIsDisconnected(t *testing.T) {
 	t.Parallel()
 	n := start(t, newBook(), "learner1")
 	testutil.Must(t, n.loop.Inspect(t.Context(), func() {
@@ -107,7 +107,7 @@ func (w *slowWriter) SetWriteDeadline(at time.Time) error {
 }
 
 // The deadline for reading a request does not apply to its answer.
-func TestWhoListensIsNotHungUpOn(t *testing.T) {
+func TestLongAnswerOutlastsTheReadDeadline(t *testing.T) {
 	t.Parallel()
 	n := start(t, newBook(), "learner1")
 	server := httptest.NewUnstartedServer(n.routed.HTTP.Handler)

@@ -134,7 +134,7 @@ func TestKeysAreAnyText(t *testing.T) {
 	}
 }
 
-func TestOneKeyIsChangedByWhatItIs(t *testing.T) {
+func TestPostModifiesTheCurrentValue(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	post := func(key, body string, status int) client.Written {
@@ -332,7 +332,7 @@ func TestAnAnswerIsTheSameForTheSameKey(t *testing.T) {
 	}
 }
 
-func TestWhatWasCompactedIsGone(t *testing.T) {
+func TestCompactedRevisionsAreGone(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for _, v := range []string{"1", "2", "3"} {

@@ -141,7 +141,7 @@ func TestMessagesOnAStreamThatAreForOthersAreRejectedAndTheStreamGoesOn(t *testi
 	}
 }
 
-func TestTheThreeWaysInGiveTheSameAnswer(t *testing.T) {
+func TestAllThreeTransportsGiveTheSameAnswer(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	s := dial(t, w.acceptor, "proposer9")

@@ -35,7 +35,7 @@ func concrete(path string) string {
 }
 
 // See docs/design/protocol.md, Exactly once.
-func TestWhoeverStopsDoesNotCallACommandNotApplied(t *testing.T) {
+func TestStoppingNodeDoesNotReportNotApplied(t *testing.T) {
 	t.Parallel()
 	n := start(t, newBook(), "client1")
 	for _, err := range []error{node.ErrStopped, context.DeadlineExceeded, context.Canceled} {

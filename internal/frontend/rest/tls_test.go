@@ -34,7 +34,7 @@ func TestAClusterWithTLSServesItsUsers(t *testing.T) {
 	}
 }
 
-func TestWithoutTLSTheWayOutIsSaid(t *testing.T) {
+func TestErrorWithoutTLSSuggestsAFix(t *testing.T) {
 	t.Parallel()
 	w, _ := newSecureCluster(t)
 	for _, n := range w.all() {

@@ -10,7 +10,7 @@ import (
 )
 
 // A node of another role says so before it checks anything else.
-func TestARequestForAClientServiceIsToldSo(t *testing.T) {
+func TestOtherRolesReferRequestsToAClientService(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	hint := func(n *testNode, method, path string) string {

@@ -13,7 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestAWatchTellsEveryChangeOnceInOrder(t *testing.T) {
+func TestWatchDeliversEveryChangeOnceInOrder(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "a/1", "before")

@@ -163,7 +163,7 @@ func TestCheckerRemovesOnlyWhatStaysCritical(t *testing.T) {
 	}
 }
 
-func TestRecoveryBetweenTwoLooksRestartsTheCount(t *testing.T) {
+func TestRecoveryBetweenTwoTicksRestartsTheRemovalTimer(t *testing.T) {
 	s := newSite(t)
 	s.register("web", "a", Check{ID: "beat", TTL: time.Hour, RemoveAfter: time.Hour})
 	table, checker := NewTable(s.keys(Span(""))), &term{}

@@ -73,7 +73,7 @@ func whileCrowded(t *testing.T, then func(*testing.T, *Store, *strainedSource), 
 	}
 }
 
-func TestLongWaitsOutlastACrowd(t *testing.T) {
+func TestLongWaitsSurviveOverload(t *testing.T) {
 	whileCrowded(t, func(t *testing.T, s *Store, source *strainedSource) {
 		source.crowded.Store(false)
 		_, err := s.Do(t.Context(), store.Caller{}, kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k"}}}})
@@ -81,12 +81,12 @@ func TestLongWaitsOutlastACrowd(t *testing.T) {
 	}, func(err error, _ time.Duration) bool { return err == nil })
 }
 
-func TestLongWaitsNoticeACutInACrowd(t *testing.T) {
+func TestLongWaitsDetectACutOffDuringOverload(t *testing.T) {
 	whileCrowded(t, func(_ *testing.T, _ *Store, source *strainedSource) { source.cut.Store(true) },
 		func(err error, after time.Duration) bool { return store.IsCutOff(err) && after < 5*time.Second })
 }
 
-func TestLongWaitsNameAnEndlessCrowd(t *testing.T) {
+func TestLongWaitsReportLastingOverload(t *testing.T) {
 	whileCrowded(t, func(*testing.T, *Store, *strainedSource) {},
 		func(err error, _ time.Duration) bool { return CodeOf(err) == serve.Overloaded })
 }

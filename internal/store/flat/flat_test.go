@@ -141,7 +141,7 @@ func TestARevisionTooLargeForTheFeedReachesItsWatchers(t *testing.T) {
 	}
 }
 
-func TestThereIsNoProgressWhileAWatcherHasEventsToTake(t *testing.T) {
+func TestProgressIsWithheldWhileAWatcherHasEvents(t *testing.T) {
 	s := edgetest.New(t).Store
 	do(t, s, nobody, put("k", ""))
 	if revision, ok := newSet(t, s, nobody, flat.Watch{Span: kv.Span{Key: "k"}, From: 1}).Progress(1); ok {
@@ -216,8 +216,8 @@ func applied(t *testing.T, s *flat.Store) paxos.Slot {
 	return a.Applied
 }
 
-// TestCallsThatComeTogetherShareCommands holds the loop while they come.
-func TestCallsThatComeTogetherShareCommands(t *testing.T) {
+// TestConcurrentCallsShareCommands holds the loop while they come.
+func TestConcurrentCallsShareCommands(t *testing.T) {
 	const callers = 200
 	s := edgetest.New(t).Store
 	for id := range kv.LeaseID(callers) {

@@ -101,7 +101,7 @@ func TestALoginIsRenewedWhileOthersGuess(t *testing.T) {
 	})
 }
 
-func TestWhoHangsUpIsCountedAsWrong(t *testing.T) {
+func TestAbandonedLoginCountsAsAWrongPassword(t *testing.T) {
 	withCache(t, func(t *testing.T, c *Cache, a *fakeAuthority) {
 		for i := range 100 {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Microsecond)
@@ -114,7 +114,7 @@ func TestWhoHangsUpIsCountedAsWrong(t *testing.T) {
 	})
 }
 
-func TestNobodyIsCheckedOnlyWhileUsersAreSeen(t *testing.T) {
+func TestAnonymousCallerIsCheckedOnlyWhileUsersAreSeen(t *testing.T) {
 	withCache(t, func(t *testing.T, c *Cache, a *fakeAuthority) {
 		testutil.Must(t, try(c, "", "", ""), try(c, "ann", right, here))
 		if err := try(c, "", "", ""); !store.IsUnauthenticated(err) {

@@ -31,7 +31,7 @@ var (
 	}
 )
 
-func TestEveryFieldComesBack(t *testing.T) {
+func TestCodecRoundTripsEveryField(t *testing.T) {
 	q, err := query.ReadQuery(someQuery.Append(nil))
 	if diff := cmp.Diff(someQuery, q); err != nil || diff != "" {
 		t.Error(err, diff)

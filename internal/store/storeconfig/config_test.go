@@ -253,7 +253,7 @@ func TestEveryFlagIsChecked(t *testing.T) {
 	}
 }
 
-func TestAFlagWinsOverTheEnvironmentAndThatOverTheDefault(t *testing.T) {
+func TestFlagOverridesEnvironmentOverridesDefault(t *testing.T) {
 	if s := mustParse(t, paxos.ProposerRole); s.Window != 64 {
 		t.Errorf("the default is %d", s.Window)
 	}
@@ -304,7 +304,7 @@ func TestAWrongVariableIsNamed(t *testing.T) {
 	}
 }
 
-func TestAVariableThatOnlySoundsLikeAFlagIsLeftAlone(t *testing.T) {
+func TestVariableThatResemblesAFlagIsNotUsed(t *testing.T) {
 	t.Setenv("PAXOS_VERSION", "1.2.3")
 	t.Setenv("PAXOS_HELP", "me")
 	t.Setenv("PAXOS_DATA", "elsewhere")
@@ -318,7 +318,7 @@ func TestBlanksBetweenIDsDoNotMatter(t *testing.T) {
 	}
 }
 
-func TestAddressesThatNodesAreGivenAreTaken(t *testing.T) {
+func TestUsualAddressesAreAccepted(t *testing.T) {
 	for _, args := range [][]string{
 		{"--listen=[::1]:4001"}, {"--listen=:4001"}, {"--listen=node-1.example.com.:4001"}, {"--listen=0.0.0.0:4001", "--advertise=my_pod:4001"},
 		{"--listen=[fe80::1%eth0]:4001", "--advertise=[fe80::1]:4001", "--gossip-listen=0.0.0.0:7946"},

@@ -38,7 +38,7 @@ func TestWrongAddressesOfFrontEnds(t *testing.T) {
 	}
 }
 
-func TestOnlyClientServicesHaveFrontEndsAndOnlyIfTold(t *testing.T) {
+func TestFrontEndsAreOptionalAndOnlyAtClientServices(t *testing.T) {
 	if s := mustParse(t, paxos.ClientRole); s.EtcdListen+s.ConsulListen != "" {
 		t.Errorf("by default: %q and %q", s.EtcdListen, s.ConsulListen)
 	}

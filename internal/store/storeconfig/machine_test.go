@@ -56,7 +56,7 @@ func TestMachineInAPodBindsAllAddressesAndAdvertisesOne(t *testing.T) {
 }
 
 // A machine that initialised itself although it is to join a cluster would make a second cluster.
-func TestMachineIsAloneOnlyIfItKnowsOfNobody(t *testing.T) {
+func TestMachineIsAloneOnlyWithoutPeers(t *testing.T) {
 	for more, want := range map[string]bool{"": true, "--join 10.0.0.9:14001": false, "--acceptors a,b,c": false,
 		"--machine m2 --address 10.0.0.2": false} {
 		m, err := parseMachine("--machine m1 --machines m1=127.0.0.1 --data /d " + more)

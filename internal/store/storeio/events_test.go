@@ -14,7 +14,7 @@ import (
 
 // A browser's EventSource gives up for good at every status but 200. A program that reads
 // problems gets the status.
-func TestABrowserIsToldToComeBackWhenThereIsNoWatch(t *testing.T) {
+func TestFailWatchAsksABrowserToReconnect(t *testing.T) {
 	for _, code := range []serve.Code{serve.Overloaded, serve.NoLearner, serve.BadRequest} {
 		engine := httpio.NewEngine()
 		engine.Handle(http.MethodGet, "/watch", func(c *gin.Context) {

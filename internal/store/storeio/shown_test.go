@@ -9,7 +9,7 @@ import (
 )
 
 // Bundled puts share a name. Its outcome has no revision, and says whether all of them took effect.
-func TestTheOutcomeOfABundleTellsWhetherAllOfItWasApplied(t *testing.T) {
+func TestBundleOutcomeReportsWhetherAllWasApplied(t *testing.T) {
 	put := func(key, name string) kv.Part {
 		return kv.Part{Key: name, Body: kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: "1"}}}})}
 	}

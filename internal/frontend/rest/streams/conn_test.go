@@ -15,7 +15,7 @@ import (
 
 // A frame that arrives in parts gets through in both directions, even if it takes far longer than the limits. A silent
 // connection ends.
-func TestASlowConnectionIsKeptAndASilentOneEnds(t *testing.T) {
+func TestConnKeepsASlowPeerAndDropsASilentOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		defer func() { _, _ = near.Close(), far.Close() }()
@@ -52,7 +52,7 @@ func TestASlowConnectionIsKeptAndASilentOneEnds(t *testing.T) {
 	})
 }
 
-func TestAConnectionThatTakesNothingIsGivenUp(t *testing.T) {
+func TestConnWriteFailsIfThePeerDoesNotRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		defer func() { _, _ = near.Close(), far.Close() }()

@@ -22,7 +22,7 @@ func (unreadable) Write([]byte) (int, error) { return 0, errors.New("nobody read
 func (unreadable) Flush()                    {}
 
 // Once the answers cannot be written, a reader that waits for room would wait for ever.
-func TestLinesEndAtTheFirstAnswerThatNobodyReads(t *testing.T) {
+func TestNDJSONEndsWhenAnAnswerCannotBeWritten(t *testing.T) {
 	r := &ndjsonRequest{server: newServer(t), timeout: time.Second, queue: make(chan pendingLine, 1),
 		answered: make(chan struct{}, 1), gone: t.Context()}
 	r.refuse(httpio.BadRequest(errors.New("no command"), ""), "")
@@ -31,7 +31,7 @@ func TestLinesEndAtTheFirstAnswerThatNobodyReads(t *testing.T) {
 	}
 }
 
-func TestLinesAreBoundedByTheirSizeToo(t *testing.T) {
+func TestNDJSONBoundsTheBytesInFlight(t *testing.T) {
 	s := newServer(t)
 	for size, want := range map[int]int{1: store.MostOfOne, 100 << 10: 11, 1 << 20: 1} {
 		r := &ndjsonRequest{server: s, timeout: time.Second, queue: make(chan pendingLine, store.MostOfOne),

@@ -132,7 +132,7 @@ func TestCommandsOfAListAreRefusedOneByOne(t *testing.T) {
 }
 
 // curl -d sends a POST unless it has -X PUT.
-func TestAValueThatIsPostedToAKeyIsToldOfPut(t *testing.T) {
+func TestPostOfAPlainValueSuggestsPut(t *testing.T) {
 	s := newServer(t)
 	for _, value := range []string{"new", "5", `"text"`, "", `{"color":"red"}`} {
 		got := s.ask(http.MethodPost, "/kv/greeting", value, "Content-Type", "application/x-www-form-urlencoded")
