@@ -73,7 +73,7 @@ func TestTheAuditLogSaysWhoDidWhat(t *testing.T) {
 	root := bearer(t, service, client.Basic("root", password))
 	reader, writer := client.Basic("reader", password), client.Basic("writer", password)
 	for _, s := range []struct{ login, line, body, want string }{
-		{writer, "PUT /kv/k", hidden, "writer put k ok 2"}, // a first login is left to net/http
+		{writer, "PUT /kv/k", hidden, "writer put k ok 2"},
 		{writer, "PUT /kv/k", hidden, "writer put k ok 3"},
 		{writer, "PUT /kv/other", hidden, "writer put other denied 3"},
 		{reader, "GET /kv/k", "", "reader GET /kv k ok 3"},

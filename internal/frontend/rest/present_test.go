@@ -154,7 +154,7 @@ func TestThePresentKeysOutliveALearner(t *testing.T) {
 	}
 	var refused atomic.Int32
 	later := inFront(t, second, func(r *http.Request) (int, string) {
-		if r.URL.Query().Has("page") && refused.Add(1) <= 3 {
+		if r.URL.Path == "/query" && refused.Add(1) <= 3 {
 			return http.StatusServiceUnavailable, `{"type":"urn:paxos:stuck","status":503}`
 		}
 		return 0, ""

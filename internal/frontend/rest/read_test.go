@@ -4,20 +4,24 @@ package rest
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"testing"
 	"time"
 
+	"paxos/internal/store/query"
 	"paxos/kv"
 	"paxos/paxos"
-	"paxos/test/support/testutil"
 )
 
+// says returns a learner that answers a query with a status, and with the value 200 if that is a success.
 func says(status int) behave {
 	return func(w http.ResponseWriter, _ *http.Request, _ time.Duration) {
-		w.WriteHeader(status)
-		_, _ = fmt.Fprintf(w, "%d", status)
+		if w.WriteHeader(status); status != http.StatusOK {
+			_, _ = fmt.Fprintf(w, `{"type":"urn:paxos:test","status":%d}`, status)
+			return
+		}
+		found := query.Answer{Applied: 8, Responses: []kv.Response{{KVs: []kv.KeyValue{{Key: "k", Value: "200"}}}}}
+		_, _ = w.Write(found.Append(nil))
 	}
 }
 
@@ -75,14 +79,10 @@ func TestReadWaitsForItsTimeout(t *testing.T) {
 	}
 }
 
-// What client services hold back of an answer, and about what a page of values has (see packages relay and reads).
-const (
-	heldBytes   = 1 << 20
-	valuesBytes = 8 << 20
-)
+// valuesBytes is about the size of a page of values (see package reads).
+const valuesBytes = 8 << 20
 
-// A small answer is fetched again from another learner. Part of a large answer has already reached the reader.
-func TestTruncatedLargeAnswerIsNotTakenAsComplete(t *testing.T) {
+func TestTruncatedAnswerIsFetchedFromAnotherLearner(t *testing.T) {
 	t.Parallel()
 	breaks := func(size int) behave {
 		return func(w http.ResponseWriter, _ *http.Request, _ time.Duration) {
@@ -91,16 +91,11 @@ func TestTruncatedLargeAnswerIsNotTakenAsComplete(t *testing.T) {
 			panic(http.ErrAbortHandler)
 		}
 	}
-	f := newFakes(t, breaks(heldBytes), says(200))
-	if status, b := f.client.get(t, "/kv/k"); status != http.StatusOK || string(b) != "200" {
-		t.Errorf("a small one: %d, %d bytes", status, len(b))
-	}
-	f = newFakes(t, breaks(4*heldBytes), says(200))
-	r, err := web.Get("http://" + f.client.address + "/kv/k?timeout=20s")
-	testutil.Must(t, err)
-	defer func() { _ = r.Body.Close() }()
-	if b, err := io.ReadAll(r.Body); err == nil || len(b) >= 4*heldBytes {
-		t.Errorf("a large one: %d bytes, %v", len(b), err)
+	for _, size := range []int{100, 1 << 20, 4 << 20} {
+		f := newFakes(t, breaks(size), says(200))
+		if status, b := f.client.get(t, "/kv/k?timeout=20s"); status != http.StatusOK || string(b) != "200" {
+			t.Errorf("after an answer of %d bytes: %d, %d bytes", size, status, len(b))
+		}
 	}
 }
 

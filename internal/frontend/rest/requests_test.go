@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -154,6 +155,7 @@ func newFakes(t testing.TB, turns ...behave) *fakes {
 			if r.URL.Path == "/kv/~" { // a probe
 				return
 			}
+			_, _ = io.Copy(io.Discard, r.Body) // until then, the server does not notice that the client has left
 			told, err := time.ParseDuration(r.URL.Query().Get("timeout"))
 			testutil.Must(t, err)
 			f.mu.Lock()

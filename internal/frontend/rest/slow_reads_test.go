@@ -5,7 +5,6 @@ package rest
 import (
 	"encoding/json"
 	"net/http"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -92,7 +91,10 @@ func TestAReadOverTheStreamIsAnsweredAsARequestIs(t *testing.T) {
 		if c.header != "" {
 			headers = append(headers, c.header)
 		}
-		class := strconv.Itoa(c.status / 100) // the probe that follows a failure gets 404
+		class := "2" // the answer to a query for a missing key is a success
+		if c.status == 504 {
+			class = "5" // the probe that follows succeeds
+		}
 		before := w.learner.streamedAs(t, class)
 		got := w.askBoth(t, requestText("GET /kv/"+c.path, "", headers...))
 		// A read that the learner refers to an HTTP request is not counted.

@@ -91,6 +91,7 @@ func (r *request) forLearner(ctx context.Context, at attempt) (*http.Request, er
 	// An empty token is sent too, and means an anonymous caller. Without the header, the learner would act for the
 	// client service's certificate, which may have an operator's rights.
 	out.Header.Set("Authorization", "Bearer "+r.token)
+	out.Header["Idempotency-Key"] = nil // is not sent, but lets net/http repeat a POST if an idle connection was closed
 	maps.Copy(out.Header, r.header)
 	caller := budget.TicketOf(ctx).Caller()
 	if _, err := netip.ParseAddrPort(caller); err == nil {
