@@ -75,8 +75,8 @@ part_race() {
   prepare_race
   tests -race -cpu 1 -tags $full -skip "$large" $(packages -v -e "$single" -e "$apart" -e '\./test/cluster' \
     -e "$real" -e "$readers")
-  tests -race -tags $release -run 'LittleHappens|AMemoGives|ATableGives|EveryCrashStateIsRecovered|AViewStaysWhatItIs|'\
-'MachinesStartFromOneView|EachStateKnowsItsOwn|EveryTime' ./sim ./model ./test/crash ./kv
+  tests -race -tags $release -run 'LittleHappens|AMemoGives|ATableGives|EveryCrashStateIsRecovered|ViewIsReadable|'\
+'RestoreFromOneView|IdempotencyKeysAreIsolated|EveryTime' ./sim ./model ./test/crash ./kv
   tests -C bench -race -cpu 1 ./load
   [[ $noting ]] || drawn=$(grep -h -o -P '^func \KTest\w+' $(test_files -tags $full ./test/cluster) |
     awk -v first=$((PAXOS_SEED % 10)) 'NR % 10 == first { printf "|^%s$", $0 }')

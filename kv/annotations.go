@@ -2,17 +2,18 @@ package kv
 
 import "strings"
 
-// Annotation is a kind of hidden key in which a front end keeps what the store has no field for, such as Consul's
-// flags. Its subject is another key, whose rights are the annotation's too. Numbers are on disks: never reuse one.
+// Annotation is a kind of hidden key. A front end uses one for data that the store has no field for, such as Consul's
+// flags. An annotation describes another key, its subject, and needs the same rights as that key. The numbers are
+// stored on disk: never reuse one.
 type Annotation byte
 
 // The kinds of annotations.
 const (
-	// Lasting outlives its lease: when that ends, it is put again without one, if its subject is still there.
+	// Lasting outlives its lease. When the lease ends, it is put again without a lease, if its subject still exists.
 	Lasting Annotation = 'a'
 	// Catalog holds the registry of services. Its subjects exist only to carry the rights.
 	Catalog Annotation = 'c'
-	// Leased goes with its lease, like any key.
+	// Leased is deleted when its lease ends, like any key.
 	Leased Annotation = 'l'
 	// Public has any text for its subject. Every user may read it, and write it in a Flat transaction.
 	Public Annotation = 'p'
@@ -26,12 +27,12 @@ func OwnerKey(user string, lease LeaseID) string { return Owner.Key(user + "/" +
 
 const annotationPrefix = "\x00\xff\x02"
 
-// Key gives the key of a subject's annotation.
+// Key returns the key of a subject's annotation.
 func (a Annotation) Key(subject string) string {
 	return annotationPrefix + string([]byte{byte(a)}) + subject
 }
 
-// Span gives the span of the annotations of all subjects in a span.
+// Span returns the span of the annotations of all subjects in a span.
 func (a Annotation) Span(subjects Span) Span {
 	switch subjects.End {
 	case "":
@@ -42,7 +43,7 @@ func (a Annotation) Span(subjects Span) Span {
 	return Span{a.Key(subjects.Key), a.Key(subjects.End)}
 }
 
-// AnnotationOf is the inverse of Annotation.Key; ok is false of any other key.
+// AnnotationOf is the inverse of Annotation.Key. ok is false if key is not an annotation.
 func AnnotationOf(key string) (a Annotation, subject string, ok bool) {
 	rest, ok := strings.CutPrefix(key, annotationPrefix)
 	if !ok || rest == "" {
@@ -63,7 +64,8 @@ func subjectsOf(s Span) (a Annotation, subjects Span, ok bool) {
 	return a, Span{subjects.Key, end}, ok && last == a
 }
 
-// outlives reports whether a key stays when its lease ends. An annotation of an earlier life of its subject does not.
+// outlives reports whether a key is kept when its lease ends. An annotation is not kept if its subject was deleted and
+// created again since the annotation was written.
 func (v *View) outlives(leased *change) bool {
 	a, subject, ok := AnnotationOf(leased.key())
 	if !ok || a != Lasting {

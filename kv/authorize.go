@@ -9,16 +9,17 @@ import (
 	"paxos/paxos"
 )
 
-// AppendAs appends a command as one user gives it. The client service that made it knows who that is.
+// AppendAs appends a command with the identity of the user who sent it. The client service supplies that identity.
 func AppendAs(b []byte, who Identity, body []byte) []byte {
 	b = codec.PutUint(codec.PutBytes(append(b, bodyVersion, opAs), who.User), who.Generation)
 	return append(b, body...)
 }
 
-// HasUser reports whether a command says who gives it.
+// HasUser reports whether a command carries the identity of its user.
 func HasUser(body []byte) bool { return len(body) > 1 && body[0] == bodyVersion && body[1] == opAs }
 
-// withoutUser gives who gives a command, and the command. What is malformed stays as it is, and is no command.
+// withoutUser splits a body into the user's identity and the command. A malformed body is returned as it is, and then
+// fails to decode.
 func withoutUser(body []byte) (who Identity, command []byte) {
 	if !HasUser(body) {
 		return Identity{}, body
@@ -32,16 +33,16 @@ func withoutUser(body []byte) (who Identity, command []byte) {
 	return who, rest
 }
 
-// ownerMark begins the result of a command of a user: their name follows, and then what the result would be otherwise.
-// So only they are told what became of the command. No other result begins so, except that what a burn gives may, by
-// one chance in four billion: then only Root is told.
+// ownerMark begins the result of a user's command. The user's name follows, and then the result itself. The name keeps
+// other users from reading the outcome. Only the result of a burn can begin with these bytes by accident, with a chance
+// of one in four billion. Then only Root can read it.
 const ownerMark = "\x03as "
 
 func appendOwner(b []byte, user string) []byte {
 	return codec.PutBytes(append(b, ownerMark...), user)
 }
 
-// SplitOwner gives whose command a result is of, "" if it was nobody's, and the result.
+// SplitOwner splits a result into the user whose command produced it, or "", and the result itself.
 func SplitOwner(result []byte) (user string, rest []byte) {
 	marked, has := bytes.CutPrefix(result, []byte(ownerMark))
 	if !has {
@@ -55,8 +56,8 @@ func SplitOwner(result []byte) (user string, rest []byte) {
 	return user, rest
 }
 
-// ownerOf gives whose command an outcome is of. All parts of a bundle are one user's; one that came before, under its
-// idempotency key, may be another's, and then the parts have several owners, which is none.
+// ownerOf returns the user who owns an outcome. All parts of a bundle come from one user, but a part may repeat another
+// user's idempotency key and get that user's result. A bundle with several owners has the owner "".
 func ownerOf(o paxos.Outcome) string {
 	owner, _ := SplitOwner(o.Result)
 	first := true
@@ -70,17 +71,17 @@ func ownerOf(o paxos.Outcome) string {
 	return owner
 }
 
-// mayKnow says why somebody may not be told what became of a command, nil if they may.
-func (c caller) mayKnow(o paxos.Outcome) *Failure {
+// mayReadOutcome returns nil if the caller may read an outcome, and otherwise the failure.
+func (c caller) mayReadOutcome(o paxos.Outcome) *Failure {
 	if c.roles == nil || len(o.Result) == 0 || ownerOf(o) == c.name {
 		return nil
 	}
 	return failure(FailDenied, "user %q may not ask about a command of somebody else", c.name)
 }
 
-// readable gives the outcome of the caller's own command without the keys that they may no longer read. Results of
-// bundles and burns stay as they are: nobody is shown their keys.
-func (c caller) readable(o paxos.Outcome) paxos.Outcome {
+// filterOutcome removes the keys that the caller may no longer read from the outcome of the caller's own command.
+// Results of bundles and burns are not filtered, because their keys are never shown to users.
+func (c caller) filterOutcome(o paxos.Outcome) paxos.Outcome {
 	owner, encoded := SplitOwner(o.Result)
 	if c.roles == nil || owner == "" {
 		return o
@@ -107,8 +108,8 @@ func (c caller) removeUnreadable(responses []Response) {
 	}
 }
 
-// owned gives a result as the command's user has it. It is good until the next one.
-func (m *Machine) owned(result []byte) []byte {
+// withOwner marks a result with the user of the current command. The bytes are valid until the next call.
+func (m *Machine) withOwner(result []byte) []byte {
 	if m.caller.name == "" {
 		return result
 	}
@@ -116,62 +117,62 @@ func (m *Machine) owned(result []byte) []byte {
 	return m.ownedResult
 }
 
-// identifyCommand says who gives the next command.
+// identifyCommand sets m.caller and m.refusal for the next command.
 func (m *Machine) identifyCommand(o *operation) {
 	m.caller, m.refusal = caller{name: o.who.User}, nil
 	if !m.users.enabled {
 		return
 	}
 	switch o.other.(type) {
-	case Open, Touch: // a client service's own
+	case Open, Touch: // client services send these for themselves
 		return
 	}
-	if m.known.users != m.users || m.known.who != o.who {
-		m.known.users, m.known.who = m.users, o.who
-		m.known.caller, m.known.refusal = m.users.identify(o.who)
+	if m.cached.users != m.users || m.cached.who != o.who {
+		m.cached.users, m.cached.who = m.users, o.who
+		m.cached.caller, m.cached.refusal = m.users.identify(o.who)
 	}
-	m.caller, m.refusal = m.known.caller, m.known.refusal
+	m.caller, m.refusal = m.cached.caller, m.cached.refusal
 	m.caller.owners = m.Version() >= paxos.OwnersVersion
 }
 
-// knownCaller is what identify gave last: commands of one user come in a row.
-type knownCaller struct {
+// cachedCaller caches the last result of Users.identify, because one user's commands tend to come in a row.
+type cachedCaller struct {
 	users   *Users
 	who     Identity
 	caller  caller
 	refusal *Failure
 }
 
-// refuses says why the command's user may not do it, nil if they may.
-func (m *Machine) refuses(o *operation) *Failure {
+// authorize returns nil if the current command's user may execute o, and otherwise the failure.
+func (m *Machine) authorize(o *operation) *Failure {
 	switch {
 	case m.refusal != nil:
 		return m.refusal
 	case m.caller.roles == nil:
 		return nil
 	case o.other != nil:
-		return m.caller.refuses(&m.state, o.other)
+		return m.caller.authorize(&m.state, o.other)
 	}
 	for i := range o.plain.puts {
 		key := Span{Key: string(o.plain.puts[i].key)}
 		if fail := m.caller.may(MayWrite, key); fail != nil {
 			return fail
 		}
-		// Who may not read the key is not told what it is now.
-		o.plain.blind = o.plain.read && m.caller.may(MayRead, key) != nil
+		// A user who may not read the key does not get it back in the result.
+		o.plain.hideKey = o.plain.read && m.caller.may(MayRead, key) != nil
 	}
 	return nil
 }
 
-func (c caller) refuses(v *View, command any) *Failure {
+func (c caller) authorize(v *View, command any) *Failure {
 	switch o := command.(type) {
 	case appendValue:
 		return c.may(MayWrite, ValueSpan())
 	case Txn:
-		return c.refusesTxn(v, &o)
+		return c.authorizeTxn(v, &o)
 	case Flat:
 		c.flat = true
-		return c.refusesTxn(v, &o.Txn)
+		return c.authorizeTxn(v, &o.Txn)
 	case KeepAlive:
 		return c.mayUseLease(v, o.ID)
 	case Revoke:
@@ -184,14 +185,14 @@ func (c caller) refuses(v *View, command any) *Failure {
 		return c.may(MayReadWrite, o.Queue.Span(o.Name))
 	case Proclaim:
 		return c.may(MayReadWrite, o.Queue.Span(o.Name))
-	case burn, Skip, userCommand: // a command's name tells nothing of whose it would be
+	case burn, Skip, userCommand: // for a burn, the name does not show which user owns the command
 		return NotRoot(c.name)
 	}
 	return nil
 }
 
-// refusesTxn looks at both branches: which one is taken would tell something.
-func (c caller) refusesTxn(v *View, t *Txn) *Failure {
+// authorizeTxn checks both branches. Checking only the branch that is taken would reveal the result of the conditions.
+func (c caller) authorizeTxn(v *View, t *Txn) *Failure {
 	for _, f := range t.Fences {
 		if fail := c.may(MayRead, Locks.Span(f.Lock)); fail != nil {
 			return fail
@@ -204,7 +205,7 @@ func (c caller) refusesTxn(v *View, t *Txn) *Failure {
 	}
 	for _, ops := range [][]Op{t.Then, t.Else} {
 		for i := range ops {
-			if fail := c.refusesOp(v, ops, i); fail != nil {
+			if fail := c.authorizeOp(v, ops, i); fail != nil {
 				return fail
 			}
 		}
@@ -212,7 +213,7 @@ func (c caller) refusesTxn(v *View, t *Txn) *Failure {
 	return nil
 }
 
-func (c caller) refusesOp(v *View, ops []Op, i int) *Failure {
+func (c caller) authorizeOp(v *View, ops []Op, i int) *Failure {
 	switch o := &ops[i]; {
 	case o.Put != nil:
 		access := MayWrite
@@ -229,7 +230,7 @@ func (c caller) refusesOp(v *View, ops []Op, i int) *Failure {
 	case o.Range != nil:
 		fail := c.may(MayRead, o.Range.Span)
 		if fail != nil && readsBack(ops, i) {
-			o.Range = &Range{Span: o.Range.Span, CountOnly: true} // it is there: that is all they are told
+			o.Range = &Range{Span: o.Range.Span, CountOnly: true} // the user learns only that the key exists
 			return nil
 		}
 		return fail
@@ -238,10 +239,10 @@ func (c caller) refusesOp(v *View, ops []Op, i int) *Failure {
 	case o.Append != nil:
 		return c.may(MayReadWrite, Span{Key: o.Append.Key})
 	}
-	return c.refusesTxn(v, ops[i].Txn)
+	return c.authorizeTxn(v, ops[i].Txn)
 }
 
-// readsBack reports whether the read ops[i] gives only how a key is that was just put, without its value.
+// readsBack reports whether ops[i] only reads, without its value, the key that ops[i-1] has put.
 func readsBack(ops []Op, i int) bool {
 	return i > 0 && ops[i-1].Put != nil && *ops[i].Range == Range{Span: Span{Key: ops[i-1].Put.Key}, KeysOnly: true}
 }

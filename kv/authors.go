@@ -79,7 +79,7 @@ func (s *store) changesBackward(span Span, first Revision) iter.Seq[*change] {
 	return func(yield func(*change) bool) {
 		if (span.End == "" || span.End == span.Key+"\x00") && !isAnnotation(span.Key) {
 			c := cmp.Or(s.get(span.Key), s.lastMark(span.Key, math.MaxUint64))
-			for ; c != nil && c.mod >= first && yield(c); c = s.older(c) {
+			for ; c != nil && c.mod >= first && yield(c); c = s.previousChange(c) {
 			}
 			return
 		}
@@ -97,7 +97,7 @@ func isAnnotation(key string) bool {
 	return is
 }
 
-// LastChanges is that of the View, for the whole history.
+// LastChanges is like View.LastChanges, for the whole history.
 func (u UserView) LastChanges(s Span, limit int) (groups []ChangeGroup, more bool, fail *Failure) {
 	if fail := u.caller.may(MayRead, s); fail != nil {
 		return nil, false, fail

@@ -10,22 +10,22 @@ import (
 	"paxos/paxos"
 )
 
-// batchSize is how many commands a slot has under load, about.
+// batchSize is the typical number of commands in a slot under load.
 const batchSize = 64
 
-// loader applies puts as the edge makes them: each reads its key as it is
-// afterwards. Two client services send them, and confirm them a few slots later.
+// loader applies puts as front ends send them: each reads its key back. They come from two sessions, which confirm them
+// a few slots later.
 type loader struct {
-	*book
+	*testbed
 	keys  int
-	drawn bool // as the Go client's commands are
+	drawn bool // add idempotency keys, as the Go client does
 	next  [2]paxos.Sequence
 	count int
 	value string
 }
 
 func loaded(b testing.TB, keys int) *loader {
-	l := &loader{book: newBook(b), keys: keys, value: strings.Repeat("v", 256)}
+	l := &loader{testbed: newTestbed(b), keys: keys, value: strings.Repeat("v", 256)}
 	for l.count < keys {
 		l.slot(batchSize)
 	}
@@ -42,14 +42,14 @@ func (l *loader) entry(commands int) paxos.Entry {
 		t := kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: l.value}}, {Range: &kv.Range{Span: kv.Span{Key: key}, KeysOnly: true}}}}
 		e.Value.Commands[i] = paxos.Command{Session: paxos.SessionID(user + 1), Sequence: l.next[user] + openSequence,
 			Confirmed: max(l.next[user], 3*batchSize) - 3*batchSize + openSequence, Admitted: e.Slot, Body: kv.Encode(t)}
-		if l.drawn { // a time, and what is random
+		if l.drawn { // a time and a random part
 			e.Value.Commands[i].Key = fmt.Sprintf("%s%010d%016x", paxos.CallKeyPrefix, l.count/30, uint64(l.count)*0x9e3779b97f4a7c15)
 		}
 	}
 	return e
 }
 
-// bundled is the same entry as a stream brings it: each user's commands are one.
+// bundled returns e with each session's commands in one bundle, as a command stream sends them.
 func bundled(e paxos.Entry) paxos.Entry {
 	users := map[paxos.SessionID]*paxos.Command{}
 	parts := map[paxos.SessionID]kv.Bundle{}
@@ -75,7 +75,7 @@ func (l *loader) slot(commands int) {
 	}
 }
 
-// benchmarkPuts counts commands, not slots.
+// benchmarkPuts reports the time per command, not per slot.
 func benchmarkPuts(b *testing.B, keys, commands int, drawn, bundles bool, each func(i int, m *kv.Machine)) {
 	l := loaded(b, keys)
 	for l.drawn = drawn; drawn && l.count < keys+300_000; {

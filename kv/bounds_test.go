@@ -22,9 +22,9 @@ func failureOf(t *testing.T, o paxos.Outcome) string {
 	return res.Failure.Code
 }
 
-// A long list's answers once pushed other keys out of the table.
-func TestWhatIsRememberedOfAnAppendDoesNotGrowWithItsList(t *testing.T) {
-	b := newBook(t)
+// Otherwise the results of appends to a long list would push other keys out of the table.
+func TestAppendResultDoesNotGrowWithList(t *testing.T) {
+	b := newTestbed(t)
 	b.one(1, paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(putOne("l", `["`+strings.Repeat("x", 200<<10)+`"]`))})
 	before := b.m.Sizes().StoredBytes
 	o := b.one(1, keyed(appending(2, "l", "1"), "k"))
@@ -37,13 +37,13 @@ func TestWhatIsRememberedOfAnAppendDoesNotGrowWithItsList(t *testing.T) {
 	}
 }
 
-func TestAChosenKeyIsNeverForgottenForOthers(t *testing.T) {
-	b := newBook(t)
-	b.m.RememberKeys(3, 2, 1<<20)
+func TestChosenKeyIsNeverEvicted(t *testing.T) {
+	b := newTestbed(t)
+	b.m.LimitKeys(3, 2, 1<<20)
 	for i := range 3 {
 		b.one(1, keyed(put(1, paxos.Sequence(1+i), "v"), fmt.Sprint("k", i)))
 	}
-	for i := range 9 { // drawn ones come and go
+	for i := range 9 { // drawn keys replace each other
 		b.one(1, keyed(admitted(put(2, paxos.Sequence(1+i), "d"), b.m.Applied()), fmt.Sprint("call-", i)))
 	}
 	before := b.values()
@@ -62,16 +62,16 @@ func TestAChosenKeyIsNeverForgottenForOthers(t *testing.T) {
 	}
 	b.mustHold(before...)
 	want(t, "the first one, again", b.one(day, keyed(admitted(put(3, 3, "v"), 16), "k0")), paxos.Applied, 1, 0)
-	mustComeBack(t, b.m)
+	checkRoundTrip(t, b.m)
 	again := b.one(day+2, keyed(admitted(put(3, 4, "v"), 17), "k3"))
 	if want(t, "after a day", again, paxos.Applied, 17, 0); failureOf(t, again) != "" {
 		t.Error("there is room again")
 	}
 }
 
-func TestTooManyBytesOfKeysAreRefusedToo(t *testing.T) {
-	b := newBook(t)
-	b.m.RememberKeys(100, 100, 300)
+func TestKeyTableBoundsItsBytes(t *testing.T) {
+	b := newTestbed(t)
+	b.m.LimitKeys(100, 100, 300)
 	last := ""
 	for i := range 4 {
 		last = failureOf(t, b.one(1, keyed(put(1, paxos.Sequence(1+i), "v"), fmt.Sprint("k", i))))
@@ -81,8 +81,8 @@ func TestTooManyBytesOfKeysAreRefusedToo(t *testing.T) {
 	}
 }
 
-func TestADrawnKeyLivesTenMinutes(t *testing.T) {
-	b := newBook(t)
+func TestDrawnKeyExpiresAfterTenMinutes(t *testing.T) {
+	b := newTestbed(t)
 	b.one(0, keyed(put(1, 1, "x"), "call-x"))
 	want(t, "ten minutes later", b.one(10*minute, keyed(put(2, 1, "x"), "call-x")), paxos.Applied, 1, 0)
 	want(t, "an old copy, later", b.one(10*minute+1, keyed(put(2, 2, "x"), "call-x")), paxos.Late, 3, 0)
@@ -91,9 +91,9 @@ func TestADrawnKeyLivesTenMinutes(t *testing.T) {
 	b.mustHold("1.0:x", "4.0:x", "5.0:y")
 }
 
-func TestASessionsResultsAreBounded(t *testing.T) {
-	b := newBook(t)
-	b.m.Remember(900, 100)
+func TestSessionResultsAreBounded(t *testing.T) {
+	b := newTestbed(t)
+	b.m.LimitSessions(900, 100)
 	value := strings.Repeat("x", 300)
 	b.one(1, paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(putOne("k", value))})
 	read := func(sequence paxos.Sequence) paxos.Command {
@@ -106,40 +106,40 @@ func TestASessionsResultsAreBounded(t *testing.T) {
 	want(t, "the last but two", b.one(1, read(5)), paxos.Confirmed, 0, 0)
 	want(t, "the last but one", b.one(1, read(6)), paxos.Applied, 6, 0)
 	want(t, "the last", b.one(1, read(7)), paxos.Applied, 7, 0)
-	mustComeBack(t, b.m)
+	checkRoundTrip(t, b.m)
 }
 
-func TestTheLeastUsedSessionMakesRoom(t *testing.T) {
-	b := newBook(t)
-	b.m.Remember(1<<20, 9)
-	b.one(1, put(1, 1, "a")) // 2 was used before it, at the opening
+func TestSessionTableEvictsLeastRecentlyUsed(t *testing.T) {
+	b := newTestbed(t)
+	b.m.LimitSessions(1<<20, 9)
+	b.one(1, put(1, 1, "a")) // session 2 was last used earlier, when it was opened
 	b.one(1, open(77, 2))
 	if n := b.m.Sizes().Sessions; n != 9 {
 		t.Fatalf("%d sessions", n)
 	}
 	want(t, "the one that was closed", b.one(1, put(2, 1, "x")), paxos.Expired, 3, 0)
 	want(t, "the others", b.apply(1, put(1, 2, "b"), put(3, 1, "c"), put(77, 1, "d"))[2], paxos.Applied, 4, 2)
-	for i := range 20 { // names of sessions that nobody opens take room too
+	for i := range 20 { // a burn creates an entry even for a session that is never opened
 		b.one(1, paxos.Command{Session: 1, Sequence: paxos.Sequence(10 + i), Body: kv.Burn(paxos.CommandName{Session: paxos.SessionID(100 + i), Sequence: 1})})
 	}
 	if n := b.m.Sizes().Sessions; n != 9 {
 		t.Errorf("%d sessions", n)
 	}
 	want(t, "the one that is in use", b.one(1, put(1, 3, "e")), paxos.Applied, 25, 0)
-	mustComeBack(t, b.m)
+	checkRoundTrip(t, b.m)
 }
 
-func TestASessionThatIsInUseDoesNotMakeRoom(t *testing.T) {
-	b := newBook(t)
-	b.m.Remember(1<<20, 1)
+func TestSessionInUseIsNotEvicted(t *testing.T) {
+	b := newTestbed(t)
+	b.m.LimitSessions(1<<20, 1)
 	b.one(1, put(5, 1, "a"))
 	b.apply(1, open(77, 2), open(33, 2)) // used in one slot; 33 comes first in the table
 	want(t, "the one that made room", b.one(1, put(77, 1, "x")), paxos.Expired, 3, 0)
 	want(t, "the last one", b.one(1, admitted(put(33, 1, "b"), 4)), paxos.Applied, 4, 0)
 }
 
-func TestANameOfASessionThatIsNotOpenIsExpired(t *testing.T) {
-	b := newBook(t)
+func TestOutcomeOfClosedSessionIsExpired(t *testing.T) {
+	b := newTestbed(t)
 	b.one(0, put(1, 1, "x"))
 	b.one(day, put(2, 1, "y"))
 	b.one(day, maintain(kv.ExpireSession{Session: 1}))
@@ -151,7 +151,7 @@ func TestANameOfASessionThatIsNotOpenIsExpired(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want(t, "burnt", stands, paxos.Expired, 4, 0) // it was applied: burnt would be a lie
+	want(t, "burnt", stands, paxos.Expired, 4, 0) // it was applied, so Burnt would be false
 	if o, known := b.m.OutcomeOf(name); !known || o.Verdict != paxos.Expired {
 		t.Errorf("%+v, %v", o, known)
 	}
@@ -163,8 +163,8 @@ func TestANameOfASessionThatIsNotOpenIsExpired(t *testing.T) {
 	}
 }
 
-func TestACommandLooksAtSoManyKeysAndNoMore(t *testing.T) {
-	d := newDesk(t)
+func TestCommandVisitsAtMostMaxWorkKeys(t *testing.T) {
+	d := newDriver(t)
 	const keys, times = 2048, kv.MaxWork / 2048
 	for i := range keys / 512 {
 		var txn kv.Txn
@@ -192,7 +192,7 @@ func TestACommandLooksAtSoManyKeysAndNoMore(t *testing.T) {
 		},
 		"deletions": func(n int) (t kv.Txn) {
 			t.Then = []kv.Op{{Put: &kv.Put{Key: "a"}}}
-			for range n { // what is gone is not looked at again
+			for range n { // a repeated deletion visits nothing, so ranges use up the budget
 				t.Then = append(t.Then, past)
 			}
 			t.Then[n] = kv.Op{Delete: &kv.Delete{Span: kv.Prefix("k")}}
@@ -211,8 +211,8 @@ func TestACommandLooksAtSoManyKeysAndNoMore(t *testing.T) {
 	d.must(kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Prefix("k")}}}})
 }
 
-func TestAPageCostsWhatItGives(t *testing.T) {
-	d := newDesk(t)
+func TestRangeWithNoCountStopsAtLimit(t *testing.T) {
+	d := newDriver(t)
 	for i := range 50 {
 		d.must(putOne(fmt.Sprintf("k%02d", i), "v"))
 	}
@@ -229,7 +229,7 @@ func TestAPageCostsWhatItGives(t *testing.T) {
 			}
 		}
 	}
-	// One that looked at everything could not be done so often.
+	// Reads that visited all keys would exceed the budget.
 	page := kv.Op{Range: &kv.Range{Span: kv.Prefix("k"), Limit: 1, Revision: at, NoCount: true}}
 	txn := kv.Txn{}
 	for range 1000 {

@@ -10,37 +10,35 @@ import (
 	"paxos/paxos"
 )
 
-// Bundle is many plain commands as one: those that came to a client service
-// together. Each keeps its idempotency key, if it has one, under which it is
-// remembered; they take effect one after the other, or not, each as it would alone
-// and with a revision of its own. What a command costs besides, its name, its note
-// in the session and its place in every message, is paid once for all of them.
+// Bundle is one command made of many plain commands that reached a client service together. The parts take effect in
+// order. Each succeeds or fails as it would alone, gets its own revision, and keeps its idempotency key, if it has one.
+// They share the overhead of a command: its name, its entry in the session, and its place in every message.
 //
 // From paxos.MachinesVersion on, a part may also be a conditional put (see Flat.MayBundle).
 type Bundle []Part
 
-// Part is a command of a bundle, for which MayBundle holds.
+// Part is one command of a bundle. It must satisfy MayBundle.
 type Part struct {
 	Key  string // its idempotency key, "" for none
 	Body []byte
 }
 
-// MaxParts is the most that a bundle has.
+// MaxParts is the largest number of parts in a bundle.
 const MaxParts = 1024
 
-// MayBundle reports whether a command can be part of a bundle: if it sets keys, and
-// asks for nothing that may be large. One without an idempotency key sets a single key,
-// so it cannot fail: nobody could be told so later, when only the bundle's name is known.
+// MayBundle reports whether a command can be part of a bundle: it must set keys, and read nothing that may be large.
+// Without an idempotency key it must set a single key, so that it cannot fail. Its sender could not look up a failure
+// later, when only the bundle's name is known.
 func MayBundle(key string, body []byte) bool {
 	var room [1]plainPut
 	p, _, ok := readPlain(body, room[:0])
 	return ok && p.bundles(key) && len(key) <= paxos.MaxKeyBytes && utf8.ValidString(key)
 }
 
-func (p *plain) bundles(key string) bool { return key != "" || len(p.puts) == 1 }
+func (p *plainTxn) bundles(key string) bool { return key != "" || len(p.puts) == 1 }
 
-// mostConditions bounds the conditions of a conditional put in a bundle.
-const mostConditions = 4
+// maxConditions bounds the conditions of a conditional put in a bundle.
+const maxConditions = 4
 
 // MayBundle reports whether t is a conditional put: it compares single keys, then sets one key, or else reads at most
 // one. Kubernetes writes nothing else. Such a transaction can be part of a bundle, without an idempotency key.
@@ -48,7 +46,7 @@ const mostConditions = 4
 // All parts together read at most MaxResult. A part that would read more fails with FailResult and changes nothing, so
 // its sender can submit it again, alone.
 func (t *Flat) MayBundle() bool {
-	if len(t.Fences) > 0 || len(t.If) == 0 || len(t.If) > mostConditions || len(t.Then) != 1 || t.Then[0].Put == nil ||
+	if len(t.Fences) > 0 || len(t.If) == 0 || len(t.If) > maxConditions || len(t.Then) != 1 || t.Then[0].Put == nil ||
 		slices.ContainsFunc(t.If, func(c Compare) bool { return c.End != "" }) {
 		return false
 	}
@@ -64,7 +62,7 @@ func AppendBundle(b []byte, parts Bundle) []byte {
 	return b
 }
 
-// Commands is how many commands of users a body is.
+// Commands returns the number of parts if body is a bundle, and otherwise 1.
 func Commands(body []byte) int {
 	if _, body = withoutUser(body); !isBundle(body) {
 		return 1
@@ -77,16 +75,16 @@ func isBundle(body []byte) bool {
 	return len(body) > 2 && body[0] == bodyVersion && body[1] == opBundle
 }
 
-// part is one of a bundle as pieces of its body.
+// part is a parsed part of a bundle. Its slices refer to the bundle's body.
 type part struct {
 	key, body []byte
-	plain
+	plainTxn
 	update      update
 	isUpdate    bool
 	conditional any // a Flat; nil if the part is plain, or an update that need not be decoded yet
 }
 
-// readConditional returns the part's conditional put, or nil if it is none.
+// readConditional decodes the part as a conditional put. It returns nil if the part is something else.
 func (p *part) readConditional() any {
 	if t, err := DecodeFlat(p.body); err == nil && len(p.key) == 0 && t.MayBundle() {
 		return t
@@ -94,7 +92,8 @@ func (p *part) readConditional() any {
 	return nil
 }
 
-// eachPart reads the operands of a bundle. Room is for the puts of one part.
+// eachPart parses a bundle's operands, and calls f for each part. It appends the part's puts to room and passes the
+// result to f, which returns the slice to use for the next part.
 func eachPart(r *codec.Reader, room []plainPut, f func(p part, puts []plainPut) (again []plainPut)) {
 	n := r.Length(2, "parts")
 	if n == 0 || n > MaxParts {
@@ -103,7 +102,7 @@ func eachPart(r *codec.Reader, room []plainPut, f func(p part, puts []plainPut) 
 	for range n {
 		p := part{key: r.Bytes("idempotency key"), body: r.Bytes("command")}
 		var ok bool
-		if p.plain, room, ok = readPlain(p.body, room); !ok {
+		if p.plainTxn, room, ok = readPlain(p.body, room); !ok {
 			p.update, ok = readUpdate(p.body)
 			ok = ok && len(p.key) == 0
 			p.isUpdate = ok
@@ -134,7 +133,7 @@ func (m *Machine) readBundle(body []byte) (parts []part, err error) {
 	return m.parts[begin:len(m.parts):len(m.parts)], nil
 }
 
-// checkBundle says what is wrong with one.
+// checkBundle returns an error if a bundle is malformed or exceeds the limits.
 func (l Limits) checkBundle(body []byte) error {
 	var wrong error
 	var room [1]plainPut
@@ -151,7 +150,7 @@ func (l Limits) checkBundle(body []byte) error {
 		if p.operations() > l.Operations {
 			wrong = Oversize("a transaction of more than %d operations and conditions", l.Operations)
 		}
-		if err := l.plain(p.puts); err != nil {
+		if err := l.checkPuts(p.puts); err != nil {
 			wrong = err
 		}
 		return puts[:0]
@@ -162,11 +161,11 @@ func (l Limits) checkBundle(body []byte) error {
 	return wrong
 }
 
-// bundleVersion begins the result of a bundle, which is another than others have:
-// an outcome for each part.
+// bundleVersion is the first byte of a bundle's result, and differs from resultVersion. An outcome for each part
+// follows.
 const bundleVersion = 2
 
-func (m *Machine) bundle(at paxos.Outcome, parts []part) []byte {
+func (m *Machine) applyBundle(at paxos.Outcome, parts []part) []byte {
 	b := append(m.results[:0], bundleVersion)
 	for i := range parts {
 		p := &parts[i]
@@ -175,27 +174,27 @@ func (m *Machine) bundle(at paxos.Outcome, parts []part) []byte {
 		} else if p.isUpdate {
 			p.conditional = p.readConditional()
 		}
-		o := m.once(at, string(p.key), p.body,
-			&operation{plain: p.plain, other: p.conditional, part: true, room: MaxResult - len(b)})
+		o := m.executeOnce(at, string(p.key), p.body,
+			&operation{plain: p.plainTxn, other: p.conditional, part: true, room: MaxResult - len(b)})
 		b = codec.PutUint(codec.PutUint(append(b, byte(o.Verdict)), o.Slot), o.Position)
 		b = codec.PutBytes(b, o.Result)
 	}
-	if m.results = b; cap(b) > mostBuffered {
+	if m.results = b; cap(b) > maxBuffered {
 		m.results = nil
 	}
 	return append(make([]byte, 0, len(b)), b...)
 }
 
-// conditionalPut applies a part of a bundle. Its result is good until the next one.
+// conditionalPut applies a part of a bundle. The result is valid until the next command or part.
 func (m *Machine) conditionalPut(t Flat, room int) []byte {
 	result := m.txn(&t.Txn, newBudget(max(room, 0), MaxWork, true))
-	m.finish()
+	m.endRevision()
 	result.Revision = m.revision
-	return m.encoded(result)
+	return m.encodeResult(result)
 }
 
-// Unbundle gives the outcomes of a bundle's parts, in their order, from its own.
-// They share its memory. The error wraps ErrFormat.
+// Unbundle calls each with the outcome of every part of a bundle, in order. The outcomes share the memory of whole. The
+// error wraps ErrFormat.
 func Unbundle(whole paxos.Outcome, each func(paxos.Outcome)) error {
 	r := codec.NewReader(whole.Result)
 	if r.Enum(bundleVersion, "version") != bundleVersion {

@@ -13,16 +13,15 @@ import (
 	"paxos/paxos"
 )
 
-// parts are commands that came together: some keys come again, and some of those
-// with another body.
-func (d *dealer) parts() (list kv.Bundle) {
-	for range 1 + d.luck.Below(5) {
-		key := d.one("", "k1", "k2", "call-1", "call-2", fmt.Sprint("call-", d.luck.Below(1<<30)))
-		t := kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: d.one("a", "b", "c"), Value: d.one("", "v", "w")}}}}
-		if d.chance(2) {
+// parts draws the parts of a bundle. Some idempotency keys repeat, sometimes with another body.
+func (g *generator) parts() (list kv.Bundle) {
+	for range 1 + g.dice.Below(5) {
+		key := g.one("", "k1", "k2", "call-1", "call-2", fmt.Sprint("call-", g.dice.Below(1<<30)))
+		t := kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: g.one("a", "b", "c"), Value: g.one("", "v", "w")}}}}
+		if g.chance(2) {
 			t.Then = append(t.Then, kv.Op{Range: &kv.Range{Span: kv.Span{Key: t.Then[0].Put.Key}, KeysOnly: true}})
-		} else if key != "" && d.chance(2) {
-			t.Then = append(t.Then, kv.Op{Put: &kv.Put{Key: "a"}}) // it fails if that is put twice
+		} else if key != "" && g.chance(2) {
+			t.Then = append(t.Then, kv.Op{Put: &kv.Put{Key: "a"}}) // fails if "a" is put twice
 		}
 		list = append(list, kv.Part{Key: key, Body: kv.Encode(t)})
 	}
@@ -36,19 +35,19 @@ func outcomesOf(t fataler, whole paxos.Outcome) (list []paxos.Outcome) {
 	return list
 }
 
-func TestABundleDoesWhatItsCommandsWouldDoAlone(t *testing.T) {
+func TestBundleMatchesSeparateCommands(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		d := dealer{paxos.Dice(rapid.Uint64().Draw(t, "luck"))}
-		one, other := newBook(t), newBook(t)
+		g := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}
+		one, other := newTestbed(t), newTestbed(t)
 		var time paxos.LogTime
 		for sequence := paxos.Sequence(10); sequence < 400; sequence += 10 {
-			if time += paxos.LogTime(d.luck.Below(2) * minute); d.chance(8) {
-				body := kv.BurnKey(d.one("k1", "call-1", "call-3"))
-				for _, b := range []*book{one, other} {
+			if time += paxos.LogTime(g.dice.Below(2) * minute); g.chance(8) {
+				body := kv.BurnKey(g.one("k1", "call-1", "call-3"))
+				for _, b := range []*testbed{one, other} {
 					b.one(time, paxos.Command{Session: 1, Sequence: sequence - 1, Admitted: b.m.Applied(), Body: body})
 				}
 			}
-			parts := d.parts()
+			parts := g.parts()
 			bundle := paxos.Command{Session: 1, Sequence: sequence, Admitted: one.m.Applied(), Body: kv.Encode(parts)}
 			var alone []paxos.Command
 			for i, p := range parts {
@@ -79,18 +78,18 @@ func TestABundleDoesWhatItsCommandsWouldDoAlone(t *testing.T) {
 				}
 			}
 		}
-		if !bytes.Equal(one.m.Past(), other.m.Past()) {
+		if !bytes.Equal(one.m.EncodedHistory(), other.m.EncodedHistory()) {
 			t.Fatal("they hold other keys")
 		}
-		mustComeBack(t, one.m)
+		checkRoundTrip(t, one.m)
 	})
 }
 
-// A bundle of which one key might be forgotten takes no effect at all: then it may
-// come again under another name.
-func TestALateBundleChangesNothing(t *testing.T) {
-	b := newBook(t)
-	b.m.RememberKeys(math.MaxInt, 2, math.MaxInt)
+// If one of a bundle's keys may have been forgotten, the whole bundle has no effect. So it can be sent again under a
+// new name.
+func TestLateBundleChangesNothing(t *testing.T) {
+	b := newTestbed(t)
+	b.m.LimitKeys(math.MaxInt, 2, math.MaxInt)
 	bundle := func(sequence paxos.Sequence, at paxos.Slot, keys ...string) paxos.Outcome {
 		var parts kv.Bundle
 		for _, key := range keys {
@@ -100,8 +99,8 @@ func TestALateBundleChangesNothing(t *testing.T) {
 	}
 	early := b.m.Applied()
 	bundle(10, early, "call-1", "call-2", "call-3", "k1")
-	before := b.m.Past()
-	if o := bundle(11, early, "k2", "call-1"); o.Verdict != paxos.Late || !bytes.Equal(before, b.m.Past()) {
+	before := b.m.EncodedHistory()
+	if o := bundle(11, early, "k2", "call-1"); o.Verdict != paxos.Late || !bytes.Equal(before, b.m.EncodedHistory()) {
 		t.Errorf("what may have taken effect before: %+v", o)
 	}
 	if o := bundle(11, early, "k2", "k3"); o.Verdict != paxos.Applied {
@@ -112,11 +111,11 @@ func TestALateBundleChangesNothing(t *testing.T) {
 	}
 }
 
-// A bundle may note so many keys that others are forgotten: not before its own copies
-// of them have come.
-func TestABundleForgetsNoKeyOfItsOwn(t *testing.T) {
-	b := newBook(t)
-	b.m.RememberKeys(math.MaxInt, 2, math.MaxInt)
+// A bundle may add so many keys that older ones are forgotten. That must wait until all its parts are applied, because
+// a later part may repeat an older key.
+func TestBundleEvictsKeysOnlyAfterItsLastPart(t *testing.T) {
+	b := newTestbed(t)
+	b.m.LimitKeys(math.MaxInt, 2, math.MaxInt)
 	admitted, body := b.m.Applied(), kv.EncodePut("a", nil)
 	alone := b.one(1, paxos.Command{Session: 1, Sequence: 10, Admitted: admitted, Key: "call-1", Body: body})
 	var parts kv.Bundle
@@ -132,7 +131,7 @@ func TestABundleForgetsNoKeyOfItsOwn(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoBundle(t *testing.T) {
+func TestBundleRefusesInvalidParts(t *testing.T) {
 	good := kv.EncodePut("a", []byte("v"))
 	read := kv.Encode(kv.Txn{Then: []kv.Op{{Range: &kv.Range{Span: kv.Span{Key: "a"}}}}})
 	if kv.MayBundle("\xff", good) || kv.MayBundle("k", read) || kv.MayBundle("k", kv.Append("v")) {
@@ -156,7 +155,7 @@ func TestWhatIsNoBundle(t *testing.T) {
 			t.Errorf("%s is taken", about)
 		}
 	}
-	b := newBook(t)
+	b := newTestbed(t)
 	o := b.one(1, paxos.Command{Session: 1, Sequence: 10, Admitted: b.m.Applied(), Body: fine})
 	for n := range o.Result[1:] {
 		cut := paxos.Outcome{Result: o.Result[:n+1]}

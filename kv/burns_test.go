@@ -7,8 +7,8 @@ import (
 	"paxos/paxos"
 )
 
-func TestABurntKeyNeverTakesEffect(t *testing.T) {
-	b := newBook(t)
+func TestBurntKeyNeverTakesEffect(t *testing.T) {
+	b := newTestbed(t)
 	burn := paxos.Command{Session: 7, Sequence: 1, Body: kv.BurnKey("k")}
 	o := b.one(1, burn)
 	want(t, "the burning", o, paxos.Applied, 1, 0)
@@ -24,8 +24,8 @@ func TestABurntKeyNeverTakesEffect(t *testing.T) {
 	b.mustHold("4.0:z")
 }
 
-func TestBurningTooLateTellsWhatTookEffect(t *testing.T) {
-	b := newBook(t)
+func TestBurnOfAppliedCommandReturnsItsOutcome(t *testing.T) {
+	b := newTestbed(t)
 	b.one(1, keyed(put(1, 1, "x"), "k"))
 	for sequence, body := range [][]byte{kv.BurnKey("k"), kv.Burn(paxos.CommandName{Session: 1, Sequence: 1})} {
 		o := b.one(1, paxos.Command{Session: 7, Sequence: paxos.Sequence(sequence + 1), Admitted: 1, Body: body})
@@ -41,12 +41,12 @@ func TestBurningTooLateTellsWhatTookEffect(t *testing.T) {
 
 // A command may note two keys at once: its own is forgotten first only if it is
 // the first in the order of keys, as in a snapshot.
-func TestACommandMayBurnAnotherKeyThanItsOwn(t *testing.T) {
+func TestBurnKeyWithItsOwnIdempotencyKey(t *testing.T) {
 	for _, keys := range [][2]string{{"call-a", "call-b"}, {"call-b", "call-a"}, {"call-a", "call-a"}} {
-		b := newBook(t)
-		b.m.RememberKeys(9, 2, 1<<20)
+		b := newTestbed(t)
+		b.m.LimitKeys(9, 2, 1<<20)
 		b.one(1, keyed(paxos.Command{Session: 1, Sequence: 1, Body: kv.BurnKey(keys[1])}, keys[0]))
-		mustComeBack(t, b.m)
+		checkRoundTrip(t, b.m)
 		if keys[0] != keys[1] {
 			b.one(1, keyed(put(1, 2, "x"), "call-c")) // one too many
 		}
@@ -62,16 +62,16 @@ func TestACommandMayBurnAnotherKeyThanItsOwn(t *testing.T) {
 	}
 }
 
-func TestABurntNameNeverTakesEffect(t *testing.T) {
-	b := newBook(t)
+func TestBurntNameNeverTakesEffect(t *testing.T) {
+	b := newTestbed(t)
 	b.one(1, paxos.Command{Session: 7, Sequence: 1, Body: kv.Burn(paxos.CommandName{Session: 1, Sequence: 5})})
 	want(t, "the late command", b.one(1, keyed(put(1, 5, "x"), "k")), paxos.Burnt, 1, 0)
 	want(t, "its neighbour", b.one(1, keyed(put(1, 6, "x"), "k")), paxos.Applied, 3, 0)
 	b.mustHold("3.0:x")
 }
 
-func TestANameCanBeBurntBeforeItsSessionIsOpened(t *testing.T) {
-	b := newBook(t)
+func TestBurnBeforeSessionOpens(t *testing.T) {
+	b := newTestbed(t)
 	name := paxos.CommandName{Session: 77, Sequence: 1}
 	b.one(1, paxos.Command{Session: 7, Sequence: 1, Body: kv.Burn(name)})
 	want(t, "before the opening", b.one(1, put(77, 1, "x")), paxos.Expired, 1, 0)

@@ -9,8 +9,9 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// change is one change of one key. After its command has taken effect only the location of its value alters, so the
-// machine and all Views share it. It has 64 bytes, which is one cache line; a string in place of text would take more.
+// change is one put or deletion of one key. Once its command has taken effect, only the location of its value may be
+// modified, so the machine and all Views share it. It has 64 bytes, which is one cache line; a string in place of text
+// would take more.
 type change struct {
 	text      *byte // the key; while location is nil, the value follows it
 	location  atomic.Pointer[Location]
@@ -98,8 +99,9 @@ func (c *change) knownItems() int {
 	return 0
 }
 
-// again returns a change that shares the key and the value of old: a short command may keep many large values.
-func again(old *change) *change {
+// reuseValue returns a change that shares the key and the value of old. It does not copy them, because a short command
+// may keep many large values.
+func reuseValue(old *change) *change {
 	c := &change{text: old.text, keySize: old.keySize, valueSize: old.valueSize}
 	c.location.Store(old.Location())
 	return c
@@ -123,8 +125,10 @@ func (c *change) Value() string {
 
 func (c *change) valueInMemory() string { return c.prefix(c.keySize + c.valueSize)[c.keySize:] }
 
-// bare is keyValue without the value.
-func (c *change) bare() KeyValue { return KeyValue{c.key(), "", c.create, c.mod, c.version, c.lease} }
+// withoutValue is like keyValue, but leaves the value empty.
+func (c *change) withoutValue() KeyValue {
+	return KeyValue{c.key(), "", c.create, c.mod, c.version, c.lease}
+}
 
 func (c *change) keyValue() KeyValue {
 	return KeyValue{c.key(), c.Value(), c.create, c.mod, c.version, c.lease}

@@ -14,15 +14,14 @@ import (
 // Check is Limits.Check with the default limits.
 func Check(c paxos.Command) error { return Limits{}.Check(c) }
 
-// Check says what is wrong with a command, before it is proposed: a command
-// that cannot be read must never reach the log, and one that makes no sense
-// need not. What depends on the state, only Apply can tell.
+// Check validates a command before it is proposed. A command that cannot be decoded must never reach the log, and an
+// invalid one would waste space there. Only Apply can detect failures that depend on the state.
 func (l Limits) Check(c paxos.Command) error {
 	_, err := l.Examine(c)
 	return err
 }
 
-// Examine is Check, and tells from the same reading whether MayBundle holds.
+// Examine is like Check, and also reports whether the command satisfies MayBundle. It parses the body only once.
 func (l Limits) Examine(c paxos.Command) (bundles bool, err error) {
 	if c.Sequence == 0 {
 		return false, errors.New("a command's sequence begins at 1")
@@ -33,14 +32,14 @@ func (l Limits) Examine(c paxos.Command) (bundles bool, err error) {
 	if HasUser(c.Body) && c.Session != 0 {
 		_, c.Body = withoutUser(c.Body)
 	}
-	var room [1]plainPut // for most there is no need of more
+	var room [1]plainPut // most commands have a single put
 	if p, _, ok := readPlain(c.Body, room[:0]); ok && c.Session != 0 && p.operations() <= l.orDefaults().Operations {
-		return p.bundles(c.Key), l.orDefaults().plain(p.puts)
+		return p.bundles(c.Key), l.orDefaults().checkPuts(p.puts)
 	}
 	return false, l.checkOther(c)
 }
 
-// checkOther checks a command that is no plain put.
+// checkOther checks a command that is not a plain put.
 func (l Limits) checkOther(c paxos.Command) error {
 	if isBundle(c.Body) && c.Session != 0 {
 		if c.Key != "" {
@@ -79,7 +78,7 @@ func (l Limits) checkOther(c paxos.Command) error {
 	return l.orDefaults().check(o)
 }
 
-// SizeError says what is too large.
+// SizeError reports that a command exceeds a limit.
 type SizeError = codec.SizeError
 
 // Oversize returns a SizeError.
@@ -89,9 +88,9 @@ func tooManyOperations(most int) error {
 	return Oversize("a transaction of more than %d operations and conditions", most)
 }
 
-func (l Limits) plain(puts []plainPut) error {
+func (l Limits) checkPuts(puts []plainPut) error {
 	for i := range puts {
-		if err := errors.Join(l.writable(string(puts[i].key)), l.size(len(puts[i].value))); err != nil {
+		if err := errors.Join(l.checkWritable(string(puts[i].key)), l.checkSize(len(puts[i].value))); err != nil {
 			return err
 		}
 	}
@@ -115,7 +114,7 @@ func (l Limits) orDefaults() Limits {
 func (l Limits) check(o any) error {
 	switch o := o.(type) {
 	case appendValue:
-		return l.value(string(o))
+		return l.checkValue(string(o))
 	case burnKey:
 		if len(o) == 0 || len(o) > paxos.MaxKeyBytes {
 			return fmt.Errorf("an idempotency key is UTF-8 of 1 to %d bytes", paxos.MaxKeyBytes)
@@ -132,32 +131,32 @@ func (l Limits) check(o any) error {
 			return errors.New("only a restore may compare the deletion of a key")
 		}
 		left := l.Operations
-		return l.txn(&o, &left)
+		return l.checkTxn(&o, &left)
 	case Flat:
 		l.ValueBytes = l.FlatValueBytes()
 		left := l.Operations
-		return l.txn(&o.Txn, &left)
+		return l.checkTxn(&o.Txn, &left)
 	case Renew:
 		if len(o.IDs) == 0 || len(o.IDs) > MaxRenewals {
 			return fmt.Errorf("one command renews 1 to %d leases, not %d", MaxRenewals, len(o.IDs))
 		}
 	case Grant:
-		return ttl(o.TTL)
+		return checkTTL(o.TTL)
 	case Skip:
-		return l.skip(o)
+		return l.checkSkip(o)
 	case Acquire:
-		if o.TTL != 0 || o.Lease == 0 { // 0: it counts on its lease
-			if err := ttl(o.TTL); err != nil {
+		if o.TTL != 0 || o.Lease == 0 { // an Acquire with an existing lease needs no TTL
+			if err := checkTTL(o.TTL); err != nil {
 				return err
 			}
 		}
-		return errors.Join(queueName(o.Name), l.value(o.Value))
+		return errors.Join(checkQueueName(o.Name), l.checkValue(o.Value))
 	case userCommand:
-		return errors.Join(o.check(), l.permission(o))
+		return errors.Join(o.check(), l.checkPermission(o))
 	case Release:
-		return queueName(o.Name)
+		return checkQueueName(o.Name)
 	case Proclaim:
-		return errors.Join(queueName(o.Name), l.value(o.Value))
+		return errors.Join(checkQueueName(o.Name), l.checkValue(o.Value))
 	}
 	return nil
 }
@@ -183,46 +182,46 @@ func (t *Txn) comparesDeletion() bool {
 		slices.ContainsFunc(t.Then, nested) || slices.ContainsFunc(t.Else, nested)
 }
 
-// permission checks the span of a permission.
-func (l Limits) permission(c userCommand) error {
+// checkPermission checks the span of a GrantPermission.
+func (l Limits) checkPermission(c userCommand) error {
 	if c, ok := c.(GrantPermission); ok {
-		return l.span(c.Span)
+		return l.checkSpan(c.Span)
 	}
 	return nil
 }
 
-func ttl(t paxos.LogTime) error {
+func checkTTL(t paxos.LogTime) error {
 	if t < MinTTL || t > MaxTTL {
 		return fmt.Errorf("a lease's time to live is from %d to %d ms, not %d", MinTTL, MaxTTL, t)
 	}
 	return nil
 }
 
-func expiry(p *Put) error {
+func checkExpiry(p *Put) error {
 	switch {
 	case p.TTL == 0:
 		return nil
 	case p.Lease != 0 || p.KeepLease:
 		return errors.New("a put cannot have both a time to live and a lease")
 	}
-	return ttl(p.TTL)
+	return checkTTL(p.TTL)
 }
 
 // MaxNameBytes bounds the name of a lock or an election.
 const MaxNameBytes = 512
 
-func plainName(name string) bool {
+func isQueueName(name string) bool {
 	return name != "" && len(name) <= MaxNameBytes && utf8.ValidString(name) && !strings.Contains(name, "/")
 }
 
-func queueName(name string) error {
-	if !plainName(name) {
+func checkQueueName(name string) error {
+	if !isQueueName(name) {
 		return fmt.Errorf("a lock's or election's name is UTF-8 of 1 to %d bytes without \"/\"", MaxNameBytes)
 	}
 	return nil
 }
 
-func (l Limits) key(key string) error {
+func (l Limits) checkKey(key string) error {
 	if key == "" {
 		return errors.New("a key has at least one byte")
 	}
@@ -232,9 +231,8 @@ func (l Limits) key(key string) error {
 	return nil
 }
 
-// reserved are the prefixes of keys that only the store itself writes: the log of
-// values, and the queues of locks and elections. Anybody may read, watch and
-// delete them.
+// reserved lists the prefixes of the keys that only the store itself writes: the log of values, and the queues of locks
+// and elections. Users may still read, watch and delete these keys.
 var reserved = []string{valuePrefix, lockPrefix, electionPrefix}
 
 // Reserved reports whether only the store itself writes a key.
@@ -242,51 +240,51 @@ func Reserved(key string) bool {
 	return slices.ContainsFunc(reserved, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 }
 
-// writable is a key that a user may write.
-func (l Limits) writable(key string) error {
+// checkWritable returns an error if users may not write a key.
+func (l Limits) checkWritable(key string) error {
 	for _, prefix := range reserved {
 		if strings.HasPrefix(key, prefix) {
 			return fmt.Errorf("keys that begin with %q are reserved for the store", prefix)
 		}
 	}
-	return l.key(key)
+	return l.checkKey(key)
 }
 
-func (l Limits) value(value string) error { return l.size(len(value)) }
+func (l Limits) checkValue(value string) error { return l.checkSize(len(value)) }
 
-func (l Limits) size(value int) error {
+func (l Limits) checkSize(value int) error {
 	if value > l.ValueBytes {
 		return Oversize("a value of %d bytes, at most %d are allowed", value, l.ValueBytes)
 	}
 	return nil
 }
 
-func (l Limits) span(s Span) error {
+func (l Limits) checkSpan(s Span) error {
 	if len(s.End) > l.KeyBytes {
 		return Oversize("a range end of %d bytes, at most %d are allowed", len(s.End), l.KeyBytes)
 	}
-	return l.key(s.Key)
+	return l.checkKey(s.Key)
 }
 
-// txn takes the transaction's operations, conditions and fences out of what is
-// left of those that are allowed.
-func (l Limits) txn(t *Txn, left *int) error {
+// checkTxn checks a transaction. It subtracts its operations, conditions and fences from *left, which nested
+// transactions share.
+func (l Limits) checkTxn(t *Txn, left *int) error {
 	if *left -= len(t.Fences) + len(t.If) + len(t.Then) + len(t.Else); *left < 0 {
 		return tooManyOperations(l.Operations)
 	}
 	for _, f := range t.Fences {
-		if err := queueName(f.Lock); err != nil {
+		if err := checkQueueName(f.Lock); err != nil {
 			return err
 		}
 	}
 	for i := range t.If {
-		if err := errors.Join(l.span(t.If[i].Span), l.value(t.If[i].Value)); err != nil {
+		if err := errors.Join(l.checkSpan(t.If[i].Span), l.checkValue(t.If[i].Value)); err != nil {
 			return err
 		}
 	}
 	for _, ops := range [][]Op{t.Then, t.Else} {
 		for i := range ops {
-			if err := l.op(&ops[i], left); err != nil {
+			if err := l.checkOp(&ops[i], left); err != nil {
 				return err
 			}
 		}
@@ -294,19 +292,19 @@ func (l Limits) txn(t *Txn, left *int) error {
 	return nil
 }
 
-func (l Limits) op(o *Op, left *int) error {
+func (l Limits) checkOp(o *Op, left *int) error {
 	switch {
 	case o.Put != nil:
 		if o.Put.KeepValue && o.Put.Value != "" || o.Put.KeepLease && o.Put.Lease != 0 {
 			return errors.New("a put cannot both keep and set its value or lease")
 		}
-		return errors.Join(l.writable(o.Put.Key), l.value(o.Put.Value), expiry(o.Put))
+		return errors.Join(l.checkWritable(o.Put.Key), l.checkValue(o.Put.Value), checkExpiry(o.Put))
 	case o.Delete != nil:
-		return l.span(o.Delete.Span)
+		return l.checkSpan(o.Delete.Span)
 	case o.Range != nil:
-		return l.span(o.Range.Span)
+		return l.checkSpan(o.Range.Span)
 	case o.Increment != nil:
-		return l.writable(o.Increment.Key)
+		return l.checkWritable(o.Increment.Key)
 	case o.Append != nil:
 		if fault := itemFault(o.Append.Item); fault != "" {
 			return errors.New(fault)
@@ -315,13 +313,13 @@ func (l Limits) op(o *Op, left *int) error {
 			return Oversize("an append with a list limit of %d bytes; 1 to %d are allowed",
 				o.Append.Limit, most)
 		}
-		return errors.Join(l.writable(o.Append.Key), l.value(o.Append.Item))
+		return errors.Join(l.checkWritable(o.Append.Key), l.checkValue(o.Append.Item))
 	}
-	return l.txn(o.Txn, left)
+	return l.checkTxn(o.Txn, left)
 }
 
-// Frees reports whether a command only frees room, so that it is taken when
-// the disks are almost full; false if it cannot be read.
+// Frees reports whether a command adds no data, so that it is accepted even when the disks are almost full. It returns
+// false for a malformed command.
 func Frees(body []byte) bool {
 	if _, body = withoutUser(body); isBundle(body) {
 		return false

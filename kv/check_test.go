@@ -10,7 +10,7 @@ import (
 
 func ops(list ...kv.Op) kv.Txn { return kv.Txn{Then: list} }
 
-func TestCheckKeepsNonsenseOut(t *testing.T) {
+func TestCheckRefusesInvalidCommands(t *testing.T) {
 	deep := ops()
 	for range kv.MaxDepth {
 		inner := deep
@@ -66,7 +66,7 @@ func TestCheckKeepsNonsenseOut(t *testing.T) {
 
 func ptr[T any](v T) *T { return &v }
 
-func TestOnlyMaintenanceHasNoSession(t *testing.T) {
+func TestCheckRequiresSessionExceptForMaintenance(t *testing.T) {
 	for _, body := range bodies() {
 		name := paxos.Command{Sequence: 1, Body: body}
 		op := body[1]
@@ -84,7 +84,7 @@ func TestOnlyMaintenanceHasNoSession(t *testing.T) {
 	}
 }
 
-func TestOnlyWhatFreesRoomFrees(t *testing.T) {
+func TestFreesOnlyCommandsThatAddNoData(t *testing.T) {
 	for _, body := range bodies() {
 		if op := body[1]; op != 6 {
 			if want := op != 1 && op != 7 && op != 12 && op != 14 && op != 16; kv.Frees(body) != want {
@@ -108,7 +108,7 @@ func TestOnlyWhatFreesRoomFrees(t *testing.T) {
 	}
 }
 
-func TestKeysOfTheStoreItselfAreNotWritten(t *testing.T) {
+func TestCheckRefusesWritesToReservedKeys(t *testing.T) {
 	for _, key := range []string{"values/00000000000000000002-000000", "locks/l/x", "elections/e/x"} {
 		for _, op := range []kv.Op{{Put: &kv.Put{Key: key}}, {Increment: &kv.Increment{Key: key, By: 1}}, {Append: &kv.ListAppend{Key: key, Item: "1"}}} {
 			for _, body := range [][]byte{kv.Encode(kv.Txn{Then: []kv.Op{op}}), kv.Encode(kv.Txn{Else: []kv.Op{{Txn: &kv.Txn{Else: []kv.Op{op}}}}})} {

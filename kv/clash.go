@@ -1,26 +1,25 @@
 package kv
 
-// claims are the keys that a branch would write.
-type claims struct {
+// writeSet holds the keys that a branch of a transaction would put or delete.
+type writeSet struct {
 	puts []string
-	put  map[string]bool // the same
+	put  map[string]bool // puts, as a set
 	dels []Span
-	flat bool // they are of a Flat transaction
+	flat bool // the transaction is a Flat
 }
 
-// deletes reports whether the deletion of a span is one of a key.
-func (c *claims) deletes(s Span, key string) bool { return s.has(key) && (!c.flat || s.Shows(key)) }
+// deletes reports whether deleting s would delete key.
+func (c *writeSet) deletes(s Span, key string) bool { return s.has(key) && (!c.flat || s.Shows(key)) }
 
-// clash refuses a transaction one of whose branches puts a key twice, or puts
-// a key and deletes a span that has it, in whatever order. (etcd lets nested
-// transactions delete what others next to them put; but then a key has two
-// changes in one revision.) Two deletions of a key are one.
-func clash(t *Txn, flat bool) *Failure {
+// checkDuplicateKeys refuses a transaction if one of its branches puts a key twice, or both puts a key and deletes a
+// span that contains it, in either order. Deleting a key twice is allowed. (etcd lets a nested transaction delete a key
+// that its sibling puts, but then the key has two changes in one revision.)
+func checkDuplicateKeys(t *Txn, flat bool) *Failure {
 	if len(t.Then) <= 1 && len(t.Else) <= 1 && !nests(t.Then) && !nests(t.Else) {
 		return nil
 	}
 	for _, ops := range [][]Op{t.Then, t.Else} {
-		if _, fail := claimed(ops, flat); fail != nil {
+		if _, fail := writeSetOf(ops, flat); fail != nil {
 			return fail
 		}
 	}
@@ -29,10 +28,10 @@ func clash(t *Txn, flat bool) *Failure {
 
 func nests(ops []Op) bool { return len(ops) > 0 && ops[0].Txn != nil }
 
-func claimed(ops []Op, flat bool) (claims, *Failure) {
-	all := claims{put: map[string]bool{}, flat: flat}
+func writeSetOf(ops []Op, flat bool) (writeSet, *Failure) {
+	all := writeSet{put: map[string]bool{}, flat: flat}
 	for i := range ops {
-		var own claims
+		var own writeSet
 		switch o := &ops[i]; {
 		case o.Put != nil:
 			own.puts = []string{o.Put.Key}
@@ -44,26 +43,26 @@ func claimed(ops []Op, flat bool) (claims, *Failure) {
 			own.dels = []Span{o.Delete.Span}
 		case o.Txn != nil:
 			var fail *Failure
-			if own, fail = nestedClaims(o.Txn, flat); fail != nil {
-				return claims{}, fail
+			if own, fail = nestedWriteSet(o.Txn, flat); fail != nil {
+				return writeSet{}, fail
 			}
 		}
 		if fail := all.add(own); fail != nil {
-			return claims{}, fail
+			return writeSet{}, fail
 		}
 	}
 	return all, nil
 }
 
-// nestedClaims are those of either branch, only one of which is taken.
-func nestedClaims(t *Txn, flat bool) (claims, *Failure) {
-	then, fail := claimed(t.Then, flat)
+// nestedWriteSet returns the union of both branches. They cannot conflict with each other, because only one is taken.
+func nestedWriteSet(t *Txn, flat bool) (writeSet, *Failure) {
+	then, fail := writeSetOf(t.Then, flat)
 	if fail != nil {
-		return claims{}, fail
+		return writeSet{}, fail
 	}
-	other, fail := claimed(t.Else, flat)
+	other, fail := writeSetOf(t.Else, flat)
 	if fail != nil {
-		return claims{}, fail
+		return writeSet{}, fail
 	}
 	for _, key := range other.puts {
 		if !then.put[key] {
@@ -74,7 +73,7 @@ func nestedClaims(t *Txn, flat bool) (claims, *Failure) {
 	return then, nil
 }
 
-func (all *claims) add(own claims) *Failure {
+func (all *writeSet) add(own writeSet) *Failure {
 	for _, key := range own.puts {
 		if all.put[key] {
 			return putTwice(key)

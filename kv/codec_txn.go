@@ -20,7 +20,7 @@ const (
 	kindExpiring  = 9 // a Put with a TTL
 )
 
-// AppendTxn appends what Encode gives of a transaction.
+// AppendTxn appends Encode(t) to b.
 func AppendTxn(b []byte, t Txn) []byte { return putTxn(append(b, bodyVersion, opTxn), t) }
 
 func putTxn(b []byte, t Txn) []byte {
@@ -34,8 +34,8 @@ func putFence(b []byte, f Fence) []byte { return codec.PutUint(codec.PutBytes(b,
 
 func readFence(r *codec.Reader) Fence { return Fence{r.String("lock"), Revision(r.Uint("token"))} }
 
-// room is about how long the binary form of a transaction of puts and ranges is.
-func (t *Txn) room() int {
+// encodedSize estimates the encoded bytes of a transaction of puts and ranges.
+func (t *Txn) encodedSize() int {
 	n := 16
 	for i := range t.If {
 		n += 16 + len(t.If[i].Key)
@@ -53,8 +53,8 @@ func (t *Txn) room() int {
 	return n
 }
 
-// mostOperations is what a Flat may have with the highest value of the setting --max-operations.
-const mostOperations = FlatOperations << 14
+// maxOperations is the number of operations that a Flat may have with the highest value of --max-operations.
+const maxOperations = FlatOperations << 14
 
 // txnReader reads a transaction, and stops after a number of operations, conditions and fences. Each of these takes up
 // to 50 times as much memory as its binary form.
@@ -74,7 +74,7 @@ func counted[T any](t *txnReader, read func(*codec.Reader) T) func(*codec.Reader
 	}
 }
 
-// txn reads a transaction that stands depth deep.
+// txn reads a transaction at a depth of nesting. The outermost has depth 1.
 func (t *txnReader) txn(depth int) Txn {
 	if depth > MaxDepth {
 		t.Fail("transactions are nested too deep")

@@ -11,9 +11,8 @@ import (
 	"paxos/paxos"
 )
 
-// The binary form of a command's body: a version, an operation, its operands.
-// Numbers are in logs on disks: never reuse one. Package rsm has 4, 5, 15 and 17 to 19, and rsm/custom those from 64
-// on.
+// A command's body is encoded as a version, an operation and its operands. The numbers are stored in logs on disk:
+// never reuse one. Package rsm uses 4, 5, 15 and 17 to 19, and rsm/custom uses 64 and above.
 const (
 	bodyVersion = rsm.BodyVersion
 
@@ -31,7 +30,7 @@ const (
 	opProclaim  = 14
 	opBundle    = 16
 
-	opAs               = 20 // before the command that a user gives
+	opAs               = 20 // wraps a command with the identity of its user
 	opEnableUsers      = 21
 	opDisableUsers     = 22
 	opAddUser          = 23
@@ -62,8 +61,8 @@ const (
 	opSkip = 39
 )
 
-// ErrUnknownCommand is wrapped by the error of a command that this version
-// does not know. Who applies such a command must stop.
+// ErrUnknownCommand is wrapped by the error for a command that this release cannot decode. A learner that finds such a
+// command in the log must stop.
 var ErrUnknownCommand = rsm.ErrUnknownCommand
 
 // These commands are the same for every state machine.
@@ -78,45 +77,43 @@ type (
 	Raise = rsm.Raise
 )
 
-// What only functions make: commands that are older than the others, with
-// operands that are not delimited.
+// These commands are encoded by Append, BurnKey and Burn, not by Encode. They have an older format, whose operands have
+// no length prefix.
 type (
 	appendValue string
 	burnKey     string
 	burn        paxos.CommandName
 )
 
-// Append is the body of a command that appends a value to the log of values.
+// Append returns the body of a command that appends a value to the log of values.
 func Append(value string) []byte {
 	return append([]byte{bodyVersion, opAppend}, value...)
 }
 
-// BurnKey is the body of a command after which no command with this
-// idempotency key takes effect, unless one did before.
+// BurnKey returns the body of a command that cancels an idempotency key. No command with that key takes effect
+// afterwards. If one has already taken effect, the burn changes nothing.
 func BurnKey(key string) []byte {
 	return append([]byte{bodyVersion, opBurnKey}, key...)
 }
 
-// Burn is the body of a command after which the named command does not take
-// effect, unless it did before.
+// Burn returns the body of a command that cancels the named command, unless that has already taken effect.
 func Burn(name paxos.CommandName) []byte {
 	b := binary.BigEndian.AppendUint64([]byte{bodyVersion, opBurn}, uint64(name.Session))
 	return binary.BigEndian.AppendUint64(b, uint64(name.Sequence))
 }
 
-// Encode is the body of a command: Open, Touch, ExpireSession, Txn, Flat, Bundle, Grant,
-// KeepAlive, Renew, Revoke, Expire, Compact, Acquire, Release, Proclaim, Raise, paxos.Configure,
-// paxos.Hold, Limit, MoveValues, Skip, or one that changes users.
-// It panics on any other type. Whether the command makes sense, Check tells.
+// Encode returns the body of a command: Open, Touch, ExpireSession, Txn, Flat, Bundle, Grant, KeepAlive, Renew, Revoke,
+// Expire, Compact, Acquire, Release, Proclaim, Raise, paxos.Configure, paxos.Hold, Limit, MoveValues, Skip, or a
+// command that changes users. It panics on any other type. Use Check to validate the command.
 func Encode(command any) []byte {
 	b := []byte{bodyVersion, 0}
 	switch c := command.(type) {
 	case Open, Touch, ExpireSession, Raise, paxos.Configure, paxos.Hold:
 		return rsm.Encode(c)
 	case Txn:
-		b = AppendTxn(make([]byte, 0, c.room()), c)
+		b = AppendTxn(make([]byte, 0, c.encodedSize()), c)
 	case Flat:
-		b = putTxn(append(make([]byte, 0, c.room()), bodyVersion, opFlat), c.Txn)
+		b = putTxn(append(make([]byte, 0, c.encodedSize()), bodyVersion, opFlat), c.Txn)
 	case Renew:
 		b[1] = opRenew
 		b = codec.PutList(b, c.IDs, codec.PutID[LeaseID])
@@ -170,14 +167,14 @@ func Encode(command any) []byte {
 	return b
 }
 
-// decode is the inverse of Encode, Append, Burn and BurnKey. It is strict:
-// what it takes, they give back byte for byte.
+// decode is the inverse of Encode, Append, Burn and BurnKey. It is strict: encoding its result reproduces body byte for
+// byte.
 func decode(body []byte) (any, error) { return decodeWithin(body, math.MaxInt) }
 
 // decodeWithin is like decode, but refuses a transaction of more than most operations and conditions.
 func decodeWithin(body []byte, most int) (any, error) {
 	if len(body) < 2 || body[0] != bodyVersion {
-		return rsm.Decode(body) // which says what is wrong
+		return rsm.Decode(body) // returns the error
 	}
 	op, rest := body[1], body[2:]
 	switch op {

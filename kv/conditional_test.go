@@ -11,20 +11,20 @@ import (
 	"paxos/paxos"
 )
 
-// conditionalPut is what Kubernetes writes.
+// conditionalPut returns the kind of transaction that Kubernetes writes.
 func conditionalPut(key, value string, version uint64) []byte {
 	span := kv.Span{Key: key}
 	return kv.Encode(kv.Flat{Txn: kv.Txn{If: []kv.Compare{{Span: span, Target: kv.TargetVersion, Number: version}},
 		Then: []kv.Op{{Put: &kv.Put{Key: key, Value: value}}}, Else: []kv.Op{{Range: &kv.Range{Span: span}}}}})
 }
 
-func TestBundleOfConditionalPutsDoesWhatTheyWouldDoAlone(t *testing.T) {
+func TestBundleOfConditionalPutsMatchesSeparateCommands(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		d := dealer{paxos.Dice(rapid.Uint64().Draw(t, "luck"))}
-		one, other := newBook(t), newBook(t)
-		parts := d.parts()
+		g := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}
+		one, other := newTestbed(t), newTestbed(t)
+		parts := g.parts()
 		for range 12 {
-			body := conditionalPut(d.one("a", "b"), d.one("v", "w"), uint64(d.luck.Below(3)))
+			body := conditionalPut(g.one("a", "b"), g.one("v", "w"), uint64(g.dice.Below(3)))
 			parts = append(parts, kv.Part{Body: body})
 		}
 		var alone []paxos.Command
@@ -46,7 +46,7 @@ func TestBundleOfConditionalPutsDoesWhatTheyWouldDoAlone(t *testing.T) {
 }
 
 func TestBundleBoundsWhatItsConditionalPutsRead(t *testing.T) {
-	b := newBook(t)
+	b := newTestbed(t)
 	large := strings.Repeat("v", kv.MaxResult*2/3)
 	stale := kv.Part{Body: conditionalPut("a", "", 0)}
 	parts := kv.Bundle{{Body: conditionalPut("a", large, 0)}, stale, stale, {Body: conditionalPut("b", "v", 0)}}

@@ -9,38 +9,36 @@ import (
 	"paxos/paxos"
 )
 
-// Contents is what a state holds, in numbers.
+// Contents counts the objects in a state.
 type Contents struct {
-	Slot      paxos.Slot // the last one whose effects are in it
-	Revision  Revision
-	Compacted Revision // below it the history is forgotten; 0 if none is
-	Keys      int      // all of them: those of locks, elections and the log of values too
-	Values    int      // of the log of values
-	Locks     int      // that are held
-	Elections int      // that have a leader
-	Leases    int
-	Sessions  int
-	// IdempotencyKeys are those that are remembered.
+	Slot            paxos.Slot // the last applied slot
+	Revision        Revision
+	Compacted       Revision // the history below it is gone; 0 if nothing is compacted
+	Keys            int      // including those of locks, elections and the log of values
+	Values          int      // of the log of values
+	Locks           int      // that are held
+	Elections       int      // that have a leader
+	Leases          int
+	Sessions        int
 	IdempotencyKeys int
 }
 
-// Counter counts what a state in its binary form holds while it is written to the Counter.
-// It takes no more memory for a large state. It checks little: that is for Read.
+// Counter is an io.Writer that computes the Contents of an encoded state. Its memory does not grow with the state. It
+// validates little; Read does that.
 type Counter struct {
 	found   Contents
 	begun   bool
-	skip    int    // bytes of the last record that are of no interest
-	pending []byte // the beginning of a record whose rest is to come
-	leases  int    // records of leases that are to come
-	changes int    // records of changes that are to come
+	skip    int    // bytes of the current record that remain to be skipped
+	pending []byte // the beginning of an incomplete record
+	leases  int    // lease records that remain
+	changes int    // change records that remain
 	key     []byte // of the last change
-	present bool   // the last change left the key there
+	present bool   // the last change was not a deletion
 	queue   string // the last lock or election
 }
 
-// countedBytes are those of a record that are looked at: a header has fewer, and so has a
-// change up to the end of its key.
-const countedBytes = mostPlainKey + 1<<10
+// countedBytes is how much of a record a Counter parses. That covers a header, and a change up to the end of its key.
+const countedBytes = maxPlainKey + 1<<10
 
 // Write implements io.Writer.
 func (c *Counter) Write(p []byte) (int, error) {
@@ -48,7 +46,7 @@ func (c *Counter) Write(p []byte) (int, error) {
 	for {
 		n := min(c.skip, len(p))
 		c.skip, p = c.skip-n, p[n:]
-		if len(p) == 0 || c.begun && c.changes == 0 { // nothing else is counted one by one
+		if len(p) == 0 || c.begun && c.changes == 0 { // the header counts all later records
 			return size, nil
 		}
 		b, had := p, len(c.pending)
@@ -70,8 +68,7 @@ func (c *Counter) Write(p []byte) (int, error) {
 	}
 }
 
-// record looks at the record at the beginning of b, and gives how much of b that took: 0 if
-// it needs more.
+// record parses the record at the start of b, and returns the number of bytes that it used, or 0 if b is too short.
 func (c *Counter) record(b []byte) (used int, err error) {
 	form := byte(0)
 	if !c.begun {
@@ -112,7 +109,7 @@ func (c *Counter) record(b []byte) (used int, err error) {
 
 func (c *Counter) header(r *codec.Reader, form byte) error {
 	view := newView()
-	v := &loading{View: &view}
+	v := &loader{View: &view}
 	err := v.readHeader(r, form)
 	c.begun, c.leases, c.changes = true, v.leaseRecords, v.changeRecords
 	c.found = Contents{Slot: v.Applied() - 1, Revision: v.revision, Compacted: v.compacted,
@@ -132,7 +129,7 @@ func (c *Counter) change(r *codec.Reader) {
 	}
 }
 
-// endOfKey counts the last key, if its last change left it there.
+// endOfKey counts the last key, unless its last change was a deletion.
 func (c *Counter) endOfKey() {
 	if !c.present {
 		return
@@ -150,7 +147,7 @@ func (c *Counter) endOfKey() {
 	}
 }
 
-// countQueue counts a queue at the first of its places, which stand together.
+// countQueue counts a queue at its first key. The keys of a queue are adjacent.
 func (c *Counter) countQueue(n *int) {
 	queue := c.key[:bytes.LastIndexByte(c.key, '/')]
 	if string(queue) != c.queue {
@@ -158,7 +155,7 @@ func (c *Counter) countQueue(n *int) {
 	}
 }
 
-// Contents gives what was counted, when all of the state was written.
+// Contents returns the counts. Call it after the whole state was written.
 func (c *Counter) Contents() (Contents, error) {
 	if !c.begun || c.changes > 0 {
 		return Contents{}, fmt.Errorf("%w: the state ends early", ErrFormat)

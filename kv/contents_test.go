@@ -14,7 +14,7 @@ import (
 	"paxos/paxos"
 )
 
-// counted writes a state to a Counter in pieces of that size.
+// counted writes a state to a Counter, in pieces of the given size.
 func counted(state []byte, piece int) (kv.Contents, error) {
 	var c kv.Counter
 	for len(state) > 0 {
@@ -27,7 +27,7 @@ func counted(state []byte, piece int) (kv.Contents, error) {
 	return c.Contents()
 }
 
-// contentsOf counts with the reads of the view.
+// contentsOf computes the Contents through the methods of a View.
 func contentsOf(v *kv.View) kv.Contents {
 	sizes := v.Sizes()
 	c := kv.Contents{Slot: v.Applied() - 1, Revision: v.Revision(), Compacted: v.Compacted(), Keys: sizes.Keys,
@@ -43,16 +43,16 @@ func contentsOf(v *kv.View) kv.Contents {
 	return c
 }
 
-func TestWhatPassesByIsCountedAsTheStateHasIt(t *testing.T) {
+func TestCounterMatchesView(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		d := dealer{paxos.Dice(rapid.Uint64().Draw(t, "luck"))}
-		b := newBook(t)
+		g := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}
+		b := newTestbed(t)
 		time := paxos.LogTime(0)
 		for range 60 {
-			time += paxos.LogTime(d.luck.Below(hour))
+			time += paxos.LogTime(g.dice.Below(hour))
 			var commands []paxos.Command
-			for range d.luck.Below(4) {
-				commands = append(commands, d.anything(b.m))
+			for range g.dice.Below(4) {
+				commands = append(commands, g.anything(b.m))
 			}
 			b.apply(time, commands...)
 		}
@@ -66,8 +66,8 @@ func TestWhatPassesByIsCountedAsTheStateHasIt(t *testing.T) {
 	})
 }
 
-func TestLongKeysAndValuesAreCountedToo(t *testing.T) {
-	b := newBook(t)
+func TestCounterHandlesLongKeysAndValues(t *testing.T) {
+	b := newTestbed(t)
 	for i, size := range []int{1, 100, 4096, 65536} {
 		for j := range 3 {
 			key := string(rune('a'+j)) + strings.Repeat("k", size-1)
@@ -83,7 +83,7 @@ func TestLongKeysAndValuesAreCountedToo(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoWholeStateIsNotCounted(t *testing.T) {
+func TestCounterRefusesIncompleteState(t *testing.T) {
 	whole := filled(t).state()
 	for _, n := range []int{0, 1, 3, 4, 20, 1000, len(whole) / 4} {
 		var c kv.Counter
@@ -96,7 +96,7 @@ func TestWhatIsNoWholeStateIsNotCounted(t *testing.T) {
 	if _, err := c.Write(append([]byte("kv\x02"), whole[3:]...)); !errors.Is(err, kv.ErrFormat) {
 		t.Errorf("another version: %v", err)
 	}
-	for i := 0; i < len(whole); i += 1 + i/500 { // whatever stands there, it ends
+	for i := 0; i < len(whole); i += 1 + i/500 { // no damage may cause a panic or an endless loop
 		bad := bytes.Clone(whole)
 		bad[i] ^= byte(1 + i%255)
 		var c kv.Counter

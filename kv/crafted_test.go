@@ -11,7 +11,7 @@ import (
 	"paxos/kv"
 )
 
-// crafted gives a state in which alter has changed a record.
+// crafted returns an encoded state in which each record is replaced by the result of alter.
 func crafted(state []byte, alter func(record []byte) []byte) []byte {
 	made, rest := bytes.Clone(state[:3]), state[3:]
 	for len(rest) > 0 {
@@ -36,9 +36,9 @@ func mustRefuse(t *testing.T, what string, state, altered []byte) {
 	}
 }
 
-// No machine writes these, and one that went on from them would count wrongly.
-func TestAStateThatCannotHaveComeAboutIsRefused(t *testing.T) {
-	d := newDesk(t)
+// No machine writes such states. One that was restored from them would have wrong counts.
+func TestReadRefusesInconsistentState(t *testing.T) {
+	d := newDriver(t)
 	d.must(putOne("key", "value"))
 	tail := append([]byte{1}, make([]byte, 8)...) // the version, and no lease
 	mustRefuse(t, "a version above the number of revisions", d.state(), crafted(d.state(), func(r []byte) []byte {
@@ -48,7 +48,7 @@ func TestAStateThatCannotHaveComeAboutIsRefused(t *testing.T) {
 		return append(binary.AppendUvarint(bytes.TrimSuffix(r, tail), math.MaxUint64), tail[1:]...)
 	}))
 
-	noted := newBook(t)
+	noted := newTestbed(t)
 	noted.one(1, keyed(put(1, 1, "v"), "its-key"))
 	mustRefuse(t, "an idempotency key of a slot that is not applied", noted.state(), crafted(noted.state(), func(r []byte) []byte {
 		if at := bytes.Index(r, []byte("its-key")); at >= 0 {
@@ -66,12 +66,12 @@ func TestAStateThatCannotHaveComeAboutIsRefused(t *testing.T) {
 		return r
 	}))
 
-	d = newDesk(t)
+	d = newDriver(t)
 	for i := range 300 {
 		d.must(putOne(fmt.Sprintf("key%03d", i), ""))
 	}
 	d.must(kv.Compact{Revision: d.m.Revision()})
-	d.must(kv.Txn{}) // and a part of it is swept: all up to revision 257
+	d.must(kv.Txn{}) // sweeps a part of the history: up to revision 257
 	last, beyond := binary.AppendUvarint([]byte("key255"), 257), binary.AppendUvarint([]byte("key255"), 258)
 	mustRefuse(t, "a change that is swept and not the first of its revision", d.state(), crafted(d.state(), func(r []byte) []byte {
 		return bytes.Replace(r, last, beyond, 1)

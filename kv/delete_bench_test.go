@@ -8,7 +8,7 @@ import (
 	"paxos/paxos"
 )
 
-// BenchmarkApplyOfAPrefixDelete counts keys, all of which one command deletes.
+// BenchmarkApplyOfAPrefixDelete reports the time per key of one command that deletes many keys.
 func BenchmarkApplyOfAPrefixDelete(b *testing.B) {
 	for _, keys := range []int{10_000, 1_000_000} {
 		for _, part := range []string{"all", "half"} {

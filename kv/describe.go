@@ -19,15 +19,15 @@ type KeyUse struct {
 	Verb string // "" if it is that of the command
 }
 
-// Span is where the places of a queue are. Rights to the queue are rights to these keys.
+// Span returns the span of a queue's keys. Rights to the queue are rights to these keys.
 func (q Queue) Span(name string) Span { return Prefix(q.prefix(name)) }
 
-// ValueSpan is where the log of values is.
+// ValueSpan returns the span of the keys of the log of values.
 func ValueSpan() Span { return Prefix(valuePrefix) }
 
-// Describe describes the body of a command that a user may give. Of any other body the verb is "other".
+// Describe describes the body of a command that a user may send. For any other body the verb is "other".
 func Describe(body []byte) Description {
-	command, _ := decodeWithin(body, mostOperations)
+	command, _ := decodeWithin(body, maxOperations)
 	if flat, is := command.(Flat); is {
 		command = flat.Txn
 	}

@@ -1,19 +1,16 @@
-// Package kv is the replicated state machine: what the log's commands do. It
-// is etcd's model: keys with revisions and versions, transactions, leases,
-// a history that is read and watched until it is compacted; and on top of that
-// locks and elections, which are keys too, and the log of values. It is an
-// application of package rsm, which makes a command take effect once.
+// Package kv is the state machine of the key-value store. It follows etcd's model: keys with revisions and versions,
+// transactions, leases, and a history that can be read and watched until it is compacted. Locks, elections and the log
+// of values are stored as keys too. It is an application of package rsm, which makes each command take effect once.
 //
-// It is not the log and decides nothing about it: learner applies chosen
-// entries to it, in slot order. It reads no clock; time is the log's. It knows
-// no files: package internal/disk/snapshot keeps what View.WriteTo writes.
+// The package does not take part in consensus: package learner applies chosen entries to it, in slot order. It reads no
+// clock, and uses the time in the log. It opens no files: package internal/disk/snapshot stores the output of
+// View.WriteTo.
 //
-// The package is pure and deterministic: equal logs give equal states, byte
-// for byte. All state is in copy-on-write trees of records that are never
-// altered, and in queues of which a copy sees what is within its own bounds: a
-// View costs nothing and may be read anywhere.
+// The package is deterministic: equal logs give equal states, byte for byte. All state is in copy-on-write trees of
+// immutable records, or in queues whose copies read only within their own bounds. So a View takes constant time to
+// make, and any goroutine may read it.
 //
-// Where to begin: operations.go has the words, machine.go applies, txn.go is
-// the engine, store.go the keys and their history,
-// flat.go what the front ends of etcd and Consul see, limit.go how large it may grow.
+// Begin with operations.go, which defines the commands and their results. machine.go applies commands, txn.go executes
+// transactions, and store.go holds the keys and their history. flat.go maps the names of etcd and Consul to keys, and
+// limit.go bounds the size of the state.
 package kv

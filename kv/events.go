@@ -1,8 +1,8 @@
 package kv
 
-// Events returns the changes of a span from a revision on, in their order. It never splits a revision. It stops after
-// the one with which it has limit events or so many bytes (0 is no bound), or has looked at 16 times limit changes.
-// next is the first revision that it has not looked at, which is Revision()+1 if it has seen all.
+// Events returns the changes of a span from a revision on, in order. It never splits a revision. It stops at the end of
+// the revision in which it reaches limit events or the given bytes (0 is no bound), or has examined 16 times limit
+// changes. next is the first revision that it has not examined, which is Revision()+1 if it has seen all.
 //
 // With prev, events have the key as it was before, unless that is below the compacted revision. Events fails with
 // FailCompacted if from is below WatchableFrom.
@@ -17,9 +17,9 @@ type EventPage struct {
 	Prev         bool
 	// Wants, unless it is nil, reports whether an event needs its value and its previous value. Others stay empty.
 	Wants func(key string, t EventType) (value, prev bool)
-	// Position, unless it is nil, allows parts of a revision that is much larger than Bytes. It is how many changes of
-	// the first revision to skip, and the read sets it to the same for the revision next. A page that begins or ends
-	// within a revision has no events of another.
+	// Position, unless it is nil, lets a page end within a revision that is much larger than Bytes. Before the read it
+	// is the number of changes to skip in the first revision. The read sets it to that number for the next page. A page
+	// that begins or ends within a revision has no events of another revision.
 	Position *int
 }
 
@@ -74,7 +74,7 @@ func (u UserView) events(from Revision, s Span, page *EventPage,
 	return u.eventsOf(steps, page), next, fail
 }
 
-// selectSteps returns the steps of a page, and the revision next of Events. It reads no value.
+// selectSteps returns the steps of a page, and the revision at which the next page begins. It reads no value.
 func (v *View) selectSteps(from Revision, page *EventPage, wanted func(*step) bool) ([]*step, Revision, *Failure) {
 	if from < v.compacted {
 		return nil, 0, failure(FailCompacted, "what was before revision %d is compacted; %d is asked for", v.compacted,
@@ -151,9 +151,9 @@ func (u UserView) eventsOf(steps []*step, page *EventPage) []Event {
 	events := make([]Event, len(steps))
 	for i, s := range steps {
 		e := &events[i]
-		e.Type, e.KV = s.eventType(), s.bare()
+		e.Type, e.KV = s.eventType(), s.withoutValue()
 		if u.view.hasPrev(s, page) {
-			e.Prev = new(s.old.bare())
+			e.Prev = new(s.old.withoutValue())
 		}
 		value, prev := page.wants(s)
 		if value && !s.deleted() {

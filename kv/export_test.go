@@ -31,25 +31,23 @@ func Rewrite(body []byte) ([]byte, error) {
 	return Encode(o), nil
 }
 
-// RememberKeys sets how many idempotency keys of either class, of how many
-// bytes, a machine remembers.
-func (m *Machine) RememberKeys(chosenKeys, drawnKeys, bytes int) {
+// LimitKeys sets how many chosen and drawn idempotency keys the machine remembers, and the bytes for each class.
+func (m *Machine) LimitKeys(chosenKeys, drawnKeys, bytes int) {
 	m.layer.Bounds.Keys = [...]rsm.Holding{{Keys: chosenKeys, Bytes: bytes}, {Keys: drawnKeys, Bytes: bytes}}
 }
 
-// Remember sets how many bytes of results of a session, and how many sessions,
-// a machine remembers.
-func (m *Machine) Remember(results, sessions int) {
+// LimitSessions sets the bytes of results that the machine keeps for a session, and the number of sessions.
+func (m *Machine) LimitSessions(results, sessions int) {
 	m.layer.Bounds.Results, m.layer.Bounds.Sessions = results, sessions
 }
 
-// Swept is how many changes only readers of the past still need.
+// Swept returns the number of changes that have left the trail, but that reads still need.
 func (v *View) Swept() int { return v.History() - v.changes.length() }
 
-// History is how many changes are held.
+// History returns the number of changes in the state.
 func (v *View) History() int { return trees.Of(v.keys).Len() + v.old }
 
-// Plain reports whether a body takes the way of plain puts, and what it puts.
+// Plain reports whether a body is a plain command, and returns its puts.
 func Plain(body []byte) (puts []Put, read, ok bool) {
 	p, _, ok := readPlain(body, nil)
 	for _, put := range p.puts {
@@ -58,27 +56,27 @@ func Plain(body []byte) (puts []Put, read, ok bool) {
 	return puts, p.read, ok
 }
 
-// ForgetMarks makes states equal that differ only in how many bytes of log led
-// to them.
-func (m *Machine) ForgetMarks() {
+// ResetFreshBytes clears the count of log bytes since the last snapshot, so that states which differ only in that count
+// become equal.
+func (m *Machine) ResetFreshBytes() {
 	h := m.log.Header()
 	h.FreshBytes, m.view = 0, nil
 	m.log.SetHeader(&h, &codec.Reader{})
 }
 
-// ShareHashes makes idempotency keys have one of n hashes, a power of two, until
-// the end of the test. No other test may run beside it.
+// ShareHashes limits idempotency keys to n different hashes, a power of two, until the test ends. The test must not be
+// parallel.
 func ShareHashes(t interface{ Cleanup(func()) }, n uint32) {
 	own := rsm.HashMask
 	t.Cleanup(func() { rsm.HashMask = own })
 	rsm.HashMask = n - 1
 }
 
-// Past is all keys and what they were, as it is in a snapshot.
-func (m *Machine) Past() []byte {
+// EncodedHistory returns all changes of keys, encoded as in a snapshot.
+func (m *Machine) EncodedHistory() []byte {
 	var b bytes.Buffer
 	s := rsm.NewRecordWriter(&b, "")
 	m.View().writeHistory(s, false)
-	_, _ = s.Flush() // a buffer takes all
+	_, _ = s.Flush() // a bytes.Buffer cannot fail
 	return b.Bytes()
 }

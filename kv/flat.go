@@ -7,8 +7,9 @@ import (
 	"paxos/internal/base/codec"
 )
 
-// Programs written for etcd and Consul have a flat space of names: any bytes are a name, and none is the store's own.
-// Most names are stored as they are. Those that begin like the store's own keys are stored just before these:
+// Programs written for etcd and Consul expect a flat namespace: any bytes are a valid name, and no name is reserved.
+// Most names are stored as they are. Names that begin like the store's own keys are escaped, and stored just before
+// those keys:
 //
 //	name             key
 //	locks.\xff REST  locks.\xff\x00 REST
@@ -19,30 +20,30 @@ import (
 //
 // So names and keys have the same order. None of these keys is UTF-8, so version 1 has stored none of them.
 
-// An ownArea is the keys around one reserved prefix, or around the annotations.
-type ownArea struct {
+// reservedArea is the range of keys around one reserved prefix, or around the annotations.
+type reservedArea struct {
 	prefix string // "" for the annotations
 	escape string
-	hidden Span // has no name
+	hidden Span // the keys that have no name
 }
 
-func ownAreaOf(prefix string) ownArea {
+func reservedAreaOf(prefix string) reservedArea {
 	escape := strings.TrimSuffix(prefix, "/") + ".\xff"
-	return ownArea{prefix, escape, Span{escape + "\x02", Prefix(prefix).End}}
+	return reservedArea{prefix, escape, Span{escape + "\x02", Prefix(prefix).End}}
 }
 
-// ownAreas are in the order of their keys.
-var ownAreas = [...]ownArea{
+// reservedAreas is sorted by key.
+var reservedAreas = [...]reservedArea{
 	{escape: "\x00\xff", hidden: Span{annotationPrefix, "\x01"}},
-	ownAreaOf(electionPrefix),
-	ownAreaOf(lockPrefix),
-	ownAreaOf(valuePrefix),
+	reservedAreaOf(electionPrefix),
+	reservedAreaOf(lockPrefix),
+	reservedAreaOf(valuePrefix),
 }
 
-// FlatKey gives the key under which a name is stored.
+// FlatKey returns the key under which a name is stored.
 func FlatKey(name string) string {
-	for i := range ownAreas {
-		a := &ownAreas[i]
+	for i := range reservedAreas {
+		a := &reservedAreas[i]
 		if rest, has := strings.CutPrefix(name, a.escape); has {
 			return a.escape + "\x00" + rest
 		}
@@ -55,8 +56,8 @@ func FlatKey(name string) string {
 
 // FlatName is the inverse of FlatKey. A key that has no name stays as it is.
 func FlatName(key string) string {
-	for i := range ownAreas {
-		a := &ownAreas[i]
+	for i := range reservedAreas {
+		a := &reservedAreas[i]
 		switch rest, has := strings.CutPrefix(key, a.escape); {
 		case !has || rest == "":
 		case rest[0] == 0:
@@ -68,12 +69,12 @@ func FlatName(key string) string {
 	return key
 }
 
-// FlatSpan gives the span of keys under which a span of names is stored. It may reach across hidden keys.
+// FlatSpan returns the span of keys under which a span of names is stored. It may include hidden keys.
 func FlatSpan(names Span) Span {
 	s := Span{FlatKey(names.Key), FlatKey(names.End)}
-	for i := range ownAreas {
-		if hidden := ownAreas[i].hidden; s.End == hidden.End {
-			s.End = hidden.Key // or a right to the names would be one to the store's own keys
+	for i := range reservedAreas {
+		if hidden := reservedAreas[i].hidden; s.End == hidden.End {
+			s.End = hidden.Key // otherwise a right to the names would cover the store's own keys
 		}
 	}
 	return s
@@ -82,8 +83,8 @@ func FlatSpan(names Span) Span {
 // FlatNames is the inverse of FlatSpan.
 func FlatNames(keys Span) Span {
 	s := Span{FlatName(keys.Key), FlatName(keys.End)}
-	for i := range ownAreas {
-		if hidden := ownAreas[i].hidden; keys.End == hidden.Key {
+	for i := range reservedAreas {
+		if hidden := reservedAreas[i].hidden; keys.End == hidden.Key {
 			s.End = hidden.End
 		}
 	}
@@ -92,31 +93,32 @@ func FlatNames(keys Span) Span {
 
 // isHidden reports whether a key has no name.
 func isHidden(key string) bool {
-	for i := range ownAreas {
-		if ownAreas[i].hidden.has(key) {
+	for i := range reservedAreas {
+		if reservedAreas[i].hidden.has(key) {
 			return true
 		}
 	}
 	return false
 }
 
-// Shows reports whether a span of a Flat transaction has a key.
+// Shows reports whether a Flat transaction sees key in s. Only a span that begins at a hidden key shows hidden keys.
 func (s Span) Shows(key string) bool { return s.has(key) && (!isHidden(key) || isHidden(s.Key)) }
 
 // Has reports whether a span has a key, hidden or not.
 func (s Span) Has(key string) bool { return s.has(key) }
 
-// spanPieces is room for the pieces of a span.
-type spanPieces [len(ownAreas) + 1]Span
+// spanPieces is a buffer for the result of Span.pieces.
+type spanPieces [len(reservedAreas) + 1]Span
 
-// pieces gives the spans that an operation on s looks at, in order: s itself, or in a Flat transaction what s Shows.
+// pieces returns the spans that an operation on s visits, in order. That is s itself, or in a Flat transaction the
+// parts of s that it Shows.
 func (s Span) pieces(flat bool, room *spanPieces) []Span {
 	list := room[:0]
 	if !flat || s.End == "" || isHidden(s.Key) {
 		return append(list, s)
 	}
-	for i := range ownAreas {
-		if hidden := ownAreas[i].hidden; s.has(hidden.Key) {
+	for i := range reservedAreas {
+		if hidden := reservedAreas[i].hidden; s.has(hidden.Key) {
 			list = append(list, Span{s.Key, hidden.Key})
 			s.Key = hidden.End
 		}
@@ -135,11 +137,11 @@ func DecodeFlat(body []byte) (Flat, error) {
 	if !r.Skip(bodyVersion) || !r.Skip(opFlat) {
 		return Flat{}, fmt.Errorf("%w: not a flat transaction", ErrFormat)
 	}
-	t := (&txnReader{&r, mostOperations}).txn(1)
+	t := (&txnReader{&r, maxOperations}).txn(1)
 	return Flat{t}, r.End(ErrFormat)
 }
 
-// ReadsOnly reports whether a transaction writes in none of its branches.
+// ReadsOnly reports whether no branch of a transaction writes.
 func (t *Txn) ReadsOnly() bool {
 	for _, ops := range [][]Op{t.Then, t.Else} {
 		for i := range ops {
@@ -151,13 +153,13 @@ func (t *Txn) ReadsOnly() bool {
 	return true
 }
 
-// Read executes a transaction for which ReadsOnly holds, without the log. It may read so many bytes.
+// Read executes a read-only transaction without the log. bytes bounds the size of the result.
 func (u UserView) Read(t Flat, bytes int) Result {
 	if !t.ReadsOnly() {
 		return Result{Failure: failure(FailDenied, "only the log changes keys")}
 	}
 	if u.caller.roles != nil {
-		if fail := u.caller.refusesTxn(u.view, &t.Txn); fail != nil {
+		if fail := u.caller.authorizeTxn(u.view, &t.Txn); fail != nil {
 			return Result{Failure: fail}
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"paxos/paxos"
 )
 
-// names are mostly near the store's own keys.
+// names generates names that mostly resemble the store's reserved keys.
 var names = rapid.Custom(func(t *rapid.T) string {
 	stem := rapid.SampledFrom([]string{"a", "locks", "values", "elections", "z", "\x00"}).Draw(t, "stem")
 	rest := rapid.SliceOfN(rapid.SampledFrom([]string{"/", ".", "0", "\xff", "\x00", "\x01", "\x02", "n"}), 0, 4)
@@ -30,7 +30,7 @@ func hasName(s kv.Span, name string) bool {
 	return s.End == "" && name == s.Key || s.End != "" && name >= s.Key && (s.End == "\x00" || name < s.End)
 }
 
-func TestNamesKeepTheirOrderAndAreNeverTheStoresOwn(t *testing.T) {
+func TestFlatKeyKeepsOrderAndAvoidsReservedKeys(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a, b, span := names.Draw(t, "a"), names.Draw(t, "b"), nameSpans.Draw(t, "span")
 		key := kv.FlatKey(a)
@@ -46,7 +46,7 @@ func TestNamesKeepTheirOrderAndAreNeverTheStoresOwn(t *testing.T) {
 	})
 }
 
-func flatOp(b *book, s *sequences, op kv.Op) kv.Result {
+func flatOp(b *testbed, s *sequences, op kv.Op) kv.Result {
 	return b.result("", s.command(kv.Encode(kv.Flat{Txn: kv.Txn{Then: []kv.Op{op}}})))
 }
 
@@ -73,9 +73,9 @@ func naiveRange(all map[string]kv.KeyValue, span kv.Span, r kv.Range) (want kv.R
 	return want
 }
 
-func TestFlatTransactionsSeeNamesAndNothingElse(t *testing.T) {
+func TestFlatTransactionsSkipHiddenKeys(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		b, s := newUsersBook(t), &sequences{}
+		b, s := newUsersTestbed(t), &sequences{}
 		for _, own := range [][]byte{kv.Append("v"), kv.Encode(kv.Acquire{Name: "n", TTL: 9000}),
 			kv.Encode(kv.Acquire{Queue: kv.Elections, Name: "n", TTL: 9000})} {
 			b.give("", s.command(own))
@@ -121,12 +121,12 @@ func TestFlatTransactionsSeeNamesAndNothingElse(t *testing.T) {
 				}
 			},
 		})
-		mustComeBack(t, b.m)
+		checkRoundTrip(t, b.m)
 	})
 }
 
-func TestTheBoundsOfAFilterAreInclusive(t *testing.T) {
-	b, s := newUsersBook(t), &sequences{}
+func TestFilterBoundsAreInclusive(t *testing.T) {
+	b, s := newUsersTestbed(t), &sequences{}
 	var at [3]kv.Revision
 	for i, key := range []string{"a", "b", "c"} {
 		at[i] = flatOp(b, s, kv.Op{Put: &kv.Put{Key: key}}).Revision
@@ -139,8 +139,8 @@ func TestTheBoundsOfAFilterAreInclusive(t *testing.T) {
 	}
 }
 
-func TestOnlyAFlatTransactionSortsAndReadsMore(t *testing.T) {
-	b, s := newUsersBook(t), &sequences{}
+func TestFlatAloneMaySortAndUseLargerValues(t *testing.T) {
+	b, s := newUsersTestbed(t), &sequences{}
 	large := kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k", Value: strings.Repeat("v", 3<<19)}}}}
 	sorted := kv.Txn{Then: []kv.Op{{Range: &kv.Range{Span: kv.Span{Key: "k"}, Sort: kv.Sort{Descending: true}}}}}
 	for i, txn := range []kv.Txn{large, sorted} {
@@ -158,21 +158,21 @@ func TestOnlyAFlatTransactionSortsAndReadsMore(t *testing.T) {
 	}
 }
 
-func TestALastingAnnotationOutlivesItsLeaseWhileItsSubjectIsThere(t *testing.T) {
-	b, s := newUsersBook(t), &sequences{}
+func TestLastingAnnotationOutlivesLeaseIfSubjectExists(t *testing.T) {
+	b, s := newUsersTestbed(t), &sequences{}
 	b.give("", s.command(kv.Encode(kv.Grant{ID: 7, TTL: 9000})))
 	flatOp(b, s, kv.Op{Put: &kv.Put{Key: "stays"}})
 	for _, key := range []string{"goes", kv.Lasting.Key("stays"), kv.Lasting.Key("goes"), kv.Lasting.Key("none"),
 		kv.Leased.Key("stays")} {
 		flatOp(b, s, kv.Op{Put: &kv.Put{Key: key, Value: "v", Lease: 7}})
 	}
-	flatOp(b, s, kv.Op{Put: &kv.Put{Key: "none"}}) // is younger than its annotation
+	flatOp(b, s, kv.Op{Put: &kv.Put{Key: "none"}}) // created after its annotation
 	ended := b.result("", s.command(kv.Encode(kv.Revoke{ID: 7}))).Revision
 	got, _ := b.m.Get(kv.Lasting.Key("stays"))
 	if got.Value != "v" || got.Lease != 0 || got.Mod != ended || b.m.Sizes().Keys != 3 {
 		t.Errorf("at revision %d there are %d keys, and %+v", ended, b.m.Sizes().Keys, got)
 	}
-	mustComeBack(t, b.m)
+	checkRoundTrip(t, b.m)
 }
 
 func TestAnnotationsHaveTheRightsOfTheirSubjects(t *testing.T) {
@@ -196,7 +196,7 @@ func TestAnnotationsHaveTheRightsOfTheirSubjects(t *testing.T) {
 	}
 }
 
-func TestRenewTellsOfEachLease(t *testing.T) {
+func TestRenewReportsEachLease(t *testing.T) {
 	b, s := someUsers(t, kv.Permission{Span: kv.Span{Key: "a", End: "m"}, Access: kv.MayReadWrite})
 	for id, keys := range [][]string{1: {"b", kv.Lasting.Key("b")}, 2: {"b2", kv.Lasting.Key("z")}} {
 		for _, key := range keys {

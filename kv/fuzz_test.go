@@ -9,7 +9,7 @@ import (
 	"paxos/paxos"
 )
 
-// bodies are one of each command, and more of transactions.
+// bodies returns one command of each kind, and several transactions.
 func bodies() [][]byte {
 	list := [][]byte{kv.Append("x"), kv.Burn(paxos.CommandName{Session: 1, Sequence: 2}), kv.BurnKey("k")}
 	for _, c := range []any{kv.Open{}, kv.Touch{}, kv.ExpireSession{Session: 3, Used: 400}, kv.Grant{ID: 5, TTL: 6000}, kv.KeepAlive{ID: 7}, kv.Revoke{ID: 8},
@@ -18,16 +18,16 @@ func bodies() [][]byte {
 		kv.Release{Queue: kv.Locks, Name: "n", Token: 15}, kv.Proclaim{Queue: kv.Elections, Name: "n", Token: 16, Value: "w"}} {
 		list = append(list, kv.Encode(c))
 	}
-	for luck := range uint64(8) {
-		d := dealer{paxos.Dice(luck)}
-		t := d.txn(1, 9)
+	for seed := range uint64(8) {
+		g := generator{paxos.Dice(seed)}
+		t := g.txn(1, 9)
 		t.Fences = []kv.Fence{{Lock: "l", Token: 300}}
 		list = append(list, kv.Encode(t))
 	}
 	return list
 }
 
-// flatBodies are the commands of the front ends for etcd and Consul.
+// flatBodies returns commands of the front ends for etcd and Consul.
 func flatBodies() [][]byte {
 	sorted := &kv.Range{Span: kv.Prefix(""), Sort: kv.Sort{By: kv.SortByMod}, Filter: kv.Filter{MaxCreate: 9}}
 	return [][]byte{kv.Encode(kv.Renew{IDs: []kv.LeaseID{1, 2}}),
@@ -52,8 +52,8 @@ func FuzzCommand(f *testing.F) {
 		if !bytes.Equal(again, body) {
 			t.Fatalf("%q came back as %q", body, again)
 		}
-		// Whatever can be decoded can be applied, with the same end everywhere.
-		one, other := newBook(t), newBook(t)
+		// Any command that decodes can be applied, with the same effect at every machine.
+		one, other := newTestbed(t), newTestbed(t)
 		_ = kv.Check(paxos.Command{Session: 1, Sequence: 1, Body: body})
 		_ = kv.Frees(body)
 		for _, session := range []paxos.SessionID{0, 1} {
@@ -64,11 +64,11 @@ func FuzzCommand(f *testing.F) {
 		if !bytes.Equal(one.state(), other.state()) {
 			t.Fatal("two machines differ")
 		}
-		mustComeBack(t, one.m)
+		checkRoundTrip(t, one.m)
 	})
 }
 
-// results have each part of one.
+// results returns results that together use every field.
 func results() []kv.Result {
 	key := kv.KeyValue{Key: "k", Value: "v", Create: 2, Mod: 300, Version: 4, Lease: 5}
 	return []kv.Result{{}, {Revision: 7, Succeeded: true}, {Failure: &kv.Failure{Code: kv.FailFenced, Detail: "no"}},
@@ -97,8 +97,8 @@ func FuzzResult(f *testing.F) {
 }
 
 func FuzzState(f *testing.F) {
-	f.Add(newBook(f).state())
-	b := newBook(f)
+	f.Add(newTestbed(f).state())
+	b := newTestbed(f)
 	b.one(1, keyed(put(1, 1, "a"), "k"))
 	b.apply(1, paxos.Command{Session: 1, Sequence: 2, Body: kv.Encode(kv.Acquire{Name: "n", TTL: 5000, Value: "v"})},
 		paxos.Command{Session: 1, Sequence: 3, Body: kv.BurnKey("b")}, paxos.Command{Session: 1, Sequence: 4, Body: kv.Encode(kv.Compact{Revision: 3})})
@@ -122,7 +122,7 @@ func FuzzState(f *testing.F) {
 		} else if err != nil {
 			t.Fatal(err)
 		}
-		// What was taken must be fit for work.
+		// A state that Read accepts must be able to apply commands.
 		for i, body := range append(bodies(), m.Chores(m.Time()+day, kv.History{Revisions: 1, Bytes: 1})...) {
 			_, err := m.Apply(paxos.Entry{Slot: m.Applied(), Value: paxos.Value{Commands: []paxos.Command{{Session: 1, Sequence: paxos.Sequence(i), Body: body}}}})
 			if err != nil {

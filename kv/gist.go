@@ -22,7 +22,7 @@ func GistOf(body []byte) Gist {
 		r.Bytes("idempotency key")
 		body = r.Bytes("command")
 	}
-	command, _ := decodeWithin(body, mostOperations) // Describe calls a malformed command "other"
+	command, _ := decodeWithin(body, maxOperations) // Describe calls a malformed command "other"
 	if flat, is := command.(Flat); is {
 		command = flat.Txn
 	}

@@ -10,14 +10,14 @@ import (
 	"paxos/paxos"
 )
 
-// TestTheBinaryFormsAreThoseOnRecord: commands are in logs, results on wires, and
-// states on disks that other versions wrote.
-func TestTheBinaryFormsAreThoseOnRecord(t *testing.T) {
+// The encodings must not change: other releases have written commands to logs, results to connections and states to
+// disks.
+func TestEncodingsMatchGoldenDigests(t *testing.T) {
 	var encoded [][]byte
 	for _, r := range results() {
 		encoded = append(encoded, kv.EncodeResult(r))
 	}
-	b := newBook(t)
+	b := newTestbed(t)
 	for i, body := range bodies() {
 		b.one(paxos.LogTime(i), paxos.Command{Session: 1, Sequence: paxos.Sequence(i + 10), Key: fmt.Sprint("k", i%7),
 			Admitted: b.m.Applied(), Body: body})

@@ -7,7 +7,7 @@ import (
 	"paxos/paxos"
 )
 
-// String gives 16 hexadecimal digits.
+// String returns 16 hexadecimal digits.
 func (l LeaseID) String() string { return fmt.Sprintf("%016x", uint64(l)) }
 
 // MarshalText implements encoding.TextMarshaler.

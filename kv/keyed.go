@@ -43,10 +43,10 @@ func (m *Machine) noteKeys(own, burnt *rsm.KeyNote) {
 	}
 }
 
-// crowded returns the failure of a command for whose key the table has no room, or nil.
+// checkKeyRoom returns the failure of a command for whose key the table has no room, or nil.
 //
 // Keys that users chose are never forgotten early: one heavy writer could otherwise make another's retry apply twice.
-func (m *Machine) crowded(key string) *Failure {
+func (m *Machine) checkKeyRoom(key string) *Failure {
 	c := m.layer.Crowding(key)
 	switch {
 	case c == nil:

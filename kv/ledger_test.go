@@ -14,30 +14,30 @@ import (
 	"paxos/paxos"
 )
 
-// keyBook applies commands of which each has an idempotency key of its own.
-type keyBook struct {
-	*book
+// keyTestbed applies commands that each have a new idempotency key.
+type keyTestbed struct {
+	*testbed
 	slots map[int]paxos.Slot // where each key took effect
 }
 
-// keysHeld is how many of those that were drawn are remembered.
+// keysHeld is the number of drawn keys that the machine remembers.
 const keysHeld = 300
 
-func (b *keyBook) add(many int) {
+func (b *keyTestbed) add(many int) {
 	var commands []paxos.Command
 	for range many {
 		n := len(b.slots)
 		b.slots[n] = b.m.Applied()
 		c := paxos.Command{Session: 1, Sequence: paxos.Sequence(2000 + n), Confirmed: paxos.Sequence(2000 + n), Admitted: b.m.Applied(), Key: keyNumber(n), Body: kv.Append("v")}
 		if n%9 == 0 {
-			c.Body = kv.BurnKey(c.Key) // which is burnt, and then applied
+			c.Body = kv.BurnKey(c.Key) // burns its own key, and so counts as applied
 		}
 		commands = append(commands, c)
 	}
 	b.apply(1, commands...)
 }
 
-// keyNumber gives drawn and chosen keys in turn, and some that fill a page soon.
+// keyNumber returns drawn and chosen keys in turn. Some are long, so that pages fill quickly.
 func keyNumber(n int) string {
 	long := ""
 	if n%29 > 27 {
@@ -46,7 +46,7 @@ func keyNumber(n int) string {
 	return fmt.Sprint([]string{"call-", "mine-"}[n%2], n, long)
 }
 
-// check compares what a state knows of the first n keys with what is true.
+// check verifies the outcomes that a state has for the first n keys.
 func check(state interface {
 	Outcome(string) (paxos.Outcome, bool)
 }, slots map[int]paxos.Slot, n int) error {
@@ -59,21 +59,21 @@ func check(state interface {
 	return nil
 }
 
-// However many keys there are, and whichever share a hash, each state finds its
-// own: those from before, and those that went on from one of them.
-func TestEachStateKnowsItsOwnIdempotencyKeys(t *testing.T) {
+// Each state finds exactly its own keys, even if hashes collide. That holds for old Views, and for machines that were
+// restored from them.
+func TestIdempotencyKeysAreIsolatedBetweenStates(t *testing.T) {
 	for _, hashes := range []uint32{1, 8, 1 << 31} {
 		t.Run(fmt.Sprint(hashes), func(t *testing.T) {
 			kv.ShareHashes(t, hashes)
 			var readers errgroup.Group
-			defer func() { _ = readers.Wait() }() // before hashes are others again
-			begin := func(m *kv.Machine, slots map[int]paxos.Slot) *keyBook {
-				m.RememberKeys(math.MaxInt, keysHeld, math.MaxInt)
-				return &keyBook{&book{t, m}, slots}
+			defer func() { _ = readers.Wait() }() // before the cleanup restores the hashes
+			begin := func(m *kv.Machine, slots map[int]paxos.Slot) *keyTestbed {
+				m.LimitKeys(math.MaxInt, keysHeld, math.MaxInt)
+				return &keyTestbed{&testbed{t, m}, slots}
 			}
-			goOn := func(b *keyBook) {
+			goOn := func(b *keyTestbed) {
 				view, slots, n, text := b.m.View(), maps.Clone(b.slots), len(b.slots), stateOf(t, b.m)
-				readers.Go(func() error { // while the machine goes on
+				readers.Go(func() error { // while the machine applies more slots
 					var again bytes.Buffer
 					if _, err := view.WriteTo(&again); err != nil || !bytes.Equal(again.Bytes(), text) {
 						return fmt.Errorf("the state of %d keys has changed: %v", n, err)
@@ -85,7 +85,7 @@ func TestEachStateKnowsItsOwnIdempotencyKeys(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			b := begin(newBook(t).m, map[int]paxos.Slot{})
+			b := begin(newTestbed(t).m, map[int]paxos.Slot{})
 			for range 10 {
 				goOn(b)
 				m := kv.New()
@@ -93,7 +93,7 @@ func TestEachStateKnowsItsOwnIdempotencyKeys(t *testing.T) {
 					t.Fatal(err)
 				}
 				other := begin(m, maps.Clone(b.slots))
-				other.add(3) // and so its slots are others from here on
+				other.add(3) // from here on, its keys have other slots
 				for range 2 {
 					goOn(other)
 				}
@@ -101,7 +101,7 @@ func TestEachStateKnowsItsOwnIdempotencyKeys(t *testing.T) {
 			if err := readers.Wait(); err != nil {
 				t.Fatal(err)
 			}
-			mustComeBack(t, b.m)
+			checkRoundTrip(t, b.m)
 		})
 	}
 }

@@ -45,9 +45,9 @@ const (
 	ResumePercent = 95
 	// overshoot is how far one transaction may take the state beyond its limit, in bytes.
 	overshoot = 2 * MaxValue
-	// recentHistory is how many bytes of history never give way to a write, and may lie beyond the limit until the
-	// learners' chores compact them. A burst is applied before anyone can read its events, so without this margin it
-	// would cancel all watches, whatever keys they watch.
+	// recentHistory is how many bytes of history are never compacted to make room for a write. They may exceed the
+	// limit until the learners' chores compact them. A burst is applied before anyone can read its events, so without
+	// this margin it would cancel all watches, whatever keys they watch.
 	recentHistory = 8 << 20
 	// announceBytes is the size of the state from which learners state their limits. Until then the log has only what
 	// users wrote, which keeps it easy to follow.
@@ -84,7 +84,8 @@ func (q *quota) limitOf(learner paxos.NodeID) Limit {
 	return Limit{Learner: learner}
 }
 
-// compacts reports whether history gives way to writes. As with chores, one learner that compacts does so for all.
+// compacts reports whether history is compacted to make room for writes. As with chores, one learner that compacts does
+// so for all.
 func (q *quota) compacts() bool {
 	return slices.ContainsFunc(q.limits, func(l Limit) bool { return l.Compacts })
 }

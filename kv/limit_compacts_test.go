@@ -8,7 +8,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestLimitCompactsHistoryThatIsInTheWay(t *testing.T) {
+func TestLimitCompactsHistoryToMakeRoom(t *testing.T) {
 	const limit, recent = 1 << 20, 8 << 20
 	f, value := newFiller(t, limit), strings.Repeat("v", 8000)
 	own := kv.Limit{Learner: "l1", Bytes: limit, Compacts: true}

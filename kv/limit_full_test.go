@@ -87,12 +87,12 @@ func tinyKeys(f *filler) {
 func TestSizesMatchTheHeap(t *testing.T) {
 	for name, shape := range shapes {
 		t.Run(name, func(t *testing.T) {
-			before := living()
+			before := liveHeap()
 			f := newFiller(t, 0)
 			shape(f)
 			sizes := f.m.Sizes()
 			for _, how := range []string{"applied", "restored"} {
-				heap := living() - before
+				heap := liveHeap() - before
 				t.Logf("%s: %d bytes are counted, %d are on the heap", how, sizes.StateBytes, heap)
 				if ratio := float64(heap) / float64(sizes.StateBytes); ratio < 0.65 || ratio > 1.15 {
 					t.Errorf("%s: the heap is %.2f times the count", how, ratio)

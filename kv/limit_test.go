@@ -11,14 +11,14 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// filler applies commands to a machine of the newest version, whose learners are l1 and l2.
+// filler fills a machine that has paxos.LimitVersion and the learners l1 and l2.
 type filler struct {
-	*book
+	*testbed
 	sequences
 }
 
 func newFiller(t *testing.T, limit int) *filler {
-	f := &filler{book: configured(t)}
+	f := &filler{testbed: configured(t)}
 	for v := f.m.Version() + 1; v <= paxos.LimitVersion; v++ {
 		f.one(2, maintain(kv.Raise{Version: v}))
 	}
@@ -71,7 +71,7 @@ func deleteAll() kv.Txn { return kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: 
 
 var readLarge = kv.Encode(kv.Txn{Then: []kv.Op{{Range: &kv.Range{Span: kv.Span{Key: "k/"}}}}})
 
-func TestFullStateRefusesAllThatStores(t *testing.T) {
+func TestFullStateRefusesCommandsThatAddData(t *testing.T) {
 	f := newFiller(t, 1<<20)
 	f.fill()
 	f.m = restoredFrom(t, f.m.View())
@@ -157,7 +157,7 @@ func TestLimitIsTheLowestOfTheMembers(t *testing.T) {
 }
 
 func TestLimitWaitsForItsVersion(t *testing.T) {
-	f := &filler{book: configured(t)}
+	f := &filler{testbed: configured(t)}
 	f.one(2, maintain(kv.Raise{Version: paxos.LimitVersion - 1}))
 	f.must(puts(0, 1000, "k/%d", ""))
 	own := kv.Limit{Learner: "l1", Bytes: 1}

@@ -6,15 +6,15 @@ import (
 	"strings"
 )
 
-// blanks are the white space of JSON.
+// blanks holds JSON's white space characters.
 const blanks = " \t\r\n"
 
-func (w *work) doIncrement(i *Increment) (Response, *Failure) {
+func (w *execution) doIncrement(i *Increment) (Response, *Failure) {
 	old := w.get(i.Key)
 	n, lease := int64(0), LeaseID(0)
 	if old != nil {
 		if !w.mayLoad(old, &w.budget) {
-			return Response{}, w.worked()
+			return Response{}, w.checkWork()
 		}
 		lease = old.lease
 		var err error
@@ -35,9 +35,9 @@ func (w *work) doIncrement(i *Increment) (Response, *Failure) {
 	return Response{KVs: []KeyValue{c.keyValue()}}, nil
 }
 
-// doAppend gives the new key and how many items it has, and never its value:
-// what is remembered of an append must not grow with the list.
-func (w *work) doAppend(a *ListAppend) (Response, *Failure) {
+// doAppend returns the updated key and the number of items, but never the value. The result is stored for retries, so
+// it must not grow with the list.
+func (w *execution) doAppend(a *ListAppend) (Response, *Failure) {
 	limit := MaxValue
 	if a.Limit > 0 {
 		limit = min(limit, a.Limit)
@@ -49,10 +49,10 @@ func (w *work) doAppend(a *ListAppend) (Response, *Failure) {
 	value, items, lease := "["+strings.Trim(a.Item, blanks)+"]", 0, LeaseID(0)
 	if old != nil {
 		if !w.mayLoad(old, &w.budget) {
-			return Response{}, w.worked()
+			return Response{}, w.checkWork()
 		}
 		lease = old.lease
-		head, n, ok := old.open()
+		head, n, ok := old.openList()
 		if !ok {
 			return Response{}, failure(FailNotAList, "the value of %q is not a JSON array", a.Key)
 		}
@@ -70,12 +70,12 @@ func (w *work) doAppend(a *ListAppend) (Response, *Failure) {
 	}
 	c := keyOnly(strings.Clone(a.Key)).withValue(value, items+1)
 	w.put(c, lease)
-	return Response{KVs: []KeyValue{c.bare()}, Count: items + 1, More: true}, nil
+	return Response{KVs: []KeyValue{c.withoutValue()}, Count: items + 1, More: true}, nil
 }
 
-// open gives a list's text without its end, "[" for an empty one, and how many
-// items it has.
-func (c *change) open() (head string, items int, ok bool) {
+// openList returns the JSON array in the value without its closing bracket, and the number of its items. An empty array
+// yields "[".
+func (c *change) openList() (head string, items int, ok bool) {
 	text := strings.Trim(c.Value(), blanks)
 	switch items = c.knownItems(); {
 	case len(text) < 2 || text[0] != '[':
@@ -84,27 +84,25 @@ func (c *change) open() (head string, items int, ok bool) {
 	case !json.Valid([]byte(text)):
 		return "", 0, false
 	default:
-		_, items = measure(text)
+		_, items = measureJSON(text)
 	}
 	return strings.TrimRight(text[:len(text)-1], blanks), items, true
 }
 
-// itemFault says why a text is no item of a list, "" if it is one. Lists are
-// JSON to whoever reads them, and readers of JSON give up somewhere: that of
-// this package, which looks at lists again after a restore, at 10,000.
+// itemFault returns the reason why item cannot be appended to a list, or "". It bounds the depth because JSON parsers
+// do: encoding/json, which parses lists again after a restore, stops at 10,000 levels.
 func itemFault(item string) string {
 	if !json.Valid([]byte(item)) {
 		return "the item of a list is one JSON value"
 	}
-	if depth, _ := measure(item); depth > MaxItemDepth {
+	if depth, _ := measureJSON(item); depth > MaxItemDepth {
 		return "the item of a list is nested more than " + strconv.Itoa(MaxItemDepth) + " deep"
 	}
 	return ""
 }
 
-// measure tells how deep valid JSON is nested, and how many items it has if it
-// is an array.
-func measure(text string) (deepest, items int) {
+// measureJSON returns the nesting depth of valid JSON, and the number of its items if it is an array.
+func measureJSON(text string) (deepest, items int) {
 	depth, quoted, empty := 0, false, true
 	for i := 0; i < len(text); i++ {
 		c := text[i]

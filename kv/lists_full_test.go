@@ -14,17 +14,17 @@ import (
 	"paxos/paxos"
 )
 
-// What a machine knows of a list, one that was restored has to find out again.
-func TestAMachineAndItsRestoredTwinAnswerTheSameOfLists(t *testing.T) {
+// A machine caches the length of a list, but a restored machine must parse the list again.
+func TestListAppendIsTheSameAfterRestore(t *testing.T) {
 	items := []string{"1", ` "a,b]" `, "{}", "[ ]", `{"a":[1,2]}`, deep(3), deep(kv.MaxItemDepth), deep(kv.MaxItemDepth + 1), deep(10_000), "1,2", "", "]"}
 	byHand := []string{"[]", " [ ] ", "[1 , [2,3]]", deep(9_999), deep(10_000), deep(10_001), "{}", "[,]", "", `["\"],["]`}
 	checkBriefly(t, func(t *rapid.T) {
-		luck := paxos.Dice(rapid.Uint64().Draw(t, "luck"))
-		live, twin := newBook(t), newBook(t)
+		dice := paxos.Dice(rapid.Uint64().Draw(t, "seed"))
+		live, twin := newTestbed(t), newTestbed(t)
 		for i := range 30 {
-			c := appending(i+1, fmt.Sprint("l", luck.Below(2)), items[luck.Below(len(items))])
-			if luck.Below(4) == 0 {
-				c.Body = kv.Encode(putOne(fmt.Sprint("l", luck.Below(2)), byHand[luck.Below(len(byHand))]))
+			c := appending(i+1, fmt.Sprint("l", dice.Below(2)), items[dice.Below(len(items))])
+			if dice.Below(4) == 0 {
+				c.Body = kv.Encode(putOne(fmt.Sprint("l", dice.Below(2)), byHand[dice.Below(len(byHand))]))
 			}
 			v, err := kv.Read(bytes.NewReader(twin.state()))
 			if err != nil {

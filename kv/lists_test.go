@@ -8,7 +8,7 @@ import (
 	"paxos/paxos"
 )
 
-// deep is JSON that is nested so deep, with brackets in texts that do not count.
+// deep returns JSON of the given depth. Its strings contain brackets, which must not count.
 func deep(depth int) string {
 	return strings.Repeat(`["[{\"",`, depth-1) + "[]" + strings.Repeat("]", depth-1)
 }
@@ -17,8 +17,8 @@ func appending(sequence int, key, item string) paxos.Command {
 	return paxos.Command{Session: 1, Sequence: paxos.Sequence(sequence), Body: kv.Encode(kv.Txn{Then: []kv.Op{{Append: &kv.ListAppend{Key: key, Item: item}}}})}
 }
 
-func TestAnItemIsNestedSoDeepAndNoDeeper(t *testing.T) {
-	d := newDesk(t)
+func TestListItemDepthIsBounded(t *testing.T) {
+	d := newDriver(t)
 	for depth, good := range map[int]bool{1: true, kv.MaxItemDepth: true, kv.MaxItemDepth + 1: false, 10_000: false} {
 		c := appending(1, "l", deep(depth))
 		if err := kv.Check(c); (err == nil) != good {

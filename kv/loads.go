@@ -24,7 +24,7 @@ type pendingLoad struct {
 	to   *string
 }
 
-// Deferring returns a view whose ranges, events, queues and log of values leave their values on disk to l.
+// Deferring returns a view whose ranges, events, queues and log of values leave all disk reads to l.Load.
 func (u UserView) Deferring(l *Loads) UserView {
 	if u.view.onDisk {
 		u.later = l
@@ -32,7 +32,7 @@ func (u UserView) Deferring(l *Loads) UserView {
 	return u
 }
 
-// OnDisk is that of the View.
+// OnDisk is like View.OnDisk.
 func (u UserView) OnDisk() bool { return u.view.onDisk }
 
 // set stores the value of a change: at once if l is nil, and otherwise in Load.
@@ -61,8 +61,8 @@ func (l *Loads) Bytes() (n int64) {
 	return n
 }
 
-// Shorten makes a page of the first items of a result, each of which has one value. It returns how many of them have
-// room for their values in so many bytes, and Load leaves out all others. The first item always has room.
+// Shorten cuts a result down to a page. Each item of the result must have one value. Shorten returns how many of the
+// first items have values that fit into bytes, and Load skips all others. The first item always fits.
 func (l *Loads) Shorten(items int, bytes int64) int {
 	for i, p := range l.pending {
 		if bytes -= int64(p.from.valueSize); i == items || bytes < 0 && i > 0 {
@@ -109,7 +109,7 @@ func (s Stored) Load() KeyValue {
 // Read is like Load, but repairs a damaged value, or else returns a *MissingError.
 func (s Stored) Read() (k KeyValue, err error) {
 	if s.c != nil {
-		k = s.c.bare()
+		k = s.c.withoutValue()
 		k.Value, err = s.c.Read()
 	}
 	return k, err

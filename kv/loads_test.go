@@ -22,15 +22,15 @@ func (v countedValue) Load(*kv.Location, int) string {
 	return v.text
 }
 
-// diskDesk is a desk whose values can move to packs that count their loads.
-type diskDesk struct {
-	*desk
+// diskDriver is a driver whose values can move to packs that count their loads.
+type diskDriver struct {
+	*driver
 	loads int
 }
 
-// newDiskDesk returns a desk with so many keys below k/, in memory.
-func newDiskDesk(t *testing.T, keys, valueBytes int) *diskDesk {
-	d := &diskDesk{desk: newDesk(t)}
+// newDiskDriver returns a driver with the given number of keys below k/, in memory.
+func newDiskDriver(t *testing.T, keys, valueBytes int) *diskDriver {
+	d := &diskDriver{driver: newDriver(t)}
 	d.next = openSequence
 	for version := d.m.Version() + 1; version <= paxos.PacksVersion; version++ {
 		d.one(0, maintain(kv.Raise{Version: version}))
@@ -42,7 +42,7 @@ func newDiskDesk(t *testing.T, keys, valueBytes int) *diskDesk {
 	return d
 }
 
-func (d *diskDesk) save() {
+func (d *diskDriver) save() {
 	d.one(0, maintain(kv.MoveValues{}))
 	for c := range d.m.View().Changes() {
 		c.Move(&kv.Location{Pack: countedValue{c.Value(), &d.loads}, Hash: c.Head().Hash})
@@ -50,7 +50,7 @@ func (d *diskDesk) save() {
 	d.loads = 0
 }
 
-func (d *diskDesk) wantLoads(what string, n int) {
+func (d *diskDriver) wantLoads(what string, n int) {
 	d.t.Helper()
 	if d.loads != n {
 		d.t.Errorf("%s: %d loads, want %d", what, d.loads, n)
@@ -58,7 +58,7 @@ func (d *diskDesk) wantLoads(what string, n int) {
 	d.loads = 0
 }
 
-func (d *diskDesk) user() kv.UserView {
+func (d *diskDriver) user() kv.UserView {
 	view, _ := d.m.View().As(kv.Identity{})
 	return view
 }
@@ -66,7 +66,7 @@ func (d *diskDesk) user() kv.UserView {
 func TestCommandLoadsAtMost64MiB(t *testing.T) {
 	const keys = 16
 	for size, fitting := range map[int]int{1 << 20: 64, 100 << 10: 640} {
-		d, first := newDiskDesk(t, keys, size), kv.Span{Key: "k/00000"}
+		d, first := newDiskDriver(t, keys, size), kv.Span{Key: "k/00000"}
 		all := kv.Compare{Span: kv.Prefix("k/"), Target: kv.TargetValue, Relation: kv.NotEqual}
 		one := kv.Compare{Span: first, Target: kv.TargetValue, Relation: kv.NotEqual}
 		full := slices.Concat(slices.Repeat([]kv.Compare{all}, fitting/keys),
@@ -94,7 +94,7 @@ func TestCommandLoadsAtMost64MiB(t *testing.T) {
 
 func TestSortByValueCountsEachValueAs4KiB(t *testing.T) {
 	const fitting = 64 << 20 / (4 << 10)
-	d := newDiskDesk(t, fitting+1, 1)
+	d := newDiskDriver(t, fitting+1, 1)
 	d.save()
 	sorted := kv.Range{Span: kv.Prefix("k/"), Limit: 5, Sort: kv.Sort{By: kv.SortByValue}}
 	if _, fail := d.user().Range(sorted); fail == nil || fail.Code != kv.FailWork {
@@ -114,7 +114,7 @@ func TestSortByValueCountsEachValueAs4KiB(t *testing.T) {
 }
 
 func TestDeferringLoadsNothingUntilLoad(t *testing.T) {
-	d, span := newDiskDesk(t, 3, 2), kv.Prefix("k/")
+	d, span := newDiskDriver(t, 3, 2), kv.Prefix("k/")
 	d.must(putOne("k/00000", "vv"))
 	var token kv.Revision
 	for range 3 {
@@ -153,7 +153,7 @@ func TestDeferringLoadsNothingUntilLoad(t *testing.T) {
 }
 
 func TestEventsInPartsAreAllEventsOnce(t *testing.T) {
-	d, span := newDiskDesk(t, 20, 300<<10), kv.Span{Key: "k/00002", End: "l"}
+	d, span := newDiskDriver(t, 20, 300<<10), kv.Span{Key: "k/00002", End: "l"}
 	d.must(deleteAll())
 	d.must(putOne("k/later", "v"))
 	want, end, _ := d.user().Events(1, span, 0, 0, true)

@@ -9,47 +9,46 @@ import (
 	"paxos/paxos"
 )
 
-// Options tune a machine. All learners must have the same, or they take their
-// snapshots at different slots. The zero value of each is its default.
+// Options tunes a machine. All learners must use the same options, or they take their snapshots at different slots. A
+// zero field selects the default.
 type Options struct {
-	SnapshotBytes int    // of applied values, after which a snapshot is due, of a large state later; default 256 MiB
+	SnapshotBytes int    // bytes of log between snapshots, more for a large state; default 256 MiB
 	SnapshotSlots uint64 // default 100,000
 }
 
 // state is the machine's own View, the only one that changes.
 type state = View
 
-// Machine applies the log. It has all of a View's methods, for its present
-// state. Only one goroutine may use it.
+// Machine applies the log. It has all methods of View, which read its current state. Only one goroutine may use it.
 type Machine struct {
 	state
 	layer *rsm.Machine // applies the log to state.log, and calls application
-	view  *View        // of the present state, nil if nobody asked yet
+	view  *View        // caches the result of View; nil after a change
 	// before is the state before the slot that is being applied, if a command of that slot may read the disk.
 	before *View
 
-	// Used again in each Apply.
+	// Buffers that each Apply reuses.
 	operations []operation
-	puts       []plainPut // of all that are plain
+	puts       []plainPut // of all plain commands
 	parts      []part     // of all bundles
 	buffer     []byte
 	results    []byte // of a bundle
-	answer     answer
+	responses  plainResponses
 	compacting bool         // the slot has a Compact
-	burnt      *rsm.KeyNote // by the command that is applied
-	trailEnd   uint32       // of the changes, when the slot began
+	burnt      *rsm.KeyNote // the key that the current command burns
+	trailEnd   uint32       // changes.end when the slot began
 
 	moving       bool // the slot has a MoveValues
 	storedBefore int  // storedBytes when the slot began
 
-	// Of the command that is applied: who gives it, and why they may give none.
+	// The user of the current command, and the failure if that user is not authenticated.
 	caller      caller
 	refusal     *Failure
-	known       knownCaller
+	cached      cachedCaller
 	ownedResult []byte
 }
 
-// sweepAtOnce is how many compacted changes a slot frees, besides a share for each command.
+// sweepAtOnce is how many compacted changes each slot frees, besides a share for each command.
 const sweepAtOnce = 256
 
 // New returns the state before the first slot.
@@ -71,7 +70,7 @@ func (m *Machine) Apply(entry paxos.Entry) (outcomes []paxos.Outcome, err error)
 	return m.layer.Apply(entry)
 }
 
-// endApply takes back a slot that has missed a value.
+// endApply clears the buffers. If the slot panicked on a damaged value, it restores the state from before the slot.
 func (m *Machine) endApply(err *error) {
 	before := m.before
 	m.before = nil
@@ -157,10 +156,10 @@ func (m *Machine) executeOperation(c *paxos.Command, o *operation, at paxos.Outc
 	}
 	m.identifyCommand(o)
 	if o.parts != nil {
-		at.Result = m.bundle(at, o.parts)
+		at.Result = m.applyBundle(at, o.parts)
 		return at
 	}
-	at = m.once(at, c.Key, o.body, o)
+	at = m.executeOnce(at, c.Key, o.body, o)
 	at.Result = bytes.Clone(at.Result)
 	return at
 }
@@ -168,48 +167,48 @@ func (m *Machine) executeOperation(c *paxos.Command, o *operation, at paxos.Outc
 func (m application) EndSlot() {
 	m.sweepAfter(int(m.changes.end - m.trailEnd))
 	m.endSlotOnDisk()
-	m.judge()
+	m.updateFull()
 }
 
 func (m application) IsEmpty() bool    { return m.Empty() }
 func (m application) StoredBytes() int { return m.storedBytes() }
 func (m application) LimitBytes() int  { return m.Limit().Bytes }
 
-// once lets a command take effect unless its key, if it has one, says that it did,
-// or must not. The result is good until the next one.
-func (m *Machine) once(at paxos.Outcome, key string, body []byte, o *operation) paxos.Outcome {
-	if fail := m.refuses(o); fail != nil {
-		at.Result = m.failed(fail) // not under the key: the right may be granted, and the command come again
+// executeOnce executes a command, unless its idempotency key was already used or burnt. The result is valid until the
+// next command.
+func (m *Machine) executeOnce(at paxos.Outcome, key string, body []byte, o *operation) paxos.Outcome {
+	if fail := m.authorize(o); fail != nil {
+		at.Result = m.failedResult(fail) // not recorded under the key: a retry may succeed once the right is granted
 		return at
 	}
 	if key != "" {
 		if first, known := m.log.Repeat(key, body, at); known {
 			noted, _ := m.state.Outcome(key) // first has no owner if the bodies differ, and that is a secret too
-			if fail := m.caller.mayKnow(noted); fail != nil {
+			if fail := m.caller.mayReadOutcome(noted); fail != nil {
 				first = at
-				first.Result = m.failed(fail)
+				first.Result = m.failedResult(fail)
 			}
 			return first
 		}
 	}
-	if fail := m.crowded(key); fail != nil {
-		// Not under the key, for which there is no room: it is free to come again.
-		at.Result = m.failed(fail)
+	if fail := m.checkKeyRoom(key); fail != nil {
+		// The table has no room for the key, so the failure is not recorded, and the command may be retried.
+		at.Result = m.failedResult(fail)
 		return at
 	}
-	m.judge()
+	m.updateFull()
 	switch {
 	case o.other == nil:
-		at.Result = m.plain(&o.plain)
+		at.Result = m.applyPlain(&o.plain)
 	case o.part:
 		at.Result = m.conditionalPut(o.other.(Flat), o.room)
 	default:
 		at.Result = m.execute(at, o.other)
 	}
 	if key != "" && lacksRoom(at.Result) {
-		key = "" // the command may come again under its key when there is room
+		key = "" // the command may be retried with its key when there is room
 	}
-	at.Result = m.owned(at.Result)
+	at.Result = m.withOwner(at.Result)
 	if key != "" {
 		m.noteKeys(&rsm.KeyNote{Key: key, Body: o.digest(body), Outcome: at}, m.burnt)
 	} else if m.burnt != nil {
@@ -219,33 +218,33 @@ func (m *Machine) once(at paxos.Outcome, key string, body []byte, o *operation) 
 	return at
 }
 
-// failed gives the result of a command that changes nothing. It is good until the next one.
-func (m *Machine) failed(fail *Failure) []byte {
-	return m.owned(EncodeResult(Result{Revision: m.revision, Failure: fail}))
+// failedResult returns the encoded result of a refused command. It is valid until the next command.
+func (m *Machine) failedResult(fail *Failure) []byte {
+	return m.withOwner(EncodeResult(Result{Revision: m.revision, Failure: fail}))
 }
 
-// execute gives the result in its binary form, which is good until the next one.
+// execute executes a command and returns its encoded result, which is valid until the next command.
 func (m *Machine) execute(at paxos.Outcome, o any) []byte {
 	switch o := o.(type) {
 	case burnKey:
 		var burnt *rsm.KeyNote
-		stands, known := m.Outcome(string(o))
+		outcome, known := m.Outcome(string(o))
 		if !known {
-			if fail := m.crowded(string(o)); fail != nil {
+			if fail := m.checkKeyRoom(string(o)); fail != nil {
 				return EncodeResult(Result{Revision: m.revision, Failure: fail})
 			}
-			stands = paxos.Outcome{Verdict: paxos.Burnt, Slot: at.Slot, Position: at.Position}
-			burnt = &rsm.KeyNote{Key: string(o), Outcome: stands}
+			outcome = paxos.Outcome{Verdict: paxos.Burnt, Slot: at.Slot, Position: at.Position}
+			burnt = &rsm.KeyNote{Key: string(o), Outcome: outcome}
 		}
-		if fail := m.caller.mayKnow(stands); fail != nil {
+		if fail := m.caller.mayReadOutcome(outcome); fail != nil {
 			return EncodeResult(Result{Revision: m.revision, Failure: fail})
 		}
 		m.burnt = burnt
-		return paxos.AppendOutcome(nil, m.caller.readable(stands))
+		return paxos.AppendOutcome(nil, m.caller.filterOutcome(outcome))
 	case burn:
 		name := paxos.CommandName(o)
 		if name.Session == at.Session && name.Sequence == at.Sequence {
-			return paxos.AppendOutcome(nil, at) // it finds that it took effect
+			return paxos.AppendOutcome(nil, at) // a burn of itself reports that it took effect
 		}
 		return paxos.AppendOutcome(nil, m.layer.Burn(name, at))
 	}
@@ -255,9 +254,9 @@ func (m *Machine) execute(at paxos.Outcome, o any) []byte {
 	default:
 		res.Succeeded = res.Failure == nil
 	}
-	m.finish()
+	m.endRevision()
 	res.Revision = m.revision
-	return m.encoded(res)
+	return m.encodeResult(res)
 }
 
 func (m *Machine) perform(at paxos.Outcome, o any) Result {
@@ -282,7 +281,7 @@ func (m *Machine) perform(at paxos.Outcome, o any) Result {
 		if l == nil {
 			return Result{Failure: noLease(o.ID)}
 		}
-		m.end(l)
+		m.endLease(l)
 	case Expire:
 		m.expire(o)
 	case Compact:
@@ -319,7 +318,7 @@ func leaseResult(l *lease, fail *Failure) Result {
 	return Result{Lease: l.info()}
 }
 
-// compact only moves the mark below which reads fail; sweep frees the room.
+// compact only raises the revision below which reads fail. sweep frees the memory later.
 func (s *store) compact(c Compact) *Failure {
 	if c.Revision <= s.compacted {
 		if c.Kept {
@@ -334,7 +333,7 @@ func (s *store) compact(c Compact) *Failure {
 	return nil
 }
 
-// View gives the present state, in a time that does not depend on its size.
+// View returns the current state, in constant time.
 func (m *Machine) View() *View {
 	if m.view == nil {
 		m.view = m.state.freeze()
@@ -342,11 +341,10 @@ func (m *Machine) View() *View {
 	return m.view
 }
 
-// Freeze implements learner.Machine: it is View.
+// Freeze implements learner.Machine. It returns View().
 func (m *Machine) Freeze() paxos.State { return m.View() }
 
-// Restore implements learner.Machine: the machine becomes what the state is,
-// which Read or Freeze made.
+// Restore implements learner.Machine. It replaces the machine's state by s, which must come from Read or Freeze.
 func (m *Machine) Restore(s paxos.State) error {
 	v, ok := s.(*View)
 	if !ok {
@@ -357,7 +355,6 @@ func (m *Machine) Restore(s paxos.State) error {
 	return nil
 }
 
-// SnapshotDue reports whether the last Apply was one after which a snapshot is
-// to be taken. Learners with equal Options agree on that, whatever state they
-// were restored from.
+// SnapshotDue reports whether a snapshot should be taken after the last Apply. Learners with equal Options agree on
+// that, whatever state they were restored from.
 func (m *Machine) SnapshotDue() bool { return m.layer.SnapshotDue() }

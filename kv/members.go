@@ -2,14 +2,14 @@ package kv
 
 import "paxos/paxos"
 
-// Members are those of the cluster, as the log has them so far.
+// Members returns the cluster's members as of the last applied slot.
 func (v *View) Members() paxos.Members { return v.log.Members() }
 
-// WantsMembers reports whether the first configuration may be brought into the log, and is not there yet.
+// WantsMembers reports whether the log has no configuration yet, although the cluster's version allows one.
 func (v *View) WantsMembers() bool { return v.log.WantsMembers() }
 
-// Recovered returns the state with which a new cluster takes the place of this one's, and of those in instead. It is
-// the Successor, with a configuration that is complete from its first slot on.
+// Recovered returns the first state of a new cluster that replaces this state's cluster and the clusters in instead. It
+// is the Successor, with a configuration that is complete from its first slot on.
 func (v *View) Recovered(now uint64, set paxos.Set, instead []paxos.ClusterID) *View {
 	next := *v.Successor(now)
 	next.log.Recover(v.Members().Configuration, set, instead)

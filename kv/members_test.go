@@ -15,9 +15,9 @@ func soleDisk(id paxos.NodeID) paxos.Set {
 	return paxos.NewSet([]paxos.StoreOf{{Acceptor: id, Store: 7}}, []paxos.NodeID{"l1", "l2"})
 }
 
-// configured gives a machine whose first configuration is of slot 2.
-func configured(t *testing.T) *book {
-	b := newBook(t)
+// configured returns a machine whose first configuration is in slot 2.
+func configured(t *testing.T) *testbed {
+	b := newTestbed(t)
 	b.one(1, raise(2))
 	b.one(2, maintain(paxos.Configure{Set: soleDisk("a1")}))
 	return b
@@ -33,7 +33,7 @@ func readBack(t *testing.T, v *kv.View) *kv.View {
 	return read
 }
 
-func TestTheLogChangesTheMembersAndSnapshotsKeepThem(t *testing.T) {
+func TestMembersFollowLogAndSurviveSnapshots(t *testing.T) {
 	b := configured(t)
 	only := func(command any) paxos.Value { return paxos.Value{Commands: []paxos.Command{maintain(command)}} }
 	for _, c := range []struct {
@@ -71,7 +71,7 @@ func restoredFrom(t *testing.T, v *kv.View) *kv.Machine {
 }
 
 func TestMembersChangeOnlyFromVersion2AndNeverByASession(t *testing.T) {
-	b, first := newBook(t), paxos.Configure{Set: soleDisk("a1")}
+	b, first := newTestbed(t), paxos.Configure{Set: soleDisk("a1")}
 	if b.one(1, maintain(first)); b.m.Members().Configuration != nil || b.m.WantsMembers() {
 		t.Error("version 1 has members, or wants them")
 	}
@@ -91,7 +91,7 @@ func TestMembersChangeOnlyFromVersion2AndNeverByASession(t *testing.T) {
 	}
 }
 
-func TestARecoveredStateHasACompleteConfigurationAndNamesTheOldClusters(t *testing.T) {
+func TestRecoveredHasCompleteConfigurationAndNamesOldClusters(t *testing.T) {
 	b := configured(t)
 	b.one(3, maintain(paxos.Configure{Base: 2, Set: soleDisk("a2")}))
 	if c := b.m.View().Successor(1000).Members().Configuration; c != nil {

@@ -9,8 +9,8 @@ import (
 )
 
 // A value on disk can be damaged. Code that needs it then panics with a *MissingError, and never goes on with other
-// bytes. Machine.Apply, View.WriteTo, Loads.Load and the methods named Read return that error. Any other read of a
-// state on disk belongs into Repairing.
+// bytes. Machine.Apply, View.WriteTo, Loads.Load and the methods named Read return that error. Wrap any other read of a
+// state on disk in Repairing.
 
 // MissingError reports that no intact copy of a value is at hand. It wraps paxos.ErrMissingValue.
 type MissingError struct{ Change *Change }
@@ -118,7 +118,7 @@ func (v *View) Without(keys []string) *View {
 	for _, key := range keys {
 		next.remove(next.get(key))
 	}
-	next.finish()
+	next.endRevision()
 	next.revision++ // the history of the compacted revision itself would stay
 	next.compacted = next.revision
 	next.sweep(unlimited)

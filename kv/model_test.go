@@ -13,83 +13,87 @@ import (
 	"paxos/paxos"
 )
 
-// dealer draws commands for the model.
-type dealer struct{ luck paxos.Dice }
+// generator draws random commands.
+type generator struct{ dice paxos.Dice }
 
-func (d *dealer) one(of ...string) string { return of[d.luck.Below(len(of))] }
+func (g *generator) one(of ...string) string { return of[g.dice.Below(len(of))] }
 
-func (d *dealer) chance(in int) bool { return d.luck.Below(in) == 0 }
+func (g *generator) chance(in int) bool { return g.dice.Below(in) == 0 }
 
-func (d *dealer) key() string { return universe[d.luck.Below(len(universe))] }
+func (g *generator) key() string { return universe[g.dice.Below(len(universe))] }
 
-func (d *dealer) value() string {
-	return d.one("", "1", "41", "-7", "[1]", " [ ] ", "[", "x", "9223372036854775807")
+func (g *generator) value() string {
+	return g.one("", "1", "41", "-7", "[1]", " [ ] ", "[", "x", "9223372036854775807")
 }
 
-func (d *dealer) span() kv.Span {
-	return kv.Span{Key: d.key(), End: d.one("", "", "", "b", "c", "d", "\x00", "zz")}
+func (g *generator) span() kv.Span {
+	return kv.Span{Key: g.key(), End: g.one("", "", "", "b", "c", "d", "\x00", "zz")}
 }
 
-func (d *dealer) op(depth int, revision kv.Revision) kv.Op {
-	switch d.luck.Below(9) {
+func (g *generator) op(depth int, revision kv.Revision) kv.Op {
+	switch g.dice.Below(9) {
 	case 0, 1, 2:
-		return kv.Op{Put: &kv.Put{Key: d.key(), Value: d.value(), Lease: kv.LeaseID(d.luck.Below(30) / 10), Prev: d.chance(2)}}
+		return kv.Op{Put: &kv.Put{Key: g.key(), Value: g.value(), Lease: kv.LeaseID(g.dice.Below(30) / 10),
+			Prev: g.chance(2)}}
 	case 3:
-		p := kv.Put{Key: d.key(), KeepValue: d.chance(2), Prev: d.chance(2)}
+		p := kv.Put{Key: g.key(), KeepValue: g.chance(2), Prev: g.chance(2)}
 		if p.KeepLease = !p.KeepValue; p.KeepLease {
-			p.Value = d.value()
+			p.Value = g.value()
 		}
 		return kv.Op{Put: &p}
 	case 4:
-		return kv.Op{Delete: &kv.Delete{Span: d.span(), Prev: d.chance(2)}}
+		return kv.Op{Delete: &kv.Delete{Span: g.span(), Prev: g.chance(2)}}
 	case 5:
-		r := kv.Range{Span: d.span(), Limit: d.luck.Below(3), KeysOnly: d.chance(5), CountOnly: d.chance(5), NoCount: d.chance(4)}
-		if d.chance(3) {
-			r.Revision = max(0, revision-kv.Revision(min(d.luck.Below(6), int(revision)))) + kv.Revision(d.luck.Below(4)/3)
+		r := kv.Range{Span: g.span(), Limit: g.dice.Below(3), KeysOnly: g.chance(5), CountOnly: g.chance(5),
+			NoCount: g.chance(4)}
+		if g.chance(3) {
+			r.Revision = max(0, revision-kv.Revision(min(g.dice.Below(6), int(revision)))) +
+				kv.Revision(g.dice.Below(4)/3)
 		}
 		return kv.Op{Range: &r}
 	case 6:
-		return kv.Op{Increment: &kv.Increment{Key: d.key(), By: []int64{1, -1, 1<<63 - 1, -1 << 63, 0}[d.luck.Below(5)]}}
+		return kv.Op{Increment: &kv.Increment{Key: g.key(),
+			By: []int64{1, -1, 1<<63 - 1, -1 << 63, 0}[g.dice.Below(5)]}}
 	case 7:
-		return kv.Op{Append: &kv.ListAppend{Key: d.key(), Item: d.one("1", `"x"`, "{}", "[]"), Limit: d.luck.Below(2) * 5}}
+		return kv.Op{Append: &kv.ListAppend{Key: g.key(), Item: g.one("1", `"x"`, "{}", "[]"), Limit: g.dice.Below(2) * 5}}
 	}
 	if depth > 2 {
-		return kv.Op{Range: &kv.Range{Span: d.span()}}
+		return kv.Op{Range: &kv.Range{Span: g.span()}}
 	}
-	t := d.txn(depth+1, revision)
+	t := g.txn(depth+1, revision)
 	return kv.Op{Txn: &t}
 }
 
-func (d *dealer) txn(depth int, revision kv.Revision) (t kv.Txn) {
-	for range d.luck.Below(3) {
-		c := kv.Compare{Span: d.span(), Target: kv.Target(d.luck.Below(5)), Relation: kv.Relation(d.luck.Below(4))}
+func (g *generator) txn(depth int, revision kv.Revision) (t kv.Txn) {
+	for range g.dice.Below(3) {
+		c := kv.Compare{Span: g.span(), Target: kv.Target(g.dice.Below(5)), Relation: kv.Relation(g.dice.Below(4))}
 		if c.Target == kv.TargetValue {
-			c.Value = d.value()
+			c.Value = g.value()
 		} else {
-			c.Number = uint64(d.luck.Below(4))
+			c.Number = uint64(g.dice.Below(4))
 		}
 		t.If = append(t.If, c)
 	}
-	for range d.luck.Below(4) {
-		t.Then = append(t.Then, d.op(depth, revision))
+	for range g.dice.Below(4) {
+		t.Then = append(t.Then, g.op(depth, revision))
 	}
-	for range d.luck.Below(3) {
-		t.Else = append(t.Else, d.op(depth, revision))
+	for range g.dice.Below(3) {
+		t.Else = append(t.Else, g.op(depth, revision))
 	}
 	return t
 }
 
-// player applies commands to a book and to the naive store.
-type player struct {
+// modelRun applies the same commands to a machine and to the naive store, and compares them.
+type modelRun struct {
 	*rapid.T
-	dealer
-	b    *book
+	generator
+	b    *testbed
 	n    *naive
 	next paxos.Sequence
 	seen map[string]int // codes of failures
 }
 
-func (p *player) apply(command any) kv.Result {
+func (p *modelRun) apply(command any) kv.Result {
 	p.next++
 	c := paxos.Command{Session: 1, Sequence: p.next, Confirmed: p.next, Body: kv.Encode(command)}
 	if err := kv.Check(c); err != nil {
@@ -112,16 +116,16 @@ func (p *player) apply(command any) kv.Result {
 	return res
 }
 
-func (p *player) step() {
-	switch p.luck.Below(12) {
+func (p *modelRun) step() {
+	switch p.dice.Below(12) {
 	case 0:
-		id := kv.LeaseID(1 + p.luck.Below(2))
+		id := kv.LeaseID(1 + p.dice.Below(2))
 		if res := p.apply(kv.Grant{ID: id, TTL: kv.MinTTL}); (res.Failure != nil) != p.n.leases[id] {
 			p.Fatalf("grant: %+v", res)
 		}
 		p.n.leases[id] = true
 	case 1:
-		id := kv.LeaseID(1 + p.luck.Below(2))
+		id := kv.LeaseID(1 + p.dice.Below(2))
 		if res := p.apply(kv.Revoke{ID: id}); (res.Failure == nil) != p.n.leases[id] {
 			p.Fatalf("revoke: %+v", res)
 		}
@@ -134,7 +138,7 @@ func (p *player) step() {
 		d.keep()
 		delete(p.n.leases, id)
 	case 2:
-		r := p.n.revision() - kv.Revision(min(p.luck.Below(8), int(p.n.revision()))) + kv.Revision(p.luck.Below(9)/8)
+		r := p.n.revision() - kv.Revision(min(p.dice.Below(8), int(p.n.revision()))) + kv.Revision(p.dice.Below(9)/8)
 		want := ""
 		if r <= p.n.compacted {
 			want = kv.FailCompacted
@@ -161,16 +165,17 @@ func (p *player) step() {
 			p.Fatalf("%s: %s", show(t), diff)
 		}
 	}
-	p.look()
+	p.checkReads()
 }
 
 func show(t kv.Txn) string { return fmt.Sprintf("%q", kv.Encode(t)) }
 
-// look reads everything in every way.
-func (p *player) look() {
+// checkReads compares ranges, events, leases and sizes with the naive store.
+func (p *modelRun) checkReads() {
 	v := p.b.m.View()
 	for range 4 {
-		r := kv.Range{Span: p.span(), Limit: p.luck.Below(4), Revision: kv.Revision(p.luck.Below(int(p.n.revision()) + 2)), CountOnly: p.chance(6), NoCount: p.chance(4)}
+		r := kv.Range{Span: p.span(), Limit: p.dice.Below(4),
+			Revision: kv.Revision(p.dice.Below(int(p.n.revision()) + 2)), CountOnly: p.chance(6), NoCount: p.chance(4)}
 		want, code := p.n.read(r, p.n.now())
 		got, fail := v.Range(r)
 		if fail != nil && fail.Code != code || fail == nil && code != "" {
@@ -198,9 +203,9 @@ func (p *player) look() {
 }
 
 // events walks through all changes in small steps.
-func (p *player) events(v *kv.View) {
-	span, limit, bytes, prev := p.span(), p.luck.Below(3), p.luck.Below(2)*100, p.chance(2)
-	from := kv.Revision(p.luck.Below(int(p.n.revision()) + 2))
+func (p *modelRun) events(v *kv.View) {
+	span, limit, bytes, prev := p.span(), p.dice.Below(3), p.dice.Below(2)*100, p.chance(2)
+	from := kv.Revision(p.dice.Below(int(p.n.revision()) + 2))
 	var got, want []kv.Event
 	for _, e := range p.n.events {
 		if e.KV.Mod >= from && within(span, e.KV.Key) {
@@ -233,14 +238,15 @@ func (p *player) events(v *kv.View) {
 	}
 }
 
-func TestTheStoreIsWhatTheNaiveOneIs(t *testing.T) {
+func TestStoreMatchesNaiveModel(t *testing.T) {
 	seen := map[string]int{}
 	rapid.Check(t, func(t *rapid.T) {
-		p := &player{T: t, dealer: dealer{paxos.Dice(rapid.Uint64().Draw(t, "luck"))}, b: newBook(t), n: newNaive(), seen: seen}
-		for range 300 { // the rarest failure comes some sixty times then
+		p := &modelRun{T: t, generator: generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}, b: newTestbed(t),
+			n: newNaive(), seen: seen}
+		for range 300 { // enough for the rarest failure to occur about sixty times
 			p.step()
 		}
-		mustComeBack(t, p.b.m)
+		checkRoundTrip(t, p.b.m)
 	})
 	for _, code := range []string{kv.FailCompacted, kv.FailFuture, kv.FailNoLease, kv.FailNoKey, kv.FailDuplicateKey, kv.FailNotANumber,
 		kv.FailOverflow, kv.FailNotAList, kv.FailTooLarge, kv.FailLeaseExists} {
@@ -250,9 +256,8 @@ func TestTheStoreIsWhatTheNaiveOneIs(t *testing.T) {
 	}
 }
 
-// mustComeBack checks that a state is the same after it was written and read,
-// for those who look at it and for the commands to come.
-func mustComeBack(t rapid.TB, m *kv.Machine) {
+// checkRoundTrip checks that a state has the same bytes and sizes after it was written and read back.
+func checkRoundTrip(t rapid.TB, m *kv.Machine) {
 	t.Helper()
 	var first bytes.Buffer
 	if _, err := m.View().WriteTo(&first); err != nil {

@@ -10,11 +10,10 @@ import (
 	"paxos/kv"
 )
 
-// naive is the store as one would write it down: a map for every revision,
-// copied as a whole.
+// naive is a simple model of the store. It keeps a complete map of the keys for every revision.
 type naive struct {
 	past      []map[string]kv.KeyValue // past[i] is revision i+1
-	events    []kv.Event               // with what was there before
+	events    []kv.Event               // each with Prev
 	compacted kv.Revision
 	leases    map[kv.LeaseID]bool
 }
@@ -110,7 +109,7 @@ func (n *naive) read(r kv.Range, now map[string]kv.KeyValue) (kv.RangeResult, st
 	return res, ""
 }
 
-// txn gives the result without a revision; failures are told by their code.
+// txn returns the result without its revision, or the code of the failure.
 func (n *naive) txn(t kv.Txn) (res kv.Result, code string) {
 	for _, ops := range [][]kv.Op{t.Then, t.Else} {
 		if _, clash := touched(ops); clash {
@@ -242,7 +241,7 @@ func (d *draft) do(o kv.Op, first map[string]kv.KeyValue) (res kv.Response) {
 	return res
 }
 
-// universe are all keys of the model.
+// universe lists all keys of the model.
 var universe = []string{"a", "b", "ba", "c", "d\xff", "e"}
 
 // touch tells for each key of the universe whether it may be put or deleted.

@@ -14,71 +14,69 @@ import (
 	"paxos/paxos"
 )
 
-// made is a command and when it was admitted.
-type made struct {
+// admission is a command and the time at which it was admitted.
+type admission struct {
 	command paxos.Command
 	time    paxos.LogTime
 	life    int // how often its session was opened before
 }
 
-// memory is a reference that forgets nothing: by it one sees whether the table
-// forgot too much.
-type memory struct {
+// onceModel is a reference that forgets nothing. It shows whether the machine's tables have forgotten too much.
+type onceModel struct {
 	t       *rapid.T
-	luck    paxos.Dice
+	dice    paxos.Dice
 	calm    bool
 	m       *kv.Machine
 	log     []paxos.Entry
 	results [][]paxos.Outcome
 
-	made    []made
-	time    paxos.LogTime
-	effects map[paxos.CommandName]paxos.Outcome // the first, and only, effect
-	floors  map[paxos.SessionID]paxos.Sequence
-	keySlot map[string]paxos.Slot // of the last effect, or burning
-	keyTime map[string]paxos.LogTime
-	burnt   map[paxos.CommandName]bool
-	tally   map[paxos.Verdict]int
-	lives   map[paxos.SessionID]int
-	open    map[paxos.SessionID]bool
-	used    map[paxos.SessionID]paxos.LogTime // at least then, by the last new effect
-	chores  [][]byte
+	admissions []admission
+	time       paxos.LogTime
+	effects    map[paxos.CommandName]paxos.Outcome // the first, and only, effect
+	floors     map[paxos.SessionID]paxos.Sequence
+	keySlot    map[string]paxos.Slot // of the last effect, or burning
+	keyTime    map[string]paxos.LogTime
+	burnt      map[paxos.CommandName]bool
+	tally      map[paxos.Verdict]int
+	lives      map[paxos.SessionID]int
+	open       map[paxos.SessionID]bool
+	used       map[paxos.SessionID]paxos.LogTime // a lower bound: the time of the session's last effect
+	chores     [][]byte
 
 	refusals int // because of too many keys
 }
 
-// create admits a new command; its copies all look like this.
-func (r *memory) create() paxos.Command {
-	session := paxos.SessionID(1 + r.luck.Below(3))
+// create admits a new command. All its copies are identical.
+func (r *onceModel) create() paxos.Command {
+	session := paxos.SessionID(1 + r.dice.Below(3))
 	sequence := paxos.Sequence(1)
-	for _, old := range r.made {
+	for _, old := range r.admissions {
 		if old.command.Session == session {
 			sequence = max(sequence, old.command.Sequence+1)
 		}
 	}
 	c := paxos.Command{Session: session, Sequence: sequence, Admitted: r.m.Applied()}
-	if !r.open[session] && r.luck.Below(2) == 0 || r.luck.Below(20) == 0 {
+	if !r.open[session] && r.dice.Below(2) == 0 || r.dice.Below(20) == 0 {
 		c.Body = kv.Encode(kv.Open{})
-		r.made = append(r.made, made{c, r.m.Time(), r.lives[session]})
+		r.admissions = append(r.admissions, admission{c, r.m.Time(), r.lives[session]})
 		return c
 	}
-	c.Key = []string{"", "", "k1", "k2", "k3", "call-1", "call-2"}[r.luck.Below(7)]
-	c.Body = kv.Append(fmt.Sprint("v", r.luck.Below(3)))
-	if len(r.made) > 0 && r.luck.Below(8) == 0 {
-		c.Key, c.Body = "", kv.Burn(r.made[r.luck.Below(len(r.made))].command.Name())
-	} else if r.luck.Below(12) == 0 {
-		c.Key, c.Body = "", kv.BurnKey([]string{"k1", "k2", "call-1"}[r.luck.Below(3)])
+	c.Key = []string{"", "", "k1", "k2", "k3", "call-1", "call-2"}[r.dice.Below(7)]
+	c.Body = kv.Append(fmt.Sprint("v", r.dice.Below(3)))
+	if len(r.admissions) > 0 && r.dice.Below(8) == 0 {
+		c.Key, c.Body = "", kv.Burn(r.admissions[r.dice.Below(len(r.admissions))].command.Name())
+	} else if r.dice.Below(12) == 0 {
+		c.Key, c.Body = "", kv.BurnKey([]string{"k1", "k2", "call-1"}[r.dice.Below(3)])
 	}
-	r.made = append(r.made, made{c, r.m.Time(), r.lives[session]})
+	r.admissions = append(r.admissions, admission{c, r.m.Time(), r.lives[session]})
 	return c
 }
 
-// close applies what learners would propose, or proposed long ago: each in a
-// slot of its own.
-func (r *memory) close() {
+// applyChores applies some chores, new or long outdated, each in its own slot.
+func (r *onceModel) applyChores() {
 	r.chores = append(r.chores, r.m.Chores(r.m.Time(), kv.History{})...)
-	for range min(len(r.chores), r.luck.Below(4)) {
-		body := r.chores[r.luck.Below(len(r.chores))]
+	for range min(len(r.chores), r.dice.Below(4)) {
+		body := r.chores[r.dice.Below(len(r.chores))]
 		e := paxos.Entry{Slot: r.m.Applied(), Value: paxos.Value{Time: r.time, Commands: []paxos.Command{{Sequence: 1, Body: body}}}}
 		before := r.m.Sizes().Sessions
 		outcomes, err := r.m.Apply(e)
@@ -100,29 +98,29 @@ func (r *memory) close() {
 	}
 }
 
-// slot applies a slot of new commands and of copies, old ones too, after a
-// leap of log time.
-func (r *memory) slot() {
+// slot advances the log's time, and applies a slot of new commands and copies of old ones.
+func (r *onceModel) slot() {
 	leaps := []paxos.LogTime{0, 0, 0, 1, minute, hour, 5 * hour, 23 * hour, day, day + 2*minute, 3 * day}
-	if r.calm { // nobody is forgotten, but keys are
+	if r.calm { // no session expires, but keys do
 		leaps = leaps[:7]
 	}
-	r.time += leaps[r.luck.Below(len(leaps))]
-	e := paxos.Entry{Slot: r.m.Applied(), Value: paxos.Value{Time: r.time - min(r.time, paxos.LogTime(r.luck.Below(2)*hour))}}
-	var copies []made
-	if r.luck.Below(3) == 0 {
-		r.create() // it is admitted now, and comes when it comes
+	r.time += leaps[r.dice.Below(len(leaps))]
+	e := paxos.Entry{Slot: r.m.Applied(),
+		Value: paxos.Value{Time: r.time - min(r.time, paxos.LogTime(r.dice.Below(2)*hour))}}
+	var copies []admission
+	if r.dice.Below(3) == 0 {
+		r.create() // admitted now, but applied later or never
 	}
-	for range r.luck.Below(4) {
-		if len(r.made) == 0 || r.luck.Below(3) == 0 {
+	for range r.dice.Below(4) {
+		if len(r.admissions) == 0 || r.dice.Below(3) == 0 {
 			r.create()
-			copies = append(copies, r.made[len(r.made)-1])
+			copies = append(copies, r.admissions[len(r.admissions)-1])
 		} else {
-			copies = append(copies, r.made[r.luck.Below(len(r.made))])
+			copies = append(copies, r.admissions[r.dice.Below(len(r.admissions))])
 		}
 		c := copies[len(copies)-1].command
-		if r.luck.Below(20) == 0 { // a client confirms nothing from here on
-			c.Confirmed = paxos.Sequence(r.luck.Below(int(c.Sequence) + 1))
+		if r.dice.Below(20) == 0 { // the client confirms some of its commands
+			c.Confirmed = paxos.Sequence(r.dice.Below(int(c.Sequence) + 1))
 		}
 		e.Value.Commands = append(e.Value.Commands, c)
 	}
@@ -145,8 +143,9 @@ func (r *memory) slot() {
 	}
 }
 
-// check compares what became of one copy with what is remembered for ever.
-func (r *memory) check(slot paxos.Slot, position uint32, c paxos.Command, made made, effect bool, o paxos.Outcome) {
+// check compares the outcome of one copy with the model.
+func (r *onceModel) check(slot paxos.Slot, position uint32, c paxos.Command, made admission, effect bool,
+	o paxos.Outcome) {
 	name, now, at := c.Name(), r.m.Time(), made.time
 	r.tally[o.Verdict]++
 	here := o.Verdict == paxos.Applied && o.Slot == slot && o.Position == position
@@ -210,9 +209,8 @@ func (r *memory) check(slot paxos.Slot, position uint32, c paxos.Command, made m
 
 func isDrawn(key string) bool { return strings.HasPrefix(key, paxos.CallKeyPrefix) }
 
-// crowded reports whether a command was refused because there are too many
-// keys, of which there must be a reason.
-func (r *memory) crowded(o paxos.Outcome) bool {
+// crowded reports whether a command was refused because of too many keys, and checks that the refusal was justified.
+func (r *onceModel) crowded(o paxos.Outcome) bool {
 	res, err := kv.DecodeResult(o.Result)
 	if err != nil || res.Failure == nil {
 		return false
@@ -230,7 +228,7 @@ func (r *memory) crowded(o paxos.Outcome) bool {
 	return true
 }
 
-func (r *memory) burns(slot paxos.Slot, c paxos.Command, o paxos.Outcome, now paxos.LogTime) {
+func (r *onceModel) burns(slot paxos.Slot, c paxos.Command, o paxos.Outcome, now paxos.LogTime) {
 	if r.crowded(o) {
 		return
 	}
@@ -239,9 +237,9 @@ func (r *memory) burns(slot paxos.Slot, c paxos.Command, o paxos.Outcome, now pa
 		r.t.Fatal(err)
 	}
 	if stands.Verdict != paxos.Burnt && stands.Verdict != paxos.Expired || stands.Slot != slot {
-		return // it came too late, or not first
+		return // the burn came after the command, or after another burn
 	}
-	for _, old := range r.made {
+	for _, old := range r.admissions {
 		if bytes.Equal(c.Body, kv.Burn(old.command.Name())) {
 			_, had := r.effects[old.command.Name()]
 			if open := r.open[old.command.Session]; had && open && now-old.time <= day || open == (stands.Verdict == paxos.Expired) {
@@ -257,21 +255,24 @@ func (r *memory) burns(slot paxos.Slot, c paxos.Command, o paxos.Outcome, now pa
 	}
 }
 
-func TestWhateverCopiesComeInWhateverOrderAnEffectHappensOnce(t *testing.T) {
+func TestCommandTakesEffectOnceDespiteReorderedCopies(t *testing.T) {
 	tally, refusals := map[paxos.Verdict]int{}, 0
 	rapid.Check(t, func(t *rapid.T) {
-		r := &memory{t: t, m: kv.New(), luck: paxos.Dice(rapid.Uint64().Draw(t, "luck")), effects: map[paxos.CommandName]paxos.Outcome{},
-			lives: map[paxos.SessionID]int{}, open: map[paxos.SessionID]bool{}, used: map[paxos.SessionID]paxos.LogTime{}, keySlot: map[string]paxos.Slot{}, keyTime: map[string]paxos.LogTime{},
+		r := &onceModel{t: t, m: kv.New(), dice: paxos.Dice(rapid.Uint64().Draw(t, "seed")),
+			effects: map[paxos.CommandName]paxos.Outcome{},
+			lives:   map[paxos.SessionID]int{}, open: map[paxos.SessionID]bool{},
+			used:    map[paxos.SessionID]paxos.LogTime{},
+			keySlot: map[string]paxos.Slot{}, keyTime: map[string]paxos.LogTime{},
 			burnt: map[paxos.CommandName]bool{}, floors: map[paxos.SessionID]paxos.Sequence{}, tally: tally}
-		r.calm = r.luck.Below(2) == 0
-		r.m.RememberKeys(2, 1, 1<<20)
+		r.calm = r.dice.Below(2) == 0
+		r.m.LimitKeys(2, 1, 1<<20)
 		for range 80 {
 			r.slot()
-			r.close()
+			r.applyChores()
 		}
 		refusals += r.refusals
 		again := kv.New()
-		again.RememberKeys(2, 1, 1<<20)
+		again.LimitKeys(2, 1, 1<<20)
 		for i, e := range r.log {
 			outcomes, err := again.Apply(e)
 			if err != nil {
@@ -287,7 +288,7 @@ func TestWhateverCopiesComeInWhateverOrderAnEffectHappensOnce(t *testing.T) {
 	})
 	for _, v := range []paxos.Verdict{paxos.Applied, paxos.Confirmed, paxos.KeyReused, paxos.Expired, paxos.Burnt, paxos.Late} {
 		if tally[v] < 50 {
-			t.Errorf("in all that luck %v was told %d times: the test tests nothing", v, tally[v])
+			t.Errorf("the verdict %v occurred only %d times: the test tests nothing", v, tally[v])
 		}
 	}
 	if refusals < 50 {

@@ -2,17 +2,15 @@ package kv
 
 import "paxos/paxos"
 
-// Revision counts writes: each command that changes keys raises the store's
-// revision by one, whatever number of keys it changes. The empty store is at
-// revision 1, as in etcd.
+// Revision counts writes. Each command that changes keys raises the store's revision by one, however many keys it
+// changes. The empty store is at revision 1, as in etcd.
 type Revision uint64
 
 // LeaseID names a lease. It is written as 16 hexadecimal digits; 0 is none.
 type LeaseID uint64
 
-// KeyValue is a key with its value and where it comes from. Create is the
-// revision at which the key was made, Mod that of its last change; Version
-// counts the changes since it was made, from 1.
+// KeyValue is a key with its value and metadata. Create is the revision that created the key, and Mod is the revision
+// of its last change. Version is 1 for a new key, and grows with each put.
 type KeyValue struct {
 	Key     string
 	Value   string // any bytes
@@ -31,8 +29,8 @@ const (
 	DeleteEvent
 )
 
-// Event is one change of one key. Of a deletion, only Key and Mod of KV are
-// set. Prev is the key before it, nil if it was not there, or not asked for.
+// Event is one change of one key. For a deletion, only Key and Mod of KV are set. Prev is the key before the change, or
+// nil if the key did not exist or Prev was not requested.
 type Event struct {
 	Type EventType
 	KV   KeyValue
@@ -46,7 +44,7 @@ type Span struct {
 	End string
 }
 
-// Prefix is the span of all keys with a prefix; of all keys if it is empty.
+// Prefix returns the span of all keys with a prefix. The empty prefix selects all keys.
 func Prefix(prefix string) Span {
 	end := []byte(prefix)
 	for i := len(end) - 1; i >= 0; i-- {
@@ -65,11 +63,11 @@ func Prefix(prefix string) Span {
 type Put struct {
 	Key   string
 	Value string
-	Lease LeaseID // that the key is attached to from now on; 0 detaches it
-	// KeepValue and KeepLease change only the other one; the key must exist.
+	Lease LeaseID // the key is attached to this lease; 0 detaches it
+	// KeepValue and KeepLease leave the key's value or lease unchanged. The key must exist.
 	KeepValue bool
 	KeepLease bool
-	Prev      bool // give the key as it was before
+	Prev      bool // return the key as it was before
 	// TTL, in place of Lease, attaches the key to a new lease, which also ends as soon as it has no key.
 	TTL paxos.LogTime
 }
@@ -77,17 +75,17 @@ type Put struct {
 // Delete removes the keys of a span.
 type Delete struct {
 	Span
-	Prev bool // give the keys as they were before
+	Prev bool // return the keys as they were before
 }
 
 // Range reads the keys of a span, in their order.
 type Range struct {
 	Span
-	Limit     int      // at most so many keys; 0 is no limit
+	Limit     int      // the largest number of keys to return; 0 is no limit
 	Revision  Revision // as of that revision; 0 is now
 	KeysOnly  bool     // leave the values out
 	CountOnly bool     // only count
-	NoCount   bool     // leave Count 0: then a read costs what it gives
+	NoCount   bool     // leave Count 0, so that the read can stop at Limit
 	// Sort and Filter are for a View and a Flat transaction. They apply before Limit.
 	Sort   Sort
 	Filter Filter
@@ -100,9 +98,8 @@ type Increment struct {
 	By  int64
 }
 
-// ListAppend adds an item, one JSON value, to the end of a key's value, a JSON
-// array; a missing key counts as the empty array. It keeps the key's lease.
-// Limit is the most bytes that the value may have afterwards, 0 for MaxValue.
+// ListAppend appends Item, one JSON value, to the JSON array in a key's value. A missing key counts as the empty array.
+// The key keeps its lease. Limit bounds the bytes of the new value; 0 means MaxValue.
 type ListAppend struct {
 	Key   string
 	Item  string
@@ -119,7 +116,7 @@ type Op struct {
 	Txn       *Txn
 }
 
-// Target is what of a key is compared.
+// Target is the field of a key that a Compare tests.
 type Target uint8
 
 // The targets.
@@ -134,7 +131,7 @@ const (
 	TargetDeletion
 )
 
-// Relation is how it is compared.
+// Relation is the operator of a Compare.
 type Relation uint8
 
 // The relations.
@@ -145,9 +142,8 @@ const (
 	Less
 )
 
-// Compare is a condition on all keys of a span (etcd's Compare). A key that is
-// not there has 0 for every number; a condition on its value does not hold. An
-// empty span with an End holds for numbers only if 0 does (as in etcd).
+// Compare is a condition that must hold for all keys of a span, as in etcd. If the span has no keys, a condition on a
+// number is tested against 0, and a condition on the value fails.
 type Compare struct {
 	Span
 	Target   Target
@@ -156,14 +152,14 @@ type Compare struct {
 	Value    string // of TargetValue
 }
 
-// Fence holds while the lock is held with that token.
+// Fence is a condition that holds while Lock is held with Token.
 type Fence struct {
 	Lock  string
 	Token Revision
 }
 
-// Txn is a transaction: if all fences hold, Then is executed if all of If
-// hold, else Else; all of it or, on a failure, nothing.
+// Txn is a transaction. It fails unless all fences hold. It executes Then if all conditions in If hold, and otherwise
+// Else. A transaction that fails changes nothing.
 type Txn struct {
 	Fences []Fence
 	If     []Compare
@@ -196,28 +192,25 @@ type Expire struct {
 	Due     paxos.LogTime
 }
 
-// Compact forgets history below a revision: reads and watches of older ones
-// fail from then on. Of a Kept compaction, which learners propose to bound
-// their memory, an older or equal revision does nothing and is no failure.
+// Compact discards the history below a revision. Reads and watches of older revisions then fail. Learners set Kept when
+// they compact to bound their memory. With Kept, a revision that is already compacted is ignored, and is not a failure.
 type Compact struct {
 	Revision Revision
 	Kept     bool
 }
 
-// Queue tells locks and elections apart; they are the same thing.
+// Queue selects locks or elections. They work alike, and differ only in the prefix of their keys.
 type Queue uint8
 
-// The queues, and the prefixes of their keys: <prefix><name>/<lease>. The key
-// with the lowest create revision holds the lock (or leads), and that revision
-// is its token.
+// The kinds of queues. Each place in a queue is a key <prefix><name>/<lease>. The key with the lowest create revision
+// holds the lock or leads, and that revision is its token.
 const (
 	Locks Queue = iota
 	Elections
 )
 
-// Acquire puts the key of a lease into a queue, unless it is there; the first
-// in the queue holds. With Lease 0, or one that does not exist, a lease is
-// granted with TTL.
+// Acquire adds a lease's key to a queue, unless it is already there. The first key in the queue holds the lock. If
+// Lease is 0 or does not exist, Acquire grants a lease with TTL.
 type Acquire struct {
 	Queue Queue
 	Name  string
@@ -234,7 +227,7 @@ type Release struct {
 	Token Revision
 }
 
-// Proclaim changes the value of the key with this token, which must hold.
+// Proclaim changes the value of the key with this token, which must be the first in its queue.
 type Proclaim struct {
 	Queue Queue
 	Name  string
@@ -245,7 +238,7 @@ type Proclaim struct {
 // Failure says why a command, or a read, had no effect. It is an error, and
 // the same at every learner.
 type Failure struct {
-	Code   string // one of the Fail… words, for programs
+	Code   string // one of the Fail… constants, for programs
 	Detail string // a sentence; it is replicated, so rewording it changes the state's digest
 }
 
@@ -267,41 +260,40 @@ const (
 	FailTooLarge      = "value-too-large"  // a list would outgrow its limit
 	FailResult        = "result-too-large" // reads in a command give more than MaxResult
 	FailWork          = "too-much-work"    // a transaction looks at more than MaxWork keys
-	FailKeys          = "too-many-keys"    // no idempotency key more can be remembered
+	FailKeys          = "too-many-keys"    // the table of idempotency keys is full
 	FailFull          = "disk-full"        // the state is over its Limit; programs know all lack of room by this code
 	FailFenced        = "fenced"           // the lock is not held with that token
 	FailNotHeld       = "not-held"         // no key with that token, or it is not the first
-	FailNotADirectory = "not-a-queue"      // a queue's key is of another shape
+	FailNotADirectory = "not-a-queue"      // an invalid name, or a foreign key in the queue
 
-	FailUnauthenticated = "unauthenticated"   // nobody is logged in, or not any more
+	FailUnauthenticated = "unauthenticated"   // the user has no valid login
 	FailDenied          = "permission-denied" // the user may not do that
 	FailNoUser          = "no-user"
 	FailUserExists      = "user-exists"
 	FailNoRole          = "no-role"
 	FailRoleExists      = "role-exists"
 	FailNotGranted      = "not-granted"
-	// users are enabled, or to be, and nobody would be left who may do everything
+	// FailRootNeeded: users would be enabled without a user Root who has the role Root.
 	FailRootNeeded = "root-needed"
 	// FailLockedOut: afterwards nobody could log in as Root (KeepRootLogin).
 	FailLockedOut = "locked-out"
-	FailVersion   = "old-version"    // of the cluster
+	FailVersion   = "old-version"    // the cluster's version is too low
 	FailUsers     = "too-many-users" // or roles, or permissions of a role
 )
 
 // Result is the state machine's answer to a command, in paxos.Outcome.Result.
 type Result struct {
 	Revision  Revision // of the store, after the command
-	Failure   *Failure // nil if the command did what it says
+	Failure   *Failure // nil if the command succeeded
 	Succeeded bool     // false on a failure, and if a Txn executed Else
 	Responses []Response
 	Lease     *LeaseInfo
 	Place     *Place
 }
 
-// Response answers one Op, in order: KVs of a Range; the previous keys of a
-// Put or Delete if asked for; the new key of an Increment, and that of an
-// Append without its value. Count is how many keys a Range has in all, or a
-// Delete removed, or how many items an Append's list has now.
+// Response is the result of one Op. KVs holds the keys of a Range, the previous keys of a Put or Delete with Prev, the
+// new key of an Increment, or the new key of an Append without its value. Count is the number of all keys in a Range's
+// span, of the keys that a Delete removed, or of the items in an Append's list.
 type Response struct {
 	KVs   []KeyValue
 	Count int
@@ -324,8 +316,8 @@ type LeaseInfo struct {
 	Keys    []string // attached, in order
 }
 
-// Place is a place in a queue. Token is its key's create revision; it holds if
-// Ahead is 0.
+// Place is a place in a queue. Token is its key's create revision. Ahead counts the places before it, so it is 0 for
+// the holder.
 type Place struct {
 	Name  string
 	Key   string
@@ -335,13 +327,12 @@ type Place struct {
 	Ahead int
 }
 
-// Limits are what Check admits; the zero value of each is its default.
+// Limits bounds the commands that Check admits. A zero field selects the default.
 type Limits struct {
 	KeyBytes   int // default 4 KiB
 	ValueBytes int // default 1 MiB
 	Operations int // of a transaction, nested ones included; default 1,024
-	// ListBytes is the most that an append may allow its list to have, and then
-	// it must say how much; 0 leaves it to who wrote the command.
+	// ListBytes, if not 0, requires each ListAppend to have a Limit from 1 to ListBytes.
 	ListBytes int
 }
 

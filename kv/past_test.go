@@ -9,11 +9,11 @@ import (
 	"paxos/paxos"
 )
 
-// What a failed transaction wrote leaves no trace in what others go on from, at
-// whatever place it began.
-func TestAMachineGoesOnFromAStateAfterAFailedTransaction(t *testing.T) {
+// A failed transaction leaves nothing behind in a state from which another machine is restored, wherever in the trail
+// the transaction began.
+func TestRestoreAfterFailedTransaction(t *testing.T) {
 	const places = 520 // more than two pieces of the trail
-	d := newDesk(t)
+	d := newDriver(t)
 	d.must(putOne("b", "no number"))
 	var fails kv.Txn
 	for i := range 300 {
@@ -23,24 +23,24 @@ func TestAMachineGoesOnFromAStateAfterAFailedTransaction(t *testing.T) {
 	for i := range places {
 		d.must(putOne("a", fmt.Sprint(i)))
 		d.fails(kv.FailNotANumber, fails)
-		other := newDesk(t)
+		other := newDriver(t)
 		if err := other.m.Restore(d.m.Freeze()); err != nil {
 			t.Fatal(err)
 		}
 		other.next = d.next
 		other.must(putOne("c", "x"))
-		mustComeBack(t, other.m)
+		checkRoundTrip(t, other.m)
 	}
-	mustComeBack(t, d.m)
+	checkRoundTrip(t, d.m)
 }
 
-// A key of many changes and lives is what it was, at each revision that is
-// left, in a point read, in a range and for who looks at the state later.
-func TestAKeyOfManyChangesIsWhatItWas(t *testing.T) {
+// A key with many changes and deletions has the right value at each revision: in a point read, in a range, in an old
+// View and in a restored state.
+func TestRangeReadsEveryRevisionOfHotKey(t *testing.T) {
 	const rounds, other = 700, 7
-	luck := paxos.Dice(1)
-	d := newDesk(t)
-	was := map[kv.Revision]string{} // the hot key's value, "" where it was not there
+	dice := paxos.Dice(1)
+	d := newDriver(t)
+	was := map[kv.Revision]string{} // the hot key's value, or "" if it did not exist
 	look := func(v *kv.View, from kv.Revision) {
 		t.Helper()
 		for revision := max(from, 1); revision <= v.Revision(); revision++ {
@@ -62,14 +62,14 @@ func TestAKeyOfManyChangesIsWhatItWas(t *testing.T) {
 	there := false
 	d.must(putOne("b", "no number"))
 	for i := range rounds {
-		if luck.Below(5) == 0 {
+		if dice.Below(5) == 0 {
 			d.fails(kv.FailNotANumber, kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "hot"}}, {Increment: &kv.Increment{Key: "b", By: 1}}}})
 		}
 		switch {
-		case luck.Below(other) == 0:
+		case dice.Below(other) == 0:
 			d.must(putOne("a", "x"))
 			was[d.m.Revision()] = was[d.m.Revision()-1]
-		case there && luck.Below(150) == 0:
+		case there && dice.Below(150) == 0:
 			d.must(kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Span{Key: "hot"}}}}})
 			there = false
 		default:
@@ -82,10 +82,10 @@ func TestAKeyOfManyChangesIsWhatItWas(t *testing.T) {
 	old := d.m.View()
 	for _, below := range []kv.Revision{100, 101, 437, d.m.Revision() - 3} {
 		d.must(kv.Compact{Revision: below})
-		for range 4 { // what was compacted is dropped bit by bit
+		for range 4 { // each slot sweeps a part of the compacted history
 			d.must(kv.Txn{})
 			look(d.m.View(), below)
-			mustComeBack(t, d.m)
+			checkRoundTrip(t, d.m)
 		}
 		var b bytes.Buffer
 		if _, err := d.m.View().WriteTo(&b); err != nil {

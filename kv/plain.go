@@ -5,27 +5,26 @@ import (
 	"paxos/paxos"
 )
 
-// plain is the command that there is most of: a transaction that sets keys and
-// asks for nothing, except perhaps how its only key is afterwards, without the
-// value. It fails only if it would set a key twice, and takes a way of its own
-// (from bytes to bytes) that gives what any other transaction would; see
-// TestThePlainWayIsTheOther.
-type plain struct {
-	puts  []plainPut
-	read  bool
-	blind bool // who reads the key may not
+// plainTxn is a plain command, the most frequent kind: a transaction that only sets keys. If it sets a single key, it
+// may also read that key back without the value. Plain commands take a fast path that never builds a Txn. It gives the
+// same results as the general path, such as the failure for a key that is set twice; see
+// TestPlainPathMatchesGeneralPath.
+type plainTxn struct {
+	puts    []plainPut
+	read    bool
+	hideKey bool // the user may not read the key
 }
 
-// operations is how many the transaction has.
-func (p *plain) operations() int {
+// operations returns the number of operations in the transaction.
+func (p *plainTxn) operations() int {
 	if p.read {
 		return 2
 	}
 	return len(p.puts)
 }
 
-// EncodePut gives what Encode does of the plain command that there is most of: it
-// sets a key and reads it afterwards, without the value, of which it makes one copy.
+// EncodePut returns the body of a transaction that sets a key, and reads it back without the value. The bytes equal
+// those of Encode, but the value is copied only once.
 func EncodePut(key string, value []byte) []byte {
 	b := make([]byte, 0, 64+2*len(key)+len(value))
 	b = append(b, bodyVersion, opTxn, 0, 0, 2, kindPut) // no fences, no conditions, two operations
@@ -34,46 +33,46 @@ func EncodePut(key string, value []byte) []byte {
 	return append(b, 0, 0, 0, 1, 0, 0) // keys only, and nothing else
 }
 
-// plainPut is two pieces of the command's body.
+// plainPut is one put of a plain command. Its slices refer to the command's body.
 type plainPut struct{ key, value []byte }
 
-// mostPlainKey bounds a plain put's key: then the read stays within its budget.
-const mostPlainKey = 64 << 10
+// maxPlainKey bounds the key of a plain put, so that reading it back cannot exceed MaxResult.
+const maxPlainKey = 64 << 10
 
-// readPlain reads the body of a plain command, and appends its puts to those of
-// others; ok is false if it is anything else, which may be malformed.
-func readPlain(body []byte, puts []plainPut) (p plain, all []plainPut, ok bool) {
+// readPlain parses the body of a plain command, and returns puts with the command's puts appended. ok is false if the
+// body is another command, or malformed.
+func readPlain(body []byte, puts []plainPut) (p plainTxn, all []plainPut, ok bool) {
 	if len(body) < 2 || body[0] != bodyVersion || body[1] != opTxn {
-		return plain{}, puts, false
+		return plainTxn{}, puts, false
 	}
 	r := codec.NewReader(body[2:])
 	begin := len(puts)
 	defer func() {
 		if !ok {
-			clear(all[begin:]) // pieces of the message, which nobody else would clear
+			clear(all[begin:]) // or they would keep the message's memory alive
 			all = all[:begin]
 		}
 	}()
 	head := r.Uint("fences") | r.Uint("conditions")
 	ops := r.Length(1, "operations")
 	if r.Failed() || head != 0 || ops == 0 {
-		return plain{}, puts, false
+		return plainTxn{}, puts, false
 	}
 	for i := range ops {
 		if i == 1 && ops == 2 && r.Skip(kindRange) {
 			if p.read = readPlainRead(&r, puts[begin].key); p.read {
 				break
 			}
-			return plain{}, puts, false
+			return plainTxn{}, puts, false
 		}
 		put, ok := readPlainPut(&r)
 		if !ok {
-			return plain{}, puts, false
+			return plainTxn{}, puts, false
 		}
 		puts = append(puts, put)
 	}
 	if r.Uint("else") != 0 || r.End(ErrFormat) != nil {
-		return plain{}, puts, false
+		return plainTxn{}, puts, false
 	}
 	p.puts = puts[begin:len(puts):len(puts)]
 	return p, puts, true
@@ -85,7 +84,7 @@ func readPlainPut(r *codec.Reader) (p plainPut, ok bool) {
 	}
 	p.key, p.value = r.Bytes("key"), r.Bytes("value")
 	other := r.ID("lease") != 0 || r.Bool("keep value") || r.Bool("keep lease") || r.Bool("prev")
-	return p, !other && !r.Failed() && len(p.key) <= mostPlainKey && len(p.value) <= MaxValue
+	return p, !other && !r.Failed() && len(p.key) <= maxPlainKey && len(p.value) <= MaxValue
 }
 
 // readPlainRead reports whether the operation reads this key without its value.
@@ -96,36 +95,36 @@ func readPlainRead(r *codec.Reader, key []byte) bool {
 	return same && bounds == 0 && keysOnly && !countOnly && !r.Failed()
 }
 
-// answer is room for what plain commands answer.
-type answer struct {
+// plainResponses holds reusable buffers for the responses to plain commands.
+type plainResponses struct {
 	read  [2]Response
 	keys  [1]KeyValue
-	blank []Response // of puts: nothing
+	blank []Response // the empty responses to puts
 }
 
-// plain gives the binary form of the result, which is good until the next one.
-func (m *Machine) plain(p *plain) []byte {
+// applyPlain executes a plain command and returns its encoded result, which is valid until the next command.
+func (m *Machine) applyPlain(p *plainTxn) []byte {
 	if fail := m.refuseGrowth(); fail != nil {
-		return m.encoded(Result{Revision: m.revision, Failure: fail})
+		return m.encodeResult(Result{Revision: m.revision, Failure: fail})
 	}
-	a := &m.answer
+	a := &m.responses
 	next := m.revision + 1
 	for i := range p.puts {
 		put := &p.puts[i]
 		c := newChange(put.key, put.value, m.onDisk)
-		if old := m.put(c, 0); old != nil && old.mod == next { // the key is there twice
+		if old := m.put(c, 0); old != nil && old.mod == next { // the command sets the key twice
 			m.undo()
-			return m.encoded(Result{Revision: m.revision, Failure: putTwice(c.key())})
+			return m.encodeResult(Result{Revision: m.revision, Failure: putTwice(c.key())})
 		}
 		if p.read {
-			a.keys[0] = c.bare()
+			a.keys[0] = c.withoutValue()
 		}
 	}
-	m.finish()
+	m.endRevision()
 	res := Result{Revision: m.revision, Succeeded: true}
 	if p.read {
 		a.read[1] = Response{KVs: a.keys[:], Count: 1}
-		if p.blind {
+		if p.hideKey {
 			a.read[1].KVs = nil
 		}
 		res.Responses = a.read[:]
@@ -135,27 +134,27 @@ func (m *Machine) plain(p *plain) []byte {
 		}
 		res.Responses = a.blank[:len(p.puts)]
 	}
-	return m.encoded(res)
+	return m.encodeResult(res)
 }
 
-// encoded gives the binary form of a result, which is good until the next one.
-func (m *Machine) encoded(r Result) []byte {
+// encodeResult encodes a result into the machine's buffer. The bytes are valid until the next call.
+func (m *Machine) encodeResult(r Result) []byte {
 	b := appendResult(m.buffer[:0], r)
-	if m.buffer = b; cap(b) > mostBuffered {
+	if m.buffer = b; cap(b) > maxBuffered {
 		m.buffer = nil
 	}
 	return b
 }
 
-// operation is a command's body as it was read: plain, a bundle, or another.
+// operation is a parsed command: a plain command, a bundle, or any other.
 type operation struct {
-	plain plain
-	parts []part // nil: it is no bundle
-	other any    // nil: it is plain, or a bundle
-	part  bool   // of a bundle
+	plain plainTxn
+	parts []part // nil unless it is a bundle
+	other any    // nil if it is plain or a bundle
+	part  bool   // it is a part of a bundle
 	room  int    // how many bytes a conditional put in a bundle may read
 	who   Identity
-	body  []byte // without who gives it
+	body  []byte // without the user's identity
 }
 
 func (m *Machine) readOperation(c *paxos.Command) (o operation, err error) {

@@ -11,12 +11,13 @@ import (
 	"paxos/paxos"
 )
 
-// nearlyPlain is a plain command, or one that differs from it in a little.
-func (d *dealer) nearlyPlain() (t kv.Txn, plain bool) {
-	put := &kv.Put{Key: d.one("a", "b", "values/00000000000000000001-000001", strings.Repeat("k", 200)), Value: d.one("", "v", strings.Repeat("v", 20_000))}
+// nearlyPlain draws a plain command, or one that differs from a plain command in one detail.
+func (g *generator) nearlyPlain() (t kv.Txn, plain bool) {
+	put := &kv.Put{Key: g.one("a", "b", "values/00000000000000000001-000001", strings.Repeat("k", 200)),
+		Value: g.one("", "v", strings.Repeat("v", 20_000))}
 	read := &kv.Range{Span: kv.Span{Key: put.Key}, KeysOnly: true}
 	t = kv.Txn{Then: []kv.Op{{Put: put}, {Range: read}}}
-	switch d.luck.Below(32) {
+	switch g.dice.Below(32) {
 	case 0:
 		t.Fences = []kv.Fence{{Lock: "l", Token: 1}}
 	case 1:
@@ -50,11 +51,11 @@ func (d *dealer) nearlyPlain() (t kv.Txn, plain bool) {
 	case 15:
 		t.Then = append([]kv.Op{{Put: put}}, t.Then...)
 	default:
-		if d.chance(2) {
+		if g.chance(2) {
 			t.Then = t.Then[:1]
 		}
-		for len(t.Then) == 1 && d.chance(2) || len(t.Then) > 1 && t.Then[1].Put != nil && d.chance(3) {
-			another := kv.Put{Key: d.one("a", "b", "c", "d", "e"), Value: d.one("", "w")}
+		for len(t.Then) == 1 && g.chance(2) || len(t.Then) > 1 && t.Then[1].Put != nil && g.chance(3) {
+			another := kv.Put{Key: g.one("a", "b", "c", "d", "e"), Value: g.one("", "w")}
 			t.Then = append(t.Then, kv.Op{Put: &another})
 		}
 		return t, true
@@ -62,20 +63,20 @@ func (d *dealer) nearlyPlain() (t kv.Txn, plain bool) {
 	return t, false
 }
 
-// otherWay is a body that is not plain and has the same effect.
-func otherWay(t kv.Txn) []byte {
+// generalBody returns a body with the effect of t that is not a plain command.
+func generalBody(t kv.Txn) []byte {
 	if len(t.Fences) == 0 && len(t.If) == 0 && len(t.Else) == 0 {
 		t.Else = []kv.Op{{Range: &kv.Range{Span: kv.Span{Key: "x"}}}}
 	}
 	return kv.Encode(t)
 }
 
-func TestThePlainWayIsTheOther(t *testing.T) {
+func TestPlainPathMatchesGeneralPath(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		d := dealer{paxos.Dice(rapid.Uint64().Draw(t, "luck"))}
-		one, other, keyed := newBook(t), newBook(t), d.chance(2)
+		g := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}
+		one, other, keyed := newTestbed(t), newTestbed(t), g.chance(2)
 		for i := range paxos.Sequence(40) {
-			txn, plain := d.nearlyPlain()
+			txn, plain := g.nearlyPlain()
 			body := kv.Encode(txn)
 			puts, read, ok := kv.Plain(body)
 			reads := txn.Then[len(txn.Then)-1].Range != nil
@@ -87,30 +88,30 @@ func TestThePlainWayIsTheOther(t *testing.T) {
 					t.Fatalf("%s: it puts %+v", show(txn), puts)
 				}
 			}
-			if _, _, ok := kv.Plain(otherWay(txn)); ok {
+			if _, _, ok := kv.Plain(generalBody(txn)); ok {
 				t.Fatal("the other way is the plain one")
 			}
 			c := paxos.Command{Session: 1, Sequence: i, Body: body}
-			if keyed && d.chance(4) {
-				c.Key = d.one("k", "l")
+			if keyed && g.chance(4) {
+				c.Key = g.one("k", "l")
 			}
 			a := one.one(1, c)
-			c.Body = otherWay(txn)
+			c.Body = generalBody(txn)
 			if b := other.one(1, c); !bytes.Equal(a.Result, b.Result) || a.Verdict != b.Verdict {
 				t.Fatalf("%s: %q one way and %q the other", show(txn), a.Result, b.Result)
 			}
 		}
-		one.m.ForgetMarks()
-		other.m.ForgetMarks()
-		// A key is noted with the digest of its body, which is another one here.
+		one.m.ResetFreshBytes()
+		other.m.ResetFreshBytes()
+		// An idempotency key is stored with the digest of its body, which differs between the two machines.
 		if !keyed && !bytes.Equal(one.state(), other.state()) {
 			t.Fatal("they hold other states")
 		}
-		mustComeBack(t, one.m)
+		checkRoundTrip(t, one.m)
 	})
 }
 
-func TestWhatIsCutOffOrTooLargeIsNotPlain(t *testing.T) {
+func TestPlainRefusesTruncatedOrOversizedBody(t *testing.T) {
 	put := func(key, value string) []byte {
 		return kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: value}}, {Range: &kv.Range{Span: kv.Span{Key: key}, KeysOnly: true}}}})
 	}
@@ -130,24 +131,24 @@ func TestWhatIsCutOffOrTooLargeIsNotPlain(t *testing.T) {
 	}
 }
 
-// What a View shares with the machine, the machine leaves alone, and so do two
-// machines that were restored from one View.
-func TestAViewStaysWhatItWas(t *testing.T) {
+// A machine never modifies the memory that it shares with a View, or with another machine that was restored from it.
+func TestViewIsImmutable(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		d := dealer{paxos.Dice(rapid.Uint64().Draw(t, "luck"))}
-		one := newBook(t)
-		live := func(b *book, n int) {
+		g := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}
+		one := newTestbed(t)
+		live := func(b *testbed, n int) {
 			for range n {
-				session := paxos.SessionID(1 + d.luck.Below(3))
-				c := paxos.Command{Session: session, Sequence: paxos.Sequence(d.luck.Below(2000)), Body: kv.Encode(d.txn(1, b.m.Revision()))}
-				c.Confirmed = paxos.Sequence(d.luck.Below(20) / 19 * d.luck.Below(1200))
+				session := paxos.SessionID(1 + g.dice.Below(3))
+				c := paxos.Command{Session: session, Sequence: paxos.Sequence(g.dice.Below(2000)),
+					Body: kv.Encode(g.txn(1, b.m.Revision()))}
+				c.Confirmed = paxos.Sequence(g.dice.Below(20) / 19 * g.dice.Below(1200))
 				b.one(b.m.Time()+1, c)
 			}
 		}
 		live(one, 60)
 		view := one.m.View()
 		was := stateOf(t, one.m)
-		two := newBook(t)
+		two := newTestbed(t)
 		if err := two.m.Restore(view); err != nil {
 			t.Fatal(err)
 		}
@@ -161,13 +162,13 @@ func TestAViewStaysWhatItWas(t *testing.T) {
 		if !bytes.Equal(now, one.state()) {
 			t.Fatal("another machine's commands changed this one")
 		}
-		mustComeBack(t, one.m)
-		mustComeBack(t, two.m)
+		checkRoundTrip(t, one.m)
+		checkRoundTrip(t, two.m)
 	})
 }
 
-func TestWhatATransactionTakesBackIsNotCounted(t *testing.T) {
-	b := newBook(t)
+func TestFailedTransactionLeavesSizesUnchanged(t *testing.T) {
+	b := newTestbed(t)
 	b.apply(1, put(1, 1, "a"), put(1, 2, "b"))
 	before := b.m.Sizes()
 	fails := kv.Op{Increment: &kv.Increment{Key: "x"}}
@@ -186,11 +187,11 @@ func TestWhatATransactionTakesBackIsNotCounted(t *testing.T) {
 			t.Errorf("%d values, %+v, before %+v", b.m.Count(), s, before)
 		}
 		b.mustHold("1.0:a", "1.1:b")
-		mustComeBack(t, b.m)
+		checkRoundTrip(t, b.m)
 	}
 }
 
-func TestEncodePutIsEncode(t *testing.T) {
+func TestEncodePutMatchesEncode(t *testing.T) {
 	for _, key := range []string{"k", strings.Repeat("long", 100), ""} {
 		for _, value := range []string{"", "v", strings.Repeat("\x00\xff", 10_000)} {
 			want := kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: value}}, {Range: &kv.Range{Span: kv.Span{Key: key}, KeysOnly: true}}}})

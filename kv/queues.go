@@ -25,7 +25,7 @@ func (q Queue) prefix(name string) string {
 }
 
 // Queue returns all places of a queue, the holder first.
-func (v *View) Queue(q Queue, name string) []Place { return placesOf(name, v.inQueue(q, name), nil) }
+func (v *View) Queue(q Queue, name string) []Place { return placesOf(name, v.queueKeys(q, name), nil) }
 
 // placesOf returns the places of the first keys of a queue.
 func placesOf(name string, keys []*change, later *Loads) []Place {
@@ -47,12 +47,12 @@ func (v *View) Place(q Queue, name string, token Revision) (places []Place) {
 }
 
 func (v *View) readPlace(q Queue, name string, token Revision, later *Loads) []Place {
-	looks := math.MaxInt
-	first := v.holder(q, name, &looks)
+	visits := math.MaxInt
+	first := v.holder(q, name, &visits)
 	if first == nil {
 		return nil
 	}
-	c, ahead := v.inPlace(q, name, token)
+	c, ahead := v.findPlace(q, name, token)
 	if ahead == 0 {
 		return placesOf(name, []*change{first}, later)
 	}
@@ -88,7 +88,7 @@ func placeOf(name string, c *change, ahead int) Place {
 	return Place{name, c.key(), c.create, c.lease, c.Value(), ahead}
 }
 
-func (s *store) inQueue(q Queue, name string) (list []*change) {
+func (s *store) queueKeys(q Queue, name string) (list []*change) {
 	s.each(Prefix(q.prefix(name)), func(c *change) bool {
 		list = append(list, c)
 		return true
@@ -103,7 +103,7 @@ func byArrival(a, b *change) int {
 	return cmp.Or(cmp.Compare(a.create, b.create), cmp.Compare(a.key(), b.key()))
 }
 
-// ahead counts the places before one.
+// ahead counts the places before place.
 func (s *store) ahead(q Queue, name string, place *change) (n int) {
 	s.each(Prefix(q.prefix(name)), func(c *change) bool {
 		if byArrival(c, place) < 0 {
@@ -114,26 +114,26 @@ func (s *store) ahead(q Queue, name string, place *change) (n int) {
 	return n
 }
 
-func (s *store) holder(q Queue, name string, looks *int) (first *change) {
+func (s *store) holder(q Queue, name string, visits *int) (first *change) {
 	s.each(Prefix(q.prefix(name)), func(c *change) bool {
 		if first == nil || c.create < first.create {
 			first = c
 		}
-		*looks--
-		return *looks >= 0
+		*visits--
+		return *visits >= 0
 	})
 	return first
 }
 
 func (v *View) acquire(a Acquire) Result {
 	prefix := a.Queue.prefix(a.Name)
-	if !plainName(a.Name) {
+	if !isQueueName(a.Name) {
 		return Result{Failure: failure(FailNotADirectory, "%q is no name of a lock or an election", a.Name)}
 	}
 	if len(a.Value) > MaxValue {
 		return Result{Failure: tooLarge(len(a.Value), MaxValue)}
 	}
-	if stray := v.stray(prefix); stray != nil {
+	if stray := v.firstStrayKey(prefix); stray != nil {
 		return Result{Failure: failure(FailNotADirectory, "%q is in the queue and is not the key of a lease", stray.key())}
 	}
 	l := v.lease(a.Lease)
@@ -155,8 +155,8 @@ func (v *View) acquire(a Acquire) Result {
 	return Result{Lease: l.info(), Place: &place}
 }
 
-// stray returns the first key in a queue that is not named after its lease, or nil.
-func (s *store) stray(prefix string) (first *change) {
+// firstStrayKey returns the first key in a queue that is not named after its lease, or nil.
+func (s *store) firstStrayKey(prefix string) (first *change) {
 	s.each(Prefix(prefix), func(c *change) bool {
 		if !ofLease(c, prefix) && (first == nil || byArrival(c, first) < 0) {
 			first = c
@@ -177,8 +177,8 @@ func ofLease(c *change, prefix string) bool {
 
 func queueKey(prefix string, id LeaseID) string { return fmt.Sprintf("%s%016x", prefix, uint64(id)) }
 
-// inPlace returns the place with a token, or nil, and the number of places before it.
-func (s *store) inPlace(q Queue, name string, token Revision) (c *change, ahead int) {
+// findPlace returns the place with a token, or nil, and the number of places before it.
+func (s *store) findPlace(q Queue, name string, token Revision) (c *change, ahead int) {
 	s.each(Prefix(q.prefix(name)), func(one *change) bool {
 		if one.create == token {
 			c = one
@@ -192,7 +192,7 @@ func (s *store) inPlace(q Queue, name string, token Revision) (c *change, ahead 
 }
 
 func (v *View) release(r Release) Result {
-	c, ahead := v.inPlace(r.Queue, r.Name, r.Token)
+	c, ahead := v.findPlace(r.Queue, r.Name, r.Token)
 	if c == nil {
 		return Result{Failure: failure(FailNotHeld, "nobody is in the queue of %q with token %d", r.Name, r.Token)}
 	}
@@ -205,7 +205,7 @@ func (v *View) release(r Release) Result {
 }
 
 func (v *View) proclaim(p Proclaim) Result {
-	c, ahead := v.inPlace(p.Queue, p.Name, p.Token)
+	c, ahead := v.findPlace(p.Queue, p.Name, p.Token)
 	if c == nil || ahead > 0 {
 		return Result{Failure: failure(FailNotHeld, "%q is not held with token %d", p.Name, p.Token)}
 	}

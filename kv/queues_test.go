@@ -10,16 +10,16 @@ import (
 	"paxos/paxos"
 )
 
-// desk gives commands one after another to a book, in session 1.
-type desk struct {
-	*book
+// driver applies commands to a testbed in session 1, each in its own slot.
+type driver struct {
+	*testbed
 	time paxos.LogTime
 	next paxos.Sequence
 }
 
-func newDesk(t testing.TB) *desk { return &desk{book: newBook(t)} }
+func newDriver(t testing.TB) *driver { return &driver{testbed: newTestbed(t)} }
 
-func (d *desk) do(command any) kv.Result {
+func (d *driver) do(command any) kv.Result {
 	d.t.Helper()
 	d.next++
 	o := d.one(d.time, paxos.Command{Session: 1, Sequence: d.next, Confirmed: d.next, Body: kv.Encode(command)})
@@ -30,8 +30,8 @@ func (d *desk) do(command any) kv.Result {
 	return res
 }
 
-// must do it without a failure.
-func (d *desk) must(command any) kv.Result {
+// must applies a command that must succeed.
+func (d *driver) must(command any) kv.Result {
 	d.t.Helper()
 	res := d.do(command)
 	if res.Failure != nil {
@@ -40,8 +40,8 @@ func (d *desk) must(command any) kv.Result {
 	return res
 }
 
-// fails wants the failure, and nothing else to have happened.
-func (d *desk) fails(code string, command any) {
+// fails checks that a command fails with code, and changes nothing.
+func (d *driver) fails(code string, command any) {
 	d.t.Helper()
 	before, revision := d.m.Sizes(), d.m.Revision()
 	res := d.do(command)
@@ -53,7 +53,7 @@ func (d *desk) fails(code string, command any) {
 	}
 }
 
-func (d *desk) holders(q kv.Queue, name string, want ...kv.LeaseID) {
+func (d *driver) holders(q kv.Queue, name string, want ...kv.LeaseID) {
 	d.t.Helper()
 	var got []kv.LeaseID
 	for i, p := range d.m.View().Queue(q, name) {
@@ -71,8 +71,8 @@ func putOne(key, value string) kv.Txn {
 	return kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: value}}}}
 }
 
-func TestALockIsHeldByTheFirstInItsQueue(t *testing.T) {
-	d := newDesk(t)
+func TestLockIsHeldByFirstInQueue(t *testing.T) {
+	d := newDriver(t)
 	first := d.must(kv.Acquire{Name: "l", TTL: hour, Value: "a"})
 	if first.Place.Ahead != 0 || first.Place.Token != first.Revision || first.Place.Key != fmt.Sprintf("locks/l/%016x", uint64(first.Lease.ID)) {
 		t.Errorf("%+v", first.Place)
@@ -106,8 +106,8 @@ func TestALockIsHeldByTheFirstInItsQueue(t *testing.T) {
 	}
 }
 
-func TestALeaseThatAcquireGrantedStaysWhileKeysAreAttached(t *testing.T) {
-	d := newDesk(t)
+func TestReleaseKeepsLeaseWithOtherKeys(t *testing.T) {
+	d := newDriver(t)
 	held := d.must(kv.Acquire{Name: "l", TTL: hour})
 	d.must(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k", Lease: held.Lease.ID}}}})
 	d.must(kv.Release{Name: "l", Token: held.Place.Token})
@@ -116,8 +116,8 @@ func TestALeaseThatAcquireGrantedStaysWhileKeysAreAttached(t *testing.T) {
 	}
 }
 
-func TestAFencedWriteAppliesOnlyWhileTheLockIsHeld(t *testing.T) {
-	d := newDesk(t)
+func TestFencedWriteAppliesOnlyWhileLockIsHeld(t *testing.T) {
+	d := newDriver(t)
 	held := d.must(kv.Acquire{Name: "l", TTL: hour}).Place.Token
 	waits := d.must(kv.Acquire{Name: "l", TTL: hour}).Place.Token
 	fenced := func(token kv.Revision) kv.Txn {
@@ -130,7 +130,7 @@ func TestAFencedWriteAppliesOnlyWhileTheLockIsHeld(t *testing.T) {
 	d.fails(kv.FailFenced, fenced(0))
 	nested := fenced(waits)
 	d.fails(kv.FailFenced, kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "a"}}, {Txn: &nested}}})
-	d.must(kv.Txn{Else: []kv.Op{{Txn: &nested}}}) // not on the way
+	d.must(kv.Txn{Else: []kv.Op{{Txn: &nested}}}) // the branch is not taken
 	d.must(kv.Release{Name: "l", Token: held})
 	d.fails(kv.FailFenced, fenced(held))
 	d.must(fenced(waits))
@@ -138,8 +138,8 @@ func TestAFencedWriteAppliesOnlyWhileTheLockIsHeld(t *testing.T) {
 	d.fails(kv.FailFenced, kv.Txn{Fences: []kv.Fence{{Lock: "e", Token: d.m.Revision()}}})
 }
 
-func TestAKeyOfAnotherShapeBlocksItsQueueAndSaysSo(t *testing.T) {
-	d := newDesk(t)
+func TestAcquireFailsOnStrayKeyInQueue(t *testing.T) {
+	d := newDriver(t)
 	d.must(putOne("locks/l/mine", "x"))
 	d.fails(kv.FailNotADirectory, kv.Acquire{Name: "l", TTL: hour})
 	d.must(kv.Acquire{Name: "l2", TTL: hour})
@@ -148,7 +148,7 @@ func TestAKeyOfAnotherShapeBlocksItsQueueAndSaysSo(t *testing.T) {
 }
 
 func TestLeasesAreChosenRenewedAndExpire(t *testing.T) {
-	d := newDesk(t)
+	d := newDriver(t)
 	d.time = 1000
 	d.must(kv.Grant{ID: 1, TTL: 5000})
 	chosen := d.must(kv.Grant{TTL: 5000})
@@ -197,8 +197,8 @@ func TestLeasesAreChosenRenewedAndExpire(t *testing.T) {
 	}
 }
 
-func TestAnOldExpiryDoesNotEndANewLeaseOfThatID(t *testing.T) {
-	d := newDesk(t)
+func TestExpireIgnoresNewLeaseWithSameID(t *testing.T) {
+	d := newDriver(t)
 	d.must(kv.Grant{ID: 5, TTL: 1000})
 	d.must(kv.Revoke{ID: 5})
 	d.time = 1000
@@ -209,10 +209,9 @@ func TestAnOldExpiryDoesNotEndANewLeaseOfThatID(t *testing.T) {
 	}
 }
 
-// TestOnePlaceIsToldAsInTheWholeQueue: also of places that a transaction made in one
-// revision, and in another order than that of their leases.
-func TestOnePlaceIsToldAsInTheWholeQueue(t *testing.T) {
-	d := newDesk(t)
+// View.Place agrees with View.Queue, even for places that one transaction created out of the order of their leases.
+func TestPlaceMatchesQueue(t *testing.T) {
+	d := newDriver(t)
 	for _, id := range []kv.LeaseID{7, 2, 9, 5, 4, 8} {
 		d.must(kv.Grant{ID: id, TTL: hour})
 	}
@@ -249,11 +248,10 @@ func TestOnePlaceIsToldAsInTheWholeQueue(t *testing.T) {
 	}
 }
 
-// TestALongQueueIsNotCopiedForOnePlace: many who come together would each make
-// a list of all others.
-func TestALongQueueIsNotCopiedForOnePlace(t *testing.T) {
+// Otherwise each of many concurrent waiters would allocate a list of all the others.
+func TestPlaceDoesNotCopyLongQueue(t *testing.T) {
 	allocated := func(length int) (acquire, look float64) {
-		d := newDesk(t)
+		d := newDriver(t)
 		var last kv.Result
 		for range length {
 			last = d.must(kv.Acquire{Name: "l", TTL: hour})

@@ -7,8 +7,8 @@ import (
 	"paxos/paxos"
 )
 
-// BenchmarkRead reads what each put passes: its body, a bundle of bodies, a
-// transaction that is not plain, and their results.
+// BenchmarkRead measures the parsers on the path of a put: for its body, a bundle, a transaction that is not plain, and
+// a result.
 func BenchmarkRead(b *testing.B) {
 	put := kv.EncodePut("key/0000001", make([]byte, 256))
 	parts := make(kv.Bundle, 64)

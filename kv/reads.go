@@ -2,8 +2,8 @@ package kv
 
 import "cmp"
 
-// RangeResult is the keys of a Range. Count is how many there are in all (0 with
-// NoCount), More whether Limit left some out; Revision is that of the store, not of the read.
+// RangeResult is the result of a Range. Count is the number of all keys in the span, or 0 with NoCount. More reports
+// whether Limit left keys out. Revision is the store's current revision, not the one that was read.
 type RangeResult struct {
 	KVs      []KeyValue
 	Count    int
@@ -11,7 +11,7 @@ type RangeResult struct {
 	Revision Revision
 }
 
-// Get gives a key as it is; ok is false if it is not there.
+// Get returns a key; ok is false if it does not exist.
 func (v *View) Get(key string) (kv KeyValue, ok bool) {
 	c := v.get(key)
 	if c == nil {
@@ -20,8 +20,8 @@ func (v *View) Get(key string) (kv KeyValue, ok bool) {
 	return c.keyValue(), true
 }
 
-// Range gives the keys of a span, in their order. It fails with FailFuture or
-// FailCompacted if the state does not have that revision.
+// Range returns the keys of a span, in order. It fails with FailFuture or FailCompacted if the state does not have the
+// requested revision.
 func (v *View) Range(r Range) (RangeResult, *Failure) { return v.readRange(r, nil) }
 
 func (v *View) readRange(r Range, later *Loads) (RangeResult, *Failure) {
@@ -33,9 +33,9 @@ func (v *View) readRange(r Range, later *Loads) (RangeResult, *Failure) {
 	return v.read(r, &left)
 }
 
-// read takes what it gives and what it looks at out of the budget.
+// read executes a Range. It charges the budget for the keys that it visits and the bytes that it returns.
 func (s *store) read(r Range, left *budget) (RangeResult, *Failure) {
-	if fail := s.readable(r.Revision); fail != nil {
+	if fail := s.checkRevision(r.Revision); fail != nil {
 		return RangeResult{}, fail
 	}
 	if s.gaps.isForeign(&r) {
@@ -52,7 +52,7 @@ func (s *store) read(r Range, left *budget) (RangeResult, *Failure) {
 			res.More = !r.CountOnly
 			return false
 		}
-		kv := c.bare()
+		kv := c.withoutValue()
 		switch fail = left.take(c.roomWith(!r.KeysOnly)); {
 		case r.KeysOnly, r.Sort.By == SortByValue:
 		case s.onDisk:
@@ -74,7 +74,7 @@ func (s *store) read(r Range, left *budget) (RangeResult, *Failure) {
 		}
 	case r.NoCount:
 		s.walk(&r, left, give)
-	case r.Revision != 0: // it has to be counted to its end
+	case r.Revision != 0: // an old revision can only be counted by visiting all its keys
 		s.walk(&r, left, func(c *change) bool {
 			res.Count++
 			return give(c) || fail == nil
@@ -85,7 +85,7 @@ func (s *store) read(r Range, left *budget) (RangeResult, *Failure) {
 		}
 		s.walk(&r, left, give)
 	}
-	if fail = cmp.Or(fail, left.worked()); fail != nil {
+	if fail = cmp.Or(fail, left.checkWork()); fail != nil {
 		return RangeResult{}, fail
 	}
 	for i, c := range unloaded {
@@ -97,28 +97,28 @@ func (s *store) read(r Range, left *budget) (RangeResult, *Failure) {
 	return res, nil
 }
 
-// walk visits the keys of a range in their order, until visit returns false or no look is left.
+// walk visits the keys of a range in order, until visit returns false or the budget is used up.
 func (s *store) walk(r *Range, left *budget, visit func(*change) bool) {
 	going := true
 	for _, piece := range r.Span.pieces(left.flat, &spanPieces{}) {
 		switch {
-		case !going || left.looks < 0:
+		case !going || left.visits < 0:
 		case r.Revision != 0:
-			s.eachAt(piece, r.Revision, &left.looks, func(c *change) bool {
+			s.eachAt(piece, r.Revision, &left.visits, func(c *change) bool {
 				going = visit(c)
 				return going
 			})
 		default:
 			s.each(piece, func(c *change) bool {
-				left.looks--
-				going = left.looks >= 0 && visit(c)
+				left.visits--
+				going = left.visits >= 0 && visit(c)
 				return going
 			})
 		}
 	}
 }
 
-func (s *store) readable(revision Revision) *Failure {
+func (s *store) checkRevision(revision Revision) *Failure {
 	if revision > s.revision {
 		return failure(FailFuture, "the store is at revision %d, not yet at %d", s.revision, revision)
 	}
@@ -128,7 +128,7 @@ func (s *store) readable(revision Revision) *Failure {
 	return nil
 }
 
-// room is about what a key takes in a result.
+// room estimates the bytes that a key takes in a result.
 func (kv *KeyValue) room() int { return len(kv.Key) + len(kv.Value) + 32 }
 
 func (c *change) room() int { return c.Len() + 32 }

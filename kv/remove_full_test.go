@@ -11,11 +11,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// A range of many keys leaves the trees as whole branches, one of few key by key:
-// the state must be the same, and so must what was frozen before.
-func TestARangeIsDeletedAsItsKeysAre(t *testing.T) {
+// A large range is deleted as whole subtrees, and single keys one by one. Both must give the same state, and leave
+// earlier Views unchanged.
+func TestRangeDeleteMatchesSingleDeletes(t *testing.T) {
 	for seed := range testutil.Size[uint64](1, 4) {
-		r := &removal{t: t, whole: newBook(t).m, one: newBook(t).m, dice: rand.New(rand.NewPCG(seed, 1))}
+		r := &removal{t: t, whole: newTestbed(t).m, one: newTestbed(t).m, dice: rand.New(rand.NewPCG(seed, 1))}
 		const keys = 12_000
 		r.put(0, keys, 1)
 		for round := range 12 {
@@ -34,12 +34,12 @@ func TestARangeIsDeletedAsItsKeysAre(t *testing.T) {
 			if !bytes.Equal(before, written(t, frozen)) {
 				t.Fatalf("seed %d, round %d: deleting %q changed a state that was frozen before", seed, round, span)
 			}
-			r.whole.ForgetMarks()
-			r.one.ForgetMarks()
-			if !bytes.Equal(r.whole.Past(), r.one.Past()) {
+			r.whole.ResetFreshBytes()
+			r.one.ResetFreshBytes()
+			if !bytes.Equal(r.whole.EncodedHistory(), r.one.EncodedHistory()) {
 				t.Fatalf("seed %d, round %d: after deleting %q the states differ", seed, round, span)
 			}
-			again, err := kv.Read(bytes.NewReader(written(t, r.whole.View()))) // which counts anew
+			again, err := kv.Read(bytes.NewReader(written(t, r.whole.View()))) // Read computes the sizes from scratch
 			if err != nil || again.Sizes() != r.whole.Sizes() {
 				t.Fatalf("seed %d, round %d: after deleting %q the state counts %+v, its snapshot %+v: %v", seed, round, span, r.whole.Sizes(), again.Sizes(), err)
 			}

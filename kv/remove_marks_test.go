@@ -12,16 +12,15 @@ import (
 	"paxos/kv"
 )
 
-// Where the past of deleted keys begins is noted in another way if it is little
-// beside what is deleted: snapshots, reads of old revisions and compaction must not
-// show it.
-func TestThePastOfADeletedRangeIsThatOfItsKeys(t *testing.T) {
+// A large deletion adds its marks in bulk if few marks exist (see takeMarks). Snapshots, reads of old revisions and
+// compaction must not show a difference.
+func TestRangeDeleteLeavesSameHistoryAsSingleDeletes(t *testing.T) {
 	const keys = 1300
 	checkBriefly(t, func(t *rapid.T) {
-		r := &removal{t: t, whole: newBook(t).m, one: newBook(t).m}
+		r := &removal{t: t, whole: newTestbed(t).m, one: newTestbed(t).m}
 		number := func(low, high int, label string) int { return rapid.IntRange(low, high).Draw(t, label) }
 		r.put(0, keys, 1)
-		for range 33 { // so that changes in the middle of a life are marks too
+		for range 33 { // so that some puts are marks too
 			r.put(keys/2, keys/2+5, 1)
 		}
 		for range number(1, 3, "rounds") {
@@ -47,15 +46,15 @@ func TestThePastOfADeletedRangeIsThatOfItsKeys(t *testing.T) {
 	})
 }
 
-// compare looks at all that both machines say of their past.
+// compare checks that both machines have the same history.
 func (r *removal) compare() {
 	r.t.Helper()
-	r.whole.ForgetMarks()
-	r.one.ForgetMarks()
-	if !bytes.Equal(r.whole.Past(), r.one.Past()) {
+	r.whole.ResetFreshBytes()
+	r.one.ResetFreshBytes()
+	if !bytes.Equal(r.whole.EncodedHistory(), r.one.EncodedHistory()) {
 		r.t.Fatal("the states differ")
 	}
-	again, err := kv.Read(bytes.NewReader(written(r.t, r.whole.View()))) // which counts anew
+	again, err := kv.Read(bytes.NewReader(written(r.t, r.whole.View()))) // Read computes the sizes from scratch
 	if err != nil || again.Sizes() != r.whole.Sizes() {
 		r.t.Fatalf("the state counts %+v, its snapshot %+v: %v", r.whole.Sizes(), again.Sizes(), err)
 	}

@@ -13,8 +13,7 @@ import (
 	"paxos/paxos"
 )
 
-// removal is a machine, and one that gets the same commands with each range written
-// out as its keys.
+// removal runs two machines with the same commands. whole deletes a range at once, and one deletes it key by key.
 type removal struct {
 	t          rapid.TB
 	whole, one *kv.Machine
@@ -27,7 +26,7 @@ func (r *removal) both(then, spelled []kv.Op) kv.Result {
 	return r.apply(kv.Txn{Then: then}, kv.Txn{Then: spelled})
 }
 
-// apply gives one command to each machine, and the result of the first.
+// apply applies one command to each machine, and returns the result of the first.
 func (r *removal) apply(whole, one any) kv.Result {
 	r.t.Helper()
 	r.sequence++
@@ -95,11 +94,11 @@ func written(t rapid.TB, v *kv.View) []byte {
 	return b.Bytes()
 }
 
-func TestADeletedRangeComesBackWhenItsTransactionFails(t *testing.T) {
-	r := &removal{t: t, whole: newBook(t).m, one: newBook(t).m}
+func TestRangeDeleteIsUndoneWhenTransactionFails(t *testing.T) {
+	r := &removal{t: t, whole: newTestbed(t).m, one: newTestbed(t).m}
 	r.put(0, 12_000, 1)
 	r.put(0, 12_000, 7)
-	before, sizes := r.whole.Past(), r.whole.Sizes()
+	before, sizes := r.whole.EncodedHistory(), r.whole.Sizes()
 	txn := kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Prefix("key/")}}, {Put: &kv.Put{Key: "none", KeepValue: true}}}}
 	r.sequence++
 	c := paxos.Command{Session: 1, Sequence: r.sequence + openSequence, Admitted: r.whole.Applied(), Body: kv.Encode(txn)}
@@ -110,13 +109,13 @@ func TestADeletedRangeComesBackWhenItsTransactionFails(t *testing.T) {
 	if res, err := kv.DecodeResult(outcomes[0].Result); err != nil || res.Failure == nil || res.Failure.Code != kv.FailNoKey {
 		t.Fatal(err, res.Failure)
 	}
-	if !bytes.Equal(before, r.whole.Past()) {
+	if !bytes.Equal(before, r.whole.EncodedHistory()) {
 		t.Error("the history has changed")
 	}
 	if got := r.whole.Sizes(); got.Keys != sizes.Keys || got.HistoryBytes != sizes.HistoryBytes {
 		t.Errorf("%+v became %+v", sizes, got)
 	}
-	r.remove(kv.Prefix("key/")) // and the trees are whole
+	r.remove(kv.Prefix("key/")) // the trees must still be intact
 	if r.one.Sizes().Keys != r.whole.Sizes().Keys {
 		t.Errorf("%d keys are left, not %d", r.whole.Sizes().Keys, r.one.Sizes().Keys)
 	}

@@ -7,10 +7,10 @@ import (
 	"paxos/paxos"
 )
 
-// A lease lives until its end is applied: a renewal that comes after the due time and
-// before that is in time, and what was proposed to end it then does nothing.
-func TestALeaseIsRenewedBetweenItsDueTimeAndItsEnd(t *testing.T) {
-	b := newBook(t)
+// A lease exists until its Expire is applied. A renewal after the due time but before the Expire succeeds, and the
+// Expire then does nothing.
+func TestLeaseCanBeRenewedUntilExpireIsApplied(t *testing.T) {
+	b := newTestbed(t)
 	do := func(time paxos.LogTime, sequence paxos.Sequence, command any) kv.Result {
 		t.Helper()
 		res, err := kv.DecodeResult(b.one(time, paxos.Command{Session: 1, Sequence: sequence, Body: kv.Encode(command)}).Result)

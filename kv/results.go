@@ -8,13 +8,12 @@ import (
 	"paxos/paxos"
 )
 
-// ErrFormat is wrapped by every error of decoding a result or a state, and by
-// those of a command's operands.
+// ErrFormat is wrapped by every error for a malformed result, state or operand of a command.
 var ErrFormat = rsm.ErrFormat
 
 const resultVersion = 1
 
-// What a result has, in its second byte.
+// The flags in the second byte of an encoded result.
 const (
 	hasFailure = 1 << iota
 	hasSucceeded
@@ -22,7 +21,7 @@ const (
 	hasPlace
 )
 
-// EncodeResult is the binary form of a result: equal results, equal bytes.
+// EncodeResult encodes a result. Equal results have equal bytes.
 func EncodeResult(r Result) []byte { return appendResult(nil, r) }
 
 func appendResult(b []byte, r Result) []byte {
@@ -54,8 +53,7 @@ func appendResult(b []byte, r Result) []byte {
 // HasFailure reports whether the binary form of a result has a failure.
 func HasFailure(b []byte) bool { return len(b) > 1 && b[1]&hasFailure != 0 }
 
-// DecodeResult is the inverse of EncodeResult; it takes all of b. Its error
-// wraps ErrFormat.
+// DecodeResult is the inverse of EncodeResult, and consumes all of b. Its error wraps ErrFormat.
 func DecodeResult(b []byte) (Result, error) {
 	r := codec.NewReader(b)
 	if v := r.Enum(255, "version"); !r.Failed() && v != resultVersion {

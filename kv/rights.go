@@ -42,8 +42,8 @@ func reaches(end, other string) bool {
 	return end == "\x00" || other != "\x00" && other <= end
 }
 
-// over returns the span in list that contains key.
-func over(list []Span, key string) (s Span, found bool) {
+// spanContaining returns the span in list that contains key.
+func spanContaining(list []Span, key string) (s Span, found bool) {
 	at, found := slices.BinarySearchFunc(list, key, func(one Span, key string) int { return cmp.Compare(one.Key, key) })
 	if !found {
 		at--
@@ -61,7 +61,7 @@ func (c caller) furthestEnd(access Access, key string) (end string, found bool) 
 		if access == MayWrite {
 			list = r.write
 		}
-		if one, has := over(list, key); has && (!found || !reaches(end, one.End)) {
+		if one, has := spanContaining(list, key); has && (!found || !reaches(end, one.End)) {
 			end, found = one.End, true
 		}
 	}

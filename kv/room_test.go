@@ -37,7 +37,7 @@ func TestDiskLimitRefusesWritesUntilADelete(t *testing.T) {
 	f.must(deleteAll())
 	f.must(putOne("a", "1"))
 	large := puts(0, 24, "k/%d", value)
-	large.Else = deleteAll().Then // a list of plain puts is judged only once
+	large.Else = deleteAll().Then // a list of plain puts would be checked only once
 	if code := f.do(large); code != kv.FailFull {
 		t.Errorf("a transaction far beyond the limit: %q", code)
 	}

@@ -24,7 +24,7 @@ func (v *View) WriteRoot(w io.Writer) (int64, error) {
 // ReadRoot is the inverse of WriteRoot. next must return the changes in the order of View.Changes, and then nil.
 // ReadRoot checks them as Read does, and loads no value.
 func ReadRoot(r io.Reader, next func() *Change) (*View, error) {
-	return read(r, func(v *loading, in *rsm.RecordReader) error {
+	return read(r, func(v *loader, in *rsm.RecordReader) error {
 		return in.Each(1, func(r *codec.Reader) {
 			first := loadedStep{mod: Revision(r.Uint("first revision")), sub: r.Uint32("first position")}
 			c, left := next(), v.changeRecords
@@ -41,7 +41,7 @@ func ReadRoot(r io.Reader, next func() *Change) (*View, error) {
 // ReadMoving is like Read. If the state keeps its values on disk, it passes each change to move, in the order of
 // View.Changes. So the values need not fit into memory.
 func ReadMoving(r io.Reader, move func(*Change) error) (*View, error) {
-	return read(r, func(v *loading, in *rsm.RecordReader) (err error) {
+	return read(r, func(v *loader, in *rsm.RecordReader) (err error) {
 		for i := 0; i < v.changeRecords && err == nil; i++ {
 			if err = in.Each(1, v.readChange); err == nil && v.onDisk {
 				err = move(v.before)

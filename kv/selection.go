@@ -20,7 +20,7 @@ const (
 	SortByValue
 )
 
-// Sort is the order of the keys that a Range gives. Keys that are equal in it stay in the order of their names.
+// Sort is the order of the keys that a Range returns. Ties are ordered by key.
 type Sort struct {
 	By         SortTarget
 	Descending bool
@@ -63,7 +63,7 @@ func (s Sort) compare(a, b sortedChange) int {
 	return strings.Compare(a.key(), b.key())
 }
 
-// selected gives the keys of a range that pass its Filter, in the order of its Sort, and how many there are in all.
+// selected returns the keys of a range that pass its Filter, in the order of its Sort. count includes the other keys.
 func (s *store) selected(r *Range, left *budget) (list []sortedChange, count int) {
 	s.walk(r, left, func(c *change) bool {
 		if count++; r.Filter.passes(c) {

@@ -21,15 +21,15 @@ const (
 	day    = 24 * hour
 )
 
-// book is a machine and the slots that are applied to it, one after another.
-type book struct {
+// testbed applies consecutive slots to a machine.
+type testbed struct {
 	t rapid.TB
 	m *kv.Machine
 }
 
-// newBook opens sessions 1 to 9, in a slot before the first one.
-func newBook(t rapid.TB, options ...kv.Options) *book {
-	b := &book{t, kv.New(options...)}
+// newTestbed returns a testbed that has opened sessions 1 to 9 in slot 0.
+func newTestbed(t rapid.TB, options ...kv.Options) *testbed {
+	b := &testbed{t, kv.New(options...)}
 	opens := paxos.Entry{}
 	for id := paxos.SessionID(1); id <= 9; id++ {
 		opens.Value.Commands = append(opens.Value.Commands, paxos.Command{Session: id, Sequence: openSequence, Body: kv.Encode(kv.Open{})})
@@ -40,15 +40,15 @@ func newBook(t rapid.TB, options ...kv.Options) *book {
 	return b
 }
 
-// openSequence is under which newBook opens, so that 1 is free for others.
+// openSequence is the sequence with which newTestbed opens sessions. Tests can use the lower ones.
 const openSequence = 1000
 
-// maintain is a command as learners propose them.
+// maintain returns a command without a session, as learners propose it.
 func maintain(command any) paxos.Command {
 	return paxos.Command{Sequence: 1, Body: kv.Encode(command)}
 }
 
-func (b *book) apply(time paxos.LogTime, commands ...paxos.Command) []paxos.Outcome {
+func (b *testbed) apply(time paxos.LogTime, commands ...paxos.Command) []paxos.Outcome {
 	b.t.Helper()
 	outcomes, err := b.m.Apply(paxos.Entry{Slot: b.m.Applied(), Value: paxos.Value{Time: time, Commands: commands}})
 	if err != nil {
@@ -61,17 +61,17 @@ func (b *book) apply(time paxos.LogTime, commands ...paxos.Command) []paxos.Outc
 }
 
 // one applies a command alone in its slot.
-func (b *book) one(time paxos.LogTime, c paxos.Command) paxos.Outcome {
+func (b *testbed) one(time paxos.LogTime, c paxos.Command) paxos.Outcome {
 	b.t.Helper()
 	return b.apply(time, c)[0]
 }
 
-func (b *book) state() []byte {
+func (b *testbed) state() []byte {
 	b.t.Helper()
 	return stateOf(b.t, b.m)
 }
 
-// stateOf is a machine's whole state.
+// stateOf returns a machine's encoded state.
 func stateOf(t fataler, m *kv.Machine) []byte {
 	var to bytes.Buffer
 	if n, err := m.View().WriteTo(&to); err != nil || n != int64(to.Len()) {
@@ -83,7 +83,7 @@ func stateOf(t fataler, m *kv.Machine) []byte {
 // fataler is what *testing.T and *rapid.T share.
 type fataler interface{ Fatal(...any) }
 
-func (b *book) values() (list []string) {
+func (b *testbed) values() (list []string) {
 	page, _ := b.m.Values(0, 0, 1000)
 	for _, v := range page {
 		list = append(list, fmt.Sprintf("%d.%d:%s", v.Slot, v.Position, v.Value))
@@ -91,7 +91,7 @@ func (b *book) values() (list []string) {
 	return list
 }
 
-func (b *book) mustHold(want ...string) {
+func (b *testbed) mustHold(want ...string) {
 	b.t.Helper()
 	if got := b.values(); !slices.Equal(got, want) {
 		b.t.Fatalf("the values are %v, want %v", got, want)
@@ -124,8 +124,8 @@ func want(t testing.TB, what string, got paxos.Outcome, verdict paxos.Verdict, s
 	}
 }
 
-func TestACopyGetsTheFirstOnesOutcomeAndNoEffect(t *testing.T) {
-	b := newBook(t)
+func TestDuplicateGetsFirstOutcomeAndHasNoEffect(t *testing.T) {
+	b := newTestbed(t)
 	first := b.apply(1, put(1, 1, "x"), put(1, 1, "x"), put(2, 1, "y"))
 	want(t, "first", first[0], paxos.Applied, 1, 0)
 	if diff := cmp.Diff(first[0], first[1]); diff != "" {
@@ -138,7 +138,7 @@ func TestACopyGetsTheFirstOnesOutcomeAndNoEffect(t *testing.T) {
 }
 
 func TestSequence6MayBeChosenBefore5(t *testing.T) {
-	b := newBook(t)
+	b := newTestbed(t)
 	want(t, "6", b.one(1, put(1, 6, "six")), paxos.Applied, 1, 0)
 	want(t, "5", b.one(1, put(1, 5, "five")), paxos.Applied, 2, 0)
 	want(t, "a copy of 6", b.one(1, put(1, 6, "six")), paxos.Applied, 1, 0)
@@ -146,8 +146,8 @@ func TestSequence6MayBeChosenBefore5(t *testing.T) {
 	b.mustHold("1.0:six", "2.0:five")
 }
 
-func TestTheFloorForgetsOnlyWhatTheClientConfirmed(t *testing.T) {
-	b := newBook(t)
+func TestSessionForgetsOnlyConfirmedOutcomes(t *testing.T) {
+	b := newTestbed(t)
 	b.apply(1, put(1, 1, "a"), put(1, 2, "b"), put(1, 3, "c"))
 	b.one(1, confirmed(put(1, 5, "e"), 3))
 	want(t, "1, confirmed", b.one(1, put(1, 1, "a")), paxos.Confirmed, 0, 0)
@@ -162,8 +162,8 @@ func TestTheFloorForgetsOnlyWhatTheClientConfirmed(t *testing.T) {
 	b.mustHold("1.0:a", "1.1:b", "1.2:c", "2.0:e", "6.0:d", "8.0:z")
 }
 
-func TestAKeyIsOneCommandUnderWhateverName(t *testing.T) {
-	b := newBook(t)
+func TestIdempotencyKeyAppliesOnceAcrossSessions(t *testing.T) {
+	b := newTestbed(t)
 	b.one(1, keyed(put(1, 1, "x"), "k"))
 	again := b.one(1, keyed(put(2, 7, "x"), "k"))
 	want(t, "through another client", again, paxos.Applied, 1, 0)
@@ -178,8 +178,8 @@ func TestAKeyIsOneCommandUnderWhateverName(t *testing.T) {
 	b.mustHold("1.0:x", "4.0:x", "5.0:x")
 }
 
-func TestTheSameKeyWithAnotherBodyIsRefused(t *testing.T) {
-	b := newBook(t)
+func TestIdempotencyKeyWithAnotherBodyIsRefused(t *testing.T) {
+	b := newTestbed(t)
 	b.one(1, keyed(put(1, 1, "x"), "k"))
 	want(t, "another body", b.one(1, keyed(put(1, 2, "y"), "k")), paxos.KeyReused, 1, 0)
 	want(t, "a copy of that", b.one(1, keyed(put(1, 2, "y"), "k")), paxos.KeyReused, 1, 0)
@@ -192,8 +192,8 @@ func TestTheSameKeyWithAnotherBodyIsRefused(t *testing.T) {
 	b.mustHold("1.0:x", "4.0:time passes")
 }
 
-func TestWhatAKeysSecondUserWasToldStaysWhenTheKeyIsFreeAgain(t *testing.T) {
-	b := newBook(t)
+func TestSessionKeepsOutcomeAfterIdempotencyKeyExpires(t *testing.T) {
+	b := newTestbed(t)
 	b.one(0, keyed(put(1, 1, "x"), "k"))
 	same := b.one(0, keyed(put(2, 1, "x"), "k"))
 	other := b.one(0, keyed(put(2, 2, "y"), "k"))
@@ -208,8 +208,8 @@ func TestWhatAKeysSecondUserWasToldStaysWhenTheKeyIsFreeAgain(t *testing.T) {
 	b.mustHold("1.0:x", "4.0:z", "5.0:w")
 }
 
-func TestWhatWasAdmittedUnderAKeyInItsLifeNeverAppliesAfterIt(t *testing.T) {
-	b := newBook(t)
+func TestCommandAdmittedBeforeExpiredKeyIsLate(t *testing.T) {
+	b := newTestbed(t)
 	b.one(0, put(1, 1, "a"))
 	b.one(0, admitted(keyed(put(1, 2, "x"), "k"), 2))
 	b.one(20*hour, admitted(put(1, 3, "b"), 3)) // the session lives on, the key does not
@@ -221,7 +221,7 @@ func TestWhatWasAdmittedUnderAKeyInItsLifeNeverAppliesAfterIt(t *testing.T) {
 }
 
 func TestKeysLive24HoursOfLogTime(t *testing.T) {
-	b := newBook(t)
+	b := newTestbed(t)
 	b.one(0, keyed(put(1, 1, "x"), "k"))
 	want(t, "24 h later", b.one(day, admitted(keyed(put(2, 1, "x"), "k"), 2)), paxos.Applied, 1, 0)
 	want(t, "a day and a moment later", b.one(day+1, admitted(keyed(put(3, 1, "x"), "k"), 3)), paxos.Applied, 3, 0)
@@ -232,8 +232,8 @@ func TestKeysLive24HoursOfLogTime(t *testing.T) {
 }
 
 // An hour-old copy must not apply; nor may one that is older than the table.
-func TestACopyForAClosedSessionIsRefusedAsExpired(t *testing.T) {
-	b := newBook(t)
+func TestDuplicateInClosedSessionIsExpired(t *testing.T) {
+	b := newTestbed(t)
 	b.one(0, put(1, 1, "x"))                           // slot 1
 	b.one(day, admitted(put(2, 1, "y"), 2))            // slot 2
 	b.one(day, maintain(kv.ExpireSession{Session: 1})) // slot 3 forgets session 1
@@ -252,8 +252,8 @@ func open(session paxos.SessionID, admitted paxos.Slot) paxos.Command {
 	return paxos.Command{Session: session, Sequence: 2000, Admitted: admitted, Body: kv.Encode(kv.Open{})}
 }
 
-func TestASessionThatWasNeverOpenedHasNoEffect(t *testing.T) {
-	b := newBook(t)
+func TestUnopenedSessionHasNoEffect(t *testing.T) {
+	b := newTestbed(t)
 	before := b.state()
 	want(t, "not opened", b.one(0, put(77, 1, "x")), paxos.Expired, 1, 0)
 	want(t, "no session", b.one(0, put(0, 1, "x")), paxos.Expired, 2, 0)
@@ -267,8 +267,8 @@ func TestASessionThatWasNeverOpenedHasNoEffect(t *testing.T) {
 	}
 }
 
-func TestASessionIsClosedOnlyIfItWasNotUsedForADay(t *testing.T) {
-	b := newBook(t)
+func TestSessionClosesOnlyAfterIdleDay(t *testing.T) {
+	b := newTestbed(t)
 	b.one(20*hour, put(1, 1, "a"))
 	for name, c := range map[string]kv.ExpireSession{
 		"used since": {Session: 1}, "used a while ago": {Session: 1, Used: 20 * hour}, "unknown": {Session: 55},
@@ -286,7 +286,7 @@ func TestASessionIsClosedOnlyIfItWasNotUsedForADay(t *testing.T) {
 }
 
 func TestTouchKeepsASessionOpen(t *testing.T) {
-	b := newBook(t)
+	b := newTestbed(t)
 	b.one(20*hour, paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(kv.Touch{})})
 	due := b.m.Chores(43*hour, kv.History{})
 	if len(due) != 8 { // 2 to 9
@@ -302,7 +302,7 @@ func TestTouchKeepsASessionOpen(t *testing.T) {
 }
 
 func TestLogTimeNeverGoesBack(t *testing.T) {
-	b := newBook(t)
+	b := newTestbed(t)
 	b.one(5*hour, put(1, 1, "a"))
 	b.one(hour, put(1, 2, "b"))
 	if b.m.Time() != 5*hour {
@@ -310,13 +310,13 @@ func TestLogTimeNeverGoesBack(t *testing.T) {
 	}
 }
 
-func TestACommandNobodyKnowsChangesNothing(t *testing.T) {
+func TestUnknownCommandChangesNothing(t *testing.T) {
 	for name, body := range map[string][]byte{
 		"empty": nil, "too short": {1}, "another version": {2, 1, 'x'}, "another operation": {1, 16}, "more than an opening": {1, 4, 0}, "operation 0": {1, 0},
 		"a text that is no UTF-8": {1, 1, 0xff}, "a name cut short": append([]byte{1, 2}, make([]byte, 15)...),
 		"a name too long": append([]byte{1, 2}, make([]byte, 17)...), "a key that is no UTF-8": {1, 3, 0xff},
 	} {
-		b := newBook(t)
+		b := newTestbed(t)
 		before := b.state()
 		bad := paxos.Command{Session: 1, Sequence: 2, Body: body}
 		_, err := b.m.Apply(paxos.Entry{Slot: 1, Value: paxos.Value{Time: 5, Commands: []paxos.Command{put(1, 1, "x"), bad}}})
@@ -329,7 +329,7 @@ func TestACommandNobodyKnowsChangesNothing(t *testing.T) {
 	}
 }
 
-func TestWhatMayNotReachTheLogIsToldBefore(t *testing.T) {
+func TestCheckRefusesBadSequenceOrIdempotencyKey(t *testing.T) {
 	for name, c := range map[string]struct {
 		command paxos.Command
 		want    string
@@ -349,8 +349,8 @@ func TestWhatMayNotReachTheLogIsToldBefore(t *testing.T) {
 	}
 }
 
-func TestValuesAreGivenInPagesFromAPositionOn(t *testing.T) {
-	b := newBook(t)
+func TestValuesReturnsPagesFromPosition(t *testing.T) {
+	b := newTestbed(t)
 	b.apply(1, put(1, 1, "a"), put(1, 2, "b"))
 	b.apply(1)
 	b.apply(1, put(1, 3, "c"))
@@ -376,8 +376,8 @@ func TestValuesAreGivenInPagesFromAPositionOn(t *testing.T) {
 	}
 }
 
-func TestAPageOfValuesDoesNotCopyTheOthers(t *testing.T) {
-	b := newBook(t)
+func TestValuesAllocatesOnlyItsPage(t *testing.T) {
+	b := newTestbed(t)
 	for i := range paxos.Sequence(10000) {
 		b.apply(1, put(1, openSequence+1+i, "x"))
 	}

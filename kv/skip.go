@@ -39,7 +39,7 @@ func (m *Machine) skip(c Skip) *Failure {
 	if m.Version() < paxos.UndoVersion {
 		return failure(FailVersion, "raising the revision needs cluster version %d", paxos.UndoVersion)
 	}
-	// A watch that has seen everything, here or there, goes on with the next revision. That one must be in the gap too.
+	// A watch that is up to date, in either store, resumes at the next revision, which must be in the gap too.
 	next := append(slices.Clip(m.gaps), gap{m.revision, max(m.revision, c.Above) + 2, c.Spans})
 	if len(next.append(nil)) > maxSkipBytes {
 		return failure(FailTooLarge, "the history has too many imports, or their prefixes are too long; compact it")
@@ -144,12 +144,12 @@ func (v *View) readGaps(r *codec.Reader) {
 	}
 }
 
-func (l Limits) skip(c Skip) error {
+func (l Limits) checkSkip(c Skip) error {
 	if c.Above > MaxSkipAbove || len(c.Spans) == 0 || len(c.Spans) > MaxSkipSpans {
 		return Oversize("the revision must be at most %d, with 1 to %d prefixes", MaxSkipAbove, MaxSkipSpans)
 	}
 	for _, span := range c.Spans {
-		if err := l.span(span); err != nil {
+		if err := l.checkSpan(span); err != nil {
 			return err
 		}
 	}

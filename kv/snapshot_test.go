@@ -18,70 +18,71 @@ import (
 	"paxos/paxos"
 )
 
-// anything draws any command at all, of any session.
-func (d *dealer) anything(m *kv.Machine) paxos.Command {
-	c := paxos.Command{Session: paxos.SessionID(1 + d.luck.Below(3)), Sequence: paxos.Sequence(1 + d.luck.Below(400)), Admitted: m.Applied(),
-		Key: d.one("", "", "k1", "k2", "k3", "call-1", "call-2")}
-	lease := kv.LeaseID(d.luck.Below(4))
-	queue, name := kv.Queue(d.luck.Below(2)), d.one("q", "r")
-	token := m.Revision() - kv.Revision(min(d.luck.Below(10), int(m.Revision())))
-	if places := m.Queue(queue, name); len(places) > 0 && d.chance(2) {
+// anything draws a command of any kind, in any session.
+func (g *generator) anything(m *kv.Machine) paxos.Command {
+	c := paxos.Command{Session: paxos.SessionID(1 + g.dice.Below(3)), Sequence: paxos.Sequence(1 + g.dice.Below(400)),
+		Admitted: m.Applied(), Key: g.one("", "", "k1", "k2", "k3", "call-1", "call-2")}
+	lease := kv.LeaseID(g.dice.Below(4))
+	queue, name := kv.Queue(g.dice.Below(2)), g.one("q", "r")
+	token := m.Revision() - kv.Revision(min(g.dice.Below(10), int(m.Revision())))
+	if places := m.Queue(queue, name); len(places) > 0 && g.chance(2) {
 		token = places[0].Token
 	}
-	switch d.luck.Below(14) {
+	switch g.dice.Below(14) {
 	case 0:
-		c.Body = kv.Encode(kv.Grant{ID: lease, TTL: paxos.LogTime(500 + d.luck.Below(5*hour))})
+		c.Body = kv.Encode(kv.Grant{ID: lease, TTL: paxos.LogTime(500 + g.dice.Below(5*hour))})
 	case 1:
 		c.Body = kv.Encode(kv.KeepAlive{ID: lease})
 	case 2:
 		c.Body = kv.Encode(kv.Revoke{ID: lease})
 	case 3, 4:
-		c.Body = kv.Encode(kv.Acquire{Queue: queue, Name: name, Lease: lease, TTL: hour, Value: d.value()})
+		c.Body = kv.Encode(kv.Acquire{Queue: queue, Name: name, Lease: lease, TTL: hour, Value: g.value()})
 	case 5:
 		c.Body = kv.Encode(kv.Release{Queue: queue, Name: name, Token: token})
 	case 6:
-		c.Body = kv.Encode(kv.Proclaim{Queue: queue, Name: name, Token: token, Value: d.value()})
+		c.Body = kv.Encode(kv.Proclaim{Queue: queue, Name: name, Token: token, Value: g.value()})
 	case 7:
-		c.Body = kv.Encode(kv.Txn{Fences: []kv.Fence{{Lock: name, Token: token}}, Then: d.txn(2, m.Revision()).Then})
+		c.Body = kv.Encode(kv.Txn{Fences: []kv.Fence{{Lock: name, Token: token}}, Then: g.txn(2, m.Revision()).Then})
 	case 8:
 		c.Body = kv.Encode(kv.Compact{Revision: token})
 	case 9:
-		c.Body = kv.Append(d.value())
+		c.Body = kv.Append(g.value())
 	case 10:
 		c.Body = kv.Encode(kv.Open{})
 	case 11:
-		c.Body = kv.Burn(paxos.CommandName{Session: paxos.SessionID(1 + d.luck.Below(4)), Sequence: paxos.Sequence(1 + d.luck.Below(400))})
+		c.Body = kv.Burn(paxos.CommandName{Session: paxos.SessionID(1 + g.dice.Below(4)),
+			Sequence: paxos.Sequence(1 + g.dice.Below(400))})
 	case 12:
-		c.Body = kv.BurnKey(d.one("k1", "k4", "call-1", "call-3"))
+		c.Body = kv.BurnKey(g.one("k1", "k4", "call-1", "call-3"))
 	default:
-		c.Body = kv.Encode(d.txn(1, m.Revision()))
+		c.Body = kv.Encode(g.txn(1, m.Revision()))
 	}
-	if chores := m.Chores(m.Time()+hour, kv.History{Revisions: 20, Bytes: 4000}); len(chores) > 0 && d.chance(4) {
-		c.Session, c.Key, c.Body = 0, "", chores[d.luck.Below(len(chores))]
+	if chores := m.Chores(m.Time()+hour, kv.History{Revisions: 20, Bytes: 4000}); len(chores) > 0 && g.chance(4) {
+		c.Session, c.Key, c.Body = 0, "", chores[g.dice.Below(len(chores))]
 	}
 	return c
 }
 
-func TestAStateThatWasReadGoesOnLikeTheOneThatWasWritten(t *testing.T) {
+func TestRestoredMachineBehavesLikeOriginal(t *testing.T) {
 	checkBriefly(t, func(t *rapid.T) {
-		d := dealer{paxos.Dice(rapid.Uint64().Draw(t, "luck"))}
+		g := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}
 		options := kv.Options{SnapshotBytes: 3000, SnapshotSlots: 20}
-		one, other := newBook(t, options), newBook(t, options)
-		results, sessions := 100+d.luck.Below(2)*900, 3+d.luck.Below(2)
-		for _, b := range []*book{one, other} {
-			b.m.RememberKeys(2, 1, 1<<20)
-			b.m.Remember(results, sessions)
+		one, other := newTestbed(t, options), newTestbed(t, options)
+		results, sessions := 100+g.dice.Below(2)*900, 3+g.dice.Below(2)
+		for _, b := range []*testbed{one, other} {
+			b.m.LimitKeys(2, 1, 1<<20)
+			b.m.LimitSessions(results, sessions)
 		}
 		var views []*kv.View
 		var written [][]byte
 		time, due := paxos.LogTime(0), 0
 		for range 150 {
-			if d.chance(6) {
-				time += paxos.LogTime(d.luck.Below(4 * hour))
+			if g.chance(6) {
+				time += paxos.LogTime(g.dice.Below(4 * hour))
 			}
 			var commands []paxos.Command
-			for range d.luck.Below(4) {
-				commands = append(commands, d.anything(one.m))
+			for range g.dice.Below(4) {
+				commands = append(commands, g.anything(one.m))
 			}
 			a, b := one.apply(time, commands...), other.apply(time, commands...)
 			if diff := cmp.Diff(a, b); diff != "" {
@@ -92,7 +93,7 @@ func TestAStateThatWasReadGoesOnLikeTheOneThatWasWritten(t *testing.T) {
 			} else if one.m.SnapshotDue() {
 				due++
 			}
-			switch d.luck.Below(20) {
+			switch g.dice.Below(20) {
 			case 0:
 				views, written = append(views, one.m.View()), append(written, one.state())
 			case 1:
@@ -108,7 +109,7 @@ func TestAStateThatWasReadGoesOnLikeTheOneThatWasWritten(t *testing.T) {
 					t.Fatal(err)
 				}
 			case 3:
-				mustComeBack(t, one.m)
+				checkRoundTrip(t, one.m)
 			}
 		}
 		if !bytes.Equal(one.state(), other.state()) {
@@ -126,9 +127,9 @@ func TestAStateThatWasReadGoesOnLikeTheOneThatWasWritten(t *testing.T) {
 	})
 }
 
-// filled is a machine with history, half of it compacted and not yet swept.
-func filled(t rapid.TB) *book {
-	b := newBook(t)
+// filled returns a machine with a history that is partly compacted, and not yet swept.
+func filled(t rapid.TB) *testbed {
+	b := newTestbed(t)
 	sequence := paxos.Sequence(0)
 	do := func(time paxos.LogTime, command any) {
 		sequence++
@@ -145,16 +146,16 @@ func filled(t rapid.TB) *book {
 	return b
 }
 
-func TestAStateComesBackInTheMiddleOfACompaction(t *testing.T) {
+func TestSnapshotRoundTripDuringCompaction(t *testing.T) {
 	b := filled(t)
 	full := b.m.History()
 	for range 6 {
-		mustComeBack(t, b.m)
+		checkRoundTrip(t, b.m)
 		v, err := kv.Read(bytes.NewReader(b.state()))
 		if err != nil {
 			t.Fatal(err)
 		}
-		again := newBook(t)
+		again := newTestbed(t)
 		if err := again.m.Restore(v); err != nil {
 			t.Fatal(err)
 		}
@@ -179,7 +180,7 @@ func TestAStateComesBackInTheMiddleOfACompaction(t *testing.T) {
 	}
 }
 
-func TestAViewStaysWhatItIsWhileTheMachineGoesOn(t *testing.T) {
+func TestViewIsReadableDuringApply(t *testing.T) {
 	b := filled(t)
 	want := b.state()
 	var all sync.WaitGroup
@@ -209,9 +210,9 @@ func TestAViewStaysWhatItIsWhileTheMachineGoesOn(t *testing.T) {
 	all.Wait()
 }
 
-// One view may be what several machines go on from, at once: the race detector
-// judges, and so does what is left of the view.
-func TestMachinesStartFromOneViewAtOnce(t *testing.T) {
+// Several machines may be restored from one View at the same time. The View must not change, and the race detector must
+// find nothing.
+func TestRestoreFromOneViewConcurrently(t *testing.T) {
 	b := filled(t)
 	v, want := b.m.View(), b.state()
 	var all sync.WaitGroup
@@ -239,7 +240,7 @@ func TestMachinesStartFromOneViewAtOnce(t *testing.T) {
 	}
 }
 
-func TestAMalformedStateIsRefused(t *testing.T) {
+func TestReadRefusesMalformedState(t *testing.T) {
 	whole := filled(t).state()
 	for n := range whole[:1000] {
 		if _, err := kv.Read(bytes.NewReader(whole[:n])); !errors.Is(err, kv.ErrFormat) {
@@ -268,7 +269,7 @@ func TestAMalformedStateIsRefused(t *testing.T) {
 	}
 }
 
-func TestReadingAndWritingPassTheWorldsErrorsOn(t *testing.T) {
+func TestReadAndWriteToReturnIOErrors(t *testing.T) {
 	b, broken := filled(t), errors.New("the cable")
 	if _, err := kv.Read(io.MultiReader(bytes.NewReader(b.state()[:100]), iotest.ErrReader(broken))); !errors.Is(err, broken) {
 		t.Error(err)
@@ -284,12 +285,12 @@ func TestReadingAndWritingPassTheWorldsErrorsOn(t *testing.T) {
 	}
 }
 
-// full is a disk that takes seven bytes.
+// full is a writer that fails after seven bytes.
 type full struct{ err error }
 
 func (f full) Write([]byte) (int, error) { return 7, f.err }
 
-func TestALieAboutALengthCostsLittle(t *testing.T) {
+func TestReadAllocatesLittleForFalseLength(t *testing.T) {
 	lie := append([]byte("kv\x03"), 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -302,9 +303,9 @@ func TestALieAboutALengthCostsLittle(t *testing.T) {
 	}
 }
 
-func TestASnapshotIsDueAfterSoManySlotsOrBytes(t *testing.T) {
+func TestSnapshotIsDueAfterSlotsOrBytes(t *testing.T) {
 	for name, o := range map[string]kv.Options{"slots": {SnapshotSlots: 5}, "bytes": {SnapshotBytes: 5 * 1068}} {
-		b := newBook(t, o)
+		b := newTestbed(t, o)
 		got := ""
 		for i := range 15 {
 			b.one(1, put(1, paxos.Sequence(i+1), strings.Repeat("v", 1000))) // 1,068 bytes
@@ -316,12 +317,13 @@ func TestASnapshotIsDueAfterSoManySlotsOrBytes(t *testing.T) {
 	}
 }
 
-// TestLearnersOfOtherOptionsComeTogetherAgain at the next of certain slots.
-func TestLearnersOfOtherOptionsComeTogetherAgain(t *testing.T) {
-	a, b := newBook(t, kv.Options{SnapshotSlots: 50, SnapshotBytes: 9 * 1068}), newBook(t, kv.Options{SnapshotSlots: 50, SnapshotBytes: 4 * 1068})
+// Learners with different SnapshotBytes still take a snapshot together at every multiple of SnapshotSlots.
+func TestSnapshotSlotsAlignDespiteDifferentOptions(t *testing.T) {
+	a := newTestbed(t, kv.Options{SnapshotSlots: 50, SnapshotBytes: 9 * 1068})
+	b := newTestbed(t, kv.Options{SnapshotSlots: 50, SnapshotBytes: 4 * 1068})
 	both := func(i int) (bool, bool) {
-		for _, book := range []*book{a, b} {
-			book.one(1, put(1, paxos.Sequence(i), strings.Repeat("v", 1000)))
+		for _, bed := range []*testbed{a, b} {
+			bed.one(1, put(1, paxos.Sequence(i), strings.Repeat("v", 1000)))
 		}
 		return a.m.SnapshotDue(), b.m.SnapshotDue()
 	}
@@ -338,11 +340,10 @@ func TestLearnersOfOtherOptionsComeTogetherAgain(t *testing.T) {
 	}
 }
 
-// What learners write stays in proportion to the log, and what acceptors hold
-// until then is bounded.
-func TestASnapshotOfALargeStateIsDueLater(t *testing.T) {
+// The bytes of snapshots stay in proportion to the log, but the log that acceptors hold between snapshots is bounded.
+func TestSnapshotOfLargeStateIsDueLater(t *testing.T) {
 	const least = 10_000
-	b := newBook(t, kv.Options{SnapshotBytes: least})
+	b := newTestbed(t, kv.Options{SnapshotBytes: least})
 	value := strings.Repeat("v", 1000)
 	fresh, longest, last := 0, 0, 0
 	for i := range 700 {

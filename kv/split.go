@@ -31,7 +31,7 @@ func Split(state io.Reader, to Exporter, remainder io.Writer) (Revision, *Users,
 	if err != nil {
 		return 0, nil, err
 	}
-	s := &splitter{loading: v, in: in, out: rsm.NewRecordWriter(remainder, snapshotMark+string(v.form())), to: to}
+	s := &splitter{loader: v, in: in, out: rsm.NewRecordWriter(remainder, snapshotMark+string(v.form())), to: to}
 	s.out.Write(append(s.out.Buffer(), header...))
 	s.copy(v.leaseRecords, func(r *codec.Reader) { s.err = to.Grant(*readLease(r).info()) })
 	s.each(v.changeRecords, s.readChange)
@@ -49,7 +49,7 @@ func Split(state io.Reader, to Exporter, remainder io.Writer) (Revision, *Users,
 
 // splitter is one Split. After the first error, its methods do nothing.
 type splitter struct {
-	*loading
+	*loader
 	in  *rsm.RecordReader
 	out *rsm.RecordWriter
 	to  Exporter
@@ -128,8 +128,8 @@ func NamesIn(keys Span) (Span, bool) {
 	if keys.End == "" {
 		return FlatNames(keys), !isHidden(keys.Key)
 	}
-	for i := range ownAreas {
-		hidden := ownAreas[i].hidden
+	for i := range reservedAreas {
+		hidden := reservedAreas[i].hidden
 		if hidden.has(keys.Key) {
 			keys.Key = hidden.End
 		}

@@ -24,9 +24,9 @@ func (n *namedKeys) Put(k kv.KeyValue) error {
 
 func TestSplitLosesNothingThatARestoreKeeps(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		d, b := dealer{paxos.Dice(rapid.Uint64().Draw(t, "luck"))}, newBook(t)
+		g, b := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}, newTestbed(t)
 		for i := range 100 {
-			b.apply(paxos.LogTime(i), d.anything(b.m), d.anything(b.m))
+			b.apply(paxos.LogTime(i), g.anything(b.m), g.anything(b.m))
 		}
 		var keys namedKeys
 		var remainder, want, got bytes.Buffer

@@ -10,8 +10,8 @@ import (
 	"paxos/paxos"
 )
 
-func TestNestedConditionsSeeWhatWasBeforeTheOutermost(t *testing.T) {
-	d := newDesk(t)
+func TestNestedConditionsSeeStateBeforeTransaction(t *testing.T) {
+	d := newDriver(t)
 	inner := kv.Txn{If: []kv.Compare{{Span: kv.Span{Key: "k"}, Target: kv.TargetVersion, Number: 0}}}
 	res := d.must(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k"}}, {Txn: &inner}, {Range: &kv.Range{Span: kv.Span{Key: "k"}}}}})
 	if !res.Responses[1].Txn.Succeeded || res.Responses[2].Count != 1 {
@@ -19,8 +19,8 @@ func TestNestedConditionsSeeWhatWasBeforeTheOutermost(t *testing.T) {
 	}
 }
 
-func TestWhatACommandReadsIsBounded(t *testing.T) {
-	d := newDesk(t)
+func TestCommandReadsAtMostMaxResult(t *testing.T) {
+	d := newDriver(t)
 	big := strings.Repeat("x", kv.MaxResult/2)
 	d.must(putOne("a", big))
 	d.must(putOne("b", big))
@@ -35,8 +35,8 @@ func TestWhatACommandReadsIsBounded(t *testing.T) {
 	}
 }
 
-func TestAListThatIsTooLongForTheAnswerIsStillAppendedTo(t *testing.T) {
-	d := newDesk(t)
+func TestListAppendWorksBeyondMaxResult(t *testing.T) {
+	d := newDriver(t)
 	item := `"` + strings.Repeat("x", kv.MaxResult) + `"`
 	res := d.must(kv.Txn{Then: []kv.Op{{Append: &kv.ListAppend{Key: "l", Item: item}}}})
 	if r := res.Responses[0]; !r.More || r.KVs[0].Value != "" || r.KVs[0].Mod != 2 {
@@ -49,9 +49,8 @@ func TestAListThatIsTooLongForTheAnswerIsStillAppendedTo(t *testing.T) {
 	d.fails(kv.FailNotAList, kv.Txn{Then: []kv.Op{{Append: &kv.ListAppend{Key: "n", Item: "1,2"}}}})
 }
 
-// A poisonous command reads well and cannot be done: it must do the same, and
-// nothing, everywhere.
-func TestAPoisonousCommandFailsTheSameEverywhere(t *testing.T) {
+// A command that decodes but cannot be executed must fail alike at every machine, and change nothing.
+func TestFailingCommandIsDeterministicAndChangesNothing(t *testing.T) {
 	one, other := filled(t), filled(t)
 	nested := kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "x"}}, {Append: &kv.ListAppend{Key: "k0", Item: "1"}}}}
 	for i, c := range []any{
@@ -79,15 +78,15 @@ func TestAPoisonousCommandFailsTheSameEverywhere(t *testing.T) {
 		if l, _ := one.m.Lease(9); len(l.Keys) != 3 || one.m.Revision() != now.Revision() || len(one.m.Leases()) != len(now.Leases()) {
 			t.Errorf("%+v left its traces", c)
 		}
-		mustComeBack(t, one.m)
+		checkRoundTrip(t, one.m)
 	}
 	if !bytes.Equal(one.state(), other.state()) {
 		t.Error("two machines differ")
 	}
 }
 
-func TestChoresCompactWhatIsMoreThanToBeKept(t *testing.T) {
-	b := newBook(t)
+func TestChoresCompactExcessHistory(t *testing.T) {
+	b := newTestbed(t)
 	for i := range 100 {
 		b.one(1, paxos.Command{Session: 1, Sequence: paxos.Sequence(i + 1), Body: kv.Encode(putOne("k", fmt.Sprint(i)))})
 	}
@@ -116,9 +115,9 @@ func TestChoresCompactWhatIsMoreThanToBeKept(t *testing.T) {
 	}
 }
 
-func TestTheTableRemembersSoManyDrawnKeysAndNoMore(t *testing.T) {
-	b := newBook(t)
-	b.m.RememberKeys(0, 3, 1<<20)
+func TestDrawnKeysAreBounded(t *testing.T) {
+	b := newTestbed(t)
+	b.m.LimitKeys(0, 3, 1<<20)
 	for i := range 5 {
 		b.one(1, keyed(admitted(put(1, paxos.Sequence(1+i), "v"), b.m.Applied()), fmt.Sprint("call-k", i)))
 	}
@@ -128,15 +127,15 @@ func TestTheTableRemembersSoManyDrawnKeysAndNoMore(t *testing.T) {
 	want(t, "forgotten early, and admitted before", b.one(1, keyed(admitted(put(2, 1, "v"), 2), "call-k1")), paxos.Late, 6, 0)
 	want(t, "remembered, admitted since", b.one(1, keyed(admitted(put(2, 2, "v"), 3), "call-k2")), paxos.Applied, 3, 0)
 	want(t, "forgotten, admitted since", b.one(1, keyed(admitted(put(2, 3, "v"), 8), "call-k1")), paxos.Applied, 8, 0)
-	b.m.RememberKeys(0, 100, 200)
+	b.m.LimitKeys(0, 100, 200)
 	b.one(1, keyed(admitted(put(2, 4, "v"), 9), "call-k9"))
 	if n := b.m.Sizes().IdempotencyKeys; n != 1 {
 		t.Errorf("%d keys are remembered in 200 bytes", n)
 	}
 }
 
-func TestTheLogOfValuesIsKeys(t *testing.T) {
-	b := newBook(t)
+func TestLogOfValuesIsStoredAsKeys(t *testing.T) {
+	b := newTestbed(t)
 	b.apply(1, put(1, 1, "a"), put(1, 2, "b"))
 	key := "values/00000000000000000001-000001"
 	if got, ok := b.m.Get(key); !ok || got.Value != "b" || got.Create != 3 {
@@ -148,11 +147,11 @@ func TestTheLogOfValuesIsKeys(t *testing.T) {
 	if b.m.Count() != 1 {
 		t.Errorf("%d values", b.m.Count())
 	}
-	mustComeBack(t, b.m)
+	checkRoundTrip(t, b.m)
 }
 
-func TestEventsLookAtSoMuchAndNoMore(t *testing.T) {
-	d := newDesk(t)
+func TestEventsBoundsExaminedChanges(t *testing.T) {
+	d := newDriver(t)
 	for range 100 {
 		d.must(putOne("other", "x"))
 	}

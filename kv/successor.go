@@ -6,8 +6,8 @@ import (
 	"paxos/internal/rsm"
 )
 
-// Ahead is by how much the numbers of a new cluster exceed those of its state if the clock is of no use. It is four
-// months at 100,000 writes a second.
+// Ahead is how far a new cluster's slots, revisions and lease ids jump if the clock cannot be used. It is four months
+// at 100,000 writes a second.
 const Ahead = rsm.Ahead
 
 // A new cluster takes its first revision from a clock, so that it exceeds all that a lost cluster has issued, even one
@@ -25,8 +25,9 @@ const (
 // Initialisation). now is the Unix time in microseconds. All keys stay as they are, with their revisions. The members
 // do not: the new cluster has its own.
 //
-// Slots, revisions and chosen lease ids jump ahead, and the history is compacted. So the watchers of a lost cluster are
-// told, tokens of locks still only grow, and no lease id comes again. Revisions stay short or long, as they are.
+// Slots, revisions and chosen lease ids jump ahead, and the history is compacted. So watches from the lost cluster fail
+// with FailCompacted, tokens of locks keep growing, and no lease id is reused. Short revisions stay short, and long
+// ones stay long.
 func (v *View) Successor(now uint64) *View {
 	if v.revision >= FirstLongRevision {
 		return v.LongSuccessor(now)
@@ -53,8 +54,8 @@ func (v *View) successorAt(revision Revision, now uint64) *View {
 	return next.freeze()
 }
 
-// IsOfLostCluster reports whether r is a long revision, although the store that is compacted at the given one was
-// restored with short revisions. Then r belongs to the store's past, not to its future.
+// IsOfLostCluster reports whether r is a long revision, although the store was restored with short revisions. compacted
+// is the store's compacted revision. Such an r belongs to the store's past, not to its future.
 func (r Revision) IsOfLostCluster(compacted Revision) bool {
 	return r >= clockOrigin && r < 2*clockOrigin && compacted >= Ahead && compacted < FirstLongRevision
 }

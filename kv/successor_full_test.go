@@ -13,16 +13,16 @@ import (
 	"paxos/paxos"
 )
 
-func TestANewClusterBeginsWithAllThatIsInAState(t *testing.T) {
+func TestSuccessorKeepsAllData(t *testing.T) {
 	checkBriefly(t, func(t *rapid.T) {
-		d := dealer{paxos.Dice(rapid.Uint64().Draw(t, "luck"))}
-		b := newBook(t)
+		g := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}
+		b := newTestbed(t)
 		time := paxos.LogTime(0)
 		for range 100 {
-			if d.chance(6) {
-				time += paxos.LogTime(d.luck.Below(4 * hour))
+			if g.chance(6) {
+				time += paxos.LogTime(g.dice.Below(4 * hour))
 			}
-			b.apply(time, d.anything(b.m), d.anything(b.m))
+			b.apply(time, g.anything(b.m), g.anything(b.m))
 		}
 		old, before := b.m.View(), b.state()
 		var file bytes.Buffer
@@ -33,7 +33,7 @@ func TestANewClusterBeginsWithAllThatIsInAState(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(all(t, old), all(t, next)); diff != "" {
+		if diff := cmp.Diff(visibleState(t, old), visibleState(t, next)); diff != "" {
 			t.Fatal(diff)
 		}
 		if next.Applied() != old.Applied()+kv.Ahead || next.Revision() != old.Revision()+kv.Ahead ||
@@ -46,20 +46,20 @@ func TestANewClusterBeginsWithAllThatIsInAState(t *testing.T) {
 		if !bytes.Equal(before, b.state()) {
 			t.Fatal("the old state has changed")
 		}
-		// The old cluster may have gone on: whoever comes from there is told.
+		// The old cluster may have applied more revisions. A watch from any of them must fail.
 		for _, lost := range []kv.Revision{1, old.Revision(), old.Revision() + 1, old.Revision() + kv.Ahead - 1} {
 			if _, _, fail := next.Events(lost, kv.Prefix(""), 0, 0, false); fail == nil ||
 				fail.Code != kv.FailCompacted {
 				t.Fatalf("a watch from revision %d gets %v", lost, fail)
 			}
 		}
-		machine := newBook(t)
+		machine := newTestbed(t)
 		if err := machine.m.Restore(next); err != nil {
 			t.Fatal(err)
 		}
-		for range 20 { // and life goes on
-			machine.apply(time, d.anything(machine.m))
-			mustComeBack(t, machine.m)
+		for range 20 { // the new cluster can apply commands
+			machine.apply(time, g.anything(machine.m))
+			checkRoundTrip(t, machine.m)
 		}
 	})
 }

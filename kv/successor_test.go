@@ -9,8 +9,8 @@ import (
 	"paxos/paxos"
 )
 
-// all gives what users can see in a state, but for its revision.
-func all(t rapid.TB, v *kv.View) (seen struct {
+// visibleState returns all that users can read in a state, except its revision.
+func visibleState(t rapid.TB, v *kv.View) (seen struct {
 	Keys     []kv.KeyValue
 	Values   []kv.Value
 	Leases   []kv.LeaseInfo
@@ -51,8 +51,8 @@ func all(t rapid.TB, v *kv.View) (seen struct {
 // restoredAt is a Unix time in microseconds.
 const restoredAt = 1_800_000_000_000_000
 
-// A restored cluster may be lost too, and be followed by one of the same backup, or of an older one.
-func TestALaterRestoreGoesOnAboveAnEarlierOne(t *testing.T) {
+// A restored cluster may be lost too. Its successor may come from the same backup, or from an older one.
+func TestSuccessorExceedsEarlierSuccessors(t *testing.T) {
 	const second, written = 1_000_000, 99_000
 	older := kv.New().View()
 	first := older.Successor(restoredAt)
@@ -67,10 +67,9 @@ func TestALaterRestoreGoesOnAboveAnEarlierOne(t *testing.T) {
 	}
 }
 
-// A backup may be months old when its cluster is lost, and that of a restored cluster is
-// restored as well.
-func TestALostClusterHasNotReachedTheNumbersOfTheNewOne(t *testing.T) {
-	b := newBook(t)
+// A backup may be months old when its cluster is lost, and a restored cluster may be backed up and restored again.
+func TestSuccessorExceedsNumbersOfLostCluster(t *testing.T) {
+	b := newTestbed(t)
 	b.one(1, paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(putOne("k", "v"))})
 	next := b.m.View().Successor(restoredAt)
 	lost := b.m.View().Revision() + 100_000*60*60*24*100 // writes in a hundred days
@@ -80,14 +79,14 @@ func TestALostClusterHasNotReachedTheNumbersOfTheNewOne(t *testing.T) {
 	for range 1000 {
 		next = next.Successor(restoredAt) // a clock that stands still
 	}
-	const highest = 1 << 62 // with which acceptors let a log begin
+	const highest = 1 << 62 // acceptors let a log begin only below this slot
 	if next.Applied() >= highest || next.Revision() >= highest {
 		t.Errorf("after a thousand restores: slot %d, revision %d", next.Applied(), next.Revision())
 	}
 }
 
-func TestANewClusterGivesOutNoLeaseOfTheLostOne(t *testing.T) {
-	grant := func(b *book, sequence paxos.Sequence) kv.LeaseID {
+func TestSuccessorReusesNoLeaseID(t *testing.T) {
+	grant := func(b *testbed, sequence paxos.Sequence) kv.LeaseID {
 		o := b.one(1, paxos.Command{Session: 1, Sequence: sequence, Admitted: b.m.Applied(),
 			Body: kv.Encode(kv.Grant{TTL: hour})})
 		result, err := kv.DecodeResult(o.Result)
@@ -96,7 +95,7 @@ func TestANewClusterGivesOutNoLeaseOfTheLostOne(t *testing.T) {
 		}
 		return result.Lease.ID
 	}
-	old, next := newBook(t), newBook(t)
+	old, next := newTestbed(t), newTestbed(t)
 	first := grant(old, 1)
 	state := old.m.View()
 	lost := grant(old, 2)

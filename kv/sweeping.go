@@ -5,7 +5,7 @@ import "paxos/paxos"
 // sweepWithCompact is how many changes a slot with a Compact sweeps at most. That takes some milliseconds.
 const sweepWithCompact = 128 << 10
 
-// sweepAfter ends a slot that made so many changes. It sweeps twice as many, so that compaction keeps up with any load.
+// sweepAfter sweeps at the end of a slot: twice as many changes as the slot made, so that it keeps up with any load.
 func (m *Machine) sweepAfter(made int) {
 	n := 2 * made
 	if m.compacting {
@@ -17,8 +17,8 @@ func (m *Machine) sweepAfter(made int) {
 	}
 }
 
-// Sweeping reports whether compaction has left something that the next slots free:
-// the state, and a snapshot of it, get smaller with each of them, whatever is in it.
+// Sweeping reports whether compacted history remains to be freed. While it does, each slot frees some, whatever its
+// commands are, and so shrinks the state and its snapshot.
 func (m *Machine) Sweeping() bool { return m.sweeping() }
 
 // ForgetLast returns a command that frees the history of the last revision, or nil unless all earlier history is

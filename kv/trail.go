@@ -5,25 +5,23 @@ import (
 	"sort"
 )
 
-// step is a change, and what it took the place of: nil if its key was not there.
+// step is an entry of the trail: a change, and the change that it replaced, or nil if the key was new.
 type step struct {
 	*change
 	old *change
 }
 
-// trail is changes in the order in which they were made. What compaction
-// forgets goes from its beginning, and the history of a key needs a tree for a
-// few marks alone: each step leads to the one before it.
+// trail is a queue of changes, in the order in which they were made. Sweeping removes them from its front. Each step
+// links to the previous change of its key, so a key's history needs only a few marks in a tree (see past.go).
 //
-// A copy of a trail shares its pieces, and sees only what is between its own
-// bounds. The machine writes beyond those, and clears what it has dropped in a
-// piece of its own.
+// The steps are stored in pieces of a fixed size. A copy of a trail shares the pieces, and reads only between its own
+// bounds. The machine appends beyond those bounds, and copies the first piece before it clears dropped steps there.
 type trail struct {
-	first, end uint32 // places; they go around
+	first, end uint32 // the bounds, as places; they wrap around
 	base       uint32 // the place at which head begins
 	head       *piece
 	rest       []*piece
-	shared     bool // a copy may look at head
+	shared     bool // a copy of the trail may read head
 }
 
 const pieceSize = 256
@@ -32,7 +30,7 @@ type piece [pieceSize]step
 
 func (t *trail) length() int { return int(t.end - t.first) }
 
-// at gives the step at a place between the bounds.
+// at returns the step at a place between the bounds.
 func (t *trail) at(place uint32) *step {
 	n := place - t.base
 	if n < pieceSize {
@@ -41,7 +39,7 @@ func (t *trail) at(place uint32) *step {
 	return &t.rest[n/pieceSize-1][n%pieceSize]
 }
 
-// add takes changes in their order.
+// add appends a change.
 func (t *trail) add(c, old *change) {
 	switch n := int(t.end - t.base); {
 	case t.head == nil:
@@ -54,7 +52,7 @@ func (t *trail) add(c, old *change) {
 	*t.at(c.place) = step{c, old}
 }
 
-// pop takes back the last change, which no copy has seen.
+// pop removes the last step, which no copy of the trail may have seen.
 func (t *trail) pop() step {
 	t.end--
 	last := t.at(t.end)
@@ -66,7 +64,7 @@ func (t *trail) pop() step {
 	return s
 }
 
-// drop forgets the first n changes.
+// drop removes the first n steps.
 func (t *trail) drop(n int) {
 	if n == 0 {
 		return
@@ -79,7 +77,7 @@ func (t *trail) drop(n int) {
 			return
 		}
 		t.head, t.shared = t.rest[passed-1], true
-		t.rest = slices.Clone(t.rest[passed:]) // the old list would hold the pieces
+		t.rest = slices.Clone(t.rest[passed:]) // a subslice would keep the dropped pieces alive
 	}
 	if t.shared {
 		own := *t.head
@@ -97,7 +95,7 @@ func (t *trail) has(c *change) bool {
 	return c.mod > first.mod || c.mod == first.mod && c.sub >= first.sub
 }
 
-// from gives the place of the first change of a revision or of later ones.
+// from returns the place of the first change at or above a revision.
 func (t *trail) from(revision Revision) uint32 {
 	return t.first + uint32(sort.Search(t.length(), func(i int) bool { return t.at(t.first+uint32(i)).mod >= revision }))
 }
@@ -107,7 +105,7 @@ func (t *trail) freeze() trail {
 	return *t
 }
 
-// thaw makes a trail one to go on from, beside others of the same beginning.
+// thaw makes a copy of a trail writable. It copies the last piece, to which other copies may append too.
 func (t *trail) thaw() {
 	t.shared = true
 	t.rest = slices.Clone(t.rest)
@@ -118,7 +116,7 @@ func (t *trail) thaw() {
 	if *last == nil {
 		return
 	}
-	own := new(piece) // whose machine may write beyond the end while this is read
+	own := new(piece) // copy only up to the end: another machine may be writing beyond it
 	begin := t.base + uint32(len(t.rest))*pieceSize
 	copy(own[:], (*last)[:t.end-begin])
 	*last = own

@@ -6,36 +6,36 @@ import (
 	"strings"
 )
 
-// work is one transaction on its way.
-type work struct {
+// execution is the state of a running transaction.
+type execution struct {
 	*View
-	path []bool // which branches are taken, outermost first, in order
+	path []bool // the result of each transaction's conditions, in the order of execution
 	budget
 }
 
-// budget is what is left of what a command may cost, whatever it finds: all
-// learners apply it at the same place of the log, and nothing else meanwhile.
+// budget is the work that a command may still do. It needs a bound because all learners apply the command at the same
+// slot, and can do nothing else meanwhile.
 type budget struct {
-	room  int  // bytes that it may still read
-	looks int  // keys that it may still look at
-	loads int  // bytes of values on disk that it may still use
-	most  int  // the room at first
-	flat  bool // the command is Flat
+	room        int // bytes that it may still read
+	visits      int // keys that it may still visit
+	loads       int // bytes of values on disk that it may still use
+	initialRoom int
+	flat        bool // the command is Flat
 
 	later *Loads // nil for a command
 }
 
 const unlimited = math.MaxInt
 
-func newBudget(room, looks int, flat bool) budget {
-	return budget{room: room, looks: looks, loads: maxLoads, most: room, flat: flat}
+func newBudget(room, visits int, flat bool) budget {
+	return budget{room: room, visits: visits, loads: maxLoads, initialRoom: room, flat: flat}
 }
 
 // If values are on disk, a command may compare, sort, extend or keep maxLoads bytes of them. Each counts at least as
-// leastLoad, which is what the disk reads.
+// minLoad, which is what the disk reads.
 const (
-	maxLoads  = 64 << 20
-	leastLoad = 4 << 10
+	maxLoads = 64 << 20
+	minLoad  = 4 << 10
 )
 
 // TooManyLoads is the Detail of a FailWork for exceeding these bounds.
@@ -45,41 +45,41 @@ const TooManyLoads = "the request compares, sorts or keeps more than 64 MiB of v
 // mayLoad takes a value out of a budget, and reports whether it fits. A value that is not saved yet counts too.
 func (s *store) mayLoad(c *change, b *budget) bool {
 	if s.onDisk {
-		b.loads -= max(int(c.valueSize), leastLoad)
+		b.loads -= max(int(c.valueSize), minLoad)
 	}
 	return b.loads >= 0
 }
 
-// take takes bytes out of the room.
+// take charges the budget for bytes of the result.
 func (b *budget) take(room int) *Failure {
 	if b.room -= room; b.room < 0 {
-		return failure(FailResult, "what the command reads is more than %d bytes", b.most)
+		return failure(FailResult, "what the command reads is more than %d bytes", b.initialRoom)
 	}
 	return nil
 }
 
-// worked is the failure of a command that looked at too much.
-func (b *budget) worked() *Failure {
+// checkWork returns a failure if the command has visited or loaded too much.
+func (b *budget) checkWork() *Failure {
 	if b.loads < 0 {
 		return failure(FailWork, TooManyLoads)
 	}
 	if b.later != nil && b.later.refused {
 		return failure(FailResult, "there is no memory for the values that the read compares or sorts")
 	}
-	if b.looks >= 0 {
+	if b.visits >= 0 {
 		return nil
 	}
 	return failure(FailWork, "the command looks at more than %d keys", MaxWork)
 }
 
-// txn executes a transaction: all of it or, on a failure, nothing.
+// txn executes a transaction. If it fails, nothing has changed.
 func (v *View) txn(t *Txn, most budget) Result {
-	w := &work{View: v, budget: most}
-	if fail := clash(t, most.flat); fail != nil {
+	w := &execution{View: v, budget: most}
+	if fail := checkDuplicateKeys(t, most.flat); fail != nil {
 		return Result{Failure: fail}
 	}
-	// As in etcd, the branches of all transactions are chosen before anything
-	// is written: nested conditions see what was there before the outermost.
+	// As in etcd, all branches are chosen before anything is written, so nested conditions see the state from before
+	// the outermost transaction.
 	if fail := w.choose(t); fail != nil {
 		return Result{Failure: fail}
 	}
@@ -100,11 +100,11 @@ func (t *Txn) branch(succeeded bool) []Op {
 	return t.Else
 }
 
-// choose finds out which branches are taken; every fence on the way must hold.
-func (w *work) choose(t *Txn) *Failure {
+// choose evaluates the conditions, and appends the results to w.path. It fails if a fence on that path does not hold.
+func (w *execution) choose(t *Txn) *Failure {
 	for _, f := range t.Fences {
-		holder := w.holder(Locks, f.Lock, &w.looks)
-		if fail := w.worked(); fail != nil {
+		holder := w.holder(Locks, f.Lock, &w.visits)
+		if fail := w.checkWork(); fail != nil {
 			return fail
 		}
 		if holder == nil || holder.create != f.Token {
@@ -114,7 +114,7 @@ func (w *work) choose(t *Txn) *Failure {
 	succeeded := true
 	for _, c := range t.If {
 		succeeded = w.holds(c)
-		if fail := w.worked(); fail != nil {
+		if fail := w.checkWork(); fail != nil {
 			return fail
 		}
 		if !succeeded {
@@ -132,18 +132,17 @@ func (w *work) choose(t *Txn) *Failure {
 	return nil
 }
 
-// holds reports whether a condition holds for all keys of its span; if there
-// are none, it is asked of a key whose numbers are all 0.
-func (w *work) holds(c Compare) bool {
+// holds reports whether a condition holds for all keys of its span. For an empty span, see Compare.
+func (w *execution) holds(c Compare) bool {
 	if c.Target == TargetDeletion {
-		w.looks--
+		w.visits--
 		return c.holdsFor(&KeyValue{Mod: w.lastDeletion(c.Key)})
 	}
 	holds, any := true, false
 	for _, piece := range c.Span.pieces(w.flat, &spanPieces{}) {
 		w.each(piece, func(k *change) bool {
-			any, w.looks = true, w.looks-1
-			now := k.bare()
+			any, w.visits = true, w.visits-1
+			now := k.withoutValue()
 			if c.Target == TargetValue {
 				if !w.mayLoad(k, &w.budget) || !w.later.mayHold(int(k.valueSize)) {
 					return false
@@ -151,7 +150,7 @@ func (w *work) holds(c Compare) bool {
 				now.Value = k.Value()
 			}
 			holds = holds && c.holdsFor(&now)
-			return holds && w.looks >= 0
+			return holds && w.visits >= 0
 		})
 	}
 	if !any {
@@ -185,7 +184,7 @@ func (c *Compare) holdsFor(kv *KeyValue) bool {
 	return order < 0
 }
 
-func (w *work) run(ops []Op) ([]Response, *Failure) {
+func (w *execution) run(ops []Op) ([]Response, *Failure) {
 	if len(ops) == 0 {
 		return nil, nil
 	}
@@ -204,7 +203,7 @@ func (w *work) run(ops []Op) ([]Response, *Failure) {
 	return list, nil
 }
 
-func (w *work) do(o *Op) (Response, *Failure) {
+func (w *execution) do(o *Op) (Response, *Failure) {
 	switch {
 	case o.Put != nil:
 		return w.doPut(o.Put)
@@ -224,13 +223,13 @@ func (w *work) do(o *Op) (Response, *Failure) {
 	return Response{Txn: &TxnResponse{taken, responses}}, fail
 }
 
-func (w *work) doPut(p *Put) (Response, *Failure) {
+func (w *execution) doPut(p *Put) (Response, *Failure) {
 	var old *change
-	if p.KeepValue || p.KeepLease || p.Prev { // most need no search of their own
+	if p.KeepValue || p.KeepLease || p.Prev { // other puts save this search
 		old = w.get(p.Key)
 	}
 	size, lease := len(p.Value), p.Lease
-	if lease != 0 && w.lease(lease) == nil { // before the key, as in etcd
+	if lease != 0 && w.lease(lease) == nil { // checked before the key, as in etcd
 		return Response{}, noLease(lease)
 	}
 	if old == nil && (p.KeepValue || p.KeepLease) {
@@ -238,7 +237,7 @@ func (w *work) doPut(p *Put) (Response, *Failure) {
 	}
 	if p.KeepValue {
 		if size = int(old.valueSize); !w.mayLoad(old, &w.budget) {
-			return Response{}, w.worked()
+			return Response{}, w.checkWork()
 		}
 	}
 	if p.KeepLease {
@@ -262,25 +261,25 @@ func (w *work) doPut(p *Put) (Response, *Failure) {
 		lease = l.id
 	}
 	if p.KeepValue {
-		w.put(again(old), lease)
+		w.put(reuseValue(old), lease)
 	} else {
 		w.put(newChange(p.Key, p.Value, w.onDisk), lease)
 	}
 	return res, nil
 }
 
-func (w *work) doDelete(d *Delete) (Response, *Failure) {
+func (w *execution) doDelete(d *Delete) (Response, *Failure) {
 	var res Response
-	var gone []present
+	var gone []keyEntry
 	var fail *Failure
 	for _, piece := range d.Span.pieces(w.flat, &spanPieces{}) {
-		w.within(piece, func(p present) bool {
-			w.looks--
-			if fail = w.worked(); fail == nil && d.Prev {
+		w.eachEntry(piece, func(p keyEntry) bool {
+			w.visits--
+			if fail = w.checkWork(); fail == nil && d.Prev {
 				fail = w.take(p.room())
 				res.KVs = append(res.KVs, p.keyValue())
 			}
-			gone = w.gather(gone, p, d.Span)
+			gone = w.appendEntry(gone, p, d.Span)
 			return fail == nil
 		})
 		if fail != nil {

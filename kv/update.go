@@ -2,9 +2,9 @@ package kv
 
 import "paxos/internal/base/codec"
 
-// update is the conditional put by which Kubernetes creates and changes every object: if a key has a mod revision, put
-// it, or else perhaps read it. When the condition holds, an update is applied as a plain put, without being decoded.
-// TestUpdateIsLikeAnyFlat holds that both ways have the same effect.
+// update is the conditional put by which Kubernetes creates and changes every object: if a key has a given mod
+// revision, put it, and otherwise optionally read it. When the condition holds, an update is applied as a plain put,
+// without being decoded. TestUpdateIsLikeAnyFlat checks that both paths have the same effect.
 type update struct {
 	put [1]plainPut
 	mod Revision
@@ -46,7 +46,7 @@ func readUpdate(body []byte) (u update, ok bool) {
 // admits reports whether an update is within the limits. If not, the check of a Flat says what is wrong.
 func (l Limits) admits(u *update) bool {
 	l.ValueBytes = l.FlatValueBytes()
-	return l.Operations*FlatOperations >= updateOperations && l.plain(u.put[:]) == nil
+	return l.Operations*FlatOperations >= updateOperations && l.checkPuts(u.put[:]) == nil
 }
 
 // allows reports whether the condition of an update holds.

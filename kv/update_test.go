@@ -11,17 +11,17 @@ import (
 )
 
 // nearlyUpdate is Kubernetes' conditional put, or a transaction that differs from it in one respect.
-func (d *dealer) nearlyUpdate(now kv.Revision) kv.Txn {
-	span := kv.Span{Key: d.one("a", "b", "")}
-	put, read := &kv.Put{Key: span.Key, Value: d.one("", "v", "w")}, &kv.Range{Span: span}
+func (g *generator) nearlyUpdate(now kv.Revision) kv.Txn {
+	span := kv.Span{Key: g.one("a", "b", "")}
+	put, read := &kv.Put{Key: span.Key, Value: g.one("", "v", "w")}, &kv.Range{Span: span}
 	t := kv.Txn{If: []kv.Compare{{Span: span, Target: kv.TargetMod, Relation: kv.Equal}}, Then: []kv.Op{{Put: put}}}
-	if d.chance(2) {
-		t.If[0].Number = uint64(now) - min(uint64(now), uint64(d.luck.Below(2)))
+	if g.chance(2) {
+		t.If[0].Number = uint64(now) - min(uint64(now), uint64(g.dice.Below(2)))
 	}
-	if d.chance(2) {
+	if g.chance(2) {
 		t.Else = []kv.Op{{Range: read}}
 	}
-	switch d.luck.Below(16) {
+	switch g.dice.Below(16) {
 	case 0:
 		put.Key = "c"
 	case 1:
@@ -40,10 +40,10 @@ func (d *dealer) nearlyUpdate(now kv.Revision) kv.Txn {
 
 func TestUpdateIsLikeAnyFlat(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		d := dealer{paxos.Dice(rapid.Uint64().Draw(t, "luck"))}
-		one, other := newBook(t), newBook(t)
+		g := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}
+		one, other := newTestbed(t), newTestbed(t)
 		for i := range paxos.Sequence(40) {
-			txn := d.nearlyUpdate(one.m.Revision())
+			txn := g.nearlyUpdate(one.m.Revision())
 			body := kv.Encode(kv.Flat{Txn: txn})
 			alone := paxos.Command{Session: 1, Sequence: i + 1, Body: body}
 			bundle := paxos.Command{Session: 1, Sequence: i + 1, Body: kv.Encode(kv.Bundle{{Body: body}})}
@@ -62,7 +62,7 @@ func TestUpdateIsLikeAnyFlat(t *testing.T) {
 				t.Fatalf("%s: %q as an update, and %q decoded", show(txn), got.Result, want.Result)
 			}
 		}
-		if !bytes.Equal(one.m.Past(), other.m.Past()) {
+		if !bytes.Equal(one.m.EncodedHistory(), other.m.EncodedHistory()) {
 			t.Fatal("they hold other keys")
 		}
 	})

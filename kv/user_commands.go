@@ -7,8 +7,8 @@ import (
 	"paxos/internal/base/codec"
 )
 
-// EnableUsers makes every command and read need a user who may do it. TokenKey, random, signs the tokens of users who
-// log in; tokens of an earlier key end.
+// EnableUsers turns on authentication: every command and read then needs a user with the right to it. TokenKey is
+// random, and signs the tokens of users who log in. Tokens of an earlier key become invalid.
 type EnableUsers struct{ TokenKey string }
 
 // DisableUsers lets everybody do everything again.
@@ -20,13 +20,13 @@ type AddUser struct{ Name, Hash string }
 // DeleteUser deletes a user.
 type DeleteUser struct{ Name string }
 
-// ChangePassword gives a user another password, and ends what they logged in for.
+// ChangePassword sets a user's password, and ends the user's logins.
 type ChangePassword struct{ Name, Hash string }
 
 // GrantRole gives a user a role. The role Root need not be added first.
 type GrantRole struct{ User, Role string }
 
-// RevokeRole takes it away.
+// RevokeRole takes a role from a user.
 type RevokeRole struct{ User, Role string }
 
 // AddRole adds a role that may do nothing yet.
@@ -35,13 +35,13 @@ type AddRole struct{ Name string }
 // DeleteRole deletes a role, also from all users.
 type DeleteRole struct{ Name string }
 
-// GrantPermission lets a role access a span, in place of what it was allowed there.
+// GrantPermission lets a role access a span. It replaces the role's permission for the same span.
 type GrantPermission struct {
 	Role string
 	Permission
 }
 
-// RevokePermission takes back what a role was allowed on exactly this span.
+// RevokePermission removes a role's permission for exactly this span.
 type RevokePermission struct {
 	Role string
 	Span
@@ -52,7 +52,7 @@ type userCommand interface {
 	op() byte
 	put(b []byte) []byte
 	check() error
-	change(*Users) *Failure // of a copy
+	change(*Users) *Failure // is called with a copy
 }
 
 func (c EnableUsers) op() byte      { return opEnableUsers }
@@ -97,8 +97,8 @@ func readPermission(r *codec.Reader) Permission {
 	return p
 }
 
-// withoutHash gives what of a command's body must be the same when it is sent again: a password is hashed anew then,
-// and a token key drawn anew.
+// withoutHash returns the body that identifies a command across retries. It omits a password's hash and a token key,
+// which are different in each attempt.
 func withoutHash(command any, body []byte) []byte {
 	switch c := command.(type) {
 	case AddUser:
@@ -113,7 +113,7 @@ func withoutHash(command any, body []byte) []byte {
 	return body
 }
 
-// readUserCommand reads the operands of a command that changes users, nil if the operation is another.
+// readUserCommand reads the operands of a command that changes users. It returns nil for any other operation.
 func readUserCommand(op byte, r *codec.Reader) userCommand {
 	switch op {
 	case opEnableUsers:
@@ -147,7 +147,7 @@ func readUserCommand(op byte, r *codec.Reader) userCommand {
 // Sizes of secrets in commands, in bytes.
 const (
 	TokenKeyBytes = 32
-	mostHashBytes = 1 << 10
+	maxHashBytes  = 1 << 10
 )
 
 func (c EnableUsers) check() error {
@@ -173,8 +173,8 @@ func (c GrantPermission) check() error {
 func (c RevokePermission) check() error { return CheckUserName(c.Role) }
 
 func checkHash(hash string) error {
-	if len(hash) > mostHashBytes {
-		return fmt.Errorf("a password's hash has at most %d bytes", mostHashBytes)
+	if len(hash) > maxHashBytes {
+		return fmt.Errorf("a password's hash has at most %d bytes", maxHashBytes)
 	}
 	return nil
 }

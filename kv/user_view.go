@@ -6,21 +6,21 @@ import (
 	"paxos/paxos"
 )
 
-// UserView is a View as one user may see it. What they may not read, its methods refuse with FailDenied.
+// UserView is a View with one user's rights. Its methods fail with FailDenied for data that the user may not read.
 type UserView struct {
 	view   *View
 	caller caller
 	later  *Loads // see Deferring
 }
 
-// As gives the state as somebody may see it. It fails if users are enabled and this is none.
+// As returns the view of a user. It fails if users are enabled and who is not a valid login.
 func (v *View) As(who Identity) (UserView, *Failure) {
 	c, fail := v.users.identify(who)
 	c.owners = v.Version() >= paxos.OwnersVersion
 	return UserView{view: v, caller: c}, fail
 }
 
-// Whole gives the state to those who may read everything.
+// Whole returns the unrestricted View, if the user may read everything.
 func (u UserView) Whole() (*View, *Failure) {
 	if u.caller.roles != nil {
 		return nil, failure(FailDenied, "user %q does not have the role %q, which may read everything", u.caller.name,
@@ -29,7 +29,7 @@ func (u UserView) Whole() (*View, *Failure) {
 	return u.view, nil
 }
 
-// Users gives users and roles to those who may change them.
+// Users returns the users and roles, if the user may change them.
 func (u UserView) Users() (*Users, *Failure) {
 	if _, fail := u.Whole(); fail != nil {
 		return nil, fail
@@ -37,37 +37,37 @@ func (u UserView) Users() (*Users, *Failure) {
 	return u.view.users, nil
 }
 
-// May says why the user may not access a span, nil if they may.
+// May returns nil if the user may access a span, and otherwise the failure.
 func (u UserView) May(access Access, s Span) *Failure { return u.caller.may(access, s) }
 
-// Applied, Time, Revision and Compacted are those of the View.
+// Applied is like View.Applied.
 func (u UserView) Applied() paxos.Slot { return u.view.Applied() }
 
-// Time is the time of the log.
+// Time is like View.Time.
 func (u UserView) Time() paxos.LogTime { return u.view.Time() }
 
-// Revision is the store's.
+// Revision is like View.Revision.
 func (u UserView) Revision() Revision { return u.view.Revision() }
 
-// Compacted is the revision below which the history is forgotten.
+// Compacted is like View.Compacted.
 func (u UserView) Compacted() Revision { return u.view.Compacted() }
 
-// WatchableFrom is that of the View.
+// WatchableFrom is like View.WatchableFrom.
 func (u UserView) WatchableFrom(s Span) Revision { return u.view.WatchableFrom(s) }
 
-// Sizes are those of the View.
+// Sizes is like View.Sizes.
 func (u UserView) Sizes() Sizes { return u.view.Sizes() }
 
 // UsersRevision counts the changes of users and rights.
 func (u UserView) UsersRevision() uint64 { return u.view.users.revision }
 
-// Get is that of the View.
+// Get is like View.Get.
 func (u UserView) Get(key string) (KeyValue, bool, *Failure) {
 	found, fail := u.Find(key)
 	return found.Load(), found.Exists(), fail
 }
 
-// Range is that of the View.
+// Range is like View.Range.
 func (u UserView) Range(r Range) (RangeResult, *Failure) {
 	if fail := u.caller.may(MayRead, r.Span); fail != nil {
 		return RangeResult{}, fail
@@ -75,12 +75,12 @@ func (u UserView) Range(r Range) (RangeResult, *Failure) {
 	return u.view.readRange(r, u.later)
 }
 
-// Events is that of the View.
+// Events is like View.Events.
 func (u UserView) Events(from Revision, s Span, limit, bytes int, prev bool) ([]Event, Revision, *Failure) {
 	return u.SpanEvents(from, s, EventPage{Limit: limit, Bytes: bytes, Prev: prev})
 }
 
-// Values is that of the View, with the number of all values.
+// Values is like View.Values, and also returns the number of all values.
 func (u UserView) Values(slot paxos.Slot, position uint32, limit int) (page []Value, more bool, count int,
 	fail *Failure) {
 	if fail := u.caller.may(MayRead, ValueSpan()); fail != nil {
@@ -90,7 +90,7 @@ func (u UserView) Values(slot paxos.Slot, position uint32, limit int) (page []Va
 	return page, more, u.view.Count(), nil
 }
 
-// Lease is that of the View. Whoever may not read one of its keys is told of none.
+// Lease is like View.Lease. It omits all keys unless the user may read every one of them.
 func (u UserView) Lease(id LeaseID) (info LeaseInfo, ok bool) {
 	info, ok = u.view.Lease(id)
 	if u.MayReadLease(id) != nil {
@@ -99,7 +99,7 @@ func (u UserView) Lease(id LeaseID) (info LeaseInfo, ok bool) {
 	return info, ok
 }
 
-// MayReadLease says why the user may not read all keys of a lease, nil if they may.
+// MayReadLease returns nil if the user may read all keys of a lease, and otherwise the failure.
 func (u UserView) MayReadLease(id LeaseID) *Failure {
 	denied := func(key string) bool { return !u.caller.holds(MayRead, Span{Key: key}) }
 	if u.caller.roles != nil && slices.ContainsFunc(u.view.attachedTo(id), denied) {
@@ -108,18 +108,18 @@ func (u UserView) MayReadLease(id LeaseID) *Failure {
 	return nil
 }
 
-// Leases is that of the View.
+// Leases is like View.Leases.
 func (u UserView) Leases() []LeaseID { return u.view.Leases() }
 
-// Queue is that of the View.
+// Queue is like View.Queue.
 func (u UserView) Queue(q Queue, name string) ([]Place, *Failure) {
 	if fail := u.caller.may(MayRead, q.Span(name)); fail != nil {
 		return nil, fail
 	}
-	return placesOf(name, u.view.inQueue(q, name), u.later), nil
+	return placesOf(name, u.view.queueKeys(q, name), u.later), nil
 }
 
-// Place is that of the View.
+// Place is like View.Place.
 func (u UserView) Place(q Queue, name string, token Revision) ([]Place, *Failure) {
 	if fail := u.caller.may(MayRead, q.Span(name)); fail != nil {
 		return nil, fail
@@ -127,35 +127,35 @@ func (u UserView) Place(q Queue, name string, token Revision) ([]Place, *Failure
 	return u.view.readPlace(q, name, token, u.later), nil
 }
 
-// Outcome is that of the View, for the user who gave the command.
+// Outcome is like View.Outcome. Only Root and the command's own user may read a result.
 func (u UserView) Outcome(key string) (o paxos.Outcome, known bool, fail *Failure) {
 	o, known = u.view.Outcome(key)
 	return u.own(o, known)
 }
 
-// OutcomeOf is that of the View, for the user who gave the command.
+// OutcomeOf is like View.OutcomeOf. Only Root and the command's own user may read a result.
 func (u UserView) OutcomeOf(name paxos.CommandName) (o paxos.Outcome, known bool, fail *Failure) {
 	o, known = u.view.OutcomeOf(name)
 	return u.own(o, known)
 }
 
 func (u UserView) own(o paxos.Outcome, known bool) (paxos.Outcome, bool, *Failure) {
-	if fail := u.caller.mayKnow(o); fail != nil {
+	if fail := u.caller.mayReadOutcome(o); fail != nil {
 		return paxos.Outcome{}, false, fail
 	}
-	_, o.Result = SplitOwner(u.caller.readable(o).Result)
+	_, o.Result = SplitOwner(u.caller.filterOutcome(o).Result)
 	return o, known, nil
 }
 
-// UsersStatus is what everybody may know of users.
+// UsersStatus is the state of authentication that every user may read.
 type UsersStatus struct {
 	Enabled  bool
 	Revision uint64
-	User     string   // who asks
-	Roles    []string // of theirs
+	User     string   // the caller
+	Roles    []string // the caller's roles
 }
 
-// Status tells whether users are needed, and who asks.
+// Status returns whether users are enabled, and the caller's name and roles.
 func (u UserView) Status() UsersStatus {
 	s := UsersStatus{Enabled: u.view.users.enabled, Revision: u.view.users.revision}
 	if s.Enabled {
@@ -165,7 +165,7 @@ func (u UserView) Status() UsersStatus {
 	return s
 }
 
-// RolesOf gives the roles of a user: everybody may ask about themselves.
+// RolesOf returns the roles of a user. Only Root may ask about other users.
 func (u UserView) RolesOf(name string) (roles []string, found bool, fail *Failure) {
 	if _, fail := u.Whole(); fail != nil && name != u.caller.name {
 		return nil, false, fail
@@ -174,7 +174,7 @@ func (u UserView) RolesOf(name string) (roles []string, found bool, fail *Failur
 	return roles, found, nil
 }
 
-// PermissionsOf gives what a role may do: everybody may ask about their own.
+// PermissionsOf returns the permissions of a role. The user must have that role, or the role Root.
 func (u UserView) PermissionsOf(role string) (list []Permission, found bool, fail *Failure) {
 	own, _ := u.view.users.RolesOf(u.caller.name)
 	if _, fail := u.Whole(); fail != nil && !slices.Contains(own, role) {

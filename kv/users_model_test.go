@@ -7,7 +7,7 @@ import (
 	"paxos/kv"
 )
 
-// naiveUsers are users and their permissions as lists, which are asked for each key.
+// naiveUsers is a simple model of users and permissions. It checks rights key by key.
 type naiveUsers struct {
 	enabled bool
 	users   map[string][]string // their roles
@@ -23,7 +23,7 @@ func (n *naiveUsers) root(user string) bool {
 	return !n.enabled || slices.Contains(n.users[user], kv.Root)
 }
 
-// points are a key in each gap between the places at which the dealer's spans begin and end.
+// points returns a key in each interval between the bounds of the generator's spans.
 func points() (list []string) {
 	for _, border := range append([]string{"\x00", "b", "c", "d", "zz"}, universe...) {
 		list = append(list, border, border+"\x00")
@@ -53,7 +53,8 @@ func (n *naiveUsers) mayKey(user string, access kv.Access, key string) bool {
 	})
 }
 
-// allowed reports whether a user may do all that a transaction could do, and gives what it is for them.
+// allowed reports whether a user has the rights for all branches of a transaction. It also returns the transaction as
+// it is executed for that user.
 func (n *naiveUsers) allowed(user string, t kv.Txn) (kv.Txn, bool) {
 	ok := true
 	for _, c := range t.If {
@@ -103,7 +104,7 @@ func (n *naiveUsers) allowedOp(user string, ops []kv.Op, i int) (kv.Op, bool) {
 	return kv.Op{Txn: &t}, fine
 }
 
-// change does what a command says, and reports whether it could.
+// change applies a command, and reports whether it succeeded.
 func (n *naiveUsers) change(command any) bool {
 	without := func(list []string, one string) []string {
 		return slices.DeleteFunc(slices.Clone(list), func(s string) bool { return s == one })
@@ -158,7 +159,7 @@ func (n *naiveUsers) change(command any) bool {
 	return true
 }
 
-// permit puts a permission, or none, in the place of what a role has on a span.
+// permit replaces a role's permission for a span, or removes it if next is nil.
 func (n *naiveUsers) permit(role string, span kv.Span, next *kv.Permission) bool {
 	list, there := n.roles[role]
 	left := slices.DeleteFunc(slices.Clone(list), func(p kv.Permission) bool { return p.Span == span })
@@ -172,10 +173,10 @@ func (n *naiveUsers) permit(role string, span kv.Span, next *kv.Permission) bool
 	return true
 }
 
-// userChange draws a change of users. Enabling comes often, so that rights mostly count.
-func (d *dealer) userChange() any {
-	user, role := d.one(kv.Root, "ann", "bob"), d.one("r1", "r1", "r2", kv.Root)
-	switch d.luck.Below(14) {
+// userChange draws a command that changes users. EnableUsers is frequent, so that rights are mostly enforced.
+func (g *generator) userChange() any {
+	user, role := g.one(kv.Root, "ann", "bob"), g.one("r1", "r1", "r2", kv.Root)
+	switch g.dice.Below(14) {
 	case 0, 1:
 		return kv.AddUser{Name: user}
 	case 2:
@@ -185,23 +186,23 @@ func (d *dealer) userChange() any {
 	case 5:
 		return kv.RevokeRole{User: user, Role: role}
 	case 6:
-		return kv.AddRole{Name: d.one("r1", "r2")}
+		return kv.AddRole{Name: g.one("r1", "r2")}
 	case 7:
-		return kv.DeleteRole{Name: d.one("r1", "r2")}
+		return kv.DeleteRole{Name: g.one("r1", "r2")}
 	case 8, 9, 10:
-		span := d.span()
-		if d.chance(3) {
+		span := g.span()
+		if g.chance(3) {
 			span = kv.Prefix("")
 		}
 		if span.End != "" && span.End != "\x00" && span.End <= span.Key {
 			span.End = ""
 		}
-		return kv.GrantPermission{Role: d.one("r1", "r2"),
-			Permission: kv.Permission{Span: span, Access: kv.Access(1 + d.luck.Below(3))}}
+		return kv.GrantPermission{Role: g.one("r1", "r2"),
+			Permission: kv.Permission{Span: span, Access: kv.Access(1 + g.dice.Below(3))}}
 	case 11:
-		return kv.RevokePermission{Role: d.one("r1", "r2"), Span: d.span()}
+		return kv.RevokePermission{Role: g.one("r1", "r2"), Span: g.span()}
 	case 12:
-		if d.chance(4) {
+		if g.chance(4) {
 			return kv.DisableUsers{}
 		}
 	}

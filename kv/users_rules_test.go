@@ -15,7 +15,7 @@ func codeOf(f *kv.Failure) string {
 	return f.Code
 }
 
-func TestRightsEndWhereTheirRangesDo(t *testing.T) {
+func TestRightsEndAtSpanBounds(t *testing.T) {
 	b, _ := someUsers(t, kv.Permission{Span: kv.Span{Key: "b", End: "d"}, Access: kv.MayRead},
 		kv.Permission{Span: kv.Span{Key: "d", End: "f"}, Access: kv.MayRead},
 		kv.Permission{Span: kv.Span{Key: "k"}, Access: kv.MayRead},
@@ -42,7 +42,7 @@ func TestRightsEndWhereTheirRangesDo(t *testing.T) {
 	}
 }
 
-func TestRootIsNotLost(t *testing.T) {
+func TestRootCannotBeRemovedWhileUsersAreEnabled(t *testing.T) {
 	b, s := someUsers(t)
 	for _, c := range []any{kv.DeleteUser{Name: kv.Root}, kv.RevokeRole{User: kv.Root, Role: kv.Root},
 		kv.DeleteRole{Name: kv.Root}} {
@@ -58,7 +58,7 @@ func TestRootIsNotLost(t *testing.T) {
 	}
 }
 
-func TestALoginEndsWithThePassword(t *testing.T) {
+func TestLoginEndsWhenPasswordChanges(t *testing.T) {
 	b, s := someUsers(t)
 	was, _, _ := b.m.Users().Login("ann")
 	for _, c := range []any{kv.ChangePassword{Name: "ann", Hash: "h"}, kv.DeleteUser{Name: "ann"},
@@ -72,8 +72,8 @@ func TestALoginEndsWithThePassword(t *testing.T) {
 	}
 }
 
-// Who sends what somebody else sent, under the same idempotency key, is not given the other's answer.
-func TestAnIdempotencyKeyIsItsUsers(t *testing.T) {
+// A user who repeats another user's command and idempotency key does not get that user's result.
+func TestIdempotencyKeyBelongsToItsUser(t *testing.T) {
 	b, s := someUsers(t, kv.Permission{Span: kv.Span{Key: "a"}, Access: kv.MayReadWrite})
 	put := func(user, key string) kv.Result {
 		c := s.command(kv.EncodePut("a", nil))
@@ -103,8 +103,8 @@ func TestAnIdempotencyKeyIsItsUsers(t *testing.T) {
 	}
 }
 
-// A bundle is of one user, who may ask what became of it by its name.
-func TestABundleIsItsUsers(t *testing.T) {
+// A bundle belongs to one user, who may look up its outcome by its name.
+func TestBundleBelongsToItsUser(t *testing.T) {
 	b, s := someUsers(t, kv.Permission{Span: kv.Span{Key: "a"}, Access: kv.MayWrite})
 	c := s.command(kv.AppendAs(nil, kv.Identity{User: "ann"},
 		kv.Encode(kv.Bundle{{Body: kv.EncodePut("a", nil)}, {Body: kv.EncodePut("b", nil)}})))
@@ -118,8 +118,8 @@ func TestABundleIsItsUsers(t *testing.T) {
 	}
 }
 
-// Which keys a lease has, somebody without the right to them is not told.
-func TestARefusedRevokeNamesNoKey(t *testing.T) {
+// A user must not learn the keys of a lease without the right to them.
+func TestRefusedRevokeNamesNoKey(t *testing.T) {
 	b, s := someUsers(t)
 	b.result(kv.Root, s.command(kv.Encode(kv.Grant{ID: 1, TTL: kv.MinTTL})))
 	b.result(kv.Root, s.command(kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "hidden", Lease: 1}}}})))
@@ -129,7 +129,7 @@ func TestARefusedRevokeNamesNoKey(t *testing.T) {
 	}
 }
 
-func TestALoginEndsWithTheTokenKey(t *testing.T) {
+func TestLoginEndsWhenTokenKeyChanges(t *testing.T) {
 	b, s := someUsers(t)
 	was, _, _ := b.m.Users().Login("ann")
 	b.result(kv.Root, s.command(kv.Encode(kv.DisableUsers{})))
@@ -139,8 +139,9 @@ func TestALoginEndsWithTheTokenKey(t *testing.T) {
 	}
 }
 
-// Who has lost the right to a lock cannot keep it, and nobody can make a lease useless by attaching a key to it.
-func TestALeaseIsUsedByWhoMayWriteAllItsKeys(t *testing.T) {
+// A user who has lost the right to a lock cannot keep it, and nobody can block another user's lease by attaching a key
+// to it.
+func TestLeaseUseNeedsWriteAccessToAllItsKeys(t *testing.T) {
 	b, s := someUsers(t,
 		kv.Permission{Span: kv.Locks.Span("mine"), Access: kv.MayReadWrite},
 		kv.Permission{Span: kv.Prefix("a/"), Access: kv.MayWrite},
@@ -170,7 +171,7 @@ func TestALeaseIsUsedByWhoMayWriteAllItsKeys(t *testing.T) {
 	play("bob", kv.FailDenied, uses...)
 }
 
-func TestAnOutcomeShowsOnlyKeysThatMayStillBeRead(t *testing.T) {
+func TestOutcomeShowsOnlyKeysThatAreStillReadable(t *testing.T) {
 	b, s := someUsers(t,
 		kv.Permission{Span: kv.Span{Key: "secret"}, Access: kv.MayRead},
 		kv.Permission{Span: kv.Locks.Span("lock"), Access: kv.MayReadWrite},

@@ -12,15 +12,15 @@ import (
 	"paxos/paxos"
 )
 
-// newUsersBook is a book of the version that has users.
-func newUsersBook(t rapid.TB) *book {
-	b := newBook(t)
+// newUsersTestbed returns a testbed with the first cluster version that has users.
+func newUsersTestbed(t rapid.TB) *testbed {
+	b := newTestbed(t)
 	b.one(1, maintain(kv.Raise{Version: paxos.FirstVersion + 1}))
 	return b
 }
 
-// give applies a command as a user gives it, or as nobody does if that is "".
-func (b *book) give(user string, c paxos.Command) paxos.Outcome {
+// give applies a command as a user, or anonymously if user is "".
+func (b *testbed) give(user string, c paxos.Command) paxos.Outcome {
 	b.t.Helper()
 	if user != "" {
 		c.Body = kv.AppendAs(nil, kv.Identity{User: user}, c.Body)
@@ -34,7 +34,7 @@ func (b *book) give(user string, c paxos.Command) paxos.Outcome {
 	return o
 }
 
-// sequences number the commands of all books of a test.
+// sequences numbers the commands of all testbeds of a test.
 type sequences struct{ last paxos.Sequence }
 
 func (s *sequences) command(body []byte) paxos.Command {
@@ -42,7 +42,7 @@ func (s *sequences) command(body []byte) paxos.Command {
 	return paxos.Command{Session: 1, Sequence: s.last + openSequence, Confirmed: s.last + openSequence, Body: body}
 }
 
-func (b *book) result(user string, c paxos.Command) kv.Result {
+func (b *testbed) result(user string, c paxos.Command) kv.Result {
 	b.t.Helper()
 	r, err := kv.DecodeResult(b.give(user, c).Result)
 	if err != nil {
@@ -51,19 +51,19 @@ func (b *book) result(user string, c paxos.Command) kv.Result {
 	return r
 }
 
-// usersPlayer plays one store that has users beside two others.
-type usersPlayer struct {
+// usersRun compares a store that has users with two reference stores.
+type usersRun struct {
 	*rapid.T
-	dealer
+	generator
 	sequences
-	b     *book
-	free  *book // takes what the rights allow, and has no users
-	blank *book // has the same users and no keys: what is refused in both is refused alike
+	b     *testbed
+	free  *testbed // gets only the allowed commands, and has users disabled
+	blank *testbed // has the same users but no keys; its refusals must be the same
 	n     *naiveUsers
 	seen  map[string]int
 }
 
-func (p *usersPlayer) users() {
+func (p *usersRun) users() {
 	user, command := p.one(kv.Root, kv.Root, kv.Root, "ann", ""), p.userChange()
 	before := p.b.m.Users()
 	c := p.command(kv.Encode(command))
@@ -75,8 +75,8 @@ func (p *usersPlayer) users() {
 	}
 }
 
-func (p *usersPlayer) txn() {
-	user, t := p.one("ann", "bob", kv.Root, ""), p.dealer.txn(1, p.free.m.Revision())
+func (p *usersRun) txn() {
+	user, t := p.one("ann", "bob", kv.Root, ""), p.generator.txn(1, p.free.m.Revision())
 	if p.chance(3) {
 		t, _ = p.nearlyPlain()
 		t.Fences = nil
@@ -85,19 +85,19 @@ func (p *usersPlayer) txn() {
 	lease, _ := p.free.m.Lease(1)
 	p.n.leased = lease.Keys
 	theirs, fine := p.n.allowed(user, t)
-	past, c := p.b.m.Past(), p.command(kv.Encode(t))
+	past, c := p.b.m.EncodedHistory(), p.command(kv.Encode(t))
 	got := p.b.result(user, c)
 	if p.n.enabled && !known || !fine {
 		code := kv.FailDenied
 		if !known {
 			code = kv.FailUnauthenticated
 		}
-		if got.Failure == nil || got.Failure.Code != code || !bytes.Equal(past, p.b.m.Past()) {
+		if got.Failure == nil || got.Failure.Code != code || !bytes.Equal(past, p.b.m.EncodedHistory()) {
 			p.Fatalf("%q may not do %s: %+v", user, show(t), got)
 		}
 		p.seen[code]++
 		if strings.HasSuffix(got.Failure.Detail, "all keys of lease 0000000000000001") {
-			return // that a lease has keys of others is told
+			return // this refusal may reveal that a lease has other users' keys
 		}
 		if diff := cmp.Diff(p.blank.result(user, c).Failure, got.Failure); diff != "" {
 			p.Fatalf("%q learns from a refusal what is there: %s", user, diff)
@@ -111,8 +111,8 @@ func (p *usersPlayer) txn() {
 	}
 }
 
-// look reads as each user: all that they may, and nothing else.
-func (p *usersPlayer) look() {
+// checkReads checks that each user can read exactly what the permissions allow.
+func (p *usersRun) checkReads() {
 	for _, user := range []string{"", "ann", "bob", kv.Root} {
 		view, fail := p.b.m.View().As(kv.Identity{User: user})
 		if _, known := p.n.users[user]; (fail != nil) != (p.n.enabled && !known) {
@@ -148,13 +148,13 @@ func (p *usersPlayer) look() {
 func TestUsersMayDoWhatTheirPermissionsSay(t *testing.T) {
 	seen := map[string]int{}
 	rapid.Check(t, func(t *rapid.T) {
-		p := &usersPlayer{T: t, dealer: dealer{paxos.Dice(rapid.Uint64().Draw(t, "luck"))}, b: newUsersBook(t),
-			free:  newUsersBook(t),
-			blank: newUsersBook(t), n: newNaiveUsers(), seen: seen}
+		p := &usersRun{T: t, generator: generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}, b: newUsersTestbed(t),
+			free:  newUsersTestbed(t),
+			blank: newUsersTestbed(t), n: newNaiveUsers(), seen: seen}
 		for _, c := range []any{kv.Grant{ID: 1, TTL: kv.MinTTL}, kv.AddUser{Name: kv.Root},
 			kv.GrantRole{User: kv.Root, Role: kv.Root},
 			kv.AddUser{Name: "ann"}, kv.AddRole{Name: "r1"}, kv.GrantRole{User: "ann", Role: "r1"}} {
-			for _, b := range []*book{p.b, p.free, p.blank} {
+			for _, b := range []*testbed{p.b, p.free, p.blank} {
 				b.result("", p.command(kv.Encode(c)))
 			}
 			p.n.change(c)
@@ -166,16 +166,16 @@ func TestUsersMayDoWhatTheirPermissionsSay(t *testing.T) {
 				p.txn()
 			}
 			if p.chance(4) {
-				p.look()
+				p.checkReads()
 			}
-			if p.chance(30) { // it goes on from what was written
+			if p.chance(30) { // continue from a snapshot
 				v, err := kv.Read(bytes.NewReader(p.b.state()))
 				if err != nil || p.b.m.Restore(v) != nil {
 					t.Fatal(err)
 				}
 			}
 		}
-		mustComeBack(t, p.b.m)
+		checkRoundTrip(t, p.b.m)
 	})
 	for _, code := range []string{"allowed", kv.FailDenied, kv.FailUnauthenticated} {
 		if seen[code] < 100 {
@@ -184,9 +184,9 @@ func TestUsersMayDoWhatTheirPermissionsSay(t *testing.T) {
 	}
 }
 
-// someUsers are root; ann, with a role of her own; and bob, with the same role.
-func someUsers(t rapid.TB, permissions ...kv.Permission) (*book, *sequences) {
-	b, s := newUsersBook(t), &sequences{}
+// someUsers returns a testbed with the users root, ann and bob. ann and bob both have all the permissions.
+func someUsers(t rapid.TB, permissions ...kv.Permission) (*testbed, *sequences) {
+	b, s := newUsersTestbed(t), &sequences{}
 	commands := []any{kv.AddUser{Name: kv.Root}, kv.GrantRole{User: kv.Root, Role: kv.Root}, kv.AddUser{Name: "ann"},
 		kv.AddUser{Name: "bob"}}
 	for i, p := range permissions { // each in a role of its own
@@ -203,19 +203,19 @@ func someUsers(t rapid.TB, permissions ...kv.Permission) (*book, *sequences) {
 	return b, s
 }
 
-// Whichever way a put takes, its user is told the same.
-func TestUsersOfPlainPutsAndBundles(t *testing.T) {
+// A put has the same result for its user as a plain command, as a general transaction and in a bundle.
+func TestRightsAreTheSameOnEveryPathOfAPut(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		d := dealer{paxos.Dice(rapid.Uint64().Draw(t, "luck"))}
-		permissions := []kv.Permission{{Span: kv.Span{Key: "x"}, Access: kv.MayRead}, // which the other way reads
-			{Span: kv.Span{Key: d.one("a", "b"), End: d.one("", "c")}, Access: kv.Access(1 + d.luck.Below(3))},
+		g := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}
+		permissions := []kv.Permission{{Span: kv.Span{Key: "x"}, Access: kv.MayRead}, // generalBody reads it
+			{Span: kv.Span{Key: g.one("a", "b"), End: g.one("", "c")}, Access: kv.Access(1 + g.dice.Below(3))},
 			{Span: kv.Span{Key: "c"}, Access: kv.MayWrite}}
 		one, s := someUsers(t, permissions...)
 		other, _ := someUsers(t, permissions...)
 		together, _ := someUsers(t, permissions...)
 		for range 20 {
-			parts := d.parts()
-			user := d.one("ann", "bob", kv.Root, "")
+			parts := g.parts()
+			user := g.one("ann", "bob", kv.Root, "")
 			whole := s.command(kv.Encode(parts))
 			if user != "" {
 				whole.Body = kv.AppendAs(nil, kv.Identity{User: user}, whole.Body)
@@ -238,12 +238,13 @@ func TestUsersOfPlainPutsAndBundles(t *testing.T) {
 				for _, put := range puts[1:] {
 					general.Then = append(general.Then, kv.Op{Put: &put})
 				}
-				if c.Body = otherWay(general); !bytes.Equal(a.Result, other.give(user, c).Result) {
+				if c.Body = generalBody(general); !bytes.Equal(a.Result, other.give(user, c).Result) {
 					t.Fatalf("%q gives something else the general way", part.Body)
 				}
 			}
 		}
-		if !bytes.Equal(one.m.Past(), together.m.Past()) || !bytes.Equal(one.m.Past(), other.m.Past()) {
+		if !bytes.Equal(one.m.EncodedHistory(), together.m.EncodedHistory()) ||
+			!bytes.Equal(one.m.EncodedHistory(), other.m.EncodedHistory()) {
 			t.Fatal("they hold other keys")
 		}
 	})

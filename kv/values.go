@@ -8,15 +8,15 @@ import (
 	"paxos/paxos"
 )
 
-// Value is a value of the log of values, and where in the log it took effect.
+// Value is an entry of the log of values, with the slot and position of its command.
 type Value struct {
 	Slot     paxos.Slot `json:"slot"`
 	Position uint32     `json:"position"`
 	Value    string     `json:"value"`
 }
 
-// The log of values is keys like any others, named after slot and position so
-// that they stand in the log's order.
+// The log of values is stored as ordinary keys. Their names contain the slot and the position, so they sort in log
+// order.
 const (
 	valuePrefix = "values/"
 	valueLength = len(valuePrefix) + 20 + 1 + 6
@@ -26,8 +26,8 @@ func valueKey(slot paxos.Slot, position uint32) string {
 	return fmt.Sprintf("%s%020d-%06d", valuePrefix, uint64(slot), position)
 }
 
-// isValue reports whether a key is of exactly that form; others below the
-// prefix are no business of the log of values.
+// isValue reports whether a key has the form of valueKey. Other keys with the same prefix are not part of the log of
+// values.
 func isValue(key string) bool {
 	if len(key) != valueLength || !strings.HasPrefix(key, valuePrefix) {
 		return false
@@ -41,11 +41,10 @@ func isValue(key string) bool {
 			return false
 		}
 	}
-	return key[len(valuePrefix):valueLength-7] <= "18446744073709551615" // the last slot
+	return key[len(valuePrefix):valueLength-7] <= "18446744073709551615" // the largest uint64
 }
 
-// Values gives at most limit values in log order, from the given slot and
-// position on, and reports whether more follow.
+// Values returns at most limit values in log order, from a slot and position on, and reports whether more follow.
 func (v *View) Values(slot paxos.Slot, position uint32, limit int) (page []Value, more bool) {
 	return v.readValues(slot, position, limit, nil)
 }
@@ -77,5 +76,5 @@ func bareValue(c *change) Value {
 	return Value{Slot: paxos.Slot(slot), Position: uint32(position)}
 }
 
-// Count is how many values there are.
+// Count returns the number of values in the log of values.
 func (v *View) Count() int { return v.values }

@@ -16,7 +16,7 @@ func raise(version paxos.Number) paxos.Command {
 	return paxos.Command{Body: kv.Encode(kv.Raise{Version: version})}
 }
 
-func TestTheVersionRisesByOneOrStays(t *testing.T) {
+func TestVersionRisesByOneOrStays(t *testing.T) {
 	b := filled(t)
 	for _, c := range []struct{ to, want paxos.Number }{{0, 1}, {1, 1}, {2, 2}, {2, 2}, {1, 2}} {
 		b.one(1, raise(c.to))
@@ -26,19 +26,19 @@ func TestTheVersionRisesByOneOrStays(t *testing.T) {
 	}
 }
 
-func TestAnEmptyStoreIsRaisedOnlyWhileItIsEmpty(t *testing.T) {
+func TestRaiseIfEmptyNeedsEmptyStore(t *testing.T) {
 	ifEmpty := paxos.Command{Body: kv.Encode(kv.Raise{Version: 2, IfEmpty: true})}
 	b := filled(t)
 	b.one(1, ifEmpty)
-	empty := newBook(t)
+	empty := newTestbed(t)
 	empty.one(1, ifEmpty)
 	if b.m.Version() != 1 || empty.m.Version() != 2 {
 		t.Errorf("with keys: version %d; without: %d", b.m.Version(), empty.m.Version())
 	}
 }
 
-// Releases that know of no versions read a state until the version is raised, and none after that.
-func TestAStateHasANewFormOnlyWhenTheVersionIsRaised(t *testing.T) {
+// Releases without cluster versions can read a state until the version is raised, but not afterwards.
+func TestSnapshotFormatChangesOnlyWithVersion(t *testing.T) {
 	b := filled(t)
 	if !bytes.HasPrefix(b.state(), []byte("kv\x03")) {
 		t.Errorf("before: %q", b.state()[:3])
@@ -67,7 +67,7 @@ func TestAStateHasANewFormOnlyWhenTheVersionIsRaised(t *testing.T) {
 	}
 }
 
-func TestWhatANewerReleaseWroteIsNotCalledDamage(t *testing.T) {
+func TestNewerStateIsNotReportedAsDamage(t *testing.T) {
 	b := filled(t)
 	b.one(1, raise(2))
 	state := bytes.Clone(b.state())
@@ -95,7 +95,7 @@ func TestWhatANewerReleaseWroteIsNotCalledDamage(t *testing.T) {
 	}
 }
 
-func TestWhatIsCountedIsTheSameInBothForms(t *testing.T) {
+func TestCounterAgreesAcrossFormats(t *testing.T) {
 	b := filled(t)
 	count := func() kv.Contents {
 		t.Helper()

@@ -2,10 +2,9 @@ package kv
 
 import "paxos/internal/base/codec"
 
-// WrittenKey reads the result of a transaction that put one key and then read it
-// without its value, which is what most clients wait for; ok is false of every
-// other result. It gives what DecodeResult does, and allocates nothing: the
-// key's name is not given back, because its writer knows it.
+// WrittenKey decodes the most frequent result, that of a transaction that put one key and read it back without its
+// value. ok is false for any other result. It returns the same data as DecodeResult, but does not allocate, because the
+// caller supplies the key's name.
 func WrittenKey(b []byte, key string) (revision Revision, written KeyValue, ok bool) {
 	if len(b) < 2 || b[0] != resultVersion || b[1] != hasSucceeded {
 		return 0, KeyValue{}, false
@@ -25,7 +24,7 @@ func WrittenKey(b []byte, key string) (revision Revision, written KeyValue, ok b
 	return revision, written, true
 }
 
-// readNoKeys reads a response that says nothing, as a put's is.
+// readNoKeys reads a response, and reports whether it is empty, like that of a put.
 func readNoKeys(r *codec.Reader) bool {
 	return r.Uint("keys") == 0 && r.Int("count") == 0 && !r.Bool("more") && !r.Bool("transaction") && !r.Failed()
 }

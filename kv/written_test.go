@@ -9,9 +9,8 @@ import (
 	"paxos/paxos"
 )
 
-// TestAWrittenKeyIsWhatItsResultSays: of the results of a life of transactions,
-// the short way takes those that it is for, and gives what the long one does.
-func TestAWrittenKeyIsWhatItsResultSays(t *testing.T) {
+// WrittenKey accepts only the results that it is meant for, and agrees with DecodeResult on them.
+func TestWrittenKeyMatchesDecodeResult(t *testing.T) {
 	taken, others := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		m := kv.New()
