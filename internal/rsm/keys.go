@@ -10,8 +10,9 @@ import (
 	"paxos/paxos"
 )
 
-// There are two classes of idempotency keys. The table never forgets a key that a user chose before its time: when it
-// is full, it refuses new keys. It may forget a key that a client library drew for one call.
+// There are two classes of idempotency keys. A user supplies a chosen key, and the table never forgets it before it
+// expires: a full table refuses new keys. A client library generates a drawn key for one call, and the table may forget
+// it early.
 const (
 	chosen = iota
 	drawn
@@ -63,8 +64,8 @@ func (t *table) Outcome(key string) (o paxos.Outcome, known bool) {
 	return l.read(number).Outcome, true
 }
 
-// Repeat returns the answer to the command at at, if its key was used before: the first outcome under the new name, or
-// the verdict KeyReused if the body differs.
+// Repeat returns the outcome of a command whose key was used before. at has the command's name and position. The result
+// is the first outcome under the new name, or the verdict KeyReused if the body differs.
 func (t *table) Repeat(key string, body []byte, at paxos.Outcome) (_ paxos.Outcome, known bool) {
 	l := &t.keyed[classOf(key)]
 	number, known := l.find(key)
@@ -88,8 +89,8 @@ func (m *Machine) Remember(k KeyNote) {
 	m.keyed[classOf(k.Key)].add(&k)
 }
 
-// RememberAgain is like Remember, but the key may have an earlier outcome. That has expired, and so have all older
-// ones.
+// RememberAgain is like Remember, but the key may have an earlier outcome. It treats that outcome and all older ones as
+// expired.
 func (m *Machine) RememberAgain(k KeyNote) {
 	class := classOf(k.Key)
 	l := &m.keyed[class]
@@ -100,9 +101,10 @@ func (m *Machine) RememberAgain(k KeyNote) {
 	m.Remember(k)
 }
 
-// drop forgets up to n expired keys of each class, and the oldest drawn keys until the others fit into their bounds.
-func (m *Machine) drop(n int) {
-	most, life := m.mostKeys(drawn), keyLife
+// dropKeys forgets up to n expired keys of each class, and the oldest drawn keys until the others fit into their
+// bounds.
+func (m *Machine) dropKeys(n int) {
+	most, life := m.maxKeys(drawn), keyLife
 	life[chosen] = cmp.Or(m.Bounds.KeyLife, life[chosen])
 	for class := range classes {
 		l := &m.keyed[class]
@@ -136,7 +138,7 @@ func (m *Machine) Crowding(key string) *Crowding {
 	if key == "" || classOf(key) != chosen {
 		return nil
 	}
-	l, most := &m.keyed[chosen], m.mostKeys(chosen)
+	l, most := &m.keyed[chosen], m.maxKeys(chosen)
 	if l.count < most.Keys && l.bytes < most.Bytes {
 		return nil
 	}

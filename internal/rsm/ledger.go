@@ -36,14 +36,14 @@ const (
 
 type page struct {
 	hashes [pageSize]uint32
-	notes  [pageSize]noted
+	notes  [pageSize]noteHeader
 	// text and used, the number of notes, are set when the next page begins.
 	text []byte
 	used uint32
 }
 
-// noted locates a note, and holds the fields that are needed to forget it.
-type noted struct {
+// noteHeader locates a note, and holds the fields that are needed to forget it.
+type noteHeader struct {
 	slot paxos.Slot
 	used paxos.LogTime
 	size uint32
@@ -104,7 +104,7 @@ func (l *ledger) at(number uint32) (p *page, place uint32) {
 	return l.pages[n/pageSize], n % pageSize
 }
 
-func (l *ledger) note(number uint32) *noted {
+func (l *ledger) note(number uint32) *noteHeader {
 	p, i := l.at(number)
 	return &p.notes[i]
 }
@@ -184,13 +184,13 @@ func (l *ledger) read(number uint32) KeyNote {
 // add appends the note of a key that has none.
 func (l *ledger) add(k *KeyNote) {
 	if int(l.end-l.base) == len(l.pages)*pageSize || len(l.text) >= pageText {
-		l.turn()
+		l.addPage()
 	}
 	hash := hashOf(k.Key)
 	l.text = k.append(l.text)
 	p, i := l.at(l.end)
 	p.hashes[i] = hash
-	p.notes[i] = noted{slot: k.Outcome.Slot, used: k.used, size: uint32(k.size()), end: uint32(len(l.text))}
+	p.notes[i] = noteHeader{slot: k.Outcome.Slot, used: k.used, size: uint32(k.size()), end: uint32(len(l.text))}
 	if last, shared := l.places[hash]; shared {
 		p.notes[i].back = l.end - last
 	}
@@ -200,8 +200,8 @@ func (l *ledger) add(k *KeyNote) {
 	l.bytes += k.size()
 }
 
-// turn begins a new page, with room for about as much text as the last one had.
-func (l *ledger) turn() {
+// addPage begins a new page, with room for about as much text as the last one had.
+func (l *ledger) addPage() {
 	room := 0
 	if n := len(l.pages); n > 0 {
 		last, begin := l.pages[n-1], l.base+uint32(n-1)*pageSize

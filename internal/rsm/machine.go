@@ -28,7 +28,7 @@ type Application interface {
 	LimitBytes() int
 }
 
-// Traits are what the layer must know of a command.
+// Traits describes a command to the layer.
 type Traits struct {
 	Opens      bool     // it is an Open
 	Idempotent bool     // a second copy changes nothing, so learners may propose it without a session
@@ -57,7 +57,7 @@ type Machine struct {
 // New returns a machine that changes state and app. To restore a snapshot, overwrite *state and call Restored.
 func New(state *State, app Application, o Options) *Machine {
 	o = Options{cmp.Or(max(o.SnapshotBytes, 0), 256<<20), cmp.Or(o.SnapshotSlots, 100_000)}
-	return &Machine{State: state, Bounds: usualBounds, app: app, options: o}
+	return &Machine{State: state, Bounds: defaultBounds, app: app, options: o}
 }
 
 // Restored tells the machine that its state was replaced.
@@ -87,7 +87,7 @@ func (m *Machine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 	for i := range m.traits {
 		work += m.traits[i].Parts
 	}
-	m.drop(dropAtOnce + 2*work)
+	m.dropKeys(dropAtOnce + 2*work)
 	if entry.Value.Began != 0 {
 		m.setMembers(m.members.Begin(entry.Value.Began, m.position()))
 	}
@@ -121,8 +121,8 @@ func (m *Machine) applyOnce(c *paxos.Command, at paxos.Outcome, traits *Traits) 
 	}
 	outcome := m.app.Execute(c, at)
 	m.note(c, outcome, at.Slot, m.time)
-	m.drop(0) // not earlier: a forgotten key might come again in the same bundle
-	m.bound(c.Session)
+	m.dropKeys(0) // not earlier: a forgotten key might come again in the same bundle
+	m.enforceBounds(c.Session)
 	return outcome
 }
 
@@ -148,12 +148,12 @@ func (m *Machine) Perform(command any, at paxos.Outcome) {
 // A snapshot is as large as the state, however short the log since the last one. So the snapshot of a large state is
 // due only after a log of 1/logPart of its size. An acceptor that cannot hold so much asks for earlier snapshots.
 const (
-	logPart   = 4
-	mostTimes = 2 // before paxos.MachinesVersion, the log is at most so many times SnapshotBytes
+	logPart           = 4
+	maxIntervalFactor = 2 // before paxos.MachinesVersion, the log is at most so many times SnapshotBytes
 )
 
-// A save that writes only what has changed is due after 1/incrementPart of SnapshotBytes. It is due later, though not
-// after SnapshotBytes, if the part that is always written whole exceeds 1/logPart of that.
+// A save that writes only the changes is due after 1/incrementPart of SnapshotBytes. If the part that every save writes
+// in full exceeds 1/logPart of that interval, the interval grows, up to SnapshotBytes.
 const incrementPart = 8
 
 // unsavedIncrements is how many increments a learner with a slow disk holds in memory. Together they may take as much
@@ -171,8 +171,8 @@ type increment struct {
 // EndSlot, with the bytes that the slot has changed, and the bytes that each snapshot writes in any case.
 func (m *Machine) CountIncrement(changed, whole int) { m.increment = increment{true, changed, whole} }
 
-// countTowardsSnapshot decides whether a snapshot is due. One is also due at fixed slots, so that learners with other
-// options meet: only states of the same slot can be compared.
+// countTowardsSnapshot decides whether a snapshot is due. One is also due at fixed slots, so that learners with
+// different options have snapshots in common: only states of the same slot can be compared.
 //
 // The count is a part of the state, and learners stop if their states differ. So it must not depend on the options:
 // from paxos.PacksVersion on it is never reset, and a snapshot is due whenever it passes a multiple of the interval.
@@ -193,13 +193,13 @@ func (m *Machine) interval() uint64 {
 	least, part := uint64(m.options.SnapshotBytes), (m.app.StoredBytes()+m.StoredBytes())/logPart
 	switch {
 	case m.version < paxos.MachinesVersion:
-		return min(max(least, uint64(part)), mostTimes*least)
+		return min(max(least, uint64(part)), maxIntervalFactor*least)
 	case m.version < paxos.PacksVersion:
 		return max(least, uint64(part))
 	}
-	after := max(least, steady(part))
+	after := max(least, nearPowerOfTwo(part))
 	if m.increment.counted {
-		after = min(max(least/incrementPart, steady(logPart*(m.increment.whole+m.StoredBytes()))), least)
+		after = min(max(least/incrementPart, nearPowerOfTwo(logPart*(m.increment.whole+m.StoredBytes()))), least)
 		if limit := m.app.LimitBytes(); limit > 0 {
 			after = min(after, uint64(limit/unsavedIncrements))
 		}
@@ -207,6 +207,6 @@ func (m *Machine) interval() uint64 {
 	return after
 }
 
-// steady returns a power of two near n. The multiples of other intervals could recede as fast as a growing state's
-// count approaches them.
-func steady(n int) uint64 { return 1 << bits.Len(uint(n)/3*2) }
+// nearPowerOfTwo returns a power of two near n. An interval that grew smoothly with the state could move its next
+// multiple away as fast as the count approaches it.
+func nearPowerOfTwo(n int) uint64 { return 1 << bits.Len(uint(n)/3*2) }

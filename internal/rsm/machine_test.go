@@ -93,7 +93,7 @@ func newTrial(t *testing.T, seed uint64) *trial {
 
 func pick[T any](dice *rand.Rand, list ...T) T { return list[dice.IntN(len(list))] }
 
-// checkOnce checks the promise itself, which a fault that the model shares would break.
+// checkOnce checks directly that no command takes effect twice. That finds faults which the model shares.
 func (r *trial) checkOnce(c *paxos.Command, at paxos.Outcome) {
 	if r.effects[c.Name()] {
 		r.Fatalf("slot %d: %+v takes effect twice", at.Slot, c)

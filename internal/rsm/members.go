@@ -29,8 +29,8 @@ func (m *Machine) setMembers(members paxos.Members, snapshotDue bool) {
 // position returns the position of the slot that is being applied.
 func (s *State) position() paxos.Position { return paxos.Position{Slot: s.next - 1, Time: s.time} }
 
-// Recover gives the members in set to a state that has just succeeded (see Succeed). Their configuration is complete
-// from its first slot on. It replaces old, which may be nil, and the clusters in instead.
+// Recover sets the members of a state on which Succeed was just called. Their configuration is complete from its first
+// slot on. It replaces old, which may be nil, and the clusters in instead.
 //
 // The state also gets paxos.OldestVersion at once, because client services remember that the old cluster had it.
 func (s *State) Recover(old *paxos.Configuration, set paxos.Set, instead []paxos.ClusterID) {

@@ -41,7 +41,7 @@ const (
 	fullResultBytes = 512 << 10
 )
 
-// Status says what became of one command of a bundle.
+// Status is the outcome of one command of a bundle.
 type Status byte
 
 // A bundle with an idempotency key has one command, so it is never Deferred.
@@ -177,7 +177,7 @@ func Rules(maxBytes int) rsm.Rules {
 		},
 		Frees: func(body []byte) bool {
 			_, bundle := unwrap(body)
-			return bundle == nil // nobody knows what a user's command does
+			return bundle == nil // a user's command may add data
 		},
 		Raises:  rsm.Raises,
 		Nothing: check,

@@ -52,7 +52,7 @@ const (
 const DiskHint = "the machine's files and Config.Dir belong together: put back the ones that do. Or, if the other " +
 	"replicas are healthy, move the machine's files and the directory learner aside, and it fetches their state"
 
-// diskState is what a Machine knows of its DiskMachine.
+// diskState holds a Machine's bookkeeping for its DiskMachine.
 type diskState struct {
 	index   uint64                   // of the last committed command
 	replays map[uint64]appliedBundle // by the index before the bundle
@@ -62,9 +62,9 @@ type diskState struct {
 	batchBytes  int
 	slotResults int // bytes
 
-	frozen   []position // of the states that the learner may start from, oldest first
-	obsolete uint64
-	owed     int // snapshots to take at once
+	frozen       []position // of the states that the learner may start from, oldest first
+	obsolete     uint64
+	dueSnapshots int // snapshots that are due at once
 }
 
 type position struct {
@@ -82,7 +82,7 @@ func (m *Machine) Replaying() bool { return m.state.commands < m.disk.index }
 func (m *Machine) Index() uint64 { return max(m.state.commands, m.disk.index) }
 
 // StoredIndex returns the index of the last command in a DiskMachine that has no owner yet. It fails if the machine has
-// no command, and says that it has data.
+// applied no command but reports that it has data.
 func (g *Guard) StoredIndex() (index uint64, err error) {
 	err = g.call("Receipts", 0, func() (err error) {
 		if index, _, err = readReceipts(g.disk); err == nil && index == 0 {
@@ -234,14 +234,16 @@ func (m *Machine) FreezePartial() paxos.State {
 	}); err != nil {
 		s.data = failedData{err}
 	}
-	m.disk.frozen, m.disk.owed = append(m.disk.frozen, position{m.Applied() - 1, s.commands}), max(0, m.disk.owed-1)
+	m.disk.frozen = append(m.disk.frozen, position{m.Applied() - 1, s.commands})
+	m.disk.dueSnapshots = max(0, m.disk.dueSnapshots-1)
 	return s
 }
 
 // SnapshotDue implements learner.Machine.
-func (m *Machine) SnapshotDue() bool { return m.disk.owed > 0 || m.Machine.SnapshotDue() }
+func (m *Machine) SnapshotDue() bool { return m.disk.dueSnapshots > 0 || m.Machine.SnapshotDue() }
 
-// restoreDisk brings the machine to the restored state, unless it is that far. data is nil for a partial state.
+// restoreDisk brings the machine to the restored state, unless it has already reached that. data is nil for a partial
+// state.
 func (m *Machine) restoreDisk(data storedData) error {
 	d, index := &m.disk, m.state.commands
 	d.frozen = append(d.frozen, position{m.Applied() - 1, index})
@@ -250,7 +252,7 @@ func (m *Machine) restoreDisk(data storedData) error {
 		must("Receipts", m.checkReceipts())
 		return nil
 	}
-	d.owed = 2 // two partial snapshots displace the whole one, which each start would read
+	d.dueSnapshots = 2 // two partial snapshots displace the whole one, which each start would read
 	if d.index > 0 && d.index >= index {
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// testLearner calls a Machine as a learner does. Its fields outlive a crash.
+// testLearner calls a Machine as a learner does. Its fields survive a crash.
 type testLearner struct {
 	*history
 	dice      *rand.Rand
@@ -49,8 +49,8 @@ func (l *testLearner) start() (m *Machine, err error) {
 	return m, errors.Join(err, m.Start())
 }
 
-// live runs the learner until it crashes, or has committed the whole log.
-func (l *testLearner) live() error {
+// runOnce runs the learner until it crashes, or has committed the whole log.
+func (l *testLearner) runOnce() error {
 	m, err := l.start()
 	defer m.Stop()
 	var unsaved *State
@@ -83,8 +83,8 @@ func (l *testLearner) live() error {
 // run crashes at the given point, and often again while it recovers. It reports whether the log has that point.
 func (l *testLearner) run(point int) (crashed bool) {
 	l.disk.crashIn = point
-	err := l.live()
-	for l.dice = rand.New(rand.NewPCG(l.dice.Uint64(), uint64(point))); errors.Is(err, errCrash); err = l.live() {
+	err := l.runOnce()
+	for l.dice = rand.New(rand.NewPCG(l.dice.Uint64(), uint64(point))); errors.Is(err, errCrash); err = l.runOnce() {
 		crashed, l.disk.crashIn = true, l.dice.IntN(60)-30
 		if l.counts["crashes"]++; l.isSyncer {
 			l.disk.versions = l.disk.versions[:1+l.dice.IntN(len(l.disk.versions))]

@@ -42,7 +42,7 @@ type Guard struct {
 	machine any          // for its optional methods
 	memory  StateMachine // one of these two is nil
 	disk    DiskMachine
-	views   sync.WaitGroup // that are not finished
+	views   sync.WaitGroup // counts the unfinished views
 
 	// A call excludes the readers that hold lock. If the machine reads beside its writes, its readers hold restoring
 	// instead, which only Restore excludes. Unlike a sync.RWMutex, a semaphore lets a reader give up.
@@ -97,11 +97,11 @@ func (g *Guard) Close() {
 // Interrupt makes the input of a running Restore fail, and that of all later ones.
 func (g *Guard) Interrupt() { g.isInterrupted.Store(true) }
 
-// mostGrace bounds how long the guard stays busy after a call.
-const mostGrace = 2 * time.Second
+// maxGrace bounds how long the guard stays busy after a call.
+const maxGrace = 2 * time.Second
 
 // IsBusy reports whether the owner is in a call of the user's machine, or waits for readers before one. No time limit
-// may then end work that waits for the owner. After a call the guard stays busy for as long again, up to mostGrace, so
+// may then end work that waits for the owner. After a call the guard stays busy for as long again, up to maxGrace, so
 // that the result can arrive. Any goroutine may call IsBusy.
 func (g *Guard) IsBusy() bool { return int64(time.Since(g.created)) < g.busyUntil.Load() }
 
@@ -112,7 +112,7 @@ func (g *Guard) beginWork() (begun time.Duration) {
 
 func (g *Guard) endWork(begun time.Duration) {
 	now := time.Since(g.created)
-	g.graceUntil = max(g.graceUntil, now+min(now-begun, mostGrace))
+	g.graceUntil = max(g.graceUntil, now+min(now-begun, maxGrace))
 	g.busyUntil.Store(int64(g.graceUntil))
 }
 

@@ -42,7 +42,7 @@ func stored(s paxos.State) (*State, error) {
 	return skim(data)
 }
 
-// history is a log of one session, and what a machine in memory that never crashed has made of it.
+// history is a log of one session, with the results of an in-memory machine that never crashed.
 type history struct {
 	t      testing.TB
 	chain  chain

@@ -68,7 +68,7 @@ type Machine struct {
 	parts   [][]byte // the commands of a bundle
 	scratch []byte   // for their results
 	decoded []any    // for each command of the slot: the result of decode
-	isUsed  bool     // the user's machine may hold a state of earlier times
+	isUsed  bool     // the user's machine may hold state from an earlier run
 	disk    diskState
 
 	progress atomic.Uint64
@@ -188,7 +188,7 @@ func (m *Machine) takeCheckpoint(slot paxos.Slot) {
 	}
 	hash, begun := sha256.New(), time.Now()
 	hash.Write(m.state.results[:])
-	if d, ok := m.guard.machine.(digester); ok && !m.guard.isLocked { // a slow reader has the machine
+	if d, ok := m.guard.machine.(digester); ok && !m.guard.isLocked { // a slow reader holds the lock
 		m.checkAt = m.Time() + paxos.LogTime(checkEvery.Milliseconds())
 		return
 	} else if ok {

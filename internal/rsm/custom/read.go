@@ -15,9 +15,9 @@ var (
 	ErrAhead = errors.New("the machine has more commands than the log")
 )
 
-// Read calls f while no method of the user's machine runs, and no batch is open. If the machine reads beside its
+// Read calls f while no method of the user's machine runs, and no batch is open. If the machine allows reads during its
 // writes, f only excludes Restore. Any goroutine may call Read, and several calls of f may overlap. It fails if m no
-// longer has the user's machine.
+// longer owns the user's machine.
 func (m *Machine) Read(ctx context.Context, f func()) error {
 	if m.guard.readsBeside {
 		return m.readUnder(ctx, m.guard.restoring, f)

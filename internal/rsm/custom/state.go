@@ -30,7 +30,7 @@ type State struct {
 	data io.WriterTo // the user's snapshot; nil in a partial state
 }
 
-// fields are what this package adds to the replicated state.
+// fields holds this package's part of the replicated state.
 type fields struct {
 	commands uint64        // that the user's machine has applied; so it is the index of the last one
 	results  paxos.Digest  // a chain of hashes over all of their results

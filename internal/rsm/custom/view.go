@@ -56,7 +56,7 @@ func (g *Guard) noteSnapshot(method string, slot paxos.Slot, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%w: %v", paxos.ErrNoView, err) // the user's error must not pass for one of our disk
+	return fmt.Errorf("%w: %v", paxos.ErrNoView, err) // the user's error must not match a disk error
 }
 
 func inMemory(write func(io.Writer) error) io.WriterTo {
@@ -77,7 +77,7 @@ type failedData struct{ err error }
 
 func (d failedData) WriteTo(io.Writer) (int64, error) { return 0, d.err }
 
-// view is the result of a user's Freeze. Whoever takes it must finish it.
+// view is the result of a user's Freeze. The caller for which take returns true must call finish.
 type view struct {
 	guard   *Guard
 	frozen  io.WriterTo
@@ -108,7 +108,7 @@ func (v *view) release() {
 	}
 }
 
-// finish closes the user's view. One without Close may free what it holds in WriteTo.
+// finish closes the user's view. A view without Close gets a call of WriteTo, in which it may free its resources.
 func (v *view) finish() {
 	defer v.guard.views.Done()
 	if closer, ok := v.frozen.(io.Closer); ok {
@@ -119,7 +119,7 @@ func (v *view) finish() {
 	v.frozen = nil
 }
 
-// WriteTo keeps the errors of w, which are the disk's, apart from those of the user's code.
+// WriteTo distinguishes the errors of w, which come from the disk, from those of the user's code.
 func (v *view) WriteTo(w io.Writer) (int64, error) { return v.writeTo(&watchedWriter{w: w}) }
 
 func (v *view) writeTo(out *watchedWriter) (_ int64, err error) {
