@@ -77,7 +77,7 @@ part_race() {
   compile -race -tags $full ./test/cluster
   tests -race -cpu 1 -tags $full -run "$race_clusters" ./test/cluster &
   local in_clusters=$! status=0
-  tests -race -cpu 1 -skip 'Walk|TakenForAClone|ACrashAtAny' $concurrent || status=1
+  tests -race -cpu 1 -skip 'Walk|TakenForAClone|ACrashAtAny|CrashDuring(Save|Transfer)' $concurrent || status=1
   wait "$in_clusters" && return "$status"
 }
 

@@ -10,23 +10,24 @@ import (
 const (
 	// ballastName has the suffix of unfinished files, so that a start on a full disk may remove it.
 	ballastName = "ballast.tmp"
-	// The ballast has leastBallast, which is more than Options.Room leaves to others, and 1/ballastPart of the
-	// keeper's files, for the values that a save copies out of sparse packs. Files below leastBallast need none.
+	// The ballast has leastBallast bytes, which is more than Options.Room leaves to other files. It adds 1/ballastPart
+	// of the keeper's files, for the values that a save copies out of sparse packs. A keeper with less than
+	// leastBallast bytes of files needs no ballast.
 	leastBallast = 4 << 20
 	ballastPart  = 8
 	mostBallast  = 36 << 20
-	// The ballast grows only while the disk has room for so many more of its size.
+	// The ballast grows only while the free room is at least ballastMargin times its new size.
 	ballastMargin = 4
 )
 
 // ballast is the state of the file ballastName.
 type ballast struct {
 	bytes  int64 // 0 if there is no file
-	wanted int64 // the size that it regains on a tight disk
+	wanted int64 // the size to restore after a save on a nearly full disk
 	stored int   // storedBytes of the last state that was saved or loaded
 }
 
-// storedBytes returns about the size of a state, or 0 if the state does not tell.
+// storedBytes estimates the size of a state. It returns 0 if the state has no method StoredBytes.
 func storedBytes(state paxos.State) int {
 	if s, ok := state.(interface{ StoredBytes() int }); ok {
 		return s.StoredBytes()
@@ -34,7 +35,7 @@ func storedBytes(state paxos.State) int {
 	return 0
 }
 
-// findBallast notes the file of an earlier process. state may be nil.
+// findBallast records the ballast that an earlier process has left. state may be nil.
 func (k *Keeper) findBallast(state paxos.State) {
 	if k.ballast.stored = storedBytes(state); k.opts.Room == nil {
 		return
@@ -79,7 +80,7 @@ func (k *Keeper) fitBallast() error {
 		b.wanted = size
 	}
 	size = max(min(b.wanted, min(room, mostBallast)+b.bytes), 0)
-	if max(size-b.bytes, b.bytes-size) <= size/4 || size < b.bytes && size < b.wanted { // others' files never shrink it
+	if max(size-b.bytes, b.bytes-size) <= size/4 || size < b.bytes && size < b.wanted { // other files never shrink it
 		return nil
 	}
 	if err := k.dropBallast(); err != nil || size == 0 {

@@ -9,7 +9,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestTheEndsOfAFileTellWhetherItIsCutOff(t *testing.T) {
+func TestEndsDetectsTruncation(t *testing.T) {
 	for _, size := range []int{0, 3000} {
 		whole, digest := written(t, stateAt(7, size))
 		look := func(b []byte) (snapshot.Header, error) {

@@ -6,7 +6,7 @@ import (
 	"hash/crc32"
 )
 
-// WithVersion is the file with another version in a sound header.
+// WithVersion returns the file with another format version, and a valid checksum of the header.
 func WithVersion(content []byte, version uint32) []byte {
 	b := bytes.Clone(content)
 	le.PutUint32(b[8:], version)
@@ -14,8 +14,7 @@ func WithVersion(content []byte, version uint32) []byte {
 	return b
 }
 
-// Sealed is the content with sound checksums wherever there is something that
-// has one: of a container with them, random changes find nothing but the checksums.
+// Sealed returns content with all its checksums recomputed. Without that, a fuzzer would test only the checksums.
 func Sealed(content []byte) []byte {
 	b := bytes.Clone(content)
 	if len(b) < headerBytes {

@@ -85,9 +85,9 @@ func (k *Keeper) takeFilePart(m paxos.WritePart) ([]paxos.Message, error) {
 	for ; files.index < len(files.list); files.index++ {
 		f := files.list[files.index]
 		have, err := k.transfer.Resume(f, k.yieldAfter)
-		if notWhole(err) != "" && k.repeated != f.Name {
+		if rejectionReason(err) != "" && k.retriedFile != f.Name {
 			// A power failure here may be the cause, and another source would have to send everything.
-			k.repeated, files.have = f.Name, max(0, files.have-f.Size)
+			k.retriedFile, files.have = f.Name, max(0, files.have-f.Size)
 		} else if err != nil {
 			return nil, err
 		}
@@ -108,15 +108,15 @@ func (k *Keeper) admit(m paxos.WritePart) ([]paxos.Message, error) {
 		return nil, err
 	}
 	// After a restart the learner does not know its source. It finds it again, because each other one is refused once.
-	if k.passedOver != nil && !k.passedOver[m.From] && stock.Useless > stock.Present {
-		k.passedOver[m.From] = true
+	if k.refusedSources != nil && !k.refusedSources[m.From] && stock.Useless > stock.Present {
+		k.refusedSources[m.From] = true
 		return refused(m, fmt.Sprintf("%d bytes of another learner's files are here", stock.Useless)), nil
 	}
-	k.passedOver = nil
+	k.refusedSources = nil
 	if err := cmp.Or(k.tidy(), k.transfer.Expect(files.list)); err != nil {
 		return nil, err
 	}
-	if refusal, err := k.checkRoom(m, stock.Needed+spared(stock.Needed)); refusal != nil || err != nil {
+	if refusal, err := k.checkRoom(m, stock.Needed+roomToLeave(stock.Needed)); refusal != nil || err != nil {
 		return refusal, err
 	}
 	files.admitted, files.have = true, stock.Present
@@ -131,14 +131,14 @@ func (k *Keeper) completeRoot(m paxos.WritePart) ([]paxos.Message, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := k.keepIncoming(keptFile{which: i.which, root: info}, root.State()); err != nil {
+	if err := k.keepIncoming(keptFile{fileID: i.fileID, root: info}, root.State()); err != nil {
 		if k.incoming != nil { // otherwise the root may have its name
 			err = errors.Join(err, root.Abort())
 		}
 		return nil, err
 	}
 	root.Commit()
-	return k.taken(m, root.State())
+	return k.finishTransfer(m, root.State())
 }
 
 // dropFiles removes the files of an unfinished transfer, unless that leads to a later slot.
@@ -148,7 +148,7 @@ func (k *Keeper) dropFiles(slot paxos.Slot) error {
 		return nil
 	}
 	if i != nil && i.files != nil {
-		if err := k.throwAway(); err != nil {
+		if err := k.discardIncoming(); err != nil {
 			return err
 		}
 	}

@@ -101,7 +101,7 @@ func endSum(b []byte) uint32 {
 
 const (
 	wholeSuffix    = ".snapshot"
-	asideSuffix    = wholeSuffix + ".tmp"
+	tempSuffix     = wholeSuffix + ".tmp"
 	damagedSuffix  = wholeSuffix + ".damaged"
 	rootSuffix     = ".root"
 	incomingSuffix = ".incoming"
@@ -121,8 +121,8 @@ func wholeSlot(name string) paxos.Slot {
 	return paxos.Slot(n)
 }
 
-// which identifies a snapshot file. Files with equal values have the same bytes.
-type which struct {
+// fileID identifies a snapshot file. Files with equal ids have the same bytes.
+type fileID struct {
 	slot   paxos.Slot
 	size   int64
 	digest paxos.Digest
@@ -130,7 +130,7 @@ type which struct {
 
 // keptFile is a complete snapshot or root.
 type keptFile struct {
-	which
+	fileID
 	root  *rootInfo // nil for a snapshot
 	saved time.Time // zero if unknown
 	// incomparable is as in paxos.SnapshotSaved. It is known only of the newest file.
@@ -151,12 +151,12 @@ func (f keptFile) name() string {
 	return wholeName(f.slot)
 }
 
-func (w which) incomingName() string {
+func (w fileID) incomingName() string {
 	return fmt.Sprintf("%016x-%016x-%s%s", uint64(w.slot), uint64(w.size), hex.EncodeToString(w.digest[:]), incomingSuffix)
 }
 
-// whichIncoming parses the file name of an unfinished transfer.
-func whichIncoming(name string) (w which, ok bool) {
+// parseIncomingName parses the file name of an unfinished transfer.
+func parseIncomingName(name string) (w fileID, ok bool) {
 	parts := strings.Split(strings.TrimSuffix(name, incomingSuffix), "-")
 	if len(parts) != 3 {
 		return w, false
@@ -167,9 +167,9 @@ func whichIncoming(name string) (w which, ok bool) {
 	if err1 != nil || err2 != nil || err3 != nil || len(digest) != sha256.Size {
 		return w, false
 	}
-	w = which{paxos.Slot(slot), size, paxos.Digest(digest)}
+	w = fileID{paxos.Slot(slot), size, paxos.Digest(digest)}
 	return w, w.incomingName() == name
 }
 
-// smallest is the size of a snapshot without chunks.
-const smallest = headerBytes + endBytes
+// minFileBytes is the size of a snapshot without chunks.
+const minFileBytes = headerBytes + endBytes

@@ -13,7 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// contentOf is the snapshot of a state, as it is on a disk.
+// contentOf returns the bytes of a state's snapshot file.
 func contentOf(tb testing.TB, s toy, chunk int) []byte {
 	tb.Helper()
 	disk := memfs.NewWith(dir)
@@ -27,7 +27,7 @@ func contentOf(tb testing.TB, s toy, chunk int) []byte {
 	return content
 }
 
-// readAnyToy is readToy for bytes that nobody meant: it takes memory as they come.
+// readAnyToy is readToy for arbitrary input. It allocates only for the bytes that arrive.
 func readAnyToy(r io.Reader) (paxos.State, error) {
 	var head [16]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
@@ -44,7 +44,7 @@ func readAnyToy(r io.Reader) (paxos.State, error) {
 	return toy{applied: paxos.Slot(binary.LittleEndian.Uint64(head[:])), body: body.Bytes()}, nil
 }
 
-// payload is what the chunks of a sound container hold, and how long its end is.
+// payload returns the payload of an intact snapshot file, and the length of its trailer.
 func payload(content []byte) (whole []byte, end int) {
 	b := content[64:]
 	for n := binary.LittleEndian.Uint32(b); n != 1<<32-1; n = binary.LittleEndian.Uint32(b) {
@@ -53,9 +53,8 @@ func payload(content []byte) (whole []byte, end int) {
 	return whole, len(b)
 }
 
-// FuzzContainer puts any bytes where the snapshot of slot 7 is, as they are or
-// with sound checksums. They are one, of the very state that is in them; or they
-// are refused, as damaged, of another cluster, or of a version nobody here knows.
+// FuzzContainer stores arbitrary bytes as the snapshot of slot 7, optionally with valid checksums. Open must either
+// return exactly the state in them, or refuse them as damaged, foreign or of an unknown version.
 func FuzzContainer(f *testing.F) {
 	add := func(content []byte) {
 		f.Add(content, false)
@@ -72,10 +71,10 @@ func FuzzContainer(f *testing.F) {
 	add(append(bytes.Clone(sound), 0))
 	add(sound[:len(sound)-1])
 	later := bytes.Clone(sound)
-	later[64+8]++ // in the state: the slots that it has applied
+	later[64+8]++ // the state's applied watermark
 	add(later)
 	longer := contentOf(f, toy{applied: 8, body: []byte("and more")}, 0)
-	longer[64+8+8]-- // in the state: how long it is
+	longer[64+8+8]-- // the state's length
 	add(longer)
 	f.Fuzz(func(t *testing.T, content []byte, sealed bool) {
 		if sealed {

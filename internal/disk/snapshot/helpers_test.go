@@ -20,8 +20,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if dir := os.Getenv(child); dir != "" {
-		if err := live(dir); err != nil {
+	if dir := os.Getenv(childVariable); dir != "" {
+		if err := runChild(dir); err != nil {
 			_, _ = fmt.Println(err)
 			os.Exit(1)
 		}
@@ -39,11 +39,11 @@ var (
 	errPower = errors.New("the power is gone")
 )
 
-// toy is a state that is some bytes.
+// toy is a state that consists of arbitrary bytes.
 type toy struct {
 	applied paxos.Slot
 	body    []byte
-	piece   int // it is written in pieces of this size; 0 at once
+	piece   int // WriteTo writes pieces of this size; 0 writes all at once
 }
 
 func (s toy) Applied() paxos.Slot { return s.applied }
@@ -81,7 +81,7 @@ func readToy(r io.Reader) (paxos.State, error) {
 	return s, nil
 }
 
-// stateAt is the state that all learners have when slot is applied.
+// stateAt returns a state of the given size that depends only on slot.
 func stateAt(slot paxos.Slot, size int) toy {
 	dice := rand.New(rand.NewPCG(uint64(slot), 5))
 	body := make([]byte, size)
@@ -136,7 +136,7 @@ func part(t testing.TB, k *snapshot.Keeper, slot paxos.Slot, offset paxos.Number
 	return read.Part
 }
 
-// write hands over a part and gives the last answer, and the one before it.
+// write passes a part to the keeper, and returns its replies. saved is zero unless the part completes a transfer.
 func write(k *snapshot.Keeper, p paxos.SnapshotPart) (written paxos.PartWritten, saved paxos.SnapshotSaved, err error) {
 	answers, err := k.Do(paxos.WritePart{From: "l1", Part: p})
 	if err != nil {
@@ -159,8 +159,8 @@ func mustWrite(t testing.TB, k *snapshot.Keeper, p paxos.SnapshotPart) (paxos.Pa
 	return written, saved
 }
 
-// cut takes the power away before the n-th operation from now.
-func cut(disk *memfs.Disk, n int) {
+// failFrom simulates a power failure: the n-th operation from now and all later ones fail.
+func failFrom(disk *memfs.Disk, n int) {
 	last := disk.Ops() + n
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
 		if op.N >= last {
@@ -170,7 +170,7 @@ func cut(disk *memfs.Disk, n int) {
 	})
 }
 
-// pickers are ways to choose what survives.
+// pickers returns several arguments for Disk.Crash, by name.
 func pickers() map[string]func(int) int {
 	list := map[string]func(int) int{"nothing": memfs.Lose, "everything": memfs.Keep}
 	for seed := range uint64(4) {

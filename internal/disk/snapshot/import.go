@@ -64,7 +64,7 @@ func (k *Keeper) Import(from io.Reader, name string, mode ImportMode) (Imported,
 		if mode == ToCompare {
 			return shelf.SkimState(r)
 		}
-		state, remove, err := shelf.ImportState(r, k.spare)
+		state, remove, err := shelf.ImportState(r, k.checkRoomLeft)
 		if err == nil {
 			discard = remove
 		} else if wal.NoSpace(err) || errors.As(err, new(*fs.PathError)) || errors.As(err, new(*DamageError)) {

@@ -11,11 +11,12 @@ import (
 	"paxos/paxos"
 )
 
-// An interim snapshot is due by time, and not by the size of the log. It has the name and the format of a regular one,
-// and an empty file beside it, its mark. The mark is durable before the snapshot has its name, and outlives it.
+// An interim snapshot is triggered by time, not by the size of the log. It has the name and the format of a regular
+// snapshot, and an empty file beside it, its mark. The mark is durable before the snapshot has its name, and is removed
+// after the snapshot.
 //
 // Only the newest snapshot can be an interim one. The learner does not report it, so the acceptors keep their log, and
-// the regular snapshots on which their floor rests stay. A snapshot that loses its mark is merely a regular one.
+// the regular snapshots that allowed their last truncation are kept. Without its mark it is a regular snapshot.
 const markSuffix = ".interim"
 
 func markName(slot paxos.Slot) string { return fmt.Sprintf("%016x%s", uint64(slot), markSuffix) }
@@ -54,7 +55,7 @@ func (k *Keeper) mark(slot paxos.Slot) error {
 	return errors.Join(file.Close(), k.opts.FS.SyncDir(k.opts.Dir))
 }
 
-// promote makes a regular snapshot of the interim one, if there is one.
+// promote turns the interim snapshot, if there is one, into a regular snapshot.
 func (k *Keeper) promote() error {
 	if len(k.kept) == 0 || !k.kept[0].interim {
 		return nil

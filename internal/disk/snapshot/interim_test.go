@@ -33,7 +33,7 @@ func withInterim(t *testing.T) (*memfs.Disk, *snapshot.Keeper) {
 	return disk, k
 }
 
-// wantKept restarts the keeper, and demands the slots of the previous, the last and the interim snapshot.
+// wantKept restarts the keeper, and checks the slots of the previous, the last and the interim snapshot.
 func wantKept(t *testing.T, disk *memfs.Disk, want ...paxos.Slot) {
 	t.Helper()
 	_, found := open(t, disk)
@@ -45,7 +45,7 @@ func wantKept(t *testing.T, disk *memfs.Disk, want ...paxos.Slot) {
 	}
 }
 
-func TestInterimSnapshotDisplacesOnlyItsLike(t *testing.T) {
+func TestInterimSnapshotReplacesOnlyInterimSnapshots(t *testing.T) {
 	disk, k := withInterim(t)
 	if offered := part(t, k, 0, 0).Slot; offered != 4 {
 		t.Errorf("other learners get slot %d", offered)
@@ -76,11 +76,11 @@ func TestInterimSnapshotTakesNoRoomFromASave(t *testing.T) {
 	wantKept(t, disk, 6, 7, 0)
 }
 
-func TestInterimSnapshotStaysOneThroughAPowerCut(t *testing.T) {
+func TestInterimSnapshotStaysInterimAfterPowerFailure(t *testing.T) {
 	for name, pick := range pickers() {
 		for n, isSaved := 0, false; !isSaved; n++ {
 			disk, k := withInterim(t)
-			cut(disk, n)
+			failFrom(disk, n)
 			_, err := saveInterim(k, 8)
 			disk.Crash(pick)
 			_, found := open(t, disk.Clone())

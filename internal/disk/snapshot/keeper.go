@@ -73,25 +73,25 @@ type Found struct {
 // At a start, the newest snapshot is verified while it is decoded. An older one is verified too, unless it exceeds 128
 // MiB; it is then kept, but does not count for truncation.
 type Keeper struct {
-	opts     Options
-	kept     []keptFile   // newest first
-	unusable []paxos.Slot // roots that are damaged, or name damaged files; see tidy
-	incoming *incoming
-	offer    which        // see paxos.SaveOffer; zero if there is none
-	breathe  func() error // called between the steps of a long task; see Run
-	failed   error
-	queue    queue
-	stats    counts
-	ballast  ballast
-	yield    func() error // like breathe, but does not pause
-	behind   atomic.Bool  // see SetBehind
+	opts         Options
+	kept         []keptFile   // newest first
+	unusable     []paxos.Slot // roots that are damaged, or name damaged files; see tidy
+	incoming     *incoming
+	offer        fileID       // see paxos.SaveOffer; zero if there is none
+	betweenSteps func() error // called between the steps of a long task; see Run
+	failed       error
+	queue        queue
+	stats        counts
+	ballast      ballast
+	yield        func() error // like betweenSteps, but does not pause
+	behind       atomic.Bool  // see SetBehind
 
 	interimBegan time.Time // zero unless an interim snapshot is being written
 
-	unoffered  offerRefusal
-	transfer   Transfer              // of opts.Shelf, or nil
-	repeated   string                // the last file that arrived damaged, and was requested again
-	passedOver map[paxos.NodeID]bool // the sources that admit has refused; nil once it has accepted one
+	lastRefusal    offerRefusal
+	transfer       Transfer              // of opts.Shelf, or nil
+	retriedFile    string                // the last file that arrived damaged, and was requested again
+	refusedSources map[paxos.NodeID]bool // the sources that admit has refused; nil once it has accepted one
 }
 
 // Open returns a Keeper for opts.Dir. It decodes the newest intact snapshot, verifies the previous one unless it is
@@ -99,10 +99,10 @@ type Keeper struct {
 // or a *ForeignError. After any error the node must exit.
 func Open(opts Options) (*Keeper, Found, error) {
 	opts.Sizes = opts.Sizes.complete()
-	k := &Keeper{opts: opts, breathe: func() error { return nil }}
+	k := &Keeper{opts: opts, betweenSteps: func() error { return nil }}
 	k.queue.wake = make(chan struct{}, 1)
-	if k.yield = k.breathe; opts.Shelf != nil {
-		k.transfer, k.passedOver = opts.Shelf.NewTransfer(), map[paxos.NodeID]bool{}
+	if k.yield = k.betweenSteps; opts.Shelf != nil {
+		k.transfer, k.refusedSources = opts.Shelf.NewTransfer(), map[paxos.NodeID]bool{}
 	}
 	var found Found
 	// An earlier process may have died before it synced the directory.
@@ -114,7 +114,7 @@ func Open(opts Options) (*Keeper, Found, error) {
 		err = k.clean(names)
 	}
 	if err == nil {
-		err = k.take(names, &found)
+		err = k.findSnapshots(names, &found)
 	}
 	if err == nil {
 		err = cmp.Or(k.removeStaleMarks(names), k.undoFirstSave())
@@ -126,7 +126,7 @@ func Open(opts Options) (*Keeper, Found, error) {
 	if err != nil {
 		return nil, found, fmt.Errorf("snapshots: %w", err)
 	}
-	k.count()
+	k.updateStats()
 	k.findBallast(found.State)
 	if found.Kept = k.saved(); found.State == nil && len(k.unusable) > 0 {
 		found.Lost = slices.Max(k.unusable)
@@ -141,10 +141,10 @@ func (k *Keeper) clean(names []string) error {
 	var remove []string
 	for _, name := range names {
 		switch {
-		case strings.HasSuffix(name, asideSuffix):
+		case strings.HasSuffix(name, tempSuffix):
 			remove = append(remove, name)
 		case strings.HasSuffix(name, incomingSuffix):
-			w, ok := whichIncoming(name)
+			w, ok := parseIncomingName(name)
 			if !ok {
 				remove = append(remove, name)
 				continue
@@ -153,7 +153,7 @@ func (k *Keeper) clean(names []string) error {
 			if k.incoming != nil {
 				remove = append(remove, k.incoming.name())
 			}
-			k.incoming = &incoming{which: w, sync: int64(k.opts.Sizes.Sync)}
+			k.incoming = &incoming{fileID: w, sync: int64(k.opts.Sizes.Sync)}
 		}
 	}
 	return k.remove(remove)
@@ -171,8 +171,8 @@ func (k *Keeper) remove(names []string) error {
 	return k.opts.FS.SyncDir(k.opts.Dir)
 }
 
-// take verifies the complete snapshots, newest first, until it has found two regular ones that are intact.
-func (k *Keeper) take(names []string, found *Found) error {
+// findSnapshots verifies the complete snapshots, newest first, until it has found two regular ones that are intact.
+func (k *Keeper) findSnapshots(names []string, found *Found) error {
 	var older []string // not verified, because two newer snapshots are intact
 	for i := len(names) - 1; i >= 0; i-- {
 		slot := wholeSlot(names[i])
@@ -183,7 +183,7 @@ func (k *Keeper) take(names []string, found *Found) error {
 			older = append(older, names[i])
 			continue
 		}
-		w, state, err := k.look(names[i], slot, len(k.kept) == 0)
+		w, state, err := k.verifyFile(names[i], slot, len(k.kept) == 0)
 		if damage, ok := errors.AsType[*DamageError](err); ok {
 			found.Damaged = append(found.Damaged, damage.Error())
 			err = k.setAside(names[i], names)
@@ -202,8 +202,8 @@ func (k *Keeper) take(names []string, found *Found) error {
 	return k.remove(older)
 }
 
-// look verifies one file, and also returns its state if decode is set.
-func (k *Keeper) look(name string, slot paxos.Slot, decode bool) (w keptFile, state paxos.State, err error) {
+// verifyFile verifies one file, and also returns its state if decode is set.
+func (k *Keeper) verifyFile(name string, slot paxos.Slot, decode bool) (w keptFile, state paxos.State, err error) {
 	path := k.path(name)
 	file, err := k.opts.FS.Open(path)
 	if err != nil {
@@ -214,7 +214,7 @@ func (k *Keeper) look(name string, slot paxos.Slot, decode bool) (w keptFile, st
 		return w, nil, err
 	}
 	w.saved = wal.Modified(file)
-	if err := wal.Forget(file); err != nil { // what counts is on the disk
+	if err := wal.Forget(file); err != nil { // verify the disk, not the page cache
 		return w, nil, err
 	}
 	h, digest, err := Ends(file, w.size, path)
@@ -231,12 +231,12 @@ func (k *Keeper) look(name string, slot paxos.Slot, decode bool) (w keptFile, st
 	switch err = checkHeader(path, h, k.opts.Cluster); {
 	case err != nil:
 	case name == rootName(slot):
-		state, err = k.lookAtRoot(&uncachedFile{file: file, size: w.size}, &w, decode)
+		state, err = k.verifyRoot(&uncachedFile{file: file, size: w.size}, &w, decode)
 	case decode:
 		_, state, _, err = Load(&uncachedFile{file: file, size: w.size}, path, k.opts.Decode)
 		k.setSource(state, name)
 	case w.size <= int64(k.opts.Sizes.Previous):
-		_, _, err = verify(file, path, k.breathe)
+		_, _, err = verify(file, path, k.betweenSteps)
 	default:
 		w.unread = true
 	}
@@ -319,7 +319,7 @@ func (k *Keeper) Do(m paxos.Message) (answers []paxos.Message, err error) {
 		k.failed = fmt.Errorf("snapshots: %w", err)
 		return nil, k.failed
 	}
-	k.count()
+	k.updateStats()
 	return answers, nil
 }
 

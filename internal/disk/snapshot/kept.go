@@ -7,7 +7,7 @@ import (
 	"paxos/paxos"
 )
 
-// These methods know which snapshots are kept.
+// These methods manage the list of complete snapshots.
 
 // regular returns the regular snapshots, newest first.
 func (k *Keeper) regular() []keptFile {
@@ -44,7 +44,7 @@ func (k *Keeper) saved() (s paxos.SnapshotSaved) {
 // not yield a newer snapshot.
 func (k *Keeper) prune() error {
 	if k.incoming != nil && k.incoming.slot <= k.newest() {
-		if err := k.throwAway(); err != nil {
+		if err := k.discardIncoming(); err != nil {
 			return err
 		}
 	}

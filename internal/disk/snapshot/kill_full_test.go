@@ -17,7 +17,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestAProcessKilledAtAnyStepLosesNothingThatItHad(t *testing.T) {
+func TestKillAtAnyFailpointLosesNoSnapshot(t *testing.T) {
 	killed := 0
 	for _, name := range failpoint.Names {
 		if strings.HasPrefix(name, "truncate-") {
@@ -30,10 +30,11 @@ func TestAProcessKilledAtAnyStepLosesNothingThatItHad(t *testing.T) {
 			mustSave(t, k, stateAt(10, 900))
 			mustSave(t, k, stateAt(20, 900))
 			cmd := exec.Command(os.Args[0])
-			cmd.Env = append(os.Environ(), child+"="+dir, fmt.Sprintf("%s=%s=kill:%d", failpoint.Variable, name, hit))
+			cmd.Env = append(os.Environ(), childVariable+"="+dir,
+				fmt.Sprintf("%s=%s=kill:%d", failpoint.Variable, name, hit))
 			out, err := cmd.CombinedOutput()
 			if err == nil {
-				break // it is not hit so often
+				break // the failpoint has fewer hits
 			}
 			if status := cmd.ProcessState.Sys().(syscall.WaitStatus); !status.Signaled() || status.Signal() != syscall.SIGKILL {
 				t.Fatalf("%s, hit %d: %v: %s", name, hit, err, out)

@@ -10,15 +10,15 @@ import (
 	"paxos/paxos"
 )
 
-// child makes this test's program a learner's process on that directory.
-const child = "PAXOS_TEST_SNAPSHOT_CHILD"
+// childVariable names the environment variable that makes the test binary run runChild on a directory.
+const childVariable = "PAXOS_TEST_SNAPSHOT_CHILD"
 
 func realOptions(dir string) snapshot.Options {
 	return snapshot.Options{FS: wal.OS(), Dir: dir, Cluster: cluster, Decode: readToy}
 }
 
-// live takes the snapshot of slot 30 from elsewhere and saves that of slot 40.
-func live(dir string) error {
+// runChild receives the snapshot of slot 30 from another keeper, and then saves that of slot 40.
+func runChild(dir string) error {
 	failpoint.Enable()
 	source, err := os.MkdirTemp("", "paxos-test-")
 	if err != nil {

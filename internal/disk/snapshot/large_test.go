@@ -10,13 +10,13 @@ import (
 	"paxos/paxos"
 )
 
-func TestACrashBetweenTwoChunksLeavesTheOldOne(t *testing.T) {
+func TestCrashBetweenChunksKeepsOldSnapshot(t *testing.T) {
 	old, next := stateAt(10, 100), stateAt(20, 5*snapshot.ChunkBytes+9)
 	for n := 1; ; n += 2 {
 		disk := memfs.NewWith(dir)
 		k, _ := open(t, disk)
 		mustSave(t, k, old)
-		cut(disk, n)
+		failFrom(disk, n)
 		_, err := save(k, next)
 		if err == nil {
 			break
@@ -29,7 +29,7 @@ func TestACrashBetweenTwoChunksLeavesTheOldOne(t *testing.T) {
 	}
 }
 
-func TestALargeOneIsSyncedInPieces(t *testing.T) {
+func TestLargeSnapshotIsSyncedInPieces(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	k, _ := open(t, disk)
 	written, most := 0, 0
@@ -49,8 +49,8 @@ func TestALargeOneIsSyncedInPieces(t *testing.T) {
 	}
 }
 
-func TestEveryDamagedPartIsThrownAwayInTheEnd(t *testing.T) {
-	from := giver(t, transferSize, 20)
+func TestTransferWithDamagedPartIsDiscarded(t *testing.T) {
+	from := sourceKeeper(t, transferSize, 20)
 	size := part(t, from, 0, 0).Size
 	for _, at := range []paxos.Number{0, 9, 20, 45, 63, 64, 72, snapshot.PartBytes + 5, size - 49, size - 48, size - 44, size - 40, size - 1} {
 		disk := memfs.NewWith(dir)
@@ -67,7 +67,7 @@ func TestEveryDamagedPartIsThrownAwayInTheEnd(t *testing.T) {
 		if w.Damaged == "" || w.State != nil || saved.Slot != 0 || len(disk.Files()) != 0 {
 			t.Fatalf("byte %d of %d: %q, files %q", at, size, w.Damaged, disk.Files())
 		}
-		// The next attempt is not harmed by this one.
+		// The next attempt must succeed.
 		if w, _ := fetch(t, from, to, 0, 0, 99); !same(w.State, stateAt(20, transferSize)) {
 			t.Fatalf("after damage at byte %d: %q", at, w.Damaged)
 		}

@@ -12,32 +12,33 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// liar is a disk that keeps something else than it is told to.
-type liar struct {
+// corruptingDisk lets alter change the bytes of each write.
+type corruptingDisk struct {
 	*memfs.Disk
-	keep func(b []byte, at int64)
+	alter func(b []byte, at int64)
 }
 
-type liarsFile struct {
+type corruptingFile struct {
 	wal.File
-	keep func(b []byte, at int64)
+	alter func(b []byte, at int64)
 }
 
-func (l liar) Create(name string) (wal.File, error) {
+func (l corruptingDisk) Create(name string) (wal.File, error) {
 	f, err := l.Disk.Create(name)
-	return liarsFile{f, l.keep}, err
+	return corruptingFile{f, l.alter}, err
 }
 
-func (f liarsFile) WriteAt(b []byte, at int64) (int, error) {
+func (f corruptingFile) WriteAt(b []byte, at int64) (int, error) {
 	b = bytes.Clone(b)
-	f.keep(b, at)
+	f.alter(b, at)
 	return f.File.WriteAt(b, at)
 }
 
-// lied saves a state on such a disk, where it must be found out.
-func lied(t *testing.T, what string, o snapshot.Options, disk *memfs.Disk, s toy, keep func(b []byte, at int64)) {
+// wantSaveFails saves a state on a corruptingDisk, and checks that the save fails and leaves no snapshot.
+func wantSaveFails(t *testing.T, what string, o snapshot.Options, disk *memfs.Disk, s toy,
+	alter func(b []byte, at int64)) {
 	t.Helper()
-	o.FS = liar{disk, keep}
+	o.FS = corruptingDisk{disk, alter}
 	k, _, err := snapshot.Open(o)
 	testutil.Must(t, err)
 	if _, err := k.Do(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: s}); err == nil {
@@ -48,8 +49,8 @@ func lied(t *testing.T, what string, o snapshot.Options, disk *memfs.Disk, s toy
 	}
 }
 
-// What is not on the disk as it was written gets no name.
-func TestADiskThatKeepsSomethingElseIsFoundOut(t *testing.T) {
+// A file that differs from the written bytes never gets its final name.
+func TestSaveDetectsCorruptedWrite(t *testing.T) {
 	whole := memfs.NewWith(dir)
 	k, _ := open(t, whole)
 	mustSave(t, k, stateAt(7, 3000))
@@ -57,7 +58,7 @@ func TestADiskThatKeepsSomethingElseIsFoundOut(t *testing.T) {
 	testutil.Must(t, err)
 	for n := range content {
 		disk := memfs.NewWith(dir)
-		lied(t, fmt.Sprintf("byte %d", n), options(disk), disk, stateAt(7, 3000), func(b []byte, at int64) {
+		wantSaveFails(t, fmt.Sprintf("byte %d", n), options(disk), disk, stateAt(7, 3000), func(b []byte, at int64) {
 			if int64(n) >= at && int64(n) < at+int64(len(b)) {
 				b[int64(n)-at] ^= 4
 			}
@@ -65,9 +66,9 @@ func TestADiskThatKeepsSomethingElseIsFoundOut(t *testing.T) {
 	}
 }
 
-// A write that is lost leaves what stood there before: perhaps the same chunk of an
-// older snapshot, which is as sound.
-func TestAnOlderChunkIsFoundOut(t *testing.T) {
+// A lost write leaves the disk's earlier content. That may be the same chunk of an older snapshot, with a valid
+// checksum.
+func TestSaveDetectsChunkOfOlderSnapshot(t *testing.T) {
 	older := memfs.NewWith(dir)
 	o := options(older)
 	o.Sizes = snapshot.Sizes{Chunk: 600, Sync: 1500}
@@ -79,7 +80,7 @@ func TestAnOlderChunkIsFoundOut(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	o.FS, o.Dir = disk, dir
 	chunks := 0
-	lied(t, "a chunk", o, disk, stateAt(7, 3000), func(b []byte, at int64) {
+	wantSaveFails(t, "a chunk", o, disk, stateAt(7, 3000), func(b []byte, at int64) {
 		if chunks++; chunks == 4 { // the header is the first write
 			copy(b, content[at:])
 		}

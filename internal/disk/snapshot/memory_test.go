@@ -9,27 +9,29 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// watched looks at the disk while it is written.
-type watched struct {
+// observedState calls observe after each of its writes.
+type observedState struct {
 	toy
-	look func()
+	observe func()
 }
 
-func (s watched) WriteTo(w io.Writer) (int64, error) { return s.toy.WriteTo(watchedWriter{w, s.look}) }
+func (s observedState) WriteTo(w io.Writer) (int64, error) {
+	return s.toy.WriteTo(observedWriter{w, s.observe})
+}
 
-type watchedWriter struct {
+type observedWriter struct {
 	io.Writer
-	look func()
+	observe func()
 }
 
-func (w watchedWriter) Write(p []byte) (int, error) {
-	defer w.look()
+func (w observedWriter) Write(p []byte) (int, error) {
+	defer w.observe()
 	return w.Writer.Write(p)
 }
 
-// A snapshot that is written is left to the disk alone, and so is one that was
-// read back: it would take as much of the system's memory as the state.
-func TestASnapshotTakesLittleOfTheSystemsMemory(t *testing.T) {
+// A snapshot is evicted from the page cache as it is written and read back. Otherwise it would take as much memory as
+// the state.
+func TestSaveUsesLittlePageCache(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	o := options(disk)
 	o.Sizes = snapshot.Sizes{Chunk: 600, Sync: 1500}
@@ -38,14 +40,14 @@ func TestASnapshotTakesLittleOfTheSystemsMemory(t *testing.T) {
 	most := 0
 	s := stateAt(7, 100_000)
 	s.piece = 100
-	look := func() { most = max(most, disk.Cached()) }
-	mustSave(t, k, watched{s, look})
-	if look(); most > 4000 {
+	observe := func() { most = max(most, disk.Cached()) }
+	mustSave(t, k, observedState{s, observe})
+	if observe(); most > 4000 {
 		t.Errorf("up to %d bytes are held", most)
 	}
 }
 
-func TestALargePreviousIsKeptButNotCounted(t *testing.T) {
+func TestLargePreviousSnapshotIsKeptButNotReported(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	k, _ := open(t, disk)
 	mustSave(t, k, stateAt(10, 600))

@@ -10,13 +10,13 @@ import (
 	"paxos/paxos"
 )
 
-const offerName = "offer" + asideSuffix
+const offerName = "offer" + tempSuffix
 
 const (
-	// offerSpares is the room that an offer leaves, or three quarters of the room if that is less. It is twice the room
-	// at which an acceptor stops, and the state machine needs some too.
+	// offerSpares is the room that an offer must leave free, or three quarters of the room if that is less. It is twice
+	// the room at which an acceptor stops, because the state machine needs some too.
 	offerSpares = 512 << 20
-	// offerSkips is how many offers are not even tried after one did not fit, unless the disk has more room.
+	// offerSkips is how many offers are refused without an attempt after one did not fit, unless the room has grown.
 	offerSkips = 30
 )
 
@@ -27,7 +27,7 @@ type offerRefusal struct {
 }
 
 func (k *Keeper) saveOffer(m paxos.SaveOffer) (_ []paxos.Message, err error) {
-	if k.offer = (which{}); m.State == nil {
+	if k.offer = (fileID{}); m.State == nil {
 		return nil, k.remove([]string{offerName})
 	}
 	k.offer, err = k.writeOffer(m)
@@ -41,26 +41,26 @@ func (k *Keeper) saveOffer(m paxos.SaveOffer) (_ []paxos.Message, err error) {
 }
 
 // writeOffer does not pause, because the cluster lacks a copy of its state until another learner has the offer.
-func (k *Keeper) writeOffer(m paxos.SaveOffer) (which, error) {
+func (k *Keeper) writeOffer(m paxos.SaveOffer) (fileID, error) {
 	before, err := k.room()
 	if err != nil {
-		return which{}, err
+		return fileID{}, err
 	}
 	noRoom := fmt.Errorf("%s has too little room for a copy of the state: %w", k.opts.Dir, syscall.ENOSPC)
-	if r := &k.unoffered; r.skips > 0 && before-r.room <= r.room/8 {
+	if r := &k.lastRefusal; r.skips > 0 && before-r.room <= r.room/8 {
 		r.skips--
-		return which{}, noRoom
+		return fileID{}, noRoom
 	}
-	paced := k.breathe
-	defer func() { k.breathe = paced }()
-	k.breathe = func() error {
+	paced := k.betweenSteps
+	defer func() { k.betweenSteps = paced }()
+	k.betweenSteps = func() error {
 		room, err := k.room()
 		if err == nil && room < min(offerSpares, before/4*3) {
-			k.unoffered, err = offerRefusal{before, offerSkips}, noRoom
+			k.lastRefusal, err = offerRefusal{before, offerSkips}, noRoom
 		}
 		return cmp.Or(err, k.yield())
 	}
-	return k.writeAside(offerName, Header{m.Cluster, m.Config, m.State.Applied() - 1}, m.State)
+	return k.writeTemp(offerName, Header{m.Cluster, m.Config, m.State.Applied() - 1}, m.State)
 }
 
 // readOffer is readPart for the offer.

@@ -70,8 +70,8 @@ func (k *Keeper) Run(ctx context.Context, answer func(context.Context, paxos.Mes
 		runtime.Gosched() // a machine may have one processor
 		return k.serve(ctx, answer, true)
 	}
-	k.breathe = func() error {
-		if !k.behind.Load() { // otherwise it keeps even its processor, or the writes would outrun it
+	k.betweenSteps = func() error {
+		if !k.behind.Load() { // when behind, it does not even yield the processor, or the writes would outrun it
 			steps.SetParts(k.parts())
 			steps.Rest(ctx)
 		}
@@ -88,7 +88,7 @@ func (k *Keeper) Run(ctx context.Context, answer func(context.Context, paxos.Mes
 		case <-k.queue.wake:
 		case scanned = <-k.nextScan(scanned):
 			steps = pace.Begin(keeperParts)
-			err = k.opts.Shelf.Scan(func(int64) error { return k.breathe() })
+			err = k.opts.Shelf.Scan(func(int64) error { return k.betweenSteps() })
 		}
 	}
 	if ctx.Err() != nil {
@@ -100,7 +100,8 @@ func (k *Keeper) Run(ctx context.Context, answer func(context.Context, paxos.Mes
 const (
 	// keeperParts lets the keeper work during half of the time.
 	keeperParts = 2
-	// No write waits for an interim snapshot, so it begins more gently. A large one must still end in time.
+	// No write waits for an interim snapshot, so it works only 1/gentleParts of the time at first. After gentleTime it
+	// speeds up, so that a large one still ends in time.
 	gentleParts = 12
 	gentleTime  = 4 * time.Second
 )
@@ -113,11 +114,11 @@ func (k *Keeper) parts() int {
 }
 
 // SetBehind says whether a newer state with values on disk waits for the keeper. The learner holds the new values in
-// memory, and soon stops applying. So the keeper no longer rests, and abandons a snapshot of a whole state, which that
-// newer state replaces. Any goroutine may call it.
+// memory, and soon stops applying. So while the keeper is behind, it does not rest, and it abandons the save of a whole
+// state, which the newer state replaces anyway. Any goroutine may call SetBehind.
 func (k *Keeper) SetBehind(is bool) { k.behind.Store(is) }
 
-// yieldAfter is yield as a Pause.
+// yieldAfter adapts k.yield to the type Pause.
 func (k *Keeper) yieldAfter(int64) error { return k.yield() }
 
 // nextScan returns a channel that receives when the shelf should scan a file, or nil if there is no shelf.
@@ -133,7 +134,7 @@ func (k *Keeper) SaveLast(ctx context.Context, m paxos.SaveSnapshot) (paxos.Snap
 	if errors.Is(k.failed, context.Canceled) { // the end of Run has interrupted a task, and the disk has not failed
 		k.failed = nil
 	}
-	k.breathe, k.yield = ctx.Err, ctx.Err
+	k.betweenSteps, k.yield = ctx.Err, ctx.Err
 	k.SetBehind(false)
 	answers, err := k.Do(m)
 	if err != nil {
@@ -185,7 +186,7 @@ type counts struct {
 	noRoom                                              atomic.Bool
 }
 
-func (k *Keeper) count() {
+func (k *Keeper) updateStats() {
 	k.stats.slots.Store(new(k.saved()))
 	size := k.offer.size
 	for n, w := range k.kept {

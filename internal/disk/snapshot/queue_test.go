@@ -16,31 +16,32 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// ears collect answers.
-type ears struct {
+// replyRecorder collects a keeper's replies.
+type replyRecorder struct {
 	mu   sync.Mutex
 	list []paxos.Message
 }
 
-func (e *ears) hear(_ context.Context, m paxos.Message) error {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.list = append(e.list, m)
+func (r *replyRecorder) record(_ context.Context, m paxos.Message) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.list = append(r.list, m)
 	return nil
 }
 
-func (e *ears) heard() []paxos.Message {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return append([]paxos.Message(nil), e.list...)
+func (r *replyRecorder) replies() []paxos.Message {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return append([]paxos.Message(nil), r.list...)
 }
 
-// run lets the keeper work until the test ends; the channel gets what Run gave.
-func run(t testing.TB, k *snapshot.Keeper, hear func(context.Context, paxos.Message) error) (stop func(), ended chan error) {
+// run runs the keeper until the test ends. The channel receives the result of Run.
+func run(t testing.TB, k *snapshot.Keeper,
+	answer func(context.Context, paxos.Message) error) (stop func(), ended chan error) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	ended = make(chan error, 1)
-	go func() { ended <- k.Run(ctx, hear) }()
+	go func() { ended <- k.Run(ctx, answer) }()
 	t.Cleanup(cancel)
 	return cancel, ended
 }
@@ -56,10 +57,10 @@ func wait(t testing.TB, ended chan error) error {
 	}
 }
 
-func TestTasksOfManyAreDoneInOrderAndNoneButReadsIsLost(t *testing.T) {
+func TestRunExecutesConcurrentSavesInOrder(t *testing.T) {
 	k, _ := open(t, memfs.NewWith(dir))
-	var e ears
-	stop, ended := run(t, k, e.hear)
+	var r replyRecorder
+	stop, ended := run(t, k, r.record)
 	const savers, each = 4, 25
 	var wg sync.WaitGroup
 	var mu sync.Mutex
@@ -78,7 +79,7 @@ func TestTasksOfManyAreDoneInOrderAndNoneButReadsIsLost(t *testing.T) {
 	}
 	wg.Wait()
 	saved := func() (n paxos.Slot) {
-		for _, m := range e.heard() {
+		for _, m := range r.replies() {
 			if s, ok := m.(paxos.SnapshotSaved); ok {
 				if n++; s.Slot != n {
 					t.Fatalf("slot %d is saved as number %d", s.Slot, n)
@@ -105,7 +106,7 @@ func TestTakeNeverWaitsAndOnlyReadsAreDropped(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	k, _ := open(t, disk)
 	mustSave(t, k, stateAt(1, 10))
-	for range 100 { // nobody works
+	for range 100 { // Run has not started yet
 		k.Take(paxos.ReadPart{To: "l2"})
 	}
 	for slot := paxos.Slot(2); slot <= 40; slot++ {
@@ -114,27 +115,27 @@ func TestTakeNeverWaitsAndOnlyReadsAreDropped(t *testing.T) {
 	if s := k.Stats(); s.PartsDropped != 92 {
 		t.Fatalf("%d reads were dropped", s.PartsDropped)
 	}
-	var e ears
-	run(t, k, e.hear)
-	testutil.Until(t, "what waited is done", func() bool { return len(e.heard()) == 8+39 })
+	var r replyRecorder
+	run(t, k, r.record)
+	testutil.Until(t, "what waited is done", func() bool { return len(r.replies()) == 8+39 })
 }
 
 func TestPartsAreReadWhileASnapshotIsWritten(t *testing.T) {
 	k, _ := open(t, memfs.NewWith(dir))
 	mustSave(t, k, stateAt(1, 10))
-	var e ears
-	slow := slowState{toy: stateAt(9, 0), begun: make(chan struct{}), seen: func() bool { return len(e.heard()) > 0 }}
-	run(t, k, e.hear)
+	var r replyRecorder
+	slow := slowState{toy: stateAt(9, 0), begun: make(chan struct{}), seen: func() bool { return len(r.replies()) > 0 }}
+	run(t, k, r.record)
 	k.Take(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: &slow})
 	<-slow.begun
 	k.Take(paxos.ReadPart{To: "l2", Ask: paxos.SnapshotAsk{Slot: 1}})
-	testutil.Until(t, "both are answered", func() bool { return len(e.heard()) == 2 })
-	if read, ok := e.heard()[0].(paxos.PartRead); !ok || read.Part.Slot != 1 {
-		t.Fatalf("first came %+v", e.heard()[0])
+	testutil.Until(t, "both are answered", func() bool { return len(r.replies()) == 2 })
+	if read, ok := r.replies()[0].(paxos.PartRead); !ok || read.Part.Slot != 1 {
+		t.Fatalf("first came %+v", r.replies()[0])
 	}
 }
 
-// slowState writes chunks until something was seen.
+// slowState writes chunks until seen returns true.
 type slowState struct {
 	toy
 	begun chan struct{}
@@ -156,15 +157,15 @@ func (s *slowState) WriteTo(w io.Writer) (n int64, err error) {
 	return n, nil
 }
 
-// laborious is a state of which each piece takes a while to make.
-type laborious struct {
+// timedState takes a fixed time for each piece that it writes.
+type timedState struct {
 	toy
 	pieces int
 	each   time.Duration
-	pauses []time.Duration // that it was kept from working
+	pauses []time.Duration // the delays that the keeper added
 }
 
-func (s *laborious) WriteTo(w io.Writer) (n int64, err error) {
+func (s *timedState) WriteTo(w io.Writer) (n int64, err error) {
 	for range s.pieces {
 		<-time.After(s.each)
 		made := time.Now()
@@ -179,18 +180,17 @@ func (s *laborious) WriteTo(w io.Writer) (n int64, err error) {
 	return n, nil
 }
 
-// TestASnapshotGivesWayHalfOfTheTime, and not after every little piece: on a busy
-// machine each pause lasts longer than it was meant to.
-func TestASnapshotGivesWayHalfOfTheTime(t *testing.T) {
+// A save must not pause after every small piece, because on a busy machine each pause lasts longer than intended.
+func TestSavePausesHalfOfTheTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k, _ := open(t, memfs.NewWith(dir))
-		var e ears
-		stop, ended := run(t, k, e.hear)
-		s := &laborious{toy: stateAt(9, 0), pieces: 1000, each: 100 * time.Microsecond}
+		var r replyRecorder
+		stop, ended := run(t, k, r.record)
+		s := &timedState{toy: stateAt(9, 0), pieces: 1000, each: 100 * time.Microsecond}
 		k.Take(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: s})
 		<-time.After(time.Second)
-		if len(e.heard()) != 1 {
-			t.Fatalf("it is not saved: %+v", e.heard())
+		if len(r.replies()) != 1 {
+			t.Fatalf("it is not saved: %+v", r.replies())
 		}
 		var sum time.Duration
 		for _, p := range s.pauses {
@@ -209,23 +209,23 @@ func TestKeeperThatIsBehindAbandonsAWholeSnapshot(t *testing.T) {
 		disk := memfs.NewWith(dir)
 		k, _ := open(t, disk)
 		mustSave(t, k, stateAt(1, 10))
-		var e ears
-		stop, ended := run(t, k, e.hear)
-		s := &laborious{toy: stateAt(9, 0), pieces: 1000, each: time.Millisecond}
+		var r replyRecorder
+		stop, ended := run(t, k, r.record)
+		s := &timedState{toy: stateAt(9, 0), pieces: 1000, each: time.Millisecond}
 		k.Take(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: s})
 		<-time.After(100 * time.Millisecond)
 		k.SetBehind(true)
 		<-time.After(10 * time.Millisecond)
-		if heard := e.heard(); len(heard) != 1 || heard[0] != (paxos.SnapshotSaved{NoView: true}) ||
+		if replies := r.replies(); len(replies) != 1 || replies[0] != (paxos.SnapshotSaved{NoView: true}) ||
 			len(disk.Files()) != 1 || k.Stats().Last != 1 {
-			t.Errorf("answers %+v, files %q", heard, disk.Files())
+			t.Errorf("answers %+v, files %q", replies, disk.Files())
 		}
 		stop()
 		testutil.Must(t, wait(t, ended))
 	})
 }
 
-func TestAFailureEndsTheKeeperAndNothingIsAnsweredOverIt(t *testing.T) {
+func TestRunStopsOnFailureWithoutReply(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	k, _ := open(t, disk)
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
@@ -234,15 +234,15 @@ func TestAFailureEndsTheKeeperAndNothingIsAnsweredOverIt(t *testing.T) {
 		}
 		return nil
 	})
-	var e ears
-	_, ended := run(t, k, e.hear)
+	var r replyRecorder
+	_, ended := run(t, k, r.record)
 	k.Take(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: stateAt(1, 10)})
-	if err := wait(t, ended); !errors.Is(err, errPower) || len(e.heard()) != 0 {
-		t.Fatalf("%v, answers %v", err, e.heard())
+	if err := wait(t, ended); !errors.Is(err, errPower) || len(r.replies()) != 0 {
+		t.Fatalf("%v, answers %v", err, r.replies())
 	}
 }
 
-func TestAKeeperIsStoppedInTheMiddleOfASave(t *testing.T) {
+func TestRunStopsDuringSave(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	k, _ := open(t, disk)
 	slow := slowState{toy: stateAt(9, 0), begun: make(chan struct{}), seen: func() bool { return false }}
@@ -262,7 +262,7 @@ func TestAKeeperIsStoppedInTheMiddleOfASave(t *testing.T) {
 	}
 }
 
-func TestALastSnapshotThatIsLateLeavesNothing(t *testing.T) {
+func TestSaveLastLeavesNoFileAfterDeadline(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	k, _ := open(t, disk)
 	ctx, cancel := context.WithTimeout(t.Context(), 0)
@@ -273,7 +273,7 @@ func TestALastSnapshotThatIsLateLeavesNothing(t *testing.T) {
 	}
 }
 
-func TestAnUnknownTaskEndsTheKeeper(t *testing.T) {
+func TestDoFailsOnUnknownTask(t *testing.T) {
 	k, _ := open(t, memfs.NewWith(dir))
 	if _, err := k.Do(paxos.Survey{}); err == nil {
 		t.Fatal("it does what it does not know")

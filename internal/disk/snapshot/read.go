@@ -186,17 +186,17 @@ func (f *uncachedFile) Read(b []byte) (int, error) {
 const forgetPieces = 256
 
 // verify reads a synced file in full, checks its checksums and its digest, and returns its header and identity.
-func verify(file wal.File, name string, breathe func() error) (Header, which, error) {
-	s, err := readAll(file, name, sha256.New(), breathe)
+func verify(file wal.File, name string, betweenSteps func() error) (Header, fileID, error) {
+	s, err := readAll(file, name, sha256.New(), betweenSteps)
 	if err != nil {
-		return Header{}, which{}, err
+		return Header{}, fileID{}, err
 	}
-	return s.head, which{s.head.Slot, s.at, s.digest}, nil
+	return s.head, fileID{s.head.Slot, s.at, s.digest}, nil
 }
 
-// readAll reads a file to its end, from the disk instead of the page cache if possible. It calls breathe after each
-// chunk.
-func readAll(file wal.File, name string, sum hash.Hash, breathe func() error) (*source, error) {
+// readAll reads a file to its end, from the disk instead of the page cache if possible. It calls betweenSteps after
+// each chunk.
+func readAll(file wal.File, name string, sum hash.Hash, betweenSteps func() error) (*source, error) {
 	if err := wal.Forget(file); err != nil {
 		return nil, err
 	}
@@ -208,7 +208,7 @@ func readAll(file wal.File, name string, sum hash.Hash, breathe func() error) (*
 		if _, err = s.next(); err != nil {
 			break
 		}
-		if err = breathe(); err != nil {
+		if err = betweenSteps(); err != nil {
 			break
 		}
 	}
@@ -229,7 +229,7 @@ func load(file wal.File, name string, decode func(io.Reader) (paxos.State, error
 
 // state decodes the state and reads the rest of the file. Damage takes precedence over an error from decode.
 func (s *source) state(decode func(io.Reader) (paxos.State, error)) (paxos.State, error) {
-	failed := &remembering{from: s}
+	failed := &errorRecorder{from: s}
 	state, err := decode(failed)
 	left, _ := io.Copy(io.Discard, failed)
 	switch {
@@ -246,13 +246,13 @@ func (s *source) state(decode func(io.Reader) (paxos.State, error)) (paxos.State
 	return state, nil
 }
 
-// remembering is a reader that records its first error other than io.EOF.
-type remembering struct {
+// errorRecorder is a reader that records its first error other than io.EOF.
+type errorRecorder struct {
 	from io.Reader
 	err  error
 }
 
-func (r *remembering) Read(p []byte) (int, error) {
+func (r *errorRecorder) Read(p []byte) (int, error) {
 	n, err := r.from.Read(p)
 	if err != nil && !errors.Is(err, io.EOF) && r.err == nil {
 		r.err = err

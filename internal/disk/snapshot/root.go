@@ -117,8 +117,8 @@ func loadRoot(from io.Reader, name string, slot paxos.Slot, load loadFunc) (info
 	return info, root, err
 }
 
-// lookAtRoot is the part of look for a root. With decode, it makes the root the shelf's newest.
-func (k *Keeper) lookAtRoot(from io.Reader, w *keptFile, decode bool) (_ paxos.State, err error) {
+// verifyRoot is verifyFile for a root. If decode is set, it loads the state, and makes the root the shelf's newest.
+func (k *Keeper) verifyRoot(from io.Reader, w *keptFile, decode bool) (_ paxos.State, err error) {
 	name := k.path(rootName(w.slot))
 	if k.opts.Shelf == nil {
 		return nil, &UnknownError{name, "this state machine keeps no packs"}

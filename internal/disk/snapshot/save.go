@@ -24,7 +24,7 @@ func (k *Keeper) save(m paxos.SaveSnapshot) ([]paxos.Message, error) {
 	}
 	answers, err := k.saveInRoom(m)
 	if err == nil && answers[0].(paxos.SnapshotSaved).NoRoom && len(k.kept) > 2 {
-		// An interim snapshot must not take the room of a save. As a regular one it displaces the oldest file.
+		// An interim snapshot must not make a save fail. Promoting it removes the oldest snapshot, which frees room.
 		if err = k.promote(); err == nil {
 			answers, err = k.saveInRoom(m)
 		}
@@ -32,7 +32,7 @@ func (k *Keeper) save(m paxos.SaveSnapshot) ([]paxos.Message, error) {
 	if err != nil {
 		return nil, err
 	}
-	k.count()
+	k.updateStats()
 	return answers, k.fitBallast()
 }
 
@@ -61,7 +61,7 @@ func (k *Keeper) saveInRoom(m paxos.SaveSnapshot) ([]paxos.Message, error) {
 		return nil, err
 	}
 	begin := time.Now()
-	aside := strings.TrimSuffix(name, wholeSuffix) + asideSuffix
+	aside := strings.TrimSuffix(name, wholeSuffix) + tempSuffix
 	w, root, err := k.stageMarked(aside, h, m)
 	if errors.Is(err, paxos.ErrNoView) {
 		return []paxos.Message{paxos.SnapshotSaved{NoView: true}}, k.remove([]string{aside})
@@ -101,8 +101,10 @@ func (k *Keeper) raise(state paxos.State) error {
 	return nil
 }
 
-// pause is the keeper's Pause.
-func (k *Keeper) pause(written int64) error { return errors.Join(k.spare(written), k.breathe()) }
+// pause implements Pause. It checks the free room, and lets other work run.
+func (k *Keeper) pause(written int64) error {
+	return errors.Join(k.checkRoomLeft(written), k.betweenSteps())
+}
 
 // stage writes a state to the named temporary file. If the shelf takes the state, it writes and returns a root.
 func (k *Keeper) stage(name string, h Header, state paxos.State) (w keptFile, root Root, err error) {
@@ -112,65 +114,65 @@ func (k *Keeper) stage(name string, h Header, state paxos.State) (w keptFile, ro
 		}
 	}
 	if root == nil {
-		paced := k.breathe
-		defer func() { k.breathe = paced }()
-		k.breathe = func() error {
+		paced := k.betweenSteps
+		defer func() { k.betweenSteps = paced }()
+		k.betweenSteps = func() error {
 			if k.behind.Load() {
 				return paxos.ErrNoView // see SetBehind
 			}
 			return paced()
 		}
-		w.which, err = k.writeAside(name, h, state)
+		w.fileID, err = k.writeTemp(name, h, state)
 		return w, nil, err
 	}
 	w.root = &rootInfo{}
-	if w.which, err = k.writeAside(name, h, rootPayload{h, root, w.root}); err != nil {
+	if w.fileID, err = k.writeTemp(name, h, rootPayload{h, root, w.root}); err != nil {
 		return w, nil, errors.Join(err, root.Abort())
 	}
 	return w, root, nil
 }
 
-// writeAside writes a state to the named temporary file, syncs the file, and reads it back.
-func (k *Keeper) writeAside(name string, h Header, state io.WriterTo) (which, error) {
+// writeTemp writes a state to the named temporary file, syncs the file, and reads it back.
+func (k *Keeper) writeTemp(name string, h Header, state io.WriterTo) (fileID, error) {
 	if err := k.opts.FS.Remove(k.path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return which{}, err
+		return fileID{}, err
 	}
 	file, err := k.opts.FS.Create(k.path(name))
 	if err != nil {
-		return which{}, err
+		return fileID{}, err
 	}
 	w, err := k.writeAll(file, name, h, state)
 	return w, errors.Join(err, file.Close())
 }
 
-func (k *Keeper) writeAll(file wal.File, name string, h Header, state io.WriterTo) (which, error) {
+func (k *Keeper) writeAll(file wal.File, name string, h Header, state io.WriterTo) (fileID, error) {
 	to := &syncedFile{file: file, sync: int64(k.opts.Sizes.Sync)}
 	s, err := newSink(to, h, k.opts.Sizes.Chunk)
 	if err != nil {
-		return which{}, err
+		return fileID{}, err
 	}
-	s.breathe = func() error { return k.pause(s.at) }
+	s.betweenSteps = func() error { return k.pause(s.at) }
 	if _, err := state.WriteTo(s); err != nil {
-		return which{}, err
+		return fileID{}, err
 	}
 	digest, err := s.finish()
 	if err != nil {
-		return which{}, err
+		return fileID{}, err
 	}
 	failpoint.Hit("snapshot-before-sync")
 	err = file.Sync()
 	failpoint.Hit("snapshot-after-sync")
 	if err != nil {
-		return which{}, err
+		return fileID{}, err
 	}
 	// Do not recompute the digest, which would take longer than the rest of the save. It is enough that every chunk is
 	// intact and has the checksum that was written.
-	read, err := readAll(file, k.path(name), nil, k.breathe)
+	read, err := readAll(file, k.path(name), nil, k.betweenSteps)
 	if err != nil {
-		return which{}, fmt.Errorf("reading it back: %w", err)
+		return fileID{}, fmt.Errorf("reading it back: %w", err)
 	}
 	if read.head != h || read.digest != digest || read.heads != s.heads {
-		return which{}, fmt.Errorf("%s: the data read back differs from the data written", k.path(name))
+		return fileID{}, fmt.Errorf("%s: the data read back differs from the data written", k.path(name))
 	}
-	return which{h.Slot, read.at, digest}, nil
+	return fileID{h.Slot, read.at, digest}, nil
 }

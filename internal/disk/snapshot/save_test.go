@@ -14,7 +14,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestTheLastTwoAreKeptAndTheNewestIsFound(t *testing.T) {
+func TestKeeperKeepsLastTwoAndOpensNewest(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	k, found := open(t, disk)
 	if found.State != nil || found.Kept != (paxos.SnapshotSaved{}) {
@@ -41,7 +41,7 @@ func TestTheLastTwoAreKeptAndTheNewestIsFound(t *testing.T) {
 	}
 }
 
-func TestAStateOfAnySizeIsReadBackAsItWasWritten(t *testing.T) {
+func TestSaveRoundTripsStatesOfAnySize(t *testing.T) {
 	for _, size := range []int{0, 1, 511, snapshot.ChunkBytes - 17, snapshot.ChunkBytes - 16, snapshot.ChunkBytes - 15, 9*snapshot.ChunkBytes + 5} {
 		disk := memfs.NewWith(dir)
 		k, _ := open(t, disk)
@@ -58,7 +58,7 @@ func TestTwoLearnersWriteTheSameBytes(t *testing.T) {
 		disk := memfs.NewWith(dir)
 		k, _ := open(t, disk)
 		if piece == 7 {
-			mustSave(t, k, stateAt(5, 100)) // what was before is of no matter
+			mustSave(t, k, stateAt(5, 100)) // earlier snapshots must not matter
 		}
 		s := stateAt(9, 2*snapshot.ChunkBytes+99)
 		s.piece = piece
@@ -74,7 +74,7 @@ func TestTwoLearnersWriteTheSameBytes(t *testing.T) {
 	}
 }
 
-func TestWhatIsNotNewerChangesNothing(t *testing.T) {
+func TestSaveOfOlderStateChangesNothing(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	k, _ := open(t, disk)
 	mustSave(t, k, stateAt(10, 100))
@@ -86,7 +86,7 @@ func TestWhatIsNotNewerChangesNothing(t *testing.T) {
 	}
 }
 
-func TestAForeignSnapshotEndsTheNode(t *testing.T) {
+func TestForeignSnapshotIsFatal(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	k, _ := open(t, disk)
 	mustSave(t, k, stateAt(10, 100))
@@ -112,7 +112,7 @@ func TestAForeignSnapshotEndsTheNode(t *testing.T) {
 	}
 }
 
-func TestTheClusterIsBoundBeforeItsFirstSnapshotIsKept(t *testing.T) {
+func TestBindIsCalledBeforeFirstSnapshotIsKept(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	o := options(disk)
 	o.Cluster = paxos.ClusterID{}
@@ -136,7 +136,7 @@ func TestTheClusterIsBoundBeforeItsFirstSnapshotIsKept(t *testing.T) {
 	}
 }
 
-func TestAWholeSnapshotThatIsNotUnderstoodEndsTheNode(t *testing.T) {
+func TestOpenFailsOnIntactButUnreadableSnapshot(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	k, _ := open(t, disk)
 	mustSave(t, k, stateAt(10, 100))
@@ -150,14 +150,13 @@ func TestAWholeSnapshotThatIsNotUnderstoodEndsTheNode(t *testing.T) {
 	}
 }
 
-// saves are what a learner's life asks of its keeper.
+// saves lists the slots that the crash tests save.
 var saves = []paxos.Slot{10, 20, 30, 40}
 
 // crashSize makes a state of several sectors in one chunk.
 const crashSize = 3000
 
-// saveAll opens the disk and saves from the given one on; it tells how many
-// were acknowledged.
+// saveAll opens the disk, and saves the slots from saves[from] on. It returns how many of all saves were acknowledged.
 func saveAll(disk *memfs.Disk, from int) (done int, err error) {
 	k, _, err := snapshot.Open(options(disk))
 	if err != nil {
@@ -171,9 +170,9 @@ func saveAll(disk *memfs.Disk, from int) (done int, err error) {
 	return done, nil
 }
 
-// judge demands that after n saves that were acknowledged the disk holds the
-// n-th or the one after it, whole, with the one before it; it tells which.
-func judge(t *testing.T, disk *memfs.Disk, n int, what string) int {
+// checkSaves checks the disk after n acknowledged saves. It must hold save n or n+1 intact, and the save before that.
+// checkSaves returns which of the two it found.
+func checkSaves(t *testing.T, disk *memfs.Disk, n int, what string) int {
 	t.Helper()
 	_, found, err := snapshot.Open(options(disk))
 	if err != nil {
@@ -198,12 +197,12 @@ func judge(t *testing.T, disk *memfs.Disk, n int, what string) int {
 	return 0
 }
 
-func TestACrashAtAnyOperationLeavesTheOldOrTheNew(t *testing.T) {
+func TestCrashDuringSaveLeavesOldOrNewSnapshot(t *testing.T) {
 	crashes := 0
 	for name, pick := range pickers() {
 		for n := 1; ; n++ {
 			disk := memfs.NewWith(dir)
-			cut(disk, n)
+			failFrom(disk, n)
 			done, err := saveAll(disk, 0)
 			if err == nil {
 				break
@@ -211,15 +210,15 @@ func TestACrashAtAnyOperationLeavesTheOldOrTheNew(t *testing.T) {
 			disk.Crash(pick)
 			crashes++
 			what := fmt.Sprintf("crash before operation %d, %s survives", n, name)
-			at := judge(t, disk, done, what)
+			at := checkSaves(t, disk, done, what)
 			disk.Crash(memfs.Lose)
-			if again := judge(t, disk, at, what+", then another"); again != at {
+			if again := checkSaves(t, disk, at, what+", then another"); again != at {
 				t.Fatalf("%s: what was read after it did not last", what)
 			}
 			if done, err := saveAll(disk, at); err != nil || done != len(saves) {
 				t.Fatalf("%s, then life went on: %d saves, %v", what, done, err)
 			}
-			judge(t, disk, len(saves), what+", then life went on")
+			checkSaves(t, disk, len(saves), what+", then life went on")
 			if got := files(disk, ""); len(got) != 2 {
 				t.Fatalf("%s, then life went on: the files are %q", what, got)
 			}
@@ -230,7 +229,7 @@ func TestACrashAtAnyOperationLeavesTheOldOrTheNew(t *testing.T) {
 	}
 }
 
-func TestAFailedOperationIsFinal(t *testing.T) {
+func TestFailedOperationIsFinal(t *testing.T) {
 	for n := 1; ; n++ {
 		disk := memfs.NewWith(dir)
 		k, _ := open(t, disk)
@@ -253,7 +252,7 @@ func TestAFailedOperationIsFinal(t *testing.T) {
 		if _, err := save(k, stateAt(20, 3000)); !errors.Is(err, errPower) || disk.Ops() != ops {
 			t.Fatalf("after a failure at operation %d the disk is touched again: %v", n, err)
 		}
-		// The process ends; the disk stays as the operating system shows it.
+		// The process exits, and the page cache survives.
 		disk.Kill()
 		_, found := open(t, disk)
 		again, _ := open(t, disk)
@@ -266,7 +265,7 @@ func TestAFailedOperationIsFinal(t *testing.T) {
 	}
 }
 
-func TestEveryFlippedBitIsNoticed(t *testing.T) {
+func TestOpenDetectsEveryFlippedBit(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	k, _ := open(t, disk)
 	mustSave(t, k, stateAt(10, 600))
@@ -287,7 +286,7 @@ func TestEveryFlippedBitIsNoticed(t *testing.T) {
 			t.Fatalf("%s: it was not set aside: %q", what, d.Files())
 		}
 		if at%97 == 0 {
-			mustSave(t, k, stateAt(20, 600)) // its place is free
+			mustSave(t, k, stateAt(20, 600)) // the damaged file's name is free again
 			if _, found := open(t, d); found.Kept.Slot != 20 || found.Kept.Previous != 10 {
 				t.Fatalf("%s: saved again, found %+v", what, found)
 			}
@@ -310,10 +309,10 @@ func TestEveryFlippedBitIsNoticed(t *testing.T) {
 	harm("another's chunk", slices.Concat(content[:begin], other[begin:end], content[end:]))
 }
 
-// at counts what was harmed, for samples.
+// at counts the damaged files, so that a sample of them gets further checks.
 var at int
 
-func TestADamagedPreviousIsNotCounted(t *testing.T) {
+func TestDamagedPreviousSnapshotIsNotReported(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	k, _ := open(t, disk)
 	mustSave(t, k, stateAt(10, 600))
@@ -328,7 +327,7 @@ func TestADamagedPreviousIsNotCounted(t *testing.T) {
 	}
 }
 
-func TestAnUnknownVersionEndsTheNode(t *testing.T) {
+func TestOpenFailsOnUnknownFormatVersion(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	k, _ := open(t, disk)
 	mustSave(t, k, stateAt(10, 600))

@@ -46,7 +46,7 @@ type Transfer interface {
 	Load(files []File, body io.Reader, pause Pause) (Root, error)
 }
 
-// Stock is what a disk has of a root's files, in bytes.
+// Stock compares a root's files with the files on a disk, in bytes.
 type Stock struct {
 	Present int64
 	Needed  int64 // the room for the rest, and for twins

@@ -11,8 +11,8 @@ import (
 	"paxos/paxos"
 )
 
-// Skimmed is a state whose decoder has skipped its bulk, so that the bulk is never in memory. The keeper tells it where
-// to read its bytes again. That file remains until two newer snapshots are saved.
+// Skimmed is a state whose decoder has skipped most of the data, so that the data is never in memory. The keeper calls
+// SetSource with a function that reads the file again. That file remains until two newer snapshots are saved.
 type Skimmed interface {
 	SetSource(source func(read func(io.Reader) error) error)
 }
@@ -23,13 +23,13 @@ func (k *Keeper) setSource(state paxos.State, name string) {
 	}
 }
 
-const importName = "import" + asideSuffix
+const importName = "import" + tempSuffix
 
 // importSkimmed is Import for a Skimmed state. It copies the backup, as the state's source.
 func (k *Keeper) importSkimmed(from io.Reader, name string) (in Imported, err error) {
 	discard := func() error { return k.remove([]string{importName}) }
 	err = writeFile(k.opts.FS, k.path(importName), func(to *syncedFile) (err error) {
-		in, err = ImportWhole(io.TeeReader(from, sparingWriter{to, k}), name, k.opts.Decode)
+		in, err = ImportWhole(io.TeeReader(from, roomCheckingWriter{to, k}), name, k.opts.Decode)
 		return err
 	})
 	if err != nil {
@@ -40,14 +40,14 @@ func (k *Keeper) importSkimmed(from io.Reader, name string) (in Imported, err er
 	return in, nil
 }
 
-// sparingWriter fails before the keeper's disk is full.
-type sparingWriter struct {
+// roomCheckingWriter fails before the keeper's disk is full.
+type roomCheckingWriter struct {
 	to     *syncedFile
 	keeper *Keeper
 }
 
-func (w sparingWriter) Write(b []byte) (int, error) {
-	if err := w.keeper.spare(w.to.at); err != nil {
+func (w roomCheckingWriter) Write(b []byte) (int, error) {
+	if err := w.keeper.checkRoomLeft(w.to.at); err != nil {
 		return 0, err
 	}
 	return w.to.Write(b)
@@ -71,7 +71,7 @@ type Single struct {
 	path string
 }
 
-// NewSingle does not touch the disk.
+// NewSingle returns the Single at a path. It does not access the disk.
 func NewSingle(fsys wal.FS, path string) Single { return Single{fsys, path} }
 
 // Exists reports whether the file was written.
@@ -112,7 +112,7 @@ func (s Single) Read(read func(io.Reader) error) error {
 	if err != nil {
 		return err
 	}
-	checked := &remembering{from: payload}
+	checked := &errorRecorder{from: payload}
 	err = read(checked)
 	return cmp.Or(checked.err, err)
 }

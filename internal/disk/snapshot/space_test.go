@@ -11,7 +11,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestASnapshotThatFindsNoRoomLeavesTheOthersAsTheyAre(t *testing.T) {
+func TestSaveWithoutRoomKeepsOlderSnapshots(t *testing.T) {
 	for what, sabotage := range map[string]func(*memfs.Disk, *int64){
 		"a write fails": func(d *memfs.Disk, _ *int64) {
 			d.Inject(func(op memfs.Op) *memfs.Fault {
@@ -47,7 +47,7 @@ func TestASnapshotThatFindsNoRoomLeavesTheOthersAsTheyAre(t *testing.T) {
 	}
 }
 
-func TestOnlyALargeSnapshotLeavesRoomForOthers(t *testing.T) {
+func TestSaveLeavesRoomOnlyIfSnapshotIsLarge(t *testing.T) {
 	o := options(memfs.NewWith(dir))
 	o.Room = func() (int64, error) { return 100, nil }
 	k, _, err := snapshot.Open(o)
@@ -60,9 +60,9 @@ func TestOnlyALargeSnapshotLeavesRoomForOthers(t *testing.T) {
 	}
 }
 
-func TestATransferThatFindsNoRoomIsThrownAway(t *testing.T) {
+func TestTransferWithoutRoomIsDiscarded(t *testing.T) {
 	for _, kind := range []memfs.Kind{memfs.CreateOp, memfs.WriteOp} {
-		from, disk := giver(t, 500, 20), memfs.NewWith(dir)
+		from, disk := sourceKeeper(t, 500, 20), memfs.NewWith(dir)
 		to, _ := open(t, disk)
 		disk.Inject(func(op memfs.Op) *memfs.Fault {
 			if op.Kind == kind {

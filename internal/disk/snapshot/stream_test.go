@@ -13,7 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// written is a snapshot by Write.
+// written returns the output of Write, and its digest.
 func written(t *testing.T, s toy) ([]byte, paxos.Digest) {
 	t.Helper()
 	var b bytes.Buffer
@@ -22,14 +22,14 @@ func written(t *testing.T, s toy) ([]byte, paxos.Digest) {
 	return b.Bytes(), digest
 }
 
-func TestWhatIsWrittenToAStreamIsWhatLearnersKeep(t *testing.T) {
+func TestWriteMatchesKeepersFile(t *testing.T) {
 	for _, size := range []int{0, 300, 3 * snapshot.ChunkBytes} {
 		s := stateAt(7, size)
 		got, digest := written(t, s)
 		if !bytes.Equal(got, contentOf(t, s, 0)) {
 			t.Fatalf("a state of %d bytes is written otherwise than by a learner", size)
 		}
-		// In pieces of any size, as a network gives them.
+		// Short reads, as from a network.
 		h, state, read, err := snapshot.Load(iotest.HalfReader(bytes.NewReader(got)), "file", readToy)
 		testutil.Must(t, err)
 		want := snapshot.Header{Cluster: cluster, Config: stamp, Slot: 7}
@@ -39,7 +39,7 @@ func TestWhatIsWrittenToAStreamIsWhatLearnersKeep(t *testing.T) {
 	}
 }
 
-func TestAStreamThatIsNoWholeSnapshotIsRefusedWithItsCause(t *testing.T) {
+func TestLoadReportsCauseOfDamage(t *testing.T) {
 	whole, _ := written(t, stateAt(7, 3000))
 	for n := range whole {
 		var damage *snapshot.DamageError
@@ -63,7 +63,7 @@ func TestAStreamThatIsNoWholeSnapshotIsRefusedWithItsCause(t *testing.T) {
 	}
 }
 
-func TestAnotherVersionIsToldFromDamage(t *testing.T) {
+func TestLoadDistinguishesUnknownVersionFromDamage(t *testing.T) {
 	whole, _ := written(t, stateAt(7, 3000))
 	unreadable, _ := written(t, toy{applied: 8, body: []byte("unreadable, and longer than what is read of it")})
 	other, _ := written(t, toy{applied: 9, body: []byte("of slot 8")})
@@ -81,7 +81,7 @@ func TestAnotherVersionIsToldFromDamage(t *testing.T) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
-	// What is not understood may be so because it is damaged.
+	// Damage takes precedence over an unreadable state.
 	var damage *snapshot.DamageError
 	_, _, _, err := snapshot.Load(bytes.NewReader(unreadable[:len(unreadable)-1]), "file", readToy)
 	if !errors.As(err, &damage) {
@@ -89,8 +89,8 @@ func TestAnotherVersionIsToldFromDamage(t *testing.T) {
 	}
 }
 
-// chunkOf is a chunk with an empty toy that has applied so many slots, and more bytes, and
-// the end of the file. Its sums are not set.
+// chunkOf returns a chunk and a trailer, without checksums. The chunk holds an empty toy with the given watermark,
+// followed by more.
 func chunkOf(applied byte, more ...byte) []byte {
 	b := make([]byte, 8+16, 100)
 	b[0], b[8] = byte(16+len(more)), applied
@@ -101,7 +101,7 @@ func chunkOf(applied byte, more ...byte) []byte {
 	return append(b, end...)
 }
 
-func TestErrorsOfAStreamArePassedOn(t *testing.T) {
+func TestLoadAndWriteReturnStreamErrors(t *testing.T) {
 	broken := errors.New("the cable")
 	whole, _ := written(t, stateAt(7, 3000))
 	for _, n := range []int{0, 30, 64, 100, len(whole) - 1, len(whole)} {
@@ -111,7 +111,7 @@ func TestErrorsOfAStreamArePassedOn(t *testing.T) {
 		}
 	}
 	var b bytes.Buffer
-	if _, err := snapshot.Write(&b, snapshot.Header{Slot: 7}, failing{broken}); !errors.Is(err, broken) {
+	if _, err := snapshot.Write(&b, snapshot.Header{Slot: 7}, failingState{broken}); !errors.Is(err, broken) {
 		t.Error(err)
 	}
 	if _, _, _, err := snapshot.Load(&b, "file", readToy); err == nil {
@@ -119,10 +119,10 @@ func TestErrorsOfAStreamArePassedOn(t *testing.T) {
 	}
 }
 
-// failing is a state that cannot be written to its end.
-type failing struct{ err error }
+// failingState fails in the middle of WriteTo.
+type failingState struct{ err error }
 
-func (f failing) WriteTo(w io.Writer) (int64, error) {
+func (f failingState) WriteTo(w io.Writer) (int64, error) {
 	n, _ := w.Write(make([]byte, snapshot.ChunkBytes))
 	return int64(n), f.err
 }

@@ -23,7 +23,7 @@ func (k *Keeper) readPart(m paxos.ReadPart) ([]paxos.Message, error) {
 		return k.readOffer(m)
 	}
 	part, err := k.partFor(m.Ask)
-	if notWhole(err) != "" {
+	if rejectionReason(err) != "" {
 		// A newer root may not need the damaged file. Otherwise the receiver must ask another learner.
 		if part, err = (paxos.SnapshotPart{}), nil; m.Ask.Slot != k.offered().slot {
 			part, err = k.partFor(paxos.SnapshotAsk{})
@@ -67,7 +67,7 @@ func (k *Keeper) readAt(name string, offset, n int64) ([]byte, error) {
 
 // incoming is a snapshot being received. Its file reaches the full size only when the last byte is written.
 type incoming struct {
-	which
+	fileID
 	file     wal.File // nil after a restart, until the first part arrives
 	next     int64    // all bytes before this offset are written
 	unsynced int64
@@ -85,21 +85,21 @@ func (i *incoming) name() string { return i.incomingName() }
 func (k *Keeper) writePart(m paxos.WritePart) ([]paxos.Message, error) {
 	answers, err := k.takePart(m)
 	if wal.NoSpace(err) && k.incoming != nil {
-		return refused(m, err.Error()), cmp.Or(k.throwAway(), k.dropFiles(m.Part.Slot))
+		return refused(m, err.Error()), cmp.Or(k.discardIncoming(), k.dropFiles(m.Part.Slot))
 	}
-	if why := notWhole(err); why != "" && k.incoming != nil {
-		return refused(m, why), k.throwAway()
+	if why := rejectionReason(err); why != "" && k.incoming != nil {
+		return refused(m, why), k.discardIncoming()
 	}
 	return answers, err
 }
 
 func (k *Keeper) takePart(m paxos.WritePart) ([]paxos.Message, error) {
 	p := m.Part
-	w := which{p.Slot, int64(p.Size), p.Digest}
+	w := fileID{p.Slot, int64(p.Size), p.Digest}
 	if why := k.refuse(w); why != "" {
 		return refused(m, why), nil
 	}
-	if k.incoming == nil || k.incoming.which != w {
+	if k.incoming == nil || k.incoming.fileID != w {
 		if refusal, err := k.checkRoom(m, w.size); refusal != nil || err != nil {
 			return refusal, err
 		}
@@ -117,7 +117,7 @@ func (k *Keeper) takePart(m paxos.WritePart) ([]paxos.Message, error) {
 	if uint64(len(p.Bytes)) > uint64(p.Size-min(p.Offset, p.Size)) {
 		why := fmt.Sprintf("a part of %d bytes at offset %d is outside a snapshot of %d bytes",
 			len(p.Bytes), p.Offset, p.Size)
-		return refused(m, why), k.throwAway()
+		return refused(m, why), k.discardIncoming()
 	}
 	if int64(p.Offset) == i.next && len(p.Bytes) > 0 {
 		if err := i.write(p.Bytes); err != nil {
@@ -154,29 +154,29 @@ func refused(m paxos.WritePart, why string) []paxos.Message {
 }
 
 // refuse returns the reason to reject snapshot w regardless of its content, or "" if there is none.
-func (k *Keeper) refuse(w which) string {
+func (k *Keeper) refuse(w fileID) string {
 	last := k.newest()
 	switch {
 	case w.slot == 0:
 		return "it has no snapshot"
 	case w.slot <= last:
 		return fmt.Sprintf("it is of slot %d, and this learner already has slot %d", w.slot, last)
-	case w.size < smallest || w.size > MaxBytes:
-		return fmt.Sprintf("a snapshot has %d to %d bytes, not %d", smallest, int64(MaxBytes), uint64(w.size))
+	case w.size < minFileBytes || w.size > MaxBytes:
+		return fmt.Sprintf("a snapshot has %d to %d bytes, not %d", minFileBytes, int64(MaxBytes), uint64(w.size))
 	}
 	return ""
 }
 
 // begin makes w the current transfer. A new transfer starts at offset 0. A transfer left by an earlier process resumes
 // after its last intact chunk.
-func (k *Keeper) begin(w which) error {
-	if k.incoming != nil && k.incoming.which != w {
-		if err := k.throwAway(); err != nil {
+func (k *Keeper) begin(w fileID) error {
+	if k.incoming != nil && k.incoming.fileID != w {
+		if err := k.discardIncoming(); err != nil {
 			return err
 		}
 	}
 	if k.incoming == nil {
-		k.incoming = &incoming{which: w, sync: int64(k.opts.Sizes.Sync)}
+		k.incoming = &incoming{fileID: w, sync: int64(k.opts.Sizes.Sync)}
 		file, err := k.opts.FS.Create(k.path(w.incomingName()))
 		if err != nil {
 			return err
@@ -192,24 +192,24 @@ func (k *Keeper) begin(w which) error {
 		return err
 	}
 	k.incoming.file = file
-	return k.incoming.resume(k.path(w.incomingName()), k.breathe)
+	return k.incoming.resume(k.path(w.incomingName()), k.betweenSteps)
 }
 
 // resume finds the intact prefix that an earlier process received, and writes it again unchanged. That process may have
 // exited after a failed sync, and the kernel then marks pages clean that never reached the disk. Package
 // internal/disk/wal rewrites its last batch for the same reason.
-func (i *incoming) resume(name string, breathe func() error) error {
+func (i *incoming) resume(name string, betweenSteps func() error) error {
 	s, err := sourceOf(i.file, name, sha256.New())
 	for err == nil {
-		if err = i.again(s.at); err == nil {
-			err = breathe()
+		if err = i.rewriteUpTo(s.at); err == nil {
+			err = betweenSteps()
 		}
 		if err == nil {
 			_, err = s.next()
 		}
 	}
 	if errors.Is(err, io.EOF) {
-		return i.again(s.at)
+		return i.rewriteUpTo(s.at)
 	}
 	if errors.As(err, new(*DamageError)) || errors.As(err, new(*UnknownError)) {
 		return nil // the rest is requested again
@@ -217,7 +217,7 @@ func (i *incoming) resume(name string, breathe func() error) error {
 	return err
 }
 
-func (i *incoming) again(to int64) error {
+func (i *incoming) rewriteUpTo(to int64) error {
 	b := make([]byte, to-i.next)
 	if got, err := i.file.ReadAt(b, i.next); got < len(b) {
 		return errors.Join(io.ErrUnexpectedEOF, err)
@@ -239,8 +239,8 @@ func (i *incoming) write(b []byte) error {
 	return i.file.Sync()
 }
 
-// throwAway abandons the current transfer and removes its file.
-func (k *Keeper) throwAway() error {
+// discardIncoming abandons the current transfer and removes its file.
+func (k *Keeper) discardIncoming() error {
 	name := k.incoming.name()
 	err := k.Close()
 	k.incoming = nil
@@ -259,7 +259,7 @@ func (k *Keeper) complete(m paxos.WritePart) ([]paxos.Message, error) {
 		return nil, err
 	}
 	failpoint.Hit("transfer-after-sync")
-	if err := k.examine(i); err != nil {
+	if err := k.verifyIncoming(i); err != nil {
 		return nil, err
 	}
 	if i.files != nil {
@@ -267,13 +267,13 @@ func (k *Keeper) complete(m paxos.WritePart) ([]paxos.Message, error) {
 	}
 	state, err := load(i.file, k.path(i.name()), k.opts.Decode)
 	if err == nil {
-		err = k.keepIncoming(keptFile{which: i.which, incomparable: isIncomparable(state)}, state)
+		err = k.keepIncoming(keptFile{fileID: i.fileID, incomparable: isIncomparable(state)}, state)
 	}
 	if err != nil {
 		return nil, err
 	}
 	k.setSource(state, wholeName(i.slot))
-	return k.taken(m, state)
+	return k.finishTransfer(m, state)
 }
 
 // keepIncoming gives the incoming file its final name.
@@ -287,8 +287,8 @@ func (k *Keeper) keepIncoming(w keptFile, state paxos.State) error {
 	return k.keep(i.name(), w, i.cluster, func() { failpoint.Hit("transfer-before-dir-sync") })
 }
 
-// taken returns the replies to the last part of a transfer.
-func (k *Keeper) taken(m paxos.WritePart, state paxos.State) ([]paxos.Message, error) {
+// finishTransfer returns the replies to the last part of a transfer.
+func (k *Keeper) finishTransfer(m paxos.WritePart, state paxos.State) ([]paxos.Message, error) {
 	failpoint.Hit("transfer-after-dir-sync")
 	k.stats.taken.Add(1)
 	k.ballast.stored = storedBytes(state)
@@ -296,14 +296,14 @@ func (k *Keeper) taken(m paxos.WritePart, state paxos.State) ([]paxos.Message, e
 	return []paxos.Message{k.saved(), paxos.PartWritten{From: m.From, Slot: m.Part.Slot, State: state}}, k.prune()
 }
 
-// examine verifies a received file.
-func (k *Keeper) examine(i *incoming) error {
+// verifyIncoming verifies a received file.
+func (k *Keeper) verifyIncoming(i *incoming) error {
 	name := k.path(i.name())
-	h, w, err := verify(i.file, name, k.breathe)
+	h, w, err := verify(i.file, name, k.betweenSteps)
 	if err != nil {
 		return err
 	}
-	if w != i.which {
+	if w != i.fileID {
 		return &DamageError{File: name, Reason: "it is not the snapshot that its parts announced"}
 	}
 	if err := checkHeader(name, h, k.opts.Cluster); err != nil {
@@ -314,10 +314,10 @@ func (k *Keeper) examine(i *incoming) error {
 	return err
 }
 
-// notWhole returns the reason to reject a received snapshot if it is damaged or foreign, and "" otherwise. A disk error
-// or an *UnknownError must stop the process instead. An intact snapshot that this release cannot read comes from a
-// newer release, and fetching it again and again would hide the problem.
-func notWhole(err error) string {
+// rejectionReason returns the reason to reject a received snapshot if it is damaged or foreign, and "" otherwise. A
+// disk error or an *UnknownError must stop the process instead. An intact snapshot that this release cannot read comes
+// from a newer release, and fetching it again and again would hide the problem.
+func rejectionReason(err error) string {
 	if errors.As(err, new(*DamageError)) || errors.As(err, new(*ForeignError)) {
 		return err.Error()
 	}

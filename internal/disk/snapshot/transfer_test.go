@@ -15,8 +15,8 @@ import (
 
 const transferSize = 2*snapshot.ChunkBytes + 123
 
-// giver is another learner's keeper with snapshots of these slots.
-func giver(t testing.TB, size int, slots ...paxos.Slot) *snapshot.Keeper {
+// sourceKeeper returns another learner's keeper, with snapshots of these slots.
+func sourceKeeper(t testing.TB, size int, slots ...paxos.Slot) *snapshot.Keeper {
 	t.Helper()
 	k, _ := open(t, memfs.NewWith(dir))
 	for _, slot := range slots {
@@ -25,8 +25,8 @@ func giver(t testing.TB, size int, slots ...paxos.Slot) *snapshot.Keeper {
 	return k
 }
 
-// fetch brings a snapshot from one keeper to the other, from next on, at most so
-// many parts; it gives what the last of them was answered with.
+// fetch transfers at most the given number of parts between two keepers, from the offset next on. It returns the
+// replies to the last part.
 func fetch(t testing.TB, from, to *snapshot.Keeper, slot paxos.Slot, next paxos.Number, parts int) (w paxos.PartWritten, s paxos.SnapshotSaved) {
 	t.Helper()
 	for ; parts > 0 && w.State == nil && w.Damaged == ""; parts-- {
@@ -37,8 +37,8 @@ func fetch(t testing.TB, from, to *snapshot.Keeper, slot paxos.Slot, next paxos.
 	return w, s
 }
 
-func TestASnapshotIsTakenFromAnotherLearner(t *testing.T) {
-	from, disk := giver(t, transferSize, 10, 20), memfs.NewWith(dir)
+func TestTransferCopiesSnapshot(t *testing.T) {
+	from, disk := sourceKeeper(t, transferSize, 10, 20), memfs.NewWith(dir)
 	to, _ := open(t, disk)
 	w, saved := fetch(t, from, to, 0, 0, 99)
 	if !same(w.State, stateAt(20, transferSize)) || w.Next != 0 || saved.Slot != 20 || saved.Previous != 0 || saved.Digest != part(t, from, 0, 0).Digest {
@@ -49,19 +49,19 @@ func TestASnapshotIsTakenFromAnotherLearner(t *testing.T) {
 	if found.Kept != saved || !same(found.State, stateAt(20, transferSize)) || len(disk.Files()) != 1 {
 		t.Fatalf("found %+v in %q", found.Kept, disk.Files())
 	}
-	// What was taken can be given.
+	// A received snapshot can be sent on.
 	third, _ := open(t, memfs.NewWith(dir))
 	if w, _ := fetch(t, to, third, 20, 0, 99); !same(w.State, stateAt(20, transferSize)) {
 		t.Fatalf("handed on: %q", w.Damaged)
 	}
 }
 
-func TestPartsAreThoseOfTheSlotThatWasAskedForOrOfTheNewest(t *testing.T) {
+func TestReadPartServesRequestedOrNewestSlot(t *testing.T) {
 	empty, _ := open(t, memfs.NewWith(dir))
 	if p := part(t, empty, 0, 0); p.Slot != 0 || p.Size != 0 || p.Bytes != nil {
 		t.Fatalf("from nothing: %+v", p)
 	}
-	from := giver(t, transferSize, 10, 20, 30)
+	from := sourceKeeper(t, transferSize, 10, 20, 30)
 	for _, c := range []struct {
 		slot, want     paxos.Slot
 		offset, wantAt paxos.Number
@@ -82,8 +82,8 @@ func TestPartsAreThoseOfTheSlotThatWasAskedForOrOfTheNewest(t *testing.T) {
 	}
 }
 
-func TestATransferGoesOnFromAnotherLearnerAfterARestart(t *testing.T) {
-	first, second := giver(t, transferSize, 20), giver(t, transferSize, 10, 20)
+func TestTransferResumesFromAnotherLearnerAfterRestart(t *testing.T) {
+	first, second := sourceKeeper(t, transferSize, 20), sourceKeeper(t, transferSize, 10, 20)
 	for parts := 1; parts <= 2; parts++ {
 		for name, end := range map[string]func(*memfs.Disk){
 			"killed": (*memfs.Disk).Kill, "crash that keeps all": func(d *memfs.Disk) { d.Crash(memfs.Keep) }, "crash that keeps nothing": func(d *memfs.Disk) { d.Crash(memfs.Lose) },
@@ -96,7 +96,7 @@ func TestATransferGoesOnFromAnotherLearnerAfterARestart(t *testing.T) {
 			if found.State != nil {
 				t.Fatal("half a snapshot was loaded")
 			}
-			// It asks for the beginning and is told where to go on.
+			// The first part is sent again, and the reply has the offset at which to resume.
 			w, _ := fetch(t, second, to, 20, 0, 1)
 			if kept := name != "crash that keeps nothing"; kept && (w.Next+snapshot.ChunkBytes < before.Next || w.Next == 0) {
 				t.Fatalf("%s after %d parts: it goes on at %d, not near %d", name, parts, w.Next, before.Next)
@@ -112,8 +112,8 @@ func TestATransferGoesOnFromAnotherLearnerAfterARestart(t *testing.T) {
 	}
 }
 
-func TestADamagedPartIsAskedForAgainAfterARestart(t *testing.T) {
-	from, disk := giver(t, transferSize, 20), memfs.NewWith(dir)
+func TestTransferRequestsDamagedPartAgainAfterRestart(t *testing.T) {
+	from, disk := sourceKeeper(t, transferSize, 20), memfs.NewWith(dir)
 	to, _ := open(t, disk)
 	mustWrite(t, to, part(t, from, 20, 0))
 	p := part(t, from, 20, snapshot.PartBytes)
@@ -130,11 +130,10 @@ func TestADamagedPartIsAskedForAgainAfterARestart(t *testing.T) {
 	}
 }
 
-// After a failed sync the system shows what was written, and no later sync
-// writes it (see memfs): what a process finds of an earlier one's transfer may
-// not be on the disk.
-func TestWhatAFailedSyncLeftIsWrittenAgain(t *testing.T) {
-	from, disk := giver(t, 5000, 20), memfs.NewWith(dir)
+// After a failed sync, reads return the written bytes, but no later sync writes them (see memfs). So the part of a
+// transfer that an earlier process left may not be on the disk.
+func TestTransferRewritesDataAfterFailedSync(t *testing.T) {
+	from, disk := sourceKeeper(t, 5000, 20), memfs.NewWith(dir)
 	to, _ := open(t, disk)
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
 		if op.Kind == memfs.SyncOp {
@@ -157,8 +156,8 @@ func TestWhatAFailedSyncLeftIsWrittenAgain(t *testing.T) {
 	}
 }
 
-func TestPartsOutOfOrderAreToldWhereToGoOn(t *testing.T) {
-	from := giver(t, transferSize, 20)
+func TestTransferAnswersMisplacedPartWithNextOffset(t *testing.T) {
+	from := sourceKeeper(t, transferSize, 20)
 	to, _ := open(t, memfs.NewWith(dir))
 	if w, _ := mustWrite(t, to, part(t, from, 20, snapshot.PartBytes)); w.Next != 0 || w.Damaged != "" {
 		t.Fatalf("it begins in the middle: %+v", w)
@@ -174,8 +173,8 @@ func TestPartsOutOfOrderAreToldWhereToGoOn(t *testing.T) {
 	}
 }
 
-func TestAnotherSnapshotBeginsAnew(t *testing.T) {
-	first, second, disk := giver(t, transferSize, 20), giver(t, transferSize, 30), memfs.NewWith(dir)
+func TestTransferRestartsForAnotherSnapshot(t *testing.T) {
+	first, second, disk := sourceKeeper(t, transferSize, 20), sourceKeeper(t, transferSize, 30), memfs.NewWith(dir)
 	to, _ := open(t, disk)
 	fetch(t, first, to, 20, 0, 2)
 	if w, _ := mustWrite(t, to, part(t, second, 30, snapshot.PartBytes)); w.Next != 0 || len(files(disk, ".incoming")) != 1 {
@@ -186,8 +185,8 @@ func TestAnotherSnapshotBeginsAnew(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeASnapshotIsRefusedAtOnce(t *testing.T) {
-	from := giver(t, 500, 20)
+func TestTransferRefusesInvalidParts(t *testing.T) {
+	from := sourceKeeper(t, 500, 20)
 	whole := part(t, from, 20, 0)
 	for want, change := range map[string]func(*paxos.SnapshotPart){
 		"has 112 to 1099511627776 bytes": func(p *paxos.SnapshotPart) { p.Size = 1<<40 + 1 },
@@ -220,7 +219,7 @@ func TestWhatCannotBeASnapshotIsRefusedAtOnce(t *testing.T) {
 	}
 }
 
-func TestASnapshotOfAnotherClusterIsThrownAwayAndOneOfAnotherConfigurationIsNot(t *testing.T) {
+func TestTransferChecksClusterButNotConfiguration(t *testing.T) {
 	for _, of := range []paxos.ClusterID{{9}, cluster} {
 		o := options(memfs.NewWith(dir))
 		o.Cluster = of
@@ -237,15 +236,14 @@ func TestASnapshotOfAnotherClusterIsThrownAwayAndOneOfAnotherConfigurationIsNot(
 	}
 }
 
-// TestASnapshotThatIsNotUnderstoodEndsTheNode: others know more than this
-// version, and to go on without that would be to skip it.
-func TestASnapshotThatIsNotUnderstoodEndsTheNode(t *testing.T) {
+// An unreadable snapshot comes from a newer release. To continue without it would skip its data.
+func TestTransferOfUnreadableSnapshotIsFatal(t *testing.T) {
 	from, _ := open(t, memfs.NewWith(dir))
 	_, err := from.Do(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: toy{applied: 21, body: []byte("unreadable")}})
 	testutil.Must(t, err)
 	disk := memfs.NewWith(dir)
 	p := part(t, from, 0, 0)
-	// So does a node that is started again with it on its disk.
+	// A restarted node that has the file on its disk must fail too.
 	for range 2 {
 		to, _ := open(t, disk)
 		var unknown *snapshot.UnknownError
@@ -256,8 +254,8 @@ func TestASnapshotThatIsNotUnderstoodEndsTheNode(t *testing.T) {
 	}
 }
 
-func TestAnOlderTransferIsForgottenWhenANewerSnapshotIsSaved(t *testing.T) {
-	from, disk := giver(t, transferSize, 20), memfs.NewWith(dir)
+func TestSaveDiscardsOlderTransfer(t *testing.T) {
+	from, disk := sourceKeeper(t, transferSize, 20), memfs.NewWith(dir)
 	to, _ := open(t, disk)
 	fetch(t, from, to, 20, 0, 2)
 	mustSave(t, to, stateAt(25, 100))
@@ -266,7 +264,7 @@ func TestAnOlderTransferIsForgottenWhenANewerSnapshotIsSaved(t *testing.T) {
 	}
 }
 
-// transfer opens the disk and takes the rest of a snapshot.
+// transfer opens the disk, and writes the parts of a snapshot.
 func transfer(disk *memfs.Disk, parts []paxos.SnapshotPart) error {
 	to, _, err := snapshot.Open(options(disk))
 	if err != nil {
@@ -284,8 +282,8 @@ func transfer(disk *memfs.Disk, parts []paxos.SnapshotPart) error {
 	return nil
 }
 
-func TestACrashAtAnyOperationOfATransferLosesNothingThatWasThere(t *testing.T) {
-	from := giver(t, 5000, 30)
+func TestCrashDuringTransferLosesNoSnapshot(t *testing.T) {
+	from := sourceKeeper(t, 5000, 30)
 	whole := part(t, from, 30, 0)
 	var parts []paxos.SnapshotPart
 	for at := 0; at < len(whole.Bytes); at += 1800 {
@@ -300,7 +298,7 @@ func TestACrashAtAnyOperationOfATransferLosesNothingThatWasThere(t *testing.T) {
 			k, _ := open(t, disk)
 			mustSave(t, k, stateAt(10, 900))
 			mustSave(t, k, stateAt(20, 900))
-			cut(disk, n)
+			failFrom(disk, n)
 			err := transfer(disk, parts)
 			if err == nil {
 				break

@@ -18,11 +18,11 @@ const syncBytes = 4 << 20
 
 // syncedFile writes a file sequentially and syncs it at intervals.
 type syncedFile struct {
-	file       wal.File
-	at         int64
-	unsynced   int64
-	handedOver int64 // the disk was told to write the bytes before this offset
-	sync       int64 // bytes between two syncs
+	file        wal.File
+	at          int64
+	unsynced    int64
+	writtenBack int64 // writeback was started for the bytes before this offset
+	sync        int64 // bytes between two syncs
 }
 
 // NewSyncingWriter returns a writer of an empty file, which syncs at intervals. The caller must sync at the end.
@@ -37,7 +37,7 @@ func (f *syncedFile) Write(b []byte) (int, error) {
 	if f.unsynced += int64(n); f.unsynced < f.sync {
 		return n, f.writeBack()
 	}
-	f.unsynced, f.handedOver = 0, f.at
+	f.unsynced, f.writtenBack = 0, f.at
 	if err := f.file.Sync(); err != nil {
 		return n, err
 	}
@@ -45,34 +45,34 @@ func (f *syncedFile) Write(b []byte) (int, error) {
 	return n, wal.Forget(f.file)
 }
 
-// writeBack hands a step of bytes to the disk, so that the next sync finds little to write.
+// writeBack starts to write each pace.StepBytes to the disk, so that the next sync finds little to write.
 func (f *syncedFile) writeBack() error {
-	from := f.handedOver
+	from := f.writtenBack
 	if f.at-from < pace.StepBytes {
 		return nil
 	}
-	f.handedOver = f.at
+	f.writtenBack = f.at
 	return wal.WriteBack(f.file, from, f.at-from)
 }
 
 // sink splits the bytes of a state into chunks. It holds one chunk in memory.
 type sink struct {
-	to      io.Writer
-	at      int64
-	index   uint64
-	sum     hash.Hash
-	heads   uint32 // checksum over the length and CRC of every chunk
-	chunk   []byte // room for the length and CRC, then the payload so far
-	breathe func() error
+	to           io.Writer
+	at           int64
+	index        uint64
+	sum          hash.Hash
+	heads        uint32 // checksum over the length and CRC of every chunk
+	chunk        []byte // room for the length and CRC, then the payload so far
+	betweenSteps func() error
 }
 
 // newSink writes the header. chunk is the payload size of a full chunk, in bytes.
 func newSink(to io.Writer, h Header, chunk int) (*sink, error) {
 	s := &sink{
-		to:      to,
-		sum:     sha256.New(),
-		chunk:   make([]byte, chunkHeadBytes, chunkHeadBytes+chunk),
-		breathe: func() error { return nil },
+		to:           to,
+		sum:          sha256.New(),
+		chunk:        make([]byte, chunkHeadBytes, chunkHeadBytes+chunk),
+		betweenSteps: func() error { return nil },
 	}
 	return s, s.put(h.encode())
 }
@@ -91,7 +91,7 @@ func (s *sink) Write(p []byte) (written int, err error) {
 		n := min(len(p), cap(s.chunk)-len(s.chunk))
 		s.chunk = append(s.chunk, p[:n]...)
 		p, written = p[n:], written+n
-		if err := s.breathe(); err != nil {
+		if err := s.betweenSteps(); err != nil {
 			return written, err
 		}
 		if len(s.chunk) == cap(s.chunk) {
@@ -116,7 +116,7 @@ func (s *sink) flush() error {
 	failpoint.Hit("snapshot-after-chunk")
 	s.index++
 	s.chunk = s.chunk[:chunkHeadBytes]
-	return s.breathe()
+	return s.betweenSteps()
 }
 
 // finish writes the last chunk and the trailer, and returns the digest.
