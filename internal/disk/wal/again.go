@@ -23,7 +23,7 @@ func (j *Journal) Read(at Position, visit func(kind byte, payload []byte)) error
 }
 
 func (j *Journal) read(at Position, visit func(kind byte, payload []byte)) error {
-	r := &j.again
+	r := &j.reader
 	if r.seg == nil || r.seg.number != at.Segment {
 		r.close()
 		seg, err := openSegment(j.fs, j.dir, at.Segment, j.bind)
@@ -33,14 +33,14 @@ func (j *Journal) read(at Position, visit func(kind byte, payload []byte)) error
 		r.seg, r.seed, r.synced = seg, j.bind.seed(), 0
 	}
 	if r.synced < at.Batch {
-		r.piece.reset(r.seg)
+		r.window.reset(r.seg)
 		r.synced = j.synced.Batch
 	}
-	return r.one(at, visit)
+	return r.readBatch(at, visit)
 }
 
-func (r *reader) one(at Position, visit func(kind byte, payload []byte)) error {
-	sector, err := r.piece.sector(at.Offset)
+func (r *reader) readBatch(at Position, visit func(kind byte, payload []byte)) error {
+	sector, err := r.window.sector(at.Offset)
 	if err != nil {
 		return err
 	}

@@ -9,33 +9,34 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func again(j *wal.Journal, at wal.Position) (got []string, err error) {
+func readBatch(j *wal.Journal, at wal.Position) (got []string, err error) {
 	err = j.Read(at, func(kind byte, payload []byte) { got = append(got, record(kind, payload)) })
 	return got, err
 }
 
-func TestABatchIsReadAgain(t *testing.T) {
+func TestReadReturnsSyncedBatch(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	j, _ := mustOpen(t, disk, small(true))
 	want := map[wal.Position][]string{}
 	for n := range 9 {
 		all := put(t, j, 40*n, 200, 0)
 		want[j.Position()] = all
-		got, err := again(j, j.Position()) // beside what was read of its segment before
+		got, err := readBatch(j, j.Position()) // the reader has buffered older bytes of this segment
 		testutil.Must(t, err)
 		same(t, got, all)
 	}
 	check := func(j *wal.Journal) {
 		t.Helper()
 		for at, records := range want {
-			got, err := again(j, at)
+			got, err := readBatch(j, at)
 			testutil.Must(t, err)
 			same(t, got, records)
 		}
 	}
 	check(j)
 	testutil.Must(t, j.Close())
-	if _, err := again(j, wal.Position{Segment: 1, Batch: 1, Offset: wal.SectorBytes}); !errors.Is(err, wal.ErrClosed) {
+	start := wal.Position{Segment: 1, Batch: 1, Offset: wal.SectorBytes}
+	if _, err := readBatch(j, start); !errors.Is(err, wal.ErrClosed) {
 		t.Errorf("a closed journal reads: %v", err)
 	}
 	opts := small(false)
@@ -60,11 +61,11 @@ func TestABatchIsReadAgain(t *testing.T) {
 			first = at
 		}
 	}
-	// A segment that is held open for the next question is dropped as any other.
-	_, err := again(j, first)
+	// A segment that the reader holds open is dropped like any other.
+	_, err := readBatch(j, first)
 	testutil.Must(t, err)
 	testutil.Must(t, j.DropBefore(last.Segment))
-	if _, err := again(j, first); err == nil {
+	if _, err := readBatch(j, first); err == nil {
 		t.Error("a batch is read of a segment that was dropped")
 	}
 }
@@ -75,7 +76,7 @@ func TestLargeBatchesAreReadAgainBetweenWrites(t *testing.T) {
 	want := map[wal.Position][]string{}
 	check := func() {
 		for at, records := range want {
-			got, err := again(j, at)
+			got, err := readBatch(j, at)
 			testutil.Must(t, err)
 			same(t, got, records)
 		}
@@ -90,8 +91,8 @@ func TestLargeBatchesAreReadAgainBetweenWrites(t *testing.T) {
 	}
 }
 
-// What has changed on the disk since it was written is not given as what it was.
-func TestAChangedBatchIsNotReadAgain(t *testing.T) {
+// Read must not return a batch that has changed on the disk.
+func TestReadDetectsChangedBatch(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	j, _ := mustOpen(t, disk, small(true))
 	put(t, j, 700)
@@ -111,7 +112,7 @@ func TestAChangedBatchIsNotReadAgain(t *testing.T) {
 		j, _ := mustOpen(t, disk, small(false))
 		flip(offset)
 		var damage *wal.DamageError
-		if _, err := again(j, at); !errors.As(err, &damage) {
+		if _, err := readBatch(j, at); !errors.As(err, &damage) {
 			t.Fatalf("byte %d has changed: %v", offset-at.Offset, err)
 		}
 		flip(offset)
@@ -124,7 +125,7 @@ func TestAChangedBatchIsNotReadAgain(t *testing.T) {
 	j, _ = mustOpen(t, disk, small(false))
 	other := at
 	other.Batch++
-	if _, err := again(j, other); err == nil {
+	if _, err := readBatch(j, other); err == nil {
 		t.Error("a batch passes for another")
 	}
 }

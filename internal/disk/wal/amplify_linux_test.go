@@ -11,7 +11,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// writtenBytes is what this process has made the file systems write.
+// writtenBytes returns the bytes that this process has caused to be written to disks.
 func writtenBytes(t *testing.T) int { return ioBytes(t, "write_bytes") }
 
 func ioBytes(t *testing.T, which string) (n int) {
@@ -25,7 +25,7 @@ func ioBytes(t *testing.T, which string) (n int) {
 	return n
 }
 
-// forgetAll leaves a directory's files on the disk alone, as a reboot does.
+// forgetAll evicts a directory's files from the page cache, as a reboot does.
 func forgetAll(t *testing.T, dir string) {
 	t.Helper()
 	files, err := wal.OS().ReadDir(dir)
@@ -49,16 +49,15 @@ func dirOnDisk(t *testing.T) string {
 	return dir
 }
 
-// TestASmallBatchMakesTheSystemWriteLittle: of a new segment, and of one that
-// was read at the start.
-func TestASmallBatchMakesTheSystemWriteLittle(t *testing.T) {
+// That must hold for a new segment, and for one that Open has read.
+func TestSmallBatchCausesSmallDiskWrite(t *testing.T) {
 	dir := dirOnDisk(t)
 	opts := wal.Options{Create: true, AllowUnsafeFS: true, SegmentBytes: 4 << 20, Inline: true}
 	const batches = 64
 	for _, when := range []string{"new", "opened again"} {
 		j, err := wal.Open(wal.OS(), filepath.Join(dir, "journal"), bind, opts, func(byte, []byte) error { return nil })
 		testutil.Must(t, err)
-		j.Append(1, body(1, 1<<20)) // to where the system's pieces are large
+		j.Append(1, body(1, 1<<20)) // advance to where the kernel uses large folios
 		testutil.Must(t, j.Sync())
 		before := writtenBytes(t)
 		for range batches {
@@ -74,8 +73,8 @@ func TestASmallBatchMakesTheSystemWriteLittle(t *testing.T) {
 	}
 }
 
-// TestABatchMakesTheSystemReadNothing: each ends in a page that is not in memory.
-func TestABatchMakesTheSystemReadNothing(t *testing.T) {
+// Each batch ends in a page that is not cached, which the kernel would read if the batch were not padded.
+func TestSyncCausesNoDiskRead(t *testing.T) {
 	dir := dirOnDisk(t)
 	j, err := wal.Open(wal.OS(), filepath.Join(dir, "journal"), bind, wal.Options{Create: true, AllowUnsafeFS: true, SegmentBytes: 4 << 20, Inline: true}, func(byte, []byte) error { return nil })
 	testutil.Must(t, err)

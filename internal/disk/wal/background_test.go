@@ -13,8 +13,8 @@ func inBackground(create bool) wal.Options {
 	return wal.Options{SegmentBytes: 8 * wal.SectorBytes, Create: create}
 }
 
-// With a goroutine that prepares, the journal is the same, wherever that
-// goroutine is when a batch is written, a segment is full, or Close comes.
+// The journal's content must not depend on how far a background preparation has come when a batch is written, a segment
+// is full, or Close is called.
 func TestPreparationInTheBackground(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	var want []string
@@ -22,7 +22,7 @@ func TestPreparationInTheBackground(t *testing.T) {
 		j, got := mustOpen(t, disk, inBackground(life == 0))
 		same(t, got, want)
 		done := make(chan struct{})
-		go func() { // Stats are for other goroutines.
+		go func() { // Stats is safe for concurrent use
 			defer close(done)
 			for range 100 {
 				_ = j.Stats()
@@ -37,8 +37,8 @@ func TestPreparationInTheBackground(t *testing.T) {
 	}
 }
 
-// A segment that is not ready when it is needed is waited for.
-func TestARollWaitsForThePreparation(t *testing.T) {
+// A roll waits for a segment that is not ready yet.
+func TestRollWaitsForPreparation(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	j, _ := mustOpen(t, disk, inBackground(true))
 	release := make(chan struct{})

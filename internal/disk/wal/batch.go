@@ -6,13 +6,13 @@ import (
 	"sync"
 )
 
-// keptBufferBytes is the capacity of the largest buffer that a journal keeps. A larger one waits in largeBuffers, from
-// which the collector takes it when the load is over.
+// keptBufferBytes is the capacity of the largest buffer that a journal keeps. A larger buffer goes to the pool
+// largeBuffers, from which the garbage collector frees it when the load ends.
 const keptBufferBytes = 1 << 20
 
 var largeBuffers sync.Pool // of *[]byte
 
-// takeBuffer returns an empty buffer for at least need bytes. If it has to make one, that has room for at least wanted.
+// takeBuffer returns an empty buffer for at least need bytes. A new buffer has room for at least wanted bytes.
 func takeBuffer(need, wanted int) []byte {
 	if need > largeBatchBytes { // a batch grows record by record, and each new buffer would be a copy
 		if pooled, ok := largeBuffers.Get().(*[]byte); ok && cap(*pooled) >= need {
@@ -22,7 +22,7 @@ func takeBuffer(need, wanted int) []byte {
 	return make([]byte, 0, max(need, wanted))
 }
 
-// releaseLarge empties a buffer, and gives it up if it is large.
+// releaseLarge returns b emptied. If b is large, it moves b to the pool and returns nil.
 func releaseLarge(b []byte) []byte {
 	if cap(b) > keptBufferBytes {
 		largeBuffers.Put(new(b))

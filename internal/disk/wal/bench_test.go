@@ -31,8 +31,8 @@ func BenchmarkSync(b *testing.B) {
 	}
 }
 
-// BenchmarkPages writes 16 MiB of a file: into pages that the system has to find, or
-// into those that the piece before has just given back.
+// BenchmarkPages writes 16 MiB of a file, either into newly allocated pages, or into pages that the previous write has
+// just freed.
 func BenchmarkPages(b *testing.B) {
 	piece := make([]byte, wal.DefaultSegmentBytes)
 	for _, pages := range []string{"new", "freed"} {

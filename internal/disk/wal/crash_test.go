@@ -14,24 +14,25 @@ import (
 
 var errPower = errors.New("the power is gone")
 
-// life is what a journal's owner does and what it knows of it.
-type life struct {
+// owner uses a journal across crashes, and tracks which records the journal must hold.
+type owner struct {
 	disk    *memfs.Disk
-	created bool     // Open has returned once: from now on there is a journal
-	said    []string // synced: must be there after every crash
-	asked   []string // in a Sync that has not returned: all or nothing
-	dropped int      // of said: may be gone, or not, as whole segments
+	created bool     // Open has succeeded once, so the journal exists
+	synced  []string // must survive every crash
+	pending []string // of an unfinished Sync; all or none must survive
+	dropped int      // the first so many of synced may be gone, in whole segments
 }
 
-// live opens the journal and works on it until it is done or the power goes.
-func (l *life) live(t *testing.T, rounds [][]int) error {
+// run opens the journal, and writes a batch for each round, or drops segments for a nil round. It stops at the first
+// error.
+func (o *owner) run(t *testing.T, rounds [][]int) error {
 	t.Helper()
-	opts := small(!l.created)
+	opts := small(!o.created)
 	var at uint64
 	opts.AtBatch = func(p wal.Position) { at = p.Segment }
-	in := map[uint64]int{} // by segment: how many of said are kept there
+	in := map[uint64]int{} // the number of synced records in each segment
 	var got []string
-	j, err := wal.Open(l.disk, dir, bind, opts, func(kind byte, payload []byte) error {
+	j, err := wal.Open(o.disk, dir, bind, opts, func(kind byte, payload []byte) error {
 		got = append(got, record(kind, payload))
 		in[at]++
 		return nil
@@ -39,14 +40,14 @@ func (l *life) live(t *testing.T, rounds [][]int) error {
 	if err != nil {
 		return err
 	}
-	l.check(t, got)
-	l.created = true
+	o.check(t, got)
+	o.created = true
 	for _, sizes := range rounds {
 		if sizes == nil {
 			drop := j.Position().Segment
 			for number, n := range in {
 				if number < drop {
-					l.dropped += n
+					o.dropped += n
 				}
 			}
 			if err := j.DropBefore(drop); err != nil {
@@ -55,47 +56,47 @@ func (l *life) live(t *testing.T, rounds [][]int) error {
 			continue
 		}
 		for i, n := range sizes {
-			kind, payload := byte(i), body(len(l.said)+i, n)
+			kind, payload := byte(i), body(len(o.synced)+i, n)
 			j.Append(kind, payload)
-			l.asked = append(l.asked, record(kind, payload))
+			o.pending = append(o.pending, record(kind, payload))
 		}
 		if err := j.Sync(); err != nil {
 			return err
 		}
-		in[j.Position().Segment] += len(l.asked)
-		l.said, l.asked = append(l.said, l.asked...), nil
+		in[j.Position().Segment] += len(o.pending)
+		o.synced, o.pending = append(o.synced, o.pending...), nil
 	}
 	return j.Close()
 }
 
-// check demands that a journal holds all that was said, that what was asked is
-// there wholly or not at all, and nothing else; then it holds its owner to it.
-func (l *life) check(t *testing.T, got []string) {
+// check verifies that a journal holds all synced records, all or none of the pending records, and nothing else. From
+// then on, the records that it found count as synced.
+func (o *owner) check(t *testing.T, got []string) {
 	t.Helper()
-	for start := 0; start <= l.dropped; start++ {
-		if slices.Equal(got, l.said[start:]) {
-			l.said, l.asked, l.dropped = got, nil, 0
+	for start := 0; start <= o.dropped; start++ {
+		if slices.Equal(got, o.synced[start:]) {
+			o.synced, o.pending, o.dropped = got, nil, 0
 			return
 		}
-		if slices.Equal(got, slices.Concat(l.said[start:], l.asked)) {
-			l.said, l.asked, l.dropped = got, nil, 0
+		if slices.Equal(got, slices.Concat(o.synced[start:], o.pending)) {
+			o.synced, o.pending, o.dropped = got, nil, 0
 			return
 		}
 	}
 	t.Fatalf("%d records are there; %d were said (the first %d may be dropped), %d asked:\n got %.20q\nsaid %.20q",
-		len(got), len(l.said), l.dropped, len(l.asked), got, l.said)
+		len(got), len(o.synced), o.dropped, len(o.pending), got, o.synced)
 }
 
-// fork gives an independent copy.
-func (l *life) fork() *life {
-	out := *l
-	out.disk = l.disk.Clone()
-	out.said, out.asked = slices.Clone(l.said), slices.Clone(l.asked)
+// fork returns an independent copy.
+func (o *owner) fork() *owner {
+	out := *o
+	out.disk = o.disk.Clone()
+	out.synced, out.pending = slices.Clone(o.synced), slices.Clone(o.pending)
 	return &out
 }
 
-// until takes the power away before the n-th operation from now.
-func until(disk *memfs.Disk, n int) {
+// failFrom simulates a power failure: the n-th operation from now and all later ones fail.
+func failFrom(disk *memfs.Disk, n int) {
 	last := disk.Ops() + n
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
 		if op.N >= last {
@@ -105,8 +106,8 @@ func until(disk *memfs.Disk, n int) {
 	})
 }
 
-// outcomes calls try with a choice for Crash for each of the ways in which the
-// disk may come out of it: all of them if they are few, otherwise some.
+// outcomes calls try with an argument for Crash for each possible outcome of a crash, or for a sample if there are
+// many.
 func outcomes(disk *memfs.Disk, try func(pick func(int) int)) {
 	ways := 1
 	disk.Clone().Crash(func(n int) int { ways = min(ways*n, 1<<20); return 0 })
@@ -125,8 +126,8 @@ func outcomes(disk *memfs.Disk, try func(pick func(int) int)) {
 	}
 }
 
-// The scenarios together contain a creation, batches of one and of several
-// sectors, rolls with and without a link, a segment made to measure, a drop.
+// The scenarios cover the creation, batches of one and of several sectors, rolls with and without a link, a segment
+// that is sized for a large batch, and a drop.
 var scenarios = map[string][][]int{
 	"create, append, roll":                               {{5, 5}, {900}, {1200}, {1200}, {10}},
 	"roll behind the first batch, larger than a segment": {{6*504 - 49}, {10}, {5000}, {7}},
@@ -134,26 +135,26 @@ var scenarios = map[string][][]int{
 	"drop at the roll": {{1500}, {1500}, {1200}, {1300, 150}, nil, {1}},
 }
 
-// operations is how many a scenario takes when nothing happens.
+// operations returns the number of disk operations of a scenario without faults.
 func operations(t *testing.T, rounds [][]int) int {
 	t.Helper()
-	l := &life{disk: memfs.NewWith(dir)}
-	before := l.disk.Ops()
-	testutil.Must(t, l.live(t, rounds))
-	return l.disk.Ops() - before
+	o := &owner{disk: memfs.NewWith(dir)}
+	before := o.disk.Ops()
+	testutil.Must(t, o.run(t, rounds))
+	return o.disk.Ops() - before
 }
 
 func TestCrashAtEveryOperation(t *testing.T) {
 	for name, rounds := range scenarios {
 		t.Run(name, func(t *testing.T) {
 			for n := range operations(t, rounds) {
-				l := &life{disk: memfs.NewWith(dir)}
-				until(l.disk, n+1)
-				if err := l.live(t, rounds); err != nil && !errors.Is(err, errPower) {
+				o := &owner{disk: memfs.NewWith(dir)}
+				failFrom(o.disk, n+1)
+				if err := o.run(t, rounds); err != nil && !errors.Is(err, errPower) {
 					t.Fatalf("operation %d: %v", n, err)
 				}
-				outcomes(l.disk, func(pick func(int) int) {
-					after := l.fork()
+				outcomes(o.disk, func(pick func(int) int) {
+					after := o.fork()
 					after.disk.Crash(pick)
 					recoverAndGoOn(t, after)
 				})
@@ -162,36 +163,36 @@ func TestCrashAtEveryOperation(t *testing.T) {
 	}
 }
 
-func recoverAndGoOn(t *testing.T, l *life) {
+func recoverAndGoOn(t *testing.T, o *owner) {
 	t.Helper()
 	for range 2 {
-		if err := l.live(t, [][]int{{33}, {800}}); err != nil {
+		if err := o.run(t, [][]int{{33}, {800}}); err != nil {
 			t.Fatal(err)
 		}
-		l.disk.Crash(memfs.Lose)
+		o.disk.Crash(memfs.Lose)
 	}
 }
 
-// A process that ends, for whatever reason, leaves pages in memory that may
-// never reach the disk. What the next one has read must not be lost after it.
-func TestWhatOpenHasReplayedIsDurable(t *testing.T) {
+// A process that exits may leave cached pages that never reach the disk. Records that the next process has replayed
+// must survive a later crash.
+func TestReplayedRecordsAreDurable(t *testing.T) {
 	for name, rounds := range scenarios {
 		t.Run(name, func(t *testing.T) {
 			for n := range operations(t, rounds) {
-				l := &life{disk: memfs.NewWith(dir)}
-				failAt(l.disk, n+1)
-				if err := l.live(t, rounds); err != nil && !errors.Is(err, errDisk) {
+				o := &owner{disk: memfs.NewWith(dir)}
+				failAt(o.disk, n+1)
+				if err := o.run(t, rounds); err != nil && !errors.Is(err, errDisk) {
 					t.Fatalf("operation %d: %v", n, err)
 				}
-				l.disk.Kill()
-				// The first owner after it goes on; the second loses the power.
-				j, got, err := read(l.disk, small(!l.created))
+				o.disk.Kill()
+				// The next process opens the journal, and then the power fails.
+				j, got, err := read(o.disk, small(!o.created))
 				testutil.Must(t, err)
-				l.check(t, got)
-				l.created = true
+				o.check(t, got)
+				o.created = true
 				testutil.Must(t, j.Close())
-				outcomes(l.disk, func(pick func(int) int) {
-					after := l.fork()
+				outcomes(o.disk, func(pick func(int) int) {
+					after := o.fork()
 					after.disk.Crash(pick)
 					recoverAndGoOn(t, after)
 				})
@@ -203,9 +204,9 @@ func TestWhatOpenHasReplayedIsDurable(t *testing.T) {
 func TestCrashesAtRandom(t *testing.T) {
 	for seed := range uint64(150) {
 		rng := rand.New(rand.NewPCG(seed, 3))
-		l := &life{disk: memfs.NewWith(dir)}
+		o := &owner{disk: memfs.NewWith(dir)}
 		for range 12 {
-			until(l.disk, 5+rng.IntN(60))
+			failFrom(o.disk, 5+rng.IntN(60))
 			var rounds [][]int
 			for range 1 + rng.IntN(10) {
 				var sizes []int
@@ -217,26 +218,25 @@ func TestCrashesAtRandom(t *testing.T) {
 			if rng.IntN(4) == 0 {
 				rounds = append(rounds, nil)
 			}
-			if err := l.live(t, rounds); err != nil && !errors.Is(err, errPower) {
+			if err := o.run(t, rounds); err != nil && !errors.Is(err, errPower) {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
 			if rng.IntN(3) == 0 {
-				l.disk.Kill()
+				o.disk.Kill()
 			} else {
-				l.disk.Crash(rng.IntN)
+				o.disk.Crash(rng.IntN)
 			}
 		}
 	}
 }
 
-// TestTheOutcomesAreTheOnesMeant keeps the tests above honest: a torn batch
-// must really be among what they try.
-func TestTheOutcomesAreTheOnesMeant(t *testing.T) {
-	l := &life{disk: memfs.NewWith(dir)}
-	testutil.Must(t, l.live(t, [][]int{{1}}))
-	j, _ := mustOpen(t, l.disk, small(false))
+// The tests above depend on outcomes to produce torn batches.
+func TestCrashOutcomesIncludeTornBatches(t *testing.T) {
+	o := &owner{disk: memfs.NewWith(dir)}
+	testutil.Must(t, o.run(t, [][]int{{1}}))
+	j, _ := mustOpen(t, o.disk, small(false))
 	j.Append(1, body(1, 1100))
-	l.disk.Inject(func(op memfs.Op) *memfs.Fault {
+	o.disk.Inject(func(op memfs.Op) *memfs.Fault {
 		if op.Kind == memfs.SyncDataOp {
 			return &memfs.Fault{Err: errPower}
 		}
@@ -246,8 +246,8 @@ func TestTheOutcomesAreTheOnesMeant(t *testing.T) {
 		t.Fatal(err)
 	}
 	found := map[string]int{}
-	outcomes(l.disk, func(pick func(int) int) {
-		disk := l.disk.Clone()
+	outcomes(o.disk, func(pick func(int) int) {
+		disk := o.disk.Clone()
 		disk.Crash(pick)
 		before := imageOf(t, disk)[segment(1)]
 		_, got := mustOpen(t, disk, small(false))

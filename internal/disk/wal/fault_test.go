@@ -25,9 +25,8 @@ func failAt(disk *memfs.Disk, n int) {
 	})
 }
 
-// Whichever operation fails first, the journal says so from then on and leaves
-// the disk alone.
-func TestTheFirstFailureIsFinal(t *testing.T) {
+// Whichever operation fails first, the journal returns that error from then on, and never uses the disk again.
+func TestFirstFailureIsFinal(t *testing.T) {
 	kinds := map[memfs.Kind]bool{}
 	disk := memfs.NewWith(dir)
 	j, _ := mustOpen(t, disk, small(true))
@@ -48,7 +47,7 @@ func TestTheFirstFailureIsFinal(t *testing.T) {
 		})
 		err := work(j)
 		if err == nil && n > total-6 {
-			continue // The segment after the last, which nobody has asked for.
+			continue // it failed in the preparation of a segment that was never needed
 		}
 		kinds[kind] = true
 		ops := disk.Ops()
@@ -76,8 +75,7 @@ func TestTheFirstFailureIsFinal(t *testing.T) {
 	}
 }
 
-// work makes a journal do everything that it can do to a disk. A preparation
-// that fails shows at the roll, so it ends with one.
+// work makes a journal use every kind of disk operation. It ends with a roll, which reveals a failed preparation.
 func work(j *wal.Journal) error {
 	for _, n := range []int{10, 1400, 1400, 6000, 10} {
 		j.Append(1, body(n, n))
@@ -92,9 +90,8 @@ func work(j *wal.Journal) error {
 	return j.Sync()
 }
 
-// A preparation that failed ends the journal at the next Sync, although
-// nothing rests on its segment yet. It is not tried again.
-func TestAFailedPreparationEndsTheJournal(t *testing.T) {
+// A failed preparation fails the next Sync, although no record depends on its segment yet. It is not retried.
+func TestFailedPreparationFailsJournal(t *testing.T) {
 	for _, kind := range []memfs.Kind{memfs.CreateOp, memfs.WriteOp, memfs.SyncOp, memfs.RenameOp, memfs.SyncDirOp} {
 		disk := memfs.NewWith(dir)
 		j, _ := mustOpen(t, disk, small(true))
@@ -117,11 +114,11 @@ func TestAFailedPreparationEndsTheJournal(t *testing.T) {
 	}
 }
 
-func TestOpenReportsWhatTheDiskSays(t *testing.T) {
-	l := &life{disk: memfs.NewWith(dir)}
-	testutil.Must(t, l.live(t, [][]int{{1400}, {1400}, {1400}, {1400}}))
-	// A torn batch, an interrupted drop and a leftover make Open do all it can.
-	im := imageOf(t, l.disk)
+func TestOpenReturnsDiskErrors(t *testing.T) {
+	o := &owner{disk: memfs.NewWith(dir)}
+	testutil.Must(t, o.run(t, [][]int{{1400}, {1400}, {1400}, {1400}}))
+	// A torn batch and a leftover file make Open use every kind of operation.
+	im := imageOf(t, o.disk)
 	im[segment(3)+".tmp"] = []byte("x")
 	torn := im[segment(2)]
 	for n := 1; ; n++ {
@@ -138,7 +135,7 @@ func TestOpenReportsWhatTheDiskSays(t *testing.T) {
 	}
 }
 
-func TestAnEndlessBatchFailsTheJournal(t *testing.T) {
+func TestOversizedBatchFailsJournal(t *testing.T) {
 	j, _ := mustOpen(t, memfs.NewWith(dir), small(true))
 	// Pages that are never touched cost nothing.
 	payload, err := syscall.Mmap(-1, 0, wal.MaxBatchBytes, syscall.PROT_READ, syscall.MAP_ANON|syscall.MAP_PRIVATE)
@@ -150,10 +147,9 @@ func TestAnEndlessBatchFailsTheJournal(t *testing.T) {
 	}
 }
 
-// A torn batch stands alone in segment 2 while segment 1 still has room. The
-// process that zeroes it dies before the sync, the next one finds an empty
-// segment and appends to the first: what is read as empty must be empty.
-func TestAnEmptySegmentIsEmptyOnDisk(t *testing.T) {
+// Segment 2 holds only a torn batch, while segment 1 still has room. The process that zeroes the batch dies before the
+// sync. The next process reads an empty segment 2, and appends to segment 1. It must first make the zeros durable.
+func TestOpenSyncsSegmentThatReadsAsEmpty(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	j, _ := mustOpen(t, disk, small(true))
 	want := put(t, j, 900)
@@ -169,8 +165,8 @@ func TestAnEmptySegmentIsEmptyOnDisk(t *testing.T) {
 		}
 		return nil
 	})
-	// Killed, not failed: the pages stay dirty, which a failed sync ends. So
-	// the zeros are written once more, as the dead process had done.
+	// A failed sync marks the pages clean, but a killed process leaves them dirty. So write the zeros again, as that
+	// process had done.
 	if _, _, err := read(disk, small(false)); !errors.Is(err, errPower) {
 		t.Fatal(err)
 	}
@@ -191,9 +187,9 @@ func TestAnEmptySegmentIsEmptyOnDisk(t *testing.T) {
 	same(t, got, want)
 }
 
-// A start takes a torn batch away, and dies of the sync that should say so: the
-// next one must not take for gone what the disk still has.
-func TestATornBatchIsTakenAwayByWhoeverCanSyncThat(t *testing.T) {
+// Open erases a torn batch, but the sync of the zeros fails. The next Open must not assume that the batch is gone from
+// the disk.
+func TestTornBatchIsErasedAgainAfterFailedSync(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	disk.TakeAdvice()
 	opts := wal.Options{SegmentBytes: 64 * wal.SectorBytes, Create: true, Inline: true}
@@ -211,7 +207,7 @@ func TestATornBatchIsTakenAwayByWhoeverCanSyncThat(t *testing.T) {
 		t.Fatal(err)
 	}
 	first := true
-	disk.CrashAt(func(d memfs.Doubt) int { // all is there, but the first sector
+	disk.CrashAt(func(d memfs.Doubt) int { // lose only the first sector
 		if d.Kind == memfs.SectorDoubt && first {
 			first = false
 			return 0

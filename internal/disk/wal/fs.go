@@ -30,7 +30,7 @@ type FS interface {
 	SyncDir(dir string) error
 }
 
-// Volume is an FS with what a process needs besides to own a directory on it. The functions of the same names
+// Volume is an FS with the further methods that a process needs to own a directory. The functions of the same names
 // describe the methods.
 type Volume interface {
 	FS
@@ -54,7 +54,7 @@ type File interface {
 	SyncData() error
 }
 
-// Modified returns when a file was last written, or zero if f does not tell.
+// Modified returns when a file was last written, or zero if f cannot report that.
 func Modified(f File) time.Time {
 	if f, ok := f.(interface{ Stat() (fs.FileInfo, error) }); ok {
 		if info, err := f.Stat(); err == nil {

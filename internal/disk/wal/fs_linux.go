@@ -44,9 +44,9 @@ func SpaceOf(dir string) (Space, error) {
 	return space, nil
 }
 
-// bootID tells hosts apart whose disks are copies of one image.
+// bootID distinguishes hosts whose disks are copies of one image.
 var bootID = sync.OnceValue(func() string {
-	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // or no volume has a name
+	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // without it, Space.Volume stays empty
 	return string(id)
 })
 

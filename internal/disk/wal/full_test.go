@@ -11,19 +11,19 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// tight is a disk that tells how much of it is free.
-type tight struct {
+// tightDisk reports a given amount of free space.
+type tightDisk struct {
 	*memfs.Disk
 	free int64
 }
 
-func (d *tight) SpaceOf(string) (wal.Space, error) { return wal.Space{Used: 1, Free: d.free}, nil }
+func (d *tightDisk) SpaceOf(string) (wal.Space, error) { return wal.Space{Used: 1, Free: d.free}, nil }
 
-func TestAJournalUsesItsLastSegmentToTheEndWhenThereIsNoRoomForAnother(t *testing.T) {
-	disk := &tight{memfs.NewWith(dir), 1 << 30}
+func TestJournalKeepsUsingLastSegmentOnFullDisk(t *testing.T) {
+	disk := &tightDisk{memfs.NewWith(dir), 1 << 30}
 	j, _ := mustOpen(t, disk, small(true))
 	all := put(t, j, 10)
-	disk.free = wal.SpareBytes // less than that and a segment
+	disk.free = wal.SpareBytes // too little for SpareBytes and a segment
 	for range 8 {
 		all = append(all, put(t, j, 1000)...) // the second segment was made ahead
 		if j.Stats().LastSegment {
@@ -51,8 +51,8 @@ func TestAJournalUsesItsLastSegmentToTheEndWhenThereIsNoRoomForAnother(t *testin
 	testutil.Must(t, j.Close())
 }
 
-// What is prepared is no promise yet: the disk may be full, and have room later.
-func TestASegmentThatFindsTheDiskFullIsMadeLater(t *testing.T) {
+// No record depends on a prepared segment, so a full disk is not fatal, and the preparation is retried.
+func TestPreparationIsRetriedAfterFullDisk(t *testing.T) {
 	for _, kind := range []memfs.Kind{memfs.CreateOp, memfs.WriteOp} {
 		disk := memfs.NewWith(dir)
 		j, _ := mustOpen(t, disk, small(true))
@@ -78,7 +78,7 @@ func TestASegmentThatFindsTheDiskFullIsMadeLater(t *testing.T) {
 	}
 }
 
-func TestAStartOnAFullDiskRemovesWhatIsUnfinished(t *testing.T) {
+func TestRestartOnFullDiskRemovesTemporaryFiles(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	wal.KeepSpare(disk, dir)
 	before := len(disk.Files())
@@ -98,7 +98,7 @@ func TestAStartOnAFullDiskRemovesWhatIsUnfinished(t *testing.T) {
 	}
 }
 
-func TestAReserveThatFoundNoRoomIsCompletedAtTheNextStart(t *testing.T) {
+func TestKeepSpareCompletesShortFile(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
 		if op.Kind == memfs.WriteOp {

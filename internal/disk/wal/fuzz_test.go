@@ -11,9 +11,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// FuzzSegments opens a journal of two segments with any content. It must be
-// refused, or be a journal: what it replays it replays again, also behind a
-// batch that was added.
+// FuzzSegments opens a journal of two segments with arbitrary content. Open must refuse it, or replay the same records
+// again after another batch is appended.
 func FuzzSegments(f *testing.F) {
 	disk := memfs.NewWith(dir)
 	j, _ := mustOpen(f, disk, small(true))
@@ -53,7 +52,7 @@ func FuzzSegments(f *testing.F) {
 // FuzzIdentity reads an identity file with any content.
 func FuzzIdentity(f *testing.F) {
 	disk := memfs.NewWith(dir)
-	testutil.Must(f, wal.WriteIdentity(disk, dir, someone))
+	testutil.Must(f, wal.WriteIdentity(disk, dir, sampleIdentity))
 	f.Add(imageOf(f, disk)["identity"])
 	f.Add(identityFile("{\"format\": 1}\n"))
 	f.Add([]byte("crc32c 00000000\n"))

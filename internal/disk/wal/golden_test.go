@@ -14,11 +14,11 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files anew")
 
-// The files in testdata/v1 are what format version 1 is. As long as a version
-// is written, it is written so, byte for byte; as long as it is read, these are.
-func TestTheFormatIsTheOneOnRecord(t *testing.T) {
+// The files in testdata/v1 define format version 1. A release that writes this version must write exactly these bytes,
+// and a release that reads it must read these files.
+func TestFormatMatchesGoldenFiles(t *testing.T) {
 	disk := memfs.NewWith(dir)
-	testutil.Must(t, wal.WriteIdentity(disk, dir, someone))
+	testutil.Must(t, wal.WriteIdentity(disk, dir, sampleIdentity))
 	j, want := mustOpen(t, disk, small(true))
 	for _, sizes := range [][]int{{0, 1, 40}, {1300}, {1300}} {
 		want = append(want, put(t, j, sizes...)...)
@@ -41,9 +41,9 @@ func TestTheFormatIsTheOneOnRecord(t *testing.T) {
 	same(t, got, want)
 }
 
-// Two journals of one store that went different ways: a disk that was put back
-// in time, say. No sector of one may pass for one of the other.
-func TestASectorOfAnotherPastIsDamage(t *testing.T) {
+// Two journals of one store can diverge, for example after a disk was restored from a copy. A sector of one must not be
+// accepted in the other.
+func TestSectorOfDivergedJournalIsDamage(t *testing.T) {
 	past := func(first byte) []byte {
 		disk := memfs.NewWith(dir)
 		j, _ := mustOpen(t, disk, small(true))
@@ -62,8 +62,7 @@ func TestASectorOfAnotherPastIsDamage(t *testing.T) {
 		for to := from + 1; to <= 5; to++ {
 			mixed := bytes.Clone(one)
 			copy(mixed[from*512:to*512], other[from*512:to*512])
-			// The second batch is sectors 2 and 3, of which the first holds
-			// the header and so the sum of all.
+			// The second batch has sectors 2 and 3. Sector 2 holds the header, whose checksum covers both.
 			if from == 1 && to == 5 || bytes.Equal(mixed, one) {
 				continue
 			}
@@ -71,7 +70,7 @@ func TestASectorOfAnotherPastIsDamage(t *testing.T) {
 			wantDamage(t, err, segment(1))
 		}
 	}
-	for sector := 1; sector <= 4; sector++ { // And of the same, elsewhere.
+	for sector := 1; sector <= 4; sector++ { // a sector of the same journal, in another place
 		for to := 1; to <= 5; to++ {
 			mixed := bytes.Clone(one)
 			copy(mixed[to*512:][:512], one[sector*512:])
@@ -83,9 +82,9 @@ func TestASectorOfAnotherPastIsDamage(t *testing.T) {
 	}
 }
 
-// What follows a torn batch shows that it was not the last: it is not cut.
-func TestATornBatchThatIsNotTheLastIsDamage(t *testing.T) {
-	w := newWalk(t)
+// Data after a torn batch shows that the batch was not the last, so Open must not erase it.
+func TestTornBatchBeforeLastIsDamage(t *testing.T) {
+	w := newDamageCase(t)
 	next := bytes.Clone(w.im[segment(3)])
 	for sector := w.from; sector < w.to; sector++ {
 		torn := w.im.with(segment(2), zeroed(w.im[segment(2)], sector))
@@ -94,7 +93,7 @@ func TestATornBatchThatIsNotTheLastIsDamage(t *testing.T) {
 			copy(behind[at*512:][:512], w.im[segment(2)][w.from*512:])
 			_, _, err := w.open(t, torn.with(segment(2), behind).disk(t), segment(2))
 			if sector == w.from && err == nil {
-				continue // Nothing tells it from a torn batch whose first sector is missing.
+				continue // this looks like a torn batch whose first sector is missing
 			}
 			wantDamage(t, err, segment(2))
 		}

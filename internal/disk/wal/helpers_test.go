@@ -19,15 +19,15 @@ const dir = "/data"
 
 var bind = wal.Binding{Cluster: paxos.ClusterID{1, 2, 3}, Store: 0xfeed}
 
-// small makes segments of one header and seven sectors.
+// small returns options for segments of one header and seven sectors.
 func small(create bool) wal.Options {
 	return wal.Options{SegmentBytes: 8 * wal.SectorBytes, Create: create, Inline: true}
 }
 
-// record is what a test appends and finds again.
+// record formats a record for comparisons.
 func record(kind byte, payload []byte) string { return fmt.Sprintf("%d:%s", kind, payload) }
 
-// body gives n bytes that differ with the seed and are never zero.
+// body returns n nonzero bytes that depend on seed.
 func body(seed, n int) []byte {
 	b := make([]byte, n)
 	for i := range b {
@@ -54,7 +54,7 @@ func mustOpen(t testing.TB, fs wal.FS, opts wal.Options) (*wal.Journal, []string
 	return j, got
 }
 
-// put appends and syncs one batch with a record per size, and gives the records.
+// put appends and syncs one batch with a record for each size, and returns the records.
 func put(t testing.TB, j *wal.Journal, sizes ...int) (all []string) {
 	t.Helper()
 	for i, n := range sizes {
@@ -74,7 +74,7 @@ func same(t testing.TB, got, want []string) {
 	}
 }
 
-// wantDamage checks that err is damage, in the given file, and says so to a reader.
+// wantDamage checks that err is a *wal.DamageError whose text names the file.
 func wantDamage(t testing.TB, err error, file string) {
 	t.Helper()
 	var damage *wal.DamageError
@@ -88,7 +88,7 @@ func wantDamage(t testing.TB, err error, file string) {
 	}
 }
 
-// image is the files of a directory.
+// image maps the names of a directory's files to their content.
 type image map[string][]byte
 
 func imageOf(t testing.TB, disk *memfs.Disk) image {
@@ -102,7 +102,7 @@ func imageOf(t testing.TB, disk *memfs.Disk) image {
 	return im
 }
 
-// with gives the image with one file replaced, or removed if content is nil.
+// with returns a copy of the image with one file replaced, or removed if content is nil.
 func (im image) with(name string, content []byte) image {
 	out := image{}
 	for n, c := range im {
@@ -127,7 +127,7 @@ func (im image) disk(t testing.TB) *memfs.Disk {
 
 func segment(n int) string { return fmt.Sprintf("%016x.wal", n) }
 
-// zeroed gives a copy of a file in which one sector was never written.
+// zeroed returns a copy of a file in which one sector was never written.
 func zeroed(content []byte, sector int) []byte {
 	out := bytes.Clone(content)
 	clear(out[sector*wal.SectorBytes:][:wal.SectorBytes])

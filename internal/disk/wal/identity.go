@@ -34,20 +34,20 @@ type Stored struct {
 	paxos.Identity
 }
 
-// sign is appended to the node id once the cluster's version has been raised. A release that predates versions takes
-// the whole string for another node's id, so it changes nothing and prints it. Later releases parse the version.
-const sign = " in a cluster of version %d, which needs release %[1]d or a later one"
+// versionSuffix is appended to the node id once the cluster's version has been raised. A release that predates versions
+// takes the whole string for another node's id, so it changes nothing and prints it. Later releases parse the version.
+const versionSuffix = " in a cluster of version %d, which needs release %[1]d or a later one"
 
-// signed returns the identity as it is written to the file.
-func (s Stored) signed() Stored {
+// withVersionSuffix returns the identity as it is written to the file.
+func (s Stored) withVersionSuffix() Stored {
 	if s.Version > paxos.FirstVersion {
-		s.Node += paxos.NodeID(fmt.Sprintf(sign, s.Version))
+		s.Node += paxos.NodeID(fmt.Sprintf(versionSuffix, s.Version))
 	}
 	return s
 }
 
-// unsigned is the inverse of signed.
-func (s Stored) unsigned() Stored {
+// withoutVersionSuffix is the inverse of withVersionSuffix.
+func (s Stored) withoutVersionSuffix() Stored {
 	node, rest, found := strings.Cut(string(s.Node), " ")
 	if found {
 		_, _ = fmt.Sscanf(rest, "in a cluster of version %d,", &s.Version)
@@ -113,7 +113,7 @@ func WriteFile(fsys FS, name string, text []byte) error {
 
 // encodeIdentity returns indented JSON, followed by a line with the CRC32C of that JSON.
 func encodeIdentity(s Stored) ([]byte, error) {
-	text, err := json.MarshalIndent(s.signed(), "", "  ")
+	text, err := json.MarshalIndent(s.withVersionSuffix(), "", "  ")
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +145,7 @@ func decodeIdentity(text []byte) (s Stored, reason string) {
 	if err := json.Unmarshal(text[:cut], &s); err != nil {
 		return s, err.Error()
 	}
-	if s = s.unsigned(); s.Version > paxos.Reads {
+	if s = s.withoutVersionSuffix(); s.Version > paxos.Reads {
 		return s, ""
 	}
 	if again, err := encodeIdentity(s); err != nil || !bytes.Equal(again, text) || s.Format != formatOf(&s.Identity) {

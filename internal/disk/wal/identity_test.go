@@ -16,7 +16,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-var someone = wal.Stored{Format: 1, Starts: 1<<64 - 1, Identity: paxos.Identity{
+var sampleIdentity = wal.Stored{Format: 1, Starts: 1<<64 - 1, Identity: paxos.Identity{
 	Standing: paxos.Forming, Cluster: bind.Cluster, Node: "acceptor2", Store: bind.Store,
 	Config: paxos.Seeds{Number: 3, Acceptors: []paxos.NodeID{"acceptor1", "acceptor2"},
 		Learners: []paxos.NodeID{"learner1"}},
@@ -27,7 +27,7 @@ func TestIdentityIsReadAsItWasWritten(t *testing.T) {
 	if _, found, err := wal.ReadIdentity(disk, dir); found || err != nil {
 		t.Fatalf("an empty directory: found %v, %v", found, err)
 	}
-	for _, want := range []wal.Stored{someone, {Format: 1}} {
+	for _, want := range []wal.Stored{sampleIdentity, {Format: 1}} {
 		testutil.Must(t, wal.WriteIdentity(disk, dir, want))
 		disk.Crash(memfs.Lose)
 		got, found, err := wal.ReadIdentity(disk, dir)
@@ -43,25 +43,25 @@ func TestIdentityIsReadAsItWasWritten(t *testing.T) {
 
 func TestIdentityThatCannotBeReadBackIsNotWritten(t *testing.T) {
 	disk := memfs.NewWith(dir)
-	testutil.Must(t, wal.WriteIdentity(disk, dir, someone))
-	bad := someone
+	testutil.Must(t, wal.WriteIdentity(disk, dir, sampleIdentity))
+	bad := sampleIdentity
 	bad.Standing = 77
 	if err := wal.WriteIdentity(disk, dir, bad); err == nil {
 		t.Error("an identity of unknown standing was written")
 	}
-	if got, _, err := wal.ReadIdentity(disk, dir); err != nil || !reflect.DeepEqual(got, someone) {
+	if got, _, err := wal.ReadIdentity(disk, dir); err != nil || !reflect.DeepEqual(got, sampleIdentity) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }
 
-// identityFile adds the last line to a text, as if it had been written so.
+// identityFile appends a valid checksum line to text.
 func identityFile(text string) []byte {
 	return fmt.Appendf(nil, "%scrc32c %08x\n", text, crc32.Checksum([]byte(text), crc32.MakeTable(crc32.Castagnoli)))
 }
 
-func TestIdentityOfAnotherKindIsDamage(t *testing.T) {
+func TestIdentityWithUnexpectedContentIsDamage(t *testing.T) {
 	disk := memfs.NewWith(dir)
-	testutil.Must(t, wal.WriteIdentity(disk, dir, someone))
+	testutil.Must(t, wal.WriteIdentity(disk, dir, sampleIdentity))
 	good := string(imageOf(t, disk)["identity"])
 	json := good[:strings.LastIndex(good, "crc32c ")]
 	cases := map[string]string{
@@ -96,16 +96,16 @@ func TestIdentityOfAnotherKindIsDamage(t *testing.T) {
 	wantDamage(t, err, "/identity")
 }
 
-// At every operation the power goes, or the operation fails and the process
-// ends. What is read next is the old or the new one, and stays what it is.
+// At each operation, either the power fails, or the operation fails and the process exits. The next read must return
+// the old or the new identity, and that must survive another crash.
 func TestIdentityCrashes(t *testing.T) {
-	next := someone
+	next := sampleIdentity
 	next.Standing, next.Starts = paxos.Member, 1
 	for n := 1; ; n++ {
 		disk := memfs.NewWith(dir)
-		testutil.Must(t, wal.WriteIdentity(disk, dir, someone))
+		testutil.Must(t, wal.WriteIdentity(disk, dir, sampleIdentity))
 		failed := disk.Clone()
-		until(disk, n)
+		failFrom(disk, n)
 		failAt(failed, n)
 		err := wal.WriteIdentity(disk, dir, next)
 		if err == nil {
@@ -130,7 +130,7 @@ func TestIdentityCrashes(t *testing.T) {
 func oldOrNew(t *testing.T, disk *memfs.Disk, next wal.Stored) {
 	t.Helper()
 	got, found, err := wal.ReadIdentity(disk, dir)
-	if !found || err != nil || !reflect.DeepEqual(got, someone) && !reflect.DeepEqual(got, next) {
+	if !found || err != nil || !reflect.DeepEqual(got, sampleIdentity) && !reflect.DeepEqual(got, next) {
 		t.Fatalf("got %+v, found %v, %v", got, found, err)
 	}
 	disk.Crash(memfs.Lose)
@@ -141,10 +141,10 @@ func oldOrNew(t *testing.T, disk *memfs.Disk, next wal.Stored) {
 	testutil.Must(t, wal.WriteIdentity(disk, dir, next))
 }
 
-func TestIdentityReportsWhatTheDiskSays(t *testing.T) {
+func TestReadIdentityReturnsDiskErrors(t *testing.T) {
 	for n := 1; ; n++ {
 		disk := memfs.NewWith(dir)
-		testutil.Must(t, wal.WriteIdentity(disk, dir, someone))
+		testutil.Must(t, wal.WriteIdentity(disk, dir, sampleIdentity))
 		failAt(disk, n)
 		_, found, err := wal.ReadIdentity(disk, dir)
 		if err == nil {
@@ -156,23 +156,24 @@ func TestIdentityReportsWhatTheDiskSays(t *testing.T) {
 	}
 }
 
-func TestIdentityOnTheMachinesOwnDisk(t *testing.T) {
+func TestIdentityOnRealDisk(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "data")
 	lock, err := wal.Lock(path, "acceptor2")
 	testutil.Must(t, err)
 	for range 2 {
-		testutil.Must(t, wal.WriteIdentity(wal.OS(), path, someone))
+		testutil.Must(t, wal.WriteIdentity(wal.OS(), path, sampleIdentity))
 	}
-	if got, found, err := wal.ReadIdentity(wal.OS(), path); !found || err != nil || !reflect.DeepEqual(got, someone) {
+	if got, found, err := wal.ReadIdentity(wal.OS(), path); !found || err != nil ||
+		!reflect.DeepEqual(got, sampleIdentity) {
 		t.Errorf("got %+v, found %v, %v", got, found, err)
 	}
 	testutil.Must(t, lock.Unlock())
 }
 
-// The release before versions takes the words behind the id for a part of it, and leaves the disk alone.
-func TestARaisedIdentityNamesTheReleaseThatItNeeds(t *testing.T) {
+// A release without cluster versions takes the suffix for a part of the node id, and so does not change the disk.
+func TestIdentityNamesRequiredRelease(t *testing.T) {
 	disk := memfs.NewWith(dir)
-	raised := someone
+	raised := sampleIdentity
 	raised.Version = 2
 	testutil.Must(t, wal.WriteIdentity(disk, dir, raised))
 	text := string(imageOf(t, disk)["identity"])
@@ -184,9 +185,9 @@ func TestARaisedIdentityNamesTheReleaseThatItNeeds(t *testing.T) {
 	}
 }
 
-func TestAnIdentityOfANewerReleaseIsNoDamage(t *testing.T) {
+func TestIdentityOfNewerReleaseIsNotDamage(t *testing.T) {
 	disk := memfs.NewWith(dir)
-	testutil.Must(t, wal.WriteIdentity(disk, dir, someone))
+	testutil.Must(t, wal.WriteIdentity(disk, dir, sampleIdentity))
 	good := string(imageOf(t, disk)["identity"])
 	json := good[:strings.LastIndex(good, "crc32c ")]
 	for text, says := range map[string]string{

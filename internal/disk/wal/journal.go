@@ -15,8 +15,9 @@ import (
 // maxFreeing limits the file descriptors that one drop holds.
 const maxFreeing = 512
 
-// leisurelyBytes must be free on a disk for free to rest. An acceptor counts as full well below that.
-const leisurelyBytes = 1 << 30
+// minFreeToPause is the free space that a disk must have for free to pause between segments. An acceptor counts as full
+// well below that.
+const minFreeToPause = 1 << 30
 
 // Journal is an open journal. Only Stats is safe for concurrent use.
 type Journal struct {
@@ -26,7 +27,7 @@ type Journal struct {
 	opts Options
 
 	current   *segment
-	behind    *segment // the segment before current, or nil; it stays in the page cache for readers that lag slightly
+	previous  *segment // the segment before current, or nil; it stays in the page cache for readers that lag slightly
 	offset    int64    // of the next batch in current
 	last      batchHeader
 	synced    Position
@@ -34,14 +35,14 @@ type Journal struct {
 	pending   *batch
 	link      *batch // always empty, see roll
 	meanBatch int    // the bytes of recent batches, as a moving average
-	again     reader
+	reader    reader
 	freeing   sync.WaitGroup // see free
-	closing   atomic.Bool    // ends the rests of freeing
+	closing   atomic.Bool    // ends the pauses of free
 
-	coming    *preparation // nil until the segment after current is requested
-	ready     *segment     // the result of coming, if it succeeded
-	comingErr error        // the result of coming, if it failed
-	tryAt     int64        // after a preparation found no room, the offset in current at which to retry
+	preparing  *preparation // nil until the segment after current is requested
+	ready      *segment     // the result of preparing, if it succeeded
+	prepareErr error        // the result of preparing, if it failed
+	tryAt      int64        // after a preparation found no room, the offset in current at which to retry
 
 	err   error // the first failure; no I/O starts after it
 	stats struct {
@@ -96,23 +97,23 @@ func (j *Journal) DropBefore(number uint64) error {
 		return j.fail(err)
 	}
 	// A removed file keeps its disk space for as long as it is open.
-	if j.again.seg != nil && j.again.seg.number < number {
-		j.again.close()
+	if j.reader.seg != nil && j.reader.seg.number < number {
+		j.reader.close()
 	}
-	if j.behind != nil && j.behind.number < number {
-		j.behind.leave()
-		j.behind = nil
+	if j.previous != nil && j.previous.number < number {
+		j.previous.closeAndEvict()
+		j.previous = nil
 	}
 	if err := j.remove(from, number); err != nil {
 		return j.fail(err)
 	}
-	if j.tryAt = 0; j.coming == nil {
+	if j.tryAt = 0; j.preparing == nil {
 		j.prepareNext()
 	}
 	return nil
 }
 
-// remove deletes segments while they are open, so that the file system frees their blocks only in free.
+// remove deletes segments while they are open, so that the file system frees their blocks only when free closes them.
 func (j *Journal) remove(from, to uint64) error {
 	var files []File
 	defer func() { j.free(files) }()
@@ -142,7 +143,7 @@ func (j *Journal) remove(from, to uint64) error {
 // free closes removed segments, in the background unless the journal needs their space now. Freeing can take longer
 // than an election timeout, and all acceptors truncate at the same moment, so the leader would lose its quorum.
 func (j *Journal) free(files []File) {
-	if j.opts.Inline || j.coming == nil || !j.roomy() {
+	if j.opts.Inline || j.preparing == nil || !j.hasRoomForSegment() {
 		for _, f := range files {
 			_ = f.Close() // nothing was written to it
 		}
@@ -152,7 +153,7 @@ func (j *Journal) free(files []File) {
 		steps := pace.Begin(backgroundParts)
 		for _, f := range files {
 			_ = f.Close()
-			if !j.closing.Load() && j.hasFree(leisurelyBytes) {
+			if !j.closing.Load() && j.hasFree(minFreeToPause) {
 				steps.Rest(context.Background())
 			}
 		}
@@ -162,8 +163,8 @@ func (j *Journal) free(files []File) {
 // Close waits for the journal's goroutines and closes its files. It does not sync: unsynced records are discarded.
 func (j *Journal) Close() error {
 	_ = j.fail(ErrClosed)
-	if j.coming != nil && j.ready == nil && j.comingErr == nil {
-		j.receive(<-j.coming.done)
+	if j.preparing != nil && j.ready == nil && j.prepareErr == nil {
+		j.receive(<-j.preparing.done)
 	}
 	j.closing.Store(true)
 	j.freeing.Wait()
@@ -172,13 +173,13 @@ func (j *Journal) Close() error {
 
 func (j *Journal) closeFiles() error {
 	var errs [3]error
-	for i, s := range []*segment{j.behind, j.current, j.ready} {
+	for i, s := range []*segment{j.previous, j.current, j.ready} {
 		if s != nil {
 			errs[i] = s.file.Close()
 		}
 	}
-	j.behind, j.current, j.ready, j.coming = nil, nil, nil, nil
-	j.again.close()
+	j.previous, j.current, j.ready, j.preparing = nil, nil, nil, nil
+	j.reader.close()
 	return errors.Join(errs[:]...)
 }
 
@@ -202,9 +203,9 @@ func (j *Journal) fail(err error) error {
 	if j.err == nil {
 		j.err = fmt.Errorf("journal %s: %w", j.dir, err)
 	}
-	if j.coming != nil {
-		j.coming.stop.Store(true)
-		j.coming.hurry()
+	if j.preparing != nil {
+		j.preparing.stop.Store(true)
+		j.preparing.endSlowFill()
 	}
 	return j.err
 }
@@ -212,9 +213,9 @@ func (j *Journal) fail(err error) error {
 // flush writes and syncs the pending batch, even if it is empty.
 func (j *Journal) flush() error {
 	j.poll()
-	if j.comingErr != nil {
+	if j.prepareErr != nil {
 		// Any failed write or sync is final, including a failure in a preparation.
-		return j.comingErr
+		return j.prepareErr
 	}
 	begin := j.opts.Now()
 	need := int64(len(j.pending.buf))
@@ -234,10 +235,10 @@ func (j *Journal) flush() error {
 	}
 	j.pending.reset()
 	// Prepare the next segment only once current holds a batch, so that the journal ends in at most one empty segment.
-	if j.coming == nil {
+	if j.preparing == nil {
 		j.prepareNext()
 	} else if j.offset > j.current.size/4*3 {
-		j.coming.hurry()
+		j.preparing.endSlowFill()
 	}
 	return nil
 }
@@ -280,20 +281,20 @@ func (j *Journal) roll(need int64) error {
 			return err
 		}
 	}
-	j.behind.leave()
-	j.behind, j.current, j.offset = j.current, next, SectorBytes
-	j.coming, j.ready, j.tryAt = nil, nil, 0
+	j.previous.closeAndEvict()
+	j.previous, j.current, j.offset = j.current, next, SectorBytes
+	j.preparing, j.ready, j.tryAt = nil, nil, 0
 	return nil
 }
 
 // await returns the next segment, with room for need bytes. It waits for the preparation or creates the segment itself.
 func (j *Journal) await(need int64) (*segment, error) {
-	if j.coming != nil && j.ready == nil && j.comingErr == nil {
-		j.coming.hurry()
-		j.receive(<-j.coming.done)
+	if j.preparing != nil && j.ready == nil && j.prepareErr == nil {
+		j.preparing.endSlowFill()
+		j.receive(<-j.preparing.done)
 	}
-	if j.comingErr != nil {
-		return nil, j.comingErr
+	if j.prepareErr != nil {
+		return nil, j.prepareErr
 	}
 	if j.ready != nil && need <= room(j.ready.size, SectorBytes) {
 		return j.ready, nil
@@ -316,23 +317,23 @@ func (j *Journal) await(need int64) (*segment, error) {
 
 // poll receives the result of the preparation if it has finished. It does not wait.
 func (j *Journal) poll() {
-	if j.coming == nil {
+	if j.preparing == nil {
 		return
 	}
 	select {
-	case p := <-j.coming.done:
+	case p := <-j.preparing.done:
 		j.receive(p)
 	default:
 	}
 }
 
 // receive records the result of a preparation. If the disk had no room, the preparation is discarded and retried later.
-func (j *Journal) receive(p prepared) {
+func (j *Journal) receive(p preparationResult) {
 	if errors.Is(p.err, errNoRoom) {
-		j.coming, j.tryAt = nil, j.offset+j.current.size/8
+		j.preparing, j.tryAt = nil, j.offset+j.current.size/8
 		return
 	}
-	j.ready, j.comingErr = p.segment, p.err
+	j.ready, j.prepareErr = p.segment, p.err
 	if p.segment != nil {
 		j.count(1, p.segment.size)
 	}

@@ -15,7 +15,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestWhatWasSyncedIsReplayed(t *testing.T) {
+func TestOpenReplaysSyncedRecords(t *testing.T) {
 	cases := map[string][][]int{
 		"nothing":                    {},
 		"one empty record":           {{0}},
@@ -48,7 +48,7 @@ func TestWhatWasSyncedIsReplayed(t *testing.T) {
 	}
 }
 
-func TestOnTheMachinesOwnDisk(t *testing.T) {
+func TestJournalOnRealDisk(t *testing.T) {
 	opts := wal.Options{SegmentBytes: 64 << 10, AllowUnsafeFS: true, Create: true}
 	path := filepath.Join(t.TempDir(), "journal")
 	var want, got []string
@@ -76,7 +76,7 @@ func TestOnTheMachinesOwnDisk(t *testing.T) {
 	testutil.Must(t, j.Close())
 }
 
-func TestADirectoryBecomesAJournalOnlyOnRequest(t *testing.T) {
+func TestOpenCreatesJournalOnlyWithCreate(t *testing.T) {
 	disk := memfs.New()
 	_, _, err := read(disk, small(false))
 	wantDamage(t, err, dir)
@@ -97,7 +97,7 @@ func TestADirectoryBecomesAJournalOnlyOnRequest(t *testing.T) {
 	}
 }
 
-func TestAForeignSegmentIsRefused(t *testing.T) {
+func TestOpenRefusesForeignSegment(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	j, _ := mustOpen(t, disk, small(true))
 	put(t, j, 1)
@@ -116,7 +116,7 @@ func TestAForeignSegmentIsRefused(t *testing.T) {
 	}
 }
 
-func TestTheCallersRefusalOfARecordNamesItsPlace(t *testing.T) {
+func TestReplayErrorNamesFileAndOffset(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	j, _ := mustOpen(t, disk, small(true))
 	put(t, j, 600, 10)
@@ -180,8 +180,8 @@ func TestDropBefore(t *testing.T) {
 	}
 }
 
-// Where a crash interrupts a drop, any of the dropped segments may be left.
-func TestAnInterruptedDropIsFinished(t *testing.T) {
+// If a crash interrupts a drop, any of the dropped segments may remain.
+func TestOpenFinishesInterruptedDrop(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	j, _ := mustOpen(t, disk, small(true))
 	for range 7 {
@@ -243,7 +243,7 @@ func TestMissingAndMisplacedSegments(t *testing.T) {
 	}
 }
 
-// fresh is an empty segment with the given number.
+// fresh returns an empty segment with the given number.
 func fresh(t *testing.T, number int) []byte {
 	t.Helper()
 	disk := memfs.NewWith(dir)
@@ -254,7 +254,7 @@ func fresh(t *testing.T, number int) []byte {
 	return imageOf(t, disk)[segment(number)]
 }
 
-func TestALastSegmentIsNeverLostUnnoticed(t *testing.T) {
+func TestOpenDetectsMissingLastSegment(t *testing.T) {
 	// The batch that fills segment 1 is the first one: it was written before
 	// segment 2 existed. The link must announce it.
 	disk := memfs.NewWith(dir)
@@ -301,7 +301,7 @@ func TestOptionsAreChecked(t *testing.T) {
 	}
 }
 
-func TestAClosedJournalSaysSo(t *testing.T) {
+func TestClosedJournalReturnsErrClosed(t *testing.T) {
 	j, _ := mustOpen(t, memfs.NewWith(dir), small(true))
 	j.Append(1, nil)
 	testutil.Must(t, j.Close())

@@ -16,8 +16,8 @@ import (
 
 const lockVariable = "WAL_TEST_LOCK"
 
-// TestMain lets the test binary be the second process: it tries to take the
-// directory that the variable names and says what came of it.
+// TestMain lets the test binary act as a second process, which tries to lock the directory in lockVariable and prints
+// the result.
 func TestMain(m *testing.M) {
 	if dir := os.Getenv(lockVariable); dir != "" {
 		_, err := wal.Lock(dir, "acceptor9")
@@ -39,7 +39,7 @@ func fromAnotherProcess(t *testing.T, dir string) string {
 	return string(out)
 }
 
-func TestASecondProcessHearsWhoHoldsTheDirectory(t *testing.T) {
+func TestLockNamesHolderToSecondProcess(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "made", "on", "the", "way")
 	first, err := wal.Lock(path, "acceptor1")
 	testutil.Must(t, err)
@@ -56,7 +56,7 @@ func TestASecondProcessHearsWhoHoldsTheDirectory(t *testing.T) {
 	if said := fromAnotherProcess(t, path); said != "<nil>" {
 		t.Errorf("a free directory: %s", said)
 	}
-	// The second process has ended without a word, and its lock with it.
+	// The second process has exited without Unlock, and the kernel has released its lock.
 	again, err := wal.Lock(path, "acceptor1")
 	testutil.Must(t, err)
 	var held *wal.HeldError
@@ -66,7 +66,7 @@ func TestASecondProcessHearsWhoHoldsTheDirectory(t *testing.T) {
 	testutil.Must(t, again.Unlock())
 }
 
-func TestADirectoryThatCannotBeMadeIsAnError(t *testing.T) {
+func TestLockFailsIfDirectoryCannotBeCreated(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	testutil.Must(t, os.WriteFile(file, nil, 0o600))
 	if _, err := wal.Lock(filepath.Join(file, "data"), "acceptor1"); err == nil {
@@ -74,7 +74,7 @@ func TestADirectoryThatCannotBeMadeIsAnError(t *testing.T) {
 	}
 }
 
-func TestAFileSystemInMemoryIsRefused(t *testing.T) {
+func TestOpenRefusesTmpfs(t *testing.T) {
 	const memory = "/dev/shm"
 	if _, err := os.Stat(memory); runtime.GOOS != "linux" || err != nil {
 		t.Skip("no tmpfs at a known place")

@@ -14,9 +14,9 @@ import (
 )
 
 var listing = &paxos.Configuration{At: 2, Since: 1,
-	Set: paxos.NewSet([]paxos.StoreOf{someone.Disk()}, []paxos.NodeID{"learner1"})}
+	Set: paxos.NewSet([]paxos.StoreOf{sampleIdentity.Disk()}, []paxos.NodeID{"learner1"})}
 
-func TestAnIdentityHasFormat2OnlyIfFormat1CannotSayIt(t *testing.T) {
+func TestIdentityUsesFormat2OnlyIfNeeded(t *testing.T) {
 	next := &paxos.Configuration{Number: 1, At: 5, Time: 7, Set: listing.Set, Before: listing,
 		Instead: []paxos.ClusterID{{9}}}
 	for _, c := range []struct {
@@ -24,7 +24,7 @@ func TestAnIdentityHasFormat2OnlyIfFormat1CannotSayIt(t *testing.T) {
 		c        *paxos.Configuration
 		format   uint32
 	}{{paxos.Member, nil, 1}, {paxos.Member, next, 2}, {paxos.Waiting, listing, 2}, {paxos.Left, nil, 2}} {
-		disk, want := memfs.NewWith(dir), someone
+		disk, want := memfs.NewWith(dir), sampleIdentity
 		want.Standing, want.Configuration = c.standing, c.c
 		testutil.Must(t, wal.WriteIdentity(disk, dir, want))
 		want.Format = c.format
@@ -34,8 +34,8 @@ func TestAnIdentityHasFormat2OnlyIfFormat1CannotSayIt(t *testing.T) {
 	}
 }
 
-func TestAnIdentityWithAWrongFormatOrConfigurationIsDamage(t *testing.T) {
-	disk, stored := memfs.NewWith(dir), someone
+func TestIdentityWithWrongFormatOrConfigurationIsDamage(t *testing.T) {
+	disk, stored := memfs.NewWith(dir), sampleIdentity
 	stored.Configuration = listing
 	testutil.Must(t, wal.WriteIdentity(disk, dir, stored))
 	files := imageOf(t, disk)

@@ -12,7 +12,7 @@ import (
 
 const nextSuffix = ".next"
 
-// Next returns a view of fsys in which each directory has only the files that are to replace the present ones.
+// Next returns a view of fsys in which each directory has only the files that will replace the current ones.
 func Next(fsys FS) FS { return nextFS{fsys} }
 
 type nextFS struct{ FS }
@@ -33,7 +33,7 @@ func (n nextFS) ReadDir(dir string) (names []string, _ error) {
 	return names, err
 }
 
-// DropNext removes the files of Next. It refuses once they have their identity.
+// DropNext removes the files of Next. It fails if they already include the identity.
 func DropNext(fsys FS, dir string) error {
 	names, err := Next(fsys).ReadDir(dir)
 	if slices.Contains(names, identityName) {
@@ -47,8 +47,9 @@ func DropNext(fsys FS, dir string) error {
 	return err
 }
 
-// Switch puts the files of Next in force if they have their identity, and removes them otherwise. The old files are put
-// aside, as by PutAside. After a crash the next call goes on. The directory must not be in use.
+// Switch replaces the current files by the files of Next if these include the identity, and otherwise removes the files
+// of Next. The old files are renamed as by PutAside. After a crash, the next call continues the switch. The directory
+// must not be in use.
 func Switch(fsys FS, dir string, endings ...string) error {
 	names, err := fsys.ReadDir(dir)
 	if err != nil {

@@ -69,10 +69,10 @@ type recovery struct {
 	bind Binding
 	opts Options
 
-	segments []uint64 // all segments in the directory, ascending
-	temps    []string // unfinished segments left by a crash
-	run      []uint64 // the longest suffix of segments without a gap
-	last     found    // the last complete batch; its number is 0 if there is none
+	segments []uint64     // all segments in the directory, ascending
+	temps    []string     // unfinished segments left by a crash
+	run      []uint64     // the longest suffix of segments without a gap
+	last     scannedBatch // the last complete batch; its number is 0 if there is none
 	torn     *place
 	oldest   uint64
 }
@@ -127,7 +127,7 @@ func (r *recovery) recover(to func(kind byte, payload []byte) error) error {
 		return err
 	}
 	replay := replayTo(r.bind.seed(), r.opts, to)
-	whole, err := r.pass(r.run, func(b *found) error {
+	whole, err := r.pass(r.run, func(b *scannedBatch) error {
 		if b.segment.number < tail.last.oldest {
 			return nil
 		}
@@ -140,10 +140,10 @@ func (r *recovery) recover(to func(kind byte, payload []byte) error) error {
 	if r.oldest < tail.last.oldest {
 		return damage(tail.last.segment.name, tail.last.offset, "the last batch vanished while the journal was read")
 	}
-	return r.complete()
+	return r.checkComplete()
 }
 
-func (r *recovery) pass(run []uint64, visit func(*found) error) (*scan, error) {
+func (r *recovery) pass(run []uint64, visit func(*scannedBatch) error) (*scan, error) {
 	s := &scan{seed: r.bind.seed(), visit: visit}
 	if run[0] == 1 {
 		s.next = 1
@@ -166,9 +166,9 @@ func (r *recovery) pass(run []uint64, visit func(*found) error) (*scan, error) {
 	return s, nil
 }
 
-// complete checks that every segment from the last batch's oldest to its newest exists. One more segment may have been
-// prepared after that batch, and older segments may remain from a DropBefore that a crash interrupted.
-func (r *recovery) complete() error {
+// checkComplete checks that every segment from the last batch's oldest to its newest exists. One more segment may have
+// been prepared after that batch, and older segments may remain from a DropBefore that a crash interrupted.
+func (r *recovery) checkComplete() error {
 	current, newest := uint64(1), uint64(1)
 	if r.last.number != 0 {
 		current, newest = r.last.segment.number, r.last.newest
@@ -210,10 +210,10 @@ func (r *recovery) settle(j *Journal) error {
 		case current:
 			j.current = s
 		case current + 1:
-			j.ready, j.coming = s, &preparation{done: make(chan prepared), hurry: func() {}}
+			j.ready, j.preparing = s, &preparation{done: make(chan preparationResult), endSlowFill: func() {}}
 		default:
 			// This segment was fully synced before the current segment came into use.
-			s.leave()
+			s.closeAndEvict()
 			continue
 		}
 		if err := r.settleSegment(s); err != nil {

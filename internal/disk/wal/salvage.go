@@ -18,7 +18,7 @@ type Wreck struct {
 	body []byte
 }
 
-// BindingIn returns what an identity file or a segment's header says of its disk. That may be wrong if it is damaged.
+// BindingIn returns the binding in an identity file or in a segment's header. It may be wrong if the file is damaged.
 func BindingIn(file io.ReaderAt) (b Binding) {
 	head, _ := io.ReadAll(io.NewSectionReader(file, 0, maxIdentityBytes))
 	if s, reason := decodeIdentity(head); reason == "" {
@@ -93,7 +93,7 @@ func (w *Wreck) read(b []byte, offset, size int64) []byte {
 	return b
 }
 
-// ReadSectors fills b one sector at a time. A sector that the disk cannot read comes as ones, for a checksum to find.
+// ReadSectors fills b one sector at a time. It fills an unreadable sector with 0xff, so that a checksum detects it.
 func ReadSectors(file io.ReaderAt, b []byte, offset int64) {
 	for sector := range slices.Chunk(b, SectorBytes) {
 		if n, _ := file.ReadAt(sector, offset); n < len(sector) {

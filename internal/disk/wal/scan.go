@@ -5,13 +5,13 @@ import "fmt"
 // scan is one pass over a journal's segments, in order. It detects damage and a torn last batch, and writes nothing.
 type scan struct {
 	seed  uint32
-	visit func(b *found) error // nil in a pass that only verifies
+	visit func(b *scannedBatch) error // nil in a pass that only verifies
 
-	next  uint64 // the expected number of the next batch; 0 accepts any number
-	last  found  // the last complete batch; its number is 0 if there is none
-	torn  *place // the start of the torn batch, or nil
-	piece window
-	body  []byte
+	next   uint64       // the expected number of the next batch; 0 accepts any number
+	last   scannedBatch // the last complete batch; its number is 0 if there is none
+	torn   *place       // the start of the torn batch, or nil
+	window window
+	body   []byte
 }
 
 // place is a position in a segment, in bytes.
@@ -20,22 +20,22 @@ type place struct {
 	offset  int64
 }
 
-// found is a complete batch and its place.
-type found struct {
+// scannedBatch is a complete batch and its place.
+type scannedBatch struct {
 	place
 	batchHeader
 	body []byte // without the tags; valid until the next batch is read
 }
 
-func (f *found) position() Position {
+func (f *scannedBatch) position() Position {
 	return Position{Segment: f.segment.number, Batch: f.number, Offset: f.offset}
 }
 
 // read scans one segment, whose file must be open.
 func (s *scan) read(seg *segment) error {
-	s.piece.reset(seg)
+	s.window.reset(seg)
 	for offset := int64(SectorBytes); offset < seg.size; {
-		sector, err := s.piece.sector(offset)
+		sector, err := s.window.sector(offset)
 		if err != nil {
 			return err
 		}
@@ -43,7 +43,7 @@ func (s *scan) read(seg *segment) error {
 			return s.end(seg, offset)
 		}
 		if s.torn != nil {
-			return s.behindTorn(seg, offset)
+			return s.dataAfterTorn(seg, offset)
 		}
 		h, err := s.header(seg, offset, sector)
 		if err != nil {
@@ -54,7 +54,7 @@ func (s *scan) read(seg *segment) error {
 			return err
 		}
 		if whole {
-			err = s.accept(found{place{seg, offset}, h, s.body})
+			err = s.accept(scannedBatch{place{seg, offset}, h, s.body})
 		} else {
 			s.torn = &place{seg, offset}
 		}
@@ -97,7 +97,7 @@ func (s *scan) gather(seg *segment, offset int64, h batchHeader) (whole bool, er
 	}
 	whole = true
 	for at := offset; at < offset+h.extent(); at += SectorBytes {
-		sector, err := s.piece.sector(at)
+		sector, err := s.window.sector(at)
 		switch {
 		case err != nil:
 			return false, err
@@ -113,7 +113,7 @@ func (s *scan) gather(seg *segment, offset int64, h batchHeader) (whole bool, er
 
 // accept verifies a batch that has all of its sectors. A crash cannot explain a checksum mismatch in such a batch, so a
 // mismatch is damage, even in the last batch.
-func (s *scan) accept(b found) error {
+func (s *scan) accept(b scannedBatch) error {
 	flaw, _ := checkRecords(b.batchHeader, b.body, s.seed, nil)
 	if flaw != nil {
 		return damage(b.segment.name, b.offset+placeOf(flaw.at), "batch %d: %s", b.number, flaw.reason)
@@ -130,7 +130,7 @@ func (s *scan) accept(b found) error {
 // may be anywhere in the rest of the segment.
 func (s *scan) end(seg *segment, offset int64) error {
 	for at := offset; at < seg.size; at += SectorBytes {
-		sector, err := s.piece.sector(at)
+		sector, err := s.window.sector(at)
 		if err != nil {
 			return err
 		}
@@ -138,7 +138,7 @@ func (s *scan) end(seg *segment, offset int64) error {
 			continue
 		}
 		if s.torn != nil && *s.torn != (place{seg, offset}) {
-			return s.behindTorn(seg, at)
+			return s.dataAfterTorn(seg, at)
 		}
 		if s.next == 0 || !hasTag(sector, s.next) {
 			return damage(seg.name, at, "data follows the end of the journal at byte %d", offset)
@@ -150,14 +150,14 @@ func (s *scan) end(seg *segment, offset int64) error {
 	return nil
 }
 
-func (s *scan) behindTorn(seg *segment, at int64) error {
+func (s *scan) dataAfterTorn(seg *segment, at int64) error {
 	return damage(seg.name, at, "data follows batch %d, which lacks a sector (%s, byte %d)",
 		s.next, s.torn.segment.name, s.torn.offset)
 }
 
 // replayTo returns a scan visitor that passes each record of a batch to the callback to.
-func replayTo(seed uint32, opts Options, to func(kind byte, payload []byte) error) func(*found) error {
-	return func(b *found) error {
+func replayTo(seed uint32, opts Options, to func(kind byte, payload []byte) error) func(*scannedBatch) error {
+	return func(b *scannedBatch) error {
 		if opts.AtBatch != nil {
 			opts.AtBatch(b.position())
 		}

@@ -23,9 +23,9 @@ type segment struct {
 // for the link (see Journal.roll).
 func room(size, offset int64) int64 { return size - SectorBytes - offset }
 
-// leave closes a fully synced segment, so errors do not matter. It also drops the segment from the page cache: only
-// readers that lag far behind need it, and the memory is better used for newer data.
-func (s *segment) leave() {
+// closeAndEvict closes a fully synced segment, so errors do not matter. It also drops the segment from the page cache:
+// only readers that lag far behind need it, and the memory is better used for newer data.
+func (s *segment) closeAndEvict() {
 	if s != nil {
 		_ = Forget(s.file)
 		_ = s.file.Close()
@@ -37,12 +37,13 @@ var (
 	errNoRoom  = errors.New("there is no room for another segment")
 )
 
-// segmentPlan describes a segment that is to be made.
+// segmentPlan describes a segment to create.
 type segmentPlan struct {
 	segmentHeader
 	forLargeBatches bool
-	// leisure lasts while the journal can do without the segment. It is nil if the journal waits for the segment.
-	leisure context.Context
+	// slowFill is set if the segment is prepared in the background. Its zeros are then written slowly, until the
+	// journal cancels slowFill because it needs the segment soon. It is nil if the journal is waiting for the segment.
+	slowFill context.Context
 }
 
 // largeBatchBytes is the mean size of batches from which a segment is reserved, and not filled with zeros.
@@ -95,10 +96,10 @@ func fill(file File, h segmentPlan, stop *atomic.Bool) error {
 	case reserve(file, h.size) != nil:
 		err = zero(file, SectorBytes, h.size, stop)
 	case h.forLargeBatches:
-	case h.leisure == nil:
+	case h.slowFill == nil:
 		err = zero(file, SectorBytes, h.size, stop)
 	default:
-		err = zeroSlowly(h.leisure, file, h.size)
+		err = zeroSlowly(h.slowFill, file, h.size)
 	}
 	if err != nil {
 		return err
@@ -131,10 +132,10 @@ func zero(file File, from, to int64, stop *atomic.Bool) error {
 // backgroundParts lets the journal's background work take an eighth of the time.
 const backgroundParts = 8
 
-// zeroSlowly writes zeros into a reserved segment until leisure ends. The remaining blocks read as zeros too.
-func zeroSlowly(leisure context.Context, file File, size int64) error {
+// zeroSlowly writes zeros into a reserved segment, with pauses, until ctx ends. The remaining blocks read as zeros too.
+func zeroSlowly(ctx context.Context, file File, size int64) error {
 	steps := pace.Begin(backgroundParts)
-	for at := int64(SectorBytes); at < size && steps.Rest(leisure); {
+	for at := int64(SectorBytes); at < size && steps.Rest(ctx); {
 		n := min(size-at, pace.StepBytes-at%pace.StepBytes)
 		if _, err := file.WriteAt(zeros[:n], at); err != nil {
 			return err
@@ -198,27 +199,27 @@ func (s *segment) check(bind Binding) error {
 
 // preparation is a segment that is created ahead of time, so that roll need not wait for the zeros to reach the disk.
 type preparation struct {
-	done  chan prepared
-	stop  atomic.Bool
-	hurry context.CancelFunc // ends the plan's leisure
+	done        chan preparationResult
+	stop        atomic.Bool
+	endSlowFill context.CancelFunc // cancels segmentPlan.slowFill
 }
 
-type prepared struct {
+type preparationResult struct {
 	segment *segment
 	err     error
 }
 
 func prepare(fsys FS, dir string, h segmentPlan, inline bool, made func(error)) *preparation {
-	p := &preparation{done: make(chan prepared, 1), hurry: func() {}}
+	p := &preparation{done: make(chan preparationResult, 1), endSlowFill: func() {}}
 	run := func() {
 		s, err := createSegment(fsys, dir, h, &p.stop)
 		made(err)
-		p.done <- prepared{s, err}
+		p.done <- preparationResult{s, err}
 	}
 	if inline {
 		run()
 	} else {
-		h.leisure, p.hurry = context.WithCancel(context.Background())
+		h.slowFill, p.endSlowFill = context.WithCancel(context.Background())
 		go run()
 	}
 	return p

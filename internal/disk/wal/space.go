@@ -43,12 +43,12 @@ func KeepSpare(fsys FS, dir string) {
 	if err != nil {
 		return
 	}
-	keepInPlace(f) // or its zeros may be compressed to nothing
+	keepInPlace(f) // otherwise the file system may compress its zeros to nothing
 	_, _ = f.WriteAt(zeros[:spareFileBytes], 0)
 	_ = f.Close()
 }
 
-// Occupy makes a new file that takes so many bytes of the disk. After an error the file may take fewer.
+// Occupy creates a file that takes size bytes of the disk. After an error the file may take fewer.
 func Occupy(fsys FS, name string, size int64) error {
 	f, err := fsys.Create(name)
 	if err != nil {
@@ -106,11 +106,11 @@ func MountOf(dir string) string {
 	return at
 }
 
-// roomy reports whether the disk has room for another segment and SpareBytes. It returns true if the free space is
-// unknown. Without room, the journal keeps working until the current segment is full.
-func (j *Journal) roomy() bool { return j.hasFree(j.opts.SegmentBytes + SpareBytes) }
+// hasRoomForSegment reports whether the disk has room for another segment and SpareBytes. It returns true if the free
+// space is unknown. Without room, the journal keeps working until the current segment is full.
+func (j *Journal) hasRoomForSegment() bool { return j.hasFree(j.opts.SegmentBytes + SpareBytes) }
 
-// hasFree is roomy for any number of bytes. Any goroutine may call it.
+// hasFree reports whether the disk has the given bytes free, or its free space is unknown. Any goroutine may call it.
 func (j *Journal) hasFree(bytes int64) bool {
 	fsys, tells := j.fs.(interface {
 		SpaceOf(dir string) (Space, error)
@@ -124,16 +124,17 @@ func (j *Journal) hasFree(bytes int64) bool {
 
 // prepareNext starts the preparation of the next segment, if the disk has room for it.
 func (j *Journal) prepareNext() {
-	if !j.roomy() {
+	if !j.hasRoomForSegment() {
 		j.stats.last.Store(true)
 	} else if j.offset >= j.tryAt {
 		h := j.plan(j.current.number+1, j.opts.SegmentBytes)
-		j.coming = prepare(j.fs, j.dir, h, j.opts.Inline, func(err error) { j.stats.last.Store(errors.Is(err, errNoRoom)) })
+		j.preparing = prepare(j.fs, j.dir, h, j.opts.Inline,
+			func(err error) { j.stats.last.Store(errors.Is(err, errNoRoom)) })
 	}
 }
 
 // Room returns roughly how many bytes can be appended without more disk space, and whether the disk lacks room for
 // another segment. Unlike Stats, it is not safe for concurrent use.
 func (j *Journal) Room() (bytes int64, last bool) {
-	return room(j.current.size, j.offset), j.stats.last.Load() && !j.roomy()
+	return room(j.current.size, j.offset), j.stats.last.Load() && !j.hasRoomForSegment()
 }

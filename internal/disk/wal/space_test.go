@@ -14,7 +14,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestSpaceIsToldAndAMissingDirectoryIsAnError(t *testing.T) {
+func TestSpaceOfReportsUsageOrMissingDirectory(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux tells")
 	}
@@ -56,11 +56,12 @@ func TestForgottenContentIsReadFromTheDisk(t *testing.T) {
 	}
 }
 
-// Segments that are written, or replayed, are left to the disk alone.
-func TestAJournalTakesLittleOfTheSystemsMemory(t *testing.T) {
+// Written and replayed segments are evicted from the page cache.
+func TestJournalUsesLittlePageCache(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	j, _ := mustOpen(t, disk, small(true))
-	most := 4 * int(small(true).SegmentBytes) // what was written last, what is, what comes next, and the last sectors that were read
+	// The previous, the current and the next segment, and the sectors that were read last.
+	most := 4 * int(small(true).SegmentBytes)
 	look := func(when string) {
 		t.Helper()
 		if held := disk.Cached(); held > most {
@@ -76,8 +77,7 @@ func TestAJournalTakesLittleOfTheSystemsMemory(t *testing.T) {
 	look("opened again")
 }
 
-// openFiles knows which files of a disk are open, by the names that they had when
-// they were opened.
+// openFiles tracks the open files of a disk, by the names under which they were opened.
 type openFiles struct {
 	*memfs.Disk
 	open map[*openFile]string
@@ -112,8 +112,8 @@ func (f *openFile) Close() error {
 	return f.File.Close()
 }
 
-// A file that is removed while it is open still takes its room.
-func TestWhatIsDroppedIsClosed(t *testing.T) {
+// A file that is removed while it is open still takes its disk space.
+func TestDropBeforeClosesSegments(t *testing.T) {
 	disk := openFiles{memfs.NewWith(dir), map[*openFile]string{}}
 	j, err := wal.Open(disk, dir, bind, small(true), func(byte, []byte) error { return nil })
 	testutil.Must(t, err)

@@ -14,17 +14,13 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// A walk over everything that can be wrong with one small directory. What is
-// demanded is, exactly:
+// damageCase is a small directory that the tests below damage in every possible way. They require this:
 //
-//   - any flipped byte, in any file: refused as damage. Nothing is ever
-//     truncated for a flipped byte, the last batch is no exception;
-//   - any file cut, grown or gone: refused, but for the prepared segment
-//     that no batch has announced, which nobody needs;
-//   - any sectors of the last batch unwritten: that batch is gone as a whole,
-//     all others are there, and the journal goes on;
-//   - any sectors of an earlier batch unwritten: refused.
-type walk struct {
+//   - A flipped byte in any file is refused as damage. It never causes a truncation, not even in the last batch.
+//   - A truncated, extended or missing file is refused. Only a prepared segment that no batch names may be missing.
+//   - If sectors of the last batch are unwritten, that whole batch is erased, and the journal keeps all others.
+//   - If sectors of an earlier batch are unwritten, the journal is refused.
+type damageCase struct {
 	im     image
 	stored wal.Stored
 	want   []string // the records of all batches
@@ -35,10 +31,10 @@ type walk struct {
 
 const identity = "identity"
 
-func newWalk(t *testing.T) walk {
+func newDamageCase(t *testing.T) damageCase {
 	t.Helper()
 	disk := memfs.NewWith(dir)
-	w := walk{stored: wal.Stored{Format: 1, Starts: 1 << 60, Identity: paxos.Identity{
+	w := damageCase{stored: wal.Stored{Format: 1, Starts: 1 << 60, Identity: paxos.Identity{
 		Standing: paxos.Member, Cluster: bind.Cluster, Node: "acceptor1", Store: bind.Store,
 		Config: paxos.Seeds{Acceptors: []paxos.NodeID{"acceptor1"}},
 		Stores: []paxos.StoreOf{{Acceptor: "acceptor1", Store: bind.Store}},
@@ -66,7 +62,7 @@ func newWalk(t *testing.T) walk {
 
 // open reads identity and journal, as an acceptor does that is a member. It
 // spares itself the identity when another file is the one that was changed.
-func (w walk) open(t *testing.T, disk *memfs.Disk, changed string) (*wal.Journal, []string, error) {
+func (w damageCase) open(t *testing.T, disk *memfs.Disk, changed string) (*wal.Journal, []string, error) {
 	t.Helper()
 	if changed != identity {
 		return read(disk, small(false))
@@ -88,14 +84,14 @@ func (w walk) open(t *testing.T, disk *memfs.Disk, changed string) (*wal.Journal
 }
 
 func TestWalkUntouched(t *testing.T) {
-	w := newWalk(t)
+	w := newDamageCase(t)
 	_, got, err := w.open(t, w.im.disk(t), identity)
 	testutil.Must(t, err)
 	same(t, got, w.want)
 }
 
 func TestWalkFlippedBytes(t *testing.T) {
-	w := newWalk(t)
+	w := newDamageCase(t)
 	// One disk for all: an Open that is refused changes nothing.
 	disk := w.im.disk(t)
 	for name, content := range w.im {
@@ -121,7 +117,7 @@ func TestWalkFlippedBytes(t *testing.T) {
 }
 
 func TestWalkCutAndGrownFiles(t *testing.T) {
-	w := newWalk(t)
+	w := newDamageCase(t)
 	for name, content := range w.im {
 		for n := range content {
 			_, _, err := w.open(t, w.im.with(name, content[:n:n]).disk(t), name)
@@ -141,7 +137,7 @@ func TestWalkCutAndGrownFiles(t *testing.T) {
 }
 
 func TestWalkTornLastBatch(t *testing.T) {
-	w := newWalk(t)
+	w := newDamageCase(t)
 	for lost := 1; lost < 1<<(w.to-w.from); lost++ {
 		content := w.im[segment(2)]
 		for i := range w.to - w.from {
@@ -176,7 +172,7 @@ func TestWalkTornLastBatch(t *testing.T) {
 }
 
 func TestWalkUnwrittenSectorsElsewhere(t *testing.T) {
-	w := newWalk(t)
+	w := newDamageCase(t)
 	for _, name := range []string{segment(1), segment(2)} {
 		for sector := range 8 {
 			content := w.im[name]

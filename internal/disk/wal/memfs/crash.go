@@ -8,34 +8,32 @@ import (
 	"slices"
 )
 
-// Doubt is one thing that was not durable when the power went.
+// Doubt describes one change that was not durable when the power failed.
 type Doubt struct {
 	Kind DoubtKind
-	N    int    // of so many outcomes one survives: 0 is the oldest
-	Dir  string // where the name is
-	Name string // of the file; of a change of names the new one, "" if there is none
-	From string // of a change of names, the one that is no more, "" if there is none
+	N    int    // the number of possible outcomes; outcome 0 is the oldest state
+	Dir  string // the directory of the file
+	Name string // the file's name; for a NameDoubt the new name, or "" for a removal
+	From string // for a NameDoubt the old name, or "" for a creation
 	At   int    // the number of the sector, or the size to which the file has grown
 }
 
-// DoubtKind is what a Doubt is about.
+// DoubtKind is the kind of change that a Doubt describes.
 type DoubtKind string
 
-// The kinds of doubt: a change of a name, the growth of a file, what is in a sector.
+// The kinds of doubt: a change of a name, the growth of a file, and the content of a sector.
 const (
 	NameDoubt   DoubtKind = "name"
 	GrowthDoubt DoubtKind = "growth"
 	SectorDoubt DoubtKind = "sector"
 )
 
-// Crash takes the power away. For everything that was not durable, pick says
-// what survives: called with n it answers with a number from 0 to n-1, where 0
-// is the state before all changes that were not durable, and n-1 the last. The
-// questions come in an order that depends on the disk alone. All open files are
-// dead afterwards, and no fault is injected any more.
+// Crash simulates a power failure. For each change that was not durable, it calls pick with the number n of possible
+// outcomes. pick returns the one that survives, from 0, the last durable state, to n-1, the newest state. The order of
+// the calls depends only on the disk's state. Crash invalidates all open files, and ends the injection of faults.
 func (d *Disk) Crash(pick func(n int) int) { d.CrashAt(func(x Doubt) int { return pick(x.N) }) }
 
-// CrashAt is Crash with questions that say what they are about.
+// CrashAt is like Crash, but passes a description of each change to pick.
 func (d *Disk) CrashAt(pick func(Doubt) int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -44,14 +42,14 @@ func (d *Disk) CrashAt(pick func(Doubt) int) {
 	d.fault = nil
 }
 
-// Lose is a choice for Crash: nothing survives that was not durable.
+// Lose is an argument for Crash that loses all changes that were not durable.
 func Lose(int) int { return 0 }
 
-// Keep is a choice for Crash: everything survives.
+// Keep is an argument for Crash that keeps all changes.
 func Keep(n int) int { return n - 1 }
 
-// Kill ends the process: its open files are dead and no fault is injected any
-// more, but all that was written is still seen.
+// Kill simulates the end of the process. It invalidates all open files and ends the injection of faults, but all
+// written data stays visible.
 func (d *Disk) Kill() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -59,7 +57,7 @@ func (d *Disk) Kill() {
 	d.fault = nil
 }
 
-// crash is told the directory that the node is in, and its name there.
+// crash applies a power failure to the node, which has the given name in dir.
 func (n *node) crash(dir, name string, pick func(Doubt) int, done map[*node]bool) {
 	if done[n] {
 		return
@@ -72,7 +70,7 @@ func (n *node) crash(dir, name string, pick func(Doubt) int, done map[*node]bool
 	dir = path.Join(dir, name)
 	for _, c := range n.changes {
 		if pick(Doubt{Kind: NameDoubt, N: 2, Dir: dir, Name: c.to, From: c.from}) == 1 {
-			c.on(n.durable)
+			c.applyTo(n.durable)
 		}
 	}
 	n.changes = nil
@@ -82,12 +80,12 @@ func (n *node) crash(dir, name string, pick func(Doubt) int, done map[*node]bool
 	}
 }
 
-// Clone gives a second disk in the same state, what is not durable included,
-// without faults. It costs no copy of what files hold until one of both writes.
+// Clone returns a disk in the same state, including the changes that are not durable, but without injected faults. The
+// disks share the files' bytes until one of them writes.
 func (d *Disk) Clone() *Disk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return &Disk{root: d.root.clone(map[*node]*node{}), ops: d.ops, forgets: d.forgets}
+	return &Disk{root: d.root.clone(map[*node]*node{}), ops: d.ops, evicts: d.evicts}
 }
 
 func (n *node) clone(done map[*node]*node) *node {
@@ -115,8 +113,7 @@ func (n *node) clone(done map[*node]*node) *node {
 
 var seed = maphash.MakeSeed()
 
-// Fingerprint is the same for disks on which programs see the same names and
-// bytes, and otherwise most likely another. It is of no use in another process.
+// Fingerprint returns a hash of the names and bytes that programs see. It is comparable only within one process.
 func (d *Disk) Fingerprint() uint64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -137,7 +134,7 @@ func (n *node) fingerprint(sum *maphash.Hash) {
 	maphash.WriteComparable(sum, len(n.view))
 }
 
-// eachFile walks over the files below a directory of that name, in no order.
+// eachFile visits the files below n, whose path is name, in no particular order.
 func (n *node) eachFile(name string, f func(name string, file *node)) {
 	for base, child := range n.view {
 		if at := path.Join(name, base); child.dir {
@@ -148,8 +145,8 @@ func (n *node) eachFile(name string, f func(name string, file *node)) {
 	}
 }
 
-// Cached is how many bytes a system would hold in memory of all files, at most:
-// those that were read or written since their file was forgotten.
+// Cached returns an upper bound on the page cache that all files would take: the bytes that were read or written since
+// each file's last Forget.
 func (d *Disk) Cached() (bytes int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -157,7 +154,7 @@ func (d *Disk) Cached() (bytes int) {
 	return bytes
 }
 
-// Files gives the names of all files as programs see them, sorted.
+// Files returns the sorted names of all files that programs see.
 func (d *Disk) Files() []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -167,7 +164,7 @@ func (d *Disk) Files() []string {
 	return all
 }
 
-// Content gives a copy of what programs see in a file.
+// Content returns a copy of the bytes that programs see in a file.
 func (d *Disk) Content(name string) ([]byte, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -182,8 +179,8 @@ func (d *Disk) Content(name string) ([]byte, error) {
 	return slices.Clone(n.content.view), nil
 }
 
-// Put makes a file with this content, replacing what has that name; both are
-// durable. It counts as no operation and cannot fail but for a missing directory.
+// Put durably creates or replaces a file. It does not count as an operation, and fails only if the directory is
+// missing.
 func (d *Disk) Put(name string, content []byte) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -11,23 +11,21 @@ import (
 	"paxos/internal/disk/wal"
 )
 
-// Disk is a disk and its file system. It starts with the directory "/" alone.
-// It may be used from several goroutines.
+// Disk simulates a disk and its file system. It starts with only the directory "/". It is safe for concurrent use.
 type Disk struct {
 	mu    sync.Mutex
 	root  *node
-	boot  int // handles from before the last Crash or Kill are dead
+	boot  int // counts Crash and Kill, which invalidate older handles
 	ops   int
 	fault func(Op) *Fault
-	// forgets: it takes wal.Forget for more than advice.
-	forgets bool
+	// evicts makes wal.Forget take effect. See TakeAdvice.
+	evicts bool
 }
 
-// New gives an empty disk.
+// New returns an empty disk.
 func New() *Disk { return &Disk{root: newDir()} }
 
-// NewWith gives a disk with an empty directory that survives every crash. Its name
-// has one part.
+// NewWith returns a disk with one empty, durable directory, which must be directly below "/".
 func NewWith(dir string) *Disk {
 	d := New()
 	if err := errors.Join(d.Mkdir(dir), d.SyncDir("/")); err != nil {
@@ -36,16 +34,15 @@ func NewWith(dir string) *Disk {
 	return d
 }
 
-// TakeAdvice makes the disk do what wal.Forget asks for, from now on.
+// TakeAdvice makes wal.Forget evict clean pages from now on. By default the disk ignores that advice.
 func (d *Disk) TakeAdvice() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.forgets = true
+	d.evicts = true
 }
 
-// node is a file or a directory. What a directory holds is in view, as
-// programs see it; durable is what it would hold after a crash that lost
-// every change of names.
+// node is a file or a directory. view holds a directory's entries as programs see them. durable holds the entries after
+// a crash that loses all unsynced changes of names.
 type node struct {
 	dir           bool
 	view, durable map[string]*node
@@ -54,8 +51,8 @@ type node struct {
 	content content
 }
 
-// change is a change of names that is not durable yet. To is the name that
-// now stands for file, from the one that no longer does; either may be empty.
+// change is a change of names that is not durable yet. to is the file's new name, and from is its old name. Either may
+// be empty.
 type change struct {
 	to, from string
 	file     *node
@@ -66,13 +63,13 @@ func newDir() *node {
 }
 
 func (n *node) apply(c change) {
-	c.on(n.view)
+	c.applyTo(n.view)
 	n.changes = append(n.changes, c)
 }
 
-// on applies a change to a set of names. When the changes before it were lost
-// it does what it still can: what is not there cannot be renamed.
-func (c change) on(names map[string]*node) {
+// applyTo applies a change to a set of names. If a crash has lost earlier changes, the old name may be missing, and
+// then the change does nothing.
+func (c change) applyTo(names map[string]*node) {
 	if c.from != "" {
 		if names[c.from] != c.file {
 			return
@@ -88,7 +85,7 @@ func pathError(op, name string, err error) error {
 	return &fs.PathError{Op: op, Path: name, Err: err}
 }
 
-// find gives the directory that a name is in, and the last part of the name.
+// find returns the directory that contains name, and the last element of name.
 func (d *Disk) find(name string) (dir *node, base string, err error) {
 	name = path.Clean("/" + name)
 	if name == "/" {
@@ -138,7 +135,7 @@ func (d *Disk) Open(name string) (wal.File, error) {
 
 func (d *Disk) open(kind Kind, name string, do func(dir *node, base string) error) (wal.File, error) {
 	var f *file
-	err := d.named(kind, name, func(dir *node, base string) error {
+	err := d.doOnName(kind, name, func(dir *node, base string) error {
 		if err := do(dir, base); err != nil {
 			return err
 		}
@@ -151,8 +148,8 @@ func (d *Disk) open(kind Kind, name string, do func(dir *node, base string) erro
 	return f, nil
 }
 
-// named does an operation on one name, unless it is made to fail.
-func (d *Disk) named(kind Kind, name string, do func(dir *node, base string) error) error {
+// doOnName runs an operation on one name, unless a fault is injected.
+func (d *Disk) doOnName(kind Kind, name string, do func(dir *node, base string) error) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if f := d.step(kind, name, 0); f != nil {
@@ -170,7 +167,7 @@ func (d *Disk) named(kind Kind, name string, do func(dir *node, base string) err
 
 // Rename implements wal.FS.
 func (d *Disk) Rename(from, to string) error {
-	return d.named(RenameOp, from, func(dir *node, base string) error {
+	return d.doOnName(RenameOp, from, func(dir *node, base string) error {
 		other, target, err := d.find(to)
 		if err != nil {
 			return err
@@ -189,7 +186,7 @@ func (d *Disk) Rename(from, to string) error {
 
 // Remove implements wal.FS. It removes files only.
 func (d *Disk) Remove(name string) error {
-	return d.named(RemoveOp, name, func(dir *node, base string) error {
+	return d.doOnName(RemoveOp, name, func(dir *node, base string) error {
 		n := dir.view[base]
 		if n == nil {
 			return fs.ErrNotExist
@@ -204,7 +201,7 @@ func (d *Disk) Remove(name string) error {
 
 // Mkdir implements wal.FS.
 func (d *Disk) Mkdir(name string) error {
-	return d.named(MkdirOp, name, func(dir *node, base string) error {
+	return d.doOnName(MkdirOp, name, func(dir *node, base string) error {
 		if dir.view[base] != nil {
 			return fs.ErrExist
 		}

@@ -39,7 +39,7 @@ func sectors(t testing.TB, d *memfs.Disk, name string) (out string) {
 	return out
 }
 
-// after gives what every way out of a crash leaves of a disk, each once.
+// after returns the distinct results of see for all possible outcomes of a crash.
 func after(d *memfs.Disk, see func(*memfs.Disk) string) (all []string) {
 	ways := 1
 	d.Clone().Crash(func(n int) int { ways *= n; return 0 })
@@ -52,7 +52,7 @@ func after(d *memfs.Disk, see func(*memfs.Disk) string) (all []string) {
 	return slices.Compact(all)
 }
 
-func TestUnsyncedSectorsSurviveEachForItself(t *testing.T) {
+func TestUnsyncedSectorsSurviveIndependently(t *testing.T) {
 	d := memfs.New()
 	f := must(d.Create("/f"))(t)
 	write(t, f, 0, 'a', 1024)
@@ -76,7 +76,7 @@ func TestUnsyncedSectorsSurviveEachForItself(t *testing.T) {
 	}
 }
 
-func TestUnsyncedNamesSurviveEachForItself(t *testing.T) {
+func TestUnsyncedNamesSurviveIndependently(t *testing.T) {
 	d := memfs.New()
 	must(d.Create("/a"))(t)
 	must(0, d.SyncDir("/"))(t)
@@ -88,7 +88,7 @@ func TestUnsyncedNamesSurviveEachForItself(t *testing.T) {
 	}
 }
 
-func TestACrashSaysWhatItAsksAbout(t *testing.T) {
+func TestCrashAtDescribesEachDoubt(t *testing.T) {
 	d := memfs.New()
 	must(0, d.Mkdir("/dir"))(t)
 	must(0, d.SyncDir("/"))(t)
@@ -109,7 +109,7 @@ func TestACrashSaysWhatItAsksAbout(t *testing.T) {
 	}
 }
 
-func TestAFailedSyncLeavesPagesCleanAndUnwritten(t *testing.T) {
+func TestFailedSyncLeavesPagesCleanAndUnwritten(t *testing.T) {
 	d := memfs.New()
 	f := must(d.Create("/f"))(t)
 	write(t, f, 0, 'a', 1024)
@@ -141,9 +141,8 @@ func TestAFailedSyncLeavesPagesCleanAndUnwritten(t *testing.T) {
 	}
 }
 
-// What is written as it was is no other outcome of a crash; and yet it is what
-// makes a sync after a failed one write the sector.
-func TestASectorWrittenAsItWasIsOneOutcomeAndIsWrittenBySync(t *testing.T) {
+// Writing the same bytes again adds no outcome to a crash, but it makes a sync after a failed one write the sector.
+func TestIdenticalWriteAddsNoOutcomeButDirtiesSector(t *testing.T) {
 	d := memfs.New()
 	f := must(d.Create("/f"))(t)
 	write(t, f, 0, 'a', 512)
@@ -183,7 +182,7 @@ func TestASectorWrittenAsItWasIsOneOutcomeAndIsWrittenBySync(t *testing.T) {
 	}
 }
 
-func TestACopyOfADiskIsADiskOfItsOwn(t *testing.T) {
+func TestCloneIsIndependent(t *testing.T) {
 	d := memfs.New()
 	f := must(d.Create("/f"))(t)
 	write(t, f, 0, 'a', 1024)
@@ -225,7 +224,7 @@ func TestACopyOfADiskIsADiskOfItsOwn(t *testing.T) {
 	}
 }
 
-func TestHandlesDieWithTheirProcess(t *testing.T) {
+func TestKillAndCrashInvalidateOpenFiles(t *testing.T) {
 	for name, end := range map[string]func(*memfs.Disk){"kill": (*memfs.Disk).Kill, "crash": func(d *memfs.Disk) { d.Crash(memfs.Keep) }} {
 		d := memfs.New()
 		f := must(d.Create("/f"))(t)
@@ -264,7 +263,7 @@ func TestFaultsAndShortWrites(t *testing.T) {
 	}
 }
 
-func TestNamesAreAsInAFileSystem(t *testing.T) {
+func TestNameOperationsReturnStandardErrors(t *testing.T) {
 	d := memfs.New()
 	must(0, d.Mkdir("/dir"))(t)
 	must(d.Create("/dir/f"))(t)

@@ -1,24 +1,18 @@
-// Package memfs is a disk in memory that forgets: it keeps apart what a program
-// wrote and what would survive a loss of power, and lets its user choose, write
-// by write, what does survive. It also makes any operation fail on demand.
+// Package memfs simulates a disk in memory. It distinguishes the data that a program wrote from the data that would
+// survive a power failure, and lets its caller choose which unsynced writes survive. It can also make any operation
+// fail.
 //
-// It is meant for tests and for the simulator (sim), and is deterministic: the
-// same calls give the same disk. It implements the FS of internal/disk/wal, its only
-// neighbour, and no more of a file system than that needs: no permissions, no
-// hard links, no renames between directories.
+// It is for tests and for the simulator (sim), and is deterministic: the same calls give the same disk. It implements
+// the FS of internal/disk/wal, its only neighbour, and nothing more: no permissions, no hard links, and no renames
+// between directories.
 //
-// The rules of the disk, which are POSIX's at their least generous:
+// The disk gives only the weakest guarantees that POSIX allows:
 //
-//   - A write is seen at once and is durable after a sync of its file. Until
-//     then each sector of 512 bytes that was written may, after a crash, be any
-//     version that was written to it since, or the old one.
-//   - A name is durable after a sync of its directory. Until then each
-//     creation, renaming and removal may survive a crash or not, each for
-//     itself. A sync of the file does not help its name.
-//   - After a sync that failed, the pages count as clean: they are read as they
-//     were written, but no later sync writes them.
-//   - What is forgotten (wal.Forget) may be read from the disk again, as after
-//     TakeAdvice it is: of clean pages after a failed sync, that is what stood
-//     there before.
-//   - The end of a process takes nothing away; only a crash does.
+//   - A write is visible at once, and durable after a sync of its file. Until then a crash may leave each written
+//     sector of 512 bytes with its durable content, or with any version that was written since.
+//   - A name is durable after a sync of its directory. Until then each creation, rename and removal may or may not
+//     survive a crash, independently of the others. A sync of a file does not make its name durable.
+//   - After a failed sync the pages count as clean: reads return the written bytes, but no later sync writes them.
+//   - After TakeAdvice, wal.Forget evicts clean pages. Pages of a failed sync then revert to their old content.
+//   - The exit of a process loses no data. Only a crash does.
 package memfs

@@ -3,8 +3,8 @@ package memfs
 // Kind is a kind of operation on the disk.
 type Kind string
 
-// The kinds of operation, one per method of wal.FS and wal.File; closing a
-// file and asking for its size never fail and are none.
+// The kinds of operation, one for each method of wal.FS and wal.File. Close and Size have none, because no fault can be
+// injected into them.
 const (
 	CreateOp   Kind = "create"
 	OpenOp     Kind = "open"
@@ -19,7 +19,7 @@ const (
 	SyncDataOp Kind = "syncdata"
 )
 
-// Op is an operation about to be done.
+// Op describes an operation that is about to run.
 type Op struct {
 	N    int // counts the operations of the disk, from 1
 	Kind Kind
@@ -37,15 +37,15 @@ type Fault struct {
 	Short int
 }
 
-// Inject has every operation asked about before it is done; nil lets it pass.
-// The question is asked with the disk locked: it must not use the disk.
+// Inject makes the disk call fault before each operation. If fault returns nil, the operation runs normally. fault is
+// called with the disk locked, so it must not use the disk.
 func (d *Disk) Inject(fault func(Op) *Fault) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.fault = fault
 }
 
-// Ops is how many operations the disk has been asked for.
+// Ops returns the number of operations so far, including failed ones.
 func (d *Disk) Ops() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()

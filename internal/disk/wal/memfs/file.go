@@ -16,29 +16,28 @@ const sector = wal.SectorBytes
 // a crash that lost every write since the last sync.
 type content struct {
 	view, durable []byte
-	// Of bytes that are shared, with another disk or with one another, none may
-	// be changed in place: a copy of a disk costs no bytes until it is written.
+	// Shared bytes are copied before a write. They may be shared with a cloned disk, or between view and durable.
 	viewShared, durableShared bool
-	// pending holds, by sector number, what was written since the sector was
-	// last made durable, oldest first: a crash leaves one of these, or the old.
-	// No list of versions is changed in place: copies of a disk share it.
+	// pending holds, by sector number, the versions that were written since the sector was last durable, oldest first.
+	// A crash leaves one of them, or the durable version. Cloned disks share the lists, so they are never changed in
+	// place.
 	pending map[int][][]byte
 	// dirty sectors are those that the next sync writes. After a failed sync
 	// a sector can be pending and not dirty.
 	dirty map[int]bool
-	// cached is how many bytes were read and written since the file was forgotten.
+	// cached counts the bytes that were read and written since the last Forget.
 	cached int
 }
 
-// own makes bytes that are shared this content's alone.
-func own(b *[]byte, shared *bool) {
+// unshare copies *b if it is shared.
+func unshare(b *[]byte, shared *bool) {
 	if *shared {
 		*b, *shared = slices.Clone(*b), false
 	}
 }
 
 func (c *content) write(p []byte, offset int) {
-	own(&c.view, &c.viewShared)
+	unshare(&c.view, &c.viewShared)
 	if grown := offset + len(p); grown > len(c.view) {
 		c.view = append(c.view, make([]byte, grown-len(c.view))...)
 	}
@@ -47,10 +46,10 @@ func (c *content) write(p []byte, offset int) {
 		c.pending, c.dirty = map[int][][]byte{}, map[int]bool{}
 	}
 	for n := offset / sector; n*sector < offset+len(p); n++ {
-		// Only what differs is another outcome of a crash. It is dirty all the
-		// same: after a failed sync, that is what makes the next one write it.
-		if versions := c.pending[n]; !equal(part(c.view, n), last(versions, part(c.durable, n))) {
-			c.pending[n] = append(versions[:len(versions):len(versions)], slices.Clone(part(c.view, n)))
+		// A write of the same bytes adds no outcome to a crash. It still marks the sector dirty, so that the next sync
+		// writes it after a failed one.
+		if versions := c.pending[n]; !equal(sectorOf(c.view, n), last(versions, sectorOf(c.durable, n))) {
+			c.pending[n] = append(versions[:len(versions):len(versions)], slices.Clone(sectorOf(c.view, n)))
 		}
 		c.dirty[n] = true
 	}
@@ -64,8 +63,8 @@ func last(versions [][]byte, old []byte) []byte {
 	return versions[len(versions)-1]
 }
 
-// equal compares what was written with an older version. Where that ended a
-// file that has grown since, it goes on with zeros.
+// equal compares a written sector with an older version. If the file has grown since, the older version counts as
+// padded with zeros.
 func equal(written, old []byte) bool {
 	n := min(len(old), len(written))
 	return bytes.Equal(written[:n], old[:n]) && bytes.Equal(written[n:], zeros[:len(written)-n])
@@ -73,46 +72,46 @@ func equal(written, old []byte) bool {
 
 var zeros [sector]byte
 
-// part is a sector of a file, which may be the short last one.
-func part(b []byte, n int) []byte { return b[min(n*sector, len(b)):min((n+1)*sector, len(b))] }
+// sectorOf returns sector n of a file. The last sector may be short.
+func sectorOf(b []byte, n int) []byte { return b[min(n*sector, len(b)):min((n+1)*sector, len(b))] }
 
 func (c *content) sync() {
-	own(&c.durable, &c.durableShared)
+	unshare(&c.durable, &c.durableShared)
 	if len(c.durable) < len(c.view) {
 		c.durable = append(c.durable, make([]byte, len(c.view)-len(c.durable))...)
 	}
 	for n := range c.dirty {
-		copy(part(c.durable, n), part(c.view, n))
+		copy(sectorOf(c.durable, n), sectorOf(c.view, n))
 		delete(c.pending, n)
 	}
 	clear(c.dirty)
 }
 
-// forget leaves the dirty sectors alone. What a failed sync has made clean is read
-// from the disk from now on, which never got it.
+// forget evicts the clean sectors. A sector that a failed sync has marked clean never reached the disk, so reads return
+// its old content from now on.
 func (c *content) forget() {
 	for n := range c.pending {
 		if !c.dirty[n] {
-			own(&c.view, &c.viewShared)
-			clear(part(c.view, n))
-			copy(part(c.view, n), part(c.durable, n))
+			unshare(&c.view, &c.viewShared)
+			clear(sectorOf(c.view, n))
+			copy(sectorOf(c.view, n), sectorOf(c.durable, n))
 			delete(c.pending, n)
 		}
 	}
 }
 
-// crash leaves of each pending sector the version that pick chooses.
+// crash keeps the version of each pending sector that pick chooses.
 func (c *content) crash(dir, name string, pick func(Doubt) int) {
 	grown := len(c.view) - len(c.durable)
 	if grown > 0 && pick(Doubt{Kind: GrowthDoubt, N: 2, Dir: dir, Name: name, At: len(c.view)}) == 1 {
-		own(&c.durable, &c.durableShared)
+		unshare(&c.durable, &c.durableShared)
 		c.durable = append(c.durable, make([]byte, grown)...)
 	}
 	for _, n := range slices.Sorted(maps.Keys(c.pending)) {
 		versions := c.pending[n]
 		if i := pick(Doubt{Kind: SectorDoubt, N: len(versions) + 1, Dir: dir, Name: name, At: n}); i > 0 {
-			own(&c.durable, &c.durableShared)
-			copy(part(c.durable, n), versions[i-1])
+			unshare(&c.durable, &c.durableShared)
+			copy(sectorOf(c.durable, n), versions[i-1])
 		}
 	}
 	*c = content{view: c.durable, durable: c.durable, viewShared: true, durableShared: true}
@@ -125,7 +124,7 @@ func (c *content) clone() content {
 	return out
 }
 
-// file is a handle.
+// file is an open file. It implements wal.File.
 type file struct {
 	disk   *Disk
 	node   *node
@@ -134,7 +133,7 @@ type file struct {
 	closed bool
 }
 
-// begin asks whether the operation is made to fail. The disk must be locked.
+// begin counts an operation, and returns its injected fault, if any. The disk must be locked.
 func (f *file) begin(kind Kind, size int) (short int, err error) {
 	if f.closed || f.boot != f.disk.boot {
 		return 0, pathError(string(kind), f.name, fs.ErrClosed)
@@ -202,8 +201,8 @@ func (f *file) sync(kind Kind) error {
 	return err
 }
 
-// Forget drops what the system holds in memory of the file, except what the next
-// sync is to write (wal.Forget). That is advice, which a disk takes after TakeAdvice.
+// Forget implements wal.Forget. It drops the file's pages from the cache, except the dirty ones. That affects reads
+// only after TakeAdvice.
 func (f *file) Forget() error {
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
@@ -211,7 +210,7 @@ func (f *file) Forget() error {
 		return pathError("forget", f.name, fs.ErrClosed)
 	}
 	f.node.content.cached = len(f.node.content.dirty) * sector
-	if f.disk.forgets {
+	if f.disk.evicts {
 		f.node.content.forget()
 	}
 	return nil
