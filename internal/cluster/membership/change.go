@@ -20,20 +20,21 @@ const NewcomerTimeout = 5 * time.Second
 
 const (
 	pollInterval = 20 * time.Millisecond
-	noteAfter    = 3 * time.Second // after which a change says what it waits for
+	warnAfter    = 3 * time.Second // how long a change waits before it says what it is waiting for
 )
 
-// Cluster is how a Change reaches the nodes.
+// Cluster sends a Change's requests to the nodes.
 type Cluster interface {
 	// Membership returns a learner's answer to GET /members.
 	Membership(context.Context) (api.Membership, error)
-	// Submit returns its answer to POST /members. retry reports that the error is not a refusal.
+	// Submit returns a learner's answer to POST /members. retry reports that the error is not a refusal.
 	Submit(context.Context, api.MemberChange) (now api.Membership, retry bool, err error)
-	// FullDisks asks acceptors, and returns the ones whose disks are full.
+	// FullDisks asks the given acceptors, and returns those with a full disk.
 	FullDisks(context.Context, []paxos.NodeID) []paxos.NodeID
 }
 
-// Observer follows the steps of a Change. A step that an earlier change has submitted starts with Begun.
+// Observer is notified of each step of a Change. For a step that an earlier change has submitted, Submitted is not
+// called.
 type Observer interface {
 	Submitted()
 	Begun(ctx context.Context, made api.Membership)
@@ -46,12 +47,13 @@ type Change struct {
 	Cluster  Cluster
 	Observer Observer // may be nil
 
-	// expected is the set that this change found or made. Another set means a concurrent change.
-	expected paxos.Set
-	last     bool // its last step is in the log
+	// expected is the set that this change found at its start, or submitted last. Any other set means a concurrent
+	// change.
+	expected      paxos.Set
+	lastSubmitted bool // the last step of this change is in the log
 }
 
-// Want returns the wanted members, which edit makes of the current ones.
+// Want returns the wanted members. It calls edit to turn a copy of the current members into them.
 func (c *Change) Want(ctx context.Context, edit func(*api.MemberChange) error) (api.MemberChange, error) {
 	now := c.Now.Configuration
 	want := api.MemberChange{Acceptors: now.Acceptors(), Learners: slices.Clone(now.Learners),
@@ -65,8 +67,9 @@ func (c *Change) Want(ctx context.Context, edit func(*api.MemberChange) error) (
 	return want, c.checkRoom(ctx, &want)
 }
 
-// checkRoom refuses a change that would stop writes, because its quorum needs a full disk. If they have stopped
-// already, any change may be a step of the repair. Learners cannot check this: they do not know which disks are full.
+// checkRoom refuses a change that would stop writes, because its quorum needs a full disk. If writes have stopped
+// already, it allows any change, which may be a step of the repair. Learners cannot check this: they do not know which
+// disks are full.
 func (c *Change) checkRoom(ctx context.Context, want *api.MemberChange) error {
 	now := c.Now.Configuration
 	answers := func(id paxos.NodeID) bool {
@@ -76,10 +79,10 @@ func (c *Change) checkRoom(ctx context.Context, want *api.MemberChange) error {
 	full := c.Cluster.FullDisks(ctx, slices.DeleteFunc(paxos.Union(now.Acceptors(), want.Acceptors), isSilent))
 	failed := append(slices.DeleteFunc(slices.Clone(now.Acceptors()), answers), full...)
 	hasFailed := func(id paxos.NodeID) bool { return slices.Contains(failed, id) }
-	withRoom := func(ids []paxos.NodeID) int { return len(slices.DeleteFunc(slices.Clone(ids), hasFailed)) }
+	countUsable := func(ids []paxos.NodeID) int { return len(slices.DeleteFunc(slices.Clone(ids), hasFailed)) }
 	full = slices.DeleteFunc(full, func(id paxos.NodeID) bool { return !slices.Contains(want.Acceptors, id) })
-	left, needed := withRoom(want.Acceptors), cmp.Or(int(want.Write), len(want.Acceptors)/2+1)
-	if len(full) == 0 || left >= needed || withRoom(now.Acceptors()) < int(now.Write) {
+	left, needed := countUsable(want.Acceptors), cmp.Or(int(want.Write), len(want.Acceptors)/2+1)
+	if len(full) == 0 || left >= needed || countUsable(now.Acceptors()) < int(now.Write) {
 		return nil
 	}
 	return exit.Errorf(exit.Conflict, "nothing was changed; make room on the disk of "+human.List(full)+" first",
@@ -89,7 +92,7 @@ func (c *Change) checkRoom(ctx context.Context, want *api.MemberChange) error {
 // Run returns nil when the cluster has the wanted members, and the change is complete.
 func (c *Change) Run(ctx context.Context, want api.MemberChange) error {
 	first := c.Now.Configuration
-	for c.expected = first.Set; !c.last && !c.reached(&want, first); {
+	for c.expected = first.Set; !c.lastSubmitted && !c.reached(&want, first); {
 		if now := c.Now.Configuration; !sameNodes(&now.Set, &c.expected) {
 			return exit.Errorf(exit.Conflict, "look at paxosctl member list; if it is still wanted, repeat the command",
 				"somebody else has changed the members: configuration %d has %s", now.Number,
@@ -106,7 +109,7 @@ func (c *Change) Run(ctx context.Context, want api.MemberChange) error {
 			return err
 		}
 	}
-	if !c.last && !c.Now.Configuration.Complete() {
+	if !c.lastSubmitted && !c.Now.Configuration.Complete() {
 		return c.finish(ctx, time.Now())
 	}
 	return nil
@@ -118,7 +121,7 @@ func (c *Change) submitStep(ctx context.Context, want *api.MemberChange, first *
 	step, rest := c.nextStep(want, first), c.remaining(want, first)
 	var refusal error
 	if err := c.await(ctx, "the change to be in the log", func() bool {
-		if c.Now.Configuration.At == before.At { // else the last attempt may be what changed it
+		if c.Now.Configuration.At == before.At { // otherwise the last attempt may have succeeded: keep its step
 			if c.awaitsNewcomer(want, first) && time.Since(begun) < NewcomerTimeout {
 				return false
 			}
@@ -139,7 +142,7 @@ func (c *Change) submitStep(ctx context.Context, want *api.MemberChange, first *
 	}
 	all := c.setOf(&rest)
 	c.expected = c.setOf(&step)
-	c.last = sameNodes(&c.expected, &all) && len(step.Renew) == len(rest.Renew)
+	c.lastSubmitted = sameNodes(&c.expected, &all) && len(step.Renew) == len(rest.Renew)
 	if c.Observer != nil {
 		c.Observer.Submitted()
 	}
@@ -149,9 +152,9 @@ func (c *Change) submitStep(ctx context.Context, want *api.MemberChange, first *
 // finish waits until the present change has begun, and until a Write quorum of disks knows that it is complete.
 func (c *Change) finish(ctx context.Context, begun time.Time) error {
 	made := c.Now
-	past := func() bool { return c.Now.Configuration.Number > made.Configuration.Number }
+	superseded := func() bool { return c.Now.Configuration.Number > made.Configuration.Number }
 	if err := c.await(ctx, "a leader, and a quorum of the old and of the new acceptors", func() bool {
-		return past() || c.Now.Configuration.Since != 0
+		return superseded() || c.Now.Configuration.Since != 0
 	}); err != nil {
 		return err
 	}
@@ -159,7 +162,7 @@ func (c *Change) finish(ctx context.Context, begun time.Time) error {
 		c.Observer.Begun(ctx, made)
 	}
 	if err := c.await(ctx, "learners to save the state",
-		func() bool { return past() || IsComplete(c.Now) }); err != nil {
+		func() bool { return superseded() || IsComplete(c.Now) }); err != nil {
 		return err
 	}
 	if c.Observer != nil {
@@ -168,14 +171,14 @@ func (c *Change) finish(ctx context.Context, begun time.Time) error {
 	return nil
 }
 
-// await polls until done holds.
+// await polls the membership until done returns true. what names the condition in messages.
 func (c *Change) await(ctx context.Context, what string, done func() bool) error {
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
-	long := time.After(noteAfter)
+	warning := time.After(warnAfter)
 	for !done() {
 		select {
-		case <-long:
+		case <-warning:
 			c.Warn("waiting for %s; paxosctl member list shows which nodes are missing", what)
 		case <-ctx.Done():
 			return exit.Errorf(exit.Unknown,
@@ -183,7 +186,7 @@ func (c *Change) await(ctx context.Context, what string, done func() bool) error
 				"still waiting for %s", what)
 		case <-ticker.C:
 		}
-		if now, err := c.Cluster.Membership(ctx); err == nil { // or it is tried again
+		if now, err := c.Cluster.Membership(ctx); err == nil { // after an error, the next tick tries again
 			c.Now = now
 		}
 	}
@@ -199,7 +202,7 @@ func IsComplete(m api.Membership) bool {
 	}) >= int(now.Write)
 }
 
-// Describe returns the sizes of a set and its quorums, for people.
+// Describe formats the sizes of a set and of its quorums as text.
 func Describe(set *paxos.Set) string {
 	n, learners := len(set.Disks), len(set.Learners)
 	quorum := fmt.Sprintf("%d %s a quorum", set.Read, human.Plural(int(set.Read), "is", "are"))
@@ -211,7 +214,7 @@ func Describe(set *paxos.Set) string {
 		learners, human.Plural(learners, "learner", "learners"))
 }
 
-// HasMembers reports whether the members have changed since a step was planned, and are those of the step.
+// HasMembers reports whether the members have changed since a step was planned, and now equal the step's members.
 func HasMembers(m api.Membership, step *api.MemberChange) bool {
 	set := (&Plan{Now: m}).setOf(step)
 	return m.Configuration.At > step.Base && sameNodes(&set, &m.Configuration.Set)

@@ -32,21 +32,23 @@ func SetQuorums(want *api.MemberChange, read, write uint32) {
 	}
 }
 
-// answers reports whether a disk answered the learner as a member or a waiting one.
-func (c *Plan) answers(disk paxos.StoreOf) bool {
+// diskAnswers reports whether a disk answered the learner, either as a member or as waiting to become one.
+func (c *Plan) diskAnswers(disk paxos.StoreOf) bool {
 	return slices.ContainsFunc(c.Now.Disks, func(d api.SeenDisk) bool {
 		return d.StoreOf == disk && (d.Standing == paxos.Member || d.Standing == paxos.Waiting)
 	})
 }
 
-func (c *Plan) waits(id paxos.NodeID) bool {
+// isWaiting reports whether an acceptor knows the current configuration, and has a disk that waits to become a member.
+func (c *Plan) isWaiting(id paxos.NodeID) bool {
 	return slices.ContainsFunc(c.Now.Disks, func(d api.SeenDisk) bool {
 		now := c.Now.Configuration // after a recovery, its Since is At + 1
 		return d.Acceptor == id && d.Standing == paxos.Waiting && d.At >= min(now.Since, now.At)
 	})
 }
 
-// toRenew returns the acceptors in want.Renew that still have their first disk.
+// toRenew returns the acceptors in want.Renew whose disks have not been replaced yet. Here and below, first is the
+// configuration at the start of the change.
 func (c *Plan) toRenew(want *api.MemberChange, first *paxos.Configuration) []paxos.NodeID {
 	return slices.DeleteFunc(slices.Clone(want.Renew), func(id paxos.NodeID) bool {
 		return paxos.StoreIn(c.Now.Configuration.Disks, id) != paxos.StoreIn(first.Disks, id)
@@ -68,6 +70,7 @@ func (c *Plan) setOf(change *api.MemberChange) paxos.Set {
 	return set
 }
 
+// remaining returns want without the disk replacements that are already done.
 func (c *Plan) remaining(want *api.MemberChange, first *paxos.Configuration) api.MemberChange {
 	rest := *want
 	rest.Renew = c.toRenew(want, first)
@@ -91,13 +94,15 @@ func sameNodes(a, b *paxos.Set) bool {
 		a.Write == b.Write
 }
 
+// newcomers returns the acceptors that a change adds.
 func (c *Plan) newcomers(change *api.MemberChange) []paxos.NodeID {
 	return slices.DeleteFunc(slices.Clone(change.Acceptors), c.Now.Configuration.ListsAcceptor)
 }
 
-// awaitsNewcomer reports whether the learner has not yet seen some newcomer waiting.
+// awaitsNewcomer reports whether want needs a new acceptor, disk or learner that the reporting learner has not seen
+// yet.
 func (c *Plan) awaitsNewcomer(want *api.MemberChange, first *paxos.Configuration) bool {
-	absent := func(id paxos.NodeID) bool { return !c.waits(id) }
+	absent := func(id paxos.NodeID) bool { return !c.isWaiting(id) }
 	return slices.ContainsFunc(slices.Concat(c.newcomers(want), c.toRenew(want, first)), absent) ||
 		slices.ContainsFunc(want.Learners, func(id paxos.NodeID) bool {
 			return !c.Now.Configuration.ListsLearner(id) && !slices.Contains(c.Now.Running, id)
@@ -105,38 +110,38 @@ func (c *Plan) awaitsNewcomer(want *api.MemberChange, first *paxos.Configuration
 }
 
 // nextStep returns the largest step towards want that survives the loss of its newcomers. Intermediate steps have
-// majority quorums, and no fewer acceptors than the smaller of now and want. Without such a step it returns the whole
-// remainder, and the learner explains the refusal.
+// majority quorums, and at least as many acceptors as the smaller of the current and the wanted set. If there is no
+// such step, nextStep returns the whole remaining change, and the learner explains why it refuses that.
 func (c *Plan) nextStep(want *api.MemberChange, first *paxos.Configuration) api.MemberChange {
 	now, rest := c.Now.Configuration, c.remaining(want, first)
-	outlasts := func(change *api.MemberChange) bool {
+	isSafe := func(change *api.MemberChange) bool {
 		set := c.setOf(change)
-		return now.Outlasts(&set, c.answers)
+		return now.Outlasts(&set, c.diskAnswers)
 	}
-	come := c.newcomers(&rest)
-	if rest.AtOnce || outlasts(&rest) || c.awaitsNewcomer(want, first) || invalid(c.setOf(&rest)) {
+	joining := c.newcomers(&rest)
+	if rest.AtOnce || isSafe(&rest) || c.awaitsNewcomer(want, first) || invalid(c.setOf(&rest)) {
 		return rest
 	}
-	var leave []paxos.NodeID // the silent ones first
+	var leaving []paxos.NodeID // silent acceptors first
 	for _, silent := range []bool{true, false} {
 		for _, disk := range now.Disks {
-			if !slices.Contains(rest.Acceptors, disk.Acceptor) && c.answers(disk) != silent {
-				leave = append(leave, disk.Acceptor)
+			if !slices.Contains(rest.Acceptors, disk.Acceptor) && c.diskAnswers(disk) != silent {
+				leaving = append(leaving, disk.Acceptor)
 			}
 		}
 	}
-	best, most := rest, 0
+	best, bestSize := rest, 0
 	for renewed := range len(rest.Renew) + 1 {
-		for left := range len(leave) + 1 {
-			for came := range len(come) + 1 {
+		for left := range len(leaving) + 1 {
+			for joined := range len(joining) + 1 {
 				stay := slices.DeleteFunc(now.Acceptors(), func(id paxos.NodeID) bool {
-					return slices.Contains(leave[:left], id)
+					return slices.Contains(leaving[:left], id)
 				})
-				step := api.MemberChange{Acceptors: append(stay, come[:came]...),
+				step := api.MemberChange{Acceptors: append(stay, joining[:joined]...),
 					Learners: paxos.Union(rest.Learners, c.Last), Renew: rest.Renew[:renewed]}
 				enough := len(step.Acceptors) >= min(len(now.Disks), len(rest.Acceptors))
-				if size := renewed + left + came; size > most && enough && outlasts(&step) {
-					best, most = step, size
+				if size := renewed + left + joined; size > bestSize && enough && isSafe(&step) {
+					best, bestSize = step, size
 				}
 			}
 		}
@@ -144,7 +149,7 @@ func (c *Plan) nextStep(want *api.MemberChange, first *paxos.Configuration) api.
 	return best
 }
 
-// invalid reports whether no cluster can have these members and sizes.
+// invalid reports whether no cluster can have these members and quorum sizes.
 func invalid(set paxos.Set) bool {
 	set.Disks = slices.Clone(set.Disks)
 	for i := range set.Disks {
@@ -188,7 +193,7 @@ func (c *Plan) membersOn(name paxos.NodeID) (ids []paxos.NodeID) {
 	return ids
 }
 
-// forEach calls edit for each id, until it fails.
+// forEach calls edit for each id, and stops at the first error.
 func forEach(want *api.MemberChange, ids []paxos.NodeID, edit func(*api.MemberChange, paxos.NodeID) error) error {
 	for _, id := range ids {
 		if err := edit(want, id); err != nil {
@@ -236,9 +241,10 @@ func (c *Plan) Remove(want *api.MemberChange, id paxos.NodeID) error {
 	return nil
 }
 
-// Replace replaces old with next or, if other is false, with its own new disk. Both may be machines.
-func (c *Plan) Replace(want *api.MemberChange, old, next paxos.NodeID, other bool) error {
-	if !other || old == next {
+// Replace replaces old with next. If hasNext is false, it replaces the disk of old with that node's new disk. Both old
+// and next may name machines.
+func (c *Plan) Replace(want *api.MemberChange, old, next paxos.NodeID, hasNext bool) error {
+	if !hasNext || old == next {
 		if ids := c.membersOn(old); ids != nil {
 			old, next = ids[0], ids[0]
 		}
@@ -250,12 +256,12 @@ func (c *Plan) Replace(want *api.MemberChange, old, next paxos.NodeID, other boo
 		return c.replaceMachine(want, old, ids)
 	}
 	role := c.RoleOf(old)
-	if !other || old == next {
+	if !hasNext || old == next {
 		if !slices.Contains(want.Acceptors, old) {
 			return exit.Usagef("%s is not an acceptor of the cluster: only acceptors have a disk to replace; use "+
 				"OLD=NEW", old)
 		}
-		if c.waits(old) || !c.answers(paxos.StoreOf{Acceptor: old,
+		if c.isWaiting(old) || !c.diskAnswers(paxos.StoreOf{Acceptor: old,
 			Store: paxos.StoreIn(c.Now.Configuration.Disks, old)}) {
 			want.Renew = paxos.Union(want.Renew, []paxos.NodeID{old})
 		}
@@ -266,7 +272,7 @@ func (c *Plan) Replace(want *api.MemberChange, old, next paxos.NodeID, other boo
 	case nextRole == "":
 		return c.errUnknownNode(next)
 	case !isMember(old) && isMember(next):
-		c.Warn("%s is not a member, and %s is already a member", old, next) // done before, or a typing error
+		c.Warn("%s is not a member, and %s is already a member", old, next) // a repeated command, or a typo
 		return nil
 	case isMember(next):
 		return exit.Errorf(exit.Conflict, "nothing was changed; to remove it anyway: paxosctl member remove "+
@@ -284,7 +290,7 @@ func (c *Plan) Replace(want *api.MemberChange, old, next paxos.NodeID, other boo
 	return c.Remove(want, old)
 }
 
-// replaceMachine replaces the members on the machine old with these nodes of another machine.
+// replaceMachine replaces the members on the machine old with next, the nodes of another machine.
 func (c *Plan) replaceMachine(want *api.MemberChange, old paxos.NodeID, next []paxos.NodeID) error {
 	for _, id := range c.membersOn(old) {
 		role := c.RoleOf(id)

@@ -12,8 +12,9 @@ import (
 	"paxos/paxos"
 )
 
-// membersOf is a cluster whose members are named by one letter each. Those in upper case are silent.
-func membersOf(members, waiting string) *Plan {
+// newPlan returns a plan for a cluster whose acceptors are named by one letter each. An upper-case letter is an
+// acceptor that does not answer.
+func newPlan(members, waiting string) *Plan {
 	c := &Plan{}
 	var disks []paxos.StoreOf
 	for _, letter := range members + waiting {
@@ -30,7 +31,7 @@ func membersOf(members, waiting string) *Plan {
 	return c
 }
 
-func TestAStepCanDoWithoutItsNewcomers(t *testing.T) {
+func TestNextStepSurvivesTheLossOfItsNewcomers(t *testing.T) {
 	for _, c := range []struct {
 		name, members, waiting, want, step string
 		atOnce                             bool
@@ -42,7 +43,7 @@ func TestAStepCanDoWithoutItsNewcomers(t *testing.T) {
 		{"all are replaced at once", "abc", "def", "def", "def", true},
 		{"the silent one leaves first", "abC", "de", "ade", "abd", false},
 	} {
-		change := membersOf(c.members, c.waiting)
+		change := newPlan(c.members, c.waiting)
 		want := api.MemberChange{Acceptors: ids(strings.Split(c.want, "")), AtOnce: c.atOnce,
 			Learners: []paxos.NodeID{"learner1"}}
 		step := change.nextStep(&want, change.Now.Configuration)
@@ -79,14 +80,14 @@ func TestReplaceEditsTheWantedMembers(t *testing.T) {
 		{"a", "d", exit.OK, "bcd", 0},
 		{"a", "a", exit.OK, "abc", 0}, // its disk answers
 		{"c", "c", exit.OK, "abc", 1}, // its disk is silent
-		{"x", "b", exit.OK, "abc", 0}, // done before
+		{"x", "b", exit.OK, "abc", 0}, // already replaced
 		{"a", "b", exit.Conflict, "abc", 0},
 		{"a", "x", exit.NotFound, "abc", 0},
 		{"x", "d", exit.NotFound, "abc", 0},
 		{"learner1", "d", exit.Usage, "abc", 0},
 		{"learner1", "learner1", exit.Usage, "abc", 0},
 	} {
-		m := membersOf("abC", "d")
+		m := newPlan("abC", "d")
 		m.Roles, m.Warn = map[paxos.NodeID]paxos.RoleName{"d": paxos.AcceptorRole}, t.Logf
 		want := api.MemberChange{Acceptors: m.Now.Configuration.Acceptors(), Learners: []paxos.NodeID{"learner1"}}
 		err := m.Replace(&want, c.old, c.next, true)
