@@ -1,13 +1,10 @@
-// Package kube is the way to a cluster on Kubernetes for whoever stands outside
-// of it: through the proxy of the API server, with the rights of a kubeconfig.
-// Requests to a node's Service or to a pod's address are rewritten, so that who
-// sends them need not know (Cluster.RoundTrip); and it tells which nodes are
-// deployed and what became of their pods (Cluster.Nodes). Where the nodes require
-// TLS, an operator's requests go through port-forwards instead (Cluster.Secure).
+// Package kube reaches a cluster on Kubernetes from outside: through the API server's proxy, with the credentials of a
+// kubeconfig. Cluster.RoundTrip rewrites requests for a node's Service or a pod's address, so callers need not know
+// about the proxy. Cluster.Nodes lists the deployed nodes and the state of their pods. If the nodes require TLS, an
+// operator's requests go through port-forwards instead (Cluster.Secure).
 //
-// It changes nothing on Kubernetes, runs nothing in a pod, and knows neither the
-// protocol nor what is asked of the nodes. It reads a few fields of pods and
-// Deployments into structs of its own: the typed clients would double the size of
-// paxosctl. Its neighbours: internal/cluster/local is the same for a cluster on this
-// machine, package client speaks REST through this, internal/ctl shows what it tells.
+// The package changes nothing on Kubernetes, runs nothing in a pod, and knows neither the protocol nor the nodes' API.
+// It decodes a few fields of pods and Deployments into its own structs, because the typed clients would double the size
+// of paxosctl. Its neighbours: internal/cluster/local handles a cluster on this host, package client uses a Cluster as
+// its HTTP transport, and internal/ctl prints what a Cluster reports.
 package kube

@@ -1,37 +1,35 @@
 package kube
 
-// Kind is what an Error means.
+// Kind classifies an Error.
 type Kind string
 
-// The kinds.
+// The kinds of errors.
 const (
 	BadConfig   Kind = "kubeconfig"    // the kubeconfig cannot be used
-	NoContext   Kind = "no-context"    // it has no such context
-	Unreachable Kind = "no-api-server" // nothing was asked of the API server
-	Lost        Kind = "lost"          // it was asked, and what became of that is not known
-	Forbidden   Kind = "forbidden"     // it does not let this user do that
+	NoContext   Kind = "no-context"    // the kubeconfig has no such context
+	Unreachable Kind = "no-api-server" // the API server was not reached, so nothing was sent to a node
+	Lost        Kind = "lost"          // the request was sent, and its outcome is unknown
+	Forbidden   Kind = "forbidden"     // the API server denies this user the request
 	NotDeployed Kind = "not-deployed"  // there are no nodes in the namespace
 	NodeDown    Kind = "node-down"     // the node was not reached
 )
 
-// ProblemTypes is how the types of problems begin that are this package's own; the
-// Kind follows.
+// ProblemTypes is the prefix of the problem types in the responses that this package makes. A Kind follows it.
 const ProblemTypes = "urn:paxosctl:"
 
-// Error is why a cluster or a node could not be asked. Only with Lost may what
-// was sent have reached the node.
+// Error says why a request to a cluster or a node failed. The request may have reached the node only if Kind is Lost.
 type Error struct {
 	Kind   Kind
 	Detail string // a sentence
-	Hint   string // what to do, "" if there is nothing to say
-	Err    error  // the cause, nil if there is no other
+	Hint   string // what the user can do, or ""
+	Err    error  // the underlying error, or nil
 }
 
 // Error implements error.
 func (e *Error) Error() string { return e.Detail }
 
-// Unwrap gives the cause.
+// Unwrap returns the underlying error.
 func (e *Error) Unwrap() error { return e.Err }
 
-// General reports whether it is no single node's trouble.
+// General reports whether the error concerns the whole cluster, and not just one node.
 func (e *Error) General() bool { return e.Kind != NodeDown && e.Kind != Lost }

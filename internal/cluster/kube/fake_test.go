@@ -16,19 +16,21 @@ import (
 	"testing"
 )
 
-// apiServer does what a real one does on the way to a node: it looks for the
-// target, unescapes and cleans the path, and passes the request on.
+// apiServer is a fake API server. Like a real one, its proxy finds the target, unescapes and cleans the path, and
+// forwards the request.
 type apiServer struct {
 	t        *testing.T
 	mu       sync.Mutex
-	looks    int
+	podLists int
 	pods     []map[string]any
 	deployed []map[string]any
-	nodes    map[string]string // where "client1:http" or "pod:4000" is; "" for nowhere
-	forbids  string            // the end of paths that are forbidden
-	says     func(w http.ResponseWriter, r *http.Request) bool
-	more     map[string]http.HandlerFunc // by the path below the namespace
-	server   *httptest.Server
+	// nodes maps a target, such as "client1:http" or "pod:4000", to its address. "" means no endpoints.
+	nodes   map[string]string
+	forbids string // paths that contain this text get a 403
+	// intercept sees each proxy request first, and returns true if it has answered.
+	intercept func(w http.ResponseWriter, r *http.Request) bool
+	handlers  map[string]http.HandlerFunc // further handlers, by their path below the namespace
+	server    *httptest.Server
 }
 
 func (s *apiServer) status(w http.ResponseWriter, code int, message string) {
@@ -48,16 +50,16 @@ func (s *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.status(w, http.StatusForbidden, `User "ana" cannot do that`)
 		return
 	}
-	if s.says != nil && strings.Contains(r.URL.Path, "/proxy") && s.says(w, r) {
+	if s.intercept != nil && strings.Contains(r.URL.Path, "/proxy") && s.intercept(w, r) {
 		return
 	}
-	if handle := s.more[strings.TrimPrefix(r.URL.Path, "/api/v1/namespaces/paxos/")]; handle != nil {
+	if handle := s.handlers[strings.TrimPrefix(r.URL.Path, "/api/v1/namespaces/paxos/")]; handle != nil {
 		handle(w, r)
 		return
 	}
 	switch r.URL.Path {
 	case "/api/v1/namespaces/paxos/pods":
-		s.looks++
+		s.podLists++
 		_ = json.NewEncoder(w).Encode(map[string]any{"items": s.pods})
 		return
 	case "/apis/apps/v1/namespaces/paxos/deployments":
@@ -78,24 +80,24 @@ func (s *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.status(w, http.StatusServiceUnavailable, fmt.Sprintf("no endpoints available for service %q", parts[5]))
 		return
 	}
-	s.pass(w, r, at, parts[7:])
+	s.proxyTo(w, r, at, parts[7:])
 }
 
-// pass does what k8s.io/apimachinery/pkg/util/proxy does.
-func (s *apiServer) pass(w http.ResponseWriter, r *http.Request, at string, parts []string) {
+// proxyTo forwards a request as k8s.io/apimachinery/pkg/util/proxy does.
+func (s *apiServer) proxyTo(w http.ResponseWriter, r *http.Request, at string, parts []string) {
 	location := &url.URL{Scheme: "http", Host: at, Path: path.Join("/", strings.Join(parts, "/")), RawQuery: r.URL.RawQuery}
 	if strings.HasSuffix(r.URL.Path, "/") && !strings.HasSuffix(location.Path, "/") {
 		location.Path += "/"
 	}
-	passed := r.Clone(r.Context())
-	passed.URL = location
+	outgoing := r.Clone(r.Context())
+	outgoing.URL = location
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: at})
 	proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, err error) {
 		s.status(w, http.StatusServiceUnavailable, "error trying to reach service: "+err.Error())
 	}
 	s.mu.Unlock()
 	defer s.mu.Lock()
-	proxy.ServeHTTP(w, passed)
+	proxy.ServeHTTP(w, outgoing)
 }
 
 func deploymentOf(id, role string, replicas int) map[string]any {
@@ -108,8 +110,8 @@ func podOf(name, id, role, ip string) map[string]any {
 		"status": map[string]any{"phase": "Running", "podIP": ip, "conditions": []map[string]string{{"type": "Ready", "status": "True"}}}}
 }
 
-// newAPIServer has one client service, one acceptor, and one acceptor that is
-// scaled to zero; $KUBECONFIG has the context "here" to it.
+// newAPIServer starts an API server with one client service, one acceptor, and one acceptor that is scaled to zero. It
+// sets $KUBECONFIG to a file whose current context, "here", points to that server.
 func newAPIServer(t *testing.T) *apiServer {
 	s := &apiServer{t: t,
 		deployed: []map[string]any{deploymentOf("acceptor2", "acceptor", 0), deploymentOf("client1", "client", 1), deploymentOf("acceptor1", "acceptor", 1), {"metadata": map[string]any{"name": "grafana"}}},
@@ -119,12 +121,12 @@ func newAPIServer(t *testing.T) *apiServer {
 	s.server.EnableHTTP2 = true
 	s.server.StartTLS()
 	t.Cleanup(s.server.Close)
-	kubeconfig(t, s.server.URL, "here", "elsewhere")
+	writeKubeconfig(t, s.server.URL, "here", "elsewhere")
 	return s
 }
 
-// kubeconfig writes one whose contexts all lead to a server.
-func kubeconfig(t *testing.T, server string, contexts ...string) {
+// writeKubeconfig writes a kubeconfig whose contexts all point to server, and sets $KUBECONFIG.
+func writeKubeconfig(t *testing.T, server string, contexts ...string) {
 	t.Helper()
 	text := "apiVersion: v1\nkind: Config\nusers: [{name: ana, user: {token: secret}}]\nclusters: [{name: c, cluster: {server: '" + server + "', insecure-skip-tls-verify: true}}]\n"
 	if len(contexts) > 0 {
@@ -140,7 +142,7 @@ func kubeconfig(t *testing.T, server string, contexts ...string) {
 	t.Setenv("KUBECONFIG", file)
 }
 
-// open gives the cluster, looked at.
+// open opens the cluster and lists its nodes.
 func (s *apiServer) open() *Cluster {
 	s.t.Helper()
 	c, err := Open(Options{})
@@ -153,7 +155,7 @@ func (s *apiServer) open() *Cluster {
 	return c
 }
 
-// node starts a node that answers to a target of the proxy.
+// node starts a fake node, and registers it as the proxy's target at.
 func (s *apiServer) node(at string, handler http.HandlerFunc) *httptest.Server {
 	n := httptest.NewServer(handler)
 	s.t.Cleanup(n.Close)

@@ -21,7 +21,7 @@ const (
 
 // forward connects to a node's Service or a pod's address as kubectl port-forward does, but opens no local port.
 func (c *Cluster) forward(ctx context.Context, _, address string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(untraced{ctx}, forwardTimeout)
+	ctx, cancel := context.WithTimeout(untracedContext{ctx}, forwardTimeout)
 	defer cancel()
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -52,7 +52,7 @@ func (c *Cluster) forward(ctx context.Context, _, address string) (net.Conn, err
 	case code == http.StatusUnauthorized, code == http.StatusForbidden:
 		return nil, c.forbidden(code, err.Error())
 	default:
-		return nil, c.down(to, err.Error())
+		return nil, c.nodeDown(to, err.Error())
 	}
 	// The kubelet connects when it has both streams.
 	header := func(kind string) http.Header {
@@ -65,13 +65,13 @@ func (c *Cluster) forward(ctx context.Context, _, address string) (net.Conn, err
 	}
 	if err != nil {
 		_ = session.Close()
-		return nil, c.down(to, err.Error())
+		return nil, c.nodeDown(to, err.Error())
 	}
 	return bridge(session, data, failure), nil
 }
 
-// bridge makes a connection of the streams of a port-forward, which have no deadlines of their own. When either side
-// ends, the session is closed, and the connection's user gets the error of a closed connection.
+// bridge wraps the streams of a port-forward in a net.Conn, because they have no deadlines of their own. When either
+// side ends, the session is closed, and reads and writes fail as on a closed connection.
 func bridge(session io.Closer, data io.ReadWriter, failure io.Reader) net.Conn {
 	near, far := net.Pipe()
 	go func() { _, _ = io.Copy(io.Discard, failure) }() // an unread stream would stop the other one
@@ -88,7 +88,7 @@ func bridge(session io.Closer, data io.ReadWriter, failure io.Reader) net.Conn {
 	return near
 }
 
-// runningPod gives the newest running pod that has an address, or that belongs to the Service of a node.
+// runningPod returns the newest running pod for host, which is a pod's IP address or the name of a node's Service.
 func (c *Cluster) runningPod(ctx context.Context, host string) (string, target, error) {
 	to := target{node: serviceName(host, c.Namespace)}
 	if err := c.refresh(ctx); err != nil {
@@ -101,17 +101,17 @@ func (c *Cluster) runningPod(ctx context.Context, host string) (string, target, 
 			}
 		}
 	}
-	return "", to, c.down(to, fmt.Sprintf("no pod runs at %s", host))
+	return "", to, c.nodeDown(to, fmt.Sprintf("no pod runs at %s", host))
 }
 
-// refresh looks at the pods, unless that was done within lookEvery.
+// refresh lists the nodes again, unless the last listing is newer than listInterval.
 func (c *Cluster) refresh(ctx context.Context) error {
-	if err := c.turn(ctx); err != nil {
+	if err := c.lockListing(ctx); err != nil {
 		return err
 	}
-	defer c.done()
-	if _, looked := c.known(""); time.Since(looked) < lookEvery {
+	defer c.unlockListing()
+	if _, listedAt := c.cachedPod(""); time.Since(listedAt) < listInterval {
 		return nil
 	}
-	return c.look(ctx)
+	return c.listNodes(ctx)
 }

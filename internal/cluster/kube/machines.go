@@ -12,11 +12,11 @@ import (
 const machinesAnnotation = "paxos/machines"
 
 // mostMachines bounds that annotation.
-const mostMachines = 64
+const maxMachines = 64
 
-// lookAtMachines returns the nodes of the StatefulSets of machines (k8s/overlays/compact). It returns none if it cannot
-// read them: a user of single nodes needs no right to.
-func (c *Cluster) lookAtMachines(ctx context.Context, pods []pod) []Node {
+// listMachines returns the nodes in the StatefulSets of machines (k8s/overlays/compact). It returns nil if it cannot
+// read the StatefulSets, because the user of a cluster without machines need not have that permission.
+func (c *Cluster) listMachines(ctx context.Context, pods []pod) []Node {
 	var sets deploymentList // a StatefulSet has the same fields
 	if c.get(ctx, "/apis/apps/v1/namespaces/"+url.PathEscape(c.Namespace)+"/statefulsets", &sets) != nil {
 		return nil
@@ -28,14 +28,14 @@ func (c *Cluster) lookAtMachines(ctx context.Context, pods []pod) []Node {
 func nodesOfMachines(sets []deployment, pods []pod) (list []Node) {
 	for _, set := range sets {
 		all, _ := strconv.Atoi(set.Metadata.Annotations[machinesAnnotation]) // 0 if it has no machines
-		for i := 1; i <= min(all, mostMachines); i++ {
+		for i := 1; i <= min(all, maxMachines); i++ {
 			name := fmt.Sprintf("%s-%d", set.Metadata.Name, i)
 			n := Node{Deployed: true, scale: fmt.Sprintf("statefulset %s --replicas=%d", set.Metadata.Name, all)}
 			if set.Spec.Replicas == nil || i <= *set.Spec.Replicas {
 				n.Replicas = 1
 			}
 			if at := slices.IndexFunc(pods, func(p pod) bool { return p.Metadata.Name == name }); at >= 0 {
-				n.Pods = []Pod{pods[at].seen()}
+				n.Pods = []Pod{pods[at].toPod()}
 			}
 			for role := range ports {
 				n.ID, n.Role = name+"-"+role, role

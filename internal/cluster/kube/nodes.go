@@ -9,12 +9,12 @@ import (
 
 // Node is a node as Kubernetes sees it.
 type Node struct {
-	ID       string // of the node, its Deployment and its Service
+	ID       string // the name of the node, of its Deployment and of its Service
 	Role     string
-	Deployed bool // it has a Deployment
-	Replicas int  // that are asked for
-	Why      string
-	Pods     []Pod  // those that are there, the newest last
+	Deployed bool   // it has a Deployment
+	Replicas int    // how many pods are requested
+	Why      string // why the Deployment cannot create a pod, or ""
+	Pods     []Pod  // the existing pods, the newest last
 	scale    string // for the node of a machine, the arguments of kubectl scale that start all machines
 }
 
@@ -23,20 +23,20 @@ type Pod struct {
 	Name, IP, Phase string
 	Ready           bool
 	Restarts        int
-	Why             string // why it does not run or is not ready, "" if it is
+	Why             string // why the pod does not run or is not ready, or ""
 	created         string
 }
 
-// ports are those of the roles, the same in pods and Services.
+// ports maps each role to its port, which is the same in pods and Services.
 var ports = map[string]int{"proposer": 3000, "acceptor": 4000, "learner": 5000, "client": 6000}
 
-// Address is that of the node's Service, which stays the same.
+// Address returns the address of the node's Service, which does not change when a pod is replaced.
 func (n Node) Address() string { return fmt.Sprintf("%s:%d", n.ID, ports[n.Role]) }
 
-// Up reports whether a pod of it is there and ready.
+// Up reports whether the node has a ready pod.
 func (n Node) Up() bool { return slices.ContainsFunc(n.Pods, func(p Pod) bool { return p.Ready }) }
 
-// State says in a few words what Kubernetes makes of the node.
+// State describes in a few words the node's state on Kubernetes.
 func (n Node) State() string {
 	if len(n.Pods) == 0 {
 		switch {
@@ -66,7 +66,7 @@ func (n Node) State() string {
 	return state
 }
 
-// What is read of the API's objects.
+// These types hold the fields that this package reads from the API's objects.
 type (
 	metadata struct {
 		Name              string            `json:"name"`
@@ -111,23 +111,23 @@ type (
 		} `json:"status"`
 	}
 	container struct {
-		Name         string `json:"name"`
-		RestartCount int    `json:"restartCount"`
-		State        states `json:"state"`
-		LastState    states `json:"lastState"`
+		Name         string         `json:"name"`
+		RestartCount int            `json:"restartCount"`
+		State        containerState `json:"state"`
+		LastState    containerState `json:"lastState"`
 	}
-	states struct {
-		Waiting    *reason `json:"waiting"`
-		Terminated *reason `json:"terminated"`
+	containerState struct {
+		Waiting    *stateReason `json:"waiting"`
+		Terminated *stateReason `json:"terminated"`
 	}
-	reason struct {
+	stateReason struct {
 		Reason   string `json:"reason"`
 		Message  string `json:"message"`
 		ExitCode int    `json:"exitCode"`
 	}
 )
 
-// nodesOf puts Deployments and pods together, in the order of their names.
+// nodesOf matches pods to Deployments, and returns the nodes sorted by role and name.
 func nodesOf(deployments []deployment, pods []pod) []Node {
 	found := map[string]*Node{}
 	node := func(id, role string) *Node {
@@ -158,7 +158,7 @@ func nodesOf(deployments []deployment, pods []pod) []Node {
 			continue
 		}
 		n := node(labels["app"], labels["role"])
-		n.Pods = append(n.Pods, p.seen())
+		n.Pods = append(n.Pods, p.toPod())
 	}
 	list := make([]Node, 0, len(found))
 	for _, n := range found {
@@ -178,8 +178,14 @@ func sortNodes(list []Node) {
 	})
 }
 
-func (p pod) seen() Pod {
-	s := Pod{Name: p.Metadata.Name, IP: p.Status.PodIP, Phase: p.Status.Phase, Why: p.why(), created: p.Metadata.CreationTimestamp}
+func (p pod) toPod() Pod {
+	s := Pod{
+		Name:    p.Metadata.Name,
+		IP:      p.Status.PodIP,
+		Phase:   p.Status.Phase,
+		Why:     p.problem(),
+		created: p.Metadata.CreationTimestamp,
+	}
 	for _, c := range p.Status.Containers {
 		s.Restarts += c.RestartCount
 	}
@@ -191,32 +197,32 @@ func (p pod) seen() Pod {
 	return s
 }
 
-// why says why a pod does not run, in the words of Kubernetes.
-func (p pod) why() string {
+// problem returns Kubernetes' reason why the pod does not run, or "".
+func (p pod) problem() string {
 	if p.Metadata.DeletionTimestamp != "" {
 		return "it is being deleted"
 	}
 	for _, c := range p.Status.Containers {
 		switch {
 		case c.State.Waiting != nil && c.State.Waiting.Reason != "ContainerCreating":
-			text := told(c.State.Waiting)
+			text := describeReason(c.State.Waiting)
 			if last := c.LastState.Terminated; last != nil {
 				text += fmt.Sprintf(" (it ended with exit code %d, %s)", last.ExitCode, last.Reason)
 			}
 			return text
 		case c.State.Terminated != nil:
-			return fmt.Sprintf("%s, exit code %d", told(c.State.Terminated), c.State.Terminated.ExitCode)
+			return fmt.Sprintf("%s, exit code %d", describeReason(c.State.Terminated), c.State.Terminated.ExitCode)
 		}
 	}
 	for _, c := range p.Status.Conditions {
 		if c.Type == "PodScheduled" && c.Status != "True" {
-			return told(&reason{Reason: c.Reason, Message: c.Message})
+			return describeReason(&stateReason{Reason: c.Reason, Message: c.Message})
 		}
 	}
-	return told(&reason{Reason: p.Status.Reason, Message: p.Status.Message})
+	return describeReason(&stateReason{Reason: p.Status.Reason, Message: p.Status.Message})
 }
 
-func told(r *reason) string {
+func describeReason(r *stateReason) string {
 	if r.Reason != "" && r.Message != "" {
 		return r.Reason + ": " + r.Message
 	}

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-func TestWhatIsWrongWithTheWayIsToldApart(t *testing.T) {
-	for about, x := range map[string]struct {
+func TestOpenAndLookClassifyTheirErrors(t *testing.T) {
+	for name, x := range map[string]struct {
 		prepare func(*testing.T, *apiServer)
 		options Options
 		kind    Kind
@@ -24,16 +24,16 @@ func TestWhatIsWrongWithTheWayIsToldApart(t *testing.T) {
 			t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(),
 				"none"))
 		}, Options{Context: "a"}, NoContext, []string{`no context "a", because there is no kubeconfig`}},
-		"no API server": {func(t *testing.T, _ *apiServer) { kubeconfig(t, "http://127.0.0.1:1", "here") },
+		"no API server": {func(t *testing.T, _ *apiServer) { writeKubeconfig(t, "http://127.0.0.1:1", "here") },
 			Options{}, Unreachable, []string{"context here at http://127.0.0.1:1 cannot be reached: ",
 				"connection refused"}},
-		"not its user": {func(_ *testing.T, s *apiServer) { s.forbids = "/pods" }, Options{}, Forbidden, []string{`User "ana" cannot do that`, "services/proxy"}},
+		"no permission": {func(_ *testing.T, s *apiServer) { s.forbids = "/pods" }, Options{}, Forbidden, []string{`User "ana" cannot do that`, "services/proxy"}},
 		"no namespace": {nil, Options{Namespace: "other"}, NotDeployed, []string{"not found",
 			"deploy first: scripts/deploy-paxos-k8s.sh --context here"}},
 		"no nodes": {func(_ *testing.T, s *apiServer) { s.pods, s.deployed = nil, s.deployed[3:] }, Options{},
 			NotDeployed, []string{"deploy first"}},
 	} {
-		t.Run(about, func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			s := newAPIServer(t)
 			if x.prepare != nil {
 				x.prepare(t, s)
@@ -55,7 +55,7 @@ func TestWhatIsWrongWithTheWayIsToldApart(t *testing.T) {
 	}
 }
 
-func TestTheContextIsTheOneThatIsNamedElseTheCurrentOne(t *testing.T) {
+func TestContextDefaultsToTheCurrentOne(t *testing.T) {
 	newAPIServer(t)
 	for named, want := range map[string]string{"": "here", "elsewhere": "elsewhere"} {
 		c, err := Open(Options{Context: named})
@@ -76,8 +76,8 @@ func TestNodesAreTheDeploymentsAndTheirPods(t *testing.T) {
 	}
 }
 
-func TestThePodsSayWhyTheyDoNotRun(t *testing.T) {
-	for about, x := range map[string]struct{ status, state, remedy string }{
+func TestStateAndRemedyOfPodsThatDoNotRun(t *testing.T) {
+	for name, x := range map[string]struct{ status, state, remedy string }{
 		"a claim that is missing": {`{"phase":"Pending","conditions":[{"type":"PodScheduled","status":"False","reason":"Unschedulable","message":"persistentvolumeclaim \"acceptor1\" not found"}]}`,
 			`Pending: Unschedulable: persistentvolumeclaim "acceptor1" not found`, "describe pod p"},
 		"a crash loop": {`{"phase":"Running","containerStatuses":[{"restartCount":3,"state":{"waiting":{"reason":"CrashLoopBackOff","message":"back-off 40s"}},"lastState":{"terminated":{"reason":"Error","exitCode":2}}}]}`,
@@ -96,7 +96,7 @@ func TestThePodsSayWhyTheyDoNotRun(t *testing.T) {
 		n.Deployed, n.Replicas = true, 1
 		c := &Cluster{Namespace: "paxos"}
 		if remedy := strings.TrimPrefix(c.Remedy(n), "kubectl -n paxos "); n.State() != x.state || remedy != x.remedy {
-			t.Errorf("%s: %q and %q, want %q and %q", about, n.State(), remedy, x.state, x.remedy)
+			t.Errorf("%s: %q and %q, want %q and %q", name, n.State(), remedy, x.state, x.remedy)
 		}
 	}
 	lost := Pod{Name: "p", Phase: "Pending", Why: `Unschedulable: 0/1 nodes are available: persistentvolumeclaim "x" not found. not found`}
@@ -112,10 +112,9 @@ func TestThePodsSayWhyTheyDoNotRun(t *testing.T) {
 	}
 }
 
-// TestAPasswordInTheServersAddressIsNotTold: it is used, and in no error.
-func TestAPasswordInTheServersAddressIsNotTold(t *testing.T) {
+func TestErrorsHideThePasswordInTheServerAddress(t *testing.T) {
 	for _, server := range []string{"http://ana:hush@127.0.0.1:1/k8s", "http://ana:hush@127.0.0.1:port"} {
-		kubeconfig(t, server, "here")
+		writeKubeconfig(t, server, "here")
 		c, err := Open(Options{})
 		if err == nil {
 			err = c.Look(t.Context())

@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// status is what the API server answers if it does not pass a request on, or had
-// no answer to pass back (metav1.Status).
+// status is the API server's own response (metav1.Status) when it does not forward a request, or gets no answer from
+// the node.
 type status struct {
 	Kind       string `json:"kind"`
 	APIVersion string `json:"apiVersion"`
@@ -19,66 +19,67 @@ type status struct {
 	Reason     string `json:"reason"`
 }
 
-// statusOf reads one; the zero status if it is something else.
-func statusOf(kind string, text []byte) status {
+// statusOf decodes a response body. It returns the zero status if the body is not a status.
+func statusOf(contentType string, text []byte) status {
 	var s status
-	if !strings.HasPrefix(kind, "application/json") || json.Unmarshal(text, &s) != nil || s.Kind != "Status" || s.APIVersion != "v1" {
+	if !strings.HasPrefix(contentType, "application/json") || json.Unmarshal(text, &s) != nil ||
+		s.Kind != "Status" || s.APIVersion != "v1" {
 		return status{}
 	}
 	return s
 }
 
-// statusLimit bounds a status; they are short.
-const statusLimit = 1 << 16
+// maxStatusBytes bounds how much of a body is read to recognise a status. A status is short.
+const maxStatusBytes = 1 << 16
 
-// judge gives nil for a node's answer, and an error for what the API server says
-// in its place. Nodes refuse with application/problem+json and nothing else.
-func (c *Cluster) judge(response *http.Response, to target) *Error {
-	kind := response.Header.Get("Content-Type")
-	if response.StatusCode < 400 || strings.HasPrefix(kind, "application/problem+json") {
+// proxyError returns an error if a response comes from the API server, and nil if it may come from the node. Nodes send
+// all their errors as application/problem+json. If it returns an error, proxyError has closed the body.
+func (c *Cluster) proxyError(response *http.Response, to target) *Error {
+	contentType := response.Header.Get("Content-Type")
+	if response.StatusCode < 400 || strings.HasPrefix(contentType, "application/problem+json") {
 		return nil
 	}
 	if response.StatusCode == http.StatusTooManyRequests {
 		_ = response.Body.Close()
-		return &Error{Kind: NodeDown, Detail: c.where() + " is overloaded and did not forward the request",
+		return &Error{Kind: NodeDown, Detail: c.describeServer() + " is overloaded and did not forward the request",
 			Hint: "nothing was changed; try again later"}
 	}
-	if !strings.HasPrefix(kind, "application/json") {
+	if !strings.HasPrefix(contentType, "application/json") {
 		return nil
 	}
-	text, err := io.ReadAll(io.LimitReader(response.Body, statusLimit))
-	s := statusOf(kind, text)
+	text, err := io.ReadAll(io.LimitReader(response.Body, maxStatusBytes))
+	s := statusOf(contentType, text)
 	if s.Kind == "" || err != nil {
-		response.Body = &replayed{io.MultiReader(bytes.NewReader(text), response.Body), response.Body}
+		response.Body = &rewoundBody{io.MultiReader(bytes.NewReader(text), response.Body), response.Body}
 		return nil
 	}
 	_ = response.Body.Close()
 	switch {
 	case response.StatusCode == http.StatusUnauthorized, response.StatusCode == http.StatusForbidden:
 		return c.forbidden(response.StatusCode, s.Message)
-	case response.StatusCode >= 500 && !neverSent(s.Message, to.replay):
+	case response.StatusCode >= 500 && !neverSent(s.Message, to.replayable):
 		return &Error{Kind: Lost, Detail: fmt.Sprintf("the API server got no answer from the node: %s%s",
 			s.Message, c.stateOf(to)), Hint: c.downHint(to)}
 	}
 	if to.ip != "" {
-		c.doubt(to.ip, response.StatusCode == http.StatusNotFound)
+		c.invalidatePods(to.ip, response.StatusCode == http.StatusNotFound)
 	}
-	return c.down(to, s.Message)
+	return c.nodeDown(to, s.Message)
 }
 
-// down is the error of a node that was not reached.
-func (c *Cluster) down(to target, why string) *Error {
+// nodeDown returns the error for a node that was not reached.
+func (c *Cluster) nodeDown(to target, why string) *Error {
 	return &Error{Kind: NodeDown, Detail: why + c.stateOf(to), Hint: c.downHint(to)}
 }
 
-// neverSent reports whether the API server says with a 503 that it had nobody to
-// send a request to. What it sent and got no answer to is told in other words.
-func neverSent(message string, replay bool) bool {
+// neverSent reports whether the API server's error message proves that the request did not reach a node. A failed dial
+// proves nothing for a replayable request, because an earlier copy may have arrived.
+func neverSent(message string, replayable bool) bool {
 	return strings.HasPrefix(message, "no endpoints available for service") || strings.HasPrefix(message, "no service port ") ||
-		!replay && strings.HasPrefix(message, "error trying to reach service: dial tcp ")
+		!replayable && strings.HasPrefix(message, "error trying to reach service: dial tcp ")
 }
 
-// stateOf says what Kubernetes makes of the node, for an error's sentence.
+// stateOf returns the node's state on Kubernetes as a suffix for an error, or "" if the node is unknown or ready.
 func (c *Cluster) stateOf(to target) string {
 	n := c.Node(to.node)
 	if n.Role == "" || n.Up() {
@@ -95,17 +96,15 @@ func (c *Cluster) downHint(to target) string {
 	return c.Remedy(n)
 }
 
-// lostClaim is what the scheduler says of a pod whose claim was deleted.
+// lostClaim matches the scheduler's message for a pod whose PersistentVolumeClaim was deleted.
 var lostClaim = regexp.MustCompile(`persistentvolumeclaim "[^"]*" not found`)
 
-// LostClaim reports whether a node's state says that its PersistentVolumeClaim is
-// not there.
+// LostClaim reports whether a node's state says that its PersistentVolumeClaim is missing.
 func LostClaim(state string) bool { return lostClaim.MatchString(state) }
 
-// Remedy is the command line that brings a node back, or tells why it does not
-// come; "" if its pod is ready. A learner's lost claim is made anew by the deploy
-// script, and the learner fetches the state from another one; an acceptor must have
-// its own volume back.
+// Remedy returns the command line that starts a node, or that shows why it does not start. It returns "" if the node's
+// pod is ready. If a learner has lost its claim, the deploy script creates a new one, and the learner fetches the state
+// from another learner. An acceptor needs its own volume back.
 func (c *Cluster) Remedy(n Node) string {
 	switch {
 	case len(n.Pods) == 0 && !n.Deployed:
@@ -131,11 +130,11 @@ func (c *Cluster) Remedy(n Node) string {
 	return c.Kubectl("describe pod " + p.Name)
 }
 
-// replayed is a body of which a part was read already.
-type replayed struct {
+// rewoundBody is a response body that returns the bytes already read from it, and then the rest.
+type rewoundBody struct {
 	io.Reader
 	closer io.Closer
 }
 
 // Close implements io.Closer.
-func (r *replayed) Close() error { return r.closer.Close() }
+func (r *rewoundBody) Close() error { return r.closer.Close() }

@@ -14,18 +14,18 @@ import (
 	"paxos/internal/security/certs"
 )
 
-// OperatorSecret has the certificate of an operator, its key, and the authorities.
+// OperatorSecret names the Secret with an operator's certificate, its key, and the certificate authorities.
 const OperatorSecret = "paxos-tls-operator" // #nosec G101 -- the name of a Secret
 
-// AuthoritySecret has the authority and its key.
+// AuthoritySecret names the Secret with the certificate authority and its key.
 const AuthoritySecret = "paxos-authority" // #nosec G101 -- the name of a Secret
 
-// forwardedHost is the name that each node's certificate has for those who come by a port-forward.
+// forwardedHost is the host name that every node's certificate has for connections through a port-forward.
 const forwardedHost = "localhost"
 
 // Limits of the port-forwards that are kept for later requests.
 const (
-	idleTunnels = 64 // to each node
+	idleTunnels = 64 // per node
 	idleTimeout = time.Minute
 )
 
@@ -37,7 +37,7 @@ func (c *Cluster) Secure(ctx context.Context) error {
 		Data map[string]string `json:"data"`
 	}
 	if err := c.get(ctx, c.objectPath("configmaps", "paxos-config"), &settings); err != nil {
-		return unlessHidden(err)
+		return ignoreUnreadable(err)
 	}
 	// While a cluster moves to TLS or from it, some nodes have no certificate.
 	if settings.Data["PAXOS_TLS_CERT"] == "" || settings.Data["PAXOS_TLS_REQUIRE"] == "none" {
@@ -63,17 +63,17 @@ func (c *Cluster) objectPath(kind, name string) string {
 	return "/api/v1/namespaces/" + url.PathEscape(c.Namespace) + "/" + kind + "/" + name
 }
 
-// secret returns the files of a Secret, or nil if it is missing or hidden.
+// secret returns the files of a Secret, or nil if it is missing or the user may not read it.
 func (c *Cluster) secret(ctx context.Context, name string) (map[string][]byte, error) {
 	var secret struct {
 		Data map[string][]byte `json:"data"`
 	}
 	err := c.get(ctx, c.objectPath("secrets", name), &secret)
-	return secret.Data, unlessHidden(err)
+	return secret.Data, ignoreUnreadable(err)
 }
 
-// findOperator returns the TLS of an operator, or nil if the user may read neither Secret. If OperatorSecret is missing
-// or unusable, it makes a certificate from the authority, which it keeps in memory only.
+// findOperator returns an operator's TLS configuration, or nil if the user may read neither Secret. If OperatorSecret
+// is missing or unusable, it issues a certificate with the authority's key, and keeps it in memory only.
 func (c *Cluster) findOperator(ctx context.Context, cluster string) (*tls.Config, error) {
 	var unusable error
 	for _, name := range []string{OperatorSecret, AuthoritySecret} {
@@ -103,8 +103,8 @@ func (c *Cluster) findOperator(ctx context.Context, cluster string) (*tls.Config
 	return nil, unusable
 }
 
-// unlessHidden drops the error of an object that is missing, or that the user may not read.
-func unlessHidden(err error) error {
+// ignoreUnreadable returns nil if err says that an object is missing, or that the user may not read it.
+func ignoreUnreadable(err error) error {
 	if e, ok := errors.AsType[*Error](err); ok && (e.Kind == NotDeployed || e.Kind == Forbidden) {
 		return nil
 	}
@@ -127,14 +127,14 @@ func operatorConfig(own tls.Certificate, authoritiesPEM []byte) (*tls.Config, er
 	}, nil
 }
 
-// asOperator sends a request through a port-forward. TLS ends at the node, so the request's own trace tells whether
-// it may have arrived.
-func (c *Cluster) asOperator(request *http.Request) (*http.Response, error) {
-	passed := request.Clone(request.Context())
-	passed.URL.Scheme, passed.Host = "https", forwardedHost
-	response, err := c.tunnels.RoundTrip(passed)
+// sendAsOperator sends a request through a port-forward. TLS ends at the node, so the request's own httptrace shows
+// whether it may have arrived.
+func (c *Cluster) sendAsOperator(request *http.Request) (*http.Response, error) {
+	outgoing := request.Clone(request.Context())
+	outgoing.URL.Scheme, outgoing.Host = "https", forwardedHost
+	response, err := c.tunnels.RoundTrip(outgoing)
 	if err != nil {
-		return c.denied(request, err)
+		return c.notForwarded(request, err)
 	}
 	response.Request = request
 	return response, nil

@@ -28,8 +28,8 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// secrets makes an authority, and gives the files of client1 and of the operator ana.
-func secrets(t *testing.T) (node, operator map[string][]byte) {
+// newSecrets creates a certificate authority, and returns the files of client1 and of the operator ana.
+func newSecrets(t *testing.T) (node, operator map[string][]byte) {
 	dir := certs.Directory(t.TempDir())
 	must(dir.Init("paxos", time.Hour))
 	template := must(certs.ForNodes("paxos", []certs.Node{{Role: "client", ID: "client1"}}, certs.LocalHosts))
@@ -46,8 +46,8 @@ func secrets(t *testing.T) (node, operator map[string][]byte) {
 	return files("node"), files("ana")
 }
 
-// withTLS gives an API server whose client1 answers with the name of the operator who asks.
-func withTLS(t *testing.T, require string, node, operator map[string][]byte) *apiServer {
+// newTLSAPIServer returns an API server whose client1 answers with the operator's name in the caller's certificate.
+func newTLSAPIServer(t *testing.T, require string, node, operator map[string][]byte) *apiServer {
 	n := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, certs.NamesIn(r.TLS.PeerCertificates[0], "paxos").Operator)
 	}))
@@ -61,7 +61,7 @@ func withTLS(t *testing.T, require string, node, operator map[string][]byte) *ap
 		}
 	}
 	s := newAPIServer(t)
-	s.more = map[string]http.HandlerFunc{
+	s.handlers = map[string]http.HandlerFunc{
 		"configmaps/paxos-config":    object(map[string]string{"PAXOS_TLS_CERT": "file", "PAXOS_TLS_REQUIRE": require}),
 		"secrets/" + OperatorSecret:  object(operator),
 		"pods/client1-x/portforward": forwardTo(n.Listener.Addr().String()),
@@ -93,9 +93,9 @@ func forwardTo(address string) http.HandlerFunc {
 	}
 }
 
-func TestTheWayToNodesWithTLS(t *testing.T) {
-	node, operator := secrets(t)
-	foreign, _ := secrets(t)
+func TestSecureChoosesPortForwardOrProxy(t *testing.T) {
+	node, operator := newSecrets(t)
+	foreign, _ := newSecrets(t)
 	for name, x := range map[string]struct {
 		node                         map[string][]byte
 		require, forbids, host, want string
@@ -103,16 +103,16 @@ func TestTheWayToNodesWithTLS(t *testing.T) {
 	}{
 		"a Service":              {node, "nodes", "", "client1:6000", "ana", true},
 		"a pod":                  {node, "all", "", "10.244.0.8:6000", "ana", true},
-		"during a move":          {node, "none", "", "client1:6000", "proxy to client1:http", true},
+		"moving to TLS":          {node, "none", "", "client1:6000", "proxy to client1:http", true},
 		"no right to the Secret": {node, "all", "secrets", "client1:6000", "proxy to https:client1:http", true},
 		"no right to settings":   {node, "nodes", "configmaps", "client1:6000", "proxy to client1:http", true},
 		"no right to forward":    {node, "all", "portforward", "client1:6000", "pods/portforward", false},
 		"no pod":                 {node, "all", "", "acceptor2:4000", "scaled to zero", false},
-		"a pod that went":        {node, "all", "", "acceptor1:4000", "not found", false},
+		"a deleted pod":          {node, "all", "", "acceptor1:4000", "not found", false},
 		"another authority":      {foreign, "all", "", "client1:6000", "unknown authority", false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := withTLS(t, x.require, x.node, operator)
+			s := newTLSAPIServer(t, x.require, x.node, operator)
 			s.forbids = x.forbids
 			c := s.open()
 			defer c.CloseIdleConnections()
@@ -137,12 +137,12 @@ func TestTheWayToNodesWithTLS(t *testing.T) {
 	}
 }
 
-func TestADamagedSecretSaysHowToRenewIt(t *testing.T) {
+func TestDamagedSecretErrorSuggestsRenewal(t *testing.T) {
 	for _, file := range []string{"ca.crt", "tls.crt", "tls.key"} {
-		node, operator := secrets(t)
+		node, operator := newSecrets(t)
 		delete(operator, file)
 		var e *Error
-		err := withTLS(t, "nodes", node, operator).open().Secure(t.Context())
+		err := newTLSAPIServer(t, "nodes", node, operator).open().Secure(t.Context())
 		if !errors.As(err, &e) || !strings.Contains(e.Hint, "--renew") {
 			t.Errorf("without %s: %v", file, err)
 		}
@@ -151,12 +151,12 @@ func TestADamagedSecretSaysHowToRenewIt(t *testing.T) {
 
 func TestAuthoritySecretReplacesAnOperatorSecret(t *testing.T) {
 	for _, state := range []string{"missing", "damaged"} {
-		node, operator := secrets(t)
+		node, operator := newSecrets(t)
 		delete(operator, "tls.key")
-		s := withTLS(t, "all", node, operator)
-		s.more["secrets/"+AuthoritySecret] = s.more["secrets/"+OperatorSecret]
+		s := newTLSAPIServer(t, "all", node, operator)
+		s.handlers["secrets/"+AuthoritySecret] = s.handlers["secrets/"+OperatorSecret]
 		if state == "missing" {
-			delete(s.more, "secrets/"+OperatorSecret)
+			delete(s.handlers, "secrets/"+OperatorSecret)
 		}
 		c := s.open()
 		defer c.CloseIdleConnections()

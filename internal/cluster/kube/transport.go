@@ -19,74 +19,73 @@ import (
 	"paxos/client/api"
 )
 
-// RoundTrip implements http.RoundTripper: what is meant for client1:6000, the
-// Service of a node, or for the address of a pod goes to the API server, which
-// passes it on.
+// RoundTrip implements http.RoundTripper. It sends a request for a node's Service, such as client1:6000, or for a pod's
+// address to the API server, which forwards it.
 //
-// Who sends tells by httptrace whether a request can have reached the node: its
-// WroteHeaders is called only if that may be so, and not when the request merely
-// reached the API server. A node that is down so gives the same error as a
-// connection that is refused.
+// Callers learn from httptrace whether a request may have reached the node. RoundTrip calls the trace's WroteHeaders
+// only in that case, and not when the request reached only the API server. To the caller, a node that is down therefore
+// looks like a refused connection.
 func (c *Cluster) RoundTrip(request *http.Request) (*http.Response, error) {
 	if c.tunnels != nil {
-		return c.asOperator(request)
+		return c.sendAsOperator(request)
 	}
 	to, err := c.target(request)
 	if err != nil {
-		return c.denied(request, err)
+		return c.notForwarded(request, err)
 	}
-	if !passes(request.URL) {
+	if !survivesProxy(request.URL) {
 		closeBody(request)
-		return refusal(request, http.StatusBadRequest, c.cannotPass(request.URL)), nil
+		return problemResponse(request, http.StatusBadRequest, c.pathError(request.URL)), nil
 	}
 	var connected atomic.Bool
-	var written atomic.Int32 // copies: a transport sends some requests again by itself
-	traced := httptrace.WithClientTrace(untraced{request.Context()}, &httptrace.ClientTrace{
+	var written atomic.Int32 // copies of the request: a transport retries some requests by itself
+	traced := httptrace.WithClientTrace(untracedContext{request.Context()}, &httptrace.ClientTrace{
 		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }, WroteHeaders: func() { written.Add(1) }})
-	passed := request.Clone(traced)
-	passed.URL, passed.Host = c.rewritten(to.path, request.URL), ""
-	passed.Header.Set(api.HeaderProgram, "paxosctl") // the API server passes its own name on as the Host
-	response, err := c.transport.RoundTrip(passed)
+	outgoing := request.Clone(traced)
+	outgoing.URL, outgoing.Host = c.proxyURL(to.path, request.URL), ""
+	outgoing.Header.Set(api.HeaderProgram, "paxosctl") // the API server forwards its own name as the Host
+	response, err := c.transport.RoundTrip(outgoing)
 	if err != nil {
-		// HTTP/2 tells that the headers are written only when they are out, and
-		// does not wait for who writes them when the caller's time is over.
+		// HTTP/2 calls WroteHeaders only after the headers are sent, and does not wait for that call when the context
+		// ends. So a cancelled request that had a connection may have arrived too.
 		if written.Load() > 0 || connected.Load() && request.Context().Err() != nil {
-			mayHaveArrived(request)
-			return nil, &Error{Kind: Lost, Detail: fmt.Sprintf("%s gave no answer: %s", c.where(), cause(err)), Err: err}
+			reportPossibleArrival(request)
+			detail := fmt.Sprintf("%s gave no answer: %s", c.describeServer(), describeCause(err))
+			return nil, &Error{Kind: Lost, Detail: detail, Err: err}
 		}
 		return nil, c.unreachable(err)
 	}
-	if err := c.judge(response, to); err != nil {
+	if err := c.proxyError(response, to); err != nil {
 		if err.Kind == Lost || written.Load() > 1 {
-			mayHaveArrived(request)
+			reportPossibleArrival(request)
 		}
-		return c.denied(request, err)
+		return c.notForwarded(request, err)
 	}
-	mayHaveArrived(request)
+	reportPossibleArrival(request)
 	response.Request = request
 	return response, nil
 }
 
 // target is the node that a request is for.
 type target struct {
-	path string // of its proxy
-	ip   string // "" if it is a Service
-	node string // its id, "" if it is not known
-	// replay says that the API server may have sent more than one copy.
-	replay bool
+	path string // the path of its proxy at the API server
+	ip   string // "" for a Service
+	node string // the node's id, or "" if it is unknown
+	// replayable is set if the API server may have sent more than one copy of the request.
+	replayable bool
 }
 
 // target finds the node that a request is for.
 func (c *Cluster) target(request *http.Request) (target, error) {
 	host, port := request.URL.Hostname(), request.URL.Port()
-	to := target{replay: replayable(request)}
+	to := target{replayable: replayable(request)}
 	namespace := "/api/v1/namespaces/" + url.PathEscape(c.Namespace)
 	if net.ParseIP(host) == nil {
 		to.node = serviceName(host, c.Namespace)
 		to.path = namespace + "/services/" + c.proxyScheme + url.PathEscape(to.node) + ":" + portName(port) + "/proxy"
 		return to, nil
 	}
-	name, err := c.podAt(untraced{request.Context()}, host)
+	name, err := c.podAt(untracedContext{request.Context()}, host)
 	if err != nil {
 		return to, err
 	}
@@ -110,7 +109,7 @@ func (c *Cluster) nodeOf(pod string) string {
 	return ""
 }
 
-// serviceName is a Service by one of the names that DNS has for it.
+// serviceName returns the name of a Service, given any of its DNS names.
 func serviceName(host, namespace string) string {
 	for _, suffix := range []string{".cluster.local", ".svc", "." + namespace} {
 		host = strings.TrimSuffix(host, suffix)
@@ -118,7 +117,7 @@ func serviceName(host, namespace string) string {
 	return host
 }
 
-// portName is the port in a Service: all nodes name theirs http.
+// portName returns how the proxy addresses a Service's port. Every node's Service names its role's port "http".
 func portName(port string) string {
 	for _, number := range ports {
 		if port == fmt.Sprint(number) || port == "" {
@@ -128,20 +127,19 @@ func portName(port string) string {
 	return port
 }
 
-// rewritten is the URL at the API server, with the path as it was escaped.
-func (c *Cluster) rewritten(proxy string, asked *url.URL) *url.URL {
+// proxyURL returns the URL of a request at the API server's proxy. It keeps the escaping of the original path.
+func (c *Cluster) proxyURL(proxy string, original *url.URL) *url.URL {
 	u := *c.base
-	u.RawPath = u.EscapedPath() + proxy + asked.EscapedPath()
-	u.Path += proxy + asked.Path
-	u.RawQuery = asked.RawQuery
+	u.RawPath = u.EscapedPath() + proxy + original.EscapedPath()
+	u.Path += proxy + original.Path
+	u.RawQuery = original.RawQuery
 	return &u
 }
 
-// passes reports whether a path comes out of the API server's proxy meaning what
-// it meant. The proxy unescapes a path, cleans it as path.Clean does, keeping one
-// slash at its end, and escapes it anew: two slashes become one, . and .. vanish,
-// and %2F is a slash, which makes no difference in a key only.
-func passes(u *url.URL) bool {
+// survivesProxy reports whether a path keeps its meaning through the API server's proxy. The proxy unescapes the path,
+// cleans it as path.Clean does except for a trailing slash, and escapes it again. So two slashes become one, . and ..
+// vanish, and %2F becomes a slash, which is harmless only in a key.
+func survivesProxy(u *url.URL) bool {
 	clean := path.Clean(u.Path)
 	if strings.HasSuffix(u.Path, "/") && clean != "/" {
 		clean += "/"
@@ -150,29 +148,43 @@ func passes(u *url.URL) bool {
 	return (u.Path == "" || u.Path == clean) && (!escaped || strings.HasPrefix(u.Path, "/kv/"))
 }
 
-func (c *Cluster) cannotPass(u *url.URL) *Error {
+func (c *Cluster) pathError(u *url.URL) *Error {
 	return &Error{Detail: fmt.Sprintf("%s cannot pass the API server's proxy, which rewrites its slashes and dots; "+
 		"nothing was sent", u.EscapedPath()),
 		Hint: fmt.Sprintf("%s in another terminal, then --endpoints 127.0.0.1:6001", c.Kubectl("port-forward service/client1 6001:6000"))}
 }
 
-// denied is the end of a request that the API server did not pass on: to be
-// forbidden is an answer, since to go on asking is of no use; everything else is
-// silence of the node.
-func (c *Cluster) denied(request *http.Request, err error) (*http.Response, error) {
+// notForwarded returns RoundTrip's result for a request that got no answer from the node. A Forbidden error becomes a
+// 403 response, so that the caller does not retry. Any other error is returned as it is, like a network error.
+func (c *Cluster) notForwarded(request *http.Request, err error) (*http.Response, error) {
 	closeBody(request)
-	if known, ok := errors.AsType[*Error](err); ok && known.Kind == Forbidden {
-		return refusal(request, http.StatusForbidden, known), nil
+	if e, ok := errors.AsType[*Error](err); ok && e.Kind == Forbidden {
+		return problemResponse(request, http.StatusForbidden, e), nil
 	}
 	return nil, err
 }
 
-// refusal is an answer of nobody but this package.
-func refusal(request *http.Request, status int, e *Error) *http.Response {
+// problemResponse returns e as an application/problem+json response, in the form that a node would send.
+func problemResponse(request *http.Request, status int, e *Error) *http.Response {
 	kind := cmp.Or(e.Kind, "no-way-through")
-	text, _ := json.Marshal(map[string]any{"type": ProblemTypes + string(kind), "title": http.StatusText(status), "status": status, "detail": e.Detail, "hint": e.Hint})
-	return &http.Response{Status: fmt.Sprintf("%d %s", status, http.StatusText(status)), StatusCode: status, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
-		Header: http.Header{"Content-Type": {"application/problem+json"}}, Body: io.NopCloser(bytes.NewReader(text)), ContentLength: int64(len(text)), Request: request}
+	text, _ := json.Marshal(map[string]any{
+		"type":   ProblemTypes + string(kind),
+		"title":  http.StatusText(status),
+		"status": status,
+		"detail": e.Detail,
+		"hint":   e.Hint,
+	})
+	return &http.Response{
+		Status:        fmt.Sprintf("%d %s", status, http.StatusText(status)),
+		StatusCode:    status,
+		Proto:         "HTTP/1.1",
+		ProtoMajor:    1,
+		ProtoMinor:    1,
+		Header:        http.Header{"Content-Type": {"application/problem+json"}},
+		Body:          io.NopCloser(bytes.NewReader(text)),
+		ContentLength: int64(len(text)),
+		Request:       request,
+	}
 }
 
 // closeBody closes the body of a request that is not sent, as a RoundTripper must.
@@ -182,23 +194,24 @@ func closeBody(request *http.Request) {
 	}
 }
 
-func mayHaveArrived(request *http.Request) {
+// reportPossibleArrival tells the caller's httptrace that the request may have reached the node.
+func reportPossibleArrival(request *http.Request) {
 	if trace := httptrace.ContextClientTrace(request.Context()); trace != nil && trace.WroteHeaders != nil {
 		trace.WroteHeaders()
 	}
 }
 
-// replayable reports whether net/http, here and in the API server, may send the
-// request again by itself when a connection breaks: what is said of the last copy
-// is then not true of the first. Requests with a body have no second one there.
+// replayable reports whether net/http, here or in the API server, may resend the request by itself when a connection
+// breaks. An error then describes only the last copy, and an earlier one may have arrived. The API server does not
+// resend a request with a body.
 func replayable(request *http.Request) bool {
-	_, named := request.Header["Idempotency-Key"] // an empty one too, for net/http
-	_, other := request.Header["X-Idempotency-Key"]
-	return request.ContentLength == 0 && (named || other)
+	_, hasKey := request.Header["Idempotency-Key"] // for net/http, an empty header counts too
+	_, hasXKey := request.Header["X-Idempotency-Key"]
+	return request.ContentLength == 0 && (hasKey || hasXKey)
 }
 
-// untraced is a context whose traces are not told of the way to the API server.
-type untraced struct{ context.Context }
+// untracedContext hides the caller's httptrace, which must not see the requests to the API server.
+type untracedContext struct{ context.Context }
 
-// Value hides all values, the trace among them.
-func (untraced) Value(any) any { return nil }
+// Value hides all values, including the trace.
+func (untracedContext) Value(any) any { return nil }

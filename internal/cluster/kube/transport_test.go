@@ -19,11 +19,11 @@ import (
 
 func clientOf(t *testing.T, c *Cluster, addresses ...string) *client.Client {
 	t.Helper()
-	made, err := client.New(addresses, client.WithHTTPClient(&http.Client{Transport: c}))
+	sdk, err := client.New(addresses, client.WithHTTPClient(&http.Client{Transport: c}))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return made
+	return sdk
 }
 
 func TestRequestsGoToServicesAndPods(t *testing.T) {
@@ -57,15 +57,15 @@ func TestRequestsGoToServicesAndPods(t *testing.T) {
 			t.Errorf("%s: %v", address, h)
 		}
 		if response.Request.URL.Host != address {
-			t.Errorf("%s: the answer is said to be of %s (%s)", address, response.Request.URL.Host, at)
+			t.Errorf("%s: the response names the host %s (%s)", address, response.Request.URL.Host, at)
 		}
 	}
-	if s.looks != 1 {
-		t.Errorf("it looked %d times for pods that it knew", s.looks)
+	if s.podLists != 1 {
+		t.Errorf("%d listings, although all pods were cached", s.podLists)
 	}
 }
 
-func TestWhatDoesNotPassIsRefusedAndNotSent(t *testing.T) {
+func TestPathsThatTheProxyWouldChangeAreRefused(t *testing.T) {
 	s := newAPIServer(t)
 	asked := ""
 	s.node("client1:http", func(_ http.ResponseWriter, r *http.Request) { asked = r.URL.Path })
@@ -88,21 +88,21 @@ func TestWhatDoesNotPassIsRefusedAndNotSent(t *testing.T) {
 	}
 	_, err := clientOf(t, c, "client1:6000").Put(t.Context(), "/a", "v")
 	if !errors.Is(err, client.ErrBadRequest) || !strings.Contains(err.Error(), "port-forward service/client1 6001:6000") {
-		t.Errorf("a key that does not pass: %v", err)
+		t.Errorf("a key that the proxy would change: %v", err)
 	}
 }
 
 func TestPathsAreRewrittenBelowThePathOfTheServer(t *testing.T) {
 	c := &Cluster{base: &url.URL{Scheme: "https", Host: "h", Path: "/k8s/c 1"}}
-	got := c.rewritten("/api/v1/namespaces/paxos/services/client1:http/proxy", &url.URL{Path: "/kv/a b", RawPath: "/kv/a%20b", RawQuery: "x=%2F"})
+	got := c.proxyURL("/api/v1/namespaces/paxos/services/client1:http/proxy",
+		&url.URL{Path: "/kv/a b", RawPath: "/kv/a%20b", RawQuery: "x=%2F"})
 	if want := "https://h/k8s/c%201/api/v1/namespaces/paxos/services/client1:http/proxy/kv/a%20b?x=%2F"; got.String() != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }
 
-// TestASilentNodeIsLikeARefusedConnection: nothing was applied, and the next
-// service is asked.
-func TestASilentNodeIsLikeARefusedConnection(t *testing.T) {
+// The client knows that nothing was applied, and tries the next client service.
+func TestNodeThatIsDownLooksLikeARefusedConnection(t *testing.T) {
 	s := newAPIServer(t)
 	dead := s.node("client1:http", nil)
 	s.node("client2:http", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(`{"status":"applied"}`)) })
@@ -114,7 +114,7 @@ func TestASilentNodeIsLikeARefusedConnection(t *testing.T) {
 			t.Errorf("%s: %v", address, err)
 		}
 		if e := (*Error)(nil); !errors.As(err, &e) || e.Kind != NodeDown || e.General() {
-			t.Errorf("%s: %v is no silence of a node", address, err)
+			t.Errorf("%s: %v is not a NodeDown error", address, err)
 		}
 		if sent, err := clientOf(t, c, address, "client2:6000").Send(t.Context(), "v"); err != nil || sent.Status != "applied" {
 			t.Errorf("after %s: %v", address, err)
@@ -126,59 +126,62 @@ func TestASilentNodeIsLikeARefusedConnection(t *testing.T) {
 	}
 }
 
-// TestWhatMayHaveArrivedIsUnknown: of a write that is; of a read it is no doubt.
-func TestWhatMayHaveArrivedIsUnknown(t *testing.T) {
+// Only a write can have an unknown outcome. A read in the same situation just fails.
+func TestWriteThatMayHaveArrivedIsUnknown(t *testing.T) {
 	s := newAPIServer(t)
 	c := s.open()
 	services := clientOf(t, c, "client1:6000")
-	hang := func(_ http.ResponseWriter, _ *http.Request) bool { panic(http.ErrAbortHandler) }
-	says := func(code int, message string) func(http.ResponseWriter, *http.Request) bool {
+	abort := func(_ http.ResponseWriter, _ *http.Request) bool { panic(http.ErrAbortHandler) }
+	intercept := func(code int, message string) func(http.ResponseWriter, *http.Request) bool {
 		return func(w http.ResponseWriter, _ *http.Request) bool { s.status(w, code, message); return true }
 	}
 	const refused = "error trying to reach service: dial tcp 10.0.0.1:6000: connect: connection refused"
-	for about, x := range map[string]struct {
-		says func(http.ResponseWriter, *http.Request) bool
-		want error
+	for name, x := range map[string]struct {
+		intercept func(http.ResponseWriter, *http.Request) bool
+		want      error
 	}{
-		"a cut connection":      {hang, client.ErrUnknown},
-		"a node that broke off": {says(503, "error trying to reach service: EOF"), client.ErrUnknown},
-		"a broken API server":   {says(500, "etcd is away"), client.ErrUnknown},
-		"a timeout":             {says(504, "it took too long"), client.ErrUnknown},
-		"a proxy before it":     {func(w http.ResponseWriter, _ *http.Request) bool { w.WriteHeader(502); return true }, client.ErrUnknown},
+		"a cut connection":    {abort, client.ErrUnknown},
+		"a node that hung up": {intercept(503, "error trying to reach service: EOF"), client.ErrUnknown},
+		"a broken API server": {intercept(500, "etcd is away"), client.ErrUnknown},
+		"a timeout":           {intercept(504, "it took too long"), client.ErrUnknown},
+		"a proxy in front": {func(w http.ResponseWriter, _ *http.Request) bool {
+			w.WriteHeader(502)
+			return true
+		}, client.ErrUnknown},
 		"some other JSON": {func(w http.ResponseWriter, _ *http.Request) bool {
 			w.Header().Set("Content-Type", "application/json")
 			w.WriteHeader(503)
 			_, _ = io.WriteString(w, "{}")
 			return true
 		}, client.ErrUnknown},
-		"a refused connection": {says(503, refused), client.ErrUnavailable},
-		"no endpoints":         {says(503, `no endpoints available for service "client1"`), client.ErrUnavailable},
-		"too much to do": {func(w http.ResponseWriter, _ *http.Request) bool {
+		"a refused connection": {intercept(503, refused), client.ErrUnavailable},
+		"no endpoints":         {intercept(503, `no endpoints available for service "client1"`), client.ErrUnavailable},
+		"too many requests": {func(w http.ResponseWriter, _ *http.Request) bool {
 			http.Error(w, "later", http.StatusTooManyRequests)
 			return true
 		}, client.ErrUnavailable},
-		"a user without a right": {says(403, "no"), client.ErrBadRequest},
+		"a user without a right": {intercept(403, "no"), client.ErrBadRequest},
 	} {
 		s.mu.Lock()
-		s.says = x.says
+		s.intercept = x.intercept
 		s.mu.Unlock()
 		if _, err := services.Send(t.Context(), "v"); !errors.Is(err, x.want) {
-			t.Errorf("%s: want %v: %v", about, x.want, err)
+			t.Errorf("%s: want %v: %v", name, x.want, err)
 		}
 		if _, err := services.Members(t.Context()); err == nil || errors.Is(err, client.ErrUnknown) {
-			t.Errorf("%s, of a read: %v", about, err)
+			t.Errorf("%s, for a read: %v", name, err)
 		}
 	}
-	// A burn has a key in its path, no body and no header; a delete of a key has the
-	// header, and net/http sends it again by itself.
+	// A burn has its idempotency key in the path, and neither a body nor the header. A delete has the header, so
+	// net/http may resend it, and a refused connection proves nothing.
 	r, _ := http.NewRequestWithContext(t.Context(), http.MethodDelete, "http://client1:6000/kv/a", nil)
 	for header, lost := range map[string]bool{"": false, "Idempotency-Key: k": true, "Idempotency-Key:": true, "X-Idempotency-Key:": true} {
 		r.Header = http.Header{}
 		if name, value, ok := strings.Cut(header, ":"); ok {
-			r.Header.Set(name, value) // an empty one is one too
+			r.Header.Set(name, value) // an empty header counts too
 		}
 		s.mu.Lock()
-		s.says = says(503, refused)
+		s.intercept = intercept(503, refused)
 		s.mu.Unlock()
 		_, err := c.RoundTrip(r)
 		if e := (*Error)(nil); !errors.As(err, &e) || (e.Kind == Lost) != lost {
@@ -187,23 +190,24 @@ func TestWhatMayHaveArrivedIsUnknown(t *testing.T) {
 	}
 }
 
-// TestWhatIsSaidOfASecondCopyIsNotSaidOfTheFirst: net/http sends again by itself.
-func TestWhatIsSaidOfASecondCopyIsNotSaidOfTheFirst(t *testing.T) {
+// net/http resends some requests by itself, and the first copy may have arrived.
+func TestResentWriteIsUnknownEvenIfTheLastCopyFailed(t *testing.T) {
 	for copies, want := range map[int]error{1: client.ErrUnavailable, 2: client.ErrUnknown} {
-		c := &Cluster{Namespace: "paxos", base: &url.URL{Scheme: "https", Host: "h"}, transport: roundTrip(func(r *http.Request) (*http.Response, error) {
+		transport := roundTripFunc(func(r *http.Request) (*http.Response, error) {
 			for range copies {
 				httptrace.ContextClientTrace(r.Context()).WroteHeaders()
 			}
 			text := `{"kind":"Status","apiVersion":"v1","message":"no endpoints available for service"}`
 			return &http.Response{StatusCode: http.StatusServiceUnavailable, Header: http.Header{"Content-Type": {"application/json"}}, Body: io.NopCloser(strings.NewReader(text))}, nil
-		})}
+		})
+		c := &Cluster{Namespace: "paxos", base: &url.URL{Scheme: "https", Host: "h"}, transport: transport}
 		if _, err := clientOf(t, c, "client1:6000").Send(t.Context(), "v"); !errors.Is(err, want) {
 			t.Errorf("after %d copies: %v", copies, err)
 		}
 	}
 }
 
-func TestStreamsComeAsTheyAreWritten(t *testing.T) {
+func TestStreamedResponsesAreNotBuffered(t *testing.T) {
 	s := newAPIServer(t)
 	next, ended := make(chan int), make(chan struct{})
 	s.node("client1:http", func(w http.ResponseWriter, r *http.Request) {
@@ -234,17 +238,17 @@ func TestStreamsComeAsTheyAreWritten(t *testing.T) {
 	close(next)
 	cancel()
 	if _, err := lines.ReadString('\n'); err == nil {
-		t.Error("it goes on after its end")
+		t.Error("the stream continues after the cancellation")
 	}
 	<-ended
 	_ = response.Body.Close()
 }
 
-func TestAnUnknownAddressIsLookedForAgainButNotAllTheTime(t *testing.T) {
+func TestUnknownAddressIsListedAtMostOncePerInterval(t *testing.T) {
 	s := newAPIServer(t)
 	s.node("acceptor2-y:4000", func(http.ResponseWriter, *http.Request) {})
 	c := s.open()
-	c.looked = time.Now().Add(-lookEvery)
+	c.listedAt = time.Now().Add(-listInterval)
 	s.mu.Lock()
 	s.pods = append(s.pods, podOf("acceptor2-y", "acceptor2", "acceptor", "10.244.0.9"))
 	s.mu.Unlock()
@@ -254,16 +258,16 @@ func TestAnUnknownAddressIsLookedForAgainButNotAllTheTime(t *testing.T) {
 		_, err := c.RoundTrip(r)
 		return err
 	}
-	if err := ask(); err != nil || s.looks != 2 {
-		t.Fatalf("%v, after %d looks", err, s.looks)
+	if err := ask(); err != nil || s.podLists != 2 {
+		t.Fatalf("%v, after %d listings", err, s.podLists)
 	}
 	for range 5 {
 		if name, err := c.podAt(t.Context(), "10.244.0.77"); name != "" || err != nil {
 			t.Errorf("%q, %v", name, err)
 		}
 	}
-	if s.looks != 2 {
-		t.Errorf("%d looks for an address that is not there", s.looks)
+	if s.podLists != 2 {
+		t.Errorf("%d listings for an unknown address", s.podLists)
 	}
 	// A pod that is gone is forgotten.
 	s.mu.Lock()
@@ -273,15 +277,18 @@ func TestAnUnknownAddressIsLookedForAgainButNotAllTheTime(t *testing.T) {
 	if e := (*Error)(nil); !errors.As(err, &e) || e.Kind != NodeDown {
 		t.Error(err)
 	}
-	if name, _ := c.known("10.244.0.9"); name != "" {
-		t.Errorf("%s is still believed in", name)
+	if name, _ := c.cachedPod("10.244.0.9"); name != "" {
+		t.Errorf("%s is still cached", name)
 	}
 }
 
-func TestAHangingAPIServerIsNoAnswerInTime(t *testing.T) {
+func TestHangingAPIServerTimesOutAsUnreachable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &Cluster{Context: "here", Namespace: "paxos", Server: "https://h", base: &url.URL{Scheme: "https", Host: "h"},
-			transport: roundTrip(func(r *http.Request) (*http.Response, error) { <-r.Context().Done(); return nil, r.Context().Err() })}
+			transport: roundTripFunc(func(r *http.Request) (*http.Response, error) {
+				<-r.Context().Done()
+				return nil, r.Context().Err()
+			})}
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
 		_, err := clientOf(t, c, "client1:6000").Send(ctx, "v")
@@ -292,6 +299,6 @@ func TestAHangingAPIServerIsNoAnswerInTime(t *testing.T) {
 	})
 }
 
-type roundTrip func(*http.Request) (*http.Response, error)
+type roundTripFunc func(*http.Request) (*http.Response, error)
 
-func (f roundTrip) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+func (f roundTripFunc) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }

@@ -11,36 +11,37 @@ import (
 	"time"
 )
 
-// lookEvery is how long what was seen of the pods is believed, where an address
-// is not among them; answerLimit bounds what the API server may answer.
 const (
-	lookEvery   = 500 * time.Millisecond
-	answerLimit = 64 << 20
+	// listInterval is how long a listing is trusted for an unknown pod address, or for a port-forward.
+	listInterval = 500 * time.Millisecond
+	// maxResponseBytes bounds an object that is read from the API server.
+	maxResponseBytes = 64 << 20
 )
 
-// Look asks the API server which nodes are deployed, and for their pods.
+// Look lists the deployed nodes and their pods, and caches them for Nodes and RoundTrip.
 func (c *Cluster) Look(ctx context.Context) error {
-	if err := c.turn(ctx); err != nil {
+	if err := c.lockListing(ctx); err != nil {
 		return err
 	}
-	defer c.done()
-	return c.look(ctx)
+	defer c.unlockListing()
+	return c.listNodes(ctx)
 }
 
-// turn waits until nobody else asks the API server who is there, but no longer
-// than its caller can; done gives the turn to the next.
-func (c *Cluster) turn(ctx context.Context) error {
+// lockListing waits until no other goroutine is listing the nodes, or until ctx ends. If it returns nil, the caller
+// must call unlockListing.
+func (c *Cluster) lockListing(ctx context.Context) error {
 	select {
-	case c.looking <- struct{}{}:
+	case c.listing <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return c.unreachable(ctx.Err())
 	}
 }
 
-func (c *Cluster) done() { <-c.looking }
+func (c *Cluster) unlockListing() { <-c.listing }
 
-func (c *Cluster) look(ctx context.Context) error {
+// listNodes does the work of Look. The caller must have called lockListing.
+func (c *Cluster) listNodes(ctx context.Context) error {
 	var deployments deploymentList
 	var pods podList
 	done := make(chan error, 1)
@@ -56,14 +57,14 @@ func (c *Cluster) look(ctx context.Context) error {
 	}
 	nodes := nodesOf(deployments.Items, pods.Items)
 	if len(nodes) == 0 {
-		nodes = c.lookAtMachines(ctx, pods.Items)
+		nodes = c.listMachines(ctx, pods.Items)
 	}
 	if len(nodes) == 0 {
 		return c.notDeployed(ctx)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.nodes, c.pods, c.looked = nodes, map[string]string{}, time.Now()
+	c.nodes, c.pods, c.listedAt = nodes, map[string]string{}, time.Now()
 	for _, n := range nodes {
 		for _, p := range n.Pods {
 			if p.IP != "" && p.Phase != "Succeeded" && p.Phase != "Failed" {
@@ -74,11 +75,12 @@ func (c *Cluster) look(ctx context.Context) error {
 	return nil
 }
 
-// notDeployed tells a namespace without nodes from one that is not there.
+// notDeployed returns the error for a namespace without nodes. The error says if the namespace itself is missing.
 func (c *Cluster) notDeployed(ctx context.Context) error {
 	detail := fmt.Sprintf("there are no nodes in the namespace %s", c.Namespace)
-	var answer *Error
-	if err := c.get(ctx, "/api/v1/namespaces/"+url.PathEscape(c.Namespace), &struct{}{}); errors.As(err, &answer) && answer.Kind == NotDeployed {
+	var failure *Error
+	err := c.get(ctx, "/api/v1/namespaces/"+url.PathEscape(c.Namespace), &struct{}{})
+	if errors.As(err, &failure) && failure.Kind == NotDeployed {
 		detail = fmt.Sprintf("there is no namespace %s", c.Namespace)
 	}
 	if c.Context != "" {
@@ -87,7 +89,7 @@ func (c *Cluster) notDeployed(ctx context.Context) error {
 	return &Error{Kind: NotDeployed, Detail: detail, Hint: "deploy first: " + c.Deploy()}
 }
 
-// get reads an object of the API server.
+// get reads an object from the API server.
 func (c *Cluster) get(ctx context.Context, path string, into any) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.base.String()+path, nil)
 	if err != nil {
@@ -99,12 +101,12 @@ func (c *Cluster) get(ctx context.Context, path string, into any) error {
 		return c.unreachable(err)
 	}
 	defer func() { _ = response.Body.Close() }()
-	text, err := io.ReadAll(io.LimitReader(response.Body, answerLimit))
+	text, err := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes))
 	if err != nil {
 		return c.unreachable(err)
 	}
 	if response.StatusCode != http.StatusOK {
-		return c.refused(response, text, "reading "+path)
+		return c.responseError(response, text, "reading "+path)
 	}
 	if err := json.Unmarshal(text, into); err != nil {
 		return c.unreachable(fmt.Errorf("its answer to %s cannot be read: %w", path, err))
@@ -113,14 +115,15 @@ func (c *Cluster) get(ctx context.Context, path string, into any) error {
 }
 
 func (c *Cluster) unreachable(err error) error {
-	return &Error{Kind: Unreachable, Detail: fmt.Sprintf("%s cannot be reached: %v", c.where(), cause(err)),
+	detail := fmt.Sprintf("%s cannot be reached: %v", c.describeServer(), describeCause(err))
+	return &Error{Kind: Unreachable, Detail: detail,
 		Hint: "nothing was changed; is Kubernetes running? See " + c.Kubectl("get pods"), Err: err}
 }
 
-// cause is an error of the network without the request that it was about.
-func cause(err error) string {
-	if whole, ok := errors.AsType[*url.Error](err); ok {
-		err = whole.Err
+// describeCause returns the text of a network error, without the request's method and URL.
+func describeCause(err error) string {
+	if urlErr, ok := errors.AsType[*url.Error](err); ok {
+		err = urlErr.Err
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return "no answer in time"
@@ -128,8 +131,8 @@ func cause(err error) string {
 	return err.Error()
 }
 
-// refused is why the API server does not answer what it was asked itself.
-func (c *Cluster) refused(response *http.Response, text []byte, what string) error {
+// responseError returns the error for a failed request to the API server itself, as opposed to a proxied request.
+func (c *Cluster) responseError(response *http.Response, text []byte, what string) error {
 	message := statusOf(response.Header.Get("Content-Type"), text).Message
 	if message == "" {
 		message = response.Status
@@ -138,13 +141,14 @@ func (c *Cluster) refused(response *http.Response, text []byte, what string) err
 	case http.StatusUnauthorized, http.StatusForbidden:
 		return c.forbidden(response.StatusCode, message)
 	case http.StatusNotFound:
-		return &Error{Kind: NotDeployed, Detail: fmt.Sprintf("%s: %s", c.where(), message), Hint: "deploy first: " + c.Deploy()}
+		return &Error{Kind: NotDeployed, Detail: fmt.Sprintf("%s: %s", c.describeServer(), message),
+			Hint: "deploy first: " + c.Deploy()}
 	}
 	return c.unreachable(fmt.Errorf("%s: %s", what, message))
 }
 
 func (c *Cluster) forbidden(code int, message string) *Error {
-	detail := fmt.Sprintf("%s refuses: %s", c.where(), message)
+	detail := fmt.Sprintf("%s refuses: %s", c.describeServer(), message)
 	if code == http.StatusUnauthorized {
 		return &Error{Kind: Forbidden, Detail: detail,
 			Hint: "the API server does not know the context's user: see kubectl config view"}
@@ -154,14 +158,14 @@ func (c *Cluster) forbidden(code int, message string) *Error {
 			"services/proxy, in the namespace " + c.Namespace + "; with TLS also create on pods/portforward"}
 }
 
-// Nodes gives the nodes as they were when they were last looked at.
+// Nodes returns the nodes of the last listing.
 func (c *Cluster) Nodes() []Node {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.nodes
 }
 
-// Node gives the node of that name; of one that nobody deployed little is known.
+// Node returns the node with this id. If the last listing lacks it, only the ID is set.
 func (c *Cluster) Node(id string) Node {
 	for _, n := range c.Nodes() {
 		if n.ID == id {
@@ -171,40 +175,41 @@ func (c *Cluster) Node(id string) Node {
 	return Node{ID: id}
 }
 
-// podAt gives the name of the pod with an address, "" if there is none; it looks
-// again for one that is not known, and where what it saw is in doubt.
+// podAt returns the name of the pod with an IP address, or "" if there is none. It lists the nodes again after
+// invalidatePods, or if the address is unknown and the last listing is older than listInterval.
 func (c *Cluster) podAt(ctx context.Context, ip string) (string, error) {
-	if name, looked := c.known(ip); name != "" && !looked.IsZero() {
+	if name, listedAt := c.cachedPod(ip); name != "" && !listedAt.IsZero() {
 		return name, nil
 	}
-	if err := c.turn(ctx); err != nil {
+	if err := c.lockListing(ctx); err != nil {
 		return "", err
 	}
-	defer c.done()
-	// Another request may have looked while this one waited.
-	name, looked := c.known(ip)
-	if !looked.IsZero() && (name != "" || time.Since(looked) < lookEvery) {
+	defer c.unlockListing()
+	// Another request may have listed the nodes while this one waited.
+	name, listedAt := c.cachedPod(ip)
+	if !listedAt.IsZero() && (name != "" || time.Since(listedAt) < listInterval) {
 		return name, nil
 	}
-	if err := c.look(ctx); err != nil {
+	if err := c.listNodes(ctx); err != nil {
 		return "", err
 	}
-	name, _ = c.known(ip)
+	name, _ = c.cachedPod(ip)
 	return name, nil
 }
 
-func (c *Cluster) known(ip string) (string, time.Time) {
+// cachedPod returns the name of the pod at ip in the last listing, or "", and the time of that listing.
+func (c *Cluster) cachedPod(ip string) (string, time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.pods[ip], c.looked
+	return c.pods[ip], c.listedAt
 }
 
-// doubt makes the next request to any pod look again. One that does not answer
-// may be starting, and its address stays known; one that is gone is forgotten.
-func (c *Cluster) doubt(ip string, gone bool) {
+// invalidatePods makes the next request to any pod list the nodes again. It removes ip from the cache only if its pod
+// is gone: a pod that does not answer may just be starting.
+func (c *Cluster) invalidatePods(ip string, gone bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.looked = time.Time{}
+	c.listedAt = time.Time{}
 	if gone {
 		delete(c.pods, ip)
 	}
