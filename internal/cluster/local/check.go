@@ -15,22 +15,21 @@ import (
 	"paxos/paxos"
 )
 
-// ours are the flags that say which node it is and where its cluster is: not
-// for users to give to all nodes alike.
-var ours = []string{"id", "listen", "advertise", "gossip-listen", "gossip-advertise", "data", "join", "peers",
+// perNodeFlags identify a node and its cluster. This package sets them for each node, so users must not set them for
+// all nodes.
+var perNodeFlags = []string{"id", "listen", "advertise", "gossip-listen", "gossip-advertise", "data", "join", "peers",
 	"acceptors", "learners", "local", "cluster-name",
 	"tls-cert", "tls-key", "tls-ca"}
 
-// Check says what is wrong with the further flags of the nodes, as the nodes
-// themselves would.
+// Check validates Options.Args and Options.AcceptorArgs as the nodes would at their start.
 func (c *Cluster) Check() error {
-	given := everyFlag()
+	given := allFlags()
 	if err := parse(given, c.opts.Args); err != nil {
 		return fmt.Errorf("%s: %w", strings.Join(c.opts.Args, " "), err)
 	}
 	var bad error
 	given.Visit(func(f *pflag.Flag) {
-		if slices.Contains(ours, f.Name) {
+		if slices.Contains(perNodeFlags, f.Name) {
 			bad = fmt.Errorf("--%s cannot be set for all nodes: each gets its own value", f.Name)
 		}
 	})
@@ -56,10 +55,10 @@ func (c *Cluster) checkProcess(n Node) error {
 	if err := parse(own.set, c.arguments(n)[1:]); err != nil {
 		return err
 	}
-	if c.opts.TLS { // the certificates may not be made yet
+	if c.opts.TLS { // the certificates may not exist yet
 		own.settings.TLS, own.settings.EtcdTLS = config.TLS{}, tlsnet.Files{}
 	}
-	if n.Role == paxos.ClientRole || n.ID.Machine() != "" { // see environment
+	if n.Role == paxos.ClientRole || n.ID.Machine() != "" { // environment sets this address
 		own.settings.EtcdListen = cmp.Or(own.settings.EtcdListen, n.Etcd)
 	}
 	return check()
@@ -67,7 +66,7 @@ func (c *Cluster) checkProcess(n Node) error {
 
 // requiresCertificates reports whether the flags of the nodes have --tls-require certificates, which forbids DNS.
 func requiresCertificates(args []string) bool {
-	given := everyFlag()
+	given := allFlags()
 	return parse(given, args) == nil && strings.EqualFold(given.Lookup("tls-require").Value.String(), "certificates")
 }
 
@@ -78,19 +77,19 @@ func newFlagSet() *pflag.FlagSet {
 	return set
 }
 
-// flagged are a node's flags and what they say.
-type flagged struct {
+// roleFlags holds a role's flags, and the settings into which they are parsed.
+type roleFlags struct {
 	set      *pflag.FlagSet
 	settings *storeconfig.Settings
 }
 
-func flags(role paxos.RoleName) flagged {
+func flags(role paxos.RoleName) roleFlags {
 	set := newFlagSet()
-	return flagged{set, storeconfig.Flags(set, role)}
+	return roleFlags{set, storeconfig.Flags(set, role)}
 }
 
-// everyFlag has the flags of all roles.
-func everyFlag() *pflag.FlagSet {
+// allFlags returns the flags of all roles.
+func allFlags() *pflag.FlagSet {
 	all := newFlagSet()
 	for _, role := range roles {
 		all.AddFlagSet(flags(role).set)
@@ -98,10 +97,10 @@ func everyFlag() *pflag.FlagSet {
 	return all
 }
 
-// knownTo gives those of the arguments that are flags of the role; all of them
-// when they cannot be read, so that the node says what is wrong.
-func knownTo(role paxos.RoleName, args []string) []string {
-	all, own := everyFlag(), flags(role).set
+// argsOfRole returns the arguments that are flags of the role. If args cannot be parsed, it returns them all, so that
+// the node reports the error.
+func argsOfRole(role paxos.RoleName, args []string) []string {
+	all, own := allFlags(), flags(role).set
 	if parse(all, args) != nil {
 		return args
 	}

@@ -8,7 +8,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestFlagsForAllNodesAreCheckedBeforeTheyAreKept(t *testing.T) {
+func TestCheckValidatesTheFlagsForAllNodes(t *testing.T) {
 	for args, want := range map[string]string{
 		"":                            "",
 		"--log-level debug":           "",
@@ -35,7 +35,7 @@ func TestFlagsForAllNodesAreCheckedBeforeTheyAreKept(t *testing.T) {
 	}
 }
 
-func TestALocalClusterCanRequireCertificates(t *testing.T) {
+func TestRequiringCertificatesClosesDNS(t *testing.T) {
 	c, err := New(Options{Dir: t.TempDir(), TLS: true,
 		Args: strings.Fields("--tls-require certificates --etcd-tls-cert c --etcd-tls-key k --etcd-tls-ca a")})
 	testutil.Must(t, err)
@@ -45,7 +45,7 @@ func TestALocalClusterCanRequireCertificates(t *testing.T) {
 	}
 }
 
-func TestANodeIsGivenTheFlagsThatItHas(t *testing.T) {
+func TestArgumentsHaveOnlyTheFlagsOfTheRole(t *testing.T) {
 	c, err := New(Options{Dir: "/d", Args: []string{"--log-level", "debug", "--snapshot-slots=9", "--segment-bytes", "4096"},
 		AcceptorArgs: []string{"--allow-unsafe-filesystem", "--disk-limit-bytes", "65536"}})
 	testutil.Must(t, err)
@@ -64,14 +64,14 @@ func TestANodeIsGivenTheFlagsThatItHas(t *testing.T) {
 	}
 }
 
-func TestOptionsAreKeptOnlyOnceNodesRunWithThem(t *testing.T) {
+func TestOptionsAreNotSavedIfStartFails(t *testing.T) {
 	dir := t.TempDir()
-	c := place(t, dir)
+	c := newFakeCluster(t, dir)
 	c.opts.Program = []string{dir + "/nothing"}
 	if err := c.Start("client1"); err == nil {
-		t.Error("a program that is not there runs")
+		t.Error("Start succeeds with a missing program")
 	}
 	if o, found, err := Saved(dir); found || err != nil {
-		t.Errorf("kept: %+v, %v", o, err)
+		t.Errorf("saved: %+v, %v", o, err)
 	}
 }

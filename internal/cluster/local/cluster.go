@@ -17,13 +17,14 @@ import (
 	"paxos/paxos"
 )
 
-// Cluster is a cluster in a directory. Any number of them, in any number of
-// processes, may look after the same directory: what they know is in it.
+// Cluster is a local cluster in a directory. All its state is in that directory, so any number of Cluster values, in
+// any number of processes, may manage the same one.
 type Cluster struct {
 	opts  Options
 	nodes []Node
 	http  *http.Client
-	open  *http.Client // set by connect, or nil
+
+	keepAlive *http.Client // keeps its connections open; nil before connect
 }
 
 // NotFoundError says that the cluster has no such node.
@@ -41,9 +42,9 @@ func (e *NotFoundError) Error() string {
 	return fmt.Sprintf("there is no node %q here; there are %s", string(e.ID), strings.Join(ids, ", "))
 }
 
-// New describes a cluster; it neither starts nor writes anything.
+// New returns the cluster that o describes. It starts no process and writes no file.
 func New(o Options) (*Cluster, error) {
-	o, err := o.complete()
+	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
 	}
@@ -56,12 +57,11 @@ func New(o Options) (*Cluster, error) {
 // ErrNoDirectory means that a path is not a directory.
 var ErrNoDirectory = errors.New("is not a directory")
 
-// Saved gives the options with which the cluster in dir was last started;
-// found is false when there never was one.
+// Saved returns the options with which the cluster in dir was last started. found is false if it was never started.
 func Saved(dir string) (o Options, found bool, err error) {
-	text, err := os.ReadFile(filepath.Join(dir, savedName))
-	switch info, bad := os.Stat(dir); {
-	case bad == nil && !info.IsDir():
+	text, err := os.ReadFile(filepath.Join(dir, optionsFile))
+	switch info, statErr := os.Stat(dir); {
+	case statErr == nil && !info.IsDir():
 		return o, false, fmt.Errorf("%s %w: --data names the directory of a local cluster", dir, ErrNoDirectory)
 	case errors.Is(err, fs.ErrNotExist):
 		return Options{Dir: dir}, false, nil
@@ -71,21 +71,21 @@ func Saved(dir string) (o Options, found bool, err error) {
 	}
 	if err != nil {
 		return o, false, fmt.Errorf("%s cannot be read (it holds only ports and node counts: "+
-			"remove it to use the defaults): %w", filepath.Join(dir, savedName), err)
+			"remove it to use the defaults): %w", filepath.Join(dir, optionsFile), err)
 	}
 	o.Dir = dir
 	return o, true, nil
 }
 
 const (
-	savedName = "local.json"
-	// addressesName is the same for shells: a line NAME=HOST:PORT for each node.
-	addressesName = "addresses"
+	optionsFile = "local.json"
+	// addressesFile is for shell scripts: it has a line NAME=HOST:PORT for each node.
+	addressesFile = "addresses"
 )
 
-// checkVoters refuses another number of acceptors than last time: it is that of
-// the seeds, which their disks remember.
-func (c *Cluster) checkVoters() error {
+// checkShape refuses a number of machines or acceptors that differs from the last start. These numbers determine the
+// cluster's first members, which the acceptors' disks record.
+func (c *Cluster) checkShape() error {
 	old, found, err := Saved(c.opts.Dir)
 	if err == nil && found && old.Machines != c.opts.Machines {
 		err = &ShapeError{c.opts.Dir, old.Machines}
@@ -97,37 +97,38 @@ func (c *Cluster) checkVoters() error {
 	return err
 }
 
-// Remove forgets nodes that do not run, and deletes their data directories.
+// Remove removes nodes from the saved options, and deletes their data directories. The nodes must not be running.
 func (c *Cluster) Remove(ids ...paxos.NodeID) error {
 	for _, id := range ids {
 		if err := os.RemoveAll(c.DataDir(ProcessOf(id))); err != nil {
 			return err
 		}
 	}
-	gone := func(id paxos.NodeID) bool { return slices.Contains(ids, id) }
-	c.opts.Added, c.opts.Removed = slices.DeleteFunc(slices.Clone(c.opts.Added), gone), paxos.Union(c.opts.Removed, ids)
+	isRemoved := func(id paxos.NodeID) bool { return slices.Contains(ids, id) }
+	c.opts.Added = slices.DeleteFunc(slices.Clone(c.opts.Added), isRemoved)
+	c.opts.Removed = paxos.Union(c.opts.Removed, ids)
 	c.nodes = c.opts.nodes()
 	return c.save()
 }
 
-// save keeps the options with which nodes run, and where they answer.
+// save writes the options and the nodes' addresses into the cluster's directory.
 func (c *Cluster) save() error {
 	text, err := json.MarshalIndent(c.opts, "", "  ")
 	if err != nil {
 		return err
 	}
-	if err := replace(filepath.Join(c.opts.Dir, savedName), append(text, '\n'), 0o644); err != nil {
+	if err := replaceFile(filepath.Join(c.opts.Dir, optionsFile), append(text, '\n'), 0o644); err != nil {
 		return err
 	}
 	var lines strings.Builder
 	for _, n := range c.nodes {
 		fmt.Fprintf(&lines, "%s=%s\n", n.ID, c.URL(n))
 	}
-	return replace(filepath.Join(c.opts.Dir, addressesName), []byte(lines.String()), 0o644)
+	return replaceFile(filepath.Join(c.opts.Dir, addressesFile), []byte(lines.String()), 0o644)
 }
 
-// replace writes a file so that a reader sees the old or the new one, whole.
-func replace(path string, content []byte, mode os.FileMode) error {
+// replaceFile writes a file atomically: a reader sees either the old content or the new.
+func replaceFile(path string, content []byte, mode os.FileMode) error {
 	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.new")
 	if err != nil {
 		return err
@@ -143,7 +144,7 @@ func replace(path string, content []byte, mode os.FileMode) error {
 	return err
 }
 
-// Dir is the cluster's directory, absolute.
+// Dir returns the absolute path of the cluster's directory.
 func (c *Cluster) Dir() string { return c.opts.Dir }
 
 // Nodes lists all nodes, running or not: proposers, acceptors, learners,
@@ -161,7 +162,7 @@ func (c *Cluster) Of(role paxos.RoleName) []Node {
 	return list
 }
 
-// Node gives the node of that id, running or not.
+// Node returns the node with this id, running or not.
 func (c *Cluster) Node(id paxos.NodeID) (Node, bool) {
 	for _, n := range c.nodes {
 		if n.ID == id {
@@ -171,13 +172,12 @@ func (c *Cluster) Node(id paxos.NodeID) (Node, bool) {
 	return Node{}, false
 }
 
-// LogFile is where a node's standard error goes.
+// LogFile returns the path of the file that gets a node's standard error.
 func (c *Cluster) LogFile(id paxos.NodeID) string {
 	return filepath.Join(c.opts.Dir, "log", string(ProcessOf(id))+".log")
 }
 
-// DataDir is where an acceptor remembers, and where a learner keeps its
-// snapshots.
+// DataDir returns the directory of an acceptor's journal, or of a learner's snapshots.
 func (c *Cluster) DataDir(id paxos.NodeID) string {
 	if machine := id.Machine(); machine != "" {
 		return filepath.Join(c.opts.Dir, "data", machine, strings.TrimPrefix(string(id), machine+"-"))
@@ -185,8 +185,8 @@ func (c *Cluster) DataDir(id paxos.NodeID) string {
 	return filepath.Join(c.opts.Dir, "data", string(id))
 }
 
-// pick gives the nodes of these ids, all when there are none.
-func (c *Cluster) pick(ids []paxos.NodeID) ([]Node, error) {
+// selectNodes returns the nodes with these ids, or all nodes if ids is empty.
+func (c *Cluster) selectNodes(ids []paxos.NodeID) ([]Node, error) {
 	if len(ids) == 0 {
 		return c.Nodes(), nil
 	}
@@ -201,9 +201,8 @@ func (c *Cluster) pick(ids []paxos.NodeID) ([]Node, error) {
 	return list, nil
 }
 
-// Fresh reports whether no acceptor's disk has ever been written to, and no
-// learner's belongs to a cluster. Only such a cluster may be initialised without
-// a person's word: an empty disk beside others that are not is a lost one.
+// Fresh reports whether no acceptor's disk has ever been written to, and no learner's disk belongs to a cluster. Only
+// such a cluster may be initialised without asking the user: an empty disk beside used ones has lost its data.
 func (c *Cluster) Fresh() (bool, error) {
 	for _, n := range c.Of(paxos.AcceptorRole) {
 		entries, err := os.ReadDir(c.DataDir(n.ID))
@@ -211,7 +210,7 @@ func (c *Cluster) Fresh() (bool, error) {
 			return false, err
 		}
 		for _, e := range entries {
-			// A node that never got as far as forming leaves its lock and TLS rule. A new ext4 has lost+found.
+			// A node that never began to form a cluster leaves its lock and TLS rule. A new ext4 has lost+found.
 			if e.Name() != "LOCK" && e.Name() != "lost+found" && !strings.HasPrefix(e.Name(), tlsnet.RuleFile) {
 				return false, nil
 			}
@@ -221,8 +220,7 @@ func (c *Cluster) Fresh() (bool, error) {
 		if _, err := os.Stat(c.DataDir(n.ID)); errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
-		// A learner's disk says whose it is from its first start on, and of
-		// which cluster only when it knows.
+		// A learner stores its own id at its first start, but the cluster's id only once it has learned it.
 		stored, found, err := wal.ReadIdentity(wal.OS(), c.DataDir(n.ID))
 		if err != nil || found && !stored.Cluster.IsZero() {
 			return false, err

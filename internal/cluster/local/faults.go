@@ -24,7 +24,7 @@ const DirVariable = "PAXOS_LOCAL_DIR"
 // yet.
 const FaultsChanged = syscall.SIGWINCH
 
-// healTimeout limits the undoing of one fault.
+// healTimeout limits how long it may take to undo one fault.
 const healTimeout = time.Minute
 
 // FaultKind says what a fault does to its nodes.
@@ -37,7 +37,7 @@ const (
 	Pause    FaultKind = "pause"
 	Cut      FaultKind = "cut"       // no protocol message passes between Nodes and From
 	LostDisk FaultKind = "lost-disk" // an acceptor starts again with an empty directory
-	Guests   FaultKind = "guests"    // further acceptors are started, and become members
+	Guests   FaultKind = "guests"    // temporary acceptors are started, and become members
 )
 
 // Fault is a change to a cluster that is undone after a time.
@@ -61,20 +61,20 @@ func (f Fault) CutFrom(id paxos.NodeID) []paxos.NodeID {
 	return nil
 }
 
-// ErrBadFault means that a fault is not possible as it is described.
+// ErrBadFault means that the description of a fault is invalid.
 var ErrBadFault = errors.New("invalid fault")
 
 // Faults injects faults into the cluster in Dir, and undoes them. It records each fault in Dir before it acts, so any
-// process can undo it. Client services do so when its time is over.
+// process can undo it. Client services undo the faults that have expired.
 type Faults struct {
 	Dir string
-	// Authorization is the header with which members are changed, if the store has users.
+	// Authorization is the value of that header in requests that change members. A store with users needs it.
 	Authorization string
 }
 
 func (f *Faults) file() string { return filepath.Join(f.Dir, "run", "faults") }
 
-// List returns the faults that are on, oldest first.
+// List returns the active faults, oldest first.
 func (f *Faults) List() (list []Fault, err error) {
 	text, err := os.ReadFile(f.file())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -89,7 +89,7 @@ func (f *Faults) List() (list []Fault, err error) {
 	return list, nil
 }
 
-// Cluster returns the cluster as it is now, able to start nodes.
+// Cluster loads the cluster's saved options and program, so that the result can start nodes.
 func (f *Faults) Cluster() (*Cluster, error) {
 	o, _, err := Saved(f.Dir)
 	if err != nil {
@@ -108,10 +108,10 @@ func (c *Cluster) saveProgram() error {
 	if err != nil {
 		return err
 	}
-	return replace(programFile(c.opts.Dir), text, 0o644)
+	return replaceFile(programFile(c.opts.Dir), text, 0o644)
 }
 
-// edit changes the record of faults, and tells all nodes.
+// edit changes the file of faults, and signals all nodes to read it again.
 func (f *Faults) edit(change func([]Fault) []Fault) error {
 	unlock, err := lock(filepath.Dir(f.file()))
 	if err != nil {
@@ -126,7 +126,7 @@ func (f *Faults) edit(change func([]Fault) []Fault) error {
 	if err != nil {
 		return err
 	}
-	if err := replace(f.file(), text, 0o644); err != nil {
+	if err := replaceFile(f.file(), text, 0o644); err != nil {
 		return err
 	}
 	c, err := f.Cluster()
@@ -139,7 +139,8 @@ func (f *Faults) edit(change func([]Fault) []Fault) error {
 	return err
 }
 
-// Inject applies a fault, and returns it with its ID. If it has an ID, it must be healed even after an error.
+// Inject applies a fault, and returns it with its ID. If the returned fault has an ID, the caller must heal it even
+// after an error.
 func (f *Faults) Inject(ctx context.Context, fault Fault) (Fault, error) {
 	c, err := f.Cluster()
 	if err != nil {
@@ -149,11 +150,11 @@ func (f *Faults) Inject(ctx context.Context, fault Fault) (Fault, error) {
 		return Fault{}, err
 	}
 	if fault.Kind == Cut {
-		// A scene writes to a leader that is cut off, before it steps down. That leaves no time for handshakes.
+		// A scene writes to a cut-off leader before it steps down, which leaves no time for handshakes.
 		if err := c.connect(ctx); err != nil {
 			return Fault{}, err
 		}
-		defer c.open.CloseIdleConnections()
+		defer c.keepAlive.CloseIdleConnections()
 	}
 	if err := f.edit(func(list []Fault) []Fault { return append(list, fault) }); err != nil {
 		return fault, err
@@ -171,9 +172,9 @@ func (f *Faults) Inject(ctx context.Context, fault Fault) (Fault, error) {
 		err = c.loseDisk(ctx, fault.Nodes[0])
 	case Guests:
 		// A change that was abandoned in flight could be applied after Heal has deleted the guests' disks.
-		adding, cancel := context.WithTimeout(context.WithoutCancel(ctx), healTimeout)
+		addCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), healTimeout)
 		defer cancel()
-		err = f.addGuests(adding, c, fault.Nodes)
+		err = f.addGuests(addCtx, c, fault.Nodes)
 	}
 	return fault, err
 }
@@ -184,27 +185,27 @@ func (c *Cluster) completeFault(f *Fault) error {
 	if f.Kind == Kill || f.Kind == Stop || f.Kind == Pause {
 		f.Nodes = NodesOf(f.Nodes...)
 	}
-	named := func(id paxos.NodeID) bool { return slices.Contains(f.Nodes, id) }
+	isNamed := func(id paxos.NodeID) bool { return slices.Contains(f.Nodes, id) }
 	if len(f.Nodes) == 0 {
 		return fmt.Errorf("%w: no node is named", ErrBadFault)
 	}
 	if f.Kind == Guests {
-		if slices.ContainsFunc(c.nodes, func(n Node) bool { return named(n.ID) }) {
+		if slices.ContainsFunc(c.nodes, func(n Node) bool { return isNamed(n.ID) }) {
 			return fmt.Errorf("%w: the cluster already has one of %v", ErrBadFault, f.Nodes)
 		}
 		return nil
 	}
-	if _, err := c.pick(slices.Concat(f.Nodes, f.From)); err != nil {
+	if _, err := c.selectNodes(slices.Concat(f.Nodes, f.From)); err != nil {
 		return err
 	}
 	if f.Kind == Cut && len(f.From) == 0 {
 		for _, n := range c.nodes {
-			if !named(n.ID) {
+			if !isNamed(n.ID) {
 				f.From = append(f.From, n.ID)
 			}
 		}
 	}
-	if f.Kind == Cut && (len(f.From) == 0 || slices.ContainsFunc(f.From, named)) {
+	if f.Kind == Cut && (len(f.From) == 0 || slices.ContainsFunc(f.From, isNamed)) {
 		return fmt.Errorf("%w: a cut needs two sides that share no node", ErrBadFault)
 	}
 	return nil
@@ -214,17 +215,17 @@ func (c *Cluster) runningNodes() []Node {
 	return slices.DeleteFunc(c.Nodes(), func(n Node) bool { return c.State(n.ID).Status != Running })
 }
 
-// connect opens a connection to each running node, which later requests use. Nobody else may be using c.
+// connect opens a connection to each running node, for later requests. No other goroutine may be using c.
 func (c *Cluster) connect(ctx context.Context) error {
-	once, err := c.NewHTTPClient()
+	base, err := c.NewHTTPClient()
 	if err != nil {
 		return err
 	}
-	transport := once.Transport.(*http.Transport).Clone()
+	transport := base.Transport.(*http.Transport).Clone()
 	transport.DisableKeepAlives = false
-	c.open = &http.Client{Timeout: once.Timeout, Transport: transport}
+	c.keepAlive = &http.Client{Timeout: base.Timeout, Transport: transport}
 	c.ask(ctx, c.runningNodes(), func(ctx context.Context, n Node) string {
-		_, _ = c.Health(ctx, n.ID) // a later request connects again
+		_, _ = c.Health(ctx, n.ID) // after an error, a later request connects again
 		return ""
 	})
 	return nil
@@ -232,11 +233,11 @@ func (c *Cluster) connect(ctx context.Context) error {
 
 // awaitCuts waits until every running node that answers has applied the recorded cuts.
 func (f *Faults) awaitCuts(ctx context.Context, c *Cluster) error {
-	ctx, cancel := context.WithTimeout(ctx, killPatience)
+	ctx, cancel := context.WithTimeout(ctx, killTimeout)
 	defer cancel()
-	return poll(ctx, pollEvery, func() (bool, string, error) {
+	return poll(ctx, pollInterval, func() (bool, string, error) {
 		list, err := f.List()
-		late := c.ask(ctx, c.runningNodes(), func(ctx context.Context, n Node) string {
+		pending := c.ask(ctx, c.runningNodes(), func(ctx context.Context, n Node) string {
 			var want []paxos.NodeID
 			for _, fault := range list {
 				if time.Now().Before(fault.Until) {
@@ -248,11 +249,11 @@ func (f *Faults) awaitCuts(ctx context.Context, c *Cluster) error {
 			}
 			return ""
 		})
-		return len(late) == 0 && err == nil, fmt.Sprintf("%v to apply the cuts", late), err
+		return len(pending) == 0 && err == nil, fmt.Sprintf("%v to apply the cuts", pending), err
 	})
 }
 
-// Extend moves the end of the matching faults.
+// Extend sets the time at which the matching faults expire.
 func (f *Faults) Extend(match func(Fault) bool, until time.Time) error {
 	_, err := f.update(match, func(fault *Fault) { fault.Until = until })
 	return err
@@ -285,7 +286,7 @@ func (f *Faults) forgetTransient() error {
 	})
 }
 
-// HealExpired undoes the faults whose time is over.
+// HealExpired undoes the faults that have expired.
 func (f *Faults) HealExpired(ctx context.Context) error {
 	_, err := f.Heal(ctx, func(fault Fault) bool { return !time.Now().Before(fault.Until) })
 	return err
@@ -294,7 +295,8 @@ func (f *Faults) HealExpired(ctx context.Context) error {
 // Heal undoes the matching faults, newest first, and returns them. A fault that cannot be undone stays recorded, and
 // expires again a minute later.
 func (f *Faults) Heal(ctx context.Context, match func(Fault) bool) ([]Fault, error) {
-	// The extension keeps client services from undoing the same faults meanwhile. It would renew a cut that has ended.
+	// Extend the faults, so that client services do not undo them at the same time. Cuts are not extended, because
+	// nodes would apply an expired cut again.
 	found, err := f.update(match, func(fault *Fault) {
 		if fault.Kind != Cut {
 			fault.Until = time.Now().Add(healTimeout)

@@ -7,10 +7,9 @@ import (
 	"syscall"
 )
 
-// closeInherited marks all open files above standard error, so that no program that
-// is started from now on inherits them. Go opens its own files like that, but not
-// those that this process was born with: a node would hold its caller's lock or pipe
-// for as long as it lives.
+// closeInherited sets close-on-exec on all open files above standard error. Go does that for the files that it opens,
+// but not for files that this process inherited. A node would otherwise hold its caller's lock or pipe for as long as
+// it runs.
 func closeInherited() error {
 	entries, err := os.ReadDir("/proc/self/fd") // Linux
 	if err != nil {
@@ -21,7 +20,7 @@ func closeInherited() error {
 	}
 	for _, e := range entries {
 		if fd, err := strconv.Atoi(e.Name()); err == nil && fd > 2 {
-			syscall.CloseOnExec(fd) // the one that listed them is closed already, which does no harm
+			syscall.CloseOnExec(fd) // ReadDir's own descriptor is closed already, which is harmless
 		}
 	}
 	return nil

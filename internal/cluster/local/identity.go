@@ -13,9 +13,10 @@ import (
 	"paxos/paxos"
 )
 
-// Dial connects to an address, unless that belongs to a stopped node: whoever listens there is a stranger. Unlike an
-// id, this also tells the cluster from a copy of it, and holds while it is blank or gets a new id. The check follows
-// the connect, because a node that still runs then has held its port all along.
+// Dial connects to an address, but fails if the address belongs to a stopped node: then another process listens there.
+// Unlike a comparison of cluster ids, this check also tells the cluster from a copy of it, and works while the cluster
+// has no id or gets a new one. The check comes after the connect, because a node that still runs then has held its port
+// all along.
 func (c *Cluster) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, network, address)
 	if err != nil {

@@ -23,28 +23,33 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// The test's own program stands in for a node: "fake ROLE --id … --listen …".
+// TestMain runs the test binary as a fake node if it is called as "fake ROLE --id … --listen …".
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "fake" {
-		fake(os.Args[2:])
+		runFakeNode(os.Args[2:])
 		return
 	}
 	os.Exit(m.Run())
 }
 
-// fake answers as a node would, until SIGTERM; "--stubborn" is deaf to that,
-// "--sick" ends at once, saying why, and "--hang ID" lets that one never answer.
-// The first write and the first read are refused for a while, with "--unread" each read.
-// With "--late ID" that one joins the cluster ("--of") only after a while.
-func fake(args []string) {
+// runFakeNode answers as a node would, until SIGTERM. It refuses the first three writes and the read that follows.
+// These flags change its behaviour:
+//
+//	--ignore-sigterm  keep running after SIGTERM
+//	--crash           log a reason and exit at once
+//	--refuse-reads    refuse every read
+//	--hang ID         the node ID never answers
+//	--late ID         the node ID answers its first three health checks with "waiting"
+//	--cluster ID      report this cluster id
+func runFakeNode(args []string) {
 	flag := func(name string) string {
 		if i := slices.Index(args, name); i >= 0 && i+1 < len(args) {
 			return args[i+1]
 		}
 		return ""
 	}
-	if slices.Contains(args, "--sick") {
-		fmt.Fprintf(os.Stderr, "{\"level\":\"info\",\"msg\":\"starting\"}\n%s is sick\nsee --help\n", flag("--id"))
+	if slices.Contains(args, "--crash") {
+		fmt.Fprintf(os.Stderr, "{\"level\":\"info\",\"msg\":\"starting\"}\n%s has crashed\nsee --help\n", flag("--id"))
 		os.Exit(1)
 	}
 	terminated := make(chan os.Signal, 1)
@@ -67,22 +72,22 @@ func fake(args []string) {
 		if id == flag("--late") && asked.Add(1) <= 3 {
 			status = "waiting"
 		}
-		fmt.Fprintf(w, `{"node":%q,"status":%q,"cluster":%q}`, id, status, flag("--of"))
+		fmt.Fprintf(w, `{"node":%q,"status":%q,"cluster":%q}`, id, status, flag("--cluster"))
 	})
 	http.HandleFunc("/leader", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"node":%q,"leading":%t}`, id, id == "proposer2")
 	})
 	http.HandleFunc("/init", func(w http.ResponseWriter, _ *http.Request) { answerInit(w, flag("--data")) })
-	var used atomic.Int32
+	var requests atomic.Int32
 	http.HandleFunc("/kv/", func(w http.ResponseWriter, r *http.Request) {
-		turn := used.Add(1)
-		fmt.Fprintln(os.Stderr, r.Method, turn)
-		if r.Method == http.MethodDelete && turn > 3 {
+		n := requests.Add(1)
+		fmt.Fprintln(os.Stderr, r.Method, n)
+		if r.Method == http.MethodDelete && n > 3 {
 			fmt.Fprint(w, `{"deleted":"0"}`)
 			return
 		}
 		w.Header().Set("Content-Type", "application/problem+json")
-		if turn <= 5 || slices.Contains(args, "--unread") {
+		if n <= 5 || slices.Contains(args, "--refuse-reads") {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			fmt.Fprint(w, `{"type":"urn:paxos:no-learner","detail":"learner1 reads its snapshot"}`)
 			return
@@ -92,13 +97,13 @@ func fake(args []string) {
 	})
 	go func() { _ = http.Serve(l, nil) }()
 	for range terminated {
-		if !slices.Contains(args, "--stubborn") {
+		if !slices.Contains(args, "--ignore-sigterm") {
 			return
 		}
 	}
 }
 
-// answerInit says "forming" the first time, and "done" the next.
+// answerInit answers "forming" to the first request, and "done" to later ones.
 func answerInit(w http.ResponseWriter, data string) {
 	if _, err := os.Stat(filepath.Join(data, "asked")); err == nil {
 		fmt.Fprint(w, `{"progress":"done","current":"0123456789abcdef0123456789abcdef"}`)
@@ -110,8 +115,8 @@ func answerInit(w http.ResponseWriter, data string) {
 	fmt.Fprint(w, `{"progress":"forming","waiting":["acceptor2"]}`)
 }
 
-// place is a cluster of five fakes on free ports.
-func place(t *testing.T, dir string, args ...string) *Cluster {
+// newFakeCluster returns a cluster of five fake nodes on free ports. It does not start them.
+func newFakeCluster(t *testing.T, dir string, args ...string) *Cluster {
 	t.Helper()
 	self, err := os.Executable()
 	if err != nil {
@@ -124,26 +129,26 @@ func place(t *testing.T, dir string, args ...string) *Cluster {
 	return c
 }
 
-func soon(t *testing.T) context.Context {
+func patientContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-func TestAClusterComesUpIsInitialisedAndGoes(t *testing.T) {
-	c := place(t, t.TempDir())
+func TestClusterStartsInitialisesAndStops(t *testing.T) {
+	c := newFakeCluster(t, t.TempDir())
 	fresh, err := c.Fresh()
 	if err != nil || !fresh {
 		t.Fatalf("an empty directory: fresh %v, %v", fresh, err)
 	}
 	testutil.Must(t, c.Start())
-	var told []string
-	testutil.Must(t, c.WaitAnswering(soon(t), func(s string) { told = append(told, s) }))
-	made, err := c.Initialise(soon(t), func(s string) { told = append(told, s) })
-	if err != nil || made.IsZero() || !strings.Contains(strings.Join(told, "\n"), "[acceptor2] have not answered") {
-		t.Errorf("initialised %v, %v, told %q", made, err, told)
+	var reported []string
+	testutil.Must(t, c.WaitAnswering(patientContext(t), func(s string) { reported = append(reported, s) }))
+	made, err := c.Initialise(patientContext(t), func(s string) { reported = append(reported, s) })
+	if err != nil || made.IsZero() || !strings.Contains(strings.Join(reported, "\n"), "[acceptor2] have not answered") {
+		t.Errorf("initialised %v, %v, reported %q", made, err, reported)
 	}
-	if leader, err := c.WaitReady(soon(t), nil); err != nil || leader != "proposer2" {
+	if leader, err := c.WaitReady(patientContext(t), nil); err != nil || leader != "proposer2" {
 		t.Errorf("%s leads, %v", leader, err)
 	}
 	if fresh, err := c.Fresh(); err != nil || fresh {
@@ -152,9 +157,9 @@ func TestAClusterComesUpIsInitialisedAndGoes(t *testing.T) {
 	before := c.State("client1")
 	testutil.Must(t, c.Start())
 	if now := c.State("client1"); now != before || now.Status != Running {
-		t.Errorf("starting what runs: %+v, then %+v", before, now)
+		t.Errorf("starting a running node: %+v, then %+v", before, now)
 	}
-	testutil.Must(t, c.Stop(soon(t)))
+	testutil.Must(t, c.Stop(patientContext(t)))
 	for _, n := range c.Nodes() {
 		if st := c.State(n.ID); st != (State{Status: Stopped}) {
 			t.Errorf("%s after Stop: %+v", n.ID, st)
@@ -171,9 +176,9 @@ func TestAClusterComesUpIsInitialisedAndGoes(t *testing.T) {
 }
 
 func TestNodesArePausedResumedKilled(t *testing.T) {
-	c := place(t, t.TempDir(), "--stubborn")
+	c := newFakeCluster(t, t.TempDir(), "--ignore-sigterm")
 	testutil.Must(t, c.Start("learner1", "client1"))
-	testutil.Must(t, c.WaitAnswering(soon(t), nil, "learner1", "client1"))
+	testutil.Must(t, c.WaitAnswering(patientContext(t), nil, "learner1", "client1"))
 	testutil.Must(t, c.Pause("learner1"))
 	if st := c.State("learner1"); st.Status != Paused || st.PID == 0 {
 		t.Errorf("paused: %+v", st)
@@ -189,44 +194,44 @@ func TestNodesArePausedResumedKilled(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	if err := c.Stop(ctx, "client1"); err == nil || !strings.Contains(err.Error(), "client1 did not stop in time") {
-		t.Errorf("a stubborn one: %v", err)
+		t.Errorf("a node that ignores SIGTERM: %v", err)
 	}
 	if st := c.State("client1"); st.Status != Stopped {
-		t.Errorf("a stubborn one: %+v", st)
+		t.Errorf("a node that ignores SIGTERM: %+v", st)
 	}
 }
 
-func TestWhatEndsByItselfSaysWhy(t *testing.T) {
-	c := place(t, t.TempDir(), "--sick")
+func TestEndedErrorQuotesTheLog(t *testing.T) {
+	c := newFakeCluster(t, t.TempDir(), "--crash")
 	testutil.Must(t, c.Start("client1"))
-	err := c.WaitAnswering(soon(t), nil, "client1")
+	err := c.WaitAnswering(patientContext(t), nil, "client1")
 	var ended *EndedError
-	if !errors.As(err, &ended) || ended.Hint != "client1 is sick" || ended.Log != c.LogFile("client1") {
+	if !errors.As(err, &ended) || ended.Hint != "client1 has crashed" || ended.Log != c.LogFile("client1") {
 		t.Errorf("%v", err)
 	}
 }
 
-// TestLastWords: who looks at a node just then may find its process gone and its
-// pid file not yet; that must not read like an accident.
-func TestLastWords(t *testing.T) {
-	c := place(t, t.TempDir())
+// After a normal shutdown, a caller may find the process gone while its pid file still exists. That must not be
+// reported as a crash.
+func TestExitReasonComesFromTheLastLogLine(t *testing.T) {
+	c := newFakeCluster(t, t.TempDir())
 	testutil.Must(t, os.MkdirAll(filepath.Dir(c.LogFile("client1")), 0o755))
-	for words, want := range map[string]string{
+	for log, want := range map[string]string{
 		`{"level":"info","msg":"stopping"}` + "\n" + `{"level":"info","msg":"stopped"}`: "",
 		`{"level":"info","msg":"stopping"}`: "probably killed: it logged " +
 			"no reason",
 		`{"level":"error","msg":"the node ends","error":"a full disk"}`: "the node ends: a full disk",
 		"": "its process is gone, and its log is empty",
 	} {
-		testutil.Must(t, os.WriteFile(c.LogFile("client1"), []byte(words+"\n"), 0o644))
-		if got := c.lastWords("client1"); got != want {
-			t.Errorf("after %s: %q, not %q", words, got, want)
+		testutil.Must(t, os.WriteFile(c.LogFile("client1"), []byte(log+"\n"), 0o644))
+		if got := c.exitReason("client1"); got != want {
+			t.Errorf("after %s: %q, not %q", log, got, want)
 		}
 	}
 }
 
-func TestATakenPortIsSaidBeforeAnythingIsStarted(t *testing.T) {
-	c := place(t, t.TempDir())
+func TestStartStartsNoNodeIfAPortIsTaken(t *testing.T) {
+	c := newFakeCluster(t, t.TempDir())
 	last := c.nodes[len(c.nodes)-1]
 	l, err := net.Listen("tcp", last.Gossip)
 	testutil.Must(t, err)
@@ -243,32 +248,32 @@ func TestATakenPortIsSaidBeforeAnythingIsStarted(t *testing.T) {
 	}
 }
 
-func TestAReusedProcessNumberIsNeverSignalled(t *testing.T) {
-	c := place(t, t.TempDir())
+func TestReusedProcessIDIsNeverSignalled(t *testing.T) {
+	c := newFakeCluster(t, t.TempDir())
 	testutil.Must(t, c.Start("client1"))
-	p, found, err := c.recorded("client1")
+	p, found, err := c.readPIDFile("client1")
 	if err != nil || !found {
 		t.Fatal(found, err)
 	}
-	// As if the number had been another process's when the file was written.
+	// The pid file has client1's process id with another start time, as if the id had been reused.
 	testutil.Must(t, os.WriteFile(c.pidFile("learner1"), []byte(strconv.Itoa(p.pid)+" 1@another-boot\n"), 0o644))
 	if st := c.State("learner1"); st.Status != Stopped {
 		t.Errorf("%+v", st)
 	}
 	testutil.Must(t, c.Kill("learner1"))
-	testutil.Must(t, c.Stop(soon(t), "learner1"))
+	testutil.Must(t, c.Stop(patientContext(t), "learner1"))
 	if st := c.State("client1"); st.Status != Running || st.PID != p.pid {
 		t.Errorf("the other process: %+v", st)
 	}
 	testutil.Must(t, os.WriteFile(c.pidFile("learner1"), []byte("-1 x\n"), 0o644))
 	if err := c.Kill("learner1"); err == nil {
-		t.Error("a pid file that names no process is taken")
+		t.Error("a pid file that names no process is accepted")
 	}
 	testutil.Must(t, os.Remove(c.pidFile("learner1")))
 }
 
-func TestUnknownNodesAndImpossibleNumbers(t *testing.T) {
-	c := place(t, t.TempDir())
+func TestUnknownNodesAndInvalidOptionsAreRefused(t *testing.T) {
+	c := newFakeCluster(t, t.TempDir())
 	var unknown *NotFoundError
 	for _, err := range []error{c.Start("acceptor9"), c.Kill("acceptor9"), c.Pause("x"), c.Stop(t.Context(), "y"), c.WaitAnswering(t.Context(), nil, "z")} {
 		if !errors.As(err, &unknown) || !strings.Contains(err.Error(), "acceptor1") {
@@ -277,19 +282,19 @@ func TestUnknownNodesAndImpossibleNumbers(t *testing.T) {
 	}
 	for _, o := range []Options{{}, {Dir: "x", PortOffset: 60000}, {Dir: "x", Acceptors: -1}, {Dir: "x", Clients: 100}} {
 		if _, err := New(o); err == nil {
-			t.Errorf("%+v is taken", o)
+			t.Errorf("%+v is accepted", o)
 		}
 	}
 	c.opts.Acceptors = 3
 	testutil.Must(t, os.MkdirAll(c.Dir(), 0o755))
 	testutil.Must(t, c.save())
 	c.opts.Acceptors = 5
-	if err := c.checkVoters(); err == nil || !strings.Contains(err.Error(), "3 acceptors, not 5") {
+	if err := c.checkShape(); err == nil || !strings.Contains(err.Error(), "3 acceptors, not 5") {
 		t.Errorf("other acceptors: %v", err)
 	}
 }
 
-func TestUsualPorts(t *testing.T) {
+func TestDefaultPorts(t *testing.T) {
 	c, err := New(Options{Dir: "x"})
 	testutil.Must(t, err)
 	var got []string
@@ -336,7 +341,7 @@ func TestFreshMeansThatNoAcceptorHasEverWritten(t *testing.T) {
 	}
 }
 
-func TestAProgramIsKeptOnceAndReplacesOthers(t *testing.T) {
+func TestKeepCopiesAProgramOnceAndRemovesOthers(t *testing.T) {
 	dir, program := t.TempDir(), filepath.Join(t.TempDir(), "program")
 	keep := func(content string) string {
 		testutil.Must(t, os.WriteFile(program, []byte(content), 0o755))
@@ -359,7 +364,7 @@ func TestAProgramIsKeptOnceAndReplacesOthers(t *testing.T) {
 	}
 }
 
-func TestWaitingIsGivenUpWithWhatIsPending(t *testing.T) {
+func TestWaitLeaderTimeoutNamesStoppedProposers(t *testing.T) {
 	c, err := New(Options{Dir: t.TempDir(), PortOffset: 44000})
 	testutil.Must(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
@@ -368,6 +373,6 @@ func TestWaitingIsGivenUpWithWhatIsPending(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 	if _, err := c.Health(t.Context(), paxos.NodeID("nobody")); err == nil {
-		t.Error("nobody is healthy")
+		t.Error("Health accepts an unknown node")
 	}
 }

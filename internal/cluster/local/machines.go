@@ -11,25 +11,25 @@ import (
 )
 
 const (
-	mostMachines = 9
-	// In a cluster that began with single nodes, m1 has the ports of the sixth node of each role.
-	machinesBeyond = 5
+	maxMachines = 9
+	// machinePortShift applies in a cluster that began with single nodes: m1 gets the ports of each role's sixth node.
+	machinePortShift = 5
 )
 
 var machineName = regexp.MustCompile(`^m[1-9]$`)
 
 // machineNode returns a node of the machine with this number.
 func (o Options) machineNode(role, number int) Node {
-	place := number
+	position := number
 	if o.Machines == 0 {
-		place += machinesBeyond
+		position += machinePortShift
 	}
-	n := o.node(role, place)
-	n.ID, n.Gossip = paxos.NodeOf("m"+strconv.Itoa(number), n.Role), o.node(len(roles)-1, place).Gossip
+	n := o.node(role, position)
+	n.ID, n.Gossip = paxos.NodeOf("m"+strconv.Itoa(number), n.Role), o.node(len(roles)-1, position).Gossip
 	return n
 }
 
-// ProcessOf returns the name of a node's process: that of its machine, or else its own id.
+// ProcessOf returns the name of a node's process: its machine's name if it has one, and otherwise its own id.
 func ProcessOf(id paxos.NodeID) paxos.NodeID { return cmp.Or(paxos.NodeID(id.Machine()), id) }
 
 // NodesOf returns all nodes in the processes of the given nodes or machines.
@@ -52,7 +52,7 @@ func (c *Cluster) HasMachines() bool {
 	return slices.ContainsFunc(c.nodes, func(n Node) bool { return n.ID.Machine() != "" })
 }
 
-// processes returns one node for each process that the nodes run in. For a machine that is its client service.
+// processes returns one node for each process that the nodes run in. A machine is represented by its client service.
 func (c *Cluster) processes(nodes []Node) (list []Node) {
 	for _, n := range nodes {
 		if client, ok := c.Node(n.ID.Neighbour(paxos.ClientRole)); ok {
@@ -63,8 +63,8 @@ func (c *Cluster) processes(nodes []Node) (list []Node) {
 	return paxos.Union(list)
 }
 
-// machineArguments returns what stands for the role and for the address flags of a single node. client is the
-// machine's client service.
+// machineArguments returns the arguments that a machine takes instead of a single node's role and address flags. client
+// is the machine's client service.
 func machineArguments(client Node, all []Node) []string {
 	var machines []string
 	for _, n := range all {

@@ -22,7 +22,7 @@ func (f *Faults) Post(ctx context.Context, id paxos.NodeID, path string, body, t
 	if err != nil {
 		return err
 	}
-	nodes, err := c.pick([]paxos.NodeID{id})
+	nodes, err := c.selectNodes([]paxos.NodeID{id})
 	if err != nil {
 		return err
 	}
@@ -30,7 +30,7 @@ func (f *Faults) Post(ctx context.Context, id paxos.NodeID, path string, body, t
 	if err != nil {
 		return err
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.base(nodes[0])+path, bytes.NewReader(text))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.baseURL(nodes[0])+path, bytes.NewReader(text))
 	if err != nil {
 		return err
 	}
@@ -43,8 +43,8 @@ func (f *Faults) Post(ctx context.Context, id paxos.NodeID, path string, body, t
 	return nil
 }
 
-// loseDisk kills an acceptor, deletes its directory and starts it again. It refuses unless all acceptors vote, and at
-// least three: only then does a quorum of the others have everything that was chosen.
+// loseDisk kills an acceptor, deletes its directory and starts it again. It refuses unless all acceptors vote and the
+// others still form a quorum: only then do they have everything that was chosen.
 func (c *Cluster) loseDisk(ctx context.Context, id paxos.NodeID) error {
 	_, m, err := c.membership(ctx)
 	if err != nil {
@@ -116,11 +116,11 @@ func (f *Faults) removeGuests(ctx context.Context, c *Cluster, ids []paxos.NodeI
 	return c.Remove(ids...)
 }
 
-// changeMembers requests a change until it is complete. edit turns the present members into the wanted ones, and
-// reports whether they are reached.
+// changeMembers repeats a request to change members until the change is complete. edit turns the present members into
+// the wanted ones, and reports whether the cluster already has them.
 func (f *Faults) changeMembers(ctx context.Context, c *Cluster,
 	edit func(client.Membership, *client.MemberChange) bool) error {
-	return poll(ctx, askEvery, func() (bool, string, error) {
+	return poll(ctx, askInterval, func() (bool, string, error) {
 		learner, m, err := c.membership(ctx)
 		if err != nil {
 			return false, err.Error(), nil
@@ -139,7 +139,7 @@ func (f *Faults) changeMembers(ctx context.Context, c *Cluster,
 	})
 }
 
-// membership returns the newest members that a running learner knows, and that learner.
+// membership returns the running learner with the newest configuration, and its answer to GET /members.
 func (c *Cluster) membership(ctx context.Context) (learner paxos.NodeID, newest client.Membership, err error) {
 	for _, n := range c.inState(paxos.LearnerRole, Running) {
 		var m client.Membership

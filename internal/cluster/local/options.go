@@ -12,35 +12,33 @@ import (
 	"paxos/paxos"
 )
 
-// Options say which cluster it is and how its nodes are run.
+// Options describe a cluster, and how its nodes are run.
 type Options struct {
-	// Dir is the cluster's directory; it is made when it is missing.
+	// Dir is the cluster's directory. Start creates it if it is missing.
 	Dir string `json:"-"`
-	// Program is the beginning of a node's command line; the role and the
-	// node's flags follow: {"/path/paxosctl", "node"}.
+	// Program is the beginning of a node's command line, such as {"/path/paxosctl", "node"}. The role and the node's
+	// flags follow.
 	Program []string `json:"-"`
-	// Attached nodes are killed by the kernel when this process ends, however
-	// it ends; others outlive it.
+	// Attached makes the kernel kill the nodes when this process ends, for any reason. Otherwise they outlive it.
 	Attached bool `json:"-"`
 
-	// PortOffset is added to the usual REST ports, 3001, 4001, 5001 and 6001
-	// on, and to those of the front ends. Gossip takes the REST port + 10000.
+	// PortOffset is added to the REST ports, which count up from 3001, 4001, 5001 and 6001, and to the ports of the
+	// front ends. A node's gossip port is its REST port + 10000.
 	PortOffset int `json:"port_offset"`
-	// Args are further flags, given to every node that has such a flag;
-	// AcceptorArgs are given to acceptors, and to learners, which have a disk
-	// too, as far as they have such flags.
+	// Args are further flags, each given to every node whose role has it. AcceptorArgs are given to acceptors. Learners
+	// have a disk too, so they get the AcceptorArgs that their role has.
 	Args         []string `json:"args,omitempty"`
 	AcceptorArgs []string `json:"acceptor_args,omitempty"`
-	// TLS makes all nodes speak TLS and encrypt gossip, with certificates and a key that are made in Dir/certs.
+	// TLS makes all nodes use TLS and encrypt gossip. The certificates and the gossip key are created in Dir/certs.
 	TLS bool `json:"tls,omitempty"`
-	// How many nodes of each role there are; 0 means 3, 3, 2 and 2.
+	// These are the numbers of nodes of each role. Zero means the default: 3, 3, 2 and 2.
 	Proposers int `json:"proposers"`
 	Acceptors int `json:"acceptors"`
 	Learners  int `json:"learners"`
 	Clients   int `json:"clients"`
 	// Machines, if not 0, is how many machines the cluster begins with in place of single nodes: m1, m2 and so on.
 	Machines int `json:"machines,omitempty"`
-	// Added are nodes that the cluster did not begin with, and Removed those of the first that do not run any more.
+	// Added lists the nodes that were added after the first start. Removed lists the nodes that were removed.
 	Added   []paxos.NodeID `json:"added,omitempty"`
 	Removed []paxos.NodeID `json:"removed,omitempty"`
 }
@@ -49,23 +47,23 @@ type Options struct {
 type Node struct {
 	ID   paxos.NodeID
 	Role paxos.RoleName
-	// Address is the host:port where it answers HTTP.
+	// Address is the host:port at which the node serves HTTP.
 	Address string
 	// Gossip is the host:port where it gossips, over TCP and UDP.
 	Gossip string
-	// Etcd, Consul and DNS are the host:port where a client service is told to answer these, else "". Its health says
-	// whether it does.
+	// Etcd, Consul and DNS are the host:port of a client service's front ends, and "" for other roles. The node's
+	// health says whether it really listens there.
 	Etcd, Consul, DNS string
 }
 
 const (
-	host         = "127.0.0.1"
-	gossipBeyond = 10000
-	mostNodes    = 99 // of one role: the next role's ports begin 1000 further on
+	host            = "127.0.0.1"
+	gossipPortShift = 10000
+	maxNodes        = 99 // per role; the ports of the next role begin 1000 higher
 )
 
-// complete fills in what is not said, and checks the rest.
-func (o Options) complete() (Options, error) {
+// withDefaults fills in the defaults, and validates the options.
+func (o Options) withDefaults() (Options, error) {
 	if o.Dir == "" {
 		return o, errors.New("a directory is needed for the cluster")
 	}
@@ -74,36 +72,43 @@ func (o Options) complete() (Options, error) {
 		return o, err
 	}
 	o.Dir = dir
-	if o.Machines < 0 || o.Machines > mostMachines {
-		return o, fmt.Errorf("%d machines: 1 to %d are possible", o.Machines, mostMachines)
+	if o.Machines < 0 || o.Machines > maxMachines {
+		return o, fmt.Errorf("%d machines: 1 to %d are possible", o.Machines, maxMachines)
 	}
 	for _, n := range []struct {
-		what string
-		many *int
-		def  int
-	}{{"proposers", &o.Proposers, 3}, {"acceptors", &o.Acceptors, 3}, {"learners", &o.Learners, 2}, {"clients", &o.Clients, 2}} {
-		if *n.many == 0 {
-			*n.many = n.def
+		role  string
+		count *int
+		def   int
+	}{
+		{"proposers", &o.Proposers, 3},
+		{"acceptors", &o.Acceptors, 3},
+		{"learners", &o.Learners, 2},
+		{"clients", &o.Clients, 2},
+	} {
+		if *n.count == 0 {
+			*n.count = n.def
 		}
-		if *n.many < 1 || *n.many > mostNodes {
-			return o, fmt.Errorf("%d %s: 1 to %d are possible on one host", *n.many, n.what, mostNodes)
+		if *n.count < 1 || *n.count > maxNodes {
+			return o, fmt.Errorf("%d %s: 1 to %d are possible on one host", *n.count, n.role, maxNodes)
 		}
 	}
-	if last := 6000 + max(o.Clients, o.Machines) + o.PortOffset + gossipBeyond; o.PortOffset < -2000 || last > 65535 {
+	last := 6000 + max(o.Clients, o.Machines) + o.PortOffset + gossipPortShift
+	if o.PortOffset < -2000 || last > 65535 {
 		return o, fmt.Errorf("port offset %d: ports from %d to %d would be needed", o.PortOffset, 3001+o.PortOffset, last)
 	}
 	return o, nil
 }
 
-// roles are in the order in which values pass them. The ports of each begin 1000 above those of the one before.
+// roles lists the roles in the order in which a value passes through them. Each role's ports begin 1000 above those of
+// the previous role.
 var roles = paxos.Roles()
 
-const firstPorts = 3000
+const basePort = 3000
 
-// first lists the nodes that the cluster began with.
-func (o Options) first() (list []Node) {
-	for r, many := range []int{o.Proposers, o.Acceptors, o.Learners, o.Clients} {
-		for i := 1; i <= many && o.Machines == 0; i++ {
+// initialNodes lists the nodes that the cluster began with.
+func (o Options) initialNodes() (list []Node) {
+	for r, count := range []int{o.Proposers, o.Acceptors, o.Learners, o.Clients} {
+		for i := 1; i <= count && o.Machines == 0; i++ {
 			list = append(list, o.node(r, i))
 		}
 		for i := 1; i <= o.Machines; i++ {
@@ -115,13 +120,13 @@ func (o Options) first() (list []Node) {
 
 // nodes lists the nodes that the cluster has now, by role and number.
 func (o Options) nodes() (list []Node) {
-	first := o.first()
+	first := o.initialNodes()
 	for r := range roles {
 		var possible []Node
-		for i := 1; i <= mostNodes; i++ {
+		for i := 1; i <= maxNodes; i++ {
 			possible = append(possible, o.node(r, i))
 		}
-		for i := 1; i <= mostMachines; i++ {
+		for i := 1; i <= maxMachines; i++ {
 			possible = append(possible, o.machineNode(r, i))
 		}
 		for _, n := range possible {
@@ -139,34 +144,37 @@ func (o Options) nodes() (list []Node) {
 }
 
 func (o Options) node(role, number int) Node {
-	port := firstPorts + 1000*role + number + o.PortOffset
+	port := basePort + 1000*role + number + o.PortOffset
 	n := Node{
-		ID: paxos.NodeID(string(roles[role]) + strconv.Itoa(number)), Role: roles[role],
-		Address: net.JoinHostPort(host, strconv.Itoa(port)), Gossip: net.JoinHostPort(host, strconv.Itoa(port+gossipBeyond)),
+		ID:      paxos.NodeID(string(roles[role]) + strconv.Itoa(number)),
+		Role:    roles[role],
+		Address: net.JoinHostPort(host, strconv.Itoa(port)),
+		Gossip:  net.JoinHostPort(host, strconv.Itoa(port+gossipPortShift)),
 	}
 	if n.Role == paxos.ClientRole {
 		n.Etcd, n.Consul = etcdPorts.address(number, o.PortOffset), consulPorts.address(number, o.PortOffset)
 		if n.DNS = dnsPorts.address(number, o.PortOffset); number == 1 && o.PortOffset == 0 {
-			n.DNS = net.JoinHostPort(host, usualDNSPort)
+			n.DNS = net.JoinHostPort(host, standardDNSPort)
 		}
 	}
 	return n
 }
 
-// frontPorts are the ports of one front end at client1 and client2. Further client services count on from the second.
-type frontPorts struct{ first, second int }
+// frontEndPorts holds the ports of one front end at client1 and client2. Further client services count up from second.
+type frontEndPorts struct{ first, second int }
 
-// These end in 9 and 0, and the other ports of up to eight nodes a role do not: at offsets that are multiples of 10,
-// they take no port without which a node of another cluster cannot start.
-var etcdPorts, consulPorts = frontPorts{2379, 22379}, frontPorts{8500, 18500}
+// These ports end in 9 or 0. With up to eight nodes per role, the REST and gossip ports end in 1 to 8. So if clusters'
+// offsets are multiples of 10, a front end never takes a port that a node of another cluster needs to start.
+var etcdPorts, consulPorts = frontEndPorts{2379, 22379}, frontEndPorts{8500, 18500}
 
-// usualDNSPort moves with no offset, because it is only 100 above Consul's port.
-const usualDNSPort = "8600"
+// standardDNSPort is client1's DNS port at offset 0 only. It is just 100 above Consul's port, so with offsets the two
+// would collide.
+const standardDNSPort = "8600"
 
-var dnsPorts = frontPorts{20600, 21600}
+var dnsPorts = frontEndPorts{20600, 21600}
 
-// address is that of the client service of this number, "" if the offset leaves it no port.
-func (p frontPorts) address(number, offset int) string {
+// address returns the front end's address at the client service with this number, or "" if its port would exceed 65535.
+func (p frontEndPorts) address(number, offset int) string {
 	port := p.first + offset
 	if number > 1 {
 		port = p.second + number - 2 + offset
@@ -177,7 +185,7 @@ func (p frontPorts) address(number, offset int) string {
 	return net.JoinHostPort(host, strconv.Itoa(port))
 }
 
-// With gives the options of the cluster with these nodes too.
+// With returns the options with these nodes or machines added.
 func (o Options) With(ids ...paxos.NodeID) (Options, error) {
 	ids = NodesOf(ids...)
 	o.Added = paxos.Union(o.Added, ids)
@@ -185,7 +193,7 @@ func (o Options) With(ids ...paxos.NodeID) (Options, error) {
 	for _, id := range ids {
 		if !slices.ContainsFunc(have, func(n Node) bool { return n.ID == id }) {
 			return o, fmt.Errorf("%q is not a local node id: use a role and a number from 1 to %d, such as acceptor4, "+
-				"or a machine from m1 to m%d", string(id), mostNodes, mostMachines)
+				"or a machine from m1 to m%d", string(id), maxNodes, maxMachines)
 		}
 	}
 	return o, nil

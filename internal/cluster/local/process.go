@@ -15,7 +15,7 @@ import (
 	"paxos/paxos"
 )
 
-// Status is what a node's process is doing.
+// Status says whether a node's process runs.
 type Status string
 
 // The states of a process.
@@ -25,29 +25,29 @@ const (
 	Stopped Status = "stopped"
 )
 
-// State is a node's process.
+// State describes a node's process.
 type State struct {
 	Status Status
 	// PID is 0 for a stopped node.
 	PID int
-	// Hint is the last line of the log of a node that ended by itself, "" for
-	// one that was told to stop, was killed from here, or never started.
+	// Hint says why a node ended by itself, from the last line of its log. It is "" if the node was told to stop, was
+	// killed through this package, or never started.
 	Hint string
 }
 
-// process is what a pid file says: a process id, and when that process
-// started. The id alone could be anybody's by now.
+// process is the content of a pid file: a process id, and the start time of that process. The id alone is not enough,
+// because the system reuses it.
 type process struct {
-	pid   int
-	birth string
+	pid       int
+	startTime string
 }
 
 func (c *Cluster) pidFile(id paxos.NodeID) string {
 	return filepath.Join(c.opts.Dir, "run", string(ProcessOf(id))+".pid")
 }
 
-// recorded gives what the pid file says, whether or not that process lives.
-func (c *Cluster) recorded(id paxos.NodeID) (p process, found bool, err error) {
+// readPIDFile returns the process that a node's pid file names, whether or not it still exists.
+func (c *Cluster) readPIDFile(id paxos.NodeID) (p process, found bool, err error) {
 	text, err := os.ReadFile(c.pidFile(id))
 	if errors.Is(err, fs.ErrNotExist) {
 		return p, false, nil
@@ -55,82 +55,80 @@ func (c *Cluster) recorded(id paxos.NodeID) (p process, found bool, err error) {
 	if err != nil {
 		return p, false, err
 	}
-	if _, err := fmt.Sscanf(string(text), "%d %s\n", &p.pid, &p.birth); err != nil || p.pid <= 1 {
+	if _, err := fmt.Sscanf(string(text), "%d %s\n", &p.pid, &p.startTime); err != nil || p.pid <= 1 {
 		return p, false, fmt.Errorf("%s does not name a process: %q", c.pidFile(id), text)
 	}
 	return p, true, nil
 }
 
-// record writes the pid file of a process that was just started.
-func (c *Cluster) record(id paxos.NodeID, pid int) error {
-	birth, _, err := look(pid)
+// writePIDFile records a process that was just started.
+func (c *Cluster) writePIDFile(id paxos.NodeID, pid int) error {
+	startTime, _, err := inspectProcess(pid)
 	if err != nil {
 		return err
 	}
-	return replace(c.pidFile(id), fmt.Appendf(nil, "%d %s\n", pid, birth), 0o644)
+	return replaceFile(c.pidFile(id), fmt.Appendf(nil, "%d %s\n", pid, startTime), 0o644)
 }
 
-// forget removes the pid file, unless it names another process by now.
-func (c *Cluster) forget(id paxos.NodeID, p process) {
-	if now, found, err := c.recorded(id); err == nil && found && now == p {
+// removePIDFile removes a node's pid file, unless it now names a process other than p.
+func (c *Cluster) removePIDFile(id paxos.NodeID, p process) {
+	if now, found, err := c.readPIDFile(id); err == nil && found && now == p {
 		_ = os.Remove(c.pidFile(id))
 	}
 }
 
-// alive says what the process is doing; Stopped when it is gone, or another
-// one has its number now.
-func (p process) alive() Status {
-	birth, status, err := look(p.pid)
-	if err != nil || birth != p.birth {
+// status returns the status of the process. It is Stopped if the process is gone, or if its id has been reused.
+func (p process) status() Status {
+	startTime, status, err := inspectProcess(p.pid)
+	if err != nil || startTime != p.startTime {
 		return Stopped
 	}
 	return status
 }
 
-// send signals the process if it is still the same. The handle is opened
-// before the check, so that a number that is reused in between is not hit.
+// send signals the process, unless its id has been reused. It opens the handle before the check, so that the signal
+// cannot reach a process that gets the id in between.
 func (p process) send(sig os.Signal) error {
 	handle, err := os.FindProcess(p.pid)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = handle.Release() }()
-	if p.alive() == Stopped {
+	if p.status() == Stopped {
 		return os.ErrProcessDone
 	}
 	return handle.Signal(sig)
 }
 
-// find gives the node's living process.
+// find returns a node's process and its status.
 func (c *Cluster) find(id paxos.NodeID) (process, Status, error) {
-	p, found, err := c.recorded(id)
+	p, found, err := c.readPIDFile(id)
 	if err != nil || !found {
 		return p, Stopped, err
 	}
-	return p, p.alive(), nil
+	return p, p.status(), nil
 }
 
-// State says what a node's process is doing.
+// State returns the state of a node's process.
 func (c *Cluster) State(id paxos.NodeID) State {
-	p, found, err := c.recorded(id)
+	p, found, err := c.readPIDFile(id)
 	switch {
 	case err != nil:
 		return State{Status: Stopped, Hint: err.Error()}
 	case !found:
 		return State{Status: Stopped}
 	}
-	if status := p.alive(); status != Stopped {
+	if status := p.status(); status != Stopped {
 		return State{Status: status, PID: p.pid}
 	}
-	return State{Status: Stopped, Hint: c.lastWords(id)}
+	return State{Status: Stopped, Hint: c.exitReason(id)}
 }
 
-// ToldToStop is the last line of the log of a node that ended because it was told
-// to: nothing went wrong.
+// ToldToStop is the message of the last log line of a node that shut down on request, without an error.
 const ToldToStop = "stopped"
 
-// lastWords is the end of a node's log in a sentence, a JSON line's message.
-func (c *Cluster) lastWords(id paxos.NodeID) string {
+// exitReason says why a node's process ended, from the last line of its log. It returns "" after a shutdown on request.
+func (c *Cluster) exitReason(id paxos.NodeID) string {
 	f, err := os.Open(c.LogFile(id))
 	if err != nil {
 		return "its process is gone, and it left no log"
@@ -157,7 +155,7 @@ func (c *Cluster) lastWords(id paxos.NodeID) string {
 			last += ": " + line.Error
 		}
 		if line.Message == ToldToStop {
-			return "" // it was told to stop
+			return ""
 		}
 		if line.Level == "info" || line.Level == "debug" {
 			return "probably killed: it logged no reason" // a node that exits logs why

@@ -10,10 +10,9 @@ import (
 	"path/filepath"
 )
 
-// Keep copies a program into the cluster's directory and gives the copy's
-// path: "go run" removes its program when it ends, and a rebuild changes one
-// under the feet of nodes that are restarted. The same program is copied once;
-// copies of others are removed, which does not disturb those who run them.
+// Keep copies a program into the cluster's directory, and returns the copy's path. Nodes need the copy to restart: "go
+// run" removes its program when it ends, and a rebuild would change it. The same program is copied only once. Copies of
+// other programs are removed, which does not affect processes that run them.
 func Keep(dir, program string) (string, error) {
 	dir, err := filepath.Abs(filepath.Join(dir, "bin"))
 	if err != nil {
@@ -55,7 +54,7 @@ func Keep(dir, program string) (string, error) {
 	return path, nil
 }
 
-// copyTo writes the program so that it is there whole or not at all.
+// copyTo copies a program to path atomically.
 func copyTo(path string, in *os.File) error {
 	if _, err := in.Seek(0, io.SeekStart); err != nil {
 		return err

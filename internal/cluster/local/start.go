@@ -20,13 +20,12 @@ import (
 	"paxos/paxos"
 )
 
-// PortError says that a node cannot have its port.
+// PortError says that a node cannot listen on its port.
 type PortError struct {
 	ID      paxos.NodeID
 	Address string
 	Err     error
-	// Cluster is the directory of the local cluster that has the port, "" if none is
-	// known to have it.
+	// Cluster is the directory of the local cluster that uses the port, or "" if none is known to.
 	Cluster string
 }
 
@@ -43,18 +42,17 @@ func (e *PortError) Error() string {
 	return fmt.Sprintf("%s needs %s, but cannot listen there (%v)", e.ID, e.Address, e.Err)
 }
 
-// Taken reports whether another process has the port.
+// Taken reports whether another process uses the port.
 func (e *PortError) Taken() bool { return errors.Is(e.Err, syscall.EADDRINUSE) }
 
-// Unwrap gives the system's error.
+// Unwrap returns the system's error.
 func (e *PortError) Unwrap() error { return e.Err }
 
-// Start starts the nodes of these ids, all when there are none, and does not
-// wait for them. Those that run already, paused ones too, are left alone. If
-// a port is taken nothing is started at all (*PortError), unless it is that of
-// a front end: a client service goes on without it.
+// Start starts the nodes with these ids, or all nodes if no id is given, and does not wait for them. It skips nodes
+// that are running or paused. If a port is taken, it starts no node and returns a *PortError. A front end's port is an
+// exception: a client service runs without it.
 func (c *Cluster) Start(ids ...paxos.NodeID) error {
-	picked, err := c.pick(ids)
+	nodes, err := c.selectNodes(ids)
 	if err != nil {
 		return err
 	}
@@ -72,7 +70,7 @@ func (c *Cluster) Start(ids ...paxos.NodeID) error {
 	}
 	defer unlock()
 	var missing []Node
-	for _, n := range picked {
+	for _, n := range nodes {
 		_, status, err := c.find(n.ID)
 		if err != nil {
 			return err
@@ -86,7 +84,7 @@ func (c *Cluster) Start(ids ...paxos.NodeID) error {
 			return err
 		}
 	}
-	if err := c.checkVoters(); err != nil {
+	if err := c.checkShape(); err != nil {
 		return err
 	}
 	if c.opts.TLS {
@@ -123,19 +121,20 @@ func (c *Cluster) checkPorts(n Node) error {
 	for _, address := range []string{n.Address, n.Gossip} {
 		l, err := net.Listen("tcp", address)
 		if err != nil {
-			return &PortError{n.ID, address, inner(err), clusterAt(address)}
+			return &PortError{n.ID, address, errnoOf(err), clusterAt(address)}
 		}
 		_ = l.Close()
 	}
 	p, err := net.ListenPacket("udp", n.Gossip)
 	if err != nil {
-		return &PortError{n.ID, n.Gossip + " (UDP)", inner(err), clusterAt(n.Gossip)}
+		return &PortError{n.ID, n.Gossip + " (UDP)", errnoOf(err), clusterAt(n.Gossip)}
 	}
 	return p.Close()
 }
 
-// inner is what the system said, without the layers that repeat the address.
-func inner(err error) error {
+// errnoOf returns the system's error number in err, without the wrappers that repeat the address. If there is none, it
+// returns err.
+func errnoOf(err error) error {
 	if number, ok := errors.AsType[syscall.Errno](err); ok {
 		return number
 	}
@@ -144,34 +143,34 @@ func inner(err error) error {
 
 // launch starts one node's process and writes its pid file.
 func (c *Cluster) launch(n Node) error {
-	log, err := os.OpenFile(c.LogFile(n.ID), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	logFile, err := os.OpenFile(c.LogFile(n.ID), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = log.Close() }()
+	defer func() { _ = logFile.Close() }()
 	argv := append(slices.Clone(c.opts.Program), c.arguments(n)...)
 	cmd := exec.Command(argv[0], argv[1:]...) // #nosec G204 -- a copy of this program, and no shell reads it
-	cmd.Stdout, cmd.Stderr, cmd.Dir, cmd.Env = log, log, c.opts.Dir, environment(n, argv)
+	cmd.Stdout, cmd.Stderr, cmd.Dir, cmd.Env = logFile, logFile, c.opts.Dir, environment(n, argv)
 	cmd.Env = append(cmd.Env, DirVariable+"="+c.opts.Dir)
 	start := Spawn
 	if !c.opts.Attached {
-		start, cmd.SysProcAttr = (*exec.Cmd).Start, apart(false)
+		start, cmd.SysProcAttr = (*exec.Cmd).Start, processAttrs(false)
 	}
 	if err := start(cmd); err != nil {
 		return err
 	}
-	if err := c.record(n.ID, cmd.Process.Pid); err != nil {
+	if err := c.writePIDFile(n.ID, cmd.Process.Pid); err != nil {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 		return err
 	}
-	go func() { _ = cmd.Wait() }() // or it would stay a zombie; State tells its fate
+	go func() { _ = cmd.Wait() }() // reaps the process; State reports how it ended
 	return nil
 }
 
-// arguments are a node's role and flags.
+// arguments returns a node's role and flags.
 func (c *Cluster) arguments(n Node) []string {
-	args := Arguments(n, c.opts.first()) // the seeds stay those that the cluster began with
+	args := Arguments(n, c.opts.initialNodes()) // the seeds are always the cluster's initial nodes
 	for _, other := range c.nodes {
 		if slices.Contains(c.opts.Added, other.ID) {
 			args = append(args, "--join", other.Gossip)
@@ -183,18 +182,18 @@ func (c *Cluster) arguments(n Node) []string {
 	if n.ID.Machine() != "" {
 		return slices.Concat(args, c.opts.Args, []string{"--data", c.DataDir(ProcessOf(n.ID))}, c.opts.AcceptorArgs)
 	}
-	args = append(args, knownTo(n.Role, c.opts.Args)...) // a user's own --gossip-key-file counts more
+	args = append(args, argsOfRole(n.Role, c.opts.Args)...) // last, so that a user's --gossip-key-file wins
 	switch n.Role {
 	case paxos.AcceptorRole:
 		args = append(append(args, "--data", c.DataDir(n.ID)), c.opts.AcceptorArgs...)
 	case paxos.LearnerRole:
-		args = append(append(args, "--data", c.DataDir(n.ID)), knownTo(n.Role, c.opts.AcceptorArgs)...)
+		args = append(append(args, "--data", c.DataDir(n.ID)), argsOfRole(n.Role, c.opts.AcceptorArgs)...)
 	}
 	return args
 }
 
-// Arguments are the role of a node, and the flags that say who it is and who all are. For the client service of a
-// machine, they are those of the machine.
+// Arguments returns a node's role, and the flags that identify the node and its cluster. For the client service of a
+// machine, it returns the machine's arguments.
 func Arguments(n Node, all []Node) []string {
 	var seeds, acceptors, learners []string
 	for _, other := range all {
@@ -215,24 +214,24 @@ func Arguments(n Node, all []Node) []string {
 		"--acceptors", strings.Join(acceptors, ","), "--learners", strings.Join(learners, ","))
 }
 
-// environment is this process's, without what would send a local node
-// elsewhere, and with what keeps its runtime tuning.
+// environment returns a node's environment: that of this process, without PAXOS_PEERS, which would point the node at
+// another cluster, and with the variables for runtime tuning.
 func environment(n Node, argv []string) []string {
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "PAXOS_PEERS=") })
 	if n.Role == paxos.ClientRole {
-		// These are variables, so that the user's flags override them.
+		// These are environment variables, so that the user's flags override them.
 		env = append(env, config.EnvName("etcd-listen")+"="+n.Etcd, config.EnvName("consul-listen")+"="+n.Consul,
 			config.EnvName("dns-listen")+"="+n.DNS)
-		env = slices.Insert(env, 0, config.EnvName("check-networks")+"=127.0.0.0/8,::1") // the user's own comes later
+		env = slices.Insert(env, 0, config.EnvName("check-networks")+"=127.0.0.0/8,::1") // first, so the user's wins
 	}
 	return tuning.Environment(env, argv)
 }
 
-// Spawn starts a process that the kernel kills when this one ends. It does so when
-// the *thread* that started it ends, so that thread is one that stays.
+// Spawn starts a process that the kernel kills when this process ends. Linux does that as soon as the thread that
+// started the process ends, so Spawn uses a thread that never ends.
 func Spawn(cmd *exec.Cmd) error {
 	if cmd.SysProcAttr == nil {
-		cmd.SysProcAttr = apart(true)
+		cmd.SysProcAttr = processAttrs(true)
 	}
 	done := make(chan error)
 	spawner() <- func() { done <- cmd.Start() }
@@ -252,18 +251,18 @@ func spawn(work <-chan func()) {
 	}
 }
 
-// lockPatience is how long another command may be at work in the directory.
-const lockPatience = 10 * time.Second
+// lockTimeout is how long lock waits for another process to release the directory.
+const lockTimeout = 10 * time.Second
 
-// lock takes the directory, for as long as processes are being started.
+// lock takes an exclusive lock on a directory, through the file LOCK in it.
 func lock(dir string) (unlock func(), err error) {
 	f, err := os.OpenFile(filepath.Join(dir, "LOCK"), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), lockPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), lockTimeout)
 	defer cancel()
-	err = poll(ctx, pollEvery, func() (bool, string, error) {
+	err = poll(ctx, pollInterval, func() (bool, string, error) {
 		switch err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); {
 		case err == nil:
 			return true, "", nil

@@ -13,42 +13,41 @@ import (
 )
 
 const (
-	// pollEvery is how often processes are looked at while one waits for them.
-	pollEvery = 10 * time.Millisecond
+	// pollInterval is the time between two checks of a process or a lock.
+	pollInterval = 10 * time.Millisecond
 	// killPatience is how long the kernel may take to end a killed process.
-	killPatience = 10 * time.Second
+	killTimeout = 10 * time.Second
 )
 
-// Stop ends nodes gracefully, all when no id is given: those that users speak
-// to first, those that remember last, so that what is under way can finish. A
-// paused node is resumed for it. What still runs when ctx ends is killed, and
-// the error says which.
+// Stop shuts down the nodes with these ids, or all nodes if no id is given. Client services stop first and acceptors
+// last, so that requests in flight can finish. A paused node is resumed first. Nodes that still run when ctx ends are
+// killed, and the error names them.
 func (c *Cluster) Stop(ctx context.Context, ids ...paxos.NodeID) error {
-	picked, err := c.pick(ids)
+	nodes, err := c.selectNodes(ids)
 	if err != nil {
 		return err
 	}
-	var late []string
+	var forced []string
 	for _, role := range []paxos.RoleName{paxos.ClientRole, paxos.ProposerRole, paxos.LearnerRole, paxos.AcceptorRole} {
-		var same []Node
-		for _, n := range picked {
+		var ofRole []Node
+		for _, n := range nodes {
 			if n.Role == role {
-				same = append(same, n)
+				ofRole = append(ofRole, n)
 			}
 		}
-		killed, err := c.stop(ctx, same)
+		killed, err := c.stop(ctx, ofRole)
 		if err != nil {
 			return err
 		}
-		late = append(late, killed...)
+		forced = append(forced, killed...)
 	}
-	if len(late) > 0 {
-		return fmt.Errorf("%s did not stop in time and had to be killed", strings.Join(late, ", "))
+	if len(forced) > 0 {
+		return fmt.Errorf("%s did not stop in time and had to be killed", strings.Join(forced, ", "))
 	}
 	return nil
 }
 
-// stop ends some nodes at once and gives those that had to be killed.
+// stop shuts down nodes concurrently, and returns the ids of the nodes that it had to kill.
 func (c *Cluster) stop(ctx context.Context, nodes []Node) (killed []string, err error) {
 	for _, n := range nodes {
 		if err := c.signal(n, syscall.SIGTERM, syscall.SIGCONT); err != nil {
@@ -56,30 +55,30 @@ func (c *Cluster) stop(ctx context.Context, nodes []Node) (killed []string, err 
 		}
 	}
 	for _, n := range nodes {
-		p, found, err := c.recorded(n.ID)
+		p, found, err := c.readPIDFile(n.ID)
 		if err != nil {
 			return killed, err
 		}
 		if !found {
 			continue
 		}
-		if !gone(ctx, p) {
+		if !waitExit(ctx, p) {
 			killed = append(killed, string(n.ID))
 			if err := c.kill(n); err != nil {
 				return killed, err
 			}
 		}
-		c.forget(n.ID, p)
+		c.removePIDFile(n.ID, p)
 	}
 	return killed, nil
 }
 
-// gone waits until the process is gone, and reports false if ctx ends first.
-func gone(ctx context.Context, p process) bool {
-	return poll(ctx, pollEvery, func() (bool, string, error) { return p.alive() == Stopped, "", nil }) == nil
+// waitExit waits until the process has ended. It returns false if ctx ends first.
+func waitExit(ctx context.Context, p process) bool {
+	return poll(ctx, pollInterval, func() (bool, string, error) { return p.status() == Stopped, "", nil }) == nil
 }
 
-// signal sends signals to a node's process, none if it does not run.
+// signal sends signals to a node's process. It does nothing if the node is stopped.
 func (c *Cluster) signal(n Node, signals ...os.Signal) error {
 	p, status, err := c.find(n.ID)
 	if err != nil || status == Stopped {
@@ -93,20 +92,20 @@ func (c *Cluster) signal(n Node, signals ...os.Signal) error {
 	return nil
 }
 
-// Kill ends nodes without a warning (SIGKILL) and waits until they are gone;
-// all when no id is given. Those that do not run are left alone.
+// Kill sends SIGKILL to the nodes with these ids, or to all nodes if no id is given, and waits until they have ended.
+// It skips stopped nodes.
 func (c *Cluster) Kill(ids ...paxos.NodeID) error {
-	picked, err := c.pick(ids)
+	nodes, err := c.selectNodes(ids)
 	if err != nil {
 		return err
 	}
-	// First all, then the waiting: "at once" means what it says.
-	for _, n := range picked {
+	// Signal all nodes before waiting for any, so that they die at the same time.
+	for _, n := range nodes {
 		if err := c.signal(n, syscall.SIGKILL); err != nil {
 			return err
 		}
 	}
-	for _, n := range picked {
+	for _, n := range nodes {
 		if err := c.kill(n); err != nil {
 			return err
 		}
@@ -118,45 +117,45 @@ func (c *Cluster) kill(n Node) error {
 	if err := c.signal(n, syscall.SIGKILL); err != nil {
 		return err
 	}
-	p, found, err := c.recorded(n.ID)
+	p, found, err := c.readPIDFile(n.ID)
 	if err != nil || !found {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), killPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), killTimeout)
 	defer cancel()
-	if !gone(ctx, p) {
-		return fmt.Errorf("%s (process %d) was killed but still exists after %v", n.ID, p.pid, killPatience)
+	if !waitExit(ctx, p) {
+		return fmt.Errorf("%s (process %d) was killed but still exists after %v", n.ID, p.pid, killTimeout)
 	}
-	c.forget(n.ID, p)
+	c.removePIDFile(n.ID, p)
 	return nil
 }
 
-// Pause freezes nodes (SIGSTOP) until Resume; all when no id is given.
+// Pause freezes nodes with SIGSTOP until Resume. Without ids it pauses all nodes.
 func (c *Cluster) Pause(ids ...paxos.NodeID) error {
-	return c.shift(ids, syscall.SIGSTOP, Paused)
+	return c.signalAndWait(ids, syscall.SIGSTOP, Paused)
 }
 
-// Resume lets paused nodes go on (SIGCONT); all when no id is given.
+// Resume continues paused nodes with SIGCONT. Without ids it resumes all nodes.
 func (c *Cluster) Resume(ids ...paxos.NodeID) error {
-	return c.shift(ids, syscall.SIGCONT, Running)
+	return c.signalAndWait(ids, syscall.SIGCONT, Running)
 }
 
-// shift brings processes into a state, and waits until they are: the kernel
-// stops a process some time after the signal.
-func (c *Cluster) shift(ids []paxos.NodeID, sig os.Signal, want Status) error {
-	picked, err := c.pick(ids)
+// signalAndWait signals nodes, and waits until each has the wanted status or has ended. The kernel stops a process only
+// some time after the signal.
+func (c *Cluster) signalAndWait(ids []paxos.NodeID, sig os.Signal, want Status) error {
+	nodes, err := c.selectNodes(ids)
 	if err != nil {
 		return err
 	}
-	for _, n := range picked {
+	for _, n := range nodes {
 		if err := c.signal(n, sig); err != nil {
 			return err
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), killPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), killTimeout)
 	defer cancel()
-	return poll(ctx, pollEvery, func() (bool, string, error) {
-		for _, n := range picked {
+	return poll(ctx, pollInterval, func() (bool, string, error) {
+		for _, n := range nodes {
 			_, status, err := c.find(n.ID)
 			if err != nil {
 				return false, "", err

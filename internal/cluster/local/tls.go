@@ -16,36 +16,36 @@ import (
 	"paxos/paxos"
 )
 
-// operator is the name of the operator whose certificate the commands on this machine use.
+// operator is the operator's name in the certificate that paxosctl uses for a local cluster.
 const operator = "local"
 
-// How long certificates of a local cluster are good, and their authority.
+// The lifetimes of a local cluster's certificates, and of their authority.
 const (
 	certsValid     = 10 * 365 * 24 * time.Hour
 	authorityValid = 2 * certsValid
 )
 
-// Secrets is a directory with what the nodes of a cluster on one machine need for encryption: an authority, their
-// certificates and an operator's, and the gossip key.
+// Secrets is the directory with a local cluster's keys: the certificate authority, the certificates of the nodes and of
+// an operator, and the gossip key.
 type Secrets struct{ certs.Directory }
 
-// SecretsIn gives the secrets of the cluster in a directory.
+// SecretsIn returns the secrets of the cluster in dir.
 func SecretsIn(dir string) Secrets { return Secrets{certs.Directory(filepath.Join(dir, "certs"))} }
 
-// Secrets gives those of this cluster. They are made at its first start with TLS.
+// Secrets returns this cluster's secrets. Its first start with TLS creates them.
 func (c *Cluster) Secrets() Secrets { return SecretsIn(c.opts.Dir) }
 
-// GossipKeyFile is the path of the gossip keys.
+// GossipKeyFile returns the path of the gossip keys.
 func (d Secrets) GossipKeyFile() string { return filepath.Join(string(d.Directory), "gossip.keys") }
 
-// Arguments are the flags with which a node uses the secrets.
+// Arguments returns the flags with which a node uses the secrets.
 func (d Secrets) Arguments(id paxos.NodeID) []string {
 	name := string(ProcessOf(id))
 	return []string{"--tls-ca", d.AuthorityFile(), "--tls-cert", d.Certificate(name),
 		"--tls-key", d.Key(name), "--gossip-key-file", d.GossipKeyFile()}
 }
 
-// Operator gives the files of the operator.
+// Operator returns the operator's TLS files.
 func (d Secrets) Operator() client.TLSFiles {
 	name := operatorFile()
 	return client.TLSFiles{Authorities: d.AuthorityFile(), Certificate: d.Certificate(name), Key: d.Key(name)}
@@ -53,8 +53,7 @@ func (d Secrets) Operator() client.TLSFiles {
 
 func operatorFile() string { return "operator." + operator }
 
-// TLS gives the files with which one speaks to the nodes as an operator, and whether they
-// speak TLS.
+// TLS returns the operator's TLS files, and reports whether the nodes use TLS.
 func (c *Cluster) TLS() (client.TLSFiles, bool) {
 	if !c.opts.TLS {
 		return client.TLSFiles{}, false
@@ -62,18 +61,18 @@ func (c *Cluster) TLS() (client.TLSFiles, bool) {
 	return c.Secrets().Operator(), true
 }
 
-// base is how requests to a node begin.
-func (c *Cluster) base(n Node) string {
+// baseURL returns a node's URL, always with a scheme.
+func (c *Cluster) baseURL(n Node) string {
 	if c.opts.TLS {
 		return c.URL(n)
 	}
 	return "http://" + n.Address
 }
 
-// NewHTTPClient returns a client for one request. With TLS it has the operator's certificate as it is now.
+// NewHTTPClient returns a client for one request. With TLS, it loads the operator's current certificate.
 func (c *Cluster) NewHTTPClient() (*http.Client, error) {
-	if c.open != nil {
-		return c.open, nil
+	if c.keepAlive != nil {
+		return c.keepAlive, nil
 	}
 	files, secure := c.TLS()
 	if !secure {
@@ -87,7 +86,7 @@ func (c *Cluster) NewHTTPClient() (*http.Client, error) {
 		Transport: &http.Transport{DisableKeepAlives: true, DialContext: c.Dial, TLSClientConfig: config}}, nil
 }
 
-// URL is where a node answers: a URL with TLS, else host:port.
+// URL returns a node's address: https://host:port with TLS, and otherwise host:port.
 func (c *Cluster) URL(n Node) string {
 	if c.opts.TLS {
 		return "https://" + n.Address
@@ -95,7 +94,7 @@ func (c *Cluster) URL(n Node) string {
 	return n.Address
 }
 
-// Make makes the files that are missing.
+// Make creates the files that are missing.
 func (d Secrets) Make(nodes []Node) error {
 	if d.CheckMissing("ca") == nil {
 		if _, err := d.Init(certs.DefaultCluster, authorityValid); err != nil {
@@ -103,11 +102,11 @@ func (d Secrets) Make(nodes []Node) error {
 		}
 	}
 	if _, err := os.Lstat(d.GossipKeyFile()); errors.Is(err, fs.ErrNotExist) {
-		if err := replace(d.GossipKeyFile(), []byte(gossip.NewKey()), 0o600); err != nil {
+		if err := replaceFile(d.GossipKeyFile(), []byte(gossip.NewKey()), 0o600); err != nil {
 			return err
 		}
 	}
-	missing := func(name string, template *x509.Certificate, err error) error {
+	issueIfMissing := func(name string, template *x509.Certificate, err error) error {
 		if err == nil && d.CheckMissing(name) == nil {
 			_, err = d.Issue(name, template, certsValid)
 		}
@@ -119,15 +118,16 @@ func (d Secrets) Make(nodes []Node) error {
 			node = certs.OfMachine(machine)
 		}
 		template, err := certs.ForNodes(certs.DefaultCluster, node, certs.LocalHosts)
-		if err := missing(string(ProcessOf(n.ID)), template, err); err != nil {
+		if err := issueIfMissing(string(ProcessOf(n.ID)), template, err); err != nil {
 			return err
 		}
 	}
 	template, err := certs.ForOperator(certs.DefaultCluster, operator)
-	return missing(operatorFile(), template, err)
+	return issueIfMissing(operatorFile(), template, err)
 }
 
-// forgetTLSRule lets a cluster start with --tls=false, which is as deliberate as paxosctl lower-tls. No node may run.
+// forgetTLSRule removes the files that make the nodes require TLS, if the cluster is started with --tls=false. That
+// flag is as deliberate as paxosctl lower-tls. No node may be running.
 func (c *Cluster) forgetTLSRule() error {
 	if c.opts.TLS {
 		return nil

@@ -18,15 +18,15 @@ import (
 	"paxos/paxos"
 )
 
-// askEvery is how often nodes are asked while one waits for them.
-const askEvery = 50 * time.Millisecond
+// askInterval is the time between two rounds of requests while waiting for nodes.
+const askInterval = 50 * time.Millisecond
 
-// askLimit is how long one node may take to answer while one waits for many.
-const askLimit = 500 * time.Millisecond
+// askTimeout is how long one node may take to answer in such a round.
+const askTimeout = 500 * time.Millisecond
 
-// LateError says for what one had waited when the time was up.
+// LateError says what a wait was still waiting for when its context ended.
 type LateError struct {
-	Cause   error // why one waits no longer
+	Cause   error // why the context ended
 	Pending string
 }
 
@@ -39,13 +39,14 @@ func (e *LateError) Error() string {
 	return cause + "; still waiting for " + e.Pending
 }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (e *LateError) Unwrap() error { return e.Cause }
 
-// poll calls done until it says true or fails, or ctx ends; then the error
-// says what was still pending, as it was last seen while there was time.
-func poll(ctx context.Context, every time.Duration, done func() (bool, string, error)) error {
-	ticker := time.NewTicker(every)
+// poll calls done until it returns true or an error. The string that done returns says what is still pending. If ctx
+// ends first, poll returns a *LateError with the last such string from before the end, because a call that ctx cut
+// short would blame every node.
+func poll(ctx context.Context, interval time.Duration, done func() (bool, string, error)) error {
+	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	last := ""
 	for {
@@ -64,35 +65,35 @@ func poll(ctx context.Context, every time.Duration, done func() (bool, string, e
 	}
 }
 
-// ask asks nodes all at once, each with a limit of its own, and gives what
-// still is to be said of them, "" being nothing. Those that are paused or
-// stopped are not asked.
+// ask calls question for all running nodes concurrently, each with a timeout of askTimeout, and returns the results
+// that are not empty. For a paused or stopped node, the result is its id and status.
 func (c *Cluster) ask(ctx context.Context, nodes []Node, question func(context.Context, Node) string) []string {
-	return c.askWithin(ctx, askLimit, nodes, question)
+	return c.askWithin(ctx, askTimeout, nodes, question)
 }
 
 func (c *Cluster) askWithin(ctx context.Context, limit time.Duration, nodes []Node, question func(context.Context, Node) string) []string {
-	said := make([]string, len(nodes))
+	results := make([]string, len(nodes))
 	var group sync.WaitGroup
 	for i, n := range nodes {
 		if status := c.State(n.ID).Status; status != Running {
-			said[i] = fmt.Sprintf("%s (%s)", n.ID, status)
+			results[i] = fmt.Sprintf("%s (%s)", n.ID, status)
 			continue
 		}
 		group.Go(func() {
-			one, cancel := context.WithTimeout(ctx, limit)
+			askCtx, cancel := context.WithTimeout(ctx, limit)
 			defer cancel()
-			said[i] = question(one, n)
+			results[i] = question(askCtx, n)
 		})
 	}
 	group.Wait()
-	return slices.DeleteFunc(said, func(s string) bool { return s == "" })
+	return slices.DeleteFunc(results, func(s string) bool { return s == "" })
 }
 
-// Tell is called with what is pending, each time that it changes; nil is fine.
+// Tell is called with a description of what a wait is waiting for, whenever that changes. It may be nil.
 type Tell func(pending string)
 
-func (t Tell) changes() func(string) {
+// onChange returns a function that calls t, unless the text is empty or the same as last time.
+func (t Tell) onChange() func(string) {
 	last := ""
 	return func(now string) {
 		if t != nil && now != last && now != "" {
@@ -102,21 +103,21 @@ func (t Tell) changes() func(string) {
 	}
 }
 
-// WaitAnswering waits until the nodes of these ids answer, all when there are
-// none. It fails at once when one of them has ended.
+// WaitAnswering waits until the nodes with these ids answer, or all nodes if no id is given. It fails at once if one of
+// them has ended.
 func (c *Cluster) WaitAnswering(ctx context.Context, tell Tell, ids ...paxos.NodeID) error {
-	picked, err := c.pick(ids)
+	nodes, err := c.selectNodes(ids)
 	if err != nil {
 		return err
 	}
-	say := tell.changes()
-	return poll(ctx, askEvery, func() (bool, string, error) {
-		for _, n := range picked {
+	report := tell.onChange()
+	return poll(ctx, askInterval, func() (bool, string, error) {
+		for _, n := range nodes {
 			if st := c.State(n.ID); st.Status == Stopped {
-				return false, "", c.ended(n.ID, st)
+				return false, "", c.endedError(n.ID, st)
 			}
 		}
-		silent := c.ask(ctx, picked, func(ctx context.Context, n Node) string {
+		silent := c.ask(ctx, nodes, func(ctx context.Context, n Node) string {
 			if _, err := c.Health(ctx, n.ID); err != nil {
 				return string(n.ID)
 			}
@@ -124,17 +125,17 @@ func (c *Cluster) WaitAnswering(ctx context.Context, tell Tell, ids ...paxos.Nod
 		})
 		pending := strings.Join(silent, ", ") + " to answer"
 		if len(silent) > 0 && ctx.Err() == nil {
-			say(pending)
+			report(pending)
 		}
 		return len(silent) == 0, pending, nil
 	})
 }
 
-// EndedError says that a node does not run that should.
+// EndedError says that a node which should be running is not.
 type EndedError struct {
 	ID   paxos.NodeID
-	Hint string // its last words
-	Log  string // the file with all of them
+	Hint string // see State.Hint
+	Log  string // the path of its log
 }
 
 // Error implements error.
@@ -145,7 +146,7 @@ func (e *EndedError) Error() string {
 	return fmt.Sprintf("%s has ended: %s (its log is %s)", e.ID, e.Hint, e.Log)
 }
 
-func (c *Cluster) ended(id paxos.NodeID, st State) error {
+func (c *Cluster) endedError(id paxos.NodeID, st State) error {
 	return &EndedError{id, st.Hint, c.LogFile(id)}
 }
 
@@ -165,7 +166,7 @@ func (c *Cluster) Health(ctx context.Context, id paxos.NodeID) (h client.Health,
 }
 
 func (c *Cluster) get(ctx context.Context, n Node, path string, to any) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.base(n)+path, nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.baseURL(n)+path, nil)
 	if err != nil {
 		return err
 	}
@@ -174,12 +175,12 @@ func (c *Cluster) get(ctx context.Context, n Node, path string, to any) error {
 }
 
 func (c *Cluster) do(request *http.Request, to any) (status int, err error) {
-	asker, err := c.NewHTTPClient()
+	httpClient, err := c.NewHTTPClient()
 	if err != nil {
 		return 0, err
 	}
 	begun := time.Now()
-	response, err := asker.Do(request)
+	response, err := httpClient.Do(request)
 	if err != nil {
 		return 0, client.NoAnswer(request.URL.Host, time.Since(begun), err)
 	}
@@ -202,18 +203,18 @@ func (c *Cluster) do(request *http.Request, to any) (status int, err error) {
 // ErrRefused means that this cluster cannot be initialised; the text says why.
 var ErrRefused = errors.New("the acceptors refuse to be initialised")
 
-// Initialise makes the cluster, once, and waits until it is made; made before
-// is as good. It asks the acceptors in turn, all of which must run, until ctx ends.
+// Initialise forms the cluster, and returns its id. It also succeeds if the cluster was formed before. It asks the
+// acceptors in turn until ctx ends, and all of them must be running.
 func (c *Cluster) Initialise(ctx context.Context, tell Tell) (paxos.ClusterID, error) {
-	say := tell.changes()
+	report := tell.onChange()
 	acceptors := c.Of(paxos.AcceptorRole)
-	var made paxos.ClusterID
+	var cluster paxos.ClusterID
 	turn := -1
-	err := poll(ctx, askEvery, func() (bool, string, error) {
+	err := poll(ctx, askInterval, func() (bool, string, error) {
 		turn++
 		asked := acceptors[turn%len(acceptors)]
 		if st := c.State(asked.ID); st.Status == Stopped {
-			return false, "", c.ended(asked.ID, st) // all of them are needed
+			return false, "", c.endedError(asked.ID, st) // all acceptors are needed
 		}
 		answer, err := c.initialise(ctx, asked)
 		pending := "the acceptors to form the cluster"
@@ -225,17 +226,17 @@ func (c *Cluster) Initialise(ctx context.Context, tell Tell) (paxos.ClusterID, e
 		case answer.Progress == paxos.InitForming:
 			pending += fmt.Sprintf(", of which %v have not answered", answer.Waiting)
 		default:
-			made = answer.Cluster
+			cluster = answer.Cluster
 			return true, "", nil
 		}
-		say(pending)
+		report(pending)
 		return false, pending, nil
 	})
-	return made, err
+	return cluster, err
 }
 
 func (c *Cluster) initialise(ctx context.Context, n Node) (answer paxos.Initialised, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.base(n)+"/init", bytes.NewReader(nil))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.baseURL(n)+"/init", bytes.NewReader(nil))
 	if err != nil {
 		return answer, err
 	}
@@ -243,11 +244,11 @@ func (c *Cluster) initialise(ctx context.Context, n Node) (answer paxos.Initiali
 	return answer, err
 }
 
-// WaitLeader waits until a proposer leads, and gives its id; of two that say
-// so, the one with the higher ballot.
+// WaitLeader waits until a proposer leads, and returns its id. If two claim to lead, it returns the one with the higher
+// ballot.
 func (c *Cluster) WaitLeader(ctx context.Context) (paxos.NodeID, error) {
 	var best client.Leader
-	err := poll(ctx, askEvery, func() (bool, string, error) {
+	err := poll(ctx, askInterval, func() (bool, string, error) {
 		var mu sync.Mutex
 		seen := c.ask(ctx, c.Of(paxos.ProposerRole), func(ctx context.Context, n Node) string {
 			var l client.Leader
@@ -266,17 +267,16 @@ func (c *Cluster) WaitLeader(ctx context.Context) (paxos.NodeID, error) {
 	return best.Node, err
 }
 
-// WaitReady waits until every node answers and knows its cluster, one leads, and
-// each client service has answered a write and a read. An acceptor that may not vote
-// is no hindrance while a quorum is left.
+// WaitReady waits until every node answers and knows its cluster, a proposer leads, and each client service has
+// answered a write and a read. It tolerates acceptors that may not vote, as long as a quorum is left.
 func (c *Cluster) WaitReady(ctx context.Context, tell Tell) (leader paxos.NodeID, err error) {
 	if err := c.WaitAnswering(ctx, tell); err != nil {
 		return "", err
 	}
-	ctx, end := c.whileAllRun(ctx)
-	defer end()
-	say := tell.changes()
-	say("a leader")
+	ctx, stop := c.whileAllRun(ctx)
+	defer stop()
+	report := tell.onChange()
+	report("a leader")
 	if leader, err = c.WaitLeader(ctx); err != nil {
 		return "", err
 	}
@@ -286,67 +286,67 @@ func (c *Cluster) WaitReady(ctx context.Context, tell Tell) (leader paxos.NodeID
 	return leader, c.WaitUse(ctx, tell)
 }
 
-// whileAllRun gives a context that ends when a node does: whoever waits for all of
-// them would wait in vain.
+// whileAllRun returns a context that is cancelled when any node ends, because a wait for all nodes could then never
+// succeed.
 func (c *Cluster) whileAllRun(ctx context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	var looking sync.WaitGroup
-	looking.Go(func() {
-		_ = poll(ctx, askEvery, func() (bool, string, error) {
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		_ = poll(ctx, askInterval, func() (bool, string, error) {
 			for _, n := range c.nodes {
 				if st := c.State(n.ID); st.Status == Stopped {
-					cancel(c.ended(n.ID, st))
+					cancel(c.endedError(n.ID, st))
 					return true, "", nil
 				}
 			}
 			return false, "", nil
 		})
 	})
-	return ctx, func() { cancel(nil); looking.Wait() }
+	return ctx, func() { cancel(nil); watcher.Wait() }
 }
 
-// WaitJoined waits until the nodes of these ids, which answer, know their
-// cluster, as long as there is a quorum of acceptors that could tell them.
+// WaitJoined waits until the nodes with these ids know their cluster. The nodes must already answer. It returns at once
+// unless a majority of the acceptors knows the cluster, because the nodes learn it from them.
 func (c *Cluster) WaitJoined(ctx context.Context, tell Tell, ids ...paxos.NodeID) error {
-	picked, err := c.pick(ids)
+	nodes, err := c.selectNodes(ids)
 	if err != nil {
 		return err
 	}
 	acceptors := c.Of(paxos.AcceptorRole)
-	without := c.ask(ctx, acceptors, func(ctx context.Context, n Node) string {
+	notJoined := c.ask(ctx, acceptors, func(ctx context.Context, n Node) string {
 		if h, err := c.Health(ctx, n.ID); err != nil || h.Cluster.IsZero() {
 			return string(n.ID)
 		}
 		return ""
 	})
-	if 2*len(without) >= len(acceptors) {
+	if 2*len(notJoined) >= len(acceptors) {
 		return nil
 	}
-	return c.waitJoined(ctx, tell, picked)
+	return c.waitJoined(ctx, tell, nodes)
 }
 
-// waitJoined waits until nodes wait for nothing.
+// waitJoined waits until each node has joined its cluster, or only waits to be added as a member.
 func (c *Cluster) waitJoined(ctx context.Context, tell Tell, nodes []Node) error {
-	say := tell.changes()
-	return poll(ctx, askEvery, func() (bool, string, error) {
+	report := tell.onChange()
+	return poll(ctx, askInterval, func() (bool, string, error) {
 		waiting := c.ask(ctx, nodes, func(ctx context.Context, n Node) string {
 			h, err := c.Health(ctx, n.ID)
-			if err != nil || h.Status == "waiting" && !waitsToBeAdded(&h) || c.asksWhetherItCounts(ctx, n, &h) {
+			if err != nil || h.Status == "waiting" && !waitsToBeAdded(&h) || c.awaitsConfirmation(ctx, n, &h) {
 				return string(n.ID)
 			}
 			return ""
 		})
 		pending := strings.Join(waiting, ", ") + " to join"
 		if len(waiting) > 0 && ctx.Err() == nil {
-			say(pending)
+			report(pending)
 		}
 		return len(waiting) == 0, pending, nil
 	})
 }
 
-// asksWhetherItCounts reports whether an acceptor that has just started still waits for a learner to say that its votes
-// count. Until then its status is "ok" by its own disk alone.
-func (c *Cluster) asksWhetherItCounts(ctx context.Context, n Node, h *client.Health) bool {
+// awaitsConfirmation reports whether an acceptor that has just started still waits for a learner to confirm that its
+// votes count. Until then, its status "ok" is based only on its own disk.
+func (c *Cluster) awaitsConfirmation(ctx context.Context, n Node, h *client.Health) bool {
 	if n.Role != paxos.AcceptorRole || !h.Fit() || !slices.ContainsFunc(c.Of(paxos.LearnerRole),
 		func(learner Node) bool { return c.State(learner.ID).Status == Running }) {
 		return false
@@ -355,28 +355,28 @@ func (c *Cluster) asksWhetherItCounts(ctx context.Context, n Node, h *client.Hea
 	return refused && p.Kind() == "starting"
 }
 
-// waitsToBeAdded reports whether a node has found its cluster, and is no member of it.
+// waitsToBeAdded reports whether a waiting node has found its cluster, but is not a member of it.
 func waitsToBeAdded(h *client.Health) bool {
 	c := h.Configuration
 	return c != nil && (h.Role == paxos.AcceptorRole || h.Role == paxos.LearnerRole && !c.ListsLearner(h.Node))
 }
 
-// versionLimit is how long WaitVersion waits at most.
-const versionLimit = 3 * time.Second
+// versionTimeout bounds WaitVersion.
+const versionTimeout = 3 * time.Second
 
-// WaitVersion waits until all learners of a new cluster report its first version, so that the members can be changed at
-// once, and serve users. It returns after versionLimit in any case.
+// WaitVersion waits until all learners of a new cluster report its first version and know whether users are enabled.
+// The members can then be changed at once, and users are served. It returns after versionTimeout in any case.
 func (c *Cluster) WaitVersion(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, versionLimit)
+	ctx, cancel := context.WithTimeout(ctx, versionTimeout)
 	defer cancel()
-	_ = poll(ctx, askEvery, func() (bool, string, error) {
-		old := c.ask(ctx, c.Of(paxos.LearnerRole), func(ctx context.Context, n Node) string {
+	_ = poll(ctx, askInterval, func() (bool, string, error) {
+		pending := c.ask(ctx, c.Of(paxos.LearnerRole), func(ctx context.Context, n Node) string {
 			h, err := c.Health(ctx, n.ID)
 			if err != nil || h.ClusterVersion != nil && h.ClusterVersion.Next != 0 || h.Users == api.UsersPending {
 				return string(n.ID)
 			}
 			return ""
 		})
-		return len(old) == 0, "", nil
+		return len(pending) == 0, "", nil
 	})
 }

@@ -10,28 +10,28 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestALeaderIsFoundBesideNodesThatDoNotAnswer(t *testing.T) {
+func TestWaitLeaderSkipsSilentProposers(t *testing.T) {
 	t.Parallel()
-	for about, args := range map[string][]string{"paused": nil, "hanging": {"--hang", "proposer1"}} {
-		c := place(t, t.TempDir(), args...)
+	for name, args := range map[string][]string{"paused": nil, "hanging": {"--hang", "proposer1"}} {
+		c := newFakeCluster(t, t.TempDir(), args...)
 		testutil.Must(t, c.Start("proposer1", "proposer2"))
-		testutil.Must(t, c.WaitAnswering(soon(t), nil, "proposer2"))
+		testutil.Must(t, c.WaitAnswering(patientContext(t), nil, "proposer2"))
 		if args == nil {
 			testutil.Must(t, c.Pause("proposer1"))
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), 4*askLimit)
+		ctx, cancel := context.WithTimeout(t.Context(), 4*askTimeout)
 		if id, err := c.WaitLeader(ctx); err != nil || id != "proposer2" {
-			t.Errorf("%s: %q leads, %v", about, id, err)
+			t.Errorf("%s: %q leads, %v", name, id, err)
 		}
 		cancel()
 		testutil.Must(t, c.Kill())
 	}
 }
 
-func TestNobodyWaitsForAClusterThatWasStopped(t *testing.T) {
-	c := place(t, t.TempDir())
+func TestWaitReadyFailsWhenANodeEnds(t *testing.T) {
+	c := newFakeCluster(t, t.TempDir())
 	testutil.Must(t, c.Start())
-	_, err := c.WaitReady(soon(t), func(pending string) {
+	_, err := c.WaitReady(patientContext(t), func(pending string) {
 		if pending == "a leader" {
 			testutil.Must(t, c.Kill("proposer2"))
 		}
@@ -42,27 +42,28 @@ func TestNobodyWaitsForAClusterThatWasStopped(t *testing.T) {
 	}
 }
 
-func TestOnlyThoseAreBlamedThatAreSilent(t *testing.T) {
+func TestWaitAnsweringNamesOnlySilentNodes(t *testing.T) {
 	t.Parallel()
-	c := place(t, t.TempDir(), "--hang", "learner1")
+	c := newFakeCluster(t, t.TempDir(), "--hang", "learner1")
 	testutil.Must(t, c.Start())
-	testutil.Must(t, c.WaitAnswering(soon(t), nil, "proposer1", "proposer2", "acceptor1", "client1"))
+	testutil.Must(t, c.WaitAnswering(patientContext(t), nil, "proposer1", "proposer2", "acceptor1", "client1"))
 	testutil.Must(t, c.Pause("client1"))
-	ctx, cancel := context.WithTimeout(t.Context(), 3*askLimit)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*askTimeout)
 	defer cancel()
-	var told []string
-	err := c.WaitAnswering(ctx, func(s string) { told = append(told, s) })
+	var reported []string
+	err := c.WaitAnswering(ctx, func(s string) { reported = append(reported, s) })
 	want := "learner1, client1 (paused) to answer"
 	var late *LateError
-	if !errors.As(err, &late) || late.Pending != want || strings.Join(told, "|") != want || !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("%v, told %q", err, told)
+	if !errors.As(err, &late) || late.Pending != want || strings.Join(reported, "|") != want ||
+		!errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("%v, reported %q", err, reported)
 	}
 	if strings.Contains(err.Error(), "context") {
-		t.Errorf("words of the language: %v", err)
+		t.Errorf("the message has Go's own error text: %v", err)
 	}
 }
 
-func TestWhatWasLastSeenInTimeIsPending(t *testing.T) {
+func TestPollReportsWhatWasPendingBeforeTheDeadline(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	turn := 0
 	err := poll(ctx, time.Millisecond, func() (bool, string, error) {
@@ -78,18 +79,18 @@ func TestWhatWasLastSeenInTimeIsPending(t *testing.T) {
 	}
 }
 
-func TestNodesThatStartLateAreWaitedForUntilTheyHaveJoined(t *testing.T) {
+func TestWaitJoinedWaitsForALateNode(t *testing.T) {
 	const cluster = "0123456789abcdef0123456789abcdef"
-	for _, of := range []string{cluster, "00000000000000000000000000000000"} {
-		c := place(t, t.TempDir(), "--late", "learner1", "--of", of)
+	for _, id := range []string{cluster, "00000000000000000000000000000000"} {
+		c := newFakeCluster(t, t.TempDir(), "--late", "learner1", "--cluster", id)
 		testutil.Must(t, c.Start())
-		testutil.Must(t, c.WaitAnswering(soon(t), nil, "acceptor1"))
-		testutil.Must(t, c.WaitAnswering(soon(t), nil, "learner1")) // its first "waiting"
-		testutil.Must(t, c.WaitJoined(soon(t), nil, "learner1"))
+		testutil.Must(t, c.WaitAnswering(patientContext(t), nil, "acceptor1"))
+		testutil.Must(t, c.WaitAnswering(patientContext(t), nil, "learner1")) // uses up its first "waiting"
+		testutil.Must(t, c.WaitJoined(patientContext(t), nil, "learner1"))
 		h, err := c.Health(t.Context(), "learner1")
-		// Where no acceptor knows the cluster, there is nothing to wait for.
-		if want := map[bool]string{true: "ok", false: "waiting"}[of == cluster]; err != nil || h.Status != want {
-			t.Errorf("of %s: it is %q, want %q: %v", of, h.Status, want, err)
+		// If no acceptor knows the cluster, there is nothing to wait for.
+		if want := map[bool]string{true: "ok", false: "waiting"}[id == cluster]; err != nil || h.Status != want {
+			t.Errorf("cluster %s: the status is %q, want %q: %v", id, h.Status, want, err)
 		}
 		testutil.Must(t, c.Kill())
 	}

@@ -16,11 +16,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestAClusterIsReadyWhenAWriteAndAReadWereAnswered(t *testing.T) {
-	c := place(t, t.TempDir())
+func TestWaitReadyWaitsForAWriteAndARead(t *testing.T) {
+	c := newFakeCluster(t, t.TempDir())
 	testutil.Must(t, c.Start())
-	var told []string
-	_, err := c.WaitReady(soon(t), func(s string) { told = append(told, s) })
+	var reported []string
+	_, err := c.WaitReady(patientContext(t), func(s string) { reported = append(reported, s) })
 	testutil.Must(t, err)
 	log, err := os.ReadFile(c.LogFile("client1"))
 	testutil.Must(t, err)
@@ -28,16 +28,16 @@ func TestAClusterIsReadyWhenAWriteAndAReadWereAnswered(t *testing.T) {
 	if got := strings.Fields(string(log)); strings.Join(got, " ") != "DELETE 1 DELETE 2 DELETE 3 DELETE 4 GET 5 GET 6" {
 		t.Errorf("asked: %s", got)
 	}
-	if !strings.Contains(strings.Join(told, "|"), "a write and a read to be answered") {
-		t.Errorf("told %q", told)
+	if !strings.Contains(strings.Join(reported, "|"), "a write and a read to be answered") {
+		t.Errorf("told %q", reported)
 	}
 }
 
-func TestAClusterThatCannotBeReadIsNotReady(t *testing.T) {
+func TestWaitReadyFailsIfReadsFail(t *testing.T) {
 	t.Parallel()
-	c := place(t, t.TempDir(), "--unread")
+	c := newFakeCluster(t, t.TempDir(), "--refuse-reads")
 	testutil.Must(t, c.Start())
-	testutil.Must(t, c.WaitAnswering(soon(t), nil))
+	testutil.Must(t, c.WaitAnswering(patientContext(t), nil))
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
 	_, err := c.WaitReady(ctx, nil)
@@ -46,33 +46,33 @@ func TestAClusterThatCannotBeReadIsNotReady(t *testing.T) {
 	}
 }
 
-func TestWhoCannotServeIsNamed(t *testing.T) {
-	c := place(t, t.TempDir(), "--of", "0123456789abcdef0123456789abcdef")
+func TestUnableNamesWhatIsMissing(t *testing.T) {
+	c := newFakeCluster(t, t.TempDir(), "--cluster", "0123456789abcdef0123456789abcdef")
 	for _, x := range []struct {
 		start paxos.NodeID
-		want  string // before it runs
+		want  string // Unable's answer before that node is started
 	}{{"client1", "no"}, {"learner1", "no"}, {"proposer2", "no proposer runs"}, {"acceptor1", "0 of 1 acceptors can vote and 1 are needed"}} {
-		if got := c.Unable(soon(t)); !strings.HasPrefix(got, x.want) {
+		if got := c.Unable(patientContext(t)); !strings.HasPrefix(got, x.want) {
 			t.Errorf("before %s runs: %q", x.start, got)
 		}
 		testutil.Must(t, c.Start(x.start))
-		testutil.Must(t, c.WaitAnswering(soon(t), nil, x.start))
+		testutil.Must(t, c.WaitAnswering(patientContext(t), nil, x.start))
 	}
-	if got := c.Unable(soon(t)); got != "" {
+	if got := c.Unable(patientContext(t)); got != "" {
 		t.Error(got)
 	}
 }
 
-// Who waits for the end of a pipe, or for a lock, must not wait for nodes.
+// A caller that waits for the end of a pipe, or for a lock, must not be blocked by the nodes that it started.
 func TestNodesInheritNoOpenFiles(t *testing.T) {
 	var ends [2]int
 	testutil.Must(t, syscall.Pipe(ends[:])) // as a shell opens them: not closed on exec
 	testutil.Must(t, syscall.SetNonblock(ends[0], true))
 	read, write := os.NewFile(uintptr(ends[0]), "read"), os.NewFile(uintptr(ends[1]), "write")
 	defer func() { _ = read.Close() }()
-	c := place(t, t.TempDir())
+	c := newFakeCluster(t, t.TempDir())
 	testutil.Must(t, c.Start("client1"))
-	testutil.Must(t, c.WaitAnswering(soon(t), nil, "client1"))
+	testutil.Must(t, c.WaitAnswering(patientContext(t), nil, "client1"))
 	testutil.Must(t, write.Close())
 	testutil.Must(t, read.SetReadDeadline(time.Now().Add(5*time.Second)))
 	if _, err := read.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
@@ -80,7 +80,7 @@ func TestNodesInheritNoOpenFiles(t *testing.T) {
 	}
 }
 
-func TestAPortThatCannotBeHadSaysWhy(t *testing.T) {
+func TestPortErrorNamesTheCause(t *testing.T) {
 	for number, want := range map[syscall.Errno]string{
 		syscall.EADDRINUSE:    "which a process outside this cluster uses",
 		syscall.EADDRNOTAVAIL: "this host has no address 127.0.0.1",
@@ -93,7 +93,7 @@ func TestAPortThatCannotBeHadSaysWhy(t *testing.T) {
 	}
 }
 
-func TestAFileIsNoDirectoryOfACluster(t *testing.T) {
+func TestSavedRefusesAFileAsDirectory(t *testing.T) {
 	file := t.TempDir() + "/file"
 	testutil.Must(t, os.WriteFile(file, nil, 0o644))
 	if _, _, err := Saved(file); !errors.Is(err, ErrNoDirectory) || !strings.HasPrefix(err.Error(),
@@ -102,16 +102,16 @@ func TestAFileIsNoDirectoryOfACluster(t *testing.T) {
 	}
 }
 
-func TestAPortNamesTheClusterThatHasIt(t *testing.T) {
-	c := place(t, t.TempDir())
+func TestPortErrorNamesTheClusterThatUsesThePort(t *testing.T) {
+	c := newFakeCluster(t, t.TempDir())
 	testutil.Must(t, c.Start("client1"))
-	testutil.Must(t, c.WaitAnswering(soon(t), nil, "client1"))
+	testutil.Must(t, c.WaitAnswering(patientContext(t), nil, "client1"))
 	opts := c.opts
 	opts.Dir = t.TempDir()
 	other, err := New(opts)
 	testutil.Must(t, err)
 	want := ""
-	if runtime.GOOS == "linux" { // which tells where a process runs
+	if runtime.GOOS == "linux" { // only Linux shows a process's working directory
 		want = c.Dir()
 	}
 	var port *PortError

@@ -32,14 +32,14 @@ func TestPortsOfFrontEnds(t *testing.T) {
 }
 
 func TestClustersShareNoPort(t *testing.T) {
-	for _, x := range []struct{ apart, clusters, clients int }{{20, 45, 2}, {100, 4, mostNodes}} {
+	for _, x := range []struct{ spacing, clusters, clients int }{{20, 45, 2}, {100, 4, maxNodes}} {
 		have := map[string]bool{}
 		for i := range x.clusters {
-			o := Options{PortOffset: i * x.apart, Proposers: 8, Acceptors: 8, Clients: x.clients}
+			o := Options{PortOffset: i * x.spacing, Proposers: 8, Acceptors: 8, Clients: x.clients}
 			for _, n := range o.nodes() {
 				for _, address := range []string{n.Address, n.Gossip, n.Etcd, n.Consul, n.DNS} {
-					if have[address] && address != "127.0.0.1:"+usualDNSPort { // also Consul's port at offset 100
-						t.Errorf("%+v: %s at offset %d has %s, which another has", x, n.ID, i*x.apart, address)
+					if have[address] && address != "127.0.0.1:"+standardDNSPort { // also Consul's port at offset 100
+						t.Errorf("%+v: %s at offset %d has %s, which another has", x, n.ID, i*x.spacing, address)
 					}
 					have[address] = address != ""
 				}
@@ -48,7 +48,7 @@ func TestClustersShareNoPort(t *testing.T) {
 	}
 }
 
-// The page lists the nodes whenever it asks them something, within its time limit for their answers.
+// The web page lists the nodes for every request to them, and that time counts against its timeout for their answers.
 func TestListingNodesParsesTheFlagsOnce(t *testing.T) {
 	o := Options{Machines: 3}
 	parsing := testing.AllocsPerRun(1, func() { requiresCertificates(o.Args) })
@@ -76,7 +76,7 @@ func TestFrontEndsAreOpenedByVariables(t *testing.T) {
 	}
 }
 
-func TestAnEmptyFlagClosesAFrontEnd(t *testing.T) {
+func TestEmptyFlagClosesAFrontEnd(t *testing.T) {
 	c, err := New(Options{Dir: "x", Args: []string{"--etcd-listen="}})
 	testutil.Must(t, err)
 	testutil.Must(t, c.Check())
@@ -87,12 +87,12 @@ func TestAnEmptyFlagClosesAFrontEnd(t *testing.T) {
 	}
 }
 
-func TestATakenPortOfAFrontEndStopsNoNode(t *testing.T) {
-	c := place(t, t.TempDir())
+func TestNodeStartsAlthoughAFrontEndPortIsTaken(t *testing.T) {
+	c := newFakeCluster(t, t.TempDir())
 	n, _ := c.Node("client1")
-	if l, err := net.Listen("tcp", n.Etcd); err == nil { // else another process has it, which does as well
+	if l, err := net.Listen("tcp", n.Etcd); err == nil { // otherwise the port is taken already
 		defer func() { _ = l.Close() }()
 	}
 	testutil.Must(t, c.Start(n.ID))
-	testutil.Must(t, c.WaitAnswering(soon(t), nil, n.ID))
+	testutil.Must(t, c.WaitAnswering(patientContext(t), nil, n.ID))
 }
