@@ -10,9 +10,9 @@ import (
 	"paxos/paxos"
 )
 
-// accessVerdict says who gets the cluster's data, as far as the nodes that answer tell.
+// accessVerdict says who can access the cluster's data, judged from the nodes that answer.
 type accessVerdict struct {
-	// Closed is set if no caller without a credential gets or changes a key.
+	// Closed is set if a caller needs a credential to read or change a key.
 	Closed   bool   `json:"closed"`
 	Sentence string `json:"sentence"`
 }
@@ -26,29 +26,31 @@ func findAccess(nodes []NodeStatus) accessVerdict {
 			healths = append(healths, n.Health)
 		}
 	}
-	some := func(has func(*api.Health) bool) bool { return slices.ContainsFunc(healths, has) }
-	all := func(has func(*api.Health) bool) bool { return !some(func(h *api.Health) bool { return !has(h) }) }
-	says := func(users string) bool { return some(func(h *api.Health) bool { return h.Users == users }) }
-	hasTLS := all(func(h *api.Health) bool { return tlsnet.Requirement(h.TLSEnforced).Exceeds(tlsnet.RequireNone) })
+	anyNode := func(has func(*api.Health) bool) bool { return slices.ContainsFunc(healths, has) }
+	allNodes := func(has func(*api.Health) bool) bool { return !anyNode(func(h *api.Health) bool { return !has(h) }) }
+	anyUsers := func(users string) bool { return anyNode(func(h *api.Health) bool { return h.Users == users }) }
+	hasTLS := allNodes(func(h *api.Health) bool {
+		return tlsnet.Requirement(h.TLSEnforced).Exceeds(tlsnet.RequireNone)
+	})
 	who := "whoever reaches a port"
-	if all(func(h *api.Health) bool { return access.Mode(h.Access) == access.Loopback }) {
+	if allNodes(func(h *api.Health) bool { return access.Mode(h.Access) == access.Loopback }) {
 		who = "every program on the nodes' host"
 	}
 	switch {
 	case len(healths) == 0:
 		return accessVerdict{Sentence: "unknown: no node answers"}
-	case !hasTLS && says(api.UsersEnabled):
+	case !hasTLS && anyUsers(api.UsersEnabled):
 		return accessVerdict{Sentence: "open: without TLS between the nodes, " + who + " can bypass the users" +
 			seeSecurity}
-	case hasTLS && all(func(h *api.Health) bool { return h.Custom }):
+	case hasTLS && allNodes(func(h *api.Health) bool { return h.Custom }):
 		return closedAccess(healths, "only nodes and operators get the state")
-	case all(func(h *api.Health) bool { return h.NeedsCertificate }):
+	case allNodes(func(h *api.Health) bool { return h.NeedsCertificate }):
 		return closedAccess(healths, "callers need a certificate")
-	case !hasTLS || says(api.UsersDisabled):
+	case !hasTLS || anyUsers(api.UsersDisabled):
 		return accessVerdict{Sentence: "open: " + who + " can read and change all data" + seeSecurity}
-	case says(api.UsersEnabled):
+	case anyUsers(api.UsersEnabled):
 		return closedAccess(healths, "callers need a user")
-	case says(api.UsersPending):
+	case anyUsers(api.UsersPending):
 		return closedAccess(healths, "only operators are served, until a learner has the newest users")
 	}
 	return accessVerdict{Sentence: "unknown: no learner says whether users are enabled"}
@@ -65,7 +67,7 @@ func closedAccess(healths []*api.Health, how string) accessVerdict {
 	return accessVerdict{Closed: true, Sentence: "closed: " + how}
 }
 
-// CheckNewCluster is access.CheckNewCluster for the nodes that answer. advice names the ways out of its error.
+// CheckNewCluster calls access.CheckNewCluster for the nodes that answer. advice says how to resolve its error.
 func CheckNewCluster(nodes []NodeStatus) (isClosed bool, advice string, err error) {
 	modes, isReplica := map[paxos.NodeID]access.Mode{}, false
 	for _, n := range nodes {
@@ -77,8 +79,8 @@ func CheckNewCluster(nodes []NodeStatus) (isClosed bool, advice string, err erro
 	return isClosed, access.Advice(isReplica), err
 }
 
-// consentRemedy returns what must be done before these nodes can make a cluster, or "".
-func consentRemedy(nodes []NodeStatus) string {
+// newClusterAccessRemedy returns what the operator must change before these nodes may form a cluster, or "".
+func newClusterAccessRemedy(nodes []NodeStatus) string {
 	if _, advice, err := CheckNewCluster(nodes); err != nil {
 		return fmt.Sprintf("first %s: %v", advice, err)
 	}

@@ -11,15 +11,16 @@ import (
 )
 
 const (
-	// archiveBehind is the age from which an archive is behind, as for the alert PaxosArchiveBehind.
-	archiveBehind = 5 * time.Minute
-	// followerSilent is much longer than the period of a follower's reports.
-	followerSilent = 30 * time.Second
-	// recentGap is how long a gap is a warning. paxosctl backup show lists all.
-	recentGap = 24 * time.Hour
+	// archiveBehindAfter is the age from which an archive counts as behind, as in the alert PaxosArchiveBehind.
+	archiveBehindAfter = 5 * time.Minute
+	// followerSilentAfter is the time without a report after which paxosctl backup --follow counts as silent. It is
+	// much longer than the interval of its reports.
+	followerSilentAfter = 30 * time.Second
+	// gapWarningPeriod is how long explain warns of a gap in an archive. paxosctl backup show lists all gaps.
+	gapWarningPeriod = 24 * time.Hour
 )
 
-// archiveRows shows the age of each archive, by the newest report that a learner has.
+// archiveRows shows the age of each archive, from the newest report that any learner has.
 func (e Explanation) archiveRows(row func(...any), now time.Time) {
 	newest := map[string]api.Archive{}
 	for _, n := range e.Learners {
@@ -40,11 +41,11 @@ func (e Explanation) archiveRows(row func(...any), now time.Time) {
 			line = fmt.Sprintf("the archive in %s has no base that its follower knows of", human.Cell(place))
 		}
 		switch {
-		case silent >= followerSilent:
+		case silent >= followerSilentAfter:
 			row(fmt.Sprintf("warning: %s: paxosctl backup --follow has not reported for %v", line, silent))
 		case a.Problem != "":
 			row(fmt.Sprintf("warning: %s: %s", line, human.Cell(a.Problem)))
-		case age >= archiveBehind, a.Empty:
+		case age >= archiveBehindAfter, a.Empty:
 			row("warning: " + line)
 		default:
 			row("backup: " + line)
@@ -54,7 +55,7 @@ func (e Explanation) archiveRows(row func(...any), now time.Time) {
 				"archive in %s still has them: see paxosctl backup show", a.Forked.UTC().Format(time.DateTime),
 				human.Cell(place)))
 		}
-		if now.Sub(a.GapEnded) < recentGap {
+		if now.Sub(a.GapEnded) < gapWarningPeriod {
 			row(fmt.Sprintf("warning: the archive in %s has a gap that ended at %s UTC: see paxosctl backup show",
 				human.Cell(place), a.GapEnded.UTC().Format(time.DateTime)))
 		}

@@ -11,7 +11,8 @@ import (
 	"paxos/paxos"
 )
 
-// callerRows names the heaviest callers of each crowded share. A machine's client service reports for its learner.
+// callerRows names the heaviest callers of each resource that is running short (api.Share). A machine's client service
+// reports for its learner too.
 func (e Explanation) callerRows(row func(...any)) {
 	reported := map[paxos.NodeID]bool{}
 	for _, n := range slices.Concat(e.Clients, e.Learners) {

@@ -23,22 +23,22 @@ type Explanation struct {
 	Learners  []Node        `json:"learners"`
 	Clients   []Node        `json:"clients"`
 	Restore   []Remedy      `json:"restore"`
-	// Configuration is the newest that a node knows to be in the log, nil for none.
+	// Configuration is the newest configuration that a node knows to be in the log, or nil.
 	Configuration *paxos.Configuration `json:"configuration,omitempty"`
-	// Lists are there only if nodes were started with different ones.
+	// Lists is set only if nodes were started with different lists of acceptors.
 	Lists []acceptorList `json:"acceptor_lists,omitempty"`
-	// Strangers are the processes of other clusters that nodes have met lately.
+	// Strangers lists the processes of other clusters that nodes have recently seen in gossip.
 	Strangers []stranger `json:"strangers,omitempty"`
 
-	on      Platform
-	formed  formation
-	consent string         // what a new cluster of these nodes needs first, or ""
-	voters  []paxos.NodeID // the acceptors that are on the acceptors' disks, nil if none tells
+	platform     Platform
+	formation    formation
+	accessRemedy string         // what must change before these nodes may form a cluster, or ""
+	voters       []paxos.NodeID // the cluster's acceptors, or nil if no node reports them reliably
 
 	service Service
-	hidden  bool // a client service serves, while the network hides a node from us
+	hidden  bool // a client service reaches a leader, but some running node does not answer us
 
-	lacksRoom bool   // the quorum needs a full disk
+	lacksRoom bool   // the quorum needs an acceptor whose disk is full
 	fullState string // why a learner's state is over its limit, or ""
 }
 
@@ -55,15 +55,14 @@ type quorum struct {
 	Needed  int  `json:"needed"`
 	// Voting counts the acceptors that claim to vote. The leader may see fewer.
 	Voting int `json:"voting"`
-	// Tolerated is how many more acceptors may fail before writes, reads or elections end, 0
-	// where that is not known.
+	// Tolerated is how many more acceptors may fail before writes, reads or elections stop. It is 0 if that is unknown.
 	Tolerated int `json:"tolerated"`
 }
 
 // Node is a node's own report, with the platform's and the proposers' views of it.
 type Node struct {
 	NodeStatus
-	// State is Kubernetes' or this machine's, "" if nothing is known of it.
+	// State is the state of the node's process according to the Platform, or "".
 	State string `json:"state,omitempty"`
 	// Why is the reason that the node is unusable, or "".
 	Why    string                       `json:"why,omitempty"`
@@ -72,19 +71,21 @@ type Node struct {
 	Cloned string `json:"cloned,omitempty"`
 
 	role      api.RoleState
-	disk      *client.Disk // nil if it does not tell
+	disk      *client.Disk // nil if the node does not report its disk
 	lost      bool         // an acceptor's disk is not the one that became a member
 	full      bool         // the leader heard that an acceptor's disk is full
 	stopped   bool         // a learner that has stopped, while its machine runs
-	wrongList bool         // it was started with other acceptors than the cluster has
-	extra     bool         // an acceptor or a learner that is not one of the cluster's
+	wrongList bool         // the node was started with a list of acceptors that is not the cluster's
+	nonMember bool         // an acceptor or a learner that is not a member
 }
 
+// Remedy is one step towards restoring service. Command is "" if the step is only advice.
 type Remedy struct {
 	Command string `json:"command,omitempty"`
 	Why     string `json:"why"`
 }
 
+// FirstCommand returns the command of the most urgent remedy that has one, or "".
 func (e Explanation) FirstCommand() string {
 	for _, r := range e.Restore {
 		if r.Command != "" {
@@ -94,14 +95,14 @@ func (e Explanation) FirstCommand() string {
 	return ""
 }
 
-// Explain draws conclusions from st.
-func Explain(st Status, on Platform) Explanation {
-	e := Explanation{on: on, Leader: st.Leader, Restore: []Remedy{}, fullState: st.FullState(),
+// Explain judges from st whether the cluster can write and read, and lists remedies.
+func Explain(st Status, platform Platform) Explanation {
+	e := Explanation{platform: platform, Leader: st.Leader, Restore: []Remedy{}, fullState: st.FullState(),
 		lacksRoom: st.LacksRoom()}
-	e.service = st.Service(on.Endpoints)
-	e.hidden = e.service.Leader != "" && st.Hidden(on.State)
+	e.service = st.Service(platform.Endpoints)
+	e.hidden = e.service.Leader != "" && st.Hidden(platform.State)
 	e.Strangers, e.Access = findStrangers(st), findAccess(st.Nodes)
-	e.consent = consentRemedy(st.Nodes)
+	e.accessRemedy = newClusterAccessRemedy(st.Nodes)
 	byRole := map[paxos.RoleName]*[]Node{paxos.AcceptorRole: &e.Acceptors, paxos.ProposerRole: &e.Proposers,
 		paxos.LearnerRole: &e.Learners, paxos.ClientRole: &e.Clients}
 	for _, list := range byRole {
@@ -109,8 +110,8 @@ func Explain(st Status, on Platform) Explanation {
 	}
 	for _, n := range st.Nodes {
 		x := Node{NodeStatus: n, stopped: st.stopped(n.ID) != ""}
-		if on.State != nil {
-			x.State = on.State(n.ID)
+		if platform.State != nil {
+			x.State = platform.State(n.ID)
 		}
 		if n.Health != nil {
 			// Another kind of server may answer at this address.
@@ -130,7 +131,7 @@ func Explain(st Status, on Platform) Explanation {
 	}
 	e.collectViews()
 	e.markClones()
-	e.count()
+	e.countQuorum()
 	e.markDisks()
 	e.countFullAsFailed()
 	e.checkFormation()
@@ -173,7 +174,7 @@ func (e *Explanation) collectViews() {
 		return
 	}
 	// No proposer lists the acceptors, so use the known ones. For a local cluster that is exact.
-	e.Quorum.Configured, e.Quorum.Guessed = []paxos.NodeID{}, !e.on.Local
+	e.Quorum.Configured, e.Quorum.Guessed = []paxos.NodeID{}, !e.platform.Local
 	for _, x := range e.Acceptors {
 		e.Quorum.Configured = append(e.Quorum.Configured, x.ID)
 	}
@@ -204,15 +205,15 @@ func (x Node) votes() bool { return x.ready() && x.Cloned == "" }
 
 func (x Node) ready() bool { return x.Health != nil && x.Health.Fit() && !x.isIsolated() }
 
-// markDisks marks lost and full disks. If an acceptor does not report its disk, only the leader's view is recent
-// enough.
+// markDisks marks lost and full disks. If an acceptor does not report its disk, markDisks uses the leader's view: the
+// views of other proposers may be out of date.
 func (e *Explanation) markDisks() {
 	leader := e.leader()
 	for i := range e.Acceptors {
 		x := &e.Acceptors[i]
 		blank := x.Health != nil && x.Health.Status == "mute" &&
 			(x.role.Standing == "blank" || x.role.Standing == "forming")
-		x.lost = !x.extra && (blank || x.role.Standing == "waiting" && slices.Contains(e.Quorum.Configured, x.ID))
+		x.lost = !x.nonMember && (blank || x.role.Standing == "waiting" && slices.Contains(e.Quorum.Configured, x.ID))
 		if leader != nil {
 			seen := x.SeenBy[leader.ID]
 			x.full = seen.Full && seen.Answering
@@ -226,7 +227,7 @@ func (e *Explanation) markDisks() {
 	}
 }
 
-func (e *Explanation) count() {
+func (e *Explanation) countQuorum() {
 	e.Quorum.Needed = len(e.Quorum.Configured)/2 + 1
 	for _, proposer := range e.Proposers {
 		if proposer.role.Needed > 0 && e.voters == nil {
@@ -243,12 +244,12 @@ func (e *Explanation) count() {
 			e.Quorum.Voting++
 		}
 	}
-	hears := e.Quorum.Voting
+	answering := e.Quorum.Voting
 	if l := e.leader(); l != nil {
-		hears = l.answering()
+		answering = l.answering()
 	}
 	if !e.Quorum.Guessed {
-		e.Quorum.Tolerated = max(0, hears-max(e.Quorum.Needed, e.readQuorum()))
+		e.Quorum.Tolerated = max(0, answering-max(e.Quorum.Needed, e.readQuorum()))
 	}
 }
 

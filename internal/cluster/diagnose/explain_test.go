@@ -51,28 +51,28 @@ func TestExplainJudgesWritesAndReads(t *testing.T) {
 	}
 }
 
-func TestExplainNamesAHold(t *testing.T) {
+func TestExplainNamesHeldProposers(t *testing.T) {
 	st := statusWithout("")
 	st.Nodes[0].Health.State = map[string]any{"acceptors_answering": 3, "held_ms": "5000"}
 	st.Leader = ""
 	e := Explain(st, Platform{})
-	if said := fmt.Sprint(e.Writes, e.Restore); !strings.Contains(said, "are held") ||
-		!strings.Contains(said, "DELETE /hold") {
-		t.Errorf("it says %s", said)
+	if text := fmt.Sprint(e.Writes, e.Restore); !strings.Contains(text, "are held") ||
+		!strings.Contains(text, "DELETE /hold") {
+		t.Errorf("it says %s", text)
 	}
 }
 
-func TestExplainNamesNodesThatAskForNoCertificate(t *testing.T) {
+func TestExplainNamesNodesThatRequireNoCertificate(t *testing.T) {
 	st := statusWithout("")
 	st.Nodes[5].Health.NeedsCertificate = true
-	said := fmt.Sprint(Explain(st, Platform{}).Restore)
-	if !strings.Contains(said, "at u, but not at p, a") {
-		t.Errorf("it says %s", said)
+	text := fmt.Sprint(Explain(st, Platform{}).Restore)
+	if !strings.Contains(text, "at u, but not at p, a") {
+		t.Errorf("it says %s", text)
 	}
 }
 
-// A learner whose snapshot is older than both histories has no doubt, but cannot catch up either.
-func TestExplainPromisesNoReadsBetweenTwoHistories(t *testing.T) {
+// A learner whose snapshot is older than both histories does not notice the conflict, but cannot catch up either.
+func TestExplainDeniesReadsWhileHistoriesConflict(t *testing.T) {
 	st := statusWithout("a")
 	st.Leader, st.Nodes[0].Health.State = "", map[string]any{"acceptors_answering": 0}
 	st.Nodes = append(st.Nodes, NodeStatus{Target: Target{ID: "m", Role: paxos.LearnerRole},

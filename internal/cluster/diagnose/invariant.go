@@ -9,14 +9,14 @@ import (
 	"paxos/paxos"
 )
 
-// BrokenInvariant returns what a learner saw that made it stop for good, or "" if that is not known of this node.
+// BrokenInvariant returns the broken invariant that made a learner stop permanently, or "" if none is known.
 func (n NodeStatus) BrokenInvariant() string {
 	_, what, _ := strings.Cut(n.Problem, fmt.Sprintf("%s %s: ", paxos.BrokenInvariant, n.ID))
 	return what
 }
 
-// suggestInspection warns of learners that have seen a broken invariant. Their directories may hold the only right
-// state, so it names no command that starts or replaces them.
+// suggestInspection warns of learners that have seen a broken invariant. Their directories may hold the only correct
+// state, so it suggests no command that starts or replaces them.
 func (e *Explanation) suggestInspection() {
 	for _, x := range e.Learners {
 		if what := x.BrokenInvariant(); strings.HasPrefix(what, paxos.OtherHistory) {
@@ -34,7 +34,7 @@ func (e *Explanation) suggestInspection() {
 
 const historyPage = "docs/operate/troubleshooting.md, Old copies of disks were put back"
 
-// historyRemedy returns the ways on for a learner whose history is not the quorum's.
+// historyRemedy returns the operator's options for a learner whose history differs from the quorum's.
 func (e *Explanation) historyRemedy(x Node) string {
 	text := fmt.Sprintf("broken.backup in the directory of %s may be the only copy of writes that the acceptors have "+
 		"lost; paxosctl backup show describes it. To go on with it, stop all nodes, keep their directories, start "+

@@ -10,16 +10,18 @@ import (
 	"paxos/paxos"
 )
 
-// isLeftOver reports whether a node still has a directory of a cluster that c's has replaced in a recovery.
+// isLeftOver reports whether a node still has a directory of an old cluster, which a recovery has replaced with the
+// cluster of c.
 func isLeftOver(c *paxos.Configuration, n NodeStatus) bool {
 	return c != nil && n.Health != nil && (n.Role == paxos.AcceptorRole || n.Role == paxos.LearnerRole) &&
 		c.Replaces(n.ClusterID())
 }
 
-// LeftOverRemedy says how the nodes that a recovery has left behind join the cluster of c. It is "" if there are none.
+// LeftOverRemedy says how the nodes that a recovery has left behind can join the cluster of c. It returns "" if there
+// are none.
 func LeftOverRemedy(c *paxos.Configuration, nodes []NodeStatus) string {
 	var all []paxos.NodeID
-	var outside []string
+	var nonMembers []string
 	for _, n := range nodes {
 		if !isLeftOver(c, n) {
 			continue
@@ -27,7 +29,7 @@ func LeftOverRemedy(c *paxos.Configuration, nodes []NodeStatus) string {
 		name := cmp.Or(n.ID.Machine(), string(n.ID))
 		all = paxos.Union(all, []paxos.NodeID{paxos.NodeID(name)})
 		if !c.ListsAcceptor(n.ID) && !c.ListsLearner(n.ID) {
-			outside = append(outside, name)
+			nonMembers = append(nonMembers, name)
 		}
 	}
 	if len(all) == 0 {
@@ -36,8 +38,8 @@ func LeftOverRemedy(c *paxos.Configuration, nodes []NodeStatus) string {
 	remedy := fmt.Sprintf("%s still %s a disk of the lost cluster: start %s with a new data directory, and keep the "+
 		"old one, which may have writes that the recovery lacks", human.List(Sorted(all)),
 		human.Plural(len(all), "has", "have"), human.Plural(len(all), "it", "each"))
-	if slices.Sort(outside); len(outside) > 0 {
-		remedy += "; then run paxosctl member add " + strings.Join(slices.Compact(outside), " ")
+	if slices.Sort(nonMembers); len(nonMembers) > 0 {
+		remedy += "; then run paxosctl member add " + strings.Join(slices.Compact(nonMembers), " ")
 	}
 	return remedy
 }

@@ -21,7 +21,7 @@ type acceptorList struct {
 
 func (l acceptorList) summary() string { return human.List(l.Acceptors) }
 
-// foreignList matches the complaint of an acceptor whose disk has another list.
+// foreignList matches the error of an acceptor whose disk has another list than its settings.
 var foreignList = regexp.MustCompile(`the disk was made for the acceptors \[(.*?)\], the configuration says \[(.*?)\]`)
 
 // listsOf returns the list that a node was started with and the list on its disk. Either may be nil.
@@ -30,11 +30,11 @@ func listsOf(x Node) (given, onDisk []paxos.NodeID) {
 		return nil, nil
 	}
 	given = x.Health.Acceptors
-	if said := foreignList.FindStringSubmatch(x.Health.Why); said != nil {
-		return idsOf(said[2]), idsOf(said[1])
+	if match := foreignList.FindStringSubmatch(x.Health.Why); match != nil {
+		return idsOf(match[2]), idsOf(match[1])
 	}
 	if x.Role == paxos.AcceptorRole && x.Health.Fit() {
-		onDisk = given // it votes only if they are the same
+		onDisk = given // an acceptor votes only if both lists are the same
 	}
 	return Sorted(given), Sorted(onDisk)
 }
@@ -85,7 +85,7 @@ func (e *Explanation) compareLists() {
 		e.Lists = lists
 	}
 	for i, x := range e.Acceptors {
-		e.Acceptors[i].extra = e.voters != nil && !slices.Contains(e.voters, x.ID)
+		e.Acceptors[i].nonMember = e.voters != nil && !slices.Contains(e.voters, x.ID)
 	}
 }
 
@@ -95,16 +95,16 @@ func (e *Explanation) listConflict() string {
 	if len(e.Lists) == 0 || leader != nil && !leader.wrongList && leader.answering() >= e.Quorum.Needed {
 		return ""
 	}
-	misled := 0
+	misconfigured := 0
 	for _, x := range e.Acceptors {
-		if x.wrongList && !x.extra {
-			misled++
+		if x.wrongList && !x.nonMember {
+			misconfigured++
 		}
 	}
-	asks := slices.ContainsFunc(e.Proposers, func(x Node) bool { return x.Health != nil && !x.wrongList })
-	votes := e.Quorum.Voting >= e.Quorum.Needed
-	if e.voters != nil && (votes && asks || !votes && e.Quorum.Voting+misled < e.Quorum.Needed) {
-		return "" // something else is missing too, and comes first
+	hasProposer := slices.ContainsFunc(e.Proposers, func(x Node) bool { return x.Health != nil && !x.wrongList })
+	hasQuorum := e.Quorum.Voting >= e.Quorum.Needed
+	if e.voters != nil && (hasQuorum && hasProposer || !hasQuorum && e.Quorum.Voting+misconfigured < e.Quorum.Needed) {
+		return "" // the lists are not the only obstacle, and the other one is reported first
 	}
 	var parts []string
 	for _, l := range e.Lists {
@@ -121,10 +121,10 @@ func (e *Explanation) listConflict() string {
 
 // suggestLists suggests how to give all nodes the cluster's list. A wrong list loses no data.
 func (e *Explanation) suggestLists() {
-	var misled []paxos.NodeID
+	var misconfigured []paxos.NodeID
 	for _, l := range e.Lists {
 		if !l.Voters {
-			misled = append(misled, l.Nodes...)
+			misconfigured = append(misconfigured, l.Nodes...)
 		}
 	}
 	list := strings.ReplaceAll(human.List(e.voters), ", ", ",")
@@ -133,20 +133,21 @@ func (e *Explanation) suggestLists() {
 	case e.voters == nil:
 		e.add("", "start all nodes with the same list of acceptors (--acceptors, PAXOS_ACCEPTORS); "+
 			"no acceptor has reported yet which list is on its disk")
-	case e.on.Kubectl != nil:
-		e.add(e.on.Kubectl(`patch configmap paxos-config --type merge -p '{"data":{"PAXOS_ACCEPTORS":"`+list+`"}}'`),
+	case e.platform.Kubectl != nil:
+		patch := `patch configmap paxos-config --type merge -p '{"data":{"PAXOS_ACCEPTORS":"` + list + `"}}'`
+		e.add(e.platform.Kubectl(patch),
 			"sets the list that is on the acceptors' disks; correct the ConfigMap's source too. No data is lost")
-		e.add(e.on.Kubectl("rollout restart deployment "+strings.ReplaceAll(human.List(misled), ",", "")),
+		e.add(e.platform.Kubectl("rollout restart deployment "+strings.ReplaceAll(human.List(misconfigured), ",", "")),
 			"then: they were started with another list")
-	case e.on.Local && e.on.State(misled[0]) == "":
-		e.add(e.on.Restart(misled),
+	case e.platform.Local && e.platform.State(misconfigured[0]) == "":
+		e.add(e.platform.Restart(misconfigured),
 			"they were started with another list of acceptors; no data is lost")
 	default:
 		e.add("", fmt.Sprintf("start %s again with --acceptors %s (PAXOS_ACCEPTORS), as on the acceptors' disks; "+
-			"no data is lost, so delete nothing", human.List(misled), list))
+			"no data is lost, so delete nothing", human.List(misconfigured), list))
 	}
 	for _, x := range e.Acceptors {
-		if x.extra && x.Health != nil && e.Configuration == nil {
+		if x.nonMember && x.Health != nil && e.Configuration == nil {
 			e.add("", fmt.Sprintf("%s is not an acceptor of this cluster, and is not needed", x.ID))
 		}
 	}

@@ -12,8 +12,8 @@ import (
 	"paxos/paxos"
 )
 
-// findConfiguration finds the newest configuration in the log and marks nodes outside it. It reports whether there is
-// one; then the nodes' initial lists do not matter.
+// findConfiguration finds the newest configuration in the log, and marks the nodes that it does not list. It reports
+// whether there is such a configuration. If so, the nodes' initial lists of acceptors do not matter.
 func (e *Explanation) findConfiguration() bool {
 	for _, x := range slices.Concat(e.Proposers, e.Acceptors, e.Learners, e.Clients) {
 		// A mute acceptor may know the configuration of another cluster.
@@ -27,16 +27,17 @@ func (e *Explanation) findConfiguration() bool {
 	}
 	e.voters = e.inForce().Acceptors()
 	for i, x := range e.Acceptors {
-		e.Acceptors[i].extra = !c.ListsAcceptor(x.ID)
+		e.Acceptors[i].nonMember = !c.ListsAcceptor(x.ID)
 	}
 	for i, x := range e.Learners {
-		e.Learners[i].extra = !c.ListsLearner(x.ID)
+		e.Learners[i].nonMember = !c.ListsLearner(x.ID)
 	}
-	gone := func(x Node) bool { return x.extra && x.Health == nil }
-	e.Acceptors, e.Learners = slices.DeleteFunc(e.Acceptors, gone), slices.DeleteFunc(e.Learners, gone)
+	isRemoved := func(x Node) bool { return x.nonMember && x.Health == nil }
+	e.Acceptors, e.Learners = slices.DeleteFunc(e.Acceptors, isRemoved), slices.DeleteFunc(e.Learners, isRemoved)
 	return true
 }
 
+// inForce returns the newest configuration, or the previous one if the newest has not begun.
 func (e *Explanation) inForce() *paxos.Configuration {
 	if c := e.Configuration; c.Since == 0 {
 		return c.Before
@@ -53,7 +54,7 @@ func (e *Explanation) readQuorum() int {
 
 func (e *Explanation) lostDiskRemedy(x Node) Remedy {
 	disk := "its own disk"
-	if e.on.Kubectl != nil {
+	if e.platform.Kubectl != nil {
 		disk = fmt.Sprintf("the volume that its PersistentVolumeClaim %s had", x.ID)
 	}
 	lost := fmt.Sprintf("%s has lost its disk, and may have forgotten promises and votes", x.ID)
@@ -68,41 +69,41 @@ func (e *Explanation) lostDiskRemedy(x Node) Remedy {
 		lost, disk, e.quorumWithout())}
 }
 
-// suggestRecovery suggests recover if the disks that may be intact cannot elect a leader, or no learner can
-// follow one.
+// suggestRecovery suggests paxosctl recover if the disks that may be intact are too few to elect a leader, or if no
+// learner can apply further slots.
 func (e *Explanation) suggestRecovery() {
-	needed, whole := e.Quorum.Needed, 0
+	needed, intact := e.Quorum.Needed, 0
 	if e.Configuration != nil {
 		needed = e.inForce().Lead()
 	}
 	for _, x := range e.Acceptors {
 		if slices.Contains(e.Quorum.Configured, x.ID) && (x.Health == nil || x.votes() || x.wrongList) {
-			whole++
+			intact++
 		}
 	}
 	awaitsRecovery := func(x Node) bool {
-		isOver := isLeftOver(e.Configuration, x.NodeStatus) && whole >= needed
-		return x.Health != nil && x.Health.Status == "left" && !isOver
+		recoveryEnded := isLeftOver(e.Configuration, x.NodeStatus) && intact >= needed
+		return x.Health != nil && x.Health.Status == "left" && !recoveryEnded
 	}
 	switch {
 	case slices.ContainsFunc(e.Learners, awaitsRecovery):
 		e.add("paxosctl recover", "a recovery was begun, and has not ended")
-	case whole < needed && !e.Quorum.Guessed && (e.formed.lost || e.formed.sentence == ""):
-		e.suggestWayBack("if the disks are gone for good")
-	case len(e.Learners) > 0 && !slices.ContainsFunc(e.Learners, mayGoOn):
-		e.suggestWayBack("no learner can go on by itself")
+	case intact < needed && !e.Quorum.Guessed && (e.formation.lost || e.formation.sentence == ""):
+		e.suggestRecoverySteps("if the disks are gone for good")
+	case len(e.Learners) > 0 && !slices.ContainsFunc(e.Learners, canProgress):
+		e.suggestRecoverySteps("no learner can go on by itself")
 	default:
 		e.suggestRejoining()
 	}
 }
 
-// mayGoOn reports whether a learner can apply more slots, or may do so when it runs or gets a lost value.
-func mayGoOn(x Node) bool {
-	return !x.extra && (x.Health == nil || x.role.Fetched > 0 || x.role.Behind == 0)
+// canProgress reports whether a learner can apply more slots, or may do so once it runs or gets a lost value.
+func canProgress(x Node) bool {
+	return !x.nonMember && (x.Health == nil || x.role.Fetched > 0 || x.role.Behind == 0)
 }
 
-// suggestWayBack has the steps of docs/operate/recovery.md.
-func (e *Explanation) suggestWayBack(when string) {
+// suggestRecoverySteps adds the steps of docs/operate/recovery.md.
+func (e *Explanation) suggestRecoverySteps(when string) {
 	e.add("", when+", follow the steps of docs/operate/recovery.md:")
 	e.add("", "1. save what the running learners have: paxosctl backup --stale FILE")
 	e.add("", "2. delete nothing: keep every data directory and every backup")
@@ -112,7 +113,7 @@ func (e *Explanation) suggestWayBack(when string) {
 		"next command")
 }
 
-// suggestForLostValues names the keys whose values no learner has sent to another.
+// suggestForLostValues advises on values that a learner has lost, and that no other learner has sent to it.
 func (e *Explanation) suggestForLostValues(x Node) {
 	var d client.Disk
 	if x.disk != nil {
@@ -129,7 +130,7 @@ func (e *Explanation) suggestForLostValues(x Node) {
 	if x.role.LacksValue {
 		waitsToo := func(y Node) bool { return y.role.LacksValue && y.role.Applied == x.role.Applied }
 		if e.Learners[slices.IndexFunc(e.Learners, waitsToo)].ID != x.ID {
-			return // the advice is the same
+			return // an earlier learner got the same advice
 		}
 		e.add("", fmt.Sprintf("start all learners: %s cannot apply slot %d without a value that is damaged there",
 			x.ID, x.role.Applied))

@@ -62,7 +62,7 @@ func (e *Explanation) Rows(row func(...any)) {
 	e.restoreRows(row)
 }
 
-// savingRow says how old a write may be that no learner's disk has yet.
+// savingRow says how long a write may take to reach every learner's disk.
 func (e *Explanation) savingRow(row func(...any)) {
 	seconds := 0
 	for _, x := range e.Learners {
@@ -78,9 +78,10 @@ func (e *Explanation) savingRow(row func(...any)) {
 func (q quorum) summary() string {
 	votes := fmt.Sprintf("%d %s", q.Voting, human.Plural(q.Voting, "votes", "vote"))
 	if q.Guessed {
-		return fmt.Sprintf("not known, since no proposer says who the acceptors are: at least %d of at least %d; %s", q.Needed, len(q.Configured), votes)
+		return fmt.Sprintf("not known, since no proposer says who the acceptors are: at least %d of at least %d; %s",
+			q.Needed, len(q.Configured), votes)
 	}
-	if q.Tolerated > max(0, q.Voting-q.Needed) { // an acceptor may be too slow for paxosctl, or out of its reach
+	if q.Tolerated > max(0, q.Voting-q.Needed) { // an acceptor may be too slow for paxosctl, or unreachable from here
 		votes += " and the leader hears others too"
 	}
 	return fmt.Sprintf("%d of %d acceptors; %s, %d more may fail", q.Needed, len(q.Configured), votes, q.Tolerated)
@@ -109,11 +110,11 @@ func (x Node) selfReport() string {
 	switch {
 	case x.votes() && x.full:
 		return "votes, disk full"
-	case x.extra && x.Health.Configuration != nil && !x.Health.Fit():
+	case x.nonMember && x.Health.Configuration != nil && !x.Health.Fit():
 		return x.role.Standing
 	case x.votes():
 		return "votes"
-	case x.extra:
+	case x.nonMember:
 		return "no acceptor here"
 	case x.wrongList:
 		return "other list"
@@ -128,14 +129,15 @@ func (x Node) selfReport() string {
 }
 
 func (x Node) seenBy(proposer Node) string {
-	seen, told := x.SeenBy[proposer.ID]
-	if !told {
+	seen, known := x.SeenBy[proposer.ID]
+	if !known {
 		return "?"
 	}
 	return describeSeen(seen)
 }
 
-// recentMillis is how long a non-voting acceptor may be silent and still count as answering. It is rarely asked.
+// recentMillis is how long a non-voting acceptor may be silent and still count as answering. Proposers rarely contact
+// such an acceptor.
 const recentMillis = 3000
 
 func describeSeen(s client.Seen) string {

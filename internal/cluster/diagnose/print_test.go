@@ -10,7 +10,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestExplainNamesCertificatesThatEndSoon(t *testing.T) {
+func TestExplainNamesCertificatesThatExpireSoon(t *testing.T) {
 	now := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 	node := func(id paxos.NodeID, ends time.Time) []Node {
 		return []Node{{NodeStatus: NodeStatus{Target: Target{ID: id},

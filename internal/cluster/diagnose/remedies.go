@@ -15,13 +15,14 @@ import (
 type Platform struct {
 	// State returns why a node's process does not run, or "".
 	State func(paxos.NodeID) string
-	// Start returns the command that starts nodes that are in a state, or "".
+	// Start returns the command that starts nodes with the given State, or "".
 	Start func(state string, ids []paxos.NodeID) string
 
-	// Endpoints are the addresses of the client services that the caller writes to. If none is known, any will do.
+	// Endpoints lists the addresses of the client services that the caller writes to. If no node has one of them, the
+	// caller is assumed to use any client service.
 	Endpoints []string
 
-	// Local is set for a cluster on this machine. It requires State and Restart.
+	// Local is set for a cluster on this host. It requires State and Restart.
 	Local   bool
 	Restart func([]paxos.NodeID) string
 	Heal    string // the command that ends cuts
@@ -41,29 +42,29 @@ func (e *Explanation) suggestRemedies() {
 	e.suggestMTU()
 	e.suggestRelease()
 	lists := [][]Node{e.Acceptors, e.Proposers, e.Learners, e.Clients}
-	if e.formed.sentence != "" { // learners may have all that is left of the cluster
+	if e.formation.sentence != "" { // learners may have all that is left of the cluster
 		lists = [][]Node{e.Learners, e.Acceptors, e.Proposers, e.Clients}
 	}
 	for _, list := range lists {
-		stays := func(x Node) bool { return x.stopped || x.BrokenInvariant() != "" }
-		e.suggestStarts(e.suggestWaiting(slices.DeleteFunc(silent(list), stays)))
+		mustNotStart := func(x Node) bool { return x.stopped || x.BrokenInvariant() != "" }
+		e.suggestStarts(e.suggestWaiting(slices.DeleteFunc(silentMembers(list), mustNotStart)))
 	}
 	switch {
-	case e.formed.init && len(silent(e.Acceptors)) > 0:
+	case e.formation.init && len(silentMembers(e.Acceptors)) > 0:
 		e.add("paxosctl init", "then: it initialises the cluster, for which all acceptors must answer")
-	case e.formed.init:
+	case e.formation.init:
 		e.add("", "if these nodes have lost their directories, do not initialise them: run paxosctl restore with all "+
 			"backups and old directories (docs/operate/recovery.md)")
-	case e.formed.sentence != "" && !e.formed.init && len(e.silentLearners()) > 0:
+	case e.formation.sentence != "" && !e.formation.init && len(e.silentLearners()) > 0:
 		e.add("", fmt.Sprintf("start %s first, and ask again: a learner may have the only copy of the "+
 			"cluster's state, from which paxosctl recover makes a new cluster", human.List(e.silentLearners())))
-	case e.formed.sentence != "" && !e.formed.init && !e.formed.lost:
+	case e.formation.sentence != "" && !e.formation.init && !e.formation.lost:
 		e.add("", "then ask again: a proposer and all acceptors must answer to tell whether the cluster is initialised")
 	}
 	for _, x := range e.Acceptors {
 		switch {
-		case x.wrongList, x.extra:
-		case e.on.Kubectl != nil && e.on.LostClaim(x.State):
+		case x.wrongList, x.nonMember:
+		case e.platform.Kubectl != nil && e.platform.LostClaim(x.State):
 			e.add("", fmt.Sprintf("%s has lost its PersistentVolumeClaim: create the claim again. If a quorum of the "+
 				"other acceptors answers, an empty volume is admitted automatically; otherwise bind the old volume "+
 				"(docs/operate/members.md, Healing)", x.ID))
@@ -76,7 +77,7 @@ func (e *Explanation) suggestRemedies() {
 				"for --heal-after: %s", x.ID, x.Why))
 		case x.Health != nil && x.Health.Status == "mute":
 			e.add("", fmt.Sprintf("%s does not vote: %s", x.ID, x.Why))
-		case x.full && (x.disk == nil || x.disk.Why == ""): // others say below what helps
+		case x.full && (x.disk == nil || x.disk.Why == ""): // for a disk with a reason, the next loop advises
 			e.add("paxosctl compact --keep 1", fmt.Sprintf("frees room on the disk of %s, after you delete unneeded "+
 				"keys; deletes and compaction are still accepted", x.ID))
 		}
@@ -97,13 +98,13 @@ func (e *Explanation) suggestRemedies() {
 }
 
 func (e *Explanation) suggestForming() {
-	if e.formed.init && e.consent != "" {
-		e.add("", e.consent)
+	if e.formation.init && e.accessRemedy != "" {
+		e.add("", e.accessRemedy)
 	}
-	if e.formed.unfinished {
+	if e.formation.unfinished {
 		e.add("", "if paxosctl restore was interrupted, repeat that command; otherwise:")
 	}
-	if e.formed.init && len(silent(e.Acceptors)) == 0 {
+	if e.formation.init && len(silentMembers(e.Acceptors)) == 0 {
 		e.add("paxosctl init", "initialises the cluster")
 	}
 }
@@ -115,7 +116,8 @@ func (e *Explanation) suggestLinks() {
 		return
 	}
 	for _, x := range e.Acceptors {
-		if seen := x.SeenBy[leader.ID]; x.votes() && !x.extra && !seen.Answering && seen.SilentMillis >= recentMillis {
+		seen := x.SeenBy[leader.ID]
+		if x.votes() && !x.nonMember && !seen.Answering && seen.SilentMillis >= recentMillis {
 			e.add("", fmt.Sprintf("%s runs, but %s does not hear it: if that lasts, check firewalls and the MTU "+
 				"between them", x.ID, leader.ID))
 		}
@@ -155,8 +157,8 @@ func (e *Explanation) suggestForLearners() {
 	}
 }
 
-func silent(list []Node) (found []Node) {
-	return slices.DeleteFunc(slices.Clone(list), func(x Node) bool { return x.Health != nil || x.extra })
+func silentMembers(list []Node) (found []Node) {
+	return slices.DeleteFunc(slices.Clone(list), func(x Node) bool { return x.Health != nil || x.nonMember })
 }
 
 func (e *Explanation) add(command, why string) {
@@ -164,17 +166,17 @@ func (e *Explanation) add(command, why string) {
 }
 
 // suggestStarts suggests how to start silent nodes.
-func (e *Explanation) suggestStarts(dead []Node) {
-	byCommand := e.on.groupByCommand(dead)
+func (e *Explanation) suggestStarts(down []Node) {
+	byCommand := e.platform.groupByCommand(down)
 	for _, command := range slices.Sorted(maps.Keys(byCommand)) {
 		why := reasons(byCommand[command])
 		switch at := slices.IndexFunc(e.Restore, func(r Remedy) bool { return r.Command == command }); {
-		case command == "" && e.on.Start == nil:
+		case command == "" && e.platform.Start == nil:
 			if slices.ContainsFunc(byCommand[command], Node.hasTimedOut) {
 				why += ". A node that runs, but gives no answer in time, is cut off or lacks CPU"
 			}
 			e.add("", "start "+why)
-		case command == "" && e.on.Kubectl != nil:
+		case command == "" && e.platform.Kubectl != nil:
 			e.add("", "ready according to Kubernetes, but silent: do the NetworkPolicies let the API server's proxy "+
 				"reach them? "+why)
 		case command == "":
@@ -187,21 +189,21 @@ func (e *Explanation) suggestStarts(dead []Node) {
 	}
 }
 
-// groupByCommand groups silent nodes by the command that starts them, "" for none.
-func (p Platform) groupByCommand(dead []Node) map[string][]Node {
-	kinds, byCommand := map[string][]Node{}, map[string][]Node{}
-	for i, x := range dead {
-		kind := x.State
+// groupByCommand groups silent nodes by the command that starts them. Nodes without a command have the key "".
+func (p Platform) groupByCommand(down []Node) map[string][]Node {
+	groups, byCommand := map[string][]Node{}, map[string][]Node{}
+	for i, x := range down {
+		group := x.State
 		if p.Kubectl != nil && x.State != "scaled to zero" {
-			kind = fmt.Sprint(i) // each has its own trouble
+			group = fmt.Sprint(i) // each pod may need a different command
 		}
 		if p.Start == nil && !strings.Contains(x.Why, x.Address) {
 			x.Why = fmt.Sprintf("%s (at %s)", x.Why, x.Address)
 		}
-		kinds[kind] = append(kinds[kind], x)
+		groups[group] = append(groups[group], x)
 	}
-	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
-		list := kinds[kind]
+	for _, group := range slices.Sorted(maps.Keys(groups)) {
+		list := groups[group]
 		var ids []paxos.NodeID
 		for _, x := range list {
 			ids = append(ids, x.ID)
@@ -236,17 +238,17 @@ func (e *Explanation) quorumWithout() string {
 		return ""
 	case e.Quorum.Voting >= e.Quorum.Needed:
 		return fmt.Sprintf("; without it the others go on, and %d of them may fail", e.Quorum.Tolerated)
-	case e.Quorum.Voting+len(silent(e.Acceptors)) >= e.Quorum.Needed:
+	case e.Quorum.Voting+len(silentMembers(e.Acceptors)) >= e.Quorum.Needed:
 		return "; without it the others may be a quorum once those that are silent answer"
 	}
 	return "; without it the others are not a quorum"
 }
 
-// suggestHeal names a cut of a local cluster.
+// suggestHeal suggests ending a cut that was injected into a local cluster.
 func (e *Explanation) suggestHeal() {
 	for _, x := range slices.Concat(e.Acceptors, e.Proposers, e.Learners, e.Clients) {
 		if x.Health != nil && len(x.Health.CutFrom) > 0 {
-			e.add(cmp.Or(e.on.Heal, "paxosctl local heal"),
+			e.add(cmp.Or(e.platform.Heal, "paxosctl local heal"),
 				fmt.Sprintf("ends the cut between %s and %s", x.ID, human.List(x.Health.CutFrom)))
 			return
 		}
@@ -263,7 +265,8 @@ func (e *Explanation) suggestRelease() {
 	}
 }
 
-// OpenNodes names the nodes that give away the keys which other nodes refuse, or returns "".
+// OpenNodes names the nodes that serve callers without a certificate, while other nodes require one. It returns "" if
+// the nodes agree.
 func OpenNodes(list []NodeStatus) string {
 	nodes := map[bool][]paxos.NodeID{}
 	for _, n := range list {

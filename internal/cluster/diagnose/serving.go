@@ -8,19 +8,19 @@ import (
 	"paxos/paxos"
 )
 
-// Service is what the client services say of their own writes. Each one knows that better than an observer, who may
-// reach nodes that it does not, or the other way round.
+// Service sums up what the client services report about their own writes. They know that better than an observer, who
+// may reach other nodes than they do.
 type Service struct {
 	// Leader is the leader that a client service reaches, or "" if none does.
 	Leader paxos.NodeID
-	// Obstacles says why writes fail, for each client service at which they do.
+	// Obstacles has the reason of each client service at which writes fail.
 	Obstacles []string
 	// Refused is set if writes fail at all client services that the caller uses.
 	Refused bool
 }
 
-// Service collects the judgements of the client services. The caller uses those at the endpoints, or any if no node
-// has one of these addresses.
+// Service collects the client services' reports. The caller is assumed to use the services at endpoints, or any service
+// if no node has one of these addresses.
 func (st Status) Service(endpoints []string) (s Service) {
 	named := func(n NodeStatus) bool {
 		return n.Role == paxos.ClientRole && slices.ContainsFunc(endpoints, func(endpoint string) bool {
@@ -50,8 +50,8 @@ func (st Status) Service(endpoints []string) (s Service) {
 // Sentence names the client services at which writes fail.
 func (s Service) Sentence() string { return "writes fail at " + strings.Join(s.Obstacles, "; at ") }
 
-// Hidden reports whether a node is silent although, for all that the platform knows, it runs. Then the network may hide
-// a working cluster from the observer. State is as in Platform, and may be nil.
+// Hidden reports whether a node is silent although the platform does not know it to be stopped. The network may then
+// hide a working cluster from the observer. state is as Platform.State, and may be nil.
 func (st Status) Hidden(state func(paxos.NodeID) string) bool {
 	return slices.ContainsFunc(st.Silent(""), func(id paxos.NodeID) bool { return state == nil || state(id) == "" })
 }

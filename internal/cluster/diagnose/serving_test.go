@@ -25,29 +25,29 @@ func twoServices() Status {
 	}}
 }
 
-func TestExplainFollowsTheJudgementOfClientServices(t *testing.T) {
+func TestExplainTrustsTheReportsOfClientServices(t *testing.T) {
 	hideLeader := func(st *Status) { st.Leader, st.Nodes[0].Health = "", nil }
 	for name, c := range map[string]struct {
-		change func(*Status)
-		on     Platform
-		want   string
+		change   func(*Status)
+		platform Platform
+		want     string
 	}{
 		"any service":   {want: "yes, through proposer1 (ballot none); but writes fail at client2: cut"},
-		"both services": {on: Platform{Endpoints: []string{"client1:1", "client2:1"}}, want: "yes"},
-		"a balancer":    {on: Platform{Endpoints: []string{"other-client2:1"}}, want: "yes"},
-		"the service that is cut off": {on: Platform{Endpoints: []string{"https://client2:1"}},
+		"both services": {platform: Platform{Endpoints: []string{"client1:1", "client2:1"}}, want: "yes"},
+		"a balancer":    {platform: Platform{Endpoints: []string{"other-client2:1"}}, want: "yes"},
+		"the service that is cut off": {platform: Platform{Endpoints: []string{"https://client2:1"}},
 			want: "NO: proposer1 leads, but writes fail at client2: cut"},
 		"the other service is silent": {change: func(st *Status) { st.Nodes[3].Health = nil }, want: "NO"},
 		"the leader is hidden": {change: hideLeader,
 			want: "yes, through proposer1, which does not answer from here"},
 		"the leader was just killed": {change: hideLeader,
-			on: Platform{State: func(paxos.NodeID) string { return "stopped" }}, want: "NO: no proposer answers"},
+			platform: Platform{State: func(paxos.NodeID) string { return "stopped" }}, want: "NO: no proposer answers"},
 	} {
 		st := twoServices()
 		if c.change != nil {
 			c.change(&st)
 		}
-		e := Explain(st, c.on)
+		e := Explain(st, c.platform)
 		if !strings.HasPrefix(e.Writes.Sentence, c.want) || e.Writes.Possible != strings.HasPrefix(c.want, "yes") {
 			t.Errorf("%s: got %+v, want %q", name, e.Writes, c.want)
 		}

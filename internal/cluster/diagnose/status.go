@@ -25,6 +25,7 @@ type NodeStatus struct {
 	Err error `json:"-"` // the error behind Problem
 }
 
+// Status holds the health of all nodes, and the leader found in it.
 type Status struct {
 	Leader paxos.NodeID `json:"leader"`
 	Nodes  []NodeStatus `json:"nodes"`
@@ -33,16 +34,16 @@ type Status struct {
 // Examine calls ask for all nodes concurrently, and finds the leader in the answers.
 func Examine(nodes []Target, ask func(Target) NodeStatus) Status {
 	st := Status{Nodes: make([]NodeStatus, len(nodes))}
-	var asking sync.WaitGroup
+	var requests sync.WaitGroup
 	for i, t := range nodes {
-		asking.Go(func() { st.Nodes[i] = ask(t) })
+		requests.Go(func() { st.Nodes[i] = ask(t) })
 	}
-	asking.Wait()
+	requests.Wait()
 	for i, n := range st.Nodes {
 		if why := st.stopped(n.ID); why != "" && n.Health == nil {
 			st.Nodes[i].Problem = why
 		} else if st.isOpeningDisk(n) {
-			st.Nodes[i].Problem += opensDisk
+			st.Nodes[i].Problem += openingDiskSuffix
 		}
 	}
 	st.FindLeader()
@@ -65,6 +66,7 @@ func DescribeFull(ids []paxos.NodeID) string {
 		human.Plural(len(ids), "disk", "disks"), human.List(ids)+human.Plural(len(ids), " is", " are"))
 }
 
+// Silent returns the nodes of a role that do not answer. The role "" means all roles.
 func (st Status) Silent(role paxos.RoleName) (ids []paxos.NodeID) {
 	for _, n := range st.Nodes {
 		if n.Health == nil && (role == "" || role == n.Role) {
@@ -80,8 +82,8 @@ func (st Status) FullDisks() (full []paxos.NodeID, hint string) {
 	for _, n := range st.Nodes {
 		if n.Full(st) {
 			full = append(full, n.ID)
-			if room := n.Disk(); room != nil && room.Why != "" {
-				hint = room.Why
+			if disk := n.Disk(); disk != nil && disk.Why != "" {
+				hint = disk.Why
 			}
 		}
 	}
@@ -101,7 +103,7 @@ func (st Status) FullState() string {
 // FullStateSentence says what a full state means for users.
 const FullStateSentence = "the state has no room to grow: nothing can be written, only deleted and compacted"
 
-// stopped returns why a node has stopped for good, as another node of its machine says, or "".
+// stopped returns why a node has stopped permanently, as reported by another node of its machine, or "".
 func (st Status) stopped(id paxos.NodeID) string {
 	for _, n := range st.Nodes {
 		if n.Health != nil && n.Health.Stopped[id] != "" {
@@ -111,12 +113,13 @@ func (st Status) stopped(id paxos.NodeID) string {
 	return ""
 }
 
+// Full reports whether the node is an acceptor with a full disk, by its own report or else by the leader's.
 func (n NodeStatus) Full(st Status) bool {
 	if n.Health == nil || n.Role != paxos.AcceptorRole {
 		return false
 	}
-	if room := n.Disk(); room != nil {
-		return room.Full
+	if disk := n.Disk(); disk != nil {
+		return disk.Full
 	}
 	for _, other := range st.Nodes {
 		if other.ID == st.Leader && other.Health != nil {
@@ -131,7 +134,7 @@ func (n NodeStatus) Full(st Status) bool {
 // Disk returns the node's report of its disk, or nil.
 func (n NodeStatus) Disk() *client.Disk { return n.Health.Disk }
 
-// RoleState returns the state of the node's role. What is missing or cannot be read is zero.
+// RoleState returns the state of the node's role. Fields that are missing or cannot be decoded are zero.
 func (n NodeStatus) RoleState() (s api.RoleState) {
 	if n.Health != nil {
 		s, _ = api.DecodeRoleState(n.Health.State) // another kind of server may answer
@@ -141,10 +144,11 @@ func (n NodeStatus) RoleState() (s api.RoleState) {
 
 func (n NodeStatus) HasSnapshot() bool { return n.RoleState().Snapshot > 0 }
 
+// FindLeader sets Leader to the proposer that claims to lead.
 func (st *Status) FindLeader() {
 	var best paxos.Ballot
 	for _, n := range st.Nodes {
-		// A leader that was cut off may not have noticed yet: the higher ballot.
+		// A leader that was cut off may not have noticed yet, so the highest ballot wins.
 		if n.Health != nil && Leads(*n.Health) && !n.RoleState().Ballot.Less(best) {
 			st.Leader, best = n.ID, n.RoleState().Ballot
 		}
@@ -164,8 +168,9 @@ func (n NodeStatus) Watermark() string {
 	return cmp.Or(n.Field("applied_watermark"), n.Field("chosen_watermark"), "-")
 }
 
+// Summary describes a node that answers in one line.
 func (n NodeStatus) Summary() string {
-	// The obstacle of a machine stands once, in the row of its client service.
+	// If a machine cannot serve, only the row of its client service shows the reason.
 	if n.Health.Why != "" && (!n.Health.Fit() || n.Role == paxos.ClientRole) {
 		return n.Health.Why
 	}
@@ -255,7 +260,7 @@ type Target struct {
 	ID      paxos.NodeID   `json:"node"`
 	Role    paxos.RoleName `json:"role"`
 	Address string         `json:"address"`
-	// Gossip is gossip's opinion, "" if no gossip knows the node.
+	// Gossip is the node's state according to gossip, such as "alive", or "" if gossip does not know the node.
 	Gossip string `json:"gossip,omitempty"`
 }
 

@@ -9,12 +9,12 @@ import (
 	"paxos/paxos"
 )
 
-// stranger is a process of another cluster, and the nodes that have met it.
+// stranger is a process of another cluster that this cluster's nodes have seen in gossip.
 type stranger struct {
 	Name    paxos.NodeID    `json:"name"`
 	Cluster paxos.ClusterID `json:"cluster"`
 	Gossip  string          `json:"gossip"`
-	// CalledBy lists the nodes or machines that try to join the stranger's address.
+	// CalledBy lists the nodes or machines that try to join at the stranger's address.
 	CalledBy []paxos.NodeID `json:"called_by,omitempty"`
 }
 
@@ -41,7 +41,7 @@ func findStrangers(st Status) (all []stranger) {
 	return all
 }
 
-// strangerRows names each stranger, and says on which side the wrong address is.
+// strangerRows names each stranger, and says which cluster has the wrong address in its settings.
 func (e *Explanation) strangerRows(row func(...any)) {
 	called := false
 	for _, s := range e.Strangers {

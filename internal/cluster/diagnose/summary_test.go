@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestSummaryExplainsAToleranceThatTheVotersDoNotShow(t *testing.T) {
+func TestQuorumSummaryMentionsAcceptorsThatOnlyTheLeaderHears(t *testing.T) {
 	for want, q := range map[string]quorum{
 		"3 vote, 1 more may fail":                                 {Needed: 2, Voting: 3, Tolerated: 1},
 		"1 votes, 0 more may fail":                                {Needed: 2, Voting: 1},

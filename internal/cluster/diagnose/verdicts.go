@@ -17,8 +17,8 @@ func no(format string, args ...any) verdict {
 func (e *Explanation) writes() verdict {
 	leader := e.leader()
 	switch {
-	case e.formed.sentence != "":
-		return no("%s", e.formed.sentence)
+	case e.formation.sentence != "":
+		return no("%s", e.formation.sentence)
 	case e.listConflict() != "":
 		return no("%s", e.listConflict())
 	case leader == nil && !e.hidden:
@@ -60,11 +60,11 @@ func (e *Explanation) reads() verdict {
 		stale = "; reads with --consistency stale work, from " + strings.Join(ready(e.Learners), ", ")
 	}
 	switch {
-	case e.formed.lost:
-		return no("%s%s", e.formed.sentence, stale)
-	case e.formed.sentence != "":
-		return no("%s", e.formed.sentence)
-	case e.hidden && len(silent(e.Learners)) == len(e.Learners):
+	case e.formation.lost:
+		return no("%s%s", e.formation.sentence, stale)
+	case e.formation.sentence != "":
+		return no("%s", e.formation.sentence)
+	case e.hidden && len(silentMembers(e.Learners)) == len(e.Learners):
 		return verdict{false, "not known: no learner answers from here" + reasonsNotReady(e.Learners)}
 	case len(ready(e.Learners)) == 0:
 		return no("no learner is ready%s", reasonsNotReady(e.Learners))
@@ -99,11 +99,11 @@ func ready(list []Node) (ids []string) {
 }
 
 func reasonsNotReady(list []Node) string {
-	useless := slices.DeleteFunc(slices.Clone(list), Node.ready)
-	if len(useless) == 0 {
+	notReady := slices.DeleteFunc(slices.Clone(list), Node.ready)
+	if len(notReady) == 0 {
 		return ": there is none"
 	}
-	return " (" + reasons(useless) + ")"
+	return " (" + reasons(notReady) + ")"
 }
 
 func reasons(list []Node) string {
@@ -123,18 +123,21 @@ func (e *Explanation) describeShortfall(n int) string {
 		}
 	}
 	if e.Quorum.Guessed {
-		return fmt.Sprintf("%d of the %d acceptors that are known %s and at least %d %s needed", n, len(e.Quorum.Configured), answer, e.Quorum.Needed, need)
+		return fmt.Sprintf("%d of the %d acceptors that are known %s and at least %d %s needed",
+			n, len(e.Quorum.Configured), answer, e.Quorum.Needed, need)
 	}
-	return fmt.Sprintf("%d of %d acceptors %s and %d %s needed", n, len(e.Quorum.Configured), answer, e.Quorum.Needed, need)
+	return fmt.Sprintf("%d of %d acceptors %s and %d %s needed",
+		n, len(e.Quorum.Configured), answer, e.Quorum.Needed, need)
 }
 
+// whyNoLeader returns the most basic reason why no proposer leads.
 func (e *Explanation) whyNoLeader() string {
-	hears, answer, held := 0, 0, 0
+	mostReached, answer, held := 0, 0, 0
 	var fresh []paxos.NodeID
 	for _, x := range e.Proposers {
 		if x.Health != nil {
 			answer++
-			hears = max(hears, x.answering())
+			mostReached = max(mostReached, x.answering())
 			if x.role.Fresh {
 				fresh = append(fresh, x.ID)
 			}
@@ -154,12 +157,12 @@ func (e *Explanation) whyNoLeader() string {
 		return e.historyDispute()
 	case held == answer:
 		return "no proposer leads: all that answer are held (POST /hold)"
-	case hears < e.Quorum.Needed && len(fresh) > 0:
+	case mostReached < e.Quorum.Needed && len(fresh) > 0:
 		return fmt.Sprintf("no proposer leads; %s %s only just begun to ask the acceptors, and one should be "+
 			"elected any moment", human.List(fresh), human.Plural(len(fresh), "has", "have"))
-	case hears < e.Quorum.Needed:
+	case mostReached < e.Quorum.Needed:
 		return fmt.Sprintf("%d acceptors vote, but no proposer reaches more than %d of them (a quorum is %d): check "+
-			"the network between them", e.Quorum.Voting, hears, e.Quorum.Needed)
+			"the network between them", e.Quorum.Voting, mostReached, e.Quorum.Needed)
 	}
 	return "no proposer leads, though a quorum of acceptors answers: one should be elected any moment"
 }

@@ -44,14 +44,14 @@ func (st Status) LacksRoom() bool {
 	return st.Leader != "" && room < needed
 }
 
-// CountsOn reports whether an acceptor is among those from which Quorum.Tolerated is computed.
+// CountsOn reports whether Quorum.Tolerated counts an acceptor as working.
 func (e *Explanation) CountsOn(id paxos.NodeID) bool {
 	return !slices.ContainsFunc(e.Acceptors, func(x Node) bool {
 		return x.ID == id && e.leader() != nil && (x.full || x.Why != "" && !x.SeenBy[e.Leader].Answering)
 	})
 }
 
-// countFullAsFailed lowers Quorum.Tolerated for each full disk that it includes.
+// countFullAsFailed lowers Quorum.Tolerated by one for each acceptor that it counts as working, but whose disk is full.
 func (e *Explanation) countFullAsFailed() {
 	for _, x := range e.Acceptors {
 		if x.full && (x.SeenBy[e.Leader].Answering || e.leader() == nil && x.votes()) {
@@ -69,7 +69,7 @@ func (e *Explanation) BlockingLearners(machines []string) (full []paxos.NodeID) 
 	room := 0
 	for _, x := range e.Learners {
 		switch {
-		case x.extra || slices.Contains(machines, x.ID.Machine()):
+		case x.nonMember || slices.Contains(machines, x.ID.Machine()):
 		case x.disk != nil && x.disk.Full:
 			full = append(full, x.ID)
 		case x.ready():
@@ -82,8 +82,8 @@ func (e *Explanation) BlockingLearners(machines []string) (full []paxos.NodeID) 
 	return full
 }
 
-// opensDisk ends the problem of a node for which isOpeningDisk holds.
-const opensDisk = " (its machine runs: it reads its directory, or waits for room on a full disk)"
+// openingDiskSuffix is appended to the Problem of a node for which isOpeningDisk returns true.
+const openingDiskSuffix = " (its machine runs: it reads its directory, or waits for room on a full disk)"
 
 // isOpeningDisk reports whether the port of a node with a disk is closed, while its machine answers.
 func (st Status) isOpeningDisk(n NodeStatus) bool {
@@ -92,8 +92,8 @@ func (st Status) isOpeningDisk(n NodeStatus) bool {
 		errors.Is(n.Err, syscall.ECONNREFUSED) && slices.ContainsFunc(st.Nodes, isNeighbour)
 }
 
-// suggestWaiting adds advice for the silent nodes that run, or whose machines do, and returns the others.
-func (e *Explanation) suggestWaiting(silent []Node) (dead []Node) {
+// suggestWaiting adds advice for each silent node that runs, or whose machine runs. It returns the other nodes.
+func (e *Explanation) suggestWaiting(silent []Node) (down []Node) {
 	for _, x := range silent {
 		machine := x.ID.Machine()
 		isNeighbour := func(n Node) bool { return n.Health != nil && n.ID.Machine() == machine }
@@ -102,24 +102,25 @@ func (e *Explanation) suggestWaiting(silent []Node) (dead []Node) {
 			e.add("", fmt.Sprintf("%s runs with TLS, and paxosctl has none: pass --tls-ca; if the other nodes run "+
 				"without TLS, restart %s without --tls-cert, --tls-key and --tls-ca",
 				x.ID, cmp.Or(machine, string(x.ID))))
-		case strings.Contains(x.Why, opensDisk):
+		case strings.Contains(x.Why, openingDiskSuffix):
 			e.add("", fmt.Sprintf("%s returns by itself; if it does not, make room on the disk of %s", x.ID, machine))
 		case machine != "" && slices.ContainsFunc(slices.Concat(e.Proposers, e.Acceptors, e.Learners, e.Clients),
 			isNeighbour):
 			e.add("", fmt.Sprintf("%s runs, but %s does not answer here: read the log of %s, and check that %s can be "+
 				"reached", machine, x.ID, machine, x.Address))
 		default:
-			dead = append(dead, x)
+			down = append(down, x)
 		}
 	}
-	return dead
+	return down
 }
 
 func (n NodeStatus) isIsolated() bool {
 	return n.Health != nil && strings.Contains(n.Health.Why, paxos.IsIsolated)
 }
 
-// mayBeIsolated reports whether a node answers gossip, but not us. Its health may be too large for the network.
+// mayBeIsolated reports whether a node answers gossip, but not our request. The network may drop packets as large as
+// its health report.
 func (x Node) mayBeIsolated() bool {
 	return x.Gossip == "alive" && x.State == "" && x.hasTimedOut()
 }
