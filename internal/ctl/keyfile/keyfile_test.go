@@ -173,6 +173,13 @@ var faults = []struct {
 		`line 2: the encoding "hex" is not json, base64`},
 	{"no base64", "", "key,value,encoding\na,1,base64\n", "line 2: the encoding is base64: invalid base64"},
 	{"Latin-1", "", "key,value\na,ma\xe7\xe3\n", "line 2: cell 2 is not valid UTF-8"},
+	{"Latin-1 after a byte order mark", "", "\ufeffkey,value\na,ma\xe7\xe3\n", "line 2: cell 2 is not valid UTF-8"},
+	{"UTF-16 without a mark, little endian", "", "k\x00e\x00y\x00", "UTF-16 without a byte order mark"},
+	{"UTF-16 without a mark, big endian", JSONLines, "\x00{\x00}", "UTF-16 without a byte order mark"},
+	{"UTF-32", "", "\xff\xfe\x00\x00k\x00\x00\x00", "UTF-32"},
+	{"CR", "", "key,value\ra,1\r", "line 1: the line ends with a carriage return"},
+	{"CR CR LF", CSV, "key,value\r\r\na,1\r\r\n", "line 1: the line ends with a carriage return"},
+	{"CR in JSON Lines", "", `{"key":"a","value":"1"}` + "\r" + `{"key":"b","value":"2"}`, "a carriage return"},
 	{"a code fence", "", "```csv\nkey,value\na,1\n```\n", "line 4: the row ends before its value"},
 	{"an empty file as CSV", CSV, "", "the file is empty"},
 	{"a spreadsheet", "", "PK\x03\x04\x14\x00", "it is a ZIP archive"},
@@ -190,7 +197,7 @@ var faults = []struct {
 	{"etcd's keys without values", "", `{"header":{"revision":5},"kvs":[{"key":"YQ==","create_revision":2}],"count":1}`,
 		"line 1: no key has a value"},
 	{"half a character of UTF-16", "",
-		"{\x00\"\x00k\x00e\x00y\x00\"\x00:\x00\"\x00\x00\xd8\"\x00,\x00" +
+		"\xff\xfe{\x00\"\x00k\x00e\x00y\x00\"\x00:\x00\"\x00\x00\xd8\"\x00,\x00" +
 			"\"\x00v\x00a\x00l\x00u\x00e\x00\"\x00:\x00\"\x00\"\x00}\x00",
 		"line 1: the UTF-16 text has an invalid character"},
 }

@@ -13,7 +13,7 @@ import (
 // Reader reads a file of keys.
 type Reader struct {
 	format  Format
-	wide    bool
+	isUTF16 bool
 	others  []string
 	entries interface{ next() (Entry, error) }
 	guessed bool // nobody has named the format
@@ -25,11 +25,11 @@ type Reader struct {
 // what is wrong with the file.
 func NewReader(in io.Reader, format Format) (*Reader, error) {
 	r := &Reader{format: format, guessed: format == ""}
-	body, wide, err := text(in)
+	body, isUTF16, err := decodeText(in)
 	if err != nil {
 		return nil, err
 	}
-	r.wide = wide
+	r.isUTF16 = isUTF16
 	if r.format == "" {
 		r.format = formatOf(body)
 	}
@@ -61,8 +61,8 @@ func (r *Reader) Next() (Entry, error) {
 		return Entry{}, err
 	case e.Key == "":
 		return Entry{}, fault(e.Line, "delete the line, or give it a key", "the key is empty")
-	case r.wide && strings.Contains(e.Key+e.Value, "\ufffd"):
-		// The decoder puts this character where it can read nothing.
+	case r.isUTF16 && strings.Contains(e.Key+e.Value, "\ufffd"):
+		// The decoder replaces invalid UTF-16 with this character.
 		return Entry{}, fault(e.Line, "save the file as UTF-8", "the UTF-16 text has an invalid character")
 	}
 	if r.guessed && !e.IsName {

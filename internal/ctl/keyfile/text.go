@@ -5,15 +5,14 @@ import (
 	"bytes"
 	"io"
 
-	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
 
-// peeked is how much of a file is looked at to find out what it is.
+// peeked is how many bytes at the start of a file are used to recognise its format.
 const peeked = 64 << 10
 
-// notText are the beginnings of files that only their programs can read.
+// notText lists the first bytes of binary formats, each with the error that names it.
 var notText = []struct{ begin, detail, hint string }{
 	{"PK\x03\x04", "it is a ZIP archive, as spreadsheets save them",
 		"save the sheet as CSV (UTF-8), or unpack the archive"},
@@ -30,9 +29,9 @@ const (
 	boltMagicAt = 16
 )
 
-// text gives a file as UTF-8 without a byte order mark, whose lines end with a line feed.
-// Wide says that it was UTF-16.
-func text(in io.Reader) (r *bufio.Reader, wide bool, err error) {
+// decodeText returns a file's text as UTF-8 without a byte order mark. It decodes UTF-16 if the file has such a mark,
+// and refuses files that are not text.
+func decodeText(in io.Reader) (r *bufio.Reader, isUTF16 bool, err error) {
 	r = bufio.NewReaderSize(in, peeked)
 	head, err := r.Peek(peeked)
 	if err != nil && len(head) == 0 && err != io.EOF {
@@ -51,45 +50,22 @@ func text(in io.Reader) (r *bufio.Reader, wide bool, err error) {
 		return nil, false, fault(0, "name the file itself: a snapshot cannot be read from a pipe",
 			"it is an etcd snapshot or another bbolt database")
 	}
-	if wideText := utf16Of(head); wideText != nil {
-		r, wide = bufio.NewReaderSize(transform.NewReader(r, wideText.NewDecoder()), peeked), true
-		head, _ = r.Peek(peeked)
-	}
-	if mark := []byte("\ufeff"); bytes.HasPrefix(head, mark) {
-		_, _ = r.Discard(len(mark))
-	}
-	// Old systems end lines with a carriage return alone.
-	if end := bytes.IndexAny(head, "\r\n"); end >= 0 && end < len(head)-1 && head[end] == '\r' && head[end+1] != '\n' {
-		r = bufio.NewReaderSize(oldLines{r}, peeked)
-	}
-	return r, wide, nil
+	isUTF16 = bytes.HasPrefix(head, []byte("\xff\xfe")) || bytes.HasPrefix(head, []byte("\xfe\xff"))
+	// With Nop, invalid UTF-8 reaches the parsers, which refuse it. A UTF-8 decoder would replace it silently.
+	r = bufio.NewReaderSize(transform.NewReader(r, unicode.BOMOverride(transform.Nop)), peeked)
+	head, _ = r.Peek(peeked) // a later read returns the error again
+	return r, isUTF16, checkText(head)
 }
 
-// utf16Of gives the encoding of a text that is UTF-16, with a byte order mark or without, else nil.
-func utf16Of(head []byte) encoding.Encoding {
-	if len(head) < 2 {
-		return nil
+// checkText refuses the encodings and line ends that the parsers would misread. head is the start of the decoded text.
+func checkText(head []byte) error {
+	if bytes.IndexByte(head[:min(len(head), 2)], 0) >= 0 {
+		return fault(0, "save the file as UTF-8",
+			"it has a NUL byte at its start: it is UTF-16 without a byte order mark, UTF-32, or not text")
 	}
-	// A file begins with a letter, a quotation mark, a brace or a blank.
-	switch {
-	case head[0] == 0xff && head[1] == 0xfe, head[0] != 0 && head[1] == 0:
-		return unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)
-	case head[0] == 0xfe && head[1] == 0xff, head[0] == 0 && head[1] != 0:
-		return unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)
+	if end := bytes.IndexAny(head, "\r\n"); end >= 0 && end < len(head)-1 && head[end] == '\r' && head[end+1] != '\n' {
+		return fault(1, `save it with LF or CR LF line ends, or run: tr '\r' '\n' <FILE | paxosctl import -`,
+			"the line ends with a carriage return that no line feed follows")
 	}
 	return nil
-}
-
-// oldLines turns carriage returns into line feeds.
-type oldLines struct{ in io.Reader }
-
-// Read implements io.Reader.
-func (o oldLines) Read(b []byte) (int, error) {
-	n, err := o.in.Read(b)
-	for i := range b[:n] {
-		if b[i] == '\r' {
-			b[i] = '\n'
-		}
-	}
-	return n, err
 }
