@@ -22,12 +22,12 @@ func OptionalCell(text string) string {
 	return Cell(text)
 }
 
-func Bytes[N ~uint64](bytes N) string { return size(uint64(bytes)) }
-
-func size(bytes uint64) string {
+// Bytes formats a size with three significant digits and a decimal unit: "74 bytes", "10.9 GB".
+func Bytes[N ~uint64](bytes N) string {
 	n, units := float64(bytes), []string{"bytes", "kB", "MB", "GB", "TB"}
-	for len(units) > 1 && n >= 1000 {
-		n, units = n/1000, units[1:]
+	// From 999.5 on, %.3g would print 1e+03, so that counts as 1 of the next unit.
+	for len(units) > 1 && n >= 999.5 {
+		n, units = max(n/1000, 1), units[1:]
 	}
 	if units[0] == "bytes" {
 		return fmt.Sprintf("%d bytes", bytes)

@@ -9,3 +9,13 @@ func TestACellSpoilsNoTable(t *testing.T) {
 		}
 	}
 }
+
+func TestBytesRoundsUpToTheNextUnit(t *testing.T) {
+	for bytes, want := range map[uint64]string{
+		999: "999 bytes", 1000: "1 kB", 999_499: "999 kB", 999_500: "1 MB", 999_999_999: "1 GB", 10.9e9: "10.9 GB",
+	} {
+		if got := Bytes(bytes); got != want {
+			t.Errorf("Bytes(%d) = %q, want %q", bytes, got, want)
+		}
+	}
+}
