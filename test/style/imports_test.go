@@ -123,6 +123,7 @@ var pureLibraries = map[string][]string{"github.com/tidwall/btree": {"kv", "inte
 var owners = map[string][]string{
 	"github.com/hashicorp/memberlist": {"gossip"},
 	"github.com/hashicorp/consul/":    {"internal/frontend/consul", "test/foreign"},
+	"github.com/HdrHistogram/":        {"internal/base/quantile"},
 	"github.com/hashicorp/go-bexpr":   {"internal/frontend/consul"},
 	"github.com/miekg/dns": {"internal/frontend/dns", "test/foreign", "test/support/testcluster",
 		"test/cluster", "test/support/greedy",

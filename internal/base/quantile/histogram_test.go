@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestAQuantileIsThatOfTheSortedTimes(t *testing.T) {
+func TestQuantileMatchesTheSortedTimes(t *testing.T) {
 	for seed := range uint64(20) {
 		dice := rand.New(rand.NewPCG(seed, 1))
 		var h, other Histogram
@@ -24,9 +24,11 @@ func TestAQuantileIsThatOfTheSortedTimes(t *testing.T) {
 			}
 		}
 		h.Merge(&other)
+		h.Merge(&Histogram{})
 		slices.Sort(all)
-		if h.n != uint64(len(all)) || h.Max() != all[len(all)-1] {
-			t.Fatalf("seed %d: %d times up to %v, not %d up to %v", seed, h.n, h.Max(), len(all), all[len(all)-1])
+		if h.counts.TotalCount() != int64(len(all)) || h.Max() != all[len(all)-1] {
+			t.Fatalf("seed %d: %d times up to %v, not %d up to %v",
+				seed, h.counts.TotalCount(), h.Max(), len(all), all[len(all)-1])
 		}
 		for _, q := range []float64{0.001, 0.5, 0.9, 0.99, 0.999, 1} {
 			want := all[max(int(math.Ceil(q*float64(len(all)))), 1)-1]
@@ -38,25 +40,14 @@ func TestAQuantileIsThatOfTheSortedTimes(t *testing.T) {
 	}
 }
 
-func TestEveryBucketBeginsWhereTheLastOneEnds(t *testing.T) {
-	for i := range buckets - 1 {
-		if bucket(top(i)) != i || bucket(top(i)+1) != i+1 {
-			t.Fatalf("bucket %d ends at %d, which is in %d; the next is in %d", i, top(i), bucket(top(i)), bucket(top(i)+1))
-		}
-	}
-	if top(buckets-1) != largest || bucket(largest) != buckets-1 {
-		t.Errorf("the last bucket ends at %d, not at %d", top(buckets-1), largest)
-	}
-}
-
 func TestTimesOutOfRangeAreCountedAtTheEnds(t *testing.T) {
 	var h Histogram
 	h.Add(-time.Second)
 	h.Add(1000 * time.Hour)
-	if h.n != 2 || h.Quantile(0.5) != 0 || h.Quantile(1) < largest {
-		t.Errorf("%d times, %v to %v", h.n, h.Quantile(0.5), h.Quantile(1))
+	if h.counts.TotalCount() != 2 || h.Quantile(0.5) != 0 || h.Quantile(1) < largest {
+		t.Errorf("%d times, %v to %v", h.counts.TotalCount(), h.Quantile(0.5), h.Quantile(1))
 	}
 	if (&Histogram{}).Quantile(0.5) != 0 {
-		t.Error("a quantile of nothing is something")
+		t.Error("an empty histogram has a quantile that is not 0")
 	}
 }
