@@ -137,6 +137,7 @@ var owners = map[string][]string{
 		"internal/frontend/rest/reads", "internal/frontend/rest/writes", "internal/service", "replica"},
 	"github.com/prometheus/":     {"internal/base/metrics", "test/manifests"},
 	"github.com/spf13/cobra":     append([]string{"internal/service", "cmd/paxosctl", "packaging"}, commandLine...),
+	"github.com/cheggaaa/":       {"internal/ctl/cli"},
 	"github.com/tidwall/btree":   {"kv", "internal/base/trees"},
 	"github.com/hanwen/go-fuse/": {"test/chaos/lossfs"},
 	"filippo.io/age": {"internal/disk/backups", "internal/disk/archive", "internal/ctl/backup",

@@ -1,88 +1,36 @@
 package cli
 
 import (
-	"fmt"
-	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
+
+	"github.com/cheggaaa/pb/v3"
 )
 
-// Progress shows how many keys are done: as a bar on a terminal, and otherwise as a line now and then.
-type Progress struct {
-	End func() // clears the bar; it may be called again
+// Progress shows how many keys are done. Any goroutine may call Add. Finish clears the bar, and may be called again.
+type Progress = pb.ProgressBar
 
-	verb  string
-	total int
-	done  atomic.Int64
-	begun time.Time
-
-	lines *Printer // nil unless progress is shown as lines
-	mu    sync.Mutex
-	told  time.Time
-}
+// progressLine is the template of a line such as
+//
+//	[=====>         ]  40%  400 of 1000 keys written  125/s  4s left
+const progressLine = `{{bar . "[" "=" ">" " " "]"}} {{percent . "%3.0f%%"}}  {{counters . "%s of %s"}} keys ` +
+	`{{string . "verb"}}  {{speed . "%s/s" "?/s"}}  {{rtime . "%s" "%s" "?"}} left`
 
 const (
-	progressEvery     = 200 * time.Millisecond
-	progressLineEvery = 5 * time.Second
-	progressBar       = 24 // columns
+	progressColumns      = 79
+	progressLineInterval = 5 * time.Second // without a terminal
 )
 
-// StartProgress starts to show the progress of total keys, unless the output is JSON. verb says what is done to them.
+// StartProgress shows how many of total keys are done: as a bar on a terminal, otherwise as a line now and then, and
+// not at all if the output is JSON. verb says what is done to the keys. The caller must call Finish.
 func (pr *Printer) StartProgress(verb string, total int) *Progress {
-	p := &Progress{verb: verb, total: total, begun: time.Now(), told: time.Now(), End: func() {}}
-	if pr.Format == "json" {
-		return p
-	} else if !IsTerminal(pr.Err) {
-		p.lines = pr
-		return p
+	bar := pb.New(total).SetWriter(pr.Err).SetWidth(progressColumns).Set("verb", verb)
+	switch {
+	case pr.Format == "json":
+		return bar
+	case IsTerminal(pr.Err):
+		bar.SetTemplate(progressLine).Set(pb.CleanOnFinish, true)
+	default: // no final line, so that a short run prints nothing
+		bar.SetTemplate("{{if not .IsFinished}}" + progressLine + "\n{{end}}").SetRefreshRate(progressLineInterval)
 	}
-	over, cleared := make(chan struct{}), make(chan struct{})
-	p.End = sync.OnceFunc(func() { close(over); <-cleared })
-	go func() {
-		defer close(cleared)
-		ticker := time.NewTicker(progressEvery)
-		defer ticker.Stop()
-		for {
-			select {
-			case <-over:
-				fmt.Fprint(pr.Err, "\r\x1b[K")
-				return
-			case <-ticker.C:
-				fmt.Fprint(pr.Err, "\r\x1b[K"+p.line(time.Since(p.begun)))
-			}
-		}
-	}()
-	return p
-}
-
-// Add counts keys that are done. Any goroutine may call it.
-func (p *Progress) Add(keys int) {
-	if p.done.Add(int64(keys)); p.lines == nil {
-		return
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if time.Since(p.told) >= progressLineEvery {
-		p.told = time.Now()
-		fmt.Fprintln(p.lines.Err, p.line(time.Since(p.begun)))
-	}
-}
-
-func (p *Progress) line(passed time.Duration) string {
-	done := int(p.done.Load())
-	part := 1.0
-	if p.total > 0 {
-		part = min(float64(done)/float64(p.total), 1)
-	}
-	filled := int(part * progressBar)
-	rate := float64(done) / passed.Seconds()
-	text := fmt.Sprintf("[%s%s] %3.0f%%  %d of %d keys %s  %.0f/s",
-		strings.Repeat("=", filled), strings.Repeat(" ", progressBar-filled),
-		100*part, done, p.total, p.verb, rate)
-	if done > 0 && done < p.total {
-		left := time.Duration(float64(p.total-done) / rate * float64(time.Second))
-		text += fmt.Sprintf("  %v left", max(left, time.Second).Round(time.Second))
-	}
-	return text
+	return bar.Start()
 }

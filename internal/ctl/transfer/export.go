@@ -252,7 +252,7 @@ func (f *exportCmd) write(ctx context.Context, p *cli.Cluster, r *exportResult, 
 				printer.Format = "json"
 			}
 			shown = printer.StartProgress("read", int(k.Count))
-			defer shown.End()
+			defer shown.Finish()
 		}
 		// There may be millions of reserved keys, so skip their values.
 		if named && slices.ContainsFunc(k.Keys, func(k client.KV) bool { return !f.leavesOut(k.Key) }) {

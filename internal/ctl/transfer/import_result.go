@@ -61,7 +61,7 @@ type comparison struct{ missing, changed, equal atomic.Int64 }
 
 func (w *importWriter) compare(ctx context.Context) error {
 	shown := w.StartProgress("compared", w.plan.keys)
-	defer shown.End()
+	defer shown.Finish()
 	var all comparison
 	g, soon := errgroup.WithContext(ctx)
 	g.SetLimit(maxInflight)
@@ -77,7 +77,7 @@ func (w *importWriter) compare(ctx context.Context) error {
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	shown.End()
+	shown.Finish()
 	r := dryRunResult{w.plan.format, w.plan.keys, int(all.missing.Load()), int(all.changed.Load()),
 		int(all.equal.Load())}
 	return w.Print(r, func(row func(...any)) {

@@ -49,7 +49,7 @@ func (w *importWriter) run(ctx context.Context) error {
 		return err
 	}
 	shown := w.StartProgress("written", w.plan.keys)
-	defer shown.End()
+	defer shown.Finish()
 	g, soon := errgroup.WithContext(ctx)
 	g.SetLimit(maxInflight)
 	place, subjects := 0, false // subjects: keys that may have annotations are in flight
@@ -93,7 +93,7 @@ func (w *importWriter) run(ctx context.Context) error {
 	}
 	if err := w.mark(ctx, "end"); err != nil {
 		// The import is done. If the mark was applied, to repeat the import would write every key again.
-		shown.End()
+		shown.Finish()
 		w.Tell("all keys are written, and there is nothing to repeat. "+
 			"The cluster may not have recorded that the import ended (%s): "+
 			"to write the same keys again within %d hours, use --anew", cli.Sentence(err), hoursRemembered)

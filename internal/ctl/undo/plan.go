@@ -82,7 +82,7 @@ func (u *run) compare(ctx context.Context, keys int) (*plan, error) {
 	}
 	p := &planner{run: u, leases: map[kv.LeaseID]bool{}, annotations: map[string]client.KV{},
 		progress: u.StartProgress("compared", keys)}
-	defer p.progress.End()
+	defer p.progress.Finish()
 	p.seenAt = kv.Revision(leases.Revision)
 	for _, id := range leases.Leases {
 		p.leases[id] = true

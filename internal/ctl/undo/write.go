@@ -57,11 +57,11 @@ func (w *writer) writeAll(ctx context.Context, p *plan) error {
 	}
 	slices.SortStableFunc(items, func(a, b *item) int { return cmp.Compare(a.create, b.create) })
 	progress := w.StartProgress("written", len(items))
-	defer progress.End()
+	defer progress.Finish()
 	for rest := items; len(rest) > 0; {
 		list := w.nextList(rest)
 		if err := w.writeList(ctx, list); err != nil {
-			progress.End()
+			progress.Finish()
 			return w.stopped(ctx, items, err)
 		}
 		progress.Add(len(list))
