@@ -126,6 +126,21 @@ func (s Span) pieces(flat bool, room *spanPieces) []Span {
 	return append(list, s)
 }
 
+// Split divides a span at the edges of the hidden keys, so that a Flat transaction shows all keys of each part.
+func (s Span) Split() (parts []Span) {
+	for i := range reservedAreas {
+		for _, edge := range [...]string{reservedAreas[i].hidden.Key, reservedAreas[i].hidden.End} {
+			if edge > s.Key && s.has(edge) {
+				parts, s.Key = append(parts, Span{s.Key, edge}), edge
+			}
+		}
+	}
+	return append(parts, s)
+}
+
+// MostParts is the most spans that Split returns.
+const MostParts = 2*len(reservedAreas) + 1
+
 // Flat is a transaction of a front end with a flat space of names. Its keys and spans are those of FlatKey and
 // FlatSpan, or of an Annotation. A span leaves out hidden keys, unless it begins with one. Its ranges may have a Sort
 // and a Filter, and it may read MaxFlatResult.

@@ -138,7 +138,6 @@ func TestDeferringLoadsNothingUntilLoad(t *testing.T) {
 		"gap":       {0, func(v kv.UserView) any { return all(v.ReadableEvents(1, kv.EventPage{}, 100)) }},
 		"queue":     {3, func(v kv.UserView) any { return all(v.Queue(kv.Locks, "l")) }},
 		"place":     {2, func(v kv.UserView) any { return all(v.Place(kv.Locks, "l", token)) }},
-		"values":    {1, func(v kv.UserView) any { return all(v.Values(0, 0, 10)) }},
 	} {
 		var loads kv.Loads
 		got := c.read(d.user().Deferring(&loads))

@@ -80,16 +80,6 @@ func (u UserView) Events(from Revision, s Span, limit, bytes int, prev bool) ([]
 	return u.SpanEvents(from, s, EventPage{Limit: limit, Bytes: bytes, Prev: prev})
 }
 
-// Values is like View.Values, and also returns the number of all values.
-func (u UserView) Values(slot paxos.Slot, position uint32, limit int) (page []Value, more bool, count int,
-	fail *Failure) {
-	if fail := u.caller.may(MayRead, ValueSpan()); fail != nil {
-		return nil, false, 0, fail
-	}
-	page, more = u.view.readValues(slot, position, limit, u.later)
-	return page, more, u.view.Count(), nil
-}
-
 // Lease is like View.Lease. It omits all keys unless the user may read every one of them.
 func (u UserView) Lease(id LeaseID) (info LeaseInfo, ok bool) {
 	info, ok = u.view.Lease(id)

@@ -46,34 +46,33 @@ func isValue(key string) bool {
 
 // Values returns at most limit values in log order, from a slot and position on, and reports whether more follow.
 func (v *View) Values(slot paxos.Slot, position uint32, limit int) (page []Value, more bool) {
-	return v.readValues(slot, position, limit, nil)
-}
-
-func (v *View) readValues(slot paxos.Slot, position uint32, limit int, later *Loads) (page []Value, more bool) {
-	var changes []*change
-	span := Span{valueKey(slot, position), Prefix(valuePrefix).End}
-	v.each(span, func(c *change) bool {
+	v.each(ValuesFrom(slot, position), func(c *change) bool {
 		if !isValue(c.key()) {
 			return true
 		}
-		if len(page) >= limit {
-			more = true
-			return false
+		if more = len(page) >= limit; !more {
+			value, _ := ValueOf(c.keyValue())
+			page = append(page, value)
 		}
-		page, changes = append(page, bareValue(c)), append(changes, c)
-		return true
+		return !more
 	})
-	for i, c := range changes {
-		later.set(&page[i].Value, c)
-	}
 	return page, more
 }
 
-func bareValue(c *change) Value {
-	at := c.key()[len(valuePrefix):]
+// ValuesFrom returns the span of the log of values from a position on.
+func ValuesFrom(slot paxos.Slot, position uint32) Span {
+	return Span{valueKey(slot, position), ValueSpan().End}
+}
+
+// ValueOf returns the value of the log that a key holds, if it holds one.
+func ValueOf(k KeyValue) (_ Value, ok bool) {
+	if !isValue(k.Key) {
+		return Value{}, false
+	}
+	at := k.Key[len(valuePrefix):]
 	slot, _ := strconv.ParseUint(at[:20], 10, 64)
 	position, _ := strconv.ParseUint(at[21:], 10, 32)
-	return Value{Slot: paxos.Slot(slot), Position: uint32(position)}
+	return Value{Slot: paxos.Slot(slot), Position: uint32(position), Value: k.Value}, true
 }
 
 // Count returns the number of values in the log of values.

@@ -180,8 +180,8 @@ func TestAValueIsSentOnceUnderItsKey(t *testing.T) {
 	}
 	if view, err := r.Applied(t.Context(), store.Caller{}); err != nil {
 		t.Error(err)
-	} else if _, _, count, _ := view.Values(0, 0, 1); count != 1 {
-		t.Errorf("there are %d values", count)
+	} else if got, _ := view.Range(kv.Range{Span: kv.ValueSpan()}); got.Count != 1 {
+		t.Errorf("there are %d values", got.Count)
 	}
 	if _, err := s.Send(t.Context(), store.Call{Key: "k"}, "other", false); code(err) != serve.KeyReused {
 		t.Errorf("another value under the same key gave %v", err)
