@@ -60,8 +60,8 @@ part_full() {
 
 part searches 1800
 part_searches() {
-  builds ./cmd/sim
-  building step go build -o "$tmp/" ./cmd/sim
+  builds ./test/cmd/sim
+  building step go build -o "$tmp/" ./test/cmd/sim
   step "$tmp/sim" -seeds 1200 # every mutant that the simulator finds, it finds within these
 }
 
@@ -111,7 +111,7 @@ part_scripts() {
   added_tests $full '' ./test/scripts
 }
 
-part etcd 550 test/etcd kv internal/{rsm,base/trees,disk/packs,disk/snapshot} go.mod
+part etcd 550 test/etcd internal/{kv,rsm,base/trees,disk/packs,disk/snapshot} go.mod
 part_etcd() {
   lint_new test/etcd test/etcd $full
   compile -C test/etcd ./...
@@ -139,12 +139,12 @@ part_packaging() {
   tests -C packaging .
 }
 
-part bench 450 bench docs/design/performance.md docs/figures/bench go.mod
+part bench 450 test/bench docs/design/performance.md docs/figures/bench go.mod
 part_bench() {
   local own='./load ./peers/members ./report ./run ./system ./wire' # the others need the peers' libraries
-  lint_new bench bench $full
-  compile -C bench $own
-  tests -C bench $own
+  lint_new test/bench test/bench $full
+  compile -C test/bench $own
+  tests -C test/bench $own
 }
 
 part sqlite 150 examples/sqlite replica internal/rsm go.mod

@@ -58,26 +58,26 @@ part_scripts() {
 
 part searches
 part_searches() {
-  builds ./cmd/{sim,crash,model}
-  step go run ./cmd/sim -seed "$((PAXOS_SEED % 1000000000 + 1))" -seeds 5000 $(figures -last simulation-short)
-  step go run ./cmd/crash
-  step go run ./cmd/model -short -least 5000000
-  step go run ./cmd/model -members -short
+  builds ./test/cmd/{sim,crash,model}
+  step go run ./test/cmd/sim -seed "$((PAXOS_SEED % 1000000000 + 1))" -seeds 5000 $(figures -last simulation-short)
+  step go run ./test/cmd/crash
+  step go run ./test/cmd/model -short -least 5000000
+  step go run ./test/cmd/model -members -short
 }
 
 # Left out are packages in which one goroutine does all the work, and tests whose point is a size. Of the whole clusters
 # it takes those of CI, and a tenth of the others, which the seed draws.
 part race
 part_race() {
-  local single='\./(paxos|acceptor|proposer|learner|kv|audit|model.*|sim|cmd/sim|test/(crash|mutants))' drawn=''
+  local single='\./(paxos|acceptor|proposer|learner|internal/(kv|audit|sim)|test/(model.*|cmd/sim|crash|mutants))' drawn=''
   local large='CrashDuringRecovery|Survives?Simulation|LargeValuesComeInPages|FitIntoEveryMessage|OverTheLimit|'
   large+='TheLargestValueIsLearned|TenThousand|ALearnerLimitsWrongPasswords|NeverRead|MakeRoomForMore'
   prepare_race
   tests -race -cpu 1 -tags $full -skip "$large" $(packages -v -e "$single" -e "$apart" -e '\./test/cluster' \
     -e "$real" -e "$readers")
   tests -race -tags $release -run 'LittleHappens|AMemoGives|ATableGives|EveryCrashStateIsRecovered|ViewIsReadable|'\
-'RestoreFromOneView|IdempotencyKeysAreIsolated|EveryTime' ./sim ./model ./test/crash ./kv
-  tests -C bench -race -cpu 1 ./load
+'RestoreFromOneView|IdempotencyKeysAreIsolated|EveryTime' ./internal/sim ./test/model ./test/crash ./internal/kv
+  tests -C test/bench -race -cpu 1 ./load
   [[ $noting ]] || drawn=$(grep -h -o -P '^func \KTest\w+' $(test_files -tags $full ./test/cluster) |
     awk -v first=$((PAXOS_SEED % 10)) 'NR % 10 == first { printf "|^%s$", $0 }')
   tests -race -cpu 1 -tags $full -run "$race_clusters$drawn" ./test/cluster
@@ -102,8 +102,8 @@ part bench
 part_bench() {
   reads docs/design/performance.md docs/figures/bench
   builds ./cmd/paxosctl
-  lint_new bench bench $full
-  tests -C bench ./...
+  lint_new test/bench test/bench $full
+  tests -C test/bench ./...
 }
 
 part lint-gate
@@ -218,8 +218,8 @@ part_foreign() {
 further mutants
 part_mutants() {
   reads '*.go' '*/testdata/*' test/mutants go.mod go.sum # a mutant may name a test of any package
-  [[ ! $list ]] || { [[ $noting ]] || go run ./cmd/mutants -list; return; }
-  go run ./cmd/mutants -seeds 1200 -for 20m $(figures -sums mutants)
+  [[ ! $list ]] || { [[ $noting ]] || go run ./test/cmd/mutants -list; return; }
+  go run ./test/cmd/mutants -seeds 1200 -for 20m $(figures -sums mutants)
 }
 
 further fuzz

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"unicode/utf8"
 
-	"paxos/client/wire"
 	"paxos/internal/base/codec"
-	"paxos/kv"
+	"paxos/internal/kv"
+	"paxos/internal/wire"
 	"paxos/paxos"
 )
 

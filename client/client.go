@@ -14,9 +14,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"paxos/client/wire"
 	"paxos/internal/base/network"
 	"paxos/internal/http/calls"
+	"paxos/internal/wire"
 	"paxos/paxos"
 )
 

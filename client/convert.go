@@ -3,7 +3,7 @@ package client
 import (
 	"unicode/utf8"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

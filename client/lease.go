@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"paxos/internal/base/sleep"
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // Grant creates a lease. The lease expires no sooner than ttl after the grant or the last

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"paxos/internal/base/sleep"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

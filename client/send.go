@@ -10,7 +10,7 @@ import (
 	"net/url"
 	"unicode/utf8"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

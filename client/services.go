@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

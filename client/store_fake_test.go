@@ -13,7 +13,7 @@ import (
 	"sync"
 
 	"paxos/client"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

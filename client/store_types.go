@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

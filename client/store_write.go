@@ -11,7 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

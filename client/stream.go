@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"paxos/client/wire"
 	"paxos/internal/http/calls"
+	"paxos/internal/wire"
 )
 
 const (

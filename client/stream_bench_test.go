@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/client/wire"
 	"paxos/internal/base/raced"
+	"paxos/internal/wire"
 )
 
 // instant returns a Client of a service that answers all waiting commands in one write and

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/client/wire"
-	"paxos/kv"
+	"paxos/internal/kv"
+	"paxos/internal/wire"
 	"paxos/paxos"
 )
 

@@ -15,7 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"paxos/client"
-	"paxos/client/wire"
+	"paxos/internal/wire"
 	"paxos/test/support/ports"
 )
 

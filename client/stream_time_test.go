@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/client/wire"
+	"paxos/internal/wire"
 )
 
 // piped is a transport to one fake service. It passes each Upgrade to serve as a pipe, and answers

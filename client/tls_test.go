@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/client/wire"
 	"paxos/internal/security/certs"
+	"paxos/internal/wire"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )

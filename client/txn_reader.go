@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

@@ -6,7 +6,7 @@
 // lists the proposer's parts, and each other file has one extension: a type that decides, and the handlers that ask it.
 //
 // It is a deterministic state machine without a clock, network or disk. It need not store its
-// ballots, because each carries a start id that is new at every start. Package client/session sends
+// ballots, because each carries a start id that is new at every start. Package internal/session sends
 // it commands, package acceptor votes on them, and package learner reports their outcomes.
 package proposer
 

@@ -25,14 +25,14 @@ esac
 # What is counted: the package, its benchmark, and what one of its laps is.
 paths=(
   "./internal/frontend/rest BenchmarkHot/put all nodes of a small cluster: a put over REST"
-  "./client/session BenchmarkCommand/users=512 a client service's session: a command of 512 that wait"
+  "./internal/session BenchmarkCommand/users=512 a client service's session: a command of 512 that wait"
   "./proposer BenchmarkASlot a proposer: a slot of 64 commands"
   "./acceptor BenchmarkASlot an acceptor: a slot of 64 commands"
   "./learner BenchmarkASlot a learner: a slot of 64 commands, without applying them"
-  "./kv BenchmarkApplyOfAPut/keys=200000 the store: a put among 200,000 keys"
+  "./internal/kv BenchmarkApplyOfAPut/keys=200000 the store: a put among 200,000 keys"
 )
 
-[[ -z $last ]] || commit=$(go run ./cmd/figures commit)
+[[ -z $last ]] || commit=$(go run ./test/cmd/figures commit)
 begun=$SECONDS counts=()
 for path in "${paths[@]}"; do
   read -r package benchmark what <<<"$path"
@@ -45,5 +45,5 @@ for path in "${paths[@]}"; do
   counts+=("$what: allocations=$allocations" "$what: bytes=$bytes")
 done
 if [[ -n $last ]]; then
-  go run ./cmd/figures add -last -test allocations -sums "$last" -commit "$commit" -command "scripts/allocations.sh" -seconds "$((SECONDS - begun))" "${counts[@]}"
+  go run ./test/cmd/figures add -last -test allocations -sums "$last" -commit "$commit" -command "scripts/allocations.sh" -seconds "$((SECONDS - begun))" "${counts[@]}"
 fi

@@ -59,7 +59,7 @@ over() {
 }
 
 # Of the tree that is fuzzed, and not of the one that is there when it is over.
-[[ -z $sums ]] || commit=$(go run ./cmd/figures commit)
+[[ -z $sums ]] || commit=$(go run ./test/cmd/figures commit)
 begun=$SECONDS total=0 counts=() failed=()
 while read -r package target <&3; do
   echo "== $package $target"
@@ -87,5 +87,5 @@ if ((${#failed[@]} > 0)); then
   exit 1
 fi
 if [[ -n $sums ]]; then
-  go run ./cmd/figures add -test fuzzing -sums "$sums" -commit "$commit" -command "scripts/fuzz.sh $time" -seconds "$seconds" "executions=$total" "${counts[@]}"
+  go run ./test/cmd/figures add -test fuzzing -sums "$sums" -commit "$commit" -command "scripts/fuzz.sh $time" -seconds "$seconds" "executions=$total" "${counts[@]}"
 fi

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"paxos/audit"
 	"paxos/client"
+	"paxos/internal/audit"
 	"paxos/internal/ctl/inspect"
 	"paxos/paxos"
 	"paxos/test/support/ports"

@@ -12,7 +12,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/ctl/transfer"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )

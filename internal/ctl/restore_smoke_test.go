@@ -23,7 +23,7 @@ import (
 	"paxos/internal/cluster/local"
 	backupcmd "paxos/internal/ctl/backup"
 	"paxos/internal/disk/snapshot"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )

@@ -7,20 +7,19 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"paxos/internal/cluster/diagnose"
-	"paxos/internal/cluster/local"
-	"paxos/internal/node/httpbase"
-	"paxos/internal/store/storehttp"
-
 	"github.com/gin-gonic/gin"
 
 	"paxos/acceptor"
 	"paxos/client"
+	"paxos/internal/cluster/diagnose"
+	"paxos/internal/cluster/local"
+	"paxos/internal/kv"
+	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/page/observe"
 	"paxos/internal/store"
+	"paxos/internal/store/storehttp"
 	"paxos/internal/store/storeio"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"paxos/internal/cluster/local"
+	"paxos/internal/kv"
 	"paxos/internal/page/observe"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

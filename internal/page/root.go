@@ -3,10 +3,10 @@ package page
 import (
 	"github.com/gin-gonic/gin"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/storeio"
-	"paxos/kv"
 )
 
 // authorizationKey names, in a gin.Context, the header with which a scene or a fault acts for its caller.

@@ -6,9 +6,9 @@ import (
 
 	"paxos/internal/base/sleep"
 	"paxos/internal/base/tuning"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

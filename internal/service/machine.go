@@ -10,8 +10,8 @@ import (
 	"paxos/internal/base/budget"
 	"paxos/internal/base/failpoint"
 	"paxos/internal/disk/packs"
+	"paxos/internal/kv"
 	"paxos/internal/node"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

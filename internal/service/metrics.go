@@ -2,7 +2,7 @@ package service
 
 import (
 	"paxos/internal/base/metrics"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

@@ -15,9 +15,9 @@ import (
 	"paxos/client"
 	"paxos/client/api"
 	"paxos/internal/frontend/rest/reads"
+	"paxos/internal/kv"
 	"paxos/internal/security/certs"
 	"paxos/internal/store"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"paxos/internal/kv"
 	"paxos/internal/node"
 	"paxos/internal/store"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

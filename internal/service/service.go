@@ -12,7 +12,7 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/gin-gonic/gin"
 
-	"paxos/audit"
+	"paxos/internal/audit"
 	"paxos/internal/base/failpoint"
 	"paxos/internal/base/logging"
 	"paxos/internal/cluster/local"

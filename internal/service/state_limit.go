@@ -8,7 +8,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // Shares of the state's limit, in percent.

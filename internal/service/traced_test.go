@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"paxos/audit"
+	"paxos/internal/audit"
 	"paxos/test/support/testcluster"
 	"paxos/test/support/testutil"
 )

@@ -8,8 +8,8 @@ import (
 	"paxos/internal/base/random"
 	"paxos/internal/disk/packs"
 	"paxos/internal/disk/snapshot"
+	"paxos/internal/kv"
 	"paxos/internal/store/storeconfig"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

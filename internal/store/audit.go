@@ -3,9 +3,9 @@ package store
 import (
 	"errors"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/auditlog"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"paxos/client/api"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
-	"paxos/kv"
 )
 
 // Credentials prove a caller's identity: a token, a certificate, or a name and a password. The zero value proves

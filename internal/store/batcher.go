@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/node"
 	"paxos/internal/node/serve"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

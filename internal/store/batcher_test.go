@@ -10,10 +10,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/storetest"
-	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )

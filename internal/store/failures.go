@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"strings"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"paxos/internal/http/calls"
+	"paxos/internal/kv"
 	"paxos/internal/node"
 	"paxos/internal/node/config"
 	"paxos/internal/node/serve"
 	"paxos/internal/store/storeconfig"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

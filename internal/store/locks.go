@@ -7,8 +7,8 @@ import (
 	"net/url"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/node"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

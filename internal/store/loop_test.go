@@ -10,11 +10,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/storetest"
-	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )

@@ -3,12 +3,12 @@ package store
 import (
 	"sync/atomic"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/rsm"
 	"paxos/internal/security/auditlog"
 	"paxos/internal/security/tokens"
 	"paxos/internal/store/storeconfig"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

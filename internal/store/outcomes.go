@@ -1,8 +1,8 @@
 package store
 
 import (
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

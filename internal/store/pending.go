@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
-	"paxos/kv"
 	"paxos/paxos"
 )
 
@@ -75,7 +75,7 @@ func (s *Store) CheckStreamed(call Call, body []byte) (Request, error) {
 	}
 	if len(body) > 1 && !streamed[body[1]] {
 		return Request{}, serve.Invalid(fmt.Errorf("operation %d cannot be sent on a stream", body[1]),
-			"streams carry transactions and values for the log; go doc ./client/wire shows their form")
+			"streams carry transactions and values for the log; go doc ./internal/wire shows their form")
 	}
 	limits := s.Limits()
 	limits.ListBytes = s.Settings.MaxValueBytes

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
-	"paxos/kv"
 )
 
 // PresentPart is the kind of a Present.

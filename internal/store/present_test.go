@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/storetest"
-	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )

@@ -3,9 +3,9 @@ package store
 import (
 	"testing"
 
+	"paxos/internal/kv"
 	"paxos/internal/node"
 	"paxos/internal/node/serve"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

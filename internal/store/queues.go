@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"paxos/internal/base/budget"
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // PlaceQuery asks for a queue.

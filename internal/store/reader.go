@@ -12,8 +12,8 @@ import (
 	"paxos/client/api"
 	"paxos/internal/base/budget"
 	"paxos/internal/base/human"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

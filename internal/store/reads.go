@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

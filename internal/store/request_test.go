@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 func TestNewRequestJudgesAPutAsCheckDoes(t *testing.T) {

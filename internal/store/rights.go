@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"paxos/client/api"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/access"
-	"paxos/kv"
 )
 
 // A learner checks each read against the users of the state that it reads. Some states have rights that no longer

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"paxos/internal/base/codec"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/storetest"
-	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )

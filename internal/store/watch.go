@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -3,8 +3,8 @@ package store
 import (
 	"context"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

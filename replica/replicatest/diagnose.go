@@ -11,8 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"paxos/internal/sim"
 	"paxos/replica"
-	"paxos/sim"
 )
 
 type step = sim.Step

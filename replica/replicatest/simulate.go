@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"paxos/internal/rsm/custom"
+	"paxos/internal/sim"
 	"paxos/replica"
-	"paxos/sim"
 )
 
 // Simulation describes a state machine and its load.

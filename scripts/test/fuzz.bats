@@ -9,7 +9,7 @@ setup() {
   mkdir "$BATS_TEST_TMPDIR/bin"
   cat >"$BATS_TEST_TMPDIR/bin/go" <<'GO'
 #!/bin/sh
-if [ "$*" = 'run ./cmd/figures commit' ]; then
+if [ "$*" = 'run ./test/cmd/figures commit' ]; then
   [ -e "$STATE" ] || echo abc1234 # before anything was run
   exit
 fi

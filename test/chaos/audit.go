@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"paxos/audit"
+	"paxos/internal/audit"
 )
 
 // audit replays what every process wrote down of itself, over the whole run,

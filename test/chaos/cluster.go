@@ -18,8 +18,8 @@ import (
 	"syscall"
 	"time"
 
-	"paxos/audit"
 	"paxos/client"
+	"paxos/internal/audit"
 	"paxos/internal/cluster/local"
 	"paxos/paxos"
 	"paxos/test/support/harness"

@@ -28,17 +28,17 @@ Runs ten real processes while four kinds of users work and everything breaks:
 processes, network, disks, power. Checks what users were told (linearizability)
 and what nodes wrote and said (the protocol's invariants).
 
-  go run ./cmd/chaos                                      60,000 operations, all faults
-  go run ./cmd/chaos -operations 1000000 -sums docs/figures/chaos.json
+  go run ./test/cmd/chaos                                      60,000 operations, all faults
+  go run ./test/cmd/chaos -operations 1000000 -sums docs/figures/chaos.json
                                                           a long run: a fresh cluster every 60,000
-  go run ./cmd/chaos -members                             the members change meanwhile
-  go run ./cmd/chaos -machines                            three machines, which also lose their volumes
+  go run ./test/cmd/chaos -members                             the members change meanwhile
+  go run ./test/cmd/chaos -machines                            three machines, which also lose their volumes
                                                           (loss) and get old copies back (rollback)
-  go run ./cmd/chaos -mistakes -for 30m                   a second cluster with the same names, and wrong
+  go run ./test/cmd/chaos -mistakes -for 30m                   a second cluster with the same names, and wrong
                                                           addresses, directories, lists and signals
-  go run ./cmd/chaos -packs -for 30m                      the values move to tiny packs, which get flipped
+  go run ./test/cmd/chaos -packs -for 30m                      the values move to tiny packs, which get flipped
                                                           bits and are lost (damage)
-  go run ./cmd/chaos -faults kill,power -seed 7           some faults, drawn from 7
+  go run ./test/cmd/chaos -faults kill,power -seed 7           some faults, drawn from 7
 
 Cuts take root, iproute2 and iptables; disks that fail, are slow and lose power
 take root and /dev/fuse. Data, logs and traces of a cluster (a few hundred MB)

@@ -36,7 +36,7 @@
 // With Options.Guest a foreign program works through etcd's API in place of the users (test/foreign).
 //
 // Too little is a failure: of operations, of faults of a kind, of successes in a
-// phase, of leader changes. cmd/chaos is the long form. Its neighbours: sim has
+// phase, of leader changes. test/cmd/chaos is the long form. Its neighbours: sim has
 // the same faults and more, by dice and without processes; test/integration
 // measures single faults; test/cluster plays given topologies.
 package chaos

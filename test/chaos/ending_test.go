@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"paxos/audit"
+	"paxos/internal/audit"
 	"paxos/internal/base/figures"
 	"paxos/paxos"
 )

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"paxos/audit"
+	"paxos/internal/audit"
 	"paxos/paxos"
 	"paxos/test/support/harness"
 )

@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"paxos/audit"
 	"paxos/client"
+	"paxos/internal/audit"
 	"paxos/paxos"
 	"paxos/test/support/harness"
 )

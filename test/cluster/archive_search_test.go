@@ -19,7 +19,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/exit"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 	"paxos/test/support/testcluster"
 	"paxos/test/support/testutil"

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"paxos/internal/disk/snapshot"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 	"paxos/test/support/testcluster"
 	"paxos/test/support/testutil"

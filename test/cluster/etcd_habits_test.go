@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc"
 
 	"paxos/internal/frontend/etcd"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 	"paxos/test/support/testcluster"
 	"paxos/test/support/testutil"

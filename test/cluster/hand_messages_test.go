@@ -12,7 +12,7 @@ import (
 	"sync"
 	"testing"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 	"paxos/test/support/harness"
 	"paxos/test/support/testcluster"

@@ -19,7 +19,7 @@ import (
 
 	"paxos/internal/base/exit"
 	"paxos/internal/disk/etcddb"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 	"paxos/test/support/testcluster"
 )

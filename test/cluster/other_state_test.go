@@ -15,7 +15,7 @@ import (
 	"paxos/client"
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/disk/wal"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 	"paxos/test/support/harness"
 )

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"paxos/internal/base/figures"
-	"paxos/sim/topology"
+	"paxos/internal/sim/topology"
 	"paxos/test/support/testutil"
 )
 

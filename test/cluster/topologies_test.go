@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/sim/topology"
 	"paxos/paxos"
-	"paxos/sim/topology"
 	"paxos/test/support/harness"
 	"paxos/test/support/history"
 	"paxos/test/support/memnet"

@@ -22,11 +22,11 @@ Loses the power at every point of the lives of acceptors' and learners' disks,
 in memory, and judges what nodes make of what is left. Life 0 has every kind of
 step in it, in order; all others are drawn.
 
-  go run ./cmd/crash                     10^5 states
-  go run ./cmd/crash -states 10000000 -for 50m -sums docs/figures/crash.json
+  go run ./test/cmd/crash                     10^5 states
+  go run ./test/cmd/crash -states 10000000 -for 50m -sums docs/figures/crash.json
                                          a leg of a long run; it begins where the last one ended
-  go run ./cmd/crash -at learner:7       one life
-  go run ./cmd/crash -at acceptor:0/111+4!0.1.0.1/4fk/9!0
+  go run ./test/cmd/crash -at learner:7       one life
+  go run ./test/cmd/crash -at acceptor:0/111+4!0.1.0.1/4fk/9!0
                                          one state, as a failure names it
 
 A PLACE is a life, and for each start in it where that ended, and how:
@@ -170,7 +170,7 @@ func (f *flags) many(ctx context.Context, stdout, stderr io.Writer) int {
 	}
 	fmt.Fprintf(stdout, "%12.1f  seconds by this host's clock\n", time.Since(begun).Seconds())
 	if failed != nil {
-		fmt.Fprintf(stdout, "  go run ./cmd/crash -at '%s'\nsomething is wrong at %v\n", failed.Where, failed)
+		fmt.Fprintf(stdout, "  go run ./test/cmd/crash -at '%s'\nsomething is wrong at %v\n", failed.Where, failed)
 		return 1
 	}
 	return f.finish(begun, first, ctx.Err() != nil, sums, stdout, stderr)

@@ -153,7 +153,7 @@ func TestAFailureIsExit1AndNamesItsPlace(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, out, err := run("-states", "10", "-workers", "1", "-sums", sums)
-	_, at, _ := strings.Cut(out, "  go run ./cmd/crash -at '")
+	_, at, _ := strings.Cut(out, "  go run ./test/cmd/crash -at '")
 	at, _, _ = strings.Cut(at, "'")
 	want := "something is wrong at " + at + " ("
 	if code != 1 || !strings.HasPrefix(at, "acceptor:1/") || !strings.HasPrefix(lastLine(out), want) || !strings.HasSuffix(out, "this is start 3\n") {

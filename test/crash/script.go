@@ -11,7 +11,7 @@ import (
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/disk/wal"
 	"paxos/internal/disk/wal/memfs"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

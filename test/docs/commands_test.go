@@ -80,7 +80,7 @@ func newCluster(t *testing.T) *cluster {
 		}
 	}
 	testutil.DependOnProduct(t)
-	testutil.DependOn(t, "../../scripts", "../../sim", "../../examples/banks")
+	testutil.DependOn(t, "../../scripts", "../../internal/sim", "../../examples/banks")
 	c := &cluster{t: t, dir: t.TempDir(), offset: ports.Offset(t), other: ports.Offset(t)}
 	for _, flag := range harness.DiskFlags(c.dir) {
 		c.unsafe += " " + flag

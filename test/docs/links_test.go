@@ -206,7 +206,7 @@ func TestEveryProblemIsDocumented(t *testing.T) {
 	}
 	sources := []string{"internal/http/*/*.go", "internal/node/*/*.go", "internal/frontend/rest/*.go",
 		"internal/frontend/rest/*/*.go", "internal/store/*.go", "internal/store/storehttp/*.go", "internal/page/*.go",
-		"kv/*.go"}
+		"internal/kv/*.go"}
 	for _, p := range pages(t, sources...) {
 		for _, m := range raisePattern.FindAllStringSubmatch(strings.Join(p.lines, "\n"), -1) {
 			if !strings.HasSuffix(p.path, "_test.go") {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"paxos/audit"
-	"paxos/sim"
+	"paxos/internal/audit"
+	"paxos/internal/sim"
 	"paxos/test/mutants"
 	"paxos/test/support/markdown"
 )
@@ -28,8 +28,8 @@ const (
 var promiseFree = []string{"", "Limits", "Not held by a test"}
 
 var (
-	// citationPattern is a parenthesis that names tests: "(`kv` TestThis, TestThat;
-	// `sim` checker `lease`)".
+	// citationPattern is a parenthesis that names tests: "(`internal/kv` TestThis, TestThat;
+	// `internal/sim` checker `lease`)".
 	citationPattern = regexp.MustCompile("\\((`[a-z0-9_/]+` [^()]+)\\)")
 	partPattern     = regexp.MustCompile("^`([a-z0-9_/]+)` (.+)$")
 	objectPattern   = regexp.MustCompile(`w\.object\("([a-z-]+)"`)
@@ -46,7 +46,10 @@ type proof struct {
 
 func proofOf(t *testing.T) *proof {
 	t.Helper()
-	p := &proof{tests: map[string]map[string]bool{}, checkers: map[string][]string{"audit": audit.Checkers, "sim": slices.Concat(audit.Checkers, simCheckers(t))}}
+	p := &proof{tests: map[string]map[string]bool{}, checkers: map[string][]string{
+		"internal/audit": audit.Checkers,
+		"internal/sim":   slices.Concat(audit.Checkers, simCheckers(t)),
+	}}
 	all, err := mutants.All()
 	if err != nil {
 		t.Fatal(err)
@@ -60,7 +63,7 @@ func proofOf(t *testing.T) *proof {
 // simCheckers are the checkers that the simulator has beside audit's.
 func simCheckers(t *testing.T) []string {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(root, "sim", "*.go"))
+	files, err := filepath.Glob(filepath.Join(root, "internal/sim", "*.go"))
 	if err != nil || len(files) == 0 {
 		t.Fatalf("sim has no files (%v)", err)
 	}
@@ -130,7 +133,7 @@ func (p *proof) has(t *testing.T, dir, kind, name string) bool {
 	case kind == "checker":
 		return slices.Contains(p.checkers[dir], name)
 	case kind == "fault":
-		return dir == "sim" && slices.Contains(sim.FaultKinds(), sim.FaultKind(name))
+		return dir == "internal/sim" && slices.Contains(sim.FaultKinds(), sim.FaultKind(name))
 	case kind == "transcript":
 		found, _ := filepath.Glob(filepath.Join(root, "test", "transcripts", "testdata", name+"-*.txt"))
 		return dir == "test/transcripts" && len(found) == 1
@@ -235,17 +238,17 @@ func TestEveryPromiseNamesTheTestThatHoldsIt(t *testing.T) {
 func TestEveryCheckerIsExplained(t *testing.T) {
 	explained := map[string][]string{}
 	for file, pattern := range map[string]*regexp.Regexp{
-		"sim/doc.go":          regexp.MustCompile(`(?m)^//   - ([a-z-]+): .`),
-		"audit/objections.go": regexp.MustCompile(`(?m)^\t// \w+ objects to .*\n(?:\t//.*\n)*\t\w+ += "([a-z-]+)"`),
+		"internal/sim/doc.go":          regexp.MustCompile(`(?m)^//   - ([a-z-]+): .`),
+		"internal/audit/objections.go": regexp.MustCompile(`(?m)^\t// \w+ objects to .*\n(?:\t//.*\n)*\t\w+ += "([a-z-]+)"`),
 	} {
 		for _, m := range pattern.FindAllStringSubmatch(strings.Join(pages(t, file)[0].lines, "\n"), -1) {
 			explained[file] = append(explained[file], m[1])
 		}
 	}
-	if diff := cmp.Diff(simCheckers(t), explained["sim/doc.go"]); diff != "" {
-		t.Errorf("sim/doc.go explains other checkers than sim has: %s", diff)
+	if diff := cmp.Diff(simCheckers(t), explained["internal/sim/doc.go"]); diff != "" {
+		t.Errorf("internal/sim/doc.go explains other checkers than sim has: %s", diff)
 	}
-	if diff := cmp.Diff(audit.Checkers, explained["audit/objections.go"]); diff != "" {
-		t.Errorf("audit/objections.go explains other checkers than audit has: %s", diff)
+	if diff := cmp.Diff(audit.Checkers, explained["internal/audit/objections.go"]); diff != "" {
+		t.Errorf("internal/audit/objections.go explains other checkers than audit has: %s", diff)
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // count is how often what has happened, by name, on etcd's side.

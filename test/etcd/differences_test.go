@@ -3,7 +3,7 @@ package etcd
 import (
 	"testing"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // differences is everything in which our machine is meant to differ from etcd,

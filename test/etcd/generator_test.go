@@ -3,7 +3,7 @@ package etcd
 import (
 	"math/rand/v2"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // life drives the two sides along the same steps.

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

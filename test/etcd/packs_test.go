@@ -10,7 +10,7 @@ import (
 	"paxos/internal/disk/packs"
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/disk/wal/memfs"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

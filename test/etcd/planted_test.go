@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // planted is our machine with one thing wrong, once: the test of the test.

@@ -18,7 +18,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3rpc"
 	"go.etcd.io/etcd/server/v3/lease"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // patience bounds every wait for etcd.

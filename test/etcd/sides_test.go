@@ -1,6 +1,6 @@
 package etcd
 
-import "paxos/kv"
+import "paxos/internal/kv"
 
 // answer is all that a step tells, in the words of package kv. Of a failure
 // only its code is compared.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

@@ -10,7 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3client"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // follow waits for the event at the given revision: every revision but the

@@ -20,7 +20,7 @@
 //   - Suites/consul: the tests of Consul's Go client for keys, sessions, locks, the catalog, health and the agent. Each
 //     runs on one real machine, in a network namespace, which needs root.
 //   - Nomad: a job with a service runs through a failover, in such a namespace too.
-//   - Robustness: etcd's test traffic runs under the faults of cmd/chaos, half on ten processes and half on three
+//   - Robustness: etcd's test traffic runs under the faults of test/cmd/chaos, half on ten processes and half on three
 //     machines; etcd's validators check that the history is linearizable and that watches keep every rule. The long
 //     form needs root and FUSE.
 //

@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/etcd/tests/v3/robustness/model"
 
 	"paxos/internal/base/codec"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

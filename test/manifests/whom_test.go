@@ -47,8 +47,8 @@ var whom = []line{
 	{"learner", "proposer", true, "learner.Learner.requestFinish learner.Learner.tickChores " +
 		"learner.Learner.announce"},
 	{"learner", "client", true, "learner.Learner.Tick learner.Learner.notify learner.Learner.announce"},
-	{"client", "proposer", true, "client/session.Session.propose"},
-	{"client", "acceptor", true, "client/session.Session.Tick"},
+	{"client", "proposer", true, "internal/session.Session.propose"},
+	{"client", "acceptor", true, "internal/session.Session.Tick"},
 	{"client", "client", true, "internal/page/observe.Source.Get"},
 	{"client", "learner", true, "internal/store/learners.Client.Forward internal/store/learners.Client.Query"},
 }

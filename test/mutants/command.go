@@ -25,11 +25,11 @@ what the swarm finds within -for, with a seed that replays it. The few that no s
 can see, since they are in what the simulator builds for itself, name a Go test.
 Each mutant first meets the seed that docs/figures/mutants.json names for it.
 
-  go run ./cmd/mutants                                    all of them
-  go run ./cmd/mutants -only ballot-reused,gap-never-filled
-  go run ./cmd/mutants -list                              what each is
-  go run ./cmd/mutants -only gap-never-filled -shrink     the smallest scenario that shows one, as JSON
-  go run ./cmd/mutants -only gap-never-filled -plant DIR  write DIR/overlay.json, for the go flag -overlay
+  go run ./test/cmd/mutants                                    all of them
+  go run ./test/cmd/mutants -only ballot-reused,gap-never-filled
+  go run ./test/cmd/mutants -list                              what each is
+  go run ./test/cmd/mutants -only gap-never-filled -shrink     the smallest scenario that shows one, as JSON
+  go run ./test/cmd/mutants -only gap-never-filled -plant DIR  write DIR/overlay.json, for the go flag -overlay
 
 Exit code 0: every mutant was caught, and the program without a bug was not, or
 a scenario was printed; 1: one survived, or could not be judged, or it was interrupted; 2: wrong usage.
@@ -63,7 +63,7 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	flags.Int64Var(&o.swarm.Seeds, "seeds", 0, "how many seeds; 0: as many as the program without a bug passes in -for")
 	flags.IntVar(&o.swarm.Workers, "workers", runtime.NumCPU(), "worlds at once")
 	flags.StringVar(&o.sums, "sums", "", "keep the counts and each mutant's verdict in this file, in place of those it has, e.g. docs/figures/mutants.json")
-	flags.StringVar(&o.program, "program", "./cmd/sim", "the program that judges: it takes the flags of cmd/sim")
+	flags.StringVar(&o.program, "program", "./test/cmd/sim", "the program that judges: it takes the flags of test/cmd/sim")
 	if code, ok := figures.ParseFlags(flags, usage, args, stdout); !ok {
 		return code
 	}
@@ -185,7 +185,7 @@ func (o *options) hunt(ctx context.Context, chosen []Mutant, stdout, stderr io.W
 	}
 	fmt.Fprintf(stdout, "\n%d of %d caught\n", len(chosen)-survived, len(chosen))
 	if survived < len(chosen) {
-		fmt.Fprintf(stdout, "to replay one: go run -overlay \"$(go run ./cmd/mutants -only MUTANT -plant DIR)\" %s "+
+		fmt.Fprintf(stdout, "to replay one: go run -overlay \"$(go run ./test/cmd/mutants -only MUTANT -plant DIR)\" %s "+
 			"-seed SEED -v\n", o.program)
 	}
 	return survived, o.keep(leg, begun, stdout)

@@ -1,5 +1,5 @@
 // Package mutants holds planted bugs, of kinds that real systems shipped, and shows that the simulator or a named test
-// finds each of them. It judges nothing itself: packages sim and audit do. cmd/mutants runs it.
+// finds each of them. It judges nothing itself: packages sim and audit do. test/cmd/mutants runs it.
 //
 // A mutant is a file NAME.mutant, with a head and one or more edits:
 //

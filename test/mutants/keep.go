@@ -35,7 +35,7 @@ func (o *options) planted(ctx context.Context, m Mutant) (program string, end fu
 }
 
 // shrink looks for a seed that shows a mutant, and prints the smallest scenario
-// in which it still does: what sim/testdata keeps of a bug that was found.
+// in which it still does: what internal/sim/testdata keeps of a bug that was found.
 func (o *options) shrink(ctx context.Context, m Mutant, stdout, stderr io.Writer) error {
 	at := &progress{to: stderr}
 	defer at.begin()()

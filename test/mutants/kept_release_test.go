@@ -16,22 +16,22 @@ import (
 
 // TestAKeptScenarioShowsItsBugAndNoOther: where nodes or users throw their dice
 // otherwise, a scenario means another world, and passes for that reason; then it
-// is to be found anew: go run ./cmd/mutants -only MUTANT -shrink.
+// is to be found anew: go run ./test/cmd/mutants -only MUTANT -shrink.
 func TestAKeptScenarioShowsItsBugAndNoOther(t *testing.T) {
 	root := repository(t)
 	testutil.DependOnProduct(t)
-	testutil.DependOn(t, filepath.Join(root, "sim"))
-	files, err := filepath.Glob(filepath.Join(root, "sim", "testdata", "*.json"))
+	testutil.DependOn(t, filepath.Join(root, "internal/sim"))
+	files, err := filepath.Glob(filepath.Join(root, "internal/sim", "testdata", "*.json"))
 	if err != nil || len(files) != len(kept) {
 		t.Fatalf("%d scenarios are kept, and %d have a mutant here: %v", len(files), len(kept), err)
 	}
 	clean := filepath.Join(t.TempDir(), "clean")
-	if err := Build(t.Context(), root, "", "./cmd/sim", clean); err != nil {
+	if err := Build(t.Context(), root, "", "./test/cmd/sim", clean); err != nil {
 		t.Fatal(err)
 	}
 	for name, bug := range kept {
 		t.Run(name, func(t *testing.T) {
-			scenario := filepath.Join(root, "sim", "testdata", name+".json")
+			scenario := filepath.Join(root, "internal/sim", "testdata", name+".json")
 			if found := objections(t, clean, scenario); len(found) > 0 {
 				t.Errorf("without a bug it shows %v", found)
 			}
@@ -39,14 +39,14 @@ func TestAKeptScenarioShowsItsBugAndNoOther(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			o := options{program: "./cmd/sim"}
+			o := options{program: "./test/cmd/sim"}
 			program, end, err := o.planted(t.Context(), all[0])
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer end()
 			if len(objections(t, program, scenario)) == 0 {
-				t.Errorf("it does not show %s any more: worlds are others than they were. Find it anew:\n  go run ./cmd/mutants -only %s -shrink > sim/testdata/%s.json", bug, bug, name)
+				t.Errorf("it does not show %s any more: worlds are others than they were. Find it anew:\n  go run ./test/cmd/mutants -only %s -shrink > internal/sim/testdata/%s.json", bug, bug, name)
 			}
 		})
 	}

@@ -19,7 +19,7 @@ func TestAScenarioIsShrunkFromAMutant(t *testing.T) {
 	root := fakeRepository(t)
 	t.Chdir(root)
 	caught, survivor := planted(t, "caught", "return true"), planted(t, "survivor", "return 1 > 2")
-	o := options{program: "./cmd/sim", swarm: Swarm{First: 1, For: 20e9, Workers: 1}}
+	o := options{program: "./test/cmd/sim", swarm: Swarm{First: 1, For: 20e9, Workers: 1}}
 	var out, errs bytes.Buffer
 	if err := o.shrink(t.Context(), caught, &out, &errs); err != nil || out.String() != "smaller\n" || !bytes.Contains(errs.Bytes(), []byte("seed 4: agreement")) {
 		t.Errorf("%v: %q, %q", err, &out, &errs)

@@ -55,7 +55,7 @@ func TestPlantWritesOnlyCopies(t *testing.T) {
 	if err := writeOverlay(m, ".", &out); err == nil {
 		t.Error("the mutant was planted in the repository")
 	}
-	copied, original := filepath.Join(dir, "cmd/sim/main.go"), filepath.Join(root, "cmd/sim/main.go")
+	copied, original := filepath.Join(dir, "test/cmd/sim/main.go"), filepath.Join(root, "test/cmd/sim/main.go")
 	for path, want := range map[string]string{
 		strings.TrimSpace(out.String()): fmt.Sprintf("%q:%q", original, copied),
 		copied:                          "func wrong() bool { return true }",
@@ -213,14 +213,14 @@ func TestAHuntTellsTheCaughtFromTheSurvivors(t *testing.T) {
 	caught, survivor, broken := planted(t, "caught", "return true"), planted(t, "survivor", "return 1 > 2"), planted(t, "broken", "return")
 	t.Chdir(root)
 	sums := filepath.Join(root, "sums.json")
-	o := options{program: "./cmd/sim", sums: sums, swarm: Swarm{First: 1, For: 20e9, Workers: 1}}
+	o := options{program: "./test/cmd/sim", sums: sums, swarm: Swarm{First: 1, For: 20e9, Workers: 1}}
 	var out, errs bytes.Buffer
 	survived, err := o.hunt(context.Background(), []Mutant{caught, survivor, broken}, &out, &errs)
 	if err != nil || survived != 2 {
 		t.Fatalf("%d survived, %v:\n%s%s", survived, err, out.String(), errs.String())
 	}
 	for _, want := range []string{"without a bug: 9 seeds, 90 events", "caught                         agreement                 4", "survivor                       SURVIVED", "it passed 9 seeds",
-		"broken                         could not be judged", "1 of 3 caught", `-plant DIR)" ./cmd/sim -seed SEED -v`,
+		"broken                         could not be judged", "1 of 3 caught", `-plant DIR)" ./test/cmd/sim -seed SEED -v`,
 		"3 mutants judged", "1 mutants caught"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("it does not say %q:\n%s", want, out.String())
@@ -252,7 +252,7 @@ func fakeRepository(t *testing.T) (root string) {
 	t.Helper()
 	root = t.TempDir()
 	for name, text := range map[string]string{
-		"go.mod": "module small\n\ngo 1.26\n", "test/mutants/x": "", "cmd/sim/main.go": small,
+		"go.mod": "module small\n\ngo 1.26\n", "test/mutants/x": "", "test/cmd/sim/main.go": small,
 	} {
 		path := filepath.Join(root, name)
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
@@ -268,7 +268,7 @@ func fakeRepository(t *testing.T) (root string) {
 // planted is a mutant of the small program.
 func planted(t *testing.T, name, body string) Mutant {
 	t.Helper()
-	m, err := parse(name, "# Bug: b\n# Shipped: s\n# Notice: n\n@ cmd/sim/main.go\n"+
+	m, err := parse(name, "# Bug: b\n# Shipped: s\n# Notice: n\n@ test/cmd/sim/main.go\n"+
 		"-func wrong() bool { return false }\n+func wrong() bool { "+body+" }\n")
 	if err != nil {
 		t.Fatal(err)

@@ -22,7 +22,7 @@ import (
 	"paxos/internal/disk/backups"
 	"paxos/internal/disk/salvage"
 	"paxos/internal/disk/snapshot"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )

@@ -18,7 +18,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/cluster/local"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 	"paxos/test/support/harness"
 	"paxos/test/support/testutil"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

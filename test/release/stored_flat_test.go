@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"slices"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

@@ -18,7 +18,7 @@ import (
 const mostInstantiatedBytes = 32 << 10
 
 // genericUsers lists the packages that may exceed the bound, because they call the methods themselves.
-var genericUsers = map[string][]string{"github.com/tidwall/btree": {"paxos/kv", "paxos/internal/rsm"}}
+var genericUsers = map[string][]string{"github.com/tidwall/btree": {"paxos/internal/kv", "paxos/internal/rsm"}}
 
 // genericMethod matches a line of go tool nm -size with the code of a generic type's method: its size and package.
 var genericMethod = regexp.MustCompile(`(?m)^\s*\w+\s+(\d+) T ([\w./-]+)\.(?:\(\*\w+\[|\w+\[.*\]\.[A-Z]\w*$)`)

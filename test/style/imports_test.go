@@ -15,7 +15,7 @@ var tiers = [][]string{
 		"internal/base/sleep", "internal/base/budget", "internal/base/trees"},
 	{"paxos", "internal/base/network", "internal/base/pace"},
 	{"internal/rsm", "internal/base/human", "acceptor/internal/trial", "learner/internal/snapshots"},
-	{"proposer", "acceptor", "learner", "kv", "client/session", "client/wire"},
+	{"proposer", "acceptor", "learner", "internal/kv", "internal/session", "internal/wire"},
 	{"client/api", "internal/rsm/custom"},
 	{"internal/http/calls", "internal/security/certs", "internal/security/tokens", "internal/security/auditlog",
 		"internal/security/access"},
@@ -29,7 +29,7 @@ var tiers = [][]string{
 	{"internal/disk/salvage"},
 	// The judge of what nodes wrote and said: it shares the words of package
 	// paxos with those it judges, and nothing else.
-	{"audit", "internal/base/figures"},
+	{"internal/audit", "internal/base/figures"},
 	{"internal/base/exit"},
 	{"internal/cluster/membership"},
 	// Below the front ends, which may show a diagnosis too.
@@ -55,8 +55,8 @@ var tiers = [][]string{
 		"internal/frontend/dns"},
 	{"internal/frontend/etcd", "internal/frontend/consul", "internal/frontend/edge/edgetest"},
 	{"internal/frontend/rest/reads", "internal/frontend/rest/writes", "internal/page"},
-	{"internal/frontend/rest/relay", "sim/topology", "model/members"},
-	{"internal/frontend/rest", "sim", "model"},
+	{"internal/frontend/rest/relay", "internal/sim/topology", "test/model/members"},
+	{"internal/frontend/rest", "internal/sim", "test/model"},
 	{"replica/replicatest"},
 	{"examples/counter", "examples/vehicles", "examples/banks", "examples/jobs", "examples/sqlite/database"},
 	{"examples/sqlite"},
@@ -80,16 +80,17 @@ var tiers = [][]string{
 	{"test/integration", "test/scripts", "test/docs", "test/e2e", "test/kubernetes",
 		"test/browser", "test/replica"},
 	// What proves, run by hand: a main each over one of the packages above.
-	{"cmd/sim", "cmd/model", "cmd/crash", "cmd/chaos", "cmd/mutants", "cmd/figures", "cmd/bench"},
+	{"test/cmd/sim", "test/cmd/model", "test/cmd/crash", "test/cmd/chaos", "test/cmd/mutants", "test/cmd/figures",
+		"test/cmd/bench"},
 	// The bench is a module of its own: nothing of ours may import it.
-	{"bench/wire"},
-	{"bench/system"},
-	{"bench/load", "bench/report", "bench/peers/members"},
-	{"bench/peers/etcd", "bench/counter"},
-	{"bench/counter/replicas"},
-	{"bench/peers"},
-	{"bench/run"},
-	{"bench"},
+	{"test/bench/wire"},
+	{"test/bench/system"},
+	{"test/bench/load", "test/bench/report", "test/bench/peers/members"},
+	{"test/bench/peers/etcd", "test/bench/counter"},
+	{"test/bench/counter/replicas"},
+	{"test/bench/peers"},
+	{"test/bench/run"},
+	{"test/bench"},
 	{"test/etcd"},                           // a module of its own: nothing may import it, and it may know etcd
 	{"test/foreign/memory", "test/foreign"}, // the same, for the tests of others
 	{"test/manifests"},                      // the same, for what reads manifests and rules
@@ -97,8 +98,8 @@ var tiers = [][]string{
 }
 
 // pure are the protocol's rooms: same input, same output.
-var pure = []string{"internal/base/codec", "paxos", "internal/rsm", "proposer", "acceptor", "learner", "kv",
-	"client/session", "internal/base/trees", "acceptor/internal/trial", "learner/internal/snapshots"}
+var pure = []string{"internal/base/codec", "paxos", "internal/rsm", "proposer", "acceptor", "learner", "internal/kv",
+	"internal/session", "internal/base/trees", "acceptor/internal/trial", "learner/internal/snapshots"}
 
 // pureImports is all of the standard library that they may use. hash/maphash
 // hashes with a random seed, so that nobody can choose keys that share a hash: it
@@ -114,10 +115,10 @@ var pureShared = []string{"paxos/internal/base/codec", "paxos/paxos", "paxos/int
 // pureLibraries are what a pure room may import besides. States are kept in copy-on-write trees, so that freezing
 // them takes no time. kv has the others for its changes: a value is hashed, moves to a disk while views read it, and
 // shares one allocation with its key until then. A digest in paxos uses the same hash.
-var pureLibraries = map[string][]string{"github.com/tidwall/btree": {"kv", "internal/base/trees"},
-	"paxos/internal/base/trees":     {"kv", "internal/rsm"},
+var pureLibraries = map[string][]string{"github.com/tidwall/btree": {"internal/kv", "internal/base/trees"},
+	"paxos/internal/base/trees":     {"internal/kv", "internal/rsm"},
 	"paxos/acceptor/internal/trial": {"acceptor"}, "paxos/learner/internal/snapshots": {"learner"},
-	"github.com/cespare/xxhash/v2": {"kv", "paxos"}, "sync/atomic": {"kv"}, "unsafe": {"kv"}}
+	"github.com/cespare/xxhash/v2": {"internal/kv", "paxos"}, "sync/atomic": {"internal/kv"}, "unsafe": {"internal/kv"}}
 
 // owners are the libraries that only certain packages may know.
 var owners = map[string][]string{
@@ -138,7 +139,7 @@ var owners = map[string][]string{
 	"github.com/prometheus/":     {"internal/base/metrics", "test/manifests"},
 	"github.com/spf13/cobra":     append([]string{"internal/service", "cmd/paxosctl", "packaging"}, commandLine...),
 	"github.com/cheggaaa/":       {"internal/ctl/cli"},
-	"github.com/tidwall/btree":   {"kv", "internal/base/trees"},
+	"github.com/tidwall/btree":   {"internal/kv", "internal/base/trees"},
 	"github.com/hanwen/go-fuse/": {"test/chaos/lossfs"},
 	"filippo.io/age": {"internal/disk/backups", "internal/disk/archive", "internal/ctl/backup",
 		"test/cluster"},
@@ -146,10 +147,10 @@ var owners = map[string][]string{
 	"github.com/klauspost/": {"internal/disk/archive"},
 	"github.com/aws/":       {"internal/disk/backups"},
 	"github.com/minio/":     {"internal/disk/backups", "test/support/seaweed"},
-	"go.etcd.io/": {"test/foreign", "internal/frontend/etcd", "test/etcd", "bench/peers/etcd",
+	"go.etcd.io/": {"test/foreign", "internal/frontend/etcd", "test/etcd", "test/bench/peers/etcd",
 		"internal/disk/etcddb", "test/cluster", "test/support/greedy",
 		"test/support/outsider", "examples/jobs", "test/replica",
-		"bench/counter/replicas", "replica/replicatest"},
+		"test/bench/counter/replicas", "replica/replicatest"},
 	"sigs.k8s.io/kind/": {"test/e2e", "test/manifests"},
 	"k8s.io/": {"test/foreign", "internal/cluster/kube", "test/e2e", "test/manifests",
 		"test/kubernetes"},
@@ -240,7 +241,7 @@ func TestOnlyTheJournalAndTheSnapshotsKnowFiles(t *testing.T) {
 	// hands that through.
 	// The proof's own files are no node's data: traces of what a node did, sums
 	// of long runs, seeds that failed.
-	proof := []string{"audit", "internal/base/figures", "cmd/sim", "cmd/figures"}
+	proof := []string{"internal/audit", "internal/base/figures"}
 	// Backups are no node's data either, and may lie on any file system. Nor are certificates:
 	// paxosctl makes them, and nodes only read them. The audit log is never read.
 	allowed := append(proof, "internal/disk/wal", "internal/cluster/local", "internal/disk/backups",
@@ -252,7 +253,7 @@ func TestOnlyTheJournalAndTheSnapshotsKnowFiles(t *testing.T) {
 		"internal/disk/scratch", "internal/disk/etcddb") // temporary files
 	allowed = append(allowed, commandLine...)
 	for _, s := range sources(t) {
-		if s.test || slices.Contains(allowed, s.pkg) || strings.HasPrefix(s.pkg, "test/") || strings.HasPrefix(s.pkg, "bench/") {
+		if s.test || slices.Contains(allowed, s.pkg) || strings.HasPrefix(s.pkg, "test/") {
 			continue
 		}
 		ast.Inspect(s.file, func(n ast.Node) bool {

@@ -34,7 +34,7 @@ func TestReplicaLinksNothingOfTheStore(t *testing.T) {
 		t.Fatalf("go list: %v\n%s", err, out)
 	}
 	for path := range strings.FieldsSeq(string(out)) {
-		for _, barred := range []string{"paxos/kv", "paxos/internal/store", "paxos/internal/frontend",
+		for _, barred := range []string{"paxos/internal/kv", "paxos/internal/store", "paxos/internal/frontend",
 			"paxos/internal/page", "google.golang.org/grpc", "k8s.io", "net/http/pprof", "testing"} {
 			if path == barred || strings.HasPrefix(path, barred+"/") {
 				t.Errorf("replica links %s", path)

@@ -25,7 +25,7 @@ type source struct {
 
 // nested are the modules inside this one: the same laws hold for their files.
 // Any other module in the tree is none of the house.
-var nested = []string{"bench", "examples/sqlite", "test/etcd", "test/foreign", "test/manifests"}
+var nested = []string{"test/bench", "examples/sqlite", "test/etcd", "test/foreign", "test/manifests"}
 
 // sources returns every Go file of the module, and of those in nested. All tests share the result.
 func sources(t *testing.T) []source {

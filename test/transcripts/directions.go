@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"paxos/client/session"
-	"paxos/kv"
+	"paxos/internal/kv"
+	"paxos/internal/session"
 	"paxos/paxos"
 	"paxos/proposer"
 )

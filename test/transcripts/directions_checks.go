@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"paxos/acceptor"
-	"paxos/client/session"
 	"paxos/internal/base/human"
-	"paxos/kv"
+	"paxos/internal/kv"
+	"paxos/internal/session"
 	"paxos/learner"
 	"paxos/paxos"
 	"paxos/proposer"

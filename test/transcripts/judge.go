@@ -3,8 +3,8 @@ package transcripts
 import (
 	"fmt"
 
-	"paxos/audit"
-	"paxos/kv"
+	"paxos/internal/audit"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"paxos/internal/base/codec"
 	"paxos/internal/base/human"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/learner"
 	"paxos/paxos"
 )

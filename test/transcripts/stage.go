@@ -7,9 +7,9 @@ import (
 	"unicode/utf8"
 
 	"paxos/acceptor"
-	"paxos/audit"
-	"paxos/client/session"
-	"paxos/kv"
+	"paxos/internal/audit"
+	"paxos/internal/kv"
+	"paxos/internal/session"
 	"paxos/learner"
 	"paxos/paxos"
 	"paxos/proposer"

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"paxos/internal/base/human"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

@@ -12,7 +12,7 @@
 //
 // Reading is strict: what a Reader accepts, the Put functions give back byte for
 // byte. The package knows no form: which fields follow each other, and the
-// versions, are the matter of paxos, kv, client/wire and gossip.
+// versions, are the matter of paxos, kv, internal/wire and gossip.
 package codec
 
 import (

@@ -6,6 +6,6 @@
 // what is published is the sum of all legs, and nobody types it.
 //
 // It runs no test and judges none; it knows nothing of what its figures count.
-// The commands that count are cmd/sim, cmd/model, cmd/crash, cmd/chaos and
-// cmd/mutants, and scripts/fuzz.sh; cmd/figures writes the page.
+// The commands that count are test/cmd/sim, test/cmd/model, test/cmd/crash, test/cmd/chaos and
+// test/cmd/mutants, and scripts/fuzz.sh; test/cmd/figures writes the page.
 package figures

@@ -16,7 +16,7 @@ import (
 
 // Leg is one finished run of a command.
 type Leg struct {
-	Command string            `json:"command"` // as typed, e.g. "go run ./cmd/sim -seeds 5000"
+	Command string            `json:"command"` // as typed, e.g. "go run ./test/cmd/sim -seeds 5000"
 	Commit  string            `json:"commit"`  // short hash of HEAD, with "+" if the tree differed
 	Date    string            `json:"date"`    // 2006-01-02, UTC
 	Seconds float64           `json:"seconds"` // wall time

@@ -11,7 +11,7 @@ import (
 )
 
 func aLeg(events int64) Leg {
-	return Leg{Command: "go run ./cmd/sim -seeds 10", Commit: "abc1234", Date: "2026-01-02", Seconds: 1.5,
+	return Leg{Command: "go run ./test/cmd/sim -seeds 10", Commit: "abc1234", Date: "2026-01-02", Seconds: 1.5,
 		Sums: map[string]int64{"events": events, "simulated seconds": 40_000_000}}
 }
 
@@ -98,11 +98,11 @@ func TestAFileThatIsNotOneOfSumsIsRefusedAndLeftAlone(t *testing.T) {
 
 func TestALegSaysWhatWasTypedAndNotWhereItLies(t *testing.T) {
 	for want, args := range map[string][]string{
-		"go run ./cmd/sim -seeds 10":            {"/var/tmp/go-build1/b001/exe/sim", "-seeds", "10"},
-		"go run ./cmd/chaos -data run1":         {"chaos", "-data", "/some/where/run1"},
-		"go run ./cmd/chaos -data=run1 -for=5m": {"chaos", "-data=/some/where/run1", "-for=5m"},
-		"go run ./cmd/sim -only 'a b'":          {"./sim", "-only", "a b"},
-		`go run ./cmd/sim 'it'\''s'`:            {"./sim", "it's"},
+		"go run ./test/cmd/sim -seeds 10":            {"/var/tmp/go-build1/b001/exe/sim", "-seeds", "10"},
+		"go run ./test/cmd/chaos -data run1":         {"chaos", "-data", "/some/where/run1"},
+		"go run ./test/cmd/chaos -data=run1 -for=5m": {"chaos", "-data=/some/where/run1", "-for=5m"},
+		"go run ./test/cmd/sim -only 'a b'":          {"./sim", "-only", "a b"},
+		`go run ./test/cmd/sim 'it'\''s'`:            {"./sim", "it's"},
 	} {
 		if got := typed(args); got != want {
 			t.Errorf("%q is told as %q, not %q", args, got, want)

@@ -16,7 +16,7 @@ func TestThePageShowsTheFiguresOfTheFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	if changed {
-		t.Error("docs/design/testing.md differs from docs/figures/*.json; go run ./cmd/figures writes it anew")
+		t.Error("docs/design/testing.md differs from docs/figures/*.json; go run ./test/cmd/figures writes it anew")
 	}
 }
 

@@ -1,5 +1,5 @@
 // Package quantile records durations in an HdrHistogram of fixed size, and returns their quantiles. paxosctl bench
-// (internal/ctl/bench) and the benchmarks (bench/load) use it. It is not for a node's metrics: those are in
+// (internal/ctl/bench) and the benchmarks (test/bench/load) use it. It is not for a node's metrics: those are in
 // internal/base/metrics.
 package quantile
 

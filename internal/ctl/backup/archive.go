@@ -14,7 +14,7 @@ import (
 	"paxos/internal/disk/backups"
 	"paxos/internal/disk/salvage"
 	"paxos/internal/disk/snapshot"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

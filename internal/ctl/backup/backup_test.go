@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"paxos/internal/ctl/plans"
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 func TestPausesGrowWithinThePeriodAndBackupsDoNotPileUp(t *testing.T) {

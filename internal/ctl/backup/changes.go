@@ -17,7 +17,7 @@ import (
 	"paxos/internal/ctl/cli"
 	"paxos/internal/disk/archive"
 	"paxos/internal/disk/salvage"
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // Change is a change with its time. The store's own history has no times.

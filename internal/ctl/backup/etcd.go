@@ -19,7 +19,7 @@ import (
 	"paxos/internal/disk/scratch"
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/frontend/etcd"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

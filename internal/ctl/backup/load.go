@@ -13,7 +13,7 @@ import (
 	"paxos/internal/disk/packs"
 	"paxos/internal/disk/salvage"
 	"paxos/internal/disk/snapshot"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"paxos/internal/ctl/cli"
 	"paxos/internal/disk/snapshot"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/test/support/testutil"
 )
 

@@ -10,7 +10,7 @@ import (
 	"paxos/internal/base/exit"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/disk/snapshot"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/test/support/testutil"
 )
 

@@ -8,7 +8,7 @@ import (
 	"paxos/client/api"
 	"paxos/internal/ctl/plans"
 	"paxos/internal/disk/salvage"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

@@ -13,7 +13,7 @@ import (
 	"paxos/internal/ctl/undo"
 	"paxos/internal/disk/etcddb"
 	"paxos/internal/disk/snapshot"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

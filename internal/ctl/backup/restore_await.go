@@ -10,7 +10,7 @@ import (
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/plans"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

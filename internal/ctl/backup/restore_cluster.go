@@ -17,7 +17,7 @@ import (
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/plans"
 	"paxos/internal/disk/snapshot"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

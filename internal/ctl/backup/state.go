@@ -14,8 +14,8 @@ import (
 	"paxos/internal/ctl/plans"
 	"paxos/internal/disk/scratch"
 	"paxos/internal/disk/snapshot"
+	"paxos/internal/kv"
 	"paxos/internal/rsm/custom"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -12,7 +12,7 @@ import (
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // The operations, and the limits of the flags.

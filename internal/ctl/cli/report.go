@@ -12,8 +12,8 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/exit"
+	"paxos/internal/kv"
 	"paxos/internal/store/storeconfig"
-	"paxos/kv"
 )
 
 // Problem is a failure in JSON. Status is the HTTP status, if a service refused the request.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"paxos/audit"
+	"paxos/internal/audit"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"

@@ -7,9 +7,9 @@ import (
 	"maps"
 	"slices"
 
-	"paxos/audit"
 	"paxos/client"
 	"paxos/client/api"
+	"paxos/internal/audit"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
 	"paxos/paxos"

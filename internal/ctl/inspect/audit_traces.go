@@ -3,7 +3,7 @@ package inspect
 import (
 	"fmt"
 
-	"paxos/audit"
+	"paxos/internal/audit"
 	"paxos/internal/base/exit"
 	"paxos/paxos"
 )

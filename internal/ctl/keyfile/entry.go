@@ -3,7 +3,7 @@ package keyfile
 import (
 	"fmt"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // Format is a form of files of keys.

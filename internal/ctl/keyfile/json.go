@@ -14,7 +14,7 @@ import (
 	"unicode/utf8"
 
 	"paxos/internal/base/jsonlines"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/ctl/cli"
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // completeKeys completes the first arguments with existing keys, up to the next slash.

@@ -13,7 +13,7 @@ import (
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

@@ -4,10 +4,9 @@ import (
 	"iter"
 	"strings"
 
-	"paxos/internal/store/catalog"
-
 	"paxos/internal/ctl/keyfile"
-	"paxos/kv"
+	"paxos/internal/kv"
+	"paxos/internal/store/catalog"
 )
 
 // An annotation of the kind kv.Lasting, such as Consul's flags, goes wherever its subject goes: --prefix selects it by

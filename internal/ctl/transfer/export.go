@@ -18,8 +18,8 @@ import (
 	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/keyfile"
+	"paxos/internal/kv"
 	"paxos/internal/store/catalog"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -12,7 +12,7 @@ import (
 	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/keyfile"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

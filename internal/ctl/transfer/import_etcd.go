@@ -15,7 +15,7 @@ import (
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/keyfile"
 	"paxos/internal/disk/etcddb"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 func TestOriginCoversTheNamesAndNoOtherTenant(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 	"paxos/internal/disk/scratch"
 	"paxos/internal/disk/wal"
 	"paxos/internal/frontend/consul"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

@@ -15,7 +15,7 @@ import (
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/keyfile"
 	"paxos/internal/frontend/consul"
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // maxInflight limits the blocks in flight. Each is a large command, so more would only queue.

@@ -9,8 +9,8 @@ import (
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
+	"paxos/internal/kv"
 	"paxos/internal/store/catalog"
-	"paxos/kv"
 )
 
 // Why keys are left out.

@@ -10,7 +10,7 @@ import (
 	"paxos/client"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/frontend/consul"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

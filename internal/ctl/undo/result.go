@@ -9,7 +9,7 @@ import (
 	"paxos/client"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

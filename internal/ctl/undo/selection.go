@@ -7,7 +7,7 @@ import (
 
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // Selection names the keys of an undo. A key matches as it is stored, or by its name in etcd's and Consul's APIs.

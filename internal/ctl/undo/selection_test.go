@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 func TestSelectionHasAndNeedsItsKeys(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"paxos/client"
 	"paxos/internal/base/exit"
 	"paxos/internal/ctl/cli"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

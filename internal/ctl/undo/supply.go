@@ -15,7 +15,7 @@ import (
 	"paxos/internal/base/human"
 	"paxos/internal/base/sleep"
 	"paxos/internal/ctl/cli"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

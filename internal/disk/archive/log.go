@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"paxos/internal/disk/salvage"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

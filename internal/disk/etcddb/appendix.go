@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

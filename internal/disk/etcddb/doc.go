@@ -22,7 +22,7 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // The names of buckets, and of keys in them.

@@ -22,7 +22,7 @@ import (
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
 	"google.golang.org/protobuf/proto"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/test/support/testutil"
 )
 

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/test/support/testutil"
 )
 

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"paxos/internal/base/codec"
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 var accesses = map[authpb.Permission_Type]kv.Access{

@@ -16,7 +16,7 @@ import (
 
 	"paxos/internal/base/pace"
 	"paxos/internal/disk/scratch"
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // buckets are those that etcd expects in its database.

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 func TestStageDropsOnlyBulkPacksFromTheCache(t *testing.T) {

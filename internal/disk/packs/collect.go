@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 const (

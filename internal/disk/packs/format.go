@@ -8,7 +8,7 @@ import (
 
 	"paxos/internal/base/codec"
 	"paxos/internal/disk/snapshot"
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // layout describes the file of a pack.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"paxos/internal/disk/snapshot"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

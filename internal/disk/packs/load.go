@@ -11,7 +11,7 @@ import (
 
 	"paxos/internal/base/codec"
 	"paxos/internal/disk/snapshot"
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // Load implements snapshot.Shelf. It reads the heads of all packs, and no value.

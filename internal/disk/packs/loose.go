@@ -3,7 +3,7 @@ package packs
 import (
 	"io"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // Loose is a file with values that belongs to no shelf, such as a tool's temporary file. It implements kv.Pack.

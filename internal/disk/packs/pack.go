@@ -15,7 +15,7 @@ import (
 
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/disk/wal"
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // share is the part of a pack that a state keeps.

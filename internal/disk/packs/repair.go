@@ -8,7 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 const (

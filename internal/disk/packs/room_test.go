@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )

@@ -16,8 +16,8 @@ import (
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/disk/wal"
 	"paxos/internal/disk/wal/memfs"
+	"paxos/internal/kv"
 	"paxos/internal/rsm"
-	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )

@@ -10,7 +10,7 @@ import (
 
 	"paxos/internal/base/codec"
 	"paxos/internal/disk/snapshot"
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // Salvage is the packs and twins in the directories of several learners, by stem. They may all be damaged.

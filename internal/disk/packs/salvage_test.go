@@ -10,7 +10,7 @@ import (
 
 	"paxos/internal/disk/packs"
 	"paxos/internal/disk/snapshot"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/test/support/testutil"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"paxos/internal/disk/wal/memfs"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/test/support/testutil"
 )
 

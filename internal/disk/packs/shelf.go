@@ -17,7 +17,7 @@ import (
 	"paxos/internal/base/failpoint"
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/disk/wal"
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // DefaultPackBytes is the size of a full pack.

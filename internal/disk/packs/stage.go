@@ -13,7 +13,7 @@ import (
 
 	"paxos/internal/base/failpoint"
 	"paxos/internal/disk/snapshot"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

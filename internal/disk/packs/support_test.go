@@ -14,7 +14,7 @@ import (
 	"paxos/internal/disk/packs"
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/disk/wal/memfs"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )

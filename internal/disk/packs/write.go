@@ -14,7 +14,7 @@ import (
 	"paxos/internal/base/failpoint"
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/disk/wal"
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // batch writes new packs. Their changes keep their old locations until move.

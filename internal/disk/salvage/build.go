@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"sort"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

@@ -10,8 +10,8 @@ import (
 	"strconv"
 
 	"paxos/internal/disk/snapshot"
+	"paxos/internal/kv"
 	"paxos/internal/rsm/custom"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -7,13 +7,12 @@ import (
 	"io"
 	"net/http"
 
-	"paxos/internal/store/catalog"
-
 	"paxos/internal/base/plaintext"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
+	"paxos/internal/store/catalog"
 	"paxos/internal/store/storehttp"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

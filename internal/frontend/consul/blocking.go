@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"paxos/internal/base/budget"
+	"paxos/internal/kv"
 	"paxos/internal/store/flat"
-	"paxos/kv"
 )
 
 // How long a blocking read waits, as in Consul.

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/store/catalog"
 	"paxos/internal/store/flat"
-	"paxos/kv"
 )
 
 // scope is the part of the catalog that a route reads.

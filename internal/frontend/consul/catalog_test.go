@@ -7,14 +7,13 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/internal/store/flat"
-	"paxos/internal/store/query"
-
 	"github.com/hashicorp/consul/api"
 
+	"paxos/internal/kv"
 	"paxos/internal/store"
 	"paxos/internal/store/catalog"
-	"paxos/kv"
+	"paxos/internal/store/flat"
+	"paxos/internal/store/query"
 )
 
 const registerPath = "/v1/agent/service/register"

@@ -3,8 +3,8 @@ package consul
 import (
 	"context"
 
+	"paxos/internal/kv"
 	"paxos/internal/store/flat"
-	"paxos/kv"
 )
 
 // findDelays finds the lock delays that run in the trees that a draft deletes. They go on, because the holder that has

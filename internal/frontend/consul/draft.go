@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // A draft is the part of the store that a transaction touches, in memory. Operations are played on it in their order,

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // One key of Consul is up to three keys of the store:

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/query"
-	"paxos/kv"
 )
 
 // freshness returns how old the answer to a request may be.

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"paxos/internal/base/budget"
+	"paxos/internal/kv"
 	"paxos/internal/security/auditlog"
 	"paxos/internal/store/flat"
-	"paxos/kv"
 )
 
 // keyRoom is what the keys of annotations need beyond a name, in bytes.

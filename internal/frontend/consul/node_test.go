@@ -12,9 +12,9 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"paxos/internal/frontend/edge/edgetest"
+	"paxos/internal/kv"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
-	"paxos/kv"
 	"paxos/test/support/testutil"
 )
 

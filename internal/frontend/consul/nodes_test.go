@@ -8,9 +8,9 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"paxos/internal/kv"
 	"paxos/internal/store"
 	"paxos/internal/store/catalog"
-	"paxos/kv"
 )
 
 const (

@@ -10,10 +10,10 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"paxos/client"
+	"paxos/internal/kv"
 	"paxos/internal/security/auditlog"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
-	"paxos/kv"
 )
 
 // enableUsers makes root, ann and bob who may read and write below app/x, and reader who may read there. It returns a

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/store/catalog"
 	"paxos/internal/store/flat"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -14,9 +14,9 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"paxos/internal/kv"
 	"paxos/internal/store"
 	"paxos/internal/store/catalog"
-	"paxos/kv"
 )
 
 var asRoot = store.Caller{Identity: kv.Identity{User: kv.Root}}

@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"paxos/internal/frontend/edge/edgetest"
+	"paxos/internal/kv"
 	"paxos/internal/store/flat"
-	"paxos/kv"
 )
 
 func TestASessionIsMadeShownRenewedAndDestroyed(t *testing.T) {

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
-	"paxos/kv"
 )
 
 // createSession makes the leases, and then the annotations that describe the session, name its owner and bind it

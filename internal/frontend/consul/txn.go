@@ -10,10 +10,10 @@ import (
 	"slices"
 
 	"paxos/internal/base/jsonlines"
+	"paxos/internal/kv"
 	"paxos/internal/security/auditlog"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

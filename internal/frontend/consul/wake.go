@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/store"
 	"paxos/internal/store/catalog"
 	"paxos/internal/store/flat"
-	"paxos/kv"
 )
 
 // historyPatience is how long after its wait a blocking read may still search the history since its index.

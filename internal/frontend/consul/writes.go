@@ -3,8 +3,8 @@ package consul
 import (
 	"strings"
 
+	"paxos/internal/kv"
 	"paxos/internal/store"
-	"paxos/kv"
 )
 
 // conditions hold while playing the draft again would write the same. They leave out the value of a key that is only

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"paxos/internal/base/budget"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store/flat"
-	"paxos/kv"
 )
 
 const (

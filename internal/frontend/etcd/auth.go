@@ -9,10 +9,10 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"paxos/internal/kv"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/query"
-	"paxos/kv"
 )
 
 // authService answers with the store's own users and roles.

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // codec is that of protocol buffers. It passes on answers that are encoded already, and does not decode a transaction

@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // One change may go to thousands of watchers, so responses with events are encoded straight from the store's events,

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 func TestEventsAreEncodedAsByProtobuf(t *testing.T) {

@@ -25,7 +25,7 @@ import (
 	"paxos/internal/base/jsonlines"
 	"paxos/internal/base/random"
 	"paxos/internal/frontend/edge"
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"paxos/internal/kv"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/query"
-	"paxos/kv"
 )
 
 type kvService struct {

@@ -21,8 +21,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"paxos/internal/kv"
 	"paxos/internal/store"
-	"paxos/kv"
 	"paxos/test/support/testutil"
 )
 

@@ -10,9 +10,9 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"paxos/internal/kv"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/query"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -4,9 +4,9 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store/storeconfig"
-	"paxos/kv"
 )
 
 const (

@@ -12,9 +12,9 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 
+	"paxos/internal/kv"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/query"
-	"paxos/kv"
 )
 
 // The services Lock and Election keep the queues of clientv3/concurrency, so that programs of both kinds exclude each

@@ -7,7 +7,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 func spanOf(key, end []byte) kv.Span { return kv.FlatSpan(kv.Span{Key: string(key), End: string(end)}) }

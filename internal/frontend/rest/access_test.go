@@ -22,11 +22,11 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"paxos/client"
-	"paxos/client/wire"
+	"paxos/internal/kv"
 	"paxos/internal/node/transport"
 	"paxos/internal/security/certs"
 	"paxos/internal/store"
-	"paxos/kv"
+	"paxos/internal/wire"
 	"paxos/paxos"
 	"paxos/test/support/authority"
 	"paxos/test/support/testutil"

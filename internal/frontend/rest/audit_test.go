@@ -16,8 +16,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"paxos/client"
-	"paxos/client/wire"
 	"paxos/internal/security/auditlog"
+	"paxos/internal/wire"
 	"paxos/test/support/testutil"
 )
 

@@ -10,11 +10,11 @@ import (
 	"testing"
 
 	"paxos/client"
+	"paxos/internal/kv"
 	"paxos/internal/node/config"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
 	"paxos/internal/store/storeio"
-	"paxos/kv"
 )
 
 // badRequest is a request that is refused, with a part of the expected error.

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )

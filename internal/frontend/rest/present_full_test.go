@@ -10,10 +10,10 @@ import (
 	"testing"
 
 	"paxos/client"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/storetest"
-	"paxos/kv"
 	"paxos/test/support/testutil"
 )
 

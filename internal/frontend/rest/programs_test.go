@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/client/wire"
 	"paxos/internal/frontend/rest/streams"
+	"paxos/internal/kv"
 	"paxos/internal/store/storeio"
-	"paxos/kv"
+	"paxos/internal/wire"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"paxos/client"
+	"paxos/internal/kv"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
-	"paxos/kv"
 	"paxos/test/support/testutil"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/test/support/testutil"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/store/query"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -21,11 +21,11 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/kv"
 	"paxos/internal/security/certs"
 	"paxos/internal/security/tlsnet"
 	"paxos/internal/store/query"
 	"paxos/internal/store/storeconfig"
-	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/support/authority"
 	"paxos/test/support/testutil"

@@ -8,11 +8,11 @@ import (
 
 	"paxos/internal/frontend/rest/relay"
 	"paxos/internal/frontend/rest/writes"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/routes"
 	"paxos/internal/page"
 	"paxos/internal/store/storeio"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -5,26 +5,25 @@ import (
 	"net/http"
 	"strings"
 
-	"paxos/internal/frontend/rest/services"
-	"paxos/internal/store/catalog"
-
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
 	"paxos/internal/cluster/local"
 	"paxos/internal/frontend/rest/reads"
 	"paxos/internal/frontend/rest/relay"
+	"paxos/internal/frontend/rest/services"
 	"paxos/internal/frontend/rest/streams"
 	"paxos/internal/frontend/rest/writes"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/routes"
 	"paxos/internal/node/serve"
 	"paxos/internal/page"
 	"paxos/internal/store"
+	"paxos/internal/store/catalog"
 	"paxos/internal/store/learners"
 	"paxos/internal/store/logins"
 	"paxos/internal/store/storeio"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/test/support/testutil"
 )
 

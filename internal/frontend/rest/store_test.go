@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"paxos/client"
+	"paxos/internal/kv"
 	"paxos/internal/store/storehttp"
-	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/kv"
 	"paxos/test/support/testutil"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"paxos/client/wire"
+	"paxos/internal/wire"
 	"paxos/paxos"
 )
 

@@ -1,5 +1,5 @@
 // Package calls asks questions over streams: many are in flight on one connection, written
-// together and answered in any order. The frames are those of client/wire. Whoever gets no answer
+// together and answered in any order. The frames are those of internal/wire. Whoever gets no answer
 // learns whether the question may have left.
 //
 // It knows neither commands nor reads. Package client asks client services to apply commands with

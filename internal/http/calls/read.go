@@ -3,8 +3,8 @@ package calls
 import (
 	"fmt"
 
-	"paxos/client/wire"
 	"paxos/internal/base/codec"
+	"paxos/internal/wire"
 )
 
 // reader is what a stream reads: whatever comes, were it a part of a frame, is a sign of life.

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"paxos/client/wire"
+	"paxos/internal/wire"
 	"paxos/paxos"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"paxos/client/wire"
+	"paxos/internal/wire"
 )
 
 // node is a transport to a node that answers a question when it is told to.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"paxos/audit"
+	"paxos/internal/audit"
 	"paxos/internal/base/metrics"
 	"paxos/internal/base/random"
 	"paxos/internal/node"

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"paxos/internal/base/metrics"
+	"paxos/internal/kv"
 	"paxos/internal/node"
 	"paxos/internal/node/config"
-	"paxos/kv"
 	"paxos/learner"
 	"paxos/paxos"
 )

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"paxos/acceptor"
-	"paxos/client/session"
 	"paxos/internal/base/metrics"
+	"paxos/internal/session"
 	"paxos/learner"
 	"paxos/paxos"
 	"paxos/proposer"

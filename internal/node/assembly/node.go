@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"paxos/audit"
 	"paxos/gossip"
+	"paxos/internal/audit"
 	"paxos/internal/base/budget"
 	"paxos/internal/disk/wal"
 	"paxos/internal/node"

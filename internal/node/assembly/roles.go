@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"paxos/acceptor"
-	"paxos/client/session"
 	"paxos/internal/base/random"
 	"paxos/internal/disk/wal"
 	"paxos/internal/node"
 	"paxos/internal/node/routes"
 	"paxos/internal/rsm"
+	"paxos/internal/session"
 	"paxos/paxos"
 	"paxos/proposer"
 )

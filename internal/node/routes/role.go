@@ -5,9 +5,9 @@ import (
 
 	"paxos/acceptor"
 	"paxos/client/api"
-	"paxos/client/session"
 	"paxos/internal/node"
 	"paxos/internal/rsm"
+	"paxos/internal/session"
 	"paxos/learner"
 	"paxos/paxos"
 	"paxos/proposer"

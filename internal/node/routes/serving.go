@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"paxos/client/session"
 	"paxos/internal/base/sleep"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/serve"
+	"paxos/internal/session"
 	"paxos/paxos"
 	"paxos/proposer"
 )

@@ -13,8 +13,8 @@ import (
 	"paxos/client"
 	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/local"
+	"paxos/internal/kv"
 	"paxos/internal/page/observe"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"paxos/internal/base/codec"
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )

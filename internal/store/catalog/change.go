@@ -9,10 +9,10 @@ import (
 	"slices"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

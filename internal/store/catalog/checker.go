@@ -9,14 +9,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
-	"golang.org/x/sync/errgroup"
-
 	"paxos/internal/base/sleep"
+	"paxos/internal/kv"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"paxos/internal/base/network"
+	"paxos/internal/kv"
 	"paxos/internal/store/flat"
-	"paxos/kv"
 	"paxos/test/support/testutil"
 )
 

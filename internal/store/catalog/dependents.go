@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
-	"paxos/kv"
 )
 
 // Dependent is a lease that ends when one of some checks is critical or gone, such as a session of Consul. Its JSON is

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"paxos/internal/base/sleep"
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // assistantsWait is how long the checker holds back a first failure, so that its assistants can contradict it.

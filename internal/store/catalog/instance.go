@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // Status is the health of a check or an instance.

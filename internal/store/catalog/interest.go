@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"strings"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // Aspects is a set of the things that a change of the catalog can concern. The output of a TTL check or a probe is not

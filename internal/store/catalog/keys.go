@@ -24,7 +24,7 @@ import (
 	"net/url"
 	"strings"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // Prefix begins the subjects of the catalog. The user of --catalog-user needs the right to read and write it.

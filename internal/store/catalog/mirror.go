@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
-	"paxos/kv"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"net/netip"
 	"strings"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store/flat"
-	"paxos/kv"
 )
 
 const (

@@ -7,9 +7,9 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"paxos/internal/base/sleep"
+	"paxos/internal/kv"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
-	"paxos/kv"
 )
 
 // mostReaps is how many dependents a reaper examines at once.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // GroupKeys divides sorted keys of the catalog into those of each instance and of each node. The catalog stays

@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"paxos/internal/base/network"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/storeconfig"
-	"paxos/kv"
 )
 
 // Options are the parts of a client service that a Registry uses.

@@ -11,17 +11,16 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-
 	"golang.org/x/crypto/bcrypt"
 
 	"paxos/internal/base/network"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/logins"
 	"paxos/internal/store/query"
 	"paxos/internal/store/storetest"
-	"paxos/kv"
 	"paxos/test/support/testutil"
 )
 

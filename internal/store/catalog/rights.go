@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"paxos/internal/kv"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/query"
-	"paxos/kv"
 )
 
 // ReadableSpans returns the parts of Span("") that a user's roles may read, sorted and disjoint. It grants nothing: the

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // Table holds the instances of some keys of the catalog. It skips keys that it cannot read: only a user who may write

@@ -18,7 +18,7 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // Limits.

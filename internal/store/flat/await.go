@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"paxos/internal/base/budget"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/kv"
 )
 
 // Await waits until a key of one of the spans changes at or after a revision, and returns the revision of a change. It

@@ -7,11 +7,11 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"paxos/internal/kv"
 	"paxos/internal/store"
 	"paxos/internal/store/logins"
 	"paxos/internal/store/query"
 	"paxos/internal/store/storetest"
-	"paxos/kv"
 	"paxos/test/support/testutil"
 )
 

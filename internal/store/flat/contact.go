@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"paxos/internal/base/sleep"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
-	"paxos/kv"
 )
 
 // longestDelay is how long a read for a watch or a blocking query may take at a node that is busy, but not cut off.

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"paxos/internal/base/sleep"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
-	"paxos/kv"
 	"paxos/test/support/testutil"
 )
 

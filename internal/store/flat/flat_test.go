@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"paxos/internal/frontend/edge/edgetest"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/query"
-	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )

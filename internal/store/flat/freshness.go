@@ -7,10 +7,10 @@ import (
 	"math"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

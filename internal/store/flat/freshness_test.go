@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

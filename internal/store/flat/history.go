@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"paxos/internal/base/budget"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
-	"paxos/kv"
 )
 
 // readHistory asks a learner for the next delivery of a watcher that the feed cannot serve.

@@ -7,10 +7,10 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/base/budget"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
-	"paxos/kv"
 )
 
 const (

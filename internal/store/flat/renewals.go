@@ -4,9 +4,9 @@ import (
 	"context"
 	"sync"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/kv"
 )
 
 // renewals queues lease renewals per user, because a command has one user. A user has an entry while a command is in

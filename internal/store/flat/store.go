@@ -19,12 +19,12 @@ import (
 
 	"paxos/internal/base/budget"
 	"paxos/internal/base/random"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/auditlog"
 	"paxos/internal/store"
 	"paxos/internal/store/logins"
 	"paxos/internal/store/query"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -3,8 +3,8 @@ package flat
 import (
 	"slices"
 
+	"paxos/internal/kv"
 	"paxos/internal/store/query"
-	"paxos/kv"
 )
 
 // While values are on disk, a feed asks only for the values that its watchers want. A watcher that finds a recent event

@@ -6,9 +6,9 @@ import (
 	"testing/synctest"
 
 	"paxos/internal/frontend/edge/edgetest"
+	"paxos/internal/kv"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/storetest"
-	"paxos/kv"
 	"paxos/test/support/testutil"
 )
 

@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/security/tlsnet"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
 	"paxos/internal/store/storetest"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
-	"paxos/kv"
 )
 
 // passwordTimeouts is how many times longer than a read a password may take: its hash needs a processor.

@@ -17,9 +17,9 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/budget"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store/storehttp"
-	"paxos/kv"
 )
 
 const (

@@ -13,10 +13,10 @@ import (
 	"paxos/client"
 	"paxos/internal/base/budget"
 	"paxos/internal/base/sleep"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

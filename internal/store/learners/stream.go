@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/client/wire"
 	"paxos/internal/http/calls"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
+	"paxos/internal/wire"
 )
 
 const (

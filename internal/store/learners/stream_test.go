@@ -11,13 +11,13 @@ import (
 	"time"
 
 	"paxos/internal/base/budget"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/tlsnet"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
 	"paxos/internal/store/storehttp"
 	"paxos/internal/store/storetest"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -13,9 +13,9 @@ import (
 
 	"paxos/internal/base/codec"
 	"paxos/internal/base/sleep"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/kv"
 )
 
 const (

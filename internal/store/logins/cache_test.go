@@ -9,11 +9,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/config"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/storeconfig"
-	"paxos/kv"
 	"paxos/test/support/testutil"
 )
 

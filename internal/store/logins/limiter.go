@@ -6,8 +6,8 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"paxos/internal/kv"
 	"paxos/internal/store"
-	"paxos/kv"
 )
 
 // A budget is how many wrong passwords are checked. Each costs a learner about 60 ms of one processor.

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"paxos/internal/base/budget"
+	"paxos/internal/kv"
 	"paxos/internal/store"
-	"paxos/kv"
 )
 
 const (

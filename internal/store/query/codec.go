@@ -6,8 +6,8 @@ import (
 	"unsafe"
 
 	"paxos/internal/base/codec"
+	"paxos/internal/kv"
 	"paxos/internal/store"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

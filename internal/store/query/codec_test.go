@@ -7,9 +7,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"paxos/internal/kv"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
-	"paxos/kv"
 )
 
 var (

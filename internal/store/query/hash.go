@@ -6,8 +6,8 @@ import (
 	"math"
 
 	"paxos/internal/base/budget"
+	"paxos/internal/kv"
 	"paxos/internal/store"
-	"paxos/kv"
 )
 
 // hashedAtOnce is how many keys Hash reads in one turn at a processor.

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"paxos/internal/base/budget"
+	"paxos/internal/kv"
 	"paxos/internal/store"
-	"paxos/kv"
 )
 
 // The approximate limits of the history in one answer. These limits never split a revision.

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"paxos/internal/base/budget"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/kv"
 )
 
 // PageShare is the part of the callers' memory that one page may take.

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"paxos/internal/kv"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
 	"paxos/internal/store/storetest"
-	"paxos/kv"
 	"paxos/test/support/testutil"
 )
 

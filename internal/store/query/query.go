@@ -7,8 +7,8 @@ package query
 import (
 	"context"
 
+	"paxos/internal/kv"
 	"paxos/internal/store"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

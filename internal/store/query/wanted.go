@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // Wanted says which events need their values. The others come with empty values, and cost the learner no read of its

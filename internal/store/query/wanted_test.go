@@ -4,8 +4,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"paxos/internal/kv"
 	"paxos/internal/store/query"
-	"paxos/kv"
 	"paxos/test/support/testutil"
 )
 

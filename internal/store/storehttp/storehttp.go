@@ -11,11 +11,11 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/codec"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/certs"
 	"paxos/internal/store"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

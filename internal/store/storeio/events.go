@@ -13,10 +13,10 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -7,9 +7,9 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
-	"paxos/kv"
 )
 
 // EscapedKey returns the parameter of the route /kv/*key as it was sent. Gin includes the slash before the parameter;

@@ -10,8 +10,8 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

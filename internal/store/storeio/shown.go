@@ -2,10 +2,10 @@ package storeio
 
 import (
 	"paxos/client"
+	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

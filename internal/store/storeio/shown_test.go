@@ -3,8 +3,8 @@ package storeio
 import (
 	"testing"
 
+	"paxos/internal/kv"
 	"paxos/internal/store"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/kv"
+	"paxos/internal/kv"
 )
 
 // Tag is an entity tag of a key. A key has one revision and two representations: its raw value, and JSON. Their tags

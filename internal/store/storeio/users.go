@@ -9,9 +9,9 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -14,12 +14,12 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/budget"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/storehttp"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"paxos/internal/base/budget"
+	"paxos/internal/kv"
 	"paxos/internal/store"
-	"paxos/kv"
 )
 
 // Disk is a kv.Pack that counts its loads.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"sync"
 
+	"paxos/internal/kv"
 	"paxos/internal/store"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -10,12 +10,12 @@ import (
 	"github.com/spf13/pflag"
 
 	"paxos/internal/base/budget"
+	"paxos/internal/kv"
 	"paxos/internal/node"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/tokens"
 	"paxos/internal/store"
 	"paxos/internal/store/storeconfig"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

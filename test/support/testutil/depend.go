@@ -10,7 +10,7 @@ import (
 
 // productDirs are the directories that the programs are built from.
 var productDirs = []string{
-	"acceptor", "audit", "client", "cmd", "gossip", "internal", "kv", "learner", "paxos", "proposer", "replica",
+	"acceptor", "client", "cmd", "gossip", "internal", "learner", "paxos", "proposer", "replica",
 }
 
 // DependOn makes go test drop the cached result of this package when a file below one of the directories changes.

@@ -10,6 +10,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
@@ -17,7 +18,6 @@ import (
 	"paxos/internal/store/query"
 	"paxos/internal/store/storehttp"
 	"paxos/internal/store/storeio"
-	"paxos/kv"
 )
 
 // Keys answers the reads of keys and values.

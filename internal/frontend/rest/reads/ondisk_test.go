@@ -11,12 +11,12 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/budget"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/query"
 	"paxos/internal/store/storetest"
-	"paxos/kv"
 	"paxos/test/support/testutil"
 )
 

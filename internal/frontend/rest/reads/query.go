@@ -7,11 +7,11 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
 	"paxos/internal/store/storeio"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

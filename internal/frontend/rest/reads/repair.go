@@ -7,10 +7,10 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/base/codec"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store/storeio"
-	"paxos/kv"
 )
 
 // EncodeRepair returns the body of POST /repair, which asks for the value of a head.

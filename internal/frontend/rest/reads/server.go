@@ -7,11 +7,11 @@ import (
 
 	"paxos/client"
 	"paxos/internal/frontend/rest/streams"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/storeio"
-	"paxos/kv"
 )
 
 // Server answers reads at a learner.

@@ -6,11 +6,11 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
 	"paxos/internal/store/storeio"
-	"paxos/kv"
 )
 
 // GetLeases answers GET /lease.

@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/client/wire"
 	"paxos/internal/frontend/rest/streams"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
 	"paxos/internal/store/storehttp"
+	"paxos/internal/wire"
 )
 
 // Of one stream of a client service, how many reads may be in flight, and how many share one

@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"paxos/client/wire"
 	"paxos/internal/base/logging"
 	"paxos/internal/frontend/rest/streams"
 	"paxos/internal/node/httpio"
@@ -20,6 +19,7 @@ import (
 	"paxos/internal/store"
 	"paxos/internal/store/storeio"
 	"paxos/internal/store/storetest"
+	"paxos/internal/wire"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )

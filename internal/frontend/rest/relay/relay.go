@@ -12,11 +12,11 @@ import (
 
 	"paxos/client"
 	"paxos/internal/frontend/rest/reads"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/learners"
 	"paxos/internal/store/storeio"
-	"paxos/kv"
 )
 
 // Relay answers reads at a client service.

@@ -12,17 +12,16 @@ import (
 	"strconv"
 	"strings"
 
-	"paxos/internal/store/query"
-
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/catalog"
 	"paxos/internal/store/flat"
+	"paxos/internal/store/query"
 	"paxos/internal/store/storeio"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

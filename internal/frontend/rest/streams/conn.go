@@ -5,8 +5,8 @@ import (
 	"net"
 	"time"
 
-	"paxos/client/wire"
 	"paxos/internal/node/httpbase"
+	"paxos/internal/wire"
 )
 
 // partBytes is the most that is written under one deadline.

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"paxos/client/wire"
+	"paxos/internal/wire"
 )
 
 // A frame that arrives in parts gets through in both directions, even if it takes far longer than the limits. A silent

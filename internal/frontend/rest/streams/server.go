@@ -11,12 +11,12 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client/wire"
 	"paxos/internal/base/budget"
 	"paxos/internal/base/metrics"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/serve"
 	"paxos/internal/store/storeio"
+	"paxos/internal/wire"
 )
 
 // Options of a Server.

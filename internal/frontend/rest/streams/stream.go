@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"paxos/client/wire"
 	"paxos/internal/base/budget"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/store/storeio"
+	"paxos/internal/wire"
 )
 
 // Handler answers the questions of one stream. Take and Flush are called by the goroutine

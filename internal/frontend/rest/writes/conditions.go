@@ -9,10 +9,10 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/storeio"
-	"paxos/kv"
 )
 
 // conditions reads the headers that say what must hold for a write of a key.

@@ -15,11 +15,11 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/jsonlines"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/storeio"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

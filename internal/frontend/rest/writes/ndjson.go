@@ -16,13 +16,13 @@ import (
 
 	"paxos/internal/base/budget"
 	"paxos/internal/base/jsonlines"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
 	"paxos/internal/store/storeio"
-	"paxos/kv"
 )
 
 const ndjson = "application/x-ndjson"

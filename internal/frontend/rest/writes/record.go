@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"paxos/client"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

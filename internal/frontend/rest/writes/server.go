@@ -5,11 +5,11 @@ import (
 
 	"paxos/client"
 	"paxos/internal/frontend/rest/streams"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/storeio"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

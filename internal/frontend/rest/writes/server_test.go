@@ -14,11 +14,11 @@ import (
 
 	"paxos/internal/base/budget"
 	"paxos/internal/base/logging"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/storeio"
 	"paxos/internal/store/storetest"
-	"paxos/kv"
 	"paxos/test/support/testutil"
 )
 

@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"paxos/client/wire"
 	"paxos/internal/frontend/rest/streams"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
+	"paxos/internal/wire"
 	"paxos/paxos"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/jsonlines"
+	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store/storeio"
-	"paxos/kv"
 	"paxos/paxos"
 )
 

@@ -1,0 +1,71 @@
+package kv_test
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"paxos/internal/kv"
+	"paxos/paxos"
+)
+
+// conditionalPut returns the kind of transaction that Kubernetes writes.
+func conditionalPut(key, value string, version uint64) []byte {
+	span := kv.Span{Key: key}
+	return kv.Encode(kv.Flat{Txn: kv.Txn{If: []kv.Compare{{Span: span, Target: kv.TargetVersion, Number: version}},
+		Then: []kv.Op{{Put: &kv.Put{Key: key, Value: value}}}, Else: []kv.Op{{Range: &kv.Range{Span: span}}}}})
+}
+
+func TestBundleOfConditionalPutsMatchesSeparateCommands(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		g := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}
+		one, other := newTestbed(t), newTestbed(t)
+		parts := g.parts()
+		for range 12 {
+			body := conditionalPut(g.one("a", "b"), g.one("v", "w"), uint64(g.dice.Below(3)))
+			parts = append(parts, kv.Part{Body: body})
+		}
+		var alone []paxos.Command
+		for i, p := range parts {
+			alone = append(alone, paxos.Command{Session: 1, Sequence: paxos.Sequence(10 + i),
+				Admitted: other.m.Applied(), Key: p.Key, Body: p.Body})
+		}
+		bundle := paxos.Command{Session: 1, Sequence: 10, Admitted: one.m.Applied(), Body: kv.Encode(parts)}
+		if err := kv.Check(bundle); err != nil {
+			t.Fatal(err)
+		}
+		got := outcomesOf(t, one.one(0, bundle))
+		for i, want := range other.apply(0, alone...) {
+			if got[i].Verdict != want.Verdict || !bytes.Equal(got[i].Result, want.Result) {
+				t.Fatalf("part %d: %+v, and alone %+v", i, got[i], want)
+			}
+		}
+	})
+}
+
+func TestBundleBoundsWhatItsConditionalPutsRead(t *testing.T) {
+	b := newTestbed(t)
+	large := strings.Repeat("v", kv.MaxResult*2/3)
+	stale := kv.Part{Body: conditionalPut("a", "", 0)}
+	parts := kv.Bundle{{Body: conditionalPut("a", large, 0)}, stale, stale, {Body: conditionalPut("b", "v", 0)}}
+	whole := b.one(0, paxos.Command{Session: 1, Sequence: 10, Admitted: b.m.Applied(), Body: kv.Encode(parts)})
+	for i, o := range outcomesOf(t, whole) {
+		result, err := kv.DecodeResult(o.Result)
+		noRoom := result.Failure != nil && result.Failure.Code == kv.FailResult
+		if err != nil || noRoom != (i == 2) || result.Succeeded != (i == 0 || i == 3) {
+			t.Errorf("part %d: succeeded %t, failure %v, error %v", i, result.Succeeded, result.Failure, err)
+		}
+	}
+}
+
+func TestBundleRefusesOtherTransactions(t *testing.T) {
+	deleting := kv.Flat{Txn: kv.Txn{If: []kv.Compare{{Span: kv.Span{Key: "a"}}},
+		Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Span{Key: "a"}}}}}}
+	for _, part := range []kv.Part{{Body: kv.Encode(deleting)}, {Key: "k", Body: conditionalPut("a", "", 0)}} {
+		if kv.Check(paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(kv.Bundle{part})}) == nil {
+			t.Errorf("%q was accepted", part)
+		}
+	}
+}

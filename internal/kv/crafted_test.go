@@ -1,0 +1,79 @@
+package kv_test
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"testing"
+
+	"paxos/internal/kv"
+)
+
+// crafted returns an encoded state in which each record is replaced by the result of alter.
+func crafted(state []byte, alter func(record []byte) []byte) []byte {
+	made, rest := bytes.Clone(state[:3]), state[3:]
+	for len(rest) > 0 {
+		size, n := binary.Uvarint(rest)
+		record := alter(bytes.Clone(rest[n : n+int(size)]))
+		made = append(binary.AppendUvarint(made, uint64(len(record))), record...)
+		rest = rest[n+int(size):]
+	}
+	return made
+}
+
+func mustRefuse(t *testing.T, what string, state, altered []byte) {
+	t.Helper()
+	if _, err := kv.Read(bytes.NewReader(state)); err != nil {
+		t.Fatal(err)
+	}
+	if bytes.Equal(state, altered) {
+		t.Fatalf("%s: nothing was altered", what)
+	}
+	if _, err := kv.Read(bytes.NewReader(altered)); !errors.Is(err, kv.ErrFormat) {
+		t.Errorf("%s is taken: %v", what, err)
+	}
+}
+
+// No machine writes such states. One that was restored from them would have wrong counts.
+func TestReadRefusesInconsistentState(t *testing.T) {
+	d := newDriver(t)
+	d.must(putOne("key", "value"))
+	tail := append([]byte{1}, make([]byte, 8)...) // the version, and no lease
+	mustRefuse(t, "a version above the number of revisions", d.state(), crafted(d.state(), func(r []byte) []byte {
+		if !bytes.Contains(r, []byte("key\x02")) {
+			return r
+		}
+		return append(binary.AppendUvarint(bytes.TrimSuffix(r, tail), math.MaxUint64), tail[1:]...)
+	}))
+
+	noted := newTestbed(t)
+	noted.one(1, keyed(put(1, 1, "v"), "its-key"))
+	mustRefuse(t, "an idempotency key of a slot that is not applied", noted.state(), crafted(noted.state(), func(r []byte) []byte {
+		if at := bytes.Index(r, []byte("its-key")); at >= 0 {
+			// Behind the key: a digest, a time, and an outcome with its session, sequence and verdict.
+			r[at+len("its-key")+32+1+8+1+1] = 100
+		}
+		return r
+	}))
+
+	d.must(putOne("key", "again"))
+	mustRefuse(t, "a key that is made while it is there", d.state(), crafted(d.state(), func(r []byte) []byte {
+		if bytes.Contains(r, []byte("again")) {
+			r[len(r)-len(tail)] = 1
+		}
+		return r
+	}))
+
+	d = newDriver(t)
+	for i := range 300 {
+		d.must(putOne(fmt.Sprintf("key%03d", i), ""))
+	}
+	d.must(kv.Compact{Revision: d.m.Revision()})
+	d.must(kv.Txn{}) // sweeps a part of the history: up to revision 257
+	last, beyond := binary.AppendUvarint([]byte("key255"), 257), binary.AppendUvarint([]byte("key255"), 258)
+	mustRefuse(t, "a change that is swept and not the first of its revision", d.state(), crafted(d.state(), func(r []byte) []byte {
+		return bytes.Replace(r, last, beyond, 1)
+	}))
+}

@@ -1,0 +1,180 @@
+package kv_test
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"paxos/internal/kv"
+	"paxos/paxos"
+)
+
+// countedValue is a kv.Pack of one value.
+type countedValue struct {
+	text  string
+	loads *int
+}
+
+func (v countedValue) Load(*kv.Location, int) string {
+	*v.loads++
+	return v.text
+}
+
+// diskDriver is a driver whose values can move to packs that count their loads.
+type diskDriver struct {
+	*driver
+	loads int
+}
+
+// newDiskDriver returns a driver with the given number of keys below k/, in memory.
+func newDiskDriver(t *testing.T, keys, valueBytes int) *diskDriver {
+	d := &diskDriver{driver: newDriver(t)}
+	d.next = openSequence
+	for version := d.m.Version() + 1; version <= paxos.PacksVersion; version++ {
+		d.one(0, maintain(kv.Raise{Version: version}))
+	}
+	value := strings.Repeat("v", valueBytes)
+	for i := range keys {
+		d.must(putOne(fmt.Sprintf("k/%05d", i), value))
+	}
+	return d
+}
+
+func (d *diskDriver) save() {
+	d.one(0, maintain(kv.MoveValues{}))
+	for c := range d.m.View().Changes() {
+		c.Move(&kv.Location{Pack: countedValue{c.Value(), &d.loads}, Hash: c.Head().Hash})
+	}
+	d.loads = 0
+}
+
+func (d *diskDriver) wantLoads(what string, n int) {
+	d.t.Helper()
+	if d.loads != n {
+		d.t.Errorf("%s: %d loads, want %d", what, d.loads, n)
+	}
+	d.loads = 0
+}
+
+func (d *diskDriver) user() kv.UserView {
+	view, _ := d.m.View().As(kv.Identity{})
+	return view
+}
+
+func TestCommandLoadsAtMost64MiB(t *testing.T) {
+	const keys = 16
+	for size, fitting := range map[int]int{1 << 20: 64, 100 << 10: 640} {
+		d, first := newDiskDriver(t, keys, size), kv.Span{Key: "k/00000"}
+		all := kv.Compare{Span: kv.Prefix("k/"), Target: kv.TargetValue, Relation: kv.NotEqual}
+		one := kv.Compare{Span: first, Target: kv.TargetValue, Relation: kv.NotEqual}
+		full := slices.Concat(slices.Repeat([]kv.Compare{all}, fitting/keys),
+			slices.Repeat([]kv.Compare{one}, 64<<20/size-fitting))
+		excess := map[string]kv.Op{
+			"compare":   {Txn: &kv.Txn{If: []kv.Compare{one}}},
+			"sort":      {Range: &kv.Range{Span: first, KeysOnly: true, Sort: kv.Sort{By: kv.SortByValue}}},
+			"keep":      {Put: &kv.Put{Key: first.Key, KeepValue: true}},
+			"increment": {Increment: &kv.Increment{Key: first.Key}},
+			"append":    {Append: &kv.ListAppend{Key: first.Key, Item: "1"}},
+		}
+		command := func(ops ...kv.Op) kv.Flat { return kv.Flat{Txn: kv.Txn{If: full, Then: ops}} }
+		d.must(command(excess["compare"])) // a state in memory has no such bound
+		d.one(0, maintain(kv.MoveValues{}))
+		d.fails(kv.FailWork, command(excess["compare"])) // or learners would differ by what they have saved
+		d.save()
+		d.must(command())
+		d.wantLoads("at the bound", 64<<20/size)
+		for name, op := range excess {
+			d.fails(kv.FailWork, command(kv.Op{Put: &kv.Put{Key: "undone"}}, op))
+			d.wantLoads(name, 64<<20/size)
+		}
+	}
+}
+
+func TestSortByValueCountsEachValueAs4KiB(t *testing.T) {
+	const fitting = 64 << 20 / (4 << 10)
+	d := newDiskDriver(t, fitting+1, 1)
+	d.save()
+	sorted := kv.Range{Span: kv.Prefix("k/"), Limit: 5, Sort: kv.Sort{By: kv.SortByValue}}
+	if _, fail := d.user().Range(sorted); fail == nil || fail.Code != kv.FailWork {
+		t.Error(fail)
+	}
+	d.wantLoads("beyond the bound", 0)
+	sorted.Key = "k/00001"
+	refusing := &kv.Loads{Reserve: func(bytes int) bool { return bytes != fitting }}
+	if _, fail := d.user().Deferring(refusing).Range(sorted); fail == nil || fail.Code != kv.FailResult {
+		t.Error(fail)
+	}
+	d.wantLoads("without room", 0)
+	if got, fail := d.user().Range(sorted); fail != nil || got.KVs[4].Value != "v" {
+		t.Error(got, fail)
+	}
+	d.wantLoads("at the bound", fitting)
+}
+
+func TestDeferringLoadsNothingUntilLoad(t *testing.T) {
+	d, span := newDiskDriver(t, 3, 2), kv.Prefix("k/")
+	d.must(putOne("k/00000", "vv"))
+	var token kv.Revision
+	for range 3 {
+		token = d.must(kv.Acquire{Name: "l", TTL: 60000, Value: "vv"}).Place.Token
+	}
+	d.one(0, put(1, d.next+1, "vv"))
+	inMemory := d.user()
+	d.save()
+	all := func(results ...any) any { return results }
+	numbers := kv.Txn{If: []kv.Compare{{Span: span, Target: kv.TargetMod, Relation: kv.Greater}},
+		Then: []kv.Op{{Range: &kv.Range{Span: span, Limit: 1, Sort: kv.Sort{By: kv.SortByMod}}}}}
+	for name, c := range map[string]struct {
+		values int
+		read   func(kv.UserView) any
+	}{
+		"range":     {3, func(v kv.UserView) any { return all(v.Range(kv.Range{Span: span})) }},
+		"keys only": {0, func(v kv.UserView) any { return all(v.Range(kv.Range{Span: span, KeysOnly: true})) }},
+		"numbers":   {1, func(v kv.UserView) any { return v.Read(kv.Flat{Txn: numbers}, 1000) }},
+		"too large": {0, func(v kv.UserView) any { return v.Read(kv.Flat{Txn: numbers}, 1) }},
+		"events":    {5, func(v kv.UserView) any { return all(v.Events(1, span, 0, 0, true)) }},
+		"gap":       {0, func(v kv.UserView) any { return all(v.ReadableEvents(1, kv.EventPage{}, 100)) }},
+		"queue":     {3, func(v kv.UserView) any { return all(v.Queue(kv.Locks, "l")) }},
+		"place":     {2, func(v kv.UserView) any { return all(v.Place(kv.Locks, "l", token)) }},
+	} {
+		var loads kv.Loads
+		got := c.read(d.user().Deferring(&loads))
+		if d.wantLoads(name, 0); loads.Bytes() != int64(2*c.values) {
+			t.Errorf("%s: %d bytes", name, loads.Bytes())
+		}
+		loads.Load()
+		if d.wantLoads(name, c.values); !reflect.DeepEqual(got, c.read(inMemory)) {
+			t.Errorf("%s: got %+v, want %+v", name, got, c.read(inMemory))
+		}
+	}
+}
+
+func TestEventsInPartsAreAllEventsOnce(t *testing.T) {
+	d, span := newDiskDriver(t, 20, 300<<10), kv.Span{Key: "k/00002", End: "l"}
+	d.must(deleteAll())
+	d.must(putOne("k/later", "v"))
+	want, end, _ := d.user().Events(1, span, 0, 0, true)
+	for _, bytes := range []int{1, 1 << 20, 3 << 20} {
+		var got []kv.Event
+		for from, position := kv.Revision(1), 0; from < end; {
+			skipped := position
+			page, next, fail := d.user().SpanEvents(from, span,
+				kv.EventPage{Bytes: bytes, Prev: true, Position: &position})
+			if fail != nil || len(page)*300<<10 > bytes+2<<20 ||
+				skipped+position > 0 && page[0].KV.Mod != page[len(page)-1].KV.Mod {
+				t.Fatalf("from %d.%d: %d events, %v", from, skipped, len(page), fail)
+			}
+			got, from = append(got, page...), next
+		}
+		if !reflect.DeepEqual(got, want) {
+			t.Errorf("pages of %d bytes have %d events, want %d", bytes, len(got), len(want))
+		}
+	}
+	for _, position := range []int{1, 1 << 30} {
+		if _, _, fail := d.user().SpanEvents(2, span, kv.EventPage{Position: new(position)}); fail == nil {
+			t.Errorf("position %d is beyond the revision, and was accepted", position)
+		}
+	}
+}

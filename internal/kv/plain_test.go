@@ -1,0 +1,203 @@
+package kv_test
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"paxos/internal/kv"
+	"paxos/paxos"
+)
+
+// nearlyPlain draws a plain command, or one that differs from a plain command in one detail.
+func (g *generator) nearlyPlain() (t kv.Txn, plain bool) {
+	put := &kv.Put{Key: g.one("a", "b", "values/00000000000000000001-000001", strings.Repeat("k", 200)),
+		Value: g.one("", "v", strings.Repeat("v", 20_000))}
+	read := &kv.Range{Span: kv.Span{Key: put.Key}, KeysOnly: true}
+	t = kv.Txn{Then: []kv.Op{{Put: put}, {Range: read}}}
+	switch g.dice.Below(32) {
+	case 0:
+		t.Fences = []kv.Fence{{Lock: "l", Token: 1}}
+	case 1:
+		t.If = []kv.Compare{{Span: kv.Span{Key: "a"}}}
+	case 2:
+		t.Else = t.Then[1:]
+	case 3:
+		put.Lease = 1
+	case 4:
+		put.KeepValue = true
+	case 5:
+		put.KeepLease = true
+	case 6:
+		put.Prev = true
+	case 7:
+		read.Key = "c"
+	case 8:
+		read.End = "d"
+	case 9:
+		read.Limit = 1
+	case 10:
+		read.Revision = 2
+	case 11:
+		read.KeysOnly = false
+	case 12:
+		read.CountOnly = true
+	case 13:
+		read.NoCount = true
+	case 14:
+		t.Then = append(t.Then, t.Then[1])
+	case 15:
+		t.Then = append([]kv.Op{{Put: put}}, t.Then...)
+	default:
+		if g.chance(2) {
+			t.Then = t.Then[:1]
+		}
+		for len(t.Then) == 1 && g.chance(2) || len(t.Then) > 1 && t.Then[1].Put != nil && g.chance(3) {
+			another := kv.Put{Key: g.one("a", "b", "c", "d", "e"), Value: g.one("", "w")}
+			t.Then = append(t.Then, kv.Op{Put: &another})
+		}
+		return t, true
+	}
+	return t, false
+}
+
+// generalBody returns a body with the effect of t that is not a plain command.
+func generalBody(t kv.Txn) []byte {
+	if len(t.Fences) == 0 && len(t.If) == 0 && len(t.Else) == 0 {
+		t.Else = []kv.Op{{Range: &kv.Range{Span: kv.Span{Key: "x"}}}}
+	}
+	return kv.Encode(t)
+}
+
+func TestPlainPathMatchesGeneralPath(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		g := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}
+		one, other, keyed := newTestbed(t), newTestbed(t), g.chance(2)
+		for i := range paxos.Sequence(40) {
+			txn, plain := g.nearlyPlain()
+			body := kv.Encode(txn)
+			puts, read, ok := kv.Plain(body)
+			reads := txn.Then[len(txn.Then)-1].Range != nil
+			if ok != plain || ok && read != reads {
+				t.Fatalf("%s: plain is %v; it puts %+v", show(txn), ok, puts)
+			}
+			for i, put := range puts {
+				if *txn.Then[i].Put != put {
+					t.Fatalf("%s: it puts %+v", show(txn), puts)
+				}
+			}
+			if _, _, ok := kv.Plain(generalBody(txn)); ok {
+				t.Fatal("the other way is the plain one")
+			}
+			c := paxos.Command{Session: 1, Sequence: i, Body: body}
+			if keyed && g.chance(4) {
+				c.Key = g.one("k", "l")
+			}
+			a := one.one(1, c)
+			c.Body = generalBody(txn)
+			if b := other.one(1, c); !bytes.Equal(a.Result, b.Result) || a.Verdict != b.Verdict {
+				t.Fatalf("%s: %q one way and %q the other", show(txn), a.Result, b.Result)
+			}
+		}
+		one.m.ResetFreshBytes()
+		other.m.ResetFreshBytes()
+		// An idempotency key is stored with the digest of its body, which differs between the two machines.
+		if !keyed && !bytes.Equal(one.state(), other.state()) {
+			t.Fatal("they hold other states")
+		}
+		checkRoundTrip(t, one.m)
+	})
+}
+
+func TestPlainRefusesTruncatedOrOversizedBody(t *testing.T) {
+	put := func(key, value string) []byte {
+		return kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: value}}, {Range: &kv.Range{Span: kv.Span{Key: key}, KeysOnly: true}}}})
+	}
+	body := put("key", "value")
+	for n := range body {
+		if _, _, ok := kv.Plain(body[:n]); ok {
+			t.Errorf("the first %d bytes of it are plain", n)
+		}
+	}
+	if _, _, ok := kv.Plain(append(body, 0)); ok {
+		t.Error("a byte too many is plain")
+	}
+	for _, body := range [][]byte{put(strings.Repeat("k", 1<<20), "v"), put("k", strings.Repeat("v", kv.MaxValue+1))} {
+		if _, _, ok := kv.Plain(body); ok {
+			t.Error("what can fail is plain")
+		}
+	}
+}
+
+// A machine never modifies the memory that it shares with a View, or with another machine that was restored from it.
+func TestViewIsImmutable(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		g := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}
+		one := newTestbed(t)
+		live := func(b *testbed, n int) {
+			for range n {
+				session := paxos.SessionID(1 + g.dice.Below(3))
+				c := paxos.Command{Session: session, Sequence: paxos.Sequence(g.dice.Below(2000)),
+					Body: kv.Encode(g.txn(1, b.m.Revision()))}
+				c.Confirmed = paxos.Sequence(g.dice.Below(20) / 19 * g.dice.Below(1200))
+				b.one(b.m.Time()+1, c)
+			}
+		}
+		live(one, 60)
+		view := one.m.View()
+		was := stateOf(t, one.m)
+		two := newTestbed(t)
+		if err := two.m.Restore(view); err != nil {
+			t.Fatal(err)
+		}
+		live(one, 30)
+		now := one.state()
+		live(two, 30)
+		var again bytes.Buffer
+		if _, err := view.WriteTo(&again); err != nil || !bytes.Equal(was, again.Bytes()) {
+			t.Fatal("a view has changed")
+		}
+		if !bytes.Equal(now, one.state()) {
+			t.Fatal("another machine's commands changed this one")
+		}
+		checkRoundTrip(t, one.m)
+		checkRoundTrip(t, two.m)
+	})
+}
+
+func TestFailedTransactionLeavesSizesUnchanged(t *testing.T) {
+	b := newTestbed(t)
+	b.apply(1, put(1, 1, "a"), put(1, 2, "b"))
+	before := b.m.Sizes()
+	fails := kv.Op{Increment: &kv.Increment{Key: "x"}}
+	b.one(1, paxos.Command{Session: 1, Sequence: 3, Body: kv.Encode(putOne("x", "no number"))})
+	before.Keys++
+	for i, ops := range [][]kv.Op{
+		{{Delete: &kv.Delete{Span: kv.Prefix("values/")}}, fails},
+		{{Put: &kv.Put{Key: "values/00000000000000000009-000001"}}, fails},
+		{{Put: &kv.Put{Key: "values/00000000000000000001-000001"}}, fails},
+	} {
+		o := b.one(1, paxos.Command{Session: 1, Sequence: paxos.Sequence(4 + i), Confirmed: paxos.Sequence(4 + i), Body: kv.Encode(kv.Txn{Then: ops})})
+		if res, err := kv.DecodeResult(o.Result); err != nil || res.Failure == nil || res.Failure.Code != kv.FailNotANumber {
+			t.Fatalf("%+v, %v", res, err)
+		}
+		if s := b.m.Sizes(); b.m.Count() != 2 || s.Keys != before.Keys || s.HistoryBytes != before.HistoryBytes {
+			t.Errorf("%d values, %+v, before %+v", b.m.Count(), s, before)
+		}
+		b.mustHold("1.0:a", "1.1:b")
+		checkRoundTrip(t, b.m)
+	}
+}
+
+func TestEncodePutMatchesEncode(t *testing.T) {
+	for _, key := range []string{"k", strings.Repeat("long", 100), ""} {
+		for _, value := range []string{"", "v", strings.Repeat("\x00\xff", 10_000)} {
+			want := kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: value}}, {Range: &kv.Range{Span: kv.Span{Key: key}, KeysOnly: true}}}})
+			if got := kv.EncodePut(key, []byte(value)); !bytes.Equal(got, want) {
+				t.Errorf("%.10q: %.80x, want %.80x", key, got, want)
+			}
+		}
+	}
+}

@@ -1,0 +1,208 @@
+package kv_test
+
+import (
+	"strings"
+	"testing"
+
+	"paxos/internal/kv"
+	"paxos/paxos"
+)
+
+func codeOf(f *kv.Failure) string {
+	if f == nil {
+		return ""
+	}
+	return f.Code
+}
+
+func TestRightsEndAtSpanBounds(t *testing.T) {
+	b, _ := someUsers(t, kv.Permission{Span: kv.Span{Key: "b", End: "d"}, Access: kv.MayRead},
+		kv.Permission{Span: kv.Span{Key: "d", End: "f"}, Access: kv.MayRead},
+		kv.Permission{Span: kv.Span{Key: "k"}, Access: kv.MayRead},
+		kv.Permission{Span: kv.Prefix("\xff"), Access: kv.MayRead})
+	view, fail := b.m.View().As(kv.Identity{User: "ann"})
+	if fail != nil {
+		t.Fatal(fail)
+	}
+	for _, c := range []struct {
+		key, end string
+		may      bool
+	}{{"b", "", true}, {"a\xff", "", false}, {"c\xff", "", true}, {"d", "", true}, {"f", "", false},
+		{"e\xff\xff", "", true},
+		// two roles that touch
+		{"b", "f", true}, {"c", "e", true}, {"b", "f\x00", false}, {"a", "c", false}, {"b", "\x00", false},
+		{"k", "", true}, {"k", "k\x00", true}, {"k", "k\x01", false}, {"k\x00", "", false},
+		{"\xff", "\x00", true}, {"\xffa", "\x00", true}, {"\xfe", "\x00", false}, {"\x00", "\x00", false}} {
+		if got := view.May(kv.MayRead, kv.Span{Key: c.key, End: c.end}) == nil; got != c.may {
+			t.Errorf("from %q to %q: %v", c.key, c.end, got)
+		}
+	}
+	if view.May(kv.MayReadWrite, kv.Span{Key: "b"}) == nil {
+		t.Error("who may read may write")
+	}
+}
+
+func TestRootCannotBeRemovedWhileUsersAreEnabled(t *testing.T) {
+	b, s := someUsers(t)
+	for _, c := range []any{kv.DeleteUser{Name: kv.Root}, kv.RevokeRole{User: kv.Root, Role: kv.Root},
+		kv.DeleteRole{Name: kv.Root}} {
+		if r := b.result(kv.Root, s.command(kv.Encode(c))); codeOf(r.Failure) != kv.FailRootNeeded {
+			t.Errorf("%+v: %+v", c, r)
+		}
+	}
+	b.result(kv.Root, s.command(kv.Encode(kv.DisableUsers{})))
+	b.result("", s.command(kv.Encode(kv.RevokeRole{User: kv.Root, Role: kv.Root})))
+	if r := b.result("", s.command(kv.Encode(kv.EnableUsers{TokenKey: strings.Repeat("k",
+		kv.TokenKeyBytes)}))); codeOf(r.Failure) != kv.FailRootNeeded {
+		t.Errorf("users are enabled without root: %+v", r)
+	}
+}
+
+func TestLoginEndsWhenPasswordChanges(t *testing.T) {
+	b, s := someUsers(t)
+	was, _, _ := b.m.Users().Login("ann")
+	for _, c := range []any{kv.ChangePassword{Name: "ann", Hash: "h"}, kv.DeleteUser{Name: "ann"},
+		kv.AddUser{Name: "ann"}} {
+		b.result(kv.Root, s.command(kv.Encode(c)))
+		o := b.one(1, s.command(kv.AppendAs(nil, was, kv.Encode(kv.Grant{TTL: kv.MinTTL}))))
+		_, result := kv.SplitOwner(o.Result)
+		if r, err := kv.DecodeResult(result); err != nil || codeOf(r.Failure) != kv.FailUnauthenticated {
+			t.Errorf("after %+v: %+v, %v", c, r, err)
+		}
+	}
+}
+
+// A user who repeats another user's command and idempotency key does not get that user's result.
+func TestIdempotencyKeyBelongsToItsUser(t *testing.T) {
+	b, s := someUsers(t, kv.Permission{Span: kv.Span{Key: "a"}, Access: kv.MayReadWrite})
+	put := func(user, key string) kv.Result {
+		c := s.command(kv.EncodePut("a", nil))
+		c.Key = key
+		return b.result(user, c)
+	}
+	first, again := put("ann", "k"), put("ann", "k")
+	if first.Failure != nil || first.Revision != again.Revision {
+		t.Errorf("%+v, again %+v", first, again)
+	}
+	if r := put("bob", "k"); codeOf(r.Failure) != kv.FailDenied || len(r.Responses) != 0 {
+		t.Errorf("bob is told %+v", r)
+	}
+	guess := s.command(kv.EncodePut("a", []byte("guess")))
+	guess.Key = "k"
+	if r := b.result("bob", guess); codeOf(r.Failure) != kv.FailDenied {
+		t.Errorf("bob learns that ann wrote something else: %+v", r)
+	}
+	if r := b.result("bob", s.command(kv.BurnKey("k"))); codeOf(r.Failure) != kv.FailDenied {
+		t.Errorf("bob burns ann's key: %+v", r)
+	}
+	for user, fine := range map[string]bool{"ann": true, "bob": false, kv.Root: true} {
+		view, _ := b.m.View().As(kv.Identity{User: user})
+		if o, known, fail := view.Outcome("k"); (fail == nil) != fine || known != fine || !fine && len(o.Result) > 0 {
+			t.Errorf("%s asks about ann's: %+v %v", user, o, fail)
+		}
+	}
+}
+
+// A bundle belongs to one user, who may look up its outcome by its name.
+func TestBundleBelongsToItsUser(t *testing.T) {
+	b, s := someUsers(t, kv.Permission{Span: kv.Span{Key: "a"}, Access: kv.MayWrite})
+	c := s.command(kv.AppendAs(nil, kv.Identity{User: "ann"},
+		kv.Encode(kv.Bundle{{Body: kv.EncodePut("a", nil)}, {Body: kv.EncodePut("b", nil)}})))
+	b.one(1, c)
+	for user, fine := range map[string]bool{"ann": true, "bob": false, kv.Root: true} {
+		view, _ := b.m.View().As(kv.Identity{User: user})
+		if _, known, fail := view.OutcomeOf(paxos.CommandName{Session: c.Session,
+			Sequence: c.Sequence}); known != fine || (fail == nil) != fine {
+			t.Errorf("%s asks: %v %v", user, known, fail)
+		}
+	}
+}
+
+// A user must not learn the keys of a lease without the right to them.
+func TestRefusedRevokeNamesNoKey(t *testing.T) {
+	b, s := someUsers(t)
+	b.result(kv.Root, s.command(kv.Encode(kv.Grant{ID: 1, TTL: kv.MinTTL})))
+	b.result(kv.Root, s.command(kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "hidden", Lease: 1}}}})))
+	if r := b.result("ann", s.command(kv.Encode(kv.Revoke{ID: 1}))); codeOf(r.Failure) != kv.FailDenied ||
+		strings.Contains(r.Failure.Detail, "hidden") {
+		t.Errorf("%+v", r.Failure)
+	}
+}
+
+func TestLoginEndsWhenTokenKeyChanges(t *testing.T) {
+	b, s := someUsers(t)
+	was, _, _ := b.m.Users().Login("ann")
+	b.result(kv.Root, s.command(kv.Encode(kv.DisableUsers{})))
+	b.result("", s.command(kv.Encode(kv.EnableUsers{TokenKey: strings.Repeat("n", kv.TokenKeyBytes)})))
+	if fail := b.m.Users().Check(was); codeOf(fail) != kv.FailUnauthenticated {
+		t.Errorf("a login from before: %v", fail)
+	}
+}
+
+// A user who has lost the right to a lock cannot keep it, and nobody can block another user's lease by attaching a key
+// to it.
+func TestLeaseUseNeedsWriteAccessToAllItsKeys(t *testing.T) {
+	b, s := someUsers(t,
+		kv.Permission{Span: kv.Locks.Span("mine"), Access: kv.MayReadWrite},
+		kv.Permission{Span: kv.Prefix("a/"), Access: kv.MayWrite},
+		kv.Permission{Span: kv.Prefix("z"), Access: kv.MayWrite})
+	put := func(key string) kv.Txn { return kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Lease: 1}}}} }
+	uses := []any{
+		put("a/1"), put("a/2"), put("z"),
+		kv.Txn{Else: []kv.Op{{Txn: new(put("a/3"))}}},
+		kv.Acquire{Queue: kv.Locks, Name: "mine", Lease: 1, TTL: kv.MinTTL},
+		kv.KeepAlive{ID: 1},
+	}
+	play := func(user, want string, commands ...any) {
+		t.Helper()
+		for _, c := range commands {
+			if r := b.result(user, s.command(kv.Encode(c))); codeOf(r.Failure) != want {
+				t.Errorf("%s gives %+v: %v, want %q", user, c, r.Failure, want)
+			}
+		}
+	}
+	play("ann", "", kv.Grant{ID: 1, TTL: kv.MinTTL})
+	play(kv.Root, "", kv.Grant{ID: 2, TTL: kv.MinTTL}, kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "other", Lease: 2}}}})
+	play("ann", "", uses...)
+	play(kv.Root, "", kv.RevokeRole{User: "ann", Role: "r1"})
+	play("ann", kv.FailDenied, append(uses, kv.Revoke{ID: 1})...)
+	play("bob", "", uses...)
+	play(kv.Root, "", put("m")) // between two spans of bob's rights
+	play("bob", kv.FailDenied, uses...)
+}
+
+func TestOutcomeShowsOnlyKeysThatAreStillReadable(t *testing.T) {
+	b, s := someUsers(t,
+		kv.Permission{Span: kv.Span{Key: "secret"}, Access: kv.MayRead},
+		kv.Permission{Span: kv.Locks.Span("lock"), Access: kv.MayReadWrite},
+		kv.Permission{Span: kv.Span{Key: "open"}, Access: kv.MayRead})
+	read := func(key string) kv.Op { return kv.Op{Range: &kv.Range{Span: kv.Span{Key: key}}} }
+	b.result(kv.Root, s.command(kv.EncodePut("secret", []byte("hidden"))))
+	b.result(kv.Root, s.command(kv.EncodePut("open", []byte("public"))))
+	for key, command := range map[string]any{
+		"txn":  kv.Txn{Then: []kv.Op{read("open"), {Txn: &kv.Txn{Then: []kv.Op{read("secret")}}}}},
+		"lock": kv.Acquire{Queue: kv.Locks, Name: "lock", TTL: kv.MinTTL, Value: "hidden"},
+	} {
+		c := s.command(kv.Encode(command))
+		c.Key = key
+		b.result("ann", c)
+	}
+	shows := func(key, value string, want bool) {
+		t.Helper()
+		view, _ := b.m.View().As(kv.Identity{User: "ann"})
+		asked, _, _ := view.Outcome(key)
+		for how, o := range map[string]paxos.Outcome{"asked": asked,
+			"burnt": b.give("ann", s.command(kv.BurnKey(key)))} {
+			if strings.Contains(string(o.Result), value) != want {
+				t.Errorf("%s, %s: %q", key, how, o.Result)
+			}
+		}
+	}
+	shows("txn", "hidden", true)
+	shows("lock", "hidden", true)
+	b.result(kv.Root, s.command(kv.Encode(kv.RevokeRole{User: "ann", Role: "r1"})))
+	b.result(kv.Root, s.command(kv.Encode(kv.RevokeRole{User: "ann", Role: "r2"})))
+	shows("txn", "hidden", false)
+	shows("lock", "hidden", false)
+	shows("txn", "public", true)
+}

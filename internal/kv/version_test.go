@@ -1,0 +1,119 @@
+package kv_test
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"paxos/internal/kv"
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+func raise(version paxos.Number) paxos.Command {
+	return paxos.Command{Body: kv.Encode(kv.Raise{Version: version})}
+}
+
+func TestVersionRisesByOneOrStays(t *testing.T) {
+	b := filled(t)
+	for _, c := range []struct{ to, want paxos.Number }{{0, 1}, {1, 1}, {2, 2}, {2, 2}, {1, 2}} {
+		b.one(1, raise(c.to))
+		if got := b.m.Version(); got != c.want {
+			t.Errorf("raised to %d: the version is %d, not %d", c.to, got, c.want)
+		}
+	}
+}
+
+func TestRaiseIfEmptyNeedsEmptyStore(t *testing.T) {
+	ifEmpty := paxos.Command{Body: kv.Encode(kv.Raise{Version: 2, IfEmpty: true})}
+	b := filled(t)
+	b.one(1, ifEmpty)
+	empty := newTestbed(t)
+	empty.one(1, ifEmpty)
+	if b.m.Version() != 1 || empty.m.Version() != 2 {
+		t.Errorf("with keys: version %d; without: %d", b.m.Version(), empty.m.Version())
+	}
+}
+
+// Releases without cluster versions can read a state until the version is raised, but not afterwards.
+func TestSnapshotFormatChangesOnlyWithVersion(t *testing.T) {
+	b := filled(t)
+	if !bytes.HasPrefix(b.state(), []byte("kv\x03")) {
+		t.Errorf("before: %q", b.state()[:3])
+	}
+	before := b.m.View()
+	b.one(1, raise(2))
+	state := b.state()
+	if !bytes.HasPrefix(state, []byte("kv\x04")) || state[4] != 2 {
+		t.Errorf("after: %q", state[:5])
+	}
+	read, err := kv.Read(bytes.NewReader(state))
+	testutil.Must(t, err)
+	if read.Version() != 2 || before.Version() != 1 {
+		t.Errorf("read: version %d; frozen before: %d", read.Version(), before.Version())
+	}
+	m := kv.New()
+	testutil.Must(t, m.Restore(read))
+	if m.Version() != 2 {
+		t.Errorf("restored: version %d", m.Version())
+	}
+	var again bytes.Buffer
+	_, err = m.View().WriteTo(&again)
+	testutil.Must(t, err)
+	if !bytes.Equal(again.Bytes(), state) {
+		t.Error("the restored state is written in another way")
+	}
+}
+
+func TestNewerStateIsNotReportedAsDamage(t *testing.T) {
+	b := filled(t)
+	b.one(1, raise(2))
+	state := bytes.Clone(b.state())
+	state[4] = byte(paxos.Reads + 1)
+	form := append([]byte("kv\x06"), state[3:]...)
+	for name, c := range map[string]struct {
+		state []byte
+		says  string
+	}{"version": {state, fmt.Sprintf("use release %d or a later one", paxos.Reads+1)},
+		"form": {form, "use the release that wrote it"}} {
+		_, err := kv.Read(bytes.NewReader(c.state))
+		if !errors.As(err, new(*paxos.NewerError)) || !strings.Contains(err.Error(), c.says) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	state[4] = 1
+	if _, err := kv.Read(bytes.NewReader(state)); !errors.Is(err, kv.ErrFormat) {
+		t.Errorf("a version that has an older form: %v", err)
+	}
+	before := b.state()
+	_, err := b.m.Apply(paxos.Entry{Slot: b.m.Applied(),
+		Value: paxos.Value{Commands: []paxos.Command{put(1, 1000, "x"), raise(paxos.Reads + 1)}}})
+	if !errors.As(err, new(*paxos.NewerError)) || !bytes.Equal(b.state(), before) {
+		t.Errorf("a raise to a version that is unknown here: %v", err)
+	}
+}
+
+func TestCounterAgreesAcrossFormats(t *testing.T) {
+	b := filled(t)
+	count := func() kv.Contents {
+		t.Helper()
+		var c kv.Counter
+		_, err := c.Write(b.state())
+		testutil.Must(t, err)
+		contents, err := c.Contents()
+		testutil.Must(t, err)
+		return contents
+	}
+	before := count()
+	b.one(1, raise(2))
+	after := count()
+	if after.Slot != before.Slot+1 {
+		t.Errorf("slot %d, and %d before", after.Slot, before.Slot)
+	}
+	after.Slot = before.Slot
+	if after != before {
+		t.Errorf("%+v, and %+v before", after, before)
+	}
+}

@@ -1,0 +1,140 @@
+package session_test
+
+import (
+	"slices"
+	"testing"
+
+	"paxos/internal/session"
+	"paxos/paxos"
+)
+
+const probeTicks = 5
+
+var (
+	direct = paxos.Route{Leader: "p1", Chosen: 5, Answering: 2, Needed: 2}
+	detour = paxos.Route{Leader: "p1", Hops: 1, Chosen: 5, Answering: 2, Needed: 2}
+)
+
+// network is a session among nodes that answer its probes.
+type network struct {
+	*desk
+	answers map[paxos.NodeID]paxos.Message // to Locate or Survey; for a learner, what it sends at each tick
+	located []paxos.NodeID                 // who got a Locate in the last run
+}
+
+func newNetwork(t *testing.T, changes ...func(*session.Config)) *network {
+	cfg := session.Config{Node: "c1", Seeds: config, Session: mine, SurveyTicks: 2,
+		ProbeTicks:  probeTicks,
+		ResendTicks: 100, RetryTicks: retryTicks, MaxPending: maxPending, MaxBytes: maxBytes}
+	for _, change := range changes {
+		change(&cfg)
+	}
+	d := &desk{t: t, s: session.New(cfg)}
+	if c := d.s.Status().Contact; c.Problem != session.NoCluster {
+		t.Fatalf("at the start: %+v", c)
+	}
+	d.meet()
+	d.from("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1", "p2", "p3"}, Leader: "p1"})
+	return &network{desk: d, answers: map[paxos.NodeID]paxos.Message{"l1": paxos.Notify{Applied: 5}}}
+}
+
+func (n *network) run(probes int) {
+	n.located = nil
+	for range probes * probeTicks {
+		old := len(n.sent)
+		n.tick(1)
+		if m := n.answers["l1"]; m != nil {
+			n.from("l1", m)
+		}
+		for _, e := range n.sent[old:] {
+			if e.Message.Kind() == paxos.KindLocate {
+				n.located = append(n.located, e.To)
+			}
+			if m := n.answers[e.To]; m != nil && e.Message.Kind() != paxos.KindPropose {
+				n.from(e.To, m)
+			}
+		}
+	}
+}
+
+func (n *network) mustHave(want session.Contact) {
+	n.t.Helper()
+	if got := n.s.Status().Contact; got != want || got.OK() != (got.Why() == "") {
+		n.t.Fatalf("the contact is %+v (%q), want %+v", got, got.Why(), want)
+	}
+}
+
+func TestDetourIsTakenOnlyWhileTheLeaderIsOutOfReach(t *testing.T) {
+	n := newNetwork(t)
+	n.answers["p1"], n.answers["p2"] = direct, detour
+	n.run(1)
+	if n.run(2); !slices.Equal(n.located, []paxos.NodeID{"p1", "p1"}) {
+		t.Errorf("while the leader answers, %v are probed", n.located)
+	}
+	n.mustHave(session.Contact{Leader: "p1"})
+
+	delete(n.answers, "p1")
+	n.submit("u1", "x", 1000)
+	n.flush()
+	first := n.propose()
+	n.from("c1", paxos.Directory{Proposers: []paxos.NodeID{"p3"}}) // gossip is no help
+	n.run(6)
+	n.mustHave(session.Contact{Leader: "p1", Via: "p2"})
+	second := n.propose()
+	if first.to != "p1" || first.Forward || second.to != "p2" || !second.Forward ||
+		second.Commands[0].Name() != first.Commands[0].Name() {
+		t.Fatalf("first %+v, then %+v", first, second)
+	}
+
+	n.answers["p1"] = direct
+	n.run(1)
+	n.mustHave(session.Contact{Leader: "p1"})
+	n.submit("u2", "y", 1000)
+	n.flush()
+	if healed := n.propose(); healed.to != "p1" || healed.Forward {
+		t.Fatalf("after the healing: %+v", healed)
+	}
+}
+
+func TestDetourIsUnknownUnlessItsRefusalReturns(t *testing.T) {
+	for refused, want := range map[bool]paxos.Fate{false: paxos.FateUnknown, true: paxos.FateNotApplied} {
+		n := newNetwork(t)
+		n.answers["p2"] = detour
+		n.run(1)
+		n.submit("u1", "x", 1)
+		n.flush()
+		if attempt := n.propose(); refused {
+			n.refuse(attempt, paxos.DiskFull, false, "p1")
+		}
+		if n.tick(1); n.told("u1").Fate != want {
+			t.Errorf("refused %t: the fate is not %v", refused, want)
+		}
+	}
+}
+
+func TestContactNamesTheProblemWhileIdle(t *testing.T) {
+	for _, c := range []struct {
+		change map[paxos.NodeID]paxos.Message
+		want   session.Contact
+	}{
+		{map[paxos.NodeID]paxos.Message{"p1": nil}, session.Contact{Problem: session.NoProposer}},
+		{map[paxos.NodeID]paxos.Message{"p1": paxos.Route{Answering: 1, Needed: 2}},
+			session.Contact{Problem: session.NoQuorum, Answering: 1, Needed: 2}},
+		{map[paxos.NodeID]paxos.Message{"p1": nil, "p2": paxos.Route{Answering: 3, Needed: 2}},
+			session.Contact{Problem: session.NoLeader, Answering: 3, Needed: 2}},
+		{map[paxos.NodeID]paxos.Message{"l1": nil}, session.Contact{Problem: session.NoLearner, Leader: "p1"}},
+		{map[paxos.NodeID]paxos.Message{"p1": paxos.Route{Leader: "p1", Chosen: 6}},
+			session.Contact{Problem: session.NoLearner, Leader: "p1"}},
+	} {
+		n := newNetwork(t)
+		n.answers["p1"] = direct
+		n.run(2)
+		for id, m := range c.change {
+			n.answers[id] = m
+		}
+		n.run(6) // an election may take this long
+		n.mustHave(session.Contact{Leader: "p1"})
+		n.run(6)
+		n.mustHave(c.want)
+	}
+}

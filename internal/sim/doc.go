@@ -1,0 +1,90 @@
+// Package sim is a world of dice: the real rules, the real loop, the real
+// journal and snapshots, over a disk, a network and clocks that are all made
+// of one seed. One goroutine runs a world; the same Scenario gives the same
+// events in the same order, byte for byte.
+//
+// It is not a model: nothing of the protocol is written here a second time. It
+// decides what the world does to a few processes (messages lost, late, twice,
+// out of order; disks that forget what was not synced, fail, fill, stall,
+// decay; clocks that differ and jump; processes killed, paused, doubled), and
+// package audit, which shares no code with the rules, judges what they do. The
+// users of the world keep a history, which porcupine judges.
+//
+// A run has two phases (after TigerBeetle's VOPR): in the first any fault may
+// come, and nothing may be wrong; then a core heals, a quorum and one node of
+// each other role, all else stays broken (but what by design stops a core:
+// World.heal says what), and the core must make progress
+// within a bound. At last all heals, and all learners must have one state.
+//
+// Every cluster is born at paxos.Reads, with routes, histories, checksums and paced streams. A tenth of them are born
+// one version earlier instead, and are upgraded during the first phase. Independently, half of the worlds have
+// machines, and half have packs. The members change in two of three worlds without machines.
+//
+// In a world of machines (DrawMachines) the four nodes of a machine crash, pause, are cut off and lose their disks
+// together, and the core is a quorum of whole machines. Some of these worlds end with an old volume that is put back.
+//
+// In a world with packs (DrawPacks) the values move to disk at a random slot, and learners save and fetch roots.
+//
+// Its neighbours: test/cmd/sim runs many seeds, shrinks the ones that fail, and
+// prints conversations; internal/sim/topology lists who cannot hear whom; internal/node
+// is the loop that both a pod and this world run.
+//
+// # Checkers
+//
+// Package audit has the checkers of what nodes write, send and apply. The simulator
+// adds these, each with what it objects to:
+//
+//   - age: a bounded read that misses what was acknowledged before the age that it
+//     allows, or that it is told
+//   - broken: a process that ends by itself although its disk did not fail
+//   - clone: an old disk put back that still counts with a node that heard the newer
+//     one, or with a node of its own machine
+//   - codec: a message that does not come back from its binary form
+//   - convergence: a learner that, at the very end, does not get what is chosen; a
+//     version that is not raised by then
+//   - counted: a leader without a quorum's promises of its own ballot; a value
+//     called chosen without a quorum's votes
+//   - form: a value in a form that is newer than the cluster's version
+//   - healing: a disk that is given up although it is whole, or replaced although it
+//     speaks
+//   - idempotency: a user's own key that is said to be used by something else
+//   - lease: a lease that ends before its time
+//   - linearizable: answers that no single store can have given, or that could not
+//     be judged in a bounded number of steps
+//   - liveness: a healed core that acknowledges no write, or answers no read, within
+//     the bound
+//   - log-time: log time that goes back, or runs faster than every leader's clock; a
+//     new slot stamped below what is applied
+//   - mute: a voter that does not vote although nothing was done to its disk
+//   - not-applied: an effect of a command that a user was told is not applied, or is
+//     burnt
+//   - once: an idempotency key that takes effect in two places
+//   - panic: a panic of the code under test
+//   - preempted: a leader that goes on after it was told of a higher promise
+//   - ready: a candidate in a configuration that has not begun, whom too few of its
+//     disks, or of those before, have answered
+//   - renewal: a lease that is not renewed although nothing has ended it; its due
+//     time may have passed
+//   - result: a result that cannot be read
+//   - session: a command taken for answered while its session still waits for the
+//     answer
+//   - snapshot: a damaged snapshot or pack although nothing was done to the disk
+//   - stale-read: a linearizable read that misses what was acknowledged before it
+//     began
+//   - start: a node that cannot start from its own disk
+//   - state: a learner whose state, at the end, is not what the chosen log makes of
+//     an empty one
+//   - turn: a learner that waits for a leader to finish slots while others have
+//     their turn again and again
+//   - window: a slot proposed further ahead of the chosen ones than the window
+//     allows
+//
+// # Adding faults and checkers
+//
+// For a fault, add a FaultKind to mixture.go, its effect to fault.go, and its repair to the method mend there. Every
+// seed then produces a different run, so run the mutants again.
+//
+// A checker of nodes' records and messages belongs in package audit, with a test that plants a violation. A checker of
+// the answers to users belongs in check.go, planted_test.go and the list above. A checker must not use the code that it
+// checks. Name it in docs/design/guarantees.md.
+package sim

@@ -1,0 +1,131 @@
+package sim
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"iter"
+	"math/rand/v2"
+	"slices"
+
+	"paxos/internal/disk/packs"
+	"paxos/internal/disk/snapshot"
+	"paxos/internal/kv"
+	"paxos/paxos"
+)
+
+// Packs makes the learners of a scenario move their values to disk.
+//
+// A shelf alters the views that it saves, so two learners must never share one. They do share the state from which a
+// restored cluster begins, but its values are in memory, and kv.MoveValues copies them.
+type Packs struct {
+	// After is how many slots a learner applies before it proposes the move.
+	After paxos.Slot `json:"after"`
+	// Bytes is the size of a full pack.
+	Bytes int64 `json:"bytes"`
+	// Revisions is the length of the history. A short one leaves many dead values to collect.
+	Revisions uint64 `json:"revisions"`
+	// Spare is learner.Config.SpareBytes.
+	Spare paxos.Number `json:"spare"`
+}
+
+// drawPacks moves the values to tiny packs at a random slot.
+func (s *Scenario) drawPacks() {
+	d := rand.New(rand.NewPCG(s.Seed, 0x9ac5))
+	s.SnapshotSlots = min(s.SnapshotSlots, uint64(oneOf(d, 4, 15, 40)))
+	s.Packs = &Packs{
+		After:     paxos.Slot(d.IntN(oneOf(d, 1, 20, 80))),
+		Bytes:     int64(oneOf(d, 4, 16, 64) * (50 + s.Bulk)),
+		Revisions: uint64(oneOf(d, 2, 10, 40)),
+		Spare:     paxos.Number(oneOf(d, 0, 1000, 10_000)),
+	}
+	if s.Members != nil && s.Members.LearnerLoss {
+		s.Faults = append(s.Faults, Fault{At: s.Safety/2 + d.Int64N(s.Safety/2), Kind: BitFlip,
+			Host: s.Acceptors + s.Proposers + d.IntN(s.Learners), For: 1 + d.Int64N(second), Dice: d.Uint64()})
+		slices.SortStableFunc(s.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
+	}
+}
+
+// newShelf returns the shelf of a learner that starts, or nil in a world without packs.
+func (w *World) newShelf(h *host) snapshot.Shelf {
+	if w.scenario.Packs == nil {
+		return nil
+	}
+	return packs.New(packs.Options{FS: h.disk, Dir: dir, ID: w.draw(), PackBytes: w.scenario.Packs.Bytes,
+		Warn: func(err error) {
+			if w.counts.Flaws++; !h.lost {
+				w.object("snapshot", h.id, 0, "nothing was done to its disk, and a pack is damaged: %v", err)
+			}
+		},
+		Copies: func(head kv.Head) iter.Seq[string] { return w.copiesFor(h, head) },
+	})
+}
+
+func (s *Scenario) spareBytes() paxos.Number {
+	if s.Packs == nil {
+		return 0
+	}
+	return s.Packs.Spare
+}
+
+// copiesFor yields the values that the other running learners have for a head.
+func (w *World) copiesFor(asker *host, head kv.Head) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		w.counts.Unreadable++
+		for _, h := range w.hosts {
+			for _, p := range h.processes {
+				if h != asker && p.machine != nil &&
+					!yield(p.machine.store().View().CopyOf(head.Key, head.Mod, head.Hash)) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// survives runs work of a process. If the work fails, it ends the process and returns false.
+func (w *World) survives(p *process, work func() error) bool {
+	err := work()
+	if err != nil {
+		w.failed(p, err)
+	}
+	return err == nil
+}
+
+// isDamagedPack reports whether err is about damage that a fault has done to a learner with packs.
+func (w *World) isDamagedPack(h *host, err error) bool {
+	return w.scenario.Packs != nil && h.role == paxos.LearnerRole && h.lost &&
+		(errors.As(err, new(*snapshot.DamageError)) || errors.Is(err, paxos.ErrMissingValue))
+}
+
+// readsAllValues reports whether a learner can read or repair all of its values.
+func (w *World) readsAllValues(p *process) bool {
+	if w.scenario.Packs == nil || !p.host.lost {
+		return true
+	}
+	_, err := p.machine.Machine.Freeze().WriteTo(io.Discard)
+	return err == nil
+}
+
+// countRoots counts a task of a keeper, if it has saved or fetched a root.
+func (w *World) countRoots(task paxos.Message, answers []paxos.Message) {
+	isOnDisk := func(s paxos.State) bool { v, ok := s.(*kv.View); return ok && v.OnDisk() }
+	if save, ok := task.(paxos.SaveSnapshot); ok && isOnDisk(save.State) {
+		w.counts.RootsSaved++
+	}
+	for _, answer := range answers {
+		if written, ok := answer.(paxos.PartWritten); ok && isOnDisk(written.State) {
+			w.counts.RootsFetched++
+		}
+	}
+}
+
+// ofPacks returns, by name, the counts of the things that happen only in worlds with packs.
+func (c *Counts) ofPacks() map[string]int64 {
+	return map[string]int64{
+		"roots saved":            c.RootsSaved,
+		"roots fetched":          c.RootsFetched,
+		"damaged packs found":    c.Flaws,
+		"values asked of others": c.Unreadable,
+	}
+}

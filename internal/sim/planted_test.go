@@ -1,0 +1,276 @@
+//go:build full
+
+package sim
+
+import (
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"paxos/internal/kv"
+	"paxos/paxos"
+)
+
+// alien is a message that nobody can read.
+type alien struct{ paxos.Survey }
+
+func (alien) Kind() paxos.Kind { return 250 }
+
+// one gives the process of a node.
+func (w *World) one(id paxos.NodeID) *process { return w.byID[id][0].processes[0] }
+
+// leader gives a process that leads.
+func (w *World) leader() *process { return w.one(w.leaders()[0]) }
+
+// isTold lets a user who has called be told something.
+func (w *World) isTold(c *call, m paxos.Settled) {
+	u := w.users[0]
+	c.kind, c.tries = put, 1
+	u.call, u.by = c, w.one("client1")
+	u.settled(m)
+}
+
+func known(o paxos.Outcome) paxos.Settled {
+	o.Slot = 3
+	return paxos.Settled{Fate: paxos.FateKnown, Outcome: o}
+}
+
+// spoilt ends a node, does something to its disk, and begins it again.
+func (w *World) spoilt(id paxos.NodeID, how func(h *host)) {
+	h := w.byID[id][0]
+	w.kill(h)
+	how(h)
+	w.begin(h)
+}
+
+// anApplied gives the last call of a user that took effect, whose outcome sessions
+// still remember, and the entry it did so in.
+func (w *World) anApplied() (last *call, e paxos.Entry) {
+	for _, key := range slices.Sorted(maps.Keys(w.calls)) {
+		if c := w.calls[key]; c.applied && (last == nil || c.place.slot > last.place.slot) {
+			last = c
+		}
+	}
+	value, _ := w.judge.Chosen(last.place.slot)
+	return last, paxos.Entry{Slot: last.place.slot, Value: value}
+}
+
+// plants do to a world of which nothing is wrong what a checker must see. Those
+// before its end are played to the end then.
+var plants = map[string]func(w *World){
+	"acknowledged": func(w *World) {
+		w.isTold(&call{}, known(paxos.Outcome{Verdict: paxos.Applied, Result: kv.EncodeResult(kv.Result{})}))
+	},
+	"idempotency": func(w *World) { w.isTold(&call{}, known(paxos.Outcome{Verdict: paxos.KeyReused})) },
+	"result": func(w *World) {
+		w.isTold(&call{applied: true}, known(paxos.Outcome{Verdict: paxos.Applied, Result: []byte("no result")}))
+	},
+	"not-applied": func(w *World) {
+		c, _ := w.anApplied()
+		w.isTold(c, paxos.Settled{Fate: paxos.FateNotApplied})
+	},
+	"linearizable": func(w *World) {
+		for _, c := range w.history {
+			if c.kind == read && c.fate == done {
+				c.value = "that nobody wrote"
+			}
+		}
+		w.checkHistory()
+	},
+	"stale-read": func(w *World) {
+		w.acked = append(w.acked, acknowledged{w.now, 1 << 40})
+		w.checkFresh(&call{begun: w.now + 1}, w.one("learner1"))
+	},
+	// Nothing is acknowledged longer ago than the read allows, and the learner tells
+	// less age than there is.
+	"age": func(w *World) {
+		p := w.one("learner1")
+		w.acked = append(w.acked, acknowledged{w.now, 1 << 40})
+		asks := p.reading(w.now + second)
+		if w.checkAge(&call{asks: asks, maxAge: 2 * int64(time.Second)}, p, asks-2*int64(time.Second)); len(w.objects) > 0 {
+			panic("a state that is as old as it may be, and says so, is objected to")
+		}
+		w.checkAge(&call{asks: asks, maxAge: 2 * int64(time.Second)}, p, asks)
+	},
+	"renewal": func(w *World) {
+		c := &call{kind: keepAlive, lease: 5}
+		w.calls["planted"], w.leases.lives[5] = c, true
+		slot := w.leases.last + 1
+		w.leases.applied(w, w.one("learner1").machine, &paxos.Entry{Slot: slot, Value: paxos.Value{Commands: []paxos.Command{{Key: "planted"}}}},
+			[]paxos.Outcome{{Verdict: paxos.Applied, Slot: slot, Result: kv.EncodeResult(kv.Result{Failure: &kv.Failure{Code: kv.FailNoLease, Detail: "planted"}})}})
+	},
+	"once": func(w *World) {
+		c, e := w.anApplied()
+		c.place.position += 7
+		e.Slot = w.one("learner1").machine.Applied()
+		if _, err := w.one("learner1").machine.Apply(e); err != nil {
+			panic(err)
+		}
+	},
+	"lease": func(w *World) {
+		w.leases.due[5] = []renewal{{from: 1, ttl: 1, due: 1 << 60}}
+		w.leases.ended(w, w.one("learner1").machine, 5, 100, 7)
+	},
+	"log-time": func(w *World) {
+		p := w.leader()
+		w.leases.latest = 1 << 60
+		w.checkProposals(p, paxos.Accept{Ballot: p.lead.under, Chosen: w.highest, Proposals: []paxos.Proposal{{Slot: w.highest + 1}}})
+	},
+	"session": func(w *World) {
+		w.leases.confirms(w, w.one("learner1").machine, &paxos.Entry{Slot: w.leases.last + 1, Value: paxos.Value{Commands: []paxos.Command{{Session: 5, Sequence: 9}}}},
+			[]paxos.Outcome{{Verdict: paxos.Confirmed}})
+	},
+	"counted": func(w *World) {
+		p := w.leader()
+		w.checkBallot(p, paxos.Ballot{Number: 1 << 20, Proposer: p.host.id}, 1)
+	},
+	"preempted": func(w *World) {
+		p := w.leader()
+		p.lead.lost = p.lead.under
+		w.checkBallot(p, p.lead.under, 1)
+	},
+	"window": func(w *World) {
+		p := w.leader()
+		w.checkLead(p, paxos.Accept{Ballot: p.lead.under, Chosen: 1, Proposals: []paxos.Proposal{{Slot: w.highest + 1000, Value: paxos.Value{Time: 1 << 60}}}})
+	},
+	"turn": func(w *World) {
+		p := w.leader()
+		under := p.proposer.Status().Ballot
+		p.wishes = []wished{{by: "learner1", under: under, first: 2}}
+		for range 5 {
+			p.Turned(w.clock(), 1, []paxos.Event{{Kind: paxos.EventFinish, Ballot: under, Slot: 9}})
+		}
+	},
+	"codec": func(w *World) {
+		w.overTheWire(w.leader(), w.leader().role.Header().Envelope("acceptor1", alien{}))
+	},
+	"broken": func(w *World) { w.failed(w.one("learner1"), errors.New("a broken invariant")) },
+	"start": func(w *World) {
+		w.spoilt("learner1", func(h *host) { put1(h, dir+"/identity", []byte("no identity")) })
+	},
+	"mute": func(w *World) { w.spoilt("acceptor1", func(h *host) { h.disk = newDisk() }) },
+	"snapshot": func(w *World) {
+		w.spoilt("learner1", func(h *host) {
+			for _, name := range h.disk.Files() {
+				if content, err := h.disk.Content(name); strings.HasSuffix(name, ".snapshot") && err == nil {
+					content[len(content)/2] ^= 4
+					put1(h, name, content)
+				}
+			}
+		})
+	},
+	// A leader uses checksums before the cluster's version allows them.
+	"form": func(w *World) {
+		w.checkFormAt(paxos.ChecksumsVersion-1, w.leader(), &paxos.Proposal{Value: paxos.Value{Checksums: true}})
+	},
+	// A learner proposes, unasked, to do without a disk that answers its surveys.
+	"healing": func(w *World) {
+		c := w.members().Configuration
+		w.one("learner1").learner.Change(paxos.Configure{Base: c.At, Set: paxos.NewSet(c.Disks[1:], c.Learners)})
+	},
+	// The leader is told of a configuration whose only disk nobody has heard of, and stands in it.
+	"ready": func(w *World) {
+		p, c := w.leader(), w.members().Configuration
+		set := paxos.NewSet([]paxos.StoreOf{{Acceptor: "acceptor4", Store: 4}}, c.Learners)
+		next, _ := w.members().Configure(&paxos.Configure{Base: c.At, Set: set}, paxos.Position{Slot: w.highest})
+		p.proposer.Known().Take(p.role.Header().Cluster, next.Configuration)
+		w.checkLead(p, paxos.Prepare{Ballot: paxos.Ballot{Config: 1, Number: 9, Proposer: p.host.id}})
+	},
+	"panic": func(w *World) { w.plant = func(paxos.Envelope) bool { panic("planted") } },
+	// No read is answered any more.
+	"liveness": func(w *World) {
+		w.plant = func(e paxos.Envelope) bool { _, is := e.Message.(paxos.ReadIs); return is && w.calm && !w.over }
+	},
+	// The core does without one learner, which misses what is written there.
+	"convergence": func(w *World) {
+		w.plant = func(e paxos.Envelope) bool {
+			to := w.byID[e.To]
+			return w.calm && to != nil && to[0].role == paxos.LearnerRole && !to[0].core
+		}
+	},
+	// Where a slot's value is another one for a learner than was chosen.
+	"state": func(w *World) {
+		p := w.one("learner1")
+		other := kv.New(kv.Options{SnapshotSlots: w.scenario.SnapshotSlots})
+		for slot := paxos.Slot(1); slot < p.machine.Applied(); slot++ {
+			value, _ := w.judge.Chosen(slot)
+			if slot == 5 {
+				value.Commands = nil
+			}
+			if _, err := other.Apply(paxos.Entry{Slot: slot, Value: value}); err != nil {
+				panic(err)
+			}
+		}
+		p.machine.Machine = storeMachine{Machine: other}
+		w.checkStates()
+	},
+	// Nobody hears the old disk, so nobody can refuse it.
+	"clone": func(w *World) {
+		h := w.byID["acceptor1"][0]
+		w.image = &image{h, h.disk.Clone()}
+		w.pass(w.now+10*second, nil)
+		w.plant = func(e paxos.Envelope) bool { return h.lost && e.From == h.id }
+		w.putBack()
+	},
+}
+
+func put1(h *host, name string, content []byte) {
+	if err := h.disk.Put(name, content); err != nil {
+		panic(err)
+	}
+}
+
+func TestEveryCheckerObjectsToWhatIsPlantedForIt(t *testing.T) {
+	for checker, plant := range plants {
+		t.Run(checker, func(t *testing.T) {
+			s := calmScenario(3)
+			s.SnapshotSlots, s.Safety = 15, 12*second
+			if checker == "healing" || checker == "ready" {
+				s.Members = &Members{HealTicks: 40}
+			}
+			w := newWorld(&s, nil)
+			if w.pass(8*second, nil); len(w.objects) > 0 || w.counts.Writes < 50 || w.counts.Reads < 20 {
+				t.Fatalf("before anything is planted: %v, %d writes, %d reads", w.objects, w.counts.Writes, w.counts.Reads)
+			}
+			if plant(w); len(w.objects) == 0 {
+				w.run()
+			}
+			if len(w.objects) == 0 || w.objects[0].Checker != checker {
+				t.Errorf("what is said is %v", w.objects)
+			}
+		})
+	}
+}
+
+// TestEveryCheckerHasAPlant: of one to which nothing was ever shown nobody knows
+// whether it can object.
+func TestEveryCheckerHasAPlant(t *testing.T) {
+	files, err := filepath.Glob("*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	checkers := map[string]bool{}
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range regexp.MustCompile(`w\.object\(([^,]*),`).FindAllStringSubmatch(string(text), -1) {
+			if name, ok := strings.CutPrefix(m[1], `"`); ok && !strings.HasSuffix(file, "_test.go") {
+				checkers[strings.TrimSuffix(name, `"`)] = true
+			} else if m[1] != "o.Checker" {
+				t.Errorf("%s: the checker %s is no plain name", file, m[1])
+			}
+		}
+	}
+	want := slices.Sorted(maps.Keys(checkers))
+	if got := slices.Sorted(maps.Keys(plants)); !slices.Equal(got, want) || len(want) < 20 {
+		t.Errorf("there are plants for %v, and checkers %v", got, want)
+	}
+}

@@ -1,0 +1,104 @@
+// Command replicas is one member of a cluster of test/bench/counter, on any of the three libraries. Each syncs its log
+// before it answers, and none tunes the Go runtime.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"flag"
+	"log"
+	"net/http"
+	_ "net/http/pprof"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"paxos/internal/base/quantile"
+	"paxos/test/bench/counter"
+)
+
+// member is one library's replica of the counter, or of the queue, which counts finished jobs.
+type member interface {
+	increment(context.Context) error
+	count(context.Context) (int, error)
+	leads(context.Context) bool
+}
+
+// place is where a member runs.
+type place struct {
+	number    int
+	addresses []string
+	dir       string
+}
+
+var systems = map[string]func(place) (member, error){
+	"paxos/counter": openReplica, "raft/counter": openRaft, "dragonboat/counter": openDragonboat,
+	"paxos/jobs": openReplicaJobs, "dragonboat/jobs": openDragonboatJobs,
+	"paxos/sql": openReplicaSQL(256), "paxos/sql-single": openReplicaSQL(1), "raft/sql": openRaftSQL}
+
+func main() {
+	var p place
+	flag.IntVar(&p.number, "number", 0, "this member's place in -members, from 0")
+	flag.StringVar(&p.dir, "data", "", "the data directory")
+	system := flag.String("system", "paxos/counter", "paxos, raft or dragonboat, then /counter, /jobs or /sql")
+	addresses := flag.String("members", "", "HOST:PORT of all members, with commas")
+	listen := flag.String("http", "127.0.0.1:0", "the address for the bench")
+	flag.Parse()
+	if p.addresses = strings.Split(*addresses, ","); systems[*system] == nil {
+		log.Fatalf("there is no system %q", *system)
+	}
+	m, err := systems[*system](p)
+	if err != nil {
+		log.Fatal(err)
+	}
+	handle("/leads", func(ctx context.Context, _ *http.Request) (any, error) { return m.leads(ctx), nil })
+	handle("/count", func(ctx context.Context, _ *http.Request) (any, error) { return m.count(ctx) })
+	handle("/call", func(ctx context.Context, r *http.Request) (any, error) {
+		callers, _ := strconv.Atoi(r.FormValue("callers"))
+		ms, err := strconv.Atoi(r.FormValue("ms"))
+		return call(ctx, m, callers, time.Duration(ms)*time.Millisecond), err
+	})
+	log.Fatal(http.ListenAndServe(*listen, nil))
+}
+
+func handle(path string, answer func(context.Context, *http.Request) (any, error)) {
+	http.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithTimeout(r.Context(), time.Minute)
+		defer cancel()
+		if v, err := answer(ctx, r); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		} else {
+			_ = json.NewEncoder(w).Encode(v)
+		}
+	})
+}
+
+// call runs callers that each wait for one increment after another.
+func call(ctx context.Context, m member, callers int, d time.Duration) (l counter.Load) {
+	var all quantile.Histogram
+	var mu sync.Mutex
+	var calling sync.WaitGroup
+	end := time.Now().Add(d)
+	for range callers {
+		calling.Go(func() {
+			own, cancel := context.WithCancel(ctx) // callers do not share a channel
+			defer cancel()
+			for begun := time.Now(); begun.Before(end); {
+				err, now := m.increment(own), time.Now()
+				mu.Lock()
+				if err != nil {
+					l.Failed++
+				} else {
+					l.Applied++
+					all.Add(now.Sub(begun))
+				}
+				mu.Unlock()
+				begun = now
+			}
+		})
+	}
+	calling.Wait()
+	l.P50, l.P99 = all.Quantile(0.5), all.Quantile(0.99)
+	return l
+}

@@ -1,0 +1,145 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+	"google.golang.org/grpc"
+
+	"paxos/test/bench/peers/members"
+	"paxos/test/bench/system"
+)
+
+// Package is the program of its members.
+const Package = "go.etcd.io/etcd/server/v3"
+
+// connections is how many over gRPC all users share.
+const connections = 32
+
+type cluster struct {
+	members.Cluster
+	tuned bool
+	grpc  []string // host:port of each member, by its number
+	http  []string
+}
+
+// New makes a cluster of that program, which is not started.
+func New(name, program string) system.System {
+	c := &cluster{}
+	c.System, c.Program, c.Leads = name, program, c.leads
+	return c
+}
+
+// NewTuned is New with short heartbeats, for a network without delay.
+func NewTuned(name, program string) system.System {
+	c := New(name, program).(*cluster)
+	c.tuned = true
+	return c
+}
+
+// Start implements system.System.
+func (c *cluster) Start(ctx context.Context, dir string) error {
+	addresses, err := members.Addresses(3 * members.Size)
+	if err != nil {
+		return err
+	}
+	c.grpc, c.http = addresses[:members.Size], addresses[members.Size:2*members.Size]
+	return c.start(ctx, dir, addresses[2*members.Size:])
+}
+
+// start starts the members, which talk to each other at peerAddresses.
+func (c *cluster) start(ctx context.Context, dir string, peerAddresses []string) error {
+	var peers, initial []string
+	for i, address := range peerAddresses {
+		peers = append(peers, "http://"+address)
+		initial = append(initial, c.Member(i)+"="+peers[i])
+	}
+	var args [members.Size][]string
+	for i := range args {
+		args[i] = append([]string{
+			"--name", c.Member(i), "--data-dir", filepath.Join(dir, c.Member(i)),
+			"--listen-client-urls", "http://" + c.grpc[i], "--advertise-client-urls", "http://" + c.grpc[i],
+			"--listen-client-http-urls", "http://" + c.http[i],
+			"--listen-peer-urls", peers[i], "--initial-advertise-peer-urls", peers[i],
+			"--initial-cluster", strings.Join(initial, ","),
+		}, c.settings()...)
+	}
+	return c.Run(ctx, dir, args, c.first)
+}
+
+// settings are the flags that differ from etcd's defaults. Besides, gRPC and
+// REST have a port each, which spares both the sorting out (etcd's
+// --listen-client-http-urls).
+func (c *cluster) settings() []string {
+	flags := []string{
+		// A line for each slow request is written under load: it costs the server.
+		"--log-level", "error",
+		// No cell may end in an alarm for space; the default is 2 GiB.
+		"--quota-backend-bytes", strconv.Itoa(8 << 30),
+	}
+	if c.tuned {
+		// The defaults are 100 ms and 1 s. etcd asks for ten heartbeats in an election
+		// timeout (etcd.io/docs, "Tuning").
+		flags = append(flags, "--heartbeat-interval", "50", "--election-timeout", "500")
+	}
+	return flags
+}
+
+// first writes a key, and then looks who leads.
+func (c *cluster) first(ctx context.Context) error {
+	client, err := dial(c.Network, c.grpc...)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = client.Close() }()
+	if _, err := client.Put(ctx, "first", "first"); err != nil {
+		return err
+	}
+	c.Leader, err = c.leads(ctx)
+	return err
+}
+
+func (c *cluster) leads(ctx context.Context) (int, error) {
+	client, err := dial(c.Network, c.grpc...)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = client.Close() }()
+	var errs []error
+	for i, endpoint := range c.grpc {
+		one, cancel := context.WithTimeout(ctx, time.Second)
+		status, err := client.Status(one, endpoint)
+		cancel()
+		if err == nil && status.Leader == status.Header.MemberId {
+			return i, nil
+		}
+		errs = append(errs, err)
+	}
+	return 0, fmt.Errorf("no member of etcd says that it leads: %w", errors.Join(errs...))
+}
+
+// dial returns a client of the endpoints, which are on network, or on loopback if that is nil.
+func dial(network *members.Network, endpoints ...string) (*clientv3.Client, error) {
+	config := clientv3.Config{Endpoints: endpoints, DialTimeout: 5 * time.Second, Logger: zap.NewNop()}
+	if network != nil {
+		config.DialOptions = []grpc.DialOption{grpc.WithContextDialer(network.Dial)}
+	}
+	return clientv3.New(config)
+}
+
+// Way implements system.System.
+func (c *cluster) Way(protocol string) (system.Way, error) {
+	if protocol != "grpc" {
+		return nil, fmt.Errorf("etcd has no way %q: %w", protocol, system.ErrNot)
+	}
+	// All ask the leader, so that no member passes writes on.
+	return newCalls(nil, connections, slices.Concat(c.grpc[c.Leader:], c.grpc[:c.Leader]))
+}

@@ -1,0 +1,124 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"paxos/test/bench/peers/members"
+	"paxos/test/bench/system"
+)
+
+// calls is the way over gRPC: etcd's own client, some connections to the leader,
+// shared by all users. After an error a user goes to the next member.
+type calls struct {
+	clients [][]*clientv3.Client // of each member, the leader's first
+}
+
+// newCalls makes count connections to each member.
+func newCalls(network *members.Network, count int, addresses []string) (*calls, error) {
+	w := &calls{}
+	for _, address := range addresses {
+		var shared []*clientv3.Client
+		for range count {
+			client, err := dial(network, address) // connects when it is first asked
+			if err != nil {
+				return nil, errors.Join(err, w.Close())
+			}
+			shared = append(shared, client)
+		}
+		w.clients = append(w.clients, shared)
+	}
+	return w, nil
+}
+
+// Close implements system.Way.
+func (w *calls) Close() error {
+	var errs []error
+	for _, shared := range w.clients {
+		for _, client := range shared {
+			errs = append(errs, client.Close())
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// User implements system.Way.
+func (w *calls) User(n int) (system.User, error) { return &caller{way: w, number: n}, nil }
+
+// caller is a user over gRPC.
+type caller struct {
+	way    *calls
+	number int
+	member int
+	// revisions has the mod revision of each key, as PutIfUnchanged last saw it.
+	revisions map[string]int64
+}
+
+func (u *caller) client() *clientv3.Client {
+	shared := u.way.clients[u.member]
+	return shared[u.number%len(shared)]
+}
+
+// judge takes the user elsewhere after an error.
+func (u *caller) judge(err error) error {
+	if err != nil {
+		u.member = (u.member + 1) % len(u.way.clients)
+	}
+	return err
+}
+
+// Put implements system.User.
+func (u *caller) Put(ctx context.Context, key string, value []byte) error {
+	_, err := u.client().Put(ctx, key, string(value))
+	return u.judge(err)
+}
+
+// PutIfUnchanged implements system.ConditionalPutter, with the transaction of Kubernetes' updates.
+func (u *caller) PutIfUnchanged(ctx context.Context, key string, value []byte) error {
+	if u.revisions == nil {
+		u.revisions = map[string]int64{}
+	}
+	known := u.revisions[key]
+	answer, err := u.client().Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(key), "=", known)).
+		Then(clientv3.OpPut(key, string(value))).Else(clientv3.OpGet(key)).Commit()
+	if err != nil {
+		return u.judge(err)
+	}
+	if answer.Succeeded {
+		u.revisions[key] = answer.Header.Revision
+		return nil
+	}
+	for _, response := range answer.Responses {
+		for _, kv := range response.GetResponseRange().GetKvs() {
+			u.revisions[key] = kv.ModRevision
+		}
+	}
+	return errChanged
+}
+
+// errChanged should only follow a put whose outcome was unknown, because no key has two writers.
+var errChanged = errors.New("the key has another mod revision")
+
+// Get implements system.User.
+func (u *caller) Get(ctx context.Context, key string) ([]byte, error) {
+	answer, err := u.client().Get(ctx, key)
+	if err != nil {
+		return nil, u.judge(err)
+	}
+	if len(answer.Kvs) == 0 {
+		return nil, system.ErrMissing
+	}
+	return answer.Kvs[0].Value, nil
+}
+
+// PutAll implements system.User: a transaction.
+func (u *caller) PutAll(ctx context.Context, keys []string, values [][]byte) error {
+	puts := make([]clientv3.Op, len(keys))
+	for i, key := range keys {
+		puts[i] = clientv3.OpPut(key, string(values[i]))
+	}
+	_, err := u.client().Txn(ctx).Then(puts...).Commit()
+	return u.judge(err)
+}

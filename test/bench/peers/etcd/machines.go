@@ -1,0 +1,234 @@
+package etcd
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"paxos/client"
+	"paxos/internal/base/tuning"
+	"paxos/test/bench/peers/members"
+	"paxos/test/bench/system"
+)
+
+// The ports of a machine.
+const (
+	grpcPort     = 2379
+	peerPort     = 2380
+	httpPort     = 2381
+	proposerPort = 3001
+	acceptorPort = 4001
+	learnerPort  = 5001
+	clientPort   = 6001
+)
+
+// networked is an etcd cluster with each member on a machine of a members.Network.
+type networked struct {
+	*members.Cluster // of etcd
+	etcd             *cluster
+	delay            time.Duration
+}
+
+// OnMachines puts each member of peer on its own machine, with links that take delay one way. Only etcd can do that.
+func OnMachines(peer system.System, delay time.Duration) (system.System, error) {
+	c, ok := peer.(*cluster)
+	if !ok {
+		return nil, fmt.Errorf("%s on machines: %w", peer.Name(), system.ErrNot)
+	}
+	return &networked{Cluster: &c.Cluster, etcd: c, delay: delay}, nil
+}
+
+// Start implements system.System.
+func (n *networked) Start(ctx context.Context, dir string) (err error) {
+	if n.Network, err = members.NewNetwork(ctx, n.delay); err != nil {
+		return err
+	}
+	n.etcd.grpc, n.etcd.http = n.Network.Addresses(grpcPort), n.Network.Addresses(httpPort)
+	return n.etcd.start(ctx, dir, n.Network.Addresses(peerPort))
+}
+
+// Way implements system.System.
+func (n *networked) Way(protocol string) (system.Way, error) {
+	if protocol == "http" {
+		return &system.HTTPWay{Addresses: n.etcd.http, Dial: n.Network.Dial, NewUser: newGatewayUser}, nil
+	}
+	return atMachines(n.Network, protocol)
+}
+
+// machines is our cluster as three machines on a members.Network.
+type machines struct {
+	members.Cluster
+	args  []string
+	delay time.Duration
+}
+
+// OurMachines returns three machines that run program with the further flags args. Their links take delay one way.
+func OurMachines(program string, args []string, delay time.Duration) system.System {
+	m := &machines{args: args, delay: delay}
+	m.System, m.Program, m.Leads = "paxos", program, m.leads
+	m.Env = tuning.Environment(os.Environ(), args) // else a node executes itself again, and may outlive the bench
+	m.Env = append(m.Env, "PAXOS_INSECURE=true")   // a baseline may lack the flag
+	return m
+}
+
+// Start implements system.System.
+func (m *machines) Start(ctx context.Context, dir string) (err error) {
+	if m.Network, err = members.NewNetwork(ctx, m.delay); err != nil {
+		return err
+	}
+	var list []string
+	for i, name := range members.Machines {
+		list = append(list, name+"="+m.Network.Host(i))
+	}
+	var args [members.Size][]string
+	for i, name := range members.Machines {
+		args[i] = append([]string{
+			"--machine", name, "--machines", strings.Join(list, ","), "--data", filepath.Join(dir, name),
+			"--etcd-listen", m.Network.Addresses(grpcPort)[i],
+		}, m.args...)
+	}
+	return m.Run(ctx, dir, args, m.first)
+}
+
+// first initialises the cluster, checks that every machine is ready, and writes a key at each.
+func (m *machines) first(ctx context.Context) error {
+	if _, err := m.request(ctx, http.MethodPost, m.Network.Addresses(acceptorPort)[0], "/init"); err != nil {
+		return err
+	}
+	for _, address := range m.Network.Addresses(learnerPort) {
+		if _, err := m.request(ctx, http.MethodGet, address, "/machine/readyz"); err != nil {
+			return err
+		}
+		var h client.Health
+		if err := m.get(ctx, address, "/health", &h); err != nil {
+			return err
+		}
+		if h.ClusterVersion == nil || h.ClusterVersion.Version == 0 || h.ClusterVersion.Next != 0 {
+			return fmt.Errorf("%s does not have the newest cluster version yet", h.Node)
+		}
+	}
+	for _, address := range m.Network.Addresses(grpcPort) {
+		if err := putAt(ctx, m.Network, address); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *machines) leads(ctx context.Context) (int, error) {
+	var errs []error
+	for i, address := range m.Network.Addresses(proposerPort) {
+		var l client.Leader
+		err := m.get(ctx, address, "/leader", &l)
+		if err == nil && l.Leading && string(l.Node) == members.Machines[i]+"-proposer" {
+			return i, nil
+		}
+		errs = append(errs, err)
+	}
+	return 0, errors.Join(errors.New("no proposer says that it leads"), errors.Join(errs...))
+}
+
+// Way implements system.System.
+func (m *machines) Way(protocol string) (system.Way, error) {
+	if protocol == "http" {
+		return &system.HTTPWay{Addresses: m.Network.Addresses(clientPort), Dial: m.Network.Dial,
+			NewUser: system.NewRESTUser}, nil
+	}
+	return atMachines(m.Network, protocol)
+}
+
+// Elections implements system.Electing.
+func (m *machines) Elections(ctx context.Context) (sum int64, _ error) {
+	for _, address := range m.Network.Addresses(proposerPort) {
+		page, err := m.request(ctx, http.MethodGet, address, "/metrics")
+		if err != nil {
+			return 0, err
+		}
+		n, err := system.Metric(string(page), "paxos_elections_stood_total")
+		if err != nil {
+			return 0, err
+		}
+		sum += int64(n)
+	}
+	return sum, nil
+}
+
+// Profile implements system.Profiled, and saves the heap too. The machines need the flag --pprof.
+func (m *machines) Profile(ctx context.Context, dir string, seconds int) error {
+	var errs [members.Size]error
+	var running sync.WaitGroup
+	for i, address := range m.Network.Addresses(clientPort) {
+		running.Go(func() {
+			save := func(profile, suffix string) error {
+				data, err := m.request(ctx, http.MethodGet, address, "/debug/pprof/"+profile)
+				if err != nil {
+					return err
+				}
+				return os.WriteFile(filepath.Join(dir, members.Machines[i]+suffix), data, 0o644)
+			}
+			errs[i] = errors.Join(save(fmt.Sprint("profile?seconds=", seconds), ".pprof"), save("heap", ".heap"))
+		})
+	}
+	running.Wait()
+	return errors.Join(errs[:]...)
+}
+
+func (m *machines) get(ctx context.Context, address, path string, to any) error {
+	body, err := m.request(ctx, http.MethodGet, address, path)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(body, to)
+}
+
+// request returns the body of a response, which must have status 200.
+func (m *machines) request(ctx context.Context, method, address, path string) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+address+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	network := m.Network // a dial may outlive its request, and Stop clears the field
+	transport := &http.Transport{
+		DisableKeepAlives: true,
+		DialContext:       func(ctx context.Context, _, to string) (net.Conn, error) { return network.Dial(ctx, to) },
+	}
+	response, err := transport.RoundTrip(request)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = response.Body.Close() }()
+	body, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode != http.StatusOK {
+		err = fmt.Errorf("%s answers %s: %s", request.URL, response.Status, body)
+	}
+	return body, err
+}
+
+// machineCalls is the way of callers on machines: user n is on machine n mod members.Size, and asks only that one.
+type machineCalls struct{ *calls }
+
+// atMachines returns the way "grpc", with about as many connections in all as a single member gets elsewhere.
+func atMachines(network *members.Network, protocol string) (system.Way, error) {
+	if protocol != "grpc" {
+		return nil, fmt.Errorf("machines have no way %q: %w", protocol, system.ErrNot)
+	}
+	w, err := newCalls(network, connections/members.Size, network.Addresses(grpcPort))
+	return machineCalls{w}, err
+}
+
+// User implements system.Way.
+func (w machineCalls) User(n int) (system.User, error) {
+	own := &calls{clients: [][]*clientv3.Client{w.clients[n%members.Size]}}
+	return own.User(n / members.Size)
+}

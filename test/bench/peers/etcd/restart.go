@@ -1,0 +1,95 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"paxos/test/bench/peers/members"
+	"paxos/test/bench/system"
+)
+
+const (
+	// startPatience bounds the start of a large store.
+	startPatience = 10 * time.Minute
+	putPatience   = 500 * time.Millisecond
+
+	catchUpPatience = 2 * time.Minute
+)
+
+// KillAndRestart implements system.Restarter.
+func (n *networked) KillAndRestart(ctx context.Context) error { return killAndRestart(ctx, n.Cluster) }
+
+// KillAndRestart implements system.Restarter.
+func (m *machines) KillAndRestart(ctx context.Context) error { return killAndRestart(ctx, &m.Cluster) }
+
+// killAndRestart tries the first write at all machines, each time over a new connection: a client would back off.
+func killAndRestart(ctx context.Context, c *members.Cluster) error {
+	if err := c.Restart(); err != nil {
+		return err
+	}
+	c.Ready = startPatience
+	return c.Until(ctx, "the first write", func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, putPatience)
+		defer cancel()
+		var errs [members.Size]error
+		var putting sync.WaitGroup
+		for i, address := range c.Network.Addresses(grpcPort) {
+			putting.Go(func() {
+				if errs[i] = putAt(ctx, c.Network, address); errs[i] == nil {
+					cancel()
+				}
+			})
+		}
+		if putting.Wait(); slices.Contains(errs[:], nil) {
+			return nil
+		}
+		return errors.Join(errs[:]...)
+	})
+}
+
+// StartMachine implements system.Restarter.
+func (n *networked) StartMachine(ctx context.Context, machine int, key string) error {
+	return startMachine(ctx, n.Cluster, machine, func(ctx context.Context) error {
+		c, err := dial(n.Network, n.Network.Addresses(grpcPort)[machine])
+		if err != nil {
+			return err
+		}
+		answer, err := c.Get(ctx, key, clientv3.WithSerializable())
+		if err == nil && answer.Count == 0 {
+			err = system.ErrMissing
+		}
+		return errors.Join(err, c.Close())
+	})
+}
+
+// StartMachine implements system.Restarter. It asks the learner, because a client service may ask another machine's.
+func (m *machines) StartMachine(ctx context.Context, machine int, key string) error {
+	learner := m.Network.Addresses(learnerPort)[machine]
+	return startMachine(ctx, &m.Cluster, machine, func(ctx context.Context) error {
+		_, err := m.request(ctx, http.MethodGet, learner, "/kv/"+key+"?consistency=stale")
+		return err
+	})
+}
+
+func startMachine(ctx context.Context, c *members.Cluster, machine int, read func(context.Context) error) error {
+	if err := c.StartAgain(machine); err != nil {
+		return err
+	}
+	c.Ready = catchUpPatience
+	return c.Until(ctx, "a machine to catch up", read)
+}
+
+func putAt(ctx context.Context, network *members.Network, address string) error {
+	c, err := dial(network, address)
+	if err != nil {
+		return err
+	}
+	_, err = c.Put(ctx, "first", "first")
+	return errors.Join(err, c.Close())
+}

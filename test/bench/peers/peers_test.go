@@ -1,0 +1,251 @@
+package peers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"paxos/test/bench/peers/etcd"
+	"paxos/test/bench/system"
+	"paxos/test/support/testutil"
+)
+
+const (
+	quorum   = 2
+	page     = 4096 // the least that a synced write dirties
+	protocol = "grpc"
+	patient  = 30 * time.Second
+)
+
+// started builds a peer and starts it on a real disk.
+func started(t *testing.T, name string) system.System {
+	t.Helper()
+	testutil.Must(t, Build(t.Context(), "..", programs, name))
+	c, err := New(name, programs)
+	testutil.Must(t, err)
+	dir, err := os.MkdirTemp(".", "bench-data-")
+	testutil.Must(t, err)
+	dir, err = filepath.Abs(dir)
+	testutil.Must(t, err)
+	t.Cleanup(func() { testutil.Must(t, os.RemoveAll(dir)) })
+	t.Cleanup(func() { testutil.Must(t, c.Stop()) })
+	testutil.Must(t, c.Start(t.Context(), dir))
+	if n := len(c.Processes()); n != 3 {
+		t.Fatalf("%s has %d processes", name, n)
+	}
+	return c
+}
+
+var programs string
+
+func TestMain(m *testing.M) {
+	code := func() int {
+		dir, err := os.MkdirTemp("", "peers-")
+		if err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			return 1
+		}
+		programs = dir
+		defer func() { _ = os.RemoveAll(dir) }()
+		return m.Run()
+	}()
+	os.Exit(code)
+}
+
+func user(t *testing.T, c system.System, n int) system.User {
+	t.Helper()
+	w, err := c.Way(protocol)
+	testutil.Must(t, err)
+	t.Cleanup(func() { testutil.Must(t, w.Close()) })
+	u, err := w.User(n)
+	testutil.Must(t, err)
+	return u
+}
+
+func limited(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), patient)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+func TestEveryPeerIsUsedSyncedAndOutlivesItsLeader(t *testing.T) {
+	for _, name := range Names() {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel() // they wait more than they work
+			c := started(t, name)
+			if got := c.Name(); got != name {
+				t.Errorf("%s is called %s", name, got)
+			}
+			use(t, c)
+			synced(t, c)
+			outlives(t, c)
+			processes := c.Processes()
+			testutil.Must(t, c.Stop())
+			testutil.Must(t, c.Stop())
+			for _, p := range processes {
+				if err := syscall.Kill(p, 0); !errors.Is(err, syscall.ESRCH) {
+					t.Errorf("process %d is still there: %v", p, err)
+				}
+			}
+			if _, err := c.Way("pigeons"); !errors.Is(err, system.ErrNot) {
+				t.Errorf("a way that there is not: %v", err)
+			}
+		})
+	}
+}
+
+func gives(t *testing.T, u system.User, key, want string) {
+	t.Helper()
+	got, err := u.Get(limited(t), key)
+	if err != nil || string(got) != want {
+		t.Errorf("%s is %.60q, %v; it was written as %.60q", key, got, err, want)
+	}
+}
+
+// use does once what the bench does.
+func use(t *testing.T, c system.System) {
+	t.Helper()
+	one, other := user(t, c, 0), user(t, c, 1)
+	if got, err := one.Get(limited(t), "missing"); !errors.Is(err, system.ErrMissing) {
+		t.Errorf("a key that nobody wrote is %q, %v", got, err)
+	}
+	for i, size := range []int{1, 256, 16 << 10} {
+		key, value := protocol+"/key/"+strconv.Itoa(i), strings.Repeat("v", size)
+		testutil.Must(t, one.Put(limited(t), key, []byte("before")))
+		testutil.Must(t, one.Put(limited(t), key, []byte(value)))
+		gives(t, other, key, value)
+	}
+	var keys []string
+	var values [][]byte
+	for i := range 64 {
+		keys = append(keys, fmt.Sprintf("%s/batch/%d", protocol, i))
+		values = append(values, fmt.Appendf(nil, "value.%d", i))
+	}
+	testutil.Must(t, one.PutAll(limited(t), keys, values))
+	for i, key := range keys {
+		gives(t, other, key, string(values[i]))
+	}
+	useLarge(t, one, other)
+}
+
+// useLarge does each job of a large store at a tiny size.
+func useLarge(t *testing.T, one, other system.User) {
+	t.Helper()
+	const keys = 2*etcd.PageKeys + 1
+	l := etcd.NewLarge(one, keys, 32)
+	testutil.Must(t, l.Fill(limited(t)))
+	_, err := l.List(limited(t), 2)
+	testutil.Must(t, err, l.ReadPage(limited(t)), l.Watch(limited(t), 3, 3), l.RenewLeases(limited(t), 3, 2))
+	testutil.Must(t, l.Replace(limited(t), 100), l.Check(limited(t), other, 50))
+	wrong := etcd.NewLarge(one, keys-1, 33)
+	if _, err := wrong.List(limited(t), 1); err == nil {
+		t.Error("List accepts a wrong count")
+	}
+	if wrong.Check(limited(t), other, 1) == nil {
+		t.Error("Check accepts a wrong value")
+	}
+}
+
+// synced writes one key after another: each must have gone to the disks of a
+// quorum on its own. Without syncs, many would share a page.
+func synced(t *testing.T, c system.System) {
+	t.Helper()
+	const writes = 50
+	u := user(t, c, 0)
+	before := written(t, c)
+	for i := range writes {
+		testutil.Must(t, u.Put(limited(t), "synced/"+strconv.Itoa(i), []byte("value")))
+	}
+	if got := written(t, c) - before; got < writes*quorum*page {
+		t.Errorf("%d writes, one after the other, wrote %d bytes; %d pages are the least if a quorum syncs each", writes, got, writes*quorum)
+	}
+}
+
+// written is how many bytes all processes have sent to the disk.
+func written(t *testing.T, c system.System) int {
+	t.Helper()
+	sum := 0
+	for _, p := range c.Processes() {
+		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", p))
+		testutil.Must(t, err)
+		_, rest, found := strings.Cut(string(text), "\nwrite_bytes: ")
+		number, _, _ := strings.Cut(rest, "\n")
+		n, err := strconv.Atoi(number)
+		if err != nil || !found {
+			t.Fatalf("the kernel says of process %d: %q", p, text)
+		}
+		sum += n
+	}
+	return sum
+}
+
+// outlives kills the leader: another one must take writes, and what was
+// acknowledged must be there.
+func outlives(t *testing.T, c system.System) {
+	t.Helper()
+	u := user(t, c, 0)
+	testutil.Must(t, u.Put(limited(t), "before", []byte("acknowledged")))
+	killed, err := c.LoseLeader(limited(t), false)
+	testutil.Must(t, err)
+	begin := time.Now()
+	if err := syscall.Kill(killed, 0); !errors.Is(err, syscall.ESRCH) {
+		t.Errorf("the leader %d lives: %v", killed, err)
+	}
+	ctx := limited(t)
+	for ; ; time.Sleep(10 * time.Millisecond) {
+		one, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+		err := u.Put(one, "after", []byte("written"))
+		cancel()
+		if err == nil {
+			break
+		}
+		if ctx.Err() != nil {
+			t.Fatalf("no write succeeds after the leader's end: %v", err)
+		}
+	}
+	t.Logf("%s: %v without a successful write", c.Name(), time.Since(begin).Round(time.Millisecond))
+	gives(t, u, "before", "acknowledged")
+	gives(t, u, "after", "written")
+	if n := len(c.Processes()); n != 2 {
+		t.Errorf("%d processes are left", n)
+	}
+}
+
+func TestAPeerThatThereIsNotIsSaidToBeMissing(t *testing.T) {
+	if _, err := New("chubby", programs); err == nil || !strings.Contains(err.Error(), "etcd") {
+		t.Errorf("the error does not name the peers: %v", err)
+	}
+	if err := Build(t.Context(), "..", programs, "chubby"); err == nil {
+		t.Error("it was built")
+	}
+}
+
+func TestAServerThatCannotRunIsQuoted(t *testing.T) {
+	for _, name := range Names() {
+		p, err := find(name)
+		testutil.Must(t, err)
+		dir := t.TempDir()
+		script := "#!/bin/sh\necho \"the disk is upside down\" >&2\nexit 3\n"
+		testutil.Must(t, os.WriteFile(p.program(dir), []byte(script), 0o700))
+		c, err := New(name, dir)
+		testutil.Must(t, err)
+		begin := time.Now()
+		err = c.Start(t.Context(), t.TempDir())
+		if err == nil || !strings.Contains(err.Error(), "upside down") {
+			t.Errorf("%s: what the member said is not in %v", name, err)
+		}
+		if took := time.Since(begin); took > 10*time.Second {
+			t.Errorf("%s: it took %v to see that a member had ended", name, took)
+		}
+		if n := len(c.Processes()); n != 0 {
+			t.Errorf("%s: %d processes are left", name, n)
+		}
+	}
+}

@@ -1,0 +1,220 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"paxos/test/bench/load"
+	"paxos/test/bench/peers/members"
+	"paxos/test/bench/report"
+	"paxos/test/bench/system"
+)
+
+// settings are what is the same for all cells of a run.
+type settings struct {
+	dir       string
+	warmup    time.Duration
+	interval  time.Duration
+	intervals int
+	keys      int
+	sample    int
+	shrink    int // divides the keys, watchers and leases of a large store
+	// interrupting lets users interrupt servers.
+	interrupting bool
+	profile      string
+}
+
+const (
+	// mostErrors is the part of operations that may go wrong.
+	mostErrors = 0.001
+	// leastPace is the part of a given rate that a system must reach.
+	leastPace = 0.9
+	// filled is how many keys there are at least where it is read.
+	filled = 16 << 10
+)
+
+// measure runs a cell once, on a cluster of its own. Whatever goes wrong is in
+// the result; an error means that the bench itself cannot go on.
+func (b *bench) measure(ctx context.Context, c report.Cell) (report.Result, error) {
+	r := report.Result{Cell: c}
+	r.Keys /= b.shrink
+	dir, err := os.MkdirTemp(b.dir, strings.ReplaceAll(c.System, "/", "-")+"-")
+	if err != nil {
+		return r, err
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	sys, err := b.kit.system(ctx, c)
+	if err == nil && (c.Pace > 0 || load.Op(c.Op) == large) {
+		err = b.awaitCalm(ctx)
+	}
+	if err != nil {
+		return r, err
+	}
+	b.status("%s: starting", c)
+	err = sys.Start(ctx, dir)
+	if err == nil {
+		do := (*bench).loaded
+		if special, ok := specials[load.Op(c.Op)]; ok {
+			do = special
+		} else if c.HasMachines() {
+			do = (*bench).loadedMachines
+		}
+		err = do(b, ctx, sys, &r)
+	}
+	if stopped := sys.Stop(); stopped != nil {
+		b.say("%s: stopping: %v", c.System, stopped)
+	}
+	if ctx.Err() != nil {
+		return r, context.Cause(ctx)
+	}
+	if err != nil {
+		r.Failed = err.Error()
+		b.say("%s FAILED: %v", c, err)
+		return r, nil
+	}
+	if len(r.More) > 0 {
+		b.say("%s: %v", c, r.More)
+	}
+	if op := load.Op(c.Op); op == large || op == catchUp || op == archivedBase {
+		return r, nil
+	}
+	if r.Idle > 0 {
+		b.say("%s: %.2f %% of a core", c, r.Idle)
+		return r, nil
+	}
+	if c.Pace > 0 {
+		b.say("%s: p50 %.2f ms, p99 %.1f ms, p99.9 %.1f ms, at most %.1f ms", c, r.P50, r.P99, r.P999, r.Longest)
+		return r, nil
+	}
+	if r.Outage > 0 {
+		b.say("%s: %.0f ms without a write", c, r.Outage)
+		return r, nil
+	}
+	b.say("%s: %.0f ops/s, p50 %.2f ms, p99 %.1f ms, %.4f CPU s per 1,000 (bench %.4f), %d errors, %d keys read back", c, r.Rate, r.P50, r.P99, r.CPU, r.Loader, failures(r), r.Checked)
+	return r, nil
+}
+
+func failures(r report.Result) (n int64) {
+	for _, m := range r.Errors {
+		n += m
+	}
+	return n
+}
+
+// spec is the load of a cell.
+func (s settings) spec(c report.Cell) load.Spec {
+	spec := load.Spec{Op: load.Op(c.Op), Users: c.Users, Size: c.Size, Keys: s.keys, Warmup: s.warmup, Interval: s.interval, Intervals: s.intervals, Sample: s.sample, Interrupting: s.interrupting}
+	if c.HasMachines() {
+		spec.Groups = members.Size
+		if c.Delay > 0 {
+			spec.Keys = min(s.keys, delayedKeys)
+		} else if spec.Op != endurance {
+			spec.Keys = min(s.keys, fullLoadKeys)
+		}
+	}
+	switch spec.Op {
+	case load.Get:
+		spec.Keys = min(spec.Keys, max(filled/c.Users, 1))
+	case archivedPut:
+		spec.Op = load.Put
+	case pacedPut:
+		spec.Op, spec.Rate = load.Put, pacedRate
+	}
+	return spec
+}
+
+// loaded drives the load against a system that runs.
+func (b *bench) loaded(ctx context.Context, sys system.System, r *report.Result) error {
+	way, err := sys.Way(r.Protocol)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = way.Close() }()
+	spec := b.spec(r.Cell)
+	crowd, err := load.NewCrowd(spec, way)
+	if err != nil {
+		return err
+	}
+	if spec.Op == load.Get {
+		b.status("%s: writing what will be read", r.Cell)
+		if err := crowd.Fill(ctx); err != nil {
+			return fmt.Errorf("writing what is to be read: %w", err)
+		}
+	}
+	scale := &scale{pids: sys.Processes()}
+	b.status("%s: measuring", r.Cell)
+	profiles := b.profiling(ctx, sys, r.Cell, b.warmup)
+	o, err := crowd.Run(ctx, load.Moments{Begin: scale.begin, End: scale.end})
+	if err = cmp.Or(err, profiles()); err != nil {
+		return err
+	}
+	fill(r, o, scale)
+	b.status("%s: reading back", r.Cell)
+	if r.Checked, err = crowd.Check(ctx); err != nil {
+		return err
+	}
+	if o.Failed() > mostErrors {
+		return fmt.Errorf("%.2f %% of all operations went wrong, more than %.1f %%: %v", 100*o.Failed(), 100*mostErrors, o.Errors)
+	}
+	if o.Rate() < leastPace*spec.Rate {
+		return fmt.Errorf("%.0f operations a second succeeded, not %.0f", o.Rate(), spec.Rate)
+	}
+	if o.Ops == 0 {
+		return errors.New("no operation succeeded")
+	}
+	for i := range o.Groups {
+		if o.Groups[i].Latency.Max() == 0 {
+			return fmt.Errorf("no operation succeeded on %s", members.Machines[i])
+		}
+	}
+	return nil
+}
+
+func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
+
+func fill(r *report.Result, o load.Outcome, s *scale) {
+	r.Rate, r.Intervals, r.Ops, r.Errors = o.Rate(), o.Rates, o.Ops, o.Errors
+	r.P50, r.P99, r.P999, r.Longest = ms(o.Latency.Quantile(0.5)), ms(o.Latency.Quantile(0.99)), ms(o.Latency.Quantile(0.999)), ms(o.Latency.Max())
+	r.Memory, r.Peak, r.PSS = s.after.Memory, s.after.Peak, s.after.Owned
+	fillMachines(r, o.Groups, o.Seconds)
+	if o.Ops == 0 {
+		return
+	}
+	ops := float64(o.Ops)
+	r.CPU = (s.after.CPU - s.before.CPU) / ops * 1000
+	r.Loader = (s.loaderAfter.CPU - s.loaderBefore.CPU) / ops * 1000
+	r.Written = float64(s.after.Written-s.before.Written) / ops
+}
+
+// scale weighs the servers, and the bench itself, at the borders of what is
+// counted.
+type scale struct {
+	pids []int
+
+	before, after             system.Weight
+	loaderBefore, loaderAfter system.Weight
+}
+
+func (s *scale) begin() error {
+	err := system.ResetPeak(s.pids)
+	if err == nil {
+		s.loaderBefore, err = system.Weigh([]int{os.Getpid()})
+	}
+	if err == nil {
+		s.before, err = system.Weigh(s.pids)
+	}
+	return err
+}
+
+func (s *scale) end() (err error) {
+	if s.after, err = system.Weigh(s.pids); err != nil {
+		return fmt.Errorf("a server is gone: %w", err)
+	}
+	s.loaderAfter, err = system.Weigh([]int{os.Getpid()})
+	return err
+}

@@ -1,0 +1,185 @@
+package run
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"paxos/test/bench/load"
+	"paxos/test/bench/peers/etcd"
+	"paxos/test/bench/peers/members"
+	"paxos/test/bench/report"
+	"paxos/test/bench/system"
+)
+
+// large runs the jobs of etcd.Large at the first machine, and kills all servers right after the last write.
+const large load.Op = "large"
+
+const (
+	// etcd visits all keys to count them for a page, so a list ends before it has counted more than maxCounted.
+	maxPages, maxCounted = 100, 20_000_000
+	maxReplaced          = 100_000
+
+	watchers, watchedPuts = 1000, 200
+	leases, renewals      = 5000, 5
+
+	stepLimit = 20 * time.Minute
+
+	// Servers are quiet when they have used less than quietCores for quietSeconds.
+	quietCores, quietSeconds = 0.25, 6
+	quietWithin              = 3 * time.Minute
+
+	mebibyte = 1 << 20
+)
+
+// largeRun is one measurement of the operation large.
+type largeRun struct {
+	*bench
+	sys    system.System
+	jobs   *etcd.Large
+	result *report.Result
+}
+
+func (b *bench) large(ctx context.Context, sys system.System, r *report.Result) error {
+	way, err := sys.Way(r.Protocol)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = way.Close() }()
+	user, err := way.User(0)
+	if err != nil {
+		return err
+	}
+	l := &largeRun{bench: b, sys: sys, jobs: etcd.NewLarge(user, r.Keys, r.Size), result: r}
+	l.jobs.Repeats, r.More = excusesOf(r.Cell), map[report.Figure]float64{}
+	for _, s := range []step{
+		{"fill", report.FillCPU, l.fill},
+		{"list", report.ListCPU, l.list},
+		{"watchers", report.WatchCPU, l.watch},
+		{"leases", report.LeaseCPU, l.renewLeases},
+		{"replace", report.ReplaceCPU, l.replace},
+		{"start", "", l.restart},
+		{"check", "", l.check},
+	} {
+		b.status("%s: %s", r.Cell, s.name)
+		if err := l.take(ctx, s); err != nil {
+			return fmt.Errorf("%s: %w", s.name, err)
+		}
+	}
+	r.Errors = map[string]int64{"repeated transactions": l.jobs.Retries.Load()}
+	return nil
+}
+
+// step is a part of a largeRun.
+type step struct {
+	name string
+	cpu  report.Figure // gets the servers' CPU for the step, unless it is ""
+	run  func(context.Context) error
+}
+
+func (l *largeRun) take(ctx context.Context, s step) error {
+	ctx, cancel := context.WithTimeout(ctx, stepLimit)
+	defer cancel()
+	if s.cpu == "" {
+		return s.run(ctx)
+	}
+	before, err := system.Weigh(l.sys.Processes())
+	if err != nil {
+		return err
+	}
+	cell := l.result.Cell
+	cell.Op = s.name
+	profiles := l.profiling(ctx, l.sys, cell, 0)
+	if err := s.run(ctx); err != nil {
+		return err
+	}
+	after, err := system.Weigh(l.sys.Processes())
+	if err != nil {
+		return err
+	}
+	l.result.More[s.cpu] = after.CPU - before.CPU
+	return profiles()
+}
+
+// fill includes the work that the servers have put off, such as snapshots.
+func (l *largeRun) fill(ctx context.Context) error {
+	begun := time.Now()
+	if err := l.jobs.Fill(ctx); err != nil {
+		return err
+	}
+	r := l.result
+	r.Ops, r.Rate = int64(r.Keys), float64(r.Keys)/time.Since(begun).Seconds()
+	r.Longest = ms(l.jobs.Slowest)
+	w, err := awaitQuiet(ctx, l.sys.Processes())
+	r.Memory, r.Peak, r.PSS = w.Memory, w.Peak, w.Owned
+	r.More[report.FillWritten] = float64(w.Written) / members.Size / mebibyte
+	r.More[report.Anonymous] = float64(w.Anonymous) / members.Size / mebibyte
+	return err
+}
+
+// awaitQuiet returns the weight of the servers once they are quiet.
+func awaitQuiet(ctx context.Context, pids []int) (last system.Weight, _ error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, quietWithin, fmt.Errorf("the servers are busy after %v", quietWithin))
+	defer cancel()
+	for quiet := 0; quiet < quietSeconds; quiet++ {
+		if err := load.Wait(ctx, time.Second); err != nil {
+			return last, err
+		}
+		now, err := system.Weigh(pids)
+		if err != nil {
+			return last, err
+		}
+		if now.CPU-last.CPU > quietCores {
+			quiet = -1
+		}
+		last = now
+	}
+	return last, nil
+}
+
+func (l *largeRun) list(ctx context.Context) error {
+	keys := l.result.Keys
+	took, err := l.jobs.List(ctx, min(maxPages, keys/etcd.PageKeys, maxCounted/keys))
+	if err == nil {
+		l.result.More[report.PageP50] = report.Median(took)
+	}
+	return err
+}
+
+func (l *largeRun) watch(ctx context.Context) error {
+	return l.jobs.Watch(ctx, watchers/l.shrink, watchedPuts)
+}
+
+func (l *largeRun) renewLeases(ctx context.Context) error {
+	return l.jobs.RenewLeases(ctx, leases/l.shrink, renewals)
+}
+
+func (l *largeRun) replace(ctx context.Context) error {
+	return l.jobs.Replace(ctx, min(l.result.Keys/2, maxReplaced/l.shrink))
+}
+
+// check uses a new connection, because the old one backs off after the kill.
+func (l *largeRun) check(ctx context.Context) error {
+	way, err := l.sys.Way(l.result.Protocol)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = way.Close() }()
+	user, err := way.User(1)
+	if err != nil {
+		return err
+	}
+	l.result.Checked = l.sample
+	return l.jobs.Check(ctx, user, l.sample)
+}
+
+// restart measures the time until the first write. That needs only two machines, so it then waits for the third.
+func (l *largeRun) restart(ctx context.Context) error {
+	begun := time.Now()
+	if err := l.sys.(system.Restarter).KillAndRestart(ctx); err != nil {
+		return err
+	}
+	l.result.More[report.Start] = time.Since(begun).Seconds()
+	_, err := awaitQuiet(ctx, l.sys.Processes())
+	return err
+}

@@ -1,0 +1,34 @@
+package run
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"paxos/test/bench/load"
+	"paxos/test/bench/report"
+)
+
+func TestFillMachinesNeverPoolsCallers(t *testing.T) {
+	groups := []load.Group{{Ops: 100}, {Ops: 2}, {Ops: 4}}
+	for i, took := range []time.Duration{1, 30, 20} {
+		for range groups[i].Ops {
+			groups[i].Latency.Add(took * time.Millisecond)
+		}
+	}
+	r := report.Result{P50: 1}
+	fillMachines(&r, groups, 2)
+	want := []report.MachineResult{{Rate: 50, P50: 1, P99: 1}, {Rate: 1, P50: 30, P99: 30}, {Rate: 2, P50: 20, P99: 20}}
+	if r.P50 != 30 || !slices.Equal(r.Machines, want) {
+		t.Errorf("p50 %v of %+v", r.P50, r.Machines)
+	}
+}
+
+func TestTurnsAlternate(t *testing.T) {
+	row := plan{ours: "paxos http", peers: "etcd grpc"}.row()
+	for pair, first := range []string{"paxos", "etcd", "paxos"} {
+		if cells := turns(row, pair); len(cells) != 2 || cells[0].System != first {
+			t.Errorf("pair %d: %v", pair, cells)
+		}
+	}
+}

@@ -1,0 +1,181 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"paxos/internal/base/quantile"
+	"paxos/test/bench/load"
+	"paxos/test/bench/peers/etcd"
+	"paxos/test/bench/peers/members"
+	"paxos/test/bench/report"
+	"paxos/test/bench/system"
+)
+
+// Operations with greedy callers or thin links. They need machines.
+const (
+	listers load.Op = "listers"  // users read pages of a large store
+	bulk    load.Op = "bulk"     // users put large values over links of bulkBits
+	catchUp load.Op = "catch-up" // a machine returns over a link of catchUpBits
+)
+
+const (
+	bulkBits, catchUpBits = 100e6, 10e6 // a second
+
+	// Greedy users run for besideFactor times the counted time, because a single call of theirs may take seconds.
+	besideFactor = 2
+	smallPause   = 50 * time.Millisecond // between two small puts, and after an error
+	smallLimit   = time.Minute
+)
+
+// overloadRun is one measurement of these operations.
+type overloadRun struct {
+	*bench
+	sys      system.System
+	way      system.Way
+	follower int // the number of a machine that did not lead at the start
+	result   *report.Result
+}
+
+func (b *bench) overload(ctx context.Context, sys system.System, r *report.Result) error {
+	leader, err := sys.(system.Networked).LeaderMachine(ctx)
+	if err != nil {
+		return err
+	}
+	o := &overloadRun{bench: b, sys: sys, follower: (leader + 1) % members.Size, result: r}
+	if o.way, err = sys.Way(r.Protocol); err != nil {
+		return err
+	}
+	defer func() { _ = o.way.Close() }()
+	b.status("%s: measuring", r.Cell)
+	switch load.Op(r.Op) {
+	case listers:
+		return o.list(ctx)
+	case bulk:
+		return o.putBulk(ctx)
+	}
+	return o.catchUp(ctx, leader)
+}
+
+func (o *overloadRun) list(ctx context.Context) error {
+	user, err := o.way.User(o.follower)
+	if err != nil {
+		return err
+	}
+	jobs := etcd.NewLarge(user, o.result.Keys, o.result.Size)
+	if err := jobs.Fill(ctx); err != nil {
+		return err
+	}
+	if _, err := awaitQuiet(ctx, o.sys.Processes()); err != nil {
+		return err
+	}
+	return o.beside(ctx, func(ctx context.Context, _ system.User, _ int) error { return jobs.ReadPage(ctx) })
+}
+
+func (o *overloadRun) putBulk(ctx context.Context) error {
+	if err := o.sys.(system.Networked).LimitSending(bulkBits); err != nil {
+		return err
+	}
+	values := load.NewValues(o.result.Size)
+	return o.beside(ctx, func(ctx context.Context, user system.User, n int) error {
+		return user.Put(ctx, fmt.Sprint("bulk/", n), values.Append(nil, n, 0))
+	})
+}
+
+// beside times small puts at the follower, while the cell's users repeat a call there over one other connection.
+// The result has the rate of those calls, and the latencies of the small puts.
+func (o *overloadRun) beside(ctx context.Context, call func(context.Context, system.User, int) error) error {
+	var done, failed atomic.Int64
+	var running sync.WaitGroup
+	defer running.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	r := o.result
+	for n := range r.Users {
+		user, err := o.way.User(o.follower)
+		if err != nil {
+			return err
+		}
+		running.Go(func() {
+			for ctx.Err() == nil {
+				if call(ctx, user, n) == nil {
+					done.Add(1)
+				} else if load.Wait(ctx, smallPause) == nil {
+					failed.Add(1)
+				}
+			}
+		})
+	}
+	profiles := o.profiling(ctx, o.sys, r.Cell, o.warmup)
+	if err := load.Wait(ctx, o.warmup); err != nil {
+		return err
+	}
+	done.Store(0)
+	failed.Store(0)
+	begun := time.Now()
+	took, err := o.timeSmallPuts(ctx, besideFactor*o.interval*time.Duration(o.intervals))
+	if err != nil {
+		return err
+	}
+	r.Ops, r.Errors = done.Load(), map[string]int64{"greedy calls": failed.Load()}
+	r.Rate = float64(r.Ops) / time.Since(begun).Seconds()
+	r.P50, r.P99, r.P999 = ms(took.Quantile(0.5)), ms(took.Quantile(0.99)), ms(took.Quantile(0.999))
+	r.Longest, r.More = ms(took.Max()), map[report.Figure]float64{report.SmallP99: r.P99}
+	if r.Ops == 0 {
+		return errors.New("no call of the greedy users succeeded")
+	}
+	return profiles()
+}
+
+// timeSmallPuts repeats a put that fails, and counts the time until it succeeds.
+func (o *overloadRun) timeSmallPuts(ctx context.Context, counted time.Duration) (*quantile.Histogram, error) {
+	user, err := o.way.User(o.follower + members.Size)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, counted+smallLimit)
+	defer cancel()
+	took, begun := new(quantile.Histogram), time.Now()
+	for end := begun.Add(counted); begun.Before(end); {
+		if err = user.Put(ctx, "small", []byte("x")); err == nil {
+			took.Add(time.Since(begun))
+		}
+		if ended := load.Wait(ctx, smallPause); ended != nil {
+			return nil, fmt.Errorf("a small put: %w", errors.Join(err, ended))
+		}
+		if err == nil {
+			begun = time.Now()
+		}
+	}
+	return took, nil
+}
+
+// catchUp measures the time from the follower's start until it has the last key that was written while it was down.
+func (o *overloadRun) catchUp(ctx context.Context, leader int) error {
+	r, network := o.result, o.sys.(system.Networked)
+	user, err := o.way.User(leader)
+	if err = errors.Join(err, network.KillMachine(o.follower)); err != nil {
+		return err
+	}
+	values, key := load.NewValues(r.Size), ""
+	for n := range r.Keys {
+		key = fmt.Sprint("missed/", n)
+		if err := user.Put(ctx, key, values.Append(nil, n, 0)); err != nil {
+			return err
+		}
+	}
+	err = errors.Join(network.LimitSending(catchUpBits), network.LimitReceiving(o.follower, catchUpBits))
+	if err != nil {
+		return err
+	}
+	begun := time.Now()
+	if err := o.sys.(system.Restarter).StartMachine(ctx, o.follower, key); err != nil {
+		return err
+	}
+	r.More = map[report.Figure]float64{report.CatchUp: time.Since(begun).Seconds()}
+	return nil
+}

@@ -1,0 +1,98 @@
+// Package system says what the bench asks of a cluster that it measures: to be
+// started anew on an empty directory, to be reached by users, to be stopped. Our
+// own cluster is here; the peers are in test/bench/peers.
+//
+// It measures nothing: users are driven by test/bench/load, turns are taken and
+// processes are weighed in test/bench/run.
+package system
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// System is a cluster of one kind, started anew for each turn.
+type System interface {
+	// Name is "paxos" or "etcd", for example.
+	Name() string
+	// Start starts real processes with their data below dir, which is empty, and
+	// returns when a write has succeeded.
+	Start(ctx context.Context, dir string) error
+	// Processes are those of all servers: for CPU, memory and I/O.
+	Processes() []int
+	// Stop ends them all and waits. It may be called twice, and without Start.
+	Stop() error
+	// LoseLeader takes away whoever leads, without a warning: killed, or silently,
+	// stopped with all its connections open.
+	LoseLeader(ctx context.Context, silently bool) (pid int, err error)
+	// Way is how users reach it: "http" or "grpc". One that it
+	// does not have is ErrNot.
+	Way(protocol string) (Way, error)
+}
+
+// Way makes users. It may be shared by many goroutines.
+type Way interface {
+	// User is the nth user; its connection is made at its first request, or here.
+	User(n int) (User, error)
+	// Close ends the connections of all its users.
+	Close() error
+}
+
+// User asks for one thing after another, from one goroutine. An answer without
+// an error is an acknowledgement: the write is durable on a quorum. What a method
+// gives is valid until the user's next call.
+type User interface {
+	Put(ctx context.Context, key string, value []byte) error
+	// Get is linearizable. A key that is not there is ErrMissing.
+	Get(ctx context.Context, key string) ([]byte, error)
+	// PutAll is one request, atomic where the system can.
+	PutAll(ctx context.Context, keys []string, values [][]byte) error
+}
+
+// Restarter is a system that can lose all its servers.
+type Restarter interface {
+	// KillAndRestart kills all servers, starts them again, and returns when a write has succeeded.
+	KillAndRestart(ctx context.Context) error
+	// StartMachine starts a machine that was killed, and returns when its own state has the key.
+	StartMachine(ctx context.Context, machine int, key string) error
+}
+
+// ConditionalPutter is a user that can write as Kubernetes does.
+type ConditionalPutter interface {
+	// PutIfUnchanged puts a value if the key is as this user last saw it. Otherwise it reads the key, and fails.
+	PutIfUnchanged(ctx context.Context, key string, value []byte) error
+}
+
+// Networked is a system on machines. User n of its ways is on machine n mod the number of machines.
+type Networked interface {
+	// LeaderMachine returns the number of the machine that leads.
+	LeaderMachine(ctx context.Context) (int, error)
+	// Delay returns a quantile of the time that packets between machines have taken so far, one way.
+	Delay(q float64) time.Duration
+	// LimitSending limits the bits a second that each machine sends to the others. The links must have no delay.
+	LimitSending(bits int) error
+	// LimitReceiving limits in the same way what one machine receives.
+	LimitReceiving(machine, bits int) error
+	// KillMachine kills the server on a machine.
+	KillMachine(machine int) error
+}
+
+// Electing is a system that counts its elections.
+type Electing interface {
+	// Elections is how many were stood in since the servers were started.
+	Elections(ctx context.Context) (int64, error)
+}
+
+// Profiled is a system whose processes give CPU profiles.
+type Profiled interface {
+	// Profile writes one file per process into dir, of the next so many seconds.
+	Profile(ctx context.Context, dir string, seconds int) error
+}
+
+var (
+	// ErrNot says that a system cannot do what was asked of it.
+	ErrNot = errors.New("this system cannot do that")
+	// ErrMissing says that there is no such key.
+	ErrMissing = errors.New("there is no such key")
+)
