@@ -3,10 +3,10 @@ package node
 import "paxos/paxos"
 
 // pendingQuestion is a message from a caller in this process, who waits for the role's answer.
-type asked struct {
-	id     paxos.NodeID
-	told   func(paxos.Envelope, error) // of Ask; nil for Do
-	answer chan answer                 // Do waits on this channel; capacity 1
+type pendingQuestion struct {
+	id       paxos.NodeID
+	callback func(paxos.Envelope, error) // of Ask; nil for Do
+	answer   chan answer                 // Do waits on this channel; capacity 1
 	// The role answers a Propose in parts, as the slots of its commands are chosen.
 	commands map[paxos.CommandName]bool // the commands that have no answer yet
 	placed   []paxos.Placed
@@ -18,22 +18,22 @@ type answer struct {
 }
 
 // pendingAnswer is an answer that deliver has yet to pass to its caller.
-type told struct {
-	asked    *asked
+type pendingAnswer struct {
+	asked    *pendingQuestion
 	envelope paxos.Envelope
 }
 
 // complete passes an answer or an error to the caller.
-func (a *asked) tell(e paxos.Envelope, err error) {
-	if a.told != nil {
-		a.told(e, err)
+func (a *pendingQuestion) complete(e paxos.Envelope, err error) {
+	if a.callback != nil {
+		a.callback(e, err)
 		return
 	}
 	a.answer <- answer{e, err}
 }
 
 // expect records the commands of a Propose, each of which needs an answer.
-func (a *asked) expect(m paxos.Message) {
+func (a *pendingQuestion) expect(m paxos.Message) {
 	propose, ok := m.(paxos.Propose)
 	if !ok {
 		return
@@ -46,7 +46,7 @@ func (a *asked) expect(m paxos.Message) {
 
 // gather merges e into the answer so far, and reports whether the result is complete. The answer to a Propose is
 // complete when all its commands are chosen, or when any is refused. A refusal of only some commands is Uncertain.
-func (a *asked) gather(e paxos.Envelope) (paxos.Envelope, bool) {
+func (a *pendingQuestion) gather(e paxos.Envelope) (paxos.Envelope, bool) {
 	switch m := e.Message.(type) {
 	case paxos.Proposed:
 		for _, p := range m.Placed {
@@ -67,7 +67,7 @@ func (a *asked) gather(e paxos.Envelope) (paxos.Envelope, bool) {
 }
 
 // hasReply reports whether a role replies to the sender of m.
-func answered(m paxos.Message) bool {
+func hasReply(m paxos.Message) bool {
 	switch m.(type) {
 	case paxos.Survey, paxos.Prepare, paxos.Accept, paxos.Heartbeat, paxos.Highest, paxos.CatchUp,
 		paxos.Propose, paxos.Init, paxos.Begin, paxos.Form, paxos.Enroll, paxos.Submit, paxos.AskRead,
