@@ -2,6 +2,8 @@ package client
 
 import (
 	"paxos/client/api"
+	"paxos/internal/base/leaseid"
+	"paxos/internal/base/silence"
 )
 
 // These types describe nodes and members. Package api documents them.
@@ -21,3 +23,98 @@ type (
 	SeenDisk       = api.SeenDisk
 	Stranger       = api.Stranger
 )
+
+// These types are the JSON of the store. Package api documents them.
+type (
+	AppendOp      = api.AppendOp
+	Auth          = api.Auth
+	Bytes         = api.Bytes
+	Changes       = api.Changes
+	Command       = api.Command
+	Condition     = api.Condition
+	Cursor        = api.Cursor
+	DeleteOp      = api.DeleteOp
+	Fence         = api.Fence
+	Freshness     = api.Freshness
+	Got           = api.Got
+	HealthCheck   = api.HealthCheck
+	IncrementOp   = api.IncrementOp
+	Instance      = api.Instance
+	KV            = api.KV
+	KeyChange     = api.KeyChange
+	KeyChanges    = api.KeyChanges
+	KeyEvent      = api.KeyEvent
+	KeySpan       = api.KeySpan
+	Keys          = api.Keys
+	Lease         = api.Lease
+	Leased        = api.Leased
+	Leases        = api.Leases
+	LogPage       = api.LogPage
+	Login         = api.Login
+	OpAnswer      = api.OpAnswer
+	Operation     = api.Operation
+	Outcome       = api.Outcome
+	Page          = api.Page
+	Permission    = api.Permission
+	Place         = api.Place
+	Placed        = api.Placed
+	Present       = api.Present
+	Problem       = api.Problem
+	Progress      = api.Progress
+	PutOp         = api.PutOp
+	Queue         = api.Queue
+	RangeOp       = api.RangeOp
+	Registration  = api.Registration
+	Response      = api.Response
+	Responses     = api.Responses
+	RestoreOp     = api.RestoreOp
+	RestoredValue = api.RestoredValue
+	Resync        = api.Resync
+	RevisionRaise = api.RevisionRaise
+	Role          = api.Role
+	Roles         = api.Roles
+	Sent          = api.Sent
+	Services      = api.Services
+	Txn           = api.Txn
+	TxnAnswer     = api.TxnAnswer
+	User          = api.User
+	Users         = api.Users
+	UsersChanged  = api.UsersChanged
+	Value         = api.Value
+	Written       = api.Written
+)
+
+// LeaseID names a lease. It is written as 16 hexadecimal digits; 0 is none.
+type LeaseID = leaseid.ID
+
+// Silence is the error of an address that did not answer. Why completes a sentence that begins with Address.
+type Silence = silence.Error
+
+// The headers of the REST API, and the parts of a watch's present keys. Package api documents them.
+const (
+	HeaderAge           = api.HeaderAge
+	HeaderApplied       = api.HeaderApplied
+	HeaderAuthorization = api.HeaderAuthorization
+	HeaderCluster       = api.HeaderCluster
+	HeaderCompacted     = api.HeaderCompacted
+	HeaderConsistency   = api.HeaderConsistency
+	HeaderCreate        = api.HeaderCreate
+	HeaderDigest        = api.HeaderDigest
+	HeaderFence         = api.HeaderFence
+	HeaderLearner       = api.HeaderLearner
+	HeaderLease         = api.HeaderLease
+	HeaderMod           = api.HeaderMod
+	HeaderNotCaughtUp   = api.HeaderNotCaughtUp
+	HeaderRevision      = api.HeaderRevision
+	HeaderToken         = api.HeaderToken
+	HeaderVersion       = api.HeaderVersion
+	PresentBegin        = api.PresentBegin
+	PresentEnd          = api.PresentEnd
+	PresentKeys         = api.PresentKeys
+)
+
+// ErrNoKey means that a key is missing or empty.
+var ErrNoKey = api.ErrNoKey
+
+// ShownJSON prepares the output of encoding/json for sending: see [api.ShownJSON].
+func ShownJSON(answer []byte) []byte { return api.ShownJSON(answer) }

@@ -10,23 +10,9 @@ import (
 	"time"
 
 	"paxos/client/api"
+	"paxos/internal/base/silence"
 	"paxos/paxos"
 )
-
-// LogPage is a page of a learner's log, with what an archive needs besides.
-type LogPage struct {
-	paxos.Chosen
-	Cluster paxos.ClusterID
-	// Now is the log's time when the page was made.
-	Now paxos.LogTime
-	// Revision is the store's revision at Watermark.
-	Revision paxos.Number
-	// IsLatest means that every write acknowledged before the call lies below Watermark.
-	IsLatest bool
-	// Learner is the address that has answered, and Date the time of its clock, in whole seconds.
-	Learner string
-	Date    time.Time
-}
 
 // ReadLog is [Client.Chosen] for a reader of the whole log: it asks for the largest page, in the binary form.
 func (c *Client) ReadLog(ctx context.Context, address string, from paxos.Slot) (LogPage, error) {
@@ -40,7 +26,7 @@ func (c *Client) ReadLog(ctx context.Context, address string, from paxos.Slot) (
 	begun := time.Now()
 	response, err := n.send(ctx, n.addresses[0], req, 0)
 	if err != nil {
-		return LogPage{}, &callError{ErrUnavailable, NoAnswer(n.addresses[0], time.Since(begun), err)}
+		return LogPage{}, &callError{ErrUnavailable, silence.Describe(n.addresses[0], time.Since(begun), err)}
 	}
 	defer func() { _ = response.Body.Close() }()
 	body, err := io.ReadAll(io.LimitReader(response.Body, answerLimit))

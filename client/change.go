@@ -11,8 +11,10 @@ import (
 	"sync"
 	"unicode/utf8"
 
+	"paxos/client/api"
 	"paxos/internal/base/codec"
 	"paxos/internal/kv"
+	"paxos/internal/kvjson"
 	"paxos/internal/wire"
 	"paxos/paxos"
 )
@@ -116,7 +118,7 @@ func isHeaderSafe(text string) bool {
 }
 
 // localReader converts the Client's own transactions. It leaves size limits to the service.
-var localReader = TxnReader{KeyBytes: math.MaxInt, ValueBytes: math.MaxInt, local: true}
+var localReader = kvjson.TxnReader{KeyBytes: math.MaxInt, ValueBytes: math.MaxInt, IsLocal: true}
 
 // build builds ch.txn and reports whether it is equivalent to the HTTP request.
 func (ch *change) build() bool {
@@ -184,7 +186,7 @@ func (ch *change) outcomePath() string { return ch.writing.outcomePath() }
 func (ch *change) setResult(result []byte, c Command) error {
 	if ch.kind == kindPut || ch.kind == kindSwap {
 		if revision, k, ok := kv.WrittenKey(result, ch.key); ok {
-			key := ShownKey(k, true)
+			key := kvjson.ShownKey(k, true)
 			ch.answer = Written{Revision: paxos.Number(revision), Succeeded: true, Key: &key, Command: c}
 			return nil
 		}
@@ -200,17 +202,17 @@ func (ch *change) setResult(result []byte, c Command) error {
 	n := len(r.Responses)
 	switch {
 	case ch.kind == kindTxn:
-		out.Responses = withoutEmpty(ShownAnswers(r.Responses, Branch(ch.txn, r.Succeeded)))
+		out.Responses = withoutEmpty(kvjson.ShownAnswers(r.Responses, kvjson.Branch(ch.txn, r.Succeeded)))
 	case n == 0:
 	case ch.kind == kindDelete:
 		out.Deleted = paxos.Number(r.Responses[0].Count)
 	case len(r.Responses[n-1].KVs) > 0:
-		key := ShownKey(r.Responses[n-1].KVs[0], n > 1)
+		key := kvjson.ShownKey(r.Responses[n-1].KVs[0], n > 1)
 		out.Key = &key
 	}
 	if ch.prev && n > 0 {
 		for _, k := range r.Responses[0].KVs {
-			out.Prev = append(out.Prev, ShownKey(k, false))
+			out.Prev = append(out.Prev, kvjson.ShownKey(k, false))
 		}
 	}
 	ch.answer = out
@@ -219,11 +221,12 @@ func (ch *change) setResult(result []byte, c Command) error {
 
 // conditionFailed returns the problem with which /kv answers a failed condition. read holds the current key.
 func conditionFailed(c Command, read []kv.Response) *Problem {
-	p := &Problem{Type: problemTypes + "condition-failed", Title: http.StatusText(http.StatusPreconditionFailed), Status: http.StatusPreconditionFailed,
+	p := &Problem{Type: api.ProblemPrefix + "condition-failed", Title: http.StatusText(http.StatusPreconditionFailed),
+		Status: http.StatusPreconditionFailed,
 		Detail: "the key is not as the request demands",
 		Hint:   "nothing was changed; the field current shows the key, if it exists"}
 	if len(read) > 0 && len(read[0].KVs) > 0 {
-		current := ShownKey(read[0].KVs[0], false)
+		current := kvjson.ShownKey(read[0].KVs[0], false)
 		p.Current = &current
 	}
 	p.Session, p.Sequence, p.Key, p.Outcome = &c.Session, &c.Sequence, c.IdempotencyKey, c.Outcome
@@ -255,7 +258,7 @@ func (ch *change) toHTTP(req *request) (err error) {
 		req.header.Set("Content-Type", "application/octet-stream")
 		return nil
 	case kindDelete:
-		path, query, err := ch.span.pathAndQuery()
+		path, query, err := pathAndQuery(ch.span)
 		req.method, req.path = http.MethodDelete, path
 		maps.Copy(req.query, query)
 		return err
@@ -301,4 +304,24 @@ func outcomeAndToken(path string, applied wire.Applied) (outcome, token string) 
 		path = text[:n]
 	}
 	return path, text[n:]
+}
+
+// withoutEmpty sets empty lists to nil, so that the answers equal those decoded from JSON.
+func withoutEmpty(answers []OpAnswer) []OpAnswer {
+	if len(answers) == 0 {
+		return nil
+	}
+	for i := range answers {
+		a := &answers[i]
+		if len(a.Keys) == 0 {
+			a.Keys = nil
+		}
+		if len(a.Prev) == 0 {
+			a.Prev = nil
+		}
+		if a.Txn != nil && withoutEmpty(a.Txn.Responses) == nil {
+			a.Txn.Responses = []OpAnswer{}
+		}
+	}
+	return answers
 }

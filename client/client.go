@@ -14,7 +14,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"paxos/client/api"
 	"paxos/internal/base/network"
+	"paxos/internal/base/silence"
 	"paxos/internal/http/calls"
 	"paxos/internal/wire"
 	"paxos/paxos"
@@ -168,12 +170,12 @@ func problemOf(response *http.Response, text []byte) *Problem {
 	var p Problem
 	if isProblem(response) && json.Unmarshal(text, &p) == nil {
 		p.Status = response.StatusCode
-		RestoreKeys(&p)
+		api.RestoreKeys(&p)
 		return &p
 	}
 	if isTLSRequired(response.StatusCode, text) {
 		return &Problem{Title: http.StatusText(response.StatusCode), Status: response.StatusCode,
-			Detail: response.Request.URL.Host + " speaks TLS only", Hint: useTLSHint}
+			Detail: response.Request.URL.Host + " speaks TLS only", Hint: silence.UseTLSHint}
 	}
 	p = Problem{Title: http.StatusText(response.StatusCode), Status: response.StatusCode,
 		Detail: fmt.Sprintf("%s answers %s", response.Request.URL.Host, response.Status)}

@@ -3,7 +3,6 @@ package client
 import (
 	"errors"
 	"net/http"
-	"strings"
 )
 
 // A failed call's error matches one of these with [errors.Is]. If a service answered, [errors.As]
@@ -100,20 +99,8 @@ func (req *request) classify(p *Problem) error {
 	return ErrUnknown
 }
 
-const problemTypes = "urn:paxos:"
-
-// Kind returns Type without its prefix, such as "fenced" for "urn:paxos:fenced". It returns "" if
-// the problem did not come from a node.
-func (p *Problem) Kind() string {
-	kind, ours := strings.CutPrefix(p.Type, problemTypes)
-	if !ours {
-		return ""
-	}
-	return kind
-}
-
 // isLocal reports whether the problem is specific to one service, so that another may succeed.
-func (p *Problem) isLocal() bool {
+func isLocal(p *Problem) bool {
 	switch p.Kind() {
 	case "stopping", "stuck", "no-learner":
 		return p.Status == http.StatusServiceUnavailable

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"paxos/internal/base/sleep"
-	"paxos/internal/kv"
 )
 
 // Grant creates a lease. The lease expires no sooner than ttl after the grant or the last
@@ -21,7 +20,7 @@ func (c *Client) Grant(ctx context.Context, ttl time.Duration, opts ...WriteOpti
 }
 
 // KeepAlive renews a lease once, for its full TTL. It returns [ErrNotFound] if the lease has ended.
-func (c *Client) KeepAlive(ctx context.Context, lease kv.LeaseID) (l Leased, err error) {
+func (c *Client) KeepAlive(ctx context.Context, lease LeaseID) (l Leased, err error) {
 	req := writeRequest(http.MethodPost, leasePath(lease)+"/keepalive", nil, []WriteOption{WithoutKey()})
 	req.idempotent = true // an extra renewal is harmless
 	err = c.write(ctx, req, &l)
@@ -30,13 +29,13 @@ func (c *Client) KeepAlive(ctx context.Context, lease kv.LeaseID) (l Leased, err
 
 // Revoke ends a lease and deletes its keys, in one revision. It returns [ErrNotFound] if the lease
 // has already ended.
-func (c *Client) Revoke(ctx context.Context, lease kv.LeaseID, opts ...WriteOption) (l Leased, err error) {
+func (c *Client) Revoke(ctx context.Context, lease LeaseID, opts ...WriteOption) (l Leased, err error) {
 	err = c.write(ctx, writeRequest(http.MethodDelete, leasePath(lease), nil, opts), &l)
 	return l, err
 }
 
 // Lease returns a lease and its keys, or [ErrNotFound].
-func (c *Client) Lease(ctx context.Context, lease kv.LeaseID, opts ...ReadOption) (l Lease, err error) {
+func (c *Client) Lease(ctx context.Context, lease LeaseID, opts ...ReadOption) (l Lease, err error) {
 	err = c.retry(ctx, c.readRequest(leasePath(lease), opts), &l)
 	return l, err
 }
@@ -47,14 +46,14 @@ func (c *Client) Leases(ctx context.Context, opts ...ReadOption) (l Leases, err 
 	return l, err
 }
 
-func leasePath(lease kv.LeaseID) string { return "/lease/" + lease.String() }
+func leasePath(lease LeaseID) string { return "/lease/" + lease.String() }
 
 // KeepAliveUntil renews a lease three to six times per TTL until ctx ends. It then returns nil, and
 // the lease runs out its remaining TTL.
 //
 // It returns [ErrNotFound] if the lease has ended. [ErrUnknown] or [ErrUnavailable] means that a
 // renewal failed despite retries, so the lease may end at any moment.
-func (c *Client) KeepAliveUntil(ctx context.Context, lease kv.LeaseID) error {
+func (c *Client) KeepAliveUntil(ctx context.Context, lease LeaseID) error {
 	start := time.Now()
 	l, err := c.KeepAlive(ctx, lease)
 	switch {
@@ -67,7 +66,7 @@ func (c *Client) KeepAliveUntil(ctx context.Context, lease kv.LeaseID) error {
 	return err
 }
 
-func (l Lease) ttl() time.Duration { return time.Duration(l.TTL) * time.Millisecond }
+func ttlOf(l Leased) time.Duration { return time.Duration(l.TTL) * time.Millisecond }
 
 var errLost = errors.New("the lease could not be renewed in time")
 
@@ -80,7 +79,7 @@ func renewAfter(ttl time.Duration) time.Duration { return ttl/3 - rand.N(ttl/6+1
 // ends, and an error as soon as the lease may have ended. It reports each renewal to renewed, unless that is nil.
 func (c *Client) renewLoop(ctx context.Context, first Leased, since time.Time,
 	renewed func(time.Time, time.Duration)) error {
-	for lease, ttl := first.ID, first.ttl(); ; {
+	for lease, ttl := first.ID, ttlOf(first); ; {
 		// Log time may run slightly faster than our clock.
 		end := since.Add(ttl - ttl/10)
 		if !sleep.For(ctx, time.Until(since.Add(renewAfter(ttl)))) {
@@ -92,7 +91,7 @@ func (c *Client) renewLoop(ctx context.Context, first Leased, since time.Time,
 		done()
 		switch {
 		case err == nil:
-			if since, ttl = start, l.ttl(); renewed != nil {
+			if since, ttl = start, ttlOf(l); renewed != nil {
 				renewed(since, ttl)
 			}
 		case ctx.Err() != nil:

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"paxos/internal/base/sleep"
-	"paxos/internal/kv"
 	"paxos/paxos"
 )
 
@@ -21,7 +20,7 @@ type LockOption func(*queueing)
 
 type queueing struct {
 	ttl   time.Duration
-	lease kv.LeaseID
+	lease LeaseID
 	value string
 	// renewed is the function of OnRenewal, or nil.
 	renewed func(since time.Time, ttl time.Duration)
@@ -35,7 +34,7 @@ func TTL(ttl time.Duration) LockOption { return func(q *queueing) { q.ttl = ttl 
 
 // OnLease uses an existing lease for the lock. The Client renews the lease while the lock is held,
 // but does not revoke it on Unlock.
-func OnLease(lease kv.LeaseID) LockOption { return func(q *queueing) { q.lease = lease } }
+func OnLease(lease LeaseID) LockOption { return func(q *queueing) { q.lease = lease } }
 
 // Owner sets a text that identifies the holder to others, as [Place.Value].
 func Owner(text string) LockOption { return func(q *queueing) { q.value = text } }
@@ -187,7 +186,7 @@ func (c *Client) acquire(ctx context.Context, root, name string, opts []LockOpti
 	// The lock outlives ctx.
 	h.ctx, h.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	if q.renewed != nil {
-		q.renewed(start, lease.ttl())
+		q.renewed(start, ttlOf(lease))
 	}
 	go func() {
 		if err := c.renewLoop(h.ctx, lease, start, q.renewed); err != nil {
@@ -197,7 +196,7 @@ func (c *Client) acquire(ctx context.Context, root, name string, opts []LockOpti
 	if err := h.wait(ctx, path, q.value); err != nil {
 		return nil, h.giveUp(ctx, err)
 	}
-	go h.guard(path, min(lease.ttl()/3, guardEvery))
+	go h.guard(path, min(ttlOf(lease)/3, guardEvery))
 	return h, nil
 }
 
@@ -286,8 +285,8 @@ func (e *waitError) Unwrap() error { return e.err }
 // cannot take the lock again after it was released.
 func (h *holding) join(ctx context.Context, path, value string) error {
 	body, err := marshal(struct {
-		Lease kv.LeaseID `json:"lease"`
-		Value string     `json:"value,omitempty"`
+		Lease LeaseID `json:"lease"`
+		Value string  `json:"value,omitempty"`
 	}{h.place.Lease, value})
 	if err != nil {
 		return &callError{ErrBadRequest, err}
@@ -317,7 +316,7 @@ func (h *holding) await(ctx context.Context, path string) error {
 	if err := h.c.retry(one, req, &q); err != nil {
 		return err
 	}
-	place, ok := q.find(func(p Place) bool { return p.Token == h.place.Token })
+	place, ok := findPlace(q, func(p Place) bool { return p.Token == h.place.Token })
 	if !ok {
 		return &callError{ErrConflict, fmt.Errorf("the place in the queue of %q is gone: its lease has ended, or it was released", h.place.Name)}
 	}
@@ -333,7 +332,7 @@ func (h *holding) consistency() ReadOption {
 	return SessionAfter(h.seen)
 }
 
-func (q Queue) find(is func(Place) bool) (Place, bool) {
+func findPlace(q Queue, is func(Place) bool) (Place, bool) {
 	if q.Holder != nil && is(*q.Holder) {
 		place := *q.Holder
 		place.Held, place.Ahead = true, 0

@@ -54,7 +54,7 @@ func (h *holding) vacate(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		place, ok := q.find(func(p Place) bool { return p.Lease == h.place.Lease })
+		place, ok := findPlace(q, func(p Place) bool { return p.Lease == h.place.Lease })
 		if !ok {
 			return nil
 		}

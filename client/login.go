@@ -34,10 +34,6 @@ func Basic(name, password string) string {
 // Bearer returns the Authorization header value for a token.
 func Bearer(token string) string { return "Bearer " + token }
 
-// HeaderAuthorization is an alternative to the Authorization header, and takes precedence. Use it
-// behind a proxy that consumes Authorization, such as the Kubernetes API server.
-const HeaderAuthorization = "Paxos-Authorization"
-
 // ErrPlainCredentials is wrapped by the error of [New] if a password or a token would be sent unencrypted to another
 // host, whose address does not begin with http://.
 var ErrPlainCredentials = errors.New("the password or token would be sent unencrypted")

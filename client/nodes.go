@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"paxos/internal/base/human"
+	"paxos/internal/base/silence"
 	"paxos/paxos"
 )
 
@@ -241,7 +242,7 @@ func (c *Client) follow(ctx context.Context, address string, which Events, yield
 	start := time.Now()
 	response, err := c.send(ctx, base, &request{method: http.MethodGet, path: "/view-logs", query: query}, 0)
 	if err != nil {
-		return NoAnswer(base, time.Since(start), err)
+		return silence.Describe(base, time.Since(start), err)
 	}
 	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode >= 300 {

@@ -13,6 +13,9 @@ import (
 	"net/url"
 	"sync/atomic"
 	"time"
+
+	"paxos/client/api"
+	"paxos/internal/base/silence"
 )
 
 // request describes a call, independently of the address that it is sent to.
@@ -161,10 +164,10 @@ func (c *Client) tryHTTP(ctx context.Context, base string, req *request, timeout
 	start := time.Now()
 	response, err := c.send(traced, base, req, timeout)
 	if err != nil {
-		err = NoAnswer(base, time.Since(start), err)
+		err = silence.Describe(base, time.Since(start), err)
 		// HTTP/2, which WithHTTPClient may enable, calls WroteHeaders only after the write, and may
 		// return at the deadline before that. So a timeout after connecting is unknown too.
-		if req.write && !certRejected(err) && (written.Load() || connected.Load() && ctx.Err() != nil) {
+		if req.write && !silence.CertRejected(err) && (written.Load() || connected.Load() && ctx.Err() != nil) {
 			return req.idempotent, &callError{ErrUnknown, err}
 		}
 		// The request is a read, or no service received it: nothing changed.
@@ -179,7 +182,7 @@ func (c *Client) tryHTTP(ctx context.Context, base string, req *request, timeout
 		err = json.Unmarshal(text, answer)
 	}
 	if err == nil {
-		RestoreKeys(answer)
+		api.RestoreKeys(answer)
 		return false, nil
 	}
 	return req.unreadable(base, err)
@@ -187,7 +190,7 @@ func (c *Client) tryHTTP(ctx context.Context, base string, req *request, timeout
 
 func (req *request) refused(p *Problem) (next bool, err error) {
 	class := req.classify(p)
-	return p.isLocal() || req.idempotent && class == ErrUnknown, &callError{class, p}
+	return isLocal(p) || req.idempotent && class == ErrUnknown, &callError{class, p}
 }
 
 func (req *request) unreadable(base string, err error) (next bool, _ error) {

@@ -93,19 +93,15 @@ type tokenCache struct {
 
 // tokenCarrier is an answer with a session token, which covers all slots below the returned one.
 type tokenCarrier interface {
-	coverage() (token string, below paxos.Slot)
+	Coverage() (token string, below paxos.Slot)
 }
-
-func (f Freshness) coverage() (string, paxos.Slot) { return f.SessionToken, f.Applied }
-
-func (c Command) coverage() (string, paxos.Slot) { return c.SessionToken, c.Slot + 1 }
 
 func (m *tokenCache) update(answer any) {
 	w, ok := answer.(tokenCarrier)
 	if !ok {
 		return
 	}
-	token, below := w.coverage()
+	token, below := w.Coverage()
 	m.Lock()
 	defer m.Unlock()
 	if token != "" && below >= m.slot {

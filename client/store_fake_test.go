@@ -13,7 +13,6 @@ import (
 	"sync"
 
 	"paxos/client"
-	"paxos/internal/kv"
 	"paxos/paxos"
 )
 
@@ -121,9 +120,9 @@ func (f *fake) write(w http.ResponseWriter, r *http.Request, root, rest string) 
 // hold serves the writes to leases and queues.
 func (f *fake) hold(w http.ResponseWriter, r *http.Request, root, rest string, body []byte) (answer []byte, bad bool) {
 	var words struct {
-		TTL   int64      `json:"ttl_ms"`
-		Lease kv.LeaseID `json:"lease"`
-		Value string     `json:"value"`
+		TTL   int64          `json:"ttl_ms"`
+		Lease client.LeaseID `json:"lease"`
+		Value string         `json:"value"`
 	}
 	_ = json.Unmarshal(body, &words)
 	var v any

@@ -97,7 +97,7 @@ func (c *Client) Count(ctx context.Context, span KeySpan, opts ...ReadOption) (k
 }
 
 func (c *Client) spanRequest(span KeySpan, opts []ReadOption) (request, error) {
-	path, query, err := span.pathAndQuery()
+	path, query, err := pathAndQuery(span)
 	if err != nil {
 		return request{}, err
 	}
@@ -110,7 +110,7 @@ func (c *Client) spanRequest(span KeySpan, opts []ReadOption) (request, error) {
 	return req, nil
 }
 
-func (s KeySpan) pathAndQuery() (string, url.Values, error) {
+func pathAndQuery(s KeySpan) (string, url.Values, error) {
 	query := url.Values{}
 	if s.Prefix && s.End != "" {
 		return "", nil, &callError{ErrBadRequest, errors.New("a span has a prefix or an end, not both")}

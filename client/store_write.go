@@ -25,7 +25,7 @@ type writing struct {
 	path   string // of the outcome, if the key was generated
 	buf    [len("/outcome/"+paxos.CallKeyPrefix) + 26]byte
 	keyed  bool // Key or WithoutKey was given
-	lease  kv.LeaseID
+	lease  LeaseID
 	leased bool // WithLease was given
 	keep   bool
 	ttl    *time.Duration
@@ -55,7 +55,7 @@ func WithoutKey() WriteOption { return writeOption(func(w *writing) { w.key, w.k
 
 // WithLease makes a put attach the key to a lease, so that the key is deleted when the lease ends.
 // A put without WithLease or [KeepLease] detaches the key.
-func WithLease(lease kv.LeaseID) WriteOption {
+func WithLease(lease LeaseID) WriteOption {
 	return writeOption(func(w *writing) { w.lease, w.leased = lease, true })
 }
 
@@ -213,7 +213,7 @@ func (c *Client) DeletePrefix(ctx context.Context, prefix string, opts ...WriteO
 
 // DeleteRange removes the keys of a span, in one revision.
 func (c *Client) DeleteRange(ctx context.Context, span KeySpan, opts ...WriteOption) (w Written, err error) {
-	if _, _, err := span.pathAndQuery(); err != nil {
+	if _, _, err := pathAndQuery(span); err != nil {
 		return w, err
 	}
 	ch := newChange(kindDelete)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"paxos/internal/base/silence"
 	"paxos/internal/http/calls"
 	"paxos/internal/wire"
 )
@@ -87,9 +88,9 @@ func tryStream(b budget, s *calls.Stream, req *request) (next bool, err error, t
 	case errors.Is(err, calls.ErrNotTaken):
 		return false, nil, false
 	case err != nil && x.Left:
-		return req.idempotent, &callError{ErrUnknown, NoAnswer(base, time.Since(b.now), err)}, true
+		return req.idempotent, &callError{ErrUnknown, silence.Describe(base, time.Since(b.now), err)}, true
 	case err != nil: // the command was never sent
-		return true, &callError{ErrUnavailable, NoAnswer(base, time.Since(b.now), err)}, true
+		return true, &callError{ErrUnavailable, silence.Describe(base, time.Since(b.now), err)}, true
 	}
 	problem, err := req.readAnswer(x, s)
 	if problem != nil {

@@ -16,6 +16,7 @@ import (
 	"sync"
 	"syscall"
 
+	"paxos/internal/base/silence"
 	"paxos/internal/security/certs"
 )
 
@@ -119,7 +120,7 @@ func (c *Client) dialTLS(ctx context.Context, network, address string) (net.Conn
 	if err := conn.HandshakeContext(ctx); err != nil {
 		_ = plain.Close()
 		if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
-			err = fmt.Errorf("%w: %w", errNoTLS, err)
+			err = fmt.Errorf("%w: %w", silence.ErrNoTLS, err)
 		}
 		return nil, err
 	}
@@ -140,7 +141,7 @@ func forHost(config *tls.Config, host string) *tls.Config {
 	own.VerifyConnection = func(s tls.ConnectionState) error {
 		chains, err := verify(s.PeerCertificates, config, own.ServerName)
 		if err != nil {
-			return &untrustedError{err}
+			return &silence.UntrustedError{Err: err}
 		}
 		s.VerifiedChains = chains
 		if config.VerifyPeerCertificate != nil {
@@ -185,56 +186,6 @@ func verify(sent []*x509.Certificate, config *tls.Config, host string) ([][]*x50
 	return nil, err
 }
 
-var errNoTLS = errors.New("it closed the connection during the TLS handshake")
-
-type untrustedError struct{ err error }
-
-func (u *untrustedError) Error() string { return u.err.Error() }
-
-func (u *untrustedError) Unwrap() error { return u.err }
-
-// certificateAlerts are the alerts with which a server rejects a bad or missing client certificate
-// (RFC 8446, section 6.2). It does so before it reads a request.
-var certificateAlerts = []tls.AlertError{42, 43, 44, 45, 46, 48, 49, 116}
-
-// unknownAuthority is the alert unknown_ca.
-const unknownAuthority tls.AlertError = 48
-
-func certRejected(err error) bool {
-	var alert *net.OpError
-	return errors.As(err, &alert) && alert.Op == "remote error" && slices.ContainsFunc(certificateAlerts,
-		func(a tls.AlertError) bool { return a.Error() == alert.Err.Error() })
-}
-
-// alertInPlain begins net/http's error when a plain request is answered with a TLS alert.
-const alertInPlain = `malformed HTTP response "\x15\x03`
-
-// tlsFailure describes err if it is a TLS failure, and returns "" otherwise.
-func tlsFailure(err error) string {
-	var bad *untrustedError
-	var standard *tls.CertificateVerificationError
-	switch {
-	case errors.Is(err, http.ErrSchemeMismatch):
-		return "does not use TLS: use http://"
-	case errors.Is(err, errNoTLS):
-		return "closed the connection during the TLS handshake: if it does not use TLS, use http://"
-	case strings.Contains(err.Error(), alertInPlain):
-		return "speaks TLS only: " + useTLSHint
-	case errors.As(err, &bad):
-		return "is not trusted: " + strings.TrimPrefix(bad.Error(), "x509: ")
-	case errors.As(err, &standard): // from a Client without WithTLS
-		return "is not trusted: " + strings.TrimPrefix(standard.Err.Error(), "x509: ")
-	case certRejected(err) && strings.Contains(err.Error(), unknownAuthority.Error()):
-		return "refuses the certificate of this client: it does not trust the certificate's authority"
-	case certRejected(err):
-		return "refuses the certificate of this client, or requires one: " + err.Error()
-	}
-	return ""
-}
-
-// useTLSHint must stay in step with paxosctl, which replaces it with a hint about its flags.
-const useTLSHint = "use https:// and the cluster's authority"
-
 // isTLSRequired reports whether a response says that a plain request reached a TLS port. Go's
 // servers and proxies say so only in the body.
 func isTLSRequired(status int, text []byte) bool {
@@ -257,7 +208,7 @@ func countTLSFailures(err error) int {
 	if !errors.As(err, &all) && errors.As(err, &one) {
 		all = silences{one}
 	}
-	if slices.ContainsFunc(all, func(s *Silence) bool { return tlsFailure(s.Err) == "" }) {
+	if slices.ContainsFunc(all, func(s *Silence) bool { return silence.TLSFailure(s.Err) == "" }) {
 		return 0
 	}
 	return len(all)

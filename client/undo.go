@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"time"
 
-	"paxos/internal/kv"
 	"paxos/paxos"
 )
 
@@ -67,7 +66,7 @@ func (c *Client) RaiseRevision(ctx context.Context, r RevisionRaise, opts ...Wri
 }
 
 // GrantAs is [Client.Grant] with a chosen id. It returns [ErrConflict] if that lease exists.
-func (c *Client) GrantAs(ctx context.Context, id kv.LeaseID, ttl time.Duration, opts ...WriteOption) error {
+func (c *Client) GrantAs(ctx context.Context, id LeaseID, ttl time.Duration, opts ...WriteOption) error {
 	return c.postJSON(ctx, "/lease", map[string]any{"lease": id, "ttl_ms": ttl.Milliseconds()}, opts, &Leased{})
 }
 

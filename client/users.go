@@ -88,8 +88,7 @@ func (c *Client) DeleteRole(ctx context.Context, name string, opts ...WriteOptio
 func (c *Client) GrantPermission(ctx context.Context, role string, p Permission, opts ...WriteOption) (r UsersChanged,
 	err error) {
 	p.KeyBase64, p.EndBase64 = "", "" // p may come from an answer, with Key or End changed since
-	moveBinary(&p.Key, &p.KeyBase64)
-	moveBinary(&p.End, &p.EndBase64)
+	p = p.Shown()
 	return r, c.sendJSON(ctx, http.MethodPut, rolePath(role)+"/permissions", p, opts, &r)
 }
 

@@ -1,29 +1,10 @@
 package client
 
 import (
-	"fmt"
-	"strconv"
 	"unicode/utf8"
 
 	"paxos/paxos"
 )
-
-// Text returns the value, whether or not it is UTF-8. It returns "" if the answer omits values.
-func (k KV) Text() string {
-	if k.Value != nil {
-		return *k.Value
-	}
-	return string(k.ValueBase64)
-}
-
-// Int parses the value as a decimal int64, the format of [Client.Increment].
-func (k KV) Int() (int64, error) {
-	n, err := strconv.ParseInt(k.Text(), 10, 64)
-	if err != nil {
-		return 0, fmt.Errorf("the value of %q is not a decimal 64-bit number", k.Key)
-	}
-	return n, nil
-}
 
 func jsonValue(bytes string) (text *string, base64 []byte) {
 	if utf8.ValidString(bytes) {

@@ -14,6 +14,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"paxos/client/api"
+	"paxos/internal/base/silence"
 )
 
 // WatchOption configures [Client.Watch].
@@ -189,7 +192,7 @@ func (c *Client) watchOnce(ctx context.Context, w *watching, yield func(Changes,
 	}
 	response, err := c.send(ctx, base, &req, 0)
 	if err != nil {
-		return true, &callError{ErrUnavailable, NoAnswer(base, time.Since(start), err)}
+		return true, &callError{ErrUnavailable, silence.Describe(base, time.Since(start), err)}
 	}
 	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode != http.StatusOK {
@@ -238,7 +241,7 @@ func (w *watching) handle(e event, yield func(Changes, error) bool) (more bool, 
 		if err := json.Unmarshal(e.data, &changes); err != nil {
 			return true, &callError{ErrUnavailable, fmt.Errorf("decode a change event: %w", err)}
 		}
-		RestoreKeys(&changes)
+		api.RestoreKeys(&changes)
 		if uint64(changes.Revision) < w.next {
 			return true, nil
 		}

@@ -151,8 +151,8 @@ func (c *preparation) awaitsValue(firstLed paxos.Slot) bool {
 //     the reported value only if it was accepted in our ballot.
 //
 // This phase 1 ignores late promises that answer the Prepare of the election
-// (internal/sim/testdata/late-page-of-an-election.json). Without Finish, the learner of chosen-where-no-learner-hears.json would
-// wait for ever.
+// (internal/sim/testdata/late-page-of-an-election.json). Without Finish, the learner of
+// chosen-where-no-learner-hears.json would wait for ever.
 func (c *preparation) chosenValues(own paxos.Ballot, firstLed paxos.Slot) (chosen []paxos.Proposal, lost paxos.Slot) {
 	for slot := max(c.first, c.floor); slot < c.limit; slot++ {
 		e, ok := c.promises.highest[slot]

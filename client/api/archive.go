@@ -49,3 +49,18 @@ const (
 	// PreferPatience makes GET /snapshot wait for minutes while its reader stalls.
 	PreferPatience = "patience"
 )
+
+// LogPage is a page of a learner's log, with what an archive needs besides.
+type LogPage struct {
+	paxos.Chosen
+	Cluster paxos.ClusterID
+	// Now is the log's time when the page was made.
+	Now paxos.LogTime
+	// Revision is the store's revision at Watermark.
+	Revision paxos.Number
+	// IsLatest means that every write acknowledged before the call lies below Watermark.
+	IsLatest bool
+	// Learner is the address that has answered, and Date the time of its clock, in whole seconds.
+	Learner string
+	Date    time.Time
+}

@@ -1,3 +1,3 @@
-// Package api has the JSON of the routes that every node has, whatever it replicates: health, leadership, members and
-// events. Package client has the same types under the same names, and the calls that return them.
+// Package api has the JSON and the headers of the REST API, which the nodes and the Go client share. Package client has
+// the same types under the same names, and the calls that return them.
 package api

@@ -1,13 +1,16 @@
 package kv
 
-import "paxos/paxos"
+import (
+	"paxos/internal/base/leaseid"
+	"paxos/paxos"
+)
 
 // Revision counts writes. Each command that changes keys raises the store's revision by one, however many keys it
 // changes. The empty store is at revision 1, as in etcd.
 type Revision uint64
 
 // LeaseID names a lease. It is written as 16 hexadecimal digits; 0 is none.
-type LeaseID uint64
+type LeaseID = leaseid.ID
 
 // KeyValue is a key with its value and metadata. Create is the revision that created the key, and Mod is the revision
 // of its last change. Version is 1 for a new key, and grows with each put.

@@ -11,13 +11,12 @@ import (
 	"os"
 	"strconv"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/gossip"
 	"paxos/internal/base/network"
-	"paxos/internal/node/routes"
-
 	"paxos/internal/frontend/dns"
 	"paxos/internal/node/httpbase"
+	"paxos/internal/node/routes"
 	"paxos/internal/store"
 	"paxos/internal/store/catalog"
 	"paxos/internal/store/storeconfig"
@@ -68,7 +67,7 @@ func (n *storeNode) isOwnPort(to netip.AddrPort) bool {
 
 // isPortOf reports whether an address joins a host and a port of the cluster. Gossip does not tell the ports for Consul
 // and DNS, so this node's listeners stand for all.
-func isPortOf(system network.System, members []gossip.Member, listeners []client.Listener, to netip.AddrPort) bool {
+func isPortOf(system network.System, members []gossip.Member, listeners []api.Listener, to netip.AddrPort) bool {
 	var addresses []string
 	for _, l := range listeners {
 		addresses = append(addresses, l.Address)

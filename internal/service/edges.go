@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/gossip"
 	"paxos/internal/base/sleep"
 	"paxos/internal/base/tuning"
@@ -36,31 +36,31 @@ type edges struct {
 	leader       paxos.NodeID    // by the last judgement; guarded by looking
 	machines     map[string]bool // that were members in any configuration seen; guarded by looking
 	shutdowns    []func(context.Context)
-	listeners    []client.Listener
+	listeners    []api.Listener
 	tasks        []func(context.Context, *routes.Server) // run beside the loop
 }
 
 // listenForEdges opens the ports of the front ends. The node goes on without one that cannot be had, which a real etcd
 // or Consul on this machine may have.
 func (n *storeNode) listenForEdges() {
-	listen := func(api, address string) net.Listener {
+	listen := func(name, address string) net.Listener {
 		if address == "" {
 			return nil
 		}
-		told := client.Listener{API: api, Address: address}
+		told := api.Listener{API: name, Address: address}
 		var l net.Listener
 		var err error
-		if api == "dns" {
+		if name == "dns" {
 			l, n.edges.dnsUDP, err = n.Network.ListenBoth(n.Life, address)
 		} else {
 			l, err = n.Network.Listen(n.Life, address)
 		}
 		if err != nil {
 			told.Error = err.Error()
-			n.Log.Warnf("--%s-listen: this node continues without that API: %v", api, err)
+			n.Log.Warnf("--%s-listen: this node continues without that API: %v", name, err)
 		} else {
 			told.Address = l.Addr().String()
-			n.Log.Infof("%s answers the API of %s on %s", n.Settings.ID, api, told.Address)
+			n.Log.Infof("%s answers the API of %s on %s", n.Settings.ID, name, told.Address)
 		}
 		n.edges.listeners = append(n.edges.listeners, told)
 		return l

@@ -9,7 +9,7 @@ import (
 	"net"
 	"net/http"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/sleep"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/security/certs"
@@ -71,7 +71,7 @@ func (p proposers) request(ctx context.Context, id paxos.NodeID, method, path st
 	if response.StatusCode == http.StatusOK {
 		return nil
 	}
-	var problem client.Problem
+	var problem api.Problem
 	_ = json.NewDecoder(io.LimitReader(response.Body, httpbase.FewBytes)).Decode(&problem) // or the status must do
 	return fmt.Errorf("%s answers %s: %s", id, response.Status, problem.Detail)
 }

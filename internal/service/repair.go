@@ -12,7 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"paxos/client"
 	"paxos/client/api"
 	"paxos/internal/frontend/rest/reads"
 	"paxos/internal/kv"
@@ -213,4 +212,4 @@ func (n *storeNode) noteLostKeys(lost []*kv.Change) {
 	m.lost.Store(keys)
 }
 
-func (k *lostKeys) describe(d *client.Disk) { d.LostValues, d.LostKeys = k.count, k.shown }
+func (k *lostKeys) describe(d *api.Disk) { d.LostValues, d.LostKeys = k.count, k.shown }

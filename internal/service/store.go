@@ -8,7 +8,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"paxos/client"
 	"paxos/client/api"
 	"paxos/gossip"
 	"paxos/internal/base/metrics"
@@ -129,7 +128,7 @@ func (n *storeNode) start() (err error) {
 	return n.makeEdges()
 }
 
-func (n *storeNode) describe(h *client.Health) {
+func (n *storeNode) describe(h *api.Health) {
 	if n.Catalog != nil {
 		if err := n.Catalog.Trouble(); err != nil {
 			h.Discovery = err.Error()
@@ -138,7 +137,7 @@ func (n *storeNode) describe(h *client.Health) {
 	if h.Listeners, h.Crowded = n.edges.listeners, n.crowded(); n.flat != nil {
 		h.RefusedReads = n.flat.RefusedReads()
 	}
-	h.Limits = &client.Limits{KeyBytes: paxos.Number(n.Settings.MaxKeyBytes),
+	h.Limits = &api.Limits{KeyBytes: paxos.Number(n.Settings.MaxKeyBytes),
 		ValueBytes: paxos.Number(n.Settings.MaxValueBytes)}
 	if n.Reader != nil {
 		h.Users = n.Reader.UsersState()

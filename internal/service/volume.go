@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/budget"
 	"paxos/internal/base/sleep"
 	"paxos/internal/base/tuning"
@@ -131,7 +131,7 @@ func (m *storeMachine) CheckLearners(wanted []paxos.NodeID) error {
 }
 
 // CheckNewLearner refuses a learner whose limits would stop all writes as soon as it is a member.
-func (m *storeMachine) CheckNewLearner(id paxos.NodeID, limits client.Limits) error {
+func (m *storeMachine) CheckNewLearner(id paxos.NodeID, limits api.Limits) error {
 	check := func(room kv.Room, own paxos.Number) error {
 		lowers := room.Most == 0 || int(own) < room.Most-room.Most/waverPart // a full store may replace a machine
 		if room.Most, room.Used = int(own), room.Used-room.History; lowers && room.Exceeded(false) {

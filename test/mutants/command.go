@@ -63,7 +63,8 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	flags.Int64Var(&o.swarm.Seeds, "seeds", 0, "how many seeds; 0: as many as the program without a bug passes in -for")
 	flags.IntVar(&o.swarm.Workers, "workers", runtime.NumCPU(), "worlds at once")
 	flags.StringVar(&o.sums, "sums", "", "keep the counts and each mutant's verdict in this file, in place of those it has, e.g. docs/figures/mutants.json")
-	flags.StringVar(&o.program, "program", "./test/cmd/sim", "the program that judges: it takes the flags of test/cmd/sim")
+	flags.StringVar(&o.program, "program", "./test/cmd/sim",
+		"the program that judges: it takes the flags of test/cmd/sim")
 	if code, ok := figures.ParseFlags(flags, usage, args, stdout); !ok {
 		return code
 	}
@@ -185,7 +186,8 @@ func (o *options) hunt(ctx context.Context, chosen []Mutant, stdout, stderr io.W
 	}
 	fmt.Fprintf(stdout, "\n%d of %d caught\n", len(chosen)-survived, len(chosen))
 	if survived < len(chosen) {
-		fmt.Fprintf(stdout, "to replay one: go run -overlay \"$(go run ./test/cmd/mutants -only MUTANT -plant DIR)\" %s "+
+		fmt.Fprintf(stdout, "to replay one: go run -overlay "+
+			"\"$(go run ./test/cmd/mutants -only MUTANT -plant DIR)\" %s "+
 			"-seed SEED -v\n", o.program)
 	}
 	return survived, o.keep(leg, begun, stdout)

@@ -46,7 +46,8 @@ func TestAKeptScenarioShowsItsBugAndNoOther(t *testing.T) {
 			}
 			defer end()
 			if len(objections(t, program, scenario)) == 0 {
-				t.Errorf("it does not show %s any more: worlds are others than they were. Find it anew:\n  go run ./test/cmd/mutants -only %s -shrink > internal/sim/testdata/%s.json", bug, bug, name)
+				t.Errorf("it does not show %s any more, because the worlds have changed. Find it anew:\n"+
+					"  go run ./test/cmd/mutants -only %s -shrink > internal/sim/testdata/%s.json", bug, bug, name)
 			}
 		})
 	}

@@ -33,6 +33,14 @@ var public = []string{"client", "replica", "replica/replicatest"}
 // methods of such a type belong to the protocol, and may change.
 var valueMethod = regexp.MustCompile(`^(String|Error|IsZero|(Unm|M)arshal(Text|JSON))$`)
 
+// renamed gives the type of a lease's id its public name. The user docs never showed its package.
+var renamed = strings.NewReplacer("kv.LeaseID", "LeaseID", "kv type LeaseID", "client type LeaseID",
+	"kv method (LeaseID", "client method (LeaseID", "kv method (*LeaseID", "client method (*LeaseID")
+
+// withdrawn matches the names that only the server and paxosctl used, and that no user doc showed.
+var withdrawn = regexp.MustCompile(`^kv type (KeyValue|Op|Response|Span|Txn)\b|^client (func|type|method) [(*]*` +
+	`(TxnReader|Shown(Keys?|Answers)|Branch|BinaryKey|ReadKey|RestoreKeys|ParseInt|NoAnswer)\b`)
+
 // TestTheGoClientHasWhatTheLastReleaseHad checks that each name in the public packages has kept its type, and each
 // field its tag. It also checks the fields and the value methods of the types that these packages expose.
 func TestTheGoClientHasWhatTheLastReleaseHad(t *testing.T) {
@@ -43,7 +51,7 @@ func TestTheGoClientHasWhatTheLastReleaseHad(t *testing.T) {
 	testutil.Must(t, err)
 	released, now := strings.Split(strings.TrimSpace(string(text)), "\n"), listAPI(t, "../..")
 	for _, line := range released {
-		if _, found := slices.BinarySearch(now, line); !found {
+		if _, found := slices.BinarySearch(now, renamed.Replace(line)); !found && !withdrawn.MatchString(line) {
 			t.Errorf("removed or changed: %s", line)
 		}
 	}
@@ -151,10 +159,24 @@ func (l *apiList) addValues(in scope, kind token.Token, spec *ast.ValueSpec) {
 		}
 		line := in.dir + " " + kind.String() + " " + name.Name
 		if kind == token.CONST && i < len(spec.Values) {
-			line += " = " + l.text(in, spec.Values[i])
+			line += " = " + l.constant(in, spec.Values[i])
 		}
 		l.lines[line] = true
 	}
+}
+
+// constant returns the text of a constant's value. It follows a reference to another package of this module.
+func (l *apiList) constant(in scope, value ast.Expr) string {
+	if other, ok := in.resolve(value); ok {
+		for there, d := range l.declarations(other.dir) {
+			for n := range ast.Preorder(d) {
+				if spec, ok := n.(*ast.ValueSpec); ok && spec.Names[0].Name == other.name {
+					return l.text(there, spec.Values[0])
+				}
+			}
+		}
+	}
+	return l.text(in, value)
 }
 
 // addType lists the fields and the wanted methods of a definition under a name. The two differ for an alias.

@@ -12,13 +12,14 @@ import (
 // fails the test, so that its place is chosen and not found.
 var tiers = [][]string{
 	{"internal/base/codec", "internal/base/newfile", "internal/base/plaintext", "internal/base/random",
-		"internal/base/sleep", "internal/base/budget", "internal/base/trees"},
+		"internal/base/sleep", "internal/base/budget", "internal/base/trees", "internal/base/leaseid",
+		"internal/base/silence"},
 	{"paxos", "internal/base/network", "internal/base/pace"},
 	{"internal/rsm", "internal/base/human", "acceptor/internal/trial", "learner/internal/snapshots"},
 	{"proposer", "acceptor", "learner", "internal/kv", "internal/session", "internal/wire"},
 	{"client/api", "internal/rsm/custom"},
 	{"internal/http/calls", "internal/security/certs", "internal/security/tokens", "internal/security/auditlog",
-		"internal/security/access"},
+		"internal/security/access", "internal/kvjson"},
 	{"internal/security/tlsnet"},
 	{"gossip", "client", "internal/disk/wal", "internal/base/failpoint", "internal/base/logging",
 		"internal/base/metrics", "internal/base/quantile", "internal/base/raced",
@@ -99,7 +100,8 @@ var tiers = [][]string{
 
 // pure are the protocol's rooms: same input, same output.
 var pure = []string{"internal/base/codec", "paxos", "internal/rsm", "proposer", "acceptor", "learner", "internal/kv",
-	"internal/session", "internal/base/trees", "acceptor/internal/trial", "learner/internal/snapshots"}
+	"internal/session", "internal/base/trees", "internal/base/leaseid", "acceptor/internal/trial",
+	"learner/internal/snapshots"}
 
 // pureImports is all of the standard library that they may use. hash/maphash
 // hashes with a random seed, so that nobody can choose keys that share a hash: it
@@ -117,6 +119,7 @@ var pureShared = []string{"paxos/internal/base/codec", "paxos/paxos", "paxos/int
 // shares one allocation with its key until then. A digest in paxos uses the same hash.
 var pureLibraries = map[string][]string{"github.com/tidwall/btree": {"internal/kv", "internal/base/trees"},
 	"paxos/internal/base/trees":     {"internal/kv", "internal/rsm"},
+	"paxos/internal/base/leaseid":   {"internal/kv"},
 	"paxos/acceptor/internal/trial": {"acceptor"}, "paxos/learner/internal/snapshots": {"learner"},
 	"github.com/cespare/xxhash/v2": {"internal/kv", "paxos"}, "sync/atomic": {"internal/kv"}, "unsafe": {"internal/kv"}}
 

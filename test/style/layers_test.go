@@ -2,6 +2,7 @@ package style
 
 import (
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -38,6 +39,18 @@ func TestReplicaLinksNothingOfTheStore(t *testing.T) {
 			"paxos/internal/page", "google.golang.org/grpc", "k8s.io", "net/http/pprof", "testing"} {
 			if path == barred || strings.HasPrefix(path, barred+"/") {
 				t.Errorf("replica links %s", path)
+			}
+		}
+	}
+}
+
+// The page is left out: its scenes act as a user's program.
+func TestServerDoesNotImportTheGoClient(t *testing.T) {
+	server := regexp.MustCompile(`^internal/(node|store|frontend|service|disk)(/|$)`)
+	for _, s := range sources(t) {
+		for _, spec := range s.file.Imports {
+			if spec.Path.Value == `"paxos/client"` && !s.test && server.MatchString(s.pkg) {
+				t.Errorf("%s imports the Go client; the JSON is in client/api", s.path)
 			}
 		}
 	}

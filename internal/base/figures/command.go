@@ -56,7 +56,8 @@ func Run(args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintln(stderr, "figures:", err)
 		return 1
 	case changed && *check:
-		fmt.Fprintf(stderr, "figures: %s differs from the files in %s; go run ./test/cmd/figures writes it anew\n", *page, *dir)
+		fmt.Fprintf(stderr, "figures: %s differs from the files in %s; go run ./test/cmd/figures writes it anew\n",
+			*page, *dir)
 		return 1
 	case changed:
 		fmt.Fprintf(stdout, "%s written\n", *page)

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"syscall"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/human"
 	"paxos/paxos"
 )
@@ -150,6 +150,6 @@ func (e *Explanation) suggestMTU() {
 
 // needsTLS reports whether a node runs, and has refused our request because it came without TLS.
 func (n NodeStatus) needsTLS() bool {
-	p, ok := errors.AsType[*client.Problem](n.Err)
+	p, ok := errors.AsType[*api.Problem](n.Err)
 	return ok && p.Kind() == "needs-tls"
 }

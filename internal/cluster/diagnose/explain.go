@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"paxos/client"
 	"paxos/client/api"
 	"paxos/internal/base/human"
 	"paxos/paxos"
@@ -65,18 +64,18 @@ type Node struct {
 	// State is the state of the node's process according to the Platform, or "".
 	State string `json:"state,omitempty"`
 	// Why is the reason that the node is unusable, or "".
-	Why    string                       `json:"why,omitempty"`
-	SeenBy map[paxos.NodeID]client.Seen `json:"seen_by,omitempty"`
+	Why    string                    `json:"why,omitempty"`
+	SeenBy map[paxos.NodeID]api.Seen `json:"seen_by,omitempty"`
 	// Cloned is the evidence that an acceptor's disk was rolled back or copied, or "".
 	Cloned string `json:"cloned,omitempty"`
 
 	role      api.RoleState
-	disk      *client.Disk // nil if the node does not report its disk
-	lost      bool         // an acceptor's disk is not the one that became a member
-	full      bool         // the leader heard that an acceptor's disk is full
-	stopped   bool         // a learner that has stopped, while its machine runs
-	wrongList bool         // the node was started with a list of acceptors that is not the cluster's
-	nonMember bool         // an acceptor or a learner that is not a member
+	disk      *api.Disk // nil if the node does not report its disk
+	lost      bool      // an acceptor's disk is not the one that became a member
+	full      bool      // the leader heard that an acceptor's disk is full
+	stopped   bool      // a learner that has stopped, while its machine runs
+	wrongList bool      // the node was started with a list of acceptors that is not the cluster's
+	nonMember bool      // an acceptor or a learner that is not a member
 }
 
 // Remedy is one step towards restoring service. Command is "" if the step is only advice.
@@ -162,7 +161,7 @@ func (e *Explanation) collectViews() {
 			}
 			x := &e.Acceptors[at]
 			if x.SeenBy == nil {
-				x.SeenBy = map[paxos.NodeID]client.Seen{}
+				x.SeenBy = map[paxos.NodeID]api.Seen{}
 			}
 			x.SeenBy[proposer.ID] = seen
 		}
@@ -276,6 +275,6 @@ func (e *Explanation) leader() *Node {
 	return nil
 }
 
-func describeDisk(d *client.Disk) string {
+func describeDisk(d *api.Disk) string {
 	return cmp.Or(d.Why, fmt.Sprintf("%s of %s are free at %s", human.Bytes(d.Free), human.Bytes(d.Size), d.Path))
 }

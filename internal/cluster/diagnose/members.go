@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/membership"
 	"paxos/paxos"
@@ -115,7 +115,7 @@ func (e *Explanation) suggestRecoverySteps(when string) {
 
 // suggestForLostValues advises on values that a learner has lost, and that no other learner has sent to it.
 func (e *Explanation) suggestForLostValues(x Node) {
-	var d client.Disk
+	var d api.Disk
 	if x.disk != nil {
 		d = *x.disk
 	}

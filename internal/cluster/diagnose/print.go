@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/human"
 	"paxos/paxos"
 )
@@ -140,7 +140,7 @@ func (x Node) seenBy(proposer Node) string {
 // such an acceptor.
 const recentMillis = 3000
 
-func describeSeen(s client.Seen) string {
+func describeSeen(s api.Seen) string {
 	silence := fmt.Sprintf("silent for %v", silentFor(s.SilentMillis))
 	why := ""
 	switch {

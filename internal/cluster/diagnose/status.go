@@ -9,7 +9,6 @@ import (
 	"syscall"
 	"time"
 
-	"paxos/client"
 	"paxos/client/api"
 	"paxos/internal/base/human"
 	"paxos/paxos"
@@ -19,8 +18,8 @@ import (
 type NodeStatus struct {
 	Target
 	// Health is nil for a node that does not answer; Problem says why.
-	Health  *client.Health `json:"health"`
-	Problem string         `json:"problem,omitempty"`
+	Health  *api.Health `json:"health"`
+	Problem string      `json:"problem,omitempty"`
 
 	Err error `json:"-"` // the error behind Problem
 }
@@ -51,7 +50,7 @@ func Examine(nodes []Target, ask func(Target) NodeStatus) Status {
 }
 
 // StatusOf returns a node's status, given the result of a request for its health.
-func StatusOf(t Target, h client.Health, err error) NodeStatus {
+func StatusOf(t Target, h api.Health, err error) NodeStatus {
 	switch {
 	case err != nil:
 		return NodeStatus{Target: t, Problem: err.Error(), Err: err}
@@ -123,7 +122,7 @@ func (n NodeStatus) Full(st Status) bool {
 	}
 	for _, other := range st.Nodes {
 		if other.ID == st.Leader && other.Health != nil {
-			return slices.ContainsFunc(other.RoleState().Acceptors, func(seen client.Seen) bool {
+			return slices.ContainsFunc(other.RoleState().Acceptors, func(seen api.Seen) bool {
 				return seen.Node == n.ID && seen.Answering && seen.Full
 			})
 		}
@@ -132,7 +131,7 @@ func (n NodeStatus) Full(st Status) bool {
 }
 
 // Disk returns the node's report of its disk, or nil.
-func (n NodeStatus) Disk() *client.Disk { return n.Health.Disk }
+func (n NodeStatus) Disk() *api.Disk { return n.Health.Disk }
 
 // RoleState returns the state of the node's role. Fields that are missing or cannot be decoded are zero.
 func (n NodeStatus) RoleState() (s api.RoleState) {
@@ -208,7 +207,7 @@ func (n NodeStatus) Summary() string {
 	return "applies"
 }
 
-func DescribeListener(l client.Listener) string {
+func DescribeListener(l api.Listener) string {
 	switch {
 	case l.Error == "":
 		return l.API + " at " + l.Address
@@ -218,11 +217,11 @@ func DescribeListener(l client.Listener) string {
 	return fmt.Sprintf("no %s API: %s", l.API, l.Error)
 }
 
-func PortTaken(l client.Listener) bool { return strings.HasSuffix(l.Error, syscall.EADDRINUSE.Error()) }
+func PortTaken(l api.Listener) bool { return strings.HasSuffix(l.Error, syscall.EADDRINUSE.Error()) }
 
 // AllBlank reports whether every node answers and none belongs to a cluster. A silent node may hold state, and then
 // init would be wrong advice.
-func AllBlank(nodes []Target, health func(Target) (client.Health, error)) bool {
+func AllBlank(nodes []Target, health func(Target) (api.Health, error)) bool {
 	hasAcceptor := slices.ContainsFunc(nodes, func(n Target) bool { return n.Role == paxos.AcceptorRole })
 	return hasAcceptor && !slices.ContainsFunc(nodes, func(n Target) bool {
 		h, err := health(n)
@@ -233,7 +232,7 @@ func AllBlank(nodes []Target, health func(Target) (client.Health, error)) bool {
 // AnswerTimeout is how long a node may take to report its health.
 const AnswerTimeout = 2 * time.Second
 
-func Leads(h client.Health) bool {
+func Leads(h api.Health) bool {
 	state, _ := h.State.(map[string]any)
 	leading, _ := state["leading"].(bool)
 	return h.Role == paxos.ProposerRole && leading

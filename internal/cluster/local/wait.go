@@ -15,6 +15,7 @@ import (
 
 	"paxos/client"
 	"paxos/client/api"
+	"paxos/internal/base/silence"
 	"paxos/paxos"
 )
 
@@ -182,7 +183,7 @@ func (c *Cluster) do(request *http.Request, to any) (status int, err error) {
 	begun := time.Now()
 	response, err := httpClient.Do(request)
 	if err != nil {
-		return 0, client.NoAnswer(request.URL.Host, time.Since(begun), err)
+		return 0, silence.Describe(request.URL.Host, time.Since(begun), err)
 	}
 	defer func() { _ = response.Body.Close() }()
 	text, err := io.ReadAll(io.LimitReader(response.Body, 8<<20))

@@ -18,6 +18,7 @@ import (
 	"paxos/internal/disk/archive"
 	"paxos/internal/disk/salvage"
 	"paxos/internal/kv"
+	"paxos/internal/kvjson"
 )
 
 // Change is a change with its time. The store's own history has no times.
@@ -204,7 +205,7 @@ func (c *changesCmd) add(log *archive.Log, m *kv.Machine, before kv.Revision) er
 	groups, _ := m.LastChanges(c.keys, max(before, c.lastRevision), math.MaxInt)
 	c.lastRevision = m.Revision()
 	for _, g := range groups {
-		if c.changes = append(c.changes, Change{when.UTC(), client.KeyChangeOf(g)}); len(c.changes) > c.limit {
+		if c.changes = append(c.changes, Change{when.UTC(), kvjson.KeyChangeOf(g)}); len(c.changes) > c.limit {
 			c.changes, c.omitted = c.changes[1:], c.omitted+1
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/exit"
 	"paxos/internal/base/human"
 	"paxos/internal/kv"
@@ -121,7 +122,7 @@ func (r *result) list(p *plan, isListed func(state) bool) {
 	for _, it := range p.items {
 		if name := kv.FlatName(it.key); isListed(it.state) {
 			r.List = append(r.List,
-				listedKey{it.state, name, client.BinaryKey(name), paxos.Number(it.then), paxos.Number(it.now)})
+				listedKey{it.state, name, api.BinaryKey(name), paxos.Number(it.then), paxos.Number(it.now)})
 		}
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"filippo.io/age"
 	"github.com/klauspost/compress/zstd"
 
-	"paxos/client"
 	"paxos/client/api"
 	"paxos/internal/base/random"
 	"paxos/internal/base/sleep"
@@ -50,7 +49,7 @@ var (
 // Cluster is what a follower needs of a cluster. Its methods are called concurrently.
 type Cluster interface {
 	// ReadLog returns a page of any learner.
-	ReadLog(ctx context.Context, from paxos.Slot) (client.LogPage, error)
+	ReadLog(ctx context.Context, from paxos.Slot) (api.LogPage, error)
 	// WriteState writes a backup with all writes acknowledged so far. Each try at a learner begins with a call of
 	// begin, which is told about how large the state is.
 	WriteState(ctx context.Context, begin func(h snapshot.Header, size int64) (io.Writer, error)) error

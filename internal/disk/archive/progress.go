@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"paxos/client"
 	"paxos/client/api"
 	"paxos/paxos"
 )
@@ -162,7 +161,7 @@ func (p *progress) restores(slot paxos.Slot) (does bool) {
 }
 
 // isOwnHistory reports whether a page is from a learner that has the last stored segment's slots.
-func (p *progress) isOwnHistory(page client.LogPage) (is bool) {
+func (p *progress) isOwnHistory(page api.LogPage) (is bool) {
 	p.update(func() {
 		is = page.Cluster == p.last.Cluster && page.Watermark > p.last.Last &&
 			(p.last.Era == "" || p.last.Era == eraOf(page.History, p.last.Last))

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/paxos"
 )
 
@@ -24,7 +24,7 @@ type checkpoint struct {
 
 // timedPage is a page that was asked for at one time, and has arrived at another.
 type timedPage struct {
-	client.LogPage
+	api.LogPage
 	asked, arrived time.Time
 }
 
@@ -67,7 +67,7 @@ func historyUpTo(h *paxos.History, slot paxos.Slot) *paxos.History {
 func (t *tail) next() paxos.Slot { return t.open.Last + 1 }
 
 // continues returns errForked unless the cluster of a page has the log that ends with a segment.
-func (s *Segment) continues(page client.LogPage) error {
+func (s *Segment) continues(page api.LogPage) error {
 	switch {
 	case page.Cluster != s.Cluster:
 		return fmt.Errorf("%w: it is that of the cluster %s", errForked, page.Cluster)

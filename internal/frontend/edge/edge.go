@@ -12,7 +12,7 @@ import (
 	"net/http"
 	"time"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/budget"
 	"paxos/internal/base/metrics"
 	"paxos/internal/node/httpbase"
@@ -36,7 +36,7 @@ type Parts struct {
 	// HandshakeFailed counts and logs a caller whom TLS refuses.
 	HandshakeFailed func(error)
 	// Limits asks a learner for its limits.
-	Limits func(context.Context) (client.Limits, error)
+	Limits func(context.Context) (api.Limits, error)
 	// RemoveMember takes a member that is away out of the list.
 	RemoveMember func(paxos.NodeID)
 	// Refuse says why an HTTP request is not answered, nil if it is: a page of another site makes it, say.

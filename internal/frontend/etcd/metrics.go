@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/metrics"
 )
 
@@ -68,7 +68,7 @@ func (s *Server) addSizes(set *metrics.Set) {
 }
 
 // limits asks a learner for its limits, but not for long.
-func (s *Server) limits(ctx context.Context) (client.Limits, error) {
+func (s *Server) limits(ctx context.Context) (api.Limits, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeLimit)
 	defer cancel()
 	return s.Limits(ctx)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/routes"
@@ -36,7 +36,7 @@ func (s *Server) audit(of routes.Class) gin.HandlerFunc {
 			if span, named := s.spanOf(c, route); named {
 				e.Keys = []auditlog.Key{auditlog.KeyOf(span)}
 			}
-			s.record(e, c.Writer.Status(), c.Writer.Header().Get(client.HeaderRevision))
+			s.record(e, c.Writer.Status(), c.Writer.Header().Get(api.HeaderRevision))
 		})
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/cluster/local"
 	"paxos/internal/frontend/rest/reads"
 	"paxos/internal/frontend/rest/relay"
@@ -38,7 +38,7 @@ type Parts struct {
 	// LocalFaults is nil unless the node belongs to a local cluster.
 	LocalFaults *local.Faults
 	// Describe, if not nil, adds the store's part to the node's health.
-	Describe func(*client.Health)
+	Describe func(*api.Health)
 }
 
 // Server implements routes.Frontend.
@@ -135,7 +135,7 @@ func (s *Server) ExportCheck() func(*gin.Context) error {
 }
 
 // AddHealth implements routes.Frontend.
-func (s *Server) AddHealth(h *client.Health) {
+func (s *Server) AddHealth(h *api.Health) {
 	if s.parts.Describe != nil {
 		s.parts.Describe(h)
 	}
@@ -162,11 +162,11 @@ func (s *Server) getResponses(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	answer := client.Responses{Responses: []client.Response{}}
+	answer := api.Responses{Responses: []api.Response{}}
 	if err := s.Look(c, func() {
 		for _, r := range s.role.Session.Reports(limit) {
 			answer.Responses = append(answer.Responses,
-				client.Response{Learner: r.Learner, Session: r.Outcome.Session, Sequence: r.Outcome.Sequence,
+				api.Response{Learner: r.Learner, Session: r.Outcome.Session, Sequence: r.Outcome.Sequence,
 					Status: r.Outcome.Verdict.String(), Slot: r.Outcome.Slot, Position: r.Outcome.Position})
 		}
 	}); err != nil {

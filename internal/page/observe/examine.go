@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/diagnose"
 	"paxos/paxos"
@@ -45,7 +45,7 @@ func (s *Source) status(ctx context.Context) diagnose.Status {
 		if state := s.processState(t.ID); state != "" {
 			return diagnose.NodeStatus{Target: t, Problem: state}
 		}
-		var h client.Health
+		var h api.Health
 		err := s.getJSON(ctx, t, "/health", &h)
 		return diagnose.StatusOf(t, h, err)
 	})

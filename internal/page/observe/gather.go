@@ -91,7 +91,7 @@ type nodeLog struct {
 	Node    paxos.NodeID   `json:"node"`
 	Start   string         `json:"start"`
 	State   api.RoleState  `json:"state"`
-	Events  []client.Event `json:"events"`
+	Events  []api.Event    `json:"events"`
 	Last    paxos.Number   `json:"last"`
 	Lost    paxos.Number   `json:"lost"`
 	Skipped map[string]int `json:"skipped"`

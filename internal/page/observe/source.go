@@ -13,6 +13,7 @@ import (
 
 	"paxos/client"
 	"paxos/client/api"
+	"paxos/internal/base/silence"
 	"paxos/internal/cluster/diagnose"
 	"paxos/paxos"
 )
@@ -47,7 +48,7 @@ func (s *Source) Get(ctx context.Context, t diagnose.Target, path string) ([]byt
 	begun := time.Now()
 	response, err := s.HTTP.Do(request)
 	if err != nil {
-		return nil, client.NoAnswer(t.Address, time.Since(begun), err)
+		return nil, silence.Describe(t.Address, time.Since(begun), err)
 	}
 	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode != http.StatusOK {
@@ -116,8 +117,8 @@ func (s *Source) Labels(ctx context.Context, from paxos.Slot, limit int) []Label
 }
 
 // Story returns the events about one slot that the nodes still keep, in the order of their clocks.
-func (s *Source) Story(ctx context.Context, slot paxos.Slot) []client.Event {
-	events := []client.Event{}
+func (s *Source) Story(ctx context.Context, slot paxos.Slot) []api.Event {
+	events := []api.Event{}
 	for _, log := range askAll[client.Log](ctx, s, fmt.Sprintf("/view-logs?slot=%d&limit=40", slot),
 		paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole) {
 		if log.Role == paxos.ProposerRole {
@@ -130,7 +131,7 @@ func (s *Source) Story(ctx context.Context, slot paxos.Slot) []client.Event {
 }
 
 // proposal returns the Propose that a leader received just before it first sent an Accept of the log, if there is one.
-func (s *Source) proposal(ctx context.Context, log *client.Log) []client.Event {
+func (s *Source) proposal(ctx context.Context, log *client.Log) []api.Event {
 	targets := s.Targets()
 	at := slices.IndexFunc(targets, func(t diagnose.Target) bool { return t.ID == log.Node })
 	if at < 0 || len(log.Events) == 0 || log.Events[0].Kind != "accept" || log.Events[0].Number < 2 {
@@ -141,10 +142,10 @@ func (s *Source) proposal(ctx context.Context, log *client.Log) []client.Event {
 	if s.getJSON(ctx, targets[at], path, &before) != nil {
 		return nil
 	}
-	return slices.DeleteFunc(before.Events, func(e client.Event) bool { return e.Kind != "propose" })
+	return slices.DeleteFunc(before.Events, func(e api.Event) bool { return e.Kind != "propose" })
 }
 
 // SortEvents sorts events by time. The events of one turn keep their order.
-func SortEvents(events []client.Event) {
-	slices.SortStableFunc(events, func(a, b client.Event) int { return cmp.Compare(a.Time, b.Time) })
+func SortEvents(events []api.Event) {
+	slices.SortStableFunc(events, func(a, b api.Event) int { return cmp.Compare(a.Time, b.Time) })
 }

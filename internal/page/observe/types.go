@@ -1,7 +1,7 @@
 package observe
 
 import (
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/cluster/diagnose"
 	"paxos/paxos"
 )
@@ -9,8 +9,8 @@ import (
 // Update is one message of the feed. A snapshot has every field. A change omits what has not changed, and its Events
 // and Samples are additions.
 type Update struct {
-	Nodes  []Node         `json:"nodes,omitempty"`
-	Events []client.Event `json:"events,omitempty"`
+	Nodes  []Node      `json:"nodes,omitempty"`
+	Events []api.Event `json:"events,omitempty"`
 	// Skipped counts the events that Events omits because there were too many, by node and kind.
 	Skipped   map[paxos.NodeID]map[string]int `json:"skipped,omitempty"`
 	Diagnosis *diagnose.Explanation           `json:"diagnosis,omitempty"`

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"paxos/client"
+	"paxos/internal/base/silence"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/paxos"
@@ -146,7 +146,7 @@ func (l *learner) silence(waited time.Duration, err error) string {
 	if errors.Is(err, context.Canceled) {
 		err = context.DeadlineExceeded // its time was up
 	}
-	quiet := client.NoAnswer(l.address, waited, err)
+	quiet := silence.Describe(l.address, waited, err)
 	name := string(l.id) + " at " + quiet.Address
 	if what, why, more := strings.Cut(quiet.Why, ": "); more {
 		return fmt.Sprintf("%s %s (%s)", name, what, why)

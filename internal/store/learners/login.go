@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"time"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
@@ -30,7 +30,7 @@ func (c *Client) Login(ctx context.Context, proof store.Credentials, ttl time.Du
 		(&http.Request{Header: r.header}).SetBasicAuth(proof.Name, proof.Password)
 		timeout = min(passwordTimeouts*timeout, serve.MaxTimeout)
 	}
-	var login client.Login
+	var login api.Login
 	err := c.ask(ctx, question{timeout: timeout}, func(at attempt) error {
 		response, err := c.fetchOne(ctx, at, r)
 		if err != nil {

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/budget"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
@@ -106,7 +106,7 @@ func (c *Client) postQuery(ctx context.Context, at attempt, read store.Read, q *
 	if err != nil {
 		return query.Answer{}, err
 	}
-	return decodeAnswer(response.Body, response.Header.Get(client.HeaderAge))
+	return decodeAnswer(response.Body, response.Header.Get(api.HeaderAge))
 }
 
 // decodeAnswer decodes the answer to a query. age is in ms, or "" if the learner has told none.

@@ -15,7 +15,7 @@ import (
 	"strconv"
 	"time"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/budget"
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
@@ -123,7 +123,7 @@ func (r *Response) Err() error {
 	if r.Status == http.StatusOK {
 		return nil
 	}
-	var p client.Problem
+	var p api.Problem
 	if json.Unmarshal(r.Body, &p) != nil {
 		return &serve.Error{Code: serve.Internal, Detail: fmt.Sprintf("a learner answered %d", r.Status),
 			Status: max(r.Status, http.StatusInternalServerError)}
@@ -139,7 +139,7 @@ func (r *Response) Err() error {
 	if e.Code == serve.NotAppliedYet && r.Status == http.StatusServiceUnavailable { // see httpbase.Problem
 		e.Code = serve.Behind
 	}
-	if n, err := strconv.ParseUint(r.Header.Get(client.HeaderCompacted), 10, 64); err == nil {
+	if n, err := strconv.ParseUint(r.Header.Get(api.HeaderCompacted), 10, 64); err == nil {
 		e.Extra = kv.Revision(n)
 	}
 	return e

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/budget"
 	"paxos/internal/base/sleep"
 	"paxos/internal/kv"
@@ -68,7 +68,7 @@ func (c *Client) get(ctx context.Context, q question, r *request, into any) erro
 		return err
 	}
 	err = json.Unmarshal(response.Body, into)
-	client.RestoreKeys(into)
+	api.RestoreKeys(into)
 	return err
 }
 
@@ -102,7 +102,7 @@ func (c *Client) Place(ctx context.Context, read store.Read, q kv.Queue, place s
 	r := &request{path: store.QueuePath(q, place.Name), parameters: query, token: read.Caller.Token,
 		header: http.Header{"Prefer": {storehttp.Minimal}}}
 	err := c.persist(ctx, read.Timeout, func(share time.Duration) (done bool, err error) {
-		var queue client.Queue
+		var queue api.Queue
 		if err = c.get(ctx, question{timeout: share, waits: true}, r, &queue); err == nil {
 			place = place.In(placesOf(queue))
 		}
@@ -114,7 +114,7 @@ func (c *Client) Place(ctx context.Context, read store.Read, q kv.Queue, place s
 	return place, err
 }
 
-func placesOf(queue client.Queue) (places []kv.Place) {
+func placesOf(queue api.Queue) (places []kv.Place) {
 	if queue.Holder != nil {
 		queue.Queue = append(queue.Queue, *queue.Holder)
 	}
@@ -130,7 +130,7 @@ func placesOf(queue client.Queue) (places []kv.Place) {
 func (c *Client) Lease(ctx context.Context, read store.Read, id kv.LeaseID) (out store.Lease, err error) {
 	var gone error
 	err = c.persist(ctx, read.Timeout, func(share time.Duration) (bool, error) {
-		var lease client.Lease
+		var lease api.Lease
 		r := &request{path: "/lease/" + id.String(), parameters: parameters(read), token: read.Caller.Token}
 		err := c.get(ctx, question{timeout: share, waits: true}, r, &lease)
 		if serve.CodeOf(err) == store.NoLease {
@@ -199,8 +199,8 @@ func (c *Client) AwaitPlace(ctx context.Context, read store.Read, header http.He
 }
 
 // Limits returns a learner's limits, which need no user.
-func (c *Client) Limits(ctx context.Context) (client.Limits, error) {
-	var health struct{ Limits client.Limits }
+func (c *Client) Limits(ctx context.Context) (api.Limits, error) {
+	var health struct{ Limits api.Limits }
 	err := c.get(ctx, question{timeout: c.Timeout(0), isCounted: true}, &request{path: "/health"}, &health)
 	return health.Limits, err
 }

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"time"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/store"
 )
 
@@ -60,7 +60,7 @@ func (s *stateReader) checkHeader(of store.Source) error {
 		body, _ := io.ReadAll(io.LimitReader(s.response.Body, timedBytes)) // without it, Err tells the status
 		return (&Response{Status: s.response.StatusCode, Body: body}).Err()
 	}
-	applied, err := strconv.ParseUint(s.response.Header.Get(client.HeaderApplied), 10, 64)
+	applied, err := strconv.ParseUint(s.response.Header.Get(api.HeaderApplied), 10, 64)
 	if err != nil || applied < uint64(of.Applied) {
 		return noLearner(string(s.from.id) + " has restarted, and has not caught up yet")
 	}
@@ -74,7 +74,7 @@ func (s *stateReader) Read(b []byte) (int, error) {
 	case err == nil:
 	case !errors.Is(err, io.EOF):
 		err = noLearner(s.from.silence(partTimeout, err))
-	case s.response.Trailer.Get(client.HeaderDigest) != hex.EncodeToString(s.sum.Sum(nil)):
+	case s.response.Trailer.Get(api.HeaderDigest) != hex.EncodeToString(s.sum.Sum(nil)):
 		err = noLearner("the state of " + string(s.from.id) + " does not match its digest")
 	}
 	return n, err

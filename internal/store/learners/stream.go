@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/http/calls"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
@@ -96,7 +96,7 @@ func decodeFrame(a wire.Answer) (query.Answer, error) {
 	if a.Status != http.StatusOK {
 		return query.Answer{}, (&Response{Status: a.Status, Body: a.Body}).Err()
 	}
-	_, age, _ := bytes.Cut(a.Head, []byte(client.HeaderAge+":"))
+	_, age, _ := bytes.Cut(a.Head, []byte(api.HeaderAge+":"))
 	return decodeAnswer(bytes.Clone(a.Body), string(bytes.TrimSpace(age)))
 }
 

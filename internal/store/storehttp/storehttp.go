@@ -9,9 +9,10 @@ import (
 	"net/http"
 	"strings"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/codec"
 	"paxos/internal/kv"
+	"paxos/internal/kvjson"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/certs"
@@ -97,7 +98,7 @@ func Problem(err error) *httpbase.ProblemDetails {
 		p.Status, p.Title = status, http.StatusText(status)
 	}
 	if current := store.CurrentOf(e); current != nil {
-		p.Current, _ = CompactJSON(client.ShownKey(*current, false)) // a key always encodes
+		p.Current, _ = CompactJSON(kvjson.ShownKey(*current, false)) // a key always encodes
 	}
 	return p
 }
@@ -105,5 +106,5 @@ func Problem(err error) *httpbase.ProblemDetails {
 // CompactJSON encodes an answer, which may hold keys that are not UTF-8.
 func CompactJSON(v any) ([]byte, error) {
 	b, err := httpbase.EncodeJSON(v)
-	return client.ShownJSON(b), err
+	return api.ShownJSON(b), err
 }

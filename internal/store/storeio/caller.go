@@ -11,7 +11,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/logins"
@@ -26,7 +26,7 @@ func CredentialsOf(r *http.Request) store.Credentials {
 	if err == nil && name != "" && peer.HasRole(paxos.ClientRole) {
 		return store.Credentials{Certificate: name}
 	}
-	said := r.Header.Values(client.HeaderAuthorization)
+	said := r.Header.Values(api.HeaderAuthorization)
 	if len(said) == 0 {
 		said = r.Header.Values("Authorization")
 	}

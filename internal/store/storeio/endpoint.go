@@ -8,7 +8,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
@@ -40,7 +40,7 @@ func RefineError(c *gin.Context, err error) error {
 		}
 	}
 	if e, ok := errors.AsType[*serve.Error](err); ok && store.CompactedOf(e) != 0 {
-		c.Header(client.HeaderCompacted, numberText(uint64(store.CompactedOf(e))))
+		c.Header(api.HeaderCompacted, numberText(uint64(store.CompactedOf(e))))
 	}
 	return storehttp.Problem(err)
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
@@ -121,7 +121,7 @@ func (s *EventStream) head(name string, id kv.Revision) {
 
 // Progress implements store.WatchSink.
 func (s *EventStream) Progress(to kv.Revision, learner paxos.NodeID) error {
-	return s.Event("progress", to, client.Progress{Revision: paxos.Number(to), Learner: learner})
+	return s.Event("progress", to, api.Progress{Revision: paxos.Number(to), Learner: learner})
 }
 
 // Changes implements store.WatchSink: an event for each revision.
@@ -220,11 +220,11 @@ func (s *EventStream) extendList(list []kv.Event) error {
 	return nil
 }
 
-// oneLine passes each value of a json.Encoder through client.ShownJSON, and drops its line end.
+// oneLine passes each value of a json.Encoder through api.ShownJSON, and drops its line end.
 type oneLine struct{ io.Writer }
 
 func (o oneLine) Write(b []byte) (int, error) {
-	if _, err := o.Writer.Write(client.ShownJSON(bytes.TrimSuffix(b, []byte{'\n'}))); err != nil {
+	if _, err := o.Writer.Write(api.ShownJSON(bytes.TrimSuffix(b, []byte{'\n'}))); err != nil {
 		return 0, err
 	}
 	return len(b), nil

@@ -9,7 +9,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
@@ -61,7 +61,7 @@ func (e *Endpoint) ParseRead(c *gin.Context) (r store.Read, err error) {
 // sessionToken returns the slot of the request's session token, or 0 if there is none.
 func sessionToken(c *gin.Context) (paxos.Slot, error) {
 	text, given := c.GetQuery("session_token")
-	header := c.Request.Header.Values(client.HeaderToken)
+	header := c.Request.Header.Values(api.HeaderToken)
 	switch {
 	case len(header) > 1 || len(header) == 1 && given && header[0] != text:
 		return 0, errors.New("there is more than one session token")
@@ -82,8 +82,8 @@ func parseToken(text string) (paxos.Slot, error) {
 }
 
 // WriteSource describes the state of an answer in its header. It returns the same description for a body in JSON.
-func WriteSource(header http.Header, s store.Source) client.Freshness {
-	f := client.Freshness{
+func WriteSource(header http.Header, s store.Source) api.Freshness {
+	f := api.Freshness{
 		Consistency:  string(s.Consistency),
 		Learner:      s.Learner,
 		Revision:     paxos.Number(s.Revision),
@@ -92,16 +92,16 @@ func WriteSource(header http.Header, s store.Source) client.Freshness {
 		NotCaughtUp:  s.Age < 0,
 	}
 	if f.NotCaughtUp {
-		header.Set(client.HeaderNotCaughtUp, "true")
+		header.Set(api.HeaderNotCaughtUp, "true")
 	} else {
 		f.Age = new(s.Age)
-		header.Set(client.HeaderAge, numberText(uint64(s.Age)))
+		header.Set(api.HeaderAge, numberText(uint64(s.Age)))
 	}
-	header.Set(client.HeaderRevision, numberText(uint64(f.Revision)))
-	header.Set(client.HeaderApplied, numberText(uint64(f.Applied)))
-	header.Set(client.HeaderConsistency, f.Consistency)
-	header.Set(client.HeaderLearner, string(f.Learner))
-	header.Set(client.HeaderToken, f.SessionToken)
+	header.Set(api.HeaderRevision, numberText(uint64(f.Revision)))
+	header.Set(api.HeaderApplied, numberText(uint64(f.Applied)))
+	header.Set(api.HeaderConsistency, f.Consistency)
+	header.Set(api.HeaderLearner, string(f.Learner))
+	header.Set(api.HeaderToken, f.SessionToken)
 	header.Set("Cache-Control", "no-cache") // a cached answer would be stale
 	return f
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
@@ -28,7 +28,7 @@ func Token(c *gin.Context, needed bool) (kv.Revision, error) {
 }
 
 // ConditionHeaders are the headers that only writes of keys accept.
-var ConditionHeaders = []string{"If-Match", "If-None-Match", client.HeaderFence}
+var ConditionHeaders = []string{"If-Match", "If-None-Match", api.HeaderFence}
 
 // ParseCall parses the options common to all writes.
 func (e *Endpoint) ParseCall(c *gin.Context) (store.Call, error) {

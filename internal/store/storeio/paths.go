@@ -8,8 +8,9 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/kv"
+	"paxos/internal/kvjson"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/paxos"
@@ -45,8 +46,8 @@ func (e *Endpoint) PathKey(c *gin.Context) (string, error) {
 // CheckKey refuses a key that is too long.
 func (e *Endpoint) CheckKey(key string) error { return e.keys().CheckKey(key) }
 
-func (e *Endpoint) keys() *client.TxnReader {
-	return &client.TxnReader{KeyBytes: e.Node.Settings.MaxKeyBytes}
+func (e *Endpoint) keys() *kvjson.TxnReader {
+	return &kvjson.TxnReader{KeyBytes: e.Node.Settings.MaxKeyBytes}
 }
 
 // Span is one key, or all keys with a prefix, or those from key up to an end.
@@ -58,7 +59,7 @@ func (e *Endpoint) Span(key string, prefix bool, end string, ended bool) (kv.Spa
 		return kv.Span{}, errors.New("the end of a range cannot be empty; " +
 			"%00 stands for all keys from the start of the range")
 	}
-	return e.keys().Span(client.KeySpan{Key: key, Prefix: prefix, End: end})
+	return e.keys().Span(api.KeySpan{Key: key, Prefix: prefix, End: end})
 }
 
 // SpanHint shows how a span is named.

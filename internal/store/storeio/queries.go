@@ -9,7 +9,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/paxos"
@@ -138,7 +138,7 @@ func (e *Endpoint) CheckReadKey(c *gin.Context, key string) error {
 	}
 	err := e.CheckKey(key)
 	if key == "" {
-		err = client.ErrNoKey
+		err = api.ErrNoKey
 	}
 	if err != nil {
 		return httpio.BadRequest(err, "")

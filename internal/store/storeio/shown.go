@@ -1,8 +1,9 @@
 package storeio
 
 import (
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/kv"
+	"paxos/internal/kvjson"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
@@ -10,42 +11,42 @@ import (
 )
 
 // ShownEvent converts an event to its JSON type. A deletion has only a key and a revision.
-func ShownEvent(e kv.Event) client.KeyEvent {
-	out := client.KeyEvent{Type: "put"}
+func ShownEvent(e kv.Event) api.KeyEvent {
+	out := api.KeyEvent{Type: "put"}
 	if e.Type == kv.DeleteEvent {
 		out.Type = "delete"
 	}
-	out.KV = client.ShownKey(e.KV, e.Type == kv.DeleteEvent)
+	out.KV = kvjson.ShownKey(e.KV, e.Type == kv.DeleteEvent)
 	if e.Prev != nil {
-		prev := client.ShownKey(*e.Prev, false)
+		prev := kvjson.ShownKey(*e.Prev, false)
 		out.Prev = &prev
 	}
 	return out
 }
 
 // ShownPlace converts a place to its JSON type.
-func ShownPlace(p store.Place) client.Place {
-	return client.Place{Name: p.Name, Key: p.Key, Held: p.Held, Token: paxos.Number(p.Token), Lease: p.Lease,
+func ShownPlace(p store.Place) api.Place {
+	return api.Place{Name: p.Name, Key: p.Key, Held: p.Held, Token: paxos.Number(p.Token), Lease: p.Lease,
 		Value: p.Value, Ahead: p.Ahead}
 }
 
 // ShownLease converts a lease to its JSON type.
-func ShownLease(l store.Lease) client.Lease {
-	return client.Lease{ID: l.ID, TTL: int64(l.TTL), Remaining: int64(l.Remaining), Keys: l.Keys,
+func ShownLease(l store.Lease) api.Lease {
+	return api.Lease{ID: l.ID, TTL: int64(l.TTL), Remaining: int64(l.Remaining), Keys: l.Keys,
 		KeysHidden: l.KeysHidden}.Shown()
 }
 
 // ShownCommand says where a command is in the log; node is the client service that sent it.
-func ShownCommand(c serve.Command, node paxos.NodeID) client.Command {
-	return client.Command{Slot: c.Slot, Position: c.Position, Session: c.Session, Sequence: c.Sequence,
+func ShownCommand(c serve.Command, node paxos.NodeID) api.Command {
+	return api.Command{Slot: c.Slot, Position: c.Position, Session: c.Session, Sequence: c.Sequence,
 		IdempotencyKey: c.Key,
 		Outcome:        c.OutcomePath(), Client: node, SessionToken: storehttp.SessionToken(c.Slot)}
 }
 
 // ShownOutcome converts an outcome and its result to their JSON type.
-func ShownOutcome(o store.Outcome) (out client.Outcome, err error) {
+func ShownOutcome(o store.Outcome) (out api.Outcome, err error) {
 	c := o.Command
-	out = client.Outcome{Status: o.Status, Slot: c.Slot, Position: c.Position, Session: c.Session, Sequence: c.Sequence,
+	out = api.Outcome{Status: o.Status, Slot: c.Slot, Position: c.Position, Session: c.Session, Sequence: c.Sequence,
 		Revision: paxos.Number(o.Revision)}
 	if o.Result != nil {
 		out.Result, err = storehttp.CompactJSON(shownResult(*o.Result))
@@ -64,15 +65,15 @@ func shownResult(r kv.Result) any {
 		return ShownLease(store.Lease{LeaseInfo: *r.Lease, Remaining: r.Lease.TTL})
 	}
 	return struct {
-		Revision  paxos.Number      `json:"revision"`
-		Succeeded bool              `json:"succeeded"`
-		Responses []client.OpAnswer `json:"responses,omitempty"`
-	}{paxos.Number(r.Revision), r.Succeeded, withoutEmpty(client.ShownAnswers(r.Responses, nil))}
+		Revision  paxos.Number   `json:"revision"`
+		Succeeded bool           `json:"succeeded"`
+		Responses []api.OpAnswer `json:"responses,omitempty"`
+	}{paxos.Number(r.Revision), r.Succeeded, withoutEmpty(kvjson.ShownAnswers(r.Responses, nil))}
 }
 
 // withoutEmpty omits empty values. A write reads its keys back without values, and the result does not record which
 // operations asked for values.
-func withoutEmpty(answers []client.OpAnswer) []client.OpAnswer {
+func withoutEmpty(answers []api.OpAnswer) []api.OpAnswer {
 	for i := range answers {
 		for j := range answers[i].Keys {
 			if v := answers[i].Keys[j].Value; v != nil && *v == "" {

@@ -8,18 +8,18 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/paxos"
 )
 
-func shownLogin(l store.Login) client.Login {
+func shownLogin(l store.Login) api.Login {
 	if l.User == "" {
-		return client.Login{}
+		return api.Login{}
 	}
-	return client.Login{Enabled: true, User: l.User, Generation: paxos.Number(l.Generation), Root: l.Root,
+	return api.Login{Enabled: true, User: l.User, Generation: paxos.Number(l.Generation), Root: l.Root,
 		Token:   l.Token,
 		Expires: l.Until.UTC()}
 }
@@ -49,15 +49,15 @@ func UserName(c *gin.Context, parameter string) (string, error) {
 }
 
 // ShownPermission is a permission as JSON.
-func ShownPermission(p kv.Permission) client.Permission {
-	out := client.Permission{Key: p.Key, End: p.End, Access: p.Access.String()}
+func ShownPermission(p kv.Permission) api.Permission {
+	out := api.Permission{Key: p.Key, End: p.End, Access: p.Access.String()}
 	if p.End != "" && kv.Prefix(p.Key) == p.Span {
 		out.End, out.Prefix = "", true
 	}
 	if p.Span == kv.Prefix("") {
-		out = client.Permission{Prefix: true, Access: out.Access}
+		out = api.Permission{Prefix: true, Access: out.Access}
 	}
-	out.KeyBase64, out.EndBase64 = client.BinaryKey(out.Key), client.BinaryKey(out.End)
+	out.KeyBase64, out.EndBase64 = api.BinaryKey(out.Key), api.BinaryKey(out.End)
 	return out
 }
 
@@ -75,9 +75,9 @@ func ReadSpan(key, end string, prefix bool) (kv.Span, error) {
 }
 
 // ReadPermission reads a permission in JSON.
-func ReadPermission(p client.Permission) (kv.Permission, error) {
-	key, wrongKey := client.ReadKey("key", p.Key, p.KeyBase64)
-	end, wrongEnd := client.ReadKey("end", p.End, p.EndBase64)
+func ReadPermission(p api.Permission) (kv.Permission, error) {
+	key, wrongKey := api.ReadKey("key", p.Key, p.KeyBase64)
+	end, wrongEnd := api.ReadKey("end", p.End, p.EndBase64)
 	span, err := ReadSpan(key, end, p.Prefix)
 	if err = cmp.Or(wrongKey, wrongEnd, err); err != nil {
 		return kv.Permission{}, err

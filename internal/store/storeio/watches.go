@@ -12,7 +12,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/budget"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
@@ -76,7 +76,7 @@ func follow(ctx context.Context, stream *flat.Stream, out *EventStream) error {
 	err := stream.Follow(ctx, out)
 	switch why, ok := errors.AsType[*serve.Error](err); {
 	case store.IsCompacted(err):
-		return out.Event("resync", 0, client.Resync{Revision: paxos.Number(stream.From),
+		return out.Event("resync", 0, api.Resync{Revision: paxos.Number(stream.From),
 			Compacted: paxos.Number(store.CompactedOf(why)), Hint: stream.ResyncHint()})
 	case ok && storehttp.Problem(err).Status >= http.StatusInternalServerError:
 		return out.unavailable(err)

@@ -130,7 +130,8 @@ func parse(args []string, stdout, stderr io.Writer) (o *options, code int, ok bo
 		"measure nothing; draw the rows of machines in the file of -json into this SVG file")
 	flags.StringVar(&o.profile, "profile", "", "a directory for CPU profiles of our processes over the counted time; costs some speed")
 	flags.StringVar(&o.node, "node", "", "a program to run as our nodes, instead of the one that is built from this tree")
-	flags.StringVar(&o.root, "root", cmp.Or(os.Getenv("PAXOS_BENCH_ROOT"), "."), "the top of the repository, to build programs from; the default is what test/cmd/bench says in PAXOS_BENCH_ROOT")
+	flags.StringVar(&o.root, "root", cmp.Or(os.Getenv("PAXOS_BENCH_ROOT"), "."),
+		"the top of the repository, to build programs from; test/cmd/bench sets PAXOS_BENCH_ROOT")
 	flags.StringVar(&o.bin, "bin", "", "where programs are built (default ROOT/bin/bench)")
 	if code, ok := figures.ParseFlags(flags, usage, args, stdout); !ok {
 		return o, code, false

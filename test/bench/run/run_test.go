@@ -61,7 +61,8 @@ func TestACellOfOursAndOfAPeerIsMeasured(t *testing.T) {
 func TestWrongUsageIsSaid(t *testing.T) {
 	for _, args := range [][]string{{"-rows", "nothing"}, {"-pairs", "0"}, {"-interval", "1ms"}, {"-sample", "10"}, {"-table", "x.md"}, {"word"}, {"-nothing"},
 		{"-chart", "x.svg"}, {"-shrink", "0"}, {"-shrink", "201"}, {"-shrink", "2", "-json", "x.json"},
-		{"-only", "cassandra"}, {"-only", "paxos/nix"}, {"-list", "yes"}, {"-root", "/nowhere"}, {"-dir", "/dev/shm", "-root", "../../.."}, {"-rows", "["}} {
+		{"-only", "cassandra"}, {"-only", "paxos/nix"}, {"-list", "yes"}, {"-root", "/nowhere"},
+		{"-dir", "/dev/shm", "-root", "../../.."}, {"-rows", "["}} {
 		var out, err bytes.Buffer
 		if code := Command(t.Context(), args, &out, &err); code != 2 || err.Len() == 0 {
 			t.Errorf("%v: exit %d, %q", args, code, &err)

@@ -41,7 +41,8 @@ func top() (string, error) {
 func become(root string, args []string) error {
 	bin := filepath.Join(root, "bin", "bench")
 	// The slash at the end makes go build make the directory.
-	build := exec.Command("go", "build", "-C", filepath.Join(root, "test", "bench"), "-o", bin+string(filepath.Separator), ".")
+	build := exec.Command("go", "build", "-C", filepath.Join(root, "test", "bench"),
+		"-o", bin+string(filepath.Separator), ".")
 	build.Stdout, build.Stderr = os.Stderr, os.Stderr
 	if err := build.Run(); err != nil {
 		return fmt.Errorf("building bench: %w", err)

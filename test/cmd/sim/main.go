@@ -298,7 +298,8 @@ func (o *options) report(s sim.Sums, stdout, stderr io.Writer) int {
 			again = "-packs " + again
 		}
 		if i < 10 {
-			fmt.Fprintf(stderr, "seed %d, after %d events: %v\n  go run ./test/cmd/sim %s -v\n", f.Seed, f.At, f.Objection, again)
+			fmt.Fprintf(stderr, "seed %d, after %d events: %v\n  go run ./test/cmd/sim %s -v\n",
+				f.Seed, f.At, f.Objection, again)
 		}
 		code = 1
 	}

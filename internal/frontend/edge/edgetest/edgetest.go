@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/metrics"
 	"paxos/internal/base/network"
 	"paxos/internal/frontend/edge"
@@ -61,7 +61,7 @@ func New(t testing.TB) *Node {
 		Status:  n.Now.Load,
 		Refuse:  func(*http.Request) error { return nil },
 		Metrics: metrics.NewUnlabelled().Handler(),
-		Limits:  func(context.Context) (client.Limits, error) { return client.Limits{StateBytes: StateLimit}, nil },
+		Limits:  func(context.Context) (api.Limits, error) { return api.Limits{StateBytes: StateLimit}, nil },
 		Log:     log.New(failing{t}, "", 0),
 	}
 	n.HandshakeFailed = func(error) {}

@@ -5,8 +5,9 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/kv"
+	"paxos/internal/kvjson"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/storeio"
@@ -23,7 +24,7 @@ func (s *Server) GetChanges(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	out := client.KeyChanges{Changes: []client.KeyChange{}, Compacted: paxos.Number(view.Compacted())}
+	out := api.KeyChanges{Changes: []api.KeyChange{}, Compacted: paxos.Number(view.Compacted())}
 	err = httpio.TicketOf(c).Work(c.Request.Context(), func() error { // it may walk the whole history
 		var groups []kv.ChangeGroup
 		var fail *kv.Failure
@@ -31,7 +32,7 @@ func (s *Server) GetChanges(c *gin.Context) error {
 			return store.FailureError(fail)
 		}
 		for _, g := range groups {
-			out.Changes = append(out.Changes, client.KeyChangeOf(g))
+			out.Changes = append(out.Changes, kvjson.KeyChangeOf(g))
 		}
 		return nil
 	})

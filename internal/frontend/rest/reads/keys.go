@@ -9,8 +9,9 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/kv"
+	"paxos/internal/kvjson"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
@@ -145,18 +146,18 @@ func (a *keyAnswer) response(header http.Header) httpio.Response {
 	if !a.asJSON {
 		return rawResponse(header, a.found)
 	}
-	got := client.Got{KV: client.ShownKey(*a.found, false), Freshness: fresh}
+	got := api.Got{KV: kvjson.ShownKey(*a.found, false), Freshness: fresh}
 	body, _ := storehttp.CompactJSON(got) // a key always encodes
 	return httpio.Response{Status: http.StatusOK, ContentType: "application/json", Body: body}
 }
 
 // rawResponse has the value as its body, and the key's other fields as headers.
 func rawResponse(header http.Header, key *kv.KeyValue) httpio.Response {
-	header.Set(client.HeaderCreate, strconv.FormatUint(uint64(key.Create), 10))
-	header.Set(client.HeaderMod, strconv.FormatUint(uint64(key.Mod), 10))
-	header.Set(client.HeaderVersion, strconv.FormatUint(key.Version, 10))
+	header.Set(api.HeaderCreate, strconv.FormatUint(uint64(key.Create), 10))
+	header.Set(api.HeaderMod, strconv.FormatUint(uint64(key.Mod), 10))
+	header.Set(api.HeaderVersion, strconv.FormatUint(key.Version, 10))
 	if key.Lease != 0 {
-		header.Set(client.HeaderLease, key.Lease.String())
+		header.Set(api.HeaderLease, key.Lease.String())
 	}
 	header.Set("X-Content-Type-Options", "nosniff") // a browser must not run a value as a page or a script
 	contentType := "application/octet-stream"

@@ -7,9 +7,10 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/budget"
 	"paxos/internal/kv"
+	"paxos/internal/kvjson"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
@@ -46,14 +47,14 @@ func (k *Keys) replyRange(c *gin.Context, span kv.Span) error {
 	})
 }
 
-func shownRange(ask storeio.RangeQuery, page kv.RangeResult, fresh client.Freshness) client.Keys {
-	keys := client.Keys{Keys: make([]client.KV, len(page.KVs)), Count: paxos.Number(page.Count), More: page.More,
+func shownRange(ask storeio.RangeQuery, page kv.RangeResult, fresh api.Freshness) api.Keys {
+	keys := api.Keys{Keys: make([]api.KV, len(page.KVs)), Count: paxos.Number(page.Count), More: page.More,
 		Freshness: fresh}
 	if ask.NoCount {
 		keys.Count = paxos.Number(ask.Page.Count)
 	}
 	for i, key := range page.KVs {
-		keys.Keys[i] = client.ShownKey(key, ask.KeysOnly)
+		keys.Keys[i] = kvjson.ShownKey(key, ask.KeysOnly)
 	}
 	if n := len(page.KVs); page.More && n > 0 {
 		next := storeio.Page{Revision: ask.Revision, Count: uint64(keys.Count), Last: page.KVs[n-1].Key}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/frontend/rest/streams"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
@@ -45,7 +45,7 @@ func (s *Server) GetKV(c *gin.Context) error {
 }
 
 // answer describes the source of a read in the header, also if the read has failed. It returns err.
-func answer(c *gin.Context, source store.Source, err error) (freshness client.Freshness, _ error) {
+func answer(c *gin.Context, source store.Source, err error) (freshness api.Freshness, _ error) {
 	if source.Learner != "" {
 		freshness = storeio.WriteSource(c.Writer.Header(), source)
 	}
@@ -53,10 +53,10 @@ func answer(c *gin.Context, source store.Source, err error) (freshness client.Fr
 }
 
 // state returns a state that is as fresh as the request demands.
-func (s *Server) state(c *gin.Context) (kv.UserView, client.Freshness, error) {
+func (s *Server) state(c *gin.Context) (kv.UserView, api.Freshness, error) {
 	read, err := s.ParseRead(c)
 	if err != nil {
-		return kv.UserView{}, client.Freshness{}, err
+		return kv.UserView{}, api.Freshness{}, err
 	}
 	view, source, err := s.reader.State(c.Request.Context(), read)
 	fresh, err := answer(c, source, err)

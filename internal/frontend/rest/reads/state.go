@@ -5,7 +5,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
@@ -23,7 +23,7 @@ func (s *Server) GetLeases(c *gin.Context) error {
 	if list == nil {
 		list = []kv.LeaseID{}
 	}
-	return storeio.Reply(c, http.StatusOK, client.Leases{Leases: list, Freshness: fresh})
+	return storeio.Reply(c, http.StatusOK, api.Leases{Leases: list, Freshness: fresh})
 }
 
 // GetLease answers GET /lease/ID.
@@ -42,8 +42,8 @@ func (s *Server) GetLease(c *gin.Context) error {
 		return err
 	}
 	return storeio.Reply(c, http.StatusOK, struct {
-		client.Lease
-		client.Freshness
+		api.Lease
+		api.Freshness
 	}{storeio.ShownLease(lease), fresh})
 }
 
@@ -71,7 +71,7 @@ func (s *Server) GetQueue(q kv.Queue) httpio.Handler {
 		if err != nil {
 			return err
 		}
-		out := client.Queue{Name: name, Queue: []client.Place{}, Freshness: fresh}
+		out := api.Queue{Name: name, Queue: []api.Place{}, Freshness: fresh}
 		for i, p := range places {
 			place := storeio.ShownPlace(store.Place{Place: p, Held: p.Ahead == 0})
 			if i == 0 {

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/frontend/rest/streams"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
@@ -218,7 +218,7 @@ func (s *readStream) encode(r streamedRead, k *store.KeyRead, source store.Sourc
 		s.body = found.Append(s.body[:0])
 		a := wire.Answer{Status: http.StatusOK, Body: s.body}
 		if source.Consistency != store.Linearizable && source.Age >= 0 {
-			a.Head = fmt.Appendf(nil, "%s: %d\r\n", client.HeaderAge, source.Age)
+			a.Head = fmt.Appendf(nil, "%s: %d\r\n", api.HeaderAge, source.Age)
 		}
 		return a
 	}

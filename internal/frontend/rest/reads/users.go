@@ -6,7 +6,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
@@ -33,7 +33,7 @@ func (s *Server) GetAuth(c *gin.Context) error {
 		return err
 	}
 	status := view.Status()
-	return storeio.Reply(c, http.StatusOK, client.Auth{Enabled: status.Enabled, Revision: paxos.Number(status.Revision),
+	return storeio.Reply(c, http.StatusOK, api.Auth{Enabled: status.Enabled, Revision: paxos.Number(status.Revision),
 		User: status.User, Roles: status.Roles})
 }
 
@@ -43,7 +43,7 @@ func (s *Server) GetUsers(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	return storeio.Reply(c, http.StatusOK, client.Users{Users: users.Names()})
+	return storeio.Reply(c, http.StatusOK, api.Users{Users: users.Names()})
 }
 
 // GetUser answers GET /auth/users/NAME. Everybody may ask about themselves.
@@ -63,7 +63,7 @@ func (s *Server) GetUser(c *gin.Context) error {
 	case !found:
 		return store.FailureError(&kv.Failure{Code: kv.FailNoUser, Detail: fmt.Sprintf("there is no user %q", name)})
 	}
-	return storeio.Reply(c, http.StatusOK, client.User{Name: name, Roles: append([]string{}, roles...)})
+	return storeio.Reply(c, http.StatusOK, api.User{Name: name, Roles: append([]string{}, roles...)})
 }
 
 // GetRoles answers GET /auth/roles.
@@ -72,7 +72,7 @@ func (s *Server) GetRoles(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	return storeio.Reply(c, http.StatusOK, client.Roles{Roles: users.Roles()})
+	return storeio.Reply(c, http.StatusOK, api.Roles{Roles: users.Roles()})
 }
 
 // GetRole answers GET /auth/roles/NAME. Everybody may ask about a role of their own.
@@ -92,7 +92,7 @@ func (s *Server) GetRole(c *gin.Context) error {
 	case !found:
 		return store.FailureError(&kv.Failure{Code: kv.FailNoRole, Detail: fmt.Sprintf("there is no role %q", name)})
 	}
-	role := client.Role{Name: name, Permissions: []client.Permission{}}
+	role := api.Role{Name: name, Permissions: []api.Permission{}}
 	for _, p := range list {
 		role.Permissions = append(role.Permissions, storeio.ShownPermission(p))
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
@@ -117,11 +117,11 @@ func (r *valueReader) readFreshOrCaughtUp(ctx context.Context, read store.Read) 
 	return err
 }
 
-func shownValues(ask storeio.ValuesQuery, page kv.RangeResult, source store.Source) client.Page {
-	out := client.Page{
-		Values:      make([]client.Value, 0, len(page.KVs)),
+func shownValues(ask storeio.ValuesQuery, page kv.RangeResult, source store.Source) api.Page {
+	out := api.Page{
+		Values:      make([]api.Value, 0, len(page.KVs)),
 		More:        page.More,
-		Next:        client.Cursor{Slot: ask.From, Position: ask.Position},
+		Next:        api.Cursor{Slot: ask.From, Position: ask.Position},
 		Applied:     source.Applied,
 		Count:       paxos.Number(page.Count),
 		Consistency: string(source.Consistency),
@@ -136,8 +136,8 @@ func shownValues(ask storeio.ValuesQuery, page kv.RangeResult, source store.Sour
 			out.More = false
 			break
 		}
-		out.Values = append(out.Values, client.Value(v))
-		out.Next = client.Cursor{Slot: v.Slot, Position: v.Position + 1}
+		out.Values = append(out.Values, api.Value(v))
+		out.Next = api.Cursor{Slot: v.Slot, Position: v.Position + 1}
 	}
 	return out
 }

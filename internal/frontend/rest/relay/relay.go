@@ -10,7 +10,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/frontend/rest/reads"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
@@ -122,7 +122,7 @@ func (r *Relay) forward(c *gin.Context, ask forwarder, to url.URL) error {
 		return err
 	}
 	header := http.Header{}
-	for _, name := range []string{"Prefer", client.HeaderToken} {
+	for _, name := range []string{"Prefer", api.HeaderToken} {
 		header[name] = c.Request.Header.Values(name)
 	}
 	return httpio.TicketOf(c).Fit(c.Request.Context(), func() error {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
@@ -35,7 +35,7 @@ const registerHint = `for example {"name":"web","port":8080,"lease":"00000000000
 
 // Post answers POST /services: it registers an instance on the caller's node until a lease ends.
 func (s *Server) Post(c *gin.Context) error {
-	var given client.Registration
+	var given api.Registration
 	if err := httpio.ReadJSON(c, catalog.MostBytes, &given, registerHint); err != nil {
 		return err
 	}
@@ -87,11 +87,11 @@ func (s *Server) Get(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	list := client.Services{Revision: paxos.Number(found.Revision), Instances: []client.Instance{}}
+	list := api.Services{Revision: paxos.Number(found.Revision), Instances: []api.Instance{}}
 	for _, i := range catalog.NewTable(found.Responses[0].KVs).Sorted() {
 		list.Instances = append(list.Instances, shown(i))
 	}
-	slices.SortStableFunc(list.Instances, func(a, b client.Instance) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortStableFunc(list.Instances, func(a, b api.Instance) int { return strings.Compare(a.Name, b.Name) })
 	if err := s.Catalog.Trouble(); err != nil {
 		list.Warning = err.Error()
 	}
@@ -113,9 +113,9 @@ func (s *Server) await(ctx context.Context, read store.Read, after kv.Revision, 
 	return err
 }
 
-func shown(i *catalog.Instance) client.Instance {
-	out := client.Instance{
-		Registration: client.Registration{Name: i.Name, ID: i.ID, Address: i.Host(), Port: i.Port, Tags: i.Tags,
+func shown(i *catalog.Instance) api.Instance {
+	out := api.Instance{
+		Registration: api.Registration{Name: i.Name, ID: i.ID, Address: i.Host(), Port: i.Port, Tags: i.Tags,
 			Meta: i.Meta, Lease: i.Lease},
 		Node:        i.Node.Name,
 		Status:      string(i.Status()),
@@ -123,7 +123,7 @@ func shown(i *catalog.Instance) client.Instance {
 	}
 	for _, c := range append(i.OwnChecks(), i.Node.Checks...) {
 		if c.Kind != catalog.MaintenanceKind {
-			out.Checks = append(out.Checks, client.HealthCheck{ID: c.ID, Status: string(c.Status), Output: c.Output})
+			out.Checks = append(out.Checks, api.HealthCheck{ID: c.ID, Status: string(c.Status), Output: c.Output})
 		}
 	}
 	return out

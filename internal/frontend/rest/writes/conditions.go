@@ -8,7 +8,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
@@ -32,12 +32,12 @@ func (s *Server) conditions(c *gin.Context, key string) (o store.Conditions, err
 
 // fences reads If-Fence: a lock's name, percent-encoded, a colon, a token.
 func fences(c *gin.Context) (list []kv.Fence, err error) {
-	for _, line := range c.Request.Header.Values(client.HeaderFence) {
+	for _, line := range c.Request.Header.Values(api.HeaderFence) {
 		for text := range strings.SplitSeq(line, ",") {
 			text = strings.TrimSpace(text)
 			i := strings.LastIndexByte(text, ':')
 			if i < 1 {
-				return nil, fmt.Errorf("header %s: %.80q is not a lock's name, a colon and a token", client.HeaderFence,
+				return nil, fmt.Errorf("header %s: %.80q is not a lock's name, a colon and a token", api.HeaderFence,
 					text)
 			}
 			name, err := storeio.PathText(text[:i], "lock's name")
@@ -45,11 +45,11 @@ func fences(c *gin.Context) (list []kv.Fence, err error) {
 				err = checkLockName(name)
 			}
 			if err != nil {
-				return nil, fmt.Errorf("header %s: %w", client.HeaderFence, err)
+				return nil, fmt.Errorf("header %s: %w", api.HeaderFence, err)
 			}
 			token, err := strconv.ParseUint(text[i+1:], 10, 64)
 			if err != nil || token == 0 {
-				return nil, fmt.Errorf("header %s: %.40q is not a token", client.HeaderFence, text[i+1:])
+				return nil, fmt.Errorf("header %s: %.40q is not a token", api.HeaderFence, text[i+1:])
 			}
 			list = append(list, kv.Fence{Lock: name, Token: kv.Revision(token)})
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
@@ -24,7 +25,7 @@ import (
 func (s *Server) key(c *gin.Context) (string, error) {
 	key, err := s.PathKey(c)
 	if err == nil && key == "" {
-		err = client.ErrNoKey
+		err = api.ErrNoKey
 	}
 	return key, err
 }
@@ -187,7 +188,7 @@ type changeJSON struct {
 type integer int64
 
 func (i *integer) UnmarshalJSON(b []byte) error {
-	n, err := client.ParseInt(b)
+	n, err := api.ParseInt(b)
 	*i = integer(n)
 	return err
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
@@ -120,7 +120,7 @@ func (s *Server) lease(c *gin.Context, command any, hint string) error {
 	if err != nil {
 		return err
 	}
-	return storeio.Reply(c, http.StatusOK, client.Leased{Lease: storeio.ShownLease(done.Lease),
+	return storeio.Reply(c, http.StatusOK, api.Leased{Lease: storeio.ShownLease(done.Lease),
 		Revision: paxos.Number(done.Revision),
 		Command:  s.command(done.Command)})
 }
@@ -157,7 +157,7 @@ func (s *Server) PostQueue(q kv.Queue) httpio.Handler {
 }
 
 func (s *Server) replyPlaced(c *gin.Context, status int, done store.PlaceResult) error {
-	return storeio.Reply(c, status, client.Placed{Place: storeio.ShownPlace(done.Place),
+	return storeio.Reply(c, status, api.Placed{Place: storeio.ShownPlace(done.Place),
 		Revision: paxos.Number(done.Revision), Command: s.command(done.Command)})
 }
 

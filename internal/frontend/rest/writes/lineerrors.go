@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"unicode/utf8"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
@@ -48,8 +48,8 @@ func (c *pendingCommand) namedKey() string {
 // keyNamedIn is namedKey for an invalid line. It returns "" if it finds no key.
 func keyNamedIn(line []byte) string {
 	type operation struct {
-		Key       string       `json:"key"`
-		KeyBase64 client.Bytes `json:"key_base64"`
+		Key       string    `json:"key"`
+		KeyBase64 api.Bytes `json:"key_base64"`
 	}
 	var named struct {
 		operation

@@ -13,7 +13,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/jsonlines"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpbase"
@@ -28,12 +28,12 @@ import (
 
 // commandJSON is one of many commands: a value for the log, or an operation on the store.
 type commandJSON struct {
-	Value     *string             `json:"value"`
-	Put       *client.PutOp       `json:"put"`
-	Delete    *client.DeleteOp    `json:"delete"`
-	Increment *client.IncrementOp `json:"increment"`
-	Restore   *client.RestoreOp   `json:"restore"`
-	Key       string              `json:"key"` // the idempotency key
+	Value     *string          `json:"value"`
+	Put       *api.PutOp       `json:"put"`
+	Delete    *api.DeleteOp    `json:"delete"`
+	Increment *api.IncrementOp `json:"increment"`
+	Restore   *api.RestoreOp   `json:"restore"`
+	Key       string           `json:"key"` // the idempotency key
 }
 
 const commandHint = `for example {"put":{"key":"a","value":"1"}}, {"value":"teste123"}, ` +
@@ -66,7 +66,7 @@ func (s *Server) newCommand(o commandJSON) (*pendingCommand, error) {
 		}
 		body = kv.Append(*o.Value)
 	} else {
-		op, err := s.txnReader(nil).Operation(&client.Operation{Put: o.Put, Delete: o.Delete, Increment: o.Increment})
+		op, err := s.txnReader(nil).Operation(&api.Operation{Put: o.Put, Delete: o.Delete, Increment: o.Increment})
 		if err != nil {
 			return nil, err
 		}
@@ -88,7 +88,7 @@ func (s *Server) readCommand(b []byte) (*pendingCommand, error) {
 
 // commandAnswer is the outcome of one of many commands. It has one of Sent, Written and Problem.
 type commandAnswer struct {
-	Sent    *client.Sent             `json:"sent,omitempty"`
+	Sent    *api.Sent                `json:"sent,omitempty"`
 	Written any                      `json:"written,omitempty"`
 	Problem *httpbase.ProblemDetails `json:"problem,omitempty"`
 	Hint    string                   `json:"hint,omitempty"`

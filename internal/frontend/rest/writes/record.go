@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/paxos"
@@ -15,14 +15,14 @@ import (
 // a record puts that key.
 type record struct {
 	Key         string        `json:"key"`
-	KeyBase64   client.Bytes  `json:"key_base64"`
+	KeyBase64   api.Bytes     `json:"key_base64"`
 	Value       *string       `json:"value"`
 	ValueBase64 []byte        `json:"value_base64"`
 	Lease       *kv.LeaseID   `json:"lease"`
 	Create      *paxos.Number `json:"create_revision"`
 	Mod         *paxos.Number `json:"mod_revision"`
 	Version     *paxos.Number `json:"version"`
-	client.Freshness
+	api.Freshness
 	// The marks of paxosctl export.
 	Leased bool `json:"leased"`
 	First  bool `json:"first"`
@@ -77,7 +77,7 @@ func (s *Server) putRecord(r *record) (*pendingCommand, error) {
 		return nil, httpio.BadRequest(errors.New("the key had a lease, and is left out"),
 			`to keep the key permanently, omit "leased"`)
 	}
-	c, err := s.newCommand(commandJSON{Put: &client.PutOp{Key: r.Key, KeyBase64: r.KeyBase64, Value: r.Value,
+	c, err := s.newCommand(commandJSON{Put: &api.PutOp{Key: r.Key, KeyBase64: r.KeyBase64, Value: r.Value,
 		ValueBase64: r.ValueBase64, Lease: r.Lease}})
 	if err != nil {
 		hint := recordHint

@@ -7,7 +7,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
@@ -64,9 +64,9 @@ func (s *Server) PostSend(c *gin.Context) error {
 	return storeio.Reply(c, http.StatusOK, s.shownSent(sent))
 }
 
-func (s *Server) shownSent(sent store.SendResult) client.Sent {
+func (s *Server) shownSent(sent store.SendResult) api.Sent {
 	c := s.command(sent.Command)
-	out := client.Sent{Session: c.Session, Sequence: c.Sequence, Key: c.IdempotencyKey, Status: "applied", Slot: c.Slot,
+	out := api.Sent{Session: c.Session, Sequence: c.Sequence, Key: c.IdempotencyKey, Status: "applied", Slot: c.Slot,
 		Position: c.Position,
 		Client:   c.Client, Outcome: c.Outcome, Revision: paxos.Number(sent.Revision), SessionToken: c.SessionToken}
 	if sent.Pending {

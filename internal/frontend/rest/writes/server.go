@@ -3,9 +3,10 @@ package writes
 import (
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/frontend/rest/streams"
 	"paxos/internal/kv"
+	"paxos/internal/kvjson"
 	"paxos/internal/node/httpio"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
@@ -33,15 +34,15 @@ func (s *Server) Store() *store.Store { return s.store }
 // Streams returns the server of the Go clients' command streams.
 func (s *Server) Streams() *streams.Server { return s.streams }
 
-func (s *Server) command(c serve.Command) client.Command {
+func (s *Server) command(c serve.Command) api.Command {
 	return storeio.ShownCommand(c, s.Settings.ID)
 }
 
-func (s *Server) shownWrite(w *store.Write, done store.WriteResult) client.Written {
-	out := client.Written{Revision: paxos.Number(done.Revision), Succeeded: true, Prev: shownPrev(done.Prev),
+func (s *Server) shownWrite(w *store.Write, done store.WriteResult) api.Written {
+	out := api.Written{Revision: paxos.Number(done.Revision), Succeeded: true, Prev: shownPrev(done.Prev),
 		Command: s.command(done.Command)}
 	if done.Key != nil {
-		key := client.ShownKey(*done.Key, w.Increment == nil)
+		key := kvjson.ShownKey(*done.Key, w.Increment == nil)
 		out.Key = &key
 	}
 	if w.Append != nil {
@@ -50,21 +51,21 @@ func (s *Server) shownWrite(w *store.Write, done store.WriteResult) client.Writt
 	return out
 }
 
-func shownPrev(keys []kv.KeyValue) []client.KV {
+func shownPrev(keys []kv.KeyValue) []api.KV {
 	if keys == nil {
 		return nil
 	}
-	return client.ShownKeys(keys, false)
+	return kvjson.ShownKeys(keys, false)
 }
 
-// deleted is the answer to a delete. Unlike client.Written, it includes a count of 0.
+// deleted is the answer to a delete. Unlike api.Written, it includes a count of 0.
 type deleted struct {
-	client.Written
+	api.Written
 	Deleted paxos.Number `json:"deleted"`
 }
 
 func (s *Server) shownDelete(done store.WriteResult) deleted {
-	return deleted{client.Written{Revision: paxos.Number(done.Revision), Succeeded: true, Prev: shownPrev(done.Prev),
+	return deleted{api.Written{Revision: paxos.Number(done.Revision), Succeeded: true, Prev: shownPrev(done.Prev),
 		Command: s.command(done.Command)}, paxos.Number(done.Count)}
 }
 

@@ -6,9 +6,10 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/base/jsonlines"
 	"paxos/internal/kv"
+	"paxos/internal/kvjson"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store/storeio"
 	"paxos/paxos"
@@ -42,9 +43,9 @@ func (s *Server) PostTxn(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	return storeio.Reply(c, http.StatusOK, client.Written{Revision: paxos.Number(done.Revision),
+	return storeio.Reply(c, http.StatusOK, api.Written{Revision: paxos.Number(done.Revision),
 		Succeeded: done.Succeeded,
-		Responses: client.ShownAnswers(done.Responses, client.Branch(txn, done.Succeeded)),
+		Responses: kvjson.ShownAnswers(done.Responses, kvjson.Branch(txn, done.Succeeded)),
 		Command:   s.command(done.Command)})
 }
 
@@ -53,7 +54,7 @@ func (s *Server) readTxn(b []byte) (kv.Txn, error) {
 	if err := s.checkShape(masked, "a transaction of more than %d operations and conditions"); err != nil {
 		return kv.Txn{}, err
 	}
-	var words client.Txn
+	var words api.Txn
 	if err := paxos.StrictJSON(masked, &words); err != nil {
 		return kv.Txn{}, err
 	}
@@ -61,8 +62,8 @@ func (s *Server) readTxn(b []byte) (kv.Txn, error) {
 }
 
 // txnReader returns a parser for a body whose items maskItems has replaced.
-func (s *Server) txnReader(found items) *client.TxnReader {
-	return &client.TxnReader{KeyBytes: s.Node.Settings.MaxKeyBytes, ValueBytes: s.Settings.MaxValueBytes,
+func (s *Server) txnReader(found items) *kvjson.TxnReader {
+	return &kvjson.TxnReader{KeyBytes: s.Node.Settings.MaxKeyBytes, ValueBytes: s.Settings.MaxValueBytes,
 		Item: found.of}
 }
 

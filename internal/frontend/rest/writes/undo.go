@@ -7,7 +7,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpio"
 	"paxos/internal/store"
@@ -16,7 +16,7 @@ import (
 )
 
 // newRestore makes the command that puts a key back. It is flat, so that it takes the values of all APIs.
-func (s *Server) newRestore(call store.Call, r *client.RestoreOp) (*pendingCommand, error) {
+func (s *Server) newRestore(call store.Call, r *api.RestoreOp) (*pendingCommand, error) {
 	key := string(r.Key)
 	if _, _, isAnnotation := kv.AnnotationOf(key); isAnnotation { // a kv.Flat could forge sessions and owners
 		return nil, errors.New("restore: the key is one of the store's own")
@@ -34,7 +34,7 @@ func (s *Server) newRestore(call store.Call, r *client.RestoreOp) (*pendingComma
 	return &pendingCommand{Pending: store.Pending{Request: request}, write: &store.Write{Op: t.Then[0]}}, err
 }
 
-func addRestored(t *kv.Txn, key string, r *client.RestoredValue) {
+func addRestored(t *kv.Txn, key string, r *api.RestoredValue) {
 	if r.Mod != nil {
 		t.If = append(t.If, kv.Compare{Span: kv.Span{Key: key}, Target: kv.TargetMod, Number: uint64(*r.Mod)})
 	}
@@ -44,7 +44,7 @@ func addRestored(t *kv.Txn, key string, r *client.RestoredValue) {
 // PostRevision answers POST /revision: it raises the revision before an import from another store.
 func (s *Server) PostRevision(c *gin.Context) error {
 	const hint = `for example {"above":"6312","prefixes_base64":["L3JlZ2lzdHJ5Lw=="]}`
-	var ask client.RevisionRaise
+	var ask api.RevisionRaise
 	if err := httpio.ReadJSON(c, httpio.MessageBytes, &ask, hint); err != nil {
 		return err
 	}
@@ -67,6 +67,6 @@ func (s *Server) PostRevision(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	return storeio.Reply(c, http.StatusOK, client.Written{Revision: paxos.Number(done.Revision), Succeeded: true,
+	return storeio.Reply(c, http.StatusOK, api.Written{Revision: paxos.Number(done.Revision), Succeeded: true,
 		Command: s.command(done.Command)})
 }

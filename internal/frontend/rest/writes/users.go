@@ -6,7 +6,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpbase"
 	"paxos/internal/node/httpio"
@@ -28,7 +28,7 @@ func (s *Server) changeUsers(c *gin.Context, command any) error {
 		return err
 	}
 	s.Logins.ForgetChanged(command)
-	return storeio.Reply(c, http.StatusOK, client.UsersChanged{Command: s.command(done.Command)})
+	return storeio.Reply(c, http.StatusOK, api.UsersChanged{Command: s.command(done.Command)})
 }
 
 // EnableUsers answers POST /auth/enable.
@@ -146,7 +146,7 @@ func (s *Server) GrantPermission(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	var ask client.Permission
+	var ask api.Permission
 	limit := httpbase.FewBytes + int64(12*s.Node.Settings.MaxKeyBytes)
 	if err := httpio.ReadJSON(c, limit, &ask, permissionHint); err != nil {
 		return err

@@ -1,12 +1,13 @@
-package client
+package api
 
 import (
 	"encoding/json"
+	"strings"
 
 	"paxos/paxos"
 )
 
-// Sent is the result of [Client.Send].
+// Sent is the result of Client.Send.
 type Sent struct {
 	// Slot and Position locate the value in the log. A send repeated under the same key returns the
 	// place of the first.
@@ -131,3 +132,22 @@ func (p *Problem) Error() string {
 	}
 	return text
 }
+
+// ProblemPrefix begins the Type of each problem that a node reports.
+const ProblemPrefix = "urn:paxos:"
+
+// Kind returns Type without its prefix, such as "fenced" for "urn:paxos:fenced". It returns "" if
+// the problem did not come from a node.
+func (p *Problem) Kind() string {
+	kind, ours := strings.CutPrefix(p.Type, ProblemPrefix)
+	if !ours {
+		return ""
+	}
+	return kind
+}
+
+// Coverage returns the session token, and the first slot that it does not cover.
+func (f Freshness) Coverage() (token string, below paxos.Slot) { return f.SessionToken, f.Applied }
+
+// Coverage returns the session token, and the first slot that it does not cover.
+func (c Command) Coverage() (token string, below paxos.Slot) { return c.SessionToken, c.Slot + 1 }

@@ -1,4 +1,4 @@
-package client
+package api
 
 import (
 	"encoding/json"
@@ -6,12 +6,15 @@ import (
 	"fmt"
 	"strconv"
 
-	"paxos/internal/kv"
+	"paxos/internal/base/leaseid"
 	"paxos/paxos"
 )
 
 // The types of the store's REST API. 64-bit numbers are encoded as JSON strings, and decoded from
 // strings or numbers.
+
+// LeaseID names a lease. It is written as 16 hexadecimal digits; 0 is none.
+type LeaseID = leaseid.ID
 
 // KV is a key with its value and metadata. Create and Mod are the revisions that created and last
 // changed it, and Version counts its writes since Create.
@@ -26,7 +29,7 @@ type KV struct {
 	Create      paxos.Number `json:"create_revision"`
 	Mod         paxos.Number `json:"mod_revision"`
 	Version     paxos.Number `json:"version"`
-	Lease       *kv.LeaseID  `json:"lease,omitempty"`
+	Lease       *LeaseID     `json:"lease,omitempty"`
 }
 
 // Freshness says how fresh the answer to a read is. A raw value has the same fields in headers.
@@ -45,7 +48,7 @@ type Freshness struct {
 	SessionToken string `json:"session_token"`
 }
 
-// Got is the result of [Client.Get].
+// Got is the result of Client.Get.
 type Got struct {
 	KV
 	Freshness
@@ -141,7 +144,7 @@ type Condition struct {
 	Version     *paxos.Number `json:"version,omitempty"`
 	Create      *paxos.Number `json:"create_revision,omitempty"`
 	Mod         *paxos.Number `json:"mod_revision,omitempty"`
-	Lease       *kv.LeaseID   `json:"lease,omitempty"`
+	Lease       *LeaseID      `json:"lease,omitempty"`
 }
 
 // KeySpan selects one key, all keys with a prefix, or the keys from Key up to but excluding End.
@@ -167,14 +170,14 @@ type Operation struct {
 
 // PutOp sets a key. With KeepValue it changes only the lease, and with KeepLease only the value.
 type PutOp struct {
-	Key         string      `json:"key"`
-	KeyBase64   Bytes       `json:"key_base64,omitempty"`
-	Value       *string     `json:"value,omitempty"`
-	ValueBase64 []byte      `json:"value_base64,omitempty"`
-	Lease       *kv.LeaseID `json:"lease,omitempty"`
-	KeepValue   bool        `json:"keep_value,omitempty"`
-	KeepLease   bool        `json:"keep_lease,omitempty"`
-	Prev        bool        `json:"prev,omitempty"`
+	Key         string   `json:"key"`
+	KeyBase64   Bytes    `json:"key_base64,omitempty"`
+	Value       *string  `json:"value,omitempty"`
+	ValueBase64 []byte   `json:"value_base64,omitempty"`
+	Lease       *LeaseID `json:"lease,omitempty"`
+	KeepValue   bool     `json:"keep_value,omitempty"`
+	KeepLease   bool     `json:"keep_lease,omitempty"`
+	Prev        bool     `json:"prev,omitempty"`
 }
 
 // DeleteOp removes keys.
@@ -260,7 +263,7 @@ type AppendOp struct {
 
 // Lease describes a lease. Its keys are deleted when it ends.
 type Lease struct {
-	ID kv.LeaseID `json:"lease"`
+	ID LeaseID `json:"lease"`
 	// TTL is the granted time to live, and Remaining the learner's estimate of the time left, both
 	// in milliseconds.
 	TTL       int64    `json:"ttl_ms"`
@@ -281,7 +284,7 @@ type Leased struct {
 
 // Leases lists leases.
 type Leases struct {
-	Leases []kv.LeaseID `json:"leases"`
+	Leases []LeaseID `json:"leases"`
 	Freshness
 }
 
@@ -292,7 +295,7 @@ type Place struct {
 	Held bool   `json:"held"`
 	// Token is the fencing token, which grows with every new holder.
 	Token paxos.Number `json:"token"`
-	Lease kv.LeaseID   `json:"lease"`
+	Lease LeaseID      `json:"lease"`
 	Value string       `json:"value"`
 	// Ahead counts the places before this one, including the holder.
 	Ahead int `json:"ahead"`
@@ -356,23 +359,22 @@ type Resync struct {
 	Hint      string       `json:"hint"`
 }
 
-// Headers of the store's answers and requests.
-const (
-	HeaderRevision    = "Paxos-Revision"
-	HeaderCreate      = "Paxos-Create-Revision"
-	HeaderMod         = "Paxos-Mod-Revision"
-	HeaderVersion     = "Paxos-Version"
-	HeaderLease       = "Paxos-Lease"
-	HeaderApplied     = "Paxos-Applied"
-	HeaderConsistency = "Paxos-Consistency"
-	HeaderAge         = "Paxos-Age-Ms"
-	HeaderNotCaughtUp = "Paxos-Not-Caught-Up"
-	HeaderLearner     = "Paxos-Learner"
-	HeaderToken       = "Paxos-Session-Token" // #nosec G101 -- the name of a header
-	HeaderFence       = "If-Fence"
-	// HeaderCompacted accompanies a 410 and holds the oldest revision that is kept.
-	HeaderCompacted = "Paxos-Compacted"
-	// HeaderDigest is a trailer of a snapshot, and HeaderCluster a header.
-	HeaderDigest  = "Paxos-Digest"
-	HeaderCluster = "Paxos-Cluster"
-)
+// Text returns the value, whether or not it is UTF-8. It returns "" if the answer omits values.
+func (k KV) Text() string {
+	if k.Value != nil {
+		return *k.Value
+	}
+	return string(k.ValueBase64)
+}
+
+// Int parses the value as a decimal int64, the format of Client.Increment.
+func (k KV) Int() (int64, error) {
+	n, err := strconv.ParseInt(k.Text(), 10, 64)
+	if err != nil {
+		return 0, fmt.Errorf("the value of %q is not a decimal 64-bit number", k.Key)
+	}
+	return n, nil
+}
+
+// ErrNoKey means that a key is missing or empty.
+var ErrNoKey = errors.New("a key is needed, and it must not be empty")

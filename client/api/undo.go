@@ -1,11 +1,6 @@
-package client
+package api
 
-import (
-	"unicode/utf8"
-
-	"paxos/internal/kv"
-	"paxos/paxos"
-)
+import "paxos/paxos"
 
 // RestoreOp is the command "restore" in a list of POST /kv. It puts a key back, with a revision of its own. Unlike a
 // put, it takes a value as large as etcd's API does, and reads nothing if its condition fails.
@@ -20,8 +15,8 @@ type RestoreOp struct {
 
 // RestoredValue is the new state of a key, and the condition for it.
 type RestoredValue struct {
-	Value []byte     `json:"value_base64"`
-	Lease kv.LeaseID `json:"lease,omitempty"`
+	Value []byte  `json:"value_base64"`
+	Lease LeaseID `json:"lease,omitempty"`
 	// Mod, if set, is the revision that the key must have. A missing key has the revision 0.
 	Mod *paxos.Number `json:"mod_revision,omitempty"`
 }
@@ -45,19 +40,6 @@ type KeyChange struct {
 	User string `json:"user,omitempty"`
 	// Expired reports that the keys' lease ran out.
 	Expired bool `json:"expired,omitempty"`
-}
-
-// KeyChangeOf returns the form in which a group of changes is shown.
-func KeyChangeOf(g kv.ChangeGroup) KeyChange {
-	c := KeyChange{Revision: paxos.Number(g.Revision), Type: "put", Key: g.Key, Keys: g.Keys, User: g.User,
-		Expired: g.IsExpiry}
-	if g.Type == kv.DeleteEvent {
-		c.Type = "delete"
-	}
-	if !utf8.ValidString(g.Key) {
-		c.KeyBase64 = []byte(g.Key)
-	}
-	return c
 }
 
 // KeyChanges is the answer to GET /changes.

@@ -1,18 +1,16 @@
-package client
+package kvjson
 
 import (
 	"unicode/utf8"
 
+	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/paxos"
 )
 
-// These functions convert results of the state machine to the types of the REST API. Client
-// services use them for HTTP answers, and a Client for answers from a stream.
-
 // ShownKey converts a key of the state machine to a KV. If bare is true, it omits the value.
-func ShownKey(k kv.KeyValue, bare bool) KV {
-	out := KV{Key: k.Key, KeyBase64: BinaryKey(k.Key), Create: paxos.Number(k.Create), Mod: paxos.Number(k.Mod),
+func ShownKey(k kv.KeyValue, bare bool) api.KV {
+	out := api.KV{Key: k.Key, KeyBase64: api.BinaryKey(k.Key), Create: paxos.Number(k.Create), Mod: paxos.Number(k.Mod),
 		Version: paxos.Number(k.Version)}
 	if k.Lease != 0 {
 		lease := k.Lease
@@ -30,8 +28,8 @@ func ShownKey(k kv.KeyValue, bare bool) KV {
 }
 
 // ShownKeys applies [ShownKey] to a list.
-func ShownKeys(list []kv.KeyValue, bare bool) []KV {
-	out := make([]KV, len(list))
+func ShownKeys(list []kv.KeyValue, bare bool) []api.KV {
+	out := make([]api.KV, len(list))
 	for i, k := range list {
 		out[i] = ShownKey(k, bare)
 	}
@@ -40,8 +38,8 @@ func ShownKeys(list []kv.KeyValue, bare bool) []KV {
 
 // ShownAnswers converts the responses to the operations ops. If ops is nil, as for a stored
 // outcome, all returned keys go into OpAnswer.Keys.
-func ShownAnswers(list []kv.Response, ops []kv.Op) []OpAnswer {
-	out := make([]OpAnswer, len(list))
+func ShownAnswers(list []kv.Response, ops []kv.Op) []api.OpAnswer {
+	out := make([]api.OpAnswer, len(list))
 	for i, r := range list {
 		var op kv.Op
 		if i < len(ops) {
@@ -50,7 +48,7 @@ func ShownAnswers(list []kv.Response, ops []kv.Op) []OpAnswer {
 		a := &out[i]
 		switch {
 		case r.Txn != nil:
-			a.Txn = &TxnAnswer{Succeeded: r.Txn.Succeeded}
+			a.Txn = &api.TxnAnswer{Succeeded: r.Txn.Succeeded}
 			var inner []kv.Op
 			if op.Txn != nil {
 				inner = Branch(*op.Txn, r.Txn.Succeeded)
@@ -82,22 +80,15 @@ func Branch(t kv.Txn, succeeded bool) []kv.Op {
 	return t.Else
 }
 
-// withoutEmpty sets empty lists to nil, so that the answers equal those decoded from JSON.
-func withoutEmpty(answers []OpAnswer) []OpAnswer {
-	if len(answers) == 0 {
-		return nil
+// KeyChangeOf returns the form in which a group of changes is shown.
+func KeyChangeOf(g kv.ChangeGroup) api.KeyChange {
+	c := api.KeyChange{Revision: paxos.Number(g.Revision), Type: "put", Key: g.Key, Keys: g.Keys, User: g.User,
+		Expired: g.IsExpiry}
+	if g.Type == kv.DeleteEvent {
+		c.Type = "delete"
 	}
-	for i := range answers {
-		a := &answers[i]
-		if len(a.Keys) == 0 {
-			a.Keys = nil
-		}
-		if len(a.Prev) == 0 {
-			a.Prev = nil
-		}
-		if a.Txn != nil && withoutEmpty(a.Txn.Responses) == nil {
-			a.Txn.Responses = []OpAnswer{}
-		}
+	if !utf8.ValidString(g.Key) {
+		c.KeyBase64 = []byte(g.Key)
 	}
-	return answers
+	return c
 }

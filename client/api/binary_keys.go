@@ -1,4 +1,4 @@
-package client
+package api
 
 import (
 	"bytes"
@@ -170,6 +170,13 @@ func moveBinary(key *string, encoded *Bytes) {
 func (s *KeySpan) moveBinary() {
 	moveBinary(&s.Key, &s.KeyBase64)
 	moveBinary(&s.End, &s.EndBase64)
+}
+
+// Shown returns p ready for JSON encoding: keys that are not UTF-8 move to the base64 fields.
+func (p Permission) Shown() Permission {
+	moveBinary(&p.Key, &p.KeyBase64)
+	moveBinary(&p.End, &p.EndBase64)
+	return p
 }
 
 // Shown returns a copy of t ready for JSON encoding: keys that are not UTF-8 move to the base64 fields.

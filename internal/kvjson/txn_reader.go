@@ -1,4 +1,4 @@
-package client
+package kvjson
 
 import (
 	"cmp"
@@ -7,29 +7,27 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/paxos"
 )
 
-// TxnReader validates a [Txn] and converts it to the state machine's form. Its errors name the
-// invalid part. Client services use it to read requests; programs do not need it.
+// TxnReader validates a [api.Txn] and converts it to the state machine's form. Its errors name the
+// invalid part.
 type TxnReader struct {
 	KeyBytes, ValueBytes int // size limits
 	// Item encodes an appended item as JSON. If it is nil, appends are rejected.
 	Item func(any) (string, error)
-	// local marks input that has not passed through JSON, which would omit an empty ValueBase64.
-	local bool
+	// IsLocal marks input that has not passed through JSON, which would omit an empty ValueBase64.
+	IsLocal bool
 }
-
-// ErrNoKey means that a key is missing or empty.
-var ErrNoKey = errors.New("a key is needed, and it must not be empty")
 
 var errNoText = errors.New("a lock's name or a value is not UTF-8")
 
 // Txn converts a transaction.
-func (r *TxnReader) Txn(in *Txn) (kv.Txn, error) { return r.txn(in, 1) }
+func (r *TxnReader) Txn(in *api.Txn) (kv.Txn, error) { return r.txn(in, 1) }
 
-func (r *TxnReader) txn(in *Txn, depth int) (t kv.Txn, err error) {
+func (r *TxnReader) txn(in *api.Txn, depth int) (t kv.Txn, err error) {
 	if depth > kv.MaxDepth {
 		return t, fmt.Errorf("transactions are nested more than %d deep", kv.MaxDepth)
 	}
@@ -61,7 +59,7 @@ func (r *TxnReader) txn(in *Txn, depth int) (t kv.Txn, err error) {
 	return t, err
 }
 
-func (r *TxnReader) operations(name string, list []Operation, depth int) (ops []kv.Op, err error) {
+func (r *TxnReader) operations(name string, list []api.Operation, depth int) (ops []kv.Op, err error) {
 	for i := range list {
 		op, err := r.operation(&list[i], depth)
 		if err != nil {
@@ -73,9 +71,9 @@ func (r *TxnReader) operations(name string, list []Operation, depth int) (ops []
 }
 
 // Operation converts an operation.
-func (r *TxnReader) Operation(o *Operation) (kv.Op, error) { return r.operation(o, 1) }
+func (r *TxnReader) Operation(o *api.Operation) (kv.Op, error) { return r.operation(o, 1) }
 
-func (r *TxnReader) operation(o *Operation, depth int) (kv.Op, error) {
+func (r *TxnReader) operation(o *api.Operation, depth int) (kv.Op, error) {
 	given := 0
 	for _, ok := range [...]bool{o.Put != nil, o.Delete != nil, o.Range != nil, o.Increment != nil, o.Append != nil,
 		o.Txn != nil} {
@@ -115,13 +113,13 @@ func (r *TxnReader) operation(o *Operation, depth int) (kv.Op, error) {
 	return kv.Op{Txn: &t}, err
 }
 
-func (r *TxnReader) key(text string, binary Bytes) (string, error) {
-	key, err := ReadKey("key", text, binary)
+func (r *TxnReader) key(text string, binary api.Bytes) (string, error) {
+	key, err := api.ReadKey("key", text, binary)
 	switch {
 	case err != nil:
 		return "", err
 	case key == "":
-		return "", ErrNoKey
+		return "", api.ErrNoKey
 	}
 	return key, r.CheckKey(key)
 }
@@ -136,9 +134,9 @@ func (r *TxnReader) CheckKey(key string) error {
 
 // Span converts a span. Its end may exceed KeyBytes by a trailing zero byte, so that the span can
 // include a key of the maximum length.
-func (r *TxnReader) Span(in KeySpan) (kv.Span, error) {
-	key, wrongKey := ReadKey("key", in.Key, in.KeyBase64)
-	end, wrongEnd := ReadKey("end", in.End, in.EndBase64)
+func (r *TxnReader) Span(in api.KeySpan) (kv.Span, error) {
+	key, wrongKey := api.ReadKey("key", in.Key, in.KeyBase64)
+	end, wrongEnd := api.ReadKey("end", in.End, in.EndBase64)
 	err := errors.Join(wrongKey, wrongEnd, r.CheckKey(key), r.CheckKey(strings.TrimSuffix(end, "\x00")))
 	if err != nil {
 		return kv.Span{}, err
@@ -151,12 +149,12 @@ func (r *TxnReader) Span(in KeySpan) (kv.Span, error) {
 	case end != "":
 		return kv.Span{Key: cmp.Or(key, "\x00"), End: end}, nil
 	case key == "":
-		return kv.Span{}, ErrNoKey
+		return kv.Span{}, api.ErrNoKey
 	}
 	return kv.Span{Key: key}, nil
 }
 
-func (r *TxnReader) put(in *PutOp) (kv.Put, error) {
+func (r *TxnReader) put(in *api.PutOp) (kv.Put, error) {
 	put := kv.Put{KeepValue: in.KeepValue, KeepLease: in.KeepLease, Prev: in.Prev}
 	if in.Lease != nil {
 		put.Lease = *in.Lease
@@ -177,7 +175,7 @@ func (r *TxnReader) put(in *PutOp) (kv.Put, error) {
 
 // value returns whichever of text and bytes is set; given is false if neither is.
 func (r *TxnReader) value(text *string, bytes []byte) (value string, given bool, err error) {
-	if r.local && len(bytes) == 0 {
+	if r.IsLocal && len(bytes) == 0 {
 		bytes = nil
 	}
 	switch {
@@ -198,7 +196,7 @@ func (r *TxnReader) value(text *string, bytes []byte) (value string, given bool,
 
 var relations = map[string]kv.Relation{"": kv.Equal, "=": kv.Equal, "!=": kv.NotEqual, "<": kv.Less, ">": kv.Greater}
 
-func (r *TxnReader) condition(in *Condition) (kv.Compare, error) {
+func (r *TxnReader) condition(in *api.Condition) (kv.Compare, error) {
 	span, err := r.Span(in.KeySpan)
 	if err != nil {
 		return kv.Compare{}, err

@@ -1,4 +1,4 @@
-package client
+package api
 
 import (
 	"time"
@@ -6,7 +6,7 @@ import (
 	"paxos/paxos"
 )
 
-// Login is the result of [Client.Login].
+// Login is the result of Client.Login.
 type Login struct {
 	// Enabled reports whether authentication is enabled. If not, the other fields are empty.
 	Enabled bool   `json:"enabled"`
@@ -19,7 +19,7 @@ type Login struct {
 	Expires time.Time `json:"expires,omitzero"`
 }
 
-// Auth is the result of [Client.Auth].
+// Auth is the result of Client.Auth.
 type Auth struct {
 	Enabled  bool         `json:"enabled"`
 	Revision paxos.Number `json:"revision"` // counts changes of users and roles
