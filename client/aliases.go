@@ -31,6 +31,7 @@ type (
 	Bytes         = api.Bytes
 	Changes       = api.Changes
 	Command       = api.Command
+	Compacted     = api.Compacted
 	Condition     = api.Condition
 	Cursor        = api.Cursor
 	DeleteOp      = api.DeleteOp

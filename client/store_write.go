@@ -283,14 +283,6 @@ func (c *Client) TxnJSON(ctx context.Context, txn json.RawMessage, opts ...Write
 	return w, err
 }
 
-// Compacted is the result of [Client.Compact].
-type Compacted struct {
-	// Revision is the store's revision, and Compacted the oldest one that can still be read.
-	Revision  paxos.Number `json:"revision"`
-	Compacted paxos.Number `json:"compacted"`
-	Command
-}
-
 // Compact discards the history before a revision. Reads and watches of older revisions then return
 // [ErrCompacted], and so does Compact if that history is already discarded. Current keys are not
 // affected.

@@ -151,3 +151,11 @@ func (f Freshness) Coverage() (token string, below paxos.Slot) { return f.Sessio
 
 // Coverage returns the session token, and the first slot that it does not cover.
 func (c Command) Coverage() (token string, below paxos.Slot) { return c.SessionToken, c.Slot + 1 }
+
+// Compacted is the result of Client.Compact.
+type Compacted struct {
+	// Revision is the store's revision, and Compacted the oldest one that can still be read.
+	Revision  paxos.Number `json:"revision"`
+	Compacted paxos.Number `json:"compacted"`
+	Command
+}

@@ -49,7 +49,7 @@ func commit(dir string) string {
 // whatever place go run has built the program in. Where files of one machine
 // lie is nobody's business: of an absolute path only the last part stays.
 func typed(args []string) string {
-	words := []string{"go run ./cmd/" + filepath.Base(args[0])}
+	words := []string{"go run ./test/cmd/" + filepath.Base(args[0])}
 	for _, a := range args[1:] {
 		flag, value, assigned := strings.Cut(a, "=")
 		switch {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
 	"paxos/client/api"
 	"paxos/internal/kv"
 	"paxos/internal/node/httpbase"
@@ -284,6 +283,6 @@ func (s *Server) Compact(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	return storeio.Reply(c, http.StatusOK, client.Compacted{Revision: paxos.Number(done.Revision),
+	return storeio.Reply(c, http.StatusOK, api.Compacted{Revision: paxos.Number(done.Revision),
 		Compacted: *ask.Revision, Command: s.command(done.Command)})
 }
