@@ -129,7 +129,7 @@ func (l *loader) chooseMoment(ctx context.Context, a *openPlace, spans []archive
 		}
 	}
 	show := "paxosctl backup show " + human.Quote(a.address) + " lists what it can restore"
-	for _, s := range slices.Backward(spans) {
+	for i, s := range slices.Backward(spans) {
 		if s.To.After(moment) {
 			continue
 		} else if l.allowOlder {
@@ -137,14 +137,20 @@ func (l *loader) chooseMoment(ctx context.Context, a *openPlace, spans []archive
 			last, err := a.SlotBefore(ctx, s, s.To.Add(time.Millisecond)) // later files may be mistimed
 			return selection{s, s.BaseAt(s.To), last}, err
 		}
-		return selection{}, exit.Errorf(exit.NotFound, "nothing was changed; to take the state of that time, add "+
-			allowOlderFlag+"; "+show, "the archive does not reach %s: its last earlier state is of %s. A running "+
-			"follower stores the last seconds shortly; paxosctl explain says if it is behind", utcTime(moment),
-			utcTime(s.To))
+		outlook := "A running follower stores the last seconds shortly; paxosctl explain says if it is behind"
+		if i+1 < len(spans) {
+			outlook = "A gap follows, until " + firstSecond(spans[i+1])
+		}
+		return selection{}, exit.Errorf(exit.NotFound, "nothing was changed; to take the earlier state, add "+
+			allowOlderFlag+"; "+show, "the archive does not reach %s: its last earlier state is of %s. %s",
+			utcTime(moment), utcTime(s.To), outlook)
 	}
 	return selection{}, exit.Errorf(exit.NotFound, "nothing was changed; "+show, "the archive begins after %s, at %s",
-		utcTime(moment), utcTime(spans[0].From))
+		utcTime(moment), firstSecond(spans[0]))
 }
+
+// firstSecond returns the first whole second of a span, as --until takes it.
+func firstSecond(s archive.Span) string { return utcTime(s.From.Add(time.Second - 1)) }
 
 func (l *loader) chooseRevision(ctx context.Context, a *openPlace, spans []archive.Span) (selection, error) {
 	for _, s := range slices.Backward(spans) {

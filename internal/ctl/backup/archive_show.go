@@ -151,6 +151,10 @@ func (l *loader) verifyArchive(ctx context.Context, a *openPlace) error {
 			return err
 		}
 	}
+	if a.unopened > 0 {
+		progress(l.Printer, "warning: no --identity opens %s; those periods need another key",
+			human.Count(a.unopened, "base"))
+	}
 	progress(l.Printer, "all listed periods can be restored, and the newest state was replayed")
 	return nil
 }
@@ -163,7 +167,7 @@ func (l *loader) verifyBase(ctx context.Context, a *openPlace, base *archive.Fil
 		if errors.Is(result, backups.ErrNoChecksum) {
 			return err
 		}
-		a.checked[base] = 0
+		a.checked[base], a.unopened = 0, a.unopened+1
 		return l.judge(ctx, a, base, result)
 	} else if err == nil {
 		defer from.Close()
@@ -184,7 +188,8 @@ func (l *loader) verifyCluster(ctx context.Context, a *openPlace, cluster paxos.
 	if !survey.HasEnd() {
 		return exit.Errorf(exit.Failure, mendHint, "the last writes of the cluster %s cannot be restored", cluster)
 	}
-	lost := a.catalog.AsIfIntact().Survey(a.now()).Slots() > survey.Slots()
+	whole := a.catalog.AsIfIntact().Survey(a.now())
+	lost := whole.Slots() > survey.Slots() || len(survey.Gaps()) > len(whole.Gaps())
 	clear(a.checked) // they were not checked for their keys
 	if err := l.replay(ctx, a, l.chooseGoal, nil); err != nil {
 		return err

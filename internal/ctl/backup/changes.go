@@ -147,6 +147,8 @@ func (c *changesCmd) run(ctx context.Context, address string) error {
 		return err
 	} else if a.lacksKey != nil && len(c.changes) == 0 {
 		return archiveError(a.lacksKey)
+	} else if len(a.survey().Spans) == 0 {
+		return errNoBase(a)
 	}
 	for _, gap := range a.survey().Gaps() {
 		switch {
@@ -164,7 +166,7 @@ func (c *changesCmd) run(ctx context.Context, address string) error {
 		progress(c.Printer, "the archive has no such change since %s: see --since and --prefix",
 			utcTime(c.since.Time))
 	}
-	return c.print()
+	return cmp.Or(c.print(), archiveError(a.lacksKey))
 }
 
 // chooseSpan selects the first span that reaches a moment.

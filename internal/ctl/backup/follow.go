@@ -79,7 +79,7 @@ func (k *schedule) runFollower(cmd *cobra.Command) (err error) {
 	return err
 }
 
-// keepFollowing returns nil only if the archive has all writes that the follower could know of.
+// keepFollowing returns nil only if the archive has all writes that were acknowledged before ctx ended.
 func (f *followCmd) keepFollowing(ctx context.Context, follower *archive.Follower) error {
 	outcome, isPrepared := fmt.Errorf("%w: the follower had not begun", archive.ErrUnstored), false
 	for ; ctx.Err() == nil; sleep.For(ctx, reconnectPause) {
@@ -93,13 +93,13 @@ func (f *followCmd) keepFollowing(ctx context.Context, follower *archive.Followe
 		}
 		isOfPlace := !isPrepared || errors.Is(err, backups.ErrAway) || errors.Is(err, backups.ErrRefused)
 		switch {
-		case err == nil, errors.Is(err, archive.ErrUnstored):
+		case err == nil, errors.Is(err, archive.ErrUnstored), errors.Is(err, archive.ErrUnconfirmed):
 			outcome = err
 		case ctx.Err() != nil:
 		case isOfPlace || !follower.HasAll() || cli.ExitCode(err) != exit.Unavailable:
 			outcome = exit.Status(cli.ExitCode(followerError(placeError(err))))
 		default: // the cluster is away, and all that it has sent is stored
-			outcome = nil
+			outcome = fmt.Errorf("%w: the cluster does not answer", archive.ErrUnconfirmed)
 		}
 		if err = placeError(err); err == nil || ctx.Err() != nil {
 			continue
@@ -111,11 +111,22 @@ func (f *followCmd) keepFollowing(ctx context.Context, follower *archive.Followe
 		}
 		f.report(err)
 	}
-	if errors.Is(outcome, archive.ErrUnstored) {
-		f.report(exit.Errorf(exit.Failure, "start the follower again: the learners keep the log for it", "%w", outcome))
-		return exit.Status(exit.Failure) // any other error would count as the interrupt
+	return f.reportOutcome(outcome)
+}
+
+// reportOutcome explains why a stopped follower has not stored everything, and returns the error for its exit code.
+func (f *followCmd) reportOutcome(outcome error) error {
+	var hint string
+	switch {
+	case errors.Is(outcome, archive.ErrTruncated):
+		hint = "start the follower again: it continues with a new base, after a gap"
+	case errors.Is(outcome, archive.ErrUnstored), errors.Is(outcome, archive.ErrUnconfirmed):
+		hint = "start the follower again while the cluster runs: it stores what is missing"
+	default:
+		return outcome
 	}
-	return outcome
+	f.report(exit.Errorf(exit.Failure, hint, "%w", outcome))
+	return exit.Status(exit.Failure) // any other error would count as the interrupt
 }
 
 // followerError keeps exit code 2 for a wrong command line, after which systemd leaves the follower down.

@@ -32,6 +32,7 @@ type openPlace struct {
 	// checked has the files that were found intact. A segment has its revision there, or 0 if that is unknown.
 	checked  map[*archive.File]paxos.Number
 	damaged  int
+	unopened int          // bases that verify has checked without their keys
 	lacksKey error        // of the first file that no identity opens
 	log      *archive.Log // of the last sources
 }
@@ -139,7 +140,7 @@ func (l *loader) narrow(ctx context.Context, a *openPlace) error {
 	if err != nil || len(ends) == 1 && (wanted.IsZero() || wanted == a.only) {
 		return err
 	} else if wanted.IsZero() && l.running != nil {
-		wanted, why = l.running(ctx), ", which is running"
+		wanted, why = l.running(ctx), ", which is running; --from-cluster takes another"
 	}
 	if _, has := ends[wanted]; has {
 		progress(l.Printer, "%s: taking the files of the cluster %s%s", human.Cell(a.address), wanted, why)

@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"io"
+	"io/fs"
 	"time"
 
 	"paxos/internal/base/exit"
+	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/disk/backups"
 	"paxos/internal/disk/etcddb"
@@ -53,7 +55,10 @@ func (l *loader) openStored(ctx context.Context, name string) (source, error) {
 	}
 	if isBucket(name) {
 		file, err := backups.Open(ctx, name, l.s3)
-		if err != nil {
+		if errors.Is(err, fs.ErrNotExist) {
+			return source{}, exit.Errorf(exit.NotFound, "check the bucket and the prefix",
+				"there is no backup or archive at %s: %w", human.Cell(name), err)
+		} else if err != nil {
 			return source{}, placeError(err)
 		}
 		return source{Reader: file, Closer: file, size: file.Size}, nil

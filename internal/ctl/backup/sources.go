@@ -58,7 +58,7 @@ func (l *loader) restoreFlags(cmd *cobra.Command) {
 }
 
 func (l *loader) wantedCluster() (id paxos.ClusterID, _ error) {
-	if l.fromCluster != "" && id.UnmarshalText([]byte(l.fromCluster)) != nil {
+	if l.fromCluster != "" && (id.UnmarshalText([]byte(l.fromCluster)) != nil || id.IsZero()) {
 		return id, exit.Usagef("--from-cluster: %.40q is not the id of a cluster, which has 32 digits", l.fromCluster)
 	}
 	return id, nil
@@ -249,9 +249,14 @@ func (l *loader) loadSources(ctx context.Context, args []string) (*loadedBackup,
 	case plan.Last == 0:
 		return nil, exit.Errorf(exit.Failure, addSources, "no state can be read, and no journal begins with slot 1")
 	case plan.IsOlder() && !l.allowOlder:
+		for _, a := range l.places {
+			if a.lacksKey != nil { // the missing writes are there
+				return nil, archiveError(a.lacksKey)
+			}
+		}
 		return nil, errOlder(exit.Failure, plan.Shortfall())
 	}
-	result, err := l.build(ctx, plan, sources, false, func() {})
+	result, err := l.build(ctx, plan, sources, l.hasGoal(), func() {})
 	if err != nil {
 		return nil, err
 	}

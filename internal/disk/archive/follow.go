@@ -42,6 +42,8 @@ var (
 	ErrWasEncrypted = errors.New("the archive is encrypted, and this follower would not encrypt")
 	// ErrUnstored means that a follower has ended before the archive could restore the cluster's last writes.
 	ErrUnstored = errors.New("the archive lacks the last writes")
+	// ErrUnconfirmed means that a follower has ended before the cluster confirmed where its log ends.
+	ErrUnconfirmed = errors.New("the archive may lack the last writes")
 
 	errNoQuorum = errors.New("no quorum confirms where the log ends")
 )
@@ -126,10 +128,34 @@ func (f *Follower) Run(ctx context.Context, c Cluster) error {
 	stopFollowing()
 	running.Wait()
 	f.hasAll = s.progress.restores(t.next()-1) && t.watermark <= t.next() && !errors.Is(err, errForked)
-	if ctx.Err() != nil && (err != nil || !f.hasAll) {
-		return fmt.Errorf("%w: %s", ErrUnstored, cmp.Or(s.problem(), fmt.Sprint(cmp.Or(err, errNoBaseYet))))
+	switch {
+	case ctx.Err() == nil:
+		return err
+	case !f.hasAll && s.problem() != "":
+		return fmt.Errorf("%w: %s", ErrUnstored, s.problem())
+	case errors.Is(err, ErrUnconfirmed) && f.hasAll:
+		return err
+	case errors.Is(err, ErrUnconfirmed) || err == nil && !f.hasAll:
+		return fmt.Errorf("%w: %w", ErrUnstored, errNoBaseYet)
+	case err != nil:
+		return fmt.Errorf("%w: %w", ErrUnstored, err)
 	}
-	return err
+	return s.checkListing(writing, t.next()-1)
+}
+
+// checkListing fails if somebody has removed files that lead to a slot, or has found them damaged. A place that is too
+// large to list in lastReadTime passes.
+func (s *session) checkListing(ctx context.Context, slot paxos.Slot) error {
+	ctx, cancel := context.WithTimeout(ctx, lastReadTime)
+	defer cancel()
+	s.progress.beginListing()
+	if all, err := List(ctx, s.Place); err == nil {
+		s.progress.endListing(all.Of(s.timeline.Cluster), s.clock.now())
+	}
+	if !s.progress.restores(slot) {
+		return fmt.Errorf("%w: files that lead to them are gone or damaged", ErrUnstored)
+	}
+	return nil
 }
 
 var errNoBaseYet = errors.New("no complete base leads to them")
@@ -200,13 +226,17 @@ func (s *session) readLog(ctx context.Context, t *tail) error {
 			t.markIdle(s.Every)
 		}
 		switch s.queue(t); {
-		case reading.Err() != nil || isLast && !isBehind:
+		case isLast && err == nil && page.IsLatest && page.Watermark <= t.next():
+			return nil
+		case reading.Err() != nil:
 			return endError(t, err)
 		case err == nil:
 			failingSince = time.Time{}
 		case failingSince.IsZero():
 			failingSince = time.Now()
-		case time.Since(failingSince) < giveUpAfter:
+		case isLast && errors.Is(err, ErrTruncated):
+			return err
+		case isLast, time.Since(failingSince) < giveUpAfter:
 		case errors.Is(err, ErrTruncated):
 			if err := s.skipGap(reading, t); err != nil {
 				return err
@@ -214,18 +244,20 @@ func (s *session) readLog(ctx context.Context, t *tail) error {
 		default:
 			return err
 		}
-		if !isEager {
+		if !isEager && isLast {
+			sleep.For(reading, pollEvery)
+		} else if !isEager {
 			sleep.For(ctx, pollEvery)
 		}
 	}
 }
 
-// endError takes the error of the last read. A cluster that is down has no writes that are known to be missing.
+// endError says why the end of the log was not read in time. err is the error of the last read.
 func endError(t *tail, err error) error {
 	if errors.Is(err, ErrTruncated) || t.watermark > t.next() {
 		return cmp.Or(err, errors.New("the follower was behind"))
 	}
-	return nil
+	return fmt.Errorf("%w: %w", ErrUnconfirmed, errNoQuorum)
 }
 
 func (s *session) queue(t *tail) {

@@ -1,0 +1,83 @@
+//go:build full
+
+package cluster
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"filippo.io/age"
+
+	"paxos/internal/base/exit"
+	"paxos/test/support/mockbucket"
+)
+
+func TestStoppedFollowerFailsIfTheClusterCannotConfirmItsEnd(t *testing.T) {
+	for _, away := range []time.Duration{0, 15 * time.Second} {
+		t.Run(away.String(), func(t *testing.T) {
+			withBucket(t, func(c *driver, _ *mockbucket.Store, place string) {
+				stop := c.follow(place)
+				c.awaitArchive(segmentTime)
+				c.putNumbered(0, 1)
+				c.cluster.Hosts[0].Kill()
+				c.cluster.Sleep(away)
+				if got := stop(); got.Code != exit.Failure || !strings.Contains(got.Err, "may lack the last writes") {
+					c.t.Error(got)
+				}
+			})
+		})
+	}
+}
+
+func TestArchiveWithoutItsBaseIsNotCalledGood(t *testing.T) {
+	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
+		stop := c.follow(place + " --every 1s")
+		c.archiveKeys(0, 2)
+		store.SetObject(c.keysIn(store, true)[0], nil)
+		if got := stop(); got.Code != exit.Failure || !strings.Contains(got.Err, "gone or damaged") {
+			c.t.Error(got)
+		}
+		c.wantOutput("backup changes "+place+" k --prefix", exit.NotFound, "has no base")
+	})
+}
+
+func TestArchiveRefusalsNameTheirCause(t *testing.T) {
+	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
+		stop := c.follow(place + " --every 1s")
+		c.archiveKeys(0, 1)
+		moment := untilNow()
+		c.archiveKeys(1, 2)
+		stop()
+		stop = c.follow(place + " --every 1s --anew")
+		c.cluster.Sleep(3 * time.Second)
+		stop()
+		c.wantOutput("backup show "+place+" --from-cluster "+strings.Repeat("0", 32), exit.Usage, "is not the id")
+		c.wantOutput("backup show "+strings.Replace(place, "/paxos", "/paxo", 1), exit.NotFound, "check the bucket")
+
+		segments := c.keysIn(store, false)
+		flipByte(store, segments[len(segments)-1]) // the second base has its slot, but not the moments before it
+		c.wantOutput("backup verify "+place, exit.Failure, "have cost an earlier period")
+		c.wantOutput("backup show "+place+moment, exit.NotFound, "A gap follows")
+	})
+}
+
+func TestMissingKeyIsNotTakenForMissingWrites(t *testing.T) {
+	withBucket(t, func(c *driver, _ *mockbucket.Store, place string) {
+		var identities []string
+		for i := range 2 {
+			key, err := age.GenerateX25519Identity()
+			file := filepath.Join(c.t.TempDir(), "key")
+			c.must(err)
+			c.must(os.WriteFile(file, []byte(key.String()), 0o600))
+			identities = append(identities, " --identity "+file)
+			stop := c.follow(place + " --every 1s --encrypt-to " + key.Recipient().String())
+			c.archiveKeys(2*i, 2*i+2)
+			stop()
+		}
+		c.wantOutput("restore --prefix k --dry-run "+place+identities[0], exit.Usage, "--identity")
+		c.wantOutput("backup verify "+place+identities[1], exit.OK, "need another key")
+	})
+}
