@@ -222,7 +222,7 @@ var raised = map[string]*regexp.Regexp{
 	"../../store/reader.go":      regexp.MustCompile(`Code = "([a-z_-]+)"`),
 	"../../node/routes/*.go":     regexp.MustCompile(`NewProblem\("([a-z_-]+)"`),
 	"../../page/*.go":            regexp.MustCompile(`NewProblem\("([a-z_-]+)"`),
-	"../../kv/operations.go":  regexp.MustCompile(`Fail[A-Za-z]+ += "([a-z_-]+)"`),
+	"../../kv/operations.go":     regexp.MustCompile(`Fail[A-Za-z]+ += "([a-z_-]+)"`),
 	"*.go":                       regexp.MustCompile(`NewProblem\("([a-z_-]+)"`),
 	"*/*.go":                     regexp.MustCompile(`NewProblem\("([a-z_-]+)"`),
 }
