@@ -197,7 +197,7 @@ func TestWrongCommandLinesAreExplainedInASentence(t *testing.T) {
 		"read --limit 0":               "--limit 0 is not between 1 and 10000",
 		"outcome":                      "KEY|SESSION/SEQUENCE is missing",
 		"logs --kind nonsense":         "--kind",
-		"logs --limit 0":               "--limit 0 is not between 1 and 10000",
+		"logs --limit -1":              "--limit -1 is not between 0 and 10000",
 		"logs --since -1s":             "--since -1s is negative",
 		"completion bogus":             `paxosctl completion has no command "bogus"`,
 		"help bogus":                   `there is no command "bogus"`,

@@ -171,9 +171,10 @@ plugin kubectl paxos, and --kube is the default.`,
 		&cobra.Group{ID: "leases", Title: "Leases, locks, elections, services:"},
 		&cobra.Group{ID: "nodes", Title: "Nodes:"}, &cobra.Group{ID: "security", Title: "Who may do what:"})
 	for group, verbs := range map[string][]*cobra.Command{
-		"local":  {local.Command(&env.LocalDir)},
-		"show":   {show.UI(env), show.Scene(env)},
-		"values": {keys.Send(env), keys.Read(env), keys.Outcome(env), keys.Burn(env)},
+		"local": {local.Command(&env.LocalDir)},
+		"show":  {show.UI(env), show.Scene(env)},
+		"values": {keys.Send(env), keys.Read(env), keys.Outcome(env), keys.Burn(env), keys.Propose(env),
+			inspect.Responses(env)},
 		"keys": {keys.Put(env), keys.Get(env), keys.Del(env), keys.CAS(env), keys.Incr(env), keys.Append(env),
 			keys.Txn(env), keys.Watch(env), keys.Compact(env),
 			transfer.Export(env), transfer.Import(env, backup.LoadEtcd)},

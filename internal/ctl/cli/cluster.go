@@ -28,6 +28,7 @@ type Cluster struct {
 	Local          *local.Cluster // nil if it is another one
 	Kube           *kube.Cluster  // nil if it is not on Kubernetes
 	Endpoints      []string
+	NodeAddress    string                // of --node, to which Client then speaks; otherwise ""
 	Secure         bool                  // the nodes speak TLS
 	tlsFiles       client.TLSFiles       // if Secure
 	options        []client.Option       // for clients of nodes that are not on Kubernetes
@@ -63,6 +64,18 @@ func (env *Env) WithCluster(cmd *cobra.Command, run func(context.Context, *Clust
 
 // FindCluster returns the cluster of the command: see target.
 func (env *Env) FindCluster(ctx context.Context) (*Cluster, error) {
+	p, err := env.findCluster(ctx)
+	if err != nil || env.node == "" {
+		return p, err
+	}
+	if err := env.useNode(ctx, p); err != nil {
+		p.Close()
+		return nil, err
+	}
+	return p, nil
+}
+
+func (env *Env) findCluster(ctx context.Context) (*Cluster, error) {
 	given := env.target.endpoints
 	if err := cmp.Or(env.target.err, given.checkForm()); err != nil {
 		return nil, err

@@ -38,6 +38,7 @@ type Env struct {
 	Started bool     // the command line was parsed
 
 	endpoints, proposers, acceptors []string
+	node                            string
 	tls                             client.TLSFiles
 	target                          target
 }

@@ -24,6 +24,11 @@ type logsCmd struct {
 	kinds  []string
 	since  time.Duration
 	limit  int
+	roles  []string
+	values bool
+
+	labeler *labeler   // nil without --values
+	noting  sync.Mutex // held while a follower writes a note
 }
 
 const maxEvents = 10000
@@ -32,20 +37,24 @@ func Logs(env *cli.Env) *cobra.Command {
 	l := &logsCmd{Env: env}
 	cmd := &cobra.Command{
 		Use: "logs [NODE...]", Short: "Shows the protocol events of nodes, ordered by their clocks.",
-		Long:    `--follow also finds nodes that start later. -o json prints one object on each line.`,
+		Long: `--follow also finds nodes that start later, and says when a node falls silent, is back or has restarted.
+-o json prints one object on each line. --values ends an event about one slot with its value, if you
+may read it and an acceptor still has it. It looks up at most the newest 256 slots at a time.`,
 		Example: "  paxosctl logs --limit 20\n  paxosctl logs --follow --kind prepare,promise,elected\n  paxosctl logs proposer1 proposer2 --since 10s -o json",
 	}
 	cmd.Flags().BoolVarP(&l.follow, "follow", "f", false, "keep showing new events")
 	cmd.Flags().StringSliceVar(&l.kinds, "kind", nil, "only events of these kinds, such as prepare,accept,chosen")
 	cmd.Flags().DurationVar(&l.since, "since", 0, "maximum age of events, such as 10s or 5m")
-	cmd.Flags().IntVar(&l.limit, "limit", 100, "maximum past events of each node, 1 to 10000")
+	cmd.Flags().IntVar(&l.limit, "limit", 100, "maximum past events of each node, 0 to 10000")
+	cmd.Flags().StringSliceVar(&l.roles, "role", nil, "only nodes of these roles, such as proposer,acceptor")
+	cmd.Flags().BoolVar(&l.values, "values", false, "show the values that are voted on")
 	env.ProposersFlag(cmd)
 	env.AcceptorsFlag(cmd)
 	env.RemoteFlags(cmd)
 	cmd.ValidArgsFunction = env.CompleteNodes(false)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if l.limit < 1 || l.limit > maxEvents {
-			return exit.Usagef("--limit %d is not between 1 and %d", l.limit, maxEvents)
+		if l.limit < 0 || l.limit > maxEvents {
+			return exit.Usagef("--limit %d is not between 0 and %d", l.limit, maxEvents)
 		}
 		if l.since < 0 {
 			return exit.Usagef("--since %v is negative", l.since)
@@ -56,10 +65,21 @@ func Logs(env *cli.Env) *cobra.Command {
 				return exit.Usagef("--kind: %w", err)
 			}
 		}
+		for _, role := range l.roles {
+			if !slices.Contains(paxos.Roles(), paxos.RoleName(role)) {
+				return exit.Usagef("--role %q is not proposer, acceptor, learner or client", role)
+			}
+		}
 		if cmd.Flags().Changed("since") && !cmd.Flags().Changed("limit") {
 			l.limit = maxEvents
 		}
-		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) (err error) {
+			if l.values {
+				if l.labeler, err = newLabeler(p, l.note); err != nil {
+					return err
+				}
+				defer l.labeler.routes.Close()
+			}
 			if l.follow {
 				return l.followAll(ctx, p, args)
 			}
@@ -71,6 +91,9 @@ func Logs(env *cli.Env) *cobra.Command {
 
 func (l *logsCmd) selectNodes(ctx context.Context, p *cli.Cluster, args []string) ([]diagnose.Target, error) {
 	all, err := l.Nodes(ctx, p)
+	if len(l.roles) > 0 {
+		all = slices.DeleteFunc(all, func(t diagnose.Target) bool { return !slices.Contains(l.roles, string(t.Role)) })
+	}
 	if err != nil || len(args) == 0 {
 		return all, err
 	}
@@ -85,7 +108,7 @@ func (l *logsCmd) selectNodes(ctx context.Context, p *cli.Cluster, args []string
 	return list, nil
 }
 
-func (l *logsCmd) query() client.Events { return client.Events{Limit: l.limit, Kinds: l.kinds} }
+func (l *logsCmd) query() client.Events { return client.Events{Limit: max(l.limit, 1), Kinds: l.kinds} }
 
 // wanted applies --since, by the node's clock.
 func (l *logsCmd) wanted(e client.Event, now time.Time) bool {
@@ -107,12 +130,12 @@ func (l *logsCmd) once(ctx context.Context, p *cli.Cluster, args []string) error
 	for _, t := range list {
 		log, err := p.Events(ctx, t.Address, l.query())
 		if err != nil {
-			l.Note("%s does not answer: %s", t.ID, cli.Sentence(err))
+			l.noteSilence(p, t.ID, err)
 			silent, last = silent+1, err
 			continue
 		}
 		for _, e := range log.Events {
-			if l.wanted(e, now) {
+			if l.limit > 0 && l.wanted(e, now) {
 				events = append(events, e)
 			}
 		}
@@ -121,8 +144,54 @@ func (l *logsCmd) once(ctx context.Context, p *cli.Cluster, args []string) error
 		return last
 	}
 	slices.SortStableFunc(events, earlier)
+	return l.writeAll(ctx, events)
+}
+
+// noteSilence says why a node does not answer. Kubernetes knows that better than a failed request does.
+func (l *logsCmd) noteSilence(p *cli.Cluster, id paxos.NodeID, err error) {
+	why := cli.Sentence(err)
+	if p.Kube != nil {
+		if n := p.Kube.Node(string(id)); n.Role != "" && !n.Up() {
+			why = n.State()
+		}
+	}
+	l.note("%s does not answer: %s", id, why)
+}
+
+func (l *logsCmd) note(format string, args ...any) {
+	l.noting.Lock()
+	defer l.noting.Unlock()
+	l.Note(format, args...)
+}
+
+// hasValue reports whether an event is about the value of one slot. Count is the slots of an accept or a learn.
+func hasValue(e client.Event) bool {
+	switch e.Kind {
+	case "chosen", "applied":
+		return true
+	case "accept", "accepted", "learn":
+		return e.Count == 1
+	}
+	return false
+}
+
+func (l *logsCmd) writeAll(ctx context.Context, events []client.Event) error {
+	var labels map[vote]string
+	if l.labeler != nil {
+		var slots []paxos.Slot
+		for _, e := range events {
+			if hasValue(e) {
+				slots = append(slots, e.Slot)
+			}
+		}
+		labels = l.labeler.labels(ctx, slots)
+	}
 	for _, e := range events {
-		if err := l.write(e); err != nil {
+		value := ""
+		if hasValue(e) {
+			value = labels[vote{e.Slot, e.Ballot}]
+		}
+		if err := l.write(e, value); err != nil {
 			return err
 		}
 	}
@@ -133,9 +202,12 @@ func earlier(a, b client.Event) int {
 	return cmp.Or(strings.Compare(a.Time, b.Time), strings.Compare(string(a.Node), string(b.Node)), cmp.Compare(a.Number, b.Number))
 }
 
-func (l *logsCmd) write(e client.Event) error {
+func (l *logsCmd) write(e client.Event, value string) error {
 	if l.Format == "json" {
-		return l.PrintJSON(e, "")
+		return l.PrintJSON(struct {
+			client.Event
+			Value string `json:"value,omitempty"`
+		}{e, value}, "")
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s  %-10s %-12s", e.Time, e.Node, e.Kind)
@@ -153,6 +225,9 @@ func (l *logsCmd) write(e client.Event) error {
 	}
 	if e.Reason != "" {
 		fmt.Fprintf(&b, " reason=%s", e.Reason)
+	}
+	if value != "" {
+		fmt.Fprintf(&b, " value: %s", value)
 	}
 	_, err := fmt.Fprintln(l.Out, strings.TrimRight(b.String(), " "))
 	return err
@@ -176,8 +251,8 @@ func (l *logsCmd) followAll(ctx context.Context, p *cli.Cluster, args []string) 
 		defer close(merged)
 		ticker := time.NewTicker(mergeWindow / 8)
 		defer ticker.Stop()
-		merge(events, ticker.C, func(e client.Event) error {
-			err := l.write(e)
+		merge(events, ticker.C, func(batch []client.Event) error {
+			err := l.writeAll(ctx, batch)
 			if err != nil {
 				cancel(err)
 			}
@@ -228,18 +303,30 @@ func (l *logsCmd) followNode(ctx context.Context, p *cli.Cluster, id paxos.NodeI
 	events chan<- client.Event) {
 	ticker := time.NewTicker(RetryInterval)
 	defer ticker.Stop()
-	which, run := l.query(), ""
+	which, run, isSilent := l.query(), "", false
 	for ctx.Err() == nil {
-		if h, err := p.Health(ctx, at.get()); err == nil && h.Node == id {
-			if run != "" && run != h.Start {
-				which.Since, which.FromStart = 0, true
+		start, last, err := newestEvent(ctx, p, id, at.get())
+		switch {
+		case ctx.Err() != nil:
+			return
+		case err != nil && !isSilent:
+			l.noteSilence(p, id, err)
+		case err == nil && run != "" && run != start:
+			l.note("%s has restarted", id)
+			which.Since, which.FromStart, which.Limit = 0, true, maxEvents
+		case err == nil && isSilent:
+			l.note("%s is back", id)
+		}
+		if isSilent = err != nil; !isSilent {
+			if run == "" && l.limit == 0 {
+				which.Since, which.FromStart, which.Limit = last, true, maxEvents
 			}
-			run = h.Start
+			run = start
 			for e, err := range p.Follow(ctx, at.get(), which) {
 				if err != nil {
 					break
 				}
-				which.Since = uint64(e.Number)
+				which.Since, which.Limit = uint64(e.Number), maxEvents
 				if l.wanted(e, time.Now()) {
 					events <- e
 				}
@@ -250,4 +337,15 @@ func (l *logsCmd) followNode(ctx context.Context, p *cli.Cluster, id paxos.NodeI
 		case <-ticker.C:
 		}
 	}
+}
+
+// newestEvent returns which start of the node answers at address, and the number of its newest event.
+func newestEvent(ctx context.Context, p *cli.Cluster, id paxos.NodeID, address string) (string, uint64, error) {
+	ctx, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
+	defer cancel()
+	log, err := p.Events(ctx, address, client.Events{Limit: 1})
+	if err == nil && log.Node != id {
+		err = fmt.Errorf("%s answers there", log.Node)
+	}
+	return log.Start, uint64(log.Last), err
 }

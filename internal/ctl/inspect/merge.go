@@ -17,14 +17,16 @@ type arrival struct {
 
 // merge writes events in time order, holding each for mergeWindow so that older ones can overtake it. After a write
 // error it only drains events.
-func merge(events <-chan client.Event, ticks <-chan time.Time, write func(client.Event) error) {
+func merge(events <-chan client.Event, ticks <-chan time.Time, write func([]client.Event) error) {
 	var held []arrival
 	var failed error
 	flush := func(n int) {
-		for _, e := range held[:n] {
-			if failed == nil {
-				failed = write(e.Event)
-			}
+		batch := make([]client.Event, n)
+		for i, e := range held[:n] {
+			batch[i] = e.Event
+		}
+		if failed == nil && n > 0 {
+			failed = write(batch)
 		}
 		held = slices.Delete(held, 0, n)
 	}

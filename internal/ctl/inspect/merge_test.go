@@ -17,7 +17,12 @@ func TestFollowedEventsAreWrittenInTheOrderOfTime(t *testing.T) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		merge(events, ticks, func(e client.Event) error { written <- e.Time + string(e.Node); return nil })
+		merge(events, ticks, func(batch []client.Event) error {
+			for _, e := range batch {
+				written <- e.Time + string(e.Node)
+			}
+			return nil
+		})
 	}()
 	begun := time.Now()
 	for _, e := range []string{"3b", "1b", "2a", "1a"} {
@@ -54,7 +59,7 @@ func TestAfterAnErrorOfWritingTheNodesAreStillHeard(t *testing.T) {
 	events, ticks, done, tries := make(chan client.Event), make(chan time.Time), make(chan struct{}), 0
 	go func() {
 		defer close(done)
-		merge(events, ticks, func(client.Event) error { tries++; return errors.New("a closed pipe") })
+		merge(events, ticks, func([]client.Event) error { tries++; return errors.New("a closed pipe") })
 	}()
 	for range 100 {
 		events <- client.Event{}

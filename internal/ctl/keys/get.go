@@ -47,6 +47,7 @@ learner has.`,
 	cmd.Flags().BoolVar(&g.count, "count", false, "print only the number of keys")
 	cli.Exclusive(cmd, "count", "limit")
 	cli.Exclusive(cmd, "count", "keys-only")
+	env.NodeFlag(cmd)
 	env.StoreFlags(cmd, cli.RetryUsage, "value", "table", "json", "ndjson")
 	cmd.Flags().Lookup("output").Usage += "; table is the default for several keys"
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

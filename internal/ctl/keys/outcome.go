@@ -35,6 +35,7 @@ func Outcome(env *cli.Env) *cobra.Command {
 		Example: "  paxosctl outcome order-4711\n  paxosctl outcome 0123456789abcdef/7",
 	}
 	keyFlag(cmd, &isKey)
+	env.NodeFlag(cmd)
 	env.RemoteFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		o, err := askOutcome(env, cmd, args[0], isKey, cli.CommandName.Outcome)
@@ -98,6 +99,7 @@ outcome --help explains names and statuses.`,
 		Example: "  paxosctl burn order-4711",
 	}
 	keyFlag(cmd, &isKey)
+	env.NodeFlag(cmd)
 	env.RemoteFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		o, err := askOutcome(env, cmd, args[0], isKey, cli.CommandName.Burn)

@@ -37,6 +37,7 @@ On success it is on the disks of a quorum of acceptors. Exit code 4: a condition
 	cmd.Flags().BoolVar(&prev, "prev", false, "show the key as it was before")
 	env.CompleteFlag(cmd, "lease", completeLeases(env))
 	cli.Exclusive(cmd, "lease", "keep-lease", "ttl")
+	env.NodeFlag(cmd)
 	env.StoreFlags(cmd, cli.RetryUsage)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		value, err := readValue(cmd.Context(), env, args[1])
@@ -86,6 +87,7 @@ func Del(env *cli.Env) *cobra.Command {
 	s.AddFlags(cmd)
 	cmd.Flags().BoolVar(&prev, "prev", false, "show the keys as they were before")
 	cmd.Flags().BoolVar(&all, "all", false, "confirm a range that starts at the empty KEY")
+	env.NodeFlag(cmd)
 	env.StoreFlags(cmd, cli.RetryUsage)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		opts, err := d.options(cmd)

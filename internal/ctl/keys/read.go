@@ -37,6 +37,7 @@ name a --consistency. It is one page unless you give --all.`,
 	cmd.Flags().IntVar(&r.limit, "limit", 100, "values of a page, 1 to 10000")
 	cmd.Flags().BoolVar(&r.all, "all", false, "all values from there on, not one page")
 	r.Freshness.AddFlags(env, cmd)
+	env.NodeFlag(cmd)
 	env.RemoteFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		from, err := r.check(cmd.Flags())

@@ -27,6 +27,7 @@ often you send it.`,
 	}
 	cmd.Flags().StringVar(&key, "key", "", "idempotency key: the same key is applied once")
 	cmd.Flags().BoolVar(&noWait, "no-wait", false, "do not wait for the outcome; ask for it with paxosctl outcome")
+	env.NodeFlag(cmd)
 	env.RemoteFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		value, err := readValue(cmd.Context(), env, args[0])

@@ -1,0 +1,54 @@
+package cli
+
+import (
+	"context"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"paxos/internal/base/exit"
+	"paxos/internal/cluster/diagnose"
+	"paxos/paxos"
+)
+
+// NodeFlag adds --node, which sends the command's requests to one node.
+func (env *Env) NodeFlag(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&env.node, "node", "", "ask only this node, such as client2 (default: any that can answer)")
+	env.CompleteFlag(cmd, "node", env.CompleteNodes(false))
+}
+
+// useNode replaces p's client by one for the node of --node.
+func (env *Env) useNode(ctx context.Context, p *Cluster) error {
+	address, err := env.AddressOf(ctx, p, paxos.NodeID(env.node))
+	if err != nil {
+		return err
+	}
+	c, err := p.ClientFor([]string{address})
+	if err != nil {
+		return err
+	}
+	p.Close()
+	p.Client, p.NodeAddress = c, address
+	return nil
+}
+
+// AddressOf returns a node's address. It asks the platform before gossip, because the platform needs no running node.
+func (env *Env) AddressOf(ctx context.Context, p *Cluster, id paxos.NodeID) (string, error) {
+	if p.Kube != nil && p.Kube.Node(string(id)).Role != "" {
+		return p.Kube.Node(string(id)).Address(), nil
+	}
+	if p.Local != nil {
+		if n, ok := p.Local.Node(id); ok {
+			return n.Address, nil
+		}
+	}
+	nodes, err := env.Nodes(ctx, p)
+	if err != nil {
+		return "", err
+	}
+	i := slices.IndexFunc(nodes, func(t diagnose.Target) bool { return t.ID == id })
+	if i < 0 {
+		return "", exit.Errorf(exit.Usage, "paxosctl members lists the nodes", "--node: there is no node %q", id)
+	}
+	return nodes[i].Address, nil
+}

@@ -1,0 +1,108 @@
+package ctl
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"paxos/test/support/testutil"
+)
+
+// learnerAndClient returns the address of a server that is both learner1 and client1. It has these answers by path,
+// and refuses other paths.
+func learnerAndClient(t *testing.T, answers map[string]string) string {
+	t.Helper()
+	return made(t, func(w http.ResponseWriter, r *http.Request) {
+		switch answer, ok := answers[r.URL.Path]; {
+		case r.URL.Path == "/gossip/nodes":
+			fmt.Fprintf(w, `{"members":[{"id":"learner1","role":"learner","rest":%q,"state":"alive"}]}`, r.Host)
+		case ok:
+			_, _ = io.WriteString(w, answer)
+		default:
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+	})
+}
+
+// votedAnswers has three applied slots. Slot 1 also has a vote that was not chosen.
+func votedAnswers() map[string]string {
+	return map[string]string{
+		"/get-responses": `{"responses":[{"learner":"learner1","slot":"1"},{"learner":"learner1","slot":"2"},
+			{"learner":"learner1","slot":"3","position":1},{"learner":"learner1","slot":"3","position":2}]}`,
+		"/read": `{"values":[{"slot":"3","position":1,"value":"second"}]}`,
+		"/view-logs": `{"events":[{"kind":"applied","ballot":"4.b","slot":"1","count":1},
+			{"kind":"applied","ballot":"4.b","slot":"2","count":1},
+			{"kind":"applied","ballot":"4.b","slot":"3","count":3}]}`,
+		"/ui/api/values": `{"labels":[{"slot":"1","ballot":"4.b","verb":"put","key_base64":"/w==","value_base64":"G2I="},
+			{"slot":"1","ballot":"4.c","verb":"lost"},{"slot":"2","ballot":"4.b","verb":"hidden"},
+			{"slot":"3","ballot":"4.b","verb":"txn","more":2}]}`,
+	}
+}
+
+func TestResponsesAndLogsShowTheValuesOfTheAppliedBallot(t *testing.T) {
+	t.Parallel()
+	const put, hidden = `put "\xff" "\x1bb"`, "(you may not read it)"
+	at := learnerAndClient(t, votedAnswers())
+	for line, ends := range map[string][]string{
+		"responses":                    {"VALUE", put, hidden, `send "second"`, "(its slot has txn (+2 more))"},
+		"logs --values --role learner": {"value: " + put, "value: " + hidden, "value: txn (+2 more)"},
+		"logs":                         {"count=1", "count=1", "count=3"},
+		"logs --role acceptor,client":  nil,
+	} {
+		got := run(t.Context(), nil, append(strings.Fields(line), "--endpoints", at)...)
+		lines := strings.Split(got.out, "\n")
+		if got.code != ExitOK || len(lines) != len(ends)+1 {
+			t.Fatalf("%s: want %d lines: %v", line, len(ends), got)
+		}
+		for i, end := range ends {
+			if !strings.HasSuffix(lines[i], end) {
+				t.Errorf("%s: want %q at the end of %q", line, end, lines[i])
+			}
+		}
+	}
+}
+
+func TestResponsesSayWhyValuesAreMissing(t *testing.T) {
+	t.Parallel()
+	answers := votedAnswers()
+	delete(answers, "/ui/api/values")
+	got := run(t.Context(), nil, "responses", "--endpoints", learnerAndClient(t, answers))
+	if got.code != ExitOK || strings.Count(got.out, "learner1") != 4 ||
+		!strings.Contains(got.err, "values are missing: ") || !strings.Contains(got.err, "401") {
+		t.Error(got)
+	}
+}
+
+func TestLogsFollowSaysOnceWhatBecomesOfANode(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
+	defer cancel()
+	starts := []string{"A", "", "", "A", "B"} // at each look; "" is silence
+	var looks atomic.Int32
+	since := make(chan string, len(starts))
+	node := made(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Has("follow") {
+			since <- r.URL.Query().Get("since")
+		} else if n := int(looks.Add(1)) - 1; n >= len(starts) {
+			cancel()
+			<-r.Context().Done()
+		} else if starts[n] == "" {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		} else {
+			fmt.Fprintf(w, `{"node":"learner1","start":%q,"last":"9"}`, starts[n])
+		}
+	})
+	got := run(ctx, nil, "logs", "--follow", "--limit", "0", "--endpoints", gossipOf(t, "learner1", "learner", node))
+	silent, rest, _ := strings.Cut(got.err, "\n")
+	if !strings.HasPrefix(silent, "learner1 does not answer: ") ||
+		rest != "learner1 is back\nlearner1 has restarted\n" {
+		t.Fatal(got)
+	}
+	if asked := <-since + " " + <-since + " " + <-since; asked != "9 9 0" {
+		t.Errorf("events were asked for after %s; want none of the past, and all of the new start", asked)
+	}
+}
