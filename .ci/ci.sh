@@ -105,7 +105,7 @@ part_page() {
   added_tests $full '' ./test/browser
 }
 
-part scripts 4000 scripts k8s test/scripts test/e2e/testdata .gitattributes .ci/{run,timed,report.jq}
+part scripts 4000 scripts k8s internal/ctl test/scripts test/e2e/testdata .gitattributes .ci/{run,timed,report.jq}
 part_scripts() {
   need bats shellcheck curl
   added_tests $full '' ./test/scripts

@@ -27,8 +27,8 @@ source "$LIB/volumes.sh"
 source "$LIB/pending.sh"
 # shellcheck source=lib/operator.sh
 source "$LIB/operator.sh"
-# shellcheck source=lib/kubenodes.sh
-source "$LIB/kubenodes.sh"
+# shellcheck source=lib/forward.sh
+source "$LIB/forward.sh"
 # shellcheck source=lib/ask.sh
 source "$LIB/ask.sh"
 # shellcheck source=lib/configuration.sh
@@ -39,6 +39,8 @@ source "$LIB/members.sh"
 source "$LIB/turns.sh"
 # shellcheck source=lib/apply.sh
 source "$LIB/apply.sh"
+# shellcheck source=lib/paxosctl.sh
+source "$LIB/paxosctl.sh"
 # shellcheck source=lib/certificates.sh
 source "$LIB/certificates.sh"
 # shellcheck source=lib/machines.sh
@@ -51,7 +53,7 @@ finish() {
   progress_end
   kind_undo || true
   current_restore || true
-  kubenodes_end
+  forwards_end
   [[ -z $WORK ]] || rm -rf -- "$WORK"
 }
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Breaks a cluster on Kubernetes on purpose while values are written, and judges
 # what users were told by what the learners have (--help). It needs bash 4.4,
-# kubectl, curl and awk.
+# kubectl and awk; paxosctl writes the values and reads the logs.
 #
 # What was acknowledged must be there, once, where it was told; what was refused
 # must not; what was told before something else was asked stands before it. The
@@ -16,18 +16,12 @@ source "$LIB/json.sh"
 source "$LIB/text.sh"
 # shellcheck source=lib/signals.sh
 source "$LIB/signals.sh"
-# shellcheck source=lib/nodes.sh
-source "$LIB/nodes.sh"
 # shellcheck source=lib/kube.sh
 source "$LIB/kube.sh"
 # shellcheck source=lib/target.sh
 source "$LIB/target.sh"
-# shellcheck source=lib/operator.sh
-source "$LIB/operator.sh"
-# shellcheck source=lib/kubenodes.sh
-source "$LIB/kubenodes.sh"
-# shellcheck source=lib/send.sh
-source "$LIB/send.sh"
+# shellcheck source=lib/paxosctl.sh
+source "$LIB/paxosctl.sh"
 # shellcheck source=lib/history.sh
 source "$LIB/history.sh"
 # shellcheck source=lib/writers.sh
@@ -36,16 +30,11 @@ source "$LIB/writers.sh"
 source "$LIB/drills.sh"
 
 # 1 is a verdict, 5 is that nothing was begun.
-EXIT_ERROR=1 EXIT_USAGE=2 EXIT_NOT_BEGUN=5
-readonly EXIT_ERROR EXIT_USAGE EXIT_NOT_BEGUN
+EXIT_USAGE=2 EXIT_NOT_BEGUN=5
+readonly EXIT_USAGE EXIT_NOT_BEGUN
 
 LANGUAGE='' HELP='' KEEP='' CHECK='' YES='' HOLD=5 WRITERS=4 CHOSEN=()
 WORK='' BEGUN='' # the directory of this run; not empty once something may be broken
-
-usage() {
-  complain "$@"
-  exit "$EXIT_USAGE"
-}
 
 parse() {
   local option
@@ -65,11 +54,11 @@ parse() {
         shift
         ;;
       -*)
-        json_show "${option::200}"
+        printable "${option::200}"
         usage kube.option "$REPLY"
         ;;
       *)
-        [[ " ${DRILLS[*]} " == *" $option "* && $option != *' '* ]] || { json_show "${option::200}"; usage fault.nodrill "$REPLY" "${DRILLS[*]}"; }
+        [[ " ${DRILLS[*]} " == *" $option "* && $option != *' '* ]] || { printable "${option::200}"; usage fault.nodrill "$REPLY" "${DRILLS[*]}"; }
         CHOSEN+=("$option")
         ;;
     esac
@@ -77,15 +66,13 @@ parse() {
 }
 
 assign() {
-  json_show "${2::200}"
+  printable "${2::200}"
   case $1 in
     --cluster | --context | --via) kube_option "$1" "$2" ;;
     --lang) LANGUAGE=$2 ;;
     --seconds)
       [[ $2 =~ ^[0-9]{1,4}$ ]] || usage usage.number "$1" "$REPLY"
       HOLD=$((10#$2))
-      # read -t 0 does not wait, and would not succeed either.
-      ((HOLD > 0)) || HOLD=0.1
       ;;
     --writers)
       [[ $2 =~ ^[1-9][0-9]?$ ]] || usage usage.number "$1" "$REPLY"
@@ -120,14 +107,13 @@ directory() {
 leave() {
   trap '' INT TERM HUP PIPE
   [[ -z $WORK ]] || : >"$WORK/stop" || true
-  writers_kill
+  jobs_kill
   if [[ -n $BEGUN ]] && ((${#CHANGED[@]} > 0)); then
     complain fault.restoring "$CONTEXT" || true
     cluster_restore || true
   fi
-  kubenodes_end
   if [[ -n $WORK ]]; then
-    rm -f -- "$WORK"/stop "$WORK"/calls.* "$WORK"/settling.* || true
+    rm -f -- "$WORK"/stop "$WORK"/calls.* "$WORK"/settling.* "$WORK"/said.* "$WORK"/paxosctl || true
     [[ -n $KEEP ]] || rm -rf -- "$WORK"
   fi
 }
@@ -145,9 +131,9 @@ judge_run() {
     [[ -n $kind && $kind != unjudged ]] || continue
     n=$((n + 1))
     ((n <= 20)) || continue
-    json_show "${about//$'\t'/ }"
+    printable "${about//$'\t'/ }"
     about=$REPLY
-    json_show "${where//$'\t'/ }"
+    printable "${where//$'\t'/ }"
     say "fault.wrong.$kind" "$about" "$REPLY"
   done <<<"$found"
   ((n <= 20)) || say fault.wrong.more $((n - 20))
@@ -178,7 +164,7 @@ judge_kept() {
   if [[ -r $1/faults ]]; then
     while IFS=$'\t' read -r name what; do
       FAULTS=$((FAULTS + 1))
-      json_show "$name: ${what//$'\t'/ }"
+      printable "$name: ${what//$'\t'/ }"
       printf '  %s\n' "$REPLY"
     done <"$1/faults"
   fi
@@ -203,16 +189,12 @@ ready_to_break() {
   for tool in awk sort cut tail; do
     command -v "$tool" >/dev/null || { complain fault.notool "$tool"; exit "$EXIT_NOT_BEGUN"; }
   done
-  [[ $VIA != forward ]] || usage fault.forward
   KUBE=yes
-  nodes_find || exit "$EXIT_NOT_BEGUN"
-  # A forwarded port ends with the pod that it leads to.
-  [[ ${#_FORWARDS[@]} == 0 || $SCHEME == http ]] || { complain fault.certificate; exit "$EXIT_NOT_BEGUN"; }
-  ((${#_FORWARDS[@]} == 0)) || { complain fault.forward; exit "$EXIT_NOT_BEGUN"; }
+  cluster_find || exit "$EXIT_NOT_BEGUN"
   cluster_healthy || exit "$EXIT_NOT_BEGUN"
   allowed
   probe
-  [[ $OUTCOME == applied ]] || { complain fault.nofirst "$STATUS" "$REASON"; exit "$EXIT_NOT_BEGUN"; }
+  [[ $OUTCOME == applied ]] || { complain fault.nofirst "$REASON"; exit "$EXIT_NOT_BEGUN"; }
 }
 
 # finish stops the writers, settles what is open, and reads the logs.
@@ -238,18 +220,16 @@ main() {
   text_settle "$@"
   parse "$@"
   if [[ -n $LANGUAGE ]] && ! text_language "$LANGUAGE"; then
-    json_show "${LANGUAGE::200}"
+    printable "${LANGUAGE::200}"
     usage language.none "$REPLY"
   fi
   [[ -z $HELP ]] || { say fault.help "$NAME"; say target.help; exit 0; }
   colours_if 1
   if [[ -n $CHECK ]]; then
-    [[ -d $CHECK ]] || { json_show "$CHECK"; usage fault.nodir "$REPLY"; }
+    [[ -d $CHECK ]] || { printable "$CHECK"; usage fault.nodir "$REPLY"; }
     judge_kept "$CHECK"
     return
   fi
-  max_wait_checked
-  command -v curl >/dev/null || { complain curl.missing; exit "$EXIT_NOT_BEGUN"; }
   directory
   exit_on INT 130
   exit_on TERM 143
@@ -258,7 +238,6 @@ main() {
   exit_on PIPE 141
   trap leave EXIT
   random_key || { complain random.none; exit "$EXIT_NOT_BEGUN"; }
-  REPLY=${REPLY//-/}
   RUN=fault-${REPLY::10}-
   printf '%s\n' "$RUN" >"$WORK/run"
   : >"$WORK/times"

@@ -22,8 +22,8 @@ source "$LIB/cluster.sh"
 source "$LIB/pending.sh"
 # shellcheck source=lib/operator.sh
 source "$LIB/operator.sh"
-# shellcheck source=lib/kubenodes.sh
-source "$LIB/kubenodes.sh"
+# shellcheck source=lib/forward.sh
+source "$LIB/forward.sh"
 # shellcheck source=lib/ask.sh
 source "$LIB/ask.sh"
 # shellcheck source=lib/configuration.sh
@@ -35,7 +35,7 @@ WORK=''
 
 finish() {
   progress_end
-  kubenodes_end
+  forwards_end
   [[ -z $WORK ]] || rm -rf -- "$WORK"
 }
 

@@ -56,10 +56,10 @@ operator_ask() {
   local -A BASE=()
   local code=0
   ANSWER='' SAID=''
-  if _kube_forward "$2"; then
+  if forward_start "$2"; then
     _curl_ask "$@" || code=1
   else
-    text kubenodes.noforward "$2" "$CONTEXT"
+    text forward.failed "$2" "$CONTEXT"
     SAID=$REPLY code=1
   fi
   kill "${_FORWARDS[-1]}" 2>/dev/null || true
@@ -85,7 +85,7 @@ _said() {
 # not may well be silent by itself.
 _forwarded() {
   [[ " ${DEPLOYED[*]-} " == *" $1 "* && " ${PENDING[*]-} ${IDLE[*]-} " != *" $1 "* ]] || return 1
-  command -v curl >/dev/null && _kube_forward "$1"
+  command -v curl >/dev/null && forward_start "$1"
 }
 
 # node_get NODE PATH reads an answer of a node into JSON; it fails without one.

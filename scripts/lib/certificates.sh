@@ -134,27 +134,13 @@ certificates_drop() {
   kube delete secret "${owners[@]/#/paxos-tls-}" --ignore-not-found >/dev/null
 }
 
+# _paxosctl_find sets PAXOSCTL. An image that was built here saves a second compilation.
 _paxosctl_find() {
   PAXOSCTL=paxosctl
   [[ $(paxosctl certs init --help 2>/dev/null) != *ca.key* ]] || return 0
   PAXOSCTL=$WORK/paxosctl
-  ! _paxosctl_from_image || return 0
-  rm -f -- "$PAXOSCTL"
-  ! command -v go >/dev/null || say compile.paxosctl
-  if ! command -v go >/dev/null || ! go build -C "$ROOT" -o "$PAXOSCTL" ./cmd/paxosctl; then
-    complain tls.notool
-    return 1
-  fi
-}
-
-# _paxosctl_from_image saves a second compilation, if the image was built here and this computer can run its programs.
-_paxosctl_from_image() {
-  local container
-  [[ $ENGINE != other && -z ${OPT[--image]-} ]] || return 1
-  container=$(docker create "$IMAGE" 2>/dev/null) || return 1
-  docker cp "$container:/usr/local/bin/paxosctl" "$PAXOSCTL" >/dev/null 2>&1
-  docker rm "$container" >/dev/null
-  "$PAXOSCTL" --version >/dev/null 2>&1
+  [[ $ENGINE == other || -n ${OPT[--image]-} ]] || ! paxosctl_from_image "$IMAGE" "$PAXOSCTL" || return 0
+  paxosctl_from_source "$PAXOSCTL" || { complain tls.notool; return 1; }
 }
 
 _certs() {

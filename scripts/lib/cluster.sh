@@ -33,7 +33,7 @@ engine_there() {
   if ! why=$(docker version --format '{{.Server.Version}}' 2>&1); then
     why=${why//$'\n'/ }
     why=${why#"${why%%[! ]*}"}
-    json_show "${why::300}"
+    printable "${why::300}"
     complain engine.docker "$REPLY"
     return 1
   fi
@@ -205,7 +205,7 @@ _minikube_up() {
 # _minikube_check_volumes refuses several nodes with minikube's own provisioner. It makes a volume's directory at the
 # first node only. At the others the kubelet makes it, and only root may write there.
 _minikube_check_volumes() {
-  [[ -n ${HAS_WORKERS[$CLUSTER]-} ]] || return 0
+  profile_find "$CLUSTER" && [[ -n $WORKER ]] || return 0
   local default='@.metadata.annotations.storageclass\.kubernetes\.io/is-default-class=="true"'
   REPLY=$(kube_wide get storageclasses -o "jsonpath={.items[?($default)].provisioner}") || return 1
   [[ $REPLY == *minikube-hostpath* ]] || return 0

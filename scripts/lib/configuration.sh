@@ -4,28 +4,17 @@
 # tells in /health the newest one that it knows; the highest slot marks the newest of all.
 
 CONFIG_AT=0          # the slot of the newest one that was taken; 0 while none is in the log
-CONFIG_NUMBER=''     # how often the members changed
 CONFIG_QUORUM=0      # how many acceptors an election needs
 CONFIG_SPARE=0       # how many acceptors may fail
-CONFIG_CHANGING=''   # not empty until it is complete
 declare -gA LISTED=() # "member", or "leaves" for a node that only the one before has
-
-configuration_forget() {
-  CONFIG_AT=0 CONFIG_NUMBER='' CONFIG_QUORUM=0 CONFIG_SPARE=0 CONFIG_CHANGING='' LISTED=()
-}
 
 # configuration_take takes that of the /health in JSON, if it is newer. A mute disk may
 # be of another cluster.
 configuration_take() {
   local at=${JSON[.configuration.at]-}
   [[ $at =~ ^[1-9][0-9]{0,17}$ && ${JSON[.status]-} != mute ]] && ((at > CONFIG_AT)) || return 0
-  configuration_forget
-  json_show "${JSON[.configuration.number]-}"
-  CONFIG_AT=$at CONFIG_NUMBER=$REPLY CONFIG_SPARE=64
-  if json_get .configuration.before.number; then
-    CONFIG_CHANGING=yes
-    _configuration_list .configuration.before leaves
-  fi
+  CONFIG_AT=$at CONFIG_SPARE=64 LISTED=()
+  ! json_get .configuration.before.number || _configuration_list .configuration.before leaves
   _configuration_list .configuration member
 }
 

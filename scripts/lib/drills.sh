@@ -5,6 +5,8 @@
 # context and one namespace, and is put back by cluster_restore.
 
 DRILLS=(acceptor quorum acceptors all leader)
+NODES=()               # their names, proposers first
+declare -gA ROLE=()    # of each node
 declare -gA WANTED=()  # replicas of each node's Deployment before the drills
 declare -gA CHANGED=() # not empty if we scaled it
 declare -gA POD=() POD_READY=() RESTARTS=() # what pods_look saw
@@ -14,6 +16,28 @@ _DRILL=''              # the drill that is on
 
 # A StatefulSet of machines can only lose its last pods, each with all four nodes.
 SET=''                 # its name; empty for single nodes
+
+# nodes_of ROLE sets FOUND to the names of the nodes of a role.
+nodes_of() {
+  local name
+  FOUND=()
+  for name in "${NODES[@]}"; do
+    [[ ${ROLE[$name]} != "$1" ]] || FOUND+=("$name")
+  done
+}
+
+# status_look asks for the status of all nodes, and sets AT to each node's path in JSON. It fails without an answer.
+declare -gA AT=()
+status_look() {
+  local i
+  AT=()
+  ask_json status || true # it fails, and still answers, if the cluster cannot serve
+  for ((i = 0; ; i++)); do
+    json_get ".nodes.$i.node" || break
+    AT[$REPLY]=.nodes.$i
+  done
+  ((i > 0))
+}
 
 # tell_line TEXT… is a line of a drill's report.
 tell_line() {
@@ -59,7 +83,11 @@ within() {
 # was restarted. A pod that is about to go is neither ready nor gone.
 pods_look() {
   local node nodes pod ready restarts out
-  out=$(kube_pods) || return 1
+  local template='{{range .items}}{{or .metadata.labels.app .metadata.name}} {{.metadata.name}} '
+  template+='{{if .metadata.deletionTimestamp}}leaving{{else}}{{range .status.conditions}}'
+  template+='{{if eq .type "Ready"}}{{.status}}{{end}}{{end}}{{end}} '
+  template+='{{range .status.containerStatuses}}{{.restartCount}}{{end}}{{"\n"}}{{end}}'
+  out=$(kube --request-timeout=5s get pods -l role -o go-template="$template") || return 1
   POD=() POD_READY=()
   while IFS=' ' read -r node pod ready restarts; do
     [[ -n $node && -n $pod ]] || continue
@@ -192,7 +220,7 @@ drill() {
 
 # drill_acceptor: one of them away must not fail a single write.
 drill_acceptor() {
-  local FOUND name slot begun i
+  local FOUND name slot begun state i
   nodes_of acceptor
   name=${FOUND[0]}
   [[ -z $SET ]] || name=${FOUND[-1]}
@@ -201,11 +229,12 @@ drill_acceptor() {
   scale 1 "$name" && await_ready "$name" || return 1
   now_ms
   begun=$REPLY
-  for ((i = 0; i < 600; i++)); do
-    ((i % 20 != 0)) || { probe; slot=${SLOT_AT:-${slot-}}; }
-    request 2 GET "${BASE[$name]}/health"
-    if [[ $STATUS == 200 && -n ${slot-} ]] && json_parse "$ANSWER" && [[ ${JSON[.state.standing]-} == member && ${JSON[.state.highest]-} =~ ^[0-9]+$ ]] &&
-      ((JSON[.state.highest] >= slot)); then
+  for ((i = 0; i < 100; i++)); do
+    ((i % 5 != 0)) || { probe; slot=${SLOT_AT:-${slot-}}; }
+    status_look || true
+    state=${AT[$name]-}.health.state
+    if [[ -n ${slot-} && ${JSON[$state.standing]-} == member && ${JSON[$state.highest]-} =~ ^[0-9]+$ ]] &&
+      ((${JSON[$state.highest]} >= slot)); then
       now_ms
       within 10 $((REPLY - begun)) fault.takespart "$name"
       return 0
@@ -276,23 +305,19 @@ drill_all() {
   back "${NODES[@]}"
 }
 
-# leading sets LEADER and BALLOT to those of the proposer that leads under the
-# highest ballot, above the one that is given; it fails if there is none.
+# leading sets LEADER and BALLOT to the leader and a text that sorts as its ballot.
+# It fails unless a proposer leads under a higher ballot than the one that is given.
 leading() {
-  local FOUND name above=${1-} LC_ALL=C
-  nodes_of proposer
-  fetch /leader "${FOUND[@]}"
-  LEADER='' BALLOT=$above
-  for name in "${FOUND[@]}"; do
-    if [[ ${STATUSES[$name]} != 200 ]] || ! json_parse "${ANSWERS[$name]}"; then continue; fi
-    if leader_rank && [[ $REPLY > $BALLOT ]]; then LEADER=$name BALLOT=$REPLY; fi
-  done
-  [[ -n $LEADER ]]
+  local above=${1-} LC_ALL=C
+  ask_json leader || return 1
+  LEADER=${JSON[.node]-}
+  printf -v BALLOT '%20s %20s %s' "${JSON[.ballot.config]:-0}" "${JSON[.ballot.number]-}" "${JSON[.ballot.proposer]-}"
+  [[ -n $LEADER && $BALLOT > $above ]]
 }
 
 # drill_leader: the leader's pod dies without a word.
 drill_leader() {
-  local old pod begun i out LOOK_WAIT=1
+  local old pod begun i out
   leading || { failed fault.noleader; return 1; }
   old=$LEADER
   pods_look || return 1
@@ -325,29 +350,35 @@ drill_leader() {
 # cluster_healthy checks, before anything is broken, that nothing is: else it
 # complains of what it found, and fails.
 cluster_healthy() {
-  local name bad='' role FOUND replicas out
-  for role in proposer acceptor learner client; do
-    nodes_of "$role"
-    ((${#FOUND[@]} > 0)) || { complain fault.norole "$role"; return 1; }
-  done
+  local name bad='' role FOUND replicas out at i
   out=$(kube --request-timeout=5s get deployments -l role -o go-template='{{range .items}}{{.metadata.name}} {{.spec.replicas}}{{"\n"}}{{end}}') || return 1
   WANTED=()
   while IFS=' ' read -r name replicas; do
     WANTED[${name:-?}]=$replicas
   done <<<"$out"
+  status_look || { json_plain "${JSON[.error.detail]-}"; complain fault.unhealthy "$CONTEXT" $'\n'"  $REPLY"; return 1; }
+  for ((i = 0; i < ${#AT[@]}; i++)); do
+    name=${JSON[.nodes.$i.node]} role=${JSON[.nodes.$i.role]-}
+    # Gossip also remembers nodes that were removed.
+    [[ -n ${WANTED[$name]-} || $name == *-"$role" ]] || continue
+    NODES+=("$name")
+    ROLE[$name]=$role
+  done
+  for role in proposer acceptor learner client; do
+    nodes_of "$role"
+    ((${#FOUND[@]} > 0)) || { complain fault.norole "$role"; return 1; }
+  done
   [[ ${NODES[0]} != *-proposer ]] || SET=${NODES[0]%-*-proposer}
   [[ -z $SET ]] || WANTED[$SET]=${#FOUND[@]}
   pods_look || return 1
-  fetch /health "${NODES[@]}"
   for name in "${NODES[@]}"; do
+    at=${AT[$name]}
     if [[ -z $SET && ${WANTED[$name]-} != 1 ]]; then
       text fault.replicas "${WANTED[$name]:-0}"
     elif [[ -z ${POD_READY[$name]-} ]]; then
       text fault.podnotready
-    elif [[ ${STATUSES[$name]} != 200 ]] || ! json_parse "${ANSWERS[$name]}"; then
-      why "${STATUSES[$name]}" "${ANSWERS[$name]}"
-    elif [[ ${JSON[.status]-} != ok ]]; then
-      json_plain "${JSON[.status]-}: ${JSON[.state.why]-}"
+    elif [[ ${JSON[$at.health.status]-} != ok ]]; then
+      json_plain "${JSON[$at.problem]-${JSON[$at.health.status]-}: ${JSON[$at.health.why]-}}"
     else
       continue
     fi

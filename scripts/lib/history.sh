@@ -10,7 +10,7 @@
 #              outcome is applied, notapplied, unknown or error
 #   settled    what became of calls with an unknown outcome afterwards:
 #              key, applied|burnt|unknown, slot, position, time (ms)
-#   log.NODE   the log of a learner: slot, position, value (as in its JSON);
+#   log.NODE   the log of a learner: slot, position, value (as paxosctl read shows it);
 #              a last line "end SLOT" says that all of it was read
 #   times      drill, start, end (ms)
 #   faults     a line for each thing that did not hold in a drill: drill, what.

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034 # what functions set here is for those who call them
 # The cluster that the scripts speak to: always one context, always one
-# namespace, both named in every call. target.sh chooses the context.
+# namespace, both named in every call. target.sh chooses the context. It runs under bash 3.2.
 
 NAMESPACE=paxos
 CONTEXT=''
@@ -12,8 +12,8 @@ OURS=app.kubernetes.io/part-of=paxos # the label of all that the manifests make
 # enough. WORDS is a regular expression for what follows PAXOS_ in its name.
 no_unused() {
   local name
-  for name in "${!PAXOS_@}" "${!paxos_@}"; do
-    [[ ${name^^} =~ ^PAXOS_($1) ]] || continue
+  for name in ${!PAXOS_*} ${!paxos_*}; do
+    grep -qiE "^PAXOS_($1)" <<<"$name" || continue
     if [[ -z ${!name} ]]; then complain target.empty "$name"; else complain target.unused "$name"; fi
     return 1
   done
@@ -47,7 +47,7 @@ kube_config() {
   local why
   why=$(kubectl config get-contexts -o name 2>&1 >/dev/null) && return
   why=${why//$'\n'/ }
-  json_show "${why::300}"
+  printable "${why::300}"
   complain kube.badconfig "$REPLY"
   return 1
 }

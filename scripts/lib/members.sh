@@ -82,7 +82,7 @@ seeds_check() {
     waiting=yes
   done
   [[ -z $waiting ]] || return 0
-  json_show "$there"
+  printable "$there"
   complain members.seeds "$REPLY" "$want"
   return "$EXIT_ERROR"
 }

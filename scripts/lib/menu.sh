@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The menu: a loop that ends with q or with the input, and with nothing else.
+# The menu: a loop that ends with q or with the input, and with nothing else. It runs under bash 3.2.
 
 # editing_start configures readline for ask. It does nothing if the input is not a terminal.
 editing_start() {
@@ -24,7 +24,8 @@ editing_start() {
     # Other special keys insert nothing.
     '"\e[": skip-csi-sequence'
   )
-  for binding in "${bindings[@]}"; do bind "$binding"; done
+  # The readline of bash 3.2 lacks some of them.
+  for binding in "${bindings[@]}"; do bind "$binding" 2>/dev/null || true; done
 }
 
 # ask TEXT [ARGUMENT…] prints the sentence and reads LINE; it fails at the end
@@ -55,13 +56,11 @@ ask_value() {
   if [[ -t 0 ]] && read_paste; then
     VALUE+=$'\n'$REPLY
     # The terminal has echoed only the first line.
-    local -a pasted
-    mapfile -t pasted <<<"$REPLY"
-    for line in "${pasted[@]}"; do
-      json_show "$line"
+    while IFS= read -r line; do
+      printable "$line"
       printf '%s\n' "$REPLY"
       lines=$((lines + 1))
-    done
+    done <<<"$REPLY"
     agreed send.pasted "$lines" || return 1
   fi
   [[ -n $VALUE ]] || agreed send.empty
@@ -71,19 +70,22 @@ ask_value() {
 # final newline, and fails if there is none. Such input was pasted: it must not be
 # taken for answers to the menu.
 read_paste() {
-  local LC_ALL=C chunk paste=''
-  # -N reads bytes, not lines: the terminal then cuts no long line, and does not
-  # hold back a last line that has no newline.
-  while :; do
-    chunk=''
-    IFS= read -r -s -N 1024 -t 0.05 chunk || [[ -n $chunk ]] || break
-    paste+=$chunk
-  done
-  # Under readline the terminal does not translate the CR that ends a line.
-  paste=${paste//$'\r'/$'\n'}
+  local paste
+  paste=$(_read_until_pause; printf x)
+  paste=${paste%x}
   REPLY=${paste%$'\n'}
   [[ -n $paste ]]
 }
+
+# _read_until_pause copies the terminal's input until none has come for 0.1 s. It reads bytes, not lines: the terminal
+# then cuts no long line, and does not hold back a last line that has no newline.
+_read_until_pause() (
+  # shellcheck disable=SC2064 # the settings of now
+  trap "stty '$(stty -g)'" EXIT
+  stty -icanon -echo min 0 time 1
+  # Under readline the terminal does not translate the CR that ends a line.
+  LC_ALL=C tr '\r' '\n'
+)
 
 # agreed TEXT [ARGUMENT…] asks, and succeeds when the answer is yes.
 agreed() {
@@ -103,15 +105,13 @@ yes_said() {
 choose_node() {
   local role=$1 FOUND answer
   shift
-  nodes_of "$role"
-  fetch /livez ${FOUND[@]+"${FOUND[@]}"}
-  list_nodes
+  list_nodes "$role" || return 1
   ask "$@" || return 1
   answer=${LINE//[[:space:]]/} CHOSEN=''
   [[ -n $answer ]] || return 0
   if [[ $answer =~ ^[1-9][0-9]{0,2}$ && -n ${FOUND[answer - 1]-} ]]; then
     CHOSEN=${FOUND[answer - 1]}
-  elif [[ $answer =~ ^[A-Za-z0-9-]+$ && ${ROLE[$answer]-} == "$role" ]]; then
+  elif [[ " ${FOUND[*]-} " == *" $answer "* ]]; then
     CHOSEN=$answer
   else
     shown "$answer"
@@ -120,41 +120,72 @@ choose_node() {
   fi
 }
 
+# choose_key asks for KEY_NAME; it fails when none is given.
+choose_key() {
+  ask menu.key || return 1
+  KEY_NAME=$LINE
+  [[ -n $KEY_NAME ]] || { say send.dropped; return 1; }
+}
+
+# choose_consistency asks how fresh a read must be.
+choose_consistency() {
+  ask menu.consistency "$CONSISTENCY" || return 1
+  case ${LINE//[[:space:]]/} in
+    '') ;;
+    l | linearizable) CONSISTENCY=linearizable ;;
+    s | session) CONSISTENCY=session ;;
+    b | bounded) CONSISTENCY=bounded ;;
+    t | stale) CONSISTENCY=stale ;;
+    *)
+      shown "$LINE"
+      say usage.consistency "$REPLY"
+      return 1
+      ;;
+  esac
+}
+
+select_client() {
+  choose_node client menu.client || return 1
+  CLIENT=$CHOSEN
+  client_name
+  say menu.selected "$REPLY"
+}
+
+# client_name sets REPLY to the client service that the menu asks.
+client_name() {
+  if [[ -n $CLIENT ]]; then shown "$CLIENT"; else text menu.any; fi
+}
+
 menu() {
-  local choice CHOSEN VALUE KEY_NAME IFS=' '
+  local choice CHOSEN VALUE KEY_NAME
   editing_start
   while :; do
-    say menu "$CLIENT"
+    client_name
+    say menu "$REPLY"
     ask menu.choose || break
     choice=${LINE//[[:space:]]/}
     # Whatever goes wrong with one choice, the menu goes on.
     case $choice in
-      1) select_client || true ;;
-      2) if ask_value; then send_value "$CLIENT" "$VALUE" || true; fi ;;
-      3) show_values "$CLIENT" || true ;;
-      4) show_responses "$CLIENT" || true ;;
-      5) show_status "$CLIENT" || true ;;
-      6) show_leader || true ;;
-      7) if choose_node proposer menu.proposer && ask_value; then propose_value "$CHOSEN" "$VALUE" || true; fi ;;
-      8) show_system || true ;;
-      9) if choose_key && ask_value; then put_key "$CLIENT" "$KEY_NAME" "$VALUE" || true; fi ;;
-      10) if choose_key && choose_consistency; then get_key "$CLIENT" "$KEY_NAME" || true; fi ;;
-      11) if choose_key; then delete_key "$CLIENT" "$KEY_NAME" || true; fi ;;
-      12) if ask menu.prefix && KEY_NAME=$LINE && choose_consistency; then list_keys "$CLIENT" "$KEY_NAME" || true; fi ;;
-      13) show_members || true ;;
+      1) select_client ;;
+      2) ask_value && send_value ;;
+      3) show_values ;;
+      4) show_responses ;;
+      5) show_status ;;
+      6) show_leader ;;
+      7) choose_node proposer menu.proposer && ask_value && propose_value "$CHOSEN" ;;
+      8) show_system ;;
+      9) choose_key && ask_value && put_key "$KEY_NAME" ;;
+      10) choose_key && choose_consistency && get_key "$KEY_NAME" ;;
+      11) choose_key && delete_key "$KEY_NAME" ;;
+      12) ask menu.prefix && KEY_NAME=$LINE && choose_consistency && list_keys "$KEY_NAME" ;;
+      13) show_members ;;
       q | Q | quit | exit) break ;;
       '') ;;
       *)
         shown "$choice"
         say menu.bad "$REPLY"
         ;;
-    esac
+    esac || true
   done
   say menu.bye
-}
-
-select_client() {
-  choose_node client menu.client "$CLIENT" || return 1
-  CLIENT=${CHOSEN:-$CLIENT}
-  say menu.selected "$CLIENT" "${BASE[$CLIENT]}"
 }

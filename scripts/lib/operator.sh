@@ -7,7 +7,6 @@
 TLS=''          # who must use TLS: off, none, nodes or all; "" if the settings are not there
 USERS=''        # "required" if the overlay wants users
 AS_OPERATOR=()  # curl's options for the certificate, once it is fetched
-SCHEME=http     # of NodePorts and forwarded ports
 _OPERATOR_DIR=''
 
 # tls_find sets TLS and USERS from the cluster's settings. It fails without an answer.
@@ -49,23 +48,4 @@ operator_fetch() {
 operator_end() {
   [[ -z $_OPERATOR_DIR ]] || rm -rf -- "$_OPERATOR_DIR"
   _OPERATOR_DIR='' AS_OPERATOR=()
-}
-
-# operator_needed, when the nodes have addresses, succeeds if the store needs users.
-operator_needed() {
-  local name
-  local -a asked=()
-  for name in "${NODES[@]}"; do [[ ${ROLE[$name]} != client ]] || asked+=("$name"); done
-  ((${#asked[@]} > 0)) || return 1
-  fetch '/auth?consistency=stale' "${asked[@]}"
-  TRIED=() HEARD=''
-  [[ ${STATUSES[*]} == *401* || ${ANSWERS[*]} == *'"enabled":true'* ]]
-}
-
-# operator_become makes all later requests to nodes those of the operator.
-operator_become() {
-  [[ $VIA != proxy ]] || { complain operator.proxy; return 1; }
-  operator_fetch || return 1
-  CURL+=("${AS_OPERATOR[@]}")
-  SCHEME=https
 }

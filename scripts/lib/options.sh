@@ -7,28 +7,18 @@ EXIT_ERROR=1 EXIT_USAGE=2
 readonly EXIT_ERROR EXIT_USAGE
 
 NAME=${0##*/}
-declare -gA OPT TEXT # of target.sh and text.sh
-
-usage() {
-  complain "$@"
-  exit "$EXIT_USAGE"
-}
+declare -gA OPT=() # the options that were given; "yes" for those without a value
 
 fail() {
   complain "$@"
   exit "$EXIT_ERROR"
 }
 
-# shown TEXT sets REPLY to a user's words, fit to be said back.
-shown() {
-  json_show "${1::200}"
-}
-
 # begin SCRIPT FLAGS VALUES ARGUMENT… reads the options into OPT: FLAGS are
 # those without a value, VALUES those with one, both separated by blanks.
 # SCRIPT.help is what --help prints.
 begin() {
-  local script=$1 flags=$2 values=$3
+  local script=$1 flags=$2 values=$3 option
   shift 3
   text_settle "$@"
   _options " --help $flags " " --lang $values " "$@"
@@ -42,6 +32,7 @@ begin() {
     exit 0
   fi
   _options_check
+  for option in "${!OPT[@]}"; do target_option "$option" "${OPT[$option]}"; done
   _name_paxosctl
   exit_on INT 130
   exit_on TERM 143
@@ -97,9 +88,10 @@ _options_check() {
 
 # _name_paxosctl makes the printed commands work where paxosctl is not installed.
 _name_paxosctl() {
-  local name
+  local name variable
   ! command -v paxosctl >/dev/null || return 0
   for name in run.tls run.page.kube deploy.mute members.next tls.users; do
-    TEXT[$name]=${TEXT[$name]/paxosctl /go run ./cmd/paxosctl }
+    variable=TEXT_${name//./_}
+    sentence "$name" "${!variable/paxosctl /go run ./cmd/paxosctl }"
   done
 }

@@ -8,54 +8,64 @@
 #   4. the kind cluster "paxos", which the deploy script then creates.
 #
 # A stopped cluster counts, so that stopping one does not send the scripts to another. Only step 1 can choose a
-# remote cluster.
+# remote cluster. This file runs under bash 3.2.
 
-declare -gA OPT=() # the options that were given; "yes" for those without a value
 ENGINE=''          # kind, minikube or other
 CLUSTER=paxos      # the name of the kind cluster or minikube profile
 TARGET_OPTION=''   # what a printed command needs to choose the same cluster
 KIND_NODES=()      # the containers that kind_nodes found
-declare -gA DRIVER=() HAS_WORKERS=() _PROFILE_IPS=() # by minikube profile
+_PROFILES=''       # a line for each minikube profile: name|driver|second node|addresses|is active
 _ACTIVE_PROFILE=''
+unset _KIND _MINIKUBE _CLUSTER _CONTEXT # the options that were given
+
+# target_option OPTION VALUE notes an option that names a cluster, and ignores the others.
+target_option() {
+  case $1 in
+    --kind) _KIND=yes ;;
+    --minikube) _MINIKUBE=yes ;;
+    --cluster) _CLUSTER=$2 ;;
+    --context) _CONTEXT=$2 ;;
+  esac
+}
 
 # target_check exits if the options that name a cluster are malformed.
 target_check() {
-  if [[ -n ${OPT[--cluster]+given} && ! ${OPT[--cluster]} =~ ^[a-z0-9][a-z0-9.-]{0,49}$ ]]; then
+  if [[ -n ${_CLUSTER+given} && ! $_CLUSTER =~ ^[a-z0-9][a-z0-9.-]{0,49}$ ]]; then
     # minikube allows capitals.
-    json_show "${OPT[--cluster]::200}"
-    [[ -n ${OPT[--minikube]-} && $REPLY =~ ^[A-Za-z0-9][A-Za-z0-9.-]+$ ]] || usage kube.badcluster "$REPLY"
+    printable "${_CLUSTER::200}"
+    [[ -n ${_MINIKUBE-} && $REPLY =~ ^[A-Za-z0-9][A-Za-z0-9.-]+$ ]] || usage kube.badcluster "$REPLY"
   fi
-  [[ -z ${OPT[--context]+given} ]] || _check_context --context "${OPT[--context]}"
+  [[ -z ${_CONTEXT+given} ]] || _check_context --context "$_CONTEXT"
   [[ -z ${PAXOS_CONTEXT-} ]] || _check_context PAXOS_CONTEXT "$PAXOS_CONTEXT"
-  [[ -z ${OPT[--kind]-} || -z ${OPT[--minikube]-} ]] || usage kube.both --kind --minikube
+  [[ -z ${_KIND-} || -z ${_MINIKUBE-} ]] || usage kube.both --kind --minikube
 }
 
 _check_context() {
   if [[ -z $2 || $2 == -* || $2 == *[[:cntrl:]]* || ${#2} -gt 253 ]]; then
-    json_show "${2::200}"
+    printable "${2::200}"
     usage kube.badcontext "$1" "$REPLY"
   fi
 }
 
 # target_choose sets ENGINE, CLUSTER, CONTEXT and TARGET_OPTION. It complains, and returns 2, if the choice is unclear.
 target_choose() {
-  local context=${OPT[--context]-}
-  local named=$context${OPT[--cluster]-}${OPT[--kind]-}${OPT[--minikube]-}
+  local context=${_CONTEXT-}
+  local named=$context${_CLUSTER-}${_KIND-}${_MINIKUBE-}
   target_check
   kube_named "$named" || return 2
   [[ -n $named ]] || context=${PAXOS_CONTEXT-}
-  ENGINE=kind CLUSTER=${OPT[--cluster]:-paxos}
+  ENGINE=kind CLUSTER=${_CLUSTER:-paxos}
   CONTEXT=kind-$CLUSTER
   if [[ -n $context ]]; then
     _use_context "$context"
-  elif [[ -n ${OPT[--minikube]-} ]]; then
+  elif [[ -n ${_MINIKUBE-} ]]; then
     _list_profiles
     _use_profile "$CLUSTER"
-    [[ -n ${OPT[--cluster]-} ]] || _choose_profile || return
+    [[ -n ${_CLUSTER-} ]] || _choose_profile || return
   elif [[ -z $named ]] && ! _has_default_kind; then
     _choose_profile || return
   fi
-  if [[ -z $context${OPT[--cluster]-}${OPT[--kind]-} ]] && is_remote "$CONTEXT"; then
+  if [[ -z $context${_CLUSTER-}${_KIND-} ]] && is_remote "$CONTEXT"; then
     complain target.remote "$CONTEXT" "$CONTEXT"
     return 2
   fi
@@ -73,11 +83,11 @@ _use_context() {
     ENGINE=kind
   else
     _list_profiles
-    [[ -z ${DRIVER[$1]-} ]] || is_remote "$1" || _use_profile "$1"
+    ! profile_find "$1" || is_remote "$1" || _use_profile "$1"
   fi
-  [[ -z ${OPT[--kind]-} || $ENGINE == kind ]] || usage kube.both --context --kind
-  [[ -z ${OPT[--minikube]-} || $ENGINE == minikube ]] || usage kube.both --context --minikube
-  [[ ${OPT[--cluster]-$CLUSTER} == "$CLUSTER" ]] || usage kube.both --context --cluster
+  [[ -z ${_KIND-} || $ENGINE == kind ]] || usage kube.both --context --kind
+  [[ -z ${_MINIKUBE-} || $ENGINE == minikube ]] || usage kube.both --context --minikube
+  [[ ${_CLUSTER-$CLUSTER} == "$CLUSTER" ]] || usage kube.both --context --cluster
 }
 
 _use_profile() {
@@ -95,7 +105,7 @@ _choose_profile() {
   local name current
   local -a profiles=()
   _list_profiles
-  for name in "${!DRIVER[@]}"; do is_remote "$name" || profiles+=("$name"); done
+  for name in $(printf '%s' "$_PROFILES" | cut -d '|' -f 1); do is_remote "$name" || profiles+=("$name"); done
   if ((${#profiles[@]} == 0)); then
     # A minikube may run although its command is missing here, as when Windows runs it for WSL.
     if CONTEXT=minikube kube_knows && ! is_remote minikube && CONTEXT=minikube kube_answers; then
@@ -115,34 +125,43 @@ _choose_profile() {
 
 # _list_profiles asks minikube, once. The kubeconfig cannot tell: "minikube stop" removes the context from it.
 _list_profiles() {
-  local list i at name
+  local paths
   [[ -z $_ACTIVE_PROFILE ]] || return 0
   _ACTIVE_PROFILE=minikube
-  list=$(minikube profile list --output json 2>/dev/null </dev/null) && json_parse "${list##*$'\n'}" || return 0
-  for list in valid invalid; do
-    for ((i = 0; ; i++)); do
-      at=.$list.$i
-      name=${JSON[$at.Name]-}
-      [[ -n $name ]] || break
-      # A broken profile counts only if it is ours or named, so that cleanup can delete it.
-      [[ $list == valid || (-n ${OPT[--minikube]-} && $name == "$CLUSTER") ]] || continue
-      DRIVER[$name]=${JSON[$at.Config.Driver]:-unknown}
-      HAS_WORKERS[$name]=${JSON[$at.Config.Nodes.1.Name]-}
-      _PROFILE_IPS[$name]="${JSON[$at.Config.Nodes.0.IP]-} ${JSON[$at.Config.KubernetesConfig.APIServerHAVIP]-}"
-      [[ ${JSON[$at.Active]-} != true ]] || _ACTIVE_PROFILE=$name
-    done
-  done
+  paths=$(minikube profile list --output json 2>/dev/null </dev/null | tail -n 1 | json_paths) || return 0
+  # A broken profile counts only if it is ours or named, so that cleanup can delete it.
+  _PROFILES=$(awk -F '\t' -v named="${_MINIKUBE:+$CLUSTER}" '
+    { at[$1] = $2 }
+    $1 ~ /^\.valid\.[0-9]+\.Name$/ || $1 ~ /^\.invalid\.[0-9]+\.Name$/ && $2 == named { list[++n] = $1 }
+    END {
+      for (i = 1; i <= n; i++) {
+        p = list[i]; sub(/Name$/, "", p); c = p "Config."
+        print at[p "Name"] "|" at[c "Driver"] "|" at[c "Nodes.1.Name"] "|" at[c "Nodes.0.IP"] " " \
+          at[c "KubernetesConfig.APIServerHAVIP"] "|" at[p "Active"]
+      }
+    }' <<<"$paths")
+  _ACTIVE_PROFILE=$(awk -F '|' '$5 == "true" { name = $1 } END { print name ? name : "minikube" }' <<<"$_PROFILES")
+}
+
+# profile_find NAME sets DRIVER, and WORKER to the second node if there is one. It fails if minikube has listed no
+# such profile.
+profile_find() {
+  local name
+  while IFS='|' read -r name DRIVER WORKER _PROFILE_IPS _; do
+    [[ -z $name || $name != "$1" ]] || return 0
+  done <<<"$_PROFILES"
+  return 1
 }
 
 # is_remote CONTEXT succeeds if the context leads to another computer. Its name proves nothing.
 is_remote() {
   local host
-  [[ ${DRIVER[$1]-} != ssh ]] || return 0
+  ! profile_find "$1" || [[ $DRIVER != ssh ]] || return 0
   host=$(kubectl config view --minify --context "$1" -o 'jsonpath={.clusters[0].cluster.server}' 2>/dev/null) || return 1
   host=${host#*://} host=${host%%/*} host=${host%:*}
   [[ ! $host =~ ^(127(\.[0-9]+){3}|0\.0\.0\.0|localhost|\[::1\]|kubernetes\.docker\.internal)$ ]] || return 1
   _list_profiles
-  [[ ${DRIVER[$1]-} == ssh || " ${_PROFILE_IPS[$1]-} " != *" $host "* ]]
+  ! profile_find "$1" || [[ $DRIVER == ssh || " $_PROFILE_IPS " != *" $host "* ]]
 }
 
 # target_is_local succeeds if the chosen cluster is a kind or minikube on this computer.
@@ -153,10 +172,10 @@ target_is_local() {
 # kind_nodes NAME [OPTION…] sets KIND_NODES to the containers of a kind cluster. It fails if Docker does not answer.
 # kind itself is not asked, because it might have to be compiled first.
 kind_nodes() {
-  local names
+  local names name
   KIND_NODES=()
   names=$(docker ps --all --filter "label=io.x-k8s.kind.cluster=$1" "${@:2}" --format '{{.Names}}' 2>/dev/null) || return 1
-  [[ -z $names ]] || mapfile -t KIND_NODES <<<"$names"
+  for name in $names; do KIND_NODES+=("$name"); done
 }
 
 # kind_has NAME [OPTION…] succeeds if there is such a kind cluster.
@@ -168,7 +187,7 @@ kind_has() {
 target_exists() {
   case $ENGINE in
     kind) kind_has "$CLUSTER" ;;
-    minikube) [[ -n ${DRIVER[$CLUSTER]-} ]] ;;
+    minikube) profile_find "$CLUSTER" ;;
     *) return 1 ;;
   esac
 }
@@ -201,7 +220,7 @@ target_answers() {
   elif kube_knows; then
     complain kube.silent "$CONTEXT"
   elif ! target_exists; then
-    json_show "$CONTEXT"
+    printable "$CONTEXT"
     complain kube.nocontext "$REPLY"
     return 2
   elif [[ $ENGINE == minikube ]]; then

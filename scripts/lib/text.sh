@@ -1,19 +1,24 @@
 # shellcheck shell=bash
 # What the scripts say: sentences by name, from all files *.LANGUAGE.sh beside
-# this one, so that another language is other files and nothing else.
+# this one, so that another language is other files and nothing else. It runs under bash 3.2.
 
-declare -gA TEXT=() PROBLEM_TEXT=()
+# From 5.2 on, an & in the replacement of ${x//y/z} would mean the match.
+shopt -u patsub_replacement 2>/dev/null || true
 
 # The language is that of the locale, installed or not.
 LOCALE=${LC_ALL:-${LC_MESSAGES:-${LANG:-en}}}
 
-# Bash complains of a locale that is not installed whenever a function ends that has
-# set LC_ALL for itself. C takes its place; who complained first was bash itself, at
-# the start.
+# Bash complains of a locale that is not installed whenever it restores LC_ALL. C takes its place: bash has complained
+# once, at the start.
 # shellcheck disable=SC2269 # to be assigned is what it must bear
 if [[ -n ${LC_ALL-} && -n $( (LC_ALL=$LC_ALL) 2>&1) ]]; then
   LC_ALL=C
 fi
+
+# sentence NAME FORMAT defines a sentence. Each is a variable of its own, because bash 3.2 has no tables.
+sentence() {
+  printf -v "TEXT_${1//[.-]/_}" '%s' "$2"
+}
 
 # text_load LANGUAGE reads the sentences; it fails when there are none.
 text_load() {
@@ -57,20 +62,10 @@ text_language() {
 
 # text NAME [ARGUMENT…] sets REPLY to the sentence with the arguments in it.
 text() {
-  local name=$1
+  local variable=TEXT_${1//[.-]/_}
   shift
   # shellcheck disable=SC2059 # the format is one of our own sentences
-  printf -v REPLY -- "${TEXT[$name]}" "$@"
-}
-
-# text_problem TYPE DETAIL sets REPLY to a node's problem in the user's language. The English
-# detail follows, because only it has the names and numbers.
-text_problem() {
-  local kind=${1#urn:paxos:}
-  REPLY=$2
-  [[ -n ${PROBLEM_TEXT[other]-} ]] || return 0
-  [[ $kind =~ ^[a-z-]+$ ]] || kind=other
-  text http.translated "${PROBLEM_TEXT[$kind]-${PROBLEM_TEXT[other]}}" "$2"
+  printf -v REPLY -- "${!variable}" "$@"
 }
 
 # say prints a sentence, complain prints it to stderr.
@@ -84,13 +79,42 @@ complain() {
   printf '%s\n' "$REPLY" >&2
 }
 
-# padded WIDTH TEXT sets REPLY to the text, filled up to so many characters:
-# printf counts bytes. Bytes that continue a character are left out of the count.
-padded() {
-  local LC_ALL=C count
-  count=${2//[$'\x80'-$'\xbf']/}
-  count=$(($1 - ${#count}))
-  printf -v REPLY '%s%*s' "$2" $((count > 0 ? count : 0)) ''
+# usage complains, and exits with the code for wrong input.
+usage() {
+  complain "$@"
+  exit 2
+}
+
+# printable TEXT sets REPLY to the text, with \u escapes for all that a terminal might obey: control characters, and
+# the marks that change the direction of writing. If the text is not UTF-8, its bytes above 127 become question marks.
+printable() {
+  REPLY=$(LC_ALL=C; _printable "$1")
+}
+
+_printable() {
+  local text=$1 code bytes escape more=$'[\x80-\xbf]' high=$'[\x80-\xff]'
+  local utf8=$'^([^\x80-\xff]|[\xc2-\xdf]'$more$'|[\xe0-\xef]'$more$more$'|[\xf0-\xf4]'$more$more$more')*$'
+  if [[ $text == *[!' '-'~']* ]]; then
+    [[ $text =~ $utf8 ]] || text=${text//$high/?}
+    for code in {1..31} {127..159} 1564 8206 8207 {8232..8238} {8294..8297}; do
+      if ((code < 0x80)); then
+        printf -v bytes '\\x%02x' "$code"
+      elif ((code < 0x800)); then
+        printf -v bytes '\\x%02x' $((0xc0 | code >> 6)) $((0x80 | code & 63))
+      else
+        printf -v bytes '\\x%02x' $((0xe0 | code >> 12)) $((0x80 | code >> 6 & 63)) $((0x80 | code & 63))
+      fi
+      printf -v bytes '%b' "$bytes"
+      printf -v escape '\\u%04x' "$code"
+      text=${text//"$bytes"/$escape}
+    done
+  fi
+  printf '%s' "$text"
+}
+
+# shown TEXT sets REPLY to a user's words, fit to be said back.
+shown() {
+  printable "${1::200}"
 }
 
 # paint COLOUR TEXT sets REPLY to the text, coloured if COLOURS is not empty.
@@ -98,12 +122,6 @@ COLOURS=''
 paint() {
   REPLY=$2
   [[ -z $COLOURS ]] || REPLY=$'\e['"$1m$2"$'\e[0m'
-}
-
-# loud COLOUR prints REPLY to stderr, coloured if people look there.
-loud() {
-  [[ ! -t 2 ]] || paint "$1" "$REPLY"
-  printf '%s\n' "$REPLY" >&2
 }
 
 # colours_if FD allows colours when that is a terminal that wants them

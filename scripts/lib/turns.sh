@@ -113,7 +113,7 @@ _spare_acceptor() {
     fi
   done
   while [[ -n $leader ]] && json_get ".acceptors.$i.node"; do
-    json_show "$REPLY"
+    printable "$REPLY"
     [[ $REPLY == "$1" ]] || others+=("$REPLY")
     [[ ${JSON[.acceptors.$i.answering]-} != true ]] || heard+="$REPLY "
     i=$((i + 1))
@@ -132,7 +132,7 @@ _spare_acceptor() {
       votes=$((votes + 1))
     else
       text run.silent
-      [[ -z ${JSON[.status]-} ]] || json_show "${JSON[.status]}"
+      [[ -z ${JSON[.status]-} ]] || printable "${JSON[.status]}"
       LACK+="${LACK:+, }$name: $REPLY"
     fi
   done

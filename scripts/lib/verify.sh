@@ -33,7 +33,7 @@ initialise() {
         done | already)
           progress_end
           json_get .current || REPLY=''
-          json_show "$REPLY"
+          printable "$REPLY"
           say "run.init.$progress" "$REPLY"
           return 0
           ;;
@@ -43,13 +43,13 @@ initialise() {
           why=$REPLY
           ;;
         *)
-          json_show "$progress"
+          printable "$progress"
           text run.init.strange "$REPLY"
           why=$REPLY
           ;;
       esac
     else
-      json_show "${SAID:-${ANSWER::300}}"
+      printable "${SAID:-${ANSWER::300}}"
       text run.init.refused "${FOUND[0]}" "$REPLY"
       why=$REPLY
       # Status 409 is a refusal, and stays one. Neither kubectl nor curl shows what
@@ -85,7 +85,7 @@ _list() {
     list+="${list:+, }$REPLY"
     i=$((i + 1))
   done
-  json_show "$list"
+  printable "$list"
 }
 
 # await_leader DEADLINE sets LEADER to the proposer that says that it leads.
@@ -106,7 +106,7 @@ await_leader() {
         progress_end
         return 0
       fi
-      json_show "${JSON[.phase]-?} ${JSON[.acceptors_answering]-?}/${JSON[.acceptors_needed]-?}"
+      printable "${JSON[.phase]-?} ${JSON[.acceptors_answering]-?}/${JSON[.acceptors_needed]-?}"
       said+="${said:+, }$name: $REPLY"
     done
     text run.leader.waiting "$said"
@@ -134,7 +134,7 @@ users_enable() {
     ((SECONDS < $1)) || break
     sleep 1
   done
-  json_show "$SAID"
+  printable "$SAID"
   complain run.users.failed "$REPLY"
   return 1
 }
@@ -161,7 +161,7 @@ health() {
       continue
     fi
     if node_get "$name" /health; then
-      json_show "${JSON[.status]-?}"
+      printable "${JSON[.status]-?}"
       status=$REPLY
       START[$name]=${JSON[.start]-}
       json_plain "${JSON[.why]-${JSON[.state.why]-}}"

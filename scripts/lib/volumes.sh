@@ -82,5 +82,9 @@ _directories() {
 
 # _in_minikube COMMAND runs a shell command on minikube's host. With the driver "none", that is this computer.
 _in_minikube() {
-  if [[ ${DRIVER[$CLUSTER]-} == none ]]; then bash -c "$1"; else minikube ssh --profile "$CLUSTER" -- "$1" </dev/null; fi
+  if profile_find "$CLUSTER" && [[ $DRIVER == none ]]; then
+    bash -c "$1"
+  else
+    minikube ssh --profile "$CLUSTER" -- "$1" </dev/null
+  fi
 }

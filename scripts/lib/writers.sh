@@ -20,46 +20,41 @@ now_ms() {
   fi
 }
 
-# call WRITER NUMBER sends one value and writes down what came of it. It sets
-# OUTCOME, REASON (of a refusal), TOOK (ms) and, if applied, SLOT_AT, POSITION_AT.
-call() {
-  local value=$RUN$1-$2 start end FOUND
-  nodes_of client
-  [[ -z ${SET-} ]] || FOUND=("${FOUND[0]}") # the other machines are scaled away with their client services
-  BODY='{"value":"'$value'"}' KIND=''
-  now_ms
-  start=$REPLY
-  request 10 POST "${BASE[${FOUND[($1 + $2) % ${#FOUND[@]}]}]}/send" "Idempotency-Key: $value"
-  now_ms
-  end=$REPLY TOOK=$((REPLY - start))
-  BODY=''
-  outcome_now
-  printf '%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n' "$1" "$value" "$value" "$start" "$end" "$OUTCOME" "$SLOT_AT" "$POSITION_AT" >>"$WORK/calls.$1"
+# ask_json COMMAND [ARGUMENT…] runs a command of paxosctl, and returns its exit code. JSON then has its result, or else
+# its failure below .error.
+ask_json() {
+  local command=$1 said=$WORK/said.$BASHPID answer code=0
+  shift
+  answer=$(ctl "$command" -o json "$@" 2>"$said" </dev/null) || code=$?
+  json_parse "${answer:-$(tail -n 1 "$said")}" || true
+  return "$code"
 }
 
-# outcome_now sets OUTCOME to what the last answer says of its write. What is
-# not denied for certain is unknown.
-outcome_now() {
-  local type=''
-  REASON=''
-  if ((FAILED == 0)) && [[ $STATUS == 2* ]] && placed && [[ ${JSON[.status]-} == applied ]]; then
-    OUTCOME=applied
-    return
+# call WRITER NUMBER sends one value and writes down what came of it. It sets OUTCOME and TOOK (ms); SLOT_AT and
+# POSITION_AT if the value was applied; otherwise REASON, and STATUS to a node's HTTP status or 000.
+call() {
+  local value=$RUN$1-$2 start end code=0 FOUND
+  nodes_of client
+  [[ -z $SET ]] || FOUND=("${FOUND[0]}") # the other machines are scaled away with their client services
+  now_ms
+  start=$REPLY
+  ask_json send --key "$value" --node "${FOUND[($1 + $2) % ${#FOUND[@]}]}" "$value" || code=$?
+  now_ms
+  end=$REPLY TOOK=$((REPLY - start)) SLOT_AT='' POSITION_AT='' STATUS=000 REASON=''
+  if [[ $code == 0 && ${JSON[.status]-} == applied ]]; then
+    OUTCOME=applied SLOT_AT=${JSON[.slot]-} POSITION_AT=${JSON[.position]-}
+  else
+    # What is not denied for certain is settled later.
+    case $code in
+      5) OUTCOME=notapplied ;;
+      2 | 3 | 4 | 7) OUTCOME=error ;;
+      *) OUTCOME=unknown ;;
+    esac
+    [[ ${JSON[.error.type]-} != urn:paxos:* ]] || STATUS=${JSON[.error.status]:-000}
+    json_plain "${JSON[.error.detail]-}"
+    REASON=$REPLY
   fi
-  SLOT_AT='' POSITION_AT='' OUTCOME=unknown
-  if [[ -z $REACHED ]]; then
-    OUTCOME=notapplied
-    return
-  fi
-  ((FAILED == 0)) && json_parse "$ANSWER" && json_get .type || return 0
-  type=$REPLY
-  json_get .detail || true
-  json_plain "$REPLY"
-  REASON=$REPLY
-  case $type in
-    urn:paxos:not-applied | urn:paxos:not-leading | urn:paxos:disk-full) OUTCOME=notapplied ;;
-    urn:paxos:*) [[ $STATUS != 4* ]] || OUTCOME=error ;;
-  esac
+  printf '%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n' "$1" "$value" "$value" "$start" "$end" "$OUTCOME" "$SLOT_AT" "$POSITION_AT" >>"$WORK/calls.$1"
 }
 
 # probe is a call of the script itself.
@@ -87,7 +82,7 @@ _writer() {
     [[ $OUTCOME == applied ]] || pause 0.2
     # Each call is some programs that start: without a rest between them, writers
     # take the processors of a small machine from the nodes that they watch.
-    pause 0.15
+    pause 0.3
   done
 }
 
@@ -96,12 +91,6 @@ writers_stop() {
   local pid
   : >"$WORK/stop"
   for pid in ${WRITING[@]+"${WRITING[@]}"}; do wait "$pid" || true; done
-  WRITING=()
-}
-
-writers_kill() {
-  local pid
-  for pid in ${WRITING[@]+"${WRITING[@]}"}; do kill "$pid" 2>/dev/null || true; done
   WRITING=()
 }
 
@@ -128,19 +117,16 @@ settle_all() {
 
 # _settle PART UNTIL
 _settle() {
-  local part=$1 n=0 value key start end outcome rest status FOUND
-  nodes_of client
+  local part=$1 n=0 value key start end outcome rest status
   while IFS=$'\t' read -r _ value key start end outcome rest; do
     [[ $outcome == unknown || $outcome == error ]] || continue
     n=$((n + 1))
     ((n % 4 == part)) || continue
     status=unknown
     while ((SECONDS < $2)); do
-      request 10 DELETE "${BASE[${FOUND[n % ${#FOUND[@]}]}]}/outcome/$key"
-      if ((FAILED == 0)) && [[ $STATUS == 2* ]] && json_parse "$ANSWER"; then
-        status=${JSON[.status]-}
-        break
-      fi
+      ask_json burn --key "$key" || true # it fails if the value was applied
+      status=${JSON[.status]-}
+      [[ -z $status ]] || break
       pause 0.3
     done
     now_ms
@@ -155,11 +141,9 @@ _settle() {
 # logs_end sets REPLY to a slot behind everything that was sent: that in which a
 # key is burnt that nobody used.
 logs_end() {
-  local i FOUND
-  nodes_of client
+  local i
   for ((i = 0; i < 50; i++)); do
-    request 10 DELETE "${BASE[${FOUND[i % ${#FOUND[@]}]}]}/outcome/${RUN}end"
-    if ((FAILED == 0)) && [[ $STATUS == 2* ]] && json_parse "$ANSWER" && [[ ${JSON[.slot]-} =~ ^[0-9]+$ ]]; then
+    if ask_json burn --key "${RUN}end" && [[ ${JSON[.slot]-} =~ ^[0-9]+$ ]]; then
       REPLY=${JSON[.slot]}
       return 0
     fi
@@ -179,36 +163,21 @@ logs_read() {
   done
 }
 
+# _log_read LEARNER FROM TO prints the lines of that learner's own log. If it fails, REPLY says why.
 _log_read() {
-  local slot=$2 position=0 i next='"more":(true|false),"next":\{"slot":"([0-9]+)","position":([0-9]+)\}'
-  # A learner may be behind; it says when it is not.
-  for ((i = 0; ; i++)); do
-    request 15 GET "${BASE[$1]}/get-values?slot=$3&limit=1&timeout=10s"
-    [[ $STATUS != 200 || $FAILED != 0 ]] || break
-    ((i < 5)) || { why "$STATUS" "$ANSWER"; return 1; }
+  local i table
+  # A learner may be behind, so wait until it has applied the last slot.
+  for ((i = 0; i < 6; i++)); do
+    if ctl read --node "$1" --slot "$3" --timeout 10s >/dev/null 2>"$WORK/said.log" </dev/null &&
+      table=$(ctl read --node "$1" --consistency stale --all --from "$2" 2>"$WORK/said.log" </dev/null); then
+      # The table quotes a value that has a tab or a newline.
+      LC_ALL=C awk -v last="$3" 'NR > 1 && $1 + 0 <= last + 0 {
+        place = $1 "\t" $2; sub(/^[0-9]+ +[0-9]+ +/, ""); print place "\t" $0 }' <<<"$table" || break
+      printf 'end\t%s\n' "$3"
+      return
+    fi
     pause 1
   done
-  while :; do
-    request 15 GET "${BASE[$1]}/get-values?limit=500&from=$slot&position=$position"
-    [[ $STATUS == 200 && $FAILED == 0 && $ANSWER =~ $next ]] || { why "$STATUS" "$ANSWER"; return 1; }
-    i=${BASH_REMATCH[1]} slot=${BASH_REMATCH[2]} position=${BASH_REMATCH[3]}
-    printf '%s\n' "$ANSWER" | LC_ALL=C awk -v last="$3" "$_VALUES" || { why 200 ''; return 1; }
-    [[ $i == true ]] || break
-    ((slot <= $3)) || break
-  done
-  printf 'end\t%s\n' "$3"
+  printable "$(head -n 1 "$WORK/said.log")"
+  return 1
 }
-
-# Values as they stand in the answer. No string in JSON has a bare quote inside,
-# so what looks like the beginning of an entry is one.
-# shellcheck disable=SC2016 # awk's, not ours
-_VALUES='{
-  n = split($0, part, /[{]"slot":"/)
-  for (i = 2; i <= n; i++) {
-    if (!match(part[i], /^[0-9]+","position":[0-9]+,"value":"/)) continue
-    rest = substr(part[i], RLENGTH + 1)
-    split(part[i], number, /[^0-9]+/)
-    if (!match(rest, /^([^"\\]|\\.)*"/)) exit 1
-    if (number[1] + 0 <= last + 0) printf "%s\t%s\t%s\n", number[1], number[2], substr(rest, 1, RLENGTH - 1)
-  }
-}'

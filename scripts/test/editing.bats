@@ -5,14 +5,17 @@ setup() {
   load helpers
   cd "$BATS_TEST_TMPDIR" || return
   LOCALE=C.UTF-8
+  # The client asks its paxosctl nothing before a choice is made.
+  mkdir bin
+  ln -s "$(type -P true)" bin/paxosctl
+  PATH=$PWD/bin:$PATH
   # The real menu, with a send_value that writes the value to a file.
   cat >menu <<'END'
 set -euo pipefail
-for file in json text signals menu; do source "$SCRIPTS/lib/$file.sh"; done
+for file in text signals menu; do source "$SCRIPTS/lib/$file.sh"; done
 text_load en
 exit_on INT 130 'printf "\n"'
-shown() { json_show "$1"; }
-send_value() { printf '%s' "$2" >sent; }
+send_value() { printf '%s' "$VALUE" >sent; }
 CLIENT=client1
 menu
 END

@@ -65,7 +65,7 @@ setup() {
   text_load en
   # shellcheck disable=SC2013 # words, not lines
   for kind in $(grep -oE 'wrong\("[a-z]+"|printf "?'\''?(differ|unread)' "$SCRIPTS/lib/history.sh" | grep -oE '[a-z]+$|"[a-z]+"$' | tr -d '"' | sort -u); do
-    [[ -n ${TEXT[fault.wrong.$kind]-} ]] || { echo "no sentence for $kind"; return 1; }
+    [[ -v TEXT_fault_wrong_$kind ]] || { echo "no sentence for $kind"; return 1; }
   done
 }
 
@@ -101,13 +101,11 @@ setup() {
   run -5 env PATH="$BATS_TEST_TMPDIR:$PATH" "$FAULT" --context nowhere
   [[ $output == *nowhere* ]]
   mkdir "$BATS_TEST_TMPDIR/few"
-  for tool in bash env awk sort cut tail curl mktemp od head tr rm dirname cat; do ln -s "$(command -v "$tool")" "$BATS_TEST_TMPDIR/few/$tool"; done
+  for tool in bash env awk sort cut tail grep mktemp od head tr rm dirname cat; do ln -s "$(command -v "$tool")" "$BATS_TEST_TMPDIR/few/$tool"; done
   run -5 env PATH="$BATS_TEST_TMPDIR/few" "$FAULT"
   [[ $output == *'kubectl was not found: scripts/setup-kubernetes-wsl.sh'* ]] || { printf '%s\n' "$output"; return 1; }
   run -2 "$FAULT" --bogus
   [[ $output == 'unknown option "--bogus" (see --help)' ]]
-  run -2 env PAXOS_MAX_WAIT=x "$FAULT"
-  [[ $output == 'PAXOS_MAX_WAIT: "x"'* ]]
   run -2 "$FAULT" --seconds 1 nonsense
   [[ $output == *'acceptor quorum acceptors all leader'* ]]
 }

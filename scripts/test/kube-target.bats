@@ -123,7 +123,7 @@ chooses() {
 
 @test "a fault test counts only kind and minikube on this computer as local" {
   local context lib
-  for lib in json kube target; do
+  for lib in json text kube target; do
     # shellcheck source=/dev/null # checked on its own
     source "$SCRIPTS/lib/$lib.sh"
   done

@@ -14,7 +14,7 @@ world() {
   export WORLD LOG
   mkdir -p "$WORLD/bin" "$WORLD/tools" "$WORLD/objects"
   : >"$LOG"
-  mapfile -t tools < <(type -P awk base64 bash cat chmod cp cut date env find grep head id install ln ls mktemp mkdir mv rm script sed sha256sum sleep sort tail tee timeout tr uname wc)
+  mapfile -t tools < <(type -P awk base64 bash cat chmod cp cut date env find grep head id install ln ls mktemp mkdir mv od rm script sed sha256sum sleep sort tail tee timeout tr uname wc)
   ln -sf "${tools[@]}" "$WORLD/tools"
   # Without env in between, each call is a program less.
   bash=$(type -P bash)

@@ -10,24 +10,9 @@ setup() {
   [[ $output == 'unexpected argument "nonsense" (see --help)' ]]
   run -2 "$MONITOR" --bogus
   [[ $output == 'unknown option "--bogus" (see --help)' ]]
-  run -2 env PAXOS_MAX_WAIT=x "$MONITOR"
-  [[ $output == 'PAXOS_MAX_WAIT: "x" '* ]]
   run -2 "$MONITOR" --interval 0
   run -2 "$MONITOR" --interval
   run -0 "$MONITOR" --help
-}
-
-@test "nobody there: said once, exit code 1" {
-  run -1 elsewhere PAXOS_LEARNER_ADDRESSES=127.0.0.1:1 "$MONITOR" --no-follow
-  [[ $output == *'learner1 is unreachable'* ]]
-}
-
-@test "it finds the local cluster of a directory, and says where it looked" {
-  cd "$BATS_TEST_TMPDIR"
-  mkdir -p paxos-data
-  printf '%s\n' learner1=127.0.0.1:3 client1=127.0.0.1:4 >paxos-data/addresses
-  run -1 elsewhere "$MONITOR" --no-follow
-  [[ $output == *'learner1 is unreachable at 127.0.0.1:3'* && $output == *'Nobody answered at 127.0.0.1:3, 127.0.0.1:4 (from paxos-data/addresses)'*PAXOS_LEARNER_ADDRESSES* ]] || { printf '%s\n' "$output"; return 1; }
 }
 
 @test "a value's way through the roles" {
@@ -45,10 +30,11 @@ setup() {
 
 @test "more with --verbose" {
   need_nodes
+  "$CLIENT" send noisy
   run -0 "$MONITOR" --no-follow --clients
-  [[ $output != *' propose '* && $output != *' notify '* && $output != *state* ]] || { printf '%s\n' "$output"; return 1; }
+  [[ $output != *' propose '* && $output != *' notify '* && $output != *STATE* ]] || { printf '%s\n' "$output"; return 1; }
   run -0 "$MONITOR" --no-follow --clients --verbose
-  [[ $output == *state* ]]
+  [[ $output == *STATE*' notify '* ]]
 }
 
 @test "an interrupt ends it" {
@@ -58,7 +44,7 @@ setup() {
   # Without descriptor 3, for which bats would wait forever if this test failed.
   "$MONITOR" --interval 5 --learners --last 1 >/dev/null 2>"$BATS_TEST_TMPDIR/said" 3>&- &
   local pid=$! status=0
-  # It says so when it has looked once and waits for more: from then on its
+  # It says so when it begins to follow: from then on its
   # own trap, and no default of the shell, decides how an interrupt ends it.
   for _ in {1..1200}; do
     [[ ! -s $BATS_TEST_TMPDIR/said ]] || break

@@ -247,6 +247,7 @@ stub_kubectl() {
     'get storageclasses '*provisioner*) answer provisioner ;;
     'get storageclasses '*) [[ -e $WORLD/noclass ]] || echo storageclass.storage.k8s.io/standard ;;
     'get deployments '*) kubectl_deployments ;;
+    'get deployments,statefulsets '*.image*) answer deployed.image ;;
     'get pods '*template*) answer pods ;;
     'get pods '*) ;;
     'get events '*template*) answer events ;;
@@ -278,6 +279,11 @@ stub_docker() {
     'save --output '*) echo archive >"$3" ;;
     'start '*) rm -f "$WORLD/silent" "$WORLD/stopped" ;;
     'stop '*) : >"$WORLD/silent"; : >"$WORLD/stopped" ;;
+    'create '*) [[ -e $WORLD/local && -e $WORLD/program ]] && echo container ;;
+    'cp container:'*) cp "$WORLD/program" "$3" ;;
+    'rm container') ;;
+    'exec --interactive '*' paxosctl '*) "$WORLD/program" "${@:5}" ;;
+    'ps '*compose*) answer compose ;;
     'ps '*)
       broken docker
       [[ $* != *status=exited* || -e $WORLD/stopped ]] || return 0
@@ -343,6 +349,7 @@ case $me in
   go)
     case "$*" in
       version) echo "go version go${GO_STUB:-1.26.0} linux/amd64" ;;
+      'run '*' ./cmd/paxosctl '*) cp "$WORLD/program" "${*: -1}" ;;
       'tool kind '*) shift 2; printf 'with KUBECONFIG %s\n' "${KUBECONFIG-}" >>"$LOG"; stub_kind "$@" ;;
     esac
     ;;

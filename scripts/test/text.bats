@@ -11,7 +11,9 @@ setup() {
 # into it, in order.
 sentences() {
   local name rest out
-  TEXT=()
+  local -A TEXT=()
+  # shellcheck disable=SC2317 # the file calls it
+  sentence() { TEXT[$1]=$2; }
   # shellcheck source=/dev/null # checked on its own
   source "$1"
   for name in "${!TEXT[@]}"; do
@@ -40,13 +42,13 @@ sentences() {
 
 @test "what compares the languages sees a lost sentence and a lost blank" {
   cd "$BATS_TEST_TMPDIR"
-  printf '%s\n' "TEXT[a]='%s and %d of 5 %%, %-9s'" "TEXT[b]='b'" >one
+  printf '%s\n' "sentence a '%s and %d of 5 %%, %-9s'" "sentence b 'b'" >one
   [[ $(sentences one) == $'a: %s %d %-9s \nb: ' ]]
 }
 
 @test "no sentence has two names, and none is told in a file of another language" {
   local twice
-  twice=$(grep -ho '^TEXT\[[a-z0-9.-]*\]=' "$SCRIPTS"/lib/*.en.sh | sort | uniq -d)
+  twice=$(grep -ho '^sentence [a-z0-9.-]* ' "$SCRIPTS"/lib/*.en.sh | tr .- __ | sort | uniq -d)
   [[ -z $twice ]] || { printf '%s\n' "$twice"; return 1; }
 }
 
@@ -54,8 +56,8 @@ sentences() {
   local name missing=''
   text_load en
   while IFS= read -r name; do
-    [[ -n ${TEXT[$name]+there} ]] || missing+=" $name"
-  done < <(grep -hoE '\b(say|complain|text|usage|note|ask|agreed|fail) [a-z]+(\.[a-z0-9-]+)+' "$SCRIPTS"/*.sh "$SCRIPTS"/lib/*.sh | grep -vE '\.sh$' | awk '{ print $2 }' | sort -u)
+    [[ -v TEXT_${name//[.-]/_} ]] || missing+=" $name"
+  done < <(grep -hoE '\b(say|complain|text|usage|ask|agreed|fail|verdict 3.) [a-z]+(\.[a-z0-9-]+)+' "$SCRIPTS"/*.sh "$SCRIPTS"/lib/*.sh | grep -vE '\.sh$' | awk '{ print $NF }' | sort -u)
   [[ -z $missing ]] || { echo "no sentence:$missing"; return 1; }
 }
 
@@ -84,12 +86,12 @@ sentences() {
   run -2 "$MONITOR" --lang pt --interval x
 }
 
-@test "columns are as wide as their characters are many, in any locale" {
-  local locale
-  for locale in C C.UTF-8; do
-    # shellcheck disable=SC2016 # for the other shell
-    run -0 env LC_ALL="$locale" bash -c 'source "$1/lib/text.sh"; padded 6 não; printf "%s|" "$REPLY"; padded 2 inalcançável; printf "%s|" "$REPLY"' - "$SCRIPTS"
-    [[ $output == 'não   |inalcançável|' ]]
+@test "what a terminal would obey is shown as an escape, in any locale" {
+  for LC_ALL in C C.UTF-8; do
+    printable $'\x1b[2J\x7f\xc2\x9b31m é & \xe2\x80\xae \xe2\x81\xa6 \xd8\x9c\n'
+    [[ $REPLY == '\u001b[2J\u007f\u009b31m é & \u202e \u2066 \u061c\u000a' ]]
+    printable $'bad \xff\x9b'
+    [[ $REPLY == 'bad ??' ]]
   done
 }
 
@@ -97,9 +99,9 @@ sentences() {
   cp -r "$SCRIPTS/lib" "$BATS_TEST_TMPDIR/lib"
   # shellcheck source=/dev/null # checked on its own
   source "$BATS_TEST_TMPDIR/lib/text.sh"
-  printf '%s\n' "TEXT[first.only]='here'" >>"$BATS_TEST_TMPDIR/lib/messages.en.sh"
+  printf '%s\n' "sentence first.only 'here'" >>"$BATS_TEST_TMPDIR/lib/messages.en.sh"
   text_load pt
-  [[ ${TEXT[first.only]} == here && ${TEXT[menu.bye]} == 'Até logo.' ]]
+  [[ $(say first.only) == here && $(say menu.bye) == 'Até logo.' ]]
 }
 
 @test "the menu in Portuguese: a value is sent, yes is sim" {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +19,7 @@ import (
 	"paxos/client"
 	"paxos/internal/cluster/local"
 	"paxos/paxos"
+	"paxos/test/support/testutil"
 )
 
 // hostile values must arrive byte for byte, and be shown without a terminal
@@ -32,7 +34,6 @@ var hostile = []string{
 func TestHostileValues(t *testing.T) {
 	t.Parallel()
 	c := cluster(t)
-	slots := map[string]string{}
 	for i, value := range hostile {
 		s := script{name: "paxos-client.sh", env: addresses(c)}
 		args := []string{"--client", fmt.Sprintf("client%d", i%2+1), "send", "--", value}
@@ -50,26 +51,11 @@ func TestHostileValues(t *testing.T) {
 		if !there {
 			t.Errorf("%.60q is not at slot %s, position %s", value, slot, position)
 		}
-		slots[slot+"."+position] = value
 		if _, err := os.Stat("pwned"); err == nil {
 			t.Fatalf("%q was executed", value)
 		}
 	}
-	// What the script shows is each value as a JSON string.
-	all := script{name: "paxos-client.sh", env: addresses(c)}.run(t, "read")
-	all.want(t, 0)
-	for line := range strings.Lines(all.out) {
-		at, text, _ := strings.Cut(line, "\t")
-		value, sent := slots[at]
-		delete(slots, at)
-		var back string
-		if err := json.Unmarshal([]byte(text), &back); err != nil || sent && back != value {
-			t.Errorf("%.60q is shown as %.200s (%v)", value, text, err)
-		}
-	}
-	if len(slots) > 0 {
-		t.Errorf("not shown: %.200q", slots)
-	}
+	script{name: "paxos-client.sh", env: addresses(c)}.run(t, "read").want(t, 0, `\x1b[31mred`, "$(touch pwned)")
 }
 
 // read asks client1 for one slot.
@@ -93,47 +79,36 @@ func read(t *testing.T, c *local.Cluster, slot string) (page client.Page) {
 func TestBadValues(t *testing.T) {
 	t.Parallel()
 	s := script{name: "paxos-client.sh", env: addresses(cluster(t))}
-	for _, bad := range []string{"\xff", "a\xc3", "\xed\xa0\x80", "\xc0\xaf", strings.Repeat("a", 4095) + "\xe2\x82"} {
-		s.run(t, "send", bad).want(t, 2, "not valid UTF-8")
-	}
-	s.stdin = "a\x00b"
-	s.run(t, "--stdin", "send").want(t, 2, "NUL")
+	s.run(t, "send", "a\xc3").want(t, 2, "must be UTF-8")
+	s.run(t, "propose", "a\xc3").want(t, 2, "must be UTF-8")
 	s.stdin = strings.Repeat("x", 1<<20+1)
-	s.run(t, "--stdin", "send").want(t, 1, "at most 1048576 are allowed")
-	s.stdin = strings.Repeat("x", 4<<20+1)
-	s.run(t, "--stdin", "send").want(t, 2, "4194305 bytes")
+	s.run(t, "--stdin", "send").want(t, 2, "at most 1048576 are allowed")
 }
 
 func TestUsage(t *testing.T) {
 	t.Parallel()
-	needBash(t)
-	s := script{name: "paxos-client.sh"}
+	s := script{name: "paxos-client.sh", env: addresses(cluster(t))}
 	for _, c := range []struct {
 		args []string
 		want string
 	}{
 		{[]string{"nonsense"}, `"nonsense"`}, {[]string{"14"}, `"14"`}, {[]string{""}, `""`}, {[]string{"\x1b[31m"}, `\u001b[31m`},
 		{[]string{"put"}, "a key and a value"}, {[]string{"9", "k", "v", "x"}, `"x"`}, {[]string{"--stdin", "put"}, "a key"}, {[]string{"get"}, "a key"},
-		{[]string{"put", "", "v"}, "must not be empty"}, {[]string{"get", "\xff"}, "not valid UTF-8"},
+		{[]string{"put", "", "v"}, "empty"},
 		{[]string{"--consistency", "x", "get", "k"}, "linearizable"},
-		{[]string{"--max-age", "1y", "get", "k"}, "--max-age"}, {[]string{"--session-token", "a&b", "get", "k"}, "--session-token"},
+		{[]string{"--consistency", "bounded", "--max-age", "1y", "get", "k"}, "--max-age"},
 		{[]string{"send"}, "a value"}, {[]string{"2", "a", "b"}, `"b"`}, {[]string{"--stdin", "send", "x"}, "not both"},
-		{[]string{"send", "-x"}, `"-x"`}, {[]string{"--client"}, "--client"}, {[]string{"--client", "acceptor1", "send", "x"}, "client1 client2"},
-		{[]string{"--client", "$(id)", "5"}, "client1 client2"}, {[]string{"--proposer", "x[$(id)]", "7", "v"}, "proposer1"},
-		{[]string{"--key", "a/b", "send", "x"}, "--key"}, {[]string{"--key", "a\nX: y", "send", "x"}, "--key"}, {[]string{"burn", ".."}, "--key"},
+		{[]string{"send", "-x"}, `"-x"`}, {[]string{"--client"}, "--client"},
+		{[]string{"--client", "$(id)", "5"}, "client1 client2"},
+		{[]string{"--proposer", "x[$(id)]", "7", "v"}, "no node"},
 		{[]string{"--slot", "-1", "read"}, "--slot"}, {[]string{"--from", "a", "read"}, "--from"}, {[]string{"--limit", "1x", "read"}, "--limit"},
 		{[]string{"--timeout", "1h", "send", "x"}, "--timeout"}, {[]string{"read", "x"}, `"x"`}, {[]string{"--lang", "../x", "read"}, "../x"},
 	} {
 		s.run(t, c.args...).want(t, 2, c.want)
 	}
 	s.run(t, "--help").want(t, 0, "Exit codes")
-	for _, bad := range []string{"nonsense", "client1=", "a:b", "x y=z", "client1=http://h/?q", "client1=h:1 client1=h:2", "-o=h:1 $(id)"} {
-		s.env = []string{"PAXOS_CLIENT_ADDRESSES=" + bad}
-		s.run(t, "read").want(t, 2, "PAXOS_CLIENT_ADDRESSES")
-	}
-	// One that is set leaves the others without nodes, not with local ones.
 	s.env = []string{"PAXOS_LEARNER_ADDRESSES=127.0.0.1:1"}
-	s.run(t, "read").want(t, 2, "PAXOS_CLIENT_ADDRESSES")
+	s.run(t, "read").want(t, 2, "may name another cluster")
 }
 
 func TestChoices(t *testing.T) {
@@ -144,10 +119,12 @@ func TestChoices(t *testing.T) {
 	s.run(t, "1").want(t, 0, "client1", "client2")
 	s.run(t, "send", "reported").want(t, 0)
 	s.run(t, "4").want(t, 0, "LEARNER", "applied")
-	s.run(t, "--client=client2", "status").want(t, 0, "Client service client2 at ", "that it can serve",
-		"Leader: proposer")
+	status := s.run(t, "--client=client2", "status")
+	if status.want(t, 0, "\nclient2 ", "sends to"); strings.Count(status.out, "\n") != 2 {
+		t.Errorf("want the row of client2 alone:\n%s", status.out)
+	}
 	s.run(t, "6").want(t, 0, string(leader)+" leads at 127.0.0.1:")
-	s.run(t, "8").want(t, 0, "acceptor3", "standing=member", "10 of 10 nodes answer")
+	s.run(t, "8").want(t, 0, "acceptor3", "member, ", "10 of 10 nodes answer")
 	s.run(t, "--key", "k1", "7", "direct").want(t, 0, "Chosen at slot ", "k1")
 	first := s.run(t, "--key", "k2", "send", "once")
 	again := s.run(t, "--key", "k2", "--client", "client2", "send", "once")
@@ -161,7 +138,7 @@ func TestChoices(t *testing.T) {
 	s.run(t, "outcome", "k3").want(t, 3, "not seen")
 	s.run(t, "burn", "k3").want(t, 0, "ruled out")
 	s.run(t, "--key", "k3", "send", "x").want(t, 4, "burnt")
-	s.run(t, "--timeout", "0.1", "read", "--slot", "999999").want(t, 3, "not applied")
+	s.run(t, "--timeout", "0.1", "read", "--slot", "999999").want(t, 5, "not applied")
 	for _, n := range c.Of(paxos.ProposerRole) {
 		if n.ID != leader {
 			s.run(t, "--proposer", string(n.ID), "propose", "x").want(t, 5, "does not lead")
@@ -169,31 +146,24 @@ func TestChoices(t *testing.T) {
 	}
 }
 
-// TestPages reads more values than fit on a page, some of them in one slot.
+// TestPages reads more values than paxosctl or the menu shows on a page.
 func TestPages(t *testing.T) {
 	t.Parallel()
 	c := cluster(t)
 	s := script{name: "paxos-client.sh", env: addresses(c)}
 	fill(t, c, s, "page", 230)
 	all := s.run(t, "read")
-	all.want(t, 0, "end of page")
-	seen := map[string]bool{}
-	for line := range strings.Lines(all.out) {
-		at, _, _ := strings.Cut(line, "\t")
-		if seen[at] {
-			t.Errorf("%s is shown twice", at)
-		}
-		seen[at] = true
-	}
 	for i := range 230 {
-		if n := strings.Count(all.out, `"page `+strconv.Itoa(i)+`"`); n != 1 {
+		if n := strings.Count(all.out, " page "+strconv.Itoa(i)+"\n"); n != 1 {
 			t.Errorf("page %d is shown %d times", i, n)
 		}
 	}
-	few := s.run(t, "--limit", "7", "3")
-	few.want(t, 0)
-	if n := strings.Count(few.out, "\n"); n != 7 {
-		t.Errorf("%d values for --limit 7", n)
+	if few := s.run(t, "--limit", "7", "3"); strings.Count(few.out, "\n") != 1+7 {
+		t.Errorf("want a heading and 7 values:\n%.2000s", few.out)
+	}
+	s.stdin = "3\n\nq\nq\n"
+	if n := len(regexp.MustCompile(`(?m)^[0-9]+ +[0-9]+ `).FindAllString(s.run(t).out, -1)); n != 40 {
+		t.Errorf("two pages of the menu have %d values", n)
 	}
 }
 
@@ -224,12 +194,12 @@ func TestMenu(t *testing.T) {
 		"3", "q", "4", "5", "6", "7", "", "menu direct", "7", "9", "7", "proposer1", "menu at one", "n", "8", "q", "2", "never read",
 	}, "\n")
 	got := s.run(t)
-	got.want(t, 0, "Selected client2", `no client "nobody"; there are: client1 client2`, "Nothing was sent.", "not valid UTF-8",
+	got.want(t, 0, "Selected client: client2", `no client "nobody"; there are: client1 client2`, "Nothing was sent.", "must be UTF-8",
 		"Chosen at slot", `there is no proposer "9"`, "10 of 10 nodes answer", "Bye.")
 	if n := strings.Count(got.out, "Applied at slot"); n != 2 {
 		t.Errorf("%d values were sent, want 2\n%s", n, got.out)
 	}
-	s.run(t, "read").want(t, 0, `"menu \"value\" $(touch pwned) \\n é"`)
+	s.run(t, "read").want(t, 0, `menu "value" $(touch pwned) \n é`)
 	// The end of the input ends the menu, wherever it comes.
 	for _, stdin := range []string{"", "2", "2\n", "2\nlast value without newline", "7\n", "1\n", "x"} {
 		s.stdin = stdin
@@ -237,37 +207,30 @@ func TestMenu(t *testing.T) {
 	}
 }
 
-// TestAnotherClientServiceStandsIn: without a connection nothing was asked, and who
-// named none is as well served by the next one.
-func TestAnotherClientServiceStandsIn(t *testing.T) {
-	t.Parallel()
-	c := cluster(t)
-	s := script{name: "paxos-client.sh", env: append(addresses(c), "PAXOS_CLIENT_ADDRESSES=gone=127.0.0.1:1 there="+c.Of(paxos.ClientRole)[1].Address)}
-	s.run(t, "send", "stood in").want(t, 0, "Applied at slot")
-	s.run(t, "put", "stand/in", "yes").want(t, 0)
-	s.run(t, "get", "stand/in").want(t, 0, "yes")
-	s.run(t, "read").want(t, 0, `"stood in"`)
-	s.run(t, "--client", "gone", "send", "not there").want(t, 5, "gone")
-	s.run(t, "status").want(t, 5, "gone")
+func TestMonitorAndResponsesShowValues(t *testing.T) {
+	env := addresses(cluster(t))
+	menu := script{name: "paxos-client.sh", env: env}
+	menu.run(t, "send", "olá \x1b[31m $(id)").want(t, 0)
+	menu.run(t, "put", "shown", strings.Repeat("v", 65)).want(t, 0)
+	values := []string{`send "olá \x1b[31m $(id)"`, `put "shown" "` + strings.Repeat("v", 64) + `"…`}
+	menu.run(t, "responses").want(t, 0, values...)
+	script{name: "monitor.sh", env: env}.run(t, "--no-follow", "--learners").want(t, 0, values...)
 }
 
-// TestAlone runs the scripts with nothing but bash and curl (and sort).
+// TestAlone runs the scripts with only paxosctl and programs of POSIX, and without what bash 3.2 is known to lack.
 func TestAlone(t *testing.T) {
 	t.Parallel()
 	s := script{name: "paxos-client.sh", env: addresses(cluster(t))}
 	bin := t.TempDir()
-	for _, tool := range []string{"bash", "curl", "sort"} {
+	for tool := range strings.FieldsSeq("paxosctl awk cat grep mktemp od rm sed tail tr") {
 		path, err := exec.LookPath(tool)
-		if err != nil {
-			t.Skip(err)
-		}
-		if err := os.Symlink(path, filepath.Join(bin, tool)); err != nil {
-			t.Fatal(err)
-		}
+		testutil.Must(t, err, os.Symlink(path, filepath.Join(bin, tool)))
 	}
-	s.env = append(s.env, "PATH="+bin, "HOME=/nonexistent", "http_proxy=http://127.0.0.1:1", "LC_ALL=C")
+	startup := filepath.Join(bin, "startup")
+	testutil.Must(t, os.WriteFile(startup, []byte("enable -n mapfile readarray declare"), 0o600))
+	s.env = append(s.env, "PATH="+bin, "HOME=/nonexistent", "LC_ALL=C", "BASH_COMPAT=32", "BASH_ENV="+startup)
 	s.run(t, "send", "alone é").want(t, 0, "Applied at slot")
-	s.run(t, "read").want(t, 0, `"alone é"`)
+	s.run(t, "read").want(t, 0, "alone é")
 	s.run(t, "system").want(t, 0, "10 of 10")
 	s.name = "monitor.sh"
 	s.run(t, "--no-follow").want(t, 0, "applied")

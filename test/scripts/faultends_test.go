@@ -35,7 +35,6 @@ func TestFaultTestUnheard(t *testing.T) {
 	} {
 		t.Run(end.name, func(t *testing.T) {
 			k := onKubernetes(t, ownCluster(t))
-			k.expose(nil)
 			cmd := script{name: "fault-test.sh", env: k.env()}.command(t, "--seconds", "25", "--writers", "2", "quorum")
 			r, w, err := os.Pipe()
 			if err != nil {
@@ -96,7 +95,6 @@ func TestFaultTestTriesAgain(t *testing.T) {
 	t.Parallel()
 	c := ownCluster(t)
 	k := onKubernetes(t, c)
-	k.expose(nil)
 	k.refuse["acceptor1"] = 3
 	dir := filepath.Join(t.TempDir(), "kept")
 	s := script{name: "fault-test.sh", env: k.env()}
@@ -116,7 +114,6 @@ func TestFaultTestAsks(t *testing.T) {
 	t.Parallel()
 	c := ownCluster(t)
 	k := onKubernetes(t, c)
-	k.expose(nil)
 	k.name = "prod"
 	s := script{name: "fault-test.sh", env: k.env("PAXOS_CONTEXT=prod")}
 	s.run(t, "leader").want(t, 2, "prod is not a local kind or minikube cluster", "--yes")

@@ -20,7 +20,6 @@ func TestFaultTest(t *testing.T) {
 	t.Parallel()
 	c := ownCluster(t)
 	k := onKubernetes(t, c)
-	k.expose(nil)
 	dir := filepath.Join(t.TempDir(), "kept")
 	s := script{name: "fault-test.sh", env: k.env()}
 	got := s.run(t, "--seconds", "1", "--keep", dir)
@@ -77,22 +76,11 @@ func lines(t *testing.T, name string) []string {
 	return strings.Split(strings.TrimSpace(string(b)), "\n")
 }
 
-// TestFaultTestByProxy: the same where there are no NodePorts.
-func TestFaultTestByProxy(t *testing.T) {
-	t.Parallel()
-	c := ownCluster(t)
-	k := onKubernetes(t, c)
-	s := script{name: "fault-test.sh", env: k.env()}
-	s.run(t, "--seconds=1", "--writers=2", "all").want(t, 0, "by the API server", "VERDICT: PASS: ")
-	k.ended(t)
-}
-
 // TestFaultTestSeesFaults: what must not happen in a drill is found when it does.
 func TestFaultTestSeesFaults(t *testing.T) {
 	t.Parallel()
 	c := ownCluster(t)
 	k := onKubernetes(t, c)
-	k.expose(nil)
 	s := script{name: "fault-test.sh", env: k.env()}
 	k.also = map[paxos.NodeID]paxos.NodeID{"acceptor1": "acceptor2"}
 	got := s.run(t, "--seconds", "2", "--writers", "2", "acceptor")
@@ -111,7 +99,6 @@ func TestFaultTestRefuses(t *testing.T) {
 	t.Parallel()
 	c := ownCluster(t)
 	k := onKubernetes(t, c)
-	k.expose(nil)
 	s := script{name: "fault-test.sh", env: k.env()}
 	s.run(t, "--help").want(t, 0, "VERDICT: FAIL")
 	for _, bad := range [][]string{{"nonsense"}, {"--seconds", "x"}, {"--writers", "0"}, {"--keep", ""}, {"--check", "/nonexistent"}, {"--what"}} {

@@ -3,15 +3,10 @@
 package scripts
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
-	"maps"
-	"net"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -25,40 +20,34 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// kubernetes is a stand-in for a cluster of Kubernetes around a local one: an
-// API server that lists, scales, deletes and passes requests on as the real one
-// does, behind a kubectl that asks it. What it leaves out is everything that
-// the scripts do not use; the real thing is tested in test/e2e.
+// kubernetes is a stand-in for Kubernetes around a local cluster: a kubectl that lists, scales and deletes its nodes,
+// and a paxosctl that takes the context for that cluster. internal/ctl tests paxosctl's way through an API server, and
+// test/e2e the real thing.
 type kubernetes struct {
 	*httptest.Server
 	t     *testing.T
 	nodes *local.Cluster
-	bin   string // a directory with a kubectl
+	bin   string // a directory with a kubectl and a paxosctl
 	name  string // of the context that it is
 
-	mu        sync.Mutex
-	zero      map[string]bool
-	unready   map[string]bool
-	run       map[string]int // how many pods a node had, for their names
-	nodeports map[string]string
-	noProxy   bool
-	walled    map[string]string             // nodes that the API server does not reach: what it says of them, nothing for ever if ""
-	refuse    map[string]int                // how often a node's scaling up is refused
-	cut       string                        // what is said instead of a node's answer, except to a GET
-	also      map[paxos.NodeID]paxos.NodeID // what goes and comes with a node, unasked
-	restless  bool                          // whether pods are restarted with every scaling
-	restarts  int
-	stay      bool // whether nodes run on that are scaled to zero
-	calls     []string
+	mu       sync.Mutex
+	zero     map[string]bool
+	unready  map[string]bool
+	run      map[string]int                // how many pods a node had, for their names
+	refuse   map[string]int                // how often a node's scaling up is refused
+	also     map[paxos.NodeID]paxos.NodeID // what goes and comes with a node, unasked
+	restless bool                          // whether pods are restarted with every scaling
+	restarts int
+	stay     bool // whether nodes run on that are scaled to zero
+	calls    []string
 }
 
 func onKubernetes(t *testing.T, c *local.Cluster) *kubernetes {
 	t.Helper()
-	k := &kubernetes{t: t, nodes: c, bin: t.TempDir(), name: "kind-paxos", zero: map[string]bool{}, unready: map[string]bool{}, run: map[string]int{}, nodeports: map[string]string{},
-		walled: map[string]string{}, refuse: map[string]int{}}
+	k := &kubernetes{t: t, nodes: c, bin: t.TempDir(), name: "kind-paxos", zero: map[string]bool{},
+		unready: map[string]bool{}, run: map[string]int{}, refuse: map[string]int{}}
 	mux := http.NewServeMux()
 	mux.HandleFunc("/kubectl", k.kubectl)
-	mux.HandleFunc("/api/v1/namespaces/paxos/services/{service}/proxy/{path...}", k.proxy)
 	k.Server = httptest.NewServer(mux)
 	t.Cleanup(k.Close)
 	stub := "#!/bin/bash\n" +
@@ -67,67 +56,18 @@ func onKubernetes(t *testing.T, c *local.Cluster) *kubernetes {
 		"out=$(curl -s -q --noproxy '*' -w '\\n%{http_code}' --data-binary \"$*\" " + k.URL + "/kubectl) || exit 1\n" +
 		"[[ -z ${out%$'\\n'*} ]] || printf '%s\\n' \"${out%$'\\n'*}\"\n" +
 		"[[ ${out##*$'\\n'} == 200 ]] || exit 1\n" +
-		"[[ \" $* \" != *$'\\nproxy\\n'* && \" $* \" != *$'\\nport-forward\\n'* && \" $* \" != *$'\\nlogs\\n-f'* ]] || exec sleep 300\n"
+		"[[ \" $* \" != *$'\\nlogs\\n-f'* ]] || exec sleep 300\n"
 	if err := os.WriteFile(filepath.Join(k.bin, "kubectl"), []byte(stub), 0o700); err != nil {
 		t.Fatal(err)
 	}
+	wrapper := fmt.Sprintf("#!/bin/bash\nexec %q \"${@/#--context=*/--data=%s}\"\n", paxosctl, c.Dir())
+	testutil.Must(t, os.WriteFile(filepath.Join(k.bin, "paxosctl"), []byte(wrapper), 0o700))
 	return k
 }
 
 // env leads the scripts to it: nothing but the PATH and what is given.
 func (k *kubernetes) env(more ...string) []string {
 	return append([]string{"PATH=" + k.bin + ":" + os.Getenv("PATH")}, more...)
-}
-
-// status is an answer of the API server itself.
-func status(w http.ResponseWriter, code int, reason, message string) {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(code)
-	_ = json.NewEncoder(w).Encode(map[string]any{"kind": "Status", "apiVersion": "v1", "metadata": map[string]any{}, "status": "Failure", "message": message, "reason": reason, "code": code})
-}
-
-// proxy passes a request on to a node, its path tidied up as the API server does.
-func (k *kubernetes) proxy(w http.ResponseWriter, r *http.Request) {
-	k.mu.Lock()
-	name, port, _ := strings.Cut(r.PathValue("service"), ":")
-	zero, refused, cut := k.zero[name], k.noProxy, k.cut
-	said, walled := k.walled[name]
-	k.mu.Unlock()
-	if refused {
-		status(w, http.StatusForbidden, "Forbidden", `services "`+name+`:http" is forbidden: User "u" cannot get resource "services/proxy"`)
-		return
-	}
-	node, ok := k.nodes.Node(paxos.NodeID(name))
-	if !ok || port != "http" {
-		status(w, http.StatusNotFound, "NotFound", fmt.Sprintf("services %q not found", name))
-		return
-	}
-	if zero {
-		status(w, http.StatusServiceUnavailable, "ServiceUnavailable", fmt.Sprintf("no endpoints available for service %q", name+":http"))
-		return
-	}
-	if walled {
-		if said == "" {
-			<-r.Context().Done()
-		}
-		status(w, http.StatusServiceUnavailable, "ServiceUnavailable", said)
-		return
-	}
-	pass := httputil.ReverseProxy{
-		Rewrite: func(p *httputil.ProxyRequest) {
-			p.SetURL(&url.URL{Scheme: "http", Host: node.Address})
-			p.Out.URL.Path, p.Out.URL.RawPath = "/"+p.In.PathValue("path"), ""
-		},
-		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
-			status(w, http.StatusServiceUnavailable, "ServiceUnavailable", "error trying to reach service: "+err.Error())
-		},
-	}
-	if cut == "" || r.Method == http.MethodGet {
-		pass.ServeHTTP(w, r)
-		return
-	}
-	pass.ServeHTTP(httptest.NewRecorder(), r)
-	status(w, http.StatusServiceUnavailable, "ServiceUnavailable", cut)
 }
 
 func (k *kubernetes) kubectl(w http.ResponseWriter, r *http.Request) {
@@ -151,20 +91,21 @@ func (k *kubernetes) kubectl(w http.ResponseWriter, r *http.Request) {
 	if len(args) < 2 || args[0] != "--context" || args[1] != k.name {
 		k.t.Errorf("kubectl without our context: %q", args)
 	}
-	if !strings.Contains(line, "\n--namespace\npaxos\n") && !slices.Contains(args, "/readyz") && !slices.Contains(args, "nodes") && !slices.Contains(args, "proxy") {
+	if !strings.Contains(line, "\n--namespace\npaxos\n") && !slices.Contains(args, "/readyz") {
 		k.t.Errorf("kubectl without our namespace: %q", args)
 	}
 	answers := []struct {
 		words  string
 		answer func(http.ResponseWriter, []string)
 	}{
-		{"/readyz", func(http.ResponseWriter, []string) {}}, {"get services,deployments", k.list}, {"get deployments", k.deployments},
-		{"get pods", k.pods}, {"get nodes", func(w http.ResponseWriter, _ []string) { _, _ = io.WriteString(w, "127.0.0.2\n") }},
-		{"get configmap", func(w http.ResponseWriter, _ []string) { _, _ = io.WriteString(w, "paxos-config|||") }},
-		{" scale ", k.scale}, {"delete pod", k.delete}, {"logs ", k.logs}, {"port-forward", k.forward},
-		{" proxy ", func(w http.ResponseWriter, _ []string) {
-			_, _ = io.WriteString(w, "Starting to serve on "+k.Listener.Addr().String())
-		}},
+		{"/readyz", func(http.ResponseWriter, []string) {}},
+		{"get services", func(w http.ResponseWriter, _ []string) { _, _ = io.WriteString(w, "service/client1") }},
+		{"get deployments,statefulsets", func(http.ResponseWriter, []string) {}},
+		{"get deployments", k.deployments},
+		{"get pods", k.pods},
+		{" scale ", k.scale},
+		{"delete pod", k.delete},
+		{"logs ", k.logs},
 	}
 	for _, a := range answers {
 		if strings.Contains(strings.Join(args, " "), a.words) {
@@ -185,19 +126,6 @@ func (k *kubernetes) replicas(name string) int {
 
 func (k *kubernetes) pod(name string) string { return fmt.Sprintf("%s-abc-%d", name, k.run[name]) }
 
-func role(name string) string { return strings.TrimRight(name, "0123456789") }
-
-func (k *kubernetes) list(w http.ResponseWriter, _ []string) {
-	for _, n := range k.nodes.Nodes() {
-		name, port := string(n.ID), "0"
-		if _, p, err := net.SplitHostPort(k.nodeports[name]); err == nil {
-			port = p
-		}
-		_, _ = fmt.Fprintf(w, "Service %s %s %s\nDeployment %s %s %d\n", name, role(name), port, name, role(name), k.replicas(name))
-	}
-	_, _ = io.WriteString(w, "Service client client 0\n")
-}
-
 func (k *kubernetes) deployments(w http.ResponseWriter, _ []string) {
 	for _, n := range k.nodes.Nodes() {
 		_, _ = fmt.Fprintf(w, "%s %d\n", n.ID, k.replicas(string(n.ID)))
@@ -210,7 +138,9 @@ func (k *kubernetes) pods(w http.ResponseWriter, args []string) {
 		switch name := string(n.ID); {
 		case k.zero[name]:
 		case logs:
-			_, _ = fmt.Fprintf(w, "%s %s 0\n", k.pod(name), name)
+			if strings.Contains(strings.Join(args, " "), string(n.Role)) {
+				_, _ = fmt.Fprintf(w, "%s 0\n", k.pod(name))
+			}
 		default:
 			ready := map[bool]string{true: "False", false: "True"}[k.unready[name]]
 			_, _ = fmt.Fprintf(w, "%s %s %s %d\n", name, k.pod(name), ready, k.restarts)
@@ -271,26 +201,6 @@ func (k *kubernetes) delete(_ http.ResponseWriter, args []string) {
 func (k *kubernetes) logs(w http.ResponseWriter, args []string) {
 	pod := args[len(args)-1]
 	_, _ = fmt.Fprintf(w, "[pod/%s/acceptor] 2026-01-02T03:04:05.6Z level=info msg=\"\x1b[31mlog of %s\"", pod, pod)
-}
-
-func (k *kubernetes) forward(w http.ResponseWriter, args []string) {
-	name := strings.TrimPrefix(args[len(args)-2], "service/")
-	node, ok := k.nodes.Node(paxos.NodeID(name))
-	if !ok {
-		k.t.Errorf("forward to %q", name)
-	}
-	// The local node's own port is as good as one that leads to it.
-	_, _ = io.WriteString(w, "Forwarding from "+node.Address+" -> 1")
-}
-
-// expose gives NodePorts to nodes: their own ports, or somebody else's.
-func (k *kubernetes) expose(at map[string]string) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for _, n := range k.nodes.Nodes() {
-		k.nodeports[string(n.ID)] = n.Address
-	}
-	maps.Copy(k.nodeports, at)
 }
 
 // ended checks that no kubectl is left of those that were started.

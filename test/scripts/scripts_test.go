@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"paxos/internal/cluster/local"
+	"paxos/internal/ctl"
 	"paxos/internal/service"
 	"paxos/paxos"
 	"paxos/test/support/ports"
@@ -29,8 +30,11 @@ const (
 	folder     = repository + "/scripts"
 )
 
-// TestMain is also the nodes' main: local.Options.Program is this program.
+// TestMain is also the main of the nodes, and of the paxosctl that the scripts find in the PATH.
 func TestMain(m *testing.M) {
+	if filepath.Base(os.Args[0]) == "paxosctl" {
+		os.Exit(ctl.Main(os.Args, ctl.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}))
+	}
 	if len(os.Args) > 2 && os.Args[1] == "node" {
 		role := os.Args[2]
 		os.Args = append([]string{role}, os.Args[3:]...)
@@ -44,16 +48,23 @@ func TestMain(m *testing.M) {
 	}
 	// No test may find a kind cluster or a minikube that happens to be there.
 	absent, err := filepath.Abs(filepath.Join(folder, "test", "absent"))
-	if err := errors.Join(err, os.Setenv("PATH", absent+":"+os.Getenv("PATH"))); err != nil {
+	self, noSelf := os.Executable()
+	bin, noBin := os.MkdirTemp("", "paxos-scripts-")
+	paxosctl = filepath.Join(bin, "paxosctl")
+	if err := errors.Join(err, noSelf, noBin, os.Symlink(self, paxosctl),
+		os.Setenv("PATH", absent+":"+bin+":"+os.Getenv("PATH"))); err != nil {
 		panic(err)
 	}
 	testutil.SetParallel(4)
 	code := m.Run()
-	if err := stopSharedCluster(); err != nil {
+	if err := errors.Join(stopSharedCluster(), os.RemoveAll(bin)); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 	}
 	os.Exit(code)
 }
+
+// paxosctl is the path under which this program is paxosctl.
+var paxosctl string
 
 // shared is the cluster of the tests that stop no node.
 var shared struct {
@@ -135,15 +146,11 @@ func needBash(t *testing.T) {
 
 // addresses is the environment that leads the scripts to a cluster.
 func addresses(c *local.Cluster) []string {
-	var env []string
-	for _, role := range []paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole} {
-		var list []string
-		for _, n := range c.Of(role) {
-			list = append(list, string(n.ID)+"="+n.Address)
-		}
-		env = append(env, "PAXOS_"+strings.ToUpper(string(role))+"_ADDRESSES="+strings.Join(list, " "))
+	var list []string
+	for _, n := range c.Of(paxos.ClientRole) {
+		list = append(list, string(n.ID)+"="+n.Address)
 	}
-	return env
+	return []string{"PAXOS_CLIENT_ADDRESSES=" + strings.Join(list, " ")}
 }
 
 // ran is what a script did.
@@ -176,18 +183,6 @@ func (s script) command(t *testing.T, args ...string) *exec.Cmd {
 	cmd.WaitDelay = time.Second
 	cmd.Dir = t.TempDir() // nothing that a value might name by a pattern is here
 	cmd.Stdin = strings.NewReader(s.stdin)
-	if len(s.stdin) > 1<<16 { // bash reads a pipe byte by byte, a file is faster
-		name := filepath.Join(t.TempDir(), "stdin")
-		if err := os.WriteFile(name, []byte(s.stdin), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		f, err := os.Open(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = f.Close() })
-		cmd.Stdin = f
-	}
 	for _, v := range os.Environ() {
 		if !strings.HasPrefix(v, "PAXOS_") && !strings.HasPrefix(v, "LC_") && !strings.HasPrefix(v, "LANG") {
 			cmd.Env = append(cmd.Env, v)

@@ -3,17 +3,15 @@
 package scripts
 
 import (
-	"encoding/json"
 	"slices"
-	"strings"
 	"testing"
 
 	"paxos/client"
 	"paxos/paxos"
 )
 
-// Keys are data as values are: they must arrive byte for byte, whatever a shell,
-// curl or a path would make of them.
+// Keys are data as values are: they must arrive byte for byte, whatever a shell or
+// a path would make of them.
 func TestHostileKeys(t *testing.T) {
 	t.Parallel()
 	c := cluster(t)
@@ -33,21 +31,8 @@ func TestHostileKeys(t *testing.T) {
 			t.Errorf("%q: %.60q, %v", name, got.Text(), err)
 		}
 	}
-	list := s.run(t, "--consistency", "session", "list")
-	for line := range strings.Lines(list.out) {
-		var key, value string
-		one, other, _ := strings.Cut(line, "\t")
-		if json.Unmarshal([]byte(one), &key) != nil || json.Unmarshal([]byte(other), &value) != nil {
-			t.Errorf("listed: %.200q", line)
-		}
-		if strings.HasPrefix(key, "bats/") || strings.HasPrefix(key, "values/") {
-			continue // other tests'
-		}
-		if got, err := store.Get(t.Context(), key); err != nil || got.Text() != value {
-			t.Errorf("%q is listed with %.60q: %v", key, value, err)
-		}
-	}
-	s.run(t, "get", "--", "..").want(t, 0, `"`)
+	s.run(t, "--consistency", "session", "list").want(t, 0, "a/../b", `\x1b[31mred`)
+	s.run(t, "get", "--", "..").want(t, 0)
 	s.run(t, "delete", "--", "..").want(t, 0)
 	s.run(t, "get", "--", "..").want(t, 3)
 }
