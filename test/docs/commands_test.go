@@ -108,8 +108,7 @@ func newCluster(t *testing.T) *cluster {
 	return c
 }
 
-// environment is this process's, without settings of Paxos, and with what
-// sends scripts to the moved ports.
+// environment is this process's, without settings of Paxos.
 func (c *cluster) environment(bin string) []string {
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "PAXOS_") })
 	env = append(env, "PATH="+bin+":"+os.Getenv("PATH"), "CURL_HOME="+c.dir, "LC_ALL=C.UTF-8")
@@ -118,13 +117,6 @@ func (c *cluster) environment(bin string) []string {
 		env = append(env, "GOENV="+filepath.Join(dir, "go", "env"))
 	}
 	env = append(env, "XDG_CONFIG_HOME="+filepath.Join(c.dir, "config"))
-	for i, role := range []string{"PROPOSER", "ACCEPTOR", "LEARNER", "CLIENT"} {
-		var list []string
-		for n := 1; n <= 3-i/2; n++ {
-			list = append(list, fmt.Sprintf("127.0.0.1:%d", 3000+1000*i+n+c.offset))
-		}
-		env = append(env, "PAXOS_"+role+"_ADDRESSES="+strings.Join(list, " "))
-	}
 	return env
 }
 

@@ -97,15 +97,15 @@ func (u user) enter(line string, texts ...string) process {
 func (u user) deployAndUse(choice string) {
 	u.enter("scripts/deploy-paxos-k8s.sh", choice, "Compiling", "all 10 nodes are ready")
 	u.enter("scripts/run.sh", choice, " leads.")
-	u.enter(`printf '2\nteste123\n3\n4\nq\n' | scripts/paxos-client.sh`, "\t\"teste123\"", `send "teste123"`)
+	u.enter(`printf '2\nteste123\n3\n4\nq\n' | scripts/paxos-client.sh`, "  teste123\n", `send "teste123"`)
 	u.enter("kubectl scale deployment acceptor1 -n paxos --replicas=0")
 	u.enter("kubectl wait --for=delete pod -l app=acceptor1 -n paxos --timeout=60s")
 	u.enter("scripts/paxos-client.sh put colour green")
 	u.enter("timeout 15 scripts/monitor.sh; test $? = 124", "scaled to zero", `value: put "colour" "green"`)
-	u.enter(`printf '2\nwith two\n3\nq\n' | scripts/paxos-client.sh`, "\t\"with two\"")
+	u.enter(`printf '2\nwith two\n3\nq\n' | scripts/paxos-client.sh`, "  with two\n")
 	u.enter("kubectl scale deployment acceptor2 acceptor3 -n paxos --replicas=0")
 	u.enter("kubectl wait --for=delete pod -l 'app in (acceptor2,acceptor3)' -n paxos --timeout=60s")
-	u.enter(`printf '3\nq\n' | scripts/paxos-client.sh`, "\t\"teste123\"", "\t\"with two\"", "so it is stale")
+	u.enter(`printf '3\nq\n' | scripts/paxos-client.sh`, "  teste123\n", "  with two\n", "so it is stale")
 	u.enter("kubectl scale deployment acceptor2 acceptor3 -n paxos --replicas=1")
 	u.enter("kubectl scale deployment acceptor1 -n paxos --replicas=1")
 	u.enter("scripts/run.sh", "10 pods are ready")
@@ -167,6 +167,9 @@ func (u user) cleanUp() {
 func (u user) deployEmpty() {
 	u.enter("scripts/deploy-paxos-k8s.sh")
 	u.enter("scripts/run.sh", "The network is initialised")
-	u.enter("scripts/paxos-client.sh list", "0 of 0 keys")
-	u.enter("scripts/paxos-client.sh read", "0 values shown of 0")
+	for choice, heading := range map[string]string{"list": "KEY", "read": "SLOT"} {
+		if p := u.enter("scripts/paxos-client.sh "+choice, heading); strings.Count(p.stdout, "\n") != 1 {
+			u.t.Errorf("the store must be empty: %v", p)
+		}
+	}
 }

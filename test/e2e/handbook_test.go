@@ -152,7 +152,7 @@ type expectation struct {
 
 var plan = []expectation{
 	{page: kubernetesPage, line: "scripts/run.sh", contains: []string{" leads."}},
-	{page: kubernetesPage, line: "scripts/paxos-client.sh read", contains: []string{`"teste123"`}},
+	{page: kubernetesPage, line: "scripts/paxos-client.sh read", contains: []string{"  teste123\n"}},
 	{page: kubernetesPage, line: "curl -s 127.0.0.1:30601/kv/greeting", contains: []string{"olá"}},
 	{page: kubernetesPage, line: "scripts/fault-test.sh", elsewhere: "verdict"},
 	{page: kubernetesPage, line: `scripts/paxos-client.sh --kube send "with one acceptor"`, exit: 5, soon: true,

@@ -23,7 +23,7 @@ func machines(w *world) {
 	}
 	w.exposeClients()
 	menu := w.do(kubectlLimit, "scripts/paxos-client.sh", "--context", kubectx, "--lang", "en", "leader")
-	w.wantText(menu, "m-2-proposer")
+	w.wantText(menu, "-proposer leads at ")
 	learners := []paxos.NodeID{"m-1-learner", "m-3-learner"}
 
 	l := w.write(4)

@@ -43,7 +43,7 @@ func members(w *world) {
 	l.allAcknowledged()
 	w.judgeAt("learner3", "learner4")
 	menu := w.do(kubectlLimit, "scripts/paxos-client.sh", "--context", kubectx, "--lang", "en", "members")
-	w.succeeds(menu, "learner4    member")
+	w.succeeds(menu, "learner4   learner   learns")
 }
 
 // upgradesMembers deploys another image with the overlay, of whose acceptors and learners none is left.

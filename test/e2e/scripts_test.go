@@ -101,7 +101,8 @@ func (w *world) readBack(sent, read string) string {
 	if place == nil {
 		w.t.Fatalf("it was not applied:\n%s", sent)
 	}
-	if want := fmt.Sprintf("%s.%s\t\"teste123\"\n", place[1], place[2]); strings.Count(read, want) != 1 {
+	want := regexp.MustCompile(fmt.Sprintf(`(?m)^%s +%s +teste123$`, place[1], place[2]))
+	if len(want.FindAllString(read, -1)) != 1 {
 		w.t.Errorf("%q is not there once:\n%s", want, lastLines(read, 60))
 	}
 	return place[1]

@@ -128,7 +128,7 @@ func users(w *world) {
 		w.t.Errorf("a user without the right must be refused: %v", p)
 	}
 	w.succeeds(w.paxosctl("explain"), "writes: yes")
-	w.succeeds(w.script("", "paxos-client.sh", "--via", "forward", "send", "of root"), "Applied")
+	w.succeeds(w.script("", "paxos-client.sh", "--client", "client2", "send", "of root"), "Applied")
 	w.succeeds(w.script("", "monitor.sh", "--no-follow", "--last", "20"), "applied")
 	w.backupNow()
 	w.faultTest()
