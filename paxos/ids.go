@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"paxos/internal/base/codec"
 )
 
 // NodeID names a node, such as "acceptor1". It survives restarts and changes of address.
@@ -86,7 +88,7 @@ func (s StoreID) String() string { return fmt.Sprintf("%016x", uint64(s)) }
 
 func (s StartID) String() string { return fmt.Sprintf("%016x", uint64(s)) }
 
-func (s SessionID) String() string { return fmt.Sprintf("%016x", uint64(s)) }
+func (s SessionID) String() string { return string(codec.AppendHex(make([]byte, 0, 16), uint64(s))) }
 
 func (s StoreID) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
@@ -128,7 +130,7 @@ func (t *LogTime) UnmarshalJSON(b []byte) error { return parseQuoted(b, (*uint64
 func (n *Number) UnmarshalJSON(b []byte) error { return parseQuoted(b, (*uint64)(n)) }
 
 func quoted(n uint64) []byte {
-	return append(strconv.AppendUint([]byte{'"'}, n, 10), '"')
+	return append(strconv.AppendUint(append(make([]byte, 0, 16), '"'), n, 10), '"')
 }
 
 func parseQuoted(b []byte, to *uint64) error {

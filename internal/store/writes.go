@@ -71,22 +71,18 @@ func (s *Store) Write(ctx context.Context, call Call, w Write) (WriteResult, err
 		return WriteResult{}, err
 	}
 	settled, err := s.submit(ctx, r, s.Timeout(call.Timeout), false)
-	return s.writeResult(&w, &settled, err, call.Key)
-}
-
-// Put sets a key to a value, as most writes do. It is Write with fewer copies.
-func (s *Store) Put(ctx context.Context, call Call, key string, value []byte) (WriteResult, error) {
-	r, err := s.Check(call, kv.EncodePut(key, value))
-	if err != nil {
-		return WriteResult{}, err
-	}
-	settled, err := s.submit(ctx, r, s.Timeout(call.Timeout), false)
-	if err == nil && settled.Fate == paxos.FateKnown && settled.Outcome.Verdict == paxos.Applied {
-		if revision, now, ok := kv.WrittenKey(settled.Outcome.Result, key); ok {
+	isApplied := err == nil && settled.Fate == paxos.FateKnown && settled.Outcome.Verdict == paxos.Applied
+	if isApplied && w.Put != nil && len(w.If) == 0 { // most results need not be decoded whole
+		if revision, now, ok := kv.WrittenKey(settled.Outcome.Result, w.Put.Key); ok {
 			return WriteResult{Command: commandOf(&settled, call.Key), Revision: revision, Key: &now}, nil
 		}
 	}
-	return s.writeResult(&Write{Op: kv.Op{Put: &kv.Put{Key: key}}}, &settled, err, call.Key)
+	return s.writeResult(&w, &settled, err, call.Key)
+}
+
+// Put is Write for a put without options.
+func (s *Store) Put(ctx context.Context, call Call, key string, value []byte) (WriteResult, error) {
+	return s.Write(ctx, call, Write{Op: kv.Op{Put: &kv.Put{Key: key, Value: string(value)}}})
 }
 
 // writeResult returns the result of a write, or says why it had no effect.

@@ -27,8 +27,9 @@ type partWriter struct {
 	endpoint *Endpoint
 	timeout  time.Duration // of each part
 	drained  bool
-	flushed  bool // it is a stream
-	request  *http.Request
+	flushed  bool         // it is a stream
+	request  http.Request // a copy, with the ticket as its context
+	deadline time.Time    // of the last part
 	body     countedBody
 	answered context.CancelFunc              // of a HEAD: the header is the whole answer; else nil
 	before   func()                          // see BeforeAnswer
@@ -50,16 +51,18 @@ func (e *Endpoint) InParts(c *gin.Context) {
 	}
 	w.ticket = e.newTicket(ctx, c)
 	defer w.ticket.Release()
-	w.request = c.Request.WithContext(&w.ticket) // net/http looks at its own
+	w.request = *c.Request.WithContext(&w.ticket) // net/http looks at its own
 	if w.request.Body != nil {
 		w.body.ReadCloser, w.request.Body = w.request.Body, &w.body
 	}
-	c.Request, c.Writer = w.request, w
+	c.Request, c.Writer = &w.request, w
 	c.Next()
 	w.ticket.Release()
-	w.begin()
+	if time.Until(w.deadline) < w.timeout/2 { // most answers have just been written, and a deadline costs a timer
+		w.begin()
+	}
 	w.setConnectionHeader() // there may be an answer without a body
-	if w.Status() != http.StatusSwitchingProtocols && w.body.endsConnection(w.request) {
+	if w.Status() != http.StatusSwitchingProtocols && w.body.endsConnection(&w.request) {
 		w.ResponseWriter.Flush()
 		w.drain()
 	}
@@ -86,7 +89,8 @@ func (w *partWriter) begin() {
 		w.before = nil
 		before()
 	}
-	_ = w.control.SetWriteDeadline(time.Now().Add(w.timeout))
+	w.deadline = time.Now().Add(w.timeout)
+	_ = w.control.SetWriteDeadline(w.deadline)
 }
 
 // SetPartTimeout replaces PartTimeout for one answer.
@@ -114,7 +118,7 @@ func (w *partWriter) Write(b []byte) (int, error) {
 	w.setConnectionHeader()
 	// The kernel takes only one part for a client that is still sending, and then each side would wait for the other.
 	// Handlers of other methods may read their bodies while they answer.
-	if w.Size()+len(b) > httpbase.PartBytes && w.request.Method == http.MethodGet && w.body.endsConnection(w.request) {
+	if w.Size()+len(b) > httpbase.PartBytes && w.request.Method == http.MethodGet && w.body.endsConnection(&w.request) {
 		w.drain()
 	}
 	return httpbase.WriteInParts(b, httpbase.PartBytes, func(part []byte) (int, error) {
@@ -185,7 +189,7 @@ func (b *countedBody) endsConnection(r *http.Request) bool {
 // setConnectionHeader says, before the answer begins, whether it is the last one of the
 // connection.
 func (w *partWriter) setConnectionHeader() {
-	if !w.Written() && w.body.endsConnection(w.request) {
+	if !w.Written() && w.body.endsConnection(&w.request) {
 		w.Header().Set("Connection", "close")
 	}
 }

@@ -3,6 +3,7 @@ package httpio
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 
 	"github.com/gin-gonic/gin"
@@ -28,22 +29,35 @@ func Fail(c *gin.Context, err error) {
 
 // ReadBody reads the whole body, up to limit bytes. It counts in the request's ticket until the request ends.
 func ReadBody(c *gin.Context, limit int64) ([]byte, error) {
-	tooLarge := BadRequest(codec.Oversize("the body is larger than %d bytes", limit), "")
 	if c.Request.ContentLength > limit { // then nobody need send it
-		return nil, tooLarge
+		return nil, errBodyTooLarge(limit)
 	}
-	body := budget.BodyReader{Ticket: TicketOf(c), In: http.MaxBytesReader(c.Writer, c.Request.Body, limit),
-		Size: c.Request.ContentLength}
-	b, err := body.ReadAll()
+	b, err := readAll(c, limit)
 	switch {
+	case err == nil:
 	case errors.As(err, new(*http.MaxBytesError)):
-		return nil, tooLarge
+		return nil, errBodyTooLarge(limit)
 	case serve.LacksRoom(err):
 		return nil, err
-	case err != nil:
+	default:
 		return nil, BadRequest(fmt.Errorf("the body could not be read: %w", err), "send it again")
 	}
 	return b, nil
+}
+
+func readAll(c *gin.Context, limit int64) ([]byte, error) {
+	size := c.Request.ContentLength
+	if size > 0 && size <= budget.FreeBytes {
+		b := make([]byte, size)
+		_, err := io.ReadFull(c.Request.Body, b)
+		return b, err
+	}
+	body := budget.BodyReader{Ticket: TicketOf(c), In: http.MaxBytesReader(c.Writer, c.Request.Body, limit), Size: size}
+	return body.ReadAll()
+}
+
+func errBodyTooLarge(limit int64) error {
+	return BadRequest(codec.Oversize("the body is larger than %d bytes", limit), "")
 }
 
 // ReadJSON reads the body as JSON, strictly. The hint is for what is wrong with it.

@@ -17,6 +17,10 @@ type Response struct {
 	Body        []byte
 }
 
+// measuredBytes is a size of body up to which net/http adds Content-Length itself. That costs less than one more entry
+// in the header's map, which would have to grow for the read of a key.
+const measuredBytes = 1 << 10
+
 // Send answers with a response. It refuses a read whose body the budget has no room for.
 func Send(c *gin.Context, r Response) {
 	if r.ContentType == "" {
@@ -24,8 +28,12 @@ func Send(c *gin.Context, r Response) {
 	} else if err := coverEncoded(c, r.Body); err != nil {
 		Fail(c, err)
 	} else {
-		c.Header("Content-Length", strconv.Itoa(len(r.Body))) // a client service reserves room by it
-		WriteBody(c, r.Status, r.ContentType, r.Body)
+		SetHeaders(c.Writer.Header(), "Content-Type", r.ContentType)
+		if len(r.Body) > measuredBytes { // a client service reserves room by the length
+			c.Header("Content-Length", strconv.Itoa(len(r.Body)))
+		}
+		c.Status(r.Status)
+		_, _ = c.Writer.Write(r.Body) // an error means that the client is gone
 	}
 }
 
@@ -54,4 +62,13 @@ func jsonResponse(status int, contentType string, v any) Response {
 		return Response{http.StatusInternalServerError, "text/plain", []byte(err.Error())}
 	}
 	return Response{status, contentType, plaintext.JSON(b)}
+}
+
+// SetHeaders takes pairs of a canonical name and a value. It allocates once, where http.Header.Set does for each.
+func SetHeaders(header http.Header, pairs ...string) {
+	values := make([]string, len(pairs)/2)
+	for i := range values {
+		values[i] = pairs[2*i+1]
+		header[pairs[2*i]] = values[i : i+1 : i+1]
+	}
 }

@@ -68,14 +68,15 @@ func (e *Endpoint) Identify(c *gin.Context) {
 	setCaller(c, one)
 }
 
+// setCaller changes the request in place, which httpio.Endpoint.InParts has copied already.
 func setCaller(c *gin.Context, one caller) {
-	c.Request = c.Request.WithContext(context.WithValue(c.Request.Context(), callerKey{}, one))
+	*c.Request = *c.Request.WithContext(context.WithValue(c.Request.Context(), callerKey{}, &one))
 }
 
 // EndedLogin handles a request whose login was refused. If that login may be out of date, EndedLogin drops it from the
 // cache and returns store.LoginEnded, which invites a retry. It returns nil if a retry cannot help.
 func EndedLogin(c *gin.Context) error {
-	one, found := c.Request.Context().Value(callerKey{}).(caller)
+	one, found := c.Request.Context().Value(callerKey{}).(*caller)
 	if !found || !one.unchecked || one.proof == (store.Credentials{}) {
 		return nil
 	}
@@ -94,7 +95,7 @@ func IsIdentified(c *gin.Context) bool { return c.Request.Context().Value(caller
 
 // CallerOf returns the caller of a request.
 func CallerOf(c *gin.Context) store.Caller {
-	one, found := c.Request.Context().Value(callerKey{}).(caller)
+	one, found := c.Request.Context().Value(callerKey{}).(*caller)
 	if !found {
 		return origin(c.Request)
 	}

@@ -97,11 +97,12 @@ func WriteSource(header http.Header, s store.Source) api.Freshness {
 		f.Age = new(s.Age)
 		header.Set(api.HeaderAge, numberText(uint64(s.Age)))
 	}
-	header.Set(api.HeaderRevision, numberText(uint64(f.Revision)))
-	header.Set(api.HeaderApplied, numberText(uint64(f.Applied)))
-	header.Set(api.HeaderConsistency, f.Consistency)
-	header.Set(api.HeaderLearner, string(f.Learner))
-	header.Set(api.HeaderToken, f.SessionToken)
-	header.Set("Cache-Control", "no-cache") // a cached answer would be stale
+	httpio.SetHeaders(header,
+		api.HeaderRevision, numberText(uint64(f.Revision)),
+		api.HeaderApplied, numberText(uint64(f.Applied)),
+		api.HeaderConsistency, f.Consistency,
+		api.HeaderLearner, string(f.Learner),
+		api.HeaderToken, f.SessionToken,
+		"Cache-Control", "no-cache") // a cached answer would be stale
 	return f
 }

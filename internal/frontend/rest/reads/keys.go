@@ -153,13 +153,14 @@ func (a *keyAnswer) response(header http.Header) httpio.Response {
 
 // rawResponse has the value as its body, and the key's other fields as headers.
 func rawResponse(header http.Header, key *kv.KeyValue) httpio.Response {
-	header.Set(api.HeaderCreate, strconv.FormatUint(uint64(key.Create), 10))
-	header.Set(api.HeaderMod, strconv.FormatUint(uint64(key.Mod), 10))
-	header.Set(api.HeaderVersion, strconv.FormatUint(key.Version, 10))
+	httpio.SetHeaders(header,
+		api.HeaderCreate, strconv.FormatUint(uint64(key.Create), 10),
+		api.HeaderMod, strconv.FormatUint(uint64(key.Mod), 10),
+		api.HeaderVersion, strconv.FormatUint(key.Version, 10),
+		"X-Content-Type-Options", "nosniff") // a browser must not run a value as a page or a script
 	if key.Lease != 0 {
 		header.Set(api.HeaderLease, key.Lease.String())
 	}
-	header.Set("X-Content-Type-Options", "nosniff") // a browser must not run a value as a page or a script
 	contentType := "application/octet-stream"
 	if utf8.ValidString(key.Value) {
 		contentType = "text/plain; charset=utf-8"
