@@ -3,8 +3,7 @@
 package cluster
 
 import (
-	"os"
-	"path/filepath"
+	"bytes"
 	"strings"
 	"testing"
 	"time"
@@ -68,16 +67,36 @@ func TestMissingKeyIsNotTakenForMissingWrites(t *testing.T) {
 	withBucket(t, func(c *driver, _ *mockbucket.Store, place string) {
 		var identities []string
 		for i := range 2 {
-			key, err := age.GenerateX25519Identity()
-			file := filepath.Join(c.t.TempDir(), "key")
-			c.must(err)
-			c.must(os.WriteFile(file, []byte(key.String()), 0o600))
-			identities = append(identities, " --identity "+file)
-			stop := c.follow(place + " --every 1s --encrypt-to " + key.Recipient().String())
+			encryption, identity := c.newAgeKey()
+			identities = append(identities, identity)
+			stop := c.follow(place + " --every 1s" + encryption)
 			c.archiveKeys(2*i, 2*i+2)
 			stop()
 		}
 		c.wantOutput("restore --prefix k --dry-run "+place+identities[0], exit.Usage, "--identity")
 		c.wantOutput("backup verify "+place+identities[1], exit.OK, "need another key")
 	})
+}
+
+func TestDamagedHeaderOfABaseIsNotTakenForAnotherKey(t *testing.T) {
+	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
+		encryption, identity := c.newAgeKey()
+		for i := range 2 {
+			stop := c.follow(place + " --every 1s --anew" + encryption)
+			c.archiveKeys(2*i, 2*i+2)
+			stop()
+		}
+		newest := c.keysIn(store, true)[1]
+		content := store.Object(newest)
+		content[bytes.Index(content, []byte("X25519"))] = 'Y'
+		store.SetObject(newest, content)
+		c.wantRestored(4, place+identity)
+	})
+}
+
+// newAgeKey returns the flags that encrypt to a new key, and that decrypt with it.
+func (c *driver) newAgeKey() (encryption, identity string) {
+	key, err := age.GenerateX25519Identity()
+	c.must(err)
+	return " --encrypt-to " + key.Recipient().String(), " --identity " + c.file(key.String())
 }

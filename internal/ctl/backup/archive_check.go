@@ -44,6 +44,8 @@ func (l *loader) judge(ctx context.Context, a *openPlace, f *archive.File, resul
 	}
 	if lacksKey {
 		a.lacksKey = damage
+	}
+	if lacksKey && !f.IsBase { // a base with a damaged header looks the same, but a segment has passed its checksum
 		for _, other := range a.catalog.Where(func(other *archive.File) bool { return other.Timeline == f.Timeline }) {
 			other.Damage = f.Damage
 		}

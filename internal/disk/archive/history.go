@@ -50,6 +50,9 @@ func (h *History) add(timeline Catalog) {
 // to there.
 func (h *History) contains(timeline Catalog) bool {
 	end := timeline.end()
+	if end.Last == 1 { // all histories of a cluster begin alike, before the first era
+		return end.Cluster == h.Files[0].Cluster && !end.isFork()
+	}
 	// A cluster that went back has a shorter log at a later time.
 	isAhead := func(f *File) bool { return f.Last > end.Last && end.Time.After(f.Time) }
 	if end.isFork() && slices.ContainsFunc(h.Files, func(f *File) bool { return !f.isFork() && isAhead(f) }) {

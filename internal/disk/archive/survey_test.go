@@ -124,6 +124,13 @@ func TestTimelinesCombineOnlyWithinOneHistory(t *testing.T) {
 	}
 }
 
+func TestBaseOfSlotOneCombinesWithAnotherTimeline(t *testing.T) {
+	survey := append(in("0a", "", base(1)), in("0b", "e", segment(2, 9))...).Survey(now)
+	if len(survey.Spans) != 1 || survey.Spans[0].Last != 9 {
+		t.Errorf("%+v", survey.Spans)
+	}
+}
+
 func TestTimesOfAWrongClockAreCorrected(t *testing.T) {
 	for _, wrong := range []time.Time{timeOf(900), timeOf(9_000_000), time.Unix(-9000, 0)} {
 		c := Catalog{base(5), segment(6, 8), segment(11, 20), base(20), segment(21, 30), segment(31, 40),
