@@ -20,8 +20,9 @@ const acceptPause = 50 * time.Millisecond
 // AcceptEach calls take for each connection, in a new goroutine, until ctx ends or l fails for good. It closes l.
 // It passes each error to failed, and tries again after a temporary one, such as a lack of file descriptors.
 func AcceptEach(ctx context.Context, l net.Listener, failed func(error), take func(net.Conn)) error {
-	defer l.Close()
-	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
+	closeOnce := sync.OnceFunc(func() { _ = l.Close() }) // a second call waits for the first, so the port is free
+	defer closeOnce()
+	defer context.AfterFunc(ctx, closeOnce)()
 	for {
 		raw, err := l.Accept()
 		if err == nil {

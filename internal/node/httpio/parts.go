@@ -29,7 +29,6 @@ type partWriter struct {
 	drained  bool
 	flushed  bool         // it is a stream
 	request  http.Request // a copy, with the ticket as its context
-	deadline time.Time    // of the last part
 	body     countedBody
 	answered context.CancelFunc              // of a HEAD: the header is the whole answer; else nil
 	before   func()                          // see BeforeAnswer
@@ -58,9 +57,7 @@ func (e *Endpoint) InParts(c *gin.Context) {
 	c.Request, c.Writer = &w.request, w
 	c.Next()
 	w.ticket.Release()
-	if time.Until(w.deadline) < w.timeout/2 { // most answers have just been written, and a deadline costs a timer
-		w.begin()
-	}
+	w.begin()
 	w.setConnectionHeader() // there may be an answer without a body
 	if w.Status() != http.StatusSwitchingProtocols && w.body.endsConnection(&w.request) {
 		w.ResponseWriter.Flush()
@@ -89,8 +86,7 @@ func (w *partWriter) begin() {
 		w.before = nil
 		before()
 	}
-	w.deadline = time.Now().Add(w.timeout)
-	_ = w.control.SetWriteDeadline(w.deadline)
+	_ = w.control.SetWriteDeadline(time.Now().Add(w.timeout))
 }
 
 // SetPartTimeout replaces PartTimeout for one answer.

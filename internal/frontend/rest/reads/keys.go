@@ -129,9 +129,10 @@ func (a *keyAnswer) bytes() int64 {
 // response encodes the answer, and adds its headers.
 func (a *keyAnswer) response(header http.Header) httpio.Response {
 	fresh := storeio.WriteSource(header, a.source)
-	header.Set("Vary", "Accept")
-	if a.found != nil {
-		header.Set("Etag", a.tag().String())
+	if a.found == nil {
+		header.Set("Vary", "Accept")
+	} else {
+		httpio.SetHeaders(header, "Vary", "Accept", "Etag", a.tag().String())
 	}
 	switch status := a.status(); status {
 	case http.StatusNotFound:
