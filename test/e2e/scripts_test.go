@@ -78,6 +78,7 @@ func scriptAndMonitor(w *world) {
 	if w.t.Failed() {
 		w.t.Log(lastLines(seen.stdout, 60))
 	}
+	w.allScripts()
 }
 
 // young sees to it that the log is short: the menu shows it from its beginning,

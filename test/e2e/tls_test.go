@@ -130,6 +130,7 @@ func users(w *world) {
 	w.succeeds(w.paxosctl("explain"), "writes: yes")
 	w.succeeds(w.script("", "paxos-client.sh", "--client", "client2", "send", "of root"), "Applied")
 	w.succeeds(w.script("", "monitor.sh", "--no-follow", "--last", "20"), "applied")
+	w.allScripts()
 	w.backupNow()
-	w.faultTest()
+	w.faultTest("--lang", "pt")
 }

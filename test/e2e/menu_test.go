@@ -1,0 +1,61 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+// verdicts are what the menu prints, by language, in answer to the input of everyMenuItem.
+var verdicts = map[string]struct{ selected, applied, leads, chosen, nodes string }{
+	"en": {"Selected client: client2", "Applied at slot", " leads at ", "Chosen at slot", "10 of 10 nodes answer"},
+	"pt": {"Cliente escolhido: client2", "Aplicado no slot", " lidera em ", "Escolhido no slot", "10 de 10 nós respondem"},
+}
+
+// allScripts uses each item of the menu and the monitor's documented flags, in both languages.
+func (w *world) allScripts() {
+	for language := range verdicts {
+		w.everyMenuItem(language)
+		w.monitorFlags(language)
+	}
+}
+
+func (w *world) everyMenuItem(language string) {
+	w.t.Helper()
+	v, key := verdicts[language], "menu-"+language
+	for _, item := range []struct{ input, want string }{
+		{"1\nclient2", v.selected},
+		{"2\nolá " + key, v.applied},
+		{"3", `SLOT +POSITION +VALUE`},
+		{"1\nclient2\n2\nasked\n4", `(?m)learner\d.* asked$`},
+		{"5", `(?m)^client1 +client `},
+		{"6", v.leads},
+		{fmt.Sprintf("7\n%s\nproposed", w.leader().Node), v.chosen},
+		{"8", v.nodes},
+		{"9\n" + key + "\nit's $HOME", v.applied},
+		{"10\n" + key + "\n", `it's \$HOME`},
+		{"12\nmenu-\n", key + ` .*it's \$HOME`},
+		{"11\n" + key, v.applied},
+		{"13", `acceptor3`},
+	} {
+		p := w.script(item.input+"\nq\n", "paxos-client.sh", "--lang", language)
+		if !regexp.MustCompile(item.want).MatchString(p.stdout) {
+			w.t.Errorf("the menu's answer to %q lacks %q: %v", item.input, item.want, p)
+		}
+	}
+}
+
+func (w *world) monitorFlags(language string) {
+	w.t.Helper()
+	monitor := func(flags ...string) string {
+		return w.script("", "monitor.sh", append(flags, "--lang", language, "--no-follow")...).stdout
+	}
+	if out := monitor("--last", "20", "--learners"); !strings.Contains(out, "applied") || strings.Contains(out, "promise") {
+		w.t.Errorf("the monitor must show the events of learners alone:\n%s", out)
+	}
+	if out := monitor("--last", "5", "--kubectl-logs"); !strings.Contains(out, "[pod/") {
+		w.t.Errorf("the monitor must show the pods' own logs:\n%s", out)
+	}
+}
