@@ -3,44 +3,29 @@ package httpio
 import (
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/gin-gonic/gin"
+	"github.com/munnerz/goautoneg"
 )
 
-// Quality gives the weight, from 0 to 1, that an Accept header gives to a media
-// type by its name; 0 if it does not name it, or refuses it (RFC 9110, section
-// 12.4.2). Kind is in lower case.
-func Quality(accepted, kind string) float64 {
-	for one := range strings.SplitSeq(accepted, ",") {
-		name, parameters, _ := strings.Cut(one, ";")
-		if !strings.EqualFold(strings.TrimSpace(name), kind) {
-			continue
+// Quality returns the weight, from 0 to 1, that an Accept header gives to a media type in lower case. Wildcards do not
+// count: curl sends */*, and must get the plain form.
+func Quality(accepted, mediaType string) float64 {
+	for _, a := range goautoneg.ParseAccept(strings.ToLower(accepted)) {
+		if a.Type+"/"+a.SubType == mediaType {
+			return a.Q
 		}
-		for parameters != "" {
-			var parameter string
-			parameter, parameters, _ = strings.Cut(parameters, ";")
-			if name, value, ok := strings.Cut(strings.TrimSpace(parameter), "="); ok && strings.EqualFold(name, "q") {
-				q, err := strconv.ParseFloat(value, 64)
-				if err != nil {
-					return 1
-				}
-				return min(max(q, 0), 1)
-			}
-		}
-		return 1
 	}
 	return 0
 }
 
-// WantsJSON is NamesJSON for all Accept headers of a request.
+// WantsJSON reports whether one of the request's Accept headers names JSON.
 func WantsJSON(c *gin.Context) bool {
-	return slices.ContainsFunc(c.Request.Header.Values("Accept"), NamesJSON)
+	return slices.ContainsFunc(c.Request.Header.Values("Accept"), func(accepted string) bool {
+		return Quality(accepted, "application/json") > 0
+	})
 }
-
-// NamesJSON reports whether an Accept header takes JSON by its name.
-func NamesJSON(accepted string) bool { return Quality(accepted, "application/json") > 0 }
 
 // Prefers reports whether the header Prefer has a preference.
 func Prefers(c *gin.Context, preference string) bool {
