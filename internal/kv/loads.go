@@ -24,7 +24,7 @@ type pendingLoad struct {
 	to   *string
 }
 
-// Deferring returns a view whose ranges, events, queues and log of values leave all disk reads to l.Load.
+// Deferring returns a view whose ranges, events and queues leave all disk reads to l.Load.
 func (u UserView) Deferring(l *Loads) UserView {
 	if u.view.onDisk {
 		u.later = l

@@ -15,8 +15,7 @@ import (
 	"paxos/test/support/harness"
 )
 
-// Records of TLS hold several requests, or a part of one, and the connection changes between internal/http/http1 and
-// net/http.
+// Records of TLS hold several requests, or a part of one.
 func TestPipelinedRequestsOverTLS(t *testing.T) {
 	t.Parallel()
 	c := bootExactly(t, local.Options{TLS: true, Args: []string{"--request-timeout", "30s"}})

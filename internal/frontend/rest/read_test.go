@@ -5,12 +5,15 @@ package rest
 import (
 	"fmt"
 	"net/http"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"paxos/internal/kv"
 	"paxos/internal/store/query"
 	"paxos/paxos"
+	"paxos/test/support/testutil"
 )
 
 // says returns a learner that answers a query with a status, and with the value 200 if that is a success.
@@ -76,6 +79,39 @@ func TestReadWaitsForItsTimeout(t *testing.T) {
 				t.Errorf("it gave up after %v", took)
 			}
 		})
+	}
+}
+
+func TestWaitsForASlotDoNotBlockOtherReads(t *testing.T) {
+	t.Parallel()
+	const waits = 40 // more than a client service sends other queries at once
+	var arrived atomic.Int32
+	applied := make(chan struct{})
+	f := newFakes(t, func(w http.ResponseWriter, r *http.Request, told time.Duration) {
+		if r.URL.Query().Has("session_token") {
+			arrived.Add(1)
+			<-applied
+		}
+		says(200)(w, r, told)
+	})
+	var readers sync.WaitGroup
+	defer readers.Wait()
+	defer close(applied)
+	for range waits {
+		readers.Go(func() { f.client.get(t, "/read?slot=7&timeout=30s") })
+	}
+	testutil.Until(t, "all waits reach a learner", func() bool { return arrived.Load() >= waits })
+	if status, b := f.client.get(t, "/kv/k?prefix"); status != http.StatusOK {
+		t.Errorf("a range beside the waits: %d %s", status, b)
+	}
+}
+
+func TestHeadOfAnEmptyValueHasALength(t *testing.T) {
+	t.Parallel()
+	w := newTestCluster(t)
+	w.put(t, "empty", "")
+	if r, _ := w.client.call(t, http.MethodHead, "/kv/empty", nil); r.Header.Get("Content-Length") != "0" {
+		t.Errorf("%d %v", r.StatusCode, r.Header)
 	}
 }
 

@@ -55,6 +55,9 @@ func TestAReadIsAsFreshAsItSays(t *testing.T) {
 			}
 		}
 	}
+	if status, b := w.client.get(t, "/read?slot=1&consistency=bounded&max_age=1h"); status != http.StatusOK {
+		t.Errorf("a slot, with a bound on the age: %d %s", status, b)
+	}
 }
 
 // The client service reads over the stream, and the learner gets the same request. The test runs alone, because a

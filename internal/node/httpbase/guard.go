@@ -1,7 +1,6 @@
 package httpbase
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"net"
@@ -21,11 +20,11 @@ var crossOrigin = http.NewCrossOriginProtection()
 // may write, and any page can make a browser reach the ports of its machine. Programs send neither Origin nor
 // Sec-Fetch-Site, and are not affected.
 type Guard struct {
-	// ChecksAll is set if the header Host is checked on all addresses, and not only on loopback. A container cannot
+	// checksAll is set if the header Host is checked on all addresses, and not only on loopback. A container cannot
 	// tell that its port is published on the loopback of its host.
-	ChecksAll bool
+	checksAll bool
 
-	names [][]byte // allowed besides the names that no page can have
+	names []string // allowed besides the names that no page can have
 	any   bool
 }
 
@@ -33,15 +32,14 @@ type Guard struct {
 // those of RFC 6761, those of Services in a Kubernetes cluster, and .internal, which
 // ICANN keeps for private use. A container reaches its host's loopback as
 // host.docker.internal.
-var localSuffixes = [][]byte{[]byte(".localhost"), []byte(".test"), []byte(".svc"), []byte(".cluster.local"),
-	[]byte(".internal"), []byte(".paxos-gossip")}
+var localSuffixes = []string{".localhost", ".test", ".svc", ".cluster.local", ".internal", ".paxos-gossip"}
 
 // NewGuard returns a guard that allows the names of --hosts, this node, its Services, its machine and its peers.
 func NewGuard(s *config.Settings) *Guard {
-	g := &Guard{ChecksAll: s.Insecure}
+	g := &Guard{checksAll: s.Insecure}
 	add := func(name string) {
 		g.any = g.any || name == "*"
-		g.names = append(g.names, []byte(strings.TrimSuffix(name, ".")))
+		g.names = append(g.names, strings.TrimSuffix(name, "."))
 	}
 	for _, name := range s.Hosts {
 		add(name)
@@ -68,28 +66,28 @@ func NewGuard(s *config.Settings) *Guard {
 	return g
 }
 
-// AllowsHost reports whether a request may name this host, with or without a port. The owner of a public
+// allowsHost reports whether a request may name this host, with or without a port. The owner of a public
 // domain can point it to 127.0.0.1 (DNS rebinding), and a browser then treats that owner's pages as ours. Nobody owns
 // an address, or a name without a dot.
-func (g *Guard) AllowsHost(host []byte) bool {
+func (g *Guard) allowsHost(host string) bool {
 	if len(host) == 0 || host[0] == '[' || g.any {
 		return true
 	}
-	if i := bytes.LastIndexByte(host, ':'); i >= 0 {
+	if i := strings.LastIndexByte(host, ':'); i >= 0 {
 		host = host[:i]
 	}
-	host = bytes.TrimSuffix(host, []byte{'.'})
-	last := host[bytes.LastIndexByte(host, '.')+1:]
+	host = strings.TrimSuffix(host, ".")
+	last := host[strings.LastIndexByte(host, '.')+1:]
 	if len(last) == len(host) || len(last) > 0 && last[0] >= '0' && last[0] <= '9' {
 		return true
 	}
 	for _, suffix := range localSuffixes {
-		if len(host) > len(suffix) && bytes.EqualFold(host[len(host)-len(suffix):], suffix) {
+		if len(host) > len(suffix) && strings.EqualFold(host[len(host)-len(suffix):], suffix) {
 			return true
 		}
 	}
 	for _, name := range g.names {
-		if bytes.EqualFold(host, name) {
+		if strings.EqualFold(host, name) {
 			return true
 		}
 	}
@@ -100,7 +98,7 @@ func (g *Guard) AllowsHost(host []byte) bool {
 // With anyHost, the header Host is not checked.
 func (g *Guard) Refuse(r *http.Request, anyHost bool) error {
 	anyHost = anyHost || r.Header.Get(api.HeaderProgram) != ""
-	if (g.ChecksAll || OverLoopback(r)) && !g.AllowsHost([]byte(r.Host)) && !anyHost {
+	if (g.checksAll || OverLoopback(r)) && !g.allowsHost(r.Host) && !anyHost {
 		return NewProblem("foreign-host", http.StatusMisdirectedRequest,
 			fmt.Sprintf("%.100q is not a name of this node", r.Host),
 			"use localhost or an IP address, or add that name to --hosts (PAXOS_HOSTS)")

@@ -28,11 +28,11 @@ func TestHostsThatNoPageCanHaveAreOwn(t *testing.T) {
 		"site.example": false, "site.example:6001": false, "127.0.0.1.site.example": false,
 		"localhost.site.example:6001": false, "svc.example": false, "x.kv.example.com": false, "example.com": false,
 	} {
-		if h.AllowsHost([]byte(host)) != own {
+		if h.allowsHost(host) != own {
 			t.Errorf("%q is taken for own: %t", host, !own)
 		}
 	}
-	if any := NewGuard(&config.Settings{Hosts: []string{"*"}}); !any.AllowsHost([]byte("site.example")) {
+	if any := NewGuard(&config.Settings{Hosts: []string{"*"}}); !any.allowsHost("site.example") {
 		t.Error("* is not any")
 	}
 }

@@ -89,11 +89,6 @@ func (e *Endpoint) ParseTimeout(c *gin.Context) (time.Duration, error) {
 	if !given {
 		return e.Timeout(0), nil
 	}
-	return TimeoutOf(text)
-}
-
-// TimeoutOf parses the value of ?timeout=.
-func TimeoutOf(text string) (time.Duration, error) {
 	d, err := time.ParseDuration(text)
 	if err != nil || d < time.Millisecond || d > serve.MaxTimeout {
 		return 0, BadRequest(fmt.Errorf("parameter timeout: "+

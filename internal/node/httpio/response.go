@@ -29,7 +29,8 @@ func Send(c *gin.Context, r Response) {
 		Fail(c, err)
 	} else {
 		SetHeaders(c.Writer.Header(), "Content-Type", r.ContentType)
-		if len(r.Body) > measuredBytes { // a client service reserves room by the length
+		// A client service reserves room by the length. net/http adds none to the answer to HEAD for an empty body.
+		if len(r.Body) > measuredBytes || len(r.Body) == 0 {
 			c.Header("Content-Length", strconv.Itoa(len(r.Body)))
 		}
 		c.Status(r.Status)

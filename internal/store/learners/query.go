@@ -83,7 +83,15 @@ func call(ctx context.Context, at attempt, own *store.Reader, read store.Read,
 
 func (c *Client) postQuery(ctx context.Context, at attempt, read store.Read, q *query.Query) (query.Answer, error) {
 	ticket, isFeed := budget.TicketOf(ctx), q.Kind == query.Feed
-	if !isFeed { // which mostly waits, and whose answer is small
+	switch {
+	case isFeed: // it mostly waits, and its answer is small
+	case q.IsPage() && read.Seen != 0: // a user may wait for a slot that is far ahead, and must not keep a turn meanwhile
+		release, ok := c.holdConnection(ctx)
+		if !ok {
+			return query.Answer{}, errFull
+		}
+		defer release()
+	default:
 		turn := budget.Hold{Account: c.querying, Caller: ticket.Caller()}
 		if turn.Reserve(ctx, 1, at.share) != nil {
 			return query.Answer{}, cmp.Or(ctx.Err(), errFull) // the learner was not asked, so it is not silent
@@ -97,7 +105,7 @@ func (c *Client) postQuery(ctx context.Context, at attempt, read store.Read, q *
 		token:      read.Caller.Token,
 		body:       q.Append(nil),
 		mostBytes:  math.MaxInt32, // the answer must fit into one gRPC message
-		reserve:    func(bytes int64) error { return q.Reserve(ticket, bytes) },
+		reserve:    func(_ *learner, bytes int64) error { return q.Reserve(ticket, bytes) },
 		mayExtend:  !isFeed, // a stuck learner sends 102 too, and a feed must then turn to another one
 	})
 	if err == nil {

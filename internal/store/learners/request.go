@@ -39,9 +39,9 @@ type request struct {
 	token      string // proves who asks; "" for nobody
 	body       []byte
 
-	mostBytes int64                   // of the answer
-	reserve   func(bytes int64) error // is called before a large answer is read; may be nil
-	mayExtend bool                    // each "102 Processing" gives the learner more time
+	mostBytes int64                                  // of the answer
+	reserve   func(from *learner, bytes int64) error // is called before a large answer is read; may be nil
+	mayExtend bool                                   // each "102 Processing" gives the learner more time
 }
 
 // Response is a learner's whole answer to a request.
@@ -74,7 +74,7 @@ func (c *Client) send(ctx context.Context, at attempt, r *request) (*Response, e
 		return nil, err
 	}
 	defer in.Body.Close()
-	body, err := r.readBody(in, alarm)
+	body, err := r.readBody(at.learner, in, alarm)
 	return &Response{Status: in.StatusCode, Header: in.Header, Body: body}, err
 }
 
@@ -100,13 +100,13 @@ func (r *request) forLearner(ctx context.Context, at attempt) (*http.Request, er
 	return out, nil
 }
 
-func (r *request) readBody(in *http.Response, alarm *time.Timer) ([]byte, error) {
+func (r *request) readBody(from *learner, in *http.Response, alarm *time.Timer) ([]byte, error) {
 	size := in.ContentLength
 	if size <= budget.FreeBytes || size > r.mostBytes {
 		return io.ReadAll(http.MaxBytesReader(nil, in.Body, r.mostBytes))
 	}
 	if r.reserve != nil {
-		if err := r.reserve(size); err != nil {
+		if err := r.reserve(from, size); err != nil {
 			return nil, err
 		}
 	}

@@ -42,18 +42,26 @@ func (c *Client) fetchOne(ctx context.Context, at attempt, r *request) (*Respons
 	return response, response.Err()
 }
 
-// fetch sends a user's GET to learners. Its connection counts in the user's budget.
+// holdConnection counts a connection to a learner in the user's budget, if that has room.
+func (c *Client) holdConnection(ctx context.Context) (release func(), ok bool) {
+	caller := budget.TicketOf(ctx).Caller()
+	file := budget.Hold{Account: c.Budget.Files, Caller: caller}
+	memory := budget.Hold{Account: c.Budget.Open, Caller: caller}
+	release = func() { file.Release(); memory.Release() }
+	if ok = caller == "" || file.Try(1) && memory.Try(budget.ConnectionBytes); !ok {
+		release()
+	}
+	return release, ok
+}
+
+// fetch sends a user's GET to learners.
 func (c *Client) fetch(ctx context.Context, q question, r *request) (response *Response, err error) {
 	r.method = http.MethodGet
-	if caller := budget.TicketOf(ctx).Caller(); caller != "" {
-		file := budget.Hold{Account: c.Budget.Files, Caller: caller}
-		memory := budget.Hold{Account: c.Budget.Open, Caller: caller}
-		defer file.Release()
-		defer memory.Release()
-		if !file.Try(1) || !memory.Try(budget.ConnectionBytes) {
-			return nil, (&failures{isFull: true}).err()
-		}
+	release, ok := c.holdConnection(ctx)
+	if !ok {
+		return nil, (&failures{isFull: true}).err()
 	}
+	defer release()
 	err = c.ask(ctx, q, func(at attempt) (err error) {
 		response, err = c.fetchOne(ctx, at, r)
 		return err
@@ -80,8 +88,16 @@ func (c *Client) Forward(ctx context.Context, read store.Read, header http.Heade
 
 func (c *Client) forward(ctx context.Context, q question, by store.Caller, header http.Header,
 	to *url.URL) (*Response, error) {
+	ticket := budget.TicketOf(ctx)
+	reserve := func(from *learner, bytes int64) error {
+		if c.ownReader(from) == nil {
+			return ticket.WholeAnswer(bytes)
+		}
+		ticket.Force(bytes) // the learner has found room in the same budget, and keeps it until the answer is read
+		return nil
+	}
 	response, err := c.fetch(ctx, q, &request{path: to.EscapedPath(), parameters: to.Query(), header: header,
-		token: by.Token, reserve: budget.TicketOf(ctx).WholeAnswer})
+		token: by.Token, reserve: reserve})
 	if response != nil && conditionOf(err) == working {
 		return response, nil
 	}

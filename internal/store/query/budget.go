@@ -32,7 +32,7 @@ type filler struct {
 func (f *filler) fillInTurn(ctx context.Context) error {
 	q, t := f.query, f.ticket
 	switch {
-	case q.isPage():
+	case q.IsPage():
 		return f.fillPage(ctx)
 	case q.Kind == History && q.WholeBytes == 0:
 		if err := f.find(budget.LargeBytes); err != nil {
@@ -146,7 +146,7 @@ func (q *Query) Reserve(t *budget.Ticket, size int64) error {
 	case q.Kind == Feed: // all watchers of a client service depend on it
 		t.Force(2 * size)
 		return nil
-	case q.Kind == History, oneKey, q.isPage() && size <= int64(q.WholeBytes)+2*kv.MaxValue:
+	case q.Kind == History, oneKey, q.IsPage() && size <= int64(q.WholeBytes)+2*kv.MaxValue:
 		return t.WholeAnswer(size)
 	}
 	return t.Answer(size)

@@ -66,8 +66,8 @@ func (p Page) query() *Query {
 	return q
 }
 
-// isPage reports whether a query has the form of a Page.
-func (q *Query) isPage() bool {
+// IsPage reports whether a query has the form of a Page.
+func (q *Query) IsPage() bool {
 	t := &q.Txn
 	return q.Kind == Read && q.WholeBytes > 0 && len(t.Fences)+len(t.If)+len(t.Else) == 0 &&
 		!slices.ContainsFunc(t.Then, func(op kv.Op) bool { return op.Range == nil || op.Range.Selects() })

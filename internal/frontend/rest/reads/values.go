@@ -41,10 +41,14 @@ func (k *Keys) replyValues(c *gin.Context, isFreshByDefault bool) error {
 	if _, given := c.GetQuery("from"); !given && ask.Slot != 0 {
 		ask.From, ask.Position = ask.Slot, 0
 	}
+	span := kv.ValuesFrom(ask.From, ask.Position)
+	if ask.Slot != 0 {
+		span.End = kv.ValuesFrom(max(ask.Slot, ask.From)+1, 0).Key
+	}
 	return replyPage(c, pageHandler{
 		read: func(bytes int) (kv.RangeResult, store.Source, error) {
 			r := valueReader{from: k.Feed.Source, ask: query.Page{Bytes: bytes, Counted: kv.ValueSpan(),
-				Range: kv.Range{Span: kv.ValuesFrom(ask.From, ask.Position), Limit: ask.Limit}}}
+				Range: kv.Range{Span: span, Limit: ask.Limit}}}
 			var err error
 			switch ctx := c.Request.Context(); {
 			case ask.Slot != 0:
@@ -76,14 +80,14 @@ func (r *valueReader) read(ctx context.Context, read store.Read) (err error) {
 
 // readAfter waits until a slot is applied. The values of that slot are the same at every learner.
 func (r *valueReader) readAfter(ctx context.Context, read store.Read, slot paxos.Slot) error {
-	wanted := read.Consistency
+	wanted := read.Freshness
 	read.Freshness = store.Freshness{Consistency: store.Session, Seen: max(read.Seen, slot)}
 	err := r.read(ctx, read)
-	if err == nil && (wanted == store.Linearizable || wanted == store.Bounded) {
-		read.Freshness = store.Freshness{}
+	if err == nil && (wanted.Consistency == store.Linearizable || wanted.Consistency == store.Bounded) {
+		read.Freshness = wanted
 		err = r.read(ctx, read)
 	}
-	r.source.Consistency = wanted
+	r.source.Consistency = wanted.Consistency
 	return err
 }
 
