@@ -39,7 +39,7 @@ var neededArguments = map[string]string{
 	"ui": "--no-browser", "user add": "u --no-password", "user delete": "u", "user get": "u", "user grant-role": "u r",
 	"user passwd": "u --no-password", "user revoke-role": "u r", "version": "--raise", "watch": "k",
 	"local add": "m4", "local cut": "m1", "local kill": "m1", "local pause": "m1", "local remove": "m1",
-	"local stop": "m1",
+	"local stop": "m1", "propose": "v",
 }
 
 // linesWith returns a command line for each command below cmd that has a flag.

@@ -29,9 +29,10 @@ func volume(long int) int {
 func (m *machine) keysFile(keys int) (name string) {
 	var text bytes.Buffer
 	random, value := rand.NewChaCha8([32]byte{}), make([]byte, 192)
+	marks := map[int]string{0: `,"first":true`, keys - 1: `,"last":true`}
 	for i := range keys {
 		_, _ = random.Read(value) // never fails
-		fmt.Fprintf(&text, "{\"key\":\"k/%07d\",\"value\":%q}\n", i, base64.StdEncoding.EncodeToString(value))
+		fmt.Fprintf(&text, `{"key":"k/%07d","value":%q%s}`+"\n", i, base64.StdEncoding.EncodeToString(value), marks[i])
 	}
 	name = filepath.Join(m.dir, "keys.jsonl")
 	testutil.Must(m.t, os.WriteFile(name, text.Bytes(), 0o600))
