@@ -10,15 +10,17 @@ import (
 	"paxos/paxos"
 )
 
-// appendix describes the remainder of a kv.Split, which follows the database's last page.
+// appendix describes the bytes after the database's last page. They hold the part of the state that etcd cannot store
+// (see kv.Split).
 type appendix struct {
 	Bytes     int64 `json:"bytes"`
-	Confirmed bool  `json:"confirmed"` // by a quorum
+	Confirmed bool  `json:"confirmed"` // a quorum has confirmed that the state is current
 }
 
 func (a appendix) paddedBytes() int64 { return (a.Bytes + pageBytes - 1) / pageBytes * pageBytes }
 
-// isOurs reports whether a Writer has made the database, and no etcd has used it since. etcdutl adds the members.
+// isOurs reports whether a Writer created the database, and no etcd has used it since. It can tell because etcdutl adds
+// members when it restores a database.
 func (r *reader) isOurs() bool {
 	members := r.tx.Bucket([]byte(membersBucket))
 	if members == nil {
@@ -28,7 +30,7 @@ func (r *reader) isOurs() bool {
 	return first == nil && string(r.get(metaBucket, confState)) == noVoters
 }
 
-// readAllButKeys reads the appendix, or else etcd's leases and users.
+// readAllButKeys reads the appendix if the file has a valid one. Otherwise it reads etcd's leases and users.
 func (r *reader) readAllButKeys() error {
 	record := r.get(metaBucket, appendixKey)
 	switch ours := r.isOurs(); {

@@ -10,12 +10,14 @@
 //
 // Numbers are big-endian. paxosctl restore reads such a file, and the front end for etcd writes one.
 //
-// A snapshot of this store also has what etcd has no place for, such as locks, Consul's flags, the catalog and
-// idempotency keys. That is the remainder of kv.Split, and the record "paxosAppendix" in meta has its length:
+// A snapshot of this store also holds data that etcd cannot store, such as locks, Consul's flags, the catalog and
+// idempotency keys. kv.Split calls that data the remainder. It follows the database as an appendix, whose length is in
+// the record "paxosAppendix" of the bucket meta:
 //
 //	| the database's pages | appendix | zeros, up to a multiple of 4096 | SHA-256 of all before |
 //
-// bbolt takes the appendix for unused room. So it costs a restored etcd nothing, and is not in that etcd's snapshots.
+// bbolt treats the appendix as unused space. So the appendix costs a restored etcd nothing, and is not in that etcd's
+// snapshots.
 package etcddb
 
 import (
@@ -39,9 +41,9 @@ const noVoters = `{"auto_leave":false}`
 
 const (
 	revisionBytes = 17
-	second        = 1000 // in log time
+	second        = 1000 // log time is in milliseconds
 
-	// HeadBytes is how much of a file IsDatabase needs.
+	// HeadBytes is how many bytes from the start of a file IsDatabase needs.
 	HeadBytes = 20
 )
 

@@ -15,7 +15,8 @@ import (
 	"paxos/paxos"
 )
 
-// readLeases gives each lease its full time to live, or that of its last checkpoint, as a start of etcd does.
+// readLeases gives each lease its full time to live, or the time that remained at its last checkpoint. etcd does the
+// same when it starts.
 func (r *reader) readLeases() error {
 	const mostTTL = kv.MaxTTL / second
 	logTime := func(seconds int64) paxos.LogTime { return paxos.LogTime(min(max(seconds, 1), mostTTL) * second) }
@@ -39,8 +40,8 @@ func (r *reader) readLeases() error {
 	return err
 }
 
-// readKeys replays the changes in the order of their revisions. The store's revision is that of the last change, or of
-// a compaction that has removed it.
+// readKeys replays the changes in the order of their revisions. The store gets the revision of the last change, or the
+// revision of the last compaction if that is higher.
 func (r *reader) readKeys() error {
 	r.revision, r.importer.Spill = 1, r.spill
 	for _, name := range []string{finishedCompact, scheduledCompact} {
@@ -73,7 +74,7 @@ func (r *reader) readChange(key, value []byte) error {
 		}
 	}
 	r.revision = max(r.revision, revision)
-	if len(value) == 0 { // it only sets the revision: from etcdutl snapshot restore --bump-revision, or Writer.Fill
+	if len(value) == 0 { // an empty change only sets the revision: see etcdutl's --bump-revision, and Writer.Fill
 		return nil
 	}
 	if !r.keepsValues {

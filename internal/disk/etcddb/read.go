@@ -19,21 +19,21 @@ import (
 	"paxos/paxos"
 )
 
-// Database is the content of a file of etcd.
+// Database is the content of an etcd database file.
 type Database struct {
 	State  *kv.View     // at etcd's revision, and without the Misfits
-	Digest paxos.Digest // of the file without its checksum
-	Bytes  int64        // of the file
-	Whole  bool         // the file has the whole state of a cluster of this store
-	// Misfits are the users and roles that the store cannot have, each in a sentence.
+	Digest paxos.Digest // hash of the file without its checksum
+	Bytes  int64        // size of the file
+	Whole  bool         // the file holds the complete state of one of this store's clusters
+	// Misfits has one sentence for each user, role or alarm that this store cannot import.
 	Misfits []string
-	// Notes say what was changed to fit, and what the file may lack.
+	// Notes say what the import had to change, and what the file may lack.
 	Notes []string
 }
 
-// DamageError says why a file is not a whole database.
+// DamageError says why a file is not an intact database.
 type DamageError struct {
-	Cut    bool // its end is missing
+	Cut    bool // the end of the file is missing
 	Reason string
 }
 
@@ -50,26 +50,27 @@ var (
 )
 
 const (
-	sectorBytes = 512 // a database is a multiple of it, so the checksum of a snapshot shows in the size
+	sectorBytes = 512 // divides a database's size, so the file's size shows whether a checksum follows
 	lockTimeout = 100 * time.Millisecond
 )
 
-// Progress is told how many bytes of a file are checked, and then how many changes of keys are read.
+// Progress is called with the number of bytes that have been checked, and later with the number of changes that have
+// been read.
 type Progress func(checked, size int64, changes int)
 
-// Read reads a database, which must not change meanwhile. Equal files give equal states. spill may be nil.
-// It returns a *DamageError, ErrInUse, ErrForeign, a *paxos.NewerError, or the error of the disk or of ctx.
+// Read reads a database, which must not change meanwhile. Equal files yield equal states. spill may be nil. The error
+// is a *DamageError, ErrInUse, ErrForeign, a *paxos.NewerError, or an error of the disk or of ctx.
 func Read(ctx context.Context, file *os.File, spill kv.Spill, progress Progress) (*Database, error) {
 	return (&reader{ctx: ctx, file: file, progress: progress, spill: spill, keepsValues: true}).open()
 }
 
-// ReadKeys is like Read, and checks as much. To save memory, it leaves the values of etcd's keys empty.
+// ReadKeys is like Read, and makes the same checks. To save memory, it leaves the values of etcd's keys empty.
 func ReadKeys(ctx context.Context, file *os.File, progress Progress) (*Database, error) {
 	return (&reader{ctx: ctx, file: file, progress: progress}).open()
 }
 
 func (r *reader) open() (_ *Database, err error) {
-	// bbolt maps the file, and trusts its offsets.
+	// bbolt maps the file into memory and trusts its offsets, so a damaged file can cause a fault or a panic.
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -80,7 +81,7 @@ func (r *reader) open() (_ *Database, err error) {
 	if err != nil {
 		return nil, err
 	}
-	duplicate := func(name string, _ int, _ os.FileMode) (*os.File, error) { // the file may have no name any more
+	duplicate := func(name string, _ int, _ os.FileMode) (*os.File, error) { // the file may have been unlinked
 		descriptor, err := syscall.Dup(int(r.file.Fd()))
 		return os.NewFile(uintptr(descriptor), name), err
 	}
@@ -106,7 +107,7 @@ func openError(err error, size int64) error {
 	return damage("its first pages cannot be read (%v)", err)
 }
 
-// reader is one Read.
+// reader holds the state of one call of Read.
 type reader struct {
 	Database
 	ctx         context.Context
@@ -118,7 +119,7 @@ type reader struct {
 	importer    *kv.Importer
 	revision    kv.Revision
 	changes     int
-	gaps        int // between revisions
+	gaps        int // number of gaps between revisions
 }
 
 func (r *reader) note(format string, args ...any) {

@@ -13,19 +13,19 @@ import (
 	"paxos/internal/disk/scratch"
 )
 
-// sorter puts changes in the order of their revisions. A state lists them by key, and in that order bbolt would write
-// a page anew for each.
+// sorter sorts changes by revision. A state lists them by key, and in that order bbolt would rewrite a page for each
+// change.
 //
-// It is a merge sort. Each batch is sorted in memory and appended to a file as a run of records, which ends with a head
-// of zeros. A record is a head and a value. The head is:
+// It is an external merge sort. Each batch is sorted in memory and appended to a file as a run of records. A head of
+// zeros ends the run. A record is a head followed by a value. The head is:
 //
 //	| length of the value (4 bytes) | length of the key (1) | key, padded to 18 bytes |
 type sorter struct {
 	file    *os.File
-	rest    func() error // ends a step of work
-	size    int64        // of the file
+	rest    func() error // pauses between two steps of work
+	size    int64        // bytes in file
 	batch   []record
-	batched int // bytes
+	batched int // bytes in batch
 	runs    runHeap
 }
 
@@ -46,7 +46,7 @@ func (h *recordHead) key() []byte { return h[5 : 5+h[4]] }
 type run struct {
 	head  recordHead // of the next record
 	next  int64      // the offset of that record's value
-	freed int64      // the run has returned its blocks before this offset
+	freed int64      // the run's disk blocks before this offset have been freed
 }
 
 // runHeap implements heap.Interface. Its first run has the lowest next record.
@@ -63,7 +63,7 @@ func (h *runHeap) Pop() any {
 	return last
 }
 
-// add takes a change, and keeps value. No two changes may have the same key.
+// add adds a change, and retains value. No two changes may have the same key.
 func (s *sorter) add(key, value []byte) error {
 	r := record{value: value}
 	binary.BigEndian.PutUint32(r.head[:], uint32(len(value)))
@@ -91,8 +91,8 @@ func (s *sorter) writeRun() error {
 	return cmp.Or(out.Flush(), s.file.Sync(), s.rest())
 }
 
-// drain passes all changes to put, which may keep them. The file shrinks meanwhile, so that it and the database
-// together need little more room than the database.
+// drain calls put for all changes, in order. put may retain its arguments. drain frees the file's blocks as it goes, so
+// that the file and the database together need little more space than the database alone.
 func (s *sorter) drain(put func(key, value []byte) error) error {
 	if err := s.writeRun(); err != nil {
 		return err

@@ -25,8 +25,8 @@ func (r *reader) readUsers() error {
 	if !bytes.Equal(r.get(authBucket, authEnabled), []byte{1}) {
 		return nil
 	}
-	// A repeated restore must install the same state, so the key is not drawn. Like the key in a backup, it is known to
-	// whoever has the file, but not to someone who has only the file's checksum.
+	// A repeated restore must install the same state, so the key is derived from the file, and is not random. As with
+	// the key in a backup, anyone who has the file knows the key. The file's checksum alone does not reveal it.
 	key, err := r.hash("the key of tokens")
 	if err == nil {
 		r.changeUsers("authentication", kv.EnableUsers{TokenKey: string(key[:])})
@@ -34,7 +34,7 @@ func (r *reader) readUsers() error {
 	return err
 }
 
-// changeUsers applies commands until one fails, and records that as a misfit of the subject.
+// changeUsers applies commands until one fails, and adds that failure to Misfits under the name subject.
 func (r *reader) changeUsers(subject string, commands ...any) {
 	for _, command := range commands {
 		if err := r.importer.ChangeUsers(command); err != nil {
@@ -44,8 +44,8 @@ func (r *reader) changeUsers(subject string, commands ...any) {
 	}
 }
 
-// readRole leaves out empty ranges, which older releases of etcd accept. etcd may list a range twice, and then allows
-// both accesses.
+// readRole imports a role. It omits empty ranges, which older releases of etcd accept. If etcd lists a range twice, the
+// role gets both kinds of access, as it does in etcd.
 func (r *reader) readRole(name, value []byte) error {
 	var role authpb.Role
 	if err := proto.Unmarshal(value, &role); err != nil {
@@ -67,7 +67,7 @@ func (r *reader) readRole(name, value []byte) error {
 	return nil
 }
 
-// readUser keeps the hash of the password, which is bcrypt's in both stores.
+// readUser imports a user. It keeps the password's hash, because both stores use bcrypt.
 func (r *reader) readUser(name, value []byte) error {
 	var user authpb.User
 	if err := proto.Unmarshal(value, &user); err != nil {
@@ -106,7 +106,8 @@ func (w *Writer) writeUsers(users *kv.Users) error {
 		w.put(authBucket, []byte("authRevision"), bigEndian(users.Revision()+1))) // etcd counts from 1
 }
 
-// roleRecord leaves out rights to hidden keys. In etcd, they would be rights to the names that look the same.
+// roleRecord converts a role to etcd's form. It omits permissions for hidden keys, because etcd would apply them to
+// ordinary keys with the same bytes.
 func roleRecord(name string, permissions []kv.Permission) *authpb.Role {
 	role := &authpb.Role{Name: []byte(name)}
 	for _, p := range permissions {

@@ -19,39 +19,41 @@ import (
 	"paxos/internal/kv"
 )
 
-// buckets are those that etcd expects in its database.
+// buckets lists the buckets that etcd expects in its database.
 var buckets = []string{keyBucket, metaBucket, leaseBucket, alarmBucket, "cluster", membersBucket, "members_removed",
 	authBucket, usersBucket, rolesBucket}
 
 const (
-	// BatchBytes is about how much a Writer collects in memory. It syncs each batch, because the kernel would write
-	// them all at once, and stall the journal.
+	// BatchBytes is roughly how many bytes a Writer collects in memory. The Writer syncs each batch. Otherwise the
+	// kernel would write all batches at once, which stalls the journal.
 	BatchBytes  = 2 << 20
-	recordBytes = 128 // that a record takes in memory besides its value
+	recordBytes = 128 // memory that a record needs besides its value
 	pageBytes   = 4096
-	freeBytes   = 16 << 20 // that Close frees in one step
-	// writerParts lets a Writer work during half of the time.
+	freeBytes   = 16 << 20 // how much Close frees in one step
+	// A Writer works for 1/writerParts of the time, and pauses for the rest.
 	writerParts = 2
 )
 
-// Writer turns a state into a database that both etcdutl and Read restore. It is compacted at the state's revision.
+// Writer converts a state to a database that both etcdutl and Read can restore. The database is compacted at the
+// state's revision.
 type Writer struct {
 	db        *bbolt.DB
-	file      *os.File // of db
+	file      *os.File // the file that holds db
 	sorter    *sorter
 	remainder *os.File
-	rest      func() error // ends a step of work
+	rest      func() error // pauses between two steps of work
 	appendix  appendix
 	batch     *bbolt.Tx // nil between two batches
-	batched   int       // bytes
+	batched   int       // bytes in batch
 	changes   uint64
-	newest    kv.Revision // of the changes
+	newest    kv.Revision // the highest revision of any change so far
 	filled    bool
 }
 
-// Create begins a database of about the given size in temporary files (see package scratch). When ctx ends, Fill fails.
+// Create returns a Writer for a database of about size bytes, in temporary files (see package scratch). Fill fails once
+// ctx has ended.
 func Create(ctx context.Context, size int64) (*Writer, error) {
-	size += size / 2 // for unused parts of pages, and what the sorter has not freed yet
+	size += size / 2 // allow for unused parts of pages, and for blocks that the sorter has not freed yet
 	file, err := scratch.Create(size)
 	if err != nil {
 		return nil, err
@@ -68,7 +70,7 @@ func Create(ctx context.Context, size int64) (*Writer, error) {
 	db, err := bbolt.Open(file.Name(), 0o600, &bbolt.Options{
 		NoSync:     true,
 		NoGrowSync: true,
-		// Mapping a large file anew stalls the whole process. Until a page is used, it costs only addresses.
+		// Remapping a large file stalls the whole process. An unused page costs only address space.
 		InitialMmapSize: int(3 * size),
 		OpenFile:        open,
 	})
@@ -81,8 +83,8 @@ func Create(ctx context.Context, size int64) (*Writer, error) {
 	return &Writer{db: db, file: file, sorter: changes, remainder: remainder, rest: rest}, nil
 }
 
-// Fill writes a state, which it reads in the binary form of package kv. confirmed says that a quorum has vouched for
-// it.
+// Fill reads a state in the binary form of package kv, and writes it to the database. confirmed says whether a quorum
+// has confirmed that the state is current.
 func (w *Writer) Fill(state io.Reader, confirmed bool) error {
 	if err := w.db.Update(createBuckets); err != nil {
 		return err
@@ -91,7 +93,7 @@ func (w *Writer) Fill(state io.Reader, confirmed bool) error {
 	if err != nil {
 		return err
 	}
-	// etcdutl takes the revision from the last change. Deleting the empty key is one that no caller can see.
+	// etcdutl takes the revision from the last change. So add a change that no caller can see: delete the empty key.
 	if w.newest < revision {
 		if err := w.Delete("", revision); err != nil {
 			return err
@@ -114,8 +116,8 @@ func createBuckets(tx *bbolt.Tx) error {
 	return nil
 }
 
-// Grant implements kv.Exporter. It omits the remaining time: without checkpoints, etcd would renew the lease by only
-// that much for good.
+// Grant implements kv.Exporter. It omits the lease's remaining time. Otherwise an etcd without checkpoints would use
+// that time, instead of the full time to live, for every later renewal.
 func (w *Writer) Grant(l kv.LeaseInfo) error {
 	return w.putMessage(leaseBucket, bigEndian(uint64(l.ID)),
 		&leasepb.Lease{ID: int64(l.ID), TTL: int64((l.TTL + second - 1) / second)})
@@ -146,7 +148,8 @@ func (w *Writer) addChange(key []byte, change *mvccpb.KeyValue) error {
 	return w.sorter.add(key, value)
 }
 
-// nextChange returns the key of a new change. Places in a revision need only differ.
+// nextChange returns the database key of a new change. Positions within a revision need only be distinct, so one
+// counter serves all revisions.
 func (w *Writer) nextChange(at kv.Revision) []byte {
 	w.changes, w.newest = w.changes+1, max(w.newest, at)
 	return revisionKey(at, w.changes)
@@ -162,8 +165,8 @@ func (w *Writer) writeAppendix(confirmed bool) error {
 	return cmp.Or(err, w.remainder.Truncate(w.appendix.paddedBytes()), w.put(metaBucket, []byte(appendixKey), record))
 }
 
-// writeMeta names no version, as with etcd 3.5: later releases upgrade such a database, but each refuses one that names
-// a newer version than its own.
+// writeMeta fills the bucket meta. Like etcd 3.5, it records no storage version. Later releases of etcd upgrade such a
+// database, whereas they refuse a version that is newer than their own.
 func (w *Writer) writeMeta(revision kv.Revision) error {
 	return cmp.Or(
 		w.put(metaBucket, []byte("consistent_index"), bigEndian(1)),
@@ -210,7 +213,8 @@ func (w *Writer) commit() error {
 	return cmp.Or(batch.Commit(), w.db.Sync(), w.rest())
 }
 
-// Copy writes the database and its appendix to the writer that open returns for their size in bytes.
+// Copy calls open with the total size in bytes, and writes the database and its appendix to the writer that open
+// returns.
 func (w *Writer) Copy(open func(size int64) io.Writer) error {
 	return w.db.View(func(tx *bbolt.Tx) error {
 		out := open(tx.Size() + w.appendix.paddedBytes())
@@ -227,17 +231,17 @@ func (w *Writer) Close() (err error) {
 	if w.batch != nil {
 		err = w.batch.Rollback()
 	}
-	if w.filled { // otherwise the disk may be full
+	if w.filled { // after a failure the disk may be full, so free the space at once
 		w.freeSlowly()
 	}
 	return errors.Join(err, w.db.Close(), w.sorter.file.Close(), w.remainder.Close())
 }
 
-// freeSlowly returns the database's blocks in steps, because freeing all at once stalls the disk.
+// freeSlowly frees the database's disk blocks in steps, because freeing them all at once stalls the disk.
 func (w *Writer) freeSlowly() {
 	info, err := w.file.Stat()
 	for at := int64(0); err == nil && at < info.Size(); at += freeBytes {
 		scratch.Free(w.file, at, freeBytes)
-		_ = w.rest() // after the end of the context, it frees without rests
+		_ = w.rest() // stops pausing once the context has ended
 	}
 }
