@@ -8,29 +8,30 @@ import (
 )
 
 const (
-	// Packs below 1/smallPart of Options.PackBytes are joined when there are joinAt of them.
+	// Packs smaller than 1/smallPart of Options.PackBytes are merged once there are joinAt of them.
 	smallPart = 16
 	joinAt    = 4
-	// Room is short below shortPacks times Options.PackBytes, for each copy. That is twice the room at which a learner
-	// stops the writes, so garbage goes first.
+	// Disk space is short if less than shortPacks times Options.PackBytes is free for each copy. That is twice the free
+	// space at which a learner stops writes, so garbage is collected before writes stop.
 	shortPacks = 8
-	// An audit is due when retired packs weigh 1/auditPart of the state, or auditBytes for each change that the walk
-	// will visit. So audits cost a constant time for each byte that is written.
+	// An audit is a walk over the whole state (see makePlan). It is due when the retired packs reach 1/auditPart of the
+	// state's size, or auditBytes for each change that the walk will visit. So audits cost constant time for each byte
+	// written.
 	auditPart  = 8
 	auditBytes = 1 << 10
 )
 
-// pressure says how much garbage a disk can afford: dead changes may weigh 1/pressure of the kept ones.
+// pressure says how much garbage a disk can afford: dead changes may take 1/pressure of the bytes of the kept changes.
 type pressure int64
 
 const (
 	roomy pressure = 1
-	// crowded keeps room for a transfer, during which a learner holds another's packs beside its own.
+	// crowded leaves space for a transfer, during which a learner holds another learner's packs beside its own.
 	crowded pressure = 4
 	short   pressure = 16
 )
 
-// pressureAt returns the pressure on a disk that has so much room for each copy.
+// pressureAt returns the pressure on a disk that has room free bytes for each copy.
 func (s *Shelf) pressureAt(room int64) pressure {
 	switch all, _ := s.saved.weights(); {
 	case room < shortPacks*s.opts.PackBytes:
@@ -41,11 +42,11 @@ func (s *Shelf) pressureAt(room int64) pressure {
 	return roomy
 }
 
-// isWasteful reports whether packs of these weights should be collected.
+// isWasteful reports whether packs should be collected, given the bytes of all their changes and of their kept changes.
 func (s *Shelf) isWasteful(all, kept int64) bool { return all-kept > kept/int64(s.pressure) }
 
-// collect takes packs out of a plan, and returns their kept changes in order. It takes flawed packs, the emptiest ones
-// and small ones, until it has the weight of a full pack. It never takes more than most.
+// collect removes packs from a plan, and returns their kept changes, sorted. It picks flawed packs, the emptiest packs
+// and small packs, until the kept changes would fill a pack. The result never exceeds most bytes.
 func (s *Shelf) collect(p *plan, most int64) (survivors []*kv.Change) {
 	all, kept := p.weights()
 	isSmall := func(pack *pack) bool { return pack.weight < s.opts.PackBytes/smallPart }
@@ -79,8 +80,8 @@ func (s *Shelf) collect(p *plan, most int64) (survivors []*kv.Change) {
 	return survivors
 }
 
-// isAuditDue reports whether the next save should walk, so that retired packs can be removed. A damaged pack
-// goes as soon as it is rewritten, however small it is.
+// isAuditDue reports whether the next save should walk the whole state, so that retired packs can be removed. A damaged
+// pack is removed as soon as it has been rewritten, however small it is.
 func (s *Shelf) isAuditDue() bool {
 	var retired, changes int64
 	for _, r := range s.retired {

@@ -14,7 +14,7 @@ import (
 // layout describes the file of a pack.
 type layout struct {
 	size, headsAt int64
-	count         int // of changes
+	count         int // number of changes
 	headsHash     uint64
 }
 
@@ -59,8 +59,8 @@ func readHead(r *codec.Reader) (key []byte, _ kv.Head) {
 	}
 }
 
-// summand returns what a change adds to the sum. Its position counts only within the trail, because a backup forgets
-// the other positions.
+// summand returns what a change adds to the root's sum. The change's position within its revision counts only if the
+// change is in the kv.Trail, because a backup does not keep the positions of other changes.
 func summand(c *kv.Change, inTrail bool) uint64 {
 	h, position := c.Head(), uint64(0)
 	if inTrail {

@@ -14,7 +14,7 @@ import (
 	"paxos/internal/kv"
 )
 
-// Load implements snapshot.Shelf. It reads the heads of all packs, and no value.
+// Load implements snapshot.Shelf. It reads the heads of all packs, but no values.
 func (s *Shelf) Load(files []snapshot.File, body io.Reader) (snapshot.Root, error) {
 	r, err := s.loadRoot(files, body)
 	if err != nil {
@@ -23,7 +23,7 @@ func (s *Shelf) Load(files []snapshot.File, body io.Reader) (snapshot.Root, erro
 	return r, nil
 }
 
-// loadedRoot is a root whose packs were opened for it alone.
+// loadedRoot is a root that was read from disk. It owns the open files of its packs, and Abort closes them.
 type loadedRoot struct {
 	*root
 	loader *loader
@@ -66,7 +66,7 @@ func (s *Shelf) loadRoot(files []snapshot.File, body io.Reader) (_ *loadedRoot, 
 	return &loadedRoot{r, l}, nil
 }
 
-// Check implements snapshot.Shelf. It trusts the packs of the newest root, unless they are flawed.
+// Check implements snapshot.Shelf. It skips the packs of the newest root, unless they are marked as flawed.
 func (s *Shelf) Check(files []snapshot.File) error {
 	l, err := s.newLoader()
 	if err != nil {
@@ -102,16 +102,17 @@ func stemOf(name string) string {
 // loader opens packs.
 type loader struct {
 	shelf  *Shelf
-	names  []string // of the directory, sorted
+	names  []string // the files in the directory, sorted
 	buffer []byte
 	opened []*pack
 }
 
-// close closes all packs of the loader. Their flaws no longer call for a save.
+// close closes all packs that the loader has opened. It then recomputes the shelf's statistics, so that damage in these
+// packs no longer triggers a save.
 func (l *loader) close() {
 	for _, p := range l.opened {
 		for _, f := range p.files() {
-			_ = f.Close() // nothing is unsynced
+			_ = f.Close() // the file has no unsynced writes
 		}
 	}
 	l.opened = nil
@@ -133,7 +134,7 @@ func (l *loader) read(p *pack, offset, size int64, hash uint64) error {
 	return p.read(l.buffer, offset, hash)
 }
 
-// load opens a pack, and makes its kept changes.
+// load opens a pack, reads its heads, and creates a kv.Change for each change that the root keeps.
 func (l *loader) load(f snapshot.File) (*pack, error) {
 	layout, kept, err := readNote(f)
 	if err != nil {
@@ -155,7 +156,7 @@ func (l *loader) load(f snapshot.File) (*pack, error) {
 	return p, nil
 }
 
-// open opens the copies of a pack.
+// open opens the file of a pack and its twin. If only the twin exists, it marks the pack as flawed.
 func (l *loader) open(p *pack) error {
 	p.setFiles()
 	l.opened = append(l.opened, p)
@@ -196,7 +197,8 @@ func (p *pack) decodeHeads(heads []byte, kept bitset) error {
 	return r.End(kv.ErrFormat)
 }
 
-// merger merges sorted lists of changes, and skips nil. It is a heap of lists that each begin with a change.
+// merger merges sorted lists of changes, and skips nil entries. It is a heap of lists, none of which is empty or begins
+// with nil.
 type merger [][]*kv.Change
 
 func (m *merger) Len() int           { return len(*m) }
@@ -222,7 +224,7 @@ func (m *merger) add(list []*kv.Change) {
 	}
 }
 
-// next removes and returns the first change, or returns nil.
+// next removes and returns the first change. It returns nil if no change is left.
 func (m *merger) next() *kv.Change {
 	if len(*m) == 0 {
 		return nil

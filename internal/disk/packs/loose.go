@@ -6,7 +6,7 @@ import (
 	"paxos/internal/kv"
 )
 
-// Loose is a file with values that belongs to no shelf, such as a tool's temporary file. It implements kv.Pack.
+// Loose is a file of values that no Shelf manages, such as a tool's temporary file. It implements kv.Pack.
 type Loose struct{ File io.ReaderAt }
 
 // At returns the location of the value at an offset, which may exceed 4 GiB.

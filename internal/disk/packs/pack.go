@@ -33,7 +33,7 @@ type pack struct {
 
 	// Readers of values do not use these fields.
 	layout
-	weight  int64        // of all its changes
+	weight  int64        // total bytes of its changes; see the function weight
 	changes []*kv.Change // by index, with nil for dead ones; nil once the pack has retired
 }
 
@@ -65,7 +65,7 @@ func (p *pack) Load(at *kv.Location, size int) string {
 	return unsafe.String(unsafe.SliceData(b), size) // #nosec G103 -- b is not used again
 }
 
-// read fills b from the first copy whose bytes have the hash.
+// read fills b from the first copy whose bytes match the hash.
 func (p *pack) read(b []byte, offset int64, hash uint64) (first error) {
 	for _, f := range p.files() {
 		n, err := f.ReadAt(b, offset)
@@ -110,7 +110,8 @@ func (p *pack) noteFlaw(err error) {
 	}
 }
 
-// markUnsound makes the next start take the pack for flawed. It would otherwise forget the damage until a scan.
+// markUnsound creates a marker file, so that the next start treats the pack as flawed. Without the marker, the damage
+// would be forgotten until a scan finds it again.
 func (p *pack) markUnsound() error {
 	opts := &p.shelf.opts
 	f, err := opts.FS.Create(p.path(unsoundSuffix))
@@ -122,8 +123,8 @@ func (p *pack) markUnsound() error {
 	return cmp.Or(err, opts.FS.SyncDir(opts.Dir))
 }
 
-// verify reads one synced copy from the disk, and checks the heads and the kept values. at returns their locations, or
-// nil for a value that is not to be checked.
+// verify reads one synced copy from the disk, and checks the heads and the kept values. at returns the location of a
+// value, or nil to skip that value.
 func (p *pack) verify(f packedFile, at func(index int) *kv.Location, pause func() error) error {
 	damaged, err := p.findDamage(f, at, pause)
 	if err == nil && len(damaged) > 0 {

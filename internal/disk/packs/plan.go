@@ -17,10 +17,10 @@ type share struct {
 	weight int64
 }
 
-// plan says where the changes of a state are. Making one alters nothing, so a failed save leaves no trace.
+// plan says which packs hold the changes of a state. Making a plan modifies nothing, so a failed save leaves no trace.
 type plan struct {
 	shares  map[*pack]*share
-	unsaved []*kv.Change // in no pack of shares
+	unsaved []*kv.Change // the changes that are in none of these packs
 	sum     uint64
 }
 
@@ -37,8 +37,9 @@ func (p *plan) weights() (all, kept int64) {
 	return all, kept
 }
 
-// home returns the pack that has the head of a change, or nil. It is nil too if the change only shares the value of an
-// older one, or if its pack has retired: a learner may ignore a fetched state, and go on with its own.
+// home returns the pack that holds the head of a change, or nil. It also returns nil if the change only shares the
+// value of an older change, or if its pack is retired. The latter happens when a learner ignores a fetched state, and
+// continues with its own.
 func (s *Shelf) home(c *kv.Change) (_ *pack, index uint32) {
 	if at := c.Location(); at != nil {
 		if p, ok := at.Pack.(*pack); ok && p.shelf == s && p.changes != nil && p.changes[at.Index] == c {
@@ -76,7 +77,8 @@ func (p *plan) keep(pack *pack, index uint32, c *kv.Change) {
 
 var errBooks = errors.New("the record of which values are kept is wrong, which is a bug; no pack was removed")
 
-// follow makes a plan from the newest root and a trail that continues its trail. It visits only what has changed.
+// follow derives a plan from the newest root's plan. trail must continue that root's trail. Unlike walk, follow visits
+// only the changes that were added or dropped since that root.
 func (s *Shelf) follow(trail *kv.Trail) (*plan, error) {
 	p := &plan{shares: map[*pack]*share{}, sum: s.saved.sum}
 	for pack, part := range s.saved.shares {
@@ -107,8 +109,8 @@ func (s *Shelf) follow(trail *kv.Trail) (*plan, error) {
 	return p, nil
 }
 
-// makePlan follows the trail if it can. It also walks if an audit is due, and compares the two plans. Otherwise one
-// bug in follow could delete a value at all learners.
+// makePlan uses follow if it can, and walk otherwise. For an audit it uses both, and compares the two plans. Without
+// audits, one bug in follow could delete a value on all learners.
 func (s *Shelf) makePlan(view *kv.View, audit bool) (_ *plan, walked bool, _ error) {
 	if s.trail == nil || !view.Trail().Continues(s.trail) {
 		return s.walk(view), true, nil

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// repairedBytes bounds the repaired values that wait in memory for a save. One that is dropped is fetched again.
+	// repairedBytes bounds the repaired values that wait in memory for a save. A dropped value is fetched again.
 	repairedBytes = 64 << 20
 	// loggedLosses bounds the warnings of a learner whose whole disk is unreadable.
 	loggedLosses = 100
@@ -22,8 +22,8 @@ const (
 type repairs struct {
 	mu    sync.Mutex
 	all   map[*kv.Location]repair
-	bytes int   // of the values in all
-	lost  int   // entries of all without a value
+	bytes int   // total size of the values in the map
+	lost  int   // number of entries without a value
 	count int64 // values that were repaired since the start
 }
 
@@ -39,7 +39,7 @@ func (r *repairs) value(at *kv.Location) string {
 	return r.all[at].value
 }
 
-// note records the result of a repair, and reports whether it is a new loss that is worth a warning.
+// note records the result of a repair, and reports whether the caller should warn of a newly lost value.
 func (r *repairs) note(at *kv.Location, result repair) (warn bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -63,7 +63,7 @@ func (r *repairs) note(at *kv.Location, result repair) (warn bool) {
 	return !known && r.lost <= loggedLosses
 }
 
-// remove must be called with mu.
+// remove deletes an entry. The caller must hold mu.
 func (r *repairs) remove(at *kv.Location) {
 	if old, known := r.all[at]; known && old.value == "" {
 		r.lost--
@@ -84,7 +84,7 @@ func (s *Shelf) forgetRepaired() {
 	}
 }
 
-// Lost returns the changes whose values are damaged here, and that no other learner has sent, in their order. Any
+// Lost returns the sorted changes whose values are damaged on this learner, and were not sent by any other learner. Any
 // goroutine may call it.
 func (s *Shelf) Lost() []*kv.Change {
 	s.repairs.mu.Lock()
@@ -99,8 +99,8 @@ func (s *Shelf) Lost() []*kv.Change {
 	return lost
 }
 
-// Supply repairs the lost changes that have the size and the hash of a value, and returns their number. Any goroutine
-// may call it.
+// Supply uses value to repair all lost changes with the same size and hash, and returns their number. Any goroutine may
+// call it.
 func (s *Shelf) Supply(value string) (repaired int) {
 	hash := xxhash.Sum64String(value)
 	for _, c := range s.Lost() {
@@ -113,7 +113,8 @@ func (s *Shelf) Supply(value string) (repaired int) {
 	return repaired
 }
 
-// fetch returns another learner's copy of a value, or "". The head's hash decides, not the sender.
+// fetch returns another learner's copy of a value, or "". It does not trust the sender: the copy must match the head's
+// hash.
 func (s *Shelf) fetch(h kv.Head) string {
 	if s.opts.Copies == nil {
 		return ""
@@ -142,8 +143,8 @@ func (p *pack) Repair(c *kv.Change) bool {
 	return value != ""
 }
 
-// mend verifies a received pack, and overwrites its damaged values with other learners' copies. Unless mayHaveHoles is
-// set, it fails if a value has no copy.
+// mend verifies a received pack, and overwrites its damaged values with other learners' copies. A value without a copy
+// is a hole, and an error unless mayHaveHoles is set.
 func (s *Shelf) mend(p *pack, f packedFile, mayHaveHoles bool, pause func() error) (hasHoles bool, _ error) {
 	damaged, err := p.findDamage(f, p.locationOf, pause)
 	if err != nil || len(damaged) == 0 {

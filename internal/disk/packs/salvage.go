@@ -13,7 +13,8 @@ import (
 	"paxos/internal/kv"
 )
 
-// Salvage is the packs and twins in the directories of several learners, by stem. They may all be damaged.
+// Salvage holds the packs and twins from the directories of several learners, by file name without suffix. Any of them
+// may be damaged.
 type Salvage map[string][]*Loose
 
 type changeID struct {
@@ -28,8 +29,9 @@ type packedHead struct {
 	kept   bool
 }
 
-// Keys returns the state of a root's body, with a kv.Hole for each value. files are the packs of all roots of that
-// state: learners pack their changes differently, so the heads that one has lost may be in any pack of another.
+// Keys returns the state that a root's body describes, with a kv.Hole in place of each value. files lists the packs of
+// all learners' roots of that state. Learners pack their changes differently, so a head that one learner has lost may
+// be in any pack of another learner.
 func (s Salvage) Keys(files []snapshot.File, body io.Reader) (*kv.View, error) {
 	changes := map[changeID]*kv.Change{}
 	var unread []string
@@ -51,7 +53,7 @@ func (s Salvage) Keys(files []snapshot.File, body io.Reader) (*kv.View, error) {
 	return view, err
 }
 
-// build makes the state, with the checks of a learner's start.
+// build creates the state, with the same checks that a learner makes when it starts.
 func build(body io.Reader, changes []*kv.Change) (*kv.View, error) {
 	var sum uint64
 	if err := binary.Read(body, binary.LittleEndian, &sum); err != nil {
@@ -82,7 +84,7 @@ func (s Salvage) Values(f snapshot.File, isWanted func(kv.Head) bool) iter.Seq2[
 	}
 }
 
-// read fills b from the first copy of a pack whose bytes have the hash. It returns that copy, or nil.
+// read fills b from the first copy of a pack whose bytes match the hash. It returns that copy, or nil.
 func (s Salvage) read(f snapshot.File, b []byte, offset int64, hash uint64) *Loose {
 	for _, file := range s[stemOf(f.Name)] {
 		if file.read(b, offset, hash) == nil {

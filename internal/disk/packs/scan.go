@@ -8,17 +8,18 @@ import (
 	"paxos/internal/disk/snapshot"
 )
 
-// scanPeriod is the time in which all packs are verified. Damage to a value that nobody reads would otherwise show only
-// when the other copies might be damaged too.
+// scanPeriod is the time in which all packs are verified once. Without scans, damage to a value that nobody reads might
+// be found only when the other copies are damaged too.
 const scanPeriod = 24 * time.Hour
 
-// urgentInterval is the pause between scans that should not wait for their day.
+// urgentInterval is the pause between scans after damage was found, or while a pack has a needless twin.
 const urgentInterval = time.Second / 10
 
-// urgentScans is a round of scans that a flaw has called for, because damage seldom comes alone.
+// urgentScans is a fast round of scans over all packs. It starts when damage is found, because more damage is then
+// likely.
 type urgentScans struct {
-	flaws int64 // of the shelf, when the round began
-	left  int   // packs
+	flaws int64 // Shelf.flaws when the round began
+	left  int   // number of packs still to scan
 }
 
 // ScanInterval implements snapshot.Shelf.
@@ -37,8 +38,9 @@ func (s *Shelf) ScanInterval() time.Duration {
 	return min(time.Hour, scanPeriod/time.Duration(1+len(s.saved.shares)))
 }
 
-// Scan implements snapshot.Shelf. The next save rewrites a damaged pack, with each value from a copy that has it. A
-// pack that is found intact loses its twin if the cluster has grown to LearnersWithoutTwins.
+// Scan implements snapshot.Shelf. It verifies one pack. If the pack is damaged, the next save rewrites it, and takes
+// each value from an intact copy. If the pack is intact and the cluster has grown to LearnersWithoutTwins, Scan removes
+// the twin.
 func (s *Shelf) Scan(pause snapshot.Pause) error {
 	p := s.nextToScan()
 	if s.urgent.left--; p == nil {
@@ -46,7 +48,7 @@ func (s *Shelf) Scan(pause snapshot.Pause) error {
 	}
 	defer s.count()
 	for _, f := range p.files() {
-		file, err := s.opts.FS.Open(f.path) // the open file would not show that its name is gone
+		file, err := s.opts.FS.Open(f.path) // reopen it: the open file would not show that it was deleted
 		if err == nil {
 			err = p.verify(packedFile{file, f.path}, p.locationOf, func() error { return pause(0) })
 			err = errors.Join(err, file.Close())
@@ -67,8 +69,8 @@ func (s *Shelf) Scan(pause snapshot.Pause) error {
 
 func (s *Shelf) hasNeedlessTwin(p *pack) bool { return len(p.files()) > s.copies && !p.flawed.Load() }
 
-// nextToScan goes from new packs to old ones, so that writes cannot prolong a round. The first round begins at a
-// random pack, or a learner that restarts often would always scan the same ones.
+// nextToScan returns the next pack to scan. It goes from new packs to old packs, so that writes cannot prolong a round.
+// The first round begins at a random pack. Otherwise a learner that restarts often would always scan the same packs.
 func (s *Shelf) nextToScan() *pack {
 	packs := s.saved.packs()
 	if len(packs) == 0 {

@@ -27,20 +27,20 @@ const DefaultPackBytes = 64 << 20
 type Options struct {
 	FS  wal.FS
 	Dir string
-	// ID begins the names of new packs. It must be random, and new at each start.
+	// ID is the prefix of the names of new packs. It must be random, and new at each start.
 	ID uint64
-	// PackBytes is the size of a full pack, up to DefaultPackBytes; 0 selects that.
+	// PackBytes is the size of a full pack. DefaultPackBytes is the maximum, and is used for 0.
 	PackBytes int64
 	// Room, if not nil, returns how many more bytes may be written to the disk.
 	Room func() (int64, error)
-	// Warn, if not nil, is told once of each pack with a damaged copy, and of each value that cannot be repaired.
+	// Warn, if not nil, is called once for each pack with a damaged copy, and for each value that cannot be repaired.
 	Warn func(error)
-	// Copies returns what other learners have for a damaged value. Any goroutine may call it, and it may wait. If it
-	// is nil, only twins repair values, and a damaged pack is neither sent nor taken.
+	// Copies returns other learners' copies of a damaged value. Any goroutine may call it, and it may block. If it is
+	// nil, values are repaired only from twins, and a damaged pack is neither sent nor accepted.
 	Copies func(kv.Head) iter.Seq[string]
 }
 
-// Shelf is the packs of one learner. It implements snapshot.Shelf. Any goroutine may call Import, Lost, Supply and
+// Shelf manages the packs of one learner. It implements snapshot.Shelf. Any goroutine may call Import, Lost, Supply and
 // Stats.
 type Shelf struct {
 	opts Options
@@ -53,7 +53,7 @@ type Shelf struct {
 
 	retired      map[string]retiredPack // by stem
 	pressure     pressure               // at the last save
-	stagedAt     time.Time              // when the last save began, or else the shelf was made
+	stagedAt     time.Time              // when the last save began; before that, when the shelf was created
 	scanned      string                 // the stem of the pack that was scanned last
 	dayHasPassed bool                   // all packs were scanned since the last walk
 	urgent       urgentScans
@@ -66,7 +66,7 @@ type Shelf struct {
 	repairs repairs
 	flaws   atomic.Int64
 	removed atomic.Int64
-	// The next save would free room, or would repair a pack.
+	// hasGarbage means that the next save would free space, and needsRepair that it would repair a pack.
 	hasGarbage, needsRepair atomic.Bool
 }
 
@@ -91,7 +91,8 @@ func New(opts Options) *Shelf {
 
 func (s *Shelf) path(name string) string { return filepath.Join(s.opts.Dir, name) }
 
-// remove removes a file if it exists. That need not be durable: a file that comes back is removed again.
+// remove removes a file if it exists. The removal need not be durable: a file that reappears after a crash is removed
+// again.
 func (s *Shelf) remove(name string) error {
 	if err := s.opts.FS.Remove(s.path(name)); !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -99,7 +100,8 @@ func (s *Shelf) remove(name string) error {
 	return nil
 }
 
-// reserveStem returns the stem of a new pack, which Tidy spares until releaseStem.
+// reserveStem returns the name of a new pack, without a suffix. Tidy does not remove that pack until releaseStem is
+// called.
 func (s *Shelf) reserveStem() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -109,7 +111,7 @@ func (s *Shelf) reserveStem() string {
 	return stem
 }
 
-// releaseStem reports whether the stem was reserved.
+// releaseStem ends the reservation of a stem, and reports whether the stem was reserved.
 func (s *Shelf) releaseStem(stem string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -150,19 +152,19 @@ func (s *Shelf) Tidy(needed []snapshot.File) error {
 
 // Stats describe a shelf.
 type Stats struct {
-	Packs     int   // of the newest root
-	Copies    int   // that it wants of each
-	KeptBytes int64 // about those of its changes, once
-	DiskBytes int64 // of all packs and twins
+	Packs     int   // number of packs in the newest root
+	Copies    int   // how many copies each pack should have
+	KeptBytes int64 // approximate size of the kept changes, for one copy
+	DiskBytes int64 // size of all packs and twins
 	Flaws     int64 // packs that were found damaged since the start
 	Repairs   int64 // values that were repaired since the start
 	Lost      int   // values that could not be repaired
-	Files     int64 // about how many are open
+	Files     int64 // approximate number of open files
 	Removed   int64 // files that were removed since the start
-	Short     bool  // room was short at the last save
-	// Untidy means that a save would free room or repair a pack, even if nothing has changed.
+	Short     bool  // disk space was short at the last save
+	// Untidy means that a save would free space or repair a pack, even if the state has not changed.
 	Untidy bool
-	// NeedsRepair is the second of these reasons.
+	// NeedsRepair means that a save would repair a pack. It implies Untidy.
 	NeedsRepair bool
 }
 

@@ -25,10 +25,12 @@ type root struct {
 	walked bool // the plan agrees with a walk over view
 }
 
-// LearnersWithoutTwins is how many learners make twins needless. Both roots of a learner share their packs.
+// LearnersWithoutTwins is the number of learners from which on packs need no twins. Smaller clusters need them, because
+// a learner's two roots share their packs, so the older root is not a second copy.
 const LearnersWithoutTwins = 3
 
-// Copies returns how often a learner keeps each pack. During a change of members, the smaller set decides.
+// Copies returns how many copies of each pack a learner keeps. During a change of members, the smaller set of learners
+// decides.
 func Copies(members paxos.Members) int {
 	const enough = LearnersWithoutTwins
 	c := members.Configuration
@@ -38,8 +40,9 @@ func Copies(members paxos.Members) int {
 	return 1
 }
 
-// bulkRate is how many bytes a second make a bulk load. Other new packs stay in the page cache, because new values are
-// usually read soon. Those of a bulk load would only displace the values that are in use.
+// bulkRate is the write rate, in bytes per second, above which a save counts as a bulk load. New packs normally stay in
+// the page cache, because new values are usually read soon. The packs of a bulk load are dropped from the cache,
+// because they would only displace values that are in use.
 const bulkRate = 8 << 20
 
 // Stage implements snapshot.Shelf.
@@ -63,7 +66,7 @@ func (s *Shelf) Stage(state paxos.State, pause snapshot.Pause) (snapshot.Root, e
 		fresh += weight(c)
 	}
 	r.batch.isBulk, s.stagedAt = float64(fresh) > bulkRate*time.Since(s.stagedAt).Seconds(), time.Now()
-	// Survivors get packs of their own, because they tend to live longer than new changes.
+	// Changes from collected packs get packs of their own, because they tend to live longer than new changes.
 	if err := r.write(r.unsaved, s.collect(r.plan, (room-fresh)/2)); err != nil {
 		return nil, errors.Join(err, r.Abort())
 	}
@@ -106,8 +109,8 @@ func (r *root) write(lists ...[]*kv.Change) error {
 	return opts.FS.SyncDir(opts.Dir)
 }
 
-// add writes a change to a new pack. If its value cannot be repaired, it stays in its pack: the disk may have failed
-// only for a moment, and a person may make sense of the damaged bytes.
+// add writes a change to a new pack. If its value cannot be repaired, the change stays in its old pack: the disk may
+// have failed only briefly, and an operator may still be able to use the damaged bytes.
 func (r *root) add(c *kv.Change) error {
 	value, missing := c.Read()
 	if home, index := r.batch.shelf.home(c); missing != nil && home != nil {
@@ -117,8 +120,8 @@ func (r *root) add(c *kv.Change) error {
 	return r.batch.add(c, value)
 }
 
-// addTwins copies the packs that need a twin and lack it. A learner reports that it holds a new configuration only
-// after it has saved a root of it, so a change of members waits for this.
+// addTwins copies the packs that need a twin and lack one. A change of members waits for these copies, because a
+// learner reports a new configuration only after it has saved a root with that configuration.
 func (r *root) addTwins() error {
 	if Copies(r.view.Members()) == 1 {
 		return nil
@@ -143,7 +146,8 @@ func (r *root) addTwins() error {
 	return nil
 }
 
-// checkRoom fails unless twins of all these packs fit. Twins of only some would outlast Abort, and fill the disk.
+// checkRoom fails unless the disk has space for twins of all these packs. If only some twins were written, Abort would
+// not remove them, and they would fill the disk.
 func (s *Shelf) checkRoom(packs []*pack) error {
 	room, err := s.opts.Room()
 	for _, p := range packs {

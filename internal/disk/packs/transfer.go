@@ -19,16 +19,17 @@ import (
 // partSyncBytes is how much of a received pack may be unsynced. A larger sync would delay an acceptor on the same disk.
 const partSyncBytes = 4 << 20
 
-// transfer implements snapshot.Transfer. A received pack keeps snapshot.PartSuffix until Load. So Tidy does not see it,
-// and Expect can remove it without asking which roots need it.
+// transfer implements snapshot.Transfer. A received pack has the suffix snapshot.PartSuffix until Load renames it. So
+// Tidy ignores the file, and Expect can remove it without checking which roots need it.
 type transfer struct {
 	shelf   *Shelf
 	sending map[string]string // by stem, the suffix of the intact copy of a pack that is being sent
 	resumed map[string]bool   // the stems of the expected packs that Resume has seen
-	// verified has the packs that are ready for Load, by stem. It outlasts a change of the root, because a source
-	// under writes has a newer root long before a large state is verified.
+	// verified holds the packs that are ready for Load, by stem. It is kept when the expected root changes, because a
+	// busy sender has a newer root long before a large state is verified.
 	verified map[string]verifiedPack
-	// repeated is the last part that was damaged. Values that are damaged a second time are so at the source.
+	// repeated is the name of the last received file that was damaged. If that file arrives damaged again, the sender's
+	// copy is damaged.
 	repeated string
 }
 
@@ -36,7 +37,7 @@ type verifiedPack struct {
 	suffix     string // of the intact copy
 	kept       bitset // the values that were verified
 	brokenTwin bool
-	hasHoles   bool // no learner has some of the values
+	hasHoles   bool // some values are lost on all learners
 }
 
 // NewTransfer implements snapshot.Shelf.
@@ -93,8 +94,8 @@ func (t *transfer) withPack(f snapshot.File, suffix string, use func(*pack, pack
 	})
 }
 
-// ReadAt implements snapshot.Transfer. It verifies a pack before its first part, because the receiver cannot tell this
-// learner of damage.
+// ReadAt implements snapshot.Transfer. It verifies a pack before it sends the first part, because the receiver cannot
+// report damage to this learner.
 func (t *transfer) ReadAt(f snapshot.File, b []byte, offset int64) (err error) {
 	stem := stemOf(f.Name)
 	suffix := t.sending[stem]
@@ -116,8 +117,8 @@ func (t *transfer) ReadAt(f snapshot.File, b []byte, offset int64) (err error) {
 	})
 }
 
-// bestCopy returns the suffix of a copy to send. If a copy is damaged, the next save rewrites the pack. If all are, one
-// with intact heads will do, because the receiver can repair its values.
+// bestCopy returns the suffix of the copy to send. If a copy is damaged, the next save rewrites the pack. If all copies
+// are damaged, it picks a copy with intact heads, because the receiver can repair the values.
 func (t *transfer) bestCopy(f snapshot.File) (best string, err error) {
 	for _, suffix := range []string{snapshot.FileSuffix, snapshot.TwinSuffix} {
 		if err = t.verify(f, suffix, func(int64) error { return nil }); !isDamage(err) {
@@ -245,8 +246,8 @@ func (t *transfer) Resume(f snapshot.File, pause snapshot.Pause) (int64, error) 
 	return f.Size, nil
 }
 
-// rewriteEnd writes the bytes again that an earlier process may not have synced. After a failed sync, the kernel marks
-// pages clean that never reached the disk.
+// rewriteEnd rewrites and syncs the end of a file, which an earlier process may not have synced. A sync alone is not
+// enough: after a failed sync, the kernel marks pages as clean that never reached the disk.
 func (t *transfer) rewriteEnd(name string, size int64) error {
 	return t.withFile(name, func(f packedFile) error {
 		b := make([]byte, min(size, partSyncBytes+snapshot.PartBytes))
@@ -258,7 +259,8 @@ func (t *transfer) rewriteEnd(name string, size int64) error {
 	})
 }
 
-// finishPart syncs, verifies and repairs a pack whose last byte has arrived. It removes a damaged one.
+// finishPart syncs, verifies and repairs a pack whose last byte has arrived. It removes the pack if it is still
+// damaged.
 func (t *transfer) finishPart(f snapshot.File, pause snapshot.Pause) (hasHoles bool, _ error) {
 	name := stemOf(f.Name) + snapshot.PartSuffix
 	if err := t.withFile(name, packedFile.Sync); err != nil {
@@ -323,7 +325,7 @@ func (t *transfer) Load(files []snapshot.File, body io.Reader, pause snapshot.Pa
 	return r, nil
 }
 
-// rename gives the received packs their names, and removes what is left of damaged copies.
+// rename gives the received packs their final names, and removes damaged twins and outdated damage markers.
 func (r *fetchedRoot) rename(files []snapshot.File) error {
 	s := r.transfer.shelf
 	l, err := s.newLoader()
@@ -352,7 +354,7 @@ func (r *fetchedRoot) rename(files []snapshot.File) error {
 		}
 		r.transfer.verified[stem] = verifiedPack{suffix: snapshot.FileSuffix, kept: v.kept, hasHoles: v.hasHoles}
 	}
-	err = s.opts.FS.SyncDir(s.opts.Dir) // a damaged twin may have the values that the replaced pack lacked
+	err = s.opts.FS.SyncDir(s.opts.Dir) // sync first: a damaged twin may hold values that the replaced pack lacked
 	for _, name := range obsolete {
 		if err == nil && l.exists(name) {
 			err = s.remove(name)
@@ -361,7 +363,7 @@ func (r *fetchedRoot) rename(files []snapshot.File) error {
 	return err
 }
 
-// Abort takes the added packs off the shelf again. A later transfer can still use them.
+// Abort renames the added packs back to partial files, which a later transfer can still use.
 func (r *fetchedRoot) Abort() (err error) {
 	if r.loadedRoot != nil {
 		err = r.loadedRoot.Abort()

@@ -34,10 +34,10 @@ type batch struct {
 type newPack struct {
 	*pack
 	locations []*kv.Location // by index
-	holes     map[int]bool   // the indexes of lost values, in whose place the pack has zeros
+	holes     map[int]bool   // the indexes of lost values; the pack holds zeros in their place
 }
 
-// locationOf returns nil for a hole.
+// locationOf returns the location of a change's value, or nil if the value is lost.
 func (p *newPack) locationOf(index int) *kv.Location {
 	if p.holes[index] {
 		return nil
@@ -55,8 +55,8 @@ func (b *batch) rest() error { return b.pause(b.written) }
 
 func (b *batch) last() *newPack { return b.packs[len(b.packs)-1] }
 
-// add appends a change to the last pack, or begins one. Between two calls of finish, changes must come in their order.
-// The value of a lost change is "".
+// add appends a change to the last pack, or starts a new pack. Between two calls of finish, changes must be added in
+// sorted order. value is "" if the change's value is lost.
 func (b *batch) add(c *kv.Change, value string) error {
 	if b.out != nil && b.last().weight+weight(c) > b.shelf.opts.PackBytes {
 		if err := b.finish(); err != nil {
@@ -113,7 +113,7 @@ func (w pausingWriter) Write(b []byte) (int, error) {
 	return n, cmp.Or(err, w.batch.rest())
 }
 
-// finish ends the last pack, syncs it and reads it back. Its name is not durable yet.
+// finish ends the last pack, syncs it and reads it back. It does not sync the directory.
 func (b *batch) finish() error {
 	if b.out == nil {
 		return nil
@@ -144,7 +144,7 @@ func (b *batch) dropFromCache(p *pack) (err error) {
 	return err
 }
 
-// addTwin gives a pack with one copy a second one. Its name is not durable yet.
+// addTwin writes the second copy of a pack. It does not sync the directory.
 func (b *batch) addTwin(p *pack, at func(index int) *kv.Location) error {
 	fsys, source, temp := b.shelf.opts.FS, p.files()[0], p.path(tempSuffix)
 	if err := b.shelf.remove(p.stem + tempSuffix); err != nil {
