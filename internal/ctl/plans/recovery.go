@@ -15,26 +15,29 @@ import (
 
 // Recovery is the plan of paxosctl recover.
 type Recovery struct {
-	// Cluster is the lost cluster, and Configuration its last one, or nil if unknown.
+	// Cluster is the lost cluster. Configuration is its last configuration, or nil if that is unknown.
 	Cluster       paxos.ClusterID      `json:"cluster"`
 	Configuration *paxos.Configuration `json:"configuration"`
-	// Remaining are the acceptors that still have a whole disk of it.
+	// Remaining lists the acceptors that still have an intact disk of the lost cluster.
 	Remaining []paxos.NodeID `json:"remaining"`
-	// Source is the learner or file with the newest state, and Applied the first slot that it has not.
+	// Source is the learner or file with the newest state. Applied is the first slot that this state lacks.
 	Source  paxos.NodeID `json:"source"`
 	Applied paxos.Slot   `json:"applied"`
-	// Last is the last slot of the result. Sources says what each source has, and Warnings what the result lacks.
+	// Last is the last slot of the recovered state. Sources says what each source holds, and Warnings says what the
+	// recovered state lacks.
 	Last     paxos.Slot `json:"last_slot"`
 	Sources  []string   `json:"sources"`
 	Warnings []string   `json:"warnings,omitempty"`
-	// Acceptors and Learners are those of the new cluster.
+	// Acceptors and Learners are the members of the new cluster.
 	Acceptors []paxos.NodeID `json:"acceptors"`
 	Learners  []paxos.NodeID `json:"learners"`
-	// Doubt says why acknowledged writes may be missing, "" if none can be.
+	// Doubt says why acknowledged writes may be missing. It is empty if no such write can be missing.
 	Doubt string `json:"doubt"`
-	// Unseen are the acceptors whose old disks do not answer, if they would be a quorum. They may only be cut off.
+	// Unseen lists the acceptors whose old disks do not answer, if there are enough of them for a quorum. They may only
+	// be cut off from the other nodes, and still be running.
 	Unseen []paxos.NodeID `json:"unseen_quorum,omitempty"`
-	// Resumes means that Cluster is that of an interrupted recovery. It is completed, and not replaced.
+	// Resumes means that an interrupted recovery created Cluster. The plan completes that cluster instead of replacing
+	// it.
 	Resumes bool `json:"resumes,omitempty"`
 
 	Nodes map[paxos.NodeID]*Survivor `json:"-"` // the nodes that answer
@@ -46,14 +49,15 @@ type Survivor struct {
 	State api.RoleState
 }
 
-// HasUnsaved reports whether a learner has applied slots that only its memory may have.
+// HasUnsaved reports whether a learner has applied slots that may not be on its disk yet.
 func (s *Survivor) HasUnsaved() bool {
 	return s.State.CaughtUp && s.State.Applied-1 > max(s.State.Snapshot, s.State.Interim)
 }
 
 const unchanged = "nothing was changed; "
 
-// NewRecovery finds the lost cluster and the members of the new one. heard lists the disks that answer learners.
+// NewRecovery finds the lost cluster, and chooses the members of the new cluster. heard lists the acceptors' disks from
+// which the learners get answers.
 func NewRecovery(nodes []diagnose.NodeStatus, heard []client.SeenDisk, acceptors, without []paxos.NodeID) (*Recovery,
 	error) {
 	acceptors, without = ofMachines(nodes, acceptors, paxos.AcceptorRole), ofMachines(nodes, without, paxos.LearnerRole)
@@ -64,7 +68,7 @@ func NewRecovery(nodes []diagnose.NodeStatus, heard []client.SeenDisk, acceptors
 		}
 		state, err := api.DecodeRoleState(n.Health.State)
 		if err == nil && state.Standing != "" {
-			err = new(paxos.Standing).UnmarshalText([]byte(state.Standing)) // a later release may have more of them
+			err = new(paxos.Standing).UnmarshalText([]byte(state.Standing)) // a later release may add standings
 		}
 		if err == nil {
 			p.Nodes[n.ID] = &Survivor{NodeStatus: n, State: state}
@@ -91,7 +95,8 @@ func NewRecovery(nodes []diagnose.NodeStatus, heard []client.SeenDisk, acceptors
 	return p, nil
 }
 
-// unseenQuorum implements Recovery.Unseen. A node that answers from a new disk counts, because it may be a new host.
+// unseenQuorum returns the value of Recovery.Unseen. An acceptor that answers with a new disk counts as unseen, because
+// it may run on a new host while the old host still runs.
 func (p *Recovery) unseenQuorum() []paxos.NodeID {
 	c := p.Configuration
 	isUnseen := func(disk paxos.StoreOf) bool {
@@ -110,7 +115,7 @@ func (p *Recovery) unseenQuorum() []paxos.NodeID {
 	return ids
 }
 
-// isKnown reports whether id is one of the nodes, or a learner in the configuration of one.
+// isKnown reports whether id is one of the nodes, or a learner in the configuration of any node.
 func isKnown(nodes []diagnose.NodeStatus, id paxos.NodeID) bool {
 	return slices.ContainsFunc(nodes, func(n diagnose.NodeStatus) bool {
 		return n.ID == id || n.Health != nil && n.Health.Configuration != nil && n.Health.Configuration.ListsLearner(id)
@@ -138,8 +143,8 @@ func (p *Recovery) WithRole(role paxos.RoleName) (list []*Survivor) {
 	return list
 }
 
-// findCluster picks the cluster of the furthest learner. After an interrupted recovery that is the new one, whose slots
-// are higher.
+// findCluster picks the cluster of the learner that has applied the most slots. After an interrupted recovery that is
+// the new cluster, because its slots are higher.
 func (p *Recovery) findCluster() error {
 	learners := p.WithRole(paxos.LearnerRole)
 	if len(learners) == 0 {
@@ -153,7 +158,7 @@ func (p *Recovery) findCluster() error {
 	p.Source, p.Applied, p.Cluster = source.ID, source.State.Applied, source.ClusterID()
 	for _, s := range slices.Concat(p.WithRole(paxos.AcceptorRole), learners) {
 		if p.Applied == 1 && (s.State.Configuration != nil || p.Cluster.IsZero()) {
-			p.Cluster = s.ClusterID() // only disks know of it
+			p.Cluster = s.ClusterID() // no learner has applied a slot, so use the cluster on a node's disk
 		}
 	}
 	if p.Cluster.IsZero() {
@@ -181,7 +186,8 @@ func (p *Recovery) findCluster() error {
 	return nil
 }
 
-// refuseWorking fails while enough disks answer any node to elect a leader, and a learner can follow it.
+// refuseWorking returns an error if the cluster needs no recovery: enough acceptors answer some node to elect a leader,
+// and a learner can follow that leader.
 func (p *Recovery) refuseWorking(nodes []diagnose.NodeStatus, heard []client.SeenDisk) error {
 	c := p.Configuration
 	if c == nil || p.learnersAreStuck() {
@@ -215,8 +221,8 @@ func (p *Recovery) refuseWorking(nodes []diagnose.NodeStatus, heard []client.See
 	return nil
 }
 
-// learnersAreStuck reports whether no learner can go on, however many acceptors vote: each waits for a lost value, or
-// has no readable state from which the remaining log continues.
+// learnersAreStuck reports whether no learner can make progress, however many acceptors vote. A learner is stuck if it
+// waits for a lost value, or has no readable state from which the remaining log continues.
 func (p *Recovery) learnersAreStuck() bool {
 	floor := paxos.Slot(0)
 	for _, id := range p.Remaining {

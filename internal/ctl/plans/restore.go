@@ -14,14 +14,14 @@ type Restore struct {
 	Cluster   paxos.ClusterID
 	Revisions Revisions
 	Config    paxos.Seeds
-	Acceptors []diagnose.NodeStatus // all of the configuration
-	Learners  []diagnose.NodeStatus // that are to be given the state
-	Held      int                   // learners that have it, besides those
-	Needed    int                   // learners that must hold the state before there is a cluster
-	Begun     bool                  // an acceptor belongs to the cluster: learners had the state then
+	Acceptors []diagnose.NodeStatus // all acceptors of the configuration
+	Learners  []diagnose.NodeStatus // the learners that must be sent the state
+	Held      int                   // how many other learners already have the state
+	Needed    int                   // how many learners must hold the state before the cluster is formed
+	Begun     bool                  // an acceptor has joined the cluster, so learners held the state at that time
 }
 
-// copiesFor returns how many learners must hold the state, which is in no acceptor's log.
+// copiesFor returns how many learners must hold the restored state. The acceptors' logs do not contain it.
 func copiesFor(acceptors, learners []paxos.NodeID) int {
 	var disks []paxos.StoreOf
 	for _, id := range acceptors {
@@ -37,14 +37,15 @@ const ExistingClusterHint = "nothing was changed; their data may be newer than t
 	"paxosctl recover makes a cluster from the learners' state. To restore the backup, start all nodes with " +
 	"new data directories, and keep the present ones; restore --prefix writes keys into the existing cluster"
 
-// Revisions says where the revisions of a restored cluster begin. The texts are hashed into ids: never change one.
+// Revisions says where the revisions of a restored cluster begin. Never change the strings: they are hashed into
+// cluster ids.
 type Revisions string
 
 // The kinds of revisions.
 const (
 	ShortRevisions Revisions = "short" // kv.View.Successor
 	LongRevisions  Revisions = "long"  // kv.View.LongSuccessor
-	// EarlierRevisions are the long ones of a restore that a release before 5 has begun.
+	// EarlierRevisions are long revisions, in a restore that was begun by a release before 5.
 	EarlierRevisions Revisions = ""
 )
 
@@ -67,14 +68,14 @@ func isRestoredFrom(id paxos.ClusterID, backup paxos.Digest) bool {
 	return is
 }
 
-// NewRestore plans a restore. The nodes must be blank, or partly restored from the same backup. In that case the plan
-// has the revisions with which the restore began.
+// NewRestore plans a restore. The nodes must be blank, or partly restored from the same backup. A partial restore keeps
+// the kind of revisions with which it began, and wanted is ignored.
 func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest, wanted Revisions) (plan Restore, err error) {
 	if err := plan.find(nodes, backup); err != nil {
 		return plan, err
 	}
 	var silent []paxos.NodeID
-	var known []paxos.NodeID // learners
+	var known []paxos.NodeID // all learners, including silent ones
 	for _, n := range nodes {
 		switch {
 		case n.Health == nil:
@@ -106,7 +107,7 @@ func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest, wanted Revisio
 		}
 		plan.Acceptors = append(plan.Acceptors, nodes[i])
 	}
-	if plan.Begun { // their directories may have been emptied since
+	if plan.Begun { // the learners' directories may have been emptied since then
 		answer := len(plan.Learners)
 		plan.Learners = slices.DeleteFunc(plan.Learners, diagnose.NodeStatus.HasSnapshot)
 		plan.Held = answer - len(plan.Learners)
@@ -128,8 +129,8 @@ func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest, wanted Revisio
 	return plan, err
 }
 
-// withAccess marks the id of a new cluster as closed, if its nodes close it. It refuses nodes that are open without
-// consent.
+// withAccess marks the id of a new cluster as closed, if the nodes' settings ask for a closed cluster. It returns an
+// error if the cluster would be open to anybody without the operator's consent.
 func withAccess(id paxos.ClusterID, nodes []diagnose.NodeStatus) (paxos.ClusterID, error) {
 	isClosed, advice, err := diagnose.CheckNewCluster(nodes)
 	if err != nil {

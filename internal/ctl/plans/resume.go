@@ -8,10 +8,11 @@ import (
 	"paxos/paxos"
 )
 
-// A recovery first gives its state to all learners, and then lets the acceptors join, in the order of their store ids.
-// So the nodes that still have their old disks show how far an interrupted one has come.
+// A recovery first sends its state to all learners. Then the acceptors join, in the order of their store ids. So the
+// nodes that still have their old disks show how far an interrupted recovery got.
 
-// NewDisks gives each of the new acceptors one of some random store ids. Those with old disks get the lowest.
+// NewDisks assigns a random store id to each acceptor of the new cluster. Acceptors that still have their old disks get
+// the lowest ids, so they join first.
 func (p *Recovery) NewDisks(draw func() paxos.StoreID) (disks []paxos.StoreOf) {
 	var stores []paxos.StoreID
 	for range p.Acceptors {
@@ -31,8 +32,8 @@ func JoinOrder(c *paxos.Configuration) []paxos.StoreOf {
 	return slices.SortedFunc(slices.Values(c.Disks), byStore)
 }
 
-// isInterrupted reports whether an earlier recovery onto the same members has stopped after a learner got its state,
-// and can be completed. A further cluster would need a third copy of the data at that learner.
+// isInterrupted reports whether an earlier recovery with the same members stopped after it had sent a learner the
+// state, and can be completed. Starting over with another cluster would need a third copy of the data on that learner.
 func (p *Recovery) isInterrupted() bool {
 	c, source := p.Configuration, p.Nodes[p.Source].Health
 	if !c.BeginsRecoveredAt(p.Applied) || !slices.Equal(diagnose.Sorted(c.Acceptors()), diagnose.Sorted(p.Acceptors)) ||
@@ -40,7 +41,7 @@ func (p *Recovery) isInterrupted() bool {
 		return false
 	}
 	if source.Disk == nil || source.Disk.SavesWithin == 0 {
-		return false // a learner of the last release gives its state away only after it has left
+		return false // a learner of the last release serves its state only after it has left its cluster
 	}
 	for id, s := range p.Nodes {
 		if p.hasFirstDisk(id) && (s.State.Left || s.State.CaughtUp || s.State.Promise != paxos.Ballot{} ||
@@ -51,12 +52,13 @@ func (p *Recovery) isInterrupted() bool {
 	return p.hadNoLeader()
 }
 
-// hadNoLeader reports whether the nodes prove that no quorum of the recovered cluster has ever promised. Otherwise its
-// disks must not join again, because they would lack their votes. A blank disk proves nothing.
+// hadNoLeader reports whether the nodes prove that no quorum of the recovered cluster has ever promised a ballot.
+// Without that proof, acceptors must not join again under the same store ids, because they would have forgotten their
+// votes. A blank disk proves nothing.
 func (p *Recovery) hadNoLeader() bool {
 	c := p.Configuration
 	hasOldDisk := func(id paxos.NodeID) bool {
-		s := p.Nodes[id] // a blank disk may have adopted the old cluster from one of its nodes
+		s := p.Nodes[id] // the id is not enough: a blank disk may have adopted it from a node of the old cluster
 		return c.Replaces(s.ClusterID()) && (s.State.Applied > 1 || s.State.Highest > 0)
 	}
 	mayHavePromised := func(d paxos.StoreOf) bool { return !hasOldDisk(d.Acceptor) && !p.hasFirstDisk(d.Acceptor) }
@@ -64,12 +66,13 @@ func (p *Recovery) hadNoLeader() bool {
 		c.Count(mayHavePromised) < c.Lead()
 }
 
-// hasFirstDisk reports whether a node has the disk with which it begins in p.Cluster.
+// hasFirstDisk reports whether a node has the disk that the recovery gave it in p.Cluster. A learner must still be at
+// the cluster's first slot, and an acceptor must have the store id that the configuration lists.
 func (p *Recovery) hasFirstDisk(id paxos.NodeID) bool {
 	s, c := p.Nodes[id], p.Configuration
 	return s.ClusterID() == p.Cluster && (s.Role == paxos.LearnerRole && s.State.Applied == c.Since ||
 		s.Role == paxos.AcceptorRole && c.Lists(paxos.StoreOf{Acceptor: id, Store: s.State.Store}))
 }
 
-// HasJoined reports whether the interrupted recovery has done all that a node needs.
+// HasJoined reports whether the plan resumes an interrupted recovery that has already finished with this node.
 func (p *Recovery) HasJoined(id paxos.NodeID) bool { return p.Resumes && p.hasFirstDisk(id) }
