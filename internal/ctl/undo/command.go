@@ -14,7 +14,7 @@ import (
 	"paxos/paxos"
 )
 
-// Command has the flags of an undo.
+// Command holds the flags of an undo.
 type Command struct {
 	*cli.Env
 	Selection
@@ -47,18 +47,18 @@ func (c *Command) Check(cmd *cobra.Command) error {
 	return c.compile()
 }
 
-// run is one undo at a cluster.
+// run holds the state of one undo on one cluster.
 type run struct {
 	*Command
 	cluster   *cli.Cluster
-	clusterID paxos.ClusterID // zero if no client service has told it
+	clusterID paxos.ClusterID // zero if no client service has reported it
 	source    *Source
 	begun     time.Time
-	// resumed has the keys for whose lost values the learners were waiting. The commands that waited may change them.
+	// resumed is supplier.resumed: the keys that the undo must not write, because waiting commands may change them.
 	resumed map[string]bool
 }
 
-// Run brings the selected keys of a source back. The caller must defer kv.Catch.
+// Run restores the selected keys from a source. The caller must defer kv.Catch.
 func (c *Command) Run(ctx context.Context, source *Source) error {
 	u, err := c.connect(ctx)
 	if err != nil {
@@ -69,7 +69,7 @@ func (c *Command) Run(ctx context.Context, source *Source) error {
 	return u.undo(ctx)
 }
 
-// RunFromHistory is like Run, and takes the keys from an old revision of the store itself.
+// RunFromHistory is like Run, but takes the keys from an old revision of the store itself.
 func (c *Command) RunFromHistory(ctx context.Context, revision kv.Revision, spill kv.Spill) error {
 	u, err := c.connect(ctx)
 	if err != nil {
@@ -90,7 +90,7 @@ func (c *Command) connect(ctx context.Context) (*run, error) {
 	u := &run{Command: c, cluster: cluster, begun: time.Now()}
 	for i := 0; i < len(cluster.Endpoints) && u.clusterID.IsZero(); i++ {
 		limited, cancel := context.WithTimeout(ctx, cluster.AnswerTimeout())
-		health, _ := cluster.Health(limited, cluster.Endpoints[i]) // if the cluster is down, the first read says so
+		health, _ := cluster.Health(limited, cluster.Endpoints[i]) // if the cluster is down, the first read fails
 		cancel()
 		u.clusterID = health.Cluster
 	}
@@ -130,7 +130,8 @@ func (u *run) undo(ctx context.Context) error {
 	return u.report(r, p, w.refusal)
 }
 
-// supplyAndCompare hands the learners their lost values first. The comparison may reveal further ones.
+// supplyAndCompare sends the learners their lost values, and then compares the store with the source. It repeats both
+// steps if the comparison reveals more lost values.
 func (u *run) supplyAndCompare(ctx context.Context, s *supplier) (p *plan, err error) {
 	keys := u.count(u.source.State)
 	for {
@@ -158,7 +159,7 @@ func (u *run) readError(err error) error {
 	if cli.KindOf(err) != kv.FailDenied {
 		return err
 	}
-	// The store's own sentence may name the hidden keys that hold Consul's flags.
+	// Replace the store's message, because it may name the hidden keys that hold Consul's flags.
 	return exit.Errorf(exit.Denied, "nothing was changed; paxosctl role get ROLE lists a role's rights",
 		"you may not read all keys that %s may select; a pattern needs all keys with the text before its first *",
 		u.Selection.String())

@@ -22,7 +22,7 @@ const (
 	whyEnded      = "their leases have ended"
 )
 
-// reserved counts the keys with a selected prefix that only the store writes.
+// reserved counts the keys that have a selected prefix, but that only the store itself may write.
 func (s *Selection) reserved(state *kv.View) (n int) {
 	for _, own := range cli.ReservedPrefixes {
 		var spans []kv.Span
@@ -59,7 +59,8 @@ func (s *Selection) catalog(state *kv.View) (keys []kv.KeyValue, leased int) {
 	return keys, leased
 }
 
-// writeCatalog writes each registration that the cluster lacks. An existing one describes a running program, and stays.
+// writeCatalog writes each registration that the cluster lacks. It keeps existing registrations, because they describe
+// running programs.
 func (u *run) writeCatalog(ctx context.Context, r *result) error {
 	all, _ := u.catalog(u.source.State)
 	for _, keys := range catalog.GroupKeys(all) {
@@ -82,7 +83,7 @@ func (u *run) writeCatalog(ctx context.Context, r *result) error {
 	return nil
 }
 
-// checkHasKeys fails if the source has nothing to bring back, and says why.
+// checkHasKeys returns an error that says why, if the source has nothing to restore.
 func (c *Command) checkHasKeys(source *Source) error {
 	services, leased := c.catalog(source.State)
 	if c.count(source.State)+len(services) > 0 {

@@ -14,11 +14,11 @@ import (
 	"paxos/paxos"
 )
 
-// state says how a key of the store compares with the source, or what became of its write.
+// state says how a key of the store compares with the source, or how the write of that key ended.
 type state string
 
 const (
-	missing      state = "missing" // also if its value is lost
+	missing      state = "missing" // also used for a key whose value is lost
 	different    state = "different"
 	equal        state = "equal"
 	createdSince state = "created since"
@@ -29,24 +29,24 @@ const (
 	refused      state = "refused"
 )
 
-// item is a selected key. It has no value, so a plan needs memory only for names.
+// item is a selected key. It does not hold the value, so a plan needs memory only for the keys' names.
 type item struct {
 	key          string
 	state        state
-	create, then kv.Revision // in the source
-	now          kv.Revision // in the store; 0 if the key is missing
+	create, then kv.Revision // the key's create and mod revisions in the source
+	now          kv.Revision // its mod revision in the store; 0 if the key is missing
 	lease        kv.LeaseID
-	annotation   *client.RestoredValue // to write with the key, or nil
-	isInDoubt    bool                  // an earlier write of it may have been applied
+	annotation   *client.RestoredValue // holds Consul's flags, and is written with the key; may be nil
+	isInDoubt    bool                  // an earlier attempt to write the key may have been applied
 }
 
 // plan is the result of a comparison.
 type plan struct {
-	items  []item // in the order of their keys, without the equal ones
+	items  []item // sorted by key; equal keys are only counted
 	equal  int
-	lost   int         // keys that exist with a lost value
-	waited int         // keys that are left to the commands that have waited for their values
-	seenAt kv.Revision // no key was read before this revision
+	lost   int         // number of keys that exist, but whose value is lost
+	waited int         // number of keys that are skipped because they are in run.resumed
+	seenAt kv.Revision // every key was read at this revision or later
 }
 
 func (p *plan) count(s state) (n int) {
@@ -58,18 +58,19 @@ func (p *plan) count(s state) (n int) {
 	return n
 }
 
-// liveKey is a key of the store.
+// liveKey is a key as the store has it now.
 type liveKey struct {
 	client.KV
 	isLost bool
 }
 
-// planner compares the store with a source. It reads each page at the present revision, so no compaction can stop it.
+// planner compares the store with a source. It reads each page at the current revision, so a compaction cannot make it
+// fail.
 type planner struct {
 	*run
 	plan
 	leases      map[kv.LeaseID]bool
-	annotations map[string]client.KV // the lasting ones of the store, by subject
+	annotations map[string]client.KV // the store's kv.Lasting annotations, by the key that they describe
 	progress    *cli.Progress
 }
 
@@ -112,12 +113,12 @@ func (p *planner) compareSpan(ctx context.Context, rest kv.Span) error {
 		if done != "" {
 			piece.Key = done + "\x00"
 		}
-		if more && len(live) == 0 { // the page had room only for the key that is done
+		if more && len(live) == 0 { // the page had room only for the key that was already compared
 			rest.Key, done = piece.Key, ""
 			continue
 		} else if more {
 			done = live[len(live)-1].Key
-			piece.End, rest.Key = done+"\x00", done // a longer start could exceed the limit on keys
+			piece.End, rest.Key = done+"\x00", done // starting at done+"\x00" could exceed the limit on key length
 		}
 		if p.comparePage(p.keysIn(p.source.State, piece), live); !more {
 			return nil
@@ -125,7 +126,8 @@ func (p *planner) compareSpan(ctx context.Context, rest kv.Span) error {
 	}
 }
 
-// readPage reads the first keys of a span, apart from skipped. If a value is lost, it reads the values one by one.
+// readPage reads the first page of a span, and omits the key skipped. If a value in the page is lost, it reads the
+// values one by one.
 func (p *planner) readPage(ctx context.Context, span kv.Span, skipped string) (live []liveKey, more bool, _ error) {
 	read := func(opts ...client.ReadOption) (client.Keys, error) {
 		return cli.WithinTimeout(ctx, p.Env, func(ctx context.Context) (client.Keys, error) {
@@ -149,7 +151,7 @@ func (p *planner) readPage(ctx context.Context, span kv.Span, skipped string) (l
 	return live, page.More, err
 }
 
-// readKey adds the value to a key. A key that is gone by now has the revision 0.
+// readKey reads the value of k. If the key has been deleted meanwhile, the result has revision 0.
 func (u *run) readKey(ctx context.Context, k client.KV) (liveKey, error) {
 	got, err := cli.WithinTimeout(ctx, u.Env, func(ctx context.Context) (client.Got, error) {
 		return u.cluster.Get(ctx, k.Key)
@@ -165,7 +167,8 @@ func (u *run) readKey(ctx context.Context, k client.KV) (liveKey, error) {
 
 func isLost(err error) bool { return cli.KindOf(err) == "value-lost" }
 
-// comparePage merges two sorted lists of the same range.
+// comparePage compares the source's keys (old) with the store's keys (live). Both lists are sorted, and cover the same
+// range.
 func (p *planner) comparePage(old []kv.KeyValue, live []liveKey) {
 	defer p.progress.Add(len(old))
 	live = slices.DeleteFunc(live, func(k liveKey) bool { return k.Mod == 0 || !p.has(k.Key) })
@@ -184,7 +187,8 @@ func (p *planner) comparePage(old []kv.KeyValue, live []liveKey) {
 	}
 }
 
-// add compares a key of the source with the store's, which may be nil.
+// add compares a key of the source with the same key in the store, and adds the result to the plan. live is nil if the
+// store lacks the key.
 func (p *planner) add(old *kv.KeyValue, live *liveKey) {
 	if p.resumed[old.Key] {
 		p.waited++
@@ -199,7 +203,7 @@ func (p *planner) add(old *kv.KeyValue, live *liveKey) {
 	switch {
 	case live == nil:
 	case live.isLost:
-		if p.lost++; live.Lease != nil && *live.Lease != old.Lease { // the write would take it off its lease
+		if p.lost++; live.Lease != nil && *live.Lease != old.Lease { // a write would detach the key from its lease
 			it.state = different
 		}
 	case it.annotation == nil && live.Text() == p.source.value(old.Key) && !p.leaseDiffers(old, live):
@@ -214,14 +218,14 @@ func (p *planner) add(old *kv.KeyValue, live *liveKey) {
 	p.items = append(p.items, it)
 }
 
-// leaseDiffers reports whether a key would end at another time than in the source. If the source's lease has ended, the
-// key's owner has written it again.
+// leaseDiffers reports whether a key has a different lease in the store than in the source. That does not count if the
+// source's lease has ended, because the key's owner has then written the key again.
 func (p *planner) leaseDiffers(old *kv.KeyValue, live *liveKey) bool {
 	return *cmp.Or(live.Lease, new(kv.LeaseID)) != old.Lease && (old.Lease == 0 || p.lives(old.Lease))
 }
 
-// restoredFlags returns the annotation that gives a key its old flags of Consul, or nil if it has them. A session that
-// holds the key keeps it.
+// restoredFlags returns the annotation that restores a key's Consul flags, or nil if the flags are unchanged. A Consul
+// session that holds the key still holds it afterwards.
 func (p *planner) restoredFlags(old *kv.KeyValue, live *liveKey) *client.RestoredValue {
 	now := p.annotations[old.Key]
 	restored := &client.RestoredValue{Mod: new(now.Mod)}
@@ -241,7 +245,8 @@ func (p *planner) restoredFlags(old *kv.KeyValue, live *liveKey) *client.Restore
 	return restored
 }
 
-// lives reports whether the store has the very lease that the source names.
+// lives reports whether a lease of the source still exists in the store. If the source is from another cluster, an
+// equal id proves that only from kv.FirstUniqueLease on.
 func (p *planner) lives(id kv.LeaseID) bool {
 	isSameCluster := p.source.Cluster == p.clusterID && p.clusterID != paxos.ClusterID{}
 	return p.leases[id] && (isSameCluster || id >= kv.FirstUniqueLease)

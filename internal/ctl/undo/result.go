@@ -21,8 +21,8 @@ type result struct {
 	SourceTime     time.Time       `json:"source_time,omitzero"`
 	SourceRevision paxos.Number    `json:"source_revision"`
 	Cluster        paxos.ClusterID `json:"cluster,omitzero"`
-	// SeenAt is the revision of the comparison: any later change of a key wins. Revision is that of the last write, or
-	// else SeenAt.
+	// SeenAt is the revision of the comparison. The undo does not overwrite a key that changed later. Revision is the
+	// revision of the last write, or SeenAt if nothing was written.
 	SeenAt   paxos.Number `json:"compared_at"`
 	Revision paxos.Number `json:"revision"`
 
@@ -38,15 +38,15 @@ type result struct {
 	Left      int `json:"left_out"` // the notes say why
 	// LeaseEnded counts the missing and different keys whose lease has ended. Left includes them.
 	LeaseEnded int `json:"lease_ended"`
-	// Registrations are the catalog's instances and nodes that were written. Written does not count them.
+	// Registrations counts the catalog's instances and nodes that were written. Written does not include them.
 	Registrations int `json:"registrations,omitempty"`
 	// Repaired counts the keys whose lost values were handed to the learners.
 	Repaired int          `json:"repaired,omitempty"`
 	Millis   paxos.Number `json:"took_ms"`
-	// List has the keys of a plan, or else the keys whose writes have failed.
+	// List holds the keys of a plan that is only printed. After writing, it holds the keys whose writes failed.
 	List []listedKey `json:"list,omitempty"`
 
-	reasons map[string]int // divides Left
+	reasons map[string]int // splits Left by reason
 }
 
 type listedKey struct {
@@ -127,7 +127,7 @@ func (r *result) list(p *plan, isListed func(state) bool) {
 	}
 }
 
-// listRows prints the listed keys. now is the title of their revisions in the store.
+// listRows prints the listed keys. now is the title of the column with their revisions in the store.
 func (r *result) listRows(row func(...any), now string) {
 	if len(r.List) == 0 {
 		return
@@ -145,7 +145,7 @@ func (r *result) listRows(row func(...any), now string) {
 	row()
 }
 
-// printPlan prints the keys in some states, and the counts of all.
+// printPlan prints the keys whose state passes isListed, and the number of keys in each state.
 func (u *run) printPlan(r *result, p *plan, isListed func(state) bool) error {
 	r.list(p, isListed)
 	u.tellOmissions(r)
@@ -157,7 +157,7 @@ func (u *run) printPlan(r *result, p *plan, isListed func(state) bool) error {
 	})
 }
 
-// report prints what the writer has done. It fails unless all keys that were to be written are.
+// report prints what the writer has done. It returns an error if a key was refused, or was changed by another writer.
 func (u *run) report(r *result, p *plan, refusal error) error {
 	u.Changed("%s of %s are written", human.Count(r.Written, "key"), r.Source)
 	if r.Registrations > 0 {
@@ -185,7 +185,7 @@ func (u *run) report(r *result, p *plan, refusal error) error {
 	return nil
 }
 
-// tellOmissions names all that the source has below the prefixes, and that does not come back.
+// tellOmissions prints notes about the selected data of the source that the undo does not restore.
 func (u *run) tellOmissions(r *result) {
 	for _, why := range slices.Sorted(maps.Keys(r.reasons)) {
 		u.Note("%s left out: %s", human.Count(r.reasons[why], "key"), why)

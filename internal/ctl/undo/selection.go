@@ -16,8 +16,8 @@ type Selection struct {
 	from               string
 	exact, all         bool
 
-	expressions []*regexp.Regexp // of patterns
-	spans       []kv.Span        // have all selected keys; they are sorted, and do not overlap
+	expressions []*regexp.Regexp // the compiled patterns
+	spans       []kv.Span        // cover all selected keys; sorted, and without overlap
 }
 
 // IsEmpty reports whether no flag selects keys.
@@ -68,7 +68,7 @@ func merge(spans []kv.Span) (merged []kv.Span) {
 	return merged
 }
 
-// has reports whether a key is selected. The store's own keys never are.
+// has reports whether a key is selected. Annotations and reserved keys are never selected.
 func (s *Selection) has(key string) bool {
 	if _, _, isAnnotation := kv.AnnotationOf(key); isAnnotation || kv.Reserved(key) {
 		return false
@@ -97,7 +97,7 @@ func (s *Selection) Needs(key string) bool {
 
 // keysIn returns the selected keys of a state within a span, without their values.
 func (s *Selection) keysIn(state *kv.View, span kv.Span) []kv.KeyValue {
-	found, _ := state.Range(kv.Range{Span: span, KeysOnly: true, NoCount: true}) // the present is never compacted
+	found, _ := state.Range(kv.Range{Span: span, KeysOnly: true, NoCount: true}) // only old revisions can fail
 	return slices.DeleteFunc(found.KVs, func(k kv.KeyValue) bool { return !s.has(k.Key) })
 }
 

@@ -13,15 +13,15 @@ import (
 	"paxos/paxos"
 )
 
-// Source has the keys as they were.
+// Source holds the old state from which keys are restored.
 type Source struct {
 	Name    string
 	Cluster paxos.ClusterID // zero if it is not known
-	Time    time.Time       // of the state; zero if it is not known
+	Time    time.Time       // when the state was current; zero if it is not known
 	State   *kv.View
 	// Base is the state from which State was replayed, or nil. It may have values that the learners have lost.
 	Base   *kv.View
-	IsEtcd bool // the state was never that of this store
+	IsEtcd bool // the state comes from etcd, and not from this store
 }
 
 // value loads the value of a key that exists. The caller must defer kv.Catch.
@@ -42,7 +42,8 @@ func (s *Source) annotation(k *kv.KeyValue) string {
 // pageKeys is the number of keys that one read asks for.
 const pageKeys = 5000
 
-// readHistory copies the selected keys of an old revision, because the undo's own writes may compact it.
+// readHistory copies the selected keys of an old revision. It must copy them first, because the undo's own writes may
+// cause that revision to be compacted.
 func (u *run) readHistory(ctx context.Context, revision kv.Revision, spill kv.Spill) (*Source, error) {
 	copied := kv.NewImporter()
 	copied.Spill = spill
@@ -75,7 +76,7 @@ func (u *run) readHistory(ctx context.Context, revision kv.Revision, spill kv.Sp
 	return &Source{Name: fmt.Sprintf("revision %d of the store", revision), Cluster: u.clusterID, State: state}, nil
 }
 
-// readAll visits the keys of a span at a revision, or at the present one if that is 0.
+// readAll calls visit for each key of a span at a revision. Revision 0 means the current revision.
 func (u *run) readAll(ctx context.Context, span kv.Span, revision kv.Revision, visit func(client.KV) error) error {
 	read := u.NewMeter("of old values read")
 	for next := ""; ; {

@@ -19,19 +19,20 @@ import (
 	"paxos/paxos"
 )
 
-// supplyPause is the time between two looks at learners that wait for a value.
+// supplyPause is the time between two polls of learners that wait for a value.
 const supplyPause = 100 * time.Millisecond
 
-// supplier hands lost values to the learners directly, because no write is applied while they wait for one.
+// supplier sends lost values directly to the learners. An ordinary write would not work, because a learner applies no
+// write while it waits for a value.
 type supplier struct {
 	env     *cli.Env
 	cluster *cli.Cluster
-	states  []*kv.View // of the source
+	states  []*kv.View // the source's State and Base
 
 	sent     map[delivery]bool
-	repaired map[string]bool // keys of which a value was handed over
-	// resumed has the keys whose present values were handed to a waiting learner. The commands that have waited may
-	// change these keys, so a write of the source's value could undo them.
+	repaired map[string]bool // keys for which a value was sent
+	// resumed holds the keys whose current values were sent to a waiting learner. The learner then applies the commands
+	// that were blocked. These may change the keys, so writing the source's values could undo those commands.
 	resumed map[string]bool
 }
 
@@ -56,10 +57,12 @@ type learnerLosses struct {
 	address string
 }
 
-// run hands over each lost value that the source has, until no learner waits for one. A slot may need several values,
-// and reveals one at a time. run fails if all learners wait for a value that the source lacks.
+// run sends the learners each lost value that the source has, until a learner can make progress. It loops because a
+// slot may need several values, and a learner reports one at a time. run fails if all learners wait for a value that
+// the source lacks.
 func (s *supplier) run(ctx context.Context) error {
-	// Who cannot reach the learners may still write keys. If the cluster is down, the write says so.
+	// Ignore the error: a user who cannot reach the learners may still write keys. If the cluster is down, the write
+	// fails.
 	addresses, _ := s.env.AddressesOf(ctx, s.cluster, paxos.LearnerRole)
 	patience := cmp.Or(s.env.Timeout, writeTimeout)
 	for end := time.Now().Add(patience); ; {
@@ -77,7 +80,7 @@ func (s *supplier) run(ctx context.Context) error {
 		switch {
 		case len(s.sent) > before:
 			end = time.Now().Add(patience)
-		case len(learners) == 0 || slices.ContainsFunc(learners, goesOn): // the others catch up from that one
+		case len(learners) == 0 || slices.ContainsFunc(learners, goesOn): // the others catch up from that learner
 			return nil
 		case !slices.ContainsFunc(learners, s.mayGoOn):
 			return s.errLacks(learners[0].Values[0])
@@ -91,7 +94,8 @@ func (s *supplier) run(ctx context.Context) error {
 	}
 }
 
-// ask returns the losses of the learners that tell them. It fails only if a learner waits, and all refuse to tell.
+// ask asks each learner for its lost values, and returns the answers. It fails only if no learner answers, and a
+// learner that waits for a value has denied access.
 func (s *supplier) ask(ctx context.Context, addresses []string) (learners []learnerLosses, refusal error) {
 	ctx, cancel := context.WithTimeout(ctx, s.cluster.AnswerTimeout())
 	defer cancel()
@@ -117,12 +121,12 @@ func (s *supplier) ask(ctx context.Context, addresses []string) (learners []lear
 }
 
 func (s *supplier) lacksValue(ctx context.Context, address string) bool {
-	health, _ := s.cluster.Health(ctx, address) // an unhealthy learner describes itself too
+	health, _ := s.cluster.Health(ctx, address) // an unhealthy learner also returns its state
 	state, _ := api.DecodeRoleState(health.State)
 	return state.LacksValue
 }
 
-// supply sends a learner the values that it has lost and the source has, each once.
+// supply sends a learner each of its lost values that the source has. It sends no value twice.
 func (s *supplier) supply(ctx context.Context, l learnerLosses) error {
 	for _, lost := range l.Values {
 		d := delivery{l.address, string(lost.Key), lost.Revision}
@@ -152,7 +156,8 @@ func (s *supplier) copyOf(lost api.LostValue) (value string) {
 	return value
 }
 
-// mayGoOn reports whether a learner that waits is not known to need a value that the source lacks.
+// mayGoOn reports whether a waiting learner may still make progress. It is false if the learner waits for a value that
+// the source lacks.
 func (s *supplier) mayGoOn(l learnerLosses) bool {
 	return len(l.Values) == 0 || !l.Values[0].Awaited || s.copyOf(l.Values[0]) != ""
 }

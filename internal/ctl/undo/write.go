@@ -24,17 +24,18 @@ const (
 )
 
 const (
-	// writeTimeout is the default time limit of one list. It outlasts a restart of the cluster.
+	// writeTimeout is the default time limit for one list of writes. It is longer than a restart of the cluster.
 	writeTimeout = time.Minute
 	retryPause   = 100 * time.Millisecond
 )
 
-// writer carries a plan out. It sends one list at a time, so the keys return in the order of their creation.
+// writer executes a plan. It sends one list of writes at a time, so the keys are restored in the order in which they
+// were created.
 type writer struct {
 	*run
 	seenAt   kv.Revision
 	revision uint64 // of the last write
-	refusal  error  // of the first key that the cluster cannot take
+	refusal  error  // the error for the first key that exceeds the cluster's limits
 }
 
 // write is an item with its command.
@@ -43,7 +44,7 @@ type write struct {
 	command client.RestoreCommand
 }
 
-// writeAll writes the missing keys of a plan, and with --overwrite the different ones. It updates their states.
+// writeAll writes the missing keys of a plan, and with --overwrite also the keys that differ. It updates their states.
 func (w *writer) writeAll(ctx context.Context, p *plan) error {
 	var items []*item
 	for i := range p.items {
@@ -70,7 +71,7 @@ func (w *writer) writeAll(ctx context.Context, p *plan) error {
 	return nil
 }
 
-// nextList loads the values of the first items.
+// nextList returns the writes for as many of the first items as fit in one request. It loads their values.
 func (w *writer) nextList(items []*item) (list []write) {
 	for size := 0; len(list) < min(listKeys, len(items)) && size < listBytes; {
 		it := items[len(list)]
@@ -82,7 +83,8 @@ func (w *writer) nextList(items []*item) (list []write) {
 	return list
 }
 
-// writeList repeats the writes whose outcome is open, until the time limit.
+// writeList sends a list of writes. Until the time limit, it retries each write whose outcome is unknown or that found
+// the cluster unavailable.
 func (w *writer) writeList(ctx context.Context, list []write) error {
 	limited, cancel := context.WithTimeout(ctx, cmp.Or(w.Timeout, writeTimeout))
 	defer cancel()
@@ -118,7 +120,8 @@ func mayPass(err error) bool {
 	return errors.Is(err, client.ErrUnknown) || errors.Is(err, client.ErrUnavailable) && cli.KindOf(err) != kv.FailFull
 }
 
-// writeHalves finds the part of a list that exceeds the cluster's limits, and writes the rest.
+// writeHalves writes each half of a list that exceeds the cluster's limits. A single write that is still too large is
+// marked as refused.
 func (w *writer) writeHalves(ctx context.Context, list []write, tooLarge error) error {
 	if half := len(list) / 2; half > 0 {
 		if err := w.writeList(ctx, list[:half]); err != nil {
@@ -131,7 +134,7 @@ func (w *writer) writeHalves(ctx context.Context, list []write, tooLarge error) 
 	return nil
 }
 
-// settle records the outcome of a write. It returns an error if the write has none.
+// settle records the outcome of a write in its item. It returns an error if the write has no final outcome.
 func (w *writer) settle(ctx context.Context, one write, result client.RestoreResult) error {
 	one.isInDoubt = one.isInDoubt || result.WasRepeated || errors.Is(result.Err, client.ErrUnknown)
 	switch kind := cli.KindOf(result.Err); {
@@ -155,8 +158,8 @@ func (w *writer) settle(ctx context.Context, one write, result client.RestoreRes
 	return nil
 }
 
-// stopped returns the error of an undo that has ended early. Unavailable, Usage and Denied must mean that nothing was
-// written.
+// stopped returns the error for an undo that ended early. It uses the exit codes Unavailable, Usage and Denied only if
+// nothing was written.
 func (w *writer) stopped(ctx context.Context, items []*item, err error) error {
 	const again = "repeat the command: it compares again, and writes the rest"
 	done, isInDoubt := 0, errors.Is(err, client.ErrUnknown)
