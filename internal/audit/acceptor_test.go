@@ -6,7 +6,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestAWrittenPromiseThatFalls(t *testing.T) {
+func TestWrittenPromiseMustNotDecrease(t *testing.T) {
 	for _, r := range []paxos.Record{
 		paxos.PromisedRecord{Ballot: b(1, 1)},
 		paxos.AcceptedRecord{Ballot: b(1, 1), Chosen: 1},
@@ -19,7 +19,7 @@ func TestAWrittenPromiseThatFalls(t *testing.T) {
 	}
 }
 
-func TestASaidPromiseThatFalls(t *testing.T) {
+func TestSentPromiseMustNotDecrease(t *testing.T) {
 	for _, m := range []paxos.Message{
 		paxos.Promise{Ballot: b(1, 1), Store: storeOf("acceptor1"), First: 1, Next: 1, Floor: 1, Chosen: 1},
 		paxos.Nack{Ballot: b(1, 1), Reason: paxos.Preempted, Promise: b(1, 1), Floor: 1},
@@ -38,7 +38,7 @@ func TestASaidPromiseThatFalls(t *testing.T) {
 	}
 }
 
-func TestPromisesOfOneTurnAreSaidInTheirOrder(t *testing.T) {
+func TestPromisesOfOneTurnMustBeSentInOrder(t *testing.T) {
 	promise := func(b paxos.Ballot) paxos.Message {
 		return paxos.Promise{Ballot: b, Store: storeOf("acceptor1"), First: 1, Next: 1, Floor: 1, Chosen: 1}
 	}
@@ -51,7 +51,7 @@ func TestPromisesOfOneTurnAreSaidInTheirOrder(t *testing.T) {
 	s.wants(PromiseRegress)
 }
 
-func TestWhatIsSaidBeforeItIsWritten(t *testing.T) {
+func TestAcceptorMustWriteBeforeItSends(t *testing.T) {
 	store := storeOf("acceptor1")
 	for name, m := range map[string]paxos.Message{
 		"a promise":         paxos.Promise{Ballot: b(2, 2), Store: store, First: 1, Next: 2, Floor: 1, Chosen: 1, Entries: []paxos.Entry{{Slot: 1, Ballot: b(1, 1), Value: named(1, 1)}}},
@@ -71,7 +71,7 @@ func TestWhatIsSaidBeforeItIsWritten(t *testing.T) {
 	}
 }
 
-func TestAVoteThatIsNotTold(t *testing.T) {
+func TestPageMustReportEveryVote(t *testing.T) {
 	store := storeOf("acceptor1")
 	one, two := learn("acceptor1", b(1, 1), 1, named(1, 1)).Votes[0], learn("acceptor1", b(1, 1), 2, named(1, 2)).Votes[0]
 	entry := func(v paxos.Vote) paxos.Entry { return paxos.Entry{Slot: v.Slot, Ballot: v.Ballot, Value: *v.Value} }
@@ -108,7 +108,7 @@ func TestAVoteThatIsNotTold(t *testing.T) {
 	}
 }
 
-func TestAVoteUnderALowerBallotIsToldForAHigherOne(t *testing.T) {
+func TestPageMustReportTheLatestVote(t *testing.T) {
 	s := live(t)
 	s.chooses(b(1, 1), named(1, 1))
 	s.leads(b(2, 2), 2, 1, 2)
@@ -120,9 +120,9 @@ func TestAVoteUnderALowerBallotIsToldForAHigherOne(t *testing.T) {
 	s.wants(VoteLost)
 }
 
-// TestATurnMayPromiseAndThenVote: the page of its promise is of the moment
-// between, but holds every vote under a lower ballot.
-func TestATurnMayPromiseAndThenVote(t *testing.T) {
+// An acceptor may promise and then vote in one turn. Its Promise may omit that later vote, but must report every vote
+// under a lower ballot.
+func TestTurnMayPromiseAndThenVote(t *testing.T) {
 	for lower, checkers := range map[bool][]string{false: nil, true: {VoteLost}} {
 		s := live(t)
 		s.leads(b(1, 1), 1, 1, 2, 3)
@@ -146,7 +146,7 @@ func TestATurnMayPromiseAndThenVote(t *testing.T) {
 	}
 }
 
-func TestAFloor(t *testing.T) {
+func TestFloorRulesAreChecked(t *testing.T) {
 	floor := func(f paxos.Slot) paxos.Record { return paxos.FloorRecord{Floor: f, Promise: b(1, 1)} }
 	for name, c := range map[string]struct {
 		do       func(*stage)
@@ -187,7 +187,7 @@ func TestAFloor(t *testing.T) {
 	}
 }
 
-func TestAFloorIsJudgedLaterWhereOrderIsUnknown(t *testing.T) {
+func TestFloorIsJudgedLaterInAReplay(t *testing.T) {
 	s := replayed(t)
 	s.wrote("acceptor1", paxos.FloorRecord{Floor: 3, Promise: b(1, 1)})
 	s.wants(BelowFloor)
@@ -196,7 +196,7 @@ func TestAFloorIsJudgedLaterWhereOrderIsUnknown(t *testing.T) {
 	s.wants()
 }
 
-func TestATruncationThatTooFewLearnersCanMakeUpFor(t *testing.T) {
+func TestTruncationNeedsSnapshotsOfEnoughLearners(t *testing.T) {
 	for previous, checkers := range map[paxos.Slot][]string{1: {BelowFloor}, 2: nil} {
 		s := blank(t, Options{Live: true, Snapshots: 2})
 		s.enroll()
@@ -209,7 +209,7 @@ func TestATruncationThatTooFewLearnersCanMakeUpFor(t *testing.T) {
 	}
 }
 
-func TestAHighestSlotBelowAVote(t *testing.T) {
+func TestHighestSlotMustCoverEveryVote(t *testing.T) {
 	for highest, checkers := range map[paxos.Slot][]string{2: nil, 1: {Highest}} {
 		s := live(t)
 		s.chooses(b(1, 1), named(1, 1), named(1, 2))

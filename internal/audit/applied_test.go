@@ -7,7 +7,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestALearnerAppliesEachSlotOnceAndInOrder(t *testing.T) {
+func TestLearnerMustApplyEachSlotOnceAndInOrder(t *testing.T) {
 	for order, checkers := range map[[3]paxos.Slot][]string{{1, 2, 3}: nil, {1, 3, 2}: {AppliedChosen}, {1, 1, 2}: {AppliedChosen}, {2, 3, 3}: {AppliedChosen}} {
 		for _, s := range []*stage{live(t), replayed(t)} {
 			s.chooses(b(1, 1), named(1, 1), named(1, 2), named(1, 3))
@@ -20,7 +20,7 @@ func TestALearnerAppliesEachSlotOnceAndInOrder(t *testing.T) {
 	}
 }
 
-func TestALearnerAppliesWhatIsChosen(t *testing.T) {
+func TestLearnerMustApplyOnlyChosenValues(t *testing.T) {
 	for name, c := range map[string]struct {
 		slot     paxos.Slot
 		ballot   paxos.Ballot
@@ -33,7 +33,7 @@ func TestALearnerAppliesWhatIsChosen(t *testing.T) {
 		"what is not chosen":         {2, b(2, 2), named(1, 2), []string{AppliedChosen}},
 	} {
 		for i, s := range []*stage{live(t), replayed(t), replayed(t)} {
-			if i == 2 { // before it is seen to be chosen
+			if i == 2 { // apply the value before the judge sees that it is chosen
 				s.Installed("learner1", 1, c.slot)
 				s.applies("learner1", c.slot, c.ballot, c.value)
 			}
@@ -54,7 +54,7 @@ func TestALearnerAppliesWhatIsChosen(t *testing.T) {
 	}
 }
 
-func TestTwoLearnersThatDifferBeforeAnythingIsSeenToBeChosen(t *testing.T) {
+func TestLearnersMustAgreeBeforeVotesAreSeen(t *testing.T) {
 	s := replayed(t)
 	s.applies("learner1", 1, b(1, 1), named(1, 1))
 	s.applies("learner2", 1, b(1, 1), named(1, 2))
@@ -63,7 +63,7 @@ func TestTwoLearnersThatDifferBeforeAnythingIsSeenToBeChosen(t *testing.T) {
 	}
 }
 
-func TestALearnerGoesOnFromAStateAndNeverBack(t *testing.T) {
+func TestInstalledStateMustBeChosenAndNotOlder(t *testing.T) {
 	s := live(t)
 	s.chooses(b(1, 1), named(1, 1), named(1, 2), named(1, 3))
 	s.Installed("learner1", 1, 3)
@@ -78,7 +78,7 @@ func TestALearnerGoesOnFromAStateAndNeverBack(t *testing.T) {
 	s.wants(AppliedChosen)
 }
 
-func TestLearnersGiveOneOutcome(t *testing.T) {
+func TestLearnersMustAgreeOnOutcomes(t *testing.T) {
 	for name, change := range map[string]func(*paxos.Outcome){
 		"":                func(*paxos.Outcome) {},
 		"another verdict": func(o *paxos.Outcome) { o.Verdict = paxos.Late },
@@ -100,14 +100,14 @@ func TestLearnersGiveOneOutcome(t *testing.T) {
 	}
 }
 
-func TestAnOutcomeForEachCommand(t *testing.T) {
+func TestEachCommandMustHaveAnOutcome(t *testing.T) {
 	s := live(t)
 	s.chooses(b(1, 1), named(1, 1))
 	s.Applied("learner1", 1, paxos.Entry{Slot: 1, Ballot: b(1, 1), Value: named(1, 1)}, nil)
 	s.wants(SameOutcome)
 }
 
-func TestACommandTakesEffectOnce(t *testing.T) {
+func TestCommandMustTakeEffectOnce(t *testing.T) {
 	keyed := named(2, 1)
 	keyed.Commands[0].Key = "k"
 	copied := named(2, 2)
@@ -141,7 +141,7 @@ func TestACommandTakesEffectOnce(t *testing.T) {
 	}
 }
 
-func TestALeaderAcknowledgesWhatIsChosen(t *testing.T) {
+func TestLeaderMustAcknowledgeOnlyChosenCommands(t *testing.T) {
 	for name, c := range map[string]struct {
 		placed   paxos.Placed
 		checkers []string
@@ -168,7 +168,7 @@ func TestALeaderAcknowledgesWhatIsChosen(t *testing.T) {
 	}
 }
 
-func TestALearnerTellsWhatItsMachineGave(t *testing.T) {
+func TestLearnerMustReportItsMachinesOutcomes(t *testing.T) {
 	for name, c := range map[string]struct {
 		change   func(*paxos.Outcome)
 		checkers []string
@@ -211,7 +211,7 @@ func TestRootsOfOneStateMayDiffer(t *testing.T) {
 	s.wants()
 }
 
-func TestAWatermarkAboveWhatIsChosen(t *testing.T) {
+func TestWatermarkMustNotExceedChosenSlots(t *testing.T) {
 	for by, message := range map[paxos.NodeID]func(paxos.Slot) paxos.Message{
 		"proposer1": func(w paxos.Slot) paxos.Message { return accept(b(1, 1), w, 2, named(1, 2)) },
 		"proposer2": func(w paxos.Slot) paxos.Message { return paxos.Heartbeat{Ballot: b(2, 2), Chosen: w} },
@@ -234,7 +234,7 @@ func TestAWatermarkAboveWhatIsChosen(t *testing.T) {
 	}
 }
 
-func TestAPageOfChosenEntries(t *testing.T) {
+func TestChosenPageMustMatchTheLog(t *testing.T) {
 	one, two := paxos.Entry{Slot: 1, Ballot: b(1, 1), Value: named(1, 1)}, paxos.Entry{Slot: 2, Ballot: b(1, 1), Value: named(1, 2)}
 	other := one
 	other.Value = named(1, 2)
@@ -255,7 +255,7 @@ func TestAPageOfChosenEntries(t *testing.T) {
 	}
 }
 
-func TestAPageOfWhatIsNotChosen(t *testing.T) {
+func TestChosenPageMustNotHoldUnchosenValues(t *testing.T) {
 	page := paxos.Chosen{First: 1, Watermark: 2, Floor: 1, Entries: []paxos.Entry{{Slot: 1, Ballot: b(1, 1), Value: named(1, 1)}}}
 	s := live(t)
 	s.says("learner1", page)
@@ -274,7 +274,7 @@ func TestAPageOfWhatIsNotChosen(t *testing.T) {
 	s.wants(AppliedChosen)
 }
 
-func TestAHundredObjectionsAreKept(t *testing.T) {
+func TestObjectionsAreKeptUpToALimit(t *testing.T) {
 	s := live(t)
 	for range 250 {
 		s.says("learner1", paxos.HighestIs{Store: 1})
@@ -284,7 +284,7 @@ func TestAHundredObjectionsAreKept(t *testing.T) {
 	}
 }
 
-func TestAnObjectionReadsAsASentence(t *testing.T) {
+func TestObjectionPrintsAsASentence(t *testing.T) {
 	s := live(t)
 	s.chooses(b(1, 1), named(1, 1))
 	s.applies("learner1", 1, b(1, 1), named(1, 2))

@@ -12,7 +12,7 @@ func formingOf(id paxos.NodeID) paxos.Record {
 	return paxos.IdentityRecord{Identity: i}
 }
 
-func TestALogThatBeginsAboveAState(t *testing.T) {
+func TestRestoredLogMustBeginAfterTheLearnersState(t *testing.T) {
 	at := func(f paxos.Slot, time paxos.LogTime) paxos.Record {
 		return paxos.FloorRecord{Floor: f, Time: time, Position: 1}
 	}

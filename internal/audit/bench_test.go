@@ -6,8 +6,8 @@ import (
 	"paxos/paxos"
 )
 
-// BenchmarkTurns judges turns of a cluster in which all goes well: of a leader,
-// three acceptors and two learners, one slot after another.
+// BenchmarkTurns measures how fast the judge checks a correct cluster. A leader, three acceptors and two learners
+// choose and apply one slot after another.
 func BenchmarkTurns(b *testing.B) {
 	j := NewWith(configuration(), Options{Live: true})
 	for _, id := range configuration().Acceptors {

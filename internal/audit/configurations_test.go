@@ -82,7 +82,7 @@ func (c *change) choose(ballot paxos.Ballot, slot paxos.Slot, v paxos.Value) {
 	c.votes(ballot, slot, v, 1, 2)
 }
 
-// promisesAsNewcomer is promises for acceptor4.
+// promisesAsNewcomer makes acceptor4 write a promise for newBallot.
 func (c *change) promisesAsNewcomer() { c.wrote("acceptor4", paxos.PromisedRecord{Ballot: newBallot}) }
 
 func altered(c *paxos.Configuration, alter func(*paxos.Configuration)) *paxos.Configuration {
@@ -91,7 +91,7 @@ func altered(c *paxos.Configuration, alter func(*paxos.Configuration)) *paxos.Co
 	return &n
 }
 
-func TestAWholeChangeOfMembersIsNotObjectedTo(t *testing.T) {
+func TestCorrectChangeOfMembersPasses(t *testing.T) {
 	c := newChange(t)
 	c.goOnTo(atComplete)
 	c.wants()
@@ -100,7 +100,8 @@ func TestAWholeChangeOfMembersIsNotObjectedTo(t *testing.T) {
 	}
 }
 
-// violations are what must not happen in a change, after which step, and what the judge says.
+// violations lists what must not happen during a change of members: the step after which it happens, and the objection
+// that the judge must raise.
 var violations = []struct {
 	after         int
 	checker, says string
@@ -153,18 +154,18 @@ var violations = []struct {
 		c.promisesAsNewcomer()
 		c.proposes(newBallot, 3, named(1, 3))
 	}},
-	{atDecided, SafeProposal, "no quorum has promised", func(c *change) { // too few new ones
+	{atDecided, SafeProposal, "no quorum has promised", func(c *change) { // too few new disks
 		c.leads(newBallot, 3, 1, 3)
 		c.proposes(newBallot, 3, named(1, 3))
 	}},
-	{atDecided, SafeProposal, "no quorum has promised", func(c *change) { // the old ones chose another value
+	{atDecided, SafeProposal, "no quorum has promised", func(c *change) { // the old disks chose another value
 		c.proposes(oldBallot, 3, named(1, 3))
 		c.votes(oldBallot, 3, named(1, 3), 2, 3)
 		c.leads(newBallot, 3, 1, 3)
 		c.promisesAsNewcomer()
 		c.proposes(newBallot, 3, paxos.Value{Began: 1})
 	}},
-	{atDecided, BelowFloor, "", func(c *change) { // for the snapshots of a learner that leaves
+	{atDecided, BelowFloor, "", func(c *change) { // the floor relies on a leaving learner's snapshots
 		c.choose(oldBallot, 3, named(1, 3))
 		c.says("learner1", paxos.Kept{Last: 2, Previous: 2})
 		c.says("learner2", paxos.Kept{Last: 2, Previous: 2})
@@ -176,7 +177,7 @@ var violations = []struct {
 	}},
 }
 
-func TestEveryViolationOfAChangeIsObjectedTo(t *testing.T) {
+func TestViolationsDuringAChangeOfMembersAreReported(t *testing.T) {
 	for i, v := range violations {
 		c := newChange(t)
 		c.goOnTo(v.after)

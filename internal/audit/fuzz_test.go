@@ -13,7 +13,7 @@ import (
 	"paxos/paxos"
 )
 
-// resealed gives each frame that is whole a sound checksum.
+// resealed returns a copy of content in which every complete frame has a valid checksum.
 func resealed(content []byte) []byte {
 	b := append([]byte(nil), content...)
 	for at := 0; len(b)-at >= frameHead+frameTail; {
@@ -28,9 +28,8 @@ func resealed(content []byte) []byte {
 	return b
 }
 
-// FuzzTraces reads any bytes for a trace, as they are or with sound checksums.
-// They are refused, and it is said where; or they are judged, whatever is in them,
-// and to the same thing each time. What is read of one never goes past its end.
+// FuzzTraces reads arbitrary bytes as a trace, either unchanged or with valid checksums. Two reads must return the same
+// error or the same counts. A truncated trace is not an error, and the bytes read must not exceed the file's size.
 func FuzzTraces(f *testing.F) {
 	dir := f.TempDir()
 	start := Start{Node: "acceptor1", Process: 7, Seeds: configuration(), Started: time.Unix(5, 6)}

@@ -7,13 +7,13 @@ import (
 	"paxos/paxos"
 )
 
-// stage is a judged cluster of three acceptors, whose processes bear the number
-// 1 at first, and whatever proposers and learners a test lets speak.
+// stage is a Judge for a cluster of three acceptors, with helpers that report the nodes' actions to it. Tests may add
+// any proposers and learners. Each node's first process has the number 1.
 type stage struct {
 	*Judge
 	t     *testing.T
 	stamp paxos.Stamp
-	runs  map[paxos.NodeID]uint64 // restarts
+	runs  map[paxos.NodeID]uint64 // number of restarts, by node
 }
 
 var cluster = paxos.ClusterID{7}
@@ -33,7 +33,7 @@ func memberOf(id paxos.NodeID) paxos.Identity {
 	return m
 }
 
-// blank is a cluster before its initialisation.
+// blank returns a cluster that is not initialised yet.
 func blank(t *testing.T, o Options) *stage {
 	s := &stage{NewWith(configuration(), o), t, configuration().Stamp(), map[paxos.NodeID]uint64{}}
 	for _, id := range configuration().Acceptors {
@@ -42,14 +42,14 @@ func blank(t *testing.T, o Options) *stage {
 	return s
 }
 
-// live is a cluster of members, judged as things happen.
+// live returns an initialised cluster whose judge sees events in the order in which they happen.
 func live(t *testing.T) *stage {
 	s := blank(t, Options{Live: true})
 	s.enroll()
 	return s
 }
 
-// replayed is one that is judged afterwards.
+// replayed returns an initialised cluster that is judged afterwards, so the order between nodes is unknown.
 func replayed(t *testing.T) *stage {
 	s := blank(t, Options{})
 	s.enroll()
@@ -62,7 +62,7 @@ func (s *stage) enroll() {
 	}
 }
 
-// run is the number of a node's process, 1 for the first.
+// run returns the number of a node's current process, starting at 1.
 func (s *stage) run(id paxos.NodeID) uint64 { return 1 + s.runs[id] }
 
 func (s *stage) restart(id paxos.NodeID) {
@@ -85,7 +85,7 @@ func (s *stage) envelopes(id paxos.NodeID, messages []paxos.Message) (sent []pax
 	return sent
 }
 
-// wants fails unless just these checkers objected.
+// wants fails the test unless exactly these checkers have objected.
 func (s *stage) wants(checkers ...string) {
 	s.t.Helper()
 	var got []string
@@ -101,7 +101,7 @@ func (s *stage) wants(checkers ...string) {
 	}
 }
 
-// b is a ballot of proposer p in its process n.
+// b returns a ballot of proposer p. The start id is 1, unless start sets another.
 func b(number int, p int, start ...int) paxos.Ballot {
 	ballot := paxos.Ballot{Number: paxos.Number(number), Proposer: proposer(p), Start: 1}
 	for _, n := range start {
@@ -114,7 +114,7 @@ func proposer(p int) paxos.NodeID { return paxos.NodeID("proposer" + string(rune
 
 func acceptorN(n int) paxos.NodeID { return configuration().Acceptors[n-1] }
 
-// named is a value of one command of a session.
+// named returns a value with one command of a session.
 func named(session, sequence int) paxos.Value {
 	return paxos.Value{Time: 5, Commands: []paxos.Command{{Session: paxos.SessionID(session), Sequence: paxos.Sequence(sequence), Client: "client1", Body: []byte{byte(sequence)}}}}
 }
@@ -123,7 +123,7 @@ func accept(ballot paxos.Ballot, chosen, slot paxos.Slot, v paxos.Value) paxos.A
 	return paxos.Accept{Ballot: ballot, Chosen: chosen, Proposals: []paxos.Proposal{{Slot: slot, Value: v}}}
 }
 
-// promises lets acceptors promise a ballot to which nothing is to be told.
+// promises makes the acceptors numbered ns promise a ballot, and report no votes.
 func (s *stage) promises(ballot paxos.Ballot, first paxos.Slot, ns ...int) {
 	for _, n := range ns {
 		id := acceptorN(n)
@@ -132,13 +132,13 @@ func (s *stage) promises(ballot paxos.Ballot, first paxos.Slot, ns ...int) {
 	}
 }
 
-// leads lets a proposer win an election in an empty log.
+// leads makes a proposer win an election in which the acceptors numbered ns report no votes.
 func (s *stage) leads(ballot paxos.Ballot, first paxos.Slot, ns ...int) {
 	s.says(ballot.Proposer, paxos.Prepare{Ballot: ballot, First: first})
 	s.promises(ballot, first, ns...)
 }
 
-// proposes says an Accept; votes lets acceptors take it and tell of it.
+// proposes makes the ballot's proposer send an Accept. Use votes to make acceptors vote for it.
 func (s *stage) proposes(ballot paxos.Ballot, slot paxos.Slot, v paxos.Value) {
 	s.says(ballot.Proposer, accept(ballot, 1, slot, v))
 }
@@ -155,7 +155,7 @@ func learn(id paxos.NodeID, ballot paxos.Ballot, slot paxos.Slot, v paxos.Value)
 	return paxos.Learn{Store: storeOf(id), Votes: []paxos.Vote{{Slot: slot, Ballot: ballot, Digest: v.Digest(), Value: &v}}}
 }
 
-// chooses puts values into the slots from 1 on, under one ballot.
+// chooses gets values chosen in the slots from 1 on, under one ballot.
 func (s *stage) chooses(ballot paxos.Ballot, values ...paxos.Value) {
 	s.leads(ballot, 1, 1, 2, 3)
 	for i, v := range values {
@@ -164,7 +164,7 @@ func (s *stage) chooses(ballot paxos.Ballot, values ...paxos.Value) {
 	}
 }
 
-// applies lets a learner apply a value with the outcomes that everybody gives.
+// applies makes a learner apply a value, with the outcomes that a correct learner returns.
 func (s *stage) applies(id paxos.NodeID, slot paxos.Slot, ballot paxos.Ballot, v paxos.Value) {
 	s.Applied(id, s.run(id), paxos.Entry{Slot: slot, Ballot: ballot, Value: v}, outcomes(slot, v))
 }

@@ -18,7 +18,7 @@ func voterMessages(id paxos.NodeID) map[string]paxos.Message {
 	}
 }
 
-func TestOnlyAMemberSpeaksAsAVoter(t *testing.T) {
+func TestOnlyMembersMaySendVoterMessages(t *testing.T) {
 	for name, m := range voterMessages("acceptor1") {
 		s := blank(t, Options{Live: true})
 		s.says("acceptor1", m)
@@ -33,7 +33,7 @@ func TestOnlyAMemberSpeaksAsAVoter(t *testing.T) {
 	}
 }
 
-func TestAnAcceptorSpeaksWithItsOwnDisk(t *testing.T) {
+func TestAcceptorMustSendItsOwnStoreID(t *testing.T) {
 	for name, m := range voterMessages("acceptor2") {
 		s := live(t)
 		s.says("acceptor1", m)
@@ -42,18 +42,18 @@ func TestAnAcceptorSpeaksWithItsOwnDisk(t *testing.T) {
 	}
 }
 
-func TestWhoSaysThatItMayNotVoteDoesNot(t *testing.T) {
+func TestBlankOrMuteAcceptorMustNotVote(t *testing.T) {
 	for _, standing := range []paxos.Standing{paxos.Blank, paxos.Mute} {
 		s := live(t)
 		highest := paxos.HighestIs{Store: storeOf("acceptor1")}
 		s.says("acceptor1", paxos.Surveyed{Standing: standing, Why: "lost"}, highest)
-		s.wants() // in one turn an answer of before may leave after
+		s.wants() // within one turn, an earlier answer may be sent later
 		s.says("acceptor1", highest)
 		s.wants(NoVote)
 	}
 }
 
-func TestALostDiskDoesNotVote(t *testing.T) {
+func TestAcceptorWithALostDiskMustNotVote(t *testing.T) {
 	for name, found := range map[string]func(*stage){
 		"empty":     func(s *stage) { s.Found("acceptor1", 2, paxos.Identity{}, nil, "") },
 		"damaged":   func(s *stage) { s.Found("acceptor1", 2, memberOf("acceptor1"), nil, "damaged at byte 7") },
@@ -71,13 +71,13 @@ func TestALostDiskDoesNotVote(t *testing.T) {
 	}
 }
 
-func TestANodeThatIsNoAcceptorVotesNothing(t *testing.T) {
+func TestOnlyAcceptorsMayVote(t *testing.T) {
 	s := live(t)
 	s.says("learner1", paxos.HighestIs{Store: 1})
 	s.wants(NoVote)
 }
 
-func TestAnIdentitySaysWhatIsWritten(t *testing.T) {
+func TestReportedIdentityMustMatchTheDisk(t *testing.T) {
 	member := memberOf("acceptor1")
 	for name, c := range map[string]struct {
 		m        paxos.Message
@@ -98,16 +98,16 @@ func TestAnIdentitySaysWhatIsWritten(t *testing.T) {
 	}
 }
 
-// TestATurnMayBeBlankAndBecomeAMember: what it said of before binds it no more.
-func TestATurnMayBeBlankAndBecomeAMember(t *testing.T) {
+// An acceptor may report that it is blank in the same turn in which it becomes a member. It may vote afterwards.
+func TestTurnMayReportBlankAndBecomeAMember(t *testing.T) {
 	s := blank(t, Options{Live: true})
 	s.turn("acceptor1", []paxos.Record{paxos.IdentityRecord{Identity: memberOf("acceptor1")}}, paxos.Formed{Standing: paxos.Blank})
 	s.says("acceptor1", paxos.HighestIs{Store: storeOf("acceptor1")})
 	s.wants()
 }
 
-// TestATurnMayBecomeAMember: what it said before it became one was true then.
-func TestATurnMayBecomeAMember(t *testing.T) {
+// An acceptor may report that it is forming in the turn in which it becomes a member, but not in a later turn.
+func TestTurnMayReportFormingAndBecomeAMember(t *testing.T) {
 	s := blank(t, Options{Live: true})
 	member := memberOf("acceptor1")
 	forming := member
@@ -122,7 +122,7 @@ func TestATurnMayBecomeAMember(t *testing.T) {
 	s.wants(Identity)
 }
 
-func TestAnIdentityThatContradictsAnother(t *testing.T) {
+func TestIdentitiesMustNotContradictEachOther(t *testing.T) {
 	for name, change := range map[string]func(*paxos.Identity){
 		"another cluster":           func(i *paxos.Identity) { i.Cluster[3]++ },
 		"another node":              func(i *paxos.Identity) { i.Node = "acceptor3" },
@@ -142,47 +142,47 @@ func TestAnIdentityThatContradictsAnother(t *testing.T) {
 	}
 }
 
-func TestAMemberWritesNoSecondIdentity(t *testing.T) {
+func TestMemberMustNotWriteASecondIdentity(t *testing.T) {
 	s := live(t)
 	s.wrote("acceptor1", paxos.IdentityRecord{Identity: memberOf("acceptor1")})
 	s.wants(Identity)
 }
 
-func TestNobodySpeaksAsAnother(t *testing.T) {
+func TestNodeMustSendUnderItsOwnID(t *testing.T) {
 	s := live(t)
 	s.Said("learner1", 1, []paxos.Envelope{{From: "learner2", Message: paxos.Notify{Applied: 1}}})
 	s.wants(Identity)
 }
 
-// strange is a record of a kind of later.
+// strange is a record of a kind that the judge does not know.
 type strange struct{ paxos.Record }
 
-func TestARecordOfAnUnknownKind(t *testing.T) {
+func TestUnknownRecordKindIsReported(t *testing.T) {
 	s := live(t)
 	s.wrote("acceptor1", strange{paxos.PromisedRecord{}})
 	s.wants(Identity)
 }
 
-func TestANodeThatIsNoAcceptorHasNoStanding(t *testing.T) {
+func TestOnlyAcceptorsMayReportAStanding(t *testing.T) {
 	s := live(t)
 	s.says("learner1", paxos.Formed{Standing: paxos.Forming})
 	s.wants(Identity)
 }
 
-func TestARecordOfNoAcceptor(t *testing.T) {
+func TestOnlyAcceptorsMayWriteRecords(t *testing.T) {
 	s := live(t)
 	s.wrote("learner1", paxos.PromisedRecord{Ballot: b(1, 1)})
 	s.wants(Identity)
 }
 
-func TestARecordBeforeMembership(t *testing.T) {
+func TestAcceptorMustNotPromiseBeforeItIsAMember(t *testing.T) {
 	s := blank(t, Options{Live: true})
 	s.wrote("acceptor1", paxos.PromisedRecord{Ballot: b(1, 1)})
 	s.wants(NoVote)
 }
 
-// TestFoundHoldsWhatWasWritten plants what a disk may lose.
-func TestFoundHoldsWhatWasWritten(t *testing.T) {
+// Each case restarts an acceptor with a disk that has lost or changed some records.
+func TestDiskMustHoldAllWrittenRecordsAfterARestart(t *testing.T) {
 	promised := paxos.PromisedRecord{Ballot: b(1, 1)}
 	one, two := paxos.AcceptedRecord(accept(b(1, 1), 1, 1, named(1, 1))), paxos.AcceptedRecord(accept(b(1, 1), 1, 2, named(1, 2)))
 	other := paxos.AcceptedRecord(accept(b(1, 1), 1, 2, named(1, 3)))
@@ -212,7 +212,7 @@ func TestFoundHoldsWhatWasWritten(t *testing.T) {
 	}
 }
 
-func TestWhatIsFoundMayBeSaid(t *testing.T) {
+func TestVoteFoundOnDiskMayBeSent(t *testing.T) {
 	s := live(t)
 	s.leads(b(1, 1), 1, 1, 2, 3)
 	s.proposes(b(1, 1), 1, named(1, 1))
@@ -224,8 +224,8 @@ func TestWhatIsFoundMayBeSaid(t *testing.T) {
 	s.wants()
 }
 
-// TestATraceMayBeginInTheMiddle: what was truncated before is taken as chosen.
-func TestATraceMayBeginInTheMiddle(t *testing.T) {
+// The judge assumes that slots which were truncated before the trace began are chosen.
+func TestTraceMayBeginInTheMiddleOfTheLog(t *testing.T) {
 	s := blank(t, Options{})
 	for _, id := range configuration().Acceptors {
 		s.Found(id, 1, memberOf(id), []paxos.Record{paxos.AcceptedRecord(accept(b(1, 1), 1, 1000, named(1, 3))), paxos.FloorRecord{Floor: 1000, Promise: b(1, 1)}}, "")

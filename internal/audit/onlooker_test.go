@@ -7,7 +7,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestAnOnlookerSeesWhatFalls(t *testing.T) {
+func TestOnlookerReportsDecreasingPromisesAndSlots(t *testing.T) {
 	before := Shown{Store: 7, Promise: b(5, 1), Floor: 10, Highest: 20}
 	for name, c := range map[string]struct {
 		change   func(*Shown)
@@ -43,7 +43,7 @@ func saw(t *testing.T, name string, o *Onlooker, checkers ...string) {
 	}
 }
 
-func TestAnOnlookerReadsEventsInTheirOrder(t *testing.T) {
+func TestOnlookerChecksTheOrderOfEvents(t *testing.T) {
 	for name, c := range map[string]struct {
 		events   []ShownEvent
 		checkers []string
@@ -73,7 +73,7 @@ func TestAnOnlookerReadsEventsInTheirOrder(t *testing.T) {
 	}
 }
 
-func TestAnOnlookerComparesLearners(t *testing.T) {
+func TestOnlookerComparesLearners(t *testing.T) {
 	o := NewOnlooker()
 	for _, id := range []paxos.NodeID{"learner1", "learner2", "learner1"} {
 		for slot := 1; slot < 4; slot++ {

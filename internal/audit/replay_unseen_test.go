@@ -10,8 +10,8 @@ import (
 	"paxos/paxos"
 )
 
-// wholeLife writes what a cluster did right: an acceptor that started again, and
-// voted again, a learner that was given a state, answers, floors, watermarks.
+// wholeLife writes the traces of a correct cluster. They include an acceptor that restarts and votes again, a learner
+// that installs a snapshot, outcomes, floors and watermarks.
 func wholeLife(t *testing.T) *recorder {
 	r := records(t)
 	r.choosesSlots(4)
@@ -46,10 +46,9 @@ func wholeLife(t *testing.T) *recorder {
 	return r
 }
 
-// TestWhatIsNotSeenIsNotHeldAgainstAnybody takes away every set of traces of a
-// cluster that did nothing wrong, but an acceptor's last process: that there was
-// one after those that are seen, nobody tells.
-func TestWhatIsNotSeenIsNotHeldAgainstAnybody(t *testing.T) {
+// The test removes every subset of the traces of a correct cluster. It skips subsets that remove an acceptor's last
+// trace but keep an earlier one, because nothing would show that the last process existed.
+func TestMissingTracesCauseNoObjection(t *testing.T) {
 	r := wholeLife(t)
 	r.reads()
 	r.wants()
@@ -57,7 +56,7 @@ func TestWhatIsNotSeenIsNotHeldAgainstAnybody(t *testing.T) {
 	r.check(err)
 	last := filepath.Join(r.dir, "acceptor1-0000000000000003.trace")
 	for set := 1; set < 1<<len(paths)-1; set++ {
-		dir := filepath.Join(t.TempDir(), "traces [1]") // not a pattern
+		dir := filepath.Join(t.TempDir(), "traces [1]") // the name must not be taken as a glob pattern
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -95,7 +94,7 @@ func TestWhatIsNotSeenIsNotHeldAgainstAnybody(t *testing.T) {
 	}
 }
 
-func TestWithoutAMinorityWhatIsProvenIsObjectedTo(t *testing.T) {
+func TestViolationsAreFoundWithoutOneAcceptorsTrace(t *testing.T) {
 	for name, c := range map[string]struct {
 		do       func(*recorder)
 		checkers []string
@@ -132,7 +131,7 @@ func TestWithoutAMinorityWhatIsProvenIsObjectedTo(t *testing.T) {
 	}
 }
 
-func TestAProposersProcessWithoutATraceIsNamedByItsBallots(t *testing.T) {
+func TestProposerWithoutATraceIsListedWithItsBallots(t *testing.T) {
 	r := records(t)
 	r.choosesSlots(1)
 	r.tells("acceptor1", []paxos.Record{paxos.PromisedRecord{Ballot: b(2, 1, 7)}})
@@ -144,7 +143,7 @@ func TestAProposersProcessWithoutATraceIsNamedByItsBallots(t *testing.T) {
 	}
 }
 
-func TestAMembersLostDiskIsCounted(t *testing.T) {
+func TestLostDiskOfAMemberIsCounted(t *testing.T) {
 	for name, c := range map[string]struct {
 		id   paxos.Identity
 		mute string
@@ -167,9 +166,8 @@ func TestAMembersLostDiskIsCounted(t *testing.T) {
 	}
 }
 
-// TestWhatAnAcceptorTruncatedUnseenIsNotHeldAgainstAnybody: its second process
-// voted in slot 1 and truncated it, and its trace is away.
-func TestWhatAnAcceptorTruncatedUnseenIsNotHeldAgainstAnybody(t *testing.T) {
+// acceptor1's second process voted in slot 1 and truncated it, and the trace of that process is missing.
+func TestTruncationInAMissingTraceCausesNoObjection(t *testing.T) {
 	for floor, checkers := range map[paxos.Slot][]string{2: nil, 1: {AppliedChosen}} {
 		r := records(t)
 		a := accept(b(1, 1), 1, 1, named(1, 1))
@@ -186,7 +184,7 @@ func TestWhatAnAcceptorTruncatedUnseenIsNotHeldAgainstAnybody(t *testing.T) {
 	}
 }
 
-func TestAnEffectInASlotThatWasNotSeenIsTaken(t *testing.T) {
+func TestOutcomeFromAnUnseenSlotIsAccepted(t *testing.T) {
 	two := configuration().Acceptors[:2]
 	for _, c := range []struct {
 		absent   []paxos.NodeID
@@ -196,7 +194,7 @@ func TestAnEffectInASlotThatWasNotSeenIsTaken(t *testing.T) {
 		v := named(1, 1)
 		s.Installed("learner1", 1, 5)
 		s.Applied("learner1", 1, paxos.Entry{Slot: 5, Ballot: b(1, 1), Value: v}, outcomes(2, v))
-		// Far above all that can be looked at one by one.
+		// The watermark is far too high to check the slots one by one.
 		s.says(proposer(1), paxos.Heartbeat{Ballot: b(1, 1), Chosen: 1 << 60})
 		s.wants(c.checkers...)
 		if left := s.NotJudged(); (left == NotJudged{Slots: 1, Watermark: 1}) != (c.absent != nil) {

@@ -13,7 +13,7 @@ import (
 	"paxos/paxos"
 )
 
-// machine is a learner's machine that gives the outcomes that everybody gives.
+// machine is a learner's state machine that returns the outcomes of a correct learner.
 type machine struct {
 	applied paxos.Slot
 	fails   error
@@ -74,7 +74,7 @@ func (r *recorder) tells(id paxos.NodeID, records []paxos.Record, messages ...pa
 	r.check(r.writers[id].Turned(records, r.envelopes(id, messages)))
 }
 
-// chooses writes how slots from 1 on are chosen, in traces.
+// choosesSlots writes traces in which the slots 1 to n are chosen.
 func (r *recorder) choosesSlots(n int) {
 	ballot := b(1, 1)
 	r.tells(proposer(1), nil, paxos.Prepare{Ballot: ballot, First: 1})
@@ -96,7 +96,7 @@ func (r *recorder) reads() *Replay {
 	return got
 }
 
-func TestATraceIsJudgedAsItsProcessWas(t *testing.T) {
+func TestTracesOfACorrectClusterPassAndAreCounted(t *testing.T) {
 	r := records(t)
 	r.choosesSlots(3)
 	r.begin("learner1", 9)
@@ -107,7 +107,7 @@ func TestATraceIsJudgedAsItsProcessWas(t *testing.T) {
 		}
 	}
 	r.tells("learner1", nil, paxos.Notify{Applied: 4, Outcomes: outcomes(3, named(1, 3))}, paxos.StateIs{Slot: 2, Digest: paxos.Digest{4}}, paxos.SnapshotPart{Slot: 2, Digest: paxos.Digest{4}, Bytes: make([]byte, 1000)})
-	// What stays in the node, and commands on their way, are left out.
+	// The trace omits messages within a node, and commands that are not in a slot yet.
 	r.tells("client1", nil, paxos.Propose{Commands: named(1, 1).Commands}, paxos.Directory{})
 	r.begin("acceptor1", 2)
 	r.check(r.writers["acceptor1"].Found(memberOf("acceptor1"), []paxos.Record{paxos.AcceptedRecord{Ballot: b(1, 1), Proposals: []paxos.Proposal{
@@ -125,7 +125,7 @@ func TestATraceIsJudgedAsItsProcessWas(t *testing.T) {
 	}
 }
 
-func TestATraceShowsWhatAProcessDidWrong(t *testing.T) {
+func TestTraceRevealsViolations(t *testing.T) {
 	for name, c := range map[string]struct {
 		do       func(*recorder)
 		checkers []string
@@ -162,7 +162,7 @@ func TestATraceShowsWhatAProcessDidWrong(t *testing.T) {
 	}
 }
 
-func TestATurnIsOneWriteAndAMessageToManyOneMessage(t *testing.T) {
+func TestTraceStoresABroadcastMessageOnce(t *testing.T) {
 	r := records(t)
 	r.choosesSlots(1)
 	size := func() int64 {
@@ -179,8 +179,8 @@ func TestATurnIsOneWriteAndAMessageToManyOneMessage(t *testing.T) {
 	}
 }
 
-// TestATraceThatWasCutIsReadAsFarAsItGoes cuts a trace at every byte.
-func TestATraceThatWasCutIsReadAsFarAsItGoes(t *testing.T) {
+// The test truncates a trace at every byte.
+func TestTruncatedTraceIsReadUpToItsEnd(t *testing.T) {
 	r := records(t)
 	r.choosesSlots(2)
 	path := filepath.Join(r.dir, "acceptor1-0000000000000001.trace")
@@ -206,8 +206,8 @@ func TestATraceThatWasCutIsReadAsFarAsItGoes(t *testing.T) {
 	}
 }
 
-// TestADamagedTraceIsRefused flips a bit of every byte of a trace, one at a time.
-func TestADamagedTraceIsRefused(t *testing.T) {
+// The test flips one bit in each byte of a trace, one byte at a time.
+func TestDamagedTraceIsRefused(t *testing.T) {
 	r := records(t)
 	r.choosesSlots(1)
 	path := filepath.Join(r.dir, "acceptor1-0000000000000001.trace")
@@ -218,14 +218,14 @@ func TestADamagedTraceIsRefused(t *testing.T) {
 		bad[i] ^= 1 << (i % 8)
 		r.check(os.WriteFile(path, bad, 0o644))
 		got, err := ReadDir(r.dir)
-		// A length that became larger reaches beyond the end: it looks like a cut.
+		// A damaged length may point beyond the end of the file, which looks like a truncated trace.
 		if err == nil && len(got.Empty) == 0 && !got.Files[0].Torn {
 			t.Fatalf("a bit of byte %d is another one, and the trace is read", i)
 		}
 	}
 }
 
-func TestAnUnknownTraceIsRefused(t *testing.T) {
+func TestMalformedOrNewerTraceIsRefused(t *testing.T) {
 	frame := func(kind byte, payload ...byte) []byte {
 		f := binary.LittleEndian.AppendUint32(nil, uint32(len(payload)+1))
 		f = append(append(f, kind), payload...)
@@ -288,7 +288,7 @@ func TestOneClusterIsJudgedAtATime(t *testing.T) {
 	}
 }
 
-func TestATraceThatCannotBeWrittenEndsItsProcess(t *testing.T) {
+func TestWriterKeepsReturningItsFirstError(t *testing.T) {
 	r := records(t)
 	w := r.writers["acceptor1"]
 	r.check(w.file.Close())
@@ -301,7 +301,7 @@ func TestATraceThatCannotBeWrittenEndsItsProcess(t *testing.T) {
 	w.file, w.err = file, nil // for the cleanup
 }
 
-func TestNobodyTracesUnlessAsked(t *testing.T) {
+func TestNilWriterDoesNothing(t *testing.T) {
 	var w *Writer
 	m := &machine{applied: 1}
 	if w.Machine(m) != Machine(m) || w.Turned(nil, nil) != nil || w.Found(paxos.Identity{}, nil, "") != nil || w.Close() != nil {

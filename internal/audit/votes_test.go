@@ -6,10 +6,10 @@ import (
 	"paxos/paxos"
 )
 
-func TestAnHonestClusterMeetsNoObjection(t *testing.T) {
+func TestCorrectClusterPasses(t *testing.T) {
 	for _, s := range []*stage{live(t), replayed(t)} {
 		s.chooses(b(1, 1), named(1, 1), named(1, 2), paxos.Value{})
-		// A second leader meets the votes, and puts a no-op into slot 5.
+		// A second leader finds these votes, proposes their values again, and adds a value in slot 4.
 		s.says(proposer(2), paxos.Prepare{Ballot: b(2, 2), First: 1})
 		for _, n := range []int{2, 3} {
 			p := paxos.Promise{Ballot: b(2, 2), Store: storeOf(acceptorN(n)), First: 1, Next: 1, Floor: 1, Chosen: 1}
@@ -41,7 +41,7 @@ func TestAnHonestClusterMeetsNoObjection(t *testing.T) {
 	}
 }
 
-func TestOneSlotWithTwoChosenValues(t *testing.T) {
+func TestSlotMustNotHaveTwoChosenValues(t *testing.T) {
 	for _, s := range []*stage{live(t), replayed(t)} {
 		s.leads(b(1, 1), 1, 1, 2, 3)
 		s.proposes(b(1, 1), 1, named(1, 1))
@@ -70,7 +70,7 @@ func TestEqualVotesUnderTwoBallotsChooseNothing(t *testing.T) {
 	}
 }
 
-func TestOneBallotWithTwoValues(t *testing.T) {
+func TestBallotMustNotHaveTwoValuesInASlot(t *testing.T) {
 	s := live(t)
 	s.leads(b(1, 1), 1, 1, 2, 3)
 	s.proposes(b(1, 1), 1, named(1, 1))
@@ -83,7 +83,7 @@ func TestOneBallotWithTwoValues(t *testing.T) {
 	s.wants(OneValuePerBallot)
 }
 
-func TestABallotOfTwoProcesses(t *testing.T) {
+func TestBallotMustNotBeUsedByTwoProcesses(t *testing.T) {
 	s := live(t)
 	s.says(proposer(1), paxos.Prepare{Ballot: b(1, 1), First: 1})
 	s.restart(proposer(1))
@@ -92,13 +92,13 @@ func TestABallotOfTwoProcesses(t *testing.T) {
 	s.wants(OneStartPerBallot)
 }
 
-func TestABallotOfAnotherProposer(t *testing.T) {
+func TestProposerMustUseItsOwnBallots(t *testing.T) {
 	s := live(t)
 	s.says(proposer(1), paxos.Prepare{Ballot: b(1, 2), First: 1})
 	s.wants(OneStartPerBallot)
 }
 
-func TestABallotBelowAnEarlierOneOfItsProcess(t *testing.T) {
+func TestBallotsOfAProcessMustNotDecrease(t *testing.T) {
 	s := live(t)
 	s.says(proposer(1), paxos.Prepare{Ballot: b(2, 1), First: 1}, paxos.Prepare{Ballot: b(2, 1), First: 3})
 	s.wants()
@@ -106,7 +106,7 @@ func TestABallotBelowAnEarlierOneOfItsProcess(t *testing.T) {
 	s.wants(OneStartPerBallot)
 }
 
-func TestAProposalAgainstTheValueRule(t *testing.T) {
+func TestProposalMustFollowTheValueRule(t *testing.T) {
 	for name, c := range map[string]struct {
 		promised []int
 		value    paxos.Value
@@ -137,9 +137,9 @@ func TestAProposalAgainstTheValueRule(t *testing.T) {
 	}
 }
 
-// TestTheHighestBallotsValueIsTheSafeOne: with five acceptors, red under ballot
-// 1 twice and blue under ballot 2 once (docs/design/protocol.md, The value rule).
-func TestTheHighestBallotsValueIsTheSafeOne(t *testing.T) {
+// Of five acceptors, two vote for value 1 under ballot 1, and one for value 2 under ballot 2. Ballot 3 must propose
+// value 2 (docs/design/protocol.md, The value rule).
+func TestProposalMustUseTheValueOfTheHighestBallot(t *testing.T) {
 	for color, safe := range map[int]bool{1: false, 2: true} {
 		c := paxos.Seeds{Acceptors: []paxos.NodeID{"a1", "a2", "a3", "a4", "a5"}}
 		j := NewWith(c, Options{Live: true})
@@ -177,11 +177,11 @@ func TestTheHighestBallotsValueIsTheSafeOne(t *testing.T) {
 	}
 }
 
-func TestAProposalAboveAChosenValueHasIt(t *testing.T) {
+func TestHigherBallotMustProposeTheChosenValue(t *testing.T) {
 	s := replayed(t)
 	s.votes(b(3, 3), 1, named(1, 3), 1, 2)
 	s.proposes(b(2, 2), 1, named(1, 2))
-	s.wants() // a lower ballot may have had anything
+	s.wants() // a lower ballot may propose any value
 	s.proposes(b(4, 4), 1, named(1, 2))
 	s.wants(SafeProposal)
 
@@ -191,7 +191,7 @@ func TestAProposalAboveAChosenValueHasIt(t *testing.T) {
 	s.wants(SafeProposal)
 }
 
-func TestAVoteForWhatNobodyProposed(t *testing.T) {
+func TestVoteNeedsAProposal(t *testing.T) {
 	s := live(t)
 	s.leads(b(1, 1), 1, 1, 2, 3)
 	s.votes(b(1, 1), 1, named(1, 1), 1)

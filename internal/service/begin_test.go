@@ -10,7 +10,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestANodeIsReadyWhenItHasCaughtUp(t *testing.T) {
+func TestNodeIsReadyWhenItHasCaughtUp(t *testing.T) {
 	testcluster.Run(t, fourHosts, func(t *testing.T, c *testcluster.Cluster) {
 		acceptor := startVoter(t, c)
 		learner, client := start(c.Host("learner1")), start(c.Host("client1"))
@@ -18,7 +18,7 @@ func TestANodeIsReadyWhenItHasCaughtUp(t *testing.T) {
 		if health(t, learner).Cluster.IsZero() {
 			t.Error("the learner is ready and knows no cluster")
 		}
-		acceptor.Stop() // a node's readiness says nothing about other nodes
+		acceptor.Stop() // a node's readiness does not depend on other nodes
 		testutil.Must(t, learner.Ready(), client.Ready())
 
 		// A learner whose acceptors do not answer may have missed everything.
@@ -29,8 +29,9 @@ func TestANodeIsReadyWhenItHasCaughtUp(t *testing.T) {
 	})
 }
 
-// An empty disk may be in the place of a lost one. If it were ready at once, a rollout would stop the next acceptor.
-func TestABlankAcceptorIsNotReadyAtOnce(t *testing.T) {
+// An empty disk may have replaced a lost disk. If the acceptor were ready at once, a rollout would stop the next
+// acceptor.
+func TestBlankAcceptorIsNotReadyAtOnce(t *testing.T) {
 	testcluster.Run(t, fourHosts, func(t *testing.T, c *testcluster.Cluster) {
 		a := start(c.Host("acceptor1"))
 		for range 2 {

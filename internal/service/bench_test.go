@@ -23,10 +23,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// gathering is a cluster of ten nodes in this process, at the default settings,
-// so that one profile shows all of them.
+// gathering holds the addresses of a cluster of ten nodes with default settings. They all run in this process, so that
+// one profile covers them.
 type gathering struct {
-	proposers, acceptors, learners, clients []string // addresses
+	proposers, acceptors, learners, clients []string
 }
 
 // runOnOS runs a node in this process until the benchmark ends.
@@ -41,7 +41,7 @@ func runOnOS(b *testing.B, role paxos.RoleName, flags []string) {
 
 func gather(b *testing.B) gathering {
 	b.Helper()
-	// A real disk: what is measured is mostly what is synced.
+	// Use a real disk, because syncs dominate the result.
 	dir, err := os.MkdirTemp(".", "bench-data-")
 	testutil.Must(b, err)
 	b.Cleanup(func() { testutil.Must(b, os.RemoveAll(dir)) })
@@ -78,8 +78,7 @@ func gather(b *testing.B) gathering {
 	return g
 }
 
-// keepAlive is a user with one connection, who asks for one thing after another
-// and spends next to nothing on it.
+// keepAlive is a minimal HTTP client. It sends one request after another on one connection, and uses almost no CPU.
 type keepAlive struct {
 	conn net.Conn
 	in   *bufio.Reader
@@ -92,7 +91,7 @@ func dial(b *testing.B, address string) *keepAlive {
 	return &keepAlive{conn, bufio.NewReader(conn)}
 }
 
-// ask sends a request as it is and reads the whole answer.
+// ask sends a raw HTTP request, and reads the whole response.
 func (k *keepAlive) ask(request []byte) error {
 	if _, err := k.conn.Write(request); err != nil {
 		return err
@@ -118,8 +117,8 @@ func (k *keepAlive) ask(request []byte) error {
 	}
 }
 
-// BenchmarkWholeCluster is one operation through all ten nodes, theirs and the
-// users' share of time and memory together, with as many users as it says.
+// BenchmarkWholeCluster measures one operation on a cluster of ten nodes, for several numbers of concurrent users. Time
+// and memory include both the nodes and the users.
 func BenchmarkWholeCluster(b *testing.B) {
 	put := func(user, n int) []byte {
 		return fmt.Appendf(nil, "PUT /kv/bench/%d/%d HTTP/1.1\r\nHost: a\r\nContent-Length: 256\r\n\r\n%s", user, n%1000, strings.Repeat("v", 256))
@@ -163,12 +162,12 @@ func BenchmarkWholeCluster(b *testing.B) {
 	}
 }
 
-// benchStream is a program with so many callers of one client.Client.
+// benchStream measures puts by concurrent callers that share one client.Client.
 func benchStream(b *testing.B, addresses []string, callers int) {
 	c, err := client.New(addresses)
 	testutil.Must(b, err)
 	defer c.Close()
-	for range 2 { // the second one opens the stream
+	for range 2 { // the second put opens the stream
 		_, err := c.Put(b.Context(), "bench/first", "")
 		testutil.Must(b, err)
 	}

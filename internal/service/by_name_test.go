@@ -8,11 +8,11 @@ import (
 	"paxos/paxos"
 )
 
-func TestOneProgramForAllRolesSaysWhatItNeeds(t *testing.T) {
+func TestRoleOfParsesTheRoleOrExplainsUsage(t *testing.T) {
 	for _, x := range []struct {
 		args       string
 		role       paxos.RoleName
-		text, fail string // parts
+		text, fail string // substrings of the output and of the error
 	}{
 		{"--help", "", "node ROLE --help", ""},
 		{"-h", "", "acceptor  An acceptor stores", ""},

@@ -9,8 +9,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// A disk that is started again is believed; an older image of it is not.
-func TestAnImageOfADiskThatIsPutBackIsRefused(t *testing.T) {
+// The cluster accepts an acceptor that restarts with its disk, but not with an older image of that disk.
+func TestOldImageOfADiskIsRefused(t *testing.T) {
 	testcluster.Run(t, fourNodes, func(t *testing.T, c *testcluster.Cluster) {
 		a, p, l := c.Host("acceptor1"), c.Host("proposer1"), c.Host("learner1")
 		cloned := func(n float64) bool {
@@ -48,9 +48,9 @@ func TestAnImageOfADiskThatIsPutBackIsRefused(t *testing.T) {
 	})
 }
 
-// The only acceptor has a twin with an empty disk, and --peers makes all other nodes dial the twin. They
-// hear the voter only over the streams that it opens itself.
-func TestTheVoterIsHeardBesideABlankProcessOfItsID(t *testing.T) {
+// A second process has the only acceptor's id and an empty disk, and --peers makes all other nodes dial that process.
+// They hear the real acceptor only over the streams that it opens itself.
+func TestAcceptorIsHeardDespiteABlankProcessWithItsID(t *testing.T) {
 	testcluster.Run(t, fourHosts, func(t *testing.T, c *testcluster.Cluster) {
 		voter := startVoter(t, c, "--join=")
 		join := "--join=" + voter.Address(testcluster.GossipPort)

@@ -18,7 +18,8 @@ import (
 
 var threeMachines = testcluster.Options{Machines: 3}
 
-// withTwoClusters runs a test on two clusters of three machines. The key "whose" is "of-a" in one, "of-b" in the other.
+// withTwoClusters runs a test on two clusters of three machines. The key "whose" has the value "of-a" in the first
+// cluster, and "of-b" in the second.
 func withTwoClusters(t *testing.T, test func(s checker, a, b []*testcluster.Host)) {
 	testcluster.Run(t, threeMachines, func(t *testing.T, c *testcluster.Cluster) {
 		s, other := checker{t, c}, c.NewCluster(threeMachines)
@@ -62,7 +63,8 @@ func (s checker) prints(h *testcluster.Host, want string, args ...string) {
 	})
 }
 
-// serves waits until each host takes a put and answers a read. It fails at once at another cluster's value.
+// serves waits until each host accepts a put and answers a read. It fails at once if a host returns the other cluster's
+// value.
 func (s checker) serves(value string, hosts ...*testcluster.Host) {
 	s.t.Helper()
 	for _, h := range hosts {
@@ -73,7 +75,8 @@ func (s checker) serves(value string, hosts ...*testcluster.Host) {
 	}
 }
 
-// neverOther reads in each way, and fails at another value. It reports whether all reads were answered.
+// neverOther reads the key linearizably, stale and by prefix, and fails if it gets a different value. It reports
+// whether all reads were answered.
 func (s checker) neverOther(value string, h *testcluster.Host) (answered bool) {
 	s.t.Helper()
 	answered = true
@@ -103,7 +106,7 @@ func TestClustersStayApartAfterAWrongAddress(t *testing.T) {
 		s.prints(a[0], "stranger: m1 at "+gossipOf(wrong), "explain")
 		s.prints(b[1], "m1 expects a member at that address", "explain")
 
-		// On an empty directory, only the name tells which of the two clusters is its own.
+		// With an empty directory, the machine can find its own cluster only by its name.
 		wrong.Stop()
 		own := wrong.CopyDisk()
 		wrong.Wipe()
@@ -132,7 +135,8 @@ func TestClustersStayApartAfterAWrongAddressBeforeInit(t *testing.T) {
 	})
 }
 
-// A client service has no disk, so only its seeds can tell it that the learner at a fixed address is a stranger.
+// A client service has no disk, so only its seeds can tell it that the learner at a fixed address belongs to another
+// cluster.
 func TestClustersStayApartAfterAWrongPeerWhileTheSeedsAreSlow(t *testing.T) {
 	testcluster.Run(t, oneMachine, func(t *testing.T, c *testcluster.Cluster) {
 		s, a, b := checker{t, c}, start(c.Host("m1")), start(c.NewCluster(oneMachine).Host("m1"))
@@ -151,7 +155,7 @@ func TestClustersStayApartAfterAWrongPeerWhileTheSeedsAreSlow(t *testing.T) {
 
 func TestClustersStayApartOnASwappedDirectory(t *testing.T) {
 	withTwoClusters(t, func(s checker, a, b []*testcluster.Host) {
-		// After this typo, the directory has had the same other seeds as the first cluster's m1.
+		// After this wrong setting, the directory has had the same two other seeds as the first cluster's m1.
 		b[0].Stop()
 		s.serves("of-b", start(b[0], machinesAt(b[0], a[1], a[2])))
 		stop(a[0], b[0])
@@ -159,7 +163,7 @@ func TestClustersStayApartOnASwappedDirectory(t *testing.T) {
 		for _, roles := range [][]paxos.RoleName{nil, {paxos.LearnerRole}} {
 			wrong.PutBack(b[0].Disk, roles...)
 			wrong.Start()
-			// If only the learner's directory is wrong, the learner soon hears the acceptors, and then it ends.
+			// If only the learner's directory is wrong, the learner exits as soon as it hears from the acceptors.
 			s.Within(testcluster.Bound, "the learner to refuse reads or end, and to name both clusters", func() error {
 				r := wrong.Do(paxos.LearnerRole, "GET /kv/whose?consistency=stale", "")
 				if r.Status == 0 && roles != nil && strings.Contains(wrong.Log(), "the acceptors to cluster") {
@@ -236,7 +240,7 @@ func TestGrownClusterOutlivesItsFirstMachine(t *testing.T) {
 		stop(m1, m3)
 		s.serves("of-a", m2, start(m3))
 
-		// One file is enough, and a damaged one stops nothing.
+		// One intact peers.json is enough, and a damaged file does not prevent a start.
 		stop(m2, m3)
 		testutil.Must(t, m3.Disk.Put(m3.Dir(paxos.AcceptorRole)+"/peers.json", nil))
 		s.serves("of-a", start(m2), start(m3))

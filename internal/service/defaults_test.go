@@ -16,10 +16,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// errBuilt ends a node that a test has built, before it serves.
+// errBuilt stops a node that a test has built, before the node serves.
 var errBuilt = errors.New("the node is built")
 
-// unstarted is an application that ends its node as soon as that is built.
+// unstarted is an application that stops its node as soon as the node is built.
 type unstarted struct {
 	*process
 	built *storeNode
@@ -31,7 +31,7 @@ func (u unstarted) Start(n assembly.Node) (assembly.Service, error) {
 	return nil, errBuilt
 }
 
-// builtWithDefaults builds a node with the flags that it must have, and more.
+// builtWithDefaults builds a node with the required flags, and the flags in more.
 func builtWithDefaults(t *testing.T, role paxos.RoleName, more ...string) (n *storeNode) {
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	settings := storeconfig.Flags(flags, role)
@@ -51,7 +51,7 @@ func builtWithDefaults(t *testing.T, role paxos.RoleName, more ...string) (n *st
 	return n
 }
 
-// The numbers are those that the manual gives, with times in ticks of 20 ms.
+// The expected values are those in the manual. Times are in ticks of 20 ms.
 func TestDefaultsReachTheirRoles(t *testing.T) {
 	for role, fields := range map[paxos.RoleName]map[string]uint64{
 		paxos.AcceptorRole: {"Acceptor.cfg.HealTicks": 3000, "Acceptor.cfg.Snapshots": 2,

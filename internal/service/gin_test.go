@@ -13,7 +13,7 @@ import (
 )
 
 // Gin reads GIN_MODE before main begins, so this test starts its own binary again.
-func TestGinModeIsReleaseWhateverTheEnvironmentSays(t *testing.T) {
+func TestGinUsesReleaseModeInAnyEnvironment(t *testing.T) {
 	const child = "PAXOS_TEST_GIN_MODE"
 	if os.Getenv(child) != "" {
 		httpio.NewEngine().GET("/", func(*gin.Context) {})

@@ -136,7 +136,7 @@ func TestTLSRevocationListIsFollowed(t *testing.T) {
 	testcluster.Run(t, certifiedHosts, func(t *testing.T, c *testcluster.Cluster) {
 		a, file := authority.New(t), t.TempDir()+"/crl"
 		ann := a.User(t, "ann")
-		c.Sleep(time.Second) // the time is the serial number
+		c.Sleep(time.Second) // the certificate's serial number is the time
 		bob := a.User(t, "bob")
 		testutil.Must(t, os.WriteFile(file, a.Revoke(t, ann), 0o600))
 		n := start(c.Host("client1"), append(etcdPortFlags(t, a), "--etcd-tls-crl="+file)...)
@@ -165,6 +165,6 @@ func TestTLSRevocationListIsFollowed(t *testing.T) {
 		testutil.Must(t, os.Remove(file))
 		want("deleted", 200, 0)
 		n.AwaitLog("--etcd-tls-crl: open")
-		c.Sleep(time.Second) // the node still listens to the caller whom it has refused
+		c.Sleep(time.Second) // the node is still reading from the refused connection
 	})
 }

@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	// fourNodes is a cluster that serves, and fourHosts the same before any node has started.
+	// fourNodes is a running cluster. fourHosts is the same cluster before any node has started.
 	fourNodes = testcluster.Options{Nodes: testcluster.OneOfEach(),
 		Flags: []string{"--segment-bytes=65536", "--snapshot-slots=10"}}
 	fourHosts = testcluster.Options{Nodes: fourNodes.Nodes, Flags: fourNodes.Flags, Stopped: true}
@@ -69,7 +69,7 @@ func sendUntil(t *testing.T, c *testcluster.Cluster, what string, ok func() bool
 	return sent
 }
 
-// flipBit damages the byte of a file that offset chooses.
+// flipBit flips a bit in a file. offset gets the file's size, and returns the position of the byte.
 func flipBit(t *testing.T, h *testcluster.Host, name string, offset func(size int) int) {
 	t.Helper()
 	content, err := h.Disk.Content(name)

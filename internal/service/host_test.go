@@ -17,7 +17,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestANodeWaitsForItsDirectory(t *testing.T) {
+func TestNodeWaitsForItsLockedDirectory(t *testing.T) {
 	t.Parallel()
 	for _, role := range []paxos.RoleName{paxos.AcceptorRole, paxos.LearnerRole} {
 		t.Run(string(role), func(t *testing.T) {
@@ -41,7 +41,7 @@ func TestANodeWaitsForItsDirectory(t *testing.T) {
 	}
 }
 
-func TestANodeThatWaitsForItsDirectoryCanBeStopped(t *testing.T) {
+func TestWaitForALockedDirectoryEndsOnSignalOrTimeout(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	lock, err := wal.Lock(dir, "its predecessor")
@@ -61,7 +61,7 @@ func TestANodeThatWaitsForItsDirectoryCanBeStopped(t *testing.T) {
 	}
 }
 
-func TestASecondProcessOnADataDirectoryEndsAndSaysWhoHoldsIt(t *testing.T) {
+func TestSecondProcessOnADirectoryExitsAndNamesTheHolder(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	first := launch(t, paxos.AcceptorRole, ports.Free(t), nil, dataFlags(dir)...)
@@ -86,14 +86,14 @@ func TestASecondProcessOnADataDirectoryEndsAndSaysWhoHoldsIt(t *testing.T) {
 	third.stop(t)
 }
 
-func TestAnAddressThatIsTakenEndsTheNode(t *testing.T) {
+func TestNodeExitsIfItsAddressIsInUse(t *testing.T) {
 	t.Parallel()
 	first := launch(t, paxos.ProposerRole, ports.Free(t), nil)
 	alive(t, first.address)
 	launch(t, paxos.ProposerRole, first.address, nil).wantFailure(t, "--listen: listen tcp "+first.address)
 }
 
-func TestADataDirectoryInMemoryIsRefusedUnlessAllowed(t *testing.T) {
+func TestDataDirectoryInMemoryIsRefusedUnlessAllowed(t *testing.T) {
 	t.Parallel()
 	const memory = "/dev/shm"
 	if wal.CheckFileSystem(memory) == nil {

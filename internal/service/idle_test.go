@@ -24,7 +24,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// figures are what a node's /metrics says of its process.
+// figures holds the process metrics from a node's /metrics.
 type figures struct{ goroutines, files, memory float64 }
 
 func figuresOf(t testing.TB, address string) (f figures) {
@@ -53,7 +53,7 @@ func (f figures) String() string {
 	return fmt.Sprintf("%.0f goroutines, %.0f files, %.0f MB", f.goroutines, f.files, f.memory/1e6)
 }
 
-// crowd opens connections that say nothing.
+// crowd opens n connections that send nothing.
 func crowd(t testing.TB, address string, n int) []net.Conn {
 	t.Helper()
 	conns := make([]net.Conn, n)
@@ -74,7 +74,7 @@ func crowd(t testing.TB, address string, n int) []net.Conn {
 func disperse(conns []net.Conn) {
 	for _, c := range conns {
 		if c != nil {
-			_ = c.(*net.TCPConn).SetLinger(0) // leave no port behind that waits
+			_ = c.(*net.TCPConn).SetLinger(0) // avoid leaving the port in TIME_WAIT
 			_ = c.Close()
 		}
 	}
@@ -82,7 +82,7 @@ func disperse(conns []net.Conn) {
 
 const idlers = 10_000
 
-// filesFor makes sure that this process may have as many files as the crowd needs.
+// filesFor raises this process's limit on open files to n, or skips the test if it cannot.
 func filesFor(t testing.TB, n uint64) {
 	t.Helper()
 	var limit syscall.Rlimit
@@ -94,7 +94,7 @@ func filesFor(t testing.TB, n uint64) {
 	testutil.Must(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit))
 }
 
-func TestTenThousandIdleConnectionsHarmNobody(t *testing.T) {
+func TestTenThousandIdleConnectionsAreCheapAndGetClosed(t *testing.T) {
 	t.Parallel()
 	filesFor(t, idlers+500)
 	p := launch(t, "acceptor", ports.Free(t), nil, "--data", filepath.Join(t.TempDir(), "data"), "--allow-unsafe-filesystem")
@@ -132,9 +132,9 @@ func TestTenThousandIdleConnectionsHarmNobody(t *testing.T) {
 		t.Logf("wave %d, after: %v", wave+1, after)
 		if wave == 0 {
 			first = after
-		} else if !raced.On { // the detector keeps a shadow of all that ever was
-			// What the collector has not looked at yet is given back when the node rests.
-			looks := time.NewTicker(time.Second) // who is asked all the time does not rest
+		} else if !raced.On { // the race detector does not release its shadow memory
+			// The node returns unused memory to the system when it is idle.
+			looks := time.NewTicker(time.Second) // poll slowly, or the node is never idle
 			defer looks.Stop()
 			testutil.Until(t, "the second crowd left no more than the first", func() bool {
 				<-looks.C
@@ -148,7 +148,7 @@ func TestTenThousandIdleConnectionsHarmNobody(t *testing.T) {
 	p.stop(t)
 }
 
-// wantHungUp demands that the node closes a connection that says nothing.
+// wantHungUp checks that the node closes a connection that sends nothing.
 func wantHungUp(t testing.TB, c net.Conn) {
 	t.Helper()
 	testutil.Must(t, c.SetReadDeadline(time.Now().Add(patience)))

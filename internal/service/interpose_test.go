@@ -19,7 +19,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// recorder puts what is done to files and what is sent into one order.
+// recorder records file operations and sent messages in a single order.
 type recorder struct {
 	mu    sync.Mutex
 	now   int
@@ -33,7 +33,7 @@ func (r *recorder) tick() int {
 	return r.now
 }
 
-// during notes a deed that took as long as do.
+// during calls do, and records d with the start and end of that call.
 func (r *recorder) during(d deed, do func() error) error {
 	d.began = r.tick()
 	err := do()
@@ -61,7 +61,7 @@ func (r *recorder) Send(envelopes []paxos.Envelope) {
 	}
 }
 
-// watchedFS is the machine's file system, watched.
+// watchedFS wraps the real file system, and records writes and syncs.
 type watchedFS struct {
 	wal.FS
 	r *recorder
@@ -81,7 +81,7 @@ func (f watchedFS) watch(name string) func(wal.File, error) (wal.File, error) {
 		if err != nil {
 			return nil, err
 		}
-		// A segment is made under another name, and keeps its file.
+		// A segment is created under a temporary name, and stays open when it is renamed.
 		return watchedFile{file, strings.TrimSuffix(name, ".tmp"), f.r}, nil
 	}
 }
@@ -101,8 +101,7 @@ func (f watchedFile) SyncData() error {
 
 var alone = paxos.Seeds{Acceptors: []paxos.NodeID{"acceptor1"}, Learners: []paxos.NodeID{"learner1"}}
 
-// watchedLoop is an acceptor that is a member, on a disk and a network that are
-// watched.
+// watchedLoop runs an initialised acceptor whose disk and network operations are recorded in r.
 func watchedLoop(t *testing.T, r *recorder) (*node.Loop, paxos.Header) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "data")

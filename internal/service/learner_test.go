@@ -18,7 +18,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestALearnerGoesOnFromItsSnapshotAndTheLogBelowIsTruncated(t *testing.T) {
+func TestLearnerResumesFromItsSnapshotAfterTruncation(t *testing.T) {
 	testcluster.Run(t, fourNodes, func(t *testing.T, c *testcluster.Cluster) {
 		a, l := c.Host("acceptor1"), c.Host("learner1")
 		if slot := l.Metric(l.Role, "paxos_snapshot_slot"); slot != 0 {
@@ -40,7 +40,7 @@ func TestALearnerGoesOnFromItsSnapshotAndTheLogBelowIsTruncated(t *testing.T) {
 			t.Fatal("the acceptor's disk is full, says /metrics")
 		}
 		l.Stop()
-		// The newest is damaged: the one before it is taken, and the log from there.
+		// Damage the newest snapshot. The learner must load the previous snapshot, and replay the log from there.
 		snapshots := filesEnding(l, ".snapshot")
 		if len(snapshots) != 2 {
 			t.Fatalf("the snapshots are %q", snapshots)
@@ -67,7 +67,7 @@ func identityOf(t *testing.T, l *testcluster.Host) wal.Stored {
 	return stored
 }
 
-func TestALearnerRefusesADiskThatIsNotItsOwn(t *testing.T) {
+func TestLearnerRefusesAForeignDisk(t *testing.T) {
 	testcluster.Run(t, fourNodes, func(t *testing.T, c *testcluster.Cluster) {
 		l := c.Host("learner1")
 		send(c, "one")
@@ -75,12 +75,12 @@ func TestALearnerRefusesADiskThatIsNotItsOwn(t *testing.T) {
 		c.Until("the peers are saved", func() bool { return len(filesEnding(l, "peers.json")) == 1 })
 		l.Stop()
 		stored := identityOf(t, l)
-		for _, name := range filesEnding(l, ".snapshot") { // it would tell of the other cluster before the acceptors do
+		for _, name := range filesEnding(l, ".snapshot") { // a snapshot would reveal the wrong cluster id first
 			testutil.Must(t, l.Disk.Remove(name))
 		}
 		renamed, resized, foreign := stored, stored, stored
 		renamed.Node, resized.Config.Acceptors = "learner2", []paxos.NodeID{"acceptor7"}
-		resized.Version = paxos.FirstVersion // whose members are those of its flags
+		resized.Version = paxos.FirstVersion // in this version, the flags define the members
 		foreign.Cluster = paxos.ClusterID{9}
 		for want, other := range map[string]wal.Stored{
 			"belongs to learner2, this is learner1":                     renamed,
@@ -98,7 +98,7 @@ func TestALearnerRefusesADiskThatIsNotItsOwn(t *testing.T) {
 	})
 }
 
-func TestALearnerRetriesAFailedWriteOfItsPeers(t *testing.T) {
+func TestLearnerRetriesAFailedWriteOfItsPeers(t *testing.T) {
 	testcluster.Run(t, fourNodes, func(t *testing.T, c *testcluster.Cluster) {
 		l := c.Host("learner1")
 		isSaved := func() bool { return len(filesEnding(l, "peers.json")) == 1 }
@@ -120,7 +120,7 @@ func TestALearnerRetriesAFailedWriteOfItsPeers(t *testing.T) {
 }
 
 // A learner that was restarted without a quorum knows its cluster only from its disk.
-func TestAStateNamesItsClusterWithoutAQuorum(t *testing.T) {
+func TestSnapshotNamesItsClusterWithoutAQuorum(t *testing.T) {
 	testcluster.Run(t, fourNodes, func(t *testing.T, c *testcluster.Cluster) {
 		l := c.Host("learner1")
 		cluster := identityOf(t, l).Cluster
@@ -136,9 +136,9 @@ func TestAStateNamesItsClusterWithoutAQuorum(t *testing.T) {
 	})
 }
 
-func TestAFullDiskIsSaidAndShown(t *testing.T) {
+func TestFullDiskAppearsInLogMetricsAndHealth(t *testing.T) {
 	const (
-		limit  = 4 * 65536 // two segments of four are used from the beginning; nothing truncates here
+		limit  = 4 * 65536 // two of the four segments are in use from the start, and nothing is truncated
 		ballot = `{"ballot":{"number":"1","proposer":"proposer1","start":"0000000000000001"}`
 		accept = ballot + `,"chosen":"1","proposals":[{"slot":"%d","value":{"commands":[{"session":"0000000000000001",` +
 			`"sequence":"%[1]d","admitted":"1","client":"","key":"","confirmed":"1","body":%q}]}}]}`

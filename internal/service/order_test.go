@@ -13,18 +13,18 @@ import (
 	"paxos/paxos"
 )
 
-// The order persist → send (docs/design/protocol.md, Disks), checked on what a process
-// did to its disk and its sockets, whoever recorded it: strace around a real
-// one, or a file system and a network that are interposed.
+// This file checks that an acceptor persists before it sends (docs/design/protocol.md, Disks). The input is a record of
+// a process's disk and socket operations. It comes from strace on a real process, or from wrappers around the file
+// system and the network.
 
-// deed is something that was done. Began and ended are places in one order of
-// all beginnings and ends; what never ended ends at never.
+// deed is one write, sync or answer. began and ended are positions in the single order of all beginnings and ends. If
+// the operation did not succeed, ended is never.
 type deed struct {
 	kind         kindOfDeed
 	file         string
 	began, ended int
-	data         []byte   // of a write
-	says         []string // of an answer: marks of the ballots it speaks for
+	data         []byte   // the bytes of a write
+	says         []string // the marks of the ballots and votes that an answer reports
 }
 
 type kindOfDeed string
@@ -37,9 +37,9 @@ const (
 	never = 1 << 60
 )
 
-// checkOrder demands, for every ballot that an answer speaks for, a write of
-// it to the journal and a sync of the same file that began after that write
-// had ended, and ended before the answer began. It counts the ballots.
+// checkOrder checks that every mark in an answer was durable before the answer began. The mark must have been written
+// to the journal, and a sync of that file must have begun after the write and ended before the answer. checkOrder
+// returns the number of marks that it has checked.
 func checkOrder(deeds []deed) (spoken int, err error) {
 	for _, a := range deeds {
 		if a.kind != answers {
@@ -69,7 +69,7 @@ func covered(deeds []deed, mark string, before int) bool {
 	return false
 }
 
-// records gives the content of a batch without the tags of its sectors.
+// records returns the content of a batch without the tags of its sectors.
 func records(batch []byte) (b []byte) {
 	for sector := range slices.Chunk(batch, wal.SectorBytes) {
 		b = append(b, sector[min(8, len(sector)):]...)
@@ -77,8 +77,8 @@ func records(batch []byte) (b []byte) {
 	return b
 }
 
-// speaksFor gives the ballots that an answer makes a statement about, by the
-// proposer's id, of which every question of these tests has its own.
+// speaksFor returns the marks of the ballots and votes that an answer reports. A ballot's mark is its proposer's id,
+// which is different in every request of these tests.
 func speaksFor(m paxos.Message) []string {
 	switch m := m.(type) {
 	case paxos.Promise:
@@ -99,7 +99,7 @@ func speaksFor(m paxos.Message) []string {
 	return nil
 }
 
-// inHTTP gives the ballots that an HTTP response speaks for.
+// inHTTP is like speaksFor, for a raw HTTP response.
 func inHTTP(text []byte) []string {
 	_, body, ok := bytes.Cut(text, []byte("\r\n\r\n"))
 	if !ok || !bytes.HasPrefix(text, []byte("HTTP/1.1 ")) {
@@ -119,8 +119,8 @@ func inHTTP(text []byte) []string {
 	return nil
 }
 
-// question is the i-th Prepare or Accept: a ballot above all before it, of a
-// proposer of its own.
+// question returns the i-th Prepare or Accept. Its ballot is higher than all earlier ballots, and has a unique proposer
+// id.
 func question(i int) (path, body string) {
 	ballot := fmt.Sprintf(`"ballot":{"number":"%d","proposer":"mark-%05d","start":"0000000000000001"}`, i, i)
 	if i%3 == 0 {
@@ -130,10 +130,11 @@ func question(i int) (path, body string) {
 		ballot, i, i, voteMark(paxos.Slot(i)), "AQEA"+strings.Repeat("AAAA", i%200)) // values of zeros
 }
 
-// voteMark is in the value that a question proposes for a slot. The ballot's mark is on disk with the promise already.
+// voteMark returns a string that is part of the value proposed for a slot. The ballot's mark cannot prove that a vote
+// was written, because the promise has already put it on disk.
 func voteMark(slot paxos.Slot) string { return fmt.Sprintf("vote-%05d", slot) }
 
-// postQuestion posts the i-th question. An Accept by hand needs a promise, so it prepares the ballot first.
+// postQuestion posts the i-th question. An Accept over HTTP needs a promise, so it prepares the ballot first.
 func postQuestion(address string, i int) (code int, answer []byte, err error) {
 	path, body := question(i)
 	if ballot, _, accept := strings.Cut(body, `,"proposals"`); accept {
@@ -144,7 +145,7 @@ func postQuestion(address string, i int) (code int, answer []byte, err error) {
 	return post(address, path, body)
 }
 
-func TestTheCheckerOfTheOrderCanFail(t *testing.T) {
+func TestCheckOrderDetectsWrongOrders(t *testing.T) {
 	good := []deed{
 		{kind: writes, file: "1.wal", began: 1, ended: 2, data: []byte("xx mark-00001 xx")},
 		{kind: syncs, file: "1.wal", began: 3, ended: 5},

@@ -24,7 +24,7 @@ import (
 
 const patience = testutil.Patience
 
-// roleVariable makes a child process of this test a node of its role, or a "machine".
+// roleVariable names the environment variable that makes a child process of this test run a role, or a "machine".
 const roleVariable = "PAXOS_TEST_ROLE"
 
 func TestMain(m *testing.M) {
@@ -41,12 +41,12 @@ func TestMain(m *testing.M) {
 	}))
 }
 
-// plain are flags of a node that finds nobody unless it is told.
+// plain returns the flags of a node that finds no other nodes, unless more adds addresses.
 func plain(address string, more ...string) []string {
 	return append([]string{"--listen", address, "--gossip-listen", "127.0.0.1:0", "--local", "--acceptors", "acceptor1", "--learners", "learner1"}, more...)
 }
 
-// output collects what a process says.
+// output collects what a process prints.
 type output struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -72,7 +72,7 @@ type process struct {
 	said    output
 }
 
-// launch starts a program as a node of the role; before is what to start it under.
+// launch starts a node of the role in a new process. before is a command to run it under, such as strace, or nil.
 func launch(t testing.TB, role paxos.RoleName, address string, before []string, flags ...string) *process {
 	t.Helper()
 	return spawn(t, role, address, slices.Concat(before, os.Args[:1], plain(address, flags...)))
@@ -83,7 +83,7 @@ func spawn(t testing.TB, role paxos.RoleName, address string, args []string) *pr
 	p := &process{cmd: exec.Command(args[0], args[1:]...), address: address}
 	p.cmd.Env = append(os.Environ(), roleVariable+"="+string(role))
 	p.cmd.Stderr, p.cmd.Stdout = &p.said, &p.said
-	// A group of its own, so that the end of the test ends the whole of it.
+	// Use a new process group, so that the cleanup also kills the children.
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	testutil.Must(t, p.cmd.Start())
 	t.Cleanup(func() { _ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL); _ = p.cmd.Wait() })
@@ -146,7 +146,7 @@ func healthOf(t testing.TB, address string) (h client.Health) {
 	return h
 }
 
-// initialise makes a cluster of the acceptor.
+// initialise forms a cluster with the acceptor at address as its only acceptor.
 func initialise(t testing.TB, address string) {
 	t.Helper()
 	alive(t, address)

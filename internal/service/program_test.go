@@ -11,8 +11,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestTheRealProgram builds one of the four, which are the same but for a word.
-func TestTheRealProgram(t *testing.T) {
+// The four programs differ only in their role, so the test builds only the acceptor.
+func TestProgramReportsUsageErrorsWithExitCodes(t *testing.T) {
 	t.Parallel()
 	testutil.DependOn(t, "../../cmd/acceptor")
 	program, err := testutil.Builder{}.Build("paxos/cmd/acceptor", t.TempDir())

@@ -65,7 +65,7 @@ func testRequirementBindsAll(t *testing.T, c *testcluster.Cluster) {
 
 	strict.Kill()
 	late := c.AddHost("client9", paxos.ClientRole)
-	late.Flags = etcdPortFlags(t, c.Authority)[:2] // no authority, so this port can check no caller
+	late.Flags = etcdPortFlags(t, c.Authority)[:2] // without an authority, this port cannot verify callers
 	late.Start()
 	refuses := func(h *testcluster.Host) {
 		t.Helper()

@@ -25,7 +25,8 @@ func restartRequiring(c *testcluster.Cluster, h *testcluster.Host, requirement s
 	c.Sleep(2 * time.Second)
 }
 
-// servedTo returns the requests for keys, and those between nodes, that the hosts answer for a caller.
+// servedTo sends the hosts requests for keys, and requests that nodes send each other. It returns the requests that
+// succeeded.
 func servedTo(caller tlsCaller, hosts ...*testcluster.Host) (served []string) {
 	for _, h := range hosts {
 		try := func(role paxos.RoleName, port int, line, body string) {

@@ -13,7 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestANodeOfEachRoleStartsAndStopsWhenItsContextEnds(t *testing.T) {
+func TestEachRoleStartsAndStopsWhenItsContextEnds(t *testing.T) {
 	testcluster.Run(t, fourHosts, func(t *testing.T, c *testcluster.Cluster) {
 		for _, n := range c.Hosts {
 			if h := health(t, start(n)); h.Role != n.Role || h.Status != "waiting" || h.Why == "" {
@@ -55,7 +55,7 @@ func wantSuccessor(t *testing.T, c *testcluster.Cluster, end func(*testcluster.H
 	return second
 }
 
-func TestALeaderThatStopsHandsOver(t *testing.T) {
+func TestStoppingLeaderHandsOver(t *testing.T) {
 	testcluster.Run(t, fourHosts, func(t *testing.T, c *testcluster.Cluster) {
 		p := wantSuccessor(t, c, (*testcluster.Host).Stop)
 		testutil.Must(t, p.Do(p.Role, "GET /view-logs?kind=handover", "").Want(http.StatusOK, `"kind":"handover"`))
@@ -63,13 +63,13 @@ func TestALeaderThatStopsHandsOver(t *testing.T) {
 }
 
 // The acceptor finds the leader's port closed.
-func TestALeaderThatIsKilledIsReplacedBeforeAnElectionTimeoutIsOver(t *testing.T) {
+func TestKilledLeaderIsReplacedBeforeTheElectionTimeout(t *testing.T) {
 	testcluster.Run(t, fourHosts, func(t *testing.T, c *testcluster.Cluster) {
 		wantSuccessor(t, c, (*testcluster.Host).Kill)
 	})
 }
 
-func TestADamagedDiskIsAliveAndDoesNotVote(t *testing.T) {
+func TestAcceptorWithADamagedDiskRunsButDoesNotVote(t *testing.T) {
 	testcluster.Run(t, fourHosts, func(t *testing.T, c *testcluster.Cluster) {
 		a := startVoter(t, c)
 		a.Stop()

@@ -10,7 +10,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// signsOf returns whether each sign of health says that a machine is well.
+// signsOf returns, for each health indicator, whether it reports the machine as healthy.
 func signsOf(m *testcluster.Host) map[string]bool {
 	signs := map[string]bool{
 		"systemd":         m.SystemdStatus() == "ready",
@@ -24,7 +24,7 @@ func signsOf(m *testcluster.Host) map[string]bool {
 			Status  string
 			Serving bool
 		}
-		_ = json.Unmarshal([]byte(m.Do(role, "GET /health", "").Body), &h) // a machine that does not answer is not well
+		_ = json.Unmarshal([]byte(m.Do(role, "GET /health", "").Body), &h) // no answer counts as unhealthy
 		signs["status of the "+string(role)], signs["serving at the "+string(role)] = h.Status == "ok", h.Serving
 	}
 	return signs
@@ -48,7 +48,7 @@ func TestSignsOfHealthFollowTheQuorum(t *testing.T) {
 				t.Fatalf("the signs must say %v, but a write gets %v", well, r)
 			}
 		}
-		wantAlone := func() { // the roles call themselves ready, and the machine does not
+		wantAlone := func() { // each role reports ready, but the machine does not
 			t.Helper()
 			wantSigns(false)
 			for _, role := range paxos.Roles() {

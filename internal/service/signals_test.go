@@ -13,7 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// withoutCore starts a program that dumps no core, as the unit does.
+// withoutCore is a command prefix that disables core dumps, as the systemd unit does.
 var withoutCore = []string{"sh", "-c", `ulimit -c 0 && exec "$@"`, "sh"}
 
 // unitSetting returns all values of a setting in the package's systemd unit.
@@ -51,7 +51,7 @@ func TestNodeOutlivesTheReaderOfItsLog(t *testing.T) {
 	p.stop(t)
 }
 
-// The watchdog sends SIGABRT. Go's runtime ends a process after it in the same way as after a panic.
+// systemd's watchdog sends SIGABRT. Go's runtime then ends the process in the same way as after a panic.
 func TestCrashDoesNotExitLikeAWrongSetting(t *testing.T) {
 	t.Parallel()
 	p := launch(t, paxos.ProposerRole, ports.Free(t), withoutCore)
@@ -69,7 +69,7 @@ func TestCrashDoesNotExitLikeAWrongSetting(t *testing.T) {
 }
 
 // The drill "packages" in test/e2e shows what these settings do under a real systemd.
-func TestUnitRestartsEveryEndAndDoesNotHoldUpABoot(t *testing.T) {
+func TestUnitRestartsAfterExitsAndDoesNotDelayBoot(t *testing.T) {
 	for name, want := range map[string][]string{
 		"Restart":                  {"always"},
 		"RestartPreventExitStatus": {"2"},

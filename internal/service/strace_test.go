@@ -17,7 +17,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// traced starts an acceptor under strace, or skips the test where that cannot be.
+// traced starts an acceptor under strace, or skips the test if strace is not usable.
 func traced(t *testing.T, file string) *process {
 	t.Helper()
 	why := "strace is not installed"
@@ -42,8 +42,8 @@ func TestNoAnswerLeavesARealAcceptorBeforeItsSync(t *testing.T) {
 	initialise(t, p.address)
 	const alone, together = 60, 150
 	interview(t, p.address, alone, together)
-	// The first lines may be of threads that ended when the program executed itself again. The thread of the last sync
-	// lives, and Linux takes its id for the process.
+	// Find the node's process id. The first lines may come from threads that ended when the program executed itself
+	// again. The thread of the last sync is alive, and Linux accepts its id in place of the process's.
 	text, err := os.ReadFile(file)
 	testutil.Must(t, err)
 	thread := ""
@@ -71,7 +71,7 @@ func TestNoAnswerLeavesARealAcceptorBeforeItsSync(t *testing.T) {
 	doctorTrace(t, text, deeds)
 }
 
-// doctorTrace makes sure that this very trace fails when its order is changed.
+// doctorTrace checks the checker: this trace must fail without its syncs, and with an answer moved before its sync.
 func doctorTrace(t *testing.T, text []byte, deeds []deed) {
 	t.Helper()
 	lines := slices.DeleteFunc(bytes.SplitAfter(text, []byte("\n")), func(line []byte) bool { return bytes.Contains(line, []byte("fdatasync")) })

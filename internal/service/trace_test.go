@@ -15,19 +15,18 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// strace's lines: process, time, and either a call or the rest of one that was
-// interrupted by another thread's. A line stands where its call began, and the
-// rest where it ended.
+// A line of strace has the process, the time, and either a call or the rest of a call that another thread's call
+// interrupted. A call's line appears where the call began, and its rest where it ended.
 var (
 	callLine = regexp.MustCompile(`^(\d+) +[\d.]+ (\w+)\((\d+)<([^>]*)>(.*)$`)
 	restLine = regexp.MustCompile(`^(\d+) +[\d.]+ <\.\.\. (\w+) resumed>(.*)$`)
 	okResult = regexp.MustCompile(`\) = \d+$`)
 )
 
-// parseTrace reads what strace wrote.
+// parseTrace parses the output of strace.
 func parseTrace(text []byte) ([]deed, error) {
 	var deeds []deed
-	open := map[string]int{} // by process and call: the deed that has not ended
+	open := map[string]int{} // the index of each unfinished deed, by process and call
 	lines := bufio.NewScanner(bytes.NewReader(text))
 	lines.Buffer(nil, 16<<20)
 	for at := 1; lines.Scan(); at++ {
@@ -83,7 +82,7 @@ func parseCall(name, file, rest string) (d deed, err error) {
 	return deed{}, nil
 }
 
-// quoted decodes the string in a call's arguments, as C writes it.
+// quoted decodes the C string literal in a call's arguments.
 func quoted(args string) ([]byte, error) {
 	_, s, ok := strings.Cut(args, `"`)
 	var b []byte
@@ -117,7 +116,7 @@ func quoted(args string) ([]byte, error) {
 	return nil, fmt.Errorf("no whole string in %.80q", args)
 }
 
-// interview asks one question after another, and then many at once.
+// interview sends a number of questions one at a time (alone), and then more concurrently (together).
 func interview(t *testing.T, address string, alone, together int) {
 	t.Helper()
 	ask := func(i int) error {

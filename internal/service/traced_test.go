@@ -10,9 +10,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestWhatRealNodesDoIsTracedAndMeetsNoObjection: writes, snapshots, a
-// truncation, and restarts of who remembers.
-func TestWhatRealNodesDoIsTracedAndMeetsNoObjection(t *testing.T) {
+// The traces cover writes, snapshots, a truncation, and a restart of the learner.
+func TestTracesOfRealNodesPassTheAudit(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv(audit.TraceVariable, dir)
 	sent := 0
@@ -38,7 +37,7 @@ func TestWhatRealNodesDoIsTracedAndMeetsNoObjection(t *testing.T) {
 	}
 }
 
-func TestATraceThatCannotBeBegunEndsTheNode(t *testing.T) {
+func TestNodeExitsIfItCannotCreateItsTrace(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "file")
 	testutil.Must(t, os.WriteFile(path, nil, 0o600))
 	t.Setenv(audit.TraceVariable, filepath.Join(path, "x"))

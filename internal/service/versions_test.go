@@ -11,8 +11,8 @@ import (
 	"paxos/test/support/ports"
 )
 
-// A proposer has no disk that could tell it the cluster's version: it hears it from the acceptor that it asks.
-func TestANodeEndsBesideAClusterOfANewerVersion(t *testing.T) {
+// A proposer has no disk, so it learns the cluster's version from the acceptor that it contacts.
+func TestNodeExitsIfItsClusterHasANewerVersion(t *testing.T) {
 	t.Parallel()
 	newer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set(transport.HeaderReads, "9")

@@ -51,7 +51,7 @@ func TestValuesMoveByThemselvesOnlyInANewCluster(t *testing.T) {
 		put := func(p kv.Put) kv.Txn { return kv.Txn{Then: []kv.Op{{Put: &p}}} }
 		all := []paxos.Command{session(1, kv.Open{}),
 			session(2, put(kv.Put{Key: "k", Value: strings.Repeat("v", 1<<20)}))}
-		for n := range paxos.Sequence(255) { // they share the memory of one value
+		for n := range paxos.Sequence(255) { // these revisions share the memory of one value
 			all = append(all, session(3+n, put(kv.Put{Key: "k", KeepValue: true})))
 		}
 		_, err := m.Apply(paxos.Entry{Slot: m.Applied(), Value: paxos.Value{Commands: all}})

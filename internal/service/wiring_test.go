@@ -7,8 +7,8 @@ import (
 	"paxos/paxos"
 )
 
-// wired is the configuration that a role was given by a node of these flags. It is
-// read where the role keeps it: what the node says of it proves nothing.
+// wired returns the configuration that a node with these flags passes to its role. It reads the role's own field,
+// because what the node reports would not prove that the role received it.
 func wired(t *testing.T, role paxos.RoleName, flags ...string) reflect.Value {
 	t.Helper()
 	n := builtWithDefaults(t, role, flags...)
@@ -17,9 +17,9 @@ func wired(t *testing.T, role paxos.RoleName, flags ...string) reflect.Value {
 	return reflect.ValueOf(roles[role]).Elem().FieldByName("cfg")
 }
 
-// TestWhatIsRandomDiffersFromStartToStart: two processes under one id, or one before
-// and after its start, would take each other's answers for their own.
-func TestWhatIsRandomDiffersFromStartToStart(t *testing.T) {
+// If these ids repeated, two processes with the same node id, or a node before and after a restart, could mistake each
+// other's answers for their own.
+func TestRandomIDsDifferBetweenStarts(t *testing.T) {
 	random := map[paxos.RoleName][]string{
 		paxos.AcceptorRole: {"FreshCluster", "FreshStore", "Run"},
 		paxos.ProposerRole: {"Start", "Seed"},
@@ -49,7 +49,7 @@ func TestEachSettingReachesItsRole(t *testing.T) {
 			map[string]int64{"TickMillis": 10, "ElectionTicks": 90, "HeartbeatTicks": 7, "SurveyTicks": 22, "ResendTicks": 20, "Window": 9, "MaxBatchBytes": 3000000}},
 		{paxos.LearnerRole, []string{"--tick", "10ms"},
 			map[string]int64{"TickMillis": 10, "PullTicks": 10, "FinishTicks": 50, "BeatTicks": 20, "ReportTicks": 100, "ChoreTicks": 10}},
-		// A command whose key may be forgotten must not be sent anew: FreshTicks.
+		// FreshTicks: a command must not be sent again once its key may have been forgotten.
 		{paxos.ClientRole, []string{"--tick", "10ms"},
 			map[string]int64{"SurveyTicks": 10, "ResendTicks": 30, "RetryTicks": 3, "FreshTicks": 500, "AbandonTicks": 60_000, "TouchTicks": 360_000}},
 	} {

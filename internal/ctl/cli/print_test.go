@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-func TestWhoWaitsLongIsToldForWhat(t *testing.T) {
+func TestWarnIfSlowWarnsOnceUnlessTheOutputIsJSON(t *testing.T) {
 	for _, c := range []struct {
 		took   time.Duration
 		output string
@@ -29,8 +29,8 @@ func TestWhoWaitsLongIsToldForWhat(t *testing.T) {
 	}
 }
 
-// An answer that comes bit by bit is an answer.
-func TestWhoIsAnsweredIsToldNothingElse(t *testing.T) {
+// The warning must not appear once the output has begun, however long the rest takes.
+func TestWarnIfSlowIsSilentOnceOutputHasBegun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var stdout, stderr bytes.Buffer
 		a := &Printer{Streams: Streams{Out: &stdout, Err: &stderr}, Format: "table"}

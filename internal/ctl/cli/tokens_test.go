@@ -9,7 +9,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestALoginIsUsedForSomeOfItsAddressesAndNoOthers(t *testing.T) {
+func TestTokenIsUsedOnlyIfItsLoginCoversAllEndpoints(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	t.Setenv("HOME", t.TempDir())
 	testutil.Must(t, Tokens{"a:1,b:1,c:1": {Token: "all"}, "c:1": {Token: "own"}}.Save())

@@ -25,7 +25,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// enableUsers makes root, and ann who may read and write the names below locks/.
+// enableUsers creates the users root and ann, and enables authentication. ann may read and write the keys below locks/.
 func enableUsers(ctx context.Context, auth pb.AuthClient) {
 	for _, name := range []string{"root", "ann"} {
 		must(auth.UserAdd(ctx, &pb.AuthUserAddRequest{Name: name, Password: "secret"}))
@@ -37,7 +37,7 @@ func enableUsers(ctx context.Context, auth pb.AuthClient) {
 	must(auth.AuthEnable(ctx, &pb.AuthEnableRequest{}))
 }
 
-func TestUsersHaveTheirRightsAndEtcdsErrors(t *testing.T) {
+func TestAuthEnforcesRightsWithEtcdsErrors(t *testing.T) {
 	m := newMember(t)
 	auth := pb.NewAuthClient(m.conn)
 	login := func(name, password string) (*pb.AuthenticateResponse, error) {
@@ -100,7 +100,7 @@ func TestUsersHaveTheirRightsAndEtcdsErrors(t *testing.T) {
 	}
 }
 
-func TestCertificatesAreUsersAndNothingPassesWithoutTLS(t *testing.T) {
+func TestCertificatesIdentifyUsersAndTLSIsRequired(t *testing.T) {
 	a, dir := authority.New(t), t.TempDir()
 	m := newMember(t, func(s *etcd.Server) {
 		a.Write(t, dir, a.Node(t, s.Settings.Owner().Node))

@@ -13,7 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestAnswerThatCanNeverFitGetsTheAdviceToPage(t *testing.T) {
+func TestOversizedAnswerIsRefusedWithAHintToPage(t *testing.T) {
 	m := newMember(t)
 	memory := m.Store.Writes.Budget.Memory
 	for i := range 10 {

@@ -18,7 +18,8 @@ import (
 	"paxos/test/support/authority"
 )
 
-// newMemberWithOwnTLS returns a member whose port has a certificate of a, and needs one if certified is set.
+// newMemberWithOwnTLS returns a member whose port has a certificate from the authority a. If certified is set, the port
+// also requires client certificates.
 func newMemberWithOwnTLS(t *testing.T, a *authority.Authority, certified bool) *member {
 	dir := t.TempDir()
 	a.Write(t, dir, a.User(t, "etcd"))
@@ -33,7 +34,7 @@ func newMemberWithOwnTLS(t *testing.T, a *authority.Authority, certified bool) *
 	})
 }
 
-// ways counts in how many of four ways a caller can read: gRPC and JSON, each with and without HTTP/1.1 on offer.
+// ways tries four ways to read, and returns how many work: gRPC and JSON, each with one or both HTTP versions offered.
 func (m *member) ways(config *tls.Config) (open int) {
 	for _, both := range []bool{false, true} {
 		own := config.Clone()
@@ -85,7 +86,7 @@ func TestOwnAuthorityAdmitsOnlyItsCertificates(t *testing.T) {
 	}
 }
 
-func TestOwnCertificateAloneAsksForNone(t *testing.T) {
+func TestOwnCertificateWithoutAuthorityNeedsNoClientCertificate(t *testing.T) {
 	a := authority.New(t)
 	m := newMemberWithOwnTLS(t, a, false)
 	if got := m.ways(a.Client()); got != 4 {

@@ -32,7 +32,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// newSecureMember returns a member that has TLS for all, and the configuration of a client without a certificate.
+// newSecureMember returns a member that requires TLS, and the configuration of a client without a certificate.
 func newSecureMember(t *testing.T) (*member, *tls.Config) {
 	a, dir := authority.New(t), t.TempDir()
 	return newMember(t, func(s *etcd.Server) {

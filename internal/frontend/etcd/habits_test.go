@@ -16,7 +16,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestCertificateOfNoUserGetsStatusButNoKeys(t *testing.T) {
+func TestCertificateOfAnUnknownUserGetsStatusButNoKeys(t *testing.T) {
 	a := authority.New(t)
 	m := newMemberWithOwnTLS(t, a, true)
 	as := func(name string) *grpc.ClientConn {
@@ -30,7 +30,7 @@ func TestCertificateOfNoUserGetsStatusButNoKeys(t *testing.T) {
 			errorOf(pb.NewClusterClient(conn).MemberList(m.ctx, &pb.MemberListRequest{Linearizable: true})),
 			errorOf(pb.NewAuthClient(conn).AuthStatus(m.ctx, nil)))
 		for i, err := range []error{
-			errorOf(keys.Range(m.ctx, everything())), // to etcdctl endpoint health, this refusal means healthy
+			errorOf(keys.Range(m.ctx, everything())), // etcdctl endpoint health counts this refusal as healthy
 			errorOf(keys.Put(m.ctx, &pb.PutRequest{Key: []byte("k")})),
 			errorOf(maintenance.Alarm(m.ctx, &pb.AlarmRequest{Action: pb.AlarmRequest_DEACTIVATE})),
 			errorOf(maintenance.MoveLeader(m.ctx, nil)),

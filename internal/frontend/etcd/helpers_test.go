@@ -52,7 +52,7 @@ func (m *member) dial(options ...grpc.DialOption) *grpc.ClientConn {
 	return conn
 }
 
-// must gives a result. An error panics, which ends the test with the line of the call.
+// must returns result, or panics if err is not nil. The panic's stack shows the line of the call.
 func must[T any](result T, err error) T {
 	if err != nil {
 		panic(err)
@@ -76,7 +76,7 @@ func rangeOp(r *pb.RangeRequest) *pb.RequestOp {
 
 func everything() *pb.RangeRequest { return &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}} }
 
-// request makes a request over HTTP; header has names and values in turn.
+// request sends an HTTP request. header alternates between names and values.
 func (m *member) request(method, path, body string, header ...string) (int, string) {
 	r := must(http.NewRequestWithContext(m.ctx, method, "http://"+m.address+path, strings.NewReader(body)))
 	for i := 0; i < len(header); i += 2 {

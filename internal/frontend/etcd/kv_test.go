@@ -68,7 +68,7 @@ func TestBadInputHasEtcdsOwnErrors(t *testing.T) {
 	}
 }
 
-func TestTheStoresOwnPrefixesAreNamesLikeAnyOther(t *testing.T) {
+func TestReservedPrefixesAreOrdinaryKeysForEtcd(t *testing.T) {
 	m := newMember(t)
 	held := must(m.Store.Do(m.ctx, store.Caller{}, kv.Acquire{Name: "x", TTL: 60000})).Place
 	want := []string{"a\xff", "elections/x", held.Key, "values/1"}
@@ -101,7 +101,7 @@ func TestEachOperationOfATransactionHasItsRevision(t *testing.T) {
 	}
 }
 
-func TestARangeStreamIsOfOneRevision(t *testing.T) {
+func TestRangeStreamReadsOneRevision(t *testing.T) {
 	m := newMember(t)
 	for i := range 100 {
 		m.put(fmt.Sprintf("k%03d", i), strings.Repeat("v", 100<<10))
@@ -149,7 +149,7 @@ func TestRenewalsAreAnsweredInTheirOrder(t *testing.T) {
 	}
 }
 
-func TestASnapshotIsADatabaseAndItsChecksum(t *testing.T) {
+func TestSnapshotIsADatabaseFollowedByItsChecksum(t *testing.T) {
 	m := newMember(t)
 	for i := range 50 {
 		m.put(fmt.Sprint("k", i%30), strings.Repeat("v", 5000))
@@ -177,7 +177,7 @@ func TestASnapshotIsADatabaseAndItsChecksum(t *testing.T) {
 	}))
 }
 
-func TestTheGatewayAndThePagesOfThePort(t *testing.T) {
+func TestGatewayAndStatusPagesAnswer(t *testing.T) {
 	m := newMember(t)
 	for _, c := range []struct {
 		method, path, body string
@@ -200,7 +200,7 @@ func TestTheGatewayAndThePagesOfThePort(t *testing.T) {
 	}
 }
 
-func TestWithoutALeader(t *testing.T) {
+func TestMissingLeaderShowsInErrorsStatusAndHealth(t *testing.T) {
 	m := newMember(t)
 	needs := metadata.AppendToOutgoingContext(m.ctx, rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader)
 	stream := m.watch(needs)

@@ -35,10 +35,10 @@ func TestGatewayAnswersEveryWrongRequestOfAStream(t *testing.T) {
 	}
 }
 
-func TestGatewayIdentifiesBeforeItReads(t *testing.T) {
+func TestGatewayAuthenticatesBeforeItReadsTheBody(t *testing.T) {
 	m := newMember(t)
 	enableUsers(m.ctx, pb.NewAuthClient(m.conn))
-	m.request("POST", "/v3/kv/range", `{"key":"aw=="}`) // by which the member hears of the users
+	m.request("POST", "/v3/kv/range", `{"key":"aw=="}`) // makes the member notice that users are enabled
 	body := `{"key":"aw==","value":"` + strings.Repeat("A", 1<<20) + `"}`
 	others := &budget.Hold{Account: m.Store.Writes.Budget.Memory}
 	others.Force(1 << 30) // reading would wait, and then say "too many requests"

@@ -93,7 +93,7 @@ func (w watchClient) prevBytes() (id int64, bytes int) {
 
 func TestWatchOfARevisionLargerThanMemory(t *testing.T) {
 	m := newLargeMember(t)
-	for i := range diskKeys { // so the deletion is too large for the feed
+	for i := range diskKeys { // make the deletion too large for the feed
 		m.put(fmt.Sprint("kk", i), strings.Repeat("v", diskValueBytes))
 	}
 	const allBytes = 2 * diskKeys * diskValueBytes

@@ -17,7 +17,7 @@ func (m *member) untilKeys(n int64) {
 	testutil.Until(m.t, "the queue has its length", has)
 }
 
-func TestALockIsHeldByOneAfterTheOther(t *testing.T) {
+func TestLockPassesToTheNextLiveWaiter(t *testing.T) {
 	m := newMember(t)
 	locks, leases := v3lockpb.NewLockClient(m.conn), pb.NewLeaseClient(m.conn)
 	wait := func(ctx context.Context, lease int64) <-chan error {
@@ -42,7 +42,7 @@ func TestALockIsHeldByOneAfterTheOther(t *testing.T) {
 	testutil.Must(t, <-next)
 }
 
-func TestAnObserverHearsOfEachLeaderAndValue(t *testing.T) {
+func TestObserverReceivesEachLeaderAndValue(t *testing.T) {
 	m, name := newMember(t), []byte("e")
 	e := v3electionpb.NewElectionClient(m.conn)
 	if _, err := e.Leader(m.ctx, &v3electionpb.LeaderRequest{Name: name}); err == nil {
@@ -66,7 +66,7 @@ func TestAnObserverHearsOfEachLeaderAndValue(t *testing.T) {
 	}
 }
 
-func TestObserversThatAreNeverReadHoldLittle(t *testing.T) {
+func TestObserversThatAreNeverReadUseBoundedMemory(t *testing.T) {
 	m, ask := newMember(t), &v3electionpb.LeaderRequest{Name: []byte("e")}
 	e := v3electionpb.NewElectionClient(m.conn)
 	must(e.Campaign(m.ctx, &v3electionpb.CampaignRequest{Name: ask.Name, Value: make([]byte, 512<<10)}))

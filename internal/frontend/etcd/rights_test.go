@@ -84,7 +84,7 @@ func TestRootCannotBeLockedOutWithoutTLS(t *testing.T) {
 	must(auth.UserDelete(admin, &pb.AuthUserDeleteRequest{Name: "admin"}))
 }
 
-func TestLoginThatIsNotCheckedNowIsUnavailable(t *testing.T) {
+func TestRateLimitedLoginReturnsUnavailable(t *testing.T) {
 	m := newMember(t)
 	auth := pb.NewAuthClient(m.conn)
 	enableUsers(m.ctx, auth)

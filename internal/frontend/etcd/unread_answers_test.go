@@ -13,12 +13,12 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestAClientThatNeverReadsItsAnswersHoldsLittleAndDelaysNobody(t *testing.T) {
+func TestClientThatNeverReadsUsesBoundedMemoryAndBlocksNoOthers(t *testing.T) {
 	m := newMember(t)
 	m.put("k", strings.Repeat("v", 1<<20))
 	deaf, before := m.neverReading(), liveBytes()
-	// These calls have no deadline. grpc-go's timer for one refers to the whole connection, and Go may keep a stopped
-	// timer until it would have fired.
+	// These calls have no deadline. grpc-go's timer for a deadline refers to the whole connection, and Go may keep a
+	// stopped timer until it would have fired.
 	ctx, cancel := context.WithCancel(t.Context())
 	defer context.AfterFunc(m.ctx, cancel)()
 	for i := range 600 {

@@ -34,7 +34,7 @@ func TestTenThousandWatchersOnOneStreamCostNoGoroutines(t *testing.T) {
 	w.expect(w.progress(), "-1@2")
 }
 
-func TestAWatcherThatNeverReadsHoldsLittleAndDelaysNobody(t *testing.T) {
+func TestWatcherThatNeverReadsUsesBoundedMemoryAndBlocksNoOthers(t *testing.T) {
 	m, value := newMember(t), strings.Repeat("v", 256<<10)
 	deaf, other := watchClient{must(pb.NewWatchClient(m.neverReading()).Watch(m.ctx)), t}, m.watch(m.ctx)
 	deaf.create(&pb.WatchCreateRequest{Key: []byte("k")})
@@ -53,7 +53,7 @@ func TestAWatcherThatNeverReadsHoldsLittleAndDelaysNobody(t *testing.T) {
 	}
 }
 
-func TestStreamsThatAreNeverReadHoldLittleAndDelayNobody(t *testing.T) {
+func TestStreamsThatAreNeverReadUseBoundedMemoryAndBlockNoOthers(t *testing.T) {
 	m := newMember(t)
 	m.put("k", strings.Repeat("v", 1<<20))
 	deaf, before := m.neverReading(), liveBytes()
@@ -81,7 +81,7 @@ func TestReadAnswersMakeRoomForMore(t *testing.T) {
 	for i := range 200 {
 		must(m.Range(m.ctx, &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("z")[:i%2]}))
 	}
-	// So do those that were given up.
+	// Cancelled calls must release the memory of their answers too.
 	deaf := m.neverReading()
 	for range 100 {
 		ctx, cancel := context.WithCancel(m.ctx)

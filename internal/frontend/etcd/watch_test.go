@@ -34,7 +34,7 @@ func (w watchClient) progress() string {
 	return w.next()
 }
 
-// next gives the next response in short.
+// next receives the next response, and returns a short description of it.
 func (w watchClient) next() string {
 	r := must(w.Recv())
 	text := fmt.Sprintf("%d@%d", r.WatchId, r.Header.Revision)
@@ -62,7 +62,7 @@ func (w watchClient) expect(got, want string) {
 	}
 }
 
-func TestAWatchStreamToTheLetter(t *testing.T) {
+func TestWatchStreamSendsEtcdsExactResponses(t *testing.T) {
 	m, k := newMember(t), []byte("locks/k")
 	w := m.watch(m.ctx)
 	w.expect(w.create(&pb.WatchCreateRequest{Key: k, PrevKv: true}), "0@1 created")
@@ -89,16 +89,16 @@ func TestAWatchStreamToTheLetter(t *testing.T) {
 	w.expect(w.create(&pb.WatchCreateRequest{Key: k, StartRevision: 2}), "2@5 created")
 	w.expect(w.next(), "2@5 canceled compacted 3")
 	w.expect(w.create(&pb.WatchCreateRequest{Key: k, StartRevision: 3, PrevKv: true, WatchId: 9}), "9@5 created")
-	w.expect(w.next(), "9@5 PUT:locks/k DELETE:locks/k<2") // what was before the first is compacted
+	w.expect(w.next(), "9@5 PUT:locks/k DELETE:locks/k<2") // the put's previous value is compacted
 	w.expect(w.create(&pb.WatchCreateRequest{Key: []byte("f"), StartRevision: 7}), "3@5 created")
 	testutil.Must(t, w.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{}}))
-	w.expect(w.create(&pb.WatchCreateRequest{}), "4@5 created") // and no progress before it
+	w.expect(w.create(&pb.WatchCreateRequest{}), "4@5 created") // no progress response comes first
 	m.put("f", "")
 	m.put("f", "")
 	w.expect(w.next(), "3@7 PUT:f")
 }
 
-func TestAQuietWatcherIsToldTheRevision(t *testing.T) {
+func TestIdleWatcherGetsProgressNotifications(t *testing.T) {
 	m := newMember(t, func(s *etcd.Server) { s.ProgressEvery = 20 * time.Millisecond })
 	w := m.watch(m.ctx)
 	w.create(&pb.WatchCreateRequest{Key: []byte("k")})
@@ -109,7 +109,7 @@ func TestAQuietWatcherIsToldTheRevision(t *testing.T) {
 	}
 }
 
-func TestARevisionIsCutOnlyForWhoAsks(t *testing.T) {
+func TestRevisionIsFragmentedOnlyOnRequest(t *testing.T) {
 	m := newMember(t)
 	m.put("a", strings.Repeat("v", 1<<20))
 	m.put("b", strings.Repeat("v", 1<<20))
@@ -125,16 +125,16 @@ func TestARevisionIsCutOnlyForWhoAsks(t *testing.T) {
 	}
 }
 
-// liveBytes is what the test and its server hold.
+// liveBytes returns the live heap of the test and its server.
 func liveBytes() int64 {
 	var stats runtime.MemStats
 	runtime.GC()
-	runtime.GC() // pools
+	runtime.GC() // the second collection empties the sync.Pools
 	runtime.ReadMemStats(&stats)
 	return int64(stats.HeapAlloc)
 }
 
-// neverReading is a connection whose streams take 64 KiB, and no more until they are read.
+// neverReading returns a connection whose streams buffer 64 KiB each, and then block the server until they are read.
 func (m *member) neverReading() *grpc.ClientConn {
 	return m.dial(grpc.WithStaticStreamWindowSize(64<<10), grpc.WithStaticConnWindowSize(1<<30))
 }

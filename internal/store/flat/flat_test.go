@@ -74,7 +74,7 @@ func newSet(t *testing.T, s *flat.Store, by store.Caller, watches ...flat.Watch)
 	return set
 }
 
-// TestProgressIsNeverAheadOfEvents has watchers that begin anywhere, and fall out of the recent events again and again.
+// Watchers start at random revisions, and repeatedly fall so far behind that the feed no longer has their events.
 func TestProgressIsNeverAheadOfEvents(t *testing.T) {
 	s, dice := edgetest.New(t).Store, rand.New(rand.NewPCG(testutil.Seed(t), 0))
 	keys, large := []string{"a", "b", "b/1", "c"}, strings.Repeat("v", 300<<10)
@@ -113,7 +113,7 @@ func TestProgressIsNeverAheadOfEvents(t *testing.T) {
 	}
 }
 
-func TestAWatcherOfAllNamesSeesNoHiddenKey(t *testing.T) {
+func TestWatcherOfAllKeysSeesNoHiddenKey(t *testing.T) {
 	s, got := edgetest.New(t).Store, map[int64][]string{}
 	all := flat.Watch{Span: kv.FlatSpan(kv.Prefix("")), From: 1}
 	early := newSet(t, s, nobody, all)
@@ -128,7 +128,7 @@ func TestAWatcherOfAllNamesSeesNoHiddenKey(t *testing.T) {
 	}
 }
 
-func TestARevisionTooLargeForTheFeedReachesItsWatchers(t *testing.T) {
+func TestRevisionTooLargeForTheFeedReachesItsWatchers(t *testing.T) {
 	s := edgetest.New(t).Store
 	for i := range 10 {
 		do(t, s, nobody, put(fmt.Sprint("k", i), strings.Repeat("v", 1<<20)))
@@ -149,7 +149,7 @@ func TestProgressIsWithheldWhileAWatcherHasEvents(t *testing.T) {
 	}
 }
 
-// lateFeed is a source that holds the feed's queries until it is opened.
+// lateFeed is a source that blocks the feed's queries until the context open ends.
 type lateFeed struct {
 	query.Source
 	open context.Context
@@ -162,14 +162,14 @@ func (l lateFeed) Query(ctx context.Context, read store.Read, q *query.Query) (q
 	return l.Source.Query(ctx, read, q)
 }
 
-func TestACompactionEndsOnlyWatchersBehindIt(t *testing.T) {
+func TestCompactionEndsOnlyWatchersBehindIt(t *testing.T) {
 	s := edgetest.New(t).Store
 	late, open := context.WithCancel(t.Context())
 	s.Source = lateFeed{s.Source, late}
 	set, got := newSet(t, s, nobody, flat.Watch{Span: kv.Span{Key: "k"}}), map[int64][]string{}
 	drain(t, set, 1, got)
 	last := do(t, s, nobody, put("k", ""), put("k", ""), put("k", "")).Revision
-	time.AfterFunc(20*time.Millisecond, open) // the feed is so far behind the compaction
+	time.AfterFunc(20*time.Millisecond, open) // keep the feed 20 ms behind the compaction
 	_, err := s.Compact(t.Context(), nobody, last)
 	testutil.Must(t, err)
 	for _, from := range []int64{3, 4} {
@@ -202,7 +202,7 @@ func TestWatchersFollowTheRightsOfTheirUser(t *testing.T) {
 		t.Errorf("a learner tells ann of %+v, %v", told.Events, err)
 	}
 	do(t, s, root, may("b"), kv.RevokePermission{Role: "r", Span: kv.Span{Key: "a"}})
-	_, _, err = set.Add(t.Context(), ann, b) // the feed has passed over its first event
+	_, _, err = set.Add(t.Context(), ann, b) // the feed has already skipped the first event of b
 	testutil.Must(t, err)
 	drain(t, set, do(t, s, root, put("a", ""), put("b", "")).Revision, got)
 	if fmt.Sprint(got) != "map[0:[2 permission-denied] 1:[3 5]]" {
@@ -216,7 +216,7 @@ func applied(t *testing.T, s *flat.Store) paxos.Slot {
 	return a.Applied
 }
 
-// TestConcurrentCallsShareCommands holds the loop while they come.
+// The test blocks the loop while the calls start, so that they queue up.
 func TestConcurrentCallsShareCommands(t *testing.T) {
 	const callers = 200
 	s := edgetest.New(t).Store
@@ -257,7 +257,7 @@ func TestConcurrentCallsShareCommands(t *testing.T) {
 	}
 }
 
-// flaky fails a number of queries, and remembers the last one's read.
+// flaky fails the first queries, and records the store.Read of the latest query.
 type flaky struct {
 	query.Source
 	failures int
@@ -271,7 +271,7 @@ func (f *flaky) Query(ctx context.Context, read store.Read, q *query.Query) (que
 	return f.Source.Query(ctx, read, q)
 }
 
-func TestAReadOutlastsMissingLearnersAndSeesTheNodesWrites(t *testing.T) {
+func TestReadRetriesWithoutLearnersAndSeesTheNodesWrites(t *testing.T) {
 	s := edgetest.New(t).Store
 	source := &flaky{Source: s.Source, failures: 3}
 	s.Source = source
