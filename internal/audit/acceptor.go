@@ -2,32 +2,31 @@ package audit
 
 import "paxos/paxos"
 
-// acceptor is what an acceptor ever made durable on one disk. A turn writes first and
-// speaks then, and what it says was true at some moment between its first step
-// and its last: so the judge keeps what was durable at the turn's beginning,
-// and all that the turn wrote.
+// acceptor tracks everything that an acceptor has made durable on one disk. A turn writes before it sends, and each
+// message may describe any moment of the turn. So the judge keeps both the durable state at the start of the turn, and
+// everything that the turn wrote.
 type acceptor struct {
 	id  paxos.NodeID
-	bit uint64 // 0 until a configuration lists it
+	bit uint64 // its bit in sets of disks; 0 until a configuration lists the disk
 
-	identity   paxos.Identity   // the last that was written
-	identities []paxos.Identity // of this turn, the one at its beginning first
-	// standing is lower than the identity's if the process said so, or its disk
-	// was found to be another one.
+	identity   paxos.Identity   // the last identity that was written
+	identities []paxos.Identity // all identities during this turn, oldest first
+	// standing differs from identity.Standing if the process has reported that it is blank or mute, or has started with
+	// another disk.
 	standing paxos.Standing
-	lowered  paxos.Standing // from the next turn on
+	lowered  paxos.Standing // the standing from the next turn on, if lowers is set
 	lowers   bool
 
-	promise  paxos.Ballot   // durable
-	promises []paxos.Ballot // durable at some moment of this turn, the one at its beginning first
-	said     paxos.Ballot   // the highest promise that it ever said
+	promise  paxos.Ballot   // the durable promise
+	promises []paxos.Ballot // all durable promises during this turn, oldest first
+	said     paxos.Ballot   // the highest promise that it has sent
 
 	floor, floorBefore     paxos.Slot
-	highest, highestBefore paxos.Slot // in which it ever voted
-	fresh                  []*offer   // voted for in this turn
+	highest, highestBefore paxos.Slot // the highest slot with a vote: now, and before this turn
+	fresh                  []*offer   // the votes of this turn
 
-	// Where it may have voted without being heard of: everywhere; below a slot; and
-	// in the slots in which its disk had what nobody told of.
+	// The acceptor may have cast votes that the judge has not seen: in any slot if absent is set, in the slots below
+	// gap, and in the slots of untold, where its disk held a vote that no trace reported.
 	absent bool
 	gap    paxos.Slot
 	untold map[paxos.Slot]bool
@@ -59,9 +58,8 @@ func (a *acceptor) wrotePromise(b paxos.Ballot) {
 	}
 }
 
-// wrote judges one record. A promise that is written never falls
-// (promise-regress); only a member's disk has anything but its identity, and where
-// its log begins (no-vote).
+// wrote checks one record. A written promise must never decrease (promise-regress). An acceptor that is not a member
+// may write only its identity and the beginning of its log (no-vote).
 func (j *Judge) wrote(p *process, a *acceptor, r paxos.Record) {
 	if i, ok := r.(paxos.IdentityRecord); ok {
 		j.wroteIdentity(p, i.Identity)
@@ -127,11 +125,10 @@ func (j *Judge) wroteVote(p *process, a *acceptor, ballot paxos.Ballot, v *paxos
 	j.vote(p, a, v.Slot, o)
 }
 
-// Found tells what a process of an acceptor found on its disk at its start,
-// as node.OpenDisk gives it: mute says why the disk must not vote, "" if it may.
-// All that was written before must be there; what is there besides was written
-// by a turn that did not live to tell. Without Found a judge takes a disk to
-// hold what was told by Wrote.
+// Found reports what an acceptor's process found on its disk when it started, as node.OpenDisk returns it. mute says
+// why the disk must not vote, or is "". The disk must hold everything that was written before. Any further records come
+// from a turn that crashed before it was reported. Without a call of Found, the judge assumes that the disk holds what
+// Wrote has reported.
 func (j *Judge) Found(node paxos.NodeID, process uint64, id paxos.Identity, records []paxos.Record, mute string) {
 	p := j.process(node, process)
 	j.counts.Found++
@@ -157,14 +154,14 @@ func (j *Judge) Found(node paxos.NodeID, process uint64, id paxos.Identity, reco
 	j.foundRecords(p, p.disk, records)
 }
 
-// foundRecords compares a journal with what its acceptor ever wrote.
+// foundRecords compares a journal with everything that its acceptor has written.
 func (j *Judge) foundRecords(p *process, a *acceptor, records []paxos.Record) {
 	var promise paxos.Ballot
 	floor := paxos.Slot(1)
 	votes := map[paxos.Slot]paxos.Ballot{}
 	for _, r := range records {
 		if begins(r) && a.floor == 1 && a.highest == 0 {
-			j.wroteBeginning(p, a, r.(paxos.FloorRecord)) // in a turn that did not live to tell
+			j.wroteBeginning(p, a, r.(paxos.FloorRecord)) // written by a turn that crashed before it was reported
 		}
 		switch r := r.(type) {
 		case paxos.PromisedRecord:
@@ -196,7 +193,7 @@ func (j *Judge) foundRecords(p *process, a *acceptor, records []paxos.Record) {
 		j.below = max(j.below, floor)
 		j.raiseBelow()
 	} else if !j.options.Live && floor > a.floor {
-		a.gap = max(a.gap, floor) // it was raised by who did not tell
+		a.gap = max(a.gap, floor) // a process without a trace has raised the floor
 	}
 	for _, r := range records {
 		if r, ok := r.(paxos.AcceptedRecord); ok {

@@ -10,22 +10,22 @@ func tell(o *paxos.Outcome) string {
 	return fmt.Sprintf("%v of %v.%d in slot %d at %d with %d bytes of result", o.Verdict, o.Session, o.Sequence, o.Slot, o.Position, len(o.Result))
 }
 
-// placedLater is an answer of a leader in a slot that was not seen to be chosen
-// when the answer was.
+// placedLater is a leader's acknowledgement that is checked at the end, because the judge had not yet seen its slot
+// chosen.
 type placedLater struct {
 	by     *process
 	placed paxos.Placed
 }
 
-// notifiedLater is what a learner told of an effect in a slot that its machine
-// did not apply but was given.
+// notifiedLater is an outcome that is checked at the end, because the learner did not apply its slot, but installed a
+// snapshot that contains it.
 type notifiedLater struct {
 	by      *process
 	outcome paxos.Outcome
 }
 
-// saidPlaced judges a leader's answer to who asked: the command is chosen, just
-// there (acknowledged).
+// saidPlaced checks a leader's acknowledgement: the command must be chosen at exactly that slot and position
+// (acknowledged).
 func (j *Judge) saidPlaced(p *process, m paxos.Placed) {
 	if !j.known(m.Slot) {
 		return
@@ -56,8 +56,8 @@ func (j *Judge) judgePlaced(p *process, m paxos.Placed) {
 	}
 }
 
-// saidNotify judges what a learner tells a client service: the outcomes are
-// those that its machine gave (acknowledged).
+// saidNotify checks the outcomes that a learner sends to a client service. They must be the outcomes that a state
+// machine returned (acknowledged).
 func (j *Judge) saidNotify(p *process, m paxos.Notify) {
 	j.claim(p, learnerClaim, m.Applied)
 	for i := range m.Outcomes {
@@ -79,7 +79,7 @@ func (j *Judge) judgeNotified(p *process, o *paxos.Outcome) {
 	at, had := j.effects[paxos.CommandName{Session: o.Session, Sequence: o.Sequence}]
 	s := j.slots.look(o.Slot)
 	if !had && !j.options.Live && o.Slot < p.next && (s == nil || !s.done) {
-		j.notJudged.Answers++ // no machine was seen to apply that slot
+		j.notJudged.Answers++ // no trace shows that slot being applied
 		return
 	}
 	if !had || at != (place{o.Slot, o.Position}) {
@@ -87,19 +87,19 @@ func (j *Judge) judgeNotified(p *process, o *paxos.Outcome) {
 		return
 	}
 	if s == nil || !s.done || uint64(o.Position) >= uint64(len(s.outcomes)) {
-		return // below what was seen
+		return // the slot precedes the traces
 	}
 	first := s.outcomes[o.Position]
 	first.Session, first.Sequence = o.Session, o.Sequence
 	if c := j.commandAt(at); c != nil && bundles(c) && c.Name() != (paxos.CommandName{Session: o.Session, Sequence: o.Sequence}) && withLength(first.Result, string(o.Result)) {
-		first.Result = o.Result // it was a part, which came again alone
+		first.Result = o.Result // a part of a bundle was sent again on its own
 	}
 	if !equalOutcomes(&first, o) {
 		j.object(Acknowledged, p, o.Slot, "reports %s, but a state machine returned %s", tell(o), tell(&first))
 	}
 }
 
-// saidChosen judges a page of what a learner applied.
+// saidChosen checks a page of entries that a learner reports as chosen.
 func (j *Judge) saidChosen(p *process, m paxos.Chosen) {
 	j.claim(p, learnerClaim, m.Watermark)
 	for i := range m.Entries {
@@ -131,8 +131,7 @@ type state struct {
 	by     *process
 }
 
-// saidState judges that all learners have one state after a slot
-// (state-digests).
+// saidState checks that all learners have the same state after a slot (state-digests).
 func (j *Judge) saidState(p *process, at paxos.Slot, d paxos.Digest) {
 	if at == 0 {
 		return

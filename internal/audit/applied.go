@@ -15,15 +15,14 @@ type place struct {
 	position uint32
 }
 
-// appliedEarly is what a learner had as chosen before it was seen to be.
+// appliedEarly is an entry that a learner applied or reported before the judge saw it chosen.
 type appliedEarly struct {
 	entry paxos.Entry
 	by    *process
 }
 
-// Applied tells that a learner's machine took an entry, before what it says of
-// it is told by Said. Every process applies each slot once, in order, and only
-// what is chosen there (applied-chosen).
+// Applied reports that a learner's state machine has applied an entry. Call it before Said reports the messages of that
+// turn. Every process must apply each slot once, in order, and with the chosen value (applied-chosen).
 func (j *Judge) Applied(node paxos.NodeID, process uint64, e paxos.Entry, outcomes []paxos.Outcome) {
 	j.counts.Applied++
 	p := j.process(node, process)
@@ -49,8 +48,8 @@ func (j *Judge) Applied(node paxos.NodeID, process uint64, e paxos.Entry, outcom
 	j.judgeOutcomes(p, s, &e, outcomes)
 }
 
-// appliedChosen compares an entry with what is chosen in its slot: the value,
-// and a ballot under which a quorum voted for it.
+// appliedChosen checks that an entry has the chosen value of its slot, and a ballot under which a quorum voted for that
+// value.
 func (j *Judge) appliedChosen(p *process, s *slot, e *paxos.Entry) {
 	if !equalValues(&s.chosen.value, &e.Value) {
 		j.object(AppliedChosen, p, e.Slot, "has %v as chosen, but %v is chosen", e.Value.Digest(), s.chosen.hash())
@@ -66,7 +65,7 @@ func (j *Judge) appliedChosen(p *process, s *slot, e *paxos.Entry) {
 	}
 }
 
-// judgeUnchosen judges what was applied before it was seen to be chosen.
+// judgeUnchosen checks the entries that were applied before the judge saw them chosen.
 func (j *Judge) judgeUnchosen() {
 	for _, at := range slices.Sorted(maps.Keys(j.slots.chunks)) {
 		for i := range j.slots.chunks[at] {
@@ -87,9 +86,8 @@ func (j *Judge) judgeUnchosen() {
 	}
 }
 
-// Installed tells that a learner's machine was given a state that has every
-// slot below applied: at its start what its snapshot holds, 1 for an empty
-// machine, and later another learner's.
+// Installed reports that a learner's state machine has received a state with all slots below applied. At the learner's
+// start, that is its own snapshot, or an empty state with applied 1. Later it is another learner's snapshot.
 func (j *Judge) Installed(node paxos.NodeID, process uint64, applied paxos.Slot) {
 	p := j.process(node, process)
 	j.counts.Installed++
@@ -102,8 +100,8 @@ func (j *Judge) Installed(node paxos.NodeID, process uint64, applied paxos.Slot)
 	}
 }
 
-// judgeOutcomes judges that all learners give the same outcomes for a slot, and
-// that a command takes effect at one place only (same-outcome).
+// judgeOutcomes checks that all learners return the same outcomes for a slot, and that a command takes effect only once
+// (same-outcome).
 func (j *Judge) judgeOutcomes(p *process, s *slot, e *paxos.Entry, outcomes []paxos.Outcome) {
 	if len(outcomes) != len(e.Value.Commands) {
 		j.object(SameOutcome, p, e.Slot, "returns %d outcomes for %d commands", len(outcomes), len(e.Value.Commands))
@@ -130,8 +128,8 @@ func equalOutcomes(a, b *paxos.Outcome) bool {
 		bytes.Equal(a.Result, b.Result)
 }
 
-// judgeEffect judges the outcome of one command. Learners' chores have no
-// session, and may take effect as often as they come.
+// judgeEffect checks the outcome of one command. The learners' own maintenance commands have no session, and may take
+// effect any number of times.
 func (j *Judge) judgeEffect(p *process, e *paxos.Entry, i int, o *paxos.Outcome) {
 	c := &e.Value.Commands[i]
 	if o.Session != c.Session || o.Sequence != c.Sequence {
@@ -152,7 +150,7 @@ func (j *Judge) judgeEffect(p *process, e *paxos.Entry, i int, o *paxos.Outcome)
 	}
 	first := j.commandAt(at)
 	if s := j.slots.look(at.slot); at.slot <= e.Slot && first == nil && (s == nil || s.chosen == nil && s.applied == nil) && j.maybeChosen(at.slot, nil) {
-		return // what stands there was not seen
+		return // the judge has not seen that slot's value
 	}
 	if at.slot > e.Slot || first == nil || first.Name() != c.Name() && !noted(first, c.Key) {
 		j.object(SameOutcome, p, e.Slot,
@@ -160,23 +158,22 @@ func (j *Judge) judgeEffect(p *process, e *paxos.Entry, i int, o *paxos.Outcome)
 	}
 }
 
-// noted reports whether a command may have been noted under an idempotency key: its
-// own, or that of a part of a bundle.
+// noted reports whether a command may have been recorded under an idempotency key. The key may be the command's own, or
+// that of a part of a bundle.
 func noted(c *paxos.Command, key string) bool {
 	return key != "" && (c.Key == key || bundles(c) && withLength(c.Body, key))
 }
 
-// bundles reports whether a command may be a bundle, whose parts have keys, and gave
-// results, of their own. What else is in it, this package does not know.
+// bundles reports whether a command may be a bundle, whose parts have their own keys and results. This package does not
+// decode bundles.
 func bundles(c *paxos.Command) bool { return c.Key == "" }
 
-// withLength reports whether a text stands in a binary form, its length before it.
+// withLength reports whether b contains text, preceded by its length as a varint.
 func withLength(b []byte, text string) bool {
 	return bytes.Contains(b, append(binary.AppendUvarint(nil, uint64(len(text))), text...))
 }
 
-// commandAt is the command at a place, as it was chosen or applied; nil if
-// there is none.
+// commandAt returns the chosen or applied command at a place, or nil.
 func (j *Judge) commandAt(at place) *paxos.Command {
 	s := j.slots.look(at.slot)
 	var value *paxos.Value

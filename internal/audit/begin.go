@@ -2,25 +2,24 @@ package audit
 
 import "paxos/paxos"
 
-// beginning is where the log of a cluster begins that goes on from a state. All below
-// was chosen in another cluster, of which this judge knows nothing.
+// beginning is where the log of a restored cluster begins. All earlier slots were chosen in another cluster, which this
+// judge does not know.
 type beginning struct {
-	floor paxos.Slot // 0: the log begins at slot 1, as far as is known
+	floor paxos.Slot // 0 if the log begins at slot 1, as far as is known
 	time  paxos.LogTime
-	// given are the learners that had a state before there was a cluster, by the
-	// first slot that is not in it.
+	// given holds the learners that received a state before the cluster was formed, by the first slot after that state.
 	given map[paxos.Slot]map[paxos.NodeID]bool
 }
 
-// begins reports whether a record is the word of where the log begins: no other floor
-// is the first record of a journal, since it needs slots that were accepted.
+// begins reports whether a record sets the beginning of a restored log. No other floor can be the first record of a
+// journal, because a truncation needs accepted slots.
 func begins(r paxos.Record) bool {
 	f, ok := r.(paxos.FloorRecord)
 	return ok && f.Position == 1 && f.Promise.IsZero()
 }
 
-// wroteBeginning judges where an acceptor's log begins: in the same place as all others',
-// and nowhere that too few learners had a state for when that was written (below-floor).
+// wroteBeginning checks the beginning of an acceptor's log. It must be the same on all acceptors, and enough learners
+// must already hold the state before it (below-floor).
 func (j *Judge) wroteBeginning(p *process, a *acceptor, r paxos.FloorRecord) {
 	j.counts.Floors++
 	if a.floor > 1 || a.highest > 0 {
@@ -48,8 +47,8 @@ func (j *Judge) wroteBeginning(p *process, a *acceptor, r paxos.FloorRecord) {
 	j.raiseBelow()
 }
 
-// gaveState notes a state that a learner has before there is a cluster; false if there
-// is one, and the state must be of its log.
+// gaveState records a state that a learner receives before the cluster is formed. It returns false if the cluster
+// exists, in which case the state must come from its log.
 func (j *Judge) gaveState(p *process, applied paxos.Slot) bool {
 	if !j.options.Live || j.member != nil || applied <= j.below {
 		return false

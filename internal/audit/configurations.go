@@ -8,7 +8,8 @@ import (
 	"paxos/paxos"
 )
 
-// configurations are all that anybody stated. The judge does not read the commands that make them.
+// configurations holds every configuration that a node has written or sent. The judge does not decode the commands that
+// create them.
 type configurations struct {
 	byNumber map[paxos.Number]*voters
 	byAt     map[paxos.Slot]*paxos.Configuration
@@ -18,12 +19,12 @@ type configurations struct {
 type voters struct {
 	paxos.Set
 	bits  uint64
-	since paxos.Slot // 0 until it is stated to have begun
-	// last is the highest slot that was chosen under it.
+	since paxos.Slot // its first slot; 0 until a node reports that it has begun
+	// last is the highest slot that was chosen under the configuration.
 	last paxos.Slot
 }
 
-// count counts those of a set of disks that vote here.
+// count returns how many disks of set belong to this configuration.
 func (v *voters) count(set uint64) int { return bits.OnesCount64(set & v.bits) }
 
 func atOf(c *paxos.Configuration) paxos.Slot {
@@ -33,7 +34,7 @@ func atOf(c *paxos.Configuration) paxos.Slot {
 	return c.At
 }
 
-// Voters gives the disks and sizes of a configuration, nil if nobody has stated it.
+// Voters returns the disks and quorum sizes of a configuration, or nil if no node has reported it.
 func (j *Judge) Voters(number paxos.Number) *paxos.Set {
 	if v := j.byNumber[number]; v != nil {
 		return &v.Set
@@ -47,8 +48,8 @@ func (j *Judge) chooses(ballot paxos.Ballot, set uint64) bool {
 	return v != nil && v.count(set) >= int(v.Write)
 }
 
-// anyChooses reports whether a set of disks can choose a value under any configuration. If none is known, the seeds
-// that are absent stand for the set.
+// anyChooses reports whether a set of disks can choose a value under any configuration. If no configuration is known,
+// it reports whether the absent acceptors are a quorum of the seeds.
 func (j *Judge) anyChooses(set uint64) bool {
 	for _, v := range j.byNumber {
 		if v.count(set) >= int(v.Write) {
@@ -58,7 +59,7 @@ func (j *Judge) anyChooses(set uint64) bool {
 	return len(j.byNumber) == 0 && len(j.options.Absent) >= j.config.Quorum()
 }
 
-// list notes the disks of a configuration whose number is new.
+// list records the disks of a configuration whose number is new.
 func (j *Judge) list(p *process, c *paxos.Configuration) *voters {
 	v := &voters{Set: c.Set}
 	j.byNumber[c.Number] = v
@@ -82,8 +83,8 @@ func (j *Judge) list(p *process, c *paxos.Configuration) *voters {
 	return v
 }
 
-// stated judges a configuration that is written or said: its slot is chosen, an At has one content, and a number one
-// set of disks (configuration).
+// stated checks a configuration that a node writes or sends. Its slot must be chosen. Configurations with the same At
+// must be equal, and configurations with the same number must have the same disks (configuration).
 func (j *Judge) stated(p *process, c *paxos.Configuration) {
 	if old := j.byAt[c.At]; old != nil {
 		if old != c && !reflect.DeepEqual(old, c) {
@@ -129,7 +130,8 @@ func (j *Judge) statedVoters(p *process, c *paxos.Configuration) {
 	}
 }
 
-// chosenUnder judges that no later configuration has begun at or below a slot that is chosen (configuration).
+// chosenUnder checks that no later configuration has begun at or below a slot that is chosen under ballot
+// (configuration).
 func (j *Judge) chosenUnder(p *process, at paxos.Slot, ballot paxos.Ballot) {
 	v := j.byNumber[ballot.Config]
 	v.last = max(v.last, at)
@@ -140,8 +142,8 @@ func (j *Judge) chosenUnder(p *process, at paxos.Slot, ballot paxos.Ballot) {
 	}
 }
 
-// completed judges that enough learners, or a sole one twice, have reported snapshots of the record before a complete
-// one (configuration).
+// completed checks a configuration that claims to be complete. Enough learners must have reported a snapshot that
+// contains the configuration's previous record. A sole learner must have reported two (configuration).
 func (j *Judge) completed(p *process, c *paxos.Configuration) {
 	base := c.Since
 	for at, other := range j.byAt {
@@ -162,15 +164,16 @@ func (j *Judge) completed(p *process, c *paxos.Configuration) {
 	}
 }
 
-// knowsBallot judges that a disk takes part only in ballots of a configuration that it has (no-vote).
+// knowsBallot checks that an acceptor takes part in a ballot only if the ballot's configuration is on its disk
+// (no-vote).
 func (j *Judge) knowsBallot(p *process, a *acceptor, b paxos.Ballot) {
 	if c := a.identity.Configuration; b.Config > 0 && (c == nil || c.Number < b.Config) {
 		j.object(NoVote, p, 0, "takes part in ballot %v, whose configuration is not on its disk", b)
 	}
 }
 
-// staysBound judges that a disk never goes back to an earlier configuration (promise-regress). It does not leave that
-// to the order of ballots, which the rules use too.
+// staysBound checks that an acceptor never returns to an earlier configuration (promise-regress). It does not rely on
+// the order of ballots for that, because the roles use the same order, and would share its bugs.
 func (j *Judge) staysBound(p *process, a *acceptor, b paxos.Ballot) {
 	if b.Config < a.promise.Config && !b.Less(a.promise) {
 		j.object(PromiseRegress, p, 0, "takes part in ballot %v after the promise %v of a later configuration",
@@ -178,7 +181,7 @@ func (j *Judge) staysBound(p *process, a *acceptor, b paxos.Ballot) {
 	}
 }
 
-// mayVote judges that a disk accepts only under a configuration that lists it (no-vote).
+// mayVote checks that an acceptor votes only under a configuration that lists its disk (no-vote).
 func (j *Judge) mayVote(p *process, a *acceptor, b paxos.Ballot) {
 	j.knowsBallot(p, a, b)
 	if v := j.byNumber[b.Config]; v != nil && a.standing == paxos.Member && v.bits&a.bit == 0 {

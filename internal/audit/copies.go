@@ -8,8 +8,8 @@ import (
 )
 
 // copies returns how many learners must hold a state that no log can rebuild. If a learner shares a machine with an
-// acceptor, that is one more than the machines that a leader can do without. A nil c stands for the seeds. It does not
-// call paxos.Set.Copies, which it judges.
+// acceptor, that is one more than the number of machines that may fail. A nil c stands for the seeds. copies does not
+// call paxos.Set.Copies, because it is meant to check that function.
 func (j *Judge) copies(least int, c *paxos.Configuration) int {
 	acceptors, learners, quorum := j.config.Acceptors, j.config.Learners, len(j.config.Acceptors)/2+1
 	if c != nil {

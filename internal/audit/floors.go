@@ -6,8 +6,8 @@ import (
 	"paxos/paxos"
 )
 
-// wroteFloor judges a floor that is written: it rises, all below it is chosen,
-// and enough learners hold it in the snapshot before their last (below-floor).
+// wroteFloor checks a written floor. It must increase, all slots below it must be chosen, and enough learners must have
+// those slots in their second newest snapshot (below-floor).
 func (j *Judge) wroteFloor(p *process, a *acceptor, floor paxos.Slot) {
 	j.counts.Floors++
 	if floor <= a.floor {
@@ -34,8 +34,7 @@ func (j *Judge) wroteFloor(p *process, a *acceptor, floor paxos.Slot) {
 	}
 }
 
-// saidFloor judges a floor that is said: it was on disk at some moment of the
-// turn.
+// saidFloor checks that a floor in a message was on disk at some moment of the turn.
 func (j *Judge) saidFloor(p *process, a *acceptor, floor paxos.Slot) {
 	if floor < a.floorBefore {
 		j.object(BelowFloor, p, 0, "reports the floor %d after the floor %d", floor, a.floorBefore)
@@ -46,16 +45,15 @@ func (j *Judge) saidFloor(p *process, a *acceptor, floor paxos.Slot) {
 	j.claim(p, floorClaim, floor)
 }
 
-// aboveFloor judges that no vote is said of a slot that was truncated in an
-// earlier turn.
+// aboveFloor checks that an acceptor reports no vote in a slot that it truncated in an earlier turn.
 func (j *Judge) aboveFloor(p *process, a *acceptor, at paxos.Slot) {
 	if at < a.floorBefore {
 		j.object(BelowFloor, p, at, "says that it accepted below its floor %d", a.floorBefore)
 	}
 }
 
-// saidHighest judges the answer to a read's question: it is not below any slot
-// that the acceptor ever voted in (highest).
+// saidHighest checks an acceptor's answer to a read. The answer must not be below any slot in which the acceptor has
+// voted (highest).
 func (j *Judge) saidHighest(p *process, a *acceptor, m paxos.HighestIs) {
 	if m.Bound < a.promises[0].Config {
 		j.object(Highest, p, m.Slot, "says that it is bound by configuration %d, but it promised %v",
@@ -67,8 +65,7 @@ func (j *Judge) saidHighest(p *process, a *acceptor, m paxos.HighestIs) {
 	}
 }
 
-// saidKept keeps the most that a learner ever reported of its snapshots; what
-// they hold was chosen.
+// saidKept records the highest snapshot slots that a learner has reported. The slots in a snapshot must be chosen.
 func (j *Judge) saidKept(p *process, m paxos.Kept) {
 	k := j.kept[p.node.id]
 	j.kept[p.node.id] = paxos.Kept{Last: max(k.Last, m.Last), Previous: max(k.Previous, m.Previous)}

@@ -16,7 +16,7 @@ import (
 type frames struct {
 	from     *bufio.Reader
 	path     string
-	at, next int64 // of the frame that was read last, and of the one after it
+	at, next int64 // the offsets of the last frame read, and of the next frame
 }
 
 func newFrames(from io.Reader, path string) *frames {
@@ -30,8 +30,8 @@ func (f *frames) wrong(format string, args ...any) error {
 	return fmt.Errorf("%s: the frame at byte %d: %s", f.path, f.at, fmt.Sprintf(format, args...))
 }
 
-// read gives the next frame; io.EOF says that there is none, errTorn that it is
-// not whole. The payload is the caller's.
+// read returns the next frame. The error is io.EOF at the end of the file, and errTorn if the frame is incomplete. The
+// caller may keep the payload.
 func (f *frames) read() (kind byte, payload []byte, err error) {
 	f.at = f.next
 	var head [4]byte
@@ -42,7 +42,7 @@ func (f *frames) read() (kind byte, payload []byte, err error) {
 	if length < 1 {
 		return 0, nil, f.wrong("has no kind")
 	}
-	// Memory is taken as bytes come, and not on the word of a damaged length.
+	// Grow the buffer as bytes arrive, because the length may be damaged.
 	frame := append(make([]byte, 0, 4+min(length+frameTail, 1<<20)), head[:]...)
 	for len(frame) < 4+length+frameTail {
 		n := min(4+length+frameTail-len(frame), 1<<20)
@@ -86,7 +86,7 @@ func (f *frames) start(payload []byte) (Start, error) {
 	return s, nil
 }
 
-// parts takes a payload apart. After an error it gives nothing more.
+// parts decodes a payload. After an error, its methods return zero values.
 type parts struct {
 	b   []byte
 	err error
@@ -177,7 +177,7 @@ func (p *parts) applied() (e paxos.Entry, outcomes []paxos.Outcome) {
 	return e, outcomes
 }
 
-// done says what was wrong with the payload, and that nothing is left of it.
+// done returns the first decoding error, or an error if bytes are left over.
 func (p *parts) done(f *frames) error {
 	if p.err == nil && len(p.b) > 0 {
 		p.fail(fmt.Errorf("%d bytes too many", len(p.b)))

@@ -11,7 +11,8 @@ func sameIdentity(a, b *paxos.Identity) bool {
 		slices.Equal(a.Stores, b.Stores) && atOf(a.Configuration) == atOf(b.Configuration)
 }
 
-// useDisk makes a disk that of a process. A disk of which nothing was seen yet is the blank one that the process has.
+// useDisk assigns a disk to a process. If the disk's id is new and the process has a blank disk, the blank disk gets
+// that id.
 func (j *Judge) useDisk(p *process, disk paxos.StoreOf) {
 	switch {
 	case j.disks[disk] != nil:
@@ -23,8 +24,8 @@ func (j *Judge) useDisk(p *process, disk paxos.StoreOf) {
 	p.disk, p.node.acceptor = j.disks[disk], j.disks[disk]
 }
 
-// wroteIdentity judges an identity that is written (identity). A cluster has one id. A disk keeps its store id, and
-// waits, is a member while it is listed, and leaves; it never goes back.
+// wroteIdentity checks a written identity (identity). A cluster has one id, and a disk keeps its store id. A disk first
+// waits, is then a member while it is listed, and finally leaves. It never returns to an earlier standing.
 func (j *Judge) wroteIdentity(p *process, id paxos.Identity) {
 	if old := p.disk.identity; old.Standing == paxos.Member && old.Store != id.Store {
 		j.object(Identity, p, 0, "was a member with the disk %v and writes another identity, %v with the disk %v", old.Store, id.Standing, id.Store)
@@ -80,9 +81,8 @@ func (j *Judge) wroteMember(p *process, id *paxos.Identity) {
 	}
 }
 
-// claimed judges what an acceptor says of itself: it was on disk at some moment
-// of the turn (identity). Who says that it may not vote claims nothing, and is
-// held to it from the next turn on.
+// claimed checks the identity that an acceptor reports: it must have been on disk at some moment of the turn
+// (identity). An acceptor may always report that it is blank or mute, but must not vote from the next turn on.
 func (j *Judge) claimed(p *process, standing paxos.Standing, is func(*paxos.Identity) bool) bool {
 	a := p.disk
 	switch {
@@ -119,8 +119,8 @@ func (j *Judge) saidFormed(p *process, m paxos.Formed) {
 	j.claimed(p, m.Standing, func(id *paxos.Identity) bool { return id.Cluster == m.Current && id.Store == m.Store })
 }
 
-// speaks judges that who speaks as a voter may: a member does, with the disk
-// with which it became one (no-vote).
+// speaks checks that the sender of a voter's message is a member, and names the disk with which it became a member
+// (no-vote).
 func (j *Judge) speaks(p *process, store paxos.StoreID, does string) bool {
 	a := p.disk
 	switch {

@@ -13,8 +13,8 @@ type Options struct {
 	// end, by Objections.
 	Live bool
 	// Snapshots is how many learners must have a slot in a snapshot before acceptors may truncate it. With 0, the judge
-	// checks only that truncated slots are chosen. It needs Live. Among five or more machines, a number above 1 is
-	// raised.
+	// checks only that truncated slots are chosen. It needs Live. In a cluster of five or more machines, the judge
+	// raises a number above 1 (see copies).
 	Snapshots int
 	// Absent lists acceptors whose records are not reported, although they may have voted. The judge does not object to
 	// anything that their votes could explain.
@@ -23,22 +23,22 @@ type Options struct {
 	UnequalSnapshots bool
 }
 
-// Judge is told what the processes of one cluster write and send, and objects when they break a rule. It checks each
-// call at once, and keeps all that it is told. It is not safe for concurrent use.
+// Judge receives reports of what the processes of one cluster write and send, and objects when they break a rule. It
+// checks each report at once, and keeps them all. It is not safe for concurrent use.
 type Judge struct {
 	config  paxos.Seeds
 	options Options
 
 	nodes     map[paxos.NodeID]*node
 	latest    *node
-	acceptors []*acceptor // those that a configuration lists, by their bits
+	acceptors []*acceptor // the disks that any configuration lists, in the order of their bits
 	disks     map[paxos.StoreOf]*acceptor
 	configurations
-	member *paxos.Identity // the first that was written
+	member *paxos.Identity // the first member's identity that was written
 
 	slots slots
-	// base is the first slot whose votes the judge has seen. The slots below it were chosen and truncated before it
-	// began.
+	// base is the first slot whose votes the judge has seen. Earlier slots were chosen and truncated before the judge
+	// began. below is the first slot that is not known to be chosen.
 	base, below paxos.Slot
 	begin       beginning
 	ballots     map[paxos.Ballot]*lead
@@ -72,7 +72,7 @@ type process struct {
 	next paxos.Slot // it has applied, or restored, all slots below this one
 }
 
-// MaxAcceptors is how many disks are judged, of all configurations together.
+// MaxAcceptors is the maximum number of disks in all configurations together.
 const MaxAcceptors = 64
 
 // NewWith returns a judge. It panics if c has more than MaxAcceptors.

@@ -12,24 +12,27 @@ const (
 	OneValuePerSlot = "one-value-per-slot"
 	// OneValuePerBallot objects to two values proposed or accepted in one slot under one ballot.
 	OneValuePerBallot = "one-value-per-ballot"
-	// OneStartPerBallot objects to a ballot of two processes or of another proposer, and to ballots that fall.
+	// OneStartPerBallot objects to a ballot that two processes use, to a ballot of another proposer, and to decreasing
+	// ballots.
 	OneStartPerBallot = "one-start-per-ballot"
-	// PromiseRegress objects to a written or sent promise that falls, over restarts too.
+	// PromiseRegress objects to a written or sent promise that decreases, even across restarts.
 	PromiseRegress = "promise-regress"
 	// WrittenBeforeSaid objects to a promise, vote or floor that is sent and not on the disk.
 	WrittenBeforeSaid = "written-before-said"
-	// VoteLost objects to a report without a vote that was written there, or with an older one.
+	// VoteLost objects to a report that omits a written vote, or has an older vote in its place.
 	VoteLost = "vote-lost"
 	// SafeProposal objects to a proposal that no quorum's promises and votes allow (Paxos Made Simple, 2.2, P2c).
 	SafeProposal = "safe-proposal"
-	// BelowFloor objects to a floor that falls, or is above what enough learners keep; to logs that begin in two
-	// places; to a vote below a floor.
+	// BelowFloor objects to a floor that decreases or exceeds what enough learners keep, to logs that begin at
+	// different slots, and to a vote below a floor.
 	BelowFloor = "below-floor"
-	// AppliedChosen objects to a slot applied that is not chosen, out of order, twice, or with another value.
+	// AppliedChosen objects to a slot that is applied although it is not chosen, out of order, twice, or with another
+	// value.
 	AppliedChosen = "applied-chosen"
 	// SameOutcome objects to a command with two effects, or with different outcomes at two learners.
 	SameOutcome = "same-outcome"
-	// Acknowledged objects to an answer of success for what is not chosen, or that no state machine gave.
+	// Acknowledged objects to an acknowledgement of a command that is not chosen, and to an outcome that no state
+	// machine returned.
 	Acknowledged = "acknowledged"
 	// StateDigests objects to two learners with different states after the same slot.
 	StateDigests = "state-digests"
@@ -39,14 +42,15 @@ const (
 	Highest = "highest"
 	// Identity objects to an identity that contradicts what was written, or that of another member.
 	Identity = "identity"
-	// NoVote objects to a vote of a node that is no member, or that has another disk than its own.
+	// NoVote objects to a vote by a node that is not a member, or that uses a disk other than its own.
 	NoVote = "no-vote"
-	// Configuration objects to two contents of one configuration, to one that is stated before it is chosen or complete
-	// before learners have saved it, and to a value chosen under an older one after it has begun.
+	// Configuration objects to two different versions of one configuration, to a configuration that is reported before
+	// it is chosen, or as complete before learners have saved it, and to a value that is chosen under a configuration
+	// after the next one has begun.
 	Configuration = "configuration"
 )
 
-// BrokenInvariant names the objection that a learner has raised itself, by stopping. No checker of this package does.
+// BrokenInvariant names the objection for a learner that has stopped itself. No checker of this package raises it.
 const BrokenInvariant = "broken-invariant"
 
 // Checkers are the names of all checkers.
@@ -55,15 +59,15 @@ var Checkers = []string{OneValuePerSlot, OneValuePerBallot, OneStartPerBallot, P
 	NoVote,
 	Configuration}
 
-// Objection says what must never happen and did.
+// Objection describes a violation of a rule.
 type Objection struct {
 	Checker string       `json:"checker"`
 	Node    paxos.NodeID `json:"node"`
-	Slot    paxos.Slot   `json:"slot"` // 0 if it is not about one
+	Slot    paxos.Slot   `json:"slot"` // 0 if it concerns no slot
 	Text    string       `json:"text"`
 }
 
-// String gives the objection in a line.
+// String returns the objection as one line.
 func (o Objection) String() string {
 	if o.Slot == 0 {
 		return fmt.Sprintf("%s: %s %s", o.Checker, o.Node, o.Text)
@@ -71,7 +75,7 @@ func (o Objection) String() string {
 	return fmt.Sprintf("%s: slot %d: %s %s", o.Checker, o.Slot, o.Node, o.Text)
 }
 
-// keptObjections bounds how many objections are kept; Counts has them all.
+// keptObjections bounds how many objections are kept. Counts.Objections counts them all.
 const keptObjections = 100
 
 func (j *Judge) object(checker string, p *process, slot paxos.Slot, format string, args ...any) {
@@ -81,9 +85,8 @@ func (j *Judge) object(checker string, p *process, slot paxos.Slot, format strin
 	}
 }
 
-// Objections gives what was found, in the order of finding; at most 100 are
-// kept. A judge that is not Live says here, last, what it can only tell when it
-// has seen everything.
+// Objections returns the first 100 objections, in the order in which they were found. A judge that is not Live also
+// runs its deferred checks, and appends their objections.
 func (j *Judge) Objections() []Objection {
 	if j.options.Live {
 		return j.objections
@@ -92,8 +95,8 @@ func (j *Judge) Objections() []Objection {
 	return all
 }
 
-// end judges what is left for the time when all was seen, and forgets it again:
-// more may come.
+// end runs the deferred checks and returns their results. It does not keep the results, because more reports may
+// follow.
 func (j *Judge) end() ([]Objection, NotJudged) {
 	before, counts, notJudged := j.objections, j.counts, j.notJudged
 	j.objections = append([]Objection(nil), before...)
@@ -103,31 +106,31 @@ func (j *Judge) end() ([]Objection, NotJudged) {
 	return all, left
 }
 
-// Counts tell that something happened.
+// Counts says how much the judge has seen, so that a test can tell that a run was not empty.
 type Counts struct {
 	Processes  int64 `json:"processes"`
 	Records    int64 `json:"records"`
 	Envelopes  int64 `json:"envelopes"`
-	Promises   int64 `json:"promises"`  // written for their own sake
-	Votes      int64 `json:"votes"`     // acceptor, slot, ballot, value
-	Proposals  int64 `json:"proposals"` // slot, ballot, value
+	Promises   int64 `json:"promises"`  // promise records
+	Votes      int64 `json:"votes"`     // distinct by acceptor, slot, ballot and value
+	Proposals  int64 `json:"proposals"` // distinct by slot, ballot and value
 	Elections  int64 `json:"elections"` // ballots under which something was proposed
-	Ballots    int64 `json:"ballots"`   // that anybody used
+	Ballots    int64 `json:"ballots"`   // ballots that any proposer used
 	Chosen     int64 `json:"chosen"`    // slots
 	Noops      int64 `json:"noops"`     // chosen slots without a command
 	Commands   int64 `json:"commands"`  // in chosen slots
-	Pages      int64 `json:"pages"`     // of promises and votes, compared with what was written
+	Pages      int64 `json:"pages"`     // pages of votes that were compared with the records
 	Floors     int64 `json:"floors"`
 	Applied    int64 `json:"applied"` // entries, at all learners
 	Installed  int64 `json:"installed"`
 	Outcomes   int64 `json:"outcomes"`
-	Placements int64 `json:"placements"`        // acknowledged, and compared
-	States     int64 `json:"states"`            // digests of states, compared
-	Found      int64 `json:"found"`             // disks read back, and compared
-	Lost       int64 `json:"lost"`              // of these, members' that were blank, mute or another's
+	Placements int64 `json:"placements"`        // acknowledgements that were checked
+	States     int64 `json:"states"`            // digests of states that were checked
+	Found      int64 `json:"found"`             // disks that were read at a start
+	Lost       int64 `json:"lost"`              // members' disks that were found blank, mute or foreign
 	Changes    int64 `json:"changes,omitempty"` // configurations after the first
 	Objections int64 `json:"objections"`
 }
 
-// Counts gives what was judged so far.
+// Counts returns the counts so far.
 func (j *Judge) Counts() Counts { return j.counts }

@@ -8,9 +8,8 @@ import (
 	"paxos/paxos"
 )
 
-// Onlooker judges a running cluster by what its nodes show when they are asked,
-// in one look or in many. It sees less than a Judge: no single vote, and events
-// only as far as nodes still keep them.
+// Onlooker checks a running cluster from the nodes' answers to one or more polls. It sees less than a Judge: it sees no
+// individual votes, and only the events that the nodes still keep.
 type Onlooker struct {
 	acceptors map[paxos.NodeID]Shown
 	runs      map[string]*shownRun
@@ -21,15 +20,14 @@ type Onlooker struct {
 	counts     ShownCounts
 }
 
-// Shown is what an acceptor says of itself: all of it was durable when it said
-// so.
+// Shown is the state that an acceptor reports. All of it was durable when it was reported.
 type Shown struct {
 	Store          paxos.StoreID
 	Promise        paxos.Ballot
 	Floor, Highest paxos.Slot
 }
 
-// ShownEvent is a protocol event as /view-logs has it: a ballot lacks the start.
+// ShownEvent is a protocol event from /view-logs. Its ballot has no start id.
 type ShownEvent struct {
 	Number uint64
 	Kind   string
@@ -37,7 +35,7 @@ type ShownEvent struct {
 	Slot   paxos.Slot
 }
 
-// shownRun is what was seen of one process.
+// shownRun holds what the Onlooker has seen of one process.
 type shownRun struct {
 	number  uint64
 	promise mark
@@ -72,16 +70,16 @@ type shownValue struct {
 	by     paxos.NodeID
 }
 
-// ShownCounts tell how much an Onlooker saw.
+// ShownCounts says how much an Onlooker has seen.
 type ShownCounts struct {
-	Events   int `json:"events"`   // told apart
-	Promises int `json:"promises"` // and votes among them: those that are judged
-	States   int `json:"states"`   // of acceptors
-	Slots    int `json:"slots"`    // whose chosen value was seen
-	Compared int `json:"compared"` // of these, at more than one learner
+	Events   int `json:"events"`   // distinct events
+	Promises int `json:"promises"` // promises and votes among the events
+	States   int `json:"states"`   // reported states of acceptors
+	Slots    int `json:"slots"`    // slots whose chosen value was seen
+	Compared int `json:"compared"` // slots that were seen on more than one learner
 }
 
-// NewOnlooker makes one that has seen nothing.
+// NewOnlooker returns an Onlooker that has seen nothing.
 func NewOnlooker() *Onlooker {
 	return &Onlooker{acceptors: map[paxos.NodeID]Shown{}, runs: map[string]*shownRun{}, values: map[paxos.Slot]shownValue{}, compared: map[paxos.Slot]bool{}}
 }
@@ -92,8 +90,8 @@ func (o *Onlooker) object(checker string, node paxos.NodeID, slot paxos.Slot, fo
 	}
 }
 
-// Acceptor takes what a member says of itself now. Nothing of it falls, as long
-// as its disk is the same (promise-regress, below-floor, highest).
+// Acceptor checks a member's current state. Its promise, floor and highest slot must not decrease while it has the same
+// disk (promise-regress, below-floor, highest).
 func (o *Onlooker) Acceptor(id paxos.NodeID, now Shown) {
 	o.counts.States++
 	now.Highest = max(now.Highest, now.Floor-min(now.Floor, 1))
@@ -113,11 +111,10 @@ func (o *Onlooker) Acceptor(id paxos.NodeID, now Shown) {
 	}
 }
 
-// Event takes an event of a process of a node, in the order of their numbers;
-// one that was taken before is not taken again. An acceptor's promises and votes
-// never fall (promise-regress), and a learner applies upwards (applied-chosen).
-// Processes are not compared: an event is shown before what it tells of is on
-// disk, and a crash may forget both.
+// Event checks an event of one process. Pass the events in the order of their numbers. Repeated events are ignored. An
+// acceptor's ballots must not decrease (promise-regress), and a learner's applied slots must increase (applied-chosen).
+// Event does not compare different processes, because an event is shown before its record is on disk, and a crash may
+// lose both.
 func (o *Onlooker) Event(id paxos.NodeID, process string, e ShownEvent) {
 	r := o.runs[string(id)+" "+process]
 	if r == nil {
@@ -150,8 +147,8 @@ func (o *Onlooker) Event(id paxos.NodeID, process string, e ShownEvent) {
 	}
 }
 
-// Chosen takes an entry that a learner applied. A slot has one value, at all
-// learners and at all times (one-value-per-slot).
+// Chosen checks an entry that a learner has applied. A slot must have the same value on all learners and at all times
+// (one-value-per-slot).
 func (o *Onlooker) Chosen(learner paxos.NodeID, e paxos.Entry) {
 	digest := e.Value.Digest()
 	first, had := o.values[e.Slot]
@@ -167,8 +164,8 @@ func (o *Onlooker) Chosen(learner paxos.NodeID, e paxos.Entry) {
 	}
 }
 
-// Objections gives what was found; at most 100 are kept.
+// Objections returns the first 100 objections.
 func (o *Onlooker) Objections() []Objection { return o.objections }
 
-// Counts gives how much was seen.
+// Counts returns the counts so far.
 func (o *Onlooker) Counts() ShownCounts { return o.counts }

@@ -2,20 +2,19 @@ package audit
 
 import "paxos/paxos"
 
-// page is what a Promise or a Voted says of itself: all votes in the slots from
-// first up to (not including) next, or to the end, except those below floor.
+// page is the range of a Promise or a Voted. The message claims to hold all votes from slot first up to, but not
+// including, next. If more is false, the range has no end. Slots below floor are excluded.
 type page struct {
 	first, next paxos.Slot
 	more        bool
 	floor       paxos.Slot
-	// bound is the ballot of the promise: what the acceptor wrote under a lower
-	// one, it wrote before it promised. Zero for a Voted, which may have been
-	// said before or after any vote of its turn.
+	// bound is the ballot of a Promise. The acceptor wrote all votes under lower ballots before it promised, so the
+	// page must report them. bound is zero for a Voted, which may precede or follow any vote of its turn.
 	bound paxos.Ballot
 }
 
-// page judges that the votes in j.scratch are all that this acceptor ever wrote
-// in the page, each under the highest ballot (vote-lost), and no others.
+// page checks that j.scratch holds exactly the acceptor's written votes in the page's range, each with its highest
+// ballot (vote-lost).
 func (j *Judge) page(p *process, a *acceptor, g page) {
 	j.counts.Pages++
 	end := g.next

@@ -6,9 +6,8 @@ import (
 	"paxos/paxos"
 )
 
-// promised judges a promise that is said: it was durable at some moment of the
-// turn (written-before-said), and no promise that was said or written before
-// is higher (promise-regress).
+// promised checks a promise in a message. It must have been durable at some moment of the turn (written-before-said),
+// and must not be below an earlier promise (promise-regress).
 func (j *Judge) promised(p *process, a *acceptor, b paxos.Ballot) {
 	switch {
 	case b == a.promises[0] && len(a.promises) == 1:
@@ -56,15 +55,15 @@ func (j *Judge) saidLearn(p *process, a *acceptor, m paxos.Learn) {
 	}
 }
 
-// voteSaid is a vote as it is said in a Promise, Learn or Voted.
+// voteSaid is a vote in a Promise, Learn or Voted.
 type voteSaid struct {
 	slot   paxos.Slot
 	ballot paxos.Ballot
-	value  *paxos.Value  // nil if it is not said
-	digest *paxos.Digest // nil if it is not said
+	value  *paxos.Value  // nil if the message omits it
+	digest *paxos.Digest // nil if the message omits it
 }
 
-// written judges that a vote which is said is one that was written.
+// written checks that a vote in a message was written to disk.
 func (j *Judge) written(p *process, a *acceptor, v *voteSaid) {
 	if s := j.slots.look(v.slot); s != nil {
 		for o := s.offers; o != nil; o = o.next {

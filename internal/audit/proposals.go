@@ -2,15 +2,15 @@ package audit
 
 import "paxos/paxos"
 
-// lead is the use of one ballot.
+// lead records which process uses a ballot, and whether it has proposed under that ballot.
 type lead struct {
 	ballot    paxos.Ballot
 	by        *process
 	proposing bool
 }
 
-// uses judges that a ballot is used by one process of the proposer it names,
-// and that a process's ballots rise (one-start-per-ballot).
+// uses checks that only one process of the ballot's proposer uses a ballot, and that the ballots of a process increase
+// (one-start-per-ballot).
 func (j *Judge) uses(p *process, b paxos.Ballot, proposing bool) {
 	l := p.lead
 	if l == nil || l.ballot != b {
@@ -59,7 +59,7 @@ func (j *Judge) saidAccept(p *process, m paxos.Accept) {
 	}
 }
 
-// bound are the acceptors that have promised a ballot or a higher one, durably.
+// bound returns the set of acceptors that have durably promised b or a higher ballot.
 func (j *Judge) bound(b paxos.Ballot) (set uint64) {
 	for _, a := range j.acceptors {
 		if !a.promise.Less(b) {
@@ -69,9 +69,8 @@ func (j *Judge) bound(b paxos.Ballot) (set uint64) {
 	return set
 }
 
-// safe is the value rule (Paxos Made Simple, section 2.2, P2c): among the
-// acceptors that are bound by the ballot there is a quorum whose votes under
-// lower ballots are none, or of which the highest is for this value.
+// safe reports whether a proposal obeys the value rule (Paxos Made Simple, section 2.2, P2c). The acceptors in bound
+// must contain a quorum that has no vote under a lower ballot, or whose highest such vote is for this value.
 func (j *Judge) safe(s *slot, o *offer, bound uint64) bool {
 	v := j.byNumber[o.ballot.Config]
 	if v == nil {
@@ -84,16 +83,16 @@ func (j *Judge) safe(s *slot, o *offer, bound uint64) bool {
 		if lower.first == o.first && lower.voters&bound != 0 && v.count(bound) >= int(v.Read) {
 			return true
 		}
-		// A quorum of which this vote is not the highest has nobody who cast it
-		// or a higher one.
+		// Try the next lower vote. It can be the highest only in a quorum without the acceptors that cast this vote.
 		bound &^= lower.voters
 	}
 	return v.count(bound) >= int(v.Read)
 }
 
-// safeBefore reports whether the configurations before can choose nothing else in the slot. So many disks of the last
-// one have promised in a later one that it can neither elect nor write nor read, and for no other value under any of
-// their ballots have enough disks voted, or are still free to.
+// safeBefore reports whether earlier configurations can choose no other value in the slot. That needs two things. So
+// many disks of the previous configuration have promised in a later one that it can no longer elect a leader, write or
+// read. And under no earlier configuration's ballot can another value reach a quorum, counting the disks that have
+// voted for it or may still do so.
 func (j *Judge) safeBefore(s *slot, o *offer) bool {
 	if o.ballot.Config == 0 {
 		return true

@@ -13,13 +13,13 @@ import (
 	"paxos/paxos"
 )
 
-// Replay is what the traces of a directory were judged to.
+// Replay is the result of checking the traces in a directory.
 type Replay struct {
 	*Judge
 	Files []TraceFile
-	// Empty are the files of processes that ended before they did anything.
+	// Empty lists the files of processes that ended before they wrote a complete frame.
 	Empty []string
-	// promised are the ballots that acceptors wrote of.
+	// promised holds the ballots that appear in acceptors' records.
 	promised map[paxos.Ballot]bool
 }
 
@@ -29,15 +29,13 @@ type TraceFile struct {
 	Start Start
 	Turns int64
 	Bytes int64
-	// Torn says that the process ended while it wrote its last frame, of which
-	// nobody has heard anything then.
+	// Torn means that the process ended while it was writing its last frame. It had not yet sent that frame's messages.
 	Torn     bool
-	acceptor bool // it tells what it found on its disk
+	acceptor bool // the trace reports what the process found on its disk
 }
 
-// ReadDir judges all traces of a directory. They may be of any time, but must
-// be of one cluster. What rests on traces that are not there is not judged:
-// Missing, Unseen and NotJudged say what that is.
+// ReadDir checks all traces in a directory. They may cover any period, but must come from one cluster. It skips checks
+// that need missing traces, and Missing, Unseen and NotJudged report what it has skipped.
 func ReadDir(dir string) (*Replay, error) {
 	names, err := fs.Glob(os.DirFS(filepath.Clean(dir)), "*"+traceSuffix) // dir is not a pattern
 	if err != nil {
@@ -62,14 +60,13 @@ func ReadDir(dir string) (*Replay, error) {
 	if len(r.Files) == 0 {
 		return nil, fmt.Errorf("%s has %d traces, and none has a whole frame", dir, len(names))
 	}
-	// The first seeds made the cluster. A node that comes later may have others.
+	// The cluster was formed with the seeds of the earliest process. Later nodes may have other seeds.
 	c := slices.MinFunc(r.Files,
 		func(a, b TraceFile) int { return a.Start.Started.Compare(b.Start.Started) }).Start.Seeds
 	if len(c.Acceptors) > MaxAcceptors {
 		return nil, fmt.Errorf("%s has a configuration of %d acceptors, at most %d are judged", r.Files[0].Path, len(c.Acceptors), MaxAcceptors)
 	}
-	// Votes first: then most of what rests on them can be judged at once, and
-	// need not be kept for later.
+	// Read the acceptors' traces first. Most checks need their votes, and then need not be deferred.
 	slices.SortFunc(r.Files, func(a, b TraceFile) int {
 		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Start.Node, b.Start.Node),
 			a.Start.Started.Compare(b.Start.Started), cmp.Compare(a.Path, b.Path))
@@ -100,8 +97,8 @@ func rank(f TraceFile) int {
 	return 1
 }
 
-// readStart reads how a trace begins, and whether it is an acceptor's. One that has no whole frame is of a
-// process that did nothing.
+// readStart reads the start frame of a trace, and reports whether the trace is an acceptor's. It returns io.EOF or
+// errTorn if the trace has no complete frame.
 func readStart(path string) (s Start, acceptor bool, err error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -119,7 +116,7 @@ func readStart(path string) (s Start, acceptor bool, err error) {
 	if s, err = f.start(payload); err != nil {
 		return s, false, err
 	}
-	kind, _, _ = f.read() // what is wrong with it is found when it is judged
+	kind, _, _ = f.read() // feed reports any error
 	return s, kind == frameFound, nil
 }
 

@@ -6,22 +6,22 @@ import (
 	"paxos/paxos"
 )
 
-// NotJudged counts what would be wrong if nobody did anything but those who were
-// seen: what they rest on may have been done by others.
+// NotJudged counts what could not be checked: it would be wrong given only the traces, but processes without a trace
+// may explain it.
 type NotJudged struct {
-	Slots   int64 `json:"slots"`   // that learners applied, and too few were seen to vote in
-	Answers int64 `json:"answers"` // of which no vote, or no machine, was seen
-	// Watermark is the slot above which no watermark is judged; 0 if all are.
+	Slots   int64 `json:"slots"`   // applied slots in which too few votes were seen
+	Answers int64 `json:"answers"` // answers whose votes or outcomes were not seen
+	// Watermark is the slot above which watermarks were not checked, or 0 if all were checked.
 	Watermark paxos.Slot `json:"watermark,omitempty"`
 }
 
-// NotJudged tells what could not be judged of what was seen.
+// NotJudged returns the counts of what could not be checked.
 func (j *Judge) NotJudged() NotJudged {
 	_, left := j.end()
 	return left
 }
 
-// unseen are the acceptors that may have voted in a slot without being seen.
+// unseen returns the set of acceptors that may have cast a vote in a slot that the judge has not seen.
 func (j *Judge) unseen(at paxos.Slot) (set uint64) {
 	for _, a := range j.acceptors {
 		if a.absent || at < a.gap || a.untold[at] {
@@ -31,8 +31,8 @@ func (j *Judge) unseen(at paxos.Slot) (set uint64) {
 	return set
 }
 
-// maybeChosen reports whether a quorum may have voted for one value in a slot,
-// with acceptors that were not seen; e, if not nil, is the entry that it must be.
+// maybeChosen reports whether a quorum may have voted for one value in a slot, counting votes that the judge has not
+// seen. If e is not nil, the ballot and the value must be e's.
 func (j *Judge) maybeChosen(at paxos.Slot, e *paxos.Entry) bool {
 	unseen := j.unseen(at)
 	if j.anyChooses(unseen) {
@@ -51,8 +51,8 @@ func (j *Judge) maybeChosen(at paxos.Slot, e *paxos.Entry) bool {
 	return false
 }
 
-// firstNotChosen is the first slot below a bound that cannot be chosen, whoever
-// voted without being seen; the bound if there is none.
+// firstNotChosen returns the first slot before below that cannot be chosen, even with unseen votes. If there is no such
+// slot, it returns below.
 func (j *Judge) firstNotChosen(below paxos.Slot) paxos.Slot {
 	var everywhere uint64
 	for _, a := range j.acceptors {
@@ -75,11 +75,10 @@ func (r *Replay) traced(id paxos.NodeID) bool {
 	return slices.ContainsFunc(r.Files, func(f TraceFile) bool { return f.Start.Node == id })
 }
 
-// Missing are the acceptors of the configuration that have no trace.
+// Missing returns the acceptors of the configuration that have no trace.
 func (r *Replay) Missing() []paxos.NodeID { return r.missing(r.config) }
 
-// QuorumSeen reports whether a quorum has traces: without one, nothing is known
-// to be chosen.
+// QuorumSeen reports whether a quorum of acceptors has traces. Otherwise no slot is known to be chosen.
 func (r *Replay) QuorumSeen() bool {
 	return len(r.config.Acceptors)-len(r.Missing()) >= r.config.Quorum()
 }
@@ -93,16 +92,16 @@ func (r *Replay) missing(c paxos.Seeds) (ids []paxos.NodeID) {
 	return ids
 }
 
-// Unseen is a node of which all is in no trace, or some of its processes.
+// Unseen is a node for which the traces of some or all processes are missing.
 type Unseen struct {
 	Node paxos.NodeID   `json:"node"`
 	Role paxos.RoleName `json:"role"`
-	// Ballots are those that a proposer's processes without a trace used.
+	// Ballots lists the ballots that a proposer's processes without a trace have used.
 	Ballots []paxos.Ballot `json:"ballots,omitempty"`
 }
 
-// note takes down the ballots that acceptors heard of: their proposers were
-// there, with a trace or without. Who has a trace wrote of a ballot first.
+// note records the ballots in acceptors' records. A proposer traces a ballot before it sends it, so a ballot that is in
+// no proposer's trace reveals a process without a trace.
 func (r *Replay) note(records []paxos.Record) {
 	for _, record := range records {
 		switch w := record.(type) {
@@ -114,9 +113,8 @@ func (r *Replay) note(records []paxos.Record) {
 	}
 }
 
-// Unseen tells, as far as those who were seen know of others, who was not seen:
-// acceptors and learners of the configuration, proposers whose ballots were
-// heard of. Of clients nothing is judged.
+// Unseen returns the nodes whose traces are known to be missing: acceptors and learners of the configuration, and
+// proposers whose ballots appear in acceptors' records. Client services are not checked.
 func (r *Replay) Unseen() (list []Unseen) {
 	for _, id := range r.Missing() {
 		list = append(list, Unseen{Node: id, Role: paxos.AcceptorRole})

@@ -2,8 +2,8 @@ package audit
 
 import "paxos/paxos"
 
-// repeated knows the last lists that were said in a turn: a message for many
-// is judged once.
+// repeated remembers the last lists of proposals and votes that a turn has sent, so that a broadcast is checked only
+// once.
 type repeated struct {
 	proposals *paxos.Proposal
 	votes     *paxos.Vote
@@ -30,7 +30,7 @@ func (r *repeated) again(m paxos.Message) bool {
 	return false
 }
 
-// said judges one message; those that claim nothing are not in the list.
+// said checks one message. It ignores messages that make no claim.
 func (j *Judge) said(p *process, e *paxos.Envelope) {
 	switch m := e.Message.(type) {
 	case paxos.Prepare:
@@ -91,7 +91,7 @@ func (j *Judge) saidAcceptor(p *process, e *paxos.Envelope) {
 			j.saidLearn(p, a, m)
 		}
 	case paxos.Voted:
-		// A disk that has left tells its votes to who recovers the cluster.
+		// An acceptor that has left may still report its votes to an operator who recovers the cluster.
 		if a != nil && a.standing == paxos.Left && (e.To == "" || e.To.IsLocal()) ||
 			j.speaks(p, m.Store, "tells a learner its votes") {
 			j.saidVoted(p, a, m)

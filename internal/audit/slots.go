@@ -6,25 +6,25 @@ import (
 	"paxos/paxos"
 )
 
-// slot is all that is known of one slot.
+// slot holds everything that the judge knows about one slot.
 type slot struct {
-	offers *offer // all that was proposed, the highest ballot first
-	chosen *offer // of those that a quorum voted for, the lowest ballot's
-	// applied is what a learner applied here before it was seen to be chosen.
+	offers *offer // list of all proposals, highest ballot first
+	chosen *offer // the chosen proposal with the lowest ballot
+	// applied is the entry that a learner applied before the judge saw it chosen.
 	applied  *appliedEarly
-	done     bool // a learner applied it, with these outcomes
+	done     bool // a learner has applied the slot, and outcomes is set
 	outcomes []paxos.Outcome
 }
 
-// offer is one value under one ballot in one slot, and who voted for it.
+// offer is a proposal, which is one value under one ballot in one slot, together with its votes.
 type offer struct {
 	ballot paxos.Ballot
 	value  paxos.Value
-	// voters have it on disk, or had it; fresh are those of them that wrote it in
-	// the turn that is under way. Both are sets of acceptors, a bit for each.
+	// voters is the set of acceptors that have written a vote for it. fresh is the subset that did so in the current
+	// turn. Each acceptor has one bit.
 	voters, fresh uint64
-	said          bool   // a proposer said it
-	first         *offer // of equal values in this slot, the first that was seen
+	said          bool   // a proposer has sent it
+	first         *offer // the first offer in this slot with an equal value
 	next          *offer
 	digested      bool
 	digest        paxos.Digest
@@ -39,8 +39,7 @@ func (o *offer) hash() paxos.Digest {
 
 const chunkSize = 64
 
-// slots holds every slot that something is known of, in chunks: the log may
-// begin anywhere.
+// slots holds all known slots. It stores them in chunks, because the log may begin at any slot.
 type slots struct {
 	chunks map[paxos.Slot]*[chunkSize]slot
 	last   *[chunkSize]slot
@@ -70,9 +69,8 @@ func (s *slots) at(at paxos.Slot) *slot {
 	return &s.last[at%chunkSize]
 }
 
-// voted gives what an acceptor voted for in this slot under the highest
-// ballot, nil if nothing. Of what it wrote in the turn that is under way, only
-// what is below bound counts.
+// voted returns an acceptor's vote with the highest ballot in this slot, or nil. A vote of the current turn counts only
+// if its ballot is below bound.
 func (s *slot) voted(bit uint64, bound paxos.Ballot) *offer {
 	for o := s.offers; o != nil; o = o.next {
 		if o.voters&bit != 0 && (o.fresh&bit == 0 || o.ballot.Less(bound)) {
@@ -82,7 +80,7 @@ func (s *slot) voted(bit uint64, bound paxos.Ballot) *offer {
 	return nil
 }
 
-// vote gives the offer that an acceptor voted for under a ballot, nil if none.
+// vote returns the offer that an acceptor voted for under a ballot, or nil.
 func (s *slot) vote(bit uint64, ballot paxos.Ballot) *offer {
 	for o := s.offers; o != nil; o = o.next {
 		if o.voters&bit != 0 && o.ballot == ballot {

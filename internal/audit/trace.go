@@ -11,16 +11,16 @@ import (
 	"paxos/paxos"
 )
 
-// TraceVariable is the environment variable that makes a node's process write
-// its trace into a directory, for tests of real processes. A file holds frames:
-// a length (four bytes, little-endian: of what follows but the checksum), a
-// kind, a payload, and CRC32C of the three. The first is the start, which says
-// the version. What a turn did is written by one call, after what it rests on
-// is durable and before anything leaves: a process that is killed loses nothing
-// of its trace that anybody can have heard.
+// TraceVariable names the environment variable that makes a node write its trace into a directory, for tests of real
+// processes. A trace is a sequence of frames. A frame has a length, a kind, a payload, and a CRC32C of these three. The
+// length takes four bytes, little-endian, and covers the kind and the payload. The first frame is the start, which
+// holds the version.
+//
+// A turn is written with one system call, after its records are durable and before its messages are sent. So even the
+// trace of a killed process has every message that another node may have received.
 const TraceVariable = "PAXOS_TRACE_DIR"
 
-// TraceVersion is that of the files. Another one is refused.
+// TraceVersion is the version of the file format. Files of other versions are refused.
 const TraceVersion = 1
 
 // The kinds of frame. Their numbers are in files: never reuse one.
@@ -40,10 +40,10 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Start says whose trace a file is.
+// Start identifies the process that wrote a trace.
 type Start struct {
 	Node    paxos.NodeID
-	Process uint64 // random bits: no other process has them
+	Process uint64 // random, and unique to the process
 	Seeds   paxos.Seeds
 	Started time.Time // orders the processes of one node
 }
@@ -52,8 +52,8 @@ type Start struct {
 // be used in that loop only. A nil Writer writes nothing.
 type Writer struct {
 	file *os.File
-	buf  []byte // whole frames that are not written yet
-	last []byte // scratch: the message before, in its binary form
+	buf  []byte // complete frames that are not written yet
+	last []byte // scratch: the previous message, encoded
 	one  []byte // scratch
 	err  error
 }
@@ -89,8 +89,7 @@ func (w *Writer) end(at int) {
 	w.buf = binary.LittleEndian.AppendUint32(w.buf, crc32.Checksum(w.buf[at:], castagnoli))
 }
 
-// flush writes all whole frames by one call. After an error nothing is written
-// any more.
+// flush writes all buffered frames with one call. After an error, the Writer writes nothing more.
 func (w *Writer) flush() error {
 	if w.err == nil && len(w.buf) > 0 {
 		if _, err := w.file.Write(w.buf); err != nil {
@@ -117,7 +116,7 @@ func (w *Writer) records(records []paxos.Record) {
 	}
 }
 
-// Found writes what an acceptor found on its disk, before it does anything.
+// Found writes what an acceptor found on its disk. Call it before the first turn.
 func (w *Writer) Found(id paxos.Identity, records []paxos.Record, mute string) error {
 	if w == nil {
 		return nil
@@ -147,7 +146,7 @@ func (w *Writer) Turned(records []paxos.Record, sent []paxos.Envelope) error {
 		e := sent[i]
 		e.To, e.Message = "", m
 		w.one = paxos.AppendEnvelope(w.one[:0], e)
-		// A message to many is written once: who gets it is no matter here.
+		// Write a broadcast only once, because the judge ignores the recipient.
 		if string(w.one) != string(w.last) {
 			w.bytes(w.one)
 			w.one, w.last = w.last, w.one
@@ -157,9 +156,8 @@ func (w *Writer) Turned(records []paxos.Record, sent []paxos.Envelope) error {
 	return w.flush()
 }
 
-// slim leaves out of a trace what the judge does not look at: messages that stay
-// in the node, commands on their way to a leader, a value beside its digest, a
-// snapshot's bytes.
+// slim removes from a message what the judge does not check: values that have a digest, and a snapshot's bytes. It
+// returns false for messages that the trace omits, which are Propose and messages within the node.
 func slim(m paxos.Message) (paxos.Message, bool) {
 	switch m := m.(type) {
 	case paxos.Propose:
@@ -190,8 +188,8 @@ func withoutValues(votes []paxos.Vote) []paxos.Vote {
 	return list
 }
 
-// Machine makes a learner's machine that writes into the trace what it applies,
-// and now where it begins.
+// Machine wraps a learner's state machine, so that the trace records what it applies. It also records the slot at which
+// the state machine starts.
 func (w *Writer) Machine(m Machine) Machine {
 	if w == nil {
 		return m
@@ -200,7 +198,7 @@ func (w *Writer) Machine(m Machine) Machine {
 	return &tracedMachine{m, w}
 }
 
-// Machine is what learner.Machine is.
+// Machine has the same methods as learner.Machine.
 type Machine interface {
 	Apply(paxos.Entry) ([]paxos.Outcome, error)
 	Applied() paxos.Slot
@@ -215,7 +213,7 @@ type tracedMachine struct {
 	w *Writer
 }
 
-// Apply implements learner.Machine. The frame leaves with the turn.
+// Apply implements learner.Machine. Its frame is written to the file at the end of the turn.
 func (m *tracedMachine) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
 	outcomes, err := m.Machine.Apply(e)
 	if err == nil {

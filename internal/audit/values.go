@@ -2,10 +2,9 @@ package audit
 
 import "paxos/paxos"
 
-// offer finds or notes that a value was proposed, or voted for, under a ballot
-// in a slot. One ballot has one value for a slot (one-value-per-ballot), and
-// above a ballot under which a value was chosen there is no other (Paxos Made
-// Simple, section 2.2, P2b: safe-proposal).
+// offer returns the offer of a value under a ballot in a slot, and creates it if it is new. A ballot must have only one
+// value in a slot (one-value-per-ballot). Once a value is chosen, all higher ballots must have that value (Paxos Made
+// Simple, section 2.2, P2b; safe-proposal).
 func (j *Judge) offer(p *process, at paxos.Slot, ballot paxos.Ballot, value *paxos.Value) *offer {
 	s := j.slots.at(at)
 	link := &s.offers
@@ -39,8 +38,7 @@ func (j *Judge) unsafe(p *process, at paxos.Slot, o, chosen *offer) {
 	j.object(SafeProposal, p, at, "has %v under ballot %v, although %v was chosen under the lower ballot %v", o.hash(), o.ballot, chosen.hash(), chosen.ballot)
 }
 
-// vote notes that an acceptor has an offer on disk. A quorum of such votes
-// makes it chosen.
+// vote records that an acceptor has written a vote for an offer. The votes of a quorum choose the offer.
 func (j *Judge) vote(p *process, a *acceptor, at paxos.Slot, o *offer) {
 	if a.bit == 0 || o.voters&a.bit != 0 {
 		return
@@ -56,8 +54,7 @@ func (j *Judge) vote(p *process, a *acceptor, at paxos.Slot, o *offer) {
 	}
 }
 
-// choose notes that a quorum voted for an offer; a slot has one chosen value
-// for ever (one-value-per-slot).
+// choose records that a quorum has voted for an offer. A slot must never have two chosen values (one-value-per-slot).
 func (j *Judge) choose(p *process, at paxos.Slot, o *offer) {
 	s := j.slots.at(at)
 	for higher := s.offers; higher != nil && o.ballot.Less(higher.ballot); higher = higher.next {
@@ -94,5 +91,5 @@ func (j *Judge) raiseBelow() {
 	}
 }
 
-// known reports whether what was chosen in a slot can be known to this judge.
+// known reports whether a slot is late enough for this judge to have seen its votes.
 func (j *Judge) known(at paxos.Slot) bool { return at >= j.base }

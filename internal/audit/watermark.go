@@ -2,15 +2,15 @@ package audit
 
 import "paxos/paxos"
 
-// claimKind is who says that every slot below one is chosen.
+// claimKind is the source of a claim that all slots below some slot are chosen.
 type claimKind int
 
 const (
-	leaderClaim        claimKind = iota // Accept, Heartbeat, and what an acceptor keeps of them
+	leaderClaim        claimKind = iota // Accept, Heartbeat, and the acceptor's record of them
 	hintClaim                           // an acceptor's hint to later leaders
 	learnerClaim                        // Notify, Chosen, Kept: applied, so chosen
 	floorClaim                          // an acceptor's floor
-	installClaim                        // a state that a learner's machine was given
+	installClaim                        // a state that a learner has installed
 	configurationClaim                  // a configuration's At
 )
 
@@ -27,14 +27,14 @@ var claimWords = [...]string{
 	configurationClaim: "implies by a configuration",
 }
 
-// claim is the highest of its kind.
+// claim is the highest claim of one kind.
 type claim struct {
 	below paxos.Slot
 	by    *process
 }
 
-// claim judges that every slot below one is chosen (watermark, below-floor,
-// applied-chosen): now, or when all is seen.
+// claim checks that all slots before below are chosen (watermark, below-floor, applied-chosen). Unless the judge is
+// Live, it defers the check until the end.
 func (j *Judge) claim(p *process, kind claimKind, below paxos.Slot) {
 	if below <= j.below {
 		return
@@ -53,7 +53,7 @@ func (j *Judge) overclaims(p *process, kind claimKind, below, at paxos.Slot) {
 		claimWords[kind], below, at)
 }
 
-// judgeLater judges what needs all that was written.
+// judgeLater runs the deferred checks, which need all traces.
 func (j *Judge) judgeLater() {
 	for kind := range claimKind(len(claimCheckers)) {
 		c := j.claims[kind]
