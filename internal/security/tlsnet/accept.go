@@ -15,23 +15,25 @@ import (
 
 const (
 	handshakeTimeout = 5 * time.Second
-	// How long, and for how many bytes, somebody is listened to whose handshake failed. Closing a connection with bytes
-	// unread takes back what was written: the reason.
+	// After a failed handshake, the connection is drained for at most this long and this many bytes. Closing it with
+	// unread bytes would reset it, and the caller would lose the alert that says why it was refused.
 	refusedTimeout = 200 * time.Millisecond
 	refusedBytes   = 64 << 10
-	// handshakeRecord begins each connection with TLS (RFC 8446, section 5.1), and no request of HTTP.
+	// handshakeRecord is the first byte of every TLS connection (RFC 8446, section 5.1). No HTTP request begins with
+	// it.
 	handshakeRecord = 22
 )
 
-// Terms are what a port asks of a connection, and offers to it.
+// Terms say what a port requires of a connection, and which protocols it offers.
 type Terms struct {
-	Protocols        []string // that the port prefers to HTTP/1.1
-	NeedsCertificate bool     // the handshake fails without one
+	Protocols        []string // preferred to HTTP/1.1
+	NeedsCertificate bool     // the handshake fails without a client certificate
 	Policy           *Policy  // cuts the connection when the cluster begins to require more; may be nil
 }
 
-// Accept secures a connection that came in, of which first was read already, if the other side asks for TLS; else it
-// gives nil, and the connection is to be used as it is. It says for whom the other side's certificate speaks.
+// Accept runs the TLS handshake on an incoming connection, and returns the names in the caller's certificate. first
+// holds the bytes that were already read from c. If they do not begin a handshake, Accept returns a nil *Conn, and c is
+// to be used without TLS.
 func (i *Identity) Accept(c net.Conn, first []byte, terms Terms) (*Conn, certs.Names, error) {
 	if len(first) == 0 || first[0] != handshakeRecord {
 		terms.Policy.cutAbove(c, RequireNodes)
@@ -74,7 +76,7 @@ func (i *Identity) Accept(c net.Conn, first []byte, terms Terms) (*Conn, certs.N
 	return secure, names, nil
 }
 
-// hearOut reads what somebody still sends who was refused.
+// hearOut discards what a refused caller still sends.
 func hearOut(c net.Conn) {
 	half, ok := c.(interface{ CloseWrite() error })
 	if !ok || half.CloseWrite() != nil || c.SetReadDeadline(time.Now().Add(refusedTimeout)) != nil {

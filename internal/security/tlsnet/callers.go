@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// callerMemory is how long a certificate counts after its last connection. It covers a daily job.
+	// callerMemory is how long a certificate counts as in use after its last connection. It is long enough for a daily
+	// job.
 	callerMemory = 25 * time.Hour
 	// maxCallers bounds the table. Beyond it, the certificates that expire last are left out.
 	maxCallers = 256
@@ -18,12 +19,12 @@ const (
 // Caller is a certificate that a user or an operator has presented.
 type Caller struct {
 	Name string    // NAME@HOST, because the replicas of a program share a name but not a certificate
-	Ends time.Time // of the certificate or an authority above it, whichever is first
+	Ends time.Time // the earliest expiry of the certificate and its authorities
 }
 
 // callerUse records how a Caller is used.
 type callerUse struct {
-	open     int // connections; a program may keep one for months, and find out only afterwards that it has expired
+	open     int // open connections; a program may keep one for months, long after its certificate has expired
 	closed   time.Time
 	replaced bool // the latest handshake under this name had another certificate
 }
@@ -73,8 +74,8 @@ func (t *callerTable) open(caller Caller) *callerUse {
 	return own
 }
 
-// Callers returns the certificates that are in use at the ports of i, in no order. It leaves out those of nodes, which
-// report their own. A nil Identity has no callers.
+// Callers returns the certificates that are in use at the ports of i, in no order. It omits the certificates of nodes,
+// because each node reports its own. A nil Identity has no callers.
 func (i *Identity) Callers() (list []Caller) {
 	if i == nil {
 		return nil

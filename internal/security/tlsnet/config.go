@@ -12,7 +12,7 @@ import (
 
 var errOldVersion = errors.New("nodes and operators need TLS 1.3")
 
-// serverConfig is for connections that come in. Who brings no certificate is taken too.
+// serverConfig returns the config for incoming connections. It also accepts callers without a certificate.
 func (c *credentials) serverConfig(cluster string) *tls.Config {
 	ask := tls.VerifyClientCertIfGiven
 	if c.authorities == nil { // crypto/tls would trust those of the system
@@ -20,7 +20,7 @@ func (c *credentials) serverConfig(cluster string) *tls.Config {
 	}
 	return &tls.Config{
 		Certificates: []tls.Certificate{c.certificate},
-		MinVersion:   tls.VersionTLS12, // for programs of users
+		MinVersion:   tls.VersionTLS12, // for users' programs; nodes and operators need TLS 1.3
 		NextProtos:   []string{"http/1.1"},
 		ClientAuth:   ask,
 		ClientCAs:    c.authorities,
@@ -35,7 +35,7 @@ func (c *credentials) serverConfig(cluster string) *tls.Config {
 	}
 }
 
-// checkRevoked refuses a caller whose certificate is revoked, or that of an authority which the caller has sent.
+// checkRevoked returns an error if any certificate in the caller's chain is revoked.
 func (c *credentials) checkRevoked(s tls.ConnectionState) error {
 	i := slices.IndexFunc(s.PeerCertificates, c.revoked.Has)
 	if i < 0 {
@@ -45,8 +45,8 @@ func (c *credentials) checkRevoked(s tls.ConnectionState) error {
 	return fmt.Errorf("certificate %.100q, serial %X, is %w", found.Subject.String(), found.SerialNumber, errRevoked)
 }
 
-// clientConfig is for a connection to a node, which must have a certificate that names it. Its address does not
-// matter: pods get others.
+// clientConfig returns the config for a connection to a node, whose certificate must name that node. The address is not
+// checked, because the addresses of pods change.
 func (c *credentials) clientConfig(cluster string, whom certs.Node) *tls.Config {
 	return &tls.Config{
 		Certificates:       []tls.Certificate{c.certificate},
@@ -78,7 +78,7 @@ func poolOf(list []*x509.Certificate) *x509.CertPool {
 	return pool
 }
 
-// namesOf gives for whom the other side's certificate speaks.
+// namesOf returns the names in the peer's certificate.
 func namesOf(s tls.ConnectionState, cluster string) certs.Names {
 	if len(s.PeerCertificates) == 0 {
 		return certs.Names{}

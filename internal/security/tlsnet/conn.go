@@ -9,12 +9,12 @@ import (
 
 // DirectWriter writes to a connection without waiting.
 type DirectWriter interface {
-	// WriteNow gives the number of bytes that the connection has taken. Some of them may be kept here, because the
-	// system had no room: they leave with the next Write of the connection, which must follow.
+	// WriteNow returns the number of bytes that the connection has accepted. If kept is true, some of them are still
+	// buffered because the socket had no room. The caller must then call Write, which sends them first.
 	WriteNow(b []byte) (n int, kept bool)
 }
 
-// DirectWriterOf gives nil if only Write can write to a connection.
+// DirectWriterOf returns the DirectWriter of a connection, or nil if the connection supports only Write.
 func DirectWriterOf(c net.Conn) DirectWriter {
 	switch c := c.(type) {
 	case *Conn:
@@ -34,7 +34,8 @@ func DirectWriterOf(c net.Conn) DirectWriter {
 // Conn is a connection with TLS.
 type Conn struct {
 	*tls.Conn
-	// OfferedHTTP1 says that the client offered HTTP/1.1. Accept sets it if it is given more protocols.
+	// OfferedHTTP1 reports whether the client offered HTTP/1.1. Accept sets it only if the Terms have Protocols or need
+	// a certificate.
 	OfferedHTTP1 bool
 
 	below *socket
@@ -43,13 +44,13 @@ type Conn struct {
 // socket is the connection below TLS.
 type socket struct {
 	net.Conn
-	read    []byte // was read of it before the handshake
+	read    []byte // bytes that were read before the handshake
 	direct  *nonBlockingWriter
 	closing atomic.Bool
 
 	mu    sync.Mutex
-	keeps bool   // WriteNow is at work: nothing is written
-	kept  []byte // to be written before all else
+	keeps bool   // set during WriteNow: Write only appends to kept
+	kept  []byte // buffered bytes, which the next write sends first
 }
 
 func newSocket(c net.Conn, read []byte) *socket {
@@ -75,7 +76,7 @@ func (s *socket) Write(b []byte) (int, error) {
 		s.kept = append(s.kept, b...)
 		return len(b), nil
 	case s.closing.Load() && s.direct != nil:
-		// The last words are worth no waiting for somebody who reads nothing.
+		// Do not wait to send TLS's closing alert to a peer that does not read.
 		if len(s.kept) == 0 {
 			s.direct.write(b)
 		}
@@ -91,7 +92,8 @@ func (s *socket) Write(b []byte) (int, error) {
 	return s.Conn.Write(b)
 }
 
-// keep makes Write keep all. It reports false if somebody writes, or something is kept already.
+// keep makes Write buffer its bytes in kept. It returns false if another goroutine is writing, or if bytes are already
+// buffered.
 func (s *socket) keep() bool {
 	if !s.mu.TryLock() {
 		return false
@@ -101,7 +103,7 @@ func (s *socket) keep() bool {
 	return s.keeps
 }
 
-// flush writes of what was kept as much as there is room for, and reports whether something is left.
+// flush writes as many buffered bytes as the socket has room for, and reports whether any are left.
 func (s *socket) flush() (left bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -111,20 +113,20 @@ func (s *socket) flush() (left bool) {
 	return len(s.kept) > 0
 }
 
-// WriteNow implements DirectWriter. It takes all or nothing.
+// WriteNow implements DirectWriter. It accepts all of b or none of it.
 func (c *Conn) WriteNow(b []byte) (n int, kept bool) {
 	if !c.below.keep() {
 		return 0, false
 	}
 	n, err := c.Conn.Write(b)
 	kept = c.below.flush()
-	if err != nil { // the next Write has it too
+	if err != nil { // the next Write returns the same error
 		return 0, false
 	}
 	return n, kept
 }
 
-// Close implements net.Conn. It waits for nobody.
+// Close implements net.Conn. It does not wait for the peer.
 func (c *Conn) Close() error {
 	c.below.closing.Store(true)
 	return c.Conn.Close()

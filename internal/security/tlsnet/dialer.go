@@ -12,7 +12,7 @@ import (
 	"paxos/paxos"
 )
 
-// dialTimeout bounds each attempt to connect, and again the handshake.
+// dialTimeout bounds each attempt to connect. It bounds the handshake separately.
 const dialTimeout = time.Second
 
 // Dialer opens connections to other nodes. The zero value does so without TLS.
@@ -24,12 +24,12 @@ type Dialer struct {
 	Cluster func() paxos.Lineage
 }
 
-// greeting is sent as the name of the server, which is not looked at. A node without TLS takes what it gets for lines
-// of HTTP: the length of this name, 10, ends the first one, and the node answers at once.
+// greeting is sent as the TLS server name, which no node checks. It has 10 bytes, and the length 10 is encoded as a
+// newline. A node without TLS reads the handshake as HTTP, so it sees the end of a line and answers at once.
 const greeting = "paxos-node"
 
-// Dial connects to a node at an address. With TLS the certificate there must name the node whom, or, if that has no id,
-// any node of its role.
+// Dial connects to a node at an address. With TLS, the node's certificate must name whom. If whom has no id, any node
+// of that role is accepted.
 func (d Dialer) Dial(ctx context.Context, address string, whom certs.Node) (net.Conn, error) {
 	c, err := d.Connect(ctx, address)
 	if err != nil || d.Identity == nil {
@@ -51,7 +51,7 @@ func (d Dialer) Dial(ctx context.Context, address string, whom certs.Node) (net.
 	return nil, err
 }
 
-// To gives the DialContext of an http.Transport that asks this node, or any of this role.
+// To returns a DialContext for an http.Transport, which calls Dial with whom.
 func (d Dialer) To(whom certs.Node) func(ctx context.Context, network, address string) (net.Conn, error) {
 	return func(ctx context.Context, _, address string) (net.Conn, error) { return d.Dial(ctx, address, whom) }
 }

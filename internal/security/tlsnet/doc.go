@@ -1,6 +1,7 @@
-// Package tlsnet makes the connections between nodes, and secures those that come in: with TLS, or without it where
-// that is allowed. It reads certificates again when their files change, and holds what the cluster requires (Policy).
+// Package tlsnet opens connections to other nodes, and secures incoming connections. It uses TLS, unless plain
+// connections are allowed. It reloads certificates when their files change, and holds the cluster's TLS requirement
+// (Policy).
 //
-// It speaks no HTTP, and decides nothing about what somebody may do: internal/security/certs says for whom a
-// certificate speaks, and internal/frontend/rest and internal/node/transport what these may ask for.
+// It does not speak HTTP, and does not decide what a caller may do. internal/security/certs extracts the names from a
+// certificate, and internal/frontend/rest and internal/node/transport decide what those names may request.
 package tlsnet

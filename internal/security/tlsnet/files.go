@@ -10,16 +10,16 @@ import (
 	"paxos/internal/security/certs"
 )
 
-// Files are where a node's certificate, its key, and the authorities are whose certificates it takes: all in PEM.
-// Errors call them by their flags.
+// Files holds the paths of a node's certificate, its key, and the authorities that it trusts. All three are in PEM.
+// Errors refer to the files by their flags.
 type Files struct {
 	Certificate, Key, Authorities string
 	Revoked                       string // a revocation list, or ""
 }
 
-// Owner is the node that must be named by its own certificate, and its cluster. The zero value stands for the etcd
-// port with files of its own: its certificate may be any, it may lack authorities, and its callers are never more than
-// users.
+// Owner is the node that the certificate must name, and its cluster. The zero value stands for an etcd port with its
+// own files. Such a port may have any certificate and no authorities, and its callers are only ever users, never
+// operators or nodes.
 type Owner struct {
 	certs.Node
 	Cluster string
@@ -27,13 +27,13 @@ type Owner struct {
 
 func (o Owner) isNode() bool { return o != Owner{} }
 
-// Check reports what is wrong with the files.
+// Check returns an error if the files cannot be used.
 func (f Files) Check(o Owner) error {
 	_, err := f.read(o)
 	return err
 }
 
-// credentials are what the files held when they were read.
+// credentials holds the parsed content of the files.
 type credentials struct {
 	certificate tls.Certificate
 	authorities *x509.CertPool
@@ -79,8 +79,8 @@ func (f Files) read(o Owner) (*credentials, error) {
 	return c, nil
 }
 
-// verify checks the node's own certificate as others will, but for the date: a node whose certificate has ended runs,
-// and takes the next one. It gives the time at which the first certificate of the chain ends.
+// verify checks the node's own certificate as other nodes will, but ignores its dates. So a node with an expired
+// certificate still starts, and can load the next one. verify returns the time at which the chain expires.
 func (c *credentials) verify() (ends time.Time, err error) {
 	leaf := c.certificate.Leaf
 	at := time.Now()
@@ -138,7 +138,7 @@ func intermediates(chain [][]byte) *x509.CertPool {
 	return pool
 }
 
-// isNamed reports whether names have this node. One without an id stands for any of its role.
+// isNamed reports whether names include the node n. If n has no id, any node of its role matches.
 func isNamed(names certs.Names, n certs.Node) bool {
 	if n.ID == "" {
 		return names.HasRole(n.Role)

@@ -7,22 +7,21 @@ import (
 	"time"
 )
 
-// lookEvery is the least time between two looks at the files.
+// lookEvery is the minimum time between two checks of the files for changes.
 const lookEvery = time.Second
 
-// Identity is a node's certificate with its key and authorities. When their files change, it reads them again; when
-// they cannot be used, because they are half written perhaps, it keeps those that it has. Its methods may be called at
-// once.
+// Identity holds a node's certificate, key and authorities, and reloads them when their files change. If the new files
+// are unusable, for example half written, it keeps the old content. It is safe for concurrent use.
 type Identity struct {
 	files Files
 	owner Owner
-	warn  func(error) // gets each reason once why the files' new state is not used
+	warn  func(error) // called once for each reason why changed files are not used
 
 	callers callerTable
 
 	mu     sync.Mutex
 	looked time.Time
-	states []os.FileInfo // of the files as they were read; nil to read them again
+	states []os.FileInfo // the files' states when they were read; nil forces a reload
 	used   *credentials
 	told   string
 }
@@ -36,7 +35,7 @@ func Open(f Files, o Owner, warn func(error)) (*Identity, error) {
 	return i, err
 }
 
-// Ends gives the time at which the certificate ends, or an authority on the way to those that are trusted.
+// Ends returns the time at which the certificate or an authority in its chain expires.
 func (i *Identity) Ends() time.Time { return i.current().ends }
 
 func (i *Identity) current() *credentials {
@@ -49,7 +48,7 @@ func (i *Identity) current() *credentials {
 	return i.used
 }
 
-// look reads the files if one of them is another than before.
+// look reloads the files if any of them has changed.
 func (i *Identity) look() {
 	states := i.files.states()
 	if states != nil && same(states, i.states) {
@@ -70,7 +69,7 @@ func (i *Identity) look() {
 	i.used, i.states, i.told = read, states, ""
 }
 
-// states gives nil if a file is missing.
+// states returns the FileInfo of each file, or nil if a file is missing.
 func (f Files) states() []os.FileInfo {
 	var states []os.FileInfo
 	for _, name := range []string{f.Certificate, f.Key, f.Authorities, f.Revoked} {

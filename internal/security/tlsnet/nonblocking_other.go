@@ -4,7 +4,7 @@ package tlsnet
 
 import "net"
 
-// nonBlockingWriter is never made here: everything is written by Write.
+// nonBlockingWriter is never created on this platform, so all writes use Write.
 type nonBlockingWriter struct{}
 
 func newNonBlockingWriter(net.Conn) *nonBlockingWriter { return nil }

@@ -10,12 +10,12 @@ import (
 // nonBlockingWriter writes what a connection's send buffer has room for, and never waits.
 type nonBlockingWriter struct {
 	conn    syscall.RawConn
-	try     func(fd uintptr) bool // made once: a closure for each write would be allocated
+	try     func(fd uintptr) bool // created once, to avoid allocating a closure for each write
 	left    []byte
 	written int
 }
 
-// newNonBlockingWriter gives nil for a connection that is none of the system's.
+// newNonBlockingWriter returns nil if conn is not a socket of the operating system.
 func newNonBlockingWriter(conn net.Conn) *nonBlockingWriter {
 	system, ok := conn.(syscall.Conn)
 	if !ok {
@@ -35,7 +35,7 @@ func newNonBlockingWriter(conn net.Conn) *nonBlockingWriter {
 	return w
 }
 
-// write gives the number of bytes that were written. It reports no error: the connection's next Write has the same one.
+// write returns the number of bytes written. It ignores errors, because the connection's next Write returns them.
 func (w *nonBlockingWriter) write(b []byte) int {
 	if len(b) == 0 {
 		return 0

@@ -49,8 +49,9 @@ func (p *Policy) Current() (Rule, context.Context) {
 	return *p.rule.Load(), p.term
 }
 
-// Agreed returns the rule that is known to be the cluster's, and a channel that is closed when that changes. It
-// lacks this process's flag until another process has that too. A flag that was set by mistake thus leaves no trace.
+// Agreed returns the rule that is known to be the cluster's, and a channel that is closed when that rule changes. The
+// rule does not include this process's flag until another process has adopted it too. So a flag that was set by mistake
+// leaves no trace.
 func (p *Policy) Agreed() (Rule, <-chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -88,8 +89,8 @@ func (p *Policy) Lower() {
 	}
 }
 
-// cutAbove arranges for c to be cut when the rule changes to more than c satisfies. Otherwise a watch would outlive the
-// rule that admitted it.
+// cutAbove arranges for c to be closed when the rule becomes stricter than satisfied. Otherwise a watch would outlive
+// the rule that admitted it.
 func (p *Policy) cutAbove(c net.Conn, satisfied Requirement) {
 	if p == nil {
 		return
@@ -108,7 +109,7 @@ func (p *Policy) cutAbove(c net.Conn, satisfied Requirement) {
 // the caller holds.
 func cut(c net.Conn) {
 	if half, ok := c.(interface{ CloseWrite() error }); ok {
-		_ = half.CloseWrite() // or it is closed already
+		_ = half.CloseWrite() // fails only if c is closed already
 	}
 	go func() { _ = c.Close() }()
 }

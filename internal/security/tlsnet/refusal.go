@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// ErrPlain is why a port that requires TLS refuses a caller who begins no handshake.
+// ErrPlain is the error for a caller that does not begin a handshake on a port that requires TLS.
 var ErrPlain = errors.New("the caller does not use TLS")
 
 var (

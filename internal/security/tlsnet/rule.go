@@ -7,11 +7,12 @@ import (
 	"strings"
 )
 
-// Requirement is who must use TLS: the values of --tls-require.
+// Requirement says who must use TLS. It is a value of --tls-require.
 type Requirement string
 
-// The requirements. RequireCertificates is RequireAll, and only callers with a certificate get keys. Under RequireNodes
-// users may come without TLS, and under RequireNone everybody may; nodes then speak without it to nodes that lack it.
+// The requirements. RequireCertificates is like RequireAll, but only callers with a certificate may access keys.
+// RequireNodes lets users connect without TLS. RequireNone lets everybody do so, and a node then falls back to plain
+// connections to nodes without TLS.
 const (
 	RequireCertificates Requirement = "certificates"
 	RequireAll          Requirement = "all"
