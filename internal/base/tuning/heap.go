@@ -8,19 +8,19 @@ import (
 	"time"
 )
 
-// By default Go collects when the heap has doubled, so a learner would hold the size of its state in garbage. A heap
-// may grow by garbageBytes, but by no less than minPercent and no more than Go's default.
+// By default Go collects when the heap has doubled, so a learner would hold as much garbage as its state is large. The
+// tuner lets the heap grow by garbageBytes, but by at least minPercent and at most maxPercent, which is Go's default.
 const (
 	garbageBytes = 24 << 20
 	minPercent   = 50
 	maxPercent   = 100
-	percentStep  = 20 // percent by which the percentage must differ to be set
+	percentStep  = 20 // the GC percentage is set only if it changes by more than this many percent
 )
 
-// A heap below smallBytes is the exception, because it is quick to collect. Under a steady load it is collected up to
-// collectionsPerLook times between two looks, as long as each time frees leastGarbage, and one part in garbagePart of
-// what is live. More often would slow a busy node. A heap at rest keeps its usual room, because a burst may begin
-// before the next look.
+// A heap below smallBytes is an exception, because it is quick to collect. Under a steady load it is collected up to
+// collectionsPerLook times per look, provided that each collection frees at least leastGarbage and 1/garbagePart of the
+// live heap. More collections would slow a busy node. An idle heap keeps its usual room to grow, because a burst may
+// begin before the next look.
 const (
 	smallBytes         = 64 << 20
 	leastGarbage       = 6 << 20
@@ -28,34 +28,34 @@ const (
 	collectionsPerLook = 2
 )
 
-// After a load a node would keep the heap that the load needed: at rest Go collects
-// every two minutes only. So a node collects once when it has come to rest, and returns
-// what is free to the machine, if that is worth it.
+// After a load, a node would keep the heap that the load needed, because an idle Go program collects only every two
+// minutes. So a node collects once when it has become idle ("at rest"), and returns the free memory to the system if
+// there is enough of it.
 const (
-	restBytes   = 1 << 20 // that may be allocated between two looks at rest
-	restLooks   = 4       // in a row, before a node counts as at rest
+	restBytes   = 1 << 20 // a node that allocates at most this much between two looks is idle
+	restLooks   = 4       // consecutive idle looks after which a node is at rest
 	returnBytes = 16 << 20
-	returnPart  = 32 // of what is live
+	returnPart  = 32 // free memory must exceed returnBytes and 1/returnPart of the live heap
 	returnPause = 10 * time.Second
-	pauseBytes  = 64 << 20 // of what is live, for which the pause is one returnPause longer
-	crowd       = 1000     // goroutines, whose end frees enough
+	pauseBytes  = 64 << 20 // each pauseBytes of live heap add one returnPause to the pause
+	crowd       = 1000     // when this many goroutines have ended, a collection is worthwhile
 )
 
 // released is set by NoteRelease.
 var released atomic.Bool
 
-// NoteRelease says that much memory may just have become garbage, which the tuner cannot see without a collection. The
-// node then collects again as soon as it is at rest.
+// NoteRelease tells the tuner that much memory may just have become garbage. The tuner cannot see that without a
+// collection. The node then collects again as soon as it is at rest.
 func NoteRelease() { released.Store(true) }
 
-// storedPart is the part of a state on disk that the heap may hold in garbage. Such a state has a small heap, through
-// which all its values pass, so the collector would otherwise run all the time.
+// The heap may hold garbage of up to 1/storedPart of the state on disk. With such a state the heap is small, but all
+// values pass through it, so the collector would otherwise run all the time.
 const storedPart = 8
 
 // allowedGarbage is set by NoteStored, in bytes.
 var allowedGarbage atomic.Uint64
 
-// NoteStored says how many bytes of the state are on disk.
+// NoteStored tells the tuner how many bytes of the state are on disk.
 func NoteStored(bytes int64) {
 	allowedGarbage.Store(uint64(min(bytes/storedPart, StateRoom(Memory()))))
 }
@@ -77,14 +77,14 @@ func readHeap() heapSizes {
 
 // heapTuner adapts how often the collector runs.
 type heapTuner struct {
-	percent int // that was set last, 0 for none
+	percent int // the GC percentage that was set last, or 0
 
 	allocated   uint64 // at the last look
 	looksAtRest int
-	returned    bool // memory, since the last load
+	returned    bool // memory was returned since the last load
 	returnedAt  time.Time
 
-	mostGoroutines int // since a crowd last left
+	mostGoroutines int // the peak since crowdHasLeft last returned true
 }
 
 func (t *heapTuner) look() {
@@ -93,7 +93,7 @@ func (t *heapTuner) look() {
 	t.countRest(h.allocated)
 	now := time.Now()
 	if t.crowdHasLeft(now, h, runtime.NumGoroutine()) {
-		runtime.GC() // its buffers are in pools, which outlast one collection
+		runtime.GC() // the goroutines' buffers are in pools, which survive one collection
 		NoteRelease()
 	}
 	if t.shouldReturn(now, h) || t.looksAtRest >= restLooks && released.Load() {
@@ -105,7 +105,8 @@ func (t *heapTuner) look() {
 	t.setPercent(percentFor(h.live, recent))
 }
 
-// percentFor returns by how much a heap may grow, after so many bytes were allocated since the last look.
+// percentFor returns the percentage by which a heap of live bytes may grow. recent is the number of bytes allocated
+// since the last look.
 func percentFor(live, recent uint64) int {
 	live = max(live, 1)
 	usual := min(max(garbageBytes*100/live, minPercent), maxPercent)
@@ -115,7 +116,7 @@ func percentFor(live, recent uint64) int {
 	return int(max(usual, allowedGarbage.Load()*100/max(live, garbageBytes)))
 }
 
-// setPercent stops the world for a moment, and so not for a small difference.
+// setPercent sets the GC percentage. That stops the world for a moment, so it ignores small changes.
 func (t *heapTuner) setPercent(percent int) {
 	if d := percent - t.percent; max(d, -d)*100 > percentStep*t.percent {
 		t.percent = percent
@@ -132,13 +133,13 @@ func (t *heapTuner) countRest(allocated uint64) {
 	t.allocated = allocated
 }
 
-// shouldReturn reports whether a node may collect, and holds enough.
+// shouldReturn reports whether a node may collect, and holds enough free memory to return it to the system.
 func (t *heapTuner) shouldReturn(now time.Time, h heapSizes) bool {
 	return t.mayCollect(now, h) && !t.returned && h.held > h.live+max(returnBytes, h.live/returnPart)
 }
 
-// crowdHasLeft reports once that many goroutines have ended, as soon as the node may collect. Idle connections end
-// without allocating, so nothing else shows that their memory is free.
+// crowdHasLeft returns true once after many goroutines have ended, as soon as the node may collect. Idle connections
+// end without allocating, so nothing else shows that their memory is free.
 func (t *heapTuner) crowdHasLeft(now time.Time, h heapSizes, goroutines int) bool {
 	left := goroutines+crowd <= t.mostGoroutines && t.mayCollect(now, h)
 	if left || goroutines > t.mostGoroutines {
@@ -147,8 +148,8 @@ func (t *heapTuner) crowdHasLeft(now time.Time, h heapSizes, goroutines int) boo
 	return left
 }
 
-// mayCollect reports whether a node is at rest, and has paused since it last returned memory. The more is live, the
-// more a collection costs, and the longer is the pause.
+// mayCollect reports whether a node is at rest, and has paused since it last returned memory. The pause grows with the
+// live heap, because the cost of a collection does.
 func (t *heapTuner) mayCollect(now time.Time, h heapSizes) bool {
 	return t.looksAtRest >= restLooks && now.Sub(t.returnedAt) >= returnPause*time.Duration(1+h.live/pauseBytes)
 }

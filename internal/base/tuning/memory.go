@@ -34,8 +34,8 @@ var readOnce = sync.OnceFunc(func() {
 	memory.Store(n)
 })
 
-// readMemory returns the lowest limit that it could read, and whether it could read all. Without a free file descriptor
-// it reads only the machine's memory.
+// readMemory returns the lowest memory limit that it could read, and whether it could read all limits. Without a free
+// file descriptor, it can read only the machine's memory.
 func readMemory() (least int64, complete bool) {
 	high := func() (uint64, error) { return memoryHigh(os.DirFS("/")) }
 	complete = true
@@ -73,10 +73,10 @@ func memoryHigh(root fs.FS) (least uint64, failure error) {
 	return least, failure
 }
 
-// memoryLooks is how many looks pass between two readings of the limit.
+// memoryLooks is the number of looks, one a second, between two readings of the memory limit.
 const memoryLooks = 5
 
-// memoryFollower reads the limit again and again.
+// memoryFollower rereads the memory limit periodically, and adjusts the heap's limit if limitsHeap is set.
 type memoryFollower struct {
 	limitsHeap bool
 	looks      int
@@ -93,34 +93,35 @@ func (f *memoryFollower) look() {
 	}
 }
 
-// processors is read before Start lowers it.
+// processors is GOMAXPROCS before Start lowers it.
 var processors = runtime.GOMAXPROCS(0)
 
-// Limits returns what this process may use. A GOMEMLIMIT lowers the memory.
+// Limits returns the resources that this process may use. If the operator has set a lower GOMEMLIMIT, the memory is
+// lower too.
 func Limits() budget.Limits {
 	l := budget.Limits{Memory: Memory(), Files: fileLimit(), Processors: processors}
-	if soft := debug.SetMemoryLimit(-1); soft < heapLimit(l.Memory) && soft != ownHeapLimit.Load() { // -1 only asks
+	if soft := debug.SetMemoryLimit(-1); soft < heapLimit(l.Memory) && soft != ownHeapLimit.Load() { // -1 only reads
 		l.Memory = min(l.Memory, max(soft/limitPercent*100, 256<<20))
 	}
 	return l
 }
 
-// StateRoom returns the largest state that a process with so much memory can hold.
+// StateRoom returns the size of the largest state that fits in a process with the given memory. Both are in bytes.
 func StateRoom(memory int64) int64 { return budget.SharesOf(memory).State }
 
-// limitPercent is the share of Memory near which the collector runs more often, whatever room the heap was given.
+// limitPercent is the percentage of Memory near which the collector runs more often, whatever the GC percentage is.
 const limitPercent = 90
 
-// heapLimit returns the default of GOMEMLIMIT. A small process leaves up to 48 MiB, because its code and the buffers of
-// its sockets count in its cgroup too.
+// heapLimit returns the default of GOMEMLIMIT. A small process keeps up to 48 MiB in reserve, because its code and its
+// socket buffers also count against its cgroup's limit.
 func heapLimit(memory int64) int64 {
 	return min(memory/100*limitPercent, max(memory-48<<20, memory/5*4))
 }
 
-// ownHeapLimit is what limitHeap has set last.
+// ownHeapLimit is the limit that limitHeap set last.
 var ownHeapLimit atomic.Int64
 
-// limitHeap sets the runtime's soft memory limit, unless the operator has.
+// limitHeap sets the runtime's soft memory limit, unless the operator has set GOMEMLIMIT.
 func limitHeap() {
 	if n := Memory(); n > 0 && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(heapLimit(n))

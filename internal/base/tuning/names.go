@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// What --tuning names.
+// The names that --tuning accepts.
 const (
-	// Collector keeps less garbage beside a large state, and returns memory at rest.
+	// Collector keeps less garbage beside a large state, and returns memory when the node is idle.
 	Collector = "collector"
 	// Monitor keeps Go's monitor thread from deep sleep.
 	Monitor = "monitor"
@@ -19,15 +19,15 @@ const (
 	none = "none"
 )
 
-// Names are those that --tuning may list.
+// Names lists the names that --tuning may combine.
 var Names = []string{Collector, Monitor, Processors}
 
-// Has reports whether a value of --tuning turns something on.
+// Has reports whether a value of --tuning enables name.
 func Has(value []string, name string) bool {
 	return slices.Contains(value, name) || slices.Contains(value, all)
 }
 
-// Check says what is wrong with a value of --tuning.
+// Check returns an error if a value of --tuning is invalid.
 func Check(value []string) error {
 	unknown := func(name string) bool { return !slices.Contains(Names, name) }
 	alone := len(value) == 1 && (value[0] == all || value[0] == none)

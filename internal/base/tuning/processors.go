@@ -6,23 +6,22 @@ import (
 	"time"
 )
 
-// A node is one loop that waits for messages, and the goroutines that read and write
-// them: hardly two of them have work at the same moment. With two processors the
-// runtime runs them side by side all the same, wakes a thread for each, and one turn
-// becomes two. So a node begins with one processor. It takes another when it uses
-// nearly all it has and the machine has more to give, and gives back one that it
-// hardly uses. GOMAXPROCS turns this off.
+// A node is one loop that waits for messages, plus goroutines that read and write them. Two of these rarely have work
+// at the same moment. With two processors the runtime still runs them side by side, wakes a thread for each, and splits
+// one turn of the loop into two. So a node starts with one processor. It adds a processor when it uses nearly all that
+// it has and the machine has idle capacity. It drops a processor that it hardly uses. Setting GOMAXPROCS turns this
+// off.
 const (
-	busyPercent  = 80  // of its processors, above which a process takes one more
-	sparePercent = 50  // of one processor fewer, below which it gives one back
-	minIdle      = 0.3 // of the machine's processors, which one more could use
+	busyPercent  = 80  // add a processor above this load on the current processors
+	sparePercent = 50  // drop a processor if the load on the rest would be below this
+	minIdle      = 0.3 // idle processors that the machine must have before one is added
 )
 
 // blocked is the sum of all calls of CountBlocked.
 var blocked atomic.Int64
 
 // CountBlocked counts a blocking system call as processor time. A goroutine that syncs the journal keeps its processor
-// until the runtime's monitor takes it away, so a machine with a slow disk needs another one for its other nodes.
+// until the runtime's monitor takes it away. So a machine with a slow disk needs another processor for its other nodes.
 func CountBlocked(d time.Duration) { blocked.Add(int64(d)) }
 
 // usage is the processor time that was used up to a moment.
@@ -59,8 +58,8 @@ func (p *processorTuner) look() {
 	p.last = u
 }
 
-// processorsFor returns how many processors a process should have that has some, by
-// what happened between two looks.
+// processorsFor returns how many processors a process should have, from 1 to most. has is the current number, and
+// before and now are the usage at two looks.
 func processorsFor(has, most int, before, now usage) int {
 	took := now.at.Sub(before.at).Seconds()
 	busy, idle := (now.used-before.used).Seconds()/took, (now.idle-before.idle).Seconds()/took // in processors

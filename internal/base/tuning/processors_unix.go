@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// readUsage counts the machine as idle where /proc/stat does not tell.
+// readUsage returns the current usage. If /proc/stat is not readable, it assumes that one processor of the machine is
+// idle.
 func readUsage() (usage, bool) {
 	var r syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &r) != nil {

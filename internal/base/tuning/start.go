@@ -7,7 +7,7 @@ import (
 
 const lookInterval = time.Second
 
-// Start adapts this process to its load for as long as it lives. Names are the value of --tuning.
+// Start adapts this process to its load until the process exits. names is the value of --tuning.
 func Start(names []string) {
 	follower := memoryFollower{limitsHeap: tunesCollector(names)}
 	looks := append(tuners(names), follower.look)
@@ -21,7 +21,8 @@ func Start(names []string) {
 	}()
 }
 
-// tuners returns a function for each of the names, except for what the operator has set otherwise.
+// tuners returns the look function of each named tuner. It skips a tuner if the operator has configured that part of
+// the runtime.
 func tuners(names []string) (looks []func()) {
 	if tunesCollector(names) {
 		limitHeap()

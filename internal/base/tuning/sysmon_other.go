@@ -2,7 +2,7 @@
 
 package tuning
 
-// Restart does nothing here: a process cannot start another program.
+// Restart does nothing on this platform, where a process cannot replace its own program.
 func Restart() {}
 
 // Environment returns env.

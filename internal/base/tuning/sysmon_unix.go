@@ -9,21 +9,19 @@ import (
 	"syscall"
 )
 
-// Go's runtime has a monitor thread (sysmon in runtime/proc.go). It sleeps deeply
-// while nothing runs, is woken by the first message that comes, and then looks every
-// 20 µs for a while. A node that gets a message every millisecond wakes it every
-// millisecond. With schedtrace it never sleeps deeply, and looks every 10 ms when
-// nothing runs. The trace itself is a line on stderr every 24.8 days, the longest
-// time that can be set, and one at the start on a machine that has run for longer.
+// Go's runtime has a monitor thread (sysmon in runtime/proc.go). It sleeps deeply while nothing runs. The first message
+// wakes it, and it then polls every 20 µs for a while. So a node that gets a message every millisecond wakes it every
+// millisecond. With schedtrace it never sleeps deeply, and polls every 10 ms when nothing runs. The trace prints a line
+// on stderr every 24.8 days, which is the longest possible interval. It also prints a line at the start if the machine
+// has been up for longer than that.
 const schedtrace = "schedtrace="
 
-// commandLine is the command line as it came, whatever becomes of os.Args.
+// commandLine is the original command line, even if os.Args is changed later.
 var commandLine = slices.Clone(os.Args)
 
-// Restart starts this program again as the same process with Environment, unless it
-// has that already: the runtime reads GODEBUG only at its start. Call it before
-// signals are caught, or one could be lost. PR_SET_PDEATHSIG may be lost too: a parent
-// that uses it must start its child with Environment.
+// Restart executes this program again in the same process with the result of Environment, unless that changes nothing.
+// It must, because the runtime reads GODEBUG only at its start. Call it before catching signals, or a signal could be
+// lost. PR_SET_PDEATHSIG may be lost too, so a parent that uses it must start its child with Environment.
 func Restart() {
 	env := Environment(os.Environ(), commandLine)
 	if slices.Equal(env, os.Environ()) {
@@ -31,7 +29,7 @@ func Restart() {
 	}
 	if self, err := os.Executable(); err == nil {
 		// #nosec G204 -- this program again
-		_ = syscall.Exec(self, commandLine, env) // without it, a node only works more
+		_ = syscall.Exec(self, commandLine, env) // on failure the node only uses more CPU
 	}
 }
 
@@ -47,7 +45,7 @@ func Environment(env, args []string) []string {
 	return append(others, "GODEBUG="+godebug)
 }
 
-// setting gives the value of --tuning before flags are read.
+// setting returns the value of --tuning. It works before the flags are parsed.
 func setting(env, args []string) (names []string) {
 	for i, arg := range args {
 		if value, found := strings.CutPrefix(arg, "--tuning="); found {

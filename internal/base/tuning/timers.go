@@ -15,22 +15,23 @@ func Periods(period time.Duration) int64 {
 	return passed
 }
 
-// UntilNext returns the time until the next period begins. Timers that are set to it fire together, so an idle process
-// wakes once for all of them. If the period divides a second, so do those of all processes whose clocks agree, and
-// their messages find each other awake.
+// UntilNext returns the time until the next period begins. Timers that are set with it fire together, so an idle
+// process wakes once for all of them. If the period divides a second, the timers of all processes with synchronised
+// clocks fire together too, so their messages arrive while the receivers are awake.
 func UntilNext(period time.Duration) time.Duration {
 	_, left := divide(time.Since(epoch), period)
 	return left
 }
 
-// OwnPeriods is Periods and UntilNext for periods that no other process shares. They begin earlier, by up to three
-// quarters of their length. So none begins just after an aligned timer, which may be a little late.
+// OwnPeriods is like Periods and UntilNext, but for periods that are not aligned with other processes. They begin
+// earlier, by up to three quarters of their length. So no period begins just after an aligned timer, which may fire a
+// little late.
 func OwnPeriods(period time.Duration) (passed int64, untilNext time.Duration) {
 	return divide(time.Since(epoch)+started.Sub(epoch)%(period-period/4), period)
 }
 
-// divide returns the whole periods in since, and the rest of the next. since is negative by the clock of
-// testing/synctest.
+// divide returns the number of whole periods in since, and the time left in the current period. since is negative under
+// the fake clock of testing/synctest.
 func divide(since, period time.Duration) (passed int64, left time.Duration) {
 	into := (since%period + period) % period
 	return int64((since - into) / period), period - into

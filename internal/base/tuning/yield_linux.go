@@ -8,11 +8,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// maxPasses bounds how often the threads of a process are looked through.
+// maxPasses bounds how often Yield goes through the threads of the process.
 const maxPasses = 16
 
-// Yield raises the nice value of this process to 10 for good: where processors are
-// scarce, others get about ten times as much.
+// Yield permanently raises the nice value of this process to 10. When processors are scarce, other processes then get
+// about ten times as much time.
 func Yield() error {
 	for range maxPasses {
 		threads, err := os.ReadDir("/proc/self/task")
@@ -25,9 +25,9 @@ func Yield() error {
 			if err != nil {
 				return err
 			}
-			// The system call gives 20 less the nice value.
+			// The system call returns 20 minus the nice value.
 			if now, err := unix.Getpriority(unix.PRIO_PROCESS, id); err != nil || now <= 20-yielding {
-				continue // it has ended, or yields already
+				continue // the thread has ended, or already has that nice value
 			}
 			if err := unix.Setpriority(unix.PRIO_PROCESS, id, yielding); err != nil && !errors.Is(err, unix.ESRCH) {
 				return err
@@ -35,7 +35,7 @@ func Yield() error {
 			changed = true
 		}
 		if !changed {
-			return nil // a new thread has the value of the one that starts it
+			return nil // new threads inherit the nice value
 		}
 	}
 	return errors.New("cannot change the nice value of all threads")
