@@ -39,12 +39,11 @@ func Prefers(c *gin.Context, preference string) bool {
 	return false
 }
 
-// ourProtocols begin so: x-paxos/1, x-paxos-commands/1, x-paxos-reads/1.
+// ourProtocols is the common prefix of x-paxos/1, x-paxos-commands/1 and x-paxos-reads/1.
 const ourProtocols = "x-paxos"
 
-// StreamAsked gives the protocol of ours that a request's Upgrade offers, ""
-// for none. What else it offers is ignored (RFC 9110, section 7.8): Java's client
-// and curl --http2 offer HTTP/2 with every request.
+// StreamAsked returns the x-paxos protocol in a request's Upgrade header, or "". It ignores other protocols (RFC 9110,
+// section 7.8), because Java's client and curl --http2 offer HTTP/2 with every request.
 func StreamAsked(r *http.Request) string {
 	for _, line := range r.Header["Upgrade"] {
 		for name := range strings.SplitSeq(line, ",") {
@@ -57,8 +56,8 @@ func StreamAsked(r *http.Request) string {
 	return ""
 }
 
-// AsksStream reports whether a request is for a stream of ours, of whichever
-// version, and leaves that protocol alone in the header Upgrade.
+// AsksStream reports whether a request asks for an x-paxos stream of any version. If so, it removes all other protocols
+// from the Upgrade header.
 func AsksStream(c *gin.Context) bool {
 	name := StreamAsked(c.Request)
 	if name == "" {

@@ -19,10 +19,10 @@ func IsSurplus(c *gin.Context) bool {
 // TicketOf returns the ticket that InParts has made for a request.
 func TicketOf(c *gin.Context) *budget.Ticket { return budget.TicketOf(c.Request.Context()) }
 
-// newTicket returns a ticket whose patience is the request's timeout, less the time for its work: half for the
-// command of a body, and else a quarter.
+// newTicket returns a ticket that waits for memory for only part of the request's timeout. It leaves half of the
+// timeout for the work if the request has a body, and otherwise a quarter.
 func (e *Endpoint) newTicket(ctx context.Context, c *gin.Context) budget.Ticket {
-	patience, _ := e.ParseTimeout(c) // the handler refuses a wrong one
+	patience, _ := e.ParseTimeout(c) // the handler refuses an invalid timeout
 	if c.Request.ContentLength != 0 {
 		patience /= 2
 	} else {
@@ -35,7 +35,8 @@ func (e *Endpoint) newTicket(ctx context.Context, c *gin.Context) budget.Ticket 
 	return e.Budget.Ticket(ctx, c.Request.RemoteAddr, link, patience)
 }
 
-// coverEncoded counts an answer whose handler could not tell its size in advance. It refuses only a read.
+// coverEncoded charges the budget for an answer whose size the handler did not know in advance. It can fail only for a
+// read.
 func coverEncoded(c *gin.Context, body []byte) error {
 	if len(body) <= budget.FreeBytes {
 		return nil

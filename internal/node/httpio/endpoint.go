@@ -9,15 +9,15 @@ import (
 	"paxos/internal/node/serve"
 )
 
-// Endpoint is what every endpoint of a node has.
+// Endpoint holds what all handlers of a node share.
 type Endpoint struct {
 	*serve.Node
 	Log         *logrus.Entry
 	Measures    Measures
-	PartTimeout time.Duration // for each part of an answer; see Parts
+	PartTimeout time.Duration // limits the write of each part of an answer; see InParts
 }
 
-// Handler answers a request, or returns a serve.Error or httpbase.ProblemDetails that says why it does not.
+// Handler answers a request, or returns a serve.Error or httpbase.ProblemDetails to be sent as the answer.
 type Handler func(*gin.Context) error
 
 // Handle adapts h to gin. If h returns an error, the error is the answer, and no further handler runs.

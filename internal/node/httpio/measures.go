@@ -9,17 +9,17 @@ import (
 	"paxos/internal/base/metrics"
 )
 
-// Measures are what a server measures; what is nil it does not.
+// Measures holds a server's metrics. A nil metric is not recorded.
 type Measures struct {
 	Requests *metrics.Requests
-	// Of reads that ask the acceptors: how long until the answer, and how many
-	// were answered or refused.
+	// These are the latency of the reads that ask the acceptors, and the numbers of such reads that were answered and
+	// refused.
 	Read                      *metrics.Histogram
 	ReadAnswered, ReadRefused *metrics.Count
 }
 
-// NoRoute is the method and the route in the metrics of a request that reaches no route. Its own path would let
-// anybody create labels.
+// NoRoute is the method label and the route label of a request that matches no route. Using the request's path would
+// let anybody create labels.
 const NoRoute = "none"
 
 // Timed returns middleware that counts and times each request in the metric that metricOf returns for it. A request
@@ -35,7 +35,7 @@ func Timed(metricOf func(*gin.Context) *metrics.Route) gin.HandlerFunc {
 	}
 }
 
-// Asked tells how a read went that asked the acceptors.
+// Asked records the result of a read that asked the acceptors.
 func (m *Measures) Asked(took time.Duration, ready bool) {
 	if !ready {
 		m.ReadRefused.Add(1)

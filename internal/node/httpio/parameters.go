@@ -13,8 +13,8 @@ import (
 	"paxos/paxos"
 )
 
-// Known refuses query parameters that an endpoint does not have: a misspelt one would
-// be ignored, and the answer would be to another question.
+// Known returns middleware that refuses all query parameters except names. Otherwise a misspelt parameter would be
+// ignored, and the caller would get the answer to a different question.
 func Known(names ...string) gin.HandlerFunc {
 	return Handle(func(c *gin.Context) error {
 		if c.Request.URL.RawQuery == "" {
@@ -24,7 +24,7 @@ func Known(names ...string) gin.HandlerFunc {
 		if err != nil {
 			return BadRequest(fmt.Errorf("the parameters cannot be read: %w", err), "")
 		}
-		for _, got := range slices.Sorted(maps.Keys(query)) { // of several, always the same is named
+		for _, got := range slices.Sorted(maps.Keys(query)) { // sorted, so that the error is deterministic
 			if !slices.Contains(names, got) {
 				hint := "this endpoint takes no parameters"
 				if len(names) > 0 {
@@ -37,7 +37,7 @@ func Known(names ...string) gin.HandlerFunc {
 	})
 }
 
-// Number reads a parameter as a whole number.
+// Number reads a parameter as an unsigned integer. It returns usual if the parameter is missing.
 func Number(c *gin.Context, name string, usual uint64) (uint64, error) {
 	text, given := c.GetQuery(name)
 	if !given {
@@ -50,7 +50,7 @@ func Number(c *gin.Context, name string, usual uint64) (uint64, error) {
 	return n, nil
 }
 
-// Flag reads a parameter that is there or not.
+// Flag reads a boolean parameter. A parameter without a value is true.
 func Flag(c *gin.Context, name string) (bool, error) {
 	text, given := c.GetQuery(name)
 	switch {
@@ -64,7 +64,7 @@ func Flag(c *gin.Context, name string) (bool, error) {
 	return false, fmt.Errorf("parameter %s: %q is neither true nor false", name, text)
 }
 
-// Limit reads ?limit=, how many things a page has.
+// Limit reads ?limit=, the number of items in a page, from 1 to most. The default is usual.
 func Limit(c *gin.Context, usual, most uint64) (int, error) {
 	limit, err := Number(c, "limit", usual)
 	if err == nil && (limit < 1 || limit > most) {
@@ -73,7 +73,8 @@ func Limit(c *gin.Context, usual, most uint64) (int, error) {
 	return int(limit), err
 }
 
-// Misplaced refuses parameters that say nothing without another one.
+// Misplaced returns an error if any of the parameters in names is present. Call it when the parameter that they
+// require, named by without, is missing.
 func Misplaced(c *gin.Context, names []string, without string) error {
 	for _, name := range names {
 		if _, given := c.GetQuery(name); given {
@@ -98,7 +99,8 @@ func (e *Endpoint) ParseTimeout(c *gin.Context) (time.Duration, error) {
 	return d, nil
 }
 
-// Unconditional refuses headers where they have no meaning: a writer relies on them.
+// Unconditional returns an error if any of the named headers is present. Ignoring a condition would be unsafe, because
+// the writer relies on it.
 func Unconditional(c *gin.Context, names ...string) error {
 	for _, name := range names {
 		if len(c.Request.Header.Values(name)) > 0 {

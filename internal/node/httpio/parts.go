@@ -20,17 +20,17 @@ import (
 // but it loses its connection if it stops reading.
 const PartTimeout = 10 * time.Second
 
-// partWriter writes an answer in such parts.
+// partWriter writes an answer in parts, each with its own deadline.
 type partWriter struct {
 	gin.ResponseWriter
 	control  *http.ResponseController
 	endpoint *Endpoint
 	timeout  time.Duration // of each part
 	drained  bool
-	flushed  bool         // it is a stream
+	flushed  bool         // Flush was called, so the answer is a stream
 	request  http.Request // a copy, with the ticket as its context
 	body     countedBody
-	answered context.CancelFunc              // of a HEAD: the header is the whole answer; else nil
+	answered context.CancelFunc              // cancels a HEAD request once its header is sent; otherwise nil
 	before   func()                          // see BeforeAnswer
 	refine   func(*gin.Context, error) error // see RefineErrors
 	ticket   budget.Ticket
@@ -50,7 +50,7 @@ func (e *Endpoint) InParts(c *gin.Context) {
 	}
 	w.ticket = e.newTicket(ctx, c)
 	defer w.ticket.Release()
-	w.request = *c.Request.WithContext(&w.ticket) // net/http looks at its own
+	w.request = *c.Request.WithContext(&w.ticket) // a copy, because net/http still uses the original
 	if w.request.Body != nil {
 		w.body.ReadCloser, w.request.Body = w.request.Body, &w.body
 	}
@@ -79,8 +79,8 @@ func partWriterOf(c *gin.Context) (*partWriter, bool) {
 	}
 }
 
-// begin sets the deadline of the next part. An error is that of a closed connection, to which
-// the next write fails.
+// begin sets the deadline of the next part. It ignores errors: they mean that the connection is closed, so the next
+// write fails.
 func (w *partWriter) begin() {
 	if before := w.before; before != nil {
 		w.before = nil
@@ -96,7 +96,7 @@ func SetPartTimeout(c *gin.Context, timeout time.Duration) {
 	}
 }
 
-// BeforeAnswer has call called once, when the status and the header of the answer are final.
+// BeforeAnswer arranges for call to be called once, when the status and the header of the answer are final.
 func BeforeAnswer(c *gin.Context, call func()) {
 	if w, ok := partWriterOf(c); ok {
 		w.before = call
@@ -146,9 +146,9 @@ func (w *partWriter) Flush() {
 	}
 }
 
-// After an answer that came before the whole body, the rest of the body is read, up to these
-// limits. A connection that is closed with unread bytes is reset, and a client that reads the
-// answer only after it has sent everything never sees it.
+// If the answer is sent before the whole body has arrived, the rest of the body is read, up to these limits. Closing a
+// connection with unread bytes resets it. A client that reads only after it has sent everything would then never see
+// the answer.
 const (
 	drainBytes   = 64 << 20
 	drainTimeout = 5 * time.Second
@@ -182,8 +182,7 @@ func (b *countedBody) endsConnection(r *http.Request) bool {
 	return r.ContentLength < 0 || r.ContentLength-b.read > drainedByNetHTTP
 }
 
-// setConnectionHeader says, before the answer begins, whether it is the last one of the
-// connection.
+// setConnectionHeader sets "Connection: close" if the answer has not begun, and is the last one on the connection.
 func (w *partWriter) setConnectionHeader() {
 	if !w.Written() && w.body.endsConnection(&w.request) {
 		w.Header().Set("Connection", "close")
@@ -198,20 +197,20 @@ func (w *partWriter) drain() {
 	w.drained = true
 	_ = w.control.SetReadDeadline(time.Now().Add(drainTimeout))
 	defer context.AfterFunc(w.endpoint.Life, func() { _ = w.control.SetReadDeadline(time.Unix(1, 0)) })()
-	_, _ = io.CopyN(io.Discard, &w.body, drainBytes) // an error says that the client is gone
+	_, _ = io.CopyN(io.Discard, &w.body, drainBytes) // an error means that the client is gone
 }
 
-// slowBodyTimeout is how long the next part of a SlowBody may take to come.
+// slowBodyTimeout is how long each read of a SlowBody may wait.
 const slowBodyTimeout = 30 * time.Second
 
-// slowBody is a request's body that may take as long as it wants to, if it goes on.
+// slowBody is a request's body without an overall deadline. It only has to keep arriving.
 type slowBody struct {
 	endpoint *Endpoint
 	body     io.Reader
 	control  *http.ResponseController
 }
 
-// SlowBody gives the body of a request that may be too large to come within the time of others.
+// SlowBody returns the body of a request that may be too large to arrive within the usual read timeout.
 func (e *Endpoint) SlowBody(c *gin.Context) io.Reader {
 	return &slowBody{e, c.Request.Body, Controller(c)}
 }

@@ -15,7 +15,8 @@ import (
 	"paxos/paxos"
 )
 
-// BadRequest says what is wrong with a request, and what to do: 413 if it is its size.
+// BadRequest returns the error for an invalid request, with a hint on what to do. The status is 413 if err is about a
+// size, and otherwise 400.
 func BadRequest(err error, hint string) error { return serve.Invalid(err, hint) }
 
 // Fail answers with an error, and calls no further handler.
@@ -27,9 +28,10 @@ func Fail(c *gin.Context, err error) {
 	Send(c, ProblemResponse(c.Writer.Header(), httpbase.Problem(err)))
 }
 
-// ReadBody reads the whole body, up to limit bytes. It counts in the request's ticket until the request ends.
+// ReadBody reads the whole body, up to limit bytes. The memory is charged to the request's ticket until the request
+// ends.
 func ReadBody(c *gin.Context, limit int64) ([]byte, error) {
-	if c.Request.ContentLength > limit { // then nobody need send it
+	if c.Request.ContentLength > limit { // refuse at once, so that the client need not send the body
 		return nil, errBodyTooLarge(limit)
 	}
 	b, err := readAll(c, limit)
@@ -60,7 +62,7 @@ func errBodyTooLarge(limit int64) error {
 	return BadRequest(codec.Oversize("the body is larger than %d bytes", limit), "")
 }
 
-// ReadJSON reads the body as JSON, strictly. The hint is for what is wrong with it.
+// ReadJSON decodes the body with paxos.StrictJSON. If the JSON is invalid, the error includes hint.
 func ReadJSON(c *gin.Context, limit int64, into any, hint string) error {
 	b, err := ReadBody(c, limit)
 	if err != nil {

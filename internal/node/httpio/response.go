@@ -17,11 +17,11 @@ type Response struct {
 	Body        []byte
 }
 
-// measuredBytes is a size of body up to which net/http adds Content-Length itself. That costs less than one more entry
-// in the header's map, which would have to grow for the read of a key.
+// measuredBytes is a body size up to which net/http adds Content-Length itself. That is cheaper than setting the header
+// here, because one more entry would make the header's map grow in every read of a key.
 const measuredBytes = 1 << 10
 
-// Send answers with a response. It refuses a read whose body the budget has no room for.
+// Send writes a response. If the budget has no room for the body of a read, it sends an error instead.
 func Send(c *gin.Context, r Response) {
 	if r.ContentType == "" {
 		c.Status(r.Status)
@@ -52,7 +52,7 @@ func ProblemResponse(header http.Header, p *httpbase.ProblemDetails) Response {
 	case http.StatusUnauthorized:
 		header.Set("WWW-Authenticate", `Basic realm="paxos", charset="UTF-8"`)
 	case http.StatusUpgradeRequired:
-		header.Set("Connection", "Upgrade") // it goes with the header Upgrade (RFC 9110, section 7.8)
+		header.Set("Connection", "Upgrade") // required with the header Upgrade (RFC 9110, section 7.8)
 	}
 	return jsonResponse(p.Status, "application/problem+json", p)
 }
@@ -65,7 +65,8 @@ func jsonResponse(status int, contentType string, v any) Response {
 	return Response{status, contentType, plaintext.JSON(b)}
 }
 
-// SetHeaders takes pairs of a canonical name and a value. It allocates once, where http.Header.Set does for each.
+// SetHeaders sets headers from pairs of a canonical name and a value. It allocates once, whereas http.Header.Set
+// allocates for each header.
 func SetHeaders(header http.Header, pairs ...string) {
 	values := make([]string, len(pairs)/2)
 	for i := range values {

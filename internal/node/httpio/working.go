@@ -8,8 +8,8 @@ import (
 	"github.com/gin-gonic/gin"
 )
 
-// WhileWorking calls work, and sends "102 Processing" once in each period until it returns. So the caller can tell a
-// node that works from one that is silent. Work must not use c.
+// WhileWorking calls work, and sends "102 Processing" once per period until work returns. So the client can tell a busy
+// node from a silent node. work must not use c.
 func WhileWorking(c *gin.Context, period time.Duration, work func()) {
 	var mu sync.Mutex
 	var timer *time.Timer
