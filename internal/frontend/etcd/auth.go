@@ -21,7 +21,7 @@ type authService struct {
 	pb.UnimplementedAuthServer
 }
 
-// change has a command applied that changes users, and gives the header of its answer.
+// change submits a command that changes users, and returns the header for the response.
 func (s *authService) change(ctx context.Context, command any) (*pb.ResponseHeader, error) {
 	prepared, err := s.store.Writes.PrepareChange(command)
 	if err != nil {
@@ -79,8 +79,8 @@ func (s *authService) AuthDisable(ctx context.Context, _ *pb.AuthDisableRequest)
 	return &pb.AuthDisableResponse{Header: header}, err
 }
 
-// hash gives what is kept of a password. It asks first whether the caller is root, because a hash costs much.
-// The empty password is none: nobody logs in with it.
+// hash returns the hash to store for a password. It first checks that the caller is root, because hashing is expensive.
+// An empty password has no hash, so nobody can log in with it.
 func (s *authService) hash(ctx context.Context, password string) (string, error) {
 	if err := s.requireRoot(ctx); err != nil || password == "" {
 		return "", err
@@ -164,7 +164,7 @@ func (s *authService) RoleList(ctx context.Context, _ *pb.AuthRoleListRequest) (
 	return &pb.AuthRoleListResponse{Header: s.header(a.Revision), Roles: a.Names}, err
 }
 
-// Accesses are one more than etcd's types of permissions: read, write, both.
+// accessOffset is the difference between a kv.Access and etcd's permission type for read, write or both.
 const accessOffset = 1
 
 func (s *authService) RoleGet(ctx context.Context, r *pb.AuthRoleGetRequest) (*pb.AuthRoleGetResponse, error) {

@@ -27,12 +27,12 @@ type budgetedCall struct {
 	method  *method
 	conn    *connection
 	gateway *gatewayRequest // nil unless the call comes from the gateway
-	caller  string          // the connection
+	caller  string          // the connection's remote address
 	ticket  budget.Ticket
 	link    budget.Link
 	open    budget.Hold
-	isFirst bool // it has set connection.hasCall
-	queued  int  // bytes of the small messages that may not have left
+	isFirst bool // this call has set connection.hasCall
+	queued  int  // bytes of small messages that may not be sent yet
 	extra   int  // bytes that may be queued beyond queuedBytes
 }
 
@@ -41,7 +41,7 @@ const (
 	// size. Without this limit, grpc-go would queue 64 KiB for a stream that nobody reads, and the gateway as much
 	// again.
 	queuedBytes, messageBytes = 8 << 10, 128
-	// gatewayCallBytes is what the gateway's side of a call takes.
+	// gatewayCallBytes is the memory that the gateway's side of a call needs.
 	gatewayCallBytes = 24 << 10
 )
 
@@ -53,7 +53,7 @@ func (s *Server) openCall(ctx context.Context, m *method, stream grpc.ServerStre
 	if m.ClientStreams {
 		patience = budget.Forever
 	} else if deadline, has := ctx.Deadline(); has {
-		patience = time.Until(deadline) / 10 * 9 // so that the client hears why
+		patience = time.Until(deadline) / 10 * 9 // leave time to send the error
 	}
 	from, bytes := c.conn.peer, int64(budget.CallBytes)
 	if from != nil {
@@ -97,7 +97,7 @@ func (c *budgetedCall) close() {
 // widenQueue lets a stream queue one small message for each of its watchers, while half of the budget is free. A full
 // queue costs a write to the socket, which would otherwise carry the events of only 40 watchers.
 func (c *budgetedCall) widenQueue(watchers int) {
-	const watcherBytes, mostExtra = 2 * messageBytes, 256 << 10 // grpc-go itself queues about so much
+	const watcherBytes, mostExtra = 2 * messageBytes, 256 << 10 // grpc-go itself queues about this much
 	if c.gateway != nil || c.extra >= mostExtra || watchers*watcherBytes <= queuedBytes+c.extra {
 		return
 	}
@@ -109,16 +109,16 @@ func (c *budgetedCall) widenQueue(watchers int) {
 // Context implements grpc.ServerStream.
 func (c *budgetedCall) Context() context.Context { return &c.ticket }
 
-// sendsInParts lowers the memory that a call reserves for a large answer. Use it if the answer is sent as items, of
-// which only a few parts are encoded at a time.
+// sendsInParts lowers the memory that a call reserves for a large answer. Use it if the answer implements items, so
+// that only a few parts are encoded at a time.
 func sendsInParts(ctx context.Context) {
 	if t := budget.TicketOf(ctx); t.Copies == nil {
 		t.Copies = func(size int64) int64 { return min(size, 2*partBytes+size/256) }
 	}
 }
 
-// messageReader is the stream of grpc-go's transport, which tells the size of a message before it reads the message.
-// Until then, flow control keeps all but streamWindow at the client.
+// messageReader is the stream of grpc-go's transport. It reveals a message's size before the message is read. Until
+// then, flow control lets the client send only streamWindow bytes.
 type messageReader interface {
 	RecvCompress() string
 	ReadMessageHeader([]byte) error
@@ -214,8 +214,8 @@ func (l requestLimits) decompress(t *budget.Ticket, name string, data mem.Buffer
 	return mem.BufferSlice{mem.SliceBuffer(b)}, err
 }
 
-// SendMsg implements grpc.ServerStream. It takes items or a proto.Message. If the ticket holds the answer, SendMsg
-// returns only when the message has left.
+// SendMsg implements grpc.ServerStream. v is of type items or proto.Message. If the ticket has reserved memory for the
+// answer, SendMsg returns only after the message is sent.
 func (c *budgetedCall) SendMsg(v any) error {
 	var whole []byte
 	list, isList := v.(items)

@@ -37,7 +37,7 @@ func (s *clusterService) MemberList(ctx context.Context, r *pb.MemberListRequest
 	return out, nil
 }
 
-// isHostPort tells an address from what else clients send as their authority.
+// isHostPort reports whether a request's authority is a host:port. Some clients send other strings there.
 func isHostPort(host string) bool {
 	return strings.Contains(host, ":") && !strings.ContainsAny(host, "/#;,% ")
 }

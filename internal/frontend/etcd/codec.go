@@ -11,8 +11,8 @@ import (
 	"paxos/internal/kv"
 )
 
-// codec is that of protocol buffers. It passes on answers that are encoded already, and does not decode a transaction
-// with too many operations: an empty one has 2 bytes, and takes 70 when it is decoded.
+// codec is the protobuf codec with two changes. It passes on answers that are already encoded. And it does not decode a
+// transaction with too many operations, because an empty operation grows from 2 bytes to 70 when it is decoded.
 type codec struct {
 	encoding.CodecV2
 	most   requestLimits
@@ -78,8 +78,7 @@ func operationsLeft(txn []byte, depth, left int) int {
 	return left
 }
 
-// eachMessage calls f for the fields of a message that have a length, until f returns false or the message is
-// malformed.
+// eachMessage calls f for the length-delimited fields of a message, until f returns false or the message is malformed.
 func eachMessage(b []byte, f func(protowire.Number, []byte) bool) {
 	for len(b) > 0 {
 		field, kind, size := protowire.ConsumeField(b)

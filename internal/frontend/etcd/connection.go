@@ -10,10 +10,10 @@ import (
 	"paxos/internal/frontend/edge"
 )
 
-// connection is one for gRPC. It is its own RemoteAddr, which is how a call finds it.
+// connection is a gRPC connection. Its RemoteAddr method returns the connection itself, which is how a call finds it.
 type connection struct {
 	net.Conn
-	peer    *edge.Peer // nil for the gateway's
+	peer    *edge.Peer // nil for the gateway's connection
 	cut     func()
 	hasCall atomic.Bool   // a unary call uses the room that the connection has reserved
 	writing chan struct{} // has an element during Write
@@ -46,7 +46,8 @@ func (c *connection) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// awaitWrite waits until no earlier Write blocks. Until then, grpc-go keeps even the messages of calls that have ended.
+// awaitWrite waits until no earlier Write is blocked. While one is blocked, grpc-go keeps even the messages of calls
+// that have ended.
 func (c *connection) awaitWrite() {
 	c.writing <- struct{}{}
 	<-c.writing

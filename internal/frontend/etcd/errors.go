@@ -15,7 +15,7 @@ import (
 	"paxos/paxos"
 )
 
-// statuses are etcd's errors for the store's. Clients know them by their texts.
+// statuses maps the store's error codes to etcd's errors. Clients recognise these errors by their text.
 var statuses = map[serve.Code]error{
 	kv.FailCompacted:       rpctypes.ErrGRPCCompacted,
 	kv.FailFuture:          rpctypes.ErrGRPCFutureRev,
@@ -41,8 +41,8 @@ var statuses = map[serve.Code]error{
 	serve.Stopping:         rpctypes.ErrGRPCStopped,
 }
 
-// statusOf gives an error as etcd would. It never has the codes Canceled and DeadlineExceeded: clientv3 would repeat
-// a write after these.
+// statusOf converts an error to the one that etcd would return. It never returns the codes Canceled and
+// DeadlineExceeded, because clientv3 would repeat a write after them.
 func statusOf(err error) error {
 	e, ours := errors.AsType[*serve.Error](serve.FromBudget(err))
 	switch {
@@ -85,7 +85,7 @@ func noSpace(cause string) error {
 	return detailed.Err()
 }
 
-// refusal is the error of a method that this store does not have.
+// refusal returns the error for a method that this store does not support.
 func refusal(method, instead string) error {
 	return status.Errorf(codes.Unimplemented, "%s is not supported: %s", method, instead)
 }

@@ -104,7 +104,7 @@ func eventSize(event *kv.Event, prev bool) int {
 	return size.size
 }
 
-// framingBytes bound the bytes around an event.
+// framingBytes bounds the bytes of the tag and length before an event.
 const framingBytes = 6
 
 func (e *encoder) header(h *headerFields) {

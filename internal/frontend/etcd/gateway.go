@@ -40,7 +40,7 @@ var gatewayJSON = &runtime.JSONPb{
 	UnmarshalOptions: protojson.UnmarshalOptions{DiscardUnknown: true},
 }
 
-// streamedRequests has the paths whose body is a stream of requests, and the type of these.
+// streamedRequests maps each path whose body is a stream of requests to the type of those requests.
 var streamedRequests = map[string]proto.Message{
 	"/v3/watch":           &pb.WatchRequest{},
 	"/v3/lease/keepalive": &pb.LeaseKeepAliveRequest{},
@@ -83,7 +83,8 @@ func (s *Server) serveGateway(gateway *runtime.ServeMux, w http.ResponseWriter, 
 // requestKey is the header and the metadata by which a call finds its gatewayRequest.
 const requestKey = "paxos-request"
 
-// gatewayCopies counts an answer as it is received and decoded, and its JSON in a buffer that grows.
+// gatewayCopies returns the memory that the gateway needs for an answer of size bytes: the received message, the
+// decoded message, and its JSON in a growing buffer.
 func gatewayCopies(size int64) int64 { return 5 * size }
 
 // gatewayRequest lets a call keep its answer reserved until the gateway has written it.
@@ -100,7 +101,7 @@ type gatewayRequest struct {
 	flushed chan struct{}
 }
 
-// gatewayRequestOf returns nil if the request has ended.
+// gatewayRequestOf returns the HTTP request behind a call from the gateway, or nil if that request has ended.
 func (s *Server) gatewayRequestOf(ctx context.Context) *gatewayRequest {
 	found, _ := s.gatewayRequests.Load(valueOf(ctx, requestKey))
 	g, _ := found.(*gatewayRequest)
@@ -127,11 +128,11 @@ func (g *gatewayRequest) awaitWritten() {
 	}
 }
 
-// readUnary reads a body that is one request. A large one must come from a user, if the store needs users.
+// readUnary reads a body that holds one request. If users are enabled, only a user may send a large body.
 func (s *Server) readUnary(r *http.Request, body *edge.Body) (io.Reader, error) {
 	most := 3 * s.most.receivedBytes // the largest message in base64, and as much again
 	if isOpen(r.URL.Path) {
-		most = budget.FreeBytes // which take nothing of the users' budget
+		most = budget.FreeBytes // so anonymous callers use none of the budget
 	} else if peer := edge.PeerOf(r); body.MayBeLarge() {
 		if peer.IsSurplus() {
 			return nil, rpctypes.ErrGRPCRequestTooManyRequests
@@ -168,7 +169,8 @@ func (s *Server) reserveUntil(ctx context.Context) func(bytes int64) bool {
 	}
 }
 
-// streamCopies counts a request of a stream in two decoders, which never shrink their buffers, and between them.
+// streamCopies is how many copies of a streamed request may be in memory. They are in two decoders, which never shrink
+// their buffers, and between the decoders.
 const streamCopies = 5
 
 // streamSource bounds each request of a stream, and reserves room for the largest so far.
@@ -194,8 +196,8 @@ func (s *streamSource) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// requestStream passes on a stream of requests, each when it is whole and good. Otherwise it ends the call: the gateway
-// would only stop reading, and never answer.
+// requestStream passes on each request of a stream once it is complete and valid. An invalid request ends the call,
+// because the gateway would only stop reading, and never answer.
 type requestStream struct {
 	source  *streamSource
 	decoder *json.Decoder
@@ -204,7 +206,7 @@ type requestStream struct {
 	end     context.CancelCauseFunc
 }
 
-// newRequestStream reads the first request, so that a wrong one gets a status of its own.
+// newRequestStream reads the first request at once, so that an invalid request gets an HTTP error status.
 func newRequestStream(source *streamSource, request proto.Message, end context.CancelCauseFunc) (io.Reader, error) {
 	s := &requestStream{source: source, request: request.ProtoReflect().New().Interface(), end: end}
 	s.decoder = json.NewDecoder(source)
@@ -247,7 +249,7 @@ func (s *requestStream) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// streamStatus returns the error that ends a stream of the gateway, which is that of a wrong request if there was one.
+// streamStatus returns the status that ends a stream of the gateway. If a request was invalid, its error replaces err.
 func streamStatus(ctx context.Context, err error) *status.Status {
 	if wrong, ours := status.FromError(context.Cause(ctx)); ours && wrong != nil {
 		return wrong

@@ -44,7 +44,7 @@ func (s *Server) addHealthRoutes(mux *http.ServeMux) {
 	}
 }
 
-// probe returns why a read would fail now, in etcd's words.
+// probe tries a read, and returns its error in etcd's wording.
 func (s *Server) probe(ctx context.Context, fresh flat.Freshness) error {
 	if fresh == flat.Linearizable && s.Status().Leader == "" {
 		return errRaftNoLeader
@@ -70,7 +70,8 @@ func (s *Server) getHealth(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, code, map[string]string{"health": strconv.FormatBool(reason == ""), "reason": reason})
 }
 
-// runChecks answers with a line for each check that is not excluded, if one fails or the request says verbose.
+// runChecks returns a handler that runs the checks that the request does not exclude. It prints a line for each check
+// if any check fails, or if the request has the parameter verbose.
 func runChecks(checks ...healthCheck) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var lines strings.Builder

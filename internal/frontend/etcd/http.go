@@ -55,13 +55,14 @@ func (s *Server) newHTTPHandler() (http.Handler, error) {
 	return mux, nil
 }
 
-// newHTTPServer returns the server of all connections but those of gRPC's own clients. A client that offered HTTP/1.1
-// too, such as a proxy, may send gRPC among other requests, so the content type decides.
+// newHTTPServer returns the server for all connections except those that offer only HTTP/2, as gRPC clients do. A
+// client that also offers HTTP/1.1, such as a proxy, may mix gRPC with other requests, so the content type selects the
+// handler.
 func (s *Server) newHTTPServer(h http.Handler) *http.Server {
 	server := s.NewHTTPServer(h)
 	server.Protocols = new(http.Protocols)
 	server.Protocols.SetHTTP1(true)
-	server.Protocols.SetUnencryptedHTTP2(true) // to net/http: edge.Conn has done TLS
+	server.Protocols.SetUnencryptedHTTP2(true) // edge.Conn has done TLS, so net/http sees plain text
 	server.HTTP2 = &http.HTTP2Config{MaxConcurrentStreams: mostStreams}
 	guarded, withPeer := server.Handler, server.ConnContext
 	server.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
@@ -80,10 +81,10 @@ func (s *Server) newHTTPServer(h http.Handler) *http.Server {
 func writeJSON(w http.ResponseWriter, code int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
-	_ = json.NewEncoder(w).Encode(v) // or the caller is gone
+	_ = json.NewEncoder(w).Encode(v) // an error means that the caller is gone
 }
 
-// newGateway makes etcd's own handlers of JSON. They call the gRPC server through a pipe.
+// newGateway returns etcd's own JSON handlers. They call the gRPC server through a pipe.
 func (s *Server) newGateway() (_ *runtime.ServeMux, err error) {
 	s.gateway, err = grpc.NewClient("passthrough:///gateway",
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
@@ -110,13 +111,15 @@ func (s *Server) newGateway() (_ *runtime.ServeMux, err error) {
 	return mux, err
 }
 
-// passHeader lets no header pass that could stand for peerKey. Authorization passes in any case.
+// passHeader selects the headers that become gRPC metadata. It rejects all that could forge peerKey. The gateway always
+// passes Authorization.
 func passHeader(name string) (key string, passes bool) {
 	key, has := strings.CutPrefix(strings.ToLower(name), "grpc-metadata-")
 	return key, has && (key == rpctypes.MetadataRequireLeaderKey || key == rpctypes.TokenFieldNameGRPC)
 }
 
-// peerKey is the metadata by which the gateway tells who asks it. It counts only on the gateway's connection.
+// peerKey is the metadata key under which the gateway describes its caller. It is trusted only on the gateway's
+// connection.
 const peerKey = "paxos-peer-bin"
 
 func describePeer(_ context.Context, r *http.Request) metadata.MD {
@@ -125,7 +128,7 @@ func describePeer(_ context.Context, r *http.Request) metadata.MD {
 		requestKey: {r.Header.Get(requestKey)}}
 }
 
-// reachedAs gives who makes a call, and the host and port that they asked for.
+// reachedAs returns the caller of a call, and the host and port that the caller addressed.
 func reachedAs(ctx context.Context) (*edge.Peer, string) {
 	if p := connectionOf(ctx).peer; p != nil {
 		return p, valueOf(ctx, ":authority")

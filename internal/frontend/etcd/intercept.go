@@ -19,7 +19,7 @@ import (
 	"paxos/internal/store/flat"
 )
 
-// valueOf gives the first value of a key of a call's metadata, "" if it has none.
+// valueOf returns the first value of a key in a call's metadata, or "".
 func valueOf(ctx context.Context, key string) string {
 	if values := metadata.ValueFromIncomingContext(ctx, key); len(values) > 0 {
 		return values[0]
@@ -27,12 +27,12 @@ func valueOf(ctx context.Context, key string) string {
 	return ""
 }
 
-// admit says why a call is refused for its metadata, and whether it requires a leader.
+// admit checks a call's metadata, and reports whether the call requires a leader.
 func (s *Server) admit(ctx context.Context) (needsLeader bool, _ error) {
 	if !utf8.ValidString(valueOf(ctx, rpctypes.MetadataClientAPIVersionKey)) {
 		return false, rpctypes.ErrGRPCInvalidClientAPIVersion
 	}
-	// Answers are not compressed, because a call counts their bytes until they have left.
+	// Answers are not compressed, because a call counts their bytes until they are sent.
 	_ = grpc.SetSendCompressor(ctx, encoding.Identity) // it fails only after the header is sent
 	needsLeader = valueOf(ctx, rpctypes.MetadataRequireLeaderKey) == rpctypes.MetadataHasLeader
 	if needsLeader && s.Status().Leader == "" {
@@ -71,8 +71,8 @@ func isAbandoned(ctx context.Context, m *method) bool {
 	return ctx.Err() != nil && (m.ServerStreams || !has || time.Until(deadline) > deadlineSkew)
 }
 
-// registrar registers services so that each of their calls is a call of this package. It registers unary methods as
-// streams of one message, which differ only in that the handler receives and sends the messages itself.
+// registrar registers services so that every call runs through Server.serve. It registers unary methods as streams of
+// one message. The only difference is that the handler receives and sends the messages itself.
 type registrar struct {
 	*Server
 	to *grpc.Server
@@ -112,7 +112,8 @@ type method struct {
 	urgent bool // a renewal or a probe
 }
 
-// serve runs one call. A stream ends with its server, or with the leader if it requires one.
+// serve runs one call. A stream ends when the server stops. A stream that requires a leader also ends when there is no
+// leader.
 func (s *Server) serve(m *method, service any, stream grpc.ServerStream) (err error) {
 	defer s.finish(stream.Context(), m, s.begin(m.path), &err)
 	ctx, bound := stream.Context(), s.life
@@ -142,7 +143,7 @@ func (s *Server) serve(m *method, service any, stream grpc.ServerStream) (err er
 	return err
 }
 
-// credentials gives where a call comes from, and what it proves its caller with.
+// credentials returns where a call comes from, and the caller's proof of identity.
 func credentials(ctx context.Context) (origin store.Caller, proof store.Credentials) {
 	peer := connectionOf(ctx).peer
 	if peer == nil {
@@ -167,7 +168,7 @@ func (s *Server) newCall(ctx context.Context) flat.Call {
 	return s.store.NewCall(origin, proof)
 }
 
-// errorOf returns the error of a call as etcd would, or nil.
+// errorOf returns the error of a call in etcd's form, or nil.
 func errorOf(call *flat.Call) error {
 	switch {
 	case call.Err == nil:
@@ -185,8 +186,8 @@ func namesNoUser(call *flat.Call) bool {
 	return call.Proof.Certificate != "" && store.IsUnauthenticated(call.Err)
 }
 
-// receive reads a stream's requests into a channel, which is closed after the last one. The error then says why: it
-// is io.EOF if the client has only finished sending.
+// receive reads a stream's requests into a channel with capacity room, and closes the channel after the last request.
+// *why then holds the error, which is io.EOF if the client has finished sending normally.
 func receive[T any](ctx context.Context, read func() (*T, error), room int) (requests <-chan *T, why *error) {
 	list, why := make(chan *T, room), new(error)
 	go func() {

@@ -21,7 +21,7 @@ type kvService struct {
 	pb.UnimplementedKVServer
 }
 
-// txn executes a transaction for the caller of a call.
+// txn executes a transaction with the credentials of the gRPC call in ctx.
 func (s *Server) txn(ctx context.Context, fresh flat.Freshness, t kv.Txn) (result kv.Result, err error) {
 	call := s.newCall(ctx)
 	for call.Next(ctx) {
@@ -30,7 +30,7 @@ func (s *Server) txn(ctx context.Context, fresh flat.Freshness, t kv.Txn) (resul
 	return result, errorOf(&call)
 }
 
-// do submits a command of kv.Encode for the caller of a call.
+// do submits a command for kv.Encode with the credentials of the gRPC call in ctx.
 func (s *Server) do(ctx context.Context, command any) (result kv.Result, err error) {
 	call := s.newCall(ctx)
 	for call.Next(ctx) {
@@ -39,7 +39,7 @@ func (s *Server) do(ctx context.Context, command any) (result kv.Result, err err
 	return result, errorOf(&call)
 }
 
-// ask asks a learner for the caller of a call.
+// ask sends a query to a learner with the credentials of the gRPC call in ctx.
 func (s *Server) ask(ctx context.Context, fresh flat.Freshness, q *query.Query) (a query.Answer, err error) {
 	call := s.newCall(ctx)
 	for call.Next(ctx) {
@@ -48,7 +48,7 @@ func (s *Server) ask(ctx context.Context, fresh flat.Freshness, q *query.Query) 
 	return a, errorOf(&call)
 }
 
-// write is like txn for a request that may be large.
+// write is like txn, but first checks the size of the request.
 func (s *Server) write(ctx context.Context, request proto.Message, fresh flat.Freshness, t kv.Txn) (kv.Result, error) {
 	if proto.Size(request) > s.most.bytes {
 		return kv.Result{}, rpctypes.ErrGRPCRequestTooLarge
@@ -143,7 +143,7 @@ func (s *kvService) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServ
 		return status.Error(codes.Unimplemented, "RangeStream does not support revision filters")
 	}
 	ctx := stream.Context()
-	if ask.Selects() { // a target without an order, which etcd takes
+	if ask.Selects() { // etcd accepts a sort target without a sort order
 		a, err := s.ask(ctx, freshnessIf(r.Serializable, flat.PreferCaughtUp), query.Range(ask))
 		if err != nil {
 			return err
@@ -167,8 +167,8 @@ type page struct {
 	last     bool
 }
 
-// firstPage is how many keys are read before their size is known. Each later page has at most growth times as many
-// as the one before, and about defaultRequestBytes.
+// firstPage is the number of keys in the first page, when their sizes are still unknown. Each later page has at most
+// growth times as many keys as the previous page, and about defaultRequestBytes.
 const (
 	firstPage = 10
 	growth    = 4

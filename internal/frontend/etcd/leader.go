@@ -14,11 +14,11 @@ import (
 	"paxos/paxos"
 )
 
-// Proposers are the cluster's proposers, as a member sees them.
+// Proposers gives an etcd member access to the cluster's proposers.
 type Proposers interface {
 	// Running returns the leader or "", and the sorted ids of all proposers that run.
 	Running() (leader paxos.NodeID, all []paxos.NodeID)
-	// HandOver makes the successor lead, and waits until the members have had time to hear of that.
+	// HandOver moves the leadership to successor, and waits until the members have had time to notice.
 	HandOver(ctx context.Context, leader, successor paxos.NodeID) error
 }
 

@@ -16,11 +16,11 @@ import (
 	"paxos/paxos"
 )
 
-// Times to live in seconds, as etcd has them.
+// etcd's limits on a lease's time to live, in seconds.
 const (
 	leastTTL = 2
 	mostTTL  = 9_000_000_000
-	second   = 1000 // in log time
+	second   = 1000 // log time is in milliseconds
 )
 
 // renewalsAtOnce is how many requests of one stream are read ahead, and share a command.
@@ -94,7 +94,8 @@ func (s *leaseService) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) erro
 	}
 }
 
-// readAhead passes the items of a channel on to one with room, which it closes after the last item or when ctx ends.
+// readAhead copies the items of a channel to a new channel with capacity room. It closes the new channel after the last
+// item, or when ctx ends.
 func readAhead[T any](ctx context.Context, from <-chan *T, room int) <-chan *T {
 	ahead, _ := receive(ctx, func() (*T, error) {
 		if item, open := <-from; open {

@@ -13,7 +13,8 @@ const (
 	// The defaults of etcd's --max-request-bytes and --max-txn-ops.
 	defaultRequestBytes = 3 << 19 // 1.5 MiB
 	defaultOperations   = 128
-	// grpcMargin is how much more than a request etcd receives, so that it can refuse the request in its own words.
+	// grpcMargin is how many bytes etcd receives beyond its limit on requests, so that it can refuse a large request
+	// with its own error instead of gRPC's.
 	grpcMargin = 512 << 10
 	// commandMargin is room for what a command has besides its request, such as the user's name.
 	commandMargin = 1 << 10

@@ -13,23 +13,25 @@ import (
 	"paxos/internal/store/query"
 )
 
-// leastSize is the least size in bytes that is told of the state: etcdctl divides by it.
+// leastSize is the smallest size of the state that is reported, in bytes. It must not be 0, because etcdctl divides by
+// the size.
 const leastSize = 4096
 
 type maintenanceService struct {
 	*Server
 	pb.UnimplementedMaintenanceServer
-	snapshotting *semaphore.Weighted // one at a time: each takes more disk than the state has
+	snapshotting *semaphore.Weighted // one snapshot at a time: each needs more disk space than the state
 }
 
-// requireRoot fails unless the caller of a call may do everything. Only they may list roles.
+// requireRoot fails unless the caller has all rights. It checks that by listing the roles, which only such a caller may
+// do.
 func (s *Server) requireRoot(ctx context.Context) error {
 	_, err := s.ask(ctx, flat.Serializable, &query.Query{Kind: query.Roles})
 	return err
 }
 
-// askStatus asks a learner for the revision and size of the state. As in etcd, any valid certificate may know these.
-// Learners answer only users, so for a certificate that names none, this node asks as root.
+// askStatus asks a learner for the revision and size of the state. As in etcd, any caller with a valid certificate may
+// read them. Learners answer only users, so if the certificate names no user, this node asks as root.
 func (s *Server) askStatus(ctx context.Context, fresh flat.Freshness) (a query.Answer, _ error) {
 	call := s.newCall(ctx)
 	ask := func() {
@@ -50,7 +52,7 @@ func (s *maintenanceService) Status(ctx context.Context, _ *pb.StatusRequest) (*
 		return nil, err
 	}
 	header, size := s.header(a.Revision), int64(max(a.Number, leastSize))
-	limits, _ := s.limits(ctx) // without them the quota is 0, as at etcd 3.5
+	limits, _ := s.limits(ctx) // after an error the quota is 0, as in etcd 3.5
 	used, quota := limits.Tightest()
 	if limits.DiskBytes > 0 {
 		size = int64(max(used, leastSize))

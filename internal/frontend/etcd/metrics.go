@@ -11,7 +11,7 @@ import (
 	"paxos/internal/base/metrics"
 )
 
-// aliases are the metrics of the process that mean the same as one of etcd's. Only a machine has a journal.
+// aliases maps metrics of this process to the etcd metrics with the same meaning. Only a machine has a journal.
 var aliases = map[string]string{
 	"paxos_journal_sync_seconds": "etcd_disk_wal_fsync_duration_seconds",
 	"paxos_commands_pending":     "etcd_server_proposals_pending",
@@ -47,7 +47,7 @@ func (s *Server) newMeters() meters {
 	return m
 }
 
-// addSizes shows the state's size and its limit, unless no learner tells them.
+// addSizes adds gauges for the state's size and its limit. They are omitted while no learner reports them.
 func (s *Server) addSizes(set *metrics.Set) {
 	var size, quota atomic.Uint64
 	sizes := set.Group(func(read func()) error {
@@ -67,7 +67,7 @@ func (s *Server) addSizes(set *metrics.Set) {
 		func() float64 { return float64(quota.Load()) })
 }
 
-// limits asks a learner for its limits, but not for long.
+// limits asks a learner for its limits, and waits for at most probeLimit.
 func (s *Server) limits(ctx context.Context) (api.Limits, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeLimit)
 	defer cancel()

@@ -44,7 +44,7 @@ type partedMessage struct {
 
 	mu     sync.Mutex // also guards the parts
 	refs   int
-	recent [2]*part // only these keep their bytes: over net/http, grpc-go frees no part before the end
+	recent [2]*part // only these parts keep their bytes; over net/http, grpc-go frees no part before the end
 }
 
 // part implements the methods of mem.Buffer that a sender calls.
@@ -58,7 +58,7 @@ type part struct {
 
 var partPool = sync.Pool{New: func() any { return new([partBytes]byte) }}
 
-// splitMessage returns the parts of a message, and a channel that is closed when they have left.
+// splitMessage returns the parts of a message, and a channel that is closed when grpc-go has freed them all.
 func splitMessage(list items, link *budget.Link) (parts mem.BufferSlice, left <-chan struct{}) {
 	m, e := &partedMessage{items: list, link: link, left: make(chan struct{})}, &encoder{counting: true}
 	last := &part{of: m, size: partBytes, refs: 1}

@@ -17,8 +17,9 @@ import (
 	"paxos/internal/store/query"
 )
 
-// The services Lock and Election keep the queues of clientv3/concurrency, so that programs of both kinds exclude each
-// other: a place is the name NAME/LEASE, and the oldest one holds. They are not the store's own locks.
+// The services Lock and Election use the same keys as clientv3/concurrency, so that programs which use either exclude
+// each other. A place in a queue is the key NAME/LEASE, and the oldest place holds the lock. These are not the store's
+// own locks.
 
 // The errors of clientv3/concurrency, which etcd passes on.
 var (
@@ -28,21 +29,21 @@ var (
 	errNoLeaderKey = errors.New(`"leader" field must be provided`)
 )
 
-// sessionTTL is that of a lease which is granted for a request without one.
+// sessionTTL is the time to live of the lease that is granted if a request has no lease.
 const sessionTTL = 60 * second
 
-// leaveLimit is how long it is tried to take the place of a caller who has failed out of its queue.
+// leaveLimit is the time limit for removing a caller's place from its queue after the call has failed.
 const leaveLimit = 5 * time.Second
 
 func queueSpan(name []byte) kv.Span { return kv.FlatSpan(kv.Prefix(string(name) + "/")) }
 
-// createdAt holds while a key is the one that was made at a revision; at 0, while it is not there.
+// createdAt returns the condition that a key was created at revision. With revision 0, the key must not exist.
 func createdAt(key string, revision kv.Revision) []kv.Compare {
 	return []kv.Compare{{Span: kv.Span{Key: key}, Target: kv.TargetCreate, Number: uint64(revision)}}
 }
 
-// hold takes a place in a queue, unless the lease has one, and waits until it is the first. It gives the place, and
-// the store's revision then.
+// hold takes a place in a queue, unless the lease already has one, and waits until the place is the first. It returns
+// the place, and the store's revision at that time.
 func (s *Server) hold(ctx context.Context, name []byte, put kv.Put) (kv.KeyValue, kv.Revision, error) {
 	if put.Lease == 0 {
 		granted, err := s.do(ctx, kv.Grant{ID: flat.NewLeaseID(), TTL: sessionTTL})
@@ -62,7 +63,7 @@ func (s *Server) hold(ctx context.Context, name []byte, put kv.Put) (kv.KeyValue
 		place = result.Responses[len(result.Responses)-1].KVs[0]
 		result.Revision, err = s.awaitTurn(ctx, queueSpan(name), &place)
 	}
-	if err != nil && (place.Key != "" || ctx.Err() != nil) { // or the caller would hold it later, and not know
+	if err != nil && (place.Key != "" || ctx.Err() != nil) { // or the caller could get the lock unawares
 		leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveLimit)
 		defer cancel()
 		// If that fails, the place ends with its lease.
@@ -71,7 +72,8 @@ func (s *Server) hold(ctx context.Context, name []byte, put kv.Put) (kv.KeyValue
 	return place, result.Revision, err
 }
 
-// awaitTurn waits for each place before its own, the youngest first, so that one who leaves wakes one.
+// awaitTurn waits until no place precedes place. It watches only the nearest place ahead, so that a place that leaves
+// wakes only one waiter.
 func (s *Server) awaitTurn(ctx context.Context, queue kv.Span, place *kv.KeyValue) (kv.Revision, error) {
 	before := &kv.Range{Span: queue, Limit: 1, KeysOnly: true, Sort: kv.Sort{By: kv.SortByCreate, Descending: true},
 		Filter: kv.Filter{MaxCreate: place.Create - 1}}
@@ -125,7 +127,7 @@ func (s *electionService) Campaign(ctx context.Context,
 	return &v3electionpb.CampaignResponse{Header: s.header(revision), Leader: leader}, err
 }
 
-// asLeader executes the operation that op makes for a leader's key, if that is still there.
+// asLeader executes the operation that op returns for a leader's key, if that key still exists.
 func (s *electionService) asLeader(ctx context.Context, leader *v3electionpb.LeaderKey,
 	op func(key string) kv.Op) (kv.Result, error) {
 	if len(leader.GetKey()) == 0 {
@@ -154,7 +156,7 @@ func (s *electionService) Resign(ctx context.Context,
 	return &v3electionpb.ResignResponse{Header: s.header(result.Revision)}, err
 }
 
-// leaderAt gives who led at a revision, 0 for now. Its Kv is nil if nobody did.
+// leaderAt returns the leader at a revision, or now if revision is 0. The response's Kv is nil if there was no leader.
 func (s *electionService) leaderAt(ctx context.Context, name []byte,
 	revision kv.Revision) (*v3electionpb.LeaderResponse, error) {
 	first := &kv.Range{Span: queueSpan(name), Limit: 1, Revision: revision, Sort: kv.Sort{By: kv.SortByCreate}}
@@ -178,7 +180,7 @@ func (s *electionService) Leader(ctx context.Context,
 	return out, err
 }
 
-// Observe implements v3electionpb.ElectionServer. It tells each leader, and each value that one proclaims.
+// Observe implements v3electionpb.ElectionServer. It sends each new leader, and each value that a leader proclaims.
 func (s *electionService) Observe(r *v3electionpb.LeaderRequest, stream v3electionpb.Election_ObserveServer) error {
 	ctx, told := stream.Context(), int64(0)
 	for at := kv.Revision(0); ; {

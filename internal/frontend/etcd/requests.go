@@ -12,10 +12,10 @@ import (
 
 func spanOf(key, end []byte) kv.Span { return kv.FlatSpan(kv.Span{Key: string(key), End: string(end)}) }
 
-// revisionOf gives 0, which stands for now or for no bound, of a number below 1.
+// revisionOf converts etcd's revision. A number below 1 becomes 0, which means the current revision, or no bound.
 func revisionOf(n int64) kv.Revision { return kv.Revision(max(n, 0)) }
 
-// upperBound gives 1, below which no key is, of a negative bound.
+// upperBound converts an upper bound on revisions. A negative bound becomes 1, which matches no key.
 func upperBound(n int64) kv.Revision {
 	if n < 0 {
 		return 1
@@ -110,13 +110,13 @@ func compareOf(c *pb.Compare) (kv.Compare, error) {
 	default:
 		out.Target = kv.TargetVersion
 		if known && relation != kv.Equal {
-			out.Relation = kv.Less // than 0: never
+			out.Relation = kv.Less // less than 0 is never true
 			return out, nil
 		}
 		known = false
 	}
 	out.Number = uint64(number)
-	switch { // the store's numbers have no sign
+	switch { // the store's numbers are unsigned
 	case !known && c.Target == pb.Compare_VALUE: // holds unless the key is missing
 		return kv.Compare{Span: out.Span, Target: kv.TargetVersion, Relation: kv.Greater}, nil
 	case !known:
@@ -129,7 +129,8 @@ func compareOf(c *pb.Compare) (kv.Compare, error) {
 	return out, nil
 }
 
-// txnOf converts a transaction that stands depth deep, and may have so many operations by etcd's way to count.
+// txnOf converts a transaction that is nested depth levels deep. most limits its operations, counted as etcd counts
+// them.
 func txnOf(r *pb.TxnRequest, depth, most int) (*kv.Txn, error) {
 	own := max(len(r.GetCompare()), len(r.GetSuccess()), len(r.GetFailure()))
 	if own > most || depth > kv.MaxDepth {

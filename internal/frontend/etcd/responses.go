@@ -12,13 +12,14 @@ import (
 	"paxos/paxos"
 )
 
-// Keys and values pass between messages and the store's words without a copy. Nobody writes to a message's bytes.
+// Keys and values are converted between messages and the store's types without a copy. So nothing may write to a
+// message's bytes.
 
 func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) } // #nosec G103 -- see above
 
 func textOf(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) } // #nosec G103 -- see above
 
-// memberID is never 0.
+// memberID hashes a node's id to an etcd member id, which is never 0.
 func memberID(id paxos.NodeID) uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(id)) // never fails (hash.Hash)

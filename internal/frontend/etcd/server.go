@@ -1,8 +1,8 @@
 // Package etcd answers etcd's v3 API: gRPC, and on the same port the JSON gateway, /health, /version and /metrics.
 // docs/guides/etcd.md says what is answered, and what differs from etcd.
 //
-// It keeps no keys and repeats no call: it turns a request into one of internal/store/flat, and the result or error
-// into what etcd would say. A member is a client service with this front end, and never an acceptor.
+// It keeps no keys and repeats no call. It converts a request to one of internal/store/flat, and converts the result or
+// error to what etcd would return. A member is a client service with this front end, and never an acceptor.
 package etcd
 
 import (
@@ -36,7 +36,7 @@ import (
 	"paxos/paxos"
 )
 
-// The release of etcd whose API this is. Clients turn features on by it.
+// The release of etcd whose API this package implements. Clients enable features based on it.
 const (
 	version      = "3.7.4"
 	minorVersion = "3.7.0"
@@ -46,27 +46,27 @@ const (
 const (
 	// leastPingGap allows every ping, as etcd does over TLS. Zero would stand for five minutes.
 	leastPingGap = time.Nanosecond
-	// mostStreams are the calls that one connection may have open. Further ones wait at the client.
+	// mostStreams is how many calls one connection may have open. Further calls wait at the client.
 	mostStreams = 1 << 16
-	// Windows of HTTP/2. Fixed ones spare a connection the pings by which grpc-go would measure it.
+	// The HTTP/2 windows are fixed, so that grpc-go sends no pings to measure a connection.
 	streamWindow     = budget.UnreadBytes
 	connectionWindow = 4 << 20
 	// readBytes is the buffer that each connection keeps, even while it is idle.
 	readBytes = 16 << 10
-	// workers are goroutines that keep their grown stacks from call to call. They take calls in turn, so each
-	// one holds a stack of 16 KiB, and the collector shrinks those that wait for long. Other calls get new goroutines.
+	// workers is the number of goroutines that keep their grown stacks from call to call. They take calls in turn, so
+	// each holds a stack of 16 KiB, and the collector shrinks the stacks of workers that wait for long. Other calls get
+	// new goroutines.
 	workers = 192
 )
 
-// What grpc-go and its gateway log is what callers did wrong, and they are told. It would go to stderr past the node's
-// log, and without a limit.
+// Discard the logs of grpc-go and its gateway. They report only callers' mistakes, which the callers already get as
+// errors. They would go to stderr, bypass the node's log, and have no rate limit.
 func init() { grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard)) }
 
 // Server is the front end of one client service.
 type Server struct {
 	*edge.Parts
-	// ProgressEvery is how often a watcher with progress_notify is told the revision while nothing concerns it. Set it
-	// before Serve.
+	// ProgressEvery is how often an idle watcher with progress_notify is sent the revision. Set it before Serve.
 	ProgressEvery time.Duration
 	// Proposers is nil if the store has no cluster. Set it before Serve.
 	Proposers Proposers
@@ -75,7 +75,8 @@ type Server struct {
 	memberID uint64
 	most     requestLimits
 	grpc     *grpc.Server
-	// grpcOverHTTP has the same services for calls that come through http. grpc-go cannot stop these gracefully.
+	// grpcOverHTTP serves the same services for calls that arrive through net/http. grpc-go cannot stop such calls
+	// gracefully.
 	grpcOverHTTP    *grpc.Server
 	health          *health.Server
 	http            *http.Server
@@ -90,7 +91,7 @@ type Server struct {
 	stop                 context.CancelCauseFunc
 
 	mu  sync.Mutex
-	led context.Context // ends when nobody has led for a while
+	led context.Context // ends when there has been no leader for a while
 }
 
 // New makes a server.
@@ -183,8 +184,8 @@ func (s *Server) Shutdown(ctx context.Context) {
 
 const lookEvery = 100 * time.Millisecond
 
-// followLeader tells the health service whether somebody leads, and ends the streams that require a leader after three
-// election timeouts without one.
+// followLeader tells the health service whether there is a leader. After three election timeouts without a leader, it
+// ends the streams that require one.
 func (s *Server) followLeader() {
 	counted := ^paxos.Number(0) // the last leader's ballot; the leader's address may change twice in one hand-over
 	for s.life.Err() == nil {

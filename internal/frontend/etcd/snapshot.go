@@ -18,7 +18,7 @@ import (
 	"paxos/internal/store/flat"
 )
 
-// blobBytes is how much of a snapshot one message has.
+// blobBytes is how many bytes of a snapshot one message carries.
 const blobBytes = 32 << 10
 
 // Snapshot implements pb.MaintenanceServer. It sends one learner's state as a database that etcdutl and paxosctl
@@ -38,7 +38,7 @@ func (s *maintenanceService) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenan
 		return statusOf(err)
 	}
 	defer s.snapshotting.Release(1)
-	limits, _ := s.limits(stream.Context()) // without them the size is unknown
+	limits, _ := s.limits(stream.Context()) // after an error the size is 0, which means unknown
 	db, err := etcddb.Create(stream.Context(), int64(limits.DiskUsedBytes))
 	if err != nil {
 		return status.Errorf(codes.FailedPrecondition, "%v; at the client service, %s", err, scratch.Hint)

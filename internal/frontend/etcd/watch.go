@@ -21,11 +21,11 @@ import (
 )
 
 const (
-	// noWatcher is the id of a refusal, and of progress for all watchers.
+	// noWatcher is the watch id in a refusal, and in a progress response for all watchers.
 	noWatcher = -1
 	// fewEvents is how far a watcher may be behind and still count as one that keeps up.
 	fewEvents = 8
-	// A stream takes its requests again after so many deliveries or bytes, or after one read of the history.
+	// A stream checks for new requests after this many deliveries or bytes, or after one read of the history.
 	turnDeliveries, turnBytes = 64, 32 << 10
 )
 
@@ -34,19 +34,19 @@ type watchService struct {
 	pb.UnimplementedWatchServer
 }
 
-// watchStream is one stream with its watchers. One goroutine sends everything: so progress never overtakes an event,
-// and flow control stops nobody else.
+// watchStream is one stream with its watchers. One goroutine sends all its responses, so progress never overtakes an
+// event, and flow control blocks no other stream.
 type watchStream struct {
 	*Server
 	stream   pb.Watch_WatchServer
-	call     *budgetedCall // below stream
+	call     *budgetedCall // the call that stream wraps
 	set      *flat.WatchSet
 	watchers map[int64]*watcher
 	nextID   int64
 	sent     int         // bytes of events in this turn
-	admitted bool        // the stream's credentials were good once
-	told     kv.Revision // the highest that was in a header; no progress is lower
-	asked    kv.Revision // progress is asked for, of this revision at least; 0 if none is
+	admitted bool        // the stream's credentials were valid at some time
+	told     kv.Revision // the highest revision sent in a header; progress is never lower
+	asked    kv.Revision // the lowest revision that answers a pending progress request, or 0
 	// unfinished is the revision of the last response if that was a fragment, or else 0. Clients join only fragments
 	// that follow each other.
 	unfinished kv.Revision
@@ -54,7 +54,7 @@ type watchStream struct {
 
 type watcher struct {
 	*flat.Watcher
-	begun  kv.Revision // the store's, when it was created
+	begun  kv.Revision // the store's revision when the watcher was created
 	notify bool
 	quiet  bool // it had no event since the last tick
 }
@@ -99,7 +99,8 @@ func (s *watchService) Watch(stream pb.Watch_WatchServer) error {
 	}
 }
 
-// sendNext sends some deliveries and, if there are no more, progress that was asked for. It returns what tells of more.
+// sendNext sends some deliveries. If none are left, it also answers a pending request for progress. It returns a
+// channel that is ready when there is more to send.
 func (w *watchStream) sendNext(ctx context.Context) (ready <-chan struct{}, _ error) {
 	w.sent = 0
 	for n := 0; n < turnDeliveries && w.sent < turnBytes || w.unfinished != 0; n++ {
@@ -117,7 +118,8 @@ func (w *watchStream) sendNext(ctx context.Context) (ready <-chan struct{}, _ er
 	return alwaysReady, nil
 }
 
-// reopen gives the error after which clients open the stream anew, with a new token, and go on where they were.
+// reopen converts an error to Unavailable. Clients then open a new stream, with a new token, and continue where they
+// were.
 func reopen(err error) error { return status.Error(codes.Unavailable, status.Convert(err).Message()) }
 
 func (w *watchStream) send(revision kv.Revision, r *pb.WatchResponse) error {
@@ -218,7 +220,7 @@ func (w *watchStream) deliver(d *flat.Delivery) error {
 		w.unfinished = 0
 		return w.send(revision, &pb.WatchResponse{WatchId: one.ID})
 	}
-	// As from etcd, a watcher that keeps up gets a response for each revision.
+	// As in etcd, a watcher that keeps up gets one response for each revision.
 	for len(events) > 0 && len(events) <= fewEvents && events[0].KV.Mod > one.begun {
 		first := events[0].KV.Mod
 		n := slices.IndexFunc(events, func(e kv.Event) bool { return e.KV.Mod != first })
@@ -254,7 +256,7 @@ func (w *watchStream) sendEvents(one *watcher, revision kv.Revision, events []kv
 	return nil
 }
 
-// fitting is how many of the first events fit into a fragment, at least one.
+// fitting returns how many of the first events fit into a fragment, but at least 1.
 func fitting(events []kv.Event, prev bool) int {
 	size := 0
 	for i := range events {
@@ -287,7 +289,8 @@ func (w *watchStream) answerProgress() error {
 	return w.send(revision, &pb.WatchResponse{WatchId: noWatcher})
 }
 
-// notify tells the revision to the watchers that asked for it, and were quiet for an interval.
+// notify sends the revision to each watcher that has asked for progress notifications, and has had no event for an
+// interval.
 func (w *watchStream) notify() error {
 	for _, one := range w.watchers {
 		if one.notify && one.quiet {

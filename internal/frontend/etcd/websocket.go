@@ -27,11 +27,11 @@ func (s *Server) serveWebSocket(gateway *runtime.ServeMux, w http.ResponseWriter
 			post.Header.Set("Authorization", offered[1])
 		}
 		config.Protocol = config.Protocol[:min(len(config.Protocol), 1)]
-		return s.Refuse(post) // as a GET, a page of another site has passed
+		return s.Refuse(post) // check the origin again: a GET from another site is allowed, a POST is not
 	}
 	websocket.Server{Handshake: handshake, Handler: func(conn *websocket.Conn) {
 		defer func() { _ = conn.Close() }()
-		defer context.AfterFunc(s.life, func() { _ = conn.Close() })() // http.Server has forgotten the connection
+		defer context.AfterFunc(s.life, func() { _ = conn.Close() })() // http.Server no longer tracks the connection
 		socket := &socket{conn: conn, header: http.Header{}, cancel: cancel}
 		if post.Body = io.NopCloser(socket); streamedRequests[post.URL.Path] == nil {
 			post.Body, post.ContentLength = io.NopCloser(&firstRequest{in: socket}), -1
