@@ -64,7 +64,7 @@ func needsCertificate(detail string) error {
 		"use an operator's certificate of this cluster, with the URI paxos:CLUSTER/operator/NAME")
 }
 
-// secure is tlsnet.Identity.Accept on the terms of this port. It reports each refusal.
+// secure calls tlsnet.Identity.Accept with this port's terms, and reports each failed handshake.
 func (s *Server) secure(raw net.Conn, first []byte) (*tlsnet.Conn, certs.Names, error) {
 	c, names, err := s.links.Hub.Dialer.Identity.Accept(raw, first, tlsnet.Terms{Policy: s.Settings.TLS.Policy})
 	if err != nil {
@@ -73,7 +73,7 @@ func (s *Server) secure(raw net.Conn, first []byte) (*tlsnet.Conn, certs.Names, 
 	return c, names, err
 }
 
-// checkSender refuses a message that its sender's certificate does not allow. Operators may send all.
+// checkSender refuses a message that its sender's certificate does not allow. Operators may send any message.
 func (s *Server) checkSender(peer certs.Names, e paxos.Envelope) error {
 	if len(peer.Nodes) == 0 || peer.Operator != "" {
 		return nil
@@ -87,7 +87,8 @@ func (s *Server) checkSender(peer certs.Names, e paxos.Envelope) error {
 		peer.Nodes, e.Message.Kind(), e.From))
 }
 
-// streamRole gives the role that the certificate of a node has which asks for a stream, and "" if it needs none.
+// streamRole returns the role in the certificate of a node that asks for a stream. It returns "" if the node needs no
+// certificate and has none.
 func (s *Server) streamRole(peer certs.Names, id paxos.NodeID) (paxos.RoleName, error) {
 	role := peer.RoleOf(id)
 	if role == "" && (s.Settings.TLS.ForNodes() || len(peer.Nodes) > 0) {
@@ -121,7 +122,7 @@ func (s *Server) unwelcome(r *http.Request) error {
 	if err := s.checkTLS(r); err != nil {
 		return err
 	}
-	// No page can ask for a stream between nodes: browsers set Upgrade themselves.
+	// A web page cannot ask for a stream between nodes, because browsers set Upgrade themselves.
 	return s.port.Guard.Refuse(r, httpio.StreamAsked(r) != "")
 }
 
@@ -129,7 +130,8 @@ func (s *Server) unwelcome(r *http.Request) error {
 // requirement would fail all pods that a rollout has not replaced yet.
 var probePaths = []string{"/livez", "/readyz", "/machine/livez", "/machine/readyz"}
 
-// checkTLS refuses a request that lacks the TLS that the cluster requires, or that may be made for such a caller.
+// checkTLS refuses a request that lacks the TLS that the cluster requires. It also refuses a request that a laxer node
+// may have forwarded for such a caller.
 func (s *Server) checkTLS(r *http.Request) error {
 	settings := &s.Settings.TLS
 	switch {
@@ -145,8 +147,9 @@ func (s *Server) checkTLS(r *http.Request) error {
 		"use https:// and the cluster's authority; this request was sent unencrypted")
 }
 
-// checkSendersRule refuses a node that enforces less than required, unless it opens the stream that will tell it. A
-// client service that has just started may pass a read on before it has any stream.
+// checkSendersRule refuses a request from a node that enforces less than required. It allows a request that opens a
+// stream, because the stream tells that node the rule. The check is needed because a client service that has just
+// started may forward a read before it has any stream.
 func checkSendersRule(header http.Header, required tlsnet.Requirement) error {
 	text := header.Get(tlsnet.HeaderRule)
 	if text == "" || header.Get(transport.HeaderFrom) != "" {

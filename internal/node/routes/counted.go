@@ -16,12 +16,12 @@ import (
 // belong to another cluster. So it asks the learners and proposers, and is not ready while one of them refuses it.
 const (
 	countLimit = time.Second // for the nodes of one role to answer
-	// The acceptor asks after countSoon until it is counted and while it is refused, and else after countLater.
+	// The acceptor asks every countSoon while it is unconfirmed or refused, and otherwise every countLater.
 	countSoon  = 250 * time.Millisecond
 	countLater = 5 * time.Second
 )
 
-// voteCount is what the others have said of an acceptor's disk.
+// voteCount says whether the other nodes count the votes of an acceptor's disk.
 type voteCount struct {
 	// confirmed says that a learner has heard this process, or that the disk became a member while it ran.
 	confirmed bool
@@ -36,8 +36,8 @@ type proposerHealth struct {
 	State   api.RoleState   `json:"state"`
 }
 
-// followCount keeps s.count of an acceptor current until ctx ends. A clone can never vote again, so it begins blank
-// once the cluster has run without it for --heal-after, as a damaged disk does.
+// followCount keeps an acceptor's s.count up to date until ctx ends. A clone can never vote again. So, like a damaged
+// disk, it restarts blank once the cluster has run without it for --heal-after.
 func (s *Server) followCount(ctx context.Context) {
 	for neededAt := time.Now(); ; {
 		var own acceptor.Status
@@ -68,7 +68,8 @@ func (s *Server) followCount(ctx context.Context) {
 	}
 }
 
-// askCount asks the learners first: GET /members makes them survey the acceptors, so they have heard this process.
+// askCount asks the learners and the proposers whether they count this acceptor's votes. It asks the learners first,
+// because GET /members makes them survey the acceptors, so that they hear from this process.
 func (s *Server) askCount(ctx context.Context, own *acceptor.Status) voteCount {
 	known := s.links.Gossip.Of
 	soon, cancel := context.WithTimeout(ctx, countLimit)
@@ -85,8 +86,8 @@ func (s *Server) askCount(ctx context.Context, own *acceptor.Status) voteCount {
 	return count
 }
 
-// rememberLives takes over what the learners have heard of the disks. That includes the disks that they refuse, because
-// a clone's later start may contradict nothing.
+// rememberLives stores the paxos.Life of each disk as the learners have seen it. That includes disks that the learners
+// refuse, because a clone may look consistent again after a later start.
 func (s *Server) rememberLives(own paxos.ClusterID, learners []*api.Membership) {
 	for _, m := range learners {
 		if m == nil || m.Cluster != own || m.Configuration == nil || s.links.Hub.Memory == nil {
@@ -122,7 +123,7 @@ func amongStrangers(own paxos.ClusterID, strangers []api.Stranger) string {
 		strangers[at].Cluster, strangers[at].Name, strangers[at].Gossip)
 }
 
-// judgeCount draws the conclusion from the answers, of which those of silent nodes are nil.
+// judgeCount derives a voteCount from the answers of the learners and proposers. A silent node's answer is nil.
 func judgeCount(id paxos.NodeID, own *acceptor.Status, learners []*api.Membership,
 	proposers []*proposerHealth) (count voteCount) {
 	var clusters []paxos.ClusterID
@@ -134,7 +135,7 @@ func judgeCount(id paxos.NodeID, own *acceptor.Status, learners []*api.Membershi
 		if clusters = append(clusters, m.Cluster); m.Cluster != own.Cluster {
 			continue
 		}
-		count.confirmed = count.confirmed || m.Configuration != nil && m.Configuration.At == 0 // it surveys nobody
+		count.confirmed = count.confirmed || m.Configuration != nil && m.Configuration.At == 0 // it sends no surveys
 		for _, d := range m.Disks {
 			if d.Acceptor == id && d.Store == own.Store {
 				if count.confirmed = true; d.Standing == paxos.Mute {

@@ -22,16 +22,17 @@ import (
 	"paxos/paxos"
 )
 
-// GET /chosen returns so many entries by default, and at most.
+// The default and the maximum number of entries that GET /chosen returns.
 const (
 	usualEntries = 100
 	mostEntries  = 10000
 )
 
 const (
-	// latestTimeout is how long GET /chosen waits for a quorum. The last entries matter most when there is none.
+	// latestTimeout is how long GET /chosen waits for a quorum. It is short, because the last entries matter most when
+	// there is no quorum.
 	latestTimeout = 300 * time.Millisecond
-	// stallTimeout is longer than paxosctl repeats a request to a bucket.
+	// stallTimeout is longer than the time for which paxosctl retries a request to a bucket.
 	stallTimeout = 15 * time.Minute
 )
 
@@ -113,9 +114,9 @@ func (s *Server) getSnapshot(c *gin.Context) error {
 	})
 }
 
-// getLeftState answers GET /recover: the same of a learner that has left its cluster, or whose recovered cluster has
-// not begun yet. Nobody can log in to such a learner.
-// The state has holes for the values that are lost, because the caller may find them elsewhere.
+// getLeftState answers GET /recover. It is like getSnapshot, for a learner that has left its cluster, or whose
+// recovered cluster has not begun yet. Nobody can log in to such a learner. The state has holes in place of lost
+// values, because the caller may find those values elsewhere.
 func (s *Server) getLeftState(c *gin.Context) error {
 	return s.writeState(c, writeWithHoles, func() func(*gin.Context) error {
 		status := s.Learner.Status()
@@ -138,7 +139,8 @@ func writeWithHoles(state paxos.State, w io.Writer) (int64, error) {
 	return state.WriteTo(w)
 }
 
-// writeState answers with the state, unless the result of newCheck refuses. It calls newCheck in the loop.
+// writeState answers with the state. It calls newCheck in the loop, and refuses the request if the function that
+// newCheck returns fails.
 func (s *Server) writeState(c *gin.Context, write func(paxos.State, io.Writer) (int64, error),
 	newCheck func() func(*gin.Context) error) error {
 	var check func(*gin.Context) error
@@ -178,7 +180,7 @@ func (s *Server) writeState(c *gin.Context, write func(paxos.State, io.Writer) (
 		return nil
 	}
 	if err != nil || out.Flush() != nil {
-		c.Abort() // the reader gets no digest, and takes no part for the whole
+		c.Abort() // without a digest, the reader cannot mistake a part for the whole state
 		return nil
 	}
 	c.Header(api.HeaderDigest, hex.EncodeToString(digest.Sum(nil)))

@@ -10,7 +10,7 @@ import (
 	"paxos/internal/node/httpio"
 )
 
-// Frontend adds to a node's HTTP what the users of its state machine need.
+// Frontend adds the routes and checks for the users of a node's state machine.
 type Frontend interface {
 	// Prepare is middleware that runs before every route.
 	Prepare(*gin.Context)
@@ -24,7 +24,8 @@ type Frontend interface {
 	ReadValue(c *gin.Context, body []byte) (key string, command []byte, err error)
 	// ValueOf is the inverse of ReadValue. ok is false for any other command.
 	ValueOf(command []byte) (text string, ok bool)
-	// ExportCheck is called in a learner's loop. Its result refuses callers who may not see the state of that moment.
+	// ExportCheck is called in a learner's loop. The function that it returns refuses callers who may not see the state
+	// as it was at that moment.
 	ExportCheck() func(*gin.Context) error
 	AddHealth(*api.Health)
 

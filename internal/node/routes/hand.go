@@ -18,16 +18,17 @@ import (
 	"paxos/paxos"
 )
 
-// A message in a request comes from a person, who may break the rules that nodes keep. This file gathers what package
-// acceptor needs to judge such a message. Messages on streams do not pass here.
+// A protocol message in an HTTP request comes from a person, who may break the rules that nodes keep. This file
+// collects testimony for package acceptor, which judges such a message. Testimony is an acceptor's report of its
+// promise and its votes. Messages on streams do not pass through here.
 
 // testimonyTimeout is how long a node waits for an acceptor's testimony, unless others have settled the matter.
 const testimonyTimeout = 2 * time.Second
 
 // deliver passes a message from a person to the loop, if that is safe, and returns the answer.
 //
-// The loop replaces the sender's name, and roles count votes, promises and reports only from members. So most kinds
-// of message can do no harm. The cases below are the kinds that a role believes whoever sends them.
+// The loop replaces the sender's name, and roles count votes, promises and reports only from members. So most kinds of
+// message can do no harm. The cases below are the kinds that a role accepts from any sender.
 func (s *Server) deliver(ctx context.Context, e paxos.Envelope) (none paxos.Envelope, err error) {
 	switch m := e.Message.(type) {
 	case paxos.Prepare:
@@ -91,7 +92,7 @@ func (s *Server) deliverAccept(ctx context.Context, e paxos.Envelope, m paxos.Ac
 	case refusal.Reason != paxos.Preempted:
 		return nack, nil
 	default:
-		// A promise never falls, so the acceptor will refuse the ballot itself, and show that in its events.
+		// A promise never decreases, so the acceptor will refuse the ballot itself, and show that in its events.
 	}
 	m.Chosen = 0 // it is only a hint, and the trial has not proved it
 	e.Message = m
@@ -217,7 +218,8 @@ func (s *Server) testify(ctx context.Context, q witnessQuestion) (acceptor.Testi
 	return answer, nil
 }
 
-// teach turns a violation into a 409 whose hint states the rule. It returns other errors, and nil, as they are.
+// teach converts an acceptor.Violation to a 409 whose hint states the rule. It returns other errors, and nil,
+// unchanged.
 func teach(err error) error {
 	if v, ok := errors.AsType[*acceptor.Violation](err); ok {
 		return httpbase.NewProblem("broken-rule", http.StatusConflict, v.Rule+": "+v.Detail, unchanged+v.Lesson)
@@ -225,7 +227,7 @@ func teach(err error) error {
 	return err
 }
 
-// checkContent refuses what no node would put into m, and what would mislead or stop the nodes that get it later.
+// checkContent refuses content that no node would send, and that would mislead or stop the nodes that receive it later.
 func (s *Server) checkContent(m paxos.Message) error {
 	switch m := m.(type) {
 	case paxos.Prepare:
@@ -257,7 +259,8 @@ func (s *Server) checkCommands(commands []paxos.Command) error {
 	return nil
 }
 
-// checkName refuses the name of a part of a node. Messages for that name would reach the part, which expects none.
+// checkName refuses ids that are reserved for a node's internal parts. Replies to such an id would reach that part,
+// which does not expect them.
 func checkName(field string, id paxos.NodeID) error {
 	if id.IsLocal() {
 		return fmt.Errorf("%q is %q, but names that begin with %q are reserved", field, id, paxos.LocalPrefix)

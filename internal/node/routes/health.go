@@ -18,7 +18,7 @@ import (
 	"paxos/paxos"
 )
 
-// state gives the role's inner state. It must be called in the loop.
+// state returns the role's status. It must be called in the loop.
 func (s *Server) state() any {
 	switch p := s.role; {
 	case p.Acceptor != nil:
@@ -141,7 +141,7 @@ func replyOK(c *gin.Context) error {
 	return nil
 }
 
-// getLivez says that the loop and the disk move. It never depends on a quorum.
+// getLivez reports whether the loop and the disk make progress. It never depends on a quorum.
 func (s *Server) getLivez(c *gin.Context) error {
 	if err := s.CheckLive(); err != nil {
 		return err
@@ -160,16 +160,16 @@ func (s *Server) CheckLive() error {
 	return nil
 }
 
-// A node is ready when the next one may be stopped. It becomes so once in its life, and a lost quorum does not take it
-// back: readiness says nothing about others.
+// A node is ready when a rollout may stop the next node. It becomes ready once per process, and stays ready if the
+// quorum is lost: readiness does not depend on other nodes.
 const (
-	clusterTimeout = 5 * time.Second        // after which no word of a cluster means that there is none yet
-	catchUpEvery   = 100 * time.Millisecond // at the most
+	clusterTimeout = 5 * time.Second        // a node that hears of no cluster for this long assumes there is none
+	catchUpEvery   = 100 * time.Millisecond // minimum time between two attempts of catchUp
 )
 
-// getReadyz says that the node can take its part, or waits to be initialised: an acceptor whose votes count or will,
-// a learner that has caught up once with what was chosen when it asked, a client service to which a learner has
-// reported. A node that is no member is ready: nobody misses it.
+// getReadyz reports whether the node can do its job, or waits to be initialised. An acceptor is ready if its votes
+// count or will count. A learner is ready once it has caught up with the chosen slots. A client service is ready once a
+// learner has reported to it. A node that is not a member is always ready, because the cluster does not need it.
 func (s *Server) getReadyz(c *gin.Context) error {
 	if err := s.checkReadyz(c.Request.Context()); err != nil {
 		return err
@@ -253,10 +253,9 @@ func (s *Server) CheckReady(ctx context.Context) error {
 	return nil
 }
 
-// whyNotReady says what a node still needs to take its part for the first time, "" if nothing. It must be called in the
-// loop.
+// whyNotReady returns what a node still needs to become ready for the first time, or "". It must be called in the loop.
 func (s *Server) whyNotReady() string {
-	// A blank disk may stand in for a lost one: it is not ready before it could have heard of its cluster.
+	// A blank disk may have replaced a lost disk. It is not ready until it has had time to hear of its cluster.
 	blank := s.role.Acceptor != nil && s.role.Acceptor.Status().Standing == paxos.Blank
 	switch {
 	case !s.count.Load().confirmed && time.Since(s.Started) <= clusterTimeout:
@@ -282,8 +281,8 @@ func (s *Server) whyNotReady() string {
 	return ""
 }
 
-// catchUp asks a learner's acceptors, as a linearizable read does, until everything that was chosen at one moment after
-// the start is applied.
+// catchUp makes a learner ready. It repeats a linearizable read until one succeeds, which shows that the learner has
+// applied all slots that were chosen at some moment after its start.
 func (s *Server) catchUp(ctx context.Context) {
 	known := func() bool { return !s.role.Core().Header().Cluster.IsZero() }
 	if s.Learner == nil || s.Loop.Await(ctx, known) != nil {

@@ -26,8 +26,9 @@ import (
 // learnersEvery is how often POST /init asks the learners again, until all answer or its timeout is over.
 const learnersEvery = 50 * time.Millisecond
 
-// initRoute adds POST /init. Blank acceptors do not show that there never was a cluster: its disks may be lost, and the
-// learners' snapshots its only copy. So the route asks the learners before it passes the message on.
+// initRoute adds POST /init. Blank acceptors do not prove that there never was a cluster: its disks may be lost, and
+// the learners' snapshots may be the only copy of its data. So the route asks the learners before it passes the message
+// on.
 func (s *Server) initRoute(g Group, path string) {
 	pass := s.message(paxos.KindInit)
 	g.POST(path, func(c *gin.Context) error {
@@ -66,7 +67,8 @@ func (s *Server) checkInit(ctx context.Context, timeout time.Duration, force boo
 	return s.checkAccess(ctx)
 }
 
-// checkAccess refuses a cluster that would be open without consent. It asks all nodes that gossip has found.
+// checkAccess refuses to create a cluster that would be open to anybody without the operator's consent. It asks all
+// nodes that gossip has found.
 func (s *Server) checkAccess(ctx context.Context) error {
 	roles := paxos.Roles()
 	healths := make([][]*api.Health, len(roles))
@@ -107,7 +109,7 @@ func (s *Server) AwaitBlank(ctx context.Context) error {
 // Form repeats a paxos.Init or a paxos.Begin at this acceptor, until all acceptors are members of a cluster.
 func (s *Server) Form(ctx context.Context, request paxos.Message) error {
 	return s.repeatInit(ctx, func() (bool, error) {
-		own, _ := s.header(ctx) // Do fails too
+		own, _ := s.header(ctx) // if this fails, Do fails too
 		got, err := s.Loop.Do(ctx, own.Envelope(own.Node, request))
 		made, answered := got.Message.(paxos.Initialised)
 		if answered && made.Progress == paxos.InitRefused {
@@ -117,7 +119,7 @@ func (s *Server) Form(ctx context.Context, request paxos.Message) error {
 	})
 }
 
-// repeatInit repeats a step of an initialisation until that reports its end, and logs what it waits for.
+// repeatInit repeats a step of an initialisation until the step is done, and logs what it waits for.
 func (s *Server) repeatInit(ctx context.Context, step func() (isDone bool, _ error)) error {
 	report := time.Now().Add(clusterTimeout)
 	for waitsFor := "the acceptors have not all answered"; ; {

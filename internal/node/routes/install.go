@@ -22,12 +22,11 @@ import (
 
 const installHint = "nothing was changed; paxosctl restore builds a new cluster from a backup and empty nodes"
 
-// putSnapshot answers PUT /snapshot: a learner that has no state yet, and no other cluster,
-// goes on from the state in the body, which has the form of a backup. The
-// answer comes when the state is on its disk.
+// putSnapshot answers PUT /snapshot. The body is a state in the form of a backup. A learner accepts it if it has no
+// state yet, and does not belong to another cluster. It answers when the state is on its disk.
 //
-// A request waits for the one before it, also if that one's caller is gone: a restore that is repeated at once then
-// finds the state saved.
+// A request waits for the previous request, even if that request's caller is gone. So a restore that is repeated at
+// once finds the state saved.
 func (s *Server) putSnapshot(c *gin.Context) error {
 	installed, err := s.Install(c.Request.Context(), s.SlowBody(c))
 	if err != nil {
@@ -36,7 +35,7 @@ func (s *Server) putSnapshot(c *gin.Context) error {
 	return httpio.Reply(c, http.StatusOK, installed)
 }
 
-// Install is PUT /snapshot. Once it has read the body, it goes on even if ctx ends.
+// Install does the work of PUT /snapshot. Once it has read the body, it continues even if ctx ends.
 func (s *Server) Install(ctx context.Context, body io.Reader) (none api.Installed, _ error) {
 	if err := s.installing.Acquire(ctx, 1); err != nil {
 		return none, s.LoopError(err, paxos.KindLocal)
@@ -47,7 +46,7 @@ func (s *Server) Install(ctx context.Context, body io.Reader) (none api.Installe
 	if err := s.look(ctx, func() { own, applied = s.Learner.Header(), s.Learner.Applied() }); err != nil {
 		return none, err
 	}
-	if !own.Cluster.IsZero() && applied > 1 { // before all of the body has come
+	if !own.Cluster.IsZero() && applied > 1 { // refuse before reading the whole body
 		return none, notBlank(fmt.Sprintf("%s belongs to cluster %s", own.Node, own.Cluster))
 	}
 	in, err := s.importBody(body, applied > 1)
@@ -112,8 +111,8 @@ func (s *Server) importBody(body io.Reader, hasState bool) (snapshot.Imported, e
 	return disk.Keeper.Import(body, "the body", mode)
 }
 
-// install gives a state to the learner. It removes the state's files only after a refusal: if the loop has stopped,
-// the keeper may still save a root that names them.
+// install passes a state to the learner. It removes the state's files only after a refusal. If the loop has stopped,
+// the snapshot keeper may still save a root that lists those files.
 func (s *Server) install(ctx context.Context, own paxos.Header, in snapshot.Imported) (paxos.StateInstalled, error) {
 	refuse := func(why error) (paxos.StateInstalled, error) {
 		return paxos.StateInstalled{}, cmp.Or(in.Discard(), why)

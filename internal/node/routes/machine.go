@@ -57,7 +57,7 @@ func (s *Server) getMachineReadyz(c *gin.Context) error {
 }
 
 // checkReadyz returns nil if all nodes are ready members, and the machine serves writes. With headerAllow, a machine
-// that waits for init or member add is ready too, because Helm runs these only when it is.
+// that waits for init or member add is ready too, because Helm runs these commands only after the machine is ready.
 func (h HostHealth) checkReadyz(r *http.Request) error {
 	allow := r.Header.Get(headerAllow)
 	lenient := allow != ""
@@ -116,7 +116,7 @@ func (h HostHealth) CheckLive() error {
 	return nil
 }
 
-// CheckReady returns nil if each node is ready for its own part. Judge says whether they have a quorum.
+// CheckReady returns nil if each node is ready in its own role. Use Judge to find out whether they have a quorum.
 func (h HostHealth) CheckReady(ctx context.Context) error {
 	for _, n := range h.Nodes() {
 		switch {
@@ -163,10 +163,11 @@ func (s *Server) stoppedNeighbours() (stopped map[paxos.NodeID]string) {
 	return stopped
 }
 
-// Probes are the routes of --metrics-listen, a port without TLS or users for a kubelet, a load balancer or Prometheus.
-// They exist while the process does, and not only while one of its nodes serves.
+// Probes serves --metrics-listen, a port without TLS or users for a kubelet, a load balancer or Prometheus. The port is
+// open for the whole life of the process, even while none of its nodes serves.
 type Probes struct {
-	// Host is nil unless the process is a machine. Otherwise Node returns its one node, or nil while that starts.
+	// Host is set if the process is a machine. Otherwise Node returns the process's only node, or nil while that node
+	// starts.
 	Host Host
 	Node func() *Server
 }

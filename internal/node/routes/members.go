@@ -27,7 +27,8 @@ const (
 	unchanged   = "nothing was changed; "
 )
 
-// survey has the learner ask all acceptors, and waits for them for a moment. It gives the number of the question.
+// survey makes the learner ask all acceptors, and waits up to surveyLimit for their answers. It returns the survey's
+// number.
 func (s *Server) survey(ctx context.Context) (question paxos.Number, err error) {
 	l, known := s.Learner, false
 	if err := s.look(ctx, func() { question, known = l.Survey(), l.Known().Done() }); err != nil {
@@ -38,7 +39,7 @@ func (s *Server) survey(ctx context.Context) (question paxos.Number, err error) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, surveyLimit)
 	defer cancel()
-	_ = s.Loop.Await(ctx, func() bool { return l.Answered(question) }) // who is silent is left out
+	_ = s.Loop.Await(ctx, func() bool { return l.Answered(question) }) // silent acceptors are left out
 	return question, nil
 }
 
@@ -78,7 +79,7 @@ func (s *Server) membership(ctx context.Context, question paxos.Number) (api.Mem
 	return m, nil
 }
 
-// sizesWarning says what quorums of other sizes than more than half give up.
+// sizesWarning describes the drawback of quorum sizes other than a majority, or returns "".
 func sizesWarning(set *paxos.Set) string {
 	n := len(set.Disks)
 	loss := fmt.Sprintf("if more than %d of the disks are lost for good, only paxosctl recover helps", n-set.Lead())
@@ -92,7 +93,7 @@ func sizesWarning(set *paxos.Set) string {
 	return fmt.Sprintf("writes, a change of members and healing need %d of %d acceptors; %s", set.Write, n, loss)
 }
 
-// postMembers brings a change of members into the log. The answer comes when it is there.
+// postMembers proposes a change of members, and answers when the change is in the log.
 func (s *Server) postMembers(c *gin.Context) error {
 	var ask api.MemberChange
 	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, membersHint); err != nil {
@@ -145,7 +146,8 @@ func (s *Server) FullDisks(ctx context.Context, ids []paxos.NodeID) (full []paxo
 	return full
 }
 
-// plan must be called in the loop. A change that is done is no error, whatever its base: its answer may have been lost.
+// plan returns the command for a change of members. It must be called in the loop. If the change is already done, plan
+// succeeds whatever the request's base is, because the first answer may have been lost.
 func (s *Server) plan(ask *api.MemberChange, question paxos.Number) (change paxos.Configure, done bool, err error) {
 	if why := s.Behind(); why != "" {
 		return change, false, serve.BehindError(why)
@@ -186,7 +188,7 @@ func (s *Server) checkMachines(ask *api.MemberChange) error {
 	return nil
 }
 
-// propose proposes a change until the configuration is another one.
+// propose proposes a change repeatedly until the configuration has changed.
 func (s *Server) propose(ctx context.Context, change *paxos.Configure, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -195,7 +197,7 @@ func (s *Server) propose(ctx context.Context, change *paxos.Configure, timeout t
 		now := s.role.Machine.Members().Configuration
 		switch {
 		case now.At == change.Base:
-			s.Learner.Change(*change) // which waits between two copies
+			s.Learner.Change(*change) // Change limits how often it proposes
 			return false
 		case !now.Equal(&change.Set):
 			outcome <- paxos.ErrOtherBase
@@ -234,7 +236,7 @@ func membersProblem(err error) error {
 	return err
 }
 
-// postRetire lets a proposer hand over, and stand no more.
+// postRetire makes a proposer hand over its leadership, and stop campaigning.
 func (s *Server) postRetire(c *gin.Context) error {
 	var successor paxos.NodeID
 	for _, id := range s.links.Gossip.Of(paxos.ProposerRole) {
@@ -281,7 +283,7 @@ func (s *Server) postRecover(c *gin.Context) error {
 
 const recoverHint = "paxosctl recover runs these steps in order"
 
-// requireLeft refuses unless the node's disk may be put aside.
+// requireLeft returns an error unless the node has left its cluster, or its disk may be set aside for another reason.
 func (s *Server) requireLeft(c *gin.Context) error {
 	left := false
 	err := s.Look(c, func() {

@@ -66,7 +66,7 @@ func (s *Server) message(kind paxos.Kind) httpio.Handler {
 // messageItems bounds the items in all lists of a message in JSON. Nodes use the binary form.
 const messageItems = 1 << 14
 
-// postedMessage is one that came by a request.
+// postedMessage is a message that arrived in an HTTP request.
 type postedMessage struct {
 	paxos.Envelope
 	kind   paxos.Kind
@@ -75,8 +75,8 @@ type postedMessage struct {
 	short  bool // its ballot is a plain number, and it gets a short answer
 }
 
-// readMessage reads either form. A person may leave the header's fields out; what is there is checked by the loop, like
-// every peer's.
+// readMessage decodes a message in JSON or binary form. A person may omit the header's fields. The loop checks the
+// fields that are present, as it does for any peer.
 func (s *Server) readMessage(c *gin.Context, m *postedMessage, b []byte) (err error) {
 	if m.binary {
 		m.Envelope, err = paxos.DecodeEnvelope(b)
@@ -89,7 +89,7 @@ func (s *Server) readMessage(c *gin.Context, m *postedMessage, b []byte) (err er
 	if err != nil {
 		return err
 	}
-	switch m := m.Message.(type) { // that nobody would answer
+	switch m := m.Message.(type) { // refuse messages that would never get an answer
 	case paxos.Propose:
 		if len(m.Commands) == 0 {
 			return errors.New(`nothing is proposed; "value" or "commands" is needed`)
@@ -145,7 +145,7 @@ func (s *Server) header(ctx context.Context) (paxos.Header, error) {
 	return h, nil
 }
 
-// ask gives the loop a message, and answers with what the role addresses to the sender.
+// ask passes a message to the loop, and answers with the role's reply to the sender.
 func (s *Server) ask(c *gin.Context, m postedMessage) error {
 	timeout, err := s.ParseTimeout(c)
 	if err != nil {
@@ -190,7 +190,7 @@ func (s *Server) ask(c *gin.Context, m postedMessage) error {
 	return nil
 }
 
-// statusOf gives refusals that are messages the status of a refusal.
+// statusOf returns the HTTP status for a reply. Replies that are refusals get an error status.
 func statusOf(m paxos.Message) int {
 	switch m := m.(type) {
 	case paxos.Nack:
@@ -214,7 +214,7 @@ func statusOf(m paxos.Message) int {
 	return http.StatusOK
 }
 
-// openStream opens a stream: the same messages, without a request for each.
+// openStream upgrades the request to a stream, which carries the same messages without a request for each.
 func (s *Server) openStream(c *gin.Context) error {
 	header, protocol := c.Request.Header, s.links.Hub.Protocol
 	peer := paxos.NodeID(header.Get(transport.HeaderFrom))

@@ -54,8 +54,8 @@ func Healths(ctx context.Context, hub *transport.Hub, role paxos.RoleName, ids [
 	return getFromAll[api.Health](ctx, hub, role, ids, "/health")
 }
 
-// getFromAll asks nodes of a role at once, and returns their answers in their order: nil for a node that has given
-// none when ctx ends.
+// getFromAll sends a GET to nodes of a role concurrently, and returns their answers in the order of ids. A node's
+// answer is nil if it has not arrived when ctx ends.
 func getFromAll[T any](ctx context.Context, hub *transport.Hub, role paxos.RoleName, ids []paxos.NodeID,
 	path string) []*T {
 	answers := make([]*T, len(ids))

@@ -47,7 +47,7 @@ func (s *Server) address(id paxos.NodeID) string {
 // {"value": "…"} with an optional "key".
 func (s *Server) readProposal(c *gin.Context, m *postedMessage, b []byte) error {
 	var form struct{ Value json.RawMessage }
-	_ = json.Unmarshal(b, &form) // the strict decoder of either form names what is wrong
+	_ = json.Unmarshal(b, &form) // the strict decoders below report any error
 	if m.value = form.Value != nil; m.value {
 		key, command, err := s.port.Frontend.ReadValue(c, b)
 		if err != nil {
@@ -64,7 +64,7 @@ func (s *Server) readProposal(c *gin.Context, m *postedMessage, b []byte) error 
 			return err
 		}
 	}
-	// What has no admission watermark is admitted here and now.
+	// A command without an admission watermark gets the current chosen watermark.
 	var chosen paxos.Slot
 	if err := s.Inspect(c.Request.Context(), func() { chosen = s.role.Proposer.Status().Chosen }); err != nil {
 		return err
@@ -78,16 +78,16 @@ func (s *Server) readProposal(c *gin.Context, m *postedMessage, b []byte) error 
 	return nil
 }
 
-// valueSequence is the value's place in the session that is opened for it.
+// valueSequence is the value's sequence number in the session that is opened for it.
 const valueSequence = 2
 
-// withoutOpening leaves of an answer to {"value": …} what is about the value.
+// withoutOpening removes the command that opened the session from the answer to {"value": …}.
 func withoutOpening(m paxos.Proposed) paxos.Proposed {
 	return paxos.Proposed{Placed: slices.DeleteFunc(slices.Clone(m.Placed),
 		func(p paxos.Placed) bool { return p.Sequence != valueSequence })}
 }
 
-// refusal tells a person why a proposer does not pursue a command.
+// refusal converts a proposer's Refused to an error for a person.
 func (s *Server) refusal(m paxos.Refused) error {
 	switch {
 	case m.Uncertain:
@@ -107,7 +107,7 @@ func (s *Server) refusal(m paxos.Refused) error {
 	return p
 }
 
-// getHighest asks the quorum read's question in the way of people.
+// getHighest answers GET /highest. It lets a person ask an acceptor for its highest slot, as a quorum read does.
 func (s *Server) getHighest(c *gin.Context) error {
 	own, err := s.header(c.Request.Context())
 	if err != nil {

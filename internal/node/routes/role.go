@@ -32,8 +32,8 @@ type Role struct {
 	// BeginBlank makes an acceptor put its files aside, and start again with a blank disk.
 	BeginBlank func(why string)
 
-	// These are a learner's. RaiseVersion raises the cluster's version without waiting for --raise-after. Restart
-	// follows LearnerDisk.Stage.
+	// These are set only for a learner. RaiseVersion raises the cluster's version without waiting for --raise-after.
+	// Call Restart after LearnerDisk.Stage.
 	Machine        node.Machine
 	Archives       *node.Archives
 	LearnerDisk    *node.LearnerDisk
@@ -42,7 +42,7 @@ type Role struct {
 	RaiseVersion   func(context.Context) (api.ClusterVersion, error)
 }
 
-// Core returns the one of the four that is set.
+// Core returns whichever of Acceptor, Proposer, Learner and Session is set.
 func (r *Role) Core() paxos.Role {
 	switch {
 	case r.Acceptor != nil:

@@ -26,7 +26,7 @@ type Links struct {
 	Gossip *gossip.Gossip
 }
 
-// Port is what a node's HTTP port has besides the routes of its role.
+// Port holds the parts of a node's HTTP port that do not depend on its role.
 type Port struct {
 	Frontend Frontend // nil if the state machine has no routes
 	Host     Host     // nil if the process has one node
@@ -47,7 +47,7 @@ type Server struct {
 	links      Links
 	port       Port
 	stamp      paxos.Stamp
-	ready      atomic.Bool               // a learner or client service could take its part once
+	ready      atomic.Bool               // a learner or client service has been ready once
 	count      atomic.Pointer[voteCount] // of an acceptor
 	witness    *acceptor.Witness         // of an acceptor
 	installing *semaphore.Weighted       // held while a learner receives and saves a state
@@ -55,13 +55,13 @@ type Server struct {
 	wasReady   atomic.Bool               // see followReadiness
 }
 
-// HTTP limits that are nobody's to tune.
+// HTTP limits that are not configurable.
 const (
 	headerTimeout = 5 * time.Second
 	bodyTimeout   = 30 * time.Second
-	idleTimeout   = 12 * time.Minute // longer than load balancers keep what they may still send into: up to 10 min
+	idleTimeout   = 12 * time.Minute // load balancers may reuse an idle connection for up to 10 min
 	lastTimeout   = 200 * time.Millisecond
-	stuckAfter    = 10 * time.Second // a loop that did not turn for so long
+	stuckAfter    = 10 * time.Second // a loop without a turn for this long is stuck
 )
 
 // New returns a server. Call it before the loop runs.
@@ -121,8 +121,8 @@ func (s *Server) accept(ctx context.Context, l net.Listener, conns *httpbase.Que
 	})
 }
 
-// Shutdown lets requests finish until ctx ends. Then it stops the loop, so that those that still wait are answered
-// (that their outcome is unknown), and closes what is left.
+// Shutdown lets requests finish until ctx ends. Then it stops the loop, so that requests that still wait are told that
+// their outcome is unknown. Finally it closes the remaining connections.
 func (s *Server) Shutdown(ctx context.Context, stopLoop func()) {
 	wait := func(ctx context.Context) error {
 		err := s.HTTP.Shutdown(ctx)

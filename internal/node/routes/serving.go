@@ -16,9 +16,9 @@ import (
 	"paxos/proposer"
 )
 
-// Judgement says whether a process serves writes. Every sign of health comes from it: /health, /machine/readyz, the
-// reports to systemd, and the status in etcd's and Consul's APIs. It rests on the protocol's messages, never on gossip.
-// A full disk is not an obstacle, because users must get through to delete.
+// Judgement says whether a process serves writes. All health reports derive from it: /health, /machine/readyz, the
+// reports to systemd, and the status in etcd's and Consul's APIs. It is based on the protocol's messages, never on
+// gossip. A full disk is not an obstacle, because users must still be able to delete keys.
 type Judgement struct {
 	Obstacle string       // why writes fail, or ""
 	Leader   paxos.NodeID // "" if there is an obstacle
@@ -27,21 +27,24 @@ type Judgement struct {
 	// QuorumHasRoom is set if a client service knows of a quorum that has room on its disks.
 	QuorumHasRoom bool
 
-	// withLearner is set if the only obstacle is that no learner reports. It is the judgement if one applies.
+	// withLearner is set if the only obstacle is that no learner reports. It is the judgement to use if a learner turns
+	// out to be applying commands (see JudgeUnderLoad).
 	withLearner *Judgement
 }
 
 const (
 	// judgeTimeout is how long a loop may take to answer. It is less than the timeouts of probes and of paxosctl.
 	judgeTimeout = time.Second
-	// silentElections is how many election timeouts an acceptor may hear no leader. An ordinary failover takes fewer.
+	// silentElections is the number of election timeouts without a leader after which an acceptor reports an obstacle.
+	// An ordinary failover takes fewer.
 	silentElections = 5
 )
 
-// judges lists the roles by how much of a write they see. The first one that a machine has judges for it.
+// judges lists the roles, starting with the role that sees most of a write's path. A machine's judgement comes from the
+// first of these roles that it runs.
 var judges = []paxos.RoleName{paxos.ClientRole, paxos.AcceptorRole, paxos.ProposerRole, paxos.LearnerRole}
 
-// Judge returns the judgement of this node's process. It must not be called in a loop.
+// Judge returns the judgement of this node's process. It must not be called from a node's loop.
 func (s *Server) Judge(ctx context.Context) Judgement {
 	if s.port.Host != nil {
 		return HostHealth{s.port.Host}.Judge(ctx)
@@ -49,7 +52,7 @@ func (s *Server) Judge(ctx context.Context) Judgement {
 	return s.judgeRole(ctx)
 }
 
-// Judging returns the node that judges for the machine.
+// Judging returns the node whose judgement stands for the machine.
 func (h HostHealth) Judging() HostNode {
 	return slices.MinFunc(h.Nodes(), func(a, b HostNode) int {
 		return slices.Index(judges, a.Role) - slices.Index(judges, b.Role)
@@ -116,8 +119,9 @@ func (j Judgement) Err() error {
 		"paxosctl explain says what helps; a new cluster needs paxosctl init")
 }
 
-// awaitsInit reports whether the machine's proposer hears a majority of the first acceptors, and none of them belongs
-// to a cluster. The machine's own empty disk would not show that: it may stand in for a lost one.
+// awaitsInit reports whether the machine's proposer hears a majority of the initial acceptors, and none of them belongs
+// to a cluster. The machine's own empty disk would not prove that there is no cluster, because it may have replaced a
+// lost disk.
 func (h HostHealth) awaitsInit(ctx context.Context) bool {
 	nodes := h.Nodes()
 	i := slices.IndexFunc(nodes, func(n HostNode) bool { return n.Role == paxos.ProposerRole && n.Server != nil })
@@ -141,11 +145,11 @@ func (h HostHealth) awaitsInit(ctx context.Context) bool {
 	return status.Cluster.IsZero() && blank >= status.Needed
 }
 
-// A learner applies all chosen commands in one turn. With a program's own state machine that may take seconds, in which
-// the learner neither responds nor reports. Such a learner is healthy if it is seen to make progress, unless its turn
-// has lasted for stuckAfter.
+// A learner applies all chosen commands in one turn of its loop. With a replica's own state machine that may take
+// seconds, during which the learner neither responds nor reports. Such a learner counts as healthy while it makes
+// progress, unless its turn has lasted for stuckAfter.
 
-// program is a program's own state machine.
+// program is the state machine of a program that embeds a replica.
 type program interface {
 	// Progress returns a number that grows with each applied command. Any goroutine may call it.
 	Progress() uint64
@@ -163,12 +167,14 @@ func (s *Server) followReadiness(ctx context.Context) {
 	})
 }
 
-// mayBeBusy reports whether this is a replica's learner, and a turn may be all that keeps it from responding.
+// mayBeBusy reports whether this is a replica's learner that was ready, so that a long turn may be the only reason why
+// it does not respond.
 func (s *Server) mayBeBusy() bool {
 	return s.wasReady.Load() && s.ready.Load() && s.Life.Err() == nil && s.Loop.Idle() <= stuckAfter && !s.IsIsolated()
 }
 
-// awaitProgress reports whether a learner that mayBeBusy applies a command or ends a turn, and is still ready then.
+// awaitProgress waits until a learner that mayBeBusy applies a command or ends a turn. It reports whether that
+// happened, and the learner is still ready.
 func (s *Server) awaitProgress(ctx context.Context) bool {
 	if !s.mayBeBusy() {
 		return false
@@ -177,7 +183,7 @@ func (s *Server) awaitProgress(ctx context.Context) bool {
 	before := progress()
 	soon, cancel := context.WithTimeout(ctx, progressEvery)
 	defer cancel()
-	responds := s.Loop.Inspect(soon, func() {}) == nil // an idle loop rests
+	responds := s.Loop.Inspect(soon, func() {}) == nil // an idle loop has no turns, so wake it
 	for !responds && progress() == before && s.mayBeBusy() {
 		if !sleep.For(ctx, progressEvery) {
 			return false
@@ -186,7 +192,8 @@ func (s *Server) awaitProgress(ctx context.Context) bool {
 	return s.mayBeBusy()
 }
 
-// JudgeUnderLoad is Judge, except that a replica whose learner is silent waits to see whether that learner applies.
+// JudgeUnderLoad is like Judge. But if the only obstacle is a replica's silent learner, it waits to see whether that
+// learner is applying commands.
 func (h HostHealth) JudgeUnderLoad(ctx context.Context) Judgement {
 	j, nodes := h.Judge(ctx), h.Nodes()
 	i := slices.IndexFunc(nodes, func(n HostNode) bool { return n.Server != nil && n.Server.program != nil })
@@ -205,7 +212,7 @@ func (h HostHealth) JudgeUnderLoad(ctx context.Context) Judgement {
 	return j
 }
 
-// look calls f in the loop. It waits for as long as a replica's state machine works.
+// look calls f in the loop. It waits beyond the request timeout while a replica's state machine is busy.
 func (s *Server) look(ctx context.Context, f func()) error {
 	ctx, cancel := sleep.Limit(ctx, s.Settings.RequestTimeout, s.IsBusy)
 	defer cancel()

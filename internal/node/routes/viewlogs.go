@@ -16,7 +16,7 @@ import (
 	"paxos/paxos"
 )
 
-// How many events an answer holds, and how often a follower looks for more.
+// The default and maximum number of events in an answer, and how often a follower polls for more.
 const (
 	eventsDefault = 100
 	eventsMost    = 10000
@@ -195,8 +195,7 @@ func (s *Server) show(e node.Stamped) api.Event {
 	return shown
 }
 
-// line writes an event for people; its number comes first, so that a script
-// can ask for what follows it.
+// line writes an event as a line of text. The event's number comes first, so that a script can ask for later events.
 func (s *Server) line(b *bytes.Buffer, e node.Stamped) {
 	fmt.Fprintf(b, "%d %s %s %s", e.Number, e.At.UTC().Format("15:04:05.000"), s.Settings.ID, e.Kind)
 	if e.Peer != "" {
