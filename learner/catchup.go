@@ -15,7 +15,7 @@ type catchUp struct {
 	interval int // Config.PullTicks
 
 	stalled  int  // ticks since the last slot was applied
-	behind   int  // how many of those ticks the learner has known of the next slot
+	behind   int  // ticks in that time during which the next slot was known to exist
 	attempts int  // pulls since then
 	answered bool // a requested page has arrived since then
 
@@ -41,15 +41,15 @@ func (c *catchUp) tick(isBehind bool) {
 	}
 }
 
-// hasAskedAll reports whether a learner and the acceptors have had their turns since the last slot was applied.
+// hasAskedAll reports whether both another learner and the acceptors have been asked since the last slot was applied.
 func (c *catchUp) hasAskedAll() bool { return c.attempts >= 2 }
 
-// isDue reports whether to pull now. Once it has asked all, it backs off while no node answers, because repeated
-// requests for a large page would only delay the reply. It also backs off in an idle cluster: it has asked for a while,
-// and has heard of no slot that it lacks.
+// isDue reports whether to pull now. After hasAskedAll, it backs off while no node answers, because repeated requests
+// for a large page would only delay the reply. It also backs off in an idle cluster, where the learner has pulled for a
+// while and has heard of no slot that it lacks.
 func (c *catchUp) isDue(isBehind bool) bool {
 	if c.behind == c.interval {
-		return true // the backoff of an idle time is over
+		return true // a new slot ends the idle backoff
 	}
 	n := c.stalled / c.interval
 	idle := n > maxBackoff && !isBehind
@@ -78,8 +78,8 @@ func (c *catchUp) awaitsVotes(id paxos.NodeID, now int) bool {
 // isPageUseful reports whether the requested page is known to have values.
 func (c *catchUp) isPageUseful() bool { return c.page.chosen || c.links.To(c.page.To).IsBusy() }
 
-// awaitsPage reports whether to ask no other node for values. A routine pull may have gone to a frozen learner, so it
-// holds the others back only briefly.
+// awaitsPage reports whether a requested page is still expected, so that no other node should be asked for values. A
+// routine pull may have gone to a frozen learner, so it delays other requests only briefly.
 func (c *catchUp) awaitsPage(fromLearner bool, now int) bool {
 	isNew := now-c.page.Tick < 2*c.interval
 	if link := c.links.To(c.page.To); fromLearner && (link.IsBusy() || isNew && link.Losses != 0) {

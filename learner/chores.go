@@ -40,12 +40,12 @@ func (c *chores) timeAt(tick int) paxos.LogTime {
 	return c.time + paxos.LogTime(uint64(max(0, tick-c.since))*c.tickMillis)
 }
 
-// forgetOld allows the chores again that were proposed choreRetry ago.
+// forgetOld forgets the chores that were proposed at least choreRetry ticks ago, so that they may be proposed again.
 func (c *chores) forgetOld(now int) {
 	maps.DeleteFunc(c.proposed, func(_ paxos.Sequence, at int) bool { return now-at >= choreRetry })
 }
 
-// admit reports whether a chore was not proposed lately, and notes that it is now.
+// admit reports whether a chore may be proposed now, and if so records the tick.
 func (c *chores) admit(chore paxos.Sequence, now int) bool {
 	if _, recent := c.proposed[chore]; recent {
 		return false

@@ -51,7 +51,7 @@ type Config struct {
 	// Lost is the slot of a state on that disk that is too damaged to load, or 0.
 	Lost        paxos.Slot
 	ReportTicks int // interval for reporting snapshots and the configuration
-	// InterimTicks, if set, returns how long an applied slot may be in no snapshot before an interim one is taken.
+	// InterimTicks, if set, returns how long an applied slot may stay unsaved before an interim snapshot is taken.
 	InterimTicks func() int
 	// Checkpoint, if set, returns a slot and a digest of the state after it, or zero. Learners then compare these, and
 	// not the digests of their snapshots. It is for a machine whose equal states may write different bytes.
@@ -68,8 +68,8 @@ type Config struct {
 	// learner then sends SpareBytes as paxos.Kept.Spare.
 	OnDisk     func() bool
 	SpareBytes paxos.Number
-	// MostUnsaved is how many bytes of log such a state may apply while its snapshot does not fit; 0 is no bound.
-	// A bound also says that there is memory to spare: the learner then brakes gently for longer when its disk is slow.
+	// MostUnsaved is how many bytes of log a state on disk may apply while its snapshot does not fit; 0 means no limit.
+	// A limit also implies that there is spare memory, so the learner slows down more gradually when its disk is slow.
 	MostUnsaved int
 	// Sweeping, if set, reports whether a compaction is still freeing old history. While it is, every applied slot
 	// makes the state smaller.

@@ -69,8 +69,8 @@ func (l *Learner) count(from paxos.StoreOf, v paxos.Vote) {
 		return
 	}
 	t := l.open.of(v.Slot)
-	// A learner that is far behind would hold all that is written until it has caught up. So it drops distant values,
-	// and fetches them when their slots are next.
+	// A learner that is far behind would otherwise keep every new value in memory until it has caught up. So it drops
+	// the values of distant slots, and fetches them when those slots are next.
 	if _, have := t.values[v.Digest]; have || v.Value != nil && int(v.Slot-l.next)*v.Value.Size() > aheadBytes {
 		v.Value = nil
 	}
@@ -112,7 +112,7 @@ func (l *Learner) countLate(from paxos.StoreOf, v paxos.Vote, voters *paxos.Conf
 }
 
 // advance applies chosen slots in order, each exactly once. It stops at the first slot that is not known to be chosen,
-// or whose value has not arrived, and while the keeper is too far behind.
+// or whose value has not arrived. It also stops while the keeper, which writes snapshots, is too far behind.
 func (l *Learner) advance() {
 	for l.out.Broken == nil && l.vouching.checked {
 		t := l.open.chosenAt(l.next)
@@ -157,7 +157,7 @@ func (l *Learner) apply(entry paxos.Entry, t *Tally) {
 	}
 }
 
-// noteProgress is called when the state has moved on. It may have another configuration now.
+// noteProgress is called after the state has advanced. The state may now have a new configuration.
 func (l *Learner) noteProgress() {
 	l.catchUp.noteProgress()
 	l.sources.failed, l.missing = 0, nil

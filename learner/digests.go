@@ -39,14 +39,14 @@ func (l *Learner) compareDigests(slot paxos.Slot, timedOut bool) {
 	}
 }
 
-// digestCounts reports whether a digest is a listed learner's, and that of the same log. After old disks were put back,
-// a learner with a newer disk has another state for a good reason.
+// digestCounts reports whether a digest comes from a listed learner with the same history. After acceptors were
+// restored from old disks, a learner with a newer disk may legitimately have a different state.
 func (l *Learner) digestCounts(id paxos.NodeID, m paxos.StateIs) bool {
 	era, _ := l.history().At(m.Slot)
 	return l.isLearner(id) && m.Era == era.Sum
 }
 
-// withEra adds to a digest the history that it belongs to.
+// withEra adds the checksum of the slot's era to a digest, so that receivers can tell which history it belongs to.
 func (l *Learner) withEra(m paxos.StateIs) paxos.StateIs {
 	era, _ := l.history().At(m.Slot)
 	m.Era = era.Sum

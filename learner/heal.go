@@ -92,8 +92,8 @@ func (h *healer) forgetOld(now int) {
 	})
 }
 
-// healed returns c's members with a new (Waiting) disk of the same acceptor in place of each lost one, and whether
-// there is any such disk. A quorum of disks must answer.
+// healed returns c's members with each lost disk replaced by a new (Waiting) disk of the same acceptor. It reports
+// whether it has replaced any disk. A quorum of disks must answer.
 func (h *healer) healed(c *paxos.Configuration, now int) (next paxos.Set, ok bool) {
 	isVoting := func(disk paxos.StoreOf) bool {
 		r := h.disks[disk]

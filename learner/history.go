@@ -6,7 +6,7 @@ import (
 	"paxos/paxos"
 )
 
-// These methods give vouching.go the learner's history, and act on what it finds.
+// These methods pass the learner's history to the type vouching, and act on its findings.
 
 // history returns the history of the applied slots.
 func (l *Learner) history() *paxos.History {
@@ -24,8 +24,9 @@ func (l *Learner) trusts(h *paxos.History) bool {
 	return l.vouching.trusts(h, l.history(), l.known.Configuration)
 }
 
-// noteHistory takes the history from a reply to any query of this process. A disk whose messages do not count can only
-// object: a learner that ran while the disks were put back refuses them all, and must still learn that others go on.
+// noteHistory records the history in a reply to any query of this process. If the disk's messages do not count, only a
+// reply that contradicts this learner is recorded. A learner that kept running while the acceptors were restored from
+// old disks refuses all their messages, but must still find out that they continue with another history.
 func (l *Learner) noteHistory(disk paxos.StoreOf, m *paxos.HighestIs, counts bool) {
 	isOurs := l.known.IsVoter(disk.Acceptor, disk.Store) && m.Question > l.cfg.Question && m.Question <= l.reads.number
 	if !isOurs || !counts && !m.Contradicts && !m.History.Conflicts(l.history()) || !l.vouching.hear(disk, m, l.tick) {
@@ -40,8 +41,9 @@ func (l *Learner) noteHistory(disk paxos.StoreOf, m *paxos.HighestIs, counts boo
 	}
 }
 
-// isAhead reports whether the replies to q lack a slot that was applied before q. A quorum of intact disks has every
-// chosen slot. One of the remaining disks may still have it, and the next leader would then continue after it.
+// isAhead reports whether this learner had applied a slot before q that no reply to q covers. A quorum of intact disks
+// has every chosen slot, so these disks have lost that slot. A disk that has not replied may still have it, and the
+// next leader would then continue after it.
 func (l *Learner) isAhead(q *query) bool {
 	return l.cfg.Eras != nil && max(q.highest, l.known.At())+1 < q.applied
 }

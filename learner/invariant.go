@@ -6,14 +6,14 @@ import (
 	"paxos/paxos"
 )
 
-// InvariantError reports that a learner has seen what Paxos rules out. The node must keep its state and this evidence,
-// and must not go on: replaying the log might now build another state.
+// InvariantError reports that a learner has seen something that Paxos rules out. The node must keep its state and this
+// evidence, and must not continue, because replaying the log might now build a different state.
 type InvariantError struct {
 	Node   paxos.NodeID `json:"node"`
 	Detail string       `json:"detail"`
 	// Entries are the two chosen values of a slot, as far as the learner has them.
 	Entries []paxos.Entry `json:"entries,omitempty"`
-	// Send is all that the node may still send: what the other learners need to see the same violation.
+	// Send holds the only messages that the node may still send. They let the other learners see the same violation.
 	Send []paxos.Envelope `json:"-"`
 }
 
@@ -42,8 +42,8 @@ func (l *Learner) failTie(own paxos.StateIs, states int) {
 	l.out.Broken = broken
 }
 
-// failTwoValues reports that a quorum has cast the vote second, in a slot in which the value with digest first was
-// chosen before.
+// failTwoValues reports that a slot has two chosen values: the value with the digest first, and the value of the vote
+// second.
 func (l *Learner) failTwoValues(first paxos.Digest, second paxos.Vote) {
 	if l.out.Broken != nil {
 		return

@@ -4,15 +4,16 @@ package learner
 // the slot again until the node has repaired the value. The other learners may have dropped it since, so the learner
 // also asks them for a later state.
 
-// missingPatience is the ticks after which such a wait is a fault, and the longest pause between two tries.
+// missingPatience is the number of ticks after which such a wait counts as a fault. It is also the longest pause
+// between two attempts.
 const missingPatience = 100
 
-// valueWait is the wait of one slot for a value. Its methods take nil for no wait.
+// valueWait tracks a slot that waits for a damaged value. A nil *valueWait means that no slot waits.
 type valueWait struct {
 	began, retryAt int // ticks
 }
 
-// paused returns a wait whose next try is postponed by as long as w has lasted.
+// paused starts or continues a wait. It postpones the next attempt by as long as the wait has lasted.
 func (w *valueWait) paused(now int) *valueWait {
 	if w == nil {
 		w = &valueWait{began: now}

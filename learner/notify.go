@@ -10,7 +10,7 @@ import (
 // unsentOutcomes holds the outcomes that the next Flush sends, by client service.
 type unsentOutcomes map[paxos.NodeID][]paxos.Outcome
 
-// add takes the outcomes of a slot. One service's commands are usually adjacent.
+// add queues the outcomes of a slot. The commands of one client service are usually adjacent.
 func (u unsentOutcomes) add(commands []paxos.Command, outcomes []paxos.Outcome) {
 	for from := 0; from < len(commands); {
 		client, to := commands[from].Client, from+1

@@ -68,8 +68,9 @@ func (l *Learner) requestVotes(id paxos.NodeID, first paxos.Slot) {
 	l.send(id, paxos.CatchUp{First: first, Digests: true})
 }
 
-// requestFinish asks the proposers to get a value chosen in every slot from l.next to l.horizon. That sends
-// chosen values to all acceptors again. So while pulls may still bring them, it asks only for the unused slots.
+// requestFinish asks the proposers to get a value chosen in every slot from l.next to l.horizon. That sends chosen
+// values to all acceptors again. So while pulls may still deliver those values, it asks the proposers to fill only the
+// unused slots.
 func (l *Learner) requestFinish() {
 	if l.isFetching() {
 		return
@@ -135,7 +136,7 @@ func (l *Learner) handleChosen(from paxos.NodeID, m paxos.Chosen) {
 	}
 }
 
-// learn takes an entry that another learner has seen chosen.
+// learn records an entry that another learner has seen chosen.
 func (l *Learner) learn(e *paxos.Entry) {
 	v := paxos.Vote{Slot: e.Slot, Ballot: e.Ballot, Digest: e.Value.Digest(), Value: &e.Value}
 	if e.Slot >= l.next {
@@ -164,8 +165,8 @@ func (l *Learner) Chosen(first paxos.Slot, bytes int) []paxos.Entry {
 	return l.log.page(max(first, 1), bytes)
 }
 
-// KeepLog keeps the entries from slot first on for an archive, while they take at most so many bytes of memory. A first
-// of 0 keeps none.
+// KeepLog keeps the entries from slot first on for an archive, as long as they take at most bytes of memory. If first
+// is 0, it keeps none.
 func (l *Learner) KeepLog(first paxos.Slot, bytes int) {
 	l.log.wantedFrom, l.log.wantedBytes = first, bytes
 }

@@ -18,7 +18,8 @@ func (l *Learner) handleAskRead(from paxos.NodeID, m paxos.AskRead) {
 	}
 }
 
-// startQuery sends one query for all queued reads, or for the sake of the history.
+// startQuery sends one query for all queued reads. It also sends a query without reads if the history is not vouched
+// for.
 func (l *Learner) startQuery() {
 	r := &l.reads
 	if len(r.inflight) >= maxQueries || !l.listed() {
@@ -78,7 +79,7 @@ func (l *Learner) releaseReads() {
 			return false
 		}
 		for disk := range q.replies {
-			if l.objects(disk) { // to slots that were applied after its reply
+			if l.objects(disk) { // the disk contradicts slots that were applied after its reply
 				r.queued = append(r.queued, q.readers...)
 				return true
 			}

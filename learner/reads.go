@@ -139,8 +139,8 @@ func (r *reads) start(applied paxos.Slot) *query {
 	return q
 }
 
-// address notes that q is sent now, and returns the disks to ask. While nothing is written, that is only the quorum
-// that replied last, and all acceptors if that quorum is silent.
+// address records that q is sent now, and returns the disks to ask. While nothing is written, it returns only the
+// quorum that replied last. If that quorum stays silent, the query is resent to all acceptors.
 func (r *reads) address(q *query, c *paxos.Configuration, needsAll bool, now int) []paxos.StoreOf {
 	if n := q.countReads(); len(r.quorum) == 0 || n > 0 && n < minQuorumReads || needsAll {
 		q.sentTick, q.timeout = now, queryRetry
@@ -192,8 +192,8 @@ func (r *reads) isOverdue(now int) bool {
 	return slices.ContainsFunc(r.inflight, func(q *query) bool { return now-q.sentTick >= q.timeout })
 }
 
-// requeue gives up the queries in flight if there was no room for another, and reports whether it did. A new query can
-// serve both their reads and the queued ones.
+// requeue moves the reads of the queries in flight back to the queue, if other reads are queued because maxQueries was
+// reached. It reports whether it did. One new query can then serve all these reads.
 func (r *reads) requeue() bool {
 	if len(r.quorum) > 0 || len(r.queued) == 0 {
 		return false

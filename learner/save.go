@@ -49,9 +49,9 @@ func (l *Learner) stepKeeper(m paxos.Message) {
 
 // saveIfDue takes a snapshot after an applied entry, if one is due.
 //
-// All learners take it at the same slot. On machines it would then slow the syncs of all acceptors at once, so each
-// learner waits until those before it have probably finished. A state on disk does not wait: its saves are small, and a
-// late one would hold up the writes.
+// All learners take it at the same slot. Learners that share machines with acceptors would then slow the syncs of all
+// acceptors at once. So each learner waits until the learners before it have probably finished. A state on disk does
+// not wait, because its saves are small, and a late save would hold up writes.
 func (l *Learner) saveIfDue(entry *paxos.Entry) {
 	if l.shrink(); l.cfg.isOnDisk() {
 		l.saver.NoteApplied(entry.Value.Size())
@@ -211,6 +211,6 @@ func (l *Learner) tickSnapshots() {
 	}
 }
 
-// Lost returns Config.Lost until the learner has fetched a state, or has applied that slot again, and then 0. Until
-// then it must serve no reads, not even stale ones: they would find an empty store where there was a full one.
+// Lost returns Config.Lost until the learner has fetched a state, or has applied that slot again. After that it returns
+// 0. Until then the learner must serve no reads, not even stale reads, because they would see an empty store.
 func (l *Learner) Lost() paxos.Slot { return l.saver.Lost(l.next) }

@@ -56,15 +56,16 @@ func (l *Learner) tickRoom() {
 	}
 }
 
-// NoteShortage says whether a state on disk is short of room. The other learners are told at once.
+// NoteShortage records whether a state on disk is short of space, and tells the other learners of a change at once.
 func (l *Learner) NoteShortage(short bool) {
 	if l.room.SetShort(short, l.tick) {
 		l.report()
 	}
 }
 
-// IsNeeded reports whether too few other learners run and have room for the acceptors to truncate their logs. Only
-// then may a shortage here stop the writes. Otherwise this learner counts as failed until it has room.
+// IsNeeded reports whether the acceptors need this learner's snapshots to truncate their logs, because too few other
+// learners run and have space. Only then may a shortage here stop writes. Otherwise this learner counts as failed until
+// it has space.
 func (l *Learner) IsNeeded() bool {
 	return l.listed() && l.room.IsNeeded(l.cfg.Node, l.known.Configuration, l.tick)
 }

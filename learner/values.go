@@ -6,7 +6,8 @@ const (
 	// slowPenalty is how many votes a sender whose value was late must send, on time or not, before the learner waits
 	// for it again. So a dead acceptor delays the learner only once, and a slow acceptor delays it rarely.
 	slowPenalty = 24
-	// thinWait is how long a value may take on a thin link, in multiples of the link's patience.
+	// thinWait is how long a value may take on a link with low bandwidth (a thin link), in multiples of the link's
+	// patience.
 	thinWait = 12
 )
 
@@ -18,8 +19,8 @@ type sources struct {
 
 	senders map[paxos.NodeID]*sender
 	asked   paxos.Slot // the last slot whose value was asked for
-	late    paxos.Slot // the last slot that was chosen at a tick, but had no value
-	failed  int        // requests for the next value that brought none
+	late    paxos.Slot // the last slot that tickValue found chosen, but without its value
+	failed  int        // failed requests for the next value
 }
 
 // sender is what a learner knows about an acceptor as a source of values.
@@ -59,9 +60,9 @@ func (s *sources) senderOf(slot paxos.Slot, voters *paxos.Configuration) paxos.N
 	return ""
 }
 
-// isUnderWay reports whether a slot's value, which is missed for so many ticks, is probably on its way over a thin
-// link. A second copy would only delay it. Votes arrive in order, so no value follows its sender's vote for the same or
-// a later slot.
+// isUnderWay reports whether a slot's value, which has been missing for ticks, is probably still arriving over a thin
+// link. A second copy would only delay it. Votes arrive in order, so the value cannot arrive after its sender's vote
+// for the same or a later slot.
 func (s *sources) isUnderWay(slot paxos.Slot, c *paxos.Configuration, ticks int) bool {
 	id := s.senderOf(slot, c)
 	a := s.of(id)
@@ -79,8 +80,8 @@ func (s *sources) isUnderWay(slot paxos.Slot, c *paxos.Configuration, ticks int)
 	return thin && waits
 }
 
-// choose returns the acceptor to ask for a slot's value, or "". It is one of those that have voted for the value. The
-// one on this machine comes first, and the next one is tried when a request has failed.
+// choose returns the acceptor to ask for a slot's value, or "". It picks from the acceptors that have voted for the
+// value. It starts with the acceptor on this machine, and moves to the next acceptor after each failed request.
 func (s *sources) choose(slot paxos.Slot, voted paxos.Voters, voters *paxos.Configuration) paxos.NodeID {
 	var ids []paxos.NodeID
 	first := 0
@@ -114,7 +115,7 @@ func (l *Learner) awaitsValue() bool {
 }
 
 // requestValue asks a voter for a page of values, if the next slot is chosen but only its digest has arrived. If
-// mayWait is true, the learner rather waits for a sender that has not been late.
+// mayWait is true and the sender has not been late recently, the learner waits for the sender instead.
 func (l *Learner) requestValue(mayWait bool) {
 	t := l.open.chosenAt(l.next)
 	if t == nil || l.sources.asked == l.next {

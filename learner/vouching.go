@@ -6,16 +6,19 @@ import (
 	"paxos/paxos"
 )
 
-// holdTicks is how long outcomes wait for the history to be vouched for. Client services ask again for dropped ones.
+// holdTicks is how long outcomes wait for the history to be vouched for. They are then dropped, and client services ask
+// for them again.
 const holdTicks = 100
 
-// vouching compares the learner's history with the acceptors'. The handlers are in history.go.
+// vouching compares the learner's history with the acceptors' histories. A history identifies a log by its eras, and an
+// era is a run of slots whose values come from one leader (see paxos.History). The handlers are in history.go.
 //
-// After old copies of disks were put back, a learner's state may come from another log than the acceptors now hold.
-// So every query for reads also compares histories (docs/design/protocol.md, Histories). There are two steps:
+// If acceptors were restored from old copies of their disks, a learner's state may come from a different log than the
+// acceptors now hold. So every query for reads also compares histories (docs/design/protocol.md, Histories). There are
+// two steps:
 //
-//  1. A state from the disk is checked once: a quorum has no objection, and the log reaches as far as the state. Until
-//     then the learner changes nothing, neither here nor elsewhere.
+//  1. A state from the disk is checked once: a quorum must not contradict it, and their log must reach its last slot.
+//     Until then, the learner changes neither its own state nor that of other nodes.
 //  2. A history is vouched for when a quorum has stored its last era. Only then does the learner allow reads, and send
 //     outcomes or entries. This takes one query after each election.
 //
@@ -24,14 +27,14 @@ type vouching struct {
 	checked   bool
 	histories paxos.Histories
 	replies   map[paxos.StoreOf]historyReply
-	peer      *paxos.History // another learner's, which a quorum has vouched for
+	peer      *paxos.History // the history of another learner, which a quorum has vouched for
 	offered   paxos.Era      // the last era of the history that the acceptors were last asked to keep
 	waited    int            // ticks since the history was last vouched for
 	replyTick int            // of the latest reply from any disk
 	sawLeader bool           // a new vote has arrived since the start
 }
 
-// historyReply is the rest of a disk's latest HighestIs.
+// historyReply holds a disk's latest HighestIs, apart from its history.
 type historyReply struct {
 	question    paxos.Number
 	highest     paxos.Slot
@@ -39,12 +42,12 @@ type historyReply struct {
 	offered     bool // the disk has since been asked to keep the history
 }
 
-// newVouching begins with step 2 if the state has no history to check.
+// newVouching skips step 1 if the state is blank, because there is no history to check.
 func newVouching(isBlank bool) vouching {
 	return vouching{checked: isBlank, histories: paxos.Histories{}, replies: map[paxos.StoreOf]historyReply{}}
 }
 
-// objects reports whether a disk is known to hold another history than this learner.
+// objects reports whether a disk is known to hold a history that conflicts with this learner's.
 func (v *vouching) objects(disk paxos.StoreOf, own *paxos.History) bool {
 	return v.replies[disk].contradicts || v.histories[disk].Conflicts(own)
 }
@@ -65,16 +68,17 @@ func (v *vouching) trusts(h, own *paxos.History, c *paxos.Configuration) bool {
 	return !h.Conflicts(own) && !v.histories.Dispute(c, h)
 }
 
-// notePeer takes the history of another learner that is trusted.
+// notePeer records the history of another trusted learner, if it is the longest so far.
 func (v *vouching) notePeer(h *paxos.History) {
 	if h.End() > v.peer.End() {
 		v.peer = h
 	}
 }
 
-// limitFor returns the first slot not to take from another learner with the history h. That learner may have kept
-// running while the acceptors' disks were put back. Its history then conflicts with nothing until a leader writes. So
-// until then, and while acceptors answer, a learner takes only the slots up to horizon, which they have named.
+// limitFor returns the first slot that must not be taken from another learner with the history h. That learner may have
+// kept running while the acceptors were restored from old disks. Its history then conflicts with nothing until a leader
+// writes. Until then, and while acceptors answer, this learner takes only the slots up to horizon, which the acceptors
+// have reported.
 func (v *vouching) limitFor(h *paxos.History, horizon paxos.Slot, now int) paxos.Slot {
 	if h == nil || v.sawLeader || now-v.replyTick > 2*idleQuery {
 		return math.MaxUint64
@@ -85,14 +89,15 @@ func (v *vouching) limitFor(h *paxos.History, horizon paxos.Slot, now int) paxos
 // hasNewEra reports whether the acceptors have not yet been asked to keep the last era.
 func (v *vouching) hasNewEra(own *paxos.History) bool { return v.checked && v.offered != own.Last() }
 
-// noteQuery notes that a query is sent, which offers the last era to the disks that lack it.
+// noteQuery records that a query is being sent. The query offers the last era to the disks that lack it.
 func (v *vouching) noteQuery(own *paxos.History) {
 	if v.checked {
 		v.offered = own.Last()
 	}
 }
 
-// newHighest returns a query's message to a disk. The whole history goes only to a disk that is to keep it.
+// newHighest returns a query's message for a disk. It includes the whole history only if it asks the disk to store that
+// history.
 func (v *vouching) newHighest(disk paxos.StoreOf, own *paxos.History, isVouched bool) paxos.Highest {
 	reply, heard := v.replies[disk]
 	lacks := !v.histories[disk].Covers(own) && !v.objects(disk, own)
@@ -106,7 +111,7 @@ func (v *vouching) newHighest(disk paxos.StoreOf, own *paxos.History, isVouched 
 	return paxos.Highest{History: own.For(0), Keep: true}
 }
 
-// hear records a disk's reply, unless a later one is known. It reports whether it did.
+// hear records a disk's reply, unless a later reply is known. It reports whether it recorded the reply.
 func (v *vouching) hear(disk paxos.StoreOf, m *paxos.HighestIs, now int) bool {
 	if m.Question < v.replies[disk].question {
 		return false
@@ -116,7 +121,8 @@ func (v *vouching) hear(disk paxos.StoreOf, m *paxos.HighestIs, now int) bool {
 	return true
 }
 
-// check tries step 1 for a state whose applied watermark is next, and reports whether it has passed just now.
+// check tries step 1 for a state whose applied watermark is next. It returns true only in the call in which the state
+// passes.
 func (v *vouching) check(own *paxos.History, next paxos.Slot, c *paxos.Configuration) bool {
 	if v.checked {
 		return false
