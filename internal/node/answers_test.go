@@ -6,7 +6,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestAProposeIsAnsweredWhenAllOfItIs(t *testing.T) {
+func TestProposeIsAnsweredWhenAllItsCommandsAre(t *testing.T) {
 	name := func(n paxos.Sequence) paxos.Command { return paxos.Command{Session: 1, Sequence: n} }
 	names := func(list ...paxos.Sequence) (names []paxos.CommandName) {
 		for _, n := range list {

@@ -38,7 +38,7 @@ func TestEveryAskerGetsItsOwnAnswer(t *testing.T) {
 	}
 }
 
-func TestAnAnswerWaitsForTheDisk(t *testing.T) {
+func TestAnswerWaitsForTheDisk(t *testing.T) {
 	w := &world{hold: make(chan struct{})}
 	l := newLoop(&puppet{step: promising}, w)
 	_, _ = run(t, l)
@@ -58,7 +58,7 @@ func TestAnAnswerWaitsForTheDisk(t *testing.T) {
 	testutil.Must(t, wait(t, looked, "the look"))
 }
 
-func TestAMessageWithoutAnAnswerIsTaken(t *testing.T) {
+func TestDoReturnsForAMessageWithoutAnAnswer(t *testing.T) {
 	l := newLoop(&puppet{}, &world{})
 	_, _ = run(t, l)
 	got, err := l.Do(within(t), to(paxos.Learn{}))
@@ -68,7 +68,7 @@ func TestAMessageWithoutAnAnswerIsTaken(t *testing.T) {
 	}
 }
 
-func TestWhatIsNotMeantForThisNodeIsRefusedAndCounted(t *testing.T) {
+func TestMisaddressedMessagesAreRefusedAndCounted(t *testing.T) {
 	stepped := 0
 	l := node.New(node.Options{Role: &puppet{step: func(paxos.Envelope) paxos.Effects { stepped++; return paxos.Effects{} }},
 		Network: &world{}, Tick: time.Hour, Now: time.Now, Admit: func(e paxos.Envelope) error {
@@ -98,19 +98,19 @@ func TestWhatIsNotMeantForThisNodeIsRefusedAndCounted(t *testing.T) {
 	if n := l.Counts().Rejected.Load(); n != 5 || stepped != 0 {
 		t.Fatalf("%d rejected, %d stepped", n, stepped)
 	}
-	testutil.Until(t, "five events", func() bool { // a refusal does not wait for its event
+	testutil.Until(t, "five events", func() bool { // Do may return before the event is published
 		events, _, _ := l.Events(0, 10, false, func(e *paxos.Event) bool { return e.Kind == paxos.EventRejected })
 		return len(events) == 5
 	})
 }
 
-// late answers when it is told to.
+// late is a role that answers only when a test triggers it.
 type late struct {
 	puppet
 	asker paxos.NodeID
 }
 
-func TestALateAnswerFindsNobody(t *testing.T) {
+func TestLateAnswerReachesNoAsker(t *testing.T) {
 	w := &world{}
 	r := &late{}
 	r.step = func(e paxos.Envelope) paxos.Effects {
@@ -135,7 +135,7 @@ func TestALateAnswerFindsNobody(t *testing.T) {
 	}
 }
 
-func TestAForgottenQuestionDoesNotWaitForAFullInbox(t *testing.T) {
+func TestCancelledQuestionDoesNotWaitForAFullInbox(t *testing.T) {
 	w := &world{hold: make(chan struct{})}
 	l := newLoop(&puppet{step: promising}, w)
 	stop, ended := run(t, l)
@@ -143,7 +143,7 @@ func TestAForgottenQuestionDoesNotWaitForAFullInbox(t *testing.T) {
 	asked := make(chan error, 1)
 	go func() { _, err := l.Do(ctx, beat(1)); asked <- err }()
 	testutil.Until(t, "the write", func() bool { w.mu.Lock(); defer w.mu.Unlock(); return len(w.acts) == 1 })
-	// The loop stands still: who has to wait for long finds the inbox full.
+	// Fill the inbox. The loop is blocked, so a Submit that times out has found the inbox full.
 	for full := false; !full; {
 		waiting, over := context.WithTimeout(context.Background(), 200*time.Millisecond)
 		full = errors.Is(l.Submit(waiting, beat(2)), context.DeadlineExceeded)
@@ -179,7 +179,7 @@ func TestAwaitEndsWhenItsConditionHolds(t *testing.T) {
 	testutil.Must(t, l.Await(within(t), func() bool { return true }))
 }
 
-func TestAStoppedLoopAnswersNobody(t *testing.T) {
+func TestStoppedLoopFailsAllCalls(t *testing.T) {
 	w := &world{hold: make(chan struct{})}
 	l := newLoop(&puppet{step: promising}, w)
 	stop, ended := run(t, l)
@@ -209,7 +209,7 @@ func TestAStoppedLoopAnswersNobody(t *testing.T) {
 	}
 }
 
-func TestInspectDoesNotLookAfterItHasFailed(t *testing.T) {
+func TestInspectDoesNotRunAfterItHasFailed(t *testing.T) {
 	l := newLoop(&puppet{step: promising}, &world{})
 	soon, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()

@@ -11,14 +11,13 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// deaf takes everything and does nothing with it.
+// deaf discards everything that it is given.
 type deaf struct{}
 
 func (deaf) Keep([]paxos.Record) error { return nil }
 func (deaf) Send([]paxos.Envelope)     {}
 
-// plain is a role of which as little as possible is allocated: a record and an
-// answer for every message.
+// plain is a role that allocates as little as possible. It returns one record and one answer for every message.
 type plain struct {
 	puppet
 	out paxos.Effects
@@ -35,7 +34,7 @@ func quickLoop(r paxos.Role) *node.Loop {
 	return node.New(node.Options{Role: r, Store: deaf{}, Network: deaf{}, Tick: time.Hour, Now: time.Now})
 }
 
-// BenchmarkTurn is a turn of the loop alone, with a batch of so many messages.
+// BenchmarkTurn measures one turn of the loop, for batches of several sizes.
 func BenchmarkTurn(b *testing.B) {
 	for _, size := range []int{1, 64, 512} {
 		b.Run(fmt.Sprintf("messages=%d", size), func(b *testing.B) {
@@ -56,7 +55,7 @@ func batchOf(size int) []node.Item {
 	return batch
 }
 
-// BenchmarkDo is a question to a loop that runs, and its answer.
+// BenchmarkDo measures a request to a running loop, including its answer.
 func BenchmarkDo(b *testing.B) {
 	l := quickLoop(&puppet{step: echo})
 	ctx, cancel := context.WithCancel(context.Background())
@@ -83,9 +82,8 @@ func BenchmarkDo(b *testing.B) {
 	})
 }
 
-// TestWhatATurnAllocates: the chunk of its events and their list, however many
-// messages it has.
-func TestWhatATurnAllocates(t *testing.T) {
+// A turn allocates only the chunk of its events and their list, however many messages it has.
+func TestTurnAllocatesAtMostTwice(t *testing.T) {
 	l, batch := quickLoop(newPlain()), batchOf(256)
 	got := testing.AllocsPerRun(50, func() { testutil.Must(t, l.Turn(batch, 0)) })
 	if got > 2 {

@@ -13,8 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// living is an acceptor with a disk of its own, start after start. What it says
-// in a turn leaves when what it wrote in that turn is synced, and else never.
+// living runs an acceptor on one disk through many starts. A turn's messages are sent only if its records were synced.
 type living struct {
 	t    *testing.T
 	dice *rand.Rand
@@ -22,10 +21,10 @@ type living struct {
 	a    *acceptor.Acceptor
 	d    *node.Disk
 	slot paxos.Slot
-	said []word // of this start
+	said []word // the messages sent since this start
 }
 
-// word is what Lives looks at in what a voter says.
+// word is the part of an acceptor's message that paxos.Lives checks.
 type word struct {
 	store paxos.StoreID
 	life  paxos.Life
@@ -33,7 +32,7 @@ type word struct {
 
 func hear(l *paxos.Lives, w word) bool { return l.Hear("a1", w.store, w.life) }
 
-// start makes a process, if the power lasts so long.
+// start starts a process. It returns false if the power fails first.
 func (v *living) start() bool {
 	d, found, err := node.OpenDisk(v.disk, dir, "a1", small)
 	if err != nil {
@@ -53,7 +52,7 @@ func (v *living) start() bool {
 	return true
 }
 
-// message is what somebody may say to an acceptor. Ballots rise with the slots.
+// message returns a random message for an acceptor. Ballots increase with the slots.
 func (v *living) message() (from paxos.NodeID, m paxos.Message) {
 	b := paxos.Ballot{Number: paxos.Number(v.slot) + paxos.Number(v.dice.IntN(2)), Proposer: "p1", Start: 1}
 	switch v.dice.IntN(8) {
@@ -76,7 +75,7 @@ func (v *living) message() (from paxos.NodeID, m paxos.Message) {
 	return "p1", paxos.Accept{Ballot: b, Proposals: []paxos.Proposal{{Slot: v.slot, Value: value}}}
 }
 
-// turn is one of the loop's; it reports whether the process lives on.
+// turn runs one turn of the loop, and reports whether the process is still alive.
 func (v *living) turn() bool {
 	var persist []paxos.Record
 	var send []paxos.Envelope
@@ -103,7 +102,7 @@ func (v *living) turn() bool {
 	return true
 }
 
-// end is the end of a process: of itself, by a signal, or with the power.
+// end ends the process by a clean close, a kill or a power failure.
 func (v *living) end() {
 	switch v.dice.IntN(3) {
 	case 0:
@@ -115,9 +114,9 @@ func (v *living) end() {
 	}
 }
 
-// A disk may be cut off at any operation, of a recovery too, and what it says
-// may come late, twice and in any order: nobody ever takes it for a clone.
-func TestAnOrdinaryLifeIsNeverTakenForAClone(t *testing.T) {
+// The power may fail at any disk operation, even during a recovery. Messages may arrive late, twice and in any order.
+// No observer may mistake such a disk for a clone.
+func TestCrashingDiskIsNeverTakenForAClone(t *testing.T) {
 	words, starts, cuts, dropped := 0, 0, 0, 0
 	for seed := range uint64(300) {
 		dice := rand.New(rand.NewPCG(seed, 21))
@@ -159,7 +158,7 @@ func TestAnOrdinaryLifeIsNeverTakenForAClone(t *testing.T) {
 	}
 }
 
-// judgeWords tells an observer words in any order, some of them twice.
+// judgeWords passes the words to an observer in random order and with repeats. The observer must not refuse the disk.
 func judgeWords(t *testing.T, dice *rand.Rand, all []word, seed uint64) {
 	t.Helper()
 	var l paxos.Lives
@@ -171,7 +170,7 @@ func judgeWords(t *testing.T, dice *rand.Rand, all []word, seed uint64) {
 	}
 }
 
-// grow lets an acceptor live until its journal has records that its image lacks.
+// grow runs turns until the acceptor reports a journal position greater than above.
 func (v *living) grow(above paxos.Number) {
 	for n := 0; ; n++ {
 		if n > 1000 {
@@ -186,9 +185,9 @@ func (v *living) grow(above paxos.Number) {
 	}
 }
 
-// An image of a disk is taken, life goes on, and the image is put back, or
-// started beside the disk: no observer that heard the one lets the other count.
-func TestAnImageThatIsPutBackOrCopiedNeverCountsBesideTheDisk(t *testing.T) {
+// The test takes an image of a disk, and lets the acceptor continue. It then starts the image, in place of the disk or
+// beside it. An observer that has heard one of the two must not count the other.
+func TestImageOfADiskNeverCountsBesideTheDisk(t *testing.T) {
 	for seed := range uint64(300) {
 		dice := rand.New(rand.NewPCG(seed, 22))
 		v := &living{t: t, dice: dice, disk: memfs.NewWith(dir)}
@@ -221,7 +220,7 @@ func TestAnImageThatIsPutBackOrCopiedNeverCountsBesideTheDisk(t *testing.T) {
 		if hears(&first, v.said, common) == 0 {
 			t.Fatalf("seed %d: nothing of the disk itself counts", seed)
 		}
-		// The image gets as many starts as it takes to speak with the latest.
+		// Restart the image until its start count matches the disk's.
 		for range restarts + 1 {
 			other.start()
 			other.grow(common)

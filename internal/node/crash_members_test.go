@@ -13,14 +13,14 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// everyCrash takes the power away before each operation of do, and after the last. It gives check every disk that
-// can be left then, and says whether do had ended.
+// everyCrash cuts the power before each operation of do, and after the last one. It calls check with every disk that
+// such a crash can leave, and with whether do had finished.
 func everyCrash(t *testing.T, from *memfs.Disk, do func(*memfs.Disk) error, check func(*memfs.Disk, bool)) {
 	for n, done := 1, false; !done; n++ {
 		disk := from.Clone()
 		cut(disk, n)
 		done = do(disk) == nil
-		// The choices are counted through like the digits of a number.
+		// Enumerate all choices, like the digits of a counter.
 		for choices, more := []int(nil), true; more; {
 			var sizes []int
 			left := disk.Clone()
@@ -59,7 +59,7 @@ func wantSeen(t *testing.T, seen map[string]int, want ...string) {
 
 var listing = &paxos.Configuration{At: 2, Set: paxos.NewSet(stores, config.Learners), Since: 1}
 
-func TestACrashInATurnWithANewerConfigurationKeepsABeginningOfTheTurn(t *testing.T) {
+func TestCrashInATurnWithANewConfigurationKeepsAPrefix(t *testing.T) {
 	next := memberIdentity
 	next.Stores, next.Configuration = nil, &paxos.Configuration{Number: 1, At: 5, Set: listing.Set, Before: listing}
 	inNext := paxos.PromisedRecord{Ballot: paxos.Ballot{Config: 1, Number: 4, Proposer: "p1", Start: 1}}
@@ -87,11 +87,11 @@ func TestACrashInATurnWithANewerConfigurationKeepsABeginningOfTheTurn(t *testing
 	wantSeen(t, seen, "0", "1", "2", "3")
 }
 
-func TestACrashWhileADiskIsPutAsideLeavesItWholeDamagedOrNew(t *testing.T) {
+func TestCrashWhileADiskIsSetAsideLeavesItWholeDamagedOrNew(t *testing.T) {
 	old := memfs.NewWith(dir)
 	_, err := live(old, 0) // several segments
 	testutil.Must(t, err)
-	saved := dir + "/1.snapshot" // stands for a learner's data, with which it cannot start without an identity
+	saved := dir + "/1.snapshot" // stands for a learner's data, which needs an identity
 	testutil.Must(t, old.Put(saved, nil))
 	waiting := paxos.Identity{Standing: paxos.Waiting, Cluster: paxos.ClusterID{2}, Node: "a1", Store: 12,
 		Config: config, Configuration: listing}
@@ -127,7 +127,7 @@ func TestACrashWhileADiskIsPutAsideLeavesItWholeDamagedOrNew(t *testing.T) {
 	}
 }
 
-func TestWhatWasPutAsideBeforeIsKept(t *testing.T) {
+func TestBeginAnewKeepsFilesSetAsideEarlier(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	for range 3 {
 		testutil.Must(t, disk.Put(dir+"/1.snapshot", nil))

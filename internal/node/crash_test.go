@@ -16,8 +16,7 @@ import (
 
 var errPower = errors.New("the power is gone")
 
-// steps are what an acceptor's life asks of its disk, one Keep after another.
-// They roll to a second segment and a third.
+// steps are the records that an acceptor writes, one Keep per step. They fill more than two segments.
 var steps = [][]paxos.Record{
 	{paxos.IdentityRecord{Identity: formingOne}},
 	{paxos.IdentityRecord{Identity: memberIdentity}},
@@ -43,8 +42,7 @@ func stateAfter(n int) (f node.Found) {
 	return f
 }
 
-// live opens the disk and does the steps from the given one on; it tells how
-// many were acknowledged.
+// live opens the disk, and runs the steps starting at from. It returns the number of steps that were acknowledged.
 func live(disk *memfs.Disk, from int) (done int, err error) {
 	d, _, err := node.OpenDisk(disk, dir, "a1", small)
 	if err != nil {
@@ -58,8 +56,7 @@ func live(disk *memfs.Disk, from int) (done int, err error) {
 	return done, d.Close()
 }
 
-// cut takes the power away before the n-th operation from now; of a write, half
-// of its sectors are done.
+// cut cuts the power before the n-th operation from now. If that is a write, half of its sectors are written.
 func cut(disk *memfs.Disk, n int) {
 	last := disk.Ops() + n
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
@@ -70,7 +67,7 @@ func cut(disk *memfs.Disk, n int) {
 	})
 }
 
-// pickers are ways to choose what survives.
+// pickers returns several ways to choose which unsynced data survives a crash.
 func pickers() map[string]func(int) int {
 	list := map[string]func(int) int{"nothing": memfs.Lose, "everything": memfs.Keep}
 	for seed := range uint64(4) {
@@ -79,8 +76,7 @@ func pickers() map[string]func(int) int {
 	return list
 }
 
-// judge demands that the disk holds what n steps made, or n+1, and nothing in
-// between; it tells which.
+// judge checks that the disk holds exactly the result of n or of n+1 steps, and returns that number.
 func judge(t *testing.T, disk *memfs.Disk, n int, what string) int {
 	t.Helper()
 	d, found, err := node.OpenDisk(disk, dir, "a1", small)
@@ -112,7 +108,7 @@ func TestACrashAtAnyOperationLeavesTheOldStateOrTheNew(t *testing.T) {
 			cut(disk, n)
 			done, err := live(disk, 0)
 			if err == nil {
-				break // the whole life has fewer operations
+				break // all steps need fewer than n operations
 			}
 			disk.Crash(pick)
 			crashes++
@@ -122,7 +118,7 @@ func TestACrashAtAnyOperationLeavesTheOldStateOrTheNew(t *testing.T) {
 			if again := judge(t, disk, at, what+", then another"); again != at {
 				t.Fatalf("%s: what was read after it did not last", what)
 			}
-			// Life goes on from there as if nothing had been.
+			// The remaining steps must succeed as if there had been no crash.
 			if done, err := live(disk, at); err != nil || done != len(steps) {
 				t.Fatalf("%s, then life went on: %d steps, %v", what, done, err)
 			}
@@ -134,7 +130,7 @@ func TestACrashAtAnyOperationLeavesTheOldStateOrTheNew(t *testing.T) {
 	}
 }
 
-func TestACrashWhileRecoveringFromACrashChangesNothing(t *testing.T) {
+func TestCrashWhileRecoveringFromACrashChangesNothing(t *testing.T) {
 	dice := rand.New(rand.NewPCG(1, 2))
 	for n := 1; ; n++ {
 		disk := memfs.NewWith(dir)
@@ -158,7 +154,7 @@ func TestACrashWhileRecoveringFromACrashChangesNothing(t *testing.T) {
 	}
 }
 
-func TestAFailedWriteAtAnyOperationLeavesTheOldStateOrTheNew(t *testing.T) {
+func TestFailedWriteAtAnyOperationLeavesTheOldStateOrTheNew(t *testing.T) {
 	for n := 1; ; n++ {
 		disk := memfs.NewWith(dir)
 		at := disk.Ops() + n
@@ -172,7 +168,7 @@ func TestAFailedWriteAtAnyOperationLeavesTheOldStateOrTheNew(t *testing.T) {
 		if err == nil && disk.Ops() < at {
 			return
 		}
-		// The process ends; the disk stays as the operating system shows it.
+		// The process ends, but the operating system keeps its unsynced writes.
 		disk.Kill()
 		what := fmt.Sprintf("operation %d failed (%v)", n, err)
 		found := judge(t, disk, done, what)

@@ -18,7 +18,7 @@ import (
 
 const dir = "/data"
 
-// small makes segments of 4 KiB, and the same operations every time.
+// small sets segments of 4 KiB, and makes the disk operations deterministic.
 var small = wal.Options{SegmentBytes: 4096, Inline: true}
 
 var (
@@ -47,7 +47,7 @@ func accepted(n int, body string) paxos.Record {
 		{Slot: paxos.Slot(n), Value: paxos.Value{Time: 1, Commands: []paxos.Command{{Session: 1, Sequence: 1, Body: []byte(body)}}}}}}
 }
 
-// newMember gives a member's disk with a promise on it, closed.
+// newMember returns a member's closed disk that holds one promise.
 func newMember(t testing.TB) *memfs.Disk {
 	t.Helper()
 	disk := memfs.NewWith(dir)
@@ -72,7 +72,7 @@ func image(t testing.TB, disk *memfs.Disk) map[string][]byte {
 	return files
 }
 
-func TestABlankDirectoryIsBlankAndStaysSo(t *testing.T) {
+func TestBlankDirectoryStaysBlank(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	for range 2 {
 		d, found := open(t, disk)
@@ -90,7 +90,7 @@ func TestABlankDirectoryIsBlankAndStaysSo(t *testing.T) {
 	}
 }
 
-func TestWhatWasKeptIsFoundAgain(t *testing.T) {
+func TestKeptRecordsAreFoundAfterReopening(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	d, _ := open(t, disk)
 	testutil.Must(t, d.Keep([]paxos.Record{paxos.IdentityRecord{Identity: formingOne}}))
@@ -126,7 +126,7 @@ func TestEveryStartWithAnIdentityIsCounted(t *testing.T) {
 	}
 }
 
-func TestAForeignDiskIsMuteAndUntouched(t *testing.T) {
+func TestForeignDiskIsMuteAndUntouched(t *testing.T) {
 	disk := newMember(t)
 	before := image(t, disk)
 	d, found, err := node.OpenDisk(disk, dir, "a2", small)
@@ -142,7 +142,7 @@ func TestAForeignDiskIsMuteAndUntouched(t *testing.T) {
 	}
 }
 
-func TestADiskThatLostAPartOfItselfIsMute(t *testing.T) {
+func TestDiskWithMissingFilesIsMute(t *testing.T) {
 	for name, c := range map[string]struct {
 		harm func(*memfs.Disk) error
 		want string
@@ -178,7 +178,7 @@ func TestADiskThatLostAPartOfItselfIsMute(t *testing.T) {
 	}
 }
 
-func TestARecordOfAnUnknownKindMakesMute(t *testing.T) {
+func TestMalformedRecordMakesTheDiskMute(t *testing.T) {
 	for name, c := range map[string]struct {
 		kind    byte
 		payload []byte
@@ -202,8 +202,8 @@ func TestARecordOfAnUnknownKindMakesMute(t *testing.T) {
 	}
 }
 
-// A record that only a newer release knows may be a promise, and is no damage.
-func TestARecordOfANewerReleaseEndsTheProcess(t *testing.T) {
+// A record that only a newer release knows may be a promise, so it must not be treated as damage.
+func TestRecordOfANewerReleaseEndsTheProcess(t *testing.T) {
 	disk := newMember(t)
 	j, err := wal.Open(disk, dir, wal.Binding{Cluster: memberIdentity.Cluster, Store: memberIdentity.Store}, small,
 		func(byte, []byte) error { return nil })
@@ -256,7 +256,7 @@ func TestTheVersionIsDurableAndOnlyRises(t *testing.T) {
 	}
 }
 
-func TestAJournalOfAnotherStoreMakesMute(t *testing.T) {
+func TestJournalOfAnotherStoreMakesTheDiskMute(t *testing.T) {
 	disk := newMember(t)
 	stored, _, err := wal.ReadIdentity(disk, dir)
 	testutil.Must(t, err)
@@ -268,7 +268,7 @@ func TestAJournalOfAnotherStoreMakesMute(t *testing.T) {
 	}
 }
 
-func TestADiskThatCannotBeReadEndsTheProcess(t *testing.T) {
+func TestUnreadableDiskEndsTheProcess(t *testing.T) {
 	disk := newMember(t)
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
 		if op.Kind == memfs.ReadOp {
@@ -280,7 +280,7 @@ func TestADiskThatCannotBeReadEndsTheProcess(t *testing.T) {
 	wantError(t, err, errDisk)
 }
 
-func TestAFailedKeepIsFinal(t *testing.T) {
+func TestFailedKeepIsFinal(t *testing.T) {
 	disk := newMember(t)
 	d, _ := open(t, disk)
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
@@ -300,7 +300,7 @@ func TestAFailedKeepIsFinal(t *testing.T) {
 	}
 }
 
-func TestRecordsOfFoundAreTheirOwn(t *testing.T) {
+func TestFoundRecordsShareNoMemory(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	d, _ := open(t, disk)
 	testutil.Must(t, d.Keep([]paxos.Record{

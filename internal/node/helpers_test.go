@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 
 var header = paxos.Header{Node: "a1", Cluster: paxos.ClusterID{1}, Config: paxos.Stamp{Acceptors: 7}}
 
-// puppet is a role that does what a test says; nil does nothing.
+// puppet is a role whose behaviour a test supplies. A nil function does nothing.
 type puppet struct {
 	step        func(paxos.Envelope) paxos.Effects
 	flush, tick func() paxos.Effects
@@ -58,17 +58,17 @@ func echo(e paxos.Envelope) paxos.Effects {
 	return paxos.Effects{Send: []paxos.Envelope{header.Envelope(e.From, paxos.Heard{Count: count})}}
 }
 
-// act is one thing that the loop did to the world.
+// act is one call of Keep or Send by the loop.
 type act struct {
 	kept []paxos.Record
 	sent []paxos.Envelope
 }
 
-// world records what is kept and what is sent, in order.
+// world is a fake disk and network. It records the loop's calls in order.
 type world struct {
 	mu   sync.Mutex
 	acts []act
-	fail error         // what Keep answers
+	fail error         // the error that Keep returns
 	hold chan struct{} // Keep waits for it, if it is not nil
 }
 
@@ -93,7 +93,7 @@ func (w *world) Send(envelopes []paxos.Envelope) {
 	w.acts = append(w.acts, act{sent: slices.Clone(envelopes)})
 }
 
-// did gives what happened since it was asked last.
+// did returns the acts since its last call.
 func (w *world) did() []act {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -106,7 +106,7 @@ func newLoop(r paxos.Role, w *world) *node.Loop {
 	return node.New(node.Options{Role: r, Store: w, Network: w, Tick: time.Millisecond, Now: time.Now})
 }
 
-// run moves a loop until the test ends; the channel gets what Run returned.
+// run runs a loop until the test ends. ended receives the result of Run.
 func run(t *testing.T, l *node.Loop) (stop func(), ended chan error) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -131,7 +131,7 @@ func to(m paxos.Message) paxos.Envelope {
 
 func beat(n int) paxos.Envelope { return to(paxos.Heartbeat{Count: paxos.Number(n)}) }
 
-// wait gives what comes, or fails the test.
+// wait returns the next value from c, or fails the test after a timeout.
 func wait[T any](t *testing.T, c <-chan T, what string) (v T) {
 	t.Helper()
 	select {

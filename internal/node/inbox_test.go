@@ -13,7 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// heard is what an asker who does not wait was told, call by call.
+// heard records one call of an asker's callback.
 type heard struct {
 	envelope paxos.Envelope
 	err      error
@@ -24,7 +24,7 @@ func listen() (told func(paxos.Envelope, error), calls chan heard) {
 	return func(e paxos.Envelope, err error) { calls <- heard{e, err} }, calls
 }
 
-func TestWhoAsksAndDoesNotWaitIsToldOnce(t *testing.T) {
+func TestAskCallsItsCallbackOnce(t *testing.T) {
 	l := newLoop(&puppet{step: func(e paxos.Envelope) paxos.Effects {
 		if _, beat := e.Message.(paxos.Heartbeat); !beat {
 			return paxos.Effects{}
@@ -41,7 +41,7 @@ func TestWhoAsksAndDoesNotWaitIsToldOnce(t *testing.T) {
 	if got := wait(t, calls, "the answer"); got.err != nil || got.envelope.Message.(paxos.Heard).Count != 8 {
 		t.Fatalf("told %+v", got)
 	}
-	// No answer is addressed to it, and it learns that it was taken.
+	// A message without an answer: the callback reports only that it was handled.
 	testutil.Must(t, l.Ask(within(t), to(paxos.Notify{}), told))
 	if got := wait(t, calls, "that it was taken"); got.err != nil || got.envelope.Message != nil {
 		t.Fatalf("told %+v", got)
@@ -59,7 +59,7 @@ func TestWhoAsksAndDoesNotWaitIsToldOnce(t *testing.T) {
 	}
 }
 
-func TestNobodyIsToldBeforeTheDiskHasIt(t *testing.T) {
+func TestAskCallsBackOnlyAfterTheSync(t *testing.T) {
 	w := &world{hold: make(chan struct{})}
 	l := newLoop(&puppet{step: promising}, w)
 	_, _ = run(t, l)
@@ -75,14 +75,14 @@ func TestNobodyIsToldBeforeTheDiskHasIt(t *testing.T) {
 	wait(t, calls, "the answer")
 }
 
-func TestALoopThatEndsTellsWhoStillWaits(t *testing.T) {
+func TestEndingLoopFailsPendingQuestions(t *testing.T) {
 	w := &world{hold: make(chan struct{}), fail: errDisk}
 	l := newLoop(&puppet{step: promising}, w)
 	_, ended := run(t, l)
 	told, calls := listen()
 	testutil.Must(t, l.Ask(within(t), beat(1), told))
 	testutil.Until(t, "the write", func() bool { w.mu.Lock(); defer w.mu.Unlock(); return len(w.acts) == 1 })
-	testutil.Must(t, l.Ask(within(t), beat(2), told)) // this one never gets its turn
+	testutil.Must(t, l.Ask(within(t), beat(2), told)) // the loop ends before it handles this message
 	close(w.hold)
 	wantError(t, wait(t, ended, "the loop's end"), errDisk)
 	for range 2 {
@@ -95,7 +95,7 @@ func TestALoopThatEndsTellsWhoStillWaits(t *testing.T) {
 	}
 }
 
-func TestAFullInboxIsSaidAtOnceToWhoDoesNotWait(t *testing.T) {
+func TestTryAskFailsAtOnceIfTheInboxIsFull(t *testing.T) {
 	w := &world{hold: make(chan struct{})}
 	l := node.New(node.Options{Role: &puppet{step: promising}, Store: w, Network: w, Tick: time.Hour, Now: time.Now, Room: 3})
 	_, _ = run(t, l)
@@ -109,7 +109,7 @@ func TestAFullInboxIsSaidAtOnceToWhoDoesNotWait(t *testing.T) {
 	if n := l.Waiting(); n != 3 {
 		t.Fatalf("%d wait, there is room for 3", n)
 	}
-	// Who waits gets in when the turn is over, all of them in the end.
+	// Callers that wait for room are all admitted once the turn ends.
 	var waiting sync.WaitGroup
 	var in atomic.Int32
 	for i := range 10 {
@@ -129,9 +129,8 @@ func TestAFullInboxIsSaidAtOnceToWhoDoesNotWait(t *testing.T) {
 	}
 }
 
-// TestWhatIsAskedTogetherComesInOneTurn, where there is room, and in several
-// where there is not; each is answered.
-func TestWhatIsAskedTogetherComesInOneTurn(t *testing.T) {
+// A batch is handled in one turn if the inbox has room, and otherwise in several. Each question is answered.
+func TestAskAllHandlesABatchInOneTurn(t *testing.T) {
 	l := node.New(node.Options{Role: &puppet{step: promising}, Store: &world{}, Network: &world{}, Tick: time.Hour, Now: time.Now, Room: 8})
 	told, calls := listen()
 	ask := func(n int) (questions []node.Question) {
@@ -160,8 +159,8 @@ func TestWhatIsAskedTogetherComesInOneTurn(t *testing.T) {
 	}
 }
 
-// TestWhatIsAskedLaterIsWhatIsThereInItsTurn: it takes one place, however much it is.
-func TestWhatIsAskedLaterIsWhatIsThereInItsTurn(t *testing.T) {
+// AskLater gathers its questions when its turn comes. It takes one place in the inbox, however many questions it has.
+func TestAskLaterGathersItsQuestionsInItsTurn(t *testing.T) {
 	l := node.New(node.Options{Role: &puppet{step: promising}, Store: &world{}, Network: &world{}, Tick: time.Hour, Now: time.Now, Room: 1})
 	told, calls := listen()
 	var questions []node.Question
@@ -183,8 +182,7 @@ func TestWhatIsAskedLaterIsWhatIsThereInItsTurn(t *testing.T) {
 	wantError(t, l.AskLater(gather), node.ErrStopped)
 }
 
-// TestWhoAsksLaterAndFindsTheLoopStoppedIsToldSo.
-func TestWhoAsksLaterAndFindsTheLoopStoppedIsToldSo(t *testing.T) {
+func TestAskLaterFailsItsQuestionsIfTheLoopStops(t *testing.T) {
 	w := &world{hold: make(chan struct{}), fail: errDisk}
 	l := newLoop(&puppet{step: promising}, w)
 	_, ended := run(t, l)
@@ -197,9 +195,8 @@ func TestWhoAsksLaterAndFindsTheLoopStoppedIsToldSo(t *testing.T) {
 	wantError(t, wait(t, calls, "what it is told").err, node.ErrStopped)
 }
 
-// TestAnAskerGetsNoAnswerToAQuestionBeforeIt: waiters are used again, their ids
-// are not.
-func TestAnAskerGetsNoAnswerToAQuestionBeforeIt(t *testing.T) {
+// Waiters are reused, but their ids are not.
+func TestAskerNeverGetsTheAnswerToAnEarlierQuestion(t *testing.T) {
 	twice := func(e paxos.Envelope) paxos.Effects {
 		out := echo(e)
 		out.Send = append(out.Send, out.Send...)
@@ -213,7 +210,7 @@ func TestAnAskerGetsNoAnswerToAQuestionBeforeIt(t *testing.T) {
 			for i := range 200 {
 				ctx, cancel := context.WithTimeout(context.Background(), testutil.Patience)
 				if i%3 == 0 {
-					cancel() // one that takes its question back
+					cancel() // cancel every third question
 				}
 				got, err := l.Do(ctx, beat(i))
 				cancel()

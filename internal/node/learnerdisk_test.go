@@ -16,7 +16,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// mark is a state that is the number of its slot.
+// mark is a state that consists only of its slot number.
 type mark paxos.Slot
 
 func (m mark) Applied() paxos.Slot { return paxos.Slot(m) + 1 }
@@ -48,7 +48,7 @@ func saveMark(d *node.LearnerDisk, slot paxos.Slot, cluster paxos.ClusterID) err
 	return err
 }
 
-func TestALearnersStoreStaysAndItsStartsAreCounted(t *testing.T) {
+func TestLearnerDiskKeepsItsStoreIDAndCountsStarts(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	for start := uint64(1); start < 5; start++ {
 		d := openLearner(t, disk, paxos.StoreID(20+start))
@@ -60,7 +60,7 @@ func TestALearnersStoreStaysAndItsStartsAreCounted(t *testing.T) {
 	}
 }
 
-func TestALearnersDiskIsBoundToTheClusterOfItsFirstSnapshot(t *testing.T) {
+func TestLearnerDiskIsBoundToTheClusterOfItsFirstSnapshot(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	d := openLearner(t, disk, 21)
 	testutil.Must(t, saveMark(d, 10, paxos.ClusterID{1}))
@@ -79,7 +79,7 @@ func TestALearnersDiskIsBoundToTheClusterOfItsFirstSnapshot(t *testing.T) {
 	}
 }
 
-func TestAnAdoptedClusterIsDurable(t *testing.T) {
+func TestAdoptedClusterIsDurable(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	testutil.Must(t, openLearner(t, disk, 21).Adopt(paxos.ClusterID{1}))
 	disk.Crash(memfs.Lose)
@@ -88,7 +88,7 @@ func TestAnAdoptedClusterIsDurable(t *testing.T) {
 	}
 }
 
-func TestALearnersDiskThatIsNotItsOwnIsRefused(t *testing.T) {
+func TestForeignLearnerDiskIsRefused(t *testing.T) {
 	for want, c := range map[string]struct {
 		harm func(*memfs.Disk) error
 		opts func(*node.LearnerOptions)
@@ -124,14 +124,14 @@ func TestALearnersDiskThatIsNotItsOwnIsRefused(t *testing.T) {
 			t.Errorf("%s: %v", want, err)
 		}
 	}
-	// An acceptor's directory is not a learner's either.
+	// A learner must also refuse an acceptor's directory.
 	disk := newMember(t)
 	if _, _, err := node.OpenLearnerDisk(disk, dir, learnerOptions); err == nil || !strings.Contains(err.Error(), "belongs to a1, this is l1") {
 		t.Errorf("an acceptor's: %v", err)
 	}
 }
 
-func TestACrashWhileALearnersDiskIsBoundLeavesABlankOneOrABoundOne(t *testing.T) {
+func TestCrashWhileBindingLeavesALearnerDiskBlankOrBound(t *testing.T) {
 	for name, pick := range pickers() {
 		for n := 1; ; n++ {
 			disk := memfs.NewWith(dir)
@@ -161,7 +161,7 @@ func TestACrashWhileALearnersDiskIsBoundLeavesABlankOneOrABoundOne(t *testing.T)
 	}
 }
 
-// tasks is a keeper that notes what it was given.
+// tasks is a keeper that records the messages that it receives.
 type tasks []paxos.Message
 
 func (k *tasks) Take(m paxos.Message) { *k = append(*k, m) }
@@ -190,7 +190,7 @@ func TestTasksGoToTheKeeperAndItsAnswersToTheRole(t *testing.T) {
 	if len(answers) != 1 || answers[0].Message != (paxos.SnapshotSaved{Slot: 7}) {
 		t.Fatalf("the role heard %+v", answers)
 	}
-	// What is not durable is not told to the keeper either.
+	// The keeper gets no task from a turn whose records are not durable.
 	*k, w.fail = nil, errDisk
 	wantError(t, l.Turn([]node.Item{{Envelope: beat(2)}}, 0), errDisk)
 	if len(*k) != 0 {
@@ -198,7 +198,7 @@ func TestTasksGoToTheKeeperAndItsAnswersToTheRole(t *testing.T) {
 	}
 }
 
-func TestANodeWithoutAKeeperLosesWhatIsForIt(t *testing.T) {
+func TestNodeWithoutAKeeperDropsItsTasks(t *testing.T) {
 	w := &world{}
 	r := &puppet{tick: func() paxos.Effects {
 		return paxos.Effects{Send: []paxos.Envelope{header.Envelope(paxos.Keeper, paxos.ReadPart{})}}

@@ -15,7 +15,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// drawn makes random effects; every record and message is told apart by a number.
+// drawn generates random effects. Each record and message has a unique number.
 type drawn struct {
 	n    int
 	kept []paxos.Record
@@ -38,8 +38,8 @@ func (d *drawn) effects(t *rapid.T) (out paxos.Effects) {
 	return out
 }
 
-// want is what a turn with these effects does: one Keep of all records, then
-// one Send of all messages.
+// want returns the acts that a turn with these effects must perform: one Keep of all records, then one Send of all
+// messages.
 func (d *drawn) want() (acts []act) {
 	if len(d.kept) > 0 {
 		acts = append(acts, act{kept: d.kept})
@@ -51,7 +51,7 @@ func (d *drawn) want() (acts []act) {
 	return acts
 }
 
-func TestATurnKeepsEverythingAtOnceAndThenSends(t *testing.T) {
+func TestTurnWritesAllRecordsAtOnceAndThenSends(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var d drawn
 		some := func() paxos.Effects { return d.effects(t) }
@@ -135,7 +135,7 @@ func promising(e paxos.Envelope) paxos.Effects {
 	return out
 }
 
-func TestAFailedWriteEndsTheLoopAndIsNeverRetried(t *testing.T) {
+func TestFailedWriteEndsTheLoopAndIsNeverRetried(t *testing.T) {
 	w := &world{fail: errDisk}
 	l := newLoop(&puppet{step: promising}, w)
 	_, ended := run(t, l)
@@ -150,7 +150,7 @@ func TestAFailedWriteEndsTheLoopAndIsNeverRetried(t *testing.T) {
 	}
 }
 
-func TestABrokenInvariantKeepsAndSendsNothing(t *testing.T) {
+func TestTurnWithABrokenInvariantWritesAndSendsNothing(t *testing.T) {
 	broken := errors.New("two values in one slot")
 	w := &world{}
 	l := newLoop(&puppet{step: func(e paxos.Envelope) paxos.Effects {
@@ -171,7 +171,7 @@ func TestABrokenInvariantKeepsAndSendsNothing(t *testing.T) {
 	}
 }
 
-func TestATurnWithoutRecordsDoesNotTouchTheDisk(t *testing.T) {
+func TestTurnWithoutRecordsDoesNotTouchTheDisk(t *testing.T) {
 	w := &world{fail: errDisk}
 	l := newLoop(&puppet{step: echo}, w)
 	testutil.Must(t, l.Turn([]node.Item{{Envelope: beat(1)}}, 1))
@@ -184,7 +184,7 @@ func TestATurnWithoutRecordsDoesNotTouchTheDisk(t *testing.T) {
 	}
 }
 
-// meter keeps what it is told.
+// meter records what the loop reports to it.
 type meter struct {
 	at     time.Time
 	items  []int
@@ -195,7 +195,7 @@ func (m *meter) Turned(at time.Time, items int, events []paxos.Event) {
 	m.at, m.items, m.events = at, append(m.items, items), append(m.events, events...)
 }
 
-func TestTheMeterIsToldOfEveryTurnAndMessagesAreCountedByKind(t *testing.T) {
+func TestMeterSeesEveryTurnAndMessagesAreCountedByKind(t *testing.T) {
 	r := &puppet{step: func(e paxos.Envelope) paxos.Effects {
 		out := paxos.Effects{Events: []paxos.Event{{Kind: paxos.EventLearn, Count: 3}}}
 		if _, ask := e.Message.(paxos.Heartbeat); ask {
@@ -248,7 +248,7 @@ func TestManyWaitingMessagesShareOneSync(t *testing.T) {
 	}
 }
 
-func TestALoopThatHangsInItsDiskIsIdle(t *testing.T) {
+func TestIdleTimeGrowsWhileTheDiskHangs(t *testing.T) {
 	w := &world{hold: make(chan struct{})}
 	l := newLoop(&puppet{step: promising}, w)
 	_, _ = run(t, l)

@@ -8,8 +8,8 @@ import (
 	"paxos/paxos"
 )
 
-// A cluster of one acceptor that begins from a state is made in one turn. Wherever
-// the power fails, there is no member that does not know where its log begins.
+// A restored cluster with one acceptor is formed in one turn. Wherever the power fails, the disk must not hold a
+// member's identity without the floor at which its log begins.
 func TestRecordsAreDurableInTheirOrder(t *testing.T) {
 	floor := paxos.FloorRecord{Floor: 500, Time: 7, Position: 1}
 	turn := []paxos.Record{paxos.IdentityRecord{Identity: formingOne}, floor,

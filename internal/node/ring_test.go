@@ -14,7 +14,7 @@ import (
 
 func all(*paxos.Event) bool { return true }
 
-// talker publishes as many events as each message counts.
+// talker returns a role that publishes as many events as each message's Count says.
 func talker() *puppet {
 	slot := paxos.Slot(0)
 	return &puppet{step: func(e paxos.Envelope) (out paxos.Effects) {
@@ -35,8 +35,8 @@ func talk(t testing.TB, l *node.Loop, events int) {
 	testutil.Must(t, l.Turn([]node.Item{{Envelope: beat(events)}}, 0))
 }
 
-// gapless checks that the events follow one another from the given number on,
-// and are those of these numbers.
+// gapless checks that the events are numbered consecutively, starting at from, and that each event's slot equals its
+// number.
 func gapless(events []node.Stamped, from uint64) error {
 	for i, e := range events {
 		if e.Number != from+uint64(i) || e.Slot != paxos.Slot(e.Number) || e.At.IsZero() {

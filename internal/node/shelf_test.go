@@ -10,9 +10,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestWhatWasAcceptedIsReadAgain: the journal is an acceptor's shelf, of every slot
-// that is not truncated, through superseded values, new segments, and restarts.
-func TestWhatWasAcceptedIsReadAgain(t *testing.T) {
+// The acceptor can read back the value of every slot that is not truncated, despite superseded values, new segments and
+// restarts.
+func TestAcceptedValuesAreReadBack(t *testing.T) {
 	read, superseded := 0, 0
 	for seed := range uint64(30) {
 		dice := rand.New(rand.NewPCG(seed, 8))
@@ -56,9 +56,9 @@ func TestWhatWasAcceptedIsReadAgain(t *testing.T) {
 	}
 }
 
-// TestNeighboursAreReadTogether: a slow disk may have kept thousands of slots at
-// once, and who comes late asks for all of them, one after the other.
-func TestNeighboursAreReadTogether(t *testing.T) {
+// A slow disk may have written thousands of slots in one batch, and a lagging node then asks for all of them, one after
+// another.
+func TestAdjacentSlotsAreReadTogether(t *testing.T) {
 	disk := memberDisk(t)
 	d, _ := recall(t, disk, "new")
 	var records []paxos.Record

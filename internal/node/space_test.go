@@ -10,7 +10,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// tight is a disk that tells how much of it is free.
+// tight is a disk that reports a given number of free bytes.
 type tight struct {
 	*memfs.Disk
 	free int64
@@ -18,7 +18,7 @@ type tight struct {
 
 func (d *tight) SpaceOf(string) (wal.Space, error) { return wal.Space{Used: 1, Free: d.free}, nil }
 
-func TestWhatTheLastSegmentHasNoRoomForIsNotLetIn(t *testing.T) {
+func TestAdmitRefusesAcceptsThatExceedTheLastSegment(t *testing.T) {
 	files := &tight{newMember(t), 1 << 30}
 	disk, _ := open(t, files)
 	turn := uint64(0)
@@ -48,7 +48,7 @@ func TestWhatTheLastSegmentHasNoRoomForIsNotLetIn(t *testing.T) {
 	if turn++; ask(100) != nil {
 		t.Error("nothing was written in the last turn, and it took room")
 	}
-	// Whatever was let in, the word that makes room is written.
+	// Whatever was admitted, there must still be room for the floor record, which frees space.
 	testutil.Must(t, disk.Keep([]paxos.Record{accepted(90, strings.Repeat("x", 100*let))}))
 	testutil.Must(t, disk.Keep([]paxos.Record{
 		paxos.FloorRecord{Floor: 91, Promise: paxos.Ballot{Number: 100, Proposer: "p1", Start: 1}, Position: 99},

@@ -8,7 +8,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestOfRepeatedRequestsForAPageOnlyTheLastIsStepped(t *testing.T) {
+func TestRepeatedPageRequestsAreHandledOnlyOnce(t *testing.T) {
 	from := func(sender paxos.NodeID, m paxos.Message) paxos.Envelope {
 		e := to(m)
 		e.From = sender

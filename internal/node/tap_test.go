@@ -11,8 +11,7 @@ import (
 	"paxos/paxos"
 )
 
-// tap writes what it is told into the world's list, after a mark, so that its
-// place is seen.
+// tap appends what it receives to the world's acts, after a marker record, so that tests can see when it was called.
 type tap struct {
 	*world
 	err error
@@ -31,7 +30,7 @@ func tapped(effects paxos.Effects, w *world, err error) *node.Loop {
 	return node.New(node.Options{Role: &puppet{flush: func() paxos.Effects { return effects }}, Store: w, Network: w, Tick: time.Hour, Now: time.Now, Tap: &tap{w, err}})
 }
 
-func TestATapIsToldBetweenTheWriteAndTheSending(t *testing.T) {
+func TestTapIsCalledBetweenWritingAndSending(t *testing.T) {
 	record, message := paxos.FloorRecord{Floor: 7}, header.Envelope("p1", paxos.Heard{Count: 1})
 	task, answer := header.Envelope(paxos.Keeper, paxos.ReadPart{}), header.Envelope("local-1", paxos.Heard{Count: 2})
 	mark := paxos.PromisedRecord{}
@@ -60,7 +59,7 @@ func TestATapIsToldBetweenTheWriteAndTheSending(t *testing.T) {
 	}
 }
 
-func TestATapIsToldNothingThatWasNotWritten(t *testing.T) {
+func TestTapIsNotCalledAfterAFailedWrite(t *testing.T) {
 	w := &world{fail: errDisk}
 	effects := paxos.Effects{Persist: []paxos.Record{paxos.FloorRecord{Floor: 7}}, Send: []paxos.Envelope{header.Envelope("p1", paxos.Heard{})}}
 	if err := tapped(effects, w, nil).Turn(nil, 0); !errors.Is(err, errDisk) {

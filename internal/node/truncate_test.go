@@ -20,7 +20,7 @@ type memory struct {
 	promise  paxos.Ballot
 	floor    paxos.Slot
 	accepted map[paxos.Slot]string // ballot and size, of slots from floor on
-	position paxos.Number          // how many records it was ever given
+	position paxos.Number          // the number of records ever written
 }
 
 func (m memory) clone() memory {
@@ -28,7 +28,7 @@ func (m memory) clone() memory {
 	return m
 }
 
-// after is the memory when these records are on disk as well.
+// after returns the memory after these records are written too.
 func (m memory) after(records []paxos.Record) memory {
 	m = m.clone()
 	raise := func(b paxos.Ballot) {
@@ -61,8 +61,8 @@ func (m memory) after(records []paxos.Record) memory {
 
 func emptyMemory() memory { return memory{floor: 1, accepted: map[paxos.Slot]string{}} }
 
-// history makes batches of records as an acceptor would, at random: promises,
-// accepted values (old slots again under higher ballots too), and floors.
+// history returns random batches of records such as an acceptor writes: promises, votes and floors. Some votes are for
+// old slots under higher ballots.
 func history(dice *rand.Rand, batches int) (list [][]paxos.Record) {
 	ballot, floor, next, position := 1, paxos.Slot(1), paxos.Slot(1), paxos.Number(0)
 	for range batches {
@@ -96,7 +96,7 @@ func history(dice *rand.Rand, batches int) (list [][]paxos.Record) {
 	return list
 }
 
-// recall opens the disk and folds what it gives; an acceptor must take it too.
+// recall opens the disk, and folds its records into a memory. It also checks that an acceptor can restore them.
 func recall(t *testing.T, disk *memfs.Disk, what string) (*node.Disk, memory) {
 	t.Helper()
 	d, found, err := node.OpenDisk(disk, dir, "a1", small)
@@ -115,7 +115,7 @@ func recall(t *testing.T, disk *memfs.Disk, what string) (*node.Disk, memory) {
 		if s.Promise != got.promise || s.Floor != got.floor {
 			t.Fatalf("%s: the acceptor remembers promise %v and floor %d, its disk %v and %d", what, s.Promise, s.Floor, got.promise, got.floor)
 		}
-		// Truncated records count too, and are not on the disk any more.
+		// The position also counts truncated records, which are no longer on the disk.
 		got.position = s.Life.Position
 		if s.Life.Began != s.Life.Position {
 			t.Fatalf("%s: it began with %d records and wrote none, and has %d", what, s.Life.Began, s.Life.Position)
@@ -145,7 +145,7 @@ func segments(disk *memfs.Disk) (n int) {
 	return n
 }
 
-func TestNothingIsForgottenThatIsNotBelowTheFloor(t *testing.T) {
+func TestTruncationKeepsAllSlotsFromTheFloorOn(t *testing.T) {
 	dropped := 0
 	for seed := range uint64(40) {
 		dice := rand.New(rand.NewPCG(seed, 3))
@@ -216,7 +216,7 @@ func TestACrashAtAnyOperationOfATruncationForgetsNothing(t *testing.T) {
 	}
 }
 
-func TestTheDiskStaysBoundedOverALongLife(t *testing.T) {
+func TestJournalStaysBoundedOverManyWrites(t *testing.T) {
 	disk := memberDisk(t)
 	d, _ := recall(t, disk, "new")
 	most := 0
@@ -234,14 +234,14 @@ func TestTheDiskStaysBoundedOverALongLife(t *testing.T) {
 			d, _ = recall(t, disk, fmt.Sprint("restart after ", n))
 		}
 	}
-	// Seventy slots of a sector or two each, and a segment in the making.
+	// Expect seventy slots of one or two sectors each, and one segment in preparation.
 	if s := d.Stats(); most > 20 || s.DiskBytes > 20*small.SegmentBytes || int(s.Segments) != segments(disk) {
 		t.Fatalf("up to %d segments; at the end %+v", most, s)
 	}
 	testutil.Must(t, d.Close())
 }
 
-func TestASegmentWithASlotAboveTheFloorStays(t *testing.T) {
+func TestSegmentWithASlotAboveTheFloorStays(t *testing.T) {
 	disk := memberDisk(t)
 	d, _ := recall(t, disk, "new")
 	for n := range 30 {

@@ -12,8 +12,8 @@ import (
 	"paxos/internal/disk/wal"
 )
 
-// stride is the distance of the positions that a walk visits. A walk has one goroutine, and the race detector makes it
-// ten times as long.
+// stride is the distance between the positions that a walk damages. It is larger under the race detector, which makes a
+// walk ten times as slow, and has nothing to find in its single goroutine.
 var stride = map[bool]int{false: 1, true: 7}[raced.On]
 
 func TestWalkAnyCut(t *testing.T) {
@@ -45,7 +45,7 @@ func TestWalkAnySectorsOfTheLastBatchUnwritten(t *testing.T) {
 		if got := w.outcome(t, disk, w.name, torn); !reflect.DeepEqual(got, w.before) {
 			t.Fatalf("sectors %03b unwritten: it says %+v", lost, got)
 		}
-		// And a flipped byte in what is left of the batch.
+		// Also flip each byte of the rest of the batch.
 		for at := w.from * wal.SectorBytes; at < w.end*wal.SectorBytes; at += stride {
 			flipped := bytes.Clone(torn)
 			flipped[at] ^= 0xff

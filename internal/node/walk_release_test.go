@@ -16,7 +16,7 @@ func TestWalkAnyFlippedByte(t *testing.T) {
 		for at := 0; at < len(content); at += stride {
 			masks := []byte{0x01, 0x80, 0xff, content[at]}
 			if content[at] == 0 {
-				masks = masks[at%3:][:1] // most of the files; one will do
+				masks = masks[at%3:][:1] // most bytes are zero; try only one mask for them
 			}
 			for _, mask := range masks {
 				flipped := bytes.Clone(content)

@@ -18,12 +18,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// A walk over everything that can be wrong with the data directory of one small
-// acceptor, which is judged by what it answers: it promises and has accepted
-// what it did before, or says less only where the last batch was never
-// acknowledged, or does not vote.
+// The walk tests damage the data directory of one small acceptor in every possible way, and check its answers after a
+// restart. It must report the same promise and votes as before, or refuse to vote. It may report less only if the
+// damage is in the last batch, which then was never acknowledged.
 
-// says is what an acceptor answers to those who ask.
+// says holds an acceptor's answers to Survey, Highest and Prepare.
 type says struct {
 	mute     bool
 	promise  paxos.Ballot
@@ -33,7 +32,7 @@ type says struct {
 	standing paxos.Standing
 }
 
-// restart makes an acceptor of a data directory, as a node does at its start.
+// restart creates an acceptor from a data directory, as a node does when it starts.
 func restart(t testing.TB, disk *memfs.Disk) (*acceptor.Acceptor, *node.Disk) {
 	t.Helper()
 	d, found := open(t, disk)
@@ -48,7 +47,7 @@ func restart(t testing.TB, disk *memfs.Disk) (*acceptor.Acceptor, *node.Disk) {
 	return a, d
 }
 
-// ask is a message of a proposer above all others.
+// ask passes a message to the acceptor, and returns its only answer.
 func ask(t testing.TB, a *acceptor.Acceptor, m paxos.Message) paxos.Message {
 	t.Helper()
 	out := a.Step(member.Envelope("a1", m))
@@ -79,16 +78,16 @@ func interrogate(t testing.TB, a *acceptor.Acceptor) (s says) {
 	return s
 }
 
-// walked is the directory of an acceptor that has lived for a while.
+// walked is the directory of an acceptor that has written several batches.
 type walked struct {
 	files     map[string][]byte
-	full      says // what it says
-	before    says // what it said before its last batch
+	full      says // its answers
+	before    says // its answers before the last batch
 	name      string
-	from, end int // the sectors of the last batch, in the file of that name
+	from, end int // the sectors of the last batch, in the file name
 }
 
-// newWalked lets a real acceptor, loop and disk make the directory.
+// newWalked creates the directory with a real acceptor, loop and disk.
 func newWalked(t *testing.T) (w walked) {
 	t.Helper()
 	disk := memfs.NewWith(dir)
@@ -124,14 +123,14 @@ func newWalked(t *testing.T) (w walked) {
 	return w
 }
 
-// snapshot asks a copy of the acceptor, so that the disk stays as it is.
+// snapshot returns the acceptor's answers and its files. It asks a copy, so that the disk does not change.
 func snapshot(t testing.TB, disk *memfs.Disk) (says, map[string][]byte) {
 	t.Helper()
 	a, _ := restart(t, disk.Clone())
 	return interrogate(t, a), image(t, disk)
 }
 
-// locate finds the last batch: the sectors in which the files differ.
+// locate finds the last batch, which is in the sectors that differ from old.
 func (w *walked) locate(t *testing.T, old map[string][]byte) {
 	t.Helper()
 	for name, content := range w.files {
@@ -155,7 +154,7 @@ func (w *walked) locate(t *testing.T, old map[string][]byte) {
 
 func sector(content []byte, n int) []byte { return content[n*wal.SectorBytes:][:wal.SectorBytes] }
 
-// disk gives a disk that holds the directory.
+// disk returns a disk that holds the directory.
 func (w *walked) disk(t *testing.T) *memfs.Disk {
 	t.Helper()
 	disk := memfs.NewWith(dir)
@@ -165,8 +164,8 @@ func (w *walked) disk(t *testing.T) *memfs.Disk {
 	return disk
 }
 
-// outcome starts an acceptor from the directory with one file changed, and
-// leaves the directory on the disk as it was.
+// outcome returns the answers of an acceptor that starts from the directory with one file changed. It restores the
+// directory afterwards.
 func (w *walked) outcome(t *testing.T, disk *memfs.Disk, name string, content []byte) says {
 	t.Helper()
 	testutil.Must(t, disk.Put(name, content))
@@ -174,7 +173,7 @@ func (w *walked) outcome(t *testing.T, disk *memfs.Disk, name string, content []
 	s := interrogate(t, a)
 	testutil.Must(t, d.Close())
 	for n, c := range w.files {
-		// A start is counted in the identity; who does not vote changes no more.
+		// Every start updates the identity. A mute acceptor changes no other file.
 		if n == name || n == dir+"/identity" || !s.mute {
 			testutil.Must(t, disk.Put(n, c))
 		}
@@ -182,7 +181,7 @@ func (w *walked) outcome(t *testing.T, disk *memfs.Disk, name string, content []
 	return s
 }
 
-// sound fails the test unless the acceptor is the same as before, or mute.
+// sound fails the test unless the acceptor answers as before, or is mute.
 func (w *walked) sound(t *testing.T, got says, what string, args ...any) (mute bool) {
 	t.Helper()
 	if !got.mute && !reflect.DeepEqual(got, w.full) {
@@ -198,7 +197,7 @@ func TestWalkTheUntouchedDirectoryGivesTheSameAcceptor(t *testing.T) {
 	}
 }
 
-func TestWalkAnySectorElsewhereUnwritten(t *testing.T) {
+func TestWalkLostSectorBeforeTheLastBatchMakesTheAcceptorMute(t *testing.T) {
 	w := newWalked(t)
 	disk := w.disk(t)
 	for name, content := range w.files {
@@ -218,7 +217,7 @@ func TestWalkAnySectorElsewhereUnwritten(t *testing.T) {
 	}
 }
 
-func TestWalkATruncatedAcceptorGoesOn(t *testing.T) {
+func TestWalkAcceptorContinuesAfterATornBatch(t *testing.T) {
 	w := newWalked(t)
 	torn := bytes.Clone(w.files[w.name])
 	clear(sector(torn, w.end-1))

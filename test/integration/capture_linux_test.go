@@ -47,7 +47,7 @@ func startCapture(t *testing.T) capture {
 // flow is one direction between two ports.
 type flow struct{ protocol, from, to int }
 
-// flows gives the payload of each flow so far, joined, so that a text is found across packets.
+// flows returns the payload of each flow so far. It joins the packets, so that a text is found even if it spans two.
 func (fd capture) flows(t *testing.T) map[flow][]byte {
 	t.Helper()
 	flows, packet, size := map[flow][]byte{}, make([]byte, 1<<18), 0
@@ -92,7 +92,7 @@ func TestNoSecretIsInTrafficOrLogs(t *testing.T) {
 		return
 	}
 	system(t, "ip link set lo up")
-	// The run without TLS is the control: it must show all that the other must hide.
+	// The run without TLS is the control: it must reveal everything that the run with TLS must hide.
 	for _, secure := range []bool{false, true} {
 		t.Run(fmt.Sprint("TLS=", secure), func(t *testing.T) {
 			socket := startCapture(t)
@@ -108,7 +108,7 @@ func TestNoSecretIsInTrafficOrLogs(t *testing.T) {
 	}
 }
 
-// useSecrets writes and reads a value in many ways, some of which are refused. It gives the secrets by name.
+// useSecrets writes and reads a value in many ways, some of which are refused. It returns the secrets by name.
 func (c *cluster) useSecrets() map[string]string {
 	ctx, value, wrong := harness.Context(c.t), rand.Text(), rand.Text()
 	login, err := c.Store().Login(ctx, time.Hour)
@@ -178,7 +178,7 @@ func (c *cluster) searchLogs(secrets map[string]string) {
 }
 
 func (c *cluster) searchTraffic(flows map[flow][]byte, secrets map[string]string) {
-	atAcceptors := false // which only nodes tell a value
+	atAcceptors := false // only other nodes send values to acceptors
 	for name, secret := range secrets {
 		found := 0
 		for f, payload := range flows {
@@ -206,8 +206,7 @@ func (c *cluster) isAtAcceptor(f flow) bool {
 // insideVariable marks the test's second process, the one in the namespace.
 const insideVariable = "PAXOS_TEST_NETWORK"
 
-// alone runs a test again in a network namespace; it reports whether this
-// already is that run.
+// alone runs the test again in a network namespace. It reports whether this process already is that second run.
 func alone(t *testing.T) bool {
 	t.Helper()
 	if os.Getenv(insideVariable) != "" {
@@ -244,7 +243,7 @@ func system(t *testing.T, words string) {
 	}
 }
 
-// port is where a node listens.
+// port returns the port on which a node listens.
 func (c *cluster) port(id paxos.NodeID) int {
 	n, _ := c.Node(id)
 	_, text, err := net.SplitHostPort(n.Address)

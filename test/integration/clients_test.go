@@ -16,7 +16,7 @@ func (c *cluster) enableUsers(prefixes ...string) {
 	c.EnableUsers(c.operator(), prefixes...)
 }
 
-// operator is a client with the operator's certificate, if the cluster has TLS.
+// operator returns a client with the operator's certificate, if the cluster has TLS.
 func (c *cluster) operator() *client.Client {
 	if files, secure := c.TLS(); secure {
 		return c.StoreWith(nil, client.WithTLSFiles(files))
@@ -24,7 +24,7 @@ func (c *cluster) operator() *client.Client {
 	return c.StoreWith(nil)
 }
 
-// userOptions make a client that of the user, who has no certificate.
+// userOptions returns the options of a client for the user, who has no certificate.
 func (c *cluster) userOptions() []client.Option {
 	options := []client.Option{client.WithAuthorization(c.Authorization)}
 	if files, secure := c.TLS(); secure {
@@ -33,14 +33,14 @@ func (c *cluster) userOptions() []client.Option {
 	return options
 }
 
-// operatorTLS has the operator's files as they are now.
+// operatorTLS returns a TLS config with the operator's current files.
 func (c *cluster) operatorTLS() *tls.Config {
 	config, err := c.Secrets().Operator().Config()
 	c.must(err)
 	return config
 }
 
-// connect makes c.HTTP, with the certificates as they are now.
+// connect creates c.HTTP with the current certificates.
 func (c *cluster) connect() {
 	transport := &http.Transport{MaxIdleConnsPerHost: 512}
 	if c.Options.TLS {

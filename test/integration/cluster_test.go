@@ -37,7 +37,7 @@ func TestMain(m *testing.M) {
 // command line as its arguments; "$5" is the node's id.
 func through(script string) []string { return []string{"sh", "-c", script, "sh", program, "node"} }
 
-// cluster is a running cluster and what a test needs to break and judge it.
+// cluster is a running cluster, with helpers to inject faults and check the results.
 type cluster struct {
 	*harness.Cluster
 	t *testing.T
@@ -49,8 +49,8 @@ func start(t *testing.T, args ...string) *cluster {
 	return bootAs(t, local.Options{Args: args})
 }
 
-// bootAs starts a cluster with other options than usual, initialises it, and
-// waits for a leader.
+// bootAs starts a cluster with the given options, initialises it, and waits for a leader. The test's seed decides
+// whether it has TLS and users.
 func bootAs(t *testing.T, o local.Options) *cluster {
 	t.Helper()
 	o.TLS = testutil.Secure(t)
@@ -61,7 +61,7 @@ func bootAs(t *testing.T, o local.Options) *cluster {
 	return c
 }
 
-// bootExactly is bootAs without the draw of TLS and users.
+// bootExactly is like bootAs, but does not add TLS and users at random.
 func bootExactly(t *testing.T, o local.Options) *cluster {
 	t.Helper()
 	c := newCluster(t, o)

@@ -15,7 +15,7 @@ import (
 	"paxos/paxos"
 )
 
-// gateway makes a request of etcd's JSON gateway at the nth client service, as the cluster's user.
+// gateway sends a request to etcd's JSON gateway at the nth client service, as the cluster's user.
 func (c *cluster) gateway(n int, path string, request map[string]any) *http.Response {
 	c.t.Helper()
 	body, err := json.Marshal(request)
@@ -43,8 +43,8 @@ func (c *cluster) gatewayHas(n int, path string, request map[string]any, text st
 	return strings.Contains(string(answer), text)
 }
 
-// TestEtcdsAPIOutlivesLearnersAndTellsOfALostQuorum has TLS and a user, so that queries carry tokens.
-func TestEtcdsAPIOutlivesLearnersAndTellsOfALostQuorum(t *testing.T) {
+// The cluster has TLS and a user, so that queries carry tokens.
+func TestEtcdAPISurvivesLostLearnersAndReportsALostQuorum(t *testing.T) {
 	t.Parallel()
 	c, key := startSecure(t, "k"), []byte("k\xff")
 	c.Within(5*time.Second, "client1 lists client2", func() bool {

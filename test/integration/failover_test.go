@@ -27,8 +27,8 @@ func TestLeaderKilled(t *testing.T) {
 		})
 		c.must(c.Kill(leader))
 		killed := time.Now()
-		// Answers of the old leader are on their way; a value sent after its
-		// death is the proof.
+		// Answers of the old leader may still arrive. Only a value that is sent after the kill proves that writes work
+		// again.
 		for acked := false; !acked; {
 			if time.Since(killed) > testutil.Patience {
 				t.Fatalf("no send succeeds within %v", testutil.Patience)

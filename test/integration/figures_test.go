@@ -16,7 +16,7 @@ import (
 	"paxos/paxos"
 )
 
-// needProc skips a test that looks at processes where they cannot be looked at.
+// needProc skips the test if there is no /proc.
 func needProc(t *testing.T) {
 	t.Helper()
 	if _, err := os.Stat("/proc/self/stat"); err != nil {
@@ -43,7 +43,7 @@ func (c *cluster) cpu(id paxos.NodeID) time.Duration {
 	return sum
 }
 
-// cpuOf sums over the nodes of a role, or of all roles but some.
+// cpuOf returns the total processor time of the nodes.
 func (c *cluster) cpuOf(ids ...paxos.NodeID) (sum time.Duration) {
 	for _, id := range ids {
 		sum += c.cpu(id)
@@ -51,7 +51,7 @@ func (c *cluster) cpuOf(ids ...paxos.NodeID) (sum time.Duration) {
 	return sum
 }
 
-// memory is what a node's process holds in memory now, 0 if it does not run.
+// memory returns the resident memory of a node's process in bytes, or 0 if it is not running.
 func (c *cluster) memory(id paxos.NodeID) int64 {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.State(id).PID))
 	if err != nil {
@@ -66,8 +66,8 @@ func (c *cluster) memory(id paxos.NodeID) int64 {
 	return 0
 }
 
-// disk is what a node's data directory takes on the disk. Of more than two snapshots the oldest is left out: it goes
-// when the newest is written, and whether a sample meets that moment is chance.
+// disk returns the disk space of a node's data directory in bytes. If there are more than two snapshots, it omits the
+// oldest. That snapshot is removed once the newest is written, and a sample sees it only by chance.
 func (c *cluster) disk(id paxos.NodeID) (sum int64) {
 	var snapshots []int64 // by name, and so by slot
 	_ = filepath.WalkDir(c.DataDir(id), func(_ string, d fs.DirEntry, err error) error {
@@ -88,5 +88,5 @@ func (c *cluster) disk(id paxos.NodeID) (sum int64) {
 	return sum
 }
 
-// megabytes is for people.
+// megabytes formats a size for the log.
 func megabytes(n int64) string { return fmt.Sprintf("%.1f MB", float64(n)/1e6) }

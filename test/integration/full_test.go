@@ -13,9 +13,9 @@ import (
 	"paxos/paxos"
 )
 
-// The journals of these acceptors reach their limit long before a snapshot is due.
-// Deletes and compaction pass, and then writes are taken again.
-func TestAFullDiskTakesWritesAgainAfterDeletesAndCompaction(t *testing.T) {
+// The journals of these acceptors reach their limit long before a snapshot is due. Deletes and compaction must still
+// succeed, and then writes must be accepted again.
+func TestFullDiskAcceptsWritesAfterDeletesAndCompaction(t *testing.T) {
 	t.Parallel()
 	const limit, size = 16 << 20, 200 << 10
 	c := start(t, "--disk-limit-bytes", strconv.Itoa(limit), "--segment-bytes", strconv.Itoa(1<<20))
@@ -57,8 +57,7 @@ func TestAFullDiskTakesWritesAgainAfterDeletesAndCompaction(t *testing.T) {
 	c.CheckAlive()
 }
 
-// shownFull looks for the acceptor that calls its disk full, unless it has room
-// again by now.
+// shownFull checks that each acceptor that still reports a full disk also names its path.
 func (c *cluster) shownFull() {
 	for _, id := range c.IDs(paxos.AcceptorRole) {
 		var h client.Health

@@ -120,7 +120,8 @@ func (c *hostCluster) kill(hosts ...*host) {
 	}
 }
 
-// awaitWrites waits until a write has succeeded at each of these machines. It is a delete, which a full store takes.
+// awaitWrites waits until a write has succeeded on each of these machines. It uses a delete, which even a full store
+// accepts.
 func (c *hostCluster) awaitWrites(hosts ...*host) {
 	c.t.Helper()
 	txn := client.Txn{Then: []client.Operation{client.ThenDelete(client.One("absent"))}}

@@ -83,7 +83,7 @@ func TestLearnerKeepsItsStateAfterABrokenInvariant(t *testing.T) {
 				code == exit.Failure && strings.Contains(report, "broken-invariant")
 		})
 
-		// The way out of docs/operate/troubleshooting.md.
+		// Follow the remedy in docs/operate/troubleshooting.md.
 		dir := c.DataDir(learners[0])
 		evidence, err := os.ReadFile(filepath.Join(dir, "broken.json"))
 		if c.must(err); !strings.Contains(string(evidence), `"entries"`) {

@@ -14,8 +14,8 @@ import (
 	"paxos/test/support/history"
 )
 
-// The leader paused and resumed; nothing acknowledged by both
-// sides, no slot with two values.
+// The leader is paused and resumed. The old and the new leader must not acknowledge conflicting writes, and no slot may
+// get two values.
 func TestLeaderPaused(t *testing.T) {
 	t.Parallel()
 	c := start(t)
@@ -29,7 +29,7 @@ func TestLeaderPaused(t *testing.T) {
 	c.Within(2*time.Second, "somebody else leads", func() bool { return h.Count(history.Acknowledged) > n+20 })
 	for ; time.Since(paused) < 10*time.Second; time.Sleep(20 * time.Millisecond) {
 	}
-	// What reached the old leader while it was frozen is what it does first.
+	// After it resumes, the old leader first handles the requests that arrived while it was paused.
 	direct := c.proposeDirectly(h, old, 8)
 	c.must(c.Resume(old))
 	late := c.proposeDirectly(h, old, 8)
@@ -44,8 +44,8 @@ func TestLeaderPaused(t *testing.T) {
 	c.CheckSameSlots()
 }
 
-// proposeDirectly posts values to one proposer, one after the other, and notes
-// what it answers; what it answers at all is for the judge.
+// proposeDirectly posts n values to one proposer concurrently, and records its answers in h. The history's checker
+// judges them later.
 func (c *cluster) proposeDirectly(h *history.History, id paxos.NodeID, n int) *sync.WaitGroup {
 	var wg sync.WaitGroup
 	var begun sync.WaitGroup

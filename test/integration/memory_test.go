@@ -40,7 +40,8 @@ type dataShape struct {
 	name  string
 	short bool // it is part of the short form
 	write func(i int) write
-	// writes is how many are sent of a shape that need not fill the state. 0 stands for as many as fill it.
+	// writes is the number of writes for a shape that need not fill the state. With 0, the test writes until the state
+	// is full.
 	writes int
 	// free is the prefix whose deletion brings writes back, or "" if there are no keys to delete.
 	free string
@@ -132,7 +133,7 @@ func TestNoShapeOfDataGetsAMachineKilled(t *testing.T) {
 			c.awaitPut("an answer after the restart", http.StatusOK, http.StatusInsufficientStorage)
 			c.snapshotAll()
 			if shape.free != "" {
-				// m3 comes back with one full state, and has to fetch another.
+				// m3 restarts with one full state, and has to fetch another.
 				c.must(c.Kill("m3-client"))
 				c.deleteEverything(shape.free)
 				c.fillWith(shape, "m1-client", "m2-client")

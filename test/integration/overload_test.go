@@ -24,7 +24,7 @@ const (
 	storedBytes = 50_000
 )
 
-// TestOverload needs root. Without PAXOS_LONG it runs only a few seconds of a crowd.
+// TestOverload needs root. Without PAXOS_LONG it runs only one crowd of callers, for a few seconds.
 func TestOverload(t *testing.T) {
 	if !testutil.Long() {
 		t.Parallel()

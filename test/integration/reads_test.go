@@ -11,7 +11,7 @@ import (
 	"paxos/test/support/harness"
 )
 
-// Linearizable reads at learners are right or refused.
+// Linearizable reads at learners must be correct or refused.
 func TestReadsWithTheLeaderPaused(t *testing.T) {
 	t.Parallel()
 	c := start(t)
@@ -31,7 +31,7 @@ func (u usage) since(old usage) usage {
 	return usage{u.leader - old.leader, u.proposers - old.proposers, u.acceptors - old.acceptors, u.learners - old.learners}
 }
 
-// over measures the usage of an interval.
+// usageOver measures the processor time during an interval.
 func (c *cluster) usageOver(leader paxos.NodeID, length time.Duration) usage {
 	c.t.Helper()
 	before := c.usage(leader)
@@ -64,8 +64,8 @@ func TestReadsCostTheLeaderNothing(t *testing.T) {
 	if reads < 1000 {
 		t.Errorf("only %d reads: nothing is measured", reads)
 	}
-	// A leader through which reads went would grow like the learners do; one
-	// that idles wanders by some ticks.
+	// If reads went through the leader, its CPU time would grow like the learners'. An idle leader varies by a few
+	// clock ticks.
 	if extra.leader > 100*time.Millisecond && extra.leader > extra.learners/10 {
 		t.Errorf("the leader's CPU grows with reads: %v more, the learners %v more", extra.leader, extra.learners)
 	}

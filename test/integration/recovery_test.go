@@ -46,7 +46,7 @@ func fillVolume(t *testing.T, dir string) (free func()) {
 	return func() { testutil.Must(t, os.Remove(filler.Name())) }
 }
 
-// startWithValues returns three machines with so many bytes of values in packs. m1 has a volume of 640 MiB.
+// startWithValues returns three machines with size bytes of values in packs. m1 has a volume of 640 MiB.
 func startWithValues(t *testing.T, size int64) *largeMachine {
 	m := &largeMachine{size: size, cluster: bootExactly(t, local.Options{Machines: 3,
 		Args: []string{"--values=disk", "--segment-bytes=4194304", "--snapshot-bytes=4194304"}})}

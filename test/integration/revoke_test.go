@@ -17,11 +17,11 @@ import (
 	"paxos/test/support/users"
 )
 
-// writerResult is what a writer was told who counts upwards in a key until that is denied.
+// writerResult holds the answers to a writer that counts up in a key until it is denied.
 type writerResult struct {
-	acknowledged int            // the last such value
-	last         client.Command // which wrote it
-	unknown      int            // the last value of unknown fate
+	acknowledged int            // the last acknowledged value
+	last         client.Command // the command that wrote it
+	unknown      int            // the last value whose outcome is unknown
 }
 
 func (w *writerResult) writeUntilDenied(ctx context.Context, to *client.Client, key string, begun *atomic.Int64) error {
@@ -67,9 +67,9 @@ func (c *cluster) watchUntilEnd(id paxos.NodeID, prefix string) <-chan watchEnd 
 	return end
 }
 
-// TestARightIsTakenFromAThousandWriters does not run in parallel: its writers take all processors, and the clients of
-// other tests in this process would time out.
-func TestARightIsTakenFromAThousandWriters(t *testing.T) {
+// This test does not run in parallel: its writers take all processors, and the clients of other tests in this process
+// would time out.
+func TestRevokedRightStopsAThousandWriters(t *testing.T) {
 	c := startSecure(t, "taken/", "kept/")
 	var ways []*client.Client // a stream and requests, at each client service
 	for _, id := range c.IDs(paxos.ClientRole) {
@@ -93,7 +93,7 @@ func TestARightIsTakenFromAThousandWriters(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		// On a busy machine, hundreds of TLS handshakes at once all time out, and are all begun again.
+		// On a busy machine, hundreds of concurrent TLS handshakes would all time out and start over.
 		if len(results)%50 == 0 {
 			c.Within(10*time.Second, "all write", func() bool { return begun.Load() == int64(len(results)) })
 		}
@@ -120,7 +120,7 @@ func TestARightIsTakenFromAThousandWriters(t *testing.T) {
 	c.AwaitEqualStates()
 }
 
-// judgeWriters checks that no write stands behind the revocation in the log, and that no denied one took effect.
+// judgeWriters checks that no write follows the revocation in the log, and that no denied write took effect.
 func (c *cluster) judgeWriters(results map[string]*writerResult, revoked client.Command) {
 	var keys, writes, unknown int
 	var highest paxos.Slot

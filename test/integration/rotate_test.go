@@ -34,7 +34,7 @@ func (c *cluster) everywhere(what string, holds func(local.Node) bool) {
 	})
 }
 
-// restart stops and starts nodes one after the other, each when the one before is ready.
+// restart restarts nodes one at a time. It waits until each is ready before it stops the next.
 func (c *cluster) restart(l *harness.Counters, ids ...paxos.NodeID) {
 	c.t.Helper()
 	for _, id := range ids {
@@ -49,7 +49,7 @@ func (c *cluster) restart(l *harness.Counters, ids ...paxos.NodeID) {
 	}
 }
 
-// status is that of the answer to a GET, 0 if there is none.
+// status returns the status of a GET, or 0 if there is no answer.
 func (c *cluster) status(id paxos.NodeID, path string) int {
 	return c.Call(http.MethodGet, id, path, "")
 }
@@ -84,8 +84,8 @@ func askOver(conn net.Conn) error {
 	return err
 }
 
-// renew runs paxosctl certs renew, and waits until each node serves the certificate that is in its file, and takes
-// the operator's.
+// renew runs paxosctl certs renew. It waits until each node serves the certificate in its file, and accepts the
+// operator's certificate.
 func (c *cluster) renew(args string) {
 	c.t.Helper()
 	if code, out := c.ctl("certs renew --dir certs " + args); code != 0 {
@@ -100,7 +100,7 @@ func (c *cluster) renew(args string) {
 	})
 }
 
-// oneOfEach are restarted to show that new connections between all roles can be made.
+// oneOfEach lists the nodes that are restarted to show that all roles can open new connections to each other.
 var oneOfEach = []paxos.NodeID{"acceptor1", "proposer1", "learner1", "client1"}
 
 func TestCertificatesAndTheirAuthorityAreExchangedUnderLoad(t *testing.T) {
@@ -158,7 +158,7 @@ func (c *cluster) streamsOpened() (sum int) {
 	return sum
 }
 
-// page is the body of an answer, which must have status 200.
+// page returns the body of an answer, which must have status 200.
 func (c *cluster) page(id paxos.NodeID, path string) string {
 	c.t.Helper()
 	text, err := c.Read(id, path)
@@ -171,7 +171,7 @@ func (c *cluster) writeGossipKeys(text string) {
 	c.must(errors.Join(os.WriteFile(file+".new", []byte(text), 0o600), os.Rename(file+".new", file)))
 }
 
-// joinable is how many nodes let somebody join their gossip who has these keys, or none.
+// joinable returns how many nodes let a process with these gossip keys join. keys may be empty.
 func (c *cluster) joinable(keys string) int {
 	o := gossip.Options{Node: "client9", Role: paxos.ClientRole, Bind: "127.0.0.1:0", REST: c.Nodes()[0].Address,
 		Label: certs.DefaultCluster, Fast: true}
@@ -213,7 +213,7 @@ func TestTheGossipKeyIsExchangedUnderLoad(t *testing.T) {
 	}
 }
 
-// requiring is the same cluster, whose nodes have TLS with this --tls-require when they are started next.
+// requiring returns a handle on the same cluster, which starts nodes with TLS and this --tls-require.
 func (c *cluster) requiring(who string) *cluster {
 	next, o := c.clone(), c.Options
 	o.TLS, o.Args = true, []string{"--tls-require", who}
@@ -222,7 +222,7 @@ func (c *cluster) requiring(who string) *cluster {
 	return next
 }
 
-func TestAPlainClusterGetsTLSAndAGossipKeyUnderLoad(t *testing.T) {
+func TestPlainClusterGetsTLSAndAGossipKeyUnderLoad(t *testing.T) {
 	t.Parallel()
 	plain := bootExactly(t, local.Options{})
 	plain.must(plain.Secrets().Make(plain.Nodes()))

@@ -29,7 +29,7 @@ func startSecure(t *testing.T, prefixes ...string) *cluster {
 	return c
 }
 
-// ctl runs paxosctl in the cluster's directory, and gives its exit code and its output.
+// ctl runs paxosctl in the cluster's directory, and returns its exit code and its output.
 func (c *cluster) ctl(line string) (int, string) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), harness.Patience)
@@ -43,14 +43,15 @@ func (c *cluster) ctl(line string) (int, string) {
 	return cmd.ProcessState.ExitCode(), string(out)
 }
 
-// drill is a command line of paxosctl, and what it must come to.
+// drill is a command line of paxosctl, with its expected exit code and a part of its expected output.
 type drill struct {
 	line string
 	code int
 	says string
 }
 
-// play repeats each command line until it ends as it must: the cluster needs a moment to notice a fault.
+// play repeats each command line until it has the expected result, because the cluster needs a moment to notice a
+// fault.
 func (c *cluster) play(drills []drill) {
 	c.t.Helper()
 	for _, d := range drills {
@@ -66,7 +67,7 @@ func (c *cluster) play(drills []drill) {
 	}
 }
 
-func TestTheDrillsWithTLSAndUsers(t *testing.T) {
+func TestDrillsPassWithTLSAndUsers(t *testing.T) {
 	t.Parallel()
 	c := startSecure(t, "ann/", "values/")
 	c.must(os.WriteFile(filepath.Join(c.Dir(), "password"), []byte(users.Password), 0o600))
@@ -95,8 +96,8 @@ func TestTheDrillsWithTLSAndUsers(t *testing.T) {
 	})
 }
 
-// Without TLS the command has no certificate, so its own write and read are denied.
-func TestALocalClusterWithUsersAndNoTLSComesUpAgain(t *testing.T) {
+// Without TLS, paxosctl local up has no certificate, so its own test write and read are denied.
+func TestLocalClusterWithUsersAndNoTLSRestarts(t *testing.T) {
 	t.Parallel()
 	c := bootExactly(t, local.Options{})
 	c.enableUsers()
@@ -104,7 +105,7 @@ func TestALocalClusterWithUsersAndNoTLSComesUpAgain(t *testing.T) {
 	c.play([]drill{{"local up --detach", exit.OK, "leads"}})
 }
 
-func TestANodeWithTLSAndNoGossipKeyWarns(t *testing.T) {
+func TestNodeWithTLSAndNoGossipKeyWarns(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, local.Options{TLS: true, Args: []string{"--gossip-key-file="}})
 	c.must(c.Start())
@@ -119,15 +120,15 @@ func (c *cluster) log(id paxos.NodeID) string {
 	return string(text)
 }
 
-// A node remembers for a second that no users are needed, and asks for nobody meanwhile.
-func TestAUserIsNotRefusedWhenUsersAreEnabledElsewhere(t *testing.T) {
+// A node caches for a second that users are disabled, and meanwhile sends its queries without a user.
+func TestUserIsNotRefusedWhileAnotherNodeEnablesUsers(t *testing.T) {
 	t.Parallel()
 	c := bootExactly(t, local.Options{})
 	c.Authorization = client.Basic(users.Name, users.Password)
 	ctx, root, enabled := harness.Context(t), c.StoreWith([]paxos.NodeID{"client1"}), make(chan error, 1)
 	go func() { enabled <- users.Enable(ctx, root, "") }()
 	for after := 0; after < 3; after += len(enabled) {
-		// This leaves the body unread, so each request has a new connection, and meets the fast listener.
+		// This leaves the body unread, so each request uses a new connection.
 		for _, id := range []paxos.NodeID{"learner1", "learner2", "client2"} {
 			if c.status(id, "/kv/key") == http.StatusUnauthorized {
 				t.Fatalf("%s refuses the right password", id)
@@ -137,7 +138,7 @@ func TestAUserIsNotRefusedWhenUsersAreEnabledElsewhere(t *testing.T) {
 	c.must(<-enabled)
 }
 
-// do runs paxosctl once, demands exit code 0, and gives the output.
+// do runs paxosctl once, and returns its output. It fails the test unless the exit code is 0.
 func (c *cluster) do(line string) string {
 	c.t.Helper()
 	code, out := c.ctl(line + " --data " + c.Dir())
@@ -150,7 +151,7 @@ func (c *cluster) do(line string) string {
 	return out
 }
 
-// reload learns of the nodes that paxosctl has added or removed.
+// reload rereads the cluster's options, after paxosctl has added or removed nodes.
 func (c *cluster) reload() {
 	c.t.Helper()
 	o, _, err := local.Saved(c.Dir())

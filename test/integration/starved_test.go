@@ -53,7 +53,8 @@ func (c *hostCluster) consulGet(h *host, path string) *http.Request {
 	return r
 }
 
-// starvedMachine must be slow, and must neither refuse callers nor call itself cut off.
+// starvedMachine checks that a machine with little CPU is only slow. It must neither refuse callers nor report that it
+// is cut off.
 func starvedMachine(t *testing.T) {
 	c := startOnHosts(t, chartMemory)
 	h := c.hosts[1]

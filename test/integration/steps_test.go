@@ -24,8 +24,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// crashing is a load whose effects can be counted afterwards: whatever happens
-// to the cluster, every write is sent until it is acknowledged.
+// crashing is a load whose effects can be counted afterwards. Every write is repeated until it is acknowledged,
+// whatever happens to the cluster.
 type crashing struct {
 	c     *cluster
 	adds  atomic.Int64
@@ -43,7 +43,7 @@ func newCrashing(c *cluster) *crashing {
 	l := &crashing{c: c, items: make([]int, crashWorkers), puts: make([]string, crashWorkers)}
 	ctx := harness.Context(c.t)
 	to := c.Store()
-	// The state shall not fit into one part of a snapshot.
+	// Make the state larger than one part of a snapshot.
 	for n := range 48 {
 		_, err := to.Put(ctx, fmt.Sprintf("crash/ballast/%d", n), strings.Repeat("b", 64<<10))
 		c.must(err)
@@ -69,7 +69,7 @@ func (l *crashing) start() *harness.Load {
 	return load
 }
 
-// write sends one write, and tells the books when it is acknowledged.
+// write sends one write, and counts it if it is acknowledged.
 func (l *crashing) write(ctx context.Context, to *client.Client, i, n int) error {
 	switch n % 8 {
 	case 0, 1, 2:
@@ -98,7 +98,7 @@ func (l *crashing) write(ctx context.Context, to *client.Client, i, n int) error
 	return l.lease(ctx, to)
 }
 
-// lease makes a lease that nobody renews, with a key that goes with it.
+// lease grants a lease that is never renewed, and attaches a key to it.
 func (l *crashing) lease(ctx context.Context, to *client.Client) error {
 	lease, err := to.Grant(ctx, time.Second)
 	if errors.Is(err, client.ErrNotFound) {
@@ -111,7 +111,7 @@ func (l *crashing) lease(ctx context.Context, to *client.Client) error {
 	l.mu.Unlock()
 	_, err = to.Put(ctx, leasedKey(lease.ID), "x", client.WithLease(lease.ID))
 	if errors.Is(err, client.ErrNotFound) {
-		return nil // it ended before
+		return nil // the lease expired first
 	}
 	return err
 }
@@ -125,12 +125,12 @@ func (l *crashing) compact(ctx context.Context, to *client.Client) error {
 	}
 	_, err = to.Compact(ctx, uint64(page.Revision-50))
 	if errors.Is(err, client.ErrCompacted) {
-		return nil // a learner's was first
+		return nil // a learner's own command came first
 	}
 	return err
 }
 
-// judge says whether each acknowledged write is there once, at one learner.
+// judge checks at one learner that each acknowledged write took effect exactly once.
 func (l *crashing) judge(id paxos.NodeID) {
 	t := l.c.t
 	t.Helper()
@@ -165,8 +165,7 @@ func (l *crashing) judge(id paxos.NodeID) {
 	}
 }
 
-// over waits until the short leases are over, and their keys are gone, at both
-// learners alike.
+// over waits until the short leases have expired and their keys are gone, on both learners.
 func (l *crashing) over() {
 	c := l.c
 	c.t.Helper()
@@ -186,8 +185,8 @@ func (l *crashing) over() {
 	l.short = nil
 }
 
-// victim is the node that takes a step; a transfer goes to a learner without a
-// disk.
+// victim returns the node that performs a step, and whether its disk must be emptied first. A transfer needs a learner
+// with an empty disk.
 func victim(step string) (id paxos.NodeID, blank bool) {
 	switch kind, _, _ := strings.Cut(step, "-"); kind {
 	case "truncate":
@@ -202,8 +201,8 @@ func victim(step string) (id paxos.NodeID, blank bool) {
 const withFailpoints = `[ ! -e "$5.failpoint" ] || { export ` + failpoint.Variable + `="$(cat "$5.failpoint")"; rm "$5.failpoint"; }
 exec "$@"`
 
-// arm starts a node that will kill itself at the step. Chunks and parts are
-// more than one: the second is in the middle.
+// arm starts a node that will kill itself at the step. Steps for chunks and parts occur several times, so the node dies
+// at the second occurrence, which is in the middle.
 func (c *cluster) arm(step string) paxos.NodeID {
 	c.t.Helper()
 	id, blank := victim(step)
@@ -220,9 +219,8 @@ func (c *cluster) arm(step string) paxos.NodeID {
 	return id
 }
 
-// All nodes killed -9 during a snapshot, a truncation, a compaction, the end of
-// a lease, or the transfer of a snapshot, at each step of it; each run takes a third
-// of them, by its seed, and all with PAXOS_LONG.
+// All nodes are killed with SIGKILL at each step of a snapshot, a truncation, a compaction, the end of a lease, and the
+// transfer of a snapshot. A run tests a third of the steps, chosen by its seed. With PAXOS_LONG it tests all.
 func TestAllNodesKilledAtEachStep(t *testing.T) {
 	t.Parallel()
 	c := bootAs(t, local.Options{Program: through(withFailpoints),

@@ -23,7 +23,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// volume is a load of many writes to few keys, and what is measured meanwhile.
+// volume is a load of many writes to few keys, together with its measurements.
 type volume struct {
 	c       *cluster
 	total   int
@@ -42,7 +42,7 @@ type timed struct {
 	took  time.Duration
 }
 
-// sample is what nodes hold at a moment.
+// sample is the disk and memory use of the nodes at one moment.
 type sample struct {
 	writes       int64
 	disk, memory map[paxos.NodeID]int64
@@ -53,8 +53,7 @@ type window struct{ from, to time.Time }
 
 const valueBytes = 256
 
-// load writes them all; keys are divided among the writers, so that the last
-// value of each is known.
+// load sends all writes. The keys are divided among the writers, so that the last value of each key is known.
 func (v *volume) load(writers int) {
 	v.last, v.took = make([]string, v.keys), make([][]timed, writers)
 	var wg sync.WaitGroup
@@ -90,7 +89,7 @@ func (v *volume) load(writers int) {
 
 func volumeKey(n int) string { return fmt.Sprintf("volume/%04d", n) }
 
-// sample looks at every node a few hundred times.
+// sample measures every node every 100 ms until stop is closed.
 func (v *volume) sample(stop chan struct{}) {
 	ticker := time.NewTicker(100 * time.Millisecond)
 	defer ticker.Stop()
@@ -108,7 +107,7 @@ func (v *volume) sample(stop chan struct{}) {
 	}
 }
 
-// lookForSnapshots sees when one is being written: it has another name then.
+// lookForSnapshots records the windows in which a snapshot is being written. Its file then has a temporary name.
 func (v *volume) lookForSnapshots(stop chan struct{}) {
 	ticker := time.NewTicker(5 * time.Millisecond)
 	defer ticker.Stop()
@@ -141,8 +140,7 @@ func (c *cluster) snapshotUnderWay() bool {
 	return false
 }
 
-// most gives the highest figure of every node while the writes from a share of
-// the total to another were made.
+// most returns each node's highest figure in a part of the run. from and to are fractions of the total writes.
 func (v *volume) most(what func(sample) map[paxos.NodeID]int64, from, to float64) map[paxos.NodeID]int64 {
 	highest := map[paxos.NodeID]int64{}
 	for _, s := range v.samples {
@@ -156,15 +154,15 @@ func (v *volume) most(what func(sample) map[paxos.NodeID]int64, from, to float64
 	return highest
 }
 
-// steady is the share of the writes after which nothing is to grow any more: in
-// the long form, with five snapshots, the third is over by then.
+// steady is the fraction of the writes after which disk and memory use must stop growing. The long form takes five
+// snapshots, and the third is finished by then.
 const steady = 0.7
 
 func onDisk(s sample) map[paxos.NodeID]int64   { return s.disk }
 func inMemory(s sample) map[paxos.NodeID]int64 { return s.memory }
 
-// bounded demands that what nodes hold does not grow with the number of writes:
-// once there are two snapshots, with the log between them, all is there that ever will be.
+// bounded checks that disk or memory use does not grow with the number of writes. It peaks once there are two snapshots
+// and the log between them.
 func (v *volume) bounded(name string, what func(sample) map[paxos.NodeID]int64, slack, limit int64) {
 	v.c.t.Helper()
 	first, second := v.most(what, 0, steady), v.most(what, steady, 1)
@@ -183,7 +181,8 @@ func (v *volume) bounded(name string, what func(sample) map[paxos.NodeID]int64, 
 	}
 }
 
-// percentile99 is of the writes that ok picks; 0 if there are too few.
+// percentile99 returns the 99th percentile of the latency of the writes that ok selects, or 0 if there are fewer than
+// 200.
 func (v *volume) percentile99(ok func(timed) bool) time.Duration {
 	var list []time.Duration
 	for _, writes := range v.took {
@@ -204,7 +203,7 @@ func (w window) has(one timed) bool {
 	return !one.began.After(w.to) && !one.began.Add(one.took).Before(w.from)
 }
 
-// tails compares the slowest writes while a snapshot is written with the usual.
+// tails compares the tail latency while a snapshot is written with the usual tail latency.
 func (v *volume) tails() (usual time.Duration, ratio float64) {
 	v.c.t.Helper()
 	usual = v.percentile99(func(one timed) bool {
@@ -242,8 +241,7 @@ func (v *volume) judge() {
 	}
 }
 
-// freshLearner empties a learner's disk and starts it; it gives the time until
-// it answers a linearizable read.
+// freshLearner empties a learner's disk, starts the learner, and waits until it answers a linearizable read.
 func (c *cluster) freshLearner(id paxos.NodeID) {
 	c.t.Helper()
 	c.must(c.Kill(id))
@@ -257,8 +255,8 @@ func (c *cluster) freshLearner(id paxos.NodeID) {
 	c.t.Logf("%v after its start, with %v of processor time", time.Since(began).Round(time.Millisecond), c.cpu(id))
 }
 
-// Many writes of 256 B to 1,000 keys: what nodes hold on disk and in memory is
-// bounded, and a fresh learner serves soon. The test measures, so it is not parallel.
+// The test writes 256 B many times to 1,000 keys. The nodes' disk and memory use must stay bounded, and a fresh learner
+// must serve soon. The test measures, so it is not parallel.
 func TestDiskAndMemoryStayBounded(t *testing.T) {
 	needProc(t)
 	// Everything is scaled down alike: snapshots, segments, history, writes.
@@ -304,7 +302,7 @@ func TestDiskAndMemoryStayBounded(t *testing.T) {
 	c.AwaitEqualStates()
 }
 
-// dropped is how many segments an acceptor has removed from its journal.
+// dropped returns how many segments an acceptor has removed from its journal.
 func (c *cluster) dropped(id paxos.NodeID) (n uint64) {
 	c.t.Helper()
 	segments, err := filepath.Glob(filepath.Join(c.DataDir(id), "*.wal"))

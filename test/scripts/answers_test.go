@@ -14,8 +14,8 @@ import (
 	"paxos/test/support/ports"
 )
 
-// pretend serves answers, one after the other (the last one again and again),
-// as a client service, and gives the environment that leads there.
+// pretend starts a fake client service that serves the answers in order, and then repeats the last one. It returns a
+// script that uses this service.
 func pretend(t *testing.T, answers ...http.HandlerFunc) script {
 	t.Helper()
 	needBash(t)
@@ -28,7 +28,7 @@ func pretend(t *testing.T, answers ...http.HandlerFunc) script {
 	return script{name: "paxos-client.sh", env: []string{"PAXOS_CLIENT_ADDRESSES=client1=" + server.URL}}
 }
 
-// says answers with a status and a body.
+// says returns a handler that answers with a status and a body.
 func says(status int, body string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		if strings.Contains(body, "urn:paxos:") {
@@ -51,8 +51,8 @@ func breaks(w http.ResponseWriter, _ *http.Request) {
 
 const applied = `{"slot":"7","position":3,"session":"00000000000000aa","sequence":"1","status":"applied","outcome":"/outcome/x","client":"client1"}`
 
-// TestVerdicts: what was not denied for certain is unknown.
-func TestVerdicts(t *testing.T) {
+// The script must report a send as unknown unless the answer proves that it was applied or refused.
+func TestSendReportsAppliedRefusedOrUnknown(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		answer http.HandlerFunc
@@ -92,9 +92,8 @@ func TestVerdicts(t *testing.T) {
 	})
 }
 
-// TestDoubtStays: once a try was unknown, a refusal of the next one under the
-// same key says nothing about the first.
-func TestDoubtStays(t *testing.T) {
+// Once an attempt has an unknown outcome, a refusal of the next attempt with the same key says nothing about the first.
+func TestUnknownOutcomeSurvivesALaterRefusal(t *testing.T) {
 	t.Parallel()
 	var keys []string
 	unknown := problem("unknown", 504)

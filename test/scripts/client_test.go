@@ -22,8 +22,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// hostile values must arrive byte for byte, and be shown without a terminal
-// obeying them.
+// hostile lists values that must arrive byte for byte, and must be printed so that a terminal does not interpret them.
 var hostile = []string{
 	"", " ", "teste123", "it's", `"quoted"`, `back\slash`, `\`, `\\"`, `\n`, "two\nlines\n", "\ttab\r\n", "\x01\x1b[31mred\x1b[0m\x7f",
 	"é ü 漢字 😀 e\u0301", "\u009b31m", "right \u202e left", "\u2028\ufeff\ufffd", "$(touch pwned)", "`touch pwned`", "$HOME ${PATH} $$", "a;touch pwned;b|c&d>e",
@@ -167,7 +166,7 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// fill sends n values, which are read afterwards.
+// fill sends n values for later reads.
 func fill(t *testing.T, c *local.Cluster, s script, name string, n int) {
 	t.Helper()
 	url := "http://" + c.Of(paxos.ClientRole)[0].Address + "/send"
@@ -186,7 +185,7 @@ func TestMenu(t *testing.T) {
 	t.Parallel()
 	c := cluster(t)
 	s := script{name: "paxos-client.sh", env: addresses(c)}
-	fill(t, c, s, "before the menu", 120) // "3" shows a first page, and asks
+	fill(t, c, s, "before the menu", 120) // so that "3" shows one page and prompts
 	s.stdin = strings.Join([]string{
 		"", "x", "$(touch pwned)", "é", "-1", "99999999999999999999", strings.Repeat("z", 100000), "\x1b[2J", "2 3",
 		"1", "client2", "1", "nobody", "1", "2", "1", "", "1", "a[$(touch pwned)]", "1", "08",
@@ -200,7 +199,7 @@ func TestMenu(t *testing.T) {
 		t.Errorf("%d values were sent, want 2\n%s", n, got.out)
 	}
 	s.run(t, "read").want(t, 0, `menu "value" $(touch pwned) \n é`)
-	// The end of the input ends the menu, wherever it comes.
+	// The end of the input ends the menu at any prompt.
 	for _, stdin := range []string{"", "2", "2\n", "2\nlast value without newline", "7\n", "1\n", "x"} {
 		s.stdin = stdin
 		s.run(t).want(t, 0, "Bye.")
@@ -217,7 +216,8 @@ func TestMonitorAndResponsesShowValues(t *testing.T) {
 	script{name: "monitor.sh", env: env}.run(t, "--no-follow", "--learners").want(t, 0, values...)
 }
 
-// TestAlone runs the scripts with only paxosctl and programs of POSIX, and without what bash 3.2 is known to lack.
+// TestAlone runs the scripts with only paxosctl and POSIX tools, and without the features that bash 3.2 is known to
+// lack.
 func TestAlone(t *testing.T) {
 	t.Parallel()
 	s := script{name: "paxos-client.sh", env: addresses(cluster(t))}

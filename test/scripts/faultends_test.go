@@ -14,12 +14,11 @@ import (
 	"time"
 )
 
-// TestFaultTestUnheard: a terminal that is closed, and a reader that ends, are no
-// reason to leave acceptors at zero.
-func TestFaultTestUnheard(t *testing.T) {
+// The script must scale the acceptors up again even if its terminal is closed, or the reader of its output exits.
+func TestFaultTestRepairsTheClusterWithoutATerminal(t *testing.T) {
 	t.Parallel()
-	// What ignores a signal starts what ignores it: under nohup the script would
-	// not hear that its terminal is closed.
+	// A child inherits ignored signals, so under nohup the script would never get SIGHUP. Handling the signal here
+	// prevents that.
 	heard := make(chan os.Signal, 1)
 	signal.Notify(heard, syscall.SIGHUP)
 	defer signal.Stop(heard)
@@ -29,7 +28,7 @@ func TestFaultTestUnheard(t *testing.T) {
 		signals []os.Signal
 	}{
 		{"the reader ends", []int{141}, nil},
-		// Whichever bash notices first: the signal, or that nobody reads any more.
+		// The code depends on what bash notices first: SIGHUP, or the closed pipe.
 		{"the terminal is closed", []int{129, 141}, []os.Signal{syscall.SIGHUP, syscall.SIGHUP}},
 		{"another Ctrl-C while it is put back", []int{130}, []os.Signal{syscall.SIGINT, syscall.SIGINT}},
 	} {
@@ -45,7 +44,7 @@ func TestFaultTestUnheard(t *testing.T) {
 				t.Fatal(err)
 			}
 			_ = w.Close()
-			defer func() { // its writers go on while it is there, if only as a zombie
+			defer func() { // the script's writers run until it is reaped
 				_ = cmd.Process.Kill()
 				_ = cmd.Wait()
 			}()
@@ -89,9 +88,9 @@ func (k *kubernetes) await(t *testing.T, pattern string) {
 	}
 }
 
-// TestFaultTestTriesAgain: a node that could not be scaled back is tried again to
-// the end; and what the drills found is kept, and judged again.
-func TestFaultTestTriesAgain(t *testing.T) {
+// The script retries scaling a node up until it ends. With --keep it saves the drills' findings, and --check judges
+// them again.
+func TestFaultTestRetriesScalingAndKeepsItsResults(t *testing.T) {
 	t.Parallel()
 	c := ownCluster(t)
 	k := onKubernetes(t, c)
@@ -108,9 +107,8 @@ func TestFaultTestTriesAgain(t *testing.T) {
 	k.ended(t)
 }
 
-// TestFaultTestAsks: what may be somebody else's cluster is not broken without a
-// word to that effect.
-func TestFaultTestAsks(t *testing.T) {
+// The script must ask for confirmation before it breaks a cluster that may be somebody else's.
+func TestFaultTestAsksBeforeItBreaksAForeignCluster(t *testing.T) {
 	t.Parallel()
 	c := ownCluster(t)
 	k := onKubernetes(t, c)

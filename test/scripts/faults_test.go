@@ -16,8 +16,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestNoQuorum: without enough acceptors a send is refused or unknown, with a
-// reason; a menu offers to settle it once they are back.
+// Without enough acceptors, a send is refused or unknown, and the script says why. Once the acceptors are back, the
+// menu offers to settle the outcome.
 func TestNoQuorum(t *testing.T) {
 	t.Parallel()
 	c := ownCluster(t)
@@ -88,13 +88,13 @@ func TestMonitorRoles(t *testing.T) {
 	s.run(t, "--help").want(t, 0, "prepare,promise")
 }
 
-// watch is a monitor that runs, and its lines.
+// watch is a running monitor and the lines that it has printed.
 type watch struct {
 	t     *testing.T
 	cmd   *exec.Cmd
 	mu    sync.Mutex
 	lines []string
-	news  chan struct{} // there are new lines
+	news  chan struct{} // signals new lines
 	ended chan struct{}
 }
 
@@ -125,7 +125,7 @@ func follow(t *testing.T, env []string, args ...string) *watch {
 	return w
 }
 
-// count says how many lines have all these words in them.
+// count returns the number of lines that contain all these words.
 func (w *watch) count(words ...string) (n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -161,9 +161,8 @@ func (w *watch) text() string {
 	return strings.Join(w.lines, "\n")
 }
 
-// TestMonitorFollows: no event is missing over a node's end and its next start,
-// and what a learner does once is shown once. An acceptor whose disk is slow may
-// truly vote for a slot twice.
+// The monitor misses no event when a node stops and restarts, and shows each of a learner's events once. An acceptor
+// with a slow disk may really vote twice for a slot.
 func TestMonitorFollows(t *testing.T) {
 	t.Parallel()
 	c := ownCluster(t)

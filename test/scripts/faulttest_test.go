@@ -14,8 +14,8 @@ import (
 	"paxos/paxos"
 )
 
-// TestFaultTest runs the drills against the stand-in, and judges what they kept
-// once more with an acknowledged write taken away.
+// TestFaultTest runs the drills against the fake Kubernetes. It then removes an acknowledged write from the saved
+// results, and checks them again.
 func TestFaultTest(t *testing.T) {
 	t.Parallel()
 	c := ownCluster(t)
@@ -26,7 +26,7 @@ func TestFaultTest(t *testing.T) {
 	t.Log(got.out)
 	got.want(t, 0, "acceptor: ok in ", "quorum: ok in ", "acceptors: ok in ", "all: ok in ", "leader: ok in ", "longest pause without a successful write",
 		"recovered: a write succeeds", "VERDICT: PASS: ")
-	// A machine that is busy is slow: over a bound is said, and is no failure.
+	// A busy machine is slow, so the script reports an exceeded time bound, but does not fail.
 	for _, bound := range []string{`takes part again, .* 10 s`, `is answered with HTTP status 50[34] \(.+\): .* 2 s`, `a new leader, proposer\d: .* 3 s`, `after the pods were ready: .* 10 s`} {
 		if !regexp.MustCompile(bound).MatchString(got.out) {
 			t.Errorf("no bound like %s", bound)
@@ -45,7 +45,7 @@ func TestFaultTest(t *testing.T) {
 	again.want(t, 0, "VERDICT: PASS: ")
 	s.run(t, "--check", dir, "--lang", "pt").want(t, 0, "VERDICT: PASS: ", "escritas confirmadas")
 	s.run(t, "--keep", dir).want(t, 2, "holds an earlier run")
-	// By hand, as a user would: one line of what one learner has.
+	// Edit the results as a user would: remove one line from one learner's log.
 	history := lines(t, filepath.Join(dir, "history"))
 	acknowledged := regexp.MustCompile(`^1\t(fault-[0-9a-f]+-1-[0-9]+)\t.*\tapplied\t`)
 	var value string
@@ -76,7 +76,7 @@ func lines(t *testing.T, name string) []string {
 	return strings.Split(strings.TrimSpace(string(b)), "\n")
 }
 
-// TestFaultTestSeesFaults: what must not happen in a drill is found when it does.
+// The script must detect each violation that the fake Kubernetes causes during a drill.
 func TestFaultTestSeesFaults(t *testing.T) {
 	t.Parallel()
 	c := ownCluster(t)
@@ -86,15 +86,15 @@ func TestFaultTestSeesFaults(t *testing.T) {
 	got := s.run(t, "--seconds", "2", "--writers", "2", "acceptor")
 	got.want(t, 1, " writes did not succeed", "acceptor: FAILED in ",
 		"VERDICT: FAIL: 0 things are wrong with the history, 1 with the drills")
-	// A majority that does not go away acknowledges writes; and pods restart.
+	// Now the majority keeps running, and so acknowledges writes. Pods also restart.
 	k.also, k.restless = nil, true
 	k.stay = true
 	s.run(t, "--seconds", "1", "--writers", "2", "quorum").want(t, 1, "acknowledged without a quorum", "was restarted", "quorum: FAILED in ", "VERDICT: FAIL: 0 things")
 	k.ended(t)
 }
 
-// TestFaultTestRefuses: a cluster that is not whole is not broken further, and
-// one that a drill has broken is put back, whatever ends the script.
+// The script refuses to break a cluster that is already degraded. It repairs a cluster that a drill has broken, however
+// the script ends.
 func TestFaultTestRefuses(t *testing.T) {
 	t.Parallel()
 	c := ownCluster(t)

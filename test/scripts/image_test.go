@@ -37,10 +37,9 @@ func TestTheImageBuildsFromItsContext(t *testing.T) {
 	}
 }
 
-// TestTheContextIsWhatTheProgramsImport compares .dockerignore with the import
-// graph: a directory too few breaks the image, one too many builds new images for
-// changes that no program contains.
-func TestTheContextIsWhatTheProgramsImport(t *testing.T) {
+// The test compares .dockerignore with the import graph. A missing directory breaks the image. An extra directory
+// causes new images for changes that are in no program.
+func TestDockerContextMatchesTheImportGraph(t *testing.T) {
 	t.Parallel()
 	list := exec.Command("go", "list", "-deps", "-f", "{{if .Module}}{{if .Module.Main}}{{.ImportPath}}{{end}}{{end}}", "./cmd/node", "./cmd/paxosctl")
 	list.Dir, list.Stderr = repository, os.Stderr
@@ -67,7 +66,7 @@ func TestTheContextIsWhatTheProgramsImport(t *testing.T) {
 	}
 }
 
-// buildInstruction gives the RUN instruction of the Dockerfile that compiles.
+// buildInstruction returns the Dockerfile's RUN instruction that compiles the programs.
 func buildInstruction(t *testing.T) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(repository, "Dockerfile"))
@@ -83,7 +82,7 @@ func buildInstruction(t *testing.T) string {
 	return ""
 }
 
-// readIgnored gives the patterns of .dockerignore.
+// readIgnored returns the patterns of .dockerignore.
 func readIgnored(t *testing.T) []string {
 	t.Helper()
 	file, err := os.Open(filepath.Join(repository, ".dockerignore"))

@@ -20,25 +20,25 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// kubernetes is a stand-in for Kubernetes around a local cluster: a kubectl that lists, scales and deletes its nodes,
-// and a paxosctl that takes the context for that cluster. internal/ctl tests paxosctl's way through an API server, and
-// test/e2e the real thing.
+// kubernetes fakes Kubernetes around a local cluster. Its kubectl lists, scales and deletes the cluster's nodes, and
+// its paxosctl maps the context to that cluster. internal/ctl tests how paxosctl uses an API server, and test/e2e uses
+// real Kubernetes.
 type kubernetes struct {
 	*httptest.Server
 	t     *testing.T
 	nodes *local.Cluster
 	bin   string // a directory with a kubectl and a paxosctl
-	name  string // of the context that it is
+	name  string // the name of its context
 
 	mu       sync.Mutex
 	zero     map[string]bool
 	unready  map[string]bool
 	run      map[string]int                // how many pods a node had, for their names
-	refuse   map[string]int                // how often a node's scaling up is refused
-	also     map[paxos.NodeID]paxos.NodeID // what goes and comes with a node, unasked
+	refuse   map[string]int                // how many more times scaling a node up fails
+	also     map[paxos.NodeID]paxos.NodeID // a second node that stops and starts with each key
 	restless bool                          // whether pods are restarted with every scaling
 	restarts int
-	stay     bool // whether nodes run on that are scaled to zero
+	stay     bool // whether nodes keep running when they are scaled to zero
 	calls    []string
 }
 
@@ -65,7 +65,7 @@ func onKubernetes(t *testing.T, c *local.Cluster) *kubernetes {
 	return k
 }
 
-// env leads the scripts to it: nothing but the PATH and what is given.
+// env returns the environment that makes the scripts use k: PATH, and the variables in more.
 func (k *kubernetes) env(more ...string) []string {
 	return append([]string{"PATH=" + k.bin + ":" + os.Getenv("PATH")}, more...)
 }
@@ -203,7 +203,7 @@ func (k *kubernetes) logs(w http.ResponseWriter, args []string) {
 	_, _ = fmt.Fprintf(w, "[pod/%s/acceptor] 2026-01-02T03:04:05.6Z level=info msg=\"\x1b[31mlog of %s\"", pod, pod)
 }
 
-// ended checks that no kubectl is left of those that were started.
+// ended checks that every kubectl that was started has exited.
 func (k *kubernetes) ended(t *testing.T) {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(k.bin, "pids"))

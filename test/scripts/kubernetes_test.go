@@ -53,7 +53,7 @@ func TestKubernetesOrAddresses(t *testing.T) {
 	}
 }
 
-// TestMonitorOnKubernetes: the events, and the pods' own logs after them.
+// The monitor prints the events, and then the pods' own logs.
 func TestMonitorOnKubernetes(t *testing.T) {
 	t.Parallel()
 	k := onKubernetes(t, cluster(t))
@@ -67,8 +67,8 @@ func TestMonitorOnKubernetes(t *testing.T) {
 	}
 }
 
-// TestPodLogsGoOn: a pod that takes the place of another is followed, too.
-func TestPodLogsGoOn(t *testing.T) {
+// The monitor also follows a pod that replaces another.
+func TestMonitorFollowsAReplacementPod(t *testing.T) {
 	t.Parallel()
 	k := onKubernetes(t, cluster(t))
 	cmd := script{name: "monitor.sh", env: k.env()}.

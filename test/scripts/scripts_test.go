@@ -41,8 +41,7 @@ func TestMain(m *testing.M) {
 		service.Main(paxos.RoleName(role))
 		return
 	}
-	// A shell that runs this in the background has it ignore Ctrl-C, and whatever is
-	// started from here would too.
+	// A shell that runs this test in the background makes it ignore Ctrl-C, and the scripts would inherit that.
 	if signal.Ignored(os.Interrupt) {
 		signal.Notify(make(chan os.Signal, 1), os.Interrupt)
 	}
@@ -63,7 +62,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// paxosctl is the path under which this program is paxosctl.
+// paxosctl is the path of a link that runs this test binary as paxosctl.
 var paxosctl string
 
 // shared is the cluster of the tests that stop no node.
@@ -71,7 +70,7 @@ var shared struct {
 	sync.Mutex
 	*local.Cluster
 	dir     string
-	release func() error // of its ports
+	release func() error // releases its ports
 }
 
 // cluster returns the shared cluster. The first caller starts it.
@@ -125,7 +124,7 @@ func startCluster(t *testing.T, dir string, offset int) *local.Cluster {
 	return c
 }
 
-// leads waits for a leader and gives it.
+// leads waits for a leader, and returns its id.
 func leads(t *testing.T, c *local.Cluster) paxos.NodeID {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), testutil.Patience)
@@ -144,7 +143,7 @@ func needBash(t *testing.T) {
 	}
 }
 
-// addresses is the environment that leads the scripts to a cluster.
+// addresses returns the environment that points the scripts to a cluster.
 func addresses(c *local.Cluster) []string {
 	var list []string
 	for _, n := range c.Of(paxos.ClientRole) {
@@ -153,7 +152,7 @@ func addresses(c *local.Cluster) []string {
 	return []string{"PAXOS_CLIENT_ADDRESSES=" + strings.Join(list, " ")}
 }
 
-// ran is what a script did.
+// ran is the exit code and the output of a script.
 type ran struct {
 	code     int
 	out, err string
@@ -169,7 +168,7 @@ type script struct {
 	stdin string
 }
 
-// command makes the process; it is ended with the test at the latest.
+// command returns the script's command. Its process is killed when the test ends, at the latest.
 func (s script) command(t *testing.T, args ...string) *exec.Cmd {
 	t.Helper()
 	testutil.DependOn(t, folder)
@@ -181,7 +180,7 @@ func (s script) command(t *testing.T, args ...string) *exec.Cmd {
 	}
 	cmd := exec.CommandContext(ctx, "bash", append([]string{path}, args...)...)
 	cmd.WaitDelay = time.Second
-	cmd.Dir = t.TempDir() // nothing that a value might name by a pattern is here
+	cmd.Dir = t.TempDir() // empty, so that a value with a glob pattern matches nothing
 	cmd.Stdin = strings.NewReader(s.stdin)
 	for _, v := range os.Environ() {
 		if !strings.HasPrefix(v, "PAXOS_") && !strings.HasPrefix(v, "LC_") && !strings.HasPrefix(v, "LANG") {

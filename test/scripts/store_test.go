@@ -10,8 +10,7 @@ import (
 	"paxos/paxos"
 )
 
-// Keys are data as values are: they must arrive byte for byte, whatever a shell or
-// a path would make of them.
+// Like values, keys must arrive byte for byte, even if they have a special meaning in a shell or in a URL's path.
 func TestHostileKeys(t *testing.T) {
 	t.Parallel()
 	c := cluster(t)
