@@ -10,8 +10,7 @@ import (
 	"paxos/paxos"
 )
 
-// book is where nodes are: the fixed addresses of --peers, and what gossip
-// found. It implements transport.Resolver.
+// book resolves node addresses, from the fixed addresses of --peers and from gossip. It implements transport.Resolver.
 type book struct {
 	seeds  *paxos.Configuration
 	known  func() *paxos.Configuration
@@ -26,7 +25,8 @@ func newBook(s *config.Settings, fixed map[paxos.NodeID]string, known func() *pa
 
 func (b *book) use(g *gossip.Gossip) { b.gossip.Store(g) }
 
-// Addresses returns fixed addresses first. A process among strangers must not ask the nodes that gossip finds.
+// Addresses returns fixed addresses first. A process among another cluster's processes must not contact the nodes that
+// gossip finds.
 func (b *book) Addresses(id paxos.NodeID) []string {
 	var list []string
 	if fixed, ok := b.fixed[id]; ok {
@@ -58,7 +58,7 @@ func (b *book) RoleOf(id paxos.NodeID) paxos.RoleName {
 	return ""
 }
 
-// Changed gives a channel that is closed at gossip's next change.
+// Changed returns a channel that is closed at gossip's next change.
 func (b *book) Changed() <-chan struct{} {
 	if g := b.gossip.Load(); g != nil {
 		return g.Changed()

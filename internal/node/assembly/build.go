@@ -111,8 +111,8 @@ func (r *running) connectLives(ctx context.Context) {
 	}
 }
 
-// hearingLives wraps admit, so that a machine remembers what its nodes hear of the disks. A single acceptor hears no
-// other, and asks the learners (see routes.Server.askCount).
+// hearingLives wraps admit, so that a machine records the disks' lives that its nodes receive. An acceptor that runs
+// alone hears from no other acceptor, so it asks the learners (see routes.Server.askCount).
 func (r *running) hearingLives(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
 	return func(e paxos.Envelope) error {
 		err := admit(e)
@@ -157,9 +157,8 @@ func (r *running) newServer(life context.Context, endLife func()) (_ *routes.Ser
 		Guard: n.Guard, Faults: n.Faults, Metrics: n.Metrics.Handler(), Version: r.Version, EndLife: endLife}), nil
 }
 
-// beginTrace begins the trace of this process, if a test of real processes
-// asks for it by audit.TraceVariable. Like failpoints it is no setting: nobody
-// who runs a cluster wants a second log as large as the first.
+// beginTrace starts this process's trace if a test of real processes has set audit.TraceVariable. Like failpoints, this
+// is not a setting: operators do not want a second log as large as the first.
 func (r *running) beginTrace() error {
 	dir := r.TraceDir
 	if dir == "" {

@@ -18,7 +18,7 @@ const changesEvery = 500 * time.Millisecond
 type changeLog struct {
 	log    *logrus.Entry
 	leader paxos.NodeID
-	misses map[string]int // for each process that was ever reached, the looks since then
+	misses map[string]int // for each process that was ever reached, the checks since it was last reached
 }
 
 // logChanges logs for this node's process until ctx ends. One node of a machine does that for all.
@@ -55,7 +55,7 @@ func (c *changeLog) noteLeader(j routes.Judgement) {
 	c.leader = j.Leader
 }
 
-// lostAfter is how many looks in a row must miss a peer. Streams reopen, for example when a node learns its cluster.
+// lostAfter is how many checks in a row must miss a peer. Streams reopen, for example when a node learns its cluster.
 const lostAfter = 2
 
 func (c *changeLog) notePeers(reached []string) {

@@ -15,7 +15,7 @@ import (
 
 const lockEvery = 100 * time.Millisecond
 
-// takeDirectory makes the data directory this process's own and gives its name.
+// takeDirectory locks the data directory for this process, and returns its name.
 func (r *running) takeDirectory(ctx context.Context) (string, error) {
 	s := r.settings
 	dir := filepath.Clean(s.Data)
@@ -29,9 +29,8 @@ func (r *running) takeDirectory(ctx context.Context) (string, error) {
 	return dir, r.Disk.CheckFileSystem(dir)
 }
 
-// lockDirectory takes the lock. One that another process holds may be on its way
-// to be free: on Kubernetes the successor of a deleted pod starts while the old
-// one ends.
+// lockDirectory takes the lock. If another process holds it, it may soon be free: on Kubernetes, the successor of a
+// deleted pod starts while the old pod is still stopping.
 func (o Options) lockDirectory(ctx context.Context, dir string, s *config.Settings) (wal.Unlocker, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.LockWait)
 	defer cancel()

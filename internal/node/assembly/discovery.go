@@ -15,7 +15,7 @@ import (
 	"paxos/proposer"
 )
 
-// startGossip starts the gossip of a process. who says which process that is, and s has the other options.
+// startGossip starts the gossip of a process. The argument who identifies the process, and s has the other options.
 func (o Options) startGossip(s *config.Settings, who gossip.Options) (*gossip.Gossip, error) {
 	if s.AdvertisesWildcard() {
 		o.Log.Warnf("this node advertises %s, which works only on this host: set --advertise HOST:PORT", s.Advertise)
@@ -41,7 +41,7 @@ func stopGossip(g *gossip.Gossip) {
 // leaderEvery is how often a proposer updates its claim to lead in gossip.
 const leaderEvery = 100 * time.Millisecond
 
-// watch tells the role whom discovery has found, and others who leads.
+// watch tells the role which nodes discovery has found, and publishes a proposer's claim to lead.
 func (r *running) watch(ctx context.Context) {
 	var last string
 	for ctx.Err() == nil {
@@ -86,9 +86,9 @@ func (r *running) tellLeader(ctx context.Context) {
 	r.gossip.SetLeader(hint)
 }
 
-// greetIfTwin opens streams of this process's own to all other nodes, if two acceptors run under its id. They dial
-// only one of the two, which may be the one without the disk, and answer over every stream that is opened to them.
-// Client services and blank acceptors count no votes, but they adopt no cluster until enough disks have answered.
+// greetIfTwin opens streams from this process to all other nodes, if two acceptors run under its id. The other nodes
+// dial only one of the two, which may be the one without the disk, but they answer over every stream that is opened to
+// them. Client services and blank acceptors count no votes, but they adopt no cluster until enough disks have answered.
 func (r *running) greetIfTwin(d paxos.Directory) {
 	if r.settings.Role != paxos.AcceptorRole || len(r.gossip.Addresses(r.settings.ID)) < 2 {
 		return

@@ -66,7 +66,7 @@ func (o Options) awaitOwnNames(ctx context.Context, s *config.Settings) error {
 const (
 	// limitsEvery is how often a process looks for new limits.
 	limitsEvery = 5 * time.Second
-	// probeConnections bounds those of --metrics-listen, which are outside the budget.
+	// probeConnections limits the connections to --metrics-listen, which are outside the budget.
 	probeConnections = 32
 )
 

@@ -8,8 +8,8 @@ import (
 	"paxos/paxos"
 )
 
-// keepEvidence saves a learner's state and the evidence, if its loop has ended with a broken invariant.
-// It returns err, in that case with the way out.
+// keepEvidence saves a learner's state and the evidence, if its loop has ended with a broken invariant. It returns err,
+// and in that case adds the remedy.
 func (r *running) keepEvidence(err error) error {
 	broken, ok := errors.AsType[*learner.InvariantError](err)
 	if !ok {

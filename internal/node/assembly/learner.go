@@ -19,12 +19,12 @@ import (
 	"paxos/paxos"
 )
 
-// learning is what only a learner's node has.
+// learning has the state that only a learner's node needs.
 type learning struct {
 	disk   *node.LearnerDisk
 	config paxos.Seeds
-	heard  paxos.Adoption // what acceptors of another cluster state; of the loop
-	others chan error     // room for one: a quorum of them does
+	heard  paxos.Adoption // what the acceptors of another cluster report; used only in the loop
+	others chan error     // capacity 1; gets an error when a quorum of acceptors reports another cluster
 
 	raiser    *node.Raiser
 	tooLittle atomic.Int64 // the result of roomIn when a snapshot last did not fit
@@ -90,19 +90,18 @@ func (r *running) makeLearner(ctx context.Context) (none routes.Role, _ error) {
 	}, nil
 }
 
-// roomIn is how much a learner may write to the disk: the last of it is for others.
+// roomIn returns how many bytes a learner may write to the disk. It leaves learnerSpare to others.
 func (r *running) roomIn(dir string) (int64, error) {
 	space, err := r.Disk.SpaceOf(dir)
 	if err == nil && space == (wal.Space{}) {
-		return math.MaxInt64, nil // nobody tells
+		return math.MaxInt64, nil // the free space is unknown
 	}
 	return space.Free - learnerSpare, err
 }
 
-// own keeps messages of other clusters from a learner whose disk belongs to one:
-// having no identity of its own, the role would adopt whatever the acceptors
-// state, and go on in another log than the one its state is of. It is called in
-// the loop.
+// own wraps admit, so that a learner whose disk belongs to a cluster gets no messages of other clusters. The role has
+// no identity of its own. It would adopt any cluster that the acceptors report, and apply that cluster's log to its
+// state. The returned function is called in the loop.
 func (l *learning) own(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
 	return func(e paxos.Envelope) error {
 		cluster := l.disk.Cluster()
@@ -115,7 +114,7 @@ func (l *learning) own(admit func(paxos.Envelope) error) func(paxos.Envelope) er
 		if m, ok := e.Message.(paxos.Configured); ok && m.Configuration.Replaces(cluster) {
 			return admit(e)
 		}
-		// After a recovery, nodes of both clusters run side by side for a while. That is nobody's mistake.
+		// After a recovery, nodes of both clusters run side by side for a while. That is not an error.
 		m, ok := e.Message.(paxos.Surveyed)
 		if ok && !l.heard.Done() && l.heard.Hear(l.config, e.From, e.Cluster, m) &&
 			!l.heard.Configuration.Replaces(cluster) {
@@ -125,7 +124,7 @@ func (l *learning) own(admit func(paxos.Envelope) error) func(paxos.Envelope) er
 	}
 }
 
-// bindDisk makes the disk one of the cluster that the learner adopts.
+// bindDisk binds the disk to the cluster that the learner adopts.
 func (r *running) bindDisk(ctx context.Context) error {
 	var cluster paxos.ClusterID
 	adopted := func() bool {
@@ -138,8 +137,7 @@ func (r *running) bindDisk(ctx context.Context) error {
 	return r.learner.disk.Adopt(cluster)
 }
 
-// refuseOthers ends the node if a quorum of the acceptors is of another cluster
-// than its disk.
+// refuseOthers ends the node if a quorum of the acceptors belongs to another cluster than the learner's disk.
 func (r *running) refuseOthers(ctx context.Context) error {
 	select {
 	case err := <-r.learner.others:
@@ -189,7 +187,7 @@ func (r *running) keepSnapshots(ctx context.Context) error {
 	return r.learner.disk.Keeper.Run(ctx, func(ctx context.Context, answer paxos.Message) error {
 		transfer.note(answer)
 		if saved, ok := answer.(paxos.SnapshotSaved); ok && !saved.NoRoom && !r.learner.savesIncrements() {
-			tuning.NoteRelease() // of all that was changed since the state was frozen
+			tuning.NoteRelease() // the memory of all data that changed since the state was frozen
 		} else if saved.NoRoom {
 			room, _ := r.roomIn(r.settings.Data) // after an error, only the retry is early
 			r.learner.tooLittle.Store(room)
@@ -201,7 +199,7 @@ func (r *running) keepSnapshots(ctx context.Context) error {
 		}
 		err := r.loop.Submit(ctx, node.FromKeeper(r.settings.ID, answer))
 		if errors.Is(err, node.ErrStopped) {
-			return nil // nobody is there to hear it; the disk has it
+			return nil // the loop has ended; the snapshot is on disk anyway
 		}
 		return err
 	})
@@ -238,8 +236,7 @@ func (r *running) saveLast() {
 	}
 }
 
-// tellTime tells a learner the time by the clock by which reads are stamped,
-// until the loop or ctx ends.
+// tellTime sends a learner the time of the clock that stamps reads, until the loop or ctx ends.
 func (r *running) tellTime(ctx context.Context, clock func() int64) {
 	_ = every(ctx, clockEvery, func() error {
 		return r.loop.Submit(ctx, paxos.Envelope{To: r.settings.ID, Message: paxos.Clock{At: clock()}})
@@ -248,7 +245,7 @@ func (r *running) tellTime(ctx context.Context, clock func() int64) {
 
 const clockEvery = 200 * time.Millisecond
 
-// every calls do at once and then again and again, until ctx ends or do fails.
+// every calls do at once and then once per period, until ctx ends or do fails.
 func every(ctx context.Context, period time.Duration, do func() error) error {
 	return everyOr(ctx, period, nil, do)
 }

@@ -23,7 +23,7 @@ func (e Environment) clusterOnDisk(s *config.Settings) paxos.ClusterID {
 	return stored.Cluster
 }
 
-// withDirectories adds to who what the directories of a process's nodes say of their cluster. If they belong to
+// withDirectories adds the cluster that the nodes' directories name to the gossip options. If the directories belong to
 // different clusters, the seeds decide.
 func (o Options) withDirectories(ctx context.Context, who gossip.Options, nodes []*config.Settings) gossip.Options {
 	for _, s := range nodes {
@@ -126,8 +126,8 @@ func (r *running) publishCluster(ctx context.Context) {
 	}
 }
 
-// atHome wraps admit, so that a process among strangers hears no node. Its directory's cluster may still reach it,
-// and it would then take the writes that users send to another cluster's address.
+// atHome wraps admit, so that a process among another cluster's processes gets no messages. Its directory's cluster may
+// still reach it, and it would then take the writes that users send to the other cluster's address.
 func (r *running) atHome(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
 	return func(e paxos.Envelope) error {
 		if e.From != "" && !e.From.IsLocal() && r.gossip.AmongStrangers() {

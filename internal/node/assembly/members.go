@@ -11,10 +11,10 @@ import (
 	"paxos/paxos"
 )
 
-// restart is the error by which a node asks to start anew, in the same process.
+// restart is the error with which a node asks to be restarted in the same process.
 type restart struct {
 	why string
-	// anew says that its files are put aside first. The disk then has this identity, or is blank if that is nil.
+	// anew means that the node's files are set aside first. The disk then gets identity, or is blank if that is nil.
 	anew     bool
 	identity *paxos.Identity
 }
@@ -28,7 +28,7 @@ func healTicks(s *config.Settings) int {
 	return s.Ticks(s.HealAfter)
 }
 
-// configuration is the newest that the node knows, nil if it knows none.
+// configuration returns the newest configuration that the node knows, or nil.
 func (r *running) configuration() *paxos.Configuration { return r.loop.Configuration() }
 
 // followMembers logs each configuration, and does what the role cannot do itself when its part in the cluster changes.
@@ -94,7 +94,7 @@ func (r *running) prepareRestart(again *restart) error {
 	return nil
 }
 
-// leave makes the node leave its cluster for a recovery. That is durable when it returns nil.
+// leave makes the node leave its cluster for a recovery. If it returns nil, the change is durable.
 func (r *running) leave(ctx context.Context) error {
 	if err := r.rememberOrigin(); err != nil {
 		return err
@@ -106,8 +106,8 @@ func (r *running) leave(ctx context.Context) error {
 	return r.learner.disk.Leave()
 }
 
-// joinRecovered has the node start anew, with a disk of a recovered cluster. Learners tell an acceptor that it is
-// listed.
+// joinRecovered restarts the node with a new disk that belongs to a recovered cluster. An acceptor waits until the
+// learners tell it that the configuration lists it.
 func (r *running) joinRecovered(cluster paxos.ClusterID, store paxos.StoreID) {
 	id := &paxos.Identity{Standing: paxos.Waiting, Cluster: cluster, Node: r.settings.ID, Store: store,
 		Config: r.settings.Seeds()}
@@ -117,7 +117,7 @@ func (r *running) joinRecovered(cluster paxos.ClusterID, store paxos.StoreID) {
 	r.requestRestart(&restart{why: fmt.Sprintf("it joins the recovered cluster %s", cluster), anew: true, identity: id})
 }
 
-// restartRecovered has a learner start again with the state that it has staged.
+// restartRecovered restarts a learner with the state that it has staged.
 func (r *running) restartRecovered(cluster paxos.ClusterID) {
 	r.requestRestart(&restart{why: fmt.Sprintf("it has the state of the recovered cluster %s, and renames its old "+
 		"files to *%s", cluster, wal.AsideSuffix)})
@@ -128,6 +128,6 @@ func (r *running) beginBlank(why string) { r.requestRestart(&restart{why: why, a
 func (r *running) requestRestart(again *restart) {
 	select {
 	case r.restarts <- again:
-	default: // it is starting anew already; who asked finds that it has not joined
+	default: // a restart is already pending; the requester will find that the node has not joined
 	}
 }

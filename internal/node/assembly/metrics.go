@@ -15,12 +15,12 @@ import (
 	"paxos/paxos"
 )
 
-// lookLimit is how long a scrape waits for the loop. A loop that does not
-// answer is shown as such, and nothing of what it was before.
+// lookLimit is how long a scrape waits for the loop. If the loop does not answer, the page says so, and omits the
+// loop's metrics instead of showing old values.
 const lookLimit = time.Second
 
-// showMetrics completes what /metrics shows with what can be read at any time,
-// and with what the loop alone can tell, in one look for each scrape. It returns the group of the latter.
+// showMetrics registers the remaining metrics: those that can be read at any time, and those that must be read in the
+// loop, once per scrape. It returns the group of the latter.
 func (r *running) showMetrics() *metrics.Group {
 	set := r.measured.set
 	version, commit, _ := strings.Cut(r.Version, " ")
@@ -82,7 +82,7 @@ func (r *running) loopMetrics(set *metrics.Set) {
 		func() float64 { return float64(counts.Rejected.Load()) })
 }
 
-// memberStates are gossip's.
+// memberStates are the states that a member can have in gossip.
 var memberStates = []gossip.State{gossip.Alive, gossip.Suspect, gossip.Dead, gossip.Left}
 
 func (r *running) networkMetrics(set *metrics.Set) {
@@ -111,7 +111,7 @@ func (r *running) networkMetrics(set *metrics.Set) {
 	}
 }
 
-// configurationMetrics tell of the newest configuration that the node knows.
+// configurationMetrics registers the metrics of the newest configuration that the node knows.
 func (r *running) configurationMetrics(set *metrics.Set) {
 	gauge := func(name, help string, of func(*paxos.Configuration) float64) {
 		set.Gauge(name, help, func() float64 {

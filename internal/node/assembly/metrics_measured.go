@@ -12,9 +12,8 @@ import (
 	"paxos/paxos"
 )
 
-// measured is what is measured as it happens: in the loop, where it is told the
-// events of each turn, at the journal and at the edge. It formats and allocates
-// nothing there.
+// measured has the metrics that are recorded as things happen: in the loop, from the events of each turn, in the
+// journal and in the HTTP server. Recording formats and allocates nothing.
 type measured struct {
 	set      *metrics.Set
 	turns    *metrics.Histogram
@@ -26,8 +25,7 @@ type measured struct {
 	shared   bool // the process has other nodes
 }
 
-// eventMeter measures the times between the events of a role, which has no clock:
-// the loop stamps each turn once.
+// eventMeter measures the times between a role's events. The role has no clock, so the loop stamps each turn once.
 type eventMeter interface {
 	event(at time.Time, e *paxos.Event)
 }
@@ -87,7 +85,7 @@ func measure(s *config.Settings, newSet func(node, role string) *metrics.Set) *m
 	return m
 }
 
-// byReason are counters by reason; those that are not asked for are nil.
+// byReason has a counter for each reason that was passed to countReasons, and nil for the others.
 type byReason [paxos.UnknownConfiguration + 1]*metrics.Count
 
 func countReasons(set *metrics.Set, name, help string, reasons ...paxos.Reason) (list byReason) {
@@ -112,11 +110,11 @@ type leading struct {
 	slots    [flightSlots]proposed // by slot, modulo their number
 }
 
-// flightSlots is more than a leader proposes before the first of them is chosen
-// (config.Settings.Window, and what it proposes again).
+// flightSlots exceeds the number of slots that a leader proposes before the first is chosen: config.Settings.Window,
+// plus the slots that it proposes again.
 const flightSlots = 2048
 
-// proposed is when an Accept for a slot first left in this lead.
+// proposed records when the first Accept for a slot was sent during this leadership.
 type proposed struct {
 	slot paxos.Slot
 	at   time.Time
@@ -148,7 +146,7 @@ func (l *leading) event(at time.Time, e *paxos.Event) {
 	case paxos.EventElected:
 		l.won.Add(1)
 		l.phase1.Took(at.Sub(l.campaign))
-		l.slots = [flightSlots]proposed{} // what an earlier lead proposed is another proposal
+		l.slots = [flightSlots]proposed{} // proposals of an earlier leadership do not count
 	case paxos.EventSteppedDown:
 		l.down[e.Reason].Add(1)
 	case paxos.EventRefused:

@@ -11,13 +11,13 @@ import (
 	"paxos/proposer"
 )
 
-// seconds is how long so many ticks are.
+// seconds converts ticks to seconds.
 func (r *running) seconds(ticks int) float64 {
 	return (time.Duration(ticks) * r.settings.Tick).Seconds()
 }
 
-// What follows is read in the loop, all of it from one status: both belong to
-// the loop, however many scrapes there are.
+// The metrics below are read in the loop, all from one status value. Only the loop uses that value, so concurrent
+// scrapes are safe.
 
 func (r *running) proposerMetrics(g *metrics.Group) {
 	p := r.role.Proposer
@@ -110,8 +110,7 @@ func (r *running) learnerMetrics(g *metrics.Group) {
 		func() float64 { return float64(st.Reading) })
 }
 
-// reporting is how fresh a learner's last word must be: it says something every
-// reportEvery.
+// reporting is the largest age at which a learner's last report still counts. A learner reports every reportEvery.
 const reporting = 5 * reportEvery
 
 func (r *running) clientMetrics(g *metrics.Group) {

@@ -23,13 +23,13 @@ import (
 	"paxos/paxos"
 )
 
-// How long a stopping node takes at most for each part.
+// These are the time limits for the stages of stopping a node.
 const (
 	drainLimit    = time.Second
 	requestsLimit = 2 * time.Second
 )
 
-// running is a node on its way up, at work, or on its way down.
+// running is a node that is starting, serving or stopping.
 type running struct {
 	Options
 	settings *config.Settings
@@ -51,7 +51,7 @@ type running struct {
 	book     *book
 	listener net.Listener
 	trace    *audit.Writer // nil unless a test asks for it
-	restarts chan *restart // room for one
+	restarts chan *restart // capacity 1
 }
 
 func newRunning(s *config.Settings, o Options) *running {
@@ -110,8 +110,7 @@ func (r *running) run(ctx context.Context) (err error) {
 			err = cmp.Or(r.prepareRestart(again), err)
 		}
 	}()
-	// The disk first: a second process on it says who holds it, and not that
-	// its address is taken.
+	// Open the disk first, so that a second process on it reports the holder of the lock, not an address in use.
 	if err := r.build(ctx); err != nil {
 		return err
 	}
@@ -218,8 +217,8 @@ func (r *running) serve(ctx context.Context) error {
 	return nil
 }
 
-// handOver lets a leader finish what it began and ask another proposer to
-// stand (docs/design/protocol.md, Elections).
+// handOver lets a leader finish its open proposals and ask another proposer to campaign (docs/design/protocol.md,
+// Elections).
 func (r *running) handOver() {
 	p := r.role.Proposer
 	if p == nil {
@@ -245,15 +244,14 @@ func (r *running) handOver() {
 	r.hub.Drain(ctx, successor)
 }
 
-// hearOfTheGone tells those who have a use for it that nobody listens any more
-// where a proposer was.
+// hearOfTheGone tells an acceptor or a client service when nothing listens at a proposer's address any more.
 func (r *running) hearOfTheGone() {
 	if r.settings.Role != paxos.AcceptorRole && r.settings.Role != paxos.ClientRole {
 		return
 	}
 	r.hub.OnProposerDown(func(id paxos.NodeID) {
 		gone := paxos.Envelope{To: r.settings.ID, Message: paxos.Gone{Node: id}}
-		_ = r.loop.Submit(context.Background(), gone) // or the loop has ended
+		_ = r.loop.Submit(context.Background(), gone) // fails only if the loop has ended
 	})
 }
 

@@ -32,7 +32,7 @@ const (
 // peersFile is what a node remembers of gossip, so that it finds its cluster when its seeds are gone. It is only a
 // hint: a node also starts without it, and a stranger at one of its addresses is refused.
 type peersFile struct {
-	// Origin is that of the node's paxos.Lineage.
+	// Origin is the origin in the node's paxos.Lineage.
 	Origin paxos.ClusterID `json:"origin"`
 	// Address is the node's ownAddress.
 	Address string `json:"address"`

@@ -16,14 +16,14 @@ import (
 	"paxos/proposer"
 )
 
-// Sizes and times that follow from the settings, or are nobody's to tune.
+// These sizes and times follow from the settings, or are not meant to be tuned.
 const (
 	pageBytes        = 1 << 20
-	largeBytes       = 32 << 10 // above it a second telling costs more than to wait for the first
+	largeBytes       = 32 << 10 // above this size, sending a second copy costs more than waiting for the first
 	besideBytes      = 512      // the same for a learner beside an acceptor: a few times the size of a vote
 	batchBytes       = 1 << 20
 	batchCommands    = 4096
-	waitingCommands  = 2 * pendingCommands // all that one client service may have pending is half of it
+	waitingCommands  = 2 * pendingCommands // twice what one client service may have pending
 	resendAfter      = 200 * time.Millisecond
 	pullAfter        = 100 * time.Millisecond
 	finishAfter      = 500 * time.Millisecond
@@ -38,11 +38,11 @@ const (
 	freshAfter       = 5 * time.Second // a million keys later, the first of them may be forgotten
 	surveysPerPeriod = 4
 	probesPerPeriod  = 2
-	truncateSlots    = 1 // learners' snapshots are far apart as it is
+	truncateSlots    = 1 // learners' snapshots are far apart anyway
 	reportSnapshots  = time.Second
 	choresEvery      = 100 * time.Millisecond
 	logBytes         = 4 << 20
-	valueBytes       = 4 << 20 // that an acceptor holds in memory; the others it reads from its journal
+	valueBytes       = 4 << 20 // of values that an acceptor holds in memory; it reads the others from its journal
 )
 
 func (r *running) makeRole(ctx context.Context) (routes.Role, error) {

@@ -17,41 +17,37 @@ import (
 	"paxos/paxos"
 )
 
-// How full a disk is, in percent, from which it counts as full, and below which it has room again;
-// and how often that is checked.
+// A disk counts as full from fullPercent on, and has room again below roomPercent. It is checked every spaceEvery.
 const (
 	fullPercent = 90
 	roomPercent = 85
 	spaceEvery  = 200 * time.Millisecond
 )
 
-// An acceptor needs some room, not a share of the disk: of a large file system
-// only the last endBytes count, as if it ended there. So it is full when less than
-// a tenth of that is free: 256 MiB, or a tenth of the file system if that is less.
+// An acceptor needs a fixed amount of room, not a share of the disk, so only the last endBytes of a large file system
+// count. The disk is full when less than a tenth of that is free: 256 MiB, or a tenth of the file system if that is
+// less.
 const endBytes = 2560 << 20
 
-// A log that takes this part of a disk which is this full, in percent, is truncated
-// before the disk is full.
+// A log is truncated early if the disk is earlyPercent full, and the log takes logPercent of it.
 const (
 	earlyPercent = 70
 	logPercent   = 25
-	// usualSegments has a journal of which nothing can be truncated: the one that
-	// is written, those before and after it.
+	// usualSegments is the number of segments in a journal that has nothing to truncate: the current segment, the
+	// previous one and the next one.
 	usualSegments = 3
 )
 
-// diskEnd is one of the two ends that a journal can come to.
+// diskEnd is one of the two limits that a journal can reach.
 type diskEnd struct {
-	used, size int64 // as they are judged; a size of 0 is not known, and never full
-	files      bool  // it is the file system's; else --disk-limit-bytes
+	used, size int64 // in bytes; a size of 0 is unknown, and never counts as full
+	files      bool  // the limit is the file system's; otherwise --disk-limit-bytes
 	hasLearner bool  // a machine's learner keeps its values on the same file system
 }
 
 func (m diskEnd) percent() float64 { return float64(m.used) / float64(max(m.size, 1)) * 100 }
 
-// nearest gives the end that is nearer: the journal's limit, which bounds the
-// memory as well, since an acceptor holds in it what it has not truncated, or that
-// of the file system.
+// nearest returns the nearer of two limits: the journal's own or the file system's.
 func nearest(journal, limit int64, files wal.Space) diskEnd {
 	m := diskEnd{used: journal, size: limit}
 	whole := min(files.Used+files.Free, endBytes)
@@ -65,16 +61,16 @@ func nearest(journal, limit int64, files wal.Space) diskEnd {
 // space is what is known of the room on an acceptor's disk.
 type space struct {
 	full       atomic.Bool
-	used, size atomic.Int64 // as they were judged last
+	used, size atomic.Int64 // as of the last call of judge
 	shown      atomic.Pointer[api.Disk]
 	short      chan struct{} // asks watchSpace to look now
 }
 
-// ratio is how much of the room was used, from 0 to 1.
+// ratio returns the used share of the room, from 0 to 1.
 func (s *space) ratio() float64 { return float64(s.used.Load()) / float64(max(s.size.Load(), 1)) }
 
-// judge reports whether the disk is full now; between the two marks it is what
-// it was. Without room for another segment it is full in any case.
+// judge reports whether the disk is full now. Between roomPercent and fullPercent, the result stays as it was. A disk
+// without room for another segment is always full.
 func (s *space) judge(m diskEnd, last bool) bool {
 	s.used.Store(m.used)
 	s.size.Store(m.size)
@@ -87,8 +83,7 @@ func (s *space) judge(m diskEnd, last bool) bool {
 	return s.full.Load()
 }
 
-// truncatable reports whether the log is what takes the room, so that learners'
-// snapshots would make some.
+// truncatable reports whether the log takes the room, so that learners' snapshots would free some.
 func truncatable(m diskEnd, full bool, journal wal.Stats, segment int64) bool {
 	if journal.DiskBytes <= usualSegments*segment {
 		return false
@@ -96,9 +91,9 @@ func truncatable(m diskEnd, full bool, journal wal.Stats, segment int64) bool {
 	return full || m.percent() >= earlyPercent && float64(journal.DiskBytes) >= float64(m.size)*logPercent/100
 }
 
-// withRoom lets in what admit does, unless the journal has no room for it. A fast disk can fill its last segment
-// between two looks of watchSpace, and a slot that no acceptor has room for would block the deletes behind it. So the
-// last segment is reported at once.
+// withRoom wraps admit, and refuses what the journal has no room for. A fast disk can fill its last segment between two
+// checks of watchSpace, and a slot that no acceptor has room for would block the deletes behind it. So the last segment
+// is reported at once.
 func (r *running) withRoom(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
 	r.space.short = make(chan struct{}, 1)
 	return func(e paxos.Envelope) error {
@@ -146,12 +141,12 @@ func (r *running) lookAtSpace() (paxos.DiskSpace, error) {
 	return paxos.DiskSpace{Full: full, Truncate: truncate, Short: m.size > 0 && m.percent() >= shortPercent}, nil
 }
 
-// roomOf describes a file system with so many bytes used and free.
+// roomOf describes a file system by its used and free bytes.
 func roomOf(dir string, used, free int64) *api.Disk {
 	return &api.Disk{Path: dir, Used: paxos.Number(used), Size: paxos.Number(used + free), Free: paxos.Number(free)}
 }
 
-// whyNoFile names the cause and the way out where a file system has no inodes left.
+// whyNoFile returns the cause and the remedy for a file system that has no inodes left.
 func (e Environment) whyNoFile(dir string) string {
 	return fmt.Sprintf("the file system at %s, which holds %s, has no inodes left, so no file can be created (df -i "+
 		"shows them): remove other programs' files; deleting keys does not help", e.Disk.MountOf(dir), dir)
@@ -172,8 +167,8 @@ func (e Environment) withCause(err error, dir string) error {
 	return err
 }
 
-// whyFull says in a sentence what is full, and the way out. Deletes free nothing
-// where the log is short: then other files take the room.
+// whyFull returns a sentence that says what is full, and the remedy. If the log is short, other files take the room,
+// and deletes free nothing.
 func (e Environment) whyFull(m diskEnd, d *api.Disk, journal int64, truncate bool) string {
 	what := fmt.Sprintf("the journal in %s has %d of the %d bytes that --disk-limit-bytes allows", d.Path, d.Used, d.Size)
 	if m.files {
@@ -266,7 +261,7 @@ func (r *running) watchSnapshotRoom(ctx context.Context) {
 	})
 }
 
-// showDisk is what /health tells of the node's disk, nil if it has none.
+// showDisk returns the node's disk as /health shows it, or nil if the node has none.
 func (r *running) showDisk() *api.Disk {
 	if r.learner == nil {
 		return r.space.shown.Load()

@@ -8,8 +8,8 @@ import (
 	"paxos/paxos"
 )
 
-// spareSnapshots times --snapshot-bytes is the log that acceptors keep for the slowest learner of a state on disk. A
-// state in memory leaves them as much, so their memory and their start are no worse than with that.
+// spareSnapshots times --snapshot-bytes is how much log the acceptors keep for the slowest learner, if the state is on
+// disk. They keep as much with a state in memory, so this costs them no more memory or start time.
 const spareSnapshots = 2
 
 // shortPercent is how full an acceptor's disk is when the acceptor stops waiting for the slowest learner.
