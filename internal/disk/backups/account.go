@@ -24,7 +24,7 @@ import (
 )
 
 const (
-	// noRegion stands for a region that is not set. Amazon's token service takes it.
+	// noRegion stands for a region that is not set. Amazon's token service accepts this name.
 	noRegion = "aws-global"
 	// rereadAfter is how long keys without an expiry are used. Another program may renew their file.
 	rereadAfter = 5 * time.Second
@@ -48,7 +48,7 @@ func SecretsAreVariables() bool { return os.Getenv("AWS_ACCESS_KEY_ID") != "" }
 
 // load reads the settings. It sends no request.
 func (a *account) load(ctx context.Context) error {
-	if SecretsAreVariables() != (os.Getenv("AWS_SECRET_ACCESS_KEY") != "") { // the library would take other keys
+	if SecretsAreVariables() != (os.Getenv("AWS_SECRET_ACCESS_KEY") != "") { // the library would use other keys
 		return mark(ErrCredentials, errors.New("only one of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY is set"))
 	}
 	metadata := imds.ClientDisabled
@@ -77,7 +77,7 @@ func (a *account) load(ctx context.Context) error {
 // region returns "" if none is set.
 func (a *account) region() string { return strings.TrimPrefix(a.loaded.Load().Region, noRegion) }
 
-// endpoint returns the URL that is set for S3, or "". A variable counts more than a profile.
+// endpoint returns the URL that is set for S3, or "". A variable takes precedence over a profile.
 func (a *account) endpoint(ctx context.Context) (found string) {
 	for _, source := range a.loaded.Load().ConfigSources {
 		switch s := source.(type) {
@@ -92,12 +92,12 @@ func (a *account) endpoint(ctx context.Context) (found string) {
 	return found
 }
 
-// authorities returns those of AWS_CA_BUNDLE, or nil.
+// authorities returns the certificate authorities from AWS_CA_BUNDLE, or nil.
 func (a *account) authorities() *x509.CertPool {
 	return a.loaded.Load().HTTPClient.(*awshttp.BuildableClient).GetTransport().TLSClientConfig.RootCAs
 }
 
-// refresh gets the credentials for the next request. None of them gets into an error.
+// refresh gets the credentials for the next request. Its errors never contain credentials.
 func (a *account) refresh(ctx context.Context) error {
 	if last := a.current.Load(); last != nil && !last.CanExpire && time.Since(a.loaded.Load().at) >= rereadAfter {
 		if err := a.load(ctx); err != nil {

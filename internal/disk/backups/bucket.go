@@ -18,10 +18,10 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 )
 
-// S3 says how to reach S3. What is empty comes from the variables and files of AWS's own tools.
+// S3 says how to reach S3. Empty fields are taken from the variables and files of AWS's own tools.
 type S3 struct {
 	Endpoint string // a URL; the default is Amazon's
-	Region   string // the default is the bucket's own, which it is asked for
+	Region   string // by default, the bucket is asked for its region
 	// Dial, if not nil, opens the connections.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// Timeout, if not 0, limits each request with all its tries.
@@ -60,7 +60,7 @@ func (s S3) bucket(name, prefix string) (*bucket, error) {
 	u, err := url.Parse(cmp.Or(s.Endpoint, b.account.endpoint(ctx), amazon))
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil ||
 		strings.Trim(u.Path, "/")+u.RawQuery+u.Fragment != "" {
-		// It is not repeated: it may have a password.
+		// The error omits the URL, which may contain a password.
 		return nil, wrong("the S3 endpoint is not of the form https://HOST or https://HOST:PORT")
 	}
 	isSecure := u.Scheme == "https"

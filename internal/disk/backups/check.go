@@ -16,7 +16,7 @@ import (
 
 var errChanged = errors.New("it differs from what was stored")
 
-// ErrNoChecksum means that only its key can show whether an encrypted file is intact, as with those of release 6.
+// ErrNoChecksum means that an encrypted file can be checked only with its key. Release 6 wrote such files.
 var ErrNoChecksum = fmt.Errorf("%w, and has no checksum beside it", ErrEncrypted)
 
 // digest counts and hashes the bytes that are written to it.
@@ -32,7 +32,7 @@ func (d *digest) Write(b []byte) (int, error) {
 	return d.sum.Write(b)
 }
 
-// String returns the content of the note sumSuffix.
+// String returns the content of a note with sumSuffix.
 func (d *digest) String() string {
 	return fmt.Sprintf("%d bytes, XXH64 %016x\n", d.size, d.sum.Sum64())
 }

@@ -123,7 +123,7 @@ func (d directory) List(_ context.Context, prefix string) ([]Entry, error) {
 		}
 		info, err := f.Info()
 		if errors.Is(err, fs.ErrNotExist) {
-			continue // somebody else has removed it since
+			continue // another process has removed it since the listing
 		}
 		if err != nil {
 			return nil, err
@@ -174,7 +174,7 @@ func (d directory) Address(name string) string { return d.path(name) }
 
 func (d directory) path(name string) string { return filepath.Join(string(d), name) }
 
-// meant turns an error of the file system into one of this package.
+// meant translates an error of the file system into an error of this package.
 func (d directory) meant(err error) error {
 	if errors.Is(err, syscall.ENOTDIR) {
 		return wrong("%s is not a directory: keep backups in a directory or in s3://BUCKET/PREFIX", string(d))

@@ -18,8 +18,8 @@ type download struct {
 	info   minio.ObjectInfo
 
 	at   int64
-	body io.Reader // from at on, or nil
-	end  func()    // of the request for body
+	body io.Reader // the bytes from the offset at, or nil
+	end  func()    // ends the request for body
 }
 
 // Open implements Place. It sends no HEAD, whose answer would not say why it is refused.

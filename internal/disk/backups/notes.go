@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// A note is a small file that says what is known of the file before its suffix. Each name is written only once, because
-// a bucket with a retention lock lets none be replaced or removed.
+// A note is a small file about another file. Its name is that file's name plus a suffix. Each name is written only
+// once, because a bucket with a retention lock allows no file to be replaced or removed.
 const (
 	// unverifiedSuffix is written before a file gets its name, and removed after the file was read back. So a kill in
-	// between leaves no file that looks good. Release 6 has emptied the note where it could not remove it.
+	// between leaves no file that looks good. Release 6 emptied this note if it could not remove it.
 	unverifiedSuffix = ".unverified"
-	// verifiedSuffix overrides that note, where it cannot be removed.
+	// verifiedSuffix overrides an unverifiedSuffix note that cannot be removed.
 	verifiedSuffix = ".verified"
 	// damagedSuffix overrides both.
 	damagedSuffix = ".damaged"
@@ -23,7 +23,7 @@ const (
 
 var noteSuffixes = []string{unverifiedSuffix, verifiedSuffix, damagedSuffix, sumSuffix}
 
-// Files is Place.List without the notes, which it enters into the entries.
+// Files is like Place.List, but omits the notes, and sets the entries' flags from them.
 func Files(ctx context.Context, p Place, prefix string) ([]Entry, error) {
 	list, err := p.List(ctx, prefix)
 	notes := map[string]bool{}
@@ -42,12 +42,12 @@ func Files(ctx context.Context, p Place, prefix string) ([]Entry, error) {
 	return list, err
 }
 
-// NoteDamage tells all later listings that a file cannot be used.
+// NoteDamage marks a file as unusable for all later listings.
 func NoteDamage(ctx context.Context, p Place, name, why string) error {
 	return putSmall(ctx, p, name+damagedSuffix, []byte(name+" cannot be used: "+why+"\n"))
 }
 
-// NoteIntact removes the doubts about a file that was just read whole.
+// NoteIntact marks a file as verified. Call it after the whole file was read.
 func NoteIntact(ctx context.Context, p Place, name string) error {
 	if err := p.Remove(ctx, name+damagedSuffix); err != nil && !errors.Is(err, ErrRefused) {
 		return err

@@ -17,9 +17,9 @@ import (
 type Place interface {
 	// Prepare checks that the place is there, and removes what killed writers have left. Call it before writing.
 	Prepare(ctx context.Context) error
-	// List tells which files have a name that begins with prefix, sorted by name.
+	// List returns the files whose names begin with prefix, sorted by name.
 	List(ctx context.Context, prefix string) ([]Entry, error)
-	// Open opens a file for reading. The context is for all that is read of it.
+	// Open opens a file for reading. ctx also applies to all reads.
 	Open(ctx context.Context, name string) (*File, error)
 	// Peek is Open for a reader of only a few bytes, through ReadAt.
 	Peek(ctx context.Context, name string) (*File, error)
@@ -27,9 +27,9 @@ type Place interface {
 	Answers(ctx context.Context) bool
 	// Clock returns the last reading of the place's own clock, or zero if it has none.
 	Clock() ClockReading
-	// Remove removes a file; one that is not there is no error.
+	// Remove removes a file. A missing file is not an error.
 	Remove(ctx context.Context, name string) error
-	// Address is what Open of this package takes for that name.
+	// Address returns a file's address, for the function Open.
 	Address(name string) string
 	// Close closes idle connections.
 	Close()
@@ -59,9 +59,9 @@ type File struct {
 }
 
 var (
-	// ErrUsage: an address or a setting is wrong, and nothing was asked of anybody.
+	// ErrUsage means that an address or a setting is wrong. No request was sent.
 	ErrUsage = errors.New("wrong")
-	// ErrRefused: the place is there, and does not let us do that.
+	// ErrRefused means that the place exists, but denies the operation.
 	ErrRefused = errors.New("refused")
 	// ErrCold is a refusal to read a file in cold storage.
 	ErrCold = errors.New("the object is archived")
@@ -69,11 +69,11 @@ var (
 	ErrCredentials = errors.New("no credentials")
 	// ErrExpired means that the credentials were valid, but are not any more.
 	ErrExpired = errors.New("expired")
-	// ErrAway: the place did not answer, or only that it cannot do that now.
+	// ErrAway means that the place did not answer, or reported a temporary failure.
 	ErrAway = errors.New("not reachable")
 )
 
-// mark gives an error a meaning, without another word.
+// mark returns an error that has the text of err, and also matches meaning.
 func mark(meaning, err error) error { return &marked{meaning, err} }
 
 type marked struct{ meaning, err error }
@@ -81,14 +81,14 @@ type marked struct{ meaning, err error }
 // Error implements error.
 func (m *marked) Error() string { return m.err.Error() }
 
-// Unwrap gives the meaning and the cause.
+// Unwrap returns the meaning and the cause.
 func (m *marked) Unwrap() []error { return []error{m.meaning, m.err} }
 
 func wrong(format string, args ...any) error { return mark(ErrUsage, fmt.Errorf(format, args...)) }
 
 const scheme = "s3://"
 
-// At gives the place at an address: s3://BUCKET/PREFIX, or a directory.
+// At returns the place at an address: s3://BUCKET/PREFIX, or a directory.
 func At(address string, s S3) (Place, error) {
 	if strings.HasPrefix(address, scheme) {
 		name, prefix, err := cutAddress(address)
@@ -103,8 +103,7 @@ func At(address string, s S3) (Place, error) {
 	return directory(filepath.Clean(address)), nil
 }
 
-// Open opens one backup for reading: s3://BUCKET/KEY, or a file. The context is for all
-// that is read of it.
+// Open opens one backup for reading: s3://BUCKET/KEY, or a file. ctx also applies to all reads.
 func Open(ctx context.Context, address string, s S3) (*File, error) {
 	if strings.HasPrefix(address, scheme) {
 		name, key, err := cutAddress(address)
@@ -118,7 +117,7 @@ func Open(ctx context.Context, address string, s S3) (*File, error) {
 		if err != nil {
 			return nil, err
 		}
-		b.transport.DisableKeepAlives = true // nobody closes this place
+		b.transport.DisableKeepAlives = true // this place is never closed
 		return b.Open(ctx, key)
 	}
 	if err := checkPath(address); err != nil {
@@ -127,7 +126,7 @@ func Open(ctx context.Context, address string, s S3) (*File, error) {
 	return directory(filepath.Dir(address)).Open(ctx, filepath.Base(address))
 }
 
-// cutAddress gives the bucket, and what follows it.
+// cutAddress splits an address into the bucket's name and the rest.
 func cutAddress(address string) (name, rest string, err error) {
 	name, rest, _ = strings.Cut(strings.TrimPrefix(address, scheme), "/")
 	if name == "" {
@@ -162,5 +161,5 @@ func NameOf(cluster paxos.ClusterID, at time.Time) string {
 	return ofCluster(cluster) + at.UTC().Format(TimeForm) + nameEnd
 }
 
-// ofCluster is how the names of all backups of a cluster begin.
+// ofCluster returns the common prefix of the names of a cluster's backups.
 func ofCluster(cluster paxos.ClusterID) string { return nameBegin + cluster.String() + "-" }

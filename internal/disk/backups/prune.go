@@ -13,16 +13,16 @@ import (
 	"paxos/paxos"
 )
 
-// Backup is a file that has a backup's name, and what its two ends say of it.
+// Backup is a file with a backup's name, and the facts from its header and trailer.
 type Backup struct {
 	Entry
 	Cluster paxos.ClusterID
 	Time    time.Time
-	Slot    paxos.Slot // the last one whose effects it has; 0 if it is not ours, or cannot be told
+	Slot    paxos.Slot // the last slot that it includes; 0 if that is unknown, or the file is not this cluster's
 	// Encrypted means that only its beginning was checked, and that Slot is unknown.
 	Encrypted bool
-	// Damage is what is wrong with it, nil if nothing is seen: what lies between the ends
-	// was read when it was stored, and is not now.
+	// Damage is the defect that was found, or nil. Only the header and the trailer are checked: the rest was verified
+	// when the file was stored.
 	Damage error
 	// Unread says why it cannot be read, for example because it is in cold storage.
 	Unread error
@@ -31,8 +31,8 @@ type Backup struct {
 // IsGood reports whether Look has found nothing wrong.
 func (b *Backup) IsGood() bool { return b.Damage == nil && b.Unread == nil }
 
-// Backups tells which backups are in a place, the oldest first; of one cluster, or of all
-// if it is the zero one. Files with other names are left out.
+// Backups returns a cluster's backups in a place, oldest first. The zero cluster selects all clusters. Files with other
+// names are left out.
 func Backups(ctx context.Context, p Place, cluster paxos.ClusterID) ([]Backup, error) {
 	list, err := named(ctx, p, cluster)
 	if err != nil {
@@ -42,7 +42,7 @@ func Backups(ctx context.Context, p Place, cluster paxos.ClusterID) ([]Backup, e
 	for _, b := range list {
 		err := b.Look(ctx, p)
 		if errors.Is(err, fs.ErrNotExist) {
-			continue // somebody has removed it since
+			continue // it was removed since the listing
 		}
 		if err != nil {
 			return nil, err
@@ -52,7 +52,7 @@ func Backups(ctx context.Context, p Place, cluster paxos.ClusterID) ([]Backup, e
 	return there, nil
 }
 
-// Newest gives the last good backup of a cluster, the zero one if there is none.
+// Newest returns the newest good backup of a cluster, or the zero Backup.
 func Newest(ctx context.Context, p Place, cluster paxos.ClusterID) (Backup, error) {
 	list, err := named(ctx, p, cluster)
 	if err != nil {
@@ -70,7 +70,7 @@ func Newest(ctx context.Context, p Place, cluster paxos.ClusterID) (Backup, erro
 	return Backup{}, nil
 }
 
-// named lists them by their names alone.
+// named lists a cluster's backups without reading them.
 func named(ctx context.Context, p Place, cluster paxos.ClusterID) ([]Backup, error) {
 	prefix := nameBegin
 	if !cluster.IsZero() {
@@ -98,8 +98,8 @@ func Named(entries []Entry) (list []Backup) {
 	return list
 }
 
-// Look reads the two ends. It fails only if the file is gone, or the place does not answer: one file must not keep the
-// others from being listed, restored and removed.
+// Look reads the header and the trailer. It fails only if the file is gone or the place does not answer: one bad file
+// must not keep the others from being listed, restored and removed.
 func (b *Backup) Look(ctx context.Context, p Place) error {
 	err := b.readEnds(ctx, p)
 	if !errors.Is(err, fs.ErrNotExist) && IsOfFile(ctx, p, err) {
@@ -142,12 +142,11 @@ func (b *Backup) readEncrypted(f *File) (err error) {
 	return err
 }
 
-// Prune removes the backups of a cluster that are older than the last keep good ones, and
-// tells which. Good is one that was stored just now and read back. Of the others those
-// count as good that are whole by their ends. Never removed are what cannot be read or does not begin as a
-// backup of that cluster, whatever it is called, and what is newer than the good one: so
-// several processes that prune one place always leave a good one. The zero cluster is an
-// error: it would mean the backups of all.
+// Prune removes a cluster's backups that are older than the newest keep good ones, and returns their names. good names
+// a backup that was just stored and read back. Other backups count as good if their headers and trailers are intact.
+// Prune never removes a file that is unreadable, or does not begin like a backup of this cluster. Nor does it remove a
+// backup newer than good, so concurrent calls always leave a good one. The zero cluster is an error, because it would
+// select all clusters.
 func Prune(ctx context.Context, p Place, cluster paxos.ClusterID, keep int, good string) (removed []string, err error) {
 	if cluster.IsZero() {
 		return nil, errors.New("cannot remove backups without a cluster id")
@@ -164,7 +163,7 @@ func Prune(ctx context.Context, p Place, cluster paxos.ClusterID, keep int, good
 		}
 		err := b.Look(ctx, p)
 		switch {
-		case errors.Is(err, fs.ErrNotExist): // somebody else has removed it since
+		case errors.Is(err, fs.ErrNotExist): // another process has removed it
 		case err != nil:
 			return removed, err
 		case newer, kept < keep:

@@ -21,7 +21,7 @@ import (
 const (
 	// Patience is how long a request to a bucket is repeated, unless S3.Timeout is set.
 	Patience = 5 * time.Minute
-	// requestTime limits one try. A connection that is dead does not say so.
+	// requestTime limits one try, because a dead connection reports no error.
 	requestTime = 2 * time.Minute
 	// completionTime limits one try to complete an upload, for which Amazon documents several minutes.
 	completionTime = 20 * time.Minute
@@ -135,7 +135,7 @@ func (b *bucket) mayPass(err error) bool {
 	return errors.Is(err, ErrAway) || errors.Is(err, ErrExpired) && !SecretsAreVariables()
 }
 
-// meant turns an error of the store into one of this package.
+// meant translates an error of the store into an error of this package.
 func (b *bucket) meant(err error) error {
 	answer, isAnswer := errors.AsType[minio.ErrorResponse](err)
 	if err == nil {
