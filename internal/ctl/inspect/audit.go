@@ -74,8 +74,8 @@ type AuditNode struct {
 	Answered bool         `json:"answered"`
 	Standing string       `json:"standing,omitempty"`
 	Promise  paxos.Ballot `json:"promise,omitzero"`
-	// Below is where the log ends here: for an acceptor above its highest slot, for
-	// a learner the slot that it applies next. From is where it begins.
+	// From is the first slot of the node's log, and Below is its end: one above an acceptor's highest slot, or the slot
+	// that a learner applies next.
 	From   paxos.Slot `json:"from,omitempty"`
 	Below  paxos.Slot `json:"below,omitempty"`
 	Events int        `json:"events"`
@@ -120,8 +120,7 @@ func (d *auditCmd) verdict(r AuditResult) error {
 			seen[n.Role]++
 		}
 	}
-	// Fewer acceptors than a quorum may all have missed what was chosen; and a
-	// learner differs from another one or from none.
+	// Fewer acceptors than a quorum may all have missed a chosen value, and it takes two learners to find a difference.
 	for _, role := range []struct {
 		name   paxos.RoleName
 		needed int

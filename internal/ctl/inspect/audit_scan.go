@@ -26,17 +26,17 @@ type scanner struct {
 type scannedNode struct {
 	diagnose.Target
 	answered bool
-	silent   string // why it did not answer the last time, "" if it did
-	start    string // of its process
-	last     uint64 // event
+	silent   string // why the node did not answer the last scan, or ""
+	start    string // identifies the start of the node's process
+	last     uint64 // the number of the last event that was read
 	events   int
-	lost     uint64 // events that it kept no longer
+	lost     uint64 // events that the node dropped before they were read
 	state    api.RoleState
-	read     paxos.Slot // the log was read below it
+	read     paxos.Slot // the log was read up to, but not including, this slot
 	from     paxos.Slot // the first slot that was read
-	skipped  paxos.Slot // a slot below which it could not be read
+	skipped  paxos.Slot // some slots below this one could not be read
 	broken   string     // the broken invariant at which a learner has stopped, or ""
-	partial  string     // why its log was not read to the end, "" if it was
+	partial  string     // why the log was not read to its end, or ""
 }
 
 const chosenPage = 1000
@@ -146,7 +146,7 @@ func (l *scanner) scanLog(ctx context.Context, n *scannedNode) error {
 		var refused *client.Problem
 		switch {
 		case errors.As(err, &refused) && refused.Kind() == "truncated":
-			n.partial = refused.Detail // it moved on; the next look begins there
+			n.partial = refused.Detail // the log was truncated meanwhile; the next scan begins at its new start
 			return nil
 		case err != nil:
 			return err
@@ -197,7 +197,7 @@ func (l *scanner) result() AuditResult {
 	return r
 }
 
-// objections returns what a learner has found itself.
+// objections returns the faults that a learner reports about itself.
 func (n *scannedNode) objections() (list []audit.Objection) {
 	object := func(text string) {
 		list = append(list, audit.Objection{Checker: audit.BrokenInvariant, Node: n.ID, Text: text})

@@ -27,8 +27,8 @@ type vote struct {
 	ballot string
 }
 
-// labeler finds the values behind events and responses. Both are public, so they carry none. A client service tells
-// the values that its caller may read, while an acceptor has them.
+// labeler finds the values for events and responses, which are public and so carry no values. A client service returns
+// a value if the caller may read it, and an acceptor still has it.
 type labeler struct {
 	note      func(format string, args ...any)
 	routes    *cli.Routes

@@ -121,7 +121,7 @@ func startHint(env *cli.Env, silent []paxos.NodeID) string {
 	case 0:
 		return ""
 	case cli.CountInState(p.Local, local.Stopped):
-		return env.LocalCommand("start", nil) // those that are stopped are what it starts
+		return env.LocalCommand("start", nil) // without names, it starts the stopped nodes
 	}
 	return env.LocalCommand("start", stopped)
 }
@@ -139,7 +139,7 @@ func printStatus(env *cli.Env, st diagnose.Status) error {
 				words += "; " + human.Bytes(l.DiskUsedBytes) + " of " + human.Bytes(l.DiskBytes) + " on disk, " +
 					human.Bytes(l.UsedBytes) + " of " + human.Bytes(l.StateBytes) + " in memory"
 			}
-			if room := n.Disk(); n.Full(st) || room != nil && room.Full { // of a learner too
+			if room := n.Disk(); n.Full(st) || room != nil && room.Full { // also for a learner's disk
 				health, words = "full", "its disk is full; "+words
 			}
 			row(n.ID, n.Address, human.Dash(n.Gossip), health, n.Watermark(),
