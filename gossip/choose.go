@@ -71,9 +71,9 @@ func (e election) choose() (cluster paxos.Lineage, why string) {
 	return paxos.Lineage{}, strings.Join(reasons, "; ")
 }
 
-// doubts reports whether c may be another cluster with the same names as ours. If it has the name of this process, it
-// needs more than half of all seeds. Otherwise it is enough that it has as many seeds as conflicts: one blank process
-// with a member's name must not keep another from its one live seed.
+// doubts reports whether c may be a different cluster that uses the same node names. If c has a process with this
+// process's name, c needs more than half of all seeds. Otherwise c needs only as many seeds as it has conflicts: one
+// blank process with a member's name must not keep another from joining its only live seed.
 func (e election) doubts(c candidate) bool {
 	if len(c.conflicts) == 0 || 2*len(c.seeds) > len(e.seeds) {
 		return false
@@ -118,8 +118,8 @@ func (e election) conflicts(s sighting) bool {
 	return len(e.answers) == 0 && slices.Contains(e.seedNames, s.meta.ID) && !slices.Contains(e.seeds, s.address)
 }
 
-// chooseCluster lets a process without a cluster choose one, from the results of its joins with the seeds. If it has
-// chosen a cluster that only called, it returns that cluster's addresses, because no seed leads there. why is the
+// chooseCluster lets a process without a cluster choose one, from the results of its joins with the seeds. If the
+// chosen cluster contacted this process but is at no seed, chooseCluster returns that cluster's addresses. why is the
 // result of election.choose.
 func (g *Gossip) chooseCluster(seeds []string, results []joinResult) (members []string, why string) {
 	e := election{seeds: seeds, answers: map[string]paxos.Lineage{}, sightings: g.delegate.sightings.recent(time.Now()),

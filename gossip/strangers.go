@@ -14,9 +14,9 @@ import (
 	"paxos/paxos"
 )
 
-// Gossip keeps clusters apart at two points. admits keeps a process of another cluster out of memberlist, so that
-// nothing joins the clusters once a wrong address is mended. processTable.sorted hides a process that was admitted
-// before it, or this process, had a cluster.
+// Gossip keeps clusters apart at two points. The function admits keeps a process of another cluster out of memberlist,
+// so that nothing links the clusters after a wrong address is corrected. processTable.sorted hides a stranger that was
+// admitted while it, or this process, had no cluster yet.
 
 const (
 	// strangerRetention is how long a stranger stays listed: three default rejoin intervals.
@@ -28,7 +28,8 @@ const (
 	refusalPrefix = "not of this process's cluster: "
 )
 
-// Stranger is a process of another cluster. This process met it, or a process that lists it, within the last 30 s.
+// Stranger is a process of another cluster. Within the last 30 s, this process has met it, or found it in another
+// process's member list.
 type Stranger struct {
 	// Name is the id of its node, or the name of its machine.
 	Name    paxos.NodeID    `json:"name"`
@@ -39,7 +40,7 @@ type Stranger struct {
 	Seed bool `json:"seed,omitempty"`
 }
 
-// sighting records a live process that has a cluster which is not, or not yet, that of this process.
+// sighting records a live process of a cluster to which this process does not belong, or not yet.
 type sighting struct {
 	meta    metadata
 	address string
@@ -94,8 +95,8 @@ func (s *sightings) recent(now time.Time) []sighting {
 	})
 }
 
-// admits reports whether a process with metadata own lets a new process into its member list. A process that has no
-// cluster yet is admitted only by its like: it must choose a cluster first, or it would join two.
+// admits reports whether a process with metadata own lets a new process into its member list. A process without a
+// cluster is admitted only by other processes without one. It must choose a cluster first, or it could join two.
 func admits(own, other metadata) bool {
 	return own.Lineage.IsZero() == other.Lineage.IsZero() && !own.Lineage.Excludes(other.Lineage)
 }
@@ -163,8 +164,8 @@ func refusedCluster(err error) (cluster paxos.Lineage, refused bool) {
 	return cluster, refused
 }
 
-// isAtHome reports whether this process has ever met another one of its cluster. If its data has moved, only one at a
-// seed counts: the data may be another cluster's, whose processes happen to know this address.
+// isAtHome reports whether this process has ever met another process of its cluster. With Options.Moved, only a process
+// at a seed's address counts: the data may belong to another cluster whose processes happen to know this address.
 func (g *Gossip) isAtHome() bool {
 	if !g.atHome.Load() && !g.table.alone() &&
 		(!g.options.Moved || slices.ContainsFunc(g.seeds.resolved(), g.table.needsNoJoin)) {
@@ -173,14 +174,14 @@ func (g *Gossip) isAtHome() bool {
 	return g.atHome.Load()
 }
 
-// AmongStrangers reports whether Around is another cluster than this process's. It takes no lock once the process has
-// met its own cluster, or if it has no seeds.
+// AmongStrangers reports whether Around returns a cluster other than this process's own. It takes no lock once the
+// process has met its own cluster, or if it has no seeds.
 func (g *Gossip) AmongStrangers() bool {
 	return len(g.seeds.resolved()) > 0 && !g.isAtHome() && g.Lineage().Excludes(g.Around())
 }
 
-// Around returns the cluster among whose processes this one runs. That is its own cluster, unless it has not met that
-// cluster yet, and a stranger answers at one of its seeds.
+// Around returns the cluster of the processes around this one. That is normally its own cluster. If it has not met its
+// own cluster yet, and a stranger answers at one of its seeds, it is the stranger's cluster.
 func (g *Gossip) Around() paxos.Lineage {
 	own := g.Lineage()
 	if g.isAtHome() {

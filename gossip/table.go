@@ -255,7 +255,8 @@ func (t *processTable) each(f func(*process)) {
 	}
 }
 
-// sorted returns the rows of each, sorted by role and id. Within one id, live processes come first, then newer ones.
+// sorted returns the processes that the method each visits, sorted by role and id. Within one id, live processes come
+// first, then newer ones.
 func (t *processTable) sorted() []process {
 	var all []process
 	t.each(func(p *process) { all = append(all, *p) })
