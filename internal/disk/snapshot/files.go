@@ -9,8 +9,8 @@ import (
 	"paxos/paxos"
 )
 
-// A root is sent like a snapshot. Its files follow in their order, at the offsets from the root's size on. The receiver
-// skips the bytes that it has, so little is lost if the source moves on to a newer root.
+// A root is sent like a snapshot. Its files follow in order, at offsets that begin at the root's size. The receiver
+// skips the bytes that it already has, so little is lost if the source moves on to a newer root.
 
 // incomingFiles is the second phase of a transfer, which begins when a root has arrived.
 type incomingFiles struct {
@@ -37,7 +37,7 @@ func (f keptFile) files() []File {
 	return f.root.files
 }
 
-// readFiles returns a part of the file that is at offset, counted from the first file.
+// readFiles returns a part of the file that contains offset. Offsets count from the start of the first file.
 func (k *Keeper) readFiles(files []File, offset int64) ([]byte, error) {
 	for _, f := range files {
 		if offset < f.Size {
@@ -86,7 +86,8 @@ func (k *Keeper) takeFilePart(m paxos.WritePart) ([]paxos.Message, error) {
 		f := files.list[files.index]
 		have, err := k.transfer.Resume(f, k.yieldAfter)
 		if rejectionReason(err) != "" && k.retriedFile != f.Name {
-			// A power failure here may be the cause, and another source would have to send everything.
+			// Request the file once more. A local power failure may have damaged it, and another source would have to
+			// send all files.
 			k.retriedFile, files.have = f.Name, max(0, files.have-f.Size)
 		} else if err != nil {
 			return nil, err
@@ -107,7 +108,8 @@ func (k *Keeper) admit(m paxos.WritePart) ([]paxos.Message, error) {
 	if err != nil {
 		return nil, err
 	}
-	// After a restart the learner does not know its source. It finds it again, because each other one is refused once.
+	// After a restart the learner does not know which source it was using. Refusing once each source whose files mostly
+	// differ from those on disk leads it back to that source.
 	if k.refusedSources != nil && !k.refusedSources[m.From] && stock.Useless > stock.Present {
 		k.refusedSources[m.From] = true
 		return refused(m, fmt.Sprintf("%d bytes of another learner's files are here", stock.Useless)), nil
@@ -132,7 +134,7 @@ func (k *Keeper) completeRoot(m paxos.WritePart) ([]paxos.Message, error) {
 		return nil, err
 	}
 	if err := k.keepIncoming(keptFile{fileID: i.fileID, root: info}, root.State()); err != nil {
-		if k.incoming != nil { // otherwise the root may have its name
+		if k.incoming != nil { // otherwise the root may already have its final name
 			err = errors.Join(err, root.Abort())
 		}
 		return nil, err
@@ -141,7 +143,7 @@ func (k *Keeper) completeRoot(m paxos.WritePart) ([]paxos.Message, error) {
 	return k.finishTransfer(m, root.State())
 }
 
-// dropFiles removes the files of an unfinished transfer, unless that leads to a later slot.
+// dropFiles removes the files of an unfinished transfer, unless the transfer is of a later slot.
 func (k *Keeper) dropFiles(slot paxos.Slot) error {
 	i := k.incoming
 	if k.transfer == nil || i != nil && i.slot > slot {

@@ -119,7 +119,7 @@ func Open(opts Options) (*Keeper, Found, error) {
 	if err == nil {
 		err = cmp.Or(k.removeStaleMarks(names), k.undoFirstSave())
 	}
-	// A transfer that was about to end has put its files on the shelf, where no root names them yet.
+	// A transfer that was nearly complete may have put its files on the shelf, where no root names them yet.
 	if err == nil && (k.incoming == nil || k.incoming.slot <= k.newest()) {
 		err = k.prune()
 	}

@@ -23,7 +23,7 @@ const (
 // offerRefusal remembers an offer that did not fit.
 type offerRefusal struct {
 	room  int64
-	skips int // that remain
+	skips int // the refusals that remain
 }
 
 func (k *Keeper) saveOffer(m paxos.SaveOffer) (_ []paxos.Message, err error) {
