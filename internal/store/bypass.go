@@ -11,8 +11,8 @@ const (
 	leastBypass  = 256 << 10
 )
 
-// bypass lets small commands pass the window, which would cost them time. It takes as many bytes as it has delivered in
-// the last bypassPeriod. Further small commands are a backlog, and take turns in the window.
+// bypass lets small commands skip the window, where they would have to wait. The bytes in flight are limited to what it
+// delivered in the last bypassPeriod. Small commands beyond that limit are a backlog, and wait in the window.
 type bypass struct {
 	most           int64
 	inflight, size atomic.Int64
@@ -22,7 +22,8 @@ type bypass struct {
 	delivered int64
 }
 
-// enter reports whether a command needs no turn. If so, the command must be handed to the batcher, which calls leave.
+// enter reports whether a command may skip the window. If so, the caller must hand it to the batcher, which calls
+// leave.
 func (b *bypass) enter(sub *Submission) bool {
 	if sub.urgent {
 		return true

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// manyKeys is the size of a span from which a scan needs a turn at a processor.
+	// manyKeys is the number of keys from which a scan must wait for a turn at a processor.
 	manyKeys = 2000
 	// historyShare is the part of the free memory that one page of the history takes. So pages shrink as watchers
 	// fall behind, and leave room for other callers.
@@ -61,7 +61,7 @@ func (f *filler) fill(bytes int64) error {
 	return f.load()
 }
 
-// find loads only the values that a read compares or sorts, which must fit into the bytes too.
+// find loads only the values that a read compares or sorts. They count against the limit bytes too.
 func (f *filler) find(bytes int64) error {
 	view, t := f.view, f.ticket
 	var lack error
@@ -112,7 +112,7 @@ func (f *filler) load() error {
 		return err
 	}
 	err := f.loads.Load()
-	if err != nil && q.Kind == Feed { // each watcher then reads the history, and only those of that key fail
+	if err != nil && q.Kind == Feed { // each watcher then reads the history, and only that key's watchers fail
 		a.Events, a.Gap = nil, true
 		return nil
 	}

@@ -11,8 +11,8 @@ import (
 	"paxos/paxos"
 )
 
-// Both forms have all fields of their structs, in their order, whatever the kind is. The last fields, which are for
-// values on disk, are left out if they are all zero.
+// The binary forms of Query and Answer have all fields in struct order, whatever the kind. The last fields, which are
+// for values on disk, are left out if they are all zero.
 
 // ErrFormat is wrapped by the errors of reading a query or an answer.
 var ErrFormat = errors.New("malformed query or answer")
@@ -70,7 +70,7 @@ func (a *Answer) Append(b []byte) []byte {
 	return b
 }
 
-// ReadAnswer is the inverse of Answer.Append. The answer shares the memory of b, which nobody may change afterwards.
+// ReadAnswer is the inverse of Answer.Append. The answer shares memory with b, so b must not change afterwards.
 func ReadAnswer(b []byte) (a Answer, err error) {
 	r := &reader{codec.NewReader(b)}
 	a.Revision, a.Applied, a.Compacted = r.revision(), paxos.Slot(r.Uint("applied")), r.revision()
@@ -86,7 +86,7 @@ func ReadAnswer(b []byte) (a Answer, err error) {
 	return a, r.End(ErrFormat)
 }
 
-// keyValueSize is the least that a key takes in an answer, and keyValueRoom about what it takes besides its text.
+// keyValueSize is the minimum size of a key in an answer. keyValueRoom is its approximate size without its text.
 const (
 	keyValueSize = 13
 	keyValueRoom = 32

@@ -12,9 +12,10 @@ import (
 const (
 	eventsAtOnce = 2000
 	eventBytes   = 1 << 20
-	// historyBytes is the same for History. etcd has no such bound, and its tests expect 10 MiB in one response.
+	// historyBytes replaces eventBytes for History. etcd has no such limit, and its tests expect 10 MiB in one
+	// response.
 	historyBytes = 12 << 20
-	// feedBytes bounds an answer to Feed, which a client service gets whatever its watchers want.
+	// feedBytes limits an answer to Feed. A client service receives these answers even if no watcher wants the events.
 	feedBytes = 8 << 20
 )
 
@@ -55,7 +56,7 @@ func (l Learner) Query(ctx context.Context, read store.Read, q *Query) (Answer, 
 	return a, nil
 }
 
-// AnswerOfKey is the answer to a query for which OnlyKey holds.
+// AnswerOfKey returns the answer to a query for which OnlyKey reports true.
 func AnswerOfKey(k *store.KeyRead, source store.Source) Answer {
 	a := Answer{Revision: source.Revision, Applied: source.Applied, Succeeded: true, Responses: make([]kv.Response, 1),
 		Source: source}
@@ -65,8 +66,8 @@ func AnswerOfKey(k *store.KeyRead, source store.Source) Answer {
 	return a
 }
 
-// await waits for up to half of a read's timeout until a Feed has news, and returns the read to make next. Without news
-// that read is linearizable, so a learner that is cut off fails, and the caller asks another one.
+// await waits until a Feed has new events, for at most half of the read's timeout. It returns the read to make next. If
+// nothing is new, that read is linearizable, so a learner that is cut off fails, and the caller asks another one.
 func (l Learner) await(ctx context.Context, read store.Read, q *Query) store.Read {
 	read.Timeout = l.Reader.Timeout(read.Timeout) / 2
 	ctx, cancel := context.WithTimeout(ctx, read.Timeout)
@@ -97,7 +98,7 @@ func (l Learner) lease(ctx context.Context, view kv.UserView, q *Query, a *Answe
 	return q.Reserve(budget.TicketOf(ctx), a.Bytes())
 }
 
-// fill reads at most so many bytes of keys, or about so many of the history.
+// fill reads the answer from view. bytes is a strict limit for keys, and an approximate one for the history.
 func (a *Answer) fill(view kv.UserView, q *Query, bytes int) (fail *kv.Failure) {
 	page := kv.EventPage{Limit: eventsAtOnce, Bytes: min(eventBytes, bytes), Prev: q.Prev}
 	if q.Wanted != nil {
@@ -119,7 +120,7 @@ func (a *Answer) fill(view kv.UserView, q *Query, bytes int) (fail *kv.Failure) 
 		position := q.Position
 		if q.WholeBytes > 0 {
 			page.Limit, position = 1, 0
-		} else if a.OnDisk { // the caller of a later part has seen such a state
+		} else if a.OnDisk { // a caller that asks for a later part has already seen OnDisk
 			page.Position = &position
 		}
 		a.Events, a.Next, fail = read(q.Revision, q.Span, page)

@@ -18,7 +18,7 @@ const PageShare = 16
 // Page asks for the first keys of a range. Unlike the ranges of etcd and Consul, it includes the store's own keys.
 type Page struct {
 	kv.Range
-	// Bytes is about the most that the keys and values may have. The first key always fits. It must not be 0.
+	// Bytes is the approximate limit for the keys and values. It must not be 0. The first key is always returned.
 	Bytes int
 	// Counted, unless it is zero, is the span whose keys the result counts in place of those of Range.
 	Counted kv.Span
@@ -95,7 +95,8 @@ func (f *filler) fillPage(ctx context.Context) error {
 	})
 }
 
-// findPage reads the ranges in order, which share one limit and so many bytes. It reports whether the bytes ran out.
+// findPage reads the ranges in order. They share one key limit and the limit bytes. It reports whether the bytes ran
+// out.
 func (f *filler) findPage(bytes int64) (isFull bool, _ error) {
 	f.loads, f.answer.Responses, f.answer.Succeeded = &kv.Loads{}, nil, true
 	size, hasEnded := pageSize{most: bytes, loads: f.loads}, false

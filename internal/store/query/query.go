@@ -44,7 +44,7 @@ var kindNames = [...]string{"status", "read", "watch", "feed", "lease-get", "lea
 // String returns the verb of the audit log.
 func (k Kind) String() string { return kindNames[k] }
 
-// MostBytes bounds the keys and values that one Read gives.
+// MostBytes limits the keys and values that one Read returns.
 const MostBytes = 256 << 20
 
 // Query is a question to a learner.

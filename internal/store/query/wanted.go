@@ -31,8 +31,8 @@ func (w *Wanted) Omits(e *kv.Event, needsValue, needsPrev bool) bool {
 	return needsValue && !value && e.Type == kv.PutEvent || needsPrev && !prev && e.Prev != nil
 }
 
-// Prefixes is a set of keys that stays small enough for each query, at the price of more keys than were added. The
-// prefixes are sorted, and none begins with another.
+// Prefixes is a set of keys that stays small enough to send with each query. In return, it may contain more keys than
+// were added. The prefixes are sorted, and none begins with another.
 type Prefixes []string
 
 const (
@@ -57,7 +57,7 @@ func (p Prefixes) With(s kv.Span) Prefixes {
 	if p = p.with(prefix[:min(len(prefix), prefixBytes)]); len(p) <= mostPrefixes {
 		return p
 	}
-	longest := "" // it joins the two closest neighbours
+	longest := "" // this prefix will replace the two closest neighbours
 	for i := range p[1:] {
 		if common := commonPrefix(p[i], p[i+1]); len(common) > len(longest) {
 			longest = common
