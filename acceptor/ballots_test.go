@@ -27,7 +27,7 @@ func TestAPromiseIsMadeDurablyAndOnce(t *testing.T) {
 	}
 }
 
-func TestAPromiseIsKeptAgainstEveryLowerBallot(t *testing.T) {
+func TestPromiseRejectsEveryLowerBallot(t *testing.T) {
 	promised := paxos.Ballot{Number: 5, Proposer: "p2", Start: 5}
 	for _, lower := range []paxos.Ballot{
 		{}, {Number: 4, Proposer: "p3", Start: 9}, {Number: 5, Proposer: "p1", Start: 9}, {Number: 5, Proposer: "p2", Start: 4},
@@ -74,7 +74,7 @@ func TestAnAcceptAboveThePromiseRaisesItDurably(t *testing.T) {
 	wantNack(t, step(a, "p1", paxos.Prepare{Ballot: ballot(5, "p1")}), paxos.Nack{Ballot: ballot(5, "p1"), Reason: paxos.Preempted, Promise: ballot(6, "p2"), Floor: 1})
 }
 
-func TestAnAcceptOfWhichNothingIsTakenStillRaisesThePromise(t *testing.T) {
+func TestAcceptWithoutUsableProposalsStillRaisesThePromise(t *testing.T) {
 	for _, m := range []paxos.Accept{accept(ballot(6, "p2")), accept(ballot(6, "p2"), at(1<<40, "x")), accept(ballot(6, "p2"), at(0, "x"))} {
 		a := newMember("a1")
 		out := step(a, "p2", m)
@@ -85,7 +85,7 @@ func TestAnAcceptOfWhichNothingIsTakenStillRaisesThePromise(t *testing.T) {
 	}
 }
 
-func TestAnAcceptSentAgainIsAnsweredAndNotWrittenAgain(t *testing.T) {
+func TestRepeatedAcceptIsAnsweredWithoutAWrite(t *testing.T) {
 	a := newMember("a1")
 	m := accept(ballot(5, "p1"), at(1, "x"), at(2, "y"))
 	first := step(a, "p1", m)
@@ -121,7 +121,7 @@ func TestTwoValuesInOneMessageAreABrokenInvariantToo(t *testing.T) {
 	}
 }
 
-func TestAnotherStartIsAnotherBallotAndMayBringAnotherValue(t *testing.T) {
+func TestBallotWithAHigherStartMayCarryAnotherValue(t *testing.T) {
 	a := newMember("a1")
 	low, high := paxos.Ballot{Number: 5, Proposer: "p1", Start: 1}, paxos.Ballot{Number: 5, Proposer: "p1", Start: 2}
 	step(a, "p1", accept(low, at(1, "x")))
@@ -151,7 +151,7 @@ func TestABallotMayLeapByTwoToThe32AndNoFurther(t *testing.T) {
 	}
 }
 
-func TestASlotFarBeyondAllThatIsKnownIsRefused(t *testing.T) {
+func TestSlotFarBeyondTheKnownLogIsRefused(t *testing.T) {
 	const ahead = 1 << 20
 	for _, c := range []struct {
 		name   string
@@ -194,7 +194,7 @@ func TestAHeartbeatPromisesNothingAndRaisesNothing(t *testing.T) {
 
 // An acceptor adopts a chosen watermark only up to the end of its own log. A wrong watermark, from a heartbeat or
 // stored with an Accept, must not make later leaders skip slots.
-func TestAWatermarkIsBelievedOnlyAsFarAsSlotsWereHeardOf(t *testing.T) {
+func TestWatermarkIsAdoptedOnlyUpToTheEndOfTheLog(t *testing.T) {
 	a := newMember("a1")
 	beat := func(chosen paxos.Slot) paxos.Slot {
 		step(a, "p1", paxos.Heartbeat{Ballot: ballot(5, "p1"), Chosen: chosen})
@@ -241,7 +241,7 @@ func TestASurveyChangesNothing(t *testing.T) {
 	}
 }
 
-func TestOneWhoMayNotVoteSaysNothingOfItsLog(t *testing.T) {
+func TestNonVoterDoesNotReportItsLog(t *testing.T) {
 	foreign := identity("a2")
 	forming := identity("a1")
 	forming.Standing, forming.Stores = paxos.Forming, nil

@@ -34,7 +34,7 @@ func (w *network) begun() error {
 	return nil
 }
 
-func TestAClusterBeginsAboveAState(t *testing.T) {
+func TestBeginCreatesAClusterAboveARestoredState(t *testing.T) {
 	for _, ids := range [][]paxos.NodeID{{"a1"}, {"a1", "a2", "a3"}, {"a3", "a2", "a1"}, {"a5", "a2", "a1", "a3", "a4"}} {
 		for _, asked := range ids {
 			w := newNetwork(ids...)
@@ -109,7 +109,7 @@ func TestAnAcceptorWithoutItsFloorHasNotFormed(t *testing.T) {
 	}
 }
 
-func TestWhoAsksForAnEmptyClusterBesideARestoreGetsTheRestoredOne(t *testing.T) {
+func TestInitDuringARestoreYieldsTheRestoredCluster(t *testing.T) {
 	w := newNetwork("a1", "a2", "a3")
 	away := w.nodes["a3"]
 	delete(w.nodes, "a3")
@@ -127,7 +127,7 @@ func TestWhoAsksForAnEmptyClusterBesideARestoreGetsTheRestoredOne(t *testing.T) 
 }
 
 // The learners may have been emptied, or given another state, in the meantime.
-func TestABeginningIsForgottenWhenNobodyAsksForItAnyMore(t *testing.T) {
+func TestBeginIsForgottenUnlessRepeated(t *testing.T) {
 	w := newNetwork("a1", "a2", "a3")
 	away := w.nodes["a3"]
 	delete(w.nodes, "a3")
@@ -152,7 +152,7 @@ func TestABeginningIsForgottenWhenNobodyAsksForItAnyMore(t *testing.T) {
 	}
 }
 
-func TestABeginningThatCannotBeIsRefused(t *testing.T) {
+func TestInvalidBeginIsRefused(t *testing.T) {
 	other := config
 	other.Acceptors = []paxos.NodeID{"a1", "a2"}
 	good := paxos.Begin{NewCluster: cluster, NewConfig: config, First: 9, Time: 8}

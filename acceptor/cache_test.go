@@ -123,7 +123,7 @@ func TestCacheHoldsFewSmallValues(t *testing.T) {
 }
 
 // Recovery needs no more memory than a running acceptor, however long the journal is.
-func TestARecoveryShelvesAsItGoes(t *testing.T) {
+func TestRecoveryEvictsValuesWhileItReplays(t *testing.T) {
 	shelf := &fakeShelf{disk: disk{identity: identity("a1")}}
 	for slot := paxos.Slot(1); slot <= 100; slot++ {
 		shelf.write([]paxos.Record{paxos.AcceptedRecord{Ballot: ballot(1, "p1"), Proposals: []paxos.Proposal{at(slot, strings.Repeat("v", 100))}}})
@@ -171,7 +171,7 @@ func TestALostValueEndsTheAcceptor(t *testing.T) {
 }
 
 // A value that is truncated while in memory leaves the eviction queue.
-func TestTruncatedValuesDoNotWaitForTheShelf(t *testing.T) {
+func TestTruncatedValuesLeaveTheEvictionQueue(t *testing.T) {
 	cfg := configOf("a1")
 	cfg.Shelf, cfg.KeepBytes, cfg.Snapshots = &fakeShelf{}, 1<<20, 1
 	a := newMemberWith(cfg)

@@ -26,7 +26,7 @@ func truncated(t testing.TB, cfg acceptor.Config, floor paxos.Slot) *acceptor.Ac
 	return a
 }
 
-func TestAnAcceptBelowTheFloorIsRefusedSayingIt(t *testing.T) {
+func TestAcceptBelowTheFloorIsRefusedWithTheFloor(t *testing.T) {
 	a := truncated(t, configOf("a1"), 4)
 	out := step(a, "p1", accept(ballot(2, "p1"), at(3, "x"), at(4, "y")))
 	if diff := cmp.Diff([]paxos.Envelope{
@@ -96,7 +96,7 @@ func TestTheFloorIsNeverLowered(t *testing.T) {
 	}
 }
 
-func TestAQuorumReadIsToldTheHighestSlotAlsoAfterARestart(t *testing.T) {
+func TestQuorumReadGetsTheHighestSlotEvenAfterARestart(t *testing.T) {
 	empty, afterRestart := newMember("a1"), newMember("a1")
 	if err := afterRestart.Restore(paxos.FloorRecord{Floor: 9, Position: 40}); err != nil {
 		t.Fatal(err)
@@ -156,7 +156,7 @@ func fetch(t *rapid.T, a *acceptor.Acceptor, first paxos.Slot) (promised, voted 
 	return promised, voted
 }
 
-func TestPagesOfAnySizeSayTheSameTogether(t *testing.T) {
+func TestPageSizeDoesNotChangeTheCombinedPages(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var records []paxos.Record
 		want := map[paxos.Slot]string{}
@@ -193,7 +193,7 @@ func TestPagesOfAnySizeSayTheSameTogether(t *testing.T) {
 	})
 }
 
-func TestTheVotesOfATurnLeaveTogetherToEveryLearner(t *testing.T) {
+func TestVotesOfATurnAreSentTogetherToEveryLearner(t *testing.T) {
 	a := newMember("a1")
 	step(a, "p1", accept(ballot(1, "p1"), at(1, "x")))
 	step(a, "p1", accept(ballot(1, "p1"), at(2, "y")))

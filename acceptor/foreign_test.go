@@ -12,7 +12,7 @@ func formed(standing paxos.Standing, c paxos.ClusterID) paxos.Formed {
 	return paxos.Formed{Standing: standing, Current: c, Store: 5}
 }
 
-func TestADiskOfAnotherClusterThanAQuorumNeverVotesAndSaysSo(t *testing.T) {
+func TestDiskOfAnotherClusterNeverVotesAndSaysWhy(t *testing.T) {
 	a, other := newMember("a1"), paxos.ClusterID{2}
 	asked := map[paxos.NodeID]bool{}
 	for range 1000 {
@@ -42,7 +42,7 @@ func TestADiskOfAnotherClusterThanAQuorumNeverVotesAndSaysSo(t *testing.T) {
 		paxos.Nack{Ballot: ballot(9, "p1"), Reason: paxos.NotMember, Floor: 1})
 }
 
-func TestVotesOfALargeTurnTravelInMessagesOfAPage(t *testing.T) {
+func TestVotesOfALargeTurnAreSplitIntoPages(t *testing.T) {
 	cfg := configOf("a1")
 	cfg.PageBytes = 250
 	a := newMemberWith(cfg)

@@ -53,7 +53,7 @@ func TestOnlyThePortOfTheLeaderLastHeardCounts(t *testing.T) {
 	}
 }
 
-func TestWhoeverSurveyedIsToldAtOnceThatNobodyListens(t *testing.T) {
+func TestSurveyorsAreToldAtOnceThatTheLeaderIsGone(t *testing.T) {
 	a := newMember("a1")
 	step(a, "p1", paxos.Heartbeat{Ballot: ballot(1, "p1")})
 	step(a, "p2", paxos.Survey{Question: 3})
@@ -76,7 +76,7 @@ func TestWhoeverSurveyedIsToldAtOnceThatNobodyListens(t *testing.T) {
 	}
 }
 
-func TestFewOfThoseWhoSurveyAreRemembered(t *testing.T) {
+func TestOnlyTheLatestSurveyorsAreRemembered(t *testing.T) {
 	a := newMember("a1")
 	step(a, "p1", paxos.Heartbeat{Ballot: ballot(1, "p1")})
 	for n := range 100 {

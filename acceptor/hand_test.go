@@ -25,7 +25,7 @@ func newCourt() *court {
 	return c
 }
 
-// restart loses what a restart loses.
+// restart discards the acceptor's witness, as a restart does.
 func (c *court) restart(i int) { c.witnesses[i] = acceptor.NewWitness(c.acceptors[i]) }
 
 func (c *court) send(m paxos.Message, to ...int) {
@@ -73,7 +73,7 @@ func TestTrialKeepsTheRulesOfAProposer(t *testing.T) {
 	withChecksums.Value.Checksums = true
 	ofNode.Value.Commands[0].Session, ofLearner.Value.Commands[0].Session = 1<<40, 0
 	for name, tc := range map[string]struct {
-		before func(*court) // the leader has had "red" chosen in slot 1, which acceptor 2 missed
+		before func(*court) // the leader got "red" chosen in slot 1, and acceptor 2 missed it
 		accept paxos.Accept
 		rule   string
 	}{

@@ -20,7 +20,7 @@ func last(t testing.TB, w *network) paxos.Initialised {
 	return w.answers[len(w.answers)-1]
 }
 
-func TestNothingIsMadeUntilSomebodyAsks(t *testing.T) {
+func TestNoClusterIsCreatedWithoutInit(t *testing.T) {
 	w := newNetwork("a1", "a2", "a3")
 	w.pass(300)
 	if slices.ContainsFunc(w.standings(), func(s paxos.Standing) bool { return s != paxos.Blank }) || w.writes > 0 {
@@ -64,7 +64,7 @@ func TestASecondInitChangesNothing(t *testing.T) {
 	}
 }
 
-func TestTwoWhoAskAtOnceGetOneCluster(t *testing.T) {
+func TestConcurrentInitsCreateOneCluster(t *testing.T) {
 	w := newNetwork("a1", "a2", "a3")
 	w.ask("a2")
 	w.ask("a1")
@@ -110,7 +110,7 @@ func TestACrashAtAnyPointOfTheInitialisationResumes(t *testing.T) {
 	}
 }
 
-func TestAnAcceptorThatIsAwayIsWaitedForAndNamed(t *testing.T) {
+func TestInitWaitsForAnAbsentAcceptorAndNamesIt(t *testing.T) {
 	w := newNetwork("a1", "a2", "a3")
 	away := w.nodes["a3"]
 	delete(w.nodes, "a3")
@@ -211,7 +211,7 @@ func TestADiskLostDuringTheInitialisationIsSafe(t *testing.T) {
 	})
 }
 
-func TestABlankFirstAcceptorBesideOneThatIsFormingLostItsDisk(t *testing.T) {
+func TestBlankFirstAcceptorInfersDiskLossFromAFormingPeer(t *testing.T) {
 	w := newNetwork("a1", "a2", "a3")
 	w.ask("a1")
 	for w.disks["a2"].identity.Standing != paxos.Forming {
@@ -305,7 +305,7 @@ func TestAFormingAcceptorIsEnrolledOnlyWithItsOwnDiskAndCluster(t *testing.T) {
 	}
 }
 
-func TestABlankAcceptorThatHearsOfAMemberFormsForNobody(t *testing.T) {
+func TestBlankAcceptorRefusesToFormAfterHearingOfAMember(t *testing.T) {
 	a := acceptor.New(configOf("a2"), paxos.Identity{})
 	step(a, "a3", paxos.Formed{Standing: paxos.Member, Current: cluster, Store: 13})
 	if why := a.Why(); !strings.Contains(why, "once a quorum of the others runs") {

@@ -46,7 +46,7 @@ func stepAt(a *acceptor.Acceptor, at paxos.Slot, from paxos.NodeID, m paxos.Mess
 	return a.Step(paxos.Header{Node: from, Cluster: cluster, At: at}.Envelope(a.Header().Node, m))
 }
 
-func TestADiskWaitsIsAMemberAndLeavesForGood(t *testing.T) {
+func TestDiskGoesFromWaitingToMemberAndLeavesForGood(t *testing.T) {
 	again := &paxos.Configuration{Number: 2, At: 12, Set: initial.Set, Before: complete}
 	for _, c := range []struct {
 		id   paxos.NodeID
@@ -121,7 +121,7 @@ func TestAPromiseInTheNextConfigurationBindsTheDisk(t *testing.T) {
 		paxos.Nack{Ballot: oldBallot, Reason: paxos.Preempted, Promise: newBallot, Floor: 1})
 }
 
-func TestVotesGoToAllLearnersListedAndTellByTheBallotsConfiguration(t *testing.T) {
+func TestVotesGoToAllLearnersWithValuesByTheBallotsConfiguration(t *testing.T) {
 	alone := &paxos.Configuration{Number: 1, At: 5, Set: paxos.NewSet(stores[:1], newSet.Learners), Before: initial}
 	for b, want := range map[paxos.Ballot]bool{oldBallot: false, newBallot: true} {
 		a := knowing("a1", alone)
@@ -166,7 +166,7 @@ func surveyedBy(a *acceptor.Acceptor, of paxos.ClusterID, c *paxos.Configuration
 	return d
 }
 
-func TestABlankDiskBesideAClusterDrawsAStoreAndWaits(t *testing.T) {
+func TestBlankDiskInAnExistingClusterPicksAStoreIDAndWaits(t *testing.T) {
 	a := acceptor.New(configOf("a3"), paxos.Identity{})
 	if out := tell(a, initial); len(out.Persist) > 0 || len(out.Send) != 2 {
 		t.Fatalf("it is to survey the other two, and no more: %+v", out)
@@ -183,7 +183,7 @@ func TestABlankDiskBesideAClusterDrawsAStoreAndWaits(t *testing.T) {
 	}
 }
 
-func TestNoSecondClusterIsMadeBesideOne(t *testing.T) {
+func TestInitCreatesNoSecondCluster(t *testing.T) {
 	for name, c := range map[string]struct {
 		from paxos.NodeID
 		at   paxos.Slot
@@ -217,7 +217,7 @@ func TestInitWaitsForEveryAcceptorThatDiscoveryShows(t *testing.T) {
 	}
 }
 
-func TestOnlyADamagedDiskThatTheOthersDoWithoutIsGivenUp(t *testing.T) {
+func TestDamagedDiskIsGivenUpOnlyIfTheOthersDoNotNeedIt(t *testing.T) {
 	type scene struct {
 		cfg     acceptor.Config
 		on      paxos.Identity
@@ -260,7 +260,7 @@ func TestOnlyADamagedDiskThatTheOthersDoWithoutIsGivenUp(t *testing.T) {
 	}
 }
 
-func TestADiskThatLeftForARecoveryTellsItsVotesOnlyToThat(t *testing.T) {
+func TestDiskThatLeftReportsItsVotesOnlyToTheRecovery(t *testing.T) {
 	recovered := &paxos.Configuration{At: 99, Set: newSet, Since: 100, Instead: []paxos.ClusterID{cluster}}
 	for _, m := range []paxos.Message{paxos.Leave{}, paxos.Configured{Configuration: recovered}} {
 		a, d := knowing("a1", initial), disk{}

@@ -114,7 +114,7 @@ func drawMessage(t *rapid.T) paxos.Message {
 	}
 }
 
-func TestNothingIsSaidBeforeItIsOnDiskAndNoPromiseFalls(t *testing.T) {
+func TestRepliesAreDurableAndPromisesNeverDecrease(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := newPlay()
 		t.Repeat(map[string]func(*rapid.T){
@@ -133,7 +133,7 @@ func TestNothingIsSaidBeforeItIsOnDiskAndNoPromiseFalls(t *testing.T) {
 }
 
 // A restart loses only hints: the chosen watermark and the last leader.
-func TestARestoredAcceptorAnswersLikeTheOneThatEnded(t *testing.T) {
+func TestAcceptorAnswersTheSameAfterARestart(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := newPlay()
 		for range rapid.IntRange(0, 12).Draw(t, "messages") {
@@ -188,7 +188,7 @@ func withoutHints(sent []paxos.Envelope) (rest []paxos.Envelope) {
 	return rest
 }
 
-func TestAJournalThatNoAcceptorWritesIsRefused(t *testing.T) {
+func TestImpossibleJournalIsRefused(t *testing.T) {
 	for name, c := range map[string]struct {
 		records []paxos.Record
 		want    string

@@ -8,7 +8,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestAFullDiskAsksThoseLearnersForSnapshotsThatHoldItBack(t *testing.T) {
+func TestFullDiskAsksLaggingLearnersForSnapshots(t *testing.T) {
 	cfg := configOf("a1")
 	cfg.Snapshots, cfg.TruncateSlots = 2, 1
 	a := upTo(t, cfg, 10)

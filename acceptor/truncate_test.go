@@ -17,7 +17,7 @@ func upTo(t *testing.T, cfg acceptor.Config, n paxos.Slot) *acceptor.Acceptor {
 	return a
 }
 
-func TestWhatEnoughLearnersKeepIsTruncatedAndNothingElse(t *testing.T) {
+func TestOnlySlotsInEnoughSnapshotsAreTruncated(t *testing.T) {
 	type report struct {
 		id             paxos.NodeID
 		last, previous paxos.Slot
@@ -77,7 +77,7 @@ func TestALateReportOfALostDiskDoesNotCount(t *testing.T) {
 	}
 }
 
-func TestATruncationIsWorthItsRecord(t *testing.T) {
+func TestTruncationWaitsForTruncateSlots(t *testing.T) {
 	cfg := configOf("a1")
 	cfg.Snapshots, cfg.TruncateSlots = 1, 5
 	a := upTo(t, cfg, 20)
@@ -89,7 +89,7 @@ func TestATruncationIsWorthItsRecord(t *testing.T) {
 	}
 }
 
-func TestWhoMayNotVoteTruncatesNothing(t *testing.T) {
+func TestNonVoterTruncatesNothing(t *testing.T) {
 	cfg := configOf("a1")
 	cfg.Snapshots, cfg.Mute = 1, "damaged"
 	a := acceptor.New(cfg, identity("a1"))
@@ -98,7 +98,7 @@ func TestWhoMayNotVoteTruncatesNothing(t *testing.T) {
 	}
 }
 
-func TestAFullDiskIsToldToTheLeader(t *testing.T) {
+func TestFullDiskIsReportedToTheLeader(t *testing.T) {
 	a := newMember("a1")
 	for _, full := range []bool{true, false} {
 		step(a, "a1", paxos.DiskSpace{Full: full})

@@ -19,8 +19,8 @@ import (
 	"paxos/test/support/ports"
 )
 
-// village is a cluster of made-up nodes that keep a log: one acceptor and two
-// learners. What a node says may change after it was asked for its events.
+// village is a fake cluster with a log: one acceptor and two learners. A node's answers may change after it was asked
+// for its events.
 type village struct {
 	mu    sync.Mutex
 	logs  map[paxos.NodeID]*client.Log
@@ -50,7 +50,7 @@ func newVillage() *village {
 	return v
 }
 
-// start gives the address of a client service that knows the village.
+// start returns the address of a client service that knows the village.
 func (v *village) start(t *testing.T) string {
 	members := client.Members{Node: "client1"}
 	for _, id := range []paxos.NodeID{"acceptor1", "learner1", "learner2"} {
@@ -91,15 +91,15 @@ func (v *village) answer(w http.ResponseWriter, r *http.Request, id paxos.NodeID
 	}
 	page := paxos.Chosen{First: paxos.Slot(from)}
 	for _, e := range v.log[id] {
-		if e.Slot >= paxos.Slot(from) && len(page.Entries) == 0 { // pages of one
+		if e.Slot >= paxos.Slot(from) && len(page.Entries) == 0 { // one entry per page
 			page.Entries = append(page.Entries, e)
 		}
 	}
 	_ = json.NewEncoder(w).Encode(page)
 }
 
-func TestAuditSaysWhatItSawAndWhatNot(t *testing.T) {
-	t.Chdir(t.TempDir()) // where there is no local cluster
+func TestAuditReportsFindingsAndUnseenNodes(t *testing.T) {
+	t.Chdir(t.TempDir()) // a directory without a local cluster
 	for name, c := range map[string]struct {
 		happen   func(*village)
 		code     int
@@ -151,8 +151,8 @@ func TestAuditSaysWhatItSawAndWhatNot(t *testing.T) {
 	}
 }
 
-// TestAuditSeesBetweenTwoLooksWhatFalls changes a node after the first look.
-func TestAuditSeesBetweenTwoLooksWhatFalls(t *testing.T) {
+// A node changes after the first scan.
+func TestAuditDetectsARegressionBetweenScans(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		change   func(*village)

@@ -14,7 +14,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestWhatIsWrongWithBackupTo(t *testing.T) {
+func TestBackupToExplainsItsErrors(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "topsecret")
@@ -67,8 +67,8 @@ func TestWhatIsWrongWithBackupTo(t *testing.T) {
 	}
 }
 
-// TestAStaleBackupRemovesNone: it may be older than those that are there, of this cluster or of others.
-func TestAStaleBackupRemovesNone(t *testing.T) {
+// A stale backup may be older than the existing backups, of this cluster or of others.
+func TestStaleBackupRemovesNoOtherBackup(t *testing.T) {
 	t.Chdir(t.TempDir())
 	ours, other, nobodys := learnerOf(t, aState(t, 5)), learnerOf(t, aState(t, 5)), learnerOf(t, aState(t, 3))
 	other.cluster, nobodys.cluster = paxos.ClusterID{8}, paxos.ClusterID{}

@@ -20,7 +20,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestABackupIsWhatALearnerWouldKeep(t *testing.T) {
+func TestBackupEqualsALearnersSnapshot(t *testing.T) {
 	t.Chdir(t.TempDir())
 	view := aState(t, 100)
 	got := backedUp(t, clusterWith(t, learnerOf(t, view)), "b", "-o", "json")
@@ -54,8 +54,7 @@ func TestABackupIsWhatALearnerWouldKeep(t *testing.T) {
 	}
 }
 
-// TestOnlyAWholeStateBecomesABackup: another learner takes over from one that fails, where
-// the backup can be begun anew. What is no whole backup is not there.
+// If a learner fails and the backup can start over, another learner takes over. An incomplete backup leaves no file.
 func TestOnlyAWholeStateBecomesABackup(t *testing.T) {
 	t.Chdir(t.TempDir())
 	view := aState(t, 3000)
@@ -131,7 +130,7 @@ func TestABackupReplacesOnlyOlderOnes(t *testing.T) {
 	}
 }
 
-// upTo is a made-up learner that has applied the slots up to this one.
+// upTo returns a fake learner that has applied the slots up to last.
 func upTo(t *testing.T, last paxos.Slot) *learner {
 	t.Helper()
 	m := aMachine(3000) // more than is written at once
@@ -141,7 +140,7 @@ func upTo(t *testing.T, last paxos.Slot) *learner {
 	return learnerOf(t, m.View())
 }
 
-func TestAStaleBackupIsOfTheFurthestLearnerAndReplacesNoneOfALaterSlot(t *testing.T) {
+func TestStaleBackupUsesTheFurthestLearnerAndKeepsALaterBackup(t *testing.T) {
 	t.Chdir(t.TempDir())
 	behind, furthest, middle := upTo(t, 3), upTo(t, 9), upTo(t, 5)
 	all := clusterWith(t, behind, furthest, middle)
@@ -163,7 +162,7 @@ func TestAStaleBackupIsOfTheFurthestLearnerAndReplacesNoneOfALaterSlot(t *testin
 		!strings.Contains(got.err, later) {
 		t.Errorf("one of a later slot is there: %v", got)
 	}
-	// The furthest one breaks off, and the next one has less than the file.
+	// The furthest learner breaks off, and the next one is behind the existing file.
 	furthest.cut = len(furthest.state) / 2
 	if got := backedUp(t, all, "b", "--stale"); got.code != ExitConflict || !strings.Contains(got.err, later) {
 		t.Errorf("one of a later slot is there, and the furthest learner breaks off: %v", got)
@@ -213,7 +212,7 @@ func TestAnInterruptedBackupLeavesNothing(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoBackupIsRefusedWithItsCause(t *testing.T) {
+func TestInvalidBackupIsRefusedWithTheCause(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var whole, foreign bytes.Buffer
 	view := aState(t, 100)

@@ -21,8 +21,7 @@ import (
 	"paxos/test/support/ports"
 )
 
-// benchStore is a made-up client service that has what bench asks for, and goes
-// wrong as it is told.
+// benchStore is a fake client service for bench, with configurable faults.
 type benchStore struct {
 	sync.Mutex
 	keys    map[string]string
@@ -32,9 +31,9 @@ type benchStore struct {
 	deleted []string
 	late    bool           // something was burnt after a deletion
 	asked   map[string]int // by method, and consistency
-	// before sees the write or read of a key; true: it has answered.
+	// before is called for each write or read of a key. It returns true if it has answered.
 	before func(w http.ResponseWriter, r *http.Request, key, body string) bool
-	// loses an acknowledged write, seen by its number.
+	// loses reports whether the acknowledged write with this number is lost.
 	loses func(number int) bool
 }
 
@@ -61,7 +60,7 @@ func (s *benchStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if s.before != nil && root == "kv" && s.before(w, r, key, string(body)) {
 		return
 	}
-	// A write of which the sender has had enough may come after it was burnt.
+	// A write that its sender has given up may arrive after it was burnt.
 	if slices.Contains(s.burnt, r.Header.Get("Idempotency-Key")) {
 		refuse(w, http.StatusConflict, "burnt")
 		return
@@ -172,8 +171,7 @@ func TestAtMostAThousandKeysAreReadBack(t *testing.T) {
 	}
 }
 
-// TestALostAcknowledgedValueIsFound: one that was never stored, and one that is
-// older than it may be.
+// The value is either missing, or older than is allowed.
 func TestALostAcknowledgedValueIsFound(t *testing.T) {
 	t.Parallel()
 	for name, x := range map[string]struct {
@@ -206,9 +204,9 @@ func TestALostAcknowledgedValueIsFound(t *testing.T) {
 	}
 }
 
-// TestWhatMayBeAppliedIsNoLoss: a write that nobody answers for may be there or
-// not. It is counted, and burnt before the deletion, behind which it could come.
-func TestWhatMayBeAppliedIsNoLoss(t *testing.T) {
+// An unanswered write may or may not be applied. bench counts it, and burns it before the cleanup, so that it cannot be
+// applied after the deletion.
+func TestBenchDoesNotCountUnansweredWritesAsLost(t *testing.T) {
 	t.Parallel()
 	s := newBenchStore()
 	fates := map[string]int{} // of each write, however often it is sent
@@ -246,7 +244,7 @@ func TestWhatMayBeAppliedIsNoLoss(t *testing.T) {
 			t.Errorf("%s is not burnt", name)
 		}
 	}
-	// On a slow machine an answer may come too late for others, too.
+	// On a slow machine, other writes may time out too.
 	for _, name := range s.burnt {
 		if _, sent := fates[name]; !sent {
 			t.Errorf("%s is burnt, and was never sent", name)
@@ -257,9 +255,8 @@ func TestWhatMayBeAppliedIsNoLoss(t *testing.T) {
 	}
 }
 
-// TestTheWarmUpIsNotCountedAndAStallAtTheEndIs: neither its errors nor its time
-// are hidden by when they end.
-func TestTheWarmUpIsNotCountedAndAStallAtTheEndIs(t *testing.T) {
+// Refusals during the warm-up are left out, but a stall counts even if it ends after the run.
+func TestBenchCountsAFinalStallButNotTheWarmUp(t *testing.T) {
 	t.Parallel()
 	s := newBenchStore()
 	var begun time.Time
@@ -305,9 +302,8 @@ func TestABenchGoesThroughTheAPIServer(t *testing.T) {
 	}
 }
 
-// TestAnOutageInTheEndIsNoLoss: what cannot be read back is not said to be there,
-// and what cannot be deleted is named.
-func TestAnOutageInTheEndIsNoLoss(t *testing.T) {
+// bench does not report unreadable keys as present, and names the keys that it cannot delete.
+func TestBenchDoesNotCountAFinalOutageAsLoss(t *testing.T) {
 	t.Parallel()
 	s := newBenchStore()
 	s.before = func(w http.ResponseWriter, r *http.Request, _, _ string) bool {
@@ -358,7 +354,7 @@ func TestABenchOfACluster(t *testing.T) {
 	}
 }
 
-func TestABenchRefusesWhatIsOutOfBounds(t *testing.T) {
+func TestBenchRefusesInvalidArguments(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for line, want := range map[string]string{
 		"bench delete":                     `"delete" is not one of put, get, mixed`,

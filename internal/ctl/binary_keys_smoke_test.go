@@ -17,7 +17,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// wantKeys demands that the store has exactly these keys and values.
+// wantKeys fails unless the store has exactly these keys and values.
 func wantKeys(t *testing.T, c *client.Client, after string, want map[string]string) {
 	t.Helper()
 	got, revisions := map[string]string{}, map[string]paxos.Number{}
@@ -51,7 +51,7 @@ func TestBinaryKeysAndAnnotationsAreCarried(t *testing.T) {
 	below := map[string]string{"a/\xff\x00": "1", kv.Lasting.Key("a/\xff\x00"): "flags"}
 	all := map[string]string{"\xff": "first", kv.FlatKey("locks/x"): "\xfe", "l": "", kv.Lasting.Key("\xff"): "last"}
 	maps.Copy(all, below)
-	// The first two are of keys that are gone, and count no more.
+	// The first two belong to deleted keys, and no longer count.
 	txn := client.Txn{Then: []client.Operation{client.ThenPut(kv.Lasting.Key("l"), "old"),
 		client.ThenPut(kv.Lasting.Key("a/gone"), "old")}}
 	_, err = c.Txn(ctx, txn)

@@ -67,7 +67,7 @@ func TestCertificatesAreMadeAndReplaced(t *testing.T) {
 	}
 }
 
-func TestWhatNoCertificateCanBeMadeOf(t *testing.T) {
+func TestCertsRefusesInvalidInput(t *testing.T) {
 	t.Chdir(t.TempDir())
 	if got := run(t.Context(), nil, "certs", "init"); got.code != ExitOK {
 		t.Fatal(got)

@@ -21,7 +21,7 @@ func TestProblemsAreJSONWhereJSONIsWanted(t *testing.T) {
 	changed := client.Problem{Type: "urn:paxos:condition-failed", Title: "Precondition Failed", Detail: "it is not so", Current: &kv}
 	for _, x := range []struct {
 		line, at string
-		want     cli.Problem // its texts are parts
+		want     cli.Problem // its texts are matched as substrings
 	}{
 		{"put --if-missing a 8 -o json", answers(t, 412, changed),
 			cli.Problem{Problem: client.Problem{Type: "urn:paxos:condition-failed", Detail: "it is not so",
@@ -100,7 +100,7 @@ func TestAWatchThatIsNeverOpenedSaysSo(t *testing.T) {
 	}
 }
 
-func TestSmallWords(t *testing.T) {
+func TestShortMessagesOfCommands(t *testing.T) {
 	t.Chdir(t.TempDir())
 	kv := client.KV{Key: "a", Value: text("7"), Mod: 5, Version: 3}
 	var asked string

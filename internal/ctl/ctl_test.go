@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// result is what a command line did.
+// result is the outcome of a command line.
 type result struct {
 	code     int
 	out, err string
@@ -50,7 +50,7 @@ func run(ctx context.Context, in io.Reader, args ...string) result {
 	return result{code, out.String(), err.String()}
 }
 
-// made is a made-up client service, and where it is.
+// made starts a fake client service, and returns its address.
 func made(t *testing.T, handler http.HandlerFunc) string {
 	t.Helper()
 	s := httptest.NewServer(handler)
@@ -259,7 +259,7 @@ func TestAValueMayComeFromStandardInput(t *testing.T) {
 	}
 }
 
-// node answers as a node of a cluster does; address is filled in by nodes.
+// nodes starts fake nodes of a cluster, and returns an endpoint.
 func nodes(t *testing.T) (endpoint string) {
 	t.Helper()
 	var members client.Members
@@ -289,8 +289,7 @@ func nodes(t *testing.T) (endpoint string) {
 	return endpoint
 }
 
-// events gives three events of a node, each with the same time on both, and
-// when they are followed goes on for a moment.
+// events serves three events, with the same times on both nodes. With follow=1, it streams them and ends.
 func events(w http.ResponseWriter, r *http.Request, id paxos.NodeID) {
 	var list []client.Event
 	for i := range 3 {
@@ -307,7 +306,7 @@ func events(w http.ResponseWriter, r *http.Request, id paxos.NodeID) {
 	}
 }
 
-func TestStatusShowsEveryNodeAlsoTheSilent(t *testing.T) {
+func TestStatusShowsSilentNodesToo(t *testing.T) {
 	at := nodes(t)
 	got := run(t.Context(), nil, "status", "--endpoints", at)
 	for _, want := range []string{"leads with ballot 5.proposer1; 3 acceptors answer, 2 are needed",
@@ -339,7 +338,7 @@ func TestLogsMergeAllNodesAndShowEachEventOnce(t *testing.T) {
 	if got.code != ExitOK || strings.Join(order, ",") != want || !strings.Contains(got.err, "learner1 does not answer") {
 		t.Errorf("%v", got)
 	}
-	// Followed, the streams break at once and are taken up again and again.
+	// With --follow, the streams break at once and are resumed again and again.
 	got = run(t.Context(), nil, "logs", "--follow", "--timeout", (3 * inspect.RetryInterval).String(), "--endpoints",
 		at, "-o", "json", "proposer1", "acceptor1")
 	seen := map[string]int{}

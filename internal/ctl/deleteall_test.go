@@ -9,7 +9,7 @@ import (
 	"paxos/test/support/ports"
 )
 
-// TestAnEmptyKeyDeletesManyOnlyWithAll: KEY is empty where a variable is not set.
+// KEY is empty if a shell variable is not set.
 func TestAnEmptyKeyDeletesManyOnlyWithAll(t *testing.T) {
 	closed := ports.Closed(t)
 	for _, args := range [][]string{{"del", "--prefix", ""}, {"del", "", "--end", "m"}} {

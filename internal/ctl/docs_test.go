@@ -15,7 +15,7 @@ import (
 
 var update = flag.Bool("update", false, "write docs/reference/cli.md from the commands")
 
-func TestTheManualIsWhatTheCommandsSay(t *testing.T) {
+func TestManualMatchesTheHelp(t *testing.T) {
 	path := filepath.Join("..", "..", "docs", "reference", "cli.md")
 	if *update {
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
@@ -35,7 +35,7 @@ func TestTheManualIsWhatTheCommandsSay(t *testing.T) {
 	}
 }
 
-// every calls f with each command that people see.
+// every calls f with each visible command.
 func every(cmd *cobra.Command, f func(*cobra.Command)) {
 	for _, v := range cmd.Commands() {
 		if !v.Hidden && !v.IsAdditionalHelpTopicCommand() {

@@ -11,8 +11,8 @@ import (
 	"paxos/paxos"
 )
 
-// changing are the commands that change something, what a service answers, and what
-// is said when that cannot be shown.
+// changing returns the commands that change something, each with the service's answer and the message that is expected
+// if the answer cannot be printed.
 func changing(t *testing.T) map[string][2]string {
 	kv := client.KV{Key: "n", Value: text("7"), Mod: 5}
 	w := client.Written{Revision: 5, Succeeded: true, Key: &kv, Deleted: 2, Command: client.Command{Slot: 9}}
@@ -43,9 +43,8 @@ func initialised(t *testing.T) string {
 	return answers(t, 200, client.Initialised{Cluster: paxos.ClusterID{1}, Progress: "done"})
 }
 
-// TestWhatTookEffectIsToldWhenTheAnswerCannotBeWritten: else whoever sees exit code
-// 1 counts again.
-func TestWhatTookEffectIsToldWhenTheAnswerCannotBeWritten(t *testing.T) {
+// Otherwise a caller that sees exit code 1 would repeat the change.
+func TestEffectIsReportedWhenOutputFails(t *testing.T) {
 	t.Chdir(t.TempDir())
 	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
 	if err != nil {
@@ -69,9 +68,8 @@ func TestWhatTookEffectIsToldWhenTheAnswerCannotBeWritten(t *testing.T) {
 	}
 }
 
-// TestWhatTookEffectIsToldToAClosedPipe: the signal that comes with it would end the
-// process without a word.
-func TestWhatTookEffectIsToldToAClosedPipe(t *testing.T) {
+// SIGPIPE would end the process without a message.
+func TestEffectIsReportedWhenThePipeIsClosed(t *testing.T) {
 	in, out, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)

@@ -11,7 +11,7 @@ import (
 	"paxos/client"
 )
 
-// pathClient is a client service as far as paths go: below /kv all is a key.
+// pathClient is a fake client service that treats every path below /kv as a key.
 func pathClient(puts *[]string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		refuse := func(detail string) {
@@ -26,7 +26,7 @@ func pathClient(puts *[]string) http.HandlerFunc {
 			*puts = append(*puts, strings.TrimPrefix(r.URL.Path, "/kv/"))
 			_ = json.NewEncoder(w).Encode(client.Written{Revision: 1})
 		case r.URL.Path == "/kv/kv/health":
-			_, _ = io.WriteString(w, "fine") // a key that somebody has
+			_, _ = io.WriteString(w, "fine") // an existing key
 		case strings.HasPrefix(r.URL.Path, "/kv/"):
 			refuse("there is no such key")
 		default:
@@ -35,8 +35,8 @@ func pathClient(puts *[]string) http.HandlerFunc {
 	}
 }
 
-// TestAnEndpointIsNoPartOfARequest: with /kv in it the key would be another one.
-func TestAnEndpointIsNoPartOfARequest(t *testing.T) {
+// An endpoint that ends in /kv would change the key.
+func TestEndpointMustNotContainAnAPIPath(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var puts []string
 	at := made(t, pathClient(&puts))
@@ -75,7 +75,7 @@ func TestAnEndpointIsNoPartOfARequest(t *testing.T) {
 	}
 }
 
-// TestAProxyMayHideHealth: what is no node's refusal does not speak against a prefix.
+// A refusal that does not come from a node is no reason to reject the prefix.
 func TestAProxyMayHideHealth(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var puts []string

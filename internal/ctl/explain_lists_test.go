@@ -10,8 +10,7 @@ import (
 
 var three, four = []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3"}, []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3", "acceptor4"}
 
-// addAcceptor4 is a mistake in the ConfigMap after which acceptor1 and the
-// proposers were restarted.
+// addAcceptor4 simulates a mistake in the ConfigMap, after which acceptor1 and the proposers were restarted.
 func (h *hamlet) addAcceptor4() {
 	h.nobodyLeads(0)
 	for _, id := range []paxos.NodeID{"proposer1", "proposer2", "proposer3"} {
@@ -46,9 +45,8 @@ func init() {
 	}, ExitOK}
 }
 
-// TestAWrongListOfAcceptorsIsPutRightAndNothingIsDeleted: the commands of
-// explain mend the ConfigMap and restart who read the wrong one.
-func TestAWrongListOfAcceptorsIsPutRightAndNothingIsDeleted(t *testing.T) {
+// The commands that explain suggests correct the ConfigMap, and restart the nodes that read the wrong one.
+func TestExplainCorrectsAWrongAcceptorListWithoutDeleting(t *testing.T) {
 	t.Chdir(t.TempDir())
 	h := newHamlet(t)
 	h.addAcceptor4()
@@ -77,7 +75,7 @@ func TestAWrongListOfAcceptorsIsPutRightAndNothingIsDeleted(t *testing.T) {
 	}
 }
 
-// upgrade is when only the client services have the new version.
+// upgrade gives only the client services the new version.
 func (h *hamlet) upgrade() {
 	for id, health := range h.health {
 		health.Version = "1734c60"
@@ -87,7 +85,7 @@ func (h *hamlet) upgrade() {
 	}
 }
 
-// TestDeletesAreAdvisedWhereTheyMakeRoom: a node that says what helps is believed.
+// explain trusts a node's own advice.
 func TestDeletesAreAdvisedWhereTheyMakeRoom(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for why, helps := range map[string]bool{"remove other files; deleting keys does not help": false, "delete keys and compact": false, "": true} {

@@ -14,7 +14,7 @@ import (
 	"paxos/test/support/ports"
 )
 
-// hamlet is a cluster of made-up nodes, each of which says what the test wants.
+// hamlet is a cluster of fake nodes whose answers the test sets.
 type hamlet struct {
 	t      *testing.T
 	health map[paxos.NodeID]*client.Health // nil: the node does not answer
@@ -26,7 +26,7 @@ type hamlet struct {
 
 var hamletRoles = map[string]paxos.RoleName{"p": paxos.ProposerRole, "a": paxos.AcceptorRole, "l": paxos.LearnerRole, "c": paxos.ClientRole}
 
-// newHamlet is healthy: proposer2 leads with ballot 7.
+// newHamlet returns a healthy cluster: proposer2 leads with ballot 7.
 func newHamlet(t *testing.T) *hamlet {
 	h := &hamlet{t: t, health: map[paxos.NodeID]*client.Health{}, state: map[paxos.NodeID]map[string]any{}}
 	h.order = []paxos.NodeID{"proposer1", "proposer2", "proposer3", "acceptor1", "acceptor2", "acceptor3", "learner1", "learner2", "client1", "client2"}
@@ -83,7 +83,7 @@ func (h *hamlet) dies(ids ...paxos.NodeID) {
 	}
 }
 
-// startedAnew are nodes that have not heard of a cluster yet.
+// startedAnew makes these nodes forget their cluster.
 func (h *hamlet) startedAnew(ids ...paxos.NodeID) {
 	for _, id := range ids {
 		h.health[id].Status, h.health[id].Cluster = "waiting", paxos.ClusterID{}
@@ -91,7 +91,7 @@ func (h *hamlet) startedAnew(ids ...paxos.NodeID) {
 	}
 }
 
-// blank are acceptors whose disks are empty, and that know of no member.
+// blank gives these acceptors empty disks. They know of no member.
 func (h *hamlet) blank(ids ...paxos.NodeID) {
 	h.startedAnew(ids...)
 	for _, id := range ids {
@@ -109,8 +109,8 @@ func (h *hamlet) nobodyLeads(answering int) {
 	h.state["client1"]["leader"], h.state["client2"]["leader"] = "", ""
 }
 
-// start gives the nodes' addresses; who is there, and at which address by gossip,
-// is told by one more, which is not one of the nodes.
+// start starts the nodes, and returns their addresses. An extra server, which is not one of the nodes, lists the
+// members and their addresses from gossip.
 func (h *hamlet) start(gossip func(i int, address string) string) (addresses map[paxos.NodeID]string, entry string) {
 	h.t.Helper()
 	addresses = map[paxos.NodeID]string{}
@@ -133,7 +133,7 @@ type explainScene struct {
 	code   int
 }
 
-// explainScenes are what may be wrong with a cluster, one thing at a time.
+// explainScenes are the faults of a cluster, one per scene.
 var explainScenes = map[string]explainScene{
 	"healthy": {func(*hamlet) {}, ExitOK},
 	"one-acceptor-down": {func(h *hamlet) {
@@ -173,7 +173,7 @@ var explainScenes = map[string]explainScene{
 	"disk-full": {func(h *hamlet) {
 		h.sees("proposer2", "acceptor3", map[string]any{"answering": true, "heard": true, "disk_full": true})
 	}, ExitOK},
-	"clone": {func(h *hamlet) { // it does not know it; of those that ask it only one proposer and one learner heard of it before
+	"clone": {func(h *hamlet) { // only one proposer and one learner have noticed it; the clone has not
 		why := "it went back: it had 9000 records before, and 8000 when start 7 began"
 		h.sees("proposer2", "acceptor3", map[string]any{"heard": true, "silent_ms": "200", "standing": "member", "cloned": why})
 		h.state["proposer2"]["acceptors_answering"] = 2
@@ -208,11 +208,11 @@ var explainScenes = map[string]explainScene{
 		h.everyProposerSees("acceptor2", map[string]any{})
 		h.everyProposerSees("acceptor3", map[string]any{})
 	}, ExitUnavailable},
-	"election-after-a-start": {func(h *hamlet) { // what they say of themselves is older than what they hear
+	"election-after-a-start": {func(h *hamlet) { // their reports about themselves are out of date
 		h.nobodyLeads(0)
 		h.state["proposer1"]["fresh"] = true
 	}, ExitUnavailable},
-	"disk-was-full": {func(h *hamlet) { // as an earlier leader says; who leads now does not
+	"disk-was-full": {func(h *hamlet) { // according to an earlier leader, but not to the current one
 		h.sees("proposer1", "acceptor3", map[string]any{"answering": true, "heard": true, "standing": "member", "disk_full": true})
 	}, ExitOK},
 	"all-disks-lost": {func(h *hamlet) {
@@ -244,7 +244,7 @@ var explainScenes = map[string]explainScene{
 		h.state["acceptor1"]["standing"], h.health["acceptor1"].Cluster = "forming", paxos.ClusterID{9}
 		h.dies("acceptor3")
 	}, ExitUnavailable},
-	"gossip-forgot": {func(h *hamlet) { // four of five acceptors, and nobody tells that there are five
+	"gossip-forgot": {func(h *hamlet) { // four of five acceptors, and no node reports that there are five
 		h.dies("proposer1", "proposer2", "proposer3")
 		h.order = []paxos.NodeID{"proposer1", "acceptor1", "learner1", "client1"}
 	}, ExitUnavailable},
@@ -255,7 +255,7 @@ func TestExplainSaysWhy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Chdir(t.TempDir()) // where there is no local cluster
+	t.Chdir(t.TempDir()) // a directory without a local cluster
 	for name, scene := range explainScenes {
 		t.Run(name, func(t *testing.T) {
 			h := newHamlet(t)

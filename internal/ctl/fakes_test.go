@@ -22,13 +22,13 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// aState is that of a store with so many keys, and with a lock that is held.
+// aState returns the state of a store with this many keys, and a held lock.
 func aState(t *testing.T, keys int) *kv.View {
 	t.Helper()
 	return aMachine(keys).View()
 }
 
-// aMachine has that state.
+// aMachine returns a machine with the state of aState.
 func aMachine(keys int) *kv.Machine {
 	m := kv.New()
 	var commands []paxos.Command
@@ -45,15 +45,15 @@ func aMachine(keys int) *kv.Machine {
 	return m
 }
 
-// learner is a made-up one.
+// learner is a fake learner.
 type learner struct {
 	cluster paxos.ClusterID
 	state   []byte
 	holds   paxos.Slot // the first slot that is not in the state
 	applied paxos.Slot // as its linearizable reads say
-	cut     int        // it sends only so many bytes, unless 0
-	digest  string     // unless "": instead of the right one
-	asked   int        // for its state
+	cut     int        // if not 0, it sends only this many bytes
+	digest  string     // if not "", it replaces the correct digest
+	asked   int        // requests for its state
 	fresh   string     // the consistency of the last read
 }
 
@@ -95,7 +95,7 @@ func (l *learner) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// clusterWith is the address of a client service that knows these learners.
+// clusterWith returns the address of a client service that knows these learners.
 func clusterWith(t *testing.T, learners ...*learner) string {
 	t.Helper()
 	var known client.Members
@@ -111,7 +111,7 @@ func backedUp(t *testing.T, at, file string, more ...string) result {
 	return run(t.Context(), nil, append([]string{"backup", file, "--endpoints", at, "--rate", "0"}, more...)...)
 }
 
-// left are the files that are there.
+// left lists the files in the working directory.
 func left(t *testing.T) string {
 	t.Helper()
 	list, err := filepath.Glob("*")
@@ -119,8 +119,7 @@ func left(t *testing.T) string {
 	return strings.Join(list, " ")
 }
 
-// onKube puts a hamlet behind an API server, to which the context "here" leads;
-// those of its nodes that do not answer are scaled to zero.
+// onKube puts a hamlet behind an API server, with the context "here". Nodes that do not answer are scaled to zero.
 func (h *hamlet) onKube() map[string]string {
 	return h.onKubeBut(func(string) string { return "" })
 }
@@ -132,8 +131,7 @@ const (
 	closesDown = "closes down"
 )
 
-// onKubeBut is with an API server that does something else instead, where instead
-// does not give "" for the Service or pod that is asked.
+// onKubeBut is like onKube, but the API server fails as instead says for a Service or pod. "" means no failure.
 func (h *hamlet) onKubeBut(instead func(name string) string) map[string]string {
 	h.t.Helper()
 	addresses, entry := h.start(func(i int, address string) string {
@@ -175,7 +173,7 @@ func (h *hamlet) onKubeBut(instead func(name string) string) map[string]string {
 	return at
 }
 
-// apiServer answers with objects, and passes on what is for a node.
+// apiServer starts a fake API server, which serves objects and forwards requests for nodes.
 func apiServer(t *testing.T, object func(path string) any, node func(name, path string) string) {
 	t.Helper()
 	var s *httptest.Server

@@ -10,9 +10,8 @@ import (
 	"paxos/test/support/ports"
 )
 
-// TestHabitsFromEtcdAndConsulAreTakenOrAnswered: a command line of theirs does what
-// it says, or is told what it is called here.
-func TestHabitsFromEtcdAndConsulAreTakenOrAnswered(t *testing.T) {
+// A command line of etcd or Consul either works, or gets an error that names the equivalent.
+func TestEtcdAndConsulCommandLinesWorkOrGetAHint(t *testing.T) {
 	t.Chdir(t.TempDir())
 	var asked string
 	at := made(t, func(w http.ResponseWriter, r *http.Request) {
@@ -22,7 +21,7 @@ func TestHabitsFromEtcdAndConsulAreTakenOrAnswered(t *testing.T) {
 	for _, x := range []struct {
 		line string
 		code int
-		says string // on standard error, or in what was asked of the service
+		says string // on standard error, or in the request to the service
 	}{
 		{"get --from-key k", ExitOK, "end=%00"},
 		{"get --prefix k --keys-only", ExitOK, "keys_only"},

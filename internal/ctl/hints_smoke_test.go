@@ -15,8 +15,7 @@ import (
 // offered finds the command line in a hint, as a user would copy it.
 var offered = regexp.MustCompile(`paxosctl [^;#\n]+`)
 
-// paste runs the first command line that a failure offers in a shell, as it was
-// written. It is false if none was offered.
+// paste runs the first command line that a failure suggests, unchanged, in a shell. It reports false if there is none.
 func (m *machine) paste(failed result) (did string, ok bool) {
 	m.t.Helper()
 	lines := strings.Split(strings.TrimSpace(failed.err), "\n")
@@ -37,8 +36,8 @@ func (m *machine) paste(failed result) (did string, ok bool) {
 	return line, true
 }
 
-// TestHintsHelp breaks a cluster in one way after the other, and does what a command
-// says until it succeeds: at most once for each role and once for paused nodes.
+// TestHintsHelp breaks a cluster in several ways, and follows a command's hints until the command succeeds. That may
+// take one hint for each role, and one for paused nodes.
 func TestHintsHelp(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
@@ -83,8 +82,8 @@ func TestHintsHelp(t *testing.T) {
 	m.stopsAllTheSame()
 }
 
-// stopsAllTheSame checks that "local down" goes on after Ctrl-C: half a cluster is of
-// no use, and whoever does not stop in time would be killed.
+// stopsAllTheSame checks that "local down" continues after Ctrl-C. Half a cluster is useless, and nodes that do not
+// stop in time would be killed.
 func (m *machine) stopsAllTheSame() {
 	m.t.Helper()
 	ctx, interrupt := context.WithCancel(m.t.Context())

@@ -12,7 +12,7 @@ import (
 	"paxos/internal/ctl/transfer"
 )
 
-// importTarget is a made-up service that takes an import. Refusal gives the answer to the transaction of an
+// importTarget starts a fake service that accepts an import. refusal returns the answer to the transaction with an
 // idempotency key, or nil to apply it.
 func importTarget(t *testing.T, refusal func(key string) *client.Problem) string {
 	return made(t, func(w http.ResponseWriter, r *http.Request) {
@@ -50,7 +50,7 @@ func TestAnImportIsDoneWhenOnlyItsEndIsUnknown(t *testing.T) {
 	}
 }
 
-func TestADeniedImportSaysThatNothingWasChangedOnlyIfThatIsSo(t *testing.T) {
+func TestDeniedImportClaimsNoChangeOnlyIfTrue(t *testing.T) {
 	denied := &client.Problem{Status: http.StatusForbidden, Type: "urn:paxos:permission-denied", Detail: "no right"}
 	var file strings.Builder
 	for i := range transfer.BlockKeys + 1 {

@@ -54,8 +54,7 @@ func TestALostDiskOnKubernetesIsExplained(t *testing.T) {
 	}
 }
 
-// TestNothingIsConcludedFromNodesThatWereNotAsked: their silence is the API
-// server's, which lets this user list them and no more, or goes away.
+// The nodes are silent because of the API server, which only lets this user list them, or goes away.
 func TestNothingIsConcludedFromNodesThatWereNotAsked(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for about, x := range map[string]struct {
@@ -77,7 +76,7 @@ func TestNothingIsConcludedFromNodesThatWereNotAsked(t *testing.T) {
 			}
 		}
 	}
-	// One that was not asked is too many to conclude from, and none to show.
+	// One node that could not be asked prevents conclusions, but not the listing.
 	newHamlet(t).onKubeBut(func(name string) string {
 		if strings.HasPrefix(name, "acceptor1-x") {
 			return forbidden
@@ -90,7 +89,7 @@ func TestNothingIsConcludedFromNodesThatWereNotAsked(t *testing.T) {
 	if got := run(t.Context(), nil, "status", "--kube"); got.code != ExitOK || !strings.Contains(got.out, "cannot get services/proxy") {
 		t.Errorf("%v", got)
 	}
-	// Of a single node a broken connection is its own silence.
+	// If only one node's connection breaks, that node counts as silent.
 	newHamlet(t).onKubeBut(func(name string) string {
 		if strings.HasPrefix(name, "acceptor1-x") {
 			return brokenOff
@@ -102,8 +101,8 @@ func TestNothingIsConcludedFromNodesThatWereNotAsked(t *testing.T) {
 	}
 }
 
-// TestALostClaimIsMadeAnewForALearnerOnly: an acceptor's own disk may still be found.
-func TestALostClaimIsMadeAnewForALearnerOnly(t *testing.T) {
+// An acceptor's old disk may still be found.
+func TestLostClaimIsRecreatedOnlyForALearner(t *testing.T) {
 	t.Chdir(t.TempDir())
 	h := newHamlet(t)
 	h.dies("learner1", "acceptor1")
@@ -124,7 +123,7 @@ func TestALostClaimIsMadeAnewForALearnerOnly(t *testing.T) {
 	}
 }
 
-func TestCommandsOfAnExplanationSayWhere(t *testing.T) {
+func TestSuggestedCommandsNameTheirCluster(t *testing.T) {
 	t.Chdir(t.TempDir())
 	h := newHamlet(t)
 	explainScenes["not-initialised"].happen(h)
@@ -139,8 +138,8 @@ func TestCommandsOfAnExplanationSayWhere(t *testing.T) {
 	}
 }
 
-// TestWhoIsNotThereIsSaidInKubectlsWords: nobody answers, and how that is mended.
-func TestWhoIsNotThereIsSaidInKubectlsWords(t *testing.T) {
+// The message says that no node answers, and how to fix that.
+func TestAbsentNodesGetKubectlHints(t *testing.T) {
 	t.Chdir(t.TempDir())
 	h := newHamlet(t)
 	h.dies("client1", "client2")
@@ -244,15 +243,15 @@ func TestTheFlagsOfKubernetes(t *testing.T) {
 func TestTheLeaderIsFoundThroughServices(t *testing.T) {
 	t.Chdir(t.TempDir())
 	h := newHamlet(t)
-	h.dies("proposer1", "client1", "client2") // who would tell what gossip knows
+	h.dies("proposer1", "client1", "client2") // the nodes that would report what gossip knows
 	h.onKube()
-	// Whatever is asked, each made-up node answers with its health.
+	// Each fake node answers every request with its health.
 	if got := run(t.Context(), nil, "leader", "--kube"); !strings.Contains(got.err, "no proposer leads: ") || !strings.Contains(got.err, "proposer2 hears ") || !strings.Contains(got.err, "proposer1: scaled to zero") {
 		t.Errorf("%v", got)
 	}
 }
 
-func TestWhereTheClusterIsMayBeSaidFirst(t *testing.T) {
+func TestClusterFlagsMayPrecedeTheCommand(t *testing.T) {
 	for said, want := range map[string]string{
 		"explain":                                 "explain",
 		"--kube explain":                          "explain --kube",

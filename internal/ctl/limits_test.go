@@ -9,8 +9,8 @@ import (
 	"paxos/test/support/ports"
 )
 
-// TestLimitsHaveOneExitCode: what is too large is wrong, whichever status a service
-// gives it; what has no room now is unavailable, and told as what it is.
+// A request that is too large is a usage error, whatever its HTTP status. A lack of room counts as unavailable, and the
+// message says so.
 func TestLimitsHaveOneExitCode(t *testing.T) {
 	t.Chdir(t.TempDir())
 	problem := func(status int, kind, detail, hint string) string {

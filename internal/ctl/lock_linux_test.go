@@ -22,8 +22,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// family is a script that ignores SIGTERM, with a grandchild and a daemon. It prints its parent when all three run. All
-// hold the standard output, which therefore ends with the last of them.
+// family is a script that ignores SIGTERM, and starts a grandchild and a daemon. It prints its parent's id when all
+// three run. All three hold the standard output open, so it ends with the last of them.
 const family = `trap '' TERM
 sh -c 'sleep 120; true' &
 (setsid sh -c "echo $PPID; exec sleep 120" &)

@@ -18,7 +18,7 @@ import (
 
 func (m *machine) nodeDirectory(id string) string { return filepath.Join(m.dir, "data", "data", id) }
 
-// wantWords fails unless the command has printed all of the words, and none of those after a "!".
+// wantWords fails unless the output has all of the words, except those that begin with "!", which it must not have.
 func (m *machine) wantWords(got result, words ...string) {
 	m.t.Helper()
 	for _, word := range words {
@@ -140,7 +140,7 @@ func TestAcceptorWhoseVotesDoNotCountIsNotReady(t *testing.T) {
 		m.must(ExitOK, "local", "start")
 		m.until(ExitOK, "put", "a", "1")
 	}
-	swap(own, "acceptor2") // which is a copy of three starts ago by now
+	swap(own, "acceptor2") // by now a copy from three starts ago
 	m.wantWords(m.run("local", "start"), "mute")
 	refused("acceptor2", "rolled back or copied")
 	m.wantWords(m.run("status"), "mute")

@@ -12,7 +12,7 @@ import (
 	"paxos/internal/ctl/cli"
 )
 
-// manual is docs/reference/cli.md: every command as its own --help tells it.
+// manual returns the text of docs/reference/cli.md: the --help of every command.
 func manual() string {
 	var b strings.Builder
 	root := newRoot(&cli.Env{})

@@ -10,7 +10,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// full is a disk that is full.
+// full is a writer to a full disk.
 type full struct{}
 
 func (full) Write([]byte) (int, error) { return 0, errors.New("no space today") }

@@ -27,7 +27,7 @@ func (m *machine) line(code int, line string, words ...string) result {
 	return got
 }
 
-func TestImportedDumpsReadAsTheirMakersMeantThem(t *testing.T) {
+func TestImportedDumpsKeepTheirMeaning(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	m.up()
@@ -94,7 +94,7 @@ func TestUsersAreToldWhatTheyMayNotDo(t *testing.T) {
 	m.line(ExitOK, "export - --prefix app/"+asAnn)
 }
 
-func TestLocalUpNamesAnAuthorityThatHasEnded(t *testing.T) {
+func TestLocalUpNamesAnExpiredAuthority(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	up := "local up --tls --detach --allow-unsafe-filesystem --port-offset " + m.offset

@@ -81,11 +81,11 @@ func (g *gate) run(step string, args ...string) result {
 	return run(g.t.Context(), nil, append(args, "--endpoints", g.endpoint)...)
 }
 
-// wantFailure demands that a command comes to a step, and then fails with its reason and without a result.
+// wantFailure checks that a command reaches a step, and then fails with the step's reason and without a result.
 func (g *gate) wantFailure(step string, args ...string) {
 	g.t.Helper()
 	var got result
-	testutil.Until(g.t, args[0]+" comes to "+step, func() bool { // nodes may be starting anew after the run before
+	testutil.Until(g.t, args[0]+" comes to "+step, func() bool { // nodes may still be restarting after the last run
 		got = g.run(step, args...)
 		return g.refused.Load() || got.code == ExitOK
 	})
@@ -124,7 +124,7 @@ func TestCommandsFailWhenOneNodeRefusesAStep(t *testing.T) {
 	m.until(ExitOK, "put", "kept", "value")
 	m.must(ExitOK, "backup", backup)
 
-	// Either learner can take a change of members. What the command says must be so.
+	// Either learner can take a change of members. The command's report must be true in both cases.
 	for i, learner := range []string{"learner1", "learner2"} {
 		got := g.run(learner+" POST /members", "member", []string{"remove", "add"}[i], "acceptor3", "--timeout", "5s")
 		votes := strings.Count(m.must(ExitOK, "member", "list").out, "votes  ")

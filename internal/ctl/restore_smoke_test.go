@@ -28,7 +28,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// connect gives a client of the local cluster.
+// connect returns a client of the local cluster.
 func (m *machine) connect() *client.Client {
 	m.t.Helper()
 	opts, _, err := local.Saved(filepath.Join(m.dir, "data"))
@@ -69,7 +69,7 @@ func holds(t *testing.T, c *client.Client) (h storeHeld) {
 	return h
 }
 
-// blank starts the nodes of a new cluster, in the place of the one that is gone.
+// blank starts blank nodes in place of the lost cluster.
 func (m *machine) blank() {
 	m.t.Helper()
 	m.sweep()
@@ -106,8 +106,8 @@ func (m *machine) interrupted(file string) {
 	_ = cmd.Wait()
 }
 
-// healsEmptiedLearners starts all nodes again, the learners with empty directories, and
-// shows that they are of use after the same restore.
+// healsEmptiedLearners restarts all nodes, the learners with empty directories. It checks that repeating the restore
+// makes the learners work again.
 func (m *machine) healsEmptiedLearners(backup string) {
 	m.t.Helper()
 	m.sweep()
@@ -127,7 +127,7 @@ func (m *machine) healsEmptiedLearners(backup string) {
 	}
 }
 
-// A store is filled and backed up, and goes on; then all its disks are lost.
+// A store is filled, backed up and written to again. Then all its disks are lost.
 func TestABackupBecomesANewCluster(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
@@ -195,8 +195,8 @@ func TestABackupBecomesANewCluster(t *testing.T) {
 	m.restoresKeys(c, backup)
 }
 
-// lockGoesOn shows that who came from the lost cluster with a lease, a lock's token or a
-// revision goes on, or is told.
+// lockGoesOn checks that a client with a lease, a lock's token or a revision from the lost cluster can continue, or
+// gets an error.
 func lockGoesOn(t *testing.T, c *client.Client, lease kv.LeaseID, token, lost paxos.Number) {
 	t.Helper()
 	ctx := t.Context()
@@ -216,7 +216,7 @@ func lockGoesOn(t *testing.T, c *client.Client, lease kv.LeaseID, token, lost pa
 	}
 }
 
-// refusesWhatIsDamaged shows that a bad file leaves all nodes as they are.
+// refusesWhatIsDamaged checks that a damaged file changes no node.
 func (m *machine) refusesWhatIsDamaged(backup string) {
 	m.t.Helper()
 	good, err := os.ReadFile(backup)
@@ -241,7 +241,7 @@ func (m *machine) refusesWhatIsDamaged(backup string) {
 	}
 }
 
-// restoresKeys shows what --prefix writes, and that the whole restore changes nothing now.
+// restoresKeys checks what --prefix writes, and that a full restore now changes nothing.
 func (m *machine) restoresKeys(c *client.Client, backup string) {
 	m.t.Helper()
 	ctx := m.t.Context()
@@ -303,7 +303,7 @@ func TestABlankClusterIsCalledBlank(t *testing.T) {
 	says(m.must(ExitOK, "local", "start"))
 }
 
-// backsUp checks that a backup of a real cluster has what was acknowledged just before.
+// backsUp checks that a backup of a real cluster has the writes that were acknowledged just before.
 func (m *machine) backsUp() {
 	m.t.Helper()
 	path := filepath.Join(m.dir, "b")

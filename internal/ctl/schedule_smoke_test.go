@@ -20,7 +20,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// scheduled is a paxosctl that goes on.
+// scheduled is a paxosctl process that keeps running.
 type scheduled struct {
 	*exec.Cmd
 	out, err string // files
@@ -58,7 +58,7 @@ func (s *scheduled) until(t *testing.T, what string, holds func() bool) {
 	}
 }
 
-// goesOn waits for so many more backups.
+// goesOn waits for the given number of further backups.
 func (s *scheduled) goesOn(t *testing.T, more int) {
 	t.Helper()
 	before := len(lines(t, s.out))
@@ -71,8 +71,7 @@ func (s *scheduled) says(t *testing.T, text string) {
 	s.until(t, text, func() bool { return strings.Contains(strings.Join(lines(t, s.err), "\n"), text) })
 }
 
-// TestScheduledBackupsGoOnThroughFailures: a bucket that goes away and comes back, a cluster
-// that does, and a backup that is damaged.
+// The bucket goes away and comes back, then the cluster does, and then backups are damaged.
 func TestScheduledBackupsGoOnThroughFailures(t *testing.T) {
 	store := seaweed.Start(t)
 	store.Environment(t)
@@ -102,7 +101,7 @@ func TestScheduledBackupsGoOnThroughFailures(t *testing.T) {
 	if len(kept) < 3 || len(kept) > 4 { // the last one may have been stored when the learners stopped
 		t.Errorf("there are %d good backups", len(kept))
 	}
-	// Of the last ones only one stays good.
+	// Damage all but one of the latest backups.
 	for _, b := range kept[1:] {
 		store.Write(t, "backups", "paxos/"+b.Name, []byte("damaged"))
 	}

@@ -116,7 +116,7 @@ func (m *machine) sweep() {
 	}
 }
 
-// cluster is the machine's, an error if there is none.
+// cluster returns the machine's local cluster, or an error if there is none.
 func (m *machine) cluster() (*local.Cluster, error) {
 	opts, found, err := local.Saved(filepath.Join(m.dir, "data"))
 	if err != nil || !found {
@@ -176,7 +176,7 @@ func TestALocalClusterFromUpToDown(t *testing.T) {
 	}
 	other := &machine{t, t.TempDir(), m.offset}
 	holder := "which a process outside this cluster uses"
-	if runtime.GOOS == "linux" { // which tells where a process runs
+	if runtime.GOOS == "linux" { // Linux reports a process's directory
 		holder = "\npaxosctl local down --data "
 	}
 	if got := other.must(ExitError, "local", "up", "--port-offset", other.offset); !strings.Contains(got.err, holder) || got.out != "" {
@@ -193,7 +193,7 @@ func TestALocalClusterFromUpToDown(t *testing.T) {
 	}
 }
 
-// explains checks what is said while acceptor1 and acceptor2 are killed.
+// explains checks the output while acceptor1 and acceptor2 are killed.
 func (m *machine) explains() {
 	m.t.Helper()
 	got := m.must(ExitUnavailable, "explain")
@@ -213,8 +213,8 @@ func (m *machine) explains() {
 	}
 }
 
-// pausedOnesAreSaid checks what is said, at once, while proposer1 and learner1
-// are paused and acceptor2 does not run.
+// pausedOnesAreSaid checks that commands answer at once, and what they print, while proposer1 and learner1 are paused
+// and acceptor2 is stopped.
 func (m *machine) pausedOnesAreSaid() {
 	m.t.Helper()
 	for _, args := range [][]string{{"local", "start", "learner1", "proposer1"}, {"local", "up"}} {

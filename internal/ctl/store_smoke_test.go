@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// storeWorks tries the commands of the store at a real cluster.
+// storeWorks tries the store's commands on a real cluster.
 func (m *machine) storeWorks() {
 	m.t.Helper()
 	for _, x := range []struct {

@@ -19,7 +19,7 @@ import (
 	"paxos/test/support/ports"
 )
 
-// refuses is a made-up service that refuses everything.
+// refuses starts a fake service that refuses everything.
 func refuses(t *testing.T, status int, kind, detail string) string {
 	t.Helper()
 	return answers(t, status, client.Problem{Type: "urn:paxos:" + kind, Detail: detail})
@@ -36,7 +36,7 @@ func shellWords(line string) []string {
 	return words
 }
 
-func TestWhatTheCommandsOfTheStoreSay(t *testing.T) {
+func TestOutputOfTheStoresCommands(t *testing.T) {
 	t.Chdir(t.TempDir())
 	kv, long := client.KV{Key: "a/b", Value: text("7"), Mod: 5, Create: 2, Version: 3}, client.KV{Key: "long", Value: text(strings.Repeat("é", 101))}
 	written := client.Written{Revision: 5, Succeeded: true, Key: &kv, Deleted: 2, Command: client.Command{Slot: 9}}
@@ -157,7 +157,7 @@ func TestTransactionsAreReadInBothForms(t *testing.T) {
 	}
 }
 
-// locks is a made-up service with one lock, whose lease can be ended.
+// locks starts a fake service with one lock, whose lease can be ended.
 func locks(t *testing.T, gone func() bool) (at string, asked func() string) {
 	var mu sync.Mutex
 	var list []string
@@ -274,8 +274,8 @@ func TestChangesAreShownAndRun(t *testing.T) {
 	}
 }
 
-// present answers reads of a range with one key, and the first watches as those of a service that has forgotten
-// what follows.
+// present answers range reads with one key. It refuses the first watches, as a service does that no longer has the
+// following revisions.
 func present(t *testing.T, forgets int32) string {
 	var watches atomic.Int32
 	return made(t, func(w http.ResponseWriter, r *http.Request) {
@@ -294,7 +294,7 @@ func present(t *testing.T, forgets int32) string {
 	})
 }
 
-func TestPresentKeysAreToldFromChanges(t *testing.T) {
+func TestWatchDistinguishesInitialKeysFromChanges(t *testing.T) {
 	const line, program = "watch a/ --initial --limit 1",
 		`echo "$PAXOS_WATCH_REVISION $PAXOS_WATCH_TYPE $PAXOS_WATCH_KEY $(cat) $PAXOS_WATCH_PRESENT"`
 	key, change := `{"type":"put","key":"a/b","value":"v","create_revision":"0","mod_revision":"3","version":"0"}`,

@@ -17,8 +17,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// secured is a made-up client service that speaks TLS only, with the certificate of
-// client1 in ./certs, and takes only who has one too. Its gossip knows itself, as host:port.
+// secured starts a fake client service that speaks only TLS, with the certificate of client1 in ./certs. It requires a
+// client certificate. Its gossip lists only itself, as host:port.
 func secured(t *testing.T) string {
 	t.Helper()
 	own, err := tls.LoadX509KeyPair("certs/client1.crt", "certs/client1.key")
@@ -71,7 +71,7 @@ func TestCommandsSpeakTLSWhereTheClusterDoes(t *testing.T) {
 		{"put k v --endpoints https://" + secure + " " + ca + " " + own, nil, ExitOK, "REVISION"},
 		{"put k v --endpoints " + secure, variables, ExitOK, "REVISION"},
 		{"put k v --endpoints http://" + plain, variables, ExitOK, "REVISION"},
-		// gossip tells no https://
+		// gossip's addresses have no https://
 		{"status --endpoints " + secure, variables, ExitUnavailable, secure + "  alive   ok"},
 		{"put k v --endpoints " + secure, nil, ExitUsage, "speaks TLS only\n--tls-ca FILE"},
 		{"put k v --endpoints " + secure + " " + ca, nil, ExitUnavailable,

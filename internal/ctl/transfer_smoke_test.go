@@ -20,7 +20,7 @@ import (
 	"paxos/internal/ctl/transfer"
 )
 
-// filesWork tries export and import at a real cluster.
+// filesWork tries export and import on a real cluster.
 func (m *machine) filesWork() {
 	m.t.Helper()
 	var odd strings.Builder
@@ -93,7 +93,7 @@ func (m *machine) retriesImportOnce() {
 	service := &url.URL{Scheme: "http", Host: fmt.Sprintf("127.0.0.1:%d", 6001+offset)}
 	way := m.losing(service, answered, lost)
 	got := m.must(ExitUnknown, "import", "many.jsonl", "--endpoints", way.Listener.Addr().String(), "--timeout", "3s")
-	way.Close() // which waits for what is under way
+	way.Close() // this waits for running requests
 	if !strings.Contains(got.err, fmt.Sprintf("of %d keys are written", blocks*transfer.BlockKeys)) ||
 		!strings.Contains(got.err, "import the same file again") {
 		m.t.Errorf("%v", got)
@@ -133,8 +133,8 @@ func (m *machine) retriesImportOnce() {
 	}
 }
 
-// losing passes requests on, until so many blocks of an import were answered. Of some more the answers are lost,
-// and then nobody is there.
+// losing forwards requests until a given number of an import's blocks were answered. It loses the answers to some more
+// blocks, and then stops answering.
 func (m *machine) losing(service *url.URL, answered, lost int64) *httptest.Server {
 	var blocks atomic.Int64
 	pass := httputil.NewSingleHostReverseProxy(service)

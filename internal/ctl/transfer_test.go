@@ -18,7 +18,7 @@ import (
 	"paxos/test/support/ports"
 )
 
-// pages is a made-up service with a key on each page; requests are what it was asked.
+// pages starts a fake service with one key on each page. It also returns the requests that the service gets.
 func pages(t *testing.T, keys ...client.KV) (at string, requests func() []string) {
 	var lock sync.Mutex
 	var asked []string
@@ -67,8 +67,8 @@ func TestAnExportIsOfOneRevision(t *testing.T) {
 	}
 }
 
-// TestWhatTheStoreAloneWritesIsLeftOutUnlessItIsNamed: and its values are not asked for, but for a page.
-func TestWhatTheStoreAloneWritesIsLeftOutUnlessItIsNamed(t *testing.T) {
+// The export also requests at most one page of their values.
+func TestExportOmitsTheStoresOwnKeysUnlessNamed(t *testing.T) {
 	var keys []client.KV
 	for _, key := range []string{"a", "locks/1", "locks/2", "locks/3", "m", "values/1"} {
 		keys = append(keys, client.KV{Key: key, Value: text("1")})
@@ -148,7 +148,7 @@ func TestAFileIsReplacedWhenTheExportIsWhole(t *testing.T) {
 	}
 }
 
-func TestNothingIsAskedOfAnybodyForAFileThatIsWrong(t *testing.T) {
+func TestImportSendsNoRequestForAnInvalidFile(t *testing.T) {
 	lines := func(lines ...string) string { return strings.Join(lines, "\n") + "\n" }
 	a, b := `{"key":"a","value":"1"}`, `{"key":"b","value":"2"}`
 	for _, x := range []struct{ about, text, flags, says string }{
@@ -187,7 +187,7 @@ func TestNothingIsAskedOfAnybodyForAFileThatIsWrong(t *testing.T) {
 	}
 }
 
-// TestTheClustersLimitsAreKnownBeforeTheFirstKeyIsWritten: they are settings of its nodes.
+// The limits are settings of the cluster's nodes.
 func TestTheClustersLimitsAreKnownBeforeTheFirstKeyIsWritten(t *testing.T) {
 	var lock sync.Mutex
 	var keys []string

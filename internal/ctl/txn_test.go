@@ -10,7 +10,7 @@ import (
 	"paxos/test/support/ports"
 )
 
-func TestARefusalSpeaksOfWhatWasTyped(t *testing.T) {
+func TestRefusalNamesTheArgumentAsTyped(t *testing.T) {
 	for _, test := range []struct {
 		args []string
 		want string
@@ -25,8 +25,8 @@ func TestARefusalSpeaksOfWhatWasTyped(t *testing.T) {
 	}
 }
 
-// TestALostLockSaysNothingOfACommand: the reader would take it for the one that ran.
-func TestALostLockSaysNothingOfACommand(t *testing.T) {
+// The service's error speaks of a command, which a user would take for the program that ran under the lock.
+func TestLostLockMessageMentionsNoCommand(t *testing.T) {
 	at := made(t, func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case strings.HasPrefix(r.URL.Path, "/lease/"):

@@ -17,7 +17,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// volume gives the number of keys of a test: long with PAXOS_LONG, else a hundredth of it.
+// volume returns a test's number of keys: long with PAXOS_LONG, otherwise a hundredth of it.
 func volume(long int) int {
 	if testutil.Long() {
 		return long
@@ -47,7 +47,7 @@ func (m *machine) timed(keys int, args ...string) {
 	m.t.Logf("%s %s, %d keys: %v", args[0], filepath.Base(args[1]), keys, time.Since(begun).Round(time.Millisecond))
 }
 
-// keyDigests gives a digest of each key in the store, with its value, revisions and lease.
+// keyDigests returns a digest of each key in the store, with its value, revisions and lease.
 func (m *machine) keyDigests() (digests [][sha256.Size]byte) {
 	m.t.Helper()
 	for k, err := range m.connect().GetPrefix(m.t.Context(), "") {
