@@ -19,11 +19,12 @@ import (
 // ttlGrace is how much longer than its TTL a report lasts. Vault reports just before the deadline.
 const ttlGrace = time.Second
 
-// lookup finds an instance by a pointer. If guess is the key that it points to, that saves a read.
+// lookup finds an instance through a pointer key. guess is the key that the pointer probably names. A correct guess
+// saves a read.
 type lookup struct{ pointer, guess string }
 
-// load returns an instance, or nil, and the caller's node, as they are in one state. Without an instance or a guess it
-// does not read the node.
+// load returns an instance, or nil, and the caller's node, both from the same state. If there is no instance and no
+// guess, it does not read the node.
 func (r *Registry) load(ctx context.Context, by Caller, fresh flat.Freshness, l lookup) (*Instance, nodeRecord, error) {
 	for {
 		reads := []kv.Op{rangeOf(kv.Span{Key: l.pointer})}
@@ -60,8 +61,9 @@ func keysOf(responses []kv.Response) (keys []kv.KeyValue) {
 
 func rangeOf(s kv.Span) kv.Op { return kv.Op{Range: &kv.Range{Span: s}} }
 
-// change replaces an instance by what edit returns, unless that is its argument. Nil stands for no instance. Edit is
-// called again if the instance or its node has changed meanwhile. The new instance gets the present copy of its node.
+// change passes an instance to edit and stores the result, unless edit returns its argument. nil stands for no
+// instance. edit is called again if the instance or its node has changed meanwhile. The new instance gets the current
+// copy of its node.
 func (r *Registry) change(ctx context.Context, by Caller, l lookup, edit func(*Instance) (*Instance, error)) error {
 	return flat.RetryConflicts(ctx, func() error {
 		old, node, err := r.load(ctx, by, flat.Linearizable, l)
@@ -82,8 +84,8 @@ func (r *Registry) change(ctx context.Context, by Caller, l lookup, edit func(*I
 	})
 }
 
-// commit replaces old by now in one transaction, if old is unchanged and the conditions hold. It grants the leases that
-// now needs, and revokes those that are not needed afterwards.
+// commit replaces the instance old with the instance now in one transaction, if old is unchanged and the conditions
+// hold. It grants the leases that the new instance needs, and revokes those that are no longer needed.
 func (r *Registry) commit(ctx context.Context, by store.Caller, old, now *Instance, conditions ...kv.Compare) error {
 	err := r.grantLeases(ctx, by, now)
 	if err == nil {
@@ -92,7 +94,7 @@ func (r *Registry) commit(ctx context.Context, by store.Caller, old, now *Instan
 	if err == nil {
 		r.mirror.wake()
 		r.revokeLeases(ctx, by, old, now)
-	} else if !isOutage(err) && ctx.Err() == nil && r.Store.Writes.Life.Err() == nil { // it certainly has no effect
+	} else if !isOutage(err) && ctx.Err() == nil && r.Store.Writes.Life.Err() == nil { // it was certainly not applied
 		r.revokeLeases(ctx, by, now, old)
 	}
 	return err
@@ -138,7 +140,7 @@ func (r *Registry) grantLeases(ctx context.Context, by store.Caller, i *Instance
 	return nil
 }
 
-// revokeLeases revokes the leases of TTL checks that former has and kept lacks.
+// revokeLeases revokes the leases of TTL checks that the instance former has, but the instance kept does not.
 func (r *Registry) revokeLeases(ctx context.Context, by store.Caller, former, kept *Instance) {
 	for at := 0; former != nil && at < len(former.Checks); at++ {
 		lease := former.Results[at].lease
@@ -178,12 +180,13 @@ func (i *Instance) records() map[string]record {
 }
 
 func encode(v any) string {
-	b, _ := json.Marshal(v) // it is given only structs of numbers and texts
+	b, _ := json.Marshal(v) // v is always a struct of numbers and strings
 	return string(b)
 }
 
-// transition returns the transaction that replaces old by now. It writes in the order of the keys, so that a Table gets
-// a definition before its results. If it fails, it reads the pointers that it would have added.
+// transition returns the transaction that replaces the instance old with the instance now. It writes in key order, so
+// that a Table gets a definition before its results. If its conditions fail, it reads the pointers that it would have
+// added.
 func transition(old, now *Instance) (t kv.Txn) {
 	if old != nil {
 		t.If = append(t.If, modIs(old.key(), old.Mod))

@@ -19,23 +19,24 @@ import (
 	"paxos/paxos"
 )
 
-// mostProbes is how many probes and removals run at once. Half of that is for hosts that did not answer last time, so
-// that their timeouts delay no other probe.
+// mostProbes is how many probes and removals run at once. Hosts that did not answer last time get at most half of these
+// places, so that their timeouts delay no other probe.
 const mostProbes = 256
 
 // timing has the checker's durations, which tests shorten.
 type timing struct {
-	tick         time.Duration // between two looks at the copy
+	tick         time.Duration // between two reads of the catalog's copy
 	lease        time.Duration // of the checker's key
-	leastRemoval time.Duration // of Check.RemoveAfter
+	leastRemoval time.Duration // the minimum of Check.RemoveAfter
 }
 
 var realTiming = timing{250 * time.Millisecond, 10 * time.Second, time.Minute}
 
 var errCutOff = errors.New("the checker reaches none of the hosts that it probes, so it removes no probed instance")
 
-// runChecker competes for the checker's key while there is something to check. So an unused catalog writes nothing.
-// While another client service has the key, this one assists whenever that checker lacks an answer.
+// runChecker competes for the checker's key only while there is something to check, so an unused catalog writes
+// nothing. While another client service holds the key, this one assists with the probes to which that checker gets no
+// answer.
 func (r *Registry) runChecker(ctx context.Context) {
 	for pause := r.timing.tick; sleep.For(ctx, pause); {
 		var holder kv.KeyValue
@@ -62,16 +63,16 @@ func (r *Registry) runChecker(ctx context.Context) {
 	}
 }
 
-// term is one period in which this client service is the checker, or an assistant of one checker. Nothing that it has
-// seen counts in the next one.
+// term is one period in which this client service is the checker, or an assistant of one checker. No observation
+// carries over to the next term.
 type term struct {
 	*Registry
 	assists bool
 	lease   kv.LeaseID
-	holds   kv.Compare // while the checker has its key
+	holds   kv.Compare // true while the checker still holds its key
 	checks  map[checkVersion]*checkState
 	jobs    sync.WaitGroup
-	// A job needs a place in all, and also one in slow if its host did not answer last time.
+	// A job needs a place in the semaphore all. If its host did not answer last time, it needs one in slow too.
 	all, slow *semaphore.Weighted
 	lastReach atomic.Pointer[time.Time] // when a probe last got an answer
 	sweeping  atomic.Bool
@@ -92,7 +93,7 @@ type checkState struct {
 	lastWell      kv.Revision
 
 	busy      atomic.Bool // while the check has a job
-	unreached atomic.Bool // by the checker and its assistants
+	unreached atomic.Bool // neither the checker nor its assistants reach the host
 
 	// Only the check's job uses these.
 	wasSilent bool
@@ -147,8 +148,8 @@ func (r *Registry) submit(ctx context.Context, command any) (result kv.Result, _
 	return result, err
 }
 
-// keepLease fails as soon as the lease may have ended. That includes an outage, during which it does not end: reports
-// could not arrive then, so that time must not count towards a removal.
+// keepLease fails as soon as the lease may have ended. It also fails in an outage, although leases do not end then:
+// reports cannot arrive during an outage, so that time must not count towards a removal.
 func (t *term) keepLease(ctx context.Context, lease kv.LeaseID, renewed time.Time) (err error) {
 	for err == nil && sleep.For(ctx, t.timing.lease/4) {
 		attempt, cancel := context.WithDeadline(ctx, renewed.Add(t.timing.lease))
@@ -230,7 +231,7 @@ func (t *term) observe(work map[checkVersion]*Instance) {
 }
 
 // judgeReach reports whether the checker probes several hosts, and whether the last probes have reached none of them.
-// Then the fault is more likely its own than that of all hosts.
+// In that case the checker is probably cut off itself.
 func (t *term) judgeReach() (several, cutOff bool) {
 	first, cutOff := "", true
 	for _, state := range t.checks {

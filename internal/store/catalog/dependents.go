@@ -16,11 +16,12 @@ import (
 	"paxos/internal/store/flat"
 )
 
-// Dependent is a lease that ends when one of some checks is critical or gone, such as a session of Consul. Its JSON is
-// on disks.
+// Dependent is a lease that ends when one of its checks is critical or gone, such as a session of Consul. Its JSON is
+// stored on disk.
 //
-// It has a record, and a bond for each check. A write that changes the condition of a check deletes the check's bonds.
-// So the store shows that a check has failed even after it has recovered, and any client service can end the lease.
+// It has a record key, and a key for each check, called a bond. A write that changes a check's condition deletes the
+// check's bonds. So the store shows that a check has failed even after it has recovered, and any client service can end
+// the lease.
 type Dependent struct {
 	Lease  kv.LeaseID `json:"lease"`
 	Node   string     `json:"node"`

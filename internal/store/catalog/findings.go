@@ -14,22 +14,22 @@ import (
 	"paxos/internal/kv"
 )
 
-// assistantsWait is how long the checker holds back a first failure, so that its assistants can contradict it.
+// assistantsWait is how long the checker delays a first failure, so that its assistants can contradict it.
 const assistantsWait = 2 * time.Second
 
 // finding is the latest outcome of one client service's probes of a check.
 //
-// A probe without an answer may be the fault of the checker's own network. So the checker publishes a finding for as
-// long as an instance does not answer. Meanwhile the other client services, its assistants, probe that instance too and
-// publish theirs. The probe that came furthest counts. Only the checker writes statuses and removes instances.
+// A probe may get no answer because of the checker's own network. So the checker publishes a finding for as long as an
+// instance does not answer. Meanwhile the other client services, its assistants, probe that instance too and publish
+// their findings. The finding with the highest reach counts. Only the checker writes statuses and removes instances.
 //
-// A finding has the lease of its author's term, so a dead assistant cannot vouch for an instance for long.
+// A finding is attached to the lease of the term that wrote it, so a dead assistant's finding soon expires.
 type finding struct {
 	outcome
 	term kv.LeaseID
 }
 
-// findings are by check, and by the id of the client service.
+// findings are indexed by check, and then by the id of the client service.
 type findings map[checkVersion]map[string]finding
 
 // findingKey returns a key that ends with NAME/NODE/ID/MOD/AT/CLIENT.
@@ -58,7 +58,8 @@ func (all findings) apply(k *kv.KeyValue) {
 	all[version][client] = f
 }
 
-// questioned returns the instance of a probe to which the checker gets no answer, or else nil.
+// questioned returns the instance of check v if the checker has published a finding for it, and so wants assistance.
+// Otherwise it returns nil.
 func (t *Table) questioned(v checkVersion) *Instance {
 	_, asked := t.findings[v][t.checker.Value]
 	if i := t.checked[v.key]; asked && i != nil && i.Mod == v.mod && v.at < len(i.Checks) && i.Checks[v.at].isProbe() {
@@ -101,7 +102,7 @@ func (j *job) publish(ctx context.Context, own outcome) (added bool) {
 
 func (t *term) retract(ctx context.Context, v checkVersion) {
 	span := kv.Span{Key: v.findingKey(string(t.Settings.ID))}
-	_, _ = t.write(ctx, kv.Op{Delete: &kv.Delete{Span: span}}) // or the caller finds it in the copy again
+	_, _ = t.write(ctx, kv.Op{Delete: &kv.Delete{Span: span}}) // if this fails, the caller retries later
 }
 
 // startSweep retracts this term's findings about checks that it no longer probes.
@@ -125,9 +126,10 @@ func (t *term) startSweep(ctx context.Context) {
 	})
 }
 
-// consult returns the outcome that came furthest, of the checker's own and those of its assistants. It also reports
-// whether that is evidence enough for a removal. An answer is. Without one, two client services must have probed,
-// or the only one that there is. If the checker has only just asked, consult waits for the assistants.
+// consult returns the outcome with the highest reach, among the checker's own and its assistants'. confirmed reports
+// whether the evidence allows a removal. An answer from the instance always does. Without an answer, two client
+// services must have probed, unless there is only one. If the checker has only just asked, consult waits for the
+// assistants.
 func (j *job) consult(ctx context.Context, own outcome, justAsked bool) (best outcome, confirmed bool) {
 	if own.Reach == answered {
 		return own, true
@@ -142,7 +144,7 @@ func (j *job) consult(ctx context.Context, own outcome, justAsked bool) (best ou
 		if own.Reach != unprobed {
 			witnesses++
 		}
-		for _, client := range slices.Sorted(maps.Keys(others)) { // so that a disagreement does not flap
+		for _, client := range slices.Sorted(maps.Keys(others)) { // sorted, so that a disagreement does not flap
 			f := others[client]
 			if f.Reach != unprobed {
 				witnesses++

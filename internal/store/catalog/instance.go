@@ -26,7 +26,7 @@ func worse(a, b Status) Status {
 	return b
 }
 
-// Definition is what was registered of an instance. Its JSON is on disks.
+// Definition is the registered data of an instance. Its JSON is stored on disk.
 type Definition struct {
 	Node              Node                `json:"node"`
 	Name              string              `json:"name"` // of the service
@@ -112,7 +112,8 @@ func (c Check) Kind() string {
 	return "ttl"
 }
 
-// Result is the state of a check. Its JSON is on disks. The zero value is a check without a key, which is critical.
+// Result is the state of a check. Its JSON is stored on disk. The zero value is a check without a key, which is
+// critical.
 type Result struct {
 	Reported Status `json:"status"`
 	Output   string `json:"output,omitempty"`

@@ -101,7 +101,8 @@ func (j *job) record(ctx context.Context, c Check, result Result) {
 	}
 }
 
-// remove removes the instance. If the checker probes it and several hosts, one of them must have answered lately.
+// remove removes the instance. If the instance has probes and the checker probes several hosts, remove does nothing
+// unless one of these hosts has answered lately.
 func (j *job) remove(ctx context.Context) {
 	i := j.instance
 	if j.several && slices.ContainsFunc(i.Checks, Check.isProbe) &&

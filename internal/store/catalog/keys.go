@@ -67,7 +67,7 @@ func resultKey(definitionKey, checkID string) string {
 	return definitionKey + "/" + url.PathEscape(checkID)
 }
 
-// nodeKey lies among the services, so that whoever reads or writes all of them reads or writes the nodes too.
+// nodeKey is inside the span of all services, so the right to read or write all services covers the nodes too.
 func nodeKey(name string) string { return nodesKey + nameSegment(name) }
 
 // publicNodeKey has the value of nodeKey, for a registrant who may read only one service.

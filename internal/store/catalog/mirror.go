@@ -153,7 +153,8 @@ func (r *Registry) follow(ctx context.Context) error {
 	})
 }
 
-// watch returns when the login has ended, the history is compacted, or no learner answers. A new read mends all three.
+// watch returns when the login has ended, the history is compacted, or no learner answers. In each case the caller
+// reads the catalog again.
 func (r *Registry) watch(ctx context.Context, by store.Caller, from kv.Revision, spans ...kv.Span) {
 	set := r.Store.NewWatchSet()
 	defer set.Close()

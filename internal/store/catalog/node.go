@@ -20,7 +20,8 @@ const (
 	mostNodeBytes = 16 << 10
 )
 
-// Node is the host from which an instance was registered, or one that RegisterExternal has named. Its JSON is on disks.
+// Node is the host from which an instance was registered, or one that RegisterExternal has named. Its JSON is stored on
+// disk.
 //
 // A node that is external or has checks has keys of its own. Each of its instances also holds a copy of it, so that a
 // reader of one service needs only the keys and the rights of that service.

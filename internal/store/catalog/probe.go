@@ -24,7 +24,7 @@ const (
 	redialTimeout = 2 * time.Second
 )
 
-// reach is how far a probe has come. The numbers are on disks.
+// reach says how far a probe got. The numbers are stored on disk.
 type reach int
 
 const (

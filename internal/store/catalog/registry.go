@@ -274,8 +274,8 @@ func (r *Registry) renew(ctx context.Context, by store.Caller, lease kv.LeaseID)
 	return nil
 }
 
-// renewLate makes a report count that came during an outage and changes no status. It tries to renew the lease until
-// the report is as old as the TTL. Otherwise, what was left of the lease might end before the next report.
+// renewLate handles a report that came during an outage and changes no status. It tries to renew the lease until the
+// report is as old as the TTL. Otherwise the lease might end before the next report.
 func (r *Registry) renewLate(by Caller, id string, status Status, received time.Time) {
 	ctx := r.Store.Writes.Life
 	by.Unaudited = true

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// StaticCheck is a check that nobody runs: it keeps its status until it is replaced. Its JSON is on disks.
+// StaticCheck is a check that is never run: it keeps its status until it is replaced. Its JSON is stored on disk.
 type StaticCheck struct {
 	ID     string `json:"id"`
 	Name   string `json:"name"`

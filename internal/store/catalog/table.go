@@ -30,7 +30,7 @@ type nodeUse struct {
 	instances int
 }
 
-// NewTable returns the table of keys that are in their order.
+// NewTable returns the table for a sorted list of keys.
 func NewTable(keys []kv.KeyValue) *Table {
 	t := &Table{
 		services: map[string]map[string]*Instance{},
@@ -80,7 +80,7 @@ func (t *Table) NodesWith(extra Node) []Node {
 	return slices.SortedFunc(maps.Values(all), func(a, b Node) int { return strings.Compare(a.Name, b.Name) })
 }
 
-// apply takes a key as a read or an event has it. A deleted key has the version 0.
+// apply adds a key from a read or an event to the table. A deleted key has the version 0.
 func (t *Table) apply(k *kv.KeyValue) {
 	segment, key := splitKey(k.Key)
 	old := t.services[segment][key]

@@ -125,8 +125,8 @@ func resolveHost(ctx context.Context, n *network.Network, host string) ([]netip.
 	return n.Resolve(ctx, host)
 }
 
-// resolve returns the addresses that a probe connects to. It judges resolved addresses, so a name cannot lead around
-// the rule.
+// resolve returns the addresses that a probe connects to. It checks the resolved addresses, so a host name cannot
+// bypass the rule.
 func (r *Registry) resolve(ctx context.Context, origin string, c Check) ([]netip.AddrPort, error) {
 	host, port, err := c.target()
 	if err != nil {
