@@ -16,7 +16,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestACutStopsOneWayAndOneHostOnly(t *testing.T) {
+func TestCutBlocksOnlyOneDirectionOfOneLink(t *testing.T) {
 	w := world(t, "one", "two", "three")
 	say, heard := map[string]io.Writer{}, map[string]*bufio.Scanner{}
 	for _, host := range []string{"one", "two", "three"} {
@@ -26,7 +26,7 @@ func TestACutStopsOneWayAndOneHostOnly(t *testing.T) {
 			t.Fatalf("%s hears nothing: %q", host, heard[host].Text())
 		}
 	}
-	// What is lost is known when a witness, sent later and not cut off, has arrived.
+	// A datagram counts as lost if a later one, sent over a link that is not cut, arrives first.
 	n := 0
 	arrives := func(from, to string, patience time.Duration) bool {
 		t.Helper()
@@ -93,7 +93,7 @@ func TestAnIsolatedHostIsReachedFromOutsideOnly(t *testing.T) {
 			}
 		}
 	}
-	dial := func(patience time.Duration) error { // bash opens connections by itself
+	dial := func(patience time.Duration) error { // bash can connect without another program
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
 		return w.Command(ctx, "one", "bash", "-c", fmt.Sprintf("</dev/tcp/%s/80", w.Address("two"))).Run()

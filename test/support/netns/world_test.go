@@ -21,8 +21,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// roleVariable makes this test's program play a part on a host, or be a process
-// that dies with its world.
+// roleVariable makes the test binary act as a helper on a host, or as a process that is killed while it owns a world.
 const roleVariable = "PAXOS_TEST_NETNS"
 
 func TestMain(m *testing.M) {
@@ -80,13 +79,13 @@ func say() error {
 	return nil
 }
 
-// abandon makes a world with something that runs in it, and waits to be killed.
+// abandon creates a world with a running process, and waits to be killed.
 func abandon(prefix string) error {
 	w, err := netns.New(prefix, "one", "two")
 	if err != nil {
 		return err
 	}
-	// Not by Command, which would see to it that it dies too.
+	// Command is not used, because its process would die with this one.
 	left := exec.Command("ip", "netns", "exec", prefix+".two", "sleep", "600")
 	if err := left.Start(); err != nil {
 		return err
@@ -120,7 +119,7 @@ func world(t *testing.T, hosts ...string) *netns.World {
 
 func link(from, to string) netns.Link { return netns.Link{From: from, To: to} }
 
-// around gives the links between a host and others, both ways.
+// around returns the links between a host and others, in both directions.
 func around(host string, others ...string) (links []netns.Link) {
 	for _, other := range others {
 		links = append(links, link(host, other), link(other, host))
@@ -128,7 +127,7 @@ func around(host string, others ...string) (links []netns.Link) {
 	return links
 }
 
-// part starts this program on a host in a part.
+// part starts the test binary on a host, in a helper role.
 func part(t *testing.T, w *netns.World, host, role string) (io.Writer, *bufio.Scanner) {
 	t.Helper()
 	cmd := w.Command(t.Context(), host, os.Args[0])
@@ -142,7 +141,7 @@ func part(t *testing.T, w *netns.World, host, role string) (io.Writer, *bufio.Sc
 	return in, bufio.NewScanner(out)
 }
 
-func TestTheMachinesOwnNetworkStaysAsItIs(t *testing.T) {
+func TestHostNetworkIsUnchanged(t *testing.T) {
 	w := world(t, "one", "two")
 	testutil.Must(t, w.Cut(link("one", "two")))
 	conn, err := w.Dial(t.Context(), "udp", "one:9")
@@ -156,7 +155,7 @@ func TestTheMachinesOwnNetworkStaysAsItIs(t *testing.T) {
 			t.Errorf("%s shows the world's network:\n%s", words, out)
 		}
 	}
-	for range 100 { // whichever threads there are, each is at home
+	for range 100 { // no thread may be left in another namespace
 		addresses, err := net.InterfaceAddrs()
 		testutil.Must(t, err)
 		for _, a := range addresses {
@@ -167,9 +166,9 @@ func TestTheMachinesOwnNetworkStaysAsItIs(t *testing.T) {
 	}
 }
 
-func TestWhatADeadProcessLeftIsClearedAway(t *testing.T) {
+func TestLeftoversOfADeadProcessAreRemoved(t *testing.T) {
 	possible(t)
-	name := "netns-test-of-" + strconv.Itoa(os.Getpid()) // it ends cleared away
+	name := "netns-test-of-" + strconv.Itoa(os.Getpid()) // the test removes it in the end
 	cmd := exec.Command(os.Args[0])
 	cmd.Env, cmd.Stderr = append(os.Environ(), roleVariable+"=world "+name), os.Stderr
 	_, err := cmd.StdinPipe()
@@ -193,7 +192,7 @@ func TestWhatADeadProcessLeftIsClearedAway(t *testing.T) {
 		t.Errorf("the old world's host is there: %v", err)
 	}
 	testutil.Must(t, w.Close())
-	gone := func() bool { // dead, if somebody has not yet asked for its end
+	gone := func() bool { // a zombie counts as dead
 		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 		return err != nil || bytes.Contains(stat, []byte(") Z "))
 	}
