@@ -17,13 +17,13 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 )
 
-// store is what a Prometheus has, for its engine to ask.
+// store is an in-memory storage for Prometheus' engine.
 type store struct {
-	storage.Querier // of what it is not asked
+	storage.Querier // nil; for the methods that are never called
 	series          []storage.Series
 }
 
-// stored puts networks into one Prometheus, each with labels of its own.
+// stored puts the series of several networks into one store, each network with its own labels.
 func stored(t *testing.T, networks map[string]watched) *store {
 	t.Helper()
 	s := &store{Querier: storage.NoopQuerier()}
@@ -43,7 +43,7 @@ func stored(t *testing.T, networks map[string]watched) *store {
 	return s
 }
 
-// Select gives the series that all matchers fit, and leaves the times to the engine.
+// Select returns the series that fit all matchers. The engine filters by time.
 func (s *store) Select(_ context.Context, _ bool, _ *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
 	found := &selection{}
 	for _, one := range s.series {
@@ -54,7 +54,7 @@ func (s *store) Select(_ context.Context, _ bool, _ *storage.SelectHints, matche
 	return found
 }
 
-// selection is walked once.
+// selection is a set of series that can be iterated once.
 type selection struct {
 	series []storage.Series
 	next   int
@@ -65,7 +65,7 @@ func (s *selection) At() storage.Series                { return s.series[s.next-
 func (s *selection) Err() error                        { return nil }
 func (s *selection) Warnings() annotations.Annotations { return nil }
 
-// sample is a number at a time, in milliseconds.
+// sample is a value with its time in milliseconds.
 type sample struct {
 	at    int64
 	value float64

@@ -12,30 +12,30 @@ import (
 	"github.com/prometheus/prometheus/storage"
 )
 
-// watched is what a Prometheus has of one network, by series.
+// watched has the samples of one network, by series.
 type watched map[string]course
 
-// course is one number a minute: the first, and by how much each is more.
+// course is a series with one sample a minute: the first value, and the increase per minute.
 type course struct {
 	first, more float64
 	minutes     int
 }
 
-// minutes is for how long Prometheus has been looking.
+// minutes is how long Prometheus has been scraping.
 const minutes = 90
 
-// steady is the same number all the time; risen grows by so much a minute.
+// steady returns a constant series. risen returns one that grows by the given amount per minute.
 func steady(v float64) course { return course{v, 0, minutes} }
 
 func risen(perMinute float64) course { return course{0, perMinute, minutes} }
 
-// put sets the series of a node; more are further labels.
+// put sets a series of a node. more has further labels.
 func (w watched) put(metric, node string, values course, more ...string) {
 	labels := []string{fmt.Sprintf("node=%q,role=%q,pod=%q", node, role(node), node+"-x")}
 	w[metric+"{"+strings.Join(append(labels, more...), ",")+"}"] = values
 }
 
-// lose has nodes gone for ten minutes.
+// lose makes nodes disappear for the last ten minutes.
 func (w watched) lose(nodes ...string) {
 	for series, values := range w {
 		for _, n := range nodes {
@@ -47,7 +47,7 @@ func (w watched) lose(nodes ...string) {
 	}
 }
 
-// well is a network of ten nodes that does as it should.
+// well returns a healthy network of ten nodes.
 func well() watched {
 	w := watched{}
 	for _, n := range (shape{acceptors: 3}).ids() {
@@ -98,8 +98,7 @@ func well() watched {
 	return w
 }
 
-// firing asks every rule once, and gives the alerts that hold, with the labels
-// and the number of each.
+// firing evaluates every rule once, and returns the firing alerts with their labels and values.
 func firing(t *testing.T, rules []alarm, s *store) map[string]promql.Vector {
 	t.Helper()
 	ask := storage.QueryableFunc(func(int64, int64) (storage.Querier, error) { return s, nil })
@@ -139,14 +138,13 @@ func alertRules(t *testing.T) (list []alarm) {
 	return list
 }
 
-// trouble is what is wrong with a network, and which alerts must say so, each
-// with the number that its text shows.
+// trouble is a fault of a network, and the alerts that must fire, each with the value in its text.
 type trouble struct {
 	damage func(watched)
 	alerts map[string]float64
 }
 
-// namesIn lists the metrics that an expression asks for.
+// namesIn lists the metrics that an expression uses.
 func namesIn(t *testing.T, expression string) (names []string) {
 	t.Helper()
 	e, err := parser.NewParser(parser.Options{}).ParseExpr(expression)

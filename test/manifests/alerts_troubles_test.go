@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// at gives a damage to one series of some nodes.
+// at returns a fault that replaces one series of some nodes.
 func at(metric string, values course, nodes ...string) func(watched) {
 	return func(w watched) {
 		for _, n := range nodes {
@@ -135,16 +135,15 @@ var troubles = map[string]trouble{
 	}, map[string]float64{"PaxosVersionsDiffer": 2}},
 }
 
-// TestEachAlertSpeaksOfItsTrouble lets Prometheus' own engine ask the rules, of
-// a network in trouble beside two that are well: one of another namespace, and
-// one of the same name in another cluster.
-func TestEachAlertSpeaksOfItsTrouble(t *testing.T) {
+// Prometheus' own engine evaluates the rules for a faulty network beside two healthy ones: one in another namespace,
+// and one with the same name in another cluster.
+func TestEachAlertFiresForItsFault(t *testing.T) {
 	rules := alertRules(t)
 	tried := map[string]bool{}
 	for what, c := range troubles {
 		w := well()
 		c.damage(w)
-		// "up" and what the kubelet shows are asked for in the namespace paxos.
+		// The rules look for "up" and the kubelet's metrics in the namespace paxos.
 		got := firing(t, rules, stored(t, map[string]watched{`namespace="paxos",cluster="a"`: w, `namespace="paxos",cluster="b"`: well(), `namespace="other",cluster="a"`: well()}))
 		for alert, found := range got {
 			tried[alert] = true
@@ -172,9 +171,8 @@ func TestEachAlertSpeaksOfItsTrouble(t *testing.T) {
 	t.Logf("%d alerts, %d troubles", len(rules), len(troubles))
 }
 
-// TestSilenceIsSeen: where nothing was ever heard of, and where the label
-// "cluster" is not known.
-func TestSilenceIsSeen(t *testing.T) {
+// Alerts must also fire if no metric was ever scraped, or if the label "cluster" is missing.
+func TestMissingMetricsFireAlerts(t *testing.T) {
 	rules := alertRules(t)
 	silent := []string{"PaxosLearnersGone", "PaxosNoLeader", "PaxosNoSession"}
 	gone := well()
@@ -195,8 +193,8 @@ func TestSilenceIsSeen(t *testing.T) {
 	}
 }
 
-// TestWhatOthersShow: of what rules ask for, these alone are not the nodes' own.
-func TestWhatOthersShow(t *testing.T) {
+// The rules may use only these metrics that the nodes do not export.
+func TestRulesUseOnlyKnownForeignMetrics(t *testing.T) {
 	others := []string{"up", "process_resident_memory_bytes", "go_gc_gomemlimit_bytes", "kubelet_volume_stats_available_bytes", "kubelet_volume_stats_capacity_bytes"}
 	for _, r := range alertRules(t) {
 		for _, name := range namesIn(t, r.expr) {

@@ -43,7 +43,7 @@ func methods(t *testing.T, pkg string) map[string]bool {
 	return found
 }
 
-// TestTheTablesCausesExist: a line whose cause is gone has lost its reason.
+// A line of the table whose function no longer exists may be obsolete.
 func TestTheTablesCausesExist(t *testing.T) {
 	known := map[string]map[string]bool{}
 	for _, l := range slices.Concat(whom, errands) {

@@ -13,8 +13,8 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 )
 
-// checkBackup: there is one backup at a time, which ends before the next one is due, in a
-// pod that is no node and may no more than one.
+// checkBackup checks that one backup runs at a time, and ends before the next is due. Its pod is not a node, and has no
+// more rights than a node.
 func checkBackup(r *rendered) []string {
 	var f findings
 	jobs := of[*batchv1.CronJob](r)
@@ -77,7 +77,7 @@ func checkFollower(r *rendered) (f findings) {
 		checkBackupsPlace(r, pod, c))
 }
 
-// checkBackupsPlace: a directory on the claim, or what the Secret says.
+// checkBackupsPlace checks that backups go to a directory on the claim, or to the place in the Secret.
 func checkBackupsPlace(r *rendered, pod corev1.PodSpec, c corev1.Container) []string {
 	var f findings
 	if r.name == combined+"backup" {
@@ -85,7 +85,7 @@ func checkBackupsPlace(r *rendered, pod corev1.PodSpec, c corev1.Container) []st
 			return []string{"there is not one volume that is mounted, beside the certificate"}
 		}
 		volume, at := pod.Volumes[0], c.VolumeMounts[0].MountPath
-		// The volume's own root may have a lost+found, and may belong to somebody else.
+		// The volume's root may have a lost+found, and may belong to another user.
 		f.expect("the directory above BACKUP_TO", path.Dir(env(c, "BACKUP_TO")), at)
 		claims := of[*corev1.PersistentVolumeClaim](r)
 		found := slices.ContainsFunc(claims, func(p *corev1.PersistentVolumeClaim) bool {
@@ -105,7 +105,7 @@ func checkBackupsPlace(r *rendered, pod corev1.PodSpec, c corev1.Container) []st
 	return f
 }
 
-// plantedInBackup are defects of components/backup.
+// plantedInBackup returns defects for components/backup.
 func plantedInBackup() map[string]plant {
 	job := func(damage func(*batchv1.CronJobSpec, *corev1.PodTemplateSpec)) func(*rendered) {
 		return func(r *rendered) {
@@ -145,8 +145,7 @@ func plantedInBackup() map[string]plant {
 	}
 }
 
-// TestTheBucketsPolicyMeansTheBucketAlone.
-func TestTheBucketsPolicyMeansTheBucketAlone(t *testing.T) {
+func TestBucketPolicyOpensOnlyTheBucket(t *testing.T) {
 	name := combined + "backup-to-bucket"
 	for says, damage := range map[string]func(*networkingv1.NetworkPolicySpec){
 		"from backup to user TCP 80": func(s *networkingv1.NetworkPolicySpec) {

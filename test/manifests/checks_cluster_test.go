@@ -14,8 +14,7 @@ import (
 	"paxos/paxos"
 )
 
-// checkDisruption: an eviction never takes the quorum away, and always may take
-// somebody.
+// checkDisruption checks that evictions never break the quorum, and that some pod can always be evicted.
 func checkDisruption(r *rendered) []string {
 	var f findings
 	var acceptors paxos.Seeds
@@ -44,8 +43,8 @@ func checkDisruption(r *rendered) []string {
 	return f
 }
 
-// checkAdmission: a second pod under one id is refused where it is asked for, by
-// kubectl scale too. What the expressions mean is test/e2e's to show.
+// checkAdmission checks that a request for a second pod with the same id is refused, even from kubectl scale. test/e2e
+// tests the meaning of the expressions.
 func checkAdmission(r *rendered) []string {
 	var f findings
 	const name = "paxos-one-pod-per-node"
@@ -86,8 +85,8 @@ func checkAdmission(r *rendered) []string {
 	return f
 }
 
-// checkReferences: what a pod or an Ingress names is there; only Secrets
-// are made by the deploy script.
+// checkReferences checks that the objects that a pod or an Ingress names exist. Only Secrets may be missing, because
+// the deploy script creates them.
 func checkReferences(r *rendered) []string {
 	var f findings
 	for _, d := range nodes(r) {
@@ -120,7 +119,7 @@ func checkReferences(r *rendered) []string {
 	for _, i := range of[*networkingv1.Ingress](r) {
 		for _, rule := range i.Spec.Rules {
 			for _, p := range rule.HTTP.Paths {
-				// Whoever reaches another node's port can speak as a node.
+				// Access to another role's port would let a caller act as a node.
 				f.expect("what Ingress "+i.Name+" opens", p.Backend.Service.Name, "client")
 				f.expect("at port", p.Backend.Service.Port.Name, "http")
 			}
@@ -129,8 +128,8 @@ func checkReferences(r *rendered) []string {
 	return f
 }
 
-// checkVolumes: every volume is mounted, every mount has its volume, and what
-// the program is told of lies where something is mounted.
+// checkVolumes checks that every volume is mounted, that every mount has a volume, and that the program's paths are
+// inside mounts.
 func checkVolumes(r *rendered) []string {
 	var f findings
 	for _, d := range nodes(r) {
@@ -164,15 +163,14 @@ func checkVolumes(r *rendered) []string {
 	return f
 }
 
-// nodePort is where a node answers outside of the cluster: 3030N, 3040N, 3050N,
-// 3060N.
+// nodePort returns a node's port outside the cluster: 3030N, 3040N, 3050N or 3060N.
 func nodePort(id string) int32 {
 	var n int32
 	_, _ = fmt.Sscanf(strings.TrimPrefix(id, role(id)), "%d", &n)
 	return 30000 + numbers[role(id)]/10 + n
 }
 
-// checkNodePorts: each node at the port of its name, or none at any.
+// checkNodePorts checks that each node has the node port for its name, or that no node has one.
 func checkNodePorts(r *rendered) []string {
 	var f findings
 	seen := map[int32]string{}
@@ -202,7 +200,7 @@ func checkNodePorts(r *rendered) []string {
 	return f
 }
 
-// checkWhom is the table of who may speak to whom, as a check.
+// checkWhom compares the policies with the table of allowed connections.
 func checkWhom(r *rendered) []string {
 	found, _ := differences(r, openings[r.name])
 	return found

@@ -33,8 +33,7 @@ var perNode = map[string]string{
 	"consul-listen":    "beside the container's port, by components/consul",
 }
 
-// differs are the values that are not the flag's default, with the reason; ""
-// stands for all renderings.
+// differs lists the values that differ from the flag's default, with the reason. "" stands for all renderings.
 var differs = map[string]map[string]string{
 	"": {
 		"join":             "by the headless Service; on one machine nodes are told of each other",
@@ -65,8 +64,8 @@ func flagsOf(role paxos.RoleName) *pflag.FlagSet {
 	return set
 }
 
-// checkTunables: the ConfigMap has every setting that one may tune, none that
-// there is not, and none whose value differs from the default without a reason.
+// checkTunables checks that the ConfigMap has every tunable setting and no unknown one. A value may differ from the
+// default only with a reason.
 func checkTunables(r *rendered) []string {
 	var f findings
 	data := configMap(r, configName).Data
@@ -110,7 +109,7 @@ func checkTunables(r *rendered) []string {
 	return f
 }
 
-// checkConfiguration: who votes and who learns are exactly those who are there.
+// checkConfiguration checks that the configured acceptors and learners are exactly the deployed ones.
 func checkConfiguration(r *rendered) []string {
 	var f findings
 	data := configMap(r, configName).Data
@@ -124,8 +123,7 @@ func checkConfiguration(r *rendered) []string {
 	return f
 }
 
-// checkSettings: what a pod is told, all of it together, is what its program
-// takes.
+// checkSettings checks that the program accepts each pod's complete settings.
 func checkSettings(r *rendered) []string {
 	var f findings
 	for _, d := range nodes(r) {
@@ -165,7 +163,7 @@ func fromMap(r *rendered, key string) bool {
 	return there
 }
 
-// environment is what the kubelet would give a pod.
+// environment returns the variables that the kubelet would give a pod.
 func environment(r *rendered, d *appsv1.Deployment) (map[string]string, error) {
 	told := map[string]string{}
 	c := container(d)
@@ -202,9 +200,9 @@ func environment(r *rendered, d *appsv1.Deployment) (map[string]string, error) {
 	return told, nil
 }
 
-// checkRoom: an acceptor holds a little in memory for each slot in its journal, of
-// which a sector is the least, so the journal's limit is below GOMEMLIMIT, and within the volume; a learner's snapshots,
-// two and one that is being written, are within its volume.
+// checkRoom checks that the limits fit. An acceptor uses a little memory for each slot in its journal, and a slot takes
+// at least a sector, so the journal's limit must be below GOMEMLIMIT. It must also fit the volume. A learner's volume
+// must hold three snapshots: two complete ones, and one being written.
 func checkRoom(r *rendered) []string {
 	var f findings
 	data := configMap(r, configName).Data

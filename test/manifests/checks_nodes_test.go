@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// checkNodes: one Deployment for each node, which never has two pods.
+// checkNodes checks that each node has one Deployment, which never has two pods.
 func checkNodes(r *rendered) []string {
 	var f findings
 	var have []string
@@ -28,7 +28,7 @@ func checkNodes(r *rendered) []string {
 	return f
 }
 
-// checkNamespaces: everything is in the namespace, which enforces restricted.
+// checkNamespaces checks that all objects are in the namespace, and that it enforces the restricted profile.
 func checkNamespaces(r *rendered) []string {
 	var f findings
 	for _, o := range r.objects {
@@ -55,7 +55,7 @@ func checkNamespaces(r *rendered) []string {
 	return f
 }
 
-// checkLabels: what scripts, policies and people select by.
+// checkLabels checks the labels by which scripts, policies and operators select.
 func checkLabels(r *rendered) []string {
 	var f findings
 	for _, d := range nodes(r) {
@@ -91,8 +91,8 @@ func ofRole(r *rendered, wanted string) (list []string) {
 	return list
 }
 
-// checkSelectors: a Deployment and a node's Service select just that node's pod,
-// the others just those that they are for.
+// checkSelectors checks that a node's Deployment and Service select only its pod, and that other selectors select only
+// their intended pods.
 func checkSelectors(r *rendered) []string {
 	var f findings
 	by := func(s *metav1.LabelSelector) []string {
@@ -129,7 +129,7 @@ func checkSelectors(r *rendered) []string {
 	return f
 }
 
-// checkServices: a Service for each node, one for gossip, one for users.
+// checkServices checks that there is a Service for each node, one for gossip and one for users.
 func checkServices(r *rendered) []string {
 	var f findings
 	for _, d := range nodes(r) {
@@ -183,7 +183,7 @@ func portsOf(s *corev1.Service) (list []string) {
 	return list
 }
 
-// checkClaims: who remembers has a disk of its own, and besides only backups have one.
+// checkClaims checks that each node with durable state has its own disk. Apart from these nodes, only backups have one.
 func checkClaims(r *rendered) []string {
 	var f findings
 	var have, want []string

@@ -14,7 +14,7 @@ import (
 
 func itoa(n int32) string { return strconv.Itoa(int(n)) }
 
-// checkContainers: one program per pod, at the ports that everybody relies on.
+// checkContainers checks that each pod runs one program, at the standard ports.
 func checkContainers(r *rendered) []string {
 	var f findings
 	for _, d := range nodes(r) {
@@ -44,8 +44,8 @@ func checkContainers(r *rendered) []string {
 	return f
 }
 
-// checkOrder: a variable may use only those before it; else it is left as it
-// stands, "$(POD_IP)" and all.
+// checkOrder checks that a variable refers only to earlier ones. Kubernetes would leave a later one, such as
+// "$(POD_IP)", unexpanded.
 func checkOrder(id string, c corev1.Container) []string {
 	var f findings
 	seen := map[string]bool{}
@@ -66,7 +66,7 @@ func checkOrder(id string, c corev1.Container) []string {
 	return f
 }
 
-// checkProbes (DESIGN 5): life is the loop's and the disk's, never the quorum's.
+// checkProbes checks that liveness depends on the loop and the disk, never on the quorum (DESIGN 5).
 func checkProbes(r *rendered) []string {
 	var f findings
 	for _, d := range nodes(r) {
@@ -74,7 +74,7 @@ func checkProbes(r *rendered) []string {
 		for _, p := range []struct {
 			name, path string
 			probe      *corev1.Probe
-			least      time.Duration // of failing, before it has consequences
+			least      time.Duration // how long it must fail before the kubelet acts
 		}{{"startup", "/livez", c.StartupProbe, time.Minute}, {"liveness", "/livez", c.LivenessProbe, 20 * time.Second}, {"readiness", "/readyz", c.ReadinessProbe, 0}} {
 			if p.probe == nil || p.probe.HTTPGet == nil {
 				f.say("%s has no %s probe over HTTP", d.Name, p.name)
@@ -92,7 +92,7 @@ func checkProbes(r *rendered) []string {
 	return f
 }
 
-// checkHardening: what a pod of ours may not have, beyond the restricted profile.
+// checkHardening checks this project's restrictions on pods, beyond the restricted profile.
 func checkHardening(r *rendered) []string {
 	var f findings
 	for _, d := range nodes(r) {
@@ -101,7 +101,7 @@ func checkHardening(r *rendered) []string {
 	return f
 }
 
-// soft lists what a pod has and may not have.
+// soft lists a pod's violations of these restrictions.
 func soft(name string, spec corev1.PodSpec) []string {
 	var f findings
 	no, yes := func(b *bool) bool { return b != nil && !*b }, func(b *bool) bool { return b != nil && *b }
@@ -134,8 +134,7 @@ func soft(name string, spec corev1.PodSpec) []string {
 
 func is(n *int64, want int64) bool { return n != nil && *n == want }
 
-// checkResources: what is asked for, and that the garbage collector is told
-// before the kernel is.
+// checkResources checks the resource requests, and that the garbage collector's limit is below the kernel's.
 func checkResources(r *rendered) []string {
 	var f findings
 	for _, d := range nodes(r) {
@@ -148,7 +147,7 @@ func checkResources(r *rendered) []string {
 	return f
 }
 
-// unbound lists what a container does not say of what it needs.
+// unbound lists the resource settings that a container lacks.
 func unbound(name string, c corev1.Container) []string {
 	var f findings
 	if c.Resources.Requests.Cpu().IsZero() || c.Resources.Requests.Memory().IsZero() {
@@ -173,8 +172,7 @@ func memory(text string) int64 {
 	return q.Value()
 }
 
-// checkStopping: who is told to stop is not killed while it hands over, drains
-// and says goodbye.
+// checkStopping checks that a stopping node is not killed while it hands over, drains and leaves gossip.
 func checkStopping(r *rendered) []string {
 	var f findings
 	stop, err := stopLimit()
@@ -204,8 +202,7 @@ func graceOf(d *appsv1.Deployment) time.Duration {
 	return 0
 }
 
-// checkImages: all nodes are of one version; no registry is asked for an image
-// that was loaded.
+// checkImages checks that all nodes have one version, and that a loaded image is not pulled from a registry.
 func checkImages(r *rendered) []string {
 	var f findings
 	want := "paxos:local"

@@ -11,7 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// shape is what a rendering is meant to be.
+// shape describes what a rendering should contain.
 type shape struct {
 	acceptors int
 	nodeports bool
@@ -26,7 +26,7 @@ var shapes = map[string]shape{
 	combined + "etcd": {3, false}, combined + "consul": {3, false}, allFronts: {3, true},
 }
 
-// checks are what every rendering must pass; each gives what it finds wrong.
+// checks are the checks that every rendering must pass. Each returns its findings.
 var checks = map[string]func(*rendered) []string{
 	"nodes": checkNodes, "labels": checkLabels, "selectors": checkSelectors, "services": checkServices, "claims": checkClaims,
 	"containers": checkContainers, "probes": checkProbes, "hardening": checkHardening, "resources": checkResources, "stopping": checkStopping,
@@ -50,19 +50,19 @@ func TestEveryRenderingIsSound(t *testing.T) {
 	t.Logf("%d checks of each rendering", len(checks))
 }
 
-// findings gathers what a check says.
+// findings collects a check's messages.
 type findings []string
 
 func (f *findings) say(format string, args ...any) { *f = append(*f, fmt.Sprintf(format, args...)) }
 
-// expect says so unless two texts are the same.
+// expect adds a finding unless got and want print the same.
 func (f *findings) expect(what string, got, want any) {
 	if g, w := fmt.Sprint(got), fmt.Sprint(want); g != w {
 		f.say("%s is %s, not %s", what, g, w)
 	}
 }
 
-// ids are the nodes that a rendering must have, by role.
+// ids returns the nodes that a rendering must have, by role.
 func (s shape) ids() []string {
 	var list []string
 	for _, r := range []struct {
@@ -81,7 +81,7 @@ func role(id string) string { return strings.TrimRight(id, "0123456789") }
 
 func hasDisk(id string) bool { return role(id) == "acceptor" || role(id) == "learner" }
 
-// nodes are the Deployments that are a node's.
+// nodes returns the Deployments of nodes.
 func nodes(r *rendered) (list []*appsv1.Deployment) {
 	for _, d := range of[*appsv1.Deployment](r) {
 		if numbers[role(d.Name)] != 0 {
@@ -91,7 +91,7 @@ func nodes(r *rendered) (list []*appsv1.Deployment) {
 	return list
 }
 
-// container is a node's only one; checkContainers says if there are others.
+// container returns a node's only container. checkContainers reports any others.
 func container(d *appsv1.Deployment) corev1.Container {
 	if len(d.Spec.Template.Spec.Containers) == 0 {
 		return corev1.Container{}
@@ -117,7 +117,7 @@ func configMap(r *rendered, name string) *corev1.ConfigMap {
 	return &corev1.ConfigMap{}
 }
 
-// env is the value of a variable that a container is given outright.
+// env returns the literal value of a container's variable.
 func env(c corev1.Container, name string) string {
 	for _, v := range c.Env {
 		if v.Name == name {

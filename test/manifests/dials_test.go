@@ -19,24 +19,23 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// unseen are lines of the table that a short life does not show in the logs.
+// unseen lists the lines of the table that a short run does not show in the logs.
 var unseen = map[string]string{
 	"client to learner": "reads are plain HTTP, not a stream; that they are answered shows them",
 	"client to client":  "the web page's feed asks by plain HTTP, and only while a page is open",
 }
 
-// TestTheTableIsTrue holds the table against ten real processes: whoever opened
-// a stream, or tried to, must be allowed to, and whoever speaks first must have
-// been seen doing it.
-func TestTheTableIsTrue(t *testing.T) {
+// This test compares the table with ten real processes. Every stream that was opened or attempted must be allowed, and
+// every line that is marked first must have been seen.
+func TestConnectionTableMatchesRealNodes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts ten processes")
 	}
 	c := town(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
-	// Who leads may change on a busy machine before it is told to stop, and then
-	// nobody hands over: the town lives again until everybody has spoken.
+	// On a busy machine the leader may change before it is stopped, so that no handover happens. The run is repeated
+	// until all connections were seen.
 	var seen map[string]int
 	for lives := 0; lives < 4 && !complete(seen); lives++ {
 		live(ctx, t, c)
@@ -56,7 +55,7 @@ func TestTheTableIsTrue(t *testing.T) {
 	}
 }
 
-// silent reports whether a line that must have been seen was not.
+// silent reports whether a line that must be seen was not.
 func silent(l line, seen map[string]int) bool {
 	pair := l.from + " to " + l.to
 	return l.first && unseen[pair] == "" && seen[pair] == 0
@@ -66,7 +65,7 @@ func complete(seen map[string]int) bool {
 	return !slices.ContainsFunc(whom, func(l line) bool { return silent(l, seen) })
 }
 
-// town builds the program for ten nodes that tell of every stream.
+// town builds the program, and returns a cluster of ten nodes that log every stream.
 func town(t *testing.T) *local.Cluster {
 	t.Helper()
 	dir := t.TempDir()
@@ -90,9 +89,8 @@ func town(t *testing.T) *local.Cluster {
 	return c
 }
 
-// live has the town do everything that makes somebody speak: a cluster is made,
-// written to and read, a lease ends, a leader stops and hands over, a leader and a
-// learner are killed and come back.
+// live triggers every kind of connection. A cluster is created, written to and read. A lease ends, a leader stops and
+// hands over, and a leader and a learner are killed and restarted.
 func live(ctx context.Context, t *testing.T, c *local.Cluster) {
 	t.Helper()
 	check := func(err error) {
@@ -127,8 +125,8 @@ func live(ctx context.Context, t *testing.T, c *local.Cluster) {
 	next, err := c.WaitLeader(ctx)
 	check(err)
 	use("handed over")
-	// A learner that runs asks as soon as it can, and votes go back over its
-	// stream: only one that is away is spoken to first.
+	// A running learner connects as soon as it can, and votes return over its stream. So other nodes connect first only
+	// to a learner that is down.
 	check(c.Kill(c.Of(paxos.LearnerRole)[0].ID))
 	user, err := client.New(addresses)
 	check(err)
@@ -142,7 +140,7 @@ func live(ctx context.Context, t *testing.T, c *local.Cluster) {
 	check(c.Stop(ctx))
 }
 
-// lapse lets a lease end, which learners propose.
+// lapse lets a lease expire, which makes learners propose.
 func lapse(ctx context.Context, addresses []string) error {
 	user, err := client.New(addresses)
 	if err != nil {
@@ -158,8 +156,8 @@ func lapse(ctx context.Context, addresses []string) error {
 	}
 }
 
-// dials reads the nodes' logs: who was spoken to tells by whom, and who found no
-// way, or lost one, tells to whom.
+// dials reads the connections from the nodes' logs. A receiver logs the caller, and a caller logs the target of a
+// failed or lost connection.
 func dials(t *testing.T, c *local.Cluster) map[string]int {
 	t.Helper()
 	roles := map[string]string{}

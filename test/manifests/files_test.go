@@ -16,13 +16,12 @@ import (
 	"sigs.k8s.io/kustomize/api/types"
 )
 
-// alone are files under k8s/ that no kustomization names, with the reason.
+// alone lists the files under k8s/ that no kustomization names, with the reason.
 var alone = map[string]string{
 	"kind.yaml": "for kind create cluster --config (TestKindOpensTheNodePorts)",
 }
 
-// TestEveryFileIsUsed goes from the overlays and components to all that they
-// name, and from every kustomization on.
+// The test follows all references from the overlays and components, through every kustomization.
 func TestEveryFileIsUsed(t *testing.T) {
 	k8s := os.DirFS(filepath.Join(repository, "k8s"))
 	used := map[string]bool{}
@@ -104,9 +103,8 @@ func namedIn(k8s fs.FS, dir string) ([]string, error) {
 	return append(names, file), nil
 }
 
-// TestNoKeyIsSaidTwice: in its own files kustomize forgets the first of two, so
-// that the rendered objects do not show it.
-func TestNoKeyIsSaidTwice(t *testing.T) {
+// kustomize drops the first of two equal keys in its own files, so the rendered objects would not show the mistake.
+func TestYAMLHasNoDuplicateKeys(t *testing.T) {
 	seen := 0
 	err := filepath.WalkDir(filepath.Join(repository, "k8s"), func(name string, d fs.DirEntry, err error) error {
 		if err != nil || filepath.Ext(name) != ".yaml" {
@@ -165,8 +163,8 @@ func TestKindOpensTheNodePorts(t *testing.T) {
 	}
 }
 
-// checkKind: just the node ports of all nodes that any overlay has, at 127.0.0.1
-// and at no other address: nodes trust whoever reaches them.
+// checkKind checks that kind publishes exactly the node ports of all overlays, and only at 127.0.0.1, because nodes
+// trust any caller.
 func checkKind(text []byte) []string {
 	var f findings
 	var cluster v1alpha4.Cluster
@@ -216,8 +214,7 @@ func TestTheDockerfile(t *testing.T) {
 	}
 }
 
-// checkDockerfile: it must build with BuildKit and without, and what comes out
-// is static programs and a number for a user.
+// checkDockerfile checks that the file builds with and without BuildKit, and yields static programs and a numeric user.
 func checkDockerfile(text string) []string {
 	var f findings
 	var from, users []string

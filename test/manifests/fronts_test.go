@@ -31,7 +31,7 @@ func frontsOf(r *rendered, id string) (list []string) {
 	return list
 }
 
-// checkFronts: a front end listens and has a Service where it is asked for, and nowhere else.
+// checkFronts checks that a front end listens and has a Service only where it is enabled.
 func checkFronts(r *rendered) []string {
 	var f findings
 	for api, number := range frontPorts {
@@ -60,7 +60,7 @@ func checkFronts(r *rendered) []string {
 	return f
 }
 
-// checkTemporary: etcd's snapshots have a directory on a disk, and nothing else has one.
+// checkTemporary checks that only etcd's snapshots get a temporary directory on a disk.
 func checkTemporary(d *appsv1.Deployment, wanted bool) (f findings) {
 	var paths []string
 	for _, v := range d.Spec.Template.Spec.Volumes {
@@ -99,8 +99,8 @@ func plantedInFronts() map[string]plant {
 	}
 }
 
-// TestWhoIsKeptFromRESTIsKeptFromTheFrontEnds narrows the policy client as its comment says.
-func TestWhoIsKeptFromRESTIsKeptFromTheFrontEnds(t *testing.T) {
+// The test narrows the policy "client" as that policy's comment suggests.
+func TestNarrowingRESTAccessNarrowsTheFrontEnds(t *testing.T) {
 	for api, number := range frontPorts {
 		r := rendering(t, combined+api).clone()
 		inPolicy("client", func(s *networkingv1.NetworkPolicySpec) {
@@ -116,8 +116,7 @@ func TestWhoIsKeptFromRESTIsKeptFromTheFrontEnds(t *testing.T) {
 	}
 }
 
-// TestFrontEndsComeAndGoByApply merges as kubectl apply does. That tells ports by their numbers, and gossip has two
-// of one number.
+// The test merges as kubectl apply does, which identifies ports by number. Gossip has two ports with one number.
 func TestFrontEndsComeAndGoByApply(t *testing.T) {
 	must := func(text []byte, err error) []byte {
 		t.Helper()

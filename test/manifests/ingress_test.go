@@ -15,12 +15,11 @@ import (
 	"paxos/paxos"
 )
 
-// closed are paths of a client service that are no user's, beside those of
-// messages: for nodes, for Prometheus, for the kubelet, and for those who operate
-// the network and come another way.
+// closed lists a client service's paths that are not for users, apart from those of messages. They are for nodes,
+// Prometheus, the kubelet, and operators, who have another way in.
 var closed = []string{"/gossip", "/gossip/nodes", "/view-logs", "/metrics", "/livez", "/readyz", "/ui", "/lower-tls"}
 
-// messages are the paths at which nodes tell each other something.
+// messages returns the paths at which nodes send messages to each other.
 func messages() (list []string) {
 	for k := paxos.Kind(0); ; k++ {
 		word := k.String()
@@ -31,8 +30,8 @@ func messages() (list []string) {
 	}
 }
 
-// clientPaths are all that a client service answers, as its description says,
-// which internal/frontend/rest holds against the routes.
+// clientPaths returns all paths of a client service, from its API description. internal/frontend/rest compares that
+// description with the routes.
 func clientPaths(t *testing.T) (list []string) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(repository, "internal/frontend/rest/openapi.yaml"))
@@ -56,11 +55,10 @@ func clientPaths(t *testing.T) (list []string) {
 	return list
 }
 
-// paths are an Ingress's.
+// paths are the paths of an Ingress.
 type paths = []networkingv1.HTTPIngressPath
 
-// routed says to which path of the Ingress a request goes, "" for none: an exact
-// one, or the elements that one begins with.
+// routed returns the Ingress path that matches a request, exactly or as a prefix of whole elements, or "".
 func routed(list paths, request string) string {
 	for _, p := range list {
 		switch {
@@ -75,8 +73,7 @@ func routed(list paths, request string) string {
 
 var parameter = regexp.MustCompile(`\{[a-z]+\}`)
 
-// checkIngress: every path of users goes to the client services, and nothing else
-// goes anywhere.
+// checkIngress checks that every path for users leads to the client services, and that no other path is routed.
 func checkIngress(r *rendered, all []string) []string {
 	var f findings
 	for _, in := range of[*networkingv1.Ingress](r) {
@@ -119,7 +116,7 @@ func checkIngress(r *rendered, all []string) []string {
 	return f
 }
 
-func TestTheIngressLeadsUsersAndNobodyElse(t *testing.T) {
+func TestIngressRoutesOnlyUserPaths(t *testing.T) {
 	all := clientPaths(t)
 	for _, p := range append(closed, "/notify", "/proposed", "/refused", "/surveyed") {
 		if !slices.Contains(all, p) {

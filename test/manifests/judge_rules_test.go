@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// The town in which the judge is tried.
+// These are the pods and namespaces for the tests of the judge.
 var (
 	here  = end{name: "here", namespace: "home", labels: labels.Set{"app": "here"}, address: netip.MustParseAddr("10.0.0.1"), ports: doors}
 	mate  = end{name: "mate", namespace: "home", labels: labels.Set{"app": "mate"}, address: netip.MustParseAddr("10.0.0.2"), ports: doors}
@@ -22,7 +22,7 @@ var (
 	towns = map[string]labels.Set{"home": {"name": "home"}, "away": {"name": "away"}}
 )
 
-// trap is one connection under some policies, each the spec of one in "home".
+// trap is a test case: one connection, and the specs of some policies in the namespace "home".
 type trap struct {
 	name     string
 	policies []string
@@ -120,7 +120,7 @@ func TestTheJudgeKnowsTheRules(t *testing.T) {
 	}
 }
 
-func TestWhatAnAPIServerWouldRefuseIsAFlaw(t *testing.T) {
+func TestInvalidPoliciesAreReportedAsFlaws(t *testing.T) {
 	for spec, want := range map[string]string{
 		`{podSelector: {}, ingress: [{from: [{}]}]}`:                                                                "names nobody",
 		`{podSelector: {}, policyTypes: [ingress]}`:                                                                 "no policy type",

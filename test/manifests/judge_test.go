@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// end is one end of a connection: a pod, or an address that is none's.
+// end is one end of a connection: a pod, or an address outside all pods.
 type end struct {
 	name      string
 	namespace string // "" outside of the cluster
@@ -33,8 +33,7 @@ type judge struct {
 	compiled   map[*metav1.LabelSelector]labels.Selector
 }
 
-// allows judges one connection to a port of a pod, as it arrives there: behind
-// the Service.
+// allows reports whether a connection may reach a pod's port. The port is the pod's own, not the Service's.
 func (j *judge) allows(from, to end, port int32, protocol corev1.Protocol) bool {
 	if from.pod() && from.namespace == to.namespace && from.name == to.name {
 		return true // a pod cannot be kept from itself
@@ -65,8 +64,7 @@ func (j *judge) oneWay(direction networkingv1.PolicyType, self, other, target en
 	return !isolated
 }
 
-// directions are what a policy is for: if it does not say, Ingress always, and
-// Egress if it has such a rule.
+// directions returns a policy's types. The default is Ingress, and also Egress if the policy has an egress rule.
 func directions(p *networkingv1.NetworkPolicy) []networkingv1.PolicyType {
 	if len(p.Spec.PolicyTypes) > 0 {
 		return p.Spec.PolicyTypes
@@ -78,7 +76,7 @@ func directions(p *networkingv1.NetworkPolicy) []networkingv1.PolicyType {
 	return list
 }
 
-// rule is one of either direction.
+// rule is an ingress or egress rule.
 type rule struct {
 	peers []networkingv1.NetworkPolicyPeer
 	ports []networkingv1.NetworkPolicyPort
@@ -97,7 +95,7 @@ func rules(p *networkingv1.NetworkPolicy, direction networkingv1.PolicyType) (li
 	return list
 }
 
-// peers reports whether a rule means the other end. No list means everybody.
+// peers reports whether a rule matches the other end. An empty list matches all.
 func (j *judge) peers(p *networkingv1.NetworkPolicy, list []networkingv1.NetworkPolicyPeer, other end) bool {
 	return len(list) == 0 || slices.ContainsFunc(list, func(peer networkingv1.NetworkPolicyPeer) bool {
 		switch {
@@ -140,8 +138,8 @@ func inBlock(b *networkingv1.IPBlock, address netip.Addr) bool {
 	return address.IsValid() && within(b.CIDR) && !slices.ContainsFunc(b.Except, within)
 }
 
-// portsFit reports whether a rule means this port of the target. No list means
-// every port; a name is one of the target's containers'.
+// portsFit reports whether a rule matches this port of the target. An empty list matches every port. A name refers to a
+// port of the target's containers.
 func portsFit(list []networkingv1.NetworkPolicyPort, target end, port int32, protocol corev1.Protocol) bool {
 	return len(list) == 0 || slices.ContainsFunc(list, func(p networkingv1.NetworkPolicyPort) bool {
 		wanted := corev1.ProtocolTCP
@@ -171,8 +169,8 @@ func protocolOf(c corev1.ContainerPort) corev1.Protocol {
 	return c.Protocol
 }
 
-// flaws tells what an API server would refuse in a policy, which decodes all the
-// same. The judge means nothing by it.
+// flaws lists what an API server would refuse in a policy that decodes without error. The judge's verdict on such a
+// policy is meaningless.
 func flaws(p *networkingv1.NetworkPolicy) (found []string) {
 	say := func(format string, args ...any) {
 		found = append(found, fmt.Sprintf("NetworkPolicy %s: %s", p.Name, fmt.Sprintf(format, args...)))

@@ -27,8 +27,7 @@ metadata:
 spec:
 `
 
-// TestThePrometheusRule holds the operator's rules against rules.yaml, from which
-// they are written, and looks whether the component has them.
+// The test compares the operator's rules with their source, rules.yaml, and checks that the component includes them.
 func TestThePrometheusRule(t *testing.T) {
 	_, groups, found := strings.Cut(string(monitoring(t, "rules.yaml")), "\ngroups:\n")
 	if !found {
@@ -58,7 +57,7 @@ func TestThePrometheusRule(t *testing.T) {
 	}
 }
 
-// TestThePodMonitor looks whether what is for the operator means the nodes.
+// The PodMonitor must select the nodes.
 func TestThePodMonitor(t *testing.T) {
 	r := rendering(t, combined+"prometheus-operator")
 	list := of[*monitoringv1.PodMonitor](r)

@@ -14,8 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// plant is a defect: what it does to a rendering, which check must see it, and
-// what that check must speak of.
+// plant is a defect: its change to a rendering, the check that must find it, and words that the finding must contain.
 type plant struct {
 	check, says string
 	damage      func(*rendered)
@@ -84,7 +83,7 @@ func set(c *corev1.Container, name, value string) {
 
 func pointer[T any](v T) *T { return &v }
 
-// planted are defects by what is wrong.
+// planted returns the defects, by description.
 func planted() map[string]plant {
 	all := map[string]plant{
 		"another node's key": {"tls", "client2", inPod("client1", func(p *corev1.PodSpec, _ *corev1.Container) {
@@ -136,7 +135,7 @@ func planted() map[string]plant {
 	return all
 }
 
-// plantedAround are those around the pods.
+// plantedAround returns the defects in objects other than pods.
 func plantedAround() map[string]plant {
 	budget := func(n int) func(*rendered) {
 		return func(r *rendered) {
@@ -207,14 +206,13 @@ func plantedAround() map[string]plant {
 	}
 }
 
-// TestPlantedDefectsAreSeen plants each defect into a copy and asks the check
-// that it belongs to. Every check has at least one.
+// The test plants each defect in a copy, and runs its check. Every check has at least one defect.
 func TestPlantedDefectsAreSeen(t *testing.T) {
 	fields := map[string]*rendered{}
 	for name, check := range checks {
 		fields[name] = rendering(t, "kind")
 		if name == "who speaks" {
-			fields[name] = rendering(t, "base") // in the other, node ports let in whoever comes
+			fields[name] = rendering(t, "base") // in "kind", node ports admit any caller
 		}
 		if name == "backup" {
 			fields[name] = rendering(t, combined+"backup")

@@ -16,7 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// TestThePolicyOfOperators: it means the API server's address, and nobody else.
+// The policy must admit only the API server's address.
 func TestThePolicyOfOperators(t *testing.T) {
 	for _, name := range []string{combined + "operators", "production"} {
 		r := rendering(t, name)
@@ -46,8 +46,8 @@ func TestProduction(t *testing.T) {
 	}
 }
 
-// checkProduction: a failing machine takes one node of a role at most, and a
-// disk is one pod's alone.
+// checkProduction checks that a failing machine takes down at most one node of each role, and that each disk belongs to
+// one pod.
 func checkProduction(r *rendered) []string {
 	var f findings
 	for _, d := range nodes(r) {
@@ -77,8 +77,8 @@ func checkProduction(r *rendered) []string {
 	return f
 }
 
-// keepsApart reports whether a node's term means just the nodes of its role.
-// matchLabelKeys adds the node's own value of each such label.
+// keepsApart reports whether a node's term selects exactly the nodes of its role. matchLabelKeys adds the node's own
+// value of each such label.
 func keepsApart(r *rendered, id string, s *metav1.LabelSelector, keys []string) bool {
 	selector, err := metav1.LabelSelectorAsSelector(s)
 	if err != nil {

@@ -24,11 +24,11 @@ func monitoring(t *testing.T, name string) []byte {
 	return text
 }
 
-// grafana puts numbers for its own variables before it asks.
+// grafana replaces Grafana's own variables with numbers, as Grafana does before a query.
 var grafana = strings.NewReplacer("$__rate_interval", "1m", "${__rate_interval}", "1m", "$__interval", "15s", "$__range", "1h")
 
-// TestTheRulesAreRules reads them as Prometheus does.
-func TestTheRulesAreRules(t *testing.T) {
+// The test parses the rules as Prometheus does.
+func TestAlertRulesParse(t *testing.T) {
 	text := monitoring(t, "rules.yaml")
 	groups, errs := parseRules(text)
 	for _, err := range errs {
@@ -60,8 +60,8 @@ func parseRules(text []byte) (*rulefmt.RuleGroups, []error) {
 	return rulefmt.Parse(text, false, model.UTF8Validation, parser.NewParser(parser.Options{}), slog.New(slog.NewTextHandler(io.Discard, nil)))
 }
 
-// TestTheDashboardAsksPromQL parses every expression of the dashboard.
-func TestTheDashboardAsksPromQL(t *testing.T) {
+// TestDashboardExpressionsParse parses every expression of the dashboard.
+func TestDashboardExpressionsParse(t *testing.T) {
 	var board any
 	if err := json.Unmarshal(monitoring(t, "dashboard.json"), &board); err != nil {
 		t.Fatal(err)

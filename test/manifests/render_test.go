@@ -36,11 +36,11 @@ type rendered struct {
 	err     error
 }
 
-// combined are the renderings that no overlay is: base with each component.
+// combined begins the names of the renderings that are not overlays: base with a component.
 const combined = "base + "
 
-// renderings renders everything once: base, every overlay, and base with every
-// component. They are shared: whoever changes one takes a clone.
+// renderings renders everything once: base, every overlay, and base with every component. The results are shared, so
+// clone one before changing it.
 var renderings = sync.OnceValues(func() (map[string]*rendered, error) {
 	all := map[string]*rendered{}
 	dirs, err := filepath.Glob(filepath.Join(repository, "k8s/overlays/*/kustomization.yaml"))
@@ -130,8 +130,7 @@ func decodeAll(resources resmap.ResMap) (*rendered, error) {
 	return r, nil
 }
 
-// decode takes one document for what it says it is, and refuses kinds that the
-// API does not have, fields that the kind does not have, and keys said twice.
+// decode decodes one document as its declared kind. It refuses unknown kinds, unknown fields and duplicate keys.
 func decode(text []byte) (runtime.Object, error) {
 	object, kind, err := strict().Decode(text, nil, nil)
 	if err != nil {
@@ -160,7 +159,7 @@ func of[T runtime.Object](r *rendered) (list []T) {
 	return list
 }
 
-// clone is a copy that may be broken.
+// clone returns a copy that a test may damage.
 func (r *rendered) clone() *rendered {
 	c := &rendered{name: r.name}
 	for _, o := range r.objects {
@@ -189,7 +188,7 @@ func everything(t *testing.T) []*rendered {
 	return list
 }
 
-// rendering gives one of them.
+// rendering returns the rendering with this name.
 func rendering(t *testing.T, name string) *rendered {
 	t.Helper()
 	all, err := renderings()

@@ -13,7 +13,7 @@ import (
 	"k8s.io/pod-security-admission/policy"
 )
 
-// templates are the pods of everything that has some, also what is no node.
+// templates returns the pod templates of all objects, including those that are not nodes.
 func templates(r *rendered) map[string]*corev1.PodTemplateSpec {
 	all := map[string]*corev1.PodTemplateSpec{}
 	for _, o := range r.objects {
@@ -35,7 +35,7 @@ func templates(r *rendered) map[string]*corev1.PodTemplateSpec {
 	return all
 }
 
-// checkRestricted asks what the API server's own admission plugin asks.
+// checkRestricted runs the same checks as the API server's admission plugin.
 func checkRestricted(r *rendered) []string {
 	var f findings
 	all := templates(r)
@@ -67,9 +67,8 @@ func refused(template *corev1.PodTemplateSpec) (why []string) {
 	return why
 }
 
-// TestTheRestrictedProfileIsAsked: a pod without a security context is refused,
-// for just the reasons that are known.
-func TestTheRestrictedProfileIsAsked(t *testing.T) {
+// A pod without a security context must be refused, for the expected reasons.
+func TestRestrictedProfileRefusesABarePod(t *testing.T) {
 	bare := &corev1.PodTemplateSpec{Spec: corev1.PodSpec{HostNetwork: true, Containers: []corev1.Container{{Name: "bare", Image: "bare"}}}}
 	why := strings.Join(refused(bare), "; ")
 	for _, want := range []string{"allowPrivilegeEscalation", "unrestricted capabilities", "runAsNonRoot", "seccompProfile", "host namespaces"} {

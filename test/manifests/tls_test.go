@@ -24,7 +24,7 @@ const (
 	secretPrefix = "paxos-tls-"
 )
 
-// required is who must use TLS in the renderings that say so.
+// required says which callers must use TLS, for the renderings that require it.
 var required = map[string]string{
 	"production": "all", combined + "tls-only": "all", combined + "tls": "nodes", allFronts: "all",
 }
@@ -57,7 +57,7 @@ type certificate struct {
 // DeepCopyObject implements runtime.Object. The copy shares the lists: tests replace them as a whole.
 func (c certificate) DeepCopyObject() runtime.Object { return &c }
 
-// issuer is the same of an Issuer.
+// issuer is like certificate, for cert-manager's Issuer.
 type issuer struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata"`
@@ -72,7 +72,8 @@ type issuer struct {
 // DeepCopyObject implements runtime.Object.
 func (i issuer) DeepCopyObject() runtime.Object { return &i }
 
-// checkTLS: each pod has its own key where the settings say, and probes and scrapes speak as the nodes require.
+// checkTLS checks that each pod has its own key where the settings say, and that probes and scrapes use TLS as the
+// nodes require.
 func checkTLS(r *rendered) []string {
 	var f findings
 	settings, require := configMap(r, configName), required[r.name]
@@ -114,7 +115,7 @@ func checkOwnKey(owner string, pod corev1.PodSpec, optional bool) (f findings) {
 	return f
 }
 
-// checkCertificates: cert-manager is asked for what nodes and tools take, from one authority.
+// checkCertificates checks that cert-manager issues the certificates that nodes and tools accept, from one authority.
 func checkCertificates(r *rendered) (f findings) {
 	bySecret, signs := map[string]*certificate{}, map[string]string{}
 	for _, c := range of[*certificate](r) {

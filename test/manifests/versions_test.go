@@ -10,8 +10,8 @@ import (
 	"sigs.k8s.io/kind/pkg/apis/config/defaults"
 )
 
-// TestTheKubectlThatIsInstalledFitsTheNode: kubectl is supported within one minor
-// version of the API server, here the one that kind makes by default.
+// kubectl is supported within one minor version of the API server. Here that is the version that kind creates by
+// default.
 func TestTheKubectlThatIsInstalledFitsTheNode(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(repository, "scripts/lib/install.sh"))
 	if err != nil {

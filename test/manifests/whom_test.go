@@ -18,15 +18,14 @@ import (
 // which functions make them do so: package.Type.method, all of which must exist.
 type line struct {
 	from, to string
-	first    bool // it has something to say first; else it only answers
+	first    bool // it sends the first message; otherwise it only answers
 	cause    string
 }
 
-// whom is who may speak to whom over HTTP. A role that has a message for a node
-// opens a stream to it (transport.Hub.send), unless that node has opened one already.
-// So who speaks first always does; who only answers does when the stream on
-// which it was asked has just broken, and tries for ever from then on (transport.link.run).
-// All that is not here is refused.
+// whom lists the allowed HTTP connections between roles. All others are refused. A node with a message for another
+// opens a stream to it (transport.Hub.send), unless the other has already opened one. So a role that sends first always
+// opens streams. A role that only answers opens one if the request's stream has just broken, and then keeps
+// reconnecting (transport.link.run).
 var whom = []line{
 	{"proposer", "acceptor", true, "proposer.Proposer.survey proposer.Proposer.sendPrepares " +
 		"proposer.Proposer.sendAccepts proposer.Proposer.sendHeartbeat"},
@@ -53,7 +52,7 @@ var whom = []line{
 	{"client", "learner", true, "internal/store/learners.Client.Forward internal/store/learners.Client.Query"},
 }
 
-// errands are what the backup's pod asks of whom. It is no node: nobody asks it anything.
+// errands lists the connections of the backup's pod. That pod is not a node, and accepts no connections.
 var errands = []line{
 	{"backup", "client", true, "internal/ctl/cli.Env.Gossip"},
 	{"backup", "learner", true, "client.Client.Snapshot client.Client.ReadLog client.Client.ReportArchive"},
@@ -66,12 +65,12 @@ func mayOpen(from, to string) bool {
 // numbers are the roles' ports, named http.
 var numbers = map[string]int32{"proposer": 3000, "acceptor": 4000, "learner": 5000, "client": 6000}
 
-// asked are all ports that are tried at everybody.
+// asked lists the ports that are tried at every target.
 var asked = []int32{22, 53, 80, 443, 2379, 3000, 4000, 5000, 6000, 6443, 7946, 8500, 9153}
 
-// opening is what a rendering opens besides: everybody's http to everybody
-// outside, to Prometheus, or to the API server; or the bucket to the backup; or
-// a front end to whoever may reach a client service's http.
+// opening is what a rendering allows in addition. It may open every node's http port to the outside, to Prometheus or
+// to the API server. It may open the bucket to the backup, or a front end to all callers of a client service's http
+// port.
 type opening struct{ nodeports, prometheus, server, bucket, etcd, consul bool }
 
 var openings = map[string]opening{
@@ -83,8 +82,7 @@ var openings = map[string]opening{
 	allFronts: {nodeports: true, etcd: true, consul: true},
 }
 
-// expected says what the table says of a connection. The role of who is no node
-// is "".
+// expected reports whether the table allows a connection. An end that is not a node has the role "".
 func expected(o opening, from, to end, port int32, protocol corev1.Protocol) bool {
 	sender, receiver := roleOf(from), roleOf(to)
 	own := func(e end) bool { return e.namespace == namespace && roleOf(e) == "" }
@@ -94,7 +92,7 @@ func expected(o opening, from, to end, port int32, protocol corev1.Protocol) boo
 	case from.name == "backup" && receiver != "":
 		return protocol == tcp && port == numbers[receiver] && mayOpen("backup", receiver)
 	case from.name == "backup":
-		// at nobody's address, as the bucket
+		// Like the bucket, the API server has an address outside all pods.
 		return o.bucket && to.name == "api server" && protocol == tcp && port == 443
 	case own(from) || own(to):
 		return false // a pod of the namespace that is none of the nodes
@@ -121,8 +119,8 @@ func roleOf(e end) string {
 	return e.labels["role"]
 }
 
-// strangers are all who are no nodes. The impostor has a node's labels, in
-// another namespace; the intruder is in the namespace and has no role.
+// strangers returns all ends that are not nodes. The impostor has a node's labels, in another namespace. The intruder
+// is in the namespace and has no role.
 func strangers() []end {
 	at := netip.MustParseAddr
 	dns := []corev1.ContainerPort{{Name: "dns", ContainerPort: 53, Protocol: udp}, {Name: "dns-tcp", ContainerPort: 53}, {Name: "http", ContainerPort: 9153}}
@@ -168,8 +166,8 @@ func townOf(r *rendered) (judge, []end) {
 	return j, ends
 }
 
-// differences judges every connection of which at least one end is in the
-// namespace, and gives those about which policies and table differ.
+// differences judges every connection with at least one end in the namespace. It returns those on which the policies
+// and the table disagree.
 func differences(r *rendered, o opening) (found []string, judged int) {
 	j, ends := townOf(r)
 	for i := range j.policies {
@@ -194,7 +192,7 @@ func differences(r *rendered, o opening) (found []string, judged int) {
 	return found, judged
 }
 
-func TestWhoMaySpeakToWhom(t *testing.T) {
+func TestPoliciesMatchTheConnectionTable(t *testing.T) {
 	for _, r := range everything(t) {
 		o, known := openings[r.name]
 		if !known {
@@ -211,7 +209,7 @@ func TestWhoMaySpeakToWhom(t *testing.T) {
 	}
 }
 
-// TestTheTableKnowsEveryRole: two lines for one pair would hide a mistake.
+// Two lines for one pair of roles would hide a mistake.
 func TestTheTableKnowsEveryRole(t *testing.T) {
 	seen := map[string]bool{}
 	for _, l := range whom {

@@ -8,10 +8,9 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 )
 
-// TestEveryWordOfThePoliciesCounts takes each policy, port and role out of the
-// policies, one at a time: if no connection is judged otherwise, it was too many,
-// or the table does not ask.
-func TestEveryWordOfThePoliciesCounts(t *testing.T) {
+// The test removes each policy, port and role in turn. If no verdict changes, that part is superfluous, or the table
+// does not cover it.
+func TestPoliciesHaveNoSuperfluousPart(t *testing.T) {
 	base := rendering(t, combined+"backup-to-bucket")
 	tried := 0
 	try := func(what string, damage func(*rendered)) {
