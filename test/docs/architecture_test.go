@@ -12,7 +12,7 @@ import (
 
 const architecturePage = "ARCHITECTURE.md"
 
-// mostFiles is through how many files a table may lead its reader.
+// mostFiles is the most files that one table may name.
 const mostFiles = 12
 
 // table is a table of a page: its head, and its rows.
@@ -46,7 +46,7 @@ func tables(p page) (list []table) {
 	return list
 }
 
-// column gives the quoted words of a column, row by row; false if there is no such column.
+// column returns the quoted words of a column, row by row, and whether the column exists.
 func (t table) column(name string) (words [][]string, found bool) {
 	i := slices.Index(t.head, name)
 	if i < 0 {
@@ -62,7 +62,7 @@ func (t table) column(name string) (words [][]string, found bool) {
 	return words, true
 }
 
-// wrongSteps says which files and functions of a table do not exist, and whether the files are too many.
+// wrongSteps reports the files and functions of a table that do not exist, and whether it names too many files.
 func wrongSteps(t *testing.T, files, functions [][]string) (wrong []string) {
 	t.Helper()
 	declared := map[string]map[string]bool{}
@@ -89,7 +89,7 @@ func wrongSteps(t *testing.T, files, functions [][]string) (wrong []string) {
 	return wrong
 }
 
-// wrongFolders says which folders do not exist, and which of internal are not among them.
+// wrongFolders reports listed folders that do not exist, and folders of internal that are not listed.
 func wrongFolders(folders []string) (wrong []string) {
 	for _, folder := range folders {
 		if _, err := os.Stat(filepath.Join(root, folder)); err != nil {
@@ -105,9 +105,8 @@ func wrongFolders(folders []string) (wrong []string) {
 	return wrong
 }
 
-// TestTheArchitectureIsThatOfTheCode: its tables name files, functions and folders that exist, and few
-// files each.
-func TestTheArchitectureIsThatOfTheCode(t *testing.T) {
+// The page's tables must name existing files, functions and folders, and only a few files each.
+func TestArchitecturePageMatchesTheCode(t *testing.T) {
 	walks, lists := 0, 0
 	for _, table := range tables(pages(t, architecturePage)[0]) {
 		var wrong []string

@@ -22,11 +22,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// Bounds of a command, and of waiting for what must come.
+// These are the time limits for commands and their output.
 const (
 	commandLimit = 5 * time.Minute // an example may have to be compiled
 	outputLimit  = testutil.Patience
-	staleLimit   = 5 * time.Second // a read may be behind by so much
+	staleLimit   = 5 * time.Second // how stale a read may be
 	bootLimit    = 5 * time.Minute // five times the bound of the first command, build included
 )
 
@@ -41,8 +41,8 @@ func TestReadmeCommandsDoWhatTheySay(t *testing.T) {
 	c.stop()
 }
 
-// provide makes what the manual's examples take for granted: programs, files,
-// and a lease of that id. Traces are what the cluster of the manual writes.
+// provide creates what the manual's examples assume: programs, files, and a lease with their id. The manual's cluster
+// writes the traces.
 func (c *cluster) provide() {
 	c.t.Helper()
 	for name, text := range map[string]string{
@@ -67,7 +67,7 @@ type cluster struct {
 	module string // the module's root
 	offset int    // of the ports
 	other  int    // of a second cluster's ports
-	unsafe string // a flag for file systems that forget
+	unsafe string // a flag that allows file systems that are not durable
 	env    []string
 	up     *process
 }
@@ -99,7 +99,7 @@ func newCluster(t *testing.T) *cluster {
 	if err := os.Symlink(filepath.Join(c.module, "scripts"), filepath.Join(c.dir, "scripts")); err != nil {
 		t.Fatal(err)
 	}
-	// curl says the status on stderr, whatever the line is.
+	// Make every curl line print its status on stderr.
 	curlrc := `write-out = "%{stderr}status %{http_code}\n"` + "\n"
 	if err := os.WriteFile(filepath.Join(c.dir, ".curlrc"), []byte(curlrc), 0o600); err != nil {
 		t.Fatal(err)
@@ -108,7 +108,7 @@ func newCluster(t *testing.T) *cluster {
 	return c
 }
 
-// environment is this process's, without settings of Paxos.
+// environment returns this process's environment, without the settings of Paxos.
 func (c *cluster) environment(bin string) []string {
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "PAXOS_") })
 	env = append(env, "PATH="+bin+":"+os.Getenv("PATH"), "CURL_HOME="+c.dir, "LC_ALL=C.UTF-8")
@@ -127,7 +127,7 @@ func (c *cluster) start() {
 	c.up = c.launch(root, fmt.Sprintf("%s --data %s --port-offset %d%s", firstCommand, data, c.offset, c.unsafe))
 	c.sweepLater()
 	c.up.await(c.t, "Ctrl-C stops all nodes", bootLimit)
-	// The nodes run a copy of the program that go run has built; so do we.
+	// The nodes run a copy of the program that go run has built. The test uses that copy too.
 	built, _ := filepath.Glob(filepath.Join(data, "bin", "paxosctl-*"))
 	if len(built) != 1 {
 		c.t.Fatalf("there are %d programs in %s, 1 is expected", len(built), data)
@@ -137,8 +137,7 @@ func (c *cluster) start() {
 	}
 }
 
-// stop ends it as a person would, with Ctrl-C. What go run says of that, its
-// exit code, is not paxosctl's.
+// stop ends the first command with Ctrl-C, as a user would. The exit code is that of go run, not of paxosctl.
 func (c *cluster) stop() {
 	c.t.Helper()
 	c.up.end(syscall.SIGINT)
@@ -162,7 +161,7 @@ func (c *cluster) playBlock(p page, b markdown.Block) (used []int) {
 	return used
 }
 
-// play runs a line of a page and compares; it gives the expectation it used.
+// play runs a line of a page and checks the result. It returns the index of the expectation that it used.
 func (c *cluster) play(p page, number int, line string, shown markdown.Block) int {
 	e, index := expected(p.path, line)
 	if _, err := exec.LookPath("jq"); err != nil && strings.Contains(line, "jq ") {
@@ -198,7 +197,7 @@ func reads(line string) bool {
 	return strings.HasPrefix(line, "curl -s 127") || strings.HasPrefix(line, "curl -s '127") || strings.HasSuffix(line, "paxosctl read")
 }
 
-// try runs a line once, and says how it is not as expected.
+// try runs a line once, and returns how the result differs from the expectation.
 func (c *cluster) try(e expectation, shown markdown.Block) error {
 	var p *process
 	if e.endless {
@@ -259,7 +258,7 @@ func checkAnswer(e expectation, examples []markdown.Example, status, out string)
 	return fmt.Errorf("status %q, of which there is no example\n%s", status, out)
 }
 
-// must runs a line that is no page's.
+// must runs a line that is not from a page.
 func (c *cluster) must(line string) {
 	c.t.Helper()
 	began := time.Now()

@@ -26,7 +26,7 @@ const (
 	apiPage      = "docs/reference/api.md"
 )
 
-// link is a link in a page: text, target, and where it stands.
+// link is a link in a page, with its text, target and position.
 type link struct {
 	page         page
 	line         int
@@ -43,7 +43,7 @@ func links(p page) []link {
 	return list
 }
 
-// file is where a relative link leads, from the module's root.
+// file returns the target of a relative link, as a path from the module's root.
 func (l link) file() string {
 	target, _, _ := strings.Cut(l.target, "#")
 	if target == "" {
@@ -71,7 +71,7 @@ func TestLinksLeadSomewhere(t *testing.T) {
 	}
 }
 
-// anchors gives the anchors of a page's headings, as GitHub makes them.
+// anchors returns the anchors of a page's headings, as GitHub makes them.
 func anchors(t *testing.T, name string) map[string]bool {
 	t.Helper()
 	found := map[string]bool{}
@@ -98,8 +98,7 @@ func anchorOf(title string) string {
 	return b.String()
 }
 
-// TestNamedFunctionsExist: where a page names something of a Go file beside a
-// link to that file, the file declares it.
+// If a page names an identifier beside a link to a Go file, that file must declare it.
 func TestNamedFunctionsExist(t *testing.T) {
 	declared := map[string]map[string]bool{}
 	n := 0
@@ -124,8 +123,7 @@ func TestNamedFunctionsExist(t *testing.T) {
 	}
 }
 
-// declarations gives what a Go file declares: Function, Type.Method, Type,
-// constants and variables.
+// declarations returns the functions, methods (as Type.Method), types, constants and variables of a Go file.
 func declarations(t *testing.T, file string) map[string]bool {
 	t.Helper()
 	names := map[string]bool{}
@@ -171,8 +169,7 @@ func receiver(d *ast.FuncDecl) string {
 	return "?."
 }
 
-// TestTheProtocolShowsEveryTranscript: transcript 17 is the file that begins with 17, and
-// no transcript is without a rule that it plays.
+// Transcript 17 is the file whose name begins with 17. Every transcript must belong to a rule.
 func TestTheProtocolShowsEveryTranscript(t *testing.T) {
 	shown := map[string]bool{}
 	both := pages(t, protocolPage, "docs/design/membership.md")
@@ -193,8 +190,8 @@ func TestTheProtocolShowsEveryTranscript(t *testing.T) {
 	}
 }
 
-// TestEveryProblemIsDocumented: the API reference lists the problem types that are given
-// over REST, and no others: those of HTTP, of the service layer and of the state machine.
+// The API reference must list exactly the problem types that REST returns: those of HTTP, of the service layer and of
+// the state machine.
 func TestEveryProblemIsDocumented(t *testing.T) {
 	listed, given := map[string]bool{}, map[string]bool{}
 	for _, line := range pages(t, apiPage)[0].lines {

@@ -48,7 +48,7 @@ func pages(t *testing.T, patterns ...string) []page {
 	return list
 }
 
-// prose, blocks and fence are of package markdown.
+// prose, blocks and fence wrap the functions of package markdown.
 func (p page) prose() []string                      { return markdown.Prose(p.lines) }
 func (p page) blocks() []markdown.Block             { return markdown.Blocks(p.lines) }
 func (p page) fence(i int) (body []string, end int) { return markdown.Fence(p.lines, i) }

@@ -9,10 +9,10 @@ import (
 	"strings"
 )
 
-// A command line of the documentation is run by bash as it stands, in an empty
-// directory in which scripts/ is the real one, except for what change does. It
-// must end with exit code 0, and a curl line with a status of its examples (2xx
-// if it has none). In the README and the course, it must print the output shown. Everything else is said here.
+// bash runs each command line of the documentation, rewritten only by the method change. It runs in an empty directory
+// that has the real scripts/. By default a line must exit with code 0, and a curl line must get a status of its
+// examples, or 2xx if it has none. In the README and the course, it must print the output shown. This file lists the
+// exceptions.
 
 // change turns a command line into the one that is run:
 //
@@ -53,8 +53,8 @@ var (
 	otherMachine    = regexp.MustCompile(`10\.0\.0\.1([1-3]):4001`)
 )
 
-// firstCommand is the README's: it is run as it stands, but for the directory
-// and the ports, and stays in the background while the pages are played.
+// firstCommand is the README's first command. Only its directory and ports are changed. It runs in the background while
+// the pages are played.
 const firstCommand = "go run ./cmd/paxosctl local up"
 
 // order lists the pages in the order in which they are played. The manual has
@@ -72,28 +72,25 @@ const (
 // securityPage begins in an empty directory, and starts a cluster of its own.
 const securityPage = "docs/operate/security.md"
 
-// needsKubernetes is why a line of another page is not run here.
+// These are reasons to skip a line.
 const needsKubernetes = "it needs Kubernetes: test/e2e runs it"
 
-// fillsTheHistory is why a bench is not run before what else the manual shows.
 const fillsTheHistory = "its writes would crowd out the history that later lines read: internal/ctl runs it"
 
-// needsABucket is why a line is not run that would ask somebody's bucket.
 const needsABucket = "it needs a bucket: internal/ctl runs it with one"
 
-// changesMembers is why a line is not run that would take nodes from the lines after it.
 const changesMembers = "later lines need the first members: test/integration changes them"
 
 const needsAnArchive = "it needs an archive: test/cluster and test/e2e make one"
 
 const needsOldDirectories = "it needs the directories of a lost cluster: test/cluster has them"
 
-// expectation is what a command line does that is not the rule.
+// expectation describes a command line that differs from the default.
 type expectation struct {
 	page, line string
 	exit       int
-	status     string   // of curl, if there is no example: a pattern
-	contains   []string // of what it prints, once each
+	status     string   // a pattern for curl's status, if there is no example
+	contains   []string // texts that the output must have, once each
 	or         []string // pairs of old and new text, which turn the output shown into the other possible one
 	endless    bool     // it never ends: it gets SIGTERM after its first output
 	elsewhere  string   // why it is not run here
@@ -195,7 +192,7 @@ var plan = []expectation{
 	{page: manual, line: `curl -s -X POST $(paxosctl leader -o json | jq -r .address)/propose -d '{"value":"x"}'`, contains: []string{`"placed":`}},
 	{page: manual, line: "paxosctl local up --detach --data /var/tmp/paxos --port-offset 200",
 		contains: []string{" leads"},
-		// what follows -- wants nodes that do not run
+		// the examples with -- need nodes that do not run
 		after: "paxosctl local down --data /var/tmp/paxos && paxosctl local down"},
 	{page: manual, line: "paxosctl member add acceptor4 acceptor5", elsewhere: changesMembers},
 	{page: manual, line: "paxosctl member add learner3", elsewhere: changesMembers},
@@ -207,7 +204,7 @@ var plan = []expectation{
 	{page: manual, line: "paxosctl member add m4 m5", elsewhere: changesMembers},
 	{page: manual, line: "paxosctl member replace m1=m4", elsewhere: changesMembers},
 	{page: manual, line: "paxosctl local up --machines 3", elsewhere: "test/integration starts machines"},
-	{page: manual, line: "paxosctl member quorum --read 4 --write 2", exit: 2}, // there are three
+	{page: manual, line: "paxosctl member quorum --read 4 --write 2", exit: 2}, // there are only three acceptors
 	{page: manual, line: "paxosctl local add acceptor4 acceptor5", after: "paxosctl local remove acceptor4 acceptor5"},
 	{page: manual, line: "paxosctl local remove acceptor1", exit: 4}, // it is still a member
 	{page: manual, line: "paxosctl recover", exit: 4},                // nothing is lost
@@ -232,7 +229,7 @@ var plan = []expectation{
 	{page: manual, line: "paxosctl elect scheduler --leader -o value", exit: 3}, // nobody leads any more
 	{page: manual, line: "paxosctl get config/color", exit: 3},                  // it was deleted
 	{page: manual, line: "paxosctl get config/color -o json --consistency bounded --max-age 500ms", exit: 3},
-	// all were deleted
+	// all these keys were deleted
 	{page: manual, line: "paxosctl import --prefix config/ --to-prefix test/config/ backup.jsonl", exit: 3},
 	{page: manual, line: "paxosctl lease keep-alive 00000000000000ab", endless: true},
 	{page: manual, line: "paxosctl put --lease 00000000000000ab workers/7 ready", exit: 3}, // it was revoked
@@ -246,12 +243,11 @@ var plan = []expectation{
 	{page: manual, line: "paxosctl service watch web", endless: true,
 		before: "paxosctl service run web --port 8080 --ttl 1h -- sh -c 'kill -9 $PPID' || true"},
 	{page: manual, line: "paxosctl read --slot 42", exit: 5},       // there is no such slot yet
-	{page: manual, line: "paxosctl restore paxos.backup", exit: 4}, // the cluster is there
+	{page: manual, line: "paxosctl restore paxos.backup", exit: 4}, // the cluster already exists
 	{page: manual, line: "gunzip <paxos.backup.gz | paxosctl restore -", exit: 4},
 }
 
-// expected gives what is expected of a line, and which expectation says so, -1
-// for the rule.
+// expected returns the expectation for a line and its index in plan, or the default and -1.
 func expected(page, line string) (expectation, int) {
 	for i, e := range plan {
 		if e.page == page && e.line == line {

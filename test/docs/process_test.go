@@ -45,7 +45,7 @@ func (c *cluster) launch(dir, line string) *process {
 
 func (p *process) signal(sig syscall.Signal) { _ = syscall.Kill(-p.cmd.Process.Pid, sig) }
 
-// wait waits for its end, and enforces it after limit.
+// wait waits for the process to end, and kills it after limit.
 func (p *process) wait(limit time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
@@ -58,15 +58,14 @@ func (p *process) wait(limit time.Duration) {
 	}
 }
 
-// end ends it, and gives its exit code.
+// end sends a signal to the process, and returns its exit code.
 func (p *process) end(sig syscall.Signal) int {
 	p.signal(sig)
 	p.wait(outputLimit)
 	return p.exit
 }
 
-// await waits until it has said something on stderr, or anything on stdout for
-// "".
+// await waits until the process has written text to stderr. If text is "", it waits for any output on stdout.
 func (p *process) await(t *testing.T, text string, limit time.Duration) {
 	t.Helper()
 	for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
@@ -87,7 +86,7 @@ func (p *process) await(t *testing.T, text string, limit time.Duration) {
 
 var statusOf = regexp.MustCompile(`(?m)^status ([0-9]{3})$`)
 
-// status is what the last curl of the line was answered with.
+// status returns the HTTP status of the line's last curl.
 func (p *process) status() string {
 	all := statusOf.FindAllStringSubmatch(p.stderr.String(), -1)
 	if len(all) == 0 {
@@ -124,9 +123,8 @@ func (b *buffer) Len() int {
 	return b.b.Len()
 }
 
-// sweepLater stops, when the test ends, the first command and the nodes that
-// others have started, which outlive those. It is a process of its own that
-// does it, when its stdin ends: that happens when this process is killed, too.
+// sweepLater stops the first command when the test ends, and also the nodes that other commands have left running. A
+// separate process does that when its stdin closes, which also happens if this process is killed.
 func (c *cluster) sweepLater() {
 	c.t.Helper()
 	const sweep = `read -r _ || kill -INT -- "-$1"
@@ -140,7 +138,7 @@ done`
 	sweeper := exec.Command("bash", "-c", sweep, "sweep", strconv.Itoa(c.up.cmd.Process.Pid))
 	sweeper.Dir, sweeper.Env, sweeper.Stdin = c.dir, c.env, hold
 	sweeper.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	// Not a pipe to this process: who writes to a broken one ends.
+	// Use a file, not a pipe to this process: a write to a broken pipe would end the sweeper.
 	said, err := os.Create(filepath.Join(c.dir, "sweep.log"))
 	if err != nil {
 		c.t.Fatal(err)

@@ -16,15 +16,14 @@ import (
 	"paxos/test/support/markdown"
 )
 
-// Where the promises stand, and where the ladder that holds them.
+// These are the paths of the page of promises, and of the page about their tests.
 const (
 	promisePage = "docs/design/guarantees.md"
 	ladderPage  = "docs/design/testing.md"
 )
 
-// promiseFree are the sections of the page of promises in which sentences need
-// no test: what comes before the first heading, and these. All others, new ones
-// too, make promises.
+// promiseFree lists the sections whose sentences need no test. "" is the text before the first heading. All other
+// sections, including new ones, make promises.
 var promiseFree = []string{"", "Limits", "Not held by a test"}
 
 var (
@@ -37,9 +36,9 @@ var (
 	quotePattern    = regexp.MustCompile("`[^`]*`")
 )
 
-// proof is what there is to name.
+// proof has the tests, checkers and mutants that a page may cite.
 type proof struct {
-	tests    map[string]map[string]bool // of a package's directory
+	tests    map[string]map[string]bool // by package directory
 	checkers map[string][]string        // of audit, and of sim, which has audit's too
 	mutants  []string
 }
@@ -60,7 +59,7 @@ func proofOf(t *testing.T) *proof {
 	return p
 }
 
-// simCheckers are the checkers that the simulator has beside audit's.
+// simCheckers returns the simulator's own checkers, without those of audit.
 func simCheckers(t *testing.T) []string {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(root, "internal/sim", "*.go"))
@@ -83,7 +82,7 @@ func simCheckers(t *testing.T) []string {
 	return slices.Compact(list)
 }
 
-// testsIn are the tests and fuzz targets that a directory declares.
+// testsIn returns the tests and fuzz targets that a directory declares.
 func (p *proof) testsIn(t *testing.T, dir string) map[string]bool {
 	t.Helper()
 	if p.tests[dir] != nil {
@@ -104,7 +103,7 @@ func (p *proof) testsIn(t *testing.T, dir string) map[string]bool {
 	return p.tests[dir]
 }
 
-// wrong says what a parenthesis names that is not there.
+// wrong lists the names in a citation that do not exist.
 func (p *proof) wrong(t *testing.T, inside string) (list []string) {
 	t.Helper()
 	for part := range strings.SplitSeq(inside, ";") {
@@ -151,7 +150,7 @@ type claim struct {
 	row     bool
 }
 
-// claims gives what a page says. Headings, and the heads of tables, say nothing.
+// claims returns the claims of a page. Headings and table headers are not claims.
 func claims(p page) (list []claim) {
 	section, open := "", false
 	lines := markdown.Prose(p.lines)
@@ -180,7 +179,7 @@ func (c claim) sentences() (list []string) {
 		return []string{c.text}
 	}
 	text := c.text
-	// What is quoted, or in parentheses, ends no sentence.
+	// A full stop in quotes or parentheses does not end a sentence.
 	hidden := quotePattern.ReplaceAllStringFunc(citationPattern.ReplaceAllStringFunc(text, veil), veil)
 	from := 0
 	for _, at := range sentenceEnd.FindAllStringIndex(hidden, -1) {
@@ -194,8 +193,8 @@ func (c claim) sentences() (list []string) {
 
 func veil(s string) string { return strings.Repeat("x", len(s)) }
 
-// judge says what is wrong with a page: a citation that is not there, and, unless
-// the section is free of promises, a sentence without one.
+// judge lists a page's faults: citations of things that do not exist, and sentences without a citation, except in
+// sections without promises.
 func (p *proof) judge(t *testing.T, page page, free func(section string) bool) (wrong []string, citations int) {
 	t.Helper()
 	for _, c := range claims(page) {
@@ -215,8 +214,7 @@ func (p *proof) judge(t *testing.T, page page, free func(section string) bool) (
 	return wrong, citations
 }
 
-// TestEveryPromiseNamesTheTestThatHoldsIt: and those tests, checkers, faults,
-// transcripts and mutants exist.
+// The cited tests, checkers, faults, transcripts and mutants must also exist.
 func TestEveryPromiseNamesTheTestThatHoldsIt(t *testing.T) {
 	p := proofOf(t)
 	wrong, citations := p.judge(t, pages(t, promisePage)[0],
@@ -233,8 +231,7 @@ func TestEveryPromiseNamesTheTestThatHoldsIt(t *testing.T) {
 	}
 }
 
-// TestEveryCheckerIsExplained: whoever reads a failure finds what its checker
-// objects to, in the comment of package sim or of the constant in package audit.
+// The comment of package sim, or of the constant in package audit, must say what each checker objects to.
 func TestEveryCheckerIsExplained(t *testing.T) {
 	explained := map[string][]string{}
 	for file, pattern := range map[string]*regexp.Regexp{

@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// sameShape says how an answer differs in shape from its example: objects have
-// the same fields, values the same JSON types, and each element of a list looks
-// like one of the example's. An empty list, or null, fits any list.
+// sameShape returns an error if an answer differs in shape from its example. Objects must have the same fields, and
+// values the same JSON types. Each element of a list must match one of the example's. An empty list, or null, fits any
+// list.
 func sameShape(example, got string) error {
 	var want, have any
 	if err := json.Unmarshal([]byte(example), &want); err != nil {

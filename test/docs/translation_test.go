@@ -26,7 +26,7 @@ const readmeLines = 110
 
 var headingPattern = regexp.MustCompile(`^(#+) +\S`)
 
-// levels gives the levels of a page's headings, in their order.
+// levels returns the levels of a page's headings, in order.
 func (p page) levels() string {
 	var list []string
 	for _, line := range p.prose() {
@@ -55,7 +55,7 @@ func (p page) shown() []string {
 	return list
 }
 
-// targets gives where the links of a page's prose lead, in their order.
+// targets returns the targets of the links in a page's prose, in order.
 func (p page) targets() []string {
 	var list []string
 	for _, l := range links(p) {
@@ -64,8 +64,8 @@ func (p page) targets() []string {
 	return list
 }
 
-// TestTheTranslationIsTheSamePage: same headings in the same order, the same
-// commands and outputs below them, the same links, and a link to each other at the top.
+// Both pages must have the same headings in the same order, the same commands, outputs and links, and a link to each
+// other at the top.
 func TestTheTranslationIsTheSamePage(t *testing.T) {
 	for original, translation := range translations {
 		compareTranslation(t, pages(t, original)[0], pages(t, translation)[0])
@@ -137,8 +137,7 @@ func TestOutputsDiffer(t *testing.T) {
 	}
 }
 
-// TestPagesOfKubernetesArePlayedThere: what is not played here is played by
-// test/e2e, or nowhere.
+// test/e2e must play the pages that this package skips, or nothing would test them.
 func TestPagesOfKubernetesArePlayedThere(t *testing.T) {
 	found, err := filepath.Glob(filepath.Join(root, "test", "e2e", "*_test.go"))
 	if err != nil || len(found) == 0 {
@@ -172,8 +171,7 @@ func TestPagesOfKubernetesArePlayedThere(t *testing.T) {
 	}
 }
 
-// onKubernetes are pages whose every command line is for a cluster that is
-// deployed there: test/e2e plays them.
+// onKubernetes lists the pages whose command lines all need a cluster on Kubernetes. test/e2e plays them.
 var onKubernetes = []string{"docs/operate/kubernetes.md", "docs/operate/troubleshooting.md", installPage,
 	"docs/guides/from-etcd.md"}
 
