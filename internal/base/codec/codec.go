@@ -10,9 +10,8 @@
 //	mark     the bytes 81 00, before a field that may be left out
 //	flag     nothing if it is false, else the bytes 82 00
 //
-// Reading is strict: what a Reader accepts, the Put functions give back byte for
-// byte. The package knows no form: which fields follow each other, and the
-// versions, are the matter of paxos, kv, internal/wire and gossip.
+// Reading is strict: the Put functions reproduce, byte for byte, any input that a Reader accepts. The package defines
+// no forms. The order of fields and the versions belong to paxos, kv, internal/wire and gossip.
 package codec
 
 import (
@@ -22,18 +21,17 @@ import (
 	"unicode/utf8"
 )
 
-// Reader takes fields off the front of its input. After the first failure it
-// gives zeros, and nothing is left, so that its user asks for the failure once, at
-// the end. Each method takes what the field is, for the error.
+// Reader takes fields off the front of its input. After the first failure it drops the rest and returns zeros, so the
+// caller checks for failure only once, at the end. Each method's argument what names the field for the error.
 type Reader struct {
 	b     []byte
 	wrong string // what failed first
 }
 
-// NewReader reads b, which must not change as long as parts of it are used.
+// NewReader returns a reader of b. b must not change while slices of it are in use.
 func NewReader(b []byte) Reader { return Reader{b: b} }
 
-// Fail makes the reader fail with a text, unless it did before.
+// Fail records a failure with this text, unless one is already recorded.
 func (r *Reader) Fail(what string) {
 	if r.wrong == "" {
 		r.wrong = what
@@ -44,17 +42,17 @@ func (r *Reader) Fail(what string) {
 // Failed reports whether anything failed.
 func (r *Reader) Failed() bool { return r.wrong != "" }
 
-// Err gives the first failure, wrapping kind.
+// Err returns the first failure, wrapping kind, or nil.
 func (r *Reader) Err(kind error) error {
 	if r.wrong == "" {
 		return nil
 	}
-	return r.wrap(kind) // a function, so that this one is inlined
+	return r.wrap(kind) // a separate function, so that Err is inlined
 }
 
 func (r *Reader) wrap(kind error) error { return fmt.Errorf("%w: %s", kind, r.wrong) }
 
-// End is Err, and it is a failure if anything is left.
+// End is like Err, but unread bytes are a failure too.
 func (r *Reader) End(kind error) error {
 	if len(r.b) > 0 {
 		r.Fail(fmt.Sprintf("%d bytes too many", len(r.b)))
@@ -62,17 +60,17 @@ func (r *Reader) End(kind error) error {
 	return r.Err(kind)
 }
 
-// Len is how many bytes are left.
+// Len returns the number of unread bytes.
 func (r *Reader) Len() int { return len(r.b) }
 
-// Rest takes all that is left, not a copy.
+// Rest consumes and returns all unread bytes, without copying them.
 func (r *Reader) Rest() []byte {
 	b := r.b
 	r.b = nil
 	return b
 }
 
-// Skip takes the next byte if it is this one.
+// Skip consumes the next byte if it equals next, and reports whether it did.
 func (r *Reader) Skip(next byte) bool {
 	if len(r.b) == 0 || r.b[0] != next {
 		return false
@@ -83,7 +81,7 @@ func (r *Reader) Skip(next byte) bool {
 
 // Uint reads a number.
 func (r *Reader) Uint(what string) uint64 {
-	if len(r.b) > 0 && r.b[0] < 0x80 { // most are
+	if len(r.b) > 0 && r.b[0] < 0x80 { // most numbers have one byte
 		n := r.b[0]
 		r.b = r.b[1:]
 		return uint64(n)
@@ -128,7 +126,7 @@ func (r *Reader) skipEscape(first byte) bool {
 // Uint32 reads a number below 1<<32.
 func (r *Reader) Uint32(what string) uint32 { return uint32(r.upTo(math.MaxUint32, what)) }
 
-// Int reads a number that an int can be.
+// Int reads a number that fits an int.
 func (r *Reader) Int(what string) int { return int(r.upTo(math.MaxInt, what)) }
 
 func (r *Reader) upTo(most uint64, what string) uint64 {
@@ -140,9 +138,8 @@ func (r *Reader) upTo(most uint64, what string) uint64 {
 	return n
 }
 
-// Length reads a count of things that take at least size bytes each. More than
-// the rest of the input can hold is a failure, so that no input makes its reader
-// allocate more than some times the input's length.
+// Length reads a count of items that take at least size bytes each. It fails if the rest of the input cannot hold that
+// many, so that allocations stay within a multiple of the input's length.
 func (r *Reader) Length(size int, what string) int {
 	n := r.Uint(what)
 	if n > uint64(len(r.b)/size) {
@@ -152,7 +149,7 @@ func (r *Reader) Length(size int, what string) int {
 	return int(n)
 }
 
-// Bytes gives a part of the input, not a copy; nil if it is empty.
+// Bytes reads a byte string without copying it. It returns nil for an empty one.
 func (r *Reader) Bytes(what string) []byte {
 	n := r.Uint(what)
 	if n > uint64(len(r.b)) {
@@ -180,7 +177,7 @@ func (r *Reader) Text(what string) string {
 	return string(b)
 }
 
-// Fixed fills to with bytes that have no count before them.
+// Fixed reads len(to) bytes, which have no count before them, into to.
 func (r *Reader) Fixed(to []byte, what string) {
 	if len(r.b) < len(to) {
 		r.Fail(what)
@@ -242,7 +239,8 @@ func PutUint[T ~uint64 | ~uint32 | ~int](b []byte, n T) []byte {
 	return binary.AppendUvarint(b, uint64(n))
 }
 
-// PutOptional appends a number unless it is 0. So a form can get a field, and stay as it was where that is not used.
+// PutOptional appends a number unless it is 0. So a form can gain a field, and keep its encoding where the field is
+// unused.
 func PutOptional[T ~uint64](b []byte, n T) []byte {
 	if n == 0 {
 		return b
@@ -276,7 +274,7 @@ func PutBool(b []byte, v bool) []byte {
 	return append(b, 0)
 }
 
-// PutList appends a list, each item by put.
+// PutList appends a list, calling put for each item.
 func PutList[T any](b []byte, list []T, put func([]byte, T) []byte) []byte {
 	b = PutUint(b, len(list))
 	for _, v := range list {
