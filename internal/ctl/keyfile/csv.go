@@ -14,7 +14,7 @@ import (
 	"paxos/paxos"
 )
 
-// The columns, and what encoding may say.
+// These are the names of the columns, and the values of the column encoding.
 const (
 	keyColumn      = "key"
 	valueColumn    = "value"
@@ -35,18 +35,18 @@ const namesHint = "the first row must name the columns: key,value or key,value,e
 type csvReader struct {
 	rows   *csv.Reader
 	source *bounded
-	before int // lines before those that rows counts
+	before int // lines before the first one that rows has read
 	header []string
-	at     [3]int   // where columns are; -1 if one is not there
+	at     [3]int   // the indexes of the columns; -1 for a missing one
 	others []string // columns that are left out
 }
 
-// bounded is a source of which so many bytes are left for the next row.
+// bounded is a reader that limits the bytes of the next row.
 type bounded struct {
 	in   io.Reader
 	left int
 	read int64 // bytes in all
-	last byte  // of those
+	last byte  // the last byte read
 }
 
 // Read implements io.Reader.
@@ -62,7 +62,7 @@ func (b *bounded) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// newCSVReader looks for the row that names the columns. Guessed: nobody said that it is CSV.
+// newCSVReader looks for the row that names the columns. guessed means that the caller did not name the format.
 func newCSVReader(body *bufio.Reader, guessed bool) (*csvReader, error) {
 	head, _ := body.Peek(peeked)
 	r := &csvReader{}
@@ -99,8 +99,8 @@ func newCSVReader(body *bufio.Reader, guessed bool) (*csvReader, error) {
 // mostTitles is how many rows may stand above the names of the columns.
 const mostTitles = 20
 
-// headerOf gives the names of the columns, and where their row ends; nil if there are none. Above them
-// may be titles, which are rows of one cell.
+// headerOf returns the names of the columns and the end of their row, or nil if there is no such row. Titles, which are
+// rows of one cell, may precede it.
 func headerOf(head []byte, comma rune) (names []string, end int) {
 	rows := csv.NewReader(bytes.NewReader(head))
 	rows.Comma, rows.FieldsPerRecord, rows.LazyQuotes, rows.TrimLeadingSpace = comma, -1, true, comma != '\t'
@@ -129,8 +129,8 @@ func headerOf(head []byte, comma rune) (names []string, end int) {
 	return nil, 0
 }
 
-// place notes where the columns are. Another one may stand beside an encoding, where it is not one that was
-// written in another way: a value would be taken for a text that is none.
+// place records the indexes of the columns. An unknown column is allowed only if the file has an encoding column.
+// Otherwise it might be a misnamed encoding column, and encoded values would be read as plain text.
 func (r *csvReader) place(names []string, line int) error {
 	r.header, r.at = names, [3]int{-1, -1, -1}
 	encoded := slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, encodingColumn) })
@@ -176,8 +176,8 @@ func (r *csvReader) next() (Entry, error) {
 	}
 }
 
-// cutBefore names the first column that the row just read lacks, if the row also lacks a line end; else it gives "".
-// Such a row is the end of a file that was cut off: a part of its value, or its encoding, may be lost.
+// cutBefore returns the first column that the last row lacks, if that row also lacks a line end, and otherwise "". Such
+// a row ends a file that was cut off: a part of its value, or its encoding, may be lost.
 func (r *csvReader) cutBefore(row []string) string {
 	if r.rows.InputOffset() < r.source.read || r.source.last == '\n' || r.source.last == '\r' {
 		return ""
@@ -256,7 +256,7 @@ func (r *csvReader) entry(row []string, line int) (Entry, error) {
 	return e, nil
 }
 
-// decoded gives the text of a cell in a row that has an encoding.
+// decoded returns the text of a cell in a row that has an encoding.
 func decoded(cell string) (text string, err error) {
 	if !strings.HasPrefix(cell, `"`) {
 		return cell, nil

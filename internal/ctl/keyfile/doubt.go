@@ -7,18 +7,18 @@ import (
 	"unicode/utf8"
 )
 
-// base64Signs collects whether a file that is read as text was cut out of a dump, without the fields that tell its
-// maker: jq '.kvs[] | {key, value}' writes such a file.
+// base64Signs collects evidence that a file which is read as text is really an excerpt of a dump, without the fields
+// that identify the dump's format. jq '.kvs[] | {key, value}' writes such a file.
 type base64Signs struct {
-	plainKey, plainValue bool // one of them is not base64
-	// These say that one is unlikely to be base64 by chance, as "name", "true" and "1234" are.
+	plainKey, plainValue bool // some key, or some value, is not base64
+	// Some key, or some value, is unlikely to be base64 by chance. "name", "true" and "1234" are base64 by chance.
 	encodedKey, encodedValue bool
 	// These count the entries, and the keys and values that decode to text.
 	entries, textKeys, textValues int
 }
 
-// textMark ends the line of an export from which on the file would look like such a piece. It is a blank, which
-// readers of JSON ignore and jq never writes.
+// textMark ends the first line at which an export would begin to look like such an excerpt. It is a space, which JSON
+// readers ignore and jq never writes.
 const textMark = " "
 
 func (s *base64Signs) add(e *Entry) {
@@ -35,13 +35,14 @@ func (s *base64Signs) mostlyText() bool {
 	return 3*s.textValues >= s.entries || !s.plainKey && 3*s.textKeys >= s.entries
 }
 
-// scrambled finds what neither words, numbers, paths nor hexadecimal digits have.
+// scrambled matches a mix of cases and digits that words, numbers, paths and hexadecimal text do not have.
 var scrambled = regexp.MustCompile(`[A-Z]{2}.*[0-9+/].*[A-Za-z]|[a-z][A-Z].*[0-9+/].*[A-Z]`)
 
-// noteBase64 reports whether a text is base64, and notes the signs that it is meant so.
+// noteBase64 reports whether text is valid base64. It sets *likely if that seems intended, and increments *texts if the
+// decoded bytes are text.
 func noteBase64(text string, likely *bool, texts *int) bool {
 	decoded, err := fromBase64(text)
-	if err != nil || strings.ContainsAny(text, "\r\n") { // which the decoder skips
+	if err != nil || strings.ContainsAny(text, "\r\n") { // the decoder would skip line ends
 		return false
 	}
 	if decoded != "" && isText(decoded) {
@@ -59,7 +60,8 @@ func isText(s string) bool {
 	})
 }
 
-// doubt returns an error if the file may be a piece of etcd's or Consul's dump, and says which; else nil.
+// doubt returns an error and the likely format if the file may be an excerpt of etcd's or Consul's dump. Otherwise the
+// error is nil.
 func (s *base64Signs) doubt() (*Error, Format) {
 	const asText = "; --format jsonl stores them unchanged, which is right for an export of this store"
 	switch {

@@ -26,15 +26,15 @@ type Entry struct {
 	IsName   bool
 	Flags    uint64 // Consul's
 	HasFlags bool   // the file states them, if only as 0
-	// Leased says that the key had a lease. Lease is its id if the source has the lease's time to live too, and else 0.
+	// Leased says that the key had a lease. Lease is its id if the source also has the lease's time to live, or else 0.
 	Leased bool
 	Lease  kv.LeaseID
-	Line   int // where it begins in the file that it was read from
+	Line   int // the entry's first line in its file
 }
 
 // Error says what is wrong with a file, and what to do.
 type Error struct {
-	Line   int // from 1; 0 if it is the file as a whole
+	Line   int // from 1; 0 for the file as a whole
 	Detail string
 	Hint   string
 }

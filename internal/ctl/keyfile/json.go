@@ -21,23 +21,23 @@ import (
 // jsonReader reads JSON: lines, an array, or the answer of a program that lists keys.
 type jsonReader struct {
 	objects jsonlines.Reader
-	before  int // lines before those that objects counts
-	// maker is Etcd, Consul or JSONLines. The caller, the frame of the list or the first key decides it for the file.
+	before  int // lines before the first one that objects has read
+	// maker is the file's format: Etcd, Consul or JSONLines. The caller, the text around the list or the first key
+	// decides it.
 	maker  Format
-	stated bool // the caller or the frame has decided
-	valued bool // one of etcd's had a value
+	stated bool // the caller or the text around the list has decided
+	valued bool // some entry of etcd's dump had a value
 	last   int  // the line of the last object
 	asText bool // the caller has said JSONLines
 	marked bool // a line ends with textMark
 	// asWritten says that the file begins as a Writer writes it.
 	asWritten bool
-	// unfinished counts the lines with the field first, less those with last. Exports may have been joined or sorted.
+	// unfinished is the number of lines with the field first, minus those with last. Exports may be joined or sorted.
 	unfinished int
 	revision   uint64 // the highest one in etcd's dump
 }
 
-// listed is the beginning of an answer that holds keys: of etcdctl get -w json, and of paxosctl get
-// -o json.
+// listed matches the beginning of the output of etcdctl get -w json, or of paxosctl get -o json.
 var listed = regexp.MustCompile(`^\s*\{\s*(?:"count"\s*:\s*\d+\s*,\s*)?` +
 	`(?:"header"\s*:\s*(\{[^{}]*\})\s*,\s*)?"(kvs|keys)"\s*:\s*\[`)
 
@@ -140,8 +140,8 @@ func (r *jsonReader) cannotRead(line int, err error) error {
 	return err
 }
 
-// jsonEntry is a key as reads of the store write it; with flags, as consul kv export does; of etcdctl,
-// the key is base64 too. What says when a key was written is not imported.
+// jsonEntry is a key in the JSON of the store's reads, of consul kv export (with flags), or of etcdctl (with the key in
+// base64). The revisions are not imported.
 type jsonEntry struct {
 	Key         *string         `json:"key"`
 	KeyBase64   []byte          `json:"key_base64"`
@@ -180,15 +180,14 @@ func (r *jsonReader) noteMarks(o *jsonEntry, e *Entry) {
 // nullValue is how Consul's HTTP API writes an empty value.
 var nullValue = regexp.MustCompile(`"value"\s*:\s*null`)
 
-// plainForms are what stands before a key, between it and its value, and after that, as a Writer and most
+// plainForms have the text before a key, between the key and its value, and after the value, as a Writer and most
 // programs write it.
 var plainForms = [][3][]byte{
 	{[]byte(`{"key":"`), []byte(`","value":"`), []byte(`"}`)},
 	{[]byte(`{"key": "`), []byte(`", "value": "`), []byte(`"}`)},
 }
 
-// plainEntry reads a line of a plain form without a decoder's reflection; ok is false if it may be
-// anything else.
+// plainEntry parses a line in one of plainForms, without reflection. ok is false if the line may have another form.
 func plainEntry(b []byte) (e Entry, ok bool) {
 	special := func(r rune) bool { return r < ' ' || r == '"' || r == '\\' || r == utf8.RuneError }
 	for _, form := range plainForms {
@@ -229,7 +228,7 @@ func (r *jsonReader) entry(b []byte) (e Entry, err error) {
 		return e, errors.New(`there is no field "key"`)
 	case o.Value != nil && o.ValueBase64 != nil:
 		return e, errors.New("value and value_base64 exclude each other")
-	case o.Value == nil && o.ValueBase64 == nil && r.maker != Etcd: // etcd leaves out what is empty
+	case o.Value == nil && o.ValueBase64 == nil && r.maker != Etcd: // etcd omits empty values
 		return e, fault(0, "for keys from etcd, which omits empty values, add --format etcd", "there is no value")
 	}
 	r.valued = r.valued || o.Value != nil
@@ -253,14 +252,14 @@ func (r *jsonReader) entry(b []byte) (e Entry, err error) {
 	return e, err
 }
 
-// checkMaker refuses a key that looks like another program's than the keys before it.
+// checkMaker refuses a key whose format differs from that of the keys before it.
 func (r *jsonReader) checkMaker(o *jsonEntry) error {
 	isNumber := func(field json.RawMessage) bool { return len(field) > 0 && field[0] != '"' }
 	maker := JSONLines
 	switch {
 	case o.Flags != nil:
 		maker = Consul
-	case !r.asText && (isNumber(o.Create) || isNumber(o.Mod)): // ours are strings
+	case !r.asText && (isNumber(o.Create) || isNumber(o.Mod)): // this store writes revisions as strings
 		maker = Etcd
 	}
 	r.maker = cmp.Or(r.maker, maker)

@@ -16,13 +16,13 @@ type Reader struct {
 	isUTF16 bool
 	others  []string
 	entries interface{ next() (Entry, error) }
-	guessed bool // nobody has named the format
+	guessed bool // the caller has not named the format
 	signs   base64Signs
 	warning *Error
 }
 
-// NewReader begins to read a file of that format; "" finds it out from the content. An *Error says
-// what is wrong with the file.
+// NewReader begins to read a file in the given format; "" detects the format from the content. An *Error says what is
+// wrong with the file.
 func NewReader(in io.Reader, format Format) (*Reader, error) {
 	r := &Reader{format: format, guessed: format == ""}
 	body, isUTF16, err := decodeText(in)
@@ -45,13 +45,13 @@ func NewReader(in io.Reader, format Format) (*Reader, error) {
 	return r, nil
 }
 
-// LeftOut names columns that have nothing to do with keys, and are not read.
+// LeftOut returns the names of the unknown columns, which are not read.
 func (r *Reader) LeftOut() []string { return r.others }
 
 // Format is the file's format.
 func (r *Reader) Format() Format { return r.format }
 
-// Next gives the next key; the error is io.EOF when there is none.
+// Next returns the next key, or io.EOF at the end.
 func (r *Reader) Next() (Entry, error) {
 	e, err := r.entries.next()
 	switch {
@@ -103,7 +103,7 @@ func (r *Reader) Revision() uint64 {
 // Warning returns, after the last key, why the values may not have been meant as text; else nil.
 func (r *Reader) Warning() *Error { return r.warning }
 
-// formatOf tells the format by the first character.
+// formatOf detects the format from the first character.
 func formatOf(body *bufio.Reader) Format {
 	head, _ := body.Peek(peeked)
 	head = bytes.TrimLeft(head, jsonlines.Blanks)

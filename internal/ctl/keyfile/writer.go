@@ -17,9 +17,9 @@ import (
 // Writer writes a file of keys.
 type Writer struct {
 	out     *bufio.Writer
-	rows    *csv.Writer // nil of JSON Lines
-	hasLine bool        // of JSON Lines
-	held    *Entry      // of JSON Lines: the latest key, which is not written yet
+	rows    *csv.Writer // nil for JSON Lines
+	hasLine bool        // only for JSON Lines
+	held    *Entry      // only for JSON Lines: the latest key, which is not written yet
 	signs   base64Signs
 	marked  bool // a line has textMark
 }
@@ -30,7 +30,7 @@ func NewWriter(out io.Writer, format Format) (*Writer, error) {
 	if format != CSV {
 		return w, nil
 	}
-	// Excel takes a file without the mark for one of its own old encodings.
+	// Without a byte order mark, Excel assumes one of its legacy encodings.
 	if _, err := w.out.WriteString("\ufeff"); err != nil {
 		return nil, err
 	}
@@ -52,7 +52,7 @@ func (w *Writer) Write(e Entry) error {
 	return err
 }
 
-// writeHeld writes the line of the key before, now that it is known whether that is the last one.
+// writeHeld writes the line of the previous key, now that it is known whether that is the last one.
 func (w *Writer) writeHeld(isLast bool) error {
 	e := w.held
 	if w.held = nil; e == nil {
@@ -90,12 +90,12 @@ func jsonLine(v any) []byte {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
-	_ = enc.Encode(v) // these always have a form
+	_ = enc.Encode(v) // strings and bytes always encode
 	return plaintext.JSON(b.Bytes())
 }
 
-// Flush ends the file. JSON Lines of no keys are one empty line: a file of no bytes is what a
-// program leaves that has failed, and a Reader refuses it.
+// Flush ends the file. Without keys, JSON Lines has one empty line. A Reader refuses a file of no bytes, because a
+// failed program would leave one.
 func (w *Writer) Flush() error {
 	if err := w.writeHeld(true); err != nil {
 		return err
@@ -115,7 +115,7 @@ func (w *Writer) Flush() error {
 	return w.out.Flush()
 }
 
-// row is a key in the columns.
+// row returns the CSV cells of a key.
 func row(e Entry) []string {
 	switch {
 	case !utf8.ValidString(e.Key):
@@ -130,7 +130,7 @@ func row(e Entry) []string {
 
 func inBase64(bytes string) string { return encoded(base64.StdEncoding.EncodeToString([]byte(bytes))) }
 
-// encoded is a cell in a row that has an encoding.
+// encoded returns the cell for a text, in a row that has an encoding.
 func encoded(text string) string {
 	if keeps(text) && !strings.HasPrefix(text, `"`) {
 		return text
@@ -149,8 +149,7 @@ var (
 	escapeSeparators = strings.NewReplacer(";", `\u003b`, "|", `\u007c`)
 )
 
-// What spreadsheets change: a number whose digits they write in another way, a date, a time, a truth
-// value.
+// These match text that spreadsheets change: numbers that they reformat, dates, times and truth values.
 var (
 	wholeNumber = regexp.MustCompile(`^(?:0|-?[1-9][0-9]{0,14})$`)
 	numberLike  = regexp.MustCompile(`(?i)^[\p{Sc}0-9\s.,:;/%()'’e+-]*(?:(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]{0,6})?[0-9\s.,:/-]*$`)
