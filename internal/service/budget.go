@@ -21,7 +21,7 @@ func (n *storeNode) accounts() map[string]*budget.Account {
 	return all
 }
 
-// logMostConnections says if the budget cannot honour --max-connections.
+// logMostConnections logs if the budget cannot honour --max-connections.
 func (n *storeNode) logMostConnections() {
 	most := n.Budget.MostConnections()
 	if most >= int64(n.Settings.MaxConnections) || n.Host != nil && n.Store == nil { // a machine says it once

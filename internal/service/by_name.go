@@ -15,8 +15,8 @@ import (
 // machineWord may stand in place of a role. It may be left out if --machine or PAXOS_MACHINE is set.
 const machineWord = "machine"
 
-// MainByName runs the program of a role that the program is called by, or else of
-// its first argument: one file can stand for the four programs.
+// MainByName runs the role that the program's name selects, or else its first argument. So one binary can replace the
+// four programs.
 func MainByName() {
 	tuning.Restart()
 	role := paxos.RoleName(filepath.Base(os.Args[0]))
@@ -46,8 +46,8 @@ func machineArguments(args []string) (flags []string, is bool) {
 		slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--"+machineWord) })
 }
 
-// roleOf gives the role that the first argument names. If it names none, text is
-// what was asked for instead, or err says what is wrong.
+// roleOf returns the role that the first argument names. If it names none, text is the output that was requested
+// instead, or err says what is wrong.
 func roleOf(args []string) (role paxos.RoleName, text string, err error) {
 	switch {
 	case len(args) == 0:

@@ -65,8 +65,8 @@ func (n *storeNode) isOwnPort(to netip.AddrPort) bool {
 	return isPortOf(n.Network.System, n.Gossip.Members(), n.edges.listeners, to)
 }
 
-// isPortOf reports whether an address joins a host and a port of the cluster. Gossip does not tell the ports for Consul
-// and DNS, so this node's listeners stand for all.
+// isPortOf reports whether an address has both a host and a port of the cluster. Gossip does not publish the ports for
+// Consul and DNS, so other nodes are assumed to use the same ones as this node.
 func isPortOf(system network.System, members []gossip.Member, listeners []api.Listener, to netip.AddrPort) bool {
 	var addresses []string
 	for _, l := range listeners {

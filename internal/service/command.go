@@ -30,8 +30,7 @@ var about = map[paxos.RoleName]string{
 
 const aboutMachine = "A machine runs a proposer, an acceptor, a learner and a client service in one process."
 
-// Command makes the program of a role: the same for cmd/ and for a local
-// cluster.
+// Command returns the program of a role. cmd/ and local clusters use the same one.
 func Command(role paxos.RoleName) *cobra.Command {
 	cmd := newCommand(string(role), about[role])
 	settings := storeconfig.Flags(cmd.Flags(), role)
@@ -105,7 +104,7 @@ func execute(cmd *cobra.Command) {
 	os.Exit(ExitCode(err))
 }
 
-// ExitCode tells the error, if there is one, and gives the code for it.
+// ExitCode prints the error, if there is one, and returns its exit code.
 func ExitCode(err error) int {
 	switch {
 	case err == nil:

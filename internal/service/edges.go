@@ -32,16 +32,16 @@ type edges struct {
 	etcdURL      string
 	identity     *tlsnet.Identity // of etcd's port, if it has its own
 	status       atomic.Pointer[edge.Status]
-	looking      sync.Mutex      // held while the next status is made
-	leader       paxos.NodeID    // by the last judgement; guarded by looking
+	looking      sync.Mutex      // held while the next status is built
+	leader       paxos.NodeID    // as of the node's last judgement; guarded by looking
 	machines     map[string]bool // that were members in any configuration seen; guarded by looking
 	shutdowns    []func(context.Context)
 	listeners    []api.Listener
 	tasks        []func(context.Context, *routes.Server) // run beside the loop
 }
 
-// listenForEdges opens the ports of the front ends. The node goes on without one that cannot be had, which a real etcd
-// or Consul on this machine may have.
+// listenForEdges opens the ports of the front ends. If a port is taken, perhaps by a real etcd or Consul on this
+// machine, the node runs without that front end.
 func (n *storeNode) listenForEdges() {
 	listen := func(name, address string) net.Listener {
 		if address == "" {
@@ -162,7 +162,7 @@ func (n *storeNode) followJudgement(ctx context.Context, server *routes.Server) 
 	}
 }
 
-// followCluster keeps the status of the front ends, and tells others of them once the cluster is known.
+// followCluster keeps the status of the front ends current, and publishes them once the cluster is known.
 func (n *storeNode) followCluster(ctx context.Context, _ *routes.Server) {
 	var cluster paxos.ClusterID
 	ticker := time.NewTicker(judgeEvery)
@@ -264,7 +264,7 @@ func (n *storeNode) Shutdown(ctx context.Context) (wait func()) {
 func (e *edges) close() {
 	for _, l := range []io.Closer{e.etcd, e.consul, e.dnsTCP, e.dnsUDP} {
 		if l != nil {
-			_ = l.Close() // mostly its server has closed it
+			_ = l.Close() // its server has usually closed it already
 		}
 	}
 }

@@ -28,7 +28,7 @@ type storeMachine struct {
 	rights  rightsFile
 	budget  *budget.Budget // nil until the node starts
 
-	missing chan *kv.MissingError // room for one: the value that the next slot needs
+	missing chan *kv.MissingError // capacity 1; the value that the next slot needs
 	awaited awaitedValue
 	lost    atomic.Pointer[lostKeys]
 
@@ -37,8 +37,8 @@ type storeMachine struct {
 	// storedAtStart is the size of the state when fitVolume first saw it.
 	storedAtStart int64
 
-	free     int64  // bytes of the volume, as fitVolume last saw them
-	short    bool   // they are too few for a state on disk
+	free     int64  // free bytes of the volume, as fitVolume last saw them
+	short    bool   // free is too small for a state on disk
 	obstacle string // why --values disk has had no effect, as last logged
 }
 

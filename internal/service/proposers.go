@@ -37,7 +37,7 @@ func (p proposers) HandOver(ctx context.Context, leader, successor paxos.NodeID)
 	if err := p.request(ctx, leader, http.MethodPost, "/hold?for=3s&successor="+string(successor)); err != nil {
 		return err
 	}
-	_ = p.request(ctx, leader, http.MethodDelete, "/hold") // or the hold ends by itself
+	_ = p.request(ctx, leader, http.MethodDelete, "/hold") // if this fails, the hold expires
 	for p.leader() != successor {
 		if !sleep.For(ctx, p.node.Settings.Tick) {
 			return errors.New("the successor has not taken over; see paxosctl explain")
@@ -72,6 +72,6 @@ func (p proposers) request(ctx context.Context, id paxos.NodeID, method, path st
 		return nil
 	}
 	var problem api.Problem
-	_ = json.NewDecoder(io.LimitReader(response.Body, httpbase.FewBytes)).Decode(&problem) // or the status must do
+	_ = json.NewDecoder(io.LimitReader(response.Body, httpbase.FewBytes)).Decode(&problem) // the detail is optional
 	return fmt.Errorf("%s answers %s: %s", id, response.Status, problem.Detail)
 }

@@ -49,7 +49,8 @@ func newCopier(n *storeNode) *copier {
 	return &copier{node: n, transport: &http.Transport{DialContext: dial, IdleConnTimeout: copyTimeout}}
 }
 
-// own returns the copy in this learner's present state, or "". A state that it fetches may lack a value that it has.
+// own returns the copy in this learner's current state, or "". A state that the learner is fetching may lack a value
+// that the current one has.
 func (c *copier) own(h kv.Head) string {
 	ctx, cancel := context.WithTimeout(c.node.Life, copyTimeout)
 	defer cancel()
@@ -103,7 +104,8 @@ func (c *copier) ask(address string, h kv.Head) (string, error) {
 	return string(value), err
 }
 
-// apply has a missing value repaired beside the loop. The learner tries the slot again.
+// apply applies an entry. If a value is missing, it requests a repair outside the loop, and the learner retries the
+// slot.
 func (m *storeMachine) apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 	outcomes, err := m.Machine.Apply(entry)
 	m.rights.keep(m.Users(), false) // before anybody hears of the outcomes

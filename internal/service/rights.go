@@ -21,8 +21,8 @@ const (
 	rightsRetry = time.Second
 )
 
-// rightsFile has the newest revision of users that a learner has applied while users were enabled. A restart takes the
-// learner back to a snapshot, whose rights may be older. Only the loop may call its methods, or its owner before that.
+// rightsFile stores the newest revision of users that a learner has applied while users were enabled. A restart takes
+// the learner back to a snapshot, whose rights may be older. Once the loop runs, only the loop may call its methods.
 type rightsFile struct {
 	disk    *node.LearnerDisk
 	log     *logrus.Entry

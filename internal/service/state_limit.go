@@ -11,33 +11,33 @@ import (
 	"paxos/internal/kv"
 )
 
-// Shares of the state's limit, in percent.
+// These are shares of the state's limit, in percent.
 const (
 	mostHistoryPercent  = 50
 	leastHistoryPercent = 2
-	fillPercent         = 90 // up to which history may fill the state
+	fillPercent         = 90 // history may fill the state up to this share
 )
 
-// shortHistoryPart is the part of its reserve that a learner leaves to history while its disk is short of room.
+// While its disk is short of room, a learner limits the history to 1/shortHistoryPart of its reserve.
 const shortHistoryPart = 32
 
-// stateLimit is a learner's part in bounding the state. The learner states its limit in the log, and the state machine
-// refuses writes.
+// stateLimit tracks a learner's limits on the size of the state. The learner proposes its limit to the log, and the
+// state machine enforces it by refusing writes.
 type stateLimit struct {
 	own        kv.Limit
-	stored     atomic.Int64           // about the size of a snapshot, as judge last saw it
-	used, most atomic.Int64           // the size that counts, and the limit in force, at the same moment
+	stored     atomic.Int64           // the approximate size of a snapshot, as of the last judge
+	used, most atomic.Int64           // the charged size and the limit in force, at the same moment
 	cause      atomic.Pointer[string] // nil unless the state is full
 
-	ownMemory, ownDisk atomic.Int64 // of own, for other goroutines than the loop
+	ownMemory, ownDisk atomic.Int64 // copies of the limits in own, for goroutines outside the loop
 	diskUsed, diskMost atomic.Int64 // of kv.View.DiskRoom, while the values are on disk
 	reserve            int          // bytes of the disk that must stay free
-	shortage           string       // says that they are not, or is empty; the leader then refuses writes
+	shortage           string       // "" or why the reserve is not free; the leader then refuses writes
 }
 
 func (l *stateLimit) isFull() bool { return l.cause.Load() != nil }
 
-// why returns the cause of a full state and the way out, or "".
+// why returns the cause of a full state and the remedy, or "".
 func (l *stateLimit) why() string {
 	if cause := l.cause.Load(); cause != nil {
 		return *cause
@@ -53,13 +53,14 @@ func (l *stateLimit) inForce(machine *kv.Machine) kv.Limit {
 	return l.own
 }
 
-// history returns how much history to keep. It gives way to keys, so that overwriting cannot fill the state and
-// deleting frees it, and to remembered results. An operator who wants no bound on its bytes has to compact.
+// history returns how much history to keep. History shrinks to make room for keys and remembered results, so that
+// overwrites cannot fill the state, and deletes free it. An operator who disables the byte limit on history must
+// compact.
 func (l *stateLimit) history(machine *kv.Machine, wanted kv.History) kv.History {
 	sizes, disk := machine.Sizes(), machine.DiskRoom()
 	most := historyWithin(l.inForce(machine).Bytes, max(sizes.ChargedBytes, sizes.StateBytes)-sizes.HistoryBytes)
 	if machine.OnDisk() {
-		// kv.History.Bytes counts the values too, which take no memory now. Their part is assumed to stay the same.
+		// kv.History.Bytes also counts the values, which take no memory now. Their share is assumed to stay the same.
 		withValues := float64(most) * float64(machine.HistoryBytes()+1) / float64(sizes.HistoryBytes+1)
 		most = int(min(withValues, float64(historyWithin(disk.Most, disk.Used-disk.History))))
 	}
@@ -70,7 +71,7 @@ func (l *stateLimit) history(machine *kv.Machine, wanted kv.History) kv.History 
 	return wanted
 }
 
-// historyWithin returns the bytes that history may take of a limit, beside so many other bytes.
+// historyWithin returns how many bytes of limit the history may take, if other data takes others bytes.
 func historyWithin(limit, others int) int {
 	percent := limit / 100
 	if percent == 0 {

@@ -31,7 +31,7 @@ type process struct {
 	Environment
 	nodes  []*storeconfig.Settings
 	reader atomic.Pointer[store.Reader] // of the learner, while it runs
-	copier atomic.Pointer[copier]       // the same
+	copier atomic.Pointer[copier]       // likewise
 }
 
 // storeNode is the store's part of one life of a node. It implements assembly.Service.

@@ -5,8 +5,7 @@ import (
 	"strings"
 )
 
-// What a build outside a checkout stamps (-ldflags -X, see the Dockerfile): the
-// version, and the commit that was built.
+// A build outside a checkout sets the version and the commit with -ldflags -X (see the Dockerfile).
 var stampedVersion, stampedCommit string
 
 // Version is the program's version and commit, as the build stamped them.
@@ -27,5 +26,5 @@ func Version() string {
 	return version
 }
 
-// short is enough of a commit's name to find it.
+// short abbreviates a commit's hash.
 func short(commit string) string { return commit[:min(12, len(commit))] }

@@ -146,7 +146,7 @@ func (m *storeMachine) CheckNewLearner(id paxos.NodeID, limits api.Limits) error
 	return err
 }
 
-// packsOutlook is all that decides what a save can free or repair.
+// packsOutlook has the inputs that decide what a save can free or repair.
 type packsOutlook struct {
 	packs.Stats
 	stored int // bytes of the state
@@ -190,7 +190,7 @@ func (e *extraSaves) isDue(outlook packsOutlook, keeper snapshot.Stats, now time
 // releases tells Go's collector what saves have freed. A removed pack keeps its blocks until its file is collected.
 type releases struct {
 	last        packs.Stats // at the last release
-	collections int         // that are still to be forced
+	collections int         // forced collections that remain
 }
 
 func (r *releases) note(stats packs.Stats) {
