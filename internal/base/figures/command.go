@@ -28,7 +28,7 @@ directory.
 
 `
 
-// Run is the command figures; it gives the exit code.
+// Run runs the command figures, and returns its exit code.
 func Run(args []string, stdout, stderr io.Writer) int {
 	if len(args) > 0 && args[0] == "add" {
 		return add(args[1:], stdout, stderr)
@@ -71,8 +71,8 @@ func newFlags(stderr io.Writer) *flag.FlagSet {
 	return flags
 }
 
-// ParseFlags reads the flags of a command that writes figures, or prints its help. If
-// that was all, or the flags are wrong, ok is false, and code is the exit code.
+// ParseFlags parses the flags of a command that writes figures. If it has printed the help, or the flags are wrong, ok
+// is false and code is the exit code.
 func ParseFlags(flags *flag.FlagSet, usage string, args []string, stdout io.Writer) (code int, ok bool) {
 	stderr := flags.Output()
 	flags.Usage = func() {}

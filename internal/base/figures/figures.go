@@ -59,7 +59,7 @@ func Read(path string) (File, error) {
 	return f, nil
 }
 
-// check refuses a leg of which nobody could tell how it was got.
+// check refuses a leg that does not say how it was produced.
 func (l Leg) check() error {
 	switch {
 	case l.Command == "" || l.Commit == "" || l.Date == "":
@@ -97,7 +97,7 @@ func (f File) Seconds() float64 {
 	return s
 }
 
-// Notes are those of all legs; what a later one says of the same counts.
+// Notes merges the notes of all legs. A later leg's note replaces an earlier one with the same key.
 func (f File) Notes() map[string]string {
 	notes := map[string]string{}
 	for _, leg := range f.Legs {
@@ -106,9 +106,7 @@ func (f File) Notes() map[string]string {
 	return notes
 }
 
-// Add reads a file, adds a leg, and writes the file so that it is the old one
-// or the new one whatever happens. Two commands that end at once wait for one
-// another.
+// Add adds a leg to a file, and replaces the file atomically. Concurrent commands wait for each other.
 func Add(path, test string, leg Leg) (File, error) {
 	return change(path, test, leg, func(legs []Leg) []Leg { return append(slices.Clip(legs), leg) })
 }
@@ -157,7 +155,7 @@ func (f File) write(path string) error {
 	return ReplaceFile(path, append(text, '\n'))
 }
 
-// ReplaceFile gives a file another content, in one step. It makes its directory.
+// ReplaceFile replaces a file's content atomically. It creates the directory if necessary.
 func ReplaceFile(path string, text []byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
@@ -166,7 +164,7 @@ func ReplaceFile(path string, text []byte) error {
 	if err != nil {
 		return err
 	}
-	defer os.Remove(aside.Name()) // it is gone when all went well
+	defer os.Remove(aside.Name()) // after a success, the file has been renamed
 	_, err = aside.Write(text)
 	err = errors.Join(err, aside.Chmod(0o644), aside.Sync(), aside.Close())
 	if err != nil {

@@ -9,8 +9,7 @@ import (
 	"time"
 )
 
-// NewLeg is the leg of this process: what was typed, on which commit, when and
-// for how long.
+// NewLeg returns the leg of this process, with its command line, commit, date and duration.
 func NewLeg(started time.Time) Leg {
 	return Leg{Command: typed(os.Args), Commit: Commit(), Date: today(),
 		Seconds: float64(time.Since(started).Milliseconds()) / 1000, Sums: map[string]int64{}}
@@ -23,8 +22,7 @@ func today() string { return time.Now().UTC().Format(time.DateOnly) }
 // it first, since HEAD may have moved when it ends.
 var Commit = sync.OnceValue(func() string { return commit(".") })
 
-// Sums and their page are what a run leaves behind: they do not make the next
-// run one of another tree.
+// results excludes the files that a run writes, so that they do not make the next run's tree count as changed.
 var results = []string{
 	":(top,exclude)docs/figures", ":(top,exclude)docs/design/testing.md", ":(top,exclude)docs/design/performance.md",
 }
@@ -45,9 +43,8 @@ func commit(dir string) string {
 	return hash
 }
 
-// typed is a command line as one would type it at the top of the repository,
-// whatever place go run has built the program in. Where files of one machine
-// lie is nobody's business: of an absolute path only the last part stays.
+// typed returns a command line as one would type it at the top of the repository, wherever go run has built the
+// program. It keeps only the last part of an absolute path, to hide the machine's directories.
 func typed(args []string) string {
 	words := []string{"go run ./test/cmd/" + filepath.Base(args[0])}
 	for _, a := range args[1:] {

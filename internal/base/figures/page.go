@@ -19,8 +19,8 @@ import (
 // and how long.
 var figure = regexp.MustCompile(`(<!-- (?:sum: ([a-z-]+)/([^>]+)|run: ([a-z-]+)) -->)[^<]*<!-- -->`)
 
-// Page is a page's text with its figures made anew from the files of a directory.
-// A file without a figure in the page is refused: nobody would see it.
+// Page returns a page's text with its figures updated from the files of a directory. It refuses a file that has no
+// figure in the page, because nobody would see its sums.
 func Page(text, dir string) (string, error) {
 	var errs []error
 	shown := map[string]bool{}
@@ -59,8 +59,7 @@ func allShown(dir string, shown map[string]bool) error {
 	return nil
 }
 
-// Rewrite makes a page's figures anew, and says whether that changed it. When
-// only looking, it writes nothing.
+// Rewrite updates a page's figures, and reports whether they changed. If look is set, it writes nothing.
 func Rewrite(page, dir string, look bool) (changed bool, err error) {
 	old, err := os.ReadFile(page)
 	if err != nil {
@@ -76,7 +75,7 @@ func Rewrite(page, dir string, look bool) (changed bool, err error) {
 	return true, ReplaceFile(page, []byte(text))
 }
 
-// when gives the days on which the legs ran, and their wall time.
+// when returns the days on which the legs ran, and their wall time.
 func (f File) when() string {
 	dates := map[string]bool{}
 	for _, leg := range f.Legs {
@@ -90,8 +89,7 @@ func (f File) when() string {
 	return when + ", " + duration(f.Seconds())
 }
 
-// amount is a count for people; what counts seconds is said in years, days or
-// hours too.
+// amount formats a count. A count of seconds is also shown in years, days or hours.
 func amount(name string, n int64) string {
 	s := Grouped(n)
 	if !strings.HasSuffix(name, "seconds") {
@@ -108,7 +106,7 @@ func amount(name string, n int64) string {
 	return s
 }
 
-// Grouped is a number for people: 12,345.
+// Grouped formats a number with commas: 12,345.
 func Grouped(n int64) string {
 	s := strconv.FormatInt(n, 10)
 	for i := len(s) - 3; i > 0; i -= 3 {
