@@ -6,16 +6,15 @@ import (
 	"time"
 )
 
-// drawMaxAge gives every second world bounded reads. It has dice of its own, as
-// drawDiskLimit has.
+// drawMaxAge gives every second world bounded reads. Like drawDiskLimit, it has its own random source.
 func (s *Scenario) drawMaxAge() {
 	if d := rand.New(rand.NewPCG(s.Seed, 0xa9e)); d.IntN(2) == 0 {
 		s.MaxAge = int64(oneOf(d, 100, 1000, 10_000)) * 1000
 	}
 }
 
-// maxAge is the highest age that a user's read asks for, in the nanoseconds of a
-// process' clock; 0 if that read is linearizable.
+// maxAge returns the highest age that a user's read allows, in nanoseconds of a process's clock, or 0 if the read is
+// linearizable.
 func (s *Scenario) maxAge(call int) int64 {
 	if call%2 == 0 {
 		return 0
@@ -23,10 +22,8 @@ func (s *Scenario) maxAge(call int) int64 {
 	return s.MaxAge * int64(time.Microsecond)
 }
 
-// checkAge demands of the state that a bounded read is answered from that it has
-// all that was acknowledged longer ago than the read allows, and all that was
-// acknowledged before since, from which the learner tells the age. Both are times
-// of the learner's clock.
+// checkAge checks the state that answers a bounded read. It must have every write that was acknowledged longer ago than
+// the read allows, or before since, from which the learner computes the age. Both times are on the learner's clock.
 func (w *World) checkAge(c *call, p *process, since int64) {
 	since = max(since, c.asks-c.maxAge)
 	n := sort.Search(len(w.acked), func(i int) bool { return p.reading(w.acked[i].at) >= since })

@@ -13,7 +13,7 @@ import (
 	"paxos/paxos"
 )
 
-// observed is a learner's machine; what it applies is judged.
+// observed wraps a learner's state machine, and passes what it applies to the checkers.
 type observed struct {
 	node.Machine
 	w *World
@@ -50,7 +50,7 @@ func (o *observed) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
 	return outcomes, nil
 }
 
-// took is told what became of a call, nil for none, by a learner's word.
+// took records the outcome that a learner has computed for a call. c is nil if the command belongs to no call.
 func (w *World) took(o *observed, slot paxos.Slot, c *call, outcome paxos.Outcome) {
 	if c == nil || outcome.Verdict != paxos.Applied {
 		return
@@ -64,7 +64,7 @@ func (w *World) took(o *observed, slot paxos.Slot, c *call, outcome paxos.Outcom
 	w.checkRefused(c)
 }
 
-// unbundled are the outcomes of a bundle of so many calls.
+// unbundled returns the outcome of each call in a bundle.
 func (w *World) unbundled(whole paxos.Outcome, calls int) (list []paxos.Outcome) {
 	if err := kv.Unbundle(whole, func(o paxos.Outcome) { list = append(list, o) }); err != nil || len(list) != calls {
 		w.object("result", "", whole.Slot, "the outcomes of a bundle of %d calls are %d: %v", calls, len(list), err)
@@ -89,7 +89,7 @@ func (o *observed) Restore(s paxos.State) error {
 	return nil
 }
 
-// acknowledged is a write that a user was told to be applied.
+// acknowledged is a write that was reported to its user as applied.
 type acknowledged struct {
 	at   int64
 	slot paxos.Slot // the highest so far
@@ -109,16 +109,14 @@ func (w *World) checkAcknowledged(c *call, o paxos.Outcome) {
 	w.acked = append(w.acked, acknowledged{w.now, slot})
 }
 
-// checkRefused demands of a call of which it was said that it has no effect
-// that it has none.
+// checkRefused checks that a call that was reported as not applied has no effect.
 func (w *World) checkRefused(c *call) {
 	if (c.fate == refused || c.burnt) && c.applied {
 		w.object("not-applied", "", 0, "%s is told not to be applied, and a learner applied it", c.idempotencyKey())
 	}
 }
 
-// checkFresh demands of a state that is read that it has all that was
-// acknowledged before the read was asked for.
+// checkFresh checks that a read's state has every write that was acknowledged before the read began.
 func (w *World) checkFresh(c *call, p *process) {
 	n := sort.Search(len(w.acked), func(i int) bool { return w.acked[i].at >= c.begun })
 	if n > 0 && p.machine.Applied() <= w.acked[n-1].slot {
@@ -127,20 +125,19 @@ func (w *World) checkFresh(c *call, p *process) {
 	}
 }
 
-// leases is what leases there must be, from the commands that made them alone:
-// none ends before its time, by the log's time, unless somebody revokes it.
+// leases models the leases, from the commands alone. No lease may end before its log time is due, unless it is revoked.
 type leases struct {
 	due   map[kv.LeaseID][]renewal
 	lives map[kv.LeaseID]bool // as of last
 	time  map[*process]paxos.LogTime
 	last  paxos.Slot
-	// latest is the log's time, and confirmed what sessions said they need no
-	// answers below, both as of last.
+	// latest is the log's time. confirmed has each session's sequence below which it needs no answers. Both are as of
+	// the slot last.
 	latest    paxos.LogTime
 	confirmed map[paxos.SessionID]paxos.Sequence
 }
 
-// renewal is until when a lease lives, from a slot on.
+// renewal is a lease's due time, from a slot on.
 type renewal struct {
 	from paxos.Slot
 	ttl  paxos.LogTime
@@ -153,8 +150,8 @@ func newLeases() leases {
 
 var expireHead = kv.Encode(kv.Expire{ID: 1})[:2]
 
-// applied follows the log, at whichever learner is first, and looks at each
-// learner that applies the end of a lease whether it is over.
+// applied follows the log at whichever learner is first. Whenever a learner applies a lease's expiry, it checks that
+// the lease was due.
 func (l *leases) applied(w *World, o *observed, e *paxos.Entry, outcomes []paxos.Outcome) {
 	now := o.Machine.Time()
 	if before := l.time[o.p]; now < before {
@@ -187,8 +184,8 @@ func (l *leases) applied(w *World, o *observed, e *paxos.Entry, outcomes []paxos
 	}
 }
 
-// confirms follows what sessions confirm. A command whose sequence its session
-// still wants an answer for must not be taken for one that was answered.
+// confirms follows the sessions' confirmations. A command must not count as confirmed while its session still waits for
+// the answer.
 func (l *leases) confirms(w *World, o *observed, e *paxos.Entry, outcomes []paxos.Outcome) {
 	if e.Slot <= l.last {
 		return
@@ -202,7 +199,7 @@ func (l *leases) confirms(w *World, o *observed, e *paxos.Entry, outcomes []paxo
 	}
 }
 
-// ended looks at a lease after a command that would end it.
+// ended checks a lease after a command that would end it.
 func (l *leases) ended(w *World, o *observed, id kv.LeaseID, slot paxos.Slot, now paxos.LogTime) {
 	if _, lives := o.store().Lease(id); lives {
 		return
@@ -233,12 +230,11 @@ func (w *World) keepHistory(c *call) {
 	w.history = append(w.history, c)
 }
 
-// decidedWithin bounds porcupine's search, in steps for each key: a replay comes
-// to the same end on any machine.
+// decidedWithin limits porcupine's search for each key. It counts steps, not time, so that a replay has the same result
+// on any machine.
 const decidedWithin = 1 << 20
 
-// register is what a key is: a value, "" for none. Of one that took too many
-// steps it says that nothing explains it.
+// register models a key as a value, with "" for none. After too many steps it rejects every operation.
 func register(taken *int) porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return "" },
@@ -264,8 +260,7 @@ func register(taken *int) porcupine.Model {
 	}
 }
 
-// checkHistory lets porcupine judge what the users saw, one key after the other.
-// What nobody could decide counts as wrong.
+// checkHistory lets porcupine judge what the users saw, key by key. An undecided history counts as a failure.
 func (w *World) checkHistory() {
 	for _, u := range w.users {
 		if u.call != nil {

@@ -1,20 +1,16 @@
-// Package sim is a world of dice: the real rules, the real loop, the real
-// journal and snapshots, over a disk, a network and clocks that are all made
-// of one seed. One goroutine runs a world; the same Scenario gives the same
-// events in the same order, byte for byte.
+// Package sim is a deterministic simulator. It runs the real rules, loop, journal and snapshots over a disk, a network
+// and clocks that are all derived from one seed. One goroutine runs a world. The same Scenario gives the same events in
+// the same order, byte for byte.
 //
-// It is not a model: nothing of the protocol is written here a second time. It
-// decides what the world does to a few processes (messages lost, late, twice,
-// out of order; disks that forget what was not synced, fail, fill, stall,
-// decay; clocks that differ and jump; processes killed, paused, doubled), and
-// package audit, which shares no code with the rules, judges what they do. The
-// users of the world keep a history, which porcupine judges.
+// It is not a model: no part of the protocol is written here a second time. It only injects faults. Messages are lost,
+// delayed, duplicated and reordered. Disks lose unsynced data, fail, fill, stall and decay. Clocks differ and jump.
+// Processes are killed, paused and duplicated. Package audit, which shares no code with the rules, judges what the
+// processes do. The world's users keep a history, which porcupine judges.
 //
-// A run has two phases (after TigerBeetle's VOPR): in the first any fault may
-// come, and nothing may be wrong; then a core heals, a quorum and one node of
-// each other role, all else stays broken (but what by design stops a core:
-// World.heal says what), and the core must make progress
-// within a bound. At last all heals, and all learners must have one state.
+// A run has two phases (after TigerBeetle's VOPR). In the first, any fault may occur, and safety must hold. In the
+// second, a core heals: a quorum of acceptors and one node of each other role. Everything else stays broken, except for
+// faults that stop a core by design (see World.heal). The core must make progress within a bound. Finally everything
+// heals, and all learners must reach the same state.
 //
 // Every cluster is born at paxos.Reads, with routes, histories, checksums and paced streams. A tenth of them are born
 // one version earlier instead, and are upgraded during the first phase. Independently, half of the worlds have
@@ -25,9 +21,8 @@
 //
 // In a world with packs (DrawPacks) the values move to disk at a random slot, and learners save and fetch roots.
 //
-// Its neighbours: test/cmd/sim runs many seeds, shrinks the ones that fail, and
-// prints conversations; internal/sim/topology lists who cannot hear whom; internal/node
-// is the loop that both a pod and this world run.
+// test/cmd/sim runs many seeds, shrinks the ones that fail, and prints conversations. internal/sim/topology lists which
+// nodes cannot hear each other. internal/node is the loop that both a pod and this world run.
 //
 // # Checkers
 //

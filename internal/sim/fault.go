@@ -13,7 +13,7 @@ import (
 	"paxos/paxos"
 )
 
-// deed is what a fault did, so that it can be mended.
+// deed records a fault's effects, so that they can be undone.
 type deed struct {
 	links   []*link
 	slow    int64
@@ -22,10 +22,10 @@ type deed struct {
 	full    *host
 	unaware *host
 	lies    bool
-	longer  int64 // than the fault says, it lasts
+	longer  int64 // time added to the fault's duration
 }
 
-// fault does the i-th fault of the scenario.
+// fault starts the i-th fault of the scenario.
 func (w *World) fault(i int) {
 	f := &w.scenario.Faults[i]
 	h := w.hosts[f.Host%len(w.hosts)]
@@ -40,16 +40,16 @@ func (w *World) fault(i int) {
 			w.faultForGood(f, h) || w.faultMembers(f, done) || ok
 	}
 	if !ok {
-		return // there was nothing to do it to
+		return // the fault had no target
 	}
 	if !slices.Contains([]FaultKind{AfterSync, MidWrite, DiskError, SyncError, NoSpace, Stall, Rival}, f.Kind) {
-		w.counts.Faults[f.Kind]++ // the others are when they strike
+		w.counts.Faults[f.Kind]++ // the listed kinds are counted when they strike
 	}
 	w.tellFault(f, h, done)
 	w.agenda.plan(w.now+f.For+done.longer, faultEnds, int32(i))
 }
 
-// mend ends what lasts of a fault.
+// mend undoes the lasting effects of a fault.
 func (w *World) mend(i int) {
 	done := w.begun[i]
 	if done == nil {
@@ -95,7 +95,7 @@ func (d *deed) away(of *host) {
 	}
 }
 
-// faultProcess does what is done to processes.
+// faultProcess applies the faults that affect processes.
 func (w *World) faultProcess(f *Fault, h *host, done *deed) bool {
 	running := len(h.processes) > 0
 	switch f.Kind {
@@ -226,14 +226,14 @@ func (w *World) faultDisk(f *Fault, h *host, done *deed) bool {
 	return true
 }
 
-// powerFails makes of every write a part, and of all else nothing.
+// powerFails returns a fault that cuts every write short, and fails all other operations.
 func (w *World) powerFails(dice uint64) func(memfs.Op) *memfs.Fault {
 	return func(op memfs.Op) *memfs.Fault {
 		return &memfs.Fault{Err: errPower, Short: int(dice%uint64(op.Size+1)) / wal.SectorBytes * wal.SectorBytes}
 	}
 }
 
-// fails lets the operations of a disk fail after so many more that change it.
+// fails makes a disk's operations fail after left more changes of the disk.
 func (w *World) fails(h *host, kind FaultKind, left int, how func(memfs.Op) *memfs.Fault) {
 	w.tripped[h.number] = true
 	struck := false
@@ -277,8 +277,7 @@ func (p *process) toldSpace(s paxos.DiskSpace) {
 	p.inbox = append(p.inbox, node.Item{Envelope: paxos.Envelope{To: p.host.id, Message: s}})
 }
 
-// judgeSpace tells an acceptor with a small disk when its journal has come near
-// to the limit, and when it is well below it again.
+// judgeSpace tells an acceptor with a small disk when its journal nears the limit, and when it is well below it again.
 func (w *World) judgeSpace(p *process) {
 	limit := w.scenario.DiskLimit
 	if p.disk == nil || limit == 0 || w.calm {
@@ -349,8 +348,7 @@ func (w *World) faultNetwork(f *Fault, h *host, done *deed) bool {
 	return len(done.links) > 0
 }
 
-// talk reports whether nodes of these roles have anything to say to each other
-// once a cluster is formed.
+// talk reports whether nodes of these roles exchange messages once a cluster is formed.
 func talk(a, b paxos.RoleName) bool {
 	pair := [2]paxos.RoleName{min(a, b), max(a, b)}
 	return slices.Contains([][2]paxos.RoleName{

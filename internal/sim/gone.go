@@ -2,14 +2,13 @@ package sim
 
 import "paxos/paxos"
 
-// rumour is that nobody listens any more where a proposer was, on its way to a
-// host.
+// rumour is a report, on its way to a host, that a proposer's port is closed.
 type rumour struct {
 	to, about *host
 }
 
-// closed lets others find that a proposer's port is closed: most of them, mostly
-// soon. What comes late may be wrong by then, for another process has begun.
+// closed reports a proposer's closed port to most acceptors and client services, usually soon. A late report may be
+// wrong by then, because a new process has started.
 func (w *World) closed(h *host) {
 	n := &w.scenario.Network
 	if n.Gone == 0 || h.role != paxos.ProposerRole {
@@ -31,7 +30,7 @@ func hearsOfTheGone(h *host) bool {
 	return h.role == paxos.AcceptorRole || h.role == paxos.ClientRole
 }
 
-// slander tells one host, or all, that a proposer is gone which may well lead.
+// slander tells one host, or all, that a proposer is gone, although it may be running and leading.
 func (w *World) slander() {
 	if w.scenario.Network.Gone == 0 || w.calm || w.dice.IntN(8) > 0 {
 		return
@@ -50,7 +49,7 @@ func (w *World) whisper(r rumour, after int64) {
 	w.agenda.plan(w.now+after, rumourArrives, int32(len(w.rumours)-1))
 }
 
-// hearRumour: who is cut off is refused nothing.
+// hearRumour delivers a rumour, unless the link is cut: a host that is cut off sees no refused connection.
 func (w *World) hearRumour(r rumour) {
 	if w.links[r.to.number][r.about.number].cuts > 0 || w.links[r.about.number][r.to.number].cuts > 0 {
 		return

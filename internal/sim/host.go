@@ -18,7 +18,7 @@ import (
 	"paxos/proposer"
 )
 
-// host is a place with a disk, in which one node runs; by mistake, two.
+// host has a disk, and runs one node. A fault may start a second process of that node.
 type host struct {
 	id        paxos.NodeID
 	number    int
@@ -27,16 +27,16 @@ type host struct {
 	disk      *memfs.Disk
 	processes []*process
 	seeds     paxos.Seeds
-	identity  paxos.Identity // as it was written last
+	identity  paxos.Identity // as last written
 	dormant   bool           // it does not run yet, or never again
-	served    bool           // a learner that was listed since its disk was new
+	served    bool           // a learner that has been listed since its disk was new
 	doomed    bool           // its disk may be lost for good
-	lost      bool           // and was
+	lost      bool           // its disk was lost
 	core      bool           // it heals first
-	member    bool           // its disk said so once
-	off       int            // faults by which it must not run now
+	member    bool           // its disk has had the standing Member
+	off       int            // active faults that keep it from running
 	unaware   int            // faults of the kind Unaware
-	waits     bool           // it starts again at a time that is planned
+	waits     bool           // a restart is planned
 }
 
 // process is one life of a node.
@@ -50,7 +50,7 @@ type process struct {
 	inbox  []node.Item
 
 	disk     *node.Disk
-	full     bool // as it was told last
+	full     bool // as last reported to it
 	learning *node.LearnerDisk
 	bound    bool
 	machine  *observed
@@ -60,14 +60,14 @@ type process struct {
 	tasks    []paxos.Message // for the keeper of snapshots
 
 	busy    int64 // until its disk has synced, or it is resumed
-	wakes   bool  // a happening is planned at the end of that
+	wakes   bool  // a wake-up is planned for the end of busy
 	paused  bool
 	wrote   bool // in this turn
 	spoke   bool
 	lead    lead // of a proposer
 	wishes  []wished
-	ticked  int                   // how often
-	members map[paxos.StoreOf]int // of a learner: ticked, when each last answered it as a member
+	ticked  int                   // the number of its ticks
+	members map[paxos.StoreOf]int // of a learner: the tick at which each disk last answered as a member
 	latency int64
 	rate    int64  // by how many percent its clock is fast
 	jumps   []jump // by which its clock was set ahead
@@ -75,12 +75,12 @@ type process struct {
 	ended   bool
 	endedAt int64
 	trip    trip
-	stall   int64 // its next sync takes so much longer
+	stall   int64 // extra time for its next sync
 
 	spare    []node.Item
 	keeping  bool
 	owes     bool  // a tick that came while it was busy
-	told     int64 // when it is told the time again
+	told     int64 // when it is next told the time
 	stopping bool  // a leader that hands over
 
 	// On a machine:
@@ -90,8 +90,8 @@ type process struct {
 	missed  int               // ticks that it has put off
 }
 
-// trip is where a process is to be killed inside a turn: after its disk has
-// synced, when only some of what it would say has left.
+// trip marks where a process is killed inside a turn: after its disk has synced, and when only some of its messages
+// have been sent.
 type trip struct {
 	armed bool
 	left  int
@@ -100,7 +100,7 @@ type trip struct {
 // dir is where a node's data is on its disk.
 const dir = "/data"
 
-// newDisk gives an empty disk with a durable directory.
+// newDisk returns an empty disk with a durable directory.
 func newDisk() *memfs.Disk {
 	d := memfs.New()
 	if err := d.Mkdir(dir); err != nil {
@@ -112,7 +112,7 @@ func newDisk() *memfs.Disk {
 	return d
 }
 
-// start begins a process of the host. A disk that makes it impossible ends it at once.
+// start starts a process on the host. If the disk prevents that, the process ends at once.
 func (w *World) start(h *host) {
 	h.waits = false
 	if h.off > 0 || h.dormant || len(h.processes) > 0 {
@@ -157,7 +157,7 @@ func (w *World) begin(h *host) {
 	w.gossip(p)
 }
 
-// cannotStart is right only for a disk that something was done to.
+// cannotStart handles a failed start, which is an objection unless a fault has affected the disk.
 func (w *World) cannotStart(h *host, err error) {
 	w.tell(h.id, "cannot start: "+err.Error(), "", nil)
 	switch {
@@ -265,7 +265,7 @@ func (w *World) sessionConfig(h *host) session.Config {
 		Frees: w.rules.Frees}
 }
 
-// end ends a process: what it was about to say is not said.
+// end ends a process. Its unsent messages are lost.
 func (w *World) end(p *process) {
 	if p.ended {
 		return
@@ -306,7 +306,7 @@ func (w *World) killNode(h *host) {
 	w.tripped[h.number], w.fired[h.number], w.cuts[h.number] = false, false, false
 }
 
-// crash takes the power from a host's group: of what was not synced, dice leave some.
+// crash cuts the power of a host's group. A random part of the unsynced data survives.
 func (w *World) crash(of *host) {
 	w.kill(of)
 	for _, h := range of.group() {
@@ -316,13 +316,13 @@ func (w *World) crash(of *host) {
 	}
 }
 
-// clock is the world's time; true for all who only measure.
+// clock returns the world's true time, for code that only measures.
 func (w *World) clock() time.Time { return time.UnixMicro(w.now) }
 
 // jump sets a clock ahead at a time.
 type jump struct{ at, by int64 }
 
-// reading is what a process' own monotonic clock shows at a time, in nanoseconds.
+// reading returns a process's monotonic clock at a time of the world, in nanoseconds.
 func (p *process) reading(at int64) int64 {
 	shows := (at - p.born) * (100 + p.rate) / 100
 	for _, j := range p.jumps {
@@ -355,7 +355,7 @@ func (p *process) Keep(records []paxos.Record) error {
 // Take implements node.Keeper.
 func (p *process) Take(task paxos.Message) { p.tasks = append(p.tasks, task) }
 
-// wrote notes the identity on a host's disk. A disk that waits is a new one: what was done to the old one is over.
+// wrote records the identity on a host's disk. A waiting disk is a new one, so the old disk's faults no longer count.
 func (h *host) wrote(id paxos.Identity) {
 	if id.Standing == paxos.Waiting && id.Store != h.identity.Store {
 		h.lost, h.member = false, false

@@ -2,21 +2,20 @@ package sim
 
 import "paxos/paxos"
 
-// lead is what a proposer was told by acceptors, as far as it must rest on it.
-// Disks are bits: see World.bit.
+// lead records the acceptors' answers on which a proposer must base its actions. Sets of disks are bit sets: see
+// World.bit.
 type lead struct {
-	// lost is the ballot of which it was told, in an earlier turn, that a higher
-	// one is promised, losing the same in this one or the next.
+	// lost is a ballot that the proposer learned to be preempted in an earlier turn. losing is one for which it learns
+	// that in this turn or the next.
 	lost, losing paxos.Ballot
-	// promised is by whom each ballot was promised to it: of two processes under
-	// one id each may hear what the other one asked for.
+	// promised has the disks that promised each ballot to it. Two processes with one id may get each other's answers.
 	promised map[paxos.Ballot]uint64
-	// under is the ballot under which it last proposed, reach the first slot in
-	// which it had to propose nothing when it began to, and accepted by whom.
+	// under is the ballot of its last proposal. reach is the first slot in which it was free to propose anything under
+	// that ballot. accepted has the disks that accepted each slot.
 	under    paxos.Ballot
 	reach    paxos.Slot
 	accepted map[paxos.Slot]uint64
-	// sure is the first slot that it did not call chosen yet.
+	// sure is the first slot that it has not called chosen yet.
 	sure paxos.Slot
 	// stood is the ballot that it last prepared. answered is the tick at which each disk last answered a survey or a
 	// heartbeat, and ticked the one at which this turn began.
@@ -54,11 +53,9 @@ func (p *process) hears(from paxos.NodeID, m paxos.Message) {
 	}
 }
 
-// checkLead demands of whoever leads that it was promised its very ballot by a
-// quorum, stops when it was told of a higher promise, runs ahead of what is
-// chosen no further than the window, never stamps a new slot with less than the
-// time of what is applied, and calls chosen only what a quorum accepted under its
-// very ballot, as it was told itself.
+// checkLead checks a leader's message. A quorum must have promised its exact ballot, and it must stop when it learns of
+// a higher promise. It must stay within the window, and never stamp a new slot with a time below that of the applied
+// log. It may call a slot chosen only after it has heard a quorum accept it under its exact ballot.
 func (w *World) checkLead(p *process, m paxos.Message) {
 	switch m := m.(type) {
 	case paxos.Prepare:
@@ -78,8 +75,9 @@ func (w *World) checkLead(p *process, m paxos.Message) {
 // landingTicks is how long a leader may wait between finding a configuration ready and standing in it.
 const landingTicks = 2
 
-// checkReady demands of who stands in a configuration that has not begun that enough of its disks have answered lately,
-// and enough of those before. Phase 1 binds the old disks: one that cannot end stops a cluster that worked.
+// checkReady checks a candidate in a configuration that has not begun. Enough of the new disks, and enough of the old
+// ones, must have answered lately. Phase 1 binds the old disks, so a phase 1 that cannot finish stops a working
+// cluster.
 func (w *World) checkReady(p *process, ballot paxos.Ballot) {
 	l, c := &p.lead, p.proposer.Known().Configuration
 	if l.stood == ballot {
@@ -138,7 +136,7 @@ func (w *World) checkProposals(p *process, m paxos.Accept) {
 		}
 		w.highest = slot
 		if m.Ballot.Less(w.leading) {
-			continue // by one who was deposed and does not know
+			continue // from a deposed leader that does not know it yet
 		}
 		if at := m.Proposals[i].Value.Time; at < w.leases.latest {
 			w.object("log-time", p.host.id, slot, "it is stamped with the time %d, and %d is applied", at, w.leases.latest)
@@ -146,7 +144,7 @@ func (w *World) checkProposals(p *process, m paxos.Accept) {
 	}
 }
 
-// bit stands for a disk in sets of disks.
+// bit returns a disk's bit in sets of disks.
 func (w *World) bit(disk paxos.StoreOf) uint64 {
 	if w.bits[disk] == 0 {
 		w.bits[disk] = 1 << (len(w.bits) % 64)
@@ -154,7 +152,7 @@ func (w *World) bit(disk paxos.StoreOf) uint64 {
 	return w.bits[disk]
 }
 
-// count counts those of a set of disks that vote under a ballot.
+// count counts the disks of a set that vote under a ballot.
 func (w *World) count(ballot paxos.Ballot, set uint64) (int, *paxos.Set) {
 	voters := w.judge.Voters(ballot.Config)
 	if voters == nil {

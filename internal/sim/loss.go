@@ -7,8 +7,8 @@ import (
 	"paxos/paxos"
 )
 
-// faultForGood does what an acceptor's disk does not come back from: only
-// doomed ones suffer it, and only when the cluster is formed.
+// faultForGood applies the faults from which an acceptor's disk never recovers. They hit only doomed disks, and only
+// after the cluster is formed.
 func (w *World) faultForGood(f *Fault, h *host) bool {
 	if !slices.Contains([]FaultKind{BitFlip, EmptyDisk, OtherDisk}, f.Kind) || !w.isDoomed(h) || h.lost || !w.formed {
 		return false
@@ -28,7 +28,7 @@ func (w *World) faultForGood(f *Fault, h *host) bool {
 		likes := slices.DeleteFunc(slices.Clone(w.hosts), func(o *host) bool { return o.role != h.role })
 		other := likes[f.Other%len(likes)]
 		if other.id == h.id || other.lost {
-			return false // a copy of a copy may be its own, of an earlier time
+			return false // a copy of a copy may be an older image of its own disk
 		}
 		w.kill(h)
 		h.disk = other.disk.Clone()
@@ -53,8 +53,8 @@ func (w *World) flip(h *host, dice uint64) bool {
 	}
 	bit := (dice >> 8) % uint64(8*len(content))
 	if dice>>62&1 == 1 {
-		// In the last sector that holds anything: the end of a journal is where
-		// damage could be taken for a write that the power cut.
+		// Flip a bit in the last sector that has data. At the end of a journal, damage could be mistaken for a torn
+		// write.
 		for end := len(content); end > 0; end-- {
 			if content[end-1] != 0 {
 				bit = 8*uint64((end-1)/wal.SectorBytes*wal.SectorBytes) + bit%(8*wal.SectorBytes)

@@ -5,7 +5,7 @@ import (
 	"paxos/paxos"
 )
 
-// happening is something that will happen in the world.
+// happening is a scheduled event of the world.
 type happening struct {
 	at    int64
 	order uint64 // what was planned first happens first
@@ -91,9 +91,8 @@ type letter struct {
 	from   *process
 	leaves int64 // a sender that ends before has not sent it
 	to     *host
-	// copies is where the first of two copies arrived. A stream, which carries
-	// both, does not outlive the process that it leads to: the second comes to
-	// the same process or to none (proposer/queue.go rests on that).
+	// copies records where the first of two copies arrived. One stream carries both, and ends with its receiving
+	// process. So the second copy reaches the same process or none (proposer/queue.go relies on that).
 	copies *copies
 }
 
@@ -139,7 +138,7 @@ func (w *World) postTo(p *process, leaves int64, e paxos.Envelope, to *host) {
 	w.carry(p, leaves, e, to, n, both)
 }
 
-// calmNetwork is how messages travel within what has healed.
+// calmNetwork is how messages travel between healed hosts.
 var calmNetwork = Network{Least: 500, Most: 5_000}
 
 func (w *World) carry(p *process, leaves int64, e paxos.Envelope, to *host, n *Network, both *copies) {
@@ -166,7 +165,7 @@ func (w *World) carry(p *process, leaves int64, e paxos.Envelope, to *host, n *N
 	w.agenda.plan(w.transmit(p.host, to, e.Message, leaves, delay), letterArrives, i)
 }
 
-// overTheWire gives the message as its binary form tells it.
+// overTheWire encodes and decodes a message.
 func (w *World) overTheWire(p *process, e paxos.Envelope) paxos.Envelope {
 	if e.Message.Kind() == paxos.KindLocal {
 		return e
@@ -215,8 +214,7 @@ func (w *World) arrive(i int32) {
 	w.give(p, l.Envelope)
 }
 
-// give puts a message into a process' inbox, which it empties at once unless it
-// is busy.
+// give puts a message into a process's inbox. The process handles it at once, unless it is busy.
 func (w *World) give(p *process, e paxos.Envelope) {
 	w.takeMissedTicks(p)
 	if len(p.inbox) >= inboxSize {

@@ -25,7 +25,7 @@ type Members struct {
 	// OwnSeeds gives the spares other seeds than the cluster was made with.
 	OwnSeeds  bool `json:"own_seeds"`
 	HealTicks int  `json:"heal_ticks"`
-	// Tidy deletes the disks of those who have left as soon as that is allowed.
+	// Tidy deletes the disks of former members as soon as that is allowed.
 	Tidy bool `json:"tidy"`
 	// LearnerLoss lets one learner lose its disk, or die. There are always two learners then.
 	LearnerLoss bool `json:"learner_loss"`
@@ -33,7 +33,7 @@ type Members struct {
 	Recovered bool `json:"recovered,omitempty"`
 }
 
-// check says what is wrong with the members of a scenario.
+// check returns an error if the members of a scenario are invalid.
 func (m *Members) check(s *Scenario) error {
 	switch {
 	case min(m.Acceptors, m.Learners, m.Twins, m.HealTicks) < 0:
@@ -53,7 +53,7 @@ func (m *Members) check(s *Scenario) error {
 // tellTicks is the time between two Configured to a node that knows an older configuration.
 const tellTicks = 10
 
-// drawMembers makes the members change. It has dice of its own.
+// drawMembers makes the members change. It has its own random source.
 func (s *Scenario) drawMembers() {
 	d := rand.New(rand.NewPCG(s.Seed, 0xc0f1))
 	s.Members = &Members{
@@ -82,16 +82,16 @@ func (s *Scenario) drawMembers() {
 	s.Members.Recovered = s.Restored && d.IntN(2) == 0
 }
 
-// changes is what a world knows of its members. No node knows as much.
+// changes is the world's complete view of its members, which no node has.
 type changes struct {
-	truth node.Machine // of all that is chosen
+	truth node.Machine // has applied all chosen slots
 	// proposed are all changes that anybody proposed. Those with the present At as their base may still take effect.
 	proposed    []paxos.Configure
 	healing     []paxos.Configure // those of them that no operator asked for
-	operator    bool              // one is asking now
+	operator    bool              // an operator is asking now
 	learnerLost bool
 	rival       bool // a fault of the kind Rival has not struck yet
-	// hopeless says that a configuration has lost too many disks. Nothing may go wrong, and nothing need go on.
+	// hopeless says that a configuration has lost too many disks. Safety must still hold, but progress is not required.
 	hopeless bool
 }
 
@@ -170,7 +170,7 @@ func (w *World) withMembers(p *process, cfg learner.Config) learner.Config {
 	return cfg
 }
 
-// members are those of the chosen log.
+// members returns the members according to the chosen log.
 func (w *World) members() paxos.Members {
 	truth := w.changes.truth
 	for value, chosen := w.judge.Chosen(truth.Applied()); chosen; value, chosen = w.judge.Chosen(truth.Applied()) {
@@ -215,7 +215,7 @@ func (w *World) proposed(p *process, change paxos.Configure) {
 	}
 }
 
-// sets are those on which the cluster depends, now or after a change that was proposed.
+// sets returns the sets on which the cluster depends, now or after a proposed change.
 func (w *World) sets() (list []*paxos.Set) {
 	at := paxos.Slot(0)
 	if c := w.members().Configuration; c != nil {
@@ -233,7 +233,7 @@ func (w *World) sets() (list []*paxos.Set) {
 	return list
 }
 
-// hostOf gives the host that has a disk whole, nil if none has.
+// hostOf returns the host on which a disk is intact, or nil.
 func (w *World) hostOf(disk paxos.StoreOf) *host {
 	for _, h := range w.byID[disk.Acceptor] {
 		if !h.lost && h.identity.Store == disk.Store {
@@ -243,7 +243,7 @@ func (w *World) hostOf(disk paxos.StoreOf) *host {
 	return nil
 }
 
-// canLead reports whether enough disks of a set are whole, without that of one host.
+// canLead reports whether enough disks of a set are intact, not counting the host without.
 func (w *World) canLead(set *paxos.Set, without *host) bool {
 	return set.Count(func(d paxos.StoreOf) bool { h := w.hostOf(d); return h != nil && h != without }) >= set.Lead()
 }
@@ -261,7 +261,7 @@ func (w *World) isDoomed(h *host) bool {
 		!slices.ContainsFunc(w.sets(), func(set *paxos.Set) bool { return !w.canLead(set, h) })
 }
 
-// serves reports whether a host is no learner, or one that is a member.
+// serves reports false only for a learner that is not a member.
 func (w *World) serves(h *host) bool {
 	if h.role != paxos.LearnerRole {
 		return true
@@ -316,7 +316,7 @@ func (w *World) beginBlank(h *host) {
 	w.startLater(h, 1)
 }
 
-// checkHealing demands that a learner replaces no disk that it was told to be a member within HealTicks.
+// checkHealing checks that a learner replaces no disk that has answered it as a member within HealTicks.
 func (w *World) checkHealing(p *process, change *paxos.Configure) {
 	for _, disk := range p.learner.Known().Configuration.Disks {
 		if at, heard := p.members[disk]; heard && !change.Has(disk) && p.ticked-at < w.healTicks()-1 {
@@ -326,12 +326,12 @@ func (w *World) checkHealing(p *process, change *paxos.Configure) {
 	}
 }
 
-// hearsMembers notes which disks answer a learner's surveys as members, of what it is about to take.
+// hearsMembers notes which disks in a learner's inbox answer its surveys as members.
 func (p *process) hearsMembers() {
 	for i := range p.inbox {
 		e := &p.inbox[i].Envelope
 		if m, ok := e.Message.(paxos.Surveyed); ok && m.Standing == paxos.Member && p.learner.Known().At() > 0 {
-			// A late word of a process that has ended counts for nobody.
+			// A late message of an ended process does not count.
 			if h := p.world.hostOf(paxos.StoreOf{Acceptor: e.From, Store: m.Store}); h != nil && len(h.processes) > 0 &&
 				h.processes[0].acceptor.Status().Life.Run == m.Life.Run {
 				p.members[h.identity.Disk()] = p.ticked

@@ -7,9 +7,8 @@ import (
 	"paxos/paxos"
 )
 
-// Fault is something that is done to the world at a time. Host and Other number
-// the hosts that it is done to, in the order acceptors, proposers, learners,
-// clients, spares; numbers beyond the last begin again.
+// Fault is a fault at a given time. Host and Other are the indexes of its hosts, in the order acceptors, proposers,
+// learners, clients, spares. Larger numbers wrap around.
 type Fault struct {
 	At    int64     `json:"at"`
 	Kind  FaultKind `json:"kind"`
@@ -19,22 +18,22 @@ type Fault struct {
 	Dice  uint64    `json:"dice,omitempty"`
 }
 
-// FaultKind is what is done.
+// FaultKind is the kind of a Fault.
 type FaultKind string
 
 // The kinds of fault.
 const (
 	Kill       FaultKind = "kill"        // a process ends at once; its disk is as it left it
-	Power      FaultKind = "power"       // a host loses its power: dice choose what of the unsynced survives
+	Power      FaultKind = "power"       // a host loses power; a random part of its unsynced data survives
 	Blackout   FaultKind = "blackout"    // all acceptors and learners lose their power at once
 	MidWrite   FaultKind = "mid-write"   // the power fails in the middle of a coming disk operation
-	AfterSync  FaultKind = "after-sync"  // killed after a sync, when a part of what it would say has left
-	Pause      FaultKind = "pause"       // a process stands still, and then goes on as if nothing had been
+	AfterSync  FaultKind = "after-sync"  // killed after a sync, when only some of its messages are sent
+	Pause      FaultKind = "pause"       // a process freezes, and later continues
 	CutOneWay  FaultKind = "cut-one-way" // nothing passes from a host to another
 	CutBoth    FaultKind = "cut"         // nothing passes between two hosts
 	Isolate    FaultKind = "isolate"     // nothing passes between a host and all others
 	Split      FaultKind = "split"       // nothing passes between two groups
-	Bridge     FaultKind = "bridge"      // the same, but for one host that hears both
+	Bridge     FaultKind = "bridge"      // like Split, but one host hears both groups
 	SlowLink   FaultKind = "slow-link"   // what passes between two hosts takes long
 	SlowHost   FaultKind = "slow-host"   // what passes between a host and all others takes up to six election timeouts
 	ClockJump  FaultKind = "clock-jump"  // a process' clock is set ahead
@@ -46,12 +45,12 @@ const (
 	Twin       FaultKind = "twin"        // a second process of a proposer or client service runs beside the first
 	HandOver   FaultKind = "hand-over"   // a proposer is stopped in an orderly way
 	Lies       FaultKind = "lies"        // discovery names wrong leaders and leaves nodes out
-	BitFlip    FaultKind = "bit-flip"    // a bit on a doomed disk is another one
+	BitFlip    FaultKind = "bit-flip"    // a bit on a doomed disk flips
 	EmptyDisk  FaultKind = "empty-disk"  // a doomed disk is replaced by an empty one
 	OtherDisk  FaultKind = "other-disk"  // a doomed disk is replaced by a copy of another node's
 )
 
-// The kinds of fault in worlds whose members change. There every disk is doomed that the cluster can do without.
+// These kinds occur in worlds whose members change. There, every disk that the cluster can spare is doomed.
 const (
 	AddMember     FaultKind = "add"            // one or two waiting disks become members
 	RemoveMember  FaultKind = "remove"         // one or two members leave
@@ -61,7 +60,7 @@ const (
 	OtherLearners FaultKind = "other-learners" // a learner comes, or leaves, or both
 	NewcomerDies  FaultKind = "newcomer-dies"  // a disk that is new in the newest configuration is lost
 	LearnerDies   FaultKind = "learner-dies"   // a learner never runs again
-	Wipe          FaultKind = "wipe"           // the disks of those who have left are deleted
+	Wipe          FaultKind = "wipe"           // the disks of former members are deleted
 	// an acceptor, a proposer and a learner hear only each other, for many changes
 	LongAgo FaultKind = "long-ago"
 	// all disks are replaced, and a learner that knows of this, but not that it has begun, hears only the
@@ -71,7 +70,7 @@ const (
 	Rival FaultKind = "rival"
 )
 
-// mixture is how often each kind comes, beside the others, if a seed has it.
+// mixture has the relative frequency of each kind, for the seeds that have that kind.
 var mixture = []share{
 	{Kill, 12}, {Power, 12}, {Blackout, 3}, {MidWrite, 8}, {AfterSync, 8}, {Pause, 8}, {CutOneWay, 8}, {CutBoth, 8}, {Isolate, 6}, {Split, 4}, {Bridge, 3},
 	{SlowLink, 4}, {SlowHost, 6}, {ClockJump, 4}, {DiskError, 3}, {SyncError, 3}, {NoSpace, 2}, {AlmostFull, 2}, {Stall, 4}, {Twin, 3}, {HandOver, 4}, {Lies, 3},

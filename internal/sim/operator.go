@@ -8,7 +8,7 @@ import (
 	"paxos/paxos"
 )
 
-// faultMembers does what operators do, with less care than paxosctl, and what happens to them meanwhile.
+// faultMembers acts as an operator who is less careful than paxosctl, and applies the faults that occur during changes.
 func (w *World) faultMembers(f *Fault, done *deed) bool {
 	c := w.members().Configuration
 	if c == nil || w.scenario.Members == nil || w.calm || w.recovering() {
@@ -45,8 +45,8 @@ func (w *World) faultMembers(f *Fault, done *deed) bool {
 	return false
 }
 
-// callRival does the fault Rival. To stand is always safe, and the other proposer may do so in the configuration
-// before, with a higher number.
+// callRival applies the fault Rival. Campaigning is always safe, and the other proposer may campaign in the previous
+// configuration, with a higher number.
 func (w *World) callRival(p *process, ballot paxos.Ballot) {
 	if !w.changes.rival || w.calm {
 		return
@@ -118,7 +118,7 @@ func shuffled[T any](d *rand.Rand, list []T) []T {
 	return list
 }
 
-// waitingDisks are those that wait, are not listed, and know so, as Learner.Plan demands.
+// waitingDisks returns the disks that wait, are not listed, and know that, as Learner.Plan requires.
 func (w *World) waitingDisks() (list []paxos.StoreOf) {
 	c := w.members().Configuration
 	for _, h := range w.hosts {
@@ -154,7 +154,7 @@ func (w *World) askForChange(d *rand.Rand, change paxos.Configure) bool {
 	return true
 }
 
-// newcomerDies takes a disk that only the newest configuration has, also if that cannot do without it.
+// newcomerDies destroys a disk that only the newest configuration has, even if that configuration needs it.
 func (w *World) newcomerDies(d *rand.Rand, c *paxos.Configuration) bool {
 	for _, disk := range shuffled(d, c.Disks) {
 		if h := w.hostOf(disk); h != nil && c.Before != nil && !c.Before.Has(disk) {
@@ -172,8 +172,8 @@ func (w *World) tidySoon() {
 	}
 }
 
-// wipeLeavers empties the disks of those who have left, if paxosctl would say that they may be deleted: the
-// configuration is complete on a Write quorum of its disks.
+// wipeLeavers empties the disks of former members, if paxosctl would allow their deletion: the configuration is
+// complete on a Write quorum of its disks.
 func (w *World) wipeLeavers() (any bool) {
 	c := w.members().Configuration
 	if c == nil || !c.Complete() || w.calm || c.Count(func(d paxos.StoreOf) bool {
@@ -198,8 +198,8 @@ func (w *World) wipe(h *host) {
 	w.startLater(h, 1+w.dice.Int64N(second))
 }
 
-// cutOffTogether leaves an acceptor, a proposer and a learner to themselves for so long that the members are others
-// when they are heard again.
+// cutOffTogether isolates an acceptor, a proposer and a learner together, for so long that the members have changed
+// when they return.
 func (w *World) cutOffTogether(d *rand.Rand, c *paxos.Configuration, done *deed) {
 	group := []*host{w.byID[c.Disks[d.IntN(len(c.Disks))].Acceptor][0], w.byID[c.Learners[d.IntN(len(c.Learners))]][0],
 		w.hosts[w.scenario.Acceptors+d.IntN(w.scenario.Proposers)]}

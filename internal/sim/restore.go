@@ -10,8 +10,8 @@ import (
 	"paxos/paxos"
 )
 
-// drawRestored lets every fifth world begin from the state of a cluster that is gone.
-// It has dice of its own, as drawDiskLimit has.
+// drawRestored lets every fifth world begin from the state of a lost cluster. Like drawDiskLimit, it has its own random
+// source.
 func (s *Scenario) drawRestored() {
 	d := rand.New(rand.NewPCG(s.Seed, 0xbac))
 	s.Restored = d.IntN(5) == 0
@@ -29,7 +29,7 @@ type past struct {
 	machine *kv.Machine // of the cluster that is gone
 }
 
-// newPast makes a state of keys that no user of the world calls for.
+// newPast makes a state with keys that the world's users never use.
 func newPast(s *Scenario) *past {
 	m, version := kv.New(), s.birthVersion()
 	if s.OldBackup && (s.Members == nil || !s.Members.Recovered) {
@@ -107,8 +107,8 @@ func (w *World) holds(p *process) bool {
 	return p.learner.Status().Snapshot >= w.past.state.Applied()-1
 }
 
-// restore is what paxosctl restore does, again and again: learners first, and when
-// enough of them hold the state, the acceptors. Those of a recovered cluster are told by the learners.
+// restore repeats the steps of paxosctl restore: first the learners, and when enough of them hold the state, the
+// acceptors. In a recovered cluster, the learners tell the acceptors.
 func (w *World) restore() {
 	install := paxos.InstallState{Cluster: w.past.cluster, State: w.past.state}
 	recovered := w.past.state.Members().Configuration
@@ -122,7 +122,7 @@ func (w *World) restore() {
 			case h.role == paxos.AcceptorRole && w.config.IsAcceptor(h.id):
 				acceptors = append(acceptors, p)
 			case !slices.Contains(w.config.Learners, h.id) || w.holds(p):
-			case w.dice.IntN(2) == 0: // not all at once: who never gets it fetches it
+			case w.dice.IntN(2) == 0: // not all at once; a learner that never gets it fetches it
 				w.ask(p, install)
 			}
 		}
@@ -133,7 +133,7 @@ func (w *World) restore() {
 	}
 }
 
-// ask gives a process what a person asks for, who does not wait for the answer.
+// ask gives a process an operator's request, without waiting for the answer.
 func (w *World) ask(p *process, m paxos.Message) {
 	w.give(p, paxos.Envelope{From: paxos.LocalPrefix + "person", To: p.host.id, Config: w.config.Stamp(), Message: m})
 }

@@ -11,11 +11,11 @@ import (
 	"paxos/proposer"
 )
 
-// A disk that is put back as it once was makes its acceptor forget. That is not
-// survived, so no world goes on after it; some end with it, to see that all who
-// heard the acceptor before refuse its word (docs/design/protocol.md, Clones).
+// Putting back an old image of a disk makes its acceptor forget. The protocol does not survive that, so it happens only
+// at the end of some worlds. It checks that all nodes that heard the acceptor before now refuse its messages
+// (docs/design/protocol.md, Clones).
 
-// image is a disk as it once was.
+// image is an earlier copy of a disk.
 type image struct {
 	of   *host
 	disk *memfs.Disk
@@ -55,11 +55,11 @@ func (w *World) putBack() {
 	w.forgives = ofTheDisk(h.id)
 	w.begin(h)
 	if len(h.processes) == 0 || life(h).Began >= before.Position {
-		return // it is as it was
+		return // the disk has not changed
 	}
 	if now := life(h); now.Starts < before.Starts && now.Position <= before.Began {
-		// What it says cannot be told from late words of a process that has
-		// ended. They count for nobody, and its next record gives it away.
+		// Its messages look like late ones of an ended process. They do not count, and its next record reveals the old
+		// disk.
 		return
 	}
 	w.counts.PutBack++
@@ -71,16 +71,15 @@ func (w *World) putBack() {
 	}
 }
 
-// ofTheDisk tells the objections to what such a disk makes its acceptor say and
-// vote, whoever listens, and to a lead that rests on a promise which is gone.
+// ofTheDisk returns a filter for the objections that such a disk must cause: to its acceptor's messages and votes, and
+// to a leader that relies on a forgotten promise.
 func ofTheDisk(id paxos.NodeID) func(audit.Objection) bool {
 	return func(o audit.Objection) bool { return o.Node == id || o.Checker == audit.SafeProposal }
 }
 
 func life(h *host) paxos.Life { return h.processes[0].role.(*acceptor.Acceptor).Status().Life }
 
-// refuses reports whether a process counts an acceptor's word no more; client
-// services count no acceptor.
+// refuses reports whether a process no longer counts an acceptor's messages. Client services count no acceptor.
 func (p *process) refuses(id paxos.NodeID) bool {
 	if p.proposer != nil {
 		return slices.ContainsFunc(p.proposer.Status().Acceptors, func(a proposer.Seen) bool { return a.Node == id && a.Cloned != "" })

@@ -10,11 +10,11 @@ import (
 	"paxos/paxos"
 )
 
-// Counts are what happened in a run, or in many.
+// Counts are the totals of one run, or of many.
 type Counts struct {
-	// Events are what was planned and came due: a message at its host (where it
-	// may find nobody), a tick, a waking, a task of a keeper, an act of a user or
-	// an answer to one, a start, the beginning or end of a fault, news of discovery.
+	// Events counts the scheduled events that came due: arrivals of messages (even if no process runs there), ticks,
+	// wake-ups, keepers' tasks, users' acts and their answers, starts, beginnings and ends of faults, and news of
+	// discovery.
 	Events   int64
 	Messages int64 // that arrived
 	Lost     int64
@@ -25,27 +25,27 @@ type Counts struct {
 	DiskOps  int64 // operations on disks
 	Starts   int64
 	Ends     int64
-	Tripped  int64 // killed between a sync and what it would say
+	Tripped  int64 // killed between a sync and its sends
 	Kept     int64 // tasks done by keepers of snapshots
 	Applied  int64 // slots that a learner applied
-	// Installed are snapshots that a learner went on from.
+	// Installed counts the snapshots that learners restored.
 	Installed int64
 	Calls     int64
 	Writes    int64 // acknowledged
 	Reads     int64
-	Bounded   int64 // of them
+	Bounded   int64 // of Reads
 	Judged    int64 // calls that porcupine judged
 	PutBack   int64 // disks that were put back as they once were, at a world's end
 	Slots     int64 // chosen
 	Leaders   int64 // ballots under which something was proposed
 	Micros    int64 // of the world's time
-	Full      int64 // times that a small disk was full, and
-	Room      int64 // that it had room again
+	Full      int64 // times that a small disk became full
+	Room      int64 // times that it had room again
 	Restored  int64 // clusters that were formed from a state
-	Recovered int64 // of them, as after the loss of a quorum
+	Recovered int64 // of Restored, as after the loss of a quorum
 	Fixed     int64 // worlds whose members never change
 	Changes   int64 // configurations after the first
-	Completed int64 // of them
+	Completed int64 // of Changes
 	Healed    int64 // disks that were replaced without an operator
 	PutAside  int64 // damaged disks that began blank
 	Faults    map[FaultKind]int64
@@ -68,7 +68,7 @@ type Counts struct {
 	MachineFaults [len(machineFaults)]int64
 }
 
-// Result is what became of a run.
+// Result is the outcome of a run.
 type Result struct {
 	Counts
 	Objections []audit.Objection // nil: nothing was wrong
@@ -78,11 +78,10 @@ type Result struct {
 	Steps []Step
 }
 
-// Run runs a scenario to its end, or until something is wrong. Who passes a
-// writer gets the conversation.
+// Run runs a scenario to its end, or until a checker objects. If trace is not nil, Run writes the conversation to it.
 func Run(s *Scenario, trace io.Writer) Result { return newWorld(s, trace).run() }
 
-// run plays all phases. A panic is a finding as any other.
+// run plays all phases. A panic becomes an objection.
 func (w *World) run() (r Result) {
 	defer func() {
 		if what := recover(); what != nil {
@@ -125,9 +124,8 @@ func (w *World) result() Result {
 	return Result{Counts: *c, Objections: w.objects, At: c.Events, Steps: w.applied.steps}
 }
 
-// heal is the second phase: a core works again, and everything else, but full
-// disks, lies, and proposers that could lead from outside (disarm), stays as
-// broken as it is. The core must make progress.
+// heal is the second phase: a core works again, and must make progress. Everything else stays broken, except for full
+// disks, lies, and proposers that could lead from outside the core (see disarm).
 func (w *World) heal() {
 	w.calm, w.healed = true, w.now
 	w.chooseCore()
@@ -153,9 +151,8 @@ func (w *World) heal() {
 	}
 }
 
-// paging is how long a learner that has nothing may take to ask for all that is
-// chosen, beyond any timeout: in a world whose pages hold a slot or two, each of
-// which waits for a sync and goes there and back.
+// paging returns how long an empty learner may take to fetch all chosen slots, beyond any timeout. In some worlds a
+// page holds only a slot or two, and each page takes a sync and a round trip.
 func (w *World) paging() int64 {
 	const slotBytes = 100 // of the smallest; a page has one slot at least
 	s := w.scenario
@@ -182,9 +179,9 @@ func (w *World) chooseCore() {
 	}
 }
 
-// disarm keeps a proposer outside the core from leading it: each acceptor of
-// the core does not hear it, or is not heard. Who is heard by a quorum may lead,
-// and then all depends on whether the core's clients reach it too.
+// disarm keeps a proposer outside the core from leading: its link to each acceptor of the core is cut in one or both
+// directions. A proposer that reaches a quorum may lead, and progress would then depend on whether the core's clients
+// reach it too.
 func (w *World) disarm(h *host) {
 	if w.scenario.Members != nil {
 		// With a small Write quorum it could lead on outside the core, and keep the core's proposer patient.
@@ -233,9 +230,8 @@ func (w *World) repair(h *host) {
 	w.startLater(h, 1)
 }
 
-// converge heals everything, lets nobody call any more, and waits until all
-// learners have applied all that is chosen, and the version is raised. Their states
-// must be equal then, and be what the chosen log makes of an empty state.
+// converge heals everything, stops all calls, and waits until all learners have applied all chosen slots and the
+// version is raised. Their states must then equal the result of applying the chosen log to an empty state.
 func (w *World) converge() {
 	w.over = true
 	w.tell("", "ALL HEALS", "", nil)
@@ -283,9 +279,8 @@ func (w *World) converged() bool {
 	return learners > 0 && w.version() == w.targetVersion()
 }
 
-// checkStates demands that each learner's state is what a machine has that
-// applies the chosen log alone, without a crash or a snapshot but that from which
-// the log goes on.
+// checkStates compares each learner's state with a reference machine that applies the chosen log without crashes. The
+// reference uses no snapshot, except the one from which a restored cluster begins.
 func (w *World) checkStates() {
 	if w.scenario.Program != nil {
 		return // equal states of a Program need not write equal bytes

@@ -21,7 +21,7 @@ type Scenario struct {
 	Learners  int `json:"learners"`
 	Clients   int `json:"clients"`
 	Users     int `json:"users"`
-	// Doomed acceptors may lose their disks for good: never a quorum's.
+	// Doomed is how many acceptors may lose their disks for good. A quorum always remains.
 	Doomed int `json:"doomed"`
 
 	ElectionTicks  int    `json:"election_ticks"`
@@ -35,10 +35,10 @@ type Scenario struct {
 	LogBytes       int    `json:"log_bytes"`   // that learners keep for others
 	// InterimTicks is how long a learner leaves an applied slot unsaved; 0 is longer than a world lasts.
 	InterimTicks int `json:"interim_ticks,omitempty"`
-	// DiskLimit is how large an acceptor's journal may be in the first phase
-	// before only what frees room is taken; 0: as large as it wants.
+	// DiskLimit is the size of an acceptor's journal, in the first phase, from which only commands that free room are
+	// accepted. 0 means no limit.
 	DiskLimit int64 `json:"disk_limit,omitempty"`
-	// Bulk is how much longer values are than what tells them apart.
+	// Bulk is how much padding a value has, besides its unique text.
 	Bulk int `json:"bulk"`
 
 	Network Network `json:"network"`
@@ -49,10 +49,10 @@ type Scenario struct {
 	Drift int `json:"drift"`
 	// Think is how long a user waits between two calls, at most.
 	Think int64 `json:"think"`
-	// MaxAge is how old the state may be that every second read is answered from, by
-	// the learner's clock; 0: all reads are linearizable.
+	// MaxAge is the largest age of the state that answers every second read, by the learner's clock. With 0, all reads
+	// are linearizable.
 	MaxAge int64 `json:"max_age,omitempty"`
-	// Restored: the cluster begins from the state of another one.
+	// Restored makes the cluster begin from the state of another one.
 	Restored bool `json:"restored,omitempty"`
 	// OldBackup gives that state paxos.FirstVersion, unless the cluster is recovered.
 	OldBackup bool `json:"old_backup,omitempty"`
@@ -85,11 +85,10 @@ type Network struct {
 	Twice    int   `json:"twice"`
 	Late     int   `json:"late"`
 	LateMost int64 `json:"late_most"`
-	// Deaf is how much of what acceptors say learners do not hear, besides.
+	// Deaf is the additional probability that a learner misses an acceptor's message.
 	Deaf int `json:"deaf"`
-	// Gone is how often an acceptor or a client service finds that a proposer's
-	// port is closed when it has ended. With it goes that some find so of one
-	// that is there.
+	// Gone is the probability that an acceptor or a client service notices the closed port of an ended proposer. Unless
+	// it is 0, some also get false reports about running proposers.
 	Gone int `json:"gone"`
 	// Bandwidth is the bytes of values that each link carries in a second.
 	Bandwidth int64 `json:"bandwidth"`
@@ -98,7 +97,7 @@ type Network struct {
 const (
 	// tick is the time between two ticks of a true clock.
 	tick = 100 * 1000
-	// tickMillis is the same, as the rooms are told it.
+	// tickMillis is tick in milliseconds.
 	tickMillis = tick / 1000
 	second     = int64(time.Second / time.Microsecond)
 	million    = 1_000_000
@@ -160,8 +159,8 @@ func (s *Scenario) drawDeafLearners() {
 // checksumFactor makes bulky values so large that their digests use checksums.
 const checksumFactor = 3
 
-// drawDiskLimit gives every sixth world small disks. It has dice of its own: what
-// else a seed draws does not depend on it.
+// drawDiskLimit gives every sixth world small disks. It has its own random source, so that it does not change what else
+// a seed draws.
 func (s *Scenario) drawDiskLimit() {
 	if d := rand.New(rand.NewPCG(s.Seed, 0xd15c)); d.IntN(6) == 0 {
 		s.DiskLimit = s.SegmentBytes * int64(6+d.IntN(6))
@@ -174,7 +173,7 @@ const healing = 60
 
 func oneOf(d *rand.Rand, list ...int) int { return list[d.IntN(len(list))] }
 
-// Seeds is the cluster's.
+// Seeds returns the cluster's seeds.
 func (s *Scenario) Seeds() paxos.Seeds {
 	return paxos.Seeds{
 		Acceptors: s.ids(paxos.AcceptorRole, s.Acceptors),
@@ -182,7 +181,7 @@ func (s *Scenario) Seeds() paxos.Seeds {
 	}
 }
 
-// electionTimeout is by a true clock.
+// electionTimeout returns the election timeout on a true clock.
 func (s *Scenario) electionTimeout() int64 { return int64(s.ElectionTicks) * tick }
 
 // Parse reads a scenario in its JSON form, strictly.

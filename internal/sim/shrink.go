@@ -5,9 +5,8 @@ import (
 	"slices"
 )
 
-// Shrink gives a smaller scenario in which the same checker still objects:
-// fewer faults, fewer nodes, a better network, a shorter time. It tries at most
-// so many runs, and tells what it found by the result of the last one.
+// Shrink returns a smaller scenario in which the same checker still objects: fewer faults, fewer nodes, a better
+// network, a shorter time. It makes at most tries runs, and also returns the result of that scenario.
 func Shrink(s Scenario, tries int) (Scenario, Result) {
 	least := Run(&s, nil)
 	if len(least.Objections) == 0 {

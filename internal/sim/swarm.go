@@ -12,14 +12,14 @@ import (
 	"paxos/internal/audit"
 )
 
-// Swarm runs one seed after another, each in a world of its own, on some
-// goroutines at once: which seed gives what does not depend on that.
+// Swarm runs consecutive seeds on several goroutines, each seed in its own world. A seed's result does not depend on
+// the number of goroutines.
 type Swarm struct {
 	First   uint64 // seed
 	Seeds   int64  // how many; 0: until Until
 	Until   time.Time
 	Workers int
-	// Draw gives the scenario of a seed; nil is the function Draw.
+	// Draw returns the scenario of a seed; nil means the function Draw.
 	Draw func(seed uint64) Scenario
 	// FailFast ends the run at the first seed that fails.
 	FailFast bool
@@ -135,8 +135,7 @@ func (s Swarm) Run(ctx context.Context) Sums {
 	return sums
 }
 
-// enough is what has to happen in a seed, on the average, for a run to prove
-// anything.
+// enough lists the minimum averages per seed, without which a run proves nothing.
 var enough = []struct {
 	what  string
 	least float64
@@ -162,12 +161,11 @@ var enough = []struct {
 	{"clusters recovered", 0.01, func(s *Sums) int64 { return s.Recovered }},
 }
 
-// FewSeeds is below how many seeds chance decides how much happens.
+// FewSeeds is the number of seeds below which the averages are mostly chance.
 const FewSeeds = 100
 
-// Enough reports what happened too seldom: a run in which little happens finds
-// little, and is no success. Of fewer than FewSeeds it demands only that there
-// was one.
+// Enough returns an error if something happened too seldom, because such a run can find little. Below FewSeeds, it only
+// requires one seed.
 func (s *Sums) Enough() error {
 	if s.Seeds == 0 {
 		return errors.New("too little happened: no seed was played")
@@ -206,7 +204,7 @@ func (s *Sums) Enough() error {
 	return errors.Join(lacks...)
 }
 
-// Named gives the counts by name, as they are printed and added up.
+// Named returns the counts by name, as they are printed and added up.
 func (s *Sums) Named() map[string]int64 {
 	named := map[string]int64{
 		"seeds": s.Seeds, "events": s.Events, "messages": s.Messages, "messages lost": s.Lost, "messages doubled": s.Twice, "messages late": s.Late, "ports found closed": s.Gone,

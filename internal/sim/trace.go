@@ -8,8 +8,8 @@ import (
 	"paxos/paxos"
 )
 
-// tell writes a line of the conversation, if somebody reads it: when, who, what
-// it does, with whom, and the message in its JSON form.
+// tell writes a line of the conversation, if there is a trace: the time, the node, its action, the other node, and the
+// message as JSON.
 func (w *World) tell(id paxos.NodeID, what string, other paxos.NodeID, m paxos.Message) {
 	if w.trace == nil {
 		return
@@ -24,15 +24,14 @@ func (w *World) tell(id paxos.NodeID, what string, other paxos.NodeID, m paxos.M
 	_, _ = fmt.Fprintln(w.trace)
 }
 
-// tellf is tell for what is no message.
+// tellf is like tell, for events without a message.
 func (w *World) tellf(id paxos.NodeID, format string, args ...any) {
 	if w.trace != nil {
 		w.tell(id, fmt.Sprintf(format, args...), "", nil)
 	}
 }
 
-// tellFault writes what a fault does, to whom and for how long; of links, which
-// are cut or slow.
+// tellFault writes a fault's kind, target and duration, and the links that it cuts or slows.
 func (w *World) tellFault(f *Fault, h *host, done *deed) {
 	if w.trace == nil {
 		return

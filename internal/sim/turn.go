@@ -8,7 +8,7 @@ import (
 	"paxos/paxos"
 )
 
-// network is what a process says, and to whom the world brings it.
+// network passes a process's messages to the world.
 type network struct {
 	w *World
 	p *process
@@ -36,7 +36,7 @@ func (n *network) Send(envelopes []paxos.Envelope) {
 	}
 }
 
-// turn is one turn of a process' loop, with all that waits for it.
+// turn runs one turn of a process's loop, with all its waiting messages.
 func (w *World) turn(p *process, ticks int) {
 	if p.ended {
 		return
@@ -89,8 +89,7 @@ func (w *World) turn(p *process, ticks int) {
 	}
 }
 
-// failed ends a process that must not go on. That is right only if its disk was
-// made to fail.
+// failed ends a process after a fatal error. That is an objection unless its disk was made to fail.
 func (w *World) failed(p *process, err error) {
 	h := p.host
 	w.tell(h.id, "fails: "+err.Error(), "", nil)
@@ -98,9 +97,9 @@ func (w *World) failed(p *process, err error) {
 		w.object("broken", h.id, 0, "it ends by itself: %v", err)
 	}
 	if w.cuts[h.number] {
-		w.crash(h) // it was the power that failed in the middle of a write
+		w.crash(h) // the power failed in the middle of a write
 		if w.dice.IntN(2) == 0 {
-			w.fails(h, MidWrite, w.dice.IntN(20), w.powerFails(w.dice.Uint64())) // and does so again while it recovers
+			w.fails(h, MidWrite, w.dice.IntN(20), w.powerFails(w.dice.Uint64())) // and again during recovery
 			w.cuts[h.number] = true
 		}
 	} else {
@@ -122,7 +121,7 @@ func (w *World) ticks(p *process) {
 	w.agenda.plan(w.now+tick*100/(100+p.rate), processTicks, p.index)
 	if w.now < p.busy {
 		if !p.paused {
-			p.owes = true // a ticker keeps one
+			p.owes = true // a ticker buffers one tick
 		}
 		return
 	}
@@ -146,7 +145,7 @@ func (w *World) ticks(p *process) {
 	}
 }
 
-// wakeLater plans that a busy process goes on.
+// wakeLater schedules a busy process to continue.
 func (w *World) wakeLater(p *process) {
 	if !p.ended && !p.wakes && w.now < p.busy {
 		p.wakes = true
@@ -207,13 +206,13 @@ func (w *World) keep(p *process) {
 	}
 }
 
-// largeBytes makes most values of two commands large ones, which one acceptor tells.
+// largeBytes makes most values of two commands count as large, so that only one acceptor sends them.
 const largeBytes = 128
 
 // keepBytes is so little that acceptors read most older values from their journals.
 const keepBytes = 500
 
-// recover gives the acceptor that a disk remembers, as a pod would.
+// recover rebuilds an acceptor from its disk, as a pod would.
 func (w *World) recover(h *host, disk *node.Disk, found node.Found) *acceptor.Acceptor {
 	config := acceptor.Config{Node: h.id, Seeds: h.seeds, Damaged: found.Damaged, TellTicks: tellTicks,
 		HealTicks:  w.healTicks(),

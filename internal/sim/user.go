@@ -8,8 +8,7 @@ import (
 	"paxos/paxos"
 )
 
-// user is somebody who calls, waits for the answer, and calls again. A write of
-// which it learns nothing it sends again under the same idempotency key.
+// user calls, waits for the answer, and calls again. It resends an unanswered write under the same idempotency key.
 type user struct {
 	w      *World
 	number int
@@ -36,7 +35,7 @@ type call struct {
 	old    string // that a swap expects
 	body   []byte
 	begun  int64
-	ended  int64 // 0: nobody knows yet
+	ended  int64 // 0 while the outcome is unknown
 	fate   fate
 	swaps  bool // a swap took effect
 	tries  int
@@ -44,10 +43,10 @@ type call struct {
 	asks   int64      // when a read was asked for, as the learner's clock showed it
 	lease  kv.LeaseID // that is kept alive
 	asked  *process
-	given  int64 // at which it gives up the try
+	given  int64 // when the user gives up the try
 	// applied says that some learner applied it.
 	applied bool
-	burnt   bool // its key was, before
+	burnt   bool // its idempotency key was burnt first
 	bundled bool // the last try was the second command of a bundle
 	place   place
 	// conditional marks a swap that is sent in a bundle. It has no idempotency key there, so it is tried only once.
@@ -77,10 +76,10 @@ const (
 	refused
 )
 
-// id is how a conversation calls the user.
+// id returns the user's name in a conversation.
 func (u *user) id() paxos.NodeID { return paxos.NodeID(fmt.Sprint("user", u.number)) }
 
-// String tells a call in a conversation.
+// String describes a call for a conversation.
 func (c *call) String() string {
 	what := [callKinds]string{"puts", "swaps", "removes", "reads", "appends", "grants",
 		"keeps alive", "burns, then appends", "proposes"}[c.kind]
@@ -95,7 +94,7 @@ func (c *call) String() string {
 	return fmt.Sprintf("call %d %s", c.number, what)
 }
 
-// keys is how many keys users call for.
+// keys is the number of keys that users use.
 const keys = 3
 
 // patience is how long a user waits for one try.
@@ -112,7 +111,7 @@ func (u *user) act() {
 	case w.now < c.given:
 		w.agenda.plan(c.given, userActs, int32(u.number))
 	case c.kind == read || c.tries >= 4:
-		u.finish() // it will never know
+		u.finish() // the outcome stays unknown
 	default:
 		u.try()
 	}
@@ -141,7 +140,7 @@ func (u *user) begin() {
 		c.kind = appendTo
 		c.body = kv.Append(c.value)
 	case roll < 92:
-		c.kind = burnt // somebody else may burn the key before: here it does itself
+		c.kind = burnt // the user burns its own key first, as another caller might
 		c.body = kv.Append(c.value)
 	default:
 		u.leasing(c)
@@ -226,8 +225,8 @@ func (u *user) try() {
 	p := there[w.dice.IntN(len(there))]
 	c.asked = p
 	from := paxos.NodeID(fmt.Sprintf("%s%d-%d-%d", paxos.LocalPrefix, u.number, c.number, c.tries))
-	// Who waits for a short time is told soon that nothing was applied: copies
-	// that are still under way must not prove that wrong.
+	// With a short timeout, the user soon hears that nothing was applied. Copies that are still in flight must not make
+	// that false.
 	ticks := 2 + w.dice.IntN(int(patience/tick)-5)
 	var m paxos.Message = paxos.Submit{Key: c.idempotencyKey(), Body: c.body, Ticks: ticks}
 	switch {
@@ -237,7 +236,7 @@ func (u *user) try() {
 	case c.kind == burnt && c.tries == 1:
 		m = paxos.Submit{Body: kv.BurnKey(c.idempotencyKey()), Ticks: ticks}
 	}
-	// Another one that is applied already comes with it: it must change nothing.
+	// Bundle it with a command that is already applied, which must change nothing.
 	if c.bundled = c.conditional || c.kind == put && u.past != nil && (c.number+c.tries)%2 == 0; c.bundled {
 		body := kv.Encode(kv.Bundle{u.past.part(), c.part()})
 		w.bundles[string(body)] = []*call{u.past, c}
@@ -248,7 +247,7 @@ func (u *user) try() {
 	w.give(p, paxos.Envelope{From: from, To: p.host.id, Message: m})
 }
 
-// answer is told what a process says to the user; it is there a moment later.
+// answer takes a process's answer to the user, which arrives a moment later.
 func (u *user) answer(p *process, leaves int64, e paxos.Envelope) {
 	if u.number < 0 {
 		return
@@ -329,7 +328,7 @@ func (u *user) finish() {
 	w.agenda.plan(w.now+1+w.dice.Int64N(w.scenario.Think), userActs, int32(u.number))
 }
 
-// settled takes a client service's word.
+// settled handles a client service's answer.
 func (u *user) settled(m paxos.Settled) {
 	w, c := u.w, u.call
 	if c.kind == burnt && c.tries == 1 {
@@ -376,16 +375,15 @@ func (u *user) settled(m paxos.Settled) {
 	case m.Outcome.Verdict == paxos.KeyReused, m.Outcome.Verdict == paxos.Burnt:
 		w.object("idempotency", u.by.host.id, m.Outcome.Slot, "the key of %s is its own, and it is told: %v", c.idempotencyKey(), m.Outcome.Verdict)
 	default:
-		// The session ended, or the name came late: what became of it is asked
-		// again, under the key.
+		// The session ended, or the command came late. Ask for its outcome again, under the idempotency key.
 		u.try()
 		return
 	}
 	u.finish()
 }
 
-// burns goes on after the key was burnt: the command under it must not take
-// effect any more, whatever is told of it.
+// burns continues after the key was burnt. The command with that key must not take effect any more, whatever the answer
+// is.
 func (u *user) burns(m paxos.Settled) {
 	w, c := u.w, u.call
 	if m.Fate != paxos.FateKnown || m.Outcome.Verdict != paxos.Burnt {

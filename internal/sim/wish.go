@@ -7,8 +7,7 @@ import (
 	"paxos/paxos"
 )
 
-// wished is what a learner would have a leader finish, and how often another
-// one had its turn since.
+// wished is a learner's request that the leader finish slots, and how often other learners were served since.
 type wished struct {
 	by     paxos.NodeID
 	under  paxos.Ballot
@@ -16,8 +15,8 @@ type wished struct {
 	passed int
 }
 
-// hearsWishes notes, of what a proposer is about to take, the wishes that it
-// must not forget: it leads, and the slots are chosen.
+// hearsWishes notes the requests in a proposer's inbox that it must not forget, because it leads and the slots are
+// chosen.
 func (p *process) hearsWishes() {
 	for i := range p.inbox {
 		e := &p.inbox[i].Envelope
@@ -38,8 +37,8 @@ func (p *process) hearsWishes() {
 	}
 }
 
-// Turned implements node.Meter. It demands of a leader that finishes slots for
-// one learner that no other one waits for longer than a turn or two of each.
+// Turned implements node.Meter. It checks that, while a leader finishes slots for one learner, no other learner waits
+// for more than a turn or two of each.
 func (p *process) Turned(_ time.Time, _ int, events []paxos.Event) {
 	w := p.world
 	if len(events) > 0 {

@@ -23,8 +23,8 @@ type World struct {
 	until    int64
 	calm     bool // the first phase is over
 	healed   int64
-	served   [2]bool // since then: a write, a read
-	over     bool    // the second one is, too
+	served   [2]bool // whether a write, and a read, have succeeded since healed
+	over     bool    // the second phase is over too
 
 	letters []letter
 	rumours []rumour
@@ -38,8 +38,8 @@ type World struct {
 	processes []*process
 	links     [][]link // by numbers of hosts
 	born      uint64
-	// tripped hosts have a disk that was told to fail, fired those where it did,
-	// cuts those whose power goes with it; begun faults know what they did.
+	// By host: tripped means that its disk is set to fail, fired that it has failed, and cuts that the power fails with
+	// it. begun has the effects of the active faults.
 	tripped, fired, cuts []bool
 	begun                []*deed
 	lies                 int // faults by which gossip tells lies
@@ -52,26 +52,26 @@ type World struct {
 	rules   rsm.Rules
 	leases  leases
 	acked   []acknowledged
-	highest paxos.Slot   // that anybody proposed a value for
-	leading paxos.Ballot // the highest under which that was done
+	highest paxos.Slot   // the highest slot with a proposal
+	leading paxos.Ballot // the highest ballot with a proposal
 	formed  bool
 	past    *past // nil: the log begins at slot 1
 	judge   *audit.Judge
 	counts  Counts
 	objects []audit.Objection
-	// plant, unless nil, tells messages that never leave: a bug that a test plants.
+	// plant, unless nil, selects messages that are never sent: a bug that a test plants.
 	plant func(paxos.Envelope) bool
 	noted int // of the judge's objections
-	// forgives, unless nil, tells objections that a test provokes.
+	// forgives, unless nil, selects the objections that a test provokes.
 	forgives func(audit.Objection) bool
 	trace    io.Writer
 	image    *image
 	jumps    int64 // ticks by which clocks were set ahead, in all
 }
 
-// link is how one host hears another, besides what is true of all.
+// link is the state of the path from one host to another, in addition to the scenario's Network.
 type link struct {
-	cuts int   // faults by which nothing passes
+	cuts int   // active faults that block it
 	slow int64 // the most that is added to each message
 
 	losses                 int64
@@ -145,7 +145,7 @@ func (w *World) addHost(id paxos.NodeID, role paxos.RoleName) *host {
 // heldBy is how many learners must hold what acceptors truncate, or all if they are fewer.
 const heldBy = 2
 
-// snapshots is that for the first learners. Machines need one more than may fail.
+// snapshots returns that number for the first learners. Machines need one more than may fail.
 func (w *World) snapshots() int {
 	if w.scenario.Machines {
 		return (w.scenario.Learners + 1) / 2
@@ -163,7 +163,7 @@ func ids(role paxos.RoleName, n int) (list []paxos.NodeID) {
 // draw stands for the random bits that a node draws at its start; never 0.
 func (w *World) draw() uint64 { return w.dice.Uint64() | 1<<40 }
 
-// pass lets the world go on until a time, or until something is wrong.
+// pass runs the world until a time, or until a checker objects.
 func (w *World) pass(until int64, done func() bool) bool {
 	w.until = until
 	for len(w.agenda.heap) > 0 && w.agenda.heap[0].at <= until && len(w.objects) == 0 {
@@ -220,14 +220,14 @@ func (w *World) happen(h happening) {
 	}
 }
 
-// object notes that something is wrong.
+// object records an objection.
 func (w *World) object(checker string, id paxos.NodeID, slot paxos.Slot, format string, args ...any) {
 	o := audit.Objection{Checker: checker, Node: id, Slot: slot, Text: fmt.Sprintf(format, args...)}
 	w.objects = append(w.objects, o)
 	w.tell(id, "OBJECTION "+checker+": "+o.Text, "", nil)
 }
 
-// spread lets discovery tell who is there, and a cluster be initialised that is not yet.
+// spread delivers discovery's news, and initialises the cluster if necessary.
 func (w *World) spread() {
 	w.wakeSpares()
 	for _, h := range w.hosts {
@@ -265,7 +265,7 @@ func (w *World) allMembers() bool {
 	return true
 }
 
-// gossip tells a process whom discovery has found, and who is said to lead.
+// gossip tells a process which nodes discovery has found, and which one is said to lead.
 func (w *World) gossip(p *process) {
 	var m paxos.Directory
 	for _, h := range w.hosts {
@@ -298,8 +298,7 @@ func (w *World) gossip(p *process) {
 	w.give(p, paxos.Envelope{To: p.host.id, Message: m})
 }
 
-// userOf gives the user that an answer is for; all others at a local address
-// ask for nothing more.
+// userOf returns the user to whom an answer is addressed. Other local senders need no answer.
 func (w *World) userOf(id paxos.NodeID) (*user, bool) {
 	if !strings.HasPrefix(string(id), paxos.LocalPrefix) {
 		return nil, false
