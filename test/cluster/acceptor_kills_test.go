@@ -16,8 +16,7 @@ import (
 	"paxos/test/support/history"
 )
 
-// What is sent through one client is in /read of both clients
-// and in /get-values of both learners.
+// A value that is sent through one client service appears in /read of both, and in /get-values of both learners.
 func TestAValueIsReadEverywhere(t *testing.T) {
 	drive(t, nodesWith(), func(t *testing.T, c *driver) {
 		f, sent, p := c.Send("client1", "teste123", harness.SendTimeout)
@@ -43,8 +42,8 @@ func TestAValueIsReadEverywhere(t *testing.T) {
 	})
 }
 
-// One acceptor killed, sends go on; two killed, a clear refusal
-// in time; restarted, everything is there.
+// With one acceptor killed, sends succeed. With two killed, they are refused in time. After the restarts, no value is
+// missing.
 func TestAcceptorsKilled(t *testing.T) {
 	drive(t, nodesWith(), func(t *testing.T, c *driver) {
 		h := history.New("value-")
@@ -80,9 +79,8 @@ func TestAcceptorsKilled(t *testing.T) {
 	})
 }
 
-// inFlightWhile sends one value after the other until a send is not
-// acknowledged, which is the one that was in flight when do took the quorum
-// away. Nobody can know whether it will be chosen, and that must be the answer.
+// inFlightWhile sends values in turn until one is not acknowledged. That send was in flight when do removed the quorum,
+// so its outcome must be reported as unknown.
 func (c *driver) inFlightWhile(h *history.History, do func()) *client.Problem {
 	c.t.Helper()
 	done := make(chan *client.Problem)
@@ -128,8 +126,8 @@ func (c *driver) refusedInTime(h *history.History, kind string) *client.Problem 
 	return p
 }
 
-// resolved asks what became of an unknown send, and burns it if nobody has
-// seen it: afterwards it is applied, once, or never will be.
+// resolved looks up the outcome of an unknown send, and burns it if no learner has seen it. Afterwards it is applied
+// once, or never will be.
 func (c *driver) resolved(p *client.Problem) {
 	c.t.Helper()
 	var o client.Outcome
@@ -154,7 +152,6 @@ func (c *driver) resolved(p *client.Problem) {
 	}
 }
 
-// All acceptors stopped and started.
 func TestAllAcceptorsStoppedAndStarted(t *testing.T) {
 	drive(t, nodesWith(), func(t *testing.T, c *driver) {
 		h := history.New("value-")
@@ -168,7 +165,6 @@ func TestAllAcceptorsStoppedAndStarted(t *testing.T) {
 	})
 }
 
-// All ten killed at once under load.
 func TestAllTenKilledUnderLoad(t *testing.T) {
 	drive(t, nodesWith(), func(t *testing.T, c *driver) {
 		h := history.New("value-")
@@ -181,14 +177,14 @@ func TestAllTenKilledUnderLoad(t *testing.T) {
 	})
 }
 
-// recovers waits for the first success with no human help, and judges.
+// recovers waits for the first successful send without operator action, and checks the history.
 func (c *driver) recovers(h *history.History) {
 	c.t.Helper()
 	c.Within(5*time.Second, "sends succeed after the restart", func() bool { return c.SendOne(h, "client1") })
 	c.CheckSends(h)
 }
 
-// A new disk does not vote in the place of a lost one before the log says so; a second init changes nothing.
+// A new disk does not vote in place of a lost one before the log says so. A second init changes nothing.
 func TestALostDiskNeverVotes(t *testing.T) {
 	drive(t, nodesWith(), func(t *testing.T, c *driver) {
 		var before client.Health

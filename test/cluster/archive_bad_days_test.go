@@ -29,7 +29,7 @@ import (
 
 const searchKeepFor = time.Minute
 
-// badDay is an archive with two followers, and all that goes wrong around it.
+// badDay is an archive with two followers, under random faults.
 type badDay struct {
 	*driver
 	dice      *rand.Rand
@@ -205,7 +205,7 @@ func (d *badDay) addProbe() {
 	}
 }
 
-// damage spoils a file in one of all ways. A mark has nothing but its name, so it can only be lost.
+// damage damages a file in a random way. A mark is only a name, so it can only be lost.
 func (d *badDay) damage() {
 	d.mu.Lock()
 	defer d.mu.Unlock()

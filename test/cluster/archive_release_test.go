@@ -23,7 +23,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// putNoise writes so many MB that cannot be compressed, into so many keys.
+// putNoise writes the given megabytes of incompressible data into the given number of keys.
 func (c *driver) putNoise(megabytes, keys int) {
 	value := make([]byte, 1_000_000)
 	source := rand.NewChaCha8([32]byte{})

@@ -15,7 +15,7 @@ import (
 	"paxos/test/support/history"
 )
 
-// A learner killed, 10,000 values sent, started again.
+// A learner is killed, misses 10,000 values, and is restarted.
 func TestALearnerCatchesUp(t *testing.T) {
 	drive(t, nodesWith(), func(t *testing.T, c *driver) {
 		c.kill("learner2")
@@ -32,8 +32,8 @@ func TestALearnerCatchesUp(t *testing.T) {
 	})
 }
 
-// The largest values go all the way: sent, learned, and caught up with, by a
-// learner from the other and from the acceptors. One byte more is a clear 4xx.
+// Values of the maximum size are sent and learned. A learner catches up with them from the other learner, and from the
+// acceptors. One byte more is refused with status 413.
 func TestTheLargestValues(t *testing.T) {
 	drive(t, nodesWith(), func(t *testing.T, c *driver) {
 		h := history.New("value-")

@@ -32,9 +32,9 @@ func TestALearnerCatchesUpFromAcceptorsAlone(t *testing.T) {
 	})
 }
 
-// When all learners' disks are lost after a truncation, nobody can know the
-// state: everybody says so, and nothing is answered from an empty one.
-func TestWithoutAnySnapshotNobodyAnswersFromAnEmptyState(t *testing.T) {
+// If all learners' disks are lost after a truncation, the state is gone. The nodes must report that, and never answer
+// from an empty state.
+func TestLossOfAllSnapshotsNeverServesAnEmptyState(t *testing.T) {
 	drive(t, nodesWith("--snapshot-slots=20", "--snapshot-bytes=16384"), func(t *testing.T, c *driver) {
 		ctx, to := harness.Context(t), c.Store()
 		_, err := to.Put(ctx, "precious", "value")

@@ -57,7 +57,7 @@ func TestCheckRemovesOnlyWhatNoClientServiceReaches(t *testing.T) {
 		s.awaitStatus(testcluster.Bound, "far", "critical: HTTP status 503")
 		far.failures.Store(0)
 		s.awaitStatus(testcluster.Bound, "far", "passing")
-		others[1].Kill() // its word must not outlive it
+		others[1].Kill() // its finding must expire with it
 		s.awaitStatus(time.Minute, "far", "critical: timeout")
 	})
 }

@@ -16,7 +16,7 @@ import (
 // A healthSign reports whether it says that puts work, and its text. An error means that it could not be read.
 type healthSign func() (good bool, text string, err error)
 
-// signs returns the signs of health that speak for a host's client service, by name.
+// signs returns the health indicators of a host's client service, by name.
 func (s *cutTrial) signs(h *testcluster.Host) map[string]healthSign {
 	status := func(port int, path string) healthSign {
 		return func() (bool, string, error) {

@@ -94,7 +94,7 @@ func (s *cutTrial) breakLinks(p pattern, fault memnet.Link) pattern {
 	return p
 }
 
-// check uses the cluster for cutBound, and then holds it to its promises.
+// check uses the cluster for cutBound, and then checks its guarantees.
 func (s *cutTrial) check(phase string, p pattern) {
 	var load, checking sync.WaitGroup
 	defer load.Wait()
@@ -106,7 +106,7 @@ func (s *cutTrial) check(phase string, p pattern) {
 		s.mu.Unlock()
 		for _, h := range s.With(paxos.ClientRole) {
 			load.Go(func() { s.putWatched(h, fmt.Sprintf("%s%s-%s-%d", watchedPrefix, phase, h, i)) })
-			// By these values CheckLog finds a command that was applied twice, or although it was refused.
+			// These values let CheckLog find a command that was applied twice, or applied although it was refused.
 			load.Go(func() { s.api.SendNext(s.history, h.ID(paxos.ClientRole), "1s") })
 		}
 		s.Sleep(pause)

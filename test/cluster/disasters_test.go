@@ -25,7 +25,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// disaster is one drawn scenario. It knows what it did to the disks, and from that alone which writes must come back.
+// disaster is one random scenario. From the damage that it did to the disks alone, it derives which writes must be
+// recovered.
 type disaster struct {
 	*driver
 	dice    *rand.Rand

@@ -38,7 +38,7 @@ func mend(t *testing.T, o testcluster.Options, scenario func(c *driver)) {
 	})
 }
 
-// plain describes so many machines, or else ten nodes, that never draw TLS.
+// plain describes the given number of machines, or ten nodes for 0, without TLS.
 func plain(machines int, flags ...string) testcluster.Options {
 	return testcluster.Options{Machines: machines, Flags: flags}
 }

@@ -233,7 +233,7 @@ func TestOldCopiesServeOneHistoryInEveryOrderOfStarts(t *testing.T) {
 	}
 }
 
-func TestOldCopiesLeaveTheLostWritesAndAWayOn(t *testing.T) {
+func TestOldCopiesKeepTheLostWritesAndAllowRecovery(t *testing.T) {
 	runHistory(t, 3, false, func(r *historyRun) {
 		m1, m3 := r.Host("m1"), r.Host("m3")
 		newest := r.putBackNightlyCopies((*testcluster.Host).Stop, r.Hosts...)

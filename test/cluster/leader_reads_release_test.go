@@ -16,8 +16,8 @@ func TestReadsWithTheLeaderKilled(t *testing.T) {
 	})
 }
 
-// With no proposer at all nothing new can be chosen, and what was accepted and
-// not chosen cannot be finished: then reads are refused, and never stale.
+// Without a proposer, nothing new can be chosen, and accepted slots cannot be finished. Reads must then be refused,
+// never stale.
 func TestReadsWithoutAnyProposer(t *testing.T) {
 	drive(t, nodesWith(), func(t *testing.T, c *driver) {
 		r := c.StartLadders(4, 2)

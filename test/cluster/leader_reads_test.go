@@ -15,7 +15,7 @@ func TestReadsWithoutAQuorum(t *testing.T) {
 		r := c.StartLadders(4, 2)
 		r.During(time.Second, "before")
 		c.cluster.Isolate(c.hosts("acceptor1", "acceptor2")...)
-		// A question may be on its way back.
+		// The answer to an earlier query may still be in flight.
 		r.During(time.Second, "two acceptors cut off")
 		got := r.During(2*time.Second, "two acceptors cut off")
 		c.cluster.Heal()
@@ -31,8 +31,8 @@ func TestReadsWithoutAQuorum(t *testing.T) {
 	})
 }
 
-// A leader that is cut off from the acceptors goes on to talk with clients and
-// learners, and believes for a while that it leads.
+// A leader that is cut off from the acceptors still reaches clients and learners, and believes for a while that it
+// leads.
 func TestReadsWithTheLeaderCutOff(t *testing.T) {
 	drive(t, nodesWith(), func(t *testing.T, c *driver) {
 		c.CheckReadsThrough("leader cut off", c.leader, func(id paxos.NodeID) {

@@ -169,7 +169,7 @@ func TestFullDiskIsNeverCalledOverload(t *testing.T) {
 	})
 }
 
-func TestMachineThatRunsIsNeverToBeStarted(t *testing.T) {
+func TestHintsNeverAdviseStartingARunningMachine(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{Machines: 3}, func(t *testing.T, c *testcluster.Cluster) {
 		c.Net.Block(testcluster.UserIP, netip.AddrPortFrom(c.Host("m2").IP, 5001))
 		if told := c.Paxosctl("explain").String(); strings.Contains(told, "start m2") ||

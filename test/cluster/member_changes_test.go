@@ -13,7 +13,7 @@ import (
 	"paxos/paxos"
 )
 
-// awaitHealed waits until the configuration is complete with another disk of an acceptor than one.
+// awaitHealed waits until the configuration is complete, and lists a different disk for an acceptor.
 func (c *driver) awaitHealed(id paxos.NodeID, lost paxos.StoreID) {
 	c.t.Helper()
 	c.Within(30*time.Second, string(id)+" is healed", func() bool {

@@ -75,7 +75,7 @@ func (c minorityTrial) wantTruncation(full *testcluster.Host) {
 	}
 }
 
-// wantReturn checks that a host is well within seconds, and that the quorum can rest on it.
+// wantReturn checks that a host is healthy within seconds, and that the quorum can rely on it.
 func (c minorityTrial) wantReturn(h *testcluster.Host) {
 	c.t.Helper()
 	c.Sleep(6 * time.Second)

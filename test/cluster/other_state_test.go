@@ -20,7 +20,7 @@ import (
 	"paxos/test/support/harness"
 )
 
-// forgedState is a state in which some bytes are others.
+// forgedState is a state with some bytes changed.
 type forgedState struct {
 	*kv.View
 	old, new string
@@ -39,9 +39,8 @@ func (f forgedState) WriteTo(w io.Writer) (int64, error) {
 	return int64(n), err
 }
 
-// flip alters the last snapshot of a learner that does not run, as a memory that
-// flipped a bit before it was written would have done: checksums are right, and
-// the state is wrong.
+// flip alters the last snapshot of a stopped learner, as a bit flip in memory before the write would. The checksums are
+// right, but the state is wrong.
 func (c *driver) flip(id paxos.NodeID, old, new string) {
 	c.t.Helper()
 	disk, dir := c.host(id).Disk, c.host(id).Dir(paxos.LearnerRole)
@@ -82,8 +81,7 @@ func (c *driver) corruptLearner2() {
 	c.flip("learner2", "the right value of it", "the wrong value of it")
 }
 
-// A learner whose state is not that of the others stops and says so; the others
-// go on.
+// A learner whose state differs from the others' stops and reports that. The others continue.
 func TestALearnerWithAnotherStateStops(t *testing.T) {
 	o := nodesWith("--snapshot-bytes=16384")
 	o.Nodes = map[paxos.RoleName]int{paxos.LearnerRole: 3}

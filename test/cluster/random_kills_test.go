@@ -12,8 +12,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// Concurrent senders, with random kills and restarts of any
-// minority of each role; a checker over the acknowledged values.
+// Senders run concurrently, while a minority of each role is killed and restarted at random. A checker then looks for
+// the acknowledged values.
 func TestRandomKillsAndRestarts(t *testing.T) {
 	seed := testutil.Seed(t)
 	drive(t, nodesWith(), func(t *testing.T, c *driver) {
@@ -33,9 +33,8 @@ func TestRandomKillsAndRestarts(t *testing.T) {
 	})
 }
 
-// breakThings kills a random node, lets it lie for a while, and starts it
-// again; at any time at most a minority of each role is down (for a role of
-// two that is one node, since one is enough to go on).
+// breakThings kills a random node, and restarts it after a while. At most a minority of each role is down at a time.
+// For a role with two nodes that is one node, because one is enough.
 func (c *driver) breakThings(dice *rand.Rand, length time.Duration) (faults int) {
 	c.t.Helper()
 	down := map[paxos.RoleName]paxos.NodeID{}

@@ -61,9 +61,8 @@ func (h *visitHistory) perform(at *visitCounter, increment bool) (count int, err
 	return count, err
 }
 
-// check demands that every count up to total is the result of one increment, and that the history is linearizable.
-// Counts that nobody was told go to the unknown increments, earliest to earliest: if any assignment fits, that one
-// does.
+// check checks that every count up to total is the result of one increment, and that the history is linearizable.
+// Unreported counts are assigned to the unknown increments in order. If any assignment fits, that one does.
 func (h *visitHistory) check(t *testing.T, total int) {
 	told, all := map[any]bool{}, h.known
 	for _, o := range h.known {

@@ -15,8 +15,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// topologySums is what a run adds to the file of sums that PAXOS_SUMS names: each
-// topology's verdict, and what happened in all.
+// topologySums is what a run adds to the file of sums that PAXOS_SUMS names: each topology's verdict, and the totals.
 type topologySums struct {
 	begun time.Time
 	mu    sync.Mutex
@@ -24,7 +23,7 @@ type topologySums struct {
 }
 
 func newTopologySums() *topologySums {
-	figures.Commit() // what is tested is what is there now
+	figures.Commit() // record the commit now, before HEAD can move
 	return &topologySums{begun: time.Now(),
 		leg: figures.Leg{Sums: map[string]int64{}, Notes: map[string]string{}}}
 }

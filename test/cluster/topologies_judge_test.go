@@ -13,13 +13,13 @@ import (
 	"paxos/paxos"
 )
 
-// The claim, in election timeouts.
+// These are the promised bounds, in election timeouts.
 const (
 	leadsWithin = 4
 	staysFor    = 10
 )
 
-// tale is what happened: the proposers' elections, and the acknowledged writes.
+// tale is the record of a run: the proposers' elections, and the acknowledged writes.
 type tale struct {
 	events []client.Event
 	writes []timedWrite
@@ -27,28 +27,27 @@ type tale struct {
 
 type timedWrite struct{ begun, end time.Time }
 
-// electionVerdict is what the tale comes to, after the last cut.
+// electionVerdict summarises a tale after the last cut.
 type electionVerdict struct {
 	settled   client.Event  // the election that won, zero for a leader that stayed
 	led       time.Duration // from the cut to it
-	wrote     time.Duration // from the cut to the first answer to a write that was begun after it
+	wrote     time.Duration // from the cut to the first answer to a later write
 	elections int           // how many were won since the cut
-	written   int           // writes begun and acknowledged afterwards, in the time that it had to stay
-	gap       time.Duration // the longest between two of those
+	written   int           // writes begun and acknowledged while the leader had to stay
+	gap       time.Duration // the longest pause between two of these writes
 	wrong     []string
 }
 
-// judgeTale holds a tale against the claim. The last cut was made at cut;
-// connected are the proposers that may lead, and stays says that the leader is
-// one of them. The times of events are those of the processes' turns; those of
-// writes, the test's.
+// judgeTale checks a tale against the bounds. cut is the time of the last cut. connected lists the proposers that may
+// lead, and stays says that the old leader is one of them. Events have the times of the processes' turns, and writes
+// those of the test.
 func judgeTale(t tale, cut time.Time, connected []paxos.NodeID, leader paxos.NodeID,
 	timeout time.Duration) electionVerdict {
 	var v electionVerdict
 	fail := func(form string, args ...any) { v.wrong = append(v.wrong, fmt.Sprintf(form, args...)) }
 	events := slices.Clone(t.events)
 	slices.SortFunc(events, func(a, b client.Event) int { return eventTime(a).Compare(eventTime(b)) })
-	settled := cut // the moment from which somebody leads for good
+	settled := cut // from then on, one proposer keeps leading
 	limit := cut.Add(leadsWithin * timeout)
 	for _, e := range events {
 		if e.Kind != "elected" || eventTime(e).Before(cut) {
@@ -81,7 +80,7 @@ func judgeTale(t tale, cut time.Time, connected []paxos.NodeID, leader paxos.Nod
 	return v
 }
 
-// judgeWrites looks at what was begun while the leader led.
+// judgeWrites checks the writes that began while the leader led.
 func (v *electionVerdict) judgeWrites(writes []timedWrite, settled, cut, end time.Time, timeout time.Duration,
 	fail func(string, ...any)) {
 	last := settled
@@ -118,9 +117,8 @@ func eventTime(e client.Event) time.Time {
 	return t
 }
 
-// The judge is judged with tales that are made up: a second is an election
-// timeout, and the cut is made at second 100.
-func TestTheJudgeTellsAGoodTaleFromABadOne(t *testing.T) {
+// The test gives the judge invented tales. An election timeout is a second, and the cut is at second 100.
+func TestTopologyJudgeTellsGoodRunsFromBadOnes(t *testing.T) {
 	second := func(s float64) time.Time { return time.UnixMilli(int64(s * 1000)).UTC() }
 	told := func(s float64, node paxos.NodeID, kind string) client.Event {
 		return client.Event{Time: second(s).Format("2006-01-02T15:04:05.000000Z"), Node: node, Kind: kind}

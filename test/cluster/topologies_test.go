@@ -61,7 +61,7 @@ func TestAQuorumConnectedProposerLeadsAndGoesOnToLead(t *testing.T) {
 	}
 }
 
-// play cuts a cluster's network along a topology and judges what comes of it.
+// play cuts a cluster's network according to a topology, and judges the result.
 func (c *topologyRun) play(t *testing.T, top topology.Topology, fault memnet.Link) (v electionVerdict) {
 	ctx, stop := context.WithCancel(context.Background())
 	var busy sync.WaitGroup
@@ -159,7 +159,7 @@ func (c *topologyRun) settled() (id paxos.NodeID) {
 	return id
 }
 
-// send sends one value and notes what came of it.
+// send sends one value and records the outcome.
 func (c *topologyRun) send() {
 	begun := time.Now()
 	if fate, _ := c.SendNext(c.history, "client1", "1s"); fate == history.Acknowledged {
@@ -177,7 +177,7 @@ func (c *topologyRun) watch(ctx context.Context, id paxos.NodeID) {
 	for more := true; more; {
 		select {
 		case <-ctx.Done():
-			more = false // once more, for what came last
+			more = false // once more, for the last events
 		case <-ticker.C:
 		}
 		var page struct {

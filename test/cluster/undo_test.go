@@ -283,7 +283,7 @@ func TestUndoCountsALostValueAsMissing(t *testing.T) {
 	})
 }
 
-func TestChangesSayWho(t *testing.T) {
+func TestChangesNameTheirAuthor(t *testing.T) {
 	runClosed(t, 3, func(t *testing.T, c *driver) {
 		c.start()
 		c.do("init")

@@ -21,8 +21,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// writeLedger is what writers were told: the key and the value of every revision
-// from the one after first on.
+// writeLedger records the acknowledged writes: the key and the value of every revision after first.
 type writeLedger struct {
 	first  uint64
 	lines  []string
@@ -40,7 +39,7 @@ func (l *writeLedger) write(t *testing.T, revision paxos.Number, key, value stri
 	l.filled.Add(1)
 }
 
-// fill writes so many keys through all client services, many at once.
+// fill writes the given number of keys through all client services, many at once.
 func (c *driver) fill(l *writeLedger, writers int) *sync.WaitGroup {
 	var wg sync.WaitGroup
 	var next atomic.Int64
@@ -62,7 +61,7 @@ func (c *driver) fill(l *writeLedger, writers int) *sync.WaitGroup {
 	return &wg
 }
 
-// watchWitness checks what one watch tells against the order of the revisions.
+// watchWitness checks one watch's events against the order of the revisions.
 type watchWitness struct {
 	name  string
 	first uint64
@@ -87,7 +86,7 @@ func (w *watchWitness) change(t *testing.T, c client.Changes) {
 	w.count.Store(int64(len(w.told)))
 }
 
-// judge compares what was told with what was written.
+// judge compares the events with the writes.
 func (w *watchWitness) judge(t *testing.T, l *writeLedger) {
 	t.Helper()
 	if len(w.told) != len(l.lines) {
@@ -102,8 +101,7 @@ func (w *watchWitness) judge(t *testing.T, l *writeLedger) {
 	t.Logf("%s: %d events, each once and in order; served by %d learners in turn", w.name, len(w.told), w.turns.Load())
 }
 
-// follow watches as any user of HTTP does; the stream must last until all is
-// told, whatever happens to learners.
+// follow watches over plain HTTP. The stream must deliver all events, whatever happens to the learners.
 func (w *watchWitness) follow(ctx context.Context, c *driver, id paxos.NodeID, total int) {
 	url := c.At(id, fmt.Sprintf("/watch?prefix=watched/&from=%d", w.first+1))
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
@@ -161,8 +159,8 @@ func (w *watchWitness) use(ctx context.Context, t *testing.T, to *client.Client,
 	}
 }
 
-// A watcher over many writes (100,000 in the long form) with the learner it uses
-// killed twice: every event once, in order.
+// A watcher follows many writes (100,000 in the long form) while its learner is killed twice. It must get every event
+// once, in order.
 func TestAWatchOutlivesItsLearners(t *testing.T) {
 	total := testutil.Size(10_000, 100_000)
 	drive(t, nodesWith(), func(t *testing.T, c *driver) {
