@@ -33,7 +33,7 @@ var (
 	ErrDiverged = errors.New("the replica has diverged")
 )
 
-// diverged adds the ways out to the error of a learner that has seen a broken invariant. dir is Config.Dir.
+// diverged adds the remedies to the error of a learner that has seen a broken invariant. dir is Config.Dir.
 func diverged(cause error, dir string) error {
 	dir = filepath.Join(dir, string(paxos.LearnerRole))
 	return fmt.Errorf("%w: %w. First make the state machine deterministic. If most replicas have diverged, only "+

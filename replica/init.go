@@ -168,11 +168,11 @@ func (r *Replica) raiseNewCluster(ctx context.Context) {
 	}
 }
 
-// restoredWay is that of paxosctl restore (see paxos.RestoredID).
+// restoredWay is the same as in paxosctl restore (see paxos.RestoredID).
 const restoredWay = "short"
 
-// restoredID returns the id of the cluster that begins with some data. It is that of an earlier call, if that call has
-// installed the state.
+// restoredID returns the id of the cluster that begins with some data. If an earlier call has installed the state, it
+// returns that call's id.
 func (r *Replica) restoredID(ctx context.Context, acceptor *service, digest paxos.Digest) (id paxos.ClusterID,
 	isInstalled bool, _ error) {
 	n, err := r.await(ctx, &r.learner)

@@ -8,8 +8,9 @@ import (
 	"paxos/internal/rsm/custom"
 )
 
-// initialState returns where the machine's state before the first command is kept. A used directory without that file
-// gets none, because the machine may not be new, and the file would keep such a mistake for good.
+// initialState returns the storage for the machine's state before the first command. If a used directory lacks that
+// file, the state is kept only in memory: the machine passed to Open may not be new, and the file would make that
+// mistake permanent.
 func (r *Replica) initialState(disk *node.LearnerDisk) custom.InitialState {
 	exists, err := r.initial.Exists()
 	if exists || err != nil || disk.Cluster().IsZero() && r.heldInitial.snapshot == nil {
@@ -18,7 +19,7 @@ func (r *Replica) initialState(disk *node.LearnerDisk) custom.InitialState {
 	return &r.heldInitial
 }
 
-// heldState is a custom.InitialState in memory, for a learner that starts anew within the process.
+// heldState is a custom.InitialState in memory, for a learner that restarts within the process.
 type heldState struct{ snapshot *bytes.Buffer }
 
 func (s *heldState) Exists() (bool, error) { return s.snapshot != nil, nil }

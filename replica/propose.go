@@ -112,7 +112,7 @@ const (
 	maxKeyBytes = paxos.MaxKeyBytes - len(keyPrefix)
 )
 
-// lastAttempt is the least time for which another attempt is worth turning "not applied" into "unknown".
+// lastAttempt is the least remaining time that justifies another attempt, which may turn "not applied" into "unknown".
 const lastAttempt = 250 * time.Millisecond
 
 // ticksBefore returns how long the session may pursue a command. That ends shortly before the deadline, so that the
