@@ -14,10 +14,10 @@ import (
 	"paxos/internal/wire"
 )
 
-// node is a transport to a node that answers a question when it is told to.
+// node is a fake transport to a node, which answers a question only when the test tells it to.
 type node struct {
 	conn  net.Conn
-	asked atomic.Int64 // questions that came
+	asked atomic.Int64 // questions received
 }
 
 // RoundTrip implements http.RoundTripper.
@@ -49,7 +49,7 @@ type read struct{ Call }
 // Append implements Question.
 func (*read) Append(b []byte, id uint64) []byte { return wire.AppendRead(b, wire.Read{ID: id}, "k") }
 
-// withStream runs a test in made-up time. ask asks a question, and gives a channel for its call.
+// withStream runs a test in simulated time. ask sends a question, and returns a channel for the call's error.
 func withStream(t *testing.T, window int, test func(t *testing.T, n *node, s *Stream,
 	ask func(batch bool) <-chan error)) {
 	synctest.Test(t, func(t *testing.T) {
@@ -80,7 +80,7 @@ func withStream(t *testing.T, window int, test func(t *testing.T, n *node, s *St
 
 var errLeft = errors.New("the question may have left")
 
-// Questions that have the same to wait for at the other side wait for the answers of many others.
+// While many questions are in flight, a few new ones that allow batching are held back, to be written together.
 func TestFewQuestionsAreQueuedBesideManyInFlight(t *testing.T) {
 	withStream(t, 10_000, func(t *testing.T, n *node, s *Stream, ask func(batch bool) <-chan error) {
 		asked, want := 0, 0
@@ -142,7 +142,7 @@ func TestFewQuestionsAreQueuedBesideManyInFlight(t *testing.T) {
 	})
 }
 
-func TestAFullWindowRefusesOrLetsWait(t *testing.T) {
+func TestFullWindowRefusesOrDelaysAQuestion(t *testing.T) {
 	withStream(t, 2, func(t *testing.T, n *node, _ *Stream, ask func(bool) <-chan error) {
 		first, second := ask(false), ask(false)
 		if err := <-ask(false); !errors.Is(err, ErrFull) {
