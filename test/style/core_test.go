@@ -93,8 +93,8 @@ func TestCoreFilesHaveOnlyTheRulesOfThePaper(t *testing.T) {
 	}
 }
 
-// roleUsers are the types and functions that may name their role, besides its own methods. They make it, or stand
-// beside it.
+// roleUsers are the types and functions that may name their role, besides its own methods: its constructors and
+// companions.
 var roleUsers = []string{"New", "Recovery", "NewRecovery", "Recover", "Witness", "NewWitness"}
 
 func TestNoPartSeesItsRole(t *testing.T) {

@@ -7,9 +7,8 @@ import (
 	"testing"
 )
 
-// tiers is the order of the house: a package imports only packages of lower
-// tiers (model: Go's own go/build/deps_test.go). A package that is not listed
-// fails the test, so that its place is chosen and not found.
+// tiers orders the packages: a package imports only packages of lower tiers (as in Go's own go/build/deps_test.go). An
+// unlisted package fails the test, so that its tier is a deliberate choice.
 var tiers = [][]string{
 	{"internal/base/codec", "internal/base/newfile", "internal/base/plaintext", "internal/base/random",
 		"internal/base/sleep", "internal/base/budget", "internal/base/trees", "internal/base/leaseid",
@@ -24,12 +23,12 @@ var tiers = [][]string{
 	{"gossip", "client", "internal/disk/wal", "internal/base/failpoint", "internal/base/logging",
 		"internal/base/metrics", "internal/base/quantile", "internal/base/raced",
 		"internal/base/tuning", "internal/base/jsonlines", "internal/http/ginmode"},
-	// Both stand on wal.FS: the keeper of snapshots, and a disk for tests.
+	// Both build on wal.FS: the keeper of snapshots, and a disk for tests.
 	{"internal/disk/snapshot", "internal/disk/wal/memfs", "internal/disk/scratch"},
 	{"internal/disk/packs", "internal/disk/etcddb"},
 	{"internal/disk/salvage"},
-	// The judge of what nodes wrote and said: it shares the words of package
-	// paxos with those it judges, and nothing else.
+	// The checker of the nodes' records and messages shares only the types of package paxos with the code that it
+	// checks.
 	{"internal/audit", "internal/base/figures"},
 	{"internal/base/exit"},
 	{"internal/cluster/membership"},
@@ -61,8 +60,8 @@ var tiers = [][]string{
 	{"replica/replicatest"},
 	{"examples/counter", "examples/vehicles", "examples/banks", "examples/jobs", "examples/sqlite/database"},
 	{"examples/sqlite"},
-	// Above rest and below the programs: what the four programs and paxosctl
-	// share, so that a local cluster runs the very code of the programs.
+	// Above rest and below the programs: the code that the four programs and paxosctl share, so that a local cluster
+	// runs the same code as the programs.
 	{"internal/service", "internal/cluster/kube"},
 	{"internal/ctl/cli", "internal/ctl/guard"},
 	{"internal/ctl/keys", "internal/ctl/inspect", "internal/ctl/transfer", "internal/ctl/member", "internal/ctl/local",
@@ -80,10 +79,10 @@ var tiers = [][]string{
 	{"test/chaos", "test/cluster"},
 	{"test/integration", "test/scripts", "test/docs", "test/e2e", "test/kubernetes",
 		"test/browser", "test/replica"},
-	// What proves, run by hand: a main each over one of the packages above.
+	// Test tools that are run by hand: each is a main package for one of the packages above.
 	{"test/cmd/sim", "test/cmd/model", "test/cmd/crash", "test/cmd/chaos", "test/cmd/mutants", "test/cmd/figures",
 		"test/cmd/bench"},
-	// The bench is a module of its own: nothing of ours may import it.
+	// The bench is a separate module, which no other package may import.
 	{"test/bench/wire"},
 	{"test/bench/system"},
 	{"test/bench/load", "test/bench/report", "test/bench/peers/members"},
@@ -98,32 +97,31 @@ var tiers = [][]string{
 	{"packaging"},                           // the same, for the tools of a release
 }
 
-// pure are the protocol's rooms: same input, same output.
+// pure lists the protocol's deterministic packages: same input, same output.
 var pure = []string{"internal/base/codec", "paxos", "internal/rsm", "proposer", "acceptor", "learner", "internal/kv",
 	"internal/session", "internal/base/trees", "internal/base/leaseid", "acceptor/internal/trial",
 	"learner/internal/snapshots"}
 
-// pureImports is all of the standard library that they may use. hash/maphash
-// hashes with a random seed, so that nobody can choose keys that share a hash: it
-// is for finding something faster, and never for what comes out. hash/crc32 tells
-// accidents apart, where nobody gains anything by making two things look the same.
+// pureImports are the only standard packages that they may import. hash/maphash has a random seed, so that nobody can
+// choose colliding keys: use it only to speed up lookups, never for output. hash/crc32 detects accidental changes,
+// where nobody gains from a collision.
 var pureImports = []string{"bytes", "cmp", "crypto/sha256", "encoding", "encoding/binary", "encoding/hex", "encoding/json", "errors", "fmt",
 	"hash/crc32", "hash/maphash", "io", "iter", "maps", "math", "math/bits", "reflect", "slices", "sort", "strconv",
 	"strings", "unicode/utf8"}
 
-// pureShared are the packages of the house that every pure room may import.
+// pureShared are this module's packages that every pure package may import.
 var pureShared = []string{"paxos/internal/base/codec", "paxos/paxos", "paxos/internal/rsm"}
 
-// pureLibraries are what a pure room may import besides. States are kept in copy-on-write trees, so that freezing
-// them takes no time. kv has the others for its changes: a value is hashed, moves to a disk while views read it, and
-// shares one allocation with its key until then. A digest in paxos uses the same hash.
+// pureLibraries are the libraries that a pure package may import too. States are kept in copy-on-write trees, so that
+// freezing them takes no time. kv needs the others for its changes: a value is hashed, moves to disk while views read
+// it, and shares one allocation with its key until then. A digest in paxos uses the same hash.
 var pureLibraries = map[string][]string{"github.com/tidwall/btree": {"internal/kv", "internal/base/trees"},
 	"paxos/internal/base/trees":     {"internal/kv", "internal/rsm"},
 	"paxos/internal/base/leaseid":   {"internal/kv"},
 	"paxos/acceptor/internal/trial": {"acceptor"}, "paxos/learner/internal/snapshots": {"learner"},
 	"github.com/cespare/xxhash/v2": {"internal/kv", "paxos"}, "sync/atomic": {"internal/kv"}, "unsafe": {"internal/kv"}}
 
-// owners are the libraries that only certain packages may know.
+// owners lists the libraries that only certain packages may import.
 var owners = map[string][]string{
 	"github.com/hashicorp/memberlist": {"gossip"},
 	"github.com/hashicorp/consul/":    {"internal/frontend/consul", "test/foreign"},
@@ -157,7 +155,7 @@ var owners = map[string][]string{
 	"sigs.k8s.io/kind/": {"test/e2e", "test/manifests"},
 	"k8s.io/": {"test/foreign", "internal/cluster/kube", "test/e2e", "test/manifests",
 		"test/kubernetes"},
-	// it would let a node write what no journal knows of
+	// it would let a node write files that the journal does not know
 	"paxos/internal/base/newfile": append([]string{"internal/security/certs"}, commandLine...),
 }
 
@@ -190,7 +188,7 @@ func TestImportsPointOneWay(t *testing.T) {
 	}
 }
 
-func TestPureRoomsImportOnlyPureThings(t *testing.T) {
+func TestPurePackagesImportOnlyPurePackages(t *testing.T) {
 	for _, s := range sources(t) {
 		if s.test || !slices.Contains(pure, s.pkg) {
 			continue
@@ -204,7 +202,7 @@ func TestPureRoomsImportOnlyPureThings(t *testing.T) {
 	}
 }
 
-func TestPureRoomsHaveNoGoroutinesAndPrintNothing(t *testing.T) {
+func TestPurePackagesHaveNoGoroutinesAndPrintNothing(t *testing.T) {
 	for _, s := range sources(t) {
 		if s.test || !slices.Contains(pure, s.pkg) {
 			continue
@@ -223,7 +221,7 @@ func TestPureRoomsHaveNoGoroutinesAndPrintNothing(t *testing.T) {
 	}
 }
 
-func TestLibrariesStayInTheirRooms(t *testing.T) {
+func TestLibrariesAreImportedOnlyByTheirOwners(t *testing.T) {
 	for _, s := range sources(t) {
 		for _, path := range imports(s) {
 			for library, rooms := range owners {
@@ -235,17 +233,17 @@ func TestLibrariesStayInTheirRooms(t *testing.T) {
 	}
 }
 
-// files are the functions by which a package would know files itself.
+// files are the functions that access files directly.
 var files = []string{"Open", "OpenFile", "Create", "CreateTemp", "Mkdir", "MkdirAll", "Rename", "Remove", "RemoveAll", "WriteFile", "Truncate"}
 
 func TestOnlyTheJournalAndTheSnapshotsKnowFiles(t *testing.T) {
 	// internal/cluster/local, the tests and the bench handle a cluster's directories from outside.
 	// internal/disk/snapshot reaches its files through wal.FS alone, and internal/node
 	// hands that through.
-	// The proof's own files are no node's data: traces of what a node did, sums
+	// The files of test tools are not a node's data: traces of what a node did, sums
 	// of long runs, seeds that failed.
 	proof := []string{"internal/audit", "internal/base/figures"}
-	// Backups are no node's data either, and may lie on any file system. Nor are certificates:
+	// Backups are not a node's data either, and may be on any file system. Nor are certificates:
 	// paxosctl makes them, and nodes only read them. The audit log is never read.
 	allowed := append(proof, "internal/disk/wal", "internal/cluster/local", "internal/disk/backups",
 		"internal/base/newfile",
@@ -272,8 +270,7 @@ func TestOnlyTheJournalAndTheSnapshotsKnowFiles(t *testing.T) {
 	}
 }
 
-// TestOnlyTheKeepersOfDisksNameTheFileSystem: who holds a wal.FS can write what
-// no journal and no snapshot knows of.
+// A package with a wal.FS could write files that neither the journal nor the snapshots know.
 func TestOnlyTheKeepersOfDisksNameTheFileSystem(t *testing.T) {
 	allowed := []string{"internal/disk/wal/memfs", "internal/disk/snapshot", "internal/node", "test/crash",
 		"internal/disk/packs", "test/chaos/lossfs", "test/support/testcluster"}

@@ -18,8 +18,8 @@ const (
 	packageLines = 4000 // of it
 )
 
-// TestTheEdgeStaysInOrder: internal/frontend/rest was one package of 77 files once.
-func TestTheEdgeStaysInOrder(t *testing.T) {
+// The limits keep the packages of REST and of the store small.
+func TestRESTAndStorePackagesStaySmall(t *testing.T) {
 	files, lines := map[string]int{}, map[string]int{}
 	for _, s := range sources(t) {
 		if s.test || !slices.ContainsFunc(orderly, func(dir string) bool { return strings.HasPrefix(s.pkg+"/", dir) }) {
@@ -60,7 +60,7 @@ var orderly = []string{"internal/frontend/rest/", "internal/store/", "internal/n
 	"internal/node/routes/", "internal/node/assembly/", "internal/base/tuning/",
 	"internal/frontend/edge/"}
 
-func TestAFunctionFitsAScreenAndAFileAnAfternoon(t *testing.T) {
+func TestFunctionsAndFilesAreShort(t *testing.T) {
 	for _, s := range sources(t) {
 		if n := s.fset.Position(s.file.FileEnd).Line; n > afternoon {
 			t.Errorf("%s has %d lines; %d are an afternoon", s.path, n, afternoon)
@@ -94,8 +94,7 @@ func TestEveryPackageSaysWhatItIs(t *testing.T) {
 	}
 }
 
-// TestNobodySleeps: a sleep may stand between two looks of a loop that waits
-// for something, and nowhere else.
+// A sleep is allowed only between two checks of a polling loop.
 func TestNobodySleeps(t *testing.T) {
 	for _, s := range sources(t) {
 		between := map[ast.Node]bool{}

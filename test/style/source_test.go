@@ -23,8 +23,7 @@ type source struct {
 	fset *token.FileSet
 }
 
-// nested are the modules inside this one: the same laws hold for their files.
-// Any other module in the tree is none of the house.
+// nested lists the modules inside this one to which the same rules apply. Any other module in the tree is not checked.
 var nested = []string{"test/bench", "examples/sqlite", "test/etcd", "test/foreign", "test/manifests"}
 
 // sources returns every Go file of the module, and of those in nested. All tests share the result.
