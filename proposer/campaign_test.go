@@ -29,7 +29,7 @@ func (l *lab) ticksToCampaign() int {
 	return 0
 }
 
-func TestBackOffIsShortAgainAfterSomebodyHasLedForAWhile(t *testing.T) {
+func TestBackOffResetsAfterAStableLeader(t *testing.T) {
 	longest := 0
 	for seed := range uint64(20) {
 		cfg := configOf("p1", 7)
@@ -46,7 +46,7 @@ func TestBackOffIsShortAgainAfterSomebodyHasLedForAWhile(t *testing.T) {
 
 // One acceptor's promise is more than one step above the others'. The proposer climbs in steps
 // until all three promise.
-func TestAPromiseOutOfReachIsClimbedInStrides(t *testing.T) {
+func TestFarHigherPromiseIsReachedInSteps(t *testing.T) {
 	const stride = 1 << 32
 	promises := map[paxos.NodeID]paxos.Number{"a1": 3 * stride, "a2": 5, "a3": 6}
 	l := newLab(t)
@@ -96,7 +96,7 @@ func (l *lab) standBeside(promises map[paxos.NodeID]paxos.Number) paxos.Ballot {
 	return paxos.Ballot{}
 }
 
-func TestACopyOfWhatIsInTheAirIsNotRefusedForCertain(t *testing.T) {
+func TestCopyOfACommandInFlightIsRefusedAsUncertain(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	l.propose(1, 1)

@@ -33,7 +33,7 @@ func (l *lab) mustRefuse(want ...paxos.NodeID) {
 	}
 }
 
-func TestAClonesPromiseIsNoPromise(t *testing.T) {
+func TestPromiseOfACloneDoesNotCount(t *testing.T) {
 	for name, life := range map[string]paxos.Life{"an image": image, "a process that has ended": ended} {
 		l := newLab(t)
 		s := l.surveyed("a2", 0)
@@ -52,7 +52,7 @@ func TestAClonesPromiseIsNoPromise(t *testing.T) {
 	}
 }
 
-func TestAClonesVoteIsNoVote(t *testing.T) {
+func TestVoteOfACloneDoesNotCount(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	l.propose(1, 1)
@@ -79,7 +79,7 @@ func TestAClonesVoteIsNoVote(t *testing.T) {
 	}
 }
 
-func TestALeaderWithAnImageBesideItDoesNotGoOnLeading(t *testing.T) {
+func TestClonedDiskDoesNotKeepALeaderInOffice(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	l.from("a2", paxos.Heard{Ballot: l.ballot, Store: 12, Life: lived})
@@ -93,7 +93,7 @@ func TestALeaderWithAnImageBesideItDoesNotGoOnLeading(t *testing.T) {
 	}
 }
 
-func TestAnImageIsNotAskedWhetherALeaderIsMissed(t *testing.T) {
+func TestSurveyAnswerOfACloneDoesNotCount(t *testing.T) {
 	l := newLab(t)
 	l.tick(1)
 	l.answer(0)

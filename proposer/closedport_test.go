@@ -76,7 +76,7 @@ func TestAClosedPortDoesNotEndTheBackOff(t *testing.T) {
 	}
 }
 
-func TestAFewTicksAreLeftToChanceHoweverShortTheTimeout(t *testing.T) {
+func TestWaitStaysRandomWithAShortTimeout(t *testing.T) {
 	waits := map[int]bool{}
 	for seed := range uint64(20) {
 		cfg := configOf("p1", 7)

@@ -24,7 +24,7 @@ func full(t *testing.T, ids ...paxos.NodeID) (*lab, paxos.Ballot) {
 	return l, b
 }
 
-func TestWithoutRoomOnADiskOnlyWhatFreesSomeIsTaken(t *testing.T) {
+func TestFullDisksAdmitOnlyCommandsThatFreeRoom(t *testing.T) {
 	for name, c := range map[string]struct {
 		full    []paxos.NodeID
 		refused []paxos.CommandName
@@ -68,7 +68,7 @@ func TestRoomThatIsFreedIsUsedAgain(t *testing.T) {
 	}
 }
 
-func TestACopyOfWhatIsUnderWayIsNotRefused(t *testing.T) {
+func TestFullDiskDoesNotRefuseACopyOfACommandInFlight(t *testing.T) {
 	l, b := full(t)
 	l.propose(1, 1)
 	l.flush()
@@ -81,7 +81,7 @@ func TestACopyOfWhatIsUnderWayIsNotRefused(t *testing.T) {
 	}
 }
 
-func TestAFullDiskThatIsGoneIsNobodysConcern(t *testing.T) {
+func TestFullDiskOfASilentAcceptorIsIgnored(t *testing.T) {
 	l, _ := full(t, "a3")
 	l.alive(configOf("p1", 7).ElectionTicks)
 	l.sent = nil

@@ -38,7 +38,7 @@ func TestAnElectionNeedsAQuorumsSilence(t *testing.T) {
 	}
 }
 
-func TestSilenceIsBelievedOnlyOfMembersAndOnlyIfItIsNew(t *testing.T) {
+func TestOnlyRecentReportsOfSilenceFromMembersCount(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		change func(l *lab, m *paxos.Surveyed)
@@ -64,7 +64,7 @@ func TestSilenceIsBelievedOnlyOfMembersAndOnlyIfItIsNew(t *testing.T) {
 	}
 }
 
-func TestWhoWaitedAsksOnceMoreBeforeItStands(t *testing.T) {
+func TestProposerSurveysAgainBeforeItCampaigns(t *testing.T) {
 	for _, silent := range []uint32{0, electionTicks} {
 		l := newLab(t)
 		asked := false
@@ -146,7 +146,7 @@ func TestNothingIsProposedBeforeAQuorumsReportsAreComplete(t *testing.T) {
 	}
 }
 
-func TestOfWhatWasAcceptedInASlotTheHighestBallotIsProposedAgain(t *testing.T) {
+func TestValueOfTheHighestBallotIsProposedAgain(t *testing.T) {
 	low := paxos.Ballot{Number: 1, Proposer: "p1", Start: 9}
 	mid := paxos.Ballot{Number: 1, Proposer: "p2", Start: 1}
 	high := paxos.Ballot{Number: 1, Proposer: "p2", Start: 2}
@@ -182,7 +182,7 @@ func TestNothingIsProposedBelowTheHighestFloorOrWatermark(t *testing.T) {
 	}
 }
 
-func TestAFloorIsBelievedAlsoOfAReportThatIsNotComplete(t *testing.T) {
+func TestFloorOfAnIncompletePromiseCounts(t *testing.T) {
 	l := newLab(t)
 	l.campaign()
 	l.promise("a3", paxos.Promise{Floor: 5, Next: 6, More: true})

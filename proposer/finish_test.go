@@ -80,7 +80,7 @@ func TestFinishProposesAgainWhatTheLeaderSawChosen(t *testing.T) {
 
 // A learner that asks forever must not starve one that asks at the same interval, slightly later
 // (sim, seed 47167).
-func TestEveryLearnerHasItsTurnToHaveSlotsFinished(t *testing.T) {
+func TestFinishServesEveryLearnerInTurn(t *testing.T) {
 	l := behind(t)
 	l.from("l1", paxos.Finish{First: 3, Next: 4})
 	l.from("l2", paxos.Finish{First: 2, Next: 4})
@@ -104,7 +104,7 @@ func TestEveryLearnerHasItsTurnToHaveSlotsFinished(t *testing.T) {
 }
 
 // Pages from the election may arrive during a Finish. They predate the ballot's proposals (sim, seed 1547).
-func TestALatePageOfTheElectionSaysNothingOfWhatWasProposedSince(t *testing.T) {
+func TestFinishIgnoresLatePagesOfTheElection(t *testing.T) {
 	l := behind(t)
 	l.propose(1, 1)
 	l.flush()
@@ -133,7 +133,7 @@ func TestFinishProposesNothingForALearnerBelowTheFloor(t *testing.T) {
 	}
 }
 
-func TestASlotSaidToBeChosenThatNoAcceptorHoldsIsTheEnd(t *testing.T) {
+func TestChosenSlotThatNoAcceptorHoldsIsABrokenInvariant(t *testing.T) {
 	l := behind(t)
 	l.from("l1", paxos.Finish{First: 2, Next: 4})
 	l.promise("a2", paxos.Promise{First: 2, Next: 2})
@@ -147,7 +147,7 @@ func TestASlotSaidToBeChosenThatNoAcceptorHoldsIsTheEnd(t *testing.T) {
 	}
 }
 
-func TestFinishFillsWithNoopsUpToWhatSomebodyHeardOfWithinTheWindow(t *testing.T) {
+func TestFinishFillsRequestedSlotsWithNoopsWithinTheWindow(t *testing.T) {
 	for next, want := range map[paxos.Slot][]string{
 		3: nil, 4: nil, 6: {"4:-", "5:-"}, 4 + window: {"4:-", "5:-", "6:-", "7:-"}, 1 << 60: {"4:-", "5:-", "6:-", "7:-"},
 	} {
@@ -165,7 +165,7 @@ func TestFinishFillsWithNoopsUpToWhatSomebodyHeardOfWithinTheWindow(t *testing.T
 	}
 }
 
-func TestOneWhoDoesNotLeadFinishesNothing(t *testing.T) {
+func TestNonLeaderFinishesNothing(t *testing.T) {
 	l := newLab(t)
 	l.from("l1", paxos.Finish{First: 1, Next: 4})
 	l.campaign()
@@ -265,7 +265,7 @@ func TestAStoppingLeaderWaitsNoLongerThanItWasTold(t *testing.T) {
 	}
 }
 
-func TestOneWhoDoesNotLeadStopsAtOnce(t *testing.T) {
+func TestNonLeaderStopsAtOnce(t *testing.T) {
 	l := newLab(t)
 	l.take(l.p.Stop("p2", 5))
 	l.calm(100, allSilent)

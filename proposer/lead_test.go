@@ -113,7 +113,7 @@ func TestCommandDoesNotWaitForSlotsInFlight(t *testing.T) {
 	}
 }
 
-func TestTheAnswersSayWhichCommandStandsWhere(t *testing.T) {
+func TestAnswersNameTheSlotOfEachCommand(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	l.propose(1, 1, 2)
@@ -152,7 +152,7 @@ func TestACommandUnderWayIsNotProposedTwice(t *testing.T) {
 	}
 }
 
-func TestWhatIsNotAnsweredIsSentAgainToThoseWhoDidNotAnswer(t *testing.T) {
+func TestAcceptIsResentOnlyToSilentAcceptors(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	l.propose(1, 1)
@@ -232,7 +232,7 @@ func TestALeaderThatHearsOfAHigherBallotStepsDownAtOnce(t *testing.T) {
 	}
 }
 
-func TestOnlyWhatNeverLeftIsRefusedForCertain(t *testing.T) {
+func TestOnlyUnsentCommandsAreRefusedForCertain(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	for s := 1; s <= window; s++ { // each into a slot of its own
@@ -335,7 +335,7 @@ func TestAnAttemptIsAnsweredOnce(t *testing.T) {
 	}
 }
 
-func TestMessagesThatAPersonDoesNotNumberAreAllAnswered(t *testing.T) {
+func TestUnnumberedAttemptsAreAllAnswered(t *testing.T) {
 	l := newLab(t)
 	for range 3 {
 		l.propose(0, 1)
@@ -345,7 +345,7 @@ func TestMessagesThatAPersonDoesNotNumberAreAllAnswered(t *testing.T) {
 	}
 }
 
-func TestAnotherValueInItsOwnBallotIsTheEnd(t *testing.T) {
+func TestAnotherValueInItsOwnBallotIsABrokenInvariant(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	l.from("a1", paxos.Nack{Ballot: l.ballot, Slot: 1, Reason: paxos.TwoValues})

@@ -36,7 +36,7 @@ func TestAFullQueueRefusesForCertain(t *testing.T) {
 }
 
 // Each client service gets at most half of the free space, however much it sends.
-func TestNobodyTakesAllOfTheRoom(t *testing.T) {
+func TestNoClientServiceFillsTheQueue(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	taken := map[paxos.NodeID]int{}
@@ -54,7 +54,7 @@ func TestNobodyTakesAllOfTheRoom(t *testing.T) {
 }
 
 // A slot holds three commands here.
-func TestWhoSendsLittleWaitsForNobodysMany(t *testing.T) {
+func TestLightSenderDoesNotWaitBehindAHeavyOne(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	l.propose(1, 1, 2, 3, 4, 5)
@@ -82,7 +82,7 @@ func TestTurnsGoByBytes(t *testing.T) {
 }
 
 // All direct HTTP requests share one flow.
-func TestThoseWhoAskDirectlyShareALine(t *testing.T) {
+func TestDirectRequestsShareOneFlow(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	for i := range 4 {
@@ -111,7 +111,7 @@ func TestASlotHoldsAsManyBytesAsItMay(t *testing.T) {
 }
 
 // A second sender of a pending command gets the same reply as the first, whether Proposed or Refused.
-func TestWhoAsksForWhatIsUnderWayIsAnsweredToo(t *testing.T) {
+func TestSecondSenderOfAPendingCommandIsAnswered(t *testing.T) {
 	answers := func(l *lab) map[paxos.NodeID]paxos.Message {
 		told := map[paxos.NodeID]paxos.Message{}
 		for _, e := range l.sent {

@@ -22,7 +22,7 @@ func (l *lab) seen(id paxos.NodeID) proposer.Seen {
 	return proposer.Seen{}
 }
 
-func TestWhoFollowsTellsHowItSeesEachAcceptor(t *testing.T) {
+func TestFollowerReportsEachAcceptor(t *testing.T) {
 	l := newLab(t)
 	if s := l.seen("a1"); s.Heard || s.Answering {
 		t.Errorf("heard before anything was said: %+v", s)
@@ -53,7 +53,7 @@ func TestWhoFollowsTellsHowItSeesEachAcceptor(t *testing.T) {
 	}
 }
 
-func TestALeaderTellsHowItSeesEachAcceptor(t *testing.T) {
+func TestLeaderReportsEachAcceptor(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	l.from("a2", paxos.Heard{Ballot: l.ballot, Store: paxos.StoreIn(stores, "a2"), Full: true})
@@ -75,7 +75,7 @@ func TestALeaderTellsHowItSeesEachAcceptor(t *testing.T) {
 }
 
 // Reports of full disks are forgotten on stepping down, and stay forgotten after the next election.
-func TestWhoDoesNotLeadKnowsOfNoFullDisk(t *testing.T) {
+func TestNonLeaderReportsNoFullDisk(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	full := paxos.Heard{Ballot: l.ballot, Store: paxos.StoreIn(stores, "a2"), Full: true}
@@ -91,7 +91,7 @@ func TestWhoDoesNotLeadKnowsOfNoFullDisk(t *testing.T) {
 }
 
 // A proposer that has just begun to survey cannot know yet which acceptors answer.
-func TestWhoHasJustBegunToAskSaysSo(t *testing.T) {
+func TestStatusIsFreshDuringTheFirstSurveys(t *testing.T) {
 	l := newLab(t)
 	for range 3 * surveyTicks {
 		if !l.p.Status().Fresh {
