@@ -7,7 +7,7 @@ import (
 	"paxos/internal/kv"
 )
 
-// count is how often what has happened, by name, on etcd's side.
+// count counts what has happened on etcd's side, by name.
 type count map[string]int
 
 func (c count) step(s step, a answer) {
@@ -98,8 +98,7 @@ func (c count) story(s story) {
 	}
 }
 
-// least is what a life must have seen at least, for each thousand of its
-// sequences; about half of what it does see.
+// least has the minimum counts per thousand sequences, about half of the usual ones.
 var least = map[string]int{
 	"steps": 12_000, "txn": 2_000, "put": 2_000, "delete": 500, "range": 1_000, "grant": 300, "revoke": 300, "keep-alive": 50, "lease": 100,
 	"leases": 100, "compact": 50,
@@ -119,7 +118,7 @@ var least = map[string]int{
 	"watch ": 100, "watch compacted": 20, "watch with events": 50,
 }
 
-// enough fails a test that passed by not doing much.
+// enough fails a test that passed only because little happened.
 func (c count) enough(t *testing.T, sequences int) {
 	t.Helper()
 	for target := range 5 {

@@ -6,9 +6,8 @@ import (
 	"paxos/internal/kv"
 )
 
-// differences is everything in which our machine is meant to differ from etcd,
-// with the reason. Each row is shown by steps of which the last one's answers
-// differ; random lives leave it out (forgive, evades).
+// differences lists every intended difference between our machine and etcd, with the reason. In each row, the answers
+// to the last step differ. Random runs avoid these cases (see forgive and evades).
 var differences = []struct {
 	what, why    string
 	steps        []step
@@ -60,7 +59,7 @@ func withoutLeases(kvs []kv.KeyValue) {
 	}
 }
 
-// forgive takes out of our answer what etcd leaves out.
+// forgive removes from our answer the fields that etcd omits.
 func forgive(s step, a answer) {
 	if s.kind == doRange && s.read.KeysOnly && len(a.Responses) == 1 {
 		withoutLeases(a.Responses[0].KVs)
@@ -89,7 +88,7 @@ func branch(t kv.Txn, succeeded bool) []kv.Op {
 	return t.Else
 }
 
-// reach is what some branch of a transaction may change.
+// reach lists the keys that some branch of a transaction may change.
 type reach struct {
 	puts []string
 	dels []kv.Span

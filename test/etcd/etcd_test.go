@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// How often, in sequences, watches of the past are compared, and our machine
-// goes on from a snapshot.
+// These say after how many sequences watches of the history are compared, and our machine restarts from a snapshot.
 const (
 	watchEvery  = 50
 	reopenEvery = 35

@@ -7,25 +7,24 @@ import (
 	"paxos/paxos"
 )
 
-// The names are few, so that operations meet, and share prefixes.
+// There are few names, so that operations collide and share prefixes.
 var (
 	keyPool   = []string{"a", "a\x00", "aa", "ab", "b", "b/", "b/1", "b/2", "b/é", "b0", "c", "\x00", "ä", "日本"}
 	valuePool = []string{"", "0", "v1", "v2", "v3", "\xff\x00", "日"}
 	endPool   = []string{"a", "a\x00", "b", "b/", "b0", "c", "d", "\xff", "b/\xc3", "\x00\x00"}
 )
 
-// leaseIDs may be granted, the one above them never is.
+// Ids up to leaseIDs may be granted. The next one never is.
 const leaseIDs = 6
 
-// granted is longer than any life of the test.
+// granted is a TTL longer than any run of the test.
 const granted paxos.LogTime = 100_000_000
 
-// era is how many sequences a part of a life has. In every other one nothing
-// is compacted, so that there is much history to read and then to forget.
+// era is the number of sequences in a phase of a run. Every second phase compacts nothing, so that there is much
+// history to read and then to compact.
 const era = 250
 
-// maker makes random sequences; what it makes depends on its seed and the
-// sequence's number alone.
+// maker generates random sequences. A sequence depends only on the seed and its number.
 type maker struct {
 	r    *rand.Rand
 	long bool // nothing is compacted
@@ -35,7 +34,7 @@ func newMaker(seed, sequence uint64) maker {
 	return maker{rand.New(rand.NewPCG(seed, sequence)), sequence/era%2 == 1}
 }
 
-// past is how many revisions back something of the past is.
+// past returns how many revisions back a historical read goes.
 func (m maker) past() int {
 	if m.long {
 		return m.r.IntN(500)
@@ -46,8 +45,7 @@ func (m maker) past() int {
 func (m maker) chance(percent int) bool { return m.r.IntN(100) < percent }
 func pick[T any](m maker, pool []T) T   { return pool[m.r.IntN(len(pool))] }
 
-// sequence is a life's next few steps. A quarter of them begins with an empty
-// store.
+// sequence returns the next few steps. A quarter of the sequences begin with an empty store.
 func (m maker) sequence() []step {
 	var steps []step
 	if m.chance(25) {
@@ -103,7 +101,7 @@ func (m maker) grant(id kv.LeaseID) step {
 	return step{kind: doGrant, lease: id, ttl: granted + paxos.LogTime(m.r.IntN(5))*1000}
 }
 
-// lease is now and then, by percent, one that is never granted.
+// lease returns a lease id. In never percent of the calls, it is one that is never granted.
 func (m maker) lease(never int) kv.LeaseID {
 	if m.chance(never) {
 		return leaseIDs + 1
@@ -127,7 +125,7 @@ func (m maker) put() *kv.Put {
 	return p
 }
 
-// delete is mostly of one key, lest the store be always empty.
+// delete usually deletes one key, so that the store is not always empty.
 func (m maker) delete() *kv.Delete {
 	d := &kv.Delete{Span: kv.Span{Key: pick(m, keyPool)}, Prev: m.chance(50)}
 	if m.chance(35) {
@@ -136,8 +134,8 @@ func (m maker) delete() *kv.Delete {
 	return d
 }
 
-// span is of every form: one key, a prefix, all from a key on, all, from one
-// key up to another, which may be below it.
+// span returns a span of any form: one key, a prefix, all keys from one on, all keys, or from one key to another, which
+// may be lower.
 func (m maker) span() kv.Span {
 	key := pick(m, keyPool)
 	switch n := m.r.IntN(100); {
@@ -153,7 +151,7 @@ func (m maker) span() kv.Span {
 	return kv.Span{Key: key, End: pick(m, endPool)}
 }
 
-// read is, by percent, of the present.
+// read returns a range, which reads the current revision in present percent of the calls.
 func (m maker) read(present int) *kv.Range {
 	r := &kv.Range{Span: m.span(), KeysOnly: m.chance(15), CountOnly: m.chance(10)}
 	if m.chance(35) {
@@ -226,7 +224,7 @@ func (m maker) queries() []query {
 	return list
 }
 
-// query is from the past, now and then from one that is compacted.
+// query returns a watch from a past revision, sometimes a compacted one.
 func (m maker) query() query {
 	q := query{at(-m.past()), m.span()}
 	if q.span.End != "\x00" && q.span.End <= q.span.Key {

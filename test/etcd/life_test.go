@@ -14,7 +14,7 @@ import (
 	"paxos/internal/kv"
 )
 
-// life drives the two sides along the same steps.
+// life is one run, which takes the same steps on both sides.
 type life struct {
 	theirs, ours side
 	now          kv.Revision // of both
@@ -41,7 +41,7 @@ func (l line) String() string {
 	return fmt.Sprintf("%v\n\t-> %s", l.step, a)
 }
 
-// difference is where the two sides part.
+// difference is the step at which the two sides differ.
 type difference struct {
 	step string
 	diff string // - is etcd, + is ours
@@ -51,10 +51,10 @@ func (d difference) Error() string {
 	return fmt.Sprintf("%s\n(- etcd, + ours)\n%s", d.step, d.diff)
 }
 
-// diff compares; that a list is empty or missing says the same.
+// diff compares two values. Empty and nil lists are equal.
 func diff(theirs, ours any) string { return cmp.Diff(theirs, ours, cmpopts.EquateEmpty()) }
 
-// live takes many sequences, and gives the one in which the sides part.
+// live runs many sequences, and returns the one in which the sides differ.
 func (l *life) live(seed, sequences uint64) ([]step, error) {
 	for i := range sequences {
 		m := newMaker(seed, i)
@@ -81,7 +81,7 @@ func (l *life) live(seed, sequences uint64) ([]step, error) {
 func (l *life) run(steps []step) error {
 	for _, s := range steps {
 		if s.kind == doCompact {
-			// What a compaction forgets cannot be followed any more.
+			// Compare the events first, because a compaction removes them.
 			if err := l.follow(); err != nil {
 				return err
 			}
@@ -146,7 +146,7 @@ func (l *life) follow() error {
 	return nil
 }
 
-// watch compares what queries of the past give.
+// watch compares the results of watches from past revisions.
 func (l *life) watch(queries []query) error {
 	for i := range queries {
 		queries[i].from = absolute(queries[i].from, l.now)
@@ -171,8 +171,8 @@ func (l *life) watch(queries []query) error {
 // pair makes two fresh sides.
 type pair func(*testing.T) (theirs, ours side)
 
-// shrink leaves out of a sequence what is not needed to make the two sides
-// differ in a fresh life, and gives nil if it does not do so alone.
+// shrink removes the steps that are not needed to make two fresh sides differ. It returns nil if the sequence alone
+// shows no difference.
 func shrink(t *testing.T, fresh pair, steps []step, found error) (few []step, why error) {
 	if !errors.As(found, new(difference)) {
 		return nil, nil
@@ -201,8 +201,7 @@ func shrink(t *testing.T, fresh pair, steps []step, found error) (few []step, wh
 	return few, why
 }
 
-// explain reports why the sides parted: shrunk, if the sequence shows it alone,
-// or with the last steps of the life.
+// explain reports a difference: with the shrunk sequence if that shows it alone, or else with the run's last steps.
 func (l *life) explain(t *testing.T, fresh pair, steps []step, err error) string {
 	var b strings.Builder
 	if few, why := shrink(t, fresh, steps, err); few != nil {

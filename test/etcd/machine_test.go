@@ -8,12 +8,12 @@ import (
 	"paxos/paxos"
 )
 
-// machine is ours. Each command has a slot of its own.
+// machine is our state machine. Each command has its own slot.
 type machine struct {
 	m        *kv.Machine
 	slot     paxos.Slot
 	sequence paxos.Sequence
-	next     kv.Revision // the first one whose events follow has not given
+	next     kv.Revision // the first revision that follow has not returned yet
 }
 
 func newMachine() (*machine, error) {
@@ -74,7 +74,7 @@ func (m *machine) do(s step) (answer, error) {
 	}
 	a := answer{Revision: r.Revision, Responses: r.Responses, Lease: r.Lease}
 	if _, txn := commands[s.kind].(kv.Txn); txn {
-		a.Succeeded = r.Succeeded // of the others it says that there is no failure
+		a.Succeeded = r.Succeeded // for other steps it only means that nothing failed
 	}
 	if a.Lease != nil {
 		a.Lease.Due, a.Lease.Renewal = 0, 0
@@ -124,7 +124,7 @@ func (m *machine) events(q query) (told story, next kv.Revision) {
 	return told, next
 }
 
-// reopen goes on from a snapshot.
+// reopen restarts the machine from a snapshot.
 func (m *machine) reopen() error {
 	var b bytes.Buffer
 	if _, err := m.m.View().WriteTo(&b); err != nil {

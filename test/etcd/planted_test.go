@@ -8,7 +8,7 @@ import (
 	"paxos/internal/kv"
 )
 
-// planted is our machine with one thing wrong, once: the test of the test.
+// planted is our machine with one injected fault, to test the comparison itself.
 type planted struct {
 	side
 	spoil  func(step, *answer) bool // each reports whether it found what to spoil
@@ -51,7 +51,7 @@ func (p *planted) watch(queries []query, revision kv.Revision) ([]story, error) 
 	return stories, err
 }
 
-// onlyWatched spoils what queries of the past give, and not what is followed.
+// onlyWatched corrupts only watches from past revisions, not the events that follow returns.
 type onlyWatched struct{ planted }
 
 func (o *onlyWatched) follow(revision kv.Revision) ([]kv.Event, error) {

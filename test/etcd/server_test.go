@@ -38,7 +38,7 @@ func startServer(t *testing.T) *server {
 	t.Helper()
 	c := embed.NewConfig()
 	c.Dir = filepath.Join(t.TempDir(), "etcd")
-	c.UnsafeNoFsync = true // what it means is compared, not that it lasts
+	c.UnsafeNoFsync = true // the test compares answers, not durability
 	c.LogLevel = "panic"
 	c.TickMs, c.ElectionMs = 10, 100 // alone, it is elected at once
 	anyPort := url.URL{Scheme: "http", Host: "127.0.0.1:0"}

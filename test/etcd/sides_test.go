@@ -2,14 +2,13 @@ package etcd
 
 import "paxos/internal/kv"
 
-// answer is all that a step tells, in the words of package kv. Of a failure
-// only its code is compared.
+// answer is the result of a step, in the types of package kv. Only the code of a failure is compared.
 type answer struct {
 	Failure   string
 	Revision  kv.Revision // of the store, after the step
 	Succeeded bool
 	Responses []kv.Response
-	Lease     *kv.LeaseInfo // without Due and Renewal, which are of no clock that both know
+	Lease     *kv.LeaseInfo // without Due and Renewal, because the sides share no clock
 	Leases    []kv.LeaseID
 }
 
@@ -19,7 +18,7 @@ type query struct {
 	span kv.Span
 }
 
-// story is what became of a query.
+// story is the result of a query.
 type story struct {
 	Failure string
 	Events  []kv.Event
@@ -29,12 +28,11 @@ type story struct {
 type side interface {
 	// do takes a step whose revisions are absolute.
 	do(step) (answer, error)
-	// follow gives all events since the last call, up to the revision that the
-	// store is at.
+	// follow returns all events since the last call, up to the store's revision.
 	follow(revision kv.Revision) ([]kv.Event, error)
 	// watch answers each query with all events up to the revision.
 	watch(queries []query, revision kv.Revision) ([]story, error)
-	// reopen goes on from what the store would write to its disk, if it can.
+	// reopen restarts the store from the state that it would write to disk, if it can.
 	reopen() error
 }
 

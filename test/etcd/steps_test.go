@@ -24,9 +24,8 @@ const (
 	doCompact   kind = "compact"
 )
 
-// step is one operation, of the words of package kv. As it is generated, its
-// revisions are relative (see at), so that a sequence means the same at
-// whatever revision it begins, and after other steps of it were left out.
+// step is one operation, in the types of package kv. Its revisions are generated as relative ones (see at), so that a
+// sequence means the same at any starting revision, and after steps were removed.
 type step struct {
 	kind     kind
 	txn      kv.Txn
@@ -49,7 +48,7 @@ func absolute(r, now kv.Revision) kv.Revision {
 	return kv.Revision(max(1, int64(now)+int64(r)-anchor))
 }
 
-// resolve gives the step with absolute revisions.
+// resolve returns the step with absolute revisions.
 func (s step) resolve(now kv.Revision) step {
 	s.revision = absolute(s.revision, now)
 	s.read.Revision = absolute(s.read.Revision, now)

@@ -36,8 +36,8 @@ func (s *server) follow(revision kv.Revision) ([]kv.Event, error) {
 	}
 }
 
-// watch opens a watch for each query, all at once because etcd looks for those
-// that are behind only ten times a second, and reads each to the revision.
+// watch opens a watch for each query, and reads each up to the revision. It opens them all at once, because etcd serves
+// lagging watches only ten times a second.
 func (s *server) watch(queries []query, revision kv.Revision) ([]story, error) {
 	// A client in etcd's process has a stream without buffers, which can deadlock when many watches are cancelled. So
 	// these watches do not share a stream with s.all, or with later ones.
@@ -63,8 +63,8 @@ func (s *server) watch(queries []query, revision kv.Revision) ([]story, error) {
 	return stories, nil
 }
 
-// readStory ends when etcd says that the watch has seen all up to the revision,
-// which it says only if all watches have, and only if asked.
+// readStory reads until etcd reports that the watch has reached the revision. etcd reports that only on request, and
+// only when all watches have reached it.
 func readStory(ctx context.Context, c clientv3.Watcher, channel clientv3.WatchChan, to kv.Revision) (story, error) {
 	var told story
 	again := time.NewTicker(5 * time.Millisecond)

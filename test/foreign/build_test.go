@@ -18,7 +18,7 @@ import (
 // noDebugInfo is a build flag that halves the time of linking, and recompiles nothing.
 const noDebugInfo = "-ldflags=-w"
 
-// cacheDir gives a directory that outlives the tests, so that what is built there is built once.
+// cacheDir returns a directory that outlives the tests, so that programs are built only once.
 func cacheDir(t testing.TB, name string) string {
 	t.Helper()
 	dir, err := os.UserCacheDir()
@@ -63,7 +63,7 @@ func program(t testing.TB, name string) string {
 	return built[name]
 }
 
-// module is a foreign one with tests.
+// module is a third-party module with tests.
 type module struct {
 	path    string
 	name    string   // of its directory in testdata, whose files replace its own
@@ -73,8 +73,8 @@ type module struct {
 	dropped string
 }
 
-// prepare copies the module into the cache, with our files. It gives the copy, and a go.mod that uses it: the go
-// command takes no overlay for a file of the module cache.
+// prepare copies the module into the cache, with our files. It returns the copy, and a go.mod that uses it, because the
+// go command allows no overlay for a file in the module cache.
 func (m module) prepare(t *testing.T) (dir, modFile string) {
 	t.Helper()
 	var source struct{ Dir, Version string }

@@ -61,7 +61,7 @@ func connect(t *testing.T, endpoints ...string) *clientv3.Client {
 	return c
 }
 
-// startEtcd starts a real etcd on a data directory, and gives its address. It ends with the test.
+// startEtcd starts a real etcd on a data directory, and returns its address. It ends with the test.
 func startEtcd(t *testing.T, data string) string {
 	t.Helper()
 	address, _ := startRelease(t, program(t, "etcd"), data, "--unsafe-no-fsync")

@@ -46,14 +46,14 @@ var (
 	background = regexp.MustCompile(`^(\d)& (.*)`)
 )
 
-// play does what a line of testdata/etcdctl.txt says. It gives the output, and the exit code.
+// play runs a line of testdata/etcdctl.txt, and returns the output and the exit code.
 func (s *side) play(t *testing.T, line string) (string, int) {
 	t.Helper()
 	if line == "end" {
 		cmd := s.running[len(s.running)-1]
 		s.running = s.running[:len(s.running)-1]
 		testutil.Must(t, cmd.Process.Signal(syscall.SIGTERM)) // a shell in the background ignores SIGINT
-		_ = cmd.Wait()                                        // some verbs end by the signal, others take it
+		_ = cmd.Wait()                                        // some commands die of the signal, others handle it
 		return "", 0
 	}
 	if m := background.FindStringSubmatch(line); m != nil {
@@ -75,7 +75,7 @@ func (s *side) play(t *testing.T, line string) (string, int) {
 	return string(out), cmd.ProcessState.ExitCode()
 }
 
-// firstLines reads n lines, and gives how many are missing.
+// firstLines reads n lines, and also returns how many are missing.
 func firstLines(from io.Reader, n int) (text string, missing int) {
 	for lines := bufio.NewScanner(from); n > 0 && lines.Scan(); n-- {
 		text += lines.Text() + "\n"
@@ -167,7 +167,7 @@ func refusedVerbs(t *testing.T, ours *side) {
 	}
 }
 
-// contents gives the keys with a prefix, and their values.
+// contents returns the keys with a prefix, and their values.
 func contents(t *testing.T, c *clientv3.Client, prefix string) (list []string) {
 	got, err := c.Get(patient(t), prefix, clientv3.WithPrefix())
 	testutil.Must(t, err)
@@ -197,12 +197,13 @@ func makeMirror(t *testing.T, theirs, ours *side) {
 	testutil.Until(t, "the changes are copied", mirrored)
 }
 
-// restoreSnapshot takes the way out: a real etcd must have our keys with their revisions, and our leases.
+// restoreSnapshot restores our snapshot into a real etcd, which must have our keys with their revisions, and our
+// leases.
 func restoreSnapshot(t *testing.T, theirs, ours *side) {
 	dir := harness.Dir(t)
 	file, data := filepath.Join(dir, "snapshot"), filepath.Join(dir, "restored")
 	var saved []string
-	for _, s := range []*side{theirs, ours} { // ours is the file that stays
+	for _, s := range []*side{theirs, ours} { // our snapshot is saved last, so its file remains
 		s.play(t, "lease grant 600")
 		s.play(t, "put leased 1 --lease LEASE")
 		out, code := s.play(t, "snapshot save "+file)

@@ -23,8 +23,8 @@ var (
 	opBundle  = kv.Encode(kv.Bundle{})[1]
 )
 
-// persistedRequests gives the requests in a log as etcd's validators want them. A state machine tells only which
-// commands are copies, and the ids of leases; what a request does is left to etcd's model.
+// persistedRequests converts a log to requests for etcd's validators. It uses a state machine only to find duplicate
+// commands and the ids of leases. etcd's model decides what a request does.
 func persistedRequests(log []paxos.Entry) (requests []model.EtcdRequest, _ error) {
 	machine := kv.New()
 	for _, entry := range log {
@@ -46,7 +46,7 @@ func persistedRequests(log []paxos.Entry) (requests []model.EtcdRequest, _ error
 	return requests, nil
 }
 
-// requestsOf converts a command. Those about sessions, versions and members are no requests.
+// requestsOf converts a command. Commands about sessions, versions and members yield no request.
 func requestsOf(body, result []byte) (requests []model.EtcdRequest, err error) {
 	r := codec.NewReader(body[2:])
 	var one model.EtcdRequest

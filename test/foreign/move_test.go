@@ -238,7 +238,7 @@ func (m *move) answers(address string) (list []string) {
 	return list
 }
 
-// goesOn checks that the revision grows, that old watchers are told, and that leases still take their keys along.
+// goesOn checks that the revision grows, that old watchers are notified, and that a lease's end still deletes its keys.
 func (m *move) goesOn(address string, revision int64) {
 	c := m.root(address)
 	if put, err := c.Put(m.ctx, "next", ""); err != nil || put.Header.Revision <= revision {

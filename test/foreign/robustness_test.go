@@ -33,7 +33,8 @@ import (
 
 // With PAXOS_PACKS the values move to tiny packs, which are also damaged.
 func TestRobustness(t *testing.T) {
-	// etcd's 200 ms suit one fault in a run. Here they would leave so many writes of unknown fate that no checker ends.
+	// etcd's 200 ms suit runs with one fault. Here they would leave so many writes with unknown outcomes that no
+	// checker finishes.
 	traffic.RequestTimeout = 10 * time.Second
 	type scenario struct {
 		name     string
@@ -149,7 +150,8 @@ func (g *guest) Begin(ctx context.Context, endpoints []string, succeeded func(re
 // probes is how many callers only look whether the store answers. A fault holds up some of them.
 const probes = 8
 
-// follow tells of its own reads, and of the writes that their revisions show: etcd's traffic tells nothing meanwhile.
+// follow reports its own reads, and the writes that their revisions reveal, because etcd's traffic reports nothing
+// until it ends.
 func (g *guest) follow(ctx context.Context, c *clientv3.Client, succeeded func(reads, writes int64)) {
 	every(100*time.Millisecond, g.finish, func() {
 		if got, err := c.Get(ctx, "none"); err == nil {
@@ -171,8 +173,8 @@ func every(period time.Duration, until <-chan struct{}, do func()) {
 	}
 }
 
-// compacting is a traffic with another loop of compactions. etcd's own takes the revision from Status, which is no
-// linearizable call, and panics if that member is behind the last compaction.
+// compacting replaces a traffic's loop of compactions. etcd's own loop takes the revision from Status, which is not
+// linearizable, and panics if that member is behind the last compaction.
 type compacting struct{ traffic.Traffic }
 
 // RunCompactLoop implements traffic.Traffic. Some of its revisions are compacted, and some are in the future.

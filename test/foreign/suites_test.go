@@ -49,7 +49,7 @@ type suite struct {
 	short         string
 	// wanted matches the tests that belong to the suite; "" stands for all.
 	wanted string
-	// leastPercent of the tests must pass, of all but those that skip themselves.
+	// leastPercent of the tests must pass, not counting those that skip themselves.
 	leastPercent int
 }
 
@@ -221,7 +221,7 @@ func (j *job) run(t *testing.T) {
 	j.output, j.err = string(out), err
 }
 
-// verdict gives PASS, SKIP or FAIL.
+// verdict returns PASS, SKIP or FAIL.
 func (j *job) verdict(test string) string {
 	for _, verdict := range []string{"PASS", "SKIP"} {
 		if strings.Contains(j.output, "--- "+verdict+": "+test+" (") {
@@ -231,8 +231,8 @@ func (j *job) verdict(test string) string {
 	return "FAIL"
 }
 
-// judge gives the verdict on a test. Many allow the server only some milliseconds, which the tests beside them may
-// take: so one that fails is run again, alone, and both results are told.
+// judge returns the verdict on a test. Many tests allow the server only milliseconds, which parallel tests may use up.
+// So a failed test is run again alone, and both results are reported.
 func (j *job) judge(t *testing.T, test string) string {
 	if verdict := j.verdict(test); verdict != "FAIL" {
 		return verdict

@@ -18,7 +18,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// python runs a program of testdata, and gives the words that it prints. Only Debian's own Python sees the packages
+// python runs a program of testdata, and returns the words that it prints. Only Debian's own Python sees the packages
 // python3-etcd3 and python3-consul. It gets no variable that would name another address, or a proxy.
 func python(t *testing.T, name string, args ...string) ([]string, error) {
 	var complaints strings.Builder
