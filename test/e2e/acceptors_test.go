@@ -31,8 +31,7 @@ func oneAcceptor(w *world) {
 	w.judge()
 }
 
-// takesPart waits until an acceptor accepts what is proposed now, which takes a
-// load, and the leader counts it.
+// takesPart waits until an acceptor accepts new proposals, and the leader counts it. That needs a running load.
 func (w *world) takesPart(id paxos.NodeID) {
 	w.t.Helper()
 	began := time.Now()
@@ -53,8 +52,8 @@ func (w *world) takesPart(id paxos.NodeID) {
 	})
 }
 
-// sendOnce sends a value to a client service with curl's means: without a key,
-// without another try. It gives the status and the refusal.
+// sendOnce sends a value to a client service as curl would: without a key or a retry. It returns the status and the
+// refusal.
 func (w *world) sendOnce(id paxos.NodeID) (int, client.Problem) {
 	w.t.Helper()
 	value := w.told.Value()
@@ -106,7 +105,7 @@ func (w *world) recovers(began time.Time) {
 	})
 }
 
-// noQuorum: two acceptors at zero, then all three, and back.
+// noQuorum scales two acceptors to zero, then all three, and then back.
 func noQuorum(w *world) {
 	before := w.starts()
 	l := w.write(2)
@@ -128,7 +127,7 @@ func noQuorum(w *world) {
 	w.judge()
 }
 
-// everythingToZero: all ten pods away at once, under load, and back.
+// everythingToZero scales all ten pods to zero at once under load, and back.
 func everythingToZero(w *world) {
 	l := w.write(2)
 	l.goesOn(100)

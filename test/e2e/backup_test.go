@@ -17,9 +17,8 @@ import (
 	"paxos/client"
 )
 
-// backup plays docs/operate/backup.md: the CronJob
-// makes a backup, and one that was taken from outside gives back deleted keys, and then
-// the whole network after all disks are lost.
+// backup plays docs/operate/backup.md. The CronJob makes a backup. Another backup, taken from outside, restores deleted
+// keys, and then the whole cluster after all disks are lost.
 func backup(w *world) {
 	defer w.kubectl("delete", "cronjob,job,pvc,networkpolicy", "-l", "app.kubernetes.io/name=paxos-backup")
 	w.deploy("--overlay", w.overlay("backup"))
@@ -122,7 +121,7 @@ func (w *world) keys(prefix string) (list []client.KV) {
 	return list
 }
 
-// texts gives the values by key.
+// texts returns the values by key.
 func texts(list []client.KV) map[string]string {
 	found := map[string]string{}
 	for _, k := range list {

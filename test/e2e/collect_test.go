@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// collect writes down all that may tell why a drill failed, and says where.
+// collect saves everything that may explain a failed drill, and prints where.
 func (w *world) collect() {
 	w.t.Helper()
 	dir, err := os.MkdirTemp(os.Getenv("PAXOS_E2E_LOGS"), "paxos-e2e-"+strings.NewReplacer("/", "-", " ", "-").Replace(w.t.Name())+"-")

@@ -14,9 +14,8 @@ import (
 	"paxos/test/support/history"
 )
 
-// counter is a key of the store that a few users add one to while a drill goes
-// on. Each answer shows the sum after it, which makes it easy to judge without
-// a search: no two show the same, and who began after another's answer sees more.
+// counter is a key that a few users increment during a drill. Each answer has the new sum, so no search is needed to
+// judge them: no two sums are equal, and a call that begins after another's answer gets a higher one.
 type counter struct {
 	w      *world
 	key    string

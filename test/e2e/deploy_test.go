@@ -16,8 +16,8 @@ import (
 	"paxos/paxos"
 )
 
-// fromNothing: no cluster, two commands, ten ready pods and a leader; the same
-// two commands again change nothing.
+// fromNothing starts without a cluster. Two commands must yield ten ready pods and a leader, and repeating them must
+// change nothing.
 func fromNothing(w *world) {
 	w.must(kind().Delete(name, kubeconfig))
 	w.forget()
@@ -51,8 +51,8 @@ func fromNothing(w *world) {
 	}
 }
 
-// objects gives of everything that is deployed what changes when somebody
-// changes it, and does not when its status does; of pods also the restarts.
+// objects returns a fingerprint of each deployed object, which changes with an edit but not with its status. For pods
+// it includes the restarts.
 func (w *world) objects() map[string]string {
 	w.t.Helper()
 	var list struct {
@@ -83,8 +83,8 @@ func (w *world) objects() map[string]string {
 	return found
 }
 
-// relabel makes another image of the same programs, for a drill, and loads it. It
-// begins with what the deploy script built: what the pods run may be gone here.
+// relabel makes another image of the same programs for a drill, and loads it. It starts from the image that the deploy
+// script built, because the pods' image may no longer exist on this host.
 func (w *world) relabel(drill string) (image string) {
 	w.t.Helper()
 	image = "paxos:e2e-" + drill
@@ -121,7 +121,7 @@ func (w *world) image(id paxos.NodeID) string {
 	return w.kubectl("get", "deployment", string(id), "-o", "jsonpath={.spec.template.spec.containers[0].image}").stdout
 }
 
-// cleanup keeps the data when it is told to, and takes all when it is not.
+// cleanup checks that the cleanup script keeps the data on request, and otherwise deletes everything.
 func cleanup(w *world) {
 	l := w.write(4)
 	l.goesOn(200)
@@ -143,9 +143,8 @@ func cleanup(w *world) {
 	}
 }
 
-// overlays: the API server takes base and every overlay as they stand, without
-// a warning, where nothing is deployed yet; and it refuses a pod that wants more
-// than the profile "restricted" allows.
+// overlays checks that the API server accepts base and every overlay without a warning, in an empty namespace. It must
+// refuse a pod that exceeds the profile "restricted".
 func overlays(w *world) {
 	w.nothing()
 	w.do(kubectlLimit, "kubectl", "--context", kubectx, "apply", "-f", filepath.Join("k8s", "base", "namespace.yaml"))
@@ -175,7 +174,7 @@ func overlays(w *world) {
 	}
 }
 
-// deleted: cleanup takes the cluster too when it is told to.
+// deleted checks that the cleanup script also deletes the cluster on request.
 func deleted(w *world) {
 	if os.Getenv("PAXOS_E2E_KEEP") == "1" {
 		w.t.Log("PAXOS_E2E_KEEP=1: the cluster is left")

@@ -15,12 +15,12 @@ import (
 	"paxos/test/support/history"
 )
 
-// drills are played in this order; each finds a whole cluster, and leaves one.
+// drills are played in this order. Each starts and ends with a healthy cluster.
 var drills = []struct {
 	name string
 	play func(*world)
 	bare bool // it makes its own cluster, or wants none deployed
-	// needs is what it takes on a slow machine.
+	// needs is its duration on a slow machine.
 	needs time.Duration
 }{
 	{"from nothing", fromNothing, true, 6 * time.Minute},
@@ -85,7 +85,7 @@ func TestOnKubernetes(t *testing.T) {
 		t.Run(d.name, func(t *testing.T) {
 			began := time.Now()
 			w.t = t
-			// To be ended in the middle would leave the cluster, and tell nothing.
+			// A timeout in the middle of a drill would leave the cluster behind, and report nothing.
 			if end, limited := t.Deadline(); limited && time.Until(end) < d.needs {
 				t.Skipf("%v are left, and it needs %v: give a longer -timeout",
 					time.Until(end).Round(time.Second), d.needs)
@@ -111,8 +111,8 @@ func (w *world) forget() {
 	w.told = history.New(fmt.Sprintf("e2e-%08x-", rand.Uint32()))
 }
 
-// whole makes sure that all ten pods are ready and somebody leads. What a drill
-// left in pieces is put together again; if that does not help, all is made anew.
+// whole makes sure that all ten pods are ready and a proposer leads. It repairs what an earlier drill has broken, and
+// redeploys everything if that fails.
 func (w *world) whole() {
 	w.t.Helper()
 	if w.kube == nil {

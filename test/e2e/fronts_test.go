@@ -217,7 +217,7 @@ func (f *fronts) etcdRound() {
 	}
 }
 
-// watch gives the changes in the next message of the watch, which it opens if need be.
+// watch returns the changes in the watch's next message. It opens the watch if necessary.
 func (f *fronts) watch() (changes []etcdKV, err error) {
 	if f.events == nil {
 		create := map[string]any{"key": []byte(etcdKey), "start_revision": f.next}

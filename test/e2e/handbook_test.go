@@ -37,9 +37,8 @@ var kubernetesPattern = regexp.MustCompile(`^kubectl |k8s|--kube|kind-paxos|^scr
 
 func aboutKubernetes(line string) bool { return kubernetesPattern.MatchString(line) }
 
-// handbook plays the pages that are about Kubernetes: every line of their sh
-// blocks, as it stands but for what change does, in order, from nothing deployed
-// on. It must end with exit code 0; everything else is said in plan.
+// handbook plays the pages about Kubernetes, starting with nothing deployed. It runs every line of their sh blocks in
+// order, rewritten only by change. A line must exit with code 0, unless plan lists an exception.
 func handbook(w *world) {
 	w.nothing()
 	w.scratch = w.t.TempDir()
@@ -64,7 +63,7 @@ func handbook(w *world) {
 		if n < m.least {
 			w.t.Errorf("%s: only %d command lines found: the test looks for the wrong thing", page, n)
 		}
-		// Whatever a page breaks, it puts back.
+		// A page must repair whatever it breaks.
 		w.within(podLimit, "all is whole after "+page, w.healthy)
 	}
 	for i, e := range plan {
@@ -74,8 +73,7 @@ func handbook(w *world) {
 	}
 }
 
-// expected gives what is expected of the nth occurrence of a line, and which
-// expectation says so, -1 for the rule.
+// expected returns the expectation for the nth occurrence of a line and its index in plan, or the default and -1.
 func expected(page, line string, nth int) (expectation, int) {
 	for i, e := range plan {
 		if e.page == page && e.line == line && (e.nth == 0 || e.nth == nth) {
@@ -103,7 +101,7 @@ func (w *world) line(where, line string, e expectation) {
 	}
 }
 
-// play runs a line once, and says how it is not as expected.
+// play runs a line once, and returns how the result differs from the expectation.
 func (w *world) play(line string, e expectation) (p process, wrong string) {
 	w.t.Helper()
 	p = w.run(5*time.Minute, "", "bash", "-c", change(w, line))
@@ -140,13 +138,13 @@ func change(w *world, line string) string {
 	return line
 }
 
-// expectation is what a command line does that is not the rule.
+// expectation describes a command line that differs from the default.
 type expectation struct {
 	page, line string
 	nth        int // which occurrence of the line is meant, from 1; 0 for all
 	exit       int
 	contains   []string // of what it prints, on either stream
-	soon       bool     // it may take some seconds until it is so
+	soon       bool     // the expected result may take some seconds
 	elsewhere  string   // the drill that runs it, so that this one need not
 }
 

@@ -64,8 +64,7 @@ func onePodPerNode(w *world) {
 	w.judge()
 }
 
-// secondPodIsLockedOut waits until the second process says that the directory
-// is another's; then that pod is not ready.
+// secondPodIsLockedOut waits until the second process reports that the directory is locked. Its pod must not be ready.
 func (w *world) secondPodIsLockedOut(before map[string]int32) {
 	w.t.Helper()
 	var second core.Pod
@@ -110,7 +109,7 @@ func (w *world) noRestartsOf(before map[string]int32) {
 	}
 }
 
-// withoutPolicy takes the policy's binding away, and gives what puts it back.
+// withoutPolicy removes the policy's binding, and returns a function that restores it.
 func (w *world) withoutPolicy() (restore func()) {
 	w.t.Helper()
 	ctx, cancel := w.ctx()
@@ -193,7 +192,7 @@ func (w *world) findDisk(id paxos.NodeID, old *core.PersistentVolumeClaim, volum
 	w.reclaim(volume, core.PersistentVolumeReclaimDelete)
 }
 
-// neverVoted looks at all that an acceptor has done since it started.
+// neverVoted checks that an acceptor has not voted since it started.
 func (w *world) neverVoted(id paxos.NodeID) {
 	w.t.Helper()
 	var log struct {
@@ -256,8 +255,7 @@ func (w *world) putDisk(like *core.PersistentVolumeClaim, volume string) {
 	w.must(err)
 }
 
-// reclaim says what becomes of a volume without a claim. One that is released
-// loses its data as soon as this is Delete.
+// reclaim sets a volume's reclaim policy. A released volume loses its data as soon as that is Delete.
 func (w *world) reclaim(volume string, policy core.PersistentVolumeReclaimPolicy) {
 	w.t.Helper()
 	ctx, cancel := w.ctx()

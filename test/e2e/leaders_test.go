@@ -38,8 +38,8 @@ func leaderDeleted(w *world) {
 	w.judge()
 }
 
-// returns waits until a node whose pod was deleted is back, at another address,
-// and used there: the others know it there, and the acceptors answer it.
+// returns waits until a node whose pod was deleted is back at another address: the others know that address, and the
+// acceptors answer it.
 func (w *world) returns(old core.Pod) {
 	w.t.Helper()
 	id := paxos.NodeID(old.Labels["app"])

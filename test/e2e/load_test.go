@@ -17,9 +17,8 @@ import (
 	"paxos/test/support/history"
 )
 
-// load is a number of writers that go on until end, through both client
-// services with the Go client: a call makes one turn through the services, and
-// each value goes under a key of its own, so that a lost answer is asked for again.
+// load is a set of writers that use the Go client at both client services, until end. A call tries each service once.
+// Each value has its own idempotency key, so that a lost answer can be requested again.
 type load struct {
 	w      *world
 	cancel context.CancelFunc
@@ -32,7 +31,7 @@ type load struct {
 	writes []write
 }
 
-// write is what came of one call, and when.
+// write is the outcome and the times of one call.
 type write struct {
 	value      string
 	begun, end time.Time
@@ -40,8 +39,7 @@ type write struct {
 	err        error
 }
 
-// Limits of one write: each service has half of the time, and says before it is
-// over what it knows.
+// These are the limits of one write. Each service gets half of the time, and answers before that is over.
 const (
 	writeLimit = 5 * time.Second
 	pause      = 10 * time.Millisecond // of a writer between two writes
@@ -67,8 +65,7 @@ func (w *world) write(writers int) *load {
 	return l
 }
 
-// one sends a value, and waits for its fate: a write under way is not given up
-// at the end.
+// one sends a value and waits for its outcome, even if the load is ending.
 func (l *load) one() {
 	ctx, cancel := context.WithTimeout(context.Background(), writeLimit)
 	defer cancel()
@@ -143,7 +140,7 @@ func (l *load) slowest() time.Duration {
 	return most
 }
 
-// allAcknowledged fails for every write that was not.
+// allAcknowledged fails for every write that was not acknowledged.
 func (l *load) allAcknowledged() {
 	l.w.t.Helper()
 	shown := 0
@@ -187,8 +184,7 @@ func (w *world) read(id paxos.NodeID, path string, to any) bool {
 	return p.exit == 0 && json.Unmarshal([]byte(p.stdout), to) == nil
 }
 
-// judge waits until both learners have the same log, everything acknowledged in
-// it, and judges it.
+// judge waits until both learners have the same log, with all acknowledged writes, and then checks that log.
 func (w *world) judge() {
 	w.t.Helper()
 	w.judgeAt(of(paxos.LearnerRole)...)

@@ -77,7 +77,7 @@ func prepare() error {
 		return err
 	}
 	for _, variable := range os.Environ() {
-		// What a user has set for a cluster of his own must not lead the scripts there.
+		// A user's settings for their own cluster must not lead the scripts there.
 		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "PAXOS_") && !strings.HasPrefix(name, "PAXOS_E2E_") {
 			if err := os.Unsetenv(name); err != nil {
 				return err
@@ -91,7 +91,7 @@ func kind() *cluster.Provider {
 	return cluster.NewProvider(cluster.ProviderWithDocker(), cluster.ProviderWithLogger(cmd.NewLogger()))
 }
 
-// up makes sure that there is a cluster that answers; what it finds is used.
+// up makes sure that a cluster answers. It reuses an existing one.
 func (w *world) up() {
 	w.t.Helper()
 	provider := kind()
@@ -120,9 +120,8 @@ func (w *world) up() {
 	w.enclose()
 }
 
-// enclose keeps what is sent to a pod that is gone inside of the node. There are
-// networks in which something answers for every address, with refusals that
-// nobody of ours has given; where nothing does, this changes nothing.
+// enclose keeps packets for deleted pods inside the node. In some networks a middlebox answers for every address, with
+// refusals that no node has sent. Elsewhere this changes nothing.
 func (w *world) enclose() {
 	w.t.Helper()
 	nodes, err := kind().ListInternalNodes(name)

@@ -25,7 +25,7 @@ import (
 // ids are the nodes, which are also the names of their Deployments and Services.
 var ids = []paxos.NodeID{"proposer1", "proposer2", "proposer3", "acceptor1", "acceptor2", "acceptor3", "learner1", "learner2", "client1", "client2"}
 
-// of gives the nodes of a role.
+// of returns the nodes of a role.
 func of(role paxos.RoleName) []paxos.NodeID {
 	var list []paxos.NodeID
 	for _, id := range ids {
@@ -52,7 +52,7 @@ func url(id paxos.NodeID) string {
 // there then.
 var web = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 
-// get reads a node's JSON answer; it gives the status, 0 for no answer.
+// get reads a node's JSON answer. It returns the status, or 0 for no answer.
 func get(id paxos.NodeID, path string, to any) int {
 	response, err := web.Get(url(id) + path)
 	if err != nil {
@@ -66,7 +66,7 @@ func get(id paxos.NodeID, path string, to any) int {
 	return response.StatusCode
 }
 
-// post sends a JSON body; it gives the status and the answer.
+// post sends a JSON body, and returns the status and the answer.
 func post(id paxos.NodeID, path, body string) (int, string) {
 	response, err := web.Post(url(id)+path, "application/json", strings.NewReader(body))
 	if err != nil {
@@ -80,8 +80,7 @@ func post(id paxos.NodeID, path, body string) (int, string) {
 	return response.StatusCode, string(b)
 }
 
-// leading gives the proposer that leads, and its view; of two, the one with the
-// higher ballot.
+// leading returns the leading proposer and its view. Of two leaders, it returns the one with the higher ballot.
 func (w *world) leading() (client.Leader, bool) {
 	var addresses []string
 	for _, id := range of(paxos.ProposerRole) {
@@ -114,7 +113,7 @@ type acceptorState struct {
 	} `json:"state"`
 }
 
-// pods gives the pods, ended ones too, by node.
+// pods returns the pods by node, including ended ones.
 func (w *world) pods() map[paxos.NodeID][]core.Pod {
 	w.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), kubectlLimit)
@@ -129,7 +128,7 @@ func (w *world) pods() map[paxos.NodeID][]core.Pod {
 	return found
 }
 
-// pod gives the node's pod that is ready, and when it became so.
+// pod returns the node's ready pod, and when it became ready.
 func (w *world) pod(id paxos.NodeID) (core.Pod, time.Time, bool) {
 	w.t.Helper()
 	for _, p := range w.pods()[id] {
@@ -211,7 +210,7 @@ func (w *world) back(nodes ...paxos.NodeID) {
 	})
 }
 
-// starts tells of every pod how often its container was started.
+// starts returns how often each pod's container was started.
 func (w *world) starts() map[string]int32 {
 	w.t.Helper()
 	list := map[string]int32{}
@@ -225,8 +224,7 @@ func (w *world) starts() map[string]int32 {
 	return list
 }
 
-// noRestarts fails if the container of any pod was started again since; a pod
-// that is gone is no concern of this.
+// noRestarts fails if any pod's container has restarted since. It ignores pods that are gone.
 func (w *world) noRestarts(before map[string]int32) {
 	w.t.Helper()
 	for pod, n := range w.starts() {

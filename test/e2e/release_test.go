@@ -12,8 +12,8 @@ import (
 	"paxos/test/release"
 )
 
-// lastRelease: what the last release deployed is upgraded by today's script, taken back by
-// it, and upgraded again, while users of both releases write. No write fails.
+// lastRelease deploys the last release. Today's script then upgrades it, rolls it back and upgrades it again, while
+// users of both releases write. No write may fail.
 func lastRelease(w *world) {
 	w.nothing()
 	tree := release.Last().Tree(w.t)

@@ -9,7 +9,7 @@ import (
 	"paxos/paxos"
 )
 
-// What the deploy script repairs, or goes on in spite of.
+// These drills cause faults that the deploy script repairs or tolerates.
 
 // oldSeeds: the ConfigMap names acceptors that are not there, and nodes start with that. They ask the cluster who
 // votes, so no write fails. The script puts the overlay's list back.

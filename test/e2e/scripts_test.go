@@ -23,8 +23,8 @@ func (w *world) script(input, script string, args ...string) process {
 
 var appliedAt = regexp.MustCompile(`Applied at slot ([0-9]+), position ([0-9]+)`)
 
-// scriptAndMonitor: the interactive script sends teste123 and reads it back;
-// the monitor shows how it came about.
+// scriptAndMonitor sends teste123 with the interactive script and reads it back. The monitor must show the protocol's
+// steps.
 func scriptAndMonitor(w *world) {
 	w.young()
 	began := time.Now()
@@ -38,8 +38,7 @@ func scriptAndMonitor(w *world) {
 	seen := w.script("", "monitor.sh", "--no-follow", "--last", "1000")
 	leader := w.leader()
 	ballot := fmt.Sprintf("ballot=%d.%s ", leader.Ballot.Number, leader.Node)
-	// Prepare is for all slots of a ballot: once, before the first of them, and
-	// again only where it was lost on the way.
+	// One Prepare covers all slots of a ballot. It is sent before the first of them, and repeated only if it was lost.
 	var prepared, first string
 	count := func(who paxos.RoleName, kind, what string) int {
 		n := 0
@@ -81,8 +80,8 @@ func scriptAndMonitor(w *world) {
 	w.allScripts()
 }
 
-// young sees to it that the log is short: the menu shows it from its beginning,
-// and the election must not have left the ring of events.
+// young makes sure that the log is short: the menu shows it from its beginning, and the election must still be in the
+// ring of events.
 func (w *world) young() {
 	w.t.Helper()
 	if w.leader().Chosen < 10 {
@@ -94,8 +93,7 @@ func (w *world) young() {
 	w.start()
 }
 
-// readBack finds the place that a send was told, and teste123 there in what was
-// read; it gives the slot.
+// readBack finds the position that a send reported, checks that the read has teste123 there, and returns the slot.
 func (w *world) readBack(sent, read string) string {
 	w.t.Helper()
 	place := appliedAt.FindStringSubmatch(sent)

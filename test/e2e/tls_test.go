@@ -100,8 +100,8 @@ func (w *world) trust() *tls.Config {
 	return &tls.Config{RootCAs: authorities}
 }
 
-// users: with the components that production has, the two scripts leave a store that refuses whoever lacks TLS or a
-// name. Backups, the tool, the scripts and all drills of fault-test.sh work there.
+// users deploys production's components with the two scripts. The store must refuse callers without TLS or a user.
+// Backups, the tool, the scripts and all drills of fault-test.sh must work there.
 func users(w *world) {
 	w.nothing()
 	w.deploy("--overlay", w.overlay("tls-only", "users", "backup"))

@@ -67,7 +67,7 @@ func (w *world) watches() {
 	}
 }
 
-// plugin: found by kubectl by its name.
+// plugin checks that kubectl finds the plugin by its name.
 func (w *world) plugin() {
 	w.t.Helper()
 	dir := w.t.TempDir()

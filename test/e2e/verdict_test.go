@@ -9,8 +9,7 @@ import (
 	"time"
 )
 
-// verdict: the drills of fault-test.sh pass, and its judgement says no when an
-// acknowledged write is missing in what it compares.
+// verdict checks that the drills of fault-test.sh pass, and that its check fails if an acknowledged write is missing.
 func verdict(w *world) {
 	dir := filepath.Join(w.t.TempDir(), "kept")
 	w.faultTest("--keep", dir, "acceptor", "leader") // the drill "users" plays all
@@ -37,8 +36,7 @@ func (w *world) faultTest(args ...string) {
 	}
 }
 
-// removeOne takes a write that was acknowledged out of all learners' logs, and
-// gives its value.
+// removeOne removes an acknowledged write from all learners' logs, and returns its value.
 func (w *world) removeOne(dir string) string {
 	w.t.Helper()
 	history, err := os.ReadFile(filepath.Join(dir, "history"))

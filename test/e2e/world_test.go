@@ -18,13 +18,13 @@ import (
 	"paxos/test/support/history"
 )
 
-// world is the cluster that all drills share, in the hands of one of them.
+// world is the cluster that all drills share, as the current drill sees it.
 type world struct {
 	t    *testing.T
 	kube *kubernetes.Clientset
 	api  *client.Client
-	// told is what all drills were told since the data was last wiped: an old
-	// value that is lost by a later drill is lost.
+	// told has the answers to all drills since the data was last wiped, so that a later drill cannot lose an old value
+	// unnoticed.
 	told *history.History
 	// scratch is a directory for the files that the handbook's lines make. It ends with that drill.
 	scratch string
@@ -75,7 +75,7 @@ func (p process) String() string {
 	return fmt.Sprintf("%s: exit code %d after %v\nstdout:\n%s\nstderr:\n%s", p.line, p.exit, p.took.Round(time.Millisecond), p.stdout, p.stderr)
 }
 
-// all is what it printed, in whichever way.
+// all returns the output of both streams.
 func (p process) all() string { return p.stdout + p.stderr }
 
 // run runs a program in the module's root; input is its stdin. It is ended with
@@ -98,7 +98,7 @@ func (w *world) run(limit time.Duration, input string, args ...string) process {
 	return process{strings.Join(args, " "), stdout.String(), stderr.String(), c.ProcessState.ExitCode(), time.Since(began)}
 }
 
-// do is run of what must succeed.
+// do is like run, for a program that must succeed.
 func (w *world) do(limit time.Duration, args ...string) process {
 	w.t.Helper()
 	p := w.run(limit, "", args...)
