@@ -170,7 +170,7 @@ func TestBadReadsOfTheCatalogNameTheParameter(t *testing.T) {
 	}
 }
 
-func TestRightsOfTheCatalog(t *testing.T) {
+func TestCatalogEnforcesRights(t *testing.T) {
 	n := newNode(t)
 	n.register("a")
 	as := n.enableUsers()

@@ -44,7 +44,7 @@ var samples = map[string]any{
 	"CatalogRegistration.Checks":      json.RawMessage(`[{"Name":"c"}]`),
 }
 
-// sampleOf returns a value that is not empty, and whose JSON fits a type.
+// sampleOf returns a non-empty value whose JSON fits a type.
 func sampleOf(t reflect.Type) any {
 	switch t.Kind() {
 	case reflect.String:
@@ -63,7 +63,7 @@ func sampleOf(t reflect.Type) any {
 	return 3
 }
 
-// requestForm tells how a type of Consul's client is sent.
+// requestForm describes how to send one request type of Consul's client.
 type requestForm struct {
 	value   any
 	path    string
@@ -92,8 +92,8 @@ var requestForms = []requestForm{
 	{api.HealthCheckDefinition{}, externalPath, nodeFrame + `"Check":{"Name":"c","Definition":%s}}`, `{}`, ""},
 }
 
-// send sends the least value with more fields to a catalog of two services. It returns the refusal, or else what the
-// catalog holds afterwards.
+// send registers two services, and then sends the minimal value with the fields in more added. It returns the refusal,
+// or else what the catalog holds afterwards.
 func (f *requestForm) send(n *node, more map[string]any) (stored, refusal string) {
 	for _, name := range []string{"ip-127-0-0-1", "n", "sample"} {
 		n.expect(200, "", "PUT", "/v1/catalog/deregister", `{"Node":"`+name+`"}`)
@@ -150,7 +150,7 @@ func TestEveryFieldOfARegistrationIsHonouredHarmlessOrRefused(t *testing.T) {
 	}
 }
 
-func TestFieldsThatAskForNothingAreAccepted(t *testing.T) {
+func TestFieldsWithoutEffectAreAccepted(t *testing.T) {
 	n := newNode(t)
 	n.expect(200, "", "PUT", registerPath, `{"Name":"web","Connect":{"Native":false,"SidecarService":null}}`)
 	n.ok(n.client.Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "web",

@@ -23,7 +23,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestAnswersHaveConsulsForm(t *testing.T) {
+func TestAnswersMatchConsulsFormat(t *testing.T) {
 	n := newNode(t)
 	n.put("config/db/host", "localhost")
 	n.put("config/empty", "")
@@ -115,7 +115,7 @@ func TestCountersLoseNoIncrement(t *testing.T) {
 	}
 }
 
-func TestNamesAreThoseOfTheOtherAPIs(t *testing.T) {
+func TestKeysAreSharedWithTheOtherAPIs(t *testing.T) {
 	n := newNode(t)
 	n.do(kv.Acquire{Name: "own", TTL: 60_000})
 	names := []string{"a//b/../ç ?", "elections/x", "locks/x", "locks0", "values/x"}
@@ -276,7 +276,7 @@ func TestBadInputIsRefusedAndChangesNothing(t *testing.T) {
 	n.expect(200, "true", "PUT", "/v1/kv/values/"+strings.Repeat("k", 4073)+"?flags=1", strings.Repeat("v", valueBytes))
 }
 
-func TestABodyThatIsCutOrEndlessIsNotStored(t *testing.T) {
+func TestTruncatedOrEndlessBodyIsNotStored(t *testing.T) {
 	n := newNode(t)
 	for rest, want := range map[string]string{
 		"Content-Length: 10\r\n\r\nhalf": " 400 ",
@@ -296,7 +296,7 @@ func TestABodyThatIsCutOrEndlessIsNotStored(t *testing.T) {
 	n.expect(404, "", "GET", "/v1/kv/k", "")
 }
 
-func TestFailuresOfTheClusterAre500(t *testing.T) {
+func TestClusterFailuresReturn500(t *testing.T) {
 	for _, c := range []struct {
 		err       *serve.Error
 		text, not string
@@ -313,7 +313,7 @@ func TestFailuresOfTheClusterAre500(t *testing.T) {
 	}
 }
 
-func TestUsersHaveTheirRights(t *testing.T) {
+func TestUserRightsAreEnforced(t *testing.T) {
 	n := newNode(t)
 	n.expect(200, "true", "PUT", "/v1/kv/secret", "v", "X-Consul-Token", "ignored")
 	held := n.session(api.SessionEntry{})

@@ -21,7 +21,7 @@ import (
 // patience bounds every wait of a test.
 const patience = testutil.Patience
 
-// node is a front end over a store in memory, and Consul's own client of it.
+// node is a front end over an in-memory store, with Consul's own client connected to it.
 type node struct {
 	*edgetest.Node
 	t       *testing.T
@@ -70,7 +70,7 @@ func (n *node) ok(err error) {
 	}
 }
 
-// yes takes the results of a write that must succeed.
+// yes checks that a write returned true and no error.
 func (n *node) yes(done bool, _ *api.WriteMeta, err error) {
 	n.t.Helper()
 	if !done || err != nil {
@@ -78,7 +78,7 @@ func (n *node) yes(done bool, _ *api.WriteMeta, err error) {
 	}
 }
 
-// no takes the results of a write that must be answered with false.
+// no checks that a write returned false and no error.
 func (n *node) no(done bool, _ *api.WriteMeta, err error) {
 	n.t.Helper()
 	if done || err != nil {
@@ -86,7 +86,7 @@ func (n *node) no(done bool, _ *api.WriteMeta, err error) {
 	}
 }
 
-// call makes a request. The header is names and values in turn.
+// call sends a request. header alternates between names and values.
 func (n *node) call(method, path, body string, header ...string) (*http.Response, string) {
 	n.t.Helper()
 	r, err := http.NewRequest(method, "http://"+n.address+path, strings.NewReader(body))
@@ -102,7 +102,7 @@ func (n *node) call(method, path, body string, header ...string) (*http.Response
 	return response, string(b)
 }
 
-// expect makes a request whose answer must have a status, and a text in its body.
+// expect sends a request, and checks the answer's status and that its body contains a text.
 func (n *node) expect(status int, text, method, path, body string, header ...string) {
 	n.t.Helper()
 	if response, got := n.call(method, path, body, header...); response.StatusCode != status ||
@@ -131,7 +131,7 @@ func (n *node) session(options api.SessionEntry) string {
 	return id
 }
 
-// do gives the store a command, as another API would.
+// do submits a command directly to the store, as another API would.
 func (n *node) do(command any) kv.Result {
 	n.t.Helper()
 	result, err := n.Store.Do(n.t.Context(), store.Caller{}, command)
@@ -154,7 +154,7 @@ func (n *node) await(what string, holds func() bool) {
 	}
 }
 
-// block begins a blocking read, returns when that waits, and gives what waits for its answer.
+// block starts a blocking read, and returns once the read is waiting. The returned function waits for the answer.
 func (n *node) block(read func(*api.QueryOptions) (*api.QueryMeta, error), index uint64) (wait func() uint64) {
 	n.t.Helper()
 	var meta *api.QueryMeta

@@ -37,7 +37,7 @@ func TestAgentSelfNamesTheCallersNode(t *testing.T) {
 	n.expect(200, n.session(api.SessionEntry{}), "GET", "/v1/session/node/"+name, "")
 }
 
-func TestAgentTellsTheHealthOfItsServices(t *testing.T) {
+func TestAgentReportsTheHealthOfItsServices(t *testing.T) {
 	n := newNode(t)
 	n.register("a")
 	n.register("b")

@@ -16,8 +16,8 @@ import (
 	"paxos/internal/store/flat"
 )
 
-// enableUsers makes root, ann and bob who may read and write below app/x, and reader who may read there. It returns a
-// function that gives the header of a user.
+// enableUsers creates the users root, ann, bob and reader. ann and bob may read and write below app/x, and reader may
+// only read there. It returns a function that returns a user's header.
 func (n *node) enableUsers() (as func(user string) []string) {
 	hash, err := bcrypt.GenerateFromPassword([]byte("password"), bcrypt.MinCost)
 	n.ok(err)
@@ -46,7 +46,7 @@ func TestRightsEndAtTheirEdges(t *testing.T) {
 		_, err := n.Store.Do(t.Context(), root, command)
 		n.ok(err)
 	}
-	// The tree app/ begins outside a right, and the tree lib/ begins inside one.
+	// The prefix app/ begins outside a permitted range, and the prefix lib/ begins inside one.
 	for _, tree := range []string{"app/", "lib/", ""} {
 		for _, request := range []string{"GET ?recurse", "GET ?keys", "GET ?recurse&index=1&wait=1ms",
 			"DELETE ?recurse"} {
@@ -107,7 +107,7 @@ type logBuffer struct{ bytes.Buffer }
 
 func (*logBuffer) Close() error { return nil }
 
-func TestAuditLogHasWhatWasAsked(t *testing.T) {
+func TestAuditLogRecordsRequestedKeysAndVerdicts(t *testing.T) {
 	n := newNode(t)
 	as := n.enableUsers()
 	var out logBuffer

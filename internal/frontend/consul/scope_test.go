@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/consul/api"
 )
 
-func TestScopeElsewhereIsNeverAnsweredFromHere(t *testing.T) {
+func TestOtherDatacentersAndNamespacesAreRefused(t *testing.T) {
 	n := newNode(t)
 	n.expect(200, "true", "PUT", "/v1/kv/app/a?dc=DC1&ns=default&partition=default", "kept")
 	for _, elsewhere := range []string{"dc=dc2", "datacenter=dc2", "peer=other", "ns=team", "partition=team",

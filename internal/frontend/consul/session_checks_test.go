@@ -29,7 +29,7 @@ func (n *node) runCatalog() {
 	n.t.Cleanup(func() { cancel(); running.Wait() })
 }
 
-// lockWith makes a session from a body, and acquires a key with it.
+// lockWith creates a session from a request body, and acquires a key with it.
 func (n *node) lockWith(key, body string, header ...string) (id string) {
 	n.t.Helper()
 	_, made := n.call("PUT", "/v1/session/create", body, header...)
@@ -40,7 +40,7 @@ func (n *node) lockWith(key, body string, header ...string) (id string) {
 	return id
 }
 
-// expireChecks ends the leases of all results of checks, as their TTLs would.
+// expireChecks ends the lease of every check result, as if its TTL had passed.
 func (n *node) expireChecks() {
 	found, err := n.Store.Do(n.t.Context(), asRoot, kv.Flat{Txn: kv.Txn{Then: []kv.Op{rangeOf(catalog.Span(""))}}})
 	n.ok(err)
@@ -150,7 +150,7 @@ func TestSessionEndsWhenItsProbeFails(t *testing.T) {
 	n.await("the lock is free", func() bool { return n.get("k").Session == "" })
 }
 
-func TestSessionThatACheckEndsKeepsItsLockDelay(t *testing.T) {
+func TestSessionEndedByACheckKeepsItsLockDelay(t *testing.T) {
 	t.Parallel()
 	n := newNode(t)
 	n.register("a")

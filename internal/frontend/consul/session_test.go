@@ -15,7 +15,7 @@ import (
 	"paxos/internal/store/flat"
 )
 
-func TestASessionIsMadeShownRenewedAndDestroyed(t *testing.T) {
+func TestSessionIsCreatedReadRenewedAndDestroyed(t *testing.T) {
 	n := newNode(t)
 	sessions := n.client.Session()
 	id := n.session(api.SessionEntry{Name: "job", TTL: "30s", Node: "here", Checks: []string{"serfHealth"}})
@@ -44,7 +44,7 @@ func TestASessionIsMadeShownRenewedAndDestroyed(t *testing.T) {
 	n.expect(404, "not found", "PUT", "/v1/session/renew/"+id, "")
 }
 
-func TestLockDelayHasConsulsForms(t *testing.T) {
+func TestLockDelayAcceptsConsulsFormats(t *testing.T) {
 	s := newNode(t).server
 	for body, want := range map[string]time.Duration{
 		`{"lockdelay":"2s"}`:       2 * time.Second,
@@ -102,7 +102,7 @@ func TestALockHasOneHolder(t *testing.T) {
 		func() { n.expect(200, "true", "DELETE", "/v1/kv/?recurse", "") },
 		func() { n.write(deleteOf(keySpan("k"))) },
 		func() { n.write(deleteOf(keySpan("k"))); n.put("k", "v") },
-	} { // none of them leaves a delay
+	} { // none of these starts a lock delay
 		remove()
 		n.yes(n.kv.Acquire(&api.KVPair{Key: "k", Session: n.session(api.SessionEntry{})}, nil))
 	}
@@ -135,7 +135,7 @@ func TestLockDelayOutlastsTheDeletionOfItsTree(t *testing.T) {
 func TestAWriteSeesWhatChangedAfterItsRead(t *testing.T) {
 	n := newNode(t)
 	a, b, c := n.session(api.SessionEntry{}), n.session(api.SessionEntry{}), n.session(api.SessionEntry{})
-	parts := *n.Parts // of another client service: at the same one, the write would wait for the read that is held
+	parts := *n.Parts // for a second client service: at the first, the write would wait for the blocked read
 	parts.Store = flat.New(n.Store.Options)
 	other := &node{t: t, address: edgetest.Serve(t, New(&parts))}
 	meanwhile := func(path, body string) {
@@ -172,7 +172,7 @@ func TestAWriteSeesWhatChangedAfterItsRead(t *testing.T) {
 		`[{"KV":{"Verb":"get-tree","Key":"tree/"}},{"KV":{"Verb":"delete-tree","Key":"tree/"}}]`)
 }
 
-// contend lets callers hold something in turn, and checks that no more than so many do at once.
+// contend lets callers compete for a lock or semaphore, and checks that the number of holders stays within the limit.
 func contend(t *testing.T, most int32, hold func(inside func()) error) {
 	var holders atomic.Int32
 	var callers sync.WaitGroup

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/consul/api"
 )
 
-// model is Consul's table of keys, kept in the plainest way.
+// model is a minimal reference implementation of Consul's key table.
 type model map[string]api.KVPair
 
 func (m model) tree(prefix string) (list api.KVPairs) {
@@ -45,7 +45,7 @@ func (m model) allows(o *api.KVTxnOp) bool {
 	return true
 }
 
-// apply applies an operation that the model allows. Before is the model before the transaction.
+// apply applies an operation that the model allows. before is the model's state before the transaction.
 func (m model) apply(o *api.KVTxnOp, before model, index uint64) api.KVPairs {
 	old, exists := m[o.Key]
 	pair := old
@@ -100,7 +100,7 @@ func randomOperation(dice *rand.Rand, m model, sessions []string) *api.KVTxnOp {
 	return o
 }
 
-func TestTransactionsDoWhatAModelDoes(t *testing.T) {
+func TestTransactionsMatchAModel(t *testing.T) {
 	n, m, dice := newNode(t), model{}, rand.New(rand.NewPCG(1, 2))
 	sessions := []string{n.session(api.SessionEntry{}), n.session(api.SessionEntry{Behavior: "delete"})}
 	for step := range 1000 {

@@ -18,7 +18,7 @@ func (n *node) index(path string, header ...string) string {
 	return response.Header.Get("X-Consul-Index")
 }
 
-// wakes reports whether a blocking read ends for a change after an index, and not because its wait is over.
+// wakes reports whether a blocking read returns because of a change after an index, rather than at its timeout.
 func (n *node) wakes(path, index string, header ...string) bool {
 	n.t.Helper()
 	return n.index(path+"?wait=1ns&index="+index, header...) != index
