@@ -61,7 +61,7 @@ func (z *zone) ask(network, question string, size uint16) *dns.Msg {
 	return r
 }
 
-// summary has the code, and the data of all records in sorted order.
+// summary returns the response code and the sorted data of all records.
 func summary(r *dns.Msg) string {
 	var data []string
 	for _, record := range slices.Concat(r.Answer, r.Extra) {
@@ -179,7 +179,7 @@ func TestTruncationIsMarkedOnlyIfTCPWouldBringMoreAnswers(t *testing.T) {
 		{"tcp", "SRV many", 1400, 8, false},
 		{"udp", "A alias", 20, 0, true},
 		{"tcp", "A alias", 1601, 0, false},
-		{"udp", "SRV short", 1, 0, false}, // a part of the target's addresses would pass for all
+		{"udp", "SRV short", 1, 0, false}, // a client would take a partial list of addresses as complete
 	} {
 		r := z.ask(c.network, c.question+".service.consul", 0)
 		if r.Truncated != c.truncated || len(r.Answer) < c.leastAnswers || len(r.Extra) > c.mostExtra {

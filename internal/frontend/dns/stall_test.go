@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 )
 
-func TestCallerWhoDoesNotReadLosesTheConnection(t *testing.T) {
+func TestClientThatDoesNotReadIsDisconnected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, caller := net.Pipe()
 		_, err := timedConn{server}.Write([]byte("answer"))
