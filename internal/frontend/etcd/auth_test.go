@@ -72,7 +72,7 @@ func TestAuthEnforcesRightsWithEtcdsErrors(t *testing.T) {
 		}
 	}
 	if r, err := before.Recv(); status.Code(err) != codes.Unavailable {
-		t.Errorf("a watch of nobody goes on: %v, %v", r, err)
+		t.Errorf("an anonymous watch is still open: %v, %v", r, err)
 	}
 	if p := must(auth.RoleGet(ann, &pb.AuthRoleGetRequest{Role: "ann"})).Perm[0]; string(p.RangeEnd) != "locks0" {
 		t.Error(p)

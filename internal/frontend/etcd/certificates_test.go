@@ -82,7 +82,7 @@ func TestOwnAuthorityAdmitsOnlyItsCertificates(t *testing.T) {
 	must(pb.NewKVClient(as(a.User(t, "root"))).Range(m.ctx, everything()))
 	_, err := pb.NewKVClient(as(a.Operator(t, "olga"))).Range(m.ctx, everything())
 	if !errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
-		t.Errorf("the port's authority has made an operator: %v", err)
+		t.Errorf("an operator certificate from the port's authority was not denied: %v", err)
 	}
 }
 

@@ -33,7 +33,7 @@ func TestLockPassesToTheNextLiveWaiter(t *testing.T) {
 	leave()
 	must(leases.LeaseRevoke(m.ctx, &pb.LeaseRevokeRequest{ID: 12}))
 	if err := <-expired; <-gone == nil || err == nil || !strings.Contains(err.Error(), "session is expired") {
-		t.Errorf("one who has left holds the lock: %v", err)
+		t.Errorf("a waiter that left or expired did not get its error: %v", err)
 	}
 	if m.untilKeys(2); len(next) > 0 {
 		t.Fatal("two hold the lock")
@@ -80,6 +80,6 @@ func TestObserversThatAreNeverReadUseBoundedMemory(t *testing.T) {
 	}
 	held := (liveBytes() - before) >> 20
 	if t.Logf("%d MiB are held of 300 MiB of messages", held); held > 170 {
-		t.Error("that is too much")
+		t.Error("the memory in use exceeds the limit")
 	}
 }

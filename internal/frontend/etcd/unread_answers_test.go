@@ -30,7 +30,7 @@ func TestClientThatNeverReadsUsesBoundedMemoryAndBlocksNoOthers(t *testing.T) {
 	must(m.Range(m.ctx, everything()))
 	held := (liveBytes() - before) >> 20
 	if t.Logf("%d MiB are held of 600 MiB of answers", held); held > 200 {
-		t.Error("that is too much")
+		t.Error("the memory in use exceeds the limit")
 	}
 	testutil.Must(t, deaf.Close())
 	testutil.Until(t, "the answers are freed", func() bool { return liveBytes()-before < 16<<20 })

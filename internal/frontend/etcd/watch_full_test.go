@@ -27,7 +27,7 @@ func TestTenThousandWatchersOnOneStreamCostNoGoroutines(t *testing.T) {
 	more, each := runtime.NumGoroutine()-goroutines, (liveBytes()-before)/watchers
 	t.Logf("%d goroutines more, %d bytes for each watcher", more, each)
 	if more > 10 || each > 1000 {
-		t.Error("that is too much")
+		t.Error("the memory in use exceeds the limit")
 	}
 	m.put("k4711", "")
 	w.expect(w.next(), "4712@2 PUT:k4711")
@@ -47,7 +47,7 @@ func TestWatcherThatNeverReadsUsesBoundedMemoryAndBlocksNoOthers(t *testing.T) {
 	}
 	held := (liveBytes() - before) >> 20
 	if t.Logf("%d MiB are held after 75 MiB of events", held); held > 16 {
-		t.Error("that is too much")
+		t.Error("the memory in use exceeds the limit")
 	}
 	for !strings.Contains(deaf.next(), "canceled compacted 301") {
 	}
@@ -71,7 +71,7 @@ func TestStreamsThatAreNeverReadUseBoundedMemoryAndBlockNoOthers(t *testing.T) {
 	}
 	held := (liveBytes() - before) >> 20
 	if t.Logf("%d MiB are held of 600 MiB of messages", held); held > 170 {
-		t.Error("that is too much")
+		t.Error("the memory in use exceeds the limit")
 	}
 }
 
