@@ -38,7 +38,8 @@ const (
 	password   = "open-sesame"
 )
 
-// guardedCluster has TLS and the users of docs/reference/access.md. Its nodes are asked with an operator's certificate.
+// guardedCluster has TLS and the users of docs/reference/access.md. Requests to its nodes use an operator's
+// certificate.
 type guardedCluster struct {
 	*testCluster
 	authority *authority.Authority
@@ -50,7 +51,7 @@ func newGuardedCluster(t *testing.T, flags ...string) guardedCluster {
 	w, a := newSecureCluster(t, append(flags, "--request-timeout=10s")...)
 	w.raise(t)
 	g := guardedCluster{w, a, map[string]*tls.Config{}}
-	// The users get a hash that is quick to check. TestTheLifeOfUsers sets passwords over REST.
+	// The users get a hash that is quick to check. TestUserLifecycle sets passwords over REST.
 	hash, err := bcrypt.GenerateFromPassword([]byte(password), bcrypt.MinCost)
 	testutil.Must(t, err)
 	call := store.Call{Caller: store.Caller{Unaudited: true}}
@@ -66,7 +67,7 @@ func newGuardedCluster(t *testing.T, flags ...string) guardedCluster {
 	return g
 }
 
-// must makes a request at the client service, and demands 200.
+// must sends a request to the client service, and requires status 200.
 func (g guardedCluster) must(t *testing.T, line, body string, headers ...string) []byte {
 	t.Helper()
 	method, path, _ := strings.Cut(line, " ")
@@ -95,7 +96,7 @@ func readAccessTable(t *testing.T) (callers []string, rows map[string][]string) 
 	return callers, rows
 }
 
-// proofOf returns the TLS and the header Authorization with which a caller asks a node for a path.
+// proofOf returns the TLS configuration and the Authorization header that a caller uses for a path at a node.
 func (g guardedCluster) proofOf(t *testing.T, caller string, n *testNode, path string) (*tls.Config, string) {
 	a := g.authority
 	issueOnce := func(name *url.URL, c x509.Certificate) *tls.Config {
@@ -144,7 +145,7 @@ func routesOf(n *testNode) []routeKey {
 	})
 }
 
-// accessRequest makes a request for a route. Outcome is the path of the outcome of a command of root.
+// accessRequest builds a request for a route. outcome is the path of the outcome of one of root's commands.
 func accessRequest(t *testing.T, n *testNode, route routeKey, outcome string) *http.Request {
 	e, _ := exampleOf(n, route.Method, route.Path)
 	path := cmp.Or(map[string]string{
@@ -179,7 +180,7 @@ func accessRequest(t *testing.T, n *testNode, route routeKey, outcome string) *h
 	return r
 }
 
-// cellOf makes a request, and returns its cell of the table and the answer.
+// cellOf sends a request, and returns the result as a cell of the access table, and the answer.
 func cellOf(t *testing.T, c *tls.Config, r *http.Request) (cell, answer string) {
 	conn, err := tls.Dial("tcp", r.URL.Host, cheapHandshake(c))
 	testutil.Must(t, err) // with TLS 1.3, a client hears only later that its certificate was refused
@@ -207,7 +208,7 @@ func cellOf(t *testing.T, c *tls.Config, r *http.Request) (cell, answer string) 
 	return cell, fmt.Sprintf("%s %s %v", response.Status, body, response.Header)
 }
 
-// try asks a node for a route as a caller, and restores what that has changed.
+// try requests a route at a node as the given caller, and undoes any change that the request made.
 func (g guardedCluster) try(t *testing.T, n *testNode, route routeKey, caller string) (cell, answer string) {
 	var put client.Written
 	if route.Path == "/kv/*key" || route.Path == "/outcome/:key/:sequence" {
@@ -265,11 +266,11 @@ func TestALearnerLimitsWrongPasswords(t *testing.T) {
 	g.must(t, "GET /auth", "", "Authorization", client.Basic("root", password)) // through the client service
 }
 
-func TestAListDropsALoginThatHasEnded(t *testing.T) {
+func TestCommandListDropsAnEndedLoginFromTheCache(t *testing.T) {
 	g := newGuardedCluster(t)
 	const list = `{"commands":[{"value":"x"}]}`
 	g.must(t, "POST /kv", list)
-	// as another client service: nothing is forgotten
+	// Change the password through another client service, so that the first one keeps its cached login.
 	elsewhere := store.New(g.client.server.Node, g.client.server.parts.Learners)
 	root := store.Call{Caller: store.Caller{Identity: kv.Identity{User: kv.Root}}}
 	_, err := elsewhere.Do(t.Context(), root, kv.ChangePassword{Name: kv.Root})

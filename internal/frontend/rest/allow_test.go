@@ -9,7 +9,7 @@ import (
 	"paxos/paxos"
 )
 
-// Releases have sent these values. Gin lists methods in the order in which each got its first route.
+// Earlier releases sent these Allow headers. Gin lists methods in the order in which each got its first route.
 func TestAllowKeepsItsOrder(t *testing.T) {
 	t.Parallel()
 	book := newBook()

@@ -21,7 +21,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// auditLines returns a node's whole lines in short, and checks what all of them must have and must lack.
+// auditLines returns a summary of each complete line in a node's audit log. It checks that every line has the required
+// fields and no secret.
 func auditLines(t *testing.T, file string, n *testNode) (lines []string) {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -63,7 +64,7 @@ func wantAudit(t *testing.T, file string, n *testNode, want ...string) {
 	}
 }
 
-func TestTheAuditLogSaysWhoDidWhat(t *testing.T) {
+func TestAuditLogRecordsUsersAndActions(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "audit")
 	g := newGuardedCluster(t, "--audit-log", file)
 	g.must(t, "PUT /auth/users/ann", `{"password":"`+password+`"}`) // neither it nor its hash may be logged

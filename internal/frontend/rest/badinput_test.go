@@ -19,7 +19,7 @@ import (
 
 // 2^64
 
-// badBodies are JSON that no endpoint of a message takes.
+// badBodies are JSON bodies that every message endpoint refuses.
 func badBodies(m paxos.Message) map[string]string {
 	bad := map[string]string{
 		"cut": "{", "no JSON": "value=x", "a list": "[]", "null": "null", "a string": `"x"`, "a number": "1",
@@ -81,7 +81,7 @@ func TestBadBinaryFormsAreRefusedAtEveryMessageEndpoint(t *testing.T) {
 	}
 }
 
-func TestMessagesForOthersAreRefused(t *testing.T) {
+func TestMisaddressedMessagesAreRefused(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for _, n := range w.all() {
@@ -110,7 +110,7 @@ func TestMessagesForOthersAreRefused(t *testing.T) {
 				case paxos.KindInit, paxos.KindInitialised, paxos.KindForm, paxos.KindFormed, paxos.KindEnroll,
 					paxos.KindBegin:
 					if c.words[0] == "wrong-cluster" {
-						continue // they are what makes a cluster
+						continue // these messages create the cluster
 					}
 				}
 				r, b := n.call(t, http.MethodPost, "/"+kind.String(), []byte("{"+c.header+"}"))
@@ -120,7 +120,7 @@ func TestMessagesForOthersAreRefused(t *testing.T) {
 	}
 }
 
-func TestEveryEndpointRefusesWhatItDoesNotKnow(t *testing.T) {
+func TestEveryEndpointRefusesUnknownInput(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for _, n := range w.all() {
@@ -184,7 +184,7 @@ func TestBodiesOverTheLimitAreRefused(t *testing.T) {
 	long, err := http.NewRequest(http.MethodGet, "http://"+w.client.address+"/health", nil)
 	testutil.Must(t, err)
 	long.Header.Set("X-Long", strings.Repeat("x", 2*httpbase.FewBytes))
-	// The connection may be gone before all of the header is.
+	// The server may close the connection before the whole header is sent.
 	if r, err := web.Do(long); err == nil {
 		testutil.Must(t, r.Body.Close())
 		if r.StatusCode != http.StatusRequestHeaderFieldsTooLarge {

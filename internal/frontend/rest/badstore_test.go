@@ -253,7 +253,7 @@ func TestLimitsAreExact(t *testing.T) {
 // The store and the log have the same limit for a value.
 func TestStoreAndLogHaveTheSameValueLimit(t *testing.T) {
 	if config.MaxValueLimit != kv.MaxValue {
-		t.Errorf("values of %d bytes may be let in, and of %d be stored", config.MaxValueLimit, kv.MaxValue)
+		t.Errorf("the log admits values of %d bytes, but the store's limit is %d", config.MaxValueLimit, kv.MaxValue)
 	}
 }
 
@@ -274,7 +274,7 @@ func TestOnlyLearnersMaintainTheState(t *testing.T) {
 	}
 }
 
-func TestExcessiveRequestIsRefusedForCertain(t *testing.T) {
+func TestExcessiveRequestGetsADefiniteRefusal(t *testing.T) {
 	for code, status := range map[string]int{kv.FailKeys: http.StatusInsufficientStorage, kv.FailWork: http.StatusRequestEntityTooLarge} {
 		if p := storehttp.Problem(store.FailureError(&kv.Failure{Code: code, Detail: "so much"})); p.Status != status ||
 			p.Kind() != code || p.Hint == "" || p.Detail != "so much" {

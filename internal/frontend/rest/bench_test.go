@@ -8,14 +8,14 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// BenchmarkHot is one user's hot requests, through all nodes of a small cluster
-// in this process: what a put, and a read over the stream, allocate on their way.
+// BenchmarkHot measures what a put and a read over the stream allocate. One user sends them through all nodes of a
+// small cluster in this process.
 func BenchmarkHot(b *testing.B) {
 	w := newTestCluster(b)
-	w.client.get(b, "/kv/a") // which opens the stream of reads
+	w.client.get(b, "/kv/a") // opens the read stream
 	for _, c := range []struct{ name, request string }{
 		{"put", "PUT /kv/a HTTP/1.1\r\nHost: x\r\nContent-Length: 256\r\n\r\n" + string(make([]byte, 256))},
-		{"get", "GET /kv/a HTTP/1.1\r\nHost: x\r\n\r\n"}, // of what was put
+		{"get", "GET /kv/a HTTP/1.1\r\nHost: x\r\n\r\n"}, // reads the key that was put
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			conn, err := net.Dial("tcp", w.client.address)

@@ -99,7 +99,7 @@ func TestTheGoClientKeepsTheBytesOfKeys(t *testing.T) {
 	if got, err := c.Get(ctx, binaryKey); err != nil || got.Key != binaryKey {
 		t.Errorf("%v, %v", got, err)
 	}
-	// An append makes it a request in JSON.
+	// The append forces the client to send the request as JSON.
 	txn := client.Txn{If: []client.Condition{client.Exists(binaryKey)}, Then: []client.Operation{
 		client.ThenAppend(binaryKey, 1), client.ThenIncrement("n\xff", 1), client.ThenPut("p\xff", ""),
 		client.ThenTxn(client.Txn{Then: []client.Operation{client.ThenGet(client.From("n\xfe", "p\xff\x00"))}}),

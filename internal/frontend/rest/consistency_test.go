@@ -18,8 +18,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// getInTime repeats a read that a learner refuses at its timeout, if the machine was too busy for the refusal to reach
-// the client service before that gave up, or for the learner's loop to turn.
+// getInTime sends a GET that a learner may refuse at its timeout. It retries if the machine was so busy that the client
+// service gave up before the refusal arrived, or that the learner's loop seemed stuck.
 func (n *testNode) getInTime(t *testing.T, path string, headers ...string) (r *http.Response, body []byte) {
 	t.Helper()
 	testutil.Until(t, "the learner answers in time", func() bool {
@@ -52,8 +52,7 @@ func TestASnapshotIsFollowedByItsDigest(t *testing.T) {
 	}
 }
 
-// TestTheGoClientTakesASnapshot of all that was acknowledged, and notices one that is not
-// whole.
+// The snapshot contains every acknowledged write, and the client detects an incomplete snapshot.
 func TestTheGoClientTakesASnapshot(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)

@@ -40,7 +40,7 @@ func TestWatchesAndWaitsEndWithoutAQuorum(t *testing.T) {
 	for _, watch := range watches {
 		watch.wantUnavailable()
 	}
-	// The history can still be read, but a watch that has all of it is sent elsewhere.
+	// The history can still be read, but a watch that has caught up is told to use another node.
 	for _, n := range w.both() {
 		n.watch(t, "key=k&from=1&timeout=10s").want(fmt.Sprintf("%d:put k=1;", last))
 		if status, b := n.get(t, fmt.Sprintf("/watch?key=k&from=%d&timeout=200ms", last+1)); status < 500 {

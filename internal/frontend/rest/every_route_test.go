@@ -63,7 +63,7 @@ func TestRoutesAdmitTheCallersOfTheirClass(t *testing.T) {
 				}
 				of := route.Class
 				guarded := of == routes.Peers || of == routes.Operators || of == routes.RootOperators
-				if known && !guarded { // it may wait for long
+				if known && !guarded { // the request might block
 					continue
 				}
 				r, b := asked.call(t, route.Method, concrete(route.Path)+"?nonsense", nil)
@@ -105,7 +105,7 @@ func TestEveryRouteAnswersAnOversizedBody(t *testing.T) {
 	large := bytes.Repeat([]byte(" "), httpio.MessageBytes+1<<20)
 	everyRoute(t, w, func(n *testNode, method, path string, e example) {
 		if method == http.MethodHead || path == "/watch" || path == "/ui/api/feed" {
-			return // as GET; and an answer without an end has nothing behind it
+			return // HEAD behaves like GET, and the other two answers never end
 		}
 		want := http.StatusRequestEntityTooLarge
 		if e.ignores || !isWrite(method) {
@@ -155,10 +155,10 @@ func TestStuckLoopIsReportedOnEveryRoute(t *testing.T) {
 			switch route.Path {
 			case "/livez", "/metrics", "/gossip/nodes", "/gossip", "/openapi.yaml", "/configured", "/retire",
 				"/lower-tls", "/repair":
-				continue // they do not ask the loop, or refuse before
+				continue // these do not use the loop, or refuse before they reach it
 			}
 			if route.Method == http.MethodHead || strings.HasPrefix(route.Path, "/ui") {
-				continue // like GET; and the page shows a stuck node as away
+				continue // HEAD behaves like GET, and the page shows a stuck node as away
 			}
 			if roleOf(id) == paxos.ClientRole && (route.Path == "/auth/login" || route.Method == http.MethodGet &&
 				(route.Path == "/read" || strings.HasPrefix(route.Path, "/outcome"))) {
@@ -183,14 +183,15 @@ func TestStuckLoopIsReportedOnEveryRoute(t *testing.T) {
 				"DELETE /election/x": "?token=1",
 				"PUT /election/x":    "?token=1"}[strings.TrimPrefix(route.Method+" "+path, "GET ")]
 			r, b := n.call(t, route.Method, path, []byte(body))
-			status := http.StatusServiceUnavailable // of a client service's read, since it knows no learner
+			status := http.StatusServiceUnavailable // also for reads at a client service, which knows no learner
 			if roleOf(id) == paxos.ClientRole && route.Method != http.MethodGet && !isMessage(route.Path) {
 				status = http.StatusGatewayTimeout // the command may have been taken
 			}
 			if path == "/outcome" {
 				status = http.StatusBadRequest
 			}
-			// A learner whose loop had a turn before it was held knows the users, and needs no other.
+			// If a learner's loop ran once before it was blocked, the learner knows the users and can answer without
+			// it.
 			knowsUsers := path == "/auth/login" && r.StatusCode == http.StatusOK &&
 				strings.TrimSpace(string(b)) == `{"enabled":false}`
 			if !knowsUsers {

@@ -52,7 +52,7 @@ func TestFrozenLearnerIsAskedOnlyOnce(t *testing.T) {
 	w.awaitReadsAt(t, first)
 }
 
-// The learner's loop stands still. Its HTTP server goes on, so the connections stay open.
+// The learner's loop is blocked. Its HTTP server keeps running, so the connections stay open.
 func TestWatchAndLockWaitsLeaveAStuckLearner(t *testing.T) {
 	t.Parallel()
 	w, first := newTwoLearners(t)

@@ -21,8 +21,8 @@ import (
 type example struct {
 	path, body string
 	status     int
-	ignores    bool // it reads no body
-	selects    bool // conditions are about a key, which this route writes or reads
+	ignores    bool // the route ignores the body
+	selects    bool // preconditions apply to the key that the route reads or writes
 }
 
 // examples has a request for every route, by "METHOD /path" as in the router. The example for GET also serves HEAD.
@@ -68,7 +68,7 @@ var examples = map[string]example{
 	"GET /get-values":                {path: "/get-values?limit=1", status: 200},
 	"GET /chosen":                    {path: "/chosen?limit=1", status: 200},
 	"GET /snapshot":                  {path: "/snapshot", status: 200},
-	"PUT /snapshot":                  {path: "/snapshot", body: "x", status: 409, ignores: true}, // a member takes none
+	"PUT /snapshot":                  {path: "/snapshot", body: "x", status: 409, ignores: true}, // refused by a member
 	"GET /outcome":                   {path: "/outcome?key=none", status: 200},
 	"POST /query":                    {path: "/query", body: readOfK, status: 200},
 	"GET /get-responses":             {path: "/get-responses?limit=1", status: 200},
@@ -153,7 +153,7 @@ func exampleOf(n *testNode, method, path string) (example, bool) {
 	return e, ok
 }
 
-// habit is a behaviour of clients, with the answer that RFC 9110 requires.
+// habit is something that HTTP clients do, with the answer that RFC 9110 requires.
 type habit struct {
 	name    string
 	headers func(address string) []string
@@ -232,7 +232,7 @@ var habits = []habit{
 
 var counter atomic.Int64
 
-// text is the request as bytes.
+// text returns the request as it is sent.
 func (e example) text(method, address string, headers []string) string {
 	b := fmt.Sprintf("%s %s HTTP/1.1\r\n", method, strings.Replace(e.path, "#", fmt.Sprint(counter.Add(1)), 1))
 	if !slices.ContainsFunc(headers, func(h string) bool { return strings.HasPrefix(h, "Host:") }) {
@@ -271,14 +271,14 @@ func answerOf(t *testing.T, address, method, text string, body ...byte) (*http.R
 		return r, rest
 	}
 	if r.Header.Get("Content-Type") == "text/event-stream" {
-		return r, nil // it has no end
+		return r, nil // the body never ends
 	}
 	b, err := io.ReadAll(r.Body)
 	testutil.Must(t, err)
 	return r, b
 }
 
-// everyRoute calls try for each route of each role, in one order.
+// everyRoute calls try for each route of each role, in a fixed order.
 func everyRoute(t *testing.T, w *testCluster, try func(n *testNode, method, path string, e example)) {
 	used := map[string]bool{}
 	for _, n := range w.all() {

@@ -298,7 +298,7 @@ func (w *testCluster) all() []*testNode {
 
 var web = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}
 
-// call makes a request; headers are name, value, name, value.
+// call sends a request. headers alternates between names and values.
 func (n *testNode) call(t testing.TB, method, path string, body []byte, headers ...string) (*http.Response, []byte) {
 	t.Helper()
 	r, err := http.NewRequest(method, n.url+path, bytes.NewReader(body))
@@ -328,7 +328,7 @@ func (n *testNode) post(t testing.TB, path, body string) (int, []byte) {
 	return r.StatusCode, b
 }
 
-// wantProblem requires a complete problem+json with this status and these words.
+// wantProblem checks that the answer is a complete problem+json with this status, and contains these words.
 func wantProblem(t testing.TB, what string, r *http.Response, b []byte, status int, words ...string) {
 	t.Helper()
 	fail := func(why string) { t.Errorf("%s: %s: %d %s", what, why, r.StatusCode, b) }
@@ -358,7 +358,7 @@ func wantProblem(t testing.TB, what string, r *http.Response, b []byte, status i
 	}
 }
 
-// lives requires that a node still answers.
+// lives checks that a node still answers.
 func (n *testNode) lives(t testing.TB) {
 	t.Helper()
 	if status, b := n.get(t, "/health"); status != http.StatusOK {

@@ -12,7 +12,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// snapshotOf is a snapshot file of a store with one key.
+// snapshotOf returns the snapshot file of a store with one key.
 func snapshotOf(t *testing.T, config paxos.Stamp) []byte {
 	t.Helper()
 	m := kv.New()
@@ -27,7 +27,7 @@ func snapshotOf(t *testing.T, config paxos.Stamp) []byte {
 
 // A state that does not suit this learner is refused with the cause. The tests of internal/service show that a blank
 // learner with a disk accepts a state.
-func TestAStateIsRefusedWithItsCause(t *testing.T) {
+func TestInstallRefusesAnUnsuitableStateWithTheCause(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	good := snapshotOf(t, members.Stamp())

@@ -20,7 +20,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// oneAnswer is the answer to one of many commands.
+// oneAnswer is the answer to one command of a list or an NDJSON request.
 type oneAnswer struct {
 	Sent    *client.Sent    `json:"sent"`
 	Written *client.Written `json:"written"`
@@ -75,7 +75,7 @@ func TestListGivesEachCommandItsOwnOutcome(t *testing.T) {
 			t.Errorf("%s: %s", path, b)
 		}
 		if _, b := w.client.get(t, "/kv/c"); !strings.Contains(string(b), "no-such-key") {
-			t.Errorf("what was refused is there: %s", b)
+			t.Errorf("a refused write was stored: %s", b)
 		}
 	}
 }
@@ -133,7 +133,7 @@ func TestInvalidListChangesNothing(t *testing.T) {
 	}
 }
 
-// Commands that were submitted one after the other would take a turn each.
+// If the commands were submitted one by one, each would take its own turn of the loop.
 func TestManyCommandsAreInFlightAtOnce(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -202,7 +202,7 @@ func (s *streaming) want(kind string) oneAnswer {
 	return a
 }
 
-func TestLinesAreAnsweredAsTheyCome(t *testing.T) {
+func TestNDJSONLinesAreAnsweredAsTheyArrive(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for _, path := range []string{"/send", "/kv?timeout=5s"} {
@@ -238,7 +238,7 @@ func TestLinesAreAnsweredAsTheyCome(t *testing.T) {
 }
 
 // All lines are answered in order, even if many are in flight when the body ends.
-func TestLinesEndWithTheBody(t *testing.T) {
+func TestNDJSONAnswersAllLinesWhenTheBodyEnds(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	s := w.client.stream(t, "/kv")
@@ -262,7 +262,7 @@ func TestLinesEndWithTheBody(t *testing.T) {
 	}
 }
 
-func TestLinesEndAtAnOversizedLine(t *testing.T) {
+func TestNDJSONEndsAtAnOversizedLine(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	s := w.client.stream(t, "/kv")
@@ -275,7 +275,7 @@ func TestLinesEndAtAnOversizedLine(t *testing.T) {
 	s.want("end")
 }
 
-func TestLinesTakeNoHeadersOfOneCommand(t *testing.T) {
+func TestNDJSONRefusesSingleCommandHeaders(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for _, header := range []string{"Idempotency-Key", "If-Match", "If-None-Match", client.HeaderFence} {
@@ -289,7 +289,7 @@ func TestLinesTakeNoHeadersOfOneCommand(t *testing.T) {
 }
 
 // A sender that reads no answers has at most its share of commands in flight, and is disconnected in the end.
-func TestLinesAreNotReadWhileAnswersAreUnread(t *testing.T) {
+func TestNDJSONStopsReadingWhileAnswersAreUnread(t *testing.T) {
 	w := newTestCluster(t)
 	w.client.server.PartTimeout = 300 * time.Millisecond
 	conn, err := net.Dial("tcp", w.client.address)
@@ -327,7 +327,7 @@ func TestStoppingNodeAnswersTheLinesItHasRead(t *testing.T) {
 }
 
 // Each line gets its answer in time.
-func TestLinesOfAStuckLoopAreUnknown(t *testing.T) {
+func TestNDJSONOutcomesAreUnknownIfTheLoopIsStuck(t *testing.T) {
 	t.Parallel()
 	n := start(t, newBook(), "client1", "--request-timeout", "50ms")
 	held, release := make(chan struct{}), make(chan struct{})

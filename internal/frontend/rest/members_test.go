@@ -83,7 +83,7 @@ func TestAWrongChangeOfMembersIsRefusedWithItsCause(t *testing.T) {
 	}
 }
 
-func TestAMemberIsNotPutAside(t *testing.T) {
+func TestRecoverRefusesToJoinAnActiveMember(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "k", "x")

@@ -33,7 +33,7 @@ type operation struct {
 
 type object = map[string]any
 
-// described reads the description: operations by "METHOD /path".
+// described parses the OpenAPI description, and returns its operations by "METHOD /path".
 func described(t *testing.T) (all object, operations map[string]operation) {
 	t.Helper()
 	testutil.Must(t, yaml.Unmarshal(description, &all))
@@ -153,7 +153,7 @@ func TestOpenAPIMatchesTheRoutes(t *testing.T) {
 			of := route.Class
 			if needs := of == routes.User || of == routes.Admin || of == routes.Login ||
 				of == routes.RootOperators; ok && needs != o.secured {
-				t.Errorf("%s of a %s: a login counts is %v, the description says %v",
+				t.Errorf("%s of a %s: needs a login: %v, but the description says %v",
 					name, roleOf(id), needs, o.secured)
 			}
 			takes := slices.Clone(route.Parameters)
@@ -215,7 +215,7 @@ func TestOpenAPIReferencesResolve(t *testing.T) {
 	}
 }
 
-// raised finds the codes of errors: of the store, of its state machine, and those that are only HTTP's.
+// raised matches the error codes in the source: those of the store, of its state machine, and of the HTTP layer.
 var raised = map[string]*regexp.Regexp{
 	"../../node/serve/errors.go": regexp.MustCompile(`Code = "([a-z_-]+)"`),
 	"../../store/failures.go":    regexp.MustCompile(`(?:NewError\(|Code = )"([a-z_-]+)"`),
@@ -247,8 +247,8 @@ func TestOpenAPINamesTheProblems(t *testing.T) {
 			}
 		}
 	}
-	delete(given, string(serve.Behind)) // it is given as not-applied-yet
-	// Of every endpoint, or of none in particular.
+	delete(given, string(serve.Behind)) // reported as not-applied-yet
+	// These problems do not belong to a particular endpoint.
 	for _, p := range []string{"not-found", "wrong-method", "internal", "foreign-host", "foreign-origin",
 		"unknown-encoding", "needs-tls", "needs-certificate"} {
 		delete(given, p)
@@ -260,7 +260,7 @@ func TestOpenAPINamesTheProblems(t *testing.T) {
 	}
 	for p := range named {
 		if !given[p] {
-			t.Errorf("%s is described, and never given", p)
+			t.Errorf("%s is described, but never returned", p)
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// docs/reference/api.md shows the outcome of the value that it sends under order/42.
-func TestTheDocumentedOutcomeOfAValueIsTheLiveOne(t *testing.T) {
+// docs/reference/api.md sends a value under the key order/42, and shows its outcome. A real node must answer the same.
+func TestDocumentedOutcomeMatchesARealOne(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../../docs/reference/api.md")
 	testutil.Must(t, err)

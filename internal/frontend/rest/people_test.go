@@ -21,7 +21,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestAValueGoesInAtAClientAndComesOutEverywhere(t *testing.T) {
+func TestSentValueIsReadableAtClientServiceAndLearner(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for i, value := range []string{"teste123", "", "<&> ção 中 \u2028", strings.Repeat("x", 1<<20)} {
@@ -55,7 +55,7 @@ func TestAValueGoesInAtAClientAndComesOutEverywhere(t *testing.T) {
 	}
 }
 
-func TestAKeyTakesEffectOnce(t *testing.T) {
+func TestSendWithAnIdempotencyKeyTakesEffectOnce(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	send := func(value, key string, want int) []byte {
@@ -99,7 +99,7 @@ func TestAKeyTakesEffectOnce(t *testing.T) {
 	}
 }
 
-func TestASendThatDoesNotWaitSaysWhereToAsk(t *testing.T) {
+func TestAsyncSendPointsToItsOutcome(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	status, b := w.client.post(t, "/send?wait=none", `{"value":"x"}`)
@@ -114,7 +114,7 @@ func TestASendThatDoesNotWaitSaysWhereToAsk(t *testing.T) {
 	})
 }
 
-func TestAProposerThatDoesNotLeadSaysWhoDoes(t *testing.T) {
+func TestFollowerNamesTheLeader(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	other := start(t, w.book, "proposer2")
@@ -205,7 +205,7 @@ func untilKnown(t *testing.T, call func() (*http.Response, []byte)) (r *http.Res
 func TestWithoutAcceptorsASendFailsAndSaysSo(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
-	w.put(t, "k", "x") // until a learner has reported to it, the client service refuses for that reason
+	w.put(t, "k", "x") // the client service refuses all sends until a learner has reported to it
 	w.acceptor.stop()
 	testutil.Until(t, "the leader has noticed", func() bool {
 		r, b := w.client.call(t, http.MethodPost, "/send?timeout=300ms", []byte(`{"value":"x"}`))
@@ -248,7 +248,7 @@ func TestWithoutAcceptorsASendFailsAndSaysSo(t *testing.T) {
 	}
 }
 
-func TestEventsComeInEachFormAndAreFollowed(t *testing.T) {
+func TestViewLogsServesEachFormatAndFollowsEvents(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	type logs struct {
@@ -299,7 +299,7 @@ func TestEventsComeInEachFormAndAreFollowed(t *testing.T) {
 	}
 }
 
-func TestEveryNodeTellsWhoItIs(t *testing.T) {
+func TestEveryNodeReportsItsIdentity(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for _, n := range w.all() {

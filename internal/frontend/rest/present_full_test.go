@@ -17,7 +17,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// This holds for every way to watch, while keys are written, deleted and compacted.
+// The test covers every way to watch, while keys are written, deleted and compacted.
 func TestMirrorsEqualTheStoreAtEveryRevision(t *testing.T) {
 	w := newTestCluster(t)
 	seed := testutil.Seed(t)

@@ -119,7 +119,7 @@ func (h *hook) Present(p store.Present) error {
 	return err
 }
 
-// inFront returns the address of a proxy for a node, which answers some requests itself, with a problem.
+// inFront starts a proxy for a node, and returns its address. The proxy answers some requests itself, with a problem.
 func inFront(t *testing.T, n *testNode, refuses func(*http.Request) (status int, problem string)) string {
 	t.Helper()
 	target, err := url.Parse("http://" + n.address)
@@ -141,7 +141,7 @@ func inFront(t *testing.T, n *testNode, refuses func(*http.Request) (status int,
 }
 
 // No key is missing or repeated, even if no other learner answers at once.
-func TestThePresentKeysOutliveALearner(t *testing.T) {
+func TestWatchOfPresentKeysSurvivesALearnerFailure(t *testing.T) {
 	t.Parallel()
 	flags := []string{"--learners", "learner2"}
 	w := newTestCluster(t, flags...)

@@ -158,7 +158,7 @@ func unnamed(t *testing.T, prefix string, v any) string {
 	return string(text)
 }
 
-func TestOverAStreamAWriteIsAnsweredAsOverRequests(t *testing.T) {
+func TestWriteOverAStreamMatchesWriteOverHTTP(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	requests, streamed := ways(t, w.client)

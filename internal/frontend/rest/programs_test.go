@@ -32,7 +32,7 @@ func ways(t *testing.T, n *testNode) (requests, streamed *client.Client) {
 	}
 	requests = connect(client.WithHTTPClient(&http.Client{Timeout: patience}))
 	streamed = connect()
-	for range 2 { // the second one opens it
+	for range 2 { // the second write opens the stream
 		_, err := streamed.Put(t.Context(), "opens/a/stream", "")
 		testutil.Must(t, err)
 	}
@@ -271,7 +271,7 @@ func TestFullStreamEndsWhenItsClientDisconnects(t *testing.T) {
 	}
 }
 
-// beside returns a Client that has opened a stream, and checks that the node then has this many streams.
+// beside returns a new Client with an open stream, and checks that the node then has the given number of streams.
 func beside(t *testing.T, n *testNode, streams int) *client.Client {
 	t.Helper()
 	c, err := client.New([]string{n.address})
@@ -319,7 +319,7 @@ func TestStreamClosesAfterAFaultDespiteHeartbeats(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- w.client.server.streams.Serve(streams.NewConn(near, nil), &storeio.StreamCaller{}) }()
 	go func() { _, _ = io.Copy(io.Discard, far) }()
-	const lastTimeout = 200 * time.Millisecond   // that a stream has for its last frame
+	const lastTimeout = 200 * time.Millisecond   // the time that a stream has to send its last frame
 	<-time.After(wire.BeatEvery - lastTimeout/2) // the next heartbeat would extend the deadline
 	_, err := far.Write([]byte{0, 0, 0, 1, 99})
 	testutil.Must(t, err)
@@ -334,7 +334,7 @@ func TestStreamClosesAfterAFaultDespiteHeartbeats(t *testing.T) {
 		case <-time.After(lastTimeout / 4):
 		}
 		if time.Since(begun) > patience {
-			t.Fatal("it is heard for ever")
+			t.Fatal("the server keeps reading from the stream")
 		}
 	}
 	<-ended

@@ -45,7 +45,7 @@ func TestBadQueriesAreRefused(t *testing.T) {
 	}
 }
 
-func TestAQueryNeedsTheRightsOfWhatItAsks(t *testing.T) {
+func TestQueryNeedsTheRightsToItsKeys(t *testing.T) {
 	g := newGuardedCluster(t)
 	g.must(t, "PUT /kv/k", hidden)
 	learner, k := g.learner.as(g.authority.Client()), kv.Span{Key: "k"}

@@ -164,12 +164,12 @@ func TestDisconnectedWaiterLeavesTheQueue(t *testing.T) {
 	away()
 	w.put(t, "k", "x")
 	if n := length(); n != 2 {
-		t.Errorf("one that stays is gone: %d", n)
+		t.Errorf("a waiter that is still connected was removed: length %d", n)
 	}
 }
 
-// A broken connection does not show that the caller gave up: another client service may have told it by then that it
-// holds the lock.
+// A broken connection does not prove that the caller gave up. The caller may have retried at another client service,
+// and been told that it holds the lock.
 func TestRetryWithTheSameKeyKeepsItsPlace(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)

@@ -24,10 +24,10 @@ import (
 type rawResponse struct {
 	status int
 	head   string // sorted, and without the values that differ from one request to the next
-	body   string // the same
+	body   string // also without those values
 
-	header http.Header // as it came
-	text   string      // the body as it came
+	header http.Header // as received
+	text   string      // the body as received
 }
 
 var passing = []*regexp.Regexp{regexp.MustCompile(`"(?:[0-9a-f]{16}|-?[0-9]+)"`),
@@ -112,7 +112,7 @@ func TestRequestsAreCountedByRoute(t *testing.T) {
 	}
 }
 
-func TestAPutSaysWhatTheStoreHas(t *testing.T) {
+func TestPutAnswerMatchesTheStoredKey(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for version := paxos.Number(1); version <= 2; version++ {

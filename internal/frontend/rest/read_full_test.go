@@ -43,7 +43,7 @@ func TestLargeValuesComeInPages(t *testing.T) {
 		path = fmt.Sprintf("/read?consistency=stale&timeout=20s&from=%d&position=%d",
 			page.Next.Slot, page.Next.Position)
 	}
-	if 6*valuesBytes+storeio.ValuesMost*100 > 64<<20 { // six bytes each, escaped, and what is around the values
+	if 6*valuesBytes+storeio.ValuesMost*100 > 64<<20 { // 6 bytes per escaped byte, plus 100 per value
 		t.Error("a page may be larger than what is passed on")
 	}
 	if most := valuesBytes / size; pages != (values+most-1)/most {

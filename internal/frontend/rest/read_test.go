@@ -45,12 +45,12 @@ func hangsUp(http.ResponseWriter, *http.Request, time.Duration) { panic(http.Err
 
 func TestReadWaitsForItsTimeout(t *testing.T) {
 	t.Parallel()
-	const patience = 2 * time.Second // of which a busy machine may take a part
+	const patience = 2 * time.Second // a busy machine may use up a part of this
 	for name, c := range map[string]struct {
 		turns  []behave
 		status int
 		asked  int
-		waits  bool // the whole of the patience
+		waits  bool // the read takes the whole timeout
 	}{
 		"the first is behind, the second not":        {[]behave{late(504), says(200)}, 200, 2, false},
 		"the first is stuck, the second not":         {[]behave{says(503), says(200)}, 200, 2, false},
@@ -135,8 +135,7 @@ func TestTruncatedAnswerIsFetchedFromAnotherLearner(t *testing.T) {
 	}
 }
 
-// apply puts a value into a learner's state, as if it had learned it; it must
-// be called in the loop.
+// apply puts a value into a learner's state, as if the learner had learned it. Call it only in the loop.
 func apply(t testing.TB, learner *testNode, slot paxos.Slot, value string) {
 	t.Helper()
 	applyTo(t, learner.server.parts.Reader.Machine, slot, value)

@@ -29,7 +29,7 @@ func (w *testCluster) openReads(t testing.TB) {
 	})
 }
 
-// streamed returns how many questions came over streams.
+// streamed returns the number of queries that arrived over streams.
 func (n *testNode) streamed(t testing.TB) int { return n.streamedAs(t, ".") }
 
 // streamedAs is like streamed, but counts only statuses whose first digit matches a pattern.
@@ -45,7 +45,7 @@ func (n *testNode) streamedAs(t testing.TB, digit string) (questions int) {
 	return questions
 }
 
-// hold keeps the loop from its next turn until release is called.
+// hold blocks the loop until release is called.
 func (n *testNode) hold(t *testing.T) (release func()) {
 	t.Helper()
 	held, free := make(chan struct{}), make(chan struct{})
@@ -85,7 +85,7 @@ func TestConcurrentReadsShareOneQuestionToTheAcceptors(t *testing.T) {
 	}
 }
 
-func TestAReadWhoseStreamIsCutIsAskedAgain(t *testing.T) {
+func TestReadIsRetriedWhenItsStreamBreaks(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "a", "1")
@@ -163,7 +163,7 @@ func (c *cutter) cut() {
 }
 
 // The learner's late answer must not reach another caller.
-func TestALearnerThatDoesNotAnswerInTimeIsNamed(t *testing.T) {
+func TestTimeoutErrorNamesTheLearner(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "a", "1")
@@ -174,7 +174,7 @@ func TestALearnerThatDoesNotAnswerInTimeIsNamed(t *testing.T) {
 	r, b := w.client.call(t, http.MethodGet, "/kv/a?timeout=100ms", nil)
 	wantProblem(t, "a learner that hangs", r, b, http.StatusServiceUnavailable, "no-learner", "learner1 at",
 		"the learner is running, but is still catching up")
-	// The message tells the time that was measured, which a busy machine makes longer than the timeout.
+	// The message has the measured time, which exceeds the timeout on a busy machine.
 	_, waited, _ := strings.Cut(string(b), "gave no answer within ")
 	waited, _, _ = strings.Cut(waited, `"`)
 	if d, err := time.ParseDuration(waited); err != nil || d < 100*time.Millisecond || d > time.Since(begun)+rounding {

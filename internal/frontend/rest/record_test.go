@@ -73,7 +73,7 @@ func (w *testCluster) state(t *testing.T) string {
 	return string(text)
 }
 
-// This holds for the forms in which people save an export.
+// The test covers the forms in which people save an export.
 func TestAnExportCanBePostedBack(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
@@ -109,7 +109,8 @@ func TestAnExportCanBePostedBack(t *testing.T) {
 	}
 }
 
-// Only ?import makes the lines keys. Without it they are values of the log, and the answer says how to set keys.
+// The lines set keys only with ?import. Without it they become values of the log, and the answer explains how to set
+// keys.
 func TestLinesOfKeysAndValuesAreImported(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)

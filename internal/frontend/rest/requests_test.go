@@ -74,7 +74,7 @@ func wrongFields(m paxos.Message) map[string][]string {
 	return wrong
 }
 
-// wantUnavailable demands that the watch ends with the event unavailable, before a periodic progress.
+// wantUnavailable checks that the watch ends with the event "unavailable" before the next periodic progress event.
 func (w *seen) wantUnavailable() {
 	w.t.Helper()
 	var events string
@@ -121,7 +121,7 @@ func put(key string) []byte {
 // readOfK is the body of a query for the key k.
 var readOfK = string(query.Range(&kv.Range{Span: kv.Span{Key: "k"}}).Append(nil))
 
-// acquired posts to a queue.
+// acquired posts a request for a lock or an election, checks the status, and returns the place.
 func (w *testCluster) acquired(t testing.TB, path, body string, status int) client.Placed {
 	t.Helper()
 	got, b := w.client.post(t, path, body)
@@ -216,7 +216,7 @@ func (n *testNode) as(c *tls.Config) *testNode {
 	return &other
 }
 
-// raise raises a cluster to the version that has users.
+// raise raises a cluster to the first version that has users.
 func (w *testCluster) raise(t *testing.T) { w.raiseTo(t, paxos.FirstVersion+1) }
 
 // raiseTo raises the cluster to its next version.
@@ -286,7 +286,7 @@ func (w *seen) next() (e sentEvent, err error) {
 	return e, err
 }
 
-// want demands that these changes come next, "revision:put key=value …" each.
+// want checks that these changes come next. Each has the form "revision:put key=value …".
 func (w *seen) want(list ...string) {
 	w.t.Helper()
 	for _, want := range list {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestLearnersThatAreGoneAreNamed(t *testing.T) {
+func TestErrorNamesUnreachableLearners(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	address := w.learner.address

@@ -20,7 +20,7 @@ import (
 
 // A chosen value that does not fit into a message would stop the cluster for ever.
 func TestAdmittedCommandsFitIntoEveryMessage(t *testing.T) {
-	const page = 1 << 20 // PageBytes, and what a leader puts into a slot, of the services
+	const page = 1 << 20 // the services' PageBytes, and the most that a leader puts into a slot
 	id := paxos.NodeID(strings.Repeat("n", 63))
 	ballot := paxos.Ballot{Number: 1<<64 - 1, Proposer: id, Start: 1<<64 - 1}
 	long := func(c paxos.Command) paxos.Command {
@@ -139,7 +139,7 @@ func leaderless(t testing.TB, m paxos.Message) bool {
 	t.Helper()
 	refused, ok := m.(paxos.Refused)
 	if !ok || !slices.Contains([]paxos.Reason{paxos.NoQuorum, paxos.NotLeading, paxos.SteppedDown}, refused.Reason) {
-		t.Fatalf("not taken, and not for want of a leader: %+v", m)
+		t.Fatalf("refused for a reason other than a missing leader: %+v", m)
 	}
 	t.Logf("refused: %v, %d of %d acceptors answer", refused.Reason, refused.Answering, refused.Needed)
 	return true
@@ -158,7 +158,7 @@ func TestAcceptsOverTheLimitAreRefused(t *testing.T) {
 		return w.acceptor.call(t, http.MethodPost, "/accept",
 			[]byte(`{"ballot":{"number":"1000","proposer":"me"},"proposals":[{"slot":"1000","value":{"commands":[`+commands+`]}}]}`))
 	}
-	// Three bytes of JSON can be more in a message.
+	// An empty command is three bytes of JSON, but takes more room in a message.
 	r, b := post(strings.Repeat("{},", (16<<20)/48) + "{}")
 	wantProblem(t, "many commands", r, b, http.StatusRequestEntityTooLarge, "too-large", "more than 16384 items")
 	r, b = post(`{"sequence":"1","body":"//8="}`)
@@ -174,7 +174,7 @@ func TestAcceptsOverTheLimitAreRefused(t *testing.T) {
 	}
 }
 
-// That includes a learner that starts later.
+// A learner that starts later must learn the value too.
 func TestTheLargestValueIsLearnedByAll(t *testing.T) {
 	flags := []string{"--learners", "learner2", "--max-value-bytes", fmt.Sprint(config.MaxValueLimit)}
 	w := newTestCluster(t, flags...)

@@ -11,7 +11,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// commandMargin is what a command may have besides one value (see serve.Admit).
+// commandMargin is the number of bytes that a command may have in addition to one value (see serve.Admit).
 const commandMargin = 1<<20 - 1024
 
 // largest returns the largest command that is accepted with this limit of values. It is a transaction, because a single
@@ -27,7 +27,7 @@ func largest(limit int) paxos.Command {
 	for range (size - limit - 100) / (limit + 20) {
 		put(0, limit)
 	}
-	// The last one fills the rest; where a length takes a byte more, its key does.
+	// The last put fills the remaining bytes. Its key is padded if a length prefix makes the exact size unreachable.
 	for rest := size - len(kv.Encode(txn)); rest > limit; rest = size - len(kv.Encode(txn)) {
 		put(0, limit)
 	}
@@ -42,12 +42,12 @@ func largest(limit int) paxos.Command {
 	panic("there is no command of that size")
 }
 
-// command appends a value; nobody waits for it.
+// command returns a command that appends a value. Nobody waits for its result.
 func command(value string) paxos.Command {
 	return paxos.Command{Session: paxos.SessionID(rand.Uint64() | 1), Sequence: 1, Body: kv.Append(value)}
 }
 
-// envelope is a message to the proposer with a whole header.
+// envelope returns a message to the proposer with a complete header.
 func (w *testCluster) envelope(t testing.TB, m paxos.Message) paxos.Envelope {
 	t.Helper()
 	var h paxos.Header

@@ -96,7 +96,7 @@ func TestALockIsHeldByOneAtATime(t *testing.T) {
 		}
 		for range 2 {
 			if q := <-told; q.Holder == nil || q.Holder.Token != waits.Token {
-				t.Errorf("who waits for it is told %+v", q)
+				t.Errorf("a waiter got %+v", q)
 			}
 		}
 		r, _ = w.client.call(t, http.MethodDelete, fmt.Sprintf("%sa%%20b?token=%d", root, waits.Token), nil)

@@ -15,7 +15,7 @@ import (
 )
 
 // Without a quorum a linearizable read is refused. A weaker read is answered, and labelled with its freshness.
-func TestAReadIsAsFreshAsItSays(t *testing.T) {
+func TestReadReportsItsTrueFreshness(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	written := w.put(t, "k", "x")
@@ -62,7 +62,7 @@ func TestAReadIsAsFreshAsItSays(t *testing.T) {
 
 // The client service reads over the stream, and the learner gets the same request. The test runs alone, because a
 // learner's refusal has only half a second to arrive.
-func TestAReadOverTheStreamIsAnsweredAsARequestIs(t *testing.T) {
+func TestReadOverTheStreamMatchesReadOverHTTP(t *testing.T) {
 	w := newTestCluster(t, "--request-timeout", "2s")
 	escape := strings.NewReplacer(" ", "%20", "é", "%C3%A9", "ö", "%C3%B6")
 	for key, value := range map[string]string{"a": "plain", "b": "\xff\x00", "empty": "", "é / ö": "ü",
@@ -117,7 +117,7 @@ func TestAReadOverTheStreamIsAnsweredAsARequestIs(t *testing.T) {
 }
 
 // askBoth sends the same bytes to the client service and the learner, checks that the answers are equal, and returns
-// one. It repeats a read in the same case as getInTime.
+// one. It retries on a busy machine, as getInTime does.
 func (w *testCluster) askBoth(t testing.TB, text string) rawResponse {
 	t.Helper()
 	var got, want rawResponse

@@ -38,7 +38,7 @@ func TestStalledReaderIsDisconnected(t *testing.T) {
 	}))
 	web.Config.ConnState = func(c net.Conn, state http.ConnState) {
 		if state == http.StateNew {
-			_ = c.(*net.TCPConn).SetWriteBuffer(4 << 10) // else the kernel takes it all
+			_ = c.(*net.TCPConn).SetWriteBuffer(4 << 10) // otherwise the kernel buffers everything
 		}
 	}
 	web.Start()
@@ -51,7 +51,7 @@ func TestStalledReaderIsDisconnected(t *testing.T) {
 		testutil.Must(t, err)
 		stop := make(chan struct{})
 		talking := make(chan struct{})
-		go func() { // a message that this learner refuses is an event
+		go func() { // each message that this learner refuses produces an event
 			defer close(talking)
 			for {
 				select {
@@ -66,7 +66,7 @@ func TestStalledReaderIsDisconnected(t *testing.T) {
 		select {
 		case <-ended:
 		case <-time.After(patience):
-			t.Errorf("%s: who never reads is waited for", path)
+			t.Errorf("%s: the node keeps waiting for a client that never reads", path)
 		}
 		close(stop)
 		<-talking
@@ -74,8 +74,8 @@ func TestStalledReaderIsDisconnected(t *testing.T) {
 	}
 }
 
-// A slow reader is not disconnected like a silent one.
-func TestASlowReaderGetsItAll(t *testing.T) {
+// Unlike a stalled reader, a slow reader is not disconnected.
+func TestSlowReaderGetsTheWholeAnswer(t *testing.T) {
 	t.Parallel()
 	rec := &slowWriter{ResponseRecorder: httptest.NewRecorder()}
 	n := start(t, newBook(), "learner1")

@@ -260,7 +260,7 @@ func TestARangeComesInPagesOfOneRevision(t *testing.T) {
 	}
 }
 
-func TestATransactionIsExecutedWhole(t *testing.T) {
+func TestTransactionIsAtomic(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "a", "1")
@@ -300,7 +300,7 @@ func TestATransactionIsExecutedWhole(t *testing.T) {
 	}
 }
 
-func TestAnAnswerIsTheSameForTheSameKey(t *testing.T) {
+func TestRepeatedIdempotencyKeyGetsTheSameAnswer(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	second := start(t, w.book, "client2")

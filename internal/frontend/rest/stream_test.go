@@ -16,7 +16,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// taken lists the kinds of message that each role must take, on their routes and over streams.
+// taken lists the kinds of message that each role must accept, both on their routes and over streams.
 var taken = map[paxos.RoleName][]paxos.Kind{
 	paxos.ProposerRole: {paxos.KindPropose, paxos.KindFinish, paxos.KindHandover, paxos.KindSurveyed,
 		paxos.KindPromise, paxos.KindAccepted, paxos.KindHeard, paxos.KindNack, paxos.KindConfigured,
@@ -107,7 +107,7 @@ func TestStreamsAreRefusedWithAReason(t *testing.T) {
 	}
 }
 
-func TestAStreamTakesWhatTheRoleTakes(t *testing.T) {
+func TestStreamAcceptsTheMessagesOfItsRole(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for _, n := range w.all() {
@@ -120,7 +120,7 @@ func TestAStreamTakesWhatTheRoleTakes(t *testing.T) {
 	}
 }
 
-func TestMessagesOnAStreamThatAreForOthersAreRejectedAndTheStreamGoesOn(t *testing.T) {
+func TestStreamRejectsMisaddressedMessagesAndStaysOpen(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	s := dial(t, w.acceptor, "proposer9")
@@ -186,7 +186,7 @@ func TestAllThreeTransportsGiveTheSameAnswer(t *testing.T) {
 	}
 }
 
-func TestAnswersComeInTheFormThatIsAskedFor(t *testing.T) {
+func TestAnswersUseTheRequestedFormat(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	r, b := w.acceptor.call(t, http.MethodPost, "/survey", []byte("{}"), "Accept", httpio.BinaryForm)
@@ -194,7 +194,7 @@ func TestAnswersComeInTheFormThatIsAskedFor(t *testing.T) {
 		r.Header.Get("Content-Type") != httpio.BinaryForm {
 		t.Errorf("a JSON question with a binary answer: %v %v", e, err)
 	}
-	// curl -d announces a form, and means JSON.
+	// curl -d sends the content type of a form, even if the body is JSON.
 	r, b = w.acceptor.call(t, http.MethodPost, "/survey", []byte("{}"), "Content-Type",
 		"application/x-www-form-urlencoded")
 	if r.StatusCode != http.StatusOK || !strings.Contains(string(b), `"message":"surveyed"`) {

@@ -15,7 +15,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestStuckDoesNotBlameTheDiskOfALoopThatTurns(t *testing.T) {
+func TestStuckErrorDoesNotBlameTheDiskWhileTheLoopRuns(t *testing.T) {
 	n := start(t, newBook(), "learner1")
 	testutil.Until(t, "a late answer is called busy", func() bool {
 		e := n.server.Stuck(context.DeadlineExceeded)
@@ -46,7 +46,7 @@ func TestStoppingNodeDoesNotReportNotApplied(t *testing.T) {
 	}
 	if p := storehttp.Problem(n.server.LoopError(node.ErrStopped,
 		paxos.KindPrepare)); p.Status != http.StatusServiceUnavailable {
-		t.Errorf("a question to a node that stops: %+v", p)
+		t.Errorf("a Prepare to a stopping node got: %+v", p)
 	}
 	if p := storehttp.Problem(n.server.LoopError(fmt.Errorf("%w: %w", serve.ErrIdle, context.DeadlineExceeded),
 		paxos.KindPropose)); p.Status != http.StatusServiceUnavailable {
@@ -78,7 +78,7 @@ func TestANodeThatKnowsNoClusterSaysSo(t *testing.T) {
 	wantProblem(t, "a proposal", r, b, http.StatusServiceUnavailable, "not-initialised",
 		"proposer1 does not know yet which cluster it belongs to")
 	if r.Header.Get("Retry-After") == "" {
-		t.Error("it does not say when to come again")
+		t.Error("the answer has no Retry-After")
 	}
 	r, b = n.call(t, http.MethodPost, "/handover", []byte(`{"cluster":"000102030405060708090a0b0c0d0e0f"}`))
 	wantProblem(t, "another cluster's message", r, b, http.StatusConflict, "wrong-cluster",

@@ -6,7 +6,7 @@ import (
 )
 
 // If --request-timeout exceeds the longest timeout that a caller may ask for, the service uses that longest timeout.
-func TestALongRequestTimeoutIsNoRefusal(t *testing.T) {
+func TestLongRequestTimeoutIsCappedNotRefused(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t, "--request-timeout", "3m")
 	w.put(t, "a", "1")

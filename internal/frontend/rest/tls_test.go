@@ -47,7 +47,7 @@ func TestErrorWithoutTLSSuggestsAFix(t *testing.T) {
 	wantProblem(t, "a put", r, b, http.StatusBadRequest, "urn:paxos:needs-tls")
 }
 
-func TestNodesSpeakForThemselvesOnly(t *testing.T) {
+func TestCertificateLimitsANodeToItsRoleAndID(t *testing.T) {
 	t.Parallel()
 	w, a := newSecureCluster(t)
 	learner := w.acceptor.as(a.Client(a.Node(t, certs.Node{Role: paxos.LearnerRole, ID: "learner1"})))
@@ -70,7 +70,7 @@ func TestNodesSpeakForThemselvesOnly(t *testing.T) {
 }
 
 // A learner may ask, but may not lead. The test's learner is not a member, so the acceptor sends it nothing else.
-func TestAStreamCarriesWhatTheRoleSends(t *testing.T) {
+func TestStreamAcceptsOnlyMessagesOfTheSendersRole(t *testing.T) {
 	t.Parallel()
 	w, a := newSecureCluster(t)
 	dir, self := t.TempDir(), certs.Node{Role: paxos.LearnerRole, ID: "learner2"}

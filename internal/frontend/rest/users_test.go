@@ -34,7 +34,7 @@ func (s step) text() string {
 	return requestText(s.line, s.body, append(headers, "Connection: close")...)
 }
 
-// take makes the requests at one address, in their order.
+// take sends the steps' requests to one address, in order, and checks the answers.
 func take(t *testing.T, address string, steps ...step) {
 	t.Helper()
 	for _, s := range steps {
@@ -50,7 +50,7 @@ func take(t *testing.T, address string, steps ...step) {
 	}
 }
 
-func TestTheLifeOfUsers(t *testing.T) {
+func TestUserLifecycle(t *testing.T) {
 	w := newTestCluster(t, "--request-timeout=10s")
 	w.raise(t)
 	root, reader, writer := client.Basic("root", "secret"), client.Basic("reader", "read"),
@@ -74,7 +74,7 @@ func TestTheLifeOfUsers(t *testing.T) {
 		step{reader, "GET /auth/users", "", 403, "permission-denied", ""},
 		step{reader, "GET /auth/users/reader", "", 200, `{"name":"reader","roles":[]}`, ""},
 		step{reader, "PUT /auth/users/reader/roles/root", "", 403, "permission-denied", ""},
-		// not hashed
+		// The password is not hashed for a caller who lacks the right.
 		step{reader, "PUT /auth/users/eve", `{"password":"x"}`, 403, "permission-denied", `"outcome"`},
 		step{root, "PUT /auth/roles/r", "", 200, "", ""},
 		step{root, "PUT /auth/roles/w", "", 200, "", ""},
@@ -121,7 +121,7 @@ func bearer(t *testing.T, n *testNode, authorization string) string {
 	return "Bearer " + login.Token
 }
 
-// watchEnds demands that an open watch ends when the right is taken away.
+// watchEnds checks that an open watch ends when the user's right is revoked.
 func watchEnds(t *testing.T, address, login string, revoke step) {
 	t.Helper()
 	r, err := http.NewRequest(http.MethodGet, "http://"+address+"/watch?prefix=a/", nil)

@@ -43,7 +43,7 @@ func TestWatchDeliversEveryChangeOnceInOrder(t *testing.T) {
 	}
 }
 
-func TestAWatchOfTheFutureWaits(t *testing.T) {
+func TestWatchFromAFutureRevisionWaits(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t)
 	for _, n := range w.both() {
@@ -60,7 +60,7 @@ func TestAWatchOfTheFutureWaits(t *testing.T) {
 		w.put(t, "k", "4")
 		w.put(t, "k", "5")
 		again.want(fmt.Sprintf("%d:put k=5;", now.Revision+5))
-		// But no stream can have delivered a later id.
+		// A later id is refused, because no stream can have delivered it.
 		r, b := n.call(t, http.MethodGet, "/watch?prefix=", nil, "Last-Event-ID", fmt.Sprint(now.Revision+7))
 		wantProblem(t, "an event of another cluster", r, b, http.StatusBadRequest, "urn:paxos:future-revision",
 			fmt.Sprintf("has not reached %d", now.Revision+7))
@@ -90,7 +90,7 @@ func TestAWatchEndsWithItsNode(t *testing.T) {
 	}
 }
 
-func TestASlowWatcherIsToldThatItMissedSomething(t *testing.T) {
+func TestSlowWatcherIsToldOfMissedChanges(t *testing.T) {
 	w := newTestCluster(t)
 	watch := w.learner.watch(t, "prefix=")
 	if _, err := watch.next(); err != nil {

@@ -52,7 +52,7 @@ func TestTooManyWatchesAreRefused(t *testing.T) {
 	wantBrowserToComeBack(t, w.client, "urn:paxos:no-learner")
 }
 
-// wantBrowserToComeBack demands the stream that storeio.FailWatch gives a browser.
+// wantBrowserToComeBack checks for the stream with which storeio.FailWatch asks a browser to reconnect.
 func wantBrowserToComeBack(t *testing.T, n *testNode, why string) {
 	t.Helper()
 	r, b := n.call(t, http.MethodGet, "/watch?prefix=&timeout=200ms", nil, "Accept", "text/event-stream")
