@@ -47,8 +47,8 @@ func (s *Server) GetLease(c *gin.Context) error {
 	}{storeio.ShownLease(lease), fresh})
 }
 
-// GetQueue answers GET /lock/NAME and /election/NAME: who holds and who waits. With ?token=
-// it waits until that place is the first or gone.
+// GetQueue answers GET /lock/NAME and /election/NAME with the holder and the waiters. With ?token=, it first waits
+// until the place with that token is at the head of the queue, or has been removed.
 func (s *Server) GetQueue(q kv.Queue) httpio.Handler {
 	return func(c *gin.Context) error {
 		name, err := storeio.QueueName(c)
@@ -63,7 +63,7 @@ func (s *Server) GetQueue(q kv.Queue) httpio.Handler {
 		if err != nil {
 			return err
 		}
-		// A thousand who wait would otherwise be told of each other.
+		// A brief answer omits the other waiters. Otherwise each of a thousand waiters would receive the whole queue.
 		brief := token != 0 && httpio.Prefers(c, storehttp.Minimal)
 		places, source, err := s.reader.Places(c.Request.Context(), read,
 			store.PlaceQuery{Queue: q, Name: name, Token: token, Brief: brief}, s.Feed.Await)
@@ -84,7 +84,8 @@ func (s *Server) GetQueue(q kv.Queue) httpio.Handler {
 	}
 }
 
-// GetOutcome answers GET /outcome: what became of a command, by its key or by its name.
+// GetOutcome answers GET /outcome with the outcome of a command. The caller identifies the command by its idempotency
+// key, or by its session and sequence.
 func (s *Server) GetOutcome(c *gin.Context) error {
 	key, byKey := c.GetQuery("key")
 	name, err := storeio.CommandName(c.DefaultQuery("session", ""), c.DefaultQuery("sequence", ""))
@@ -96,7 +97,7 @@ func (s *Server) GetOutcome(c *gin.Context) error {
 		return err
 	}
 	found := store.Outcome{Status: store.NotSeen}
-	if !byKey || key != "" { // nothing was ever sent under the empty key
+	if !byKey || key != "" { // no command has the empty key
 		if found, err = store.OutcomeIn(view, key, name); err != nil {
 			return err
 		}

@@ -87,7 +87,7 @@ func (c peer) ask(t testing.TB, frames []byte) {
 	testutil.Must(t, err)
 }
 
-// answer is the next one. Its bytes are good until the next call.
+// answer returns the next answer. Its bytes are valid until the next call.
 func (c peer) answer(t testing.TB) wire.Answer {
 	t.Helper()
 	for {
@@ -108,7 +108,7 @@ func staleRead(id uint64, key string) []byte {
 	return wire.AppendRead(nil, wire.Read{ID: id, Timeout: time.Second, Freshness: wire.Stale}, key)
 }
 
-func TestWhatAStreamCannotAnswerIsLeftToRequests(t *testing.T) {
+func TestStreamRefersUnsupportedReadsToHTTP(t *testing.T) {
 	l := newLearner(t)
 	_, err := l.store.Put(t.Context(), store.Call{}, "large", make([]byte, StreamedValueBytes+1))
 	testutil.Must(t, err)
@@ -131,7 +131,7 @@ func TestWhatAStreamCannotAnswerIsLeftToRequests(t *testing.T) {
 	}
 }
 
-func TestAFrameThatIsNoReadEndsItsStreamAndNoOther(t *testing.T) {
+func TestInvalidFrameEndsOnlyItsOwnStream(t *testing.T) {
 	l := newLearner(t)
 	other := l.open(t)
 	for name, frame := range map[string][]byte{
@@ -186,7 +186,7 @@ func TestAClientThatDoesNotReadItsAnswersDelaysNobody(t *testing.T) {
 	<-wrote
 }
 
-func TestReadsThatComeTogetherAskTheLoopOnce(t *testing.T) {
+func TestConcurrentReadsShareOneCallToTheLoop(t *testing.T) {
 	const reads = 300
 	l := newLearner(t)
 	c := l.open(t)
@@ -268,7 +268,7 @@ func TestALearnerThatStopsEndsItsStreamsAtOnce(t *testing.T) {
 	}
 }
 
-// Whatever bytes come, the stream ends, and nothing of it is left.
+// For any input, the stream must end and release everything that it holds.
 func FuzzStream(f *testing.F) {
 	l := newLearner(f)
 	f.Add(staleRead(1, "key"))
@@ -280,7 +280,7 @@ func FuzzStream(f *testing.F) {
 			_, _ = there.Write(b)
 			_ = there.Close()
 		}()
-		_ = l.Streams().Serve(streams.NewConn(here, nil), &storeio.StreamCaller{}) // whatever it says of these bytes
+		_ = l.Streams().Serve(streams.NewConn(here, nil), &storeio.StreamCaller{}) // any error is fine
 		if open, reads := l.Streams().Count(); open != 0 || reads != 0 {
 			t.Errorf("%d streams with %d reads are open", open, reads)
 		}
