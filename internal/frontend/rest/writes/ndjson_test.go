@@ -85,6 +85,6 @@ func TestARefusedLineIsNamedByNumberAndKey(t *testing.T) {
 	}
 	w := s.ask(http.MethodPost, "/kv", `{"commands":[{"value":"3","key":"k"}]}`)
 	if strings.Contains(w.body, "line ") || !strings.Contains(w.body, "urn:paxos:key-reused") {
-		t.Errorf("a list has no lines: %s", w.body)
+		t.Errorf("want key-reused without a line number: %s", w.body)
 	}
 }

@@ -38,7 +38,7 @@ type answer struct {
 	body   string
 }
 
-// ask makes a request over HTTP; headers are name, value, name, value.
+// ask sends an HTTP request. headers alternates between names and values.
 func (s *Server) ask(method, path, body string, headers ...string) answer {
 	engine := httpio.NewEngine()
 	for route, h := range map[string]httpio.Handler{
@@ -49,7 +49,7 @@ func (s *Server) ask(method, path, body string, headers ...string) answer {
 		engine.Handle(method, path, httpio.Handle(h))
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		r.RemoteAddr = "" // the caller of fill
+		r.RemoteAddr = "" // count as the same caller as fill
 		engine.ServeHTTP(w, r)
 	}))
 	defer server.Close()
@@ -72,7 +72,7 @@ func (s *Server) ask(method, path, body string, headers ...string) answer {
 	return answer{response.StatusCode, response.Header, string(b)}
 }
 
-// hold keeps the loop from its next turn until release is called.
+// hold blocks the loop until release is called.
 func (s *Server) hold(t testing.TB) (release func()) {
 	t.Helper()
 	held, free := make(chan struct{}), make(chan struct{})
@@ -118,7 +118,7 @@ func TestCommandsOfAListAreRefusedOneByOne(t *testing.T) {
 		release := s.hold(t)
 		defer release()
 		s.fill(t, 2)
-		time.AfterFunc(600*time.Millisecond, release) // the last one has waited for its turn in vain
+		time.AfterFunc(600*time.Millisecond, release) // by then the last command has given up waiting for room
 		recorder := httptest.NewRecorder()
 		c := gin.CreateTestContextOnly(recorder, httpio.NewEngine())
 		c.Request = httptest.NewRequest(http.MethodPost, "/kv", nil)
