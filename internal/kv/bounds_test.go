@@ -22,7 +22,7 @@ func failureOf(t *testing.T, o paxos.Outcome) string {
 	return res.Failure.Code
 }
 
-// Otherwise the results of appends to a long list would push other keys out of the table.
+// If the result grew, appends to a long list would push other idempotency keys out of the table.
 func TestAppendResultDoesNotGrowWithList(t *testing.T) {
 	b := newTestbed(t)
 	b.one(1, paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(putOne("l", `["`+strings.Repeat("x", 200<<10)+`"]`))})
@@ -55,7 +55,7 @@ func TestChosenKeyIsNeverEvicted(t *testing.T) {
 	want(t, "its copy", b.one(day, keyed(admitted(put(3, 1, "v"), 13), "k3")), paxos.Applied, 13, 0)
 	burn := b.one(day, paxos.Command{Session: 3, Sequence: 2, Body: kv.BurnKey("k4")})
 	if code := failureOf(t, burn); code != kv.FailKeys {
-		t.Errorf("a burn of one too many is told %q", code)
+		t.Errorf("a burn beyond the limit of keys got %q", code)
 	}
 	if o, err := paxos.DecodeOutcome(burn.Result); err == nil {
 		t.Errorf("the failure could be taken for %+v", o)
@@ -202,7 +202,7 @@ func TestCommandVisitsAtMostMaxWorkKeys(t *testing.T) {
 		before := stateOf(t, d.m)
 		d.fails(kv.FailWork, heavy(times+1))
 		if a, _ := d.m.Get("a"); a.Value != "x" || bytes.Equal(before, stateOf(t, d.m)) {
-			t.Errorf("%s: not as it was, or not noted", name)
+			t.Errorf("%s: the value changed, or the failure was not recorded", name)
 		}
 		if name != "deletions" {
 			d.must(heavy(times))

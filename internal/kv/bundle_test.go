@@ -52,7 +52,7 @@ func TestBundleMatchesSeparateCommands(t *testing.T) {
 			var alone []paxos.Command
 			for i, p := range parts {
 				if !kv.MayBundle(p.Key, p.Body) || kv.Commands(p.Body) != 1 {
-					t.Fatalf("%q is no part of a bundle", p.Body)
+					t.Fatalf("%q cannot be bundled", p.Body)
 				}
 				alone = append(alone, paxos.Command{Session: 1, Sequence: sequence + paxos.Sequence(i), Admitted: one.m.Applied(), Key: p.Key, Body: p.Body})
 			}
@@ -101,13 +101,13 @@ func TestLateBundleChangesNothing(t *testing.T) {
 	bundle(10, early, "call-1", "call-2", "call-3", "k1")
 	before := b.m.EncodedHistory()
 	if o := bundle(11, early, "k2", "call-1"); o.Verdict != paxos.Late || !bytes.Equal(before, b.m.EncodedHistory()) {
-		t.Errorf("what may have taken effect before: %+v", o)
+		t.Errorf("a bundle with a key that may be forgotten must be late and change nothing: %+v", o)
 	}
 	if o := bundle(11, early, "k2", "k3"); o.Verdict != paxos.Applied {
 		t.Errorf("the keys of users are not forgotten: %+v", o)
 	}
 	if o := bundle(12, b.m.Applied(), "k4", "call-1"); o.Verdict != paxos.Applied || len(outcomesOf(t, o)) != 2 {
-		t.Errorf("what is admitted after all that is forgotten: %+v", o)
+		t.Errorf("a bundle admitted after all forgotten keys must be applied: %+v", o)
 	}
 }
 
@@ -135,10 +135,10 @@ func TestBundleRefusesInvalidParts(t *testing.T) {
 	good := kv.EncodePut("a", []byte("v"))
 	read := kv.Encode(kv.Txn{Then: []kv.Op{{Range: &kv.Range{Span: kv.Span{Key: "a"}}}}})
 	if kv.MayBundle("\xff", good) || kv.MayBundle("k", read) || kv.MayBundle("k", kv.Append("v")) {
-		t.Error("when it reads, a command is no part of one")
+		t.Error("MayBundle accepts an invalid key, a read or an append")
 	}
 	if two := kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "a"}}, {Put: &kv.Put{Key: "b"}}}}); kv.MayBundle("", two) || !kv.MayBundle("k", two) || !kv.MayBundle("", good) {
-		t.Error("what may fail needs a key to be asked for")
+		t.Error("MayBundle must require a key exactly if the command may fail")
 	}
 	for about, parts := range map[string]kv.Bundle{"empty": {}, "no UTF-8": {{Key: "\xff", Body: good}}, "it reads": {{Key: "k", Body: read}},
 		"a bundle of bundles": {{Key: "k", Body: kv.Encode(kv.Bundle{{Key: "l", Body: good}})}}} {
@@ -148,7 +148,7 @@ func TestBundleRefusesInvalidParts(t *testing.T) {
 	}
 	fine := kv.Encode(kv.Bundle{{Key: "k", Body: good}})
 	if kv.Check(paxos.Command{Sequence: 1, Body: fine}) == nil || (kv.Limits{KeyBytes: 1, ValueBytes: 1}).Check(paxos.Command{Session: 1, Sequence: 1, Body: fine}) != nil {
-		t.Error("with a session, and within the limits, it is one")
+		t.Error("a bundle must need a session, and pass the limits if its parts do")
 	}
 	for about, part := range map[string][]byte{"a long value": kv.EncodePut("a", []byte("vv")), "a long key": kv.EncodePut("aa", nil), "a key of the store's": kv.EncodePut("locks/a", nil)} {
 		if (kv.Limits{KeyBytes: 1, ValueBytes: 1}).Check(paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(kv.Bundle{{Key: "k", Body: part}, {Key: "k", Body: good}})}) == nil {

@@ -39,8 +39,8 @@ func TestBurnOfAppliedCommandReturnsItsOutcome(t *testing.T) {
 	b.mustHold("1.0:x")
 }
 
-// A command may note two keys at once: its own is forgotten first only if it is
-// the first in the order of keys, as in a snapshot.
+// A burn records two idempotency keys at once: its own and the burnt one. They are forgotten in key order, which is
+// also their order in a snapshot.
 func TestBurnKeyWithItsOwnIdempotencyKey(t *testing.T) {
 	for _, keys := range [][2]string{{"call-a", "call-b"}, {"call-b", "call-a"}, {"call-a", "call-a"}} {
 		b := newTestbed(t)

@@ -84,7 +84,7 @@ func TestCheckRequiresSessionExceptForMaintenance(t *testing.T) {
 	}
 }
 
-func TestFreesOnlyCommandsThatAddNoData(t *testing.T) {
+func TestFreesIsTrueOnlyForCommandsThatAddNoData(t *testing.T) {
 	for _, body := range bodies() {
 		if op := body[1]; op != 6 {
 			if want := op != 1 && op != 7 && op != 12 && op != 14 && op != 16; kv.Frees(body) != want {
@@ -104,7 +104,7 @@ func TestFreesOnlyCommandsThatAddNoData(t *testing.T) {
 		}
 	}
 	if kv.Frees([]byte{1, 99}) || kv.Frees(nil) {
-		t.Error("what cannot be read frees")
+		t.Error("Frees is true for a body that cannot be decoded")
 	}
 }
 

@@ -36,7 +36,7 @@ func mustRefuse(t *testing.T, what string, state, altered []byte) {
 	}
 }
 
-// No machine writes such states. One that was restored from them would have wrong counts.
+// No machine writes such states. A machine that was restored from one would have wrong counts.
 func TestReadRefusesInconsistentState(t *testing.T) {
 	d := newDriver(t)
 	d.must(putOne("key", "value"))
@@ -52,7 +52,7 @@ func TestReadRefusesInconsistentState(t *testing.T) {
 	noted.one(1, keyed(put(1, 1, "v"), "its-key"))
 	mustRefuse(t, "an idempotency key of a slot that is not applied", noted.state(), crafted(noted.state(), func(r []byte) []byte {
 		if at := bytes.Index(r, []byte("its-key")); at >= 0 {
-			// Behind the key: a digest, a time, and an outcome with its session, sequence and verdict.
+			// The key is followed by a digest, a time, and an outcome with its session, sequence and verdict.
 			r[at+len("its-key")+32+1+8+1+1] = 100
 		}
 		return r

@@ -139,7 +139,7 @@ func TestFilterBoundsAreInclusive(t *testing.T) {
 	}
 }
 
-func TestFlatAloneMaySortAndUseLargerValues(t *testing.T) {
+func TestOnlyFlatMaySortAndUseLargerValues(t *testing.T) {
 	b, s := newUsersTestbed(t), &sequences{}
 	large := kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k", Value: strings.Repeat("v", 3<<19)}}}}
 	sorted := kv.Txn{Then: []kv.Op{{Range: &kv.Range{Span: kv.Span{Key: "k"}, Sort: kv.Sort{Descending: true}}}}}

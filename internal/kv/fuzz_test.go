@@ -114,7 +114,7 @@ func FuzzState(f *testing.F) {
 		}
 		var again bytes.Buffer
 		if _, err := v.WriteTo(&again); err != nil || !bytes.Equal(again.Bytes(), written) {
-			t.Fatal("a state was taken and is written otherwise", err)
+			t.Fatal("Read accepted a state that WriteTo encodes differently", err)
 		}
 		m := kv.New()
 		if err := m.Restore(v); errors.As(err, new(*paxos.NewerError)) {

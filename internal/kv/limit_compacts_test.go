@@ -32,6 +32,6 @@ func TestLimitCompactsHistoryToMakeRoom(t *testing.T) {
 	f.must(deleteAll())
 	f.must(puts(0, 121, "k/%d", value))
 	if s := f.m.Sizes(); s.ChargedBytes > limit+recent {
-		t.Errorf("the history has not given way: %+v", s)
+		t.Errorf("the history was not compacted: %+v", s)
 	}
 }

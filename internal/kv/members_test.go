@@ -73,7 +73,7 @@ func restoredFrom(t *testing.T, v *kv.View) *kv.Machine {
 func TestMembersChangeOnlyFromVersion2AndNeverByASession(t *testing.T) {
 	b, first := newTestbed(t), paxos.Configure{Set: soleDisk("a1")}
 	if b.one(1, maintain(first)); b.m.Members().Configuration != nil || b.m.WantsMembers() {
-		t.Error("version 1 has members, or wants them")
+		t.Error("a machine of version 1 has or requests a configuration")
 	}
 	b.one(1, raise(2))
 	byClient := paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(first)}

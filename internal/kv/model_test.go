@@ -269,7 +269,7 @@ func checkRoundTrip(t rapid.TB, m *kv.Machine) {
 	}
 	var second bytes.Buffer
 	if _, err := v.WriteTo(&second); err != nil || !bytes.Equal(first.Bytes(), second.Bytes()) {
-		t.Fatalf("read and written again, %d bytes are others (%d, %v)", first.Len(), second.Len(), err)
+		t.Fatalf("the state of %d bytes changed in a round trip (%d, %v)", first.Len(), second.Len(), err)
 	}
 	if diff := cmp.Diff(m.Sizes(), v.Sizes()); diff != "" {
 		t.Fatal(diff)

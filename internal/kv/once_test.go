@@ -34,7 +34,7 @@ type onceModel struct {
 	time       paxos.LogTime
 	effects    map[paxos.CommandName]paxos.Outcome // the first, and only, effect
 	floors     map[paxos.SessionID]paxos.Sequence
-	keySlot    map[string]paxos.Slot // of the last effect, or burning
+	keySlot    map[string]paxos.Slot // the slot of each key's last effect or burn
 	keyTime    map[string]paxos.LogTime
 	burnt      map[paxos.CommandName]bool
 	tally      map[paxos.Verdict]int

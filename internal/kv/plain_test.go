@@ -89,7 +89,7 @@ func TestPlainPathMatchesGeneralPath(t *testing.T) {
 				}
 			}
 			if _, _, ok := kv.Plain(generalBody(txn)); ok {
-				t.Fatal("the other way is the plain one")
+				t.Fatal("generalBody returned a plain command")
 			}
 			c := paxos.Command{Session: 1, Sequence: i, Body: body}
 			if keyed && g.chance(4) {
@@ -122,11 +122,11 @@ func TestPlainRefusesTruncatedOrOversizedBody(t *testing.T) {
 		}
 	}
 	if _, _, ok := kv.Plain(append(body, 0)); ok {
-		t.Error("a byte too many is plain")
+		t.Error("Plain accepts a trailing byte")
 	}
 	for _, body := range [][]byte{put(strings.Repeat("k", 1<<20), "v"), put("k", strings.Repeat("v", kv.MaxValue+1))} {
 		if _, _, ok := kv.Plain(body); ok {
-			t.Error("what can fail is plain")
+			t.Error("Plain accepts an oversized key or value")
 		}
 	}
 }

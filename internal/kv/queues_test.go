@@ -239,7 +239,7 @@ func TestPlaceMatchesQueue(t *testing.T) {
 		}
 	}
 	if got := view.Place(kv.Locks, "l", 1<<40); !slices.Equal(got, all[:1]) {
-		t.Errorf("a place that is none: %+v", got)
+		t.Errorf("Place with an unknown token returned: %+v", got)
 	}
 	d.must(putOne("locks/l/zz", ""))
 	d.must(putOne("locks/l/a", ""))
@@ -248,7 +248,7 @@ func TestPlaceMatchesQueue(t *testing.T) {
 	}
 }
 
-// Otherwise each of many concurrent waiters would allocate a list of all the others.
+// If Place copied the queue, each of many concurrent waiters would allocate a list of all the others.
 func TestPlaceDoesNotCopyLongQueue(t *testing.T) {
 	allocated := func(length int) (acquire, look float64) {
 		d := newDriver(t)

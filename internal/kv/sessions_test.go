@@ -231,7 +231,7 @@ func TestKeysLive24HoursOfLogTime(t *testing.T) {
 	b.mustHold("1.0:x", "3.0:x")
 }
 
-// An hour-old copy must not apply; nor may one that is older than the table.
+// A late copy of a command must not apply, even after the machine has forgotten its session.
 func TestDuplicateInClosedSessionIsExpired(t *testing.T) {
 	b := newTestbed(t)
 	b.one(0, put(1, 1, "x"))                           // slot 1

@@ -172,7 +172,7 @@ func TestSnapshotRoundTripDuringCompaction(t *testing.T) {
 		b.apply(5)
 		again.apply(5)
 		if !bytes.Equal(b.state(), again.state()) {
-			t.Fatal("one sweeps, the other does not, or not the same")
+			t.Fatal("the original and the restored machine swept differently")
 		}
 	}
 	if held := b.m.History(); held >= full || held < 100 || held > 120 {
@@ -264,7 +264,7 @@ func TestReadRefusesMalformedState(t *testing.T) {
 		}
 		var again bytes.Buffer
 		if _, err := v.WriteTo(&again); err != nil || !bytes.Equal(again.Bytes(), bad) {
-			t.Fatalf("with byte %d altered it is taken, and written otherwise", i)
+			t.Fatalf("with byte %d altered, Read accepts a state that WriteTo encodes differently", i)
 		}
 	}
 }

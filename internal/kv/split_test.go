@@ -52,7 +52,7 @@ func TestSplitLosesNothingThatARestoreKeeps(t *testing.T) {
 		}
 		cut := rapid.IntRange(0, len(state)-1).Draw(t, "cut")
 		if _, _, err := kv.Split(bytes.NewReader(state[:cut]), &keys, io.Discard); err == nil {
-			t.Fatal("a part of the state is taken for the whole")
+			t.Fatal("Split accepted a truncated state")
 		}
 	})
 }

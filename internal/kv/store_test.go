@@ -91,7 +91,7 @@ func TestChoresCompactExcessHistory(t *testing.T) {
 		b.one(1, paxos.Command{Session: 1, Sequence: paxos.Sequence(i + 1), Body: kv.Encode(putOne("k", fmt.Sprint(i)))})
 	}
 	if n := len(b.m.Chores(1, kv.History{Revisions: 100})) + len(b.m.Chores(1, kv.History{})); n != 0 {
-		t.Errorf("%d chores, and nothing to do", n)
+		t.Errorf("got %d chores, want none", n)
 	}
 	due := b.m.Chores(1, kv.History{Revisions: 30})
 	if len(due) != 1 || !bytes.Equal(due[0], kv.Encode(kv.Compact{Revision: 71, Kept: true})) {
@@ -111,7 +111,7 @@ func TestChoresCompactExcessHistory(t *testing.T) {
 		b.apply(1)
 	}
 	if n := len(b.m.Chores(1, kv.History{Bytes: 500})); n != 0 {
-		t.Errorf("%d chores, and nothing to do", n)
+		t.Errorf("got %d chores, want none", n)
 	}
 }
 

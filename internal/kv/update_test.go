@@ -38,7 +38,7 @@ func (g *generator) nearlyUpdate(now kv.Revision) kv.Txn {
 	return t
 }
 
-func TestUpdateIsLikeAnyFlat(t *testing.T) {
+func TestUpdateMatchesGeneralFlatTransaction(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}
 		one, other := newTestbed(t), newTestbed(t)
@@ -50,7 +50,7 @@ func TestUpdateIsLikeAnyFlat(t *testing.T) {
 			if !(&kv.Flat{Txn: txn}).MayBundle() {
 				continue
 			}
-			// With its condition repeated, a transaction is decoded, and means the same.
+			// Repeating the condition keeps the meaning, but makes the machine decode the transaction in full.
 			txn.If = append(txn.If, txn.If[0])
 			decoded := paxos.Command{Session: 1, Sequence: i + 1, Body: kv.Encode(kv.Flat{Txn: txn})}
 			valid := kv.Check(decoded) == nil

@@ -29,7 +29,7 @@ func TestRightsEndAtSpanBounds(t *testing.T) {
 		may      bool
 	}{{"b", "", true}, {"a\xff", "", false}, {"c\xff", "", true}, {"d", "", true}, {"f", "", false},
 		{"e\xff\xff", "", true},
-		// two roles that touch
+		// The spans of the two roles are adjacent.
 		{"b", "f", true}, {"c", "e", true}, {"b", "f\x00", false}, {"a", "c", false}, {"b", "\x00", false},
 		{"k", "", true}, {"k", "k\x00", true}, {"k", "k\x01", false}, {"k\x00", "", false},
 		{"\xff", "\x00", true}, {"\xffa", "\x00", true}, {"\xfe", "\x00", false}, {"\x00", "\x00", false}} {
@@ -38,7 +38,7 @@ func TestRightsEndAtSpanBounds(t *testing.T) {
 		}
 	}
 	if view.May(kv.MayReadWrite, kv.Span{Key: "b"}) == nil {
-		t.Error("who may read may write")
+		t.Error("a user with read access may also write")
 	}
 }
 

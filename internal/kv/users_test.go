@@ -145,7 +145,7 @@ func (p *usersRun) checkReads() {
 	}
 }
 
-func TestUsersMayDoWhatTheirPermissionsSay(t *testing.T) {
+func TestPermissionsMatchNaiveModel(t *testing.T) {
 	seen := map[string]int{}
 	rapid.Check(t, func(t *rapid.T) {
 		p := &usersRun{T: t, generator: generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}, b: newUsersTestbed(t),
@@ -239,7 +239,7 @@ func TestRightsAreTheSameOnEveryPathOfAPut(t *testing.T) {
 					general.Then = append(general.Then, kv.Op{Put: &put})
 				}
 				if c.Body = generalBody(general); !bytes.Equal(a.Result, other.give(user, c).Result) {
-					t.Fatalf("%q gives something else the general way", part.Body)
+					t.Fatalf("%q has a different result on the general path", part.Body)
 				}
 			}
 		}

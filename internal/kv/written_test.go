@@ -37,7 +37,7 @@ func TestWrittenKeyMatchesDecodeResult(t *testing.T) {
 				t.Fatalf("%d %+v of %+v", revision, got, want)
 			}
 			if _, _, ok := kv.WrittenKey(result[:len(result)-1], key); ok {
-				t.Fatal("a result that is cut off is taken")
+				t.Fatal("WrittenKey accepted a truncated result")
 			}
 		}
 	})
