@@ -18,7 +18,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// hold keeps the store's loop from its next turn until release is called.
+// hold blocks the store's loop until release is called.
 func hold(t *testing.T, s *store.Store) (release func()) {
 	t.Helper()
 	held, free := make(chan struct{}), make(chan struct{})
@@ -33,7 +33,7 @@ func hold(t *testing.T, s *store.Store) (release func()) {
 	}
 }
 
-// fate is what became of a submission.
+// fate records how a submission ended.
 type fate struct {
 	settled paxos.Settled
 	err     error
@@ -95,7 +95,7 @@ func TestBundleAnswersEachOfItsCommands(t *testing.T) {
 		{"k5", txn(one), time.Minute}, // another timeout, so another bundle
 		{"k6", txn(one), time.Minute},
 		{"", txn(one), time.Second},
-		{"k8", txn(kv.Op{Range: &kv.Range{Span: kv.Span{Key: "a"}}}), time.Second}, // a read is alone
+		{"k8", txn(kv.Op{Range: &kv.Range{Span: kv.Span{Key: "a"}}}), time.Second}, // a read is not bundled
 		{"k1", txn(other), time.Second},
 	}
 	fates := submitTogether(t, s, list)
@@ -206,7 +206,7 @@ func testACommandWithoutRoomIsRefusedAndNotApplied(t *testing.T) {
 		t.Errorf("%d are waiting after all were settled", s.Waiting())
 	}
 	if got, _, err := r.Key(t.Context(), store.Read{}, "b", nil); err != nil || got.Found {
-		t.Errorf("what was refused was applied: %+v, %v", got, err)
+		t.Errorf("a refused write was applied: %+v, %v", got, err)
 	}
 	if _, err := s.Put(t.Context(), store.Call{}, "b", nil); err != nil {
 		t.Errorf("with room again: %v", err)

@@ -1,4 +1,4 @@
 package store
 
-// Queued is how many submissions wait for the loop's next turn.
+// Queued returns the number of submissions that wait for the loop's next turn.
 func (s *Store) Queued() int { return s.batcher.Queued() }

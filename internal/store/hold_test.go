@@ -17,10 +17,10 @@ import (
 	"paxos/paxos"
 )
 
-// slowRole answers a command when it is sent an AskRead, the oldest one first.
+// slowRole answers its oldest pending command each time that it receives an AskRead.
 type slowRole struct {
 	mu     sync.Mutex
-	sizes  []int // of the commands, in puts
+	sizes  []int // the number of puts in each command
 	askers []paxos.NodeID
 }
 
@@ -40,7 +40,7 @@ func (*slowRole) Flush() paxos.Effects { return paxos.Effects{} }
 func (*slowRole) Tick() paxos.Effects  { return paxos.Effects{} }
 func (*slowRole) Header() paxos.Header { return paxos.Header{Node: "client1"} }
 
-// slowBatcher is a batcher that submits to a slowRole. It needs a bubble of synctest.
+// slowBatcher is a batcher that submits to a slowRole. It must run in a synctest bubble.
 type slowBatcher struct {
 	*batcher
 	t    *testing.T
@@ -48,7 +48,7 @@ type slowBatcher struct {
 	stop context.CancelFunc
 }
 
-// newSlowBatcher begins with one bundle of so many unanswered puts.
+// newSlowBatcher returns a batcher that has already submitted one bundle with the given number of unanswered puts.
 func newSlowBatcher(t *testing.T, unanswered int) *slowBatcher {
 	s := &slowBatcher{t: t}
 	loop := node.New(node.Options{Role: &s.role, Tick: time.Hour, Now: time.Now})
@@ -66,7 +66,7 @@ func newSlowBatcher(t *testing.T, unanswered int) *slowBatcher {
 	return s
 }
 
-// advanceClock moves the clock of the bubble, which takes no time.
+// advanceClock advances the fake clock of the synctest bubble.
 func advanceClock(d time.Duration) { <-time.After(d) }
 
 func submissionOf(bundles bool, to Receiver) Submission {
@@ -82,7 +82,7 @@ func (s *slowBatcher) put(n int) {
 	}
 }
 
-// want demands that the loop has taken commands of these sizes since the last call.
+// want checks that the loop has received commands of these sizes since the last call.
 func (s *slowBatcher) want(sizes ...int) {
 	s.t.Helper()
 	synctest.Wait()
@@ -132,7 +132,7 @@ func TestBatcherHoldsPutsWhileMoreAreUnanswered(t *testing.T) {
 	}
 }
 
-func TestAPutDoesNotWaitBehindFewOthers(t *testing.T) {
+func TestBatcherDoesNotHoldAPutWhileFewAreUnanswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSlowBatcher(t, serve.HoldFrom-1)
 		s.put(1)
@@ -140,7 +140,7 @@ func TestAPutDoesNotWaitBehindFewOthers(t *testing.T) {
 	})
 }
 
-func TestManyPutsDoNotWaitBehindMore(t *testing.T) {
+func TestBatcherSendsAFullBatchWhileMoreAreUnanswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSlowBatcher(t, 4*serve.HoldMost)
 		s.put(serve.HoldMost)
@@ -148,7 +148,7 @@ func TestManyPutsDoNotWaitBehindMore(t *testing.T) {
 	})
 }
 
-func TestAPutThatWaitsWhenTheLoopStopsIsRefused(t *testing.T) {
+func TestBatcherRefusesAHeldPutWhenTheLoopStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, got := newSlowBatcher(t, serve.HoldFrom), &told{}
 		s.submit(t.Context(), time.Second, submissionOf(true, got))

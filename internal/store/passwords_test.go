@@ -19,7 +19,7 @@ func TestPasswordIsNotHashedAgainUntilItChanges(t *testing.T) {
 	if fits, err := passwordFits(t.Context(), hashes[0], "secret"); !fits || err != nil {
 		t.Fatal(fits, err)
 	}
-	ended, cancel := context.WithCancel(t.Context()) // with which nothing can be hashed
+	ended, cancel := context.WithCancel(t.Context()) // no hash is computed once the context has ended
 	cancel()
 	if fits, err := passwordFits(ended, hashes[0], "secret"); !fits || err != nil {
 		t.Errorf("the same password: %v, %v", fits, err)

@@ -79,7 +79,7 @@ func (w *told) Changes(events []kv.Event) error { return w.before("change " + ev
 
 func (*told) Progress(kv.Revision, paxos.NodeID) error { return nil }
 
-// tellSoon watches with present keys until the sink has enough, for some seconds at most.
+// tellSoon runs a watch that begins with the present keys, until the sink ends it or testutil.Patience has passed.
 func tellSoon(t *testing.T, r *store.Reader, w store.Watch, to store.WatchSink) error {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
@@ -88,7 +88,7 @@ func tellSoon(t *testing.T, r *store.Reader, w store.Watch, to store.WatchSink) 
 	return watch(ctx, r, w, to)
 }
 
-// forget writes a key, and compacts all before that.
+// forget writes a key, and compacts the history before that write.
 func forget(t *testing.T, s *store.Store, key string) error {
 	t.Helper()
 	done, err := s.Put(t.Context(), store.Call{}, key, nil)

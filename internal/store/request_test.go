@@ -8,7 +8,7 @@ import (
 	"paxos/internal/kv"
 )
 
-func TestNewRequestJudgesAPutAsCheckDoes(t *testing.T) {
+func TestNewRequestValidatesAPutLikeCheck(t *testing.T) {
 	limits := kv.Limits{KeyBytes: 64, ValueBytes: 100, Operations: 1}
 	x := func(n int) string { return strings.Repeat("x", n) }
 	var commands []any
@@ -34,7 +34,7 @@ func TestNewRequestJudgesAPutAsCheckDoes(t *testing.T) {
 		same(Call{Caller: Caller{Address: "a"}}, command, limits)
 		same(Call{Key: "\xff"}, command, limits)
 	}
-	// The value is within its limit, but the body is not.
+	// The value is within its limit, but the whole body is not.
 	limits.ValueBytes = 2 << 20
 	same(Call{}, kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k", Value: x(3 << 20)}}}}}, limits)
 }

@@ -17,7 +17,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// code is the code of an error, "" if it is nil.
+// code returns the code of an error, or "" for nil.
 func code(err error) serve.Code {
 	var e *serve.Error
 	if errors.As(err, &e) {
@@ -112,7 +112,7 @@ func TestLockPassesToTheNextCaller(t *testing.T) {
 		t.Fatalf("the first Acquire gave %+v, %v", first, err)
 	}
 	if _, err := s.Acquire(t.Context(), store.Call{Timeout: 50 * time.Millisecond}, ask); code(err) != store.NotHeld {
-		t.Errorf("a second one in vain gave %v", err)
+		t.Errorf("Acquire of a held lock returned %v", err)
 	}
 	second := make(chan error, 1)
 	go func() {
@@ -171,7 +171,7 @@ func TestWatchDeliversEachChange(t *testing.T) {
 	}
 }
 
-func TestAValueIsSentOnceUnderItsKey(t *testing.T) {
+func TestSendAppliesOncePerIdempotencyKey(t *testing.T) {
 	s, r := storetest.New(t)
 	first, err := s.Send(t.Context(), store.Call{Key: "k"}, "hello", false)
 	again, twice := s.Send(t.Context(), store.Call{Key: "k"}, "hello", false)

@@ -14,7 +14,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// enabled returns a store with users: root, reader and writer with those rights below "a/", and nobody without rights.
+// enabled returns a store with four users: root; reader and writer, who may read or write below "a/"; and nobody, who
+// has no rights.
 func enabled(t *testing.T) (*store.Store, *store.Reader) {
 	t.Helper()
 	s, r := storetest.New(t)
@@ -86,13 +87,13 @@ func TestLogins(t *testing.T) {
 	}
 	for _, c := range []store.Credentials{{Token: login.Token}, {Name: "reader", Password: "secret"},
 		{Name: "reader"}} {
-		// A login may still use the earlier users, but the store refuses its token.
+		// A login may still succeed against the old password, but the store refuses its token.
 		testutil.Until(t, "a login is refused after the password was changed", func() bool {
 			late, err := r.Login(t.Context(), c, 0)
 			if err == nil {
 				read := store.Read{Caller: store.Caller{Identity: late.Identity, Token: late.Token}}
 				if _, _, err := r.Key(t.Context(), read, "a/1", nil); code(err) != kv.FailUnauthenticated {
-					t.Fatalf("a login of before reads: %v", err)
+					t.Fatalf("a read with a login from before the password change returned: %v", err)
 				}
 			}
 			return code(err) == kv.FailUnauthenticated
