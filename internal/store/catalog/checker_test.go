@@ -94,7 +94,7 @@ func TestProbeResults(t *testing.T) {
 	byName := Check{TCP: strings.Replace(address, "127.0.0.1", "localhost", 1)}
 	got := s.probe(t.Context(), "127.0.0.1", byName, false)
 	if got.Reach != unprobed || !strings.Contains(got.Output, "--check-networks") {
-		t.Errorf("a name leads around the rule: %+v", got)
+		t.Errorf("a host name bypassed --check-networks: %+v", got)
 	}
 }
 
@@ -244,7 +244,7 @@ func TestRemovalNeedsTheKeyAWholeProbeAndALateAnswer(t *testing.T) {
 	}
 }
 
-func TestSilentHostsLeaveRoomForOtherProbes(t *testing.T) {
+func TestSilentHostsDoNotBlockOtherProbes(t *testing.T) {
 	s := newSite(t)
 	server := httptest.NewServer(nil)
 	defer server.Close()
@@ -256,7 +256,7 @@ func TestSilentHostsLeaveRoomForOtherProbes(t *testing.T) {
 	checker.startJob(t.Context(), s.find("a"), 0, answering, false)
 	testutil.Until(t, "the host that answers is probed", func() bool { return !answering.busy.Load() })
 	if !silent.busy.Load() {
-		t.Error("a silent host has taken a place of the others")
+		t.Error("the probe of the silent host is no longer pending")
 	}
 	t.Cleanup(checker.jobs.Wait)
 }

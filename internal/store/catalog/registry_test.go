@@ -209,7 +209,7 @@ func (s *site) awaitCopy(instances int) {
 	})
 }
 
-// TestStoredForm holds the keys and values that are on users' disks. They must never change.
+// These keys and values are stored on users' disks, so they must never change.
 func TestStoredForm(t *testing.T) {
 	s := newSite(t)
 	s.Settings.Catalog.Networks = []netip.Prefix{netip.MustParsePrefix("10.0.0.7/32")} // no checker runs
