@@ -50,7 +50,8 @@ var longWaits = map[string]func(context.Context, *WatchSet) error{
 	},
 }
 
-// whileCrowded begins each long wait at a crowded learner, calls then after 10 s, and checks the wait's result.
+// whileCrowded starts each long wait at an overloaded learner, calls the function then after 10 s, and checks the
+// wait's result.
 func whileCrowded(t *testing.T, then func(*testing.T, *Store, *strainedSource), check func(error, time.Duration) bool) {
 	for name, wait := range longWaits {
 		synctest.Test(t, func(t *testing.T) {
