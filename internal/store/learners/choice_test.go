@@ -82,7 +82,7 @@ func TestAJoiningLearnerIsAskedLastEvenOnTheSameHost(t *testing.T) {
 	}
 }
 
-func TestChoiceGoesByConditionAndThenByRank(t *testing.T) {
+func TestLearnerIsChosenByConditionThenRank(t *testing.T) {
 	for _, c := range []struct {
 		conditions [3]int32
 		members    int

@@ -25,7 +25,7 @@ func (c *Client) startMonitor(l *learner) {
 	}
 }
 
-// monitor probes l until it works and has no open requests.
+// monitor probes l until l works and has no open requests.
 func (c *Client) monitor(l *learner) {
 	failed := false
 	for {
@@ -37,7 +37,7 @@ func (c *Client) monitor(l *learner) {
 		case <-time.After(probeEvery):
 			if !c.needsProbe(l) {
 				l.monitored.Store(false)
-				if c.needsProbe(l) || len(l.wake) > 0 { // it came too early to start another monitor
+				if c.needsProbe(l) || len(l.wake) > 0 { // startMonitor may have run while monitored was still set
 					c.startMonitor(l)
 				}
 				return
@@ -49,7 +49,7 @@ func (c *Client) monitor(l *learner) {
 		if condition == working {
 			c.failingSince.Store(nil)
 		} else {
-			if !failed { // a learner that has long been down says nothing about the others
+			if !failed { // count only a new failure: an old one says nothing about the other learners
 				c.failingSince.CompareAndSwap(nil, &begun)
 			}
 			c.evacuate(l, !failed)
@@ -73,7 +73,7 @@ func (c *Client) probe(l *learner) int32 {
 	}
 	at := attempt{l, c.closed, max(time.Until(end), timeout/2)}
 	_, err := c.readOnStream(&at, store.Read{}, store.ProbeKey)
-	if errors.Is(err, errNeedsRequest) { // unlike a query, this request need not wait for a turn
+	if errors.Is(err, errNeedsRequest) { // unlike a query, this request does not queue behind others
 		_, err = c.fetchOne(c.closed, at, &request{method: http.MethodGet, path: "/kv/" + store.ProbeKey,
 			parameters: url.Values{}})
 	}
@@ -84,7 +84,8 @@ func (c *Client) probe(l *learner) int32 {
 }
 
 // evacuate moves the open requests of a learner that has failed a probe, if another learner is in a better condition.
-// After a new failure it probes those that seem to work, because one cut often hides several learners.
+// After a new failure it also probes the learners that seem to work, because one network partition often cuts off
+// several learners.
 func (c *Client) evacuate(l *learner, isNew bool) {
 	r := c.ranking()
 	for _, other := range r.learners {
@@ -97,9 +98,9 @@ func (c *Client) evacuate(l *learner, isNew bool) {
 	}
 }
 
-// untilCutOff returns a context for a wait at learners. Its cause is a CutOffError once all probes have failed for
-// CutOffAfter. The learner's feed ends the wait then too, but its answer may not get here. Failures before the call
-// count, so that a series of short waits ends as well.
+// untilCutOff returns a context for a wait at learners. The context ends with a CutOffError once all probes have failed
+// for CutOffAfter. The learner's feed ends the wait then too, but its answer may not reach this node. Failures from
+// before the call count, so that a series of short waits ends as well.
 func (c *Client) untilCutOff(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
@@ -113,11 +114,11 @@ func (c *Client) untilCutOff(ctx context.Context) (context.Context, context.Canc
 	return ctx, func() { cancel(nil) }
 }
 
-// timeToCutOff returns for how long waits may go on without another look at the probes.
+// timeToCutOff returns how long a wait may continue before it must check the probes again.
 func (c *Client) timeToCutOff() time.Duration {
 	since := c.failingSince.Load()
 	if best := c.ranking().choose(nil); since == nil || best != nil && best.condition.Load() == working {
 		return probeEvery / 2
 	}
-	return c.CutOffAfter() - probeEvery - time.Since(*since) // the cut may have come a pause before that probe
+	return c.CutOffAfter() - probeEvery - time.Since(*since) // the cut may precede that probe by probeEvery
 }

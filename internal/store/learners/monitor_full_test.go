@@ -8,7 +8,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// queryWhileFarWorks makes a query unless a starved host has made the far learner fail a probe.
+// queryWhileFarWorks sends a query, unless the far learner has failed a probe because the test's host is overloaded.
 func queryWhileFarWorks(t *testing.T, c *Client) {
 	t.Helper()
 	testutil.Until(t, "the far learner works", func() bool {

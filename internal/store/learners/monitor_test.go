@@ -66,7 +66,8 @@ func newMachineClient(t *testing.T) (c *Client, near, far *fakeLearner) {
 	return c, near, far
 }
 
-// mustQuery gives a query so much time that it waits in vain for a frozen learner, unless a probe moves it.
+// mustQuery requires that a query succeeds. The query's timeout outlasts its context, so a query at a frozen learner
+// succeeds only if a probe moves it to another learner.
 func mustQuery(t *testing.T, c *Client) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), serve.MaxTimeout/3)
@@ -75,7 +76,7 @@ func mustQuery(t *testing.T, c *Client) {
 	testutil.Must(t, err)
 }
 
-func TestLearnerThatGossipCallsDeadIsNotAskedUntilAProbeSucceeds(t *testing.T) {
+func TestLearnerReportedDeadIsSkippedUntilAProbeSucceeds(t *testing.T) {
 	t.Parallel()
 	c, near, _ := newMachineClient(t)
 	frozen := faults["frozen"]
@@ -91,7 +92,7 @@ func TestLearnerThatGossipCallsDeadIsNotAskedUntilAProbeSucceeds(t *testing.T) {
 	})
 }
 
-func TestMonitorsEndWhenLearnersWorkAndNobodyAsks(t *testing.T) {
+func TestMonitorsEndWhenLearnersAreHealthyAndIdle(t *testing.T) {
 	t.Parallel()
 	c, _, _ := newMachineClient(t)
 	mustQuery(t, c)

@@ -10,7 +10,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestAgeAtALearnerThatTellsNone(t *testing.T) {
+func TestAgeIsUnknownIfTheLearnerOmitsIt(t *testing.T) {
 	s, _ := storetest.New(t)
 	s.Settings.Learners = []string{"learner1"}
 	c := New(s.Node, fixedBook{"learner1": newFakeLearner(t).address}, tlsnet.Dialer{}, nil)

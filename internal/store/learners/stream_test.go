@@ -42,7 +42,7 @@ func openSilentStream(t *testing.T) (*Client, attempt) {
 	return c, attempt{l, t.Context(), time.Millisecond}
 }
 
-func TestAReadWithoutAnAnswerInTimeIsGivenUp(t *testing.T) {
+func TestUnansweredReadTimesOut(t *testing.T) {
 	c, at := openSilentStream(t)
 	got, err := c.readOnStream(&at, store.Read{}, "a")
 	if !errors.Is(err, context.DeadlineExceeded) {
@@ -56,10 +56,10 @@ type book struct{ changed chan struct{} }
 func (book) Addresses(paxos.NodeID) []string { return []string{"nobody"} }
 func (b book) Changed() <-chan struct{}      { return b.changed }
 
-// It does not go another way either: a request of its own would cost the learner more.
-func TestAReadForWhichThereIsNoRoomIsRefused(t *testing.T) {
+// The read must not fall back to a separate HTTP request, which would load the learner even more.
+func TestReadIsRefusedWhenTheStreamIsFull(t *testing.T) {
 	c, at := openSilentStream(t)
-	// The place of a read that was given up is taken until its answer comes.
+	// An abandoned read keeps its place in the stream until its answer arrives.
 	_, _ = c.readOnStream(&at, store.Read{}, "a")
 	_, err := c.Query(t.Context(), store.Read{Timeout: time.Second}, query.Range(&kv.Range{Span: kv.Span{Key: "a"}}))
 	var e *serve.Error
@@ -68,7 +68,7 @@ func TestAReadForWhichThereIsNoRoomIsRefused(t *testing.T) {
 	}
 }
 
-func TestQueryThatFindsNoRoomIsOverload(t *testing.T) {
+func TestQueryWithoutRoomReportsOverload(t *testing.T) {
 	learner := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
 		t.Error("the learner was asked")
 	}))
