@@ -19,7 +19,7 @@ import (
 
 const right, here, there = "right", "here", "there"
 
-// fakeAuthority takes one password for every name, and counts how often it is asked.
+// fakeAuthority accepts the same password for every name, and counts its calls.
 type fakeAuthority struct {
 	asked    atomic.Int32
 	disabled bool
@@ -27,7 +27,7 @@ type fakeAuthority struct {
 
 func (a *fakeAuthority) Login(ctx context.Context, c store.Credentials, _ time.Duration) (store.Login, error) {
 	a.asked.Add(1)
-	<-time.After(time.Millisecond) // of the test's own clock: all other callers arrive meanwhile
+	<-time.After(time.Millisecond) // on the fake clock, so all other callers arrive meanwhile
 	switch {
 	case a.disabled || ctx.Err() != nil:
 		return store.Login{}, ctx.Err()
@@ -79,7 +79,7 @@ func TestConcurrentPasswordsCostFewHashes(t *testing.T) {
 
 func TestGuessesLockOutOnlyTheirNameAndHost(t *testing.T) {
 	withCache(t, func(t *testing.T, c *Cache, _ *fakeAuthority) {
-		testutil.Must(t, try(c, "ann", right, "elsewhere")) // that it is remembered must not help the guesser
+		testutil.Must(t, try(c, "ann", right, "elsewhere")) // a cached login must not help the guesser
 		thousand(func(i int) { _ = try(c, "ann", fmt.Sprint(i), here) })
 		if err := try(c, "ann", right, here); err == nil || store.IsUnauthenticated(err) {
 			t.Errorf("a guess beyond the budget was checked: %v", err)
@@ -118,7 +118,7 @@ func TestAnonymousCallerIsCheckedOnlyWhileUsersAreSeen(t *testing.T) {
 	withCache(t, func(t *testing.T, c *Cache, a *fakeAuthority) {
 		testutil.Must(t, try(c, "", "", ""), try(c, "ann", right, here))
 		if err := try(c, "", "", ""); !store.IsUnauthenticated(err) {
-			t.Errorf("nobody, after a user has logged in: %v", err)
+			t.Errorf("an anonymous call after a user's login returned: %v", err)
 		}
 		a.disabled = true
 		testutil.Must(t, try(c, "", "", ""), try(c, "", "", ""))
@@ -135,7 +135,7 @@ func TestANewTokenShowsThatUsersAreNeeded(t *testing.T) {
 		a.disabled = false
 		_, err := c.NewToken(t.Context(), store.Credentials{Name: "ann", Password: right, Host: here}, 0)
 		if _, known := c.Known(store.Credentials{Token: "new"}); known || err != nil {
-			t.Errorf("a token is taken for nobody's: %v", err)
+			t.Errorf("a new token counts as anonymous, or NewToken failed: %v", err)
 		}
 	})
 }
