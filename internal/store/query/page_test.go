@@ -13,14 +13,14 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// lastRelease is a learner that knows no pages.
+// lastRelease is a learner of the last release, which does not support pages.
 type lastRelease struct{ query.Learner }
 
 func (l lastRelease) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
 	return l.Learner.Query(ctx, read, &query.Query{Kind: q.Kind, Txn: q.Txn})
 }
 
-func TestPagesHaveTheKeysOfARangeWithTheHiddenOnes(t *testing.T) {
+func TestPagesCoverARangeIncludingHiddenKeys(t *testing.T) {
 	s, reader := storetest.New(t)
 	for i, key := range []string{"a", "b", "f", "locks", "locks0", "m", "values", "w", "x", "y"} {
 		_, err := s.Write(t.Context(), store.Call{},
