@@ -78,7 +78,7 @@ func TestHelpShowsEveryFlagWithItsDefaultAndUnit(t *testing.T) {
 	}
 }
 
-func TestTheDefaultsAreGoodForEveryRole(t *testing.T) {
+func TestDefaultsAreValidForEveryRole(t *testing.T) {
 	for _, role := range roles {
 		s := mustParse(t, role, needed(role)...)
 		if s.ID != paxos.NodeID(role+"1") || s.Advertise != s.Listen || s.Ticks(s.Election) != 20 || s.Ticks(time.Nanosecond) != 1 {
@@ -171,7 +171,7 @@ var wrong = map[string]string{
 	"--nonsense":                      "unknown flag: --nonsense",
 }
 
-// wrongForAcceptors concern the disk.
+// wrongForAcceptors has the invalid flags for an acceptor's disk.
 var wrongForAcceptors = map[string]string{
 	"--data=":                    "--data is required",
 	"--id=learner1":              "--id: learner1 is in --learners",
@@ -193,7 +193,7 @@ var wrongForAcceptors = map[string]string{
 	"--state-limit-bytes=0":      "unknown flag: --state-limit-bytes",
 }
 
-// wrongForLearners concern their snapshots.
+// wrongForLearners has the invalid flags for a learner's snapshots.
 var wrongForLearners = map[string]string{
 	"--data=":                        "--data is required: the directory where this learner stores its state",
 	"--id=acceptor1":                 "--id: acceptor1 is in --acceptors",
@@ -212,7 +212,7 @@ var wrongForLearners = map[string]string{
 	"--segment-bytes=1024":           "unknown flag: --segment-bytes",
 }
 
-func TestEveryWrongValueIsOneClearSentence(t *testing.T) {
+func TestEveryInvalidValueGetsAOneSentenceError(t *testing.T) {
 	check := func(role paxos.RoleName, arg, want string) {
 		_, err := parse(role, append(needed(role), arg)...)
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") || strings.Contains(err.Error(), "%!") {
@@ -232,7 +232,7 @@ func TestEveryWrongValueIsOneClearSentence(t *testing.T) {
 }
 
 func TestEveryFlagIsChecked(t *testing.T) {
-	// what gossip or the disk say of them
+	// These flags are checked later, by gossip or when files are opened.
 	free := []string{"audit-log", "gossip-key-file", "join", "cluster-name", "allow-unsafe-filesystem"}
 	all := func(role paxos.RoleName) (names []string) {
 		set := pflag.NewFlagSet("", pflag.ContinueOnError)
@@ -264,7 +264,7 @@ func TestFlagOverridesEnvironmentOverridesDefault(t *testing.T) {
 	if s := mustParse(t, paxos.ProposerRole, "--window", "9"); s.Window != 9 {
 		t.Errorf("with a flag it is %d", s.Window)
 	}
-	// Also when the flag says what the default is.
+	// The flag wins even if its value equals the default.
 	if s := mustParse(t, paxos.ProposerRole, "--window", "4"); s.Window != 4 {
 		t.Errorf("with a flag it is %d", s.Window)
 	}

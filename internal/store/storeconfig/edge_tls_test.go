@@ -14,7 +14,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestEtcdsAuthorityNeedsCertificatesAtEveryPort(t *testing.T) {
+func TestEtcdTLSCARequiresCertificatesAtEveryPort(t *testing.T) {
 	a, theirs, dir, theirDir := authority.New(t), authority.New(t), t.TempDir(), t.TempDir()
 	a.Write(t, dir, a.Node(t, certs.Node{Role: paxos.ClientRole, ID: "client1"}))
 	theirs.Write(t, theirDir, theirs.User(t, "etcd"))

@@ -85,7 +85,7 @@ func TestListCutOffByAnEnvFileIsRefused(t *testing.T) {
 	}
 }
 
-func TestValuesAreReadWithoutWhatEnvFilesLeave(t *testing.T) {
+func TestVariablesAreStrippedOfQuotesSpacesAndComments(t *testing.T) {
 	for _, form := range []string{"%s\r", "%s\n", " %s \t", "\ufeff%s", `"%s"`, "'%s'\r", "“%s”"} {
 		var variables []string
 		for name, value := range map[string]string{"MACHINE": "m1", "DATA": "/nowhere/a b", "WINDOW": "7",
@@ -105,7 +105,7 @@ func TestValuesAreReadWithoutWhatEnvFilesLeave(t *testing.T) {
 	}
 }
 
-func TestDataDirectoryIsNeverAnEmptyOneBesideAStore(t *testing.T) {
+func TestDataPathCleanupNeverMissesAnExistingStore(t *testing.T) {
 	for _, c := range []struct {
 		text       string
 		stores     []string
@@ -141,7 +141,7 @@ func TestDataDirectoryIsNeverAnEmptyOneBesideAStore(t *testing.T) {
 	}
 }
 
-func TestUnknownVariableIsNamedWithTheNearest(t *testing.T) {
+func TestUnknownVariableSuggestsTheClosestName(t *testing.T) {
 	for _, c := range []struct {
 		variable, nearest string
 		refused           bool

@@ -18,7 +18,7 @@ import (
 	"paxos/paxos"
 )
 
-// The page with the table of settings, and where the table stands in it.
+// These locate the table of settings in its page.
 const (
 	tuningPage  = "../../../docs/reference/settings.md"
 	tuningBegin = "<!-- Written from the flags: go test ./internal/store/storeconfig -rewrite -->\n\n"
@@ -41,7 +41,7 @@ var setByPods = map[string]string{
 	"consul-listen":    "with `components/consul`: `0.0.0.0:8500`",
 }
 
-// whyOther says why a setting of k8s/base/config.yaml is not the default.
+// whyOther has the reason why a setting in k8s/base/config.yaml differs from its default.
 var whyOther = map[string]string{
 	"insecure":         "the course and the drills use plain REST; `production` and the Helm chart turn it off",
 	"join":             "the headless Service, which has the addresses of all pods",
@@ -52,11 +52,11 @@ var whyOther = map[string]string{
 	"etcd-advertise":   "the Service, which has a stable address and is named in certificates",
 }
 
-// flagOf is what the roles know of one flag.
+// flagOf describes one flag across all roles.
 type flagOf struct {
 	name, usage string
 	roles       []string
-	defaults    []string // each once
+	defaults    []string // without duplicates
 }
 
 // flags returns the flags of all roles, in the order in which help shows them.
@@ -120,7 +120,7 @@ func sized(name, value string) string {
 	return "`" + value + "`"
 }
 
-// on returns what a setting is on Kubernetes, or "" for the default.
+// on returns a setting's value on Kubernetes, or "" if it is the default.
 func (f *flagOf) on(t *testing.T, settings map[string]string) string {
 	t.Helper()
 	value, there := settings[config.EnvName(f.name)]
@@ -176,7 +176,7 @@ func tuningTable(t *testing.T) string {
 }
 
 // docs/reference/settings.md shows every setting, as the flags declare it and as k8s/base sets it.
-func TestTheTuningTable(t *testing.T) {
+func TestSettingsTableMatchesTheFlags(t *testing.T) {
 	text, err := os.ReadFile(filepath.FromSlash(tuningPage))
 	if err != nil {
 		t.Fatal(err)
