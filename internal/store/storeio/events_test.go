@@ -12,8 +12,8 @@ import (
 	"paxos/internal/node/serve"
 )
 
-// A browser's EventSource gives up for good at every status but 200. A program that reads
-// problems gets the status.
+// A browser's EventSource never reconnects after a status other than 200. A client that accepts problems gets the real
+// status.
 func TestFailWatchAsksABrowserToReconnect(t *testing.T) {
 	for _, code := range []serve.Code{serve.Overloaded, serve.NoLearner, serve.BadRequest} {
 		engine := httpio.NewEngine()
