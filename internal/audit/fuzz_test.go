@@ -73,7 +73,7 @@ func FuzzTraces(f *testing.F) {
 		}
 		if err != nil {
 			if errors.Is(err, io.EOF) || errors.Is(err, errTorn) {
-				t.Fatalf("the end of a trace is no failure of it: %v", err)
+				t.Fatalf("the end of a trace is reported as an error: %v", err)
 			}
 			return
 		}

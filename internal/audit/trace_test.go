@@ -305,6 +305,6 @@ func TestNilWriterDoesNothing(t *testing.T) {
 	var w *Writer
 	m := &machine{applied: 1}
 	if w.Machine(m) != Machine(m) || w.Turned(nil, nil) != nil || w.Found(paxos.Identity{}, nil, "") != nil || w.Close() != nil {
-		t.Error("a trace that nobody asked for does something")
+		t.Error("a nil Writer has an effect")
 	}
 }
