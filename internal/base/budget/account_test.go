@@ -101,7 +101,7 @@ func TestLargeWaiterDoesNotStarve(t *testing.T) {
 	})
 }
 
-func TestReserveTellsBusyFromTooLarge(t *testing.T) {
+func TestReserveDistinguishesBusyFromTooLarge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, begun := NewAccount(Terms{Size: 100}), time.Now()
 		first, h := take(t, a, "first", 1), &Hold{Account: a}

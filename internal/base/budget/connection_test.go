@@ -66,7 +66,7 @@ func TestSmallHoldsLeaveRoomForUrgentOnes(t *testing.T) {
 	}
 }
 
-func TestSurplusConnectionsHurryOnlyWhenPlacesRunShort(t *testing.T) {
+func TestSurplusConnectionsGetAShortTimeoutOnlyWhenFewPlacesAreLeft(t *testing.T) {
 	b := New(Limits{Memory: 256 << 20}, true)
 	take(t, b.Open, "other", 28<<20)
 	port := b.NewPort(1000)

@@ -92,7 +92,7 @@ func TestTricklingSenderLosesItsShare(t *testing.T) {
 	})
 }
 
-func TestFitHasOnePatienceForMemoryAndProcessors(t *testing.T) {
+func TestFitSharesOneTimeoutBetweenMemoryAndProcessors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, begun := New(Limits{Memory: 256 << 20}, true), time.Now()
 		take(t, b.Memory, "other", 28<<20)
