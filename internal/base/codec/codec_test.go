@@ -13,7 +13,7 @@ import (
 
 var errKind = errors.New("bad form")
 
-// fields read one field each, and append it again to b.
+// Each function in fields reads one field, and appends its encoding to b.
 var fields = []func(r *codec.Reader, b []byte) []byte{
 	func(r *codec.Reader, b []byte) []byte { return codec.PutUint(b, r.Uint("number")) },
 	func(r *codec.Reader, b []byte) []byte { return codec.PutUint(b, r.Uint32("number")) },
@@ -36,8 +36,7 @@ var fields = []func(r *codec.Reader, b []byte) []byte{
 
 func readString(r *codec.Reader) string { return r.String("item") }
 
-// check reads input as fields that order names, and demands that what is taken
-// comes back byte for byte.
+// check reads input as the fields that order lists. Accepted input must encode to the same bytes again.
 func check(t interface {
 	Helper()
 	Fatalf(string, ...any)
@@ -62,9 +61,9 @@ func check(t interface {
 	}
 }
 
-func TestWhatIsTakenComesBack(t *testing.T) {
+func TestAcceptedInputEncodesToTheSameBytes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		// Small bytes are often lengths and bools that fit.
+		// Prefer small bytes, because they are often valid lengths and bools.
 		some := rapid.OneOf(rapid.ByteRange(0, 4), rapid.Byte())
 		check(t, rapid.SliceOf(rapid.Byte()).Draw(t, "order"), rapid.SliceOf(some).Draw(t, "input"))
 	})
@@ -76,7 +75,7 @@ func FuzzReader(f *testing.F) {
 	f.Fuzz(func(t *testing.T, order, input []byte) { check(t, order, input) })
 }
 
-func TestTheFirstFailureIsNamed(t *testing.T) {
+func TestReaderReportsItsFirstFailure(t *testing.T) {
 	for _, c := range []struct {
 		want  string
 		input []byte
@@ -97,8 +96,8 @@ func TestTheFirstFailureIsNamed(t *testing.T) {
 	}
 }
 
-// TestALengthIsNotBelieved: a list gets no more memory than its input can fill.
-func TestALengthIsNotBelieved(t *testing.T) {
+// A list must not allocate more memory than its input can fill, whatever length it claims.
+func TestClaimedLengthDoesNotDecideTheAllocation(t *testing.T) {
 	input := append(codec.PutUint(nil, 1<<40), make([]byte, 100)...)
 	most := append(codec.PutUint(nil, 25), make([]byte, 100)...)
 	for _, c := range []struct {

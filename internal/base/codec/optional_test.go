@@ -8,7 +8,7 @@ import (
 	"paxos/internal/base/codec"
 )
 
-func TestAnOptionalNumberIsLeftOutAt0AndNeverTakenForTheNext(t *testing.T) {
+func TestOptionalNumberIsOmittedAtZeroAndNotConfusedWithTheNextField(t *testing.T) {
 	numbers := []uint64{0, 1, 127, 128, 1 << 14, math.MaxUint64}
 	for _, optional := range numbers {
 		for _, next := range numbers {
@@ -22,11 +22,11 @@ func TestAnOptionalNumberIsLeftOutAt0AndNeverTakenForTheNext(t *testing.T) {
 	}
 }
 
-func TestAnOptionalNumberHasOneSpellingThatOlderReadersRefuse(t *testing.T) {
+func TestOptionalNumberHasOneEncodingThatOlderReadersRefuse(t *testing.T) {
 	for _, b := range [][]byte{{0x80, 0}, {0x80, 0, 0}, {0x80, 0, 0x81, 0}} {
 		r := codec.NewReader(b)
 		if r.Optional("number"); r.End(errKind) == nil {
-			t.Errorf("%x is taken", b)
+			t.Errorf("%x was accepted", b)
 		}
 	}
 	r := codec.NewReader(codec.PutOptional(nil, uint64(1)))
