@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// child makes this test's program a process that hits a point three times.
+// child names the environment variable that makes the test binary hit a failpoint three times.
 const child = "PAXOS_TEST_FAILPOINT_CHILD"
 
 func TestMain(m *testing.M) {
@@ -38,7 +38,7 @@ func run(t *testing.T, point, hits string) (out string, ended *os.ProcessState) 
 	return string(b), cmd.ProcessState
 }
 
-func TestAProcessEndsAtThePointAndHitThatWereAskedFor(t *testing.T) {
+func TestProcessExitsAtTheRequestedHitOfAFailpoint(t *testing.T) {
 	for ask, want := range map[string]string{
 		"": "xxx", "truncate-after-sync=kill": "", "truncate-after-sync=kill:3": "xx", "truncate-after-sync=kill:4": "xxx",
 		"truncate-before-sync=kill": "xxx", "truncate-before-sync=kill,truncate-after-sync=kill:2": "x",
@@ -51,7 +51,7 @@ func TestAProcessEndsAtThePointAndHitThatWereAskedFor(t *testing.T) {
 	}
 }
 
-func TestAProcessIsHeldUp(t *testing.T) {
+func TestFailpointDelaysAProcess(t *testing.T) {
 	begin := time.Now()
 	out, _ := run(t, "truncate-after-sync=sleep:50ms", "truncate-after-sync")
 	if took := time.Since(begin); out != "xxx" || took < 150*time.Millisecond {
@@ -68,8 +68,8 @@ func TestAWrongVariableEndsTheProcess(t *testing.T) {
 	}
 }
 
-// A name that nobody hits would make a test pass that never crashes.
-func TestEveryNameIsHitSomewhereAndEveryHitHasItsName(t *testing.T) {
+// If no code hits a failpoint, a crash test that uses it passes without ever crashing.
+func TestDeclaredFailpointsMatchThoseInTheCode(t *testing.T) {
 	call := regexp.MustCompile(`"([a-z]+-(?:before|after)-[a-z-]+)"`)
 	var hit []string
 	for _, dir := range []string{"../../disk/packs", "../../disk/snapshot", "../../node", "../../service"} {
