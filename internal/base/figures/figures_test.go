@@ -37,7 +37,7 @@ func TestLegsAddUpAcrossRuns(t *testing.T) {
 	}
 }
 
-func TestALegInTheOldOnesPlaceIsTheOnlyOne(t *testing.T) {
+func TestReplaceKeepsOnlyTheNewLeg(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "x.json")
 	for _, n := range []int64{3, 4} {
 		if f, err := Replace(path, "x", aLeg(n)); err != nil || len(f.Legs) != 1 || f.Sums()["events"] != n {
@@ -52,7 +52,7 @@ func TestALegInTheOldOnesPlaceIsTheOnlyOne(t *testing.T) {
 	}
 }
 
-func TestLegsThatEndAtOnceAreBothKept(t *testing.T) {
+func TestConcurrentLegsAreBothKept(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "x.json")
 	var all sync.WaitGroup
 	for i := range 20 {
@@ -68,7 +68,7 @@ func TestLegsThatEndAtOnceAreBothKept(t *testing.T) {
 	}
 }
 
-func TestAFileThatIsNotOneOfSumsIsRefusedAndLeftAlone(t *testing.T) {
+func TestForeignFileIsRefusedAndUnchanged(t *testing.T) {
 	leg := `{"command":"c","commit":"h","date":"d","seconds":1,"sums":{"n":1}}`
 	for text, why := range map[string]string{
 		``:                                   "EOF",
@@ -96,7 +96,7 @@ func TestAFileThatIsNotOneOfSumsIsRefusedAndLeftAlone(t *testing.T) {
 	}
 }
 
-func TestALegSaysWhatWasTypedAndNotWhereItLies(t *testing.T) {
+func TestLegRecordsItsCommandWithoutLocalPaths(t *testing.T) {
 	for want, args := range map[string][]string{
 		"go run ./test/cmd/sim -seeds 10":            {"/var/tmp/go-build1/b001/exe/sim", "-seeds", "10"},
 		"go run ./test/cmd/chaos -data run1":         {"chaos", "-data", "/some/where/run1"},
@@ -105,7 +105,7 @@ func TestALegSaysWhatWasTypedAndNotWhereItLies(t *testing.T) {
 		`go run ./test/cmd/sim 'it'\''s'`:            {"./sim", "it's"},
 	} {
 		if got := typed(args); got != want {
-			t.Errorf("%q is told as %q, not %q", args, got, want)
+			t.Errorf("%q is recorded as %q, want %q", args, got, want)
 		}
 	}
 	leg := NewLeg(time.Now().Add(-2 * time.Second))
@@ -114,7 +114,7 @@ func TestALegSaysWhatWasTypedAndNotWhereItLies(t *testing.T) {
 	}
 }
 
-func TestSumsAreReadAsPeopleReadThem(t *testing.T) {
+func TestSumsAreFormattedForPeople(t *testing.T) {
 	for want, got := range map[string]string{
 		"999":                     amount("events", 999),
 		"1,000":                   amount("events", 1000),

@@ -8,9 +8,8 @@ import (
 	"testing"
 )
 
-// TestThePageShowsTheFiguresOfTheFiles holds docs/design/testing.md: its figures are
-// made, and not typed.
-func TestThePageShowsTheFiguresOfTheFiles(t *testing.T) {
+// The figures in docs/design/testing.md are generated from files, and must not be edited by hand.
+func TestPageMatchesTheFigureFiles(t *testing.T) {
 	changed, err := Rewrite("../../../docs/design/testing.md", "../../../docs/figures", true)
 	if err != nil {
 		t.Fatal(err)
@@ -36,7 +35,7 @@ func TestFiguresAreWrittenFromTheirFiles(t *testing.T) {
 		t.Errorf("%v: got\n%s\nwant\n%s", err, got, want)
 	}
 	if again, err := Page(got, dir); err != nil || again != got {
-		t.Errorf("written anew it is another page (%v):\n%s", err, again)
+		t.Errorf("the regenerated page differs (%v):\n%s", err, again)
 	}
 }
 
