@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestObjectsAreFoundHoweverTheyAreWritten(t *testing.T) {
+func TestObjectsAreFoundInAnyLayout(t *testing.T) {
 	for name, x := range map[string]struct {
 		r     Reader
 		text  string
