@@ -12,7 +12,7 @@ import (
 	"paxos/internal/base/logging"
 )
 
-func TestJSONUnlessItIsATerminal(t *testing.T) {
+func TestFormatIsJSONExceptOnATerminal(t *testing.T) {
 	for _, format := range []string{"json", "auto"} {
 		var b bytes.Buffer
 		log, err := logging.New(&b, "info", format, "acceptor1")
@@ -33,7 +33,7 @@ func TestJSONUnlessItIsATerminal(t *testing.T) {
 	}
 }
 
-func TestTextIsForPeople(t *testing.T) {
+func TestTextFormatIsReadable(t *testing.T) {
 	var b bytes.Buffer
 	log, err := logging.New(&b, "info", "text", "acceptor1")
 	if err != nil {
@@ -47,7 +47,7 @@ func TestTextIsForPeople(t *testing.T) {
 	}
 }
 
-func TestAFileIsNoTerminal(t *testing.T) {
+func TestFileIsNotATerminal(t *testing.T) {
 	f, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	if err != nil {
 		t.Fatal(err)
@@ -79,6 +79,6 @@ func TestOnlyWhatTheLevelAllowsIsLogged(t *testing.T) {
 		}
 	}
 	if _, err := logging.New(&bytes.Buffer{}, "loud", "json", "acceptor1"); err == nil {
-		t.Error("an unknown level is taken")
+		t.Error("an unknown level was accepted")
 	}
 }
