@@ -23,16 +23,15 @@ func scrapeOf(t testing.TB, handler http.Handler) string {
 	return w.Body.String()
 }
 
-// TestALookThatDoesNotComeAboutShowsNothingOld: not what was read before, not
-// what is read too late.
-func TestALookThatDoesNotComeAboutShowsNothingOld(t *testing.T) {
+// If a scrape cannot read the values in time, it must show neither earlier values nor values that arrive late.
+func TestFailedReadShowsNoStaleValues(t *testing.T) {
 	set := metrics.New("n1", "puppet")
 	looks, taken, stuck, last := 0, 0, false, false
 	late := make(chan func(), 1)
 	g := set.Group(func(read func()) error {
 		looks++
 		if last {
-			read() // while whoever asked gave up
+			read() // the scrape has given up by now
 			return errors.New("too late")
 		}
 		if stuck {
@@ -63,21 +62,21 @@ func TestALookThatDoesNotComeAboutShowsNothingOld(t *testing.T) {
 		t.Errorf("a loop that is stuck is shown as\n%s", text)
 	}
 	if !strings.Contains(text, `paxos_c{node="n1",role="puppet"} 3`) {
-		t.Error("what needs no look is left out")
+		t.Error("a metric outside the group is missing")
 	}
 	(<-late)()
 	stuck, last = false, true
 	if text = scrapeOf(t, handler); strings.Contains(text, "paxos_a") || !strings.Contains(text, `paxos_loop_answered{node="n1",role="puppet"} 0`) {
-		t.Errorf("a look that failed is shown as\n%s", text)
+		t.Errorf("after a failed read, the scrape is\n%s", text)
 	}
 	last = false
 	if text = scrapeOf(t, handler); strings.Count(text, "\npaxos_a{") != 1 || !strings.Contains(text, `paxos_a{node="n1",role="puppet"} 4`) {
-		t.Errorf("after a look that came too late a scrape says\n%s", text)
+		t.Errorf("after a late read, the scrape is\n%s", text)
 	}
 }
 
-// TestWhatNobodyMeasuresIsForgotten: nodes in tests have no metrics.
-func TestWhatNobodyMeasuresIsForgotten(_ *testing.T) {
+// Nodes in tests have no metrics, so recording must work without them.
+func TestRecordingWithoutMetricsDoesNothing(_ *testing.T) {
 	var count *metrics.Count
 	var histogram *metrics.Histogram
 	var requests *metrics.Requests
@@ -87,7 +86,7 @@ func TestWhatNobodyMeasuresIsForgotten(_ *testing.T) {
 	requests.Route("GET", "/").Answered(200, time.Second, false)
 }
 
-func TestAnAnswerOfNoClassIsAnother(t *testing.T) {
+func TestInvalidStatusIsCountedAsOther(t *testing.T) {
 	set := metrics.New("n1", "puppet")
 	requests := set.Requests("paxos_requests_total", "R.", "paxos_request_seconds", "S.")
 	handler := set.Handler()
@@ -105,7 +104,7 @@ func TestAnAnswerOfNoClassIsAnother(t *testing.T) {
 	}
 }
 
-// TestMeasuringAllocatesNothing, once the labels are settled.
+// That holds once the labels have been resolved.
 func TestMeasuringAllocatesNothing(t *testing.T) {
 	set := metrics.New("n1", "puppet")
 	counts := set.Counts("paxos_counts_total", "C.", "kind", "x", "y")

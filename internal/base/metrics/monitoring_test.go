@@ -20,7 +20,7 @@ import (
 
 const monitoring = "../../../k8s/components/monitoring"
 
-// asked is one expression that somebody shows or alerts on.
+// asked is a PromQL expression of a dashboard panel or an alert.
 type asked struct{ where, expression string }
 
 type alert struct {
@@ -82,7 +82,7 @@ func expressions(t *testing.T) (list []asked) {
 }
 
 var (
-	// selector is a metric and the labels it is chosen by.
+	// selector matches a metric's name and its label matchers.
 	selector = regexp.MustCompile(`\b([a-z_][a-z0-9_]*)\{([^}]*)\}`)
 	metric   = regexp.MustCompile(`\bpaxos_[a-z0-9_]+`)
 	matcher  = regexp.MustCompile(`^\s*([a-z_]+)\s*(?:=~|!~|!=|=)\s*"[^"]*"\s*$`)
@@ -90,12 +90,12 @@ var (
 	legend   = regexp.MustCompile(`\{\{\s*([a-z_]+)\s*\}\}`)
 )
 
-// Labels that the scrape adds, that a Prometheus of several clusters adds, that the
-// kubelet gives to volumes, or that all have.
+// everywhere lists the labels that any metric may have. They are added by the scrape, by a Prometheus of several
+// clusters or by the kubelet (for volumes), or are common to all metrics.
 var everywhere = []string{"node", "role", "le", "job", "namespace", "pod", "cluster", "persistentvolumeclaim"}
 
-// TestEveryMetricThatIsAskedForExists: in the dashboard and the alert rules.
-func TestEveryMetricThatIsAskedForExists(t *testing.T) {
+// The test covers the dashboard and the alert rules.
+func TestEveryQueriedMetricExists(t *testing.T) {
 	list, _ := shownBy(t)
 	used := map[string]bool{}
 	for _, a := range expressions(t) {
@@ -126,13 +126,13 @@ func TestEveryMetricThatIsAskedForExists(t *testing.T) {
 	for _, name := range []string{"paxos_leading", "paxos_failures_tolerated", "paxos_voting", "paxos_lag_slots", "paxos_journal_sync_seconds", "paxos_disk_full",
 		"paxos_gossip_members", "paxos_http_request_seconds", "paxos_quorum_reads_total", "paxos_snapshot_slot", "paxos_messages_lost_total"} {
 		if !used[name] {
-			t.Errorf("nobody looks at %s", name)
+			t.Errorf("no panel or alert uses %s", name)
 		}
 	}
 }
 
-// TestGoTellsOfMemory: the rules compare what Go and the process show.
-func TestGoTellsOfMemory(t *testing.T) {
+// The alert rules compare the memory metrics of the Go runtime and of the process.
+func TestRuntimeMemoryMetricsAreExported(t *testing.T) {
 	var text string
 	withFourNodes(t, func(_ *testing.T, w *fourNodes) { text = w.client.Do(paxos.ClientRole, "GET /metrics", "").Body })
 	for _, name := range []string{"process_resident_memory_bytes", "go_gc_gomemlimit_bytes"} {
@@ -143,7 +143,7 @@ func TestGoTellsOfMemory(t *testing.T) {
 	}
 }
 
-// find gives the family of a name, which may be one of a histogram's samples.
+// find returns the family of a metric. The name may be that of a histogram's sample.
 func find(list map[string]*family, name string) *family {
 	for _, suffix := range suffixes {
 		if f := list[strings.TrimSuffix(name, suffix)]; f != nil && f.kind == "histogram" && f.name != name {
@@ -178,8 +178,8 @@ func labelsIn(t *testing.T, a asked) (names []string) {
 	return names
 }
 
-// TestExpressionsAreWellFormed: brackets and quotes close, and histograms are
-// asked for their buckets. A parser of PromQL has the last word.
+// Brackets and quotes must be balanced, and queries of histograms must use their buckets. Only a PromQL parser could
+// check the full syntax.
 func TestExpressionsAreWellFormed(t *testing.T) {
 	for _, a := range expressions(t) {
 		var open []rune
@@ -199,10 +199,10 @@ func TestExpressionsAreWellFormed(t *testing.T) {
 			}
 		}
 		if quoted || len(open) > 0 {
-			t.Errorf("%s: something stays open in %s", a.where, a.expression)
+			t.Errorf("%s: unclosed bracket or quote in %s", a.where, a.expression)
 		}
 		if strings.Contains(a.expression, "histogram_quantile") && (!strings.Contains(a.expression, "_bucket") || !strings.Contains(a.expression, "le)")) {
-			t.Errorf("%s: a quantile of what is no bucket: %s", a.where, a.expression)
+			t.Errorf("%s: histogram_quantile is not applied to buckets: %s", a.where, a.expression)
 		}
 	}
 }
@@ -210,9 +210,9 @@ func TestExpressionsAreWellFormed(t *testing.T) {
 // runbook is the page that says what to do about each alert.
 const runbook = "docs/operate/monitoring.md"
 
-// TestEachAlertSaysWhatToDo: its runbook is a heading of its name, below the one
-// for all, and there is no such heading without an alert.
-func TestEachAlertSaysWhatToDo(t *testing.T) {
+// Each alert must link to a heading with its name, below the heading for all alerts. Each such heading must have an
+// alert.
+func TestEachAlertHasARunbook(t *testing.T) {
 	seen := map[string]bool{}
 	for _, a := range alerts(t) {
 		if seen[a.Alert] {
@@ -256,8 +256,8 @@ func TestEachAlertSaysWhatToDo(t *testing.T) {
 	}
 }
 
-// TestTheDashboardIsInOrder: panels lie beside each other, and say what they show.
-func TestTheDashboardIsInOrder(t *testing.T) {
+// Panels must not overlap, and each must describe what it shows.
+func TestDashboardPanelsAreLaidOutAndDescribed(t *testing.T) {
 	ids, taken, rows := map[int]bool{}, map[string]string{}, 0
 	for _, p := range panels(t) {
 		if ids[p.ID] || p.ID == 0 {
@@ -271,7 +271,7 @@ func TestTheDashboardIsInOrder(t *testing.T) {
 			for y := p.GridPos.Y; y < p.GridPos.Y+p.GridPos.H; y++ {
 				cell := fmt.Sprintf("%d,%d", x, y)
 				if other, there := taken[cell]; there || x >= 24 {
-					t.Fatalf("%s lies on %q", p.Title, other)
+					t.Fatalf("%s overlaps %q", p.Title, other)
 				}
 				taken[cell] = p.Title
 			}
@@ -296,7 +296,7 @@ func TestTheDashboardIsInOrder(t *testing.T) {
 	}
 }
 
-// TestTheScrapeFindsEveryNode by the names that pods have here.
+// The scrape configuration must match the names that this repository gives to pods.
 func TestTheScrapeFindsEveryNode(t *testing.T) {
 	b, err := os.ReadFile(filepath.Join(monitoring, "scrape.yaml"))
 	testutil.Must(t, err)

@@ -16,11 +16,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestWhatMovesWhen lets one node of each role live a little and looks at what
-// each shows before, meanwhile and afterwards.
-func TestWhatMovesWhen(t *testing.T) { withFourNodes(t, testWhatMovesWhen) }
+// The test runs one node of each role, and checks their metrics before, during and after some activity.
+func TestMetricsFollowTheActivityOfNodes(t *testing.T) { withFourNodes(t, testMetricsFollowActivity) }
 
-func testWhatMovesWhen(t *testing.T, w *fourNodes) {
+func testMetricsFollowActivity(t *testing.T, w *fourNodes) {
 	w.acceptor.SetDiskDelay(time.Millisecond)
 	for _, n := range w.Hosts {
 		list := scrape(t, n)
@@ -34,7 +33,7 @@ func testWhatMovesWhen(t *testing.T, w *fourNodes) {
 	}
 	list := scrape(t, w.proposer)
 	if number(t, list, "paxos_leading") != 0 || number(t, list, "paxos_leader_known") != 0 {
-		t.Error("a proposer leads nobody")
+		t.Error("the proposer reports a leader too early")
 	}
 	w.Init()
 	testutil.Must(t, w.client.Put("first", "1").Err())
@@ -57,7 +56,7 @@ func testWhatMovesWhen(t *testing.T, w *fourNodes) {
 	stops(t, w)
 }
 
-// wants compares numbers of one scrape.
+// wants checks values in one scrape.
 func wants(t *testing.T, list map[string]*family, exactly map[string]float64, atLeast map[string]float64) {
 	t.Helper()
 	for name, want := range exactly {
@@ -81,10 +80,10 @@ func leads(t *testing.T, list map[string]*family, writes float64) {
 		"paxos_phase2_seconds_count": writes, "paxos_slot_commands_sum": writes, "paxos_turn_messages_count": writes, "paxos_streams": 1,
 	})
 	if number(t, list, "paxos_phase1_seconds_count") != number(t, list, "paxos_elections_won_total") {
-		t.Error("elections were won of which nobody knows how long phase 1 took")
+		t.Error("the counts of phase 1 durations and of won elections differ")
 	}
 	if number(t, list, "paxos_phase2_seconds_count") != number(t, list, "paxos_slot_commands_count") {
-		t.Error("slots were chosen of which nobody knows how long it took")
+		t.Error("the counts of phase 2 durations and of chosen slots differ")
 	}
 	took := number(t, list, "paxos_phase2_seconds_sum") / number(t, list, "paxos_phase2_seconds_count")
 	if took <= 0 || took > 0.01 {
@@ -149,7 +148,7 @@ func learns(t *testing.T, w *fourNodes, before map[string]*family, writes float6
 	w.Until("the watch is counted", watch)
 	for head := range scrape(t, w.learner)["paxos_http_request_seconds"].samples {
 		if strings.Contains(head, "/watch") {
-			t.Errorf("how long somebody watched counts as an answer's time: %s", head)
+			t.Errorf("the duration of a watch counts as a response time: %s", head)
 		}
 	}
 }
@@ -167,7 +166,7 @@ func sends(t *testing.T, w *fourNodes, writes float64) {
 		t.Error("it does not say what it knows of learner1")
 	}
 	if number(t, list, "paxos_learner_silence_seconds", `learner="learner1"`) > 1 {
-		t.Error("learner1 is said to be silent")
+		t.Error("learner1 is reported as silent")
 	}
 	put := []string{`method="PUT"`, `route="/kv/*key"`}
 	if number(t, list, "paxos_http_requests_total", append(put, `class="2xx"`)...) < writes || number(t, list, "paxos_http_request_seconds_count", put...) < writes {
@@ -178,23 +177,22 @@ func sends(t *testing.T, w *fourNodes, writes float64) {
 	}
 	list = scrape(t, w.client)
 	if number(t, list, "paxos_http_requests_total", `route="none"`, `class="4xx"`) != 1 {
-		t.Error("what has no route is not counted as such")
+		t.Error("a request without a route is not counted as such")
 	}
 	for head := range list["paxos_http_requests_total"].samples {
 		if strings.Contains(head, "nobody") {
-			t.Errorf("anybody can make up labels: %s", head)
+			t.Errorf("callers can create arbitrary labels: %s", head)
 		}
 	}
 }
 
-// stops takes the acceptor away.
+// stops stops the acceptor, and checks the metrics afterwards.
 func stops(t *testing.T, w *fourNodes) {
 	w.acceptor.Stop()
 	w.Until("the leader has stepped down", func() bool {
 		return number(t, scrape(t, w.proposer), "paxos_leading") == 0
 	})
-	// A send that was in the air when the acceptor stopped is unknown, and the
-	// next ones are refused.
+	// A send that was in flight when the acceptor stopped has an unknown outcome. Later sends are refused.
 	w.Until("a send is refused", func() bool {
 		code := w.client.Do(paxos.ClientRole, "POST /send?timeout=200ms", `{"value":"x"}`).Status
 		return code == http.StatusServiceUnavailable
@@ -213,7 +211,7 @@ func stops(t *testing.T, w *fourNodes) {
 	}
 	list := scrape(t, w.proposer)
 	if number(t, list, "paxos_failures_tolerated") != -1 || number(t, list, "paxos_stepped_down_total", `reason="no-quorum"`) < 1 || number(t, list, "paxos_commands_refused_total", `reason="no-quorum"`) < 1 {
-		t.Errorf("it does not say why it leads no more: %v", list["paxos_stepped_down_total"].samples)
+		t.Errorf("the reason for losing leadership is missing: %v", list["paxos_stepped_down_total"].samples)
 	}
 	if number(t, scrape(t, w.client), "paxos_sends_total", `outcome="not_applied"`) < 1 {
 		t.Error("what was refused is not counted")
@@ -226,7 +224,7 @@ func stops(t *testing.T, w *fourNodes) {
 	})
 }
 
-// TestNamesAndHelp asks Prometheus's own linter.
+// The test uses Prometheus's own linter.
 func TestNamesAndHelp(t *testing.T) { withFourNodes(t, testNamesAndHelp) }
 
 func testNamesAndHelp(t *testing.T, w *fourNodes) {

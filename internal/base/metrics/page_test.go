@@ -22,7 +22,7 @@ const (
 
 var rewrite = flag.Bool("rewrite", false, "write the table of docs/reference/metrics.md anew")
 
-// shownBy gives every metric, and which roles show it.
+// shownBy returns every metric, and the roles that export it.
 func shownBy(t *testing.T) (list map[string]*family, shown map[string][]paxos.RoleName) {
 	t.Helper()
 	withFourNodes(t, func(t *testing.T, w *fourNodes) {
@@ -50,13 +50,13 @@ func shownBy(t *testing.T) (list map[string]*family, shown map[string][]paxos.Ro
 	return list, shown
 }
 
-// table is the part of the page that is made of what nodes show.
+// table returns the part of the page that is generated from the nodes' metrics.
 func table(list map[string]*family, shown map[string][]paxos.RoleName) string {
 	var names []string
 	for name := range list {
 		names = append(names, name)
 	}
-	// What all have comes first, then role by role.
+	// The metrics of all nodes come first, then those of each role.
 	slices.SortFunc(names, func(a, b string) int {
 		if d := place(shown[a]) - place(shown[b]); d != 0 {
 			return d
@@ -113,8 +113,8 @@ func place(roles []paxos.RoleName) int {
 	return 1 + slices.Index([]paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole}, roles[0])
 }
 
-// TestThePageListsEveryMetricAndNoOther compares docs/reference/metrics.md with what nodes
-// of each role show, word for word: names, labels, types, roles and help.
+// The test compares docs/reference/metrics.md with the metrics of each role, word for word: names, labels, types, roles
+// and help.
 func TestThePageListsEveryMetricAndNoOther(t *testing.T) {
 	want := table(shownBy(t))
 	text, err := os.ReadFile(page)

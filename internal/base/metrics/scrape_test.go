@@ -31,7 +31,7 @@ func withFourNodes(t *testing.T, test func(*testing.T, *fourNodes)) {
 // family is one metric as a scrape shows it.
 type family struct {
 	name, kind, help string
-	samples          map[string]float64 // by what stands before the number
+	samples          map[string]float64 // by name and labels
 	labels           map[string]bool
 }
 
@@ -88,10 +88,10 @@ func parse(t testing.TB, text string) map[string]*family {
 	return list
 }
 
-// suffixes are what a histogram's samples are called.
+// suffixes are the endings of the names of a histogram's samples.
 var suffixes = []string{"_bucket", "_sum", "_count"}
 
-// number adds up the samples whose head holds all of the parts.
+// number returns the sum of the samples whose name and labels contain all of the parts.
 func number(t testing.TB, list map[string]*family, name string, parts ...string) (sum float64) {
 	t.Helper()
 	base := name
