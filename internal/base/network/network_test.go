@@ -65,7 +65,7 @@ func TestSlowAnswerServesLaterDialsForAMinute(t *testing.T) {
 	})
 }
 
-func TestDialPassesOverASilentAddress(t *testing.T) {
+func TestDialSkipsASilentAddress(t *testing.T) {
 	withServers(t, func(_ *testing.T, world *memnet.Net, dials func(netip.Addr)) {
 		world.SetName("db", first, second)
 		dials(first)
