@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestAFileTakesItsPlaceWhenItIsWhole(t *testing.T) {
+func TestFileGetsItsNameOnlyWhenComplete(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "key")
 	check := func(when, content string, mode fs.FileMode) {
