@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestRestsFollowTheWorkAndDiffer(t *testing.T) {
+func TestPausesDependOnTheWorkAndVary(t *testing.T) {
 	for work, want := range map[time.Duration]time.Duration{
 		100 * time.Microsecond: 300 * time.Microsecond,
 		10 * time.Millisecond:  30 * time.Millisecond,
