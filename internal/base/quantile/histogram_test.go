@@ -14,7 +14,7 @@ func TestQuantileMatchesTheSortedTimes(t *testing.T) {
 		var h, other Histogram
 		var all []time.Duration
 		for range 1 + dice.IntN(5000) {
-			// From nanoseconds to minutes: every width of bucket.
+			// Times from nanoseconds to minutes cover every bucket width.
 			d := time.Duration(math.Exp(dice.Float64() * 25))
 			all = append(all, d)
 			if dice.IntN(2) == 0 {
