@@ -41,7 +41,7 @@ func TestThePercentageIsNotSetForASmallDifference(t *testing.T) {
 }
 
 func TestANodeReturnsMemoryOnceAfterEachLoad(t *testing.T) {
-	// Between two looks a node works (w) or rests (r), and then returns memory (!) or not.
+	// Between two checks, a node works (w) or rests (r). "!" means that it then returns memory.
 	for _, looks := range []string{"w w w w w w", "r r r r! r r r r r r", "r r r w r r r r! r",
 		"r r r r! w r r r r! r"} {
 		var h heapTuner
@@ -83,7 +83,7 @@ func TestALargeHeapIsCollectedLessOften(t *testing.T) {
 	}
 }
 
-func TestNodeCollectsOnceAfterACrowdHasLeft(t *testing.T) {
+func TestNodeCollectsOnceAfterManyGoroutinesEnd(t *testing.T) {
 	now := time.Now()
 	h := heapTuner{looksAtRest: restLooks, returned: true, returnedAt: now}
 	for i, c := range []struct {
@@ -100,7 +100,7 @@ func TestNodeCollectsOnceAfterACrowdHasLeft(t *testing.T) {
 
 var garbage [][]byte
 
-func TestWhatANodeHoldsAtRestIsReturned(t *testing.T) {
+func TestIdleNodeReturnsUnusedMemory(t *testing.T) {
 	before := debug.SetGCPercent(100)
 	defer debug.SetGCPercent(before)
 	for range 64 {
@@ -110,15 +110,15 @@ func TestWhatANodeHoldsAtRestIsReturned(t *testing.T) {
 	garbage = nil
 	runtime.GC() // or the last collection may have counted the garbage as live
 	var h heapTuner
-	for range 1 + restLooks { // the first sees all that was allocated
+	for range 1 + restLooks { // the first check sees all earlier allocations
 		h.look()
 	}
 	if got := readHeap().held; got+48<<20 > held {
-		t.Errorf("%d bytes were held, and %d are", held, got)
+		t.Errorf("%d bytes were held before, and %d now", held, got)
 	}
 }
 
-func TestWhatIsReleasedAtRestIsReturned(t *testing.T) {
+func TestMemoryReleasedWhileIdleIsReturned(t *testing.T) {
 	for range 64 {
 		garbage = append(garbage, make([]byte, 1<<20))
 	}
@@ -130,6 +130,6 @@ func TestWhatIsReleasedAtRestIsReturned(t *testing.T) {
 	NoteRelease()
 	h.look()
 	if got := readHeap().held; got+48<<20 > held || released.Load() {
-		t.Errorf("%d bytes were held, and %d are; another collection is due: %v", held, got, released.Load())
+		t.Errorf("%d bytes were held before, and %d now; another collection is due: %v", held, got, released.Load())
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestAValueOfTuningNamesWhatIsOn(t *testing.T) {
+func TestTuningValueNamesTheEnabledFeatures(t *testing.T) {
 	for _, c := range []struct {
 		value string
 		ok    bool

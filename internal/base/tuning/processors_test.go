@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestAProcessTakesWhatItUses(t *testing.T) {
+func TestProcessorCountFollowsUsage(t *testing.T) {
 	const ms = time.Millisecond
 	for name, c := range map[string]struct {
 		has, want  int
@@ -35,7 +35,7 @@ func TestAProcessTakesWhatItUses(t *testing.T) {
 	}
 }
 
-func TestTheMachineTellsHowIdleItIs(t *testing.T) {
+func TestReadUsageReportsIdleTime(t *testing.T) {
 	for stat, want := range map[string]time.Duration{
 		"cpu  10 20 30 400 7 0 0 0 0 0\ncpu0 1 2 3 4 5 6\n": 4070 * time.Millisecond,
 		"cpu0 10 20 30 400 7\n":                             -1,

@@ -9,10 +9,10 @@ import (
 	"testing"
 )
 
-// startHelper makes this test a program that is started with that --tuning.
+// startHelper names the environment variable that makes the test binary start with the given --tuning.
 const startHelper = "PAXOS_TEST_START"
 
-func TestOnlyWhatIsNamedIsAdapted(t *testing.T) {
+func TestOnlyTheNamedFeaturesAreTuned(t *testing.T) {
 	if names := os.Getenv(startHelper); names != "" {
 		Start(strings.Split(names, ","))
 		fmt.Printf("it has %d processors\n", runtime.GOMAXPROCS(0))

@@ -36,7 +36,7 @@ func TestTheEnvironmentSetsSchedtraceUnlessToldOtherwise(t *testing.T) {
 	}
 }
 
-func TestTheFlagCountsMoreThanTheVariable(t *testing.T) {
+func TestFlagOverridesTheVariable(t *testing.T) {
 	for _, c := range []struct {
 		variable, args string
 		awake          bool
@@ -52,10 +52,10 @@ func TestTheFlagCountsMoreThanTheVariable(t *testing.T) {
 	}
 }
 
-// restartHelper makes this test the program that starts again.
+// restartHelper names the environment variable that makes the test binary execute itself again.
 const restartHelper = "PAXOS_TEST_RESTART"
 
-func TestAProgramStartsAgainOnceAsTheSameProcess(t *testing.T) {
+func TestProgramReexecutesOnceInTheSameProcess(t *testing.T) {
 	if os.Getenv(restartHelper) != "" {
 		Restart()
 		fmt.Printf("it is %d with %s\n", os.Getpid(), os.Getenv("GODEBUG"))

@@ -11,9 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestAProcessYieldsWithAllItsThreads is played by a process of its own: nobody may take a
-// nice value back.
-func TestAProcessYieldsWithAllItsThreads(t *testing.T) {
+// The test runs in a separate process, because a process cannot lower its nice value again.
+func TestYieldLowersThePriorityOfAllThreads(t *testing.T) {
 	if os.Getenv("YIELDING") == "" {
 		child := exec.Command(os.Args[0], "-test.run", t.Name()+"$", "-test.v")
 		child.Env = append(os.Environ(), "YIELDING=1")
@@ -42,7 +41,7 @@ func TestAProcessYieldsWithAllItsThreads(t *testing.T) {
 	}
 }
 
-// thread has a thread of its own until it is told to end.
+// thread occupies an OS thread until end is called.
 func thread() (end func()) {
 	begun, ends := make(chan struct{}), make(chan struct{})
 	go func() {
