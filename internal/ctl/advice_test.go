@@ -16,7 +16,7 @@ func inDirectoryWithBackup(t *testing.T) {
 	}
 }
 
-func TestRestoreSaysThatTheStoresOwnKeysAreLeftOut(t *testing.T) {
+func TestRestoreReportsThatInternalKeysAreOmitted(t *testing.T) {
 	inDirectoryWithBackup(t)
 	got := run(t.Context(), nil, "restore", "b", "--prefix", "locks/", "--endpoints", ports.Closed(t))
 	if got.code != ExitNotFound || !strings.Contains(got.err, "1 key left out on purpose") {
@@ -24,7 +24,7 @@ func TestRestoreSaysThatTheStoresOwnKeysAreLeftOut(t *testing.T) {
 	}
 }
 
-func TestVerifySaysThatABackupIsWhole(t *testing.T) {
+func TestVerifyReportsAnIntactBackup(t *testing.T) {
 	inDirectoryWithBackup(t)
 	if got := run(t.Context(), nil, "backup", "verify", "b"); got.code != ExitOK || got.err != "the backup is whole\n" {
 		t.Error(got)

@@ -9,7 +9,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestABackupWithoutAQuorumSaysSoAndNamesStale(t *testing.T) {
+func TestBackupWithoutAQuorumFailsAndSuggestsStale(t *testing.T) {
 	t.Chdir(t.TempDir())
 	slow := made(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 	at := answers(t, http.StatusOK, client.Members{Members: []client.Member{

@@ -55,7 +55,7 @@ func TestBackupEqualsALearnersSnapshot(t *testing.T) {
 }
 
 // If a learner fails and the backup can start over, another learner takes over. An incomplete backup leaves no file.
-func TestOnlyAWholeStateBecomesABackup(t *testing.T) {
+func TestOnlyACompleteStateBecomesABackup(t *testing.T) {
 	t.Chdir(t.TempDir())
 	view := aState(t, 3000)
 	for what, spoil := range map[string]func(*learner){

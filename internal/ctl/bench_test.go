@@ -110,7 +110,7 @@ func (s *benchStore) bench(t *testing.T, line string) result {
 	return run(t.Context(), nil, append(strings.Fields(line), "--endpoints", made(t, s.ServeHTTP), "--for", "1s")...)
 }
 
-func TestABenchCountsReadsBackAndCleansUp(t *testing.T) {
+func TestBenchCountsVerifiesAndCleansUp(t *testing.T) {
 	t.Parallel()
 	for line, kinds := range map[string][]string{
 		"bench -o json --clients 3 --keys 7 --size 10":                             {"put"},

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestAReadAtAPortOfAnotherAPISaysSo(t *testing.T) {
+func TestReadAtThePortOfAnotherAPIIsExplained(t *testing.T) {
 	t.Parallel()
 	got := run(t.Context(), nil, "get", "k", "--endpoints", made(t, http.NotFound), "--timeout", "2s")
 	if got.code == ExitOK || !strings.Contains(got.err, "etcd or Consul") {

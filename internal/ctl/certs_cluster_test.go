@@ -36,7 +36,7 @@ func wantCerts(t *testing.T, line string, code int, says string) {
 	}
 }
 
-func TestCertsClusterMakesWhatIsMissingAndKeepsTheRest(t *testing.T) {
+func TestCertsClusterCreatesOnlyMissingFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
 	const list = "m1=10.0.0.1,m2=b.example.org:6002"
 	wantCerts(t, "cluster "+list+" --added m3=10.0.0.3", ExitNotFound, "there is no authority")

@@ -15,7 +15,7 @@ import (
 	"paxos/test/support/ports"
 )
 
-func TestProblemsAreJSONWhereJSONIsWanted(t *testing.T) {
+func TestErrorsAreJSONWithJSONOutput(t *testing.T) {
 	t.Chdir(t.TempDir())
 	kv := client.KV{Key: "a", Value: text("7"), Mod: 5}
 	changed := client.Problem{Type: "urn:paxos:condition-failed", Title: "Precondition Failed", Detail: "it is not so", Current: &kv}
@@ -80,7 +80,7 @@ func TestHintsCanBeFollowed(t *testing.T) {
 	}
 }
 
-func TestAWatchThatIsNeverOpenedSaysSo(t *testing.T) {
+func TestWatchThatNeverOpensIsReported(t *testing.T) {
 	t.Parallel()
 	dead := ports.Closed(t)
 	hangs := made(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
@@ -162,7 +162,7 @@ func TestTheDirectoryMayBeInTheEnvironment(t *testing.T) {
 	}
 }
 
-func TestWithProposersButNoLeaderTheHintIsToLookAtAcceptors(t *testing.T) {
+func TestHintWithoutALeaderPointsToAcceptors(t *testing.T) {
 	t.Chdir(t.TempDir())
 	proposer := answers(t, 200, client.Leader{Node: "proposer1", Answering: 1, Needed: 2})
 	at := answers(t, 200, client.Members{Members: []client.Member{{ID: "proposer1", Role: paxos.ProposerRole, REST: proposer, State: "alive"}}})

@@ -74,7 +74,7 @@ var (
 	sequence = paxos.Sequence(3)
 )
 
-func TestEveryExitCodeMeansWhatItSays(t *testing.T) {
+func TestExitCodesMatchTheirCauses(t *testing.T) {
 	t.Chdir(t.TempDir()) // where there is no local cluster
 	sent := client.Sent{Slot: 7, Position: 1, Session: session, Sequence: sequence, Status: "applied", Client: "client1"}
 	unknown := client.Problem{Type: "urn:paxos:unknown", Detail: "it is unknown", Session: &session, Sequence: &sequence}
@@ -138,7 +138,7 @@ func TestEveryExitCodeMeansWhatItSays(t *testing.T) {
 	}
 }
 
-func TestAnInterruptedCommandSaysWhatItLeft(t *testing.T) {
+func TestInterruptedCommandReportsItsEffect(t *testing.T) {
 	for line, want := range map[string]string{"read": "interrupted before it was done\n", "send v": "the outcome is unknown"} {
 		ctx, cancel := context.WithCancel(t.Context())
 		at := made(t, func(_ http.ResponseWriter, r *http.Request) {
@@ -372,7 +372,7 @@ func TestCompletionKnowsTheNodes(t *testing.T) {
 		t.Errorf("%v", got)
 	}
 	if got := run(t.Context(), nil, "__complete", "local", "start", ""); got.code != ExitOK || strings.Contains(got.out, "leader\t") {
-		t.Errorf("nobody who leads is started: %v", got)
+		t.Errorf("completion of local start must succeed and not offer leader: %v", got)
 	}
 }
 
@@ -384,7 +384,7 @@ func TestCobrasOwnCommandsStillWork(t *testing.T) {
 	}
 }
 
-func TestAKeyThatLooksLikeANameIsAskedAsAKey(t *testing.T) {
+func TestKeyThatLooksLikeANameIsSentAsAKey(t *testing.T) {
 	var asked []string
 	at := made(t, func(w http.ResponseWriter, r *http.Request) {
 		asked = append(asked, r.URL.EscapedPath())

@@ -250,7 +250,7 @@ var explainScenes = map[string]explainScene{
 	}, ExitUnavailable},
 }
 
-func TestExplainSaysWhy(t *testing.T) {
+func TestExplainNamesTheCauseOfEachFault(t *testing.T) {
 	golden, err := filepath.Abs(filepath.Join("testdata", "explain"))
 	if err != nil {
 		t.Fatal(err)

@@ -36,9 +36,9 @@ func (m *machine) paste(failed result) (did string, ok bool) {
 	return line, true
 }
 
-// TestHintsHelp breaks a cluster in several ways, and follows a command's hints until the command succeeds. That may
-// take one hint for each role, and one for paused nodes.
-func TestHintsHelp(t *testing.T) {
+// The test breaks a cluster in several ways, and follows a command's hints until the command succeeds. That may take
+// one hint for each role, and one for paused nodes.
+func TestFollowingHintsRepairsTheCluster(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	m.dir = filepath.Join(m.dir, "it's mine")

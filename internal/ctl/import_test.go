@@ -36,7 +36,7 @@ func importTarget(t *testing.T, refusal func(key string) *client.Problem) string
 
 var answerLost = &client.Problem{Status: http.StatusGatewayTimeout, Type: "urn:paxos:unknown", Detail: "nobody knows"}
 
-func TestAnImportIsDoneWhenOnlyItsEndIsUnknown(t *testing.T) {
+func TestImportSucceedsIfOnlyItsEndIsUnknown(t *testing.T) {
 	at := importTarget(t, func(key string) *client.Problem {
 		if strings.HasSuffix(key, "-end") {
 			return answerLost

@@ -15,7 +15,7 @@ type full struct{}
 
 func (full) Write([]byte) (int, error) { return 0, errors.New("no space today") }
 
-func TestFollowingEndsWhenNothingCanBeWritten(t *testing.T) {
+func TestFollowEndsWhenOutputFails(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	defer cancel()
 	var errs bytes.Buffer

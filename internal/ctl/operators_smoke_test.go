@@ -71,7 +71,7 @@ func TestImportedDumpsKeepTheirMeaning(t *testing.T) {
 	}
 }
 
-func TestUsersAreToldWhatTheyMayNotDo(t *testing.T) {
+func TestDeniedCommandsAreExplainedToUsers(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	m.up()

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestAPasswordIsReadAsPeopleSaveIt(t *testing.T) {
+func TestPasswordIsReadFromCommonFileForms(t *testing.T) {
 	at := made(t, func(w http.ResponseWriter, r *http.Request) {
 		if name, password, _ := r.BasicAuth(); name != "ann" || password != "é 1" {
 			t.Errorf("%q logs in with %q", name, password)
@@ -23,7 +23,7 @@ func TestAPasswordIsReadAsPeopleSaveIt(t *testing.T) {
 	}
 }
 
-func TestMistakesWithPasswordsNameTheWayOut(t *testing.T) {
+func TestPasswordMistakesGetAHint(t *testing.T) {
 	at := made(t, func(_ http.ResponseWriter, r *http.Request) { t.Errorf("%s was asked for", r.URL) })
 	for line, want := range map[string]string{
 		"get k --user ann:sesame":            "--password-file FILE",

@@ -201,16 +201,16 @@ func lockGoesOn(t *testing.T, c *client.Client, lease kv.LeaseID, token, lost pa
 	t.Helper()
 	ctx := t.Context()
 	if _, err := c.KeepAlive(ctx, lease); err != nil {
-		t.Errorf("who holds the lock cannot keep it: %v", err)
+		t.Errorf("the lock's holder cannot renew its lease: %v", err)
 	}
 	if _, err := c.Put(ctx, "fenced", "1", client.Fenced("l", token)); err != nil {
-		t.Errorf("who holds the lock cannot write: %v", err)
+		t.Errorf("the lock's holder cannot write: %v", err)
 	}
 	watching, cancel := context.WithTimeout(ctx, testutil.Patience)
 	defer cancel()
 	for _, err := range c.Watch(watching, client.Prefix(""), client.WatchFrom(lost)) {
 		if !errors.Is(err, client.ErrCompacted) {
-			t.Errorf("who watched the lost cluster is told %v", err)
+			t.Errorf("a watcher of the lost cluster got %v, want ErrCompacted", err)
 		}
 		break
 	}

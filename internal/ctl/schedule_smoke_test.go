@@ -127,6 +127,6 @@ func TestScheduledBackupsGoOnThroughFailures(t *testing.T) {
 	testutil.Must(t, cmd.Run(), json.Unmarshal(out.Bytes(), &list))
 	cmd, out, errs := m.command("backup", "verify", list[len(list)-1].File)
 	if err := cmd.Run(); err != nil || !strings.Contains(out.String(), "keys") {
-		t.Errorf("the newest is no whole backup: %v\n%s%s", err, out, errs)
+		t.Errorf("the newest backup is not intact: %v\n%s%s", err, out, errs)
 	}
 }

@@ -140,7 +140,7 @@ func TestALocalClusterFromUpToDown(t *testing.T) {
 	m.must(ExitConflict, "burn", "k")
 	m.must(ExitOK, "outcome", fmt.Sprintf("%v/%d", sent.Session, sent.Sequence))
 	m.must(ExitNotFound, "outcome", "a/b")
-	// The last events are kept, and what follows has many.
+	// Only the latest events are kept, and the following steps produce many.
 	if got := m.must(ExitOK, "logs", "--kind", "elected"); !strings.Contains(got.out, "elected") {
 		t.Error(got)
 	}
@@ -184,12 +184,12 @@ func TestALocalClusterFromUpToDown(t *testing.T) {
 	}
 	m.must(ExitOK, "local", "stop", "client1", "client2")
 	if got := m.must(ExitUnavailable, "read"); !strings.Contains(got.err, "client1 client2") || strings.Count(got.err, "refused") != 2 {
-		t.Errorf("nobody to speak to: %v", got)
+		t.Errorf("read without a client service: %v", got)
 	}
 	m.must(ExitOK, "local", "down")
 	m.must(ExitOK, "local", "down")
 	if got := m.must(ExitUnavailable, "send", "too late"); !strings.Contains(got.err, "paxosctl local start") || strings.Contains(got.err, "client1") {
-		t.Errorf("nobody is there: %v", got)
+		t.Errorf("send to a stopped cluster: %v", got)
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"paxos/paxos"
 )
 
-// ofHamlet runs status on a made-up cluster.
+// ofHamlet runs status on a fake cluster.
 func ofHamlet(t *testing.T, happen func(*hamlet), words ...string) result {
 	t.Helper()
 	t.Chdir(t.TempDir())
@@ -97,7 +97,7 @@ func TestPrintedCommandLinesNameTheDirectory(t *testing.T) {
 		}
 	}
 	if a.DataGiven = false; a.Rewrite("paxosctl status") != "paxosctl status" {
-		t.Error("a directory that nobody named")
+		t.Error("the hint names a directory that was not given")
 	}
 	if got := run(t.Context(), nil, "del", "a", "b", "--data", "my data"); !strings.Contains(got.err, "paxosctl del --data 'my data' --end b a") {
 		t.Error(got)

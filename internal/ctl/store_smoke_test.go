@@ -50,7 +50,7 @@ func (m *machine) storeWorks() {
 		words := strings.Split(x.line, "|")
 		var got result
 		if words[0] == "__complete" {
-			// What follows the command is completed: flags go before it.
+			// Flags go before the command, because the words after it are the ones to complete.
 			cmd, out, errs := m.command(append([]string{"__complete", words[1], "--data", m.dir + "/data"}, words[2:]...)...)
 			_ = cmd.Run()
 			got = result{cmd.ProcessState.ExitCode(), out.String(), errs.String()}

@@ -36,7 +36,7 @@ func shellWords(line string) []string {
 	return words
 }
 
-func TestOutputOfTheStoresCommands(t *testing.T) {
+func TestOutputOfStoreCommands(t *testing.T) {
 	t.Chdir(t.TempDir())
 	kv, long := client.KV{Key: "a/b", Value: text("7"), Mod: 5, Create: 2, Version: 3}, client.KV{Key: "long", Value: text(strings.Repeat("é", 101))}
 	written := client.Written{Revision: 5, Succeeded: true, Key: &kv, Deleted: 2, Command: client.Command{Slot: 9}}
@@ -44,7 +44,7 @@ func TestOutputOfTheStoresCommands(t *testing.T) {
 	for _, x := range []struct {
 		at, line string
 		code     int
-		out, err string // parts
+		out, err string // substrings
 	}{
 		{answers(t, 200, written), "put a/b 7", ExitOK, "a/b  5         3        9", ""},
 		{answers(t, 200, written), "put a/b 7 -o json", ExitOK, `"mod_revision": "5"`, ""},
@@ -114,7 +114,7 @@ func TestALockWithoutAValueIsHeldByItsLease(t *testing.T) {
 	}
 }
 
-func TestAValueComesOutAsItWentIn(t *testing.T) {
+func TestValueRoundTripsUnchanged(t *testing.T) {
 	var body []byte
 	at := made(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPut {
@@ -239,7 +239,7 @@ func TestALockIsHeldUntilTheInterrupt(t *testing.T) {
 	}
 }
 
-func TestChangesAreShownAndRun(t *testing.T) {
+func TestChangesArePrintedAndRunACommand(t *testing.T) {
 	var asked string
 	at := made(t, func(w http.ResponseWriter, r *http.Request) {
 		asked = r.URL.RawQuery
@@ -358,6 +358,6 @@ func TestKeysAreCompletedUpToTheNextSlash(t *testing.T) {
 	}
 	t.Setenv("PAXOS_ENDPOINTS", ports.Closed(t))
 	if got := run(t.Context(), nil, "__complete", "get", "fr"); got.out != ":4\n" {
-		t.Errorf("nobody there: %v", got)
+		t.Errorf("completion without a cluster: %v", got)
 	}
 }

@@ -165,7 +165,7 @@ func runAll(t *testing.T, flags string) {
 	group.Wait()
 }
 
-func TestTargetThatIsStoppedIsNotMistakenForAStranger(t *testing.T) {
+func TestStoppedTargetIsNotConfusedWithAnotherCluster(t *testing.T) {
 	s := newStranger(t)
 	runAll(t, "--data=paxos-data")
 	t.Setenv("PAXOS_FOO", "names no cluster")

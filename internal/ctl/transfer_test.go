@@ -47,7 +47,7 @@ func pages(t *testing.T, keys ...client.KV) (at string, requests func() []string
 	return at, func() []string { lock.Lock(); defer lock.Unlock(); return asked }
 }
 
-func TestAnExportIsOfOneRevision(t *testing.T) {
+func TestExportReadsOneRevision(t *testing.T) {
 	lease := kv.LeaseID(0xab)
 	at, requests := pages(t, client.KV{Key: "a", Value: text("1")},
 		client.KV{Key: "b", ValueBase64: []byte{0xff}, Lease: &lease})
@@ -89,7 +89,7 @@ func TestExportOmitsTheStoresOwnKeysUnlessNamed(t *testing.T) {
 	}
 }
 
-func TestAFileIsReplacedWhenTheExportIsWhole(t *testing.T) {
+func TestExportReplacesAFileOnlyWhenComplete(t *testing.T) {
 	dir := t.TempDir()
 	path, link := filepath.Join(dir, "old.csv"), filepath.Join(dir, "link")
 	names := func() (list []string) {
@@ -188,7 +188,7 @@ func TestImportSendsNoRequestForAnInvalidFile(t *testing.T) {
 }
 
 // The limits are settings of the cluster's nodes.
-func TestTheClustersLimitsAreKnownBeforeTheFirstKeyIsWritten(t *testing.T) {
+func TestImportChecksLimitsBeforeItWrites(t *testing.T) {
 	var lock sync.Mutex
 	var keys []string
 	at := made(t, func(w http.ResponseWriter, r *http.Request) {

@@ -77,11 +77,11 @@ func TestResponsesSayWhyValuesAreMissing(t *testing.T) {
 	}
 }
 
-func TestLogsFollowSaysOnceWhatBecomesOfANode(t *testing.T) {
+func TestLogsFollowReportsEachChangeOfANodeOnce(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	defer cancel()
-	starts := []string{"A", "", "", "A", "B"} // at each look; "" is silence
+	starts := []string{"A", "", "", "A", "B"} // one for each poll; "" means no answer
 	var looks atomic.Int32
 	since := make(chan string, len(starts))
 	node := made(t, func(w http.ResponseWriter, r *http.Request) {
