@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestWhatEndsSoonIsMarked(t *testing.T) {
+func TestCertificateNearExpiryIsMarked(t *testing.T) {
 	now := time.Now()
 	for left, want := range map[time.Duration]string{-time.Second: "ended", 30 * day: "ends soon", 30*day +
 		time.Second: ""} {
