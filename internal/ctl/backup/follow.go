@@ -29,7 +29,7 @@ import (
 const (
 	defaultSegmentTime = 10 * time.Second
 	reconnectPause     = 2 * time.Second
-	// reportPause is longer than that between the reports of a follower that reads the log.
+	// reportPause is longer than the interval between the reports of a follower that is reading the log.
 	reportPause  = 5 * time.Second
 	leastKeepFor = time.Minute
 )
@@ -37,13 +37,13 @@ const (
 var errOwnState = exit.Errorf(exit.Usage, "use --every instead of --follow",
 	"the cluster runs a program's own state machine, whose log only that program can apply")
 
-// followCmd is paxosctl backup --follow.
+// followCmd implements paxosctl backup --follow.
 type followCmd struct {
 	*schedule
 	cmd    *cobra.Command
 	giveUp context.CancelCauseFunc
 
-	reported atomic.Int64 // when the learners were last told, in Unix ms
+	reported atomic.Int64 // time of the last report to the learners, in Unix ms
 
 	printing   sync.Mutex
 	lastReport string
@@ -51,10 +51,10 @@ type followCmd struct {
 	pageTime   time.Duration // see learnerPool.ReadLog
 }
 
-// runFollower keeps an archive until it is interrupted. Expired credentials end it early. So does another error that a
-// person must mend, but only before anything was stored.
+// runFollower maintains an archive until it is interrupted. It ends early if its credentials expire. Other errors that
+// need an operator end it too, but only if it has not stored anything yet.
 func (k *schedule) runFollower(cmd *cobra.Command) (err error) {
-	if k.TakeSignals != nil { // by default a crash ends with 2, after which a supervisor gives up
+	if k.TakeSignals != nil { // by default a crash exits with 2, after which a supervisor gives up
 		debug.SetTraceback("crash")
 	}
 	ctx, giveUp := context.WithCancelCause(cmd.Context())
@@ -98,7 +98,7 @@ func (f *followCmd) keepFollowing(ctx context.Context, follower *archive.Followe
 		case ctx.Err() != nil:
 		case isOfPlace || !follower.HasAll() || cli.ExitCode(err) != exit.Unavailable:
 			outcome = exit.Status(cli.ExitCode(followerError(placeError(err))))
-		default: // the cluster is away, and all that it has sent is stored
+		default: // the cluster is unreachable, and all that it has sent is stored
 			outcome = fmt.Errorf("%w: the cluster does not answer", archive.ErrUnconfirmed)
 		}
 		if err = placeError(err); err == nil || ctx.Err() != nil {
@@ -129,7 +129,8 @@ func (f *followCmd) reportOutcome(outcome error) error {
 	return exit.Status(exit.Failure) // any other error would count as the interrupt
 }
 
-// followerError keeps exit code 2 for a wrong command line, after which systemd leaves the follower down.
+// followerError reserves exit code 2 for a wrong command line, because systemd does not restart the follower after that
+// code.
 func followerError(err error) error {
 	e, ok := errors.AsType[*exit.Error](err)
 	switch {
@@ -142,13 +143,14 @@ func followerError(err error) error {
 	return err
 }
 
-// reportedName returns the name by which learners tell places apart. Two hosts may have a directory of one path.
+// reportedName returns the name by which learners distinguish places. A directory's name includes the host, because two
+// hosts may use the same path.
 func reportedName(address string) string {
 	if isBucket(address) {
 		return strings.TrimSuffix(address, "/")
 	}
-	host, _ := os.Hostname()         // then it is empty
-	path, _ := filepath.Abs(address) // as above
+	host, _ := os.Hostname()         // empty after an error
+	path, _ := filepath.Abs(address) // empty after an error
 	return host + ":" + path
 }
 
@@ -165,14 +167,14 @@ func (f *followCmd) reportObstacle(ctx context.Context, obstacle error) {
 	pool.Report(ctx, api.Archive{Place: reportedName(f.to), Empty: true, Problem: fmt.Sprintf("%.500s", obstacle)})
 }
 
-// follow finds the cluster anew, because it may have been replaced.
+// follow runs the follower once. It looks up the cluster each time, because the cluster may have been replaced.
 func (f *followCmd) follow(ctx context.Context, follower *archive.Follower) error {
 	p, err := f.FindCluster(ctx)
 	if err != nil {
 		return err
 	}
 	defer p.Close()
-	if _, err := clusterAt(ctx, p); err != nil { // its hint would be to initialise a cluster that may await a restore
+	if _, err := clusterAt(ctx, p); err != nil { // drop its hint to initialise: the cluster may be awaiting a restore
 		return exit.Errorf(cli.ExitCode(err), "", "waiting for the cluster: %s", cli.Sentence(err))
 	}
 	pool := f.newPool(p)
@@ -197,7 +199,7 @@ func (f *followCmd) report(err error) {
 	f.printing.Lock()
 	defer f.printing.Unlock()
 	if errors.Is(err, backups.ErrExpired) && backups.SecretsAreVariables() {
-		f.giveUp(err) // only a new process can have new ones
+		f.giveUp(err) // only a new process can get new credentials
 	}
 	if errors.Is(err, backups.ErrExpired) || errors.Is(err, backups.ErrRefused) {
 		err = placeError(err)

@@ -20,7 +20,7 @@ func quietLoader(t *testing.T, in io.Reader) *loader {
 	return l
 }
 
-func TestRootAloneIsRefusedWithTheWayOut(t *testing.T) {
+func TestRootWithoutItsPacksIsRefusedWithAHint(t *testing.T) {
 	var root bytes.Buffer
 	testutil.Must(t, cli.WriteState(&root, snapshot.Header{Slot: 1}, strings.NewReader(snapshot.RootMark+"\x01\x00")))
 	_, err := quietLoader(t, &root).loadBackup(t.Context(), []string{"-"})

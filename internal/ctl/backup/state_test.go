@@ -18,7 +18,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// padding is a state machine whose snapshot has so many bytes.
+// padding is a state machine whose snapshot has this many bytes.
 type padding int
 
 func (padding) Apply([]byte) []byte { return nil }
