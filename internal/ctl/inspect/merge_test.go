@@ -27,12 +27,12 @@ func TestFollowedEventsAreWrittenInTheOrderOfTime(t *testing.T) {
 	begun := time.Now()
 	for _, e := range []string{"3b", "1b", "2a", "1a"} {
 		events <- client.Event{Time: e[:1], Node: paxos.NodeID(e[1:])}
-		ticks <- begun // the window of none is over
+		ticks <- begun // no event's window has ended yet
 	}
 	ticks <- time.Now().Add(mergeWindow)
 	var got []string
 	for range 4 {
-		got = append(got, <-written) // without the end of the stream
+		got = append(got, <-written) // the stream has not ended yet
 	}
 	events <- client.Event{Time: "5"}
 	events <- client.Event{Time: "4"}
@@ -55,7 +55,7 @@ func TestEventsAreHeldUntilTheirWindowIsOver(t *testing.T) {
 	}
 }
 
-func TestAfterAnErrorOfWritingTheNodesAreStillHeard(t *testing.T) {
+func TestNodesAreStillReadAfterAWriteError(t *testing.T) {
 	events, ticks, done, tries := make(chan client.Event), make(chan time.Time), make(chan struct{}), 0
 	go func() {
 		defer close(done)

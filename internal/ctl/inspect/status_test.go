@@ -13,8 +13,7 @@ import (
 	"paxos/paxos"
 )
 
-// TestAuditNeedsEnoughNodes is about what is left of a cluster of five acceptors
-// and three learners.
+// The cases are the nodes that remain of a cluster of five acceptors and three learners.
 func TestAuditNeedsEnoughNodes(t *testing.T) {
 	for _, c := range []struct{ acceptors, learners, code int }{
 		{5, 3, exit.OK}, {3, 2, exit.OK}, {2, 3, exit.Unavailable}, {5, 1, exit.Unavailable}, {0, 0, exit.Unavailable},
@@ -33,7 +32,7 @@ func TestAuditNeedsEnoughNodes(t *testing.T) {
 	}
 }
 
-func TestStatusSaysWhatFollows(t *testing.T) {
+func TestStatusExplainsTheEffectOfMissingNodes(t *testing.T) {
 	ok, waits := &client.Health{Status: "ok"}, &client.Health{Status: "waiting"}
 	learner := func(id paxos.NodeID, h *client.Health) diagnose.NodeStatus {
 		return diagnose.NodeStatus{Target: diagnose.Target{ID: id, Role: paxos.LearnerRole}, Health: h}
@@ -43,7 +42,7 @@ func TestStatusSaysWhatFollows(t *testing.T) {
 	}
 	for _, x := range []struct {
 		st         diagnose.Status
-		want, hint string // parts
+		want, hint string // substrings
 	}{
 		{status("proposer1", learner("learner1", nil), learner("learner2", ok)), "", ""},
 		{status("proposer1", learner("learner1", nil), learner("learner2", nil)),
