@@ -34,7 +34,7 @@ func describe(text string, format keyfile.Format) string {
 	return strings.Join(got, " ")
 }
 
-func TestReaderStoresWhatTheMakerMeantOrNamesTheFlag(t *testing.T) {
+func TestReaderDecodesDumpsOrSuggestsAFlag(t *testing.T) {
 	const foo, mixed = `"key":"Zm9v","value":"YmFy"`, `{"key":"a","flags":0,"value":"b25l"},{"key":"b","value":"dHdv"}`
 	for _, c := range []struct {
 		text   string

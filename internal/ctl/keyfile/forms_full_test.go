@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestARowWithoutAnEndIsNotReadIntoMemory: a lost quotation mark would make one cell of a whole file.
-func TestARowWithoutAnEndIsNotReadIntoMemory(t *testing.T) {
+// A missing quotation mark would turn the whole file into one cell.
+func TestUnterminatedRowIsNotReadIntoMemory(t *testing.T) {
 	row := strings.Repeat("a", 1<<20) + "\n"
 	endless := bytes.NewReader([]byte("key,value\nb,\"" + strings.Repeat(row, 64)))
 	_, err := read(endless, "")

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// table is a file of keys as a spreadsheet has it.
+// table is a key file as rows of a spreadsheet.
 var table = [][]string{{"key", "value", "encoding"}, {"config/color", "green", ""},
 	{"config/greeting", `hello, "world"; hi`, ""}, {"config/code", `"007"`, "json"},
 	{"config/blob", "/wD+", "base64"}, {"a", "b\nc", ""}, {"empty", "", ""}, {"n", "42", ""}, {"ação", "maçã", ""}}
@@ -30,7 +30,7 @@ func sheet(comma rune, rows [][]string) string {
 	return b.String()
 }
 
-// quoted is a sheet with every cell in quotation marks.
+// quoted returns the rows as CSV, with every cell in quotation marks.
 func quoted(rows [][]string) string {
 	var b strings.Builder
 	for _, row := range rows {
@@ -42,7 +42,7 @@ func quoted(rows [][]string) string {
 	return b.String()
 }
 
-// changed is the table with each row changed.
+// changed returns the table with f applied to each row.
 func changed(f func(i int, row []string) []string) [][]string {
 	rows := make([][]string, len(table))
 	for i, row := range table {
@@ -66,7 +66,7 @@ func utf16(order unicode.Endianness, mark unicode.BOMPolicy, text string) string
 	return b
 }
 
-func TestAFileIsReadAsPeopleAndSpreadsheetsSaveIt(t *testing.T) {
+func TestReaderAcceptsFilesFromEditorsAndSpreadsheets(t *testing.T) {
 	plain := sheet(',', table)
 	readAlike(t, map[string]string{
 		"as it is":              plain,
@@ -110,7 +110,7 @@ func TestAFileIsReadAsPeopleAndSpreadsheetsSaveIt(t *testing.T) {
 	})
 }
 
-func TestJSONIsReadAsEditorsAndOtherProgramsWriteIt(t *testing.T) {
+func TestReaderAcceptsJSONFromEditorsAndOtherPrograms(t *testing.T) {
 	lines := string(written(t, JSONLines, wanted))
 	list := strings.TrimSuffix(strings.ReplaceAll(lines, "}\n", "},\n"), ",\n")
 	readAlike(t, map[string]string{
@@ -128,7 +128,7 @@ func TestJSONIsReadAsEditorsAndOtherProgramsWriteIt(t *testing.T) {
 	})
 }
 
-// readAlike demands the wanted keys of each form.
+// readAlike checks that each form of the file yields the expected keys.
 func readAlike(t *testing.T, forms map[string]string) {
 	t.Helper()
 	for name, text := range forms {

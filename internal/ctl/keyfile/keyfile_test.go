@@ -16,7 +16,7 @@ import (
 
 var formats = []Format{JSONLines, CSV}
 
-// odd are texts that a file, a decoder or a spreadsheet may change.
+// odd lists strings that a file format, a decoder or a spreadsheet may change.
 var odd = []string{"", "0", "007", "-5", "-0", "1.0", "1e5", "12E4", "1234567890123456", "=1+1", "+49 30", "-x", "@a",
 	"TRUE", "false",
 	"2024-01-02", "1/2", "10:30", "5 pm", "MARCH1", "2-Sep", "Jan 5, 2024", "€ 5", "50%",
@@ -64,7 +64,7 @@ func read(in io.Reader, format Format) (list []Entry, err error) {
 	return list, err
 }
 
-func TestWhatIsWrittenIsReadAgain(t *testing.T) {
+func TestKeysRoundTripThroughAFile(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		list := entries().Draw(rt, "entries")
 		for _, format := range formats {
@@ -79,9 +79,9 @@ func TestWhatIsWrittenIsReadAgain(t *testing.T) {
 	})
 }
 
-// TestASpreadsheetChangesNothing: what it shows as a text, it saves as one. A cell that begins with a
-// letter, or with a quotation mark, is one.
-func TestASpreadsheetChangesNothing(t *testing.T) {
+// A spreadsheet saves a cell unchanged if it treats the cell as text. It does so if the cell begins with a letter or a
+// quotation mark.
+func TestSpreadsheetDoesNotChangeCells(t *testing.T) {
 	for text, want := range map[string]string{
 		"green": "green", "42": "42", "-5": "-5", "0": "0", "a/1": "a/1", "config/color": "config/color",
 		"10 apples": "10 apples", "may": "may",
@@ -118,7 +118,7 @@ func TestFilesAreReadableByOthers(t *testing.T) {
 	}
 }
 
-// FuzzFile reads any bytes as a file; what is read is written and read again.
+// FuzzFile reads arbitrary bytes as a file. Accepted keys must survive being written and read again.
 func FuzzFile(f *testing.F) {
 	dice := rand.New(rand.NewPCG(1, 2))
 	for _, format := range formats {
@@ -148,7 +148,7 @@ func FuzzFile(f *testing.F) {
 	})
 }
 
-// faults are files that are refused, and parts of what is said of them.
+// faults lists invalid files, with substrings of their errors.
 var faults = []struct {
 	name   string
 	format Format
@@ -202,7 +202,7 @@ var faults = []struct {
 		"line 1: the UTF-16 text has an invalid character"},
 }
 
-func TestWhatHasNoOneMeaningIsRefusedWithItsLine(t *testing.T) {
+func TestAmbiguousInputIsRefusedWithItsLine(t *testing.T) {
 	for _, x := range faults {
 		list, err := read(strings.NewReader(x.text), x.format)
 		if own := (*Error)(nil); !errors.As(err, &own) || !strings.Contains(err.Error(), x.says) || own.Hint == "" {
@@ -211,7 +211,7 @@ func TestWhatHasNoOneMeaningIsRefusedWithItsLine(t *testing.T) {
 	}
 }
 
-func TestAFileOfNoKeysIsNotEmpty(t *testing.T) {
+func TestFileWithoutKeysIsNotEmpty(t *testing.T) {
 	for _, format := range formats {
 		file := written(t, format, nil)
 		list, err := read(bytes.NewReader(file), "")
