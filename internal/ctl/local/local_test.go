@@ -12,7 +12,7 @@ import (
 	"paxos/internal/ctl/cli"
 )
 
-func TestADirectoryThatMayNotBeWrittenToHasAWayOut(t *testing.T) {
+func TestUnwritableDirectoryGetsAHint(t *testing.T) {
 	denied := &fs.PathError{Op: "mkdir", Path: "/data", Err: fs.ErrPermission}
 	if _, hint := cli.Describe(withPermissionHint(denied)); !strings.Contains(hint, "--data") {
 		t.Errorf("%q", hint)
