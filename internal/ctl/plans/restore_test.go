@@ -12,7 +12,7 @@ import (
 
 var backupDigest = paxos.Digest{1, 2, 3}
 
-// blankNodes are all nodes of a cluster that is to be made.
+// blankNodes returns the nodes of a cluster that is not initialised yet.
 func blankNodes() (list []diagnose.NodeStatus) {
 	acceptors := []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3"}
 	for role, ids := range map[paxos.RoleName][]paxos.NodeID{paxos.AcceptorRole: acceptors,
@@ -33,7 +33,7 @@ func mute(n *diagnose.NodeStatus) { n.Health.Status, n.Health.Why = "mute", "fli
 
 type edit = func(*diagnose.NodeStatus)
 
-func TestWhetherNodesCanBecomeARestoredCluster(t *testing.T) {
+func TestRestoreChecksThatNodesCanFormTheCluster(t *testing.T) {
 	other, ours := paxos.ClusterID{7}, restoredID(5, backupDigest, ShortRevisions)
 	twice := restoredID(6, backupDigest, ShortRevisions)
 	belong := func(id paxos.ClusterID) edit { return func(n *diagnose.NodeStatus) { n.Health.Cluster = id } }
@@ -101,7 +101,7 @@ func TestWhetherNodesCanBecomeARestoredCluster(t *testing.T) {
 	}
 }
 
-func TestTheIDOfARestoredClusterSaysOfWhichBackupItIs(t *testing.T) {
+func TestRestoredClusterIDIdentifiesItsBackup(t *testing.T) {
 	one, another := restoredID(1, backupDigest, ShortRevisions), restoredID(2, backupDigest, ShortRevisions)
 	if one == another || !isRestoredFrom(one, backupDigest) || isRestoredFrom(one, paxos.Digest{2}) ||
 		isRestoredFrom(paxos.ClusterID{}, backupDigest) {
@@ -110,7 +110,7 @@ func TestTheIDOfARestoredClusterSaysOfWhichBackupItIs(t *testing.T) {
 }
 
 // Otherwise two learners of one cluster would get different states.
-func TestRestoreResumesWithTheRevisionsThatItBeganWith(t *testing.T) {
+func TestRestoreResumesWithItsOriginalRevisions(t *testing.T) {
 	for _, begun := range []Revisions{ShortRevisions, LongRevisions, EarlierRevisions} {
 		nodes := blankNodes()
 		nodes[0].Health.Cluster = restoredID(5, backupDigest, begun)
