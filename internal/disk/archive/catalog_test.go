@@ -9,7 +9,7 @@ import (
 
 var timeline = Timeline{paxos.ClusterID{1}, "0a"}
 
-// timeOf is the time of a slot: these tests choose one a second.
+// timeOf returns the time of a slot. In these tests, one slot is chosen each second.
 func timeOf(slot paxos.Slot) time.Time { return time.Unix(int64(slot), 0).UTC() }
 
 func base(last paxos.Slot) *File {
@@ -20,7 +20,7 @@ func segment(first, last paxos.Slot) *File {
 	return &File{Timeline: timeline, First: first, Last: last, Time: timeOf(last)}
 }
 
-func TestParseNameTakesOnlyOurNames(t *testing.T) {
+func TestParseNameAcceptsOnlyArchiveNames(t *testing.T) {
 	for _, f := range append(in("0ax", "e1", base(7)), base(7), segment(3, 9), segment(1, 0)) {
 		if got, ok := parseName(f.Name()); !ok || *got != *f {
 			t.Errorf("%s is read as %+v, %v", f.Name(), got, ok)
@@ -29,7 +29,7 @@ func TestParseNameTakesOnlyOurNames(t *testing.T) {
 	for _, name := range []string{base(7).Name() + ".bak", "copy of " + base(7).Name(), segment(9, 3).Name(),
 		"paxos-"} {
 		if _, ok := parseName(name); ok {
-			t.Errorf("%s is taken", name)
+			t.Errorf("%s was accepted", name)
 		}
 	}
 }

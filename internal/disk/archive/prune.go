@@ -10,7 +10,8 @@ import (
 	"paxos/internal/disk/backups"
 )
 
-// prune removes the files that KeepFor does not need. It first reads all of each base that replaces them.
+// prune removes the files that are not needed to restore the last KeepFor. Before that, it verifies in full each base
+// that replaces them.
 func (in *inspector) prune(ctx context.Context, c Catalog) error {
 	if time.Since(in.refusedAt) < in.KeepFor/2 {
 		return errLocked // each try would read the base again
@@ -35,7 +36,7 @@ func (in *inspector) prune(ctx context.Context, c Catalog) error {
 	}
 }
 
-// prove reads a base, and reports whether it is intact. If not, no later survey takes it for an anchor.
+// prove reads a base, and reports whether it is intact. If it is not, later surveys do not use it as an anchor.
 func (in *inspector) prove(ctx context.Context, base *File) (bool, error) {
 	result := backups.ErrNoChecksum
 	if !in.unproven[base.Name()] {
@@ -51,8 +52,9 @@ func (in *inspector) prove(ctx context.Context, base *File) (bool, error) {
 
 var errLocked = errors.New("the place refuses to remove files: allow that, or raise --keep-for above its retention")
 
-// findUnneeded goes by the earliest of all clocks. The log's own time is one of them: it follows no wall clock, and
-// never runs fast. So even if all hosts are ahead, no file goes before its time.
+// findUnneeded returns the files that can be removed, and the bases that replace them. It uses the earliest of all
+// clocks. One of them is the log's own time, which follows no wall clock and never runs fast. So no file is removed
+// early, even if the clocks of all hosts are ahead.
 func (in *inspector) findUnneeded(ctx context.Context, s Survey) (unneeded, anchors Catalog, _ error) {
 	for now := in.clock.earliest(); ; {
 		unneeded, anchors = s.Unneeded(now.Add(-in.KeepFor))
@@ -64,8 +66,8 @@ func (in *inspector) findUnneeded(ctx context.Context, s Survey) (unneeded, anch
 	}
 }
 
-// timeByLog returns the time of the newest of some segments, plus the log's time since then. Without such a segment,
-// or if it is from release 6, it returns now.
+// timeByLog returns the time of the newest segment in files, plus the log time that has passed since. It returns now if
+// there is no such segment, or if that segment is from release 6.
 func (in *inspector) timeByLog(ctx context.Context, files Catalog, now time.Time) (time.Time, error) {
 	files = files.Where(func(f *File) bool { return !f.IsBase && f.Damage == "" })
 	slices.SortFunc(files, func(a, b *File) int { return b.Moment().Compare(a.Moment()) })

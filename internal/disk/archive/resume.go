@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// resume returns a tail that continues the archive where the cluster's log continues it. It begins a timeline if none
-// has this follower's keys, and is of the cluster's history.
+// resume returns a tail that continues the archive from the cluster's log. It starts a new timeline unless an existing
+// one has this follower's keys and matches the cluster's history.
 func (s *session) resume(ctx context.Context) (*tail, error) {
 	all, err := List(ctx, s.Place)
 	if err != nil {
@@ -45,7 +45,7 @@ func (s *session) resume(ctx context.Context) (*tail, error) {
 	return t, nil
 }
 
-// recentEnd is how long ago a timeline may have ended, and still be continued beside a longer one with other keys.
+// recentEnd is how long ago a timeline may have ended and still be preferred to a longer one with other keys.
 const recentEnd = 10 * time.Minute
 
 // findLast returns the last intact segment of the longest timeline that the cluster's log continues, or nil. It prefers

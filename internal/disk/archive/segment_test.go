@@ -70,7 +70,7 @@ func TestSegmentIsReadAsWritten(t *testing.T) {
 	}
 }
 
-func TestSegmentShowsEveryFlipCutAndOtherName(t *testing.T) {
+func TestSegmentDetectsFlipsTruncationAndRenaming(t *testing.T) {
 	s, content := encoded(t)
 	wantDamage := func(f *File, content []byte) {
 		if _, err := decodeSegment(f, content); err == nil || errors.Is(err, errNewer) {

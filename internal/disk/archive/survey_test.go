@@ -32,7 +32,7 @@ func drawCatalog(dice *rand.Rand) (c Catalog) {
 	return c
 }
 
-// canRestore is the definition of what a span has, slot by slot.
+// canRestore reports whether a slot can be restored. It is the slot-by-slot definition of a span.
 func canRestore(c Catalog, slot paxos.Slot) bool {
 	has := func(is func(*File) bool) bool {
 		return slices.ContainsFunc(c, func(f *File) bool { return f.Damage == "" && is(f) })
@@ -45,7 +45,7 @@ func hasMoment(s Survey, slot paxos.Slot) bool {
 	return slices.ContainsFunc(s.Spans, func(s Span) bool { return s.Has(timeOf(slot)) })
 }
 
-func TestSpansAndGapsAreWhatCanBeRestored(t *testing.T) {
+func TestSpansAndGapsMatchTheRestorableSlots(t *testing.T) {
 	dice := rand.New(rand.NewPCG(testutil.Seed(t), 0))
 	for range 200 {
 		c := drawCatalog(dice)
@@ -146,7 +146,7 @@ func TestTimesOfAWrongClockAreCorrected(t *testing.T) {
 	}
 }
 
-func TestClockGoesByTheMajority(t *testing.T) {
+func TestClockFollowsTheMajority(t *testing.T) {
 	const month = 30 * 24 * time.Hour
 	for name, c := range map[string]struct{ own, bucket, learner, want, earliest time.Duration }{
 		"all right":          {0, 0, 0, 0, 0},
