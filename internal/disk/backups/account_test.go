@@ -97,7 +97,7 @@ source_profile = prod
 credential_process = echo topsecret
 `
 
-func TestCredentialsComeOnlyFromWhereTheyAreAskedFor(t *testing.T) {
+func TestCredentialsComeOnlyFromTheRequestedSource(t *testing.T) {
 	for settings, want := range map[string]string{
 		"":                                "there are no credentials",
 		"AWS_DEFAULTS_MODE=auto":          "there are no credentials",

@@ -41,7 +41,7 @@ func inBucket(t *testing.T, s *seaweed.Server, prefix string) world {
 	}}
 }
 
-// tellsWhy ends the server.
+// tellsWhy checks the causes that errors report. It stops the server.
 func tellsWhy(t *testing.T, s *seaweed.Server) {
 	list := func(address string) error {
 		p, err := backups.At(address, backups.S3{})

@@ -94,7 +94,7 @@ func isReadBack(r *http.Request) bool {
 	return r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, ".backup")
 }
 
-func TestUploadOutlastsFaults(t *testing.T) {
+func TestUploadSurvivesFaults(t *testing.T) {
 	hang := func(_ http.ResponseWriter, r *http.Request, _ func(http.ResponseWriter)) { <-r.Context().Done() }
 	for name, fault := range map[string]mockbucket.Fault{
 		"throttled parts":       during(4*time.Minute, isSecondPart, mockbucket.Throttling),

@@ -22,7 +22,7 @@ var (
 	noon    = time.Date(2026, 12, 23, 12, 0, 0, 0, time.UTC)
 )
 
-// world is a place, with a way to it past the package.
+// world is a backup place, with direct access to its files that bypasses the package.
 type world struct {
 	backups.Place
 	address string
@@ -30,7 +30,7 @@ type world struct {
 	read    func(t *testing.T, name string) []byte
 }
 
-// placeTests hold for directories and buckets alike.
+// placeTests run on both directories and buckets.
 var placeTests = []struct {
 	name string
 	test func(t *testing.T, w world)
@@ -64,12 +64,12 @@ func inDirectory(t *testing.T) world {
 	}}
 }
 
-// state is some bytes.
+// state is a state that consists of arbitrary bytes.
 type state []byte
 
 func (s state) WriteTo(w io.Writer) (int64, error) { return io.Copy(w, bytes.NewReader(s)) }
 
-// backupOf is the content of a backup of some size.
+// backupOf returns the content of a backup of the given size.
 func backupOf(t *testing.T, of paxos.ClusterID, slot paxos.Slot, size int) []byte {
 	t.Helper()
 	body := make([]byte, size)

@@ -10,7 +10,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// hours stores one backup of a cluster for each hour after noon, and gives their names.
+// hours stores one backup of a cluster for each hour after noon, and returns their names.
 func hours(t *testing.T, w world, of paxos.ClusterID, which ...int) (list []string) {
 	t.Helper()
 	for _, h := range which {
@@ -20,7 +20,7 @@ func hours(t *testing.T, w world, of paxos.ClusterID, which ...int) (list []stri
 	return list
 }
 
-// leaves prunes, and compares what is there then.
+// leaves prunes, and checks which backups remain.
 func leaves(t *testing.T, w world, keep int, good string, want ...string) {
 	t.Helper()
 	before := names(t, w)
@@ -29,7 +29,7 @@ func leaves(t *testing.T, w world, keep int, good string, want ...string) {
 	slices.Sort(want)
 	left := names(t, w)
 	if !slices.Equal(left, want) {
-		t.Errorf("of %q with --keep %d there are left %q, not %q", before, keep, left, want)
+		t.Errorf("pruning %q with --keep %d left %q, want %q", before, keep, left, want)
 	}
 	if len(removed) != len(before)-len(left) {
 		t.Errorf("it says that it has removed %q", removed)
@@ -62,7 +62,7 @@ func keepsTheLastGoodOne(t *testing.T, w world) {
 			t.Errorf("%+v", b)
 		}
 	}
-	// Those that are damaged do not count, and go when they are older than those that do.
+	// Damaged backups do not count as kept. They are removed once they are older than the kept ones.
 	leaves(t, w, 2, all[5], all[2:]...)
 	leaves(t, w, 1, all[5], all[5])
 	w.write(t, all[5], []byte("nothing of a backup"))
@@ -89,8 +89,7 @@ func leavesOthers(t *testing.T, w world) {
 	}
 }
 
-// prunesTogether: two processes store at the same time, and each prunes only what is older
-// than its own.
+// In prunesTogether, two processes store at the same time. Each prunes only backups older than its own.
 func prunesTogether(t *testing.T, w world) {
 	all := hours(t, w, cluster, 1, 2, 3)
 	leaves(t, w, 1, all[0], all...)

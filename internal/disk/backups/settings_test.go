@@ -9,7 +9,7 @@ import (
 	"paxos/internal/disk/backups"
 )
 
-func TestWhatIsWrongWithAnAddressIsSaidAtOnce(t *testing.T) {
+func TestInvalidAddressIsRefusedAtOnce(t *testing.T) {
 	inCloud(t, httptest.NewServer)
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "topsecret")

@@ -76,7 +76,7 @@ func leavesNothing(t *testing.T, w world) {
 	}
 }
 
-// liar is a place that gives back something else than was stored.
+// liar is a place that returns other bytes than were stored.
 type liar struct {
 	backups.Place
 	lie func(*backups.File)
@@ -123,7 +123,7 @@ func flagsTheUnread(t *testing.T, w world) {
 	}
 }
 
-func TestADirectoryIsMadeButNotWhatLeadsToIt(t *testing.T) {
+func TestDirectoryIsCreatedButNotItsParents(t *testing.T) {
 	p, err := backups.At(filepath.Join(t.TempDir(), "volume", "kept"), backups.S3{})
 	testutil.Must(t, err)
 	if err := p.Prepare(t.Context()); !errors.Is(err, fs.ErrNotExist) {
