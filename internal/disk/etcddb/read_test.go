@@ -107,7 +107,7 @@ func TestReadKeepsTheLastChangeOfEachKey(t *testing.T) {
 	saved(t, db)
 }
 
-func TestReadTakesABumpedRevision(t *testing.T) {
+func TestReadAcceptsABumpedRevision(t *testing.T) {
 	bumped := revisionKey(1_000_005, 0)
 	db, err := read(t, database(t, func(tx *bbolt.Tx) error {
 		return errors.Join(tx.Bucket([]byte(keyBucket)).Put(bumped, nil),
@@ -220,7 +220,7 @@ func TestReadRefusesTheFileOfARunningOrForeignProgram(t *testing.T) {
 	}
 }
 
-func TestReadTakesTheGapsOfMigrate(t *testing.T) {
+func TestReadAcceptsTheGapsOfMigrate(t *testing.T) {
 	member := database(t, func(tx *bbolt.Tx) error {
 		return putMessage(tx, keyBucket, revisionKey(90, 0), key("/b", 70, 90, 1, 0))
 	})
@@ -242,7 +242,7 @@ func TestReadWarnsOfOurSnapshotWithoutUsers(t *testing.T) {
 	}
 }
 
-func TestReadTakesAnAppendixOnlyAsAWhole(t *testing.T) {
+func TestReadAcceptsOnlyACompleteAppendix(t *testing.T) {
 	importer := kv.NewImporter()
 	for i := range 2 * BatchBytes / pageBytes {
 		name, at := fmt.Sprint(i), kv.Revision(i+2)
