@@ -37,7 +37,7 @@ func TestGarbageLeavesRoomForATransfer(t *testing.T) {
 	l.wantState()
 }
 
-func TestTwinsThatDoNotFitAreNotBegun(t *testing.T) {
+func TestTwinsAreNotWrittenWithoutRoom(t *testing.T) {
 	l := filledAmong(t, "l1", "l2", "l3")
 	l.volume = l.disk.Used() * 3 / 2
 	l.do(paxos.Configure{Base: l.Members().Configuration.At, Set: learnerSet("l1", "l2")})

@@ -96,7 +96,7 @@ func TestSaveWritesOnlyWhatChangedAndStartReadsNoValue(t *testing.T) {
 	}
 }
 
-func TestRoomComesBackAndOldViewsStayReadable(t *testing.T) {
+func TestSpaceIsFreedAndOldViewsStayReadable(t *testing.T) {
 	const keys, copies = 400, 2
 	l, dice := filled(t, keys), rand.New(rand.NewPCG(1, 1))
 	old, want := l.View(), encode(l.View())

@@ -112,7 +112,7 @@ func (l *learner) save() paxos.SnapshotSaved {
 	return saved
 }
 
-// filled returns a learner with so many keys in packs, and two roots.
+// filled returns a learner with the given number of keys in packs, and two roots.
 func filled(t testing.TB, keys int) *learner {
 	l := newLearner(t, 1)
 	l.do(kv.MoveValues{})

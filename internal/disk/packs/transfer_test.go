@@ -31,7 +31,7 @@ func newDownload(from *learner) *download { return &download{from: from, to: new
 
 func (d *download) isOver() bool { return d.last.State != nil || d.last.Damaged != "" }
 
-// run moves at most so many parts.
+// run transfers at most the given number of parts.
 func (d *download) run(parts int) error {
 	for ; parts > 0 && !d.isOver(); parts-- {
 		answers, err := d.from.keeper.Do(paxos.ReadPart{Ask: paxos.SnapshotAsk{Slot: d.last.Slot, Offset: d.last.Next}})
@@ -51,7 +51,7 @@ func (d *download) run(parts int) error {
 	return nil
 }
 
-// again begins with the source's newest root, and moves at most so many parts.
+// again restarts with the source's newest root, and transfers at most the given number of parts.
 func (d *download) again(parts int) {
 	d.to.t.Helper()
 	d.last = paxos.PartWritten{}
@@ -114,7 +114,7 @@ func TestTransferEndsUnderWritesAndSaves(t *testing.T) {
 			d.from.put((5*round + key) % 200)
 		}
 		d.from.save()
-		d.to.save() // of a lower slot; it tidies
+		d.to.save() // saves a lower slot, and cleans up
 		testutil.Must(t, d.run(4))
 	}
 	d.wantDurable()
