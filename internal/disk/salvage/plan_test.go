@@ -14,7 +14,7 @@ func state(name string, slot paxos.Slot) Holding {
 	return Holding{Name: name, Cluster: ours, Base: slot}
 }
 
-// votes returns a journal whose values are by the leader of their ballot.
+// votes returns a journal in which each value was proposed by the leader of its ballot.
 func votes(name string, first, last paxos.Slot, round paxos.Number) Holding {
 	return Holding{Name: name, Cluster: ours, Votes: []Run{{first, last, paxos.Ballot{Number: round}, round}}}
 }
