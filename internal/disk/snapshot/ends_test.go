@@ -35,11 +35,11 @@ func TestEndsDetectsTruncation(t *testing.T) {
 			damaged := bytes.Clone(whole)
 			damaged[n] ^= 4
 			if _, err := look(damaged); err == nil {
-				t.Errorf("byte %d is another one, and it is taken", n)
+				t.Errorf("byte %d was changed, but the file was accepted", n)
 			}
 		}
 		if _, err := look(append(bytes.Clone(whole), 0)); err == nil {
-			t.Error("something behind the end is taken")
+			t.Error("a file with trailing bytes was accepted")
 		}
 		var unknown *snapshot.UnknownError
 		if _, err := look(snapshot.WithVersion(whole, 2)); !errors.As(err, &unknown) {

@@ -99,7 +99,7 @@ func FuzzContainer(f *testing.F) {
 		}
 		if found.State == nil {
 			if len(found.Damaged) != 1 || found.Kept != (paxos.SnapshotSaved{}) {
-				t.Fatalf("it is not taken, and what is said is %+v", found)
+				t.Fatalf("the file was refused, but Open reports %+v", found)
 			}
 			return
 		}

@@ -42,7 +42,7 @@ func wantSaveFails(t *testing.T, what string, o snapshot.Options, disk *memfs.Di
 	k, _, err := snapshot.Open(o)
 	testutil.Must(t, err)
 	if _, err := k.Do(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: s}); err == nil {
-		t.Fatalf("%s is not what was written, and nobody says so", what)
+		t.Fatalf("%s was corrupted, but the save succeeded", what)
 	}
 	if names := files(disk, ".snapshot"); len(names) > 0 {
 		t.Fatalf("%s is not what was written: %q are kept", what, names)
