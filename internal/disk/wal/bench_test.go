@@ -10,7 +10,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// BenchmarkSync is one group commit: records of 256 bytes, one Sync.
+// BenchmarkSync measures one group commit: records of 256 bytes, and one Sync.
 func BenchmarkSync(b *testing.B) {
 	for _, records := range []int{1, 32} {
 		b.Run(fmt.Sprintf("records=%d", records), func(b *testing.B) {

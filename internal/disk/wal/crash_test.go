@@ -20,7 +20,7 @@ type owner struct {
 	created bool     // Open has succeeded once, so the journal exists
 	synced  []string // must survive every crash
 	pending []string // of an unfinished Sync; all or none must survive
-	dropped int      // the first so many of synced may be gone, in whole segments
+	dropped int      // this many records at the start of synced may be gone, in whole segments
 }
 
 // run opens the journal, and writes a batch for each round, or drops segments for a nil round. It stops at the first

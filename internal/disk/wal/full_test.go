@@ -37,7 +37,7 @@ func TestJournalKeepsUsingLastSegmentOnFullDisk(t *testing.T) {
 	all = append(all, put(t, j, 10)...)
 	disk.free = 1 << 30
 	if _, last := j.Room(); last {
-		t.Error("there is room again, and nobody looked")
+		t.Error("the journal did not notice that there is room again")
 	}
 	for range 8 {
 		all = append(all, put(t, j, 1000)...)

@@ -68,11 +68,11 @@ func FuzzIdentity(f *testing.F) {
 			return
 		}
 		if !found {
-			t.Fatal("a file that is there was taken for none")
+			t.Fatal("an existing file is reported as missing")
 		}
 		testutil.Must(t, wal.WriteIdentity(disk, dir, stored))
 		if again := imageOf(t, disk)["identity"]; string(again) != string(text) {
-			t.Fatalf("%q was taken for %q", text, again)
+			t.Fatalf("%q was read as %q", text, again)
 		}
 	})
 }

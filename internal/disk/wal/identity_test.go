@@ -83,7 +83,7 @@ func TestIdentityWithUnexpectedContentIsDamage(t *testing.T) {
 		testutil.Must(t, disk.Put(dir+"/identity", identityFile(text)))
 		_, found, err := wal.ReadIdentity(disk, dir)
 		if found {
-			t.Errorf("%s: was taken for an identity", name)
+			t.Errorf("%s: was accepted as an identity", name)
 		}
 		wantDamage(t, err, "/identity")
 	}

@@ -60,8 +60,8 @@ func newDamageCase(t *testing.T) damageCase {
 	return w
 }
 
-// open reads identity and journal, as an acceptor does that is a member. It
-// spares itself the identity when another file is the one that was changed.
+// open reads the identity and the journal, as a member acceptor does. It skips the identity if the changed file is
+// another one.
 func (w damageCase) open(t *testing.T, disk *memfs.Disk, changed string) (*wal.Journal, []string, error) {
 	t.Helper()
 	if changed != identity {
@@ -92,12 +92,12 @@ func TestWalkUntouched(t *testing.T) {
 
 func TestWalkFlippedBytes(t *testing.T) {
 	w := newDamageCase(t)
-	// One disk for all: an Open that is refused changes nothing.
+	// All cases share one disk, because a refused Open changes nothing.
 	disk := w.im.disk(t)
 	for name, content := range w.im {
 		for at := range content {
-			// The last mask makes the byte zero: were there a byte that alone
-			// makes a written sector look unwritten, this would find it.
+			// The last mask sets the byte to zero. That would reveal any single byte that can make a written sector
+			// look unwritten.
 			for _, mask := range []byte{0x01, 0xff, content[at]} {
 				flipped := bytes.Clone(content)
 				flipped[at] ^= mask
@@ -157,7 +157,7 @@ func TestWalkTornLastBatch(t *testing.T) {
 		_, got = mustOpen(t, disk, small(false))
 		same(t, got, want)
 
-		// A flipped byte in what is left of the batch, on top.
+		// Also flip each byte in the rest of the batch.
 		for at := w.from * 512; at < w.to*512; at++ {
 			if content[at] == 0 {
 				continue
@@ -182,7 +182,7 @@ func TestWalkUnwrittenSectorsElsewhere(t *testing.T) {
 			}
 			_, _, err := w.open(t, w.im.with(name, gone).disk(t), name)
 			wantDamage(t, err, name)
-			// The same with all that follows in that segment.
+			// Repeat with the rest of that segment cleared too.
 			clear(gone[sector*512:])
 			if name == segment(1) {
 				_, _, err = w.open(t, w.im.with(name, gone).disk(t), name)
