@@ -6,7 +6,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestProposeIsAnsweredWhenAllItsCommandsAre(t *testing.T) {
+func TestProposeIsAnsweredAfterAllItsCommands(t *testing.T) {
 	name := func(n paxos.Sequence) paxos.Command { return paxos.Command{Session: 1, Sequence: n} }
 	names := func(list ...paxos.Sequence) (names []paxos.CommandName) {
 		for _, n := range list {

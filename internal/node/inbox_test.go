@@ -122,7 +122,7 @@ func TestTryAskFailsAtOnceIfTheInboxIsFull(t *testing.T) {
 	close(w.hold)
 	waiting.Wait()
 	if in.Load() != 10 {
-		t.Fatalf("%d of 10 who waited for room got an answer", in.Load())
+		t.Fatalf("%d of 10 callers that waited for room got an answer", in.Load())
 	}
 	for range 4 {
 		testutil.Must(t, wait(t, calls, "an answer").err)

@@ -208,7 +208,7 @@ func TestMeterSeesEveryTurnAndMessagesAreCountedByKind(t *testing.T) {
 	testutil.Must(t, l.Turn([]node.Item{{Envelope: beat(1)}, {Envelope: to(paxos.Learn{})}}, 1))
 	testutil.Must(t, l.Turn(nil, 1))
 	if !m.at.Equal(now) || !slices.Equal(m.items, []int{2, 0}) || len(m.events) != 2 || m.events[0].Count != 3 {
-		t.Errorf("it is told %+v", m)
+		t.Errorf("the meter recorded %+v", m)
 	}
 	c := l.Counts()
 	for kind := range paxos.KindCount {

@@ -98,7 +98,7 @@ func TestEventsThatAreNoLongerKeptAreCountedAsLost(t *testing.T) {
 			t.Errorf("%s: %d events are kept, at most %d should be", name, len(events), most)
 		}
 		if _, _, lost := l.Events(made-1, 1, false, all); lost != 0 {
-			t.Errorf("%s: who has all but the last event has lost %d", name, lost)
+			t.Errorf("%s: a reader that lacks only the last event has lost %d", name, lost)
 		}
 	}
 }

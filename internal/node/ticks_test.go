@@ -21,7 +21,7 @@ func (r *countingRole) Tick() paxos.Effects { r.ticks.Add(1); return paxos.Effec
 func (*countingRole) Flush() paxos.Effects  { return paxos.Effects{} }
 func (*countingRole) Header() paxos.Header  { return paxos.Header{Node: "m1-client"} }
 
-func TestLoopThatRestsWakesLessAndLosesNoTick(t *testing.T) {
+func TestIdleLoopWakesLessAndLosesNoTick(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const tick, rest = 20 * time.Millisecond, 4
 		role := &countingRole{}
@@ -57,7 +57,7 @@ func TestLoopThatRestsWakesLessAndLosesNoTick(t *testing.T) {
 	})
 }
 
-func TestRestThatEndsLateLosesNoTick(t *testing.T) {
+func TestLateWakeUpLosesNoTick(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const tick, rest = 10 * time.Millisecond, 5
 		clock := newRestingClock(tick, rest)
