@@ -17,7 +17,7 @@ import (
 	"paxos/paxos"
 )
 
-// measuredNode is what a node measures, and its settings.
+// measuredNode holds a node's metrics and settings.
 type measuredNode struct {
 	*measured
 	settings *config.Settings
@@ -40,7 +40,7 @@ func measuredRole(t testing.TB, role paxos.RoleName) measuredNode {
 	return measuredNode{measure(s, metrics.New), s}
 }
 
-// everything is a turn in which everything happens, for each reason.
+// everything returns the events of a turn with every kind of event, and every reason.
 func everything() (events []paxos.Event) {
 	for kind := paxos.EventPrepare; kind <= paxos.EventRead; kind++ {
 		for reason := paxos.NoReason; reason <= paxos.DiskFull; reason++ {
@@ -52,9 +52,8 @@ func everything() (events []paxos.Event) {
 
 var allRoles = []paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole}
 
-// TestWhatTheLoopTellsCostsNoMemory: the loop's goroutine is the one on which
-// everything waits.
-func TestWhatTheLoopTellsCostsNoMemory(t *testing.T) {
+// The metrics are recorded on the loop's goroutine, which all other work waits for.
+func TestRecordingATurnAllocatesNothing(t *testing.T) {
 	events, at := everything(), time.Now()
 	for _, role := range allRoles {
 		m := measuredRole(t, role)
@@ -68,15 +67,14 @@ func TestWhatTheLoopTellsCostsNoMemory(t *testing.T) {
 	}
 }
 
-// shown is a scrape of what was measured.
+// shown returns a scrape of the node's metrics.
 func shown(m measuredNode) string {
 	w := httptest.NewRecorder()
 	m.set.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	return w.Body.String()
 }
 
-// says fails the test unless the samples are there; of the labels, those that
-// are named stand first.
+// says fails the test unless the scrape has the samples. The labels that a sample names must come first.
 func says(t *testing.T, text string, samples ...string) {
 	t.Helper()
 next:
@@ -91,9 +89,8 @@ next:
 	}
 }
 
-// TestPhasesAreTakenFromWhatHappens: each slot once, from its first Accept, and
-// nothing across two leads.
-func TestPhasesAreTakenFromWhatHappens(t *testing.T) {
+// Each slot is timed once, from its first Accept, and never across two periods of leadership.
+func TestPhaseDurationsComeFromEvents(t *testing.T) {
 	m := measuredRole(t, paxos.ProposerRole)
 	now := time.Now()
 	turn := func(after time.Duration, events ...paxos.Event) {
@@ -104,20 +101,20 @@ func TestPhasesAreTakenFromWhatHappens(t *testing.T) {
 	turn(time.Second, paxos.Event{Kind: paxos.EventSteppedDown, Reason: paxos.Preempted})
 	turn(0, paxos.Event{Kind: paxos.EventCampaign})
 	turn(2*time.Second, paxos.Event{Kind: paxos.EventElected}, paxos.Event{Kind: paxos.EventAccept, Slot: 10, Count: 3})
-	turn(time.Second, paxos.Event{Kind: paxos.EventAccept, Slot: 12, Count: 1}) // 12 is in the air already
+	turn(time.Second, paxos.Event{Kind: paxos.EventAccept, Slot: 12, Count: 1}) // 12 is already in flight
 	turn(time.Second, paxos.Event{Kind: paxos.EventChosen, Slot: 12, Count: 5}, paxos.Event{Kind: paxos.EventChosen, Slot: 10})
 	turn(time.Second, paxos.Event{Kind: paxos.EventSteppedDown, Reason: paxos.NoQuorum}, paxos.Event{Kind: paxos.EventRefused, Reason: paxos.SteppedDown, Count: 4})
 	turn(0, paxos.Event{Kind: paxos.EventCampaign})
 	turn(0, paxos.Event{Kind: paxos.EventElected}, paxos.Event{Kind: paxos.EventAccept, Slot: 11, Count: 1})
 	turn(time.Second, paxos.Event{Kind: paxos.EventChosen, Slot: 11, Count: 2})
-	turn(time.Second, paxos.Event{Kind: paxos.EventChosen, Slot: 11 + flightSlots, Count: 1}) // nobody knows since when
+	turn(time.Second, paxos.Event{Kind: paxos.EventChosen, Slot: 11 + flightSlots, Count: 1}) // start time unknown
 	says(t, shown(m), "paxos_elections_stood_total{ 3", "paxos_elections_won_total{ 2", "paxos_phase1_seconds_count{ 2", "paxos_phase1_seconds_sum{ 2",
 		"paxos_phase2_seconds_count{ 3", "paxos_phase2_seconds_sum{ 5", "paxos_slot_commands_count{ 4", "paxos_slot_commands_sum{ 8", "paxos_turn_messages_count{ 0",
 		`paxos_stepped_down_total{node="proposer1",reason="preempted" 1`, `paxos_stepped_down_total{node="proposer1",reason="no-quorum" 1`,
 		`paxos_commands_refused_total{node="proposer1",reason="stepped-down" 4`, `paxos_commands_refused_total{node="proposer1",reason="overloaded" 0`)
 }
 
-func TestWhatEachRoleCounts(t *testing.T) {
+func TestEachRoleCountsItsEvents(t *testing.T) {
 	for role, want := range map[paxos.RoleName][]string{
 		paxos.AcceptorRole: {`paxos_nacks_total{node="acceptor1",reason="preempted" 1`, `paxos_nacks_total{node="acceptor1",reason="two-values" 1`, "paxos_truncations_total{ 13"},
 		paxos.LearnerRole:  {"paxos_commands_applied_total{ 39", "paxos_quorum_read_questions_total{ 13", "paxos_catch_up_slots_total{ 39"},
@@ -129,7 +126,7 @@ func TestWhatEachRoleCounts(t *testing.T) {
 	}
 }
 
-// TestALearnerThatMissesSlotsLags: it heard of slot 3 and of nothing before it.
+// The learner has heard of slot 3, but of no earlier slot.
 func TestALearnerThatMissesSlotsLags(t *testing.T) {
 	m := measuredRole(t, paxos.LearnerRole)
 	s := m.settings
@@ -164,7 +161,7 @@ func TestALearnerThatMissesSlotsLags(t *testing.T) {
 	says(t, look(), "paxos_acceptors_cloned{ 1")
 }
 
-// idle is a role that does one thing in every step.
+// idle is a role that returns the same events in every step.
 type idle struct{ events []paxos.Event }
 
 func (r *idle) Header() paxos.Header { return paxos.Header{Node: "p1", Cluster: paxos.ClusterID{1}} }
@@ -178,8 +175,7 @@ type nowhere struct{}
 
 func (nowhere) Send([]paxos.Envelope) {}
 
-// BenchmarkTurn is a turn of the loop with 16 messages, each of which brings two
-// events, measured and not.
+// BenchmarkTurn measures a turn of 16 messages with two events each, with and without metrics.
 func BenchmarkTurn(b *testing.B) {
 	m := measuredRole(b, paxos.ProposerRole)
 	for name, meter := range map[string]node.Meter{"bare": nil, "measured": m.measured} {

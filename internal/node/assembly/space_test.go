@@ -8,7 +8,7 @@ import (
 	"paxos/internal/disk/wal"
 )
 
-func TestADiskIsFullFromOneMarkOnAndHasRoomBelowAnother(t *testing.T) {
+func TestDiskHasSeparateThresholdsForFullAndNotFull(t *testing.T) {
 	var s space
 	for _, step := range []struct {
 		used, size int64
@@ -45,7 +45,7 @@ func TestADiskIsJudgedByTheRoomThatAnAcceptorNeeds(t *testing.T) {
 	}
 }
 
-func TestOnlyALogThatTakesTheRoomIsTruncatedEarly(t *testing.T) {
+func TestLogIsTruncatedEarlyOnlyIfItFillsTheDisk(t *testing.T) {
 	const segment = 16
 	for _, c := range []struct {
 		used, journal int64
@@ -57,7 +57,7 @@ func TestOnlyALogThatTakesTheRoomIsTruncatedEarly(t *testing.T) {
 	}
 }
 
-func TestAFullDiskIsNamedWithTheWayOut(t *testing.T) {
+func TestFullDiskIsReportedWithAHint(t *testing.T) {
 	d := &api.Disk{Path: t.TempDir(), Used: 95, Size: 100, Free: 5}
 	for _, c := range []struct {
 		files, truncate bool
