@@ -14,8 +14,8 @@ import (
 	"paxos/internal/node/config"
 )
 
-// TestHostsThatNoPageCanHaveAreOwn.
-func TestHostsThatNoPageCanHaveAreOwn(t *testing.T) {
+// A host name is allowed if it is configured, or if a public web page cannot have it.
+func TestGuardAllowsOnlyLocalAndConfiguredHosts(t *testing.T) {
 	h := NewGuard(&config.Settings{Listen: "127.0.0.1:6001", Advertise: "Node1.example.com:6001",
 		Peers: []string{"acceptor1=acceptor1.example.com:4001"}, Hosts: []string{"kv.example.com"}})
 	for host, own := range map[string]bool{
@@ -29,7 +29,7 @@ func TestHostsThatNoPageCanHaveAreOwn(t *testing.T) {
 		"localhost.site.example:6001": false, "svc.example": false, "x.kv.example.com": false, "example.com": false,
 	} {
 		if h.allowsHost(host) != own {
-			t.Errorf("%q is taken for own: %t", host, !own)
+			t.Errorf("allowsHost(%q) = %t", host, !own)
 		}
 	}
 	if any := NewGuard(&config.Settings{Hosts: []string{"*"}}); !any.allowsHost("site.example") {
@@ -37,7 +37,7 @@ func TestHostsThatNoPageCanHaveAreOwn(t *testing.T) {
 	}
 }
 
-// hearing takes what is logged.
+// hearing collects log lines.
 type hearing struct{ lines []string }
 
 func (h *hearing) Levels() []logrus.Level { return logrus.AllLevels }
@@ -47,8 +47,8 @@ func (h *hearing) Fire(e *logrus.Entry) error {
 	return nil
 }
 
-// TestFaultsAreLoggedOnceInAWhile, each kind for itself.
-func TestFaultsAreLoggedOnceInAWhile(t *testing.T) {
+// Each kind of fault has its own limit.
+func TestFaultLogsAreRateLimited(t *testing.T) {
 	log, heard := logrus.New(), &hearing{}
 	log.SetOutput(io.Discard)
 	log.AddHook(heard)
