@@ -9,7 +9,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestJudgeCountBelievesWhoeverRefusesTheDisk(t *testing.T) {
+func TestJudgeCountTrustsAnyNodeThatRefusesTheDisk(t *testing.T) {
 	ours, other := paxos.ClusterID{1}, paxos.ClusterID{2}
 	learner := func(cluster paxos.ClusterID, standing paxos.Standing) *api.Membership {
 		disk := api.SeenDisk{StoreOf: paxos.StoreOf{Acceptor: "acceptor1", Store: 7}, Standing: standing,
