@@ -9,7 +9,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// batched is an Accept with so many commands of 300 bytes, for three acceptors.
+// batched returns an Accept for three acceptors, with the given number of 300-byte commands.
 func batched(commands int) []paxos.Envelope {
 	value := paxos.Value{Time: 1}
 	for n := range commands {
@@ -25,7 +25,7 @@ func batched(commands int) []paxos.Envelope {
 	return list
 }
 
-// BenchmarkSend is an Accept on its way into the queues of three acceptors.
+// BenchmarkSend measures queueing an Accept for three acceptors.
 func BenchmarkSend(b *testing.B) {
 	for _, commands := range []int{1, 64, 512} {
 		b.Run(fmt.Sprintf("commands=%d", commands), func(b *testing.B) {
@@ -43,7 +43,7 @@ func BenchmarkSend(b *testing.B) {
 	}
 }
 
-// testQueue is a sendQueue whose taker uses its buffers again, as stream.write does.
+// testQueue is a sendQueue whose consumer reuses its buffers, as stream.write does.
 type testQueue struct {
 	*sendQueue
 	buf   []byte
@@ -59,7 +59,7 @@ func (o *testQueue) writeAll() int {
 	return n
 }
 
-// linkedTo gives the hub streams that are not open to whom the list is for.
+// linkedTo gives the hub an unopened stream to each recipient in list.
 func linkedTo(h *Hub, list []paxos.Envelope) (queues []*testQueue) {
 	for _, e := range list {
 		l := &link{hub: h, to: e.To, queue: newSendQueue(&h.Lost)}
@@ -69,7 +69,7 @@ func linkedTo(h *Hub, list []paxos.Envelope) (queues []*testQueue) {
 	return queues
 }
 
-// BenchmarkReceive is such an Accept from the bytes of a stream to an envelope.
+// BenchmarkReceive measures decoding an Accept from the bytes of a stream into an envelope.
 func BenchmarkReceive(b *testing.B) {
 	for _, commands := range []int{1, 64, 512} {
 		b.Run(fmt.Sprintf("commands=%d", commands), func(b *testing.B) {
@@ -88,7 +88,7 @@ func BenchmarkReceive(b *testing.B) {
 	}
 }
 
-func TestALargeBodyIsMadeOnceForAll(t *testing.T) {
+func TestLargeBodyIsEncodedOnceForAllPeers(t *testing.T) {
 	h := newHub(t, newTable())
 	list := batched(64)
 	queues := linkedTo(h, list)
@@ -105,9 +105,9 @@ func TestALargeBodyIsMadeOnceForAll(t *testing.T) {
 	}
 }
 
-// TestWhatSendingAllocates: a small message nothing, once buffers have grown; a
-// large one its form, once for all who get it.
-func TestWhatSendingAllocates(t *testing.T) {
+// A small message allocates nothing once the buffers have grown. A large message allocates its encoding, once for all
+// recipients.
+func TestSendAllocations(t *testing.T) {
 	for commands, most := range map[int]float64{1: 0, 64: 3} {
 		h := newHub(t, newTable())
 		list := batched(commands)

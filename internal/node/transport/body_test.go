@@ -8,9 +8,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestABodyThatPeersShareIsUsedAgainOnlyAfterTheLast: its memory is for the next
-// one when nobody writes it any more.
-func TestABodyThatPeersShareIsUsedAgainOnlyAfterTheLast(t *testing.T) {
+// The memory of a shared body may be reused only when no stream is still writing it.
+func TestSharedBodyIsReusedOnlyAfterItsLastWrite(t *testing.T) {
 	h := newHub(t, newTable())
 	list := batched(512)
 	queues := linkedTo(h, list)
@@ -43,11 +42,11 @@ func TestABodyThatPeersShareIsUsedAgainOnlyAfterTheLast(t *testing.T) {
 	})
 	testutil.Must(t, err)
 	if read(all) != first {
-		t.Error("the last peer gets what is another message's")
+		t.Error("the last peer got the bytes of another message")
 	}
 	for _, o := range queues[1:] {
 		if second := takeFrames(o.sendQueue); read(second) != sent() {
-			t.Error("the next message is another one")
+			t.Error("the next message is not the expected one")
 		}
 	}
 }

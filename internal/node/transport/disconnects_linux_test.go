@@ -10,7 +10,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// fullListener gives an address whose backlog has no room left.
+// fullListener returns the address of a listener whose backlog is full.
 func fullListener(t *testing.T) string {
 	t.Helper()
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)

@@ -11,7 +11,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// downNodes collects the proposers that a hub called down.
+// downNodes collects the proposers that a hub has reported as down.
 type downNodes struct {
 	mu  sync.Mutex
 	ids []paxos.NodeID
@@ -29,7 +29,7 @@ func (m *downNodes) all() []paxos.NodeID {
 	return slices.Clone(m.ids)
 }
 
-// watchedHub makes a hub that notes whom it calls down, with a stream to the peer.
+// watchedHub returns a hub with a stream to the peer, and records the nodes that it reports as down.
 func watchedHub(t *testing.T, resolver *table, p *peer) (*Hub, *downNodes, *testStream) {
 	t.Helper()
 	h, m := newHub(t, resolver), &downNodes{}
@@ -40,7 +40,7 @@ func watchedHub(t *testing.T, resolver *table, p *peer) (*Hub, *downNodes, *test
 	return h, m, s
 }
 
-// awaitProbes waits until the stream with a peer has ended, and the probes after it.
+// awaitProbes waits until the stream to a peer and the probes that follow it have ended.
 func awaitProbes(t *testing.T, h *Hub, id paxos.NodeID) {
 	t.Helper()
 	testutil.Until(t, "the end of the stream", func() bool { return !h.connected(id) })
@@ -51,7 +51,7 @@ func awaitProbes(t *testing.T, h *Hub, id paxos.NodeID) {
 	})
 }
 
-func TestAProposerWhosePortIsClosedIsGone(t *testing.T) {
+func TestProposerWithAClosedPortIsDown(t *testing.T) {
 	t.Parallel()
 	resolver := newTable()
 	p := newPeer(t, "proposer1", "1", "127.0.0.1:0")
@@ -62,7 +62,7 @@ func TestAProposerWhosePortIsClosedIsGone(t *testing.T) {
 	testutil.Until(t, "it is found", func() bool { return slices.Equal(m.all(), []paxos.NodeID{"proposer1"}) })
 }
 
-func TestTheEndOfAnIncomingStreamIsLookedAfterToo(t *testing.T) {
+func TestEndOfAnIncomingStreamAlsoStartsAProbe(t *testing.T) {
 	n, m := newNode(t), &downNodes{}
 	n.hub.OnProposerDown(m.note)
 	closed, err := net.Listen("tcp", "127.0.0.1:0")
@@ -73,8 +73,8 @@ func TestTheEndOfAnIncomingStreamIsLookedAfterToo(t *testing.T) {
 	testutil.Until(t, "it is found", func() bool { return slices.Equal(m.all(), []paxos.NodeID{"proposer9"}) })
 }
 
-// What has too much to do closes streams, and is there.
-func TestAProposerThatAcceptsAndHangsUpIsNotGone(t *testing.T) {
+// An overloaded proposer closes streams, but is still alive.
+func TestProposerThatAcceptsAndHangsUpIsNotDown(t *testing.T) {
 	t.Parallel()
 	resolver := newTable()
 	p := newPeer(t, "proposer1", "1", "127.0.0.1:0")
@@ -86,20 +86,19 @@ func TestAProposerThatAcceptsAndHangsUpIsNotGone(t *testing.T) {
 	testutil.Until(t, "probes and tries", func() bool { return p.dials.Load() >= before+maxProbes })
 	awaitProbes(t, h, "proposer1")
 	if got := m.all(); len(got) > 0 {
-		t.Errorf("%v listens and hangs up, and is called down", got)
+		t.Errorf("%v listens and hangs up, but is reported as down", got)
 	}
 }
 
-// A host that does not answer, or has no room for more that wait to be accepted,
-// refuses nothing: to connect takes until the time is up.
-func TestAProposerThatDoesNotAnswerIsNotGone(t *testing.T) {
+// A host that is silent, or whose backlog is full, does not refuse a connection. The dial times out instead.
+func TestSilentProposerIsNotDown(t *testing.T) {
 	t.Parallel()
 	if (&Hub{ctx: t.Context()}).refusesConnection(fullListener(t)) {
-		t.Error("who has no room for more connections is called down")
+		t.Error("a listener with a full backlog is reported as down")
 	}
 }
 
-func TestAProposerWithOneOpenAddressIsNotGone(t *testing.T) {
+func TestProposerWithOneOpenAddressIsNotDown(t *testing.T) {
 	t.Parallel()
 	resolver := newTable()
 	p, other := newPeer(t, "proposer1", "1", "127.0.0.1:0"), newPeer(t, "proposer1", "2", "127.0.0.1:0")
@@ -111,11 +110,11 @@ func TestAProposerWithOneOpenAddressIsNotGone(t *testing.T) {
 	testutil.Until(t, "probes of the other address", func() bool { return other.dials.Load() >= maxProbes })
 	awaitProbes(t, h, "proposer1")
 	if got := m.all(); len(got) > 0 {
-		t.Errorf("%v listens at its second address, and is called down", got)
+		t.Errorf("%v listens at its second address, but is reported as down", got)
 	}
 }
 
-func TestAProposerWithAnotherStreamIsNotGoneUntilThatEnds(t *testing.T) {
+func TestProposerIsNotDownUntilItsLastStreamEnds(t *testing.T) {
 	t.Parallel()
 	n, m := newNode(t), &downNodes{}
 	n.hub.OnProposerDown(m.note)
@@ -129,13 +128,13 @@ func TestAProposerWithAnotherStreamIsNotGoneUntilThatEnds(t *testing.T) {
 	end := time.Now().Add(300 * time.Millisecond)
 	testutil.Until(t, "a while", func() bool { return time.Now().After(end) })
 	if got := m.all(); len(got) > 0 {
-		t.Errorf("%v has a stream, and is called down", got)
+		t.Errorf("%v has a stream, but is reported as down", got)
 	}
 	testutil.Must(t, second.Close())
 	testutil.Until(t, "it is found", func() bool { return len(m.all()) == 1 })
 }
 
-func TestNobodyLooksAfterOthersThanProposers(t *testing.T) {
+func TestOnlyProposersAreProbed(t *testing.T) {
 	t.Parallel()
 	resolver := newTable()
 	p := newPeer(t, "learner1", "1", "127.0.0.1:0")
@@ -148,6 +147,6 @@ func TestNobodyLooksAfterOthersThanProposers(t *testing.T) {
 	end := time.Now().Add(300 * time.Millisecond)
 	testutil.Until(t, "a while", func() bool { return time.Now().After(end) })
 	if got := m.all(); len(got) > 0 {
-		t.Errorf("%v are called down, and nobody needs to know", got)
+		t.Errorf("%v are reported as down, but only proposers may be", got)
 	}
 }

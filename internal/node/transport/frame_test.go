@@ -17,7 +17,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// flawed are bytes on a stream of proposer9 that end it.
+// flawed returns malformed inputs, each of which must end a stream from proposer9.
 func flawed() map[string][]byte {
 	from := func(peer paxos.NodeID, m paxos.Message) []byte {
 		return framed(nil, paxos.Envelope{From: peer, To: "acceptor1", Message: m})
@@ -51,7 +51,7 @@ func frameOf(message []byte) []byte {
 	return append(b, message...)
 }
 
-func TestAFlawedStreamEndsAndNoOtherDoes(t *testing.T) {
+func TestMalformedInputEndsOnlyItsOwnStream(t *testing.T) {
 	n := newNode(t)
 	healthy := dial(t, n, "proposer7", "")
 	for name, b := range flawed() {
@@ -59,7 +59,7 @@ func TestAFlawedStreamEndsAndNoOtherDoes(t *testing.T) {
 		_, err := s.Write(b)
 		testutil.Must(t, err)
 		if strings.HasPrefix(name, "half") {
-			continue // it is silent from here on, and ends as the silent do
+			continue // the stream is silent from here on, and ends by timeout
 		}
 		for err == nil {
 			_, err = s.next()
@@ -78,7 +78,7 @@ func TestTheLargestFrameIsRead(t *testing.T) {
 	}
 }
 
-// frameSeeds are streams, sound and flawed.
+// frameSeeds returns valid and malformed streams.
 func frameSeeds() (list [][]byte) {
 	var sound []byte
 	value := paxos.Value{Commands: []paxos.Command{{Session: 1, Sequence: 2, Body: []byte("x")}}}
@@ -100,7 +100,7 @@ func frameSeeds() (list [][]byte) {
 	return list
 }
 
-// FuzzFrames: what is read is what was framed, byte for byte.
+// FuzzFrames checks that the frames that are read match the input byte for byte.
 func FuzzFrames(f *testing.F) {
 	for _, b := range frameSeeds() {
 		f.Add(b)
@@ -125,8 +125,8 @@ func FuzzFrames(f *testing.F) {
 	})
 }
 
-// FuzzStreams: whatever comes over a stream, it ends with the connection, and
-// only whole messages of the peer itself were handed on.
+// FuzzStreams sends arbitrary bytes. The stream must end with its connection, and deliver only complete messages from
+// the peer itself.
 func FuzzStreams(f *testing.F) {
 	for _, b := range frameSeeds() {
 		f.Add(b)
@@ -138,7 +138,7 @@ func FuzzStreams(f *testing.F) {
 		s.Buffered = near
 		s.handle = func(e paxos.Envelope) error {
 			if e.From != "proposer9" {
-				t.Errorf("a message from %q was taken", string(e.From))
+				t.Errorf("a message from %q was accepted", string(e.From))
 			}
 			taken = framed(taken, e)
 			return nil

@@ -52,7 +52,7 @@ func (b *table) Addresses(id paxos.NodeID) []string {
 	return slices.Clone(b.addresses[id])
 }
 
-// RoleOf goes by the name, for nodes that have an address.
+// RoleOf derives the role from the name, for nodes that have an address.
 func (b *table) RoleOf(id paxos.NodeID) paxos.RoleName {
 	if len(b.Addresses(id)) == 0 {
 		return ""
@@ -78,7 +78,7 @@ func newHub(t testing.TB, resolver Resolver) *Hub {
 	return h
 }
 
-// node is acceptor1 as a hub with a port. It answers a Survey, and takes no Learn.
+// node is a listening hub for acceptor1. It answers a Survey, and does not accept a Learn.
 type node struct {
 	hub      *Hub
 	resolver *table
@@ -117,7 +117,7 @@ func newNode(t testing.TB) *node {
 	return n
 }
 
-// incoming gives the number of streams that a peer has opened.
+// incoming returns the number of streams that a peer has opened.
 func (n *node) incoming(id paxos.NodeID) int {
 	n.hub.mu.RLock()
 	defer n.hub.mu.RUnlock()
@@ -131,7 +131,7 @@ type testStream struct {
 	from paxos.NodeID
 }
 
-// dial opens a stream to a node, as the process start of a peer.
+// dial opens a stream to a node, as a peer with the given start id.
 func dial(t testing.TB, n *node, from paxos.NodeID, start string) *testStream {
 	t.Helper()
 	conn, err := net.Dial("tcp", n.address)
@@ -157,7 +157,7 @@ func dial(t testing.TB, n *node, from paxos.NodeID, start string) *testStream {
 	return &testStream{conn, in, from}
 }
 
-// next gives the next message, or an error when the stream has ended.
+// next returns the next message, or an error if the stream has ended.
 func (s *testStream) next() (paxos.Envelope, error) {
 	in := frameReader{from: s.in, signal: s.confirm}
 	for {
@@ -185,7 +185,7 @@ func (s *testStream) send(t testing.TB, m paxos.Message) {
 	testutil.Must(t, err)
 }
 
-// survey wants the answer to a question.
+// survey sends a Survey, and checks that it is answered.
 func (s *testStream) survey(t testing.TB, question paxos.Number) {
 	t.Helper()
 	s.send(t, paxos.Survey{Question: question})
@@ -199,7 +199,7 @@ func wantSurveyed(t testing.TB, s *testStream, question paxos.Number) {
 	}
 }
 
-// framed appends an envelope's frame, made in one piece.
+// framed appends an envelope's frame, encoded in one piece.
 func framed(b []byte, e paxos.Envelope) []byte { return appendFrame(b, &e) }
 
 // readFrame reads one frame, and ignores it if it is a signal.

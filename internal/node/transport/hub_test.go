@@ -23,7 +23,7 @@ type peer struct {
 	start    string
 	listener net.Listener
 	dials    atomic.Int64
-	refuses  atomic.Bool // hangs up on whoever comes
+	refuses  atomic.Bool // closes every new connection
 	streams  chan *testStream
 }
 
@@ -66,7 +66,7 @@ func (p *peer) welcome(t testing.TB, conn net.Conn) {
 	p.streams <- &testStream{Conn: conn, in: in}
 }
 
-// stream gives the next stream that the hub opened.
+// stream returns the next stream that the hub opened.
 func (p *peer) stream(t testing.TB) *testStream {
 	t.Helper()
 	select {
@@ -74,7 +74,7 @@ func (p *peer) stream(t testing.TB) *testStream {
 		testutil.Must(t, s.SetDeadline(time.Now().Add(patience)))
 		return s
 	case <-time.After(patience):
-		t.Fatalf("nobody opens a stream to %s", p.id)
+		t.Fatalf("no stream to %s was opened", p.id)
 		return nil
 	}
 }
@@ -93,7 +93,7 @@ func wantHeard(t testing.TB, s *testStream, n int) {
 	}
 }
 
-func TestAStuckPeerDelaysNobodyAndKeepsLittle(t *testing.T) {
+func TestStuckPeerDelaysNoOtherAndUsesLittleMemory(t *testing.T) {
 	t.Parallel()
 	resolver := newTable()
 	stuck, good := newPeer(t, "learner1", "s", "127.0.0.1:0"), newPeer(t, "learner2", "g", "127.0.0.1:0")
@@ -123,7 +123,7 @@ func TestAStuckPeerDelaysNobodyAndKeepsLittle(t *testing.T) {
 	if most > QueueBytes || h.Lost.Load() < 100 {
 		t.Errorf("%d bytes waited for the stuck peer, %d messages were lost", most, h.Lost.Load())
 	}
-	// Its stream is given up, and another one is tried.
+	// The hub abandons the stuck stream, and opens another.
 	testutil.Until(t, "another try", func() bool { return stuck.dials.Load() > 1 })
 }
 
@@ -158,7 +158,7 @@ func TestAStreamIsOpenedAgainWithBackOff(t *testing.T) {
 	wantHeard(t, third, 3)
 }
 
-func TestAnAddressWhereAnotherNodeAnswersIsNotTheNode(t *testing.T) {
+func TestAddressOfAnotherNodeIsNotUsed(t *testing.T) {
 	resolver := newTable()
 	wrong, right := newPeer(t, "learner2", "w", "127.0.0.1:0"), newPeer(t, "learner1", "r", "127.0.0.1:0")
 	resolver.set("learner1", wrong.address(), right.address())
@@ -176,7 +176,7 @@ func TestAnAddressWhereAnotherNodeAnswersIsNotTheNode(t *testing.T) {
 	}
 }
 
-func TestStrangersWhoAskAndGoLeaveNothingBehind(t *testing.T) {
+func TestDisconnectedPeersLeaveNoState(t *testing.T) {
 	n := newNode(t)
 	for range 50 {
 		for _, id := range []paxos.NodeID{"stranger1", "stranger2", "proposer8"} {
@@ -246,8 +246,8 @@ func TestTwoProcessesUnderOneIDAreBothAnsweredThoughOneWasDialled(t *testing.T) 
 	wantHeard(t, second, 3)
 }
 
-// A request must not reach both processes under one id: one would refuse what
-// the other pursues, and the refusal would be believed.
+// A request must not reach both processes with one id. One could refuse the request while the other executes it, and
+// the sender would trust the refusal.
 func TestARequestReachesOneOfTwoProcessesUnderOneID(t *testing.T) {
 	n := newNode(t)
 	first := newPeer(t, "proposer9", "first", "127.0.0.1:0")
@@ -264,13 +264,13 @@ func TestARequestReachesOneOfTwoProcessesUnderOneID(t *testing.T) {
 	}
 	n.hub.Send([]paxos.Envelope{heard("proposer9", 2)})
 	wantHeard(t, dialled, 2)
-	// Had the request come here too, it would be first.
+	// If the request had come here too, it would arrive first.
 	wantHeard(t, second, 2)
 }
 
-// Of two processes under one id the one that does not lead says that its id
-// leads: the other address is the one to ask.
-func TestTheStreamGoesToTheOtherProcessThatLeads(t *testing.T) {
+// Two processes share an id. The one that does not lead names its own id as the leader, so the hub must try the other
+// address.
+func TestStreamMovesToTheLeadingProcessOfAnID(t *testing.T) {
 	resolver := newTable()
 	h := newHub(t, resolver)
 	idle, leads := newPeer(t, "proposer9", "idle", "127.0.0.1:0"), newPeer(t, "proposer9", "leads", "127.0.0.1:0")
@@ -282,15 +282,15 @@ func TestTheStreamGoesToTheOtherProcessThatLeads(t *testing.T) {
 	refuse := framed(nil, paxos.Envelope{From: "proposer9", To: "acceptor1", Message: refused})
 	_, err := s.Write(refuse)
 	testutil.Must(t, err)
-	// With one address there is nobody else to ask, and the stream stays.
+	// With only one address, there is no other process to try, so the stream stays open.
 	h.Send([]paxos.Envelope{heard("proposer9", 2)})
 	wantHeard(t, s, 2)
 	resolver.set("proposer9", idle.address(), leads.address())
 	_, err = s.Write(refuse)
 	testutil.Must(t, err)
-	// It ends because of what was said, well before it would for silence.
+	// The stream must end because of the message, well before its idle timeout.
 	testutil.Must(t, s.SetReadDeadline(time.Now().Add(readTimeout/2)))
-	// Bytes that the other side had not read make a reset of the end.
+	// If the other side has unread bytes, its close arrives as a reset.
 	if e, err := s.next(); !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) {
 		t.Fatalf("the stream goes on: %+v, %v", e, err)
 	}

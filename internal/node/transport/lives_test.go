@@ -9,7 +9,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestAcceptorTellsWhatItHasHeardOfAllDisks(t *testing.T) {
+func TestAcceptorReportsItsViewOfAllDisks(t *testing.T) {
 	teller, hearer := hubOn(t, new(Machine), "m2-acceptor", nil), hubOn(t, new(Machine), "m1-proposer", nil)
 	var told []paxos.Remembered
 	teller.Memory, hearer.Remember = new(Memory), func(r paxos.Remembered) error {

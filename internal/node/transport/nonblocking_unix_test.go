@@ -8,7 +8,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestAStreamThatWasAcceptedIsWrittenAtOnceToo(t *testing.T) {
+func TestAcceptedStreamIsAlsoWrittenDirectly(t *testing.T) {
 	n := newNode(t)
 	dial(t, n, "proposer9", "")
 	testutil.Until(t, "the stream", func() bool {

@@ -14,9 +14,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestWhatAConnectionTakesInPartsArrivesWholeAndInOrder: some is written at
-// once, and the rest by the stream's goroutine, while more comes.
-func TestWhatAConnectionTakesInPartsArrivesWholeAndInOrder(t *testing.T) {
+// One part is written directly, and the stream's goroutine writes the rest while more messages arrive.
+func TestPartialWritesArriveCompleteAndInOrder(t *testing.T) {
 	t.Parallel()
 	near, far := pair(t)
 	testutil.Must(t, near.(*net.TCPConn).SetWriteBuffer(16<<10))
@@ -46,7 +45,7 @@ func TestWhatAConnectionTakesInPartsArrivesWholeAndInOrder(t *testing.T) {
 		e, err := paxos.DecodeEnvelope(message)
 		testutil.Must(t, err)
 		if got := e.Message.(paxos.Learn).Votes[0].Slot; got != paxos.Slot(n+1) {
-			t.Fatalf("message %d comes where %d should", got, n+1)
+			t.Fatalf("got message %d, want %d", got, n+1)
 		}
 	}
 	if lost.Load() > 0 {

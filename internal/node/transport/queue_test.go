@@ -15,7 +15,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// pair is a connection and its other end.
+// pair returns both ends of a connection.
 func pair(t testing.TB) (near, far net.Conn) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -33,16 +33,15 @@ func sized(e paxos.Envelope) queuedMessage {
 	return queuedMessage{envelope: e, size: paxos.MessageSize(e.Message)}
 }
 
-// takeFrames gives the frames of all that waits.
+// takeFrames removes all queued messages, and returns their frames.
 func takeFrames(o *sendQueue) (all []byte) {
 	rest, list := o.take(nil)
 	_, _ = writeFrames(nil, rest, list, func(b []byte) error { all = append(all, b...); return nil })
 	return all
 }
 
-// TestMuchIsWrittenInPartsThatFitTheBuffer: of what waits for a slow peer, no
-// second copy is made as a whole.
-func TestMuchIsWrittenInPartsThatFitTheBuffer(t *testing.T) {
+// The backlog of a slow peer must never be copied as a whole.
+func TestBacklogIsWrittenInPartsThatFitTheBuffer(t *testing.T) {
 	var list []queuedMessage
 	for range 40 {
 		list = append(list, sized(paxos.Envelope{Message: paxos.SnapshotPart{Bytes: make([]byte, 100<<10)}}))
@@ -73,12 +72,12 @@ func TestMuchIsWrittenInPartsThatFitTheBuffer(t *testing.T) {
 	}
 }
 
-func TestLittleIsWrittenAtOnceAndNobodyIsWoken(t *testing.T) {
+func TestSmallMessageIsWrittenWithoutWakingTheWriter(t *testing.T) {
 	near, far := pair(t)
 	var lost atomic.Uint64
 	o := newSendQueue(&lost)
 	o.attach(tlsnet.DirectWriterOf(near))
-	<-o.wake // a new stream may find something that waits
+	<-o.wake // a new stream is woken, because messages may be queued
 	e := heard("learner1", 7)
 	o.add(sized(e))
 	o.flush()
@@ -93,8 +92,8 @@ func TestLittleIsWrittenAtOnceAndNobodyIsWoken(t *testing.T) {
 	}
 }
 
-// TestNothingOvertakesWhatWasWrittenInPart, though the connection would take it.
-func TestNothingOvertakesWhatWasWrittenInPart(t *testing.T) {
+// Later messages must wait, even if the connection has room for them.
+func TestNoMessageOvertakesAPartialWrite(t *testing.T) {
 	near, far := pair(t)
 	var lost atomic.Uint64
 	o := newSendQueue(&lost)
@@ -118,7 +117,7 @@ func TestNothingOvertakesWhatWasWrittenInPart(t *testing.T) {
 		e, err := paxos.DecodeEnvelope(message)
 		testutil.Must(t, err)
 		if read++; e.Message.(paxos.SnapshotPart).Slot != paxos.Slot(read) {
-			t.Fatalf("message %d comes where %d should", e.Message.(paxos.SnapshotPart).Slot, read)
+			t.Fatalf("got message %d, want %d", e.Message.(paxos.SnapshotPart).Slot, read)
 		}
 	}
 	for read < count-1 {
@@ -132,7 +131,7 @@ func TestNothingOvertakesWhatWasWrittenInPart(t *testing.T) {
 		b := takeFrames(o)
 		send()
 		if len(o.messages) != 1 {
-			t.Error("a message overtakes what was taken and is not written yet")
+			t.Error("a message overtook bytes that were dequeued but not written yet")
 		}
 		_, err := near.Write(b)
 		testutil.Must(t, err)
@@ -143,7 +142,7 @@ func TestNothingOvertakesWhatWasWrittenInPart(t *testing.T) {
 	}
 }
 
-func TestAFullOutboxLosesWholeMessages(t *testing.T) {
+func TestFullQueueDropsWholeMessages(t *testing.T) {
 	var lost atomic.Uint64
 	o := newSendQueue(&lost)
 	e := heard("learner1", 7)
@@ -172,7 +171,7 @@ func TestAFullOutboxLosesWholeMessages(t *testing.T) {
 	}
 }
 
-func TestABeatIsSentWhenNothingElseWas(t *testing.T) {
+func TestKeepaliveIsSentOnlyAfterSilence(t *testing.T) {
 	var lost atomic.Uint64
 	o := newSendQueue(&lost)
 	e := heard("learner1", 7)
@@ -188,8 +187,8 @@ func TestABeatIsSentWhenNothingElseWas(t *testing.T) {
 	}
 }
 
-// TestWhatSeveralPeersGetIsWhatOneWould: the body that they share is made once.
-func TestWhatSeveralPeersGetIsWhatOneWould(t *testing.T) {
+// The body that the peers share is encoded only once.
+func TestBroadcastSendsTheSameBytesAsSingleSends(t *testing.T) {
 	resolver := newTable()
 	h := newHub(t, resolver)
 	ids := []paxos.NodeID{"learner1", "learner2"}
@@ -226,13 +225,13 @@ func TestWhatSeveralPeersGetIsWhatOneWould(t *testing.T) {
 	}
 }
 
-// keeper is a connection that takes all, and has no room for it.
+// keeper is a connection that accepts all bytes, but buffers them instead of sending them.
 type keeper struct{}
 
 func (keeper) WriteNow(b []byte) (int, bool) { return len(b), true }
 
-// TestWhatAConnectionKeepsIsFollowedByAWrite: without one it would wait for the next message.
-func TestWhatAConnectionKeepsIsFollowedByAWrite(t *testing.T) {
+// Without another write, the buffered bytes would wait for the next message.
+func TestBufferedBytesAreFlushedByAnotherWrite(t *testing.T) {
 	q := newSendQueue(new(atomic.Uint64))
 	q.attach(keeper{})
 	<-q.wake

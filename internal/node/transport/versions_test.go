@@ -45,7 +45,7 @@ func TestStreamIsRefusedUnlessBothSidesReadTheVersion(t *testing.T) {
 	}
 }
 
-func TestAPeerIsToldOfTheVersionByANewStream(t *testing.T) {
+func TestPeerLearnsTheVersionFromANewStream(t *testing.T) {
 	t.Parallel()
 	resolver := newTable()
 	old := newPeer(t, "learner1", "s", "127.0.0.1:0")
