@@ -12,7 +12,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// fakeDisk takes room bytes more. While stuck is open, it takes none and does not return.
+// fakeDisk accepts room more bytes. While the channel stuck is open, writes block.
 type fakeDisk struct {
 	strings.Builder
 	room  int
@@ -32,7 +32,7 @@ func (d *fakeDisk) Write(b []byte) (int, error) {
 
 func (d *fakeDisk) Close() error { return nil }
 
-func TestAFullDiskLosesLinesAndSaysHowMany(t *testing.T) {
+func TestFullDiskDropsLinesAndCountsThem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk, warnings := &fakeDisk{room: 5}, 0
 		l := New(disk, "client1", func(error) { warnings++ })
@@ -53,7 +53,7 @@ func TestAFullDiskLosesLinesAndSaysHowMany(t *testing.T) {
 	})
 }
 
-func TestAStuckDiskStopsNobody(t *testing.T) {
+func TestStuckDiskBlocksNoCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := &fakeDisk{room: 4 * mostWaiting, stuck: make(chan struct{})}
 		l := New(disk, "client1", func(err error) { t.Error(err) })
@@ -68,7 +68,7 @@ func TestAStuckDiskStopsNobody(t *testing.T) {
 	})
 }
 
-func TestAFileThatWasMovedIsMadeAnew(t *testing.T) {
+func TestMovedFileIsCreatedAgain(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "audit")
 	testutil.Must(t, os.WriteFile(path, []byte("1"), 0o600))
 	f, err := Open(path)
