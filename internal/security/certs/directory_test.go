@@ -24,7 +24,7 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// made is a directory with the authority of a cluster, and a way to make certificates there.
+// made returns a directory with a cluster's authority, and a function that issues certificates in it.
 func made(t *testing.T, cluster string) (Directory,
 	func(name string, template *x509.Certificate, err error) *x509.Certificate) {
 	t.Helper()
@@ -39,7 +39,7 @@ func made(t *testing.T, cluster string) (Directory,
 	}
 }
 
-// trusts says whether a certificate is taken by those who have this file of authorities.
+// trusts reports whether a certificate is valid under the authorities in file.
 func trusts(t *testing.T, file string, c *x509.Certificate, host string, usage x509.ExtKeyUsage) bool {
 	t.Helper()
 	roots := x509.NewCertPool()
@@ -50,7 +50,7 @@ func trusts(t *testing.T, file string, c *x509.Certificate, host string, usage x
 	return err == nil
 }
 
-func TestACertificateSpeaksForThoseItWasMadeFor(t *testing.T) {
+func TestCertificateCarriesItsNamesAndUsages(t *testing.T) {
 	d, issue := made(t, "a/b c")
 	nodes := []Node{{paxos.AcceptorRole, "acceptor1"}, {paxos.LearnerRole, "learner1"}}
 	template, err := ForNodes("a/b c", nodes, []string{"localhost", "127.0.0.1", "::1", "*.example.org"})
@@ -66,10 +66,10 @@ func TestACertificateSpeaksForThoseItWasMadeFor(t *testing.T) {
 			t.Error(diff)
 		}
 		if !trusts(t, d.AuthorityFile(), c, "", x509.ExtKeyUsageClientAuth) {
-			t.Errorf("%v is not taken from a client", want)
+			t.Errorf("%v is not accepted as a client's certificate", want)
 		}
 		if serves := trusts(t, d.AuthorityFile(), c, "", x509.ExtKeyUsageServerAuth); serves != (c == node) {
-			t.Errorf("%v is taken from a server: %v", want, serves)
+			t.Errorf("%v is accepted as a server's certificate: %v", want, serves)
 		}
 	}
 	for host, want := range map[string]bool{"localhost": true, "127.0.0.1": true, "::1": true, "a.example.org": true,
@@ -80,11 +80,11 @@ func TestACertificateSpeaksForThoseItWasMadeFor(t *testing.T) {
 	}
 	authority := must(Read(d.AuthorityFile()))[0]
 	if diff := cmp.Diff(Names{}, NamesIn(authority, "a/b c")); diff != "" || Cluster(authority) != "a/b c" {
-		t.Errorf("the authority speaks for somebody: %s", diff)
+		t.Errorf("the authority's certificate names an identity: %s", diff)
 	}
 }
 
-func TestKeysAreForTheirOwnerAndNothingIsOverwritten(t *testing.T) {
+func TestKeysArePrivateAndNoFileIsOverwritten(t *testing.T) {
 	d, issue := made(t, "paxos")
 	template, err := ForUser("alice")
 	issue("alice", template, err)
@@ -101,7 +101,7 @@ func TestKeysAreForTheirOwnerAndNothingIsOverwritten(t *testing.T) {
 	}
 }
 
-func TestACertificateEndsWithItsAuthority(t *testing.T) {
+func TestCertificateExpiresWithItsAuthority(t *testing.T) {
 	d, _ := made(t, "paxos")
 	template, _ := ForUser("alice")
 	long := must(d.Issue("alice", template, 100*day))
@@ -110,8 +110,8 @@ func TestACertificateEndsWithItsAuthority(t *testing.T) {
 	}
 }
 
-// A key without a certificate is what a crash leaves between the two.
-func TestACrashBetweenTwoFilesIsMadeGood(t *testing.T) {
+// A crash between the two writes leaves a key without a certificate.
+func TestCrashBetweenKeyAndCertificateIsRecovered(t *testing.T) {
 	d, issue := made(t, "paxos")
 	key := must(newKeyIn(d.Key("alice")))
 	template, err := ForUser("alice")
@@ -130,7 +130,7 @@ func TestACrashBetweenTwoFilesIsMadeGood(t *testing.T) {
 	}
 	template, _ = ForUser("bob")
 	if !trusts(t, d.AuthorityFile(), issue("bob", template, nil), "", x509.ExtKeyUsageClientAuth) {
-		t.Error("the old authority signs no more, though the new one has no key")
+		t.Error("the old authority no longer signs, although the new one has no key")
 	}
 }
 
@@ -163,12 +163,12 @@ func TestRenewingKeepsNamesAndKey(t *testing.T) {
 	}
 }
 
-func TestACertificateIsRenewedForAsLongAsBefore(t *testing.T) {
+func TestRenewKeepsTheLifetime(t *testing.T) {
 	d, issue := made(t, "paxos")
 	template, err := ForUser("alice")
 	issue("alice", template, err) // for a day
 	must(d.Issue("bob", template, 100*day))
-	must(d.Replace(1000 * day)) // or the next ones would end with the first authority again
+	must(d.Replace(1000 * day)) // or later certificates would expire with the first authority again
 	for name, want := range map[string]time.Duration{"alice": day, "bob": defaultValid} {
 		now := must(d.Renew(d.Certificate(name), 0, false))
 		if valid := now.NotAfter.Sub(now.NotBefore) - clockDifference; valid.Round(time.Minute) != want {
@@ -186,7 +186,7 @@ func TestAnAuthorityReplacesAnother(t *testing.T) {
 		t.Errorf("the new one is for the cluster %q", Cluster(made.Certificate))
 	}
 	if !trusts(t, d.AuthorityFile(), old, "", x509.ExtKeyUsageClientAuth) {
-		t.Error("what the old one signed is not trusted any more")
+		t.Error("certificates of the old authority are no longer trusted")
 	}
 	if _, err := d.Forget(); !errors.Is(err, ErrNeeded) || !strings.Contains(err.Error(), "alice.crt") {
 		t.Errorf("the old one is forgotten while it is needed: %v", err)
@@ -204,7 +204,7 @@ func TestAnAuthorityReplacesAnother(t *testing.T) {
 	}
 }
 
-func TestNamesThatNoCertificateCanHave(t *testing.T) {
+func TestInvalidCertificateNamesAreRefused(t *testing.T) {
 	one := []Node{{paxos.ClientRole, "client1"}}
 	hosts := func(host string) error { _, err := ForNodes("paxos", one, []string{host}); return err }
 	user := func(name string) error { _, err := ForUser(name); return err }
@@ -214,7 +214,7 @@ func TestNamesThatNoCertificateCanHave(t *testing.T) {
 		"a zone": hosts("fe80::1%eth0"), "an empty label": hosts("a..b"),
 	} {
 		if err == nil {
-			t.Errorf("%s is taken", what)
+			t.Errorf("%s was accepted", what)
 		}
 	}
 	if err := errors.Join(user(strings.Repeat("é", 64)), hosts("a_b.c-d.example")); err != nil {

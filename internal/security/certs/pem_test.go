@@ -30,7 +30,7 @@ func withUser(t *testing.T) Directory {
 	return d
 }
 
-func TestRenewKeepsWhatElseIsInTheFile(t *testing.T) {
+func TestRenewKeepsOtherContentOfTheFile(t *testing.T) {
 	for _, newKey := range []bool{false, true} {
 		d, note := withUser(t), []byte("# ann's, with the chain\n")
 		key, chain := contentOf(t, d.Key("ann")), contentOf(t, d.AuthorityFile())
@@ -48,7 +48,7 @@ func TestRenewKeepsWhatElseIsInTheFile(t *testing.T) {
 	}
 }
 
-func TestReplaceAndForgetKeepWhatElseIsInTheFiles(t *testing.T) {
+func TestReplaceAndForgetKeepOtherContentOfTheFiles(t *testing.T) {
 	d, note := withUser(t), []byte("# ask the platform team\n")
 	for _, path := range []string{d.AuthorityFile(), d.Key(authorityName), d.Key("ann")} {
 		testutil.Must(t, os.WriteFile(path, append(contentOf(t, path), note...), 0o600))

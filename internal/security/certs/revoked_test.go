@@ -21,7 +21,7 @@ kMXJOw==
 -----END X509 CRL-----
 `
 
-func TestReadRevokedTakesVersion1(t *testing.T) {
+func TestReadRevokedAcceptsVersion1(t *testing.T) {
 	file := t.TempDir() + "/crl"
 	if err := os.WriteFile(file, []byte(version1), 0o600); err != nil {
 		t.Fatal(err)
