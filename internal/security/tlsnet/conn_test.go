@@ -11,7 +11,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// pair gives both ends of a connection with TLS.
+// pair returns both ends of a TLS connection.
 func pair(t testing.TB) (dialled, accepted *Conn) {
 	t.Helper()
 	a := authority.New(t)
@@ -33,13 +33,13 @@ func pair(t testing.TB) (dialled, accepted *Conn) {
 	return c.(*Conn), accepted
 }
 
-// read takes one byte, which is known.
+// read reads one byte, whose value is known.
 func read(c net.Conn) int {
 	n, _ := c.Read(make([]byte, 1))
 	return n
 }
 
-func TestWhatTheSystemDoesNotTakeLeavesWithTheNextWrite(t *testing.T) {
+func TestBufferedBytesAreSentWithTheNextWrite(t *testing.T) {
 	from, to := pair(t)
 	w := DirectWriterOf(from)
 	if w == nil {
@@ -58,7 +58,7 @@ func TestWhatTheSystemDoesNotTakeLeavesWithTheNextWrite(t *testing.T) {
 		sent.Write(part)
 	}
 	if n, _ := w.WriteNow(part); n != 0 {
-		t.Errorf("%d bytes were taken while others are kept", n)
+		t.Errorf("%d bytes were accepted while others are buffered", n)
 	}
 	sent.WriteString("last")
 	got, size := make(chan []byte), sent.Len()
@@ -70,14 +70,14 @@ func TestWhatTheSystemDoesNotTakeLeavesWithTheNextWrite(t *testing.T) {
 	_, err := from.Write([]byte("last"))
 	testutil.Must(t, err)
 	if !bytes.Equal(<-got, sent.Bytes()) {
-		t.Error("something else came than what was sent")
+		t.Error("the received bytes differ from those sent")
 	}
 	if n, kept := w.WriteNow([]byte("more")); n != 4 || kept {
 		t.Errorf("after that %d bytes are taken, and kept: %t", n, kept)
 	}
 }
 
-func TestCloseWaitsForNobody(t *testing.T) {
+func TestCloseDoesNotBlock(t *testing.T) {
 	from, _ := pair(t)
 	for w, kept := DirectWriterOf(from), false; !kept; {
 		_, kept = w.WriteNow(make([]byte, 60<<10))

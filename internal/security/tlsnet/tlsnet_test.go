@@ -45,7 +45,7 @@ func open(t testing.TB, a *authority.Authority, n certs.Node, c tls.Certificate)
 	return i
 }
 
-// server is a node's port that answers each connection with what it reads of it, and tells who came.
+// server is a node's port that echoes each connection's input, and reports who connected.
 type server struct {
 	net.Listener
 	came chan result
@@ -96,7 +96,7 @@ func (s *server) answer(i *Identity, c net.Conn) {
 	}
 }
 
-// dialled connects, and demands an echo.
+// dialled connects, and checks for an echo.
 func dialled(d Dialer, address string, whom certs.Node) (net.Conn, error) {
 	c, err := d.Dial(context.Background(), address, whom)
 	if err != nil {
@@ -136,7 +136,7 @@ func TestNodesKnowEachOtherByTheirCertificates(t *testing.T) {
 	}
 }
 
-func TestForeignAndEndedCertificatesAreRefused(t *testing.T) {
+func TestForeignAndExpiredCertificatesAreRefused(t *testing.T) {
 	a, other := authority.New(t), authority.New(t)
 	s := serve(t, open(t, a, acceptor1, a.Node(t, acceptor1)))
 	past := time.Now().Add(-time.Minute)
@@ -152,7 +152,7 @@ func TestForeignAndEndedCertificatesAreRefused(t *testing.T) {
 			t.Errorf("%s: the node says %v, the other side hears %v", what, got.err, err)
 		}
 	}
-	// The same the other way round.
+	// The dialer must refuse such certificates too.
 	for what, i := range map[string]*Identity{"expired": open(t, a, learner1, ended),
 		"unknown": open(t, other, learner1, other.Node(t, learner1))} {
 		port := serve(t, i)
@@ -164,7 +164,7 @@ func TestForeignAndEndedCertificatesAreRefused(t *testing.T) {
 	}
 }
 
-func TestOldTLSIsForUsersOnly(t *testing.T) {
+func TestTLS12IsForUsersOnly(t *testing.T) {
 	a := authority.New(t)
 	s := serve(t, open(t, a, acceptor1, a.Node(t, acceptor1)))
 	for _, test := range []struct {
@@ -184,13 +184,13 @@ func TestOldTLSIsForUsersOnly(t *testing.T) {
 	}
 }
 
-func TestWithoutRequirementNodesWithoutTLSAreReached(t *testing.T) {
+func TestPlainNodesAreReachedUnlessTLSIsRequired(t *testing.T) {
 	a := authority.New(t)
 	i := open(t, a, learner1, a.Node(t, learner1))
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	testutil.Must(t, err)
 	var running sync.WaitGroup
-	running.Go(func() { // a node of HTTP, as far as it matters: it answers a line
+	running.Go(func() { // a minimal stand-in for a plain HTTP node: it answers one line
 		for {
 			c, err := l.Accept()
 			if err != nil {
@@ -217,7 +217,7 @@ func TestWithoutRequirementNodesWithoutTLSAreReached(t *testing.T) {
 	for _, require := range []Requirement{RequireAll, RequireNodes} {
 		d := Dialer{Identity: i, Policy: NewPolicy(require)}
 		if _, err := d.Dial(context.Background(), l.Addr().String(), acceptor1); err == nil {
-			t.Errorf("%s: a node without TLS was taken", require)
+			t.Errorf("%s: a node without TLS was accepted", require)
 		}
 	}
 	c, err := Dialer{Identity: i, Policy: NewPolicy(RequireNone)}.Dial(t.Context(), l.Addr().String(), acceptor1)
@@ -305,7 +305,7 @@ func TestEtcdsPortKeepsItsCertificateOverAnExpiredOne(t *testing.T) {
 	})
 }
 
-func TestWhatIsWrongWithFilesIsSaid(t *testing.T) {
+func TestErrorsExplainInvalidFiles(t *testing.T) {
 	a, other := authority.New(t), authority.New(t)
 	owner := Owner{acceptor1, authority.Cluster}
 	good := a.Node(t, acceptor1)
