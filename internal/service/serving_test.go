@@ -30,7 +30,7 @@ func signsOf(m *testcluster.Host) map[string]bool {
 	return signs
 }
 
-func TestSignsOfHealthFollowTheQuorum(t *testing.T) {
+func TestHealthIndicatorsFollowTheQuorum(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{Machines: 3, Stopped: true}, func(t *testing.T, c *testcluster.Cluster) {
 		m1, m2, m3 := c.Host("m1"), c.Host("m2"), c.Host("m3")
 		probe := func(headers ...string) testcluster.Response {
