@@ -79,7 +79,7 @@ func BenchmarkTick(b *testing.B) {
 }
 
 // A command allocates the answer to its user, and little else that its batch does not share.
-func TestWhatACommandAllocates(t *testing.T) {
+func TestCommandAllocations(t *testing.T) {
 	const users = 256
 	w := newTraffic(t, users)
 	w.lap() // the first lap allocates what later laps reuse

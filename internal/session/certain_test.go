@@ -68,7 +68,7 @@ func user(sequence paxos.Sequence) paxos.NodeID { return paxos.NodeID(fmt.Sprint
 
 func (w *world) settles(sequence paxos.Sequence, m paxos.Settled) {
 	if _, twice := w.fate[sequence]; twice || m.Name.Sequence != sequence {
-		w.t.Fatalf("%d is told %+v, and was told before: %v", sequence, m, twice)
+		w.t.Fatalf("command %d got %+v; already answered: %v", sequence, m, twice)
 	}
 	w.fate[sequence] = m.Fate
 	w.until[sequence] = w.now + abandonTicks
@@ -77,11 +77,11 @@ func (w *world) settles(sequence paxos.Sequence, m paxos.Settled) {
 		return
 	}
 	if w.left[sequence] {
-		w.t.Fatalf("%d is told not to be applied, and an Accept left for it", sequence)
+		w.t.Fatalf("command %d is reported as not applied, but an Accept was sent for it", sequence)
 	}
 	for _, a := range w.mail {
 		if slices.ContainsFunc(a.Commands, func(c paxos.Command) bool { return c.Sequence == sequence }) {
-			w.t.Fatalf("%d is told not to be applied, and a copy of it is under way to %s", sequence, a.to)
+			w.t.Fatalf("command %d is reported as not applied, but a copy is in flight to %s", sequence, a.to)
 		}
 	}
 }
@@ -149,7 +149,7 @@ func (w *world) move() {
 	w.gather()
 }
 
-func TestNotAppliedIsSaidOnlyWhenNoCopyCanTakeEffect(t *testing.T) {
+func TestNotAppliedIsReportedOnlyWhenNoCopyCanTakeEffect(t *testing.T) {
 	tally := map[paxos.Fate]int{}
 	rapid.Check(t, func(t *rapid.T) {
 		w := &world{desk: newDesk(t), t: t, luck: paxos.Dice(rapid.Uint64().Draw(t, "luck")), left: map[paxos.Sequence]bool{},
@@ -161,7 +161,7 @@ func TestNotAppliedIsSaidOnlyWhenNoCopyCanTakeEffect(t *testing.T) {
 	})
 	for _, fate := range []paxos.Fate{paxos.FateKnown, paxos.FateNotApplied, paxos.FateUnknown} {
 		if tally[fate] < 100 {
-			t.Errorf("in all that luck fate %d was told %d times: the test tests nothing", fate, tally[fate])
+			t.Errorf("fate %d occurred only %d times, too few to test it", fate, tally[fate])
 		}
 	}
 }

@@ -77,7 +77,7 @@ func TestDetourIsTakenOnlyWhileTheLeaderIsOutOfReach(t *testing.T) {
 	n.submit("u1", "x", 1000)
 	n.flush()
 	first := n.propose()
-	n.from("c1", paxos.Directory{Proposers: []paxos.NodeID{"p3"}}) // gossip is no help
+	n.from("c1", paxos.Directory{Proposers: []paxos.NodeID{"p3"}}) // gossip does not help
 	n.run(6)
 	n.mustHave(session.Contact{Leader: "p1", Via: "p2"})
 	second := n.propose()

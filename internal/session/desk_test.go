@@ -106,7 +106,7 @@ func (d *desk) propose() asked {
 	d.t.Helper()
 	list := d.proposes()
 	if len(list) != 1 {
-		d.t.Fatalf("%d Proposes left, not one: %+v", len(list), list)
+		d.t.Fatalf("%d Proposes were sent, want 1: %+v", len(list), list)
 	}
 	return list[0]
 }
@@ -127,7 +127,7 @@ func (d *desk) told(user paxos.NodeID) paxos.Settled {
 	d.t.Helper()
 	list := d.settled(user)
 	if len(list) != 1 {
-		d.t.Fatalf("%s was told %d things, not one: %+v", user, len(list), list)
+		d.t.Fatalf("%s got %d answers, want 1: %+v", user, len(list), list)
 	}
 	return list[0]
 }

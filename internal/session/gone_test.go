@@ -6,7 +6,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestWhatWasSentToALeaderThatIsGoneIsSentAgainSoonUnderItsName(t *testing.T) {
+func TestCommandAtADeadLeaderIsResentSoonUnderItsName(t *testing.T) {
 	d := newDesk(t)
 	d.submit("u1", "x", 100)
 	d.flush()
@@ -37,7 +37,7 @@ func TestWhatWasSentToALeaderThatIsGoneIsSentAgainSoonUnderItsName(t *testing.T)
 	}
 }
 
-func TestWhatOthersHaveIsNotSentAgain(t *testing.T) {
+func TestDeathOfAnotherProposerCausesNoResend(t *testing.T) {
 	d := newDesk(t)
 	d.submit("u1", "x", 100)
 	d.flush()
@@ -45,7 +45,7 @@ func TestWhatOthersHaveIsNotSentAgain(t *testing.T) {
 	d.from("c1", paxos.Gone{Node: "p2"})
 	d.tick(resendTicks - 1)
 	if list := d.proposes(); len(list) > 0 {
-		t.Errorf("p2 is gone, and what p1 has is sent again: %+v", list)
+		t.Errorf("p2 is gone, but the command at p1 was resent: %+v", list)
 	}
 	d.submit("u2", "y", 100)
 	d.flush()
@@ -56,7 +56,7 @@ func TestWhatOthersHaveIsNotSentAgain(t *testing.T) {
 
 // A refusal is an answer. If one proposer refused and another was silent, the session must avoid
 // the silent one, or the next copy goes there again.
-func TestOneThatRefusedIsNotTakenForOneThatGaveNoAnswer(t *testing.T) {
+func TestRefusingProposerIsNotTreatedAsSilent(t *testing.T) {
 	for seed := range 20 {
 		d := newDesk(t)
 		d.submit("u1", "x", 1000)

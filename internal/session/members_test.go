@@ -6,7 +6,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestASessionBelievesTheLearnersThatAreListed(t *testing.T) {
+func TestSessionTrustsTheListedLearners(t *testing.T) {
 	first := &paxos.Configuration{At: 2, Set: paxos.NewSet(stores, config.Learners), Since: 1}
 	next := paxos.NewSet(stores, []paxos.NodeID{"l1", "l3"})
 	for _, c := range []struct {

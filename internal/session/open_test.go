@@ -58,7 +58,7 @@ func TestCommandsWaitUntilTheSessionIsOpen(t *testing.T) {
 	d.alone("c")
 }
 
-func TestAnOpeningThatCameLateIsSentAgainUnderANewName(t *testing.T) {
+func TestLateOpenIsResentUnderANewName(t *testing.T) {
 	d := newOpener(t)
 	d.submit("u1", "a", 100)
 	d.flush()
@@ -76,7 +76,7 @@ func TestAnOpeningThatCameLateIsSentAgainUnderANewName(t *testing.T) {
 	d.alone("a")
 }
 
-func TestWithoutAQuorumTheRefusalOfTheOpeningIsTold(t *testing.T) {
+func TestRefusedOpenIsReportedAsNoQuorum(t *testing.T) {
 	d := newOpener(t)
 	d.submit("u1", "a", 2*resendTicks)
 	d.flush()
@@ -88,7 +88,7 @@ func TestWithoutAQuorumTheRefusalOfTheOpeningIsTold(t *testing.T) {
 	}
 }
 
-func TestWhoeverWaitsForAnOpeningThatNobodyTellsOfIsToldSo(t *testing.T) {
+func TestUnconfirmedOpenIsReportedAsNoLearner(t *testing.T) {
 	d := newOpener(t)
 	d.submit("u1", "a", 2*resendTicks)
 	d.flush()
@@ -99,7 +99,7 @@ func TestWhoeverWaitsForAnOpeningThatNobodyTellsOfIsToldSo(t *testing.T) {
 	}
 }
 
-func TestAnExpiredSessionIsToldAndANewOneIsOpened(t *testing.T) {
+func TestExpiredSessionIsReportedAndReplaced(t *testing.T) {
 	d := newOpener(t)
 	d.submit("u1", "a", 1000)
 	d.flush()
@@ -125,7 +125,7 @@ func TestAnIdleSessionIsKeptAlive(t *testing.T) {
 	d := newOpener(t)
 	d.tick(2 * touchTicks)
 	if list := d.proposes(); len(list) > 0 {
-		t.Errorf("a session nobody uses is not opened: %+v", list)
+		t.Errorf("an unused session must not be opened: %+v", list)
 	}
 	d.submit("u1", "a", 100)
 	d.flush()

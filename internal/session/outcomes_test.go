@@ -20,7 +20,7 @@ func (d *desk) confirmedAfter(n int) paxos.Sequence {
 	return last.Confirmed
 }
 
-func TestWhoDidNotWaitCanAskLater(t *testing.T) {
+func TestOutcomeCanBeQueriedLater(t *testing.T) {
 	d := newDesk(t)
 	d.from("u1", paxos.Submit{Body: []byte("later"), Ticks: 100, NoWait: true})
 	d.flush()
@@ -48,7 +48,7 @@ func keeping(t *testing.T, bytes int) *desk {
 }
 
 // Learners keep each session's results until the session confirms them.
-func TestOfLargeResultsFewerStayAskable(t *testing.T) {
+func TestFewerOutcomesAreKeptIfResultsAreLarge(t *testing.T) {
 	d := keeping(t, 10_000)
 	for range 5 {
 		d.submit("u1", "read much", 100)
@@ -69,7 +69,7 @@ func TestOfLargeResultsFewerStayAskable(t *testing.T) {
 	}
 }
 
-func TestTheLastOutcomesStayAskable(t *testing.T) {
+func TestLatestOutcomesAreKept(t *testing.T) {
 	d := keeping(t, 0)
 	if got := d.confirmedAfter(30); got < 15 || got > 21 {
 		t.Errorf("the 30th command confirms all below %d; the last ten must stay askable, and not many more", got)
@@ -78,7 +78,7 @@ func TestTheLastOutcomesStayAskable(t *testing.T) {
 
 // A learner that has just started reports a low watermark. A command admitted with that watermark
 // is late and has no effect. The user must not notice.
-func TestACommandThatCameLateIsSentUnderANewName(t *testing.T) {
+func TestLateCommandIsResentUnderANewName(t *testing.T) {
 	d := newDesk(t)
 	d.submit("u1", "pay", 100)
 	d.flush()
@@ -99,7 +99,7 @@ func TestACommandThatCameLateIsSentUnderANewName(t *testing.T) {
 
 // A command with an idempotency key, or a bundle, that was admitted long ago may have had an effect
 // that the cluster has forgotten.
-func TestACommandThatCameMuchTooLateIsNotSentAgain(t *testing.T) {
+func TestVeryLateCommandIsNotResent(t *testing.T) {
 	d := newDesk(t)
 	d.submit("u1", "pay", 100)
 	d.flush()
@@ -117,7 +117,7 @@ func TestACommandThatCameMuchTooLateIsNotSentAgain(t *testing.T) {
 
 // Somebody burns a name before the session assigns it. A command without an idempotency key then
 // gets another name, but a burnt key stays burnt.
-func TestANameBurntBeforeItWasDrawnHarmsNobody(t *testing.T) {
+func TestNameBurntBeforeItIsAssignedIsHarmless(t *testing.T) {
 	d := newDesk(t)
 	d.submit("u1", "pay", 100)
 	d.flush()
@@ -140,7 +140,7 @@ func TestANameBurntBeforeItWasDrawnHarmsNobody(t *testing.T) {
 	}
 }
 
-func TestWithoutALearnerTheRefusalSaysSo(t *testing.T) {
+func TestRefusalReportsAMissingLearner(t *testing.T) {
 	d := newStranger(t)
 	d.meet()
 	d.from("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1"}})

@@ -29,7 +29,7 @@ func TestARefusalOutweighsGossipAboutTheLeader(t *testing.T) {
 	}
 }
 
-func TestABusyLeaderIsAskedAgainWhateverGossipSays(t *testing.T) {
+func TestBusyLeaderIsRetriedDespiteGossip(t *testing.T) {
 	for _, why := range []paxos.Reason{paxos.Overloaded, paxos.DiskFull} {
 		d := newDesk(t)
 		d.submit("u1", "x", 1000)

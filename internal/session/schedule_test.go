@@ -7,7 +7,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestACommandUnderANewNameIsGivenUpAtItsDeadline(t *testing.T) {
+func TestRenamedCommandIsAbandonedAtItsDeadline(t *testing.T) {
 	d := newDesk(t)
 	d.submit("u1", "pay", 5)
 	d.flush()
@@ -18,7 +18,7 @@ func TestACommandUnderANewNameIsGivenUpAtItsDeadline(t *testing.T) {
 	again := d.propose().Commands[0]
 	d.tick(4)
 	if list := d.settled("u1"); len(list) > 0 {
-		t.Fatalf("told before the deadline: %+v", list)
+		t.Fatalf("answered before the deadline: %+v", list)
 	}
 	d.tick(1)
 	if got := d.told("u1"); got.Fate != paxos.FateUnknown || got.Name != again.Name() {

@@ -33,7 +33,7 @@ func TestNothingIsSentBeforeTheClusterAndAWatermarkAreKnown(t *testing.T) {
 	}
 }
 
-func TestACopyKeepsItsNameAndItsAdmission(t *testing.T) {
+func TestResentCommandKeepsItsNameAndAdmission(t *testing.T) {
 	d := newDesk(t)
 	d.from("u1", paxos.Submit{Key: "k", Body: []byte("x"), Ticks: 1000})
 	d.flush()
@@ -59,7 +59,7 @@ func TestACopyKeepsItsNameAndItsAdmission(t *testing.T) {
 }
 
 // More copies would only delay the answer further.
-func TestWhatIsAnsweredLateIsNotSentAgainMeanwhile(t *testing.T) {
+func TestResendWaitsLongerAfterASlowAnswer(t *testing.T) {
 	d := newDesk(t)
 	copies := func(n paxos.Sequence) (list []int) {
 		d.submit("u1", "x", 1000)
@@ -74,14 +74,14 @@ func TestWhatIsAnsweredLateIsNotSentAgainMeanwhile(t *testing.T) {
 		return list
 	}
 	if got := copies(1); !slices.Equal(got, []int{0, resendTicks, 3 * resendTicks}) {
-		t.Errorf("nothing was slow, and copies left at %v", got)
+		t.Errorf("without a slow answer, copies were sent at ticks %v", got)
 	}
 	if got := copies(2); !slices.Equal(got, []int{0}) {
-		t.Errorf("the one before was late, and copies left at %v", got)
+		t.Errorf("after a slow answer, copies were sent at ticks %v", got)
 	}
 }
 
-func TestWhoeverDidNotAnswerIsNotAskedAgainAtOnce(t *testing.T) {
+func TestSilentProposerIsNotRetriedAtOnce(t *testing.T) {
 	d := newDesk(t)
 	d.submit("u1", "x", 1000)
 	d.flush()
@@ -105,7 +105,7 @@ func TestTheOutcomeSettlesACommandOnce(t *testing.T) {
 	d.from("l1", paxos.Notify{Applied: 7, Outcomes: []paxos.Outcome{other, outcome(2), outcome(0)}})
 	d.from("p1", paxos.Proposed{Placed: []paxos.Placed{{Session: mine, Sequence: 1, Slot: 9}}})
 	if got := d.settled("u1"); len(got) > 0 {
-		t.Fatalf("told %+v by somebody who cannot know", got)
+		t.Fatalf("got %+v from a node that cannot know the outcome", got)
 	}
 	for range 2 {
 		d.from("l1", paxos.Notify{Applied: 10, Outcomes: []paxos.Outcome{outcome(1)}})
@@ -122,7 +122,7 @@ func TestTheOutcomeSettlesACommandOnce(t *testing.T) {
 	}
 }
 
-func TestOnlyIfEveryAttemptWasRefusedForCertainIsItNotApplied(t *testing.T) {
+func TestNotAppliedRequiresThatEveryAttemptWasRefused(t *testing.T) {
 	for name, c := range map[string]struct {
 		play func(d *desk, first, second asked)
 		want paxos.Fate
@@ -174,7 +174,7 @@ func TestOnlyIfEveryAttemptWasRefusedForCertainIsItNotApplied(t *testing.T) {
 	}
 }
 
-func TestWhatWasNeverSentIsNotApplied(t *testing.T) {
+func TestUnsentCommandIsNotApplied(t *testing.T) {
 	d := newStranger(t)
 	d.submit("u1", "x", 5)
 	d.from("a1", paxos.Surveyed{Standing: paxos.Member, Store: 11, Stores: stores})
@@ -185,7 +185,7 @@ func TestWhatWasNeverSentIsNotApplied(t *testing.T) {
 	}
 }
 
-func TestTooManyAtOnceAreRefusedForCertain(t *testing.T) {
+func TestCommandsOverThePendingLimitAreRefused(t *testing.T) {
 	d := newDesk(t)
 	for n := range maxPending + 1 {
 		d.submit("u1", fmt.Sprint(n), 100)
@@ -203,7 +203,7 @@ func TestTooManyAtOnceAreRefusedForCertain(t *testing.T) {
 	}
 }
 
-func TestOneWhoDoesNotWaitGetsTheNameAndTheCommandIsPursued(t *testing.T) {
+func TestSubmitWithoutWaitingReturnsTheNameAndKeepsTrying(t *testing.T) {
 	d := newDesk(t)
 	d.from("u1", paxos.Submit{Body: []byte("x"), Ticks: 100, NoWait: true})
 	name := paxos.CommandName{Session: mine, Sequence: 1}
@@ -219,11 +219,11 @@ func TestOneWhoDoesNotWaitGetsTheNameAndTheCommandIsPursued(t *testing.T) {
 	d.from("l1", paxos.Notify{Applied: 10, Outcomes: []paxos.Outcome{outcome(1)}})
 	d.tick(200)
 	if got := d.settled("u1"); len(got) > 0 {
-		t.Errorf("who does not wait is told %+v", got)
+		t.Errorf("a user who does not wait got %+v", got)
 	}
 }
 
-func TestARedirectIsFollowedAtOnceAndNotToAndFro(t *testing.T) {
+func TestRedirectIsFollowedAtOnceWithoutLooping(t *testing.T) {
 	d := newDesk(t)
 	d.submit("u1", "x", 1000)
 	d.tick(1)
@@ -232,7 +232,7 @@ func TestARedirectIsFollowedAtOnceAndNotToAndFro(t *testing.T) {
 	d.flush()
 	b := d.propose()
 	if b.to != "p2" {
-		t.Fatalf("sent to %s, who leads is p2", b.to)
+		t.Fatalf("sent to %s, want the leader p2", b.to)
 	}
 	// Two proposers that name each other cause at most one redirect per tick.
 	sent := 0
@@ -257,7 +257,7 @@ func TestARedirectIsFollowedAtOnceAndNotToAndFro(t *testing.T) {
 		}
 	}
 	if sent > 60 {
-		t.Errorf("%d times to and fro in 30 ticks", sent)
+		t.Errorf("%d redirects in 30 ticks", sent)
 	}
 }
 
@@ -286,7 +286,7 @@ func TestManyCommandsTravelInMessagesOfBoundedSize(t *testing.T) {
 	}
 }
 
-func TestAnUnknownCommandKeepsTheFloorAsLongAsItsOutcomeIsAskable(t *testing.T) {
+func TestUnknownCommandHoldsTheFloorWhileItsOutcomeCanBeQueried(t *testing.T) {
 	d := newDesk(t)
 	d.submit("u1", "x", 1)
 	d.flush()
@@ -314,7 +314,7 @@ func TestAnUnknownCommandKeepsTheFloorAsLongAsItsOutcomeIsAskable(t *testing.T) 
 	}
 }
 
-func TestACopyOfARefusalSendsNothingAgain(t *testing.T) {
+func TestDuplicateRefusalCausesNoResend(t *testing.T) {
 	d := newDesk(t)
 	d.submit("u1", "x", 1000)
 	d.tick(1)
@@ -330,7 +330,7 @@ func TestACopyOfARefusalSendsNothingAgain(t *testing.T) {
 }
 
 // The later copy is in flight, and only its answer says something about the proposer that received it.
-func TestTheRefusalOfAnEarlierCopySendsNothing(t *testing.T) {
+func TestRefusalOfAnEarlierCopyCausesNoResend(t *testing.T) {
 	d := newDesk(t)
 	d.submit("u1", "x", 1000)
 	d.tick(1)

@@ -42,7 +42,7 @@ func TestFatesAreCounted(t *testing.T) {
 	}
 }
 
-func TestTheWordOfEachLearnerIsKept(t *testing.T) {
+func TestLearnersReturnsEachLearnersLatestReport(t *testing.T) {
 	d := newDesk(t)
 	d.from("l2", paxos.Notify{Applied: 9})
 	d.from("p1", paxos.Notify{Applied: 99})
@@ -53,6 +53,6 @@ func TestTheWordOfEachLearnerIsKept(t *testing.T) {
 		t.Errorf("%+v, not %+v", got, want)
 	}
 	if got := newStranger(t).s.Learners(); len(got) != 0 {
-		t.Errorf("of nobody: %+v", got)
+		t.Errorf("a new session lists learners: %+v", got)
 	}
 }
