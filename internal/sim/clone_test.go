@@ -9,7 +9,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestAnOldDiskPutBackIsDetectedByAllWhoKnewTheNewer(t *testing.T) {
+func TestRestoredOldDiskIsDetectedByNodesThatKnewTheNewer(t *testing.T) {
 	for seed := uint64(1); seed <= testutil.Size[uint64](6, 30); seed++ {
 		s := calmScenario(seed)
 		s.SnapshotSlots = 15
@@ -29,7 +29,7 @@ func TestAnOldDiskPutBackIsDetectedByAllWhoKnewTheNewer(t *testing.T) {
 		more(30)
 		h.lost = true
 		if seed%2 == 0 {
-			w.kill(h) // rolled back; else a copy begins to run beside it
+			w.kill(h) // a rollback; otherwise the copy runs beside the original
 		}
 		h.disk = old
 		w.begin(h)

@@ -30,14 +30,14 @@ func TestEveryChainOfFiveMachinesIsServed(t *testing.T) {
 	}
 }
 
-// playCut demands that each machine that is connected to a quorum serves its user's writes, and its reads too if its
-// own learner reaches a quorum. Each session's Contact must say so, and no detour may outlast the cut.
+// playCut checks that each machine that is connected to a quorum serves its user's writes, and its reads too if its own
+// learner reaches a quorum. Each session's Contact must report that, and no detour may outlast the cut.
 func playCut(t *testing.T, n int, cut []pair) {
 	t.Helper()
 	s := calmMachines(n)
 	s.Users, s.Members.HealTicks, s.Safety = n, 0, 1000*second
 	s.SnapshotSlots, s.Think = 1000, 400_000
-	s.LogBytes = 4 << 20 // as in a node: a learner that hears no quorum lives on the log of the learner that it follows
+	s.LogBytes = 4 << 20 // as in a node: a learner that hears no quorum relies on the log of the learner it follows
 	w := newWorld(&s, nil)
 	w.pass(60*second, func() bool { return w.counts.Writes >= 20 })
 	machines := slices.Clone(w.machines)

@@ -9,13 +9,13 @@ import (
 	"paxos/paxos"
 )
 
-func TestALiveLeaderIsUnseatedByAQuorumThatIsWrongAtMost(t *testing.T) {
+func TestFalseGoneHintsUnseatALeaderOnlyAtAQuorum(t *testing.T) {
 	for wrong := 1; wrong <= 3; wrong++ {
 		t.Run(fmt.Sprint(wrong), func(t *testing.T) {
 			unseated := 0
 			for seed := uint64(1); seed <= 20; seed++ {
 				w, leader := ledWorld(t, seed)
-				w.links[leader.number][0].cuts++ // or its next heartbeat takes the hint back
+				w.links[leader.number][0].cuts++ // or its next heartbeat cancels the hint
 				w.links[leader.number][1].cuts++
 				for range 3 {
 					for _, to := range w.hosts[:wrong] {

@@ -2,7 +2,7 @@ package sim
 
 import "testing"
 
-// ledWorld gives a calm world in which somebody leads and writes are answered.
+// ledWorld returns a world without faults, which has a leader and answers writes.
 func ledWorld(t *testing.T, seed uint64) (*World, *host) {
 	t.Helper()
 	s := calmScenario(seed)
@@ -13,14 +13,14 @@ func ledWorld(t *testing.T, seed uint64) (*World, *host) {
 	return w, w.byID[w.leaders()[0]][0]
 }
 
-// outage kills the leader and gives the time until another one leads.
+// outage kills the leader, and returns the time until another proposer leads.
 func outage(t *testing.T, seed uint64, gone int) int64 {
 	t.Helper()
 	w, leader := ledWorld(t, seed)
 	leader.off++
 	w.scenario.Network.Gone = gone
 	w.kill(leader)
-	w.scenario.Network.Gone = 0 // no slander besides
+	w.scenario.Network.Gone = 0 // no false reports of a closed port
 	from, until := w.now, w.now+60*second
 	for len(w.leaders()) == 0 && w.now < until && len(w.objects) == 0 {
 		w.pass(w.now+tick/10, nil)
@@ -36,7 +36,7 @@ func TestAClosedPortShortensAnOutage(t *testing.T) {
 	long := 0
 	for seed := uint64(1); seed <= 20; seed++ {
 		if took := outage(t, seed, million); took > timeout/2 {
-			// Two who stand at once take each other's votes, and stand again later.
+			// Two simultaneous candidates take each other's votes, and try again later.
 			if long++; long > 2 || took > 2*timeout {
 				t.Errorf("seed %d: all find the port closed, and nobody leads for %d µs; the election timeout is %d", seed, took, timeout)
 			}

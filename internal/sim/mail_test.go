@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestWhatIsPlannedHappensInTheOrderOfTimeAndThenOfPlanning(t *testing.T) {
+func TestEventsRunInOrderOfTimeThenOfScheduling(t *testing.T) {
 	dice := rand.New(rand.NewPCG(1, 2))
 	for range 200 {
 		var a agenda

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// A fault is counted only if there was something to do it to.
+// A fault is counted only if it had a target.
 func TestEveryFaultOfMembersHappensAndHasItsEffect(t *testing.T) {
 	var all Counts
 	missing := func() (list []string) {

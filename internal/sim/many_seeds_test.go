@@ -12,7 +12,7 @@ import (
 
 // These tests of the simulator itself need many seeds.
 
-func TestASeedGivesTheSameWorldByteForByte(t *testing.T) {
+func TestSameSeedGivesTheSameRunByteForByte(t *testing.T) {
 	conversation := func(seed uint64) []byte {
 		s := Draw(seed)
 		var b bytes.Buffer

@@ -43,7 +43,7 @@ func TestTheMembersOfAScenarioAreChecked(t *testing.T) {
 	}
 }
 
-// No core serves within an election timeout if a sync takes longer, whoever the members are.
+// If a sync takes longer than an election timeout, no set of members can serve within that timeout.
 func TestShrinkLeavesOutMembersThatAFailureDoesNotNeed(t *testing.T) {
 	s := calmScenario(1)
 	s.Healing, s.SyncLeast, s.SyncMost = 1, 2*second, 2*second

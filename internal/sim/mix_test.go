@@ -7,7 +7,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestDrawHasTheMixThatShips(t *testing.T) {
+func TestDrawHasTheExpectedMixOfVariants(t *testing.T) {
 	const seeds = 1200
 	for _, first := range []uint64{1, 22_876_001} {
 		sums, upgrades := Sums{Seeds: seeds}, Counts{}
@@ -38,7 +38,7 @@ func TestDrawHasTheMixThatShips(t *testing.T) {
 	}
 }
 
-func TestWorldServesAtTheVersionOfItsBirthUntilItsUpgrade(t *testing.T) {
+func TestWorldServesAtItsInitialVersionUntilItsUpgrade(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*Scenario)
 		birth  paxos.Number

@@ -37,8 +37,8 @@ func TestAQuorumConnectedProposerLeadsWithinFourElectionTimeouts(t *testing.T) {
 	}
 }
 
-// playTopology cuts a world along a topology, and tells how long after the cut
-// the first write was acknowledged by a leader that a quorum hears.
+// playTopology cuts the links of a topology. It returns the time from the cut until a leader that a quorum hears first
+// acknowledges a write.
 func playTopology(top topology.Topology, seed uint64) (led int64, err error) {
 	s := calmScenario(seed)
 	s.Acceptors, s.Proposers = top.Acceptors, top.Proposers
@@ -74,7 +74,7 @@ func playTopology(top topology.Topology, seed uint64) (led int64, err error) {
 		return slices.ContainsFunc(ids, func(id paxos.NodeID) bool { return slices.Contains(connected, id) }) && w.counts.Writes > writes
 	}
 	if !top.LeaderStays() {
-		// What the old leader had begun may still be acknowledged.
+		// Writes that the old leader had begun may still be acknowledged.
 		w.pass(cut+timeout/2, nil)
 		writes = w.counts.Writes
 	}

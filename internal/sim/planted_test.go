@@ -17,18 +17,18 @@ import (
 	"paxos/paxos"
 )
 
-// alien is a message that nobody can read.
+// alien is a message that no node can decode.
 type alien struct{ paxos.Survey }
 
 func (alien) Kind() paxos.Kind { return 250 }
 
-// one gives the process of a node.
+// one returns the process of a node.
 func (w *World) one(id paxos.NodeID) *process { return w.byID[id][0].processes[0] }
 
-// leader gives a process that leads.
+// leader returns a process that leads.
 func (w *World) leader() *process { return w.one(w.leaders()[0]) }
 
-// isTold lets a user who has called be told something.
+// isTold delivers an answer to a user's call.
 func (w *World) isTold(c *call, m paxos.Settled) {
 	u := w.users[0]
 	c.kind, c.tries = put, 1
@@ -41,7 +41,7 @@ func known(o paxos.Outcome) paxos.Settled {
 	return paxos.Settled{Fate: paxos.FateKnown, Outcome: o}
 }
 
-// spoilt ends a node, does something to its disk, and begins it again.
+// spoilt stops a node, changes its disk, and starts it again.
 func (w *World) spoilt(id paxos.NodeID, how func(h *host)) {
 	h := w.byID[id][0]
 	w.kill(h)
@@ -49,8 +49,8 @@ func (w *World) spoilt(id paxos.NodeID, how func(h *host)) {
 	w.begin(h)
 }
 
-// anApplied gives the last call of a user that took effect, whose outcome sessions
-// still remember, and the entry it did so in.
+// anApplied returns the last user call that took effect and whose outcome sessions still remember, and the entry that
+// applied it.
 func (w *World) anApplied() (last *call, e paxos.Entry) {
 	for _, key := range slices.Sorted(maps.Keys(w.calls)) {
 		if c := w.calls[key]; c.applied && (last == nil || c.place.slot > last.place.slot) {
@@ -61,8 +61,8 @@ func (w *World) anApplied() (last *call, e paxos.Entry) {
 	return last, paxos.Entry{Slot: last.place.slot, Value: value}
 }
 
-// plants do to a world of which nothing is wrong what a checker must see. Those
-// before its end are played to the end then.
+// plants holds, for each checker, a violation to inject into a healthy world. The checker must report it. If the run
+// has not ended yet, it then continues to its end.
 var plants = map[string]func(w *World){
 	"acknowledged": func(w *World) {
 		w.isTold(&call{}, known(paxos.Outcome{Verdict: paxos.Applied, Result: kv.EncodeResult(kv.Result{})}))
@@ -87,8 +87,7 @@ var plants = map[string]func(w *World){
 		w.acked = append(w.acked, acknowledged{w.now, 1 << 40})
 		w.checkFresh(&call{begun: w.now + 1}, w.one("learner1"))
 	},
-	// Nothing is acknowledged longer ago than the read allows, and the learner tells
-	// less age than there is.
+	// The state is within the read's maximum age, but the learner reports an age that is too low.
 	"age": func(w *World) {
 		p := w.one("learner1")
 		w.acked = append(w.acked, acknowledged{w.now, 1 << 40})
@@ -169,12 +168,12 @@ var plants = map[string]func(w *World){
 	"form": func(w *World) {
 		w.checkFormAt(paxos.ChecksumsVersion-1, w.leader(), &paxos.Proposal{Value: paxos.Value{Checksums: true}})
 	},
-	// A learner proposes, unasked, to do without a disk that answers its surveys.
+	// A learner proposes on its own to remove a disk that still answers its surveys.
 	"healing": func(w *World) {
 		c := w.members().Configuration
 		w.one("learner1").learner.Change(paxos.Configure{Base: c.At, Set: paxos.NewSet(c.Disks[1:], c.Learners)})
 	},
-	// The leader is told of a configuration whose only disk nobody has heard of, and stands in it.
+	// The leader runs for election in a configuration whose only disk no node has heard from.
 	"ready": func(w *World) {
 		p, c := w.leader(), w.members().Configuration
 		set := paxos.NewSet([]paxos.StoreOf{{Acceptor: "acceptor4", Store: 4}}, c.Learners)
@@ -187,14 +186,14 @@ var plants = map[string]func(w *World){
 	"liveness": func(w *World) {
 		w.plant = func(e paxos.Envelope) bool { _, is := e.Message.(paxos.ReadIs); return is && w.calm && !w.over }
 	},
-	// The core does without one learner, which misses what is written there.
+	// A learner outside the core gets no messages, and so misses the core's writes.
 	"convergence": func(w *World) {
 		w.plant = func(e paxos.Envelope) bool {
 			to := w.byID[e.To]
 			return w.calm && to != nil && to[0].role == paxos.LearnerRole && !to[0].core
 		}
 	},
-	// Where a slot's value is another one for a learner than was chosen.
+	// A learner's state comes from a value other than the chosen one in one slot.
 	"state": func(w *World) {
 		p := w.one("learner1")
 		other := kv.New(kv.Options{SnapshotSlots: w.scenario.SnapshotSlots})
@@ -210,7 +209,7 @@ var plants = map[string]func(w *World){
 		p.machine.Machine = storeMachine{Machine: other}
 		w.checkStates()
 	},
-	// Nobody hears the old disk, so nobody can refuse it.
+	// No node hears the old disk, so none can refuse it.
 	"clone": func(w *World) {
 		h := w.byID["acceptor1"][0]
 		w.image = &image{h, h.disk.Clone()}
@@ -226,7 +225,7 @@ func put1(h *host, name string, content []byte) {
 	}
 }
 
-func TestEveryCheckerObjectsToWhatIsPlantedForIt(t *testing.T) {
+func TestEveryCheckerReportsItsPlantedViolation(t *testing.T) {
 	for checker, plant := range plants {
 		t.Run(checker, func(t *testing.T) {
 			s := calmScenario(3)
@@ -242,15 +241,14 @@ func TestEveryCheckerObjectsToWhatIsPlantedForIt(t *testing.T) {
 				w.run()
 			}
 			if len(w.objects) == 0 || w.objects[0].Checker != checker {
-				t.Errorf("what is said is %v", w.objects)
+				t.Errorf("the objections are %v", w.objects)
 			}
 		})
 	}
 }
 
-// TestEveryCheckerHasAPlant: of one to which nothing was ever shown nobody knows
-// whether it can object.
-func TestEveryCheckerHasAPlant(t *testing.T) {
+// Without a planted violation, nothing shows that a checker can fail.
+func TestEveryCheckerHasAPlantedViolation(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil {
 		t.Fatal(err)
@@ -265,12 +263,12 @@ func TestEveryCheckerHasAPlant(t *testing.T) {
 			if name, ok := strings.CutPrefix(m[1], `"`); ok && !strings.HasSuffix(file, "_test.go") {
 				checkers[strings.TrimSuffix(name, `"`)] = true
 			} else if m[1] != "o.Checker" {
-				t.Errorf("%s: the checker %s is no plain name", file, m[1])
+				t.Errorf("%s: the checker %s is not a plain name", file, m[1])
 			}
 		}
 	}
 	want := slices.Sorted(maps.Keys(checkers))
 	if got := slices.Sorted(maps.Keys(plants)); !slices.Equal(got, want) || len(want) < 20 {
-		t.Errorf("there are plants for %v, and checkers %v", got, want)
+		t.Errorf("violations are planted for %v, but the checkers are %v", got, want)
 	}
 }

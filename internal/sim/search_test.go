@@ -21,13 +21,13 @@ func TestARunInWhichLittleHappensIsNoSuccess(t *testing.T) {
 		less := sums
 		less.Faults = map[FaultKind]int64{Kill: sums.AllFaults()}
 		if change(&less); less.Enough() == nil {
-			t.Errorf("%s: too little happened, and it is called enough", what)
+			t.Errorf("%s: a run with too little activity passed", what)
 		}
 	}
 }
 
-// The checkers are apart from what they check; here a world is changed so that
-// one objects, and the scenario shrinks to what it takes.
+// The checkers are independent of the code that they check. The test changes a world so that a checker objects, and the
+// scenario must shrink to what the failure needs.
 func TestAFailureIsShrunk(t *testing.T) {
 	var s Scenario
 	for seed := uint64(1); ; seed++ {
@@ -35,7 +35,7 @@ func TestAFailureIsShrunk(t *testing.T) {
 			break
 		}
 	}
-	s.Healing = 1 // no core makes progress in a single election timeout, always
+	s.Healing = 1 // a core cannot always make progress within one election timeout
 	for len(Run(&s, nil).Objections) == 0 {
 		s.Seed++
 	}

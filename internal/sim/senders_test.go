@@ -10,8 +10,8 @@ import (
 	"paxos/paxos"
 )
 
-// TestSendersAreThoseThatStreamsExpect: a node whose certificate names its role is believed only what that role sends.
-func TestSendersAreThoseThatStreamsExpect(t *testing.T) {
+// If a node's certificate names its role, streams accept only the messages which that role sends.
+func TestSendersMatchTheRolesThatStreamsExpect(t *testing.T) {
 	roles := []paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole}
 	missing := map[string]bool{}
 	for _, role := range roles {

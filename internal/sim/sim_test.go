@@ -13,9 +13,9 @@ import (
 	"paxos/paxos"
 )
 
-// Each scenario in testdata failed when it was added, and its file is named after
-// what was wrong. That it still fails with the bug is for test/mutants to say.
-func TestWhatWasFoundOnceIsMended(t *testing.T) {
+// Each scenario in testdata failed when it was added, and its file is named after the bug. test/mutants checks that it
+// still fails with that bug.
+func TestRegressionScenariosPass(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.json")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("%d scenarios, %v", len(files), err)
@@ -50,13 +50,12 @@ func TestAScenarioIsReadStrictly(t *testing.T) {
 	}
 	for _, bad := range []string{"", "{}", `{"seeds":1}`, strings.Replace(string(text), `"users":`, `"users":-`, 1)} {
 		if _, err := Parse([]byte(bad)); err == nil {
-			t.Errorf("%q is taken", bad)
+			t.Errorf("%q was accepted", bad)
 		}
 	}
 }
 
-// In the second phase the core must serve reads and writes: here what it answers
-// to one of them never arrives.
+// In the second phase, the core must serve reads and writes. The test drops the answers to one or the other.
 func TestTheSecondPhaseDemandsReadsAndWrites(t *testing.T) {
 	for name, lost := range map[string]func(paxos.Message) bool{
 		"reads":  func(m paxos.Message) bool { _, is := m.(paxos.ReadIs); return is },
@@ -74,7 +73,7 @@ func TestTheSecondPhaseDemandsReadsAndWrites(t *testing.T) {
 	}
 }
 
-// Only the failure of a disk that was made to fail excuses the end of a process.
+// A process may end only because of an injected disk failure.
 func TestABrokenInvariantIsNotExcusedByAnArmedDisk(t *testing.T) {
 	s := calmScenario(1)
 	w := newWorld(&s, nil)
@@ -87,9 +86,9 @@ func TestABrokenInvariantIsNotExcusedByAnArmedDisk(t *testing.T) {
 	}
 }
 
-// Forty writes of which nobody knows whether they took effect, and a read of what
-// none of them wrote: to try all their orders takes for ever.
-func TestAHistoryThatNobodyCanDecideIsWrong(t *testing.T) {
+// The history has forty writes with unknown outcomes, and a read of a value that none of them wrote. Trying all their
+// orders would take too long.
+func TestUndecidableHistoryFailsTheCheck(t *testing.T) {
 	s := calmScenario(1)
 	w := newWorld(&s, nil)
 	for i := range 40 {
@@ -111,7 +110,7 @@ func BenchmarkWorld(b *testing.B) {
 	b.ReportMetric(float64(events)/b.Elapsed().Seconds(), "events/s")
 }
 
-// calmScenario has no faults but what a test does itself.
+// calmScenario returns a scenario whose only faults are those that the test injects.
 func calmScenario(seed uint64) Scenario {
 	return Scenario{
 		Seed: seed, Acceptors: 3, Proposers: 3, Learners: 2, Clients: 1, Users: 4,
@@ -122,7 +121,7 @@ func calmScenario(seed uint64) Scenario {
 	}
 }
 
-// leaders are the proposers that lead, in their own opinion.
+// leaders returns the proposers that believe that they lead.
 func (w *World) leaders() (list []paxos.NodeID) {
 	for _, h := range w.hosts {
 		for _, p := range h.processes {

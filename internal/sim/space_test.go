@@ -8,8 +8,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// A journal that reaches its limit long before a snapshot is due must not end all
-// writes: learners take snapshots that are not due, and acceptors truncate.
+// A journal may reach its limit long before a snapshot is due. Writes must continue: learners take early snapshots, and
+// acceptors truncate.
 func TestAFullDiskHasRoomAgainBeforeASnapshotIsDue(t *testing.T) {
 	for seed := uint64(1); seed <= testutil.Size[uint64](1, 5); seed++ {
 		s := calmScenario(seed)
