@@ -8,8 +8,8 @@ import (
 	"paxos/paxos"
 )
 
-// connected says who may lead in the end, topology by topology: what the list
-// of links must come to, found by hand.
+// connected lists, for each topology, the nodes that can lead in the end. It is written out separately from the lists
+// of links, to check them.
 var connected = map[string]string{
 	"quorum-loss":          "proposer2",
 	"constrained-election": "proposer2",
@@ -31,7 +31,7 @@ func join(ids []paxos.NodeID) string {
 	return strings.Join(words, " ")
 }
 
-func TestEveryTopologyLeavesThoseAQuorumWhoShouldHaveOne(t *testing.T) {
+func TestEachTopologyLeavesAQuorumToTheExpectedNodes(t *testing.T) {
 	for _, topology := range All() {
 		want, known := connected[topology.Name]
 		if got := join(topology.QuorumConnected()); !known || got != want {
@@ -53,7 +53,7 @@ func TestTheLeaderHasAQuorumUntilTheLastStep(t *testing.T) {
 	}
 }
 
-func TestEveryLinkIsCutOnceAndBetweenNodesThatAreThere(t *testing.T) {
+func TestLinksAreCutOnceAndBetweenExistingNodes(t *testing.T) {
 	for _, topology := range All() {
 		var all []paxos.NodeID
 		for k := 1; k <= topology.Proposers; k++ {
@@ -75,7 +75,7 @@ func TestEveryLinkIsCutOnceAndBetweenNodesThatAreThere(t *testing.T) {
 	}
 }
 
-func TestATopologyIsTheSameWhoeverLeads(t *testing.T) {
+func TestTopologyHasTheSameShapeForAnyLeader(t *testing.T) {
 	for _, topology := range All() {
 		for k := 1; k <= topology.Proposers; k++ {
 			led := topology.LedBy(proposer(k))
