@@ -9,8 +9,8 @@ import (
 	"paxos/paxos"
 )
 
-// TestTheFramesAreThoseOnRecord: programs of other versions write and read them.
-func TestTheFramesAreThoseOnRecord(t *testing.T) {
+// The frames must not change, because programs of other versions write and read them.
+func TestFramesMatchTheGoldenBytes(t *testing.T) {
 	applied := wire.Applied{ID: 300, Slot: 9, Position: 2, Result: []byte{1, 2},
 		Name: paxos.CommandName{Session: 1 << 56, Sequence: 200}}
 	read := wire.Read{ID: 5, Timeout: time.Second, Freshness: wire.AfterSession, JSON: true, Seen: 1 << 33}

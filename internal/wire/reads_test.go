@@ -12,7 +12,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestReadsComeAsTheyWent(t *testing.T) {
+func TestReadsRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := wire.Read{ID: rapid.Uint64().Draw(t, "id"), Timeout: time.Duration(rapid.Int64Range(0, 1<<40).Draw(t, "µs")) * time.Microsecond,
 			Freshness: wire.Freshness(rapid.IntRange(0, 2).Draw(t, "freshness")), JSON: rapid.Bool().Draw(t, "json"), Seen: paxos.Slot(rapid.Uint64().Draw(t, "seen"))}
@@ -29,7 +29,7 @@ func TestReadsComeAsTheyWent(t *testing.T) {
 	})
 }
 
-func TestAnswersComeAsTheyWent(t *testing.T) {
+func TestAnswersRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := wire.Answer{ID: rapid.Uint64().Draw(t, "id"), Status: rapid.SampledFrom([]int{0, 200, 404, 503, 599}).Draw(t, "status"),
 			Head: rapid.SliceOf(rapid.Byte()).Draw(t, "head"), Body: rapid.SliceOf(rapid.Byte()).Draw(t, "body")}
@@ -41,7 +41,7 @@ func TestAnswersComeAsTheyWent(t *testing.T) {
 	})
 }
 
-// only is the one frame that is there.
+// only returns the single frame in b.
 func only(t *rapid.T, b []byte) (wire.Kind, []byte) {
 	kind, content, err := wire.NewFrames(bytes.NewReader(b)).Next()
 	if err != nil {
@@ -50,7 +50,7 @@ func only(t *rapid.T, b []byte) (wire.Kind, []byte) {
 	return kind, content
 }
 
-func TestWhatIsNoReadIsRefused(t *testing.T) {
+func TestMalformedReadIsRefused(t *testing.T) {
 	whole := wire.AppendRead(nil, wire.Read{ID: 1, Timeout: time.Second, Freshness: wire.Stale}, "")[5:]
 	for cut := range whole {
 		if _, err := wire.ReadRead(whole[:cut]); !errors.Is(err, wire.ErrFrame) {

@@ -18,7 +18,7 @@ import (
 	"paxos/paxos"
 )
 
-// conversation is a few frames, and what they say, in order.
+// conversation returns a few random frames, both encoded and as a list.
 func conversation(t *rapid.T) (all []byte, frames [][]byte) {
 	for range rapid.IntRange(0, 20).Draw(t, "frames") {
 		start := len(all)
@@ -44,9 +44,8 @@ func conversation(t *rapid.T) (all []byte, frames [][]byte) {
 	return all, frames
 }
 
-// TestFramesComeAsTheyWentHoweverTheyAreCut: in whatever pieces their bytes
-// arrive; and those of kept frames stay as they are.
-func TestFramesComeAsTheyWentHoweverTheyAreCut(t *testing.T) {
+// The bytes may arrive in pieces of any size. The bytes of kept frames must not change.
+func TestFramesRoundTripInPiecesOfAnySize(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		all, frames := conversation(t)
 		var from io.Reader = bytes.NewReader(all)
@@ -80,7 +79,7 @@ func TestFramesComeAsTheyWentHoweverTheyAreCut(t *testing.T) {
 	})
 }
 
-func TestKeptFramesStayWhenMuchFollows(t *testing.T) {
+func TestKeptFramesSurviveLaterReads(t *testing.T) {
 	var all []byte
 	for i := range 300 {
 		all = wire.AppendRefused(all, uint64(i), bytes.Repeat([]byte{byte(i)}, 1000))
@@ -100,7 +99,7 @@ func TestKeptFramesStayWhenMuchFollows(t *testing.T) {
 	}
 }
 
-// again writes what was read.
+// again encodes a decoded frame again.
 func again(t *rapid.T, kind wire.Kind, content []byte) []byte {
 	switch kind {
 	case 0:
@@ -127,7 +126,7 @@ func again(t *rapid.T, kind wire.Kind, content []byte) []byte {
 	return wire.AppendWords(nil, kind, string(content))
 }
 
-func TestAFrameThatIsCutOffIsNoEnd(t *testing.T) {
+func TestTruncatedFrameIsNotACleanEOF(t *testing.T) {
 	whole := wire.AppendWrite(nil, 7, time.Second, "key", []byte("body"))
 	for cut := range whole {
 		_, _, err := wire.NewFrames(bytes.NewReader(whole[:cut])).Next()
@@ -135,16 +134,15 @@ func TestAFrameThatIsCutOffIsNoEnd(t *testing.T) {
 			t.Errorf("cut at %d: %v", cut, err)
 		}
 	}
-	for cut := range len(whole) - 9 { // what is left of the body is a body
+	for cut := range len(whole) - 9 { // a truncated body is still a valid body
 		if _, err := wire.ReadWrite(whole[5 : 5+cut]); !errors.Is(err, wire.ErrFrame) {
 			t.Errorf("content cut at %d: %v", cut, err)
 		}
 	}
 }
 
-// TestALengthIsNotBelieved: who says that much follows makes nobody set room
-// aside for it.
-func TestALengthIsNotBelieved(t *testing.T) {
+// A frame that claims a large length must not make the reader allocate that much.
+func TestClaimedLengthDoesNotDecideTheAllocation(t *testing.T) {
 	said := append([]byte{0, 0x7f, 0xff, 0xff, 1, 1}, make([]byte, 100<<10)...)
 	bytesOf := testing.Benchmark(func(b *testing.B) {
 		b.ReportAllocs()
@@ -159,7 +157,7 @@ func TestALengthIsNotBelieved(t *testing.T) {
 	}
 }
 
-// TestTheFrameInTheDocsIsAPut: of id 1, without key or conditions.
+// The frame is a put with id 1, without a key or conditions.
 func TestTheFrameInTheDocsIsAPut(t *testing.T) {
 	docs, err := os.ReadFile("doc.go")
 	if err != nil {
@@ -203,8 +201,7 @@ func FuzzWire(f *testing.F) {
 	})
 }
 
-// checkForm demands that what is taken is written again byte for byte: there is
-// one form.
+// checkForm checks that accepted content encodes to the same bytes again, so each frame has only one encoding.
 func checkForm(t *testing.T, kind wire.Kind, content, frame []byte) {
 	var again []byte
 	switch kind {
