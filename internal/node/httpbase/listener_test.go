@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestAConnectionWithoutAPlaceIsAcceptedWhenAnotherCloses(t *testing.T) {
+func TestConnectionToAFullListenerIsAcceptedWhenAnotherCloses(t *testing.T) {
 	inner, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
