@@ -10,7 +10,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestAPromiseIsMadeDurablyAndOnce(t *testing.T) {
+func TestPromiseIsWrittenToDiskOnce(t *testing.T) {
 	a := newMember("a1")
 	out := step(a, "p1", paxos.Prepare{Ballot: ballot(5, "p1"), First: 1})
 	wantRecords(t, out, paxos.PromisedRecord{Ballot: ballot(5, "p1")})
@@ -129,7 +129,7 @@ func TestBallotWithAHigherStartMayCarryAnotherValue(t *testing.T) {
 	wantNack(t, step(a, "p1", accept(low, at(2, "z"))), paxos.Nack{Ballot: low, Reason: paxos.Preempted, Promise: high, Floor: 1})
 }
 
-func TestABallotMayLeapByTwoToThe32AndNoFurther(t *testing.T) {
+func TestBallotNumberRisesByAtMost2To32(t *testing.T) {
 	const leap = 1 << 32
 	for _, make := range []func(paxos.Ballot) paxos.Message{
 		func(b paxos.Ballot) paxos.Message { return paxos.Prepare{Ballot: b} },

@@ -64,8 +64,8 @@ func randomMessage(dice *rand.Rand, number *int, next *int) (paxos.NodeID, paxos
 	return []paxos.NodeID{"l1", "l2"}[dice.IntN(2)], paxos.Kept{Store: 1 + paxos.StoreID(dice.IntN(2)), Last: some, Previous: some / 2}
 }
 
-// TestAShelfChangesNoAnswer compares an acceptor that evicts values with one that keeps them all in memory.
-func TestAShelfChangesNoAnswer(t *testing.T) {
+// TestEvictionChangesNoReply compares an acceptor that evicts values with one that keeps them all in memory.
+func TestEvictionChangesNoReply(t *testing.T) {
 	read := 0
 	for seed := range uint64(40) {
 		dice := rand.New(rand.NewPCG(seed, 4))
@@ -147,7 +147,7 @@ func TestRecoveryEvictsValuesWhileItReplays(t *testing.T) {
 }
 
 // An acceptor that cannot read an accepted value must stop rather than omit it.
-func TestALostValueEndsTheAcceptor(t *testing.T) {
+func TestLostValueStopsTheAcceptor(t *testing.T) {
 	for name, spoil := range map[string]func(*paxos.Value) error{
 		"lost":  func(*paxos.Value) error { return errors.New("the disk is gone") },
 		"other": func(v *paxos.Value) error { v.Time++; return nil },

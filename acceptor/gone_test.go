@@ -13,7 +13,7 @@ func surveyed(t testing.TB, a *acceptor.Acceptor, question paxos.Number) paxos.S
 	return answer(t, step(a, "p2", paxos.Survey{Question: question})).(paxos.Surveyed)
 }
 
-func TestALeaderWhosePortIsClosedIsSilentUntilItsBallotIsHeard(t *testing.T) {
+func TestLeaderWithAClosedPortCountsAsSilentUntilHeardAgain(t *testing.T) {
 	for name, word := range map[string]paxos.Message{
 		"prepare":   paxos.Prepare{Ballot: ballot(1, "p1"), First: 1},
 		"accept":    accept(ballot(1, "p1"), at(1, "x")),
@@ -29,7 +29,7 @@ func TestALeaderWhosePortIsClosedIsSilentUntilItsBallotIsHeard(t *testing.T) {
 			t.Errorf("%s: nobody listens where the leader was, and it says %+v", name, got)
 		}
 		if got := a.Status().Silent; got != 1 {
-			t.Errorf("%s: it heard the leader one tick ago, and tells people %d", name, got)
+			t.Errorf("%s: the leader was heard one tick ago, but Silent is %d", name, got)
 		}
 		step(a, "p1", word)
 		if got := surveyed(t, a, 2).Silent; got != 0 {
@@ -72,7 +72,7 @@ func TestSurveyorsAreToldAtOnceThatTheLeaderIsGone(t *testing.T) {
 		t.Errorf("told as the answers to %v; p2 last asked 4, p3 7", told)
 	}
 	if out := step(a, "a1", paxos.Gone{Node: "p1"}); len(out.Send) > 0 {
-		t.Errorf("it is told again, and repeats itself: %+v", out.Send)
+		t.Errorf("a repeated Gone caused messages: %+v", out.Send)
 	}
 }
 

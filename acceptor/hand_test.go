@@ -9,7 +9,7 @@ import (
 	"paxos/paxos"
 )
 
-// court is three acceptors with their witnesses. It tries an Accept as a node does.
+// court is three acceptors with their witnesses. It checks a hand-written Accept as a node does.
 type court struct {
 	acceptors [3]*acceptor.Acceptor
 	witnesses [3]*acceptor.Witness
@@ -172,7 +172,7 @@ func TestTrialLetsOnlyOneValueBeChosen(t *testing.T) {
 	}
 }
 
-func TestCheckPrepareKeepsBallotsWithinReach(t *testing.T) {
+func TestCheckPrepareLimitsHowFarABallotRises(t *testing.T) {
 	c := newCourt()
 	a := c.acceptors[0]
 	if got := ruleOf(a.CheckPrepare(ballot(1<<32, "me"))); got != acceptor.RuleBallotSize {

@@ -251,7 +251,7 @@ func TestNoClusterIsMadeWithADiskThatMayNotVote(t *testing.T) {
 	}
 }
 
-func TestABlankAcceptorFormsOnlyForTheFirstOfItsConfiguration(t *testing.T) {
+func TestBlankAcceptorFormsOnlyAtTheFirstAcceptorsRequest(t *testing.T) {
 	other := config
 	other.Acceptors = []paxos.NodeID{"a1", "a2", "a3", "a4", "a5"}
 	x := paxos.ClusterID{5}

@@ -63,7 +63,7 @@ func TestTruncationAmongFiveMachinesNeedsThreeSnapshots(t *testing.T) {
 	}
 }
 
-func TestFullStateIsReportedLikeAFullDiskWhileItsLearnerSaysSo(t *testing.T) {
+func TestFullStateIsReportedAsAFullDiskWhileTheLearnerReportsIt(t *testing.T) {
 	a := newAmongMachines()
 	want := func(full bool, when string) {
 		t.Helper()
