@@ -75,7 +75,7 @@ func TestFarHigherPromiseIsReachedInSteps(t *testing.T) {
 			return
 		}
 	}
-	t.Fatalf("nobody leads after ten strides: %v", promises)
+	t.Fatalf("no leader after ten steps: %v", promises)
 }
 
 // standBeside answers surveys with the given promises until the proposer campaigns.
@@ -119,7 +119,7 @@ func TestCopyOfACommandInFlightIsRefusedAsUncertain(t *testing.T) {
 	}
 }
 
-func TestAnotherProcessOfItsOwnIDMayLead(t *testing.T) {
+func TestAnotherProcessWithTheSameIDMayLead(t *testing.T) {
 	l := newLab(t)
 	led := func(start paxos.StartID) paxos.NodeID {
 		for _, id := range config.Acceptors {

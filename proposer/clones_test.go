@@ -107,7 +107,7 @@ func TestSurveyAnswerOfACloneDoesNotCount(t *testing.T) {
 			l.from(id, s)
 		}
 		if l.tick(1); !l.ballot.IsZero() || l.p.Status().Chosen > 1 {
-			t.Fatalf("stands for election: %+v", l.p.Status())
+			t.Fatalf("started an election: %+v", l.p.Status())
 		}
 	}
 	// A mute acceptor reports no records, which must not make it a clone.
@@ -124,7 +124,7 @@ func TestSurveyAnswerOfACloneDoesNotCount(t *testing.T) {
 	}
 }
 
-// A machine with an old volume has just started, so only the other machines know how far its disk had got.
+// A machine with an old volume has just started, so only the other machines know the latest life of its disk.
 func TestProposerRefusesADiskThatAnotherMachineRemembersAsNewer(t *testing.T) {
 	l := newLab(t)
 	l.tick(1)
@@ -145,7 +145,7 @@ func TestRememberedWithdrawsThePromiseOfAnOldVolume(t *testing.T) {
 }
 
 // The promise of an old volume may lack a chosen value.
-func TestRememberedEndsALeadThatMayRestOnAnOldVolume(t *testing.T) {
+func TestRememberedEndsALeadershipThatMayDependOnAnOldVolume(t *testing.T) {
 	for _, life := range []paxos.Life{image, ended, lived} {
 		l := newLab(t)
 		l.campaign()
@@ -158,7 +158,7 @@ func TestRememberedEndsALeadThatMayRestOnAnOldVolume(t *testing.T) {
 	}
 }
 
-func TestRememberedAgainDoesNotEndALead(t *testing.T) {
+func TestRepeatedRememberedDoesNotEndALeadership(t *testing.T) {
 	l := newLab(t)
 	clone := paxos.Remembered{Disk: paxos.StoreOf{Acceptor: "a2", Store: 12}, Life: lived, Why: "records are missing"}
 	l.from("", clone)

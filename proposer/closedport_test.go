@@ -56,13 +56,13 @@ func TestAClosedPortAtAQuorumEndsTheWaitSoon(t *testing.T) {
 		t.Errorf("it waited up to %d ticks; an election timeout is 80", longest)
 	}
 	if len(waits) < 5 {
-		t.Errorf("it waits %v ticks: two that are told at once would duel", waits)
+		t.Errorf("waits of %v ticks vary too little to prevent a duel", waits)
 	}
 }
 
-func TestAClosedPortAtOneAcceptorIsNoReasonToStand(t *testing.T) {
+func TestClosedPortAtOneAcceptorStartsNoCampaign(t *testing.T) {
 	if n := closedPortWait(t, 1, 0, "a2"); n >= 0 {
-		t.Errorf("one acceptor says that the leader is gone, two hear it, and it stands after %d ticks", n)
+		t.Errorf("campaigned after %d ticks, though two of three acceptors hear the leader", n)
 	}
 }
 

@@ -57,7 +57,7 @@ func TestFullDisksAdmitOnlyCommandsThatFreeRoom(t *testing.T) {
 	}
 }
 
-func TestRoomThatIsFreedIsUsedAgain(t *testing.T) {
+func TestCommandsAreAdmittedAgainOnceSpaceIsFreed(t *testing.T) {
 	l, b := full(t, "a1", "a3")
 	l.from("a1", paxos.Heard{Ballot: b, Store: paxos.StoreIn(stores, "a1")})
 	l.from("a3", paxos.Heard{Ballot: b, Store: paxos.StoreIn(stores, "a3")})

@@ -10,7 +10,7 @@ import (
 	"paxos/proposer"
 )
 
-func TestAnElectionNeedsAQuorumsSilence(t *testing.T) {
+func TestElectionNeedsAQuorumThatHearsNoLeader(t *testing.T) {
 	const e = electionTicks
 	for _, c := range []struct {
 		name   string
@@ -33,7 +33,7 @@ func TestAnElectionNeedsAQuorumsSilence(t *testing.T) {
 			}
 		}
 		if stands := len(sentOf[paxos.Prepare](l)) > 0; stands != c.stands {
-			t.Errorf("%s: stands for election: %v", c.name, stands)
+			t.Errorf("%s: started an election: %v", c.name, stands)
 		}
 	}
 }
@@ -76,17 +76,17 @@ func TestProposerSurveysAgainBeforeItCampaigns(t *testing.T) {
 				l.answer(electionTicks)
 			}
 			if l.p.Status().Phase != proposer.Following {
-				t.Fatal("it stands by what it heard before it waited")
+				t.Fatal("campaigned on replies from before the wait")
 			}
 		}
 		l.answer(silent)
 		if stands := len(sentOf[paxos.Prepare](l)) > 0; !asked || stands != (silent > 0) {
-			t.Errorf("asked: %v; when the leader was last heard %d ticks ago it stands: %v", asked, silent, stands)
+			t.Errorf("asked: %v; when the leader was last heard %d ticks ago, campaigned: %v", asked, silent, stands)
 		}
 	}
 }
 
-func TestABallotIsAboveAllThatWereHeardOf(t *testing.T) {
+func TestNewBallotExceedsEveryKnownBallot(t *testing.T) {
 	l := newLab(t)
 	m := l.surveyed("a1", 0)
 	m.Promise = paxos.Ballot{Number: 41, Proposer: "p3", Start: 1}
@@ -95,11 +95,11 @@ func TestABallotIsAboveAllThatWereHeardOf(t *testing.T) {
 	l.from("a1", m)
 	want := paxos.Ballot{Number: 42, Proposer: "p1", Start: 7}
 	if got := l.campaign(); got != want {
-		t.Errorf("it stands with %+v, want %+v", got, want)
+		t.Errorf("campaigned with %+v, want %+v", got, want)
 	}
 	l.from("a1", paxos.Nack{Ballot: l.ballot, Reason: paxos.Preempted, Promise: paxos.Ballot{Number: 60, Proposer: "p2"}})
 	if got := l.campaign(); got.Number != 61 {
-		t.Errorf("after 60 was promised it stands with %v", got)
+		t.Errorf("after a promise of 60, campaigned with %v", got)
 	}
 }
 
@@ -196,7 +196,7 @@ func TestFloorOfAnIncompletePromiseCounts(t *testing.T) {
 	}
 }
 
-func TestACandidateAsksAgainAndGivesUpInTheEnd(t *testing.T) {
+func TestCandidateRetriesAndFinallyGivesUp(t *testing.T) {
 	l := newLab(t)
 	b := l.campaign()
 	l.promise("a1", paxos.Promise{Next: 3, More: true})
@@ -229,7 +229,7 @@ func TestACandidateThatIsPreemptedGivesUpAtOnce(t *testing.T) {
 	}
 }
 
-func TestAHandoverSkipsTheWaitAndNothingElse(t *testing.T) {
+func TestHandoverSkipsOnlyTheWait(t *testing.T) {
 	b := paxos.Ballot{Number: 30, Proposer: "p2", Start: 1}
 	ready := func() *lab {
 		l := newLab(t)
@@ -261,6 +261,6 @@ func TestAHandoverSkipsTheWaitAndNothingElse(t *testing.T) {
 	ignorant := newLab(t)
 	ignorant.from("p2", paxos.Handover{Ballot: paxos.Ballot{Number: 1, Proposer: "p2"}})
 	if len(sentOf[paxos.Prepare](ignorant)) > 0 {
-		t.Error("it stands in a cluster that it does not know")
+		t.Error("campaigned in an unknown cluster")
 	}
 }

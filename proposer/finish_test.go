@@ -23,7 +23,7 @@ func behind(t *testing.T) *lab {
 	return l
 }
 
-func TestFinishProposesAgainWhatWasChosenBeforeTheLead(t *testing.T) {
+func TestFinishProposesAgainSlotsChosenBeforeTheElection(t *testing.T) {
 	l := behind(t)
 	low, high := paxos.Ballot{Number: 0, Proposer: "p8"}, paxos.Ballot{Number: 0, Proposer: "p9"}
 	l.from("l1", paxos.Finish{First: 2, Next: 4})
@@ -239,11 +239,11 @@ func TestAStoppingLeaderDrainsAndThenAsksItsSuccessor(t *testing.T) {
 	l.sent = nil
 	l.calm(100, allSilent)
 	if len(sentOf[paxos.Prepare](l)) > 0 {
-		t.Error("it stands again after it handed over")
+		t.Error("campaigned again after the handover")
 	}
 }
 
-func TestAStoppingLeaderWaitsNoLongerThanItWasTold(t *testing.T) {
+func TestStoppingLeaderRespectsItsTimeLimit(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	for s := 1; s <= window+1; s++ {
@@ -274,7 +274,7 @@ func TestNonLeaderStopsAtOnce(t *testing.T) {
 	}
 }
 
-func TestALeaderIsHeardAsLongAsItLeads(t *testing.T) {
+func TestLeaderSendsHeartbeatsWhileItLeads(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	l.alive(20)

@@ -6,7 +6,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestHoldEndsTheLeadershipUntilItsTimeIsOver(t *testing.T) {
+func TestHoldSuspendsLeadershipUntilItExpires(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	l.propose(1, 1)

@@ -134,7 +134,7 @@ func (l *lab) campaign() paxos.Ballot {
 			return l.ballot
 		}
 	}
-	l.t.Fatal("nobody stands for election, though all acceptors hear nobody")
+	l.t.Fatal("no campaign, though no acceptor hears a leader")
 	return paxos.Ballot{}
 }
 

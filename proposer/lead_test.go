@@ -13,7 +13,7 @@ import (
 // mostUnchosen returns how far the leader has run ahead of the chosen watermark.
 func mostUnchosen(s proposer.Status) int { return int(s.Next - s.Chosen) }
 
-func TestTheLeaderRunsAheadNoFurtherThanTheWindow(t *testing.T) {
+func TestLeaderStaysWithinTheWindow(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	for s := 1; s <= window+2; s++ {
@@ -39,7 +39,7 @@ func TestTheLeaderRunsAheadNoFurtherThanTheWindow(t *testing.T) {
 	}
 }
 
-func TestAQuorumIsASetOfMembersDisks(t *testing.T) {
+func TestQuorumCountsDistinctDisksOfMembers(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	l.propose(1, 1)
@@ -132,7 +132,7 @@ func TestAnswersNameTheSlotOfEachCommand(t *testing.T) {
 	}
 }
 
-func TestACommandUnderWayIsNotProposedTwice(t *testing.T) {
+func TestPendingCommandIsNotProposedTwice(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	l.propose(1, 1)
@@ -172,7 +172,7 @@ func TestAcceptIsResentOnlyToSilentAcceptors(t *testing.T) {
 }
 
 // Resends would slow the replies down further.
-func TestWhatIsAnsweredLateIsNotSentAgainMeanwhile(t *testing.T) {
+func TestAcceptIsNotResentWhileRepliesAreSlow(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	copies := func(slot paxos.Slot) (list []int) {
@@ -262,7 +262,7 @@ func TestOnlyUnsentCommandsAreRefusedForCertain(t *testing.T) {
 	}
 }
 
-func TestALeaderWithoutAQuorumsAnswersSaysSoAndRefuses(t *testing.T) {
+func TestLeaderWithoutAQuorumReportsItAndRefusesCommands(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	l.propose(1, 1)

@@ -118,11 +118,11 @@ func leader(t *testing.T, c *paxos.Configuration, names string) *lab {
 	return l
 }
 
-func TestACandidateStandsInTheNewestConfigurationOnlyIfThatIsReady(t *testing.T) {
+func TestCandidateUsesTheNewestConfigurationOnlyIfItIsReady(t *testing.T) {
 	writesAll := decide(oldSet, setOf("456", 1, 3))
 	for name, c := range map[string]struct {
 		c                *paxos.Configuration
-		know, lag, bound string // disks that know c, do not know it, and have promised in it
+		know, lag, bound string // the disks that know c, that do not know c, and that have promised in c
 		want             string
 	}{
 		"ready":                        {decided, "1245", "", "", "configuration 1 asks 123456"},
@@ -178,7 +178,7 @@ func TestPhase1OfAChangeNeedsTheOldDisksAndTheNew(t *testing.T) {
 	}
 }
 
-func TestBeganIsProposedAboveAllThatPhase1Told(t *testing.T) {
+func TestBeganIsProposedAboveAllSlotsReportedInPhase1(t *testing.T) {
 	l := candidate(t, decided, "45612")
 	old, newer := paxos.Ballot{Number: 9}, paxos.Ballot{Config: 1, Number: 1}
 	l.say("1", 5, paxos.Promise{First: 6, Entries: []paxos.Entry{entry(6, old, "lost"), entry(8, old, "y")}})
@@ -234,7 +234,7 @@ func refusals(l *lab) (list []string) {
 	return list
 }
 
-func TestALeaderMovesWithOnePrepareAndKeepsItsQueue(t *testing.T) {
+func TestLeaderChangesConfigurationWithOnePrepareAndKeepsItsQueue(t *testing.T) {
 	l := mover(t)
 	old := l.ballot
 	l.say("12", 5, paxos.Accepted{Slots: []paxos.Slot{6}})
@@ -275,7 +275,7 @@ func TestALeaderOfTheOldDisksEndsOnlyWhenTheNewOnesHaveBegun(t *testing.T) {
 	}
 }
 
-func TestADiskThatDoesNotKnowTheBallotsConfigurationIsToldAndAskedAgain(t *testing.T) {
+func TestDiskThatLacksTheBallotsConfigurationGetsItAndIsAskedAgain(t *testing.T) {
 	l := candidate(t, decided, "45612")
 	l.sent = nil
 	l.say("3", 2, paxos.Nack{Ballot: l.ballot, Reason: paxos.UnknownConfiguration})

@@ -18,7 +18,7 @@ func upTo(n int) (list []int) {
 
 // A message is admitted or refused as a whole: a client that hears "not applied" must not find some
 // of its commands in the log.
-func TestAFullQueueRefusesForCertain(t *testing.T) {
+func TestFullQueueRefusesAsNotApplied(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	l.propose(1, upTo(maxWaiting)...)
@@ -66,7 +66,7 @@ func TestLightSenderDoesNotWaitBehindAHeavyOne(t *testing.T) {
 }
 
 // Fairness is by bytes, so many small commands do not wait behind a few large ones.
-func TestTurnsGoByBytes(t *testing.T) {
+func TestQueueIsFairByBytes(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	for i := range 2 {
@@ -96,7 +96,7 @@ func TestDirectRequestsShareOneFlow(t *testing.T) {
 }
 
 // A slot holds at most 1000 bytes here, unless a single command is larger.
-func TestASlotHoldsAsManyBytesAsItMay(t *testing.T) {
+func TestSlotIsFilledUpToItsByteLimit(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	for i, size := range []int{400, 2000, 400, 400} {

@@ -187,7 +187,7 @@ func (d *duel) move(n int) {
 	}
 }
 
-func TestWhateverTheNetworkDoesOneValueIsChosenInASlot(t *testing.T) {
+func TestOneValueIsChosenPerSlotOnAFaultyNetwork(t *testing.T) {
 	chosen, leads := 0, map[string]bool{}
 	rapid.Check(t, func(t *rapid.T) {
 		d := newDuel(t)

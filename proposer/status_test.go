@@ -25,7 +25,7 @@ func (l *lab) seen(id paxos.NodeID) proposer.Seen {
 func TestFollowerReportsEachAcceptor(t *testing.T) {
 	l := newLab(t)
 	if s := l.seen("a1"); s.Heard || s.Answering {
-		t.Errorf("heard before anything was said: %+v", s)
+		t.Errorf("the acceptor counts as heard before any reply: %+v", s)
 	}
 	l.tick(1)
 	l.answer(0)
