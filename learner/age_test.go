@@ -9,7 +9,7 @@ import (
 )
 
 // A state's age counts from the query, not from the reply: writes acknowledged in between may be missing.
-func TestTheAgeOfAStateCountsFromTheQuestion(t *testing.T) {
+func TestStateAgeCountsFromTheQuery(t *testing.T) {
 	d := newFixture(t)
 	d.read("r1", paxos.AskRead{At: 1000})
 	d.flush()

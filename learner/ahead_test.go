@@ -23,7 +23,7 @@ func TestLearnerThatIsBehindHoldsFewValues(t *testing.T) {
 		t.Fatalf("the learner held %d values of 1 MiB", held)
 	}
 	for slot := paxos.Slot(held + 1); slot <= slots; slot++ {
-		d.learn("a1", vote(slot, ballot(1), large)) // the votes that it counted still count
+		d.learn("a1", vote(slot, ballot(1), large)) // its earlier votes still count
 	}
 	if len(d.m.applied) != slots {
 		t.Errorf("%d of %d slots are applied when the other values have come", len(d.m.applied), slots)

@@ -22,7 +22,7 @@ func (d *fixture) pulls(ticks int) (asked []string) {
 	return asked
 }
 
-func TestALearnerThatStandsStillAsksALearnerThenTheAcceptors(t *testing.T) {
+func TestStalledLearnerAsksALearnerThenTheAcceptors(t *testing.T) {
 	d := newFixture(t)
 	d.tick(pullTicks)
 	d.from("l2", paxos.Chosen{First: 1, Watermark: 1})
@@ -33,7 +33,7 @@ func TestALearnerThatStandsStillAsksALearnerThenTheAcceptors(t *testing.T) {
 	}
 }
 
-func TestALearnerThatNobodyAnswersAsksLessAndLessOften(t *testing.T) {
+func TestCatchUpBacksOffWithoutReplies(t *testing.T) {
 	d := newFixture(t)
 	want := []string{"03 l2 1", "06 a1 1", "06 a2 1", "06 a3 1", "12 l2 1", "24 a1 1", "24 a2 1", "24 a3 1", "48 l2 1", "72 a1 1", "72 a2 1", "72 a3 1"}
 	if diff := cmp.Diff(want, d.pulls(25*pullTicks)); diff != "" {
@@ -41,7 +41,7 @@ func TestALearnerThatNobodyAnswersAsksLessAndLessOften(t *testing.T) {
 	}
 }
 
-func TestALearnerThatAnotherCannotHelpAsksTheAcceptorsAtOnce(t *testing.T) {
+func TestCatchUpAsksTheAcceptorsAtOnceIfALearnerCannotHelp(t *testing.T) {
 	d := newFixture(t)
 	d.tick(pullTicks)
 	d.sent = nil
@@ -72,7 +72,7 @@ func TestPagesOfAnotherLearnerAreFollowedToTheEnd(t *testing.T) {
 	d.mustApply("1:s1", "2:s2", "3:s3", "4:s4")
 }
 
-func TestOnlyAnAnswerToTheLastQuestionOfALearnerOfTheConfigurationIsTaken(t *testing.T) {
+func TestCatchUpAcceptsOnlyAMembersReplyToTheLastRequest(t *testing.T) {
 	page := func(first paxos.Slot) paxos.Chosen {
 		return paxos.Chosen{First: first, Watermark: 9, Entries: []paxos.Entry{{Slot: 1, Ballot: ballot(1), Value: value("x")}}}
 	}
@@ -99,7 +99,7 @@ func TestOnlyAnAnswerToTheLastQuestionOfALearnerOfTheConfigurationIsTaken(t *tes
 	}
 }
 
-func TestOneAcceptorsPagesAreItsVotesAndNoMore(t *testing.T) {
+func TestPagesOfOneAcceptorCountOnlyAsItsVotes(t *testing.T) {
 	d := newFixture(t)
 	d.tick(2 * pullTicks)
 	d.sent = nil
@@ -126,7 +126,7 @@ func TestOneAcceptorsPagesAreItsVotesAndNoMore(t *testing.T) {
 	}
 }
 
-func TestWhatIsTooFarAheadIsPulledLater(t *testing.T) {
+func TestSlotsTooFarAheadArePulledLater(t *testing.T) {
 	const ahead = 1 << 16
 	d := newFixture(t)
 	d.chosen(1 + ahead + 1)
@@ -144,7 +144,7 @@ func TestWhatIsTooFarAheadIsPulledLater(t *testing.T) {
 	}
 }
 
-func TestASlotThatStaysOpenIsGivenToTheProposersToFinish(t *testing.T) {
+func TestProposersAreAskedToFinishAnOpenSlot(t *testing.T) {
 	d := newFixture(t)
 	d.learn("a1", vote(1, ballot(1), "x"), vote(4, ballot(1), "y"))
 	d.tick(finishTicks)
@@ -161,7 +161,7 @@ func TestASlotThatStaysOpenIsGivenToTheProposersToFinish(t *testing.T) {
 	}
 }
 
-func TestALearnerGivesWhatItAppliedInPages(t *testing.T) {
+func TestLearnerServesAppliedSlotsInPages(t *testing.T) {
 	d := newFixture(t)
 	d.chosen(1, 2, 3, 4, 5, 7)
 	d.sent = nil
@@ -187,7 +187,7 @@ func TestALearnerGivesWhatItAppliedInPages(t *testing.T) {
 	}
 }
 
-func TestClientsAreToldOfWhatIsAppliedOncePerTurn(t *testing.T) {
+func TestOutcomesAreSentToClientsOncePerTurn(t *testing.T) {
 	d := newFixture(t)
 	d.chosen(2, 1)
 	d.take(d.l.Flush())
@@ -206,7 +206,7 @@ func TestClientsAreToldOfWhatIsAppliedOncePerTurn(t *testing.T) {
 	}
 }
 
-func TestLargeResultsAreToldInAFewMessages(t *testing.T) {
+func TestLargeResultsAreSplitIntoAFewMessages(t *testing.T) {
 	d := newFixture(t)
 	d.m.result = make([]byte, 120) // of 300 bytes in a page
 	d.chosen(1, 2, 3, 4, 5)

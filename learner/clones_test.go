@@ -42,7 +42,7 @@ func TestAClonesVotesAreNotCounted(t *testing.T) {
 	d.mustRefuse() // a late message does not indicate a clone
 	d.learnFrom(image, v)
 	d.learnFrom(lived, v)
-	d.mustRefuse("a2", "a2") // which of them is right is not known
+	d.mustRefuse("a2", "a2") // the learner cannot tell which copy is right
 	d.mustApply()
 	list := d.l.Status().Clones
 	if len(list) != 1 || list[0].Node != "a2" || !strings.Contains(list[0].Why, "it had 9 records before, and 6 when start 4 began") {
@@ -53,7 +53,7 @@ func TestAClonesVotesAreNotCounted(t *testing.T) {
 }
 
 // A vote that was already counted stays: it was on disk when it was sent.
-func TestWhatADiskSaidBeforeItsImageWasPutBackStands(t *testing.T) {
+func TestVotesCastBeforeADiskRollbackStillCount(t *testing.T) {
 	d := newFixture(t)
 	d.learnFrom(lived, vote(1, ballot(1), "x"))
 	d.learnFrom(image, vote(1, ballot(2), "y"))
@@ -63,7 +63,7 @@ func TestWhatADiskSaidBeforeItsImageWasPutBackStands(t *testing.T) {
 	d.mustApply("1:x")
 }
 
-func TestAClonesPagesAreNotTaken(t *testing.T) {
+func TestClonesPagesAreIgnored(t *testing.T) {
 	for _, life := range []paxos.Life{image, ended} {
 		d := newFixture(t)
 		d.learnFrom(lived)
@@ -74,7 +74,7 @@ func TestAClonesPagesAreNotTaken(t *testing.T) {
 		d.from("a2", page)
 		d.mustApply()
 		if d.l.Behind() != 0 || len(d.sent) > 0 {
-			t.Errorf("it believes the floor of %+v, and sends %+v", life, d.sent)
+			t.Errorf("the learner accepted the floor of %+v, and sent %+v", life, d.sent)
 		}
 		// The requested page may still arrive.
 		if life == ended {
@@ -85,7 +85,7 @@ func TestAClonesPagesAreNotTaken(t *testing.T) {
 	}
 }
 
-func TestAClonesHighestSlotIsNoAnswer(t *testing.T) {
+func TestClonesHighestSlotIsIgnored(t *testing.T) {
 	for _, life := range []paxos.Life{image, ended} {
 		d := newFixture(t)
 		d.chosen(1)

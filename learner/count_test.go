@@ -58,7 +58,7 @@ func TestAQuorumSharesSlotBallotAndDigest(t *testing.T) {
 	}
 }
 
-func TestNobodyVotesBeforeTheClusterIsKnown(t *testing.T) {
+func TestNoVoteCountsBeforeTheClusterIsKnown(t *testing.T) {
 	m := &machine{}
 	l := learner.New(learner.Config{Node: "l1", Seeds: config, PullTicks: 3, FinishTicks: 7, BeatTicks: 5}, m)
 	for _, id := range config.Acceptors {
@@ -66,7 +66,7 @@ func TestNobodyVotesBeforeTheClusterIsKnown(t *testing.T) {
 		l.Step(paxos.Envelope{From: id, To: "l1", Message: paxos.Learn{Votes: []paxos.Vote{vote(1, ballot(1), "x")}}})
 	}
 	if len(m.applied) > 0 {
-		t.Error("votes of nobody's disk were counted")
+		t.Error("votes were counted before the cluster is known")
 	}
 	surveys := 0
 	for range 9 {
@@ -105,7 +105,7 @@ func TestAVoteWithoutItsValueCountsAndTheValueMayComeLater(t *testing.T) {
 	d.mustApply("1:x") // same value, from a vote under another ballot
 }
 
-func TestTwoChosenValuesAreTheEnd(t *testing.T) {
+func TestTwoChosenValuesStopTheLearner(t *testing.T) {
 	for name, play := range map[string]func(d *fixture){
 		"before it is applied": func(d *fixture) {
 			d.learn("a1", vote(2, ballot(1), "x"))
@@ -151,7 +151,7 @@ func TestTwoChosenValuesAreTheEnd(t *testing.T) {
 	}
 }
 
-func TestOneLateVoteForAnotherValueIsTheTraceOfALostBallot(t *testing.T) {
+func TestLateVoteForAnotherValueIsTreatedAsALostBallot(t *testing.T) {
 	d := newFixture(t)
 	d.learn("a3", vote(1, ballot(2), "y"))
 	d.chosen(1)
@@ -160,7 +160,7 @@ func TestOneLateVoteForAnotherValueIsTheTraceOfALostBallot(t *testing.T) {
 	d.mustApply("1:s1")
 }
 
-func TestACommandNobodyKnowsStopsTheLearner(t *testing.T) {
+func TestUnknownCommandStopsTheLearner(t *testing.T) {
 	d := newFixture(t)
 	d.learn("a1", vote(1, ballot(1), "unknown"), vote(2, ballot(1), "x"))
 	d.learn("a2", vote(1, ballot(1), "unknown"), vote(2, ballot(1), "x"))

@@ -9,7 +9,7 @@ import (
 	"paxos/paxos"
 )
 
-// ownHistory is that of newResumed's learner.
+// ownHistory is the history of the learner that newResumed returns.
 var ownHistory = &paxos.History{Next: 101, Eras: paxos.ExtendEras(nil, 1, 1)}
 
 // branch returns a history that leaves ownHistory at a slot.
@@ -107,7 +107,7 @@ func TestHistoryWithANewEraWaitsForAQuorumToKeepIt(t *testing.T) {
 	}
 }
 
-func TestHistoryOfAnotherLearnerMustContinueTheOwn(t *testing.T) {
+func TestHistoryOfAnotherLearnerMustExtendTheLocalOne(t *testing.T) {
 	d := newResumed(t, ownHistory.Eras)
 	d.report(ownHistory, 900, "a1", "a2")
 	d.tick(2 * pullTicks)

@@ -28,7 +28,7 @@ func (d *fixture) installed(asker paxos.NodeID) (m paxos.StateInstalled) {
 	return m
 }
 
-func TestABlankLearnerGoesOnFromAStateThatItIsGiven(t *testing.T) {
+func TestBlankLearnerResumesFromAnInstalledState(t *testing.T) {
 	d := newBlank(t, &machine{}, asIs)
 	give := paxos.InstallState{Cluster: cluster, State: frozen{501}}
 	d.from("local-1", give)
@@ -50,7 +50,7 @@ func TestABlankLearnerGoesOnFromAStateThatItIsGiven(t *testing.T) {
 		t.Errorf("%+v, applied %d", m, d.l.Applied())
 	}
 	if len(d.sent) > 0 {
-		t.Errorf("nobody else is told before there is a cluster: %+v", d.sent)
+		t.Errorf("messages were sent before the cluster is known: %+v", d.sent)
 	}
 	d.from("local-3", give)
 	if m := d.installed("local-3"); m != (paxos.StateInstalled{Slot: 500, Digest: digest}) {
@@ -67,7 +67,7 @@ func TestABlankLearnerGoesOnFromAStateThatItIsGiven(t *testing.T) {
 	d.mustApply("501:s501")
 }
 
-func TestAStateIsGivenOnlyToWhoHasNone(t *testing.T) {
+func TestInstallStateNeedsALearnerWithoutAState(t *testing.T) {
 	give := paxos.InstallState{Cluster: cluster, State: frozen{501}}
 	withState := func(c *learner.Config) { c.Kept = paxos.SnapshotSaved{Slot: 5} }
 	for want, d := range map[string]*fixture{
@@ -94,7 +94,7 @@ func TestAStateIsGivenOnlyToWhoHasNone(t *testing.T) {
 }
 
 // A cluster was restored from a state, and then the learners' directories were emptied.
-func TestALearnerWithoutAStateTakesTheOneOfItsOwnCluster(t *testing.T) {
+func TestLearnerWithoutAStateInstallsAStateOfItsOwnCluster(t *testing.T) {
 	d := newKeeper(t)
 	give := paxos.InstallState{Cluster: cluster, State: frozen{501}}
 	d.from("local-1", give)
@@ -114,7 +114,7 @@ func TestALearnerWithoutAStateTakesTheOneOfItsOwnCluster(t *testing.T) {
 	}
 }
 
-func TestAStateForWhichTheDiskHasNoRoomChangesNothing(t *testing.T) {
+func TestInstallStateOnAFullDiskChangesNothing(t *testing.T) {
 	d := newBlank(t, &machine{}, asIs)
 	for _, asker := range []paxos.NodeID{"local-1", "local-2"} {
 		d.from(asker, paxos.InstallState{Cluster: cluster, State: frozen{501}})
@@ -125,7 +125,7 @@ func TestAStateForWhichTheDiskHasNoRoomChangesNothing(t *testing.T) {
 	}
 }
 
-func TestAGivenStateDoesNotChangeTheMembersOfALivingCluster(t *testing.T) {
+func TestInstallStateKeepsTheMembersOfARunningCluster(t *testing.T) {
 	d := newBlank(t, &machine{}, asIs)
 	for _, id := range []paxos.NodeID{"a1", "a2"} {
 		d.from(id, paxos.Surveyed{Standing: paxos.Member, Store: paxos.StoreIn(stores, id), Stores: stores})

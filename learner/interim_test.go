@@ -32,7 +32,7 @@ func TestInterimSnapshotIsDueByTimeAndNotReported(t *testing.T) {
 	if got := d.savesIn(interimTicks - 1); len(got) > 0 {
 		t.Fatalf("too early: %+v", got)
 	}
-	d.chosen(2) // it does not put the save off
+	d.chosen(2) // a new slot does not postpone the save
 	if got := d.savesIn(3 * interimTicks); len(got) != 1 || !got[0].Interim || got[0].State.Applied() != 3 {
 		t.Fatalf("%+v", got)
 	}

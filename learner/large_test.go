@@ -45,7 +45,7 @@ func (d *fixture) mustAsk(want ...string) {
 
 // Only one acceptor sends a large value. Learners wait for that acceptor while it keeps up, and otherwise ask
 // another one at once.
-func TestALargeValueIsWaitedForAndAskedForWhenItsTellerIsBehind(t *testing.T) {
+func TestLargeValueIsAwaitedUnlessItsSenderIsBehind(t *testing.T) {
 	d := newFixture(t)
 	dead := valueSender(2)
 	slot, applied := paxos.Slot(1), []string{}

@@ -75,7 +75,7 @@ func TestLearnerRefusesADiskThatAnotherMachineRemembersAsNewer(t *testing.T) {
 	}
 }
 
-func TestLearnerTellsAtOnceThatItsStateIsFull(t *testing.T) {
+func TestLearnerReportsAFullStateAtOnce(t *testing.T) {
 	full := false
 	d := newFixtureWith(t, &machine{}, func(c *learner.Config) {
 		c.Store, c.ReportTicks, c.Full = 21, 1000, func() bool { return full }
@@ -90,10 +90,10 @@ func TestLearnerTellsAtOnceThatItsStateIsFull(t *testing.T) {
 
 func TestLearnersOfMachinesSaveSnapshotsInTurns(t *testing.T) {
 	checkTurn(t, 10, 10)
-	checkTurn(t, 4000, 1500) // half of the time for which the others wait for a digest
+	checkTurn(t, 4000, 1500) // half of the time that the others wait for a digest
 }
 
-// checkTurn checks how many ticks the second learner waits, after a snapshot that took so many.
+// checkTurn checks how many ticks the second learner waits after a snapshot of the given duration.
 func checkTurn(t *testing.T, took, wait int) {
 	seeds := paxos.Seeds{Acceptors: config.Acceptors, Learners: []paxos.NodeID{"m1-learner", "m2-learner"}}
 	d := newFixtureWith(t, &machine{due: 1}, func(c *learner.Config) {
@@ -133,7 +133,7 @@ func TestQueryThatANewConfigurationCompletesWaitsForTheOldSlots(t *testing.T) {
 	}
 }
 
-// olderThanLived lists the lives of an old volume: with the next start, and with an earlier one.
+// olderThanLived lists the lives of a rolled-back volume: one with the next start, and one with an earlier start.
 var olderThanLived = []paxos.Life{image, ended}
 
 func TestRememberedWithdrawsTheRepliesOfAnOldVolume(t *testing.T) {

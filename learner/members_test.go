@@ -132,7 +132,7 @@ func TestAVoteCountsByTheConfigurationOfItsBallot(t *testing.T) {
 	}
 }
 
-func TestBelowWhatTheListedDisksKnowOnlyLearnersAreAsked(t *testing.T) {
+func TestSlotsOlderThanTheCurrentDisksArePulledOnlyFromLearners(t *testing.T) {
 	for _, c := range []struct {
 		c               *paxos.Configuration
 		applied         paxos.Slot
@@ -162,7 +162,7 @@ func TestALearnerThatLeavesIsServedUntilTheChangeIsComplete(t *testing.T) {
 	}
 }
 
-func TestALearnerTellsItsConfigurationAtOnceAndThenInRhythm(t *testing.T) {
+func TestLearnerReportsItsConfigurationAtOnceAndThenPeriodically(t *testing.T) {
 	m := newMember(t, initial, 4)
 	m.flush()
 	m.sent, m.state.Configuration = nil, decided
@@ -175,7 +175,7 @@ func TestALearnerTellsItsConfigurationAtOnceAndThenInRhythm(t *testing.T) {
 	}
 }
 
-func TestALearnerHoldsWhenItHasSavedTheConfiguration(t *testing.T) {
+func TestLearnerCountsAsAHolderOnceItHasSavedTheConfiguration(t *testing.T) {
 	for name, c := range map[string]struct {
 		state paxos.Members
 		saved paxos.Slot
@@ -201,7 +201,7 @@ func TestALearnerHoldsWhenItHasSavedTheConfiguration(t *testing.T) {
 	}
 }
 
-func TestAReadNeedsDisksThatNoLaterConfigurationHasBound(t *testing.T) {
+func TestReadNeedsDisksWithoutAPromiseInALaterConfiguration(t *testing.T) {
 	for name, c := range map[string]struct {
 		c       *paxos.Configuration
 		bound   [3]string // the disks that answer, by the configuration of their promise
@@ -239,7 +239,7 @@ func TestAReadNeedsDisksThatNoLaterConfigurationHasBound(t *testing.T) {
 	}
 }
 
-func TestALostDiskIsReplacedOnlyAfterTheWaitAndBesideAQuorum(t *testing.T) {
+func TestLostDiskIsReplacedOnlyAfterTheWaitAndWithAQuorum(t *testing.T) {
 	five := &paxos.Configuration{At: 2, Set: setOf("12345", "l1"), Since: 1}
 	pending := &paxos.Configuration{Number: 1, At: 7, Set: initial.Set, Since: 7, Before: initial}
 	for name, c := range map[string]struct {

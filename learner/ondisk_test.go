@@ -56,8 +56,8 @@ func TestOnDiskLearnerSlowsDownBeforeItWaitsForItsKeeper(t *testing.T) {
 	}
 }
 
-// A snapshot is due after every second slot, so the brake begins after slot 4.
-func TestOnDiskLearnerWithMemoryToSpareBrakesGentlyForLonger(t *testing.T) {
+// A snapshot is due after every second slot, so the learner begins to slow down after slot 4.
+func TestOnDiskLearnerWithSpareMemorySlowsDownGradually(t *testing.T) {
 	for name, c := range map[string]struct {
 		valueBytes int
 		want       paxos.Slot

@@ -94,7 +94,7 @@ func TestAPlanThatCouldLeaveTheClusterStuckIsRefused(t *testing.T) {
 	}
 }
 
-func TestADiskThatMayHaveBeenDroppedUnawaresIsNotAdded(t *testing.T) {
+func TestPlanRefusesADiskThatMayHaveMissedItsRemoval(t *testing.T) {
 	m := newMember(t, complete, 9)
 	m.are(paxos.Member, "456")
 	m.areAt(initial.At, paxos.Waiting, "c")

@@ -49,7 +49,7 @@ func TestAReadWaitsForTheHighestSlotOfAQuorum(t *testing.T) {
 	q := d.asks()
 	d.highest("a1", q, 2)
 	if got := d.told("r1"); len(got) > 0 {
-		t.Fatalf("one acceptor is no quorum: %+v", got)
+		t.Fatalf("a read was answered after one acceptor's reply: %+v", got)
 	}
 	d.highest("a1", q, 2)
 	d.from("a2", paxos.HighestIs{Question: q, Store: 99, Slot: 2})
@@ -69,7 +69,7 @@ func TestAReadWaitsForTheHighestSlotOfAQuorum(t *testing.T) {
 	}
 }
 
-func TestAReadUsesOnlyAQuestionSentAfterItCame(t *testing.T) {
+func TestReadUsesOnlyAQuerySentAfterItArrived(t *testing.T) {
 	d := newFixture(t)
 	d.read("r1", paxos.AskRead{At: 100})
 	d.flush()
@@ -113,7 +113,7 @@ func newFixtureWithRead(t *testing.T, slot paxos.Slot) *fixture {
 	return d
 }
 
-func TestASlotThatStaysOpenIsFinishedForAReadSoon(t *testing.T) {
+func TestOpenSlotThatBlocksAReadIsFinishedSoon(t *testing.T) {
 	d := newFixtureWithRead(t, 1)
 	d.tick(10)
 	if got := sentOf[paxos.Finish](d)["p1"]; len(got) != 1 || got[0] != (paxos.Finish{First: 2, Next: 2}) {
@@ -125,7 +125,7 @@ func TestASlotThatStaysOpenIsFinishedForAReadSoon(t *testing.T) {
 	}
 }
 
-func TestALearnerHasNothingFinishedForAReadWhileItAdvances(t *testing.T) {
+func TestReadRequestsNoFinishWhileTheLearnerAdvances(t *testing.T) {
 	d := newFixtureWithRead(t, 5000)
 	for slot := paxos.Slot(1); slot <= 4; slot++ {
 		d.tick(5)
@@ -136,11 +136,11 @@ func TestALearnerHasNothingFinishedForAReadWhileItAdvances(t *testing.T) {
 	}
 	d.tick(10)
 	if got := sentOf[paxos.Finish](d)["p1"]; len(got) != 1 || got[0] != (paxos.Finish{First: 5001, Next: 5001}) {
-		t.Errorf("it stands still, and asks to finish %+v", got)
+		t.Errorf("the stalled learner sent the wrong Finish: %+v", got)
 	}
 }
 
-func TestAReadIsRefusedAtItsDeadlineAndNeverAnsweredOld(t *testing.T) {
+func TestReadIsRefusedAtItsDeadlineAndNeverStale(t *testing.T) {
 	for name, c := range map[string]struct {
 		answers map[paxos.NodeID]paxos.Slot
 		want    paxos.ReadIs
@@ -173,7 +173,7 @@ func TestAReadIsRefusedAtItsDeadlineAndNeverAnsweredOld(t *testing.T) {
 	}
 }
 
-func TestALostQuestionIsAskedAgain(t *testing.T) {
+func TestLostQueryIsRepeated(t *testing.T) {
 	d := newFixtureWith(t, &machine{}, noPulls)
 	d.read("r1", paxos.AskRead{At: 7})
 	d.flush()
@@ -188,7 +188,7 @@ func TestALostQuestionIsAskedAgain(t *testing.T) {
 
 // While nothing is written, only the last quorum is queried. All acceptors are queried for a while after a write,
 // and when a member of that quorum is slow.
-func TestWhileNothingIsWrittenTheQuorumThatAnsweredIsAsked(t *testing.T) {
+func TestReadsQueryOnlyTheLastQuorumWhileNothingIsWritten(t *testing.T) {
 	d := newFixtureWith(t, &machine{}, noPulls)
 	d.chosen(1, 2)
 	ask := func(to ...paxos.NodeID) paxos.Number {
@@ -278,7 +278,7 @@ func TestABoundedReadKnowsTheAgeOfTheLastAnswer(t *testing.T) {
 	}
 }
 
-func TestTheAgeIsOfAQuestionWhoseSlotIsApplied(t *testing.T) {
+func TestAgeCountsOnlyQueriesWhoseSlotIsApplied(t *testing.T) {
 	d := newFixture(t)
 	d.read("r1", paxos.AskRead{At: 1000})
 	d.flush()
@@ -318,7 +318,7 @@ func TestALaterReadIsToldHowManyAcceptorsAnswer(t *testing.T) {
 	}
 }
 
-func TestAnAnswerToAFormerProcessIsNotTaken(t *testing.T) {
+func TestReplyToAnEarlierProcessIsIgnored(t *testing.T) {
 	d := newFixtureWith(t, &machine{}, func(c *learner.Config) { noPulls(c); c.Question = 1 << 40 })
 	d.read("r1", paxos.AskRead{At: 1})
 	d.flush()
@@ -333,7 +333,7 @@ func TestAnAnswerToAFormerProcessIsNotTaken(t *testing.T) {
 	}
 }
 
-func TestAQuietLearnerAsksNowAndThen(t *testing.T) {
+func TestIdleLearnerQueriesPeriodically(t *testing.T) {
 	d := newFixtureWith(t, &machine{}, noPulls)
 	d.tick(300)
 	if got := sentOf[paxos.Highest](d); len(got) > 0 {

@@ -93,7 +93,7 @@ func (r *readers) look() {
 }
 
 // An allowed read sees every slot that a quorum had accepted before the read arrived.
-func TestNoReadMissesWhatWasAcknowledgedBefore(t *testing.T) {
+func TestReadSeesEveryEarlierAcknowledgedWrite(t *testing.T) {
 	answered := 0
 	rapid.Check(t, func(t *rapid.T) {
 		r := &readers{fixture: newFixtureWith(t, &machine{}, noPulls), t: t,

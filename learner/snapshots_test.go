@@ -26,7 +26,7 @@ func withDisk(c *learner.Config) {
 // newKeeper returns a learner with a disk, for which a snapshot is due after every second slot.
 func newKeeper(t tester) *fixture { return newFixtureWith(t, &machine{due: 2}, withDisk) }
 
-func TestASnapshotIsTakenOfJustTheStateThatIsDue(t *testing.T) {
+func TestSnapshotHoldsExactlyTheSlotAtWhichItIsDue(t *testing.T) {
 	d := newKeeper(t)
 	d.chosen(2, 3, 1) // slots 1 to 3 are applied in one go
 	saves := sentOf[paxos.SaveSnapshot](d)[paxos.Keeper]
@@ -48,7 +48,7 @@ func TestASnapshotIsTakenOfJustTheStateThatIsDue(t *testing.T) {
 	}
 }
 
-func TestASnapshotThatANewerOneOvertookEndsTheSaving(t *testing.T) {
+func TestSavingResumesAfterANewerSnapshotOvertakesASave(t *testing.T) {
 	d := newKeeper(t)
 	d.chosen(1, 2)
 	d.sent = nil
@@ -60,7 +60,7 @@ func TestASnapshotThatANewerOneOvertookEndsTheSaving(t *testing.T) {
 	}
 }
 
-func TestWithoutADiskNothingIsKept(t *testing.T) {
+func TestLearnerWithoutADiskSavesNothing(t *testing.T) {
 	d := newFixtureWith(t, &machine{due: 1}, noPulls)
 	d.chosen(1, 2)
 	d.take(d.l.Flush())
@@ -75,7 +75,7 @@ func TestWithoutADiskNothingIsKept(t *testing.T) {
 	}
 }
 
-func TestWhatIsOnDiskIsReported(t *testing.T) {
+func TestSavedSnapshotsAreReported(t *testing.T) {
 	d := newKeeper(t)
 	d.tick(reportTicks)
 	if diff := cmp.Diff([]paxos.Kept{{Store: 21}}, sentOf[paxos.Kept](d)["a3"]); diff != "" {
@@ -99,11 +99,11 @@ func TestWhatIsOnDiskIsReported(t *testing.T) {
 	d.sent = nil
 	d.tick(reportTicks)
 	if diff := cmp.Diff([]paxos.Kept{{Store: 21, Last: 4, Previous: 2}}, sentOf[paxos.Kept](d)["a2"]); diff != "" {
-		t.Error("it is told again and again, for acceptors forget it: ", diff)
+		t.Error("Kept must be repeated, because acceptors forget it: ", diff)
 	}
 }
 
-func TestALearnerGoesOnFromItsSnapshot(t *testing.T) {
+func TestLearnerResumesFromItsSnapshot(t *testing.T) {
 	d := newFixtureWith(t, &machine{from: 5}, func(c *learner.Config) {
 		withDisk(c)
 		c.Kept = paxos.SnapshotSaved{Slot: 5, Previous: 3}
@@ -120,7 +120,7 @@ func TestALearnerGoesOnFromItsSnapshot(t *testing.T) {
 	}
 }
 
-// A snapshot that a release before 5 saved when it stopped depends on that learner's settings.
+// Releases before 5 saved a snapshot when they stopped. Such a snapshot depends on that learner's settings.
 func TestDigestOfAnIncomparableSnapshotIsNotReported(t *testing.T) {
 	for _, incomparable := range []bool{false, true} {
 		d := newFixtureWith(t, &machine{from: 5}, func(c *learner.Config) {
@@ -179,7 +179,7 @@ func (d *fixture) askedPart(from paxos.NodeID, want paxos.SnapshotAsk) {
 	}
 }
 
-func TestWhatWasTruncatedIsFetchedInParts(t *testing.T) {
+func TestTruncatedSlotsAreReplacedByASnapshotFetchedInParts(t *testing.T) {
 	d := newFetcher(t)
 	d.chosen(1)
 	d.truncated(50)
@@ -222,7 +222,7 @@ func TestALearnerKnowsThatItIsBehindTheTruncatedLog(t *testing.T) {
 	}
 }
 
-func TestALearnerThatSendsNoFirstPartIsSoonPassedOver(t *testing.T) {
+func TestTransferSoonSkipsALearnerThatSendsNoFirstPart(t *testing.T) {
 	three := config
 	three.Learners = []paxos.NodeID{"l1", "l2", "l3"}
 	d := newFixtureWith(t, &machine{},
@@ -236,7 +236,7 @@ func TestALearnerThatSendsNoFirstPartIsSoonPassedOver(t *testing.T) {
 	}
 }
 
-func TestAnotherLearnerGoesOnWithTheTransfer(t *testing.T) {
+func TestTransferContinuesFromAnotherLearner(t *testing.T) {
 	three := config
 	three.Learners = []paxos.NodeID{"l1", "l2", "l3"}
 	d := newFixtureWith(t, &machine{},
@@ -254,7 +254,7 @@ func TestAnotherLearnerGoesOnWithTheTransfer(t *testing.T) {
 	d.askedPart(other, paxos.SnapshotAsk{Slot: 60, Offset: 1})
 }
 
-func TestADamagedTransferBeginsAnewElsewhere(t *testing.T) {
+func TestDamagedTransferRestartsFromAnotherLearner(t *testing.T) {
 	three := config
 	three.Learners = []paxos.NodeID{"l1", "l2", "l3"}
 	d := newFixtureWith(t, &machine{},
@@ -273,7 +273,7 @@ func TestADamagedTransferBeginsAnewElsewhere(t *testing.T) {
 	}
 	d.tick(100)
 	if got := sentOf[paxos.SnapshotAsk](d); len(got) > 0 {
-		t.Errorf("nobody's was any good, and %v is asked at once", got)
+		t.Errorf("no snapshot was usable, but %v is asked again at once", got)
 	}
 	d.tick(101)
 	if got := sentOf[paxos.SnapshotAsk](d); len(got) != 1 {
@@ -281,7 +281,7 @@ func TestADamagedTransferBeginsAnewElsewhere(t *testing.T) {
 	}
 }
 
-func TestASnapshotThatLeadsNowhereIsNotFetched(t *testing.T) {
+func TestSnapshotTooOldToHelpIsNotFetched(t *testing.T) {
 	for _, slot := range []paxos.Slot{0, 1} {
 		d := newFetcher(t)
 		d.chosen(1, 2)
@@ -296,7 +296,7 @@ func TestASnapshotThatLeadsNowhereIsNotFetched(t *testing.T) {
 	}
 }
 
-func TestAnOlderStateIsNotTaken(t *testing.T) {
+func TestOlderStateIsNotRestored(t *testing.T) {
 	d := newFetcher(t)
 	d.truncated(50)
 	d.from("l2", paxos.SnapshotPart{Slot: 2, Size: 1})
@@ -305,7 +305,7 @@ func TestAnOlderStateIsNotTaken(t *testing.T) {
 	d.mustApply("1:s1", "2:s2", "3:s3")
 }
 
-func TestAStateThatCannotBeTakenStopsTheLearner(t *testing.T) {
+func TestFailedRestoreStopsTheLearner(t *testing.T) {
 	d := newFetcher(t)
 	d.m.bad = errors.New("of a newer version")
 	d.truncated(50)

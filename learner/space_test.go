@@ -23,14 +23,14 @@ func (d *fixture) saves() (list []paxos.Slot) {
 	return list
 }
 
-func TestAnAcceptorWithoutRoomGetsTwoSnapshotsThatAreNotDue(t *testing.T) {
+func TestFullAcceptorTriggersTwoExtraSnapshots(t *testing.T) {
 	d := newHelper(t)
 	full := paxos.Nack{Reason: paxos.DiskFull}
 	d.chosen(1, 2, 3)
 	d.from("a9", full)
 	d.from("a1", paxos.Nack{Reason: paxos.NotMember})
 	if got := d.saves(); len(got) > 0 {
-		t.Fatalf("nobody asked, and %v are saved", got)
+		t.Fatalf("saved %v without a request", got)
 	}
 	d.from("a1", full)
 	d.from("a2", full)
@@ -50,11 +50,11 @@ func TestAnAcceptorWithoutRoomGetsTwoSnapshotsThatAreNotDue(t *testing.T) {
 	}
 	d.from(paxos.Keeper, paxos.SnapshotSaved{Slot: 4, Previous: 3})
 	if got := d.saves(); len(got) > 0 {
-		t.Errorf("nobody asks any more, and %v are saved", got)
+		t.Errorf("saved %v after the requests ended", got)
 	}
 }
 
-func TestASnapshotWithoutRoomIsTriedAgainLater(t *testing.T) {
+func TestSnapshotOnAFullDiskIsRetried(t *testing.T) {
 	d := newHelper(t)
 	full := paxos.Nack{Reason: paxos.DiskFull}
 	d.chosen(1, 2)
@@ -72,7 +72,7 @@ func TestASnapshotWithoutRoomIsTriedAgainLater(t *testing.T) {
 	}
 }
 
-func TestASnapshotWithoutRoomIsTriedAgainThoughNobodyAsks(t *testing.T) {
+func TestSnapshotOnAFullDiskIsRetriedWithoutARequest(t *testing.T) {
 	d := newFixtureWith(t, &machine{due: 2}, withDisk)
 	d.chosen(1, 2)
 	if got := d.saves(); len(got) != 1 {

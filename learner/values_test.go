@@ -8,7 +8,7 @@ import (
 	"paxos/paxos"
 )
 
-// newThinFixture returns a learner whose links are all as link says.
+// newThinFixture returns a learner whose links all have the state given by link.
 func newThinFixture(t *testing.T, link *paxos.Link) *fixture {
 	return newFixtureWith(t, &machine{}, func(c *learner.Config) {
 		c.Links = func(paxos.NodeID) paxos.Link { return *link }
@@ -68,7 +68,7 @@ func TestLearnerWaitsForAValueWhileItsLinkMakesProgress(t *testing.T) {
 }
 
 // A Finish of chosen slots sends their values to all acceptors again.
-func TestLearnerThatWaitedInVainPullsBeforeItAsksForAFinish(t *testing.T) {
+func TestLearnerPullsAMissingValueBeforeItAsksForAFinish(t *testing.T) {
 	link := paxos.Link{Losses: 1, Patience: finishTicks}
 	d := newThinFixture(t, &link)
 	d.learn("a1", bare(vote(2, ballot(1), "s2")))
