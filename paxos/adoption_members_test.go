@@ -8,7 +8,7 @@ import (
 
 var ours, theirs = paxos.ClusterID{1}, paxos.ClusterID{2}
 
-func TestTheNewestConfigurationIsAdoptedWhenEnoughOfItsDisksSpeak(t *testing.T) {
+func TestNewestConfigurationIsAdoptedWhenEnoughOfItsDisksReportIt(t *testing.T) {
 	type answer struct {
 		disk     paxos.StoreOf
 		standing paxos.Standing
@@ -41,7 +41,7 @@ func TestTheNewestConfigurationIsAdoptedWhenEnoughOfItsDisksSpeak(t *testing.T) 
 	}
 }
 
-func TestWhoHasNoClusterAsksSeedsDiscoveryAndWhomTheyName(t *testing.T) {
+func TestNodeWithoutAClusterAsksSeedsDiscoveredNodesAndTheirMembers(t *testing.T) {
 	var a paxos.Adoption
 	a.Hear(three, "a3", ours, paxos.Surveyed{Standing: paxos.Left, Store: 13, Configuration: complete})
 	if got := a.Candidates(three, []paxos.NodeID{"a2", "a7"}); len(got) != 5 || got[3] != "a7" || got[4] != "a4" {
@@ -68,7 +68,7 @@ func TestAKnownConfigurationOnlyGetsNewer(t *testing.T) {
 	}
 }
 
-func TestWhoLagsIsToldAtOnceAndThenSeldom(t *testing.T) {
+func TestLaggingNodeIsUpdatedAtOnceAndThenRarely(t *testing.T) {
 	a := paxos.Adoption{Cluster: ours, Configuration: decided}
 	for _, c := range []struct {
 		tick int
@@ -103,7 +103,7 @@ func TestOtherSeedsAreRefusedOnlyUntilAConfigurationIsInTheLog(t *testing.T) {
 	}
 }
 
-func TestAConfigurationOfAnotherClusterPassesOnlyToWhomItConcerns(t *testing.T) {
+func TestConfigurationOfAnotherClusterReachesOnlyAffectedNodes(t *testing.T) {
 	recovered := &paxos.Configuration{At: 99, Instead: []paxos.ClusterID{ours}}
 	for name, c := range map[string]struct {
 		own, other paxos.ClusterID

@@ -13,7 +13,7 @@ func member(stores []paxos.StoreOf) paxos.Surveyed {
 	return paxos.Surveyed{Standing: paxos.Member, Stores: stores}
 }
 
-func TestAClusterIsAdoptedOnceAQuorumStatesIt(t *testing.T) {
+func TestClusterIsAdoptedOnceAQuorumReportsIt(t *testing.T) {
 	x := paxos.ClusterID{1}
 	var a paxos.Adoption
 	for range 2 {
@@ -58,7 +58,7 @@ func TestAnAdoptedClusterStays(t *testing.T) {
 	}
 }
 
-func TestOnlyWhatMembersOfTheConfigurationStateCounts(t *testing.T) {
+func TestAdoptionCountsOnlyReportsOfMembers(t *testing.T) {
 	x, y := paxos.ClusterID{1}, paxos.ClusterID{2}
 	for _, c := range []struct {
 		name    string
@@ -89,14 +89,14 @@ func TestOnlyWhatMembersOfTheConfigurationStateCounts(t *testing.T) {
 	}
 }
 
-func TestWhoChangesItsMindIsCountedForTheLast(t *testing.T) {
+func TestAdoptionCountsOnlyEachAcceptorsLastReport(t *testing.T) {
 	x := paxos.ClusterID{1}
 	others := []paxos.StoreOf{{Acceptor: "a1", Store: 21}, {Acceptor: "a2", Store: 22}, {Acceptor: "a3", Store: 23}}
 	var a paxos.Adoption
 	a.Hear(three, "a1", x, member(others))
 	a.Hear(three, "a1", x, member(members))
 	if a.Hear(three, "a2", x, member(others)) {
-		t.Error("what an acceptor said before was counted beside what it says now")
+		t.Error("an acceptor's earlier report still counted")
 	}
 	if !a.Hear(three, "a2", x, member(members)) {
 		t.Error("what both say now was not counted")

@@ -15,7 +15,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestEveryMessageComesBackFromItsBinaryForm(t *testing.T) {
+func TestEveryMessageSurvivesABinaryRoundTrip(t *testing.T) {
 	for _, like := range every {
 		t.Run(like.Kind().String(), func(t *testing.T) {
 			rapid.Check(t, func(t *rapid.T) {
@@ -32,7 +32,7 @@ func TestEveryMessageComesBackFromItsBinaryForm(t *testing.T) {
 	}
 }
 
-func TestEveryRecordComesBackFromItsBinaryForm(t *testing.T) {
+func TestEveryRecordSurvivesABinaryRoundTrip(t *testing.T) {
 	for _, like := range everyRecord {
 		rapid.Check(t, func(t *rapid.T) {
 			rec := filled(drawn{t}, like)
@@ -47,7 +47,7 @@ func TestEveryRecordComesBackFromItsBinaryForm(t *testing.T) {
 	}
 }
 
-func TestEveryOutcomeComesBackFromItsBinaryForm(t *testing.T) {
+func TestEveryOutcomeSurvivesABinaryRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		o := filled(drawn{t}, paxos.Outcome{})
 		got, err := paxos.DecodeOutcome(paxos.AppendOutcome(nil, o))
@@ -60,7 +60,7 @@ func TestEveryOutcomeComesBackFromItsBinaryForm(t *testing.T) {
 	})
 }
 
-func TestAppendingLeavesWhatWasThereBefore(t *testing.T) {
+func TestAppendKeepsTheExistingBytes(t *testing.T) {
 	for _, like := range every {
 		e := filledEnvelope(newDice(int(like.Kind())), like)
 		if got := paxos.AppendEnvelope([]byte("before"), e); !bytes.Equal(got, append([]byte("before"), paxos.AppendEnvelope(nil, e)...)) {
@@ -74,7 +74,7 @@ func lacksOptional(cut []byte) bool {
 	return bytes.HasPrefix(cut, []byte{0x80, 0}) || bytes.HasPrefix(cut, []byte{0x81, 0})
 }
 
-func TestAMessageThatEndsEarlyOrLateIsRefused(t *testing.T) {
+func TestTruncatedOrOverlongMessageIsRefused(t *testing.T) {
 	for _, like := range every {
 		whole := paxos.AppendEnvelope(nil, filledEnvelope(newDice(7), like))
 		for n := range len(whole) {
@@ -89,7 +89,7 @@ func TestAMessageThatEndsEarlyOrLateIsRefused(t *testing.T) {
 	}
 }
 
-func TestARecordThatEndsEarlyOrLateIsRefused(t *testing.T) {
+func TestTruncatedOrOverlongRecordIsRefused(t *testing.T) {
 	for _, like := range everyRecord {
 		whole := paxos.AppendRecord(nil, filled(newDice(7), like))
 		for n := range len(whole) {
@@ -152,7 +152,7 @@ func binaryOf(kind paxos.Kind, content ...byte) []byte {
 	return append(b, content...)
 }
 
-func TestOnlyTheOneSpellingOfAValueIsTaken(t *testing.T) {
+func TestOnlyTheCanonicalEncodingOfAValueIsAccepted(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		b    []byte
@@ -277,7 +277,7 @@ func BenchmarkDigestOf32(b *testing.B) {
 	}
 }
 
-func TestADigestIsThatOfTheWholeBinaryForm(t *testing.T) {
+func TestDigestCoversTheWholeBinaryForm(t *testing.T) {
 	for size := 0; size < 5000; size += 37 {
 		v := paxos.Value{Time: 1 << 40}
 		for i := range 7 {

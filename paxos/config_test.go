@@ -42,7 +42,7 @@ func TestAnyTwoQuorumsShareAnAcceptor(t *testing.T) {
 	}
 }
 
-func TestAStampKnowsTheSetOfAcceptorsAndTheNumber(t *testing.T) {
+func TestStampDependsOnTheAcceptorsAndTheNumber(t *testing.T) {
 	stamp := func(number paxos.Number, ids ...paxos.NodeID) paxos.Stamp {
 		return paxos.Seeds{Number: number, Acceptors: ids}.Stamp()
 	}
@@ -73,7 +73,7 @@ func TestAStampKnowsTheSetOfAcceptorsAndTheNumber(t *testing.T) {
 	}
 }
 
-func TestAHeaderRefusesWhatIsMeantForOthers(t *testing.T) {
+func TestHeaderRefusesMessagesForOthers(t *testing.T) {
 	x, y, none := paxos.ClusterID{1}, paxos.ClusterID{2}, paxos.ClusterID{}
 	stamp, other := three.Stamp(), paxos.Seeds{Acceptors: []paxos.NodeID{"a1"}}.Stamp()
 	ordinary := []paxos.Message{
@@ -117,7 +117,7 @@ func TestAHeaderRefusesWhatIsMeantForOthers(t *testing.T) {
 	}
 }
 
-func TestAHeaderAddressesWhatItSends(t *testing.T) {
+func TestHeaderAddressesOutgoingMessages(t *testing.T) {
 	h := paxos.Header{Node: "a1", Cluster: paxos.ClusterID{1}, Config: three.Stamp()}
 	want := paxos.Envelope{From: "a1", To: "p1", Cluster: paxos.ClusterID{1}, Config: three.Stamp(), Message: paxos.Init{}}
 	if got := h.Envelope("p1", paxos.Init{}); got != want {
@@ -132,7 +132,7 @@ func TestAHeaderErrorNamesBothClusters(t *testing.T) {
 	}
 }
 
-func TestEveryQuorumHasOneWhoTellsTheValueAndNoMoreDoThanMust(t *testing.T) {
+func TestEveryQuorumHasAValueSenderAndSendersAreMinimal(t *testing.T) {
 	for n := 1; n <= 7; n++ {
 		c := paxos.Seeds{}
 		for i := range n {

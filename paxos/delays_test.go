@@ -2,7 +2,7 @@ package paxos
 
 import "testing"
 
-func TestOneWaitsLongerAfterCopiesAndLateAnswers(t *testing.T) {
+func TestDelayGrowsAfterDuplicateAndLateReplies(t *testing.T) {
 	d := NewDelays(30)
 	for times, want := range []int{30, 30, 60, 90, 90, 90} {
 		if got := d.Wait(times); got != want {

@@ -190,7 +190,7 @@ func TestTheListOfMessagesIsComplete(t *testing.T) {
 	}
 }
 
-func TestTheEnumerationsHaveAsManyWordsAsTheTestsSay(t *testing.T) {
+func TestEnumSizesAreUpToDate(t *testing.T) {
 	for typ, n := range enumSizes {
 		if typ == reflect.TypeFor[paxos.Reason]() {
 			n++ // no message has OldVersion

@@ -13,7 +13,7 @@ import (
 // The binary forms must not change, because other releases store and send them. testdata/forms.txt
 // has a digest of 100 samples of each kind in version 1; forms2.txt adds the fields of version 2, forms4.txt
 // those of versions 3 and 4, and each later file those of its version.
-func TestTheBinaryFormsAreThoseOnRecord(t *testing.T) {
+func TestBinaryFormsMatchTheGoldenFiles(t *testing.T) {
 	compareForms(t, "testdata/forms.txt", every[:len(every)-3], func(seed int) source {
 		return firstVersion{newDice(seed)}
 	})

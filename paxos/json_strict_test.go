@@ -7,7 +7,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestJSONThatTwoReadersReadInTwoWaysIsRefused(t *testing.T) {
+func TestAmbiguousJSONIsRefused(t *testing.T) {
 	type inner struct {
 		B *int `json:"b"`
 	}

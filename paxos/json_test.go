@@ -34,7 +34,7 @@ func TestBothFormsOfEveryMessageAgree(t *testing.T) {
 }
 
 // A message field with the name of a header field would be lost.
-func TestNoFieldOfAMessageIsCalledLikeOneOfTheHeader(t *testing.T) {
+func TestMessageFieldNamesDifferFromHeaderFieldNames(t *testing.T) {
 	for _, m := range every {
 		for i := range reflect.TypeOf(m).NumField() {
 			switch name := reflect.TypeOf(m).Field(i).Tag.Get("json"); name {
@@ -57,7 +57,7 @@ func TestBigNumbersAreTextInJSON(t *testing.T) {
 	}
 }
 
-func TestJSONTakesWhatAPersonWrites(t *testing.T) {
+func TestJSONAcceptsHandWrittenInput(t *testing.T) {
 	want := paxos.Envelope{From: "p1", To: "a1", Message: paxos.Prepare{Ballot: paxos.Ballot{Number: 7, Proposer: "p1"}, First: 1<<64 - 1}}
 	for _, text := range []string{
 		`{"from":"p1","to":"a1","ballot":{"number":7,"proposer":"p1"},"first":18446744073709551615}`,
@@ -78,7 +78,7 @@ func TestJSONTakesWhatAPersonWrites(t *testing.T) {
 	}
 }
 
-func TestWrongJSONIsAnsweredWithASentence(t *testing.T) {
+func TestInvalidJSONGetsAReadableError(t *testing.T) {
 	digest := strings.Repeat("0", 63)
 	for _, c := range []struct {
 		kind paxos.Kind
@@ -145,7 +145,7 @@ func leaksGo(text string) bool {
 }
 
 // A value of the wrong type in any field gets an error that a user can understand.
-func TestAWrongTypeAnywhereIsASentence(t *testing.T) {
+func TestWrongTypeInAnyFieldGetsAReadableError(t *testing.T) {
 	wrong := []any{nil, true, -1.5, 7.0, "\x01", []any{}, []any{7.0}, map[string]any{"no": 1.0}}
 	for _, like := range every {
 		text, err := paxos.EncodeJSON(filledEnvelope(newDice(int(like.Kind())*3+1), like))

@@ -15,7 +15,7 @@ func life(starts paxos.Number, run paxos.StartID, began, position paxos.Number) 
 	return paxos.Life{Starts: starts, Run: run, Began: began, Position: position}
 }
 
-func TestWhatOneDiskSaysIsHeardWhateverTheOrder(t *testing.T) {
+func TestLivesOfOneDiskAreAcceptedInAnyOrder(t *testing.T) {
 	for name, c := range map[string]struct {
 		words []paxos.Life
 		count []bool
@@ -41,7 +41,7 @@ func TestWhatOneDiskSaysIsHeardWhateverTheOrder(t *testing.T) {
 	}
 }
 
-func TestADiskThatContradictsItselfIsRefusedForGood(t *testing.T) {
+func TestDiskThatContradictsItselfIsRefusedPermanently(t *testing.T) {
 	for name, c := range map[string]struct {
 		before []paxos.Life
 		word   paxos.Life
@@ -75,7 +75,7 @@ func TestADiskThatContradictsItselfIsRefusedForGood(t *testing.T) {
 	}
 }
 
-func TestOneDisksPastIsNotAnothers(t *testing.T) {
+func TestLivesOfDifferentDisksAreIndependent(t *testing.T) {
 	var l paxos.Lives
 	l.Hear("a1", 11, life(1, 7, 0, 5))
 	l.Hear("a1", 11, life(1, 8, 0, 5))
@@ -89,7 +89,7 @@ func TestOneDisksPastIsNotAnothers(t *testing.T) {
 		t.Error(diff)
 	}
 	if got := new(paxos.Lives).Clones(members); got == nil || len(got) > 0 {
-		t.Errorf("nobody was heard, and refused are %v", got)
+		t.Errorf("clones before any message: %v", got)
 	}
 }
 
@@ -115,7 +115,7 @@ func (d *fakeDisk) write(n int) paxos.Life {
 
 // Once a disk and its copy have both written, no observer counts messages from both histories, in
 // any order and whichever message it sees first.
-func TestNoTwoPastsOfADiskAreCounted(t *testing.T) {
+func TestTwoHistoriesOfADiskAreNeverBothCounted(t *testing.T) {
 	refused := 0
 	rapid.Check(t, func(t *rapid.T) {
 		var disk fakeDisk

@@ -53,7 +53,7 @@ func TestChangeAmongFiveMachinesNeedsThreeHolders(t *testing.T) {
 }
 
 // The clone may since have written so many records that its Life contradicts nothing.
-func TestRememberedVerdictOnACloneIsTakenOver(t *testing.T) {
+func TestRememberedVerdictOnACloneIsAdopted(t *testing.T) {
 	var old, fresh paxos.Lives
 	old.Hear("a1", 1, paxos.Life{Starts: 1, Run: 1, Position: 9})
 	old.Hear("a1", 1, paxos.Life{Starts: 2, Run: 2, Began: 4, Position: 4})

@@ -59,7 +59,7 @@ func apply(m paxos.Members, command any, slot paxos.Slot) (paxos.Members, bool) 
 	return m.Begin(command.(paxos.Number), inSlot(slot))
 }
 
-func TestAChangeIsDecidedBeginsAndIsComplete(t *testing.T) {
+func TestChangeIsDecidedThenBegunThenCompleted(t *testing.T) {
 	var m paxos.Members
 	for _, c := range []struct {
 		slot    paxos.Slot
@@ -81,7 +81,7 @@ func TestAChangeIsDecidedBeginsAndIsComplete(t *testing.T) {
 	}
 }
 
-func TestACommandThatFoundAnotherStateDoesNothing(t *testing.T) {
+func TestCommandForAnotherConfigurationDoesNothing(t *testing.T) {
 	other := setOf("125", "l1", "l2")
 	for name, c := range map[string]struct {
 		state   paxos.Members
@@ -147,7 +147,7 @@ func TestLearnersMayChangeBeforeAChangeIsComplete(t *testing.T) {
 	}
 }
 
-func TestAnUnsoundSetIsRefused(t *testing.T) {
+func TestInvalidMemberSetIsRefused(t *testing.T) {
 	var crowd []paxos.StoreOf
 	for n := range paxos.MaxMembers + 1 {
 		crowd = append(crowd, diskOf(n))
@@ -175,7 +175,7 @@ func TestAnUnsoundSetIsRefused(t *testing.T) {
 	}
 }
 
-func TestAChangeOutlastsItsNewcomersIfAQuorumStaysAndAnswers(t *testing.T) {
+func TestChangeSurvivesTheLossOfNewMembersIfAQuorumRemains(t *testing.T) {
 	for _, c := range []struct {
 		from, to    string
 		read, write uint32

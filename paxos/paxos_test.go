@@ -11,7 +11,7 @@ import (
 	"paxos/proposer"
 )
 
-// This test wires up nothing but the four types with the rules of Paxos Made Simple.
+// This test connects only the four types that implement the rules of Paxos Made Simple.
 
 const voters, proposers, slots = 3, 3, 2
 
@@ -48,7 +48,7 @@ func (w *world) broadcast(message func(*acceptor.Voter, paxos.StoreOf)) {
 	}
 }
 
-// campaign runs both phases of a ballot, which would like a value of its own in every slot.
+// campaign runs both phases of a ballot, which proposes its own value in every slot where it may.
 func (w *world) campaign(ballot paxos.Ballot) {
 	promises, leads := proposer.NewPromises(ballot), false
 	w.broadcast(func(v *acceptor.Voter, id paxos.StoreOf) {
@@ -118,7 +118,7 @@ func TestPaxosChoosesOneValueInASlot(t *testing.T) {
 		for slot := range w.tallies {
 			w.tallies[slot] = learner.NewTally()
 		}
-		const ballots = 8 // the last one has a sound network, and no rival
+		const ballots = 8 // the last ballot has a reliable network and no rival
 		for number := range paxos.Number(ballots) {
 			w.campaign(paxos.Ballot{Number: number + 1, Proposer: paxos.NodeID(fmt.Sprint(dice.IntN(proposers)))})
 			for steps := dice.IntN(30); len(w.messages) > 0 && (steps > 0 || number == ballots-1); steps-- {

@@ -101,7 +101,7 @@ func TestADigestChangesWithEveryPartOfAValue(t *testing.T) {
 	}
 }
 
-func TestAValueThatTravelledHasTheSameDigest(t *testing.T) {
+func TestDigestSurvivesEncoding(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		v := filled(drawn{t}, paxos.Value{})
 		e := paxos.Envelope{Message: paxos.Accept{Proposals: []paxos.Proposal{{Slot: 1, Value: v}}}}
@@ -126,7 +126,7 @@ func TestAValuesSizeIsAboutItsBinaryForm(t *testing.T) {
 		v := filled(drawn{t}, paxos.Value{})
 		binary := len(paxos.AppendEnvelope(nil, paxos.Envelope{Message: paxos.Accept{Proposals: []paxos.Proposal{{Value: v}}}}))
 		if binary > v.Size()+64 {
-			t.Fatalf("said to take %d bytes, takes %d", v.Size(), binary)
+			t.Fatalf("the reported size is %d bytes, the real size %d", v.Size(), binary)
 		}
 	})
 }
