@@ -13,7 +13,7 @@ import (
 
 // Over HTTP/2 the deadline may pass after a request has arrived, but before the transport reports
 // that it was written.
-func TestWhatArrivesWhileItIsWrittenIsUnknown(t *testing.T) {
+func TestDeadlineWhileSendingMakesTheOutcomeUnknown(t *testing.T) {
 	way := late.New(t)
 	c, err := client.New([]string{way.URL}, client.WithHTTPClient(&http.Client{Transport: way.Transport}))
 	if err != nil {

@@ -66,7 +66,7 @@ func hangUp(w http.ResponseWriter, r *http.Request) {
 
 const sent = `{"slot":"7","position":2,"session":"0123456789abcdef","sequence":"3","key":"k","status":"applied","outcome":"/outcome/k","client":"client1"}`
 
-func TestSendSaysWhatItWasToldAndHearsWhereItStands(t *testing.T) {
+func TestSendPassesItsOptionsAndReturnsThePosition(t *testing.T) {
 	var body, query string
 	c := connect(t, service(t, func(w http.ResponseWriter, r *http.Request) {
 		b, _ := io.ReadAll(r.Body)
@@ -88,7 +88,7 @@ func TestSendSaysWhatItWasToldAndHearsWhereItStands(t *testing.T) {
 	}
 }
 
-func TestWhatARefusalMeans(t *testing.T) {
+func TestRefusalsMapToErrors(t *testing.T) {
 	for _, x := range []struct {
 		status      int
 		kind        string
@@ -117,7 +117,7 @@ func TestWhatARefusalMeans(t *testing.T) {
 	}
 }
 
-func TestAProxysRefusalIsNoPromise(t *testing.T) {
+func TestProxyRefusalDoesNotProveNotApplied(t *testing.T) {
 	c := connect(t, service(t, func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "try later", http.StatusServiceUnavailable)
 	}))
@@ -130,7 +130,7 @@ func TestAProxysRefusalIsNoPromise(t *testing.T) {
 	}
 }
 
-func TestAnAddressThatCannotBeReachedIsPassedOver(t *testing.T) {
+func TestUnreachableAddressIsSkipped(t *testing.T) {
 	bothWays(t, anAddressThatCannotBeReachedIsPassedOver)
 }
 
@@ -173,7 +173,7 @@ func aLostAnswerIsUnknownWithoutAKeyAndRepeatedWithOne(t *testing.T, service fun
 	}
 }
 
-func TestARefusalDoesNotTakeBackThatAnEarlierCopyMayApply(t *testing.T) {
+func TestRefusalAfterAnUnknownAttemptStaysUnknown(t *testing.T) {
 	bothWays(t, aRefusalDoesNotTakeBackThatAnEarlierCopyMayApply)
 }
 
@@ -191,7 +191,7 @@ func aRefusalDoesNotTakeBackThatAnEarlierCopyMayApply(t *testing.T, service func
 	}
 }
 
-func TestAServicesOwnTroubleIsTriedElsewhereTheClustersIsNot(t *testing.T) {
+func TestServiceErrorIsRetriedElsewhereButClusterErrorIsNot(t *testing.T) {
 	bothWays(t, aServicesOwnTroubleIsTriedElsewhereTheClustersIsNot)
 }
 
@@ -207,7 +207,7 @@ func aServicesOwnTroubleIsTriedElsewhereTheClustersIsNot(t *testing.T, service f
 	}
 }
 
-func TestTheDeadlineIsToldAndKept(t *testing.T) { bothWays(t, theDeadlineIsToldAndKept) }
+func TestDeadlineIsSentAndRespected(t *testing.T) { bothWays(t, theDeadlineIsToldAndKept) }
 
 func theDeadlineIsToldAndKept(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
 	var told string
@@ -244,7 +244,7 @@ func theDeadlineIsToldAndKept(t *testing.T, service func(*testing.T, http.Handle
 	}
 }
 
-func TestWhatIsNoTextOrNoAddressIsRefusedHere(t *testing.T) {
+func TestInvalidTextOrAddressIsRefusedLocally(t *testing.T) {
 	c := connect(t, ports.Closed(t))
 	if _, err := c.Send(t.Context(), "\xff"); !errors.Is(err, client.ErrBadRequest) {
 		t.Error(err)
@@ -259,7 +259,7 @@ func TestWhatIsNoTextOrNoAddressIsRefusedHere(t *testing.T) {
 	}
 }
 
-func TestOutcomesAreAskedByKeyAndByName(t *testing.T) {
+func TestOutcomeIsLookedUpByKeyAndByName(t *testing.T) {
 	var asked []string
 	c := connect(t, service(t, func(w http.ResponseWriter, r *http.Request) {
 		asked = append(asked, r.Method+" "+r.URL.EscapedPath())

@@ -23,5 +23,5 @@ func GuardEvery(t interface{ Cleanup(func()) }, every time.Duration) {
 	guardEvery = every
 }
 
-// RenewAfter is for tests.
+// RenewAfter is exported for tests.
 var RenewAfter = renewAfter

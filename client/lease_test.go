@@ -8,7 +8,7 @@ import (
 )
 
 // Each renewal also leaves time for two more attempts.
-func TestLeasesGrantedTogetherAreRenewedApart(t *testing.T) {
+func TestLeasesGrantedTogetherRenewAtDifferentTimes(t *testing.T) {
 	const ttl = 30 * time.Second
 	first, last := ttl, time.Duration(0)
 	for range 1000 {

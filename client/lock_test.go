@@ -44,7 +44,7 @@ func copied(r *http.Request) *http.Request {
 
 // One service still retries the first copy of the request after a second copy has acquired the lock
 // and the lock was released.
-func TestALostCopyDoesNotTakeTheLockAgain(t *testing.T) {
+func TestLateCopyOfARequestDoesNotRetakeTheLock(t *testing.T) {
 	f := newFake()
 	var lost atomic.Pointer[http.Request]
 	f.before = func(w http.ResponseWriter, r *http.Request) bool {
@@ -64,15 +64,15 @@ func TestALostCopyDoesNotTakeTheLockAgain(t *testing.T) {
 	}
 	f.ServeHTTP(httptest.NewRecorder(), lost.Load())
 	if f.length() != 0 {
-		t.Error("nobody holds it, and it is held")
+		t.Error("the late request took the lock again")
 	}
 	if len(f.places()) < 2 {
 		t.Errorf("the place was asked for by %q", f.places())
 	}
 }
 
-// Once the place exists, the Client only reads it.
-func TestAPlaceIsTakenOnceAndWaitedFor(t *testing.T) {
+// Once its place in the lock's queue exists, the Client only reads it.
+func TestLockJoinsTheQueueOnceAndWaits(t *testing.T) {
 	f := newFake()
 	f.queue = []client.Place{{Name: "l", Token: 1, Lease: 99}}
 	c := connect(t, ports.Closed(t), service(t, f.ServeHTTP))
@@ -97,7 +97,7 @@ func TestAPlaceIsTakenOnceAndWaitedFor(t *testing.T) {
 	}
 }
 
-func TestAPlaceThatIsGoneEndsTheWait(t *testing.T) {
+func TestLockStopsWaitingWhenItsQueuePlaceIsGone(t *testing.T) {
 	f := newFake()
 	f.queue = []client.Place{{Name: "l", Token: 1, Lease: 99}}
 	c := connect(t, service(t, f.ServeHTTP))
@@ -114,7 +114,7 @@ func TestAPlaceThatIsGoneEndsTheWait(t *testing.T) {
 }
 
 // The answer with the token is lost. The request may have been applied, or may arrive later.
-func TestWhoGivesUpLeavesNoPlaceBehind(t *testing.T) {
+func TestAbandonedLockCallLeavesTheQueue(t *testing.T) {
 	t.Parallel()
 	for _, applied := range []bool{true, false} {
 		f := newFake()
@@ -154,7 +154,7 @@ func TestWhoGivesUpLeavesNoPlaceBehind(t *testing.T) {
 
 // The lease is still alive, so renewals alone would never detect the loss. If the lease has ended
 // too, that is reported as the cause.
-func TestWhoseKeyIsDeletedHoldsNoLonger(t *testing.T) {
+func TestLockIsLostWhenItsKeyIsDeleted(t *testing.T) {
 	client.GuardEvery(t, time.Millisecond)
 	t.Run("its lease lives on", func(t *testing.T) { loseKey(t, false, client.ErrConflict, "deleted") })
 	t.Run("its lease has ended", func(t *testing.T) { loseKey(t, true, client.ErrNotFound, "no-lease") })
@@ -177,7 +177,7 @@ func loseKey(t *testing.T, leaseToo bool, want error, words string) {
 	select {
 	case <-lock.Context().Done():
 	case <-time.After(testutil.Patience):
-		t.Fatal("nobody holds it, and its holder is not told")
+		t.Fatal("the lock was lost, but its context did not end")
 	}
 	if err := context.Cause(lock.Context()); !errors.Is(err, want) || !strings.Contains(err.Error(), words) {
 		t.Error(err)

@@ -19,7 +19,7 @@ func asksForPlace(r *http.Request) bool {
 }
 
 // A lock's idempotency key has the call prefix. Other keys are remembered for a day, and their number is limited.
-func TestALockTakesNoUsersPlaceForItsKey(t *testing.T) {
+func TestLockKeyDoesNotCountAgainstUsersIdempotencyKeys(t *testing.T) {
 	f := newFake()
 	var keyed, asked atomic.Int32
 	f.before = func(_ http.ResponseWriter, r *http.Request) bool {
@@ -44,7 +44,7 @@ func TestALockTakesNoUsersPlaceForItsKey(t *testing.T) {
 }
 
 // A full store is reported at once.
-func TestAStoreWithoutRoomIsNotWaitedFor(t *testing.T) {
+func TestLockFailsAtOnceOnAFullStore(t *testing.T) {
 	for _, kind := range []string{"too-many-keys", "disk-full"} {
 		f := newFake()
 		f.before = func(w http.ResponseWriter, r *http.Request) bool {
@@ -64,7 +64,7 @@ func TestAStoreWithoutRoomIsNotWaitedFor(t *testing.T) {
 }
 
 // The answer is lost, but revoking the lease has removed the place.
-func TestWhoStopsWaitingForALockKnowsThatHeHasNone(t *testing.T) {
+func TestAbandonedLockCallReportsThatNoLockIsHeld(t *testing.T) {
 	f := newFake()
 	ctx, interrupt := context.WithCancel(t.Context())
 	f.before = func(_ http.ResponseWriter, r *http.Request) bool {
@@ -86,7 +86,7 @@ func TestWhoStopsWaitingForALockKnowsThatHeHasNone(t *testing.T) {
 }
 
 // A service without room sends Retry-After.
-func TestAWatchComesBackWhenItIsTold(t *testing.T) {
+func TestWatchReconnectsAfterRetryAfter(t *testing.T) {
 	t.Parallel()
 	f := newFake()
 	var refused atomic.Int64

@@ -37,7 +37,7 @@ func TestCredentialsNeedTLSOrConsent(t *testing.T) {
 	}
 }
 
-// headerSpy is a transport that reaches nobody.
+// headerSpy is a transport that sends nothing over the network.
 type headerSpy func(*http.Request)
 
 func (r headerSpy) RoundTrip(request *http.Request) (*http.Response, error) {

@@ -63,7 +63,7 @@ func TestReadAllGoesFromPageToPage(t *testing.T) {
 	}
 }
 
-func TestASlotIsAskedWithAllItsValues(t *testing.T) {
+func TestSlotIsReturnedWithAllItsValues(t *testing.T) {
 	var asked string
 	c := connect(t, service(t, func(w http.ResponseWriter, r *http.Request) {
 		asked = r.URL.RequestURI()
@@ -79,7 +79,7 @@ func proposer(t *testing.T, l client.Leader) string {
 	return strings.TrimPrefix(service(t, func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(l) }), "http://")
 }
 
-func TestOfTwoLeadersTheHigherBallotLeads(t *testing.T) {
+func TestLeaderWithTheHigherBallotIsChosen(t *testing.T) {
 	t.Parallel()
 	old := proposer(t, client.Leader{Node: "proposer1", Leader: "proposer1", Leading: true, Ballot: paxos.Ballot{Number: 3, Proposer: "proposer1"}})
 	now := proposer(t, client.Leader{Node: "proposer2", Leader: "proposer2", Leading: true, Ballot: paxos.Ballot{Number: 4, Proposer: "proposer2"}})
@@ -109,7 +109,7 @@ func TestOfTwoLeadersTheHigherBallotLeads(t *testing.T) {
 	}
 }
 
-func TestARefusedInitialisationIsAConflictThatSaysWhy(t *testing.T) {
+func TestRefusedInitIsAConflictWithAReason(t *testing.T) {
 	c := connect(t, ports.Closed(t))
 	answer := func(status int, body string) string {
 		return service(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status); fmt.Fprint(w, body) })
@@ -174,7 +174,7 @@ func TestMembersReadWhatGossipWrites(t *testing.T) {
 	}
 }
 
-func TestAllAddressesThatAreSilentAreNamed(t *testing.T) {
+func TestErrorNamesEveryUnresponsiveAddress(t *testing.T) {
 	one, two := ports.Closed(t), ports.Closed(t)
 	_, err := connect(t, one, two).Members(t.Context())
 	want := strings.TrimPrefix(one, "http://") + " does not answer: connection refused; " + strings.TrimPrefix(two, "http://") + " does not answer: connection refused"

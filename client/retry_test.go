@@ -11,7 +11,7 @@ import (
 )
 
 // The first attempt may have been applied before the permission was revoked.
-func TestADenialSaysNothingOfAnEarlierAttempt(t *testing.T) {
+func TestDenialAfterAnUnknownAttemptStaysUnknown(t *testing.T) {
 	for _, denial := range []string{"permission-denied", "unauthenticated", "needs-certificate"} {
 		var asked atomic.Bool
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

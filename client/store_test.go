@@ -119,7 +119,7 @@ func kind(status int, name string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) { refusal(w, status, name) }
 }
 
-func TestWhatARefusalOfTheStoreMeans(t *testing.T) { bothWays(t, whatARefusalOfTheStoreMeans) }
+func TestStoreRefusalsMapToErrors(t *testing.T) { bothWays(t, whatARefusalOfTheStoreMeans) }
 
 func whatARefusalOfTheStoreMeans(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
 	for _, x := range []struct {
@@ -141,7 +141,7 @@ func whatARefusalOfTheStoreMeans(t *testing.T, service func(*testing.T, http.Han
 	}
 }
 
-func TestReadsAreRepeatedAndAProxyDoesNotSayThatAKeyIsMissing(t *testing.T) {
+func TestReadsAreRetriedAndAProxyErrorIsNotAMissingKey(t *testing.T) {
 	f := newFake()
 	f.put("k", "v")
 	var asked atomic.Int32
@@ -169,7 +169,7 @@ func TestReadsAreRepeatedAndAProxyDoesNotSayThatAKeyIsMissing(t *testing.T) {
 	}
 }
 
-func TestConsistencyIsToldAndTheHighestTokenIsKept(t *testing.T) {
+func TestConsistencyIsSentAndTheHighestTokenIsKept(t *testing.T) {
 	var asked []string
 	slot := "0"
 	c := connect(t, service(t, func(w http.ResponseWriter, r *http.Request) {
@@ -286,12 +286,12 @@ func TestARangeIsReadOverAllPagesAtOneRevision(t *testing.T) {
 	}
 }
 
-func TestNumbersOfAnswersAreRead(t *testing.T) {
+func TestNumbersInResponsesAreParsed(t *testing.T) {
 	var w client.Written
 	if err := json.Unmarshal([]byte(`{"key":{"key":"k","value_base64":"/w=="},"deleted":"3"}`), &w); err != nil || w.Key.Text() != "\xff" || w.Deleted != 3 {
 		t.Errorf("%+v, %v", w, err)
 	}
 	if _, err := w.Key.Int(); err == nil {
-		t.Error("a value that is no number was taken for one")
+		t.Error("Int accepted a value that is not a number")
 	}
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // The caller must not notice a service that ends each stream after a few events, or dies in the middle of one.
-func TestAWatchGoesOnWithoutGapOrDuplicate(t *testing.T) {
+func TestWatchResumesWithoutGapOrDuplicate(t *testing.T) {
 	var streams atomic.Int32
 	broken := func(w http.ResponseWriter, r *http.Request) {
 		var from int
@@ -164,7 +164,7 @@ func testALockThatCannotBeRenewedIsLostBeforeItsLeaseEnds(t *testing.T) {
 	}
 }
 
-func TestALockThatOthersHold(t *testing.T) {
+func TestLockHeldByAnotherClient(t *testing.T) {
 	f := newFake()
 	f.queue = []client.Place{{Name: "l", Token: 1, Lease: 99, Value: "somebody"}}
 	c := connect(t, service(t, f.ServeHTTP))

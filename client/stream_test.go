@@ -62,7 +62,7 @@ func TestAStreamCutAnywhereIsALostAnswer(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoAnswerEndsTheStreamAndTheWriteIsUnknown(t *testing.T) {
+func TestInvalidAnswerEndsTheStreamAndTheWriteIsUnknown(t *testing.T) {
 	for about, frames := range map[string][]byte{
 		"an answer that nobody asked for": wire.AppendApplied(nil, wire.Applied{ID: 2}),
 		"a command":                       wire.AppendWrite(nil, 1, 0, "", nil),
@@ -81,7 +81,7 @@ func TestWhatIsNoAnswerEndsTheStreamAndTheWriteIsUnknown(t *testing.T) {
 }
 
 // The Client also does not keep asking such an address for a stream.
-func TestWhereThereIsNoStreamRequestsAreTheWay(t *testing.T) {
+func TestWritesFallBackToHTTPWithoutAStream(t *testing.T) {
 	upgrade := func(protocol, window string) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Connection", "Upgrade")
@@ -117,7 +117,7 @@ func TestWhereThereIsNoStreamRequestsAreTheWay(t *testing.T) {
 	}
 }
 
-func TestNoMoreIsInFlightThanTheServiceSaysAndAnswersComeInAnyOrder(t *testing.T) {
+func TestStreamRespectsTheWindowAndAcceptsAnswersInAnyOrder(t *testing.T) {
 	leaks := goleak.IgnoreCurrent()
 	var now, most, calls atomic.Int32
 	var mu sync.Mutex
@@ -154,7 +154,7 @@ func TestNoMoreIsInFlightThanTheServiceSaysAndAnswersComeInAnyOrder(t *testing.T
 	}
 }
 
-func TestWhoGivesUpLeavesItsPlaceTakenUntilTheAnswerCame(t *testing.T) {
+func TestAbandonedCommandOccupiesTheWindowUntilAnswered(t *testing.T) {
 	answer := make(chan struct{})
 	var came atomic.Int32
 	c := connect(t, talking(t, nil, func(s *talk, w wire.Write) {
@@ -189,7 +189,7 @@ func TestWhoGivesUpLeavesItsPlaceTakenUntilTheAnswerCame(t *testing.T) {
 }
 
 // The old service answers the commands in flight, and later commands go to another.
-func TestAServiceThatGoesAwayLosesNothing(t *testing.T) {
+func TestServiceShutdownLosesNoCommand(t *testing.T) {
 	var there, elsewhere atomic.Int32
 	streams := talkHandler(t, nil, func(s *talk, w wire.Write) {
 		if there.Add(1) == 100 {
@@ -223,7 +223,7 @@ func TestAServiceThatGoesAwayLosesNothing(t *testing.T) {
 }
 
 // 200 callers without idempotency keys share a window of 64.
-func TestABrokenStreamIsUnknownOnlyForWhatLeft(t *testing.T) {
+func TestBrokenStreamMakesOnlySentCommandsUnknown(t *testing.T) {
 	var came, byRequest, unknown atomic.Int32
 	c := connect(t, talking(t, func(w http.ResponseWriter, r *http.Request) { byRequest.Add(1); written(w, r) }, func(s *talk, w wire.Write) {
 		switch n := came.Add(1); {

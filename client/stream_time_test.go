@@ -79,7 +79,7 @@ func (p *patient) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // A call without a deadline ends after 10 s, which leaves the last address less than the service's
 // default timeout.
-func TestTheLastRoundIsAnsweredToo(t *testing.T) {
+func TestLastAttemptIsAnsweredBeforeTheDeadline(t *testing.T) {
 	for _, addresses := range [][]string{{"a:1"}, {"a:1", "b:1"}, {"a:1", "b:1", "c:1"}} {
 		synctest.Test(t, func(t *testing.T) {
 			p := &patient{}
@@ -109,7 +109,7 @@ func pass(d time.Duration) { <-time.After(d) }
 // listening reads everything and never answers.
 func listening(conn net.Conn) { _, _ = io.Copy(io.Discard, conn) }
 
-func TestAServiceThatFallsSilentLosesItsStream(t *testing.T) {
+func TestStreamClosesWhenTheServiceFallsSilent(t *testing.T) {
 	inTime(t, listening, func(t *testing.T, c *client.Client, p *piped) {
 		begun := time.Now()
 		_, err := c.Put(t.Context(), "k", "v", client.WithoutKey())
@@ -119,7 +119,7 @@ func TestAServiceThatFallsSilentLosesItsStream(t *testing.T) {
 	})
 }
 
-func TestAServiceThatTakesNothingLosesItsStream(t *testing.T) {
+func TestStreamClosesWhenTheServiceStopsReading(t *testing.T) {
 	deaf := func(conn net.Conn) {
 		for {
 			pass(wire.BeatEvery)
@@ -140,7 +140,7 @@ func TestAServiceThatTakesNothingLosesItsStream(t *testing.T) {
 }
 
 // A frame may take longer than the silence limit, as long as bytes keep arriving.
-func TestASlowAnswerIsAnAnswer(t *testing.T) {
+func TestSlowAnswerKeepsTheStreamOpen(t *testing.T) {
 	slow := func(conn net.Conn) {
 		frames := wire.NewKeptFrames(conn)
 		for {
@@ -191,7 +191,7 @@ func TestACallWithoutADeadlineEndsAfterItsOwnLimit(t *testing.T) {
 	})
 }
 
-func TestAStreamThatNobodyNeedsIsClosedAndOpenedAgain(t *testing.T) {
+func TestIdleStreamIsClosedAndReopened(t *testing.T) {
 	inTime(t, answering(time.Millisecond), func(t *testing.T, c *client.Client, p *piped) {
 		for range 3 {
 			for range 2 {
@@ -207,7 +207,7 @@ func TestAStreamThatNobodyNeedsIsClosedAndOpenedAgain(t *testing.T) {
 	})
 }
 
-func TestAStreamThatWasGoodIsOpenedAgainAtOnceAndOneThatFailsIsNot(t *testing.T) {
+func TestStreamReopensAtOnceUnlessItKeepsFailing(t *testing.T) {
 	once := func(conn net.Conn) {
 		serveTalk(context.Background(), conn, func(s *talk, w wire.Write) { s.applied(w); s.end() })
 	}

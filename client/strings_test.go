@@ -13,7 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestAnswersPrintForPeople(t *testing.T) {
+func TestAnswersPrintReadably(t *testing.T) {
 	red, long := "red", strings.Repeat("é", 150)
 	kv := client.KV{Key: "color", Value: &red, Mod: 15, Version: 2}
 	place := client.Place{Name: "backup", Value: "me", Held: true, Token: 9, Lease: 0xab}
@@ -57,7 +57,7 @@ func TestAConflictSaysWhatTheKeyIs(t *testing.T) {
 	}
 }
 
-func TestALimitIsThatOfAllPages(t *testing.T) {
+func TestLimitAppliesAcrossAllPages(t *testing.T) {
 	f := newFake()
 	for i := range 25 {
 		f.put(fmt.Sprintf("a/%02d", i), "v")
@@ -87,7 +87,7 @@ func TestALimitIsThatOfAllPages(t *testing.T) {
 	}
 }
 
-func TestAWatchTellsOfItsTrouble(t *testing.T) {
+func TestWatchReportsItsErrors(t *testing.T) {
 	c := connect(t, service(t, func(w http.ResponseWriter, _ *http.Request) { refusal(w, http.StatusServiceUnavailable, "no-learner") }))
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	defer cancel()

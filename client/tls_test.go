@@ -99,7 +99,7 @@ func health(t *testing.T, address string, opts ...client.Option) error {
 	return err
 }
 
-func TestAServerIsTakenByItsHostOrAsANodeOfTheCluster(t *testing.T) {
+func TestServerIsVerifiedByHostNameOrAsAClusterNode(t *testing.T) {
 	a, stranger := newAuthority(t, "blue"), newAuthority(t, "blue")
 	for _, x := range []struct {
 		about string
@@ -122,7 +122,7 @@ func TestAServerIsTakenByItsHostOrAsANodeOfTheCluster(t *testing.T) {
 	}
 }
 
-func TestAReadyConfigurationIsKeptTo(t *testing.T) {
+func TestSuppliedTLSConfigIsRespected(t *testing.T) {
 	a := newAuthority(t, "paxos")
 	at := a.serve(a.node("client1", "paxos", "10.0.0.1"), tls.RequireAndVerifyClientCert, http.HandlerFunc(fine))
 	trusted, err := certs.Read(a.AuthorityFile())
@@ -200,7 +200,7 @@ func closing(t *testing.T) string {
 }
 
 // Other failures of a write are retried for ten seconds.
-func TestWhoSpeaksNoTLSIsToldAtOnce(t *testing.T) {
+func TestClientWithoutTLSFailsAtOnce(t *testing.T) {
 	a := newAuthority(t, "paxos")
 	plain := service(t, fine)
 	secure := a.serve(a.node("client1", "paxos", "127.0.0.1"), tls.NoClientCert, http.HandlerFunc(fine))
@@ -270,7 +270,7 @@ func TestRenewedFilesAreReadAgain(t *testing.T) {
 	ask("with half a file")
 }
 
-func TestFilesThatCannotBeUsed(t *testing.T) {
+func TestUnusableTLSFilesAreRefused(t *testing.T) {
 	a := newAuthority(t, "paxos")
 	a.user("alice")
 	a.user("bob")
@@ -292,7 +292,7 @@ func TestFilesThatCannotBeUsed(t *testing.T) {
 	}
 }
 
-func TestACertificateOfAnotherAuthorityIsRefusedAloud(t *testing.T) {
+func TestCertificateOfAnotherAuthorityGetsAClearError(t *testing.T) {
 	a, other := newAuthority(t, "paxos"), newAuthority(t, "other")
 	files := client.WithTLSFiles(client.TLSFiles{
 		Authorities: a.AuthorityFile(),

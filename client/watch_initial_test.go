@@ -57,7 +57,7 @@ func parts(t *testing.T, c *client.Client, opts ...client.WatchOption) (got []st
 var allParts = []string{"begin 9", "keys 9 put k0", "keys 9 put k1", "keys 9 put k2", "keys 9 put k3", "keys 9 put k4",
 	"end 9", " 10 delete k0"}
 
-func TestPresentKeysComeOnceThoughServicesFail(t *testing.T) {
+func TestWatchInitialYieldsEachKeyOnceDespiteFailures(t *testing.T) {
 	var asked atomic.Int32
 	failing := func(w http.ResponseWriter, r *http.Request) bool {
 		switch asked.Add(1) % 3 {
@@ -77,7 +77,7 @@ func TestPresentKeysComeOnceThoughServicesFail(t *testing.T) {
 	}
 }
 
-func TestPresentKeysComeAnewWhenTheHistoryIsCompacted(t *testing.T) {
+func TestWatchInitialStartsOverAfterACompaction(t *testing.T) {
 	var watches atomic.Int32
 	once := paged(t, func(w http.ResponseWriter, r *http.Request) bool {
 		first := r.URL.Path == "/watch" && watches.Add(1) == 1
@@ -103,7 +103,7 @@ func TestPresentKeysComeAnewWhenTheHistoryIsCompacted(t *testing.T) {
 	}
 }
 
-func TestPresentKeysGoWithNoRevisionAndNotWithDeletesAlone(t *testing.T) {
+func TestWatchInitialRefusesARevisionOrDeletesOnly(t *testing.T) {
 	c := connect(t, paged(t, func(http.ResponseWriter, *http.Request) bool { return false }))
 	for _, o := range []client.WatchOption{client.WatchFrom(uint64(7)), client.WatchOnly("delete")} {
 		if got, err := parts(t, c, o); !errors.Is(err, client.ErrBadRequest) {
