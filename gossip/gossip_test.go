@@ -38,7 +38,7 @@ func TestOneSeedIsEnough(t *testing.T) {
 			t.Errorf("addresses %q", a)
 		}
 		if a := g.Addresses("nobody"); len(a) != 0 {
-			t.Errorf("addresses of nobody: %q", a)
+			t.Errorf("addresses of an unknown node: %q", a)
 		}
 	}
 }
@@ -163,7 +163,7 @@ func TestJoin(t *testing.T) {
 		}
 	}
 	if _, err := a.Join(nil); err == nil {
-		t.Error("joining nobody is no success")
+		t.Error("Join without addresses succeeded")
 	}
 	if n, err := a.Join([]string{"127.0.0.1:1", b.Address()}); n != 1 || err != nil {
 		t.Errorf("one of two answers: %d, %v", n, err)

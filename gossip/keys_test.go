@@ -38,7 +38,7 @@ func TestAKeyFileIsReadAsEditorsWriteIt(t *testing.T) {
 	}
 }
 
-func TestTheKeysFollowTheirFile(t *testing.T) {
+func TestKeysAreReloadedWhenTheirFileChanges(t *testing.T) {
 	a, b, c := NewKey(), NewKey(), NewKey()
 	path, n := write(t, a), newAsyncLog(&record{})
 	k, err := openKeyring(path, &memberlist.Config{}, n)
@@ -87,7 +87,7 @@ func TestARunningNodeTakesANewKeyAndRefusesTheOldOne(t *testing.T) {
 	testutil.Must(t, err)
 }
 
-func TestNodesOneStepApartHearEachOther(t *testing.T) {
+func TestNodesOneKeyRotationStepApartCommunicate(t *testing.T) {
 	a, b := NewKey(), NewKey()
 	steps := []string{"", "plain\n" + a, a + "plain\n", a, a + b, b + a, b}
 	for i := range len(steps) - 1 {

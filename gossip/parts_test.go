@@ -81,7 +81,7 @@ func TestMemberJSON(t *testing.T) {
 	}
 }
 
-func TestTheGoneAreBounded(t *testing.T) {
+func TestDepartedMembersAreBounded(t *testing.T) {
 	own := metadata{ID: "client1", Role: paxos.ClientRole, REST: "127.0.0.1:1"}
 	table := newProcessTable("client1/0", "127.0.0.1:2", own)
 	g := &Gossip{table: table}
@@ -140,7 +140,7 @@ func TestNotes(t *testing.T) {
 }
 
 // The encoding of metadata is fixed, because other releases send and read it.
-func TestTheCardsFormIsTheOneOnRecord(t *testing.T) {
+func TestMetadataEncodingIsStable(t *testing.T) {
 	ballot := paxos.Ballot{Number: 300, Proposer: "p1", Start: 1 << 56}
 	m := metadata{ID: "c1", Role: paxos.ClientRole, REST: "h:1", Started: 200, Hint: Hint{"p2", ballot}}
 	lineage := fmt.Sprintf("3c%x", "cluster-"+strings.Repeat("A", 52))
@@ -169,7 +169,7 @@ func FuzzCard(f *testing.F) {
 	})
 }
 
-func TestLargestCardFits(t *testing.T) {
+func TestLargestMetadataFits(t *testing.T) {
 	m := metadata{ID: paxos.NodeID(strings.Repeat("n", 63)), Role: paxos.ProposerRole, Started: 1<<63 - 1}
 	m.REST = strings.Repeat("x", 253) + ":65535" // the longest DNS name
 	if err := m.checkSize(); err != nil {

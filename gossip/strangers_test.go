@@ -31,7 +31,7 @@ func seesOnly(g *Gossip, processes ...*Gossip) bool {
 	})
 }
 
-func TestStrangerDisplacesNobodyAndIsNamed(t *testing.T) {
+func TestNodeOfAnotherClusterIsReportedAndReplacesNoMember(t *testing.T) {
 	t.Parallel()
 	a1, logA := runIn(t, clusterA, "a1")
 	a2, _ := runIn(t, clusterA, "a2", a1.Address())
@@ -73,7 +73,7 @@ func TestProcessWithoutClusterJoinsThatOfMostSeeds(t *testing.T) {
 func TestProcessesFollowTheFirstWithAClusterAndKeepItsOrigin(t *testing.T) {
 	t.Parallel()
 	all := trio(t)
-	all[2].SetCluster(clusterA.Cluster) // which is nobody's seed
+	all[2].SetCluster(clusterA.Cluster) // no node has this one as its seed
 	testutil.Until(t, "all follow", func() bool { return all[0].Lineage() == clusterA && all[1].Lineage() == clusterA })
 	all[0].SetCluster(clusterB.Cluster)
 	recovered := all[0].Lineage()
@@ -135,7 +135,7 @@ func TestChooseCluster(t *testing.T) {
 }
 
 // After a power failure, the proposers may meet a blank process with a member's name before they meet their cluster.
-func TestBlankNamesakeKeepsNobodyElseOut(t *testing.T) {
+func TestBlankProcessWithAMembersNameBlocksNoOtherNode(t *testing.T) {
 	member := sighting{meta: metadata{ID: "a6", Lineage: clusterA}, address: "moved"}
 	for _, c := range []struct {
 		self      paxos.NodeID
@@ -162,7 +162,7 @@ func TestMetadataCarriesLineageAndHint(t *testing.T) {
 	}
 }
 
-func TestRosterOfAStrangerIsIgnored(t *testing.T) {
+func TestRosterOfAnotherClusterIsIgnored(t *testing.T) {
 	var theirs, ours roster
 	now := time.Now()
 	theirs.update("client1", rosterEntry{"http://stranger", now})
