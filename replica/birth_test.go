@@ -13,7 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestReplicasAreBornAtTheNewestVersion(t *testing.T) {
+func TestReplicasStartAtTheNewestVersion(t *testing.T) {
 	t.Parallel()
 	for name, way := range map[string]struct {
 		replicas int

@@ -54,7 +54,7 @@ func TestCloseWaitsForARead(t *testing.T) {
 	})
 }
 
-// newSlowCounts returns a machine that takes as long for a command as the command says.
+// newSlowCounts returns a machine whose commands specify how long they take to apply.
 func newSlowCounts() *counts {
 	c := newCounts()
 	c.hook = func(command string) []byte {
@@ -65,7 +65,7 @@ func newSlowCounts() *counts {
 	return c
 }
 
-func TestCheckSucceedsWhileCallsDo(t *testing.T) {
+func TestCheckSucceedsWhileCallsSucceed(t *testing.T) {
 	t.Parallel()
 	for _, load := range []struct {
 		callers int

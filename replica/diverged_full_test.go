@@ -13,7 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestDivergenceOfAllNamesTheWayThatKeepsTheState(t *testing.T) {
+func TestDivergenceOfAllReplicasExplainsHowToKeepTheState(t *testing.T) {
 	t.Parallel()
 	made := 0
 	create := func() *counts {

@@ -18,7 +18,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestPanicInApplyCostsNoVoteAndNoData(t *testing.T) {
+func TestPanicInApplyKeepsTheAcceptorVotingAndLosesNoData(t *testing.T) {
 	t.Parallel()
 	poisoned := withHook(0, func(name string) []byte {
 		if name == "poison" {
@@ -38,13 +38,13 @@ func TestPanicInApplyCostsNoVoteAndNoData(t *testing.T) {
 		c.Hosts[2].Stop()
 		propose(t, c.replica(0), "a") // the quorum needs its vote
 		c.Hosts[0].Stop()
-		c.Hosts[0].Start() // with mended code
+		c.Hosts[0].Start() // with fixed code
 		wantCount(t, c, 0, "poison", 1)
 		wantCount(t, c, 0, "a", 1)
 	})
 }
 
-func TestSlowApplyCostsNoVoteAndIsReported(t *testing.T) {
+func TestSlowApplyKeepsTheAcceptorVotingAndIsReported(t *testing.T) {
 	t.Parallel()
 	run(t, replicas(3), newCounts, func(t *testing.T, c cluster[*counts]) {
 		release := make(chan struct{})
@@ -71,7 +71,7 @@ func (u unsaved) Snapshot(w io.Writer) error {
 	return u.counts.Snapshot(w)
 }
 
-func TestPanicInSnapshotCostsNoVote(t *testing.T) {
+func TestPanicInSnapshotKeepsTheAcceptorVoting(t *testing.T) {
 	t.Parallel()
 	first := withHook(0, func(string) []byte { return nil })
 	create := func() unsaved { return unsaved{first()} }

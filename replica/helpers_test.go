@@ -28,7 +28,7 @@ func newCounts() *counts { return &counts{byName: map[string]int{}} }
 
 func (c *counts) Apply(command []byte) []byte {
 	name := string(command)
-	clear(command) // a machine may do what it likes with it
+	clear(command) // a machine may modify the command
 	var result []byte
 	if c.hook != nil {
 		result = c.hook(name)

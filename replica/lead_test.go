@@ -104,7 +104,7 @@ func TestLeadBeginsAtOnceInANewCluster(t *testing.T) {
 	})
 }
 
-func TestKeyLifeIsTheUsersChoice(t *testing.T) {
+func TestKeyLifeIsConfigurable(t *testing.T) {
 	t.Parallel()
 	o := replicas(1, "--snapshot-slots=2")
 	o.KeyLife = 5 * time.Second

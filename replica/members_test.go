@@ -32,8 +32,8 @@ func wantMembers(t *testing.T, r *replica.Replica, want string) {
 	}
 }
 
-// That takes two steps, and the caller must still be a member for the second.
-func TestMembersOfOneAreReplaced(t *testing.T) {
+// Replacing the only member takes two steps, and the caller must still be a member for the second.
+func TestOnlyMemberIsReplaced(t *testing.T) {
 	t.Parallel()
 	run(t, replicas(1, "--join=127.62.0.1:16001,127.62.0.2:16001"), newCounts, func(t *testing.T, c cluster[*counts]) {
 		r, ctx := c.replica(0), within(t, patience)

@@ -18,18 +18,18 @@ import (
 // mixedLoad makes all kinds of calls. Each command is unique, and the load records what its caller was told.
 type mixedLoad struct {
 	t       *testing.T
-	ctx     context.Context // ends the load, but no call of it
+	ctx     context.Context // stops the load, but does not cancel its calls
 	callers sync.WaitGroup
 
 	mu           sync.Mutex
-	targets      []mixedTarget    // the latest life of each host, which may have ended
+	targets      []mixedTarget    // the latest process of each host, which may have ended
 	errs         map[string]error // by command
 	acknowledged []string
 	terms        []int // for each term of Lead, the commands of earlier terms when it began
 	events       map[string]int
 }
 
-// mixedTarget is one life of a replica.
+// mixedTarget is one run of a replica, from its start to its end.
 type mixedTarget struct {
 	*replica.Replica
 	name   string
@@ -58,7 +58,7 @@ func (l *mixedLoad) newCommand(kind string) (command string) {
 	return command
 }
 
-// mixedResult names the command, so that a result that reaches another caller shows.
+// mixedResult includes the command, so that the test notices a result that reaches the wrong caller.
 func mixedResult(command string) []byte {
 	if strings.HasPrefix(command, "large") {
 		return append([]byte(command), make([]byte, 512<<10)...)
@@ -115,7 +115,7 @@ func (l *mixedLoad) call(dice *rand.Rand) {
 	}
 }
 
-// proposeOnce retries at any replica, with growing patience, until it has got the result twice.
+// proposeOnce retries at any replica, with growing timeouts, until it has received the result twice.
 func (l *mixedLoad) proposeOnce(dice *rand.Rand) {
 	command := l.newCommand("once")
 	for results, wait := 0, 200*time.Millisecond; results < 2 && sleep.For(l.ctx, time.Millisecond); {

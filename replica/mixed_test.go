@@ -46,8 +46,8 @@ type mixedCluster struct {
 	dice         *rand.Rand
 	members      []*testcluster.Host
 	disks        map[string]*diskCounts
-	states       map[string]func() map[string]int // of each host's latest life
-	stalledUntil atomic.Int64                     // Unix time in milliseconds, for which each Apply waits
+	states       map[string]func() map[string]int // of each host's latest process
+	stalledUntil atomic.Int64                     // each Apply waits until this Unix time, in milliseconds
 }
 
 func (c *mixedCluster) hook(command string) []byte {
@@ -63,7 +63,7 @@ func (c *mixedCluster) newStateMachine(host string) replica.StateMachine {
 	return m
 }
 
-// newDiskMachine keeps only what was synced. It is a copy, because a killed process stops unseen.
+// newDiskMachine keeps only the synced data. It makes a copy, because the test cannot see when a killed process stops.
 func (c *mixedCluster) newDiskMachine(host string) replica.DiskMachine {
 	d := &diskCounts{}
 	if old := c.disks[host]; old != nil {
@@ -137,7 +137,7 @@ func (c *mixedCluster) loseDisk() {
 	c.change(h, h)
 }
 
-// stall outlasts the callers' patience, so their commands are applied after they have given up.
+// stall outlasts the callers' timeouts, so their commands are applied after they have given up.
 func (c *mixedCluster) stall() {
 	c.Logf("stall all machines")
 	c.stalledUntil.Store(time.Now().Add(3500 * time.Millisecond).UnixMilli())

@@ -13,7 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// The snapshots of the three differ in every part, and each has several.
+// The three replicas' snapshots have several parts each, and differ in every part.
 func TestSnapshotsInMapOrderReachALostDisk(t *testing.T) {
 	t.Parallel()
 	padded := func() *counts { return &counts{byName: map[string]int{}, pad: 64 << 10} }
@@ -37,7 +37,7 @@ func TestSnapshotsInMapOrderReachALostDisk(t *testing.T) {
 	})
 }
 
-func TestOpenOfOneNeedsNoInitAndKeepsItsState(t *testing.T) {
+func TestSingleReplicaNeedsNoInitAndKeepsItsState(t *testing.T) {
 	t.Parallel()
 	c := replicatest.NewCluster(t, 1, newCounts, "--snapshot-slots=5")
 	c.LoseDisk(0)

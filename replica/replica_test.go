@@ -22,7 +22,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestMain demands that Close leaves no goroutine. The last probe of gossip ends by its own timer, a little later.
+// TestMain checks that Close leaves no goroutine. Gossip's last probe ends a little later, on its own timer.
 func TestMain(m *testing.M) {
 	code := m.Run()
 	for end := time.Now().Add(patience); goleak.Find() != nil; {
@@ -113,7 +113,7 @@ func TestProposeKeepsItsLimits(t *testing.T) {
 	})
 }
 
-func TestWithoutAQuorumCallsSayWhatIsCertain(t *testing.T) {
+func TestCallsWithoutAQuorumReportWhetherTheyMayApply(t *testing.T) {
 	t.Parallel()
 	run(t, replicas(3), newCounts, func(t *testing.T, c cluster[*counts]) {
 		r := c.replica(0)

@@ -132,7 +132,7 @@ func TestLeadKeepsItsTermThroughSlowCalls(t *testing.T) {
 		ended = readSlowly(t, c.Cluster, r, 20*time.Second)
 		propose(t, c.replica((first.replica+1)%3), "0s")
 		c.Isolate(c.Hosts[first.replica])
-		next(10 * time.Second) // a busy replica loses its term as any other
+		next(10 * time.Second) // a busy replica loses its term like any other
 		<-ended
 	})
 }
@@ -158,7 +158,7 @@ func TestLeadBeginsUnderSlowCommands(t *testing.T) {
 	})
 }
 
-func TestSlowApplyEndsNoChangeOfMembers(t *testing.T) {
+func TestSlowApplyDoesNotFailAChangeOfMembers(t *testing.T) {
 	t.Parallel()
 	run(t, replicas(3), newSlowCounts, func(t *testing.T, c cluster[*counts]) {
 		_, _ = c.replica(0).Propose(within(t, time.Second), []byte("30s"))
@@ -169,7 +169,7 @@ func TestSlowApplyEndsNoChangeOfMembers(t *testing.T) {
 	})
 }
 
-func TestSlowApplyEndsNoCall(t *testing.T) {
+func TestSlowApplyDoesNotFailCalls(t *testing.T) {
 	t.Parallel()
 	run(t, replicas(3), newSlowCounts, func(t *testing.T, c cluster[*counts]) {
 		r, errs := c.replica(0), make(chan error)
@@ -198,7 +198,7 @@ func TestSlowApplyEndsNoCall(t *testing.T) {
 	})
 }
 
-// slowState takes long for its snapshots, once the test says so.
+// slowState writes its snapshots slowly once the test enables that.
 type slowState struct {
 	*counts
 	isSlow *atomic.Bool
@@ -213,7 +213,7 @@ func (s slowState) pause() {
 func (s slowState) Snapshot(w io.Writer) error { s.pause(); return s.counts.Snapshot(w) }
 func (s slowState) Restore(r io.Reader) error  { s.pause(); return s.counts.Restore(r) }
 
-func TestSlowSnapshotsEndNoCommandOfPaxosctl(t *testing.T) {
+func TestSlowSnapshotsDoNotFailPaxosctl(t *testing.T) {
 	t.Parallel()
 	var isSlow atomic.Bool
 	create := func() slowState { return slowState{newSlowCounts(), &isSlow} }

@@ -81,7 +81,7 @@ func liveHeap() int64 {
 	return int64(stats.HeapAlloc)
 }
 
-// It measures the heap, so it does not run in parallel.
+// This test measures the heap, so it does not run in parallel.
 func TestRestoreStreamsItsSnapshot(t *testing.T) {
 	c := replicatest.NewCluster(t, 1, func() *bulky { return &bulky{} }, "--snapshot-slots=64")
 	for range 64 {

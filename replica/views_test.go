@@ -90,7 +90,7 @@ type flaky struct {
 
 func (m *flaky) Snapshot(w io.Writer) error {
 	if len(m.byName) > 0 && m.attempts.Add(1) == 1 {
-		return fmt.Errorf("no encoder: %w", context.Canceled) // which must not pass for a plain stop
+		return fmt.Errorf("no encoder: %w", context.Canceled) // must not be mistaken for a normal stop
 	}
 	return m.counts.Snapshot(w)
 }
