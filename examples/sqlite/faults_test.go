@@ -53,7 +53,7 @@ func (p *processes) kill(i int) {
 	_ = p.running[i].Wait()
 }
 
-// terms returns how often each process has begun to keep the clock.
+// terms returns how often each process has become the leader that advances the clock.
 func (p *processes) terms() (terms []int) {
 	for i := range p.running {
 		log, err := os.ReadFile(p.path(i) + ".log")

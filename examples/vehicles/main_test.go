@@ -15,7 +15,7 @@ import (
 	"paxos/replica/replicatest"
 )
 
-// randomCommand keeps to a few places, so that there are ties and crowds.
+// randomCommand uses only a few places, so that distances tie and vehicles share a place.
 func randomCommand(r *rand.Rand) command {
 	c := command{At: point{r.Int64N(8) * side / 8, r.Int64N(8) * side / 8}}
 	if r.IntN(4) > 0 {
