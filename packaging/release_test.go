@@ -64,7 +64,7 @@ func TestRelease(t *testing.T) {
 	})
 }
 
-// sharedCache lets a build use what the release has compiled.
+// sharedCache lets a build reuse the packages that the release has compiled.
 var sharedCache = []string{"CGO_ENABLED=0", "GOFLAGS=-trimpath -tags=nomsgpack -modcacherw"}
 
 func TestInstallFromAGitURL(t *testing.T) {
@@ -102,7 +102,8 @@ func TestInstallAndImportByTheModulesName(t *testing.T) {
 	shell(t, versions, `echo v1.0.0 >list; echo '{"Version":"v1.0.0"}' >v1.0.0.info; cp "$TREE/go.mod" v1.0.0.mod`,
 		"TREE="+tree)
 
-	// The module cache is the second proxy. A temporary one takes its place, and so never keeps this version.
+	// The real module cache serves as the second proxy. The build uses a temporary cache, so the real one never keeps
+	// this version.
 	libraries := strings.TrimSpace(shell(t, tree, "go mod download; go list -m all >/dev/null; go env GOMODCACHE"))
 	env := append(sharedCache, "GOPROXY=file://"+proxy+",file://"+libraries+"/cache/download", "GOSUMDB=off",
 		"GOMODCACHE="+t.TempDir(), "GOBIN="+dir, "MODULE="+moduleName)
