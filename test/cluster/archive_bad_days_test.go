@@ -29,8 +29,8 @@ import (
 
 const searchKeepFor = time.Minute
 
-// badDay is an archive with two followers, under random faults.
-type badDay struct {
+// archiveScenario is an archive with two followers, under random faults.
+type archiveScenario struct {
 	*driver
 	dice      *rand.Rand
 	store     *mockbucket.Store
@@ -38,7 +38,7 @@ type badDay struct {
 	keyFile   string
 	flags     [2]string // of each follower
 	stop      [2]func() testcluster.Result
-	served    atomic.Int64 // requests until the bucket is away, or negative
+	served    atomic.Int64 // requests left until the bucket becomes unavailable, or negative
 
 	mu      sync.Mutex
 	damaged map[string]bool
@@ -46,14 +46,14 @@ type badDay struct {
 	probes  []probe
 }
 
-// TestArchiveSearch draws followers, kills, --anew, keys, clocks, damage and the kind of bucket. An oracle then says
-// which moments the intact files cover.
+// TestArchiveSearch randomizes followers, kills, --anew, keys, clocks, damage and the kind of bucket. An oracle then
+// computes which moments the intact files cover.
 func TestArchiveSearch(t *testing.T) {
 	first := testutil.Seed(t)
 	for seed := first; seed < first+scenarios(2, 30); seed++ {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			drive(t, plain(1), func(_ *testing.T, c *driver) {
-				d := &badDay{driver: c, dice: rand.New(rand.NewPCG(seed, 96)), damaged: map[string]bool{},
+				d := &archiveScenario{driver: c, dice: rand.New(rand.NewPCG(seed, 96)), damaged: map[string]bool{},
 					cold: map[string]bool{}, keyFile: c.file("")}
 				foreign := d.begin()
 				d.play()
@@ -69,7 +69,7 @@ func TestArchiveSearch(t *testing.T) {
 }
 
 // begin returns the keys of another cluster's archive, which may share the place.
-func (d *badDay) begin() (foreign []string) {
+func (d *archiveScenario) begin() (foreign []string) {
 	d.store, d.place = d.newBucket()
 	d.id, d.store.Kind = d.clusterID().String(), mockbucket.Kinds[d.dice.IntN(len(mockbucket.Kinds))]
 	d.served.Store(-1)
@@ -93,7 +93,7 @@ func (d *badDay) begin() (foreign []string) {
 	return foreign
 }
 
-func (d *badDay) newKey() (flag string) {
+func (d *archiveScenario) newKey() (flag string) {
 	key, err := age.GenerateX25519Identity()
 	d.must(err)
 	old, err := os.ReadFile(d.keyFile)
@@ -102,8 +102,8 @@ func (d *badDay) newKey() (flag string) {
 	return " --encrypt-to " + key.Recipient().String()
 }
 
-// serve is the bucket's fault. It checks that no removal costs a moment within --keep-for.
-func (d *badDay) serve(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter)) {
+// serve is the bucket's fault hook. It checks that every moment within --keep-for stays restorable after a removal.
+func (d *archiveScenario) serve(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter)) {
 	if left := d.served.Load(); left == 0 {
 		mockbucket.Away(w, r, serve)
 	} else if left > 0 {
@@ -130,12 +130,12 @@ func (d *badDay) serve(w http.ResponseWriter, r *http.Request, serve func(http.R
 	}
 }
 
-func (d *badDay) intact() []oracleFile {
+func (d *archiveScenario) intact() []oracleFile {
 	keys, _ := d.store.Keys()
 	return slices.DeleteFunc(filesOf(d.id, keys), func(f oracleFile) bool { return d.damaged[f.key] })
 }
 
-func (d *badDay) startFollower(i int, flags string) {
+func (d *archiveScenario) startFollower(i int, flags string) {
 	clocks := []time.Duration{0, 0, 0, 30 * 24 * time.Hour, -30 * 24 * time.Hour, 10 * time.Minute}
 	if d.dice.IntN(4) > 0 {
 		flags += fmt.Sprint(" --keep-for ", searchKeepFor)
@@ -146,7 +146,7 @@ func (d *badDay) startFollower(i int, flags string) {
 }
 
 // endFollower stops a follower, or kills it: then the bucket takes only a few more requests.
-func (d *badDay) endFollower(i int) {
+func (d *archiveScenario) endFollower(i int) {
 	if d.stop[i] == nil {
 		return
 	}
@@ -159,7 +159,7 @@ func (d *badDay) endFollower(i int) {
 	d.served.Store(-1)
 }
 
-func (d *badDay) play() {
+func (d *archiveScenario) play() {
 	for range 24 {
 		if d.dice.IntN(4) > 0 {
 			d.must(d.cluster.Hosts[0].Put(fmt.Sprint("k", d.dice.IntN(5)), "v").Err())
@@ -188,15 +188,15 @@ func (d *badDay) play() {
 	d.endFollower(1)
 }
 
-// addProbe notes a moment that is well apart from all slots.
-func (d *badDay) addProbe() {
+// addProbe records a moment that is not close to the time of any slot.
+func (d *archiveScenario) addProbe() {
 	applied := func() int {
 		return int(d.cluster.Hosts[0].Metric(paxos.LearnerRole, "paxos_applied_watermark_slot")) - 1
 	}
 	d.cluster.Sleep(time.Second)
 	p := probe{slot: applied(), revision: int(d.revision())}
 	d.cluster.Sleep(1500 * time.Millisecond)
-	p.time = time.Now().Truncate(time.Millisecond).Add(time.Millisecond / 2) // no name has this time
+	p.time = time.Now().Truncate(time.Millisecond).Add(time.Millisecond / 2) // no file name has this time
 	d.cluster.Sleep(time.Duration(500+d.dice.IntN(3000)) * time.Millisecond)
 	if applied() == p.slot {
 		d.mu.Lock()
@@ -206,7 +206,7 @@ func (d *badDay) addProbe() {
 }
 
 // damage damages a file in a random way. A mark is only a name, so it can only be lost.
-func (d *badDay) damage() {
+func (d *archiveScenario) damage() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	files := d.intact()
@@ -235,11 +235,11 @@ func (d *badDay) damage() {
 	d.damaged[f.key] = true
 }
 
-func (d *badDay) source() string {
+func (d *archiveScenario) source() string {
 	return d.place + " --identity " + d.keyFile + " --from-cluster " + d.id
 }
 
-func (d *badDay) judge() {
+func (d *archiveScenario) judge() {
 	keys, _ := d.store.Keys()
 	d.t.Logf("%v has:\n%s", d.store.Kind, strings.Join(keys, "\n"))
 	if twice := d.store.Rewritten(); slices.ContainsFunc(twice, archiveName.MatchString) {

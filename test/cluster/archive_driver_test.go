@@ -47,7 +47,7 @@ func (c *driver) followWithClock(ahead time.Duration, place string) (stop func()
 	return stop
 }
 
-// newBucket returns a mock bucket, and the words that name a place in it.
+// newBucket returns a mock bucket, and the arguments that name a location in it.
 func (c *driver) newBucket() (_ *mockbucket.Store, place string) {
 	address, store := testcluster.UserIP.String()+":9000", &mockbucket.Store{}
 	listener, err := c.cluster.User.Listen(c.t.Context(), address)
@@ -106,7 +106,7 @@ func (c *driver) segmentsIn(dir string) archive.Catalog {
 	return slices.DeleteFunc(files, func(f *archive.File) bool { return f.IsBase || f.IsMark() })
 }
 
-// spoil removes a segment, or cuts it off.
+// spoil removes or truncates a segment.
 func (c *driver) spoil(dir string, f *archive.File, remove bool) {
 	if path := filepath.Join(dir, f.Name()); remove {
 		c.must(os.Remove(path))

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// This oracle says which moments some files cover. It uses no code of the product, and knows nothing of timelines.
+// This oracle computes which moments a set of files covers. It uses no product code, and ignores timelines.
 
 var archiveName = regexp.MustCompile(`paxos-archive-(\w+)-\w+-(\d+)-(\d+)-([0-9T.]+Z)-[\w.]+\.(base|log)$`)
 
@@ -20,7 +20,7 @@ type oracleFile struct {
 	isBase      bool
 }
 
-// probe is a moment, with the cluster's last slot and revision then.
+// probe is a moment, with the cluster's last slot and revision at that moment.
 type probe struct {
 	time           time.Time
 	slot, revision int

@@ -33,7 +33,7 @@ func (c *driver) putNoise(megabytes, keys int) {
 	}
 }
 
-func TestArchiveIsWholeInAnUnreliableBucket(t *testing.T) {
+func TestArchiveIsCompleteInAnUnreliableBucket(t *testing.T) {
 	seed := testutil.Seed(t)
 	drive(t, machinesWith(), func(t *testing.T, c *driver) {
 		store, place := c.newBucket()
@@ -47,7 +47,7 @@ func TestArchiveIsWholeInAnUnreliableBucket(t *testing.T) {
 			switch {
 			case time.Now().UnixNano() < throttledUntil.Load():
 				mockbucket.Throttling(w, r, serve)
-			case throttledUntil.Load() == 0: // a store that has never answered is given up soon
+			case throttledUntil.Load() == 0: // the follower soon gives up on a store that has never answered
 				serve(w)
 			default:
 				unreliable(w, r, serve)
@@ -70,7 +70,7 @@ func TestArchiveIsWholeInAnUnreliableBucket(t *testing.T) {
 	})
 }
 
-func TestArchiveTellsTheGapAfterAnHourWithoutItsBucket(t *testing.T) {
+func TestArchiveReportsTheGapAfterAnHourWithoutItsBucket(t *testing.T) {
 	drive(t, plain(3, "--history-bytes=1000000"), func(t *testing.T, c *driver) { // test certificates last an hour
 		store, place := c.newBucket()
 		stop := c.follow(place)

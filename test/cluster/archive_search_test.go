@@ -25,8 +25,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// archivedRun tests a cluster with random commands and faults, beside a follower. It keeps the cluster's own state
-// after each.
+// archivedRun tests a cluster with random commands and faults while a follower archives it. It records the cluster's
+// state after each step.
 type archivedRun struct {
 	*driver
 	dice   *rand.Rand
@@ -37,7 +37,7 @@ type archivedRun struct {
 	added  int
 }
 
-func TestArchiveRestoresDrawnRevisions(t *testing.T) {
+func TestArchiveRestoresRandomRevisions(t *testing.T) {
 	first := testutil.Seed(t)
 	for seed := first; seed < first+testutil.Size[uint64](1, 4); seed++ {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
@@ -166,7 +166,7 @@ func (r *archivedRun) killLeader() {
 	r.cluster.AwaitReady()
 }
 
-// killFollower spoils the newest segment, as a kill before its upload or its read-back would.
+// killFollower damages the newest segment, as a kill before its upload or its read-back would.
 func (r *archivedRun) killFollower() {
 	if len(r.segmentsIn(r.place)) == 0 { // it is the first fault
 		r.awaitArchive(segmentTime)
@@ -179,7 +179,7 @@ func (r *archivedRun) killFollower() {
 	r.awaitArchive(segmentTime)
 }
 
-// replaceLearner keeps the first one, through which new hosts join.
+// replaceLearner never replaces the first learner, because new hosts join through it.
 func (r *archivedRun) replaceLearner() {
 	r.added++
 	old, name := paxos.NodeID(r.cluster.With(paxos.LearnerRole)[1].Name), paxos.NodeID(fmt.Sprint("m", 3+r.added))

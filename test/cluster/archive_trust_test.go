@@ -92,7 +92,7 @@ func TestEncryptedBaseWithoutAChecksumReplacesNothing(t *testing.T) {
 	})
 }
 
-func TestFollowerMendsWhatVerifyHasFound(t *testing.T) {
+func TestFollowerRepairsDamageThatVerifyFound(t *testing.T) {
 	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
 		store.Kind = mockbucket.Locked
 		c.follow(place + " --every 1s")
@@ -217,7 +217,7 @@ func TestIdleArchiveKnowsThatItIsComplete(t *testing.T) {
 	})
 }
 
-func TestFollowerEndsWithZeroOnlyIfAllIsStored(t *testing.T) {
+func TestFollowerExitsWithZeroOnlyIfAllIsStored(t *testing.T) {
 	withBucket(t, func(c *driver, store *mockbucket.Store, place string) {
 		stop := c.follow(place)
 		c.awaitArchive(segmentTime)

@@ -51,7 +51,7 @@ func writeFirst(c *driver) <-chan error {
 	return written
 }
 
-func TestClusterIsBornAtTheNewestVersion(t *testing.T) {
+func TestClusterStartsAtTheNewestVersion(t *testing.T) {
 	initialise := func(c *driver) { c.do("init") }
 	postInit := func(c *driver) { c.must(c.host("m1").Do(paxos.AcceptorRole, "POST /init", "").Err()) }
 	restore := func(c *driver) {
@@ -132,8 +132,8 @@ func TestClusterIsRecoveredAtTheNewestVersion(t *testing.T) {
 	}
 }
 
-// The learner that runs must not wait for the one that is absent, nor for a proposer that has just gone.
-func TestClusterIsBornThoughNodesDieJustAfterInit(t *testing.T) {
+// The running learner must not wait for the absent learner, nor for a proposer that has just died.
+func TestClusterStartsThoughNodesDieJustAfterInit(t *testing.T) {
 	drive(t, testcluster.Options{Stopped: true}, func(_ *testing.T, c *driver) {
 		c.cluster.Start()
 		c.cluster.Sleep(2 * time.Second)

@@ -22,8 +22,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// Callers who never read fill the budget. Others get "try again" at first, and their answers when the stalled callers
-// have lost their share.
+// Callers that never read use up the memory budget. Others first get "try again", and get their answers once the
+// stalled callers have lost their share.
 func TestStalledReadersAreNamedAndLoseTheirShare(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *testcluster.Cluster) {
 		h, all := c.Hosts[0], &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l")}
@@ -53,7 +53,7 @@ func TestStalledReadersAreNamedAndLoseTheirShare(t *testing.T) {
 	})
 }
 
-// A stream may have thousands of small commands open, and a sender who does not wait any number of large ones.
+// A stream may have thousands of small commands pending. A sender that does not wait may have any number of large ones.
 func TestBacklogOfWritesDelaysNoOtherCaller(t *testing.T) {
 	for name, load := range map[string]struct {
 		callers, bytes int
@@ -83,7 +83,7 @@ func TestBacklogOfWritesDelaysNoOtherCaller(t *testing.T) {
 	}
 }
 
-func TestIdleConnectionsKeepOutNoProbeOrRenewal(t *testing.T) {
+func TestIdleConnectionsBlockNoProbeOrRenewal(t *testing.T) {
 	o := testcluster.Options{Machines: 1, Memory: 32 << 20, Flags: []string{"--max-connections=5000"}}
 	testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) {
 		h := c.Hosts[0]
@@ -116,7 +116,7 @@ func TestIdleConnectionsKeepOutNoProbeOrRenewal(t *testing.T) {
 		}
 		cancel()
 		c.Sleep(5 * time.Second)
-		renew() // the connection has found room, and stays
+		renew() // the connection was admitted, and stays open
 		_, err = pb.NewKVClient(conn).Range(t.Context(), key)
 		testutil.Must(t, err)
 		h.AwaitLog("--max-connections is 5000, but")
@@ -140,7 +140,7 @@ func TestSnapshotsAreSentInTurn(t *testing.T) {
 	})
 }
 
-// Small events need no room among the answers, but the stream that queues them has a share to lose.
+// Small events use none of the budget for answers, but the stream that queues them has a share that it can lose.
 func TestStalledStreamOfSmallEventsLosesItsShare(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{Machines: 1, Memory: 32 << 20}, func(t *testing.T, c *testcluster.Cluster) {
 		h := c.Hosts[0]

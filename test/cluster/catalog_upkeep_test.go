@@ -26,7 +26,7 @@ func runAll(t *testing.T, c *testcluster.Cluster, lines ...string) (printed stri
 	return printed
 }
 
-func TestAuthEnableDoesNotEndDNSInSilence(t *testing.T) {
+func TestAuthEnableDoesNotSilentlyBreakDNS(t *testing.T) {
 	for _, flags := range [][]string{nil, {"--catalog-user=dns"}} {
 		o := testcluster.Options{Machines: 1, TLS: true, Flags: flags}
 		testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) {
@@ -59,7 +59,7 @@ func TestAuthEnableDoesNotEndDNSInSilence(t *testing.T) {
 	}
 }
 
-func TestRestoreOfAllKeysBringsTheCatalog(t *testing.T) {
+func TestRestoreOfAllKeysIncludesTheCatalog(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *testcluster.Cluster) {
 		at, file := c.Hosts[0], filepath.Join(t.TempDir(), "backup")
 		const register, deregister = "PUT /v1/agent/service/register", "PUT /v1/agent/service/deregister/"

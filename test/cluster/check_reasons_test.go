@@ -10,7 +10,7 @@ import (
 	"paxos/test/support/testcluster"
 )
 
-func TestCheckTellsWhyAnInstanceIsCriticalAndRemoved(t *testing.T) {
+func TestCheckReportsWhyAnInstanceIsCriticalAndRemoved(t *testing.T) {
 	t.Parallel()
 	runCheckSite(t, withClients(1), func(s *checkSite) {
 		ip := netip.MustParseAddr("192.0.2.200")

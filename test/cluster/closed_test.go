@@ -29,7 +29,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// runClosed runs a test with nodes that close a new cluster. They are not started. Such tests hash passwords, so they
+// runClosed runs a test with nodes, not yet started, that create a closed cluster. Such tests hash passwords, so they
 // do not run in parallel.
 func runClosed(t *testing.T, machines int, test func(*testing.T, *driver)) {
 	o := testcluster.Options{Machines: machines, TLS: true, GossipKey: true, Stopped: true}
@@ -210,7 +210,7 @@ func TestTokenOfARestoredCopyIsRefused(t *testing.T) {
 	})
 }
 
-// The cluster has TLS, and is not made closed: so only the file rights knows that the snapshot is too old.
+// The cluster has TLS but was not created closed, so only the file "rights" shows that the snapshot is too old.
 func TestLearnerNeverServesOlderRights(t *testing.T) {
 	o := testcluster.Options{Machines: 3, TLS: true, GossipKey: true, Flags: []string{"--insecure=true"}}
 	testcluster.Run(t, o, func(t *testing.T, cluster *testcluster.Cluster) {
@@ -344,7 +344,7 @@ func TestSendWithCredentialsSurvivesTheEnablingOfUsers(t *testing.T) {
 		c.must(err)
 		defer program.Close()
 		send := func() {
-			for range 50 { // so many that they use a stream
+			for range 50 { // enough sends to open a stream
 				_, err := program.Send(t.Context(), "v")
 				c.must(err)
 			}

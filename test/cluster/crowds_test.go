@@ -50,7 +50,7 @@ func TestConsulListIsRefusedInTime(t *testing.T) {
 			testutil.Must(t, h.Put(fmt.Sprint("k", i), strings.Repeat("v", 50_000)).Err())
 		}
 		slow := getUnread(t, c, h.Address(testcluster.ConsulPort), "/v1/kv/k?recurse", 1)
-		for i := range 12 { // it holds all the room, and never stalls
+		for i := range 12 { // it uses the whole budget, and never stalls
 			read := func() { _, _ = io.CopyN(io.Discard, slow, 64<<10) }
 			defer time.AfterFunc(time.Duration(i+1)*time.Second, read).Stop()
 		}

@@ -84,7 +84,7 @@ func (s *cutTrial) randomPattern(dice *rand.Rand, probability float64) pattern {
 	}
 }
 
-// near returns the nodes among ids that talk both ways with one of the given nodes.
+// near returns the nodes among ids that have a two-way link to one of the given nodes.
 func (p pattern) near(ids []paxos.NodeID, to ...paxos.NodeID) []paxos.NodeID {
 	return slices.DeleteFunc(slices.Clone(ids), func(id paxos.NodeID) bool {
 		return !slices.ContainsFunc(to, func(other paxos.NodeID) bool {

@@ -12,7 +12,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestCutsOfLargerClusters checks the same of five machines and of ten nodes. Its long form draws new cuts.
+// TestCutsOfLargerClusters is like TestEveryCut, for five machines and for ten nodes. Its long form picks new random
+// cuts.
 func TestCutsOfLargerClusters(t *testing.T) {
 	// On ten nodes, the first cuts of this seed leave a node that hears but is not heard.
 	seed, patterns := uint64(249874359469316), map[int]uint64{0: 2}
@@ -44,7 +45,8 @@ func TestCutsOfLargerClusters(t *testing.T) {
 	}
 }
 
-// Gossip forgets a dead process after five minutes. The lengths also meet the rejoins in different phases.
+// Gossip forgets a dead process after five minutes. The lengths also end the split in different phases of gossip's
+// attempts to rejoin.
 func TestLongSplitsEndWithTheirRepair(t *testing.T) {
 	splits := []time.Duration{41 * time.Second, 49 * time.Second, 6 * time.Minute}
 	for _, lasts := range testutil.Size(splits[1:2], splits) {

@@ -13,7 +13,8 @@ import (
 	"paxos/test/support/testcluster"
 )
 
-// A healthSign reports whether it says that puts work, and its text. An error means that it could not be read.
+// A healthSign reads one health indicator. It returns whether the indicator says that puts work, and its text. An error
+// means that the indicator could not be read.
 type healthSign func() (good bool, text string, err error)
 
 // signs returns the health indicators of a host's client service, by name.
@@ -52,7 +53,7 @@ func (s *cutTrial) signs(h *testcluster.Host) map[string]healthSign {
 	return signs
 }
 
-// writesVerdict is the part of an explanation that speaks of puts.
+// writesVerdict is the part of an explanation that is about puts.
 type writesVerdict struct {
 	Writes struct {
 		Possible bool

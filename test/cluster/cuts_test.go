@@ -21,9 +21,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestEveryCut breaks each set of one-way links between three machines, and repairs it. cutBound after each, every
-// machine that is connected to a majority serves, every sign of health agrees with a put, and every watch has all
-// events or has ended with an error. The short form draws some of the cuts.
+// TestEveryCut breaks each set of one-way links between three machines, and repairs it. Within cutBound of each step,
+// every machine that is connected to a majority serves, every health indicator agrees with a put, and every watch has
+// all events or has ended with an error. The short form tries a random sample of the cuts.
 func TestEveryCut(t *testing.T) {
 	for kind, fault := range map[string]memnet.Link{"all": {Cut: true}, "data": {DropsFrom: 1}} {
 		for _, p := range testutil.Sample(t, map[string]int{"all": 3, "data": 1}[kind], linkPatterns()) {
@@ -154,8 +154,8 @@ func (s *cutTrial) use(h *testcluster.Host, key string) (put, get error) {
 	return put, get
 }
 
-// checkSigns compares each sign of health at a host with a put that is made at the same time, and returns the errors
-// of that put and of a get.
+// checkSigns compares each health indicator of a host with a concurrent put, and returns the errors of that put and of
+// a get.
 func (s *cutTrial) checkSigns(h *testcluster.Host, phase string) (put, get error) {
 	var using, reading sync.WaitGroup
 	using.Go(func() { put, get = s.use(h, phase+"-"+h.Name) })

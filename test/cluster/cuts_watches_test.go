@@ -27,7 +27,7 @@ type keyWatch struct {
 
 	mu   sync.Mutex
 	text strings.Builder // all that it has received, with keys in quotes
-	err  error           // with which the API has ended it
+	err  error           // the error with which the API ended the watch
 }
 
 func (w *keyWatch) receive(text string) {

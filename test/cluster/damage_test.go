@@ -23,7 +23,7 @@ import (
 
 func numberedKey(i int) string { return fmt.Sprintf("key%04d", i) }
 
-// markOf is the beginning of the value of a numbered key, by which a test finds it in a file.
+// markOf returns the start of a numbered key's value, so that a test can find the value in a file.
 func markOf(i int) string { return fmt.Sprintf("<%04d>", i) }
 
 func numberedValue(i int) string { return markOf(i) + strings.Repeat("v", 1000) }

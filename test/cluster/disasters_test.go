@@ -40,7 +40,7 @@ type disaster struct {
 
 // remains is a backup, the saved state of a learner, or a journal.
 type remains struct {
-	slot    paxos.Slot   // up to which a base has its keys
+	slot    paxos.Slot   // the last slot whose keys a base contains
 	damaged map[int]bool // the writes whose values are flipped
 }
 
@@ -109,7 +109,7 @@ func (d *disaster) strike() {
 	d.start()
 }
 
-// damageValues flips a few values, mostly among the same ones at all hosts.
+// damageValues corrupts a few values, mostly the same ones at all hosts.
 func (d *disaster) damageValues(h *testcluster.Host, extensions string) map[int]bool {
 	damaged := map[int]bool{}
 	for range d.dice.IntN(3) {
@@ -140,8 +140,8 @@ func (d *disaster) damageLearner(h *testcluster.Host) {
 	d.bases = append(d.bases, base)
 }
 
-// covered returns the writes that the promise covers: some keys can be read, each later slot is in a journal or an
-// archive, and the value is intact somewhere. A flip may cost the other slots of its batch.
+// covered returns the writes that recovery guarantees: some state's keys are readable, each later slot is in a journal
+// or an archive, and the value is intact somewhere. A flipped byte may destroy the other slots of its batch.
 func (d *disaster) covered() (writes []int) {
 	newest := slices.MaxFunc(d.bases, func(a, b remains) int { return int(a.slot) - int(b.slot) }).slot
 	for i, slot := range d.slots {
@@ -163,8 +163,8 @@ var (
 	advisedFlag    = regexp.MustCompile(`(?:add|repeat with) ((?:--[a-z-]+ ?)+)`)
 )
 
-// followAdvice runs the commands that paxosctl prints, until the cluster serves. The first that changes something is
-// disturbed.
+// followAdvice runs the commands that paxosctl prints, until the cluster serves. It injects a fault into the first
+// command that changes something.
 func (d *disaster) followAdvice() {
 	var command, log string
 	var flags []string
@@ -201,7 +201,7 @@ func (d *disaster) followAdvice() {
 	}
 }
 
-// run runs a command. A disturbance ends it or a node at some moment, or lets a node's disk run full.
+// run runs a command. An injected fault kills the command or a node at some moment, or fills a node's disk.
 func (d *disaster) run(args []string, disturb bool) (r testcluster.Result) {
 	const hang = 8 * time.Minute // longer than any wait of the commands
 	ctx, cancel := context.WithTimeout(d.t.Context(), hang)
@@ -254,7 +254,7 @@ func (d *disaster) judge() {
 	}
 }
 
-// hasFilesAside reports whether a host's learner has given up its old files.
+// hasFilesAside reports whether a host's learner has set its old files aside.
 func hasFilesAside(h *testcluster.Host) bool {
 	return slices.ContainsFunc(h.Disk.Files(), func(name string) bool {
 		return path.Ext(name) == ".aside" && path.Dir(name) == h.Dir(paxos.LearnerRole)

@@ -12,7 +12,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// cutBound is the promised time from a cut or its repair until users are served, and the signs of health are true.
+// cutBound is the guaranteed time from a cut or its repair until users are served and the health indicators are
+// correct.
 const cutBound = 5 * time.Second
 
 // checkRepairedSplit cuts off the last two hosts for a while. All must serve within cutBound of the repair.

@@ -30,7 +30,7 @@ type driver struct {
 	cluster *testcluster.Cluster
 }
 
-// nodesWith describes ten nodes, for which the seed draws TLS.
+// nodesWith returns the options of ten nodes. The seed decides whether they use TLS.
 func nodesWith(flags ...string) testcluster.Options {
 	return testcluster.Options{Flags: flags, DrawTLS: true}
 }
@@ -180,7 +180,7 @@ func (c *driver) ctl(line string) (int, string) {
 	return got.Code, got.Out + got.Err
 }
 
-// do runs paxosctl once, demands exit code 0, and returns the output.
+// do runs paxosctl once, requires exit code 0, and returns the output.
 func (c *driver) do(line string) string {
 	c.t.Helper()
 	code, out := c.ctl(line)

@@ -67,7 +67,7 @@ func restoreOntoNewMachine(t *testing.T, c *testcluster.Cluster, args ...string)
 	return next.Hosts[0], made.Revision
 }
 
-// fillThroughAllAPIs stores what etcd has no place for, and enables users.
+// fillThroughAllAPIs stores data that etcd's format cannot hold, and enables users.
 func fillThroughAllAPIs(t *testing.T, h *testcluster.Host) {
 	testutil.Must(t, h.Put("k", "v").Err(), h.Consul("PUT /v1/kv/flagged?flags=42", "v").Err(),
 		h.Consul("PUT /v1/agent/service/register", `{"Name":"web","Port":80}`).Err(),
@@ -133,7 +133,7 @@ func TestEtcdSnapshotRestoresTheWholeState(t *testing.T) {
 	}
 }
 
-// An empty file would replace a job's last good one.
+// An empty file would replace the last good snapshot of a backup job.
 func TestEtcdSnapshotIsRefusedByASurvivorWithoutAState(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{Machines: 3}, func(t *testing.T, c *testcluster.Cluster) {
 		h := c.Hosts[0]

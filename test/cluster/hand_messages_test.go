@@ -47,8 +47,8 @@ func valueThatSends(session paxos.SessionID, admitted paxos.Slot, text string) p
 		{Session: session, Sequence: 2, Admitted: admitted, Body: kv.Append(text)}}}
 }
 
-// round plays both phases by the rules at a quorum, and returns the value that it had chosen in slot. It proposes
-// wish if it may. A proposer may overtake it, so it tries until it succeeds.
+// round runs both phases correctly at a quorum, and returns the value chosen in slot. It proposes wish if Paxos allows
+// that. A real proposer may preempt it, so it retries until it succeeds.
 func (s *student) round(quorum []paxos.NodeID, slot paxos.Slot, wish paxos.Value) (chosen paxos.Value) {
 	var refusal []byte
 	err := harness.Until(s.t.Context(), harness.Patience, "a round by hand succeeds", func() bool {
@@ -124,7 +124,7 @@ func TestHandMessagesThatBreakARuleAreRefused(t *testing.T) {
 				Votes: []paxos.Vote{{Slot: chosen, Ballot: m.Promise, Digest: noOp.Digest(), Value: &noOp}}}
 		})
 
-		// A round by the rules works, and a second proposer has to adopt its value.
+		// A correct round succeeds, and a second proposer has to adopt its value.
 		var slot paxos.Slot
 		var blue paxos.Value
 		s.Await(harness.Patience, "blue is chosen", func() bool {

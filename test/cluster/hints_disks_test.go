@@ -230,7 +230,7 @@ func TestHintsOnTheLimitsOfARestore(t *testing.T) {
 	})
 }
 
-// putBackOldCopies gives m1 and m2 disks that lack the keys from first on. They begin another history than m3's.
+// putBackOldCopies gives m1 and m2 disks that lack the keys from first on. Their history then diverges from m3's.
 func (c *driver) putBackOldCopies(first int) {
 	c.stop()
 	one, two := c.host("m1").CopyDisk(), c.host("m2").CopyDisk()

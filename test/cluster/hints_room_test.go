@@ -53,7 +53,7 @@ func TestHintsOnOtherFilesAtALearner(t *testing.T) {
 func TestHintOnOtherFilesAtAMachine(t *testing.T) {
 	mend(t, plain(1, "--values=disk", "--snapshot-bytes=4194304"), func(c *driver) {
 		c.roomy().fill(150)
-		c.restart("") // it saves
+		c.restart("") // the restart saves a snapshot
 		c.host("m1").FillDisk(100e6, 0)
 		c.ctlHint("explain", "or delete keys to free its learner's room")
 		c.roomy().deleteAll()
@@ -75,7 +75,7 @@ func TestHintOnAMachineThatStartsOnAFullDisk(t *testing.T) {
 func TestHintOnASmallVolume(t *testing.T) {
 	mend(t, oneOfEachWith("--values=memory"), func(c *driver) {
 		c.roomy().fill(20)
-		c.restart("", "learner1") // it saves
+		c.restart("", "learner1") // the restart saves a snapshot
 		c.host("learner1").SetDiskSize(5.5e6)
 		c.ctlHint("explain", "a larger volume: it has")
 		c.host("learner1").SetDiskSize(100e6)

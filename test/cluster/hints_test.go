@@ -2,7 +2,7 @@
 
 package cluster
 
-// The tests of hints cause a fault, wait for the hint, and do what it says.
+// The hint tests cause a fault, wait for the hint, and follow its advice.
 
 import (
 	"fmt"
@@ -23,7 +23,7 @@ const (
 	hintLimit = 2 * time.Minute
 )
 
-// mend runs a scenario on a cluster with some keys. In the end the cluster must serve, and have those keys.
+// mend runs a scenario on a cluster with some keys. Afterwards the cluster must serve, and still have those keys.
 func mend(t *testing.T, o testcluster.Options, scenario func(c *driver)) {
 	o.Flags = append(o.Flags, "--heal-after=2s")
 	t.Parallel()

@@ -38,7 +38,7 @@ func TestHistorySearch(t *testing.T) {
 	})
 }
 
-// TestHistorySearchWithAKnownCopy puts back one disk whose later life the other acceptors have heard, and restarts all
+// TestHistorySearchWithAKnownCopy rolls back one disk whose later life the other acceptors have seen, and restarts all
 // nodes. No learner stops, and no write is lost.
 func TestHistorySearchWithAKnownCopy(t *testing.T) {
 	searchHistories(t, func(s *historySearch, _ uint64) { s.play(sync.OnceFunc(s.putBackKnownCopy)) })
@@ -153,7 +153,7 @@ func (s *historySearch) injectFault() {
 	}
 }
 
-// putBack ends most hosts, because a node that keeps running refuses old disks, and no second history begins.
+// putBack stops most hosts, because a node that keeps running refuses old disks, and then no second history begins.
 func (s *historySearch) putBack() {
 	s.Heal()
 	acceptors := s.With(paxos.AcceptorRole)
@@ -228,7 +228,7 @@ func (s *historySearch) end(h *testcluster.Host, how func(*testcluster.Host)) {
 	s.collect(h)
 }
 
-// collect takes the error of a process that has ended by itself.
+// collect records the error of a process that has exited on its own.
 func (s *historySearch) collect(h *testcluster.Host) {
 	if s.down[h] {
 		return
@@ -245,7 +245,7 @@ func (s *historySearch) stop(h *testcluster.Host) {
 	}
 }
 
-// excuse fails the test unless old disks have ended the process.
+// excuse fails the test unless the process exited because of old disks.
 func (s *historySearch) excuse(h *testcluster.Host, err error) {
 	if !s.forgot || !strings.Contains(fmt.Sprint(err), paxos.BrokenInvariant) {
 		s.t.Errorf("%s ended: %v", h, err)

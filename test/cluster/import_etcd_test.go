@@ -154,7 +154,7 @@ func TestUndoRefusesTheSnapshotOfAnEtcdThatIsAhead(t *testing.T) {
 	})
 }
 
-func TestImportLeavesLeasedKeysOutAndRefusesACutExport(t *testing.T) {
+func TestImportSkipsLeasedKeysAndRefusesATruncatedExport(t *testing.T) {
 	runPlain(t, func(t *testing.T, c *driver) {
 		c.do("put k/a v")
 		c.do("put k/leased v --ttl 1h")

@@ -13,7 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestRoomComesBackToADiskThatOtherFilesHaveFilled(t *testing.T) {
+func TestDiskFilledByOtherFilesRecovers(t *testing.T) {
 	for free, o := range map[int64]testcluster.Options{1.5e6: {Machines: 1}, 0: {Machines: 3},
 		1: {Nodes: testcluster.OneOfEach()}} {
 		o.Flags = []string{"--values=disk"}
@@ -22,7 +22,7 @@ func TestRoomComesBackToADiskThatOtherFilesHaveFilled(t *testing.T) {
 			c.Sleep(5 * time.Second) // for the move to disk
 			c.fill(270)
 			for _, h := range c.With(paxos.LearnerRole) {
-				h.Stop() // it saves
+				h.Stop() // stopping saves a snapshot
 				h.Start()
 			}
 			c.awaitPut("small", "v", http.StatusOK, "")

@@ -21,7 +21,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// listLikeAPIServer follows more, as a kube-apiserver does, and returns the number of keys in each page.
+// listLikeAPIServer pages through a range as a kube-apiserver does, and returns the number of keys in each page.
 func (c roomyCluster) listLikeAPIServer() (pages []int) {
 	ask := &pb.RangeRequest{Key: []byte("large/"), RangeEnd: []byte("large0"), Limit: 10_000}
 	for more := true; more; {
@@ -92,7 +92,7 @@ func TestFullStoreMayReplaceAMachine(t *testing.T) {
 	})
 }
 
-func TestSignsFollowTheMembers(t *testing.T) {
+func TestHealthIndicatorsFollowTheMembers(t *testing.T) {
 	drive(t, machinesWith(), func(t *testing.T, c *driver) {
 		c.add("m4")
 		ready := func(name paxos.NodeID, status int, text string) {
@@ -152,7 +152,7 @@ func TestCertificatesByMistakeLeaveNoTrace(t *testing.T) {
 	})
 }
 
-func TestFullDiskIsNeverCalledOverload(t *testing.T) {
+func TestFullDiskIsNeverReportedAsOverload(t *testing.T) {
 	runRoomy(t, testcluster.Options{Machines: 1}, func(c roomyCluster) {
 		c.learner.FillDisk(100e9, 100e6)
 		c.awaitPut("small", "v", http.StatusInsufficientStorage, "")

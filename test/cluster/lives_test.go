@@ -13,8 +13,8 @@ import (
 	"paxos/test/support/testcluster"
 )
 
-// TestOldCopyIsRefusedAfterAllHaveRestarted puts back the first disk, and starts it beside the third, which has missed
-// the last write. Only the third remembers that the first has had a later life.
+// TestOldCopyIsRefusedAfterAllHaveRestarted rolls back the first disk, and starts it together with the third, which has
+// missed the last write. Only the third remembers the later life of the first.
 func TestOldCopyIsRefusedAfterAllHaveRestarted(t *testing.T) {
 	for name, o := range map[string]testcluster.Options{"machines": machinesWith(), "nodes": nodesWith()} {
 		t.Run(name, func(t *testing.T) {

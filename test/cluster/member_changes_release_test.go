@@ -12,7 +12,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestOneDiskAfterTheOtherIsLostAndHeals(t *testing.T) {
+func TestDisksLostInTurnAreHealed(t *testing.T) {
 	drive(t, nodesWith("--heal-after=1s"), func(t *testing.T, c *driver) {
 		l := c.StartCheckedLoad()
 		for _, disk := range c.Configuration().Disks {

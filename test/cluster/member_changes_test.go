@@ -47,7 +47,7 @@ func TestAChangeDoesNotUndoThatOfAnotherOperator(t *testing.T) {
 	})
 }
 
-func TestChangesThatWouldHarmAreRefused(t *testing.T) {
+func TestUnsafeChangesOfMembersAreRefused(t *testing.T) {
 	drive(t, nodesWith(), func(t *testing.T, c *driver) {
 		c.awaitCtl("member replace acceptor1=acceptor2", exit.Conflict, "is a member already")
 		c.awaitCtl("member remove proposer1 proposer2 proposer3", exit.Conflict, "no proposer would be left")

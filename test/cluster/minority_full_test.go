@@ -22,7 +22,7 @@ func TestFullDiskCountsAsFailedInAChangeOfMembers(t *testing.T) {
 	})
 }
 
-func TestFullLearnerOfTwoIsSaidToStopTruncation(t *testing.T) {
+func TestFullLearnerOfTwoIsReportedToBlockTruncation(t *testing.T) {
 	tryMinority(t, "nodes", withShortLog(0), func(c minorityTrial) {
 		c.Host("learner1").SetDiskSize(1)
 		c.wantCtl(exit.OK, "the log is not truncated until learner1 has room", "explain")

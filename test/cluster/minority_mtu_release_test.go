@@ -8,7 +8,7 @@ import (
 	"paxos/test/support/testcluster"
 )
 
-func TestHalfDeafHostCountsAsFailed(t *testing.T) {
+func TestHostThatLosesLargePacketsCountsAsFailed(t *testing.T) {
 	for _, ways := range []string{"in", "out", "in and out"} {
 		tryMinority(t, "machine/"+ways, testcluster.Options{Machines: 3}, func(c minorityTrial) {
 			c.checkHalfDeaf(c.Leader(), ways)

@@ -18,7 +18,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestOverwritesOutrunNoCompaction(t *testing.T) {
+func TestCompactionKeepsUpWithOverwrites(t *testing.T) {
 	for name, machines := range map[string]int{"machines": 3, "nodes": 0} {
 		o := testcluster.Options{Machines: machines, Flags: []string{"--state-limit-bytes=5000000", "--values=memory"}}
 		tryMinority(t, name, o, func(c minorityTrial) {

@@ -42,7 +42,7 @@ func (c minorityTrial) wantCtl(code int, text string, args ...string) {
 	}
 }
 
-// wantNoSpare checks that nothing counts on the acceptor of a host.
+// wantNoSpare checks that nothing counts a host's acceptor as available.
 func (c minorityTrial) wantNoSpare(failed *testcluster.Host, cause string) {
 	c.t.Helper()
 	for _, h := range c.With(paxos.AcceptorRole) {

@@ -102,7 +102,7 @@ func TestALearnerWithAnotherStateStops(t *testing.T) {
 				t.Errorf("%s: %q %v", id, got.Text(), err)
 			}
 		}
-		// With a new directory it comes back.
+		// It rejoins with a new directory.
 		c.lose("learner2")
 		c.Within(10*time.Second, "learner2 is back with the right state", func() bool {
 			got, err := c.Store("learner2").Get(ctx, "precious")

@@ -10,7 +10,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestOverloadSearch draws thin links, slow and full disks, and greedy callers of every API. No proposer stands for
+// TestOverloadSearch randomizes thin links, slow and full disks, and greedy callers of every API. No proposer starts an
 // election, no renewed lease ends, and a returning machine is sent little more than it needs. To run one scenario:
 //
 //	PAXOS_SEED=7 go test -tags full ./test/cluster -run 'OverloadSearch/=7$'

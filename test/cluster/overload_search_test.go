@@ -27,7 +27,7 @@ const (
 // overloadScenario is all that a seed decides, besides the greedy callers.
 type overloadScenario struct {
 	Machines   int
-	Memory     int64       // of each
+	Memory     int64       // of each machine
 	Link       memnet.Link // between any two machines
 	DiskDelays []time.Duration
 	FullDisk   bool // one machine's disk is full while the callers run
@@ -70,7 +70,7 @@ func runOverload(t *testing.T, dice *rand.Rand, play func(*overloadRun)) {
 		o.Flags = []string{"--snapshot-bytes=500000"}
 	}
 	testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) {
-		leader := c.Leader() // goes first, so that a seed draws the same whichever machine leads
+		leader := c.Leader() // comes first, so that a seed makes the same choices whichever machine leads
 		c.Hosts = append([]*testcluster.Host{leader}, c.Except(leader)...)
 		t.Logf("the machines are %v, and the first leads", c.Hosts)
 		play(&overloadRun{Cluster: c, overloadScenario: s, t: t, dice: dice})
@@ -98,7 +98,7 @@ func (r *overloadRun) holdLeases(hosts []*testcluster.Host) (check func()) {
 			r.t.Error(err)
 		}
 		if n := countCandidacies(r.Cluster) - before; n != 0 {
-			r.t.Errorf("proposers stood in %v elections", n)
+			r.t.Errorf("proposers started %v elections", n)
 		}
 	}
 }

@@ -34,7 +34,7 @@ func awaitPacked(c *testcluster.Cluster, h *testcluster.Host, keys int) {
 	}
 }
 
-// fillPacks writes so many keys into a store on disk that the first slots are truncated.
+// fillPacks writes enough keys into a store on disk that the first slots are truncated.
 func fillPacks(c *testcluster.Cluster) {
 	c.Until("a root is saved", func() bool {
 		putPacked(c, 0, 1)

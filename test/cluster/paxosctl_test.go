@@ -7,7 +7,7 @@ import (
 	"paxos/test/support/testcluster"
 )
 
-func TestPaxosctlBelievesItsEndpointWhereNamesDoNotResolve(t *testing.T) {
+func TestPaxosctlUsesItsEndpointWhereNamesDoNotResolve(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{Machines: 3, Names: true}, func(t *testing.T, c *testcluster.Cluster) {
 		for _, h := range c.Hosts {
 			c.Net.SetName(h.HostName()) // the nodes keep their connections

@@ -13,14 +13,14 @@ import (
 	"paxos/test/support/harness"
 )
 
-// recoverReport is what paxosctl recover says that it made.
+// recoverReport is the report that paxosctl recover prints.
 type recoverReport struct {
 	Revision  paxos.Number `json:"revision"`
 	FromDisks int          `json:"slots_from_disks"`
 	Missing   string       `json:"may_be_missing"`
 }
 
-// recover waits until the plan is accepted, which is when no node hears the lost disks any more, and follows it.
+// recover waits until the plan is accepted, which happens once no node hears the lost disks, and then follows the plan.
 func (c *driver) recover(flags string) (r recoverReport) {
 	c.t.Helper()
 	c.awaitCtl("recover "+flags, exit.OK, "Nothing was changed")
@@ -31,7 +31,7 @@ func (c *driver) recover(flags string) (r recoverReport) {
 	return r
 }
 
-func TestAllDisksAreLostAndNothingIsMissing(t *testing.T) {
+func TestRecoveryAfterAllDisksAreLostMissesNothing(t *testing.T) {
 	drive(t, nodesWith(), func(t *testing.T, c *driver) {
 		written := harness.Written{}
 		c.PutNew(written, 100)

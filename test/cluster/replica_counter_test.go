@@ -96,7 +96,7 @@ func (h *visitHistory) check(t *testing.T, total int) {
 	}
 }
 
-// visitCounter is the state machine of one life of a replica.
+// visitCounter is the state machine of one run of a replica.
 type visitCounter struct {
 	count   int
 	replica *replica.Replica
@@ -159,7 +159,7 @@ func TestCounterUnderKillsCutsAndLostDisks(t *testing.T) {
 	})
 }
 
-// breakEachWay kills and isolates each replica, so the leader too. Then it kills all, and loses one disk.
+// breakEachWay kills and isolates each replica, including the leader. Then it kills all, and loses one disk.
 func (c *visitCluster) breakEachWay(dice *rand.Rand) {
 	pause := func() { c.Sleep(time.Duration(500+dice.IntN(1000)) * time.Millisecond) }
 	for _, i := range dice.Perm(3) {

@@ -143,7 +143,7 @@ func TestRecoverOfAStateOnDisk(t *testing.T) {
 	})
 }
 
-// A backup's view keeps removed packs open, and thus their room taken.
+// A backup's view keeps removed packs open, so their disk space stays in use.
 func TestStalledBackupEndsWithinAMinute(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{Machines: 1}, func(t *testing.T, c *testcluster.Cluster) {
 		h := c.Hosts[0]

@@ -13,7 +13,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestRoomComesBackToAFullDiskAfterADelete(t *testing.T) {
+func TestDeleteFreesSpaceOnAFullDisk(t *testing.T) {
 	o := testcluster.Options{Nodes: testcluster.OneOfEach(),
 		Flags: []string{"--values=disk", "--stored-limit-bytes=1000000000"}}
 	runRoomy(t, o, func(c roomyCluster) {

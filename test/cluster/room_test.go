@@ -66,7 +66,7 @@ func TestRoomOfAVolumeIsSharedByTwins(t *testing.T) {
 	})
 }
 
-func TestRoomInMemoryNamesTheWayToDisk(t *testing.T) {
+func TestFullMemoryErrorExplainsHowToMoveToDisk(t *testing.T) {
 	o := testcluster.Options{Nodes: testcluster.OneOfEach(),
 		Flags: []string{"--values=memory", "--state-limit-bytes=1000000"}}
 	runRoomy(t, o, func(c roomyCluster) {

@@ -40,7 +40,7 @@ func TestFrontEndsShareOneStore(t *testing.T) {
 	})
 }
 
-func TestPutsFeelSlowAndFullDisksAndThinLinks(t *testing.T) {
+func TestPutsAreAffectedBySlowAndFullDisksAndThinLinks(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{Machines: 3}, func(t *testing.T, c *testcluster.Cluster) {
 		leader := c.Leader()
 		takes := func(least time.Duration, value string) {

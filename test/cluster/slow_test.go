@@ -14,7 +14,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// countCandidacies returns how often the running proposers have stood for election.
+// countCandidacies returns how many elections the running proposers have started.
 func countCandidacies(c *testcluster.Cluster) (sum float64) {
 	for _, h := range c.With(paxos.ProposerRole) {
 		if h.Running() {
@@ -33,7 +33,7 @@ func withoutElection(t *testing.T, test func(*testing.T, *testcluster.Cluster)) 
 			test(t, c)
 			c.Sleep(2 * time.Second)
 			if n := countCandidacies(c) - before; n != 0 {
-				t.Errorf("with %d machines, proposers stood in %v elections", machines, n)
+				t.Errorf("with %d machines, proposers started %v elections", machines, n)
 			}
 		})
 	}
@@ -63,7 +63,8 @@ func TestLeaderOutlastsSlowSyncs(t *testing.T) {
 	})
 }
 
-// The values that were sent for the fast link take two election timeouts, and heartbeats cannot pass them.
+// The values that were sent while the link was fast now take two election timeouts, and heartbeats cannot overtake
+// them.
 func TestLeaderOutlastsADropInBandwidth(t *testing.T) {
 	withoutElection(t, func(t *testing.T, c *testcluster.Cluster) {
 		leader, client, value := c.Leader(), c.With(paxos.ClientRole)[0], strings.Repeat("x", 500_000)
@@ -166,7 +167,7 @@ func TestSlowLinksWorkWithTheDocumentedTimeouts(t *testing.T) {
 				testutil.Must(t, h.Put("k", "v").Err())
 			}
 			if n := countCandidacies(c) - before; n != 0 {
-				t.Errorf("with a round trip of %v, proposers stood in %v elections", roundTrip, n)
+				t.Errorf("with a round trip of %v, proposers started %v elections", roundTrip, n)
 			}
 			c.Isolate(leader)
 			c.Within(50*roundTrip, "a put", func() error { return c.Except(leader)[0].Put("k", "v").Err() })

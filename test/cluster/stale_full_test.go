@@ -48,7 +48,7 @@ func watchAfterWeb(ctx context.Context, at *testcluster.Host) error {
 	return err
 }
 
-func TestRestartBesideAQuorumDeniesNothing(t *testing.T) {
+func TestRestartWithAQuorumReportsNoEntryAsMissing(t *testing.T) {
 	onBothShapes(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
 		at := c.With(paxos.ClientRole)[0]
 		restarted := []*testcluster.Host{at}

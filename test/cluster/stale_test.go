@@ -66,7 +66,7 @@ func resolveWeb(at *testcluster.Host) error {
 	return errors.New("SERVFAIL")
 }
 
-func TestLoneSurvivorDeniesNothing(t *testing.T) {
+func TestLoneSurvivorReportsNoEntryAsMissing(t *testing.T) {
 	testcluster.Run(t, testcluster.Options{Machines: 3}, func(t *testing.T, c *testcluster.Cluster) {
 		m1 := c.Host("m1")
 		testutil.Must(t, m1.Put("saved", "v").Err())

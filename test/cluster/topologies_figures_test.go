@@ -43,7 +43,7 @@ func (f *topologySums) add(name string, top topology.Topology, v electionVerdict
 		leads, float64(v.wrote)/float64(topologyTimeout), leadsWithin)
 }
 
-// keep writes the leg, if a file is named and nothing failed.
+// keep writes this run's figures, if a file is named and nothing failed.
 func (f *topologySums) keep(t *testing.T) {
 	path := os.Getenv("PAXOS_SUMS")
 	if path == "" || t.Failed() {

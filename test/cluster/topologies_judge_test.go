@@ -29,10 +29,10 @@ type timedWrite struct{ begun, end time.Time }
 
 // electionVerdict summarises a tale after the last cut.
 type electionVerdict struct {
-	settled   client.Event  // the election that won, zero for a leader that stayed
-	led       time.Duration // from the cut to it
+	settled   client.Event  // the winning election; zero if the leader stayed
+	led       time.Duration // from the cut to that election
 	wrote     time.Duration // from the cut to the first answer to a later write
-	elections int           // how many were won since the cut
+	elections int           // elections won since the cut
 	written   int           // writes begun and acknowledged while the leader had to stay
 	gap       time.Duration // the longest pause between two of these writes
 	wrong     []string
@@ -136,7 +136,7 @@ func TestTopologyJudgeTellsGoodRunsFromBadOnes(t *testing.T) {
 		name      string
 		tale      tale
 		connected []paxos.NodeID
-		wrong     string // "" for a good tale
+		wrong     string // "" for a good run
 	}{
 		{"a good one", tale{with(told(102, "p2", "elected")), writing(90, 120)}, p, ""},
 		{"a duel that ends in time", tale{with(told(102, "p2", "elected"), told(102.5, "p2", "stepped-down"), told(102.5, "p3", "elected")), writing(90, 120)}, p, ""},

@@ -37,7 +37,7 @@ type topologyRun struct {
 // Within four election timeouts of the last cut, a proposer that is connected to a quorum has won an election, and a
 // write that began after the election is acknowledged. For ten more, nobody else wins one, and writes go on. A leader
 // that keeps its quorum is never deposed.
-func TestAQuorumConnectedProposerLeadsAndGoesOnToLead(t *testing.T) {
+func TestQuorumConnectedProposerBecomesAndStaysLeader(t *testing.T) {
 	sums := newTopologySums()
 	t.Cleanup(func() { sums.keep(t) })
 	run := func(name string, top topology.Topology, cut memnet.Link) {
@@ -114,7 +114,7 @@ func (c *topologyRun) play(t *testing.T, top topology.Topology, fault memnet.Lin
 	return v
 }
 
-// told returns a copy of the tale so far.
+// told returns a copy of the record so far.
 func (c *topologyRun) told() tale {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -140,8 +140,8 @@ func (c *topologyRun) allHear() bool {
 	return true
 }
 
-// settled waits until one proposer leads and all others follow it: at the start
-// several may campaign at once, and the last of them leads.
+// settled waits until one proposer leads and all others follow it. At the start several may campaign at once, and the
+// last of them wins.
 func (c *topologyRun) settled() (id paxos.NodeID) {
 	c.t.Helper()
 	c.Await(20*topologyTimeout, "all proposers follow one", func() bool {
@@ -186,7 +186,7 @@ func (c *topologyRun) watch(ctx context.Context, id paxos.NodeID) {
 		}
 		if !c.Get(id, fmt.Sprintf("/view-logs?kind=elected,stepped-down&limit=10000&since=%d", since), &page) {
 			if !more {
-				c.t.Errorf("%s does not tell of its elections", id)
+				c.t.Errorf("%s does not report its elections", id)
 			}
 			continue
 		}

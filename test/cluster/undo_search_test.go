@@ -37,8 +37,8 @@ type undoScenario struct {
 	locks  []func() // each ends the holder of a lock, and takes it for another
 }
 
-// TestUndoSearch draws keys, leases, locks, an accident, writers on all three APIs, and kills of the tool and of a
-// machine. The store's history then shows what the undo has written, because only it writes the value "old".
+// TestUndoSearch randomizes keys, leases, locks, an accident, writers on all three APIs, and kills of the tool and of a
+// machine. The store's history then shows what the undo has written, because only the undo writes the value "old".
 func TestUndoSearch(t *testing.T) {
 	first := testutil.Seed(t)
 	for i := range uint64(testutil.Size(1, 60)) {

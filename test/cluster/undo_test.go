@@ -169,7 +169,7 @@ func TestUndoKeepsKeysOnTheirLeases(t *testing.T) {
 	})
 }
 
-func TestUndoTakesBackWhatAnyAPIHasStored(t *testing.T) {
+func TestUndoRestoresKeysOfEveryAPI(t *testing.T) {
 	runPlain(t, func(t *testing.T, c *driver) {
 		m1, large := c.host("m1"), strings.Repeat("v", 1_100_000)
 		etcd := pb.NewKVClient(m1.Etcd())

@@ -28,7 +28,7 @@ type writeLedger struct {
 	filled atomic.Int64
 }
 
-// write notes an acknowledged write; each has a revision of its own.
+// write records an acknowledged write. Each write has its own revision.
 func (l *writeLedger) write(t *testing.T, revision paxos.Number, key, value string) {
 	n := int(uint64(revision) - l.first - 1)
 	if n < 0 || n >= len(l.lines) || l.lines[n] != "" {
@@ -90,12 +90,12 @@ func (w *watchWitness) change(t *testing.T, c client.Changes) {
 func (w *watchWitness) judge(t *testing.T, l *writeLedger) {
 	t.Helper()
 	if len(w.told) != len(l.lines) {
-		t.Errorf("%s: %d events were told of %d writes", w.name, len(w.told), len(l.lines))
+		t.Errorf("%s: %d events were reported for %d writes", w.name, len(w.told), len(l.lines))
 		return
 	}
 	for i, line := range l.lines {
 		if w.told[i] != line {
-			t.Fatalf("%s: revision %d was %q and was told as %q", w.name, l.first+1+uint64(i), line, w.told[i])
+			t.Fatalf("%s: revision %d was %q but was reported as %q", w.name, l.first+1+uint64(i), line, w.told[i])
 		}
 	}
 	t.Logf("%s: %d events, each once and in order; served by %d learners in turn", w.name, len(w.told), w.turns.Load())

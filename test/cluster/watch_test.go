@@ -16,7 +16,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// openWaits opens a watch or wait of each kind at a host, for keys that do not change. A channel tells how it ended.
+// openWaits opens a watch or wait of each kind at a host, for keys that do not change. A channel reports how each
+// ended.
 func openWaits(t *testing.T, c *testcluster.Cluster, h *testcluster.Host) map[string]chan string {
 	var second client.Placed
 	testutil.Must(t, h.Do(paxos.ClientRole, "POST /lock/l", `{"ttl":"1h"}`).Err())
@@ -68,7 +69,7 @@ func resumeWatches(t *testing.T, c *testcluster.Cluster, fault func(*testcluster
 	ctx, cancel := context.WithTimeout(t.Context(), 6*time.Second) // 5 s after the fault
 	defer cancel()
 	var running sync.WaitGroup
-	var got [3]string // as many as there are machines: together they must not move back to the first
+	var got [3]string // one for each machine: together they must not move back to the first machine
 	for i := range 2 {
 		running.Go(func() {
 			for changes := range all.Watch(ctx, client.Prefix(""), client.WatchFrom(leader.Token())) {
