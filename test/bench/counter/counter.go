@@ -84,7 +84,7 @@ func (c *Cluster) ask(ctx context.Context, member int, target string, into any) 
 	return json.Unmarshal(answer.Body, into)
 }
 
-// leads returns the member that leads, once all of them answer.
+// leads returns the leader, once all members answer.
 func (c *Cluster) leads(ctx context.Context) (leader int, err error) {
 	err = errors.New("no member leads")
 	for i := range c.http {

@@ -9,8 +9,7 @@ import (
 	"time"
 )
 
-// check reads keys back, evenly chosen among those of which something was
-// acknowledged, and gives how many. It is another user who reads.
+// check reads back an even sample of the acknowledged keys through another user, and returns their number.
 func (w *worker) check(ctx context.Context, most int) (int, error) {
 	var known []int
 	for n, k := range w.keys {
@@ -28,11 +27,11 @@ func (w *worker) check(ctx context.Context, most int) (int, error) {
 	return most, nil
 }
 
-// testifies is how long a witness waits between two looks.
+// testifies is the time between two checks of a witness.
 const testifies = 100 * time.Millisecond
 
-// testify writes now and then, and lets another user read what it wrote: where
-// all others only read, no read could be old. It is not counted.
+// testify writes now and then, and has another user read the value. Without it, a load that only reads could never see
+// a stale value. Its operations are not counted.
 func (w *worker) testify(ctx context.Context, stop *atomic.Bool) {
 	for !stop.Load() && Wait(ctx, testifies) == nil {
 		n := rand.IntN(len(w.keys))

@@ -1,11 +1,10 @@
-// Package load drives users against a cluster and tells what came of it: how
-// many operations were acknowledged in each counted interval, how long they took,
-// which went wrong. Each user is a goroutine that asks for one thing after the
-// other (a closed loop), or at a given rate.
+// Package load runs users against a cluster. It reports how many operations were acknowledged in each counted interval,
+// how long they took, and which failed. Each user is a goroutine that sends one request after another (a closed loop),
+// or sends at a given rate.
 //
-// It remembers what was acknowledged, and reads it back afterwards: a figure of a
-// cluster that forgets is worth nothing.
+// It records the acknowledged writes and reads them back afterwards, because a figure is worthless if the cluster loses
+// data.
 //
-// It knows no system: users come from test/bench/system. What the servers spent
-// meanwhile is weighed in test/bench/run.
+// It is independent of the system under test: users come from test/bench/system. test/bench/run measures the resources
+// that the servers use.
 package load

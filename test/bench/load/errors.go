@@ -13,7 +13,7 @@ import (
 	"paxos/test/bench/wire"
 )
 
-// kind is what an error is counted under.
+// kind returns the category under which an error is counted.
 func kind(err error) string {
 	var status *wire.StatusError
 	var timeout net.Error

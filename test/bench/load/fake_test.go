@@ -11,7 +11,7 @@ import (
 	"paxos/test/bench/system"
 )
 
-// store is a cluster in a map, which can be told to misbehave.
+// store is a fake cluster, kept in a map, that a test can make misbehave.
 type store struct {
 	mu      sync.Mutex
 	keys    map[string]string

@@ -14,10 +14,10 @@ import (
 	"paxos/test/bench/system"
 )
 
-// Op is what users ask for.
+// Op is the operation that users perform.
 type Op string
 
-// What users can ask for.
+// These are the operations.
 const (
 	Put   Op = "put"
 	Get   Op = "get"   // linearizable
@@ -41,36 +41,34 @@ type Spec struct {
 	Keys  int // of each user
 	// Groups is how many groups of users are also counted apart; user n is in group n mod Groups. It may be 0.
 	Groups int
-	// Warmup is not counted; then come that many intervals of Interval.
+	// Warmup is not counted. The counted intervals, each of length Interval, follow it.
 	Warmup    time.Duration
 	Interval  time.Duration
 	Intervals int
-	// Ops is how many operations must be acknowledged: the intervals go on until then,
-	// up to twice as many. 0: they do not.
+	// Ops is how many operations must be acknowledged. The load adds intervals until then, up to twice as many; 0 adds
+	// none.
 	Ops int64
-	// Rate is how many operations a second are begun, over all users; 0 is a closed
-	// loop. What is begun late, since all users are busy, counts its delay.
+	// Rate is how many operations all users together begin per second; 0 means a closed loop. If all users are busy, an
+	// operation begins late, and the delay is part of its latency.
 	Rate float64
-	// Patience is how long a user tries one operation, again and again if it fails at
-	// once; 0: once, for as long as its way takes.
+	// Patience is how long a user retries one operation. With 0 it tries once, within the time limit of its system.Way.
 	Patience time.Duration
-	// Acked, if there is one, is told when each operation was acknowledged, in
-	// whatever goroutine.
+	// Acked, if not nil, is called with the time of each acknowledgement, from any goroutine.
 	Acked func(at time.Time)
-	// Interrupting lets the users interrupt the servers, whose processors they use
-	// too, whenever one of them has an answer; else they work in batches.
+	// Interrupting lets a user that has an answer preempt the servers, whose processors it shares. Otherwise users are
+	// scheduled as batch work.
 	Interrupting bool
 	// Sample is how many keys are read back afterwards: all of them, if there are
 	// not more.
 	Sample int
 }
 
-// Moments are called at the borders of what is counted.
+// Moments are called at the start and the end of the counted time.
 type Moments struct {
 	Begin, End func() error
 }
 
-// Outcome is what came of a load, in its counted time.
+// Outcome is the result of a load in its counted time.
 type Outcome struct {
 	Rates   []float64 // operations a second, of each interval
 	Ops     int64     // acknowledged
@@ -98,7 +96,7 @@ func (o Outcome) Rate() float64 {
 	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
 }
 
-// Failed is the part of all operations that went wrong.
+// Failed returns the fraction of operations that failed.
 func (o Outcome) Failed() float64 {
 	var n int64
 	for _, m := range o.Errors {
@@ -110,7 +108,7 @@ func (o Outcome) Failed() float64 {
 	return float64(n) / float64(n+o.Ops)
 }
 
-// Crowd is the users of one cluster, with what each of them remembers.
+// Crowd is the users of one cluster, each with a record of its writes.
 type Crowd struct {
 	spec    Spec
 	values  Values
@@ -137,7 +135,7 @@ func NewCrowd(spec Spec, way system.Way) (*Crowd, error) {
 		}
 		c.workers = append(c.workers, newWorker(i, user, c))
 	}
-	// The next worker's user reads back, and has nothing else to do by then.
+	// The next worker's user does the reading back, when it is otherwise idle.
 	for i, w := range c.workers {
 		w.reader = c.workers[(i+1)%len(c.workers)].user
 		if spec.Users == 1 {
@@ -176,8 +174,7 @@ func (c *Crowd) all(do func(*worker) error) error {
 	return firstOf(errs)
 }
 
-// firstOf is the first error, and how many there were: of 512 users, all often
-// say the same.
+// firstOf returns the first error and the number of errors, because 512 users often all report the same one.
 func firstOf(errs []error) error {
 	errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil })
 	switch len(errs) {
@@ -189,8 +186,7 @@ func firstOf(errs []error) error {
 	return fmt.Errorf("%w (and %d more)", errs[0], len(errs)-1)
 }
 
-// fillers is how many users write at once what will be read: of more, each would wait
-// for the large values of all others, longer than its patience is.
+// fillers is how many users fill the store at once. With more, each would time out behind the others' large values.
 const fillers = 64
 
 // Fill writes every key once: for loads that read.
@@ -261,7 +257,7 @@ func call(f func() error) error {
 	return f()
 }
 
-// Wait waits so long, or until ctx ends.
+// Wait waits for a duration, or until ctx ends.
 func Wait(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -273,8 +269,7 @@ func Wait(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// Check reads back what was acknowledged. It gives how many keys it looked at;
-// an error names what is missing or older than it may be.
+// Check reads back the acknowledged writes, and returns how many keys it read. An error names a missing or stale value.
 func (c *Crowd) Check(ctx context.Context) (int, error) {
 	var looked atomic.Int64
 	most := max((c.spec.Sample+len(c.workers)-1)/len(c.workers), 1)

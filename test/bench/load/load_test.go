@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// brief is how long an operation takes in simulated time, so that a crowd makes the same number on any host.
+// brief is the simulated duration of an operation, so that a load makes the same number of them on any host.
 const brief = 50 * time.Microsecond
 
-func TestWhatWasAcknowledgedIsFoundAgain(t *testing.T) {
+func TestCheckFindsAllAcknowledgedWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, op := range []Op{Put, Get, Batch} {
 			c := crowd(t, &store{late: brief}, op)
@@ -30,7 +30,7 @@ func TestWhatWasAcknowledgedIsFoundAgain(t *testing.T) {
 	})
 }
 
-func TestAForgottenWriteIsFound(t *testing.T) {
+func TestCheckDetectsALostWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, op := range []Op{Put, Batch} {
 			s := &store{forget: 50, late: brief}
@@ -39,13 +39,13 @@ func TestAForgottenWriteIsFound(t *testing.T) {
 				t.Fatal(err)
 			}
 			if _, err := c.Check(t.Context()); !errors.Is(err, ErrOld) {
-				t.Errorf("%s: every 50th write is forgotten, and the check says %v", op, err)
+				t.Errorf("%s: every 50th write is lost, but the check returns %v", op, err)
 			}
 		}
 	})
 }
 
-func TestAReadThatIsBehindIsFound(t *testing.T) {
+func TestStaleReadIsDetected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &store{late: brief}
 		c := crowd(t, s, Get)
@@ -62,7 +62,7 @@ func TestAReadThatIsBehindIsFound(t *testing.T) {
 	})
 }
 
-func TestAValueThatWasAlteredIsFound(t *testing.T) {
+func TestAlteredValueIsDetected(t *testing.T) {
 	s := &store{}
 	c := crowd(t, s, Get)
 	if err := c.Fill(t.Context()); err != nil {
@@ -70,13 +70,12 @@ func TestAValueThatWasAlteredIsFound(t *testing.T) {
 	}
 	s.keys[key(0, 7)] = strings.ToLower(s.keys[key(0, 7)])
 	if _, err := c.Check(t.Context()); !errors.Is(err, ErrOld) {
-		t.Errorf("a value is altered, and the check says %v", err)
+		t.Errorf("a value is altered, but the check returns %v", err)
 	}
 }
 
-// TestAWriteInDoubtMayBeThereOrNot: one that was refused may take effect at any
-// time, but what was acknowledged before it must not be lost.
-func TestAWriteInDoubtMayBeThereOrNot(t *testing.T) {
+// A refused write may take effect at any time, but the value that was acknowledged before it must not be lost.
+func TestWriteWithUnknownOutcomeMayBeMissing(t *testing.T) {
 	s := &store{}
 	c := crowd(t, s, Put)
 	w := c.workers[0]
@@ -107,7 +106,7 @@ func TestErrorsAreCountedByKind(t *testing.T) {
 	})
 }
 
-func TestOnlyWhatEndsInTheCountedTimeIsCounted(t *testing.T) {
+func TestLoadCountsOnlyOperationsThatEndInTheCountedTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, err := NewCrowd(Spec{Op: Put, Users: 3, Size: 100, Keys: 10, Warmup: time.Second, Interval: 2 * time.Second, Intervals: 2, Sample: 10},
 			&store{keys: map[string]string{}, late: 150 * time.Millisecond})
@@ -123,7 +122,7 @@ func TestOnlyWhatEndsInTheCountedTimeIsCounted(t *testing.T) {
 		if began != time.Second || ended != 5*time.Second {
 			t.Errorf("counted from %v to %v", began, ended)
 		}
-		// One each 150 ms: those that end from 1.05 s to 2.85 s, and to 4.95 s.
+		// One operation ends every 150 ms. Count those from 1.05 s to 2.85 s, and those up to 4.95 s.
 		if want := []float64{3 * 13 / 2.0, 3 * 14 / 2.0}; o.Rates[0] != want[0] || o.Rates[1] != want[1] {
 			t.Errorf("rates %v, not %v", o.Rates, want)
 		}
@@ -133,10 +132,9 @@ func TestOnlyWhatEndsInTheCountedTimeIsCounted(t *testing.T) {
 	})
 }
 
-// TestWhoHangsIsCounted: an operation that begins in the counted time and ends
-// long after it, or never, is late, or an error; and an error is one that began
-// before it, too.
-func TestWhoHangsIsCounted(t *testing.T) {
+// An operation that begins in the counted time and ends long after it, or never, counts as late or as an error. An
+// error also counts if its operation began before the counted time.
+func TestHangingOperationIsCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		run := func(warmup, late time.Duration) Outcome {
 			c, err := NewCrowd(Spec{Op: Put, Users: 3, Size: 100, Keys: 10, Warmup: warmup, Interval: time.Second, Intervals: 3, Sample: 10}, &store{keys: map[string]string{}, late: late})
@@ -160,9 +158,8 @@ func TestWhoHangsIsCounted(t *testing.T) {
 	})
 }
 
-// TestAWrongValueIsFoundInTheWarmUpToo, and by a witness where all others only
-// read.
-func TestAWrongValueIsFoundInTheWarmUpToo(t *testing.T) {
+// A wrong value must be detected during the warm-up too, and by a witness if all other users only read.
+func TestWrongValueIsDetectedDuringWarmUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &store{keys: map[string]string{}, late: 10 * time.Millisecond}
 		c, err := NewCrowd(Spec{Op: Get, Users: 3, Size: 100, Keys: 10, Warmup: 3 * time.Second,
@@ -179,14 +176,13 @@ func TestAWrongValueIsFoundInTheWarmUpToo(t *testing.T) {
 		time.AfterFunc(time.Second, s.remember)
 		time.AfterFunc(2*time.Second, s.catchUp)
 		if _, err := c.Run(t.Context(), Moments{}); !errors.Is(err, ErrOld) {
-			t.Errorf("for a second reads were old, and nobody saw it: %v", err)
+			t.Errorf("a second of stale reads was not detected: %v", err)
 		}
 	})
 }
 
-// TestAPacedLoadCountsItsDelay: where all users are busy, what should have begun
-// long ago is as late as it is for whoever waits for it.
-func TestAPacedLoadCountsItsDelay(t *testing.T) {
+// If all users are busy, an operation starts late. Its latency must include that delay, as a real caller's would.
+func TestPacedLoadIncludesQueueingInLatency(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		run := func(users int) Outcome {
 			c, err := NewCrowd(Spec{Op: Put, Users: users, Size: 100, Keys: 10, Interval: 10 * time.Second, Intervals: 1, Sample: 10, Rate: 10},
@@ -209,7 +205,7 @@ func TestAPacedLoadCountsItsDelay(t *testing.T) {
 	})
 }
 
-func TestALoadEndsWithItsContext(t *testing.T) {
+func TestLoadEndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	c := crowd(t, &store{}, Put)
 	c.spec.Interval = time.Hour
@@ -219,9 +215,8 @@ func TestALoadEndsWithItsContext(t *testing.T) {
 	}
 }
 
-// TestALoadGoesOnUntilItIsEnough: a slow machine takes longer to come to a length,
-// but not for ever.
-func TestALoadGoesOnUntilItIsEnough(t *testing.T) {
+// A slow machine may take longer to reach the required amount of work, but the load must end.
+func TestLoadRunsUntilItHasDoneEnough(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for ops, want := range map[int64]int{0: 2, 50: 2, 80: 3, 1000: 4} {
 			c, err := NewCrowd(Spec{Op: Put, Users: 3, Size: 100, Keys: 10, Interval: time.Second, Intervals: 2, Ops: ops, Sample: 10},

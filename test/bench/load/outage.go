@@ -23,13 +23,13 @@ func (o *Outage) Acked(at time.Time) {
 	o.acked = append(o.acked, at)
 }
 
-// Longest is the longest time without a success that began, or ended, between two
-// moments. One that has not ended at the second moment lasts until it.
+// Longest returns the longest gap without a success that began or ended between two moments. A gap that is still open
+// at the second moment counts up to that moment.
 func (o *Outage) Longest(from, to time.Time) time.Duration {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	slices.SortFunc(o.acked, time.Time.Compare)
-	// A gap that was there already when the first moment came counts whole.
+	// A gap that began before the first moment counts in full.
 	last, longest := from, time.Duration(0)
 	for _, at := range o.acked {
 		switch {
@@ -44,8 +44,8 @@ func (o *Outage) Longest(from, to time.Time) time.Duration {
 	return max(longest, to.Sub(last))
 }
 
-// Survivors makes the users that can still reach a server read for all: whoever
-// was connected to one that is dead cannot. They must have stopped.
+// Survivors makes the users that can still reach a server do all reading back, since users of a dead server cannot. The
+// users must have stopped.
 func (c *Crowd) Survivors(ctx context.Context) error {
 	for _, w := range c.workers {
 		one, cancel := context.WithTimeout(ctx, time.Second)

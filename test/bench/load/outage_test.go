@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestTheLongestTimeWithoutASuccess(t *testing.T) {
+func TestOutageIsTheLongestTimeWithoutASuccess(t *testing.T) {
 	zero := time.Unix(1000, 0)
 	at := func(ms int) time.Time { return zero.Add(time.Duration(ms) * time.Millisecond) }
 	for _, v := range []struct {

@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// pace says when the next operation is due. It does not wait for those that are
-// late: whoever comes then finds moments that are past.
+// pace schedules operations at a fixed rate. It does not wait for late ones, so a late caller gets a time in the past.
 type pace struct {
 	begin time.Time
 	every float64 // nanoseconds

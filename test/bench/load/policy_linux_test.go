@@ -30,7 +30,7 @@ func policies(t *testing.T) map[uint32]int {
 	return count
 }
 
-// thread has a thread of its own until it is told to end.
+// thread runs on an OS thread of its own until it is told to end.
 func thread() (end func()) {
 	begun, ends, ended := make(chan struct{}), make(chan struct{}), make(chan struct{})
 	go func() {
@@ -43,7 +43,7 @@ func thread() (end func()) {
 	return func() { close(ends); <-ended }
 }
 
-func TestAllThreadsTakeThePolicy(t *testing.T) {
+func TestSchedulingPolicyAppliesToAllThreads(t *testing.T) {
 	defer thread()()
 	if err := setBatchPolicy(os.Getpid(), true); err != nil {
 		t.Skip(err) // some containers may not
@@ -68,8 +68,8 @@ func TestAllThreadsTakeThePolicy(t *testing.T) {
 	}
 }
 
-// TestAnotherPolicyIsKept: whoever gave it to a process meant it.
-func TestAnotherPolicyIsKept(t *testing.T) {
+// A scheduling policy that somebody has set on purpose must not be replaced.
+func TestSchedulingPolicySetByOthersIsKept(t *testing.T) {
 	if os.Getenv("WAITING") != "" {
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		return
@@ -100,7 +100,7 @@ func TestAnotherPolicyIsKept(t *testing.T) {
 	}
 }
 
-func TestAProcessThatIsGoneCannotBeChanged(t *testing.T) {
+func TestSchedulingPolicyFailsForAnExitedProcess(t *testing.T) {
 	if setBatchPolicy(1<<30, true) == nil {
 		t.Error("there is no such process")
 	}

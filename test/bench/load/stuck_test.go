@@ -9,8 +9,7 @@ import (
 	"paxos/test/bench/system"
 )
 
-// stuck is a user who gets no answer to a read for as long as he waits, the first
-// few times.
+// stuck is a user whose first few reads hang until they time out.
 type stuck struct {
 	system.User
 	times *int
@@ -25,8 +24,8 @@ func (s *stuck) Get(ctx context.Context, key string) ([]byte, error) {
 	return s.User.Get(ctx, key)
 }
 
-// TestAReadThatIsNeverAnsweredIsTriedAgain: a server that is stopped answers nobody.
-func TestAReadThatIsNeverAnsweredIsTriedAgain(t *testing.T) {
+// A stopped server never answers, so the read must time out and be retried.
+func TestUnansweredReadIsRetried(t *testing.T) {
 	for times, ok := range map[int]bool{1: true, 1000: false} {
 		synctest.Test(t, func(t *testing.T) {
 			c := crowd(t, &store{late: time.Millisecond}, Put)

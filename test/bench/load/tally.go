@@ -7,8 +7,7 @@ import (
 	"paxos/internal/base/quantile"
 )
 
-// tally counts for all workers. If each of them had one, it would be out of the
-// processor's cache whenever its worker comes to it.
+// tally counts for all workers. A tally per worker would have left the processor's cache each time it is needed.
 type tally struct {
 	begin    time.Time
 	interval time.Duration
@@ -32,7 +31,7 @@ func most(s Spec) int {
 	return s.Intervals
 }
 
-// enough reports whether n intervals are, and if so, ends the counted time with them.
+// enough reports whether n intervals suffice, and if so ends the counted time after them.
 func (t *tally) enough(n int, s Spec) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -47,10 +46,9 @@ func (t *tally) enough(n int, s Spec) bool {
 	return true
 }
 
-// add files an operation. A rate is of what ended in each interval; how long
-// things took is of what began in the counted time, and what went wrong of that
-// and of what was open when it began: who hangs for longer than that would be
-// nowhere else.
+// add records an operation. Rates count the operations that ended in each interval, and latencies those that began in
+// the counted time. Errors also include operations that were open at its start, or one that hangs through all of it
+// would never be counted.
 func (t *tally) add(user int, begun, ended time.Time, n int64, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -78,7 +76,7 @@ func (t *tally) add(user int, begun, ended time.Time, n int64, err error) {
 	}
 }
 
-// intervalOf is in which interval of the counted time a moment is.
+// intervalOf returns the counted interval that contains a moment.
 func (t *tally) intervalOf(at time.Time) (int, bool) {
 	since := at.Sub(t.begin)
 	i := int(since / t.interval)

@@ -6,9 +6,8 @@ import (
 	"strconv"
 )
 
-// Values are texts that say who wrote them, and when in that writer's own order.
-// Behind that stand random letters that nothing can compress to less than three
-// quarters, and that need no escaping in any protocol.
+// Values generates values that name their writer and its sequence number. Random letters follow, which cannot be
+// compressed below three quarters and need no escaping in any protocol.
 type Values struct {
 	pool []byte
 	size int
@@ -17,7 +16,7 @@ type Values struct {
 const (
 	alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 	poolSize = 1 << 20
-	// Smallest is the least that a value can be, so that its beginning has room.
+	// Smallest is the minimum size of a value, which leaves room for its header.
 	Smallest = 32
 )
 
@@ -41,8 +40,7 @@ func (v Values) Append(to []byte, worker int, seq uint64) []byte {
 	return append(to, v.pool[at:at+uint64(rest)]...)
 }
 
-// Read gives a value's sequence number; ok is false if it is not one of that
-// worker's, whole and unaltered.
+// Read returns a value's sequence number. ok is false unless it is a complete, unaltered value of that worker.
 func (v Values) Read(value []byte, worker int, scratch []byte) (seq uint64, ok bool) {
 	first, rest, _ := bytes.Cut(value, []byte("."))
 	second, _, _ := bytes.Cut(rest, []byte("."))

@@ -14,9 +14,8 @@ import (
 // known is what a worker knows of one of its keys.
 type known struct {
 	name string
-	// acked is the sequence number of the last value that was acknowledged, 0 if there
-	// is none; sent that of the last one that was sent. An outcome that is unknown may
-	// be either, or one in between.
+	// acked is the sequence number of the last acknowledged value, or 0; sent is that of the last value sent. After
+	// unknown outcomes the key may hold either, or one in between.
 	acked, sent uint64
 }
 
@@ -29,8 +28,8 @@ type worker struct {
 	reader system.User
 	crowd  *Crowd
 	keys   []known
-	// doubt is the lowest number whose outcome nobody knows, by key: it may take
-	// effect at any time, after later ones too.
+	// doubt is, by key, the lowest number with an unknown outcome. That write may take effect at any time, even after
+	// later ones.
 	doubt map[int]uint64
 	seq   uint64
 	seen  int64 // of a witness: how often it read what it had written
@@ -49,7 +48,7 @@ func newWorker(id int, user system.User, c *Crowd) *worker {
 	return w
 }
 
-// errNoAnswer ends an operation whose answer did not come, long after the end.
+// errNoAnswer ends an operation that is still unanswered long after the load has ended.
 var errNoAnswer = errors.New("no answer")
 
 // pause is how long a user waits after an error: a server that refuses at once
@@ -84,8 +83,7 @@ func (w *worker) run(ctx context.Context, stop *atomic.Bool) {
 	}
 }
 
-// limited does one operation, for which a user has so much patience: a user whose
-// server has died asks the next one.
+// limited retries one operation within the user's patience. A user whose server has died tries the next one.
 func (w *worker) limited(ctx context.Context) (int, error) {
 	if w.crowd.spec.Patience == 0 {
 		return w.one(ctx)
@@ -100,7 +98,7 @@ func (w *worker) limited(ctx context.Context) (int, error) {
 	}
 }
 
-// count files an operation, and what it read if that cannot be, whenever it was.
+// count records an operation. A wrong value is recorded even outside the counted time.
 func (w *worker) count(begun, ended time.Time, n int64, err error) {
 	if errors.Is(err, ErrOld) && w.wrong == nil {
 		w.wrong = err
@@ -108,7 +106,7 @@ func (w *worker) count(begun, ended time.Time, n int64, err error) {
 	w.crowd.tally.add(w.id, begun, ended, n, err)
 }
 
-// one does one operation and gives for how many it counts.
+// one performs one operation, and returns how many it counts as.
 func (w *worker) one(ctx context.Context) (int, error) {
 	n := rand.IntN(len(w.keys))
 	switch w.crowd.spec.Op {
@@ -139,7 +137,7 @@ func (w *worker) put(ctx context.Context, n int) error {
 	return err
 }
 
-// learn remembers what came of a write.
+// learn records the outcome of a write.
 func (w *worker) learn(n int, seq uint64, err error) {
 	if err == nil {
 		w.keys[n].acked = seq
@@ -171,7 +169,7 @@ func (w *worker) batch(ctx context.Context, from, many int) error {
 	return err
 }
 
-// ErrOld means that a read gave something else than it may.
+// ErrOld means that a read returned a stale or wrong value.
 var ErrOld = errors.New("a read gave the wrong value")
 
 // getBy reads a key. Nobody else writes it, so the values that a read may return are known.
@@ -223,9 +221,8 @@ func (w *worker) fill(ctx context.Context) error {
 	return nil
 }
 
-// patience is how long something outside the counted time is tried again, and
-// oneTry how long an answer is waited for: whoever asks a server that is stopped
-// gets none.
+// patience is how long an operation outside the counted time is retried. oneTry limits each attempt, because a stopped
+// server never answers.
 const (
 	patience = 15 * time.Second
 	oneTry   = 5 * time.Second

@@ -1,6 +1,6 @@
-// Package peers lists the systems that ours is measured against, builds their
-// servers from their modules, and makes clusters of them.
+// Package peers lists the systems that ours is compared with, builds their servers from their modules, and starts
+// clusters of them.
 //
-// Each has a package below this one, which says with which settings it runs and
-// why. What is asked of them is in test/bench/system; ours is there too.
+// Each peer has a subpackage that explains its settings. test/bench/system defines the interface that they implement,
+// and implements it for our system.
 package peers

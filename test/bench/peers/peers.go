@@ -49,8 +49,7 @@ func (p peer) program(dir string) string {
 	return filepath.Join(dir, "peer-"+kind)
 }
 
-// Build builds a peer's server into dir. Module is the directory of the bench's
-// module, whose go.mod says which versions.
+// Build builds a peer's server into dir. Module is the directory of the bench's module, whose go.mod pins the versions.
 func Build(ctx context.Context, module, dir, name string) error {
 	p, err := find(name)
 	if err != nil {
@@ -70,7 +69,7 @@ func Build(ctx context.Context, module, dir, name string) error {
 	return nil
 }
 
-// New is a peer's cluster that is not started; its server was built into dir.
+// New returns a peer's cluster, not yet started. Its server must have been built into dir.
 func New(name, dir string) (system.System, error) {
 	p, err := find(name)
 	if err != nil {

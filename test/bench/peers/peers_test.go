@@ -75,7 +75,7 @@ func limited(t *testing.T) context.Context {
 	return ctx
 }
 
-func TestEveryPeerIsUsedSyncedAndOutlivesItsLeader(t *testing.T) {
+func TestEveryPeerServesSyncsAndSurvivesItsLeader(t *testing.T) {
 	for _, name := range Names() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel() // they wait more than they work
@@ -95,7 +95,7 @@ func TestEveryPeerIsUsedSyncedAndOutlivesItsLeader(t *testing.T) {
 				}
 			}
 			if _, err := c.Way("pigeons"); !errors.Is(err, system.ErrNot) {
-				t.Errorf("a way that there is not: %v", err)
+				t.Errorf("an unsupported protocol: %v", err)
 			}
 		})
 	}
@@ -109,7 +109,7 @@ func gives(t *testing.T, u system.User, key, want string) {
 	}
 }
 
-// use does once what the bench does.
+// use performs each of the benchmark's operations once.
 func use(t *testing.T, c system.System) {
 	t.Helper()
 	one, other := user(t, c, 0), user(t, c, 1)
@@ -153,8 +153,8 @@ func useLarge(t *testing.T, one, other system.User) {
 	}
 }
 
-// synced writes one key after another: each must have gone to the disks of a
-// quorum on its own. Without syncs, many would share a page.
+// synced checks that each of a series of writes reaches the disks of a quorum separately. Without syncs, many writes
+// would share a page.
 func synced(t *testing.T, c system.System) {
 	t.Helper()
 	const writes = 50
@@ -168,7 +168,7 @@ func synced(t *testing.T, c system.System) {
 	}
 }
 
-// written is how many bytes all processes have sent to the disk.
+// written returns how many bytes all processes have sent to the disk.
 func written(t *testing.T, c system.System) int {
 	t.Helper()
 	sum := 0
@@ -186,8 +186,7 @@ func written(t *testing.T, c system.System) int {
 	return sum
 }
 
-// outlives kills the leader: another one must take writes, and what was
-// acknowledged must be there.
+// outlives kills the leader. A new leader must accept writes, and all acknowledged writes must still exist.
 func outlives(t *testing.T, c system.System) {
 	t.Helper()
 	u := user(t, c, 0)
@@ -218,7 +217,7 @@ func outlives(t *testing.T, c system.System) {
 	}
 }
 
-func TestAPeerThatThereIsNotIsSaidToBeMissing(t *testing.T) {
+func TestUnknownPeerIsReportedAsMissing(t *testing.T) {
 	if _, err := New("chubby", programs); err == nil || !strings.Contains(err.Error(), "etcd") {
 		t.Errorf("the error does not name the peers: %v", err)
 	}
@@ -227,7 +226,7 @@ func TestAPeerThatThereIsNotIsSaidToBeMissing(t *testing.T) {
 	}
 }
 
-func TestAServerThatCannotRunIsQuoted(t *testing.T) {
+func TestErrorQuotesAServerThatCannotStart(t *testing.T) {
 	for _, name := range Names() {
 		p, err := find(name)
 		testutil.Must(t, err)
@@ -239,7 +238,7 @@ func TestAServerThatCannotRunIsQuoted(t *testing.T) {
 		begin := time.Now()
 		err = c.Start(t.Context(), t.TempDir())
 		if err == nil || !strings.Contains(err.Error(), "upside down") {
-			t.Errorf("%s: what the member said is not in %v", name, err)
+			t.Errorf("%s: the member's output is not in %v", name, err)
 		}
 		if took := time.Since(begin); took > 10*time.Second {
 			t.Errorf("%s: it took %v to see that a member had ended", name, took)

@@ -22,7 +22,7 @@ const (
 	end   = "<!-- end -->"
 )
 
-// Page is a page's text with its blocks made anew.
+// Page returns a page's text with its blocks regenerated.
 func Page(text string, list []Comparison) (string, error) {
 	var out strings.Builder
 	for found := 0; ; found++ {
@@ -52,7 +52,7 @@ func Page(text string, list []Comparison) (string, error) {
 	}
 }
 
-// Rewrite writes the blocks of a page anew from a file of results.
+// Rewrite regenerates the blocks of a page from a file of results.
 func Rewrite(page, file string) error {
 	f, err := Read(file)
 	if err != nil {

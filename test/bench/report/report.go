@@ -1,8 +1,7 @@
-// Package report keeps what the bench measured: results of cells, rows that
-// compare two of them pair by pair, medians and ratios, as JSON, as text, as
-// the tables of docs/design/performance.md and as a chart.
+// Package report stores and presents the benchmark's results: cells, rows that compare two cells pair by pair, medians
+// and ratios. It writes JSON, text, the tables of docs/design/performance.md, and a chart.
 //
-// It measures nothing and judges only whether a row holds what it must.
+// It measures nothing, and judges only whether a row meets its bound.
 package report
 
 import (
@@ -25,7 +24,7 @@ type Cell struct {
 	Pace     int    `json:"pace,omitempty"`     // puts a second, of a steady load
 }
 
-// String is a cell in a line.
+// String describes the cell in one line.
 func (c Cell) String() string {
 	return fmt.Sprintf("%s over %s: %s, %d users, %d B", c.System, c.Protocol, c.operation(), c.Users, c.Size)
 }
@@ -38,7 +37,7 @@ func (c Cell) operation() string {
 	return fmt.Sprintf("%s (%d ms links)", c.Op, c.Delay)
 }
 
-// Result is what came of a cell once. Figures that the cell has not are 0.
+// Result is one measurement of a cell. Figures that do not apply are 0.
 type Result struct {
 	Cell
 	Rate      float64          `json:"ops_per_second"`            // the median of the intervals
@@ -69,7 +68,7 @@ type Result struct {
 	More map[Figure]float64 `json:"more,omitempty"`
 }
 
-// Figure is a figure's name, of those that rows compare.
+// Figure names a figure that rows compare.
 type Figure string
 
 // The figures of rows.
@@ -119,10 +118,10 @@ func (f Figure) unit() string {
 // IsTail reports whether f describes the slowest requests. A page has a table of its own for these.
 func (f Figure) IsTail() bool { return f == P99 || f == P999 || f == Slowest || f == SmallP99 }
 
-// Lower says that less of it is better.
+// Lower reports whether a lower value is better.
 func (f Figure) Lower() bool { return f != Rate }
 
-// Of is a result's figure.
+// Of returns this figure of a result.
 func (f Figure) Of(r Result) float64 {
 	switch f {
 	case Rate:
@@ -169,7 +168,7 @@ type Pair struct {
 	Peers []Result `json:"peers"`
 }
 
-// Best is the best of the peers that count; false if none does.
+// Best returns the best valid result of the peers, or false if there is none.
 func (p Pair) Best(f Figure) (Result, bool) {
 	counting := slices.DeleteFunc(slices.Clone(p.Peers), func(r Result) bool { return r.Failed != "" })
 	if len(counting) == 0 {
@@ -182,7 +181,7 @@ func (p Pair) Best(f Figure) (Result, bool) {
 	return slices.MaxFunc(counting, by), true
 }
 
-// Ratio is ours divided by the best peer's; false if a side does not count.
+// Ratio returns our figure divided by the best peer's, or false if a side has no valid result.
 func (p Pair) Ratio(f Figure) (float64, bool) {
 	peer, ok := p.Best(f)
 	if !ok || p.Ours.Failed != "" || f.Of(peer) == 0 {
@@ -198,7 +197,7 @@ type Comparison struct {
 	Pairs []Pair `json:"pairs"`
 }
 
-// Ratios are those of the pairs that count.
+// Ratios returns the ratios of the valid pairs.
 func (c Comparison) Ratios() []float64 {
 	var list []float64
 	for _, p := range c.Pairs {
@@ -233,7 +232,7 @@ func (c Comparison) Verdict() string {
 	return "missed"
 }
 
-// Median is the middle one, or the mean of the two in the middle; NaN of none.
+// Median returns the middle value, the mean of the two middle values, or NaN if there are none.
 func Median(list []float64) float64 {
 	if len(list) == 0 {
 		return math.NaN()

@@ -14,7 +14,7 @@ func result(system string, rate, p50 float64) Result {
 	return Result{Cell: Cell{System: system, Protocol: "http", Op: "put", Users: 1, Size: 256}, Rate: rate, P50: p50}
 }
 
-func TestAMedianIsTheMiddle(t *testing.T) {
+func TestMedianIsTheMiddleValue(t *testing.T) {
 	for want, list := range map[float64][]float64{3: {9, 3, 1}, 2.5: {1, 4, 2, 3}, 7: {7}} {
 		if got := Median(list); got != want {
 			t.Errorf("of %v: %v, not %v", list, got, want)
@@ -25,9 +25,9 @@ func TestAMedianIsTheMiddle(t *testing.T) {
 	}
 }
 
-// TestRatiosAreThoseOfPairs: the median of ratios, not the ratio of medians, and
-// each against the best that counts of that pair.
-func TestRatiosAreThoseOfPairs(t *testing.T) {
+// The report shows the median of the ratios, not the ratio of the medians. Each ratio compares ours with the best
+// eligible peer of the same pair of turns.
+func TestRatiosAreComputedPerPair(t *testing.T) {
 	failed := result("c", 1000, 1)
 	failed.Failed = "it lost a key"
 	pair := func(ours float64, peers ...float64) Pair {
@@ -49,16 +49,16 @@ func TestRatiosAreThoseOfPairs(t *testing.T) {
 	}
 	c.Figure = P50
 	if got := c.Ratios(); got[0] != 10 || got[1] != 10 || got[2] != 15 {
-		t.Errorf("of what is better if it is less, the least counts: %v", got)
+		t.Errorf("if lower is better, the lowest must count: %v", got)
 	}
 	c.Peers = []Cell{{System: "a"}}
 	c.Pairs = []Pair{{Ours: failed, Peers: []Result{result("a", 1, 1)}}, {Ours: result("paxos", 1, 1), Peers: []Result{failed}}}
 	if len(c.Ratios()) != 0 || c.Verdict() != "nothing measured" {
-		t.Errorf("what failed is compared: %v", c.Ratios())
+		t.Errorf("a failed result is compared: %v", c.Ratios())
 	}
 }
 
-func TestAVerdictKnowsWhatIsBetter(t *testing.T) {
+func TestVerdictKnowsWhetherHigherOrLowerIsBetter(t *testing.T) {
 	for _, v := range []struct {
 		figure           Figure
 		ratio            float64
@@ -101,7 +101,7 @@ func TestRowsOfAFileAreReplacedByName(t *testing.T) {
 	}
 }
 
-func TestAPagesBlocksAreMadeAnew(t *testing.T) {
+func TestPageBlocksAreRegenerated(t *testing.T) {
 	source := Source{Command: "go run ./test/cmd/bench", Commit: "abc1234", Date: "2026-01-02 03:04:05",
 		Machine: Machine{Cores: 2, Memory: "8 GiB", Disk: "ext4", Kernel: "linux", Go: "go1"}}
 	etcd := []Result{result("etcd", 10000, 1)}
@@ -138,7 +138,7 @@ func TestAPagesBlocksAreMadeAnew(t *testing.T) {
 	}
 	again, err := Page(text, list)
 	if err != nil || again != text {
-		t.Errorf("made twice it is another page: %v", err)
+		t.Errorf("regenerating changes the page: %v", err)
 	}
 	second := list[0]
 	second.What, second.Commit, second.Figure = "slow puts", "def5678", P99
@@ -158,8 +158,8 @@ func TestAPagesBlocksAreMadeAnew(t *testing.T) {
 	}
 }
 
-// TestASharedResultCountsOnce: several rows need the same cell of the same turn.
-func TestASharedResultCountsOnce(t *testing.T) {
+// Several rows may use the same cell of the same turn.
+func TestSharedResultCountsOnce(t *testing.T) {
 	p := []Pair{{Ours: result("paxos", 5, 1)}, {Ours: result("paxos", 7, 1)}}
 	list := Summaries([]Comparison{{Row: Row{Name: "a"}, Pairs: p}, {Row: Row{Name: "b"}, Pairs: p}})
 	if len(list) != 1 || len(list[0].results) != 2 {
@@ -167,9 +167,9 @@ func TestASharedResultCountsOnce(t *testing.T) {
 	}
 }
 
-func TestMemoryIsNoDisk(t *testing.T) {
+func TestMemoryDoesNotCountAsADisk(t *testing.T) {
 	if _, err := FileSystem("/dev/shm"); err == nil {
-		t.Error("/dev/shm passes for a disk")
+		t.Error("/dev/shm counts as a disk")
 	}
 	if _, err := FileSystem(t.TempDir()); err != nil && !strings.Contains(err.Error(), "memory") {
 		t.Error(err)
@@ -184,8 +184,8 @@ func TestFiguresHaveThreeDigits(t *testing.T) {
 	}
 }
 
-// TestAMachineSaysWhatASystemCallCosts: ratios of small requests depend on it.
-func TestAMachineSaysWhatASystemCallCosts(t *testing.T) {
+// The cost of a system call affects the ratios for small requests.
+func TestMachineReportsTheCostOfASystemCall(t *testing.T) {
 	m, err := ThisMachine(".")
 	if err != nil && !errors.Is(err, ErrNoDisk) {
 		t.Fatal(err)

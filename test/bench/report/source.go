@@ -18,7 +18,7 @@ import (
 	"paxos/internal/base/figures"
 )
 
-// Source says where figures come from: nobody could repeat them otherwise.
+// Source records where figures come from, so that others can repeat them.
 type Source struct {
 	Command string  `json:"command"`
 	Commit  string  `json:"commit"`
@@ -26,19 +26,19 @@ type Source struct {
 	Machine Machine `json:"machine"`
 }
 
-// Machine is what the figures are of, besides the program.
+// Machine describes the host on which figures were measured.
 type Machine struct {
 	Cores  int    `json:"cores"`
 	Memory string `json:"memory"`
 	Kernel string `json:"kernel"`
 	Go     string `json:"go"`
 	Disk   string `json:"file_system"`
-	// Call is what a system call costs: little on the machine itself, and up to
-	// ten times as much where that is virtual. Who serves many small requests pays it.
+	// Call is the cost of a system call, which may be ten times higher in a virtual machine. It matters most for many
+	// small requests.
 	Call string `json:"system_call,omitempty"`
 }
 
-// String is the machine in a line.
+// String describes the machine in one line.
 func (m Machine) String() string {
 	line := fmt.Sprintf("%d cores, %s of memory, %s, %s, %s", m.Cores, m.Memory, m.Disk, m.Kernel, m.Go)
 	if m.Call != "" {
@@ -47,8 +47,7 @@ func (m Machine) String() string {
 	return line
 }
 
-// callPrice measures the cheapest system call: the least of some rounds, since
-// what disturbs one only adds to it.
+// callPrice measures the cheapest system call. It takes the minimum of some rounds, because noise only adds time.
 func callPrice() time.Duration {
 	const rounds, calls = 20, 2000
 	least := time.Duration(math.MaxInt64)
@@ -84,8 +83,7 @@ func ThisMachine(dir string) (Machine, error) {
 // ErrNoDisk means that a directory is in memory: nothing there is durable.
 var ErrNoDisk = errors.New("no disk")
 
-// FileSystem names what a directory is on. One that is only in memory is
-// ErrNoDisk.
+// FileSystem names a directory's file system. It returns ErrNoDisk for one in memory.
 func FileSystem(dir string) (string, error) {
 	var st syscall.Statfs_t
 	if err := syscall.Statfs(dir, &st); err != nil {
@@ -139,7 +137,7 @@ func (f *File) Put(c Comparison) {
 	f.Rows = append(f.Rows, c)
 }
 
-// Write writes it, whole or not at all.
+// Write writes the file atomically.
 func (f File) Write(path string) error {
 	text, err := json.Marshal(f)
 	if err != nil {

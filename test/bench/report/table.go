@@ -78,8 +78,7 @@ func sources(list []Comparison) string {
 	return strings.Join(slices.Sorted(maps.Keys(hosts)), "")
 }
 
-// Sides are the medians of a row's figure, ours and the best peer's of each
-// pair, and who that was.
+// Sides returns the medians of a row's figure for ours and for each pair's best peer, and that peer's name.
 func (c Comparison) Sides() (ours, peer float64, name string) {
 	var a, b []float64
 	names := map[string]bool{}
@@ -172,7 +171,7 @@ func (s Summary) cells() []string {
 		of(func(r Result) float64 { return float64(r.Peak) / mib }), figures.Grouped(errors), turns}
 }
 
-// figure is a number for people: three digits of it, all before the point.
+// figure formats a number with three significant digits, but keeps all digits before the point.
 func figure(f float64) string {
 	switch {
 	case math.IsNaN(f):

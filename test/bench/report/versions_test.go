@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestThePageNamesTheVersionsThatAreMeasured, those of go.mod.
+// The versions on the page must be those of go.mod.
 func TestThePageNamesTheVersionsThatAreMeasured(t *testing.T) {
 	mod, err := os.ReadFile("../go.mod")
 	if err != nil {
@@ -30,7 +30,7 @@ func TestThePageNamesTheVersionsThatAreMeasured(t *testing.T) {
 	}
 }
 
-// TestThePageShowsTheResults: its tables are made from the file, and not typed.
+// The page's tables must be generated from the file of results, not typed.
 func TestThePageShowsTheResults(t *testing.T) {
 	f, err := Read("../../../docs/figures/bench/bench.json")
 	if err != nil {

@@ -24,22 +24,22 @@ type settings struct {
 	keys      int
 	sample    int
 	shrink    int // divides the keys, watchers and leases of a large store
-	// interrupting lets users interrupt servers.
+	// interrupting lets users preempt servers.
 	interrupting bool
 	profile      string
 }
 
 const (
-	// mostErrors is the part of operations that may go wrong.
+	// mostErrors is the fraction of operations that may fail.
 	mostErrors = 0.001
 	// leastPace is the part of a given rate that a system must reach.
 	leastPace = 0.9
-	// filled is how many keys there are at least where it is read.
+	// filled is the minimum number of keys for a load that reads.
 	filled = 16 << 10
 )
 
-// measure runs a cell once, on a cluster of its own. Whatever goes wrong is in
-// the result; an error means that the bench itself cannot go on.
+// measure runs a cell once, on a new cluster. The cell's failures are in the result; an error means that the bench
+// itself cannot go on.
 func (b *bench) measure(ctx context.Context, c report.Cell) (report.Result, error) {
 	r := report.Result{Cell: c}
 	r.Keys /= b.shrink
@@ -128,7 +128,7 @@ func (s settings) spec(c report.Cell) load.Spec {
 	return spec
 }
 
-// loaded drives the load against a system that runs.
+// loaded runs the load against a running system.
 func (b *bench) loaded(ctx context.Context, sys system.System, r *report.Result) error {
 	way, err := sys.Way(r.Protocol)
 	if err != nil {
@@ -191,8 +191,7 @@ func fill(r *report.Result, o load.Outcome, s *scale) {
 	r.Written = float64(s.after.Written-s.before.Written) / ops
 }
 
-// scale weighs the servers, and the bench itself, at the borders of what is
-// counted.
+// scale measures the resources of the servers and of the bench, at the start and the end of the counted time.
 type scale struct {
 	pids []int
 

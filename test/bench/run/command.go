@@ -47,7 +47,7 @@ type options struct {
 	page, chart     string
 }
 
-// Command is the program; it gives the exit code.
+// Command runs the program, and returns the exit code.
 func Command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	o, code, ok := parse(args, stdout, stderr)
 	if !ok {
@@ -73,7 +73,7 @@ func Command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		return wrong(stderr, err)
 	}
 	list, err := o.rows(ctx, rows)
-	// Before anything is printed: whoever reads may have gone away, which ends this.
+	// Do this before printing anything: a closed pipe would end the process.
 	err = errors.Join(err, os.RemoveAll(o.dir), o.keep(list), report.Text(stdout, list))
 	for _, reason := range lost(list) {
 		err = errors.Join(err, errors.New(reason))
@@ -202,7 +202,7 @@ func (o *options) prepare(stderr io.Writer) (err error) {
 	return err
 }
 
-// measurable says whether a system, or a variant of one, is in any row.
+// measurable reports whether any row has this system, or variant of one.
 func measurable(name string) bool {
 	kind, _, _ := strings.Cut(name, "/")
 	if name == kind && slices.Contains(peers.Names(), name) {
@@ -213,8 +213,7 @@ func measurable(name string) bool {
 	})
 }
 
-// whole says whether rows may take the place of those in the file: one without
-// its peers would lose what was measured of them.
+// whole reports whether rows may replace those in the file. A row without its peers would erase their results.
 func (o *options) whole(rows []report.Row) error {
 	if o.only == "" || o.json == "" {
 		return nil

@@ -1,8 +1,7 @@
-// Package run is the bench: which rows there are, how a cell is measured, in what
-// order systems take turns, and the command line over all that.
+// Package run is the benchmark's driver. It defines the rows, measures their cells, orders the systems' turns, and has
+// the command line.
 //
-// A pair of turns is ours and each peer of a row, ours first and last by turns, on the
-// same machine: never two at once, always on empty directories. What a load is is
-// in test/bench/load, what a system is in test/bench/system, what comes of it in
+// In a pair of turns, our system and each peer of a row run on the same machine, one at a time, on empty directories.
+// Ours runs first and last alternately. Loads are in test/bench/load, systems in test/bench/system, and reports in
 // test/bench/report.
 package run

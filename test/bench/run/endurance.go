@@ -13,19 +13,17 @@ import (
 
 const (
 	endurance load.Op = "endurance" // full load for long
-	// enduranceFor is how long at least, and half of how long at most; the rate is
-	// told of each stretch.
+	// enduranceFor is the run's minimum length, and half of its maximum. The rate is reported for each stretch.
 	enduranceFor = 10 * time.Minute
 	stretch      = 10 * time.Second
-	// longest is how many writes it must come to, however long a slow machine takes,
-	// and flat which part of the rate of a tenth of that there must be then.
+	// longest is how many writes the run must reach, even on a slow machine. flat is the fraction of the rate at a
+	// tenth of that length that must remain then.
 	longest = 10_000_000
 	flat    = 0.9
 )
 
-// endurance keeps a system under full load and looks whether it stays as fast as
-// it was, whatever the length of the log, and whether anybody who was merely late
-// was taken for dead.
+// endurance keeps a system under full load. It checks that the rate does not fall as the log grows, and that no node
+// that was merely slow was taken for dead.
 func (b *bench) endurance(ctx context.Context, sys system.System, r *report.Result) error {
 	counting, ok := sys.(system.Electing)
 	if !ok {
@@ -66,7 +64,7 @@ func (b *bench) endurance(ctx context.Context, sys system.System, r *report.Resu
 	return endured(r, around(o.Rates, len(o.Rates)-1), after-before, o.Failed())
 }
 
-// atLengths is the rate around the time when the log came to so many writes.
+// atLengths returns the rate around the time when the log reached a given number of writes.
 func atLengths(rates []float64) map[report.Figure]float64 {
 	more := map[report.Figure]float64{}
 	written, mark := 0.0, 100_000.0
@@ -78,8 +76,8 @@ func atLengths(rates []float64) map[report.Figure]float64 {
 	return more
 }
 
-// around is the median of five stretches, with this one in the middle unless it is
-// at an end: a machine that others use too has bad moments.
+// around returns the median of five stretches, centred on this one unless it is at an end, because a shared machine has
+// slow moments.
 func around(rates []float64, i int) float64 {
 	first := max(0, min(i-2, len(rates)-5))
 	near := slices.Sorted(slices.Values(rates[first:min(first+5, len(rates))]))
@@ -90,7 +88,7 @@ func atLength(writes float64) report.Figure {
 	return report.Figure(fmt.Sprintf("ops/s at %.0f", writes))
 }
 
-// endured says what is wrong with a long run; last is the rate at its end.
+// endured returns what is wrong with a long run; last is the rate at its end.
 func endured(r *report.Result, last float64, elections int64, failed float64) error {
 	then, long := r.More[atLength(longest)]
 	then = min(then, last)

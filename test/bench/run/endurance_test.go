@@ -7,7 +7,7 @@ import (
 	"paxos/test/bench/report"
 )
 
-func TestALongRunIsJudged(t *testing.T) {
+func TestEnduranceRunIsJudged(t *testing.T) {
 	steady := make([]float64, 60)
 	for i := range steady {
 		steady[i] = 20_000

@@ -30,7 +30,7 @@ type kit struct {
 	built map[string]bool
 }
 
-// own builds the program of our nodes, unless another one is to be run, and gives its path.
+// own returns the path of our node program, which it builds unless another one was given.
 func (k *kit) own(ctx context.Context) (string, error) {
 	if k.node != "" {
 		return k.node, nil
@@ -38,7 +38,7 @@ func (k *kit) own(ctx context.Context) (string, error) {
 	return k.build(ctx, "node")
 }
 
-// build builds a program of ours once, and gives its path.
+// build builds one of our programs once, and returns its path.
 func (k *kit) build(ctx context.Context, program string) (string, error) {
 	return k.buildIn(ctx, k.root, "./cmd/"+program)
 }
@@ -64,7 +64,7 @@ func (k *kit) buildIn(ctx context.Context, dir, pkg string) (string, error) {
 	return path, nil
 }
 
-// make makes a system by its name; a variant of ours stands behind a slash.
+// make creates a system by name. A variant of ours follows a slash.
 func (k *kit) make(ctx context.Context, name string) (system.System, error) {
 	kind, variant, _ := strings.Cut(name, "/")
 	if slices.Contains([]string{counter.Variant, counter.Jobs, counter.SQL, counter.SingleSQL}, variant) {

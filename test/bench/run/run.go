@@ -26,8 +26,7 @@ type bench struct {
 	doing string
 }
 
-// say tells of something that has happened, status of what is being done, which
-// is said again every ten seconds.
+// say logs an event. status sets the current activity, which is logged again every ten seconds.
 func (b *bench) say(format string, args ...any) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -56,16 +55,15 @@ func (b *bench) ticking(ctx context.Context) {
 	}
 }
 
-// wants says whether a system takes part.
+// wants reports whether a system takes part.
 func (b *bench) wants(c report.Cell) bool {
 	kind, _, _ := strings.Cut(c.System, "/")
 	return len(b.only) == 0 || b.only[c.System] || b.only[kind]
 }
 
-// rows measures rows, pair by pair. In a pair every cell is measured once, however
-// many rows need it, and those that a row compares stand as close together as can
-// be: the machine of now is another one than that of ten minutes ago. If ctx ends,
-// it gives what there is.
+// rows measures rows, pair by pair. In a pair every cell is measured once, however many rows need it. The cells of a
+// row run as close together as possible, because the host's speed changes within minutes. If ctx ends, rows returns the
+// results so far.
 func (b *bench) rows(ctx context.Context, rows []report.Row) ([]report.Comparison, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -130,10 +128,10 @@ func (b *bench) pair(ctx context.Context, row report.Row, n int, had results) (p
 // results are those of one pair, which its rows share.
 type results map[report.Cell]report.Result
 
-// leftOut is why a result is not there that nobody wanted.
+// leftOut is the failure text of a result that was not requested.
 const leftOut = "left out by -only"
 
-// lost says whether a result failed for a reason that makes the whole run fail.
+// lost reports whether a result failed for a reason that makes the whole run fail.
 func lost(list []report.Comparison) (reasons []string) {
 	for _, c := range list {
 		for _, p := range c.Pairs {

@@ -13,9 +13,8 @@ import (
 	"paxos/test/bench/report"
 )
 
-// TestACellOfOursAndOfAPeerIsMeasured is a whole run, as short as it can be, with
-// real processes.
-func TestACellOfOursAndOfAPeerIsMeasured(t *testing.T) {
+// TestRunMeasuresOurSystemAndAPeer does the shortest possible complete run, with real processes.
+func TestRunMeasuresOurSystemAndAPeer(t *testing.T) {
 	here, err := filepath.Abs("../../..")
 	if err != nil {
 		t.Fatal(err)
@@ -74,8 +73,7 @@ func TestWrongUsageIsSaid(t *testing.T) {
 	}
 }
 
-// TestEveryRowCanBeMeasured: names are distinct, and each cell names a system and
-// an operation that there are.
+// Row names must be distinct, and each cell must name an existing system and operation.
 func TestEveryRowCanBeMeasured(t *testing.T) {
 	rows, err := pick("all")
 	if err != nil {
@@ -84,7 +82,7 @@ func TestEveryRowCanBeMeasured(t *testing.T) {
 	names := map[string]bool{}
 	for _, r := range rows {
 		if names[r.Name] || r.What == "" || r.Figure == "" {
-			t.Errorf("row %q: twice, or without words", r.Name)
+			t.Errorf("row %q: duplicate, or without a description", r.Name)
 		}
 		names[r.Name] = true
 		for _, c := range append([]report.Cell{r.Ours}, r.Peers...) {

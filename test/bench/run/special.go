@@ -18,7 +18,7 @@ const (
 	silence  load.Op = "silence"  // the leader is stopped, and nobody is told by a closed connection
 )
 
-// specials measure a system that runs.
+// specials are the operations that measure a running system in their own way.
 var specials = map[load.Op]func(b *bench, ctx context.Context, sys system.System, r *report.Result) error{
 	failover: (*bench).failover, silence: (*bench).failover, endurance: (*bench).endurance, idle: (*bench).idle,
 	count: (*bench).count, large: (*bench).large, steady: (*bench).steady, maintenance: (*bench).steady,
@@ -26,8 +26,8 @@ var specials = map[load.Op]func(b *bench, ctx context.Context, sys system.System
 	listers: (*bench).overload, bulk: (*bench).overload, catchUp: (*bench).overload,
 }
 
-// Failover is measured with a write every 5 ms, whatever became of those before:
-// users that all wait for a dead leader would not see that another one serves.
+// Failover is measured with a write every 5 ms, whether or not earlier ones were answered. If all users waited for the
+// dead leader, none would see that a new one serves.
 const (
 	probeRate     = 200
 	probePatience = time.Second
@@ -57,8 +57,8 @@ func (b *bench) failover(ctx context.Context, sys system.System, r *report.Resul
 		return err
 	}})
 	if silently && pid > 0 {
-		// It goes on, as one that was only cut off would: whoever is connected to it
-		// can read what was acknowledged meanwhile.
+		// Resume the leader, as if it had only been cut off. Its users can then read the writes that were acknowledged
+		// meanwhile.
 		err = errors.Join(err, syscall.Kill(pid, syscall.SIGCONT))
 	}
 	if err != nil {

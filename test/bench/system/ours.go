@@ -46,7 +46,7 @@ func (o *Ours) Start(ctx context.Context, dir string) error {
 		return err
 	}
 	o.release = release
-	// Attached: whatever becomes of the bench, nothing of this stays behind.
+	// The nodes are attached, so they end with the bench however it ends.
 	o.cluster, err = local.New(local.Options{Dir: dir, Program: []string{o.Program}, Attached: true,
 		PortOffset: offset, Args: o.Args})
 	if err != nil {

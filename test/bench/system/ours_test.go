@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestAProcessIsWeighed(t *testing.T) {
+func TestProcessResourcesAreMeasured(t *testing.T) {
 	before, err := Weigh([]int{os.Getpid()})
 	if err != nil {
 		t.Fatal(err)
@@ -32,17 +32,17 @@ func TestAProcessIsWeighed(t *testing.T) {
 	}
 }
 
-func TestAProcessThatIsGoneIsAnError(t *testing.T) {
+func TestMeasuringAnExitedProcessFails(t *testing.T) {
 	cmd := exec.Command("true")
 	if err := cmd.Run(); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Weigh([]int{os.Getpid(), cmd.Process.Pid}); err == nil {
-		t.Error("a process that has ended weighs something")
+		t.Error("measuring an exited process did not fail")
 	}
 }
 
-func TestAMetricIsAddedUpOverItsLabels(t *testing.T) {
+func TestMetricIsSummedOverItsLabels(t *testing.T) {
 	page := "# HELP a_total x\na_total_more{x=\"1\"} 9\na_total{x=\"}\"} 1\na_total{x=\"2\"} 2.5\na_total 1e3 1700000000000\nb 7\n"
 	if n, err := Metric(page, "a_total"); err != nil || n != 1003.5 {
 		t.Errorf("%v, %v", n, err)

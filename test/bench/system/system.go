@@ -1,9 +1,7 @@
-// Package system says what the bench asks of a cluster that it measures: to be
-// started anew on an empty directory, to be reached by users, to be stopped. Our
-// own cluster is here; the peers are in test/bench/peers.
+// Package system defines what the bench needs from a cluster: to start on an empty directory, to serve users, and to
+// stop. It implements that for our cluster; the peers are in test/bench/peers.
 //
-// It measures nothing: users are driven by test/bench/load, turns are taken and
-// processes are weighed in test/bench/run.
+// It measures nothing: test/bench/load runs the users, and test/bench/run orders the turns and measures the processes.
 package system
 
 import (
@@ -19,15 +17,14 @@ type System interface {
 	// Start starts real processes with their data below dir, which is empty, and
 	// returns when a write has succeeded.
 	Start(ctx context.Context, dir string) error
-	// Processes are those of all servers: for CPU, memory and I/O.
+	// Processes returns the processes of all servers, to measure CPU, memory and I/O.
 	Processes() []int
 	// Stop ends them all and waits. It may be called twice, and without Start.
 	Stop() error
-	// LoseLeader takes away whoever leads, without a warning: killed, or silently,
-	// stopped with all its connections open.
+	// LoseLeader removes the leader without warning. It kills the leader, or silently pauses it with all connections
+	// open.
 	LoseLeader(ctx context.Context, silently bool) (pid int, err error)
-	// Way is how users reach it: "http" or "grpc". One that it
-	// does not have is ErrNot.
+	// Way returns a way for users to connect: "http" or "grpc". It returns ErrNot for an unsupported protocol.
 	Way(protocol string) (Way, error)
 }
 
@@ -39,14 +36,13 @@ type Way interface {
 	Close() error
 }
 
-// User asks for one thing after another, from one goroutine. An answer without
-// an error is an acknowledgement: the write is durable on a quorum. What a method
-// gives is valid until the user's next call.
+// User sends one request after another, from one goroutine. An answer without an error is an acknowledgement: the write
+// is durable on a quorum. A method's result is valid until the user's next call.
 type User interface {
 	Put(ctx context.Context, key string, value []byte) error
-	// Get is linearizable. A key that is not there is ErrMissing.
+	// Get is linearizable. It returns ErrMissing if the key does not exist.
 	Get(ctx context.Context, key string) ([]byte, error)
-	// PutAll is one request, atomic where the system can.
+	// PutAll sends one request, which is atomic if the system supports that.
 	PutAll(ctx context.Context, keys []string, values [][]byte) error
 }
 
@@ -80,7 +76,7 @@ type Networked interface {
 
 // Electing is a system that counts its elections.
 type Electing interface {
-	// Elections is how many were stood in since the servers were started.
+	// Elections returns how many elections were started since the servers' start.
 	Elections(ctx context.Context) (int64, error)
 }
 

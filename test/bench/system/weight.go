@@ -10,8 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Weight is what processes have taken from the machine. Times and bytes are since
-// their start, and grow; memory is as of now.
+// Weight is the resource use of processes. Times and bytes are totals since their start; memory is the current value.
 type Weight struct {
 	CPU       float64 // seconds, user and system, all threads
 	Written   int64   // bytes that went to disks
@@ -21,7 +20,7 @@ type Weight struct {
 	Peak      int64   // the most that were, of each process, since ResetPeak
 }
 
-// Weigh adds up processes.
+// Weigh returns the total resource use of processes.
 func Weigh(pids []int) (Weight, error) {
 	var sum Weight
 	for _, pid := range pids {
@@ -64,7 +63,7 @@ func weigh(pid int) (w Weight, err error) {
 	return w, err
 }
 
-// number is the first word behind a name in a file of a process.
+// number returns the number that follows a name in a process's file in /proc.
 func number(pid int, file, name string, unit int64) (int64, error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
 	if err != nil {
@@ -79,7 +78,7 @@ func number(pid int, file, name string, unit int64) (int64, error) {
 	return 0, fmt.Errorf("its %s says no %s", file, name)
 }
 
-// ResetPeak makes the peak of processes what they have now.
+// ResetPeak resets the peak memory of processes to their current use.
 func ResetPeak(pids []int) error {
 	for _, pid := range pids {
 		// 5 stands for the peak alone: proc(5), clear_refs.

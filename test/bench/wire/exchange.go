@@ -7,13 +7,10 @@ import (
 	"unsafe"
 )
 
-// exchange is a connection that sends a request in the very wait that reads the
-// beginning of its answer.
+// exchange is a connection that sends a request inside the same wait that reads the start of its answer.
 //
-// A wait of the runtime's forgets what had come before it began, so net.Conn
-// reads once in vain before it waits. Whoever sends a request only after his wait
-// has begun cannot miss the answer, and saves that read: a system call for each
-// request.
+// The runtime's poller forgets readiness from before a wait, so net.Conn first makes a read that finds nothing. A
+// request that is sent after the wait has begun cannot miss its answer, which saves that system call.
 type exchange struct {
 	net.Conn
 	raw  syscall.RawConn
@@ -38,7 +35,7 @@ func newExchange(conn net.Conn) (*exchange, error) {
 	return e, err
 }
 
-// ask takes a request, which the next Read sends.
+// ask queues a request, which the next Read sends.
 func (e *exchange) ask(request []byte) { e.out = request }
 
 // Read implements io.Reader.
@@ -55,7 +52,7 @@ func (e *exchange) Read(p []byte) (int, error) {
 			return e.n, e.err
 		}
 	}
-	// More than the kernel took at once.
+	// The kernel did not take the whole request at once.
 	rest := e.out
 	e.out = nil
 	if _, err := e.Conn.Write(rest); err != nil {
@@ -90,8 +87,8 @@ func (e *exchange) sendAndRead(fd uintptr) bool {
 	return true
 }
 
-// again makes a call until no signal interrupts it. The socket never lets one wait,
-// so the runtime need not hear of it, which costs more than a small read.
+// again repeats a system call while signals interrupt it. The socket never blocks, so the call bypasses the runtime's
+// bookkeeping, which costs more than a small read.
 func again(call, fd uintptr, b []byte) (int, error) {
 	for {
 		n, _, errno := syscall.RawSyscall(call, fd, uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)))

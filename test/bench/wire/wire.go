@@ -1,10 +1,8 @@
-// Package wire speaks HTTP/1.1 as a load generator must: one kept connection, one
-// request after another, next to nothing of the processor, which it shares with
-// the servers that it measures.
+// Package wire is an HTTP/1.1 client for a load generator. It sends one request after another on a kept connection, and
+// uses very little CPU, because it shares the processors with the servers that it measures.
 //
-// It is no general client: it follows no redirect, and refuses loudly whatever
-// answer it does not understand. Users of every system that speaks HTTP go
-// through it, so that none is measured with a better client than another.
+// It is not a general client: it follows no redirect, and returns an error for any answer that it does not understand.
+// All systems that speak HTTP are measured with it, so none gets a better client than another.
 package wire
 
 import (
@@ -19,8 +17,8 @@ import (
 	"time"
 )
 
-// Conn is a connection to one server, for one goroutine. It is made at the first
-// request, and anew after every error: what an answer was cut off from is unknown.
+// Conn is a connection to one server, for one goroutine. It dials at the first request, and again after every error,
+// because an unknown part of an answer may be left unread.
 type Conn struct {
 	// Limit is the most that a request may take.
 	Limit time.Duration
@@ -44,7 +42,7 @@ type Answer struct {
 	RetryAfter bool
 }
 
-// StatusError is an answer that is no success.
+// StatusError is an answer whose status is not a success.
 type StatusError struct {
 	Status     int
 	Body       string // its beginning
@@ -62,7 +60,7 @@ func (a Answer) Err() error {
 	return &StatusError{a.Status, string(a.Body[:min(len(a.Body), 300)]), a.RetryAfter}
 }
 
-// ErrForeign means that the server speaks something that is not understood here.
+// ErrForeign means that this client does not understand the server's answer.
 var ErrForeign = errors.New("the answer cannot be understood")
 
 const (
@@ -70,7 +68,7 @@ const (
 	largest    = 64 << 20 // bytes of an answer
 )
 
-// New is a connection to a host:port; nothing is dialled yet.
+// New returns a connection to a host:port, without dialling yet.
 func New(address string) *Conn { return &Conn{Limit: usualLimit, Dial: dialTCP, address: address} }
 
 func dialTCP(ctx context.Context, address string) (net.Conn, error) {
@@ -129,8 +127,7 @@ func (c *Conn) do(ctx context.Context, method, target, header string, body []byt
 	}
 }
 
-// ready dials if needed, and sees to it that the request ends in time. A deadline
-// costs a timer, so one serves many requests.
+// ready dials if needed, and sets the request's deadline. A deadline costs a timer, so one serves many requests.
 func (c *Conn) ready(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -212,7 +209,7 @@ func (c *Conn) read() (Answer, error) {
 	return a, err
 }
 
-// field takes in what one line of the head says.
+// field parses one header line.
 func (c *Conn) field(a *Answer, f *framing, line []byte) error {
 	name, value, ok := bytes.Cut(line, []byte(":"))
 	if !ok {
@@ -264,7 +261,7 @@ func (c *Conn) chunks() error {
 				return err
 			}
 		}
-		// Behind a chunk an empty line; behind the last one perhaps trailers first.
+		// An empty line follows each chunk. After the last chunk, trailers may come first.
 		for {
 			line, err := c.line()
 			if err != nil {
@@ -294,7 +291,7 @@ func (c *Conn) more(n int) error {
 	return err
 }
 
-// line is the next line without its end.
+// line returns the next line without its line ending.
 func (c *Conn) line() ([]byte, error) {
 	line, err := c.in.ReadSlice('\n')
 	switch {

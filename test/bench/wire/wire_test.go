@@ -17,9 +17,8 @@ import (
 
 func address(s *httptest.Server) string { return strings.TrimPrefix(s.URL, "http://") }
 
-// TestItSpeaksWithNetHTTP: requests arrive as they were meant, and answers of
-// every framing that net/http has are read whole.
-func TestItSpeaksWithNetHTTP(t *testing.T) {
+// A net/http server must receive the requests unchanged, and the client must read responses in each of its framings.
+func TestClientWorksWithANetHTTPServer(t *testing.T) {
 	connections := map[string]bool{}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		connections[r.RemoteAddr] = true
@@ -58,7 +57,7 @@ func TestItSpeaksWithNetHTTP(t *testing.T) {
 	}
 }
 
-func TestARefusalIsAnAnswer(t *testing.T) {
+func TestErrorStatusIsReturnedAsAResponse(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Retry-After", "1")
 		http.Error(w, "too much", http.StatusServiceUnavailable)
@@ -73,8 +72,7 @@ func TestARefusalIsAnAnswer(t *testing.T) {
 	}
 }
 
-// script answers connections one after the other with these bytes, each after a
-// request's head, and closes.
+// script serves one connection after another: it reads a request's header, sends these bytes, and closes.
 func script(t *testing.T, answers ...string) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -95,7 +93,7 @@ func script(t *testing.T, answers ...string) string {
 	return l.Addr().String()
 }
 
-func TestAnAnswerThatIsNotUnderstoodIsAnError(t *testing.T) {
+func TestMalformedResponseIsAnError(t *testing.T) {
 	for text, foreign := range map[string]bool{
 		"":                      false,
 		"HTTP/1.1 200 OK\r\nCo": false,
@@ -120,7 +118,7 @@ func TestAnAnswerThatIsNotUnderstoodIsAnError(t *testing.T) {
 	}
 }
 
-func TestAConnectionThatTheServerEndsIsMadeAnew(t *testing.T) {
+func TestClientReconnectsAfterTheServerCloses(t *testing.T) {
 	ok := "HTTP/1.1 200 OK\r\nContent-Length: 1\r\nConnection: close\r\n\r\n"
 	c := New(script(t, "HTTP/1.1 100 Continue\r\n\r\n"+ok+"a", ok+"b", "HTTP/1.0 204 No Content\r\n\r\n", "", ok+"c"))
 	defer c.Close()
@@ -132,7 +130,7 @@ func TestAConnectionThatTheServerEndsIsMadeAnew(t *testing.T) {
 	}
 }
 
-func TestARequestEndsInTime(t *testing.T) {
+func TestRequestTimesOut(t *testing.T) {
 	hang := make(chan struct{})
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-hang }))
 	defer server.Close()

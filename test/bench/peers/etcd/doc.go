@@ -1,7 +1,6 @@
-// Package etcd is etcd as a peer: three processes of its real server, built from
-// its module, reached over gRPC with its own client.
-// Our own cluster is here too, where that client drives it.
+// Package etcd runs etcd as a peer: three processes of its real server, built from its module and reached over gRPC
+// with its own client. The package can also drive our cluster with that client.
 //
-// It is no part of the product; test/etcd is where our store's meaning is
-// compared with etcd's. test/bench/peers/members runs the processes.
+// It is not part of the product. test/etcd compares our store's behaviour with etcd's, and test/bench/peers/members
+// runs the processes.
 package etcd

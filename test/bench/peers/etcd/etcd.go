@@ -21,7 +21,7 @@ import (
 // Package is the program of its members.
 const Package = "go.etcd.io/etcd/server/v3"
 
-// connections is how many over gRPC all users share.
+// connections is the number of gRPC connections that all users share.
 const connections = 32
 
 type cluster struct {
@@ -75,12 +75,11 @@ func (c *cluster) start(ctx context.Context, dir string, peerAddresses []string)
 	return c.Run(ctx, dir, args, c.first)
 }
 
-// settings are the flags that differ from etcd's defaults. Besides, gRPC and
-// REST have a port each, which spares both the sorting out (etcd's
-// --listen-client-http-urls).
+// settings are the flags that differ from etcd's defaults. gRPC and REST also get a port each, which saves
+// demultiplexing them (etcd's --listen-client-http-urls).
 func (c *cluster) settings() []string {
 	flags := []string{
-		// A line for each slow request is written under load: it costs the server.
+		// Under load etcd would log each slow request, which slows it down.
 		"--log-level", "error",
 		// No cell may end in an alarm for space; the default is 2 GiB.
 		"--quota-backend-bytes", strconv.Itoa(8 << 30),
@@ -93,7 +92,7 @@ func (c *cluster) settings() []string {
 	return flags
 }
 
-// first writes a key, and then looks who leads.
+// first writes a key, and then finds the leader.
 func (c *cluster) first(ctx context.Context) error {
 	client, err := dial(c.Network, c.grpc...)
 	if err != nil {
@@ -140,6 +139,6 @@ func (c *cluster) Way(protocol string) (system.Way, error) {
 	if protocol != "grpc" {
 		return nil, fmt.Errorf("etcd has no way %q: %w", protocol, system.ErrNot)
 	}
-	// All ask the leader, so that no member passes writes on.
+	// All users call the leader, so that no member forwards writes.
 	return newCalls(nil, connections, slices.Concat(c.grpc[c.Leader:], c.grpc[:c.Leader]))
 }

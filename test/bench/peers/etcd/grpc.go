@@ -10,8 +10,8 @@ import (
 	"paxos/test/bench/system"
 )
 
-// calls is the way over gRPC: etcd's own client, some connections to the leader,
-// shared by all users. After an error a user goes to the next member.
+// calls is the system.Way over gRPC. All users share a few connections of etcd's own client to the leader. After an
+// error a user moves to the next member.
 type calls struct {
 	clients [][]*clientv3.Client // of each member, the leader's first
 }
@@ -61,7 +61,7 @@ func (u *caller) client() *clientv3.Client {
 	return shared[u.number%len(shared)]
 }
 
-// judge takes the user elsewhere after an error.
+// judge moves the user to another member after an error.
 func (u *caller) judge(err error) error {
 	if err != nil {
 		u.member = (u.member + 1) % len(u.way.clients)

@@ -10,13 +10,12 @@ import (
 // Size is how many members a peer's cluster has.
 const Size = 3
 
-// Cluster is what all peers have of a system.System; each adds how its members are
-// started, and its ways.
+// Cluster is the part of a system.System that all peers share. Each adds how its members start, and how users connect.
 type Cluster struct {
 	Group
 	System  string // its name
 	Program string // the path of the server
-	// Leads asks the members who of them leads.
+	// Leads asks the members which of them is the leader.
 	Leads  func(context.Context) (int, error)
 	Leader int      // who led when all was ready
 	Env    []string // of the members; nil for that of this process

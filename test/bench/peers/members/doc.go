@@ -1,7 +1,6 @@
-// Package members runs the processes of a peer's cluster: it gives them ports
-// and directories, keeps what they log, kills one of them or ends them all. A Network
-// puts each of them on a machine of its own, behind links with a delay.
+// Package members runs the processes of a peer's cluster. It assigns ports and directories, keeps the logs, and kills
+// one process or stops all. A Network puts each process on a simulated machine, behind links with a delay.
 //
-// It knows no peer: what is started with which settings is in test/bench/peers/etcd
-// and its neighbours. Our ten processes are started by internal/cluster/local.
+// It is independent of any peer: commands and settings are in test/bench/peers/etcd and its neighbours.
+// internal/cluster/local starts our own ten processes.
 package members

@@ -95,7 +95,7 @@ func (m *member) over() bool {
 	}
 }
 
-// Processes are those that were started and have not ended, in their order.
+// Processes returns the running processes, in order.
 func (g *Group) Processes() []int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -108,8 +108,7 @@ func (g *Group) Processes() []int {
 	return ids
 }
 
-// Lose ends the named member at once, and waits for its end; or silently stops it,
-// until Stop.
+// Lose kills the named member and waits for its exit, or silently pauses it until Stop.
 func (g *Group) Lose(name string, silently bool) (int, error) {
 	g.mu.Lock()
 	i := slices.IndexFunc(g.running, func(m *member) bool { return m.Name == name })
@@ -194,8 +193,8 @@ func (g *Group) Stop() error {
 	return errors.Join(problems...)
 }
 
-// Until asks try again and again, until it succeeds, a member has ended, or
-// Ready is over. The error holds the ends of the members' logs.
+// Until calls try until it succeeds, a member has exited, or Ready has passed. The error quotes the ends of the
+// members' logs.
 func (g *Group) Until(ctx context.Context, what string, try func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(g.Ready, Ready))
 	defer cancel()
@@ -261,7 +260,7 @@ func tail(to io.Writer, path string) error {
 	return err
 }
 
-// Addresses are n of 127.0.0.1 with ports that are free now, all different.
+// Addresses returns n different addresses of 127.0.0.1 whose ports are free now.
 func Addresses(n int) ([]string, error) {
 	var addresses []string
 	for range n {

@@ -20,8 +20,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("paxos/internal/cluster/local.spawn"))
 }
 
-// shell starts members that run a script each, and waits until all have said
-// "ready" to their logs.
+// shell starts members that each run a script, and waits until all have logged "ready".
 func shell(t *testing.T, g *Group, scripts ...string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
@@ -79,7 +78,7 @@ func TestOneMemberIsKilledAndTheOthersAreStopped(t *testing.T) {
 	gone(t, all...)
 }
 
-func TestASilentMemberIsThereAndDoesNothing(t *testing.T) {
+func TestSilentMemberExistsButDoesNothing(t *testing.T) {
 	var g Group
 	shell(t, &g, waits, waits)
 	pid, err := g.Lose("a", true)
@@ -96,7 +95,7 @@ func TestASilentMemberIsThereAndDoesNothing(t *testing.T) {
 	begin := time.Now()
 	testutil.Must(t, g.Stop())
 	if took := time.Since(begin); took > Grace/2 {
-		t.Errorf("who is stopped did not hear that it is to end: %v", took)
+		t.Errorf("a paused member did not get the signal to exit: %v", took)
 	}
 	gone(t, pid)
 }
@@ -107,7 +106,7 @@ func stopped(t *testing.T, pid int) bool {
 	return strings.HasPrefix(string(text[strings.LastIndexByte(string(text), ')'):]), ") T")
 }
 
-func TestAMemberThatWillNotEndIsKilled(t *testing.T) {
+func TestMemberThatDoesNotExitIsKilled(t *testing.T) {
 	g := Group{Grace: 100 * time.Millisecond}
 	shell(t, &g, `trap "" TERM; echo ready; while :; do sleep 0.05; done`, `trap "" TERM; echo ready; while :; do sleep 0.05; done`)
 	all := g.Processes()
@@ -134,7 +133,7 @@ func TestWaitingEndsAndQuotesTheLogs(t *testing.T) {
 	}
 }
 
-func TestWaitingEndsWhenAMemberDoes(t *testing.T) {
+func TestWaitingEndsWhenAMemberExits(t *testing.T) {
 	var g Group
 	t.Cleanup(func() { testutil.Must(t, g.Stop()) })
 	testutil.Must(t, g.Start(t.TempDir(), Program{Name: "a", Path: "/bin/sh", Args: []string{"-c", waits}},
@@ -149,7 +148,7 @@ func TestWaitingEndsWhenAMemberDoes(t *testing.T) {
 	}
 }
 
-func TestAProgramThatIsNotThereIsNamed(t *testing.T) {
+func TestMissingProgramIsNamed(t *testing.T) {
 	var g Group
 	err := g.Start(t.TempDir(), Program{Name: "a", Path: "/nowhere/server"})
 	if err == nil || !strings.Contains(err.Error(), "/nowhere/server") {
