@@ -13,14 +13,14 @@ import (
 	"paxos/paxos"
 )
 
-// shown is the highest revision of the store that anybody was shown until a time.
+// shown is the highest revision of the store that any user had seen by a given time.
 type shown struct {
 	at       int64
 	revision paxos.Number
 }
 
-// readBounded reads from states that may be old while others write, and judges how
-// old they are: by the revision of the store, so it does not matter which key is read.
+// readBounded makes reads that allow stale states while others write, and checks their age. It uses the store's
+// revision, so the key that is read does not matter.
 func readBounded(ctx context.Context, u *user) {
 	for ; ctx.Err() == nil; sleep.For(ctx, 5*time.Millisecond) {
 		maxAge := []time.Duration{20 * time.Millisecond, 200 * time.Millisecond, 2 * time.Second}[u.dice.IntN(3)]
@@ -35,11 +35,9 @@ func readBounded(ctx context.Context, u *user) {
 	}
 }
 
-// judgeAge demands of a state that it has all that anybody was shown longer before
-// the call than the read allows, or than the answer tells. The learner counts from
-// when it is asked, which is after the call, and all processes of one machine read
-// one monotonic clock: so nothing is allowed for but the millisecond of which the
-// age that is told leaves out a part.
+// judgeAge checks that a state includes every revision that any user saw earlier than the age that the read allows, or
+// that the answer reports. The learner counts from the request's arrival, which is after the call, and all processes of
+// one host share a monotonic clock. So the only tolerance is the millisecond to which the reported age is rounded.
 func (r *recorder) judgeAge(call int64, maxAge time.Duration, f client.Freshness) {
 	if f.Consistency != "bounded" || f.Age == nil {
 		r.report.Errorf("a bounded read is answered without its age: %+v", f)

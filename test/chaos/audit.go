@@ -11,8 +11,7 @@ import (
 	"paxos/internal/audit"
 )
 
-// audit replays what every process wrote down of itself, over the whole run,
-// against the protocol's invariants.
+// audit checks the traces of all processes, over the whole run, against the protocol's invariants.
 func (r *run) audit() error {
 	began := time.Now()
 	replay, err := audit.ReadDir(filepath.Join(r.c.dir, "trace"))
@@ -51,10 +50,9 @@ func (r *run) findRaces() error {
 	return err
 }
 
-// audited takes what a replay found. Nobody may be missing in it, and no member
-// may have lost its disk: what breaks here breaks none, and an acceptor that does
-// not vote would let a lost vote go unnoticed. If the members change, disks are lost on
-// purpose, and the operator sees to it that no others are. Machines must have lost exactly the volumes that the
+// audited checks the result of a replay. Every node must appear in it, and no member may have lost its disk: these
+// faults destroy no disk, and an acceptor that does not vote would hide a lost vote. If the members change, disks are
+// lost on purpose, and the operator checks that no others are. Machines must have lost exactly the volumes that the
 // nemesis emptied. An acceptor that was started on a neighbour's disk has lost nothing.
 func (r *run) audited(replay *audit.Replay) {
 	for _, u := range replay.Unseen() {

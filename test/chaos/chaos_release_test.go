@@ -30,8 +30,8 @@ func TestMistakesLeakNoDataAndAreUndone(t *testing.T) {
 	}
 }
 
-// One node of each role is of a release, the last one or an earlier one. With PAXOS_LONG they meet every fault.
-func TestNodesOfTheLastReleaseGoThroughFaultsBesideTodays(t *testing.T) {
+// One node of each role runs the last release or an earlier one. With PAXOS_LONG the test injects every fault.
+func TestMixedReleasesSurviveFaults(t *testing.T) {
 	o := Options{Operations: 5_000, Phase: 6 * time.Second, Faults: []string{"kill", "pause", "cut"}}
 	if testutil.Long() {
 		o.Operations, o.Faults = 60_000, Faults

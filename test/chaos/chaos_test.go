@@ -18,7 +18,7 @@ func TestStoreIsLinearizableThroughPowerCuts(t *testing.T) {
 	play(t, Options{Operations: 3_000, Phase: 2 * time.Second, Faults: []string{"kill", "pause", "cut", "power"}})
 }
 
-// play runs a cluster through those of the faults that are possible here.
+// play runs a cluster under each of the given faults that this host supports.
 func play(t *testing.T, o Options) {
 	t.Helper()
 	var flags []string

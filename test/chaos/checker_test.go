@@ -12,7 +12,7 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// verdict is what the checker must say of a history that is written by hand.
+// verdict is a handwritten history with the checker's expected result.
 type verdict struct {
 	name    string
 	right   bool
@@ -29,7 +29,7 @@ func lost(call int64, in asked) porcupine.Operation {
 	return op(call, math.MaxInt64, in, told{fate: unknown})
 }
 
-// is is an answer that shows a value, no one of a condition that did not hold.
+// is returns an answer with a value. no returns the answer to a condition that failed.
 func is(value string) told { return told{value: value} }
 func no(value string) told { return told{value: value, fate: declined} }
 
@@ -38,8 +38,8 @@ var (
 	yes  = told{}
 )
 
-// check compares the checker's verdicts with those that are right; they must be
-// the same with and without the writes that nobody has seen.
+// check compares the checker's verdicts with the expected ones. They must be the same with and without the writes that
+// nobody has read.
 func check(t *testing.T, model porcupine.Model, verdicts []verdict) {
 	t.Helper()
 	for _, v := range verdicts {
@@ -55,7 +55,7 @@ func check(t *testing.T, model porcupine.Model, verdicts []verdict) {
 	}
 }
 
-func TestTheCheckerKnowsRegisters(t *testing.T) {
+func TestCheckerJudgesRegisters(t *testing.T) {
 	put := func(v string) asked { return asked{kind: "put", value: v} }
 	swap := func(old, v string) asked { return asked{kind: "swap", old: old, value: v} }
 	a, b := op(1, 2, put("a"), yes), op(3, 4, put("b"), yes)
@@ -84,7 +84,7 @@ func TestTheCheckerKnowsRegisters(t *testing.T) {
 	})
 }
 
-// Without their places, 20 appends have more orders than the checker can try.
+// Unless their positions are known, 20 appends have more orders than the checker can try.
 func TestPrunePlacesUnknownAppends(t *testing.T) {
 	var history []porcupine.Operation
 	var items []string
@@ -99,7 +99,7 @@ func TestPrunePlacesUnknownAppends(t *testing.T) {
 	}
 }
 
-func TestTheCheckerKnowsLists(t *testing.T) {
+func TestCheckerJudgesLists(t *testing.T) {
 	add := func(v string) asked { return asked{kind: "append", value: v} }
 	now := func(count int) told { return told{count: count} }
 	a, b := op(1, 2, add("a"), now(1)), op(3, 4, add("b"), now(2))
@@ -117,7 +117,7 @@ func TestTheCheckerKnowsLists(t *testing.T) {
 	})
 }
 
-func TestTheCheckerKnowsCounters(t *testing.T) {
+func TestCheckerJudgesCounters(t *testing.T) {
 	one := asked{kind: "increment"}
 	first, second := op(1, 2, one, is("1")), op(3, 4, one, is("2"))
 	check(t, counters, []verdict{
@@ -131,7 +131,7 @@ func TestTheCheckerKnowsCounters(t *testing.T) {
 	})
 }
 
-func TestTheCheckerKnowsLocks(t *testing.T) {
+func TestCheckerJudgesLocks(t *testing.T) {
 	acquire := asked{kind: "acquire"}
 	hold := func(call, end int64, token uint64) porcupine.Operation {
 		return op(call, end, acquire, told{token: token})

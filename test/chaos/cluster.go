@@ -25,7 +25,7 @@ import (
 	"paxos/test/support/harness"
 )
 
-// cluster is the processes, the network between them, the disks under them, and the way in.
+// cluster holds the processes, their network and disks, and the means to reach them.
 type cluster struct {
 	report *report
 	dir    string
@@ -66,8 +66,8 @@ func nodeID(role paxos.RoleName, number int) paxos.NodeID {
 	return paxos.NodeID(string(role) + strconv.Itoa(number))
 }
 
-// settings of all nodes that have them: small segments and snapshots that come
-// often, so that journals are truncated and snapshots sent in a run of a minute.
+// settings apply to every node that has these flags. Small segments and frequent snapshots make even a run of a minute
+// truncate journals and send snapshots.
 var settings = map[paxos.RoleName][]string{
 	paxos.AcceptorRole: {"--segment-bytes", "1048576", "--allow-unsafe-filesystem"},
 	paxos.LearnerRole:  {"--snapshot-slots", "1000", "--snapshot-bytes", "2097152", "--allow-unsafe-filesystem"},
@@ -104,7 +104,7 @@ func newCluster(o Options, dir string, r *report) (*cluster, error) {
 	return c, nil
 }
 
-// close ends everything, however far it came.
+// close stops and removes everything, even if the setup was incomplete.
 func (c *cluster) close() error {
 	var failed []error
 	if c.twin != nil {
@@ -187,7 +187,7 @@ func (c *cluster) all() []*node {
 	return c.nodes
 }
 
-// add takes a node into service: users ask it, and faults hit it.
+// add puts a node into service: users send requests to it, and faults hit it.
 func (c *cluster) add(n *node) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -228,7 +228,7 @@ func (c *cluster) readers() []*node {
 	return append(c.of(paxos.ClientRole), c.of(paxos.LearnerRole)...)
 }
 
-// start starts those of the nodes that do not run.
+// start starts each of these nodes that is not running.
 func (c *cluster) start(nodes ...*node) error {
 	for _, n := range nodes {
 		if err := n.Start(func(err error) { c.report.Errorf("%v", err) }); err != nil {
@@ -252,7 +252,7 @@ func (c *cluster) get(ctx context.Context, n *node, path string, to any) bool {
 	return response.StatusCode == http.StatusOK && json.NewDecoder(response.Body).Decode(to) == nil
 }
 
-// form makes the cluster out of nodes that have just been started.
+// form initialises a cluster from nodes that have just started.
 func (c *cluster) form(ctx context.Context) error {
 	first := c.of(paxos.AcceptorRole)[0]
 	err := harness.Until(ctx, time.Minute, "the acceptors to form the cluster", func() bool {
@@ -279,7 +279,7 @@ func (c *cluster) form(ctx context.Context) error {
 	return c.whole(ctx)
 }
 
-// whole waits until one leads, and all nodes answer and are well.
+// whole waits until there is a leader, and all nodes answer and are healthy.
 func (c *cluster) whole(ctx context.Context) error {
 	led := func() bool { _, ok := c.leads(ctx); return ok }
 	if err := harness.Until(ctx, time.Minute, "a leader", led); err != nil {
@@ -288,7 +288,7 @@ func (c *cluster) whole(ctx context.Context) error {
 	return harness.Until(ctx, time.Minute, "all nodes to be well", func() bool { return len(c.sick(ctx)) == 0 })
 }
 
-// sick says of each node that is not well what it says of itself.
+// sick returns the status that each unhealthy node reports.
 func (c *cluster) sick(ctx context.Context) (list []string) {
 	for _, n := range c.endpoints() {
 		h := client.Health{Status: "without an answer"}
@@ -299,8 +299,7 @@ func (c *cluster) sick(ctx context.Context) (list []string) {
 	return list
 }
 
-// leads asks the proposers which of them leads; of two that say so, it is the
-// one with the higher ballot.
+// leads asks the proposers for the leader. If two claim to lead, it returns the one with the higher ballot.
 func (c *cluster) leads(ctx context.Context) (best client.Leader, known bool) {
 	var mu sync.Mutex
 	var group sync.WaitGroup

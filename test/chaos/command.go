@@ -49,8 +49,7 @@ too little happened, or it was interrupted; 2: wrong usage.
 
 `
 
-// perCluster is how many operations one cluster answers before it is judged and
-// a fresh one takes its place: traces are large.
+// perCluster is how many operations a cluster answers before it is checked and replaced, because traces are large.
 const perCluster = 60_000
 
 // perClusterWithTwin is perCluster for the slower users of a run with mistakes.
@@ -78,7 +77,7 @@ type command struct {
 	left   []string // kinds that cannot be done here
 }
 
-// Main is the command chaos; it gives the exit code.
+// Main runs the command chaos, and returns the exit code.
 func Main(args []string, stdout, stderr io.Writer) int {
 	c := command{stderr: stderr, began: time.Now()}
 	figures.Commit() // of the tree as it is now, not when the run ends
@@ -168,8 +167,8 @@ func (c *command) check(rest int) error {
 	return nil
 }
 
-// prepare makes the directory, and leaves out loudly what cannot be done here,
-// unless it was asked for by name.
+// prepare creates the directory. It skips, with a notice, the faults that this host does not support, unless they were
+// requested by name.
 func (c *command) prepare(given bool) error {
 	if c.sums != "" {
 		f, err := figures.Read(c.sums)
@@ -212,7 +211,7 @@ func (c *command) prepare(given bool) error {
 	return nil
 }
 
-// workshop is on a real disk wherever /tmp is not.
+// workshop is the working directory. It is on a real disk even if /tmp is not.
 const workshop = "/var/tmp"
 
 // run runs one cluster after the other.
@@ -266,8 +265,7 @@ func (c *command) share(done int) int {
 	return min(perCluster, c.operations-done)
 }
 
-// end keeps the sums and clears up. Clusters that came to their end count, when
-// the next one was interrupted, too.
+// end saves the totals and cleans up. Finished clusters count even if a later one was interrupted.
 func (c *command) end(ctx context.Context, err error, wrong []string, sums map[string]int64, stdout io.Writer) int {
 	right, enough := len(wrong) == 0, sums["operations"] >= int64(c.operations)
 	if c.byTime {

@@ -17,9 +17,8 @@ import (
 	"paxos/paxos"
 )
 
-// counterUsers add one to counters, and send that again, every time through
-// another client service and under the same key, until it is acknowledged. Each
-// must count once: in the end the sums are the numbers of acknowledgements.
+// counterUsers increment counters. They retry with the same idempotency key, each time at another client service, until
+// the increment is acknowledged. The final sums must equal the numbers of acknowledgements.
 func counterUsers() *workload {
 	return &workload{
 		name: "counters", model: counters, ways: []forgery{tooFew, tooMany, foreign}, judge: judgeSums,
@@ -30,8 +29,7 @@ func counterUsers() *workload {
 	}
 }
 
-// judgeSums compares each counter's value, which every node says alike by now,
-// with what was acknowledged.
+// judgeSums compares each counter's value, on which all nodes agree by now, with the acknowledged increments.
 func judgeSums(_ context.Context, r *recorder) error {
 	sum := 0
 	for _, part := range byKey(r.ops) {
@@ -42,7 +40,7 @@ func judgeSums(_ context.Context, r *recorder) error {
 			}
 		}
 		last, _ := before(part, math.MaxInt64, "read")
-		// A counter whose increments never came is not there.
+		// A counter that was never incremented does not exist.
 		if got := last.Output.(told).value; got != strconv.Itoa(acks) && (got != "" || acks != 0) {
 			r.report.Errorf("%s is %s in the end, and %d increments were acknowledged",
 				part[0].Input.(asked).key, got, acks)
@@ -67,7 +65,7 @@ func useCounters(ctx context.Context, u *user) {
 	}
 }
 
-// increment adds one, once, however often it has to be asked for.
+// increment adds one exactly once, however many retries that takes.
 func (u *user) increment(key, name string) {
 	in, call := asked{key: key, kind: "increment"}, u.r.now()
 	clients := u.of(paxos.ClientRole)

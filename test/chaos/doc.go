@@ -1,27 +1,21 @@
-// Package chaos runs ten real processes over real sockets, breaks them, their
-// network and their disks on purpose, and judges what users were told and what
-// the nodes did.
+// Package chaos runs ten real processes over real sockets, injects faults into them, their network and their disks, and
+// checks the answers to users and the nodes' actions.
 //
-// Four kinds of users work at once while a nemesis goes through the faults:
-// registers (put, swap), lists (append), counters (increments under one key,
-// sent again until they are acknowledged), and locks (fenced writes of holders
-// who sleep too long). A checker (porcupine) decides whether all that they were
-// told can have come from one store that never fails; a history that it cannot
-// decide is a failure too. It must also say no to answers that are forged. Keys
-// are given up for fresh ones after some dozens of operations, so that each
-// key's history is decided soon, and whatever its fate was.
+// Four kinds of users work at once while the nemesis injects faults: registers (put, swap), lists (append), counters
+// (increments, retried under one idempotency key until acknowledged), and locks (fenced writes by holders who sleep too
+// long). A checker (porcupine) decides whether all answers could have come from one store that never fails. A history
+// that it cannot decide is a failure too, and it must reject forged answers. Keys are replaced after some dozens of
+// operations, so that each key's history is short and quick to decide.
 //
-// The faults, a phase each, one node of a role at a time but for the last:
-// kill -9, SIGSTOP, SIGTERM, cuts of the network (in namespaces, test/support/netns),
-// failing and short writes and syncs, slow syncs (on disks of test/chaos/lossfs),
-// and the power, which all acceptors lose at once, with what they had not synced.
-// Every process writes down what it made durable and said (PAXOS_TRACE_DIR), and
-// package audit judges that by the simulator's invariants.
+// Each kind of fault has a phase: kill -9, SIGSTOP, SIGTERM, network cuts (in namespaces, test/support/netns), failing
+// and short writes and syncs, slow syncs (on disks of test/chaos/lossfs), and power cuts. A power cut hits all
+// acceptors at once, and may lose their unsynced data. The other faults hit one node of a role at a time. Every process
+// traces what it persisted and sent (PAXOS_TRACE_DIR), and package audit checks the traces against the simulator's
+// invariants.
 //
-// With Options.Members an operator works beside the nemesis. It adds, removes and
-// replaces acceptors and learners, resizes quorums, empties and damages disks, lets
-// newcomers and learners die for good, runs two processes under one id, and wakes
-// disks that were replaced long ago. It deletes who left as early as is allowed.
+// With Options.Members an operator works beside the nemesis. It adds, removes and replaces acceptors and learners,
+// resizes quorums, empties and damages disks, kills new nodes and learners permanently, runs two processes under one
+// id, and restarts disks that were replaced long ago. It deletes former members as early as is allowed.
 //
 // With Options.Machines three processes run all roles, and each fault hits a whole machine. Machines also lose their
 // volumes, and get old copies of them back.
@@ -31,12 +25,11 @@
 // nodes must serve while a mistake lasts, and all nodes after it is undone.
 //
 // With Options.Packs the values move to tiny packs at a random moment. One learner at a time then loses packs, or finds
-// bits flipped in them. It may end, and must recover when it is started again.
+// bits flipped in them. It may exit, and must recover when it is started again.
 //
 // With Options.Guest a foreign program works through etcd's API in place of the users (test/foreign).
 //
-// Too little is a failure: of operations, of faults of a kind, of successes in a
-// phase, of leader changes. test/cmd/chaos is the long form. Its neighbours: sim has
-// the same faults and more, by dice and without processes; test/integration
-// measures single faults; test/cluster plays given topologies.
+// A run also fails if it has too few operations, faults of a kind, successes in a phase, or leader changes.
+// test/cmd/chaos runs the long form. Related packages: sim injects these faults and more at random, without processes;
+// test/integration measures single faults; test/cluster tests given topologies.
 package chaos

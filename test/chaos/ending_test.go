@@ -17,7 +17,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestAnInterruptedRunIsNeitherAFailureNorASuccess(t *testing.T) {
+func TestInterruptedRunNeitherFailsNorPasses(t *testing.T) {
 	interrupted, cancel := context.WithCancel(context.Background())
 	cancel()
 	for name, c := range map[string]struct {
@@ -61,7 +61,7 @@ func TestAnInterruptedRunIsNeitherAFailureNorASuccess(t *testing.T) {
 	}
 }
 
-func TestWhoIsMissingInTheAuditIsAFailure(t *testing.T) {
+func TestAuditFailsIfANodeIsMissing(t *testing.T) {
 	configuration := paxos.Seeds{Acceptors: []paxos.NodeID{"acceptor1"}, Learners: []paxos.NodeID{"learner1"}}
 	member := paxos.Identity{Standing: paxos.Member, Cluster: paxos.ClusterID{1}, Node: "acceptor1", Store: 5, Config: configuration, Stores: []paxos.StoreOf{{Acceptor: "acceptor1", Store: 5}}}
 	for words, c := range map[string]struct {

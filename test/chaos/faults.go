@@ -21,14 +21,14 @@ import (
 	"paxos/test/support/netns"
 )
 
-// pause freezes a process, for longer than an election takes too.
+// pause freezes a process, sometimes for longer than an election takes.
 func (n *nemesis) pause(victim *node, b *broken) {
 	n.must(victim.Signal(syscall.SIGSTOP, false))
 	b.mend = func() error { return victim.Signal(syscall.SIGCONT, false) }
 	b.until = time.Now().Add(n.between(200*time.Millisecond, 3*time.Second))
 }
 
-// cut takes a node off the network: both ways, or one of them.
+// cut disconnects a node from the network, in one direction or both.
 func (n *nemesis) cut(victim *node, how string, b *broken) {
 	var links []netns.Link
 	for _, other := range n.c.all() {
@@ -47,8 +47,7 @@ func (n *nemesis) cut(victim *node, how string, b *broken) {
 	b.until = time.Now().Add(n.between(300*time.Millisecond, 3*time.Second))
 }
 
-// slow makes syncs take longer than anybody expects: of one node for a long
-// time, or of all acceptors for a short one.
+// slow delays syncs: those of one node for a long time, or those of all acceptors for a short time.
 func (n *nemesis) slow(victim *node, whom string, b *broken) {
 	hit, takes := []*node{victim}, n.between(50*time.Millisecond, time.Second)
 	if whom == "acceptors" {
@@ -66,12 +65,11 @@ func (n *nemesis) slow(victim *node, whom string, b *broken) {
 	b.until = time.Now().Add(n.between(500*time.Millisecond, 2*time.Second))
 }
 
-// endLimit is how long a node may take to end after its disk has failed it.
+// endLimit is how long a node may take to exit after a disk error.
 const endLimit = 15 * time.Second
 
-// spoil makes a disk fail until its node ends by itself, as it must, and starts
-// the node again when the disk is well. A node that writes no data meanwhile does
-// not notice.
+// spoil makes a disk fail until its node exits, as it must. It then repairs the disk and restarts the node. A node that
+// writes no data meanwhile does not notice the fault.
 func (n *nemesis) spoil(victim *node, how string, b *broken) {
 	var failed atomic.Int64
 	victim.MayExit(true)
@@ -84,7 +82,7 @@ func (n *nemesis) spoil(victim *node, how string, b *broken) {
 		if failed.Load() == 0 {
 			victim.disk.Inject(nil)
 		}
-		// Asked again: the last operation may have come in between.
+		// Check again, because the last operation may have happened meanwhile.
 		if failed.Load() == 0 {
 			n.counts["disk faults that nobody noticed"]++
 			victim.MayExit(false)
@@ -117,9 +115,8 @@ func isDispensable(name string) bool {
 	return slices.Contains(hints, path.Base(name))
 }
 
-// trouble is what a disk does whose operations fail. It counts them, except those of dispensable files. A short write
-// ends between two sectors: kernels write whole pages, and a journal takes a sector of which only a part was written
-// for a damaged one.
+// trouble makes a disk's operations fail, and counts the failures, except those of dispensable files. A short write
+// ends at a sector boundary: kernels write whole pages, and a journal treats a partly written sector as damaged.
 func trouble(how string, failed *atomic.Int64) func(memfs.Op) *memfs.Fault {
 	return func(op memfs.Op) *memfs.Fault {
 		fail := func(f memfs.Fault) *memfs.Fault {
@@ -147,8 +144,8 @@ func trouble(how string, failed *atomic.Int64) func(memfs.Op) *memfs.Fault {
 // extraFailures bounds the power failures that a phase adds to its length.
 const extraFailures = 10
 
-// powerPhase takes the power of all acceptors, or of all nodes, again and again. A failure may find nothing unsynced,
-// and the dice may keep all or lose all. So the phase goes on until changes were both lost and kept.
+// powerPhase repeatedly cuts the power of all acceptors, or of all nodes. A cut may find nothing unsynced, or may by
+// chance keep or lose everything. So the phase goes on until changes were both lost and kept.
 func (n *nemesis) powerPhase(ctx context.Context, length time.Duration) error {
 	lasts, all := n.lasts(length), n.dice.IntN(2) == 0
 	for ; lasts(); all = !all {
@@ -164,7 +161,7 @@ func (n *nemesis) powerPhase(ctx context.Context, length time.Duration) error {
 	return nil
 }
 
-// missingPick gives the fate that no unsynced change has met yet, nil if they have met both.
+// missingPick returns the outcome, lost or kept, that no unsynced change has had yet, or nil if both have occurred.
 func (n *nemesis) missingPick() func(int) int {
 	switch {
 	case n.counts["unsynced changes lost"] == 0:
@@ -175,9 +172,8 @@ func (n *nemesis) missingPick() func(int) int {
 	return nil
 }
 
-// power lets syncs be slow for a while, so that much is under way, takes the
-// power of all acceptors at once (or of all nodes), and gives it back. Of
-// machines it hits one, or all.
+// power slows syncs for a while, so that many are in progress. It then cuts the power of all acceptors (or all nodes)
+// at once, and restores it. With machines it hits one, or all.
 func (n *nemesis) power(ctx context.Context, all bool, pick func(int) int) error {
 	slow := n.c.processesOf(paxos.AcceptorRole)
 	for _, h := range slow {
@@ -203,7 +199,7 @@ func (n *nemesis) power(ctx context.Context, all bool, pick func(int) int) error
 	})
 }
 
-// blackout takes the power of nodes and their disks at once, and starts them again.
+// blackout cuts the power of nodes and their disks at once, and starts them again.
 func (n *nemesis) blackout(nodes []*node, pick func(int) int) error {
 	var hit []*node
 	var disks []*lossfs.Disk
@@ -241,8 +237,7 @@ func (n *nemesis) blackout(nodes []*node, pick func(int) int) error {
 	return n.c.start(hit...)
 }
 
-// pick says what survives of what was not synced: nothing, all, or each sector
-// and each name as it falls.
+// pick chooses which unsynced changes survive: none, all, or each sector and name at random.
 func (n *nemesis) pick() func(int) int {
 	switch n.dice.IntN(5) {
 	case 0:

@@ -16,11 +16,10 @@ import (
 	"paxos/test/support/harness"
 )
 
-// records is where lock holders write, a record for each lock.
+// records is the prefix under which lock holders write, one record for each lock.
 const records = "records/"
 
-// film is what a watch showed of the records that lock holders wrote: every
-// change, in the order of the log, also those that nobody read.
+// film holds every change of the lock holders' records as a watch showed it, in log order, even if nobody read it.
 type film struct {
 	stop    context.CancelFunc
 	done    chan struct{}
@@ -72,9 +71,8 @@ func (f *film) seen(key string) bool {
 	return false
 }
 
-// judge compares the film with what the writers were told: every acknowledged
-// write is in it once, no refused one is, and of each lock the tokens never
-// fall.
+// judge compares the watched changes with the writers' answers. Each acknowledged write must appear once, no refused
+// write may appear, and a lock's tokens must never decrease.
 func (f *film) judge(ctx context.Context, r *recorder) error {
 	waiting, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
@@ -118,8 +116,7 @@ func (f *film) judge(ctx context.Context, r *recorder) error {
 	return nil
 }
 
-// falling gives what is wrong with the order of changes, and how often each
-// value of a lock's record was shown.
+// falling returns the errors in the order of changes, and how often each value of a lock's record appeared.
 func falling(changes []client.Changes) (wrong []string, shown map[string]int) {
 	shown = map[string]int{}
 	last := map[string]uint64{}

@@ -10,17 +10,15 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// A forgery says what the answer of one operation of a key's history would be
-// if the store had lied; ok is false if that operation cannot be forged in this
-// way so that it certainly is a lie.
+// A forgery returns a false answer for one operation of a key's history. ok is false if this kind of forgery cannot
+// make the answer certainly wrong.
 type forgery struct {
 	name  string
 	kind  string // of the operations whose answers are forged
 	forge func(part []porcupine.Operation, i int, out told) (forged told, ok bool)
 }
 
-// before gives the operation of these kinds that was acknowledged last before a
-// time.
+// before returns the last operation of these kinds that was acknowledged before a time.
 func before(part []porcupine.Operation, time int64, kinds ...string) (last porcupine.Operation, found bool) {
 	for _, op := range part {
 		if op.Return < time && op.Output.(told).fate == acknowledged && slices.Contains(kinds, op.Input.(asked).kind) && (!found || op.Call > last.Call) {
@@ -30,7 +28,7 @@ func before(part []porcupine.Operation, time int64, kinds ...string) (last porcu
 	return last, found
 }
 
-// older: a read gives a value that was overwritten before the read began.
+// older forges a read that returns a value that was overwritten before the read began.
 var older = forgery{"an older value", "read", func(part []porcupine.Operation, i int, out told) (told, bool) {
 	newer, found := before(part, part[i].Call, "put", "swap", "write")
 	if !found {
@@ -43,7 +41,7 @@ var older = forgery{"an older value", "read", func(part []porcupine.Operation, i
 	return out, found
 }}
 
-// foreign: a read gives what nobody wrote.
+// foreign forges a read that returns a value that nobody wrote.
 var foreign = forgery{"a value that nobody wrote", "read", func(_ []porcupine.Operation, _ int, out told) (told, bool) {
 	if out.value != "" {
 		out.value += ","
@@ -52,7 +50,7 @@ var foreign = forgery{"a value that nobody wrote", "read", func(_ []porcupine.Op
 	return out, true
 }}
 
-// shorter: a read gives a list that lacks an item that was acknowledged before.
+// shorter forges a read of a list that lacks an item that was acknowledged earlier.
 func shorter(name string, without func(items []string, at int) []string) forgery {
 	return forgery{name, "read", func(part []porcupine.Operation, i int, out told) (told, bool) {
 		last, found := before(part, part[i].Call, "append")
@@ -75,7 +73,7 @@ var (
 	cutOff = shorter("an older list", func(items []string, at int) []string { return items[:at] })
 )
 
-// increments counts those that are so.
+// increments counts the increments that match a condition.
 func increments(part []porcupine.Operation, so func(porcupine.Operation) bool) (n int) {
 	for _, op := range part {
 		if op.Input.(asked).kind == "increment" && so(op) {
@@ -85,22 +83,22 @@ func increments(part []porcupine.Operation, so func(porcupine.Operation) bool) (
 	return n
 }
 
-// tooFew: a read gives a sum without an increment that was acknowledged before.
+// tooFew forges a read of a sum that lacks an increment that was acknowledged earlier.
 var tooFew = forgery{"a lost increment", "read", func(part []porcupine.Operation, i int, out told) (told, bool) {
 	sum := increments(part, func(op porcupine.Operation) bool { return op.Return < part[i].Call })
 	out.value = strconv.Itoa(sum - 1)
 	return out, sum > 0
 }}
 
-// tooMany: a read gives a sum in which an increment is counted twice.
+// tooMany forges a read of a sum that counts an increment twice.
 var tooMany = forgery{"a doubled increment", "read", func(part []porcupine.Operation, i int, out told) (told, bool) {
 	sum := increments(part, func(op porcupine.Operation) bool { return op.Call <= part[i].Return })
 	out.value = strconv.Itoa(sum + 1)
 	return out, true
 }}
 
-// letIn: a write under the token of an earlier holder is accepted. It lowers the token of the acknowledged write
-// part[i], because a short history may have no write that was declined for its token.
+// letIn forges an accepted write with an earlier holder's token. It lowers the token of the acknowledged write part[i],
+// because a short history may have no write that was declined for its token.
 var letIn = forgery{"a write of an earlier holder", "write",
 	func(part []porcupine.Operation, i int, out told) (told, bool) {
 		holder, found := before(part, part[i].Call, "acquire")
@@ -113,7 +111,7 @@ var letIn = forgery{"a write of an earlier holder", "write",
 		return out, found
 	}}
 
-// twice: two hold a lock under the same token.
+// twice forges two holders of a lock with the same token.
 var twice = forgery{"a token given twice", "acquire", func(part []porcupine.Operation, i int, out told) (told, bool) {
 	holder, found := before(part, part[i].Call, "acquire")
 	if found {
@@ -125,9 +123,8 @@ var twice = forgery{"a token given twice", "acquire", func(part []porcupine.Oper
 // forgeries is how many answers of a history are forged in each way.
 const forgeries = 3
 
-// forge forges answers of a legal history, one at a time, and fails if the
-// checker does not say of each that it is illegal: one that cannot see a lie
-// proves nothing.
+// forge falsifies answers of a legal history, one at a time, and fails unless the checker rejects each. A checker that
+// misses a wrong answer proves nothing.
 func (r *recorder) forge(model porcupine.Model, history []porcupine.Operation, ways ...forgery) {
 	for _, way := range ways {
 		forged := 0
@@ -163,7 +160,7 @@ func (r *recorder) lie(model porcupine.Model, part []porcupine.Operation, way fo
 	return false
 }
 
-// spread gives some of the parts, from all over the run.
+// spread returns a sample of the parts, spread over the whole run.
 func spread(parts [][]porcupine.Operation) (some [][]porcupine.Operation) {
 	for i := 0; i < len(parts); i += max(1, len(parts)/(4*forgeries)) {
 		some = append(some, parts[i])

@@ -19,10 +19,10 @@ import (
 	"paxos/test/support/harness"
 )
 
-// Guest works through etcd's API in place of this package's users, and judges by itself what it was told.
+// Guest works through etcd's API in place of this package's users, and checks its own answers.
 type Guest interface {
-	// Begin starts the work, before the first fault. There is an endpoint for each client service. The guest tells
-	// succeeded of its reads and writes as they happen: a phase with too few is a failure.
+	// Begin starts the work, before the first fault. There is an endpoint for each client service. The guest calls
+	// succeeded after each successful read and write: a phase with too few is a failure.
 	Begin(ctx context.Context, endpoints []string, succeeded func(reads, writes int64)) error
 	// End ends the work, after Begin has succeeded. Unless ctx has ended, all nodes are well again.
 	End(ctx context.Context) error
@@ -36,8 +36,8 @@ func (n *node) etcdAddress() string {
 	return netip.AddrPortFrom(rest.Addr(), rest.Port()+1000).String()
 }
 
-// guestGap is longer than that of this package's users: etcd's clients wait for one node where these turn to another,
-// and pause for a second before they connect again.
+// guestGap is longer than the gap for this package's users. Those try another node, whereas etcd's clients wait for one
+// node, and pause for a second before they reconnect.
 const guestGap = 500 * time.Millisecond
 
 // host lets the guest work through one phase of each kind of fault.

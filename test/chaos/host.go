@@ -82,7 +82,7 @@ func (c *cluster) makeDisk(h *host, o Options) (err error) {
 	return os.MkdirAll(h.data, 0o700)
 }
 
-// freeHosts are those of a role on which no node is in service.
+// freeHosts returns the hosts of a role that have no node in service.
 func (c *cluster) freeHosts(role paxos.RoleName) []*host {
 	nodes := c.of(role)
 	return slices.DeleteFunc(slices.Clone(c.hosts), func(h *host) bool {
@@ -107,7 +107,7 @@ func (h *host) readFiles() (files, error) {
 	})
 }
 
-// setFiles makes these files all that the data directory has. No node may be in service on the host.
+// setFiles replaces the data directory's contents with these files. No node may be in service on the host.
 func (h *host) setFiles(all files) error {
 	if h.disk != nil {
 		return h.disk.SetFiles(all)

@@ -25,8 +25,7 @@ import (
 
 func quiet() *report { return &report{Logf: func(string, ...any) {}} }
 
-// holds fails unless something was found wrong that has these words, or unless
-// nothing was for "".
+// holds fails unless the report has a finding with these words. For "", the report must have no finding.
 func holds(t *testing.T, r *report, words string) {
 	t.Helper()
 	all := strings.Join(r.found(), "\n")
@@ -35,7 +34,7 @@ func holds(t *testing.T, r *report, words string) {
 	}
 }
 
-func TestAHistoryThatCannotHaveHappenedIsToldAndDrawn(t *testing.T) {
+func TestIllegalHistoryIsReportedAndDrawn(t *testing.T) {
 	put := asked{key: "k/1", kind: "put", value: "a"}
 	readOf := func(v string) []porcupine.Operation {
 		return []porcupine.Operation{op(1, 2, put, yes), op(3, 4, asked{key: "k/1", kind: "read"}, is(v)), op(3, 4, asked{key: "k/2", kind: "read"}, is(""))}
@@ -58,7 +57,7 @@ func TestAHistoryThatCannotHaveHappenedIsToldAndDrawn(t *testing.T) {
 	}
 }
 
-func TestALieThatTheCheckerDoesNotSeeIsAFailure(t *testing.T) {
+func TestUndetectedForgeryIsAFailure(t *testing.T) {
 	legal := []porcupine.Operation{op(1, 2, asked{kind: "put", value: "a"}, yes), op(3, 4, asked{kind: "put", value: "b"}, yes), op(5, 6, read, is("b"))}
 	blind := model(func(state string, _ asked, _ told) (bool, string) { return true, state })
 	for words, m := range map[string]porcupine.Model{"": registers, "a value that nobody wrote goes unnoticed": blind} {
@@ -71,7 +70,7 @@ func TestALieThatTheCheckerDoesNotSeeIsAFailure(t *testing.T) {
 	holds(t, r.report, "there is no answer in the history to forge a lost append")
 }
 
-func TestAWriteOfUnknownOutcomeDoesNotCountTowardsTheEnd(t *testing.T) {
+func TestWriteWithUnknownOutcomeDoesNotCountAsProgress(t *testing.T) {
 	r := newRecorder(quiet())
 	r.note(1, r.now(), asked{key: "k", kind: "put", value: "a"}, told{})
 	r.note(1, r.now(), asked{key: "k", kind: "put", value: "b"}, told{fate: unknown})
@@ -80,7 +79,7 @@ func TestAWriteOfUnknownOutcomeDoesNotCountTowardsTheEnd(t *testing.T) {
 	}
 }
 
-func TestTooLittleIsAFailure(t *testing.T) {
+func TestRunWithTooLittleActivityFails(t *testing.T) {
 	r := newRecorder(quiet())
 	r.note(1, r.now(), asked{key: "k", kind: "put", value: "a"}, told{})
 	r.atLeast(map[string]int{"put acknowledged": 1})
@@ -92,7 +91,7 @@ func TestTooLittleIsAFailure(t *testing.T) {
 	r.atLeast(nil)
 	holds(t, r.report, "too little is known")
 	if r.ops[0].Return != math.MaxInt64 {
-		t.Error("a write of unknown fate has an end")
+		t.Error("a write with an unknown outcome has an end time")
 	}
 
 	for _, kind := range MachineFaults {
@@ -111,7 +110,7 @@ func TestTooLittleIsAFailure(t *testing.T) {
 	}
 }
 
-func TestThePowerFailsAgainUntilChangesWereLostAndKept(t *testing.T) {
+func TestPowerCutsRepeatUntilChangesWereLostAndKept(t *testing.T) {
 	n := newNemesis(&cluster{report: quiet()}, nil)
 	for _, what := range []string{"unsynced changes lost", "unsynced changes kept"} {
 		if pick := n.missingPick(); pick == nil || (pick(2) == 0) != strings.HasSuffix(what, "lost") {
@@ -124,7 +123,7 @@ func TestThePowerFailsAgainUntilChangesWereLostAndKept(t *testing.T) {
 	}
 }
 
-func TestAStateThatIsOlderThanItsAgeIsAFailure(t *testing.T) {
+func TestReadOlderThanItsReportedAgeIsAFailure(t *testing.T) {
 	const now = int64(time.Minute)
 	ms := func(n int64) *int64 { return &n }
 	for name, c := range map[string]struct {
@@ -155,7 +154,7 @@ func TestAStateThatIsOlderThanItsAgeIsAFailure(t *testing.T) {
 	holds(t, r.report, "is of revision 4, and revision 5 was shown")
 }
 
-func TestSumsThatWereNotAcknowledgedAreAFailure(t *testing.T) {
+func TestCounterMustMatchAcknowledgedIncrements(t *testing.T) {
 	one := asked{key: "c", kind: "increment"}
 	for sum, words := range map[string]string{"2": "", "1": "c is 1 in the end, and 2 increments were acknowledged", "3": "c is 3 in the end"} {
 		r := newRecorder(quiet())
@@ -167,7 +166,7 @@ func TestSumsThatWereNotAcknowledgedAreAFailure(t *testing.T) {
 	}
 }
 
-func TestEveryWayOfBreakingComesBeforeAnyComesTwice(t *testing.T) {
+func TestDeckHasEveryFaultBeforeAnyRepeats(t *testing.T) {
 	n := newNemesis(&cluster{report: quiet()}, rand.New(rand.NewPCG(1, 2)))
 	for range 50 {
 		var seen []string
@@ -183,7 +182,7 @@ func TestEveryWayOfBreakingComesBeforeAnyComesTwice(t *testing.T) {
 	}
 }
 
-func TestKeysAreGivenUpForFreshOnes(t *testing.T) {
+func TestKeysAreReplacedAfterEnoughOperations(t *testing.T) {
 	r, dice := newRecorder(quiet()), rand.New(rand.NewPCG(1, 2))
 	uses := map[string]int{}
 	for range 10_000 {
@@ -213,7 +212,7 @@ func TestOnlyAFailedWriteOfDataMustEndANode(t *testing.T) {
 	}
 }
 
-func TestAProcessThatEndsByItselfIsNoticed(t *testing.T) {
+func TestUnexpectedExitIsNoticed(t *testing.T) {
 	for name, c := range map[string]struct {
 		before  func(*node)
 		noticed bool

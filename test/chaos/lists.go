@@ -13,8 +13,8 @@ import (
 	"paxos/internal/base/sleep"
 )
 
-// listUsers append items to lists, each once, and read whole lists,
-// linearizably: whatever is lost, doubled or reordered stays visible.
+// listUsers append unique items to lists, and read whole lists linearizably. Any lost, duplicated or reordered item
+// stays visible.
 func listUsers() *workload {
 	return &workload{
 		name: "lists", model: lists, ways: []forgery{lostAppend, cutOff, foreign},
@@ -40,8 +40,7 @@ func useLists(ctx context.Context, u *user) {
 	}
 }
 
-// itemized gives a list as its items with commas between, and another value as
-// it is.
+// itemized returns a list's items separated by commas, and any other value unchanged.
 func itemized(value string) string {
 	var items []string
 	if json.Unmarshal([]byte(value), &items) != nil {

@@ -15,14 +15,12 @@ import (
 	"paxos/paxos"
 )
 
-// shortest is the time to live of the leases under the locks: a second is the
-// least that the store grants.
+// shortest is the TTL of the locks' leases. The store grants no less than a second.
 const shortest = time.Second
 
-// lockUsers hold locks and write a record each, with fences. Some let their lock
-// go, some fall asleep with it, and write when it is another's: that must be
-// refused. What was written is also watched: no record of an earlier holder may
-// follow one of a later.
+// lockUsers take locks and make fenced writes to each lock's record. Some release the lock. Others sleep until another
+// user has it and then write, which must be refused. A watch also checks that no earlier holder's write follows a later
+// holder's.
 func lockUsers(film *film) *workload {
 	w := &workload{
 		name: "locks", below: records, model: locks, ways: []forgery{older, foreign, letIn, twice}, judge: film.judge,
@@ -37,8 +35,7 @@ func lockUsers(film *film) *workload {
 	return w
 }
 
-// door is a lock in use, and the next one when that was held often enough: so
-// no lock's history is long.
+// door is the lock in use. It moves to a new lock after enough acquisitions, so that each lock's history stays short.
 type door struct {
 	name string
 	held atomic.Int64
@@ -48,14 +45,14 @@ const holdsPerLock = 12
 
 func (d *door) lock() string { return fmt.Sprintf("%s-%d", d.name, d.held.Load()/holdsPerLock) }
 
-// read reads what the holders of the lock wrote. It is a read of its history.
+// read reads the lock's record, and adds the read to the lock's history.
 func (d *door) read(ctx context.Context, u *user) {
 	for ; ctx.Err() == nil; sleep.For(ctx, 20*time.Millisecond) {
 		u.read(u.reader(), d.lock())
 	}
 }
 
-// holdAndRelease is a user of the Go client, who keeps to the rules.
+// holdAndRelease is a well-behaved user of the Go client.
 func (d *door) holdAndRelease(ctx context.Context, u *user) {
 	cl, err := u.client(u.dice)
 	if err != nil {
@@ -90,7 +87,7 @@ func (d *door) holdAndRelease(ctx context.Context, u *user) {
 	}
 }
 
-// call does what is asked through the Go client, and notes what came of it.
+// call performs an operation through the Go client, and records its outcome.
 func (u *user) call(in asked, do func(context.Context) error) fate {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
@@ -100,7 +97,7 @@ func (u *user) call(in asked, do func(context.Context) error) fate {
 	return f
 }
 
-// fateOf is what an error of the Go client says.
+// fateOf returns the outcome that an error of the Go client implies.
 func (c *cluster) fateOf(err error) fate {
 	var p *client.Problem
 	switch {
@@ -144,7 +141,7 @@ func (d *door) holdAndSleep(ctx context.Context, u *user) {
 		case 0:
 			u.write(asked{key: lock, kind: "release", token: token})
 		case 1:
-			// Its lease ends about now: whether this is in time, nobody knows.
+			// The lease expires about now, so this may or may not be in time.
 			sleep.For(ctx, shortest-100*time.Millisecond+time.Duration(u.dice.IntN(400))*time.Millisecond)
 			write(1)
 		default:
@@ -153,8 +150,7 @@ func (d *door) holdAndSleep(ctx context.Context, u *user) {
 	}
 }
 
-// oversleep waits until the lock is no more this holder's, and lets it write as
-// if it were.
+// oversleep waits until the holder has lost the lock, and then writes as if it still had it.
 func (u *user) oversleep(lock string, mine client.Placed, write func() fate) {
 	for began := time.Now(); ; sleep.For(context.Background(), 50*time.Millisecond) {
 		if time.Since(began) > 30*time.Second {

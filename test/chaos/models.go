@@ -10,8 +10,8 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// model makes a model of one key out of what an operation does to its state: it
-// says whether the answer is right in that state, and what the state is then.
+// model builds a model of one key from a step function. The function reports whether an answer is right in a state, and
+// returns the next state.
 func model[S comparable](step func(state S, in asked, out told) (bool, S)) porcupine.Model {
 	return porcupine.Model{
 		Partition: byKey,
@@ -66,17 +66,16 @@ var counters = model(func(state int, in asked, out told) (bool, int) {
 	return out.fate == unknown || out.value == strconv.Itoa(state+1), state + 1
 })
 
-// lockState is a lock with the record that its holders write: who was the last
-// that is known to hold it, up to which token it is lost, and the record.
+// lockState is a lock's last known holder, the highest token that is known to be lost, and the record that holders
+// write.
 type lockState struct {
 	holder, lost uint64
 	record       string
 }
 
-// locks are written by their holders only. That a lease ends is not part of the
-// history, so a token may be lost at any time; but once another holds the lock,
-// or a token was refused or let go, that token is lost for ever, and no write
-// under it may take effect.
+// locks is the model in which only a lock's holder may write. The history does not show when a lease expires, so a
+// token may be lost at any time. But once another user holds the lock, or a token was refused or released, no write
+// with that token may take effect.
 var locks = model(func(state lockState, in asked, out told) (bool, lockState) {
 	valid := in.token == state.holder && in.token > state.lost
 	next := state

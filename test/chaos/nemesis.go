@@ -14,10 +14,9 @@ import (
 	"paxos/paxos"
 )
 
-// nemesis breaks a running cluster on purpose and brings it back. Of each role
-// at most one fault lasts at any time. It is on one node, which leaves a quorum,
-// or one of two that is enough to go on; but the disks of all acceptors may be
-// slow at once, and the power fails for many. Of machines, one is broken at a time.
+// nemesis injects faults into a running cluster, and repairs them. Each role has at most one fault at a time, on one
+// node, so a quorum or the other of two nodes remains. The exceptions are slow disks, which may hit all acceptors, and
+// power cuts. With machines, one is broken at a time.
 type nemesis struct {
 	c      *cluster
 	dice   *rand.Rand
@@ -29,10 +28,10 @@ type nemesis struct {
 	failed error // the nemesis' own trouble: it cannot go on
 }
 
-// card is a fault that is to happen: what, and to whom.
+// card is a planned fault: its kind and its target.
 type card struct{ how, whom string }
 
-// broken is a node that a fault has hit, and when it is mended.
+// broken is a node with a fault, and the time of its repair.
 type broken struct {
 	victim *node // which is claimed until then
 	until  time.Time
@@ -47,7 +46,7 @@ var MachineFaults = append(slices.Clone(Faults), "loss", "rollback")
 
 var (
 	anybody = []string{"leader", "proposer", "acceptor", "learner", "client"}
-	// ways are the faults of a kind, and whom they may hit.
+	// ways lists the faults of each kind, and their possible targets.
 	ways = map[string]struct{ how, whom []string }{
 		"kill":  {[]string{"kill"}, anybody},
 		"pause": {[]string{"pause"}, anybody},
@@ -67,9 +66,8 @@ func newNemesis(c *cluster, dice *rand.Rand) *nemesis {
 		mended: map[paxos.RoleName]time.Time{}, gap: 100 * time.Millisecond}
 }
 
-// deck is every fault of these kinds once on each whom it may hit, in an order
-// in which all ways of breaking come first, so that even a short phase cannot but
-// have them all.
+// deck returns one card for each fault of these kinds and each possible target. One card of each fault comes first, so
+// that even a short phase has them all.
 func (n *nemesis) deck(kinds []string) (deck []card) {
 	type way struct {
 		how  string
@@ -95,8 +93,7 @@ func (n *nemesis) deck(kinds []string) (deck []card) {
 	return deck
 }
 
-// run goes through the phases of all kinds, in a drawn order, at least once and
-// until enough is true.
+// run runs the phases of all kinds in random order, at least once and until enough returns true.
 func (n *nemesis) run(ctx context.Context, kinds []string, length time.Duration, enough func() bool) error {
 	phases := slices.Clone(kinds)
 	if len(kinds) > 2 && slices.ContainsFunc(kinds, func(kind string) bool { return len(ways[kind].whom) > 0 }) {
@@ -116,15 +113,14 @@ func (n *nemesis) run(ctx context.Context, kinds []string, length time.Duration,
 	return nil
 }
 
-// least is how many reads, and how many writes, must succeed in a phase: a store
-// that answers nobody while something is broken is right, and of no use. On a
-// machine that is slow a phase waits for them, up to patience times its length.
+// least is how many reads, and how many writes, must succeed in a phase: a store that answers nobody during a fault is
+// correct but useless. On a slow host a phase waits for them, up to patience times its length.
 const (
 	least    = 20
 	patience = 12
 )
 
-// lasts gives what says whether a phase goes on.
+// lasts returns a function that reports whether a phase should go on.
 func (n *nemesis) lasts(length time.Duration) func() bool {
 	began, report := time.Now(), n.c.report
 	reads, writes := report.reads.Load()+least, report.writes.Load()+least
@@ -134,7 +130,7 @@ func (n *nemesis) lasts(length time.Duration) func() bool {
 	}
 }
 
-// phase is some seconds of faults of one kind, or of all.
+// phase injects faults of one kind, or of all kinds, for some seconds.
 func (n *nemesis) phase(ctx context.Context, name string, kinds []string, length time.Duration) error {
 	if err := n.moveValues(ctx, name); err != nil {
 		return err
@@ -170,7 +166,7 @@ func (n *nemesis) phase(ctx context.Context, name string, kinds []string, length
 	return err
 }
 
-// strikes plays cards for a while, and then mends everything.
+// strikes injects the faults of cards for a while, and then repairs everything.
 func (n *nemesis) strikes(ctx context.Context, kinds []string, length time.Duration) error {
 	ticker := time.NewTicker(20 * time.Millisecond)
 	defer ticker.Stop()
@@ -214,8 +210,7 @@ func (n *nemesis) must(err error) {
 	}
 }
 
-// strike plays the first card of the deck that may be played now, and gives the
-// others.
+// strike injects the first fault of the deck that is allowed now, and returns the remaining cards.
 func (n *nemesis) strike(ctx context.Context, deck []card) []card {
 	if n.c.machines && (len(n.broken) > 0 || !n.c.acceptorsAnswer(ctx)) {
 		return deck // a machine that is still starting is broken, and a second one would leave no quorum
@@ -239,7 +234,7 @@ func (n *nemesis) spares(role paxos.RoleName) bool {
 		time.Since(n.mended[role]) < respite
 }
 
-// unplayed reports whether a way of breaking of these kinds has not happened yet.
+// unplayed reports whether some fault of these kinds has not been injected yet.
 func (n *nemesis) unplayed(kinds []string) bool {
 	return slices.ContainsFunc(kinds, func(kind string) bool {
 		return slices.ContainsFunc(ways[kind].how, func(how string) bool { return n.counts["fault: "+how] == 0 })
@@ -256,7 +251,7 @@ func roleOf(whom string) paxos.RoleName {
 	return paxos.RoleName(whom)
 }
 
-// hit does what the card says, unless the operator is at work on the victim.
+// hit injects a card's fault, unless the operator is working on the target.
 func (n *nemesis) hit(ctx context.Context, k card, role paxos.RoleName) bool {
 	nodes := n.c.processesOf(role)
 	victim := nodes[n.dice.IntN(len(nodes))]
@@ -302,8 +297,7 @@ func (n *nemesis) count(how, whom string) {
 	n.counts["hit: "+whom]++
 }
 
-// judge says which faults there were too few of: each way of breaking must have
-// happened once at least, to whomever.
+// judge reports each fault that was never injected, on any node.
 func (n *nemesis) judge(kinds []string) {
 	for _, kind := range kinds {
 		for _, how := range ways[kind].how {

@@ -20,7 +20,7 @@ type node struct {
 	// neighbours are the other nodes of a machine. They can be asked, but have no host or process of their own.
 	neighbours []*node
 
-	// claim is held by whoever breaks, starts or retires the node; by the nemesis for as long as a fault lasts.
+	// claim is held by whoever breaks, starts or retires the node. The nemesis holds it for as long as a fault lasts.
 	claim   sync.Mutex
 	retired bool // under claim: its host may be another node's by now
 }

@@ -24,9 +24,9 @@ import (
 
 const (
 	healAfter = time.Second // the least that nodes take
-	// idsPerRole is so low that ids come again, with empty directories.
+	// idsPerRole is low, so that ids are reused, with empty directories.
 	idsPerRole = 8
-	// mostDisks is after how many acceptors' disks only learners change. No step takes eight more.
+	// mostDisks is the number of acceptor disks after which only learners change. One step adds fewer than eight.
 	mostDisks = audit.MaxAcceptors - 8
 	// stepLimit bounds each wait of the operator. Faults go on meanwhile, and a change needs a moment with a quorum.
 	stepLimit = 2 * time.Minute
@@ -34,7 +34,7 @@ const (
 	leastChanges = 3
 )
 
-// Names of sums.
+// These are the names of the totals.
 const (
 	changesCompleted   = "changes completed"
 	changesUnderFaults = "changes completed under faults"
@@ -56,7 +56,7 @@ type operator struct {
 	// members has the node of each id that is listed, or is about to be.
 	members map[paxos.NodeID]*node
 	disks   int // that acceptors have begun with
-	// oldDisks are of members that were killed, and replaced while they were dead. The oldest is the first.
+	// oldDisks are the disks of members that were killed and then replaced, oldest first.
 	oldDisks []oldDisk
 }
 
@@ -75,7 +75,7 @@ func newOperator(c *cluster, program string, dice *rand.Rand) *operator {
 	return o
 }
 
-// run takes every step once, in a drawn order, and goes on so until the nemesis has ended.
+// run takes every step once, in random order, and repeats that until the nemesis has ended.
 func (o *operator) run(ctx context.Context) (err error) {
 	o.client, err = client.New([]string{o.c.of(paxos.LearnerRole)[0].url("")},
 		client.WithHTTPClient(&http.Client{Transport: o.c.operator.Transport}))
@@ -111,7 +111,7 @@ func (o *operator) run(ctx context.Context) (err error) {
 	return nil
 }
 
-// judge says what happened too seldom.
+// judge reports the steps that happened too seldom.
 func (o *operator) judge() {
 	least := map[string]int64{changesUnderFaults: leastChanges, disksHealed: 2}
 	for _, s := range steps {
@@ -158,7 +158,7 @@ func (o *operator) newcomers(role paxos.RoleName, many int) (ids []paxos.NodeID,
 	return ids, nil
 }
 
-// kill ends a member for good, and gives its files.
+// kill stops a member permanently, and returns its files.
 func (o *operator) kill(id paxos.NodeID) (files, error) {
 	o.c.fragile.Store(true)
 	if err := o.c.retire(o.members[id]); err != nil {
@@ -167,13 +167,13 @@ func (o *operator) kill(id paxos.NodeID) (files, error) {
 	return o.members[id].readFiles()
 }
 
-// learnerURL draws whom to ask: any learner in service, whether it is a member, waits or is broken.
+// learnerURL returns the URL of a random learner in service, which may be a member, waiting to join, or broken.
 func (o *operator) learnerURL() string {
 	learners := o.c.of(paxos.LearnerRole)
 	return learners[o.dice.IntN(len(learners))].url("")
 }
 
-// await asks learners until one shows what is waited for.
+// await polls learners until one shows the expected state.
 func (o *operator) await(ctx context.Context, what string, ok func(*client.Membership) bool) error {
 	var last client.Membership
 	err := harness.Until(ctx, stepLimit, what, func() bool {
@@ -193,7 +193,7 @@ func (o *operator) await(ctx context.Context, what string, ok func(*client.Membe
 	return nil
 }
 
-// unchanged is the change that names the present members, with quorums of more than half.
+// unchanged returns a change that names the present members, with majority quorums.
 func (o *operator) unchanged() client.MemberChange {
 	return client.MemberChange{Acceptors: o.current.Acceptors(), Learners: slices.Clone(o.current.Learners)}
 }
@@ -210,8 +210,8 @@ func (o *operator) fulfils(c *paxos.Configuration, change *client.MemberChange) 
 		})
 }
 
-// propose asks for a change until it is in the log. Each request names the At that was seen last, so that one that a
-// paused learner finds later does nothing.
+// propose requests a change until it is in the log. Each request names the last At that was seen, so that it has no
+// effect if a paused learner handles it late.
 func (o *operator) propose(ctx context.Context, change client.MemberChange) error {
 	var last error
 	err := o.await(ctx, fmt.Sprintf("%+v to be in the log", change), func(m *client.Membership) bool {
@@ -238,7 +238,7 @@ func (o *operator) propose(ctx context.Context, change client.MemberChange) erro
 	return nil
 }
 
-// complete waits until a change is complete on a Write quorum of its disks, and deletes at once who has left.
+// complete waits until a change is complete on a Write quorum of its disks, and at once deletes the former members.
 func (o *operator) complete(ctx context.Context, change client.MemberChange) error {
 	var c *paxos.Configuration
 	if err := o.await(ctx, fmt.Sprintf("%+v to be complete", change), func(m *client.Membership) bool {
@@ -285,7 +285,7 @@ func currentDisks(m *client.Membership) int {
 	})
 }
 
-// change makes a change from its beginning to its end.
+// change proposes a change, and waits until it is complete.
 func (o *operator) change(ctx context.Context, change client.MemberChange) error {
 	if err := o.propose(ctx, change); err != nil {
 		return err
@@ -293,7 +293,7 @@ func (o *operator) change(ctx context.Context, change client.MemberChange) error
 	return o.complete(ctx, change)
 }
 
-// awaitStatus waits until a node says that it is so.
+// awaitStatus waits until a node reports this status.
 func (o *operator) awaitStatus(ctx context.Context, n *node, status string) error {
 	var h client.Health
 	if err := harness.Until(ctx, stepLimit, fmt.Sprintf("%s on %s to be %s", n.ID, n.name, status), func() bool {

@@ -14,15 +14,15 @@ import (
 	"paxos/test/support/ports"
 )
 
-// place is where the processes run: who has which address, and who hears whom.
+// place is the network in which the processes run. It assigns addresses and cuts links.
 type place interface {
-	// addresses are a node's, for HTTP and for gossip.
+	// addresses returns a node's addresses for HTTP and for gossip.
 	addresses(id string) (rest, gossip string)
-	// Command gives a process of a node.
+	// Command returns a command that runs on a node's host.
 	Command(ctx context.Context, id, program string, args ...string) *exec.Cmd
-	// Dial connects this process with a node; no cut concerns it.
+	// Dial connects this process to a node. Cuts do not affect it.
 	Dial(ctx context.Context, network, address string) (net.Conn, error)
-	// Cut lets links lose what is sent over them, Heal makes them whole again.
+	// Cut makes links drop all packets. Heal restores them.
 	Cut(links ...netns.Link) error
 	Heal(links ...netns.Link) error
 	Close() error
@@ -43,7 +43,7 @@ func newPlace(cuts bool, ids []string) (place, error) {
 	return loopback{offset: offset, release: release, ids: ids}, nil
 }
 
-// loopback is one address for all, where nothing can be cut.
+// loopback runs all nodes at one address, so no link can be cut.
 type loopback struct {
 	offset  int
 	release func() error // of the ports

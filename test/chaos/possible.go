@@ -11,8 +11,8 @@ import (
 	"paxos/test/support/netns"
 )
 
-// Possible are the kinds of faults that can be done here, and why the others
-// cannot; nil if all can. It tries, in a directory.
+// Possible returns the kinds of faults that this host supports, and why it lacks the others, or nil. It finds out by
+// trying them in a directory.
 func Possible(dir string) (kinds []string, why error) {
 	cuts := netns.Possible()
 	at, disks := os.MkdirTemp(dir, "disk-")

@@ -21,7 +21,7 @@ import (
 	"paxos/test/support/history"
 )
 
-// fate is what a user was told.
+// fate is the outcome of an operation, as its user saw it.
 type fate = history.Fate
 
 const (
@@ -31,8 +31,8 @@ const (
 	declined     = history.Declined // unlike a refusal it says something of the key
 )
 
-// asked is what a worker asked of one key, or of one lock. A value is written
-// once in a run, so that it tells which write it is of.
+// asked is a worker's request for one key or lock. Each value is written only once in a run, so it identifies its
+// write.
 type asked struct {
 	key, kind string
 	value     string // what it writes
@@ -40,7 +40,7 @@ type asked struct {
 	token     uint64 // under which a fenced write is sent, or a lock let go
 }
 
-// told is what the answer said.
+// told is the content of an answer.
 type told struct {
 	fate  fate
 	value string // of the key, as far as the answer shows it; "" if it is not there
@@ -48,8 +48,7 @@ type told struct {
 	count int    // of the items that a list has after an append
 }
 
-// recorder is a history under way: what was asked of the store, when, and what
-// came back.
+// recorder collects a history: the requests to the store, their times, and their answers.
 type recorder struct {
 	report *report
 	began  time.Time
@@ -68,8 +67,8 @@ func newRecorder(r *report) *recorder {
 	return &recorder{report: r, began: time.Now(), counts: map[string]int{}, revisions: map[string]paxos.Number{}}
 }
 
-// draw gives one of some keys that are in use at the moment. After perKey draws
-// of each they are given up for fresh ones, so that no key's history is long.
+// draw returns one of the keys in current use. They are replaced after perKey draws each, so that each key's history
+// stays short.
 func (r *recorder) draw(dice *rand.Rand, name string, keys, perKey int) string {
 	if r.pause > 0 {
 		sleep.For(context.Background(), r.pause)
@@ -80,20 +79,19 @@ func (r *recorder) draw(dice *rand.Rand, name string, keys, perKey int) string {
 	return fmt.Sprintf("%s/%d/%d", name, r.drawn/(keys*perKey), dice.IntN(keys))
 }
 
-// now is what an operation's times are counted in: the monotonic clock.
+// now returns the time for an operation, on the monotonic clock.
 func (r *recorder) now() int64 { return int64(time.Since(r.began)) }
 
-// count counts what is no operation of its own.
+// count counts an event that is not an operation.
 func (r *recorder) count(what string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.counts[what]++
 }
 
-// note takes an operation that was called at some time and is answered now.
-// What certainly had no effect, and reads without an answer, are counted and
-// say nothing. Of an unknown one nobody knows when, or whether, it takes
-// effect: it stays open to the end of time.
+// note records an operation that was called earlier and has just been answered. Operations that certainly had no
+// effect, and unanswered reads, are only counted. An operation with an unknown outcome may take effect at any time or
+// never, so it stays open for ever.
 func (r *recorder) note(worker int, call int64, in asked, out told) {
 	end := r.now()
 	r.mu.Lock()
@@ -108,8 +106,7 @@ func (r *recorder) note(worker int, call int64, in asked, out told) {
 	case out.fate == refused:
 		return
 	case out.fate == unknown && (in.kind == "read" || in.kind == "release"):
-		// That a lock was let go only forbids what follows, so that to leave
-		// it out is to say that it may not have happened.
+		// A release only forbids later operations, so omitting it means that it may not have happened.
 		return
 	case out.fate == unknown:
 		end = math.MaxInt64
@@ -117,8 +114,8 @@ func (r *recorder) note(worker int, call int64, in asked, out told) {
 	r.ops = append(r.ops, porcupine.Operation{ClientId: worker, Input: in, Call: call, Output: out, Return: end})
 }
 
-// revision takes that an answer showed a value of a key with its revision: all
-// answers of all nodes must agree on it, because every value is written once.
+// revision records the revision that an answer showed for a key's value. All answers of all nodes must agree on it,
+// because every value is written once.
 func (r *recorder) revision(key, value string, mod paxos.Number) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -177,13 +174,11 @@ func counted(counts map[string]int) string {
 	return strings.Join(parts, ", ")
 }
 
-// checkLimit is the time for one search. A history that cannot be decided in it
-// is a failure too: nobody knows whether it is right.
+// checkLimit is the time for one search. A history that is not decided by then is a failure, because it may be wrong.
 const checkLimit = 60 * time.Second
 
-// judge has a history checked against its model, and gives what was checked.
-// The history of a key that cannot have happened is drawn as HTML into a
-// directory.
+// judge checks a history against its model, and returns what was checked. It draws each illegal history of a key as
+// HTML into a directory.
 func (r *recorder) judge(name string, model porcupine.Model, into string) []porcupine.Operation {
 	history := prune(r.ops)
 	began := time.Now()
@@ -268,7 +263,7 @@ func byKey(history []porcupine.Operation) [][]porcupine.Operation {
 	return parts
 }
 
-// text tells the beginning of a history.
+// text formats the beginning of a history.
 func text(part []porcupine.Operation) string {
 	part = slices.Clone(part)
 	slices.SortFunc(part, func(a, b porcupine.Operation) int { return int(a.Call - b.Call) })

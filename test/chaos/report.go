@@ -8,21 +8,21 @@ import (
 	"sync/atomic"
 )
 
-// report takes what is wrong, and passes on what goes on.
+// report collects failures, and logs progress.
 type report struct {
 	Logf func(format string, args ...any)
 
 	mu    sync.Mutex
 	wrong []string
 
-	// What succeeded so far: for the question whether anything does.
+	// These count the successes so far, to show whether the store still answers.
 	reads, writes atomic.Int64
 }
 
-// mostWrong is how many findings are kept: one lie has many witnesses.
+// mostWrong is how many findings are kept, because one wrong answer causes many.
 const mostWrong = 100
 
-// Errorf takes what is wrong.
+// Errorf records a failure.
 func (r *report) Errorf(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	r.mu.Lock()

@@ -18,15 +18,15 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	// The program that is built is all of the product: a test's result that is
-	// kept from an earlier run must not outlive a change of any of it.
+	// These imports make the tests depend on the whole product, which they build, so that any change of it invalidates
+	// a cached test result.
 	"paxos/internal/base/sleep"
 	_ "paxos/internal/ctl"
 	"paxos/paxos"
 	"paxos/test/chaos/lossfs"
 )
 
-// Options say what is to happen.
+// Options configure a run.
 type Options struct {
 	Program    string        // that runs nodes: paxosctl
 	Release    string        // paxosctl of the last release, for the first node of each role; "" for none
@@ -49,17 +49,16 @@ func (o Options) late() bool { return !o.Until.IsZero() && time.Now().After(o.Un
 
 func (o Options) has(fault string) bool { return slices.Contains(o.Faults, fault) }
 
-// Result is what a run came to.
+// Result is the outcome of a run.
 type Result struct {
 	Wrong []string         // what is wrong, or too little; empty is good
 	Sums  map[string]int64 // what happened, by name
 }
 
-// Run runs one cluster from its beginning to its end, through a phase of each
-// kind of fault at least, and until enough operations were answered; then it
-// judges. The error is the run's own trouble, or ctx's: it could not be judged.
+// Run starts a cluster, runs at least one phase of each kind of fault, goes on until enough operations were answered,
+// and then checks the results. An error means that the run itself failed or ctx ended, so there is no verdict.
 func Run(ctx context.Context, o Options) (result Result, err error) {
-	// What a run left mounted that was killed.
+	// Unmount the disks that a killed run has left.
 	if err := lossfs.Sweep(filepath.Dir(o.Dir)); err != nil {
 		return Result{}, err
 	}
@@ -98,7 +97,7 @@ func Run(ctx context.Context, o Options) (result Result, err error) {
 	return result, errors.Join(err, os.RemoveAll(dir))
 }
 
-// run is one under way.
+// run is a run in progress.
 type run struct {
 	o      Options
 	c      *cluster
@@ -157,8 +156,8 @@ func (r *run) through(ctx context.Context) error {
 	return r.judge(ctx, all, took)
 }
 
-// disturb runs the nemesis, and the operator beside it if the members change, and judges whether they did enough.
-// It gives how long the faults lasted; the operator ends its steps after that.
+// disturb runs the nemesis, and the operator too if the members change, and checks that they did enough. It returns how
+// long the faults lasted; the operator finishes its steps after that.
 func (r *run) disturb(ctx context.Context, all []*workload) (took time.Duration, err error) {
 	began := time.Now()
 	n := newNemesis(r.c, rand.New(rand.NewPCG(r.o.Seed, 0)))
@@ -190,10 +189,10 @@ func (r *run) disturb(ctx context.Context, all []*workload) (took time.Duration,
 	return took, nil
 }
 
-// judge has every history checked.
+// judge checks every history.
 func (r *run) judge(ctx context.Context, all []*workload, took time.Duration) error {
 	r.report.Logf("the faults are over after %v: every key is read at every node, and then the histories are checked", took.Round(time.Second))
-	// Reads without a fault are judged, but are no operations under faults.
+	// Reads without a fault are checked, but do not count as operations under faults.
 	last := make([]int, len(all))
 	for i, w := range all {
 		before := answered(all[i : i+1])
@@ -241,8 +240,8 @@ func stretches(took time.Duration, operations int) float64 {
 
 const leastLeaders = 2
 
-// answered is how many operations there are in the histories so far. A few of
-// them are left out when they are checked: writes of unknown fate that nobody saw.
+// answered returns the number of operations in the histories so far. The check omits a few of them: writes with an
+// unknown outcome that nobody saw.
 func answered(all []*workload) (n int) {
 	for _, w := range all {
 		w.r.mu.Lock()
@@ -266,7 +265,7 @@ func settled(all []*workload) (n int) {
 	return n
 }
 
-// watch takes down who leads, and tells how far the run is, until ctx ends.
+// watch records the leaders and logs the run's progress, until ctx ends.
 func (r *run) watch(ctx context.Context, all []*workload) (wait func()) {
 	r.led = map[paxos.Ballot]bool{}
 	var watching sync.WaitGroup

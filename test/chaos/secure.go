@@ -15,8 +15,8 @@ import (
 	"paxos/test/support/users"
 )
 
-// secure makes certificates and a gossip key. From then on the run speaks TLS: as an operator to form the cluster,
-// and else without a certificate.
+// secure creates certificates and a gossip key. From then on the run uses TLS: with the operator's certificate to
+// initialise the cluster, and otherwise without one.
 func (c *cluster) secure(transport *http.Transport) error {
 	secrets := local.SecretsIn(c.dir)
 	nodes := slices.Clone(c.seeds)
@@ -40,7 +40,7 @@ func (c *cluster) secure(transport *http.Transport) error {
 	return nil
 }
 
-// enableUsers makes the store need users. The one who works may access the keys of the workloads only.
+// enableUsers makes the store require a login. The workloads' user may access only the workloads' keys.
 func (c *cluster) enableUsers(ctx context.Context) error {
 	address := []string{c.of(paxos.ClientRole)[0].url("")}
 	root, err := client.New(address, client.WithHTTPClient(c.operator))

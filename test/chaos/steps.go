@@ -13,8 +13,8 @@ import (
 	"paxos/paxos"
 )
 
-// step is one thing that the operator does, or that befalls it. Each leaves 3 to 5 acceptors, quorums that can do
-// without one of them, and 2 or 3 learners. None loses more disks than every listed configuration can do without.
+// step is one action of the operator, or one mishap. Each leaves 3 to 5 acceptors, quorums that tolerate the loss of
+// one, and 2 or 3 learners. No step loses more disks than every listed configuration tolerates.
 type step struct {
 	name string
 	take func(*operator, context.Context) error
@@ -27,7 +27,7 @@ const (
 
 var (
 	learnerStep = step{"a learner comes or goes", (*operator).changeLearners}
-	// The last step needs a disk that one of the others has left.
+	// The last step needs a disk that an earlier step has replaced.
 	steps = []step{
 		{"add", (*operator).add},
 		{"remove", (*operator).remove},
@@ -43,21 +43,21 @@ var (
 	}
 )
 
-// deck is every step once.
+// deck returns every step once.
 func (o *operator) deck() []step {
 	deck := slices.Clone(steps)
 	o.dice.Shuffle(len(deck)-1, func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
 	return deck
 }
 
-// split draws some of the ids, and gives the others too.
+// split returns some of the ids at random, and the rest.
 func (o *operator) split(ids []paxos.NodeID, many int) (drawn, others []paxos.NodeID) {
 	ids = slices.Clone(ids)
 	o.dice.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
 	return ids[:many:many], ids[many:]
 }
 
-// exchange starts newcomers, and gives the change by which they come and some acceptors go.
+// exchange starts new acceptors, and returns the change that adds them and removes some others.
 func (o *operator) exchange(come, gone int) (change client.MemberChange, newcomers []paxos.NodeID, err error) {
 	change = o.unchanged()
 	_, stay := o.split(change.Acceptors, gone)
@@ -66,7 +66,7 @@ func (o *operator) exchange(come, gone int) (change client.MemberChange, newcome
 	return change, newcomers, err
 }
 
-// changeAcceptors lets acceptors come and go. None of them is lost meanwhile, so the change may be made at once.
+// changeAcceptors adds and removes acceptors. None of them is lost meanwhile, so one change can do both.
 func (o *operator) changeAcceptors(ctx context.Context, come, gone int) error {
 	change, _, err := o.exchange(come, gone)
 	if err != nil {
@@ -94,14 +94,14 @@ func (o *operator) remove(ctx context.Context) error {
 	return o.changeAcceptors(ctx, 0, 1+o.dice.IntN(len(o.current.Disks)-fewestAcceptors))
 }
 
-// replace replaces up to three acceptors: of three, all.
+// replace replaces up to three acceptors, which may be all of them.
 func (o *operator) replace(ctx context.Context) error {
 	many := min(1+o.dice.IntN(3), len(o.c.freeHosts(paxos.AcceptorRole)))
 	return o.changeAcceptors(ctx, many, many)
 }
 
-// resize makes one quorum all acceptors but one, and the other one two. The next change sets them back; healing does
-// not.
+// resize sets one quorum to all acceptors but one, and the other quorum to two. The next change resets them; healing
+// does not.
 func (o *operator) resize(ctx context.Context) error {
 	if len(o.current.Disks) == fewestAcceptors {
 		if err := o.add(ctx); err != nil {
@@ -152,14 +152,14 @@ func (o *operator) damageDisks(ctx context.Context) error {
 	})
 }
 
-// loseDisks starts as many acceptors as the configuration can do without, or fewer, with what harm leaves of their
-// files. They must heal by themselves.
+// loseDisks restarts some acceptors, at most as many as the configuration tolerates, on files that harm has damaged.
+// They must heal by themselves.
 func (o *operator) loseDisks(ctx context.Context, harm func(paxos.NodeID, files) files) error {
 	change := o.unchanged()
 	change.Read, change.Write = o.current.Read, o.current.Write
 	change.Renew, _ = o.split(change.Acceptors, 1+o.dice.IntN(len(change.Acceptors)-o.current.Lead()))
 	for _, id := range change.Renew {
-		// A disk that does not know yet that it is listed would wake as one that waits.
+		// A disk that does not know yet that it is a member would restart as one that waits to join.
 		if err := o.awaitStatus(ctx, o.members[id], "ok"); err != nil {
 			return err
 		}
@@ -224,8 +224,8 @@ func (o *operator) loseLearner(ctx context.Context) error {
 	return o.change(ctx, change)
 }
 
-// twin starts a second process under a member's id, with a disk of its own. After a while that one takes over, unless
-// it has already because a fault kept the first one silent.
+// twin starts a second process under a member's id, with its own disk. That process takes over after a while, or
+// earlier if a fault has silenced the first.
 func (o *operator) twin(ctx context.Context) error {
 	change := o.unchanged()
 	change.Read, change.Write = o.current.Read, o.current.Write

@@ -24,7 +24,7 @@ import (
 	"paxos/test/support/harness"
 )
 
-// user is one of those who work at the same time.
+// user is one of the concurrent users.
 type user struct {
 	*cluster
 	r    *recorder // which notes what it is told
@@ -43,7 +43,7 @@ func (c *cluster) client(dice *rand.Rand) (*client.Client, error) {
 		client.WithAuthorization(c.authorization))
 }
 
-// answer is what a request came to.
+// answer is the outcome of a request.
 type answer struct {
 	fate    fate
 	body    []byte
@@ -96,7 +96,7 @@ func (c *cluster) ask(n *node, method, path, body string, header http.Header) an
 	return a
 }
 
-// into reads the body of an answer of 200.
+// into decodes the body of an answer with status 200.
 func (c *cluster) into(a answer, to any) bool {
 	if a.fate != acknowledged {
 		return false
@@ -113,8 +113,7 @@ func (u *user) oneOf(role paxos.RoleName) *node {
 	return nodes[u.dice.IntN(len(nodes))]
 }
 
-// reader draws where a linearizable read goes: mostly to a client service,
-// sometimes to a learner itself.
+// reader chooses the target of a linearizable read: mostly a client service, sometimes a learner.
 func (u *user) reader() *node {
 	if u.dice.IntN(4) == 0 {
 		return u.oneOf(paxos.LearnerRole)
@@ -122,15 +121,15 @@ func (u *user) reader() *node {
 	return u.oneOf(paxos.ClientRole)
 }
 
-// path asks for a key of the history.
+// path returns the request path for a key of the history.
 func (r *recorder) path(key, timeout string) string {
 	return "/kv/" + url.PathEscape(r.below+key) + "?timeout=" + timeout
 }
 
 var asJSON = http.Header{"Accept": {"application/json"}}
 
-// read reads a key, linearizably, and notes what came of it. The value is ""
-// if the key is not there, or if there was no answer.
+// read reads a key linearizably, and records the outcome. The value is "" if the key does not exist, or if there was no
+// answer.
 func (u *user) read(node *node, key string) (string, bool) {
 	call := u.r.now()
 	a := u.ask(node, http.MethodGet, u.r.path(key, "1s"), "", asJSON)
@@ -153,7 +152,7 @@ func (u *user) read(node *node, key string) (string, bool) {
 	return out.value, out.fate == acknowledged
 }
 
-// write has a client service do what is asked, once, and notes what came of it.
+// write sends a write to a client service once, and records the outcome.
 func (u *user) write(in asked) told {
 	method, path, body, reason := http.MethodPost, u.r.path(in.key, "1s"), in.value, ""
 	var header http.Header
@@ -193,8 +192,8 @@ func (u *user) write(in asked) told {
 	return out
 }
 
-// readAll reads every key of a history once more at every node that answers
-// reads: what was unknown has been settled by now, or shows itself as late.
+// readAll reads every key of a history again at every node that serves reads. By now each unknown write has been
+// settled, or shows up as late.
 func (c *cluster) readAll(ctx context.Context, w *workload) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(8)

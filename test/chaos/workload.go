@@ -13,7 +13,7 @@ import (
 	"paxos/paxos"
 )
 
-// workload is one kind of users, and how what they were told is judged.
+// workload is one kind of users, with the checks of their answers.
 type workload struct {
 	name    string
 	below   string // where the keys stand that its history is of
@@ -22,7 +22,7 @@ type workload struct {
 	ways    []forgery // in which answers are forged, to see that the checker sees
 	workers []worker
 
-	// judge says what else is wrong, beside the search; nil if nothing can be.
+	// judge reports errors beyond those that the search finds. It may be nil.
 	judge func(ctx context.Context, r *recorder) error
 	// least is what must have happened in each stretch of a run.
 	least map[string]int
@@ -72,8 +72,7 @@ func (c *cluster) work(ctx context.Context, seed uint64, all []*workload) (wait 
 	return users.Wait
 }
 
-// verdict judges a kind of users, and gives how many operations and keys the
-// checker has seen.
+// verdict checks one kind of users, and returns how many operations and keys the checker has seen.
 func (w *workload) verdict(ctx context.Context, stretches float64, into string) (operations, keys int, err error) {
 	checked := w.r.judge(w.name, w.model, into)
 	w.r.forge(w.model, checked, w.ways...)

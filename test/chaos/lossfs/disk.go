@@ -37,15 +37,13 @@ type Disk struct {
 	dead   bool              // they, and all others, are refused then
 }
 
-// ident is what stands behind a name as long as the disk has power; a renamed
-// file keeps it.
+// ident identifies a file until the next power cut. A renamed file keeps it.
 type ident struct {
 	path string // "" for a file whose name is gone
 	ino  uint64
 }
 
-// Mount makes an empty disk and mounts it on a directory, which is made if it is
-// missing. It takes root, or the right to mount.
+// Mount mounts an empty disk on a directory, which it creates if necessary. It needs root, or the right to mount.
 func Mount(dir string) (*Disk, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
@@ -69,9 +67,8 @@ func Mount(dir string) (*Disk, error) {
 
 const name = "lossfs"
 
-// keep lets no process inherit the devices by which this one serves its disks,
-// which go-fuse opens for all. The kernel gives up a disk, and those who wait
-// for it, only when nobody has its device open; and who waits cannot be killed.
+// keep prevents child processes from inheriting the FUSE devices, which go-fuse opens as inheritable. The kernel aborts
+// a disk and its pending calls only when nobody has the device open, and a process in such a call cannot be killed.
 func keep() error {
 	open, err := os.ReadDir("/proc/self/fd")
 	if err != nil {
@@ -86,17 +83,15 @@ func keep() error {
 	return nil
 }
 
-// Close takes the disk away. What still waits for it is refused. It does not
-// wait for whoever has a copy of the mount (each network namespace that was
-// entered meanwhile): the kernel forgets the disk with the last of them.
+// Close unmounts the disk, and fails its pending calls. It does not wait for copies of the mount (each network
+// namespace that was entered meanwhile has one): the kernel frees the disk with the last copy.
 func (d *Disk) Close() error {
 	d.Cut()
 	d.Refuse()
 	return syscall.Unmount(d.Dir, syscall.MNT_DETACH)
 }
 
-// Save writes what is on the disk into a directory of the machine's, to be
-// looked at.
+// Save copies the disk's contents to a directory of the host, for inspection.
 func (d *Disk) Save(dir string) error {
 	var failed []error
 	for _, name := range d.mem.Files() {
@@ -125,7 +120,7 @@ func (d *Disk) Files() (files map[string][]byte, err error) {
 	return files, nil
 }
 
-// SetFiles makes these files all that the disk has, durably. Directories stay. No process may have the disk open.
+// SetFiles durably replaces all files of the disk. Directories stay. No process may have the disk open.
 func (d *Disk) SetFiles(files map[string][]byte) (err error) {
 	for _, name := range d.mem.Files() {
 		err = errors.Join(err, d.mem.Remove(name), d.mem.SyncDir(filepath.Dir(name)))
@@ -137,8 +132,7 @@ func (d *Disk) SetFiles(files map[string][]byte) (err error) {
 	return errors.Join(err, d.mem.SyncDir("/"))
 }
 
-// Sweep takes away disks below a directory whose process died without closing
-// them: nothing answers there any more.
+// Sweep unmounts the disks below a directory whose process died without closing them.
 func Sweep(below string) error {
 	text, err := os.ReadFile("/proc/self/mounts")
 	if err != nil {
@@ -157,15 +151,14 @@ func Sweep(below string) error {
 	return errors.Join(failed...)
 }
 
-// Inject has every operation asked about before it is done, as memfs does; nil
-// lets all pass. The answer must not use the disk.
+// Inject sets a function that is asked before every operation, as in memfs; nil allows all. The function must not use
+// the disk.
 func (d *Disk) Inject(fault func(memfs.Op) *memfs.Fault) { d.mem.Inject(fault) }
 
 // Slow makes each sync take that long from now on; 0 makes them quick again.
 func (d *Disk) Slow(every time.Duration) { d.slow.Store(int64(every)) }
 
-// Cut takes the power away: from now on no operation is done, and whoever asks
-// for one waits.
+// Cut cuts the power. From now on every operation blocks.
 func (d *Disk) Cut() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -174,8 +167,8 @@ func (d *Disk) Cut() {
 	}
 }
 
-// Refuse answers those that wait since Cut, and all that come until Crash, with
-// an error: a process that was killed ends only when its disk has answered.
+// Refuse fails all operations that have blocked since Cut, and all further ones until Crash. A killed process exits
+// only when its disk has answered.
 func (d *Disk) Refuse() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -185,12 +178,11 @@ func (d *Disk) Refuse() {
 	}
 }
 
-// Loss is what became of the changes that were not durable in a crash: each was
-// a sector, a file's length, or a name.
+// Loss counts what a crash did to the unsynced changes. A change is a sector, a file's length, or a name.
 type Loss struct{ Lost, Kept int }
 
-// Crash lets what was not durable survive as pick says (memfs.Disk.Crash), and
-// brings the power back. No process may have the disk open.
+// Crash keeps the unsynced changes that pick chooses (memfs.Disk.Crash), and restores the power. No process may have
+// the disk open.
 func (d *Disk) Crash(pick func(n int) int) (loss Loss) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -210,7 +202,7 @@ func (d *Disk) Crash(pick func(n int) int) (loss Loss) {
 	return loss
 }
 
-// powered waits until the disk answers; false if it refuses.
+// powered waits until the disk has power. It returns false if the disk refuses operations.
 func (d *Disk) powered() bool {
 	d.mu.Lock()
 	power, dead := d.power, d.dead
@@ -224,8 +216,7 @@ func (d *Disk) powered() bool {
 	return false
 }
 
-// ident gives what stands behind a path, a new one for a file that was not
-// looked up yet. The disk must be locked.
+// ident returns the identity of a path, creating one at the first lookup. The disk must be locked.
 func (d *Disk) ident(at string) *ident {
 	if d.idents[at] == nil {
 		d.last++
@@ -234,7 +225,7 @@ func (d *Disk) ident(at string) *ident {
 	return d.idents[at]
 }
 
-// moved gives a file's ident another path, "" when its name is taken away.
+// moved sets the new path of a file's ident, which is "" if the file was removed.
 func (d *Disk) moved(from, to string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -251,7 +242,7 @@ func (d *Disk) moved(from, to string) {
 	}
 }
 
-// stat gives the mode and the size of what a path leads to.
+// stat returns the mode and the size of a path.
 func (d *Disk) stat(at string) (mode uint32, size uint64, err error) {
 	if s := d.scrap(at); s != nil {
 		n, _ := s.Size()
@@ -267,8 +258,7 @@ func (d *Disk) stat(at string) (mode uint32, size uint64, err error) {
 	return syscall.S_IFDIR | 0o700, 0, nil
 }
 
-// lockName is the file that a process truncates and locks: it says who runs
-// here, and nothing that must survive.
+// lockName is the file that a process truncates and locks. It names the running process, and need not survive a crash.
 const lockName = "LOCK"
 
 func (d *Disk) scrap(at string) *scrap {
@@ -277,7 +267,7 @@ func (d *Disk) scrap(at string) *scrap {
 	return d.scraps[at]
 }
 
-// number is the system's number for an error.
+// number returns the errno for an error.
 func number(err error) syscall.Errno {
 	var n syscall.Errno
 	switch {

@@ -54,7 +54,7 @@ func syncDir(d *lossfs.Disk) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// fail takes the power, with nobody at work.
+// fail cuts the power while no process uses the disk.
 func fail(d *lossfs.Disk, pick func(int) int) lossfs.Loss {
 	d.Cut()
 	d.Refuse()
@@ -65,7 +65,7 @@ func sectors(first, second byte) []byte {
 	return append(bytes.Repeat([]byte{first}, wal.SectorBytes), bytes.Repeat([]byte{second}, wal.SectorBytes)...)
 }
 
-func TestWhatWasNotSyncedIsLostSectorBySector(t *testing.T) {
+func TestUnsyncedDataIsLostSectorBySector(t *testing.T) {
 	for name, c := range map[string]struct {
 		pick func(int) int
 		want []byte
@@ -92,7 +92,7 @@ func TestWhatWasNotSyncedIsLostSectorBySector(t *testing.T) {
 	}
 }
 
-func TestASyncKeepsContentAndADirectorysSyncKeepsNames(t *testing.T) {
+func TestFileSyncKeepsContentAndDirectorySyncKeepsNames(t *testing.T) {
 	d := mount(t)
 	f := write(t, d, "f", sectors('a', 'a'))
 	_, err := f.WriteAt(sectors('b', 'c'), 0)
@@ -122,7 +122,7 @@ func TestASyncKeepsContentAndADirectorysSyncKeepsNames(t *testing.T) {
 	}
 }
 
-func TestOperationsFailAsTheyAreTold(t *testing.T) {
+func TestInjectedFaultsFailOperations(t *testing.T) {
 	d := mount(t)
 	f := write(t, d, "f", sectors('a', 'a'))
 	defer func() { _ = f.Close() }()
@@ -152,7 +152,7 @@ func TestOperationsFailAsTheyAreTold(t *testing.T) {
 	}
 }
 
-func TestWithoutPowerNothingIsAnsweredUntilItIsRefused(t *testing.T) {
+func TestOperationsBlockAfterCutUntilRefuse(t *testing.T) {
 	d := mount(t)
 	f := write(t, d, "f", sectors('a', 'a'))
 	d.Cut()
@@ -177,7 +177,7 @@ func TestWithoutPowerNothingIsAnsweredUntilItIsRefused(t *testing.T) {
 	}
 }
 
-func TestASlowSyncTakesItsTimeAndNothingElseDoes(t *testing.T) {
+func TestSlowDelaysOnlySyncs(t *testing.T) {
 	d := mount(t)
 	f := write(t, d, "f", sectors('a', 'a'))
 	defer func() { _ = f.Close() }()
@@ -192,8 +192,8 @@ func TestASlowSyncTakesItsTimeAndNothingElseDoes(t *testing.T) {
 	}
 }
 
-// A node's own code, on such a disk: its lock, its identity, its journal.
-func TestAJournalStandsOnSuchADisk(t *testing.T) {
+// The test runs a node's real code for its lock, identity and journal on a lossfs disk.
+func TestJournalWorksOnTheDisk(t *testing.T) {
 	d := mount(t)
 	fsys, bind := wal.OS(), wal.Binding{Cluster: [16]byte{1}, Store: 2}
 	dir := filepath.Join(d.Dir, "journal")
@@ -228,7 +228,7 @@ func TestAJournalStandsOnSuchADisk(t *testing.T) {
 	testutil.Must(t, j.Close())
 }
 
-// A process that has the device open keeps a dead disk, and all who wait for it.
+// A child that inherits the FUSE device would keep a dead disk alive, and block every process that waits for it.
 func TestNoProcessInheritsADisk(t *testing.T) {
 	mount(t)
 	out, err := exec.Command("ls", "-l", "/proc/self/fd").CombinedOutput()
@@ -237,7 +237,7 @@ func TestNoProcessInheritsADisk(t *testing.T) {
 	}
 }
 
-func TestADiskThatWasTakenAwayCanBeSaved(t *testing.T) {
+func TestSaveCopiesFilesToTheHost(t *testing.T) {
 	d, to := mount(t), t.TempDir()
 	testutil.Must(t, os.Mkdir(filepath.Join(d.Dir, "sub"), 0o700))
 	testutil.Must(t, write(t, d, "sub/f", sectors('a', 'b')).Close(), d.Save(to))

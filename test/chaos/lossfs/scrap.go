@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// wait is what a sync takes on a slow disk; false if the power fails meanwhile,
-// so that what was to be synced is not.
+// wait delays a sync on a slow disk. It returns false if the power fails meanwhile, in which case nothing is synced.
 func (d *Disk) wait() bool {
 	if slow := time.Duration(d.slow.Load()); slow > 0 {
 		<-time.After(slow)
