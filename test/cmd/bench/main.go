@@ -1,6 +1,5 @@
-// Command bench measures our cluster and its peers side by side; see -h. The
-// bench is a module of its own, so that what the peers need does not enter this
-// one: this builds it into bin/bench and becomes it.
+// Command bench measures our cluster and its peers side by side; see -h. The bench is a module of its own, to keep the
+// peers' dependencies out of this one. This command builds it into bin/bench and executes it.
 package main
 
 import (
@@ -20,7 +19,7 @@ func main() {
 	os.Exit(1)
 }
 
-// top is the top of the repository that this directory is in.
+// top returns the root of the repository that contains the current directory.
 func top() (string, error) {
 	begin, err := os.Getwd()
 	if err != nil {
@@ -36,8 +35,8 @@ func top() (string, error) {
 	}
 }
 
-// become builds the bench and replaces this process by it; signals, the terminal
-// and the exit code are then its own. It returns only an error.
+// become builds the bench and replaces this process with it, so that it gets the signals and the terminal, and sets the
+// exit code. It returns only on error.
 func become(root string, args []string) error {
 	bin := filepath.Join(root, "bin", "bench")
 	// The slash at the end makes go build make the directory.

@@ -1,4 +1,4 @@
-// Command crash loses the power at every point of the lives of disks; see -h.
+// Command crash simulates a power cut at every point at which a node changes its disk; see -h.
 package main
 
 import (

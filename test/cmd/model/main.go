@@ -1,4 +1,4 @@
-// Command model visits every state of a small cluster of the real rooms; see -h.
+// Command model visits every state of a small cluster of the real state machines; see -h.
 package main
 
 import (

@@ -1,6 +1,5 @@
-// Command sim runs the world of dice (package sim): many seeds, one seed with
-// its conversation, or a scenario that was kept. It decides nothing; what is
-// wrong is for the checkers to say.
+// Command sim runs the random simulator (package sim): many seeds, one seed with its messages, or a saved scenario. The
+// checkers, not this command, decide what is a failure.
 package main
 
 import (
@@ -247,8 +246,8 @@ func (o *options) swarm(ctx context.Context, stdout, stderr io.Writer) int {
 	return code
 }
 
-// keep adds the leg to its file, unless so little happened that it proves
-// nothing. One that was interrupted says so for ever.
+// keep adds this run (a leg) to its file, unless too little happened to prove anything. An interrupted leg is
+// permanently marked as such.
 func (o *options) keep(sums sim.Sums, first uint64, begun time.Time, interrupted bool, stdout io.Writer) error {
 	if o.sums == "" && o.last == "" || sums.Seeds == 0 || sums.Enough() != nil {
 		return nil
@@ -274,7 +273,7 @@ func (o *options) keep(sums sim.Sums, first uint64, begun time.Time, interrupted
 	return err
 }
 
-// report prints what happened, and gives the exit code.
+// report prints what happened, and returns the exit code.
 func (o *options) report(s sim.Sums, stdout, stderr io.Writer) int {
 	if o.output == "json" {
 		out := json.NewEncoder(stdout)

@@ -41,7 +41,7 @@ func TestWrongUsageIsExitCode2(t *testing.T) {
 	}
 }
 
-func TestTheHintReplaysTheSameWorld(t *testing.T) {
+func TestHintReplaysTheSameSimulation(t *testing.T) {
 	failed := sim.Sums{Seeds: 1, Failures: []sim.Failure{{Seed: 17}}}
 	for want, o := range map[string]options{
 		"go run ./test/cmd/sim -seed 17 -v":           {},
@@ -56,7 +56,7 @@ func TestTheHintReplaysTheSameWorld(t *testing.T) {
 	}
 }
 
-func TestARunThatTakesTooLongIsNoSuccess(t *testing.T) {
+func TestRunThatTimesOutDoesNotPass(t *testing.T) {
 	for within, want := range map[string]int{"1ns": 1, "10m": 0} {
 		if code, said := try("-seeds", "2", "-within", within); code != want || strings.Contains(said, "-within demands") != (want == 1) {
 			t.Errorf("-within %s: exit code %d\n%s", within, code, said)
@@ -82,12 +82,12 @@ func TestTheLastShortRunIsKeptAndLongOnesAddUp(t *testing.T) {
 	}
 }
 
-func TestALegThatWasInterruptedSaysSo(t *testing.T) {
+func TestInterruptedRunIsMarked(t *testing.T) {
 	sums := filepath.Join(t.TempDir(), "sums.json")
 	ctx, cancel := context.WithCancel(t.Context())
 	var out, errs bytes.Buffer
 	o := options{workers: 1, seed: 7, length: time.Hour, sums: sums, output: "text"}
-	// The first line of progress interrupts it.
+	// The test interrupts the run at its first line of progress.
 	code := o.swarm(ctx, &out, canceller{&errs, cancel})
 	file, err := figures.Read(sums)
 	if code != 1 || err != nil || len(file.Legs) != 1 || !strings.Contains(file.Notes()["the leg from seed 7 on"], "was interrupted after") || !strings.Contains(errs.String(), "interrupted after") {
