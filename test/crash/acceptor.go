@@ -10,8 +10,8 @@ import (
 	"paxos/paxos"
 )
 
-// acceptorOwner is an acceptor. What it asked for is a list of atoms, each of
-// which is on the disk wholly or not at all, and none without all before it.
+// acceptorOwner is an acceptor. Its writes are a list of atoms. Each atom is on the disk wholly or not at all, and only
+// if all earlier ones are.
 type acceptorOwner struct {
 	cluster  paxos.ClusterID
 	store    paxos.StoreID
@@ -50,7 +50,7 @@ func (a *acceptorOwner) close() error {
 	return nil
 }
 
-// options makes segments small, and the same operations every time.
+// options makes segments small, and the disk operations deterministic.
 func (a *acceptorOwner) options() wal.Options {
 	return wal.Options{SegmentBytes: a.segment, Inline: true}
 }
@@ -73,7 +73,7 @@ func (a *acceptorOwner) do(s step) error {
 		}
 		return a.open(a.fs, a.mem)
 	}
-	// A disk that the power left half initialised is initialised first.
+	// If a power cut interrupted the initialisation, finish it first.
 	if standing := a.identityAfter(len(a.atoms)).Standing; standing != paxos.Member && s.what != "form" && s.what != "join" {
 		first := "join"
 		if standing == paxos.Blank {
@@ -134,8 +134,8 @@ func underway(records []paxos.Record) string {
 	return what
 }
 
-// records are what a step keeps. They are what an acceptor may write at this
-// point: promises rise, nothing is accepted below the promise or the floor.
+// records returns the records that a step writes. They are legal for an acceptor at this point: promises rise, and
+// nothing is accepted below the promise or the floor.
 func (a *acceptorOwner) records(s step) []paxos.Record {
 	now := a.after(len(a.atoms))
 	ballot := now.promise
@@ -194,10 +194,9 @@ func valueOf(ballot paxos.Ballot, slot paxos.Slot, size int) paxos.Value {
 	return v
 }
 
-// acceptorLife draws a life. That of seed 0 has in it: the initialisation with a start
-// in the middle, batches of one and of several records and sectors, values beyond a
-// sector and beyond a segment, rolls with a link and without, truncations that
-// drop no segment, one and several, also together with votes, and starts.
+// acceptorLife generates a life. That of seed 0 has: an initialisation with a restart in the middle; batches of one and
+// of several records and sectors; values larger than a sector and than a segment; rolls with and without a link;
+// truncations that drop no, one and several segments, also together with votes; and restarts.
 func acceptorLife(seed uint64, dice *rand.Rand) life {
 	a := &acceptorOwner{cluster: clusterOf(seed), store: paxos.StoreID(seed<<8 | 1), segment: 4096}
 	after := []step{{what: "batch", sizes: []int{40, 700}}, {what: "accept", sizes: []int{900}}}

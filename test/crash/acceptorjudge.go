@@ -15,7 +15,7 @@ import (
 	"paxos/paxos"
 )
 
-// memory is what an acceptor must know: the reference.
+// memory is the reference model of what an acceptor must remember.
 type memory struct {
 	identity paxos.Identity
 	promise  paxos.Ballot
@@ -31,7 +31,7 @@ type vote struct {
 	value  paxos.Value
 }
 
-// after is what is known after the first n atoms.
+// after returns the expected state after the first n atoms.
 func (a *acceptorOwner) after(n int) memory {
 	m := memory{floor: 1, votes: map[paxos.Slot]vote{}}
 	for _, at := range a.atoms[:n] {
@@ -68,7 +68,7 @@ func (m *memory) take(rec paxos.Record) {
 	}
 }
 
-// judge holds what was found against what is known, and knows it from then on.
+// judge compares the recovered state with the expected one, and expects the recovered state from then on.
 func (a *acceptorOwner) judge(disk *node.Disk, found node.Found) error {
 	if found.Mute != "" {
 		return objection("a disk that only lost its power may not vote: %s", found.Mute)
@@ -92,8 +92,7 @@ func (a *acceptorOwner) judge(disk *node.Disk, found node.Found) error {
 	return a.tidy()
 }
 
-// match finds how many atoms are on the disk, at least sure, and of how many
-// the records went with their segments.
+// match finds how many atoms are on the disk (at least sure), and how many of them were dropped with their segments.
 func (a *acceptorOwner) match(found node.Found, sure int) (n, gone int, err error) {
 	why := error(nil)
 	for n := len(a.atoms); n >= sure; n-- {
@@ -121,8 +120,8 @@ func (a *acceptorOwner) identityAfter(n int) paxos.Identity {
 	return paxos.Identity{}
 }
 
-// missing says of how many of the first n atoms the records are missing at the
-// beginning of a list that ends as they do: what a truncation allows.
+// missing returns how many of the first n atoms have no records in a list. Records may be missing only at the list's
+// beginning, as after a truncation.
 func (a *acceptorOwner) missing(have []paxos.Record, n int) (gone int, err error) {
 	left := len(have)
 	gone = n
@@ -148,14 +147,14 @@ func (a *acceptorOwner) missing(have []paxos.Record, n int) (gone int, err error
 	return gone, a.mayMiss(gone, n)
 }
 
-// lazy is an objection that mostly nobody reads: it only says that a disk does
-// not hold one more atom.
+// lazy is an error that is formatted only on demand. Most are never read: they only say that a disk lacks a further
+// atom.
 type lazy func() string
 
 func (l lazy) Error() string { return l() }
 
-// mayMiss objects unless a truncation may drop the atoms before gone, of n. They must precede the last floor, and hold
-// no slot's last vote at or above that floor.
+// mayMiss returns an error unless a truncation may drop the atoms before gone, of n. They must precede the last floor,
+// and hold no slot's last vote at or above that floor.
 func (a *acceptorOwner) mayMiss(gone, n int) error {
 	floor, at, lastVote := paxos.Slot(0), 0, map[paxos.Slot]int{}
 	for i, atom := range a.atoms[:n] {
@@ -240,8 +239,7 @@ func (a *acceptorOwner) recovered(found node.Found) error {
 	return nil
 }
 
-// tidy demands that what was dropped stays dropped, and that nothing of a crash
-// is left lying about.
+// tidy checks that dropped data stays dropped, and that a crash leaves no stray files.
 func (a *acceptorOwner) tidy() error {
 	segments := named(a.mem, ".wal")
 	if len(segments) > 0 && segments[0] < a.oldest {
@@ -256,9 +254,8 @@ func (a *acceptorOwner) tidy() error {
 	return nil
 }
 
-// following is the name of the next segment. Where the last batch of a segment
-// had one sector, and that is gone, nothing is wrong but that the next segment
-// begins with a batch that is not the next.
+// following returns the name of the next segment. If a segment loses its last batch, of one sector, the only sign is
+// that the next segment begins with an unexpected batch.
 func following(name string) string {
 	n, err := strconv.ParseUint(strings.TrimSuffix(path.Base(name), ".wal"), 16, 64)
 	if err != nil {
@@ -267,9 +264,8 @@ func following(name string) string {
 	return fmt.Sprintf("%016x.wal", n+1)
 }
 
-// harmed allows a disk to be as before or not to vote and to name a file. Where
-// a sector of the last batch is as if it had never been written, the disk looks
-// exactly as after a loss of power: then that batch may be missing.
+// harmed checks a damaged disk: the acceptor must recover the same state, or refuse to vote and name a file. If a
+// sector of the last batch looks unwritten, the disk looks exactly as after a power cut, so that batch may be missing.
 func (a *acceptorOwner) harmed(mem *memfs.Disk, h harm) (verdict, error) {
 	disk, found, err := node.OpenDisk(mem, dir, "a1", a.options())
 	why := found.Mute

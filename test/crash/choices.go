@@ -6,9 +6,8 @@ import (
 	"paxos/internal/disk/wal/memfs"
 )
 
-// crashed takes the power away from a copy of a disk. For the i-th thing that
-// was not durable, of which n versions may survive, pick(i, n) says which one
-// did; 0 is the oldest. It gives what was chosen, and of how many.
+// crashed cuts the power of a copy of a disk. For the i-th unsynced change, which has n possible versions, pick(i, n)
+// chooses the survivor; 0 is the oldest. It returns the choices, and the number of versions for each.
 func crashed(d *memfs.Disk, pick func(i, n int) int) (after *memfs.Disk, took, of []int) {
 	after = d.Clone()
 	after.Crash(func(n int) int {
@@ -30,10 +29,9 @@ func given(list []int) func(i, n int) int {
 	}
 }
 
-// survivals tries what may survive a crash of a disk: everything, if that is at
-// most whole states; otherwise nothing, everything, each single thing against
-// both, all beginnings and all ends of what there is, pairs, and then dice, some
-// in all. No two of the tries make the same choices. It ends when try is false.
+// survivals enumerates the states that a crash of a disk may leave. It tries all if there are at most whole. Otherwise
+// it tries some in total: no change survives, all do, each single change differs from these two, each prefix and suffix
+// survives, pairs, and then random choices. No state is tried twice. It stops when try returns false.
 func survivals(d *memfs.Disk, whole, some int, dice *rand.Rand, try func(after *memfs.Disk, took []int) bool) {
 	all := 1
 	length := 0
@@ -66,9 +64,8 @@ func survivals(d *memfs.Disk, whole, some int, dice *rand.Rand, try func(after *
 	}
 }
 
-// everything walks the tree of choices from its first leaf to its last. What is
-// asked may depend on what was chosen before: a file whose name is lost has no
-// sectors to ask about.
+// everything visits every leaf of the tree of choices. A choice may depend on earlier ones: a file whose name is lost
+// has no sectors to choose for.
 func everything(d *memfs.Disk, try func(*memfs.Disk, []int) bool) {
 	var next []int
 	for {
@@ -132,7 +129,7 @@ func boundary(survives bool, n int) int {
 	return 0
 }
 
-// pair takes two things, which may be one, against all others.
+// pair gives two changes, which may be the same, the opposite outcome of all others.
 func (s *sampler) pair(a, b int, keep bool) {
 	s.one(func(i, n int) int { return boundary((i == a || i == b) != keep, n) })
 }

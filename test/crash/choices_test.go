@@ -15,7 +15,7 @@ import (
 
 func newDice(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 1)) }
 
-// pending gives a disk on which so many sectors of a file are not durable.
+// pending returns a disk with a file that has this many unsynced sectors.
 func pending(t *testing.T, sectors int) *memfs.Disk {
 	t.Helper()
 	d := memfs.NewWith(dir)
@@ -38,7 +38,7 @@ func pending(t *testing.T, sectors int) *memfs.Disk {
 	return d
 }
 
-func TestAllThatMaySurviveIsTriedOnce(t *testing.T) {
+func TestEverySurvivingStateIsTriedOnce(t *testing.T) {
 	images := map[uint64]bool{}
 	var list []string
 	survivals(pending(t, 6), 64, 10, newDice(1), func(after *memfs.Disk, took []int) bool {
@@ -54,14 +54,14 @@ func TestAllThatMaySurviveIsTriedOnce(t *testing.T) {
 	}
 }
 
-func TestOfWhatIsTooMuchTheSystematicIsTriedFirst(t *testing.T) {
+func TestSamplingTriesSystematicChoicesFirst(t *testing.T) {
 	var list []string
 	survivals(pending(t, 10), 64, 200, newDice(1), func(after *memfs.Disk, took []int) bool {
 		list = append(list, strings.Trim(strings.ReplaceAll(fmt.Sprint(took), " ", ""), "[]"))
 		return true
 	})
 	if len(list) != 200 {
-		t.Errorf("%d were tried, and were to be 200", len(list))
+		t.Errorf("%d states were tried, want 200", len(list))
 	}
 	for _, want := range []string{"0000000000", "1111111111", "0000100000", "1111011111", "1110000000", "0000000111"} {
 		if !slices.Contains(list[:60], want) {
@@ -74,17 +74,17 @@ func TestOfWhatIsTooMuchTheSystematicIsTriedFirst(t *testing.T) {
 	}
 }
 
-func TestTryingEndsWhenItIsTold(t *testing.T) {
+func TestEnumerationStopsOnRequest(t *testing.T) {
 	for _, whole := range []int{1, 1 << 20} {
 		n := 0
 		survivals(pending(t, 8), whole, 100, newDice(1), func(*memfs.Disk, []int) bool { n++; return n < 7 })
 		if n != 7 {
-			t.Errorf("%d tries, and the 7th was to be the last", n)
+			t.Errorf("%d tries, want 7", n)
 		}
 	}
 }
 
-func TestATapeTellsEveryPoint(t *testing.T) {
+func TestTapeAnnouncesEveryCrashPoint(t *testing.T) {
 	d := memfs.NewWith(dir)
 	var told []string
 	tp := &tape{disk: d, hear: func(p point, d *memfs.Disk) {
@@ -119,7 +119,7 @@ func TestATapeTellsEveryPoint(t *testing.T) {
 	}
 }
 
-func TestAPlaceIsReadAsItIsWritten(t *testing.T) {
+func TestPlaceParsesWhatItPrints(t *testing.T) {
 	for _, text := range []string{"acceptor:7", "acceptor:0/105+4!0.1.0.1/4fk/9!0", "learner:0/3k/0!0.0.2", "learner:12/7!0"} {
 		p, err := parsePlace(text)
 		if err != nil || p.String() != text {

@@ -60,7 +60,7 @@ type flags struct {
 	packs   bool
 }
 
-// Run is the command crash; it gives the exit code.
+// Run runs the command crash, and returns the exit code.
 func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	var f flags
 	set := flag.NewFlagSet("crash", flag.ContinueOnError)
@@ -109,7 +109,7 @@ func (f *flags) one(stdout, stderr io.Writer) int {
 	var failed *Failure
 	if err == nil {
 		e := &explorer{bounds: usual(p.kind, p.seed)}
-		// What may have been done to this disk besides is done, all of it.
+		// Also try every further fault on this disk.
 		if len(p.ends) > 0 {
 			e.bounds.harms, e.bounds.again = 1, 1<<62
 		}
@@ -122,14 +122,14 @@ func (f *flags) one(stdout, stderr io.Writer) int {
 	if failed == nil {
 		return f.told(p, fmt.Sprintf("nothing is wrong at %s", f.at), 0, stdout, stderr)
 	}
-	// It may be what came after the place that went wrong.
+	// The failure may be in a step after the place.
 	if p, err = parsePlace(failed.Where); err != nil {
 		fmt.Fprintf(stderr, "crash: %v\n", err)
 	}
 	return f.told(p, fmt.Sprintf("something is wrong at %v", failed), 1, stdout, stderr)
 }
 
-// told prints how a place is come to, and the verdict.
+// told prints the steps that lead to a place, and the verdict.
 func (f *flags) told(p place, verdict string, code int, stdout, stderr io.Writer) int {
 	_, _, lines, err := new(explorer).walk(p)
 	if err != nil {

@@ -22,12 +22,12 @@ func run(args ...string) (code int, stdout, stderr string) {
 	return code, out.String(), err.String()
 }
 
-// lastLine is where the verdict is.
+// lastLine returns the last line of the output, which has the verdict.
 func lastLine(out string) string {
 	return out[strings.LastIndex(strings.TrimSuffix(out, "\n"), "\n")+1:]
 }
 
-func TestTheCommandCountsAndGoesOnWhereTheSumsEnd(t *testing.T) {
+func TestCommandCountsAndResumesFromSavedTotals(t *testing.T) {
 	sums := filepath.Join(t.TempDir(), "crash.json")
 	if _, err := figures.Add(sums, "crash states", figures.Leg{Command: "x", Commit: "x", Date: "2026-01-02", Seconds: 1, Sums: Sums{lives: 7, states: 1}}); err != nil {
 		t.Fatal(err)
@@ -53,8 +53,8 @@ func TestTheCommandJudgesOneState(t *testing.T) {
 	}
 }
 
-// TestTheExamplesOfTheHelpArePlaces: what -h shows can be typed, and is all of the notation.
-func TestTheExamplesOfTheHelpArePlaces(t *testing.T) {
+// The examples that -h prints must parse, and must cover the whole notation.
+func TestHelpExamplesAreValidPlaces(t *testing.T) {
 	examples := regexp.MustCompile(`-at ([a-z]+:\S+)`).FindAllStringSubmatch(usage, -1)
 	if len(examples) < 2 {
 		t.Fatalf("the examples are %q", examples)
@@ -73,7 +73,7 @@ func TestTheExamplesOfTheHelpArePlaces(t *testing.T) {
 	}
 }
 
-func TestAPlaceIsToldInWords(t *testing.T) {
+func TestPlaceIsDescribedInWords(t *testing.T) {
 	for at, want := range map[string][]string{
 		"acceptor:0/111+4!0.1.0.1/4fk/9!0": {
 			"start 1: 111 changes of the disk are done, and 4 sectors of the next: to write 3584 bytes into " +
@@ -111,7 +111,7 @@ func TestWrongUsageIsExit2(t *testing.T) {
 	}
 }
 
-func TestTooLittleIsExit1(t *testing.T) {
+func TestTooFewStatesExitWith1(t *testing.T) {
 	if code, out, err := run("-seed", "1", "-states", "1000000", "-workers", "1", "-for", "1ms"); code != 1 || !strings.Contains(lastLine(out), "too little happened") {
 		t.Errorf("exit %d: %s%s", code, out, err)
 	}
@@ -123,7 +123,7 @@ func TestTooLittleIsExit1(t *testing.T) {
 	}
 }
 
-// forgetful is an owner that does not believe its disk from its third start on.
+// forgetful is an owner that rejects its disk from its third start on.
 type forgetful struct {
 	*acceptorOwner
 	starts int
@@ -140,7 +140,7 @@ func (f *forgetful) open(fs wal.FS, d *memfs.Disk) error {
 	return f.acceptorOwner.open(fs, d)
 }
 
-func TestAFailureIsExit1AndNamesItsPlace(t *testing.T) {
+func TestFailureExitsWith1AndNamesItsPlace(t *testing.T) {
 	right := kinds["acceptor"]
 	defer func() { kinds["acceptor"] = right }()
 	kinds["acceptor"] = func(seed uint64, dice *rand.Rand) life {
@@ -163,7 +163,7 @@ func TestAFailureIsExit1AndNamesItsPlace(t *testing.T) {
 	if code != 1 || !strings.HasPrefix(lastLine(again), want) || !strings.HasSuffix(again, "this is start 3\n") || !strings.Contains(again, "start 1: ") || !strings.Contains(again, "the next is to ") || !strings.Contains(again, "start 2: ") {
 		t.Errorf("%s: exit %d: %s%s", at, code, again, err)
 	}
-	// What goes wrong after the place that was asked for is told as well.
+	// A failure after the requested place is reported too.
 	if code, out, _ := run("-at", "acceptor:1/2!0"); code != 1 || !strings.Contains(out, "\nstart 2: ") || !strings.Contains(out, "something is wrong at acceptor:1/2!0/") {
 		t.Errorf("exit %d: %s", code, out)
 	}

@@ -4,9 +4,9 @@ package crash
 
 import "testing"
 
-// TestTheFixedLivesHaveEverythingInThem keeps the figures honest: each kind of
-// thing that is counted must really have been under way when the power went.
-func TestTheFixedLivesHaveEverythingInThem(t *testing.T) {
+// TestFixedLivesCoverEveryKindOfOperation checks that each kind of operation that the figures count was really in
+// progress during a power cut.
+func TestFixedLivesCoverEveryKindOfOperation(t *testing.T) {
 	want := map[string]map[string]int64{
 		"acceptor": {"start": 50, "identity": 50, "journal": 500, "truncation": 100},
 		"learner":  {"start": 50, "identity": 10, "snapshot": 300, "transfer": 100},

@@ -12,10 +12,10 @@ import (
 	"paxos/internal/disk/wal/memfs"
 )
 
-// few are bounds for tests that look for one thing.
+// few returns small bounds, for tests that check one thing.
 var few = bounds{whole: 32, some: 32, again: 64, kills: 16, harms: 64}
 
-// explore takes a life down and gives what was counted.
+// explore crashes a life at its points, and returns the counts.
 func explore(e *explorer) (Sums, *Failure) { return exploreLife(e, birth(e.kind, e.seed)) }
 
 func exploreLife(e *explorer, l life) (Sums, *Failure) {
@@ -41,7 +41,7 @@ func TestEveryCrashStateIsRecoveredAsItShouldBe(t *testing.T) {
 	t.Log(sums)
 }
 
-// TestTheFixedLivesLeaveEveryKindOfFile: and their truncations truncate.
+// The test also checks that the truncations of the fixed lives remove something.
 func TestTheFixedLivesLeaveEveryKindOfFile(t *testing.T) {
 	for kind, suffixes := range map[string][]string{"acceptor": {"identity", ".wal"}, "learner": {"identity", ".snapshot", ".incoming", ".damaged"}} {
 		disk, _ := lived(t, birth(kind, 0))
@@ -56,9 +56,8 @@ func TestTheFixedLivesLeaveEveryKindOfFile(t *testing.T) {
 	}
 }
 
-// TestAJournalPutBackIsSeen keeps the judge of harms honest: it must object to
-// a disk that silently holds less.
-func TestAJournalPutBackIsSeen(t *testing.T) {
+// The judge of damaged disks must reject a disk that has silently lost data.
+func TestJudgeDetectsARolledBackJournal(t *testing.T) {
 	seen := 0
 	for seed := uint64(1); seed < 40; seed++ {
 		l := birth("acceptor", seed)
@@ -91,7 +90,7 @@ func TestAJournalPutBackIsSeen(t *testing.T) {
 	}
 }
 
-// lived gives the disk of a life that has ended, and its last batch.
+// lived returns the disk of a finished life, and its last batch.
 func lived(t *testing.T, l life) (*memfs.Disk, extent) {
 	t.Helper()
 	disk := memfs.NewWith(dir)
@@ -102,7 +101,7 @@ func lived(t *testing.T, l life) (*memfs.Disk, extent) {
 	return disk, tape.batch
 }
 
-func TestEveryHarmIsDone(t *testing.T) {
+func TestEveryKindOfDamageIsApplied(t *testing.T) {
 	disk, batch := lived(t, birth("acceptor", 3))
 	tried := map[string]int{}
 	if err := harms(disk, batch, newDice(1), func(h harm) bool { tried[h.what]++; return true }); err != nil {

@@ -8,7 +8,7 @@ import (
 	"paxos/internal/disk/wal/memfs"
 )
 
-// bounds say how much of what can be tried is tried.
+// bounds limit how many of the possible crash states are tried.
 type bounds struct {
 	whole int // up to so many outcomes of a point, all of them are tried
 	some  int // otherwise, so many
@@ -27,7 +27,7 @@ const (
 	lives    = "lives"
 )
 
-// explorer takes one life down everywhere.
+// explorer crashes one life at every point.
 type explorer struct {
 	kind   string
 	seed   uint64
@@ -42,7 +42,7 @@ type explorer struct {
 	failed *Failure
 }
 
-// Failure is an objection to a crash state.
+// Failure describes a crash state that failed a check.
 type Failure struct {
 	Where string // as -at takes it
 	While string // what was under way
@@ -50,7 +50,7 @@ type Failure struct {
 	Why   error
 }
 
-// Error gives the place, and what is wrong there.
+// Error returns the place, and what is wrong there.
 func (f *Failure) Error() string {
 	text := fmt.Sprintf("%s (%s): ", f.Where, f.While)
 	if f.Harm != "" {
@@ -59,7 +59,7 @@ func (f *Failure) Error() string {
 	return text + f.Why.Error()
 }
 
-// run explores a life and gives the first failure, if any.
+// run explores a life and returns the first failure, if any.
 func (e *explorer) run(l life) *Failure {
 	e.life = l
 	e.dice = rand.New(rand.NewPCG(e.seed, 11))
@@ -91,8 +91,7 @@ func (e *explorer) fail(at place, o owner, harm string, err error) {
 	}
 }
 
-// start lives from a start to the end of some steps. Where is told every point,
-// the end included.
+// start starts the node and runs some steps. It reports every point, including the end, to a callback.
 func (e *explorer) start(disk *memfs.Disk, o owner, steps []step, where func(point, *memfs.Disk, owner)) (*tape, error) {
 	t := &tape{disk: disk}
 	if where != nil {
@@ -118,8 +117,8 @@ func (e *explorer) fs(t *tape) wal.FS {
 	return e.plant(t)
 }
 
-// mainPoint is what happens at every point of a life: the power goes, in every
-// way; or the process dies, is started again, and then the power goes.
+// mainPoint runs at every point of a life. It cuts the power with each possible outcome. It also kills the process,
+// restarts it, and then cuts the power.
 func (e *explorer) mainPoint(root place) func(point, *memfs.Disk, owner) {
 	return func(p point, d *memfs.Disk, o owner) {
 		if e.failed != nil {
@@ -140,7 +139,7 @@ func (e *explorer) mainPoint(root place) func(point, *memfs.Disk, owner) {
 	}
 }
 
-// killed starts the node again on what the dead process left to be seen.
+// killed restarts the node on the files that the dead process left, synced or not.
 func (e *explorer) killed(at place, d *memfs.Disk, o owner) {
 	d.Kill()
 	if _, err := e.start(d, o, e.life.after, e.sparse(at)); err != nil {
@@ -148,7 +147,7 @@ func (e *explorer) killed(at place, d *memfs.Disk, o owner) {
 	}
 }
 
-// sparse loses the power at a point in one way, drawn.
+// sparse cuts the power at a point, with one random outcome.
 func (e *explorer) sparse(at place) func(point, *memfs.Disk, owner) {
 	return func(p point, d *memfs.Disk, o owner) {
 		if e.failed != nil || p.failed {
@@ -160,9 +159,8 @@ func (e *explorer) sparse(at place) func(point, *memfs.Disk, owner) {
 	}
 }
 
-// state recovers a disk that lost its power, and judges it. On one that was not
-// seen before, life goes on, the power goes twice more, and now and then the
-// recovery itself is taken down.
+// state recovers a disk after a power cut, and checks it. If the state is new, the life continues and the power is cut
+// twice more. Sometimes the recovery itself is crashed.
 func (e *explorer) state(at place, d *memfs.Disk, o owner, first bool) {
 	fresh := e.count(o, d, first)
 	if fresh && first && e.dice.IntN(e.bounds.again) == 0 {
@@ -193,7 +191,7 @@ func (e *explorer) state(at place, d *memfs.Disk, o owner, first bool) {
 	}
 }
 
-// lose takes the power once more, with all that is not durable.
+// lose cuts the power once more, and loses all unsynced changes.
 func (e *explorer) lose(at place, changes int, d *memfs.Disk, o owner) {
 	d.Crash(memfs.Lose)
 	next := o.fork()
@@ -220,7 +218,7 @@ func (e *explorer) count(o owner, d *memfs.Disk, first bool) bool {
 	return true
 }
 
-// harm does every harm to the disk of a finished life.
+// harm tries every kind of damage on the disk of a finished life.
 func (e *explorer) harm(at place, d *memfs.Disk, o owner, batch extent) {
 	n := 0
 	err := harms(d, batch, e.dice, func(h harm) bool {

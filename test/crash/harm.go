@@ -13,18 +13,18 @@ import (
 	"paxos/internal/disk/wal/memfs"
 )
 
-// harm is what a disk did to a file that was durable.
+// harm is damage to a file that was already durable.
 type harm struct {
 	what    string
 	files   []string
 	content [][]byte // of each file; nil: the file is gone
 	missing bool
-	// unwritten says that a sector of the last batch is as it was before that
-	// was written. Nobody can tell this from power that was lost in the middle.
+	// unwritten means that a sector of the last batch has its old content again. This is indistinguishable from a power
+	// cut during the write.
 	unwritten bool
 }
 
-// verdict is how a harmed disk was found.
+// verdict is the result of recovering a damaged disk.
 type verdict string
 
 const (
@@ -34,7 +34,7 @@ const (
 	asTorn      verdict = "as if torn"
 )
 
-// files gives the content of all files of a disk.
+// files returns the content of all files of a disk.
 func files(d *memfs.Disk) (names []string, content map[string][]byte, err error) {
 	content = map[string][]byte{}
 	names = d.Files()
@@ -46,9 +46,8 @@ func files(d *memfs.Disk) (names []string, content map[string][]byte, err error)
 	return names, content, nil
 }
 
-// harms tries every harm to a disk: every byte with a bit flipped, every sector
-// zeroed, or only half of it, every file cut at each of its sectors and by a
-// byte, gone, or with the content of each other of its kind.
+// harms enumerates all damage to a disk: a flipped bit in each byte; each sector zeroed, wholly or half; each file
+// truncated at each sector and by one byte, removed, or replaced by each other file of its kind.
 func harms(d *memfs.Disk, batch extent, dice *rand.Rand, try func(harm) bool) error {
 	names, content, err := files(d)
 	if err != nil {
@@ -112,8 +111,8 @@ func cuts(content []byte, one func(string, []byte, harm) bool) bool {
 	return len(content) == 0 || one("cut", slices.Clone(content[:len(content)-1]), harm{})
 }
 
-// stale gives the harms by which one sector of a journal is again what it was
-// on an earlier disk: a write that was acknowledged and never happened.
+// stale returns the harms that reset one sector of a journal to its content on an earlier disk, as if an acknowledged
+// write had never happened.
 func stale(before, now *memfs.Disk, batch extent) (list []harm, err error) {
 	names, content, err := files(now)
 	if err != nil {
@@ -138,7 +137,7 @@ func stale(before, now *memfs.Disk, batch extent) (list []harm, err error) {
 	return list, nil
 }
 
-// do does the harm to a copy of a disk, durably.
+// do durably applies the damage to a copy of a disk.
 func (h harm) do(to *memfs.Disk) (*memfs.Disk, error) {
 	d := to.Clone()
 	d.Crash(memfs.Lose)

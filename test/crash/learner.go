@@ -14,8 +14,8 @@ import (
 	"paxos/paxos"
 )
 
-// learnerOwner is a learner, with its snapshots. States that it asked the
-// keeper to save are there from the answer on; one transfer at a time comes in.
+// learnerOwner is a learner with its snapshots. A state must be on the disk once the keeper has confirmed its save. The
+// learner receives one transfer at a time.
 type learnerOwner struct {
 	cluster  paxos.ClusterID
 	stores   []paxos.StoreID // one of which is the disk's
@@ -36,7 +36,7 @@ type learnerOwner struct {
 	disk *node.LearnerDisk
 }
 
-// image is a snapshot; its digest is zero until it was told.
+// image is a snapshot. Its digest is zero until the keeper has reported it.
 type image struct {
 	state  toy
 	digest paxos.Digest
@@ -52,7 +52,7 @@ type transfer struct {
 	next  int                // is asked for next; -1 after a start: not known
 }
 
-// toy is a state that is its slot and some bytes.
+// toy is a minimal state: a slot and some bytes.
 type toy struct {
 	slot paxos.Slot
 	body []byte
@@ -179,7 +179,7 @@ func (l *learnerOwner) save(size int, ahead paxos.Slot) error {
 	return l.isSaved(answers[0])
 }
 
-// isSaved takes the keeper's word that what was under way is there.
+// isSaved handles the keeper's confirmation that the save in progress is durable.
 func (l *learnerOwner) isSaved(answer paxos.Message) error {
 	told, ok := answer.(paxos.SnapshotSaved)
 	if !ok || told.Slot != l.saving.slot() || told.Previous != l.newest() {
@@ -191,7 +191,7 @@ func (l *learnerOwner) isSaved(answer paxos.Message) error {
 	return nil
 }
 
-// keep makes an image the newest; what could only bring an older one is over.
+// keep makes an image the newest, and ends any work that could only yield an older one.
 func (l *learnerOwner) keep(i image) {
 	list := []image{i}
 	l.saved = append(list, l.saved[:min(1, len(l.saved))]...)
@@ -201,9 +201,8 @@ func (l *learnerOwner) keep(i image) {
 	}
 }
 
-// part hands over some bytes of the snapshot that is on its way. After a start
-// nobody knows how many of them are there: the first part is offered again, and the
-// keeper says from where on it wants more.
+// part passes some bytes of the incoming snapshot to the keeper. After a restart the stored length is unknown, so the
+// first part is offered again, and the keeper replies with the offset that it needs.
 func (l *learnerOwner) part(s step) error {
 	if l.coming == nil {
 		if err := l.fetch(s); err != nil {
@@ -230,8 +229,8 @@ func (l *learnerOwner) part(s step) error {
 	case written.State == nil && (int(written.Next) > c.sent || int(written.Next) >= size || len(answers) != 1):
 		return objection("%d bytes of %d were sent, and the keeper answers %+v", c.sent, size, answers)
 	case written.State == nil:
-		// What it did not take up is not there, and without the last byte nothing
-		// is saved: a start may not find this snapshot.
+		// Bytes that the keeper did not accept are not stored, and nothing is saved without the last byte. So a restart
+		// must not find this snapshot.
 		c.next, c.sent, l.saving = int(written.Next), int(written.Next), nil
 		return nil
 	case len(answers) != 2 || l.saving == nil || !same(written.State, c.image.state):
@@ -240,7 +239,7 @@ func (l *learnerOwner) part(s step) error {
 	return l.isSaved(answers[0])
 }
 
-// fetch makes another learner with a newer snapshot.
+// fetch creates another learner with a newer snapshot.
 func (l *learnerOwner) fetch(s step) error {
 	size := 900
 	if len(s.sizes) > 0 {
@@ -291,9 +290,9 @@ func (l *learnerOwner) spoil() error {
 	return l.open(l.fs, l.mem)
 }
 
-// learnerLife draws a life. That of seed 0 adopts its cluster, saves snapshots of
-// none, one and many chunks until some are pruned, takes two in parts with starts in
-// between, loses interest in a third, and finds its newest one damaged, twice.
+// learnerLife generates a life. That of seed 0 adopts its cluster, and saves snapshots of no, one and many chunks until
+// some are pruned. It receives two in parts with restarts in between, abandons a third, and twice finds its newest one
+// damaged.
 func learnerLife(seed uint64, dice *rand.Rand) life {
 	l := &learnerOwner{cluster: clusterOf(seed), fresh: paxos.StoreID(seed<<20 | 1<<10), sizes: snapshot.Sizes{Chunk: 600, Sync: 1500}}
 	after := []step{{what: "rest", n: 700}, {what: "save", sizes: []int{700}}}

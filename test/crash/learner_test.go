@@ -10,8 +10,8 @@ import (
 	"paxos/paxos"
 )
 
-// nearlyWhole is a learner that was offered all of a snapshot, and took up none of
-// that: after a start the keeper asks for more than the first part it is given.
+// nearlyWhole returns a learner that was offered all of a snapshot but stored none of the offer: after a restart, the
+// keeper asks for more than the first part that it is given.
 func nearlyWhole() life {
 	return life{
 		owner: &learnerOwner{cluster: clusterOf(1), fresh: 1 << 10, sizes: snapshot.Sizes{Chunk: 600, Sync: 1500}},
@@ -20,7 +20,7 @@ func nearlyWhole() life {
 	}
 }
 
-func TestASnapshotSavedBesideATransferIsJudgedForItself(t *testing.T) {
+func TestSnapshotSavedDuringATransferIsJudgedSeparately(t *testing.T) {
 	l := nearlyWhole()
 	l.steps = append(l.steps, step{"save", []int{300}, 1}, step{"restart", nil, 0}, step{"rest", nil, 700})
 	e := &explorer{kind: "learner", seed: 1, bounds: few}
@@ -30,7 +30,7 @@ func TestASnapshotSavedBesideATransferIsJudgedForItself(t *testing.T) {
 	}
 }
 
-func TestATransferThatNobodyEndedIsNotTakenForASnapshot(t *testing.T) {
+func TestUnfinishedTransferIsNotASnapshot(t *testing.T) {
 	l := nearlyWhole()
 	disk := memfs.NewWith(dir)
 	o := l.owner.(*learnerOwner)
@@ -51,6 +51,6 @@ func TestATransferThatNobodyEndedIsNotTakenForASnapshot(t *testing.T) {
 		t.Fatal(answers, err)
 	}
 	if err := o.do(step{what: "restart"}); err == nil {
-		t.Error("a snapshot is there that nobody brought, and nobody objects")
+		t.Error("the judge accepts a snapshot that was never completed")
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"paxos/paxos"
 )
 
-// judge holds what was found against what is known, and knows it from then on.
+// judge compares the recovered state with the expected one, and expects the recovered state from then on.
 func (l *learnerOwner) judge(disk *node.LearnerDisk, found snapshot.Found) error {
 	if err := l.starting.is(disk.Starts()); err != nil {
 		return err
@@ -49,7 +49,7 @@ func (l *learnerOwner) judge(disk *node.LearnerDisk, found snapshot.Found) error
 	return l.tidy()
 }
 
-// holds demands that the newest snapshots are those that are known, whole.
+// holds checks that the newest snapshots are the expected ones, and are complete.
 func (l *learnerOwner) holds(found snapshot.Found) error {
 	var want paxos.SnapshotSaved
 	if len(l.saved) > 0 {
@@ -83,8 +83,7 @@ func (l *learnerOwner) holds(found snapshot.Found) error {
 
 func snapshotName(slot paxos.Slot) string { return fmt.Sprintf("%016x.snapshot", uint64(slot)) }
 
-// tidy demands that there are the two newest snapshots, what is on its way, and
-// nothing else.
+// tidy checks that the disk has only the two newest snapshots and the one in progress.
 func (l *learnerOwner) tidy() error {
 	var want []string
 	for _, i := range l.saved {
@@ -103,10 +102,9 @@ func (l *learnerOwner) tidy() error {
 	return nil
 }
 
-// harmed allows a disk to be as before, to be refused naming a file, or to say
-// that a snapshot is damaged and to go on from the one before it. A snapshot
-// that is gone altogether is not missed: the log reaches back to the one before.
-// A transfer that was harmed must still end with the whole state.
+// harmed checks a damaged disk. The learner must recover the same state, refuse the disk and name a file, or report a
+// damaged snapshot and use the previous one. A removed snapshot may go unnoticed, because the log reaches back to the
+// previous one. A damaged transfer must still end with the whole state.
 func (l *learnerOwner) harmed(mem *memfs.Disk, h harm) (verdict, error) {
 	disk, found, err := node.OpenLearnerDisk(mem, dir, l.options(1))
 	if err != nil {
@@ -138,8 +136,8 @@ func (l *learnerOwner) harmed(mem *memfs.Disk, h harm) (verdict, error) {
 	return verdict, l.finish()
 }
 
-// finish ends a transfer of which a part on the disk may be harmed. What is not
-// whole is thrown away with a word, and asked for again.
+// finish completes a transfer whose stored part may be damaged. The keeper must report and discard a damaged transfer,
+// which is then requested again.
 func (l *learnerOwner) finish() error {
 	whole := l.coming.whole
 	next, size := 0, len(whole.Bytes)

@@ -13,28 +13,25 @@ import (
 
 const dir = "/data"
 
-// An owner is a node with a disk, and what it knows of it: what was
-// acknowledged, and what is under way. The knowledge is what a disk is judged
-// by; it is made from what the owner asked for and was told, never from the disk.
+// An owner is a node with a disk, and the expected content of that disk: the acknowledged writes and those in progress.
+// The expectation comes from the owner's requests and their answers, never from the disk.
 type owner interface {
-	// fork gives an owner that knows the same and has nothing open.
+	// fork returns an owner with the same expectation and no open files.
 	fork() owner
-	// open starts the node on a disk (seen through fs; itself only to look at
-	// names and bytes), judges what it finds, and knows that from then on. An
-	// error is an objection.
+	// open starts the node on a disk, checks the recovered state, and expects that state from then on. The node uses
+	// fs; the disk itself serves only to inspect names and bytes. An error is a failed check.
 	open(fs wal.FS, disk *memfs.Disk) error
-	// do takes a step of a life; an error is an objection.
+	// do takes a step of a life. An error is a failed check.
 	do(step) error
 	close() error
-	// doing names the kind of thing that is under way, for the sums.
+	// doing names the kind of operation in progress, for the totals.
 	doing() string
-	// harmed starts the node on a disk of its own that was harmed since it was
-	// closed, and says how it was found; an error is an objection.
+	// harmed starts the node on its disk, which was damaged after it was closed, and returns the result. An error is a
+	// failed check.
 	harmed(disk *memfs.Disk, h harm) (verdict, error)
 }
 
-// step is one thing that an owner does; what its numbers mean depends on what
-// it is.
+// step is one action of an owner. The meaning of its numbers depends on its kind.
 type step struct {
 	what  string
 	sizes []int // of values or states, in bytes
@@ -44,15 +41,14 @@ type step struct {
 // String shows the step to a person.
 func (s step) String() string { return fmt.Sprintf("%s%v%d", s.what, s.sizes, s.n) }
 
-// life is an owner at its birth and what it will do.
+// life is an owner in its initial state, and the steps that it will take.
 type life struct {
 	owner owner
 	steps []step
 	after []step // what is done after a recovery
 }
 
-// kinds are the kinds of life, each made from a seed; 0 is one with everything
-// in it, in order, others are drawn.
+// kinds are the kinds of life, each generated from a seed. Seed 0 has every step in a fixed order; others are random.
 var kinds = map[string]func(seed uint64, dice *rand.Rand) life{
 	"acceptor": acceptorLife,
 	"learner":  learnerLife,
@@ -63,7 +59,7 @@ func birth(kind string, seed uint64) life {
 	return kinds[kind](seed, rand.New(rand.NewPCG(seed, uint64(len(kind)))))
 }
 
-// named gives the names in the data directory that end so, sorted.
+// named returns the sorted names in the data directory that have a suffix.
 func named(d *memfs.Disk, suffix string) (list []string) {
 	for _, name := range d.Files() {
 		if strings.HasSuffix(name, suffix) {
@@ -86,8 +82,7 @@ func clusterOf(seed uint64) (c paxos.ClusterID) {
 	return c
 }
 
-// filler is n bytes that differ from one number to another; those of every
-// third number are zero, as a disk is where nothing was written.
+// filler returns n bytes that depend on a number. For every third number they are zero, like an unwritten disk.
 func filler(number uint64, n int) []byte {
 	b := make([]byte, n)
 	if number%3 == 0 {
@@ -101,13 +96,13 @@ func filler(number uint64, n int) []byte {
 	return b
 }
 
-// starting keeps count of the starts that a disk counts.
+// starting tracks the count of starts that a disk should have.
 type starting struct {
 	told  uint64 // the highest count that a start gave
 	tries uint64 // starts since then that may be counted
 }
 
-// is takes the count that a start gave.
+// is checks and records the count that a start returned.
 func (s *starting) is(count uint64) error {
 	if count <= s.told || count > s.told+s.tries {
 		return objection("start %d was told before, %d more were tried, and this one calls itself start %d", s.told, s.tries, count)

@@ -97,7 +97,7 @@ func (o *packsOwner) do(s step) error {
 	return errors.Join(o.close(), o.open(o.fs, o.mem))
 }
 
-// noteSaved takes the keeper's answers when the state that was under way is durable.
+// noteSaved handles the keeper's answers once the save in progress is durable.
 func (o *packsOwner) noteSaved(answers []paxos.Message, err error) error {
 	if err != nil {
 		return objection("slot %d: %v", o.saving, err)

@@ -6,15 +6,13 @@ import (
 	"strings"
 )
 
-// place names a crash state: a life, and for each start of it where it ended
-// and how. It is written like
+// place names a crash state: a life, and where and how each of its starts ended. An example:
 //
 //	acceptor:0/105+4!0.1.0.1/4fk/9!0
 //
-// life 0 of an acceptor lost its power when 105 changes and 4 sectors of the
-// next write were done, and of four things that were not durable the second
-// and the fourth survived; the start after it died of a failed sync after 4
-// changes; and the next one lost its power after 9, and all that was not durable.
+// Life 0 of an acceptor lost power after 105 changes and 4 sectors of the next write. Of four unsynced changes, the
+// second and the fourth survived. The next start died of a failed sync after 4 changes. The start after that lost power
+// after 9 changes, and no unsynced change survived.
 type place struct {
 	kind string
 	seed uint64
@@ -33,7 +31,7 @@ func (p place) then(e end) place {
 	return p
 }
 
-// String gives the place as ParsePlace takes it.
+// String returns the place in the form that ParsePlace reads.
 func (p place) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s:%d", p.kind, p.seed)
@@ -58,7 +56,7 @@ func (p place) String() string {
 	return b.String()
 }
 
-// String gives the point as it is in a place.
+// String returns the point as it is written in a place.
 func (p point) String() string {
 	text := strconv.Itoa(p.change)
 	if p.sectors > 0 {

@@ -8,9 +8,9 @@ import (
 	"paxos/internal/disk/wal"
 )
 
-// TestWhatIsPlantedIsFound: a judge that finds nothing wrong must be able to.
-// What it finds is found again at the place that it names.
-func TestWhatIsPlantedIsFound(t *testing.T) {
+// TestPlantedBugsAreFound shows that the judge can fail. Each planted bug must be found, and found again at the place
+// that the failure names.
+func TestPlantedBugsAreFound(t *testing.T) {
 	for what, plant := range plants {
 		t.Run(what, func(t *testing.T) {
 			in := func(fs wal.FS) wal.FS {
@@ -31,7 +31,7 @@ func TestWhatIsPlantedIsFound(t *testing.T) {
 			}
 			again, err := (&explorer{bounds: bounds, plant: in}).replay(at)
 			if err != nil || again == nil || again.Why.Error() != failed.Why.Error() {
-				t.Errorf("at that place, what is wrong is %v, %v", again, err)
+				t.Errorf("replaying that place returns %v, %v", again, err)
 			}
 		})
 	}

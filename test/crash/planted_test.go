@@ -10,8 +10,8 @@ import (
 	"paxos/internal/disk/wal"
 )
 
-// planted is a file system with something wrong in it, as a node would have if
-// it left out a call or did two in the wrong order. A nil function is right.
+// planted is a file system with a bug, as if a node omitted a call or made two in the wrong order. A nil function means
+// correct behaviour.
 type planted struct {
 	wal.FS
 	syncDir  func(dir string) error
@@ -80,12 +80,12 @@ func (f *plantedFile) WriteAt(p []byte, at int64) (int, error) {
 	return f.File.WriteAt(p, at)
 }
 
-// not syncs all files but those whose name ends so.
+// not syncs all files except those with this suffix.
 func not(suffix string) func(string) bool {
 	return func(name string) bool { return !strings.HasSuffix(name, suffix) }
 }
 
-// plants are what may be wrong, by what it is and whose disk shows it.
+// plants lists the bugs to plant, each with the kind of life whose disk reveals it.
 var plants = map[string]struct {
 	kind string
 	make func(wal.FS) *planted

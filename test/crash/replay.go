@@ -8,8 +8,8 @@ import (
 	"paxos/internal/disk/wal/memfs"
 )
 
-// replay takes a life to a place and judges the state that is left there, and
-// what comes after it. The error says that there is no such place.
+// replay runs a life up to a place, and checks the state there and the steps after it. An error means that the place
+// does not exist.
 func (e *explorer) replay(p place) (*Failure, error) {
 	e.kind, e.seed = p.kind, p.seed
 	if len(p.ends) == 0 {
@@ -29,8 +29,7 @@ func (e *explorer) replay(p place) (*Failure, error) {
 	return e.failed, nil
 }
 
-// walk takes a new life to a place, and gives the disk that is left there, what is
-// known of it, and the way in lines for a person.
+// walk runs a new life up to a place. It returns the disk there, its expected content, and a description of the steps.
 func (e *explorer) walk(p place) (disk *memfs.Disk, o owner, told []string, err error) {
 	disk = memfs.NewWith(dir)
 	e.life = birth(p.kind, p.seed)
@@ -63,7 +62,7 @@ func ended(err error) string {
 	return "it ends before"
 }
 
-// tell says in words where a point is.
+// tell describes a point in words.
 func (p point) tell() string {
 	text := fmt.Sprintf("%d changes of the disk are done", p.change)
 	switch {
@@ -77,8 +76,7 @@ func (p point) tell() string {
 	return fmt.Sprintf("%s; the next is to %s", text, p.next)
 }
 
-// survived takes the power away from a disk and says what of what survives. It is
-// an error to choose what there is not.
+// survived cuts the power of a disk, and describes which changes survive. A choice that does not exist is an error.
 func survived(left *memfs.Disk, took []int) (after *memfs.Disk, told []string, err error) {
 	after = left.Clone()
 	asked, short := 0, map[string]bool{}
@@ -109,7 +107,7 @@ func survived(left *memfs.Disk, took []int) (after *memfs.Disk, told []string, e
 	return after, append([]string{"  the power goes; of what was not durable:"}, told...), err
 }
 
-// thing says in words what was not durable.
+// thing describes an unsynced change in words.
 func thing(x memfs.Doubt) string {
 	name, from := path.Join(x.Dir, x.Name), path.Join(x.Dir, x.From)
 	switch {
@@ -137,7 +135,7 @@ func fate(x memfs.Doubt, c int) string {
 	return "survived"
 }
 
-// reach lives until a point, and gives the disk and what is known there.
+// reach runs a life up to a point, and returns the disk and its expected content.
 func (e *explorer) reach(disk *memfs.Disk, o owner, steps []step, to point) (at *point, left *memfs.Disk, knows owner, err error) {
 	_, err = e.start(disk, o, steps, func(p point, d *memfs.Disk, o owner) {
 		if at == nil && p.is(to) {

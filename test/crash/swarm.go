@@ -10,14 +10,14 @@ import (
 // jobOrder is how lives are numbered: two of each seed.
 var jobOrder = []string{"acceptor", "learner"}
 
-// Swarm takes many lives down, several at once.
+// Swarm explores many lives, several at once.
 type Swarm struct {
 	First   int64 // the first life: seed First/2, an acceptor's if even
 	Packs   bool  // all lives are of learners with packs, and First is a seed
 	States  int64 // ends with the life in which so many states were reached
 	Until   time.Time
 	Workers int
-	// Progress is told the sums so far every few seconds.
+	// Progress is called with the totals so far, every few seconds.
 	Progress func(Sums)
 
 	mu     sync.Mutex
@@ -26,9 +26,8 @@ type Swarm struct {
 	failed *Failure
 }
 
-// Run takes lives down until there are enough states, the time is over, or one
-// has failed. Lives that were begun are ended, so that the next swarm can go on
-// with the life after the last.
+// Run explores lives until there are enough states, the time is over, or one has failed. It finishes the lives that it
+// has begun, so that the next swarm can continue after the last one.
 func (s *Swarm) Run(ctx context.Context) (Sums, *Failure) {
 	s.next, s.sums = s.First, Sums{}
 	done := make(chan struct{})
@@ -64,7 +63,7 @@ func (s *Swarm) Run(ctx context.Context) (Sums, *Failure) {
 	}
 }
 
-// usual are the bounds of a life: that of seed 0 has everything done to it.
+// usual returns the bounds for a life. That of seed 0 is explored completely.
 func usual(kind string, seed uint64) bounds {
 	if kind == "packs" { // these lives have many more points, and differ more from each other
 		return bounds{whole: 16, some: 12, again: 128, kills: 32, harms: 32}

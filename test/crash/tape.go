@@ -11,8 +11,8 @@ import (
 	"paxos/internal/disk/wal/memfs"
 )
 
-// tape is a disk that announces every change before it is done. Reads change
-// nothing: a crash before one is a crash after the change before it.
+// tape is a disk that announces every change before making it. Reads are not announced: a crash before a read equals a
+// crash after the previous change.
 type tape struct {
 	disk    *memfs.Disk
 	changes int
@@ -30,7 +30,7 @@ type point struct {
 	next    string // the next one, to a person; "" if it is not known or there is none
 }
 
-// is compares what names a point.
+// is reports whether two points have the same identifying fields.
 func (p point) is(q point) bool {
 	return p.change == q.change && p.sectors == q.sectors && p.failed == q.failed
 }
@@ -117,7 +117,7 @@ type handle struct {
 	name string
 }
 
-// WriteAt implements wal.File: the power may go behind each of its sectors.
+// WriteAt implements wal.File. The power may be cut after each sector.
 func (h *handle) WriteAt(p []byte, offset int64) (int, error) {
 	t := h.tape
 	t.before("write %d bytes into %s from byte %d on", len(p), h.name, offset)
@@ -145,7 +145,7 @@ func (h *handle) Sync() error { return h.sync("sync", wal.File.Sync) }
 // SyncData implements wal.File.
 func (h *handle) SyncData() error { return h.sync("sync the data of", wal.File.SyncData) }
 
-// sync announces a sync, and what the disk would be if it failed, and does it.
+// sync announces a sync, with the disk that its failure would leave, and then performs it.
 func (h *handle) sync(what string, do func(wal.File) error) error {
 	t := h.tape
 	t.before("%s %s", what, h.name)
