@@ -54,7 +54,7 @@ func (l link) file() string {
 
 func (l link) relative() bool { return !strings.Contains(l.target, "://") }
 
-func TestLinksLeadSomewhere(t *testing.T) {
+func TestLinkTargetsExist(t *testing.T) {
 	for _, p := range pages(t, "*.md", "docs/*.md", "docs/*/*.md", "test/transcripts/README.md") {
 		for _, l := range links(p) {
 			if !l.relative() {

@@ -35,8 +35,8 @@ func brokenReferences(t *testing.T, text string) (broken []string, all int) {
 	return broken, all
 }
 
-// TestReferencesToPagesLeadSomewhere checks the pages and headings that comments, hints, scripts and alerts name.
-func TestReferencesToPagesLeadSomewhere(t *testing.T) {
+// TestReferencedPagesExist checks the pages and headings that comments, hints, scripts and alerts name.
+func TestReferencedPagesExist(t *testing.T) {
 	found := 0
 	sources := []string{".go", ".sh", ".bash", ".bats", ".yaml", ".md", ".pml"}
 	testutil.Must(t, fs.WalkDir(os.DirFS(root), ".", func(name string, entry fs.DirEntry, err error) error {

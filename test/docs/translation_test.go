@@ -66,7 +66,7 @@ func (p page) targets() []string {
 
 // Both pages must have the same headings in the same order, the same commands, outputs and links, and a link to each
 // other at the top.
-func TestTheTranslationIsTheSamePage(t *testing.T) {
+func TestTranslationMatchesTheOriginal(t *testing.T) {
 	for original, translation := range translations {
 		compareTranslation(t, pages(t, original)[0], pages(t, translation)[0])
 	}
