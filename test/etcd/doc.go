@@ -1,10 +1,7 @@
-// Package etcd drives the store's state machine (package kv) and an etcd
-// server that is embedded in the test along the same life: thousands of random
-// sequences of operations, one after the other, both from revision 1 on. Every
-// answer, every revision and every event of the two must be the same. Where
-// they are meant to differ, differences_test.go says so, and why, and shows it.
+// Package etcd applies the same thousands of random sequences of operations to the store's state machine (package kv)
+// and to an embedded etcd server, both from revision 1 on. Every answer, revision and event must be equal.
+// differences_test.go lists, explains and demonstrates the intended differences.
 //
-// It is a module of its own, so that the product does not depend on etcd, and
-// has no code of its own. PAXOS_ETCD_SEED sets the seed of the life,
-// PAXOS_ETCD_SEQUENCES its length.
+// It is a module of its own, so that the product does not depend on etcd, and has only tests. PAXOS_ETCD_SEED sets the
+// seed of a run, and PAXOS_ETCD_SEQUENCES its length.
 package etcd
