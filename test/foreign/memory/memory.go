@@ -1,7 +1,7 @@
-// Package memory gives foreign tests what they take for a cluster of etcd: several front ends over one store in memory.
+// Package memory stands in for an etcd cluster in foreign tests. It runs several front ends over one store in memory.
 //
-// It is no cluster: nothing is replicated, and a member that stops loses only its connections and watchers. While no
-// majority of the members runs, they know of no leader and refuse linearizable reads, but take writes.
+// It is not a cluster: nothing is replicated, and a member that stops loses only its connections and watchers. While no
+// majority of the members runs, they report no leader and refuse linearizable reads, but accept writes.
 package memory
 
 import (
@@ -75,7 +75,7 @@ func (c *Cluster) Stop() {
 	}
 }
 
-// Leader gives the index of the member that is named as the leader while there is one.
+// Leader returns the index of the member that is named as the leader while there is one.
 func (c *Cluster) Leader() int {
 	return slices.IndexFunc(c.Members, func(m *Member) bool { return m.runs.Load() })
 }
@@ -161,7 +161,8 @@ func (m *Member) Watchers() int {
 
 const requestsMetric = "requests"
 
-// Calls is how many calls the member has answered since it started, of those whose line in its metrics has all words.
+// Calls returns how many calls the member has answered since its start. It counts the lines of its metrics that have
+// all these words.
 func (m *Member) Calls(words ...string) (sum int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -14,10 +14,10 @@ import (
 	"paxos/test/foreign/memory"
 )
 
-// NewTestConfig gives a configuration, of which only the interval of progress is heeded.
+// NewTestConfig returns a configuration. Only its progress interval has an effect.
 func NewTestConfig(testing.TB) *embed.Config { return &embed.Config{} }
 
-// RunEtcd gives a client of an empty store. The tests count its reads by the recorders.
+// RunEtcd returns a client of an empty store. The tests count its reads by the recorders.
 func RunEtcd(t testing.TB, cfg *embed.Config) *kubernetes.Client {
 	var progressEvery time.Duration
 	if cfg != nil {
