@@ -16,7 +16,7 @@ type version struct {
 // state is all objects of one resource, by name.
 type state map[string]version
 
-// change is an acknowledged write, or an event of a watch. Nobody tells a writer the revision of a deletion.
+// change is an acknowledged write, or an event of a watch. A writer does not learn the revision of a deletion.
 type change struct {
 	name string
 	version

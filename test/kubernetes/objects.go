@@ -43,7 +43,7 @@ func widget(_ string, n int) string {
 	return fmt.Sprintf(`{"apiVersion": "paxos.example/v1", "kind": "Widget", "spec": {"n": %d}}`, n)
 }
 
-// deployment has pods that tolerate a node that is not ready, and that go without a kubelet's consent.
+// deployment has pods that tolerate a node that is not ready, and that can be deleted without a kubelet.
 func deployment(name string, n int) string {
 	return fmt.Sprintf(`{"apiVersion": "apps/v1", "kind": "Deployment",
 		"spec": {"replicas": %d, "selector": {"matchLabels": {"app": %[2]q}},

@@ -20,7 +20,7 @@ func versionOf(o *unstructured.Unstructured) version {
 	return version{revision: revisionOf(o.GetResourceVersion()), stamp: o.GetAnnotations()["stamp"]}
 }
 
-// revisionOf returns 0 for what is no number, which no check accepts.
+// revisionOf returns 0 for a text that is not a number. No check accepts 0.
 func revisionOf(resourceVersion string) int64 {
 	n, _ := strconv.ParseInt(resourceVersion, 10, 64)
 	return n
