@@ -44,7 +44,7 @@ func methods(t *testing.T, pkg string) map[string]bool {
 }
 
 // A line of the table whose function no longer exists may be obsolete.
-func TestTheTablesCausesExist(t *testing.T) {
+func TestConnectionTableNamesExistingFunctions(t *testing.T) {
 	known := map[string]map[string]bool{}
 	for _, l := range slices.Concat(whom, errands) {
 		for cause := range strings.FieldsSeq(l.cause) {

@@ -1,12 +1,8 @@
-// Package manifests reads what k8s/ says and judges it, without a cluster:
-// every overlay is rendered as kubectl renders it and decoded, strictly, into
-// the API's own types; pods are held against the restricted profile, the
-// configuration against internal/node/config, and the NetworkPolicies, connection by
-// connection, against a table of who may speak to whom, which itself is held
-// against what a real local cluster does. The alert rules are asked by
-// Prometheus' own engine of networks in every trouble that they are for.
+// Package manifests checks the files in k8s/ without a cluster. It renders every overlay as kubectl does, and decodes
+// it strictly into the API's types. It checks pods against the restricted profile, the configuration against
+// internal/node/config, and the NetworkPolicies against a table of allowed connections. That table is compared with the
+// connections of a real local cluster. Prometheus' own engine evaluates each alert rule on data that shows its fault.
 //
-// It is a module of its own, so that the product does not depend on what reads
-// manifests and rules, and has no code of its own. Whether a real API server
-// accepts all of it, and what a real cluster does with it, is test/e2e's to show.
+// It is a module of its own, so that the product does not depend on these libraries, and has only tests. test/e2e
+// checks that a real API server accepts the manifests, and that they work on a real cluster.
 package manifests

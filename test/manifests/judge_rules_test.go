@@ -103,7 +103,7 @@ func specOf(t *testing.T, namespace, spec string) *networkingv1.NetworkPolicy {
 	return p
 }
 
-func TestTheJudgeKnowsTheRules(t *testing.T) {
+func TestJudgeFollowsNetworkPolicyRules(t *testing.T) {
 	for _, c := range traps {
 		j := judge{namespaces: towns}
 		for _, spec := range c.policies {

@@ -102,9 +102,9 @@ func keepsApart(r *rendered, id string, s *metav1.LabelSelector, keys []string) 
 	return slices.Equal(means, ofRole(r, role(id)))
 }
 
-// TestTheManualKnowsProductionsDisk compares the sentence below the table of settings
+// TestManualStatesTheProductionDiskSize compares the sentence below the table of settings
 // with the overlay.
-func TestTheManualKnowsProductionsDisk(t *testing.T) {
+func TestManualStatesTheProductionDiskSize(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(repository, "docs/reference/settings.md"))
 	if err != nil {
 		t.Fatal(err)

@@ -12,7 +12,7 @@ import (
 
 // kubectl is supported within one minor version of the API server. Here that is the version that kind creates by
 // default.
-func TestTheKubectlThatIsInstalledFitsTheNode(t *testing.T) {
+func TestKubectlVersionMatchesTheNode(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(repository, "scripts/lib/install.sh"))
 	if err != nil {
 		t.Fatal(err)

@@ -210,7 +210,7 @@ func TestPoliciesMatchTheConnectionTable(t *testing.T) {
 }
 
 // Two lines for one pair of roles would hide a mistake.
-func TestTheTableKnowsEveryRole(t *testing.T) {
+func TestConnectionTableCoversEveryRole(t *testing.T) {
 	seen := map[string]bool{}
 	for _, l := range whom {
 		pair := l.from + " to " + l.to
