@@ -14,14 +14,14 @@ import (
 	"paxos/proposer"
 )
 
-// The search of a change has two proposers and up to six acceptors, which are the real rooms. Its network is that of
-// the other search, but an Accept travels slot by slot, as it does when it is sent again.
+// The search of a change runs two proposers and up to six acceptors, with the real state machines. Its network is that
+// of the other search, but an Accept travels slot by slot, as it does when it is sent again.
 //
-// Configured is no message: any node may come to know any configuration of the chosen prefix at any time. Only that one
-// has begun is not told to acceptors, which have no rule for it. Likewise a leader may be brought any Configure or Hold
-// that learners could have proposed. Surveys and heartbeats are answered by the search, which says that nobody leads
-// and that the newcomers are ready, or that they are not. Nacks are lost: a proposer gives up its ballot when it stands
-// again. Nobody crashes, and nothing is truncated. Real learners are shown the votes of each state, and asked to read.
+// Configured is not a message: any node may learn any configuration of the chosen prefix at any time. Acceptors are not
+// told that a configuration has begun, because they have no rule for that. Likewise a leader may receive any Configure
+// or Hold that learners could have proposed. The search answers surveys and heartbeats itself: it says that nobody
+// leads, and that the newcomers are or are not ready. Nacks are lost: a proposer gives up its ballot when it campaigns
+// again. No node crashes, and nothing is truncated. Real learners are shown the votes of each state, and asked to read.
 
 const mostDisks = 6
 
@@ -29,13 +29,13 @@ const theLearner paxos.NodeID = "l1"
 
 var setSyntax = regexp.MustCompile(`^([1-6]+)(?:r([1-6])w([1-6]))?$`)
 
-// diskAt gives the disk of an acceptor's place.
+// diskAt returns the disk of the acceptor at a place.
 func diskAt(place int) paxos.StoreOf {
 	n := place - firstAcceptor + 1
 	return paxos.StoreOf{Acceptor: paxos.NodeID(fmt.Sprint("a", n)), Store: paxos.StoreID(10 + n)}
 }
 
-// parseChange gives, for each number of a configuration, the sets that it may have.
+// parseChange returns, for each configuration number, the sets of acceptors that it may have.
 func parseChange(text string) (sets [][]paxos.Set, err error) {
 	for part := range strings.SplitSeq(text, ",") {
 		var choices []paxos.Set
@@ -79,7 +79,7 @@ func (o Options) checkChange() error {
 	return err
 }
 
-// newRoom makes the room of a place, which knows the configuration with which the search begins.
+// newRoom creates the room for a place, with the search's initial configuration.
 func (s *changeSearch) newRoom(place int) paxos.Role {
 	c := s.start.Configuration
 	if place < firstAcceptor {
@@ -100,7 +100,7 @@ func (s *changeSearch) newRoom(place int) paxos.Role {
 	return a
 }
 
-// hear is a turn in which a room takes a message of somebody who knows the configuration of a slot.
+// hear runs a turn in which a room receives a message from a node that knows the configuration of a slot.
 func hear(role paxos.Role, from paxos.NodeID, at paxos.Slot, m paxos.Message) paxos.Effects {
 	return turn(role, paxos.Header{Node: from, Cluster: cluster, Config: stamp, At: at}.Envelope(role.Header().Node, m))
 }
@@ -132,8 +132,8 @@ func (s *changeSearch) play(role paxos.Role, step uint32) paxos.Effects {
 // newcomersReady is the content of a stepCampaign in which all disks say that they know the newest configuration.
 const newcomersReady = 1
 
-// stand lets time pass at a proposer until it prepares another ballot. A leader for which a newer configuration is
-// ready moves there.
+// stand advances a proposer's time until it prepares another ballot. A leader moves to a newer configuration if one is
+// ready.
 func stand(p proposerRoom, ready bool) (sum paxos.Effects) {
 	before := p.Status()
 	c, at := before.Configuration, paxos.Slot(0)
@@ -166,21 +166,21 @@ func stand(p proposerRoom, ready bool) (sum paxos.Effects) {
 	return sum
 }
 
-// word is a message on its way. Its place is that of the receiver, -1 for none that takes steps.
+// word is a message in transit. Its place is the receiver's, or -1 if the receiver takes no steps.
 type word struct {
 	envelope paxos.Envelope
 	place    int
 	key      key
 }
 
-// word gives the number of a message.
+// word returns the number of a message.
 func (s *changeSearch) word(from, to paxos.NodeID, m paxos.Message) uint32 {
 	e := paxos.Envelope{From: from, To: to, Message: m}
 	k := keyOf(paxos.AppendEnvelope(nil, e))
 	return s.words.intern(k, func(w *word) { *w = word{e, slices.Index(s.names, to), k} })
 }
 
-// wordsOf gives the numbers of what a room sent, as far as anybody has a use for it.
+// wordsOf returns the numbers of the messages that a room sent, omitting those that no node uses.
 func (s *changeSearch) wordsOf(sent []paxos.Envelope) (ids []uint32) {
 	for _, e := range sent {
 		m, ok := s.opts.normal(e.Message)
@@ -200,7 +200,7 @@ func (s *changeSearch) wordsOf(sent []paxos.Envelope) (ids []uint32) {
 	return ids
 }
 
-// proposal gives the step that brings a Configure or a Hold to a leader. Its body only names it.
+// proposal returns the step that delivers a Configure or a Hold to a leader. Its body is only a name.
 func (s *changeSearch) proposal(command any) uint32 {
 	var name string
 	switch c := command.(type) {
@@ -251,7 +251,7 @@ func (m *membersMachine) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
 	return m.applied.Apply(e)
 }
 
-// newMachine gives a machine in the state with which the search begins.
+// newMachine returns a machine in the search's initial state.
 func (s *changeSearch) newMachine() *membersMachine {
 	return &membersMachine{below: s.start.Configuration.At, members: s.start, commands: s.commands}
 }

@@ -8,15 +8,16 @@ import (
 	"paxos/paxos"
 )
 
-// ledger is what follows from the acceptors of a state: from the votes that were ever durable, and from what they say
-// to learners.
+// ledger holds the facts that follow from a state's acceptors: from all votes that were ever durable, and from their
+// messages to learners.
 type ledger struct {
 	votes  []*vote // by slot and ballot
 	voters map[*vote][]paxos.StoreOf
 	chosen map[paxos.Slot]*vote
 	// configurations are those of the chosen prefix, the oldest first.
 	configurations []*paxos.Configuration
-	// tellings are the steps that make one of them known, and proposals those that bring a learner's command.
+	// tellings are the steps that announce one of these configurations. proposals are the steps that deliver a
+	// learner's command.
 	tellings, proposals []uint32
 	wrong               []*wrong
 }
@@ -25,7 +26,7 @@ func (l *ledger) object(checker, format string, args ...any) {
 	l.wrong = append(l.wrong, &wrong{checker, fmt.Sprintf(format, args...)})
 }
 
-// numbered gives the newest record of a configuration, nil if the chosen prefix has none.
+// numbered returns the newest record of a configuration, or nil if the chosen prefix has none.
 func (l *ledger) numbered(number paxos.Number) *paxos.Configuration {
 	for _, c := range slices.Backward(l.configurations) {
 		if c.Number == number {
@@ -97,8 +98,8 @@ func (s *changeSearch) applyPrefix(l *ledger) {
 	}
 }
 
-// judgeVotes demands one value for a slot and ballot, one chosen value for a slot over all configurations, and that
-// none is chosen under a configuration where the next one has begun.
+// judgeVotes checks that a slot has one value per ballot, and one chosen value over all configurations. No value may be
+// chosen under a configuration in a slot where the next one has begun.
 func (l *ledger) judgeVotes() {
 	for i, v := range l.votes {
 		if i > 0 && compareVotes(l.votes[i-1], v) == 0 && l.votes[i-1] != v {
@@ -133,7 +134,7 @@ func newLearner(m *membersMachine, c *paxos.Configuration) *learner.Learner {
 	return l
 }
 
-// show lets a learner take a word.
+// show delivers a message to a learner.
 func (s *changeSearch) show(l *learner.Learner, e paxos.Envelope) paxos.Effects {
 	if s.opts.plant.hears != nil {
 		e = s.opts.plant.hears(learnerPlace, e)
@@ -187,7 +188,7 @@ func (s *changeSearch) judgeReads(l *ledger, answers []uint32) {
 	}
 }
 
-// answersRead gives a disk's answer to a learner's first question, and reports whether the read is let through.
+// answersRead delivers a disk's answer to a learner's first query, and reports whether the read may proceed.
 func (s *changeSearch) answersRead(l *learner.Learner, e paxos.Envelope) bool {
 	m := e.Message.(paxos.HighestIs)
 	m.Question = 1
@@ -198,7 +199,7 @@ func (s *changeSearch) answersRead(l *learner.Learner, e paxos.Envelope) bool {
 	})
 }
 
-// judge says what is wrong with a state with this ledger, which one node's step has led to.
+// judge returns the violation, if any, in a state with this ledger after one node's step.
 func (s *changeSearch) judge(l *ledger, old, now *changeNode) *wrong {
 	found := ledger{wrong: slices.Clip(l.wrong)}
 	if now.broken != "" {

@@ -13,7 +13,7 @@ import (
 // changeState is the number of a changeNode for each place; 0 where there is no node.
 type changeState [firstAcceptor + mostDisks]uint32
 
-// changeNode is one state of one node: its room, and all that it ever said and accepted. It never changes.
+// changeNode is one immutable state of one node: its room, and everything that it has ever sent and accepted.
 type changeNode struct {
 	room      uint32
 	said      []uint32 // words, sorted
@@ -27,7 +27,7 @@ type changeNode struct {
 	memo  memo
 }
 
-// changeRoom is one state of one real room, and the steps that bring a new one there.
+// changeRoom is one state of a real room, and the steps that bring a new room to that state.
 type changeRoom struct {
 	place   int
 	way     []uint32
@@ -116,7 +116,7 @@ func (s *changeSearch) internRoom(role paxos.Role, place int, way []uint32) uint
 	})
 }
 
-// step is what a room does: found out with a real one the first time.
+// step returns a room's output for a step. It runs a real room the first time, and caches the result.
 func (s *changeSearch) step(r *changeRoom, step uint32) *changeStep {
 	if known := r.steps[step]; known != nil {
 		return known
@@ -158,7 +158,7 @@ func (s *changeSearch) internNode(d *changeNode) uint32 {
 	})
 }
 
-// next gives the node after a step; the same one if the step is beyond the bounds, or changes nothing.
+// next returns the node after a step, or the same node if the step exceeds the bounds or changes nothing.
 func (s *changeSearch) next(id, step uint32) uint32 {
 	n := s.nodes.get(id)
 	if next, ok := n.memo.get(step); ok {
@@ -259,7 +259,7 @@ func (s *changeSearch) run(ctx context.Context) Result {
 	return *r
 }
 
-// bound says why the run must end, "" if it need not.
+// bound returns why the run must end, or "".
 func (s *changeSearch) bound(ctx context.Context, began time.Time) string {
 	switch o := &s.opts; {
 	case ctx.Err() != nil:
@@ -300,7 +300,7 @@ func (s *changeSearch) expand(from *reached, seen *visited, next []reached) []re
 	return next
 }
 
-// lastWay tells the steps to the state that was reached last.
+// lastWay describes the steps to the state that was reached last.
 func (s *changeSearch) lastWay() (lines []string) {
 	var way []trail
 	for i := uint32(len(s.trails) - 1); i > 0; i = s.trails[i].parent {
@@ -329,7 +329,7 @@ func (s *changeSearch) lastWay() (lines []string) {
 	return lines
 }
 
-// saidSince gives what a node has said, and an older state of it had not.
+// saidSince returns the messages that a node has sent since an older state.
 func (s *changeSearch) saidSince(old, now *changeNode) (list []*paxos.Envelope) {
 	for _, id := range now.said {
 		if _, had := slices.BinarySearch(old.said, id); !had {

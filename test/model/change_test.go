@@ -13,7 +13,8 @@ import (
 	"paxos/proposer"
 )
 
-// oldDisksNotAsked takes every promise of a ballot above configuration 0 for empty promises of a1 to a3 as well.
+// oldDisksNotAsked plants a bug: each promise for a ballot above configuration 0 also counts as empty promises from a1
+// to a3.
 type oldDisksNotAsked struct{ *proposer.Proposer }
 
 func (p oldDisksNotAsked) Step(e paxos.Envelope) (out paxos.Effects) {
@@ -28,7 +29,7 @@ func (p oldDisksNotAsked) Step(e paxos.Envelope) (out paxos.Effects) {
 	return joined(out, p.Proposer.Step(e))
 }
 
-// beganTooLow says Began in the first gap that it fills.
+// beganTooLow plants a bug: the leader reports Began in the first gap that it fills.
 type beganTooLow struct{ *proposer.Proposer }
 
 func (p beganTooLow) Flush() paxos.Effects {
@@ -46,7 +47,7 @@ func (p beganTooLow) Flush() paxos.Effects {
 	return out
 }
 
-// rewriting gives a plant by which rooms take one type of message for something else.
+// rewriting returns a planted bug that rewrites one type of message before a node handles it.
 func rewriting[M paxos.Message](rewrite func(*M)) plant {
 	return plant{hears: func(_ uint8, e paxos.Envelope) paxos.Envelope {
 		if m, ok := e.Message.(M); ok {
@@ -86,14 +87,14 @@ func TestEveryPlantedBugOfAChangeIsFound(t *testing.T) {
 			c.opts.Window, c.opts.Workers, c.opts.States = 2, 1, 2_000_000
 			r, err := Run(context.Background(), c.opts)
 			if err != nil || r.Violation == nil || r.Violation.Checker != c.checker {
-				t.Fatalf("%s was to speak: %+v, %+v, %v", c.checker, r, r.Violation, err)
+				t.Fatalf("want a report from %s: %+v, %+v, %v", c.checker, r, r.Violation, err)
 			}
 			t.Logf("%d states; %s\n%s", r.States, r.Violation.Text, strings.Join(r.Violation.Way, "\n"))
 		})
 	}
 }
 
-// A search in which no change gets far would find nothing either.
+// A search that never completes a change would also find no violation.
 func TestTheSearchReachesTheEndOfAChange(t *testing.T) {
 	s := newChangeSearch(Options{Change: "1,2", Campaigns: [2]int{2, 0}, Slots: 4, Window: 1})
 	r := s.run(context.Background())
@@ -107,7 +108,7 @@ func TestTheSearchReachesTheEndOfAChange(t *testing.T) {
 	}
 }
 
-func TestTheToolVisitsAChangeAndAddsItToTheSums(t *testing.T) {
+func TestToolSearchesAChangeAndAddsItToTheTotals(t *testing.T) {
 	sums := t.TempDir() + "/model.json"
 	for _, c := range []struct {
 		args string

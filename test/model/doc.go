@@ -1,28 +1,23 @@
-// Package model walks every state that a small cluster can reach: two proposers,
-// three acceptors and a learner, which are the real rooms and no copies of them,
-// and a network that does what it likes. It goes breadth first, so that the
-// first violation it finds is a shortest one.
+// Package model visits every state that a small cluster can reach: two proposers, three acceptors and a learner, on a
+// network that may do anything with messages. The nodes run the product's real state machines, which this package calls
+// rooms. The search is breadth first, so the first violation that it finds has a shortest trace.
 //
-// A state is what each node is, what each said so far, and what acceptors wrote.
-// Nothing that was said is ever taken back: a message may arrive at any later
-// time, any number of times, in any order, or never. So loss, duplication,
-// delay and reordering need no steps of their own (this is the usual abstraction
-// of asynchronous networks, as in Lamport's specification of Paxos in TLA+).
+// A state consists of each node's state, all messages sent so far, and the acceptors' records. A sent message is never
+// removed: it may arrive at any later time, any number of times, in any order, or never. So loss, duplication, delay
+// and reordering need no steps of their own (this is the usual abstraction of asynchronous networks, as in Lamport's
+// specification of Paxos in TLA+).
 //
-// Time is no part of a state either. What a room does when nobody was heard for
-// long is one step, "campaigns", and may come at any moment: the room is driven
-// there by real ticks and real answers to its surveys (rooms.go, campaign). What
-// is left out of the comparison of rooms is listed in dump.go, with reasons. A
-// turn takes one message: what the loop steps together are the same steps with a
-// crash in between left out.
+// Time is not part of a state. An election timeout is one step, "campaigns", which may happen at any moment: real ticks
+// and real answers to its surveys drive the room there (rooms.go, campaign). dump.go lists the fields that the
+// comparison of rooms ignores, with reasons. A step handles one message. The real loop handles several together, which
+// equals the same steps without a crash between them.
 //
-// Rooms are deterministic, so what one does with an input is found out once and
-// looked up from then on (world.go). Acceptors are alike: of all states that
-// differ only in which acceptor is which, one is visited (symmetry.go).
+// Rooms are deterministic, so the result of each input is computed once and cached (world.go). Acceptors are
+// interchangeable, so only one of the states that differ only in their names is visited (symmetry.go).
 //
-// A second, plainer search lets the acceptors change (change.go).
+// A second, simpler search lets the set of acceptors change (change.go).
 //
-// It is not the simulator: it has no disk, no loop and no clock, and its bounds
-// are small; what it does within them is everything. Its neighbours: sim (many
-// random long lives), audit (the judge of real nodes); test/cmd/model runs it.
+// It is not the simulator: it has no disk, no loop and no clock. Its bounds are small, but within them it is
+// exhaustive. Related packages: sim runs many long random scenarios, audit checks real nodes, and test/cmd/model runs
+// this search.
 package model

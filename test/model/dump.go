@@ -10,9 +10,8 @@ import (
 	"paxos/proposer"
 )
 
-// projected are the fields of rooms that two equal rooms may differ in, with
-// the reason why no step of this package depends on them. Every other field, one
-// added tomorrow too, is compared.
+// projected lists the fields that the comparison of rooms ignores, each with the reason why no step of this package
+// depends on it. Every other field, including any new one, is compared.
 var projected = map[string]string{
 	"acceptor.Acceptor.cfg":         "told at the start; what differs by start is compared beside the room",
 	"acceptor.voteLog.cfg":          "told at the start",
@@ -88,14 +87,13 @@ var withFixedMembers = map[string]string{
 // whileLeading are fields of proposer.Proposals that mean something only while it has a ballot.
 var whileLeading = map[string]string{"proposer.Proposals.Next": "drawn anew by Begin, and read by leaders only"}
 
-// withoutLives are left out when what nodes say of their disk's past is not
-// carried (Options.Lives): nothing else reads it.
+// withoutLives are ignored unless messages carry their disk's history (Options.Lives), because nothing else reads them.
 var withoutLives = map[string]string{
 	"acceptor.Acceptor.position": "said only in the lives of messages",
 	"acceptor.Acceptor.began":    "the same",
 }
 
-// dumper writes rooms down so that equal ones give equal bytes.
+// dumper serialises rooms so that equal rooms yield equal bytes.
 type dumper struct {
 	lives  bool
 	change bool

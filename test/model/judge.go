@@ -6,12 +6,11 @@ import (
 	"paxos/paxos"
 )
 
-// The invariants, judged from outside: on votes that were ever durable and on
-// what was said, never on what a room thinks. Each step is judged by what it
-// changed; what was true of older words stays true, since promises and votes are
-// only ever added.
+// This file checks the invariants from outside: on the votes that were ever durable and the messages that were sent,
+// never on a room's internal state. Only the changes of each step are checked. What held for older messages still
+// holds, because promises and votes are only ever added.
 
-// judge says what is wrong with a state that a step of one place has led to.
+// judge returns the violation, if any, in a state after a step at one place.
 func (w *world) judge(h *hands, s *state, moved int, was uint32) *wrong {
 	n, old := w.nodes.get(s[moved]), w.nodes.get(was)
 	found := n.wrong
@@ -42,7 +41,7 @@ func (w *world) judge(h *hands, s *state, moved int, was uint32) *wrong {
 
 func (w *world) acceptor(s *state, i int) *node { return w.nodes.get(s[firstAcceptor+i]) }
 
-// count is on how many acceptors a vote was ever durable.
+// count returns the number of acceptors on which a vote was ever durable.
 func (w *world) count(s *state, vote uint32) int {
 	n := 0
 	for i := range acceptors {
@@ -55,7 +54,7 @@ func (w *world) count(s *state, vote uint32) int {
 	return n
 }
 
-// chosen gives the votes that are chosen in a slot: a quorum's, in one ballot.
+// chosen returns the votes in a slot that a quorum has cast under one ballot.
 func (w *world) chosen(s *state, slot paxos.Slot) (list []uint32) {
 	for i := range acceptors - quorum + 1 {
 		for _, v := range w.acceptor(s, i).votes {
@@ -67,7 +66,7 @@ func (w *world) chosen(s *state, slot paxos.Slot) (list []uint32) {
 	return list
 }
 
-// newlyChosen is how many votes a step of one place has made a quorum's.
+// newlyChosen returns how many votes have reached a quorum through a step at one place.
 func (w *world) newlyChosen(s *state, place int, was uint32) (n uint64) {
 	if place < firstAcceptor || place >= learnerPlace {
 		return 0
@@ -84,7 +83,7 @@ func (w *world) newlyChosen(s *state, place int, was uint32) (n uint64) {
 	return n
 }
 
-// judgeVotes: one value for a slot and ballot, and one chosen value for a slot.
+// judgeVotes checks that a slot has one value per ballot, and one chosen value.
 func (w *world) judgeVotes(s *state, n *node) *wrong {
 	for _, id := range n.votes {
 		v := w.votes.get(id)
@@ -110,8 +109,8 @@ func (w *world) judgeVotes(s *state, n *node) *wrong {
 	return nil
 }
 
-// judgeProposals: what is proposed is safe (Lamport's SafeAt, in the TLA+
-// specification of Paxos), and no other value was proposed under this ballot.
+// judgeProposals checks that each proposal is safe (Lamport's SafeAt, in the TLA+ specification of Paxos), and that no
+// other value was proposed under its ballot.
 func (w *world) judgeProposals(s *state, n, old *node) *wrong {
 	if len(n.proposed) == len(old.proposed) {
 		return nil
@@ -135,8 +134,8 @@ func (w *world) judgeProposals(s *state, n, old *node) *wrong {
 	return nil
 }
 
-// safe: some quorum has promised this ballot or a higher one, and of its votes
-// in the slot below the ballot the highest is for this value, or there is none.
+// safe reports whether some quorum has promised this ballot or a higher one, and its highest vote in the slot below
+// this ballot, if it has one, is for this value.
 func (w *world) safe(s *state, v *vote) bool {
 	for _, pair := range pairs {
 		var highest *vote
@@ -157,8 +156,8 @@ func (w *world) safe(s *state, v *vote) bool {
 	return false
 }
 
-// judgeWords: a watermark is below the first slot that is not chosen, and what
-// clients are told is chosen is.
+// judgeWords checks that a watermark is below the first slot that is not chosen, and that every value reported to a
+// client as chosen is chosen.
 func (w *world) judgeWords(s *state, n, old *node) *wrong {
 	if n.said == old.said {
 		return nil
@@ -203,7 +202,7 @@ func placedIn(v paxos.Value, p paxos.Placed) bool {
 	return int(p.Position) < len(v.Commands) && v.Commands[p.Position].Name() == paxos.CommandName{Session: p.Session, Sequence: p.Sequence}
 }
 
-// judgeApplied: what a learner applied is chosen.
+// judgeApplied checks that every value that a learner has applied is chosen.
 func (w *world) judgeApplied(s *state, applied []uint32) *wrong {
 	for _, id := range applied {
 		if v := w.votes.get(id); w.count(s, id) < quorum {
@@ -213,8 +212,8 @@ func (w *world) judgeApplied(s *state, applied []uint32) *wrong {
 	return nil
 }
 
-// judgeLearners shows all votes that were ever told to a learner, in a few
-// orders; what it makes of one set of them is found out once.
+// judgeLearners shows all votes that were ever sent to a learner, in a few orders. The result for each set of votes is
+// cached.
 func (w *world) judgeLearners(h *hands, s *state) *wrong {
 	var told []uint32
 	var set key

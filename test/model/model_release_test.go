@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// TestTheStatesOfAllFamiliesAreAllStates: acceptors of one room under three
-// names, and families of renamed states, against three acceptors of their own.
-func TestTheStatesOfAllFamiliesAreAllStates(t *testing.T) {
+// TestSymmetryReductionCoversAllStates compares two searches. One shares a state machine among the three acceptors,
+// and groups states that differ only in their names. The other has three separate acceptors.
+func TestSymmetryReductionCoversAllStates(t *testing.T) {
 	for name, o := range small {
 		t.Run(name, func(t *testing.T) {
 			families := visit(t, o)
@@ -22,8 +22,8 @@ func TestTheStatesOfAllFamiliesAreAllStates(t *testing.T) {
 	}
 }
 
-// TestARunSaysHowManyStatesWait ends one at every possible number of states.
-func TestARunSaysHowManyStatesWait(t *testing.T) {
+// TestRunReportsUnexpandedStates stops a run at every possible number of states.
+func TestRunReportsUnexpandedStates(t *testing.T) {
 	o := Options{Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, Window: 1, Workers: 1}
 	whole, err := Run(context.Background(), o)
 	if err != nil || !whole.Complete {
@@ -57,10 +57,9 @@ func TestASmallSpaceIsVisitedToItsEndAndIsTheSameEveryTime(t *testing.T) {
 	}
 }
 
-// TestEqualRoomsDoEqualThings: a room that is reached in two ways, and written
-// down as one, goes on as one. Were a field left out of the comparison that
-// matters, some step would tell the two apart.
-func TestEqualRoomsDoEqualThings(t *testing.T) {
+// A node's state may be reached by two paths and recorded as one. Both copies must then behave alike. If the comparison
+// omitted a field that matters, some step would tell them apart.
+func TestEqualNodeStatesBehaveAlike(t *testing.T) {
 	for name, o := range map[string]Options{
 		"crashes and restarts": {Campaigns: [2]int{2, 1}, Commands: 2, Slots: 2, Crashes: 1, Restarts: 1, Beats: true, Finish: true},
 		"pages and lives":      {Campaigns: [2]int{2, 1}, Commands: 2, Slots: 2, Crashes: 1, Restarts: 1, Pages: true, Lives: true},

@@ -30,7 +30,7 @@ func visit(t *testing.T, o Options) Result {
 	return r
 }
 
-// small are complete spaces, each with something that the others lack.
+// small lists state spaces that can be searched completely. Each has a feature that the others lack.
 var small = map[string]Options{
 	"a crash":             {Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, Crashes: 1},
 	"a crash, with lives": {Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, Crashes: 1, Lives: true},
@@ -41,8 +41,7 @@ var small = map[string]Options{
 	"two proposers":       {Campaigns: [2]int{1, 1}, Slots: 1},
 }
 
-// compareTwins plays every step that a room was seen to make once more, with a
-// room that came there another way.
+// compareTwins repeats every recorded step of a node on an equal node that was reached by another path.
 func (w *world) compareTwins(t *testing.T) (twins, compared int) {
 	type edge struct{ room, step uint32 }
 	into, onward := map[uint32][]edge{}, map[uint32][]edge{}
@@ -87,7 +86,7 @@ func (w *world) compareTwins(t *testing.T) (twins, compared int) {
 	return twins, compared
 }
 
-func TestEveryFieldThatIsLeftOutIsThere(t *testing.T) {
+func TestEveryIgnoredFieldExists(t *testing.T) {
 	there := map[string]bool{}
 	var walk func(reflect.Type)
 	walk = func(x reflect.Type) {
@@ -116,7 +115,7 @@ func TestEveryFieldThatIsLeftOutIsThere(t *testing.T) {
 	}
 }
 
-func TestTheToolSaysWhatItDidAndExitsAsItShould(t *testing.T) {
+func TestToolOutputAndExitCodes(t *testing.T) {
 	sums := t.TempDir() + "/model.json"
 	tiny := []string{"-campaigns", "1,0", "-commands", "1", "-slots", "1", "-crashes", "0", "-restarts", "0", "-beats=false"}
 	for name, c := range map[string]struct {
@@ -156,7 +155,7 @@ func TestHelpIsAResult(t *testing.T) {
 	}
 }
 
-func TestASpaceIsAddedOnce(t *testing.T) {
+func TestSpaceIsAddedToTheTotalsOnce(t *testing.T) {
 	sums := t.TempDir() + "/model.json"
 	space := func(more ...string) []string {
 		return append([]string{"-campaigns", "1,0", "-slots", "1", "-crashes", "0", "-restarts", "0", "-beats=false", "-sums", sums}, more...)
@@ -178,7 +177,7 @@ func TestASpaceIsAddedOnce(t *testing.T) {
 	}
 }
 
-func TestADepthBoundsTheWaysAndNothingElse(t *testing.T) {
+func TestDepthBoundsOnlyTheTraceLength(t *testing.T) {
 	o := Options{Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, Window: 1, Workers: 1}
 	whole := visit(t, o)
 	last := uint64(1)
@@ -191,9 +190,8 @@ func TestADepthBoundsTheWaysAndNothingElse(t *testing.T) {
 	}
 }
 
-// The second command belongs to a proposer that never leads: it is as good as
-// none.
-func TestACommandOfOneProposerIsBroughtToNoOther(t *testing.T) {
+// The second command belongs to a proposer that never leads, so it must have no effect.
+func TestOwnCommandIsSubmittedToOneProposerOnly(t *testing.T) {
 	o := Options{Campaigns: [2]int{1, 0}, Commands: 1, Slots: 2}
 	one := visit(t, o)
 	o.Commands = 2
@@ -210,7 +208,7 @@ func TestACommandOfOneProposerIsBroughtToNoOther(t *testing.T) {
 	}
 }
 
-func TestAnInterruptedToolExitsWithOne(t *testing.T) {
+func TestInterruptedToolExitsWith1(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	sums := t.TempDir() + "/model.json"

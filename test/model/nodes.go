@@ -8,19 +8,17 @@ import (
 	"paxos/paxos"
 )
 
-// node is one state of one node: its room, what is on its disk, and what it ever
-// said and wrote. It never changes.
+// node is one immutable state of one node: its room, its disk, and everything that it has ever sent and written.
 type node struct {
 	place  uint8
 	room   uint32
 	starts uint32
-	// Of an acceptor: the room that its disk alone would give, the promise of
-	// its last record, and every vote that was ever durable there.
+	// An acceptor also has the room that a restart from its disk would yield, the promise of its last record, and every
+	// vote that was ever durable.
 	disk    uint32
 	promise paxos.Ballot
 	votes   []uint32
-	// to is what it ever said, by receiver; set stands for all of that, written
-	// for the votes.
+	// to holds all messages ever sent, by receiver. set is a key for those messages, and written a key for the votes.
 	to           [places + 1][]uint32
 	said, voted  key
 	proposed     []uint32 // of a proposer, as votes
@@ -32,10 +30,10 @@ type node struct {
 	permutations [6]atomic.Uint32
 }
 
-// wrong is what a node did that no node may do, whatever the others did.
+// wrong describes a violation by this node alone, whatever the others did.
 type wrong struct{ checker, text string }
 
-// draft is a node that is being made; the lists of old ones are never changed.
+// draft is a node under construction. It never changes the lists of existing nodes.
 func (n *node) draft() *node {
 	return &node{place: n.place, room: n.room, starts: n.starts, disk: n.disk, promise: n.promise, votes: n.votes, to: n.to, said: n.said,
 		voted: n.voted, proposed: n.proposed, campaigns: n.campaigns, submitted: n.submitted, wrong: n.wrong}
@@ -47,7 +45,7 @@ func (n *node) fail(checker, format string, args ...any) {
 	}
 }
 
-// added gives a sorted set with one more, and whether it is new.
+// added returns a sorted set with one more element, and whether the element is new.
 func added(set []uint32, id uint32) ([]uint32, bool) {
 	i, had := slices.BinarySearch(set, id)
 	if had {
@@ -75,7 +73,7 @@ func (w *world) internNode(d *node) uint32 {
 	})
 }
 
-// first is a node at the beginning.
+// first returns a node in its initial state.
 func (w *world) first(h *hands, place uint8) uint32 {
 	d := &node{place: place, starts: 1, room: w.fresh(h, place, 1)}
 	if place >= firstAcceptor && place < learnerPlace {
@@ -84,7 +82,7 @@ func (w *world) first(h *hands, place uint8) uint32 {
 	return w.internNode(d)
 }
 
-// next gives the node after a step; the same one if the step changes nothing.
+// next returns the node after a step, or the same node if the step changes nothing.
 func (w *world) next(h *hands, id, step uint32) uint32 {
 	n := w.nodes.get(id)
 	if next, ok := n.memo.get(step); ok {
@@ -98,7 +96,7 @@ func (w *world) next(h *hands, id, step uint32) uint32 {
 	return next
 }
 
-// try makes the node after a step; nil if that is not possible here.
+// try returns the node after a step, or nil if the step is not possible.
 func (w *world) try(h *hands, n *node, step uint32) *node {
 	d := n.draft()
 	switch step & stepKinds {
@@ -130,8 +128,7 @@ func (w *world) try(h *hands, n *node, step uint32) *node {
 	return d
 }
 
-// crash takes a node back to what its disk holds. Who loses nothing by it need
-// not crash.
+// crash resets a node to what its disk holds. A crash that would lose nothing is skipped.
 func (w *world) crash(h *hands, n, d *node) *node {
 	d.starts++
 	if n.place < firstAcceptor {
@@ -145,8 +142,7 @@ func (w *world) crash(h *hands, n, d *node) *node {
 	return d
 }
 
-// silent is a turn that ends after its records are durable and before anything
-// of it is said.
+// silent runs a turn that crashes after its records are durable, but before any of its messages is sent.
 func (w *world) silent(h *hands, n, d *node, content uint32) *node {
 	_, out := w.step(h, n.room, stepMessage|content)
 	if len(out.records) == 0 {
@@ -158,7 +154,7 @@ func (w *world) silent(h *hands, n, d *node, content uint32) *node {
 	return d
 }
 
-// restored is the room that a start makes of a disk.
+// restored returns the room after a restart from a disk.
 func (w *world) restored(h *hands, place uint8, starts, disk uint32) uint32 {
 	if !w.opts.Lives {
 		return disk
@@ -174,8 +170,7 @@ func (w *world) restored(h *hands, place uint8, starts, disk uint32) uint32 {
 	return room
 }
 
-// write makes a turn's records durable, as the disk has them and as a reader of
-// the records would judge them.
+// write makes a turn's records durable. It updates both the disk and the checker's view of the records.
 func (w *world) write(h *hands, d *node, out *output) {
 	if out.broken != "" {
 		d.fail("broken", "%s", out.broken)
@@ -217,8 +212,7 @@ func (w *world) vouch(d *node, vote uint32) {
 	}
 }
 
-// say adds what a turn says to all that was ever said, and judges whether it
-// may: what is said must be durable.
+// say adds a turn's messages to those sent so far, and checks that whatever they claim is durable.
 func (w *world) say(d *node, out *output) {
 	for _, s := range out.sent {
 		var fresh bool

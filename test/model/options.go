@@ -14,20 +14,17 @@ import (
 type Options struct {
 	// Campaigns is how often each of the two proposers stands for election.
 	Campaigns [2]int
-	// Commands is how many commands clients have; each may be brought to each
-	// proposer once. Slots is the last slot into which one is put. Own lets every
-	// command have one proposer, to which it is brought and to no other: they
-	// take turns.
+	// Commands is how many commands clients have; each may be submitted to each proposer once. Slots is the last slot
+	// that gets one. With Own, each command is submitted to only one proposer, and the proposers alternate.
 	Commands int
 	Slots    int
 	Own      bool
-	// Crashes is how often an acceptor crashes and comes back, all together, and
-	// Restarts how often a proposer does.
+	// Crashes is the total number of acceptor crashes, and Restarts that of proposer restarts.
 	Crashes  int
 	Restarts int
 	// Window of the proposers.
 	Window int
-	// Pages makes acceptors give what they accepted one slot at a time.
+	// Pages makes acceptors report their votes one slot at a time.
 	Pages bool
 	// Beats lets leaders send heartbeats; Finish lets a learner ask a leader to
 	// finish all slots.
@@ -36,8 +33,8 @@ type Options struct {
 	// Learner makes the learner's state a part of the state. Without it, a
 	// learner is shown all votes of every state in a few orders.
 	Learner bool
-	// Lives carries what acceptors say of their disk's past; without it every
-	// word counts, late ones of ended processes too.
+	// Lives makes acceptors' messages carry their disk's history. Without it every message counts, even a late one from
+	// a process that has ended.
 	Lives bool
 	// AsIs visits all states, also those that differ only in which acceptor is
 	// which.
@@ -47,11 +44,11 @@ type Options struct {
 	// Decided begins where the first Configure is applied.
 	Change  string
 	Decided bool
-	// Depth bounds the ways: what takes more steps is not visited; 0 is no bound.
+	// Depth is the most steps from the initial state; 0 means no bound.
 	Depth int
 
 	Workers int
-	// States, For and Megabytes end the run; 0 is no bound.
+	// States, For and Megabytes end the run; 0 means no bound.
 	States    uint64
 	For       time.Duration
 	Megabytes uint64
@@ -62,19 +59,19 @@ type Options struct {
 	plant plant
 }
 
-// plant are the places where tests plant bugs.
+// plant holds the hooks through which tests plant bugs.
 type plant struct {
 	acceptor func(*acceptor.Acceptor) acceptorRoom
 	proposer func(*proposer.Proposer) proposerRoom
-	// loses tells which records do not reach the disk, though it says so.
+	// loses selects the records that the disk acknowledges but does not store.
 	loses func(paxos.Record) bool
-	// hears is what a place takes a message for.
+	// hears rewrites a message before a place receives it.
 	hears func(place uint8, e paxos.Envelope) paxos.Envelope
-	// only is the one checker that speaks; "" for all.
+	// only names the one checker that may report; "" means all.
 	only string
 }
 
-// Default is the space of the long run: more than a night's.
+// Default is the space of the long run. It takes more than a night.
 func Default() Options {
 	return Options{Campaigns: [2]int{2, 2}, Commands: 2, Slots: 2, Crashes: 1, Restarts: 1, Window: 2, Beats: true, Workers: 2}
 }
@@ -112,7 +109,7 @@ func shortChanges() []Options {
 	return list
 }
 
-// Bounds of what fits the tables of a state.
+// These bounds are the most that the tables of a state can hold.
 const (
 	mostCampaigns = 3
 	mostCommands  = 4
@@ -120,7 +117,7 @@ const (
 	mostCrashes   = 6
 )
 
-// Check says what is wrong with the options, and what to do.
+// Check returns an error, with a remedy, if the options are invalid.
 func (o Options) Check() error {
 	for _, c := range o.Campaigns {
 		if c < 0 || c > mostCampaigns {

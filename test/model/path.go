@@ -9,8 +9,8 @@ import (
 	"paxos/paxos"
 )
 
-// explain finds a shortest way to the first of what was found: the one with the
-// lowest key, so that it is the same one with any number of workers.
+// explain finds a shortest trace to a violation. It takes the one with the lowest key, so that the result does not
+// depend on the number of workers.
 func (s *search) explain(found []finding) *Violation {
 	slices.SortFunc(found, func(a, b finding) int {
 		return cmp.Or(cmp.Compare(a.to.lo, b.to.lo), cmp.Compare(a.from.lo, b.from.lo))
@@ -23,8 +23,8 @@ func (s *search) explain(found []finding) *Violation {
 	slices.Reverse(chain)
 	v := &Violation{Checker: first.wrong.checker, Text: first.wrong.text}
 	h := s.workers[0].hands
-	// The way is walked with the acceptors' names as they were at its beginning,
-	// though each state on it was kept under those of its family's first.
+	// The trace keeps the acceptors' initial names, although each state on it was stored under its family's canonical
+	// names.
 	at := s.w.beginning(h)
 	for _, to := range chain[1:] {
 		var there *state
@@ -48,7 +48,7 @@ func (s *search) explain(found []finding) *Violation {
 	return v
 }
 
-// told is one step in words: what happened, what was written, what was said.
+// told describes one step: what happened, what was written, and what was sent.
 func (w *world) told(h *hands, before, after *state, place int, step uint32) []string {
 	name, with := names[place], step&stepContent
 	old, now := w.nodes.get(before[place]), w.nodes.get(after[place])
@@ -85,7 +85,7 @@ func (w *world) told(h *hands, before, after *state, place int, step uint32) []s
 	return append(lines, w.words(name, old, now)...)
 }
 
-// words are what a step says, each once with all who are told.
+// words lists a step's messages, each once with all its receivers.
 func (w *world) words(name paxos.NodeID, old, now *node) (lines []string) {
 	told := map[uint32][]string{}
 	var order []uint32
@@ -107,7 +107,7 @@ func (w *world) words(name paxos.NodeID, old, now *node) (lines []string) {
 	return lines
 }
 
-// shown is a value: the bodies of its commands, or "no-op".
+// shown formats a value: the bodies of its commands, or "no-op".
 func shown(v paxos.Value) string {
 	if v.Began > 0 {
 		return fmt.Sprint("began ", v.Began)
@@ -122,7 +122,7 @@ func shown(v paxos.Value) string {
 	return strings.Join(list, "+")
 }
 
-// sentence is a message in words.
+// sentence describes a message in words.
 func sentence(m paxos.Message) string {
 	var list []string
 	switch m := m.(type) {

@@ -13,7 +13,7 @@ import (
 	"paxos/proposer"
 )
 
-// forgetful comes back without its promises.
+// forgetful is an acceptor that restarts without its promises.
 type forgetful struct{ *acceptor.Acceptor }
 
 func (f forgetful) Restore(r paxos.Record) error {
@@ -23,7 +23,7 @@ func (f forgetful) Restore(r paxos.Record) error {
 	return f.Acceptor.Restore(r)
 }
 
-// unwritten writes nothing of what it promises.
+// unwritten is an acceptor that does not persist its promises.
 type unwritten struct{ *acceptor.Acceptor }
 
 func (u unwritten) Step(e paxos.Envelope) paxos.Effects {
@@ -34,7 +34,7 @@ func (u unwritten) Step(e paxos.Envelope) paxos.Effects {
 	return out
 }
 
-// believing counts what one acceptor says as said by two.
+// believing counts one acceptor's message as if two had sent it.
 type believing struct{ *proposer.Proposer }
 
 func (b believing) Step(e paxos.Envelope) paxos.Effects {
@@ -50,7 +50,7 @@ func (b believing) Step(e paxos.Envelope) paxos.Effects {
 
 func believe(p *proposer.Proposer) proposerRoom { return believing{p} }
 
-// plants are bugs, and which checker says so.
+// plants lists the planted bugs, each with the checker that must report it.
 var plants = map[string]struct {
 	opts    Options
 	checker string
@@ -124,7 +124,7 @@ func anyBallot(_ uint8, e paxos.Envelope) paxos.Envelope {
 	return e
 }
 
-func TestEveryPlantedBugIsFoundOnAShortWay(t *testing.T) {
+func TestEveryPlantedBugIsFoundWithAShortTrace(t *testing.T) {
 	for name, c := range plants {
 		if c.long && raced.On {
 			continue // minutes with the detector; the others show it as much
@@ -138,7 +138,7 @@ func TestEveryPlantedBugIsFoundOnAShortWay(t *testing.T) {
 			case r.Violation == nil:
 				t.Fatalf("nobody noticed: %+v", r)
 			case r.Violation.Checker != c.checker:
-				t.Errorf("%s says %q; %s was to speak", r.Violation.Checker, r.Violation.Text, c.checker)
+				t.Errorf("%s reports %q; want a report from %s", r.Violation.Checker, r.Violation.Text, c.checker)
 			}
 			steps := 0
 			for _, line := range r.Violation.Way {
@@ -147,7 +147,7 @@ func TestEveryPlantedBugIsFoundOnAShortWay(t *testing.T) {
 				}
 			}
 			if steps != r.Depth+1 || steps > c.way || strings.Contains(strings.Join(r.Violation.Way, ""), "is lost") {
-				t.Errorf("a way of %d steps to depth %d; at most %d were thought to be needed", steps, r.Depth+1, c.way)
+				t.Errorf("a trace of %d steps to depth %d; want at most %d", steps, r.Depth+1, c.way)
 			}
 			t.Logf("%d states; %s: %s\n%s", r.States, r.Violation.Checker, r.Violation.Text, strings.Join(r.Violation.Way, "\n"))
 		})

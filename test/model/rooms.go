@@ -33,8 +33,8 @@ func (w *world) play(role paxos.Role, place uint8, step uint32) paxos.Effects {
 	panic(fmt.Sprintf("model: step %x is none of a room", step))
 }
 
-// turn is one turn of the loop, without what the loop does between: what the
-// role does not take is rejected before it sees it.
+// turn runs one turn of the node's loop, without the loop's own work. Messages that the role does not accept are
+// rejected before it sees them.
 func turn(role paxos.Role, e paxos.Envelope) paxos.Effects {
 	if role.Header().Check(e) != nil {
 		return paxos.Effects{}
@@ -54,7 +54,7 @@ func joined(a, b paxos.Effects) paxos.Effects {
 	return a
 }
 
-// deliver addresses a message to a place, from the acceptor that said it.
+// deliver addresses a message to a place, from the acceptor that sent it.
 func (w *world) deliver(id uint32, place uint8, from uint32) paxos.Envelope {
 	e := w.contents.get(id).envelope
 	e.To = names[place]
@@ -67,7 +67,7 @@ func (w *world) deliver(id uint32, place uint8, from uint32) paxos.Envelope {
 	return e
 }
 
-// saidBy puts the name of the acceptor that says it under a message.
+// saidBy sets the sending acceptor's name in a message.
 func saidBy(e paxos.Envelope, acceptor uint32) paxos.Envelope {
 	name := names[firstAcceptor+acceptor]
 	e.Message = renamed(e.Message, paxos.StoreIn(stores, e.From), paxos.StoreIn(stores, name))
@@ -75,16 +75,13 @@ func saidBy(e paxos.Envelope, acceptor uint32) paxos.Envelope {
 	return e
 }
 
-// pairs are the quorums of acceptors that a campaign asks. Three would tell no
-// more than some two of them: what counts is the highest promise and the highest
-// watermark.
+// pairs are the quorums of acceptors that a campaign asks. Asking three would reveal no more than some pair does,
+// because only the highest promise and the highest watermark matter.
 var pairs = [3][2]uint32{{0, 1}, {0, 2}, {1, 2}}
 
-// campaign lets time pass at a proposer until it prepares a ballot of its own,
-// and answers its surveys with what two acceptors say now, each after an
-// election timeout without a leader. What it may hear late it is as good as
-// hearing now: an older answer is that of an earlier campaign whose prepares
-// are late.
+// campaign advances a proposer's time until it prepares a ballot. It answers the proposer's surveys as two acceptors
+// would now, after an election timeout without a leader. Late answers need no step of their own: they are equivalent to
+// an earlier campaign whose prepares arrive late.
 func (w *world) campaign(p proposerRoom, place uint8, with uint32) paxos.Effects {
 	pair := pairs[with>>26]
 	answers := [2]paxos.Envelope{
@@ -116,13 +113,13 @@ func (w *world) campaign(p proposerRoom, place uint8, with uint32) paxos.Effects
 	return sum
 }
 
-// submit brings a command to a leader; others refuse it, and remember nothing.
+// submit submits a command to a leader. Other proposers refuse it, and keep no state.
 func (w *world) submit(p proposerRoom, place uint8, c paxos.Command) paxos.Effects {
 	return turn(p, paxos.Envelope{From: client, To: names[place], Cluster: cluster, Config: stamp,
 		Message: paxos.Propose{Commands: []paxos.Command{c}}})
 }
 
-// beat lets a leader that all acceptors answer say that it lives.
+// beat makes a leader send heartbeats, while all acceptors answer it.
 func (w *world) beat(p proposerRoom, place uint8) paxos.Effects {
 	var sum paxos.Effects
 	for _, s := range stores {
@@ -132,9 +129,8 @@ func (w *world) beat(p proposerRoom, place uint8) paxos.Effects {
 	return joined(sum, flushed(p, p.Tick()))
 }
 
-// finish lets a learner ask a leader, after a time in which all acceptors
-// answered it: it does not take the next such question at once. What it said as it
-// lives is lost, where nobody is to hear that.
+// finish delivers a learner's Finish to a leader. Time passes first, with all acceptors answering, because a leader
+// does not serve one Finish right after another. Its heartbeats meanwhile are dropped unless the search uses them.
 func (w *world) finish(p proposerRoom, place uint8) paxos.Effects {
 	var sum paxos.Effects
 	if p.Status().Phase == proposer.Leading {
@@ -152,8 +148,7 @@ func (w *world) finish(p proposerRoom, place uint8) paxos.Effects {
 		Message: paxos.Finish{First: 1, Next: paxos.Slot(w.opts.Slots + 1)}}))
 }
 
-// surveyOf is what an acceptor in this state answers a survey, after an election
-// timeout in which it heard nobody.
+// surveyOf returns an acceptor's answer to a survey, after an election timeout in which it heard nothing.
 func (w *world) surveyOf(h *hands, id uint32) uint32 {
 	r := w.rooms.get(id)
 	if s := r.survey.Load(); s != 0 {

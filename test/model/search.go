@@ -21,14 +21,14 @@ type Result struct {
 	Chosen      uint64 // transitions that made a value chosen
 	Seconds     float64
 	Megabytes   uint64 // the most memory that was had from the system
-	// Complete says that there are no more states within the bounds, of which
-	// Options.Depth is one; else Why says what ended the run.
+	// Complete means that all states within the bounds, including Options.Depth, were visited. Otherwise Why says what
+	// ended the run.
 	Complete  bool
 	Why       string
 	Violation *Violation
 }
 
-// Violation is a state that must not be, and a shortest way there.
+// Violation is a state that breaks an invariant, and a shortest trace to it.
 type Violation struct {
 	Checker string
 	Text    string
@@ -52,8 +52,7 @@ type search struct {
 	beyond  int // states of the next depth, when the run was ended
 }
 
-// worker expands states; what it counts and finds is its own until the level
-// ends.
+// worker expands states. It keeps its counts and findings to itself until the level ends.
 type worker struct {
 	*search
 	hands       *hands
@@ -107,7 +106,7 @@ func (w *world) beginning(h *hands) state {
 	return s
 }
 
-// keyOf is the state's own: made of what its nodes are, and where.
+// keyOf returns a state's key, which depends on its nodes and their places.
 func (w *world) keyOf(s state) key {
 	var k key
 	for place, id := range s {
@@ -220,7 +219,7 @@ func (wk *worker) from(st state) {
 	})
 }
 
-// watch ends the run when its time or memory is over, and says how far it is.
+// watch ends the run when its time or memory is used up, and reports progress.
 func (s *search) watch(ctx context.Context, done chan struct{}) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -246,7 +245,7 @@ func (s *search) watch(ctx context.Context, done chan struct{}) {
 	}
 }
 
-// memory is what the process has from the system, which never gets less.
+// memory returns the memory that the process has obtained from the system, which never decreases.
 func memory() uint64 {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)

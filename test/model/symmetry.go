@@ -2,14 +2,13 @@ package model
 
 import "slices"
 
-// Acceptors are alike: rename them in a state, and what can happen next is the
-// same, renamed. So one state of each such family is enough. All acceptors are
-// played by the room of one id, and what it says gets the speaker's name when it
-// is delivered; of proposers and the learner, who tell acceptors apart, the
-// renamed twin is the real room that was given the renamed messages.
+// Acceptors are interchangeable: renaming them in a state renames its successors, and changes nothing else. So the
+// search visits one state of each such family. One room plays all acceptors, and its messages get the sender's name on
+// delivery. Proposers and the learner do tell acceptors apart, so their renamed twin is a real room that received the
+// renamed messages.
 //
-// That rooms do not care which id an acceptor has is tested, not proven: the
-// sizes of all families together are the number of states without symmetry.
+// That rooms treat all acceptor ids alike is tested, not proven: the sizes of all families must add up to the number of
+// states without symmetry.
 
 // state is the number of each place's node; 0 where there is none.
 type state [places]uint32
@@ -18,8 +17,7 @@ type state [places]uint32
 // The first changes nothing.
 var permutations = [6][3]uint8{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}}
 
-// canonical gives the state that stands for its family, how large the family
-// is, and which renaming leads there.
+// canonical returns the state that represents a family, the family's size, and the renaming that leads to it.
 func (w *world) canonical(h *hands, s state) (state, int, int) {
 	if w.opts.AsIs {
 		return s, 1, 0
@@ -49,8 +47,7 @@ func (w *world) canonical(h *hands, s state) (state, int, int) {
 	return best, len(permutations) / same, which
 }
 
-// before orders nodes by what they are, not by their numbers, which differ from
-// run to run.
+// before orders nodes by content, not by their numbers, which differ from run to run.
 func (w *world) before(a, b uint32) bool {
 	return a != b && w.nodes.get(a).key.lo < w.nodes.get(b).key.lo
 }
@@ -119,7 +116,7 @@ func permutedStep(step uint32, k int) uint32 {
 	return step
 }
 
-// campaignStep is a campaign that asks acceptors a and b, who answer so.
+// campaignStep returns a campaign in which acceptors a and b give these answers.
 func campaignStep(a, first, b, second uint32) uint32 {
 	if a > b {
 		a, first, b, second = b, second, a, first

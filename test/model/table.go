@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 )
 
-// key is 128 bits of the SHA-256 of what it names. Two things with one key are
-// taken for one: among 10^9 things the odds of that are below 10^-20.
+// key is 128 bits of a SHA-256. Values with the same key count as equal: among 10^9 values the odds of a collision are
+// below 10^-20.
 type key struct{ hi, lo uint64 }
 
 func keyOf(b []byte) key {
@@ -20,7 +20,7 @@ func (k key) append(b []byte) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, k.hi), k.lo)
 }
 
-// scattered mixes k with a number, so that sums of many stand for sets of them.
+// scattered mixes k with a number, so that a sum of such keys identifies their set.
 func (k key) scattered(by uint64) key {
 	by = (by + 1) * 0x9e3779b97f4a7c15
 	return key{mixed(k.hi ^ by), mixed(k.lo ^ by<<1)}
@@ -43,9 +43,8 @@ const (
 	chunkMost = 1 << 16
 )
 
-// table gives things numbers, from 1 on, by their keys. Reading one by its
-// number takes no lock. Which gets which number depends on who comes first, so
-// nothing that is counted may depend on a number.
+// table numbers values by their keys, from 1 on. A lookup by number takes no lock. The numbers depend on the order of
+// arrival, so no count may depend on them.
 type table[T any] struct {
 	mu     sync.RWMutex
 	ids    map[key]uint32
@@ -62,7 +61,7 @@ func (t *table[T]) find(k key) (uint32, bool) {
 	return id, ok
 }
 
-// intern gives the number of the thing with this key; fill makes it if it is new.
+// intern returns the number of the value with this key. fill creates the value if it is new.
 func (t *table[T]) intern(k key, fill func(*T)) uint32 {
 	if id, ok := t.find(k); ok {
 		return id
@@ -89,8 +88,7 @@ func (t *table[T]) intern(k key, fill func(*T)) uint32 {
 	return id
 }
 
-// memo keeps the results of one thing's steps: many readers and no locks, one
-// writer at a time.
+// memo caches the results of one room's or node's steps. Readers take no lock, and there is one writer at a time.
 type memo struct {
 	mu    sync.Mutex
 	cells atomic.Pointer[[]atomic.Uint64] // step<<32 | result; 0 is empty
@@ -141,7 +139,7 @@ func (m *memo) put(step, result uint32) {
 	}
 }
 
-// place puts a cell where it belongs; it reports false if it was there.
+// place inserts a cell. It returns false if the cell was already there.
 func place(cells []atomic.Uint64, c uint64) bool {
 	mask := len(cells) - 1
 	for i := slot(uint32(c>>32), mask); ; i = (i + 1) & mask {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestWhatWasVisitedIsNewOnceAndRemembersItsParent(t *testing.T) {
+func TestVisitedSetAddsAStateOnceAndKeepsItsParent(t *testing.T) {
 	v := newVisited()
 	parents := map[key]uint64{}
 	for i := range 200_000 {
@@ -28,7 +28,7 @@ func TestWhatWasVisitedIsNewOnceAndRemembersItsParent(t *testing.T) {
 	}
 }
 
-// TestAMemoGivesWhatWasPut, while others put.
+// The test reads while other goroutines write.
 func TestAMemoGivesWhatWasPut(t *testing.T) {
 	var m memo
 	var all sync.WaitGroup

@@ -40,7 +40,7 @@ run of which more was demanded (-complete, -least), or which was interrupted;
 
 `
 
-// tool is what the command's flags say.
+// tool holds the command's flags.
 type tool struct {
 	opts      Options
 	campaigns string
@@ -86,7 +86,7 @@ func (t *tool) flags() *flag.FlagSet {
 	return f
 }
 
-// Main is the command model; it gives the exit code.
+// Main runs the command model, and returns the exit code.
 func Main(args []string, out, errs io.Writer) int {
 	t := &tool{out: out, err: errs}
 	f := t.flags()
@@ -237,7 +237,7 @@ func (o Options) String() string {
 	return s
 }
 
-// end says in a word how the run ended.
+// end describes in one word how the run ended.
 func (r Result) end() string {
 	if r.Complete && r.Frontier == 0 {
 		return "complete"

@@ -2,8 +2,8 @@ package model
 
 import "sync"
 
-// visited is the set of all states seen, by 128 bits each, with 64 bits of the
-// state from which each was reached first: enough to walk back.
+// visited is the set of all states seen, as keys of 128 bits. Each has 64 bits of its parent's key, which is enough to
+// rebuild a trace.
 type visited struct{ shards [256]shard }
 
 type shard struct {
@@ -41,7 +41,7 @@ func (v *visited) add(k key, parent uint64) bool {
 	return true
 }
 
-// find gives the cell of k, or the empty one where it belongs.
+// find returns the cell of k, or the empty cell where it belongs.
 func (s *shard) find(k key) *cell {
 	mask := uint64(len(s.cells) - 1)
 	for i := k.lo & mask; ; i = (i + 1) & mask {
@@ -61,7 +61,7 @@ func (s *shard) grow() {
 	}
 }
 
-// parent gives where a state came from, by the lower half of its key.
+// parent returns the parent of a state, identified by the lower half of its key.
 func (v *visited) parent(lo uint64) uint64 {
 	s := &v.shards[lo>>56]
 	mask := uint64(len(s.cells) - 1)

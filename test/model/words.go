@@ -48,13 +48,13 @@ type proposerRoom interface {
 	Status() proposer.Status
 }
 
-// learnerRoom is a learner with its machine in sight.
+// learnerRoom is a learner together with its state machine.
 type learnerRoom struct {
 	*learner.Learner
 	machine *applied
 }
 
-// applied is a state machine that only remembers.
+// applied is a state machine that only records what it applies.
 type applied struct{ entries []paxos.Entry }
 
 // Apply implements learner.Machine.
@@ -78,7 +78,7 @@ func (a *applied) Freeze() paxos.State { panic("model: a snapshot was taken, tho
 // Restore implements learner.Machine; there are no snapshots.
 func (a *applied) Restore(paxos.State) error { return fmt.Errorf("there are no snapshots here") }
 
-// newRoom makes the room of a place, as it is after so many starts.
+// newRoom creates the room for a place, after the given number of starts.
 func (w *world) newRoom(place uint8, starts uint32) paxos.Role {
 	switch {
 	case place < firstAcceptor:
@@ -121,17 +121,15 @@ func (o *Options) newProposer(id paxos.NodeID, starts uint32) proposerRoom {
 	return p
 }
 
-// command is the k-th that clients have.
+// command returns the clients' k-th command.
 func command(k uint32) paxos.Command {
 	return paxos.Command{Session: 5, Sequence: paxos.Sequence(k + 1), Client: client, Body: []byte{'x' + byte(k)}}
 }
 
-// firstLife is what acceptors say of their disk when lives are not carried:
-// one start, no records.
+// firstLife is the disk history that acceptors report without Options.Lives: one start, no records.
 var firstLife = paxos.Life{Starts: 1, Run: 1}
 
-// normal is a message without what no rule depends on; ok is false for those
-// that nobody here has a use for.
+// normal strips the fields of a message that no rule depends on. ok is false if no node here uses the message.
 func (o *Options) normal(m paxos.Message) (normal paxos.Message, ok bool) {
 	switch m := m.(type) {
 	case paxos.Prepare, paxos.Accept, paxos.Nack, paxos.Proposed:
@@ -162,7 +160,7 @@ func (o *Options) normalLife(l *paxos.Life) {
 	}
 }
 
-// renamed is what the acceptor whose own store is from says, as if to said it.
+// renamed rewrites a message of the acceptor with the store from, as if to had sent it.
 func renamed(m paxos.Message, from, to paxos.StoreID) paxos.Message {
 	switch m := m.(type) {
 	case paxos.Surveyed:

@@ -10,7 +10,7 @@ import (
 	"paxos/paxos"
 )
 
-// A step is a number: what is done, in the four highest bits, and with what.
+// A step is a number. Its four highest bits are the kind, and the rest is the argument.
 const (
 	stepMessage  = iota << 28 // a message arrives: content<<2 | which acceptor or proposer said it
 	stepSilent                // the same, at an acceptor that crashes between writing and speaking
@@ -24,7 +24,7 @@ const (
 	stepContent  = 1<<28 - 1
 )
 
-// world holds all that was found out about rooms and nodes so far.
+// world caches all rooms and nodes that were found so far.
 type world struct {
 	opts     Options
 	dumper   dumper
@@ -40,7 +40,7 @@ type world struct {
 	learned  sync.Map      // sets of votes that learners were shown, by key: their words against it
 }
 
-// steps are what rooms do, by room<<32 | step.
+// steps caches the rooms' outputs, by room<<32 | step.
 type steps struct {
 	mu    sync.RWMutex
 	known map[uint64]result
@@ -48,8 +48,8 @@ type steps struct {
 
 type result struct{ room, output uint32 }
 
-// content is a message without its receiver; an acceptor's says "a1", whoever
-// says it (unless Options.AsIs).
+// content is a message without its receiver. An acceptor's message always names "a1" as its sender (unless
+// Options.AsIs).
 type content struct {
 	envelope paxos.Envelope
 	key      key
@@ -70,14 +70,13 @@ type vote struct {
 	key    key
 }
 
-// survey is what an acceptor answers one, after an election timeout.
+// survey is an acceptor's answer to a survey, after an election timeout.
 type survey struct {
 	envelope paxos.Envelope
 	key      key
 }
 
-// room is one state of one real room, and how to bring a fresh one there: by
-// the parent's way, and one step more.
+// room is one state of a real role's state machine. A fresh one reaches it by the parent's steps, and one more.
 type room struct {
 	place        uint8
 	starts       uint32
@@ -98,13 +97,13 @@ type output struct {
 	broken  string
 }
 
-// said is a message on its way to a place.
+// said is a message in transit to a place.
 type said struct {
 	content uint32
 	to      uint8
 }
 
-// hands are one worker's: rooms that it has played lately.
+// hands is one worker's cache of the real rooms that it has used recently.
 type hands struct {
 	live map[uint32]paxos.Role
 	buf  []byte
@@ -112,7 +111,7 @@ type hands struct {
 
 func newHands() *hands { return &hands{live: map[uint32]paxos.Role{}} }
 
-// take gives a real room in this state, which the caller may change.
+// take returns a real room in this state, which the caller may change.
 func (w *world) take(h *hands, id uint32) paxos.Role {
 	if role, ok := h.live[id]; ok {
 		delete(h.live, id)
@@ -130,7 +129,7 @@ func (w *world) take(h *hands, id uint32) paxos.Role {
 	return role
 }
 
-// keep gives a room back for the next who needs it.
+// keep returns a room to the cache.
 func (h *hands) keep(id uint32, role paxos.Role) {
 	if len(h.live) >= 4096 {
 		clear(h.live)
@@ -138,12 +137,12 @@ func (h *hands) keep(id uint32, role paxos.Role) {
 	h.live[id] = role
 }
 
-// fresh is the room of a place after so many starts.
+// fresh returns the room for a place, after the given number of starts.
 func (w *world) fresh(h *hands, place uint8, starts uint32) uint32 {
 	return w.internRoom(h, w.newRoom(place, starts), &room{place: place, starts: starts})
 }
 
-// internRoom gives the number of the state that a room is in.
+// internRoom returns the number of a room's state.
 func (w *world) internRoom(h *hands, role paxos.Role, r *room) uint32 {
 	h.buf = append(h.buf[:0], r.place)
 	if r.place < firstAcceptor || w.opts.Lives {
@@ -173,7 +172,7 @@ func (w *world) internRoom(h *hands, role paxos.Role, r *room) uint32 {
 	return id
 }
 
-// step is what a room does: found out with a real one the first time.
+// step returns a room's output for a step. It runs a real room the first time, and caches the result.
 func (w *world) step(h *hands, id, step uint32) (uint32, *output) {
 	at := uint64(id)<<32 | uint64(step)
 	shard := &w.steps[mixed(at)&63]
@@ -196,7 +195,7 @@ func (w *world) step(h *hands, id, step uint32) (uint32, *output) {
 	return known.room, w.outputs.get(known.output)
 }
 
-// output puts down what a room asked for.
+// output records what a room asked for.
 func (w *world) output(place uint8, e *paxos.Effects) uint32 {
 	var out output
 	var b []byte

@@ -101,7 +101,7 @@ func (m *ballotModel) below(a, b int) bool {
 	return cmp.Or(m.configOf(a).number-m.configOf(b).number, a-b) < 0
 }
 
-// counted returns the disks for which the words of these disks count.
+// counted returns the disks that are credited with the messages of these disks.
 func (m *ballotModel) counted(disks set) set {
 	if m.bug == disksCountedByID && disks&m.sameID != 0 {
 		return disks | m.sameID
@@ -220,8 +220,8 @@ func (m *ballotModel) accept(s ballotState, b, slot int, next stepFunc[ballotSta
 	}
 }
 
-// raise raises a disk's promise. Of a ballot that no disk takes any more only the votes matter: forgetting the rest
-// makes many states equal.
+// raise raises a disk's promise. Once no disk accepts a ballot, only its votes matter, and forgetting the rest makes
+// many states equal.
 func (m *ballotModel) raise(s *ballotState, d, promise int) {
 	s.promised[d] = int8(promise)
 	for b := range m.ballots {

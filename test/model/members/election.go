@@ -15,7 +15,7 @@ type electionModel struct {
 	bug        bug
 }
 
-// A claim says in which states progress is owed.
+// A claim says in which states progress is required.
 type claim int
 
 const (

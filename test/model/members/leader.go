@@ -62,8 +62,8 @@ func (m *ballotModel) lead(s ballotState, l leader, gap int, next stepFunc[ballo
 	}
 }
 
-// proposeAgain proposes what phase 1 told, with no-ops in the gaps. The rule Began: unless the configuration is
-// known to have begun, Began goes into the first slot above.
+// proposeAgain proposes the values that phase 1 reported, with no-ops in the gaps. The rule Began: unless the
+// configuration is known to have begun, Began goes into the first slot above.
 func (m *ballotModel) proposeAgain(s ballotState, l leader, first int, disks set) ballotState {
 	b, free := l.ballot, first
 	for slot := first; slot <= m.slots; slot++ {

@@ -40,14 +40,15 @@ func TestRandomWalksFindABugAfterTwoChanges(t *testing.T) {
 	}
 }
 
-// A disk that has left waits no more. So without the silence a voting disk is replaced once, and not for ever.
+// A disk that has left the cluster no longer waits. So without the silence rule a voting disk is replaced once, not
+// endlessly.
 func TestReplacementsEndUnlessDisksAreEmptied(t *testing.T) {
 	if r := search(&healingModel{bug: healsAVotingDisk}); r.violation != "" {
 		t.Fatal(r)
 	}
 }
 
-// Only where Read is above Write must a leader hear the old disks before it moves.
+// A leader must hear from the old disks before it moves only if Read is greater than Write.
 func TestMajoritiesMayMoveWithoutOldDisks(t *testing.T) {
 	for _, next := range []string{"abd", "ade", "def", "abcde", "a"} {
 		for _, c := range []claim{whenPossible, unlessEverReady} {

@@ -2,7 +2,8 @@ package members
 
 import "fmt"
 
-// answers are what all disks would tell a read at one moment. Later answers only tell higher slots and bounds.
+// answers are the replies that all disks would send to a read at one moment. Later replies only have higher slots and
+// bounds.
 type answers struct {
 	chosen  int8           // the highest chosen slot: the read must wait for it
 	highest [maxDisks]int8 // the highest slot that the disk accepted

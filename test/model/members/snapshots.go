@@ -86,7 +86,7 @@ func (m *snapshotModel) forget(s snapshotState) snapshotState {
 	return s
 }
 
-// counts reports whether a Hold with this Base counts. At only rises, so one that does not never will.
+// counts reports whether a Hold with this Base counts. At only rises, so a Hold that does not count now never will.
 func (m *snapshotModel) counts(s snapshotState, base int8) bool {
 	return base == s.at || base != 0 && m.bug == lateHoldCounts
 }
