@@ -47,7 +47,7 @@ type options struct {
 	likely  map[string]uint64 // see recordedSeeds
 }
 
-// Run is the command mutants; it gives the exit code.
+// Run runs the command mutants, and returns the exit code.
 func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	var o options
 	flags := flag.NewFlagSet("mutants", flag.ContinueOnError)
@@ -222,7 +222,7 @@ func (o *options) clean(ctx context.Context, root, dir string, at *progress) (Ve
 	return v, err
 }
 
-// one plants a mutant, builds it, and judges it; what it needed is removed.
+// one plants, builds and judges a mutant, and then removes its files.
 func (o *options) one(ctx context.Context, root, dir string, m Mutant) (Verdict, error) {
 	defer os.RemoveAll(dir)
 	overlay, err := m.Plant(root, dir)
@@ -251,7 +251,7 @@ func verdict(v Verdict, err error) string {
 	return fmt.Sprintf(caughtFormat+", after %.1f s", v.Checker, v.Seed, v.Took.Seconds())
 }
 
-// short is a text that fits into a line of a table.
+// short shortens a text to fit a line of a table.
 func short(text string) string {
 	text, _, _ = strings.Cut(text, "\n")
 	if r := []rune(text); len(r) > 100 {

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestAGoTestJudgesWhatNoSwarmSees(t *testing.T) {
+func TestNamedTestJudgesAMutantThatNoSimulationSees(t *testing.T) {
 	root := fakeRepository(t)
 	write := func(name, text string) string {
 		path := filepath.Join(root, name)

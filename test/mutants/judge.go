@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// Swarm is what every program is judged by: the same worlds, in the same order.
+// Swarm is the series of simulations that every program runs: the same seeds, in the same order.
 type Swarm struct {
 	First   uint64
 	Seeds   int64 // 0: as many as fit into For
@@ -32,10 +32,10 @@ type Verdict struct {
 	Late    bool // it was found after the time of the swarm was over
 }
 
-// Caught reports whether something was wrong, and found in time.
+// Caught reports whether the swarm found a failure within its limits.
 func (v Verdict) Caught() bool { return v.Checker != "" && !v.Late }
 
-// line is what the simulator says: of a failure, or of all that happened.
+// line is a line of the simulator's output: a failure, or the summary.
 type line struct {
 	Seed    uint64           `json:"seed"`
 	Checker string           `json:"checker"`
@@ -43,12 +43,10 @@ type line struct {
 	Sums    map[string]int64 `json:"sums"`
 }
 
-// grace is how long a world may go on when the time of its swarm is over: it is
-// judged to its end.
+// grace is how long a simulation may continue after its swarm's time is over, so that it is judged to its end.
 const grace = time.Minute
 
-// Judge runs a simulator's swarm until the first failure. Its error is that it
-// could not be judged.
+// Judge runs a simulator's swarm until the first failure. An error means that there is no verdict.
 func (s Swarm) Judge(ctx context.Context, program string) (Verdict, error) {
 	args := []string{"-seed", strconv.FormatUint(s.First, 10), "-for", s.For.String(), "-workers", strconv.Itoa(s.Workers), "-fail-fast", "-o", "json"}
 	if s.Seeds > 0 {
@@ -75,8 +73,8 @@ func (s Swarm) Judge(ctx context.Context, program string) (Verdict, error) {
 	return v, broken
 }
 
-// read takes the simulator's word: exit code 0 or 1 and its lines. One that
-// crashes names no seed that could be replayed, and is no verdict.
+// read parses the simulator's exit code, 0 or 1, and its output. A crash is not a verdict, because it names no seed to
+// replay.
 func read(out []byte, errs string, err error) (Verdict, error) {
 	var v Verdict
 	var exit *exec.ExitError
@@ -108,7 +106,7 @@ func read(out []byte, errs string, err error) (Verdict, error) {
 	return v, nil
 }
 
-// crash is what a program said of its end, without the goroutines.
+// crash returns a program's crash message, without the goroutine stacks.
 func crash(errs string) string {
 	for _, begins := range []string{"panic: ", "fatal error: "} {
 		if at := strings.Index(errs, begins); at >= 0 {

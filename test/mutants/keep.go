@@ -34,8 +34,8 @@ func (o *options) planted(ctx context.Context, m Mutant) (program string, end fu
 	return program, end, nil
 }
 
-// shrink looks for a seed that shows a mutant, and prints the smallest scenario
-// in which it still does: what internal/sim/testdata keeps of a bug that was found.
+// shrink finds a seed that reveals a mutant, and prints the smallest scenario that still does. internal/sim/testdata
+// keeps such scenarios for bugs that were found.
 func (o *options) shrink(ctx context.Context, m Mutant, stdout, stderr io.Writer) error {
 	at := &progress{to: stderr}
 	defer at.begin()()

@@ -14,10 +14,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestAKeptScenarioShowsItsBugAndNoOther: where nodes or users throw their dice
-// otherwise, a scenario means another world, and passes for that reason; then it
-// is to be found anew: go run ./test/cmd/mutants -only MUTANT -shrink.
-func TestAKeptScenarioShowsItsBugAndNoOther(t *testing.T) {
+// If nodes or users change how they draw random numbers, a saved scenario describes another run and no longer shows its
+// bug. Then find it again: go run ./test/cmd/mutants -only MUTANT -shrink.
+func TestSavedScenarioShowsOnlyItsBug(t *testing.T) {
 	root := repository(t)
 	testutil.DependOnProduct(t)
 	testutil.DependOn(t, filepath.Join(root, "internal/sim"))
@@ -53,13 +52,13 @@ func TestAKeptScenarioShowsItsBugAndNoOther(t *testing.T) {
 	}
 }
 
-// objections are the checkers that object to a scenario.
+// objections returns the checkers that fail on a scenario.
 func objections(t *testing.T, program, scenario string) (list []string) {
 	t.Helper()
 	if _, err := os.Stat(scenario); err != nil {
 		t.Fatal(err)
 	}
-	// Its exit code says the same as its lines.
+	// The exit code adds nothing to the output.
 	out, _ := exec.CommandContext(t.Context(), program, "-scenario", scenario, "-o", "json").Output()
 	sums := false
 	for _, text := range bytes.Split(bytes.TrimSpace(out), []byte("\n")) {

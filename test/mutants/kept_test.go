@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// kept says of each scenario that is kept which mutant is the bug that it showed.
+// kept maps each saved scenario to the mutant whose bug it showed.
 var kept = map[string]string{
 	"chosen-where-no-learner-hears": "own-slots-not-finished",
 	"late-page-of-an-election":      "finish-believes-late-pages",
@@ -25,6 +25,6 @@ func TestAScenarioIsShrunkFromAMutant(t *testing.T) {
 		t.Errorf("%v: %q, %q", err, &out, &errs)
 	}
 	if err := o.shrink(t.Context(), survivor, &out, &errs); err == nil || !bytes.Contains([]byte(err.Error()), []byte("9 seeds, and none shows survivor")) {
-		t.Errorf("a mutant that nothing shows: %v", err)
+		t.Errorf("a mutant that no seed reveals: %v", err)
 	}
 }

@@ -29,7 +29,7 @@ func every(t *testing.T) []Mutant {
 }
 
 func TestThereAreMutantsOfEachKind(t *testing.T) {
-	// What the plan of the proof names, one for one.
+	// These are exactly the mutants that the test plan names.
 	kinds := []string{"promise-not-durable", "reply-before-sync", "ballot-reused", "promise-lowered", "stale-promises-counted", "stale-accepteds-counted",
 		"acceptor-counted-twice", "lower-ballot-value", "upper-slots-forgotten", "gap-never-filled", "quorum-of-those-heard", "empty-disk-votes",
 		"learner-counts-across-ballots", "slot-skipped", "session-table-not-in-snapshot", "truncated-above-snapshot", "snapshot-regresses",
@@ -83,7 +83,7 @@ func TestEditNeedsItsOldLinesExactlyOnce(t *testing.T) {
 	}
 }
 
-func TestAHeadSaysAllOfIt(t *testing.T) {
+func TestMutantHeaderMustBeComplete(t *testing.T) {
 	head, tail := "# Bug: b\n# Shipped: s\n# Notice: n\n", "@ go.mod\n-module paxos\n"
 	m, err := parse("x", "# Bug: first\n#   and on\n# Shipped: somebody: twice\n# Notice: n\n"+tail)
 	if err != nil || m.Bug != "first and on" || m.Shipped != "somebody: twice" || m.Notice != "n" || !slices.Equal(m.Files, []string{"go.mod"}) {
@@ -116,7 +116,7 @@ func repository(t *testing.T) string {
 	return root
 }
 
-// fake makes a program that says what a simulator says.
+// fake creates a program that prints what a simulator would.
 func fake(t *testing.T, script string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "sim")
@@ -126,7 +126,7 @@ func fake(t *testing.T, script string) string {
 	return path
 }
 
-func TestTheSimulatorsWordIsTaken(t *testing.T) {
+func TestSimulatorOutputDecidesTheVerdict(t *testing.T) {
 	sums := `echo '{"sums":{"seeds":7,"events":70},"seconds":1}'` + "\n"
 	for name, c := range map[string]struct{ script, checker, wrong string }{
 		"nothing was wrong":                 {sums, "", ""},
@@ -152,7 +152,7 @@ func TestTheSimulatorsWordIsTaken(t *testing.T) {
 	}
 }
 
-func TestWhatIsFoundTooLateIsNotCaught(t *testing.T) {
+func TestMutantFoundTooLateIsNotCaught(t *testing.T) {
 	program := fake(t, `echo '{"seed":5,"checker":"late"}'`+"\n"+`echo '{"sums":{"seeds":7},"seconds":1}'`+"\nexit 1")
 	for length, caught := range map[time.Duration]bool{time.Minute: true, time.Nanosecond: false} {
 		v, err := Swarm{First: 1, For: length, Workers: 1}.Judge(context.Background(), program)
@@ -162,7 +162,7 @@ func TestWhatIsFoundTooLateIsNotCaught(t *testing.T) {
 	}
 }
 
-func TestTheSwarmIsTheSameForAll(t *testing.T) {
+func TestSwarmIsTheSameForEveryProgram(t *testing.T) {
 	dir := t.TempDir()
 	said := filepath.Join(dir, "args")
 	program := fake(t, `echo "$@" >>`+said+"\n"+`echo '{"sums":{"seeds":7},"seconds":1}'`)
@@ -203,9 +203,9 @@ func TestTheCommandRefusesWhatItCannotDo(t *testing.T) {
 	}
 }
 
-// TestAHuntTellsTheCaughtFromTheSurvivors plants bugs in a small program, which
+// TestHuntSeparatesCaughtAndSurvivingMutants plants bugs in a small program, which
 // stands in for the simulator.
-func TestAHuntTellsTheCaughtFromTheSurvivors(t *testing.T) {
+func TestHuntSeparatesCaughtAndSurvivingMutants(t *testing.T) {
 	if _, err := exec.LookPath("go"); err != nil {
 		t.Skip("no go to build with")
 	}
@@ -232,7 +232,7 @@ func TestAHuntTellsTheCaughtFromTheSurvivors(t *testing.T) {
 		t.Errorf("the programs were called with\n%s%v", args, err)
 	}
 	if !strings.Contains(errs.String(), "not enough return values") {
-		t.Errorf("it is not told why one could not be judged: %s", errs.String())
+		t.Errorf("the output lacks why a mutant could not be judged: %s", errs.String())
 	}
 	ctx, interrupt := context.WithCancel(context.Background())
 	if _, err := o.hunt(ctx, []Mutant{caught, survivor}, interrupter{&out, "caught  ", interrupt}, &errs); err == nil || !strings.Contains(err.Error(), "interrupted after 1 of 2 mutants: nothing is said of the others") {
@@ -247,7 +247,7 @@ func TestAHuntTellsTheCaughtFromTheSurvivors(t *testing.T) {
 	}
 }
 
-// fakeRepository is one of a small program that stands in for the simulator.
+// fakeRepository creates a repository with a small program that stands in for the simulator.
 func fakeRepository(t *testing.T) (root string) {
 	t.Helper()
 	root = t.TempDir()
@@ -276,7 +276,7 @@ func planted(t *testing.T, name, body string) Mutant {
 	return m
 }
 
-// interrupter interrupts when it is to write some words.
+// interrupter is a writer that interrupts the run when it receives a given text.
 type interrupter struct {
 	io.Writer
 	words     string
