@@ -41,9 +41,9 @@ var renamed = strings.NewReplacer("kv.LeaseID", "LeaseID", "kv type LeaseID", "c
 var withdrawn = regexp.MustCompile(`^kv type (KeyValue|Op|Response|Span|Txn)\b|^client (func|type|method) [(*]*` +
 	`(TxnReader|Shown(Keys?|Answers)|Branch|BinaryKey|ReadKey|RestoreKeys|ParseInt|NoAnswer)\b`)
 
-// TestTheGoClientHasWhatTheLastReleaseHad checks that each name in the public packages has kept its type, and each
+// TestGoClientKeepsTheLastReleasesAPI checks that each name in the public packages has kept its type, and each
 // field its tag. It also checks the fields and the value methods of the types that these packages expose.
-func TestTheGoClientHasWhatTheLastReleaseHad(t *testing.T) {
+func TestGoClientKeepsTheLastReleasesAPI(t *testing.T) {
 	if *releaseTree != "" {
 		testutil.Must(t, os.WriteFile(apiFile, []byte(strings.Join(listAPI(t, *releaseTree), "\n")+"\n"), 0o644))
 	}

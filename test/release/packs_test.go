@@ -47,7 +47,7 @@ func (m *mixed) filesOf(id paxos.NodeID, pattern string) []string {
 	return names
 }
 
-// TestStoredPacksAreReadWhole is TestWhatAReleaseStoredIsReadWhole for a store with its values on disk.
+// TestStoredPacksAreReadWhole is TestStoredDirectoriesAreReadWhole for a store with its values on disk.
 func TestStoredPacksAreReadWhole(t *testing.T) {
 	t.Parallel()
 	const dir = "testdata/packs"

@@ -27,18 +27,17 @@ import (
 
 var store = flag.Bool("store", false, "keep what today's programs store, in testdata")
 
-// stored has for each version of the formats the directories of an acceptor and of a
-// learner, and what its own learner answered. Later releases must open them when its
-// programs can no longer be built.
+// stored holds, for each format version, the directories of an acceptor and a learner, and that learner's answers.
+// Later releases must open them even when the old programs can no longer be built.
 const stored = "testdata/stored"
 
 // one is the smallest cluster; its acceptor alone is a quorum.
 var one = local.Options{Proposers: 1, Acceptors: 1, Learners: 1, Clients: 1,
 	Args: []string{"--segment-bytes=16384", "--snapshot-slots=40"}}
 
-// TestWhatAReleaseStoredIsReadWhole: an acceptor and a learner of today start on the
-// directories that a release left, and answer every question as its own did.
-func TestWhatAReleaseStoredIsReadWhole(t *testing.T) {
+// TestStoredDirectoriesAreReadWhole starts today's acceptor and learner on the directories that a release wrote. They
+// must answer every query as that release did.
+func TestStoredDirectoriesAreReadWhole(t *testing.T) {
 	t.Parallel()
 	if *store {
 		storeToday(t, one, stored)
@@ -47,7 +46,7 @@ func TestWhatAReleaseStoredIsReadWhole(t *testing.T) {
 	releases, err := os.ReadDir(stored)
 	testutil.Must(t, err)
 	if len(releases) != int(paxos.Reads) {
-		t.Errorf("a version has no directory: go test -tags full ./test/release -run TestWhatAReleaseStored -store")
+		t.Errorf("a version has no directory: go test -tags full ./test/release -run TestStoredDirectoriesAre -store")
 	}
 	for _, r := range releases {
 		t.Run(r.Name(), func(t *testing.T) {
@@ -133,7 +132,7 @@ func (m *mixed) compareAnswers(dir string, ignored ...string) int {
 	return len(answers)
 }
 
-// records gives the records of the acceptor's journal.
+// records returns the records of the acceptor's journal.
 func (m *mixed) records() []paxos.Record {
 	m.t.Helper()
 	d, found, err := node.OpenDisk(wal.OS(), m.DataDir("acceptor1"), "acceptor1", wal.Options{AllowUnsafeFS: true})
@@ -191,7 +190,7 @@ func missing(at string, is, was any) string {
 
 var volatilePattern = regexp.MustCompile(`"(age_ms|remaining_ms)":([0-9]+)`)
 
-// answer asks a node, "learner1 /path". Of what changes with the time, it gives hours.
+// answer sends a query of the form "learner1 /path". It rounds values that change with time to hours.
 func (m *mixed) answer(question string) string {
 	id, path, _ := strings.Cut(question, " ")
 	n, _ := m.Node(paxos.NodeID(id))
@@ -212,8 +211,8 @@ func (m *mixed) answer(question string) string {
 	})
 }
 
-// written are the requests to the client service that fill the store: method, path,
-// idempotency key or -, body. TOKEN stands for the last one that was answered.
+// written lists the requests that fill the store: method, path, idempotency key or -, and body. TOKEN stands for the
+// last token that was returned.
 var written = []string{
 	`PUT /kv/colour - red`, `PUT /kv/colour - green`, `PUT /kv/ol%C3%A1 - mundo`, `PUT /kv/empty - `,
 	"PUT /kv/binary - \x00\xff\n",
@@ -239,8 +238,8 @@ var written = []string{
 	`PUT /auth/roles/dir/permissions - {"key":"dir/","prefix":true,"access":"read"}`, `POST /auth/enable - `,
 }
 
-// fill writes all of it, through several snapshots, and most of it again after all nodes
-// were started anew, so that a promise follows the floor.
+// fill sends all requests, across several snapshots. It then restarts all nodes and repeats most of them, so that the
+// journal has a promise after its floor.
 func (m *mixed) fill() {
 	m.t.Helper()
 	m.write(ballast)
@@ -303,8 +302,7 @@ func (m *mixed) write(requests []string) {
 	}
 }
 
-// keep writes down what the release's nodes answer, when nothing is written any more, and
-// copies their directories beside it.
+// keep waits until writes have ended, saves the answers of the release's nodes, and copies their directories.
 func (m *mixed) keep(to string) {
 	m.t.Helper()
 	m.stop("client1", "proposer1")
@@ -321,8 +319,8 @@ func (m *mixed) keep(to string) {
 	testutil.Must(m.t, os.WriteFile(filepath.Join(to, "answers.txt"), []byte(text.String()), 0o644))
 }
 
-// questions are for the learner: everything as it is, and as it was at each revision that
-// is not compacted, the last one that is, and none after the present one.
+// questions returns the queries for the learner: the current state, each revision that is not compacted, and the last
+// compacted one. None asks for a future revision.
 func (m *mixed) questions() (list []string) {
 	stale := "consistency=stale"
 	list = []string{"/kv/?prefix&" + stale, "/get-values", "/lease?" + stale, "/lock/printer?" + stale,

@@ -21,9 +21,9 @@ const rootPassword = "secret"
 // shapes are the two ways to install a cluster.
 var shapes = map[string]local.Options{"nodes": {}, "machines": {Machines: 3}}
 
-// TestAnUpgradeAndTheWayBackFailNoWrite upgrades a cluster of the last release process by process, and takes it back.
+// TestUpgradeAndRollbackFailNoWrite upgrades a cluster of the last release process by process, and takes it back.
 // Meanwhile users of both releases write, read, watch, lock and log in. The short form has only machines.
-func TestAnUpgradeAndTheWayBackFailNoWrite(t *testing.T) {
+func TestUpgradeAndRollbackFailNoWrite(t *testing.T) {
 	t.Parallel()
 	for _, shape := range testutil.Size([]string{"machines"}, []string{"machines", "nodes"}) {
 		t.Run(shape, func(t *testing.T) {
@@ -85,7 +85,7 @@ func (m *mixed) actAsRoot() {
 
 var savedPattern = regexp.MustCompile(`(?m)^paxos_snapshots_saved_total\{[^}]*\} ([0-9]+)$`)
 
-// saved objects until a learner has written a snapshot since its start.
+// saved returns an objection until a learner has written a snapshot since its start.
 func (m *mixed) saved(id paxos.NodeID) string {
 	text, err := m.Read(id, "/metrics")
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// Load are programs Users at work.
+// Load is a group of running Users programs.
 type Load struct {
 	t       testing.TB
 	running []*running
@@ -48,14 +48,14 @@ func Use(t testing.TB, old, now Programs, pause time.Duration, services []string
 	return l
 }
 
-// told is what testdata/users prints.
+// told is the output of testdata/users.
 type told struct {
 	Writes              int
 	Failed, Lost, Twice []string
 	Slowest             time.Duration
 }
 
-// End lets the users judge, and prints the figures of all.
+// End lets the users check their results, and prints the figures of all.
 func (l *Load) End() {
 	l.t.Helper()
 	for _, r := range l.running {
