@@ -31,7 +31,7 @@ type Authority struct {
 	key         crypto.Signer
 }
 
-// New makes an authority that nobody else knows.
+// New returns a new authority, which nobody else trusts.
 func New(t testing.TB) *Authority {
 	t.Helper()
 	a := &Authority{}
@@ -60,7 +60,7 @@ func (a *Authority) sign(t testing.TB, c x509.Certificate) (*x509.Certificate, c
 	return made, key
 }
 
-// Issue makes a certificate like this one, which needs no more than what tells it from others.
+// Issue signs a certificate from a template, which needs only the fields that distinguish it.
 func (a *Authority) Issue(t testing.TB, c x509.Certificate) tls.Certificate {
 	t.Helper()
 	c.KeyUsage = x509.KeyUsageDigitalSignature
@@ -93,7 +93,7 @@ func (a *Authority) User(t testing.TB, name string) tls.Certificate {
 	return a.Issue(t, x509.Certificate{Subject: pkix.Name{CommonName: name}})
 }
 
-// Client makes the settings of a client that trusts this authority, whatever the server's address, and has this
+// Client returns the TLS settings of a client that trusts this authority at any server address, and has this
 // certificate, or none.
 func (a *Authority) Client(own ...tls.Certificate) *tls.Config {
 	return &tls.Config{Certificates: own, InsecureSkipVerify: true,
@@ -109,7 +109,8 @@ func (a *Authority) pool() *x509.CertPool {
 	return pool
 }
 
-// Write writes a certificate, its key, and this authority into cert.pem, key.pem and ca.pem. Each is replaced at once.
+// Write writes a certificate, its key, and this authority into cert.pem, key.pem and ca.pem. Each file is replaced
+// atomically.
 func (a *Authority) Write(t testing.TB, dir string, c tls.Certificate) {
 	t.Helper()
 	key, err := x509.MarshalPKCS8PrivateKey(c.PrivateKey)

@@ -14,8 +14,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// Ladders are keys whose values count upwards, each written by one writer,
-// so that of every read it can be said whether it is right.
+// Ladders are keys that each have one writer, who counts upwards. So every read can be checked.
 type Ladders struct {
 	*Load
 	api   *API
@@ -26,8 +25,8 @@ type Ladders struct {
 
 type ladder struct {
 	key string
-	// issued is the last value that was sent, seen the highest that was
-	// acknowledged or read: what every later read must show at least.
+	// issued is the last value that was sent. seen is the highest that was acknowledged or read, and so the minimum for
+	// every later read.
 	issued, seen atomic.Int64
 }
 
@@ -97,7 +96,7 @@ func (r *Ladders) read(id paxos.NodeID, s *ladder) error {
 	return nil
 }
 
-// Tally is what happened while something was broken.
+// Tally counts what happened during a fault.
 type Tally struct{ Writes, Reads, Refusals int64 }
 
 func (r *Ladders) now() Tally {
@@ -108,7 +107,7 @@ func (t Tally) since(old Tally) Tally {
 	return Tally{t.Writes - old.Writes, t.Reads - old.Reads, t.Refusals - old.Refusals}
 }
 
-// During lets time pass, at least that long, and tells what happened in it.
+// During waits for at least the given time, and returns what happened meanwhile.
 func (r *Ladders) During(length time.Duration, what string) Tally {
 	r.api.t.Helper()
 	before := r.now()
@@ -127,9 +126,8 @@ func faultLength() time.Duration {
 	return 5 * time.Second
 }
 
-// CheckReadsThrough judges every read before, during and after a fault of the
-// leader. Reads need no leader, so most are to be answered meanwhile; none may
-// be older than what was acknowledged before it began.
+// CheckReadsThrough checks every read before, during and after a fault of the leader. Reads need no leader, so most
+// must be answered meanwhile. None may be older than a write that was acknowledged before it began.
 func (a *API) CheckReadsThrough(what string, findLeader func() paxos.NodeID, fault, heal func(leader paxos.NodeID)) {
 	a.t.Helper()
 	r := a.StartLadders(4, 2)

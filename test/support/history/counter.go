@@ -5,16 +5,15 @@ import (
 	"time"
 )
 
-// Sum is what somebody was told who added one to a counter.
+// Sum is the answer to one increment of a counter.
 type Sum struct {
 	Begun, End time.Time
 	Value      int64 // the counter's, right after
 }
 
-// JudgeSums gives what is wrong with a counter that began at 0, that stands at
-// last now, and to which others of unknown fate may have added one each. Each
-// answer shows the sum, so no search is needed: no two are the same, and who
-// began after another's answer was told more.
+// JudgeSums returns the errors of a counter that began at 0, is now at last, and may also include some increments with
+// unknown outcomes. Each answer shows the sum, so no search is needed: all sums must differ, and an increment that
+// began after another's answer must get a higher one.
 func JudgeSums(sums []Sum, unknown int, last int64) []string {
 	var wrong []string
 	seen := map[int64]bool{}

@@ -5,9 +5,8 @@ import (
 	"time"
 )
 
-// TestTheJudgeOfCountersSeesWhatIsWrong forges sums: a judge that cannot fail
-// proves nothing.
-func TestTheJudgeOfCountersSeesWhatIsWrong(t *testing.T) {
+// TestCounterJudgeDetectsForgedSums forges sums: a judge that cannot fail proves nothing.
+func TestCounterJudgeDetectsForgedSums(t *testing.T) {
 	zero := time.Now()
 	at := func(begun, end int, value int64) Sum {
 		return Sum{zero.Add(time.Duration(begun) * time.Second), zero.Add(time.Duration(end) * time.Second), value}

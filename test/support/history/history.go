@@ -1,10 +1,9 @@
-// Package history keeps what the senders of a test were told, value by value,
-// and judges a learner's log by it: what was acknowledged is there once, at its
-// place and in the order of real time, and what was refused is not.
+// Package history records the answers to a test's senders, value by value, and checks a learner's log against them.
+// Each acknowledged value must appear once, at its reported position and in real-time order. No refused value may
+// appear.
 //
-// It knows no cluster: test/integration fills it from ten processes, test/e2e
-// from ten pods. Histories of the store's keys, which take a search to judge,
-// are test/chaos's, with porcupine.
+// It is independent of the cluster: test/integration fills it from ten processes, and test/e2e from ten pods. Histories
+// of the store's keys need a search, which test/chaos does with porcupine.
 package history
 
 import (
@@ -18,11 +17,10 @@ import (
 	"paxos/client"
 )
 
-// Fate is what a sender was told.
+// Fate is the outcome of a send, as its sender saw it.
 type Fate int
 
-// The fates of a send. Declined is only for writes with a condition: their turn
-// came, and the condition did not hold.
+// These are the fates of a send. Declined means that a conditional write was applied, and its condition failed.
 const (
 	Acknowledged Fate = iota // 200
 	Refused                  // 503, or it never left: certainly not applied
@@ -35,8 +33,7 @@ func (f Fate) String() string {
 	return [...]string{"acknowledged", "refused", "unknown", "declined"}[f]
 }
 
-// History is what the senders were told. Every value is sent once, so that what
-// is in the log can be judged by its values alone.
+// History holds the answers to all senders. Every value is sent once, so the log can be checked by its values alone.
 type History struct {
 	prefix string
 
@@ -47,15 +44,13 @@ type History struct {
 	next  int
 }
 
-// call is an acknowledged send: its value at the place that the answer names,
-// when it began, and when its answer was there.
+// call is an acknowledged send: its value, the position in its answer, and the times of its start and its answer.
 type call struct {
 	at         client.Value
 	begun, end time.Time
 }
 
-// New makes an empty one, whose values begin with a text; values that do not
-// are none of its business.
+// New returns an empty History whose values begin with a prefix. It ignores other values.
 func New(prefix string) *History {
 	return &History{prefix: prefix, fates: map[string]Fate{}, calls: map[string]call{}, drawn: map[string]time.Time{}}
 }
@@ -70,7 +65,7 @@ func (h *History) Value() string {
 	return value
 }
 
-// Note takes what came of a send, as soon as it came.
+// Note records the outcome of a send. Call it as soon as the outcome is known.
 func (h *History) Note(value string, f Fate, sent client.Sent) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -94,8 +89,7 @@ func (h *History) Count(f Fate) int {
 	return n
 }
 
-// Judge compares a learner's log with what the senders were told, and gives
-// what is wrong.
+// Judge compares a learner's log with the senders' answers, and returns the violations.
 func (h *History) Judge(values []client.Value) []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -136,8 +130,8 @@ func before(a, b client.Value) bool {
 	return a.Slot < b.Slot || a.Slot == b.Slot && a.Position < b.Position
 }
 
-// realTime gives the sends that began after another one's answer, and stand
-// before it. Sends that were not drawn have no beginning and are left out.
+// realTime returns the sends that began after another's answer, but precede it in the log. It skips sends whose value
+// did not come from Value, because they have no start time.
 func (h *History) realTime() []string {
 	var begun, ended []call
 	for _, c := range h.calls {

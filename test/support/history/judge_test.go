@@ -8,9 +8,9 @@ import (
 	"paxos/client"
 )
 
-// TestTheJudgeSeesWhatIsWrong forges logs: a judge that cannot fail proves
+// TestJudgeDetectsForgedLogs forges logs: a judge that cannot fail proves
 // nothing.
-func TestTheJudgeSeesWhatIsWrong(t *testing.T) {
+func TestJudgeDetectsForgedLogs(t *testing.T) {
 	h := New("my-")
 	h.Note("my-a", Acknowledged, client.Sent{Slot: 1})
 	h.Note("my-b", Acknowledged, client.Sent{Slot: 2})
@@ -43,9 +43,8 @@ func TestTheJudgeSeesWhatIsWrong(t *testing.T) {
 	}
 }
 
-// TestTheJudgeSeesTheOrderOfRealTime: a send that began after another one's
-// answer stands behind it; of two at once, either may be the first.
-func TestTheJudgeSeesTheOrderOfRealTime(t *testing.T) {
+// A send that began after another was answered must follow it in the log. Concurrent sends may be in either order.
+func TestJudgeChecksRealTimeOrder(t *testing.T) {
 	zero := time.Now()
 	at := func(second int) time.Time { return zero.Add(time.Duration(second) * time.Second) }
 	for name, x := range map[string]struct {

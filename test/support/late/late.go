@@ -1,8 +1,7 @@
-// Package late is a server over HTTP/2, and a way to it whose writes arrive at
-// once and are said to be out only later: what tests need that judge whether a
-// request may have arrived.
+// Package late provides an HTTP/2 server, and a connection to it whose writes arrive at once but return only later.
+// Tests use it to check whether a client knows that a request may have arrived.
 //
-// It judges nothing: package client and internal/cluster/kube do.
+// The checks are in package client and internal/cluster/kube.
 package late
 
 import (
@@ -15,16 +14,15 @@ import (
 	"testing"
 )
 
-// Way is the server and the way to it.
+// Way is the server and the connection to it.
 type Way struct {
 	URL       string
 	Transport *http.Transport
-	// Arrived gets a token for each request that the server has as a whole; the
-	// server never answers it.
+	// Arrived gets a token for each request that the server has received completely. The server never answers.
 	Arrived chan struct{}
 }
 
-// conn says that its bytes are out only when it is released.
+// conn is a connection whose writes return only when it is released.
 type conn struct {
 	net.Conn
 	late    *atomic.Bool
@@ -39,8 +37,7 @@ func (c *conn) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// New makes a way with a connection that stands; what is written from now on is
-// late until the test ends.
+// New returns a Way with an established connection. Further writes return late until the test ends.
 func New(t testing.TB) *Way {
 	t.Helper()
 	w := &Way{Arrived: make(chan struct{}, 1)}

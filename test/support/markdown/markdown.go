@@ -1,10 +1,8 @@
-// Package markdown reads what the tests of the documentation need of a page: its
-// prose, its fences, and its blocks of command lines with what they are said to
-// answer.
+// Package markdown parses a page for the tests of the documentation: its prose, its fenced blocks, and its command
+// lines with their example answers.
 //
-// It knows the house's own pages and no more of the language than they use. It
-// runs nothing: test/docs plays the pages on ten processes, test/e2e those that
-// are about Kubernetes.
+// It supports only the Markdown that this project's pages use. It runs nothing: test/docs runs the pages' commands on
+// ten processes, and test/e2e those for Kubernetes.
 package markdown
 
 import (
@@ -12,7 +10,7 @@ import (
 	"strings"
 )
 
-// Prose gives the lines outside fences; the others are empty.
+// Prose returns a page's lines, with those inside fences made empty.
 func Prose(lines []string) []string {
 	list := make([]string, len(lines))
 	fenced := false
@@ -28,8 +26,7 @@ func Prose(lines []string) []string {
 	return list
 }
 
-// Block is a fenced block of command lines, and what its last one is said to
-// answer.
+// Block is a fenced block of command lines, and the example answers to the last one.
 type Block struct {
 	Line     int // of its first command, from 1
 	Commands []string
@@ -46,8 +43,8 @@ type Example struct {
 
 var statusLine = regexp.MustCompile("^`([1-5][0-9][0-9])`$")
 
-// Blocks gives the ```sh blocks of a page. A block is followed by examples: a
-// line with nothing but a status, then a fence with the answer.
+// Blocks returns the ```sh blocks of a page. Examples may follow a block: each is a line with only a status, and then a
+// fence with the answer.
 func Blocks(lines []string) []Block {
 	var list []Block
 	for i := 0; i < len(lines); i++ {
@@ -79,7 +76,7 @@ func Blocks(lines []string) []Block {
 	return list
 }
 
-// Fence gives the lines of the fence that begins at line i, and its last line.
+// Fence returns the lines of the fence that begins at line i, and its last line.
 func Fence(lines []string, i int) (body []string, end int) {
 	for i++; i < len(lines) && lines[i] != "```"; i++ {
 		body = append(body, lines[i])

@@ -103,7 +103,7 @@ func TestCutHoldsOneDirectionUntilHeal(t *testing.T) {
 	})
 }
 
-func TestKillIsHeardAndPowerOffIsNot(t *testing.T) {
+func TestPeerNoticesKillButNotPowerOff(t *testing.T) {
 	for _, c := range []struct {
 		end        func(*Process)
 		read, dial error

@@ -9,11 +9,11 @@ import (
 	"sync"
 )
 
-// Cut cuts links: all at each host in the same moment, and the hosts one shortly
-// after the other. Cut twice is cut.
+// Cut cuts links. It cuts those of one host at the same moment, and the hosts in quick succession. Cutting a link twice
+// has no further effect.
 func (w *World) Cut(links ...Link) error { return w.change(links, true) }
 
-// Heal ends the cuts of links, all if none is named; what is whole stays whole.
+// Heal restores the given links, or all if none is given. It ignores links that are not cut.
 func (w *World) Heal(links ...Link) error {
 	if len(links) == 0 {
 		w.mu.Lock()
@@ -23,8 +23,7 @@ func (w *World) Heal(links ...Link) error {
 	return w.change(links, false)
 }
 
-// change brings the rules of the hosts in line: each has all of its rules
-// replaced at once, so that they are never partly old.
+// change updates the hosts' firewall rules. It replaces each host's rules atomically.
 func (w *World) change(links []Link, cut bool) error {
 	for _, l := range links {
 		for _, host := range []string{l.From, l.To} {
@@ -49,7 +48,7 @@ func (w *World) change(links []Link, cut bool) error {
 			delete(w.cut, l)
 		}
 	}
-	// Side by side, so that the network breaks as nearly at once as it can.
+	// Update the hosts in parallel, so that the cuts are nearly simultaneous.
 	failed := make([]error, len(w.hosts))
 	var group sync.WaitGroup
 	for i, host := range w.hosts {
@@ -61,7 +60,7 @@ func (w *World) change(links []Link, cut bool) error {
 	return errors.Join(failed...)
 }
 
-// setRules tells a host whom it does not hear.
+// setRules sets the hosts whose packets a host drops.
 func (w *World) setRules(host string) error {
 	var rules strings.Builder
 	rules.WriteString("*filter\n:INPUT ACCEPT\n:FORWARD ACCEPT\n:OUTPUT ACCEPT\n")

@@ -20,7 +20,7 @@ import (
 	"strings"
 )
 
-// ErrInUse says that a living process has a world of this prefix.
+// ErrInUse means that a running process has a world with this prefix.
 var ErrInUse = errors.New("a living process has a world of this prefix")
 
 // Link is one direction between two hosts.
@@ -30,7 +30,7 @@ type Link struct {
 
 const mostHosts = 250
 
-// checkNames says what is wrong with the names of a world.
+// checkNames returns an error if the names of a world are invalid.
 func checkNames(prefix string, hosts []string) error {
 	if err := checkName("prefix", prefix); err != nil {
 		return err

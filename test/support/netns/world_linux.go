@@ -32,7 +32,7 @@ type World struct {
 	cut map[Link]bool
 }
 
-// All worlds have the same addresses: none knows of another one.
+// All worlds use the same addresses, because they are isolated from each other.
 const (
 	network    = "10.77.0."
 	netmask    = "/24"
@@ -47,10 +47,10 @@ const (
 // namespaces is where iproute2 keeps its names.
 const namespaces = "/run/netns"
 
-// home is the namespace of this process, before any thread of it went elsewhere.
+// home is this process's original namespace.
 var home = sync.OnceValues(func() (*os.File, error) { return os.Open("/proc/self/ns/net") })
 
-// Possible says why no world can be made here; nil if one can. It tries, once.
+// Possible returns why this host cannot create a world, or nil. It finds out by trying, once.
 func Possible() error { return possible() }
 
 var possible = sync.OnceValue(func() error {
@@ -69,9 +69,8 @@ var possible = sync.OnceValue(func() error {
 	return errors.Join(w.Cut(Link{From: "one", To: "two"}), w.Heal(), w.Close())
 })
 
-// New makes a world. What a process that is dead by now left of one of the same
-// prefix is removed first, its processes with it; if a living one has it, the
-// error is ErrInUse.
+// New creates a world. It first removes a dead process's world with the same prefix, including its processes. If a
+// running process has the prefix, it returns ErrInUse.
 func New(prefix string, hosts ...string) (*World, error) {
 	if err := checkNames(prefix, hosts); err != nil {
 		return nil, err
@@ -97,9 +96,8 @@ func New(prefix string, hosts ...string) (*World, error) {
 	return w, nil
 }
 
-// NewFree makes a world under the first of the prefixes base0, base1 and so on
-// that no living process has: several runs may share a machine, and what one
-// left that was killed is removed by the next.
+// NewFree creates a world with the first of the prefixes base0, base1 and so on that no running process has. So several
+// runs may share a host, and each cleans up after a killed one.
 func NewFree(base string, hosts ...string) (*World, error) {
 	var err error
 	for i := range mostWorlds {
@@ -111,7 +109,7 @@ func NewFree(base string, hosts ...string) (*World, error) {
 	return nil, err
 }
 
-// take takes the prefix for as long as this process lives, or the world does.
+// take locks the prefix until this process exits or the world is closed.
 func take(prefix string) (*os.File, error) {
 	for {
 		lock, err := os.OpenFile(filepath.Join(os.TempDir(), "paxos-netns-"+prefix+".lock"), os.O_RDWR|os.O_CREATE, 0o600)
@@ -126,8 +124,7 @@ func take(prefix string) (*os.File, error) {
 			_ = lock.Close()
 			return nil, fmt.Errorf("%s: %w", prefix, err)
 		}
-		// Whoever had it removed the file when it closed its world: a lock on what
-		// has no name any more keeps nobody out.
+		// The previous owner removed the file when it closed its world. A lock on a removed file excludes nobody.
 		held, err := lock.Stat()
 		named, gone := os.Stat(lock.Name())
 		if err == nil && gone == nil && os.SameFile(held, named) {
@@ -139,8 +136,8 @@ func take(prefix string) (*os.File, error) {
 	}
 }
 
-// namespace is the name of a host's; no prefix has a dot, so that none is the
-// beginning of another one's names.
+// namespace returns the name of a host's namespace. Prefixes have no dot, so one world's names never begin with
+// another's prefix.
 func (w *World) namespace(host string) string { return w.prefix + "." + host }
 
 func (w *World) build() error {
@@ -152,9 +149,8 @@ func (w *World) build() error {
 	inside := "link set lo up\nlink add br0 type bridge\naddr add " + network + bridgeHost + netmask + " dev br0\nlink set br0 up\n"
 	for i, host := range w.hosts {
 		port := "v" + strconv.Itoa(i+1)
-		// Both ends are made where they belong, and never stand in the machine's own.
-		// The kernel tells of a cable at once if its ends differ in their numbers,
-		// and up to a second late if not.
+		// Both ends are created in their namespaces, never in the host's own. The kernel reports the link as up at once
+		// if its ends have different indexes, and otherwise up to a second late.
 		if err := ip("", "link", "add", port, "index", strconv.Itoa(100+i), "netns", w.namespace(bridgeName),
 			"type", "veth", "peer", "name", "eth0", "netns", w.namespace(host)); err != nil {
 			return err
@@ -202,7 +198,7 @@ func run(stdin, name string, args ...string) ([]byte, error) {
 	return out, nil
 }
 
-// Address is where a host is; the zero Addr for one that is not of this world.
+// Address returns a host's address, or the zero Addr if the host is not in this world.
 func (w *World) Address(host string) netip.Addr {
 	i := slices.Index(w.hosts, host)
 	if i < 0 {
@@ -211,12 +207,11 @@ func (w *World) Address(host string) netip.Addr {
 	return netip.MustParseAddr(network + strconv.Itoa(i+1))
 }
 
-// Command is one that runs on a host. It is killed when ctx ends, and when this
-// process does, however that ends.
+// Command returns a command that runs on a host. It is killed when ctx ends, and when this process ends in any way.
 func (w *World) Command(ctx context.Context, host, name string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "ip", append([]string{"netns", "exec", w.namespace(host), name}, args...)...)
-	// ip gives way to the program, so that the process is the program's. A group
-	// of its own keeps a Ctrl-C for the caller.
+	// ip execs the program, so the process is the program's. With its own process group, Ctrl-C reaches only the
+	// caller.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
 	if !slices.Contains(w.hosts, host) {
 		cmd.Err = w.stranger(host)
@@ -228,8 +223,8 @@ func (w *World) stranger(host string) error {
 	return fmt.Errorf("there is no host %q in the world; there are %s", host, strings.Join(w.hosts, ", "))
 }
 
-// Dial connects into the world, from the bridge, which no cut concerns. Hosts
-// may be called by their names; it fits http.Transport.DialContext.
+// Dial connects to a host from the bridge, so cuts do not affect it. It accepts host names, and fits
+// http.Transport.DialContext.
 func (w *World) Dial(ctx context.Context, kind, address string) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -241,8 +236,8 @@ func (w *World) Dial(ctx context.Context, kind, address string) (net.Conn, error
 	if _, err := netip.ParseAddr(host); err != nil {
 		return nil, w.stranger(host)
 	}
-	// A socket is of the namespace in which its thread made it, for ever. For an
-	// address in numbers Dial makes it in the caller's thread.
+	// A socket stays in the namespace of the thread that created it. For a numeric address, Dial creates it in the
+	// caller's thread.
 	runtime.LockOSThread()
 	if err := enter(w.bridge); err != nil {
 		runtime.UnlockOSThread()
@@ -251,8 +246,7 @@ func (w *World) Dial(ctx context.Context, kind, address string) (net.Conn, error
 	conn, err := new(net.Dialer).DialContext(ctx, kind, net.JoinHostPort(host, port))
 	back, _ := home()
 	if failed := enter(back); failed != nil {
-		// A thread that is not at home must do nothing else: it stays locked, and
-		// ends with its goroutine.
+		// A thread in another namespace must not be reused: it stays locked, and ends with its goroutine.
 		if conn != nil {
 			_ = conn.Close()
 		}

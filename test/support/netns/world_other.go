@@ -15,15 +15,15 @@ var errLinux = errors.New("network namespaces are Linux's: on this system no wor
 // World is a network; on this system there is none.
 type World struct{}
 
-// Possible says why no world can be made here.
+// Possible returns an error, because worlds need Linux.
 func Possible() error { return errLinux }
 
-// New says why no world can be made here, or what is wrong with the names.
+// New returns an error: the names are invalid, or worlds need Linux.
 func New(prefix string, hosts ...string) (*World, error) {
 	return nil, errors.Join(checkNames(prefix, hosts), errLinux)
 }
 
-// NewFree says the same.
+// NewFree returns an error, as New does.
 func NewFree(base string, hosts ...string) (*World, error) { return New(base+"0", hosts...) }
 
 // Address is for Linux.

@@ -181,7 +181,7 @@ func TestLeftoversOfADeadProcessAreRemoved(t *testing.T) {
 	pid, err := strconv.Atoi(line.Text())
 	testutil.Must(t, err)
 	if _, err := netns.New(name, "one"); !errors.Is(err, netns.ErrInUse) {
-		t.Errorf("while its owner lives a world is made anew: %v", err)
+		t.Errorf("a world was recreated while its owner runs: %v", err)
 	}
 	testutil.Must(t, syscall.Kill(pid, 0))
 	testutil.Must(t, cmd.Process.Kill())
@@ -244,7 +244,7 @@ func TestWrongNamesAreRefused(t *testing.T) {
 		"command": w.Command(t.Context(), "three", "true").Run(),
 	} {
 		if err == nil {
-			t.Errorf("%s of a host that is not there works", name)
+			t.Errorf("%s succeeds for an unknown host", name)
 		}
 	}
 	if _, err := w.Dial(t.Context(), "tcp", "three:80"); err == nil || !strings.Contains(err.Error(), `no host "three"`) {

@@ -11,7 +11,7 @@ var (
 	given   = map[string]bool{} // to this process, by Free and Closed
 )
 
-// once draws addresses until it has one that this process was not given before.
+// once draws addresses until it has one that this process has not used before.
 func once(t testing.TB, draw func() (address string, drop func(), err error)) string {
 	t.Helper()
 	givenMu.Lock()

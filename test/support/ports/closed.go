@@ -9,11 +9,8 @@ import (
 	"testing"
 )
 
-// Closed gives an address of this machine at which nobody listens, and nobody
-// will while the test runs: the port is bound, so that it is given to no other
-// socket, and not listened on, so that whoever connects is refused. A port that
-// was listened on and closed would do until it is given to a server of the same
-// test.
+// Closed returns a local address that refuses connections until the test ends. The port is bound, so no other socket
+// gets it, but nobody listens on it. A port that was merely closed might be given to a server of the same test.
 func Closed(t testing.TB) string {
 	t.Helper()
 	return once(t, func() (string, func(), error) {

@@ -4,6 +4,5 @@ package ports
 
 import "testing"
 
-// Closed gives an address of this machine at which nobody listens now. Here it
-// cannot be kept from others.
+// Closed returns a local address on which nobody listens now. On this system the port cannot be reserved.
 func Closed(t testing.TB) string { return Free(t) }

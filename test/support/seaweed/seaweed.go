@@ -27,7 +27,7 @@ const (
 	Secret = "test-secret"
 )
 
-// Server is one SeaweedFS. It has no bucket in the beginning.
+// Server is one SeaweedFS process. It starts without a bucket.
 type Server struct {
 	Endpoint string // its URL
 
@@ -67,7 +67,7 @@ func Start(t testing.TB) *Server {
 	return s
 }
 
-// Stop ends the process, as if the store were away. What it has stored stays.
+// Stop ends the process, to simulate an outage. The stored data stays.
 func (s *Server) Stop() {
 	if s.process == nil {
 		return
@@ -83,11 +83,11 @@ func (s *Server) Stop() {
 	}
 }
 
-// Again starts the process again, and waits until it answers. The first write
-// takes a quarter of a minute: so long its master waits for volumes that it may not know.
+// Again restarts the process, and waits until it answers. The first write then takes 15 s, because the master waits
+// that long for volumes that it may not know yet.
 func (s *Server) Again(t testing.TB) {
 	t.Helper()
-	// The shell ends it when its standard input ends, however this process does.
+	// The shell ends the server when its standard input closes, so the server never outlives this process.
 	s.process = exec.Command("sh",
 		append([]string{"-c", `"$@" </dev/null & read -r _; kill -9 $!`, "sh", s.program}, s.flags...)...)
 	s.process.Dir, s.process.Env = s.dir, []string{"HOME=" + s.dir, "PATH=" + os.Getenv("PATH")}
@@ -142,8 +142,8 @@ func (s *Server) Write(t testing.TB, bucket, key string, content []byte) {
 	testutil.Must(t, err)
 }
 
-// Environment gives this test the endpoint and the credentials, as a user's shell would,
-// and nothing else that tells who the user is.
+// Environment sets this test's variables for the endpoint and the credentials, as a user's shell would, and no others
+// that identify a user.
 func (s *Server) Environment(t *testing.T) {
 	t.Helper()
 	for _, name := range []string{"AWS_ENDPOINT_URL_S3", "AWS_REGION", "AWS_DEFAULT_REGION", "AWS_SESSION_TOKEN",

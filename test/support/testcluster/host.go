@@ -158,7 +158,7 @@ func (h *Host) Wait() (err error) {
 	return err
 }
 
-// bury checks what a process that has ended leaves behind.
+// bury checks for leftovers of a process that has ended.
 func (h *Host) bury() {
 	l, t := h.life, h.cluster.t
 	if l == nil {

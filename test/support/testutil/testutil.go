@@ -1,6 +1,5 @@
-// Package testutil has what tests of many packages need: they end at an error, wait
-// for a condition, and draw a seed that can be given again. It knows no package of
-// the product, so that the tests of every package may use it.
+// Package testutil has helpers for the tests of many packages: failing on an error, waiting for a condition, and
+// drawing a seed that can be replayed. It imports no package of the product, so that every package's tests may use it.
 package testutil
 
 import (
@@ -39,7 +38,7 @@ func Until(t testing.TB, what string, holds func() bool) {
 	}
 }
 
-// Seed is drawn for every run, and printed; PAXOS_SEED gives one again.
+// Seed returns a random seed, and prints it. Set PAXOS_SEED to replay a seed.
 func Seed(t testing.TB) uint64 {
 	t.Helper()
 	n := seedOr(t, uint64(time.Now().UnixNano()))

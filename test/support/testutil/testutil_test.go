@@ -12,7 +12,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// ended is a test that notes why it ended.
+// ended is a fake test that records why it failed.
 type ended struct {
 	testing.TB
 	why string
