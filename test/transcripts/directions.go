@@ -28,7 +28,7 @@ func init() {
 	}
 }
 
-// Direct does what one line of a script says.
+// Direct executes one line of a script.
 func (s *Stage) Direct(command string) error {
 	word, rest, _ := strings.Cut(command, " ")
 	if word == "quietly" {
@@ -43,7 +43,7 @@ func (s *Stage) Direct(command string) error {
 	return do(s, strings.TrimSpace(rest))
 }
 
-// cast: "3 acceptors, 1 proposer, 2 learners, 1 client".
+// cast creates the nodes: "3 acceptors, 1 proposer, 2 learners, 1 client".
 func cast(s *Stage, rest string) error {
 	if len(s.actors) > 0 {
 		return errors.New("the cast is on the stage already")
@@ -80,7 +80,7 @@ func number(text string) (int, error) {
 	return n, nil
 }
 
-// leaveOut: "leave out heartbeats, surveys"; tell takes it back.
+// leaveOut hides kinds of messages: "leave out heartbeats, surveys". tell shows them again.
 func leaveOut(s *Stage, rest string) error { return s.setQuiet(strings.TrimPrefix(rest, "out "), true) }
 
 func tell(s *Stage, rest string) error { return s.setQuiet(rest, false) }
@@ -95,8 +95,7 @@ func (s *Stage) setQuiet(list string, quiet bool) error {
 	return nil
 }
 
-// initialise makes the cluster with real messages, out of sight, and waits
-// until every node knows it.
+// initialise forms the cluster with real messages, which are not printed, and waits until every node knows it.
 func initialise(s *Stage, rest string) error {
 	s.mute = true
 	defer func() { s.mute, s.said = false, s.tick }()
@@ -128,7 +127,7 @@ func (s *Stage) everybody() []paxos.NodeID {
 	return list
 }
 
-// fromUser puts a message of the user on its way.
+// fromUser queues a message from the user.
 func (s *Stage) fromUser(to string, m paxos.Message) error {
 	a := s.actor(paxos.NodeID(to))
 	if a == nil {
@@ -138,7 +137,7 @@ func (s *Stage) fromUser(to string, m paxos.Message) error {
 	return nil
 }
 
-// askInit: a user asks the named acceptor for a cluster.
+// askInit makes the user ask the named acceptor to initialise a cluster.
 func askInit(s *Stage, rest string) error { return s.fromUser(rest, paxos.Init{}) }
 
 // begin: "begin acceptor1 at slot 500", for a cluster that goes on from a state.
@@ -182,7 +181,7 @@ func send(s *Stage, rest string) error {
 	return s.fromUser(to, m)
 }
 
-// answered notes what a user was told, for "expect answer".
+// answered records a user's answer, for "expect answer".
 func (s *Stage) answered(e paxos.Envelope) {
 	m, ok := e.Message.(paxos.Settled)
 	if !ok {
@@ -193,7 +192,7 @@ func (s *Stage) answered(e paxos.Envelope) {
 	}
 }
 
-// deliver: everything, or what goes between the given nodes.
+// deliver delivers all messages, or those between the given nodes.
 func deliver(s *Stage, rest string) error {
 	f, err := s.parseFilter(rest)
 	if err == nil {

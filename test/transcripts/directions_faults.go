@@ -87,8 +87,7 @@ func hold(s *Stage, rest string) error {
 	return err
 }
 
-// release ends the holding that began with the same words, or all; the letters
-// are on their way again.
+// release ends the hold that began with the same words, or all holds. Their messages can be delivered again.
 func release(s *Stage, rest string) error {
 	before := len(s.holds)
 	s.holds = slices.DeleteFunc(s.holds, func(f filter) bool { return rest == "" || f.text == rest })
@@ -117,8 +116,8 @@ func repeat(s *Stage, rest string) error {
 	return err
 }
 
-// crash: "crash a", now; "crash a before it writes", "crash a after it
-// writes": at its next writing, before it speaks.
+// crash handles "crash a", which crashes a now, and "crash a before it writes" or "crash a after it writes", which
+// crash it at its next disk write, before it sends anything.
 func crash(s *Stage, rest string) error {
 	set, when := rest, ""
 	for _, w := range []string{"before", "after"} {
@@ -149,8 +148,8 @@ func restart(s *Stage, rest string) error {
 	})
 }
 
-// knock: "knock at proposer1: acceptor1, client1": these find that nobody
-// listens there any more, as a connection that is refused tells them.
+// knock handles "knock at proposer1: acceptor1, client1". The listed nodes learn that proposer1 is down, as from a
+// refused connection.
 func knock(s *Stage, rest string) error {
 	at, set, ok := strings.Cut(strings.TrimPrefix(rest, "at "), ": ")
 	door := s.actor(paxos.NodeID(at))
@@ -191,7 +190,7 @@ func save(s *Stage, rest string) error {
 	})
 }
 
-// putBack: "put back acceptor1": the copy takes the place of the disk.
+// putBack handles "put back acceptor1": it replaces the disk with its saved copy.
 func putBack(s *Stage, rest string) error {
 	return s.each(strings.TrimPrefix(rest, "back "), func(a *actor) error {
 		if a.role != nil || a.saved == nil {

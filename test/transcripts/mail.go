@@ -6,7 +6,7 @@ import (
 	"paxos/paxos"
 )
 
-// letter is a message on its way.
+// letter is a message in transit.
 type letter struct {
 	paxos.Envelope
 	held bool // it was said that it is held
@@ -15,7 +15,7 @@ type letter struct {
 // link is the way from one node to another.
 type link struct{ from, to paxos.NodeID }
 
-// filter picks letters: by sender, addressee and kind; what is empty picks all.
+// filter selects messages by sender, receiver and kind. An empty field matches all.
 type filter struct {
 	from, to []paxos.NodeID
 	twoWay   bool
@@ -49,12 +49,12 @@ func (f filter) links() []link {
 	return list
 }
 
-// tooMuch is how many waves of mail may follow one another before the stage
-// objects that the nodes do not stop talking.
+// tooMuch is how many rounds of messages may follow one another before the stage reports that the nodes never stop
+// sending.
 const tooMuch = 1000
 
-// Deliver carries the letters that f picks until none is left: everything
-// that waits for a node reaches it in one turn, as in the real loop.
+// Deliver delivers the messages that f selects until none is left. All messages for a node reach it in one turn, as in
+// the real loop.
 func (s *Stage) Deliver(f filter) {
 	for range tooMuch {
 		wave, order := map[paxos.NodeID][]*letter{}, []paxos.NodeID{}
@@ -133,7 +133,7 @@ func (s *Stage) wire(e paxos.Envelope) paxos.Envelope {
 	return got
 }
 
-// Drop loses the letters on their way that f picks.
+// Drop discards the messages in transit that f selects.
 func (s *Stage) Drop(f filter) {
 	s.mail = slices.DeleteFunc(s.mail, func(l *letter) bool {
 		if !f.picks(l.Envelope) {
@@ -144,8 +144,7 @@ func (s *Stage) Drop(f filter) {
 	})
 }
 
-// Repeat puts the last delivered letter that f picks on its way once more, as
-// networks do; it reports whether there was one.
+// Repeat duplicates the last delivered message that f selects, and reports whether there was one.
 func (s *Stage) Repeat(f filter) bool {
 	for _, e := range slices.Backward(s.past) {
 		if f.picks(e) {

@@ -13,7 +13,7 @@ import (
 	"paxos/paxos"
 )
 
-// Ticks between two reports of a learner, and for which a lost disk is waited for.
+// These are the ticks between two reports of a learner, and the ticks to wait for a lost disk.
 const (
 	reportTicks = 5
 	healTicks   = 30
@@ -87,7 +87,7 @@ func (a *actor) configuration() *paxos.Configuration {
 	return a.role.(interface{ Known() *paxos.Adoption }).Known().Configuration
 }
 
-// stageText words how far a configuration has come.
+// stageText describes how far a configuration has come.
 func stageText(c *paxos.Configuration) string {
 	switch {
 	case c == nil || c.At == 0:
@@ -100,7 +100,7 @@ func stageText(c *paxos.Configuration) string {
 	return fmt.Sprintf("configuration %d, in the log", c.Number)
 }
 
-// membersText words how nodes hear who the members are.
+// membersText describes the messages about membership.
 func (s *Stage) membersText(m paxos.Message) string {
 	if m, ok := m.(paxos.Configured); ok {
 		c := m.Configuration
@@ -109,7 +109,7 @@ func (s *Stage) membersText(m paxos.Message) string {
 	return ""
 }
 
-// membersBodyText words the body of a Configure or a Hold; "" for any other.
+// membersBodyText describes the body of a Configure or a Hold, and returns "" for any other.
 func membersBodyText(body []byte) string {
 	operands := body[min(2, len(body)):]
 	r := codec.NewReader(operands)

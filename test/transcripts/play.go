@@ -2,16 +2,14 @@ package transcripts
 
 import "strings"
 
-// Failure is something wrong in a transcript, and the line of the script at which
-// it came out.
+// Failure is an error in a transcript, with the script's line at which it appeared.
 type Failure struct {
 	Line int
 	Text string
 }
 
-// Play reads a transcript, plays its script, and gives the transcript back with the
-// conversation that came out. Lines that begin with two blanks are
-// conversation: they are not read, only written anew.
+// Play runs a transcript's script, and returns the transcript with the resulting conversation. Lines that begin with
+// two spaces are conversation: Play ignores and regenerates them.
 func Play(transcript string) (string, []Failure) {
 	stage := NewStage()
 	var out strings.Builder

@@ -15,11 +15,10 @@ import (
 	"paxos/proposer"
 )
 
-// user is who stands outside the cluster: it sends values and is answered.
+// user is the caller outside the cluster, who sends values and gets answers.
 const user paxos.NodeID = "user"
 
-// Stage is a set of nodes and the mail between them. Nothing on it happens by
-// chance or in parallel.
+// Stage is a set of nodes and the messages between them. Nothing on it is random or concurrent.
 type Stage struct {
 	config paxos.Seeds
 	actors []*actor
@@ -46,7 +45,7 @@ type Stage struct {
 // sizes are the bounds that a transcript may set.
 type sizes struct{ page, window, batch int }
 
-// actor is one node: the role it plays, and what outlives it.
+// actor is one node: its role, and the state that survives a crash.
 type actor struct {
 	id       paxos.NodeID
 	kind     paxos.RoleName
@@ -73,7 +72,7 @@ func NewStage() *Stage {
 	}
 }
 
-// Cast brings nodes on the stage, with blank disks: acceptor1, acceptor2…
+// Cast adds nodes with blank disks: acceptor1, acceptor2…
 func (s *Stage) Cast(acceptors, proposers, learners, clients int) {
 	add := func(kind paxos.RoleName, n int) {
 		for i := range n {
@@ -115,8 +114,7 @@ func (s *Stage) draw() uint64 {
 	return s.fresh
 }
 
-// start makes a node's role from what it kept: an acceptor's disk, and for all
-// others nothing.
+// start creates a node's role. An acceptor recovers from its disk; other roles start empty.
 func (s *Stage) start(a *actor) {
 	a.process++
 	s.judge.Began(a.id, a.process)
@@ -181,8 +179,7 @@ func opened() *kv.Machine {
 	return m
 }
 
-// Gossip tells who asks others whom there is to ask, as discovery would, and
-// who is said to lead.
+// Gossip tells the nodes which peers exist, as discovery would, and which is said to lead.
 func (s *Stage) Gossip(leader paxos.NodeID) {
 	for _, a := range s.actors {
 		if a.role != nil && (a.kind == paxos.LearnerRole || a.kind == paxos.ClientRole) {
@@ -195,8 +192,8 @@ func (s *Stage) Gossip(leader paxos.NodeID) {
 	}
 }
 
-// turn is one turn of a node's loop: it takes what waits (or a tick), writes
-// what must be on disk, and only then speaks.
+// turn runs one turn of a node's loop. The node handles its pending messages or a tick, writes its records to disk, and
+// only then sends.
 func (s *Stage) turn(a *actor, inbox []*letter, tick bool) {
 	var persist []paxos.Record
 	var send []paxos.Envelope

@@ -12,8 +12,7 @@ import (
 	"paxos/paxos"
 )
 
-// names gives random numbers short names, in the order in which they are first
-// spoken of: cluster-A, disk-1.
+// names assigns short names to random ids, in order of first appearance: cluster-A, disk-1.
 type names struct {
 	clusters []paxos.ClusterID
 	stores   []paxos.StoreID
@@ -54,8 +53,7 @@ func (s *Stage) sayLetter(arrow string, e paxos.Envelope, remark string) {
 	s.say(fmt.Sprintf("%s %s %s", e.From, arrow, e.To), text)
 }
 
-// chores are what a transcript may leave out: messages that nodes exchange all the
-// time, and that would drown the story.
+// chores are the routine messages that a transcript may leave out, because they would bury the interesting ones.
 var chores = map[string][]string{
 	"heartbeats": {"heartbeat", "heard"},
 	"surveys":    {"survey", "surveyed"},
@@ -97,7 +95,7 @@ func (s *Stage) messageText(m paxos.Message) string {
 	return m.Kind().String()
 }
 
-// phaseText words the two phases of Paxos.
+// phaseText describes the messages of the two phases of Paxos.
 func (s *Stage) phaseText(m paxos.Message) string {
 	switch m := m.(type) {
 	case paxos.Prepare:
@@ -133,7 +131,7 @@ func pageEnd(more bool, next paxos.Slot, entries int, empty string) string {
 	return "end"
 }
 
-// marks words the watermarks that tell something.
+// marks describes the watermarks that carry information.
 func marks(chosen, floor paxos.Slot) string {
 	text := ""
 	if chosen > 1 {
@@ -145,7 +143,7 @@ func marks(chosen, floor paxos.Slot) string {
 	return text
 }
 
-// leaderText words how nodes find out who leads.
+// leaderText describes the messages by which nodes find the leader.
 func (s *Stage) leaderText(m paxos.Message) string {
 	switch m := m.(type) {
 	case paxos.Survey:
@@ -175,7 +173,7 @@ func (s *Stage) leaderText(m paxos.Message) string {
 	return ""
 }
 
-// learningText words what learners hear and ask.
+// learningText describes the messages to and from learners.
 func (s *Stage) learningText(m paxos.Message) string {
 	switch m := m.(type) {
 	case paxos.Learn:
@@ -214,7 +212,7 @@ func (s *Stage) learningText(m paxos.Message) string {
 	return ""
 }
 
-// askingText words how a value reaches the leader.
+// askingText describes the messages that bring a value to the leader.
 func (s *Stage) askingText(m paxos.Message) string {
 	switch m := m.(type) {
 	case paxos.Submit:
@@ -268,7 +266,7 @@ func (s *Stage) settledText(m paxos.Settled) string {
 	return fmt.Sprintf("command %d: pending", m.Name.Sequence)
 }
 
-// initText words how blank disks become a cluster.
+// initText describes the messages that form a cluster from blank disks.
 func (s *Stage) initText(m paxos.Message) string {
 	switch m := m.(type) {
 	case paxos.Init:
@@ -305,7 +303,7 @@ func (s *Stage) storesText(stores []paxos.StoreOf) string {
 	return strings.Join(list, ", ")
 }
 
-// why words a reason in full sentences, with short names for the clusters.
+// why describes a reason in full sentences, with short names for the clusters.
 func (s *Stage) why(text string) string {
 	for _, c := range s.names.clusters {
 		text = strings.ReplaceAll(text, "cluster "+c.String(), s.names.cluster(c))
@@ -323,7 +321,7 @@ func (s *Stage) headerText(err error) string {
 	return err.Error()
 }
 
-// bodyText words the body of a command: an appended value is quoted.
+// bodyText describes the body of a command. It quotes an appended value.
 func bodyText(body []byte) string {
 	if len(body) >= 2 {
 		rest := string(body[2:])
@@ -340,7 +338,7 @@ func bodyText(body []byte) string {
 	return fmt.Sprintf("%x", body)
 }
 
-// ValueText words what a slot holds: its commands in order, or a no-op.
+// ValueText describes what a slot holds: its commands in order, or a no-op.
 func ValueText(v paxos.Value) string {
 	if v.Began > 0 {
 		return fmt.Sprintf("configuration %d began", v.Began)

@@ -45,8 +45,7 @@ func historyText(h *paxos.History) string {
 	return fmt.Sprintf("the history whose last era begins at slot %d", h.Last().First)
 }
 
-// sayEvent prints what a role did without a message; all else that a role
-// tells of itself is seen in its messages and records.
+// sayEvent prints what a role did without sending a message. Its other events already show in its messages and records.
 func (s *Stage) sayEvent(a *actor, e paxos.Event) {
 	id := string(a.id)
 	switch e.Kind {
@@ -118,7 +117,7 @@ func slotsText(slots []paxos.Slot) string {
 	return "slots " + strings.Join(parts, ", ")
 }
 
-// joinTexts joins what is not empty.
+// joinTexts joins the texts that are not empty.
 func joinTexts(a, b string) string {
 	if a == "" {
 		return b
