@@ -30,7 +30,7 @@ func TestManualMatchesTheHelp(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(text) != manual() {
-		t.Error("docs/reference/cli.md is not what the commands say; go test ./internal/ctl -run TestTheManual " +
+		t.Error("docs/reference/cli.md is not what the commands say; go test ./internal/ctl -run TestManual " +
 			"-update writes it")
 	}
 }
