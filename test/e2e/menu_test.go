@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"fmt"
 	"regexp"
 	"strings"
 )
@@ -32,7 +31,7 @@ func (w *world) everyMenuItem(language string) {
 		{"1\nclient2\n2\nasked\n4", `learner\d +applied .* send "asked"`},
 		{"5", `(?m)^client1 .* alive `},
 		{"6", v.leads},
-		{fmt.Sprintf("7\n%s\nproposed", w.leader().Node), v.chosen},
+		{"7\n\nproposed", v.chosen},
 		{"8", v.nodes},
 		{"9\n" + key + "\nit's $HOME", v.applied},
 		{"10\n" + key + "\n", `it's \$HOME`},
