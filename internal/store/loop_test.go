@@ -76,7 +76,7 @@ func (s *seen) Changes(events []kv.Event) error {
 
 func (*seen) Progress(kv.Revision, paxos.NodeID) error { return nil }
 
-func (*seen) Present(store.Present) error { return nil }
+func (*seen) InitialState(store.InitialPart) error { return nil }
 
 // A write causes no work in the loop for each watch or wait for a lock, however many there are.
 func TestWatchesAndWaitsCostTheLoopNothing(t *testing.T) {

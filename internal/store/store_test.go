@@ -150,7 +150,7 @@ func (c *changes) Changes(events []kv.Event) error {
 
 func (*changes) Progress(kv.Revision, paxos.NodeID) error { return nil }
 
-func (*changes) Present(store.Present) error { return nil }
+func (*changes) InitialState(store.InitialPart) error { return nil }
 
 func TestWatchDeliversEachChange(t *testing.T) {
 	s, r := storetest.New(t)

@@ -124,6 +124,6 @@ func TestWatchEndsWhenItsRightIsRevoked(t *testing.T) {
 
 type sinkhole struct{}
 
-func (sinkhole) Present(store.Present) error              { return nil }
+func (sinkhole) InitialState(store.InitialPart) error     { return nil }
 func (sinkhole) Changes([]kv.Event) error                 { return nil }
 func (sinkhole) Progress(kv.Revision, paxos.NodeID) error { return nil }

@@ -20,8 +20,8 @@ type Watch struct {
 	Told bool        // the watch resumes one that has delivered all revisions before From
 	Prev bool        // include the previous value in each change
 	Only string      // "put" or "delete"; "" for both
-	// Initial sends the present keys first, unless From is set. If From is compacted, the watch sends the present keys
-	// again and continues.
+	// Initial makes the watch begin with its initial state, the current keys of Span, unless From is set. If From is
+	// compacted, the watch sends the current keys again and continues.
 	Initial bool
 }
 
@@ -30,7 +30,7 @@ const resyncHint = "read the keys, then watch from that read's revision + 1"
 // ResyncHint returns the hint for a watch whose next revision is compacted.
 func (w *Watch) ResyncHint() string {
 	if w.Initial {
-		return presentHint
+		return initialHint
 	}
 	return resyncHint
 }
@@ -50,8 +50,8 @@ func (w *Watch) CheckFrom(compacted, revision kv.Revision) error {
 
 // WatchSink receives the output of a watch. An error ends the watch.
 type WatchSink interface {
-	// Present receives the present keys of a watch with Initial, part by part.
-	Present(Present) error
+	// InitialState receives one part of the initial state of a watch that has Initial set.
+	InitialState(InitialPart) error
 	// Changes receives all changes of one or more revisions.
 	Changes([]kv.Event) error
 	// Progress says that all changes up to a revision were sent, and which learner serves the watch.

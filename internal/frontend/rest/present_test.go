@@ -48,7 +48,7 @@ func TestAWatchBeginsWithThePresentKeys(t *testing.T) {
 		last := w.put(t, "b", "no").Revision
 		all.want(fmt.Sprintf("%d:put a/1=z;", now+2))
 		one.want(fmt.Sprintf("%d:put a/1=z was x\ny;", now+2))
-		// A reader that has seen the present keys resumes after them, as long as the history reaches back so far.
+		// A reader that has seen the initial keys resumes after them, as long as the history reaches back so far.
 		id := fmt.Sprint(now + 1)
 		n.watch(t, "prefix=a/&initial", "Last-Event-ID", id).want(fmt.Sprintf("%d:put a/1=z;", now+2))
 		status, b := w.client.post(t, "/compact", fmt.Sprintf(`{"revision":"%d"}`, last))
@@ -71,8 +71,9 @@ func changesTo(to store.WatchSink, c client.Changes) error {
 		}
 	}
 	if c.Present != "" {
-		return to.Present(store.Present{Part: store.PresentPart(c.Present), Revision: kv.Revision(c.Revision),
-			Keys: keys})
+		return to.InitialState(store.InitialPart{Kind: store.InitialPartKind(c.Present),
+			Revision: kv.Revision(c.Revision),
+			Keys:     keys})
 	}
 	return to.Changes(events)
 }
@@ -104,15 +105,15 @@ func mirrorEvent(to store.WatchSink, e sentEvent) error {
 	return &serve.Error{Code: kv.FailCompacted, Detail: data}
 }
 
-// hook is a mirror that calls a function after the first present keys.
+// hook is a mirror that calls a function after the first initial keys.
 type hook struct {
 	*storetest.Mirror
 	then func()
 }
 
-func (h *hook) Present(p store.Present) error {
-	err := h.Mirror.Present(p)
-	if p.Part == store.PresentKeys && h.then != nil {
+func (h *hook) InitialState(p store.InitialPart) error {
+	err := h.Mirror.InitialState(p)
+	if p.Kind == store.InitialKeys && h.then != nil {
 		h.then()
 		h.then = nil
 	}
@@ -167,7 +168,7 @@ func TestWatchOfPresentKeysSurvivesALearnerFailure(t *testing.T) {
 		w.book.set(second.id, later)
 		testutil.Must(t, life.Run(ctx, 10))
 	}}
-	// The mirror takes the present keys in the watch's own goroutine, so the learner stops between two pages.
+	// The mirror takes the initial keys in the watch's own goroutine, so the learner stops between two pages.
 	stream, err := w.client.server.relay.Feed.Subscribe(ctx, flat.Subscription{
 		Watch: store.Watch{Span: kv.Prefix(storetest.Mirrored), Initial: true},
 	})

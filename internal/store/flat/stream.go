@@ -29,8 +29,8 @@ type Stream struct {
 	Subscription
 	store        *Store
 	status       query.Answer // of the state that last allowed the watch
-	needsPresent bool         // the present keys come next
-	pageSlot     paxos.Slot   // a learner that has applied it has the revision of the present keys
+	needsInitial bool         // the initial keys come next
+	pageSlot     paxos.Slot   // a learner that has applied it has the revision of the initial keys
 }
 
 // Subscribe checks a subscription against the store, and decides where it begins. The stream need not be closed.
@@ -57,7 +57,7 @@ func (s *Store) Subscribe(ctx context.Context, sub Subscription) (*Stream, error
 	if err != nil && !(w.Initial && store.IsCompacted(err)) {
 		return nil, err
 	}
-	w.needsPresent = w.Initial && (w.From == 0 || err != nil)
+	w.needsInitial = w.Initial && (w.From == 0 || err != nil)
 	w.From = cmp.Or(w.From, w.status.Revision+1)
 	return w, nil
 }
@@ -92,20 +92,20 @@ func (w *Stream) laterRead(timeout time.Duration) store.Read {
 
 // Follow sends events to a sink. It returns nil when ctx ends or the node stops, and a CutOffError when the node is cut
 // off. If the history no longer reaches back to From, the error has the code kv.FailCompacted; with Initial, only if
-// the present keys are always compacted before their end.
+// the initial keys are always compacted before their end.
 func (w *Stream) Follow(ctx context.Context, to store.WatchSink) error {
 	ctx, cancel := w.store.node.WhileRunning(ctx)
 	defer cancel()
 	for {
-		err := w.sendPresent(ctx, to)
+		err := w.sendInitial(ctx, to)
 		if err == nil {
 			err = w.sendChanges(ctx, to)
 		}
 		switch {
 		case ctx.Err() != nil || w.store.node.Life.Err() != nil:
 			return nil
-		case store.IsCompacted(err) && w.Initial && !w.needsPresent:
-			w.needsPresent, err = true, nil
+		case store.IsCompacted(err) && w.Initial && !w.needsInitial:
+			w.needsInitial, err = true, nil
 		case store.IsUnauthenticated(err) && w.Login != nil && w.store.pause(ctx):
 			w.Read.Caller, err = w.Login(ctx)
 		}
@@ -118,19 +118,19 @@ func (w *Stream) Follow(ctx context.Context, to store.WatchSink) error {
 	}
 }
 
-func (w *Stream) sendPresent(ctx context.Context, to store.WatchSink) error {
-	if !w.needsPresent {
+func (w *Stream) sendInitial(ctx context.Context, to store.WatchSink) error {
+	if !w.needsInitial {
 		return nil
 	}
-	revision, err := store.TellPresent(ctx, w.Span, w.readPage, to.Present)
+	revision, err := store.SendInitialState(ctx, w.Span, w.readPage, to.InitialState)
 	if err == nil {
-		w.From, w.needsPresent = revision+1, false
+		w.From, w.needsInitial = revision+1, false
 	}
 	return err
 }
 
-// presentBytes is about the size of a page of the present keys.
-const presentBytes = 1 << 20
+// initialPageBytes is about the size of a page of the initial keys.
+const initialPageBytes = 1 << 20
 
 // readPage keeps no state for the next page, because a slow reader would hold compacted history.
 func (w *Stream) readPage(ctx context.Context, ask kv.Range) (page kv.RangeResult, _ error) {
@@ -143,7 +143,7 @@ func (w *Stream) readPage(ctx context.Context, ask kv.Range) (page kv.RangeResul
 			if ask.Revision != 0 {
 				read.Freshness = store.Freshness{Consistency: store.Session, Seen: w.pageSlot}
 			}
-			got, source, err := query.Page{Range: ask, Bytes: presentBytes}.Read(ctx, w.store.Source, read)
+			got, source, err := query.Page{Range: ask, Bytes: initialPageBytes}.Read(ctx, w.store.Source, read)
 			if err == nil {
 				page, w.pageSlot = got, source.Applied-1
 			}

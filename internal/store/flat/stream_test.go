@@ -22,7 +22,7 @@ import (
 // keySink passes on the first part of each event's key.
 type keySink chan string
 
-func (keySink) Present(store.Present) error              { return nil }
+func (keySink) InitialState(store.InitialPart) error     { return nil }
 func (keySink) Progress(kv.Revision, paxos.NodeID) error { return nil }
 
 func (k keySink) Changes(events []kv.Event) error {

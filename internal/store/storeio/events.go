@@ -169,20 +169,20 @@ func (s *EventStream) Part(events []kv.Event, last bool) error {
 	return s.send()
 }
 
-// Present implements store.WatchSink. It writes each part of the initial keys as an event that looks like a change.
-// Only the last part has an id. The first part clears the browser's last id: if the stream broke, the browser would
-// otherwise resume from that id without the remaining keys.
-func (s *EventStream) Present(p store.Present) error {
+// InitialState implements store.WatchSink. It writes each part of the initial keys as an event that looks like a
+// change. Only the last part has an id. The first part clears the browser's last id: if the stream broke, the browser
+// would otherwise resume from that id without the remaining keys.
+func (s *EventStream) InitialState(p store.InitialPart) error {
 	s.begin()
 	id := kv.Revision(0)
-	switch p.Part {
-	case store.PresentBegin:
+	switch p.Kind {
+	case store.InitialBegin:
 		_, _ = s.out.WriteString("id:\n")
-	case store.PresentEnd:
+	case store.InitialEnd:
 		id = p.Revision
 	}
 	s.head("present", id)
-	_, _ = fmt.Fprintf(s.out, `{"revision":"%d","present":"%s","events":[`, p.Revision, p.Part)
+	_, _ = fmt.Fprintf(s.out, `{"revision":"%d","present":"%s","events":[`, p.Revision, p.Kind)
 	events := make([]kv.Event, len(p.Keys))
 	for i, k := range p.Keys {
 		events[i] = kv.Event{Type: kv.PutEvent, KV: k}

@@ -139,9 +139,9 @@ func (l *Life) await(more int) {
 type Mirror struct {
 	Life  *Life
 	Slow  *rand.Rand // if not nil, the mirror pauses at random
-	Begun int        // how often the present keys came
+	Begun int        // how often the initial keys came
 
-	of   kv.Revision // the revision of the present keys, while they arrive
+	of   kv.Revision // the revision of the initial keys, while they arrive
 	told kv.Revision // the last revision that is complete
 	keys map[string]string
 }
@@ -149,9 +149,9 @@ type Mirror struct {
 // ErrMirrored ends the watch of a mirror that has got the last key.
 var ErrMirrored = errors.New("all is mirrored")
 
-// Present implements store.WatchSink.
-func (m *Mirror) Present(p store.Present) error {
-	if p.Part == store.PresentBegin {
+// InitialState implements store.WatchSink.
+func (m *Mirror) InitialState(p store.InitialPart) error {
+	if p.Kind == store.InitialBegin {
 		if p.Revision < m.told || len(p.Keys) > 0 {
 			return fmt.Errorf("revision %d begins with %d keys after %d", p.Revision, len(p.Keys), m.told)
 		}
@@ -160,7 +160,7 @@ func (m *Mirror) Present(p store.Present) error {
 		return nil
 	}
 	if p.Revision != m.of {
-		return fmt.Errorf("%s of revision %d among those of %d", p.Part, p.Revision, m.of)
+		return fmt.Errorf("%s of revision %d among those of %d", p.Kind, p.Revision, m.of)
 	}
 	for _, k := range p.Keys {
 		if _, twice := m.keys[k.Key]; twice {
@@ -168,7 +168,7 @@ func (m *Mirror) Present(p store.Present) error {
 		}
 		m.keys[k.Key] = k.Value
 	}
-	if p.Part == store.PresentEnd {
+	if p.Kind == store.InitialEnd {
 		m.of = 0
 		return m.reach(p.Revision)
 	}

@@ -19,7 +19,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// A mirror built from the present keys and the later changes equals the store at every revision, whenever it begins and
+// A mirror built from the initial keys and the later changes equals the store at every revision, whenever it begins and
 // however slow it is.
 func TestAMirrorEqualsTheStoreAtEveryRevision(t *testing.T) {
 	s, r := storetest.New(t)
@@ -64,22 +64,22 @@ func watch(ctx context.Context, r *store.Reader, what store.Watch, to store.Watc
 	return w.Follow(ctx, to)
 }
 
-// told is a sink that calls a function before each part of the present keys and each change.
+// told is a sink that calls a function before each part of the initial keys and each change.
 type told struct {
-	parts  []store.Present
+	parts  []store.InitialPart
 	before func(what string) error
 }
 
-func (w *told) Present(p store.Present) error {
+func (w *told) InitialState(p store.InitialPart) error {
 	w.parts = append(w.parts, p)
-	return w.before(string(p.Part))
+	return w.before(string(p.Kind))
 }
 
 func (w *told) Changes(events []kv.Event) error { return w.before("change " + events[0].KV.Key) }
 
 func (*told) Progress(kv.Revision, paxos.NodeID) error { return nil }
 
-// tellSoon runs a watch that begins with the present keys, until the sink ends it or testutil.Patience has passed.
+// tellSoon runs a watch that begins with the initial keys, until the sink ends it or testutil.Patience has passed.
 func tellSoon(t *testing.T, r *store.Reader, w store.Watch, to store.WatchSink) error {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
@@ -98,7 +98,7 @@ func forget(t *testing.T, s *store.Store, key string) error {
 	return err
 }
 
-func TestLargePresentKeysComeOneByOne(t *testing.T) {
+func TestLargeInitialKeysComeOneByOne(t *testing.T) {
 	s, r := storetest.New(t)
 	for i := range 5 {
 		if _, err := s.Put(t.Context(), store.Call{}, fmt.Sprint("k", i), make([]byte, 700<<10)); err != nil {
@@ -122,7 +122,7 @@ func TestLargePresentKeysComeOneByOne(t *testing.T) {
 	}
 }
 
-func TestWatchFailsIfPresentKeysAreAlwaysCompacted(t *testing.T) {
+func TestWatchFailsIfInitialKeysAreAlwaysCompacted(t *testing.T) {
 	s, r := storetest.New(t)
 	if _, err := storetest.NewLife(t.Context(), s, 0); err != nil {
 		t.Fatal(err)
@@ -140,7 +140,7 @@ func TestWatchFailsIfPresentKeysAreAlwaysCompacted(t *testing.T) {
 	}
 }
 
-func TestWatchResumesOrResendsPresentKeys(t *testing.T) {
+func TestWatchResumesOrResendsInitialKeys(t *testing.T) {
 	s, r := storetest.New(t)
 	first, err := s.Put(t.Context(), store.Call{}, "k", nil)
 	testutil.Must(t, err)
