@@ -59,9 +59,9 @@ type Acceptor struct {
 	stamp paxos.Stamp // of cfg.Seeds
 	tick  int
 
-	identity paxos.Identity
-	known    paxos.Adoption // the cluster and configuration in identity; zero if the disk is mute
-	mute     string         // why the disk must not vote, or ""
+	identity   paxos.Identity
+	known      paxos.Adoption // the cluster and configuration in identity; zero if muteReason is set
+	muteReason string         // why the disk was found unfit to vote at the start, or ""; see standing.go
 	// position counts the records ever added to the journal, including truncated ones and this turn's.
 	// began is the position at which this process started.
 	position, began paxos.Number
@@ -86,7 +86,7 @@ func New(cfg Config, identity paxos.Identity) *Acceptor {
 		cfg:        cfg,
 		stamp:      cfg.Seeds.Stamp(),
 		identity:   identity,
-		mute:       cfg.Mute,
+		muteReason: cfg.Mute,
 		log:        newVoteLog(logConfig{journal: cfg.Shelf, pageBytes: cfg.PageBytes, keepBytes: cfg.KeepBytes}),
 		formation:  formation{node: cfg.Node, seeds: cfg.Seeds},
 		search:     search{tellTicks: cfg.TellTicks},
@@ -94,8 +94,8 @@ func New(cfg Config, identity paxos.Identity) *Acceptor {
 		unsent:     newUnsentVotes(cfg),
 	}
 	a.voter.Votes = &a.log
-	if a.mute == "" && identity.Standing != paxos.Blank {
-		a.mute = whyForeign(cfg, identity)
+	if a.muteReason == "" && identity.Standing != paxos.Blank {
+		a.muteReason = whyForeign(cfg, identity)
 	}
 	a.updateKnown()
 	return a

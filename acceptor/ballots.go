@@ -116,7 +116,7 @@ func (a *Acceptor) refusePrepare(b paxos.Ballot) paxos.Reason {
 
 // canVote reports whether the disk is a member, is intact, and belongs to this node (docs/design/protocol.md, Disks).
 func (a *Acceptor) canVote() bool {
-	return a.identity.Standing == paxos.Member && !a.Silenced()
+	return a.identity.Standing == paxos.Member && !a.Barred()
 }
 
 // nackOutsideLog refuses the proposals for slots that are truncated, or far beyond the log. It returns the others.

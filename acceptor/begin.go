@@ -15,7 +15,7 @@ func (a *Acceptor) handleBegin(from paxos.NodeID, m paxos.Begin) {
 	why := a.formation.whyInvalid(m, &a.identity)
 	switch {
 	case from == a.formation.first() && !a.formation.isFirst():
-		if why == "" && !a.Silenced() {
+		if why == "" && !a.Barred() {
 			a.formFrom(m)
 		}
 		a.sendStanding(from)

@@ -93,7 +93,7 @@ func TestAnAcceptorWithoutItsFloorHasNotFormed(t *testing.T) {
 	if out := step(a, "a1", paxos.Form{NewConfig: config}); len(out.Send) > 0 {
 		t.Errorf("it says %+v", out.Send)
 	}
-	if why := a.Why(); !strings.Contains(why, "paxosctl restore") {
+	if why := a.WhyNotVoting(); !strings.Contains(why, "paxosctl restore") {
 		t.Errorf("it says why: %s", why)
 	}
 	out := step(a, "a1", paxos.Begin{NewCluster: cluster, NewConfig: config, First: 9, Time: 8})

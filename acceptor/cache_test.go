@@ -141,7 +141,8 @@ func TestRecoveryEvictsValuesWhileItReplays(t *testing.T) {
 	if !ok || len(page.Votes) != 100 {
 		t.Fatalf("it remembers %+v", page)
 	}
-	if a := r.Acceptor("the disk is damaged", false); a.Status().Accepted != 0 || a.Why() != "the disk is damaged" {
+	if a := r.Acceptor("the disk is damaged", false); a.Status().Accepted != 0 ||
+		a.WhyNotVoting() != "the disk is damaged" {
 		t.Errorf("an acceptor that must not vote remembers %+v", a.Status())
 	}
 }

@@ -27,16 +27,16 @@ func TestDiskOfAnotherClusterNeverVotesAndSaysWhy(t *testing.T) {
 	}
 	step(a, "a2", formed(paxos.Member, other))
 	step(a, "a2", formed(paxos.Member, other))
-	if a.Silenced() {
+	if a.Barred() {
 		t.Error("one acceptor of another cluster silences a member: it may be the stranger itself")
 	}
 	step(a, "a3", formed(paxos.Member, paxos.ClusterID{3}))
-	if a.Silenced() {
+	if a.Barred() {
 		t.Error("two acceptors of two other clusters silence a member")
 	}
 	out := step(a, "a3", formed(paxos.Member, other))
-	if !a.Silenced() || !strings.Contains(a.Why(), other.String()) || len(out.Persist) > 0 {
-		t.Fatalf("a quorum of another cluster: %q, %+v", a.Why(), out)
+	if !a.Barred() || !strings.Contains(a.WhyNotVoting(), other.String()) || len(out.Persist) > 0 {
+		t.Fatalf("a quorum of another cluster: %q, %+v", a.WhyNotVoting(), out)
 	}
 	wantNack(t, step(a, "p1", paxos.Prepare{Ballot: ballot(9, "p1"), First: 1}),
 		paxos.Nack{Ballot: ballot(9, "p1"), Reason: paxos.NotMember, Floor: 1})

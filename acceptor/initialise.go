@@ -15,8 +15,8 @@ func (a *Acceptor) initialise(from paxos.NodeID, m paxos.Message) {
 	switch {
 	case a.identity.Standing != paxos.Blank && a.identity.Standing != paxos.Forming:
 		a.send(from, paxos.Initialised{Progress: paxos.InitAlready, Cluster: a.identity.Cluster})
-	case a.Silenced():
-		a.send(from, paxos.Initialised{Progress: paxos.InitRefused, Cluster: a.identity.Cluster, Why: a.Why()})
+	case a.Barred():
+		a.send(from, paxos.Initialised{Progress: paxos.InitRefused, Cluster: a.identity.Cluster, Why: a.WhyNotVoting()})
 	case !f.isFirst():
 		f.waiters = append(f.waiters, waiter{from, a.tick})
 		a.send(f.first(), m)
@@ -55,7 +55,7 @@ func (a *Acceptor) sendInitRequests() {
 
 func (a *Acceptor) tickInit() {
 	a.formation.expireBegin(a.tick)
-	if a.tick%initRetry == 1 && a.mute == "" {
+	if a.tick%initRetry == 1 && a.muteReason == "" {
 		a.sendInitRequests()
 		a.advanceInit() // a sole acceptor gets no reply that would trigger this
 	}
@@ -85,7 +85,7 @@ func (a *Acceptor) missing() []paxos.NodeID {
 // handleForm replies with this disk's standing. If the first acceptor names a cluster, a blank disk starts forming it.
 func (a *Acceptor) handleForm(from paxos.NodeID, m paxos.Form) {
 	f := &a.formation
-	fresh := a.identity.Standing == paxos.Blank && !a.Silenced() && a.cfg.Seeds.IsAcceptor(a.cfg.Node)
+	fresh := a.identity.Standing == paxos.Blank && !a.Barred() && a.cfg.Seeds.IsAcceptor(a.cfg.Node)
 	if !m.NewCluster.IsZero() && from == f.first() && !f.isFirst() && fresh && m.NewConfig.Stamp() == a.stamp {
 		a.become(a.newIdentity(paxos.Forming, m.NewCluster))
 	}
@@ -116,7 +116,7 @@ func (a *Acceptor) handleFormed(from paxos.NodeID, at paxos.Slot, m paxos.Formed
 // advanceInit takes the next step once all replies for the current step have arrived.
 func (a *Acceptor) advanceInit() {
 	f := &a.formation
-	if a.checkConflicts(); !f.isFirst() || a.Silenced() {
+	if a.checkConflicts(); !f.isFirst() || a.Barred() {
 		return
 	}
 	if a.identity.Standing == paxos.Blank && f.requested && len(a.missing()) == 0 {
@@ -185,7 +185,7 @@ func (a *Acceptor) setConflict(why string) {
 func (a *Acceptor) handleEnroll(from paxos.NodeID, m paxos.Enroll) {
 	listed := m.NewCluster == a.identity.Cluster && paxos.StoreIn(m.Stores, a.cfg.Node) == a.identity.Store
 	switch {
-	case from != a.formation.first() || a.mute != "":
+	case from != a.formation.first() || a.muteReason != "":
 	case a.identity.Standing == paxos.Forming && listed:
 		a.becomeMember(m.Stores)
 	case a.identity.Standing <= paxos.Forming:

@@ -308,7 +308,7 @@ func TestAFormingAcceptorIsEnrolledOnlyWithItsOwnDiskAndCluster(t *testing.T) {
 func TestBlankAcceptorRefusesToFormAfterHearingOfAMember(t *testing.T) {
 	a := acceptor.New(configOf("a2"), paxos.Identity{})
 	step(a, "a3", paxos.Formed{Standing: paxos.Member, Current: cluster, Store: 13})
-	if why := a.Why(); !strings.Contains(why, "once a quorum of the others runs") {
+	if why := a.WhyNotVoting(); !strings.Contains(why, "once a quorum of the others runs") {
 		t.Errorf("it says: %s", why)
 	}
 	out := step(a, "a1", paxos.Form{NewCluster: cluster, NewConfig: config})

@@ -102,7 +102,7 @@ func (a *Acceptor) handleConfigured(cluster paxos.ClusterID, c *paxos.Configurat
 			a.leave()
 		}
 		return
-	case a.mute != "" && (a.cfg.Mute != "" || a.mute != whyOtherSeeds(a.cfg, id)):
+	case a.muteReason != "" && (a.cfg.Mute != "" || a.muteReason != whyOtherSeeds(a.cfg, id)):
 		return
 	case c.At <= a.known.At() || a.formation.conflict != "" && id.Standing == paxos.Member:
 		return
@@ -115,7 +115,7 @@ func (a *Acceptor) handleConfigured(cluster paxos.ClusterID, c *paxos.Configurat
 		id.Standing = paxos.Left
 	}
 	id.Configuration, id.Stores = c, nil
-	a.mute = ""
+	a.muteReason = ""
 	a.become(id)
 	a.truncation.forgetReports()
 	a.emit(paxos.Event{Kind: paxos.EventConfigured, Slot: c.At, Count: int(c.Number)})
@@ -123,7 +123,7 @@ func (a *Acceptor) handleConfigured(cluster paxos.ClusterID, c *paxos.Configurat
 
 // leave ends the membership of a disk whose cluster is being replaced.
 func (a *Acceptor) leave() {
-	if id := a.identity; a.mute == "" && id.Standing != paxos.Blank && id.Standing != paxos.Left {
+	if id := a.identity; a.muteReason == "" && id.Standing != paxos.Blank && id.Standing != paxos.Left {
 		id.Standing = paxos.Left
 		a.become(id)
 	}
@@ -132,8 +132,8 @@ func (a *Acceptor) leave() {
 func (a *Acceptor) noteCluster(cluster paxos.ClusterID) {
 	first := !a.foundCluster()
 	a.search.hearCluster(cluster, a.tick)
-	if first && a.mute == "" {
-		a.answerInit(paxos.Initialised{Progress: paxos.InitRefused, Why: a.Why()})
+	if first && a.muteReason == "" {
+		a.answerInit(paxos.Initialised{Progress: paxos.InitRefused, Why: a.WhyNotVoting()})
 		a.surveyOthers()
 	}
 }
@@ -151,7 +151,7 @@ func (a *Acceptor) mayHeal() bool {
 }
 
 func (a *Acceptor) tickSearch() {
-	if a.tick%max(1, a.cfg.TellTicks) != 0 || !a.mayHeal() && (a.mute != "" || !a.foundCluster()) {
+	if a.tick%max(1, a.cfg.TellTicks) != 0 || !a.mayHeal() && (a.muteReason != "" || !a.foundCluster()) {
 		return
 	}
 	a.surveyOthers()
@@ -175,7 +175,7 @@ func (a *Acceptor) handleSurveyed(from paxos.NodeID, cluster paxos.ClusterID, m 
 		return // a cluster cannot add disks before its configuration is in the log
 	}
 	poll.Hear(a.cfg.Seeds, from, cluster, m)
-	if poll.Done() && a.mute == "" && a.identity.Standing == paxos.Blank {
+	if poll.Done() && a.muteReason == "" && a.identity.Standing == paxos.Blank {
 		id := a.newIdentity(paxos.Waiting, poll.Cluster)
 		id.Configuration = poll.Configuration
 		a.become(id)

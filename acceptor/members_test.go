@@ -175,7 +175,8 @@ func TestBlankDiskInAnExistingClusterPicksAStoreIDAndWaits(t *testing.T) {
 		t.Fatalf("one other disk was enough: %+v", d.identity)
 	}
 	id := surveyedBy(a, cluster, initial, "a2").identity
-	if id.Standing != paxos.Waiting || id.Store != 99 || id.Cluster != cluster || a.Outside() || !a.Missed() {
+	if id.Standing != paxos.Waiting || id.Store != 99 || id.Cluster != cluster || a.Outside() ||
+		!a.NeededButNotVoting() {
 		t.Fatalf("%+v", id)
 	}
 	if tell(a, decided); a.Status().Standing != paxos.Waiting {

@@ -159,8 +159,8 @@ func (w *network) standings() (list []paxos.Standing) {
 func (w *network) complete() error {
 	for _, id := range w.config.Acceptors {
 		got := w.disks[id].identity
-		if got.Standing != paxos.Member || w.nodes[id].Why() != "" {
-			return fmt.Errorf("%s is %v: %s", id, got.Standing, w.nodes[id].Why())
+		if got.Standing != paxos.Member || w.nodes[id].WhyNotVoting() != "" {
+			return fmt.Errorf("%s is %v: %s", id, got.Standing, w.nodes[id].WhyNotVoting())
 		}
 		for _, other := range w.config.Acceptors {
 			if paxos.StoreIn(got.Stores, other) != w.disks[other].identity.Store {

@@ -6,12 +6,24 @@ import (
 	"paxos/paxos"
 )
 
+// A disk's standing is its state of membership (paxos.Standing), and only a Member votes. A disk can also be barred
+// from voting, whatever standing it has stored. There are three causes, and Barred reports whether any of them holds:
+//
+//   - a.muteReason: at the start, the disk was found to be damaged, or to belong to another node or to other seeds.
+//   - a.formation.conflict: the replies of other acceptors contradict the disk's identity.
+//   - a.foundCluster: the disk is blank, but a cluster exists already.
+//
+// paxos.Mute is the standing that the acceptor reports to other nodes in place of the stored one: always for the first
+// cause, and for the second if the disk is a Member.
+
 // whyForeign returns why a disk with identity id is not this node's, or "".
 func whyForeign(cfg Config, id paxos.Identity) string {
 	switch {
 	case id.Node != cfg.Node:
 		return fmt.Sprintf("the disk belongs to %s, this is %s", id.Node, cfg.Node)
 	case id.Standing == paxos.Member && !configurationOf(cfg, id).Lists(id.Disk()):
+		// A "store" is the random id of a disk (paxos.StoreID). This disk claims to be a member, but its own list of
+		// members does not contain its id.
 		return "the identity on the disk contradicts itself: its store is not among the members' stores"
 	}
 	return whyOtherSeeds(cfg, id)
@@ -21,6 +33,7 @@ func whyForeign(cfg Config, id paxos.Identity) string {
 // Seeds are the initial members, as named in a node's settings.
 // The seeds stop mattering once the disk holds a configuration or has left the cluster.
 func whyOtherSeeds(cfg Config, id paxos.Identity) string {
+	// The standings above Member are Mute, Waiting and Left.
 	if id.Configuration != nil || id.Standing > paxos.Member || id.Config.Stamp() == cfg.Seeds.Stamp() {
 		return ""
 	}
@@ -37,7 +50,7 @@ func configurationOf(cfg Config, id paxos.Identity) *paxos.Configuration {
 }
 
 func (a *Acceptor) updateKnown() {
-	if a.mute == "" {
+	if a.muteReason == "" {
 		a.known = paxos.Adoption{Cluster: a.identity.Cluster, Configuration: configurationOf(a.cfg, a.identity)}
 	}
 }
@@ -59,17 +72,17 @@ func (a *Acceptor) become(id paxos.Identity) {
 
 // standing returns the standing that the acceptor reports to other nodes.
 func (a *Acceptor) standing() paxos.Standing {
-	if a.mute != "" || a.formation.conflict != "" && a.identity.Standing == paxos.Member {
+	if a.muteReason != "" || a.formation.conflict != "" && a.identity.Standing == paxos.Member {
 		return paxos.Mute
 	}
 	return a.identity.Standing
 }
 
-// Why returns a sentence that explains why the acceptor does not vote, or "" if it does.
-func (a *Acceptor) Why() string {
+// WhyNotVoting returns a sentence that explains why the acceptor does not vote, or "" if it does.
+func (a *Acceptor) WhyNotVoting() string {
 	switch {
-	case a.mute != "":
-		return a.mute
+	case a.muteReason != "":
+		return a.muteReason
 	case a.foundCluster():
 		return fmt.Sprintf("this disk is blank, and there is a cluster %s: the disk can join once a quorum of "+
 			"that cluster answers", a.search.cluster)
@@ -95,26 +108,26 @@ func (a *Acceptor) Why() string {
 	return ""
 }
 
-// Silenced reports whether the disk is barred from voting because it is damaged, foreign, or blank in an existing
-// cluster. A disk with standing Waiting is not silenced.
-func (a *Acceptor) Silenced() bool {
-	return a.mute != "" || a.formation.conflict != "" || a.foundCluster()
+// Barred reports whether the disk is barred from voting because it is damaged, foreign, or blank in an existing
+// cluster. A disk with standing Waiting is not barred.
+func (a *Acceptor) Barred() bool {
+	return a.muteReason != "" || a.formation.conflict != "" || a.foundCluster()
 }
 
 // Status describes an acceptor for /view-logs and /health.
 type Status struct {
 	Standing paxos.Standing  `json:"standing"`
-	Why      string          `json:"why"`
+	Why      string          `json:"why"` // see WhyNotVoting
 	Cluster  paxos.ClusterID `json:"cluster"`
-	Store    paxos.StoreID   `json:"store"`
-	Life     paxos.Life      `json:"life"`
+	Store    paxos.StoreID   `json:"store"` // the id of the disk
+	Life     paxos.Life      `json:"life"`  // identifies this start, and how much was written
 	Promise  paxos.Ballot    `json:"promise"`
-	Accepted int             `json:"accepted"`
+	Accepted int             `json:"accepted"` // how many slots hold a vote
 	Highest  paxos.Slot      `json:"highest"`
-	Chosen   paxos.Slot      `json:"chosen_watermark"`
-	Floor    paxos.Slot      `json:"floor"`
-	Led      paxos.Ballot    `json:"led"`
-	Silent   uint32          `json:"silent_ticks"`
+	Chosen   paxos.Slot      `json:"chosen_watermark"` // all slots below it are chosen
+	Floor    paxos.Slot      `json:"floor"`            // all slots below it are truncated
+	Led      paxos.Ballot    `json:"led"`              // the ballot of the last leader or candidate heard from
+	Silent   uint32          `json:"silent_ticks"`     // ticks since that proposer was heard from
 	// Damaged is true if the disk must not vote because it is damaged. The acceptor may then restart with a blank disk.
 	Damaged bool `json:"damaged,omitempty"`
 	// Configuration is the newest configuration on the disk, or nil.
@@ -126,7 +139,8 @@ type Status struct {
 // Status returns the current status.
 func (a *Acceptor) Status() Status {
 	return Status{
-		Standing: a.standing(), Why: a.Why(), Cluster: a.identity.Cluster, Store: a.identity.Store, Life: a.life(),
+		Standing: a.standing(), Why: a.WhyNotVoting(), Cluster: a.identity.Cluster, Store: a.identity.Store,
+		Life:    a.life(),
 		Promise: a.voter.Promise, Accepted: len(a.log.votes), Highest: a.log.highest, Chosen: a.log.chosen,
 		Floor: a.log.floor, Led: a.leader.ballot, Silent: a.leader.silentTicks, Configuration: a.known.Configuration,
 		Damaged: a.cfg.Damaged, History: a.history.kept.Recent(),
@@ -143,13 +157,14 @@ func (a *Acceptor) Outside() bool {
 	return (s == paxos.Waiting || s == paxos.Left) && a.known.Done() && !a.known.Configuration.ListsAcceptor(a.cfg.Node)
 }
 
-// Missed reports whether this acceptor does not vote although, as far as it knows, a cluster needs it.
-func (a *Acceptor) Missed() bool {
-	return a.Silenced() || a.identity.Standing > paxos.Mute && !a.Outside()
+// NeededButNotVoting reports whether this acceptor does not vote although, as far as it knows, a cluster needs it.
+func (a *Acceptor) NeededButNotVoting() bool {
+	// The standings above Mute are Waiting and Left.
+	return a.Barred() || a.identity.Standing > paxos.Mute && !a.Outside()
 }
 
 // Joining reports whether the change of members that admits this disk is incomplete. Until it completes, a new leader
-// also needs a quorum of the previous disks, so this one does not yet replace the one that was lost.
+// also needs a quorum of the previous disks, so this disk does not yet replace the lost disk.
 func (a *Acceptor) Joining() bool {
 	c := a.known.Configuration
 	return a.identity.Standing == paxos.Member && c != nil && !c.Complete() &&
@@ -157,9 +172,9 @@ func (a *Acceptor) Joining() bool {
 }
 
 // Discardable reports whether a recovery may move this disk aside. A damaged disk may always be moved. An undamaged
-// disk must stay if it is a member, or if it is mute (barred from voting, for example as another node's disk).
+// disk must stay if it is a member, or if it has a muteReason, for example because it is another node's disk.
 func (a *Acceptor) Discardable() bool {
-	return a.cfg.Damaged || a.mute == "" && a.identity.Standing != paxos.Member
+	return a.cfg.Damaged || a.muteReason == "" && a.identity.Standing != paxos.Member
 }
 
 // Vote returns the ballot under which a slot was last accepted, or the zero ballot.

@@ -86,7 +86,7 @@ func (a *Acceptor) answerSurvey(from paxos.NodeID, m paxos.Survey) {
 		stores = c.Disks // a person who asks sees the present disks
 	}
 	a.send(from, paxos.Surveyed{
-		Question: m.Question, Standing: a.standing(), Why: a.Why(), Store: a.identity.Store, Life: a.life(),
+		Question: m.Question, Standing: a.standing(), Why: a.WhyNotVoting(), Store: a.identity.Store, Life: a.life(),
 		Stores: stores, Promise: a.voter.Promise, Led: a.leader.ballot, Silent: a.leader.silence(a.cfg.Links),
 		Chosen: a.log.chosen, Floor: a.log.floor,
 		Configuration: a.identity.Configuration, History: a.history.recentFor(from),

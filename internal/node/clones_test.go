@@ -46,7 +46,7 @@ func (v *living) start() bool {
 	cfg.FreshStore = paxos.StoreID(v.dice.Uint64())
 	cfg.Snapshots, cfg.TruncateSlots = 1, 1
 	v.a, v.d, v.said = acceptor.Recover(cfg, found.Identity, found.Records), d, nil
-	if why := v.a.Why(); found.Identity.Standing == paxos.Member && why != "" {
+	if why := v.a.WhyNotVoting(); found.Identity.Standing == paxos.Member && why != "" {
 		v.t.Fatalf("an ordinary acceptor does not vote: %s", why)
 	}
 	return true

@@ -197,7 +197,8 @@ func (w *World) beginAcceptor(p *process) error {
 	if p.acceptor = role; found.Mute == "" {
 		h.wrote(found.Identity)
 	}
-	if why := role.Why(); why != "" && !h.lost && (found.Mute != "" || found.Identity.Standing == paxos.Member) {
+	if why := role.WhyNotVoting(); why != "" && !h.lost &&
+		(found.Mute != "" || found.Identity.Standing == paxos.Member) {
 		w.object("mute", h.id, 0, "nothing was done to its disk, and it does not vote: %s", why)
 	}
 	if s := found.Identity.Standing; s != paxos.Member && s != paxos.Left && h.member && !h.lost {

@@ -213,8 +213,8 @@ func (a *acceptorOwner) recovered(found node.Found) error {
 		PageBytes: 1 << 20}
 	role := acceptor.Recover(config, found.Identity, found.Records)
 	want, have := a.after(len(a.atoms)), role.Status()
-	if role.Silenced() {
-		return objection("the acceptor does not vote: %s", role.Why())
+	if role.Barred() {
+		return objection("the acceptor does not vote: %s", role.WhyNotVoting())
 	}
 	if have.Promise != want.promise || have.Floor != want.floor || have.Accepted != len(want.votes) || have.Standing != want.identity.Standing {
 		return objection("the acceptor remembers promise %v, floor %d, %d votes as %v; it should %v, %d, %d as %v", have.Promise, have.Floor, have.Accepted,

@@ -58,7 +58,7 @@ func (s *Stage) stateText(a *actor) string {
 // why is what an acceptor says of its disk.
 func (a *actor) why() string {
 	if role, ok := a.role.(*acceptor.Acceptor); ok {
-		return role.Why()
+		return role.WhyNotVoting()
 	}
 	return ""
 }

@@ -62,7 +62,7 @@ func (r *running) acceptorMetrics(g *metrics.Group) {
 	var st acceptor.Status
 	g.First(func() { st = a.Status() })
 	g.Gauge("paxos_voting", "1 if this acceptor votes; if not, /health says why.", func() float64 {
-		return metrics.Bool(st.Standing == paxos.Member && !a.Silenced())
+		return metrics.Bool(st.Standing == paxos.Member && !a.Barred())
 	})
 	g.Gauge("paxos_outside", outside, func() float64 { return metrics.Bool(a.Outside()) })
 	g.Gauge("paxos_promise_ballot_number", "Number of the highest ballot that it promised.", func() float64 { return float64(st.Promise.Number) })

@@ -104,7 +104,7 @@ func (r *running) makeAcceptor(ctx context.Context) (none routes.Role, _ error) 
 		return none, err
 	}
 	a := recovery.Acceptor(found.Mute, found.Damaged)
-	if why := a.Why(); why != "" {
+	if why := a.WhyNotVoting(); why != "" {
 		r.Log.Warnf("this acceptor does not vote: %s", why)
 	}
 	return routes.Role{Acceptor: a, Rules: r.Application.Rules(), Starts: disk.Starts, Disk: r.showDisk,

@@ -53,9 +53,9 @@ func (s *Server) getHealth(c *gin.Context) error {
 			h.Starts = paxos.Number(s.role.Starts())
 		}
 		if a := s.role.Acceptor; a != nil {
-			h.Why = a.Why()
+			h.Why = a.WhyNotVoting()
 			switch {
-			case a.Silenced():
+			case a.Barred():
 				h.Status = "mute"
 			case a.Status().Standing == paxos.Left:
 				h.Status = "left"
@@ -227,8 +227,8 @@ func (s *Server) CheckReady(ctx context.Context) error {
 		if l := s.Learner; l != nil && l.Outside() {
 			return
 		}
-		if a := s.role.Acceptor; a != nil && a.Missed() {
-			mute = a.Why()
+		if a := s.role.Acceptor; a != nil && a.NeededButNotVoting() {
+			mute = a.WhyNotVoting()
 		} else if a != nil {
 			mute = s.count.Load().refusal
 		}

@@ -54,7 +54,7 @@ func (s *Server) initRoute(g Group, path string) {
 func (s *Server) checkInit(ctx context.Context, timeout time.Duration, force bool) error {
 	blank := false
 	if err := s.Inspect(ctx, func() {
-		blank = s.role.Acceptor.Status().Standing == paxos.Blank && !s.role.Acceptor.Silenced()
+		blank = s.role.Acceptor.Status().Standing == paxos.Blank && !s.role.Acceptor.Barred()
 	}); err != nil {
 		return s.Stuck(err)
 	}
