@@ -66,20 +66,20 @@ func (j *Judge) wrote(p *process, a *acceptor, r paxos.Record) {
 		return
 	}
 	if a.standing != paxos.Member && !(a.standing == paxos.Forming && begins(r)) {
-		j.object(NoVote, p, 0, "writes a record of kind %d as an acceptor that is %v", r.RecordKind(), a.standing)
+		j.addObjection(NoVote, p, 0, "writes a record of kind %d as an acceptor that is %v", r.RecordKind(), a.standing)
 	}
 	switch r := r.(type) {
 	case paxos.PromisedRecord:
 		j.counts.Promises++
 		if !a.promise.Less(r.Ballot) {
-			j.object(PromiseRegress, p, 0, "writes the promise %v after the promise %v", r.Ballot, a.promise)
+			j.addObjection(PromiseRegress, p, 0, "writes the promise %v after the promise %v", r.Ballot, a.promise)
 		}
 		j.staysBound(p, a, r.Ballot)
 		j.knowsBallot(p, a, r.Ballot)
 		a.wrotePromise(r.Ballot)
 	case paxos.AcceptedRecord:
 		if r.Ballot.Less(a.promise) {
-			j.object(PromiseRegress, p, 0, "accepts under ballot %v after the promise %v", r.Ballot, a.promise)
+			j.addObjection(PromiseRegress, p, 0, "accepts under ballot %v after the promise %v", r.Ballot, a.promise)
 		}
 		j.staysBound(p, a, r.Ballot)
 		j.mayVote(p, a, r.Ballot)
@@ -90,7 +90,8 @@ func (j *Judge) wrote(p *process, a *acceptor, r paxos.Record) {
 		}
 	case paxos.FloorRecord:
 		if r.Promise.Less(a.promise) {
-			j.object(PromiseRegress, p, 0, "writes the promise %v with a floor after the promise %v", r.Promise, a.promise)
+			j.addObjection(PromiseRegress, p, 0, "writes the promise %v with a floor after the promise %v", r.Promise,
+				a.promise)
 		}
 		a.wrotePromise(r.Promise)
 		if begins(r) {
@@ -101,7 +102,7 @@ func (j *Judge) wrote(p *process, a *acceptor, r paxos.Record) {
 	case paxos.HistoryRecord:
 		j.wroteHistory(p, &r.History)
 	default:
-		j.object(Identity, p, 0, "writes a record of unknown kind %d", r.RecordKind())
+		j.addObjection(Identity, p, 0, "writes a record of unknown kind %d", r.RecordKind())
 	}
 }
 
@@ -109,26 +110,26 @@ func (j *Judge) wrote(p *process, a *acceptor, r paxos.Record) {
 func (j *Judge) wroteHistory(p *process, h *paxos.History) {
 	for _, era := range h.Eras {
 		if value, chosen := j.Chosen(era.First); chosen && value.Author != era.Author {
-			j.object(AppliedChosen, p, era.First, "keeps a history with another value than the chosen one")
+			j.addObjection(AppliedChosen, p, era.First, "keeps a history with another value than the chosen one")
 		}
 	}
 }
 
 func (j *Judge) wroteVote(p *process, a *acceptor, ballot paxos.Ballot, v *paxos.Proposal) {
 	if v.Slot < a.floor {
-		j.object(BelowFloor, p, v.Slot, "accepts below its floor %d", a.floor)
+		j.addObjection(BelowFloor, p, v.Slot, "accepts below its floor %d", a.floor)
 	}
 	o := j.offer(p, v.Slot, ballot, &v.Value)
 	if j.options.Live && !o.said {
-		j.object(SafeProposal, p, v.Slot, "accepts %v under ballot %v, which nobody proposed", o.hash(), ballot)
+		j.addObjection(SafeProposal, p, v.Slot, "accepts %v under ballot %v, which nobody proposed", o.hash(), ballot)
 	}
 	j.vote(p, a, v.Slot, o)
 }
 
-// Found reports what an acceptor's process found on its disk when it started, as node.OpenDisk returns it. mute says
-// why the disk must not vote, or is "". The disk must hold everything that was written before. Any further records come
-// from a turn that crashed before it was reported. Without a call of Found, the judge assumes that the disk holds what
-// Wrote has reported.
+// Found tells the judge what an acceptor's process found on its disk when it started, as node.OpenDisk returns it. mute
+// says why the disk must not vote, or is "". The disk must hold everything that was written before. Any further records
+// come from a turn that crashed before it was reported. Without a call of Found, the judge assumes that the disk holds
+// what Wrote has reported.
 func (j *Judge) Found(node paxos.NodeID, process uint64, id paxos.Identity, records []paxos.Record, mute string) {
 	p := j.process(node, process)
 	j.counts.Found++
@@ -176,15 +177,17 @@ func (j *Judge) foundRecords(p *process, a *acceptor, records []paxos.Record) {
 		}
 	}
 	if promise.Less(a.promise) {
-		j.object(PromiseRegress, p, 0, "finds the promise %v on its disk, where %v was written", promise, a.promise)
+		j.addObjection(PromiseRegress, p, 0, "finds the promise %v on its disk, where %v was written", promise,
+			a.promise)
 	}
 	if floor < a.floor {
-		j.object(BelowFloor, p, 0, "finds the floor %d on its disk, where %d was written", floor, a.floor)
+		j.addObjection(BelowFloor, p, 0, "finds the floor %d on its disk, where %d was written", floor, a.floor)
 	}
 	for at := floor; at <= a.highest; at++ {
 		if s := j.slots.look(at); s != nil {
 			if o := s.voted(a.bit, paxos.Ballot{}); o != nil && votes[at].Less(o.ballot) {
-				j.object(VoteLost, p, at, "finds its vote under ballot %v on its disk, where one under %v was written", votes[at], o.ballot)
+				j.addObjection(VoteLost, p, at,
+					"finds its vote under ballot %v on its disk, where one under %v was written", votes[at], o.ballot)
 			}
 		}
 	}

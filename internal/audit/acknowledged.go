@@ -6,7 +6,7 @@ import (
 	"paxos/paxos"
 )
 
-func tell(o *paxos.Outcome) string {
+func describeOutcome(o *paxos.Outcome) string {
 	return fmt.Sprintf("%v of %v.%d in slot %d at %d with %d bytes of result", o.Verdict, o.Session, o.Sequence, o.Slot, o.Position, len(o.Result))
 }
 
@@ -43,7 +43,7 @@ func (j *Judge) judgePlaced(p *process, m paxos.Placed) {
 	if _, chosen := j.Chosen(m.Slot); !chosen {
 		switch {
 		case !j.maybeChosen(m.Slot, nil):
-			j.object(Acknowledged, p, m.Slot, "says that %v.%d is chosen, but nothing is", m.Session, m.Sequence)
+			j.addObjection(Acknowledged, p, m.Slot, "says that %v.%d is chosen, but nothing is", m.Session, m.Sequence)
 			return
 		case c == nil:
 			j.notJudged.Answers++
@@ -51,7 +51,7 @@ func (j *Judge) judgePlaced(p *process, m paxos.Placed) {
 		}
 	}
 	if c == nil || c.Session != m.Session || c.Sequence != m.Sequence {
-		j.object(Acknowledged, p, m.Slot, "says that %v.%d is chosen at %d, but it is not there",
+		j.addObjection(Acknowledged, p, m.Slot, "says that %v.%d is chosen at %d, but it is not there",
 			m.Session, m.Sequence, m.Position)
 	}
 }
@@ -83,7 +83,7 @@ func (j *Judge) judgeNotified(p *process, o *paxos.Outcome) {
 		return
 	}
 	if !had || at != (place{o.Slot, o.Position}) {
-		j.object(Acknowledged, p, o.Slot, "reports an effect that no state machine had: %s", tell(o))
+		j.addObjection(Acknowledged, p, o.Slot, "reports an effect that no state machine had: %s", describeOutcome(o))
 		return
 	}
 	if s == nil || !s.done || uint64(o.Position) >= uint64(len(s.outcomes)) {
@@ -91,11 +91,14 @@ func (j *Judge) judgeNotified(p *process, o *paxos.Outcome) {
 	}
 	first := s.outcomes[o.Position]
 	first.Session, first.Sequence = o.Session, o.Sequence
-	if c := j.commandAt(at); c != nil && bundles(c) && c.Name() != (paxos.CommandName{Session: o.Session, Sequence: o.Sequence}) && withLength(first.Result, string(o.Result)) {
+	if c := j.commandAt(at); c != nil && mayBeBundle(c) &&
+		c.Name() != (paxos.CommandName{Session: o.Session, Sequence: o.Sequence}) &&
+		containsWithLength(first.Result, string(o.Result)) {
 		first.Result = o.Result // a part of a bundle was sent again on its own
 	}
 	if !equalOutcomes(&first, o) {
-		j.object(Acknowledged, p, o.Slot, "reports %s, but a state machine returned %s", tell(o), tell(&first))
+		j.addObjection(Acknowledged, p, o.Slot, "reports %s, but a state machine returned %s", describeOutcome(o),
+			describeOutcome(&first))
 	}
 }
 
@@ -108,18 +111,18 @@ func (j *Judge) saidChosen(p *process, m paxos.Chosen) {
 			continue
 		}
 		if e.Slot != max(m.First, 1)+paxos.Slot(i) || e.Slot >= m.Watermark {
-			j.object(AppliedChosen, p, e.Slot, "reports a misplaced entry in the page from slot %d", m.First)
+			j.addObjection(AppliedChosen, p, e.Slot, "reports a misplaced entry in the page from slot %d", m.First)
 			return
 		}
 		switch s := j.slots.at(e.Slot); {
 		case s.chosen != nil:
-			j.appliedChosen(p, s, e)
+			j.judgeAppliedValue(p, s, e)
 		case j.options.Live:
-			j.object(AppliedChosen, p, e.Slot, "reports %v as chosen, but nothing is", e.Value.Digest())
+			j.addObjection(AppliedChosen, p, e.Slot, "reports %v as chosen, but nothing is", e.Value.Digest())
 		case s.applied == nil:
 			s.applied = &appliedEarly{*e, p}
 		case !equalValues(&s.applied.entry.Value, &e.Value):
-			j.object(AppliedChosen, p, e.Slot, "reports %v as chosen, but %s applied %v",
+			j.addObjection(AppliedChosen, p, e.Slot, "reports %v as chosen, but %s applied %v",
 				e.Value.Digest(), s.applied.by.node.id, s.applied.entry.Value.Digest())
 		}
 	}
@@ -144,6 +147,6 @@ func (j *Judge) saidState(p *process, at paxos.Slot, d paxos.Digest) {
 		return
 	}
 	if first.digest != d {
-		j.object(StateDigests, p, at, "has the state %v, but %s has %v", d, first.by.node.id, first.digest)
+		j.addObjection(StateDigests, p, at, "has the state %v, but %s has %v", d, first.by.node.id, first.digest)
 	}
 }

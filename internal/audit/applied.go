@@ -9,7 +9,7 @@ import (
 	"paxos/paxos"
 )
 
-// place is where a command took effect.
+// place is where a command took effect: a slot, and an index among the commands of that slot.
 type place struct {
 	slot     paxos.Slot
 	position uint32
@@ -21,13 +21,13 @@ type appliedEarly struct {
 	by    *process
 }
 
-// Applied reports that a learner's state machine has applied an entry. Call it before Said reports the messages of that
-// turn. Every process must apply each slot once, in order, and with the chosen value (applied-chosen).
+// Applied tells the judge that a learner's state machine has applied an entry. Call it before you pass Said the
+// messages of that turn. Every process must apply each slot once, in order, and with the chosen value (applied-chosen).
 func (j *Judge) Applied(node paxos.NodeID, process uint64, e paxos.Entry, outcomes []paxos.Outcome) {
 	j.counts.Applied++
 	p := j.process(node, process)
 	if e.Slot != p.next {
-		j.object(AppliedChosen, p, e.Slot, "applies slot %d where slot %d is next", e.Slot, p.next)
+		j.addObjection(AppliedChosen, p, e.Slot, "applies slot %d where slot %d is next", e.Slot, p.next)
 	}
 	p.next = e.Slot + 1
 	if !j.known(e.Slot) {
@@ -36,23 +36,24 @@ func (j *Judge) Applied(node paxos.NodeID, process uint64, e paxos.Entry, outcom
 	s := j.slots.at(e.Slot)
 	switch {
 	case s.chosen != nil:
-		j.appliedChosen(p, s, &e)
+		j.judgeAppliedValue(p, s, &e)
 	case j.options.Live:
-		j.object(AppliedChosen, p, e.Slot, "applies %v, but nothing is chosen", e.Value.Digest())
+		j.addObjection(AppliedChosen, p, e.Slot, "applies %v, but nothing is chosen", e.Value.Digest())
 	case s.applied == nil:
 		s.applied = &appliedEarly{e, p}
 	case !equalValues(&s.applied.entry.Value, &e.Value):
-		j.object(AppliedChosen, p, e.Slot, "applies %v, but %s applied %v",
+		j.addObjection(AppliedChosen, p, e.Slot, "applies %v, but %s applied %v",
 			e.Value.Digest(), s.applied.by.node.id, s.applied.entry.Value.Digest())
 	}
 	j.judgeOutcomes(p, s, &e, outcomes)
 }
 
-// appliedChosen checks that an entry has the chosen value of its slot, and a ballot under which a quorum voted for that
-// value.
-func (j *Judge) appliedChosen(p *process, s *slot, e *paxos.Entry) {
+// judgeAppliedValue checks that an entry has the chosen value of its slot, and a ballot under which a quorum voted for
+// that value.
+func (j *Judge) judgeAppliedValue(p *process, s *slot, e *paxos.Entry) {
 	if !equalValues(&s.chosen.value, &e.Value) {
-		j.object(AppliedChosen, p, e.Slot, "has %v as chosen, but %v is chosen", e.Value.Digest(), s.chosen.hash())
+		j.addObjection(AppliedChosen, p, e.Slot, "has %v as chosen, but %v is chosen", e.Value.Digest(),
+			s.chosen.hash())
 		return
 	}
 	for o := s.offers; o != nil; o = o.next {
@@ -61,7 +62,8 @@ func (j *Judge) appliedChosen(p *process, s *slot, e *paxos.Entry) {
 		}
 	}
 	if !j.maybeChosen(e.Slot, e) {
-		j.object(AppliedChosen, p, e.Slot, "has %v as chosen under ballot %v, under which no quorum voted for it", s.chosen.hash(), e.Ballot)
+		j.addObjection(AppliedChosen, p, e.Slot, "has %v as chosen under ballot %v, under which no quorum voted for it",
+			s.chosen.hash(), e.Ballot)
 	}
 }
 
@@ -76,26 +78,27 @@ func (j *Judge) judgeUnchosen() {
 			p, e := s.applied.by, &s.applied.entry
 			switch {
 			case s.chosen != nil:
-				j.appliedChosen(p, s, e)
+				j.judgeAppliedValue(p, s, e)
 			case j.maybeChosen(e.Slot, e):
 				j.notJudged.Slots++
 			default:
-				j.object(AppliedChosen, p, e.Slot, "has %v as chosen, but nothing is", e.Value.Digest())
+				j.addObjection(AppliedChosen, p, e.Slot, "has %v as chosen, but nothing is", e.Value.Digest())
 			}
 		}
 	}
 }
 
-// Installed reports that a learner's state machine has received a state with all slots below applied. At the learner's
-// start, that is its own snapshot, or an empty state with applied 1. Later it is another learner's snapshot.
+// Installed tells the judge that a learner's state machine has loaded a state. The argument applied is the first slot
+// that the state does not include. At its start, a learner loads its own snapshot, or an empty state (applied is 1).
+// Later it loads the snapshots of other learners.
 func (j *Judge) Installed(node paxos.NodeID, process uint64, applied paxos.Slot) {
 	p := j.process(node, process)
 	j.counts.Installed++
 	if applied < p.next {
-		j.object(AppliedChosen, p, 0, "goes back to a state of slot %d from slot %d", applied, p.next)
+		j.addObjection(AppliedChosen, p, 0, "goes back to a state of slot %d from slot %d", applied, p.next)
 	}
 	p.next = applied
-	if !j.gaveState(p, applied) {
+	if !j.recordInitialState(p, applied) {
 		j.claim(p, installClaim, applied)
 	}
 }
@@ -104,14 +107,15 @@ func (j *Judge) Installed(node paxos.NodeID, process uint64, applied paxos.Slot)
 // (same-outcome).
 func (j *Judge) judgeOutcomes(p *process, s *slot, e *paxos.Entry, outcomes []paxos.Outcome) {
 	if len(outcomes) != len(e.Value.Commands) {
-		j.object(SameOutcome, p, e.Slot, "returns %d outcomes for %d commands", len(outcomes), len(e.Value.Commands))
+		j.addObjection(SameOutcome, p, e.Slot, "returns %d outcomes for %d commands", len(outcomes),
+			len(e.Value.Commands))
 		return
 	}
 	if s.done {
 		for i := range min(len(outcomes), len(s.outcomes)) {
 			if !equalOutcomes(&outcomes[i], &s.outcomes[i]) {
-				j.object(SameOutcome, p, e.Slot, "returns %s for position %d, another learner %s",
-					tell(&outcomes[i]), i, tell(&s.outcomes[i]))
+				j.addObjection(SameOutcome, p, e.Slot, "returns %s for position %d, another learner %s",
+					describeOutcome(&outcomes[i]), i, describeOutcome(&s.outcomes[i]))
 			}
 		}
 		return
@@ -124,7 +128,8 @@ func (j *Judge) judgeOutcomes(p *process, s *slot, e *paxos.Entry, outcomes []pa
 }
 
 func equalOutcomes(a, b *paxos.Outcome) bool {
-	return a.Session == b.Session && a.Sequence == b.Sequence && a.Verdict == b.Verdict && a.Slot == b.Slot && a.Position == b.Position &&
+	return a.Session == b.Session && a.Sequence == b.Sequence && a.Verdict == b.Verdict && a.Slot == b.Slot &&
+		a.Position == b.Position &&
 		bytes.Equal(a.Result, b.Result)
 }
 
@@ -133,7 +138,7 @@ func equalOutcomes(a, b *paxos.Outcome) bool {
 func (j *Judge) judgeEffect(p *process, e *paxos.Entry, i int, o *paxos.Outcome) {
 	c := &e.Value.Commands[i]
 	if o.Session != c.Session || o.Sequence != c.Sequence {
-		j.object(SameOutcome, p, e.Slot, "returns another command's outcome for position %d", i)
+		j.addObjection(SameOutcome, p, e.Slot, "returns another command's outcome for position %d", i)
 		return
 	}
 	if o.Verdict != paxos.Applied || o.Session == 0 {
@@ -141,7 +146,8 @@ func (j *Judge) judgeEffect(p *process, e *paxos.Entry, i int, o *paxos.Outcome)
 	}
 	at := place{o.Slot, o.Position}
 	if first, had := j.effects[c.Name()]; had && first != at {
-		j.object(SameOutcome, p, e.Slot, "lets a command take effect twice: %s, and before in slot %d at %d", tell(o), first.slot, first.position)
+		j.addObjection(SameOutcome, p, e.Slot, "lets a command take effect twice: %s, and before in slot %d at %d",
+			describeOutcome(o), first.slot, first.position)
 		return
 	}
 	j.effects[c.Name()] = at
@@ -149,27 +155,28 @@ func (j *Judge) judgeEffect(p *process, e *paxos.Entry, i int, o *paxos.Outcome)
 		return
 	}
 	first := j.commandAt(at)
-	if s := j.slots.look(at.slot); at.slot <= e.Slot && first == nil && (s == nil || s.chosen == nil && s.applied == nil) && j.maybeChosen(at.slot, nil) {
+	if s := j.slots.look(at.slot); at.slot <= e.Slot && first == nil &&
+		(s == nil || s.chosen == nil && s.applied == nil) && j.maybeChosen(at.slot, nil) {
 		return // the judge has not seen that slot's value
 	}
-	if at.slot > e.Slot || first == nil || first.Name() != c.Name() && !noted(first, c.Key) {
-		j.object(SameOutcome, p, e.Slot,
-			"says that the command at position %d took effect at another command's position: %s", i, tell(o))
+	if at.slot > e.Slot || first == nil || first.Name() != c.Name() && !mayHaveKey(first, c.Key) {
+		j.addObjection(SameOutcome, p, e.Slot,
+			"says that the command at position %d took effect at another command's position: %s", i, describeOutcome(o))
 	}
 }
 
-// noted reports whether a command may have been recorded under an idempotency key. The key may be the command's own, or
-// that of a part of a bundle.
-func noted(c *paxos.Command, key string) bool {
-	return key != "" && (c.Key == key || bundles(c) && withLength(c.Body, key))
+// mayHaveKey reports whether a command may have been recorded under an idempotency key. The key may be the command's
+// own, or that of a part of a bundle.
+func mayHaveKey(c *paxos.Command, key string) bool {
+	return key != "" && (c.Key == key || mayBeBundle(c) && containsWithLength(c.Body, key))
 }
 
-// bundles reports whether a command may be a bundle, whose parts have their own keys and results. This package does not
-// decode bundles.
-func bundles(c *paxos.Command) bool { return c.Key == "" }
+// mayBeBundle reports whether a command may be a bundle, whose parts have their own keys and results. This package does
+// not decode bundles.
+func mayBeBundle(c *paxos.Command) bool { return c.Key == "" }
 
-// withLength reports whether b contains text, preceded by its length as a varint.
-func withLength(b []byte, text string) bool {
+// containsWithLength reports whether b contains text, preceded by its length as a varint.
+func containsWithLength(b []byte, text string) bool {
 	return bytes.Contains(b, append(binary.AppendUvarint(nil, uint64(len(text))), text...))
 }
 

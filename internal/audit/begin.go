@@ -23,23 +23,24 @@ func begins(r paxos.Record) bool {
 func (j *Judge) wroteBeginning(p *process, a *acceptor, r paxos.FloorRecord) {
 	j.counts.Floors++
 	if a.floor > 1 || a.highest > 0 {
-		j.object(BelowFloor, p, 0, "begins its log at slot %d, but already had a log", r.Floor)
+		j.addObjection(BelowFloor, p, 0, "begins its log at slot %d, but already had a log", r.Floor)
 	}
 	a.floor = max(a.floor, r.Floor)
 	if b := &j.begin; b.floor != 0 {
 		if b.floor != r.Floor || b.time != r.Time {
-			j.object(BelowFloor, p, 0,
+			j.addObjection(BelowFloor, p, 0,
 				"begins its log at slot %d and log time %d, but another began at slot %d and log time %d",
 				r.Floor, r.Time, b.floor, b.time)
 		}
 		return
 	}
 	if j.below > 1 {
-		j.object(BelowFloor, p, 0, "begins its log at slot %d, but slot 1 is chosen", r.Floor)
+		j.addObjection(BelowFloor, p, 0, "begins its log at slot %d, but slot 1 is chosen", r.Floor)
 	}
 	if holders, needed := len(j.begin.given[r.Floor]),
 		j.copies(j.options.Snapshots, nil); j.options.Live && holders < needed {
-		j.object(BelowFloor, p, 0, "begins its log at slot %d, but only %d of %d learners have the state before it",
+		j.addObjection(BelowFloor, p, 0,
+			"begins its log at slot %d, but only %d of %d learners have the state before it",
 			r.Floor, holders, needed)
 	}
 	j.begin.floor, j.begin.time = r.Floor, r.Time
@@ -47,9 +48,9 @@ func (j *Judge) wroteBeginning(p *process, a *acceptor, r paxos.FloorRecord) {
 	j.raiseBelow()
 }
 
-// gaveState records a state that a learner receives before the cluster is formed. It returns false if the cluster
-// exists, in which case the state must come from its log.
-func (j *Judge) gaveState(p *process, applied paxos.Slot) bool {
+// recordInitialState records a state that a learner receives before the cluster is formed. It returns false if the
+// cluster exists, in which case the state must come from its log.
+func (j *Judge) recordInitialState(p *process, applied paxos.Slot) bool {
 	if !j.options.Live || j.member != nil || applied <= j.below {
 		return false
 	}

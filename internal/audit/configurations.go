@@ -73,7 +73,7 @@ func (j *Judge) list(p *process, c *paxos.Configuration) *voters {
 			j.disks[disk] = a
 		}
 		if a.bit == 0 && len(j.acceptors) == MaxAcceptors {
-			j.object(Configuration, p, c.At, "lists one more disk than the %d that can be judged", MaxAcceptors)
+			j.addObjection(Configuration, p, c.At, "lists one more disk than the %d that can be judged", MaxAcceptors)
 		} else if a.bit == 0 {
 			a.bit, a.absent = 1<<len(j.acceptors), slices.Contains(j.options.Absent, a.id)
 			j.acceptors = append(j.acceptors, a)
@@ -88,7 +88,7 @@ func (j *Judge) list(p *process, c *paxos.Configuration) *voters {
 func (j *Judge) stated(p *process, c *paxos.Configuration) {
 	if old := j.byAt[c.At]; old != nil {
 		if old != c && !reflect.DeepEqual(old, c) {
-			j.object(Configuration, p, c.At, "states %+v, where %+v was stated", *c, *old)
+			j.addObjection(Configuration, p, c.At, "states %+v, where %+v was stated", *c, *old)
 		}
 		return
 	}
@@ -113,7 +113,7 @@ func (j *Judge) statedVoters(p *process, c *paxos.Configuration) {
 		v = j.list(p, c)
 	}
 	if !v.SameVoters(&c.Set) || v.since != 0 && c.Since != 0 && v.since != c.Since {
-		j.object(Configuration, p, c.At, "states other disks, sizes or another beginning for configuration %d",
+		j.addObjection(Configuration, p, c.At, "states other disks, sizes or another beginning for configuration %d",
 			c.Number)
 	}
 	if v.since != 0 || c.Since == 0 {
@@ -121,10 +121,11 @@ func (j *Judge) statedVoters(p *process, c *paxos.Configuration) {
 	}
 	v.since = c.Since
 	if value, chosen := j.Chosen(c.Since); chosen && c.Number > 0 && c.Since <= c.At && value.Began != c.Number {
-		j.object(Configuration, p, c.Since, "says that configuration %d began here, but the value does not", c.Number)
+		j.addObjection(Configuration, p, c.Since, "says that configuration %d began here, but the value does not",
+			c.Number)
 	}
 	if before := j.byNumber[c.Number-1]; c.Number > 0 && before != nil && before.last >= c.Since {
-		j.object(Configuration, p, before.last,
+		j.addObjection(Configuration, p, before.last,
 			"says that configuration %d began in slot %d, but this slot was chosen under the previous configuration",
 			c.Number, c.Since)
 	}
@@ -136,7 +137,7 @@ func (j *Judge) chosenUnder(p *process, at paxos.Slot, ballot paxos.Ballot) {
 	v := j.byNumber[ballot.Config]
 	v.last = max(v.last, at)
 	if next := j.byNumber[ballot.Config+1]; next != nil && next.since != 0 && next.since <= at {
-		j.object(Configuration, p, at,
+		j.addObjection(Configuration, p, at,
 			"completes a quorum under ballot %v, but the next configuration began in slot %d",
 			ballot, next.since)
 	}
@@ -158,7 +159,7 @@ func (j *Judge) completed(p *process, c *paxos.Configuration) {
 		}
 	}
 	if needed := j.copies(2, c); holders < needed {
-		j.object(Configuration, p, c.At,
+		j.addObjection(Configuration, p, c.At,
 			"says that configuration %d is complete, but only %d of %d learners have saved slot %d",
 			c.Number, holders, needed, base)
 	}
@@ -168,7 +169,7 @@ func (j *Judge) completed(p *process, c *paxos.Configuration) {
 // (no-vote).
 func (j *Judge) knowsBallot(p *process, a *acceptor, b paxos.Ballot) {
 	if c := a.identity.Configuration; b.Config > 0 && (c == nil || c.Number < b.Config) {
-		j.object(NoVote, p, 0, "takes part in ballot %v, whose configuration is not on its disk", b)
+		j.addObjection(NoVote, p, 0, "takes part in ballot %v, whose configuration is not on its disk", b)
 	}
 }
 
@@ -176,7 +177,7 @@ func (j *Judge) knowsBallot(p *process, a *acceptor, b paxos.Ballot) {
 // the order of ballots for that, because the roles use the same order, and would share its bugs.
 func (j *Judge) staysBound(p *process, a *acceptor, b paxos.Ballot) {
 	if b.Config < a.promise.Config && !b.Less(a.promise) {
-		j.object(PromiseRegress, p, 0, "takes part in ballot %v after the promise %v of a later configuration",
+		j.addObjection(PromiseRegress, p, 0, "takes part in ballot %v after the promise %v of a later configuration",
 			b, a.promise)
 	}
 }
@@ -185,6 +186,6 @@ func (j *Judge) staysBound(p *process, a *acceptor, b paxos.Ballot) {
 func (j *Judge) mayVote(p *process, a *acceptor, b paxos.Ballot) {
 	j.knowsBallot(p, a, b)
 	if v := j.byNumber[b.Config]; v != nil && a.standing == paxos.Member && v.bits&a.bit == 0 {
-		j.object(NoVote, p, 0, "accepts under ballot %v, whose configuration does not list its disk", b)
+		j.addObjection(NoVote, p, 0, "accepts under ballot %v, whose configuration does not list its disk", b)
 	}
 }

@@ -11,7 +11,7 @@ import (
 func (j *Judge) wroteFloor(p *process, a *acceptor, floor paxos.Slot) {
 	j.counts.Floors++
 	if floor <= a.floor {
-		j.object(BelowFloor, p, 0, "writes the floor %d after the floor %d", floor, a.floor)
+		j.addObjection(BelowFloor, p, 0, "writes the floor %d after the floor %d", floor, a.floor)
 	}
 	a.floor = max(a.floor, floor)
 	j.claim(p, floorClaim, floor)
@@ -29,18 +29,19 @@ func (j *Judge) wroteFloor(p *process, a *acceptor, floor paxos.Slot) {
 		}
 	}
 	if holders < needed {
-		j.object(BelowFloor, p, 0, "truncates below slot %d, which only %d of %d learners reported in their second "+
-			"newest snapshot", floor, holders, needed)
+		j.addObjection(BelowFloor, p, 0,
+			"truncates below slot %d, which only %d of %d learners reported in their second "+
+				"newest snapshot", floor, holders, needed)
 	}
 }
 
 // saidFloor checks that a floor in a message was on disk at some moment of the turn.
 func (j *Judge) saidFloor(p *process, a *acceptor, floor paxos.Slot) {
 	if floor < a.floorBefore {
-		j.object(BelowFloor, p, 0, "reports the floor %d after the floor %d", floor, a.floorBefore)
+		j.addObjection(BelowFloor, p, 0, "reports the floor %d after the floor %d", floor, a.floorBefore)
 	}
 	if floor > a.floor {
-		j.object(WrittenBeforeSaid, p, 0, "reports the floor %d, but %d is on its disk", floor, a.floor)
+		j.addObjection(WrittenBeforeSaid, p, 0, "reports the floor %d, but %d is on its disk", floor, a.floor)
 	}
 	j.claim(p, floorClaim, floor)
 }
@@ -48,7 +49,7 @@ func (j *Judge) saidFloor(p *process, a *acceptor, floor paxos.Slot) {
 // aboveFloor checks that an acceptor reports no vote in a slot that it truncated in an earlier turn.
 func (j *Judge) aboveFloor(p *process, a *acceptor, at paxos.Slot) {
 	if at < a.floorBefore {
-		j.object(BelowFloor, p, at, "says that it accepted below its floor %d", a.floorBefore)
+		j.addObjection(BelowFloor, p, at, "says that it accepted below its floor %d", a.floorBefore)
 	}
 }
 
@@ -56,11 +57,11 @@ func (j *Judge) aboveFloor(p *process, a *acceptor, at paxos.Slot) {
 // voted (highest).
 func (j *Judge) saidHighest(p *process, a *acceptor, m paxos.HighestIs) {
 	if m.Bound < a.promises[0].Config {
-		j.object(Highest, p, m.Slot, "says that it is bound by configuration %d, but it promised %v",
+		j.addObjection(Highest, p, m.Slot, "says that it is bound by configuration %d, but it promised %v",
 			m.Bound, a.promises[0])
 	}
 	if m.Slot < a.highestBefore {
-		j.object(Highest, p, m.Slot, "says that its highest slot is %d, but it voted in slot %d",
+		j.addObjection(Highest, p, m.Slot, "says that its highest slot is %d, but it voted in slot %d",
 			m.Slot, a.highestBefore)
 	}
 }

@@ -28,7 +28,8 @@ func (j *Judge) useDisk(p *process, disk paxos.StoreOf) {
 // waits, is then a member while it is listed, and finally leaves. It never returns to an earlier standing.
 func (j *Judge) wroteIdentity(p *process, id paxos.Identity) {
 	if old := p.disk.identity; old.Standing == paxos.Member && old.Store != id.Store {
-		j.object(Identity, p, 0, "was a member with the disk %v and writes another identity, %v with the disk %v", old.Store, id.Standing, id.Store)
+		j.addObjection(Identity, p, 0, "was a member with the disk %v and writes another identity, %v with the disk %v",
+			old.Store, id.Standing, id.Store)
 	}
 	j.useDisk(p, paxos.StoreOf{Acceptor: p.node.id, Store: id.Store})
 	a := p.disk
@@ -36,15 +37,16 @@ func (j *Judge) wroteIdentity(p *process, id paxos.Identity) {
 	a.identity, a.standing = id, id.Standing
 	a.identities = append(a.identities, id)
 	if id.Node != a.id {
-		j.object(Identity, p, 0, "writes the identity of %s", id.Node)
+		j.addObjection(Identity, p, 0, "writes the identity of %s", id.Node)
 	}
 	if id.Configuration == nil && id.Standing <= paxos.Member && id.Config.Stamp() != j.config.Stamp() {
-		j.object(Identity, p, 0, "writes an identity for the acceptors %v", id.Config.Acceptors)
+		j.addObjection(Identity, p, 0, "writes an identity for the acceptors %v", id.Config.Acceptors)
 	}
 	if standingOrder[id.Standing] < standingOrder[old.Standing] || atOf(id.Configuration) < atOf(old.Configuration) ||
 		old.Standing == paxos.Member && id.Standing == paxos.Member && id.Configuration == nil {
-		j.object(Identity, p, 0, "was %v with the configuration of slot %d, and writes another identity, %v with "+
-			"that of slot %d",
+		j.addObjection(Identity, p, 0,
+			"was %v with the configuration of slot %d, and writes another identity, %v with "+
+				"that of slot %d",
 			old.Standing, atOf(old.Configuration), id.Standing, atOf(id.Configuration))
 	}
 	if id.Configuration != nil {
@@ -64,20 +66,22 @@ func (j *Judge) wroteMember(p *process, id *paxos.Identity) {
 		c = paxos.First(id.Stores, j.config.Learners)
 	}
 	if id.Store == 0 || !c.Lists(paxos.StoreOf{Acceptor: p.node.id, Store: id.Store}) {
-		j.object(Identity, p, 0, "becomes a member with the disk %v, which is not among the members' disks", id.Store)
+		j.addObjection(Identity, p, 0, "becomes a member with the disk %v, which is not among the members' disks",
+			id.Store)
 	}
 	if j.member == nil {
 		j.member = id
 	}
 	switch first := j.byNumber[0]; {
 	case j.member.Cluster != id.Cluster:
-		j.object(Identity, p, 0, "becomes a member of cluster %v, but %s belongs to cluster %v",
+		j.addObjection(Identity, p, 0, "becomes a member of cluster %v, but %s belongs to cluster %v",
 			id.Cluster, j.member.Node, j.member.Cluster)
 	case id.Configuration != nil:
 	case first == nil:
 		j.list(p, c)
 	case !first.SameVoters(&c.Set):
-		j.object(Identity, p, 0, "becomes a member with a list of disks that differs from that of %s", j.member.Node)
+		j.addObjection(Identity, p, 0, "becomes a member with a list of disks that differs from that of %s",
+			j.member.Node)
 	}
 }
 
@@ -87,7 +91,7 @@ func (j *Judge) claimed(p *process, standing paxos.Standing, is func(*paxos.Iden
 	a := p.disk
 	switch {
 	case a == nil:
-		j.object(Identity, p, 0, "is not an acceptor but says that it is %v", standing)
+		j.addObjection(Identity, p, 0, "is not an acceptor but says that it is %v", standing)
 		return false
 	case standing == paxos.Blank || standing == paxos.Mute:
 		a.lowered, a.lowers = standing, true
@@ -98,7 +102,10 @@ func (j *Judge) claimed(p *process, standing paxos.Standing, is func(*paxos.Iden
 			return a.votes()
 		}
 	}
-	j.object(Identity, p, 0, "says that it is %v, of a cluster or with disks that are not in its identity (%v of cluster %v with the disk %v)", standing, a.identity.Standing, a.identity.Cluster, a.identity.Store)
+	j.addObjection(Identity, p, 0,
+		"says that it is %v, of a cluster or with disks that are not in its identity "+
+			"(%v of cluster %v with the disk %v)",
+		standing, a.identity.Standing, a.identity.Cluster, a.identity.Store)
 	return false
 }
 
@@ -125,13 +132,13 @@ func (j *Judge) speaks(p *process, store paxos.StoreID, does string) bool {
 	a := p.disk
 	switch {
 	case a == nil:
-		j.object(NoVote, p, 0, "%s but is not an acceptor", does)
+		j.addObjection(NoVote, p, 0, "%s but is not an acceptor", does)
 		return false
 	case !a.votes():
-		j.object(NoVote, p, 0, "%s as an acceptor that is %v", does, a.standing)
+		j.addObjection(NoVote, p, 0, "%s as an acceptor that is %v", does, a.standing)
 		return false
 	case a.identity.Store != store:
-		j.object(NoVote, p, 0, "%s with the disk %v, but its own is %v", does, store, a.identity.Store)
+		j.addObjection(NoVote, p, 0, "%s with the disk %v, but its own is %v", does, store, a.identity.Store)
 		return false
 	}
 	return true

@@ -112,7 +112,7 @@ func (j *Judge) process(id paxos.NodeID, number uint64) *process {
 	return n.latest
 }
 
-// Began reports that a process has started. Its number must be unique for the node. The judge assumes that an
+// Began tells the judge that a process has started. Its number must be unique for the node. The judge assumes that an
 // acceptor's disk is as the previous process left it, unless Found is called.
 func (j *Judge) Began(node paxos.NodeID, process uint64) {
 	p := j.process(node, process)
@@ -122,12 +122,12 @@ func (j *Judge) Began(node paxos.NodeID, process uint64) {
 	}
 }
 
-// Wrote reports that all records of one turn are durable.
+// Wrote tells the judge that all records of one turn are durable.
 func (j *Judge) Wrote(node paxos.NodeID, process uint64, records []paxos.Record) {
 	p := j.process(node, process)
 	if p.disk == nil {
 		if len(records) > 0 {
-			j.object(Identity, p, 0, "is not an acceptor but writes %d records", len(records))
+			j.addObjection(Identity, p, 0, "is not an acceptor but writes %d records", len(records))
 		}
 		return
 	}
@@ -145,7 +145,7 @@ func (j *Judge) Said(node paxos.NodeID, process uint64, sent []paxos.Envelope) {
 	for i := range sent {
 		j.counts.Envelopes++
 		if sent[i].From != node && sent[i].Message.Kind() != paxos.KindLocal {
-			j.object(Identity, p, 0, "speaks as %s", sent[i].From)
+			j.addObjection(Identity, p, 0, "speaks as %s", sent[i].From)
 		}
 		if !seen.again(sent[i].Message) {
 			j.said(p, &sent[i])
@@ -156,7 +156,7 @@ func (j *Judge) Said(node paxos.NodeID, process uint64, sent []paxos.Envelope) {
 	}
 }
 
-// Turned reports a whole turn: it calls Wrote if there are records, and then Said.
+// Turned tells the judge of a whole turn: it calls Wrote if there are records, and then Said.
 func (j *Judge) Turned(node paxos.NodeID, process uint64, records []paxos.Record, sent []paxos.Envelope) {
 	if len(records) > 0 {
 		j.Wrote(node, process, records)

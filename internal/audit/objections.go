@@ -78,7 +78,8 @@ func (o Objection) String() string {
 // keptObjections bounds how many objections are kept. Counts.Objections counts them all.
 const keptObjections = 100
 
-func (j *Judge) object(checker string, p *process, slot paxos.Slot, format string, args ...any) {
+// addObjection records that process p has violated the rule that checker names.
+func (j *Judge) addObjection(checker string, p *process, slot paxos.Slot, format string, args ...any) {
 	j.counts.Objections++
 	if len(j.objections) < keptObjections {
 		j.objections = append(j.objections, Objection{checker, p.node.id, slot, fmt.Sprintf(format, args...)})

@@ -84,7 +84,7 @@ func NewOnlooker() *Onlooker {
 	return &Onlooker{acceptors: map[paxos.NodeID]Shown{}, runs: map[string]*shownRun{}, values: map[paxos.Slot]shownValue{}, compared: map[paxos.Slot]bool{}}
 }
 
-func (o *Onlooker) object(checker string, node paxos.NodeID, slot paxos.Slot, format string, args ...any) {
+func (o *Onlooker) addObjection(checker string, node paxos.NodeID, slot paxos.Slot, format string, args ...any) {
 	if len(o.objections) < keptObjections {
 		o.objections = append(o.objections, Objection{checker, node, slot, fmt.Sprintf(format, args...)})
 	}
@@ -101,13 +101,14 @@ func (o *Onlooker) Acceptor(id paxos.NodeID, now Shown) {
 		return
 	}
 	if now.Promise.Less(old.Promise) {
-		o.object(PromiseRegress, id, 0, "shows the promise %v after the promise %v", now.Promise, old.Promise)
+		o.addObjection(PromiseRegress, id, 0, "shows the promise %v after the promise %v", now.Promise, old.Promise)
 	}
 	if now.Floor < old.Floor {
-		o.object(BelowFloor, id, 0, "shows the floor %d after the floor %d", now.Floor, old.Floor)
+		o.addObjection(BelowFloor, id, 0, "shows the floor %d after the floor %d", now.Floor, old.Floor)
 	}
 	if now.Highest < old.Highest {
-		o.object(Highest, id, now.Highest, "shows %d as the highest slot that it voted in, after %d", now.Highest, old.Highest)
+		o.addObjection(Highest, id, now.Highest, "shows %d as the highest slot that it voted in, after %d", now.Highest,
+			old.Highest)
 	}
 }
 
@@ -130,18 +131,20 @@ func (o *Onlooker) Event(id paxos.NodeID, process string, e ShownEvent) {
 	case "promise", "accepted":
 		m, ok := markOf(e.Ballot)
 		if !ok {
-			o.object(Identity, id, e.Slot, "shows the invalid ballot %q", e.Ballot)
+			o.addObjection(Identity, id, e.Slot, "shows the invalid ballot %q", e.Ballot)
 			return
 		}
 		o.counts.Promises++
 		if m.compare(r.promise) < 0 {
-			o.object(PromiseRegress, id, e.Slot, "shows in event %d %s under ballot %s after ballot %d.%s", e.Number, e.Kind, e.Ballot, r.promise.number, r.promise.proposer)
+			o.addObjection(PromiseRegress, id, e.Slot, "shows in event %d %s under ballot %s after ballot %d.%s",
+				e.Number, e.Kind, e.Ballot, r.promise.number, r.promise.proposer)
 			return
 		}
 		r.promise = m
 	case "applied":
 		if e.Slot <= r.applied {
-			o.object(AppliedChosen, id, e.Slot, "applies slot %d in event %d after slot %d", e.Slot, e.Number, r.applied)
+			o.addObjection(AppliedChosen, id, e.Slot, "applies slot %d in event %d after slot %d", e.Slot, e.Number,
+				r.applied)
 		}
 		r.applied = max(r.applied, e.Slot)
 	}
@@ -157,7 +160,8 @@ func (o *Onlooker) Chosen(learner paxos.NodeID, e paxos.Entry) {
 		o.counts.Slots++
 		o.values[e.Slot] = shownValue{digest, learner}
 	case first.digest != digest:
-		o.object(OneValuePerSlot, learner, e.Slot, "has %v as chosen, but %s showed %v", digest, first.by, first.digest)
+		o.addObjection(OneValuePerSlot, learner, e.Slot, "has %v as chosen, but %s showed %v", digest, first.by,
+			first.digest)
 	case first.by != learner && !o.compared[e.Slot]:
 		o.counts.Compared++
 		o.compared[e.Slot] = true

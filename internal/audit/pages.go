@@ -27,9 +27,10 @@ func (j *Judge) page(p *process, a *acceptor, g page) {
 		j.written(p, a, v)
 		switch {
 		case v.slot < g.floor:
-			j.object(BelowFloor, p, v.slot, "reports a vote below its floor %d", g.floor)
+			j.addObjection(BelowFloor, p, v.slot, "reports a vote below its floor %d", g.floor)
 		case v.slot < g.first || v.slot >= end || v.slot <= last:
-			j.object(VoteLost, p, v.slot, "reports a misplaced vote in the page from slot %d to %d", g.first, g.next)
+			j.addObjection(VoteLost, p, v.slot, "reports a misplaced vote in the page from slot %d to %d", g.first,
+				g.next)
 			return
 		}
 		last = v.slot
@@ -46,9 +47,9 @@ func (j *Judge) page(p *process, a *acceptor, g page) {
 		switch {
 		case must == nil:
 		case i == len(j.scratch) || j.scratch[i].slot != at:
-			j.object(VoteLost, p, at, "does not report its vote under ballot %v", must.ballot)
+			j.addObjection(VoteLost, p, at, "does not report its vote under ballot %v", must.ballot)
 		case j.scratch[i].ballot.Less(must.ballot):
-			j.object(VoteLost, p, at, "reports its vote under ballot %v, not the one under %v",
+			j.addObjection(VoteLost, p, at, "reports its vote under ballot %v, not the one under %v",
 				j.scratch[i].ballot, must.ballot)
 		}
 	}

@@ -13,12 +13,12 @@ func (j *Judge) promised(p *process, a *acceptor, b paxos.Ballot) {
 	case b == a.promises[0] && len(a.promises) == 1:
 		// The usual case.
 	case a.promise.Less(b):
-		j.object(WrittenBeforeSaid, p, 0, "reports the promise %v, but %v is on its disk", b, a.promise)
+		j.addObjection(WrittenBeforeSaid, p, 0, "reports the promise %v, but %v is on its disk", b, a.promise)
 	case !slices.Contains(a.promises, b):
-		j.object(PromiseRegress, p, 0, "reports the promise %v after the promise %v", b, a.promises[0])
+		j.addObjection(PromiseRegress, p, 0, "reports the promise %v after the promise %v", b, a.promises[0])
 	}
 	if b.Less(a.said) {
-		j.object(PromiseRegress, p, 0, "reports the promise %v after it reported %v", b, a.said)
+		j.addObjection(PromiseRegress, p, 0, "reports the promise %v after it reported %v", b, a.said)
 		return
 	}
 	a.said = b
@@ -40,7 +40,8 @@ func (j *Judge) saidAccepted(p *process, a *acceptor, m paxos.Accepted) {
 	j.promised(p, a, m.Ballot)
 	for _, at := range m.Slots {
 		if s := j.slots.look(at); s == nil || s.vote(a.bit, m.Ballot) == nil {
-			j.object(WrittenBeforeSaid, p, at, "says that it accepted a value under ballot %v that is not on its disk",
+			j.addObjection(WrittenBeforeSaid, p, at,
+				"says that it accepted a value under ballot %v that is not on its disk",
 				m.Ballot)
 		}
 		j.aboveFloor(p, a, at)
@@ -72,5 +73,5 @@ func (j *Judge) written(p *process, a *acceptor, v *voteSaid) {
 			}
 		}
 	}
-	j.object(WrittenBeforeSaid, p, v.slot, "reports a vote under ballot %v that is not on its disk", v.ballot)
+	j.addObjection(WrittenBeforeSaid, p, v.slot, "reports a vote under ballot %v that is not on its disk", v.ballot)
 }

@@ -15,10 +15,10 @@ func (j *Judge) uses(p *process, b paxos.Ballot, proposing bool) {
 	l := p.lead
 	if l == nil || l.ballot != b {
 		if l != nil && b.Number <= l.ballot.Number && b.Less(l.ballot) {
-			j.object(OneStartPerBallot, p, 0, "uses ballot %v after ballot %v", b, l.ballot)
+			j.addObjection(OneStartPerBallot, p, 0, "uses ballot %v after ballot %v", b, l.ballot)
 		}
 		if b.Proposer != p.node.id {
-			j.object(OneStartPerBallot, p, 0, "uses ballot %v of %s", b, b.Proposer)
+			j.addObjection(OneStartPerBallot, p, 0, "uses ballot %v of %s", b, b.Proposer)
 		}
 		if l = j.ballots[b]; l == nil {
 			j.counts.Ballots++
@@ -26,7 +26,9 @@ func (j *Judge) uses(p *process, b paxos.Ballot, proposing bool) {
 			j.ballots[b] = l
 		}
 		if l.by != p {
-			j.object(OneStartPerBallot, p, 0, "uses ballot %v (start %v) in process %d, which process %d of %s used", b, b.Start, p.id, l.by.id, l.by.node.id)
+			j.addObjection(OneStartPerBallot, p, 0,
+				"uses ballot %v (start %v) in process %d, which process %d of %s used", b, b.Start, p.id, l.by.id,
+				l.by.node.id)
 		}
 		p.lead = l
 	}
@@ -54,7 +56,8 @@ func (j *Judge) saidAccept(p *process, m paxos.Accept) {
 			bound = j.bound(m.Ballot)
 		}
 		if s := j.slots.at(at); !j.safe(s, o, bound) || !j.safeBefore(s, o) {
-			j.object(SafeProposal, p, at, "proposes %v under ballot %v: no quorum has promised that ballot and allows it", o.hash(), m.Ballot)
+			j.addObjection(SafeProposal, p, at,
+				"proposes %v under ballot %v: no quorum has promised that ballot and allows it", o.hash(), m.Ballot)
 		}
 	}
 }

@@ -66,7 +66,8 @@ func (j *Judge) said(p *process, e *paxos.Envelope) {
 func (j *Judge) saidAcceptor(p *process, e *paxos.Envelope) {
 	a := p.disk
 	if a != nil && e.At > atOf(a.identity.Configuration) {
-		j.object(WrittenBeforeSaid, p, 0, "speaks with the configuration of slot %d, which is not on its disk", e.At)
+		j.addObjection(WrittenBeforeSaid, p, 0, "speaks with the configuration of slot %d, which is not on its disk",
+			e.At)
 	}
 	switch m := e.Message.(type) {
 	case paxos.Surveyed:
@@ -102,7 +103,8 @@ func (j *Judge) saidAcceptor(p *process, e *paxos.Envelope) {
 		}
 	case paxos.Heard:
 		if j.speaks(p, m.Store, "answers a leader") && m.Ballot.Less(a.promises[0]) {
-			j.object(PromiseRegress, p, 0, "hears the leader of ballot %v after the promise %v", m.Ballot, a.promises[0])
+			j.addObjection(PromiseRegress, p, 0, "hears the leader of ballot %v after the promise %v", m.Ballot,
+				a.promises[0])
 		}
 	}
 }

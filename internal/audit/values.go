@@ -16,7 +16,8 @@ func (j *Judge) offer(p *process, at paxos.Slot, ballot paxos.Ballot, value *pax
 		if equalValues(&o.value, value) {
 			return o
 		}
-		j.object(OneValuePerBallot, p, at, "has %v under ballot %v, where %v was proposed", value.Digest(), ballot, o.hash())
+		j.addObjection(OneValuePerBallot, p, at, "has %v under ballot %v, where %v was proposed", value.Digest(),
+			ballot, o.hash())
 	}
 	o := &offer{ballot: ballot, value: *value, next: *place}
 	o.first = o
@@ -35,7 +36,8 @@ func (j *Judge) offer(p *process, at paxos.Slot, ballot paxos.Ballot, value *pax
 }
 
 func (j *Judge) unsafe(p *process, at paxos.Slot, o, chosen *offer) {
-	j.object(SafeProposal, p, at, "has %v under ballot %v, although %v was chosen under the lower ballot %v", o.hash(), o.ballot, chosen.hash(), chosen.ballot)
+	j.addObjection(SafeProposal, p, at, "has %v under ballot %v, although %v was chosen under the lower ballot %v",
+		o.hash(), o.ballot, chosen.hash(), chosen.ballot)
 }
 
 // vote records that an acceptor has written a vote for an offer. The votes of a quorum choose the offer.
@@ -64,7 +66,7 @@ func (j *Judge) choose(p *process, at paxos.Slot, o *offer) {
 	}
 	if c := s.chosen; c != nil {
 		if c.first != o.first {
-			j.object(OneValuePerSlot, p, at, "makes %v chosen under ballot %v, but %v was chosen under ballot %v",
+			j.addObjection(OneValuePerSlot, p, at, "makes %v chosen under ballot %v, but %v was chosen under ballot %v",
 				o.hash(), o.ballot, c.hash(), c.ballot)
 		}
 		if o.ballot.Less(c.ballot) {

@@ -49,7 +49,7 @@ func (j *Judge) claim(p *process, kind claimKind, below paxos.Slot) {
 }
 
 func (j *Judge) overclaims(p *process, kind claimKind, below, at paxos.Slot) {
-	j.object(claimCheckers[kind], p, at, "%s that every slot below %d is chosen, but slot %d is not",
+	j.addObjection(claimCheckers[kind], p, at, "%s that every slot below %d is chosen, but slot %d is not",
 		claimWords[kind], below, at)
 }
 
