@@ -83,8 +83,8 @@ type Config struct {
 	TickMillis uint64 // log time per tick
 	// Chores, if set, returns the housekeeping commands that are due at log time now, such as lease expiries.
 	Chores func(now paxos.LogTime) [][]byte
-	// The field Nothing, if set, is a no-op command. It needs no session, and is admitted even when disks are full.
-	Nothing []byte
+	// NoOp, if set, is a no-op command. It needs no session, and is admitted even when disks are full.
+	NoOp []byte
 
 	// Members.
 

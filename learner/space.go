@@ -11,9 +11,9 @@ func (l *Learner) saveExtra() {
 	case l.cfg.Store == 0 || !l.known.Done() || !l.saver.MayBeginExtra(l.tick):
 	case l.saver.IsBehind(l.next):
 		l.saveSnapshot()
-	case l.cfg.Nothing != nil:
+	case l.cfg.NoOp != nil:
 		l.saver.Force()
-		l.proposeChores(l.cfg.Nothing)
+		l.proposeChores(l.cfg.NoOp)
 	}
 }
 
@@ -36,12 +36,12 @@ func (l *Learner) SaveAgain() {
 // discarded data a little at a time, with each slot that it applies (see Config.Sweeping). The writes of clients are
 // blocked, so shrink supplies those slots by proposing no-ops, one at a time.
 func (l *Learner) shrink() {
-	if !l.saver.LacksRoom() && !l.room.Full || l.cfg.Sweeping == nil || l.cfg.Nothing == nil {
+	if !l.saver.LacksRoom() && !l.room.Full || l.cfg.Sweeping == nil || l.cfg.NoOp == nil {
 		return
 	}
 	isSweeping := l.cfg.Sweeping()
 	if l.saver.NoteShrinking(isSweeping, l.tick); isSweeping {
-		l.propose(newChore(l.cfg.Nothing, l.next))
+		l.propose(newChore(l.cfg.NoOp, l.next))
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 func newHelper(t tester) *fixture {
 	return newFixtureWith(t, &machine{}, func(c *learner.Config) {
 		withDisk(c)
-		c.Nothing = []byte("nothing")
+		c.NoOp = []byte("nothing")
 	})
 }
 
@@ -103,7 +103,7 @@ func TestAStateWithoutRoomShrinksSlotBySlot(t *testing.T) {
 	left := 3
 	d := newFixtureWith(t, &machine{}, func(c *learner.Config) {
 		withDisk(c)
-		c.Nothing, c.Sweeping = []byte("nothing"), func() bool { return left > 0 }
+		c.NoOp, c.Sweeping = []byte("nothing"), func() bool { return left > 0 }
 	})
 	full := paxos.Nack{Reason: paxos.DiskFull}
 	d.chosen(1)

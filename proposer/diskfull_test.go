@@ -14,7 +14,7 @@ import (
 // sequences free space.
 func full(t *testing.T, ids ...paxos.NodeID) (*lab, paxos.Ballot) {
 	cfg := configOf("p1", 7)
-	cfg.Frees = func(c paxos.Command) bool { return c.Sequence%2 == 0 }
+	cfg.AddsNoData = func(c paxos.Command) bool { return c.Sequence%2 == 0 }
 	l := &lab{t: t, p: proposer.New(cfg)}
 	b := l.elect()
 	for _, id := range []paxos.NodeID{"a1", "a2", "a3"} {

@@ -60,7 +60,7 @@ func (p *Proposer) admit(commands []paxos.Command, w waiter) []paxos.Command {
 	var admitted []paxos.Command
 	var refused []paxos.CommandName
 	for _, c := range commands {
-		if p.queue.isPending(c.Name()) || p.cfg.Frees(c) {
+		if p.queue.isPending(c.Name()) || p.cfg.AddsNoData(c) {
 			admitted = append(admitted, c)
 		} else {
 			refused = append(refused, c.Name())
@@ -74,13 +74,13 @@ func (p *Proposer) admit(commands []paxos.Command, w waiter) []paxos.Command {
 
 // diskFull reports whether a write needs the vote of a nearly full disk.
 func (p *Proposer) diskFull() bool {
-	return p.cfg.Frees != nil && p.lead.needsFullDisk(p.voters, p.hears)
+	return p.cfg.AddsNoData != nil && p.lead.needsFullDisk(p.voters, p.hears)
 }
 
 // spares reports whether a disk gets no proposals, because it is nearly full and a quorum has room. The disk keeps the
 // rest of its room for the deletes and renewals that need its vote if another acceptor fails.
 func (p *Proposer) spares(disk paxos.StoreOf) bool {
-	return p.lead.full[disk] && p.cfg.Frees != nil && !p.diskFull()
+	return p.lead.full[disk] && p.cfg.AddsNoData != nil && !p.diskFull()
 }
 
 func (p *Proposer) refuse(to waiter, names []paxos.CommandName, why paxos.Reason, uncertain bool) {

@@ -46,9 +46,9 @@ type Config struct {
 	MaxWaitingBytes int // the same limit in bytes
 
 	Counting paxos.Counting
-	// Frees reports whether a command frees disk space. While no quorum of acceptors has room,
-	// only such commands are admitted. If Frees is nil, all are.
-	Frees func(paxos.Command) bool
+	// AddsNoData reports whether a command stores no new data, such as a delete. While no quorum of acceptors has room,
+	// only such commands are admitted. If AddsNoData is nil, all are.
+	AddsNoData func(paxos.Command) bool
 }
 
 // Phase is the state of a proposer.

@@ -318,9 +318,9 @@ func (l Limits) checkOp(o *Op, left *int) error {
 	return l.checkTxn(o.Txn, left)
 }
 
-// Frees reports whether a command adds no data, so that it is accepted even when the disks are almost full. It returns
-// false for a malformed command.
-func Frees(body []byte) bool {
+// AddsNoData reports whether a command stores no new data, so that it is accepted even when the disks are almost full.
+// It returns false for a malformed command.
+func AddsNoData(body []byte) bool {
 	if _, body = withoutUser(body); isBundle(body) {
 		return false
 	}

@@ -87,7 +87,7 @@ func TestCheckRequiresSessionExceptForMaintenance(t *testing.T) {
 func TestFreesIsTrueOnlyForCommandsThatAddNoData(t *testing.T) {
 	for _, body := range bodies() {
 		if op := body[1]; op != 6 {
-			if want := op != 1 && op != 7 && op != 12 && op != 14 && op != 16; kv.Frees(body) != want {
+			if want := op != 1 && op != 7 && op != 12 && op != 14 && op != 16; kv.AddsNoData(body) != want {
 				t.Errorf("operation %d frees: %v", op, !want)
 			}
 		}
@@ -99,12 +99,12 @@ func TestFreesIsTrueOnlyForCommandsThatAddNoData(t *testing.T) {
 		ptr(ops(kv.Op{Txn: ptr(ops(write))})): false, ptr(ops(kv.Op{Increment: &kv.Increment{Key: "k"}})): false,
 		ptr(ops(kv.Op{Append: &kv.ListAppend{Key: "k", Item: "1"}})): false,
 	} {
-		if kv.Frees(kv.Encode(*command)) != want {
+		if kv.AddsNoData(kv.Encode(*command)) != want {
 			t.Errorf("%+v frees: %v", command, !want)
 		}
 	}
-	if kv.Frees([]byte{1, 99}) || kv.Frees(nil) {
-		t.Error("Frees is true for a body that cannot be decoded")
+	if kv.AddsNoData([]byte{1, 99}) || kv.AddsNoData(nil) {
+		t.Error("AddsNoData is true for a body that cannot be decoded")
 	}
 }
 

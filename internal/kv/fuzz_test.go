@@ -44,7 +44,7 @@ func FuzzCommand(f *testing.F) {
 			if errors.As(err, new(*paxos.NewerError)) {
 				return
 			}
-			if !errors.Is(err, kv.ErrUnknownCommand) || kv.Frees(body) {
+			if !errors.Is(err, kv.ErrUnknownCommand) || kv.AddsNoData(body) {
 				t.Fatal(err)
 			}
 			return
@@ -55,7 +55,7 @@ func FuzzCommand(f *testing.F) {
 		// Any command that decodes can be applied, with the same effect at every machine.
 		one, other := newTestbed(t), newTestbed(t)
 		_ = kv.Check(paxos.Command{Session: 1, Sequence: 1, Body: body})
-		_ = kv.Frees(body)
+		_ = kv.AddsNoData(body)
 		for _, session := range []paxos.SessionID{0, 1} {
 			c := paxos.Command{Session: session, Sequence: 90000, Admitted: one.m.Applied(), Body: body}
 			one.one(5*hour, c)

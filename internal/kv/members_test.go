@@ -83,7 +83,7 @@ func TestMembersChangeOnlyFromVersion2AndNeverByASession(t *testing.T) {
 	if kv.Check(byClient) == nil || kv.Check(maintain(first)) != nil {
 		t.Errorf("with a session: %v; without: %v", kv.Check(byClient), kv.Check(maintain(first)))
 	}
-	if !kv.Frees(kv.Encode(first)) || !kv.Frees(kv.Encode(paxos.Hold{Learner: "l1"})) {
+	if !kv.AddsNoData(kv.Encode(first)) || !kv.AddsNoData(kv.Encode(paxos.Hold{Learner: "l1"})) {
 		t.Error("full disks keep the members from changing")
 	}
 	if b.one(1, maintain(first)); b.m.Members().Configuration == nil || b.m.WantsMembers() {

@@ -45,7 +45,7 @@ const ownDiskSpares = 4
 // Connect completes a learner's settings with what the learner needs from its machine. raise returns the version to
 // which the learner should raise the cluster, or nil. The learner proposes all steps to it together.
 func Connect(c learner.Config, m Machine, rules rsm.Rules, raise func() *rsm.Raise) learner.Config {
-	c.Counting, c.Nothing, c.Encode = rules.Count, rules.Nothing, rsm.Encode
+	c.Counting, c.NoOp, c.Encode = rules.Count, rules.NoOp, rsm.Encode
 	c.Members, c.Sweeping, c.Full, c.Eras = m.Members, m.Sweeping, m.Full, m.Eras
 	c.Chores = func(now paxos.LogTime) [][]byte {
 		bodies := m.Chores(now)

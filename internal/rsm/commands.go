@@ -9,8 +9,8 @@ import (
 	"paxos/paxos"
 )
 
-// The body of a command begins with BodyVersion and the number of its operation. The layer has the numbers below, and
-// its applications have the others. Logs on disk contain these numbers, so none may be reused.
+// The body of a command begins with BodyVersion and the number of its operation. This package uses the
+// operation numbers below, and an Application may use all others. Logs on disk contain the numbers, so never reuse one.
 const (
 	BodyVersion = 1
 
@@ -35,16 +35,19 @@ type Open struct{}
 // Touch does nothing but keep its session open.
 type Touch struct{}
 
-// ExpireSession closes a session if its last use was at Used, and a day of log time has passed. Learners propose it.
+// ExpireSession closes a session that has been idle for a day of log time. Learners propose this command. Used is the
+// time of the last use that the learner saw: if the session was used again since then, the command does nothing.
 type ExpireSession struct {
 	Session paxos.SessionID
 	Used    paxos.LogTime
 }
 
-// Raise makes Version the cluster's version, if it is the next one. Learners propose it when all nodes read Version.
+// Raise sets the cluster's version, which decides the formats that nodes may write. It does nothing unless Version is
+// the current version plus one. Learners propose this command once every node runs a release that can read Version.
 type Raise struct {
 	Version paxos.Number
-	// IfEmpty makes the command do nothing if a user has ever changed the state. Only stored logs have it.
+	// IfEmpty makes the command do nothing if a user has ever changed the state. This release never sets
+	// the field, but must still apply the commands in older logs that have it set.
 	IfEmpty bool
 }
 
@@ -102,7 +105,7 @@ func Decode(body []byte) (command any, err error) {
 // Raises reports whether body is that of a Raise.
 func Raises(body []byte) bool { return len(body) > 1 && body[1] == opRaise }
 
-// TraitsOf returns the traits of one of the layer's commands, or zero.
+// TraitsOf returns the traits of one of this package's commands, or zero for any other command.
 func TraitsOf(command any) Traits {
 	switch command.(type) {
 	case Open:
@@ -113,18 +116,20 @@ func TraitsOf(command any) Traits {
 	return Traits{}
 }
 
-// Rules let the nodes that have no state machine handle an application's commands and states.
+// Rules holds what a node must know about an application's commands and states without running its state machine.
+// Only learners run the machine, but other nodes, such as proposers, also count and check commands.
 type Rules struct {
-	// Count returns how many commands of users a body holds.
+	// Count returns how many user commands are bundled in a body.
 	Count paxos.Counting
-	// Frees reports whether a command is accepted while disks are full.
-	Frees func(body []byte) bool
+	// AddsNoData reports whether a command stores no new data. Only such commands are accepted while disks are full.
+	AddsNoData func(body []byte) bool
 	// Raises reports whether a command raises the cluster's version.
 	Raises func(body []byte) bool
 	// Check returns an error for a command that the machine could not read, or that is too large.
 	Check func(paxos.Command) error
-	// Nothing is an idempotent command that leaves the users' data as it is.
-	Nothing []byte
-	// ReadState is the inverse of WriteTo of the machine's states.
+	// NoOp is the body of an idempotent command that does not change the users' data. A learner proposes it when it
+	// needs the log to advance by a slot.
+	NoOp []byte
+	// ReadState decodes a state that the state's WriteTo method has encoded.
 	ReadState func(io.Reader) (paxos.State, error)
 }

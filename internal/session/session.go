@@ -25,9 +25,9 @@ type Config struct {
 	Counting paxos.Counting
 	Links    paxos.Links
 	// Version, if set, returns the cluster's version as far as this node knows it. While that is below
-	// paxos.OldestVersion, the session sends only the commands for which Frees reports that they add no data.
-	Version func() paxos.Number
-	Frees   func(body []byte) bool
+	// paxos.OldestVersion, the session sends only the commands for which AddsNoData returns true.
+	Version    func() paxos.Number
+	AddsNoData func(body []byte) bool
 	// Open is the body of the command that opens the session; if it is nil, the session counts as
 	// open. Touch is the body of the command that keeps it alive after TouchTicks without a
 	// command.

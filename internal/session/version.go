@@ -20,7 +20,7 @@ func (s *Session) holdUntilRaised() (held []paxos.Sequence) {
 	}
 	s.unsent = slices.DeleteFunc(s.unsent, func(sequence paxos.Sequence) bool {
 		p := s.pending[sequence]
-		if p == nil || s.cfg.Frees(p.command.Body) {
+		if p == nil || s.cfg.AddsNoData(p.command.Body) {
 			return false
 		}
 		held, p.refusal = append(held, sequence), paxos.Refused{Reason: paxos.OldVersion}

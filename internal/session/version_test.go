@@ -11,7 +11,7 @@ func TestOldClusterGetsOnlyCommandsThatAddNoData(t *testing.T) {
 	version := paxos.OldestVersion - 1
 	n := newNetwork(t, func(c *session.Config) {
 		c.Version = func() paxos.Number { return version }
-		c.Frees = func(body []byte) bool { return string(body) == "delete" }
+		c.AddsNoData = func(body []byte) bool { return string(body) == "delete" }
 	})
 	n.answers["p1"] = direct
 	n.run(2)

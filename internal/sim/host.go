@@ -252,7 +252,7 @@ func (w *World) proposerConfig(h *host) proposer.Config {
 		ElectionTicks: s.ElectionTicks, HeartbeatTicks: s.HeartbeatTicks, SurveyTicks: max(1, s.ElectionTicks/4), ResendTicks: 2,
 		ProbeTicks: s.probeTicks(), Version: w.version, Links: w.linksOf(h),
 		Window: s.Window, MaxBatch: s.Batch, MaxBatchBytes: 1 << 16, MaxWaiting: 64, MaxWaitingBytes: 1 << 16,
-		Frees: func(c paxos.Command) bool { return w.rules.Frees(c.Body) }}
+		AddsNoData: func(c paxos.Command) bool { return w.rules.AddsNoData(c.Body) }}
 }
 
 // probeTicks returns the interval of Locate messages.
@@ -263,7 +263,7 @@ func (w *World) sessionConfig(h *host) session.Config {
 		Seed: w.draw(), SurveyTicks: 2, ResendTicks: 3, ProbeTicks: w.scenario.probeTicks(), Version: w.sessionVersion,
 		RetryTicks: 2, AbandonTicks: 300, KeptOutcomes: 8, MaxPending: 64, MaxBytes: 1 << 12, Links: w.linksOf(h),
 		Open: rsm.Encode(rsm.Open{}), Touch: rsm.Encode(rsm.Touch{}), TouchTicks: 200, PendingBytes: 1 << 16,
-		Frees: w.rules.Frees}
+		AddsNoData: w.rules.AddsNoData}
 }
 
 // end ends a process. Its unsent messages are lost.

@@ -41,6 +41,6 @@ func Rules(limits kv.Limits) rsm.Rules {
 		_, err := CheckCommand(c, limits)
 		return err
 	}
-	return rsm.Rules{Count: kv.Commands, Frees: kv.Frees, Raises: kv.Raises, Check: check,
-		Nothing: kv.Encode(kv.Compact{Kept: true}), ReadState: kv.ReadState}
+	return rsm.Rules{Count: kv.Commands, AddsNoData: kv.AddsNoData, Raises: kv.Raises, Check: check,
+		NoOp: kv.Encode(kv.Compact{Kept: true}), ReadState: kv.ReadState}
 }

@@ -126,7 +126,7 @@ func (r *running) makeProposer() routes.Role {
 		ProbeTicks: s.Ticks(s.Election / probesPerPeriod), Version: r.clusterVersion, Links: r.link,
 		MaxBatch: batchCommands, MaxBatchBytes: max(batchBytes, s.MaxValueBytes),
 		MaxWaiting: waitingCommands, MaxWaitingBytes: int(r.budget.Shares.Leader),
-		Counting: rules.Count, Frees: func(c paxos.Command) bool { return rules.Frees(c.Body) },
+		Counting: rules.Count, AddsNoData: func(c paxos.Command) bool { return rules.AddsNoData(c.Body) },
 	})
 	return routes.Role{Proposer: p, Rules: rules}
 }
@@ -141,7 +141,7 @@ func (r *running) makeSession() routes.Role {
 		OwnLearnerBusy: r.Busy, Counting: r.Application.Rules().Count, Seeds: s.Seeds(),
 		Session: paxos.SessionID(random.ID()), Seed: random.ID(),
 		ProbeTicks: s.Ticks(s.Election / probesPerPeriod), Links: r.link,
-		Version: r.clusterVersion, Frees: r.Application.Rules().Frees,
+		Version: r.clusterVersion, AddsNoData: r.Application.Rules().AddsNoData,
 		SurveyTicks: s.Ticks(pullAfter), ResendTicks: s.Ticks(sendAgainAfter), RetryTicks: s.Ticks(retryAfter),
 		AbandonTicks: s.Ticks(abandonAfter), KeptOutcomes: keptOutcomes, KeptBytes: keptBytes, FreshTicks: s.Ticks(freshAfter), MaxPending: pendingCommands, MaxBytes: batchBytes,
 		Open: rsm.Encode(rsm.Open{}), Touch: rsm.Encode(rsm.Touch{}), TouchTicks: s.Ticks(touchAfter),

@@ -175,12 +175,12 @@ func Rules(maxBytes int) rsm.Rules {
 			}
 			return err
 		},
-		Frees: func(body []byte) bool {
+		AddsNoData: func(body []byte) bool {
 			_, bundle := unwrap(body)
 			return bundle == nil // a user's command may add data
 		},
-		Raises:  rsm.Raises,
-		Nothing: check,
+		Raises: rsm.Raises,
+		NoOp:   check,
 		ReadState: func(r io.Reader) (paxos.State, error) {
 			s, err := Skim(r)
 			if err != nil {

@@ -234,7 +234,7 @@ func (s *Store) Probe(ctx context.Context, fresh Freshness) error {
 func (s *Store) Do(ctx context.Context, by store.Caller, command any) (kv.Result, error) {
 	var done store.CommandResult
 	err := s.retry(ctx, isRefusal, func(left time.Duration) (err error) {
-		if s.node.LacksRoom.Load() && !kv.Frees(kv.Encode(command)) {
+		if s.node.LacksRoom.Load() && !kv.AddsNoData(kv.Encode(command)) {
 			// Wait briefly for a truncation. A refusal at the caller's deadline would look like a timeout.
 			left = min(left/2, 2*s.node.Settings.RequestTimeout)
 		}
@@ -245,7 +245,7 @@ func (s *Store) Do(ctx context.Context, by store.Caller, command any) (kv.Result
 	switch {
 	case err != nil && CodeOf(err) == serve.DiskFull:
 		s.fullAt.Store(time.Now().UnixNano())
-	case err == nil && s.fullAt.Load() != 0 && !kv.Frees(kv.Encode(command)):
+	case err == nil && s.fullAt.Load() != 0 && !kv.AddsNoData(kv.Encode(command)):
 		s.ForgetFull()
 	}
 	return done.Result, err
