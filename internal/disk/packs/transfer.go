@@ -147,32 +147,32 @@ func stemsOf(files []snapshot.File) map[string]bool {
 	return stems
 }
 
-// Stock implements snapshot.Transfer.
-func (t *transfer) Stock(files []snapshot.File, c *paxos.Configuration) (stock snapshot.Stock, err error) {
+// Inventory implements snapshot.Transfer.
+func (t *transfer) Inventory(files []snapshot.File, c *paxos.Configuration) (inventory snapshot.Inventory, err error) {
 	l, err := t.shelf.newLoader()
 	if err != nil {
-		return stock, err
+		return inventory, err
 	}
 	parts := map[string]int64{}
 	for _, name := range l.names {
 		if stem, ok := strings.CutSuffix(name, snapshot.PartSuffix); ok {
 			if parts[stem], err = t.sizeOf(name); err != nil {
-				return stock, err
+				return inventory, err
 			}
-			stock.Useless += parts[stem]
+			inventory.Unrelated += parts[stem]
 		}
 	}
 	for _, f := range files {
 		size, isPart := parts[stemOf(f.Name)]
-		if stock.Useless -= size; !isPart && l.exists(f.Name) {
+		if inventory.Unrelated -= size; !isPart && l.exists(f.Name) {
 			size = f.Size
 		}
-		stock.Present, stock.Needed = stock.Present+size, stock.Needed+f.Size-size
+		inventory.Present, inventory.Needed = inventory.Present+size, inventory.Needed+f.Size-size
 		if Copies(paxos.Members{Configuration: c}) > 1 && !l.exists(stemOf(f.Name)+snapshot.TwinSuffix) {
-			stock.Needed += f.Size
+			inventory.Needed += f.Size
 		}
 	}
-	return stock, nil
+	return inventory, nil
 }
 
 // Expect implements snapshot.Transfer.

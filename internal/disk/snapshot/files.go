@@ -104,24 +104,24 @@ func (k *Keeper) takeFilePart(m paxos.WritePart) ([]paxos.Message, error) {
 // admit prepares the disk for the files of the incoming root, or returns a refusal.
 func (k *Keeper) admit(m paxos.WritePart) ([]paxos.Message, error) {
 	files := k.incoming.files
-	stock, err := k.transfer.Stock(files.list, m.Configuration)
+	inventory, err := k.transfer.Inventory(files.list, m.Configuration)
 	if err != nil {
 		return nil, err
 	}
 	// After a restart the learner does not know which source it was using. Refusing once each source whose files mostly
 	// differ from those on disk leads it back to that source.
-	if k.refusedSources != nil && !k.refusedSources[m.From] && stock.Useless > stock.Present {
+	if k.refusedSources != nil && !k.refusedSources[m.From] && inventory.Unrelated > inventory.Present {
 		k.refusedSources[m.From] = true
-		return refused(m, fmt.Sprintf("%d bytes of another learner's files are here", stock.Useless)), nil
+		return refused(m, fmt.Sprintf("%d bytes of another learner's files are here", inventory.Unrelated)), nil
 	}
 	k.refusedSources = nil
 	if err := cmp.Or(k.tidy(), k.transfer.Expect(files.list)); err != nil {
 		return nil, err
 	}
-	if refusal, err := k.checkRoom(m, stock.Needed+roomToLeave(stock.Needed)); refusal != nil || err != nil {
+	if refusal, err := k.checkRoom(m, inventory.Needed+roomToLeave(inventory.Needed)); refusal != nil || err != nil {
 		return refusal, err
 	}
-	files.admitted, files.have = true, stock.Present
+	files.admitted, files.have = true, inventory.Present
 	return nil, nil
 }
 
