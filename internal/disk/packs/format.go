@@ -11,11 +11,28 @@ import (
 	"paxos/internal/kv"
 )
 
+// A pack is a file of changes, and a change is one version of a key. The file holds the values of all its changes, and
+// then their heads. A head is a change without its value:
+//
+//	0                       headsAt                size
+//	+-------+-------+-------+------+------+--------+
+//	| value | value |  ...  | head | head |  ...   |
+//	+-------+-------+-------+------+------+--------+
+//
+//	head:  | key | mod | sub | create | version | lease | size of the value | hash of the value |
+//
+// The file does not describe itself. The root, which is the snapshot file that lists the packs, has a note for each
+// pack. The note says where the heads begin, and has a bit for each change, which is set if the state keeps the change:
+//
+//	note:  | headsAt | number of changes | hash of all heads | bits |
+//
+// The package comment has the encoding of the fields.
+
 // layout describes the file of a pack.
 type layout struct {
-	size, headsAt int64
-	count         int // number of changes
-	headsHash     uint64
+	size, headsAt int64  // the file's size, and the offset of its first head, in bytes
+	count         int    // number of changes
+	headsHash     uint64 // hash of all bytes from headsAt on
 }
 
 // bitset has a bit for each change of a pack.
@@ -27,11 +44,13 @@ func (b bitset) has(i uint32) bool { return b[i/8]&(1<<(i%8)) != 0 }
 func (b bitset) set(i uint32)      { b[i/8] |= 1 << (i % 8) }
 func (b bitset) clear(i uint32)    { b[i/8] &^= 1 << (i % 8) }
 
-func (l layout) note(kept bitset) []byte {
+// encodeNote returns the note that a root stores for this pack.
+func (l layout) encodeNote(kept bitset) []byte {
 	return append(codec.PutID(codec.PutUint(codec.PutUint(nil, uint64(l.headsAt)), l.count), l.headsHash), kept...)
 }
 
-func readNote(f snapshot.File) (layout, bitset, error) {
+// decodeNote returns the layout of a pack, and the set of its changes that the state keeps.
+func decodeNote(f snapshot.File) (layout, bitset, error) {
 	r := codec.NewReader(f.Note)
 	l := layout{f.Size, int64(r.Uint32("offset of the heads")), int(r.Uint32("changes")), r.ID("hash of the heads")}
 	kept := bitset(r.Rest())
@@ -46,7 +65,8 @@ func appendHead(b []byte, h *kv.Head) []byte {
 	return codec.PutID(codec.PutUint(codec.PutUint(codec.PutUint(b, h.Version), h.Lease), h.Size), h.Hash)
 }
 
-// readHead returns the key separately, so that a dead change costs no memory.
+// readHead decodes one head. It returns the key separately, as bytes, so that no string is allocated for a change that
+// the state no longer keeps.
 func readHead(r *codec.Reader) (key []byte, _ kv.Head) {
 	return r.Bytes("key"), kv.Head{
 		Mod:     kv.Revision(r.Uint("mod revision")),
@@ -59,9 +79,12 @@ func readHead(r *codec.Reader) (key []byte, _ kv.Head) {
 	}
 }
 
-// summand returns what a change adds to the root's sum. The change's position within its revision counts only if the
-// change is in the kv.Trail, because a backup does not keep the positions of other changes.
-func summand(c *kv.Change, inTrail bool) uint64 {
+// changeChecksum returns a hash of a change's head. A root stores the sum of these hashes over all kept changes.
+//
+// inTrail says whether the change is in the kv.Trail, the recent history that watchers can still read. Only then does
+// the hash cover the change's position within its revision, because a backup does not keep the positions of other
+// changes.
+func changeChecksum(c *kv.Change, inTrail bool) uint64 {
 	h, position := c.Head(), uint64(0)
 	if inTrail {
 		position = uint64(h.Sub) + 1
@@ -74,8 +97,8 @@ func summand(c *kv.Change, inTrail bool) uint64 {
 	return xxhash.Sum64(b[:])
 }
 
-// headBytes is about the size of a head without its key.
+// headBytes estimates the encoded size of a head, without its key.
 const headBytes = 24
 
-// weight returns about how many bytes a change takes in a pack.
+// weight estimates how many bytes a change takes in a pack.
 func weight(c *kv.Change) int64 { return int64(c.Len()) + headBytes }

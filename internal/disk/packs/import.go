@@ -33,7 +33,7 @@ func (s *Shelf) Body(state paxos.State) io.WriterTo {
 func sumOf(view *kv.View) (sum uint64) {
 	trail := view.Trail()
 	for c := range view.Changes() {
-		sum += summand(c, trail.Has(c))
+		sum += changeChecksum(c, trail.Has(c))
 	}
 	return sum
 }

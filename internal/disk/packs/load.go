@@ -136,7 +136,7 @@ func (l *loader) read(p *pack, offset, size int64, hash uint64) error {
 
 // load opens a pack, reads its heads, and creates a kv.Change for each change that the root keeps.
 func (l *loader) load(f snapshot.File) (*pack, error) {
-	layout, kept, err := readNote(f)
+	layout, kept, err := decodeNote(f)
 	if err != nil {
 		return nil, asDamage(l.shelf.path(f.Name), 0, err)
 	}

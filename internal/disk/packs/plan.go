@@ -53,7 +53,7 @@ func (s *Shelf) home(c *kv.Change) (_ *pack, index uint32) {
 func (s *Shelf) walk(view *kv.View) *plan {
 	p, trail := &plan{shares: map[*pack]*share{}}, view.Trail()
 	for c := range view.Changes() {
-		p.sum += summand(c, trail.Has(c))
+		p.sum += changeChecksum(c, trail.Has(c))
 		pack, index := s.home(c)
 		if pack == nil {
 			p.unsaved = append(p.unsaved, c)
@@ -91,19 +91,19 @@ func (s *Shelf) follow(trail *kv.Trail) (*plan, error) {
 			return false
 		}
 		part.kept.clear(index)
-		if p.sum, part.weight = p.sum-summand(c, false), part.weight-weight(c); part.weight == 0 {
+		if p.sum, part.weight = p.sum-changeChecksum(c, false), part.weight-weight(c); part.weight == 0 {
 			delete(p.shares, pack)
 		}
 		return true
 	}
 	for c, replaced := range trail.Dropped(s.trail) {
-		p.sum += summand(c, false) - summand(c, true)
+		p.sum += changeChecksum(c, false) - changeChecksum(c, true)
 		if replaced != nil && !bury(replaced) || c.Head().Version == 0 && !bury(c) {
 			return nil, fmt.Errorf("%w: a change up to revision %d is in no pack", errBooks, c.Head().Mod)
 		}
 	}
 	for c := range trail.Added(s.trail) {
-		p.unsaved, p.sum = append(p.unsaved, c), p.sum+summand(c, true)
+		p.unsaved, p.sum = append(p.unsaved, c), p.sum+changeChecksum(c, true)
 	}
 	slices.SortFunc(p.unsaved, (*kv.Change).Compare)
 	return p, nil

@@ -96,7 +96,7 @@ func (s Salvage) read(f snapshot.File, b []byte, offset int64, hash uint64) *Loo
 
 // heads returns the heads of a pack, or nil if no copy has them intact.
 func (s Salvage) heads(f snapshot.File) (heads []packedHead) {
-	l, kept, err := readNote(f)
+	l, kept, err := decodeNote(f)
 	if err != nil {
 		return nil
 	}

@@ -163,7 +163,7 @@ func (r *root) State() paxos.State { return r.view }
 func (r *root) Files() (files []snapshot.File) {
 	for _, p := range r.packs() {
 		files = append(files,
-			snapshot.File{Name: p.stem + snapshot.FileSuffix, Size: p.size, Note: p.note(r.shares[p].kept)})
+			snapshot.File{Name: p.stem + snapshot.FileSuffix, Size: p.size, Note: p.encodeNote(r.shares[p].kept)})
 	}
 	return files
 }

@@ -78,7 +78,7 @@ func (t *transfer) verify(f snapshot.File, suffix string, pause snapshot.Pause) 
 // withPack calls use with one copy of a pack whose heads are intact. The pack has the changes that f keeps.
 func (t *transfer) withPack(f snapshot.File, suffix string, use func(*pack, packedFile) error) error {
 	return t.withFile(stemOf(f.Name)+suffix, func(file packedFile) error {
-		layout, kept, err := readNote(f)
+		layout, kept, err := decodeNote(f)
 		if err != nil {
 			return asDamage(file.path, 0, err)
 		}
@@ -209,7 +209,7 @@ func (b bitset) covers(other bitset) bool {
 // Resume implements snapshot.Transfer.
 func (t *transfer) Resume(f snapshot.File, pause snapshot.Pause) (int64, error) {
 	stem := stemOf(f.Name)
-	_, kept, err := readNote(f)
+	_, kept, err := decodeNote(f)
 	if err != nil {
 		return 0, asDamage(t.shelf.path(f.Name), 0, err)
 	}
