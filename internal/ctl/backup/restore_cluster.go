@@ -44,7 +44,7 @@ func (r *restoreCmd) createCluster(ctx context.Context, p *cli.Cluster) error {
 	if err != nil {
 		return err
 	}
-	if b.etcd != nil && !plan.Begun {
+	if b.etcd != nil && !plan.AcceptorJoined {
 		if err := r.refuseMisfits(nodes); err != nil {
 			return err
 		}
@@ -180,7 +180,7 @@ func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plan
 	if held := len(have) + plan.Held; held < plan.Needed {
 		_, hint := cli.Describe(last)
 		again := "no cluster was made; repeat the command"
-		if plan.Begun {
+		if plan.AcceptorJoined {
 			again = "repeat the command"
 		}
 		if len(have) > 0 && errors.Is(last, client.ErrConflict) {

@@ -10,6 +10,7 @@ import (
 	"paxos/paxos"
 )
 
+// Restore is the plan for making a new cluster from a backup.
 type Restore struct {
 	Cluster   paxos.ClusterID
 	Revisions Revisions
@@ -18,7 +19,9 @@ type Restore struct {
 	Learners  []diagnose.NodeStatus // the learners that must be sent the state
 	Held      int                   // how many other learners already have the state
 	Needed    int                   // how many learners must hold the state before the cluster is formed
-	Begun     bool                  // an acceptor has joined the cluster, so learners held the state at that time
+	// AcceptorJoined is true if an earlier run of this restore made an acceptor join the new cluster. Enough learners
+	// held the state at that time.
+	AcceptorJoined bool
 }
 
 // copiesFor returns how many learners must hold the restored state. The acceptors' logs do not contain it.
@@ -107,15 +110,15 @@ func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest, wanted Revisio
 		}
 		plan.Acceptors = append(plan.Acceptors, nodes[i])
 	}
-	if plan.Begun { // the learners' directories may have been emptied since then
+	if plan.AcceptorJoined { // the learners' directories may have been emptied since then
 		answer := len(plan.Learners)
 		plan.Learners = slices.DeleteFunc(plan.Learners, diagnose.NodeStatus.HasSnapshot)
 		plan.Held = answer - len(plan.Learners)
 	}
 	if answer := len(plan.Learners) + plan.Held; answer < max(1, plan.Needed) &&
-		(!plan.Begun || len(plan.Learners) > 0) {
+		(!plan.AcceptorJoined || len(plan.Learners) > 0) {
 		hint := "nothing was changed; start all nodes with their current data directories"
-		if plan.Begun {
+		if plan.AcceptorJoined {
 			hint = "nothing was changed; start the silent nodes with their current data directories"
 		}
 		return plan, exit.Errorf(exit.Unavailable, hint,
@@ -161,7 +164,7 @@ func (p *Restore) find(nodes []diagnose.NodeStatus, backup paxos.Digest) error {
 			continue
 		}
 		p.Cluster = id
-		p.Begun = p.Begun || n.Role == paxos.AcceptorRole
+		p.AcceptorJoined = p.AcceptorJoined || n.Role == paxos.AcceptorRole
 	}
 	for _, id := range ids {
 		switch {

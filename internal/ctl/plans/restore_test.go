@@ -34,68 +34,79 @@ func mute(n *diagnose.NodeStatus) { n.Health.Status, n.Health.Why = "mute", "fli
 type edit = func(*diagnose.NodeStatus)
 
 func TestRestoreChecksThatNodesCanFormTheCluster(t *testing.T) {
-	other, ours := paxos.ClusterID{7}, restoredID(5, backupDigest, ShortRevisions)
-	twice := restoredID(6, backupDigest, ShortRevisions)
-	belong := func(id paxos.ClusterID) edit { return func(n *diagnose.NodeStatus) { n.Health.Cluster = id } }
-	disk := func(id paxos.ClusterID) edit { return func(n *diagnose.NodeStatus) { n.Health.Disk.Cluster = &id } }
-	holder := func(n *diagnose.NodeStatus) { // as /health is read
-		disk(ours)(n)
+	otherCluster, thisRestore := paxos.ClusterID{7}, restoredID(5, backupDigest, ShortRevisions)
+	secondRestore := restoredID(6, backupDigest, ShortRevisions)
+	inCluster := func(id paxos.ClusterID) edit { return func(n *diagnose.NodeStatus) { n.Health.Cluster = id } }
+	diskOf := func(id paxos.ClusterID) edit { return func(n *diagnose.NodeStatus) { n.Health.Disk.Cluster = &id } }
+	hasState := func(n *diagnose.NodeStatus) { // a learner with the restored state, as /health shows it
+		diskOf(thisRestore)(n)
 		n.Health.State = map[string]any{"applied_watermark": "501", "snapshot": "500"}
 	}
 	type changes map[paxos.NodeID]edit
 	for name, c := range map[string]struct {
 		changes
-		code  int
-		words string
-		begun bool
-		given int // learners, 0 for none
+		code         int
+		wantError    string
+		wantJoined   bool
+		wantLearners int // how many learners must be sent the state
 	}{
-		"all are blank":       {given: 3},
-		"a learner is silent": {changes: changes{"learner3": silent}, given: 2},
-		"two learners are": {changes{"learner1": silent, "learner3": silent}, exit.Unavailable,
+		"all nodes are blank": {wantLearners: 3},
+		"a learner is silent": {changes: changes{"learner3": silent}, wantLearners: 2},
+		"two learners are silent": {changes{"learner1": silent, "learner3": silent}, exit.Unavailable,
 			"1 of 3 learners answer, and 2 must", false, 0},
 		"an acceptor is silent": {changes{"acceptor2": silent}, exit.Unavailable, "acceptor2 does not answer",
 			false, 0},
 		"no acceptor answers": {changes{"acceptor1": silent, "acceptor2": silent, "acceptor3": silent},
 			exit.Unavailable, "no acceptor answers", false, 0},
-		"a damaged disk": {changes{"acceptor1": mute}, exit.Conflict, "flipped", false, 0},
-		"a cluster is there": {changes{"acceptor1": belong(other), "client1": belong(other)},
-			exit.Conflict, other.String() + " is there: ", false, 0},
-		"a learner's disk is of one": {changes{"learner1": disk(other)}, exit.Conflict, "is there: learner1",
+		"an acceptor has a damaged disk": {changes{"acceptor1": mute}, exit.Conflict, "flipped", false, 0},
+		"an acceptor belongs to another cluster": {
+			changes{"acceptor1": inCluster(otherCluster), "client1": inCluster(otherCluster)},
+			exit.Conflict, otherCluster.String() + " is there: ", false, 0},
+		"a learner's disk belongs to another cluster": {
+			changes{"learner1": diskOf(otherCluster)}, exit.Conflict, "is there: learner1",
 			false, 0},
-		"a client service remembers one": {changes{"client1": belong(other)}, exit.Conflict,
+		"only a client service remembers another cluster": {
+			changes{"client1": inCluster(otherCluster)}, exit.Conflict,
 			"client1 still belong to cluster", false, 0},
-		"a learner has the state": {changes: changes{"learner1": holder}, given: 3},
-		"acceptors were asked": {changes: changes{"learner1": holder, "acceptor1": belong(ours),
-			"learner2": silent, "learner3": silent}, begun: true},
-		"a learner was emptied since": {changes: changes{"learner1": holder, "acceptor1": belong(ours),
-			"learner2": belong(ours), "learner3": silent}, begun: true, given: 1},
-		"all learners were": {changes: changes{"learner1": belong(ours), "acceptor1": belong(ours),
-			"learner2": belong(ours)}, begun: true, given: 3},
-		"all were, and two are silent": {changes{"learner1": belong(ours), "acceptor1": belong(ours),
-			"learner2": silent, "learner3": silent}, exit.Unavailable, "1 of 3 learners answer, and 2 must", true, 0},
-		"two restores were begun": {changes{"learner1": disk(ours), "learner2": disk(twice)}, exit.Conflict,
+		"a learner has the state, and no acceptor has joined": {
+			changes: changes{"learner1": hasState}, wantLearners: 3},
+		"an acceptor has joined, and the only answering learner has the state": {
+			changes: changes{"learner1": hasState, "acceptor1": inCluster(thisRestore),
+				"learner2": silent, "learner3": silent}, wantJoined: true},
+		"an acceptor has joined, and one learner has lost the state": {
+			changes: changes{"learner1": hasState, "acceptor1": inCluster(thisRestore),
+				"learner2": inCluster(thisRestore), "learner3": silent}, wantJoined: true, wantLearners: 1},
+		"an acceptor has joined, and all learners have lost the state": {
+			changes: changes{"learner1": inCluster(thisRestore), "acceptor1": inCluster(thisRestore),
+				"learner2": inCluster(thisRestore)}, wantJoined: true, wantLearners: 3},
+		"an acceptor has joined, one learner has lost the state, and two are silent": {
+			changes{"learner1": inCluster(thisRestore), "acceptor1": inCluster(thisRestore),
+				"learner2": silent, "learner3": silent},
+			exit.Unavailable, "1 of 3 learners answer, and 2 must", true, 0},
+		"learners hold two different restores of the backup": {
+			changes{"learner1": diskOf(thisRestore), "learner2": diskOf(secondRestore)}, exit.Conflict,
 			"two restores of this backup", false, 0},
-		"one of another backup, half done": {changes{"learner1": disk(restoredID(5, paxos.Digest{9}, ShortRevisions))},
+		"a learner holds an unfinished restore of another backup": {
+			changes{"learner1": diskOf(restoredID(5, paxos.Digest{9}, ShortRevisions))},
 			exit.Conflict, "is there: learner1", false, 0},
 	} {
 		nodes := blankNodes()
-		kept := false
+		resumes := false // a node has the id of an earlier run, so the plan must reuse that id
 		for i := range nodes {
 			if change := c.changes[nodes[i].ID]; change != nil {
 				change(&nodes[i])
-				kept = kept || nodes[i].Health != nil && nodes[i].ClusterID() == ours
+				resumes = resumes || nodes[i].Health != nil && nodes[i].ClusterID() == thisRestore
 			}
 		}
 		plan, err := NewRestore(nodes, backupDigest, ShortRevisions)
-		if codeOf(err) != c.code || err != nil && !strings.Contains(err.Error(), c.words) {
+		if codeOf(err) != c.code || err != nil && !strings.Contains(err.Error(), c.wantError) {
 			t.Errorf("%s: exit code %d, %v", name, codeOf(err), err)
 		}
 		if err != nil {
 			continue
 		}
-		if len(plan.Learners) != c.given || len(plan.Acceptors) != 3 || plan.Begun != c.begun ||
-			!isRestoredFrom(plan.Cluster, backupDigest) || kept != (plan.Cluster == ours) {
+		if len(plan.Learners) != c.wantLearners || len(plan.Acceptors) != 3 || plan.AcceptorJoined != c.wantJoined ||
+			!isRestoredFrom(plan.Cluster, backupDigest) || resumes != (plan.Cluster == thisRestore) {
 			t.Errorf("%s: %+v", name, plan)
 		}
 	}
@@ -111,11 +122,11 @@ func TestRestoredClusterIDIdentifiesItsBackup(t *testing.T) {
 
 // Otherwise two learners of one cluster would get different states.
 func TestRestoreResumesWithItsOriginalRevisions(t *testing.T) {
-	for _, begun := range []Revisions{ShortRevisions, LongRevisions, EarlierRevisions} {
+	for _, original := range []Revisions{ShortRevisions, LongRevisions, EarlierRevisions} {
 		nodes := blankNodes()
-		nodes[0].Health.Cluster = restoredID(5, backupDigest, begun)
-		if plan, err := NewRestore(nodes, backupDigest, ShortRevisions); err != nil || plan.Revisions != begun {
-			t.Errorf("%q is resumed as %q: %v", begun, plan.Revisions, err)
+		nodes[0].Health.Cluster = restoredID(5, backupDigest, original)
+		if plan, err := NewRestore(nodes, backupDigest, ShortRevisions); err != nil || plan.Revisions != original {
+			t.Errorf("%q is resumed as %q: %v", original, plan.Revisions, err)
 		}
 	}
 }
