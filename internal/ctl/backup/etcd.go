@@ -115,8 +115,9 @@ func etcdError(name string, err error) error {
 	return err
 }
 
-// refuseMisfits lists all that the nodes could not hold or change afterwards.
-func (r *restoreCmd) refuseMisfits(nodes []diagnose.NodeStatus) error {
+// checkEtcdImport returns an error if the nodes cannot take the etcd snapshot. It prints each misfit: a key or a state
+// that exceeds the nodes' limits, or a user, role or alarm that cannot be imported.
+func (r *restoreCmd) checkEtcdImport(nodes []diagnose.NodeStatus) error {
 	var limits []client.Limits
 	for _, n := range nodes {
 		if n.Health != nil && n.Health.Limits != nil {

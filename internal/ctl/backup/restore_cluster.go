@@ -21,75 +21,78 @@ import (
 	"paxos/paxos"
 )
 
+// RestoreResult is what paxosctl restore prints after it has made a cluster.
 type RestoreResult struct {
 	Cluster paxos.ClusterID `json:"cluster"`
-	// Source is the file or the place that was taken, and SourceCluster the cluster that has written it.
-	Source        string          `json:"source"`
-	SourceCluster paxos.ClusterID `json:"source_cluster,omitzero"`
-	Already       bool            `json:"already"` // it was made before, and nothing was changed
-	Keys          int             `json:"keys"`
-	Revision      paxos.Number    `json:"revision"`
-	Slot          paxos.Slot      `json:"slot"` // the last one before the new log
-	Learners      []paxos.NodeID  `json:"learners,omitempty"`
-	Millis        paxos.Number    `json:"took_ms"`
-	Warning       string          `json:"warning,omitempty"` // about the revisions
+	// Source names the backup that was restored. SourceCluster is the cluster from which that backup was taken.
+	Source          string          `json:"source"`
+	SourceCluster   paxos.ClusterID `json:"source_cluster,omitzero"`
+	AlreadyRestored bool            `json:"already"` // an earlier run has formed the cluster
+	Keys            int             `json:"keys"`
+	Revision        paxos.Number    `json:"revision"`
+	Slot            paxos.Slot      `json:"slot"` // the last slot before the new log begins
+	Learners        []paxos.NodeID  `json:"learners,omitempty"`
+	Millis          paxos.Number    `json:"took_ms"`
+	Warning         string          `json:"warning,omitempty"` // about the revisions
 }
 
-// createCluster installs the state on the learners. Once enough have saved it, the acceptors form a cluster whose log
-// continues from it.
+// createCluster installs the state on the learners. Once enough learners have saved it, the acceptors form a cluster
+// whose log continues from that state.
 func (r *restoreCmd) createCluster(ctx context.Context, p *cli.Cluster) error {
-	b, begun := r.backup, time.Now()
+	b, start := r.backup, time.Now()
 	_, hasKeys := b.state.(*kv.View)
 	nodes, plan, err := r.awaitPlan(ctx, p)
 	if err != nil {
 		return err
 	}
 	if b.etcd != nil && !plan.AcceptorJoined {
-		if err := r.refuseMisfits(nodes); err != nil {
+		if err := r.checkEtcdImport(nodes); err != nil {
 			return err
 		}
 	}
-	next := successor(b.state, plan)
-	out := RestoreResult{Cluster: plan.Cluster, Slot: next.Applied() - 1, Source: b.name,
+	state := newFirstState(b.state, plan)
+	out := RestoreResult{Cluster: plan.Cluster, Slot: state.Applied() - 1, Source: b.name,
 		SourceCluster: b.header.Cluster}
 	if !out.SourceCluster.IsZero() {
 		progress(&r.Printer, "restoring %s, of the cluster %s", sourceName(b.name), out.SourceCluster)
 	}
-	if out.Warning = b.revisionWarning(plan, next); out.Warning != "" {
+	if out.Warning = b.revisionWarning(plan, state); out.Warning != "" {
 		progress(&r.Printer, "%s", out.Warning)
 	}
 	if len(plan.Learners) > 0 {
-		if out.Learners, err = r.installState(ctx, p, plan, b, next); err != nil {
+		if out.Learners, err = r.installState(ctx, p, plan, b, state); err != nil {
 			return err
 		}
 	}
-	made, err := r.begin(ctx, p, plan, next)
+	made, err := r.formCluster(ctx, p, plan, state)
 	if err != nil {
 		return err
 	}
-	out.Already = made.Progress == "already"
+	out.AlreadyRestored = made.Progress == "already"
 	r.Changed("the cluster %s was restored from %s", plan.Cluster, b.name)
 	latest, err := p.AwaitReads(ctx)
-	if view, ok := next.(*kv.View); ok && errors.Is(err, client.ErrDenied) {
+	if view, ok := state.(*kv.View); ok && errors.Is(err, client.ErrDenied) {
 		r.Tell("the cluster needs a login; if root has no password, it needs TLS")
-		all, _ := view.Range(kv.Range{Span: kv.Prefix(""), CountOnly: true}) // the present cannot be compacted
+		// Count the keys in the local copy instead. Range cannot fail: the current revision is never compacted.
+		all, _ := view.Range(kv.Range{Span: kv.Prefix(""), CountOnly: true})
 		latest.Count, latest.Revision, err = paxos.Number(all.Count), paxos.Number(view.Revision()), nil
 	}
 	if err != nil {
 		return err
 	}
-	if !out.Already {
+	if !out.AlreadyRestored {
 		r.RaiseNewCluster(ctx, p)
-		r.tellUsers(next)
+		r.warnOfRestoredUsers(state)
 	}
 	out.Keys, out.Revision = int(latest.Count), latest.Revision
-	out.Millis = paxos.Number(max(time.Since(begun).Milliseconds(), 1))
+	out.Millis = paxos.Number(max(time.Since(start).Milliseconds(), 1))
 	return r.printResult(out, hasKeys)
 }
 
-// tellUsers says that old passwords and rights are back, and who is root by them.
-func (r *restoreCmd) tellUsers(next firstState) {
-	view, ok := next.(*kv.View)
+// warnOfRestoredUsers tells the operator that the users, passwords and rights are now those of the backup, and lists
+// the users that have the role root.
+func (r *restoreCmd) warnOfRestoredUsers(state firstState) {
+	view, ok := state.(*kv.View)
 	if !ok || len(view.Users().Names()) == 0 {
 		return
 	}
@@ -104,7 +107,7 @@ func (r *restoreCmd) tellUsers(next firstState) {
 }
 
 func (r *restoreCmd) printResult(out RestoreResult, hasKeys bool) error {
-	when := map[bool]string{false: "now", true: "before"}[out.Already]
+	when := map[bool]string{false: "now", true: "before"}[out.AlreadyRestored]
 	took := time.Duration(out.Millis) * time.Millisecond
 	return r.Print(out, func(row func(...any)) {
 		if !hasKeys {
@@ -117,7 +120,8 @@ func (r *restoreCmd) printResult(out RestoreResult, hasKeys bool) error {
 	})
 }
 
-// newPlan plans the restore. It refuses to resume one whose first state it cannot make again.
+// newPlan plans the restore. It refuses to resume an interrupted restore if this run would compute a different
+// first state, because all learners must begin with the same state.
 func (r *restoreCmd) newPlan(nodes []diagnose.NodeStatus) (plans.Restore, error) {
 	wanted := plans.ShortRevisions
 	if r.longRevisions {
@@ -136,10 +140,11 @@ func (r *restoreCmd) newPlan(nodes []diagnose.NodeStatus) (plans.Restore, error)
 	return plan, err
 }
 
-// installState installs the state on the plan's learners concurrently. Those that fail fetch it from the others later.
+// installState installs the state on the plan's learners concurrently. A learner that fails to install the state
+// fetches it from another learner later.
 func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plans.Restore, b *loadedBackup,
-	next firstState) ([]paxos.NodeID, error) {
-	header := snapshot.Header{Cluster: plan.Cluster, Config: plan.Config.Stamp(), Slot: next.Applied() - 1}
+	state firstState) ([]paxos.NodeID, error) {
+	header := snapshot.Header{Cluster: plan.Cluster, Config: plan.Config.Stamp(), Slot: state.Applied() - 1}
 	type answer struct {
 		id  paxos.NodeID
 		err error
@@ -150,7 +155,7 @@ func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plan
 		go func() {
 			answers <- answer{n.ID, callWatching(ctx, p, n, func(ctx context.Context) error {
 				_, err := p.Install(ctx, n.Address, func(w io.Writer) error {
-					return cli.WriteState(sumWriter{w, &written}, header, next)
+					return cli.WriteState(sumWriter{w, &written}, header, state)
 				})
 				return err
 			})}
@@ -212,8 +217,9 @@ func progress(pr *cli.Printer, format string, args ...any) {
 	}
 }
 
-func (r *restoreCmd) begin(ctx context.Context, p *cli.Cluster, plan plans.Restore,
-	next firstState) (client.Initialised, error) {
+// formCluster asks the acceptors to form the new cluster, with a log that begins at the first slot after state.
+func (r *restoreCmd) formCluster(ctx context.Context, p *cli.Cluster, plan plans.Restore,
+	state firstState) (client.Initialised, error) {
 	if r.Timeout == 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, cli.FormTimeout)
@@ -223,7 +229,7 @@ func (r *restoreCmd) begin(ctx context.Context, p *cli.Cluster, plan plans.Resto
 	for _, n := range plan.Acceptors {
 		addresses = append(addresses, n.Address)
 	}
-	ask := paxos.Begin{NewCluster: plan.Cluster, NewConfig: plan.Config, First: next.Applied(), Time: next.Time()}
+	ask := paxos.Begin{NewCluster: plan.Cluster, NewConfig: plan.Config, First: state.Applied(), Time: state.Time()}
 	made, err := r.Form(ctx, addresses, "start all acceptors; the same command resumes",
 		func(ctx context.Context, address string) (client.Initialised, error) {
 			return p.Begin(ctx, address, ask)

@@ -92,7 +92,8 @@ type firstState interface {
 	Time() paxos.LogTime
 }
 
-func successor(state paxos.State, plan plans.Restore) firstState {
+// newFirstState converts the state of a backup into the state with which the planned cluster begins.
+func newFirstState(state paxos.State, plan plans.Restore) firstState {
 	now := plan.Cluster.RestoredAt()
 	if own, ok := state.(*custom.State); ok {
 		return own.Successor(now)
