@@ -11,24 +11,29 @@ import (
 	"paxos/paxos"
 )
 
-// namedKeys is a kv.Exporter.
-type namedKeys []kv.KeyValue
+// A name is what a client calls a key. The state stores it under the key kv.FlatKey(name), which escapes reserved
+// prefixes such as "locks/". A hidden key, such as that of a lock, has no name.
 
-func (*namedKeys) Grant(kv.LeaseInfo) error         { return nil }
-func (*namedKeys) Delete(string, kv.Revision) error { return nil }
+// exportedKeys is a kv.Exporter that collects the keys that Split exports: all keys that have a name.
+type exportedKeys []kv.KeyValue
 
-func (n *namedKeys) Put(k kv.KeyValue) error {
+func (*exportedKeys) Grant(kv.LeaseInfo) error         { return nil }
+func (*exportedKeys) Delete(string, kv.Revision) error { return nil }
+
+func (n *exportedKeys) Put(k kv.KeyValue) error {
 	*n = append(*n, k)
 	return nil
 }
 
-func TestSplitLosesNothingThatARestoreKeeps(t *testing.T) {
+// Split divides a state into exported keys and a remainder. Joining the two loses only the history, which a restore
+// (View.Successor) drops anyway.
+func TestSplitThenImportRestoresTheSameState(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g, b := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}, newTestbed(t)
 		for i := range 100 {
 			b.apply(paxos.LogTime(i), g.anything(b.m), g.anything(b.m))
 		}
-		var keys namedKeys
+		var keys exportedKeys
 		var remainder, want, got bytes.Buffer
 		state := b.state()
 		revision, _, err := kv.Split(bytes.NewReader(state), &keys, &remainder)
@@ -41,7 +46,7 @@ func TestSplitLosesNothingThatARestoreKeeps(t *testing.T) {
 		}
 		for _, k := range keys {
 			if err := importer.Put(k); err != nil || !kv.Prefix("").Shows(k.Key) {
-				t.Fatalf("%q is exported: %v", k.Key, err)
+				t.Fatalf("exported key %q is hidden, or cannot be imported: %v", k.Key, err)
 			}
 		}
 		joined, _ := importer.Finish(revision)
@@ -57,7 +62,8 @@ func TestSplitLosesNothingThatARestoreKeeps(t *testing.T) {
 	})
 }
 
-func TestNamesInHasExactlyTheNamesOfASpan(t *testing.T) {
+// A name must be in the span that NamesIn returns exactly if its stored key is in the original span.
+func TestNamesInConvertsAKeySpanToANameSpan(t *testing.T) {
 	names := []string{"\x00\xff\x02a", "a", "locks/", "locks/a", "locks/b", "locks0", "z"}
 	keys := append([]string{kv.FlatKey("locks/a")}, names...)
 	for _, key := range keys {
@@ -66,7 +72,7 @@ func TestNamesInHasExactlyTheNamesOfASpan(t *testing.T) {
 			got, ok := kv.NamesIn(span)
 			for _, name := range names {
 				if span.Has(kv.FlatKey(name)) != (ok && got.Has(name)) {
-					t.Errorf("the keys %q and the names %q (%v) differ in %q", span, got, ok, name)
+					t.Errorf("key span %q and name span %q (ok: %v) disagree about the name %q", span, got, ok, name)
 				}
 			}
 		}
