@@ -225,7 +225,7 @@ func (b *run) clean(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(maxParallel)
 	for _, w := range b.workers {
-		if len(w.acked)+len(w.doubt) > 0 {
+		if len(w.acked)+len(w.uncertain) > 0 {
 			g.Go(func() error { return w.clean(ctx) })
 		}
 	}

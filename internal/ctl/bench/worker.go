@@ -20,22 +20,24 @@ type worker struct {
 	random *rand.Rand
 	last   uint64         // the number of its last write
 	acked  map[int]uint64 // the last write of each key that was acknowledged
-	// doubt has the writes with an unknown outcome, which may be applied after later ones.
-	doubt map[int][]uint64
-	names []string // idempotency keys of those
+	// uncertain has the writes with an unknown outcome, which may be applied after later ones.
+	uncertain       map[int][]uint64
+	idempotencyKeys []string // of the writes in uncertain
 }
 
 func newWorker(b *run, id int) *worker {
 	// #nosec G404 -- a load must be repeatable, not secret
 	return &worker{run: b, id: id, to: b.conns[id%len(b.conns)], random: rand.New(rand.NewPCG(uint64(id), 1)),
-		acked: map[int]uint64{}, doubt: map[int][]uint64{}}
+		acked: map[int]uint64{}, uncertain: map[int][]uint64{}}
 }
 
-// The share of puts matches the module bench. errorPause prevents a busy loop when requests fail at once.
 const (
+	// putPercent is the share of puts in a mixed load. The module test/bench uses the same share.
 	putPercent = 5
-	fillKeys   = 128
-	fillBytes  = 256 << 10
+	// fillKeys and fillBytes limit one batch of the writes that create the keys before a run.
+	fillKeys  = 128
+	fillBytes = 256 << 10
+	// errorPause is the wait after a failed request. It prevents a busy loop when requests fail at once.
 	errorPause = 5 * time.Millisecond
 )
 
@@ -89,9 +91,9 @@ func (w *worker) learn(n int, number uint64, err error) {
 		w.acked[n] = number
 	case refusedForCertain(err) || errors.Is(err, client.ErrBadRequest):
 	default:
-		w.doubt[n] = append(w.doubt[n], number)
-		if name := client.KeyOf(err); name != "" && !slices.Contains(w.names, name) {
-			w.names = append(w.names, name)
+		w.uncertain[n] = append(w.uncertain[n], number)
+		if name := client.KeyOf(err); name != "" && !slices.Contains(w.idempotencyKeys, name) {
+			w.idempotencyKeys = append(w.idempotencyKeys, name)
 		}
 	}
 }
@@ -130,7 +132,7 @@ func (w *worker) mayRead(n int, text string, missing bool) bool {
 		return !has
 	}
 	return has && text == w.values.of(w.id, number) ||
-		slices.ContainsFunc(w.doubt[n], func(number uint64) bool { return text == w.values.of(w.id, number) })
+		slices.ContainsFunc(w.uncertain[n], func(number uint64) bool { return text == w.values.of(w.id, number) })
 }
 
 func (w *worker) fill(ctx context.Context) error {
@@ -168,7 +170,7 @@ func (w *worker) putMany(ctx context.Context, from, many int) error {
 }
 
 func (w *worker) clean(ctx context.Context) error {
-	for _, name := range w.names {
+	for _, name := range w.idempotencyKeys {
 		if err := w.withTimeout(ctx,
 			func(ctx context.Context) error { _, err := w.to.Burn(ctx, name); return err }); err != nil {
 			return err
