@@ -102,8 +102,9 @@ func (p *Proposer) Stop(successor paxos.NodeID, ticks int) paxos.Effects {
 	return p.effects()
 }
 
-// Hold is a Stop without a successor that ends after ticks, so that a person can be the only proposer. A leader has up
-// to drainTicks to finish its pending commands. Another Hold replaces the time. Hold does not undo a Stop.
+// Hold keeps the proposer from leading for the given ticks, so that a person can run a round of Paxos by hand without
+// competition. As after Stop, the proposer refuses new commands, and a leader has up to drainTicks to finish its
+// pending commands. Calling Hold during a hold sets a new end for the hold. Hold does not undo a Stop.
 func (p *Proposer) Hold(ticks, drainTicks int) {
 	switch {
 	case p.stopping == nil:
