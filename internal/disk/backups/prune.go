@@ -142,12 +142,15 @@ func (b *Backup) readEncrypted(f *File) (err error) {
 	return err
 }
 
-// Prune removes a cluster's backups that are older than the newest keep good ones, and returns their names. good names
-// a backup that was just stored and read back. Other backups count as good if their headers and trailers are intact.
-// Prune never removes a file that is unreadable, or does not begin like a backup of this cluster. Nor does it remove a
-// backup newer than good, so concurrent calls always leave a good one. The zero cluster is an error, because it would
-// select all clusters.
-func Prune(ctx context.Context, p Place, cluster paxos.ClusterID, keep int, good string) (removed []string, err error) {
+// Prune removes old backups of a cluster, and returns their names. The argument keep is how many good backups to keep,
+// counted from the newest. A backup is good if its header and trailer are intact. The argument verified names a backup
+// that the caller has just stored and read back, which counts as good without another check.
+//
+// Prune never removes a file that is unreadable, or does not begin like a backup of this cluster. Nor does it remove
+// the verified backup or a newer backup, so concurrent calls always leave a good backup. The zero cluster id is an
+// error, because it would select all clusters.
+func Prune(ctx context.Context, p Place, cluster paxos.ClusterID, keep int,
+	verified string) (removed []string, err error) {
 	if cluster.IsZero() {
 		return nil, errors.New("cannot remove backups without a cluster id")
 	}
@@ -157,7 +160,7 @@ func Prune(ctx context.Context, p Place, cluster paxos.ClusterID, keep int, good
 	}
 	kept, newer := 0, true
 	for _, b := range slices.Backward(list) {
-		if b.Name == good {
+		if b.Name == verified {
 			kept, newer = kept+1, false
 			continue
 		}
