@@ -150,6 +150,9 @@ func (s *Settings) diskFlags(set *pflag.FlagSet) {
 }
 
 func (s *Settings) learnerFlags(set *pflag.FlagSet) {
+	// A learner takes a snapshot after this many bytes of log. For a large state, the interval grows to a quarter of
+	// the state's size. With values on disk, a snapshot writes only the changes, so the interval begins at an eighth of
+	// this setting. Package rsm computes the interval.
 	set.IntVar(&s.SnapshotBytes, "snapshot-bytes", 256<<20, "bytes of log between two snapshots; rises to a "+
 		"quarter of the state's size; an eighth of it with values on disk; the same on all learners")
 	set.Uint64Var(&s.SnapshotSlots, "snapshot-slots", 100000,
