@@ -32,7 +32,7 @@ func newWorker(b *run, id int) *worker {
 }
 
 const (
-	// putPercent is the share of puts in a mixed load. The module test/bench uses the same share.
+	// putPercent is the share of puts in a mixed load.
 	putPercent = 5
 	// fillKeys and fillBytes limit one batch of the writes that create the keys before a run.
 	fillKeys  = 128
