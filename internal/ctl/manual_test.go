@@ -16,7 +16,8 @@ import (
 func manual() string {
 	var b strings.Builder
 	root := newRoot(&cli.Env{})
-	fmt.Fprintf(&b, "# paxosctl\n\n<!-- Written from the commands: go test ./internal/ctl -run TestManual -update -->\n\n%s\n", prose(root.Long))
+	b.WriteString("# paxosctl\n\n<!-- Written from the commands: go test ./internal/ctl -run TestManual -update -->\n")
+	fmt.Fprintf(&b, "\n%s\n", prose(root.Long))
 	fmt.Fprintf(&b, "\n## Common flags\n\n%s\n\n```\n%s```\n", prose(commonFlagsScope), commonFlags().FlagUsages())
 	commands := commandsBelow(root)
 	shared := sharedFlags(commands)

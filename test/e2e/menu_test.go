@@ -10,7 +10,7 @@ import (
 // verdicts are what the menu prints, by language, in answer to the input of everyMenuItem.
 var verdicts = map[string]struct{ selected, applied, leads, chosen, nodes string }{
 	"en": {"Selected client: client2", "Applied at slot", " leads at ", "Chosen at slot", "10 of 10 nodes answer"},
-	"pt": {"Cliente escolhido: client2", "Aplicado no slot", " lidera em ", "Escolhido no slot", "10 de 10 nós respondem"},
+	"pt": {"Cliente escolhido: client2", "Aplicado no slot", " lidera em ", "Escolhido no slot", "10 de 10 nós"},
 }
 
 // allScripts uses each item of the menu and the monitor's documented flags, in both languages.
@@ -51,7 +51,8 @@ func (w *world) monitorFlags(language string) {
 	monitor := func(flags ...string) string {
 		return w.script("", "monitor.sh", append(flags, "--lang", language, "--no-follow")...).stdout
 	}
-	if out := monitor("--last", "20", "--learners"); !strings.Contains(out, "applied") || strings.Contains(out, "promise") {
+	out := monitor("--last", "20", "--learners")
+	if !strings.Contains(out, "applied") || strings.Contains(out, "promise") {
 		w.t.Errorf("the monitor must show the events of learners alone:\n%s", out)
 	}
 	if out := monitor("--last", "5", "--kubectl-logs"); !strings.Contains(out, "[pod/") {

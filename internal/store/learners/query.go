@@ -85,7 +85,7 @@ func (c *Client) postQuery(ctx context.Context, at attempt, read store.Read, q *
 	ticket, isFeed := budget.TicketOf(ctx), q.Kind == query.Feed
 	switch {
 	case isFeed: // it mostly waits, and its answer is small
-	case q.IsPage() && read.Seen != 0: // a user may wait for a slot that is far ahead, and must not keep a turn meanwhile
+	case q.IsPage() && read.Seen != 0: // a user may wait long for a slot, and must not keep a turn meanwhile
 		release, ok := c.holdConnection(ctx)
 		if !ok {
 			return query.Answer{}, errFull
