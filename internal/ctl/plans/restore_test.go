@@ -33,15 +33,27 @@ func mute(n *diagnose.NodeStatus) { n.Health.Status, n.Health.Why = "mute", "fli
 
 type edit = func(*diagnose.NodeStatus)
 
+var (
+	otherCluster  = paxos.ClusterID{7}
+	thisRestore   = restoredID(5, backupDigest, ShortRevisions)
+	secondRestore = restoredID(6, backupDigest, ShortRevisions)
+)
+
+func inCluster(id paxos.ClusterID) edit {
+	return func(n *diagnose.NodeStatus) { n.Health.Cluster = id }
+}
+
+func diskOf(id paxos.ClusterID) edit {
+	return func(n *diagnose.NodeStatus) { n.Health.Disk.Cluster = &id }
+}
+
+// hasState gives a learner the restored state, as /health shows it.
+func hasState(n *diagnose.NodeStatus) {
+	diskOf(thisRestore)(n)
+	n.Health.State = map[string]any{"applied_watermark": "501", "snapshot": "500"}
+}
+
 func TestRestoreChecksThatNodesCanFormTheCluster(t *testing.T) {
-	otherCluster, thisRestore := paxos.ClusterID{7}, restoredID(5, backupDigest, ShortRevisions)
-	secondRestore := restoredID(6, backupDigest, ShortRevisions)
-	inCluster := func(id paxos.ClusterID) edit { return func(n *diagnose.NodeStatus) { n.Health.Cluster = id } }
-	diskOf := func(id paxos.ClusterID) edit { return func(n *diagnose.NodeStatus) { n.Health.Disk.Cluster = &id } }
-	hasState := func(n *diagnose.NodeStatus) { // a learner with the restored state, as /health shows it
-		diskOf(thisRestore)(n)
-		n.Health.State = map[string]any{"applied_watermark": "501", "snapshot": "500"}
-	}
 	type changes map[paxos.NodeID]edit
 	for name, c := range map[string]struct {
 		changes
