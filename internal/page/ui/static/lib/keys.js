@@ -2,7 +2,7 @@
 import { Problem, readStore, write } from './api.js';
 import { base64, bytesOf, escaped, prefixEnd, textOf } from './bytes.js';
 
-/** Front ends keep their own data in keys with this prefix, such as Consul's flags and locks (internal/kv/annotations.go). */
+/** Front ends keep their own data, such as Consul's flags and locks, under this prefix (internal/kv/annotations.go). */
 const annotations = '\0\xff\x02';
 
 /** @param {string} key */
