@@ -137,7 +137,7 @@ func TestChoices(t *testing.T) {
 	s.run(t, "outcome", "k3").want(t, 3, "not seen")
 	s.run(t, "burn", "k3").want(t, 0, "ruled out")
 	s.run(t, "--key", "k3", "send", "x").want(t, 4, "burnt")
-	s.run(t, "--timeout", "0.1", "read", "--slot", "999999").want(t, 5, "not applied")
+	s.run(t, "--timeout", "0.1", "read", "--slot", "999999").want(t, 5, "Unavailable")
 	for _, n := range c.Of(paxos.ProposerRole) {
 		if n.ID != leader {
 			s.run(t, "--proposer", string(n.ID), "propose", "x").want(t, 5, "does not lead")
