@@ -11,10 +11,12 @@ import (
 	"paxos/internal/base/plaintext"
 )
 
+// Count formats a number with its noun, such as "1 key" or "2 keys".
 func Count[N ~int | ~uint64](n N, word string) string {
 	return fmt.Sprint(n, " ", Plural(int(n), word, word+"s"))
 }
 
+// OptionalCell is like Cell, but does not quote an empty text.
 func OptionalCell(text string) string {
 	if text == "" {
 		return ""
@@ -35,6 +37,7 @@ func Bytes[N ~uint64](bytes N) string {
 	return fmt.Sprintf("%.3g %s", n, units[0])
 }
 
+// Plural returns single if n is 1, and many otherwise.
 func Plural(n int, single, many string) string {
 	if n == 1 {
 		return single
@@ -42,6 +45,7 @@ func Plural(n int, single, many string) string {
 	return many
 }
 
+// List joins ids with commas.
 func List[ID ~string](ids []ID) string {
 	texts := make([]string, len(ids))
 	for i, id := range ids {
@@ -52,13 +56,15 @@ func List[ID ~string](ids []ID) string {
 
 // Cell returns text, quoted if it would disturb a table or a terminal.
 func Cell(text string) string {
-	strange := text == "" || strings.TrimSpace(text) != text || !utf8.ValidString(text) || strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })
-	if strange {
+	needsQuotes := text == "" || strings.TrimSpace(text) != text || !utf8.ValidString(text) ||
+		strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })
+	if needsQuotes {
 		return strconv.Quote(text)
 	}
 	return text
 }
 
+// Dash formats v, or returns "-" for the zero value.
 func Dash[T comparable](v T) string {
 	var zero T
 	if v == zero {
@@ -94,6 +100,7 @@ func escapedWord(text string) string {
 	return string(word) + "'"
 }
 
+// QuoteAll applies Quote to each text.
 func QuoteAll(texts []string) []string {
 	words := make([]string, len(texts))
 	for i, text := range texts {
