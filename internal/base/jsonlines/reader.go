@@ -1,8 +1,8 @@
-// Package jsonlines splits a text into the JSON objects that it holds: one in each line, or
-// in an array, or written over several lines. It bounds what one may have, and knows its line.
+// Package jsonlines splits a text into JSON objects. The objects may be one per line, in an array, or spread over
+// several lines. It limits the size of an object, and reports its line number.
 //
-// It reads no object itself. Commands of a request are split by it (internal/frontend/rest/writes), and
-// the keys of a file (internal/ctl/keyfile).
+// It does not decode the objects. It splits the commands of a request (internal/frontend/rest/writes) and the keys of a
+// file (internal/ctl/keyfile).
 package jsonlines
 
 import (
@@ -18,29 +18,29 @@ import (
 	"paxos/internal/base/codec"
 )
 
-// Blanks are what may stand between the parts of a JSON text.
+// Blanks are JSON's white space characters.
 const Blanks = " \t\r\n"
 
-// Reader splits a text into objects. Each has a line, unless the text begins with a JSON
-// array, or with an object that is written over several lines, as editors and jq write them:
-// then objects are read, whatever stands between them.
+// Reader splits a text into objects. By default each line is one object. If the text begins with a JSON array, or with
+// an object that spans several lines (as editors and jq write it), the Reader matches braces instead, and skips the
+// commas and white space between objects.
 type Reader struct {
 	In   *bufio.Reader
-	Most int    // bytes of an object
-	Noun string // what an object is, for errors
-	// Sized says that the text is known to be whole: its last line needs no line feed.
+	Most int    // the size limit of an object, in bytes
+	Noun string // what errors call an object, such as "key"
+	// Sized means that the text is known to be complete, so its last line needs no line feed.
 	Sized bool
-	// Inside says that the text begins within an array, and ends with it.
+	// Inside means that the text begins inside an array, and ends where the array ends.
 	Inside bool
 
-	begun   bool
-	objects bool // not lines
-	list    bool // an array is open
-	feeds   int  // line feeds read so far
-	at      int  // the line, from 1, where the last object begins
+	begun     bool
+	byObject  bool // split by matching braces, not by lines
+	inArray   bool // an array is open
+	lineFeeds int  // line feeds read so far
+	startLine int  // the line, from 1, where the last object begins
 }
 
-// FormError is a text that is not of the form that it must have.
+// FormError reports a malformed text.
 type FormError string
 
 // Error implements error.
@@ -48,29 +48,28 @@ func (e FormError) Error() string { return string(e) }
 
 const errUTF16 = FormError("the body is UTF-16; UTF-8 is needed")
 
-// Line is the line, from 1, where the last object begins.
-func (r *Reader) Line() int { return r.at }
+// Line returns the line, from 1, where the last object begins.
+func (r *Reader) Line() int { return r.startLine }
 
-// Next gives the next object, or an empty line. At the end of the text the error is
-// io.EOF, with what there is of a line that has no end. The text is good until the
-// next call.
+// Next returns the next object, or an empty line. At the end of the text it returns io.EOF, together with any
+// unterminated last line. The result is valid until the next call.
 func (r *Reader) Next() ([]byte, error) {
 	first := !r.begun
 	if first && r.Inside {
-		r.begun, r.objects, r.list = true, true, true
+		r.begun, r.byObject, r.inArray = true, true, true
 	} else if first {
 		if err := r.begin(); err != nil {
 			return nil, err
 		}
 		r.begun = true
 	}
-	if r.objects {
-		return r.object()
+	if r.byObject {
+		return r.readObject()
 	}
-	text, err := r.line()
+	text, err := r.readLine()
 	if first && err == nil && string(bytes.TrimRight(text, Blanks)) == "{" {
-		r.objects = true
-		return r.rest()
+		r.byObject = true
+		return r.finishObject()
 	}
 	if r.Sized && len(text) > 0 && errors.Is(err, io.EOF) {
 		return text, nil
@@ -78,7 +77,7 @@ func (r *Reader) Next() ([]byte, error) {
 	return text, err
 }
 
-// begin reads up to the first object.
+// begin skips a byte order mark, white space and the opening bracket of an array.
 func (r *Reader) begin() error {
 	if b, _ := r.In.Peek(1); len(b) == 1 && b[0] >= 0xef {
 		switch mark, _ := r.In.Peek(3); {
@@ -94,9 +93,9 @@ func (r *Reader) begin() error {
 		case err != nil:
 			return err
 		case strings.IndexByte(Blanks, c) >= 0:
-			r.count(c)
+			r.countLineFeed(c)
 		case c == '[':
-			r.objects, r.list = true, true
+			r.byObject, r.inArray = true, true
 			return nil
 		default:
 			return r.In.UnreadByte()
@@ -104,108 +103,107 @@ func (r *Reader) begin() error {
 	}
 }
 
-// count counts c if it is a line feed.
-func (r *Reader) count(c byte) {
+func (r *Reader) countLineFeed(c byte) {
 	if c == '\n' {
-		r.feeds++
+		r.lineFeeds++
 	}
 }
 
-// line reads up to the end of a line, which it leaves out. At the end of the text
-// it gives what there is of one.
-func (r *Reader) line() ([]byte, error) {
-	var whole []byte
-	r.at = r.feeds + 1
+// readLine returns the next line without its line feed. At the end of the text it returns the unterminated rest.
+func (r *Reader) readLine() ([]byte, error) {
+	var buf []byte
+	r.startLine = r.lineFeeds + 1
 	for {
 		part, err := r.In.ReadSlice('\n')
 		if err == nil {
-			r.feeds++
+			r.lineFeeds++
 		}
-		if len(whole)+len(part) > r.Most {
+		if len(buf)+len(part) > r.Most {
 			return nil, codec.Oversize("a line has more than %d bytes", r.Most)
 		}
-		if whole == nil && err == nil {
+		if buf == nil && err == nil {
 			return part[:len(part)-1], nil
 		}
-		whole = append(withRoom(whole, len(part)), part...)
+		buf = append(grow(buf, len(part)), part...)
 		switch {
 		case err == nil:
-			return whole[:len(whole)-1], nil
+			return buf[:len(buf)-1], nil
 		case !errors.Is(err, bufio.ErrBufferFull):
-			return whole, err
+			return buf, err
 		}
 	}
 }
 
-// object reads the next object.
-func (r *Reader) object() ([]byte, error) {
+// readObject skips separators, and returns the next object.
+func (r *Reader) readObject() ([]byte, error) {
 	for {
 		c, err := r.In.ReadByte()
-		r.at = r.feeds + 1
+		r.startLine = r.lineFeeds + 1
 		switch {
-		case errors.Is(err, io.EOF) && r.list:
+		case errors.Is(err, io.EOF) && r.inArray:
 			return nil, FormError("the list of " + r.Noun + "s is not closed")
 		case err != nil:
 			return nil, err
 		case c == ',' || strings.IndexByte(Blanks, c) >= 0:
-			r.count(c)
+			r.countLineFeed(c)
 		case c == '{':
-			return r.rest()
+			return r.finishObject()
 		case c == ']' && r.Inside:
 			return nil, io.EOF
-		case c == ']' && r.list:
-			r.list = false
+		case c == ']' && r.inArray:
+			r.inArray = false
 		default:
 			return nil, FormError(fmt.Sprintf("unexpected %q: each %s must be a JSON object", c, r.Noun))
 		}
 	}
 }
 
-// rest reads an object whose first brace was read.
-func (r *Reader) rest() ([]byte, error) {
-	whole := []byte{'{'}
-	for depth, inText, escaped := 1, false, false; depth > 0; {
+// finishObject reads the rest of an object whose opening brace has been read, and returns the whole object.
+func (r *Reader) finishObject() ([]byte, error) {
+	buf := []byte{'{'}
+	for depth, inString, escaped := 1, false, false; depth > 0; {
 		c, err := r.In.ReadByte()
 		switch {
 		case errors.Is(err, io.EOF):
 			return nil, FormError("the last " + r.Noun + " is incomplete and was not accepted")
 		case err != nil:
 			return nil, err
-		case len(whole) >= r.Most:
+		case len(buf) >= r.Most:
 			return nil, codec.Oversize("a %s has more than %d bytes", r.Noun, r.Most)
 		case escaped:
 			escaped = false
-		case inText:
-			escaped, inText = c == '\\', c != '"'
+		case inString:
+			escaped, inString = c == '\\', c != '"'
 		case c == '"':
-			inText = true
+			inString = true
 		case c == '{' || c == '[':
 			depth++
 		case c == '}' || c == ']':
 			depth--
 		}
-		r.count(c)
-		whole = append(withRoom(whole, 1), c)
+		r.countLineFeed(c)
+		buf = append(grow(buf, 1), c)
 	}
-	return whole, nil
+	return buf, nil
 }
 
-// Objects returns the objects of a line that holds several, or one and a comma. It yields nil, and ends, at anything
-// else. Line feeds get lost (curl's -d leaves them out), and old systems end lines with a carriage return.
+// Objects yields the objects of a line that holds several, or one followed by a comma. At any other content it yields
+// nil and stops. Such lines occur because curl's -d drops line feeds, and old systems end lines with a carriage return.
 func Objects(line []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		r := Reader{In: bufio.NewReader(bytes.NewReader(line)), Most: len(line)}
 		for {
-			one, err := r.object()
-			if errors.Is(err, io.EOF) || !yield(one) || err != nil {
+			object, err := r.readObject()
+			if errors.Is(err, io.EOF) || !yield(object) || err != nil {
 				return
 			}
 		}
 	}
 }
 
-// withRoom doubles a full buffer. The smaller steps of append would leave five times a long line as garbage.
-func withRoom(b []byte, n int) []byte {
+// grow makes room for n more bytes by doubling a full buffer. The smaller steps of append would leave five times the
+// size of a long line as garbage.
+func grow(b []byte, n int) []byte {
 	if cap(b)-len(b) >= n {
 		return b
 	}

@@ -40,8 +40,8 @@ func TestObjectsAreFoundInAnyLayout(t *testing.T) {
 				lines = append(lines, r.Line())
 			}
 		}
-		whole := errors.Is(err, io.EOF) && len(text) == 0
-		if !slices.Equal(lines, x.lines) || whole != (x.fails == "") || !strings.Contains(err.Error(), x.fails) {
+		complete := errors.Is(err, io.EOF) && len(text) == 0
+		if !slices.Equal(lines, x.lines) || complete != (x.fails == "") || !strings.Contains(err.Error(), x.fails) {
 			t.Errorf("%s: objects in the lines %v, then %q and %v; want %v, %q",
 				name, lines, text, err, x.lines, x.fails)
 		}

@@ -7,18 +7,19 @@ import (
 	"paxos/internal/base/codec"
 )
 
-// No request has objects with more fields than mostFields, or values nested deeper than mostDepth.
+// No request has objects with more fields than maxFields, or values nested deeper than maxDepth.
 const (
-	mostFields = 64
-	mostDepth  = 64
+	maxFields = 64
+	maxDepth  = 64
 )
 
-// CheckShape refuses a JSON text whose lists have more than most items in all, with a codec.SizeError. It also refuses
-// an object with very many fields, and very deep nesting. Call it before decoding: an item such as {} has 3 bytes, and
-// takes a hundred times as much when it is decoded. It allocates nothing, and leaves the syntax to the decoder.
-func CheckShape(text []byte, most int) error {
+// CheckShape returns a codec.SizeError if the lists of a JSON text have more than maxItems items in total. It also
+// refuses an object with very many fields, and very deep nesting. Call it before decoding: an item such as {} has 3
+// bytes, and takes a hundred times as much when it is decoded. It allocates nothing, and leaves the syntax to the
+// decoder.
+func CheckShape(text []byte, maxItems int) error {
 	const inList = -1
-	var open [mostDepth + 1]int // for each open object the commas so far, or inList
+	var open [maxDepth + 1]int // for each open object the commas so far, or inList
 	depth, items, listBegins := 0, 0, false
 	for i := 0; i < len(text); i++ {
 		c := text[i]
@@ -28,15 +29,15 @@ func CheckShape(text []byte, most int) error {
 		if listBegins && c != ']' || c == ',' && open[depth] == inList {
 			items++
 		}
-		if items > most {
-			return codec.Oversize("the lists have more than %d items in all", most)
+		if items > maxItems {
+			return codec.Oversize("the lists have more than %d items in all", maxItems)
 		}
 		switch listBegins = c == '['; c {
 		case '"':
 			i = endOfString(text, i+1)
 		case '[', '{':
-			if depth++; depth > mostDepth {
-				return fmt.Errorf("the JSON is nested more than %d deep", mostDepth)
+			if depth++; depth > maxDepth {
+				return fmt.Errorf("the JSON is nested more than %d deep", maxDepth)
 			}
 			if open[depth] = 0; listBegins {
 				open[depth] = inList
@@ -47,8 +48,8 @@ func CheckShape(text []byte, most int) error {
 			if open[depth] == inList || depth == 0 {
 				continue
 			}
-			if open[depth]++; open[depth] >= mostFields {
-				return fmt.Errorf("an object has more than %d fields", mostFields)
+			if open[depth]++; open[depth] >= maxFields {
+				return fmt.Errorf("an object has more than %d fields", maxFields)
 			}
 		}
 	}
