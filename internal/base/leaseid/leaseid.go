@@ -1,5 +1,5 @@
-// Package leaseid has the id of a lease. The state machine and the JSON of the API share it, and neither may import the
-// other.
+// Package leaseid defines the id of a lease. The state machine and the API's JSON types both need it, and neither may
+// import the other.
 package leaseid
 
 import (
