@@ -12,7 +12,7 @@ import (
 	"golang.org/x/term"
 )
 
-// New makes a log on w. Level and format are those of the flags.
+// New returns a logger that writes to w. level and format are the values of the log flags.
 func New(w io.Writer, level, format string, node string) (*logrus.Entry, error) {
 	log := logrus.New()
 	log.SetOutput(w)
@@ -21,7 +21,7 @@ func New(w io.Writer, level, format string, node string) (*logrus.Entry, error) 
 		return nil, err
 	}
 	log.SetLevel(parsed)
-	if format == "json" || format == "auto" && !terminal(w) {
+	if format == "json" || format == "auto" && !isTerminal(w) {
 		log.SetFormatter(&logrus.JSONFormatter{TimestampFormat: "2006-01-02T15:04:05.000Z07:00"})
 	} else {
 		log.SetFormatter(&logrus.TextFormatter{FullTimestamp: true, TimestampFormat: "15:04:05.000"})
@@ -29,7 +29,7 @@ func New(w io.Writer, level, format string, node string) (*logrus.Entry, error) 
 	return log.WithField("node", node), nil
 }
 
-func terminal(w io.Writer) bool {
+func isTerminal(w io.Writer) bool {
 	f, ok := w.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
 }

@@ -63,7 +63,7 @@ func TestFileIsNotATerminal(t *testing.T) {
 	}
 }
 
-func TestOnlyWhatTheLevelAllowsIsLogged(t *testing.T) {
+func TestLevelFiltersEntries(t *testing.T) {
 	for level, want := range map[string]int{"debug": 4, "info": 3, "warn": 2, "error": 1} {
 		var b bytes.Buffer
 		log, err := logging.New(&b, level, "json", "acceptor1")
