@@ -10,7 +10,7 @@ import (
 // Calls counts calls of gRPC under the names and labels that gRPC's Prometheus middleware uses.
 type Calls struct {
 	started, handled *prometheus.CounterVec
-	took             *prometheus.HistogramVec
+	duration         *prometheus.HistogramVec
 }
 
 // Calls makes the metrics of a gRPC server.
@@ -21,10 +21,10 @@ func (s *Set) Calls() *Calls {
 			Help: "Calls that were begun."}, labels),
 		handled: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "grpc_server_handled_total",
 			Help: "Calls that have ended, by their code."}, append(labels, "grpc_code")),
-		took: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "grpc_server_handling_seconds",
+		duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "grpc_server_handling_seconds",
 			Help: "How long calls took.", Buckets: prometheus.DefBuckets}, labels),
 	}
-	s.registry.MustRegister(c.started, c.handled, c.took)
+	s.registry.MustRegister(c.started, c.handled, c.duration)
 	return c
 }
 
@@ -32,7 +32,7 @@ func (s *Set) Calls() *Calls {
 type Method struct {
 	started, succeeded prometheus.Counter
 	handled            *prometheus.CounterVec     // by code
-	took               func() prometheus.Observer // made at the first call, because it has many series
+	duration           func() prometheus.Observer // made at the first call, because it has many series
 }
 
 const codeOK = "OK"
@@ -42,7 +42,7 @@ func (c *Calls) Method(kind, service, method string) *Method {
 	labels := prometheus.Labels{"grpc_type": kind, "grpc_service": service, "grpc_method": method}
 	handled := c.handled.MustCurryWith(labels)
 	return &Method{started: c.started.With(labels), succeeded: handled.WithLabelValues(codeOK), handled: handled,
-		took: sync.OnceValue(func() prometheus.Observer { return c.took.With(labels) })}
+		duration: sync.OnceValue(func() prometheus.Observer { return c.duration.With(labels) })}
 }
 
 // Start counts a call that begins.
@@ -55,5 +55,5 @@ func (m *Method) End(code string, took time.Duration) {
 	} else {
 		m.handled.WithLabelValues(code).Inc()
 	}
-	m.took().Observe(took.Seconds())
+	m.duration().Observe(took.Seconds())
 }

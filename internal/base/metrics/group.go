@@ -2,96 +2,99 @@ package metrics
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// Emit gives the number for one value of a label.
+// Emit reports the number n for one value of a label.
 type Emit func(value string, n float64)
 
-// Group is metrics that are read together, all in one look. If the look does
-// not come about, none of them is shown: an old number is worse than none.
+// Group is a set of metrics that are read together, once per scrape. If that read fails, the scrape omits them all: a
+// stale number is worse than none.
 type Group struct {
-	set      *Set
-	look     func(read func()) error // nil: any goroutine may read
-	first    []func()
-	answered *prometheus.Desc // nil: nobody is told
-	shown    []shown
+	set          *Set
+	schedule     func(read func()) error // nil if any goroutine may read the metrics
+	prepare      []func()
+	answeredDesc *prometheus.Desc // nil unless Answered was called
+	members      []groupMetric
 }
 
-type shown struct {
-	desc *prometheus.Desc
-	kind prometheus.ValueType
-	read func(emit Emit)
-	bare bool // no label of its own
+// groupMetric is one metric of a Group.
+type groupMetric struct {
+	desc       *prometheus.Desc
+	kind       prometheus.ValueType
+	read       func(emit Emit)
+	unlabelled bool // it has only the labels of the set
 }
 
-// Group begins a group. look must call read where it may read, or fail; if it
-// failed, read may still be called later, in vain.
-func (s *Set) Group(look func(read func()) error) *Group {
-	g := &Group{set: s, look: look}
+// Group adds a group to the set. At each scrape, schedule must run read on a goroutine that may read the metrics, or
+// return an error. After an error read may still run later, and its result is discarded.
+func (s *Set) Group(schedule func(read func()) error) *Group {
+	g := &Group{set: s, schedule: schedule}
 	s.groups = append(s.groups, g)
 	return g
 }
 
-// First is called in each look before anything is read.
-func (g *Group) First(take func()) { g.first = append(g.first, take) }
+// First registers a function that runs at each scrape, before the group's metrics are read.
+func (g *Group) First(prepare func()) { g.prepare = append(g.prepare, prepare) }
 
-// Answered shows 1 if the look came about, and else 0.
+// Answered adds a gauge that is 1 if the group could be read, and 0 otherwise.
 func (g *Group) Answered(name, help string) {
-	g.answered = prometheus.NewDesc(name, help, nil, g.set.labels)
+	g.answeredDesc = prometheus.NewDesc(name, help, nil, g.set.labels)
 }
 
-// Counter is like Set's.
+// Counter is like Set.Counter.
 func (g *Group) Counter(name, help string, read func() float64) {
-	g.bare(prometheus.CounterValue, name, help, read)
+	g.addUnlabelled(prometheus.CounterValue, name, help, read)
 }
 
-// Gauge is like Set's.
+// Gauge is like Set.Gauge.
 func (g *Group) Gauge(name, help string, read func() float64) {
-	g.bare(prometheus.GaugeValue, name, help, read)
+	g.addUnlabelled(prometheus.GaugeValue, name, help, read)
 }
 
-// Counters is like Set's.
+// Counters is like Set.Counters.
 func (g *Group) Counters(name, help, label string, read func(emit Emit)) {
-	g.labelled(prometheus.CounterValue, name, help, label, read)
+	g.addLabelled(prometheus.CounterValue, name, help, label, read)
 }
 
-// Gauges is like Set's.
+// Gauges is like Set.Gauges.
 func (g *Group) Gauges(name, help, label string, read func(emit Emit)) {
-	g.labelled(prometheus.GaugeValue, name, help, label, read)
+	g.addLabelled(prometheus.GaugeValue, name, help, label, read)
 }
 
-func (g *Group) bare(kind prometheus.ValueType, name, help string, read func() float64) {
-	g.shown = append(g.shown, shown{prometheus.NewDesc(name, help, nil, g.set.labels), kind, func(emit Emit) { emit("", read()) }, true})
+func (g *Group) addUnlabelled(kind prometheus.ValueType, name, help string, read func() float64) {
+	g.members = append(g.members, groupMetric{prometheus.NewDesc(name, help, nil, g.set.labels), kind,
+		func(emit Emit) { emit("", read()) }, true})
 }
 
-func (g *Group) labelled(kind prometheus.ValueType, name, help, label string, read func(emit Emit)) {
-	g.shown = append(g.shown, shown{prometheus.NewDesc(name, help, []string{label}, g.set.labels), kind, read, false})
+func (g *Group) addLabelled(kind prometheus.ValueType, name, help, label string, read func(emit Emit)) {
+	g.members = append(g.members, groupMetric{prometheus.NewDesc(name, help, []string{label}, g.set.labels), kind, read,
+		false})
 }
 
 // Describe implements prometheus.Collector.
 func (g *Group) Describe(descs chan<- *prometheus.Desc) {
-	for _, s := range g.shown {
+	for _, s := range g.members {
 		descs <- s.desc
 	}
-	if g.answered != nil {
-		descs <- g.answered
+	if g.answeredDesc != nil {
+		descs <- g.answeredDesc
 	}
 }
 
 // Collect implements prometheus.Collector.
 func (g *Group) Collect(metrics chan<- prometheus.Metric) {
-	// Of this look's own: one that comes too late writes into what nobody reads.
+	// Each scrape has its own list, so a read that runs too late cannot affect another scrape.
 	var list []prometheus.Metric
 	var err error
-	if g.look == nil {
-		list = g.take()
+	if g.schedule == nil {
+		list = g.readAll()
 	} else {
-		err = g.look(func() { list = g.take() })
+		err = g.schedule(func() { list = g.readAll() })
 	}
-	if g.answered != nil {
+	if g.answeredDesc != nil {
 		answered := 1.0
 		if err != nil {
 			answered = 0
 		}
-		metrics <- prometheus.MustNewConstMetric(g.answered, prometheus.GaugeValue, answered)
+		metrics <- prometheus.MustNewConstMetric(g.answeredDesc, prometheus.GaugeValue, answered)
 	}
 	if err != nil {
 		return
@@ -101,15 +104,15 @@ func (g *Group) Collect(metrics chan<- prometheus.Metric) {
 	}
 }
 
-// take reads them all; it does not wait for whoever asked.
-func (g *Group) take() []prometheus.Metric {
-	for _, take := range g.first {
-		take()
+// readAll reads all metrics of the group into a list, so it never blocks on the scraper.
+func (g *Group) readAll() []prometheus.Metric {
+	for _, prepare := range g.prepare {
+		prepare()
 	}
-	list := make([]prometheus.Metric, 0, len(g.shown))
-	for _, s := range g.shown {
+	list := make([]prometheus.Metric, 0, len(g.members))
+	for _, s := range g.members {
 		s.read(func(value string, n float64) {
-			if s.bare {
+			if s.unlabelled {
 				list = append(list, prometheus.MustNewConstMetric(s.desc, s.kind, n))
 			} else {
 				list = append(list, prometheus.MustNewConstMetric(s.desc, s.kind, n, value))
@@ -120,8 +123,8 @@ func (g *Group) take() []prometheus.Metric {
 }
 
 // Bool returns 1 for true, and 0 for false.
-func Bool(is bool) float64 {
-	if is {
+func Bool(b bool) float64 {
+	if b {
 		return 1
 	}
 	return 0

@@ -13,7 +13,7 @@ import (
 	"paxos/internal/base/metrics"
 )
 
-func scrapeOf(t testing.TB, handler http.Handler) string {
+func scrapeHandler(t testing.TB, handler http.Handler) string {
 	t.Helper()
 	w := httptest.NewRecorder()
 	handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
@@ -26,11 +26,11 @@ func scrapeOf(t testing.TB, handler http.Handler) string {
 // If a scrape cannot read the values in time, it must show neither earlier values nor values that arrive late.
 func TestFailedReadShowsNoStaleValues(t *testing.T) {
 	set := metrics.New("n1", "puppet")
-	looks, taken, stuck, last := 0, 0, false, false
+	reads, prepared, stuck, timedOut := 0, 0, false, false
 	late := make(chan func(), 1)
 	g := set.Group(func(read func()) error {
-		looks++
-		if last {
+		reads++
+		if timedOut {
 			read() // the scrape has given up by now
 			return errors.New("too late")
 		}
@@ -42,22 +42,22 @@ func TestFailedReadShowsNoStaleValues(t *testing.T) {
 		return nil
 	})
 	g.Answered("paxos_loop_answered", "Whether.")
-	g.First(func() { taken++ })
-	g.Gauge("paxos_a", "A.", func() float64 { return float64(taken) })
+	g.First(func() { prepared++ })
+	g.Gauge("paxos_a", "A.", func() float64 { return float64(prepared) })
 	g.Counters("paxos_b_total", "B.", "kind", func(emit metrics.Emit) { emit("x", 1); emit("y", 2) })
 	set.Gauge("paxos_c", "C.", func() float64 { return 3 })
 	handler := set.Handler()
-	text := scrapeOf(t, handler)
+	text := scrapeHandler(t, handler)
 	for _, want := range []string{`paxos_a{node="n1",role="puppet"} 1`, `paxos_b_total{kind="y",node="n1",role="puppet"} 2`, `paxos_loop_answered{node="n1",role="puppet"} 1`} {
 		if !strings.Contains(text, want) {
 			t.Errorf("a scrape does not say %s", want)
 		}
 	}
-	if looks != 1 {
-		t.Errorf("one scrape took %d looks", looks)
+	if reads != 1 {
+		t.Errorf("one scrape read the group %d times", reads)
 	}
 	stuck = true
-	text = scrapeOf(t, handler)
+	text = scrapeHandler(t, handler)
 	if strings.Contains(text, "paxos_a") || strings.Contains(text, "paxos_b") || !strings.Contains(text, `paxos_loop_answered{node="n1",role="puppet"} 0`) {
 		t.Errorf("a loop that is stuck is shown as\n%s", text)
 	}
@@ -65,12 +65,14 @@ func TestFailedReadShowsNoStaleValues(t *testing.T) {
 		t.Error("a metric outside the group is missing")
 	}
 	(<-late)()
-	stuck, last = false, true
-	if text = scrapeOf(t, handler); strings.Contains(text, "paxos_a") || !strings.Contains(text, `paxos_loop_answered{node="n1",role="puppet"} 0`) {
+	stuck, timedOut = false, true
+	if text = scrapeHandler(t, handler); strings.Contains(text, "paxos_a") ||
+		!strings.Contains(text, `paxos_loop_answered{node="n1",role="puppet"} 0`) {
 		t.Errorf("after a failed read, the scrape is\n%s", text)
 	}
-	last = false
-	if text = scrapeOf(t, handler); strings.Count(text, "\npaxos_a{") != 1 || !strings.Contains(text, `paxos_a{node="n1",role="puppet"} 4`) {
+	timedOut = false
+	if text = scrapeHandler(t, handler); strings.Count(text, "\npaxos_a{") != 1 ||
+		!strings.Contains(text, `paxos_a{node="n1",role="puppet"} 4`) {
 		t.Errorf("after a late read, the scrape is\n%s", text)
 	}
 }
@@ -95,16 +97,16 @@ func TestInvalidStatusIsCountedAsOther(t *testing.T) {
 		route.Answered(status, time.Second, true)
 	}
 	route.Answered(204, time.Second, false)
-	text := scrapeOf(t, handler)
+	text := scrapeHandler(t, handler)
 	for _, want := range []string{`paxos_requests_total{class="other",method="GET",node="n1",role="puppet",route="/x"} 4`, `class="2xx",method="GET",node="n1",role="puppet",route="/x"} 1`,
 		`paxos_request_seconds_count{method="GET",node="n1",role="puppet",route="/x"} 1`} {
 		if !strings.Contains(text, want) {
-			t.Errorf("it does not say %s:\n%s", want, text)
+			t.Errorf("the scrape lacks %s:\n%s", want, text)
 		}
 	}
 }
 
-// That holds once the labels have been resolved.
+// Recording allocates nothing once the labels have been resolved.
 func TestMeasuringAllocatesNothing(t *testing.T) {
 	set := metrics.New("n1", "puppet")
 	counts := set.Counts("paxos_counts_total", "C.", "kind", "x", "y")

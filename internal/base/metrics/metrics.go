@@ -1,10 +1,8 @@
-// Package metrics makes a node's /metrics. Most of it reads what the node keeps
-// anyway, when somebody asks; what must be measured as it happens goes into
-// counters and histograms whose labels were settled before, so that nothing is
-// formatted or allocated for it.
+// Package metrics builds a node's /metrics page. Most metrics are read from the node's own state at each scrape. Events
+// that must be measured as they happen go into counters and histograms whose labels are resolved in advance, so that
+// recording formats and allocates nothing.
 //
-// It knows prometheus and nothing about Paxos; internal/service says what is
-// measured.
+// It wraps the Prometheus library and knows nothing about Paxos. internal/service defines what is measured.
 package metrics
 
 import (
@@ -15,7 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 )
 
-// Set is what one node shows.
+// Set holds the metrics of one node.
 type Set struct {
 	registry *prometheus.Registry
 	labels   prometheus.Labels
@@ -23,66 +21,68 @@ type Set struct {
 	groups   []*Group
 }
 
-// New makes a set whose metrics all bear the node's id and role. It also shows the Go runtime and the process.
+// New returns a set whose metrics are labelled with the node's id and role. It includes the metrics of the Go runtime
+// and the process.
 func New(node, role string) *Set {
 	s := NewOfMachine(node, role)
-	showProcess(s.registry)
+	registerProcess(s.registry)
 	return s
 }
 
-// NewOfMachine is New for a node that shares its process. Machine shows the runtime and the process.
+// NewOfMachine is like New, for a node that shares its process. It omits the runtime and the process, which Machine
+// exports.
 func NewOfMachine(node, role string) *Set {
 	s := NewUnlabelled()
 	s.labels = prometheus.Labels{"node": node, "role": role}
 	return s
 }
 
-// NewUnlabelled returns a set whose metrics bear no labels of a node: those under another system's names.
+// NewUnlabelled returns a set without node labels, for metrics that use another system's names.
 func NewUnlabelled() *Set {
 	s := &Set{registry: prometheus.NewRegistry()}
 	s.direct = s.Group(nil)
 	return s
 }
 
-func showProcess(r *prometheus.Registry) {
+func registerProcess(r *prometheus.Registry) {
 	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 }
 
-// Counter shows a number that only grows; read is called from any goroutine.
+// Counter exports a number that only grows. read may be called from any goroutine.
 func (s *Set) Counter(name, help string, read func() float64) { s.direct.Counter(name, help, read) }
 
-// Gauge shows a number that goes up and down; read is called from any goroutine.
+// Gauge exports a number that goes up and down. read may be called from any goroutine.
 func (s *Set) Gauge(name, help string, read func() float64) { s.direct.Gauge(name, help, read) }
 
-// Counters shows a number for each value of a label.
+// Counters exports a counter for each value of a label.
 func (s *Set) Counters(name, help, label string, read func(emit Emit)) {
 	s.direct.Counters(name, help, label, read)
 }
 
-// Gauges shows a number for each value of a label.
+// Gauges exports a gauge for each value of a label.
 func (s *Set) Gauges(name, help, label string, read func(emit Emit)) {
 	s.direct.Gauges(name, help, label, read)
 }
 
-// Info shows words about the node: labels of a gauge that is always 1.
-func (s *Set) Info(name, help string, words map[string]string) {
-	g := prometheus.NewGauge(prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: s.with(words)})
+// Info exports facts about the node, as the labels of a gauge that is always 1.
+func (s *Set) Info(name, help string, labels map[string]string) {
+	g := prometheus.NewGauge(prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: s.mergeLabels(labels)})
 	g.Set(1)
 	s.registry.MustRegister(g)
 }
 
-func (s *Set) with(words map[string]string) prometheus.Labels {
+func (s *Set) mergeLabels(extra map[string]string) prometheus.Labels {
 	labels := prometheus.Labels{}
-	for _, list := range []map[string]string{s.labels, words} {
+	for _, list := range []map[string]string{s.labels, extra} {
 		maps.Copy(labels, list)
 	}
 	return labels
 }
 
-// Count counts what happens. Any goroutine may add; a nil Count forgets.
+// Count counts events. It is safe for concurrent use. A nil Count does nothing.
 type Count struct{ counter prometheus.Counter }
 
-// Add counts n more.
+// Add increases the count by n.
 func (c *Count) Add(n int) {
 	if c != nil {
 		c.counter.Add(float64(n))
@@ -96,8 +96,7 @@ func (s *Set) Count(name, help string) *Count {
 	return &Count{c}
 }
 
-// Counts makes a counter for each of the label's values, which are all there
-// will ever be.
+// Counts returns a counter for each of the label's values. No values can be added later.
 func (s *Set) Counts(name, help, label string, values ...string) []*Count {
 	vec := prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help, ConstLabels: s.labels}, []string{label})
 	s.registry.MustRegister(vec)
@@ -108,26 +107,25 @@ func (s *Set) Counts(name, help, label string, values ...string) []*Count {
 	return list
 }
 
-// Histogram tells how what it observed is spread. Any goroutine may observe; a
-// nil Histogram forgets.
+// Histogram records a distribution. It is safe for concurrent use. A nil Histogram does nothing.
 type Histogram struct{ observer prometheus.Observer }
 
-// Observe takes a number.
+// Observe records a number.
 func (h *Histogram) Observe(n int) {
 	if h != nil {
 		h.observer.Observe(float64(n))
 	}
 }
 
-// Took takes a time, in seconds.
+// Took records a duration, in seconds.
 func (h *Histogram) Took(d time.Duration) {
 	if h != nil {
 		h.observer.Observe(d.Seconds())
 	}
 }
 
-// The bounds of histograms: of times within a data centre and on its disks, of
-// times that users wait, and of how many there are.
+// Bucket bounds for histograms. Quick is for network and disk latencies within a data centre, Slow for the times that
+// users wait, and Many for counts.
 var (
 	Quick = []float64{.00005, .0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5}
 	Slow  = []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10}
@@ -141,7 +139,7 @@ func (s *Set) Histogram(name, help string, bounds []float64) *Histogram {
 	return &Histogram{h}
 }
 
-// Handler returns the page of the set. Its groups must be complete by then.
+// Handler returns the set's page. Call it after all metrics have been added to the groups.
 func (s *Set) Handler() *Page {
 	for _, g := range s.groups {
 		s.registry.MustRegister(g)

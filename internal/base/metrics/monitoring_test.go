@@ -20,8 +20,8 @@ import (
 
 const monitoring = "../../../k8s/components/monitoring"
 
-// asked is a PromQL expression of a dashboard panel or an alert.
-type asked struct{ where, expression string }
+// query is a PromQL expression of a dashboard panel or an alert.
+type query struct{ where, expression string }
 
 type alert struct {
 	Alert, Expr string
@@ -30,7 +30,7 @@ type alert struct {
 	Annotations map[string]string
 }
 
-func alerts(t *testing.T) (list []alert) {
+func readAlerts(t *testing.T) (list []alert) {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(monitoring, "rules.yaml"))
 	testutil.Must(t, err)
@@ -56,7 +56,7 @@ type panel struct {
 	Panels      []panel
 }
 
-func panels(t *testing.T) []panel {
+func readPanels(t *testing.T) []panel {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(monitoring, "dashboard.json"))
 	testutil.Must(t, err)
@@ -65,14 +65,14 @@ func panels(t *testing.T) []panel {
 	return board.Panels
 }
 
-func expressions(t *testing.T) (list []asked) {
+func readQueries(t *testing.T) (list []query) {
 	t.Helper()
-	for _, a := range alerts(t) {
-		list = append(list, asked{"rules.yaml, " + a.Alert, a.Expr})
+	for _, a := range readAlerts(t) {
+		list = append(list, query{"rules.yaml, " + a.Alert, a.Expr})
 	}
-	for _, p := range panels(t) {
+	for _, p := range readPanels(t) {
 		for _, target := range p.Targets {
-			list = append(list, asked{"dashboard.json, " + p.Title, target.Expr})
+			list = append(list, query{"dashboard.json, " + p.Title, target.Expr})
 		}
 	}
 	if len(list) < 60 {
@@ -90,18 +90,18 @@ var (
 	legend   = regexp.MustCompile(`\{\{\s*([a-z_]+)\s*\}\}`)
 )
 
-// everywhere lists the labels that any metric may have. They are added by the scrape, by a Prometheus of several
+// commonLabels lists the labels that any metric may have. They are added by the scrape, by a Prometheus of several
 // clusters or by the kubelet (for volumes), or are common to all metrics.
-var everywhere = []string{"node", "role", "le", "job", "namespace", "pod", "cluster", "persistentvolumeclaim"}
+var commonLabels = []string{"node", "role", "le", "job", "namespace", "pod", "cluster", "persistentvolumeclaim"}
 
 // The test covers the dashboard and the alert rules.
 func TestEveryQueriedMetricExists(t *testing.T) {
-	list, _ := shownBy(t)
+	list, _ := collectMetrics(t)
 	used := map[string]bool{}
-	for _, a := range expressions(t) {
+	for _, a := range readQueries(t) {
 		labels := map[string]bool{}
 		for _, name := range metric.FindAllString(a.expression, -1) {
-			f := find(list, name)
+			f := findFamily(list, name)
 			if f == nil {
 				t.Errorf("%s: no node shows %s", a.where, name)
 				continue
@@ -114,7 +114,7 @@ func TestEveryQueriedMetricExists(t *testing.T) {
 				labels[l] = true
 			}
 		}
-		for _, l := range everywhere {
+		for _, l := range commonLabels {
 			labels[l] = true
 		}
 		for _, l := range labelsIn(t, a) {
@@ -136,15 +136,15 @@ func TestRuntimeMemoryMetricsAreExported(t *testing.T) {
 	var text string
 	withFourNodes(t, func(_ *testing.T, w *fourNodes) { text = w.client.Do(paxos.ClientRole, "GET /metrics", "").Body })
 	for _, name := range []string{"process_resident_memory_bytes", "go_gc_gomemlimit_bytes"} {
-		asks := slices.ContainsFunc(alerts(t), func(a alert) bool { return strings.Contains(a.Expr, name) })
+		asks := slices.ContainsFunc(readAlerts(t), func(a alert) bool { return strings.Contains(a.Expr, name) })
 		if !asks || !strings.Contains(text, "\n"+name+" ") {
 			t.Errorf("%s: no rule asks for it, or no node shows it", name)
 		}
 	}
 }
 
-// find returns the family of a metric. The name may be that of a histogram's sample.
-func find(list map[string]*family, name string) *family {
+// findFamily returns the family of a metric. The name may be that of a histogram's sample.
+func findFamily(list map[string]*family, name string) *family {
 	for _, suffix := range suffixes {
 		if f := list[strings.TrimSuffix(name, suffix)]; f != nil && f.kind == "histogram" && f.name != name {
 			return f
@@ -156,13 +156,13 @@ func find(list map[string]*family, name string) *family {
 	return nil
 }
 
-func labelsIn(t *testing.T, a asked) (names []string) {
+func labelsIn(t *testing.T, a query) (names []string) {
 	t.Helper()
 	for _, m := range selector.FindAllStringSubmatch(a.expression, -1) {
 		for part := range strings.SplitSeq(m[2], ",") {
 			l := matcher.FindStringSubmatch(part)
 			if l == nil {
-				t.Errorf("%s: %q chooses nothing", a.where, part)
+				t.Errorf("%s: %q is not a label matcher", a.where, part)
 				continue
 			}
 			names = append(names, l[1])
@@ -181,7 +181,7 @@ func labelsIn(t *testing.T, a asked) (names []string) {
 // Brackets and quotes must be balanced, and queries of histograms must use their buckets. Only a PromQL parser could
 // check the full syntax.
 func TestExpressionsAreWellFormed(t *testing.T) {
-	for _, a := range expressions(t) {
+	for _, a := range readQueries(t) {
 		var open []rune
 		quoted := false
 		for _, r := range a.expression {
@@ -214,7 +214,7 @@ const runbook = "docs/operate/monitoring.md"
 // alert.
 func TestEachAlertHasARunbook(t *testing.T) {
 	seen := map[string]bool{}
-	for _, a := range alerts(t) {
+	for _, a := range readAlerts(t) {
 		if seen[a.Alert] {
 			t.Errorf("%s is there twice", a.Alert)
 		}
@@ -232,19 +232,19 @@ func TestEachAlertHasARunbook(t *testing.T) {
 	text, err := os.ReadFile("../../../" + runbook)
 	testutil.Must(t, err)
 	_, headings, _ := strings.Cut(string(text), "\n## What to do when an alert fires\n")
-	said := map[string]bool{}
+	documented := map[string]bool{}
 	for line := range strings.Lines(headings) {
 		if title, heading := strings.CutPrefix(line, "### "); heading {
-			said[strings.TrimSpace(title)] = true
+			documented[strings.TrimSpace(title)] = true
 		}
 	}
-	for name := range said {
+	for name := range documented {
 		if !seen[name] {
 			t.Errorf("%s has the heading %s, and there is no such alert", runbook, name)
 		}
 	}
 	for name := range seen {
-		if !said[name] {
+		if !documented[name] {
 			t.Errorf("%s does not say what to do about %s", runbook, name)
 		}
 	}
@@ -259,7 +259,7 @@ func TestEachAlertHasARunbook(t *testing.T) {
 // Panels must not overlap, and each must describe what it shows.
 func TestDashboardPanelsAreLaidOutAndDescribed(t *testing.T) {
 	ids, taken, rows := map[int]bool{}, map[string]string{}, 0
-	for _, p := range panels(t) {
+	for _, p := range readPanels(t) {
 		if ids[p.ID] || p.ID == 0 {
 			t.Errorf("%s: id %d is there twice", p.Title, p.ID)
 		}
@@ -285,7 +285,8 @@ func TestDashboardPanelsAreLaidOutAndDescribed(t *testing.T) {
 		}
 		for _, target := range p.Targets {
 			for _, l := range legend.FindAllStringSubmatch(target.LegendFormat, -1) {
-				if strings.Contains(target.Expr, "sum") && !slices.ContainsFunc(labelsIn(t, asked{p.Title, target.Expr}), func(n string) bool { return n == l[1] }) {
+				if strings.Contains(target.Expr, "sum") && !slices.ContainsFunc(labelsIn(t,
+					query{p.Title, target.Expr}), func(n string) bool { return n == l[1] }) {
 					t.Errorf("%s: the label %s is lost in %s", p.Title, l[1], target.Expr)
 				}
 			}
@@ -322,7 +323,7 @@ func TestTheScrapeFindsEveryNode(t *testing.T) {
 	}
 	c := scrape.Configs[0]
 	if k := c.Kubernetes[0]; k.Role != "pod" || !slices.Equal(k.Namespaces.Names, []string{"paxos"}) {
-		t.Errorf("it looks at %+v", k)
+		t.Errorf("wrong service discovery: %+v", k)
 	}
 	got := map[string]string{}
 	for _, r := range c.Relabel {

@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// OpenCounts are counters by a label whose values are not all known at the start. Nil counts nothing.
+// OpenCounts are counters by a label whose values are not all known at the start. A nil OpenCounts does nothing.
 type OpenCounts struct {
 	vec    *prometheus.CounterVec
 	mu     sync.RWMutex
@@ -16,7 +16,7 @@ type OpenCounts struct {
 // maxOpenCounts bounds the values of the label. Further ones are not counted.
 const maxOpenCounts = 1024
 
-// OpenCounts makes such counters. Those of the given values are shown from the start.
+// OpenCounts registers such counters. The counters of the given values are exported from the start.
 func (s *Set) OpenCounts(name, help, label string, values ...string) *OpenCounts {
 	opts := prometheus.CounterOpts{Name: name, Help: help, ConstLabels: s.labels}
 	o := &OpenCounts{vec: prometheus.NewCounterVec(opts, []string{label}), counts: map[string]*Count{}}
@@ -27,7 +27,7 @@ func (s *Set) OpenCounts(name, help, label string, values ...string) *OpenCounts
 	return o
 }
 
-// Of gives the counter of a value. It allocates only the first time.
+// Of returns the counter of a value. It allocates only the first time.
 func (o *OpenCounts) Of(value string) *Count {
 	if o == nil || value == "" {
 		return nil

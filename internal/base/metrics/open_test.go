@@ -18,7 +18,7 @@ func TestOpenCountsTakeNewValuesUpToABound(t *testing.T) {
 	}
 	counts.Of("b0").Add(1)
 	(*metrics.OpenCounts)(nil).Of("a1").Add(1)
-	page := scrapeOf(t, s.Handler())
+	page := scrapeHandler(t, s.Handler())
 	for _, line := range []string{`peer="a1",role="proposer"} 0`, `peer="b0",role="proposer"} 2`} {
 		if !strings.Contains(page, line) {
 			t.Errorf("no line has %s", line)

@@ -19,7 +19,7 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // Machine returns a page with the Go runtime, the process, and the sets of the nodes that run at each scrape.
 func Machine(sets func() []*Set) *Page {
 	process := prometheus.NewRegistry()
-	showProcess(process)
+	registerProcess(process)
 	return &Page{prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
 		all := prometheus.Gatherers{process}
 		for _, s := range sets() {
@@ -29,16 +29,16 @@ func Machine(sets func() []*Set) *Page {
 	})}
 }
 
-// With returns a page with the metrics of p and of other. It also repeats each metric of p that has an alias under that
-// name, without labels. Such a metric must have only one series.
+// With returns a page with the metrics of p and of other. aliases maps the names of some of p's metrics to second
+// names, under which they are exported again without labels. Such a metric must have only one series.
 func (p *Page) With(other *Page, aliases map[string]string) *Page {
 	aliased := prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
 		families, err := p.gatherer.Gather()
 		for _, f := range families {
 			if alias, has := aliases[f.GetName()]; has {
-				one := f.Metric[0]
+				series := f.Metric[0]
 				families = append(families, &dto.MetricFamily{Name: &alias, Help: f.Help, Type: f.Type,
-					Metric: []*dto.Metric{{Gauge: one.Gauge, Counter: one.Counter, Histogram: one.Histogram}}})
+					Metric: []*dto.Metric{{Gauge: series.Gauge, Counter: series.Counter, Histogram: series.Histogram}}})
 			}
 		}
 		return families, err

@@ -15,29 +15,29 @@ import (
 )
 
 const (
-	page  = "../../../docs/reference/metrics.md"
-	begin = "<!-- the table begins: go test ./internal/base/metrics -run Page -rewrite -->\n"
-	end   = "<!-- the table ends -->\n"
+	docPath   = "../../../docs/reference/metrics.md"
+	beginMark = "<!-- the table begins: go test ./internal/base/metrics -run Page -rewrite -->\n"
+	endMark   = "<!-- the table ends -->\n"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the table of docs/reference/metrics.md anew")
 
-// shownBy returns every metric, and the roles that export it.
-func shownBy(t *testing.T) (list map[string]*family, shown map[string][]paxos.RoleName) {
+// collectMetrics returns every metric, and the roles that export it.
+func collectMetrics(t *testing.T) (list map[string]*family, rolesByMetric map[string][]paxos.RoleName) {
 	t.Helper()
 	withFourNodes(t, func(t *testing.T, w *fourNodes) {
 		w.Init()
-		// A metric by route, learner or place appears with its first sample.
+		// A metric that is labelled by route, learner or archive place appears only with its first sample.
 		testutil.Must(t, w.client.Put("first", "1").Err(), w.client.Get("first").Err())
 		testutil.Must(t, w.With(paxos.LearnerRole)[0].Do(paxos.LearnerRole, "PUT /archive",
 			`{"place":"p","next":"1"}`).Err())
-		list, shown = map[string]*family{}, map[string][]paxos.RoleName{}
+		list, rolesByMetric = map[string]*family{}, map[string][]paxos.RoleName{}
 		for _, n := range w.Hosts {
 			for name, f := range scrape(t, n) {
 				if other := list[name]; other != nil && (other.kind != f.kind || other.help != f.help) {
 					t.Errorf("%s is not the same at the %s as elsewhere", name, n.Role)
 				}
-				shown[name] = append(shown[name], n.Role)
+				rolesByMetric[name] = append(rolesByMetric[name], n.Role)
 				if list[name] == nil {
 					list[name] = f
 				}
@@ -47,27 +47,27 @@ func shownBy(t *testing.T) (list map[string]*family, shown map[string][]paxos.Ro
 			}
 		}
 	})
-	return list, shown
+	return list, rolesByMetric
 }
 
-// table returns the part of the page that is generated from the nodes' metrics.
-func table(list map[string]*family, shown map[string][]paxos.RoleName) string {
+// renderTable returns the part of the page that is generated from the nodes' metrics.
+func renderTable(list map[string]*family, rolesByMetric map[string][]paxos.RoleName) string {
 	var names []string
 	for name := range list {
 		names = append(names, name)
 	}
 	// The metrics of all nodes come first, then those of each role.
 	slices.SortFunc(names, func(a, b string) int {
-		if d := place(shown[a]) - place(shown[b]); d != 0 {
+		if d := sectionIndex(rolesByMetric[a]) - sectionIndex(rolesByMetric[b]); d != 0 {
 			return d
 		}
 		return strings.Compare(a, b)
 	})
 	var b strings.Builder
 	for i, name := range names {
-		roles := shown[name]
-		if i == 0 || place(roles) != place(shown[names[i-1]]) {
-			fmt.Fprintf(&b, "\n## %s\n\n| metric | meaning |\n| --- | --- |\n", titles[place(roles)])
+		roles := rolesByMetric[name]
+		if i == 0 || sectionIndex(roles) != sectionIndex(rolesByMetric[names[i-1]]) {
+			fmt.Fprintf(&b, "\n## %s\n\n| metric | meaning |\n| --- | --- |\n", titles[sectionIndex(roles)])
 		}
 		f := list[name]
 		var extra []string
@@ -77,20 +77,20 @@ func table(list map[string]*family, shown map[string][]paxos.RoleName) string {
 			}
 		}
 		slices.Sort(extra)
-		called := "`" + name + "`"
+		heading := "`" + name + "`"
 		if len(extra) > 0 {
-			called += " by " + strings.Join(extra, ", ")
+			heading += " by " + strings.Join(extra, ", ")
 		}
 		if f.kind != kindByName(name) {
-			called += " (" + f.kind + ")"
+			heading += " (" + f.kind + ")"
 		}
 		help := strings.ReplaceAll(f.help, "|", `\|`)
-		if place(roles) > 0 {
+		if sectionIndex(roles) > 0 {
 			for _, role := range roles[1:] {
 				help += fmt.Sprintf(" Also at %ss.", role)
 			}
 		}
-		fmt.Fprintf(&b, "| %s | %s |\n", called, help)
+		fmt.Fprintf(&b, "| %s | %s |\n", heading, help)
 	}
 	return b.String()
 }
@@ -103,10 +103,12 @@ func kindByName(name string) string {
 	return "gauge"
 }
 
-// titles are the page's headings, by place.
+// titles are the page's headings, by sectionIndex.
 var titles = []string{"Every node", "Proposers", "Acceptors", "Learners", "Client services"}
 
-func place(roles []paxos.RoleName) int {
+// sectionIndex returns the section of the page for a metric that these roles export: 0 for all roles, or else the
+// section of the first role.
+func sectionIndex(roles []paxos.RoleName) int {
 	if len(roles) == 4 {
 		return 0
 	}
@@ -116,16 +118,16 @@ func place(roles []paxos.RoleName) int {
 // The test compares docs/reference/metrics.md with the metrics of each role, word for word: names, labels, types, roles
 // and help.
 func TestThePageListsEveryMetricAndNoOther(t *testing.T) {
-	want := table(shownBy(t))
-	text, err := os.ReadFile(page)
+	want := renderTable(collectMetrics(t))
+	text, err := os.ReadFile(docPath)
 	testutil.Must(t, err)
-	head, rest, ok := strings.Cut(string(text), begin)
-	got, tail, closed := strings.Cut(rest, end)
+	head, rest, ok := strings.Cut(string(text), beginMark)
+	got, tail, closed := strings.Cut(rest, endMark)
 	if !ok || !closed {
-		t.Fatalf("%s has no table between its two marks", page)
+		t.Fatalf("%s has no table between its two marks", docPath)
 	}
 	if *rewrite {
-		testutil.Must(t, os.WriteFile(page, []byte(head+begin+want+end+tail), 0o644))
+		testutil.Must(t, os.WriteFile(docPath, []byte(head+beginMark+want+endMark+tail), 0o644))
 		return
 	}
 	have := map[string]bool{}
@@ -134,7 +136,7 @@ func TestThePageListsEveryMetricAndNoOther(t *testing.T) {
 	}
 	for line := range strings.Lines(want) {
 		if !have[line] {
-			t.Errorf("%s lacks: %s", page, line)
+			t.Errorf("%s lacks: %s", docPath, line)
 		}
 	}
 	for line := range strings.Lines(want) {

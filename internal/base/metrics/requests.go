@@ -8,33 +8,35 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Requests counts what was asked over HTTP. A nil one forgets.
+// Requests counts HTTP requests and their durations. A nil Requests does nothing.
 type Requests struct {
-	count *prometheus.CounterVec
-	took  *prometheus.HistogramVec
+	count    *prometheus.CounterVec
+	duration *prometheus.HistogramVec
 }
 
-// Requests makes the metrics of HTTP.
+// Requests registers the HTTP metrics. count names the counter of requests, and took the histogram of their durations.
 func (s *Set) Requests(count, countHelp, took, tookHelp string) *Requests {
 	r := &Requests{
-		count: prometheus.NewCounterVec(prometheus.CounterOpts{Name: count, Help: countHelp, ConstLabels: s.labels}, []string{"method", "route", "class"}),
-		took:  prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: took, Help: tookHelp, ConstLabels: s.labels, Buckets: Slow}, []string{"method", "route"}),
+		count: prometheus.NewCounterVec(prometheus.CounterOpts{Name: count, Help: countHelp, ConstLabels: s.labels},
+			[]string{"method", "route", "class"}),
+		duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: took, Help: tookHelp, ConstLabels: s.labels,
+			Buckets: Slow}, []string{"method", "route"}),
 	}
-	s.registry.MustRegister(r.count, r.took)
+	s.registry.MustRegister(r.count, r.duration)
 	return r
 }
 
-// Route is one method of one route. It keeps its labels' children, made when
-// they are needed for the first time: most routes of most nodes are never asked.
+// Route records the requests for one method of one route. It creates its series on first use and caches them, because
+// most routes of most nodes never get a request.
 type Route struct {
 	requests      *Requests
 	method, route string
 	classes       [6]atomic.Pointer[Count] // by the first digit of the status
 	once          sync.Once
-	took          *Histogram
+	duration      *Histogram
 }
 
-// Route gives what is told of each answered request of a route.
+// Route returns the recorder for a method and a route.
 func (r *Requests) Route(method, route string) *Route {
 	if r == nil {
 		return nil
@@ -44,8 +46,8 @@ func (r *Requests) Route(method, route string) *Route {
 
 var classNames = [...]string{"other", "1xx", "2xx", "3xx", "4xx", "5xx"}
 
-// Answered counts an answer. The time of a stream says how long somebody
-// listened, and does not count.
+// Answered records a response. The duration of a stream is not recorded, because it only shows how long the caller
+// listened.
 func (r *Route) Answered(status int, took time.Duration, stream bool) {
 	if r == nil {
 		return
@@ -63,6 +65,6 @@ func (r *Route) Answered(status int, took time.Duration, stream bool) {
 	if stream {
 		return
 	}
-	r.once.Do(func() { r.took = &Histogram{r.requests.took.WithLabelValues(r.method, r.route)} })
-	r.took.Took(took)
+	r.once.Do(func() { r.duration = &Histogram{r.requests.duration.WithLabelValues(r.method, r.route)} })
+	r.duration.Took(took)
 }

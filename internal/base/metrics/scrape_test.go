@@ -35,21 +35,22 @@ type family struct {
 	labels           map[string]bool
 }
 
-var sample = regexp.MustCompile(`^([a-zA-Z_:][a-zA-Z0-9_:]*)(?:\{(.*)\})? (\S+)$`)
-var label = regexp.MustCompile(`([a-zA-Z_][a-zA-Z0-9_]*)="(?:[^"\\]|\\.)*"`)
+var samplePattern = regexp.MustCompile(`^([a-zA-Z_:][a-zA-Z0-9_:]*)(?:\{(.*)\})? (\S+)$`)
+var labelPattern = regexp.MustCompile(`([a-zA-Z_][a-zA-Z0-9_]*)="(?:[^"\\]|\\.)*"`)
 
 // scrape returns a node's own metrics, by name.
 func scrape(t testing.TB, n *testcluster.Host) map[string]*family {
 	t.Helper()
 	page := n.Do(n.Role, "GET /metrics", "")
 	testutil.Must(t, page.Err())
-	return parse(t, page.Body)
+	return parseScrape(t, page.Body)
 }
 
-func parse(t testing.TB, text string) map[string]*family {
+// parseScrape parses the paxos_ metrics of a page in Prometheus's text format.
+func parseScrape(t testing.TB, text string) map[string]*family {
 	t.Helper()
 	list := map[string]*family{}
-	of := func(name string) *family {
+	familyOf := func(name string) *family {
 		if list[name] == nil {
 			list[name] = &family{name: name, samples: map[string]float64{}, labels: map[string]bool{}}
 		}
@@ -60,17 +61,17 @@ func parse(t testing.TB, text string) map[string]*family {
 		words := strings.SplitN(line, " ", 4)
 		switch {
 		case strings.HasPrefix(line, "# HELP paxos_"):
-			of(words[2]).help = words[3]
+			familyOf(words[2]).help = words[3]
 		case strings.HasPrefix(line, "# TYPE paxos_"):
-			of(words[2]).kind = words[3]
+			familyOf(words[2]).kind = words[3]
 		case strings.HasPrefix(line, "paxos_"):
-			m := sample.FindStringSubmatch(line)
+			m := samplePattern.FindStringSubmatch(line)
 			if m == nil {
 				t.Fatalf("%q is not a sample", line)
 			}
 			value, err := strconv.ParseFloat(m[3], 64)
 			testutil.Must(t, err)
-			f := of(m[1])
+			f := familyOf(m[1])
 			for _, suffix := range suffixes {
 				if base := strings.TrimSuffix(m[1], suffix); base != m[1] && list[base] != nil && list[base].kind == "histogram" {
 					if len(f.samples) == 0 {
@@ -79,7 +80,7 @@ func parse(t testing.TB, text string) map[string]*family {
 					f = list[base]
 				}
 			}
-			for _, l := range label.FindAllStringSubmatch(m[2], -1) {
+			for _, l := range labelPattern.FindAllStringSubmatch(m[2], -1) {
 				f.labels[l[1]] = true
 			}
 			f.samples[strings.TrimSuffix(line, " "+m[3])] = value
@@ -91,8 +92,8 @@ func parse(t testing.TB, text string) map[string]*family {
 // suffixes are the endings of the names of a histogram's samples.
 var suffixes = []string{"_bucket", "_sum", "_count"}
 
-// number returns the sum of the samples whose name and labels contain all of the parts.
-func number(t testing.TB, list map[string]*family, name string, parts ...string) (sum float64) {
+// sampleSum returns the sum of the samples whose name and labels contain all of the parts.
+func sampleSum(t testing.TB, list map[string]*family, name string, parts ...string) (sum float64) {
 	t.Helper()
 	base := name
 	for _, suffix := range suffixes {
@@ -105,12 +106,12 @@ func number(t testing.TB, list map[string]*family, name string, parts ...string)
 		t.Fatalf("there is no %s", name)
 	}
 next:
-	for head, value := range f.samples {
-		if !strings.HasPrefix(head, name+"{") {
+	for series, value := range f.samples {
+		if !strings.HasPrefix(series, name+"{") {
 			continue
 		}
 		for _, part := range parts {
-			if !strings.Contains(head, part) {
+			if !strings.Contains(series, part) {
 				continue next
 			}
 		}
