@@ -21,22 +21,22 @@ const (
 	keepFor     = time.Minute            // how long an answer may stand in for a slow or failed lookup
 )
 
-// name is what is known of one host name. Network.mu guards it.
-type name struct {
-	ips      []netip.Addr // of the last lookup that succeeded
-	answered time.Time
-	running  *lookup // nil if none runs
+// hostEntry is the cached state of one host name. Network.mu guards it.
+type hostEntry struct {
+	ips        []netip.Addr // of the last lookup that succeeded
+	resolvedAt time.Time
+	running    *lookup // nil if none runs
 }
 
 // recent returns the last answer, or nil if it is too old.
-func (n *name) recent() []netip.Addr {
-	if time.Since(n.answered) > keepFor {
+func (n *hostEntry) recent() []netip.Addr {
+	if time.Since(n.resolvedAt) > keepFor {
 		return nil
 	}
 	return n.ips
 }
 
-// lookup is one question to the resolver. Its result may be read once done is closed.
+// lookup is one query to the resolver. Its result may be read once done is closed.
 type lookup struct {
 	began  time.Time
 	cancel func()
@@ -46,7 +46,7 @@ type lookup struct {
 }
 
 // Resolve returns the addresses of a host, which the caller must not change. IPv4 comes first, so that "localhost"
-// means the same on every machine. An empty host stands for all addresses of this one.
+// means the same on every machine. An empty host stands for all local addresses.
 func (n *Network) Resolve(ctx context.Context, host string) ([]netip.Addr, error) {
 	if ip, err := netip.ParseAddr(cmp.Or(host, "0.0.0.0")); err == nil {
 		return []netip.Addr{ip.Unmap()}, nil
@@ -71,39 +71,41 @@ func (n *Network) Resolve(ctx context.Context, host string) ([]netip.Addr, error
 func (n *Network) startLookup(host string) (*lookup, []netip.Addr) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	known := n.names[host]
-	if known == nil {
-		maps.DeleteFunc(n.names, func(_ string, old *name) bool { return old.running == nil && old.recent() == nil })
-		known = &name{}
-		n.names[host] = known
+	entry := n.names[host]
+	if entry == nil {
+		maps.DeleteFunc(n.names, func(_ string, old *hostEntry) bool {
+			return old.running == nil && old.recent() == nil
+		})
+		entry = &hostEntry{}
+		n.names[host] = entry
 	}
-	if known.running == nil {
+	if entry.running == nil {
 		ctx, cancel := context.WithTimeout(context.Background(), lookupLimit)
-		known.running = &lookup{began: time.Now(), cancel: cancel, done: make(chan struct{})}
+		entry.running = &lookup{began: time.Now(), cancel: cancel, done: make(chan struct{})}
 		go func() {
 			defer cancel()
 			ips, err := n.System.LookUp(ctx, host)
-			n.finishLookup(known, ips, err)
+			n.finishLookup(entry, ips, err)
 		}()
 	}
-	return known.running, known.recent()
+	return entry.running, entry.recent()
 }
 
-func (n *Network) finishLookup(known *name, ips []netip.Addr, err error) {
+func (n *Network) finishLookup(entry *hostEntry, ips []netip.Addr, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if failure, _ := errors.AsType[*net.DNSError](err); err == nil || failure != nil && failure.IsNotFound {
-		known.ips, known.answered = nil, time.Now()
+		entry.ips, entry.resolvedAt = nil, time.Now()
 		for _, ip := range ips {
-			known.ips = append(known.ips, ip.Unmap())
+			entry.ips = append(entry.ips, ip.Unmap())
 		}
-		slices.SortStableFunc(known.ips, func(a, b netip.Addr) int { return a.BitLen() - b.BitLen() })
+		slices.SortStableFunc(entry.ips, func(a, b netip.Addr) int { return a.BitLen() - b.BitLen() })
 	}
-	l := known.running
-	if l.ips = known.recent(); l.ips == nil {
+	l := entry.running
+	if l.ips = entry.recent(); l.ips == nil {
 		l.err = err
 	}
-	known.running = nil
+	entry.running = nil
 	close(l.done)
 }
 
@@ -111,9 +113,9 @@ func (n *Network) finishLookup(known *name, ips []netip.Addr, err error) {
 func (n *Network) EndLookups() {
 	var running []*lookup
 	n.mu.Lock()
-	for _, known := range n.names {
-		if known.running != nil {
-			running = append(running, known.running)
+	for _, entry := range n.names {
+		if entry.running != nil {
+			running = append(running, entry.running)
 		}
 	}
 	n.mu.Unlock()

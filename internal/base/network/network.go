@@ -19,11 +19,11 @@ type Network struct {
 	System System
 
 	mu    sync.Mutex
-	names map[string]*name
+	names map[string]*hostEntry
 }
 
 // New returns a Network on a system.
-func New(s System) *Network { return &Network{System: s, names: map[string]*name{}} }
+func New(s System) *Network { return &Network{System: s, names: map[string]*hostEntry{}} }
 
 // ResolveAddress is Resolve for host:port.
 func (n *Network) ResolveAddress(ctx context.Context, address string) (all []netip.AddrPort, err error) {

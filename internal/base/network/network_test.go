@@ -12,10 +12,12 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// own is the address of the host that dials. first and second are the servers' addresses.
 var own, first, second = netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("127.0.0.2"),
 	netip.MustParseAddr("127.0.0.3")
 
-// withServers runs a test in which first and second listen. dials checks which of them a dial of db:80 reaches.
+// withServers runs a test in which first and second listen. The test calls dials to dial db:80 and check which server
+// it reaches. The zero address means that the dial must fail.
 func withServers(t *testing.T, test func(t *testing.T, world *memnet.Net, dials func(want netip.Addr))) {
 	synctest.Test(t, func(t *testing.T) {
 		world := memnet.New()
