@@ -1,5 +1,5 @@
-// Package newfile writes files that take their places when they are whole: until then
-// the old one is there, or none. It is not for what grows, as journals do.
+// Package newfile writes files atomically. A file is written under a temporary name and renamed when it is complete, so
+// readers see the old file, or none, until then. It is not for files that grow, such as journals.
 package newfile
 
 import (
@@ -10,13 +10,13 @@ import (
 	"path/filepath"
 )
 
-// File is a file on its way to its place. A pipe or a device is written as it is.
+// File is a temporary file that Finish renames to its path. A pipe or a device is written directly.
 type File struct {
 	*os.File
-	path string // "" if it is no file that can be replaced
+	path string // the final path, or "" for a pipe or a device
 }
 
-// Create begins a file. Mode is for a new one: one that is replaced hands on its own.
+// Create opens a temporary file for path. mode applies only to a new file: a replaced file keeps its mode.
 func Create(path string, mode fs.FileMode) (*File, error) {
 	old, err := os.Stat(path)
 	switch {
@@ -29,13 +29,13 @@ func Create(path string, mode fs.FileMode) (*File, error) {
 		f, err := os.OpenFile(path, os.O_WRONLY, 0)
 		return &File{File: f}, err
 	default:
-		// Of a link, the file that it names is replaced.
+		// If path is a symbolic link, replace its target.
 		if path, err = filepath.EvalSymlinks(path); err != nil {
 			return nil, err
 		}
 	}
-	aside := filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+"."+rand.Text()[:8]+".part")
-	f, err := os.OpenFile(aside, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	tempPath := filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+"."+rand.Text()[:8]+".part")
+	f, err := os.OpenFile(tempPath, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err == nil && old != nil {
 		keepOwner(f, old)
 		err = f.Chmod(old.Mode().Perm())
@@ -43,7 +43,7 @@ func Create(path string, mode fs.FileMode) (*File, error) {
 	return &File{File: f, path: path}, err
 }
 
-// Finish gives the file its place if all went well, and removes it if not.
+// Finish closes the file. If err is nil, it syncs the file and renames it to its path. Otherwise it removes the file.
 func (f *File) Finish(err error) error {
 	if f.path == "" {
 		return errors.Join(err, f.Close())
@@ -66,7 +66,7 @@ func (f *File) Finish(err error) error {
 	return errors.Join(directory.Sync(), directory.Close())
 }
 
-// Write writes a whole file, which has this mode whether or not it was there before.
+// Write writes a whole file atomically. The file gets the given mode even if it existed before.
 func Write(path string, content []byte, mode fs.FileMode) error {
 	f, err := Create(path, mode)
 	if err != nil {
