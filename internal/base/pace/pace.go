@@ -1,8 +1,8 @@
 // Package pace keeps background work from delaying requests. Such work shares a disk with the journal, whose sync waits
-// for all that the disk was given before. It often shares the process's only processor too. So it proceeds in small
-// steps, and rests after each.
+// for all earlier writes to that disk. It often shares the process's only processor too. So it proceeds in small steps,
+// and rests after each.
 //
-// The package does no I/O and sets no rate: a step takes longer on a slow or busy disk, and so does its rest.
+// The package does no I/O and sets no rate: a step takes longer on a slow or busy disk, and so does the rest after it.
 package pace
 
 import (
@@ -17,10 +17,11 @@ import (
 const StepBytes = 256 << 10
 
 const (
-	// leastRest makes short steps share a rest. On a busy host even a short rest lasts until other threads yield.
-	leastRest = 2 * time.Millisecond
-	// longestRest limits a rest. A disk that needs longer than this for one step slows the work enough.
-	longestRest = 100 * time.Millisecond
+	// minRest is the shortest rest, so several short steps share one. On a busy host even a short rest lasts until
+	// other threads yield.
+	minRest = 2 * time.Millisecond
+	// maxRest limits a rest. A disk that needs longer than this for one step slows the work enough.
+	maxRest = 100 * time.Millisecond
 )
 
 // Pace spaces the steps of one task. Only one goroutine may use it.
@@ -39,7 +40,7 @@ func (p *Pace) SetParts(parts int) { p.restPerWork = time.Duration(parts - 1) }
 // Rest ends a step, and reports whether ctx is still active. The length of a rest is random. Nodes begin the same work
 // at the same slot, and this makes them take turns, so that a quorum is seldom busy.
 func (p *Pace) Rest(ctx context.Context) bool {
-	if mean := min(time.Since(p.began)*p.restPerWork, longestRest); mean >= leastRest {
+	if mean := min(time.Since(p.began)*p.restPerWork, maxRest); mean >= minRest {
 		owed := rand.N(mean / 2) // #nosec G404 -- jitter needs no secret
 		sleep.For(ctx, p.owed+mean-owed)
 		p.owed = owed

@@ -11,7 +11,7 @@ func TestPausesDependOnTheWorkAndVary(t *testing.T) {
 	for work, want := range map[time.Duration]time.Duration{
 		100 * time.Microsecond: 300 * time.Microsecond,
 		10 * time.Millisecond:  30 * time.Millisecond,
-		time.Second:            longestRest,
+		time.Second:            maxRest,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			const steps = 1000
