@@ -1,5 +1,5 @@
-// Package plaintext keeps users' text from acting on whoever reads it: control characters command a terminal, and
-// bidirectional controls reorder the line that they are in.
+// Package plaintext makes users' text safe to display: control characters can command a terminal, and bidirectional
+// controls reorder the line that they are in.
 //
 // It escapes such characters, and removes none. It is not for HTML or shells.
 package plaintext
@@ -18,7 +18,7 @@ func IsControl(r rune) bool {
 		unicode.Is(unicode.Bidi_Control, r)
 }
 
-// leadingBytes begin the UTF-8 of the control characters that JSON allows unescaped.
+// leadingBytes are the first UTF-8 bytes of the control characters that JSON allows unescaped.
 var leadingBytes = [...]byte{0x7f, 0xc2, 0xd8, 0xe2}
 
 // JSON returns a JSON text of the same value in which all control characters are escaped. It returns text itself if
@@ -34,7 +34,7 @@ func JSON(text []byte) []byte {
 	out := make([]byte, 0, len(text))
 	for len(text) > 0 {
 		r, n := utf8.DecodeRune(text)
-		if r >= ' ' && IsControl(r) { // those below are escaped in strings, and white space outside
+		if r >= ' ' && IsControl(r) { // lower ones are already escaped, or are white space between values
 			out = AppendEscape(out, r)
 		} else {
 			out = append(out, text[:n]...)
