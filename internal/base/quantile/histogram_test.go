@@ -10,14 +10,14 @@ import (
 
 func TestQuantileMatchesTheSortedTimes(t *testing.T) {
 	for seed := range uint64(20) {
-		dice := rand.New(rand.NewPCG(seed, 1))
+		rng := rand.New(rand.NewPCG(seed, 1))
 		var h, other Histogram
 		var all []time.Duration
-		for range 1 + dice.IntN(5000) {
+		for range 1 + rng.IntN(5000) {
 			// Times from nanoseconds to minutes cover every bucket width.
-			d := time.Duration(math.Exp(dice.Float64() * 25))
+			d := time.Duration(math.Exp(rng.Float64() * 25))
 			all = append(all, d)
-			if dice.IntN(2) == 0 {
+			if rng.IntN(2) == 0 {
 				h.Add(d)
 			} else {
 				other.Add(d)
