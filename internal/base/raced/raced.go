@@ -1,3 +1,3 @@
-// Package raced tells tests whether the race detector watches them: it takes
-// memory and time of its own, which a bound has to allow for.
+// Package raced tells tests whether the race detector is enabled. The detector costs memory and time, which a test's
+// limits must allow for.
 package raced
