@@ -6,10 +6,10 @@ import (
 	"encoding/binary"
 )
 
-// Fill fills b.
+// Fill fills b with random bytes.
 func Fill(b []byte) { _, _ = rand.Read(b) } // it never fails
 
-// ID returns a number that is not zero.
+// ID returns a random number that is not zero.
 func ID() uint64 {
 	var b [8]byte
 	Fill(b[:])
