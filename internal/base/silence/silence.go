@@ -1,5 +1,5 @@
-// Package silence says in plain words why an address gave no answer. The Go client, paxosctl and a client service that
-// asks learners share these words.
+// Package silence explains in plain words why an address did not answer. The Go client, paxosctl and a client service
+// that calls learners all use these messages.
 package silence
 
 import (
@@ -25,30 +25,31 @@ func (s *Error) Error() string { return s.Address + " " + s.Why }
 
 func (s *Error) Unwrap() error { return s.Err }
 
-// Describe describes err, with which a request to address (a host:port or a URL) failed after waited.
+// Describe explains err, the failure of a request to address (a host:port or a URL). waited is how long the request
+// took.
 func Describe(address string, waited time.Duration, err error) *Error {
 	if _, bare, ok := strings.Cut(address, "://"); ok {
 		address = bare
 	}
-	var number syscall.Errno
-	var lookup *net.DNSError
-	var timed net.Error
+	var errno syscall.Errno
+	var dnsErr *net.DNSError
+	var netErr net.Error
 	why := TLSFailure(err)
 	switch {
 	case why != "":
 	case errors.Is(err, context.Canceled):
 		why = "had not answered when the call was cancelled"
-	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &timed) && timed.Timeout():
+	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &netErr) && netErr.Timeout():
 		why = fmt.Sprintf("gave no answer within %v", waited.Round(10*time.Millisecond))
-	case errors.As(err, &number):
-		why = "does not answer: " + number.Error()
-	case errors.As(err, &lookup):
-		why = "does not answer: " + lookup.Err
+	case errors.As(err, &errno):
+		why = "does not answer: " + errno.Error()
+	case errors.As(err, &dnsErr):
+		why = "does not answer: " + dnsErr.Err
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		why = "does not answer: it closed the connection"
 	default:
-		if whole, ok := errors.AsType[*url.Error](err); ok {
-			err = whole.Err
+		if urlErr, ok := errors.AsType[*url.Error](err); ok {
+			err = urlErr.Err
 		}
 		why = "does not answer: " + err.Error()
 	}

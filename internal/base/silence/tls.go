@@ -38,7 +38,7 @@ const alertInPlain = `malformed HTTP response "\x15\x03`
 
 // TLSFailure describes err if it is a TLS failure, and returns "" otherwise.
 func TLSFailure(err error) string {
-	var bad *UntrustedError
+	var untrusted *UntrustedError
 	var standard *tls.CertificateVerificationError
 	switch {
 	case errors.Is(err, http.ErrSchemeMismatch):
@@ -47,8 +47,8 @@ func TLSFailure(err error) string {
 		return "closed the connection during the TLS handshake: if it does not use TLS, use http://"
 	case strings.Contains(err.Error(), alertInPlain):
 		return "speaks TLS only: " + UseTLSHint
-	case errors.As(err, &bad):
-		return "is not trusted: " + strings.TrimPrefix(bad.Error(), "x509: ")
+	case errors.As(err, &untrusted):
+		return "is not trusted: " + strings.TrimPrefix(untrusted.Error(), "x509: ")
 	case errors.As(err, &standard): // from a Client without WithTLS
 		return "is not trusted: " + strings.TrimPrefix(standard.Err.Error(), "x509: ")
 	case CertRejected(err) && strings.Contains(err.Error(), unknownAuthority.Error()):
