@@ -10,10 +10,11 @@ import (
 // lagStep is the period of a Lag's probe.
 const lagStep = 250 * time.Millisecond
 
-// Lag measures the time that a process loses, because its goroutines wait for a processor. That time says nothing about
-// its peers, so it must not count in a limit on their silence. The zero value is ready to use.
+// Lag measures the time that a process loses because its goroutines wait for a processor. That time says nothing about
+// its peers, so it must not count towards their timeouts. The zero value is ready to use.
 //
-// A probe sleeps for a step, and then queues behind all goroutines that can run. It runs only while somebody measures.
+// A probe sleeps for lagStep, and then queues behind all runnable goroutines. Any delay beyond lagStep counts as lost.
+// The probe runs only while a Stopwatch is running.
 type Lag struct {
 	mu    sync.Mutex
 	users int
@@ -22,7 +23,7 @@ type Lag struct {
 	timer *time.Timer
 }
 
-// Stopwatch tells how much time has passed for a process that is not starved. Call Stop in the end.
+// Stopwatch measures elapsed time, minus the time that the process has lost. Call Stop when done.
 type Stopwatch struct {
 	lag   *Lag
 	begun time.Time
@@ -68,7 +69,7 @@ func (s Stopwatch) Stop() {
 	s.lag.users--
 }
 
-// WithTimeout is like context.WithTimeout, but by a Stopwatch. The context has no deadline.
+// WithTimeout is like context.WithTimeout, but measures the limit with a Stopwatch. The context has no deadline.
 func (l *Lag) WithTimeout(parent context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(parent)
 	watch := l.Start()
