@@ -18,46 +18,46 @@ const (
 )
 
 // A heap below smallBytes is an exception, because it is quick to collect. Under a steady load it is collected up to
-// collectionsPerLook times per look, provided that each collection frees at least leastGarbage and 1/garbagePart of the
-// live heap. More collections would slow a busy node. An idle heap keeps its usual room to grow, because a burst may
-// begin before the next look.
+// collectionsPerTick times per tick (one second), provided that each collection frees at least minGarbage and
+// 1/garbageDivisor of the live heap. More collections would slow a busy node. An idle heap keeps its usual room to
+// grow, because a burst may begin before the next tick.
 const (
 	smallBytes         = 64 << 20
-	leastGarbage       = 6 << 20
-	garbagePart        = 4
-	collectionsPerLook = 2
+	minGarbage         = 6 << 20
+	garbageDivisor     = 4
+	collectionsPerTick = 2
 )
 
 // After a load, a node would keep the heap that the load needed, because an idle Go program collects only every two
-// minutes. So a node collects once when it has become idle ("at rest"), and returns the free memory to the system if
-// there is enough of it.
+// minutes. So a node collects once when it has become idle, and returns the free memory to the system if there is
+// enough of it.
 const (
-	restBytes   = 1 << 20 // a node that allocates at most this much between two looks is idle
-	restLooks   = 4       // consecutive idle looks after which a node is at rest
-	returnBytes = 16 << 20
-	returnPart  = 32 // free memory must exceed returnBytes and 1/returnPart of the live heap
-	returnPause = 10 * time.Second
-	pauseBytes  = 64 << 20 // each pauseBytes of live heap add one returnPause to the pause
-	crowd       = 1000     // when this many goroutines have ended, a collection is worthwhile
+	idleBytes       = 1 << 20 // a tick is idle if at most this much was allocated since the last one
+	idleTicksNeeded = 4       // consecutive idle ticks after which the node is idle
+	returnBytes     = 16 << 20
+	returnDivisor   = 32 // free memory must exceed returnBytes and 1/returnDivisor of the live heap
+	returnPause     = 10 * time.Second
+	pauseBytes      = 64 << 20 // each pauseBytes of live heap add one returnPause to the pause
+	manyGoroutines  = 1000     // when this many goroutines have ended, a collection is worthwhile
 )
 
 // released is set by NoteRelease.
 var released atomic.Bool
 
 // NoteRelease tells the tuner that much memory may just have become garbage. The tuner cannot see that without a
-// collection. The node then collects again as soon as it is at rest.
+// collection. The node then collects again as soon as it is idle.
 func NoteRelease() { released.Store(true) }
 
-// The heap may hold garbage of up to 1/storedPart of the state on disk. With such a state the heap is small, but all
+// The heap may hold garbage of up to 1/storedDivisor of the state on disk. With such a state the heap is small, but all
 // values pass through it, so the collector would otherwise run all the time.
-const storedPart = 8
+const storedDivisor = 8
 
 // allowedGarbage is set by NoteStored, in bytes.
 var allowedGarbage atomic.Uint64
 
 // NoteStored tells the tuner how many bytes of the state are on disk.
 func NoteStored(bytes int64) {
-	allowedGarbage.Store(uint64(min(bytes/storedPart, StateRoom(Memory()))))
+	allowedGarbage.Store(uint64(min(bytes/storedDivisor, StateRoom(Memory()))))
 }
 
 // heapSizes are in bytes.
@@ -79,24 +79,25 @@ func readHeap() heapSizes {
 type heapTuner struct {
 	percent int // the GC percentage that was set last, or 0
 
-	allocated   uint64 // at the last look
-	looksAtRest int
-	returned    bool // memory was returned since the last load
-	returnedAt  time.Time
+	allocated  uint64 // at the last tick
+	idleTicks  int
+	returned   bool // memory was returned since the last load
+	returnedAt time.Time
 
-	mostGoroutines int // the peak since crowdHasLeft last returned true
+	peakGoroutines int // the peak since manyGoroutinesEnded last returned true
 }
 
-func (t *heapTuner) look() {
+// tick runs once a second. It returns memory if the node is idle, and adjusts the GC percentage.
+func (t *heapTuner) tick() {
 	h := readHeap()
 	recent := h.allocated - t.allocated
-	t.countRest(h.allocated)
+	t.countIdleTicks(h.allocated)
 	now := time.Now()
-	if t.crowdHasLeft(now, h, runtime.NumGoroutine()) {
+	if t.manyGoroutinesEnded(now, h, runtime.NumGoroutine()) {
 		runtime.GC() // the goroutines' buffers are in pools, which survive one collection
 		NoteRelease()
 	}
-	if t.shouldReturn(now, h) || t.looksAtRest >= restLooks && released.Load() {
+	if t.shouldReturn(now, h) || t.idleTicks >= idleTicksNeeded && released.Load() {
 		released.Store(false)
 		debug.FreeOSMemory()
 		t.returned, t.returnedAt = true, now
@@ -106,12 +107,12 @@ func (t *heapTuner) look() {
 }
 
 // percentFor returns the percentage by which a heap of live bytes may grow. recent is the number of bytes allocated
-// since the last look.
+// since the last tick.
 func percentFor(live, recent uint64) int {
 	live = max(live, 1)
 	usual := min(max(garbageBytes*100/live, minPercent), maxPercent)
-	if live < smallBytes && recent > restBytes {
-		usual = min(usual, max(leastGarbage, live/garbagePart, recent/collectionsPerLook)*100/live)
+	if live < smallBytes && recent > idleBytes {
+		usual = min(usual, max(minGarbage, live/garbageDivisor, recent/collectionsPerTick)*100/live)
 	}
 	return int(max(usual, allowedGarbage.Load()*100/max(live, garbageBytes)))
 }
@@ -124,32 +125,32 @@ func (t *heapTuner) setPercent(percent int) {
 	}
 }
 
-func (t *heapTuner) countRest(allocated uint64) {
-	if allocated-t.allocated > restBytes {
-		t.looksAtRest, t.returned = 0, false
+func (t *heapTuner) countIdleTicks(allocated uint64) {
+	if allocated-t.allocated > idleBytes {
+		t.idleTicks, t.returned = 0, false
 	} else {
-		t.looksAtRest++
+		t.idleTicks++
 	}
 	t.allocated = allocated
 }
 
 // shouldReturn reports whether a node may collect, and holds enough free memory to return it to the system.
 func (t *heapTuner) shouldReturn(now time.Time, h heapSizes) bool {
-	return t.mayCollect(now, h) && !t.returned && h.held > h.live+max(returnBytes, h.live/returnPart)
+	return t.mayCollect(now, h) && !t.returned && h.held > h.live+max(returnBytes, h.live/returnDivisor)
 }
 
-// crowdHasLeft returns true once after many goroutines have ended, as soon as the node may collect. Idle connections
-// end without allocating, so nothing else shows that their memory is free.
-func (t *heapTuner) crowdHasLeft(now time.Time, h heapSizes, goroutines int) bool {
-	left := goroutines+crowd <= t.mostGoroutines && t.mayCollect(now, h)
-	if left || goroutines > t.mostGoroutines {
-		t.mostGoroutines = goroutines
+// manyGoroutinesEnded returns true once after many goroutines have ended, as soon as the node may collect. Idle
+// connections end without allocating, so nothing else shows that their memory is free.
+func (t *heapTuner) manyGoroutinesEnded(now time.Time, h heapSizes, goroutines int) bool {
+	ended := goroutines+manyGoroutines <= t.peakGoroutines && t.mayCollect(now, h)
+	if ended || goroutines > t.peakGoroutines {
+		t.peakGoroutines = goroutines
 	}
-	return left
+	return ended
 }
 
-// mayCollect reports whether a node is at rest, and has paused since it last returned memory. The pause grows with the
+// mayCollect reports whether a node is idle, and has paused since it last returned memory. The pause grows with the
 // live heap, because the cost of a collection does.
 func (t *heapTuner) mayCollect(now time.Time, h heapSizes) bool {
-	return t.looksAtRest >= restLooks && now.Sub(t.returnedAt) >= returnPause*time.Duration(1+h.live/pauseBytes)
+	return t.idleTicks >= idleTicksNeeded && now.Sub(t.returnedAt) >= returnPause*time.Duration(1+h.live/pauseBytes)
 }

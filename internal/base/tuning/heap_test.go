@@ -41,59 +41,59 @@ func TestThePercentageIsNotSetForASmallDifference(t *testing.T) {
 }
 
 func TestANodeReturnsMemoryOnceAfterEachLoad(t *testing.T) {
-	// Between two checks, a node works (w) or rests (r). "!" means that it then returns memory.
-	for _, looks := range []string{"w w w w w w", "r r r r! r r r r r r", "r r r w r r r r! r",
+	// Each letter is one tick, in which the node works (w) or rests (r). "!" means that it then returns memory.
+	for _, script := range []string{"w w w w w w", "r r r r! r r r r r r", "r r r w r r r r! r",
 		"r r r r! w r r r r! r"} {
 		var h heapTuner
-		for i, look := range strings.Fields(looks) {
-			allocated := h.allocated + restBytes
-			if look == "w" {
+		for i, step := range strings.Fields(script) {
+			allocated := h.allocated + idleBytes
+			if step == "w" {
 				allocated++
 			}
-			h.countRest(allocated)
+			h.countIdleTicks(allocated)
 			got := h.shouldReturn(time.Now(), heapSizes{held: 100 << 20})
 			h.returned = h.returned || got
-			if want := strings.HasSuffix(look, "!"); got != want {
-				t.Errorf("%q, look %d: %v", looks, i+1, got)
+			if want := strings.HasSuffix(step, "!"); got != want {
+				t.Errorf("%q, tick %d: %v", script, i+1, got)
 			}
 		}
 	}
 }
 
 func TestMemoryIsReturnedOnlyIfItIsWorthACollection(t *testing.T) {
-	h := heapTuner{looksAtRest: restLooks}
+	h := heapTuner{idleTicks: idleTicksNeeded}
 	for live, worth := range map[uint64]uint64{0: returnBytes, 64 << 20: returnBytes, 800 << 20: 25 << 20} {
 		sizes := heapSizes{live: live, held: live + worth}
 		less := h.shouldReturn(time.Now(), sizes)
 		sizes.held++
 		if less || !h.shouldReturn(time.Now(), sizes) {
-			t.Errorf("with %d MiB it is not worth it from %d MiB on", live>>20, worth>>20)
+			t.Errorf("%d MiB live: the threshold for returning memory is not %d MiB", live>>20, worth>>20)
 		}
 	}
 }
 
 func TestALargeHeapIsCollectedLessOften(t *testing.T) {
 	now := time.Now()
-	h := heapTuner{looksAtRest: restLooks, returnedAt: now}
+	h := heapTuner{idleTicks: idleTicksNeeded, returnedAt: now}
 	for live, pause := range map[uint64]time.Duration{0: returnPause, 2 * pauseBytes: 3 * returnPause} {
 		sizes := heapSizes{live: live, held: live + 1<<30}
 		if h.shouldReturn(now.Add(pause-1), sizes) || !h.shouldReturn(now.Add(pause), sizes) {
-			t.Errorf("with %d MiB it is not every %v", live>>20, pause)
+			t.Errorf("%d MiB live: the pause between collections is not %v", live>>20, pause)
 		}
 	}
 }
 
 func TestNodeCollectsOnceAfterManyGoroutinesEnd(t *testing.T) {
 	now := time.Now()
-	h := heapTuner{looksAtRest: restLooks, returned: true, returnedAt: now}
+	h := heapTuner{idleTicks: idleTicksNeeded, returned: true, returnedAt: now}
 	for i, c := range []struct {
 		after      time.Duration
 		goroutines int
 		want       bool
-	}{{0, 10 * crowd, false}, {0, 30, false}, {returnPause, 30, true}, {returnPause, 30, false},
-		{returnPause, crowd, false}, {returnPause, 30, false}} {
-		if got := h.crowdHasLeft(now.Add(c.after), heapSizes{}, c.goroutines); got != c.want {
-			t.Errorf("look %d: %v", i+1, got)
+	}{{0, 10 * manyGoroutines, false}, {0, 30, false}, {returnPause, 30, true}, {returnPause, 30, false},
+		{returnPause, manyGoroutines, false}, {returnPause, 30, false}} {
+		if got := h.manyGoroutinesEnded(now.Add(c.after), heapSizes{}, c.goroutines); got != c.want {
+			t.Errorf("tick %d: %v", i+1, got)
 		}
 	}
 }
@@ -110,8 +110,8 @@ func TestIdleNodeReturnsUnusedMemory(t *testing.T) {
 	garbage = nil
 	runtime.GC() // or the last collection may have counted the garbage as live
 	var h heapTuner
-	for range 1 + restLooks { // the first check sees all earlier allocations
-		h.look()
+	for range 1 + idleTicksNeeded { // the first tick sees all earlier allocations
+		h.tick()
 	}
 	if got := readHeap().held; got+48<<20 > held {
 		t.Errorf("%d bytes were held before, and %d now", held, got)
@@ -123,12 +123,12 @@ func TestMemoryReleasedWhileIdleIsReturned(t *testing.T) {
 		garbage = append(garbage, make([]byte, 1<<20))
 	}
 	runtime.GC()
-	h := heapTuner{percent: minPercent, looksAtRest: restLooks, returned: true, allocated: readHeap().allocated}
+	h := heapTuner{percent: minPercent, idleTicks: idleTicksNeeded, returned: true, allocated: readHeap().allocated}
 	defer debug.SetGCPercent(debug.SetGCPercent(100))
 	held := readHeap().held
 	garbage = nil
 	NoteRelease()
-	h.look()
+	h.tick()
 	if got := readHeap().held; got+48<<20 > held || released.Load() {
 		t.Errorf("%d bytes were held before, and %d now; another collection is due: %v", held, got, released.Load())
 	}

@@ -73,17 +73,17 @@ func memoryHigh(root fs.FS) (least uint64, failure error) {
 	return least, failure
 }
 
-// memoryLooks is the number of looks, one a second, between two readings of the memory limit.
-const memoryLooks = 5
+// memoryTicks is the number of ticks, one a second, between two readings of the memory limit.
+const memoryTicks = 5
 
 // memoryFollower rereads the memory limit periodically, and adjusts the heap's limit if limitsHeap is set.
 type memoryFollower struct {
 	limitsHeap bool
-	looks      int
+	ticks      int
 }
 
-func (f *memoryFollower) look() {
-	if f.looks++; f.looks%memoryLooks != 0 {
+func (f *memoryFollower) tick() {
+	if f.ticks++; f.ticks%memoryTicks != 0 {
 		return
 	}
 	if now, complete := readMemory(); complete && now != Memory() && now > 0 {

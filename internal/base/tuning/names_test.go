@@ -9,7 +9,7 @@ func TestTuningValueNamesTheEnabledFeatures(t *testing.T) {
 	for _, c := range []struct {
 		value string
 		ok    bool
-		has   string // of collector and monitor
+		has   string // which of collector and monitor are enabled
 	}{
 		{"all", true, "collector monitor"},
 		{"none", true, ""},

@@ -46,29 +46,29 @@ func newProcessorTuner() *processorTuner {
 	return p
 }
 
-func (p *processorTuner) look() {
+func (p *processorTuner) tick() {
 	u, ok := readUsage()
 	if !ok {
 		return
 	}
-	has := runtime.GOMAXPROCS(0)
-	if n := processorsFor(has, p.max, p.last, u); n != has { // the call stops the world
+	current := runtime.GOMAXPROCS(0)
+	if n := processorsFor(current, p.max, p.last, u); n != current { // the call stops the world
 		runtime.GOMAXPROCS(n)
 	}
 	p.last = u
 }
 
-// processorsFor returns how many processors a process should have, from 1 to most. has is the current number, and
-// before and now are the usage at two looks.
-func processorsFor(has, most int, before, now usage) int {
+// processorsFor returns how many processors a process should have, from 1 to limit. before and now are the usage at two
+// consecutive ticks.
+func processorsFor(current, limit int, before, now usage) int {
 	took := now.at.Sub(before.at).Seconds()
 	busy, idle := (now.used-before.used).Seconds()/took, (now.idle-before.idle).Seconds()/took // in processors
 	switch {
 	case took <= 0:
-	case busy*100 > busyPercent*float64(has) && idle > minIdle:
-		has++
-	case busy*100 < sparePercent*float64(has-1):
-		has--
+	case busy*100 > busyPercent*float64(current) && idle > minIdle:
+		current++
+	case busy*100 < sparePercent*float64(current-1):
+		current--
 	}
-	return max(1, min(has, most))
+	return max(1, min(current, limit))
 }

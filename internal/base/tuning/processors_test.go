@@ -31,7 +31,7 @@ func TestProcessorCountFollowsUsage(t *testing.T) {
 		}
 	}
 	if now := (usage{at: time.Now()}); processorsFor(3, 4, now, now) != 3 {
-		t.Error("nothing happened, and something was changed")
+		t.Error("the processor count changed although no time passed")
 	}
 }
 
@@ -55,7 +55,7 @@ func TestReadUsageReportsIdleTime(t *testing.T) {
 	// A busy machine need not be idle at any moment.
 	before, known := readUsage()
 	if !known {
-		t.Fatal("nothing is known of this process")
+		t.Fatal("readUsage failed")
 	}
 	for end := time.Now().Add(10 * time.Second); ; {
 		now, _ := readUsage()
@@ -76,8 +76,8 @@ func TestANodeBeginsWithOneProcessor(t *testing.T) {
 		t.Errorf("it begins with %d processors", got)
 	}
 	runtime.GOMAXPROCS(had)
-	p.last = usage{at: time.Now().Add(-time.Hour)} // an hour in which it did little
-	if p.look(); runtime.GOMAXPROCS(0) != max(1, had-1) {
+	p.last = usage{at: time.Now().Add(-time.Hour)} // an hour with almost no usage
+	if p.tick(); runtime.GOMAXPROCS(0) != max(1, had-1) {
 		t.Errorf("at rest it has %d processors of %d", runtime.GOMAXPROCS(0), had)
 	}
 }

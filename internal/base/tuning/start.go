@@ -5,33 +5,33 @@ import (
 	"time"
 )
 
-const lookInterval = time.Second
+const tickInterval = time.Second
 
 // Start adapts this process to its load until the process exits. names is the value of --tuning.
 func Start(names []string) {
 	follower := memoryFollower{limitsHeap: tunesCollector(names)}
-	looks := append(tuners(names), follower.look)
+	ticks := append(tuners(names), follower.tick)
 	go func() {
-		<-time.After(UntilNext(lookInterval))
-		for range time.Tick(lookInterval) {
-			for _, look := range looks {
-				look()
+		<-time.After(UntilNext(tickInterval))
+		for range time.Tick(tickInterval) {
+			for _, tick := range ticks {
+				tick()
 			}
 		}
 	}()
 }
 
-// tuners returns the look function of each named tuner. It skips a tuner if the operator has configured that part of
+// tuners returns the tick function of each named tuner. It skips a tuner if the operator has configured that part of
 // the runtime.
-func tuners(names []string) (looks []func()) {
+func tuners(names []string) (ticks []func()) {
 	if tunesCollector(names) {
 		limitHeap()
-		looks = append(looks, new(heapTuner).look)
+		ticks = append(ticks, new(heapTuner).tick)
 	}
 	if Has(names, Processors) && os.Getenv("GOMAXPROCS") == "" {
-		looks = append(looks, newProcessorTuner().look)
+		ticks = append(ticks, newProcessorTuner().tick)
 	}
-	return looks
+	return ticks
 }
 
 func tunesCollector(names []string) bool { return Has(names, Collector) && os.Getenv("GOGC") == "" }

@@ -30,7 +30,7 @@ func TestTheEnvironmentSetsSchedtraceUnlessToldOtherwise(t *testing.T) {
 				t.Errorf("%q; want %q", got, c.want)
 			}
 			if !slices.Equal(before, c.env) {
-				t.Errorf("the given one became %q", c.env)
+				t.Errorf("Environment changed its argument to %q", c.env)
 			}
 		})
 	}

@@ -37,7 +37,7 @@ func Restart() {
 // sleep, unless the program's arguments, PAXOS_TUNING or GODEBUG say otherwise.
 func Environment(env, args []string) []string {
 	godebug, _ := lookUp(env, "GODEBUG")
-	if !Has(setting(env, args), Monitor) || strings.Contains(godebug, schedtrace) {
+	if !Has(tuningSetting(env, args), Monitor) || strings.Contains(godebug, schedtrace) {
 		return env
 	}
 	godebug = strings.TrimPrefix(godebug+","+schedtrace+"2147483647", ",")
@@ -45,8 +45,8 @@ func Environment(env, args []string) []string {
 	return append(others, "GODEBUG="+godebug)
 }
 
-// setting returns the value of --tuning. It works before the flags are parsed.
-func setting(env, args []string) (names []string) {
+// tuningSetting returns the value of --tuning. It works before the flags are parsed.
+func tuningSetting(env, args []string) (names []string) {
 	for i, arg := range args {
 		if value, found := strings.CutPrefix(arg, "--tuning="); found {
 			names = append(names, strings.Split(value, ",")...)

@@ -26,10 +26,10 @@ func Yield() error {
 				return err
 			}
 			// The system call returns 20 minus the nice value.
-			if now, err := unix.Getpriority(unix.PRIO_PROCESS, id); err != nil || now <= 20-yielding {
+			if now, err := unix.Getpriority(unix.PRIO_PROCESS, id); err != nil || now <= 20-niceValue {
 				continue // the thread has ended, or already has that nice value
 			}
-			if err := unix.Setpriority(unix.PRIO_PROCESS, id, yielding); err != nil && !errors.Is(err, unix.ESRCH) {
+			if err := unix.Setpriority(unix.PRIO_PROCESS, id, niceValue); err != nil && !errors.Is(err, unix.ESRCH) {
 				return err
 			}
 			changed = true
@@ -41,4 +41,4 @@ func Yield() error {
 	return errors.New("cannot change the nice value of all threads")
 }
 
-const yielding = 10
+const niceValue = 10

@@ -21,11 +21,11 @@ func TestYieldLowersThePriorityOfAllThreads(t *testing.T) {
 		}
 		return
 	}
-	defer thread()()
+	defer occupyThread()()
 	if err := Yield(); err != nil {
 		t.Fatal(err)
 	}
-	defer thread()()
+	defer occupyThread()()
 	threads, err := os.ReadDir("/proc/self/task")
 	if err != nil {
 		t.Fatal(err)
@@ -41,8 +41,8 @@ func TestYieldLowersThePriorityOfAllThreads(t *testing.T) {
 	}
 }
 
-// thread occupies an OS thread until end is called.
-func thread() (end func()) {
+// occupyThread occupies an OS thread until end is called.
+func occupyThread() (end func()) {
 	begun, ends := make(chan struct{}), make(chan struct{})
 	go func() {
 		runtime.LockOSThread()
