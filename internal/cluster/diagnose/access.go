@@ -56,6 +56,8 @@ func findAccess(nodes []NodeStatus) accessVerdict {
 	return accessVerdict{Sentence: "unknown: no learner says whether users are enabled"}
 }
 
+// closedAccess returns the verdict for a cluster that needs credentials; how says which. Unencrypted gossip leaves the
+// cluster open all the same.
 func closedAccess(healths []*api.Health, how string) accessVerdict {
 	if slices.ContainsFunc(healths, func(h *api.Health) bool { return h.PlainGossip }) {
 		return accessVerdict{Sentence: how + ", but gossip has no key, so a backup is enough to forge a login" +

@@ -62,6 +62,7 @@ func (e Explanation) archiveRows(row func(...any), now time.Time) {
 	}
 }
 
+// seconds converts n seconds to a duration, rounded to whole seconds.
 func seconds(n float64) time.Duration {
 	return time.Duration(n * float64(time.Second)).Round(time.Second)
 }

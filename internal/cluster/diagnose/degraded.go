@@ -21,8 +21,9 @@ func (st Status) LacksRoom() bool {
 	full, _ := st.FullDisks()
 	if len(full) == 0 {
 		return false
+		// Count the acceptors that answer the leader and have disk space.
 	}
-	room, needed := 0, 1
+	withRoom, needed := 0, 1
 	for _, n := range st.Nodes {
 		if n.Health == nil {
 			continue
@@ -37,11 +38,11 @@ func (st Status) LacksRoom() bool {
 		needed = state.Needed
 		for _, seen := range state.Acceptors {
 			if seen.Answering && !slices.Contains(full, seen.Node) {
-				room++
+				withRoom++
 			}
 		}
 	}
-	return st.Leader != "" && room < needed
+	return st.Leader != "" && withRoom < needed
 }
 
 // CountsOn reports whether Quorum.Tolerated counts an acceptor as working.
@@ -66,17 +67,17 @@ func (e *Explanation) BlockingLearners(machines []string) (full []paxos.NodeID) 
 	if e.Configuration == nil {
 		return nil
 	}
-	room := 0
+	withRoom := 0
 	for _, x := range e.Learners {
 		switch {
 		case x.nonMember || slices.Contains(machines, x.ID.Machine()):
 		case x.disk != nil && x.disk.Full:
 			full = append(full, x.ID)
 		case x.ready():
-			room++
+			withRoom++
 		}
 	}
-	if room >= e.Configuration.Copies() {
+	if withRoom >= e.Configuration.Copies() {
 		return nil
 	}
 	return full
@@ -115,6 +116,7 @@ func (e *Explanation) suggestWaiting(silent []Node) (down []Node) {
 	return down
 }
 
+// isIsolated reports whether a node says that gossip reaches its peers, but larger messages do not.
 func (n NodeStatus) isIsolated() bool {
 	return n.Health != nil && strings.Contains(n.Health.Why, paxos.IsIsolated)
 }

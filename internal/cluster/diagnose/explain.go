@@ -34,8 +34,8 @@ type Explanation struct {
 	accessRemedy string         // what must change before these nodes may form a cluster, or ""
 	voters       []paxos.NodeID // the cluster's acceptors, or nil if no node reports them reliably
 
-	service Service
-	hidden  bool // a client service reaches a leader, but some running node does not answer us
+	service           Service
+	partlyUnreachable bool // a client service reaches a leader, but some running node does not answer us
 
 	lacksRoom bool   // the quorum needs an acceptor whose disk is full
 	fullState string // why a learner's state is over its limit, or ""
@@ -99,7 +99,7 @@ func Explain(st Status, platform Platform) Explanation {
 	e := Explanation{platform: platform, Leader: st.Leader, Restore: []Remedy{}, fullState: st.FullState(),
 		lacksRoom: st.LacksRoom()}
 	e.service = st.Service(platform.Endpoints)
-	e.hidden = e.service.Leader != "" && st.Hidden(platform.State)
+	e.partlyUnreachable = e.service.Leader != "" && st.Hidden(platform.State)
 	e.Strangers, e.Access = findStrangers(st), findAccess(st.Nodes)
 	e.accessRemedy = newClusterAccessRemedy(st.Nodes)
 	byRole := map[paxos.RoleName]*[]Node{paxos.AcceptorRole: &e.Acceptors, paxos.ProposerRole: &e.Proposers,
@@ -108,7 +108,7 @@ func Explain(st Status, platform Platform) Explanation {
 		*list = []Node{}
 	}
 	for _, n := range st.Nodes {
-		x := Node{NodeStatus: n, stopped: st.stopped(n.ID) != ""}
+		x := Node{NodeStatus: n, stopped: st.stopReason(n.ID) != ""}
 		if platform.State != nil {
 			x.State = platform.State(n.ID)
 		}
@@ -134,10 +134,10 @@ func Explain(st Status, platform Platform) Explanation {
 	e.markDisks()
 	e.countFullAsFailed()
 	e.checkFormation()
-	if e.hidden {
+	if e.partlyUnreachable {
 		e.Leader = cmp.Or(e.Leader, e.service.Leader)
 	}
-	e.Writes, e.Reads = e.writes(), e.reads()
+	e.Writes, e.Reads = e.judgeWrites(), e.judgeReads()
 	e.suggestRemedies()
 	return e
 }
@@ -148,7 +148,7 @@ func (e *Explanation) collectViews() {
 		for _, seen := range proposer.role.Acceptors {
 			at := slices.IndexFunc(e.Acceptors, func(x Node) bool { return x.ID == seen.Node })
 			if at < 0 && e.voters != nil && !slices.Contains(e.voters, seen.Node) {
-				continue // only a wrong list names it
+				continue // only a proposer with a wrong list of acceptors names it
 			}
 			if !slices.Contains(e.Quorum.Configured, seen.Node) {
 				e.Quorum.Configured = append(e.Quorum.Configured, seen.Node)
@@ -234,8 +234,8 @@ func (e *Explanation) countQuorum() {
 		}
 	}
 	if e.Configuration != nil {
-		if e.Quorum.Needed = e.inForce().Lead(); e.leader() != nil {
-			e.Quorum.Needed = int(e.inForce().Write)
+		if e.Quorum.Needed = e.activeConfiguration().Lead(); e.leader() != nil {
+			e.Quorum.Needed = int(e.activeConfiguration().Write)
 		}
 	}
 	for _, x := range e.Acceptors {
@@ -245,15 +245,15 @@ func (e *Explanation) countQuorum() {
 	}
 	answering := e.Quorum.Voting
 	if l := e.leader(); l != nil {
-		answering = l.answering()
+		answering = l.countAnswering()
 	}
 	if !e.Quorum.Guessed {
 		e.Quorum.Tolerated = max(0, answering-max(e.Quorum.Needed, e.readQuorum()))
 	}
 }
 
-// answering returns how many voting acceptors answer a proposer. Only a leader's own count is current.
-func (x Node) answering() int {
+// countAnswering returns how many voting acceptors answer a proposer. Only a leader's own count is current.
+func (x Node) countAnswering() int {
 	if x.role.Leading {
 		return x.role.Answering
 	}

@@ -11,7 +11,8 @@ import (
 	"paxos/paxos"
 )
 
-// statusWithout returns a cluster in which p leads, and the named nodes are silent.
+// statusWithout returns the status of a cluster with the leader p, the acceptors a, b and c, the learner l and the
+// client service u. The nodes whose letters are in silent do not answer.
 func statusWithout(silent string) (st Status) {
 	roles := map[rune]paxos.RoleName{'p': paxos.ProposerRole, 'l': paxos.LearnerRole, 'u': paxos.ClientRole}
 	for _, letter := range "pabclu" {

@@ -44,11 +44,11 @@ func (e *Explanation) checkFormation() {
 	case reporter != "" && !slices.Contains(formingClusters, known):
 		e.markLost(slices.Concat(blank, forming), reporter, known)
 	case len(forming) > 0:
-		all := "its"
+		count := "its"
 		if !e.Quorum.Guessed {
-			all = fmt.Sprint(len(e.Quorum.Configured))
+			count = fmt.Sprint(len(e.Quorum.Configured))
 		}
-		e.formation = formation{sentence: "the cluster is being formed, and waits for all " + all + " acceptors",
+		e.formation = formation{sentence: "the cluster is being formed, and waits for all " + count + " acceptors",
 			init: true}
 	case len(silent) > 0:
 		e.formation.sentence = fmt.Sprintf("%s%s %s not answer", uncertain, human.List(silent),

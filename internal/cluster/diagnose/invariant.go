@@ -50,11 +50,11 @@ func (e *Explanation) historyRemedy(x Node) string {
 	return fmt.Sprintf("%s (%s)", text, historyPage)
 }
 
-// historyDispute says that different histories keep the acceptors from forming a quorum, or returns "".
+// historyDispute returns a sentence if diverged histories keep the acceptors from forming a quorum, and "" otherwise.
 func (e *Explanation) historyDispute() string {
-	hasQuorum := func(x Node) bool { return x.Health != nil && x.answering() >= e.Quorum.Needed }
+	hasQuorum := func(x Node) bool { return x.Health != nil && x.countAnswering() >= e.Quorum.Needed }
 	i := slices.IndexFunc(e.Learners, func(x Node) bool { return x.role.Doubt != "" })
-	if i < 0 || e.hidden || slices.ContainsFunc(e.Proposers, hasQuorum) {
+	if i < 0 || e.partlyUnreachable || slices.ContainsFunc(e.Proposers, hasQuorum) {
 		return ""
 	}
 	return "no quorum agrees on one history: " + e.Learners[i].role.Doubt

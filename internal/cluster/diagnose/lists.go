@@ -21,8 +21,8 @@ type acceptorList struct {
 
 func (l acceptorList) summary() string { return human.List(l.Acceptors) }
 
-// foreignList matches the error of an acceptor whose disk has another list than its settings.
-var foreignList = regexp.MustCompile(`the disk was made for the acceptors \[(.*?)\], the configuration says \[(.*?)\]`)
+// listMismatch matches the error of an acceptor whose disk has another list than its settings.
+var listMismatch = regexp.MustCompile(`the disk was made for the acceptors \[(.*?)\], the configuration says \[(.*?)\]`)
 
 // listsOf returns the list that a node was started with and the list on its disk. Either may be nil.
 func listsOf(x Node) (given, onDisk []paxos.NodeID) {
@@ -30,7 +30,7 @@ func listsOf(x Node) (given, onDisk []paxos.NodeID) {
 		return nil, nil
 	}
 	given = x.Health.Acceptors
-	if match := foreignList.FindStringSubmatch(x.Health.Why); match != nil {
+	if match := listMismatch.FindStringSubmatch(x.Health.Why); match != nil {
 		return idsOf(match[2]), idsOf(match[1])
 	}
 	if x.Role == paxos.AcceptorRole && x.Health.Fit() {
@@ -46,6 +46,7 @@ func idsOf(words string) (ids []paxos.NodeID) {
 	return Sorted(ids)
 }
 
+// Sorted returns a sorted copy of ids.
 func Sorted(ids []paxos.NodeID) []paxos.NodeID {
 	return slices.Sorted(slices.Values(ids))
 }
@@ -92,7 +93,7 @@ func (e *Explanation) compareLists() {
 // listConflict explains how different lists prevent an election, or returns "".
 func (e *Explanation) listConflict() string {
 	leader := e.leader()
-	if len(e.Lists) == 0 || leader != nil && !leader.wrongList && leader.answering() >= e.Quorum.Needed {
+	if len(e.Lists) == 0 || leader != nil && !leader.wrongList && leader.countAnswering() >= e.Quorum.Needed {
 		return ""
 	}
 	misconfigured := 0
@@ -153,6 +154,7 @@ func (e *Explanation) suggestLists() {
 	}
 }
 
+// listRows prints which nodes were started with which list of acceptors, if the lists differ.
 func (e *Explanation) listRows(row func(...any)) {
 	if len(e.Lists) == 0 {
 		return

@@ -25,7 +25,7 @@ func (e *Explanation) findConfiguration() bool {
 	if c == nil {
 		return false
 	}
-	e.voters = e.inForce().Acceptors()
+	e.voters = e.activeConfiguration().Acceptors()
 	for i, x := range e.Acceptors {
 		e.Acceptors[i].nonMember = !c.ListsAcceptor(x.ID)
 	}
@@ -37,8 +37,8 @@ func (e *Explanation) findConfiguration() bool {
 	return true
 }
 
-// inForce returns the newest configuration, or the previous one if the newest has not begun.
-func (e *Explanation) inForce() *paxos.Configuration {
+// activeConfiguration returns the newest configuration, or the previous one if the newest has not begun.
+func (e *Explanation) activeConfiguration() *paxos.Configuration {
 	if c := e.Configuration; c.Since == 0 {
 		return c.Before
 	}
@@ -49,9 +49,10 @@ func (e *Explanation) readQuorum() int {
 	if e.Configuration == nil {
 		return e.Quorum.Needed
 	}
-	return int(e.inForce().Read)
+	return int(e.activeConfiguration().Read)
 }
 
+// lostDiskRemedy returns the remedy for an acceptor that runs with a blank disk in place of its own.
 func (e *Explanation) lostDiskRemedy(x Node) Remedy {
 	disk := "its own disk"
 	if e.platform.Kubectl != nil {
@@ -59,7 +60,7 @@ func (e *Explanation) lostDiskRemedy(x Node) Remedy {
 	}
 	lost := fmt.Sprintf("%s has lost its disk, and may have forgotten promises and votes", x.ID)
 	switch {
-	case e.Configuration != nil && e.Quorum.Voting >= e.inForce().Lead():
+	case e.Configuration != nil && e.Quorum.Voting >= e.activeConfiguration().Lead():
 		return Remedy{"paxosctl member replace " + string(x.ID),
 			lost + ". This command admits its new disk now, instead of after --heal-after"}
 	case e.Configuration == nil && e.Quorum.Voting >= e.Quorum.Needed:
@@ -74,7 +75,7 @@ func (e *Explanation) lostDiskRemedy(x Node) Remedy {
 func (e *Explanation) suggestRecovery() {
 	needed, intact := e.Quorum.Needed, 0
 	if e.Configuration != nil {
-		needed = e.inForce().Lead()
+		needed = e.activeConfiguration().Lead()
 	}
 	for _, x := range e.Acceptors {
 		if slices.Contains(e.Quorum.Configured, x.ID) && (x.Health == nil || x.votes() || x.wrongList) {
@@ -144,6 +145,7 @@ func (e *Explanation) suggestForLostValues(x Node) {
 	}
 }
 
+// DescribeConfiguration describes c in one line, including how far its change of members has progressed.
 func DescribeConfiguration(c *paxos.Configuration) string {
 	text := fmt.Sprintf("configuration %d: %s", c.Number, membership.Describe(&c.Set))
 	switch {

@@ -34,7 +34,7 @@ func (e *Explanation) Rows(row func(...any)) {
 			row(fmt.Sprintf("discovery: at %s, %s", n.ID, n.Health.Discovery))
 		}
 	}
-	e.matrixRows(row)
+	e.acceptorRows(row)
 	row()
 	row("PROPOSER", "HEALTH", "PHASE", "BELIEVES IN", "BALLOT", "HEARS", "WHY")
 	for _, x := range e.Proposers {
@@ -43,12 +43,12 @@ func (e *Explanation) Rows(row func(...any)) {
 			continue
 		}
 		row(x.ID, x.Health.Status, human.Dash(x.role.Phase), human.Dash(x.role.Leader), x.role.Ballot,
-			fmt.Sprintf("%d of %d", x.answering(), len(e.Quorum.Configured)), human.Dash(x.Why))
+			fmt.Sprintf("%d of %d", x.countAnswering(), len(e.Quorum.Configured)), human.Dash(x.Why))
 	}
 	row()
 	row("LEARNER", "HEALTH", "APPLIED BELOW", "WHY")
 	for _, x := range e.Learners {
-		row(x.ID, health(x), applied(x), human.Dash(x.Why))
+		row(x.ID, healthCell(x), appliedCell(x), human.Dash(x.Why))
 	}
 	row()
 	row("CLIENT", "HEALTH", "SENDS TO", "PENDING", "WHY")
@@ -87,7 +87,8 @@ func (q quorum) summary() string {
 	return fmt.Sprintf("%d of %d acceptors; %s, %d more may fail", q.Needed, len(q.Configured), votes, q.Tolerated)
 }
 
-func (e *Explanation) matrixRows(row func(...any)) {
+// acceptorRows prints each acceptor's own report, and each proposer's view of it.
+func (e *Explanation) acceptorRows(row func(...any)) {
 	row()
 	head := []any{"ACCEPTOR", "SAYS", "PROMISED"}
 	for _, proposer := range e.Proposers {
@@ -95,7 +96,7 @@ func (e *Explanation) matrixRows(row func(...any)) {
 	}
 	row(append(head, "WHY")...)
 	for _, x := range e.Acceptors {
-		cells := []any{x.ID, health(x), "-"}
+		cells := []any{x.ID, healthCell(x), "-"}
 		if x.Health != nil {
 			cells = []any{x.ID, x.selfReport(), x.role.Promise}
 		}
@@ -106,6 +107,7 @@ func (e *Explanation) matrixRows(row func(...any)) {
 	}
 }
 
+// selfReport returns the cell in the column SAYS for an acceptor that answers.
 func (x Node) selfReport() string {
 	switch {
 	case x.votes() && x.full:
@@ -140,6 +142,7 @@ func (x Node) seenBy(proposer Node) string {
 // such an acceptor.
 const recentMillis = 3000
 
+// describeSeen formats a proposer's view of an acceptor as a table cell.
 func describeSeen(s api.Seen) string {
 	silence := fmt.Sprintf("silent for %v", silentFor(s.SilentMillis))
 	why := ""
@@ -174,14 +177,14 @@ func silentFor(ms paxos.Number) time.Duration {
 	return d.Round(100 * time.Millisecond)
 }
 
-func health(x Node) string {
+func healthCell(x Node) string {
 	if x.Health == nil {
 		return "silent"
 	}
 	return x.Health.Status
 }
 
-func applied(x Node) string {
+func appliedCell(x Node) string {
 	if x.Health == nil {
 		return "-"
 	}

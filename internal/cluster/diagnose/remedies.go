@@ -25,7 +25,7 @@ type Platform struct {
 	// Local is set for a cluster on this host. It requires State and Restart.
 	Local   bool
 	Restart func([]paxos.NodeID) string
-	Heal    string // the command that ends cuts
+	Heal    string // the command that repairs simulated network cuts
 
 	// Kubectl returns a kubectl command line. It is set only on Kubernetes, and requires LostClaim.
 	Kubectl   func(args string) string
@@ -77,7 +77,7 @@ func (e *Explanation) suggestRemedies() {
 				"for --heal-after: %s", x.ID, x.Why))
 		case x.Health != nil && x.Health.Status == "mute":
 			e.add("", fmt.Sprintf("%s does not vote: %s", x.ID, x.Why))
-		case x.full && (x.disk == nil || x.disk.Why == ""): // for a disk with a reason, the next loop advises
+		case x.full && (x.disk == nil || x.disk.Why == ""): // the next loop covers a disk that reports its own reason
 			e.add("paxosctl compact --keep 1", fmt.Sprintf("frees room on the disk of %s, after you delete unneeded "+
 				"keys; deletes and compaction are still accepted", x.ID))
 		}
@@ -161,6 +161,7 @@ func silentMembers(list []Node) (found []Node) {
 	return slices.DeleteFunc(slices.Clone(list), func(x Node) bool { return x.Health != nil || x.nonMember })
 }
 
+// add appends a remedy. command is "" for mere advice.
 func (e *Explanation) add(command, why string) {
 	e.Restore = append(e.Restore, Remedy{command, why})
 }
@@ -169,7 +170,7 @@ func (e *Explanation) add(command, why string) {
 func (e *Explanation) suggestStarts(down []Node) {
 	byCommand := e.platform.groupByCommand(down)
 	for _, command := range slices.Sorted(maps.Keys(byCommand)) {
-		why := reasons(byCommand[command])
+		why := joinReasons(byCommand[command])
 		switch at := slices.IndexFunc(e.Restore, func(r Remedy) bool { return r.Command == command }); {
 		case command == "" && e.platform.Start == nil:
 			if slices.ContainsFunc(byCommand[command], Node.hasTimedOut) {

@@ -8,8 +8,8 @@ import (
 	"paxos/paxos"
 )
 
-// Service sums up what the client services report about their own writes. They know that better than an observer, who
-// may reach other nodes than they do.
+// Service sums up what the client services report about their own writes. Their view is more reliable than an outside
+// observer's, because the observer may reach different nodes.
 type Service struct {
 	// Leader is the leader that a client service reaches, or "" if none does.
 	Leader paxos.NodeID

@@ -39,7 +39,7 @@ func Examine(nodes []Target, ask func(Target) NodeStatus) Status {
 	}
 	requests.Wait()
 	for i, n := range st.Nodes {
-		if why := st.stopped(n.ID); why != "" && n.Health == nil {
+		if why := st.stopReason(n.ID); why != "" && n.Health == nil {
 			st.Nodes[i].Problem = why
 		} else if st.isOpeningDisk(n) {
 			st.Nodes[i].Problem += openingDiskSuffix
@@ -60,6 +60,7 @@ func StatusOf(t Target, h api.Health, err error) NodeStatus {
 	return NodeStatus{Target: t, Health: &h}
 }
 
+// DescribeFull says that the disks of these acceptors are full, and what that means for users.
 func DescribeFull(ids []paxos.NodeID) string {
 	return fmt.Sprintf("the %s of %s full: nothing can be written, only deleted and compacted",
 		human.Plural(len(ids), "disk", "disks"), human.List(ids)+human.Plural(len(ids), " is", " are"))
@@ -102,8 +103,8 @@ func (st Status) FullState() string {
 // FullStateSentence says what a full state means for users.
 const FullStateSentence = "the state has no room to grow: nothing can be written, only deleted and compacted"
 
-// stopped returns why a node has stopped permanently, as reported by another node of its machine, or "".
-func (st Status) stopped(id paxos.NodeID) string {
+// stopReason returns why a node has stopped permanently, as reported by another node of its machine, or "".
+func (st Status) stopReason(id paxos.NodeID) string {
 	for _, n := range st.Nodes {
 		if n.Health != nil && n.Health.Stopped[id] != "" {
 			return "it has stopped, while its machine runs: " + n.Health.Stopped[id]
@@ -141,6 +142,7 @@ func (n NodeStatus) RoleState() (s api.RoleState) {
 	return s
 }
 
+// HasSnapshot reports whether a learner has saved a snapshot.
 func (n NodeStatus) HasSnapshot() bool { return n.RoleState().Snapshot > 0 }
 
 // FindLeader sets Leader to the proposer that claims to lead.
@@ -163,11 +165,12 @@ func (n NodeStatus) Field(name string) string {
 	return ""
 }
 
+// Watermark returns the node's applied or chosen watermark, or "-" if it has neither.
 func (n NodeStatus) Watermark() string {
 	return cmp.Or(n.Field("applied_watermark"), n.Field("chosen_watermark"), "-")
 }
 
-// Summary describes a node that answers in one line.
+// Summary returns a one-line description of a node. The node must have answered.
 func (n NodeStatus) Summary() string {
 	// If a machine cannot serve, only the row of its client service shows the reason.
 	if n.Health.Why != "" && (!n.Health.Fit() || n.Role == paxos.ClientRole) {
@@ -207,6 +210,7 @@ func (n NodeStatus) Summary() string {
 	return "applies"
 }
 
+// DescribeListener says where an API listens, or why it does not.
 func DescribeListener(l api.Listener) string {
 	switch {
 	case l.Error == "":
@@ -217,6 +221,7 @@ func DescribeListener(l api.Listener) string {
 	return fmt.Sprintf("no %s API: %s", l.API, l.Error)
 }
 
+// PortTaken reports whether a listener failed because its address is in use.
 func PortTaken(l api.Listener) bool { return strings.HasSuffix(l.Error, syscall.EADDRINUSE.Error()) }
 
 // AllBlank reports whether every node answers and none belongs to a cluster. A silent node may hold state, and then
@@ -232,6 +237,7 @@ func AllBlank(nodes []Target, health func(Target) (api.Health, error)) bool {
 // AnswerTimeout is how long a node may take to report its health.
 const AnswerTimeout = 2 * time.Second
 
+// Leads reports whether h is the health of a proposer that claims to lead.
 func Leads(h api.Health) bool {
 	state, _ := h.State.(map[string]any)
 	leading, _ := state["leading"].(bool)
@@ -265,6 +271,7 @@ type Target struct {
 
 var roleOrder = []paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole}
 
+// Compare orders targets by role, then by id. Shorter ids come first, so acceptor2 precedes acceptor10.
 func (t Target) Compare(o Target) int {
 	return cmp.Or(cmp.Compare(slices.Index(roleOrder, t.Role), slices.Index(roleOrder, o.Role)),
 		cmp.Compare(len(t.ID), len(o.ID)), cmp.Compare(t.ID, o.ID))

@@ -9,32 +9,34 @@ import (
 	"paxos/paxos"
 )
 
-func no(format string, args ...any) verdict {
+// denial returns a negative verdict with the formatted reason.
+func denial(format string, args ...any) verdict {
 	return verdict{false, "NO: " + fmt.Sprintf(format, args...)}
 }
 
-// writes names the first obstacle to a write, if any.
-func (e *Explanation) writes() verdict {
+// judgeWrites decides whether writes are possible. If not, it names the first obstacle.
+func (e *Explanation) judgeWrites() verdict {
 	leader := e.leader()
 	switch {
 	case e.formation.sentence != "":
-		return no("%s", e.formation.sentence)
+		return denial("%s", e.formation.sentence)
 	case e.listConflict() != "":
-		return no("%s", e.listConflict())
-	case leader == nil && !e.hidden:
-		return no("%s", e.whyNoLeader())
-	case leader != nil && leader.answering() < e.Quorum.Needed:
-		return no("%s leads, but %s", leader.ID, e.describeShortfall(leader.answering()))
+		return denial("%s", e.listConflict())
+	case leader == nil && !e.partlyUnreachable:
+		return denial("%s", e.whyNoLeader())
+	case leader != nil && leader.countAnswering() < e.Quorum.Needed:
+		return denial("%s leads, but %s", leader.ID, e.describeShortfall(leader.countAnswering()))
 	case e.lacksRoom:
-		return no("the disk of %s has little room left; only deletes and compaction are accepted", e.fullAcceptors())
+		return denial("the disk of %s has little room left; only deletes and compaction are accepted",
+			e.fullAcceptors())
 	case e.fullState != "":
-		return no("%s", FullStateSentence)
-	case len(ready(e.Learners)) == 0 && !e.hidden:
-		return no("no learner is ready, so writes cannot be confirmed%s", reasonsNotReady(e.Learners))
-	case len(ready(e.Clients)) == 0:
-		return no("no client service is ready%s", reasonsNotReady(e.Clients))
+		return denial("%s", FullStateSentence)
+	case len(readyIDs(e.Learners)) == 0 && !e.partlyUnreachable:
+		return denial("no learner is ready, so writes cannot be confirmed%s", reasonsNotReady(e.Learners))
+	case len(readyIDs(e.Clients)) == 0:
+		return denial("no client service is ready%s", reasonsNotReady(e.Clients))
 	case e.service.Refused:
-		return no("%s leads, but %s", e.Leader, e.service.Sentence())
+		return denial("%s leads, but %s", e.Leader, e.service.Sentence())
 	}
 	yes := fmt.Sprintf("yes, through %s, which does not answer from here", e.Leader)
 	if leader != nil {
@@ -53,43 +55,43 @@ func (e *Explanation) writes() verdict {
 	return verdict{true, yes}
 }
 
-// reads judges linearizable reads and, if they fail, stale reads.
-func (e *Explanation) reads() verdict {
+// judgeReads decides whether linearizable reads are possible. If not, it says whether stale reads are.
+func (e *Explanation) judgeReads() verdict {
 	stale := "; not even with --consistency stale"
-	if len(ready(e.Learners)) > 0 && len(ready(e.Clients)) > 0 {
-		stale = "; reads with --consistency stale work, from " + strings.Join(ready(e.Learners), ", ")
+	if len(readyIDs(e.Learners)) > 0 && len(readyIDs(e.Clients)) > 0 {
+		stale = "; reads with --consistency stale work, from " + strings.Join(readyIDs(e.Learners), ", ")
 	}
 	switch {
 	case e.formation.lost:
-		return no("%s%s", e.formation.sentence, stale)
+		return denial("%s%s", e.formation.sentence, stale)
 	case e.formation.sentence != "":
-		return no("%s", e.formation.sentence)
-	case e.hidden && len(silentMembers(e.Learners)) == len(e.Learners):
+		return denial("%s", e.formation.sentence)
+	case e.partlyUnreachable && len(silentMembers(e.Learners)) == len(e.Learners):
 		return verdict{false, "not known: no learner answers from here" + reasonsNotReady(e.Learners)}
-	case len(ready(e.Learners)) == 0:
-		return no("no learner is ready%s", reasonsNotReady(e.Learners))
-	case len(ready(e.Clients)) == 0:
-		return no("no client service is ready%s", reasonsNotReady(e.Clients))
+	case len(readyIDs(e.Learners)) == 0:
+		return denial("no learner is ready%s", reasonsNotReady(e.Learners))
+	case len(readyIDs(e.Clients)) == 0:
+		return denial("no client service is ready%s", reasonsNotReady(e.Clients))
 	case e.Quorum.Voting < e.readQuorum() && e.readQuorum() != e.Quorum.Needed:
-		return no("%d acceptors vote, and a read needs %d%s", e.Quorum.Voting, e.readQuorum(), stale)
+		return denial("%d acceptors vote, and a read needs %d%s", e.Quorum.Voting, e.readQuorum(), stale)
 	case e.Quorum.Voting < e.readQuorum():
-		return no("%s%s", e.describeShortfall(e.Quorum.Voting), stale)
+		return denial("%s%s", e.describeShortfall(e.Quorum.Voting), stale)
 	case e.historyDispute() != "":
-		return no("%s", e.historyDispute())
+		return denial("%s", e.historyDispute())
 	case e.Quorum.Guessed:
 		return verdict{false, fmt.Sprintf("not known: %d %s, and no proposer reports the total number of acceptors%s",
 			e.Quorum.Voting,
 			human.Plural(e.Quorum.Voting, "acceptor votes", "acceptors vote"), stale)}
 	}
-	yes := "yes, linearizable, from " + strings.Join(ready(e.Learners), ", ")
-	if l := e.leader(); l == nil || l.answering() < e.Quorum.Needed {
+	yes := "yes, linearizable, from " + strings.Join(readyIDs(e.Learners), ", ")
+	if l := e.leader(); l == nil || l.countAnswering() < e.Quorum.Needed {
 		// The last accepted slot must be chosen before a read.
 		yes += ", unless the last slot is still open: only a leader can finish it"
 	}
 	return verdict{true, yes}
 }
 
-func ready(list []Node) (ids []string) {
+func readyIDs(list []Node) (ids []string) {
 	for _, x := range list {
 		if x.ready() {
 			ids = append(ids, string(x.ID))
@@ -103,10 +105,10 @@ func reasonsNotReady(list []Node) string {
 	if len(notReady) == 0 {
 		return ": there is none"
 	}
-	return " (" + reasons(notReady) + ")"
+	return " (" + joinReasons(notReady) + ")"
 }
 
-func reasons(list []Node) string {
+func joinReasons(list []Node) string {
 	var texts []string
 	for _, x := range list {
 		texts = append(texts, fmt.Sprintf("%s: %s", x.ID, x.Why))
@@ -114,6 +116,7 @@ func reasons(list []Node) string {
 	return strings.Join(texts, "; ")
 }
 
+// describeShortfall says that only n acceptors answer, and how many are needed.
 func (e *Explanation) describeShortfall(n int) string {
 	answer, need := human.Plural(n, "answers", "answer"), human.Plural(e.Quorum.Needed, "is", "are")
 	for _, x := range e.Acceptors {
@@ -132,12 +135,12 @@ func (e *Explanation) describeShortfall(n int) string {
 
 // whyNoLeader returns the most basic reason why no proposer leads.
 func (e *Explanation) whyNoLeader() string {
-	mostReached, answer, held := 0, 0, 0
+	mostReached, answering, held := 0, 0, 0
 	var fresh []paxos.NodeID
 	for _, x := range e.Proposers {
 		if x.Health != nil {
-			answer++
-			mostReached = max(mostReached, x.answering())
+			answering++
+			mostReached = max(mostReached, x.countAnswering())
 			if x.role.Fresh {
 				fresh = append(fresh, x.ID)
 			}
@@ -147,15 +150,15 @@ func (e *Explanation) whyNoLeader() string {
 		}
 	}
 	switch {
-	case answer == 0 && e.Quorum.Voting < e.Quorum.Needed:
+	case answering == 0 && e.Quorum.Voting < e.Quorum.Needed:
 		return "no proposer answers, and " + e.describeShortfall(e.Quorum.Voting)
-	case answer == 0:
+	case answering == 0:
 		return "no proposer answers" + reasonsNotReady(e.Proposers)
 	case e.Quorum.Voting < e.Quorum.Needed:
 		return e.describeShortfall(e.Quorum.Voting)
 	case e.historyDispute() != "":
 		return e.historyDispute()
-	case held == answer:
+	case held == answering:
 		return "no proposer leads: all that answer are held (POST /hold)"
 	case mostReached < e.Quorum.Needed && len(fresh) > 0:
 		return fmt.Sprintf("no proposer leads; %s %s only just begun to ask the acceptors, and one should be "+

@@ -8,12 +8,13 @@ import (
 	"paxos/paxos"
 )
 
+// versionNodes lists the nodes that run one version of the program.
 type versionNodes struct {
 	version string
 	nodes   []paxos.NodeID
 }
 
-func (e *Explanation) versions() (list []versionNodes) {
+func (e *Explanation) groupByVersion() (list []versionNodes) {
 	for _, nodes := range [][]Node{e.Proposers, e.Acceptors, e.Learners, e.Clients} {
 		for _, x := range nodes {
 			if x.Health == nil {
@@ -31,7 +32,7 @@ func (e *Explanation) versions() (list []versionNodes) {
 }
 
 func (e *Explanation) versionRows(row func(...any)) {
-	list := e.versions()
+	list := e.groupByVersion()
 	for _, v := range list {
 		nodes := human.List(v.nodes)
 		if len(list) == 1 {
