@@ -75,12 +75,12 @@ func TestWaitForAnotherListingEndsWithTheContext(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	for name, look := range map[string]func() error{
+	for name, list := range map[string]func() error{
 		"Look":  func() error { return c.Look(ctx) },
 		"podAt": func() error { _, err := c.podAt(ctx, "10.244.0.99"); return err },
 	} {
 		done := make(chan error, 1)
-		go func() { done <- look() }()
+		go func() { done <- list() }()
 		select {
 		case err := <-done:
 			if e := (*Error)(nil); !errors.As(err, &e) || e.Kind != Unreachable || !errors.Is(err, context.Canceled) {

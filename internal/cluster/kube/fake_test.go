@@ -155,7 +155,7 @@ func (s *apiServer) open() *Cluster {
 	return c
 }
 
-// node starts a fake node, and registers it as the proxy's target at.
+// node starts a fake node, and registers it with the proxy under the target name at.
 func (s *apiServer) node(at string, handler http.HandlerFunc) *httptest.Server {
 	n := httptest.NewServer(handler)
 	s.t.Cleanup(n.Close)

@@ -11,7 +11,7 @@ import (
 // machinesAnnotation says how many machines a StatefulSet has, also while some are scaled away.
 const machinesAnnotation = "paxos/machines"
 
-// mostMachines bounds that annotation.
+// maxMachines bounds that annotation.
 const maxMachines = 64
 
 // listMachines returns the nodes in the StatefulSets of machines (k8s/overlays/compact). It returns nil if it cannot
@@ -27,10 +27,10 @@ func (c *Cluster) listMachines(ctx context.Context, pods []pod) []Node {
 // nodesOfMachines returns four nodes for each pod that a StatefulSet should have. Its ordinals begin at 1.
 func nodesOfMachines(sets []deployment, pods []pod) (list []Node) {
 	for _, set := range sets {
-		all, _ := strconv.Atoi(set.Metadata.Annotations[machinesAnnotation]) // 0 if it has no machines
-		for i := 1; i <= min(all, maxMachines); i++ {
+		count, _ := strconv.Atoi(set.Metadata.Annotations[machinesAnnotation]) // 0 if it has no machines
+		for i := 1; i <= min(count, maxMachines); i++ {
 			name := fmt.Sprintf("%s-%d", set.Metadata.Name, i)
-			n := Node{Deployed: true, scale: fmt.Sprintf("statefulset %s --replicas=%d", set.Metadata.Name, all)}
+			n := Node{Deployed: true, scale: fmt.Sprintf("statefulset %s --replicas=%d", set.Metadata.Name, count)}
 			if set.Spec.Replicas == nil || i <= *set.Spec.Replicas {
 				n.Replicas = 1
 			}

@@ -83,13 +83,13 @@ func (c *Cluster) findOperator(ctx context.Context, cluster string) (*tls.Config
 		} else if files == nil {
 			continue
 		}
-		own, err := tls.X509KeyPair(files["tls.crt"], files["tls.key"])
+		cert, err := tls.X509KeyPair(files["tls.crt"], files["tls.key"])
 		if name == AuthoritySecret {
-			own, err = certs.NewOperator(files["ca.crt"], files["ca.key"], cluster, "kube")
+			cert, err = certs.NewOperator(files["ca.crt"], files["ca.key"], cluster, "kube")
 		}
 		if err == nil {
 			var config *tls.Config
-			if config, err = operatorConfig(own, files["ca.crt"]); err == nil {
+			if config, err = operatorConfig(cert, files["ca.crt"]); err == nil {
 				return config, nil
 			}
 		}
@@ -111,8 +111,8 @@ func ignoreUnreadable(err error) error {
 	return err
 }
 
-func operatorConfig(own tls.Certificate, authoritiesPEM []byte) (*tls.Config, error) {
-	if end := own.Leaf.NotAfter; time.Now().After(end) {
+func operatorConfig(cert tls.Certificate, authoritiesPEM []byte) (*tls.Config, error) {
+	if end := cert.Leaf.NotAfter; time.Now().After(end) {
 		return nil, fmt.Errorf("its certificate expired on %s", end.Format(time.DateOnly))
 	}
 	authorities := x509.NewCertPool()
@@ -120,7 +120,7 @@ func operatorConfig(own tls.Certificate, authoritiesPEM []byte) (*tls.Config, er
 		return nil, errors.New("its ca.crt has no certificate in PEM")
 	}
 	return &tls.Config{
-		Certificates: []tls.Certificate{own},
+		Certificates: []tls.Certificate{cert},
 		RootCAs:      authorities,
 		ServerName:   forwardedHost,
 		MinVersion:   tls.VersionTLS13,

@@ -78,7 +78,7 @@ type target struct {
 // target finds the node that a request is for.
 func (c *Cluster) target(request *http.Request) (target, error) {
 	host, port := request.URL.Hostname(), request.URL.Port()
-	to := target{replayable: replayable(request)}
+	to := target{replayable: isReplayable(request)}
 	namespace := "/api/v1/namespaces/" + url.PathEscape(c.Namespace)
 	if net.ParseIP(host) == nil {
 		to.node = serviceName(host, c.Namespace)
@@ -201,10 +201,10 @@ func reportPossibleArrival(request *http.Request) {
 	}
 }
 
-// replayable reports whether net/http, here or in the API server, may resend the request by itself when a connection
+// isReplayable reports whether net/http, here or in the API server, may resend the request by itself when a connection
 // breaks. An error then describes only the last copy, and an earlier one may have arrived. The API server does not
 // resend a request with a body.
-func replayable(request *http.Request) bool {
+func isReplayable(request *http.Request) bool {
 	_, hasKey := request.Header["Idempotency-Key"] // for net/http, an empty header counts too
 	_, hasXKey := request.Header["X-Idempotency-Key"]
 	return request.ContentLength == 0 && (hasKey || hasXKey)

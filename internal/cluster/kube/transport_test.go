@@ -17,6 +17,7 @@ import (
 	"paxos/client"
 )
 
+// clientOf returns a client that reaches these addresses through c.
 func clientOf(t *testing.T, c *Cluster, addresses ...string) *client.Client {
 	t.Helper()
 	sdk, err := client.New(addresses, client.WithHTTPClient(&http.Client{Transport: c}))
@@ -70,6 +71,7 @@ func TestPathsThatTheProxyWouldChangeAreRefused(t *testing.T) {
 	asked := ""
 	s.node("client1:http", func(_ http.ResponseWriter, r *http.Request) { asked = r.URL.Path })
 	c := s.open()
+	// Each path maps to the path that the node must receive, or to "no" if the request must be refused.
 	for escaped, want := range map[string]string{
 		"/kv/a/b": "/kv/a/b", "/kv/a%2Fb": "/kv/a/b", "/kv/a/": "/kv/a/", "/kv/a%3Fb%23%00": "/kv/a?b#\x00", "/watch": "/watch",
 		"/kv/a%252Fb": "/kv/a%2Fb", "": "/", "/": "/", "/kv/..a": "/kv/..a",
