@@ -24,17 +24,17 @@ var perNodeFlags = []string{"id", "listen", "advertise", "gossip-listen", "gossi
 // Check validates Options.Args and Options.AcceptorArgs as the nodes would at their start.
 func (c *Cluster) Check() error {
 	given := allFlags()
-	if err := parse(given, c.opts.Args); err != nil {
+	if err := parseFlags(given, c.opts.Args); err != nil {
 		return fmt.Errorf("%s: %w", strings.Join(c.opts.Args, " "), err)
 	}
-	var bad error
+	var perNodeErr error
 	given.Visit(func(f *pflag.Flag) {
 		if slices.Contains(perNodeFlags, f.Name) {
-			bad = fmt.Errorf("--%s cannot be set for all nodes: each gets its own value", f.Name)
+			perNodeErr = fmt.Errorf("--%s cannot be set for all nodes: each gets its own value", f.Name)
 		}
 	})
-	if bad != nil {
-		return bad
+	if perNodeErr != nil {
+		return perNodeErr
 	}
 	for _, n := range c.processes(c.nodes) {
 		if err := c.checkProcess(n); err != nil {
@@ -45,14 +45,14 @@ func (c *Cluster) Check() error {
 }
 
 func (c *Cluster) checkProcess(n Node) error {
-	own := flags(n.Role)
+	own := newRoleFlags(n.Role)
 	check := own.settings.Check
 	if n.ID.Machine() != "" {
 		own.set = newFlagSet()
 		m := storeconfig.MachineFlags(own.set)
 		own.settings, check = m.Common, m.Check
 	}
-	if err := parse(own.set, c.arguments(n)[1:]); err != nil {
+	if err := parseFlags(own.set, c.arguments(n)[1:]); err != nil {
 		return err
 	}
 	if c.opts.TLS { // the certificates may not exist yet
@@ -67,7 +67,8 @@ func (c *Cluster) checkProcess(n Node) error {
 // requiresCertificates reports whether the flags of the nodes have --tls-require certificates, which forbids DNS.
 func requiresCertificates(args []string) bool {
 	given := allFlags()
-	return parse(given, args) == nil && strings.EqualFold(given.Lookup("tls-require").Value.String(), "certificates")
+	return parseFlags(given, args) == nil &&
+		strings.EqualFold(given.Lookup("tls-require").Value.String(), "certificates")
 }
 
 func newFlagSet() *pflag.FlagSet {
@@ -83,7 +84,7 @@ type roleFlags struct {
 	settings *storeconfig.Settings
 }
 
-func flags(role paxos.RoleName) roleFlags {
+func newRoleFlags(role paxos.RoleName) roleFlags {
 	set := newFlagSet()
 	return roleFlags{set, storeconfig.Flags(set, role)}
 }
@@ -92,7 +93,7 @@ func flags(role paxos.RoleName) roleFlags {
 func allFlags() *pflag.FlagSet {
 	all := newFlagSet()
 	for _, role := range roles {
-		all.AddFlagSet(flags(role).set)
+		all.AddFlagSet(newRoleFlags(role).set)
 	}
 	return all
 }
@@ -100,8 +101,8 @@ func allFlags() *pflag.FlagSet {
 // argsOfRole returns the arguments that are flags of the role. If args cannot be parsed, it returns them all, so that
 // the node reports the error.
 func argsOfRole(role paxos.RoleName, args []string) []string {
-	all, own := allFlags(), flags(role).set
-	if parse(all, args) != nil {
+	all, own := allFlags(), newRoleFlags(role).set
+	if parseFlags(all, args) != nil {
 		return args
 	}
 	var list []string
@@ -113,7 +114,7 @@ func argsOfRole(role paxos.RoleName, args []string) []string {
 	return list
 }
 
-func parse(set *pflag.FlagSet, args []string) error {
+func parseFlags(set *pflag.FlagSet, args []string) error {
 	if err := set.Parse(args); err != nil {
 		return config.ExplainFlag(err)
 	}

@@ -46,8 +46,9 @@ type Fault struct {
 	Kind  FaultKind      `json:"kind"`
 	Nodes []paxos.NodeID `json:"nodes"`
 	From  []paxos.NodeID `json:"from,omitempty"` // the other side of a cut; by default all other nodes
-	Scene string         `json:"scene,omitempty"`
-	Until time.Time      `json:"until"`
+	// Scene names the demo scene that injected the fault, if any.
+	Scene string    `json:"scene,omitempty"`
+	Until time.Time `json:"until"`
 }
 
 // CutFrom returns the nodes from which the fault separates a node.
@@ -111,8 +112,8 @@ func (c *Cluster) saveProgram() error {
 	return replaceFile(programFile(c.opts.Dir), text, 0o644)
 }
 
-// edit changes the file of faults, and signals all nodes to read it again.
-func (f *Faults) edit(change func([]Fault) []Fault) error {
+// editFile changes the file of faults, and signals all nodes to read it again.
+func (f *Faults) editFile(change func([]Fault) []Fault) error {
 	unlock, err := lock(filepath.Dir(f.file()))
 	if err != nil {
 		return err
@@ -150,13 +151,14 @@ func (f *Faults) Inject(ctx context.Context, fault Fault) (Fault, error) {
 		return Fault{}, err
 	}
 	if fault.Kind == Cut {
-		// A scene writes to a cut-off leader before it steps down, which leaves no time for handshakes.
+		// A demo scene writes to a cut-off leader before it steps down, which leaves no time for handshakes. So connect
+		// first.
 		if err := c.connect(ctx); err != nil {
 			return Fault{}, err
 		}
 		defer c.keepAlive.CloseIdleConnections()
 	}
-	if err := f.edit(func(list []Fault) []Fault { return append(list, fault) }); err != nil {
+	if err := f.editFile(func(list []Fault) []Fault { return append(list, fault) }); err != nil {
 		return fault, err
 	}
 	switch fault.Kind {
@@ -224,7 +226,7 @@ func (c *Cluster) connect(ctx context.Context) error {
 	transport := base.Transport.(*http.Transport).Clone()
 	transport.DisableKeepAlives = false
 	c.keepAlive = &http.Client{Timeout: base.Timeout, Transport: transport}
-	c.ask(ctx, c.runningNodes(), func(ctx context.Context, n Node) string {
+	c.probeNodes(ctx, c.runningNodes(), func(ctx context.Context, n Node) string {
 		_, _ = c.Health(ctx, n.ID) // after an error, a later request connects again
 		return ""
 	})
@@ -237,7 +239,7 @@ func (f *Faults) awaitCuts(ctx context.Context, c *Cluster) error {
 	defer cancel()
 	return poll(ctx, pollInterval, func() (bool, string, error) {
 		list, err := f.List()
-		pending := c.ask(ctx, c.runningNodes(), func(ctx context.Context, n Node) string {
+		pending := c.probeNodes(ctx, c.runningNodes(), func(ctx context.Context, n Node) string {
 			var want []paxos.NodeID
 			for _, fault := range list {
 				if time.Now().Before(fault.Until) {
@@ -264,7 +266,7 @@ func (f *Faults) update(match func(Fault) bool, change func(*Fault)) (found []Fa
 	if list, err := f.List(); err != nil || !slices.ContainsFunc(list, match) {
 		return nil, err
 	}
-	err = f.edit(func(list []Fault) []Fault {
+	err = f.editFile(func(list []Fault) []Fault {
 		for i := range list {
 			if match(list[i]) {
 				change(&list[i])
@@ -281,7 +283,7 @@ func (f *Faults) forgetTransient() error {
 	if list, err := f.List(); len(list) == 0 {
 		return err
 	}
-	return f.edit(func(list []Fault) []Fault {
+	return f.editFile(func(list []Fault) []Fault {
 		return slices.DeleteFunc(list, func(fault Fault) bool { return fault.Kind != LostDisk && fault.Kind != Guests })
 	})
 }
@@ -310,6 +312,7 @@ func (f *Faults) Heal(ctx context.Context, match func(Fault) bool) ([]Fault, err
 	return found, err
 }
 
+// undo reverses one fault, and removes it from the file of faults.
 func (f *Faults) undo(ctx context.Context, fault Fault) error {
 	ctx, cancel := context.WithTimeout(ctx, healTimeout)
 	defer cancel()
@@ -332,7 +335,7 @@ func (f *Faults) undo(ctx context.Context, fault Fault) error {
 	if err != nil {
 		return err
 	}
-	err = f.edit(func(list []Fault) []Fault {
+	err = f.editFile(func(list []Fault) []Fault {
 		return slices.DeleteFunc(list, func(other Fault) bool { return other.ID == fault.ID })
 	})
 	if err == nil && fault.Kind == Cut {

@@ -94,5 +94,5 @@ func TestNodeStartsAlthoughAFrontEndPortIsTaken(t *testing.T) {
 		defer func() { _ = l.Close() }()
 	}
 	testutil.Must(t, c.Start(n.ID))
-	testutil.Must(t, c.WaitAnswering(patientContext(t), nil, n.ID))
+	testutil.Must(t, c.WaitAnswering(testContext(t), nil, n.ID))
 }

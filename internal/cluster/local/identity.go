@@ -13,10 +13,10 @@ import (
 	"paxos/paxos"
 )
 
-// Dial connects to an address, but fails if the address belongs to a stopped node: then another process listens there.
-// Unlike a comparison of cluster ids, this check also tells the cluster from a copy of it, and works while the cluster
-// has no id or gets a new one. The check comes after the connect, because a node that still runs then has held its port
-// all along.
+// Dial connects to an address, but fails if the address belongs to a stopped node, because another process must be
+// listening there. Unlike a comparison of cluster ids, this check also distinguishes the cluster from a copy of it, and
+// works while the cluster has no id or gets a new one. The check comes after connecting: a node that is still running
+// then has held its port all along.
 func (c *Cluster) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, network, address)
 	if err != nil {
@@ -41,8 +41,8 @@ func Disks(dir string) (disks []string) {
 	}
 	for _, owner := range owners {
 		for _, disk := range []string{owner, filepath.Join(owner, "acceptor"), filepath.Join(owner, "learner")} {
-			_, noLock := os.Stat(filepath.Join(disk, "LOCK"))
-			if _, noIdentity := os.Stat(filepath.Join(disk, "identity")); noLock == nil || noIdentity == nil {
+			_, lockErr := os.Stat(filepath.Join(disk, "LOCK"))
+			if _, identityErr := os.Stat(filepath.Join(disk, "identity")); lockErr == nil || identityErr == nil {
 				disks = append(disks, disk)
 			}
 		}

@@ -129,7 +129,8 @@ func newFakeCluster(t *testing.T, dir string, args ...string) *Cluster {
 	return c
 }
 
-func patientContext(t *testing.T) context.Context {
+// testContext returns a context that times out after testutil.Patience.
+func testContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	t.Cleanup(cancel)
 	return ctx
@@ -143,12 +144,12 @@ func TestClusterStartsInitialisesAndStops(t *testing.T) {
 	}
 	testutil.Must(t, c.Start())
 	var reported []string
-	testutil.Must(t, c.WaitAnswering(patientContext(t), func(s string) { reported = append(reported, s) }))
-	made, err := c.Initialise(patientContext(t), func(s string) { reported = append(reported, s) })
+	testutil.Must(t, c.WaitAnswering(testContext(t), func(s string) { reported = append(reported, s) }))
+	made, err := c.Initialise(testContext(t), func(s string) { reported = append(reported, s) })
 	if err != nil || made.IsZero() || !strings.Contains(strings.Join(reported, "\n"), "[acceptor2] have not answered") {
 		t.Errorf("initialised %v, %v, reported %q", made, err, reported)
 	}
-	if leader, err := c.WaitReady(patientContext(t), nil); err != nil || leader != "proposer2" {
+	if leader, err := c.WaitReady(testContext(t), nil); err != nil || leader != "proposer2" {
 		t.Errorf("%s leads, %v", leader, err)
 	}
 	if fresh, err := c.Fresh(); err != nil || fresh {
@@ -159,7 +160,7 @@ func TestClusterStartsInitialisesAndStops(t *testing.T) {
 	if now := c.State("client1"); now != before || now.Status != Running {
 		t.Errorf("starting a running node: %+v, then %+v", before, now)
 	}
-	testutil.Must(t, c.Stop(patientContext(t)))
+	testutil.Must(t, c.Stop(testContext(t)))
 	for _, n := range c.Nodes() {
 		if st := c.State(n.ID); st != (State{Status: Stopped}) {
 			t.Errorf("%s after Stop: %+v", n.ID, st)
@@ -178,7 +179,7 @@ func TestClusterStartsInitialisesAndStops(t *testing.T) {
 func TestNodesArePausedResumedKilled(t *testing.T) {
 	c := newFakeCluster(t, t.TempDir(), "--ignore-sigterm")
 	testutil.Must(t, c.Start("learner1", "client1"))
-	testutil.Must(t, c.WaitAnswering(patientContext(t), nil, "learner1", "client1"))
+	testutil.Must(t, c.WaitAnswering(testContext(t), nil, "learner1", "client1"))
 	testutil.Must(t, c.Pause("learner1"))
 	if st := c.State("learner1"); st.Status != Paused || st.PID == 0 {
 		t.Errorf("paused: %+v", st)
@@ -204,7 +205,7 @@ func TestNodesArePausedResumedKilled(t *testing.T) {
 func TestEndedErrorQuotesTheLog(t *testing.T) {
 	c := newFakeCluster(t, t.TempDir(), "--crash")
 	testutil.Must(t, c.Start("client1"))
-	err := c.WaitAnswering(patientContext(t), nil, "client1")
+	err := c.WaitAnswering(testContext(t), nil, "client1")
 	var ended *EndedError
 	if !errors.As(err, &ended) || ended.Hint != "client1 has crashed" || ended.Log != c.LogFile("client1") {
 		t.Errorf("%v", err)
@@ -261,7 +262,7 @@ func TestReusedProcessIDIsNeverSignalled(t *testing.T) {
 		t.Errorf("%+v", st)
 	}
 	testutil.Must(t, c.Kill("learner1"))
-	testutil.Must(t, c.Stop(patientContext(t), "learner1"))
+	testutil.Must(t, c.Stop(testContext(t), "learner1"))
 	if st := c.State("client1"); st.Status != Running || st.PID != p.pid {
 		t.Errorf("the other process: %+v", st)
 	}

@@ -82,6 +82,7 @@ func (f *Faults) admitDisk(ctx context.Context, c *Cluster, id paxos.NodeID) err
 	})
 }
 
+// addGuests starts temporary acceptors (the fault Guests), and makes them members.
 func (f *Faults) addGuests(ctx context.Context, c *Cluster, ids []paxos.NodeID) error {
 	o, err := c.opts.With(ids...)
 	if err == nil {
@@ -120,7 +121,7 @@ func (f *Faults) removeGuests(ctx context.Context, c *Cluster, ids []paxos.NodeI
 // the wanted ones, and reports whether the cluster already has them.
 func (f *Faults) changeMembers(ctx context.Context, c *Cluster,
 	edit func(client.Membership, *client.MemberChange) bool) error {
-	return poll(ctx, askInterval, func() (bool, string, error) {
+	return poll(ctx, roundInterval, func() (bool, string, error) {
 		learner, m, err := c.membership(ctx)
 		if err != nil {
 			return false, err.Error(), nil
@@ -141,7 +142,7 @@ func (f *Faults) changeMembers(ctx context.Context, c *Cluster,
 
 // membership returns the running learner with the newest configuration, and its answer to GET /members.
 func (c *Cluster) membership(ctx context.Context) (learner paxos.NodeID, newest client.Membership, err error) {
-	for _, n := range c.inState(paxos.LearnerRole, Running) {
+	for _, n := range c.nodesWithStatus(paxos.LearnerRole, Running) {
 		var m client.Membership
 		if c.get(ctx, n, "/members", &m) == nil &&
 			diagnose.Newer(newest.Configuration, m.Configuration) != newest.Configuration {

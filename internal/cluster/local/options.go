@@ -143,6 +143,7 @@ func (o Options) nodes() (list []Node) {
 	return list
 }
 
+// node returns the node with this number. role is an index into roles.
 func (o Options) node(role, number int) Node {
 	port := basePort + 1000*role + number + o.PortOffset
 	n := Node{

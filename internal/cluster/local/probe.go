@@ -34,25 +34,25 @@ func IsProbeKey(name string) bool { return probeKey.MatchString(name) }
 
 // WaitUse waits until each running client service has answered a write and a linearizable read. It is not enough that
 // there is a leader and all nodes have joined: a learner may still have much of the log to apply.
-func (c *Cluster) WaitUse(ctx context.Context, tell Tell) error {
+func (c *Cluster) WaitUse(ctx context.Context, progress Tell) error {
 	// The write deletes a key that does not exist. That changes nothing, uses no caller's idempotency key, and is
 	// accepted even while disks are full.
 	path := "/kv/" + NewProbeKey() + "?timeout=" + probeServerTimeout.String()
 	var mu sync.Mutex
 	answered := map[paxos.NodeID]int{} // how many of the two requests each service has answered
-	report := tell.onChange()
-	return poll(ctx, askInterval, func() (bool, string, error) {
-		services := c.inState(paxos.ClientRole, Running)
+	report := progress.onChange()
+	return poll(ctx, roundInterval, func() (bool, string, error) {
+		services := c.nodesWithStatus(paxos.ClientRole, Running)
 		if len(services) == 0 {
 			return false, "", errors.New("no client service is running")
 		}
 		services = slices.DeleteFunc(services, func(n Node) bool { return answered[n.ID] == 2 })
-		pending := c.askWithin(ctx, probeTimeout, services, func(ctx context.Context, n Node) string {
+		pending := c.probeNodesWithin(ctx, probeTimeout, services, func(ctx context.Context, n Node) string {
 			mu.Lock()
 			done := answered[n.ID]
 			mu.Unlock()
 			for i, method := range []string{http.MethodDelete, http.MethodGet}[done:] {
-				if err := c.probe(ctx, n, method, path); err != nil {
+				if err := c.probeKeyRequest(ctx, n, method, path); err != nil {
 					return fmt.Sprintf("%s to answer a %s (%v)", n.ID, []string{"write", "read"}[done+i], err)
 				}
 				mu.Lock()
@@ -68,8 +68,8 @@ func (c *Cluster) WaitUse(ctx context.Context, tell Tell) error {
 	})
 }
 
-// probe deletes or reads a key that does not exist, and returns nil if the store answered.
-func (c *Cluster) probe(ctx context.Context, n Node, method, path string) error {
+// probeKeyRequest deletes or reads a key that does not exist, and returns nil if the store answered.
+func (c *Cluster) probeKeyRequest(ctx context.Context, n Node, method, path string) error {
 	request, err := http.NewRequestWithContext(ctx, method, c.baseURL(n)+path, nil)
 	if err != nil {
 		return err
@@ -88,14 +88,14 @@ func (c *Cluster) probe(ctx context.Context, n Node, method, path string) error 
 // acceptors can vote. Otherwise it returns "".
 func (c *Cluster) Unable(ctx context.Context) string {
 	for role, name := range map[paxos.RoleName]string{paxos.ProposerRole: "proposer", paxos.LearnerRole: "learner", paxos.ClientRole: "client service"} {
-		if len(c.inState(role, Running)) == 0 {
+		if len(c.nodesWithStatus(role, Running)) == 0 {
 			return "no " + name + " runs"
 		}
 	}
 	var mu sync.Mutex
 	newest := paxos.Seeds{Acceptors: make([]paxos.NodeID, c.opts.Acceptors)}.Unformed()
 	acceptors := c.Of(paxos.AcceptorRole)
-	notVoting := c.ask(ctx, acceptors, func(ctx context.Context, n Node) string {
+	notVoting := c.probeNodes(ctx, acceptors, func(ctx context.Context, n Node) string {
 		h, err := c.Health(ctx, n.ID)
 		if err != nil || h.Cluster.IsZero() || h.Status == "mute" || !h.Fit() && h.Configuration != nil {
 			return string(n.ID)
@@ -113,7 +113,7 @@ func (c *Cluster) Unable(ctx context.Context) string {
 	return ""
 }
 
-// inState lists the nodes of a role whose processes have the given status.
-func (c *Cluster) inState(role paxos.RoleName, status Status) []Node {
+// nodesWithStatus lists the nodes of a role whose processes have the given status.
+func (c *Cluster) nodesWithStatus(role paxos.RoleName, status Status) []Node {
 	return slices.DeleteFunc(c.Of(role), func(n Node) bool { return c.State(n.ID).Status != status })
 }

@@ -20,7 +20,7 @@ func TestWaitReadyWaitsForAWriteAndARead(t *testing.T) {
 	c := newFakeCluster(t, t.TempDir())
 	testutil.Must(t, c.Start())
 	var reported []string
-	_, err := c.WaitReady(patientContext(t), func(s string) { reported = append(reported, s) })
+	_, err := c.WaitReady(testContext(t), func(s string) { reported = append(reported, s) })
 	testutil.Must(t, err)
 	log, err := os.ReadFile(c.LogFile("client1"))
 	testutil.Must(t, err)
@@ -37,7 +37,7 @@ func TestWaitReadyFailsIfReadsFail(t *testing.T) {
 	t.Parallel()
 	c := newFakeCluster(t, t.TempDir(), "--refuse-reads")
 	testutil.Must(t, c.Start())
-	testutil.Must(t, c.WaitAnswering(patientContext(t), nil))
+	testutil.Must(t, c.WaitAnswering(testContext(t), nil))
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
 	_, err := c.WaitReady(ctx, nil)
@@ -52,13 +52,13 @@ func TestUnableNamesWhatIsMissing(t *testing.T) {
 		start paxos.NodeID
 		want  string // Unable's answer before that node is started
 	}{{"client1", "no"}, {"learner1", "no"}, {"proposer2", "no proposer runs"}, {"acceptor1", "0 of 1 acceptors can vote and 1 are needed"}} {
-		if got := c.Unable(patientContext(t)); !strings.HasPrefix(got, x.want) {
+		if got := c.Unable(testContext(t)); !strings.HasPrefix(got, x.want) {
 			t.Errorf("before %s runs: %q", x.start, got)
 		}
 		testutil.Must(t, c.Start(x.start))
-		testutil.Must(t, c.WaitAnswering(patientContext(t), nil, x.start))
+		testutil.Must(t, c.WaitAnswering(testContext(t), nil, x.start))
 	}
-	if got := c.Unable(patientContext(t)); got != "" {
+	if got := c.Unable(testContext(t)); got != "" {
 		t.Error(got)
 	}
 }
@@ -72,7 +72,7 @@ func TestNodesInheritNoOpenFiles(t *testing.T) {
 	defer func() { _ = read.Close() }()
 	c := newFakeCluster(t, t.TempDir())
 	testutil.Must(t, c.Start("client1"))
-	testutil.Must(t, c.WaitAnswering(patientContext(t), nil, "client1"))
+	testutil.Must(t, c.WaitAnswering(testContext(t), nil, "client1"))
 	testutil.Must(t, write.Close())
 	testutil.Must(t, read.SetReadDeadline(time.Now().Add(5*time.Second)))
 	if _, err := read.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
@@ -105,7 +105,7 @@ func TestSavedRefusesAFileAsDirectory(t *testing.T) {
 func TestPortErrorNamesTheClusterThatUsesThePort(t *testing.T) {
 	c := newFakeCluster(t, t.TempDir())
 	testutil.Must(t, c.Start("client1"))
-	testutil.Must(t, c.WaitAnswering(patientContext(t), nil, "client1"))
+	testutil.Must(t, c.WaitAnswering(testContext(t), nil, "client1"))
 	opts := c.opts
 	opts.Dir = t.TempDir()
 	other, err := New(opts)

@@ -100,8 +100,8 @@ func (p process) send(sig os.Signal) error {
 	return handle.Signal(sig)
 }
 
-// find returns a node's process and its status.
-func (c *Cluster) find(id paxos.NodeID) (process, Status, error) {
+// findProcess returns a node's process and its status.
+func (c *Cluster) findProcess(id paxos.NodeID) (process, Status, error) {
 	p, found, err := c.readPIDFile(id)
 	if err != nil || !found {
 		return p, Stopped, err
@@ -169,6 +169,6 @@ func (c *Cluster) exitReason(id paxos.NodeID) string {
 
 // StatusIn returns the status of a node's process in the cluster in dir.
 func StatusIn(dir string, id paxos.NodeID) Status {
-	_, status, _ := (&Cluster{opts: Options{Dir: dir}}).find(id) // Stopped after an error
+	_, status, _ := (&Cluster{opts: Options{Dir: dir}}).findProcess(id) // Stopped after an error
 	return status
 }

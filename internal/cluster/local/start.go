@@ -71,7 +71,7 @@ func (c *Cluster) Start(ids ...paxos.NodeID) error {
 	defer unlock()
 	var missing []Node
 	for _, n := range nodes {
-		_, status, err := c.find(n.ID)
+		_, status, err := c.findProcess(n.ID)
 		if err != nil {
 			return err
 		}
@@ -114,6 +114,7 @@ func (c *Cluster) Start(ids ...paxos.NodeID) error {
 	return c.save()
 }
 
+// checkPorts returns a *PortError if a node's HTTP or gossip port is not free.
 func (c *Cluster) checkPorts(n Node) error {
 	// A process that another goroutine forks meanwhile would hold these sockets until its exec.
 	syscall.ForkLock.RLock()
@@ -238,13 +239,14 @@ func Spawn(cmd *exec.Cmd) error {
 	return <-done
 }
 
+// spawner returns the channel of a goroutine that runs functions on a thread that never ends.
 var spawner = sync.OnceValue(func() chan<- func() {
 	work := make(chan func())
-	go spawn(work)
+	go runOnLockedThread(work)
 	return work
 })
 
-func spawn(work <-chan func()) {
+func runOnLockedThread(work <-chan func()) {
 	runtime.LockOSThread()
 	for do := range work {
 		do()

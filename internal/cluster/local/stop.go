@@ -15,7 +15,7 @@ import (
 const (
 	// pollInterval is the time between two checks of a process or a lock.
 	pollInterval = 10 * time.Millisecond
-	// killPatience is how long the kernel may take to end a killed process.
+	// killTimeout is how long the kernel may take to end a killed process.
 	killTimeout = 10 * time.Second
 )
 
@@ -80,7 +80,7 @@ func waitExit(ctx context.Context, p process) bool {
 
 // signal sends signals to a node's process. It does nothing if the node is stopped.
 func (c *Cluster) signal(n Node, signals ...os.Signal) error {
-	p, status, err := c.find(n.ID)
+	p, status, err := c.findProcess(n.ID)
 	if err != nil || status == Stopped {
 		return err
 	}
@@ -156,7 +156,7 @@ func (c *Cluster) signalAndWait(ids []paxos.NodeID, sig os.Signal, want Status) 
 	defer cancel()
 	return poll(ctx, pollInterval, func() (bool, string, error) {
 		for _, n := range nodes {
-			_, status, err := c.find(n.ID)
+			_, status, err := c.findProcess(n.ID)
 			if err != nil {
 				return false, "", err
 			}

@@ -19,11 +19,11 @@ import (
 	"paxos/paxos"
 )
 
-// askInterval is the time between two rounds of requests while waiting for nodes.
-const askInterval = 50 * time.Millisecond
+// roundInterval is the time between two rounds of requests while waiting for nodes.
+const roundInterval = 50 * time.Millisecond
 
-// askTimeout is how long one node may take to answer in such a round.
-const askTimeout = 500 * time.Millisecond
+// nodeTimeout is how long one node may take to answer in such a round.
+const nodeTimeout = 500 * time.Millisecond
 
 // LateError says what a wait was still waiting for when its context ended.
 type LateError struct {
@@ -66,13 +66,14 @@ func poll(ctx context.Context, interval time.Duration, done func() (bool, string
 	}
 }
 
-// ask calls question for all running nodes concurrently, each with a timeout of askTimeout, and returns the results
-// that are not empty. For a paused or stopped node, the result is its id and status.
-func (c *Cluster) ask(ctx context.Context, nodes []Node, question func(context.Context, Node) string) []string {
-	return c.askWithin(ctx, askTimeout, nodes, question)
+// probeNodes calls check for all running nodes concurrently, each with a timeout of nodeTimeout, and returns the
+// results that are not empty. For a paused or stopped node, the result is its id and status.
+func (c *Cluster) probeNodes(ctx context.Context, nodes []Node, check func(context.Context, Node) string) []string {
+	return c.probeNodesWithin(ctx, nodeTimeout, nodes, check)
 }
 
-func (c *Cluster) askWithin(ctx context.Context, limit time.Duration, nodes []Node, question func(context.Context, Node) string) []string {
+func (c *Cluster) probeNodesWithin(ctx context.Context, limit time.Duration, nodes []Node,
+	check func(context.Context, Node) string) []string {
 	results := make([]string, len(nodes))
 	var group sync.WaitGroup
 	for i, n := range nodes {
@@ -83,7 +84,7 @@ func (c *Cluster) askWithin(ctx context.Context, limit time.Duration, nodes []No
 		group.Go(func() {
 			askCtx, cancel := context.WithTimeout(ctx, limit)
 			defer cancel()
-			results[i] = question(askCtx, n)
+			results[i] = check(askCtx, n)
 		})
 	}
 	group.Wait()
@@ -106,19 +107,19 @@ func (t Tell) onChange() func(string) {
 
 // WaitAnswering waits until the nodes with these ids answer, or all nodes if no id is given. It fails at once if one of
 // them has ended.
-func (c *Cluster) WaitAnswering(ctx context.Context, tell Tell, ids ...paxos.NodeID) error {
+func (c *Cluster) WaitAnswering(ctx context.Context, progress Tell, ids ...paxos.NodeID) error {
 	nodes, err := c.selectNodes(ids)
 	if err != nil {
 		return err
 	}
-	report := tell.onChange()
-	return poll(ctx, askInterval, func() (bool, string, error) {
+	report := progress.onChange()
+	return poll(ctx, roundInterval, func() (bool, string, error) {
 		for _, n := range nodes {
 			if st := c.State(n.ID); st.Status == Stopped {
 				return false, "", c.endedError(n.ID, st)
 			}
 		}
-		silent := c.ask(ctx, nodes, func(ctx context.Context, n Node) string {
+		silent := c.probeNodes(ctx, nodes, func(ctx context.Context, n Node) string {
 			if _, err := c.Health(ctx, n.ID); err != nil {
 				return string(n.ID)
 			}
@@ -175,6 +176,7 @@ func (c *Cluster) get(ctx context.Context, n Node, path string, to any) error {
 	return err
 }
 
+// do sends a request, and decodes its JSON response into to. An error response is returned as a *client.Problem.
 func (c *Cluster) do(request *http.Request, to any) (status int, err error) {
 	httpClient, err := c.NewHTTPClient()
 	if err != nil {
@@ -206,18 +208,18 @@ var ErrRefused = errors.New("the acceptors refuse to be initialised")
 
 // Initialise forms the cluster, and returns its id. It also succeeds if the cluster was formed before. It asks the
 // acceptors in turn until ctx ends, and all of them must be running.
-func (c *Cluster) Initialise(ctx context.Context, tell Tell) (paxos.ClusterID, error) {
-	report := tell.onChange()
+func (c *Cluster) Initialise(ctx context.Context, progress Tell) (paxos.ClusterID, error) {
+	report := progress.onChange()
 	acceptors := c.Of(paxos.AcceptorRole)
 	var cluster paxos.ClusterID
 	turn := -1
-	err := poll(ctx, askInterval, func() (bool, string, error) {
+	err := poll(ctx, roundInterval, func() (bool, string, error) {
 		turn++
-		asked := acceptors[turn%len(acceptors)]
-		if st := c.State(asked.ID); st.Status == Stopped {
-			return false, "", c.endedError(asked.ID, st) // all acceptors are needed
+		acceptor := acceptors[turn%len(acceptors)]
+		if st := c.State(acceptor.ID); st.Status == Stopped {
+			return false, "", c.endedError(acceptor.ID, st) // all acceptors are needed
 		}
-		answer, err := c.initialise(ctx, asked)
+		answer, err := c.postInit(ctx, acceptor)
 		pending := "the acceptors to form the cluster"
 		switch {
 		case err != nil:
@@ -236,7 +238,7 @@ func (c *Cluster) Initialise(ctx context.Context, tell Tell) (paxos.ClusterID, e
 	return cluster, err
 }
 
-func (c *Cluster) initialise(ctx context.Context, n Node) (answer paxos.Initialised, err error) {
+func (c *Cluster) postInit(ctx context.Context, n Node) (answer paxos.Initialised, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.baseURL(n)+"/init", bytes.NewReader(nil))
 	if err != nil {
 		return answer, err
@@ -249,9 +251,9 @@ func (c *Cluster) initialise(ctx context.Context, n Node) (answer paxos.Initiali
 // ballot.
 func (c *Cluster) WaitLeader(ctx context.Context) (paxos.NodeID, error) {
 	var best client.Leader
-	err := poll(ctx, askInterval, func() (bool, string, error) {
+	err := poll(ctx, roundInterval, func() (bool, string, error) {
 		var mu sync.Mutex
-		seen := c.ask(ctx, c.Of(paxos.ProposerRole), func(ctx context.Context, n Node) string {
+		seen := c.probeNodes(ctx, c.Of(paxos.ProposerRole), func(ctx context.Context, n Node) string {
 			var l client.Leader
 			if err := c.get(ctx, n, "/leader", &l); err != nil {
 				return string(n.ID) + " does not answer"
@@ -270,21 +272,21 @@ func (c *Cluster) WaitLeader(ctx context.Context) (paxos.NodeID, error) {
 
 // WaitReady waits until every node answers and knows its cluster, a proposer leads, and each client service has
 // answered a write and a read. It tolerates acceptors that may not vote, as long as a quorum is left.
-func (c *Cluster) WaitReady(ctx context.Context, tell Tell) (leader paxos.NodeID, err error) {
-	if err := c.WaitAnswering(ctx, tell); err != nil {
+func (c *Cluster) WaitReady(ctx context.Context, progress Tell) (leader paxos.NodeID, err error) {
+	if err := c.WaitAnswering(ctx, progress); err != nil {
 		return "", err
 	}
 	ctx, stop := c.whileAllRun(ctx)
 	defer stop()
-	report := tell.onChange()
+	report := progress.onChange()
 	report("a leader")
 	if leader, err = c.WaitLeader(ctx); err != nil {
 		return "", err
 	}
-	if err := c.waitJoined(ctx, tell, c.nodes); err != nil {
+	if err := c.waitJoined(ctx, progress, c.nodes); err != nil {
 		return leader, err
 	}
-	return leader, c.WaitUse(ctx, tell)
+	return leader, c.WaitUse(ctx, progress)
 }
 
 // whileAllRun returns a context that is cancelled when any node ends, because a wait for all nodes could then never
@@ -293,7 +295,7 @@ func (c *Cluster) whileAllRun(ctx context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
 	watcher.Go(func() {
-		_ = poll(ctx, askInterval, func() (bool, string, error) {
+		_ = poll(ctx, roundInterval, func() (bool, string, error) {
 			for _, n := range c.nodes {
 				if st := c.State(n.ID); st.Status == Stopped {
 					cancel(c.endedError(n.ID, st))
@@ -308,13 +310,13 @@ func (c *Cluster) whileAllRun(ctx context.Context) (context.Context, func()) {
 
 // WaitJoined waits until the nodes with these ids know their cluster. The nodes must already answer. It returns at once
 // unless a majority of the acceptors knows the cluster, because the nodes learn it from them.
-func (c *Cluster) WaitJoined(ctx context.Context, tell Tell, ids ...paxos.NodeID) error {
+func (c *Cluster) WaitJoined(ctx context.Context, progress Tell, ids ...paxos.NodeID) error {
 	nodes, err := c.selectNodes(ids)
 	if err != nil {
 		return err
 	}
 	acceptors := c.Of(paxos.AcceptorRole)
-	notJoined := c.ask(ctx, acceptors, func(ctx context.Context, n Node) string {
+	notJoined := c.probeNodes(ctx, acceptors, func(ctx context.Context, n Node) string {
 		if h, err := c.Health(ctx, n.ID); err != nil || h.Cluster.IsZero() {
 			return string(n.ID)
 		}
@@ -323,14 +325,14 @@ func (c *Cluster) WaitJoined(ctx context.Context, tell Tell, ids ...paxos.NodeID
 	if 2*len(notJoined) >= len(acceptors) {
 		return nil
 	}
-	return c.waitJoined(ctx, tell, nodes)
+	return c.waitJoined(ctx, progress, nodes)
 }
 
 // waitJoined waits until each node has joined its cluster, or only waits to be added as a member.
-func (c *Cluster) waitJoined(ctx context.Context, tell Tell, nodes []Node) error {
-	report := tell.onChange()
-	return poll(ctx, askInterval, func() (bool, string, error) {
-		waiting := c.ask(ctx, nodes, func(ctx context.Context, n Node) string {
+func (c *Cluster) waitJoined(ctx context.Context, progress Tell, nodes []Node) error {
+	report := progress.onChange()
+	return poll(ctx, roundInterval, func() (bool, string, error) {
+		waiting := c.probeNodes(ctx, nodes, func(ctx context.Context, n Node) string {
 			h, err := c.Health(ctx, n.ID)
 			if err != nil || h.Status == "waiting" && !waitsToBeAdded(&h) || c.awaitsConfirmation(ctx, n, &h) {
 				return string(n.ID)
@@ -370,8 +372,8 @@ const versionTimeout = 3 * time.Second
 func (c *Cluster) WaitVersion(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, versionTimeout)
 	defer cancel()
-	_ = poll(ctx, askInterval, func() (bool, string, error) {
-		pending := c.ask(ctx, c.Of(paxos.LearnerRole), func(ctx context.Context, n Node) string {
+	_ = poll(ctx, roundInterval, func() (bool, string, error) {
+		pending := c.probeNodes(ctx, c.Of(paxos.LearnerRole), func(ctx context.Context, n Node) string {
 			h, err := c.Health(ctx, n.ID)
 			if err != nil || h.ClusterVersion != nil && h.ClusterVersion.Next != 0 || h.Users == api.UsersPending {
 				return string(n.ID)

@@ -15,11 +15,11 @@ func TestWaitLeaderSkipsSilentProposers(t *testing.T) {
 	for name, args := range map[string][]string{"paused": nil, "hanging": {"--hang", "proposer1"}} {
 		c := newFakeCluster(t, t.TempDir(), args...)
 		testutil.Must(t, c.Start("proposer1", "proposer2"))
-		testutil.Must(t, c.WaitAnswering(patientContext(t), nil, "proposer2"))
+		testutil.Must(t, c.WaitAnswering(testContext(t), nil, "proposer2"))
 		if args == nil {
 			testutil.Must(t, c.Pause("proposer1"))
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), 4*askTimeout)
+		ctx, cancel := context.WithTimeout(t.Context(), 4*nodeTimeout)
 		if id, err := c.WaitLeader(ctx); err != nil || id != "proposer2" {
 			t.Errorf("%s: %q leads, %v", name, id, err)
 		}
@@ -31,7 +31,7 @@ func TestWaitLeaderSkipsSilentProposers(t *testing.T) {
 func TestWaitReadyFailsWhenANodeEnds(t *testing.T) {
 	c := newFakeCluster(t, t.TempDir())
 	testutil.Must(t, c.Start())
-	_, err := c.WaitReady(patientContext(t), func(pending string) {
+	_, err := c.WaitReady(testContext(t), func(pending string) {
 		if pending == "a leader" {
 			testutil.Must(t, c.Kill("proposer2"))
 		}
@@ -46,9 +46,9 @@ func TestWaitAnsweringNamesOnlySilentNodes(t *testing.T) {
 	t.Parallel()
 	c := newFakeCluster(t, t.TempDir(), "--hang", "learner1")
 	testutil.Must(t, c.Start())
-	testutil.Must(t, c.WaitAnswering(patientContext(t), nil, "proposer1", "proposer2", "acceptor1", "client1"))
+	testutil.Must(t, c.WaitAnswering(testContext(t), nil, "proposer1", "proposer2", "acceptor1", "client1"))
 	testutil.Must(t, c.Pause("client1"))
-	ctx, cancel := context.WithTimeout(t.Context(), 3*askTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*nodeTimeout)
 	defer cancel()
 	var reported []string
 	err := c.WaitAnswering(ctx, func(s string) { reported = append(reported, s) })
@@ -84,9 +84,9 @@ func TestWaitJoinedWaitsForALateNode(t *testing.T) {
 	for _, id := range []string{cluster, "00000000000000000000000000000000"} {
 		c := newFakeCluster(t, t.TempDir(), "--late", "learner1", "--cluster", id)
 		testutil.Must(t, c.Start())
-		testutil.Must(t, c.WaitAnswering(patientContext(t), nil, "acceptor1"))
-		testutil.Must(t, c.WaitAnswering(patientContext(t), nil, "learner1")) // uses up its first "waiting"
-		testutil.Must(t, c.WaitJoined(patientContext(t), nil, "learner1"))
+		testutil.Must(t, c.WaitAnswering(testContext(t), nil, "acceptor1"))
+		testutil.Must(t, c.WaitAnswering(testContext(t), nil, "learner1")) // uses up its first "waiting"
+		testutil.Must(t, c.WaitJoined(testContext(t), nil, "learner1"))
 		h, err := c.Health(t.Context(), "learner1")
 		// If no acceptor knows the cluster, there is nothing to wait for.
 		if want := map[bool]string{true: "ok", false: "waiting"}[id == cluster]; err != nil || h.Status != want {
