@@ -53,7 +53,7 @@ type Change struct {
 	lastSubmitted bool // the last step of this change is in the log
 }
 
-// Want returns the wanted members. It calls edit to turn a copy of the current members into them.
+// Want returns the wanted members: a copy of the current members, changed by edit.
 func (c *Change) Want(ctx context.Context, edit func(*api.MemberChange) error) (api.MemberChange, error) {
 	now := c.Now.Configuration
 	want := api.MemberChange{Acceptors: now.Acceptors(), Learners: slices.Clone(now.Learners),
@@ -92,7 +92,7 @@ func (c *Change) checkRoom(ctx context.Context, want *api.MemberChange) error {
 // Run returns nil when the cluster has the wanted members, and the change is complete.
 func (c *Change) Run(ctx context.Context, want api.MemberChange) error {
 	first := c.Now.Configuration
-	for c.expected = first.Set; !c.lastSubmitted && !c.reached(&want, first); {
+	for c.expected = first.Set; !c.lastSubmitted && !c.hasReached(&want, first); {
 		if now := c.Now.Configuration; !sameNodes(&now.Set, &c.expected) {
 			return exit.Errorf(exit.Conflict, "look at paxosctl member list; if it is still wanted, repeat the command",
 				"somebody else has changed the members: configuration %d has %s", now.Number,
@@ -100,7 +100,7 @@ func (c *Change) Run(ctx context.Context, want api.MemberChange) error {
 		}
 		if now := c.Now.Configuration; !now.Complete() && !(now.Since != 0 && c.sameVoters(&want, first)) {
 			c.Warn("an earlier change, to configuration %d, must be complete first", now.Number)
-			if err := c.finish(ctx, time.Now()); err != nil {
+			if err := c.awaitCompletion(ctx, time.Now()); err != nil {
 				return err
 			}
 			continue
@@ -110,7 +110,7 @@ func (c *Change) Run(ctx context.Context, want api.MemberChange) error {
 		}
 	}
 	if !c.lastSubmitted && !c.Now.Configuration.Complete() {
-		return c.finish(ctx, time.Now())
+		return c.awaitCompletion(ctx, time.Now())
 	}
 	return nil
 }
@@ -140,33 +140,34 @@ func (c *Change) submitStep(ctx context.Context, want *api.MemberChange, first *
 	}); err != nil || refusal != nil {
 		return cmp.Or(refusal, err)
 	}
-	all := c.setOf(&rest)
+	finalSet := c.setOf(&rest)
 	c.expected = c.setOf(&step)
-	c.lastSubmitted = sameNodes(&c.expected, &all) && len(step.Renew) == len(rest.Renew)
+	c.lastSubmitted = sameNodes(&c.expected, &finalSet) && len(step.Renew) == len(rest.Renew)
 	if c.Observer != nil {
 		c.Observer.Submitted()
 	}
-	return c.finish(ctx, begun)
+	return c.awaitCompletion(ctx, begun)
 }
 
-// finish waits until the present change has begun, and until a Write quorum of disks knows that it is complete.
-func (c *Change) finish(ctx context.Context, begun time.Time) error {
-	made := c.Now
-	superseded := func() bool { return c.Now.Configuration.Number > made.Configuration.Number }
+// awaitCompletion waits until the present change has begun, and until a Write quorum of disks knows that it is
+// complete.
+func (c *Change) awaitCompletion(ctx context.Context, begun time.Time) error {
+	submitted := c.Now
+	superseded := func() bool { return c.Now.Configuration.Number > submitted.Configuration.Number }
 	if err := c.await(ctx, "a leader, and a quorum of the old and of the new acceptors", func() bool {
 		return superseded() || c.Now.Configuration.Since != 0
 	}); err != nil {
 		return err
 	}
 	if c.Observer != nil {
-		c.Observer.Begun(ctx, made)
+		c.Observer.Begun(ctx, submitted)
 	}
 	if err := c.await(ctx, "learners to save the state",
 		func() bool { return superseded() || IsComplete(c.Now) }); err != nil {
 		return err
 	}
 	if c.Observer != nil {
-		c.Observer.Completed(made, time.Since(begun))
+		c.Observer.Completed(submitted, time.Since(begun))
 	}
 	return nil
 }

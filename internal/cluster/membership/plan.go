@@ -77,13 +77,15 @@ func (c *Plan) remaining(want *api.MemberChange, first *paxos.Configuration) api
 	return rest
 }
 
+// sameVoters reports whether the current configuration already has the wanted acceptors, disks and quorum sizes.
 func (c *Plan) sameVoters(want *api.MemberChange, first *paxos.Configuration) bool {
 	rest := c.remaining(want, first)
 	set := c.setOf(&rest)
 	return set.SameVoters(&c.Now.Configuration.Set)
 }
 
-func (c *Plan) reached(want *api.MemberChange, first *paxos.Configuration) bool {
+// hasReached reports whether the current configuration has the wanted voters and learners.
+func (c *Plan) hasReached(want *api.MemberChange, first *paxos.Configuration) bool {
 	return c.sameVoters(want, first) &&
 		slices.Equal(slices.Sorted(slices.Values(want.Learners)), c.Now.Configuration.Learners)
 }
@@ -119,7 +121,7 @@ func (c *Plan) nextStep(want *api.MemberChange, first *paxos.Configuration) api.
 		return now.Outlasts(&set, c.diskAnswers)
 	}
 	joining := c.newcomers(&rest)
-	if rest.AtOnce || isSafe(&rest) || c.awaitsNewcomer(want, first) || invalid(c.setOf(&rest)) {
+	if rest.AtOnce || isSafe(&rest) || c.awaitsNewcomer(want, first) || isInvalid(c.setOf(&rest)) {
 		return rest
 	}
 	var leaving []paxos.NodeID // silent acceptors first
@@ -134,10 +136,10 @@ func (c *Plan) nextStep(want *api.MemberChange, first *paxos.Configuration) api.
 	for renewed := range len(rest.Renew) + 1 {
 		for left := range len(leaving) + 1 {
 			for joined := range len(joining) + 1 {
-				stay := slices.DeleteFunc(now.Acceptors(), func(id paxos.NodeID) bool {
+				staying := slices.DeleteFunc(now.Acceptors(), func(id paxos.NodeID) bool {
 					return slices.Contains(leaving[:left], id)
 				})
-				step := api.MemberChange{Acceptors: append(stay, joining[:joined]...),
+				step := api.MemberChange{Acceptors: append(staying, joining[:joined]...),
 					Learners: paxos.Union(rest.Learners, c.Last), Renew: rest.Renew[:renewed]}
 				enough := len(step.Acceptors) >= min(len(now.Disks), len(rest.Acceptors))
 				if size := renewed + left + joined; size > bestSize && enough && isSafe(&step) {
@@ -149,8 +151,8 @@ func (c *Plan) nextStep(want *api.MemberChange, first *paxos.Configuration) api.
 	return best
 }
 
-// invalid reports whether no cluster can have these members and quorum sizes.
-func invalid(set paxos.Set) bool {
+// isInvalid reports whether no cluster can have these members and quorum sizes.
+func isInvalid(set paxos.Set) bool {
 	set.Disks = slices.Clone(set.Disks)
 	for i := range set.Disks {
 		set.Disks[i].Store = 1
@@ -227,7 +229,7 @@ func (c *Plan) Remove(want *api.MemberChange, id paxos.NodeID) error {
 	if ids := c.membersOn(id); ids != nil {
 		return forEach(want, ids, c.Remove)
 	}
-	is := func(other paxos.NodeID) bool { return other == id }
+	isTarget := func(other paxos.NodeID) bool { return other == id }
 	switch c.RoleOf(id) {
 	case paxos.ProposerRole:
 		c.Retire = append(c.Retire, id)
@@ -237,7 +239,8 @@ func (c *Plan) Remove(want *api.MemberChange, id paxos.NodeID) error {
 		return exit.Errorf(exit.NotFound, "nothing was changed; paxosctl member list shows the nodes",
 			"%s is not a member, and no node of that name runs", id)
 	}
-	want.Acceptors, want.Learners = slices.DeleteFunc(want.Acceptors, is), slices.DeleteFunc(want.Learners, is)
+	want.Acceptors, want.Learners = slices.DeleteFunc(want.Acceptors, isTarget),
+		slices.DeleteFunc(want.Learners, isTarget)
 	return nil
 }
 

@@ -44,16 +44,16 @@ func TestNextStepSurvivesTheLossOfItsNewcomers(t *testing.T) {
 		{"the silent one leaves first", "abC", "de", "ade", "abd", false},
 	} {
 		change := newPlan(c.members, c.waiting)
-		want := api.MemberChange{Acceptors: ids(strings.Split(c.want, "")), AtOnce: c.atOnce,
+		want := api.MemberChange{Acceptors: nodeIDs(strings.Split(c.want, "")), AtOnce: c.atOnce,
 			Learners: []paxos.NodeID{"learner1"}}
 		step := change.nextStep(&want, change.Now.Configuration)
-		if got := slices.Sorted(slices.Values(step.Acceptors)); !slices.Equal(got, ids(strings.Split(c.step, ""))) {
+		if got := slices.Sorted(slices.Values(step.Acceptors)); !slices.Equal(got, nodeIDs(strings.Split(c.step, ""))) {
 			t.Errorf("%s: the first step leads to %v, want %s", c.name, got, c.step)
 		}
 	}
 }
 
-func ids(names []string) (list []paxos.NodeID) {
+func nodeIDs(names []string) (list []paxos.NodeID) {
 	for _, name := range names {
 		list = append(list, paxos.NodeID(name))
 	}
@@ -91,7 +91,7 @@ func TestReplaceEditsTheWantedMembers(t *testing.T) {
 		m.Roles, m.Warn = map[paxos.NodeID]paxos.RoleName{"d": paxos.AcceptorRole}, t.Logf
 		want := api.MemberChange{Acceptors: m.Now.Configuration.Acceptors(), Learners: []paxos.NodeID{"learner1"}}
 		err := m.Replace(&want, c.old, c.next, true)
-		same := slices.Equal(slices.Sorted(slices.Values(want.Acceptors)), ids(strings.Split(c.acceptors, "")))
+		same := slices.Equal(slices.Sorted(slices.Values(want.Acceptors)), nodeIDs(strings.Split(c.acceptors, "")))
 		if codeOf(err) != c.code || !same || len(want.Renew) != c.renew {
 			t.Errorf("%s=%s: %+v, %v", c.old, c.next, want, err)
 		}
