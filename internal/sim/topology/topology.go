@@ -1,24 +1,18 @@
-// Package topology lists broken networks in which some proposer still reaches a
-// quorum, and another one used to lead: the networks that stop systems whose
-// servers elect one another. Who leads must be found again within four election
-// timeouts, and then stay.
+// Package topology lists partial network partitions in which some proposer still reaches a quorum, though it may not be
+// the current leader. Such networks stop systems whose servers elect one another. The cluster must have a leader again
+// within four election timeouts, and must then keep that leader.
 //
-// It is data: it cuts nothing and judges nothing. Its neighbours cut along it:
-// sim in a network of dice, test/cluster with whole nodes. It knows the ids
-// of proposers and acceptors only; learners and clients reach everybody.
+// The package only holds data. Package sim cuts the listed links in its simulated network, and test/cluster cuts them
+// between whole nodes. Only proposers and acceptors are affected: learners and clients reach every node.
 //
-// Where the topologies come from, and how they are adapted. OmniPaxos (Ng,
-// Haridi, Carbone, EuroSys 2023, section 2 and figure 1) and the Cloudflare
-// incident of 2020-11-02 ("A Byzantine failure in the real world") tell of
-// servers, each of which leads, votes and keeps the log. Here these are
-// different nodes. Where a topology is about servers, server k is proposer k and
-// acceptor k, which always reach each other, and a link between two servers is
-// all that their nodes say to each other. Since only acceptors decide who leads,
-// a proposer is quorum-connected when a quorum of acceptors hears it and is
-// heard by it; that another proposer is out of reach says nothing. A proposer
-// has no log: the stale one is its server's acceptor. Topologies that servers
-// cannot form, such as two proposers that reach different acceptors and none of
-// their own, are added.
+// The topologies come from OmniPaxos (Ng, Haridi, Carbone, EuroSys 2023, section 2 and figure 1) and from the
+// Cloudflare incident of 2020-11-02 ("A Byzantine failure in the real world"). In both, each server leads, votes and
+// keeps the log, whereas here these are different nodes. So server k stands for proposer k and acceptor k, which always
+// reach each other, and a link between two servers stands for all links between their nodes. Only acceptors decide who
+// leads, so a proposer is quorum-connected if it can exchange messages with a quorum of acceptors, whether or not it
+// reaches other proposers. A proposer has no log, so a server with a stale log is an acceptor with a stale log. The
+// list also has topologies that servers cannot form, such as two proposers that reach different acceptors but not their
+// own.
 package topology
 
 import (
@@ -28,28 +22,26 @@ import (
 	"paxos/paxos"
 )
 
-// Leader is who leads when the first step is taken.
+// Leader is the proposer that leads before the first link is cut.
 const Leader = paxos.NodeID("proposer1")
 
-// Link is one direction: what From sends to To.
+// Link is one direction of a connection: it carries the messages that From sends to To.
 type Link struct{ From, To paxos.NodeID }
 
 // Topology is a network that breaks in steps.
 type Topology struct {
 	Name string
-	// About says what is hard about it.
+	// About says why the topology is difficult.
 	About                string
 	Proposers, Acceptors int
-	// Steps are the links that are cut, step by step; none is healed. Before each
-	// step commands are chosen.
+	// Steps lists the links that are cut in each step. No link is repaired. Commands are chosen before each step.
 	Steps [][]Link
 }
 
-// Cut gives all links that are cut in the end.
+// Cut returns the links that are cut after the last step.
 func (t Topology) Cut() []Link { return slices.Concat(t.Steps...) }
 
-// QuorumConnected lists the proposers which a quorum of acceptors hears, and is
-// heard by, in the end.
+// QuorumConnected returns the proposers that can exchange messages with a quorum of acceptors after the last step.
 func (t Topology) QuorumConnected() []paxos.NodeID {
 	cut := map[Link]bool{}
 	for _, l := range t.Cut() {
@@ -70,12 +62,10 @@ func (t Topology) QuorumConnected() []paxos.NodeID {
 	return list
 }
 
-// LeaderStays reports whether the leader keeps its quorum: then nobody else may
-// ever lead.
+// LeaderStays reports whether the leader keeps its quorum. If so, no other proposer may ever lead.
 func (t Topology) LeaderStays() bool { return slices.Contains(t.QuorumConnected(), Leader) }
 
-// LedBy gives the same topology for a cluster in which another proposer leads:
-// its server changes places with the first.
+// LedBy returns the same topology for a cluster with another leader, by swapping that leader's server with server 1.
 func (t Topology) LedBy(leader paxos.NodeID) Topology {
 	k := 1
 	for i := 1; i <= t.Proposers; i++ {
@@ -83,12 +73,12 @@ func (t Topology) LedBy(leader paxos.NodeID) Topology {
 			k = i
 		}
 	}
-	other := map[paxos.NodeID]paxos.NodeID{proposer(1): proposer(k), proposer(k): proposer(1)}
+	swapped := map[paxos.NodeID]paxos.NodeID{proposer(1): proposer(k), proposer(k): proposer(1)}
 	if k <= t.Acceptors {
-		other[acceptor(1)], other[acceptor(k)] = acceptor(k), acceptor(1)
+		swapped[acceptor(1)], swapped[acceptor(k)] = acceptor(k), acceptor(1)
 	}
-	name := func(id paxos.NodeID) paxos.NodeID {
-		if to, ok := other[id]; ok {
+	rename := func(id paxos.NodeID) paxos.NodeID {
+		if to, ok := swapped[id]; ok {
 			return to
 		}
 		return id
@@ -96,7 +86,7 @@ func (t Topology) LedBy(leader paxos.NodeID) Topology {
 	steps := make([][]Link, len(t.Steps))
 	for i, step := range t.Steps {
 		for _, l := range step {
-			steps[i] = append(steps[i], Link{name(l.From), name(l.To)})
+			steps[i] = append(steps[i], Link{rename(l.From), rename(l.To)})
 		}
 	}
 	t.Steps = steps
@@ -106,8 +96,8 @@ func (t Topology) LedBy(leader paxos.NodeID) Topology {
 func proposer(k int) paxos.NodeID { return paxos.NodeID("proposer" + strconv.Itoa(k)) }
 func acceptor(k int) paxos.NodeID { return paxos.NodeID("acceptor" + strconv.Itoa(k)) }
 
-// mute gives the links from a node to others.
-func mute(from paxos.NodeID, to ...paxos.NodeID) []Link {
+// linksFrom returns the links from a node to others.
+func linksFrom(from paxos.NodeID, to ...paxos.NodeID) []Link {
 	var links []Link
 	for _, id := range to {
 		links = append(links, Link{from, id})
@@ -115,8 +105,8 @@ func mute(from paxos.NodeID, to ...paxos.NodeID) []Link {
 	return links
 }
 
-// deaf gives the links to a node from others.
-func deaf(to paxos.NodeID, from ...paxos.NodeID) []Link {
+// linksTo returns the links to a node from others.
+func linksTo(to paxos.NodeID, from ...paxos.NodeID) []Link {
 	var links []Link
 	for _, id := range from {
 		links = append(links, Link{id, to})
@@ -124,8 +114,9 @@ func deaf(to paxos.NodeID, from ...paxos.NodeID) []Link {
 	return links
 }
 
-func both(one paxos.NodeID, others ...paxos.NodeID) []Link {
-	return append(mute(one, others...), deaf(one, others...)...)
+// linksBetween returns the links in both directions between a node and others.
+func linksBetween(node paxos.NodeID, others ...paxos.NodeID) []Link {
+	return append(linksFrom(node, others...), linksTo(node, others...)...)
 }
 
 func acceptors(numbers ...int) []paxos.NodeID {
@@ -136,18 +127,20 @@ func acceptors(numbers ...int) []paxos.NodeID {
 	return list
 }
 
-// apart parts the servers of two numbers.
-func apart(a, b int) []Link {
-	one, two := []paxos.NodeID{proposer(b), acceptor(b)}, both(proposer(a), proposer(b), acceptor(b))
-	return append(two, both(acceptor(a), one...)...)
+// serverLinks returns all links between the nodes of server a and the nodes of server b.
+func serverLinks(a, b int) []Link {
+	serverB := []paxos.NodeID{proposer(b), acceptor(b)}
+	ofProposerA := linksBetween(proposer(a), proposer(b), acceptor(b))
+	return append(ofProposerA, linksBetween(acceptor(a), serverB...)...)
 }
 
-// sees parts a proposer from all acceptors of n but those of these numbers.
-func sees(k, n int, numbers ...int) []Link {
+// linksExcept returns the links in both directions between proposer k and acceptors 1 to n, except for the
+// kept acceptors. Once these links are cut, the proposer reaches only the kept acceptors.
+func linksExcept(k, n int, kept ...int) []Link {
 	var links []Link
 	for a := 1; a <= n; a++ {
-		if !slices.Contains(numbers, a) {
-			links = append(links, both(proposer(k), acceptor(a))...)
+		if !slices.Contains(kept, a) {
+			links = append(links, linksBetween(proposer(k), acceptor(a))...)
 		}
 	}
 	return links

@@ -8,9 +8,9 @@ import (
 	"paxos/paxos"
 )
 
-// connected lists, for each topology, the nodes that can lead in the end. It is written out separately from the lists
-// of links, to check them.
-var connected = map[string]string{
+// wantConnected lists, for each topology, the nodes that can lead in the end. It is written out separately from the
+// lists of links, to check them.
+var wantConnected = map[string]string{
 	"quorum-loss":          "proposer2",
 	"constrained-election": "proposer2",
 	"chain":                "proposer2 proposer3 proposer4",
@@ -23,7 +23,7 @@ var connected = map[string]string{
 	"deaf-and-mute":        "proposer1",
 }
 
-func join(ids []paxos.NodeID) string {
+func joinIDs(ids []paxos.NodeID) string {
 	var words []string
 	for _, id := range ids {
 		words = append(words, string(id))
@@ -33,14 +33,14 @@ func join(ids []paxos.NodeID) string {
 
 func TestEachTopologyLeavesAQuorumToTheExpectedNodes(t *testing.T) {
 	for _, topology := range All() {
-		want, known := connected[topology.Name]
-		if got := join(topology.QuorumConnected()); !known || got != want {
+		want, known := wantConnected[topology.Name]
+		if got := joinIDs(topology.QuorumConnected()); !known || got != want {
 			t.Errorf("%s: %q are quorum-connected, want %q", topology.Name, got, want)
 		}
-		delete(connected, topology.Name)
+		delete(wantConnected, topology.Name)
 	}
-	if len(connected) > 0 {
-		t.Errorf("not in the list: %v", connected)
+	if len(wantConnected) > 0 {
+		t.Errorf("not in the list: %v", wantConnected)
 	}
 }
 
