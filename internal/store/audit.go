@@ -80,10 +80,10 @@ func setFailure(e *auditlog.Entry, code serve.Code) {
 
 // AuditRequest records a request that a front end has served, with the verdict that err implies.
 func (s *Store) AuditRequest(e auditlog.Entry, err error) {
-	switch refusal, ours := errors.AsType[*serve.Error](err); {
+	switch refusal, isRefusal := errors.AsType[*serve.Error](err); {
 	case err == nil:
 		e.Verdict = auditlog.OK
-	case !ours:
+	case !isRefusal:
 		e.Verdict = auditlog.Failed
 	case refusal.Code != serve.Unknown:
 		setFailure(&e, refusal.Code)

@@ -38,7 +38,7 @@ type Login struct {
 	kv.Identity
 	Root  bool // the user has all rights
 	Token string
-	Until time.Time // when the token ends
+	Until time.Time // when the token expires
 }
 
 // Authority authenticates callers. A learner's Reader implements it; a client service asks a learner.
@@ -53,7 +53,7 @@ const (
 	MostTTL    = 30 * 24 * time.Hour
 )
 
-// MostPasswordBytes is the most that bcrypt takes.
+// MostPasswordBytes is the longest password that bcrypt accepts.
 const MostPasswordBytes = 72
 
 // hashing lets one password be hashed at a time, which takes a processor for about 60 ms. It is global because all
@@ -94,13 +94,13 @@ func EnableUsers() kv.EnableUsers {
 	return kv.EnableUsers{TokenKey: string(key)}
 }
 
-// nobodysHash stands in for the hash of an unknown user, so that the duration of a login does not reveal which users
+// dummyHash stands in for the hash of an unknown user, so that the duration of a login does not reveal which users
 // exist.
-const nobodysHash = "$2a$10$azCYfb.6o5USf4Q09k9sXOS59k6YYRewdgoelFeWnKp7ybkVMblCy"
+const dummyHash = "$2a$10$azCYfb.6o5USf4Q09k9sXOS59k6YYRewdgoelFeWnKp7ybkVMblCy"
 
-func passwordFits(ctx context.Context, hash, password string) (bool, error) {
+func passwordMatches(ctx context.Context, hash, password string) (bool, error) {
 	if hash == "" || len(password) > MostPasswordBytes { // bcrypt would ignore the rest
-		hash = nobodysHash
+		hash = dummyHash
 	}
 	if verified.has(hash, password) {
 		return true, nil
@@ -112,14 +112,14 @@ func passwordFits(ctx context.Context, hash, password string) (bool, error) {
 	if verified.has(hash, password) { // by a login that was ahead in the queue
 		return true, nil
 	}
-	if bcrypt.CompareHashAndPassword([]byte(hash), []byte(password)) != nil || hash == nobodysHash {
+	if bcrypt.CompareHashAndPassword([]byte(hash), []byte(password)) != nil || hash == dummyHash {
 		return false, nil
 	}
 	verified.add(hash, password)
 	return true, nil
 }
 
-// Users returns the users as this learner has them.
+// Users returns the users in this learner's current state.
 func (r *Reader) Users(ctx context.Context) (*kv.Users, error) {
 	if users := r.users.Load(); users != nil {
 		return users, nil
@@ -179,7 +179,7 @@ func (r *Reader) LoginAmong(ctx context.Context, users *kv.Users, c Credentials,
 		if err != nil || time.Now().After(login.Until) {
 			return Login{}, unauthenticated("the token belongs to another cluster, or has expired")
 		}
-	} else if login.Identity, err = prove(ctx, users, c); err != nil {
+	} else if login.Identity, err = authenticate(ctx, users, c); err != nil {
 		return Login{}, err
 	}
 	if fail := users.Check(login.Identity); fail != nil {
@@ -192,8 +192,8 @@ func (r *Reader) LoginAmong(ctx context.Context, users *kv.Users, c Credentials,
 	return login, nil
 }
 
-// prove checks a certificate's name, or a password.
-func prove(ctx context.Context, users *kv.Users, c Credentials) (kv.Identity, error) {
+// authenticate returns the identity that a certificate's name or a password proves.
+func authenticate(ctx context.Context, users *kv.Users, c Credentials) (kv.Identity, error) {
 	if c.Certificate != "" {
 		who, _, found := users.Login(c.Certificate)
 		if !found {
@@ -203,14 +203,14 @@ func prove(ctx context.Context, users *kv.Users, c Credentials) (kv.Identity, er
 		return who, nil
 	}
 	who, hash, _ := users.Login(c.Name)
-	fits, err := passwordFits(ctx, hash, c.Password)
-	if err == nil && !fits {
+	matches, err := passwordMatches(ctx, hash, c.Password)
+	if err == nil && !matches {
 		err = unauthenticated("the user's name or password is wrong")
 	}
 	return who, err
 }
 
-// IsUnauthenticated reports whether err says that the caller has no valid login. Nothing was changed then.
+// IsUnauthenticated reports whether err says that the caller has no valid login. Such a request has changed nothing.
 func IsUnauthenticated(err error) bool {
 	var e *serve.Error
 	return errors.As(err, &e) && e.Code == kv.FailUnauthenticated
@@ -259,7 +259,7 @@ func (v *verifiedPasswords) add(hash, password string) {
 	sum := v.sum(hash, password)
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if len(v.sums) >= kv.MaxUsers { // most of them are of passwords that were changed since
+	if len(v.sums) >= kv.MaxUsers { // most entries are for passwords that have since been changed
 		clear(v.sums)
 	}
 	v.sums[hash] = sum

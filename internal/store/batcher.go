@@ -17,10 +17,10 @@ import (
 // Submission is a checked command on its way to the loop.
 type Submission struct {
 	Request
-	Ticks    int // how long its sender waits
+	Ticks    int // the timeout of its sender
 	NoWait   bool
 	Receiver Receiver
-	bypassed int64 // bytes that it holds of the bypass
+	bypassed int64 // the bytes that it has reserved in the bypass
 }
 
 // Receiver gets the outcome of a submission. Settle is called once, by the loop or by the goroutine that failed to
@@ -48,8 +48,7 @@ func newBatcher(n *Node) *batcher {
 	return b
 }
 
-// submit hands submissions to the loop (see serve.Gatherer.Add). Those that it does not take are settled as not
-// applied.
+// submit hands submissions to the loop (see serve.Gatherer.Add). Any that the loop refuses are settled as not applied.
 func (b *batcher) submit(ctx context.Context, timeout time.Duration, list ...Submission) {
 	if log := b.node.Audit; log != nil {
 		for i := range list {
@@ -64,12 +63,12 @@ func (b *batcher) submit(ctx context.Context, timeout time.Duration, list ...Sub
 // appendQuestions bundles the submissions, and appends a question to the loop for each resulting command.
 func (b *batcher) appendQuestions(to []node.Question, list []Submission) []node.Question {
 	sortByUser(list)
-	most := min(bundleBytes, b.node.Settings.MaxValueBytes)
+	maxBytes := min(bundleBytes, b.node.Settings.MaxValueBytes)
 	for len(list) > 0 {
-		n := bundleLength(list, most)
+		n := bundleLength(list, maxBytes)
 		b.CountUnanswered(n)
-		ask, told := b.newQuestion(list[:n])
-		to = append(to, node.Question{Envelope: b.node.Envelope(ask), Told: told})
+		ask, onAnswer := b.newQuestion(list[:n])
+		to = append(to, node.Question{Envelope: b.node.Envelope(ask), Told: onAnswer})
 		list = list[n:]
 	}
 	return to
@@ -86,12 +85,12 @@ func sortByUser(list []Submission) {
 
 // bundleLength returns how many of the first submissions can form one command. They must have the same timeout, so that
 // none is answered too early or too late.
-func bundleLength(list []Submission, most int) int {
+func bundleLength(list []Submission, maxBytes int) int {
 	size := 0
 	for i := range list {
 		s := &list[i]
 		size += s.size()
-		if i == kv.MaxParts || size > most || !s.bundles || s.NoWait || s.Ticks != list[0].Ticks ||
+		if i == kv.MaxParts || size > maxBytes || !s.mayBundle || s.NoWait || s.Ticks != list[0].Ticks ||
 			s.by.Identity != list[0].by.Identity {
 			return max(i, 1)
 		}
@@ -99,21 +98,21 @@ func bundleLength(list []Submission, most int) int {
 	return len(list)
 }
 
-// question is about one command: a submission, or several that are bundled.
+// question is a pending request to the loop for one command: a single submission, or a bundle of several.
 type question struct {
 	batcher   *batcher // counts its submissions until they are answered
 	receivers []Receiver
 	bypassed  int64
 	bundle    kv.Bundle
-	told      func(paxos.Envelope, error) // the method answer, bound once to save allocations
+	onAnswer  func(paxos.Envelope, error) // the method answer, bound once to save allocations
 }
 
-var questions = sync.Pool{New: func() any { return new(question) }}
+var questionPool = sync.Pool{New: func() any { return new(question) }}
 
 func (b *batcher) newQuestion(list []Submission) (paxos.Submit, func(paxos.Envelope, error)) {
-	q := questions.Get().(*question)
-	if q.told == nil {
-		q.told = q.answer
+	q := questionPool.Get().(*question)
+	if q.onAnswer == nil {
+		q.onAnswer = q.answer
 	}
 	q.batcher, q.bypassed = b, 0
 	for i := range list {
@@ -122,7 +121,8 @@ func (b *batcher) newQuestion(list []Submission) (paxos.Submit, func(paxos.Envel
 	if len(list) == 1 {
 		s := &list[0]
 		q.receivers = append(q.receivers, s.Receiver)
-		return paxos.Submit{Key: s.Key, Body: withUser(s.by.Identity, s.Body), Ticks: s.Ticks, NoWait: s.NoWait}, q.told
+		return paxos.Submit{Key: s.Key, Body: withUser(s.by.Identity, s.Body), Ticks: s.Ticks,
+			NoWait: s.NoWait}, q.onAnswer
 	}
 	size := 8
 	for i := range list {
@@ -133,7 +133,7 @@ func (b *batcher) newQuestion(list []Submission) (paxos.Submit, func(paxos.Envel
 	body := kv.AppendBundle(make([]byte, 0, size), q.bundle)
 	clear(q.bundle)
 	q.bundle = q.bundle[:0]
-	return paxos.Submit{Body: withUser(list[0].by.Identity, body), Ticks: list[0].Ticks}, q.told
+	return paxos.Submit{Body: withUser(list[0].by.Identity, body), Ticks: list[0].Ticks}, q.onAnswer
 }
 
 func withUser(who kv.Identity, body []byte) []byte {
@@ -153,7 +153,7 @@ func (q *question) answer(e paxos.Envelope, err error) {
 	if len(q.receivers) > 1 && err == nil && settled.Fate == paxos.FateKnown &&
 		settled.Outcome.Verdict == paxos.Applied {
 		part := settled
-		unread := kv.Unbundle(settled.Outcome, func(o paxos.Outcome) {
+		decodeErr := kv.Unbundle(settled.Outcome, func(o paxos.Outcome) {
 			if next < len(q.receivers) {
 				_, o.Result = kv.SplitOwner(o.Result)
 				part.Outcome = o
@@ -161,9 +161,9 @@ func (q *question) answer(e paxos.Envelope, err error) {
 				next++
 			}
 		})
-		if unread != nil || next < len(q.receivers) {
+		if decodeErr != nil || next < len(q.receivers) {
 			settled = paxos.Settled{Fate: paxos.FateUnknown,
-				Name: settled.Name} // it is applied, and its results cannot be read
+				Name: settled.Name} // the bundle was applied, but its results cannot be decoded
 		}
 	}
 	_, settled.Outcome.Result = kv.SplitOwner(settled.Outcome.Result)
@@ -172,5 +172,5 @@ func (q *question) answer(e paxos.Envelope, err error) {
 	}
 	clear(q.receivers)
 	q.receivers = q.receivers[:0]
-	questions.Put(q)
+	questionPool.Put(q)
 }

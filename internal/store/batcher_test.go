@@ -18,15 +18,15 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// hold blocks the store's loop until release is called.
-func hold(t *testing.T, s *store.Store) (release func()) {
+// blockLoop blocks the store's loop until release is called.
+func blockLoop(t *testing.T, s *store.Store) (release func()) {
 	t.Helper()
-	held, free := make(chan struct{}), make(chan struct{})
+	held, reusable := make(chan struct{}), make(chan struct{})
 	inspected := make(chan error, 1)
-	go func() { inspected <- s.Loop.Inspect(t.Context(), func() { close(held); <-free }) }()
+	go func() { inspected <- s.Loop.Inspect(t.Context(), func() { close(held); <-reusable }) }()
 	<-held
 	return func() {
-		close(free)
+		close(reusable)
 		if err := <-inspected; err != nil {
 			t.Error(err)
 		}
@@ -59,7 +59,7 @@ type command struct {
 // submitTogether returns the fates of commands that the loop takes in one turn.
 func submitTogether(t *testing.T, s *store.Store, list []command) []fate {
 	t.Helper()
-	release := hold(t, s)
+	release := blockLoop(t, s)
 	var all sync.WaitGroup
 	receivers, submissions := make([]receiver, len(list)), make([]store.Submission, 0, len(list))
 	for i, c := range list {
@@ -102,7 +102,7 @@ func TestBundleAnswersEachOfItsCommands(t *testing.T) {
 	bundles := map[paxos.Sequence][]int{}
 	for i, f := range fates {
 		want := map[int]serve.Code{3: serve.KeyReused, 4: kv.FailDuplicateKey, 9: serve.KeyReused}[i]
-		if got := code(s.Outcome(&f.settled, f.err, list[i].key)); got != want {
+		if got := errorCode(s.Outcome(&f.settled, f.err, list[i].key)); got != want {
 			t.Errorf("command %d has the error %q, not %q", i, got, want)
 		}
 		bundles[f.settled.Name.Sequence] = append(bundles[f.settled.Name.Sequence], i)
@@ -124,7 +124,7 @@ func TestConcurrentPutsAreOneCommand(t *testing.T) {
 	const users = 64
 	s, _ := storetest.New(t)
 	done := make([]store.WriteResult, users)
-	release := hold(t, s)
+	release := blockLoop(t, s)
 	var running sync.WaitGroup
 	for i := range users {
 		running.Go(func() {
@@ -174,7 +174,7 @@ func TestACommandWithoutRoomIsRefusedAndNotApplied(t *testing.T) {
 
 func testACommandWithoutRoomIsRefusedAndNotApplied(t *testing.T) {
 	s, r := storetest.New(t)
-	release := hold(t, s)
+	release := blockLoop(t, s)
 	put, err := s.Check(store.Call{}, kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "a", Value: "1"}}}}))
 	if err != nil {
 		t.Fatal(err)
@@ -187,7 +187,7 @@ func testACommandWithoutRoomIsRefusedAndNotApplied(t *testing.T) {
 		return p
 	}
 	first := start()
-	for _, free := s.Window().Room(); free > 200; _, free = s.Window().Room() {
+	for _, reusable := s.Window().Room(); reusable > 200; _, reusable = s.Window().Room() {
 		start()
 	}
 	begun := time.Now()

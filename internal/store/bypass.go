@@ -7,14 +7,14 @@ import (
 )
 
 const (
-	bypassPeriod = 100 * time.Millisecond
-	leastBypass  = 256 << 10
+	bypassPeriod   = 100 * time.Millisecond
+	minBypassBytes = 256 << 10
 )
 
-// bypass lets small commands skip the window, where they would have to wait. The bytes in flight are limited to what it
-// delivered in the last bypassPeriod. Small commands beyond that limit are a backlog, and wait in the window.
+// bypass lets small commands skip the queue of the window (see window.go). Its bytes in flight are limited to the bytes
+// that it delivered in the last bypassPeriod. Small commands beyond that limit are a backlog, and wait in the window.
 type bypass struct {
-	most           int64
+	maxSize        int64
 	inflight, size atomic.Int64
 
 	mu        sync.Mutex
@@ -28,7 +28,7 @@ func (b *bypass) enter(sub *Submission) bool {
 	if sub.urgent {
 		return true
 	}
-	if len(sub.Body) > smallCommand || sub.NoWait || b.inflight.Load() >= max(b.size.Load(), leastBypass) {
+	if len(sub.Body) > smallCommand || sub.NoWait || b.inflight.Load() >= max(b.size.Load(), minBypassBytes) {
 		return false
 	}
 	sub.bypassed = sub.cost()
@@ -36,6 +36,7 @@ func (b *bypass) enter(sub *Submission) bool {
 	return true
 }
 
+// leave releases the bytes of a settled command, and recomputes the limit once per bypassPeriod.
 func (b *bypass) leave(bytes int64, delivered bool) {
 	b.inflight.Add(-bytes)
 	b.mu.Lock()
@@ -44,7 +45,7 @@ func (b *bypass) leave(bytes int64, delivered bool) {
 		b.delivered += bytes
 	}
 	if took := time.Since(b.since); took >= bypassPeriod {
-		b.size.Store(min(b.delivered*int64(bypassPeriod)/int64(took), b.most))
+		b.size.Store(min(b.delivered*int64(bypassPeriod)/int64(took), b.maxSize))
 		b.since, b.delivered = time.Now(), 0
 	}
 }

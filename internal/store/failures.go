@@ -17,7 +17,7 @@ const (
 	TooManyLogins   serve.Code = "too-many-logins"
 )
 
-// CurrentOf returns the present key of an error with the code ConditionFailed, or nil.
+// CurrentOf returns the key's current state from an error with the code ConditionFailed, or nil.
 func CurrentOf(e *serve.Error) *kv.KeyValue {
 	current, _ := e.Extra.(*kv.KeyValue)
 	return current
@@ -67,7 +67,7 @@ func FailureError(f *kv.Failure) *serve.Error {
 	if !known {
 		return serve.NewError("not-done", f.Detail, nothingChanged)
 	}
-	// Rights are granted on the subjects of the catalog's keys.
+	// Remove the catalog's internal prefix from a quoted key, because rights are granted on the name without it.
 	return serve.NewError(serve.Code(f.Code), strings.Replace(f.Detail, quotedCatalog, `"`, 1), hint)
 }
 

@@ -59,31 +59,31 @@ func newSlowBatcher(t *testing.T, unanswered int) *slowBatcher {
 		Node: &serve.Node{Settings: settings, Loop: loop}}), stop
 	first := make([]Submission, unanswered)
 	for i := range first {
-		first[i] = submissionOf(true, &told{})
+		first[i] = newSubmission(true, &recordingReceiver{})
 	}
 	s.submit(ctx, time.Second, first...)
-	s.want(unanswered)
+	s.wantCommands(unanswered)
 	return s
 }
 
 // advanceClock advances the fake clock of the synctest bubble.
 func advanceClock(d time.Duration) { <-time.After(d) }
 
-func submissionOf(bundles bool, to Receiver) Submission {
+func newSubmission(mayBundle bool, to Receiver) Submission {
 	body := kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k"}}}})
-	return Submission{Request: Request{Body: body, bundles: bundles}, Receiver: to}
+	return Submission{Request: Request{Body: body, mayBundle: mayBundle}, Receiver: to}
 }
 
 // put submits puts one by one, and lets the loop turn after each.
 func (s *slowBatcher) put(n int) {
 	for range n {
-		s.submit(s.t.Context(), time.Second, submissionOf(true, &told{}))
+		s.submit(s.t.Context(), time.Second, newSubmission(true, &recordingReceiver{}))
 		synctest.Wait()
 	}
 }
 
-// want checks that the loop has received commands of these sizes since the last call.
-func (s *slowBatcher) want(sizes ...int) {
+// wantCommands checks that the loop has received commands of these sizes since the last call.
+func (s *slowBatcher) wantCommands(sizes ...int) {
 	s.t.Helper()
 	synctest.Wait()
 	s.role.mu.Lock()
@@ -98,34 +98,34 @@ func TestBatcherHoldsPutsWhileMoreAreUnanswered(t *testing.T) {
 	for name, play := range map[string]func(*slowBatcher){
 		"until they are as many": func(s *slowBatcher) {
 			s.put(serve.HoldFrom - 3)
-			s.want(serve.HoldFrom)
+			s.wantCommands(serve.HoldFrom)
 		},
 		"until the time is over": func(s *slowBatcher) {
 			advanceClock(calls.Hold(serve.HoldFrom) - 1)
 			s.put(1)
-			s.want()
+			s.wantCommands()
 			advanceClock(1)
-			s.want(4)
+			s.wantCommands(4)
 		},
 		"until the others are answered": func(s *slowBatcher) {
 			ask := paxos.Envelope{To: "client1", Message: paxos.AskRead{}}
 			if err := s.node.Loop.TryAsk(ask, func(paxos.Envelope, error) {}); err != nil {
 				s.t.Fatal(err)
 			}
-			s.want(3)
+			s.wantCommands(3)
 		},
 		"with commands that are not bundled": func(s *slowBatcher) {
-			s.submit(s.t.Context(), time.Second, submissionOf(false, &told{}))
-			s.want()
+			s.submit(s.t.Context(), time.Second, newSubmission(false, &recordingReceiver{}))
+			s.wantCommands()
 			advanceClock(calls.Hold(serve.HoldFrom))
-			s.want(3, 1)
+			s.wantCommands(3, 1)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSlowBatcher(t, serve.HoldFrom)
 				s.put(3)
-				s.want()
+				s.wantCommands()
 				play(s)
 			})
 		})
@@ -136,7 +136,7 @@ func TestBatcherDoesNotHoldAPutWhileFewAreUnanswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSlowBatcher(t, serve.HoldFrom-1)
 		s.put(1)
-		s.want(1)
+		s.wantCommands(1)
 	})
 }
 
@@ -144,32 +144,32 @@ func TestBatcherSendsAFullBatchWhileMoreAreUnanswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSlowBatcher(t, 4*serve.HoldMost)
 		s.put(serve.HoldMost)
-		s.want(serve.HoldMost)
+		s.wantCommands(serve.HoldMost)
 	})
 }
 
 func TestBatcherRefusesAHeldPutWhenTheLoopStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, got := newSlowBatcher(t, serve.HoldFrom), &told{}
-		s.submit(t.Context(), time.Second, submissionOf(true, got))
+		s, got := newSlowBatcher(t, serve.HoldFrom), &recordingReceiver{}
+		s.submit(t.Context(), time.Second, newSubmission(true, got))
 		s.stop()
 		advanceClock(calls.Hold(serve.HoldFrom))
 		synctest.Wait()
 		if got.times != 1 || got.settled.Fate != paxos.FateNotApplied || got.settled.Reason != paxos.Stopping {
-			t.Errorf("it was told %+v", got)
+			t.Errorf("the receiver got %+v", got)
 		}
 	})
 }
 
 func TestBatcherDoesNotHoldACommandThatTheLoopRefuses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, got := newSlowBatcher(t, serve.HoldFrom), &told{}
+		s, got := newSlowBatcher(t, serve.HoldFrom), &recordingReceiver{}
 		s.put(1)
 		s.stop()
 		synctest.Wait()
-		s.submit(t.Context(), time.Second, submissionOf(false, got), submissionOf(false, &told{}))
+		s.submit(t.Context(), time.Second, newSubmission(false, got), newSubmission(false, &recordingReceiver{}))
 		if got.times != 1 {
-			t.Errorf("it was told %+v", got)
+			t.Errorf("the receiver got %+v", got)
 		}
 	})
 }
@@ -180,8 +180,8 @@ func TestFullBatchesOfReadsWaitForEachOtherButNotForARoundTrip(t *testing.T) {
 		defer s.stop()
 		s.HoldsAll = true
 		s.put(2 * serve.HoldMost)
-		s.want()
+		s.wantCommands()
 		advanceClock(calls.Hold(serve.HoldMost))
-		s.want(2 * serve.HoldMost)
+		s.wantCommands(2 * serve.HoldMost)
 	})
 }

@@ -38,7 +38,7 @@ func TestAMirrorEqualsTheStoreAtEveryRevision(t *testing.T) {
 		running.Go(func() {
 			err := errors.New("it was never begun")
 			for tries := 0; tries == 0 || store.IsCompacted(err); tries++ {
-				err = watch(ctx, r, store.Watch{Span: kv.Prefix(storetest.Mirrored), Initial: true}, m)
+				err = runWatch(ctx, r, store.Watch{Span: kv.Prefix(storetest.Mirrored), Initial: true}, m)
 			}
 			if !errors.Is(err, storetest.ErrMirrored) {
 				t.Errorf("mirror %d: %v", i, err)
@@ -55,8 +55,8 @@ func TestAMirrorEqualsTheStoreAtEveryRevision(t *testing.T) {
 	}
 }
 
-// watch sends changes to a sink until ctx ends or the sink fails.
-func watch(ctx context.Context, r *store.Reader, what store.Watch, to store.WatchSink) error {
+// runWatch sends changes to a sink until ctx ends or the sink fails.
+func runWatch(ctx context.Context, r *store.Reader, what store.Watch, to store.WatchSink) error {
 	w, err := flat.NewAtLearner(r).Subscribe(ctx, flat.Subscription{Watch: what})
 	if err != nil {
 		return err
@@ -64,32 +64,35 @@ func watch(ctx context.Context, r *store.Reader, what store.Watch, to store.Watc
 	return w.Follow(ctx, to)
 }
 
-// told is a sink that calls a function before each part of the initial keys and each change.
-type told struct {
+// recordingSink is a sink that records the parts of the initial state, and calls before for each part and each change.
+type recordingSink struct {
 	parts  []store.InitialPart
 	before func(what string) error
 }
 
-func (w *told) InitialState(p store.InitialPart) error {
+func (w *recordingSink) InitialState(p store.InitialPart) error {
 	w.parts = append(w.parts, p)
 	return w.before(string(p.Kind))
 }
 
-func (w *told) Changes(events []kv.Event) error { return w.before("change " + events[0].KV.Key) }
+func (w *recordingSink) Changes(events []kv.Event) error {
+	return w.before("change " + events[0].KV.Key)
+}
 
-func (*told) Progress(kv.Revision, paxos.NodeID) error { return nil }
+func (*recordingSink) Progress(kv.Revision, paxos.NodeID) error { return nil }
 
-// tellSoon runs a watch that begins with the initial keys, until the sink ends it or testutil.Patience has passed.
-func tellSoon(t *testing.T, r *store.Reader, w store.Watch, to store.WatchSink) error {
+// watchWithInitialState runs a watch that begins with the initial keys, until the sink ends it or testutil.Patience has
+// passed.
+func watchWithInitialState(t *testing.T, r *store.Reader, w store.Watch, to store.WatchSink) error {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	defer cancel()
 	w.Initial = true
-	return watch(ctx, r, w, to)
+	return runWatch(ctx, r, w, to)
 }
 
-// forget writes a key, and compacts the history before that write.
-func forget(t *testing.T, s *store.Store, key string) error {
+// putAndCompact writes a key, and compacts the history before that write.
+func putAndCompact(t *testing.T, s *store.Store, key string) error {
 	t.Helper()
 	done, err := s.Put(t.Context(), store.Call{}, key, nil)
 	if err == nil {
@@ -105,14 +108,14 @@ func TestLargeInitialKeysComeOneByOne(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	w := &told{before: func(what string) error {
+	w := &recordingSink{before: func(what string) error {
 		if what == "end" {
-			return errEnough
+			return errStopWatch
 		}
 		return nil
 	}}
-	err := tellSoon(t, r, store.Watch{Span: kv.Prefix("k")}, w)
-	if !errors.Is(err, errEnough) || len(w.parts) != 7 {
+	err := watchWithInitialState(t, r, store.Watch{Span: kv.Prefix("k")}, w)
+	if !errors.Is(err, errStopWatch) || len(w.parts) != 7 {
 		t.Fatalf("%d parts, %v", len(w.parts), err)
 	}
 	for i, p := range w.parts[1:6] {
@@ -128,13 +131,13 @@ func TestWatchFailsIfInitialKeysAreAlwaysCompacted(t *testing.T) {
 		t.Fatal(err)
 	}
 	begun := 0
-	w := &told{before: func(what string) error {
+	w := &recordingSink{before: func(what string) error {
 		if what == "begin" {
 			begun++
 		}
-		return forget(t, s, "other")
+		return putAndCompact(t, s, "other")
 	}}
-	err := tellSoon(t, r, store.Watch{Span: kv.Prefix(storetest.Mirrored)}, w)
+	err := watchWithInitialState(t, r, store.Watch{Span: kv.Prefix(storetest.Mirrored)}, w)
 	if !store.IsCompacted(err) || begun != 3 {
 		t.Errorf("it began %d times, and ended with %v", begun, err)
 	}
@@ -146,18 +149,18 @@ func TestWatchResumesOrResendsInitialKeys(t *testing.T) {
 	testutil.Must(t, err)
 	for _, want := range []string{"change k", "begin keys end"} {
 		var got []string
-		w := &told{before: func(what string) error {
+		w := &recordingSink{before: func(what string) error {
 			got = append(got, what)
 			if what == "end" || strings.HasPrefix(what, "change") {
-				return errEnough
+				return errStopWatch
 			}
 			return nil
 		}}
 		again := store.Watch{Span: kv.Prefix("k"), From: first.Revision, Told: true}
-		if err := tellSoon(t, r, again, w); !errors.Is(err, errEnough) ||
+		if err := watchWithInitialState(t, r, again, w); !errors.Is(err, errStopWatch) ||
 			strings.Join(got, " ") != want {
-			t.Errorf("it told %q, not %s, and ended with %v", got, want, err)
+			t.Errorf("the watch sent %q, not %s, and ended with %v", got, want, err)
 		}
-		testutil.Must(t, forget(t, s, "k2"))
+		testutil.Must(t, putAndCompact(t, s, "k2"))
 	}
 }

@@ -15,7 +15,7 @@ import (
 type Lease struct {
 	kv.LeaseInfo
 	Remaining paxos.LogTime
-	// KeysHidden says that the lease has keys, and that the caller may not read all of them.
+	// KeysHidden reports that the lease has keys that the caller may not read.
 	KeysHidden bool
 }
 
@@ -30,13 +30,13 @@ type LeaseResult struct {
 // or a kv.Revoke.
 func (s *Store) Lease(ctx context.Context, call Call, command any) (LeaseResult, error) {
 	end := time.Now().Add(s.Timeout(call.Timeout))
-	a, err := s.Do(ctx, call, command)
+	applied, err := s.Do(ctx, call, command)
 	if err != nil {
 		return LeaseResult{}, err
 	}
-	out := LeaseResult{Command: a.Command, Revision: a.Revision}
-	if a.Lease != nil {
-		out.Lease = Lease{LeaseInfo: *a.Lease, Remaining: a.Lease.TTL}
+	out := LeaseResult{Command: applied.Command, Revision: applied.Revision}
+	if applied.Lease != nil {
+		out.Lease = Lease{LeaseInfo: *applied.Lease, Remaining: applied.Lease.TTL}
 	}
 	if revoked, ok := command.(kv.Revoke); ok {
 		out.ID, out.Remaining = revoked.ID, 0
@@ -60,5 +60,5 @@ func (s *Store) Lease(ctx context.Context, call Call, command any) (LeaseResult,
 			"but no learner reported its remaining time before the timeout", out.ID),
 			"send it again with the same Idempotency-Key, or see /lease/"+out.ID.String())
 	}
-	return out, a.about(e)
+	return out, applied.attachTo(e)
 }

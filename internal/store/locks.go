@@ -48,101 +48,102 @@ func QueuePath(q kv.Queue, name string) string {
 
 // Acquire takes a place in a queue, and waits until that place is the first. At the timeout, or when ctx ends, it gives
 // the place up unless ask.Stay is set.
-func (s *Store) Acquire(ctx context.Context, call Call, ask Acquire) (PlaceResult, error) {
+func (s *Store) Acquire(ctx context.Context, call Call, request Acquire) (PlaceResult, error) {
 	end := time.Now().Add(s.Timeout(call.Timeout))
-	if ask.TTL == 0 && ask.Lease == 0 {
-		ask.TTL = defaultTTL
+	if request.TTL == 0 && request.Lease == 0 {
+		request.TTL = defaultTTL
 	}
-	a, err := s.try(context.WithoutCancel(ctx), call, ask.Acquire)
-	if err == nil && a.Failure != nil && a.Failure.Code == kv.FailTTL && ask.TTL == 0 {
-		a.Failure = &kv.Failure{Code: kv.FailNoLease,
-			Detail: fmt.Sprintf("there is no lease %v, and the request has no ttl for a new one", ask.Lease)}
+	applied, err := s.doUnchecked(context.WithoutCancel(ctx), call, request.Acquire)
+	if err == nil && applied.Failure != nil && applied.Failure.Code == kv.FailTTL && request.TTL == 0 {
+		applied.Failure = &kv.Failure{Code: kv.FailNoLease,
+			Detail: fmt.Sprintf("there is no lease %v, and the request has no ttl for a new one", request.Lease)}
 	}
-	out, err := placeResult(&a, err)
-	if err != nil || !out.Held && ask.Stay && ask.NoWait {
+	out, err := placeResult(&applied, err)
+	if err != nil || !out.Held && request.Stay && request.NoWait {
 		return out, err
 	}
 	if !out.Held || call.Key != "" {
-		seen := a.Command.Slot
+		seen := applied.Command.Slot
 		if call.Key != "" {
-			seen = 0 // it may be an old outcome
+			seen = 0 // the outcome may be that of an earlier request, so read linearizably
 		}
-		out.Place, err = s.Reads.Place(ctx, Read{Caller: call.Caller, Freshness: after(seen), Timeout: time.Until(end)},
-			ask.Queue,
-			out.Place)
+		out.Place, err = s.Reads.Place(ctx, Read{Caller: call.Caller, Freshness: freshnessAfter(seen),
+			Timeout: time.Until(end)}, request.Queue, out.Place)
 	}
 	switch {
-	case ctx.Err() != nil && !ask.Stay:
+	case ctx.Err() != nil && !request.Stay:
 		// With an idempotency key, another request may have been told that it holds the lock. A lease that was granted
 		// for the place expires by itself.
-		if call.Key == "" || ask.Lease != 0 {
+		if call.Key == "" || request.Lease != 0 {
 			return out, errors.Join(ctx.Err(),
-				s.abandon(call.Caller, kv.Release{Queue: ask.Queue, Name: ask.Name, Token: a.Place.Token}))
+				s.abandon(call.Caller, kv.Release{Queue: request.Queue, Name: request.Name,
+					Token: applied.Place.Token}))
 		}
 		return out, ctx.Err()
-	case IsUnauthenticated(err): // the token has ended; the caller logs in again, and finds its place by key or lease
-		s.abandonUnnamed(call, ask.Acquire, a.Place.Token)
+	case IsUnauthenticated(err): // the token has expired; the caller logs in again, and finds its place by key or lease
+		s.abandonUnnamed(call, request.Acquire, applied.Place.Token)
 		return out, err
 	case out.Held && err != nil:
-		return out, a.about(unsure(ask.Queue, ask.Name))
-	case out.Held, ask.Stay && out.Ahead > 0:
+		return out, applied.attachTo(unconfirmedError(request.Queue, request.Name))
+	case out.Held, request.Stay && out.Ahead > 0:
 		return out, nil
 	case out.Ahead == 0:
-		return out, a.about(lost(ask.Name))
+		return out, applied.attachTo(placeGoneError(request.Name))
 	case IsCutOff(err):
-		s.abandonUnnamed(call, ask.Acquire, a.Place.Token)
-		return out, a.about(serve.NewError(serve.Unknown, s.CutOffError().Detail,
+		s.abandonUnnamed(call, request.Acquire, applied.Place.Token)
+		return out, applied.attachTo(serve.NewError(serve.Unknown, s.CutOffError().Detail,
 			"the request may stay in the queue until its lease ends; send it to another node, with the same "+
 				"Idempotency-Key or lease to keep its place"))
 	}
-	return out, s.leave(ctx, call.Caller, ask.Acquire, out.Place)
+	return out, s.leaveQueue(ctx, call.Caller, request.Acquire, out.Place)
 }
 
-// abandonUnnamed leaves a queue, unless the caller can find its place again by a key or a lease. A late release would
-// then take the lock from its holder.
-func (s *Store) abandonUnnamed(call Call, ask kv.Acquire, token kv.Revision) {
-	if call.Key == "" && ask.Lease == 0 {
+// abandonUnnamed releases a place, unless the caller can find the place again by an idempotency key or a lease. In that
+// case a late release could take the lock from its holder.
+func (s *Store) abandonUnnamed(call Call, request kv.Acquire, token kv.Revision) {
+	if call.Key == "" && request.Lease == 0 {
 		// If this fails, the place ends with its lease.
-		_ = s.abandon(call.Caller, kv.Release{Queue: ask.Queue, Name: ask.Name, Token: token})
+		_ = s.abandon(call.Caller, kv.Release{Queue: request.Queue, Name: request.Name, Token: token})
 	}
 }
 
-func placeResult(a *CommandResult, err error) (PlaceResult, error) {
+func placeResult(applied *CommandResult, err error) (PlaceResult, error) {
 	switch {
 	case err != nil:
 		return PlaceResult{}, err
-	case a.Failure != nil:
-		return PlaceResult{}, a.failure()
-	case a.Place == nil:
+	case applied.Failure != nil:
+		return PlaceResult{}, applied.failure()
+	case applied.Place == nil:
 		return PlaceResult{}, serve.NewError(serve.Internal, "the state machine returned no place in the queue", "")
 	}
-	return PlaceResult{Place: Place{*a.Place, a.Place.Ahead == 0}, Command: a.Command, Revision: a.Revision}, nil
+	return PlaceResult{Place: Place{*applied.Place, applied.Place.Ahead == 0}, Command: applied.Command,
+		Revision: applied.Revision}, nil
 }
 
-// lost is the error of a place that is gone.
-func lost(name string) *serve.Error {
+// placeGoneError returns the error for a place that has left its queue.
+func placeGoneError(name string) *serve.Error {
 	return serve.NewError(NotHeld,
 		fmt.Sprintf("the place in the queue of %q is gone: its lease has ended, or it was released",
 			name),
 		"request it again with a new Idempotency-Key; the same key gets this answer again")
 }
 
-// unsure returns the error for a place that was the first, when no learner confirms that it still is.
-func unsure(q kv.Queue, name string) *serve.Error {
+// unconfirmedError returns the error for a place that was the first, when no learner confirms that it still is.
+func unconfirmedError(q kv.Queue, name string) *serve.Error {
 	return serve.NewError(serve.Unknown,
 		fmt.Sprintf("%q was acquired, but no learner confirmed in time that it is still held", name),
 		"send it again with the same Idempotency-Key, or see "+QueuePath(q, name))
 }
 
-// leave releases a place that did not become the first in time, and returns the error for its request.
-func (s *Store) leave(ctx context.Context, by Caller, ask kv.Acquire, place Place) error {
+// leaveQueue releases a place that did not become the first in time, and returns the error for its request.
+func (s *Store) leaveQueue(ctx context.Context, by Caller, request kv.Acquire, place Place) error {
 	hint := "the request left the queue; wait longer with ?timeout=, or stay in it with ?queue"
-	release := kv.Release{Queue: ask.Queue, Name: ask.Name, Token: place.Token}
+	release := kv.Release{Queue: request.Queue, Name: request.Name, Token: place.Token}
 	settled, err := s.submit(ctx, Request{Body: kv.Encode(release), by: by}, s.Settings.RequestTimeout, false)
 	if err != nil || serve.FateError(&settled, "") != nil {
 		hint = "the request may still be in the queue; its place ends with its lease"
 	}
-	return serve.NewError(NotHeld, fmt.Sprintf("%q is held by another caller, %d are ahead", ask.Name, place.Ahead),
+	return serve.NewError(NotHeld, fmt.Sprintf("%q is held by another caller, %d are ahead", request.Name, place.Ahead),
 		hint)
 }
 
@@ -162,8 +163,8 @@ func (s *Store) abandon(by Caller, release kv.Release) error {
 
 // Release takes a place out of its queue.
 func (s *Store) Release(ctx context.Context, call Call, release kv.Release) (PlaceResult, error) {
-	a, err := s.Do(ctx, call, release)
-	out, err := placeResult(&a, err)
+	applied, err := s.Do(ctx, call, release)
+	out, err := placeResult(&applied, err)
 	out.Held = false
 	return out, err
 }
@@ -171,8 +172,8 @@ func (s *Store) Release(ctx context.Context, call Call, release kv.Release) (Pla
 // Proclaim changes the value of the first place of a queue.
 func (s *Store) Proclaim(ctx context.Context, call Call, p kv.Proclaim) (PlaceResult, error) {
 	end := time.Now().Add(s.Timeout(call.Timeout))
-	a, err := s.Do(ctx, call, p)
-	out, err := placeResult(&a, err)
+	applied, err := s.Do(ctx, call, p)
+	out, err := placeResult(&applied, err)
 	if err != nil || !out.Held || call.Key == "" {
 		return out, err
 	}
@@ -180,15 +181,15 @@ func (s *Store) Proclaim(ctx context.Context, call Call, p kv.Proclaim) (PlaceRe
 	now, err := s.Reads.Place(ctx, Read{Caller: call.Caller, Timeout: time.Until(end)}, p.Queue, out.Place)
 	switch {
 	case err != nil:
-		return out, a.about(unsure(p.Queue, p.Name))
+		return out, applied.attachTo(unconfirmedError(p.Queue, p.Name))
 	case !now.Held:
-		return out, a.about(lost(p.Name))
+		return out, applied.attachTo(placeGoneError(p.Name))
 	}
 	return out, nil
 }
 
-// after is the freshness of a read that must see a slot; 0 stands for linearizable.
-func after(slot paxos.Slot) Freshness {
+// freshnessAfter returns the freshness of a read that must see a slot; 0 stands for linearizable.
+func freshnessAfter(slot paxos.Slot) Freshness {
 	if slot == 0 {
 		return Freshness{}
 	}

@@ -12,59 +12,59 @@ import (
 	"paxos/paxos"
 )
 
-// Lookup waits until the learner's state is fresh enough. In the loop, it then finds some keys, or freezes the state if
-// Keys is nil. It loads no value, because the loop must not wait for a disk. A lookup may be reused after Done was
-// called.
+// Lookup is an asynchronous read. It waits until the learner's state is fresh enough. In the loop, it then finds some
+// keys, or freezes the state if Keys is nil. It loads no value, because the loop must not wait for a disk. A lookup may
+// be reused after Done was called.
 type Lookup struct {
 	Read   Read // each key has its own Seen
 	Keys   []KeyRead
 	Done   func() // called once, in the loop or by Start; it must not wait
-	Source Source // after Finish
+	Source Source // valid after Finish
 	Begun  time.Time
 
-	reader *Reader
-	told   func(paxos.Envelope, error) // the method answer, bound once to save allocations
-	ask    paxos.AskRead
-	is     paxos.ReadIs
-	err    error
-	behind string
-	took   time.Duration
-	view   *kv.View // set if Keys is nil
-	denied error    // why the caller may read nothing
+	reader   *Reader
+	onAnswer func(paxos.Envelope, error) // the method answer, bound once to save allocations
+	request  paxos.AskRead
+	reply    paxos.ReadIs
+	err      error
+	behind   string
+	took     time.Duration
+	view     *kv.View // set if Keys is nil
+	denied   error    // why the caller may read nothing
 }
 
 // KeyRead is a read of one key.
 type KeyRead struct {
 	Key     string
-	Seen    paxos.Slot // of Session
+	Seen    paxos.Slot // the slot that a Session read must see
 	Skipped bool       // not read: set by the caller, or because the state lacks the slot Seen
 	Denied  error      // why the key may not be read; set by the caller or the lookup
 	Found   bool       // the key exists, and Stored is set
 	Stored  kv.Stored
-	KV      kv.KeyValue // Stored.Read(); a Lookup leaves that to its user
+	KV      kv.KeyValue // the result of Stored.Read; a Lookup does not set it, its caller does
 }
 
-// Start begins a lookup. While the loop has no room it waits, at most for the read's timeout.
+// Start begins a lookup. If the loop's queue is full, Start blocks for at most the read's timeout.
 func (r *Reader) Start(ctx context.Context, l *Lookup) {
-	if l.told == nil {
-		l.told = l.answer
+	if l.onAnswer == nil {
+		l.onAnswer = l.answer
 	}
 	l.reader, l.Begun = r, time.Now()
-	l.ask = paxos.AskRead{At: r.Clock(), MaxAge: int64(l.Read.MaxAge), Ticks: r.Settings.TicksUntil(l.Read.Timeout),
+	l.request = paxos.AskRead{At: r.Clock(), MaxAge: int64(l.Read.MaxAge), Ticks: r.Settings.TicksUntil(l.Read.Timeout),
 		Reads: len(l.Keys)}
 	if l.Read.Consistency == Session || l.Read.Consistency == Stale {
-		l.ask.MaxAge = math.MaxInt64 // any age will do, but the answer reports it
+		l.request.MaxAge = math.MaxInt64 // any age will do, but the answer reports it
 	}
-	if l.ask.MaxAge == 0 {
-		r.linearizable.Add(ctx, l.Read.Timeout, l.reads(), l)
+	if l.request.MaxAge == 0 {
+		r.linearizable.Add(ctx, l.Read.Timeout, l.readCount(), l)
 		return
 	}
-	e := r.Envelope(l.ask)
-	err := r.Loop.TryAsk(e, l.told)
+	e := r.Envelope(l.request)
+	err := r.Loop.TryAsk(e, l.onAnswer)
 	if errors.Is(err, node.ErrFull) {
 		limited, cancel := context.WithTimeout(ctx, l.Read.Timeout)
 		defer cancel()
-		err = r.Loop.Ask(limited, e, l.told)
+		err = r.Loop.Ask(limited, e, l.onAnswer)
 	}
 	if err != nil {
 		l.err, l.took = err, time.Since(l.Begun)
@@ -72,15 +72,15 @@ func (r *Reader) Start(ctx context.Context, l *Lookup) {
 	}
 }
 
-// reads returns how many reads the lookup stands for.
-func (l *Lookup) reads() int { return max(1, len(l.Keys)) }
+// readCount returns how many reads the lookup stands for.
+func (l *Lookup) readCount() int { return max(1, len(l.Keys)) }
 
-// appendQuestions appends one question for each run of linearizable lookups that wait equally long.
+// appendQuestions appends one question to the loop for each run of linearizable lookups with the same timeout.
 func (r *Reader) appendQuestions(to []node.Question, list []*Lookup) []node.Question {
 	for len(list) > 0 {
-		ask, n := paxos.AskRead{Ticks: list[0].ask.Ticks}, 0
-		for ; n < len(list) && list[n].ask.Ticks == ask.Ticks; n++ {
-			ask.At, ask.Reads = max(ask.At, list[n].ask.At), ask.Reads+list[n].reads()
+		ask, n := paxos.AskRead{Ticks: list[0].request.Ticks}, 0
+		for ; n < len(list) && list[n].request.Ticks == ask.Ticks; n++ {
+			ask.At, ask.Reads = max(ask.At, list[n].request.At), ask.Reads+list[n].readCount()
 		}
 		run, reads := slices.Clone(list[:n]), ask.Reads
 		r.linearizable.CountUnanswered(reads)
@@ -100,22 +100,22 @@ func refuseLookups(q node.Question, err error) { q.Told(paxos.Envelope{}, err) }
 // answer handles the learner's answer. It runs in the loop.
 func (l *Lookup) answer(e paxos.Envelope, err error) {
 	r := l.reader
-	l.is, _ = e.Message.(paxos.ReadIs)
+	l.reply, _ = e.Message.(paxos.ReadIs)
 	l.err, l.took = err, time.Since(l.Begun)
 	if err == nil {
 		l.Source.Revision, l.Source.Applied, l.behind = r.Machine.Revision(), r.Machine.Applied(), r.Behind()
-		now := kv.UserView{}
+		view := kv.UserView{}
 		if r.observeUsers(); l.Keys == nil {
 			l.view = r.Machine.View()
 		} else {
-			now, l.denied = r.viewAs(r.Machine, l.Read.Caller)
+			view, l.denied = r.viewAs(r.Machine, l.Read.Caller)
 		}
 		for i := range l.Keys {
 			k := &l.Keys[i]
 			k.Skipped = k.Skipped || l.Read.Consistency == Session && k.Seen != 0 && k.Seen >= l.Source.Applied
-			if l.is.Ready && l.behind == "" && !k.Skipped && k.Denied == nil && l.denied == nil {
+			if l.reply.Ready && l.behind == "" && !k.Skipped && k.Denied == nil && l.denied == nil {
 				var fail *kv.Failure
-				if k.Stored, fail = now.Find(k.Key); fail != nil {
+				if k.Stored, fail = view.Find(k.Key); fail != nil {
 					k.Denied = FailureError(fail)
 				}
 				k.Found = k.Stored.Exists()
@@ -126,28 +126,28 @@ func (l *Lookup) answer(e paxos.Envelope, err error) {
 }
 
 // Reset clears the lookup for reuse, and keeps Done.
-func (l *Lookup) Reset() { *l = Lookup{told: l.told, Done: l.Done} }
+func (l *Lookup) Reset() { *l = Lookup{onAnswer: l.onAnswer, Done: l.Done} }
 
 // Finish completes Source, and returns the lookup's error. Call it once, after Done.
 func (l *Lookup) Finish() error {
 	r := l.reader
-	l.report(l.took, l.is.Ready)
+	l.reportWait(l.took, l.reply.Ready)
 	l.Source.Consistency, l.Source.Learner, l.Source.Age = l.Read.Consistency, r.Settings.ID, -1
-	if l.is.Since != 0 {
-		l.Source.Age = max(0, r.Clock()-l.is.Since) / int64(time.Millisecond)
+	if l.reply.Since != 0 {
+		l.Source.Age = max(0, r.Clock()-l.reply.Since) / int64(time.Millisecond)
 	}
-	if err := r.ReadError(l.is, l.err, l.behind); err != nil {
+	if err := r.ReadError(l.reply, l.err, l.behind); err != nil {
 		return err
 	}
 	return l.denied
 }
 
-// report passes the time that a linearizable lookup waited for the acceptors to Reader.Asked.
-func (l *Lookup) report(took time.Duration, answered bool) {
-	if l.ask.MaxAge != 0 || l.reader.Asked == nil {
+// reportWait passes the time that a linearizable lookup waited for the acceptors to Reader.Asked.
+func (l *Lookup) reportWait(took time.Duration, answered bool) {
+	if l.request.MaxAge != 0 || l.reader.Asked == nil {
 		return
 	}
-	for range l.reads() {
+	for range l.readCount() {
 		l.reader.Asked(took, answered)
 	}
 }
@@ -160,6 +160,6 @@ type lookupWaiter struct {
 
 func newLookupWaiter() any {
 	w := &lookupWaiter{waiter: newWaiter(false)}
-	w.Done = func() { w.given <- true }
+	w.Done = func() { w.values <- true }
 	return w
 }

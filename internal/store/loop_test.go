@@ -21,7 +21,7 @@ import (
 
 func TestFullLoopRefusesACommandAndReleasesItsRoom(t *testing.T) {
 	s, _ := storetest.New(t)
-	defer hold(t, s)()
+	defer blockLoop(t, s)()
 	fill := paxos.Envelope{To: s.Settings.ID, Message: paxos.AskRead{}}
 	for s.Loop.TryAsk(fill, func(paxos.Envelope, error) {}) == nil {
 	}
@@ -61,22 +61,22 @@ func TestFullLoopRefusesACommandAndReleasesItsRoom(t *testing.T) {
 	}
 }
 
-// seen counts the changes that a watch delivers.
-type seen struct {
+// countingSink counts the changes that a watch delivers.
+type countingSink struct {
 	want int
 	done chan struct{}
 }
 
-func (s *seen) Changes(events []kv.Event) error {
+func (s *countingSink) Changes(events []kv.Event) error {
 	if s.want -= len(events); s.want == 0 {
 		close(s.done)
 	}
 	return nil
 }
 
-func (*seen) Progress(kv.Revision, paxos.NodeID) error { return nil }
+func (*countingSink) Progress(kv.Revision, paxos.NodeID) error { return nil }
 
-func (*seen) InitialState(store.InitialPart) error { return nil }
+func (*countingSink) InitialState(store.InitialPart) error { return nil }
 
 // A write causes no work in the loop for each watch or wait for a lock, however many there are.
 func TestWatchesAndWaitsCostTheLoopNothing(t *testing.T) {
@@ -99,7 +99,7 @@ func TestWatchesAndWaitsCostTheLoopNothing(t *testing.T) {
 		})
 	}
 	for i := range waiting {
-		watch(kv.Prefix(fmt.Sprintf("elsewhere/%d/", i)), &seen{})
+		watch(kv.Prefix(fmt.Sprintf("elsewhere/%d/", i)), &countingSink{})
 	}
 	lock := store.Acquire{Acquire: kv.Acquire{Name: "l", TTL: 60000}, Stay: true, NoWait: true}
 	var places [2]store.PlaceResult
@@ -117,7 +117,7 @@ func TestWatchesAndWaitsCostTheLoopNothing(t *testing.T) {
 		}
 		held <- place
 	})
-	mine := &seen{want: writes, done: make(chan struct{})}
+	mine := &countingSink{want: writes, done: make(chan struct{})}
 	watch(kv.Prefix("k"), mine)
 	testutil.Until(t, "the place waits", func() bool { return feed.Watching() == 2 })
 	looks := s.Loop.Counts().Looks.Load()
@@ -127,8 +127,8 @@ func TestWatchesAndWaitsCostTheLoopNothing(t *testing.T) {
 		}
 	}
 	<-mine.done
-	if n := s.Loop.Counts().Looks.Load() - looks; n > 3*writes { // the feed looks twice for each poll
-		t.Errorf("%d looks into the loop for %d writes", n, writes)
+	if n := s.Loop.Counts().Looks.Load() - looks; n > 3*writes { // the feed inspects the loop twice per poll
+		t.Errorf("%d inspections of the loop for %d writes", n, writes)
 	}
 	if _, err := s.Release(ctx, store.Call{}, kv.Release{Name: "l", Token: places[0].Token}); err != nil {
 		t.Error(err)

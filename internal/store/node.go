@@ -12,13 +12,13 @@ import (
 	"paxos/paxos"
 )
 
-// Node is what the store's parts in one node share.
+// Node holds the state that the store's components in one node share.
 type Node struct {
 	*serve.Node
 	Settings *storeconfig.Settings // extends those of serve.Node
 	Audit    *auditlog.Log         // nil for none
 	// Cluster returns the node's cluster, or zero. Version returns a version that the cluster has reached. Tokens
-	// returns what a learner signs tokens with. Any goroutine may call them.
+	// returns the source of the keys with which a learner signs tokens. Any goroutine may call them.
 	Cluster func() paxos.ClusterID
 	Version func() paxos.Number
 	Tokens  func() tokens.Source

@@ -9,13 +9,13 @@ import (
 // NotSeen is the status of a command that the state has no record of.
 const NotSeen = "not-seen"
 
-// Outcome is what became of a command.
+// Outcome describes how a command ended.
 type Outcome struct {
 	// Status is the state machine's verdict, "failed", "partly" for a bundle of which some part was not applied, or
 	// NotSeen.
 	Status   string
 	Command  serve.Command
-	Revision kv.Revision // of the store after it, if it was applied alone
+	Revision kv.Revision // the store's revision after the command, unless the command is a bundle
 	Result   *kv.Result  // nil if it is unknown, or the command is a bundle
 }
 

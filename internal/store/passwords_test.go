@@ -16,17 +16,17 @@ func TestPasswordIsNotHashedAgainUntilItChanges(t *testing.T) {
 		testutil.Must(t, err)
 		hashes[i] = string(hash)
 	}
-	if fits, err := passwordFits(t.Context(), hashes[0], "secret"); !fits || err != nil {
-		t.Fatal(fits, err)
+	if matches, err := passwordMatches(t.Context(), hashes[0], "secret"); !matches || err != nil {
+		t.Fatal(matches, err)
 	}
 	ended, cancel := context.WithCancel(t.Context()) // no hash is computed once the context has ended
 	cancel()
-	if fits, err := passwordFits(ended, hashes[0], "secret"); !fits || err != nil {
-		t.Errorf("the same password: %v, %v", fits, err)
+	if matches, err := passwordMatches(ended, hashes[0], "secret"); !matches || err != nil {
+		t.Errorf("the same password: %v, %v", matches, err)
 	}
 	for _, other := range [][2]string{{hashes[0], "wrong"}, {hashes[1], "secret"}} {
-		if fits, err := passwordFits(ended, other[0], other[1]); fits || err == nil {
-			t.Errorf("%q passes without a hash: %v, %v", other, fits, err)
+		if matches, err := passwordMatches(ended, other[0], other[1]); matches || err == nil {
+			t.Errorf("%q passes without a hash: %v, %v", other, matches, err)
 		}
 	}
 }

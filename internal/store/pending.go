@@ -15,39 +15,39 @@ type Pending struct {
 	Request
 	Results *Results // nil if the result need not be counted
 	store   *Store
-	over    func()
+	onDone  func()
 	result
 }
 
-// Start submits a command. It calls over once, when the command is settled or refused; over must
-// not wait. Start itself waits for the command's turn.
-func (s *Store) Start(ctx context.Context, p *Pending, call Call, over func()) {
-	p.store, p.over, p.by = s, over, call.Caller
+// Start submits a command. It calls onDone once, when the command is settled or refused; onDone must not block. Start
+// itself blocks until the command has room in the window.
+func (s *Store) Start(ctx context.Context, p *Pending, call Call, onDone func()) {
+	p.store, p.onDone, p.by = s, onDone, call.Caller
 	timeout := s.Timeout(call.Timeout)
 	if _, ok := s.start(ctx, s.submission(p.Request, timeout, false, p), timeout); !ok {
 		p.settled = serve.OverloadedFate
-		over()
+		onDone()
 	}
 }
 
-// MostOfOne bounds the total Charge of the unanswered commands of one request.
+// MostOfOne is the limit on the total Charge of one request's unanswered commands.
 const MostOfOne = 512
 
-// Charge returns the command's share of MostOfOne: 1, plus 1 for each 2 KiB, which cost a cluster as much time as a
-// small command.
+// Charge returns how much the command counts towards MostOfOne: 1, plus 1 for each 2 KiB of its body. A cluster needs
+// as much time for 2 KiB as for a small command.
 func (p *Pending) Charge() int64 { return 1 + int64(len(p.Body))>>11 }
 
 // Settle implements Receiver.
 func (p *Pending) Settle(settled *paxos.Settled, err error) {
 	p.result = result{*settled, err}
 	p.Results.Keep(&p.settled)
-	p.over()
+	p.onDone()
 }
 
-// DropResult is called when the answer to a settled command is written.
+// DropResult releases the memory of the result. Call it once the command's answer has been written.
 func (p *Pending) DropResult() { p.Results.Drop(&p.settled) }
 
-// Late returns a stand-in for a command that was not settled in time. Its outcome is unknown.
+// Late returns a placeholder for a command that was not settled in time. Its outcome is unknown.
 func (s *Store) Late(key string) Pending {
 	return Pending{Request: Request{Key: key}, store: s, result: result{err: context.DeadlineExceeded}}
 }
@@ -57,14 +57,14 @@ func (p *Pending) WriteResult(w *Write) (WriteResult, error) {
 	return p.store.writeResult(w, &p.settled, p.err, p.Key)
 }
 
-// SendResult returns the result of a value for the log.
+// SendResult returns the result of a command that adds a value to the log of values (see Store.Send).
 func (p *Pending) SendResult() (SendResult, error) {
 	return p.store.sendResult(&p.settled, p.err, p.Key)
 }
 
-// streamed has the operations that streams may carry, by the second byte of their bodies: transactions and values of
-// the log. The others have their own endpoints, or are not for users.
-var streamed = map[byte]bool{kv.Append("")[1]: true, kv.AppendTxn(nil, kv.Txn{})[1]: true}
+// streamableOps has the operations that streams may carry, keyed by the second byte of their encoding: transactions and
+// values for the log. Other operations have their own endpoints, or are not for users.
+var streamableOps = map[byte]bool{kv.Append("")[1]: true, kv.AppendTxn(nil, kv.Txn{})[1]: true}
 
 // CheckStreamed is Check for a command that a client has encoded and sent on a stream.
 func (s *Store) CheckStreamed(call Call, body []byte) (Request, error) {
@@ -73,7 +73,7 @@ func (s *Store) CheckStreamed(call Call, body []byte) (Request, error) {
 			serve.MaxTimeout),
 			"0 selects the client service's default")
 	}
-	if len(body) > 1 && !streamed[body[1]] {
+	if len(body) > 1 && !streamableOps[body[1]] {
 		return Request{}, serve.Invalid(fmt.Errorf("operation %d cannot be sent on a stream", body[1]),
 			"streams carry transactions and values for the log; go doc ./internal/wire shows their form")
 	}
@@ -82,7 +82,8 @@ func (s *Store) CheckStreamed(call Call, body []byte) (Request, error) {
 	return check(call, body, limits)
 }
 
-// Submit hands requests from CheckStreamed to the loop, together where it can. It waits for their turns.
+// Submit hands requests from CheckStreamed to the loop, in batches where it can. It blocks until each has entered the
+// bypass or the window, or has been refused.
 func (s *Store) Submit(ctx context.Context, list []Submission) {
 	for begun := time.Now(); len(list) > 0; {
 		passing := 0

@@ -9,18 +9,18 @@ import (
 	"paxos/paxos"
 )
 
-type told struct {
+type recordingReceiver struct {
 	settled paxos.Settled
 	err     error
 	times   int
 }
 
-func (f *told) Settle(settled *paxos.Settled, err error) {
+func (f *recordingReceiver) Settle(settled *paxos.Settled, err error) {
 	f.settled, f.err = *settled, err
 	f.times++
 }
 
-func TestBundleWithoutResultsReportsOnlyWhatIsCertain(t *testing.T) {
+func TestBundleWithoutResultsGivesEachPartTheSameError(t *testing.T) {
 	name := paxos.CommandName{Session: 1, Sequence: 2}
 	applied := paxos.Settled{Fate: paxos.FateKnown, Name: name,
 		Outcome: paxos.Outcome{Verdict: paxos.Applied, Result: []byte("unreadable")}}
@@ -34,7 +34,7 @@ func TestBundleWithoutResultsReportsOnlyWhatIsCertain(t *testing.T) {
 	}{{unknown, nil, serve.Unknown}, {refused, nil, serve.NotApplied}, {late, nil, serve.Late},
 		{applied, nil, serve.Unknown},
 		{nil, node.ErrStopped, serve.Unknown}} {
-		receivers := make([]told, 3)
+		receivers := make([]recordingReceiver, 3)
 		list := make([]Submission, len(receivers))
 		for i := range list {
 			list[i] = Submission{Request: Request{Body: kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k"}}}})},
@@ -49,7 +49,7 @@ func TestBundleWithoutResultsReportsOnlyWhatIsCertain(t *testing.T) {
 			err := (&Store{Node: &Node{Node: &serve.Node{}}}).Outcome(&r.settled, r.err, "")
 			e, ok := err.(*serve.Error)
 			if !ok || r.times != 1 || e.Code != c.want {
-				t.Errorf("%+v, %v: command %d was told %d times: %#v", c.answer, c.err, i, r.times, err)
+				t.Errorf("%+v, %v: command %d was settled %d times: %#v", c.answer, c.err, i, r.times, err)
 			}
 		}
 	}

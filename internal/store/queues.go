@@ -8,15 +8,15 @@ import (
 	"paxos/internal/kv"
 )
 
-// PlaceQuery asks for a queue.
+// PlaceQuery asks for the places in the queue of a lock or an election.
 type PlaceQuery struct {
 	Queue kv.Queue
 	Name  string
 	Token kv.Revision // wait until this place is the first or gone; 0 for no wait
-	Brief bool        // the holder and the place with the token are enough
+	Brief bool        // return only the holder and the place with Token
 }
 
-func (q PlaceQuery) in(view kv.UserView) ([]kv.Place, *kv.Failure) {
+func (q PlaceQuery) placesIn(view kv.UserView) ([]kv.Place, *kv.Failure) {
 	if q.Brief {
 		return view.Place(q.Queue, q.Name, q.Token)
 	}
@@ -26,8 +26,8 @@ func (q PlaceQuery) in(view kv.UserView) ([]kv.Place, *kv.Failure) {
 // AwaitFunc waits until a key of one of the spans changes at or after a revision. See flat.Store.Await.
 type AwaitFunc func(ctx context.Context, by Caller, from kv.Revision, spans ...kv.Span) (kv.Revision, error)
 
-// Places returns the places of a queue, the holder first. It waits until the place that the query names is the first
-// or gone, the time is over, or the node stops. It fails if await does.
+// Places returns the places of a queue, the holder first. It waits until the place that the query names is the first or
+// gone, the timeout passes, or the node stops. It fails if await does.
 func (r *Reader) Places(ctx context.Context, read Read, q PlaceQuery, await AwaitFunc) ([]kv.Place, Source, error) {
 	if q.Token != 0 {
 		done, err := r.Watches.Open(read.Caller, WatchBytes)
@@ -40,35 +40,36 @@ func (r *Reader) Places(ctx context.Context, read Read, q PlaceQuery, await Awai
 	defer cancel()
 	defer context.AfterFunc(r.Life, cancel)()
 	read.Caller.Unaudited = true // the front end records the request
-	now, err := r.readQueue(ctx, read, q)
-	for err == nil && now.awaited != nil && waiting.Err() == nil {
-		_, err = await(waiting, read.Caller, now.source.Revision+1, now.awaited...)
+	queue, err := r.readQueue(ctx, read, q)
+	for err == nil && queue.awaited != nil && waiting.Err() == nil {
+		_, err = await(waiting, read.Caller, queue.source.Revision+1, queue.awaited...)
 		switch {
 		case r.Life.Err() != nil:
-			return now.load(ctx)
+			return queue.load(ctx)
 		case err == nil || waiting.Err() != nil:
-			asked := now.source.Consistency // a later state of this learner satisfies it too
-			now, err = r.readQueue(ctx, Read{Caller: read.Caller, Freshness: after(now.source.Applied - 1)}, q)
-			now.source.Consistency = asked
+			asked := queue.source.Consistency // a later state of this learner satisfies it too
+			queue, err = r.readQueue(ctx, Read{Caller: read.Caller,
+				Freshness: freshnessAfter(queue.source.Applied - 1)}, q)
+			queue.source.Consistency = asked
 		}
 	}
 	if err != nil {
-		return nil, now.source, err
+		return nil, queue.source, err
 	}
-	return now.load(ctx)
+	return queue.load(ctx)
 }
 
 // queueState is a queue in one state of the store.
 type queueState struct {
 	places []kv.Place
-	loads  *kv.Loads // of places; a waiter loads no values
+	loads  *kv.Loads // the deferred loads of the places' values, which are not needed while waiting
 	source Source
 	// awaited has the keys of the query's place and of the place just ahead, so that a release wakes one waiter. It
 	// is nil if the place is the first or gone.
 	awaited []kv.Span
 }
 
-// load returns the places with their values, once the ticket of ctx has room for these.
+// load reserves memory for the places' values in the ticket of ctx, and returns the places with their values.
 func (s *queueState) load(ctx context.Context) ([]kv.Place, Source, error) {
 	t := budget.TicketOf(ctx)
 	reserve := t.Answer
@@ -83,22 +84,22 @@ func (s *queueState) load(ctx context.Context) ([]kv.Place, Source, error) {
 
 func (r *Reader) readQueue(ctx context.Context, read Read, q PlaceQuery) (queueState, error) {
 	view, source, err := r.state(ctx, read)
-	now := queueState{source: source, loads: &kv.Loads{}}
+	queue := queueState{source: source, loads: &kv.Loads{}}
 	if err != nil {
-		return now, err
+		return queue, err
 	}
 	user, err := r.viewAs(view, read.Caller)
 	if err != nil {
-		return now, err
+		return queue, err
 	}
 	var fail *kv.Failure
-	if now.places, fail = q.in(user.Deferring(now.loads)); fail != nil {
-		return now, FailureError(fail)
+	if queue.places, fail = q.placesIn(user.Deferring(queue.loads)); fail != nil {
+		return queue, FailureError(fail)
 	}
-	if i := slices.IndexFunc(now.places, func(p kv.Place) bool { return p.Token == q.Token }); i > 0 {
-		now.awaited = []kv.Span{{Key: now.places[i].Key}, {Key: view.KeyAhead(q.Queue, q.Name, q.Token)}}
+	if i := slices.IndexFunc(queue.places, func(p kv.Place) bool { return p.Token == q.Token }); i > 0 {
+		queue.awaited = []kv.Span{{Key: queue.places[i].Key}, {Key: view.KeyAhead(q.Queue, q.Name, q.Token)}}
 	}
-	return now, nil
+	return queue, nil
 }
 
 // In returns the current state of the place in queue.

@@ -25,14 +25,14 @@ type Reader struct {
 	// Asked, if not nil, is called with how long each linearizable read waited for the acceptors, and whether they
 	// answered.
 	Asked func(took time.Duration, answered bool)
-	// LogTime estimates the time of the log, in the loop.
+	// LogTime estimates the current log time. Call it in the loop.
 	LogTime func() paxos.LogTime
-	// Losses lists the lost values, in the loop. Supply is packs.Shelf.Supply.
+	// Losses lists the lost values; call it in the loop. Supply repairs lost values (see packs.Shelf.Supply).
 	Losses func() api.Losses
 	Supply func(value string) (repaired int)
 
-	users       atomic.Pointer[kv.Users] // nil before the first turn
-	leastRights atomic.Uint64            // see RequireRights
+	users            atomic.Pointer[kv.Users] // nil before the first turn
+	minUsersRevision atomic.Uint64            // see RequireRights
 
 	linearizable *serve.Gatherer[*Lookup]
 	waiters      sync.Pool // of *lookupWaiter
@@ -65,9 +65,9 @@ func (r *Reader) state(ctx context.Context, read Read) (*kv.View, Source, error)
 	return l.view, l.Source, err
 }
 
-// Key returns one key of such a state. It does not freeze the state, so later writes need not copy what they change.
-// Like State, it returns the source also if the caller may not read the key. It reserves the value in t, which may
-// be nil, before it loads it.
+// Key returns one key from a state that is as fresh as read demands. It does not freeze the state, so later writes need
+// not copy the data that they change. Like State, it returns the source even if the caller may not read the key. Before
+// it loads the value, it reserves memory in t, which may be nil.
 func (r *Reader) Key(ctx context.Context, read Read, key string, t *budget.Ticket) (KeyRead, Source, error) {
 	l, err := r.lookUp(ctx, read, []KeyRead{{Key: key}})
 	if err != nil {
@@ -111,14 +111,14 @@ func (r *Reader) lookUp(ctx context.Context, read Read, keys []KeyRead) (Lookup,
 	}
 	w := r.waiters.Get().(*lookupWaiter)
 	w.Read, w.Keys = read, keys
-	w.alarm.Reset(read.Timeout + r.Settings.RequestTimeout)
+	w.timer.Reset(read.Timeout + r.Settings.RequestTimeout)
 	r.Start(ctx, &w.Lookup)
-	came, free, err := w.wait(ctx)
-	if err == nil && !came {
+	answered, reusable, err := w.wait(ctx)
+	if err == nil && !answered {
 		err = context.DeadlineExceeded
 	}
-	if err != nil { // the loop may still write to it
-		w.report(time.Since(w.Begun), false)
+	if err != nil { // the loop may still write to w, so w is not reused
+		w.reportWait(time.Since(w.Begun), false)
 		return Lookup{}, r.ReadError(paxos.ReadIs{}, err, "")
 	}
 	err = w.Finish()
@@ -126,7 +126,7 @@ func (r *Reader) lookUp(ctx context.Context, read Read, keys []KeyRead) (Lookup,
 	if err != nil {
 		got = Lookup{}
 	}
-	if free {
+	if reusable {
 		w.Reset()
 		r.waiters.Put(w)
 	}

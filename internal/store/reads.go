@@ -13,20 +13,20 @@ type Consistency string
 
 // The consistencies; "" stands for Linearizable.
 const (
-	Linearizable Consistency = "linearizable" // all that was acknowledged before the read began
-	Bounded      Consistency = "bounded"      // all that was acknowledged MaxAge ago
-	Session      Consistency = "session"      // the slot Seen
+	Linearizable Consistency = "linearizable" // all writes acknowledged before the read began
+	Bounded      Consistency = "bounded"      // all writes acknowledged at least MaxAge ago
+	Session      Consistency = "session"      // all writes up to the slot Seen
 	Stale        Consistency = "stale"        // whatever the learner has applied
 )
 
 // LongestMaxAge is the highest MaxAge that a learner accepts.
 const LongestMaxAge = 24 * time.Hour
 
-// Freshness is how new the state must be that a read is answered from.
+// Freshness says how recent the state must be from which a read is answered.
 type Freshness struct {
 	Consistency Consistency
-	MaxAge      time.Duration // of Bounded
-	Seen        paxos.Slot    // of Session
+	MaxAge      time.Duration // for Bounded
+	Seen        paxos.Slot    // for Session
 }
 
 // Read has the options common to all reads.
@@ -36,7 +36,7 @@ type Read struct {
 	Timeout time.Duration // 0 stands for the node's default
 }
 
-// Source is the state that an answer is from.
+// Source describes the state from which a read was answered.
 type Source struct {
 	Consistency Consistency
 	Learner     paxos.NodeID

@@ -26,7 +26,7 @@ func TestNewRequestValidatesAPutLikeCheck(t *testing.T) {
 		got, err := newRequest(call, command, limits)
 		want, wantErr := check(call, kv.Encode(command), limits)
 		if !reflect.DeepEqual(got, want) || !reflect.DeepEqual(err, wantErr) {
-			t.Fatalf("%.200q: got bundles %t, %v; want %t, %v", kv.Encode(command), got.bundles, err, want.bundles,
+			t.Fatalf("%.200q: got bundles %t, %v; want %t, %v", kv.Encode(command), got.mayBundle, err, want.mayBundle,
 				wantErr)
 		}
 	}

@@ -7,19 +7,21 @@ import (
 	"paxos/paxos"
 )
 
-// Results counts the large results of one stream's commands until their answers are written. Nil counts nothing.
+// Results charges the large results of one stream's commands to the memory budget until their answers are written. A
+// nil *Results charges nothing.
 type Results struct {
 	mu     sync.Mutex
 	hold   budget.Hold
 	closed bool
 }
 
-// NewResults returns an empty count, which must be closed.
+// NewResults returns an empty Results, which the caller must close.
 func (s *Store) NewResults(by Caller) *Results {
 	return &Results{hold: budget.Hold{Account: s.Budget.Memory, Caller: by.Name(), Urgent: true}}
 }
 
-// Keep counts a result. The loop cannot wait, so Keep forgets a result that has no room: its outcome is unknown then.
+// Keep reserves memory for a result. The loop must not block, so if there is no room, Keep discards the result and
+// makes the outcome unknown.
 func (r *Results) Keep(settled *paxos.Settled) {
 	if n := len(settled.Outcome.Result); r != nil && n > smallCommand {
 		r.mu.Lock()
@@ -30,7 +32,7 @@ func (r *Results) Keep(settled *paxos.Settled) {
 	}
 }
 
-// Drop releases a result that Keep has seen.
+// Drop releases a result that was passed to Keep.
 func (r *Results) Drop(settled *paxos.Settled) {
 	if n := len(settled.Outcome.Result); r != nil && n > smallCommand {
 		settled.Outcome.Result = nil

@@ -12,11 +12,12 @@ import (
 	"paxos/internal/security/access"
 )
 
-// A learner checks each read against the users of the state that it reads. Some states have rights that no longer
-// hold, or do not hold yet. With such a state the learner is locked, and serves only operators.
+// A learner checks each read against the users in the state that it reads. That state may be older than rights that the
+// learner has applied before, or may still lack the users of a closed cluster. The learner is then "locked", and serves
+// only operators.
 
-// UnknownRights is the revision of users that a learner needs if it cannot tell which one it has applied before. The
-// learner is then locked until it has caught up.
+// UnknownRights is the argument of RequireRights for a learner that cannot tell which revision of the users it has
+// applied before. The learner is then locked until it has caught up.
 const UnknownRights = math.MaxUint64
 
 // operator is the identity of an operator at a locked learner. No user's login has the generation 0.
@@ -26,9 +27,9 @@ var operator = kv.Identity{User: kv.Root}
 // its place, which proves nothing: see Caller.Vouched. operatorTTL is too short for the login to be cached.
 const operatorToken, operatorTTL = "operator", time.Minute
 
-// Vouched returns the credentials of a request that this caller passes on to a learner. A client service sends
-// operatorToken only for an operator whose certificate it has seen. Never call Vouched for a login, where a client
-// service passes on whatever a user has sent.
+// Vouched returns the credentials of a request that this caller forwards to a learner. It treats operatorToken from a
+// client service as root's certificate, because a client service sends that token only after it has seen an operator's
+// certificate. Never call Vouched for a login, where a client service forwards whatever a user has sent.
 func (c Caller) Vouched(proof Credentials) Credentials {
 	if c.IsService && proof.Token == operatorToken {
 		return Credentials{Certificate: kv.Root}
@@ -39,8 +40,8 @@ func (c Caller) Vouched(proof Credentials) Credentials {
 // IsLocked reports whether the login comes from a learner that serves only operators.
 func (l Login) IsLocked() bool { return l.Identity == operator }
 
-// NeedsUsers reports whether the node's cluster was made closed, and depends on users for that. A node that does not
-// know its cluster yet goes by its settings.
+// NeedsUsers reports whether the node's cluster was created closed, and relies on users to keep strangers out. A node
+// that does not know its cluster yet decides by its settings alone.
 func (n *Node) NeedsUsers() bool {
 	if !n.Settings.IsProtected() || n.Settings.TLS.NeedsCertificate() {
 		return false
@@ -69,7 +70,7 @@ func (n *Node) PrepareChange(change any) (any, error) {
 
 // RequireRights locks the learner until its users have a revision, which may be UnknownRights. Call it before the loop
 // runs.
-func (r *Reader) RequireRights(revision uint64) { r.leastRights.Store(revision) }
+func (r *Reader) RequireRights(revision uint64) { r.minUsersRevision.Store(revision) }
 
 // observeUsers publishes the users of the present state. It must be called in the loop.
 func (r *Reader) observeUsers() {
@@ -77,8 +78,8 @@ func (r *Reader) observeUsers() {
 	if users != r.users.Load() {
 		r.users.Store(users)
 	}
-	if r.leastRights.Load() == UnknownRights && r.Learner.Status().CaughtUp {
-		r.leastRights.Store(users.Revision())
+	if r.minUsersRevision.Load() == UnknownRights && r.Learner.Status().CaughtUp {
+		r.minUsersRevision.Store(users.Revision())
 	}
 }
 
@@ -100,10 +101,10 @@ func (r *Reader) UsersState() string {
 }
 
 func (r *Reader) isLockedWith(users *kv.Users) bool {
-	return users.Revision() < r.leastRights.Load() || !users.Enabled() && r.NeedsUsers()
+	return users.Revision() < r.minUsersRevision.Load() || !users.Enabled() && r.NeedsUsers()
 }
 
-// admit returns an error if a state with these users is not for the caller.
+// admit returns an error if these users leave the learner locked, and the caller is not an operator.
 func (r *Reader) admit(users *kv.Users, who kv.Identity) error {
 	if who == operator || !r.isLockedWith(users) {
 		return nil
@@ -131,14 +132,14 @@ func (r *Reader) CheckRoot(users *kv.Users, who kv.Identity) error {
 	return nil
 }
 
-// state is a *kv.View, or in the loop the *kv.Machine.
-type state interface {
+// stateWithUsers is a *kv.View, or in the loop the *kv.Machine.
+type stateWithUsers interface {
 	Users() *kv.Users
 	As(kv.Identity) (kv.UserView, *kv.Failure)
 }
 
 // viewAs returns a state as a caller may see it.
-func (r *Reader) viewAs(view state, by Caller) (kv.UserView, error) {
+func (r *Reader) viewAs(view stateWithUsers, by Caller) (kv.UserView, error) {
 	if err := r.admit(view.Users(), by.Identity); err != nil {
 		return kv.UserView{}, err
 	}

@@ -22,7 +22,7 @@ type Caller struct {
 	Unaudited bool
 }
 
-// Name returns the name under which the caller takes turns: the user, or else the connection.
+// Name returns the name under which the caller is queued for the budget: the user, or else the address.
 func (c Caller) Name() string { return cmp.Or(c.User, c.Address) }
 
 // As returns the caller with the identity and the token of a login.
@@ -42,8 +42,9 @@ type Call struct {
 // After a timeout the error's code is Unknown, or NotApplied if the command certainly has no effect.
 type Store struct {
 	*Node
-	Reads Reads // of learners
-	// Pursues is session.Session.Pursues. Set it before the first command.
+	Reads Reads // reads from the learners
+	// Pursues reports whether the session still has a command in flight (see session.Session.Pursues). Set it before
+	// the first command.
 	Pursues func(paxos.Sequence) bool
 
 	window  *window
@@ -55,24 +56,24 @@ type Store struct {
 func New(n *Node, reads Reads) *Store {
 	s := &Store{Node: n, Reads: reads, Pursues: func(paxos.Sequence) bool { return false }, batcher: newBatcher(n),
 		window: newWindow(n.Budget.Shares.Session / 2), waiters: sync.Pool{New: newCommandWaiter}}
-	s.window.unawaited.store, s.batcher.bypass.most = s, n.Budget.Shares.Session/8
+	s.window.unawaited.store, s.batcher.bypass.maxSize = s, n.Budget.Shares.Session/8
 	return s
 }
 
 // Request is a command that was checked, and may be submitted.
 type Request struct {
-	Key     string
-	Body    []byte // the output of kv.Encode
-	bundles bool   // it may be part of a bundle
-	urgent  bool   // it renews leases, so it waits for nothing
-	by      Caller
+	Key       string
+	Body      []byte // the output of kv.Encode
+	mayBundle bool   // it may be part of a bundle
+	urgent    bool   // it renews leases, so it skips the window
+	by        Caller
 }
 
-// CheckCommand returns an error if a command is malformed or too large. bundles reports whether the command may be part
-// of a kv.Bundle.
-func CheckCommand(c paxos.Command, limits kv.Limits) (bundles bool, err error) {
-	if most := limits.ValueBytes + serve.BodyMargin; len(c.Body) > most {
-		return false, kv.Oversize("the command's body has %d bytes, at most %d are allowed", len(c.Body), most)
+// CheckCommand returns an error if a command is malformed or too large. mayBundle reports whether the command may be
+// part of a kv.Bundle.
+func CheckCommand(c paxos.Command, limits kv.Limits) (mayBundle bool, err error) {
+	if limit := limits.ValueBytes + serve.BodyMargin; len(c.Body) > limit {
+		return false, kv.Oversize("the command's body has %d bytes, at most %d are allowed", len(c.Body), limit)
 	}
 	if len(c.Key) > paxos.MaxKeyBytes {
 		return false, kv.Oversize("an idempotency key is UTF-8 of at most %d bytes, but this one has %d",
@@ -86,22 +87,22 @@ func (s *Store) Check(call Call, body []byte) (Request, error) { return check(ca
 
 func check(call Call, body []byte, limits kv.Limits) (Request, error) {
 	command := paxos.Command{Session: 1, Sequence: 1, Key: call.Key, Body: body}
-	bundles, err := CheckCommand(command, limits)
+	mayBundle, err := CheckCommand(command, limits)
 	if err != nil {
 		return Request{}, serve.Invalid(err, "")
 	}
-	return Request{Key: call.Key, Body: body, bundles: bundles, by: call.Caller}, nil
+	return Request{Key: call.Key, Body: body, mayBundle: mayBundle, by: call.Caller}, nil
 }
 
 // CheckFlat is Check for a flat transaction. A conditional put shares a bundle, so its Else must be empty.
 func (s *Store) CheckFlat(call Call, t kv.Flat) (Request, error) {
 	r, err := s.Check(call, kv.Encode(t))
-	r.bundles = call.Key == "" && t.MayBundle()
+	r.mayBundle = call.Key == "" && t.MayBundle()
 	return r, err
 }
 
-// newRequest encodes and checks a command. A single valid put is accepted by its fields. Any other command is parsed
-// again by check, which also says what is wrong.
+// newRequest encodes and checks a command. As a fast path, it validates a single put by looking at its fields. Any
+// other command is parsed again by check, which also produces the error.
 func newRequest(call Call, command any, limits kv.Limits) (Request, error) {
 	body, valueBytes := kv.Encode(command), limits.ValueBytes
 	t, plain := command.(kv.Txn)
@@ -111,7 +112,7 @@ func newRequest(call Call, command any, limits kv.Limits) (Request, error) {
 	if p := OnlyPut(t); p != nil && call.Key == "" && len(body) <= limits.ValueBytes+serve.BodyMargin &&
 		p.TTL == 0 && p.Key != "" && len(p.Key) <= limits.KeyBytes && !kv.Reserved(p.Key) &&
 		len(p.Value) <= valueBytes && !(p.KeepValue && p.Value != "") && !(p.KeepLease && p.Lease != 0) {
-		return Request{Body: body, bundles: plain && *p == kv.Put{Key: p.Key, Value: p.Value}, by: call.Caller}, nil
+		return Request{Body: body, mayBundle: plain && *p == kv.Put{Key: p.Key, Value: p.Value}, by: call.Caller}, nil
 	}
 	return check(call, body, limits)
 }
@@ -124,7 +125,7 @@ func OnlyPut(t kv.Txn) *kv.Put {
 	return t.Then[0].Put
 }
 
-// result is what became of a command.
+// result is the fate of a submitted command, or the loop's error.
 type result struct {
 	settled paxos.Settled
 	err     error
@@ -132,11 +133,11 @@ type result struct {
 
 type commandWaiter struct{ waiter[result] }
 
-func (w *commandWaiter) Settle(s *paxos.Settled, err error) { w.given <- result{*s, err} }
+func (w *commandWaiter) Settle(s *paxos.Settled, err error) { w.values <- result{*s, err} }
 
 func newCommandWaiter() any { return &commandWaiter{newWaiter(result{err: context.DeadlineExceeded})} }
 
-// submit submits a command and waits for its fate; with noWait only for its name.
+// submit submits a command and waits for its fate. With noWait it waits only until the command has a name.
 func (s *Store) submit(ctx context.Context, r Request, timeout time.Duration, noWait bool) (paxos.Settled, error) {
 	w := s.waiters.Get().(*commandWaiter)
 	left, ok := s.start(ctx, s.submission(r, timeout, noWait, w), timeout)
@@ -144,9 +145,9 @@ func (s *Store) submit(ctx context.Context, r Request, timeout time.Duration, no
 		s.waiters.Put(w)
 		return serve.OverloadedFate, nil
 	}
-	w.alarm.Reset(left + s.Settings.RequestTimeout)
-	got, free, err := w.wait(ctx)
-	if free {
+	w.timer.Reset(left + s.Settings.RequestTimeout)
+	got, reusable, err := w.wait(ctx)
+	if reusable {
 		s.waiters.Put(w)
 	}
 	if err == nil {
@@ -155,8 +156,8 @@ func (s *Store) submit(ctx context.Context, r Request, timeout time.Duration, no
 	return got.settled, err
 }
 
-// start hands a command to the loop when its turn has come, and returns what is left of its time. It reports false if
-// the command was not submitted.
+// start hands a command to the loop once it has entered the bypass or the window, and returns the rest of its timeout.
+// It reports false if the command was not submitted.
 func (s *Store) start(ctx context.Context, sub Submission, timeout time.Duration) (left time.Duration, ok bool) {
 	if left, ok = timeout, s.batcher.bypass.enter(&sub); !ok {
 		sub, left, ok = s.awaitWindow(ctx, sub, timeout)
@@ -180,17 +181,18 @@ type CommandResult struct {
 	Command serve.Command
 }
 
-// Do submits a command of kv.Encode and waits for its result. It fails if the state machine refuses the command.
+// Do encodes a command with kv.Encode, submits it, and waits for its result. It fails if the state machine refuses the
+// command.
 func (s *Store) Do(ctx context.Context, call Call, command any) (CommandResult, error) {
-	a, err := s.try(ctx, call, command)
+	a, err := s.doUnchecked(ctx, call, command)
 	if err == nil && a.Failure != nil {
 		err = a.failure()
 	}
 	return a, err
 }
 
-// try is like Do, but leaves the state machine's failures to its caller.
-func (s *Store) try(ctx context.Context, call Call, command any) (CommandResult, error) {
+// doUnchecked is like Do, but returns the state machine's failures in the result instead of as errors.
+func (s *Store) doUnchecked(ctx context.Context, call Call, command any) (CommandResult, error) {
 	r, err := newRequest(call, command, s.Limits())
 	if err != nil {
 		return CommandResult{}, err
@@ -200,11 +202,11 @@ func (s *Store) try(ctx context.Context, call Call, command any) (CommandResult,
 		r.urgent = true
 	}
 	if t, flat := command.(kv.Flat); flat && call.Key == "" && t.MayBundle() {
-		r.bundles = true
+		r.mayBundle = true
 		if a, err := s.await(ctx, r, call); err != nil || a.Failure == nil || a.Failure.Code != kv.FailResult {
 			return a, err
 		}
-		r.bundles = false // its bundle had no room for what it reads, and it changed nothing
+		r.mayBundle = false // the bundle had no room for this result, and nothing changed: retry alone
 	}
 	return s.await(ctx, r, call)
 }
@@ -240,11 +242,11 @@ func commandOf(settled *paxos.Settled, key string) serve.Command {
 		Position: settled.Outcome.Position}
 }
 
-// failure is the error of a command that is in the log and changed nothing.
-func (a *CommandResult) failure() error { return a.about(FailureError(a.Failure)) }
+// failure returns the error of a command that the state machine refused.
+func (a *CommandResult) failure() error { return a.attachTo(FailureError(a.Failure)) }
 
-// about attaches the command to e, and returns e.
-func (a *CommandResult) about(e *serve.Error) error {
+// attachTo attaches the command to e, and returns e.
+func (a *CommandResult) attachTo(e *serve.Error) error {
 	e.Command = &a.Command
 	return e
 }

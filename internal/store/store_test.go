@@ -17,8 +17,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// code returns the code of an error, or "" for nil.
-func code(err error) serve.Code {
+// errorCode returns the code of an error, or "" for nil.
+func errorCode(err error) serve.Code {
 	var e *serve.Error
 	if errors.As(err, &e) {
 		return e.Code
@@ -29,7 +29,7 @@ func code(err error) serve.Code {
 	return ""
 }
 
-func TestAStoreInMemoryReadsWhatWasWritten(t *testing.T) {
+func TestInMemoryStoreReadsBackWrites(t *testing.T) {
 	s, r := storetest.New(t)
 	ctx := t.Context()
 	put, err := s.Put(ctx, store.Call{}, "a", []byte("1"))
@@ -71,7 +71,7 @@ func readRange(t *testing.T, r *store.Reader, what kv.Range) (kv.RangeResult, er
 	return got, nil
 }
 
-func TestErrorsSayWhatIsWrong(t *testing.T) {
+func TestErrorCodes(t *testing.T) {
 	s, r := storetest.New(t)
 	ctx := t.Context()
 	put := func(key string, conditions ...kv.Compare) error {
@@ -98,7 +98,7 @@ func TestErrorsSayWhatIsWrong(t *testing.T) {
 		{"a lease that is not there", lease(kv.KeepAlive{ID: 7}), store.NoLease},
 		{"a past that was compacted", past(), kv.FailCompacted},
 	} {
-		if got := code(c.err); got != c.want {
+		if got := errorCode(c.err); got != c.want {
 			t.Errorf("%s: %q, not %q (%v)", c.what, got, c.want, c.err)
 		}
 	}
@@ -111,7 +111,8 @@ func TestLockPassesToTheNextCaller(t *testing.T) {
 	if err != nil || !first.Held {
 		t.Fatalf("the first Acquire gave %+v, %v", first, err)
 	}
-	if _, err := s.Acquire(t.Context(), store.Call{Timeout: 50 * time.Millisecond}, ask); code(err) != store.NotHeld {
+	if _, err := s.Acquire(t.Context(), store.Call{Timeout: 50 * time.Millisecond},
+		ask); errorCode(err) != store.NotHeld {
 		t.Errorf("Acquire of a held lock returned %v", err)
 	}
 	second := make(chan error, 1)
@@ -130,27 +131,27 @@ func TestLockPassesToTheNextCaller(t *testing.T) {
 	}
 }
 
-// changes is a sink that ends its watch after some changes.
-type changes struct {
+// keyCollector is a sink that ends its watch after some changes.
+type keyCollector struct {
 	want int
 	keys []string
 }
 
-var errEnough = errors.New("enough")
+var errStopWatch = errors.New("enough")
 
-func (c *changes) Changes(events []kv.Event) error {
+func (c *keyCollector) Changes(events []kv.Event) error {
 	for _, e := range events {
 		c.keys = append(c.keys, e.KV.Key)
 	}
 	if len(c.keys) >= c.want {
-		return errEnough
+		return errStopWatch
 	}
 	return nil
 }
 
-func (*changes) Progress(kv.Revision, paxos.NodeID) error { return nil }
+func (*keyCollector) Progress(kv.Revision, paxos.NodeID) error { return nil }
 
-func (*changes) InitialState(store.InitialPart) error { return nil }
+func (*keyCollector) InitialState(store.InitialPart) error { return nil }
 
 func TestWatchDeliversEachChange(t *testing.T) {
 	s, r := storetest.New(t)
@@ -163,11 +164,11 @@ func TestWatchDeliversEachChange(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	got := &changes{want: 2}
+	got := &keyCollector{want: 2}
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	defer cancel()
-	if err := w.Follow(ctx, got); !errors.Is(err, errEnough) || !slices.Equal(got.keys, []string{"w/1", "w/2"}) {
-		t.Errorf("the watch told %q, and ended with %v", got.keys, err)
+	if err := w.Follow(ctx, got); !errors.Is(err, errStopWatch) || !slices.Equal(got.keys, []string{"w/1", "w/2"}) {
+		t.Errorf("the watch sent %q, and ended with %v", got.keys, err)
 	}
 }
 
@@ -183,7 +184,7 @@ func TestSendAppliesOncePerIdempotencyKey(t *testing.T) {
 	} else if got, _ := view.Range(kv.Range{Span: kv.ValueSpan()}); got.Count != 1 {
 		t.Errorf("there are %d values", got.Count)
 	}
-	if _, err := s.Send(t.Context(), store.Call{Key: "k"}, "other", false); code(err) != serve.KeyReused {
+	if _, err := s.Send(t.Context(), store.Call{Key: "k"}, "other", false); errorCode(err) != serve.KeyReused {
 		t.Errorf("another value under the same key gave %v", err)
 	}
 }

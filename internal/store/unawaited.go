@@ -12,7 +12,7 @@ type unawaited struct {
 	store *Store
 
 	mu   sync.Mutex
-	list []unawaitedCommand // the oldest first; a goroutine follows the list unless it is empty
+	list []unawaitedCommand // the oldest first; one goroutine waits on the list whenever it is not empty
 }
 
 type unawaitedCommand struct {
@@ -28,7 +28,8 @@ func (u *unawaited) add(c *inflightCommand, sequence paxos.Sequence) {
 	}
 }
 
-// releaseSettled is called in the loop, and reports whether the list is empty.
+// releaseSettled removes the oldest commands from the window if they are settled, and reports whether the list is
+// empty. It runs in the loop.
 func (u *unawaited) releaseSettled() bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()

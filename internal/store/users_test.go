@@ -14,9 +14,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// enabled returns a store with four users: root; reader and writer, who may read or write below "a/"; and nobody, who
-// has no rights.
-func enabled(t *testing.T) (*store.Store, *store.Reader) {
+// newStoreWithUsers returns a store with four users: root; reader and writer, who may read or write below "a/"; and
+// nobody, who has no rights.
+func newStoreWithUsers(t *testing.T) (*store.Store, *store.Reader) {
 	t.Helper()
 	s, r := storetest.New(t)
 	hash, err := store.HashPassword(t.Context(), "secret")
@@ -39,7 +39,7 @@ func enabled(t *testing.T) (*store.Store, *store.Reader) {
 	return s, r
 }
 
-func as(t *testing.T, r *store.Reader, name string) store.Caller {
+func loginAs(t *testing.T, r *store.Reader, name string) store.Caller {
 	t.Helper()
 	login, err := r.Login(t.Context(), store.Credentials{Certificate: name}, 0)
 	if err != nil {
@@ -49,7 +49,7 @@ func as(t *testing.T, r *store.Reader, name string) store.Caller {
 }
 
 func TestLogins(t *testing.T) {
-	s, r := enabled(t)
+	s, r := newStoreWithUsers(t)
 	login, err := r.Login(t.Context(), store.Credentials{Name: "reader", Password: "secret"}, time.Minute)
 	if err != nil || login.User != "reader" || login.Root || time.Until(login.Until) > time.Minute {
 		t.Fatalf("%+v %v", login, err)
@@ -77,11 +77,11 @@ func TestLogins(t *testing.T) {
 		"what is no token":      {Token: "secret"},
 		"nothing but the start": {Token: "paxos_"},
 	} {
-		if _, err := r.Login(t.Context(), c, 0); code(err) != kv.FailUnauthenticated {
+		if _, err := r.Login(t.Context(), c, 0); errorCode(err) != kv.FailUnauthenticated {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	root := store.Call{Caller: as(t, r, kv.Root)}
+	root := store.Call{Caller: loginAs(t, r, kv.Root)}
 	if _, err := s.Do(t.Context(), root, kv.ChangePassword{Name: "reader", Hash: ""}); err != nil {
 		t.Fatal(err)
 	}
@@ -92,38 +92,38 @@ func TestLogins(t *testing.T) {
 			late, err := r.Login(t.Context(), c, 0)
 			if err == nil {
 				read := store.Read{Caller: store.Caller{Identity: late.Identity, Token: late.Token}}
-				if _, _, err := r.Key(t.Context(), read, "a/1", nil); code(err) != kv.FailUnauthenticated {
+				if _, _, err := r.Key(t.Context(), read, "a/1", nil); errorCode(err) != kv.FailUnauthenticated {
 					t.Fatalf("a read with a login from before the password change returned: %v", err)
 				}
 			}
-			return code(err) == kv.FailUnauthenticated
+			return errorCode(err) == kv.FailUnauthenticated
 		})
 	}
 }
 
 // An open watch ends when the right is taken away, though nothing is written.
 func TestWatchEndsWhenItsRightIsRevoked(t *testing.T) {
-	s, r := enabled(t)
+	s, r := newStoreWithUsers(t)
 	w, err := flat.NewAtLearner(r).Subscribe(t.Context(),
-		flat.Subscription{Read: store.Read{Caller: as(t, r, "reader")}, Watch: store.Watch{Span: kv.Prefix("a/")}})
+		flat.Subscription{Read: store.Read{Caller: loginAs(t, r, "reader")}, Watch: store.Watch{Span: kv.Prefix("a/")}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	ended := make(chan error, 1)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	go func() { ended <- w.Follow(ctx, sinkhole{}) }()
-	root := store.Call{Caller: as(t, r, kv.Root)}
+	go func() { ended <- w.Follow(ctx, discardSink{}) }()
+	root := store.Call{Caller: loginAs(t, r, kv.Root)}
 	if _, err := s.Do(t.Context(), root, kv.RevokePermission{Role: "reader", Span: kv.Prefix("a/")}); err != nil {
 		t.Fatal(err)
 	}
-	if err := <-ended; code(err) != kv.FailDenied {
+	if err := <-ended; errorCode(err) != kv.FailDenied {
 		t.Errorf("the watch ended with %v", err)
 	}
 }
 
-type sinkhole struct{}
+type discardSink struct{}
 
-func (sinkhole) InitialState(store.InitialPart) error     { return nil }
-func (sinkhole) Changes([]kv.Event) error                 { return nil }
-func (sinkhole) Progress(kv.Revision, paxos.NodeID) error { return nil }
+func (discardSink) InitialState(store.InitialPart) error     { return nil }
+func (discardSink) Changes([]kv.Event) error                 { return nil }
+func (discardSink) Progress(kv.Revision, paxos.NodeID) error { return nil }

@@ -76,8 +76,8 @@ func (n *Node) CutOffAfter() time.Duration {
 // cut, when a link that still delivers in one direction times out.
 func (n *Node) BehindAfter() time.Duration { return max(n.CutOffAfter()*2/3, 5*n.Settings.Election) }
 
-// ProbeKey is the key that a probe reads. It need not exist, and the probe need not be allowed to read it: on a stream,
-// a learner asks the acceptors before it checks rights.
+// ProbeKey is the key that a node reads to test whether a learner reaches a quorum. It need not exist, and
+// the reader needs no right to it: on a stream, a learner asks the acceptors before it checks rights.
 const ProbeKey = "~"
 
 // cutOff marks a CutOffError.

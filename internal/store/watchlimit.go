@@ -7,14 +7,14 @@ import (
 	"paxos/internal/node/serve"
 )
 
-// WatchBytes is what a watch or a wait for a place takes besides its connection.
+// WatchBytes is the memory that a watch or a wait for a lock needs, not counting its connection.
 const WatchBytes = 8 << 10
 
-// ErrWatches refuses a watch or a wait for a place.
+// ErrWatches is the error for a watch or a wait for a lock that exceeds the budget.
 var ErrWatches = serve.NewError(serve.Overloaded, "too many watches and waits for locks are open here",
 	"watch or wait at another node, or let many readers share one watch of a prefix")
 
-// WatchLimit keeps a node's watches and waits for places within its budget.
+// WatchLimit keeps a node's watches and waits for locks within its budget.
 type WatchLimit struct {
 	Budget *budget.Budget
 	open   atomic.Int64
@@ -33,5 +33,5 @@ func (s *WatchLimit) Open(by Caller, bytes int64) (done func(), _ error) {
 	}, nil
 }
 
-// Count returns how many are open.
+// Count returns the number of open watches and waits.
 func (s *WatchLimit) Count() int { return int(s.open.Load()) }

@@ -13,38 +13,40 @@ import (
 const (
 	// smallCommand is the size up to which a command may use the bypass.
 	smallCommand = 2 << 10
-	// commandBytes is about what a command takes in messages and queues, besides its key and body.
+	// commandBytes is the approximate overhead of a command in messages and queues, besides its key and body.
 	commandBytes = 64
 	// windowDelay is how long the commands in the window may delay a small one, besides the round trip.
-	windowDelay = 50 * time.Millisecond
-	firstWindow = 1 << 20
-	leastWindow = 64 << 10
+	windowDelay        = 50 * time.Millisecond
+	initialWindowBytes = 1 << 20
+	minWindowBytes     = 64 << 10
 )
 
 // window bounds the bytes of the commands that are submitted and not settled. The session and all later stages are
 // first in, first out, so a backlog must wait here, where callers take turns.
 //
-// Its size is what the cluster has lately delivered in windowDelay and one round trip, plus one command.
+// The window's size is the number of bytes that the cluster has recently delivered in windowDelay plus one round trip,
+// plus the size of one command.
 type window struct {
 	account   *budget.Account
-	most      int64
+	maxSize   int64
 	unawaited unawaited
 
-	mu       sync.Mutex
-	inflight int
-	base     time.Duration // the shortest round trip since a command was last alone
-	size     float64
+	mu        sync.Mutex
+	inflight  int
+	roundTrip time.Duration // the shortest round trip since a command was last alone in the window
+	size      float64
 
-	// The current measurement leaves out the time in which nothing was in flight.
+	// These fields hold the current measurement, which leaves out the time in which nothing was in flight.
 	since     time.Time
 	busy      time.Duration
 	delivered int64
 	largest   int64
 }
 
-func newWindow(most int64) *window {
-	return &window{account: budget.NewAccount(budget.Terms{Size: firstWindow}), most: max(most, firstWindow),
-		size: firstWindow}
+func newWindow(maxSize int64) *window {
+	return &window{account: budget.NewAccount(budget.Terms{Size: initialWindowBytes}),
+		maxSize: max(maxSize, initialWindowBytes),
+		size:    initialWindowBytes}
 }
 
 // inflightCommand is a command in the window. It leaves when it is settled, even if its caller has gone.
@@ -57,14 +59,14 @@ type inflightCommand struct {
 	alone  bool
 }
 
-// enter waits for room, and returns nil if none came.
-func (w *window) enter(ctx context.Context, sub Submission, patience time.Duration) *inflightCommand {
+// enter waits up to maxWait for room in the window. It returns nil if there was none.
+func (w *window) enter(ctx context.Context, sub Submission, maxWait time.Duration) *inflightCommand {
 	c := &inflightCommand{Receiver: sub.Receiver, window: w, bytes: sub.cost(),
 		hold: budget.Hold{Account: w.account, Caller: sub.by.Name()}}
 	err := budget.ErrTooLarge
 	for errors.Is(err, budget.ErrTooLarge) { // the window may shrink between the two calls
-		most, _ := w.account.Room()
-		err = c.hold.Reserve(ctx, min(c.bytes, most), patience)
+		capacity, _ := w.account.Room()
+		err = c.hold.Reserve(ctx, min(c.bytes, capacity), maxWait)
 	}
 	if err != nil {
 		return nil
@@ -93,6 +95,8 @@ func (c *inflightCommand) leave(delivered bool) {
 	c.hold.Release()
 }
 
+// measure records that a command has left. After each windowDelay plus round trip of busy time, it moves the window's
+// size halfway towards the bytes delivered in such a period.
 func (w *window) measure(c *inflightCommand, delivered bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -101,28 +105,28 @@ func (w *window) measure(c *inflightCommand, delivered bool) {
 	w.busy, w.since, w.largest = w.busy+now.Sub(w.since), now, max(w.largest, c.bytes)
 	if delivered {
 		w.delivered += c.bytes
-		if took := now.Sub(c.begun); c.alone || took < w.base {
-			w.base = took
+		if took := now.Sub(c.begun); c.alone || took < w.roundTrip {
+			w.roundTrip = took
 		}
 	}
-	if span := windowDelay + w.base; w.busy >= span {
-		w.size = min((w.size+float64(w.delivered)*span.Seconds()/w.busy.Seconds())/2, float64(w.most))
-		w.account.Resize(max(int64(w.size), leastWindow) + w.largest)
+	if span := windowDelay + w.roundTrip; w.busy >= span {
+		w.size = min((w.size+float64(w.delivered)*span.Seconds()/w.busy.Seconds())/2, float64(w.maxSize))
+		w.account.Resize(max(int64(w.size), minWindowBytes) + w.largest)
 		w.busy, w.delivered, w.largest = 0, 0, 0
 	}
 }
 
 func (r *Request) cost() int64 { return int64(commandBytes + len(r.Key) + len(r.Body)) }
 
-// awaitWindow waits for the turn of a command, and returns the command with the time that it has left. It gives
-// up while a certain refusal is still better than an outcome that would probably be unknown.
+// awaitWindow waits for room in the window, and returns the command with the rest of its timeout. It gives up somewhat
+// before the timeout, because a definite refusal is better than an outcome that would probably be unknown.
 func (s *Store) awaitWindow(ctx context.Context, sub Submission,
 	timeout time.Duration) (_ Submission, left time.Duration, ok bool) {
-	begun, patience := time.Now(), timeout
+	begun, maxWait := time.Now(), timeout
 	if deadline, has := ctx.Deadline(); has {
-		patience = min(patience, deadline.Sub(begun))
+		maxWait = min(maxWait, deadline.Sub(begun))
 	}
-	c := s.window.enter(ctx, sub, patience-min(patience/2, time.Second))
+	c := s.window.enter(ctx, sub, maxWait-min(maxWait/2, time.Second))
 	if c == nil {
 		return sub, 0, false
 	}
@@ -131,7 +135,7 @@ func (s *Store) awaitWindow(ctx context.Context, sub Submission,
 	return sub, timeout - waited, true
 }
 
-// Window returns the account in which writes take turns.
+// Window returns the budget account in which writes queue for the window.
 func (s *Store) Window() *budget.Account { return s.window.account }
 
 // Waiting returns the bytes of the commands in flight.

@@ -14,8 +14,9 @@ type ignoringReceiver struct{}
 
 func (ignoringReceiver) Settle(*paxos.Settled, error) {}
 
-// 48 callers write through one link. The link must stay busy, and its queue short.
-func TestWindowFollowsWhatTheClusterDelivers(t *testing.T) {
+// 48 callers write through one simulated link, which needs the time c.each for each command. The link must stay busy,
+// and its queue must stay short.
+func TestWindowAdaptsToThroughput(t *testing.T) {
 	for _, c := range []struct {
 		bytes           int
 		each, roundTrip time.Duration
@@ -32,8 +33,8 @@ func TestWindowFollowsWhatTheClusterDelivers(t *testing.T) {
 			var mu sync.Mutex
 			var callers sync.WaitGroup
 			var busy, longest time.Duration
-			idle, warm := time.Now(), time.Now().Add(measured)
-			ctx, cancel := context.WithDeadline(t.Context(), warm.Add(measured))
+			idleAt, warmedUpAt := time.Now(), time.Now().Add(measured)
+			ctx, cancel := context.WithDeadline(t.Context(), warmedUpAt.Add(measured))
 			defer cancel()
 			for range 48 {
 				callers.Go(func() {
@@ -43,8 +44,8 @@ func TestWindowFollowsWhatTheClusterDelivers(t *testing.T) {
 							return
 						}
 						mu.Lock()
-						queued := max(time.Until(idle), 0)
-						if idle = time.Now().Add(queued + c.each); time.Now().After(warm) {
+						queued := max(time.Until(idleAt), 0)
+						if idleAt = time.Now().Add(queued + c.each); time.Now().After(warmedUpAt) {
 							busy, longest = busy+c.each, max(longest, queued)
 						}
 						mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	"paxos/paxos"
 )
 
-// Conditions are what must hold for a write to have an effect.
+// Conditions must all hold for a write to take effect.
 type Conditions struct {
 	Fences []kv.Fence
 	If     []kv.Compare
@@ -21,7 +21,7 @@ type Write struct {
 	Conditions
 }
 
-// WriteResult is a write that had its effect.
+// WriteResult is the result of a write that took effect.
 type WriteResult struct {
 	Command  serve.Command
 	Revision kv.Revision
@@ -33,12 +33,12 @@ type WriteResult struct {
 	Count int
 }
 
-// readBack reads a key after it was written, without the value.
+// readBack returns an operation that reads a key without its value, for use after a write.
 func readBack(key string) kv.Op {
 	return kv.Op{Range: &kv.Range{Span: kv.Span{Key: key}, KeysOnly: true}}
 }
 
-// Key is the key that is written, or the first one of a range.
+// Key returns the key that is written, or the first key of a range.
 func (w *Write) Key() string {
 	switch {
 	case w.Put != nil:
@@ -91,7 +91,7 @@ func (s *Store) writeResult(w *Write, settled *paxos.Settled, err error, key str
 	switch {
 	case err != nil:
 		return WriteResult{}, err
-	case a.Failure != nil && a.Failure.Code == kv.FailResult && len(w.If) > 0 && !w.readsBefore():
+	case a.Failure != nil && a.Failure.Code == kv.FailResult && len(w.If) > 0 && !w.returnsPrev():
 		return WriteResult{}, a.conditionFailed(nil) // the failed condition read a key that is too large
 	case a.Failure != nil:
 		return WriteResult{}, a.failure()
@@ -118,7 +118,7 @@ func (s *Store) writeResult(w *Write, settled *paxos.Settled, err error, key str
 	return out, nil
 }
 
-func (w *Write) readsBefore() bool {
+func (w *Write) returnsPrev() bool {
 	return w.Put != nil && w.Put.Prev || w.Delete != nil && w.Delete.Prev
 }
 
@@ -128,7 +128,7 @@ func (a *CommandResult) conditionFailed(read []kv.Response) error {
 	if len(read) > 0 && len(read[0].KVs) > 0 {
 		e.Extra = &read[0].KVs[0]
 	}
-	return a.about(e)
+	return a.attachTo(e)
 }
 
 // CurrentRevision reads the revision of a key's last change, through the log. It returns 0 if the key does not exist or
@@ -142,11 +142,11 @@ func (s *Store) CurrentRevision(ctx context.Context, call Call, key string) kv.R
 	return a.Responses[0].KVs[0].Mod
 }
 
-// SendResult is a value that was added to the log of values, or is on its way there.
+// SendResult is the result of Send.
 type SendResult struct {
 	Command  serve.Command
-	Pending  bool        // it was not waited for
-	Revision kv.Revision // unless it is Pending
+	Pending  bool        // the caller did not wait for the outcome
+	Revision kv.Revision // zero if Pending is set
 }
 
 // Send adds a value to the log of values. With noWait it returns as soon as the command has a name, by which the caller
@@ -193,7 +193,7 @@ func (s *Store) Burn(ctx context.Context, call Call, body []byte) (paxos.Outcome
 		return found, nil
 	}
 	if a, bad := s.commandResult(&settled, nil, ""); bad == nil && a.Failure != nil {
-		return found, a.failure() // there was no room for it
+		return found, a.failure() // the state machine had no room to record the burn
 	}
 	return found, serve.NewError(serve.Internal, err.Error(), "")
 }
