@@ -16,11 +16,12 @@ import (
 	"paxos/paxos"
 )
 
-// ttlGrace is how much longer than its TTL a report lasts. Vault reports just before the deadline.
+// ttlGrace is how much longer than its TTL a report stays valid. It is needed because Vault reports just before the
+// deadline.
 const ttlGrace = time.Second
 
-// lookup finds an instance through a pointer key. guess is the key that the pointer probably names. A correct guess
-// saves a read.
+// lookup says how to find an instance. pointer is the key whose value is the instance's key (see keys.go). guess is the
+// probable value of the pointer, or "". A correct guess saves a read.
 type lookup struct{ pointer, guess string }
 
 // load returns an instance, or nil, and the caller's node, both from the same state. If there is no instance and no
@@ -62,53 +63,55 @@ func keysOf(responses []kv.Response) (keys []kv.KeyValue) {
 func rangeOf(s kv.Span) kv.Op { return kv.Op{Range: &kv.Range{Span: s}} }
 
 // change passes an instance to edit and stores the result, unless edit returns its argument. nil stands for no
-// instance. edit is called again if the instance or its node has changed meanwhile. The new instance gets the current
-// copy of its node.
+// instance. edit is called again if the instance or its node has changed meanwhile. The stored instance gets the
+// current copy of its node.
 func (r *Registry) change(ctx context.Context, by Caller, l lookup, edit func(*Instance) (*Instance, error)) error {
 	return flat.RetryConflicts(ctx, func() error {
 		old, node, err := r.load(ctx, by, flat.Linearizable, l)
 		if err != nil {
 			return err
 		}
-		now, err := edit(old)
-		if err != nil || now == old {
+		updated, err := edit(old)
+		if err != nil || updated == old {
 			return err
 		}
-		if now != nil {
-			now.Node = node.or(now.Node)
-			if err := now.validate(); err != nil {
+		if updated != nil {
+			updated.Node = node.nodeOr(updated.Node)
+			if err := updated.validate(); err != nil {
 				return serve.Invalid(err, "")
 			}
 		}
-		return r.commit(ctx, by.Caller, old, now, modIs(publicNodeKey(by.Node.Name), node.mod))
+		return r.commit(ctx, by.Caller, old, updated, modIs(publicNodeKey(by.Node.Name), node.mod))
 	})
 }
 
-// commit replaces the instance old with the instance now in one transaction, if old is unchanged and the conditions
-// hold. It grants the leases that the new instance needs, and revokes those that are no longer needed.
-func (r *Registry) commit(ctx context.Context, by store.Caller, old, now *Instance, conditions ...kv.Compare) error {
-	err := r.grantLeases(ctx, by, now)
+// commit replaces the instance old with updated in one transaction, if old is unchanged and the conditions hold. It
+// grants the leases that the new instance needs, and revokes the leases that are no longer needed.
+func (r *Registry) commit(ctx context.Context, by store.Caller, old, updated *Instance,
+	conditions ...kv.Compare) error {
+	err := r.grantLeases(ctx, by, updated)
 	if err == nil {
-		err = r.replace(ctx, by, old, now, conditions)
+		err = r.replace(ctx, by, old, updated, conditions)
 	}
 	if err == nil {
 		r.mirror.wake()
-		r.revokeLeases(ctx, by, old, now)
+		r.revokeLeases(ctx, by, old, updated)
 	} else if !isOutage(err) && ctx.Err() == nil && r.Store.Writes.Life.Err() == nil { // it was certainly not applied
-		r.revokeLeases(ctx, by, now, old)
+		r.revokeLeases(ctx, by, updated, old)
 	}
 	return err
 }
 
-func (r *Registry) replace(ctx context.Context, by store.Caller, old, now *Instance, conditions []kv.Compare) error {
-	t := transition(old, now)
+func (r *Registry) replace(ctx context.Context, by store.Caller, old, updated *Instance,
+	conditions []kv.Compare) error {
+	t := transition(old, updated)
 	if len(t.Then) == 0 && by.User == "" {
 		return nil
-	} else if len(t.Then) == 0 { // this changes nothing, but needs the right to write
+	} else if len(t.Then) == 0 { // a delete that changes nothing, but checks the right to write
 		t.Then = []kv.Op{{Delete: &kv.Delete{Span: kv.Span{Key: Span(old.Name).Key}}}}
 	}
 	t.If = append(t.If, conditions...)
-	t.Then = append(t.Then, cutBonds(cmp.Or(now, old).Node.Name, old.conditions(), now.conditions())...)
+	t.Then = append(t.Then, deleteBondsOps(cmp.Or(updated, old).Node.Name, old.conditions(), updated.conditions())...)
 	result, err := r.Store.Do(ctx, by, kv.Flat{Txn: t})
 	if err != nil {
 		return err
@@ -117,10 +120,10 @@ func (r *Registry) replace(ctx context.Context, by store.Caller, old, now *Insta
 		return nil
 	}
 	for _, taken := range keysOf(result.Responses) {
-		for _, id := range now.checkIDs() {
-			if taken.Key == checkPointer(now.Node.Name, id) && taken.Value != now.key() {
+		for _, id := range updated.checkIDs() {
+			if taken.Key == checkPointer(updated.Node.Name, id) && taken.Value != updated.key() {
 				return serve.Invalid(fmt.Errorf("field CheckID: another service on node %s has the check %.100q",
-					now.Node.Name, id), "")
+					updated.Node.Name, id), "")
 			}
 		}
 	}
@@ -184,10 +187,9 @@ func encode(v any) string {
 	return string(b)
 }
 
-// transition returns the transaction that replaces the instance old with the instance now. It writes in key order, so
-// that a Table gets a definition before its results. If its conditions fail, it reads the pointers that it would have
-// added.
-func transition(old, now *Instance) (t kv.Txn) {
+// transition returns the transaction that replaces the instance old with updated. It writes in key order, so that a
+// Table gets a definition before its results. If its conditions fail, it reads the pointers that it would have added.
+func transition(old, updated *Instance) (t kv.Txn) {
 	if old != nil {
 		t.If = append(t.If, modIs(old.key(), old.Mod))
 		for at, c := range old.Checks {
@@ -198,15 +200,15 @@ func transition(old, now *Instance) (t kv.Txn) {
 	for key := range before {
 		changes[key] = record{}
 	}
-	maps.Copy(changes, now.records())
+	maps.Copy(changes, updated.records())
 	for _, key := range slices.Sorted(maps.Keys(changes)) {
-		was, had := before[key]
-		switch is := changes[key]; {
-		case had && is == was:
-		case is == record{}:
+		prev, had := before[key]
+		switch next := changes[key]; {
+		case had && next == prev:
+		case next == record{}:
 			t.Then = append(t.Then, kv.Op{Delete: &kv.Delete{Span: kv.Span{Key: key}}})
 		default:
-			t.Then = append(t.Then, kv.Op{Put: &kv.Put{Key: key, Value: is.value, Lease: is.lease}})
+			t.Then = append(t.Then, kv.Op{Put: &kv.Put{Key: key, Value: next.value, Lease: next.lease}})
 		}
 		if kind, _, _ := kv.AnnotationOf(key); kind == kv.Public && !had {
 			t.If, t.Else = append(t.If, modIs(key, 0)), append(t.Else, rangeOf(kv.Span{Key: key}))

@@ -19,35 +19,35 @@ import (
 	"paxos/paxos"
 )
 
-// mostProbes is how many probes and removals run at once. Hosts that did not answer last time get at most half of these
-// places, so that their timeouts delay no other probe.
-const mostProbes = 256
+// maxProbes is how many probes and removals run at once. Probes of hosts that did not answer last time may use at most
+// half of this limit, so that their timeouts delay no other probe.
+const maxProbes = 256
 
 // timing has the checker's durations, which tests shorten.
 type timing struct {
-	tick         time.Duration // between two reads of the catalog's copy
-	lease        time.Duration // of the checker's key
-	leastRemoval time.Duration // the minimum of Check.RemoveAfter
+	tick           time.Duration // between two reads of the catalog's copy
+	lease          time.Duration // of the checker's key
+	minRemoveAfter time.Duration // the minimum of Check.RemoveAfter
 }
 
 var realTiming = timing{250 * time.Millisecond, 10 * time.Second, time.Minute}
 
 var errCutOff = errors.New("the checker reaches none of the hosts that it probes, so it removes no probed instance")
 
-// runChecker competes for the checker's key only while there is something to check, so an unused catalog writes
-// nothing. While another client service holds the key, this one assists with the probes to which that checker gets no
-// answer.
+// runChecker tries to become the checker by taking checkerKey, but only while there is something to check, so that an
+// unused catalog writes nothing. While another client service holds the key, this one is an assistant: it repeats the
+// probes to which that checker gets no answer.
 func (r *Registry) runChecker(ctx context.Context) {
 	for pause := r.timing.tick; sleep.For(ctx, pause); {
 		var holder kv.KeyValue
-		var needed, asked bool
-		r.Look(func(t *Table) { holder, needed, asked = t.checker, len(t.checked) > 0, t.asksForHelp() })
+		var needed, needsAssistants bool
+		r.Look(func(t *Table) { holder, needed, needsAssistants = t.checker, len(t.checked) > 0, t.needsAssistants() })
 		var err error
 		switch pause = emptyPause; {
 		case !needed:
-		case holder.Lease == 0 || holder.Value == string(r.Settings.ID): // from before a restart or an outage
+		case holder.Lease == 0 || holder.Value == string(r.Settings.ID): // no holder, or this node's earlier term
 			err = r.newTerm(holder.Mod).serve(ctx)
-		case asked:
+		case needsAssistants:
 			t := r.newTerm(holder.Mod)
 			t.assists = true
 			err = t.serve(ctx)
@@ -56,41 +56,43 @@ func (r *Registry) runChecker(ctx context.Context) {
 		}
 		if flat.CodeOf(err) == kv.FailDenied {
 			pause = refusedPause
-			r.setTrouble(&r.checkerTrouble, fmt.Errorf("%w: %w", errNoUser, err))
+			r.setProblem(&r.checkerProblem, fmt.Errorf("%w: %w", errNoUser, err))
 		} else {
-			r.setTrouble(&r.checkerTrouble, nil)
+			r.setProblem(&r.checkerProblem, nil)
 		}
 	}
 }
 
-// term is one period in which this client service is the checker, or an assistant of one checker. No observation
-// carries over to the next term.
+// term is one period in which this client service is the checker, or an assistant of one checker. No state carries over
+// to the next term.
 type term struct {
 	*Registry
-	assists bool
-	lease   kv.LeaseID
-	holds   kv.Compare // true while the checker still holds its key
-	checks  map[checkVersion]*checkState
-	jobs    sync.WaitGroup
-	// A job needs a place in the semaphore all. If its host did not answer last time, it needs one in slow too.
-	all, slow *semaphore.Weighted
-	lastReach atomic.Pointer[time.Time] // when a probe last got an answer
-	sweeping  atomic.Bool
+	assists      bool
+	lease        kv.LeaseID
+	keyUnchanged kv.Compare // holds while the checker still has its key
+	checks       map[checkVersion]*checkState
+	jobs         sync.WaitGroup
+	// Every job acquires allJobs. If its host did not answer last time, it acquires slowJobs too.
+	allJobs, slowJobs *semaphore.Weighted
+	lastAnswerAt      atomic.Pointer[time.Time] // when a probe last got an answer
+	sweeping          atomic.Bool
 }
 
-// checkVersion names a check of one version of a definition.
+// checkVersion identifies a check by its definition's key and revision, and its index in Definition.Checks.
 type checkVersion struct {
-	key string
-	mod kv.Revision
-	at  int
+	key   string
+	mod   kv.Revision
+	index int
 }
 
+// checkState is what a term remembers about one check.
 type checkState struct {
-	host      string // that a probe connects to; "" for a TTL check
+	host      string // the host that a probe connects to; "" for a TTL check
 	nextProbe time.Time
-	// criticalSince is when the checker first saw the check critical, after the revision lastWell, or else zero.
+	// criticalSince is when the checker first saw the check critical after the revision lastHealthy. It is zero if the
+	// check is not critical.
 	criticalSince time.Time
-	lastWell      kv.Revision
+	lastHealthy   kv.Revision
 
 	busy      atomic.Bool // while the check has a job
 	unreached atomic.Bool // neither the checker nor its assistants reach the host
@@ -98,18 +100,18 @@ type checkState struct {
 	// Only the check's job uses these.
 	wasSilent bool
 	streak    streak
-	written   time.Time // when a result was last written
+	writtenAt time.Time // when a result was last written
 }
 
 func (r *Registry) newTerm(elected kv.Revision) *term {
-	t := &term{Registry: r, lease: flat.NewLeaseID(), holds: modIs(checkerKey, elected),
-		all: semaphore.NewWeighted(mostProbes), slow: semaphore.NewWeighted(mostProbes / 2)}
-	t.lastReach.Store(&time.Time{})
+	t := &term{Registry: r, lease: flat.NewLeaseID(), keyUnchanged: modIs(checkerKey, elected),
+		allJobs: semaphore.NewWeighted(maxProbes), slowJobs: semaphore.NewWeighted(maxProbes / 2)}
+	t.lastAnswerAt.Store(&time.Time{})
 	return t
 }
 
-// serve takes the key from its holder, unless the term assists. It then checks until the key or the lease may be lost,
-// or nothing is left to check.
+// serve runs the term. Unless it is an assistant's term, serve first takes the checker's key. It then runs checks until
+// the key or the lease may be lost, or nothing is left to check.
 func (t *term) serve(ctx context.Context) error {
 	granted, grant := time.Now(), kv.Grant{ID: t.lease, TTL: paxos.LogTime(t.timing.lease.Milliseconds())}
 	if _, err := t.submit(ctx, grant); err != nil {
@@ -125,19 +127,19 @@ func (t *term) serve(ctx context.Context) error {
 		if err != nil || !taken.Succeeded {
 			return err
 		}
-		t.holds = modIs(checkerKey, taken.Revision)
+		t.keyUnchanged = modIs(checkerKey, taken.Revision)
 		t.Log.Infof("%s is the checker of services", t.Settings.ID)
 	}
 	defer t.jobs.Wait()
-	group, held := errgroup.WithContext(ctx)
-	group.Go(func() error { return t.keepLease(held, t.lease, granted) })
-	group.Go(func() error { return t.run(held) })
+	group, termCtx := errgroup.WithContext(ctx)
+	group.Go(func() error { return t.keepLease(termCtx, t.lease, granted) })
+	group.Go(func() error { return t.run(termCtx) })
 	return group.Wait()
 }
 
 // write applies an operation if the checker's key is unchanged, and the conditions hold.
 func (t *term) write(ctx context.Context, op kv.Op, conditions ...kv.Compare) (kv.Result, error) {
-	return t.submit(ctx, kv.Flat{Txn: kv.Txn{If: append(conditions, t.holds), Then: []kv.Op{op}}})
+	return t.submit(ctx, kv.Flat{Txn: kv.Txn{If: append(conditions, t.keyUnchanged), Then: []kv.Op{op}}})
 }
 
 func (r *Registry) submit(ctx context.Context, command any) (result kv.Result, _ error) {
@@ -148,8 +150,9 @@ func (r *Registry) submit(ctx context.Context, command any) (result kv.Result, _
 	return result, err
 }
 
-// keepLease fails as soon as the lease may have ended. It also fails in an outage, although leases do not end then:
-// reports cannot arrive during an outage, so that time must not count towards a removal.
+// keepLease renews the term's lease, and fails as soon as the lease may have ended. It also fails in an outage,
+// although leases do not end then: reports cannot arrive during an outage, so that time must not count towards a
+// removal.
 func (t *term) keepLease(ctx context.Context, lease kv.LeaseID, renewed time.Time) (err error) {
 	for err == nil && sleep.For(ctx, t.timing.lease/4) {
 		attempt, cancel := context.WithDeadline(ctx, renewed.Add(t.timing.lease))
@@ -170,19 +173,19 @@ func (t *term) run(ctx context.Context) error {
 		if len(work) == 0 {
 			return errTermOver
 		}
-		t.observe(work)
+		t.updateStates(work)
 		t.startSweep(ctx)
-		several, cutOff := t.judgeReach()
+		manyHosts, cutOff := t.checkReachability()
 		if cutOff {
-			t.setTrouble(&t.checkerTrouble, errCutOff)
+			t.setProblem(&t.checkerProblem, errCutOff)
 		} else {
-			t.setTrouble(&t.checkerTrouble, nil)
+			t.setProblem(&t.checkerProblem, nil)
 		}
 		for version, state := range t.checks {
 			if cutOff && state.host != "" {
-				state.criticalSince = time.Time{} // or the first host that recovers would get the others removed
+				state.criticalSince = time.Time{} // or one host's recovery would get all others removed
 			}
-			t.startJob(ctx, work[version], version.at, state, several)
+			t.startJob(ctx, work[version], version.index, state, manyHosts)
 		}
 		if !sleep.For(ctx, t.timing.tick) {
 			return errTermOver
@@ -192,13 +195,13 @@ func (t *term) run(ctx context.Context) error {
 
 // findWork returns the checks of this term, each with its instance.
 func (t *term) findWork(table *Table) map[checkVersion]*Instance {
-	if uint64(table.checker.Mod) > t.holds.Number {
+	if uint64(table.checker.Mod) > t.keyUnchanged.Number {
 		return nil
 	}
 	work := make(map[checkVersion]*Instance, len(t.checks))
 	if t.assists {
 		for version := range table.findings {
-			if i := table.questioned(version); i != nil {
+			if i := table.instanceToAssist(version); i != nil {
 				work[version] = i
 			}
 		}
@@ -212,33 +215,33 @@ func (t *term) findWork(table *Table) map[checkVersion]*Instance {
 	return work
 }
 
-// observe keeps a state for each of the checks, and for no other.
-func (t *term) observe(work map[checkVersion]*Instance) {
+// updateStates keeps a checkState for each check in work, and drops all other states.
+func (t *term) updateStates(work map[checkVersion]*Instance) {
 	now, checks := time.Now(), make(map[checkVersion]*checkState, len(work))
 	for version, i := range work {
-		state, result := t.checks[version], i.Results[version.at]
+		state, result := t.checks[version], i.Results[version.index]
 		if state == nil {
-			state = &checkState{host: i.probedHost(i.Checks[version.at]), streak: resumeStreak(result)}
+			state = &checkState{host: i.probedHost(i.Checks[version.index]), streak: resumeStreak(result)}
 		}
 		if result.Status() != Critical {
 			state.criticalSince = time.Time{}
-		} else if state.criticalSince.IsZero() || state.lastWell != result.lastWell {
-			state.criticalSince, state.lastWell = now, result.lastWell
+		} else if state.criticalSince.IsZero() || state.lastHealthy != result.lastHealthy {
+			state.criticalSince, state.lastHealthy = now, result.lastHealthy
 		}
 		checks[version] = state
 	}
 	t.checks = checks
 }
 
-// judgeReach reports whether the checker probes several hosts, and whether the last probes have reached none of them.
-// In that case the checker is probably cut off itself.
-func (t *term) judgeReach() (several, cutOff bool) {
+// checkReachability reports whether the checker probes several hosts, and whether the last probes have reached none of
+// them. In that case the checker is probably cut off itself.
+func (t *term) checkReachability() (manyHosts, cutOff bool) {
 	first, cutOff := "", true
 	for _, state := range t.checks {
 		if state.host != "" {
 			first = cmp.Or(first, state.host)
-			several, cutOff = several || state.host != first, cutOff && state.unreached.Load()
+			manyHosts, cutOff = manyHosts || state.host != first, cutOff && state.unreached.Load()
 		}
 	}
-	return several, several && cutOff
+	return manyHosts, manyHosts && cutOff
 }

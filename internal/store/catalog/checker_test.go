@@ -19,9 +19,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestAddressRule opens no socket.
+// TestAddressRule only calls refuseAddress, and opens no socket.
 func TestAddressRule(t *testing.T) {
-	s := newSite(t)
+	s := newTestRegistry(t)
 	s.IsOwn = func(to netip.AddrPort) bool { return to == netip.MustParseAddrPort("10.0.0.1:80") }
 	const always, unlisted = "metadata address", "--check-networks"
 	for networks, cases := range map[string]map[string]string{
@@ -50,7 +50,7 @@ func TestAddressRule(t *testing.T) {
 }
 
 func TestProbeResults(t *testing.T) {
-	s := newSite(t)
+	s := newTestRegistry(t)
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, password, _ := r.BasicAuth()
 		switch {
@@ -98,12 +98,12 @@ func TestProbeResults(t *testing.T) {
 	}
 }
 
-func (s *site) awaitStatus(id string, want Status) {
+func (s *testRegistry) awaitStatus(id string, want Status) {
 	s.t.Helper()
 	testutil.Until(s.t, id+" is "+string(want), func() bool { return s.find(id).Results[0].Reported == want })
 }
 
-func (s *site) checker() (id string) {
+func (s *testRegistry) checker() (id string) {
 	for _, k := range s.keys(kv.Span{Key: checkerKey}) {
 		id = k.Value
 	}
@@ -120,8 +120,8 @@ func TestCheckerWritesOnlyChangesAndHandsOver(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	s := newSite(t)
-	stopFirst := start(t, s.Registry)
+	s := newTestRegistry(t)
+	stopFirst := startRegistry(t, s.Registry)
 	s.register("web", "a", Check{ID: "http", HTTP: server.URL, Interval: time.Second})
 	s.awaitStatus("a", Passing)
 	mod := s.find("a").Results[0].mod
@@ -129,7 +129,7 @@ func TestCheckerWritesOnlyChangesAndHandsOver(t *testing.T) {
 	options, settings := s.Options, *s.Settings
 	settings.Settings = new(*settings.Settings)
 	settings.ID, options.Settings = "client2", &settings
-	start(t, New(options))
+	startRegistry(t, New(options))
 	stopFirst()
 	seen := probes.Load()
 	testutil.Until(t, "client2 probes", func() bool { return s.checker() == "client2" && probes.Load() > seen+1 })
@@ -138,25 +138,25 @@ func TestCheckerWritesOnlyChangesAndHandsOver(t *testing.T) {
 	}
 	failing.Store(true)
 	s.awaitStatus("a", Critical)
-	testutil.Must(t, s.Deregister(t.Context(), host7, "a"))
+	testutil.Must(t, s.Deregister(t.Context(), testCaller, "a"))
 	testutil.Until(t, "the checker gives up its key", func() bool { return s.checker() == "" })
-	s.wantNothingLeft()
+	s.wantNoKeysOrLeases()
 }
 
 func TestCheckerRemovesOnlyWhatStaysCritical(t *testing.T) {
 	t.Parallel()
-	s := newSite(t)
+	s := newTestRegistry(t)
 	closed := httptest.NewServer(nil)
 	closed.Close()
 	s.register("web", "living", Check{ID: "1", TTL: time.Hour, RemoveAfter: 1, Initial: Warning})
 	s.register("web", "lasting", Check{ID: "2", TTL: time.Hour})
 	s.register("web", "patient", Check{ID: "3", TTL: time.Hour, RemoveAfter: time.Hour})
 	s.register("web", "resting", Check{ID: "4", TTL: time.Hour, RemoveAfter: 1})
-	testutil.Must(t, s.SetMaintenance(t.Context(), host7, "resting", "why"))
+	testutil.Must(t, s.SetMaintenance(t.Context(), testCaller, "resting", "why"))
 	s.register("web", "silent", Check{ID: "5", TTL: time.Hour, RemoveAfter: 300 * time.Millisecond})
 	s.register("web", "closed",
 		Check{ID: "6", TCP: closed.Listener.Addr().String(), Interval: time.Hour, RemoveAfter: 1})
-	start(t, s.Registry)
+	startRegistry(t, s.Registry)
 	testutil.Until(t, "two are removed", func() bool { return s.find("silent") == nil && s.find("closed") == nil })
 	if list := NewTable(s.keys(Span(""))).Sorted(); len(list) != 4 {
 		t.Errorf("%d instances are left", len(list))
@@ -164,60 +164,60 @@ func TestCheckerRemovesOnlyWhatStaysCritical(t *testing.T) {
 }
 
 func TestRecoveryBetweenTwoTicksRestartsTheRemovalTimer(t *testing.T) {
-	s := newSite(t)
+	s := newTestRegistry(t)
 	s.register("web", "a", Check{ID: "beat", TTL: time.Hour, RemoveAfter: time.Hour})
 	table, checker := NewTable(s.keys(Span(""))), &term{}
 	since := func() time.Time {
-		checker.observe(checker.findWork(table))
+		checker.updateStates(checker.findWork(table))
 		i := table.Sorted()[0]
 		return checker.checks[checkVersion{i.key(), i.Mod, 0}].criticalSince
 	}
 	report := func(status Status, output string) {
-		testutil.Must(t, s.Report(t.Context(), host7, "beat", status, output))
+		testutil.Must(t, s.Report(t.Context(), testCaller, "beat", status, output))
 		table.apply(&s.keys(Span(""))[1])
 	}
 	first := since()
 	if report(Critical, "another output"); since() != first {
-		t.Error("a further failure restarts the count")
+		t.Error("a second failure restarted the removal timer")
 	}
 	report(Passing, "")
 	if report(Critical, ""); !since().After(first) {
-		t.Error("the count goes on")
+		t.Error("a recovery did not restart the removal timer")
 	}
 }
 
-// unreachable is a host without a route to any other.
-type unreachable struct{ network.System }
+// unreachableSystem is a network.System whose dials all fail for lack of a route.
+type unreachableSystem struct{ network.System }
 
-func (unreachable) Dial(context.Context, netip.AddrPort) (net.Conn, error) {
+func (unreachableSystem) Dial(context.Context, netip.AddrPort) (net.Conn, error) {
 	return nil, syscall.EHOSTUNREACH
 }
 
-func TestCheckerThatReachesNobodyRemovesNothing(t *testing.T) {
+func TestCutOffCheckerRemovesNoInstance(t *testing.T) {
 	t.Parallel()
-	s := newSite(t)
-	s.timing.leastRemoval = 0
-	s.Network = network.New(unreachable{s.Network.System})
+	s := newTestRegistry(t)
+	s.timing.minRemoveAfter = 0
+	s.Network = network.New(unreachableSystem{s.Network.System})
 	for _, target := range []string{"127.0.0.2:9", "127.0.0.3:9"} {
 		s.register("web", target, Check{ID: target, TCP: target, Interval: time.Second, RemoveAfter: 1})
 	}
-	start(t, s.Registry)
-	testutil.Until(t, "the checker says so", func() bool { return errors.Is(s.Trouble(), errCutOff) })
+	startRegistry(t, s.Registry)
+	testutil.Until(t, "the checker reports that it is cut off", func() bool { return errors.Is(s.Trouble(), errCutOff) })
 	if list := NewTable(s.keys(Span(""))).Sorted(); len(list) != 2 {
 		t.Errorf("%d instances are left", len(list))
 	}
 }
 
-func TestRemovalNeedsTheKeyAWholeProbeAndALateAnswer(t *testing.T) {
-	s := newSite(t)
+func TestRemovalNeedsCheckerKeyFinishedProbeAndRecentAnswer(t *testing.T) {
+	s := newTestRegistry(t)
 	server := httptest.NewServer(http.NotFoundHandler())
 	defer server.Close()
 	s.register("web", "a", Check{ID: "http", HTTP: server.URL, Interval: time.Second, RemoveAfter: 1})
 	elected := s.do(kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: checkerKey}}}}}).Revision
-	removes := func(ctx context.Context, checker *term, several bool) bool {
+	removes := func(ctx context.Context, checker *term, manyHosts bool) bool {
 		for range 2 { // the first job may write a status
 			if i := s.find("a"); i != nil {
-				checker.startJob(ctx, i, 0, &checkState{criticalSince: time.Now().Add(-time.Hour)}, several)
+				checker.startJob(ctx, i, 0, &checkState{criticalSince: time.Now().Add(-time.Hour)}, manyHosts)
 				checker.jobs.Wait()
 			}
 		}
@@ -227,9 +227,9 @@ func TestRemovalNeedsTheKeyAWholeProbeAndALateAnswer(t *testing.T) {
 		t.Fatal("a former checker has changed the instance")
 	}
 	reachable := s.Network
-	s.Network = network.New(unreachable{reachable.System})
+	s.Network = network.New(unreachableSystem{reachable.System})
 	checker := s.newTerm(elected)
-	checker.lastReach.Store(new(time.Now().Add(-time.Hour)))
+	checker.lastAnswerAt.Store(new(time.Now().Add(-time.Hour)))
 	if removes(t.Context(), checker, true) {
 		t.Fatal("a checker that has reached nobody for long has removed the instance")
 	}
@@ -239,18 +239,19 @@ func TestRemovalNeedsTheKeyAWholeProbeAndALateAnswer(t *testing.T) {
 		t.Fatal("a probe that was cut short has removed the instance")
 	}
 	s.Network = reachable
-	if s.timing.leastRemoval = time.Minute; !removes(t.Context(), checker, true) {
-		t.Error("the instance stays")
+	if s.timing.minRemoveAfter = time.Minute; !removes(t.Context(), checker, true) {
+		t.Error("the instance was not removed")
 	}
 }
 
 func TestSilentHostsDoNotBlockOtherProbes(t *testing.T) {
-	s := newSite(t)
+	s := newTestRegistry(t)
 	server := httptest.NewServer(nil)
 	defer server.Close()
 	s.register("web", "a", Check{ID: "tcp", TCP: server.Listener.Addr().String(), Interval: time.Second})
 	checker, silent, answering := s.newTerm(1), &checkState{}, &checkState{}
-	testutil.Must(t, checker.slow.Acquire(t.Context(), mostProbes/2), checker.all.Acquire(t.Context(), mostProbes/2))
+	testutil.Must(t, checker.slowJobs.Acquire(t.Context(), maxProbes/2),
+		checker.allJobs.Acquire(t.Context(), maxProbes/2))
 	silent.wasSilent = true
 	checker.startJob(t.Context(), s.find("a"), 0, silent, false)
 	checker.startJob(t.Context(), s.find("a"), 0, answering, false)
@@ -262,11 +263,11 @@ func TestSilentHostsDoNotBlockOtherProbes(t *testing.T) {
 }
 
 func TestTermEndsWhenItsLeaseIsNotRenewed(t *testing.T) {
-	s := newSite(t)
+	s := newTestRegistry(t)
 	s.timing.lease = 40 * time.Millisecond
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	defer cancel()
 	if err := s.newTerm(1).keepLease(ctx, flat.NewLeaseID(), time.Now()); err == nil {
-		t.Error("the term goes on")
+		t.Error("keepLease succeeded for a lease that does not exist")
 	}
 }

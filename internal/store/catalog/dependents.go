@@ -19,9 +19,9 @@ import (
 // Dependent is a lease that ends when one of its checks is critical or gone, such as a session of Consul. Its JSON is
 // stored on disk.
 //
-// It has a record key, and a key for each check, called a bond. A write that changes a check's condition deletes the
-// check's bonds. So the store shows that a check has failed even after it has recovered, and any client service can end
-// the lease.
+// It is stored as a record key, and one marker key for each check, called a bond. A write that changes a check's
+// condition deletes the check's bonds. So a missing bond shows that a check has failed, even after the check has
+// recovered, and any client service can end the lease.
 type Dependent struct {
 	Lease  kv.LeaseID `json:"lease"`
 	Node   string     `json:"node"`
@@ -32,13 +32,13 @@ type Dependent struct {
 }
 
 const (
-	// mostBonds bounds the checks of a Dependent.
-	mostBonds = 64
-	// mostRevocations is how many dependents a write revokes before it answers. The reaper revokes the others.
-	mostRevocations = 16
+	// maxBonds is the maximum number of checks of a Dependent.
+	maxBonds = 64
+	// maxRevocations is how many dependents a write revokes before it answers. runReaper revokes the others.
+	maxRevocations = 16
 )
 
-// condition is what a check means to its dependents.
+// condition is the state of a check, as far as its dependents are concerned.
 type condition byte
 
 const (
@@ -64,9 +64,9 @@ func (i *Instance) conditions() map[string]condition {
 		return nil
 	}
 	all := conditionsOf(i.OwnChecks())
-	delete(all, maintenancePrefix+i.ID) // it is never healthy
+	delete(all, maintenancePrefix+i.ID) // the maintenance check is never healthy
 	for _, c := range i.Node.Checks {
-		delete(all, c.ID) // or the right to one service could end the dependents of its node's check
+		delete(all, c.ID) // else the right to one service could end the dependents of its node's check
 	}
 	return all
 }
@@ -90,8 +90,8 @@ func (r *Registry) Bind(ctx context.Context, by store.Caller, d Dependent) ([]kv
 	switch d.Checks = slices.Compact(slices.Sorted(slices.Values(d.Checks))); {
 	case len(d.Checks) == 0:
 		return nil, nil
-	case len(d.Checks) > mostBonds:
-		return nil, serve.Invalid(fmt.Errorf("a session may name %d checks, not %d", mostBonds, len(d.Checks)), "")
+	case len(d.Checks) > maxBonds:
+		return nil, serve.Invalid(fmt.Errorf("a session may name %d checks, not %d", maxBonds, len(d.Checks)), "")
 	case r.lacksUser(by):
 		return nil, serve.Invalid(fmt.Errorf("a session with checks is refused: %w", errNoUser), "")
 	}
@@ -101,13 +101,13 @@ func (r *Registry) Bind(ctx context.Context, by store.Caller, d Dependent) ([]kv
 	}
 	puts := []kv.Op{{Put: record}}
 	for _, id := range d.Checks {
-		// Programs look for Consul's texts.
-		switch now, err := r.readCondition(ctx, Caller{by, Node{Name: d.Node}}, id); {
+		// Programs match on these error texts of Consul.
+		switch state, err := r.readCondition(ctx, Caller{by, Node{Name: d.Node}}, id); {
 		case err != nil:
 			return nil, err
-		case now == missing:
+		case state == missing:
 			return nil, errors.New("Missing check '" + id + "' registration on node " + d.Node)
-		case now == failing:
+		case state == failing:
 			return nil, errors.New("Check '" + id + "' is in critical state")
 		}
 		puts = append(puts, kv.Op{Put: &kv.Put{Key: d.bondKey(id), Lease: d.Lease}})
@@ -115,10 +115,10 @@ func (r *Registry) Bind(ctx context.Context, by store.Caller, d Dependent) ([]kv
 	return puts, nil
 }
 
-// cutBonds returns the operations that delete the bonds of a node's checks whose conditions differ. A lease that ends
-// changes a condition without a write, so the recovery of a check deletes its bonds too. The operations first read some
-// bonds of each check that fails, for revokeDependents.
-func cutBonds(node string, before, after map[string]condition) (ops []kv.Op) {
+// deleteBondsOps returns the operations that delete the bonds of those checks of a node whose conditions differ. A
+// check can fail without a write, when its lease ends, so the recovery of a check deletes its bonds too. For each check
+// that fails, the operations first read some of its bonds, for revokeDependents.
+func deleteBondsOps(node string, before, after map[string]condition) (ops []kv.Op) {
 	all := map[string]condition{}
 	maps.Copy(all, before)
 	maps.Copy(all, after)
@@ -127,17 +127,17 @@ func cutBonds(node string, before, after map[string]condition) (ops []kv.Op) {
 		if before[id] == after[id] {
 			continue
 		} else if before[id] == healthy {
-			ops = append(ops, kv.Op{Range: &kv.Range{Span: bonds, Limit: mostRevocations}})
+			ops = append(ops, kv.Op{Range: &kv.Range{Span: bonds, Limit: maxRevocations}})
 		}
 		ops = append(ops, kv.Op{Delete: &kv.Delete{Span: bonds}})
 	}
 	return ops
 }
 
-// revokeDependents revokes the leases of the bonds that a write has read with cutBonds.
+// revokeDependents revokes the leases of the bonds that a write has read with deleteBondsOps.
 func (r *Registry) revokeDependents(ctx context.Context, written kv.Result) {
 	bonds := keysOf(written.Responses)
-	for _, bond := range bonds[:min(len(bonds), mostRevocations)] {
+	for _, bond := range bonds[:min(len(bonds), maxRevocations)] {
 		if r.revoke(ctx, bond.Lease) != nil {
 			return // the reaper revokes the rest
 		}
@@ -179,14 +179,14 @@ func (all *dependents) apply(k *kv.KeyValue) {
 	}
 }
 
-// suspects returns the dependents that lack a bond or a healthy check in the table.
+// suspects returns the dependents that should probably end: in this table, they lack a bond or a healthy check.
 func (t *Table) suspects() (list []Dependent) {
 	if len(t.dependents.records) == 0 {
 		return nil
 	}
 	checks := map[string]map[string]condition{} // by the node's segment
 	for _, d := range t.dependents.records {
-		checks[nameSegment(d.Node)] = conditionsOf(t.recorded[nameSegment(d.Node)].Checks)
+		checks[nameSegment(d.Node)] = conditionsOf(t.storedNodes[nameSegment(d.Node)].Checks)
 	}
 	for _, instances := range t.services {
 		for _, i := range instances {

@@ -12,12 +12,13 @@ import (
 	"paxos/internal/store/flat"
 )
 
-// ExternalRegistration is a node that does not register itself, such as a hosted database.
+// ExternalRegistration describes a node that does not register itself, such as a hosted database.
 type ExternalRegistration struct {
 	Node     Node
 	KeepNode bool        // an existing external node keeps its addresses and metadata
 	Service  *Definition // or nil
-	// Checks are added, or replace those of their IDs. The key is the ID of their instance, or "" for the node.
+	// Checks are added, or replace the checks with the same IDs. The key is the ID of their instance, or "" for the
+	// node.
 	Checks map[string][]StaticCheck
 }
 
@@ -71,12 +72,12 @@ func (r *Registry) RegisterExternal(ctx context.Context, caller store.Caller, e 
 	return err
 }
 
-// validate checks the name of the node and the checks. It also cuts their outputs.
+// validate checks the name of the node and the checks. It also truncates their outputs.
 func (e *ExternalRegistration) validate() error {
 	err := validName("Node", e.Node.Name)
 	for _, checks := range e.Checks {
 		for at, c := range checks {
-			checks[at].Output = clip(c.Output)
+			checks[at].Output = truncateOutput(c.Output)
 			err = cmp.Or(err, validCheckID(c.ID), c.Status.Validate())
 		}
 	}

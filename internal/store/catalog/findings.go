@@ -26,15 +26,15 @@ const assistantsWait = 2 * time.Second
 // A finding is attached to the lease of the term that wrote it, so a dead assistant's finding soon expires.
 type finding struct {
 	outcome
-	term kv.LeaseID
+	term kv.LeaseID // that term's lease
 }
 
 // findings are indexed by check, and then by the id of the client service.
 type findings map[checkVersion]map[string]finding
 
-// findingKey returns a key that ends with NAME/NODE/ID/MOD/AT/CLIENT.
+// findingKey returns the key of a client service's finding. It ends with NAME/NODE/ID/MOD/INDEX/CLIENT.
 func (v checkVersion) findingKey(client string) string {
-	return fmt.Sprintf("%s%s/%d/%d/%s", findingsKey, strings.TrimPrefix(v.key, servicesKey), v.mod, v.at, client)
+	return fmt.Sprintf("%s%s/%d/%d/%s", findingsKey, strings.TrimPrefix(v.key, servicesKey), v.mod, v.index, client)
 }
 
 func (all findings) apply(k *kv.KeyValue) {
@@ -58,19 +58,20 @@ func (all findings) apply(k *kv.KeyValue) {
 	all[version][client] = f
 }
 
-// questioned returns the instance of check v if the checker has published a finding for it, and so wants assistance.
-// Otherwise it returns nil.
-func (t *Table) questioned(v checkVersion) *Instance {
-	_, asked := t.findings[v][t.checker.Value]
-	if i := t.checked[v.key]; asked && i != nil && i.Mod == v.mod && v.at < len(i.Checks) && i.Checks[v.at].isProbe() {
+// instanceToAssist returns the instance of check v if the checker has published a finding for it, and so wants
+// assistance. Otherwise it returns nil.
+func (t *Table) instanceToAssist(v checkVersion) *Instance {
+	_, published := t.findings[v][t.checker.Value]
+	if i := t.checked[v.key]; published && i != nil && i.Mod == v.mod && v.index < len(i.Checks) &&
+		i.Checks[v.index].isProbe() {
 		return i
 	}
 	return nil
 }
 
-func (t *Table) asksForHelp() bool {
+func (t *Table) needsAssistants() bool {
 	for version := range t.findings {
-		if t.questioned(version) != nil {
+		if t.instanceToAssist(version) != nil {
 			return true
 		}
 	}
@@ -126,11 +127,11 @@ func (t *term) startSweep(ctx context.Context) {
 	})
 }
 
-// consult returns the outcome with the highest reach, among the checker's own and its assistants'. confirmed reports
-// whether the evidence allows a removal. An answer from the instance always does. Without an answer, two client
-// services must have probed, unless there is only one. If the checker has only just asked, consult waits for the
-// assistants.
-func (j *job) consult(ctx context.Context, own outcome, justAsked bool) (best outcome, confirmed bool) {
+// bestOutcome returns the outcome of the probe that got furthest, among the checker's own and its assistants'.
+// confirmed reports whether the evidence allows a removal. An answer from the instance always does. Without an answer,
+// two client services must have probed, unless there is only one. If the checker has only just published its finding,
+// bestOutcome waits for the assistants.
+func (j *job) bestOutcome(ctx context.Context, own outcome, justPublished bool) (best outcome, confirmed bool) {
 	if own.Reach == answered {
 		return own, true
 	}
@@ -140,22 +141,22 @@ func (j *job) consult(ctx context.Context, own outcome, justAsked bool) (best ou
 		j.Look(func(t *Table) { others = maps.Clone(t.findings[j.version]) })
 		delete(others, string(j.Settings.ID))
 		best = own
-		witnesses := 0
+		probers := 0
 		if own.Reach != unprobed {
-			witnesses++
+			probers++
 		}
 		for _, client := range slices.Sorted(maps.Keys(others)) { // sorted, so that a disagreement does not flap
 			f := others[client]
 			if f.Reach != unprobed {
-				witnesses++
+				probers++
 			}
 			if f.Reach > best.Reach {
 				best = f.outcome
 			}
 		}
-		if !justAsked || best.Reach == answered || len(others) >= peers || !time.Now().Before(deadline) ||
+		if !justPublished || best.Reach == answered || len(others) >= peers || !time.Now().Before(deadline) ||
 			!sleep.For(ctx, j.timing.tick) {
-			return best, best.Reach == answered || witnesses >= min(2, peers+1)
+			return best, best.Reach == answered || probers >= min(2, peers+1)
 		}
 	}
 }

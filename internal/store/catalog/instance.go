@@ -64,7 +64,7 @@ type Weights struct {
 	Warning int `json:"warning"`
 }
 
-// Endpoint is a further address of an instance.
+// Endpoint is an additional address of an instance.
 type Endpoint struct {
 	Address string `json:"address"`
 	Port    int    `json:"port"`
@@ -78,7 +78,7 @@ type Check struct {
 	Notes string `json:"notes,omitempty"`
 	// Initial is the status of a new check. "" stands for Critical.
 	Initial Status `json:"-"`
-	// RemoveAfter is how long the check may be critical before the checker removes the instance. 0 is for ever.
+	// RemoveAfter is how long the check may be critical before the checker removes the instance. 0 means never.
 	RemoveAfter time.Duration `json:"removeAfter,omitempty"`
 	TTL         time.Duration `json:"ttl,omitempty"`
 
@@ -120,8 +120,8 @@ type Result struct {
 
 	mod   kv.Revision
 	lease kv.LeaseID
-	// lastWell is the last revision at which a Table has seen the check set to another status than Critical.
-	lastWell kv.Revision
+	// lastHealthy is the last revision at which a Table has seen the check set to a status other than Critical.
+	lastHealthy kv.Revision
 }
 
 // Status returns the status of the check.
@@ -132,7 +132,7 @@ func (r Result) Status() Status { return cmp.Or(r.Reported, Critical) }
 type Instance struct {
 	Definition
 	Results []Result // in the order of Checks
-	// Lease ends the registration when it ends. It is 0 for a registration that lasts.
+	// When Lease ends, the instance is removed. It is 0 for a permanent registration.
 	Lease       kv.LeaseID
 	Create, Mod kv.Revision // of the definition
 }
@@ -174,7 +174,7 @@ func (i *Instance) clone() *Instance {
 	return &c
 }
 
-// setCheck adds a check, or replaces the one of its ID. A replaced check keeps its status.
+// setCheck adds a check, or replaces the check with the same ID. A replaced check keeps its status.
 func (i *Instance) setCheck(c Check) {
 	at := i.findCheck(c.ID)
 	if at < 0 {
@@ -195,7 +195,7 @@ func (i *Instance) setHealth(health *Result) {
 	c := Check{ID: healthPrefix + i.ID, Name: "Reported by the registrant"}
 	if health != nil {
 		i.setCheck(c)
-		i.Results[i.findCheck(c.ID)] = Result{Reported: health.Reported, Output: clip(health.Output)}
+		i.Results[i.findCheck(c.ID)] = Result{Reported: health.Reported, Output: truncateOutput(health.Output)}
 	} else if at := i.findCheck(c.ID); at >= 0 {
 		i.removeCheck(at)
 	}

@@ -7,34 +7,34 @@ import (
 	"paxos/internal/kv"
 )
 
-// Aspects is a set of the things that a change of the catalog can concern. The output of a TTL check or a probe is not
-// among them: many programs send a new one with every report.
+// Aspects is a bit set of the kinds of change to the catalog. The output of a TTL check or a probe is not an aspect,
+// because many programs send a new output with every report.
 type Aspects byte
 
 // The aspects.
 const (
-	// OfServices is which instances exist, and their names, addresses, tags and so on.
+	// OfServices covers the set of instances, and their names, addresses, tags and so on.
 	OfServices Aspects = 1 << iota
-	// OfServiceChecks is which checks the instances have, and their statuses.
+	// OfServiceChecks covers the checks of instances, and their statuses.
 	OfServiceChecks
-	// OfNodes is the addresses and the metadata of nodes.
+	// OfNodes covers the addresses and the metadata of nodes.
 	OfNodes
-	// OfNodeChecks is which checks the nodes have, and their statuses.
+	// OfNodeChecks covers the checks of nodes, and their statuses.
 	OfNodeChecks
-	// OfNodeList is which nodes exist. One event tells only that this may have changed.
+	// OfNodeList covers the set of nodes. A single event shows only that this set may have changed.
 	OfNodeList
 
 	OfChecks = OfServiceChecks | OfNodeChecks
 	OfHealth = OfServices | OfNodes | OfChecks
 )
 
-// Interest is the changes that a blocking read waits for.
+// Interest selects the changes that a blocking read waits for.
 type Interest struct {
 	Aspects Aspects
 	Node    string // "" for all nodes
 }
 
-// Matches reports whether an event of a key in Span("") is such a change. The event must have its Prev.
+// Matches reports whether the interest selects an event of a key in Span(""). The event must have its Prev.
 func (in Interest) Matches(e *kv.Event) bool {
 	segments := strings.Split(strings.TrimPrefix(e.KV.Key, servicesKey), "/")
 	if len(segments) < 2 || in.Node != "" && segments[1] != nameSegment(in.Node) {
@@ -47,6 +47,7 @@ func (in Interest) Matches(e *kv.Event) bool {
 		before = &kv.KeyValue{}
 	}
 	switch len(segments) {
+	// Two segments are the key of a node, three that of a definition, and four that of a check's result.
 	case 2:
 		return in.Aspects&(OfNodeList|nodeChanges(readNode(before).Node, readNode(&e.KV).Node)) != 0
 	case 3:
@@ -81,7 +82,7 @@ func instanceChanges(before, after *Instance) Aspects {
 		OfServices.ifUnequal(before.serviceOnly(), after.serviceOnly())
 }
 
-// checkSummary returns what a list of checks shows of an instance, or nil if the instance has no check.
+// checkSummary returns the fields of an instance that appear in a list of checks, or nil if the instance has no check.
 func (i *Instance) checkSummary() any {
 	if i == nil {
 		return nil

@@ -15,17 +15,17 @@ import (
 // job is one probe of a check, a removal of its instance, or both. A check has one job at a time.
 type job struct {
 	*term
-	instance *Instance
-	version  checkVersion
-	state    *checkState
-	overdue  bool // whether the instance's removal is due
-	several  bool // whether the checker probes several hosts
+	instance  *Instance
+	version   checkVersion
+	state     *checkState
+	overdue   bool // whether the instance's removal is due
+	manyHosts bool // whether the checker probes several hosts
 }
 
 // startJob starts a probe or a removal if one is due.
-func (t *term) startJob(ctx context.Context, i *Instance, at int, state *checkState, several bool) {
+func (t *term) startJob(ctx context.Context, i *Instance, at int, state *checkState, manyHosts bool) {
 	c, now := i.Checks[at], time.Now()
-	removeAfter := max(c.RemoveAfter, t.timing.leastRemoval)
+	removeAfter := max(c.RemoveAfter, t.timing.minRemoveAfter)
 	overdue := c.RemoveAfter != 0 && i.MaintenanceReason() == "" && !state.criticalSince.IsZero() &&
 		now.Sub(state.criticalSince) >= removeAfter
 	if now.Before(state.nextProbe) || !c.isProbe() && !overdue || !state.busy.CompareAndSwap(false, true) {
@@ -34,25 +34,27 @@ func (t *term) startJob(ctx context.Context, i *Instance, at int, state *checkSt
 	if state.nextProbe = now.Add(c.Interval - t.timing.tick/2); c.RemoveAfter != 0 && c.Interval > removeAfter {
 		state.nextProbe = now.Add(removeAfter)
 	}
-	j := &job{t, i, checkVersion{i.key(), i.Mod, at}, state, overdue, several}
+	j := &job{t, i, checkVersion{i.key(), i.Mod, at}, state, overdue, manyHosts}
 	t.jobs.Go(func() {
 		defer state.busy.Store(false)
 		if c.isProbe() {
 			j.runProbe(ctx, c)
 		} else {
-			withPlace(ctx, t.all, func() { j.remove(ctx) })
+			withSemaphore(ctx, t.allJobs, func() { j.remove(ctx) })
 		}
 	})
 }
 
-// withPlace calls do while it holds one of the places, unless ctx ends first.
-func withPlace(ctx context.Context, places *semaphore.Weighted, do func()) {
-	if places.Acquire(ctx, 1) == nil {
-		defer places.Release(1)
+// withSemaphore calls do while it holds one unit of sem, unless ctx ends first.
+func withSemaphore(ctx context.Context, sem *semaphore.Weighted, do func()) {
+	if sem.Acquire(ctx, 1) == nil {
+		defer sem.Release(1)
 		do()
 	}
 }
 
+// runProbe probes the check and publishes the finding. The checker, unlike an assistant, then records the best outcome,
+// and removes the instance if that is due.
 func (j *job) runProbe(ctx context.Context, c Check) {
 	var own outcome
 	var first bool
@@ -62,18 +64,18 @@ func (j *job) runProbe(ctx context.Context, c Check) {
 		}
 	}
 	if j.state.wasSilent {
-		withPlace(ctx, j.slow, func() { withPlace(ctx, j.all, probe) })
+		withSemaphore(ctx, j.slowJobs, func() { withSemaphore(ctx, j.allJobs, probe) })
 	} else {
-		withPlace(ctx, j.all, probe)
+		withSemaphore(ctx, j.allJobs, probe)
 	}
 	if j.state.wasSilent = own.Reach == silent; j.assists {
 		return
 	}
-	best, confirmed := j.consult(ctx, own, first)
+	best, confirmed := j.bestOutcome(ctx, own, first)
 	if j.state.unreached.Store(best.Reach <= silent); best.Reach > silent {
-		j.lastReach.Store(new(time.Now()))
+		j.lastAnswerAt.Store(new(time.Now()))
 	}
-	withPlace(ctx, j.all, func() {
+	withSemaphore(ctx, j.allJobs, func() {
 		j.record(ctx, c, best.Result)
 		if best.Reported == Critical && j.overdue && confirmed {
 			j.remove(ctx)
@@ -81,23 +83,23 @@ func (j *job) runProbe(ctx context.Context, c Check) {
 	})
 }
 
-// outputPause bounds the writes of a check whose status stays while its output keeps changing.
+// outputPause is the minimum time between writes of a check whose output changes while its status stays the same.
 const outputPause = 30 * time.Second
 
 // record counts a probe, and writes its result if it is the check's first or differs from the stored one.
 func (j *job) record(ctx context.Context, c Check, result Result) {
-	i, was := j.instance, j.instance.Results[j.version.at]
+	i, was := j.instance, j.instance.Results[j.version.index]
 	result.Reported = j.state.streak.count(c, result.Reported)
-	hasNewOutput := result.Output != was.Output && time.Since(j.state.written) >= outputPause
+	hasNewOutput := result.Output != was.Output && time.Since(j.state.writtenAt) >= outputPause
 	if result.Reported != "" && (result.Reported != was.Reported || was.Output == "" || hasNewOutput) {
-		j.state.written = time.Now()
+		j.state.writtenAt = time.Now()
 		put := &kv.Put{Key: resultKey(i.key(), c.ID), Value: encode(result), Lease: i.Lease}
 		op := kv.Op{Put: put}
 		if result.Reported == Critical {
 			bonds := &kv.Delete{Span: kv.Prefix(bondsKey(i.Node.Name, c.ID))}
 			op = kv.Op{Txn: &kv.Txn{Then: []kv.Op{op, {Delete: bonds}}}}
 		}
-		_, _ = j.write(ctx, op, modIs(i.key(), i.Mod)) // or the next probe writes
+		_, _ = j.write(ctx, op, modIs(i.key(), i.Mod)) // if this fails, the next probe writes the result
 	}
 }
 
@@ -105,14 +107,14 @@ func (j *job) record(ctx context.Context, c Check, result Result) {
 // unless one of these hosts has answered lately.
 func (j *job) remove(ctx context.Context) {
 	i := j.instance
-	if j.several && slices.ContainsFunc(i.Checks, Check.isProbe) &&
-		time.Since(*j.lastReach.Load()) >= j.timing.leastRemoval {
+	if j.manyHosts && slices.ContainsFunc(i.Checks, Check.isProbe) &&
+		time.Since(*j.lastAnswerAt.Load()) >= j.timing.minRemoveAfter {
 		return
 	}
 	// If this fails, the removal is due again.
-	if j.asUser(ctx, true, func(by store.Caller) error { return j.commit(ctx, by, i, nil, j.holds) }) == nil {
+	if j.asUser(ctx, true, func(by store.Caller) error { return j.commit(ctx, by, i, nil, j.keyUnchanged) }) == nil {
 		j.Log.Warnf("removed the instance %q of %q at %s: its check %q was critical for too long", i.ID, i.Name,
-			i.origin(), i.Checks[j.version.at].ID)
+			i.origin(), i.Checks[j.version.index].ID)
 	}
 }
 
@@ -123,7 +125,7 @@ type streak struct{ successes, failures int }
 const longStreak = math.MaxUint16
 
 // resumeStreak returns the streak with which a checker takes over a check. As in Consul, the first probe of a new check
-// sets its status at once. A check has an output from then on.
+// sets its status at once. A check without an output has never been probed.
 func resumeStreak(stored Result) streak {
 	switch {
 	case stored.Output == "":
@@ -134,7 +136,7 @@ func resumeStreak(stored Result) streak {
 	return streak{}
 }
 
-// count adds a probe. It returns the check's status, or "" if that stays as it is.
+// count adds a probe to the streak. It returns the check's new status, or "" if the status does not change.
 func (s *streak) count(c Check, probed Status) Status {
 	if probed != Critical {
 		if *s = (streak{successes: s.successes + 1}); s.successes < c.SuccessBeforePassing {

@@ -27,7 +27,8 @@ import (
 	"paxos/internal/kv"
 )
 
-// Prefix begins the subjects of the catalog. The user of --catalog-user needs the right to read and write it.
+// Prefix is the prefix of the catalog's subjects, the names on which rights are granted. The user of --catalog-user
+// needs the right to read and write it.
 const Prefix = "_catalog/"
 
 var (
@@ -41,7 +42,7 @@ var (
 	recordsKey    = dependentsKey + "d/"
 )
 
-// subject returns the prefix whose rights are those of a service, or of all services if name is "".
+// subject returns the prefix on which the rights to a service are granted, or to all services if name is "".
 func subject(name string) string {
 	if name == "" {
 		return Prefix + "s/"
@@ -70,7 +71,7 @@ func resultKey(definitionKey, checkID string) string {
 // nodeKey is inside the span of all services, so the right to read or write all services covers the nodes too.
 func nodeKey(name string) string { return nodesKey + nameSegment(name) }
 
-// publicNodeKey has the value of nodeKey, for a registrant who may read only one service.
+// publicNodeKey returns the key of a second copy of the node, for a registrant who may read only one service.
 func publicNodeKey(name string) string { return pointer(name, "n", "") }
 
 func servicePointer(node, id string) string { return pointer(node, "s", id) }
@@ -87,19 +88,19 @@ func (d *Dependent) bondKey(checkID string) string {
 	return bondsKey(d.Node, checkID) + d.Lease.String()
 }
 
-// bondsKey begins the keys of a check's bonds.
+// bondsKey returns the prefix of the keys of a check's bonds (see Dependent).
 func bondsKey(node, checkID string) string {
 	return dependentsKey + "b/" + nameSegment(node) + "/" + url.PathEscape(checkID) + "/"
 }
 
 // splitKey returns the service's segment and the definition's key of a key in Span(""), or "" and "" for another key.
 func splitKey(key string) (segment, definitionKey string) {
-	rest, ours := strings.CutPrefix(key, servicesKey)
+	rest, isService := strings.CutPrefix(key, servicesKey)
 	segment, _, _ = strings.Cut(rest, "/")
 	switch depth := strings.Count(rest, "/"); {
-	case ours && depth == 2:
+	case isService && depth == 2:
 		return segment, key
-	case ours && depth == 3:
+	case isService && depth == 3:
 		return segment, key[:strings.LastIndexByte(key, '/')]
 	}
 	return "", ""

@@ -25,11 +25,11 @@ const (
 	refusedPause = 5 * time.Second
 )
 
-// mirror is a copy of the whole catalog, from a learner that has caught up since its start. It stays as it is while the
-// store cannot be reached.
+// mirror is a copy of the whole catalog, read from a learner that has caught up since its start. It stays unchanged
+// while the store cannot be reached.
 type mirror struct {
-	changed chan struct{} // has a value after this client service has changed the catalog
-	// dependentsChanged has a value after a change of a table that has dependents.
+	changed chan struct{} // signalled after this client service has changed the catalog
+	// dependentsChanged is signalled after a change to a table that has dependents.
 	dependentsChanged chan struct{}
 
 	mu    sync.RWMutex
@@ -80,7 +80,7 @@ func (r *Registry) Look(read func(*Table)) bool {
 	return r.mirror.table != nil
 }
 
-// Run keeps the copy of the catalog, takes turns as the checker, and ends dependents, until ctx ends.
+// Run maintains the copy of the catalog, competes to be the checker, and revokes failed dependents, until ctx ends.
 func (r *Registry) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -91,14 +91,14 @@ func (r *Registry) Run(ctx context.Context) {
 		switch code := flat.CodeOf(err); {
 		case code == kv.FailUnauthenticated || code == kv.FailDenied:
 			pause, err = refusedPause, fmt.Errorf("%w: %w", errNoUser, err)
-			// A store with users whose programs need only keys has no trouble.
+			// A refusal is not a problem if nobody uses the catalog or has configured it.
 			if had := r.mirror.set(nil); had != nil && len(had.checked)+len(had.dependents.records) > 0 ||
 				r.Settings.DNSListen != "" || r.User != (store.Credentials{}) {
-				r.setTrouble(&r.copyTrouble, err)
+				r.setProblem(&r.copyProblem, err)
 			}
 		case code == kv.FailResult:
 			pause = refusedPause
-			r.setTrouble(&r.copyTrouble, fmt.Errorf("DNS and health checks cannot read the catalog: %w", err))
+			r.setProblem(&r.copyProblem, fmt.Errorf("DNS and health checks cannot read the catalog: %w", err))
 		}
 		select {
 		case <-time.After(pause):
@@ -113,14 +113,14 @@ var errNoUser = errors.New("DNS or health checks are off, because they need a --
 
 // Trouble returns why DNS or the checker do not work at this client service, or nil. An outage is not such a reason.
 func (r *Registry) Trouble() error {
-	return *cmp.Or(r.copyTrouble.Load(), r.checkerTrouble.Load(), new(error))
+	return *cmp.Or(r.copyProblem.Load(), r.checkerProblem.Load(), new(error))
 }
 
-// setTrouble logs when a trouble begins or ends.
-func (r *Registry) setTrouble(trouble *atomic.Pointer[error], err error) {
-	if err != nil && trouble.Swap(&err) == nil {
+// setProblem stores err, which may be nil, and logs when a problem begins or ends.
+func (r *Registry) setProblem(problem *atomic.Pointer[error], err error) {
+	if err != nil && problem.Swap(&err) == nil {
 		r.Log.Warnf("%v", err)
-	} else if err == nil && trouble.Swap(nil) != nil {
+	} else if err == nil && problem.Swap(nil) != nil {
 		r.Log.Infof("the trouble with DNS or health checks is over")
 	}
 }
@@ -144,7 +144,7 @@ func (r *Registry) follow(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		r.setTrouble(&r.copyTrouble, nil)
+		r.setProblem(&r.copyProblem, nil)
 		keys := keysOf(found.Responses)
 		if r.mirror.set(NewTable(keys)); len(keys) > 0 {
 			r.watch(ctx, by, found.Revision+1, span, dependents)

@@ -16,8 +16,8 @@ import (
 const (
 	// nodeMaintenanceID is the ID of the check that shows a node's maintenance.
 	nodeMaintenanceID = "_node_maintenance"
-	// mostNodeBytes bounds the JSON of a Node.
-	mostNodeBytes = 16 << 10
+	// maxNodeBytes bounds the JSON of a Node.
+	maxNodeBytes = 16 << 10
 )
 
 // Node is the host from which an instance was registered, or one that RegisterExternal has named. Its JSON is stored on
@@ -28,7 +28,7 @@ const (
 type Node struct {
 	Name    string        `json:"name"`
 	Address string        `json:"address,omitempty"` // "" for the one node of all callers
-	Checks  []StaticCheck `json:"checks,omitempty"`  // they count for all its instances
+	Checks  []StaticCheck `json:"checks,omitempty"`  // they apply to all its instances
 
 	External        bool              `json:"external,omitempty"` // only such a node has the fields below
 	ID              string            `json:"id,omitempty"`
@@ -46,10 +46,10 @@ func (r *Registry) NodeOf(caller string) Node {
 		from, _ = netip.ParseAddrPort(r.Address())
 	}
 	ip := from.Addr().Unmap().WithZone("").String()
-	return Node{Name: "ip-" + nodeLetters.Replace(ip), Address: ip}
+	return Node{Name: "ip-" + addressToName.Replace(ip), Address: ip}
 }
 
-var nodeLetters = strings.NewReplacer(".", "-", ":", "-")
+var addressToName = strings.NewReplacer(".", "-", ":", "-")
 
 func (n *Node) needsKeys() bool { return n.External || len(n.Checks) > 0 }
 
@@ -57,8 +57,8 @@ func (n *Node) validate() error {
 	if n.Address == "" {
 		return errors.New("field Address is missing")
 	}
-	if size := len(encode(n)); size > mostNodeBytes {
-		return kv.Oversize("the node and its checks take %d bytes, at most %d are allowed", size, mostNodeBytes)
+	if size := len(encode(n)); size > maxNodeBytes {
+		return kv.Oversize("the node and its checks take %d bytes, at most %d are allowed", size, maxNodeBytes)
 	}
 	return (&Definition{Address: n.Address}).validAddress()
 }
@@ -66,7 +66,8 @@ func (n *Node) validate() error {
 // nodeRecord is the value of a node's keys. The zero value stands for a node without keys.
 type nodeRecord struct {
 	Node
-	// Copying is true until all instances have this Node. If a change fails halfway, the next one finishes it.
+	// Copying is true until all instances have a copy of this Node. If a change fails halfway, the next change finishes
+	// the copying.
 	Copying bool `json:"copying,omitempty"`
 
 	mod    kv.Revision
@@ -88,8 +89,8 @@ func onlyNode(r kv.Response) nodeRecord {
 	return readNode(&r.KVs[0])
 }
 
-// or returns the recorded node. If there is none, it returns the name and the address of fallback.
-func (n *nodeRecord) or(fallback Node) Node {
+// nodeOr returns the recorded node. If there is none, it returns the name and the address of fallback.
+func (n *nodeRecord) nodeOr(fallback Node) Node {
 	if n.Name == "" {
 		return Node{Name: fallback.Name, Address: fallback.Address}
 	}
@@ -119,7 +120,7 @@ func (r *Registry) writeNode(ctx context.Context, by Caller, n *nodeRecord) erro
 			t.Then = append(t.Then, kv.Op{Delete: &kv.Delete{Span: kv.Span{Key: key}}})
 		}
 	}
-	t.Then = append(t.Then, cutBonds(by.Node.Name, conditionsOf(n.stored), conditionsOf(n.Checks))...)
+	t.Then = append(t.Then, deleteBondsOps(by.Node.Name, conditionsOf(n.stored), conditionsOf(n.Checks))...)
 	result, err := r.Store.Do(ctx, by.Caller, kv.Flat{Txn: t})
 	if err != nil || !result.Succeeded {
 		return cmp.Or(err, flat.ErrConflict)
@@ -131,38 +132,39 @@ func (r *Registry) writeNode(ctx context.Context, by Caller, n *nodeRecord) erro
 }
 
 // changeNode lets edit change the caller's node, and then copies the node into its instances. If nothing differs, it
-// writes nothing and needs no right. An instance that is registered meanwhile is not missed: change compares the node.
+// writes nothing and needs no right. An instance that is registered meanwhile is not missed, because Registry.change
+// commits only if the node is unchanged.
 func (r *Registry) changeNode(ctx context.Context, by Caller, edit func(*Node) error) error {
-	var now nodeRecord
+	var updated nodeRecord
 	err := flat.RetryConflicts(ctx, func() (err error) {
-		if now, err = r.loadNode(ctx, by); err != nil {
+		if updated, err = r.loadNode(ctx, by); err != nil {
 			return err
 		}
-		now.Node = now.or(by.Node)
-		before := encode(now.Node)
-		if err := edit(&now.Node); err != nil || encode(now.Node) == before {
+		updated.Node = updated.nodeOr(by.Node)
+		before := encode(updated.Node)
+		if err := edit(&updated.Node); err != nil || encode(updated.Node) == before {
 			return err
 		}
-		if err := now.validate(); err != nil {
+		if err := updated.validate(); err != nil {
 			return serve.Invalid(err, "")
 		}
-		now.Copying = true
-		return r.writeNode(ctx, by, &now)
+		updated.Copying = true
+		return r.writeNode(ctx, by, &updated)
 	})
-	if err != nil || !now.Copying {
+	if err != nil || !updated.Copying {
 		return err
 	}
 	if err := r.changeInstances(ctx, by, (*Instance).clone); err != nil {
 		return err
 	}
-	now.Copying = false
-	if err := r.writeNode(ctx, by, &now); !errors.Is(err, flat.ErrConflict) {
+	updated.Copying = false
+	if err := r.writeNode(ctx, by, &updated); !errors.Is(err, flat.ErrConflict) {
 		return err
 	}
 	return nil // a later change of the node has taken over
 }
 
-// changeInstances replaces each instance of the caller's node by what edit returns, one after the other.
+// changeInstances replaces each instance of the caller's node with the result of edit, one after the other.
 func (r *Registry) changeInstances(ctx context.Context, by Caller, edit func(*Instance) *Instance) error {
 	pointers := rangeOf(kv.Prefix(servicePointer(by.Node.Name, "")))
 	found, err := r.Store.Txn(ctx, by.Caller, flat.Linearizable, kv.Txn{Then: []kv.Op{pointers}})
@@ -201,7 +203,7 @@ func (r *Registry) DeregisterNode(ctx context.Context, by Caller) error {
 	return r.changeInstances(ctx, by, func(*Instance) *Instance { return nil })
 }
 
-// SetNodeMaintenance is SetMaintenance for the caller's node. It also holds for instances that are registered later.
+// SetNodeMaintenance is SetMaintenance for the caller's node. It also applies to instances that are registered later.
 func (r *Registry) SetNodeMaintenance(ctx context.Context, by Caller, reason string) error {
 	if r.Settings.Catalog.OneNode {
 		return serve.Invalid(errors.New("with --catalog-one-node, the node's maintenance would drain all hosts: use "+
@@ -214,7 +216,7 @@ func (r *Registry) SetNodeMaintenance(ctx context.Context, by Caller, reason str
 		if reason == "" {
 			n.Checks = withoutCheck(n.Checks, nodeMaintenanceID)
 		} else if findStatic(n.Checks, nodeMaintenanceID) < 0 {
-			n.Checks = withChecks(n.Checks, maintenanceCheck(nodeMaintenanceID, "Node", clip(reason)))
+			n.Checks = withChecks(n.Checks, maintenanceCheck(nodeMaintenanceID, "Node", truncateOutput(reason)))
 		}
 		return nil
 	})

@@ -18,9 +18,9 @@ import (
 
 const (
 	defaultTimeout = 10 * time.Second
-	mostTimeout    = time.Minute
-	// redialTimeout bounds the connecting to a host that was silent last time. TCP repeats a lost SYN ever more rarely,
-	// so a long attempt would be late to notice that the host is back.
+	maxTimeout     = time.Minute
+	// redialTimeout is the dial timeout for a host that was silent last time. TCP repeats a lost SYN at growing
+	// intervals, so a long attempt would be slow to notice that the host is back.
 	redialTimeout = 2 * time.Second
 )
 
@@ -31,10 +31,10 @@ const (
 	unprobed reach = iota // the address is not allowed
 	silent                // nothing came back, or the name was not resolved
 	rejected              // the connection was refused, by the host or by a firewall
-	answered              // the instance has answered, well or not
+	answered              // the instance has answered, healthy or not
 )
 
-// outcome is what one probe has found.
+// outcome is the result of one probe, and how far the probe got.
 type outcome struct {
 	Result
 	Reach reach `json:"reach"`
@@ -55,7 +55,7 @@ func (r *Registry) probe(ctx context.Context, origin string, c Check, wasSilent 
 		return r.Network.DialAny(ctx, to)
 	})
 	host, _, _ := c.target()
-	if found.Reach == rejected && hasLoopback(literal(host)) && !hasLoopback(literal(origin)) {
+	if found.Reach == rejected && hasLoopback(literalAddresses(host)) && !hasLoopback(literalAddresses(origin)) {
 		found.Output += " at " + origin + "; a server that listens only on loopback needs paxosctl service run --check"
 	}
 	return found
@@ -91,16 +91,16 @@ func (c Check) ProbeBeside(ctx context.Context, n *network.Network) Result {
 }
 
 func (c Check) run(ctx context.Context, dial func(context.Context) (net.Conn, error)) outcome {
-	ctx, cancel := context.WithTimeout(ctx, min(cmp.Or(c.Timeout, defaultTimeout), mostTimeout))
+	ctx, cancel := context.WithTimeout(ctx, min(cmp.Or(c.Timeout, defaultTimeout), maxTimeout))
 	defer cancel()
 	conn, err := dial(ctx)
 	switch {
 	case errors.As(err, new(refusal)):
-		return outcome{failure(err), unprobed}
+		return outcome{failureResult(err), unprobed}
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return outcome{failure(err), rejected}
+		return outcome{failureResult(err), rejected}
 	case err != nil:
-		return outcome{failure(err), silent}
+		return outcome{failureResult(err), silent}
 	}
 	defer conn.Close()
 	if c.TCP != "" {
@@ -117,12 +117,12 @@ func (c Check) run(ctx context.Context, dial func(context.Context) (net.Conn, er
 func probeHTTP(ctx context.Context, c Check, conn net.Conn) Result {
 	request, err := http.NewRequestWithContext(ctx, c.Method, c.HTTP, nil)
 	if err != nil {
-		return failure(err)
+		return failureResult(err)
 	}
 	for name, values := range c.Header {
 		request.Header[http.CanonicalHeaderKey(name)] = values
 	}
-	request.Header.Set("User-Agent", "Paxos health check") // a probe cannot pass for a client that may change by GET
+	request.Header.Set("User-Agent", "Paxos health check") // so that a probe cannot pose as a client
 	request.Host = request.Header.Get("Host")
 	if password, has := request.URL.User.Password(); has {
 		request.SetBasicAuth(request.URL.User.Username(), password)
@@ -136,7 +136,7 @@ func probeHTTP(ctx context.Context, c Check, conn net.Conn) Result {
 	}
 	response, err := transport.RoundTrip(request)
 	if err != nil {
-		return failure(err)
+		return failureResult(err)
 	}
 	defer response.Body.Close()
 	result := Result{Reported: Critical, Output: fmt.Sprintf("HTTP status %d", response.StatusCode)}
@@ -148,8 +148,9 @@ func probeHTTP(ctx context.Context, c Check, conn net.Conn) Result {
 	return result
 }
 
-// failure names only the kind of an error, because its text may quote the response.
-func failure(err error) Result {
+// failureResult returns a critical result that names only the kind of err, because the error's text may quote the
+// response.
+func failureResult(err error) Result {
 	result := Result{Reported: Critical, Output: "the connection or the request failed"}
 	refused, isRefusal := errors.AsType[refusal](err)
 	switch {

@@ -12,16 +12,16 @@ import (
 	"paxos/internal/store/flat"
 )
 
-// mostReaps is how many dependents a reaper examines at once.
-const mostReaps = 16
+// maxReaps is how many dependents a reaper examines at once.
+const maxReaps = 16
 
-// runReaper ends the dependents whose checks have failed. Every client service with a copy runs it, so none has to take
-// over from another. It sleeps until the copy changes while there are dependents.
+// runReaper revokes the dependents whose checks have failed. Every client service with a copy of the catalog runs it,
+// so no failover is needed. It sleeps until the copy changes while there are dependents.
 func (r *Registry) runReaper(ctx context.Context) {
 	var jobs sync.WaitGroup
 	defer jobs.Wait()
 	var busy sync.Map // of kv.LeaseID
-	places := semaphore.NewWeighted(mostReaps)
+	sem := semaphore.NewWeighted(maxReaps)
 	for {
 		select {
 		case <-r.mirror.dependentsChanged:
@@ -35,8 +35,8 @@ func (r *Registry) runReaper(ctx context.Context) {
 				continue
 			}
 			jobs.Go(func() {
-				r.reap(ctx, d, places)
-				sleep.For(ctx, emptyPause) // the copy catches up; if d is still a suspect then, it gets another job
+				r.reap(ctx, d, sem)
+				sleep.For(ctx, emptyPause) // lets the copy catch up; if d is still a suspect, it gets another job
 				busy.Delete(d.Lease)
 				r.mirror.wakeReaper()
 			})
@@ -45,10 +45,11 @@ func (r *Registry) runReaper(ctx context.Context) {
 	}
 }
 
-// reap ends the leases of a suspect, if the store confirms that a check has failed. The copy may be old.
-func (r *Registry) reap(ctx context.Context, d Dependent, places *semaphore.Weighted) {
+// reap revokes the leases of a suspect (see Table.suspects), if the store confirms that a check has failed. The
+// confirmation is needed because the copy may be old.
+func (r *Registry) reap(ctx context.Context, d Dependent, sem *semaphore.Weighted) {
 	var ended bool
-	withPlace(ctx, places, func() {
+	withSemaphore(ctx, sem, func() {
 		var failed bool
 		err := r.asUser(ctx, false, func(by store.Caller) (err error) {
 			failed, err = r.hasFailed(ctx, by, d)
@@ -57,7 +58,7 @@ func (r *Registry) reap(ctx context.Context, d Dependent, places *semaphore.Weig
 		ended = err == nil && failed && r.revoke(ctx, d.Lease) == nil
 	})
 	if ended && d.DelayLease != 0 && sleep.For(ctx, d.Delay) {
-		withPlace(ctx, places, func() { _ = r.revoke(ctx, d.DelayLease) }) // or the next job revokes it
+		withSemaphore(ctx, sem, func() { _ = r.revoke(ctx, d.DelayLease) }) // on failure, the next job retries
 	}
 }
 
@@ -74,7 +75,7 @@ func (r *Registry) hasFailed(ctx context.Context, by store.Caller, d Dependent) 
 		return true, nil
 	}
 	for _, id := range d.Checks {
-		if now, err := r.readCondition(ctx, Caller{by, Node{Name: d.Node}}, id); err != nil || now != healthy {
+		if state, err := r.readCondition(ctx, Caller{by, Node{Name: d.Node}}, id); err != nil || state != healthy {
 			return err == nil, err
 		}
 	}

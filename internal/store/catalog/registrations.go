@@ -9,8 +9,8 @@ import (
 	"paxos/internal/kv"
 )
 
-// GroupKeys divides sorted keys of the catalog into those of each instance and of each node. The catalog stays
-// consistent if a group is written in one transaction, and only if none of its keys exists.
+// GroupKeys divides sorted keys of the catalog into one group for each instance and each node. To keep the catalog
+// consistent, write each group in one transaction, and only if none of its keys exists.
 func GroupKeys(keys []kv.KeyValue) (groups [][]kv.KeyValue) {
 	byOwner := map[string][]kv.KeyValue{}
 	for _, k := range keys {

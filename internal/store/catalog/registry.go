@@ -25,7 +25,8 @@ type Options struct {
 	Settings *storeconfig.Settings
 	Store    *flat.Store
 	Network  *network.Network // for probes
-	// User is the login of the copy and the checker, if the store has users. It is zero without --catalog-user.
+	// User is the login with which the catalog's copy is read and the checker writes, if the store has users. It is
+	// zero without --catalog-user.
 	User store.Credentials
 	// IsClosed, if not nil, reports whether the cluster was made closed. Root then stands in for a missing User.
 	IsClosed func() bool
@@ -46,17 +47,17 @@ type Registry struct {
 	Options
 	timing                      timing
 	mirror                      mirror
-	copyTrouble, checkerTrouble atomic.Pointer[error]
-	missed                      sync.Map // of kv.LeaseID to the time.Time until which renewLate tries
+	copyProblem, checkerProblem atomic.Pointer[error]
+	lateRenewals                sync.Map // maps a kv.LeaseID to the time.Time until which renewLate retries
 }
 
-// New returns a registry. It has no copy and no checker until Run.
+// New returns a registry. It has no copy of the catalog and no checker until Run is called.
 func New(o Options) *Registry {
 	return &Registry{Options: o, timing: realTiming,
 		mirror: mirror{changed: make(chan struct{}, 1), dependentsChanged: make(chan struct{}, 1)}}
 }
 
-// ErrUnknown is wrapped by the error of an ID that the node does not have.
+// ErrUnknown is wrapped by the error for a service ID or check ID that the node does not have.
 var ErrUnknown = errors.New("unknown")
 
 // Caller is a caller with the node whose instances it changes.
@@ -65,7 +66,7 @@ type Caller struct {
 	Node Node
 }
 
-func (c Caller) unknown(what, id string) error {
+func (c Caller) unknownIDError(what, id string) error {
 	return fmt.Errorf("%w %s ID %.100q on node %s", ErrUnknown, what, id, c.Node.Name)
 }
 
@@ -79,9 +80,9 @@ type Registration struct {
 	Health *Result
 }
 
-// Register adds an instance to the caller's node, or replaces the one of its ID. Existing checks keep their status.
-// If nothing differs, nothing is written.
-func (r *Registry) Register(ctx context.Context, by Caller, given Registration) (now *Instance, _ error) {
+// Register adds an instance to the caller's node, or replaces the instance with the same ID. Existing checks keep their
+// status. If nothing differs, nothing is written.
+func (r *Registry) Register(ctx context.Context, by Caller, given Registration) (updated *Instance, _ error) {
 	d := given.Definition
 	d.Node = by.Node
 	d.setDefaults()
@@ -101,23 +102,23 @@ func (r *Registry) Register(ctx context.Context, by Caller, given Registration) 
 			return nil, serve.Invalid(fmt.Errorf("field ID: a running instance with another address or port has the "+
 				"ID %.100q on this host", d.ID), "choose another ID, or wait until its lease has ended")
 		}
-		now = &Instance{Definition: d, Lease: given.Lease}
-		if now.Checks = nil; old != nil {
-			now.Checks, now.Results = slices.Clone(old.Checks), slices.Clone(old.Results)
+		updated = &Instance{Definition: d, Lease: given.Lease}
+		if updated.Checks = nil; old != nil {
+			updated.Checks, updated.Results = slices.Clone(old.Checks), slices.Clone(old.Results)
 		}
 		if given.ReplaceChecks {
-			now.keepOnly(d.Checks)
+			updated.keepOnly(d.Checks)
 		} else if old != nil {
-			now.Maintenance, now.StaticChecks = old.Maintenance, withChecks(old.StaticChecks, d.StaticChecks...)
+			updated.Maintenance, updated.StaticChecks = old.Maintenance, withChecks(old.StaticChecks, d.StaticChecks...)
 		}
 		for _, c := range d.Checks {
-			now.setCheck(c)
+			updated.setCheck(c)
 		}
-		now.setHealth(given.Health)
-		return now, nil
+		updated.setHealth(given.Health)
+		return updated, nil
 	}
 	err = r.change(ctx, by, lookup{servicePointer(by.Node.Name, d.ID), d.key()}, edit)
-	return now, err
+	return updated, err
 }
 
 // admit returns an error unless the check is valid, and a checker would run it.
@@ -141,19 +142,19 @@ func (r *Registry) user() store.Credentials {
 	return r.User
 }
 
-// lacksUser reports whether the store has users, as the caller shows, and the catalog has none that works.
+// lacksUser reports whether the store needs users, judging by the caller, but the catalog has no working login.
 func (r *Registry) lacksUser(by store.Caller) bool {
 	return by.User != "" && (r.user() == store.Credentials{} || errors.Is(r.Trouble(), errNoUser))
 }
 
-// changeService calls edit with a copy of the instance of an ID.
+// changeService calls edit with a copy of the instance with an ID, and stores the result.
 func (r *Registry) changeService(ctx context.Context, by Caller, id string, edit func(*Instance) *Instance) error {
 	if err := validName("ServiceID", id); err != nil {
 		return serve.Invalid(err, "")
 	}
 	return r.change(ctx, by, lookup{pointer: servicePointer(by.Node.Name, id)}, func(old *Instance) (*Instance, error) {
 		if old == nil {
-			return nil, by.unknown("service", id)
+			return nil, by.unknownIDError("service", id)
 		}
 		return edit(old.clone()), nil
 	})
@@ -169,19 +170,19 @@ func (r *Registry) Deregister(ctx context.Context, by Caller, id string) error {
 func (r *Registry) SetMaintenance(ctx context.Context, by Caller, id, reason string) error {
 	return r.changeService(ctx, by, id, func(i *Instance) *Instance {
 		if reason == "" || i.Maintenance == "" {
-			i.Maintenance = clip(reason)
+			i.Maintenance = truncateOutput(reason)
 		}
 		return i
 	})
 }
 
-// clip cuts a text to mostOutputBytes of UTF-8.
-func clip(text string) string {
+// truncateOutput cuts a text to maxOutputBytes of UTF-8.
+func truncateOutput(text string) string {
 	text = strings.ToValidUTF8(text, "\uFFFD")
-	return strings.ToValidUTF8(text[:min(len(text), mostOutputBytes)], "")
+	return strings.ToValidUTF8(text[:min(len(text), maxOutputBytes)], "")
 }
 
-// AddCheck adds a check to an instance, or replaces the one of its ID.
+// AddCheck adds a check to an instance, or replaces the check with the same ID.
 func (r *Registry) AddCheck(ctx context.Context, by Caller, serviceID string, c Check) error {
 	if err := r.admit(by, &c); err != nil {
 		return serve.Invalid(err, "")
@@ -200,7 +201,7 @@ func (r *Registry) changeCheck(ctx context.Context, by Caller, id string,
 	}
 	return r.change(ctx, by, lookup{pointer: checkPointer(by.Node.Name, id)}, func(old *Instance) (*Instance, error) {
 		if old == nil || !slices.Contains(old.checkIDs(), id) {
-			return nil, fmt.Errorf("%w; by default it is service:SERVICE-ID", by.unknown("check", id))
+			return nil, fmt.Errorf("%w; by default it is service:SERVICE-ID", by.unknownIDError("check", id))
 		}
 		return edit(old, old.findCheck(id))
 	})
@@ -212,11 +213,11 @@ func (r *Registry) RemoveCheck(ctx context.Context, by Caller, id string) error 
 		return r.SetMaintenance(ctx, by, serviceID, "")
 	}
 	err := r.changeCheck(ctx, by, id, func(old *Instance, at int) (*Instance, error) {
-		now := old.clone()
-		if now.StaticChecks = withoutCheck(now.StaticChecks, id); at >= 0 {
-			now.removeCheck(at)
+		updated := old.clone()
+		if updated.StaticChecks = withoutCheck(updated.StaticChecks, id); at >= 0 {
+			updated.removeCheck(at)
 		}
-		return now, nil
+		return updated, nil
 	})
 	if !errors.Is(err, ErrUnknown) {
 		return err
@@ -230,12 +231,12 @@ func (r *Registry) RemoveCheck(ctx context.Context, by Caller, id string) error 
 	return cmp.Or(failed, err)
 }
 
-// Report sets the status of a TTL check, and restarts its time. A report like the last one changes no key.
+// Report sets the status of a TTL check, and restarts its TTL. A report that equals the last one changes no key.
 func (r *Registry) Report(ctx context.Context, by Caller, id string, status Status, output string) error {
 	if err := status.Validate(); err != nil {
 		return serve.Invalid(err, "")
 	}
-	received, output := time.Now(), clip(output)
+	received, output := time.Now(), truncateOutput(output)
 	err := r.changeCheck(ctx, by, id, func(old *Instance, at int) (*Instance, error) {
 		if at < 0 || old.Checks[at].TTL == 0 {
 			return nil, serve.Invalid(fmt.Errorf("check %.100q has no TTL, so it takes no reports", id), "")
@@ -245,9 +246,9 @@ func (r *Registry) Report(ctx context.Context, by Caller, id string, status Stat
 				return old, err
 			}
 		}
-		now := old.clone()
-		now.Results[at].Reported, now.Results[at].Output = status, output
-		return now, nil
+		updated := old.clone()
+		updated.Results[at].Reported, updated.Results[at].Output = status, output
+		return updated, nil
 	})
 	if isOutage(err) || ctx.Err() != nil {
 		go r.renewLate(by, id, status, received)
@@ -260,7 +261,7 @@ func isOutage(err error) bool {
 		serve.Unknown}, flat.CodeOf(err))
 }
 
-// renew returns flat.ErrConflict if the lease has ended.
+// renew renews a lease. It returns flat.ErrConflict if the lease has ended.
 func (r *Registry) renew(ctx context.Context, by store.Caller, lease kv.LeaseID) error {
 	result, err := r.Store.Renew(ctx, by, []kv.LeaseID{lease})
 	switch {
@@ -287,13 +288,13 @@ func (r *Registry) renewLate(by Caller, id string, status Status, received time.
 	if result.Reported != status || result.lease == 0 {
 		return
 	}
-	if _, running := r.missed.Swap(result.lease, until); running {
+	if _, running := r.lateRenewals.Swap(result.lease, until); running {
 		return
 	}
 	for isOutage(r.renew(ctx, by.Caller, result.lease)) && ctx.Err() == nil {
-		if last, _ := r.missed.Load(result.lease); time.Now().After(last.(time.Time)) {
+		if last, _ := r.lateRenewals.Load(result.lease); time.Now().After(last.(time.Time)) {
 			break
 		}
 	}
-	r.missed.Delete(result.lease)
+	r.lateRenewals.Delete(result.lease)
 }

@@ -24,8 +24,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// site is a registry over a store in memory, whose checks may connect to loopback.
-type site struct {
+// testRegistry is a registry over an in-memory store. Its checks may connect to loopback.
+type testRegistry struct {
 	*Registry
 	t      *testing.T
 	source query.Source
@@ -33,12 +33,12 @@ type site struct {
 	noQuorum atomic.Bool
 }
 
-var host7 = Caller{Node: Node{Name: "ip-10-0-0-7", Address: "10.0.0.7"}}
+var testCaller = Caller{Node: Node{Name: "ip-10-0-0-7", Address: "10.0.0.7"}}
 
-func newSite(t *testing.T) *site {
+func newTestRegistry(t *testing.T) *testRegistry {
 	writes, reader := storetest.New(t)
 	writes.Settings.Catalog.Networks = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
-	s := &site{t: t, source: query.Learner{Reader: reader}}
+	s := &testRegistry{t: t, source: query.Learner{Reader: reader}}
 	s.Registry = New(Options{
 		Network:  network.New(network.OS()),
 		Settings: writes.Settings,
@@ -51,15 +51,15 @@ func newSite(t *testing.T) *site {
 }
 
 // Query implements query.Source.
-func (s *site) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
+func (s *testRegistry) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
 	if s.noQuorum.Load() && read.Consistency != store.Session {
 		return query.Answer{}, serve.NewError(serve.NoQuorum, "no quorum", "")
 	}
 	return s.source.Query(ctx, read, q)
 }
 
-// start runs a registry until the test ends, or stop is called.
-func start(t *testing.T, r *Registry) (stop func()) {
+// startRegistry runs a registry until the test ends, or stop is called.
+func startRegistry(t *testing.T, r *Registry) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { r.Run(ctx) })
@@ -68,42 +68,43 @@ func start(t *testing.T, r *Registry) (stop func()) {
 	return stop
 }
 
-func (s *site) register(name, id string, checks ...Check) {
+func (s *testRegistry) register(name, id string, checks ...Check) {
 	s.t.Helper()
-	by := host7
+	by := testCaller
 	by.Node.Address = "127.0.0.1" // where the tests' servers listen
 	_, err := s.Register(s.t.Context(), by, Registration{Definition: Definition{Name: name, ID: id, Checks: checks}})
 	testutil.Must(s.t, err)
 }
 
 // find returns the instance of an ID, or nil.
-func (s *site) find(id string) *Instance {
+func (s *testRegistry) find(id string) *Instance {
 	s.t.Helper()
-	i, _, err := s.load(s.t.Context(), host7, flat.Serializable, lookup{pointer: servicePointer(host7.Node.Name, id)})
+	i, _, err := s.load(s.t.Context(), testCaller, flat.Serializable,
+		lookup{pointer: servicePointer(testCaller.Node.Name, id)})
 	testutil.Must(s.t, err)
 	return i
 }
 
-func (s *site) ask(q *query.Query) query.Answer {
+func (s *testRegistry) query(q *query.Query) query.Answer {
 	s.t.Helper()
 	a, err := s.Store.Ask(s.t.Context(), store.Caller{}, flat.Serializable, q)
 	testutil.Must(s.t, err)
 	return a
 }
 
-func (s *site) keys(span kv.Span) []kv.KeyValue {
-	return s.ask(query.Range(&kv.Range{Span: span})).Responses[0].KVs
+func (s *testRegistry) keys(span kv.Span) []kv.KeyValue {
+	return s.query(query.Range(&kv.Range{Span: span})).Responses[0].KVs
 }
 
-func (s *site) wantNothingLeft() {
+func (s *testRegistry) wantNoKeysOrLeases() {
 	s.t.Helper()
 	keys := append(s.keys(kv.Catalog.Span(kv.Prefix(""))), s.keys(kv.Public.Span(kv.Prefix("")))...)
-	if leases := s.ask(&query.Query{Kind: query.Leases}).Leases; len(keys)+len(leases) > 0 {
+	if leases := s.query(&query.Query{Kind: query.Leases}).Leases; len(keys)+len(leases) > 0 {
 		s.t.Errorf("these keys and leases are left: %+v, %+v", keys, leases)
 	}
 }
 
-func (s *site) do(command any) kv.Result {
+func (s *testRegistry) do(command any) kv.Result {
 	s.t.Helper()
 	result, err := s.Store.Do(s.t.Context(), store.Caller{}, command)
 	testutil.Must(s.t, err)
@@ -111,32 +112,32 @@ func (s *site) do(command any) kv.Result {
 }
 
 func TestReportThatChangesNothingOnlyRenews(t *testing.T) {
-	s := newSite(t)
+	s := newTestRegistry(t)
 	s.register("web", "a", Check{ID: "beat", TTL: time.Hour})
-	testutil.Must(t, s.Report(t.Context(), host7, "beat", Passing, "fine"))
+	testutil.Must(t, s.Report(t.Context(), testCaller, "beat", Passing, "fine"))
 	before := s.Store.Revision()
-	testutil.Must(t, s.Report(t.Context(), host7, "beat", Passing, "fine"))
+	testutil.Must(t, s.Report(t.Context(), testCaller, "beat", Passing, "fine"))
 	s.register("web", "a", Check{ID: "beat", TTL: time.Hour})
 	if renewals := s.renewals("a"); s.Store.Revision() != before || renewals != 1 {
 		t.Errorf("the revision went from %d to %d, with %d renewals", before, s.Store.Revision(), renewals)
 	}
 }
 
-func (s *site) renewals(id string) uint64 {
-	return s.ask(&query.Query{Kind: query.Lease, Lease: s.find(id).Results[0].lease}).Leases[0].Renewal
+func (s *testRegistry) renewals(id string) uint64 {
+	return s.query(&query.Query{Kind: query.Lease, Lease: s.find(id).Results[0].lease}).Leases[0].Renewal
 }
 
 func TestReportWithoutAQuorumStillRenews(t *testing.T) {
-	s := newSite(t)
+	s := newTestRegistry(t)
 	s.register("web", "a", Check{ID: "beat", TTL: time.Hour, Initial: Passing})
 	s.noQuorum.Store(true)
-	s.renewLate(host7, "beat", Critical, time.Now())
+	s.renewLate(testCaller, "beat", Critical, time.Now())
 	if s.renewals("a") != 0 {
 		t.Fatal("a report of a failure has kept the check passing")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if s.Report(ctx, host7, "beat", Passing, "") == nil {
+	if s.Report(ctx, testCaller, "beat", Passing, "") == nil {
 		t.Fatal("the report succeeds")
 	}
 	testutil.Until(t, "the lease is renewed", func() bool { return s.renewals("a") == 1 })
@@ -144,29 +145,29 @@ func TestReportWithoutAQuorumStillRenews(t *testing.T) {
 
 func TestCheckTurnsCriticalAfterItsTTL(t *testing.T) {
 	t.Parallel()
-	s := newSite(t)
+	s := newTestRegistry(t)
 	s.register("web", "a", Check{ID: "beat", TTL: time.Hour, Initial: Passing})
 	s.register("web", "a", Check{ID: "beat", TTL: time.Second})
 	if s.find("a").Status() != Passing {
 		t.Error("registering again has lost the status")
 	}
 	testutil.Until(t, "the check is critical", func() bool { return s.find("a").Status() == Critical })
-	testutil.Must(t, s.Report(t.Context(), host7, "beat", Warning, strings.Repeat("é", 5000)))
-	if r := s.find("a").Results[0]; r.Status() != Warning || r.Output != strings.Repeat("é", mostOutputBytes/2) {
+	testutil.Must(t, s.Report(t.Context(), testCaller, "beat", Warning, strings.Repeat("é", 5000)))
+	if r := s.find("a").Results[0]; r.Status() != Warning || r.Output != strings.Repeat("é", maxOutputBytes/2) {
 		t.Errorf("the check is %s, with %d bytes of output", r.Status(), len(r.Output))
 	}
 }
 
 func TestConcurrentChangesLeaveNothingBehind(t *testing.T) {
-	s := newSite(t)
+	s := newTestRegistry(t)
 	var running sync.WaitGroup
 	for _, name := range []string{"web", "Web", "a/b", "a%2Fb"} {
 		running.Go(func() {
 			d := Definition{Name: name, ID: "same/id", Checks: []Check{{ID: name, TTL: time.Hour, Initial: Passing}}}
 			for i := range 20 {
-				_, err := s.Register(t.Context(), host7, Registration{Definition: d, ReplaceChecks: i%3 == 0})
-				for _, err := range []error{err, s.Report(t.Context(), host7, name, Warning, ""),
-					s.RemoveCheck(t.Context(), host7, "web")} {
+				_, err := s.Register(t.Context(), testCaller, Registration{Definition: d, ReplaceChecks: i%3 == 0})
+				for _, err := range []error{err, s.Report(t.Context(), testCaller, name, Warning, ""),
+					s.RemoveCheck(t.Context(), testCaller, "web")} {
 					if err != nil && !errors.Is(err, ErrUnknown) {
 						t.Error(err)
 					}
@@ -178,30 +179,31 @@ func TestConcurrentChangesLeaveNothingBehind(t *testing.T) {
 	if list := NewTable(s.keys(Span(""))).Sorted(); len(list) != 1 {
 		t.Fatalf("one ID has %d instances", len(list))
 	}
-	testutil.Must(t, s.DeregisterNode(t.Context(), host7))
-	s.wantNothingLeft()
+	testutil.Must(t, s.DeregisterNode(t.Context(), testCaller))
+	s.wantNoKeysOrLeases()
 }
 
 func TestRegistrationEndsWithItsLease(t *testing.T) {
-	s := newSite(t)
-	start(t, s.Registry)
+	s := newTestRegistry(t)
+	startRegistry(t, s.Registry)
 	lease := s.do(kv.Grant{TTL: 60_000}).Lease.ID
-	_, err := s.Register(t.Context(), host7, Registration{Definition: Definition{Name: "web"}, Lease: lease})
-	testutil.Must(t, err, s.AddCheck(t.Context(), host7, "web", Check{ID: "beat", TTL: time.Hour}),
-		s.SetMaintenance(t.Context(), host7, "web", "why"))
+	_, err := s.Register(t.Context(), testCaller, Registration{Definition: Definition{Name: "web"}, Lease: lease})
+	testutil.Must(t, err, s.AddCheck(t.Context(), testCaller, "web", Check{ID: "beat", TTL: time.Hour}),
+		s.SetMaintenance(t.Context(), testCaller, "web", "why"))
 	s.awaitCopy(1)
 	other := s.do(kv.Grant{TTL: 60_000}).Lease.ID
-	_, err = s.Register(t.Context(), host7, Registration{Definition: Definition{Name: "web", Port: 1}, Lease: other})
+	_, err = s.Register(t.Context(), testCaller,
+		Registration{Definition: Definition{Name: "web", Port: 1}, Lease: other})
 	if flat.CodeOf(err) != serve.BadRequest {
 		t.Errorf("another program takes the ID: %v", err)
 	}
 	s.do(kv.Revoke{ID: other})
 	s.do(kv.Revoke{ID: lease})
 	s.awaitCopy(0)
-	s.wantNothingLeft()
+	s.wantNoKeysOrLeases()
 }
 
-func (s *site) awaitCopy(instances int) {
+func (s *testRegistry) awaitCopy(instances int) {
 	s.t.Helper()
 	testutil.Until(s.t, "the copy has the instances", func() (has bool) {
 		s.Look(func(t *Table) { has = len(t.Sorted()) == instances && len(t.nodes) == min(instances, 1) })
@@ -211,18 +213,19 @@ func (s *site) awaitCopy(instances int) {
 
 // These keys and values are stored on users' disks, so they must never change.
 func TestStoredForm(t *testing.T) {
-	s := newSite(t)
+	s := newTestRegistry(t)
 	s.Settings.Catalog.Networks = []netip.Prefix{netip.MustParsePrefix("10.0.0.7/32")} // no checker runs
 	probe := Check{ID: "c/1", Name: "n", Notes: "x", Initial: Warning, RemoveAfter: time.Minute,
 		HTTP:     "https://localhost/",
 		Interval: time.Second, Timeout: time.Second, Method: "HEAD", Header: map[string][]string{"A": {"b"}},
 		TLSServerName: "web", TLSSkipVerify: true}
-	_, err := s.Register(t.Context(), host7, Registration{Definition: Definition{Name: "Web", ID: "a/1", Address: "web",
-		Port: 80, Tags: []string{"t"}, Meta: map[string]string{"k": "v"}, EnableTagOverride: true,
-		TaggedAddresses: map[string]Endpoint{"wan": {"far", 81}},
-		Checks: []Check{probe, {ID: "2", TCP: "localhost:1", Interval: time.Second},
-			{ID: "3", TTL: time.Second}}}})
-	testutil.Must(t, err, s.SetMaintenance(t.Context(), host7, "a/1", "why"))
+	_, err := s.Register(t.Context(), testCaller,
+		Registration{Definition: Definition{Name: "Web", ID: "a/1", Address: "web",
+			Port: 80, Tags: []string{"t"}, Meta: map[string]string{"k": "v"}, EnableTagOverride: true,
+			TaggedAddresses: map[string]Endpoint{"wan": {"far", 81}},
+			Checks: []Check{probe, {ID: "2", TCP: "localhost:1", Interval: time.Second},
+				{ID: "3", TTL: time.Second}}}})
+	testutil.Must(t, err, s.SetMaintenance(t.Context(), testCaller, "a/1", "why"))
 	const key = "\x00\xff\x02c_catalog/s/web/ip-10-0-0-7/a%2F1"
 	want := map[string]string{
 		key: `{"node":{"name":"ip-10-0-0-7","address":"10.0.0.7"},"name":"Web","id":"a/1","address":"web","port":80,` +
@@ -247,12 +250,12 @@ func TestStoredForm(t *testing.T) {
 }
 
 func TestNodeOfACaller(t *testing.T) {
-	s := newSite(t)
+	s := newTestRegistry(t)
 	s.Address = func() string { return "10.0.0.7:16001" }
 	for caller, want := range map[string]Node{
-		"10.0.0.7:999":          host7.Node,
-		"[::ffff:10.0.0.7]:999": host7.Node,
-		"[::1]:999":             host7.Node,
+		"10.0.0.7:999":          testCaller.Node,
+		"[::ffff:10.0.0.7]:999": testCaller.Node,
+		"[::1]:999":             testCaller.Node,
 		"[fe80::7%eth0]:999":    {Name: "ip-fe80--7", Address: "fe80::7"},
 	} {
 		if got := s.NodeOf(caller); encode(got) != encode(want) {
@@ -269,10 +272,10 @@ func TestNodeOfACaller(t *testing.T) {
 
 func TestCopyAndCheckerActAsTheCatalogsUser(t *testing.T) {
 	t.Parallel()
-	s := newSite(t)
+	s := newTestRegistry(t)
 	s.register("web", "a", Check{ID: "beat", TTL: time.Hour})
 	s.Settings.DNSListen = ":8600" // nothing opens it
-	start(t, s.Registry)
+	startRegistry(t, s.Registry)
 	s.awaitCopy(1)
 	hash, err := bcrypt.GenerateFromPassword([]byte("secret"), bcrypt.MinCost)
 	testutil.Must(t, err)
@@ -285,17 +288,18 @@ func TestCopyAndCheckerActAsTheCatalogsUser(t *testing.T) {
 		Permission: kv.Permission{Span: kv.Prefix(Prefix), Access: kv.MayReadWrite}})
 	s.do(kv.EnableUsers{TokenKey: strings.Repeat("k", kv.TokenKeyBytes)})
 	testutil.Until(t, "a registry without a user drops its copy", func() bool { return !s.Look(func(*Table) {}) })
-	testutil.Until(t, "it says so", func() bool { return errors.Is(s.Trouble(), errNoUser) })
+	testutil.Until(t, "the registry reports the missing user", func() bool { return errors.Is(s.Trouble(), errNoUser) })
 
 	options := s.Options
 	options.User = store.Credentials{Name: "catalog", Password: "secret"}
-	other := &site{Registry: New(options), t: t}
+	other := &testRegistry{Registry: New(options), t: t}
 	other.timing = s.timing
-	start(t, other.Registry)
+	startRegistry(t, other.Registry)
 	other.awaitCopy(1)
 	add := func(r *Registry) error {
 		return other.asUser(t.Context(), false, func(by store.Caller) error {
-			return r.AddCheck(t.Context(), Caller{by, host7.Node}, "a", Check{ID: "b", TTL: time.Hour, RemoveAfter: 1})
+			return r.AddCheck(t.Context(), Caller{by, testCaller.Node}, "a",
+				Check{ID: "b", TTL: time.Hour, RemoveAfter: 1})
 		})
 	}
 	if err := add(s.Registry); err == nil || !strings.Contains(err.Error(), "--catalog-user") {

@@ -14,7 +14,7 @@ type StaticCheck struct {
 	Kind   string `json:"kind,omitempty"`
 	Status Status `json:"status"`
 	Output string `json:"output,omitempty"`
-	// Definition tells a monitor outside the store how to probe. The store only shows it.
+	// Definition tells a monitor outside the store how to probe. The store only stores and returns it.
 	Definition json.RawMessage `json:"definition,omitempty"`
 }
 
@@ -32,12 +32,12 @@ func findStatic(list []StaticCheck, id string) int {
 	return slices.IndexFunc(list, func(c StaticCheck) bool { return c.ID == id })
 }
 
-// withoutCheck returns a copy of a list that lacks the check of an ID.
+// withoutCheck returns a copy of list without the check with that ID.
 func withoutCheck(list []StaticCheck, id string) []StaticCheck {
 	return slices.DeleteFunc(slices.Clone(list), func(c StaticCheck) bool { return c.ID == id })
 }
 
-// withChecks returns a copy of a list, in which more checks are added or replace those of their IDs.
+// withChecks returns a copy of list with more checks, which replace any checks with the same IDs.
 func withChecks(list []StaticCheck, more ...StaticCheck) []StaticCheck {
 	list = slices.Clone(list)
 	for _, c := range more {
@@ -50,7 +50,7 @@ func withChecks(list []StaticCheck, more ...StaticCheck) []StaticCheck {
 	return list
 }
 
-// OwnChecks returns the present state of the instance's checks and of its maintenance, but not those of its node.
+// OwnChecks returns the current state of the instance's checks and of its maintenance, without the checks of its node.
 func (i *Instance) OwnChecks() (list []StaticCheck) {
 	if i.Maintenance != "" {
 		list = append(list, maintenanceCheck(maintenancePrefix+i.ID, "Service", i.Maintenance))

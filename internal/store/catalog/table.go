@@ -12,19 +12,20 @@ import (
 	"paxos/internal/kv"
 )
 
-// Table holds the instances of some keys of the catalog. It skips keys that it cannot read: only a user who may write
-// all keys can make those.
+// Table indexes the instances in a set of the catalog's keys. It skips keys that it cannot decode, which only a user
+// who may write all keys can create. A segment is a name as it appears in a key (see nameSegment).
 type Table struct {
-	services map[string]map[string]*Instance // by the service's segment, and by key
-	checked  map[string]*Instance            // those that need the checker, by key
-	nodes    map[string]nodeUse              // those with instances, by segment
-	recorded map[string]Node                 // the nodes with keys, by segment
-	checker  kv.KeyValue                     // zero if there is no checker
-	findings findings
+	services    map[string]map[string]*Instance // by the service's segment, and by key
+	checked     map[string]*Instance            // the instances that need the checker, by key
+	nodes       map[string]nodeUse              // the nodes that have instances, by segment
+	storedNodes map[string]Node                 // the nodes that have keys of their own, by segment
+	checker     kv.KeyValue                     // zero if there is no checker
+	findings    findings
 
-	dependents dependents // only the copy has them
+	dependents dependents // set only in the registry's mirror
 }
 
+// nodeUse is a node with the number of its instances.
 type nodeUse struct {
 	Node
 	instances int
@@ -33,11 +34,11 @@ type nodeUse struct {
 // NewTable returns the table for a sorted list of keys.
 func NewTable(keys []kv.KeyValue) *Table {
 	t := &Table{
-		services: map[string]map[string]*Instance{},
-		checked:  map[string]*Instance{},
-		nodes:    map[string]nodeUse{},
-		recorded: map[string]Node{},
-		findings: findings{},
+		services:    map[string]map[string]*Instance{},
+		checked:     map[string]*Instance{},
+		nodes:       map[string]nodeUse{},
+		storedNodes: map[string]Node{},
+		findings:    findings{},
 	}
 	for i := range keys {
 		t.apply(&keys[i])
@@ -63,7 +64,7 @@ func (t *Table) Service(name string) iter.Seq[*Instance] {
 
 // Node returns a node that has keys or instances.
 func (t *Table) Node(name string) (n Node, found bool) {
-	if n, found = t.recorded[nameSegment(name)]; found {
+	if n, found = t.storedNodes[nameSegment(name)]; found {
 		return n, true
 	}
 	use, found := t.nodes[nameSegment(name)]
@@ -76,7 +77,7 @@ func (t *Table) NodesWith(extra Node) []Node {
 	for segment, use := range t.nodes {
 		all[segment] = use.Node
 	}
-	maps.Copy(all, t.recorded)
+	maps.Copy(all, t.storedNodes)
 	return slices.SortedFunc(maps.Values(all), func(a, b Node) int { return strings.Compare(a.Name, b.Name) })
 }
 
@@ -94,24 +95,25 @@ func (t *Table) apply(k *kv.KeyValue) {
 	case strings.HasPrefix(k.Key, dependentsKey):
 		t.dependents.apply(k)
 	case strings.HasPrefix(k.Key, nodesKey):
-		delete(t.recorded, k.Key[len(nodesKey):])
+		delete(t.storedNodes, k.Key[len(nodesKey):])
 		if n := readNode(k); n.Name != "" {
-			t.recorded[k.Key[len(nodesKey):]] = n.Node
+			t.storedNodes[k.Key[len(nodesKey):]] = n.Node
 		}
 	case k.Key == key:
 		t.replace(segment, key, readDefinition(k, old))
 	case old != nil:
-		id, _ := url.PathUnescape(k.Key[len(key)+1:]) // "" is no check's ID
+		id, _ := url.PathUnescape(k.Key[len(key)+1:]) // no check has the ID "", which an error returns
 		if at := old.findCheck(id); at >= 0 {
-			now := *old
-			now.Results = slices.Clone(old.Results)
-			now.Results[at] = readResult(k, old.Results[at].lastWell)
-			t.replace(segment, key, &now)
+			updated := *old
+			updated.Results = slices.Clone(old.Results)
+			updated.Results[at] = readResult(k, old.Results[at].lastHealthy)
+			t.replace(segment, key, &updated)
 		}
 	}
 }
 
-// readDefinition returns the instance of a key, with the results that it had before, or nil.
+// readDefinition decodes the instance in a key, and carries over the results of old. It returns nil if the key is
+// deleted or invalid.
 func readDefinition(k *kv.KeyValue, old *Instance) *Instance {
 	i := &Instance{Lease: k.Lease, Create: k.Create, Mod: k.Mod}
 	if k.Version == 0 || json.Unmarshal([]byte(k.Value), &i.Definition) != nil {
@@ -126,24 +128,24 @@ func readDefinition(k *kv.KeyValue, old *Instance) *Instance {
 	return i
 }
 
-func readResult(k *kv.KeyValue, lastWell kv.Revision) Result {
-	r := Result{lastWell: lastWell}
+func readResult(k *kv.KeyValue, lastHealthy kv.Revision) Result {
+	r := Result{lastHealthy: lastHealthy}
 	if k.Version == 0 {
 		return r
 	}
 	if r.mod, r.lease = k.Mod, k.Lease; json.Unmarshal([]byte(k.Value), &r) == nil && r.Status() != Critical {
-		r.lastWell = k.Mod
+		r.lastHealthy = k.Mod
 	}
 	return r
 }
 
 // replace sets the instance of a key, or removes it if now is nil.
-func (t *Table) replace(segment, key string, now *Instance) {
+func (t *Table) replace(segment, key string, updated *Instance) {
 	if old := t.services[segment][key]; old != nil {
-		t.countOn(old.Node, -1)
+		t.addInstanceCount(old.Node, -1)
 	}
 	delete(t.checked, key)
-	if now == nil {
+	if updated == nil {
 		if delete(t.services[segment], key); len(t.services[segment]) == 0 {
 			delete(t.services, segment)
 		}
@@ -152,16 +154,16 @@ func (t *Table) replace(segment, key string, now *Instance) {
 	if t.services[segment] == nil {
 		t.services[segment] = map[string]*Instance{}
 	}
-	t.services[segment][key] = now
-	t.countOn(now.Node, 1)
-	if slices.ContainsFunc(now.Checks, Check.needsChecker) {
-		t.checked[key] = now
+	t.services[segment][key] = updated
+	t.addInstanceCount(updated.Node, 1)
+	if slices.ContainsFunc(updated.Checks, Check.needsChecker) {
+		t.checked[key] = updated
 	}
 }
 
-func (t *Table) countOn(n Node, more int) {
+func (t *Table) addInstanceCount(n Node, delta int) {
 	segment := nameSegment(n.Name)
-	if t.nodes[segment] = (nodeUse{n, t.nodes[segment].instances + more}); t.nodes[segment].instances == 0 {
+	if t.nodes[segment] = (nodeUse{n, t.nodes[segment].instances + delta}); t.nodes[segment].instances == 0 {
 		delete(t.nodes, segment)
 	}
 }

@@ -39,12 +39,12 @@ func (r *Registry) refuseAddress(to netip.AddrPort) error {
 	if nat64.Contains(ip) {
 		ip = netip.AddrFrom4([4]byte(ip.AsSlice()[12:]))
 	}
-	has := func(p netip.Prefix) bool { return p.Contains(ip) }
-	lists := func(p netip.Prefix) bool { return has(p) && (!ip.IsLoopback() || p.Masked().Addr().IsLoopback()) }
+	contains := func(p netip.Prefix) bool { return p.Contains(ip) }
+	allows := func(p netip.Prefix) bool { return contains(p) && (!ip.IsLoopback() || p.Masked().Addr().IsLoopback()) }
 	switch {
-	case ip.IsLinkLocalUnicast() || ip.IsMulticast() || slices.ContainsFunc(forbidden, has):
+	case ip.IsLinkLocalUnicast() || ip.IsMulticast() || slices.ContainsFunc(forbidden, contains):
 		return refusal(fmt.Sprintf("%v is a link-local, multicast, unspecified or cloud metadata address", ip))
-	case !slices.ContainsFunc(r.Settings.Catalog.Networks, lists):
+	case !slices.ContainsFunc(r.Settings.Catalog.Networks, allows):
 		return refusal(fmt.Sprintf("%v is in no range of --check-networks", ip))
 	case r.IsOwn(netip.AddrPortFrom(ip, to.Port())):
 		return refusal(fmt.Sprintf("%v is a port of the store itself", to))
@@ -52,8 +52,8 @@ func (r *Registry) refuseAddress(to netip.AddrPort) error {
 	return nil
 }
 
-// allowed returns the addresses that a probe may connect to. If there is none, it returns the first refusal.
-func (r *Registry) allowed(ips []netip.Addr, port uint16) (to []netip.AddrPort, err error) {
+// allowedAddresses returns the addresses that a probe may connect to. If there is none, it returns the first refusal.
+func (r *Registry) allowedAddresses(ips []netip.Addr, port uint16) (to []netip.AddrPort, err error) {
 	for _, ip := range ips {
 		address := netip.AddrPortFrom(ip, port)
 		if refused := r.refuseAddress(address); refused != nil {
@@ -68,9 +68,9 @@ func (r *Registry) allowed(ips []netip.Addr, port uint16) (to []netip.AddrPort, 
 	return to, nil
 }
 
-// literal returns the addresses of a host that needs no resolver, or nil. The names below localhost are loopback
-// (RFC 6761, section 6.3), and so are the empty host and the unspecified addresses, as for net.Dial.
-func literal(host string) []netip.Addr {
+// literalAddresses returns the addresses of a host that needs no resolver, or nil. The names below localhost are
+// loopback (RFC 6761, section 6.3), and so are the empty host and the unspecified addresses, as for net.Dial.
+func literalAddresses(host string) []netip.Addr {
 	name := strings.TrimSuffix(strings.ToLower(host), ".")
 	ip, err := netip.ParseAddr(host)
 	switch {
@@ -92,21 +92,22 @@ func isUnspecified(host string) bool {
 
 func hasLoopback(ips []netip.Addr) bool { return slices.ContainsFunc(ips, netip.Addr.IsLoopback) }
 
-// origin returns the host that registered an instance. With --catalog-one-node, only the instance's address tells it.
+// origin returns the host that registered an instance. With --catalog-one-node, only the instance's address is known.
 func (d *Definition) origin() string { return cmp.Or(d.Node.Address, d.Address) }
 
-// probedHost returns the host that a check is about, or "" if it is not a probe.
+// probedHost returns the host that a check probes, or "" if the check is not a probe.
 func (d *Definition) probedHost(c Check) string {
 	host, _, err := c.target()
-	if err == nil && hasLoopback(literal(host)) && !hasLoopback(literal(d.origin())) {
+	if err == nil && hasLoopback(literalAddresses(host)) && !hasLoopback(literalAddresses(d.origin())) {
 		return d.origin()
 	}
 	return host
 }
 
-// atOrigin returns the addresses that stand for the loopback of the host that registered a check. In Consul, that
-// host's own agent probes. Here, only a client service on that host can use loopback itself.
-func (r *Registry) atOrigin(loopback, origin []netip.Addr) []netip.Addr {
+// translateLoopback returns the addresses to probe for a check that names loopback, which means the host that
+// registered the check. In Consul, that host's own agent probes. Here, only a client service on that host can use
+// loopback itself.
+func (r *Registry) translateLoopback(loopback, origin []netip.Addr) []netip.Addr {
 	if hasLoopback(origin) { // the whole cluster is on one host
 		return loopback
 	}
@@ -119,7 +120,7 @@ func (r *Registry) atOrigin(loopback, origin []netip.Addr) []netip.Addr {
 }
 
 func resolveHost(ctx context.Context, n *network.Network, host string) ([]netip.Addr, error) {
-	if ips := literal(host); ips != nil {
+	if ips := literalAddresses(host); ips != nil {
 		return ips, nil
 	}
 	return n.Resolve(ctx, host)
@@ -141,9 +142,9 @@ func (r *Registry) resolve(ctx context.Context, origin string, c Check) ([]netip
 		if err != nil {
 			return nil, err
 		}
-		ips = r.atOrigin(ips, origins)
+		ips = r.translateLoopback(ips, origins)
 	}
-	return r.allowed(ips, port)
+	return r.allowedAddresses(ips, port)
 }
 
 // admitProbe returns an error if the checker would certainly not run a probe that a node registers.
@@ -152,14 +153,14 @@ func (r *Registry) admitProbe(node Node, c *Check) error {
 	if err != nil {
 		return err
 	}
-	ips, field := literal(host), "field "+strings.ToUpper(c.Kind())
+	ips, field := literalAddresses(host), "field "+strings.ToUpper(c.Kind())
 	if hasLoopback(ips) && node.Address == "" {
-		ips = nil // the instance's address is judged at each probe
+		ips = nil // the instance's address is checked at each probe
 	} else if hasLoopback(ips) {
-		ips, field = r.atOrigin(ips, literal(node.Address)), field+" means the host that registers"
+		ips, field = r.translateLoopback(ips, literalAddresses(node.Address)), field+" means the host that registers"
 	}
 	if ips != nil {
-		_, err = r.allowed(ips, port)
+		_, err = r.allowedAddresses(ips, port)
 	} else if len(r.Settings.Catalog.Networks) == 0 {
 		err = refusal("--check-networks is empty, so the store probes nothing")
 	}

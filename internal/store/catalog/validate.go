@@ -24,18 +24,18 @@ import (
 // Limits.
 const (
 	// MostBytes bounds the JSON of a Definition, without its Node.
-	MostBytes       = 64 << 10
-	mostChecks      = 16
-	mostOutputBytes = 4 << 10
-	mostNameBytes   = 256 // three escaped names fit into a key of 4 KiB
-	leastPeriod     = time.Second
-	mostPeriod      = 30 * 24 * time.Hour
+	MostBytes      = 64 << 10
+	maxChecks      = 16
+	maxOutputBytes = 4 << 10
+	maxNameBytes   = 256 // three escaped names fit into a key of 4 KiB
+	minPeriod      = time.Second
+	maxPeriod      = 30 * 24 * time.Hour
 )
 
-// maintenancePrefix and an instance's ID are the ID of the check that shows its maintenance.
+// maintenancePrefix, followed by an instance's ID, is the ID of the check that shows the instance's maintenance.
 const maintenancePrefix = "_service_maintenance:"
 
-// healthPrefix and an instance's ID are the ID of the check that shows Registration.Health.
+// healthPrefix, followed by an instance's ID, is the ID of the check that shows Registration.Health.
 const healthPrefix = "_health:"
 
 // validate returns an error that names the first wrong field.
@@ -46,8 +46,8 @@ func (d *Definition) validate() error {
 		return err
 	}
 	ids := d.checkIDs()
-	if len(ids) > mostChecks {
-		return fmt.Errorf("field Checks: a service may have %d checks, not %d", mostChecks, len(ids))
+	if len(ids) > maxChecks {
+		return fmt.Errorf("field Checks: a service may have %d checks, not %d", maxChecks, len(ids))
 	}
 	for at, id := range ids {
 		if slices.Contains(ids[:at], id) {
@@ -64,8 +64,8 @@ func validName(field, name string) error {
 	if name == "" {
 		return fmt.Errorf("field %s is missing", field)
 	}
-	if len(name) > mostNameBytes || !utf8.ValidString(name) {
-		return fmt.Errorf("field %s: %.40q is not UTF-8 of at most %d bytes", field, name, mostNameBytes)
+	if len(name) > maxNameBytes || !utf8.ValidString(name) {
+		return fmt.Errorf("field %s: %.40q is not UTF-8 of at most %d bytes", field, name, maxNameBytes)
 	}
 	return nil
 }
@@ -77,16 +77,16 @@ func validCheckID(id string) error {
 	return validName("CheckID", id)
 }
 
-func inRange(field string, n, least int) error {
-	if n < least || n > math.MaxUint16 {
-		return fmt.Errorf("field %s: %d is not from %d to 65535", field, n, least)
+func inRange(field string, n, lowest int) error {
+	if n < lowest || n > math.MaxUint16 {
+		return fmt.Errorf("field %s: %d is not from %d to 65535", field, n, lowest)
 	}
 	return nil
 }
 
 var hostNameForm = regexp.MustCompile(`^([\w-]{1,63}\.)*[\w-]*[A-Za-z_-][\w-]*\.?$`)
 
-// validAddress accepts what a DNS record can hold.
+// validAddress accepts any address that a DNS record can hold.
 func (d *Definition) validAddress() error {
 	ip, err := netip.ParseAddr(d.Address)
 	switch {
@@ -136,7 +136,7 @@ func (c *Check) validate() error {
 }
 
 func validPeriod(field string, d time.Duration) error {
-	if d != 0 && (d < leastPeriod || d > mostPeriod) {
+	if d != 0 && (d < minPeriod || d > maxPeriod) {
 		return fmt.Errorf("field %s: %v is not from 1s to 30 days", field, d)
 	}
 	return nil
@@ -144,19 +144,19 @@ func validPeriod(field string, d time.Duration) error {
 
 // target returns the host and port of a probe, as they were registered. The host may be "".
 func (c *Check) target() (host string, port uint16, _ error) {
-	host, text, _ := net.SplitHostPort(c.TCP) // both are "" after an error
-	wrong := fmt.Errorf("field TCP: %.100q is not host:port", c.TCP)
+	host, portText, _ := net.SplitHostPort(c.TCP) // both are "" after an error
+	invalid := fmt.Errorf("field TCP: %.100q is not host:port", c.TCP)
 	if c.HTTP != "" {
-		wrong = fmt.Errorf("field HTTP: %.100q is not a URL such as http://10.0.0.7:8080/health", c.HTTP)
+		invalid = fmt.Errorf("field HTTP: %.100q is not a URL such as http://10.0.0.7:8080/health", c.HTTP)
 		u, err := url.Parse(c.HTTP)
 		if err != nil || u.Host == "" || defaultPorts[u.Scheme] == "" {
-			return "", 0, wrong
+			return "", 0, invalid
 		}
-		host, text = u.Hostname(), cmp.Or(u.Port(), defaultPorts[u.Scheme])
+		host, portText = u.Hostname(), cmp.Or(u.Port(), defaultPorts[u.Scheme])
 	}
-	number, err := strconv.ParseUint(text, 10, 16)
+	number, err := strconv.ParseUint(portText, 10, 16)
 	if err != nil || number == 0 {
-		return "", 0, wrong
+		return "", 0, invalid
 	}
 	return host, uint16(number), nil
 }
