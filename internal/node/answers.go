@@ -19,7 +19,7 @@ type answer struct {
 
 // pendingAnswer is an answer that deliver has yet to pass to its caller.
 type pendingAnswer struct {
-	asked    *pendingQuestion
+	question *pendingQuestion
 	envelope paxos.Envelope
 }
 
@@ -44,9 +44,9 @@ func (a *pendingQuestion) expect(m paxos.Message) {
 	}
 }
 
-// gather merges e into the answer so far, and reports whether the result is complete. The answer to a Propose is
+// merge merges e into the answer so far, and reports whether the result is complete. The answer to a Propose is
 // complete when all its commands are chosen, or when any is refused. A refusal of only some commands is Uncertain.
-func (a *pendingQuestion) gather(e paxos.Envelope) (paxos.Envelope, bool) {
+func (a *pendingQuestion) merge(e paxos.Envelope) (paxos.Envelope, bool) {
 	switch m := e.Message.(type) {
 	case paxos.Proposed:
 		for _, p := range m.Placed {

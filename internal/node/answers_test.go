@@ -33,11 +33,11 @@ func TestProposeIsAnsweredAfterAllItsCommands(t *testing.T) {
 		a := &pendingQuestion{}
 		a.expect(paxos.Propose{Commands: []paxos.Command{name(1), name(2), name(2)}})
 		for i, m := range c.answers {
-			got, whole := a.gather(paxos.Envelope{Message: m})
-			if whole != c.whole[i] {
-				t.Errorf("%s: after %d answers whole is %v", c.what, i+1, whole)
+			got, complete := a.merge(paxos.Envelope{Message: m})
+			if complete != c.whole[i] {
+				t.Errorf("%s: after %d answers complete is %v", c.what, i+1, complete)
 			}
-			if whole && !equal(got.Message, c.want) {
+			if complete && !equal(got.Message, c.want) {
 				t.Errorf("%s: %+v", c.what, got.Message)
 			}
 		}

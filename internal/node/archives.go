@@ -13,18 +13,20 @@ import (
 )
 
 const (
-	// MostArchives is of how many archives a learner takes reports.
+	// MostArchives is the maximum number of archives whose reports a learner keeps.
 	MostArchives = 8
-	// forgetArchive is how long after its follower's last report a learner still shows an archive, and keeps log for
-	// it.
-	forgetArchive = 24 * time.Hour
-	// A place is on trial until its follower has reported for trialTime. It may be mistyped, so it raises no alert once
-	// its follower has been silent for trialSilence. If the follower never could use it, it is then forgotten.
+	// archiveRetention is how long after its follower's last report a learner still lists an archive and keeps the log
+	// for it.
+	archiveRetention = 24 * time.Hour
+	// A place is the location of an archive. It is on trial until its follower has reported for trialTime. A place on
+	// trial may be mistyped, so it raises no alert once its follower has been silent for trialSilence. If the follower
+	// never managed to use the place, the place is then forgotten.
 	trialTime    = 5 * time.Minute
 	trialSilence = 30 * time.Second
-	// A learner keeps log for archives in one part in archiveShare of its memory, and in at most mostArchiveBytes.
-	archiveShare     = 32
-	mostArchiveBytes = 256 << 20
+	// The log that a learner keeps for archives takes at most 1/archiveShare of its memory, and at most
+	// maxArchiveBytes.
+	archiveShare    = 32
+	maxArchiveBytes = 256 << 20
 )
 
 // Archives holds the last report of each archive's follower. It is in memory only, and only the loop may use it. No
@@ -34,6 +36,8 @@ type Archives struct {
 	reports map[string]archiveReport
 }
 
+// archiveReport is a follower's latest report, with the times of its first and latest reports. Next is 0 if the
+// follower has never managed to use the place.
 type archiveReport struct {
 	api.Archive
 	first, at time.Time
@@ -41,7 +45,8 @@ type archiveReport struct {
 
 func (r archiveReport) isOnTrial() bool { return r.at.Sub(r.first) < trialTime }
 
-// Note records a report, and reports whether there was room for it.
+// Note records a report, and reports whether there was room for it. A report whose Next is 0 updates only the problem
+// and the age of a known archive.
 func (a *Archives) Note(report api.Archive) bool {
 	last, known := a.reports[report.Place]
 	if !known && !a.makeRoom(report) {
@@ -57,7 +62,8 @@ func (a *Archives) Note(report api.Archive) bool {
 	return true
 }
 
-// makeRoom forgets a place that never worked, or else the longest silent one, in favour of a place that works.
+// makeRoom reports whether there is room for a new archive. If the table is full and the new place works, makeRoom
+// evicts a place that never worked, or else the place that has been silent longest.
 func (a *Archives) makeRoom(report api.Archive) bool {
 	if a.reports == nil {
 		a.reports = map[string]archiveReport{}
@@ -65,20 +71,21 @@ func (a *Archives) makeRoom(report api.Archive) bool {
 	if a.keepLog(); len(a.reports) < MostArchives {
 		return true
 	}
-	least := slices.MinFunc(slices.Collect(maps.Values(a.reports)), func(x, y archiveReport) int {
+	victim := slices.MinFunc(slices.Collect(maps.Values(a.reports)), func(x, y archiveReport) int {
 		return cmp.Or(cmp.Compare(min(x.Next, 1), min(y.Next, 1)), x.at.Compare(y.at))
 	})
-	if report.Next == 0 || least.Next != 0 && time.Since(least.at) < trialSilence {
+	if report.Next == 0 || victim.Next != 0 && time.Since(victim.at) < trialSilence {
 		return false
 	}
-	delete(a.reports, least.Place)
+	delete(a.reports, victim.Place)
 	return true
 }
 
+// keepLog drops expired reports, and tells the learner to keep its log from the first slot that an archive still needs.
 func (a *Archives) keepLog() {
 	maps.DeleteFunc(a.reports, func(_ string, r archiveReport) bool {
 		silence := time.Since(r.at)
-		return silence > forgetArchive || r.Next == 0 && r.isOnTrial() && silence > trialSilence
+		return silence > archiveRetention || r.Next == 0 && r.isOnTrial() && silence > trialSilence
 	})
 	var first paxos.Slot
 	for _, r := range a.reports {
@@ -86,7 +93,7 @@ func (a *Archives) keepLog() {
 			first = r.Next
 		}
 	}
-	bytes := int64(mostArchiveBytes)
+	bytes := int64(maxArchiveBytes)
 	if memory := tuning.Memory(); memory > 0 {
 		bytes = min(bytes, memory/archiveShare)
 	}

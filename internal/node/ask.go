@@ -25,7 +25,7 @@ func (l *Loop) TrySubmit(e paxos.Envelope) error {
 // envelope without a Message once the role has stepped it.
 func (l *Loop) Do(ctx context.Context, e paxos.Envelope) (paxos.Envelope, error) {
 	a := l.waiters.Get().(*pendingQuestion)
-	if err := l.inbox.put(ctx, l.question(a, e)); err != nil {
+	if err := l.inbox.put(ctx, l.newQuestionItem(a, e)); err != nil {
 		a.commands, a.placed = nil, nil
 		l.waiters.Put(a)
 		return paxos.Envelope{}, err
@@ -42,15 +42,15 @@ func (l *Loop) Do(ctx context.Context, e paxos.Envelope) (paxos.Envelope, error)
 	}
 }
 
-// Ask is like Do, but does not wait for the answer. The loop calls told once, in its own goroutine, in the turn that
-// answers or refuses the message, or when it stops. told must not block. If Ask returns an error, the message was not
-// queued and told is never called. The question cannot be cancelled, so use Ask only for messages that the role
-// eventually answers, as a session answers a Submit.
-func (l *Loop) Ask(ctx context.Context, e paxos.Envelope, told func(paxos.Envelope, error)) error {
-	return l.inbox.put(ctx, l.question(&pendingQuestion{callback: told}, e))
+// Ask is like Do, but does not wait for the answer. The loop calls callback once, in its own goroutine, in the turn
+// that answers or refuses the message, or when it stops. callback must not block. If Ask returns an error, the message
+// was not queued and callback is never called. The question cannot be cancelled, so use Ask only for messages that the
+// role eventually answers, as a session answers a Submit.
+func (l *Loop) Ask(ctx context.Context, e paxos.Envelope, callback func(paxos.Envelope, error)) error {
+	return l.inbox.put(ctx, l.newQuestionItem(&pendingQuestion{callback: callback}, e))
 }
 
-// Question holds the arguments of one Ask, for AskAll and AskLater.
+// Question holds the arguments of one Ask, for AskAll and AskLater. Told is the callback.
 type Question struct {
 	Envelope paxos.Envelope
 	Told     func(paxos.Envelope, error)
@@ -59,10 +59,10 @@ type Question struct {
 // AskAll is like Ask for several questions, which it queues at once if they fit. If it returns an error, only
 // questions[:taken] were queued.
 func (l *Loop) AskAll(ctx context.Context, questions []Question) (taken int, err error) {
-	var few [64]Item // avoids an allocation; longer lists are rare
-	items := few[:0]
+	var buf [64]Item // avoids an allocation; longer lists are rare
+	items := buf[:0]
 	for i := range questions {
-		items = append(items, l.question(&pendingQuestion{callback: questions[i].Told}, questions[i].Envelope))
+		items = append(items, l.newQuestionItem(&pendingQuestion{callback: questions[i].Told}, questions[i].Envelope))
 	}
 	return l.inbox.putAll(ctx, items)
 }
@@ -76,18 +76,19 @@ func (l *Loop) AskLater(gather func() []Question) error {
 }
 
 // TryAsk is like Ask, but returns ErrFull instead of blocking if the inbox is full.
-func (l *Loop) TryAsk(e paxos.Envelope, told func(paxos.Envelope, error)) error {
-	_, err := l.inbox.tryPut(l.question(&pendingQuestion{callback: told}, e), false)
+func (l *Loop) TryAsk(e paxos.Envelope, callback func(paxos.Envelope, error)) error {
+	_, err := l.inbox.tryPut(l.newQuestionItem(&pendingQuestion{callback: callback}, e), false)
 	return err
 }
 
-// question returns the item for e. It assigns a new sender id, so a late answer to another question cannot reach a.
-func (l *Loop) question(a *pendingQuestion, e paxos.Envelope) Item {
+// newQuestionItem returns the item for e. It assigns a new sender id, so a late answer to another question cannot reach
+// a.
+func (l *Loop) newQuestionItem(a *pendingQuestion, e paxos.Envelope) Item {
 	var id [len(paxos.LocalPrefix) + 20]byte
-	a.id = paxos.NodeID(strconv.AppendUint(append(id[:0], paxos.LocalPrefix...), l.local.Add(1), 10))
+	a.id = paxos.NodeID(strconv.AppendUint(append(id[:0], paxos.LocalPrefix...), l.lastLocalID.Add(1), 10))
 	e.From = a.id
 	a.expect(e.Message)
-	return Item{Envelope: e, asked: a}
+	return Item{Envelope: e, pending: a}
 }
 
 // forget cancels a question whose caller has stopped waiting. It does not block, because the loop may not be running.
@@ -95,29 +96,29 @@ func (l *Loop) forget(id paxos.NodeID) {
 	l.inbox.force(Item{inspect: func() { delete(l.asking, id) }})
 }
 
-// Inspect calls look in the loop's goroutine at the end of a turn, and waits for it. look sees only durable state.
-// After an error it has not run and never will, so it may write the caller's variables.
-func (l *Loop) Inspect(ctx context.Context, look func()) error {
-	seen := make(chan struct{})
-	var taken atomic.Bool // by the loop, or by the caller who gives up
+// Inspect calls fn in the loop's goroutine at the end of a turn, and waits for it. fn sees only durable state. If
+// Inspect returns an error, fn has not run and never will, so fn may safely write the caller's variables.
+func (l *Loop) Inspect(ctx context.Context, fn func()) error {
+	finished := make(chan struct{})
+	var claimed atomic.Bool // set by the loop to run fn, or by the caller to cancel it
 	if err := l.inbox.put(ctx, Item{inspect: func() {
-		if !taken.Swap(true) {
-			defer close(seen)
-			look()
+		if !claimed.Swap(true) {
+			defer close(finished)
+			fn()
 		}
 	}}); err != nil {
 		return err
 	}
-	if err := l.wait(ctx, seen); err != nil && !taken.Swap(true) {
+	if err := l.wait(ctx, finished); err != nil && !claimed.Swap(true) {
 		return err
 	}
-	<-seen
+	<-finished
 	return nil
 }
 
-func (l *Loop) wait(ctx context.Context, seen chan struct{}) error {
+func (l *Loop) wait(ctx context.Context, finished chan struct{}) error {
 	select {
-	case <-seen:
+	case <-finished:
 		return nil
 	case <-l.done:
 		return ErrStopped

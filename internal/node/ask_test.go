@@ -16,13 +16,13 @@ import (
 )
 
 func TestEveryAskerGetsItsOwnAnswer(t *testing.T) {
-	w := &world{}
-	l := newLoop(&puppet{step: echo}, w)
-	_, _ = run(t, l)
+	w := &fakeIO{}
+	l := newLoop(&fakeRole{step: echo}, w)
+	_, _ = startLoop(t, l)
 	var group errgroup.Group
 	for i := range 50 {
 		group.Go(func() error {
-			got, err := l.Do(within(t), beat(i))
+			got, err := l.Do(testContext(t), heartbeat(i))
 			if err != nil {
 				return err
 			}
@@ -33,35 +33,35 @@ func TestEveryAskerGetsItsOwnAnswer(t *testing.T) {
 		})
 	}
 	testutil.Must(t, group.Wait())
-	if acts := w.did(); len(acts) != 0 {
-		t.Fatalf("answers went to the network: %+v", acts)
+	if ioCalls := w.takeCalls(); len(ioCalls) != 0 {
+		t.Fatalf("answers went to the network: %+v", ioCalls)
 	}
 }
 
 func TestAnswerWaitsForTheDisk(t *testing.T) {
-	w := &world{hold: make(chan struct{})}
-	l := newLoop(&puppet{step: promising}, w)
-	_, _ = run(t, l)
-	answered, looked := make(chan error, 1), make(chan error, 1)
-	go func() { _, err := l.Do(within(t), beat(1)); answered <- err }()
-	testutil.Until(t, "the write", func() bool { w.mu.Lock(); defer w.mu.Unlock(); return len(w.acts) == 1 })
-	go func() { looked <- l.Inspect(within(t), func() {}) }()
+	w := &fakeIO{hold: make(chan struct{})}
+	l := newLoop(&fakeRole{step: echoAndPromise}, w)
+	_, _ = startLoop(t, l)
+	answered, inspected := make(chan error, 1), make(chan error, 1)
+	go func() { _, err := l.Do(testContext(t), heartbeat(1)); answered <- err }()
+	testutil.Until(t, "the write", func() bool { w.mu.Lock(); defer w.mu.Unlock(); return len(w.calls) == 1 })
+	go func() { inspected <- l.Inspect(testContext(t), func() {}) }()
 	select {
 	case <-answered:
 		t.Fatal("the answer came before the record was durable")
-	case <-looked:
-		t.Fatal("a look inside came before the record was durable")
+	case <-inspected:
+		t.Fatal("Inspect ran before the record was durable")
 	case <-time.After(50 * time.Millisecond):
 	}
 	close(w.hold)
-	testutil.Must(t, wait(t, answered, "the answer"))
-	testutil.Must(t, wait(t, looked, "the look"))
+	testutil.Must(t, receive(t, answered, "the answer"))
+	testutil.Must(t, receive(t, inspected, "the inspection"))
 }
 
 func TestDoReturnsForAMessageWithoutAnAnswer(t *testing.T) {
-	l := newLoop(&puppet{}, &world{})
-	_, _ = run(t, l)
-	got, err := l.Do(within(t), to(paxos.Learn{}))
+	l := newLoop(&fakeRole{}, &fakeIO{})
+	_, _ = startLoop(t, l)
+	got, err := l.Do(testContext(t), envelope(paxos.Learn{}))
 	testutil.Must(t, err)
 	if got.Message != nil {
 		t.Fatalf("the answer is %+v", got)
@@ -70,14 +70,15 @@ func TestDoReturnsForAMessageWithoutAnAnswer(t *testing.T) {
 
 func TestMisaddressedMessagesAreRefusedAndCounted(t *testing.T) {
 	stepped := 0
-	l := node.New(node.Options{Role: &puppet{step: func(paxos.Envelope) paxos.Effects { stepped++; return paxos.Effects{} }},
-		Network: &world{}, Tick: time.Hour, Now: time.Now, Admit: func(e paxos.Envelope) error {
+	role := &fakeRole{step: func(paxos.Envelope) paxos.Effects { stepped++; return paxos.Effects{} }}
+	l := node.New(node.Options{Role: role,
+		Network: &fakeIO{}, Tick: time.Hour, Now: time.Now, Admit: func(e paxos.Envelope) error {
 			if _, bad := e.Message.(paxos.Propose); bad {
 				return errors.New("not admitted")
 			}
 			return nil
 		}})
-	_, _ = run(t, l)
+	_, _ = startLoop(t, l)
 	for name, c := range map[string]struct {
 		change func(*paxos.Envelope)
 		want   string
@@ -88,9 +89,9 @@ func TestMisaddressedMessagesAreRefusedAndCounted(t *testing.T) {
 		"another configuration": {func(e *paxos.Envelope) { e.Config.Acceptors++ }, "acceptor configuration"},
 		"not admitted":          {func(e *paxos.Envelope) { e.Message = paxos.Propose{} }, "not admitted"},
 	} {
-		e := beat(1)
+		e := heartbeat(1)
 		c.change(&e)
-		_, err := l.Do(within(t), e)
+		_, err := l.Do(testContext(t), e)
 		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -104,15 +105,15 @@ func TestMisaddressedMessagesAreRefusedAndCounted(t *testing.T) {
 	})
 }
 
-// late is a role that answers only when a test triggers it.
-type late struct {
-	puppet
+// delayedRole is a role that answers only when a test triggers it.
+type delayedRole struct {
+	fakeRole
 	asker paxos.NodeID
 }
 
 func TestLateAnswerReachesNoAsker(t *testing.T) {
-	w := &world{}
-	r := &late{}
+	w := &fakeIO{}
+	r := &delayedRole{}
 	r.step = func(e paxos.Envelope) paxos.Effects {
 		if _, now := e.Message.(paxos.Learn); now {
 			return paxos.Effects{Send: []paxos.Envelope{header.Envelope(r.asker, paxos.Heard{})}}
@@ -121,74 +122,74 @@ func TestLateAnswerReachesNoAsker(t *testing.T) {
 		return paxos.Effects{}
 	}
 	l := newLoop(r, w)
-	_, _ = run(t, l)
+	_, _ = startLoop(t, l)
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
 	defer cancel()
-	_, err := l.Do(ctx, beat(1))
+	_, err := l.Do(ctx, heartbeat(1))
 	wantError(t, err, context.DeadlineExceeded)
-	testutil.Must(t, l.Inspect(within(t), func() {})) // by now the question is forgotten
-	testutil.Must(t, l.Submit(within(t), to(paxos.Learn{})))
-	testutil.Must(t, l.Inspect(within(t), func() {}))
-	acts := w.did()
-	if len(acts) != 1 || len(acts[0].sent) != 1 || !strings.HasPrefix(string(acts[0].sent[0].To), "local-") {
-		t.Fatalf("the loop still keeps a question that nobody waits for: %+v", acts)
+	testutil.Must(t, l.Inspect(testContext(t), func() {})) // by now the question is forgotten
+	testutil.Must(t, l.Submit(testContext(t), envelope(paxos.Learn{})))
+	testutil.Must(t, l.Inspect(testContext(t), func() {}))
+	ioCalls := w.takeCalls()
+	if len(ioCalls) != 1 || len(ioCalls[0].sent) != 1 || !strings.HasPrefix(string(ioCalls[0].sent[0].To), "local-") {
+		t.Fatalf("the loop still keeps a question that nobody waits for: %+v", ioCalls)
 	}
 }
 
 func TestCancelledQuestionDoesNotWaitForAFullInbox(t *testing.T) {
-	w := &world{hold: make(chan struct{})}
-	l := newLoop(&puppet{step: promising}, w)
-	stop, ended := run(t, l)
+	w := &fakeIO{hold: make(chan struct{})}
+	l := newLoop(&fakeRole{step: echoAndPromise}, w)
+	stop, ended := startLoop(t, l)
 	ctx, cancel := context.WithCancel(context.Background())
 	asked := make(chan error, 1)
-	go func() { _, err := l.Do(ctx, beat(1)); asked <- err }()
-	testutil.Until(t, "the write", func() bool { w.mu.Lock(); defer w.mu.Unlock(); return len(w.acts) == 1 })
+	go func() { _, err := l.Do(ctx, heartbeat(1)); asked <- err }()
+	testutil.Until(t, "the write", func() bool { w.mu.Lock(); defer w.mu.Unlock(); return len(w.calls) == 1 })
 	// Fill the inbox. The loop is blocked, so a Submit that times out has found the inbox full.
 	for full := false; !full; {
-		waiting, over := context.WithTimeout(context.Background(), 200*time.Millisecond)
-		full = errors.Is(l.Submit(waiting, beat(2)), context.DeadlineExceeded)
-		over()
+		waiting, cancelSubmit := context.WithTimeout(context.Background(), 200*time.Millisecond)
+		full = errors.Is(l.Submit(waiting, heartbeat(2)), context.DeadlineExceeded)
+		cancelSubmit()
 	}
 	cancel()
-	wantError(t, wait(t, asked, "the asker"), context.Canceled)
+	wantError(t, receive(t, asked, "the asker"), context.Canceled)
 	stop()
 	close(w.hold)
-	testutil.Must(t, wait(t, ended, "the loop's end"))
+	testutil.Must(t, receive(t, ended, "the loop's end"))
 }
 
 func TestAwaitEndsWhenItsConditionHolds(t *testing.T) {
 	count := 0
-	l := newLoop(&puppet{step: func(paxos.Envelope) paxos.Effects { count++; return paxos.Effects{} }}, &world{})
-	_, _ = run(t, l)
+	l := newLoop(&fakeRole{step: func(paxos.Envelope) paxos.Effects { count++; return paxos.Effects{} }}, &fakeIO{})
+	_, _ = startLoop(t, l)
 	reached := make(chan error, 2)
-	go func() { reached <- l.Await(within(t), func() bool { return count >= 3 }) }()
-	gone, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
+	go func() { reached <- l.Await(testContext(t), func() bool { return count >= 3 }) }()
+	shortCtx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
 	defer cancel()
-	wantError(t, l.Await(gone, func() bool { return false }), context.DeadlineExceeded)
+	wantError(t, l.Await(shortCtx, func() bool { return false }), context.DeadlineExceeded)
 	for range 2 {
-		testutil.Must(t, l.Submit(within(t), beat(1)))
+		testutil.Must(t, l.Submit(testContext(t), heartbeat(1)))
 	}
-	testutil.Must(t, l.Inspect(within(t), func() {}))
+	testutil.Must(t, l.Inspect(testContext(t), func() {}))
 	select {
 	case <-reached:
 		t.Fatal("it ended before its condition held")
 	default:
 	}
-	testutil.Must(t, l.Submit(within(t), beat(1)))
-	testutil.Must(t, wait(t, reached, "the condition"))
-	testutil.Must(t, l.Await(within(t), func() bool { return true }))
+	testutil.Must(t, l.Submit(testContext(t), heartbeat(1)))
+	testutil.Must(t, receive(t, reached, "the condition"))
+	testutil.Must(t, l.Await(testContext(t), func() bool { return true }))
 }
 
 func TestStoppedLoopFailsAllCalls(t *testing.T) {
-	w := &world{hold: make(chan struct{})}
-	l := newLoop(&puppet{step: promising}, w)
-	stop, ended := run(t, l)
-	testutil.Must(t, l.Submit(within(t), beat(1)))
-	testutil.Until(t, "the write", func() bool { w.mu.Lock(); defer w.mu.Unlock(); return len(w.acts) == 1 })
+	w := &fakeIO{hold: make(chan struct{})}
+	l := newLoop(&fakeRole{step: echoAndPromise}, w)
+	stop, ended := startLoop(t, l)
+	testutil.Must(t, l.Submit(testContext(t), heartbeat(1)))
+	testutil.Until(t, "the write", func() bool { w.mu.Lock(); defer w.mu.Unlock(); return len(w.calls) == 1 })
 	calls := map[string]func() error{
-		"Do":      func() error { _, err := l.Do(within(t), to(paxos.Survey{})); return err },
-		"Inspect": func() error { return l.Inspect(within(t), func() {}) },
-		"Await":   func() error { return l.Await(within(t), func() bool { return false }) },
+		"Do":      func() error { _, err := l.Do(testContext(t), envelope(paxos.Survey{})); return err },
+		"Inspect": func() error { return l.Inspect(testContext(t), func() {}) },
+		"Await":   func() error { return l.Await(testContext(t), func() bool { return false }) },
 	}
 	waiting := make(chan error, len(calls))
 	for _, call := range calls {
@@ -197,11 +198,11 @@ func TestStoppedLoopFailsAllCalls(t *testing.T) {
 	w.fail = errDisk
 	stop()
 	close(w.hold)
-	wantError(t, wait(t, ended, "the loop's end"), errDisk)
+	wantError(t, receive(t, ended, "the loop's end"), errDisk)
 	for range calls {
-		wantError(t, wait(t, waiting, "who waited"), node.ErrStopped)
+		wantError(t, receive(t, waiting, "a waiting call"), node.ErrStopped)
 	}
-	calls["Submit"] = func() error { return l.Submit(within(t), beat(1)) }
+	calls["Submit"] = func() error { return l.Submit(testContext(t), heartbeat(1)) }
 	for name, call := range calls {
 		if err := call(); !errors.Is(err, node.ErrStopped) {
 			t.Errorf("%s on a loop that has ended: %v", name, err)
@@ -210,10 +211,11 @@ func TestStoppedLoopFailsAllCalls(t *testing.T) {
 }
 
 func TestInspectDoesNotRunAfterItHasFailed(t *testing.T) {
-	l := newLoop(&puppet{step: promising}, &world{})
+	l := newLoop(&fakeRole{step: echoAndPromise}, &fakeIO{})
 	soon, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
-	wantError(t, l.Inspect(soon, func() { t.Error("it looks") }), context.DeadlineExceeded) // the loop does not run yet
-	_, _ = run(t, l)
-	testutil.Must(t, l.Inspect(within(t), func() {}))
+	// the loop does not run yet
+	wantError(t, l.Inspect(soon, func() { t.Error("the inspection ran") }), context.DeadlineExceeded)
+	_, _ = startLoop(t, l)
+	testutil.Must(t, l.Inspect(testContext(t), func() {}))
 }

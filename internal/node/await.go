@@ -2,7 +2,8 @@ package node
 
 import "context"
 
-type awaited struct {
+// condition is one pending call of Await.
+type condition struct {
 	ctx  context.Context
 	ok   func() bool
 	done chan struct{}
@@ -10,16 +11,17 @@ type awaited struct {
 
 // Await blocks until ok returns true. The loop calls ok in its own goroutine after every turn.
 func (l *Loop) Await(ctx context.Context, ok func() bool) error {
-	w := &awaited{ctx: ctx, ok: ok, done: make(chan struct{})}
-	if err := l.inbox.put(ctx, Item{inspect: func() { l.awaited = append(l.awaited, w) }}); err != nil {
+	w := &condition{ctx: ctx, ok: ok, done: make(chan struct{})}
+	if err := l.inbox.put(ctx, Item{inspect: func() { l.conditions = append(l.conditions, w) }}); err != nil {
 		return err
 	}
 	return l.wait(ctx, w.done)
 }
 
-func (l *Loop) checkAwaited() {
-	kept := l.awaited[:0]
-	for _, w := range l.awaited {
+// checkConditions wakes the callers of Await whose condition now holds, and drops the cancelled conditions.
+func (l *Loop) checkConditions() {
+	kept := l.conditions[:0]
+	for _, w := range l.conditions {
 		switch {
 		case w.ctx.Err() != nil:
 		case w.ok():
@@ -28,6 +30,6 @@ func (l *Loop) checkAwaited() {
 			kept = append(kept, w)
 		}
 	}
-	clear(l.awaited[len(kept):])
-	l.awaited = kept
+	clear(l.conditions[len(kept):])
+	l.conditions = kept
 }

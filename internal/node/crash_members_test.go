@@ -13,14 +13,15 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// everyCrash cuts the power before each operation of do, and after the last one. It calls check with every disk that
+// forEveryCrash cuts the power before each operation of do, and after the last one. It calls check with every disk that
 // such a crash can leave, and with whether do had finished.
-func everyCrash(t *testing.T, from *memfs.Disk, do func(*memfs.Disk) error, check func(*memfs.Disk, bool)) {
+func forEveryCrash(t *testing.T, from *memfs.Disk, do func(*memfs.Disk) error, check func(*memfs.Disk, bool)) {
 	for n, done := 1, false; !done; n++ {
 		disk := from.Clone()
-		cut(disk, n)
+		cutPowerAt(disk, n)
 		done = do(disk) == nil
-		// Enumerate all choices, like the digits of a counter.
+		// Crash makes a series of choices about which unsynced data survives. Enumerate all series, like the digits of
+		// a counter.
 		for choices, more := []int(nil), true; more; {
 			var sizes []int
 			left := disk.Clone()
@@ -43,13 +44,14 @@ func everyCrash(t *testing.T, from *memfs.Disk, do func(*memfs.Disk) error, chec
 	}
 }
 
-func foundOn(t *testing.T, disk *memfs.Disk) node.Found {
+func readDisk(t *testing.T, disk *memfs.Disk) node.Found {
 	t.Helper()
 	d, found := open(t, disk)
 	testutil.Must(t, d.Close())
 	return found
 }
 
+// wantSeen checks that the crashes produced exactly the wanted states. want must be sorted.
 func wantSeen(t *testing.T, seen map[string]int, want ...string) {
 	t.Helper()
 	if t.Log(seen); !slices.Equal(slices.Sorted(maps.Keys(seen)), want) {
@@ -57,28 +59,29 @@ func wantSeen(t *testing.T, seen map[string]int, want ...string) {
 	}
 }
 
-var listing = &paxos.Configuration{At: 2, Set: paxos.NewSet(stores, config.Learners), Since: 1}
+var firstConfiguration = &paxos.Configuration{At: 2, Set: paxos.NewSet(stores, config.Learners), Since: 1}
 
 func TestCrashInATurnWithANewConfigurationKeepsAPrefix(t *testing.T) {
 	next := memberIdentity
-	next.Stores, next.Configuration = nil, &paxos.Configuration{Number: 1, At: 5, Set: listing.Set, Before: listing}
+	next.Stores, next.Configuration = nil,
+		&paxos.Configuration{Number: 1, At: 5, Set: firstConfiguration.Set, Before: firstConfiguration}
 	inNext := paxos.PromisedRecord{Ballot: paxos.Ballot{Config: 1, Number: 4, Proposer: "p1", Start: 1}}
-	votes := []paxos.Record{accepted(2, "x"), accepted(3, string(make([]byte, 900)))}
+	votes := []paxos.Record{voteRecord(2, "x"), voteRecord(3, string(make([]byte, 900)))}
 	states := []node.Found{
-		{Identity: memberIdentity, Records: []paxos.Record{promised(1)}},
-		{Identity: memberIdentity, Records: []paxos.Record{promised(1), votes[0], votes[1]}},
-		{Identity: next, Records: []paxos.Record{promised(1), votes[0], votes[1]}},
-		{Identity: next, Records: []paxos.Record{promised(1), votes[0], votes[1], inNext}},
+		{Identity: memberIdentity, Records: []paxos.Record{promiseRecord(1)}},
+		{Identity: memberIdentity, Records: []paxos.Record{promiseRecord(1), votes[0], votes[1]}},
+		{Identity: next, Records: []paxos.Record{promiseRecord(1), votes[0], votes[1]}},
+		{Identity: next, Records: []paxos.Record{promiseRecord(1), votes[0], votes[1], inNext}},
 	}
 	seen := map[string]int{}
-	everyCrash(t, newMember(t), func(disk *memfs.Disk) error {
-		d, _, err := node.OpenDisk(disk, dir, "a1", small)
+	forEveryCrash(t, newMemberDisk(t), func(disk *memfs.Disk) error {
+		d, _, err := node.OpenDisk(disk, dir, "a1", smallSegments)
 		if err != nil {
 			return err
 		}
 		return d.Keep([]paxos.Record{votes[0], votes[1], paxos.IdentityRecord{Identity: next}, inNext})
 	}, func(disk *memfs.Disk, done bool) {
-		found := foundOn(t, disk)
+		found := readDisk(t, disk)
 		i := slices.IndexFunc(states, func(f node.Found) bool { return reflect.DeepEqual(f, found) })
 		if seen[fmt.Sprint(i)]++; i < 0 || done && i != len(states)-1 {
 			t.Errorf("the turn had ended: %v; the disk holds %+v", done, found)
@@ -89,16 +92,16 @@ func TestCrashInATurnWithANewConfigurationKeepsAPrefix(t *testing.T) {
 
 func TestCrashWhileADiskIsSetAsideLeavesItWholeDamagedOrNew(t *testing.T) {
 	old := memfs.NewWith(dir)
-	_, err := live(old, 0) // several segments
+	_, err := runSteps(old, 0) // several segments
 	testutil.Must(t, err)
 	saved := dir + "/1.snapshot" // stands for a learner's data, which needs an identity
 	testutil.Must(t, old.Put(saved, nil))
 	waiting := paxos.Identity{Standing: paxos.Waiting, Cluster: paxos.ClusterID{2}, Node: "a1", Store: 12,
-		Config: config, Configuration: listing}
+		Config: config, Configuration: firstConfiguration}
 	for last, id := range map[string]*paxos.Identity{"blank": nil, "new": &waiting} {
 		states := map[string]node.Found{"whole": stateAfter(len(steps)), "blank": {}, "new": {Identity: waiting}}
 		stateOf := func(disk *memfs.Disk) string {
-			found := foundOn(t, disk)
+			found := readDisk(t, disk)
 			for name, state := range states {
 				if reflect.DeepEqual(found, state) {
 					return name
@@ -111,7 +114,7 @@ func TestCrashWhileADiskIsSetAsideLeavesItWholeDamagedOrNew(t *testing.T) {
 		}
 		seen := map[string]int{}
 		anew := func(disk *memfs.Disk) error { return node.BeginAnew(disk, dir, id) }
-		everyCrash(t, old, anew, func(disk *memfs.Disk, done bool) {
+		forEveryCrash(t, old, anew, func(disk *memfs.Disk, done bool) {
 			state := stateOf(disk)
 			if seen[state]++; done && state != last {
 				t.Errorf("it had ended, and the disk is %s", state)

@@ -18,14 +18,14 @@ var errPower = errors.New("the power is gone")
 
 // steps are the records that an acceptor writes, one Keep per step. They fill more than two segments.
 var steps = [][]paxos.Record{
-	{paxos.IdentityRecord{Identity: formingOne}},
+	{paxos.IdentityRecord{Identity: formingIdentity}},
 	{paxos.IdentityRecord{Identity: memberIdentity}},
-	{promised(1)},
-	{accepted(1, "x"), accepted(2, "y")},
-	{promised(3), accepted(3, string(make([]byte, 1500)))},
-	{accepted(4, string(make([]byte, 1800)))},
-	{accepted(5, string(make([]byte, 900))), promised(6)},
-	{accepted(7, string(make([]byte, 2100)))},
+	{promiseRecord(1)},
+	{voteRecord(1, "x"), voteRecord(2, "y")},
+	{promiseRecord(3), voteRecord(3, string(make([]byte, 1500)))},
+	{voteRecord(4, string(make([]byte, 1800)))},
+	{voteRecord(5, string(make([]byte, 900))), promiseRecord(6)},
+	{voteRecord(7, string(make([]byte, 2100)))},
 }
 
 // stateAfter is what a disk holds after the first n steps.
@@ -42,9 +42,9 @@ func stateAfter(n int) (f node.Found) {
 	return f
 }
 
-// live opens the disk, and runs the steps starting at from. It returns the number of steps that were acknowledged.
-func live(disk *memfs.Disk, from int) (done int, err error) {
-	d, _, err := node.OpenDisk(disk, dir, "a1", small)
+// runSteps opens the disk, and runs the steps starting at from. It returns the number of steps that were acknowledged.
+func runSteps(disk *memfs.Disk, from int) (done int, err error) {
+	d, _, err := node.OpenDisk(disk, dir, "a1", smallSegments)
 	if err != nil {
 		return from, err
 	}
@@ -56,8 +56,8 @@ func live(disk *memfs.Disk, from int) (done int, err error) {
 	return done, d.Close()
 }
 
-// cut cuts the power before the n-th operation from now. If that is a write, half of its sectors are written.
-func cut(disk *memfs.Disk, n int) {
+// cutPowerAt cuts the power before the n-th operation from now. If that is a write, half of its sectors are written.
+func cutPowerAt(disk *memfs.Disk, n int) {
 	last := disk.Ops() + n
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
 		if op.N >= last {
@@ -67,8 +67,8 @@ func cut(disk *memfs.Disk, n int) {
 	})
 }
 
-// pickers returns several ways to choose which unsynced data survives a crash.
-func pickers() map[string]func(int) int {
+// crashPolicies returns several ways to choose which unsynced data survives a crash.
+func crashPolicies() map[string]func(int) int {
 	list := map[string]func(int) int{"nothing": memfs.Lose, "everything": memfs.Keep}
 	for seed := range uint64(4) {
 		list[fmt.Sprint("dice ", seed)] = rand.New(rand.NewPCG(seed, 7)).IntN
@@ -76,16 +76,16 @@ func pickers() map[string]func(int) int {
 	return list
 }
 
-// judge checks that the disk holds exactly the result of n or of n+1 steps, and returns that number.
-func judge(t *testing.T, disk *memfs.Disk, n int, what string) int {
+// checkStepsDone checks that the disk holds exactly the result of n or of n+1 steps, and returns that number.
+func checkStepsDone(t *testing.T, disk *memfs.Disk, n int, what string) int {
 	t.Helper()
-	d, found, err := node.OpenDisk(disk, dir, "a1", small)
+	d, found, err := node.OpenDisk(disk, dir, "a1", smallSegments)
 	if err != nil {
 		t.Fatalf("%s: %v", what, err)
 	}
 	testutil.Must(t, d.Close())
 	for steps := n; steps <= n+1; steps++ {
-		if reflect.DeepEqual(found, stepsDone[steps]) {
+		if reflect.DeepEqual(found, statesAfterSteps[steps]) {
 			return steps
 		}
 	}
@@ -93,7 +93,8 @@ func judge(t *testing.T, disk *memfs.Disk, n int, what string) int {
 	return 0
 }
 
-var stepsDone = func() (list []node.Found) {
+// statesAfterSteps[n] is stateAfter(n). The last state is repeated, so that index n+1 is always valid.
+var statesAfterSteps = func() (list []node.Found) {
 	for n := range len(steps) + 1 {
 		list = append(list, stateAfter(n))
 	}
@@ -102,27 +103,27 @@ var stepsDone = func() (list []node.Found) {
 
 func TestACrashAtAnyOperationLeavesTheOldStateOrTheNew(t *testing.T) {
 	crashes := 0
-	for name, pick := range pickers() {
+	for name, pick := range crashPolicies() {
 		for n := 1; ; n++ {
 			disk := memfs.NewWith(dir)
-			cut(disk, n)
-			done, err := live(disk, 0)
+			cutPowerAt(disk, n)
+			done, err := runSteps(disk, 0)
 			if err == nil {
 				break // all steps need fewer than n operations
 			}
 			disk.Crash(pick)
 			crashes++
 			what := fmt.Sprintf("crash before operation %d, %s survives", n, name)
-			at := judge(t, disk, done, what)
+			at := checkStepsDone(t, disk, done, what)
 			disk.Crash(memfs.Lose)
-			if again := judge(t, disk, at, what+", then another"); again != at {
-				t.Fatalf("%s: what was read after it did not last", what)
+			if again := checkStepsDone(t, disk, at, what+", then another"); again != at {
+				t.Fatalf("%s: the recovered state was not durable", what)
 			}
 			// The remaining steps must succeed as if there had been no crash.
-			if done, err := live(disk, at); err != nil || done != len(steps) {
-				t.Fatalf("%s, then life went on: %d steps, %v", what, done, err)
+			if done, err := runSteps(disk, at); err != nil || done != len(steps) {
+				t.Fatalf("%s, then the remaining steps: %d steps, %v", what, done, err)
 			}
-			judge(t, disk, len(steps), what+", then life went on")
+			checkStepsDone(t, disk, len(steps), what+", then the remaining steps")
 		}
 	}
 	if crashes < 200 {
@@ -131,25 +132,26 @@ func TestACrashAtAnyOperationLeavesTheOldStateOrTheNew(t *testing.T) {
 }
 
 func TestCrashWhileRecoveringFromACrashChangesNothing(t *testing.T) {
-	dice := rand.New(rand.NewPCG(1, 2))
+	rng := rand.New(rand.NewPCG(1, 2))
 	for n := 1; ; n++ {
 		disk := memfs.NewWith(dir)
-		cut(disk, n)
-		done, err := live(disk, 0)
+		cutPowerAt(disk, n)
+		done, err := runSteps(disk, 0)
 		if err == nil {
 			break
 		}
-		disk.Crash(dice.IntN)
+		disk.Crash(rng.IntN)
 		for m := 1; ; m++ {
 			again := disk.Clone()
-			cut(again, m)
-			d, _, err := node.OpenDisk(again, dir, "a1", small)
+			cutPowerAt(again, m)
+			d, _, err := node.OpenDisk(again, dir, "a1", smallSegments)
 			if err == nil {
 				testutil.Must(t, d.Close())
 				break
 			}
-			again.Crash(dice.IntN)
-			judge(t, again, done, fmt.Sprintf("crash before operation %d, and before operation %d of the recovery", n, m))
+			again.Crash(rng.IntN)
+			checkStepsDone(t, again, done,
+				fmt.Sprintf("crash before operation %d, and before operation %d of the recovery", n, m))
 		}
 	}
 }
@@ -164,17 +166,17 @@ func TestFailedWriteAtAnyOperationLeavesTheOldStateOrTheNew(t *testing.T) {
 			}
 			return nil
 		})
-		done, err := live(disk, 0)
+		done, err := runSteps(disk, 0)
 		if err == nil && disk.Ops() < at {
 			return
 		}
 		// The process ends, but the operating system keeps its unsynced writes.
 		disk.Kill()
 		what := fmt.Sprintf("operation %d failed (%v)", n, err)
-		found := judge(t, disk, done, what)
+		found := checkStepsDone(t, disk, done, what)
 		disk.Crash(memfs.Lose)
-		if again := judge(t, disk, found, what+", then a crash"); again != found {
-			t.Fatalf("%s: what was read after it did not last", what)
+		if again := checkStepsDone(t, disk, found, what+", then a crash"); again != found {
+			t.Fatalf("%s: the recovered state was not durable", what)
 		}
 	}
 }

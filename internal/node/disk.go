@@ -14,20 +14,20 @@ import (
 
 // Disk is an acceptor's Store. It consists of the identity file and the journal in one data directory.
 type Disk struct {
-	fs      wal.FS
-	dir     string
-	opts    wal.Options
-	starts  uint64
-	whose   wal.Stored // the content of the identity file; zero if the disk is blank or mute
-	journal *wal.Journal
-	shown   atomic.Pointer[wal.Journal] // the journal, for Stats, which any goroutine may call
-	places  places
-	opened  opened // a cache for Value; Keep clears it
-	oldest  uint64 // the segments before this one have been dropped
-	failed  error
-	buf     []byte
-	turn    uint64
-	let     int64 // bytes of proposals that Admit has admitted in that turn
+	fs            wal.FS
+	dir           string
+	opts          wal.Options
+	starts        uint64
+	identity      wal.Stored // the content of the identity file; zero if the disk is blank or mute
+	journal       *wal.Journal
+	sharedJournal atomic.Pointer[wal.Journal] // the journal, for Stats, which any goroutine may call
+	positions     slotPositions
+	cache         cachedBatch // a cache for Value; Keep clears it
+	oldest        uint64      // the segments before this one have been dropped
+	failed        error
+	buf           []byte
+	turn          uint64
+	admittedBytes int64 // bytes of proposals that Admit has admitted in this turn
 }
 
 // Found describes the data directory as OpenDisk read it.
@@ -79,7 +79,7 @@ func OpenDiskInto(fsys wal.FS, dir string, node paxos.NodeID, opts wal.Options, 
 	if err := d.openJournal(stored.Identity, begin(d, stored.Identity)); err != nil {
 		return d.mute(state, err)
 	}
-	d.whose = stored
+	d.identity = stored
 	return d, state, nil
 }
 
@@ -119,14 +119,14 @@ func (d *Disk) openJournal(id paxos.Identity, take func(paxos.Record)) error {
 	j, err := wal.Open(d.fs, d.dir, wal.Binding{Cluster: id.Cluster, Store: id.Store}, opts, func(kind byte, payload []byte) error {
 		rec, err := paxos.DecodeRecord(paxos.RecordKind(kind), append([]byte(nil), payload...))
 		if err == nil {
-			d.places.note(rec, at)
+			d.positions.update(rec, at)
 			take(rec)
 		}
 		return err
 	})
 	if err == nil {
 		d.journal = j
-		d.shown.Store(j)
+		d.sharedJournal.Store(j)
 	}
 	return err
 }
@@ -142,7 +142,7 @@ func (d *Disk) Keep(records []paxos.Record) error {
 }
 
 func (d *Disk) keep(records []paxos.Record) error {
-	d.opened = opened{}
+	d.cache = cachedBatch{}
 	for len(records) > 0 {
 		// Sync the records before an identity first, because the identity may depend on them: a member whose log begins
 		// above slot 1 needs its floor.
@@ -188,7 +188,7 @@ func (d *Disk) keepBatch(records []paxos.Record) error {
 		return err
 	}
 	for _, rec := range records {
-		d.places.note(rec, d.journal.Position())
+		d.positions.update(rec, d.journal.Position())
 	}
 	if floor > 0 {
 		return d.drop(floor)
@@ -196,7 +196,7 @@ func (d *Disk) keepBatch(records []paxos.Record) error {
 	return nil
 }
 
-// versionOf returns the highest version that one of the records can be the first to need, or 0.
+// versionOf returns the cluster version that a release needs to read the records, or 0 if they raise no requirement.
 func versionOf(records []paxos.Record) (version paxos.Number) {
 	for _, rec := range records {
 		if rec.RecordKind() == paxos.HistoryKind {
@@ -216,11 +216,11 @@ func versionOf(records []paxos.Record) (version paxos.Number) {
 
 func (d *Disk) keepIdentity(id paxos.Identity) error {
 	d.starts = max(d.starts, 1)
-	whose := wal.Stored{Starts: d.starts, Version: d.whose.Version, Identity: id}
+	stored := wal.Stored{Starts: d.starts, Version: d.identity.Version, Identity: id}
 	if id.Configuration != nil {
-		whose.Version = max(whose.Version, paxos.MembersVersion)
+		stored.Version = max(stored.Version, paxos.MembersVersion)
 	}
-	if err := d.write(whose); err != nil {
+	if err := d.write(stored); err != nil {
 		return err
 	}
 	if d.journal != nil {
@@ -229,11 +229,11 @@ func (d *Disk) keepIdentity(id paxos.Identity) error {
 	return d.openJournal(id, func(paxos.Record) {}) // a new journal has no records to replay
 }
 
-func (d *Disk) write(whose wal.Stored) error {
-	if err := wal.WriteIdentity(d.fs, d.dir, whose); err != nil {
+func (d *Disk) write(stored wal.Stored) error {
+	if err := wal.WriteIdentity(d.fs, d.dir, stored); err != nil {
 		return fmt.Errorf("identity in %s: %w", d.dir, err)
 	}
-	d.whose = whose
+	d.identity = stored
 	return nil
 }
 
@@ -241,12 +241,12 @@ func (d *Disk) write(whose wal.Stored) error {
 // Like Keep, it runs in the loop's goroutine. It does nothing while the disk is blank or mute, so call it again once a
 // blank disk has an identity.
 func (d *Disk) Raise(version paxos.Number) error {
-	if d.failed != nil || version <= max(d.whose.Version, paxos.FirstVersion) || d.journal == nil {
+	if d.failed != nil || version <= max(d.identity.Version, paxos.FirstVersion) || d.journal == nil {
 		return d.failed
 	}
-	whose := d.whose
-	whose.Version = version
-	err := d.write(whose)
+	stored := d.identity
+	stored.Version = version
+	err := d.write(stored)
 	if !wal.NoSpace(err) { // a full disk leaves the old identity intact, so it is not fatal
 		d.failed = err
 	}
@@ -254,14 +254,14 @@ func (d *Disk) Raise(version paxos.Number) error {
 }
 
 // Version returns the cluster's version as the disk has recorded it, or 0.
-func (d *Disk) Version() paxos.Number { return d.whose.Version }
+func (d *Disk) Version() paxos.Number { return d.identity.Version }
 
 // Starts returns how often the acceptor has started with this disk, or 0 while the disk is blank.
 func (d *Disk) Starts() uint64 { return d.starts }
 
 // Stats returns the journal's statistics, or zero if there is no journal. Any goroutine may call it.
 func (d *Disk) Stats() wal.Stats {
-	if j := d.shown.Load(); j != nil {
+	if j := d.sharedJournal.Load(); j != nil {
 		return j.Stats()
 	}
 	return wal.Stats{}

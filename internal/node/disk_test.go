@@ -18,50 +18,54 @@ import (
 
 const dir = "/data"
 
-// small sets segments of 4 KiB, and makes the disk operations deterministic.
-var small = wal.Options{SegmentBytes: 4096, Inline: true}
+// smallSegments sets segments of 4 KiB, and makes the disk operations deterministic.
+var smallSegments = wal.Options{SegmentBytes: 4096, Inline: true}
 
 var (
 	config       = paxos.Seeds{Acceptors: []paxos.NodeID{"a1"}, Learners: []paxos.NodeID{"l1"}}
 	memberConfig = acceptor.Config{Node: "a1", Seeds: config, FreshCluster: paxos.ClusterID{1}, FreshStore: 11,
 		PageBytes: 1 << 20}
-	stores         = []paxos.StoreOf{{Acceptor: "a1", Store: 11}}
-	formingOne     = paxos.Identity{Standing: paxos.Forming, Cluster: paxos.ClusterID{1}, Node: "a1", Store: 11, Config: config}
-	memberIdentity = paxos.Identity{Standing: paxos.Member, Cluster: paxos.ClusterID{1}, Node: "a1", Store: 11, Config: config, Stores: stores}
-	member         = paxos.Header{Node: "p1", Cluster: paxos.ClusterID{1}, Config: config.Stamp()}
+	stores          = []paxos.StoreOf{{Acceptor: "a1", Store: 11}}
+	formingIdentity = paxos.Identity{Standing: paxos.Forming, Cluster: paxos.ClusterID{1}, Node: "a1", Store: 11,
+		Config: config}
+	memberIdentity = paxos.Identity{Standing: paxos.Member, Cluster: paxos.ClusterID{1}, Node: "a1", Store: 11,
+		Config: config, Stores: stores}
+	proposerHeader = paxos.Header{Node: "p1", Cluster: paxos.ClusterID{1}, Config: config.Stamp()}
 )
 
 func open(t testing.TB, fs wal.FS) (*node.Disk, node.Found) {
 	t.Helper()
-	d, found, err := node.OpenDisk(fs, dir, "a1", small)
+	d, found, err := node.OpenDisk(fs, dir, "a1", smallSegments)
 	testutil.Must(t, err)
 	return d, found
 }
 
-func promised(n int) paxos.Record {
+// promiseRecord returns a promise of ballot n.
+func promiseRecord(n int) paxos.Record {
 	return paxos.PromisedRecord{Ballot: paxos.Ballot{Number: paxos.Number(n), Proposer: "p1", Start: 1}}
 }
 
-func accepted(n int, body string) paxos.Record {
+// voteRecord returns a vote for body in slot n, under ballot n.
+func voteRecord(n int, body string) paxos.Record {
 	return paxos.AcceptedRecord{Ballot: paxos.Ballot{Number: paxos.Number(n), Proposer: "p1", Start: 1}, Proposals: []paxos.Proposal{
 		{Slot: paxos.Slot(n), Value: paxos.Value{Time: 1, Commands: []paxos.Command{{Session: 1, Sequence: 1, Body: []byte(body)}}}}}}
 }
 
-// newMember returns a member's closed disk that holds one promise.
-func newMember(t testing.TB) *memfs.Disk {
+// newMemberDisk returns a member's closed disk that holds one promise.
+func newMemberDisk(t testing.TB) *memfs.Disk {
 	t.Helper()
 	disk := memfs.NewWith(dir)
 	d, _ := open(t, disk)
 	testutil.Must(t, d.Keep([]paxos.Record{
-		paxos.IdentityRecord{Identity: formingOne},
+		paxos.IdentityRecord{Identity: formingIdentity},
 		paxos.IdentityRecord{Identity: memberIdentity},
 	}))
-	testutil.Must(t, d.Keep([]paxos.Record{promised(1)}))
+	testutil.Must(t, d.Keep([]paxos.Record{promiseRecord(1)}))
 	testutil.Must(t, d.Close())
 	return disk
 }
 
-func image(t testing.TB, disk *memfs.Disk) map[string][]byte {
+func readFiles(t testing.TB, disk *memfs.Disk) map[string][]byte {
 	t.Helper()
 	files := map[string][]byte{}
 	for _, name := range disk.Files() {
@@ -85,7 +89,7 @@ func TestBlankDirectoryStaysBlank(t *testing.T) {
 		testutil.Must(t, d.Close())
 	}
 	d, _ := open(t, disk)
-	if err := d.Keep([]paxos.Record{promised(1)}); err == nil {
+	if err := d.Keep([]paxos.Record{promiseRecord(1)}); err == nil {
 		t.Fatal("a blank disk keeps a promise")
 	}
 }
@@ -93,30 +97,31 @@ func TestBlankDirectoryStaysBlank(t *testing.T) {
 func TestKeptRecordsAreFoundAfterReopening(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	d, _ := open(t, disk)
-	testutil.Must(t, d.Keep([]paxos.Record{paxos.IdentityRecord{Identity: formingOne}}))
+	testutil.Must(t, d.Keep([]paxos.Record{paxos.IdentityRecord{Identity: formingIdentity}}))
 	testutil.Must(t, d.Close())
 	d, found := open(t, disk)
-	if diff := cmp.Diff(node.Found{Identity: formingOne}, found); diff != "" {
+	if diff := cmp.Diff(node.Found{Identity: formingIdentity}, found); diff != "" {
 		t.Fatal(diff)
 	}
 	testutil.Must(t, d.Keep([]paxos.Record{
 		paxos.IdentityRecord{Identity: memberIdentity},
-		promised(1), accepted(2, "x"),
+		promiseRecord(1), voteRecord(2, "x"),
 	}))
-	testutil.Must(t, d.Keep([]paxos.Record{promised(3)}))
+	testutil.Must(t, d.Keep([]paxos.Record{promiseRecord(3)}))
 	if s := d.Stats(); s.Records != 3 || s.Syncs != 2 {
 		t.Fatalf("two calls of Keep made %+v", s)
 	}
 	testutil.Must(t, d.Close())
 	_, found = open(t, disk)
-	want := node.Found{Identity: memberIdentity, Records: []paxos.Record{promised(1), accepted(2, "x"), promised(3)}}
+	want := node.Found{Identity: memberIdentity,
+		Records: []paxos.Record{promiseRecord(1), voteRecord(2, "x"), promiseRecord(3)}}
 	if diff := cmp.Diff(want, found); diff != "" {
 		t.Fatal(diff)
 	}
 }
 
 func TestEveryStartWithAnIdentityIsCounted(t *testing.T) {
-	disk := newMember(t)
+	disk := newMemberDisk(t)
 	for want := uint64(2); want < 6; want++ {
 		d, _ := open(t, disk)
 		if d.Starts() != want {
@@ -127,17 +132,17 @@ func TestEveryStartWithAnIdentityIsCounted(t *testing.T) {
 }
 
 func TestForeignDiskIsMuteAndUntouched(t *testing.T) {
-	disk := newMember(t)
-	before := image(t, disk)
-	d, found, err := node.OpenDisk(disk, dir, "a2", small)
+	disk := newMemberDisk(t)
+	before := readFiles(t, disk)
+	d, found, err := node.OpenDisk(disk, dir, "a2", smallSegments)
 	testutil.Must(t, err)
 	if !strings.Contains(found.Mute, "belongs to a1, this is a2") || found.Records != nil || d.Starts() != 0 {
 		t.Fatalf("found %+v, %d starts", found, d.Starts())
 	}
-	if diff := cmp.Diff(before, image(t, disk)); diff != "" {
+	if diff := cmp.Diff(before, readFiles(t, disk)); diff != "" {
 		t.Fatal("the foreign disk was changed")
 	}
-	if err := d.Keep([]paxos.Record{promised(9)}); err == nil {
+	if err := d.Keep([]paxos.Record{promiseRecord(9)}); err == nil {
 		t.Fatal("a foreign disk keeps a promise")
 	}
 }
@@ -168,7 +173,7 @@ func TestDiskWithMissingFilesIsMute(t *testing.T) {
 				nil)
 		}, "invalid segment name"},
 	} {
-		disk := newMember(t)
+		disk := newMemberDisk(t)
 		testutil.Must(t, c.harm(disk))
 		d, found := open(t, disk)
 		if !strings.Contains(found.Mute, c.want) || len(found.Records) != 0 {
@@ -188,9 +193,9 @@ func TestMalformedRecordMakesTheDiskMute(t *testing.T) {
 		"a longer one": {byte(paxos.FloorKind), make([]byte, 14), "record of kind 5"},
 		"kind 0":       {0, []byte{1}, "invalid record kind 0"},
 	} {
-		disk := newMember(t)
-		j, err := wal.Open(disk, dir, wal.Binding{Cluster: memberIdentity.Cluster, Store: memberIdentity.Store}, small,
-			func(byte, []byte) error { return nil })
+		disk := newMemberDisk(t)
+		j, err := wal.Open(disk, dir, wal.Binding{Cluster: memberIdentity.Cluster, Store: memberIdentity.Store},
+			smallSegments, func(byte, []byte) error { return nil })
 		testutil.Must(t, err)
 		j.Append(c.kind, c.payload)
 		testutil.Must(t, j.Sync())
@@ -204,13 +209,13 @@ func TestMalformedRecordMakesTheDiskMute(t *testing.T) {
 
 // A record that only a newer release knows may be a promise, so it must not be treated as damage.
 func TestRecordOfANewerReleaseEndsTheProcess(t *testing.T) {
-	disk := newMember(t)
-	j, err := wal.Open(disk, dir, wal.Binding{Cluster: memberIdentity.Cluster, Store: memberIdentity.Store}, small,
-		func(byte, []byte) error { return nil })
+	disk := newMemberDisk(t)
+	j, err := wal.Open(disk, dir, wal.Binding{Cluster: memberIdentity.Cluster, Store: memberIdentity.Store},
+		smallSegments, func(byte, []byte) error { return nil })
 	testutil.Must(t, err)
 	j.Append(77, nil)
 	testutil.Must(t, errors.Join(j.Sync(), j.Close()))
-	if _, _, err := node.OpenDisk(disk, dir, "a1", small); !errors.As(err, new(*paxos.NewerError)) {
+	if _, _, err := node.OpenDisk(disk, dir, "a1", smallSegments); !errors.As(err, new(*paxos.NewerError)) {
 		t.Error(err)
 	}
 }
@@ -221,9 +226,9 @@ func TestDiskStoresTheVersionThatAValueNeeds(t *testing.T) {
 		paxos.HistoryVersion:   {Author: 1},
 		paxos.ChecksumsVersion: {Author: 1, Checksums: true},
 	} {
-		disk := newMember(t)
+		disk := newMemberDisk(t)
 		d, _ := open(t, disk)
-		record := accepted(2, "first").(paxos.AcceptedRecord)
+		record := voteRecord(2, "first").(paxos.AcceptedRecord)
 		record.Proposals = append(record.Proposals, paxos.Proposal{Slot: 3, Value: v})
 		testutil.Must(t, errors.Join(d.Keep([]paxos.Record{record}), d.Close()))
 		if stored, _, err := wal.ReadIdentity(disk, dir); err != nil || stored.Version != want {
@@ -233,7 +238,7 @@ func TestDiskStoresTheVersionThatAValueNeeds(t *testing.T) {
 }
 
 func TestTheVersionIsDurableAndOnlyRises(t *testing.T) {
-	disk := newMember(t)
+	disk := newMemberDisk(t)
 	d, _ := open(t, disk)
 	for _, c := range []struct{ to, want paxos.Number }{{1, 0}, {2, 2}, {1, 2}} {
 		testutil.Must(t, d.Raise(c.to))
@@ -252,12 +257,12 @@ func TestTheVersionIsDurableAndOnlyRises(t *testing.T) {
 	d, _ = open(t, blank)
 	testutil.Must(t, d.Raise(2))
 	if _, found, err := wal.ReadIdentity(blank, dir); found || err != nil {
-		t.Errorf("a blank disk became somebody's: %v", err)
+		t.Errorf("a blank disk got an identity: %v", err)
 	}
 }
 
 func TestJournalOfAnotherStoreMakesTheDiskMute(t *testing.T) {
-	disk := newMember(t)
+	disk := newMemberDisk(t)
 	stored, _, err := wal.ReadIdentity(disk, dir)
 	testutil.Must(t, err)
 	stored.Store, stored.Stores = 12, []paxos.StoreOf{{Acceptor: "a1", Store: 12}}
@@ -269,19 +274,19 @@ func TestJournalOfAnotherStoreMakesTheDiskMute(t *testing.T) {
 }
 
 func TestUnreadableDiskEndsTheProcess(t *testing.T) {
-	disk := newMember(t)
+	disk := newMemberDisk(t)
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
 		if op.Kind == memfs.ReadOp {
 			return &memfs.Fault{Err: errDisk}
 		}
 		return nil
 	})
-	_, _, err := node.OpenDisk(disk, dir, "a1", small)
+	_, _, err := node.OpenDisk(disk, dir, "a1", smallSegments)
 	wantError(t, err, errDisk)
 }
 
 func TestFailedKeepIsFinal(t *testing.T) {
-	disk := newMember(t)
+	disk := newMemberDisk(t)
 	d, _ := open(t, disk)
 	disk.Inject(func(op memfs.Op) *memfs.Fault {
 		if op.Kind == memfs.SyncDataOp {
@@ -289,11 +294,11 @@ func TestFailedKeepIsFinal(t *testing.T) {
 		}
 		return nil
 	})
-	wantError(t, d.Keep([]paxos.Record{promised(2)}), errDisk)
+	wantError(t, d.Keep([]paxos.Record{promiseRecord(2)}), errDisk)
 	disk.Inject(nil)
 	ops := disk.Ops()
 	for range 3 {
-		wantError(t, d.Keep([]paxos.Record{promised(2)}), errDisk)
+		wantError(t, d.Keep([]paxos.Record{promiseRecord(2)}), errDisk)
 	}
 	if disk.Ops() != ops {
 		t.Fatal("after a failed sync the disk is touched again")
@@ -304,12 +309,12 @@ func TestFoundRecordsShareNoMemory(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	d, _ := open(t, disk)
 	testutil.Must(t, d.Keep([]paxos.Record{
-		paxos.IdentityRecord{Identity: formingOne},
+		paxos.IdentityRecord{Identity: formingIdentity},
 		paxos.IdentityRecord{Identity: memberIdentity},
 	}))
 	var want []paxos.Record
 	for i := range 40 {
-		want = append(want, accepted(i+1, string(bytes.Repeat([]byte{byte('a' + i%26)}, 100))))
+		want = append(want, voteRecord(i+1, string(bytes.Repeat([]byte{byte('a' + i%26)}, 100))))
 		testutil.Must(t, d.Keep(want[i:]))
 	}
 	testutil.Must(t, d.Close())

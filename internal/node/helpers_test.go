@@ -23,34 +23,34 @@ func TestMain(m *testing.M) {
 
 var header = paxos.Header{Node: "a1", Cluster: paxos.ClusterID{1}, Config: paxos.Stamp{Acceptors: 7}}
 
-// puppet is a role whose behaviour a test supplies. A nil function does nothing.
-type puppet struct {
+// fakeRole is a role whose behaviour a test supplies. A nil function does nothing.
+type fakeRole struct {
 	step        func(paxos.Envelope) paxos.Effects
 	flush, tick func() paxos.Effects
 }
 
-func (p *puppet) Step(e paxos.Envelope) paxos.Effects {
+func (p *fakeRole) Step(e paxos.Envelope) paxos.Effects {
 	if p.step == nil {
 		return paxos.Effects{}
 	}
 	return p.step(e)
 }
 
-func (p *puppet) Flush() paxos.Effects {
+func (p *fakeRole) Flush() paxos.Effects {
 	if p.flush == nil {
 		return paxos.Effects{}
 	}
 	return p.flush()
 }
 
-func (p *puppet) Tick() paxos.Effects {
+func (p *fakeRole) Tick() paxos.Effects {
 	if p.tick == nil {
 		return paxos.Effects{}
 	}
 	return p.tick()
 }
 
-func (p *puppet) Header() paxos.Header { return header }
+func (p *fakeRole) Header() paxos.Header { return header }
 
 // echo answers every message to its sender, with a Heard of the same count.
 func echo(e paxos.Envelope) paxos.Effects {
@@ -58,26 +58,26 @@ func echo(e paxos.Envelope) paxos.Effects {
 	return paxos.Effects{Send: []paxos.Envelope{header.Envelope(e.From, paxos.Heard{Count: count})}}
 }
 
-// act is one call of Keep or Send by the loop.
-type act struct {
+// ioCall is one call of Keep or Send by the loop.
+type ioCall struct {
 	kept []paxos.Record
 	sent []paxos.Envelope
 }
 
-// world is a fake disk and network. It records the loop's calls in order.
-type world struct {
-	mu   sync.Mutex
-	acts []act
-	fail error         // the error that Keep returns
-	hold chan struct{} // Keep waits for it, if it is not nil
+// fakeIO is a fake disk and network. It records the loop's calls in order.
+type fakeIO struct {
+	mu    sync.Mutex
+	calls []ioCall
+	fail  error         // the error that Keep returns
+	hold  chan struct{} // Keep waits for it, if it is not nil
 }
 
 var errDisk = errors.New("the disk is broken")
 
-func (w *world) Keep(records []paxos.Record) error {
+func (w *fakeIO) Keep(records []paxos.Record) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.acts = append(w.acts, act{kept: slices.Clone(records)})
+	w.calls = append(w.calls, ioCall{kept: slices.Clone(records)})
 	if w.hold != nil {
 		hold := w.hold
 		w.mu.Unlock()
@@ -87,27 +87,27 @@ func (w *world) Keep(records []paxos.Record) error {
 	return w.fail
 }
 
-func (w *world) Send(envelopes []paxos.Envelope) {
+func (w *fakeIO) Send(envelopes []paxos.Envelope) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.acts = append(w.acts, act{sent: slices.Clone(envelopes)})
+	w.calls = append(w.calls, ioCall{sent: slices.Clone(envelopes)})
 }
 
-// did returns the acts since its last call.
-func (w *world) did() []act {
+// takeCalls returns the recorded calls, and clears the record.
+func (w *fakeIO) takeCalls() []ioCall {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	acts := w.acts
-	w.acts = nil
-	return acts
+	ioCalls := w.calls
+	w.calls = nil
+	return ioCalls
 }
 
-func newLoop(r paxos.Role, w *world) *node.Loop {
+func newLoop(r paxos.Role, w *fakeIO) *node.Loop {
 	return node.New(node.Options{Role: r, Store: w, Network: w, Tick: time.Millisecond, Now: time.Now})
 }
 
-// run runs a loop until the test ends. ended receives the result of Run.
-func run(t *testing.T, l *node.Loop) (stop func(), ended chan error) {
+// startLoop runs a loop until the test ends. ended receives the result of Run.
+func startLoop(t *testing.T, l *node.Loop) (stop func(), ended chan error) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	ended = make(chan error, 1)
@@ -116,23 +116,25 @@ func run(t *testing.T, l *node.Loop) (stop func(), ended chan error) {
 	return cancel, ended
 }
 
-func within(t *testing.T) context.Context {
+// testContext returns a context that ends after testutil.Patience, or with the test.
+func testContext(t *testing.T) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), testutil.Patience)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-func to(m paxos.Message) paxos.Envelope {
+// envelope addresses m from p1 to a1.
+func envelope(m paxos.Message) paxos.Envelope {
 	h := header
 	h.Node = "p1"
 	return h.Envelope("a1", m)
 }
 
-func beat(n int) paxos.Envelope { return to(paxos.Heartbeat{Count: paxos.Number(n)}) }
+func heartbeat(n int) paxos.Envelope { return envelope(paxos.Heartbeat{Count: paxos.Number(n)}) }
 
-// wait returns the next value from c, or fails the test after a timeout.
-func wait[T any](t *testing.T, c <-chan T, what string) (v T) {
+// receive returns the next value from c, or fails the test after a timeout.
+func receive[T any](t *testing.T, c <-chan T, what string) (v T) {
 	t.Helper()
 	select {
 	case v = <-c:
@@ -149,4 +151,4 @@ func wantError(t *testing.T, got, want error) {
 	}
 }
 
-func named(i int) paxos.NodeID { return paxos.NodeID(fmt.Sprintf("p%d", i)) }
+func proposerID(i int) paxos.NodeID { return paxos.NodeID(fmt.Sprintf("p%d", i)) }

@@ -9,8 +9,8 @@ import (
 
 // inbox queues items for the loop. A turn takes the whole slice at once, which saves a channel operation per item.
 type inbox struct {
-	room int
-	wake chan struct{} // capacity 1; signals that items has become non-empty
+	capacity int
+	wake     chan struct{} // capacity 1; signals that items has become non-empty
 
 	mu     sync.Mutex
 	items  []Item
@@ -21,8 +21,8 @@ type inbox struct {
 
 // While the loop waits for its disk, thousands of large messages must not pile up. Their senders block instead.
 const (
-	inboxBytes = 8 << 20                // equals a leader's limit on bytes in flight
-	largeBytes = inboxBytes / usualRoom // smaller messages are bounded by their number
+	inboxBytes = 8 << 20                  // equals a leader's limit on bytes in flight
+	largeBytes = inboxBytes / defaultRoom // smaller messages are bounded by their number
 )
 
 // weight returns the number of bytes that item counts towards inboxBytes.
@@ -33,7 +33,7 @@ func weight(item *Item) int {
 	return 0
 }
 
-func newInbox(room int) inbox { return inbox{room: room, wake: make(chan struct{}, 1)} }
+func newInbox(capacity int) inbox { return inbox{capacity: capacity, wake: make(chan struct{}, 1)} }
 
 // put queues item. It blocks while the inbox is full.
 func (in *inbox) put(ctx context.Context, item Item) error {
@@ -57,7 +57,7 @@ func (in *inbox) putAll(ctx context.Context, items []Item) (taken int, err error
 		bytes += weight(&items[i])
 	}
 	in.mu.Lock()
-	if !in.closed && len(in.items)+len(items) <= in.room && (bytes == 0 || in.bytes < inboxBytes) {
+	if !in.closed && len(in.items)+len(items) <= in.capacity && (bytes == 0 || in.bytes < inboxBytes) {
 		in.bytes += bytes
 		in.add(items...)
 		return len(items), nil
@@ -80,7 +80,7 @@ func (in *inbox) tryPut(item Item, wait bool) (freed chan struct{}, err error) {
 	case in.closed:
 		in.mu.Unlock()
 		return nil, ErrStopped
-	case len(in.items) >= in.room, bytes > 0 && in.bytes >= inboxBytes:
+	case len(in.items) >= in.capacity, bytes > 0 && in.bytes >= inboxBytes:
 		if wait && in.freed == nil {
 			in.freed = make(chan struct{})
 		}
@@ -119,13 +119,13 @@ func (in *inbox) add(items ...Item) {
 	}
 }
 
-// take returns all queued items. It reuses before, the previous batch, so the caller must have finished with it.
-func (in *inbox) take(before []Item) []Item {
-	clear(before)
+// take returns all queued items. It reuses previous, the last batch, so the caller must have finished with that batch.
+func (in *inbox) take(previous []Item) []Item {
+	clear(previous)
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	taken := in.items
-	in.items, in.bytes = before[:0], 0
+	in.items, in.bytes = previous[:0], 0
 	in.free()
 	return taken
 }

@@ -13,99 +13,100 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// heard records one call of an asker's callback.
-type heard struct {
+// callbackResult records one call of an asker's callback.
+type callbackResult struct {
 	envelope paxos.Envelope
 	err      error
 }
 
-func listen() (told func(paxos.Envelope, error), calls chan heard) {
-	calls = make(chan heard, 8)
-	return func(e paxos.Envelope, err error) { calls <- heard{e, err} }, calls
+func newCallback() (callback func(paxos.Envelope, error), calls chan callbackResult) {
+	calls = make(chan callbackResult, 8)
+	return func(e paxos.Envelope, err error) { calls <- callbackResult{e, err} }, calls
 }
 
 func TestAskCallsItsCallbackOnce(t *testing.T) {
-	l := newLoop(&puppet{step: func(e paxos.Envelope) paxos.Effects {
+	l := newLoop(&fakeRole{step: func(e paxos.Envelope) paxos.Effects {
 		if _, beat := e.Message.(paxos.Heartbeat); !beat {
 			return paxos.Effects{}
 		}
 		return echo(e)
-	}}, &world{})
-	stop, ended := run(t, l)
-	told, calls := listen()
-	testutil.Must(t, l.Ask(within(t), beat(7), told))
-	if got := wait(t, calls, "the answer"); got.err != nil || got.envelope.Message.(paxos.Heard).Count != 7 {
-		t.Fatalf("told %+v", got)
+	}}, &fakeIO{})
+	stop, ended := startLoop(t, l)
+	callback, calls := newCallback()
+	testutil.Must(t, l.Ask(testContext(t), heartbeat(7), callback))
+	if got := receive(t, calls, "the answer"); got.err != nil || got.envelope.Message.(paxos.Heard).Count != 7 {
+		t.Fatalf("the callback got %+v", got)
 	}
-	testutil.Must(t, l.TryAsk(beat(8), told))
-	if got := wait(t, calls, "the answer"); got.err != nil || got.envelope.Message.(paxos.Heard).Count != 8 {
-		t.Fatalf("told %+v", got)
+	testutil.Must(t, l.TryAsk(heartbeat(8), callback))
+	if got := receive(t, calls, "the answer"); got.err != nil || got.envelope.Message.(paxos.Heard).Count != 8 {
+		t.Fatalf("the callback got %+v", got)
 	}
 	// A message without an answer: the callback reports only that it was handled.
-	testutil.Must(t, l.Ask(within(t), to(paxos.Notify{}), told))
-	if got := wait(t, calls, "that it was taken"); got.err != nil || got.envelope.Message != nil {
-		t.Fatalf("told %+v", got)
+	testutil.Must(t, l.Ask(testContext(t), envelope(paxos.Notify{}), callback))
+	if got := receive(t, calls, "that it was taken"); got.err != nil || got.envelope.Message != nil {
+		t.Fatalf("the callback got %+v", got)
 	}
-	foreign := beat(9)
+	foreign := heartbeat(9)
 	foreign.To = "a2"
-	testutil.Must(t, l.Ask(within(t), foreign, told))
-	if got := wait(t, calls, "the refusal"); got.err == nil {
-		t.Fatalf("told %+v", got)
+	testutil.Must(t, l.Ask(testContext(t), foreign, callback))
+	if got := receive(t, calls, "the refusal"); got.err == nil {
+		t.Fatalf("the callback got %+v", got)
 	}
 	stop()
-	testutil.Must(t, wait(t, ended, "the loop's end"))
+	testutil.Must(t, receive(t, ended, "the loop's end"))
 	if len(calls) > 0 {
-		t.Fatalf("told again: %+v", <-calls)
+		t.Fatalf("the callback ran again: %+v", <-calls)
 	}
 }
 
 func TestAskCallsBackOnlyAfterTheSync(t *testing.T) {
-	w := &world{hold: make(chan struct{})}
-	l := newLoop(&puppet{step: promising}, w)
-	_, _ = run(t, l)
-	told, calls := listen()
-	testutil.Must(t, l.Ask(within(t), beat(1), told))
-	testutil.Until(t, "the write", func() bool { w.mu.Lock(); defer w.mu.Unlock(); return len(w.acts) == 1 })
+	w := &fakeIO{hold: make(chan struct{})}
+	l := newLoop(&fakeRole{step: echoAndPromise}, w)
+	_, _ = startLoop(t, l)
+	callback, calls := newCallback()
+	testutil.Must(t, l.Ask(testContext(t), heartbeat(1), callback))
+	testutil.Until(t, "the write", func() bool { w.mu.Lock(); defer w.mu.Unlock(); return len(w.calls) == 1 })
 	select {
 	case <-calls:
-		t.Fatal("told before the record was durable")
+		t.Fatal("the callback ran before the record was durable")
 	case <-time.After(50 * time.Millisecond):
 	}
 	close(w.hold)
-	wait(t, calls, "the answer")
+	receive(t, calls, "the answer")
 }
 
 func TestEndingLoopFailsPendingQuestions(t *testing.T) {
-	w := &world{hold: make(chan struct{}), fail: errDisk}
-	l := newLoop(&puppet{step: promising}, w)
-	_, ended := run(t, l)
-	told, calls := listen()
-	testutil.Must(t, l.Ask(within(t), beat(1), told))
-	testutil.Until(t, "the write", func() bool { w.mu.Lock(); defer w.mu.Unlock(); return len(w.acts) == 1 })
-	testutil.Must(t, l.Ask(within(t), beat(2), told)) // the loop ends before it handles this message
+	w := &fakeIO{hold: make(chan struct{}), fail: errDisk}
+	l := newLoop(&fakeRole{step: echoAndPromise}, w)
+	_, ended := startLoop(t, l)
+	callback, calls := newCallback()
+	testutil.Must(t, l.Ask(testContext(t), heartbeat(1), callback))
+	testutil.Until(t, "the write", func() bool { w.mu.Lock(); defer w.mu.Unlock(); return len(w.calls) == 1 })
+	testutil.Must(t, l.Ask(testContext(t), heartbeat(2), callback)) // the loop ends before it handles this message
 	close(w.hold)
-	wantError(t, wait(t, ended, "the loop's end"), errDisk)
+	wantError(t, receive(t, ended, "the loop's end"), errDisk)
 	for range 2 {
-		wantError(t, wait(t, calls, "the end").err, node.ErrStopped)
+		wantError(t, receive(t, calls, "the end").err, node.ErrStopped)
 	}
-	wantError(t, l.Ask(within(t), beat(3), told), node.ErrStopped)
-	wantError(t, l.TryAsk(beat(3), told), node.ErrStopped)
+	wantError(t, l.Ask(testContext(t), heartbeat(3), callback), node.ErrStopped)
+	wantError(t, l.TryAsk(heartbeat(3), callback), node.ErrStopped)
 	if len(calls) > 0 {
-		t.Fatalf("told of a message that was not taken: %+v", <-calls)
+		t.Fatalf("the callback ran for a rejected message: %+v", <-calls)
 	}
 }
 
 func TestTryAskFailsAtOnceIfTheInboxIsFull(t *testing.T) {
-	w := &world{hold: make(chan struct{})}
-	l := node.New(node.Options{Role: &puppet{step: promising}, Store: w, Network: w, Tick: time.Hour, Now: time.Now, Room: 3})
-	_, _ = run(t, l)
-	told, calls := listen()
-	testutil.Must(t, l.TryAsk(beat(0), told))
-	testutil.Until(t, "the write", func() bool { w.mu.Lock(); defer w.mu.Unlock(); return len(w.acts) == 1 })
+	w := &fakeIO{hold: make(chan struct{})}
+	l := node.New(node.Options{Role: &fakeRole{step: echoAndPromise}, Store: w, Network: w, Tick: time.Hour,
+		Now: time.Now, Room: 3})
+	_, _ = startLoop(t, l)
+	callback, calls := newCallback()
+	testutil.Must(t, l.TryAsk(heartbeat(0), callback))
+	testutil.Until(t, "the write", func() bool { w.mu.Lock(); defer w.mu.Unlock(); return len(w.calls) == 1 })
 	for i := range 3 {
-		testutil.Must(t, l.TryAsk(beat(1+i), told))
+		testutil.Must(t, l.TryAsk(heartbeat(1+i), callback))
 	}
-	wantError(t, l.TryAsk(beat(4), told), node.ErrFull)
+	wantError(t, l.TryAsk(heartbeat(4), callback), node.ErrFull)
 	if n := l.Waiting(); n != 3 {
 		t.Fatalf("%d wait, there is room for 3", n)
 	}
@@ -114,7 +115,7 @@ func TestTryAskFailsAtOnceIfTheInboxIsFull(t *testing.T) {
 	var in atomic.Int32
 	for i := range 10 {
 		waiting.Go(func() {
-			if _, err := l.Do(within(t), beat(5+i)); err == nil {
+			if _, err := l.Do(testContext(t), heartbeat(5+i)); err == nil {
 				in.Add(1)
 			}
 		})
@@ -125,74 +126,79 @@ func TestTryAskFailsAtOnceIfTheInboxIsFull(t *testing.T) {
 		t.Fatalf("%d of 10 callers that waited for room got an answer", in.Load())
 	}
 	for range 4 {
-		testutil.Must(t, wait(t, calls, "an answer").err)
+		testutil.Must(t, receive(t, calls, "an answer").err)
 	}
 }
 
 // A batch is handled in one turn if the inbox has room, and otherwise in several. Each question is answered.
 func TestAskAllHandlesABatchInOneTurn(t *testing.T) {
-	l := node.New(node.Options{Role: &puppet{step: promising}, Store: &world{}, Network: &world{}, Tick: time.Hour, Now: time.Now, Room: 8})
-	told, calls := listen()
+	l := node.New(node.Options{Role: &fakeRole{step: echoAndPromise}, Store: &fakeIO{}, Network: &fakeIO{},
+		Tick: time.Hour, Now: time.Now, Room: 8})
+	callback, calls := newCallback()
 	ask := func(n int) (questions []node.Question) {
 		for i := range n {
-			questions = append(questions, node.Question{Envelope: beat(i), Told: told})
+			questions = append(questions, node.Question{Envelope: heartbeat(i), Told: callback})
 		}
 		return questions
 	}
-	taken, err := l.AskAll(within(t), ask(5))
+	taken, err := l.AskAll(testContext(t), ask(5))
 	if testutil.Must(t, err); taken != 5 || l.Waiting() != 5 {
 		t.Fatalf("%d taken, %d wait", taken, l.Waiting())
 	}
-	_, _ = run(t, l)
+	_, _ = startLoop(t, l)
 	for range 5 {
-		testutil.Must(t, wait(t, calls, "an answer").err)
+		testutil.Must(t, receive(t, calls, "an answer").err)
 	}
 	if n := l.Counts().Turns.Load(); n != 1 {
 		t.Errorf("%d turns", n)
 	}
-	taken, err = l.AskAll(within(t), ask(16))
+	taken, err = l.AskAll(testContext(t), ask(16))
 	if testutil.Must(t, err); taken != 16 {
 		t.Errorf("%d of 16 taken", taken)
 	}
 	for range 16 {
-		testutil.Must(t, wait(t, calls, "an answer").err)
+		testutil.Must(t, receive(t, calls, "an answer").err)
 	}
 }
 
 // AskLater gathers its questions when its turn comes. It takes one place in the inbox, however many questions it has.
 func TestAskLaterGathersItsQuestionsInItsTurn(t *testing.T) {
-	l := node.New(node.Options{Role: &puppet{step: promising}, Store: &world{}, Network: &world{}, Tick: time.Hour, Now: time.Now, Room: 1})
-	told, calls := listen()
+	l := node.New(node.Options{Role: &fakeRole{step: echoAndPromise}, Store: &fakeIO{}, Network: &fakeIO{},
+		Tick: time.Hour, Now: time.Now, Room: 1})
+	callback, calls := newCallback()
 	var questions []node.Question
 	gather := func() []node.Question { return questions }
 	testutil.Must(t, l.AskLater(gather))
 	wantError(t, l.AskLater(gather), node.ErrFull)
 	for i := range 5 {
-		questions = append(questions, node.Question{Envelope: beat(i), Told: told})
+		questions = append(questions, node.Question{Envelope: heartbeat(i), Told: callback})
 	}
-	stop, ended := run(t, l)
+	stop, ended := startLoop(t, l)
 	for range 5 {
-		testutil.Must(t, wait(t, calls, "an answer").err)
+		testutil.Must(t, receive(t, calls, "an answer").err)
 	}
 	if n := l.Counts().Turns.Load(); n != 1 {
 		t.Errorf("%d turns", n)
 	}
 	testutil.Must(t, l.AskLater(func() []node.Question { stop(); return nil }))
-	testutil.Must(t, wait(t, ended, "the loop's end"))
+	testutil.Must(t, receive(t, ended, "the loop's end"))
 	wantError(t, l.AskLater(gather), node.ErrStopped)
 }
 
 func TestAskLaterFailsItsQuestionsIfTheLoopStops(t *testing.T) {
-	w := &world{hold: make(chan struct{}), fail: errDisk}
-	l := newLoop(&puppet{step: promising}, w)
-	_, ended := run(t, l)
-	testutil.Must(t, l.Submit(within(t), beat(1)))
-	testutil.Until(t, "the write", func() bool { w.mu.Lock(); defer w.mu.Unlock(); return len(w.acts) == 1 })
-	told, calls := listen()
-	testutil.Must(t, l.AskLater(func() []node.Question { return []node.Question{{Envelope: beat(2), Told: told}} }))
+	w := &fakeIO{hold: make(chan struct{}), fail: errDisk}
+	l := newLoop(&fakeRole{step: echoAndPromise}, w)
+	_, ended := startLoop(t, l)
+	testutil.Must(t, l.Submit(testContext(t), heartbeat(1)))
+	testutil.Until(t, "the write", func() bool { w.mu.Lock(); defer w.mu.Unlock(); return len(w.calls) == 1 })
+	callback, calls := newCallback()
+	testutil.Must(t, l.AskLater(func() []node.Question {
+		return []node.Question{{Envelope: heartbeat(2),
+			Told: callback}}
+	}))
 	close(w.hold)
-	wantError(t, wait(t, ended, "the loop's end"), errDisk)
-	wantError(t, wait(t, calls, "what it is told").err, node.ErrStopped)
+	wantError(t, receive(t, ended, "the loop's end"), errDisk)
+	wantError(t, receive(t, calls, "the callback").err, node.ErrStopped)
 }
 
 // Waiters are reused, but their ids are not.
@@ -202,8 +208,8 @@ func TestAskerNeverGetsTheAnswerToAnEarlierQuestion(t *testing.T) {
 		out.Send = append(out.Send, out.Send...)
 		return out
 	}
-	l := newLoop(&puppet{step: twice}, &world{})
-	_, _ = run(t, l)
+	l := newLoop(&fakeRole{step: twice}, &fakeIO{})
+	_, _ = startLoop(t, l)
 	var asking sync.WaitGroup
 	for range 8 {
 		asking.Go(func() {
@@ -212,7 +218,7 @@ func TestAskerNeverGetsTheAnswerToAnEarlierQuestion(t *testing.T) {
 				if i%3 == 0 {
 					cancel() // cancel every third question
 				}
-				got, err := l.Do(ctx, beat(i))
+				got, err := l.Do(ctx, heartbeat(i))
 				cancel()
 				switch {
 				case errors.Is(err, context.Canceled):

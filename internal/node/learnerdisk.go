@@ -15,7 +15,7 @@ import (
 // LearnerDisk is the data directory of a learner: the identity file, and the snapshots that Keeper manages.
 type LearnerDisk struct {
 	Keeper *snapshot.Keeper
-	Shelf  snapshot.Shelf // of Keeper, or nil
+	Shelf  snapshot.Shelf // where Keeper stores values on disk, or nil
 
 	fs      wal.FS
 	dir     string
@@ -115,8 +115,8 @@ func (d *LearnerDisk) checkBlank() error {
 	return err
 }
 
-func (d *LearnerDisk) write(how func(wal.FS, string, wal.Stored) error, stored wal.Stored) error {
-	if err := how(d.fs, d.dir, stored); err != nil {
+func (d *LearnerDisk) write(writeIdentity func(wal.FS, string, wal.Stored) error, stored wal.Stored) error {
+	if err := writeIdentity(d.fs, d.dir, stored); err != nil {
 		return fmt.Errorf("identity in %s: %w", d.dir, err)
 	}
 	d.stored.Store(&stored)
@@ -184,7 +184,7 @@ func (d *LearnerDisk) Store() paxos.StoreID { return d.stored.Load().Store }
 // Starts returns how often the learner has started with this disk.
 func (d *LearnerDisk) Starts() uint64 { return d.stored.Load().Starts }
 
-// File returns a small file of the state machine's own, in the learner's directory.
+// File returns a small file in the learner's directory, for the state machine's own use.
 func (d *LearnerDisk) File(name string) snapshot.Single {
 	return snapshot.NewSingle(d.fs, filepath.Join(d.dir, name))
 }

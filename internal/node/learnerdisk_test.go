@@ -16,23 +16,23 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// mark is a state that consists only of its slot number.
-type mark paxos.Slot
+// slotState is a state that consists only of its slot number.
+type slotState paxos.Slot
 
-func (m mark) Applied() paxos.Slot { return paxos.Slot(m) + 1 }
+func (m slotState) Applied() paxos.Slot { return paxos.Slot(m) + 1 }
 
-func (m mark) WriteTo(w io.Writer) (int64, error) {
+func (m slotState) WriteTo(w io.Writer) (int64, error) {
 	n, err := w.Write(binary.LittleEndian.AppendUint64(nil, uint64(m)))
 	return int64(n), err
 }
 
-func readMark(r io.Reader) (paxos.State, error) {
+func readSlotState(r io.Reader) (paxos.State, error) {
 	var b [8]byte
 	_, err := io.ReadFull(r, b[:])
-	return mark(binary.LittleEndian.Uint64(b[:])), err
+	return slotState(binary.LittleEndian.Uint64(b[:])), err
 }
 
-var learnerOptions = node.LearnerOptions{Node: "l1", Seeds: config, FreshStore: 21, Decode: readMark}
+var learnerOptions = node.LearnerOptions{Node: "l1", Seeds: config, FreshStore: 21, Decode: readSlotState}
 
 func openLearner(t testing.TB, disk *memfs.Disk, store paxos.StoreID) *node.LearnerDisk {
 	t.Helper()
@@ -43,8 +43,8 @@ func openLearner(t testing.TB, disk *memfs.Disk, store paxos.StoreID) *node.Lear
 	return d
 }
 
-func saveMark(d *node.LearnerDisk, slot paxos.Slot, cluster paxos.ClusterID) error {
-	_, err := d.Keeper.Do(paxos.SaveSnapshot{Cluster: cluster, Config: config.Stamp(), State: mark(slot)})
+func saveSlotState(d *node.LearnerDisk, slot paxos.Slot, cluster paxos.ClusterID) error {
+	_, err := d.Keeper.Do(paxos.SaveSnapshot{Cluster: cluster, Config: config.Stamp(), State: slotState(slot)})
 	return err
 }
 
@@ -63,8 +63,8 @@ func TestLearnerDiskKeepsItsStoreIDAndCountsStarts(t *testing.T) {
 func TestLearnerDiskIsBoundToTheClusterOfItsFirstSnapshot(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	d := openLearner(t, disk, 21)
-	testutil.Must(t, saveMark(d, 10, paxos.ClusterID{1}))
-	if err := saveMark(d, 20, paxos.ClusterID{2}); err == nil {
+	testutil.Must(t, saveSlotState(d, 10, paxos.ClusterID{1}))
+	if err := saveSlotState(d, 20, paxos.ClusterID{2}); err == nil {
 		t.Fatal("the snapshot of another cluster is kept")
 	}
 	if err := d.Adopt(paxos.ClusterID{2}); err == nil || !strings.Contains(err.Error(), "belongs to cluster 0100") {
@@ -74,7 +74,7 @@ func TestLearnerDiskIsBoundToTheClusterOfItsFirstSnapshot(t *testing.T) {
 	disk.Crash(memfs.Lose)
 	d, found, err := node.OpenLearnerDisk(disk, dir, learnerOptions)
 	testutil.Must(t, err)
-	if d.Cluster() != (paxos.ClusterID{1}) || found.Kept.Slot != 10 || found.State != mark(10) {
+	if d.Cluster() != (paxos.ClusterID{1}) || found.Kept.Slot != 10 || found.State != slotState(10) {
 		t.Fatalf("found %+v of cluster %v", found, d.Cluster())
 	}
 }
@@ -109,7 +109,7 @@ func TestForeignLearnerDiskIsRefused(t *testing.T) {
 	} {
 		disk := memfs.NewWith(dir)
 		d := openLearner(t, disk, 21)
-		testutil.Must(t, saveMark(d, 10, paxos.ClusterID{1}))
+		testutil.Must(t, saveSlotState(d, 10, paxos.ClusterID{1}))
 		opts := learnerOptions
 		if c.opts != nil {
 			c.opts(&opts)
@@ -125,22 +125,22 @@ func TestForeignLearnerDiskIsRefused(t *testing.T) {
 		}
 	}
 	// A learner must also refuse an acceptor's directory.
-	disk := newMember(t)
+	disk := newMemberDisk(t)
 	if _, _, err := node.OpenLearnerDisk(disk, dir, learnerOptions); err == nil || !strings.Contains(err.Error(), "belongs to a1, this is l1") {
 		t.Errorf("an acceptor's: %v", err)
 	}
 }
 
 func TestCrashWhileBindingLeavesALearnerDiskBlankOrBound(t *testing.T) {
-	for name, pick := range pickers() {
+	for name, pick := range crashPolicies() {
 		for n := 1; ; n++ {
 			disk := memfs.NewWith(dir)
-			cut(disk, n)
+			cutPowerAt(disk, n)
 			var store paxos.StoreID
 			d, _, err := node.OpenLearnerDisk(disk, dir, learnerOptions)
 			if err == nil {
 				store = d.Store()
-				err = saveMark(d, 10, paxos.ClusterID{1})
+				err = saveSlotState(d, 10, paxos.ClusterID{1})
 			}
 			if err == nil {
 				break
@@ -156,35 +156,35 @@ func TestCrashWhileBindingLeavesALearnerDiskBlankOrBound(t *testing.T) {
 			if store != 0 && d.Store() != store || found.Kept.Slot != 0 && d.Cluster().IsZero() {
 				t.Fatalf("%s: store %v, cluster %v, %+v", what, d.Store(), d.Cluster(), found.Kept)
 			}
-			testutil.Must(t, saveMark(d, 20, paxos.ClusterID{1}))
+			testutil.Must(t, saveSlotState(d, 20, paxos.ClusterID{1}))
 		}
 	}
 }
 
-// tasks is a keeper that records the messages that it receives.
-type tasks []paxos.Message
+// fakeKeeper is a keeper that records the messages that it receives.
+type fakeKeeper []paxos.Message
 
-func (k *tasks) Take(m paxos.Message) { *k = append(*k, m) }
+func (k *fakeKeeper) Take(m paxos.Message) { *k = append(*k, m) }
 
 func TestTasksGoToTheKeeperAndItsAnswersToTheRole(t *testing.T) {
-	w, k := &world{}, &tasks{}
+	w, k := &fakeIO{}, &fakeKeeper{}
 	var answers []paxos.Envelope
-	r := &puppet{step: func(e paxos.Envelope) paxos.Effects {
+	r := &fakeRole{step: func(e paxos.Envelope) paxos.Effects {
 		if e.From == paxos.Keeper {
 			answers = append(answers, e)
 			return paxos.Effects{}
 		}
-		return paxos.Effects{Persist: []paxos.Record{promised(1)}, Send: []paxos.Envelope{
+		return paxos.Effects{Persist: []paxos.Record{promiseRecord(1)}, Send: []paxos.Envelope{
 			header.Envelope(paxos.Keeper, paxos.ReadPart{To: "l2"}), header.Envelope("p1", paxos.Survey{}), header.Envelope(paxos.Keeper, paxos.ReadPart{To: "l3"})}}
 	}}
 	l := node.New(node.Options{Role: r, Store: w, Network: w, Keeper: k, Tick: time.Millisecond, Now: time.Now})
-	testutil.Must(t, l.Turn([]node.Item{{Envelope: beat(1)}}, 0))
-	if diff := cmp.Diff(tasks{paxos.ReadPart{To: "l2"}, paxos.ReadPart{To: "l3"}}, *k); diff != "" {
+	testutil.Must(t, l.Turn([]node.Item{{Envelope: heartbeat(1)}}, 0))
+	if diff := cmp.Diff(fakeKeeper{paxos.ReadPart{To: "l2"}, paxos.ReadPart{To: "l3"}}, *k); diff != "" {
 		t.Fatal(diff)
 	}
-	acts := w.did()
-	if len(acts) != 2 || len(acts[1].sent) != 1 || acts[1].sent[0].To != "p1" {
-		t.Fatalf("the loop did %+v", acts)
+	ioCalls := w.takeCalls()
+	if len(ioCalls) != 2 || len(ioCalls[1].sent) != 1 || ioCalls[1].sent[0].To != "p1" {
+		t.Fatalf("the loop did %+v", ioCalls)
 	}
 	testutil.Must(t, l.Turn([]node.Item{{Envelope: node.FromKeeper("a1", paxos.SnapshotSaved{Slot: 7})}}, 0))
 	if len(answers) != 1 || answers[0].Message != (paxos.SnapshotSaved{Slot: 7}) {
@@ -192,19 +192,19 @@ func TestTasksGoToTheKeeperAndItsAnswersToTheRole(t *testing.T) {
 	}
 	// The keeper gets no task from a turn whose records are not durable.
 	*k, w.fail = nil, errDisk
-	wantError(t, l.Turn([]node.Item{{Envelope: beat(2)}}, 0), errDisk)
+	wantError(t, l.Turn([]node.Item{{Envelope: heartbeat(2)}}, 0), errDisk)
 	if len(*k) != 0 {
 		t.Fatalf("the keeper was given %+v", *k)
 	}
 }
 
 func TestNodeWithoutAKeeperDropsItsTasks(t *testing.T) {
-	w := &world{}
-	r := &puppet{tick: func() paxos.Effects {
+	w := &fakeIO{}
+	r := &fakeRole{tick: func() paxos.Effects {
 		return paxos.Effects{Send: []paxos.Envelope{header.Envelope(paxos.Keeper, paxos.ReadPart{})}}
 	}}
 	testutil.Must(t, newLoop(r, w).Turn(nil, 1))
-	if acts := w.did(); len(acts) != 0 {
-		t.Fatalf("it went to the network: %+v", acts)
+	if ioCalls := w.takeCalls(); len(ioCalls) != 0 {
+		t.Fatalf("it went to the network: %+v", ioCalls)
 	}
 }

@@ -14,26 +14,27 @@ import (
 	"paxos/paxos"
 )
 
-// positionsEvery is how often a LivesFile is written for counts of records alone, which change with each write.
+// positionsEvery is how often a LivesFile is saved if only record counts have changed, which every write does.
 const positionsEvery = 10 * time.Second
 
-// LivesFile has what an acceptor's process has heard of all disks. The acceptor tells that to each proposer and
-// learner, so a quorum that includes it refuses an old copy of another disk, also after all nodes have restarted.
+// LivesFile stores the lives (counts of starts and records) that an acceptor has heard from all disks. The acceptor
+// passes them on to each proposer and learner. So a quorum that includes this acceptor refuses an old copy of another
+// disk, even after all nodes have restarted.
 //
-// Whatever a disk has once reported stays true. So an outdated file raises no false alarm, and no write waits for it.
-// It has checksums, because a damaged count would condemn an intact disk.
+// Counts only grow, so an outdated file raises no false alarm, and no write has to wait for the file. The file has
+// checksums, because a damaged count would make an intact disk look like a clone.
 type LivesFile struct {
 	file    snapshot.Single
 	stored  []paxos.Remembered
 	savedAt time.Time
 }
 
-// NewLivesFile does not touch the disk.
+// NewLivesFile returns the LivesFile in dir. It does not touch the disk.
 func NewLivesFile(fsys wal.FS, dir string) *LivesFile {
 	return &LivesFile{file: snapshot.NewSingle(fsys, filepath.Join(dir, "lives"))}
 }
 
-// Read returns what the file has. A missing file is empty.
+// Read returns the stored lives. A missing file counts as empty.
 func (f *LivesFile) Read() (list []paxos.Remembered, err error) {
 	err = f.file.Read(func(from io.Reader) error { return json.NewDecoder(from).Decode(&list) })
 	if errors.Is(err, fs.ErrNotExist) {
@@ -45,8 +46,8 @@ func (f *LivesFile) Read() (list []paxos.Remembered, err error) {
 	return list, nil
 }
 
-// Save writes what was heard of the disks that c lists, if that has changed. Unless isLast is set, new counts of
-// records wait for positionsEvery.
+// Save writes the lives of the disks that c lists, if they have changed. If only record counts have changed, it writes
+// at most once per positionsEvery, unless isLast is set.
 func (f *LivesFile) Save(heard []paxos.Remembered, c *paxos.Configuration, isLast bool) error {
 	heard = slices.DeleteFunc(heard, func(m paxos.Remembered) bool { return !c.Lists(m.Disk) })
 	mayWait := !isLast && time.Since(f.savedAt) < positionsEvery && slices.EqualFunc(heard, f.stored, isSameStart)
@@ -60,6 +61,7 @@ func (f *LivesFile) Save(heard []paxos.Remembered, c *paxos.Configuration, isLas
 	return nil
 }
 
+// isSameStart reports whether a and b differ at most in their record counts.
 func isSameStart(a, b paxos.Remembered) bool {
 	a.Life.Position = b.Life.Position
 	return a == b

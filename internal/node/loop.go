@@ -65,8 +65,8 @@ type Meter interface {
 	Turned(at time.Time, items int, events []paxos.Event)
 }
 
-// usualRoom is the default Options.Room. It also bounds a turn, except that an AskLater item may hold many questions.
-const usualRoom = 4096
+// defaultRoom is the default Options.Room. It also bounds a turn, except that an AskLater item may hold many questions.
+const defaultRoom = 4096
 
 // Calls on a Loop return ErrStopped once the loop has ended, and ErrFull if the inbox is full and the call cannot wait.
 var (
@@ -79,8 +79,8 @@ type Item struct {
 	Envelope paxos.Envelope
 	// inspect, if not nil, replaces the step. The loop calls it at the end of the turn.
 	inspect func()
-	// asked, if not nil, receives the first complete answer to Envelope.
-	asked *pendingQuestion
+	// pending, if not nil, receives the first complete answer to Envelope.
+	pending *pendingQuestion
 	// gather, if not nil, returns the questions to step. The loop calls it when the turn reaches this item.
 	gather func() []Question
 }
@@ -94,17 +94,17 @@ type Loop struct {
 	waiters       sync.Pool       // of *pendingQuestion, for Do
 	answers       []pendingAnswer // the current turn's answers to local callers
 	sum           paxos.Effects
-	awaited       []*awaited
-	after         []func() // see AfterTurns
+	conditions    []*condition
+	afterTurn     []func() // see AfterTurns
 	events        ring
-	local         atomic.Uint64
-	turned        atomic.Int64 // when the last turn ended, in Unix nanoseconds
+	lastLocalID   atomic.Uint64
+	lastTurnEnd   atomic.Int64 // when the last turn ended, in Unix nanoseconds
 	counts        Counts
 	known         *paxos.Adoption // the role's view of the configuration; may be nil
 	configuration atomic.Pointer[paxos.Configuration]
 }
 
-// Counts holds a loop's totals since it was created.
+// Counts holds a loop's totals since it was created. Looks counts inspections.
 type Counts struct {
 	Turns, Steps, Looks, Records, Syncs, Sent, Rejected atomic.Uint64
 	// StepsOf and SentOf break Steps and Sent down by message kind.
@@ -113,7 +113,7 @@ type Counts struct {
 
 // New returns a loop. The caller drives it with Run or Turn.
 func New(opts Options) *Loop {
-	room := cmp.Or(opts.Room, usualRoom)
+	room := cmp.Or(opts.Room, defaultRoom)
 	l := &Loop{
 		opts:   opts,
 		events: newRing(room),
@@ -122,7 +122,7 @@ func New(opts Options) *Loop {
 		asking: map[paxos.NodeID]*pendingQuestion{},
 	}
 	l.waiters.New = func() any { return &pendingQuestion{answer: make(chan answer, 1)} }
-	l.turned.Store(opts.Now().UnixNano())
+	l.lastTurnEnd.Store(opts.Now().UnixNano())
 	if role, ok := opts.Role.(interface{ Known() *paxos.Adoption }); ok {
 		l.known = role.Known()
 		l.configuration.Store(l.known.Configuration)
@@ -134,8 +134,8 @@ func New(opts Options) *Loop {
 // none. Any goroutine may call it.
 func (l *Loop) Configuration() *paxos.Configuration { return l.configuration.Load() }
 
-// AfterTurns makes the loop call look after every turn, when the role's state is durable. Call it before Run.
-func (l *Loop) AfterTurns(look func()) { l.after = append(l.after, look) }
+// AfterTurns makes the loop call fn after every turn, when the role's state is durable. Call it before Run.
+func (l *Loop) AfterTurns(fn func()) { l.afterTurn = append(l.afterTurn, fn) }
 
 // Counts returns the loop's counters.
 func (l *Loop) Counts() *Counts { return &l.counts }
@@ -151,8 +151,8 @@ func (l *Loop) stop() {
 		a.complete(paxos.Envelope{}, ErrStopped)
 	}
 	for _, item := range left {
-		if item.asked != nil {
-			item.asked.complete(paxos.Envelope{}, ErrStopped)
+		if item.pending != nil {
+			item.pending.complete(paxos.Envelope{}, ErrStopped)
 		}
 		if item.gather != nil {
 			for _, q := range item.gather() {
@@ -165,7 +165,7 @@ func (l *Loop) stop() {
 // Turn steps the batch and then the given number of ticks, persists the role's records, and sends the role's messages,
 // always in this order. An error is fatal: the turn has sent nothing that is not durable, and the node must stop.
 func (l *Loop) Turn(batch []Item, ticks int) error {
-	sum := l.empty()
+	sum := l.resetEffects()
 	for i := range batch {
 		if batch[i].gather == nil {
 			l.step(sum, &batch[i])
@@ -173,15 +173,15 @@ func (l *Loop) Turn(batch []Item, ticks int) error {
 		}
 		questions := batch[i].gather()
 		for _, q := range questions {
-			item := l.question(&pendingQuestion{callback: q.Told}, q.Envelope)
+			item := l.newQuestionItem(&pendingQuestion{callback: q.Told}, q.Envelope)
 			l.step(sum, &item)
 		}
 		clear(questions) // gather may reuse the slice, which would keep the messages in memory
 	}
 	for range ticks {
-		add(sum, l.opts.Role.Tick())
+		addEffects(sum, l.opts.Role.Tick())
 	}
-	add(sum, l.opts.Role.Flush())
+	addEffects(sum, l.opts.Role.Flush())
 	now := l.opts.Now()
 	l.events.publish(now, slices.Clone(sum.Events))
 	if l.opts.Meter != nil {
@@ -212,34 +212,35 @@ func (l *Loop) Turn(batch []Item, ticks int) error {
 	for i := range batch {
 		l.settle(&batch[i])
 	}
-	l.checkAwaited()
-	for _, look := range l.after {
-		look()
+	l.checkConditions()
+	for _, fn := range l.afterTurn {
+		fn()
 	}
 	l.counts.Turns.Add(1)
-	l.turned.Store(l.opts.Now().UnixNano())
+	l.lastTurnEnd.Store(l.opts.Now().UnixNano())
 	return nil
 }
 
-// keptEffects is the largest capacity of a slice that the next turn reuses.
-const keptEffects = 4096
+// maxReusedCap is the largest capacity of a slice that the next turn reuses.
+const maxReusedCap = 4096
 
-// empty resets l.sum for a new turn and returns it. Reusing the slices is safe because no callee retains them.
-func (l *Loop) empty() *paxos.Effects {
+// resetEffects resets l.sum for a new turn and returns it. Reusing the slices is safe because no callee retains them.
+func (l *Loop) resetEffects() *paxos.Effects {
 	s := &l.sum
-	*s = paxos.Effects{Persist: reused(s.Persist), Send: reused(s.Send), Events: reused(s.Events)}
+	*s = paxos.Effects{Persist: reuse(s.Persist), Send: reuse(s.Send), Events: reuse(s.Events)}
 	return s
 }
 
-func reused[T any](list []T) []T {
-	if cap(list) > keptEffects {
+// reuse empties list for the next turn. It drops a list that has grown too large.
+func reuse[T any](list []T) []T {
+	if cap(list) > maxReusedCap {
 		return nil
 	}
 	clear(list)
 	return list[:0]
 }
 
-func add(sum *paxos.Effects, e paxos.Effects) {
+func addEffects(sum *paxos.Effects, e paxos.Effects) {
 	sum.Persist = append(sum.Persist, e.Persist...)
 	sum.Send = append(sum.Send, e.Send...)
 	sum.Events = append(sum.Events, e.Events...)
@@ -255,18 +256,18 @@ func (l *Loop) step(sum *paxos.Effects, item *Item) {
 	if err := l.check(item.Envelope); err != nil {
 		l.counts.Rejected.Add(1)
 		sum.Events = append(sum.Events, paxos.Event{Kind: paxos.EventRejected, Peer: item.Envelope.From})
-		if item.asked != nil {
-			item.asked.complete(paxos.Envelope{}, err)
-			item.asked = nil
+		if item.pending != nil {
+			item.pending.complete(paxos.Envelope{}, err)
+			item.pending = nil
 		}
 		return
 	}
-	if item.asked != nil {
-		l.asking[item.asked.id] = item.asked
+	if item.pending != nil {
+		l.asking[item.pending.id] = item.pending
 	}
 	l.counts.Steps.Add(1)
 	l.counts.StepsOf[item.Envelope.Message.Kind()].Add(1)
-	add(sum, l.opts.Role.Step(item.Envelope))
+	addEffects(sum, l.opts.Role.Step(item.Envelope))
 }
 
 func (l *Loop) check(e paxos.Envelope) error {
@@ -290,10 +291,10 @@ func (l *Loop) deliver(send []paxos.Envelope) {
 			}
 			continue
 		}
-		if a := l.asker(e.To); a != nil {
-			if whole, ok := a.gather(e); ok {
+		if a := l.findQuestion(e.To); a != nil {
+			if merged, ok := a.merge(e); ok {
 				delete(l.asking, e.To)
-				l.answers = append(l.answers, pendingAnswer{a, whole})
+				l.answers = append(l.answers, pendingAnswer{a, merged})
 			}
 			continue
 		}
@@ -305,14 +306,14 @@ func (l *Loop) deliver(send []paxos.Envelope) {
 		l.opts.Network.Send(out)
 	}
 	for _, t := range l.answers {
-		t.asked.complete(t.envelope, nil)
+		t.question.complete(t.envelope, nil)
 	}
 	clear(l.answers)
 	l.answers = l.answers[:0]
 }
 
-// asker returns the pending local question with this id, or nil.
-func (l *Loop) asker(id paxos.NodeID) *pendingQuestion {
+// findQuestion returns the pending local question with this id, or nil.
+func (l *Loop) findQuestion(id paxos.NodeID) *pendingQuestion {
 	if len(l.asking) == 0 || !strings.HasPrefix(string(id), paxos.LocalPrefix) {
 		return nil
 	}
@@ -326,8 +327,8 @@ func (l *Loop) settle(item *Item) {
 	case item.inspect != nil:
 		l.counts.Looks.Add(1)
 		item.inspect()
-	case item.asked != nil && !hasReply(item.Envelope.Message):
-		// Look the question up by id: if item.asked was already answered, Do may have reused it for another question.
+	case item.pending != nil && !hasReply(item.Envelope.Message):
+		// Look the question up by id: if item.pending was already answered, Do may have reused it for another question.
 		if a := l.asking[item.Envelope.From]; a != nil {
 			delete(l.asking, a.id)
 			a.complete(paxos.Envelope{}, nil)
@@ -338,5 +339,5 @@ func (l *Loop) settle(item *Item) {
 // Idle returns the time since the last turn ended. A short time shows that the loop and its disk are alive, whether or
 // not a quorum is.
 func (l *Loop) Idle() time.Duration {
-	return l.opts.Now().Sub(time.Unix(0, l.turned.Load()))
+	return l.opts.Now().Sub(time.Unix(0, l.lastTurnEnd.Load()))
 }

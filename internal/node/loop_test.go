@@ -15,21 +15,21 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// drawn generates random effects. Each record and message has a unique number.
-type drawn struct {
+// effectsGenerator generates random effects. Each record and message has a unique number.
+type effectsGenerator struct {
 	n    int
 	kept []paxos.Record
 	sent []paxos.Envelope
 }
 
-func (d *drawn) effects(t *rapid.T) (out paxos.Effects) {
+func (d *effectsGenerator) effects(t *rapid.T) (out paxos.Effects) {
 	for range rapid.IntRange(0, 3).Draw(t, "records") {
 		d.n++
 		out.Persist = append(out.Persist, paxos.FloorRecord{Floor: paxos.Slot(d.n)})
 	}
 	for range rapid.IntRange(0, 3).Draw(t, "messages") {
 		d.n++
-		out.Send = append(out.Send, header.Envelope(named(d.n%3), paxos.Heard{Count: paxos.Number(d.n)}))
+		out.Send = append(out.Send, header.Envelope(proposerID(d.n%3), paxos.Heard{Count: paxos.Number(d.n)}))
 	}
 	for range rapid.IntRange(0, 2).Draw(t, "events") {
 		out.Events = append(out.Events, paxos.Event{Kind: paxos.EventAccept})
@@ -38,25 +38,25 @@ func (d *drawn) effects(t *rapid.T) (out paxos.Effects) {
 	return out
 }
 
-// want returns the acts that a turn with these effects must perform: one Keep of all records, then one Send of all
+// want returns the calls that a turn with these effects must make: one Keep of all records, then one Send of all
 // messages.
-func (d *drawn) want() (acts []act) {
+func (d *effectsGenerator) want() (ioCalls []ioCall) {
 	if len(d.kept) > 0 {
-		acts = append(acts, act{kept: d.kept})
+		ioCalls = append(ioCalls, ioCall{kept: d.kept})
 	}
 	if len(d.sent) > 0 {
-		acts = append(acts, act{sent: d.sent})
+		ioCalls = append(ioCalls, ioCall{sent: d.sent})
 	}
 	d.kept, d.sent = nil, nil
-	return acts
+	return ioCalls
 }
 
 func TestTurnWritesAllRecordsAtOnceAndThenSends(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var d drawn
+		var d effectsGenerator
 		some := func() paxos.Effects { return d.effects(t) }
-		w := &world{}
-		l := newLoop(&puppet{step: func(paxos.Envelope) paxos.Effects { return some() }, flush: some, tick: some}, w)
+		w := &fakeIO{}
+		l := newLoop(&fakeRole{step: func(paxos.Envelope) paxos.Effects { return some() }, flush: some, tick: some}, w)
 		turns := rapid.IntRange(1, 6).Draw(t, "turns")
 		broken := rapid.IntRange(0, turns).Draw(t, "the disk breaks")
 		for turn := 1; turn <= turns; turn++ {
@@ -65,7 +65,7 @@ func TestTurnWritesAllRecordsAtOnceAndThenSends(t *testing.T) {
 			}
 			batch := make([]node.Item, rapid.IntRange(0, 4).Draw(t, "batch"))
 			for i := range batch {
-				batch[i] = node.Item{Envelope: beat(i)}
+				batch[i] = node.Item{Envelope: heartbeat(i)}
 			}
 			err := l.Turn(batch, rapid.IntRange(0, 2).Draw(t, "ticks"))
 			keeps := len(d.kept) > 0
@@ -78,7 +78,7 @@ func TestTurnWritesAllRecordsAtOnceAndThenSends(t *testing.T) {
 			} else if err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(want, w.did(), cmp.AllowUnexported(act{})); diff != "" {
+			if diff := cmp.Diff(want, w.takeCalls(), cmp.AllowUnexported(ioCall{})); diff != "" {
 				t.Fatalf("turn %d: %s", turn, diff)
 			}
 			if err != nil {
@@ -88,7 +88,7 @@ func TestTurnWritesAllRecordsAtOnceAndThenSends(t *testing.T) {
 	})
 }
 
-// script is the same input for two loops.
+// script holds the batches of several turns.
 type script [][]node.Item
 
 func drawScript(t *rapid.T) (s script) {
@@ -103,7 +103,7 @@ func drawScript(t *rapid.T) (s script) {
 				slot := paxos.Slot(rapid.IntRange(1, 4).Draw(t, "slot"))
 				m = paxos.Accept{Ballot: ballot(), Proposals: []paxos.Proposal{{Slot: slot}}}
 			}
-			batch = append(batch, node.Item{Envelope: member.Envelope("a1", m)})
+			batch = append(batch, node.Item{Envelope: proposerHeader.Envelope("a1", m)})
 		}
 		s = append(s, batch)
 	}
@@ -113,70 +113,71 @@ func drawScript(t *rapid.T) (s script) {
 func TestTheSameTurnsGiveTheSameRecordsAndMessages(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawScript(t)
-		play := func() []act {
-			w := &world{}
+		play := func() []ioCall {
+			w := &fakeIO{}
 			l := newLoop(acceptor.New(memberConfig, memberIdentity), w)
 			for _, batch := range s {
 				if err := l.Turn(batch, 1); err != nil {
 					t.Fatal(err)
 				}
 			}
-			return w.did()
+			return w.takeCalls()
 		}
-		if diff := cmp.Diff(play(), play(), cmp.AllowUnexported(act{})); diff != "" {
+		if diff := cmp.Diff(play(), play(), cmp.AllowUnexported(ioCall{})); diff != "" {
 			t.Fatal(diff)
 		}
 	})
 }
 
-func promising(e paxos.Envelope) paxos.Effects {
+// echoAndPromise is like echo, but also persists a record.
+func echoAndPromise(e paxos.Envelope) paxos.Effects {
 	out := echo(e)
 	out.Persist = []paxos.Record{paxos.PromisedRecord{}}
 	return out
 }
 
 func TestFailedWriteEndsTheLoopAndIsNeverRetried(t *testing.T) {
-	w := &world{fail: errDisk}
-	l := newLoop(&puppet{step: promising}, w)
-	_, ended := run(t, l)
-	_, err := l.Do(within(t), beat(1))
+	w := &fakeIO{fail: errDisk}
+	l := newLoop(&fakeRole{step: echoAndPromise}, w)
+	_, ended := startLoop(t, l)
+	_, err := l.Do(testContext(t), heartbeat(1))
 	wantError(t, err, node.ErrStopped)
-	wantError(t, wait(t, ended, "the loop's end"), errDisk)
+	wantError(t, receive(t, ended, "the loop's end"), errDisk)
 	for range 3 {
-		wantError(t, l.Submit(within(t), beat(2)), node.ErrStopped)
+		wantError(t, l.Submit(testContext(t), heartbeat(2)), node.ErrStopped)
 	}
-	if acts := w.did(); len(acts) != 1 || acts[0].sent != nil {
-		t.Fatalf("after a failed write the loop did %+v", acts)
+	if ioCalls := w.takeCalls(); len(ioCalls) != 1 || ioCalls[0].sent != nil {
+		t.Fatalf("after a failed write the loop did %+v", ioCalls)
 	}
 }
 
 func TestTurnWithABrokenInvariantWritesAndSendsNothing(t *testing.T) {
 	broken := errors.New("two values in one slot")
-	w := &world{}
-	l := newLoop(&puppet{step: func(e paxos.Envelope) paxos.Effects {
-		out := promising(e)
+	w := &fakeIO{}
+	l := newLoop(&fakeRole{step: func(e paxos.Envelope) paxos.Effects {
+		out := echoAndPromise(e)
 		out.Events = []paxos.Event{{Kind: paxos.EventChosen, Slot: 9}}
 		if e.Message.(paxos.Heartbeat).Count == 2 {
 			out.Broken = broken
 		}
 		return out
 	}}, w)
-	err := l.Turn([]node.Item{{Envelope: beat(1)}, {Envelope: beat(2)}, {Envelope: beat(3)}}, 0)
+	err := l.Turn([]node.Item{{Envelope: heartbeat(1)}, {Envelope: heartbeat(2)}, {Envelope: heartbeat(3)}}, 0)
 	wantError(t, err, broken)
-	if acts := w.did(); len(acts) != 0 {
-		t.Fatalf("the loop did %+v", acts)
+	if ioCalls := w.takeCalls(); len(ioCalls) != 0 {
+		t.Fatalf("the loop did %+v", ioCalls)
 	}
-	if events, _, _ := l.Events(0, 10, false, all); len(events) != 3 {
-		t.Fatalf("what led to the end is not to be seen: %+v", events)
+	if events, _, _ := l.Events(0, 10, false, anyEvent); len(events) != 3 {
+		t.Fatalf("the events of the failed turn are missing: %+v", events)
 	}
 }
 
 func TestTurnWithoutRecordsDoesNotTouchTheDisk(t *testing.T) {
-	w := &world{fail: errDisk}
-	l := newLoop(&puppet{step: echo}, w)
-	testutil.Must(t, l.Turn([]node.Item{{Envelope: beat(1)}}, 1))
-	if acts := w.did(); len(acts) != 1 || len(acts[0].sent) != 1 {
-		t.Fatalf("the loop did %+v", acts)
+	w := &fakeIO{fail: errDisk}
+	l := newLoop(&fakeRole{step: echo}, w)
+	testutil.Must(t, l.Turn([]node.Item{{Envelope: heartbeat(1)}}, 1))
+	if ioCalls := w.takeCalls(); len(ioCalls) != 1 || len(ioCalls[0].sent) != 1 {
+		t.Fatalf("the loop did %+v", ioCalls)
 	}
 	c := l.Counts()
 	if c.Turns.Load() != 1 || c.Steps.Load() != 1 || c.Sent.Load() != 1 || c.Syncs.Load() != 0 || c.Records.Load() != 0 {
@@ -196,7 +197,7 @@ func (m *meter) Turned(at time.Time, items int, events []paxos.Event) {
 }
 
 func TestMeterSeesEveryTurnAndMessagesAreCountedByKind(t *testing.T) {
-	r := &puppet{step: func(e paxos.Envelope) paxos.Effects {
+	r := &fakeRole{step: func(e paxos.Envelope) paxos.Effects {
 		out := paxos.Effects{Events: []paxos.Event{{Kind: paxos.EventLearn, Count: 3}}}
 		if _, ask := e.Message.(paxos.Heartbeat); ask {
 			out.Send = []paxos.Envelope{header.Envelope("p1", paxos.Heard{}), header.Envelope("p2", paxos.Heard{}), header.Envelope("l1", paxos.Learn{})}
@@ -204,8 +205,8 @@ func TestMeterSeesEveryTurnAndMessagesAreCountedByKind(t *testing.T) {
 		return out
 	}}
 	m, now := &meter{}, time.Unix(7, 0)
-	l := node.New(node.Options{Role: r, Network: &world{}, Tick: 1, Now: func() time.Time { return now }, Meter: m})
-	testutil.Must(t, l.Turn([]node.Item{{Envelope: beat(1)}, {Envelope: to(paxos.Learn{})}}, 1))
+	l := node.New(node.Options{Role: r, Network: &fakeIO{}, Tick: 1, Now: func() time.Time { return now }, Meter: m})
+	testutil.Must(t, l.Turn([]node.Item{{Envelope: heartbeat(1)}, {Envelope: envelope(paxos.Learn{})}}, 1))
 	testutil.Must(t, l.Turn(nil, 1))
 	if !m.at.Equal(now) || !slices.Equal(m.items, []int{2, 0}) || len(m.events) != 2 || m.events[0].Count != 3 {
 		t.Errorf("the meter recorded %+v", m)
@@ -231,13 +232,13 @@ func TestMeterSeesEveryTurnAndMessagesAreCountedByKind(t *testing.T) {
 }
 
 func TestManyWaitingMessagesShareOneSync(t *testing.T) {
-	w := &world{hold: make(chan struct{})}
-	l := newLoop(&puppet{step: promising}, w)
-	_, _ = run(t, l)
-	testutil.Must(t, l.Submit(within(t), beat(0)))
-	testutil.Until(t, "the first write", func() bool { w.mu.Lock(); defer w.mu.Unlock(); return len(w.acts) == 1 })
+	w := &fakeIO{hold: make(chan struct{})}
+	l := newLoop(&fakeRole{step: echoAndPromise}, w)
+	_, _ = startLoop(t, l)
+	testutil.Must(t, l.Submit(testContext(t), heartbeat(0)))
+	testutil.Until(t, "the first write", func() bool { w.mu.Lock(); defer w.mu.Unlock(); return len(w.calls) == 1 })
 	for i := range 500 {
-		testutil.Must(t, l.Submit(within(t), beat(i)))
+		testutil.Must(t, l.Submit(testContext(t), heartbeat(i)))
 	}
 	close(w.hold)
 	testutil.Until(t, "all written", func() bool {
@@ -249,10 +250,10 @@ func TestManyWaitingMessagesShareOneSync(t *testing.T) {
 }
 
 func TestIdleTimeGrowsWhileTheDiskHangs(t *testing.T) {
-	w := &world{hold: make(chan struct{})}
-	l := newLoop(&puppet{step: promising}, w)
-	_, _ = run(t, l)
-	testutil.Must(t, l.Submit(within(t), beat(0)))
+	w := &fakeIO{hold: make(chan struct{})}
+	l := newLoop(&fakeRole{step: echoAndPromise}, w)
+	_, _ = startLoop(t, l)
+	testutil.Must(t, l.Submit(testContext(t), heartbeat(0)))
 	testutil.Until(t, "an idle time that grows", func() bool { return l.Idle() > 50*time.Millisecond })
 	close(w.hold)
 	testutil.Until(t, "a loop that turns again", func() bool { return l.Idle() < 20*time.Millisecond })

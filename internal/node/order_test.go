@@ -12,20 +12,20 @@ import (
 // member's identity without the floor at which its log begins.
 func TestRecordsAreDurableInTheirOrder(t *testing.T) {
 	floor := paxos.FloorRecord{Floor: 500, Time: 7, Position: 1}
-	turn := []paxos.Record{paxos.IdentityRecord{Identity: formingOne}, floor,
+	turn := []paxos.Record{paxos.IdentityRecord{Identity: formingIdentity}, floor,
 		paxos.IdentityRecord{Identity: memberIdentity}}
 	members := 0
-	for name, pick := range pickers() {
+	for name, pick := range crashPolicies() {
 		for n := 1; ; n++ {
 			disk := memfs.NewWith(dir)
-			cut(disk, n)
-			d, _, err := node.OpenDisk(disk, dir, "a1", small)
+			cutPowerAt(disk, n)
+			d, _, err := node.OpenDisk(disk, dir, "a1", smallSegments)
 			if err == nil {
 				err = d.Keep(turn)
 				_ = d.Close()
 			}
 			disk.Crash(pick)
-			_, found, openErr := node.OpenDisk(disk, dir, "a1", small)
+			_, found, openErr := node.OpenDisk(disk, dir, "a1", smallSegments)
 			if openErr != nil || found.Mute != "" {
 				t.Fatalf("crash before operation %d, %s survives: %v %s", n, name, openErr, found.Mute)
 			}
@@ -40,7 +40,7 @@ func TestRecordsAreDurableInTheirOrder(t *testing.T) {
 			}
 		}
 	}
-	if members < len(pickers()) {
+	if members < len(crashPolicies()) {
 		t.Errorf("only %d crashes left a member", members)
 	}
 }

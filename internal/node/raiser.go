@@ -11,8 +11,8 @@ import (
 	"paxos/paxos"
 )
 
-// heardWithin is how long a proposer or client service that has gone still holds up a raise.
-const heardWithin = time.Minute
+// recentWindow is how long a proposer or client service that has disappeared still delays a raise.
+const recentWindow = time.Minute
 
 // Raiser decides which cluster version a learner proposes. Any goroutine may call its methods.
 type Raiser struct {
@@ -20,9 +20,9 @@ type Raiser struct {
 	after  time.Duration // --raise-after
 
 	mu        sync.Mutex
-	seen      map[paxos.NodeID]time.Time // proposers and client services
-	since     time.Time                  // from then on all nodes have read the next version; zero if they do not
-	due       paxos.Number               // the version for which after has passed, or 0
+	seen      map[paxos.NodeID]time.Time // when gossip last found each proposer and client service
+	since     time.Time                  // since when all nodes can read the next version; zero if some cannot
+	due       paxos.Number               // the version whose delay has passed, or 0
 	requested []paxos.Number             // the versions for which callers of Request wait
 	last      api.ClusterVersion
 }
@@ -32,25 +32,25 @@ func NewRaiser(newest paxos.Number, after time.Duration) *Raiser {
 	return &Raiser{newest: newest, after: after, seen: map[paxos.NodeID]time.Time{}}
 }
 
-// Recent notes the nodes that gossip finds now, and returns all that it has found within heardWithin.
+// Recent records the nodes that gossip finds now, and returns all nodes found within recentWindow.
 func (r *Raiser) Recent(found []paxos.NodeID, now time.Time) []paxos.NodeID {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, id := range found {
 		r.seen[id] = now
 	}
-	maps.DeleteFunc(r.seen, func(_ paxos.NodeID, at time.Time) bool { return now.Sub(at) > heardWithin })
+	maps.DeleteFunc(r.seen, func(_ paxos.NodeID, at time.Time) bool { return now.Sub(at) > recentWindow })
 	return slices.Collect(maps.Keys(r.seen))
 }
 
-// Observe takes the learner's version, and the newest version that each node reads. The next version becomes due when
-// all nodes have read it for r.after. That applies only to upgrades: a version below paxos.OldestVersion
-// is raised on request.
+// Observe records the learner's version, and the newest version that each node can read. The next version becomes due
+// when all nodes have been able to read it for r.after. That applies only to upgrades: a version below
+// paxos.OldestVersion is raised only on request.
 func (r *Raiser) Observe(version paxos.Number, reads map[paxos.NodeID]paxos.Number, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if version < r.last.Version {
-		return // another goroutine has looked later
+		return // another goroutine has made a newer observation
 	}
 	r.last, r.due = api.ClusterVersion{Version: version, Missing: []paxos.NodeID{}}, 0
 	if version < r.newest {

@@ -26,7 +26,7 @@ func TestReleaseWatchJudgesTheOtherLearners(t *testing.T) {
 		'5': report(api.ClusterVersion{Version: 5}, true, false),                             // at version 5
 		'6': report(api.ClusterVersion{Version: paxos.OldestVersion}, true, true),            // raised
 	}
-	// A verdict is + for clear, ? for further reports, and ! for the end of the node.
+	// Each verdict is a character: + means clear, ? means that more reports are needed, and ! that the node must exit.
 	for name, c := range map[string]struct{ reports, verdicts string }{
 		"an absent learner counts as new":         {"a", "+"},
 		"this release is not in the way":          {"t", "+"},

@@ -36,6 +36,7 @@ type chunk struct {
 
 func newRing(chunks int) ring { return ring{chunks: make([]atomic.Pointer[chunk], chunks)} }
 
+// publish adds the events of one turn, and drops the oldest chunks that exceed the bounds.
 func (r *ring) publish(at time.Time, events []paxos.Event) {
 	if len(events) == 0 {
 		return

@@ -12,12 +12,12 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func all(*paxos.Event) bool { return true }
+func anyEvent(*paxos.Event) bool { return true }
 
-// talker returns a role that publishes as many events as each message's Count says.
-func talker() *puppet {
+// newEventRole returns a role that publishes as many events as each message's Count says.
+func newEventRole() *fakeRole {
 	slot := paxos.Slot(0)
-	return &puppet{step: func(e paxos.Envelope) (out paxos.Effects) {
+	return &fakeRole{step: func(e paxos.Envelope) (out paxos.Effects) {
 		for range e.Message.(paxos.Heartbeat).Count {
 			slot++
 			kind := paxos.EventAccept
@@ -30,14 +30,14 @@ func talker() *puppet {
 	}}
 }
 
-func talk(t testing.TB, l *node.Loop, events int) {
+func publishEvents(t testing.TB, l *node.Loop, events int) {
 	t.Helper()
-	testutil.Must(t, l.Turn([]node.Item{{Envelope: beat(events)}}, 0))
+	testutil.Must(t, l.Turn([]node.Item{{Envelope: heartbeat(events)}}, 0))
 }
 
-// gapless checks that the events are numbered consecutively, starting at from, and that each event's slot equals its
-// number.
-func gapless(events []node.Stamped, from uint64) error {
+// checkConsecutive checks that the events are numbered consecutively, starting at from, and that each event's slot
+// equals its number.
+func checkConsecutive(events []node.Stamped, from uint64) error {
 	for i, e := range events {
 		if e.Number != from+uint64(i) || e.Slot != paxos.Slot(e.Number) || e.At.IsZero() {
 			return fmt.Errorf("event %d after %d is %+v", i, from, e)
@@ -47,12 +47,12 @@ func gapless(events []node.Stamped, from uint64) error {
 }
 
 func TestEventsAreNumberedWithoutGaps(t *testing.T) {
-	l := newLoop(talker(), &world{})
-	if events, _, lost := l.Events(0, 10, true, all); len(events) != 0 || lost != 0 {
+	l := newLoop(newEventRole(), &fakeIO{})
+	if events, _, lost := l.Events(0, 10, true, anyEvent); len(events) != 0 || lost != 0 {
 		t.Fatalf("a new loop has the events %v", events)
 	}
 	for _, n := range []int{1, 3, 0, 5} {
-		talk(t, l, n)
+		publishEvents(t, l, n)
 	}
 	for _, c := range []struct {
 		after       uint64
@@ -63,11 +63,11 @@ func TestEventsAreNumberedWithoutGaps(t *testing.T) {
 		{0, 100, false, 1, 9}, {0, 100, true, 1, 9}, {0, 4, false, 1, 4}, {0, 4, true, 6, 4}, {2, 3, false, 3, 3},
 		{8, 10, false, 9, 1}, {9, 10, false, 0, 0}, {1000, 10, true, 0, 0}, {math.MaxUint64, 10, false, 0, 0},
 	} {
-		events, _, lost := l.Events(c.after, c.limit, c.latest, all)
+		events, _, lost := l.Events(c.after, c.limit, c.latest, anyEvent)
 		if len(events) != c.want || lost != 0 {
 			t.Errorf("%+v: %d events, %d lost", c, len(events), lost)
 		}
-		if err := gapless(events, uint64(c.first)); err != nil {
+		if err := checkConsecutive(events, uint64(c.first)); err != nil {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}
@@ -84,41 +84,41 @@ func TestEventsThatAreNoLongerKeptAreCountedAsLost(t *testing.T) {
 		"a few large turns": {7, 30_000},
 		"one huge turn":     {1, 100_000},
 	} {
-		l := newLoop(talker(), &world{})
+		l := newLoop(newEventRole(), &fakeIO{})
 		for range c.turns {
-			talk(t, l, c.each)
+			publishEvents(t, l, c.each)
 		}
 		made := uint64(c.turns * c.each)
-		events, _, lost := l.Events(0, math.MaxInt, false, all)
+		events, _, lost := l.Events(0, math.MaxInt, false, anyEvent)
 		if lost+uint64(len(events)) != made || len(events) == 0 {
 			t.Fatalf("%s: %d events made, %d kept, %d lost", name, made, len(events), lost)
 		}
-		testutil.Must(t, gapless(events, lost+1))
+		testutil.Must(t, checkConsecutive(events, lost+1))
 		if most := 10_000 + c.each; len(events) > most && c.turns > 1 {
 			t.Errorf("%s: %d events are kept, at most %d should be", name, len(events), most)
 		}
-		if _, _, lost := l.Events(made-1, 1, false, all); lost != 0 {
+		if _, _, lost := l.Events(made-1, 1, false, anyEvent); lost != 0 {
 			t.Errorf("%s: a reader that lacks only the last event has lost %d", name, lost)
 		}
 	}
 }
 
 func TestReadersMayFollowWhileEventsArePublished(t *testing.T) {
-	l := newLoop(talker(), &world{})
+	l := newLoop(newEventRole(), &fakeIO{})
 	const made = 60_000
 	var group errgroup.Group
-	ctx := within(t)
+	ctx := testContext(t)
 	for range 3 {
 		group.Go(func() error {
 			for last := uint64(0); last < made; {
 				if ctx.Err() != nil {
 					return ctx.Err()
 				}
-				events, _, lost := l.Events(last, 1000, false, all)
+				events, _, lost := l.Events(last, 1000, false, anyEvent)
 				if len(events) == 0 {
 					continue
 				}
-				if err := gapless(events, last+lost+1); err != nil {
+				if err := checkConsecutive(events, last+lost+1); err != nil {
 					return err
 				}
 				last = events[len(events)-1].Number
@@ -127,7 +127,7 @@ func TestReadersMayFollowWhileEventsArePublished(t *testing.T) {
 		})
 	}
 	for i := 0; i < made; i += 3 {
-		talk(t, l, 3)
+		publishEvents(t, l, 3)
 	}
 	testutil.Must(t, group.Wait())
 }

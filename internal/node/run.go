@@ -26,19 +26,19 @@ func (l *Loop) Run(ctx context.Context) error {
 		batch = dropSuperseded(l.inbox.take(batch))
 		if clock.isResting() && len(batch) > 0 {
 			// Missed ticks come first, or they would shorten the timeouts of the new requests.
-			if err := l.turnBy(clock, nil, ticks+clock.take()); err != nil {
+			if err := l.turnIfDue(clock, nil, ticks+clock.take()); err != nil {
 				return err
 			}
 			ticks = 0
 		}
-		if err := l.turnBy(clock, batch, ticks); err != nil {
+		if err := l.turnIfDue(clock, batch, ticks); err != nil {
 			return err
 		}
 	}
 }
 
-// turnBy runs a turn if there are items or ticks, and ends the clock's rest if the role has work.
-func (l *Loop) turnBy(clock *restingClock, batch []Item, ticks int) error {
+// turnIfDue runs a turn if there are items or ticks, and ends the clock's rest if the role has work.
+func (l *Loop) turnIfDue(clock *restingClock, batch []Item, ticks int) error {
 	if len(batch) == 0 && ticks == 0 {
 		return nil
 	}

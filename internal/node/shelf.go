@@ -8,8 +8,8 @@ import (
 	"paxos/paxos"
 )
 
-// opened caches one batch of the journal, because callers read neighbouring slots and a batch may hold thousands.
-type opened struct {
+// cachedBatch caches one batch of the journal, because callers read neighbouring slots and a batch may hold thousands.
+type cachedBatch struct {
 	at     wal.Position
 	last   paxos.Slot
 	values map[paxos.Slot]paxos.Entry
@@ -17,18 +17,18 @@ type opened struct {
 
 // Value implements acceptor.Shelf: it rereads an accepted value.
 func (d *Disk) Value(slot paxos.Slot, ballot paxos.Ballot) (paxos.Value, error) {
-	at, has := d.places[slot]
+	at, has := d.positions[slot]
 	if !has {
 		return paxos.Value{}, fmt.Errorf("%s has no value for the slot", d.dir)
 	}
-	if d.opened.at != at {
+	if d.cache.at != at {
 		if err := d.openBatch(at); err != nil {
 			return paxos.Value{}, err
 		}
 	}
-	e, has := d.opened.values[slot]
-	if slot == d.opened.last {
-		d.opened = opened{} // a scan is done with this batch
+	e, has := d.cache.values[slot]
+	if slot == d.cache.last {
+		d.cache = cachedBatch{} // a scan is done with this batch
 	}
 	switch {
 	case !has:
@@ -39,29 +39,30 @@ func (d *Disk) Value(slot paxos.Slot, ballot paxos.Ballot) (paxos.Value, error) 
 	return e.Value, nil
 }
 
+// openBatch reads the journal's batch at the given position into d.cache.
 func (d *Disk) openBatch(at wal.Position) error {
-	o := opened{at: at, values: map[paxos.Slot]paxos.Entry{}}
-	var wrong error
+	batch := cachedBatch{at: at, values: map[paxos.Slot]paxos.Entry{}}
+	var decodeErr error
 	err := d.journal.Read(at, func(kind byte, payload []byte) {
-		if paxos.RecordKind(kind) != paxos.AcceptedKind || wrong != nil {
+		if paxos.RecordKind(kind) != paxos.AcceptedKind || decodeErr != nil {
 			return
 		}
 		rec, err := paxos.DecodeRecord(paxos.AcceptedKind, slices.Clone(payload))
 		if err != nil {
-			wrong = fmt.Errorf("%s, batch %d in segment %d: %w", d.dir, at.Batch, at.Segment, err)
+			decodeErr = fmt.Errorf("%s, batch %d in segment %d: %w", d.dir, at.Batch, at.Segment, err)
 			return
 		}
 		accepted := rec.(paxos.AcceptedRecord)
 		for _, p := range accepted.Proposals {
-			o.values[p.Slot] = paxos.Entry{Slot: p.Slot, Ballot: accepted.Ballot, Value: p.Value}
-			o.last = max(o.last, p.Slot)
+			batch.values[p.Slot] = paxos.Entry{Slot: p.Slot, Ballot: accepted.Ballot, Value: p.Value}
+			batch.last = max(batch.last, p.Slot)
 		}
 	})
 	if err == nil {
-		err = wrong
+		err = decodeErr
 	}
 	if err == nil {
-		d.opened = o
+		d.cache = batch
 	}
 	return err
 }

@@ -15,11 +15,11 @@ import (
 func TestAcceptedValuesAreReadBack(t *testing.T) {
 	read, superseded := 0, 0
 	for seed := range uint64(30) {
-		dice := rand.New(rand.NewPCG(seed, 8))
-		disk := memberDisk(t)
-		d, _ := recall(t, disk, "new")
+		rng := rand.New(rand.NewPCG(seed, 8))
+		disk := newEmptyMemberDisk(t)
+		d, _ := reopen(t, disk, "new")
 		floor, last := paxos.Slot(1), map[paxos.Slot]paxos.AcceptedRecord{}
-		for n, batch := range history(dice, 60) {
+		for n, batch := range randomBatches(rng, 60) {
 			testutil.Must(t, d.Keep(batch))
 			for _, r := range batch {
 				switch r := r.(type) {
@@ -33,12 +33,12 @@ func TestAcceptedValuesAreReadBack(t *testing.T) {
 					last[slot] = r
 				}
 			}
-			if dice.IntN(9) == 0 {
+			if rng.IntN(9) == 0 {
 				disk.Crash(memfs.Lose)
-				d, _ = recall(t, disk, fmt.Sprintf("seed %d, batch %d", seed, n))
+				d, _ = reopen(t, disk, fmt.Sprintf("seed %d, batch %d", seed, n))
 			}
 			for slot, r := range last {
-				if slot < floor || dice.IntN(4) > 0 {
+				if slot < floor || rng.IntN(4) > 0 {
 					continue
 				}
 				got, err := d.Value(slot, r.Ballot)
@@ -59,11 +59,11 @@ func TestAcceptedValuesAreReadBack(t *testing.T) {
 // A slow disk may have written thousands of slots in one batch, and a lagging node then asks for all of them, one after
 // another.
 func TestAdjacentSlotsAreReadTogether(t *testing.T) {
-	disk := memberDisk(t)
-	d, _ := recall(t, disk, "new")
+	disk := newEmptyMemberDisk(t)
+	d, _ := reopen(t, disk, "new")
 	var records []paxos.Record
 	for n := range 500 {
-		r := accepted(2*n+1, string(make([]byte, 1000))).(paxos.AcceptedRecord)
+		r := voteRecord(2*n+1, string(make([]byte, 1000))).(paxos.AcceptedRecord)
 		r.Proposals = append(r.Proposals, paxos.Proposal{Slot: paxos.Slot(2*n + 2), Value: paxos.Value{Time: paxos.LogTime(n)}})
 		records = append(records, r)
 	}

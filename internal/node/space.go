@@ -16,7 +16,8 @@ import (
 const reservedPart = 8
 
 // Admit refuses an Accept whose proposals do not fit in the journal. It runs in the loop's goroutine before the role
-// sees the message. turn numbers the loop's turns: records are written only when a turn ends, so Admit sums them.
+// sees the message. turn is the number of the loop's current turn. Records are written only when a turn ends, so Admit
+// adds up the proposals of each turn.
 func (d *Disk) Admit(turn uint64, e paxos.Envelope) error {
 	m, ok := e.Message.(paxos.Accept)
 	if !ok || d.journal == nil {
@@ -27,7 +28,7 @@ func (d *Disk) Admit(turn uint64, e paxos.Envelope) error {
 		return nil
 	}
 	if d.turn != turn {
-		d.turn, d.let = turn, 0
+		d.turn, d.admittedBytes = turn, 0
 	}
 	var size int64
 	for i := range m.Proposals {
@@ -39,10 +40,11 @@ func (d *Disk) Admit(turn uint64, e paxos.Envelope) error {
 		reserve /= 2
 	}
 	size += size/64 + proposalBytes*int64(len(m.Proposals))
-	if d.let+size > left-reserve {
-		return fmt.Errorf("%s has no room for %d bytes: %d are left, and %d of them are reserved", d.dir, size, left-d.let, reserve)
+	if d.admittedBytes+size > left-reserve {
+		return fmt.Errorf("%s has no room for %d bytes: %d are left, and %d of them are reserved", d.dir, size,
+			left-d.admittedBytes, reserve)
 	}
-	d.let += size
+	d.admittedBytes += size
 	return nil
 }
 

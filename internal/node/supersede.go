@@ -10,7 +10,7 @@ import "paxos/paxos"
 func dropSuperseded(batch []Item) []Item {
 	var last map[pageRequest]int
 	for i := range batch {
-		if request, is := pageRequestOf(&batch[i]); is {
+		if request, ok := pageRequestOf(&batch[i]); ok {
 			if last == nil {
 				last = map[pageRequest]int{}
 			}
@@ -22,7 +22,7 @@ func dropSuperseded(batch []Item) []Item {
 	}
 	kept := batch[:0]
 	for i := range batch {
-		if request, is := pageRequestOf(&batch[i]); !is || last[request] == i {
+		if request, ok := pageRequestOf(&batch[i]); !ok || last[request] == i {
 			kept = append(kept, batch[i])
 		}
 	}
@@ -38,7 +38,7 @@ type pageRequest struct {
 }
 
 // pageRequestOf returns item's key if item requests a page. A local question has a unique sender and is never replaced.
-func pageRequestOf(item *Item) (_ pageRequest, is bool) {
+func pageRequestOf(item *Item) (_ pageRequest, ok bool) {
 	switch m := item.Envelope.Message.(type) {
 	case paxos.CatchUp: // a learner uses only the answer to its latest CatchUp of each sort
 		return pageRequest{from: item.Envelope.From, digests: m.Digests}, true

@@ -10,7 +10,7 @@ import (
 
 func TestRepeatedPageRequestsAreHandledOnlyOnce(t *testing.T) {
 	from := func(sender paxos.NodeID, m paxos.Message) paxos.Envelope {
-		e := to(m)
+		e := envelope(m)
 		e.From = sender
 		return e
 	}
@@ -18,24 +18,24 @@ func TestRepeatedPageRequestsAreHandledOnlyOnce(t *testing.T) {
 	want := []paxos.Envelope{
 		from("l2", paxos.CatchUp{First: 1}),
 		from("p1", paxos.Prepare{Ballot: ballot, First: 7}),
-		beat(1),
+		heartbeat(1),
 		from("p1", paxos.Prepare{Ballot: ballot, First: 1}),
 		from("l1", paxos.CatchUp{First: 9}),
-		beat(1),
+		heartbeat(1),
 	}
 	superseded := []paxos.Envelope{want[3], from("l1", paxos.CatchUp{First: 1}), want[4], want[0]}
 	var got []paxos.Envelope
-	l := newLoop(&puppet{step: func(e paxos.Envelope) paxos.Effects {
+	l := newLoop(&fakeRole{step: func(e paxos.Envelope) paxos.Effects {
 		got = append(got, e)
 		return paxos.Effects{}
-	}}, &world{})
+	}}, &fakeIO{})
 	for _, e := range slices.Concat(superseded, want) {
-		testutil.Must(t, l.Submit(within(t), e))
+		testutil.Must(t, l.Submit(testContext(t), e))
 	}
-	stop, ended := run(t, l)
-	testutil.Must(t, l.Inspect(within(t), func() {}))
+	stop, ended := startLoop(t, l)
+	testutil.Must(t, l.Inspect(testContext(t), func() {}))
 	stop()
-	testutil.Must(t, wait(t, ended, "the loop's end"))
+	testutil.Must(t, receive(t, ended, "the loop's end"))
 	if !slices.Equal(got, want) {
 		t.Errorf("the role got %+v, want %+v", got, want)
 	}

@@ -11,9 +11,9 @@ import (
 	"paxos/paxos"
 )
 
-// tap appends what it receives to the world's acts, after a marker record, so that tests can see when it was called.
+// tap appends its arguments to the calls of a fakeIO, after a marker record, so that tests can see when it was called.
 type tap struct {
-	*world
+	*fakeIO
 	err error
 }
 
@@ -22,12 +22,14 @@ var errTap = errors.New("nobody listens any more")
 func (t *tap) Turned(records []paxos.Record, sent []paxos.Envelope) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.acts = append(t.acts, act{kept: append([]paxos.Record{paxos.PromisedRecord{}}, records...), sent: append([]paxos.Envelope(nil), sent...)})
+	t.calls = append(t.calls, ioCall{kept: append([]paxos.Record{paxos.PromisedRecord{}}, records...),
+		sent: append([]paxos.Envelope(nil), sent...)})
 	return t.err
 }
 
-func tapped(effects paxos.Effects, w *world, err error) *node.Loop {
-	return node.New(node.Options{Role: &puppet{flush: func() paxos.Effects { return effects }}, Store: w, Network: w, Tick: time.Hour, Now: time.Now, Tap: &tap{w, err}})
+func newTappedLoop(effects paxos.Effects, w *fakeIO, err error) *node.Loop {
+	return node.New(node.Options{Role: &fakeRole{flush: func() paxos.Effects { return effects }}, Store: w, Network: w,
+		Tick: time.Hour, Now: time.Now, Tap: &tap{w, err}})
 }
 
 func TestTapIsCalledBetweenWritingAndSending(t *testing.T) {
@@ -37,35 +39,39 @@ func TestTapIsCalledBetweenWritingAndSending(t *testing.T) {
 	for name, c := range map[string]struct {
 		effects paxos.Effects
 		err     error
-		want    []act
+		want    []ioCall
 	}{
 		"records and messages": {paxos.Effects{Persist: []paxos.Record{record}, Send: []paxos.Envelope{message}}, nil,
-			[]act{{kept: []paxos.Record{record}}, {kept: []paxos.Record{mark, record}, sent: []paxos.Envelope{message}}, {sent: []paxos.Envelope{message}}}},
+			[]ioCall{{kept: []paxos.Record{record}}, {kept: []paxos.Record{mark, record},
+				sent: []paxos.Envelope{message}}, {sent: []paxos.Envelope{message}}}},
 		"messages alone": {paxos.Effects{Send: []paxos.Envelope{message}}, nil,
-			[]act{{kept: []paxos.Record{mark}, sent: []paxos.Envelope{message}}, {sent: []paxos.Envelope{message}}}},
+			[]ioCall{{kept: []paxos.Record{mark}, sent: []paxos.Envelope{message}}, {sent: []paxos.Envelope{message}}}},
 		"what stays here": {paxos.Effects{Send: []paxos.Envelope{task, answer}}, nil,
-			[]act{{kept: []paxos.Record{mark}, sent: []paxos.Envelope{task, answer}}, {sent: []paxos.Envelope{answer}}}},
+			[]ioCall{{kept: []paxos.Record{mark}, sent: []paxos.Envelope{task, answer}},
+				{sent: []paxos.Envelope{answer}}}},
 		"nothing": {paxos.Effects{Events: []paxos.Event{{}}}, nil, nil},
 		"a tap that fails": {paxos.Effects{Persist: []paxos.Record{record}, Send: []paxos.Envelope{message}}, errTap,
-			[]act{{kept: []paxos.Record{record}}, {kept: []paxos.Record{mark, record}, sent: []paxos.Envelope{message}}}},
+			[]ioCall{{kept: []paxos.Record{record}},
+				{kept: []paxos.Record{mark, record}, sent: []paxos.Envelope{message}}}},
 	} {
-		w := &world{}
-		if err := tapped(c.effects, w, c.err).Turn(nil, 0); !errors.Is(err, c.err) || (err == nil) != (c.err == nil) {
-			t.Errorf("%s: the turn gives %v", name, err)
+		w := &fakeIO{}
+		if err := newTappedLoop(c.effects, w, c.err).Turn(nil, 0); !errors.Is(err, c.err) ||
+			(err == nil) != (c.err == nil) {
+			t.Errorf("%s: Turn returned %v", name, err)
 		}
-		if diff := cmp.Diff(c.want, w.did(), cmp.AllowUnexported(act{})); diff != "" {
+		if diff := cmp.Diff(c.want, w.takeCalls(), cmp.AllowUnexported(ioCall{})); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}
 	}
 }
 
 func TestTapIsNotCalledAfterAFailedWrite(t *testing.T) {
-	w := &world{fail: errDisk}
+	w := &fakeIO{fail: errDisk}
 	effects := paxos.Effects{Persist: []paxos.Record{paxos.FloorRecord{Floor: 7}}, Send: []paxos.Envelope{header.Envelope("p1", paxos.Heard{})}}
-	if err := tapped(effects, w, nil).Turn(nil, 0); !errors.Is(err, errDisk) {
-		t.Errorf("the turn gives %v", err)
+	if err := newTappedLoop(effects, w, nil).Turn(nil, 0); !errors.Is(err, errDisk) {
+		t.Errorf("Turn returned %v", err)
 	}
-	if did := w.did(); len(did) != 1 {
+	if did := w.takeCalls(); len(did) != 1 {
 		t.Errorf("after a failed write there came %v", did[1:])
 	}
 }

@@ -38,17 +38,17 @@ func (c *restingClock) isResting() bool { return c.step() > 1 }
 // were probably delayed too, and must not appear silent.
 func (c *restingClock) take() int {
 	now, _ := tuning.OwnPeriods(c.period)
-	most := c.step()
+	limit := c.step()
 	if c.isResting() {
-		most++ // a rest may end just before a tick, and the next rest just after one
+		limit++ // a rest may end just before a tick, and the next rest just after one
 	}
-	ticks := int(min(now-c.last, int64(most)))
+	ticks := int(min(now-c.last, int64(limit)))
 	c.last, c.quiet = now, c.quiet+ticks
 	return ticks
 }
 
-// arm sets the timer for the next wake-up. Only rests end together with those of other processes: two proposers that
-// ticked at the same moments would duel whenever they drew the same backoff.
+// arm sets the timer for the next wake-up. A resting loop wakes together with other processes, but an active loop does
+// not: two proposers that ticked at the same moments would duel whenever they drew the same backoff.
 func (c *restingClock) arm() {
 	_, wait := tuning.OwnPeriods(c.period)
 	if c.isResting() {

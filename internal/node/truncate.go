@@ -6,18 +6,19 @@ import (
 	"paxos/paxos"
 )
 
-// places maps each slot to the journal position of its last accepted value. A segment without such a value holds only
-// promises, floors and superseded values. Dropping it loses no promise, because the latest FloorRecord repeats the
+// slotPositions maps each slot to the journal position of its last accepted value. A segment without such a value holds
+// only promises, floors and superseded values. Dropping it loses no promise, because the latest FloorRecord repeats the
 // promise, and a truncation never drops the segment that holds its own FloorRecord.
-type places map[paxos.Slot]wal.Position
+type slotPositions map[paxos.Slot]wal.Position
 
-func (p *places) note(rec paxos.Record, at wal.Position) {
+// update records the position of the slots in rec, if rec holds votes.
+func (p *slotPositions) update(rec paxos.Record, at wal.Position) {
 	accepted, ok := rec.(paxos.AcceptedRecord)
 	if !ok {
 		return
 	}
 	if *p == nil {
-		*p = places{}
+		*p = slotPositions{}
 	}
 	for _, proposal := range accepted.Proposals {
 		(*p)[proposal.Slot] = at
@@ -29,9 +30,9 @@ func (p *places) note(rec paxos.Record, at wal.Position) {
 func (d *Disk) drop(floor paxos.Slot) error {
 	failpoint.Hit("truncate-after-sync")
 	first := d.journal.Position().Segment
-	for slot, at := range d.places {
+	for slot, at := range d.positions {
 		if slot < floor {
-			delete(d.places, slot)
+			delete(d.positions, slot)
 		} else {
 			first = min(first, at.Segment)
 		}

@@ -15,21 +15,21 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// memory is what an acceptor must remember.
-type memory struct {
+// acceptorState is what an acceptor must remember.
+type acceptorState struct {
 	promise  paxos.Ballot
 	floor    paxos.Slot
 	accepted map[paxos.Slot]string // ballot and size, of slots from floor on
 	position paxos.Number          // the number of records ever written
 }
 
-func (m memory) clone() memory {
+func (m acceptorState) clone() acceptorState {
 	m.accepted = maps.Clone(m.accepted)
 	return m
 }
 
-// after returns the memory after these records are written too.
-func (m memory) after(records []paxos.Record) memory {
+// after returns the state that results from also writing these records.
+func (m acceptorState) after(records []paxos.Record) acceptorState {
 	m = m.clone()
 	raise := func(b paxos.Ballot) {
 		if m.promise.Less(b) {
@@ -59,34 +59,34 @@ func (m memory) after(records []paxos.Record) memory {
 	return m
 }
 
-func emptyMemory() memory { return memory{floor: 1, accepted: map[paxos.Slot]string{}} }
+func emptyState() acceptorState { return acceptorState{floor: 1, accepted: map[paxos.Slot]string{}} }
 
-// history returns random batches of records such as an acceptor writes: promises, votes and floors. Some votes are for
-// old slots under higher ballots.
-func history(dice *rand.Rand, batches int) (list [][]paxos.Record) {
+// randomBatches returns random batches of records such as an acceptor writes: promises, votes and floors. Some votes
+// are for old slots under higher ballots.
+func randomBatches(rng *rand.Rand, batches int) (list [][]paxos.Record) {
 	ballot, floor, next, position := 1, paxos.Slot(1), paxos.Slot(1), paxos.Number(0)
 	for range batches {
 		var batch []paxos.Record
-		for range 1 + dice.IntN(3) {
+		for range 1 + rng.IntN(3) {
 			b := paxos.Ballot{Number: paxos.Number(ballot), Proposer: "p1", Start: 1}
 			position++
-			switch n := dice.IntN(10); {
+			switch n := rng.IntN(10); {
 			case n < 2:
 				ballot++
-				batch = append(batch, promised(ballot))
+				batch = append(batch, promiseRecord(ballot))
 			case n < 3 && next > floor+1:
-				floor += 1 + paxos.Slot(dice.IntN(int(next-floor)))
+				floor += 1 + paxos.Slot(rng.IntN(int(next-floor)))
 				batch = append(batch, paxos.FloorRecord{Floor: floor, Time: 1, Promise: b, Position: position})
 			default:
 				slot := next
-				if dice.IntN(4) == 0 && next > floor {
-					slot = floor + paxos.Slot(dice.IntN(int(next-floor)))
+				if rng.IntN(4) == 0 && next > floor {
+					slot = floor + paxos.Slot(rng.IntN(int(next-floor)))
 					ballot++
 					b.Number++
 				} else {
 					next++
 				}
-				body := make([]byte, dice.IntN(900))
+				body := make([]byte, rng.IntN(900))
 				batch = append(batch, paxos.AcceptedRecord{Ballot: b, Chosen: floor, Proposals: []paxos.Proposal{
 					{Slot: slot, Value: paxos.Value{Time: 1, Commands: []paxos.Command{{Session: 1, Sequence: 1, Body: body}}}}}})
 			}
@@ -96,10 +96,10 @@ func history(dice *rand.Rand, batches int) (list [][]paxos.Record) {
 	return list
 }
 
-// recall opens the disk, and folds its records into a memory. It also checks that an acceptor can restore them.
-func recall(t *testing.T, disk *memfs.Disk, what string) (*node.Disk, memory) {
+// reopen opens the disk, and folds its records into an acceptorState. It also checks that an acceptor can restore them.
+func reopen(t *testing.T, disk *memfs.Disk, what string) (*node.Disk, acceptorState) {
 	t.Helper()
-	d, found, err := node.OpenDisk(disk, dir, "a1", small)
+	d, found, err := node.OpenDisk(disk, dir, "a1", smallSegments)
 	if err != nil || found.Mute != "" {
 		t.Fatalf("%s: %v, mute: %s", what, err, found.Mute)
 	}
@@ -109,8 +109,8 @@ func recall(t *testing.T, disk *memfs.Disk, what string) (*node.Disk, memory) {
 			t.Fatalf("%s: the acceptor does not take its disk: %v", what, err)
 		}
 	}
-	got := emptyMemory().after(found.Records)
-	for _, e := range a.Step(member.Envelope("a1", paxos.Survey{})).Send {
+	got := emptyState().after(found.Records)
+	for _, e := range a.Step(proposerHeader.Envelope("a1", paxos.Survey{})).Send {
 		s := e.Message.(paxos.Surveyed)
 		if s.Promise != got.promise || s.Floor != got.floor {
 			t.Fatalf("%s: the acceptor remembers promise %v and floor %d, its disk %v and %d", what, s.Promise, s.Floor, got.promise, got.floor)
@@ -124,19 +124,19 @@ func recall(t *testing.T, disk *memfs.Disk, what string) (*node.Disk, memory) {
 	return d, got
 }
 
-func memberDisk(t *testing.T) *memfs.Disk {
+func newEmptyMemberDisk(t *testing.T) *memfs.Disk {
 	t.Helper()
 	disk := memfs.NewWith(dir)
 	d, _ := open(t, disk)
 	testutil.Must(t, d.Keep([]paxos.Record{
-		paxos.IdentityRecord{Identity: formingOne},
+		paxos.IdentityRecord{Identity: formingIdentity},
 		paxos.IdentityRecord{Identity: memberIdentity},
 	}))
 	testutil.Must(t, d.Close())
 	return disk
 }
 
-func segments(disk *memfs.Disk) (n int) {
+func countSegments(disk *memfs.Disk) (n int) {
 	for _, f := range disk.Files() {
 		if strings.HasSuffix(f, ".wal") {
 			n++
@@ -148,24 +148,24 @@ func segments(disk *memfs.Disk) (n int) {
 func TestTruncationKeepsAllSlotsFromTheFloorOn(t *testing.T) {
 	dropped := 0
 	for seed := range uint64(40) {
-		dice := rand.New(rand.NewPCG(seed, 3))
-		disk, want := memberDisk(t), emptyMemory()
-		d, _ := recall(t, disk, "new")
-		for n, batch := range history(dice, 60) {
+		rng := rand.New(rand.NewPCG(seed, 3))
+		disk, want := newEmptyMemberDisk(t), emptyState()
+		d, _ := reopen(t, disk, "new")
+		for n, batch := range randomBatches(rng, 60) {
 			testutil.Must(t, d.Keep(batch))
 			want = want.after(batch)
-			if dice.IntN(5) > 0 {
+			if rng.IntN(5) > 0 {
 				continue
 			}
 			// A crash or a plain restart between two batches.
-			if dice.IntN(2) == 0 {
-				disk.Crash(dice.IntN)
+			if rng.IntN(2) == 0 {
+				disk.Crash(rng.IntN)
 			} else {
 				testutil.Must(t, d.Close())
 			}
 			what := fmt.Sprintf("seed %d, batch %d", seed, n)
-			var got memory
-			if d, got = recall(t, disk, what); !reflect.DeepEqual(got, want) {
+			var got acceptorState
+			if d, got = reopen(t, disk, what); !reflect.DeepEqual(got, want) {
 				t.Fatalf("%s: the disk remembers\n%+v, not\n%+v", what, got, want)
 			}
 		}
@@ -180,17 +180,17 @@ func TestTruncationKeepsAllSlotsFromTheFloorOn(t *testing.T) {
 }
 
 func TestACrashAtAnyOperationOfATruncationForgetsNothing(t *testing.T) {
-	batches := history(rand.New(rand.NewPCG(11, 3)), 25)
-	states := []memory{emptyMemory()}
+	batches := randomBatches(rand.New(rand.NewPCG(11, 3)), 25)
+	states := []acceptorState{emptyState()}
 	for _, b := range batches {
 		states = append(states, states[len(states)-1].after(b))
 	}
 	crashes := 0
-	for name, pick := range pickers() {
+	for name, pick := range crashPolicies() {
 		for n := 1; ; n++ {
-			disk := memberDisk(t)
-			d, _ := recall(t, disk, "new")
-			cut(disk, n)
+			disk := newEmptyMemberDisk(t)
+			d, _ := reopen(t, disk, "new")
+			cutPowerAt(disk, n)
 			done := 0
 			for done < len(batches) && d.Keep(batches[done]) == nil {
 				done++
@@ -201,13 +201,13 @@ func TestACrashAtAnyOperationOfATruncationForgetsNothing(t *testing.T) {
 			disk.Crash(pick)
 			crashes++
 			what := fmt.Sprintf("crash before operation %d, %s survives", n, name)
-			_, got := recall(t, disk, what)
+			_, got := reopen(t, disk, what)
 			if !reflect.DeepEqual(got, states[done]) && !reflect.DeepEqual(got, states[done+1]) {
 				t.Fatalf("%s: after %d batches the disk remembers\n%+v, not\n%+v", what, done, got, states[done])
 			}
 			disk.Crash(memfs.Lose)
-			if _, again := recall(t, disk, what+", then another"); !reflect.DeepEqual(got, again) {
-				t.Fatalf("%s: what was read after it did not last", what)
+			if _, again := reopen(t, disk, what+", then another"); !reflect.DeepEqual(got, again) {
+				t.Fatalf("%s: the recovered state was not durable", what)
 			}
 		}
 	}
@@ -217,37 +217,38 @@ func TestACrashAtAnyOperationOfATruncationForgetsNothing(t *testing.T) {
 }
 
 func TestJournalStaysBoundedOverManyWrites(t *testing.T) {
-	disk := memberDisk(t)
-	d, _ := recall(t, disk, "new")
+	disk := newEmptyMemberDisk(t)
+	d, _ := reopen(t, disk, "new")
 	most := 0
 	for n := range 3000 {
-		batch := []paxos.Record{accepted(n+1, string(make([]byte, 300)))}
+		batch := []paxos.Record{voteRecord(n+1, string(make([]byte, 300)))}
 		if n%50 == 49 {
 			// Everything but the last twenty slots is in snapshots.
 			b := paxos.Ballot{Number: paxos.Number(n + 1), Proposer: "p1", Start: 1}
 			batch = append(batch, paxos.FloorRecord{Floor: paxos.Slot(n - 20), Time: 1, Promise: b, Position: paxos.Number(n + 1 + n/50 + 1)})
 		}
 		testutil.Must(t, d.Keep(batch))
-		most = max(most, segments(disk))
+		most = max(most, countSegments(disk))
 		if n%400 == 399 {
 			testutil.Must(t, d.Close())
-			d, _ = recall(t, disk, fmt.Sprint("restart after ", n))
+			d, _ = reopen(t, disk, fmt.Sprint("restart after ", n))
 		}
 	}
 	// Expect seventy slots of one or two sectors each, and one segment in preparation.
-	if s := d.Stats(); most > 20 || s.DiskBytes > 20*small.SegmentBytes || int(s.Segments) != segments(disk) {
+	if s := d.Stats(); most > 20 || s.DiskBytes > 20*smallSegments.SegmentBytes ||
+		int(s.Segments) != countSegments(disk) {
 		t.Fatalf("up to %d segments; at the end %+v", most, s)
 	}
 	testutil.Must(t, d.Close())
 }
 
 func TestSegmentWithASlotAboveTheFloorStays(t *testing.T) {
-	disk := memberDisk(t)
-	d, _ := recall(t, disk, "new")
+	disk := newEmptyMemberDisk(t)
+	d, _ := reopen(t, disk, "new")
 	for n := range 30 {
-		testutil.Must(t, d.Keep([]paxos.Record{accepted(n+1, string(make([]byte, 1000)))}))
+		testutil.Must(t, d.Keep([]paxos.Record{voteRecord(n+1, string(make([]byte, 1000)))}))
 	}
-	before := segments(disk)
+	before := countSegments(disk)
 	position := paxos.Number(30)
 	floor := func(n int) {
 		position++
@@ -257,17 +258,17 @@ func TestSegmentWithASlotAboveTheFloorStays(t *testing.T) {
 		}))
 	}
 	floor(2)
-	if segments(disk) < before {
-		t.Fatalf("%d segments became %d for one slot", before, segments(disk))
+	if countSegments(disk) < before {
+		t.Fatalf("%d segments became %d for one slot", before, countSegments(disk))
 	}
 	floor(10)
-	some := segments(disk)
+	some := countSegments(disk)
 	floor(31)
-	if all := segments(disk); some >= before || all > 3 {
+	if all := countSegments(disk); some >= before || all > 3 {
 		t.Fatalf("%d segments became %d, then %d", before, some, all)
 	}
 	testutil.Must(t, d.Close())
-	if _, got := recall(t, disk, "at the end"); got.promise.Number != 30 || got.floor != 31 || len(got.accepted) != 0 {
+	if _, got := reopen(t, disk, "at the end"); got.promise.Number != 30 || got.floor != 31 || len(got.accepted) != 0 {
 		t.Fatalf("%+v", got)
 	}
 }

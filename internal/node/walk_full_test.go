@@ -18,22 +18,23 @@ var stride = map[bool]int{false: 1, true: 7}[raced.On]
 
 func TestWalkAnyCut(t *testing.T) {
 	t.Parallel()
-	w := newWalked(t)
+	w := newWalkFixture(t)
 	disk := w.disk(t)
 	for name, content := range w.files {
 		for n := 0; n < len(content); n += stride {
-			if !w.sound(t, w.outcome(t, disk, name, content[:n:n]), "%s cut at byte %d", path.Base(name), n) {
+			if !w.checkSameOrMute(t, w.restartWith(t, disk, name, content[:n:n]), "%s cut at byte %d", path.Base(name),
+				n) {
 				t.Fatalf("%s cut at byte %d goes unnoticed", path.Base(name), n)
 			}
 		}
 		grown := append(bytes.Clone(content), 0)
-		w.sound(t, w.outcome(t, disk, name, grown), "%s grown by a byte", path.Base(name))
+		w.checkSameOrMute(t, w.restartWith(t, disk, name, grown), "%s grown by a byte", path.Base(name))
 	}
 }
 
 func TestWalkAnySectorsOfTheLastBatchUnwritten(t *testing.T) {
 	t.Parallel()
-	w := newWalked(t)
+	w := newWalkFixture(t)
 	disk := w.disk(t)
 	for lost := 1; lost < 1<<(w.end-w.from); lost++ {
 		torn := bytes.Clone(w.files[w.name])
@@ -42,14 +43,14 @@ func TestWalkAnySectorsOfTheLastBatchUnwritten(t *testing.T) {
 				clear(sector(torn, w.from+i))
 			}
 		}
-		if got := w.outcome(t, disk, w.name, torn); !reflect.DeepEqual(got, w.before) {
+		if got := w.restartWith(t, disk, w.name, torn); !reflect.DeepEqual(got, w.before) {
 			t.Fatalf("sectors %03b unwritten: it says %+v", lost, got)
 		}
 		// Also flip each byte of the rest of the batch.
 		for at := w.from * wal.SectorBytes; at < w.end*wal.SectorBytes; at += stride {
 			flipped := bytes.Clone(torn)
 			flipped[at] ^= 0xff
-			if got := w.outcome(t, disk, w.name, flipped); !got.mute && !reflect.DeepEqual(got, w.before) {
+			if got := w.restartWith(t, disk, w.name, flipped); !got.mute && !reflect.DeepEqual(got, w.before) {
 				t.Fatalf("sectors %03b unwritten and byte %d flipped: it says %+v", lost, at, got)
 			}
 		}

@@ -10,7 +10,7 @@ import (
 
 func TestWalkAnyFlippedByte(t *testing.T) {
 	t.Parallel()
-	w := newWalked(t)
+	w := newWalkFixture(t)
 	disk, mute, same := w.disk(t), 0, 0
 	for name, content := range w.files {
 		for at := 0; at < len(content); at += stride {
@@ -21,7 +21,8 @@ func TestWalkAnyFlippedByte(t *testing.T) {
 			for _, mask := range masks {
 				flipped := bytes.Clone(content)
 				flipped[at] ^= mask
-				if w.sound(t, w.outcome(t, disk, name, flipped), "byte %d of %s xor %#x", at, path.Base(name), mask) {
+				if w.checkSameOrMute(t, w.restartWith(t, disk, name, flipped), "byte %d of %s xor %#x", at,
+					path.Base(name), mask) {
 					mute++
 				} else {
 					same++

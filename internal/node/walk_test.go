@@ -22,8 +22,8 @@ import (
 // restart. It must report the same promise and votes as before, or refuse to vote. It may report less only if the
 // damage is in the last batch, which then was never acknowledged.
 
-// says holds an acceptor's answers to Survey, Highest and Prepare.
-type says struct {
+// acceptorView holds an acceptor's answers to Survey, Highest and Prepare.
+type acceptorView struct {
 	mute     bool
 	promise  paxos.Ballot
 	entries  []paxos.Entry
@@ -50,7 +50,7 @@ func restart(t testing.TB, disk *memfs.Disk) (*acceptor.Acceptor, *node.Disk) {
 // ask passes a message to the acceptor, and returns its only answer.
 func ask(t testing.TB, a *acceptor.Acceptor, m paxos.Message) paxos.Message {
 	t.Helper()
-	out := a.Step(member.Envelope("a1", m))
+	out := a.Step(proposerHeader.Envelope("a1", m))
 	if len(out.Send) != 1 {
 		t.Fatalf("%T gets %d answers", m, len(out.Send))
 	}
@@ -59,7 +59,7 @@ func ask(t testing.TB, a *acceptor.Acceptor, m paxos.Message) paxos.Message {
 
 var topBallot = paxos.Ballot{Number: 1 << 30, Proposer: "p9", Start: 9}
 
-func interrogate(t testing.TB, a *acceptor.Acceptor) (s says) {
+func queryAcceptor(t testing.TB, a *acceptor.Acceptor) (s acceptorView) {
 	t.Helper()
 	survey := ask(t, a, paxos.Survey{}).(paxos.Surveyed)
 	s.standing, s.floor = survey.Standing, survey.Floor
@@ -70,7 +70,7 @@ func interrogate(t testing.TB, a *acceptor.Acceptor) (s says) {
 	case paxos.Promise:
 		s.promise, s.entries = survey.Promise, m.Entries
 	case paxos.Nack:
-		s = says{mute: m.Reason == paxos.NotMember, standing: survey.Standing}
+		s = acceptorView{mute: m.Reason == paxos.NotMember, standing: survey.Standing}
 		if survey.Why == "" || s.highest != 0 {
 			t.Fatalf("an acceptor that does not vote says %+v", survey)
 		}
@@ -78,32 +78,32 @@ func interrogate(t testing.TB, a *acceptor.Acceptor) (s says) {
 	return s
 }
 
-// walked is the directory of an acceptor that has written several batches.
-type walked struct {
+// walkFixture is the directory of an acceptor that has written several batches.
+type walkFixture struct {
 	files     map[string][]byte
-	full      says // its answers
-	before    says // its answers before the last batch
+	full      acceptorView // the acceptor's answers after all batches
+	before    acceptorView // its answers before the last batch
 	name      string
-	from, end int // the sectors of the last batch, in the file name
+	from, end int // the sectors of the last batch, in the file called name
 }
 
-// newWalked creates the directory with a real acceptor, loop and disk.
-func newWalked(t *testing.T) (w walked) {
+// newWalkFixture creates the directory with a real acceptor, loop and disk.
+func newWalkFixture(t *testing.T) (w walkFixture) {
 	t.Helper()
 	disk := memfs.NewWith(dir)
 	a, d := restart(t, disk)
-	l := node.New(node.Options{Role: a, Store: d, Network: &world{}, Tick: 1, Now: time.Now})
+	l := node.New(node.Options{Role: a, Store: d, Network: &fakeIO{}, Tick: 1, Now: time.Now})
 	turn := func(messages ...paxos.Message) {
 		var batch []node.Item
 		for _, m := range messages {
-			h := member
+			h := proposerHeader
 			h.Cluster = a.Header().Cluster
 			batch = append(batch, node.Item{Envelope: h.Envelope("a1", m)})
 		}
 		testutil.Must(t, l.Turn(batch, 1))
 	}
 	value := func(slot, size int) paxos.Accept {
-		return paxos.Accept(accepted(slot, strings.Repeat("v", size)).(paxos.AcceptedRecord))
+		return paxos.Accept(voteRecord(slot, strings.Repeat("v", size)).(paxos.AcceptedRecord))
 	}
 	turn(paxos.Init{})
 	turn(paxos.Prepare{Ballot: paxos.Ballot{Number: 1, Proposer: "p1", Start: 1}, First: 1})
@@ -111,11 +111,11 @@ func newWalked(t *testing.T) (w walked) {
 	turn(value(3, 1200))
 	turn(paxos.Prepare{Ballot: paxos.Ballot{Number: 4, Proposer: "p1", Start: 1}, First: 1}, value(4, 400))
 	turn(value(5, 40))
-	w.before, _ = snapshot(t, disk)
-	old := image(t, disk)
+	w.before, _ = capture(t, disk)
+	old := readFiles(t, disk)
 	turn(value(6, 300), value(7, 900), paxos.Prepare{Ballot: paxos.Ballot{Number: 8, Proposer: "p1", Start: 1}, First: 1})
 	testutil.Must(t, d.Close())
-	w.full, w.files = snapshot(t, disk)
+	w.full, w.files = capture(t, disk)
 	w.locate(t, old)
 	if w.full.promise.Number != 8 || len(w.full.entries) != 7 || w.before.promise.Number != 5 || len(w.before.entries) != 5 {
 		t.Fatalf("the acceptor is not the one that the walk is about: %+v, before %+v", w.full, w.before)
@@ -123,15 +123,15 @@ func newWalked(t *testing.T) (w walked) {
 	return w
 }
 
-// snapshot returns the acceptor's answers and its files. It asks a copy, so that the disk does not change.
-func snapshot(t testing.TB, disk *memfs.Disk) (says, map[string][]byte) {
+// capture returns the acceptor's answers and its files. It asks a copy, so that the disk does not change.
+func capture(t testing.TB, disk *memfs.Disk) (acceptorView, map[string][]byte) {
 	t.Helper()
 	a, _ := restart(t, disk.Clone())
-	return interrogate(t, a), image(t, disk)
+	return queryAcceptor(t, a), readFiles(t, disk)
 }
 
 // locate finds the last batch, which is in the sectors that differ from old.
-func (w *walked) locate(t *testing.T, old map[string][]byte) {
+func (w *walkFixture) locate(t *testing.T, old map[string][]byte) {
 	t.Helper()
 	for name, content := range w.files {
 		if bytes.Equal(old[name], content) || old[name] == nil {
@@ -155,7 +155,7 @@ func (w *walked) locate(t *testing.T, old map[string][]byte) {
 func sector(content []byte, n int) []byte { return content[n*wal.SectorBytes:][:wal.SectorBytes] }
 
 // disk returns a disk that holds the directory.
-func (w *walked) disk(t *testing.T) *memfs.Disk {
+func (w *walkFixture) disk(t *testing.T) *memfs.Disk {
 	t.Helper()
 	disk := memfs.NewWith(dir)
 	for name, content := range w.files {
@@ -164,13 +164,13 @@ func (w *walked) disk(t *testing.T) *memfs.Disk {
 	return disk
 }
 
-// outcome returns the answers of an acceptor that starts from the directory with one file changed. It restores the
+// restartWith returns the answers of an acceptor that starts from the directory with one file changed. It restores the
 // directory afterwards.
-func (w *walked) outcome(t *testing.T, disk *memfs.Disk, name string, content []byte) says {
+func (w *walkFixture) restartWith(t *testing.T, disk *memfs.Disk, name string, content []byte) acceptorView {
 	t.Helper()
 	testutil.Must(t, disk.Put(name, content))
 	a, d := restart(t, disk)
-	s := interrogate(t, a)
+	s := queryAcceptor(t, a)
 	testutil.Must(t, d.Close())
 	for n, c := range w.files {
 		// Every start updates the identity. A mute acceptor changes no other file.
@@ -181,8 +181,8 @@ func (w *walked) outcome(t *testing.T, disk *memfs.Disk, name string, content []
 	return s
 }
 
-// sound fails the test unless the acceptor answers as before, or is mute.
-func (w *walked) sound(t *testing.T, got says, what string, args ...any) (mute bool) {
+// checkSameOrMute fails the test unless the acceptor answers as before or is mute. It reports whether it is mute.
+func (w *walkFixture) checkSameOrMute(t *testing.T, got acceptorView, what string, args ...any) (mute bool) {
 	t.Helper()
 	if !got.mute && !reflect.DeepEqual(got, w.full) {
 		t.Fatalf("%s: it votes, and says %+v", fmt.Sprintf(what, args...), got)
@@ -191,26 +191,27 @@ func (w *walked) sound(t *testing.T, got says, what string, args ...any) (mute b
 }
 
 func TestWalkTheUntouchedDirectoryGivesTheSameAcceptor(t *testing.T) {
-	w := newWalked(t)
-	if got := w.outcome(t, w.disk(t), w.name, w.files[w.name]); w.sound(t, got, "untouched") {
+	w := newWalkFixture(t)
+	if got := w.restartWith(t, w.disk(t), w.name, w.files[w.name]); w.checkSameOrMute(t, got, "untouched") {
 		t.Fatal("it does not vote")
 	}
 }
 
 func TestWalkLostSectorBeforeTheLastBatchMakesTheAcceptorMute(t *testing.T) {
-	w := newWalked(t)
+	w := newWalkFixture(t)
 	disk := w.disk(t)
 	for name, content := range w.files {
 		if !strings.HasSuffix(name, ".wal") {
 			continue
 		}
 		for n := range len(content) / wal.SectorBytes {
-			gone := bytes.Clone(content)
-			clear(sector(gone, n))
-			if bytes.Equal(gone, content) || name == w.name && n >= w.from && n < w.end {
+			damaged := bytes.Clone(content)
+			clear(sector(damaged, n))
+			if bytes.Equal(damaged, content) || name == w.name && n >= w.from && n < w.end {
 				continue
 			}
-			if !w.sound(t, w.outcome(t, disk, name, gone), "sector %d of %s unwritten", n, path.Base(name)) {
+			if !w.checkSameOrMute(t, w.restartWith(t, disk, name, damaged), "sector %d of %s unwritten", n,
+				path.Base(name)) {
 				t.Fatalf("sector %d of %s is gone, and nobody noticed", n, path.Base(name))
 			}
 		}
@@ -218,7 +219,7 @@ func TestWalkLostSectorBeforeTheLastBatchMakesTheAcceptorMute(t *testing.T) {
 }
 
 func TestWalkAcceptorContinuesAfterATornBatch(t *testing.T) {
-	w := newWalked(t)
+	w := newWalkFixture(t)
 	torn := bytes.Clone(w.files[w.name])
 	clear(sector(torn, w.end-1))
 	disk := memfs.NewWith(dir)
@@ -227,10 +228,10 @@ func TestWalkAcceptorContinuesAfterATornBatch(t *testing.T) {
 	}
 	testutil.Must(t, disk.Put(w.name, torn))
 	a, d := restart(t, disk)
-	out := a.Step(member.Envelope("a1", paxos.Accept(accepted(9, "again").(paxos.AcceptedRecord))))
+	out := a.Step(proposerHeader.Envelope("a1", paxos.Accept(voteRecord(9, "again").(paxos.AcceptedRecord))))
 	testutil.Must(t, d.Keep(out.Persist))
 	testutil.Must(t, d.Close())
-	got, _ := snapshot(t, disk)
+	got, _ := capture(t, disk)
 	if got.promise.Number != 9 || !slices.ContainsFunc(got.entries, func(e paxos.Entry) bool { return e.Slot == 9 }) || len(got.entries) != 6 {
 		t.Fatalf("after a torn batch and a new one it says %+v", got)
 	}
