@@ -38,30 +38,30 @@ type Options struct {
 	// Custom is true for a program's own state machine. Its nodes and the store's share no stream and no directory:
 	// one command of the wrong kind in the log would stop all learners for good.
 	Custom bool
-	// Busy, if not nil, reports whether the learner waits for that state machine. No time limit then ends its work.
+	// Busy, if not nil, reports whether the learner is waiting for that state machine. No timeout applies while it is.
 	Busy func() bool
 
 	budget  budget.Budget                  // set by Run and NewMachine
 	serving *atomic.Pointer[routes.Server] // set by Run: the node, while it serves
 }
 
-// Application is a state machine, and what its users need.
+// Application supplies a node's state machine, and the services for its users.
 type Application interface {
 	// Rules returns the rules for the state machine's commands and states.
 	Rules() rsm.Rules
 	// NewMachine returns a learner's state machine, before the first slot.
 	NewMachine(disk *node.LearnerDisk, log *logrus.Entry) node.Machine
-	// Start is called in each life of each node, when the node is complete and before its loop runs.
+	// Start is called each time a node starts or restarts, after the node is built and before its loop runs.
 	Start(Node) (Service, error)
 }
 
-// Shelver is an Application whose large states have files of their own.
+// Shelver is an Application that stores large states in separate files, called a shelf.
 type Shelver interface {
 	// NewShelf returns the shelf of a keeper that has these options. It is called before NewMachine.
 	NewShelf(keeper snapshot.Options, log *logrus.Entry) snapshot.Shelf
 }
 
-// Node is one life of a node, as an application sees it.
+// Node is a node as an application sees it, from one start until the next stop.
 type Node struct {
 	*httpio.Endpoint
 	routes.Role
@@ -70,12 +70,12 @@ type Node struct {
 	Network *network.Network
 	Guard   *httpbase.Guard
 	Faults  *httpbase.Faults
-	// Start may add metrics to both. Those of LoopMetrics are read in the loop.
+	// Start may add metrics to both sets. LoopMetrics are read in the loop's goroutine.
 	Metrics     *metrics.Set
 	LoopMetrics *metrics.Group
 }
 
-// Service is the application's part of one life of a node.
+// Service is the application's part of a node, from one start until the next stop.
 type Service interface {
 	// Frontend returns the routes of the application's users, or nil.
 	Frontend() routes.Frontend
@@ -83,7 +83,7 @@ type Service interface {
 	Identity() *tlsnet.Identity
 	// Run runs beside the loop, until ctx ends.
 	Run(ctx context.Context, server *routes.Server)
-	// Shutdown begins to end the users' requests, until ctx ends. The loop runs until wait has returned.
+	// Shutdown starts to drain the users' requests, for as long as ctx lasts. The loop runs until wait has returned.
 	Shutdown(ctx context.Context) (wait func())
 	// Close is called last.
 	Close()

@@ -10,8 +10,9 @@ import (
 	"paxos/paxos"
 )
 
-// book resolves node addresses, from the fixed addresses of --peers and from gossip. It implements transport.Resolver.
-type book struct {
+// addressBook resolves node addresses, from the fixed addresses of --peers and from gossip. It implements
+// transport.Resolver.
+type addressBook struct {
 	seeds  *paxos.Configuration
 	known  func() *paxos.Configuration
 	fixed  map[paxos.NodeID]string
@@ -19,15 +20,15 @@ type book struct {
 	never  chan struct{}
 }
 
-func newBook(s *config.Settings, fixed map[paxos.NodeID]string, known func() *paxos.Configuration) *book {
-	return &book{seeds: s.Seeds().Unformed(), known: known, fixed: fixed, never: make(chan struct{})}
+func newAddressBook(s *config.Settings, fixed map[paxos.NodeID]string, known func() *paxos.Configuration) *addressBook {
+	return &addressBook{seeds: s.Seeds().Unformed(), known: known, fixed: fixed, never: make(chan struct{})}
 }
 
-func (b *book) use(g *gossip.Gossip) { b.gossip.Store(g) }
+func (b *addressBook) setGossip(g *gossip.Gossip) { b.gossip.Store(g) }
 
-// Addresses returns fixed addresses first. A process among another cluster's processes must not contact the nodes that
-// gossip finds.
-func (b *book) Addresses(id paxos.NodeID) []string {
+// Addresses returns the addresses of a node, the fixed address first. If gossip has found that this process is among
+// another cluster's processes, the addresses from gossip are left out.
+func (b *addressBook) Addresses(id paxos.NodeID) []string {
 	var list []string
 	if fixed, ok := b.fixed[id]; ok {
 		list = append(list, fixed)
@@ -42,9 +43,9 @@ func (b *book) Addresses(id paxos.NodeID) []string {
 	return list
 }
 
-// RoleOf asks the configuration, or the seeds until one is known, and then gossip. A node that gossip calls
-// dead keeps its role, because it may only be cut off.
-func (b *book) RoleOf(id paxos.NodeID) paxos.RoleName {
+// RoleOf looks id up in the configuration, or in the seeds until a configuration is known, and then in gossip. A node
+// that gossip considers dead keeps its role, because it may only be cut off.
+func (b *addressBook) RoleOf(id paxos.NodeID) paxos.RoleName {
 	c := cmp.Or(b.known(), b.seeds)
 	switch {
 	case slices.Contains(c.ListedAcceptors(), id):
@@ -59,7 +60,7 @@ func (b *book) RoleOf(id paxos.NodeID) paxos.RoleName {
 }
 
 // Changed returns a channel that is closed at gossip's next change.
-func (b *book) Changed() <-chan struct{} {
+func (b *addressBook) Changed() <-chan struct{} {
 	if g := b.gossip.Load(); g != nil {
 		return g.Changed()
 	}

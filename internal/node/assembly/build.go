@@ -19,13 +19,13 @@ import (
 )
 
 // build makes the role, its streams and its loop.
-func (r *running) build(ctx context.Context) (err error) {
+func (r *instance) build(ctx context.Context) (err error) {
 	newSet := metrics.New
 	if r.machine != nil {
 		newSet = metrics.NewOfMachine
 	}
-	r.measured = measure(r.settings, newSet)
-	r.measured.shared, r.measured.faults.Log = r.machine != nil, r.Log
+	r.meter = newNodeMeter(r.settings, newSet)
+	r.meter.shared, r.meter.faults.Log = r.machine != nil, r.Log
 	if err := r.beginTrace(); err != nil {
 		return err
 	}
@@ -41,14 +41,14 @@ func (r *running) build(ctx context.Context) (err error) {
 }
 
 // buildHub makes the address book and the streams. known returns the node's configuration, or nil.
-func (r *running) buildHub(known func() *paxos.Configuration) error {
+func (r *instance) buildHub(known func() *paxos.Configuration) error {
 	s := r.settings
 	fixed, err := s.Addresses()
 	if err != nil {
 		return err
 	}
-	r.book = newBook(s, fixed, known)
-	hub := transport.NewHub(s.ID, s.Seeds().Stamp(), r.book, r.Log)
+	r.addresses = newAddressBook(s, fixed, known)
+	hub := transport.NewHub(s.ID, s.Seeds().Stamp(), r.addresses, r.Log)
 	hub.Dialer = tlsnet.Dialer{Network: r.Network, Cluster: r.lineage, Policy: s.TLS.Policy}
 	if r.Custom {
 		hub.Protocol = "x-paxos-replica/1"
@@ -62,21 +62,21 @@ func (r *running) buildHub(known func() *paxos.Configuration) error {
 	return err
 }
 
-func (r *running) newLoop() *node.Loop {
+func (r *instance) newLoop() *node.Loop {
 	opts := node.Options{Role: r.role.Core(), Network: r.hub, Tick: r.settings.Tick,
-		Admit: r.unlessIsolated(r.atHome(serve.Admit(r.settings, r.role.Rules, r.configuration))),
-		Now:   time.Now, Meter: r.measured}
+		Admit: r.unlessIsolated(r.unlessAmongStrangers(serve.Admit(r.settings, r.role.Rules, r.configuration))),
+		Now:   time.Now, Meter: r.meter}
 	if r.disk != nil {
-		opts.Store, opts.Admit = r.disk, r.withRoom(opts.Admit)
+		opts.Store, opts.Admit = r.disk, r.withSpaceCheck(opts.Admit)
 	}
 	if r.learner != nil {
-		opts.Keeper, opts.Admit = r.learner.disk.Keeper, r.learner.own(opts.Admit)
+		opts.Keeper, opts.Admit = r.learner.disk.Keeper, r.learner.withClusterCheck(opts.Admit)
 	}
 	if own := node.WithOwnDisk(r.role.Machine); own != nil {
 		opts.Commit = own.Commit
 	}
 	if r.machine != nil {
-		opts.Admit = r.hearingLives(opts.Admit)
+		opts.Admit = r.withLifeRecording(opts.Admit)
 	}
 	if opts.RestTicks = r.settings.Ticks(r.settings.Heartbeat); r.role.Proposer != nil {
 		opts.NeedsTicks = r.role.Proposer.MissesLeader
@@ -89,8 +89,9 @@ func (r *running) newLoop() *node.Loop {
 	return node.New(opts)
 }
 
-// connectLives prepares the hub for the handshakes. ctx ends when the loop takes no more messages.
-func (r *running) connectLives(ctx context.Context) {
+// connectLives sets up the exchange of disk lives in the hub's handshakes: an acceptor supplies the lives that it has
+// stored, and proposers and learners pass them to their roles. ctx ends when the loop takes no more messages.
+func (r *instance) connectLives(ctx context.Context) {
 	switch r.settings.Role {
 	case paxos.ProposerRole, paxos.LearnerRole:
 		r.hub.Remember = func(heard paxos.Remembered) error {
@@ -111,9 +112,9 @@ func (r *running) connectLives(ctx context.Context) {
 	}
 }
 
-// hearingLives wraps admit, so that a machine records the disks' lives that its nodes receive. An acceptor that runs
-// alone hears from no other acceptor, so it asks the learners (see routes.Server.askCount).
-func (r *running) hearingLives(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
+// withLifeRecording wraps admit, so that a machine records the disks' lives that its nodes receive. An acceptor that
+// runs alone hears from no other acceptor, so it asks the learners (see routes.Server.askCount).
+func (r *instance) withLifeRecording(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
 	return func(e paxos.Envelope) error {
 		err := admit(e)
 		if err == nil {
@@ -124,7 +125,7 @@ func (r *running) hearingLives(admit func(paxos.Envelope) error) func(paxos.Enve
 }
 
 // newServer starts the application, and returns the server of the node's HTTP port. Gossip must have started.
-func (r *running) newServer(life context.Context, endLife func()) (_ *routes.Server, err error) {
+func (r *instance) newServer(life context.Context, endLife func()) (_ *routes.Server, err error) {
 	var host routes.Host
 	if r.machine != nil {
 		host = r.machine
@@ -139,16 +140,16 @@ func (r *running) newServer(life context.Context, endLife func()) (_ *routes.Ser
 		r.loop.AfterTurns(func() { served.LacksRoom.Store(session.LacksRoom()) })
 	}
 	n := Node{
-		Endpoint: &httpio.Endpoint{Node: served, Log: r.Log, Measures: r.measured.server,
+		Endpoint: &httpio.Endpoint{Node: served, Log: r.Log, Measures: r.meter.server,
 			PartTimeout: httpio.PartTimeout},
 		Role:        r.role,
 		Links:       routes.Links{Hub: r.hub, Gossip: r.gossip},
 		Host:        host,
 		Network:     r.Network,
 		Guard:       httpbase.NewGuard(r.settings),
-		Faults:      &r.measured.faults,
-		Metrics:     r.measured.set,
-		LoopMetrics: r.showMetrics(),
+		Faults:      &r.meter.faults,
+		Metrics:     r.meter.set,
+		LoopMetrics: r.registerMetrics(),
 	}
 	if r.service, err = r.Application.Start(n); err != nil {
 		return nil, err
@@ -159,7 +160,7 @@ func (r *running) newServer(life context.Context, endLife func()) (_ *routes.Ser
 
 // beginTrace starts this process's trace if a test of real processes has set audit.TraceVariable. Like failpoints, this
 // is not a setting: operators do not want a second log as large as the first.
-func (r *running) beginTrace() error {
+func (r *instance) beginTrace() error {
 	dir := r.TraceDir
 	if dir == "" {
 		return nil

@@ -21,8 +21,8 @@ type changeLog struct {
 	misses map[string]int // for each process that was ever reached, the checks since it was last reached
 }
 
-// logChanges logs for this node's process until ctx ends. One node of a machine does that for all.
-func (r *running) logChanges(ctx context.Context, server *routes.Server) error {
+// logChanges logs the changes that this process sees, until ctx ends. In a machine, only one node logs them.
+func (r *instance) logChanges(ctx context.Context, server *routes.Server) error {
 	if r.machine != nil && (routes.HostHealth{Host: r.machine}).Judging().ID != r.settings.ID {
 		return nil
 	}

@@ -16,7 +16,7 @@ import (
 const lockEvery = 100 * time.Millisecond
 
 // takeDirectory locks the data directory for this process, and returns its name.
-func (r *running) takeDirectory(ctx context.Context) (string, error) {
+func (r *instance) takeDirectory(ctx context.Context) (string, error) {
 	s := r.settings
 	dir := filepath.Clean(s.Data)
 	var err error
@@ -36,12 +36,12 @@ func (o Options) lockDirectory(ctx context.Context, dir string, s *config.Settin
 	defer cancel()
 	ticker := time.NewTicker(lockEvery)
 	defer ticker.Stop()
-	for told := false; ; told = true {
+	for logged := false; ; logged = true {
 		lock, err := o.Disk.Lock(dir, string(s.ID))
 		if !errors.As(err, new(*wal.HeldError)) || ctx.Err() != nil {
 			return lock, err
 		}
-		if !told {
+		if !logged {
 			o.Log.Warnf("waiting at most %v for the data directory: %v", s.LockWait, err)
 		}
 		select {
@@ -54,7 +54,8 @@ func (o Options) lockDirectory(ctx context.Context, dir string, s *config.Settin
 // customMark is an empty file in the directory of a machine that replicates a program's own state machine.
 const customMark = "replica"
 
-// claimDirectory refuses a machine's directory that the other kind of program has used, and marks a new one.
+// claimDirectory refuses a machine's directory that the other kind of program has used: the key-value store if custom
+// is set, or else a program with its own state machine. It marks a new directory if custom is set.
 func (e Environment) claimDirectory(dir string, custom bool) error {
 	names, err := e.Disk.ReadDir(dir)
 	if err != nil {

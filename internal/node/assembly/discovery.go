@@ -15,17 +15,17 @@ import (
 	"paxos/proposer"
 )
 
-// startGossip starts the gossip of a process. The argument who identifies the process, and s has the other options.
-func (o Options) startGossip(s *config.Settings, who gossip.Options) (*gossip.Gossip, error) {
+// startGossip starts the gossip of a process. opts identifies the process, and s supplies the other options.
+func (o Options) startGossip(s *config.Settings, opts gossip.Options) (*gossip.Gossip, error) {
 	if s.AdvertisesWildcard() {
 		o.Log.Warnf("this node advertises %s, which works only on this host: set --advertise HOST:PORT", s.Advertise)
 	}
 	if s.TLS.On() && s.GossipKeyFile == "" {
 		o.Log.Warn("TLS does not cover gossip: without --gossip-key-file anybody who reaches its port may join")
 	}
-	who.Bind, who.Advertise, who.Label, who.Seeds = s.GossipListen, s.GossipAdvertise, s.Name, s.Join
-	who.KeyFile, who.Log, who.Fast, who.Network = s.GossipKeyFile, o.Log, s.Local, o.Network
-	g, err := gossip.Start(who)
+	opts.Bind, opts.Advertise, opts.Label, opts.Seeds = s.GossipListen, s.GossipAdvertise, s.Name, s.Join
+	opts.KeyFile, opts.Log, opts.Fast, opts.Network = s.GossipKeyFile, o.Log, s.Local, o.Network
+	g, err := gossip.Start(opts)
 	if errors.Is(err, syscall.EADDRNOTAVAIL) {
 		err = fmt.Errorf("%w; this host does not have that address: check --machine or --gossip-listen, "+
 			"or give a machine behind NAT --bind 0.0.0.0", err)
@@ -41,28 +41,28 @@ func stopGossip(g *gossip.Gossip) {
 // leaderEvery is how often a proposer updates its claim to lead in gossip.
 const leaderEvery = 100 * time.Millisecond
 
-// watch tells the role which nodes discovery has found, and publishes a proposer's claim to lead.
-func (r *running) watch(ctx context.Context) {
+// watchGossip tells the role which nodes gossip has found, and publishes a proposer's claim to lead.
+func (r *instance) watchGossip(ctx context.Context) {
 	var last string
 	for ctx.Err() == nil {
 		changed := r.gossip.Changed()
 		g := r.gossip
 		d := paxos.Directory{Proposers: g.Of(paxos.ProposerRole), Acceptors: g.Of(paxos.AcceptorRole),
 			Learners: g.Of(paxos.LearnerRole), Clients: g.Of(paxos.ClientRole), Leader: g.Leader().Leader}
-		r.greetIfTwin(d)
+		r.greetIfDuplicate(d)
 		if now := fmt.Sprint(d); now != last {
 			last = now
 			_ = r.loop.Submit(ctx, paxos.Envelope{To: r.settings.ID, Message: d})
 		}
 		for same := true; same; {
-			var look <-chan time.Time
-			if r.tellLeader(ctx); r.role.Proposer != nil {
-				look = time.After(tuning.UntilNext(leaderEvery))
+			var poll <-chan time.Time
+			if r.publishLeader(ctx); r.role.Proposer != nil {
+				poll = time.After(tuning.UntilNext(leaderEvery))
 			}
 			select {
 			case <-changed:
 				same = false
-			case <-look:
+			case <-poll:
 			case <-ctx.Done():
 				return
 			}
@@ -70,7 +70,8 @@ func (r *running) watch(ctx context.Context) {
 	}
 }
 
-func (r *running) tellLeader(ctx context.Context) {
+// publishLeader announces by gossip whether this proposer leads. It does nothing for other roles.
+func (r *instance) publishLeader(ctx context.Context) {
 	p := r.role.Proposer
 	if p == nil {
 		return
@@ -86,10 +87,11 @@ func (r *running) tellLeader(ctx context.Context) {
 	r.gossip.SetLeader(hint)
 }
 
-// greetIfTwin opens streams from this process to all other nodes, if two acceptors run under its id. The other nodes
-// dial only one of the two, which may be the one without the disk, but they answer over every stream that is opened to
-// them. Client services and blank acceptors count no votes, but they adopt no cluster until enough disks have answered.
-func (r *running) greetIfTwin(d paxos.Directory) {
+// greetIfDuplicate opens streams from this process to all other nodes, if two acceptors run under its id. The other
+// nodes dial only one of the two, which may be the one without the disk, but they answer over every stream that is
+// opened to them. Client services and blank acceptors count no votes, but they adopt no cluster until enough disks have
+// answered.
+func (r *instance) greetIfDuplicate(d paxos.Directory) {
 	if r.settings.Role != paxos.AcceptorRole || len(r.gossip.Addresses(r.settings.ID)) < 2 {
 		return
 	}

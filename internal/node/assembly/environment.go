@@ -70,10 +70,11 @@ const (
 	probeConnections = 32
 )
 
-// besideNodes starts what a process does once for all its nodes: it follows its limits, and serves --metrics-listen.
-func (o Options) besideNodes(s *config.Settings, probes routes.Probes) (stop func(), _ error) {
+// startProcessTasks starts the tasks that all nodes of a process share: tracking the process's resource limits, and
+// serving --metrics-listen.
+func (o Options) startProcessTasks(s *config.Settings, probes routes.Probes) (stop func(), _ error) {
 	ctx, cancel := context.WithCancel(context.Background())
-	var running sync.WaitGroup
+	var tasks sync.WaitGroup
 	if s.MetricsListen != "" {
 		l, err := o.Network.Listen(ctx, s.MetricsListen)
 		if err != nil {
@@ -82,16 +83,16 @@ func (o Options) besideNodes(s *config.Settings, probes routes.Probes) (stop fun
 		}
 		server := probes.NewServer()
 		context.AfterFunc(ctx, func() { _ = server.Close() })
-		running.Go(func() {
+		tasks.Go(func() {
 			if err := server.Serve(netutil.LimitListener(l, probeConnections)); err != http.ErrServerClosed {
 				o.Log.WithError(err).Warn("--metrics-listen no longer answers")
 			}
 		})
 	}
 	if o.ReadLimits != nil {
-		running.Go(func() { o.followLimits(ctx) })
+		tasks.Go(func() { o.followLimits(ctx) })
 	}
-	return func() { cancel(); running.Wait() }, nil
+	return func() { cancel(); tasks.Wait() }, nil
 }
 
 func (o Options) followLimits(ctx context.Context) {

@@ -10,7 +10,7 @@ import (
 
 // keepEvidence saves a learner's state and the evidence, if its loop has ended with a broken invariant. It returns err,
 // and in that case adds the remedy.
-func (r *running) keepEvidence(err error) error {
+func (r *instance) keepEvidence(err error) error {
 	broken, ok := errors.AsType[*learner.InvariantError](err)
 	if !ok {
 		return err
@@ -24,7 +24,7 @@ func (r *running) keepEvidence(err error) error {
 	return r.learner.disk.KeepEvidence(broken, config, r.role.Machine.Freeze())
 }
 
-func (r *running) awaitSent(envelopes []paxos.Envelope) {
+func (r *instance) awaitSent(envelopes []paxos.Envelope) {
 	ctx, cancel := context.WithTimeout(context.Background(), drainLimit)
 	defer cancel()
 	for _, e := range envelopes {

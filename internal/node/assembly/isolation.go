@@ -19,7 +19,7 @@ const (
 )
 
 // watchIsolation keeps r.isolated current until ctx ends.
-func (r *running) watchIsolation(ctx context.Context, server *routes.Server) error {
+func (r *instance) watchIsolation(ctx context.Context, server *routes.Server) error {
 	partner := paxos.AcceptorRole // a role to which this node always has streams
 	if r.role.Acceptor != nil || r.role.Session != nil {
 		partner = paxos.ProposerRole
@@ -43,7 +43,7 @@ func (r *running) watchIsolation(ctx context.Context, server *routes.Server) err
 }
 
 // lacksStreams reports whether the node should have a stream to another process, and has none.
-func (r *running) lacksStreams() bool {
+func (r *instance) lacksStreams() bool {
 	id, c := r.settings.ID, r.configuration()
 	if r.role.Acceptor != nil && (c == nil || !c.ListsAcceptor(id)) ||
 		r.learner != nil && (c != nil && !c.ListsLearner(id) || r.learner.disk.Left()) {
@@ -54,11 +54,12 @@ func (r *running) lacksStreams() bool {
 	})
 }
 
-// isIsolated may be called from any goroutine. It turns false as soon as a stream opens.
-func (r *running) isIsolated() bool { return r.isolated.Load() && r.lacksStreams() }
+// isIsolated reports whether the node is isolated. It returns false as soon as a stream opens. Any goroutine may call
+// it.
+func (r *instance) isIsolated() bool { return r.isolated.Load() && r.lacksStreams() }
 
 // unlessIsolated wraps admit, so that an isolated node refuses writes and linearizable reads.
-func (r *running) unlessIsolated(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
+func (r *instance) unlessIsolated(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
 	return func(e paxos.Envelope) error {
 		if !r.isIsolated() || r.configuration() == nil { // without a cluster, wrong seeds are a likelier cause
 			return admit(e)

@@ -19,18 +19,18 @@ import (
 	"paxos/paxos"
 )
 
-// learning has the state that only a learner's node needs.
-type learning struct {
-	disk   *node.LearnerDisk
-	config paxos.Seeds
-	heard  paxos.Adoption // what the acceptors of another cluster report; used only in the loop
-	others chan error     // capacity 1; gets an error when a quorum of acceptors reports another cluster
+// learnerParts has the state that only a learner's node needs.
+type learnerParts struct {
+	disk           *node.LearnerDisk
+	config         paxos.Seeds
+	foreignReports paxos.Adoption // what the acceptors of another cluster report; used only in the loop
+	foreignCluster chan error     // capacity 1; receives an error if a quorum is of another cluster
 
-	raiser    *node.Raiser
-	tooLittle atomic.Int64 // the result of roomIn when a snapshot last did not fit
+	raiser     *node.Raiser
+	failedRoom atomic.Int64 // the result of roomIn when a snapshot last did not fit
 }
 
-func (r *running) makeLearner(ctx context.Context) (none routes.Role, _ error) {
+func (r *instance) makeLearner(ctx context.Context) (none routes.Role, _ error) {
 	s := r.settings
 	dir, err := r.takeDirectory(ctx)
 	if err != nil {
@@ -50,7 +50,7 @@ func (r *running) makeLearner(ctx context.Context) (none routes.Role, _ error) {
 	if err != nil {
 		return none, err
 	}
-	r.learner = &learning{disk: disk, config: s.Seeds(), others: make(chan error, 1),
+	r.learner = &learnerParts{disk: disk, config: s.Seeds(), foreignCluster: make(chan error, 1),
 		raiser: node.NewRaiser(paxos.Reads, s.RaiseAfter)}
 	for _, what := range found.Damaged {
 		r.Log.Warnf("a snapshot was refused, and stays on the disk for now: %s", what)
@@ -79,7 +79,7 @@ func (r *running) makeLearner(ctx context.Context) (none routes.Role, _ error) {
 		Archives:       &node.Archives{Learner: l},
 		Rules:          r.Application.Rules(),
 		Starts:         disk.Starts,
-		Disk:           r.showDisk,
+		Disk:           r.diskStatus,
 		Leave:          r.leave,
 		Join:           r.joinRecovered,
 		Restart:        r.restartRecovered,
@@ -91,7 +91,7 @@ func (r *running) makeLearner(ctx context.Context) (none routes.Role, _ error) {
 }
 
 // roomIn returns how many bytes a learner may write to the disk. It leaves learnerSpare to others.
-func (r *running) roomIn(dir string) (int64, error) {
+func (r *instance) roomIn(dir string) (int64, error) {
 	space, err := r.Disk.SpaceOf(dir)
 	if err == nil && space == (wal.Space{}) {
 		return math.MaxInt64, nil // the free space is unknown
@@ -99,10 +99,10 @@ func (r *running) roomIn(dir string) (int64, error) {
 	return space.Free - learnerSpare, err
 }
 
-// own wraps admit, so that a learner whose disk belongs to a cluster gets no messages of other clusters. The role has
-// no identity of its own. It would adopt any cluster that the acceptors report, and apply that cluster's log to its
-// state. The returned function is called in the loop.
-func (l *learning) own(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
+// withClusterCheck wraps admit, so that a learner whose disk belongs to a cluster gets no messages of other clusters.
+// The role has no identity of its own. It would adopt any cluster that the acceptors report, and apply that cluster's
+// log to its state. The returned function is called in the loop.
+func (l *learnerParts) withClusterCheck(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
 	return func(e paxos.Envelope) error {
 		cluster := l.disk.Cluster()
 		if m, ok := e.Message.(paxos.InstallState); ok && !cluster.IsZero() && m.Cluster != cluster {
@@ -116,16 +116,16 @@ func (l *learning) own(admit func(paxos.Envelope) error) func(paxos.Envelope) er
 		}
 		// After a recovery, nodes of both clusters run side by side for a while. That is not an error.
 		m, ok := e.Message.(paxos.Surveyed)
-		if ok && !l.heard.Done() && l.heard.Hear(l.config, e.From, e.Cluster, m) &&
-			!l.heard.Configuration.Replaces(cluster) {
-			l.others <- l.disk.Adopt(e.Cluster)
+		if ok && !l.foreignReports.Done() && l.foreignReports.Hear(l.config, e.From, e.Cluster, m) &&
+			!l.foreignReports.Configuration.Replaces(cluster) {
+			l.foreignCluster <- l.disk.Adopt(e.Cluster)
 		}
 		return &paxos.HeaderError{Field: "cluster", Got: e.Cluster.String(), Want: cluster.String()}
 	}
 }
 
 // bindDisk binds the disk to the cluster that the learner adopts.
-func (r *running) bindDisk(ctx context.Context) error {
+func (r *instance) bindDisk(ctx context.Context) error {
 	var cluster paxos.ClusterID
 	adopted := func() bool {
 		cluster = r.role.Core().Header().Cluster
@@ -137,18 +137,19 @@ func (r *running) bindDisk(ctx context.Context) error {
 	return r.learner.disk.Adopt(cluster)
 }
 
-// refuseOthers ends the node if a quorum of the acceptors belongs to another cluster than the learner's disk.
-func (r *running) refuseOthers(ctx context.Context) error {
+// refuseForeignCluster ends the node if a quorum of the acceptors belongs to another cluster than the learner's disk.
+func (r *instance) refuseForeignCluster(ctx context.Context) error {
 	select {
-	case err := <-r.learner.others:
+	case err := <-r.learner.foreignCluster:
 		return err
 	case <-ctx.Done():
 		return nil
 	}
 }
 
-// logDisputes logs each difference between the learners' digests that no majority decides at once, until ctx ends.
-func (r *running) logDisputes(ctx context.Context) {
+// logDisputes logs each dispute until ctx ends. A dispute is a difference between the learners' state digests that no
+// majority decides at once.
+func (r *instance) logDisputes(ctx context.Context) {
 	var last, now paxos.Slot
 	for ; ; last = now {
 		if r.loop.Await(ctx, func() bool { now = r.role.Learner.Disputed(); return now != last }) != nil {
@@ -165,35 +166,38 @@ func (r *running) logDisputes(ctx context.Context) {
 
 // savesIncrements reports whether a save writes only what has changed. Such a save frees little memory, and its
 // duration says nothing about the next one.
-func (l *learning) savesIncrements() bool { return l.disk.Shelf != nil && l.disk.Shelf.DiskBytes() > 0 }
+func (l *learnerParts) savesIncrements() bool {
+	return l.disk.Shelf != nil && l.disk.Shelf.DiskBytes() > 0
+}
 
 const (
-	// A learner's disk has all that it applied up to leastSavesWithin before. The save begins interimMargin earlier.
-	leastSavesWithin = time.Minute
-	interimMargin    = 15 * time.Second
+	// An applied slot reaches the learner's disk within minSavesWithin. The save begins interimMargin before that.
+	minSavesWithin = time.Minute
+	interimMargin  = 15 * time.Second
 	// interimRate bounds what interim snapshots write on average, in bytes a second.
 	interimRate = 1 << 20
 )
 
-// savesWithin returns how long an applied slot may be only in memory. That grows with the size of a snapshot or root.
-func (l *learning) savesWithin() time.Duration {
+// savesWithin returns how long an applied slot may stay only in memory. The time grows with the size of the last save.
+func (l *learnerParts) savesWithin() time.Duration {
 	pause := time.Duration(l.disk.Keeper.Stats().LastBytes/interimRate) * time.Second
-	return max(leastSavesWithin, pause+interimMargin)
+	return max(minSavesWithin, pause+interimMargin)
 }
 
-// keepSnapshots lets the keeper work as long as the loop does.
-func (r *running) keepSnapshots(ctx context.Context) error {
+// runKeeper runs the keeper, which stores snapshots, and passes its answers to the loop until ctx ends.
+func (r *instance) runKeeper(ctx context.Context) error {
 	transfer := transferLog{log: r.Log}
 	return r.learner.disk.Keeper.Run(ctx, func(ctx context.Context, answer paxos.Message) error {
 		transfer.note(answer)
 		if saved, ok := answer.(paxos.SnapshotSaved); ok && !saved.NoRoom && !r.learner.savesIncrements() {
-			tuning.NoteRelease() // the memory of all data that changed since the state was frozen
+			tuning.NoteRelease() // the save has released the old copies of all data that changed meanwhile
 		} else if saved.NoRoom {
-			room, _ := r.roomIn(r.settings.Data) // after an error, only the retry is early
-			r.learner.tooLittle.Store(room)
+			room, _ := r.roomIn(r.settings.Data) // an error only makes the retry come earlier
+			r.learner.failedRoom.Store(room)
 		}
 		if _, isPart := answer.(paxos.PartRead); isPart && r.Custom {
-			// The loop may wait in Apply for the view that the keeper is writing. The other learner asks again.
+			// Do not block: the loop may be waiting in Apply for the view that the keeper is writing. If the part is
+			// dropped, the other learner asks again.
 			_ = r.loop.TrySubmit(node.FromKeeper(r.settings.ID, answer))
 			return nil
 		}
@@ -208,17 +212,17 @@ func (r *running) keepSnapshots(ctx context.Context) error {
 // lastSnapshotLimit is half of the 20 s that systemd and Kubernetes give a node to stop.
 const lastSnapshotLimit = 10 * time.Second
 
-// usualSaveRate is in bytes a second, for a process that has not saved a snapshot yet.
-const usualSaveRate = 256 << 20
+// defaultSaveRate is the assumed speed of a save, in bytes a second, until the process has saved a snapshot.
+const defaultSaveRate = 256 << 20
 
 // saveLast takes a snapshot when the learner is stopped. The next start then has nothing to replay, and the newest
 // writes outlive a loss of the acceptors. The log has them too, so a failure loses nothing. The loop must have ended.
-func (r *running) saveLast() {
+func (r *instance) saveLast() {
 	keeper, l := r.learner.disk.Keeper, r.role.Learner
 	stats := keeper.Stats()
-	// A regular snapshot pauses for half of its time.
-	takes := cmp.Or(stats.LastTook/2, time.Duration(stats.LastBytes/usualSaveRate)*time.Second)
-	slow := takes > lastSnapshotLimit && !r.learner.savesIncrements()
+	// A regular snapshot pauses for half of its time, and the last snapshot does not pause.
+	estimate := cmp.Or(stats.LastTook/2, time.Duration(stats.LastBytes/defaultSaveRate)*time.Second)
+	slow := estimate > lastSnapshotLimit && !r.learner.savesIncrements()
 	if r.Custom && node.WithOwnDisk(r.role.Machine) == nil || l.Left() || l.Applied() <= stats.Newest+1 || slow {
 		return
 	}
@@ -236,8 +240,8 @@ func (r *running) saveLast() {
 	}
 }
 
-// tellTime sends a learner the time of the clock that stamps reads, until the loop or ctx ends.
-func (r *running) tellTime(ctx context.Context, clock func() int64) {
+// sendClock periodically sends a learner the time of the clock that stamps reads, until the loop or ctx ends.
+func (r *instance) sendClock(ctx context.Context, clock func() int64) {
 	_ = every(ctx, clockEvery, func() error {
 		return r.loop.Submit(ctx, paxos.Envelope{To: r.settings.ID, Message: paxos.Clock{At: clock()}})
 	})
@@ -250,7 +254,7 @@ func every(ctx context.Context, period time.Duration, do func() error) error {
 	return everyOr(ctx, period, nil, do)
 }
 
-// everyOr is like every, and also calls do when now receives.
+// everyOr is like every, but also calls do whenever a value arrives on now.
 func everyOr(ctx context.Context, period time.Duration, now <-chan struct{}, do func() error) error {
 	timer := time.NewTimer(period)
 	defer timer.Stop()

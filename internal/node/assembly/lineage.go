@@ -25,33 +25,33 @@ func (e Environment) clusterOnDisk(s *config.Settings) paxos.ClusterID {
 
 // withDirectories adds the cluster that the nodes' directories name to the gossip options. If the directories belong to
 // different clusters, the seeds decide.
-func (o Options) withDirectories(ctx context.Context, who gossip.Options, nodes []*config.Settings) gossip.Options {
+func (o Options) withDirectories(ctx context.Context, opts gossip.Options, nodes []*config.Settings) gossip.Options {
 	for _, s := range nodes {
 		if !s.HasDisk() {
 			continue
 		}
-		cluster, addresses, moved := o.recall(ctx, s)
-		who.Moved = who.Moved || moved
-		if who.Lineage.Excludes(cluster) {
+		cluster, addresses, moved := o.readHints(ctx, s)
+		opts.Moved = opts.Moved || moved
+		if opts.Lineage.Excludes(cluster) {
 			o.Log.Warnf("%s belongs to cluster %s, but this machine's other directory to cluster %s", s.Data,
-				cluster.Cluster, who.Lineage.Cluster)
-			who.Lineage, who.Remembered = paxos.Lineage{}, nil
+				cluster.Cluster, opts.Lineage.Cluster)
+			opts.Lineage, opts.Remembered = paxos.Lineage{}, nil
 			break
 		}
-		who.Lineage, who.Remembered = cmp.Or(who.Lineage, cluster), append(who.Remembered, addresses...)
+		opts.Lineage, opts.Remembered = cmp.Or(opts.Lineage, cluster), append(opts.Remembered, addresses...)
 	}
-	return who
+	return opts
 }
 
-// gossipOptions returns the options of a process with one node. A node that starts anew stays among the same
-// processes, whatever has become of its directory.
-func (r *running) gossipOptions(ctx context.Context) gossip.Options {
+// gossipOptions returns the options of a process with one node. A node that restarts within its process keeps its
+// lineage, even if its directory has been reset.
+func (r *instance) gossipOptions(ctx context.Context) gossip.Options {
 	s := r.settings
 	o := r.withDirectories(ctx, gossip.Options{Node: s.ID, Role: s.Role, REST: s.Advertise}, []*config.Settings{s})
-	if r.earlier == nil {
+	if r.previousGossip == nil {
 		return o
 	}
-	before := r.earlier.Lineage()
+	before := r.previousGossip.Lineage()
 	o.Lineage.Cluster = cmp.Or(o.Lineage.Cluster, before.Cluster)
 	o.Lineage.Origin = cmp.Or(before.Origin, o.Lineage.Origin)
 	return o
@@ -59,20 +59,20 @@ func (r *running) gossipOptions(ctx context.Context) gossip.Options {
 
 // machineGossipOptions returns the options of a machine.
 func (o Options) machineGossipOptions(ctx context.Context, s *config.Machine) gossip.Options {
-	who := gossip.Options{Node: paxos.NodeID(s.Name), REST: s.Host, Ports: s.Ports}
+	opts := gossip.Options{Node: paxos.NodeID(s.Name), REST: s.Host, Ports: s.Ports}
 	for _, id := range s.Common.Acceptors {
 		if name := paxos.NodeID(id).Machine(); name != "" {
-			who.SeedNames = append(who.SeedNames, paxos.NodeID(name))
+			opts.SeedNames = append(opts.SeedNames, paxos.NodeID(name))
 		}
 	}
-	return o.withDirectories(ctx, who, s.Nodes)
+	return o.withDirectories(ctx, opts, s.Nodes)
 }
 
-// lineage returns the cluster that this node names in its requests, and expects in those of others: its own, or else
-// the cluster that its process has joined. Any goroutine may call it.
-func (r *running) lineage() paxos.Lineage {
+// lineage returns the cluster that this node names in its requests, and expects in incoming requests. That is the
+// node's own cluster, or else the cluster that its process has joined. Any goroutine may call it.
+func (r *instance) lineage() paxos.Lineage {
 	var l paxos.Lineage
-	if g := r.book.gossip.Load(); g != nil {
+	if g := r.addresses.gossip.Load(); g != nil {
 		l = g.Lineage()
 	}
 	if own := r.cluster.Load(); own != nil {
@@ -83,7 +83,7 @@ func (r *running) lineage() paxos.Lineage {
 
 // roleCluster returns the cluster that the role has adopted or has on its disk, or zero. It must be called in the
 // loop, or before the loop runs.
-func (r *running) roleCluster() paxos.ClusterID {
+func (r *instance) roleCluster() paxos.ClusterID {
 	if a := r.role.Acceptor; a != nil {
 		// A disk that is forming, or that is mute, has no cluster that others could rely on.
 		if known := a.Known(); !known.Done() && a.Status().Standing != paxos.Waiting {
@@ -96,21 +96,21 @@ func (r *running) roleCluster() paxos.ClusterID {
 	return r.learner.disk.Cluster()
 }
 
-// noteCluster takes the cluster of the node's disk. It must be called before the loop runs.
-func (r *running) noteCluster() {
+// noteCluster records the cluster that the node's disk belongs to. It must be called before the loop runs.
+func (r *instance) noteCluster() {
 	id := r.roleCluster()
 	if id.IsZero() {
 		return
 	}
 	r.cluster.Store(&id)
-	// At the first start, withDirectories has judged all directories of the process together.
-	if r.earlier != nil {
+	// At the first start, withDirectories has already set the cluster, from all directories of the process.
+	if r.previousGossip != nil {
 		r.gossip.SetCluster(id)
 	}
 }
 
 // publishCluster publishes each cluster that the role adopts, until ctx ends.
-func (r *running) publishCluster(ctx context.Context) {
+func (r *instance) publishCluster(ctx context.Context) {
 	for {
 		var id paxos.ClusterID
 		last := r.cluster.Load()
@@ -126,9 +126,10 @@ func (r *running) publishCluster(ctx context.Context) {
 	}
 }
 
-// atHome wraps admit, so that a process among another cluster's processes gets no messages. Its directory's cluster may
-// still reach it, and it would then take the writes that users send to the other cluster's address.
-func (r *running) atHome(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
+// unlessAmongStrangers wraps admit, so that a process among another cluster's processes accepts no remote messages.
+// Otherwise the cluster of its directory could still reach it, and would get the writes that users mean for the other
+// cluster.
+func (r *instance) unlessAmongStrangers(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
 	return func(e paxos.Envelope) error {
 		if e.From != "" && !e.From.IsLocal() && r.gossip.AmongStrangers() {
 			return &paxos.HeaderError{Field: "cluster", Got: e.Cluster.String(),
@@ -140,7 +141,7 @@ func (r *running) atHome(admit func(paxos.Envelope) error) func(paxos.Envelope) 
 
 // misplaced returns why a learner's directory seems to be another cluster's, or "". The learner then answers no read,
 // because the users at this address expect the data of the cluster around it.
-func (r *running) misplaced() string {
+func (r *instance) misplaced() string {
 	if r.learner == nil {
 		return ""
 	}
@@ -156,8 +157,8 @@ func (r *running) misplaced() string {
 		"--machines and --join", r.settings.ID, id, around.Cluster)
 }
 
-// keepCluster starts the goroutines that bind the node to its cluster, and that remember the other nodes.
-func (r *running) keepCluster(ctx context.Context, group *errgroup.Group) {
+// trackCluster starts the goroutines that bind the node to its cluster, and that remember the other nodes.
+func (r *instance) trackCluster(ctx context.Context, group *errgroup.Group) {
 	group.Go(func() error { r.publishCluster(ctx); return nil })
 	if r.settings.HasDisk() {
 		group.Go(func() error { r.rememberPeers(ctx); return nil })

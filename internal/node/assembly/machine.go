@@ -21,9 +21,9 @@ import (
 )
 
 // Machine is a process with up to one node of each role (docs/operate/machines.md). Each node has its own loop, port
-// and directory, and starts anew by itself. They share gossip, and pass their messages in memory.
+// and directory, and restarts independently. The nodes share gossip, and pass their messages in memory.
 type Machine struct {
-	// OnLearnerStop, if set before Run, is told why the learner has stopped while the other nodes continue.
+	// OnLearnerStop, if set before Run, is called with the cause when the learner stops while the other nodes continue.
 	OnLearnerStop func(error)
 
 	options  Options
@@ -38,16 +38,16 @@ type Machine struct {
 	stopped string // why the learner has stopped for good, or ""
 }
 
-// servingNode is a node that has started, and does not stop yet.
+// servingNode is a node that has started and has not yet stopped.
 type servingNode struct {
-	*running
+	*instance
 	server *routes.Server
 }
 
 // stopOrder lets the proposer hand over and the client service end its requests while the others still work.
 var stopOrder = []paxos.RoleName{paxos.ProposerRole, paxos.ClientRole, paxos.LearnerRole, paxos.AcceptorRole}
 
-// NewMachine returns a machine that does not run yet. s must be checked.
+// NewMachine returns a machine that is not yet running. s must have been validated.
 func NewMachine(s *config.Machine, o Options) *Machine {
 	o.budget = budget.New(o.Limits, true)
 	m := &Machine{settings: s, options: o, serving: map[paxos.RoleName]servingNode{}}
@@ -55,7 +55,7 @@ func NewMachine(s *config.Machine, o Options) *Machine {
 	return m
 }
 
-// Run runs the machine until ctx ends, and then returns nil, or until the machine must not go on.
+// Run runs the machine. It returns nil when ctx ends, or an error if the machine cannot continue.
 func (m *Machine) Run(ctx context.Context) (err error) {
 	s, o := m.settings, m.options
 	defer o.Network.EndLookups()
@@ -80,7 +80,7 @@ func (m *Machine) Run(ctx context.Context) (err error) {
 	if err := o.awaitOwnNames(ctx, &common); err != nil || ctx.Err() != nil {
 		return err
 	}
-	stop, err := o.besideNodes(&common, routes.Probes{Host: m})
+	stop, err := o.startProcessTasks(&common, routes.Probes{Host: m})
 	if err != nil {
 		return err
 	}
@@ -97,8 +97,8 @@ func (m *Machine) Run(ctx context.Context) (err error) {
 	return m.runNodes(ctx)
 }
 
-// takeMachineDirectory locks --data. It refuses the directory of a single node: the machine would not use its files,
-// and would look like one that has lost its disks.
+// takeMachineDirectory locks --data. It refuses the directory of a single node: the machine would not use that node's
+// files, and would appear to have lost its disks.
 func (o Options) takeMachineDirectory(ctx context.Context, dir string, s *config.Settings) (wal.Unlocker, error) {
 	lock, err := o.lockDirectory(ctx, dir, s)
 	if err != nil {
@@ -120,11 +120,11 @@ func (m *Machine) runNodes(ctx context.Context) error {
 	defer fail()
 	stops := map[paxos.RoleName]func() error{}
 	for _, s := range m.settings.Nodes {
-		own, stop := context.WithCancel(context.Background())
+		nodeCtx, stop := context.WithCancel(context.Background())
 		ended := make(chan error, 1)
 		stops[s.Role] = func() error { stop(); return <-ended }
 		go func() {
-			err := m.runNode(own, s)
+			err := m.runNode(nodeCtx, s)
 			if ended <- err; err != nil {
 				fail()
 			}
@@ -173,14 +173,14 @@ func (m *Machine) learnerStopped() bool {
 }
 
 // learnerError stops a machine's learner, but not its other nodes: the learner has found a broken invariant, or refuses
-// its directory. That would happen again at every start, and perhaps on all machines, so it must not take a vote away.
+// its directory. Such an error recurs at every start, perhaps on all machines, so it must not stop the acceptor too.
 type learnerError struct{ error }
 
 func (e learnerError) Unwrap() error { return e.error }
 
-// ofLearnerAlone marks err as a learnerError, if this node is the learner of a machine. An error of the disk
-// itself ends the process, at the start as at any later time.
-func (r *running) ofLearnerAlone(err error) error {
+// asLearnerError wraps err in a learnerError, if this node is the learner of a machine. It does not wrap an I/O error
+// or a full disk, which end the whole process, during the start as well as later.
+func (r *instance) asLearnerError(err error) error {
 	if err == nil || r.machine == nil || r.settings.Role != paxos.LearnerRole {
 		return err
 	}
@@ -190,16 +190,17 @@ func (r *running) ofLearnerAlone(err error) error {
 	return learnerError{err}
 }
 
-// ofMachineAlone is ofLearnerAlone for an error of the keeper, which is the disk's unless the state machine caused it.
-func (r *running) ofMachineAlone(err error) error {
+// keeperError is like asLearnerError for an error of the snapshot keeper. Such an error counts as a disk error unless
+// the state machine caused it.
+func (r *instance) keeperError(err error) error {
 	if errors.As(err, new(*learner.MachineError)) && r.machine != nil {
 		return learnerError{err}
 	}
 	return err
 }
 
-// enter connects a node to its neighbours, before it serves. The node calls leave when it has stopped.
-func (m *Machine) enter(r *running, server *routes.Server) (leave func()) {
+// register connects a node to the machine's other nodes, before it serves. The node calls leave when it has stopped.
+func (m *Machine) register(r *instance, server *routes.Server) (leave func()) {
 	role := r.settings.Role
 	m.hubs.Join(r.hub, server.Offer)
 	m.mu.Lock()
@@ -245,7 +246,7 @@ func (m *Machine) Metrics() *metrics.Page { return m.metrics }
 func (m *Machine) metricSets() (sets []*metrics.Set) {
 	for _, role := range paxos.Roles() {
 		if n, serves := m.node(role); serves {
-			sets = append(sets, n.measured.set)
+			sets = append(sets, n.meter.set)
 		}
 	}
 	return sets

@@ -16,7 +16,8 @@ import (
 
 const initialiseEvery = 20 * time.Millisecond
 
-// checkAloneAccess refuses a machine that would initialise itself as an open cluster, without consent.
+// checkAloneAccess refuses a lone machine that would initialise itself as an open cluster without the operator's
+// consent.
 func (o Options) checkAloneAccess(s *config.Machine) error {
 	if !s.Alone {
 		return nil
@@ -45,10 +46,10 @@ func (m *Machine) initialiseAlone(ctx context.Context) {
 		if !hasAcceptor || !hasLearner {
 			continue
 		}
-		var own paxos.Header
+		var header paxos.Header
 		blank := false
 		a, loop := acceptor.role.Acceptor, acceptor.loop
-		if loop.Inspect(ctx, func() { own, blank = a.Header(), a.Status().Standing == paxos.Blank }) != nil {
+		if loop.Inspect(ctx, func() { header, blank = a.Header(), a.Status().Standing == paxos.Blank }) != nil {
 			continue
 		}
 		if cluster := learner.learner.disk.Cluster(); !cluster.IsZero() {
@@ -58,19 +59,19 @@ func (m *Machine) initialiseAlone(ctx context.Context) {
 			}
 			return
 		}
-		got, err := loop.Do(ctx, own.Envelope(own.Node, paxos.Init{}))
-		if made, ok := got.Message.(paxos.Initialised); err == nil && ok && made.Progress != paxos.InitForming {
-			if made.Progress == paxos.InitRefused {
-				m.options.Log.Warnf("the cluster was not initialised: %s", made.Why)
+		got, err := loop.Do(ctx, header.Envelope(header.Node, paxos.Init{}))
+		if reply, ok := got.Message.(paxos.Initialised); err == nil && ok && reply.Progress != paxos.InitForming {
+			if reply.Progress == paxos.InitRefused {
+				m.options.Log.Warnf("the cluster was not initialised: %s", reply.Why)
 			}
 			return
 		}
 	}
 }
 
-// refuseFounder fails if a machine would create a cluster on an empty directory, although its directory shows that its
-// cluster has grown. After a lost disk it would acknowledge writes in a second cluster.
-func (r *running) refuseFounder(c *paxos.Configuration) error {
+// checkStillAlone fails if a machine is set up to form a cluster by itself, although c shows that its cluster has other
+// members now. After a lost disk, such a machine would form a second cluster and acknowledge writes in it.
+func (r *instance) checkStillAlone(c *paxos.Configuration) error {
 	if r.machine == nil || !r.machine.settings.Alone || c == nil {
 		return nil
 	}

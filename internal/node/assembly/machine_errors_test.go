@@ -12,14 +12,14 @@ import (
 )
 
 func TestLearnerDoesNotStopAloneAfterAFailedWrite(t *testing.T) {
-	r := &running{machine: &Machine{}, settings: &config.Settings{Role: paxos.LearnerRole}}
+	r := &instance{machine: &Machine{}, settings: &config.Settings{Role: paxos.LearnerRole}}
 	for cause, want := range map[error]bool{
 		errors.New("it is damaged"):                     true,
 		&fs.PathError{Op: "open", Err: syscall.EACCES}:  true,
 		&fs.PathError{Op: "sync", Err: syscall.EIO}:     false,
 		&fs.PathError{Op: "write", Err: syscall.ENOSPC}: false,
 	} {
-		if _, alone := errors.AsType[learnerError](r.ofLearnerAlone(fmt.Errorf("identity: %w", cause))); alone != want {
+		if _, alone := errors.AsType[learnerError](r.asLearnerError(fmt.Errorf("identity: %w", cause))); alone != want {
 			t.Errorf("%v: stops alone: %v, want %v", cause, alone, want)
 		}
 	}

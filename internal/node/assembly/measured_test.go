@@ -19,11 +19,11 @@ import (
 
 // measuredNode holds a node's metrics and settings.
 type measuredNode struct {
-	*measured
+	*nodeMeter
 	settings *config.Settings
 }
 
-func measuredRole(t testing.TB, role paxos.RoleName) measuredNode {
+func newMeasuredNode(t testing.TB, role paxos.RoleName) measuredNode {
 	t.Helper()
 	set := pflag.NewFlagSet(string(role), pflag.ContinueOnError)
 	s := config.Flags(set, role)
@@ -37,11 +37,11 @@ func measuredRole(t testing.TB, role paxos.RoleName) measuredNode {
 	if err := s.Check(); err != nil {
 		t.Fatal(err)
 	}
-	return measuredNode{measure(s, metrics.New), s}
+	return measuredNode{newNodeMeter(s, metrics.New), s}
 }
 
-// everything returns the events of a turn with every kind of event, and every reason.
-func everything() (events []paxos.Event) {
+// allEvents returns the events of a turn with every kind of event, and every reason.
+func allEvents() (events []paxos.Event) {
 	for kind := paxos.EventPrepare; kind <= paxos.EventRead; kind++ {
 		for reason := paxos.NoReason; reason <= paxos.DiskFull; reason++ {
 			events = append(events, paxos.Event{Kind: kind, Slot: 7, Count: 3, Reason: reason, Ballot: paxos.Ballot{Number: 1}})
@@ -54,28 +54,29 @@ var allRoles = []paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.Le
 
 // The metrics are recorded on the loop's goroutine, which all other work waits for.
 func TestRecordingATurnAllocatesNothing(t *testing.T) {
-	events, at := everything(), time.Now()
+	events, at := allEvents(), time.Now()
 	for _, role := range allRoles {
-		m := measuredRole(t, role)
+		m := newMeasuredNode(t, role)
 		if n := testing.AllocsPerRun(200, func() { m.Turned(at, 5, events) }); n != 0 {
 			t.Errorf("the %s allocates %v times a turn", role, n)
 		}
 	}
-	synced := measuredRole(t, paxos.AcceptorRole).synced()
+	synced := newMeasuredNode(t, paxos.AcceptorRole).syncObserver()
 	if n := testing.AllocsPerRun(200, func() { synced(4, time.Millisecond) }); n != 0 {
 		t.Errorf("a sync allocates %v times", n)
 	}
 }
 
-// shown returns a scrape of the node's metrics.
-func shown(m measuredNode) string {
+// scrape returns a scrape of the node's metrics.
+func scrape(m measuredNode) string {
 	w := httptest.NewRecorder()
 	m.set.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	return w.Body.String()
 }
 
-// says fails the test unless the scrape has the samples. The labels that a sample names must come first.
-func says(t *testing.T, text string, samples ...string) {
+// wantSamples fails the test unless text has the samples. Each sample is the start of a line, a space, and the value:
+// "name{ 3" matches name with any labels and the value 3.
+func wantSamples(t *testing.T, text string, samples ...string) {
 	t.Helper()
 next:
 	for _, want := range samples {
@@ -85,13 +86,13 @@ next:
 				continue next
 			}
 		}
-		t.Errorf("it does not say %s:\n%s", want, text)
+		t.Errorf("the scrape lacks %s:\n%s", want, text)
 	}
 }
 
 // Each slot is timed once, from its first Accept, and never across two periods of leadership.
 func TestPhaseDurationsComeFromEvents(t *testing.T) {
-	m := measuredRole(t, paxos.ProposerRole)
+	m := newMeasuredNode(t, paxos.ProposerRole)
 	now := time.Now()
 	turn := func(after time.Duration, events ...paxos.Event) {
 		now = now.Add(after)
@@ -108,7 +109,8 @@ func TestPhaseDurationsComeFromEvents(t *testing.T) {
 	turn(0, paxos.Event{Kind: paxos.EventElected}, paxos.Event{Kind: paxos.EventAccept, Slot: 11, Count: 1})
 	turn(time.Second, paxos.Event{Kind: paxos.EventChosen, Slot: 11, Count: 2})
 	turn(time.Second, paxos.Event{Kind: paxos.EventChosen, Slot: 11 + flightSlots, Count: 1}) // start time unknown
-	says(t, shown(m), "paxos_elections_stood_total{ 3", "paxos_elections_won_total{ 2", "paxos_phase1_seconds_count{ 2", "paxos_phase1_seconds_sum{ 2",
+	wantSamples(t, scrape(m), "paxos_elections_stood_total{ 3", "paxos_elections_won_total{ 2",
+		"paxos_phase1_seconds_count{ 2", "paxos_phase1_seconds_sum{ 2",
 		"paxos_phase2_seconds_count{ 3", "paxos_phase2_seconds_sum{ 5", "paxos_slot_commands_count{ 4", "paxos_slot_commands_sum{ 8", "paxos_turn_messages_count{ 0",
 		`paxos_stepped_down_total{node="proposer1",reason="preempted" 1`, `paxos_stepped_down_total{node="proposer1",reason="no-quorum" 1`,
 		`paxos_commands_refused_total{node="proposer1",reason="stepped-down" 4`, `paxos_commands_refused_total{node="proposer1",reason="overloaded" 0`)
@@ -120,21 +122,21 @@ func TestEachRoleCountsItsEvents(t *testing.T) {
 		paxos.LearnerRole:  {"paxos_commands_applied_total{ 39", "paxos_quorum_read_questions_total{ 13", "paxos_catch_up_slots_total{ 39"},
 		paxos.ClientRole:   {"paxos_commands_proposed_total{ 39"},
 	} {
-		m := measuredRole(t, role)
-		m.Turned(time.Now(), 5, everything())
-		says(t, shown(m), append(want, "paxos_turn_messages_sum{ 5")...)
+		m := newMeasuredNode(t, role)
+		m.Turned(time.Now(), 5, allEvents())
+		wantSamples(t, scrape(m), append(want, "paxos_turn_messages_sum{ 5")...)
 	}
 }
 
 // The learner has heard of slot 3, but of no earlier slot.
 func TestALearnerThatMissesSlotsLags(t *testing.T) {
-	m := measuredRole(t, paxos.LearnerRole)
+	m := newMeasuredNode(t, paxos.LearnerRole)
 	s := m.settings
 	stores := []paxos.StoreOf{{Acceptor: "acceptor1", Store: 11}, {Acceptor: "acceptor2", Store: 12}, {Acceptor: "acceptor3", Store: 13}}
 	l := learner.New(learner.Config{Node: s.ID, Seeds: s.Seeds(), PullTicks: 10, FinishTicks: 50, BeatTicks: 20,
 		PageBytes: 1 << 20}, kv.New())
-	r := newRunning(s, Options{})
-	r.measured, r.role.Learner = m.measured, l
+	r := newInstance(s, Options{})
+	r.meter, r.role.Learner = m.nodeMeter, l
 	r.learnerMetrics(m.set.Group(nil))
 	handler := m.set.Handler()
 	from := func(id paxos.NodeID, message paxos.Message) {
@@ -144,44 +146,49 @@ func TestALearnerThatMissesSlotsLags(t *testing.T) {
 	for _, store := range stores {
 		from(store.Acceptor, paxos.Surveyed{Standing: paxos.Member, Store: store.Store, Stores: stores})
 	}
-	look := func() string {
+	scrapePage := func() string {
 		w := httptest.NewRecorder()
 		handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 		return w.Body.String()
 	}
-	says(t, look(), "paxos_lag_slots{ 0", "paxos_lag_seconds{ 0", "paxos_applied_watermark_slot{ 1")
+	wantSamples(t, scrapePage(), "paxos_lag_slots{ 0", "paxos_lag_seconds{ 0", "paxos_applied_watermark_slot{ 1")
 	value := paxos.Value{Time: 1}
 	from("acceptor1", paxos.Learn{Store: 11, Life: paxos.Life{Starts: 1}, Votes: []paxos.Vote{{Slot: 3, Ballot: paxos.Ballot{Number: 1, Proposer: "proposer1", Start: 1}, Digest: value.Digest(), Value: &value}}})
 	for range 150 {
 		l.Tick()
 	}
-	says(t, look(), "paxos_lag_slots{ 3", "paxos_lag_seconds{ 3", "paxos_open_slots{ 1", "paxos_heard_highest_slot{ 3",
+	wantSamples(t, scrapePage(), "paxos_lag_slots{ 3", "paxos_lag_seconds{ 3", "paxos_open_slots{ 1",
+		"paxos_heard_highest_slot{ 3",
 		"paxos_acceptors_cloned{ 0")
 	from("acceptor1", paxos.Learn{Store: 11, Life: paxos.Life{Starts: 1, Run: 2}})
-	says(t, look(), "paxos_acceptors_cloned{ 1")
+	wantSamples(t, scrapePage(), "paxos_acceptors_cloned{ 1")
 }
 
-// idle is a role that returns the same events in every step.
-type idle struct{ events []paxos.Event }
+// fixedEventsRole is a role that returns the same events in every step.
+type fixedEventsRole struct{ events []paxos.Event }
 
-func (r *idle) Header() paxos.Header { return paxos.Header{Node: "p1", Cluster: paxos.ClusterID{1}} }
-func (r *idle) Step(paxos.Envelope) paxos.Effects {
+func (r *fixedEventsRole) Header() paxos.Header {
+	return paxos.Header{Node: "p1", Cluster: paxos.ClusterID{1}}
+}
+func (r *fixedEventsRole) Step(paxos.Envelope) paxos.Effects {
 	return paxos.Effects{Events: r.events}
 }
-func (r *idle) Flush() paxos.Effects { return paxos.Effects{} }
-func (r *idle) Tick() paxos.Effects  { return paxos.Effects{} }
+func (r *fixedEventsRole) Flush() paxos.Effects { return paxos.Effects{} }
+func (r *fixedEventsRole) Tick() paxos.Effects  { return paxos.Effects{} }
 
-type nowhere struct{}
+type discardNetwork struct{}
 
-func (nowhere) Send([]paxos.Envelope) {}
+func (discardNetwork) Send([]paxos.Envelope) {}
 
 // BenchmarkTurn measures a turn of 16 messages with two events each, with and without metrics.
 func BenchmarkTurn(b *testing.B) {
-	m := measuredRole(b, paxos.ProposerRole)
-	for name, meter := range map[string]node.Meter{"bare": nil, "measured": m.measured} {
+	m := newMeasuredNode(b, paxos.ProposerRole)
+	for name, meter := range map[string]node.Meter{"bare": nil, "measured": m.nodeMeter} {
 		b.Run(name, func(b *testing.B) {
-			role := &idle{events: []paxos.Event{{Kind: paxos.EventAccept, Slot: 9, Count: 1}, {Kind: paxos.EventChosen, Slot: 9, Count: 4}}}
-			loop := node.New(node.Options{Role: role, Network: nowhere{}, Tick: time.Second, Now: time.Now, Meter: meter})
+			role := &fixedEventsRole{events: []paxos.Event{{Kind: paxos.EventAccept, Slot: 9, Count: 1},
+				{Kind: paxos.EventChosen, Slot: 9, Count: 4}}}
+			loop := node.New(node.Options{Role: role, Network: discardNetwork{}, Tick: time.Second, Now: time.Now,
+				Meter: meter})
 			batch := make([]node.Item, 16)
 			for i := range batch {
 				batch[i].Envelope = role.Header().Envelope("p1", paxos.Heard{})

@@ -11,15 +11,15 @@ import (
 	"paxos/paxos"
 )
 
-// restart is the error with which a node asks to be restarted in the same process.
-type restart struct {
+// restartError is the error with which a node asks to be restarted in the same process.
+type restartError struct {
 	why string
-	// anew means that the node's files are set aside first. The disk then gets identity, or is blank if that is nil.
-	anew     bool
-	identity *paxos.Identity
+	// resetDisk sets the node's files aside first. The disk then gets identity, or is blank if identity is nil.
+	resetDisk bool
+	identity  *paxos.Identity
 }
 
-func (r *restart) Error() string { return "the node restarts: " + r.why }
+func (r *restartError) Error() string { return "the node restarts: " + r.why }
 
 func healTicks(s *config.Settings) int {
 	if s.HealAfter == 0 {
@@ -29,10 +29,11 @@ func healTicks(s *config.Settings) int {
 }
 
 // configuration returns the newest configuration that the node knows, or nil.
-func (r *running) configuration() *paxos.Configuration { return r.loop.Configuration() }
+func (r *instance) configuration() *paxos.Configuration { return r.loop.Configuration() }
 
-// followMembers logs each configuration, and does what the role cannot do itself when its part in the cluster changes.
-func (r *running) followMembers(ctx context.Context) error {
+// followMembers logs each new configuration, and reacts when the node's membership changes: it restarts the node, or
+// records that a learner has left. The role cannot do either by itself.
+func (r *instance) followMembers(ctx context.Context) error {
 	known := r.role.Core().(interface{ Known() *paxos.Adoption }).Known()
 	var last *paxos.Configuration
 	for {
@@ -50,17 +51,17 @@ func (r *running) followMembers(ctx context.Context) error {
 		}
 		switch id := r.settings.ID; {
 		case blank:
-			return &restart{why: "its disk is damaged, and the cluster has run without it for --heal-after",
-				anew: true}
+			return &restartError{why: "its disk is damaged, and the cluster has run without it for --heal-after",
+				resetDisk: true}
 		case !replacedBy.IsZero():
-			return &restart{why: fmt.Sprintf("cluster %s has replaced this node's cluster", replacedBy)}
+			return &restartError{why: fmt.Sprintf("cluster %s has replaced this node's cluster", replacedBy)}
 		case left:
 			r.Log.Warn("this learner has left its cluster, which is being recovered")
 			if err := r.learner.disk.Leave(); err != nil {
 				return err
 			}
 		case r.learner != nil && last != nil && last.ListsLearner(id) && !now.ListsLearner(id):
-			return &restart{why: "it is no longer a member, and its watchers must move to another node"}
+			return &restartError{why: "it is no longer a member, and its watchers must move to another node"}
 		case now.At > 0:
 			r.Log.Infof("configuration %d of slot %d: acceptors %v, learners %v, complete: %v",
 				now.Number, now.At, now.Acceptors(), now.Learners, now.Complete())
@@ -69,23 +70,24 @@ func (r *running) followMembers(ctx context.Context) error {
 	}
 }
 
-func (r *running) awaitRestart(ctx context.Context) error {
+func (r *instance) awaitRestart(ctx context.Context) error {
 	select {
-	case again := <-r.restarts:
-		return again
+	case restart := <-r.restarts:
+		return restart
 	case <-ctx.Done():
 		return nil
 	}
 }
 
-// prepareRestart is called when all files are closed, and the directory is still locked.
-func (r *running) prepareRestart(again *restart) error {
-	r.Log.Warn(again.Error())
-	if !again.anew {
+// prepareRestart logs the restart, and resets the disk if that was requested. All files must be closed, and the
+// directory must still be locked.
+func (r *instance) prepareRestart(restart *restartError) error {
+	r.Log.Warn(restart.Error())
+	if !restart.resetDisk {
 		return nil
 	}
 	dir := filepath.Clean(r.settings.Data)
-	if err := node.BeginAnew(r.Disk, dir, again.identity); err != nil {
+	if err := node.BeginAnew(r.Disk, dir, restart.identity); err != nil {
 		return fmt.Errorf("the files in %s cannot be moved aside: %w", dir, err)
 	}
 	r.Log.Warnf("the old files were renamed to %s: "+
@@ -95,7 +97,7 @@ func (r *running) prepareRestart(again *restart) error {
 }
 
 // leave makes the node leave its cluster for a recovery. If it returns nil, the change is durable.
-func (r *running) leave(ctx context.Context) error {
+func (r *instance) leave(ctx context.Context) error {
 	if err := r.rememberOrigin(); err != nil {
 		return err
 	}
@@ -108,26 +110,27 @@ func (r *running) leave(ctx context.Context) error {
 
 // joinRecovered restarts the node with a new disk that belongs to a recovered cluster. An acceptor waits until the
 // learners tell it that the configuration lists it.
-func (r *running) joinRecovered(cluster paxos.ClusterID, store paxos.StoreID) {
+func (r *instance) joinRecovered(cluster paxos.ClusterID, store paxos.StoreID) {
 	id := &paxos.Identity{Standing: paxos.Waiting, Cluster: cluster, Node: r.settings.ID, Store: store,
 		Config: r.settings.Seeds()}
 	if r.learner != nil {
 		id.Standing = paxos.Member
 	}
-	r.requestRestart(&restart{why: fmt.Sprintf("it joins the recovered cluster %s", cluster), anew: true, identity: id})
+	r.requestRestart(&restartError{why: fmt.Sprintf("it joins the recovered cluster %s", cluster), resetDisk: true,
+		identity: id})
 }
 
 // restartRecovered restarts a learner with the state that it has staged.
-func (r *running) restartRecovered(cluster paxos.ClusterID) {
-	r.requestRestart(&restart{why: fmt.Sprintf("it has the state of the recovered cluster %s, and renames its old "+
-		"files to *%s", cluster, wal.AsideSuffix)})
+func (r *instance) restartRecovered(cluster paxos.ClusterID) {
+	r.requestRestart(&restartError{why: fmt.Sprintf("it has the state of the recovered cluster %s, and renames "+
+		"its old files to *%s", cluster, wal.AsideSuffix)})
 }
 
-func (r *running) beginBlank(why string) { r.requestRestart(&restart{why: why, anew: true}) }
+func (r *instance) beginBlank(why string) { r.requestRestart(&restartError{why: why, resetDisk: true}) }
 
-func (r *running) requestRestart(again *restart) {
+func (r *instance) requestRestart(restart *restartError) {
 	select {
-	case r.restarts <- again:
+	case r.restarts <- restart:
 	default: // a restart is already pending; the requester will find that the node has not joined
 	}
 }

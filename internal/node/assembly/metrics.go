@@ -15,14 +15,14 @@ import (
 	"paxos/paxos"
 )
 
-// lookLimit is how long a scrape waits for the loop. If the loop does not answer, the page says so, and omits the
+// scrapeTimeout is how long a scrape waits for the loop. If the loop does not answer, the page says so, and omits the
 // loop's metrics instead of showing old values.
-const lookLimit = time.Second
+const scrapeTimeout = time.Second
 
-// showMetrics registers the remaining metrics: those that can be read at any time, and those that must be read in the
-// loop, once per scrape. It returns the group of the latter.
-func (r *running) showMetrics() *metrics.Group {
-	set := r.measured.set
+// registerMetrics registers the metrics that are read at each scrape. Some can be read at any time, and the others only
+// in the loop. It returns the group of the latter.
+func (r *instance) registerMetrics() *metrics.Group {
+	set := r.meter.set
 	version, commit, _ := strings.Cut(r.Version, " ")
 	set.Info("paxos_build_info",
 		"The program's version and commit. Always 1.", map[string]string{"version": version, "commit": commit})
@@ -31,7 +31,7 @@ func (r *running) showMetrics() *metrics.Group {
 	r.securityMetrics(set)
 	r.configurationMetrics(set)
 	g := set.Group(func(read func()) error {
-		ctx, cancel := context.WithTimeout(context.Background(), lookLimit)
+		ctx, cancel := context.WithTimeout(context.Background(), scrapeTimeout)
 		defer cancel()
 		return r.loop.Inspect(ctx, read)
 	})
@@ -55,7 +55,7 @@ func (r *running) showMetrics() *metrics.Group {
 	return g
 }
 
-func (r *running) loopMetrics(set *metrics.Set) {
+func (r *instance) loopMetrics(set *metrics.Set) {
 	loop := r.loop
 	counts := loop.Counts()
 	set.Counter("paxos_loop_turns_total", "Turns of the loop.", func() float64 { return float64(counts.Turns.Load()) })
@@ -85,7 +85,7 @@ func (r *running) loopMetrics(set *metrics.Set) {
 // memberStates are the states that a member can have in gossip.
 var memberStates = []gossip.State{gossip.Alive, gossip.Suspect, gossip.Dead, gossip.Left}
 
-func (r *running) networkMetrics(set *metrics.Set) {
+func (r *instance) networkMetrics(set *metrics.Set) {
 	hub := r.hub
 	set.Counter("paxos_messages_lost_total",
 		"Messages dropped because a queue was full or the receiver was unknown.",
@@ -107,15 +107,15 @@ func (r *running) networkMetrics(set *metrics.Set) {
 		}
 	})
 	if r.role.Proposer == nil && r.role.Session == nil {
-		set.Gauge("paxos_leader_known", leaderKnown, func() float64 { return metrics.Bool(r.leaderHint() != "") })
+		set.Gauge("paxos_leader_known", leaderKnownHelp, func() float64 { return metrics.Bool(r.leaderHint() != "") })
 	}
 }
 
 // configurationMetrics registers the metrics of the newest configuration that the node knows.
-func (r *running) configurationMetrics(set *metrics.Set) {
-	gauge := func(name, help string, of func(*paxos.Configuration) float64) {
+func (r *instance) configurationMetrics(set *metrics.Set) {
+	gauge := func(name, help string, value func(*paxos.Configuration) float64) {
 		set.Gauge(name, help, func() float64 {
-			return of(cmp.Or(r.loop.Configuration(), r.settings.Seeds().Unformed()))
+			return value(cmp.Or(r.loop.Configuration(), r.settings.Seeds().Unformed()))
 		})
 	}
 	gauge("paxos_configuration_number",
@@ -125,7 +125,7 @@ func (r *running) configurationMetrics(set *metrics.Set) {
 		func(c *paxos.Configuration) float64 { return metrics.Bool(c.Complete()) })
 }
 
-func (r *running) securityMetrics(set *metrics.Set) {
+func (r *instance) securityMetrics(set *metrics.Set) {
 	set.Gauge("paxos_certificate_left_seconds",
 		"Time until this node's certificate, its authority, or the etcd port's certificate expires. +Inf without TLS.",
 		func() float64 { return min(secondsLeft(r.hub.Dialer.Identity), secondsLeft(r.service.Identity())) })
@@ -133,10 +133,10 @@ func (r *running) securityMetrics(set *metrics.Set) {
 		"Time left for the ten callers whose certificates expire first.", "caller", r.emitCallers)
 }
 
-// shownCallers bounds the series of paxos_caller_certificate_left_seconds.
-const shownCallers = 10
+// maxCallerSeries bounds the series of paxos_caller_certificate_left_seconds.
+const maxCallerSeries = 10
 
-func (r *running) emitCallers(emit metrics.Emit) {
+func (r *instance) emitCallers(emit metrics.Emit) {
 	callers := append(r.hub.Dialer.Identity.Callers(), r.service.Identity().Callers()...)
 	if len(callers) == 0 {
 		emit("none", math.Inf(1))
@@ -146,7 +146,7 @@ func (r *running) emitCallers(emit metrics.Emit) {
 	})
 	shown := map[string]bool{}
 	for _, c := range callers {
-		if !shown[c.Name] && len(shown) < shownCallers {
+		if !shown[c.Name] && len(shown) < maxCallerSeries {
 			shown[c.Name] = true
 			emit(c.Name, time.Until(c.Ends).Seconds())
 		}
@@ -160,20 +160,20 @@ func secondsLeft(identity *tlsnet.Identity) float64 {
 	return time.Until(identity.Ends()).Seconds()
 }
 
-const leaderKnown = "1 if this node knows the leader. A proposer learns it from the acceptors, other nodes from " +
+const leaderKnownHelp = "1 if this node knows the leader. A proposer learns it from the acceptors, other nodes from " +
 	"gossip or the last reply."
 
-func (r *running) leaderHint() paxos.NodeID {
+func (r *instance) leaderHint() paxos.NodeID {
 	if r.gossip == nil {
 		return ""
 	}
 	return r.gossip.Leader().Leader
 }
 
-const diskFull = "1 while the node counts as failed for lack of room: an acceptor from 90 % until below 85 %, " +
+const diskFullHelp = "1 while the node counts as failed for lack of room: an acceptor from 90 % until below 85 %, " +
 	"a learner while no snapshot fits."
 
-func (r *running) journalMetrics(set *metrics.Set) {
+func (r *instance) journalMetrics(set *metrics.Set) {
 	counts, disk := r.loop.Counts(), r.disk
 	set.Counter("paxos_records_kept_total", "Records made durable.", func() float64 { return float64(counts.Records.Load()) })
 	set.Counter("paxos_journal_written_bytes_total", "Bytes written to the journal, framing included.", func() float64 { return float64(disk.Stats().WrittenBytes) })
@@ -183,14 +183,14 @@ func (r *running) journalMetrics(set *metrics.Set) {
 	set.Gauge("paxos_disk_limit_bytes", "Bytes that the journal may have; 0 is no limit.", func() float64 { return float64(r.settings.DiskLimit) })
 	set.Gauge("paxos_disk_used_ratio", "How full the disk is, from 0 to 1: the journal against its limit, or the "+
 		"file system, whichever is fuller.", r.space.ratio)
-	set.Gauge("paxos_disk_full", diskFull, func() float64 { return metrics.Bool(r.space.full.Load()) })
+	set.Gauge("paxos_disk_full", diskFullHelp, func() float64 { return metrics.Bool(r.space.full.Load()) })
 }
 
-func (r *running) snapshotMetrics(set *metrics.Set) {
+func (r *instance) snapshotMetrics(set *metrics.Set) {
 	stats := r.learner.disk.Keeper.Stats
 	set.Gauge("paxos_disk_bytes", "Bytes of this node on its disk.", func() float64 { return float64(stats().DiskBytes) })
-	set.Gauge("paxos_disk_full", diskFull, func() float64 {
-		d := r.showDisk()
+	set.Gauge("paxos_disk_full", diskFullHelp, func() float64 {
+		d := r.diskStatus()
 		return metrics.Bool(d != nil && d.Full)
 	})
 	set.Gauge("paxos_snapshot_slot", "Slot of the last snapshot on disk, 0 for none.", func() float64 { return float64(stats().Last) })
@@ -210,14 +210,14 @@ func (r *running) snapshotMetrics(set *metrics.Set) {
 		func() float64 { return float64(stats().PartsDropped) })
 	counts := r.loop.Counts()
 	set.Counter("paxos_catch_up_pulls_total",
-		"Requests to other learners and to acceptors for missing slots.", sent(counts, paxos.KindCatchUp))
+		"Requests to other learners and to acceptors for missing slots.", sentCounter(counts, paxos.KindCatchUp))
 }
 
-func sent(counts *node.Counts, kind paxos.Kind) func() float64 {
+func sentCounter(counts *node.Counts, kind paxos.Kind) func() float64 {
 	return func() float64 { return float64(counts.SentOf[kind].Load()) }
 }
 
-func (r *running) archiveMetrics(g *metrics.Group) {
+func (r *instance) archiveMetrics(g *metrics.Group) {
 	g.Gauges("paxos_archive_age_seconds", "The continuous backup in this place can restore all writes that are older.",
 		"place", func(emit metrics.Emit) {
 			for _, a := range r.role.Archives.Watched() {

@@ -12,12 +12,12 @@ import (
 	"paxos/paxos"
 )
 
-// measured has the metrics that are recorded as things happen: in the loop, from the events of each turn, in the
+// nodeMeter holds the metrics that are recorded as things happen: in the loop, from the events of each turn, in the
 // journal and in the HTTP server. Recording formats and allocates nothing.
-type measured struct {
+type nodeMeter struct {
 	set      *metrics.Set
 	turns    *metrics.Histogram
-	watch    eventMeter // nil for none
+	events   eventMeter // nil for none
 	syncTook *metrics.Histogram
 	syncSize *metrics.Histogram
 	server   httpio.Measures
@@ -30,19 +30,20 @@ type eventMeter interface {
 	event(at time.Time, e *paxos.Event)
 }
 
-func (m *measured) Turned(at time.Time, items int, events []paxos.Event) {
-	if items > 0 { // else it was a tick
+func (m *nodeMeter) Turned(at time.Time, items int, events []paxos.Event) {
+	if items > 0 { // a turn without items is only a tick
 		m.turns.Observe(items)
 	}
-	if m.watch == nil {
+	if m.events == nil {
 		return
 	}
 	for i := range events {
-		m.watch.event(at, &events[i])
+		m.events.event(at, &events[i])
 	}
 }
 
-func (m *measured) synced() func(records int, took time.Duration) {
+// syncObserver returns the callback with which the journal reports each sync.
+func (m *nodeMeter) syncObserver() func(records int, took time.Duration) {
 	return func(records int, took time.Duration) {
 		m.syncTook.Took(took)
 		m.syncSize.Observe(records)
@@ -52,9 +53,9 @@ func (m *measured) synced() func(records int, took time.Duration) {
 	}
 }
 
-func measure(s *config.Settings, newSet func(node, role string) *metrics.Set) *measured {
+func newNodeMeter(s *config.Settings, newSet func(node, role string) *metrics.Set) *nodeMeter {
 	set := newSet(string(s.ID), string(s.Role))
-	m := &measured{set: set, turns: set.Histogram("paxos_turn_messages", "Messages and queries handled, synced and "+
+	m := &nodeMeter{set: set, turns: set.Histogram("paxos_turn_messages", "Messages and queries handled, synced and "+
 		"sent in one turn of the loop. Bundled commands count as one.", metrics.Many)}
 	m.server.Requests = set.Requests("paxos_http_requests_total",
 		"Requests by route (none if unknown) and status class; streams between nodes (1xx) count when they end.",
@@ -67,64 +68,64 @@ func measure(s *config.Settings, newSet func(node, role string) *metrics.Set) *m
 		"cause", tlsnet.Causes[:]...))
 	switch s.Role {
 	case paxos.ProposerRole:
-		m.watch = measureLeading(set)
+		m.events = newProposerMeter(set)
 	case paxos.AcceptorRole:
-		m.watch = measureVoting(set)
+		m.events = newAcceptorMeter(set)
 		m.syncTook = set.Histogram("paxos_journal_sync_seconds", "How long it took to write a batch to the journal and to make it durable (fsync).", metrics.Quick)
 		m.syncSize = set.Histogram("paxos_journal_sync_records", "Records that share one sync.", metrics.Many)
 	case paxos.LearnerRole:
-		m.watch = measureLearning(set)
+		m.events = newLearnerMeter(set)
 		m.server.Read = set.Histogram("paxos_quorum_read_seconds", "How long answered linearizable reads waited for "+
 			"the acceptors and for their slot to be applied.", metrics.Slow)
 		outcomes := set.Counts("paxos_quorum_reads_total", "Linearizable reads by outcome: answered, or refused (no "+
 			"quorum, slot not applied in time, reader gone).", "outcome", "answered", "refused")
 		m.server.ReadAnswered, m.server.ReadRefused = outcomes[0], outcomes[1]
 	case paxos.ClientRole:
-		m.watch = measureSending(set)
+		m.events = newClientMeter(set)
 	}
 	return m
 }
 
-// byReason has a counter for each reason that was passed to countReasons, and nil for the others.
-type byReason [paxos.UnknownConfiguration + 1]*metrics.Count
+// reasonCounters has a counter for each reason that was passed to countReasons, and nil for the others.
+type reasonCounters [paxos.UnknownConfiguration + 1]*metrics.Count
 
-func countReasons(set *metrics.Set, name, help string, reasons ...paxos.Reason) (list byReason) {
-	words := make([]string, len(reasons))
+func countReasons(set *metrics.Set, name, help string, reasons ...paxos.Reason) (list reasonCounters) {
+	labels := make([]string, len(reasons))
 	for i, r := range reasons {
-		words[i] = r.String()
+		labels[i] = r.String()
 	}
-	for i, c := range set.Counts(name, help, "reason", words...) {
+	for i, c := range set.Counts(name, help, "reason", labels...) {
 		list[reasons[i]] = c
 	}
 	return list
 }
 
-// leading measures a proposer.
-type leading struct {
-	stood, won     *metrics.Count
-	down, refused  byReason
-	phase1, phase2 *metrics.Histogram
-	commands       *metrics.Histogram
+// proposerMeter measures a proposer.
+type proposerMeter struct {
+	campaigns, won       *metrics.Count
+	steppedDown, refused reasonCounters
+	phase1, phase2       *metrics.Histogram
+	commands             *metrics.Histogram
 
-	campaign time.Time
-	slots    [flightSlots]proposed // by slot, modulo their number
+	campaignStart time.Time
+	slots         [flightSlots]slotStart // indexed by slot modulo flightSlots
 }
 
 // flightSlots exceeds the number of slots that a leader proposes before the first is chosen: config.Settings.Window,
 // plus the slots that it proposes again.
 const flightSlots = 2048
 
-// proposed records when the first Accept for a slot was sent during this leadership.
-type proposed struct {
+// slotStart records when the first Accept for a slot was sent during this leadership.
+type slotStart struct {
 	slot paxos.Slot
 	at   time.Time
 }
 
-func measureLeading(set *metrics.Set) *leading {
-	return &leading{
-		stood: set.Count("paxos_elections_stood_total", "Campaigns started by sending Prepare with a new ballot."),
-		won:   set.Count("paxos_elections_won_total", "Elections that it won."),
-		down: countReasons(set, "paxos_stepped_down_total",
+func newProposerMeter(set *metrics.Set) *proposerMeter {
+	return &proposerMeter{
+		campaigns: set.Count("paxos_elections_stood_total", "Campaigns started by sending Prepare with a new ballot."),
+		won:       set.Count("paxos_elections_won_total", "Elections that it won."),
+		steppedDown: countReasons(set, "paxos_stepped_down_total",
 			"Times it stopped campaigning or leading, by reason; preempted means another proposer's higher ballot.",
 			paxos.Preempted, paxos.NoQuorum, paxos.TooFar, paxos.Stopping),
 		refused: countReasons(set, "paxos_commands_refused_total", "Commands that it refused, by reason.",
@@ -138,23 +139,23 @@ func measureLeading(set *metrics.Set) *leading {
 	}
 }
 
-func (l *leading) event(at time.Time, e *paxos.Event) {
+func (l *proposerMeter) event(at time.Time, e *paxos.Event) {
 	switch e.Kind {
 	case paxos.EventCampaign:
-		l.stood.Add(1)
-		l.campaign = at
+		l.campaigns.Add(1)
+		l.campaignStart = at
 	case paxos.EventElected:
 		l.won.Add(1)
-		l.phase1.Took(at.Sub(l.campaign))
-		l.slots = [flightSlots]proposed{} // proposals of an earlier leadership do not count
+		l.phase1.Took(at.Sub(l.campaignStart))
+		l.slots = [flightSlots]slotStart{} // proposals of an earlier leadership do not count
 	case paxos.EventSteppedDown:
-		l.down[e.Reason].Add(1)
+		l.steppedDown[e.Reason].Add(1)
 	case paxos.EventRefused:
 		l.refused[e.Reason].Add(e.Count)
 	case paxos.EventAccept:
 		for slot := e.Slot; slot < e.Slot+paxos.Slot(e.Count); slot++ {
 			if p := &l.slots[slot%flightSlots]; p.slot != slot {
-				*p = proposed{slot, at}
+				*p = slotStart{slot, at}
 			}
 		}
 	case paxos.EventChosen:
@@ -165,14 +166,14 @@ func (l *leading) event(at time.Time, e *paxos.Event) {
 	}
 }
 
-// voting measures an acceptor.
-type voting struct {
-	nacks       byReason
+// acceptorMeter measures an acceptor.
+type acceptorMeter struct {
+	nacks       reasonCounters
 	truncations *metrics.Count
 }
 
-func measureVoting(set *metrics.Set) *voting {
-	return &voting{
+func newAcceptorMeter(set *metrics.Set) *acceptorMeter {
+	return &acceptorMeter{
 		nacks: countReasons(set, "paxos_nacks_total", "Refusals by reason: preempted (a duel or an old leader), "+
 			"not-member (it does not vote), two-values (a broken invariant).",
 			paxos.Preempted, paxos.BelowFloor, paxos.TooFar, paxos.NotMember, paxos.TwoValues,
@@ -181,7 +182,7 @@ func measureVoting(set *metrics.Set) *voting {
 	}
 }
 
-func (v *voting) event(_ time.Time, e *paxos.Event) {
+func (v *acceptorMeter) event(_ time.Time, e *paxos.Event) {
 	switch e.Kind {
 	case paxos.EventNack:
 		v.nacks[e.Reason].Add(1)
@@ -190,11 +191,11 @@ func (v *voting) event(_ time.Time, e *paxos.Event) {
 	}
 }
 
-// learningMeter measures a learner.
-type learningMeter struct{ commands, questions, caughtUp *metrics.Count }
+// learnerMeter measures a learner.
+type learnerMeter struct{ commands, questions, caughtUp *metrics.Count }
 
-func measureLearning(set *metrics.Set) *learningMeter {
-	return &learningMeter{
+func newLearnerMeter(set *metrics.Set) *learnerMeter {
+	return &learnerMeter{
 		commands: set.Count("paxos_commands_applied_total", "Commands in applied slots, duplicates included."),
 		questions: set.Count("paxos_quorum_read_questions_total",
 			"Queries to the acceptors for reads; waiting reads share one."),
@@ -202,7 +203,7 @@ func measureLearning(set *metrics.Set) *learningMeter {
 	}
 }
 
-func (l *learningMeter) event(_ time.Time, e *paxos.Event) {
+func (l *learnerMeter) event(_ time.Time, e *paxos.Event) {
 	switch e.Kind {
 	case paxos.EventApplied:
 		l.commands.Add(e.Count)
@@ -213,15 +214,15 @@ func (l *learningMeter) event(_ time.Time, e *paxos.Event) {
 	}
 }
 
-// sending measures a client service.
-type sending struct{ proposed *metrics.Count }
+// clientMeter measures a client service.
+type clientMeter struct{ proposed *metrics.Count }
 
-func measureSending(set *metrics.Set) *sending {
-	return &sending{set.Count("paxos_commands_proposed_total", "Commands sent to proposers, including resends and "+
+func newClientMeter(set *metrics.Set) *clientMeter {
+	return &clientMeter{set.Count("paxos_commands_proposed_total", "Commands sent to proposers, including resends and "+
 		"commands that open sessions. A value far above paxos_sends_total means many resends.")}
 }
 
-func (s *sending) event(_ time.Time, e *paxos.Event) {
+func (s *clientMeter) event(_ time.Time, e *paxos.Event) {
 	if e.Kind == paxos.EventPropose {
 		s.proposed.Add(e.Count)
 	}

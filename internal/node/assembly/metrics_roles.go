@@ -12,18 +12,18 @@ import (
 )
 
 // seconds converts ticks to seconds.
-func (r *running) seconds(ticks int) float64 {
+func (r *instance) seconds(ticks int) float64 {
 	return (time.Duration(ticks) * r.settings.Tick).Seconds()
 }
 
 // The metrics below are read in the loop, all from one status value. Only the loop uses that value, so concurrent
 // scrapes are safe.
 
-func (r *running) proposerMetrics(g *metrics.Group) {
+func (r *instance) proposerMetrics(g *metrics.Group) {
 	p := r.role.Proposer
 	var st proposer.Status
 	g.First(func() { st = p.Status() })
-	g.Gauge("paxos_leader_known", leaderKnown, func() float64 { return metrics.Bool(st.Leader != "") })
+	g.Gauge("paxos_leader_known", leaderKnownHelp, func() float64 { return metrics.Bool(st.Leader != "") })
 	g.Gauge("paxos_leading", "1 while this proposer leads.", func() float64 { return metrics.Bool(st.Leading) })
 	g.Gauge("paxos_ballot_number",
 		"Number of this proposer's last ballot, 0 for none.", func() float64 { return float64(st.Ballot.Number) })
@@ -42,7 +42,7 @@ func (r *running) proposerMetrics(g *metrics.Group) {
 		"How many more acceptors may fail: answering minus needed. The leader counts a full disk as failed. "+
 			"Negative if too few answer for a write.",
 		func() float64 { return float64(st.Tolerated()) })
-	g.Gauge("paxos_acceptors_cloned", cloned, func() float64 {
+	g.Gauge("paxos_acceptors_cloned", clonedHelp, func() float64 {
 		n := 0
 		for _, a := range st.Acceptors {
 			if a.Cloned != "" {
@@ -53,18 +53,18 @@ func (r *running) proposerMetrics(g *metrics.Group) {
 	})
 }
 
-const outside = "1 if this node waits to be added or has left, and the cluster needs no member with its id."
+const outsideHelp = "1 if this node waits to be added or has left, and the cluster needs no member with its id."
 
-const cloned = "Acceptors whose messages this node refuses because their disks were rolled back or copied."
+const clonedHelp = "Acceptors whose messages this node refuses because their disks were rolled back or copied."
 
-func (r *running) acceptorMetrics(g *metrics.Group) {
+func (r *instance) acceptorMetrics(g *metrics.Group) {
 	a := r.role.Acceptor
 	var st acceptor.Status
 	g.First(func() { st = a.Status() })
 	g.Gauge("paxos_voting", "1 if this acceptor votes; if not, /health says why.", func() float64 {
 		return metrics.Bool(st.Standing == paxos.Member && !a.Barred())
 	})
-	g.Gauge("paxos_outside", outside, func() float64 { return metrics.Bool(a.Outside()) })
+	g.Gauge("paxos_outside", outsideHelp, func() float64 { return metrics.Bool(a.Outside()) })
 	g.Gauge("paxos_promise_ballot_number", "Number of the highest ballot that it promised.", func() float64 { return float64(st.Promise.Number) })
 	g.Gauge("paxos_accepted_slots", "Slots whose accepted value it holds: the log that is not truncated yet.", func() float64 { return float64(st.Accepted) })
 	g.Gauge("paxos_accepted_highest_slot", "The highest slot that it accepted a value in.", func() float64 { return float64(st.Highest) })
@@ -76,7 +76,7 @@ func (r *running) acceptorMetrics(g *metrics.Group) {
 		func() float64 { return r.seconds(int(st.Silent)) })
 }
 
-func (r *running) learnerMetrics(g *metrics.Group) {
+func (r *instance) learnerMetrics(g *metrics.Group) {
 	l := r.role.Learner
 	var st learner.Status
 	var missing float64
@@ -99,27 +99,27 @@ func (r *running) learnerMetrics(g *metrics.Group) {
 		})
 	g.Gauge("paxos_braked", "1 while it slows or stops writes, because its disk has not saved the earlier values.",
 		func() float64 { return metrics.Bool(st.Braked) })
-	g.Gauge("paxos_outside", outside, func() float64 { return metrics.Bool(l.Outside()) })
+	g.Gauge("paxos_outside", outsideHelp, func() float64 { return metrics.Bool(l.Outside()) })
 	g.Gauge("paxos_open_slots", "Slots whose votes it counts.", func() float64 { return float64(st.Open) })
 	g.Gauge("paxos_behind_truncated_log",
 		"1 while the slots it needs are truncated: only another learner's snapshot helps.",
 		func() float64 { return metrics.Bool(st.Behind != 0) })
-	g.Gauge("paxos_acceptors_cloned", cloned, func() float64 { return float64(len(st.Clones)) })
+	g.Gauge("paxos_acceptors_cloned", clonedHelp, func() float64 { return float64(len(st.Clones)) })
 	g.Gauge("paxos_quorum_reads_waiting",
 		"Reads that wait for the acceptors to name a slot, or for that slot to be applied.",
 		func() float64 { return float64(st.Reading) })
 }
 
-// reporting is the largest age at which a learner's last report still counts. A learner reports every reportEvery.
-const reporting = 5 * reportEvery
+// maxReportAge is the largest age at which a learner's last report still counts. A learner reports every reportEvery.
+const maxReportAge = 5 * reportEvery
 
-func (r *running) clientMetrics(g *metrics.Group) {
+func (r *instance) clientMetrics(g *metrics.Group) {
 	s := r.role.Session
 	var st session.Status
 	var fates session.Fates
 	var learners []session.LearnerHeard
 	g.First(func() { st, fates, learners = s.Status(), s.Fates(), s.Learners() })
-	g.Gauge("paxos_leader_known", leaderKnown, func() float64 {
+	g.Gauge("paxos_leader_known", leaderKnownHelp, func() float64 {
 		return metrics.Bool(st.Leader != "" || r.leaderHint() != "")
 	})
 	g.Gauge("paxos_session_open", "1 while this client service has an open session: users' commands can be sent.",
@@ -153,7 +153,7 @@ func (r *running) clientMetrics(g *metrics.Group) {
 	g.Gauge("paxos_learners_reporting", "Learners that reported within the last second.", func() float64 {
 		n := 0
 		for _, l := range learners {
-			if time.Duration(l.Silent)*r.settings.Tick <= reporting {
+			if time.Duration(l.Silent)*r.settings.Tick <= maxReportAge {
 				n++
 			}
 		}

@@ -29,36 +29,36 @@ const (
 	requestsLimit = 2 * time.Second
 )
 
-// running is a node that is starting, serving or stopping.
-type running struct {
+// instance is one run of a node, from its start until it stops or restarts.
+type instance struct {
 	Options
-	settings *config.Settings
-	machine  *Machine // nil if the process has one node
-	service  Service
-	lock     wal.Unlocker
-	disk     *node.Disk
-	lives    *node.LivesFile // of an acceptor
-	learner  *learning
-	space    space
-	isolated atomic.Bool // see isIsolated
-	role     routes.Role
-	hub      *transport.Hub
-	loop     *node.Loop
-	measured *measured
-	gossip   *gossip.Gossip
-	earlier  *gossip.Gossip                  // of the node's previous life; nil in the first
-	cluster  atomic.Pointer[paxos.ClusterID] // the role's; nil until it has one
-	book     *book
-	listener net.Listener
-	trace    *audit.Writer // nil unless a test asks for it
-	restarts chan *restart // capacity 1
+	settings       *config.Settings
+	machine        *Machine // nil if the process has one node
+	service        Service
+	lock           wal.Unlocker
+	disk           *node.Disk
+	lives          *node.LivesFile // of an acceptor
+	learner        *learnerParts
+	space          spaceState
+	isolated       atomic.Bool // see isIsolated
+	role           routes.Role
+	hub            *transport.Hub
+	loop           *node.Loop
+	meter          *nodeMeter
+	gossip         *gossip.Gossip
+	previousGossip *gossip.Gossip                  // of the node's previous instance; nil in the first
+	cluster        atomic.Pointer[paxos.ClusterID] // the role's; nil until it has one
+	addresses      *addressBook
+	listener       net.Listener
+	trace          *audit.Writer      // nil unless a test asks for it
+	restarts       chan *restartError // capacity 1
 }
 
-func newRunning(s *config.Settings, o Options) *running {
-	return &running{Options: o, settings: s, restarts: make(chan *restart, 1)}
+func newInstance(s *config.Settings, o Options) *instance {
+	return &instance{Options: o, settings: s, restarts: make(chan *restartError, 1)}
 }
 
-// Run runs a single node until ctx ends, and then returns nil, or until the node must not go on. When it returns, the
+// Run runs a single node. It returns nil when ctx ends, or an error if the node cannot continue. When Run returns, the
 // node's ports and files are closed.
 func Run(ctx context.Context, s *config.Settings, o Options) error {
 	defer o.Network.EndLookups()
@@ -70,7 +70,7 @@ func Run(ctx context.Context, s *config.Settings, o Options) error {
 	}
 	o.budget = budget.New(o.Limits, s.Role == paxos.LearnerRole)
 	o.serving = new(atomic.Pointer[routes.Server])
-	stop, err := o.besideNodes(s, routes.Probes{Node: o.serving.Load})
+	stop, err := o.startProcessTasks(s, routes.Probes{Node: o.serving.Load})
 	if err != nil {
 		return err
 	}
@@ -81,17 +81,17 @@ func Run(ctx context.Context, s *config.Settings, o Options) error {
 	return runNode(ctx, s, o, nil)
 }
 
-// runNode runs a node, and starts it anew whenever it asks for that, or after a write has found no room.
+// runNode runs a node. It restarts the node on request, and after a write has failed because the disk is full.
 func runNode(ctx context.Context, s *config.Settings, o Options, m *Machine) error {
-	var earlier *gossip.Gossip
+	var previousGossip *gossip.Gossip
 	for {
-		r := newRunning(s, o)
-		r.machine, r.earlier = m, earlier
+		r := newInstance(s, o)
+		r.machine, r.previousGossip = m, previousGossip
 		err := r.run(ctx)
-		earlier = cmp.Or(r.gossip, earlier)
+		previousGossip = cmp.Or(r.gossip, previousGossip)
 		if o.waitsForRoom(err) {
 			o.awaitRoom(ctx, s, err)
-		} else if _, again := errors.AsType[*restart](err); !again {
+		} else if _, isRestart := errors.AsType[*restartError](err); !isRestart {
 			return o.withCause(err, s.Data)
 		}
 		if ctx.Err() != nil {
@@ -100,14 +100,14 @@ func runNode(ctx context.Context, s *config.Settings, o Options, m *Machine) err
 	}
 }
 
-// run runs one life of the node. A *restart asks for another one.
-func (r *running) run(ctx context.Context) (err error) {
+// run starts the instance, and serves until it stops. A *restartError asks for a new instance.
+func (r *instance) run(ctx context.Context) (err error) {
 	s := r.settings
 	defer r.unlock()
 	defer func() {
 		r.close()
-		if again, ok := errors.AsType[*restart](err); ok {
-			err = cmp.Or(r.prepareRestart(again), err)
+		if restart, ok := errors.AsType[*restartError](err); ok {
+			err = cmp.Or(r.prepareRestart(restart), err)
 		}
 	}()
 	// Open the disk first, so that a second process on it reports the holder of the lock, not an address in use.
@@ -124,8 +124,8 @@ func (r *running) run(ctx context.Context) (err error) {
 	return r.serve(ctx)
 }
 
-// join starts gossip, unless the machine has; from then on others may find this node.
-func (r *running) join(ctx context.Context) (err error) {
+// join starts gossip, or uses the machine's. From then on, other nodes can find this node.
+func (r *instance) join(ctx context.Context) (err error) {
 	s := r.settings
 	if r.machine != nil {
 		r.gossip = r.machine.gossip
@@ -135,18 +135,18 @@ func (r *running) join(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	r.book.use(r.gossip)
+	r.addresses.setGossip(r.gossip)
 	r.noteCluster()
-	// A directory or a fixed address may be another cluster's, and only the seeds can tell.
-	if !r.lineage().IsZero() || len(r.book.fixed) > 0 {
+	// A directory or a fixed address may belong to another cluster, which only the seeds can reveal.
+	if !r.lineage().IsZero() || len(r.addresses.fixed) > 0 {
 		r.gossip.AwaitSeeds()
 	}
 	return nil
 }
 
-// serve runs the parts until one of them ends, then stops the others in order:
-// first no leadership, then no new requests, then the loop, then the streams.
-func (r *running) serve(ctx context.Context) error {
+// serve runs the node's goroutines until ctx ends or one of them fails. Then it shuts down in order: it hands over
+// leadership, stops taking requests, stops the loop, and closes the streams.
+func (r *instance) serve(ctx context.Context) error {
 	life, endLife := context.WithCancel(context.Background())
 	defer endLife()
 	r.connectLives(life)
@@ -156,9 +156,9 @@ func (r *running) serve(ctx context.Context) error {
 	}
 	r.hub.Handle(server.Take)
 	r.hub.OnRaise(func(version paxos.Number) error { return r.raiseDisk(ctx, version) })
-	r.hearOfTheGone()
+	r.watchProposerExits()
 	if r.machine != nil {
-		defer r.machine.enter(r, server)()
+		defer r.machine.register(r, server)()
 	} else if r.serving != nil {
 		r.serving.Store(server)
 		defer r.serving.Store(nil)
@@ -166,31 +166,31 @@ func (r *running) serve(ctx context.Context) error {
 	loopCtx, stopLoop := context.WithCancel(context.Background())
 	defer stopLoop()
 	group, groupCtx := errgroup.WithContext(ctx)
-	group.Go(func() error { return r.ofLearnerAlone(r.keepEvidence(r.loop.Run(loopCtx))) })
+	group.Go(func() error { return r.asLearnerError(r.keepEvidence(r.loop.Run(loopCtx))) })
 	group.Go(func() error { return server.Serve(r.listener) })
-	group.Go(func() error { r.watch(groupCtx); return nil })
+	group.Go(func() error { r.watchGossip(groupCtx); return nil })
 	group.Go(func() error { r.service.Run(groupCtx, server); return nil })
-	group.Go(func() error { return r.keepVersion(groupCtx) })
+	group.Go(func() error { return r.trackVersion(groupCtx) })
 	group.Go(func() error { return r.watchReleases(groupCtx) })
 	group.Go(func() error { return r.followMembers(groupCtx) })
 	group.Go(func() error { return r.awaitRestart(groupCtx) })
 	group.Go(func() error { return r.watchIsolation(groupCtx, server) })
 	group.Go(func() error { return r.logChanges(groupCtx, server) })
-	r.keepCluster(groupCtx, group)
+	r.trackCluster(groupCtx, group)
 	if r.settings.TLS.On() {
-		group.Go(func() error { r.keepRule(groupCtx); return nil })
+		group.Go(func() error { r.persistTLSRule(groupCtx); return nil })
 	}
 	if r.disk != nil {
 		group.Go(func() error { return r.watchSpace(groupCtx) })
 	}
 	if r.learner != nil {
-		group.Go(func() error { return r.ofMachineAlone(r.keepSnapshots(loopCtx)) })
+		group.Go(func() error { return r.keeperError(r.runKeeper(loopCtx)) })
 		group.Go(func() error { r.watchSnapshotRoom(groupCtx); return nil })
 		group.Go(func() error { r.logDisputes(groupCtx); return nil })
 		group.Go(func() error { return r.raiseOldCluster(groupCtx) })
 		group.Go(func() error { return r.bindDisk(groupCtx) })
-		group.Go(func() error { return r.ofLearnerAlone(r.refuseOthers(groupCtx)) })
-		group.Go(func() error { r.tellTime(groupCtx, server.Clock); return nil })
+		group.Go(func() error { return r.asLearnerError(r.refuseForeignCluster(groupCtx)) })
+		group.Go(func() error { r.sendClock(groupCtx, server.Clock); return nil })
 	}
 	group.Go(func() error {
 		<-groupCtx.Done()
@@ -204,7 +204,7 @@ func (r *running) serve(ctx context.Context) error {
 		return nil
 	})
 	err = group.Wait()
-	if _, again := errors.AsType[*restart](err); again {
+	if _, isRestart := errors.AsType[*restartError](err); isRestart {
 		return err
 	}
 	if errors.As(err, new(*learner.MachineError)) || err != nil && !errors.Is(err, context.Canceled) {
@@ -219,7 +219,7 @@ func (r *running) serve(ctx context.Context) error {
 
 // handOver lets a leader finish its open proposals and ask another proposer to campaign (docs/design/protocol.md,
 // Elections).
-func (r *running) handOver() {
+func (r *instance) handOver() {
 	p := r.role.Proposer
 	if p == nil {
 		return
@@ -244,8 +244,8 @@ func (r *running) handOver() {
 	r.hub.Drain(ctx, successor)
 }
 
-// hearOfTheGone tells an acceptor or a client service when nothing listens at a proposer's address any more.
-func (r *running) hearOfTheGone() {
+// watchProposerExits tells an acceptor or a client service when nothing listens at a proposer's address any more.
+func (r *instance) watchProposerExits() {
 	if r.settings.Role != paxos.AcceptorRole && r.settings.Role != paxos.ClientRole {
 		return
 	}
@@ -255,7 +255,7 @@ func (r *running) hearOfTheGone() {
 	})
 }
 
-func (r *running) close() {
+func (r *instance) close() {
 	if r.gossip != nil && r.machine == nil { // a machine's gossip outlives its nodes
 		stopGossip(r.gossip)
 	}
@@ -280,7 +280,7 @@ func (r *running) close() {
 	}
 }
 
-func (r *running) unlock() {
+func (r *instance) unlock() {
 	if r.lock != nil {
 		_ = r.lock.Unlock()
 	}

@@ -22,9 +22,9 @@ import (
 // learnersTimeout is how long a learner may take to report its version.
 const learnersTimeout = time.Second
 
-// raiseOldCluster has the learner raise an old cluster in one slot. It returns when the learner's state is not old.
-// Nodes that are absent count as nodes of this release.
-func (r *running) raiseOldCluster(ctx context.Context) error {
+// raiseOldCluster makes the learner raise the version of an old cluster, in one slot. It returns once the learner's
+// state is no longer old. Absent nodes are assumed to run this release.
+func (r *instance) raiseOldCluster(ctx context.Context) error {
 	// Only a learner that has caught up knows the cluster's version: it may be replaying the first slots of the log.
 	isOld := func() bool { return r.role.Machine.Version() < paxos.OldestVersion }
 	knows := func() bool { return !isOld() || r.role.Learner.Status().CaughtUp }
@@ -34,7 +34,7 @@ func (r *running) raiseOldCluster(ctx context.Context) error {
 		if r.loop.Inspect(ctx, func() { old, empty = isOld(), r.role.Machine.Empty() }) != nil {
 			break
 		} else if !old {
-			return r.lookAtVersion(ctx)
+			return r.syncVersion(ctx)
 		}
 		withdraw := func() {}
 		if isClear, err := watch.Judge(r.askLearners(ctx), time.Now()); err != nil {
@@ -43,7 +43,7 @@ func (r *running) raiseOldCluster(ctx context.Context) error {
 			withdraw = r.learner.raiser.Request(r.firstVersion(empty))
 		}
 		attempt, cancel := context.WithTimeout(ctx, versionEvery)
-		_, _ = r.awaitVersion(attempt, paxos.OldestVersion) // the next round looks again
+		_, _ = r.awaitVersion(attempt, paxos.OldestVersion) // the next iteration checks again
 		cancel()
 		withdraw()
 	}
@@ -52,7 +52,7 @@ func (r *running) raiseOldCluster(ctx context.Context) error {
 
 // firstVersion returns the version to which an old cluster is raised. A cluster without data is new, and gets the
 // newest version that its running nodes read.
-func (r *running) firstVersion(empty bool) paxos.Number {
+func (r *instance) firstVersion(empty bool) paxos.Number {
 	if !empty {
 		return paxos.OldestVersion
 	}
@@ -60,7 +60,7 @@ func (r *running) firstVersion(empty bool) paxos.Number {
 }
 
 // askLearners asks the other learners for their health.
-func (r *running) askLearners(ctx context.Context) (reports []node.LearnerReport) {
+func (r *instance) askLearners(ctx context.Context) (reports []node.LearnerReport) {
 	ctx, cancel := context.WithTimeout(ctx, learnersTimeout)
 	defer cancel()
 	ids := paxos.Union(r.gossip.Of(paxos.LearnerRole), r.settings.Seeds().Learners)
@@ -75,7 +75,7 @@ func (r *running) askLearners(ctx context.Context) (reports []node.LearnerReport
 }
 
 // checkReleases returns an error if an earlier release keeps the cluster old.
-func (r *running) checkReleases(ctx context.Context) error {
+func (r *instance) checkReleases(ctx context.Context) error {
 	var watch node.ReleaseWatch
 	for r.hub.Version() < paxos.OldestVersion {
 		if isClear, err := watch.Judge(r.askLearners(ctx), time.Now()); isClear || err != nil {
@@ -89,7 +89,7 @@ func (r *running) checkReleases(ctx context.Context) error {
 }
 
 // watchReleases repeats checkReleases while the node belongs to an old cluster.
-func (r *running) watchReleases(ctx context.Context) error {
+func (r *instance) watchReleases(ctx context.Context) error {
 	for sleep.For(ctx, versionEvery) && r.hub.Version() < paxos.OldestVersion {
 		if r.lineage().IsZero() {
 			continue
@@ -101,7 +101,7 @@ func (r *running) watchReleases(ctx context.Context) error {
 	return nil
 }
 
-// hasOldDirectories reports whether the nodes of a process have data, and all of it is of an old cluster.
+// hasOldDirectories reports whether the nodes of a process have data, and all of it belongs to an old cluster.
 func (e Environment) hasOldDirectories(nodes ...*config.Settings) (found bool) {
 	for _, s := range nodes {
 		if !s.HasDisk() {
@@ -118,26 +118,26 @@ func (e Environment) hasOldDirectories(nodes ...*config.Settings) (found bool) {
 
 // checkBeforeOpening is checkReleases for a node that has not opened its directory. A refusal then changes nothing.
 func (o Options) checkBeforeOpening(ctx context.Context, s *config.Settings, g *gossip.Gossip) error {
-	r := newRunning(s, o)
+	r := newInstance(s, o)
 	if err := r.buildHub(func() *paxos.Configuration { return nil }); err != nil {
 		return err
 	}
 	defer r.hub.Close()
 	r.gossip = g
-	r.book.use(g)
+	r.addresses.setGossip(g)
 	g.AwaitSeeds()
 	return r.checkReleases(ctx)
 }
 
 // checkSingleNode calls checkBeforeOpening if a single node's directory is old. The node's own gossip starts only after
-// the directory is open, so the check has one of its own.
+// the directory is open, so the check starts a temporary gossip.
 func (o Options) checkSingleNode(ctx context.Context, s *config.Settings) error {
 	if !o.hasOldDirectories(s) {
 		return nil
 	}
-	g, err := o.startGossip(s, newRunning(s, o).gossipOptions(ctx))
+	g, err := o.startGossip(s, newInstance(s, o).gossipOptions(ctx))
 	if err != nil {
-		return nil // the start fails likewise, but first says whether another process has the directory
+		return nil // the real start fails too, but first reports whether another process has locked the directory
 	}
 	defer stopGossip(g)
 	return o.checkBeforeOpening(ctx, s, g)

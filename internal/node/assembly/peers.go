@@ -25,7 +25,7 @@ import (
 const (
 	// peersName is a file in the directory of an acceptor or a learner.
 	peersName = "peers.json"
-	// peersEvery is how often a node compares that file with its configuration. Changes of gossip count at once.
+	// peersEvery is how often a node compares that file with its configuration. A change in gossip also triggers this.
 	peersEvery = time.Second
 )
 
@@ -52,7 +52,7 @@ func (e Environment) ownAddress(ctx context.Context, s *config.Settings) string 
 	return net.JoinHostPort(lowest.String(), port)
 }
 
-// readPeers returns the peersFile of a node, or the zero value if it has none that can be read.
+// readPeers returns the peersFile of a node, or the zero value if the file is missing or unreadable.
 func (e Environment) readPeers(s *config.Settings) (f peersFile, err error) {
 	text, err := wal.ReadFile(e.Disk, filepath.Join(s.Data, peersName))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -72,14 +72,14 @@ func (e Environment) writePeers(s *config.Settings, f peersFile) error {
 	return wal.WriteFile(e.Disk, filepath.Join(s.Data, peersName), append(text, '\n'))
 }
 
-// isMoved reports whether f was written at another address than here. The directory may then be that of another
-// cluster, and its addresses would make this node serve that cluster's data here.
+// isMoved reports whether f was written at an address other than here. The directory may then belong to another
+// cluster, and contacting its addresses would make this node serve that cluster's data at this address.
 func (f peersFile) isMoved(here string) bool { return f.Address != "" && f.Address != here }
 
 func (f peersFile) addresses() []string { return slices.Compact(slices.Sorted(maps.Values(f.Members))) }
 
 // currentMembers returns the addresses of the acceptors and learners that are alive in other processes. It adds the
-// last address of the other nodes that c lists, or of all other nodes in f if c is nil.
+// last known address of each other node that c lists, or of all other nodes in f if c is nil.
 func (f peersFile) currentMembers(c *paxos.Configuration, g *gossip.Gossip) (members map[paxos.NodeID]string,
 	anyAlive bool) {
 	members = map[paxos.NodeID]string{}
@@ -98,8 +98,8 @@ func (f peersFile) currentMembers(c *paxos.Configuration, g *gossip.Gossip) (mem
 }
 
 // rememberPeers keeps the node's peersFile and gossip's remembered addresses current, until ctx ends.
-func (r *running) rememberPeers(ctx context.Context) {
-	stored, _ := r.readPeers(r.settings) // recall has logged the error
+func (r *instance) rememberPeers(ctx context.Context) {
+	stored, _ := r.readPeers(r.settings) // readHints has logged the error
 	here := r.ownAddress(ctx, r.settings)
 	for failing := false; ctx.Err() == nil; {
 		changed := r.gossip.Changed()
@@ -118,7 +118,7 @@ func (r *running) rememberPeers(ctx context.Context) {
 }
 
 // rememberLives keeps an acceptor's node.LivesFile current, and saves it once more when ctx ends.
-func (r *running) rememberLives(ctx context.Context) {
+func (r *instance) rememberLives(ctx context.Context) {
 	for isRunning, isFailing := true, false; isRunning; {
 		isRunning = sleep.For(ctx, tuning.UntilNext(peersEvery))
 		if c := r.configuration(); c != nil {
@@ -132,10 +132,10 @@ func (r *running) rememberLives(ctx context.Context) {
 }
 
 // updatePeers writes the peersFile if it differs from stored, and then updates stored.
-func (r *running) updatePeers(stored *peersFile, here string) error {
+func (r *instance) updatePeers(stored *peersFile, here string) error {
 	s, process := r.settings, r.gossip.Lineage()
 	if own := r.cluster.Load(); own == nil || *own != process.Cluster || r.gossip.AmongStrangers() {
-		return nil // the disk is blank, or belongs to another cluster than its machine or its seeds
+		return nil // the disk is blank, or its cluster differs from that of its machine or its seeds
 	}
 	members, anyAlive := stored.currentMembers(r.configuration(), r.gossip)
 	next := peersFile{Origin: process.Origin, Address: here, Members: members}
@@ -152,7 +152,7 @@ func (r *running) updatePeers(stored *peersFile, here string) error {
 
 // rememberOrigin saves the origin of a node whose disk is blank. If that node crashed just after it has joined a
 // recovered cluster, it would otherwise be a stranger to all nodes that have not joined yet.
-func (r *running) rememberOrigin() error {
+func (r *instance) rememberOrigin() error {
 	origin := r.lineage().Origin
 	if r.cluster.Load() != nil || origin.IsZero() {
 		return nil // rememberPeers does it
@@ -160,9 +160,9 @@ func (r *running) rememberOrigin() error {
 	return r.writePeers(r.settings, peersFile{Origin: origin})
 }
 
-// recall returns what a node's directory says of its cluster and of the addresses of the members, and whether it has
-// moved.
-func (o Options) recall(ctx context.Context, s *config.Settings) (cluster paxos.Lineage, addresses []string,
+// readHints returns the cluster and the members' addresses that are stored in a node's directory. moved reports whether
+// the directory was last used at another address, in which case no addresses are returned.
+func (o Options) readHints(ctx context.Context, s *config.Settings) (cluster paxos.Lineage, addresses []string,
 	moved bool) {
 	f, err := o.readPeers(s)
 	if err != nil {

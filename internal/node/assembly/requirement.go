@@ -58,9 +58,9 @@ func (e Environment) readRule(s *config.Settings) (tlsnet.Rule, error) {
 	return tlsnet.ParseRule(string(text))
 }
 
-// keepRule logs each TLS rule, and saves those that the cluster has agreed on, until ctx ends. The node must have a
-// certificate.
-func (r *running) keepRule(ctx context.Context) {
+// persistTLSRule logs each new TLS rule, and saves the rules that the cluster has agreed on, until ctx ends. The node
+// must have a certificate.
+func (r *instance) persistTLSRule(ctx context.Context) {
 	s := r.settings
 	logged, failing := s.TLS.Require, false
 	for {
@@ -95,13 +95,13 @@ func (r *running) keepRule(ctx context.Context) {
 }
 
 // isOnlyProcess reports whether all members run on this node's machine.
-func (r *running) isOnlyProcess() bool {
+func (r *instance) isOnlyProcess() bool {
 	c := r.configuration()
 	return r.machine != nil && c != nil && !slices.ContainsFunc(slices.Concat(c.Acceptors(), c.Learners),
 		func(id paxos.NodeID) bool { return id.Machine() != r.settings.ID.Machine() })
 }
 
-func (r *running) saveRule(rule tlsnet.Rule) error {
+func (r *instance) saveRule(rule tlsnet.Rule) error {
 	if stored, err := r.readRule(r.settings); !r.settings.HasDisk() || err == nil && stored == rule {
 		return nil
 	}

@@ -16,26 +16,27 @@ import (
 	"paxos/proposer"
 )
 
-// These sizes and times follow from the settings, or are not meant to be tuned.
+// These sizes and times are not meant to be tuned. The Config types of the roles explain the fields that they fill.
 const (
-	pageBytes        = 1 << 20
-	largeBytes       = 32 << 10 // above this size, sending a second copy costs more than waiting for the first
-	besideBytes      = 512      // the same for a learner beside an acceptor: a few times the size of a vote
-	batchBytes       = 1 << 20
-	batchCommands    = 4096
-	waitingCommands  = 2 * pendingCommands // twice what one client service may have pending
-	resendAfter      = 200 * time.Millisecond
-	pullAfter        = 100 * time.Millisecond
-	finishAfter      = 500 * time.Millisecond
-	reportEvery      = 200 * time.Millisecond
-	sendAgainAfter   = 300 * time.Millisecond
-	retryAfter       = 30 * time.Millisecond
-	abandonAfter     = 10 * time.Minute
-	pendingCommands  = 1 << 16
-	touchAfter       = time.Hour // a session that nobody uses for a day of log time ends
-	keptOutcomes     = 4096
-	keptBytes        = 4 << 20
-	freshAfter       = 5 * time.Second // a million keys later, the first of them may be forgotten
+	pageBytes       = 1 << 20
+	largeBytes      = 32 << 10 // above this size, only one acceptor's vote carries the value
+	besideBytes     = 512      // the same limit for a learner on an acceptor's machine: a few times the size of a vote
+	batchBytes      = 1 << 20
+	batchCommands   = 4096
+	waitingCommands = 2 * pendingCommands // twice what one client service may have pending
+	resendAfter     = 200 * time.Millisecond
+	pullAfter       = 100 * time.Millisecond
+	finishAfter     = 500 * time.Millisecond
+	reportEvery     = 200 * time.Millisecond
+	sendAgainAfter  = 300 * time.Millisecond
+	retryAfter      = 30 * time.Millisecond
+	abandonAfter    = 10 * time.Minute
+	pendingCommands = 1 << 16
+	touchAfter      = time.Hour // how often an idle session is renewed; a session unused for a day of log time ends
+	keptOutcomes    = 4096
+	keptBytes       = 4 << 20
+	freshAfter      = 5 * time.Second // how long a command's idempotency key is surely remembered
+	// Surveys and probes are counted per election timeout.
 	surveysPerPeriod = 4
 	probesPerPeriod  = 2
 	truncateSlots    = 1 // learners' snapshots are far apart anyway
@@ -45,7 +46,7 @@ const (
 	valueBytes       = 4 << 20 // of values that an acceptor holds in memory; it reads the others from its journal
 )
 
-func (r *running) makeRole(ctx context.Context) (routes.Role, error) {
+func (r *instance) makeRole(ctx context.Context) (routes.Role, error) {
 	switch r.settings.Role {
 	case paxos.AcceptorRole:
 		return r.makeAcceptor(ctx)
@@ -53,14 +54,14 @@ func (r *running) makeRole(ctx context.Context) (routes.Role, error) {
 		return r.makeProposer(), nil
 	case paxos.LearnerRole:
 		role, err := r.makeLearner(ctx)
-		return role, r.ofLearnerAlone(err)
+		return role, r.asLearnerError(err)
 	case paxos.ClientRole:
 		return r.makeSession(), nil
 	}
 	return routes.Role{}, fmt.Errorf("there is no role %q", r.settings.Role)
 }
 
-func (r *running) makeAcceptor(ctx context.Context) (none routes.Role, _ error) {
+func (r *instance) makeAcceptor(ctx context.Context) (none routes.Role, _ error) {
 	s := r.settings
 	dir, err := r.takeDirectory(ctx)
 	if err != nil {
@@ -89,7 +90,7 @@ func (r *running) makeAcceptor(ctx context.Context) (none routes.Role, _ error) 
 		}
 	}
 	disk, found, err := node.OpenDiskInto(r.Disk, dir, s.ID, wal.Options{SegmentBytes: s.SegmentBytes,
-		AllowUnsafeFS: s.AllowUnsafe, Synced: r.measured.synced(), Torn: r.logTornBatch}, begin)
+		AllowUnsafeFS: s.AllowUnsafe, Synced: r.meter.syncObserver(), Torn: r.logTornBatch}, begin)
 	if err != nil {
 		return none, err
 	}
@@ -107,16 +108,16 @@ func (r *running) makeAcceptor(ctx context.Context) (none routes.Role, _ error) 
 	if why := a.WhyNotVoting(); why != "" {
 		r.Log.Warnf("this acceptor does not vote: %s", why)
 	}
-	return routes.Role{Acceptor: a, Rules: r.Application.Rules(), Starts: disk.Starts, Disk: r.showDisk,
-		Leave: r.leave, Join: r.joinRecovered, BeginBlank: r.beginBlank}, r.refuseFounder(a.Known().Configuration)
+	return routes.Role{Acceptor: a, Rules: r.Application.Rules(), Starts: disk.Starts, Disk: r.diskStatus,
+		Leave: r.leave, Join: r.joinRecovered, BeginBlank: r.beginBlank}, r.checkStillAlone(a.Known().Configuration)
 }
 
 // clusterVersion may be called once the hub exists, which is before the loop runs.
-func (r *running) clusterVersion() paxos.Number { return r.hub.Version() }
+func (r *instance) clusterVersion() paxos.Number { return r.hub.Version() }
 
-func (r *running) link(peer paxos.NodeID) paxos.Link { return r.hub.Link(peer, r.settings.Tick) }
+func (r *instance) link(peer paxos.NodeID) paxos.Link { return r.hub.Link(peer, r.settings.Tick) }
 
-func (r *running) makeProposer() routes.Role {
+func (r *instance) makeProposer() routes.Role {
 	s, rules := r.settings, r.Application.Rules()
 	p := proposer.New(proposer.Config{
 		Node: s.ID, Seeds: s.Seeds(), Start: paxos.StartID(random.ID()), Seed: random.ID(),
@@ -131,7 +132,7 @@ func (r *running) makeProposer() routes.Role {
 	return routes.Role{Proposer: p, Rules: rules}
 }
 
-func (r *running) makeSession() routes.Role {
+func (r *instance) makeSession() routes.Role {
 	s := r.settings
 	var own paxos.NodeID
 	if r.Custom {
@@ -149,7 +150,7 @@ func (r *running) makeSession() routes.Role {
 	return routes.Role{Session: c, Rules: r.Application.Rules()}
 }
 
-func (r *running) logTornBatch(file string, offset int64) {
+func (r *instance) logTornBatch(file string, offset int64) {
 	r.Log.Warnf("the journal ended with an incomplete write, at byte %d of %s, which is now erased. That is normal "+
 		"after a crash or a power failure; otherwise the disk has lost writes", offset, file)
 }

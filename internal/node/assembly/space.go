@@ -17,65 +17,65 @@ import (
 	"paxos/paxos"
 )
 
-// A disk counts as full from fullPercent on, and has room again below roomPercent. It is checked every spaceEvery.
+// A disk counts as full from fullPercent on, until it falls below roomPercent. It is checked every spaceEvery.
 const (
 	fullPercent = 90
 	roomPercent = 85
 	spaceEvery  = 200 * time.Millisecond
 )
 
-// An acceptor needs a fixed amount of room, not a share of the disk, so only the last endBytes of a large file system
-// count. The disk is full when less than a tenth of that is free: 256 MiB, or a tenth of the file system if that is
-// less.
-const endBytes = 2560 << 20
+// An acceptor needs a fixed amount of room, not a share of the disk, so only the last countedBytes of a large file
+// system count. The disk is full when less than a tenth of that is free: 256 MiB, or a tenth of the file system if that
+// is less.
+const countedBytes = 2560 << 20
 
 // A log is truncated early if the disk is earlyPercent full, and the log takes logPercent of it.
 const (
 	earlyPercent = 70
 	logPercent   = 25
-	// usualSegments is the number of segments in a journal that has nothing to truncate: the current segment, the
+	// minSegments is the number of segments in a journal that has nothing to truncate: the current segment, the
 	// previous one and the next one.
-	usualSegments = 3
+	minSegments = 3
 )
 
-// diskEnd is one of the two limits that a journal can reach.
-type diskEnd struct {
-	used, size int64 // in bytes; a size of 0 is unknown, and never counts as full
-	files      bool  // the limit is the file system's; otherwise --disk-limit-bytes
-	hasLearner bool  // a machine's learner keeps its values on the same file system
+// diskLimit is the usage against one of the journal's two limits: --disk-limit-bytes, or the file system's size.
+type diskLimit struct {
+	used, size   int64 // in bytes; a size of 0 is unknown, and never counts as full
+	isFileSystem bool  // false for --disk-limit-bytes
+	hasLearner   bool  // a machine's learner keeps its values on the same file system
 }
 
-func (m diskEnd) percent() float64 { return float64(m.used) / float64(max(m.size, 1)) * 100 }
+func (m diskLimit) percent() float64 { return float64(m.used) / float64(max(m.size, 1)) * 100 }
 
-// nearest returns the nearer of two limits: the journal's own or the file system's.
-func nearest(journal, limit int64, files wal.Space) diskEnd {
-	m := diskEnd{used: journal, size: limit}
-	whole := min(files.Used+files.Free, endBytes)
-	end := diskEnd{used: max(0, whole-files.Free), size: whole, files: true}
-	if whole > 0 && (limit == 0 || end.percent() > m.percent()) {
-		return end
+// nearestLimit returns the limit that is closer to being reached: the journal's own or the file system's.
+func nearestLimit(journal, limit int64, files wal.Space) diskLimit {
+	m := diskLimit{used: journal, size: limit}
+	size := min(files.Used+files.Free, countedBytes)
+	fsLimit := diskLimit{used: max(0, size-files.Free), size: size, isFileSystem: true}
+	if size > 0 && (limit == 0 || fsLimit.percent() > m.percent()) {
+		return fsLimit
 	}
 	return m
 }
 
-// space is what is known of the room on an acceptor's disk.
-type space struct {
+// spaceState is the latest measurement of an acceptor's disk.
+type spaceState struct {
 	full       atomic.Bool
-	used, size atomic.Int64 // as of the last call of judge
-	shown      atomic.Pointer[api.Disk]
-	short      chan struct{} // asks watchSpace to look now
+	used, size atomic.Int64 // as of the last call of update
+	status     atomic.Pointer[api.Disk]
+	checkNow   chan struct{} // makes watchSpace measure at once
 }
 
 // ratio returns the used share of the room, from 0 to 1.
-func (s *space) ratio() float64 { return float64(s.used.Load()) / float64(max(s.size.Load(), 1)) }
+func (s *spaceState) ratio() float64 { return float64(s.used.Load()) / float64(max(s.size.Load(), 1)) }
 
-// judge reports whether the disk is full now. Between roomPercent and fullPercent, the result stays as it was. A disk
-// without room for another segment is always full.
-func (s *space) judge(m diskEnd, last bool) bool {
+// update records a measurement, and reports whether the disk is now full. Between roomPercent and fullPercent, the
+// result does not change. A disk without room for another segment is always full.
+func (s *spaceState) update(m diskLimit, isLastSegment bool) bool {
 	s.used.Store(m.used)
 	s.size.Store(m.size)
 	switch percent := m.percent(); {
-	case last, m.size > 0 && percent >= fullPercent:
+	case isLastSegment, m.size > 0 && percent >= fullPercent:
 		s.full.Store(true)
 	case m.size <= 0 || percent < roomPercent:
 		s.full.Store(false)
@@ -83,26 +83,26 @@ func (s *space) judge(m diskEnd, last bool) bool {
 	return s.full.Load()
 }
 
-// truncatable reports whether the log takes the room, so that learners' snapshots would free some.
-func truncatable(m diskEnd, full bool, journal wal.Stats, segment int64) bool {
-	if journal.DiskBytes <= usualSegments*segment {
+// shouldTruncate reports whether the journal is what fills the disk, so that truncating it early would free room.
+func shouldTruncate(m diskLimit, full bool, journal wal.Stats, segment int64) bool {
+	if journal.DiskBytes <= minSegments*segment {
 		return false
 	}
 	return full || m.percent() >= earlyPercent && float64(journal.DiskBytes) >= float64(m.size)*logPercent/100
 }
 
-// withRoom wraps admit, and refuses what the journal has no room for. A fast disk can fill its last segment between two
-// checks of watchSpace, and a slot that no acceptor has room for would block the deletes behind it. So the last segment
-// is reported at once.
-func (r *running) withRoom(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
-	r.space.short = make(chan struct{}, 1)
+// withSpaceCheck wraps admit, and refuses proposals that do not fit in the journal. A fast disk can fill its last
+// segment between two checks of watchSpace, and a slot that no acceptor has room for would block the deletes behind it.
+// So reaching the last segment triggers a check at once.
+func (r *instance) withSpaceCheck(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
+	r.space.checkNow = make(chan struct{}, 1)
 	return func(e paxos.Envelope) error {
 		if err := admit(e); err != nil {
 			return err
 		}
 		if _, accept := e.Message.(paxos.Accept); accept && !r.space.full.Load() && r.disk.Stats().LastSegment {
 			select {
-			case r.space.short <- struct{}{}:
+			case r.space.checkNow <- struct{}{}:
 			default:
 			}
 		}
@@ -111,38 +111,39 @@ func (r *running) withRoom(admit func(paxos.Envelope) error) func(paxos.Envelope
 }
 
 // keepSpare leaves a reserve for the next start, which a full disk must not prevent.
-func (r *running) keepSpare() { wal.KeepSpare(r.Disk, filepath.Clean(r.settings.Data)) }
+func (r *instance) keepSpare() { wal.KeepSpare(r.Disk, filepath.Clean(r.settings.Data)) }
 
-func (r *running) lookAtSpace() (paxos.DiskSpace, error) {
+// measureSpace measures an acceptor's disk, updates r.space, and returns the report for the acceptor.
+func (r *instance) measureSpace() (paxos.DiskSpace, error) {
 	dir, journal := filepath.Clean(r.settings.Data), r.disk.Stats()
 	files, err := r.Disk.SpaceOf(dir)
 	if err != nil {
 		return paxos.DiskSpace{}, err
 	}
-	m := nearest(journal.DiskBytes, r.settings.DiskLimit, files)
-	last := journal.LastSegment && files != (wal.Space{}) &&
+	m := nearestLimit(journal.DiskBytes, r.settings.DiskLimit, files)
+	isLastSegment := journal.LastSegment && files != (wal.Space{}) &&
 		(files.NoInodes || files.Free < r.settings.SegmentBytes+wal.SpareBytes)
-	m.files = m.files || last
-	full := r.space.judge(m, last)
-	truncate := truncatable(m, full, journal, r.settings.SegmentBytes)
-	shown := roomOf(dir, files.Used, files.Free)
-	shown.Full = full
-	if !m.files {
+	m.isFileSystem = m.isFileSystem || isLastSegment
+	full := r.space.update(m, isLastSegment)
+	truncate := shouldTruncate(m, full, journal, r.settings.SegmentBytes)
+	status := newDiskStatus(dir, files.Used, files.Free)
+	status.Full = full
+	if !m.isFileSystem {
 		free := max(0, m.size-m.used)
-		shown.Used, shown.Size, shown.Free = paxos.Number(m.used), paxos.Number(m.size), paxos.Number(free)
+		status.Used, status.Size, status.Free = paxos.Number(m.used), paxos.Number(m.size), paxos.Number(free)
 	}
 	if full && files.NoInodes {
-		shown.Why = r.whyNoFile(dir)
+		status.Why = r.whyNoFile(dir)
 	} else if full {
 		m.hasLearner = r.machine != nil
-		shown.Why = r.whyFull(m, shown, journal.DiskBytes, truncate)
+		status.Why = r.whyFull(m, status, journal.DiskBytes, truncate)
 	}
-	r.space.shown.Store(shown)
+	r.space.status.Store(status)
 	return paxos.DiskSpace{Full: full, Truncate: truncate, Short: m.size > 0 && m.percent() >= shortPercent}, nil
 }
 
-// roomOf describes a file system by its used and free bytes.
-func roomOf(dir string, used, free int64) *api.Disk {
+// newDiskStatus describes a file system by its used and free bytes.
+func newDiskStatus(dir string, used, free int64) *api.Disk {
 	return &api.Disk{Path: dir, Used: paxos.Number(used), Size: paxos.Number(used + free), Free: paxos.Number(free)}
 }
 
@@ -152,14 +153,14 @@ func (e Environment) whyNoFile(dir string) string {
 		"shows them): remove other programs' files; deleting keys does not help", e.Disk.MountOf(dir), dir)
 }
 
-// withCause adds to an error of a full disk that inodes have run out, if they have.
+// withCause adds an explanation to a disk-full error if the file system has run out of inodes.
 func (e Environment) withCause(err error, dir string) error {
 	if wal.NoSpace(err) {
 		// dir may be missing, so its parents are asked too.
 		for at := filepath.Clean(dir); at != filepath.Dir(at) || at == "."; at = filepath.Dir(at) {
-			if files, unknown := e.Disk.SpaceOf(at); files.NoInodes {
+			if files, statErr := e.Disk.SpaceOf(at); files.NoInodes {
 				return fmt.Errorf("%w: %s", err, e.whyNoFile(at))
-			} else if unknown == nil || at == "." {
+			} else if statErr == nil || at == "." {
 				break
 			}
 		}
@@ -167,17 +168,17 @@ func (e Environment) withCause(err error, dir string) error {
 	return err
 }
 
-// whyFull returns a sentence that says what is full, and the remedy. If the log is short, other files take the room,
-// and deletes free nothing.
-func (e Environment) whyFull(m diskEnd, d *api.Disk, journal int64, truncate bool) string {
+// whyFull returns a sentence that says what is full, and the remedy. If the log is short, other files fill the disk,
+// and deleting keys frees nothing.
+func (e Environment) whyFull(m diskLimit, d *api.Disk, journal int64, truncate bool) string {
 	what := fmt.Sprintf("the journal in %s has %d of the %d bytes that --disk-limit-bytes allows", d.Path, d.Used, d.Size)
-	if m.files {
+	if m.isFileSystem {
 		what = fmt.Sprintf("the file system at %s, which holds %s, "+
 			"has %d of %d bytes free", e.Disk.MountOf(d.Path), d.Path, d.Free, d.Size)
 	}
-	if m.files && !truncate && m.hasLearner {
+	if m.isFileSystem && !truncate && m.hasLearner {
 		return what + ": remove other files, give the machine a larger disk, or delete keys to free its learner's room"
-	} else if m.files && !truncate {
+	} else if m.isFileSystem && !truncate {
 		return fmt.Sprintf("%s, and the journal uses %d bytes: remove other files, "+
 			"or give the acceptor a larger disk; deleting keys does not help", what, journal)
 	}
@@ -186,26 +187,26 @@ func (e Environment) whyFull(m diskEnd, d *api.Disk, journal int64, truncate boo
 }
 
 // watchSpace tells the acceptor whether its disk is full, as soon as that changes.
-func (r *running) watchSpace(ctx context.Context) error {
-	var told paxos.DiskSpace
+func (r *instance) watchSpace(ctx context.Context) error {
+	var reported paxos.DiskSpace
 	spare := false
-	err := everyOr(ctx, spaceEvery, r.space.short, func() error {
+	err := everyOr(ctx, spaceEvery, r.space.checkNow, func() error {
 		if !spare && r.disk.Stats().Segments > 0 { // until then the directory stays blank
 			r.keepSpare()
 			spare = true
 		}
-		now, err := r.lookAtSpace()
-		if err != nil || now == told {
+		now, err := r.measureSpace()
+		if err != nil || now == reported {
 			return err
 		}
-		if now.Full != told.Full {
+		if now.Full != reported.Full {
 			if now.Full {
-				r.Log.Warnf("the disk is full: %s", r.space.shown.Load().Why)
+				r.Log.Warnf("the disk is full: %s", r.space.status.Load().Why)
 			} else {
 				r.Log.Warn("the disk has room again")
 			}
 		}
-		told = now
+		reported = now
 		return r.loop.Submit(ctx, paxos.Envelope{To: r.settings.ID, Message: now})
 	})
 	if errors.Is(err, node.ErrStopped) || ctx.Err() != nil {
@@ -214,11 +215,11 @@ func (r *running) watchSpace(ctx context.Context) error {
 	return err
 }
 
-// A node that lacks room looks for it every roomEvery. One that has stopped starts again after roomLooks even if it
-// finds none, because it can often run on a full disk.
+// A node that lacks room checks its disk every roomEvery. A node that has stopped restarts after maxRoomChecks even if
+// there is still no room, because it can often run on a full disk.
 const (
-	roomEvery = time.Second
-	roomLooks = 30
+	roomEvery     = time.Second
+	maxRoomChecks = 30
 )
 
 // Opener is an Application whose caller waits until all nodes have started. Until then a full disk is an error.
@@ -229,15 +230,15 @@ func (o Options) waitsForRoom(err error) bool {
 	if a, ok := o.Application.(Opener); ok && !a.IsOpen() {
 		return false
 	}
-	// A state machine may have files of its own, and is not called again after an error.
+	// A state machine may have its own files, and must not be called again after it has failed.
 	return wal.NoSpace(err) && !errors.As(err, new(*learner.MachineError))
 }
 
-// awaitRoom returns when a node should start again, after a write has failed with cause. The node has sent nothing
-// that depends on the write, and reads its directory anew, as after a crash.
+// awaitRoom waits until a node should restart, after a write has failed with cause. The node has sent nothing that
+// depends on the write, and rereads its directory, as after a crash.
 func (o Options) awaitRoom(ctx context.Context, s *config.Settings, cause error) {
 	o.Log.Warnf("the disk is full, and the node waits for room: %v", o.withCause(cause, s.Data))
-	for looks := 1; sleep.For(ctx, roomEvery) && looks < roomLooks; looks++ {
+	for checks := 1; sleep.For(ctx, roomEvery) && checks < maxRoomChecks; checks++ {
 		files, err := o.Disk.SpaceOf(s.Data)
 		if err != nil || files == (wal.Space{}) || files.Free >= wal.SpareBytes && !files.NoInodes {
 			return
@@ -249,29 +250,29 @@ func (o Options) awaitRoom(ctx context.Context, s *config.Settings, cause error)
 const learnerSpare = wal.SpareBytes / 4
 
 // watchSnapshotRoom makes the learner retry a snapshot that did not fit, as soon as the disk has more room.
-func (r *running) watchSnapshotRoom(ctx context.Context) {
+func (r *instance) watchSnapshotRoom(ctx context.Context) {
 	_ = every(ctx, roomEvery, func() error {
 		if !r.learner.disk.Keeper.Stats().NoRoom {
 			return nil
 		}
-		if room, err := r.roomIn(r.settings.Data); err != nil || room-learnerSpare < r.learner.tooLittle.Load() {
+		if room, err := r.roomIn(r.settings.Data); err != nil || room-learnerSpare < r.learner.failedRoom.Load() {
 			return nil
 		}
 		return r.loop.Inspect(ctx, r.role.Learner.RetrySnapshot) // fails only if the node stops
 	})
 }
 
-// showDisk returns the node's disk as /health shows it, or nil if the node has none.
-func (r *running) showDisk() *api.Disk {
+// diskStatus returns the node's disk as /health shows it, or nil if the node has none.
+func (r *instance) diskStatus() *api.Disk {
 	if r.learner == nil {
-		return r.space.shown.Load()
+		return r.space.status.Load()
 	}
 	dir := filepath.Clean(r.settings.Data)
 	files, err := r.Disk.SpaceOf(dir)
 	if err != nil {
 		return nil
 	}
-	d := roomOf(dir, files.Used, files.Free)
+	d := newDiskStatus(dir, files.Used, files.Free)
 	if cluster := r.learner.disk.Cluster(); !cluster.IsZero() {
 		d.Cluster = &cluster
 	}

@@ -9,13 +9,14 @@ import (
 )
 
 func TestDiskHasSeparateThresholdsForFullAndNotFull(t *testing.T) {
-	var s space
+	var s spaceState
 	for _, step := range []struct {
 		used, size int64
 		last, full bool
 	}{{0, 100, false, false}, {89, 100, false, false}, {90, 100, false, true}, {100, 100, false, true}, {150, 100, false, true}, {86, 100, false, true},
 		{85, 100, false, true}, {84, 100, false, false}, {89, 100, false, false}, {1 << 62, 1 << 62, false, true}, {5, 0, false, false}, {5, 100, true, true}, {5, 100, false, false}} {
-		if got := s.judge(diskEnd{used: step.used, size: step.size}, step.last); got != step.full || s.full.Load() != step.full {
+		if got := s.update(diskLimit{used: step.used, size: step.size}, step.last); got != step.full ||
+			s.full.Load() != step.full {
 			t.Errorf("%d of %d: full %v", step.used, step.size, got)
 		}
 	}
@@ -37,10 +38,10 @@ func TestADiskIsJudgedByTheRoomThatAnAcceptorNeeds(t *testing.T) {
 		"no limit":                    {91, 0, wal.Space{Used: gib, Free: 94 * gib}, false, true},
 		"nobody tells":                {91, 0, wal.Space{}, false, false},
 	} {
-		var s space
-		m := nearest(c.journal, c.limit, c.files)
-		if full := s.judge(m, false); full != c.full || m.files != c.byFiles {
-			t.Errorf("%s: full %v, by the file system %v: %+v", name, full, m.files, m)
+		var s spaceState
+		m := nearestLimit(c.journal, c.limit, c.files)
+		if full := s.update(m, false); full != c.full || m.isFileSystem != c.byFiles {
+			t.Errorf("%s: full %v, by the file system %v: %+v", name, full, m.isFileSystem, m)
 		}
 	}
 }
@@ -51,7 +52,8 @@ func TestLogIsTruncatedEarlyOnlyIfItFillsTheDisk(t *testing.T) {
 		used, journal int64
 		full, want    bool
 	}{{95, 96, true, true}, {95, 48, true, false}, {75, 96, false, true}, {60, 96, false, false}, {75, 64, false, true}} {
-		if got := truncatable(diskEnd{used: c.used, size: 100}, c.full, wal.Stats{DiskBytes: c.journal}, segment); got != c.want {
+		if got := shouldTruncate(diskLimit{used: c.used, size: 100}, c.full, wal.Stats{DiskBytes: c.journal},
+			segment); got != c.want {
 			t.Errorf("%+v: %v", c, got)
 		}
 	}
@@ -67,7 +69,7 @@ func TestFullDiskIsReportedWithAHint(t *testing.T) {
 		{true, false, "deleting keys does not help", "learners"},
 		{false, true, "check that learners run", "file system"},
 	} {
-		why := OS().whyFull(diskEnd{files: c.files}, d, 7, c.truncate)
+		why := OS().whyFull(diskLimit{isFileSystem: c.files}, d, 7, c.truncate)
 		if !strings.Contains(why, c.says) || strings.Contains(why, c.not) || !strings.Contains(why, d.Path) {
 			t.Errorf("%+v: %s", c, why)
 		}

@@ -8,23 +8,23 @@ import (
 	"paxos/paxos"
 )
 
-// spareSnapshots times --snapshot-bytes is how much log the acceptors keep for the slowest learner, if the state is on
-// disk. They keep as much with a state in memory, so this costs them no more memory or start time.
+// The acceptors keep spareSnapshots times --snapshot-bytes of log for the slowest learner, if the state is on disk.
+// They keep as much for a state in memory, so this costs them no extra memory or start time.
 const spareSnapshots = 2
 
 // shortPercent is how full an acceptor's disk is when the acceptor stops waiting for the slowest learner.
 const shortPercent = 50
 
-// transferLogEvery is the least time between two lines of one kind about a transfer.
+// transferLogEvery is the minimum time between two log lines of the same kind.
 const transferLogEvery = 10 * time.Second
 
-// transferLog tells the operator how the transfer of another learner's state goes.
+// transferLog logs the progress of a state transfer from another learner.
 type transferLog struct {
 	log               *logrus.Entry
-	progress, refusal time.Time // of the last such lines
+	progress, refusal time.Time // when each kind of line was last logged
 }
 
-// note takes each answer of the keeper.
+// note logs the keeper's answer, if the answer concerns a transfer.
 func (t *transferLog) note(answer paxos.Message) {
 	if m, _ := answer.(paxos.OfferSaved); m.Why != "" {
 		t.log.Warnf("another learner needs the state, but it could not be saved for that: %s", m.Why)

@@ -16,18 +16,20 @@ import (
 
 const versionEvery = time.Second
 
-// keepVersion tells the disk and the other nodes which version the cluster has. A learner also raises the version after
-// an upgrade. keepVersion fails if this release does not read the cluster's version.
-func (r *running) keepVersion(ctx context.Context) error {
+// trackVersion calls syncVersion periodically, until ctx ends. It fails if this release cannot read the cluster's
+// version.
+func (r *instance) trackVersion(ctx context.Context) error {
 	for pause := time.Duration(0); sleep.For(ctx, pause); pause = tuning.UntilNext(versionEvery) {
-		if err := r.lookAtVersion(ctx); err != nil {
+		if err := r.syncVersion(ctx); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *running) lookAtVersion(ctx context.Context) error {
+// syncVersion writes the cluster's version to the disk. A learner also passes its version to the other nodes, and
+// checks whether a raise is due after an upgrade.
+func (r *instance) syncVersion(ctx context.Context) error {
 	if err := r.hub.Newer(); err != nil {
 		return err
 	}
@@ -43,7 +45,7 @@ func (r *running) lookAtVersion(ctx context.Context) error {
 }
 
 // versionOnDisk returns the cluster version in the node's directory, or 0. It must be called before the loop runs.
-func (r *running) versionOnDisk() paxos.Number {
+func (r *instance) versionOnDisk() paxos.Number {
 	switch {
 	case r.disk != nil:
 		return r.disk.Version()
@@ -53,27 +55,27 @@ func (r *running) versionOnDisk() paxos.Number {
 	return 0
 }
 
-// raiseDisk makes the cluster's version durable, where there is a disk with room.
-func (r *running) raiseDisk(ctx context.Context, version paxos.Number) (err error) {
+// raiseDisk makes the cluster's version durable, if the node has a disk and the disk has room.
+func (r *instance) raiseDisk(ctx context.Context, version paxos.Number) (err error) {
 	switch {
 	case r.disk != nil:
-		var raised error // the loop may still set it after this function has returned
-		if r.loop.Inspect(ctx, func() { raised = r.disk.Raise(version) }) != nil {
+		var raiseErr error // the loop may still set it after this function has returned
+		if r.loop.Inspect(ctx, func() { raiseErr = r.disk.Raise(version) }) != nil {
 			return nil // the node is stopping
 		}
-		err = raised
+		err = raiseErr
 	case r.learner != nil:
 		err = r.learner.disk.Raise(version)
 	}
 	if wal.NoSpace(err) {
-		return nil // it is tried again
+		return nil // the next syncVersion tries again
 	}
 	return err
 }
 
-// readsOfNodes returns the newest version that each member, proposer and client service reads, or 0 for a node that has
-// no stream to this one. It opens the missing streams, whose handshakes also tell the nodes the cluster's version.
-func (r *running) readsOfNodes() map[paxos.NodeID]paxos.Number {
+// readsOfNodes returns the newest version that each member, proposer and client service can read, or 0 for a node that
+// has no stream to this node. It opens the missing streams, whose handshakes also tell the nodes the cluster's version.
+func (r *instance) readsOfNodes() map[paxos.NodeID]paxos.Number {
 	c := cmp.Or(r.configuration(), r.settings.Seeds().Unformed())
 	found := slices.Concat(r.gossip.Of(paxos.ProposerRole), r.gossip.Of(paxos.ClientRole))
 	stated, reads := r.hub.Reads(), map[paxos.NodeID]paxos.Number{r.settings.ID: paxos.Reads}
@@ -89,7 +91,7 @@ func (r *running) readsOfNodes() map[paxos.NodeID]paxos.Number {
 
 // raiseNow raises the version to the newest that all nodes read, without waiting for --raise-after. If a node does not
 // read the next version, the result names it, and nothing is proposed.
-func (r *running) raiseNow(ctx context.Context) (api.ClusterVersion, error) {
+func (r *instance) raiseNow(ctx context.Context) (api.ClusterVersion, error) {
 	raiser := r.learner.raiser
 	version, err := r.awaitVersion(ctx, paxos.OldestVersion) // see raiseOldCluster
 	if err != nil {
@@ -108,14 +110,14 @@ func (r *running) raiseNow(ctx context.Context) (api.ClusterVersion, error) {
 }
 
 // awaitVersion waits until the learner's state has at least the given version, and returns its version.
-func (r *running) awaitVersion(ctx context.Context, least paxos.Number) (paxos.Number, error) {
+func (r *instance) awaitVersion(ctx context.Context, minimum paxos.Number) (paxos.Number, error) {
 	reached := make(chan paxos.Number, 1)
 	err := r.loop.Await(ctx, func() bool {
 		version := r.role.Machine.Version()
-		if version >= least {
+		if version >= minimum {
 			reached <- version
 		}
-		return version >= least
+		return version >= minimum
 	})
 	if err != nil {
 		return 0, err
