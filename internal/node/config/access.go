@@ -13,7 +13,7 @@ func (s *Settings) IsProtected() bool {
 	return s.TLS.ForNodes() && s.GossipKeyFile != "" && !s.Insecure
 }
 
-// Access returns what these settings make of a new cluster.
+// Access returns the access mode that a new cluster would have with these settings.
 func (s *Settings) Access() access.Mode {
 	isReachable := func(address string) bool {
 		host, _, _ := net.SplitHostPort(address)

@@ -10,10 +10,10 @@ import (
 	"strings"
 )
 
-// addresses completes the addresses that follow from others and checks all of them.
-func (s *Settings) addresses() error {
+// checkAddresses fills in the addresses that default to other addresses, and validates all of them.
+func (s *Settings) checkAddresses() error {
 	for _, address := range []*string{&s.Listen, &s.GossipListen, &s.MetricsListen} {
-		*address = UsualForm(*address, *address) // listening fails if that is the wrong reading
+		*address = UsualForm(*address, *address) // if an ambiguous IPv6 address is split wrongly, listening fails later
 	}
 	s.Advertise = UsualForm(s.Advertise, s.Listen)
 	host, port, err := HostPort("--listen", s.Listen)
@@ -29,10 +29,10 @@ func (s *Settings) addresses() error {
 		}
 	}
 	if s.GossipListen == "" {
-		if port+gossipAbove > 65535 {
+		if port+gossipOffset > 65535 {
 			return fmt.Errorf("--gossip-listen is needed: --listen port %d + 10000 exceeds 65535", port)
 		}
-		s.GossipListen = net.JoinHostPort(host, strconv.Itoa(port+gossipAbove))
+		s.GossipListen = net.JoinHostPort(host, strconv.Itoa(port+gossipOffset))
 	}
 	s.GossipAdvertise = UsualForm(s.GossipAdvertise, s.GossipListen)
 	for _, a := range [][2]string{{"--advertise", s.Advertise}, {"--gossip-listen", s.GossipListen},
@@ -44,14 +44,14 @@ func (s *Settings) addresses() error {
 		if err != nil {
 			return err
 		}
-		if err := withoutZone(a[0], host); err != nil {
+		if err := checkNoZone(a[0], host); err != nil {
 			return err
 		}
 	}
 	if _, port, _ := HostPort("--advertise", s.Advertise); port == 0 {
 		return fmt.Errorf("--advertise: %q has no port that others could use", s.Advertise)
 	}
-	if err := s.seeds(); err != nil {
+	if err := s.checkJoin(); err != nil {
 		return err
 	}
 	if at := slices.IndexFunc(s.Join, isOtherMachine); at >= 0 && s.AdvertisesWildcard() {
@@ -78,9 +78,9 @@ func isOtherMachine(seed string) bool {
 	return host != "localhost" && (err != nil || !ip.IsLoopback() && !ip.IsUnspecified())
 }
 
-// seeds checks --join, whose ports may be missing: gossip looks the names up later,
-// again and again, and would never say more than that nobody answers.
-func (s *Settings) seeds() error {
+// checkJoin validates the seeds in --join, whose ports are optional. Gossip resolves the names later and retries for
+// ever, so it would report a malformed seed only as a node that does not answer.
+func (s *Settings) checkJoin() error {
 	var seeds []string
 	for _, seed := range s.Join {
 		seed = UsualForm(seed, "")
@@ -94,7 +94,7 @@ func (s *Settings) seeds() error {
 		if host == "" {
 			return fmt.Errorf("--join: %q has no host", seed)
 		}
-		if err := cmp.Or(checkHost("--join", host), withoutZone("--join", host)); err != nil {
+		if err := cmp.Or(checkHost("--join", host), checkNoZone("--join", host)); err != nil {
 			return err
 		}
 	}
@@ -113,9 +113,9 @@ func isIP(host string) bool {
 	return err == nil
 }
 
-// UsualForm returns host:port with brackets around an IPv6 address, and around nothing else. A template such as
-// $(POD_IP):6000 cannot know the family. fd00::1:6000 is also an address without a port, so it is split only if listen
-// has the same port.
+// UsualForm returns host:port with brackets around an IPv6 address, and around nothing else. It accepts an IPv6 host
+// without brackets, because a template such as $(POD_IP):6000 cannot know the address family. fd00::1:6000 is also a
+// valid address without a port, so it is split only if listen has the same port.
 func UsualForm(address, listen string) string {
 	if host, port, err := net.SplitHostPort(address); err == nil {
 		return net.JoinHostPort(host, port)
@@ -127,7 +127,7 @@ func UsualForm(address, listen string) string {
 	return address
 }
 
-// HostPort splits and checks the address that a flag gives.
+// HostPort splits and validates the address in a flag.
 func HostPort(flag, address string) (string, int, error) {
 	host, text, err := net.SplitHostPort(address)
 	if err != nil && strings.Contains(address, ":") && isIP(address) {
@@ -144,8 +144,7 @@ func HostPort(flag, address string) (string, int, error) {
 	return host, port, checkHost(flag, host)
 }
 
-// checkHost refuses what is neither an IP address nor a name that DNS can have.
-// "" stands for all addresses.
+// checkHost returns an error unless host is an IP address, a valid DNS name, or "", which means all addresses.
 func checkHost(flag, host string) error {
 	if _, err := netip.ParseAddr(host); err == nil || host == "" {
 		return nil
@@ -164,10 +163,10 @@ func checkHost(flag, host string) error {
 	return nil
 }
 
-// withoutZone refuses an IPv6 address with a zone, such as fe80::1%eth0. Zones are
-// names of this host's interfaces, which mean nothing to others; memberlist reads
-// no address that has one, and listens on all addresses instead.
-func withoutZone(flag, host string) error {
+// checkNoZone refuses an IPv6 address with a zone, such as fe80::1%eth0. A zone names an interface of this host, and
+// means nothing to other hosts. Also, memberlist cannot parse such an address, and would listen on all addresses
+// instead.
+func checkNoZone(flag, host string) error {
 	if ip, err := netip.ParseAddr(host); err == nil && ip.Zone() != "" {
 		return fmt.Errorf("%s: %q has a zone, which only --listen may have: leave %%%s out, or choose another address", flag, host, ip.Zone())
 	}

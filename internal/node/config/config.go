@@ -18,7 +18,7 @@ import (
 	"paxos/paxos"
 )
 
-// Settings of one node. Each field is a flag; see Flags for units and defaults.
+// Settings configures one node. Each field is a flag; see Flags for units and defaults.
 type Settings struct {
 	Role paxos.RoleName
 	ID   paxos.NodeID
@@ -47,12 +47,12 @@ type Settings struct {
 	AllowUnsafe bool
 	HealAfter   time.Duration
 
-	// Of acceptors.
+	// These apply to acceptors.
 	SegmentBytes     int64
 	TruncateLearners int
 	DiskLimit        int64
 
-	// Of learners.
+	// These apply to learners.
 	SnapshotBytes int
 	SnapshotSlots uint64
 	RaiseAfter    time.Duration
@@ -65,7 +65,7 @@ type Settings struct {
 	RequestTimeout time.Duration
 	MaxConnections int
 
-	Tuning []string // what internal/base/tuning adapts
+	Tuning []string // the automatic tunings to enable; see internal/base/tuning
 
 	LogLevel  string
 	LogFormat string
@@ -174,14 +174,14 @@ func (s *Settings) Check() error {
 	if err := paxos.CheckNodeID(s.ID); err != nil {
 		return fmt.Errorf("--id: %w", err)
 	}
-	if err := s.addresses(); err != nil {
+	if err := s.checkAddresses(); err != nil {
 		return err
 	}
 	c := s.Seeds()
 	if err := c.Check(); err != nil {
 		return fmt.Errorf("--acceptors and --learners: %w", err)
 	}
-	if err := s.place(c); err != nil {
+	if err := s.checkID(c); err != nil {
 		return err
 	}
 	if s.HasDisk() && s.Data == "" {
@@ -190,31 +190,31 @@ func (s *Settings) Check() error {
 	if _, err := s.Addresses(); err != nil {
 		return err
 	}
-	if err := s.ranges(); err != nil {
+	if err := s.checkRanges(); err != nil {
 		return err
 	}
-	if err := s.diskRanges(); err != nil {
+	if err := s.checkDiskRanges(); err != nil {
 		return err
 	}
 	return s.checkTLS()
 }
 
-// place checks that the node's id is not listed for another role, because nodes recognise acceptors and learners by id
-// alone. An acceptor or learner that is in neither list waits to be added.
-func (s *Settings) place(c paxos.Seeds) error {
-	votes, learns := c.IsAcceptor(s.ID), slices.Contains(c.Learners, s.ID)
+// checkID checks that the node's id is not listed for another role, because nodes recognise acceptors and learners by
+// id alone. An acceptor or learner that is in neither list waits to be added.
+func (s *Settings) checkID(c paxos.Seeds) error {
+	isAcceptor, isLearner := c.IsAcceptor(s.ID), slices.Contains(c.Learners, s.ID)
 	switch {
 	case strings.HasPrefix(string(s.ID), paxos.LocalPrefix):
 		return fmt.Errorf("--id: %s begins with %s, which is reserved for HTTP callers", s.ID, paxos.LocalPrefix)
-	case s.Role != paxos.AcceptorRole && votes:
+	case s.Role != paxos.AcceptorRole && isAcceptor:
 		return fmt.Errorf("--id: %s is in --acceptors, but this node is a %s", s.ID, s.Role)
-	case s.Role != paxos.LearnerRole && learns:
+	case s.Role != paxos.LearnerRole && isLearner:
 		return fmt.Errorf("--id: %s is in --learners, but this node is a %s", s.ID, s.Role)
 	}
 	return nil
 }
 
-func (s *Settings) ranges() error {
+func (s *Settings) checkRanges() error {
 	switch {
 	case s.Tick < time.Millisecond || s.Tick > time.Second:
 		return fmt.Errorf("--tick: %v is not between 1ms and 1s", s.Tick)
@@ -242,13 +242,13 @@ func (s *Settings) ranges() error {
 
 // These bound a learner's settings.
 const (
-	leastSnapshotBytes = 1 << 10
-	mostSnapshotBytes  = 1 << 40
-	mostSnapshotSlots  = 1 << 40
-	maxRaiseAfter      = 365 * 24 * time.Hour
+	minSnapshotBytes = 1 << 10
+	maxSnapshotBytes = 1 << 40
+	maxSnapshotSlots = 1 << 40
+	maxRaiseAfter    = 365 * 24 * time.Hour
 )
 
-func (s *Settings) diskRanges() error {
+func (s *Settings) checkDiskRanges() error {
 	switch acceptor, learner := s.Role == paxos.AcceptorRole, s.Role == paxos.LearnerRole; {
 	case acceptor && (s.SegmentBytes < 2048 || s.SegmentBytes > 1<<30 || s.SegmentBytes%512 != 0):
 		return fmt.Errorf("--segment-bytes: %d is not a multiple of 512 from 2048 to %d", s.SegmentBytes, 1<<30)
@@ -257,10 +257,11 @@ func (s *Settings) diskRanges() error {
 	case acceptor && s.DiskLimit != 0 && s.DiskLimit < 4*s.SegmentBytes:
 		// A journal always has a segment in use and one prepared.
 		return fmt.Errorf("--disk-limit-bytes: %d is neither 0 nor at least four segments of %d bytes", s.DiskLimit, s.SegmentBytes)
-	case learner && (s.SnapshotBytes < leastSnapshotBytes || s.SnapshotBytes > mostSnapshotBytes):
-		return fmt.Errorf("--snapshot-bytes: %d is not between %d and %d", s.SnapshotBytes, leastSnapshotBytes, int64(mostSnapshotBytes))
-	case learner && (s.SnapshotSlots < 1 || s.SnapshotSlots > mostSnapshotSlots):
-		return fmt.Errorf("--snapshot-slots: %d is not between 1 and %d", s.SnapshotSlots, int64(mostSnapshotSlots))
+	case learner && (s.SnapshotBytes < minSnapshotBytes || s.SnapshotBytes > maxSnapshotBytes):
+		return fmt.Errorf("--snapshot-bytes: %d is not between %d and %d", s.SnapshotBytes, minSnapshotBytes,
+			int64(maxSnapshotBytes))
+	case learner && (s.SnapshotSlots < 1 || s.SnapshotSlots > maxSnapshotSlots):
+		return fmt.Errorf("--snapshot-slots: %d is not between 1 and %d", s.SnapshotSlots, int64(maxSnapshotSlots))
 	case s.LockWait < 0 || s.LockWait > 10*time.Minute:
 		return fmt.Errorf("--lock-wait: %v is not between 0 and 10m", s.LockWait)
 	case learner && (s.RaiseAfter < 0 || s.RaiseAfter > maxRaiseAfter):
@@ -298,7 +299,7 @@ func (s *Settings) Addresses() (map[paxos.NodeID]string, error) {
 		address = UsualForm(address, "")
 		host, _, err := HostPort("--peers", address)
 		if err == nil {
-			err = withoutZone("--peers", host)
+			err = checkNoZone("--peers", host)
 		}
 		if err != nil {
 			return nil, err
@@ -314,6 +315,6 @@ func (s *Settings) Addresses() (map[paxos.NodeID]string, error) {
 // Ticks converts a duration to ticks, and returns at least 1.
 func (s *Settings) Ticks(d time.Duration) int { return max(1, int(d/s.Tick)) }
 
-// TicksUntil returns after how many ticks a duration that begins now has certainly passed. It adds one, because the
-// next tick may come at once.
+// TicksUntil returns the number of ticks after which a duration that begins now has certainly passed. It adds one tick,
+// because the next tick may come at once.
 func (s *Settings) TicksUntil(d time.Duration) int { return 1 + int((d+s.Tick-1)/s.Tick) }

@@ -14,13 +14,14 @@ import (
 // lookupTimeout bounds all lookups of one start.
 const lookupTimeout = 2 * time.Second
 
-// resolve returns the IP address that a listener or gossip takes for host or host:port. It is invalid if there is none.
+// resolve returns the host in address, which is host or host:port, and the IP address that a listener or gossip would
+// use for it. ip is invalid if the host does not resolve.
 func (r *reader) resolve(ctx context.Context, address string) (host string, ip netip.Addr) {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
 		host = strings.Trim(address, "[]")
 	}
-	if ips, err := r.network.Resolve(ctx, host); err == nil { // whoever uses an unknown name reports it
+	if ips, err := r.network.Resolve(ctx, host); err == nil { // an unknown name is reported later, when it is used
 		ip = ips[0]
 	}
 	return host, ip
@@ -32,18 +33,20 @@ func (r *reader) isOwn(ip netip.Addr) bool {
 	return own
 }
 
-// ownAddress reads fd00::1:6000 as host and port if this host has the address fd00::1, and not fd00::1:6000.
+// ownAddress disambiguates an IPv6 address without brackets. It splits fd00::1:6000 into host and port if this host has
+// the address fd00::1, and does not have the address fd00::1:6000.
 func (r *reader) ownAddress(address string) string {
 	host, port := cutPort(address)
 	short, err := netip.ParseAddr(host)
-	if whole, wholeErr := netip.ParseAddr(address); cmp.Or(err, wholeErr) == nil && r.isOwn(short) && !r.isOwn(whole) {
+	if full, fullErr := netip.ParseAddr(address); cmp.Or(err, fullErr) == nil && r.isOwn(short) && !r.isOwn(full) {
 		return net.JoinHostPort(host, port)
 	}
 	return address
 }
 
-// checkLoopback finds a node that tells other hosts to reach it at a loopback address. Debian and Ubuntu cause that:
-// their /etc/hosts gives the host's own name the address 127.0.1.1. flags are those that set another address.
+// checkLoopback warns or fails if a node would advertise a loopback address to other hosts. That happens on Debian and
+// Ubuntu, whose /etc/hosts maps the host's own name to 127.0.1.1. flags names the flags that set another address, for
+// the message.
 func (r *reader) checkLoopback(s *Settings, flags string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
@@ -51,20 +54,20 @@ func (r *reader) checkLoopback(s *Settings, flags string) error {
 	if !own.IsLoopback() {
 		return nil
 	}
-	far := slices.IndexFunc(s.Join, func(seed string) bool {
+	remote := slices.IndexFunc(s.Join, func(seed string) bool {
 		_, ip := r.resolve(ctx, seed)
 		return ip.IsValid() && !r.isOwn(ip)
 	})
-	if isIP(host) || host == "localhost" { // typed on purpose, perhaps for a tunnel
-		if far >= 0 {
-			r.warnf("%s is a loopback address, which the host at %s cannot reach: set %s", host, s.Join[far], flags)
+	if isIP(host) || host == "localhost" { // the user chose loopback, perhaps for a tunnel
+		if remote >= 0 {
+			r.warnf("%s is a loopback address, which the host at %s cannot reach: set %s", host, s.Join[remote], flags)
 		}
 		return nil
 	}
 	cause := fmt.Sprintf("%s resolves to the loopback address %s here, which other hosts cannot reach", host, own)
 	remedy := fmt.Sprintf("give %s its real address in /etc/hosts, or set that address with %s", host, flags)
-	if _, listens := r.resolve(ctx, s.Listen); far >= 0 && listens.IsLoopback() {
-		return fmt.Errorf("%s, and %s is on another host: %s", cause, s.Join[far], remedy)
+	if _, listens := r.resolve(ctx, s.Listen); remote >= 0 && listens.IsLoopback() {
+		return fmt.Errorf("%s, and %s is on another host: %s", cause, s.Join[remote], remedy)
 	}
 	r.warnf("%s: %s", cause, remedy)
 	return nil

@@ -16,12 +16,12 @@ import (
 	"paxos/paxos"
 )
 
-// A client service listens on clientPort unless it is told otherwise. The port of each role is roleStep below that of
-// the next role, and gossip is gossipAbove the port.
+// A client service listens on clientPort by default. The port of each other role is roleStep below that of the next
+// role in paxos.Roles. A gossip port is gossipOffset above its HTTP port.
 const (
-	clientPort  = 6001
-	roleStep    = 1000
-	gossipAbove = 10000
+	clientPort   = 6001
+	roleStep     = 1000
+	gossipOffset = 10000
 )
 
 // heartbeatsPerTimeout is the least number of heartbeats in an election timeout.
@@ -48,18 +48,19 @@ type Machine struct {
 
 	// Check sets these.
 	Nodes []*Settings // in the order of paxos.Roles
-	Host  string      // at which others reach the machine
+	Host  string      // the host at which other machines reach this machine
 	Ports map[paxos.RoleName]uint16
-	// Alone is true if the machine is the whole cluster, and knows of no other.
+	// Alone is true if the machine is the whole cluster, and has no address of another machine.
 	Alone bool
 
 	flags *pflag.FlagSet
 }
 
-// nodeFlags name one node, so a machine lacks them.
+// nodeFlags are the flags that identify a single node. A machine does not have them.
 var nodeFlags = []string{"id", "listen", "advertise"}
 
-// MachineFlags declares the flags of a machine on set: its own, and those of all roles that do not name one node.
+// MachineFlags declares the flags of a machine on set: the machine's own flags, and the flags of all roles except
+// nodeFlags.
 func MachineFlags(set *pflag.FlagSet) *Machine {
 	all := pflag.NewFlagSet("", pflag.ContinueOnError)
 	m := &Machine{Common: Flags(all, ""), flags: set}
@@ -95,35 +96,35 @@ func MachineFlags(set *pflag.FlagSet) *Machine {
 	return m
 }
 
-// place is where a machine runs.
-type place struct {
+// location is the name and address of a machine.
+type location struct {
 	name, host string
 	port       int // of the client service
 }
 
-func (p place) at(port int) string { return net.JoinHostPort(p.host, strconv.Itoa(port)) }
+func (p location) withPort(port int) string { return net.JoinHostPort(p.host, strconv.Itoa(port)) }
 
-// parsePlace reads HOST or HOST:PORT.
-func parsePlace(flag, name, address string) (p place, err error) {
+// parseLocation reads HOST or HOST:PORT.
+func parseLocation(flag, name, address string) (p location, err error) {
 	address = UsualForm(address, "")
-	p = place{name, strings.Trim(address, "[]"), clientPort}
-	if _, _, withPort := net.SplitHostPort(address); withPort == nil {
+	p = location{name, strings.Trim(address, "[]"), clientPort}
+	if _, _, splitErr := net.SplitHostPort(address); splitErr == nil {
 		if p.host, p.port, err = HostPort(flag, address); err != nil {
 			return p, err
 		}
 	}
-	if least, most := 1-portOf(paxos.ProposerRole, 0), 65535-gossipAbove; p.port < least || p.port > most {
+	if lowest, highest := 1-portOf(paxos.ProposerRole, 0), 65535-gossipOffset; p.port < lowest || p.port > highest {
 		return p, fmt.Errorf("%s: the port of %q is not between %d and %d: the other roles listen below it, "+
-			"and gossip above", flag, address, least, most)
+			"and gossip above", flag, address, lowest, highest)
 	}
 	if ip := net.ParseIP(p.host); p.host == "" || ip != nil && ip.IsUnspecified() {
 		return p, fmt.Errorf("%s: others cannot connect to %q; --bind names the host to listen on", flag, address)
 	}
-	return p, cmp.Or(checkHost(flag, p.host), withoutZone(flag, p.host))
+	return p, cmp.Or(checkHost(flag, p.host), checkNoZone(flag, p.host))
 }
 
-// parsePlaces reads --machines.
-func parsePlaces(entries []string) (all []place, err error) {
+// parseLocations reads --machines.
+func parseLocations(entries []string) (all []location, err error) {
 	for _, entry := range entries {
 		name, address, ok := strings.Cut(entry, "=")
 		if name, address = Trim(name), Trim(address); !ok {
@@ -132,7 +133,7 @@ func parsePlaces(entries []string) (all []place, err error) {
 		if err := paxos.CheckMachine(name); err != nil {
 			return nil, fmt.Errorf("--machines: %w", err)
 		}
-		p, err := parsePlace("--machines", name, address)
+		p, err := parseLocation("--machines", name, address)
 		if err != nil {
 			return nil, err
 		}
@@ -140,9 +141,9 @@ func parsePlaces(entries []string) (all []place, err error) {
 			if other.name == name {
 				return nil, fmt.Errorf("--machines: %s is named twice", name)
 			}
-			if other.at(other.port) == p.at(p.port) {
+			if other.withPort(other.port) == p.withPort(p.port) {
 				return nil, fmt.Errorf("--machines: %s and %s have the same address: on one host, give each "+
-					"its own port, such as %s=%s", other.name, name, name, p.at(p.port+1))
+					"its own port, such as %s=%s", other.name, name, name, p.withPort(p.port+1))
 			}
 		}
 		all = append(all, p)
@@ -152,19 +153,19 @@ func parsePlaces(entries []string) (all []place, err error) {
 
 // Endpoints checks a list in the form of --machines, and returns the addresses of its client services.
 func Endpoints(machines []string) (addresses []string, err error) {
-	all, err := parsePlaces(machines)
+	all, err := parseLocations(machines)
 	for _, p := range all {
-		addresses = append(addresses, p.at(p.port))
+		addresses = append(addresses, p.withPort(p.port))
 	}
 	return addresses, err
 }
 
-// places returns this machine's place, and those of --machines.
-func (m *Machine) places() (own place, all []place, err error) {
-	if all, err = parsePlaces(m.Machines); err != nil {
+// locations returns this machine's location, and the locations in --machines.
+func (m *Machine) locations() (own location, all []location, err error) {
+	if all, err = parseLocations(m.Machines); err != nil {
 		return own, nil, err
 	}
-	if i := slices.IndexFunc(all, func(p place) bool { return p.name == m.Name }); i >= 0 {
+	if i := slices.IndexFunc(all, func(p location) bool { return p.name == m.Name }); i >= 0 {
 		own = all[i]
 	}
 	switch {
@@ -175,9 +176,9 @@ func (m *Machine) places() (own place, all []place, err error) {
 	case len(all) == 0 && m.Address == "":
 		err = errors.New("--address is required for a machine that joins without --machines")
 	case m.Address != "":
-		own, err = parsePlace("--address", m.Name, m.Address)
+		own, err = parseLocation("--address", m.Name, m.Address)
 	case own.name != "":
-	case slices.ContainsFunc(all, func(p place) bool { return strings.EqualFold(p.name, m.Name) }):
+	case slices.ContainsFunc(all, func(p location) bool { return strings.EqualFold(p.name, m.Name) }):
 		err = fmt.Errorf("--machine: %s is in --machines only in another letter case: write both alike", m.Name)
 	default:
 		err = fmt.Errorf("--machine: %s is not in --machines (%s); a machine that joins later needs --address",
@@ -186,7 +187,7 @@ func (m *Machine) places() (own place, all []place, err error) {
 	return own, all, err
 }
 
-// Check derives the settings of the machine's nodes, and says what is wrong.
+// Check derives the settings of the machine's nodes, and returns an error for the first invalid setting.
 func (m *Machine) Check() error {
 	if m.Name == "" {
 		return errors.New("--machine is required: this machine's name, such as m1")
@@ -195,7 +196,7 @@ func (m *Machine) Check() error {
 		return fmt.Errorf("--machine: %w", err)
 	}
 	m.Bind = strings.Trim(m.Bind, "[]")
-	own, all, err := m.places()
+	own, all, err := m.locations()
 	if err = cmp.Or(err, m.checkRoles(), checkHost("--bind", m.Bind)); err != nil {
 		return err
 	}
@@ -236,8 +237,8 @@ func (m *Machine) checkRoles() error {
 	return nil
 }
 
-// unknownFounder stands for the first machines of a cluster, at a machine that was not told their names. Seeds that
-// lack the machine itself keep it from creating a cluster.
+// unknownFounder is a placeholder for the first machines of a cluster, at a joining machine that was not given their
+// names. Its seeds then do not list the joining machine, which keeps that machine from creating a cluster.
 const unknownFounder = "first-machine"
 
 // JoinAdvice names the setting that keeps a machine or a replica from creating a cluster by itself.
@@ -249,28 +250,28 @@ func JoinAdvice(isReplica bool) string {
 }
 
 // complete fills in the common settings that follow from --machines.
-func (m *Machine) complete(own place, all []place) error {
+func (m *Machine) complete(own location, all []location) error {
 	c := m.Common
 	m.Alone = len(all) == 1 && all[0].name == m.Name &&
 		len(c.Join)+len(m.JoinAt)+len(c.Acceptors)+len(c.Learners) == 0
 	c.GossipListen = UsualForm(c.GossipListen, c.GossipListen)
-	_, gossipPort, _ := HostPort("--gossip-listen", c.GossipListen) // the node's own check reports a wrong one
+	_, gossipPort, _ := HostPort("--gossip-listen", c.GossipListen) // Settings.Check reports an invalid address
 	for _, address := range m.JoinAt {
-		p, err := parsePlace("Config.Join", "", Trim(address))
+		p, err := parseLocation("Config.Join", "", Trim(address))
 		if err != nil {
 			return err
 		}
-		c.Join = append(c.Join, p.at(cmp.Or(gossipPort, p.port+gossipAbove)))
+		c.Join = append(c.Join, p.withPort(cmp.Or(gossipPort, p.port+gossipOffset)))
 	}
 	if len(all) == 0 {
-		all = []place{{name: unknownFounder}}
+		all = []location{{name: unknownFounder}}
 	}
 	var acceptors, learners []string
 	for _, p := range all {
 		acceptors = append(acceptors, string(paxos.NodeOf(p.name, paxos.AcceptorRole)))
 		learners = append(learners, string(paxos.NodeOf(p.name, paxos.LearnerRole)))
 		if p.name != m.Name && p.host != "" {
-			c.Join = append(c.Join, p.at(cmp.Or(gossipPort, p.port+gossipAbove)))
+			c.Join = append(c.Join, p.withPort(cmp.Or(gossipPort, p.port+gossipOffset)))
 		}
 	}
 	if len(c.Acceptors) == 0 {
@@ -280,22 +281,22 @@ func (m *Machine) complete(own place, all []place) error {
 		c.Learners = slices.Sorted(slices.Values(learners))
 	}
 	m.Bind = cmp.Or(m.Bind, own.host)
-	c.GossipListen = cmp.Or(c.GossipListen, place{host: m.Bind}.at(own.port+gossipAbove))
+	c.GossipListen = cmp.Or(c.GossipListen, location{host: m.Bind}.withPort(own.port+gossipOffset))
 	if _, port, err := HostPort("--gossip-listen", c.GossipListen); err == nil {
-		c.GossipAdvertise = cmp.Or(c.GossipAdvertise, own.at(port))
+		c.GossipAdvertise = cmp.Or(c.GossipAdvertise, own.withPort(port))
 	}
 	if !m.flags.Changed("heartbeat") {
-		c.Heartbeat = max(c.Election/heartbeatsPerTimeout, c.Tick) // an idle machine wakes once for each
+		c.Heartbeat = max(c.Election/heartbeatsPerTimeout, c.Tick) // each heartbeat wakes an idle machine
 	}
 	return nil
 }
 
 // node returns the settings of one of the machine's nodes.
-func (m *Machine) node(role paxos.RoleName, own place) *Settings {
+func (m *Machine) node(role paxos.RoleName, own location) *Settings {
 	n := *m.Common
 	port := portOf(role, own.port)
 	n.Role, n.ID, n.Data = role, paxos.NodeOf(m.Name, role), ""
-	n.Listen, n.Advertise = place{host: m.Bind}.at(port), own.at(port)
+	n.Listen, n.Advertise = location{host: m.Bind}.withPort(port), own.withPort(port)
 	if n.HasDisk() && m.Common.Data != "" {
 		n.Data = filepath.Join(m.Common.Data, string(role))
 	}
@@ -305,8 +306,8 @@ func (m *Machine) node(role paxos.RoleName, own place) *Settings {
 	return &n
 }
 
-// FitJournal sets the journal's limit for a state of up to this size, unless --disk-limit-bytes is given. An acceptor
-// keeps the log of up to three snapshots, and each is due after a fourth of the state.
+// FitJournal sets the journal's limit for a state of up to stateBytes, unless --disk-limit-bytes is given. An acceptor
+// keeps the log of up to three snapshot intervals, and an interval is a quarter of the state's size.
 func (m *Machine) FitJournal(stateBytes int64) {
 	for _, n := range m.Nodes {
 		if !m.flags.Changed("disk-limit-bytes") {

@@ -10,7 +10,7 @@ import (
 	"paxos/internal/base/human"
 )
 
-// Input is the text of one setting, as a flag or a variable gave it.
+// Input is the raw text of one setting, from a flag or an environment variable.
 type Input struct {
 	Source string // the flag with its dashes, or the variable
 	Text   string
@@ -24,7 +24,7 @@ func InputOf(flag, text string, given bool) Input {
 	return Input{EnvName(flag), os.Getenv(EnvName(flag))}
 }
 
-// Value returns the text without what surrounds it. Only a variable can have a comment.
+// Value returns the text without surrounding blanks and quotes. For a variable, it also removes a trailing comment.
 func (in Input) Value() string {
 	if strings.HasPrefix(in.Source, "--") {
 		return Trim(in.Text)
@@ -32,7 +32,7 @@ func (in Input) Value() string {
 	return trimVariable(in.Text)
 }
 
-// path returns Value, with the home directory for a leading ~, which no shell expands in an env file.
+// path returns Value with a leading ~ replaced by the home directory, because no shell expands it in an env file.
 func (in Input) path() string {
 	value := in.Value()
 	if home, err := os.UserHomeDir(); err == nil && strings.HasPrefix(value, "~/") {
@@ -41,10 +41,10 @@ func (in Input) path() string {
 	return value
 }
 
-// File returns the name of a file. The exact text wins if only that file exists.
+// File returns the cleaned text as a file name. It returns the raw text if only a file with that exact name exists.
 func (in Input) File() string {
-	if meant := in.path(); exists(meant) || !exists(in.Text) {
-		return meant
+	if cleaned := in.path(); exists(cleaned) || !exists(in.Text) {
+		return cleaned
 	}
 	return in.Text
 }
@@ -54,37 +54,37 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// Directory returns the name of a data directory, and a warning or "". Older releases took the text as it came, so a
-// store may be in a directory whose name ends with a CR. Directory never returns an empty directory beside such a
-// store, and does not choose between two stores.
+// Directory returns the name of a data directory, and a warning or "". Older releases used the raw text, so existing
+// data may be in a directory whose name ends with a carriage return. Directory never returns an empty directory if such
+// a directory has data, and returns an error if both have data.
 func (in Input) Directory() (dir, warning string, err error) {
-	meant := in.path()
-	switch literal := in.Text != meant && hasData(in.Text); {
-	case literal && hasData(meant):
+	cleaned := in.path()
+	switch literal := in.Text != cleaned && hasData(in.Text); {
+	case literal && hasData(cleaned):
 		return "", "", fmt.Errorf("%s: both %q and %q have data, and neither was changed: give the directory that "+
-			"you want a plain name, and set %s to exactly that name", in.Source, in.Text, meant, in.Source)
+			"you want a plain name, and set %s to exactly that name", in.Source, in.Text, cleaned, in.Source)
 	case literal:
 		return in.Text, fmt.Sprintf("%s: using %q, because the data is there and not in %q; rename the directory "+
-			"while nothing runs in it", in.Source, in.Text, meant), nil
-	case meant == "" || hasData(meant):
-		return meant, "", nil
-	case strings.HasPrefix(meant, "$"):
+			"while nothing runs in it", in.Source, in.Text, cleaned), nil
+	case cleaned == "" || hasData(cleaned):
+		return cleaned, "", nil
+	case strings.HasPrefix(cleaned, "$"):
 		return "", "", fmt.Errorf("%s: %q begins with a variable that nothing has expanded: write the path in full",
-			in.Source, meant)
+			in.Source, cleaned)
 	case in.Value() != Trim(in.Text):
 		return "", "", fmt.Errorf("%s: %q may end with a comment: put the comment on its own line, or use the flag "+
 			"for a name with #", in.Source, in.Text)
 	}
-	if twin := misnamedTwin(meant); twin != "" {
+	if misnamed := findMisnamedDir(cleaned); misnamed != "" {
 		return "", "", fmt.Errorf("%s: %q has no data, but %q has; nothing was changed: to use that data, "+
 			"run mv %s/* %s, after creating that directory if it is missing",
-			in.Source, meant, twin, human.Quote(twin), human.Quote(meant+"/"))
+			in.Source, cleaned, misnamed, human.Quote(misnamed), human.Quote(cleaned+"/"))
 	}
-	return meant, "", nil
+	return cleaned, "", nil
 }
 
-// hasData reports whether dir has more than a new volume or home directory has. A store in dir/CR, which is where
-// "dir/" with a CR led, does not count as data of dir.
+// hasData reports whether dir holds more than a new volume or home directory does. It ignores a subdirectory whose name
+// is only a carriage return, which older releases created for the raw text "dir/\r".
 func hasData(dir string) bool {
 	entries, _ := os.ReadDir(dir) // the node reports a directory that it cannot read
 	return slices.ContainsFunc(entries, func(e os.DirEntry) bool {
@@ -92,18 +92,19 @@ func hasData(dir string) bool {
 	})
 }
 
-// misnamedTwin returns a directory with data whose name differs from dir only by what trimVariable removes, or "".
-func misnamedTwin(dir string) string {
-	twins := []string{`"` + dir + `"`, "'" + dir + "'", " " + dir, filepath.Join(dir, "\r")}
+// findMisnamedDir returns a directory with data whose name differs from dir only in the characters that trimVariable
+// removes, or "".
+func findMisnamedDir(dir string) string {
+	candidates := []string{`"` + dir + `"`, "'" + dir + "'", " " + dir, filepath.Join(dir, "\r")}
 	parent, name := filepath.Split(filepath.Clean(dir))
 	siblings, _ := os.ReadDir(filepath.Clean(parent))
 	for _, e := range siblings {
 		if trimVariable(e.Name()) == name {
-			twins = append(twins, parent+e.Name())
+			candidates = append(candidates, parent+e.Name())
 		}
 	}
-	if i := slices.IndexFunc(twins, hasData); i >= 0 {
-		return twins[i]
+	if i := slices.IndexFunc(candidates, hasData); i >= 0 {
+		return candidates[i]
 	}
 	return ""
 }

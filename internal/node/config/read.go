@@ -15,22 +15,22 @@ import (
 	"paxos/paxos"
 )
 
-// How the text of a flag is read depends on what it names.
+// These flags need special parsing.
 var (
 	directoryFlags = []string{"data", "learner-data"}
 	keywordFlags   = []string{"log-level", "log-format", "tls-require", "roles", "tuning"} // in any letter case
 )
 
-// switches are the words for a bool that YAML and systemd have, and Go lacks.
-var switches = map[string]string{"yes": "true", "on": "true", "no": "false", "off": "false"}
+// boolWords are the spellings of a bool that YAML and systemd accept, and Go does not.
+var boolWords = map[string]string{"yes": "true", "on": "true", "no": "false", "off": "false"}
 
-// namesFile is the annotation of the flags of FileVar.
-const namesFile = "file"
+// fileAnnotation marks the flags that FileVar declares.
+const fileAnnotation = "file"
 
 // FileVar declares a flag that names a file. Its text is read by Input.File.
 func FileVar(set *pflag.FlagSet, path *string, name, usage string) {
 	set.StringVar(path, name, "", usage)
-	set.Lookup(name).Annotations = map[string][]string{namesFile: {}}
+	set.Lookup(name).Annotations = map[string][]string{fileAnnotation: {}}
 }
 
 // EnvPrefix begins the name of every variable.
@@ -41,8 +41,8 @@ func EnvName(flag string) string {
 	return EnvPrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-// Read completes the parsed flags from the environment, and checks the result against this host. set must be the one
-// that Flags was given. The warnings are for the log.
+// Read completes the parsed flags from the environment, and checks the result against this host. set must be the set
+// that was passed to Flags. The caller should log the warnings.
 func (s *Settings) Read(set *pflag.FlagSet, n *network.Network) (warnings []string, err error) {
 	r := reader{network: n}
 	if err := r.readFlags(set); err != nil {
@@ -67,7 +67,7 @@ func (m *Machine) Read(set *pflag.FlagSet, n *network.Network) (warnings []strin
 	r.warnOfIgnored("a single node's setting, which a machine ignores: see PAXOS_MACHINE, PAXOS_BIND and "+
 		"PAXOS_ADDRESS", nodeFlags...)
 	if !listGiven && len(m.Machines) == 1 {
-		err = checkListIsWhole(m.Machines[0])
+		err = checkListComplete(m.Machines[0])
 	}
 	if err = cmp.Or(err, m.Check()); err != nil {
 		return r.warnings, err
@@ -100,7 +100,7 @@ func (r *reader) warnf(format string, args ...any) {
 func (r *reader) readFlags(set *pflag.FlagSet) (first error) {
 	set.VisitAll(func(f *pflag.Flag) {
 		_, inEnvironment := os.LookupEnv(EnvName(f.Name))
-		// PAXOS_VERSION, say, may be there for reasons of its own.
+		// A variable such as PAXOS_VERSION may be set for an unrelated purpose.
 		if first == nil && (f.Changed || inEnvironment) && f.Name != "help" && f.Name != "version" {
 			first = r.readFlag(set, f)
 		}
@@ -117,10 +117,10 @@ func (r *reader) readFlag(set *pflag.FlagSet, f *pflag.Flag) error {
 	case f.Value.Type() == "stringSlice":
 		value = in.Text
 	case f.Value.Type() == "bool":
-		value = cmp.Or(switches[strings.ToLower(value)], value)
+		value = cmp.Or(boolWords[strings.ToLower(value)], value)
 	case f.Name == "address":
 		value = r.ownAddress(value)
-	case f.Annotations[namesFile] != nil:
+	case f.Annotations[fileAnnotation] != nil:
 		value = in.File()
 	case slices.Contains(directoryFlags, f.Name):
 		dir, warning, err := in.Directory()
@@ -131,7 +131,7 @@ func (r *reader) readFlag(set *pflag.FlagSet, f *pflag.Flag) error {
 			r.warnf("%s", warning)
 		}
 	case f.Name == "cluster-name" && value != in.Text:
-		// Nodes of the last release gossip under the exact text, so the flag keeps it for an upgrade.
+		// Nodes of the previous release use the raw text as their gossip label. The flag keeps it, to allow an upgrade.
 		if f.Changed {
 			value = in.Text
 		}
@@ -149,7 +149,7 @@ func (r *reader) readFlag(set *pflag.FlagSet, f *pflag.Flag) error {
 
 var errUnit = errors.New("write a number of bytes without a unit, such as 134217728 for 128 MiB")
 
-// ExplainFlag adds the way out to pflag's error about a size. It returns other errors, and nil, unchanged.
+// ExplainFlag adds advice to pflag's error about an invalid size. It returns other errors, and nil, unchanged.
 func ExplainFlag(err error) error {
 	invalid, ok := errors.AsType[*pflag.InvalidValueError](err)
 	if ok && errors.Is(err, strconv.ErrSyntax) && strings.HasSuffix(invalid.GetFlag().Name, "-bytes") {
@@ -158,7 +158,7 @@ func ExplainFlag(err error) error {
 	return err
 }
 
-// warnOfIgnored warns of the variables of flags that this kind of process lacks.
+// warnOfIgnored warns about each variable that is set for one of flags, which this kind of process does not have.
 func (r *reader) warnOfIgnored(why string, flags ...string) {
 	for _, flag := range flags {
 		if Variable(EnvName(flag)) != "" {
@@ -167,15 +167,15 @@ func (r *reader) warnOfIgnored(why string, flags ...string) {
 	}
 }
 
-// checkListIsWhole refuses a PAXOS_MACHINES of one entry if the other entries have become variables. An env file
-// with an entry on each line does that, and the first machine would then initialise itself alone.
-func checkListIsWhole(entry string) error {
+// checkListComplete refuses a PAXOS_MACHINES of one entry if other entries seem to have become separate variables. That
+// happens if an env file has one entry per line, and the first machine would then form a cluster alone.
+func checkListComplete(entry string) error {
 	stem := func(name string) string { return name[:max(len(name)-1, 0)] }
 	first, _, _ := strings.Cut(entry, "=")
 	for _, variable := range os.Environ() {
 		name, value, _ := strings.Cut(variable, "=")
 		name, value = Trim(name), strings.TrimRight(trimVariable(value), `,;"' \`)
-		p, err := parsePlace("", name, value)
+		p, err := parseLocation("", name, value)
 		if err != nil || paxos.CheckMachine(name) != nil || name == first || name == strings.ToUpper(name) {
 			continue
 		}

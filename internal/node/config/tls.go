@@ -9,7 +9,7 @@ import (
 	"paxos/internal/security/tlsnet"
 )
 
-// TLS is what a node needs to speak with certificates. Without files it speaks without.
+// TLS holds a node's TLS settings. If no files are set, the node does not use TLS.
 type TLS struct {
 	tlsnet.Files
 	Require tlsnet.Requirement // this node's flag; "" without files
@@ -30,7 +30,7 @@ func (t *TLS) flags(set *pflag.FlagSet) {
 // On reports whether the node has a certificate.
 func (t *TLS) On() bool { return t.Certificate != "" }
 
-// Enforced returns the requirement that holds now: the cluster's, which is at least Require.
+// Enforced returns the requirement now in force: the cluster's, which is at least Require.
 func (t *TLS) Enforced() tlsnet.Requirement {
 	if t.Policy == nil {
 		return t.Require
@@ -41,13 +41,13 @@ func (t *TLS) Enforced() tlsnet.Requirement {
 // ForNodes reports whether nodes and operators need certificates.
 func (t *TLS) ForNodes() bool { return t.On() && t.Enforced() != tlsnet.RequireNone }
 
-// ForAll reports whether nobody may come without TLS.
+// ForAll reports whether all callers must use TLS.
 func (t *TLS) ForAll() bool { return t.On() && t.Enforced().Exceeds(tlsnet.RequireNodes) }
 
-// NeedsCertificate reports whether only callers with a certificate get keys.
+// NeedsCertificate reports whether only callers with a certificate may access the store's keys.
 func (t *TLS) NeedsCertificate() bool { return t.On() && t.Enforced() == tlsnet.RequireCertificates }
 
-// Owner is whom this node's certificate must name.
+// Owner returns the identity that this node's certificate must name.
 func (s *Settings) Owner() tlsnet.Owner {
 	return tlsnet.Owner{Node: certs.Node{Role: s.Role, ID: s.ID}, Cluster: s.Name}
 }
