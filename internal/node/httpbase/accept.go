@@ -17,21 +17,21 @@ import (
 // acceptPause is the time between a failed Accept and the next attempt.
 const acceptPause = 50 * time.Millisecond
 
-// AcceptEach calls take for each connection, in a new goroutine, until ctx ends or l fails for good. It closes l.
-// It passes each error to failed, and tries again after a temporary one, such as a lack of file descriptors.
-func AcceptEach(ctx context.Context, l net.Listener, failed func(error), take func(net.Conn)) error {
+// AcceptEach calls handle for each connection, in a new goroutine, until ctx ends or l fails permanently. It closes l.
+// It passes each error to onError, and retries after a temporary error, such as a lack of file descriptors.
+func AcceptEach(ctx context.Context, l net.Listener, onError func(error), handle func(net.Conn)) error {
 	closeOnce := sync.OnceFunc(func() { _ = l.Close() }) // a second call waits for the first, so the port is free
 	defer closeOnce()
 	defer context.AfterFunc(ctx, closeOnce)()
 	for {
 		raw, err := l.Accept()
 		if err == nil {
-			go take(raw)
+			go handle(raw)
 			continue
 		} else if errors.Is(err, net.ErrClosed) {
 			return nil
 		}
-		failed(err)
+		onError(err)
 		var temporary interface{ Temporary() bool }
 		if !errors.As(err, &temporary) || !temporary.Temporary() {
 			return err
@@ -46,7 +46,7 @@ type Opener struct {
 	FirstBytes int
 	// Timeout limits the wait for these bytes, once before the handshake and once after it.
 	Timeout time.Duration
-	// Secure is tlsnet.Identity.Accept on the terms of a port. It is nil if the node has no certificate.
+	// Secure calls tlsnet.Identity.Accept with the port's TLS terms. It is nil if the node has no certificate.
 	Secure func(raw net.Conn, first []byte) (*tlsnet.Conn, certs.Names, error)
 }
 
@@ -73,10 +73,10 @@ func (o Opener) Open(ctx context.Context, raw net.Conn) (_ *Conn, err error) {
 // Conn is a connection of an Opener.
 type Conn struct {
 	net.Conn
-	TLS   *tlsnet.Conn // nil without TLS
-	Names certs.Names  // of the peer's certificate
-	Held  *budget.Connection
-	First []byte // has been read already; Read returns it again
+	TLS   *tlsnet.Conn       // nil without TLS
+	Names certs.Names        // of the peer's certificate
+	Held  *budget.Connection // the connection's entry in the budget
+	First []byte             // the first bytes, already read; Read returns them again
 }
 
 func (c *Conn) readFirst(timeout time.Duration) error {
@@ -100,7 +100,7 @@ func (c *Conn) Read(b []byte) (int, error) {
 // CloseWrite ends the output. net/http calls it before it closes a connection on which the client still sends.
 func (c *Conn) CloseWrite() error { return closeWrite(c.Conn) }
 
-// Unwrap returns the underlying connection, which lacks First.
+// Unwrap returns the underlying connection, from which First has already been read.
 func (c *Conn) Unwrap() net.Conn { return c.Conn }
 
 func closeWrite(c net.Conn) error {

@@ -38,9 +38,9 @@ func TestAcceptEachRetriesOnlyAfterTemporaryErrors(t *testing.T) {
 }
 
 func TestOpenClosesASilentConnection(t *testing.T) {
-	for patience, want := range map[time.Duration]time.Duration{time.Hour: time.Minute, time.Second: time.Second} {
+	for timeout, want := range map[time.Duration]time.Duration{time.Hour: time.Minute, time.Second: time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
 			server, caller := net.Pipe()
 			begun := time.Now()
@@ -53,7 +53,7 @@ func TestOpenClosesASilentConnection(t *testing.T) {
 	}
 }
 
-// Streams between nodes write to the socket without waiting.
+// Streams between nodes need the underlying socket, to write without waiting.
 func TestOpenKeepsTheFirstBytesAndTheSocket(t *testing.T) {
 	inner, err := net.Listen("tcp", "127.0.0.1:0")
 	testutil.Must(t, err)

@@ -24,21 +24,20 @@ type Guard struct {
 	// tell that its port is published on the loopback of its host.
 	checksAll bool
 
-	names []string // allowed besides the names that no page can have
-	any   bool
+	names     []string // allowed in addition to the names that no public web page can have
+	allowsAny bool
 }
 
-// localSuffixes are not looked up in the public DNS, so no page can have such a name:
-// those of RFC 6761, those of Services in a Kubernetes cluster, and .internal, which
-// ICANN keeps for private use. A container reaches its host's loopback as
-// host.docker.internal.
+// localSuffixes are not looked up in the public DNS, so no public web page can have such a name. They come from RFC
+// 6761 and from Kubernetes Services, and ICANN reserves .internal for private use. A container reaches its host's
+// loopback as host.docker.internal.
 var localSuffixes = []string{".localhost", ".test", ".svc", ".cluster.local", ".internal", ".paxos-gossip"}
 
 // NewGuard returns a guard that allows the names of --hosts, this node, its Services, its machine and its peers.
 func NewGuard(s *config.Settings) *Guard {
 	g := &Guard{checksAll: s.Insecure}
 	add := func(name string) {
-		g.any = g.any || name == "*"
+		g.allowsAny = g.allowsAny || name == "*"
 		g.names = append(g.names, strings.TrimSuffix(name, "."))
 	}
 	for _, name := range s.Hosts {
@@ -57,7 +56,7 @@ func NewGuard(s *config.Settings) *Guard {
 	if name, err := os.Hostname(); err == nil {
 		add(name)
 	}
-	// Other names in the namespace stay foreign, because it may be called like a top-level domain.
+	// Allow only these names in the namespace, because its name may equal a top-level domain, such as dev.
 	if namespace := os.Getenv("POD_NAMESPACE"); namespace != "" {
 		for _, service := range []string{string(s.ID), string(s.Role), "etcd", "consul"} {
 			add(service + "." + namespace)
@@ -66,11 +65,11 @@ func NewGuard(s *config.Settings) *Guard {
 	return g
 }
 
-// allowsHost reports whether a request may name this host, with or without a port. The owner of a public
-// domain can point it to 127.0.0.1 (DNS rebinding), and a browser then treats that owner's pages as ours. Nobody owns
-// an address, or a name without a dot.
+// allowsHost reports whether a request may name this host, with or without a port. The owner of a public domain can
+// point it to 127.0.0.1 (DNS rebinding), and a browser then treats that owner's pages as this node's. IP addresses and
+// names without a dot cannot be abused in this way.
 func (g *Guard) allowsHost(host string) bool {
-	if len(host) == 0 || host[0] == '[' || g.any {
+	if len(host) == 0 || host[0] == '[' || g.allowsAny {
 		return true
 	}
 	if i := strings.LastIndexByte(host, ':'); i >= 0 {
@@ -133,7 +132,7 @@ func refuseBody(r *http.Request) error {
 	return nil
 }
 
-// originOf names the page's site, as far as the browser tells.
+// originOf describes the requesting page's site, from the headers that the browser has sent.
 func originOf(r *http.Request) string {
 	if origin := r.Header.Get("Origin"); origin != "" {
 		return fmt.Sprintf("Origin is %.100q, Host is %.100q", origin, r.Host)

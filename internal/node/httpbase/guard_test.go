@@ -18,7 +18,7 @@ import (
 func TestGuardAllowsOnlyLocalAndConfiguredHosts(t *testing.T) {
 	h := NewGuard(&config.Settings{Listen: "127.0.0.1:6001", Advertise: "Node1.example.com:6001",
 		Peers: []string{"acceptor1=acceptor1.example.com:4001"}, Hosts: []string{"kv.example.com"}})
-	for host, own := range map[string]bool{
+	for host, allowed := range map[string]bool{
 		"": true, "localhost": true, "localhost:6001": true, "LOCALHOST.:6001": true, "a.localhost:1": true,
 		"127.0.0.1:6001": true, "[::1]:6001": true, "0.0.0.0": true,
 		"client1:6000": true, "client1.paxos.svc:6000": true, "client1.paxos.svc.cluster.local": true,
@@ -28,42 +28,43 @@ func TestGuardAllowsOnlyLocalAndConfiguredHosts(t *testing.T) {
 		"site.example": false, "site.example:6001": false, "127.0.0.1.site.example": false,
 		"localhost.site.example:6001": false, "svc.example": false, "x.kv.example.com": false, "example.com": false,
 	} {
-		if h.allowsHost(host) != own {
-			t.Errorf("allowsHost(%q) = %t", host, !own)
+		if h.allowsHost(host) != allowed {
+			t.Errorf("allowsHost(%q) = %t", host, !allowed)
 		}
 	}
 	if any := NewGuard(&config.Settings{Hosts: []string{"*"}}); !any.allowsHost("site.example") {
-		t.Error("* is not any")
+		t.Error("* does not allow every host")
 	}
 }
 
-// hearing collects log lines.
-type hearing struct{ lines []string }
+// logRecorder collects log lines.
+type logRecorder struct{ lines []string }
 
-func (h *hearing) Levels() []logrus.Level { return logrus.AllLevels }
+func (h *logRecorder) Levels() []logrus.Level { return logrus.AllLevels }
 
-func (h *hearing) Fire(e *logrus.Entry) error {
+func (h *logRecorder) Fire(e *logrus.Entry) error {
 	h.lines = append(h.lines, e.Message)
 	return nil
 }
 
 // Each kind of fault has its own limit.
 func TestFaultLogsAreRateLimited(t *testing.T) {
-	log, heard := logrus.New(), &hearing{}
+	log, recorder := logrus.New(), &logRecorder{}
 	log.SetOutput(io.Discard)
-	log.AddHook(heard)
+	log.AddHook(recorder)
 	f := &Faults{Log: logrus.NewEntry(log)}
 	for range 3 {
 		f.AcceptFailed(errors.New("too many open files"))
 		f.Logger().Print("http: panic serving 127.0.0.1:1: as planted\ngoroutine 7")
 	}
-	if len(heard.lines) != 2 || !strings.Contains(heard.lines[0], "too many open files") ||
-		!strings.Contains(heard.lines[1], "as planted") {
-		t.Errorf("the log says %q", heard.lines)
+	if len(recorder.lines) != 2 || !strings.Contains(recorder.lines[0], "too many open files") ||
+		!strings.Contains(recorder.lines[1], "as planted") {
+		t.Errorf("the log says %q", recorder.lines)
 	}
-	f.failed.next = f.failed.next.Add(-faultEvery)
+	f.acceptLog.next = f.acceptLog.next.Add(-faultLogInterval)
 	f.AcceptFailed(errors.New("again"))
-	if last := heard.lines[len(heard.lines)-1]; !strings.Contains(last, "again") || !strings.Contains(last, "2 more") {
+	if last := recorder.lines[len(recorder.lines)-1]; !strings.Contains(last, "again") ||
+		!strings.Contains(last, "2 more") {
 		t.Errorf("the log ends with %q", last)
 	}
 }
@@ -72,10 +73,10 @@ func TestInsecureNodeChecksTheHostOnAllAddresses(t *testing.T) {
 	t.Setenv("POD_NAMESPACE", "dev")
 	for _, insecure := range []bool{false, true} {
 		g := NewGuard(&config.Settings{ID: "client1", Role: "client", Insecure: insecure})
-		for host, own := range map[string]bool{"10.0.0.1:6001": true, "client.dev:6001": true, "client1.dev": true,
+		for host, allowed := range map[string]bool{"10.0.0.1:6001": true, "client.dev:6001": true, "client1.dev": true,
 			"etcd.dev:2379": true, "m-1.paxos-gossip:6000": true, "site.dev:6001": false} {
 			r := httptest.NewRequest(http.MethodGet, "http://"+host+"/kv/k", nil)
-			if err := g.Refuse(r, false); (err == nil) != (own || !insecure) {
+			if err := g.Refuse(r, false); (err == nil) != (allowed || !insecure) {
 				t.Errorf("%s, insecure: %t: %v", host, insecure, err)
 			}
 			if r.Header.Set(api.HeaderProgram, "test"); g.Refuse(r, false) != nil {

@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	// FewBytes bounds the header of a request, and a body that holds no value.
+	// FewBytes bounds the size of a request's header, and of a body that holds no value.
 	FewBytes = 64 << 10
-	// PartBytes is the most that is written under one deadline.
+	// PartBytes is the maximum number of bytes written under one deadline.
 	PartBytes = 64 << 10
 )
 

@@ -10,9 +10,9 @@ import (
 	"paxos/internal/base/budget"
 )
 
-// ConnectionLimits say when a listener takes a connection. Further connections wait. See budget.Port.
+// ConnectionLimits limits the connections that a listener accepts. Further connections wait. See budget.Port.
 type ConnectionLimits struct {
-	Most   int // of this listener
+	Most   int // the maximum number of open connections
 	Budget budget.Budget
 }
 
@@ -22,14 +22,14 @@ type limitedListener struct {
 	net.Listener
 	ConnectionLimits
 	port *budget.Port
-	life context.Context
+	ctx  context.Context
 	stop context.CancelFunc
 }
 
 // LimitConnections returns a listener that keeps within limits.
 func LimitConnections(l net.Listener, limits ConnectionLimits) net.Listener {
-	life, stop := context.WithCancel(context.Background())
-	return &limitedListener{l, limits, limits.Budget.NewPort(limits.Most), life, stop}
+	ctx, stop := context.WithCancel(context.Background())
+	return &limitedListener{l, limits, limits.Budget.NewPort(limits.Most), ctx, stop}
 }
 
 func (l *limitedListener) Accept() (net.Conn, error) {
@@ -38,12 +38,12 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	c := &countedConn{Conn: accepted}
-	if l.port.Admit(l.life, &c.held, accepted.RemoteAddr().String(), func() { _ = c.Close() }) != nil {
+	if l.port.Admit(l.ctx, &c.held, accepted.RemoteAddr().String(), func() { _ = c.Close() }) != nil {
 		_ = c.Close()
 		return nil, net.ErrClosed
 	}
 	if raw, err := c.SyscallConn(); err == nil && l.Budget.Open != nil {
-		_ = raw.Control(limitUnsent) // or the connection is closed already
+		_ = raw.Control(limitUnsent) // fails only if the connection is already closed
 	}
 	return c, nil
 }
@@ -53,7 +53,7 @@ func (l *limitedListener) Close() error {
 	return l.Listener.Close()
 }
 
-// countedConn is counted until it is closed.
+// countedConn is a connection that counts against the limits until it is closed.
 type countedConn struct {
 	net.Conn
 	held budget.Connection
@@ -74,7 +74,7 @@ func (c *countedConn) AfterClose(f func()) {
 	}
 }
 
-// Held is for budget.ConnectionOf.
+// Held returns the connection's entry in the budget, for budget.ConnectionOf.
 func (c *countedConn) Held() *budget.Connection { return &c.held }
 
 func (c *countedConn) Close() error {
@@ -91,8 +91,8 @@ func (c *countedConn) Close() error {
 func (c *countedConn) CloseWrite() error { return closeWrite(c.Conn) }
 
 func (c *countedConn) SyscallConn() (syscall.RawConn, error) {
-	if has, ok := c.Conn.(syscall.Conn); ok {
-		return has.SyscallConn()
+	if conn, ok := c.Conn.(syscall.Conn); ok {
+		return conn.SyscallConn()
 	}
 	return nil, errors.ErrUnsupported
 }

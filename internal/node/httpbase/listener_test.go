@@ -14,12 +14,12 @@ func TestConnectionToAFullListenerIsAcceptedWhenAnotherCloses(t *testing.T) {
 	}
 	l := LimitConnections(inner, ConnectionLimits{Most: 2})
 	accepted := make(chan net.Conn, 9)
-	over := make(chan error, 1)
+	acceptErr := make(chan error, 1)
 	go func() {
 		for {
 			c, err := l.Accept()
 			if err != nil {
-				over <- err
+				acceptErr <- err
 				return
 			}
 			accepted <- c
@@ -35,7 +35,7 @@ func TestConnectionToAFullListenerIsAcceptedWhenAnotherCloses(t *testing.T) {
 	first, second := <-accepted, <-accepted
 	select {
 	case <-accepted:
-		t.Fatal("three connections are accepted, and there are two places")
+		t.Fatal("three connections are accepted, but the limit is two")
 	case <-time.After(50 * time.Millisecond):
 	}
 	if err := first.Close(); err != nil {
@@ -46,11 +46,11 @@ func TestConnectionToAFullListenerIsAcceptedWhenAnotherCloses(t *testing.T) {
 	if err := l.Close(); err != nil {
 		t.Error(err)
 	}
-	if err := <-over; !errors.Is(err, net.ErrClosed) {
+	if err := <-acceptErr; !errors.Is(err, net.ErrClosed) {
 		t.Errorf("after Close, Accept gave %v", err)
 	}
 	if l.(*limitedListener).port.Count() != 2 {
-		t.Errorf("two connections have %d places", l.(*limitedListener).port.Count())
+		t.Errorf("two connections are counted as %d", l.(*limitedListener).port.Count())
 	}
 	if err := errors.Join(second.Close(), third.Close()); err != nil {
 		t.Error(err)

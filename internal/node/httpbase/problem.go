@@ -47,7 +47,7 @@ func NewProblem(kind string, status int, detail, hint string) *ProblemDetails {
 		Hint: hint}
 }
 
-// statuses are the HTTP statuses of errors. Any other code has 422.
+// statuses maps error codes to HTTP statuses. Any other code gets 422.
 var statuses = map[serve.Code]int{
 	serve.BadRequest:         http.StatusBadRequest,
 	serve.Burnt:              http.StatusConflict,
