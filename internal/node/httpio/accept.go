@@ -27,11 +27,11 @@ func WantsJSON(c *gin.Context) bool {
 	})
 }
 
-// Prefers reports whether the header Prefer has a preference.
+// Prefers reports whether the request's Prefer header contains preference.
 func Prefers(c *gin.Context, preference string) bool {
 	for _, line := range c.Request.Header.Values("Prefer") {
-		for one := range strings.SplitSeq(line, ",") {
-			if strings.EqualFold(strings.TrimSpace(one), preference) {
+		for item := range strings.SplitSeq(line, ",") {
+			if strings.EqualFold(strings.TrimSpace(item), preference) {
 				return true
 			}
 		}
@@ -39,8 +39,8 @@ func Prefers(c *gin.Context, preference string) bool {
 	return false
 }
 
-// ourProtocols is the common prefix of x-paxos/1, x-paxos-commands/1 and x-paxos-reads/1.
-const ourProtocols = "x-paxos"
+// protocolPrefix is the common prefix of x-paxos/1, x-paxos-commands/1 and x-paxos-reads/1.
+const protocolPrefix = "x-paxos"
 
 // StreamAsked returns the x-paxos protocol in a request's Upgrade header, or "". It ignores other protocols (RFC 9110,
 // section 7.8), because Java's client and curl --http2 offer HTTP/2 with every request.
@@ -48,7 +48,7 @@ func StreamAsked(r *http.Request) string {
 	for _, line := range r.Header["Upgrade"] {
 		for name := range strings.SplitSeq(line, ",") {
 			name = strings.TrimSpace(name)
-			if len(name) >= len(ourProtocols) && strings.EqualFold(name[:len(ourProtocols)], ourProtocols) {
+			if len(name) >= len(protocolPrefix) && strings.EqualFold(name[:len(protocolPrefix)], protocolPrefix) {
 				return name
 			}
 		}

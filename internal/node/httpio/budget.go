@@ -10,34 +10,35 @@ import (
 	"paxos/internal/base/budget"
 )
 
-// IsSurplus reports whether a request's connection is only for peers, probes and renewals. See budget.Port.
+// IsSurplus reports whether a request's connection was accepted beyond the normal limit. Such a connection may serve
+// only peers, probes and lease renewals. See budget.Port.
 func IsSurplus(c *gin.Context) bool {
 	conn := connOf(c.Request.Context())
 	return conn != nil && conn.Held.IsSurplus()
 }
 
-// TicketOf returns the ticket that InParts has made for a request.
+// TicketOf returns the request's ticket in the memory budget, which InParts has created.
 func TicketOf(c *gin.Context) *budget.Ticket { return budget.TicketOf(c.Request.Context()) }
 
 // newTicket returns a ticket that waits for memory for only part of the request's timeout. It leaves half of the
 // timeout for the work if the request has a body, and otherwise a quarter.
 func (e *Endpoint) newTicket(ctx context.Context, c *gin.Context) budget.Ticket {
-	patience, _ := e.ParseTimeout(c) // the handler refuses an invalid timeout
+	maxWait, _ := e.ParseTimeout(c) // the handler refuses an invalid timeout
 	if c.Request.ContentLength != 0 {
-		patience /= 2
+		maxWait /= 2
 	} else {
-		patience -= patience / 4
+		maxWait -= maxWait / 4
 	}
 	var link *budget.Link
 	if conn := connOf(ctx); conn != nil {
 		link = &budget.Link{Cut: func() { _ = conn.SetDeadline(time.Unix(1, 0)) }}
 	}
-	return e.Budget.Ticket(ctx, c.Request.RemoteAddr, link, patience)
+	return e.Budget.Ticket(ctx, c.Request.RemoteAddr, link, maxWait)
 }
 
-// coverEncoded charges the budget for an answer whose size the handler did not know in advance. It can fail only for a
+// chargeAnswer charges the budget for an answer whose size the handler did not know in advance. It can fail only for a
 // read.
-func coverEncoded(c *gin.Context, body []byte) error {
+func chargeAnswer(c *gin.Context, body []byte) error {
 	if len(body) <= budget.FreeBytes {
 		return nil
 	}

@@ -29,9 +29,9 @@ func Handle(h Handler) gin.HandlerFunc {
 	}
 }
 
-// Look calls look in the node's loop.
-func (e *Endpoint) Look(c *gin.Context, look func()) error {
-	if err := e.Inspect(c.Request.Context(), look); err != nil {
+// Look calls fn in the node's loop, and waits for it.
+func (e *Endpoint) Look(c *gin.Context, fn func()) error {
+	if err := e.Inspect(c.Request.Context(), fn); err != nil {
 		return e.Stuck(err)
 	}
 	return nil

@@ -37,11 +37,11 @@ func Known(names ...string) gin.HandlerFunc {
 	})
 }
 
-// Number reads a parameter as an unsigned integer. It returns usual if the parameter is missing.
-func Number(c *gin.Context, name string, usual uint64) (uint64, error) {
+// Number reads a parameter as an unsigned integer. It returns fallback if the parameter is missing.
+func Number(c *gin.Context, name string, fallback uint64) (uint64, error) {
 	text, given := c.GetQuery(name)
 	if !given {
-		return usual, nil
+		return fallback, nil
 	}
 	n, err := paxos.ParseUint(text)
 	if err != nil {
@@ -64,21 +64,21 @@ func Flag(c *gin.Context, name string) (bool, error) {
 	return false, fmt.Errorf("parameter %s: %q is neither true nor false", name, text)
 }
 
-// Limit reads ?limit=, the number of items in a page, from 1 to most. The default is usual.
-func Limit(c *gin.Context, usual, most uint64) (int, error) {
-	limit, err := Number(c, "limit", usual)
-	if err == nil && (limit < 1 || limit > most) {
-		err = BadRequest(fmt.Errorf("parameter limit: %d is not between 1 and %d", limit, most), "")
+// Limit reads ?limit=, the number of items in a page, from 1 to maximum. The default is fallback.
+func Limit(c *gin.Context, fallback, maximum uint64) (int, error) {
+	limit, err := Number(c, "limit", fallback)
+	if err == nil && (limit < 1 || limit > maximum) {
+		err = BadRequest(fmt.Errorf("parameter limit: %d is not between 1 and %d", limit, maximum), "")
 	}
 	return int(limit), err
 }
 
-// Misplaced returns an error if any of the parameters in names is present. Call it when the parameter that they
-// require, named by without, is missing.
-func Misplaced(c *gin.Context, names []string, without string) error {
+// Misplaced returns an error if any of the parameters in names is present. Call it when required, the parameter that
+// they depend on, is missing.
+func Misplaced(c *gin.Context, names []string, required string) error {
 	for _, name := range names {
 		if _, given := c.GetQuery(name); given {
-			return BadRequest(fmt.Errorf("parameter %s requires %s", name, without), "")
+			return BadRequest(fmt.Errorf("parameter %s requires %s", name, required), "")
 		}
 	}
 	return nil

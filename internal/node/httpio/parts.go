@@ -23,17 +23,17 @@ const PartTimeout = 10 * time.Second
 // partWriter writes an answer in parts, each with its own deadline.
 type partWriter struct {
 	gin.ResponseWriter
-	control  *http.ResponseController
-	endpoint *Endpoint
-	timeout  time.Duration // of each part
-	drained  bool
-	flushed  bool         // Flush was called, so the answer is a stream
-	request  http.Request // a copy, with the ticket as its context
-	body     countedBody
-	answered context.CancelFunc              // cancels a HEAD request once its header is sent; otherwise nil
-	before   func()                          // see BeforeAnswer
-	refine   func(*gin.Context, error) error // see RefineErrors
-	ticket   budget.Ticket
+	control    *http.ResponseController
+	endpoint   *Endpoint
+	timeout    time.Duration // of each part
+	drained    bool
+	flushed    bool         // Flush was called, so the answer is a stream
+	request    http.Request // a copy, with the ticket as its context
+	body       countedBody
+	cancelHead context.CancelFunc              // cancels a HEAD request once its header is sent; otherwise nil
+	before     func()                          // see BeforeAnswer
+	refine     func(*gin.Context, error) error // see RefineErrors
+	ticket     budget.Ticket
 }
 
 // InParts is middleware that makes the following handlers answer in parts. The last deadline covers the bytes that
@@ -42,8 +42,8 @@ func (e *Endpoint) InParts(c *gin.Context) {
 	w := &partWriter{ResponseWriter: c.Writer, control: Controller(c), endpoint: e, timeout: e.PartTimeout}
 	ctx := c.Request.Context()
 	if c.Request.Method == http.MethodHead {
-		ctx, w.answered = context.WithCancel(ctx)
-		defer w.answered()
+		ctx, w.cancelHead = context.WithCancel(ctx)
+		defer w.cancelHead()
 	}
 	if IsSurplus(c) {
 		c.Header("Connection", "close")
@@ -57,7 +57,7 @@ func (e *Endpoint) InParts(c *gin.Context) {
 	c.Request, c.Writer = &w.request, w
 	c.Next()
 	w.ticket.Release()
-	w.begin()
+	w.beginPart()
 	w.setConnectionHeader() // there may be an answer without a body
 	if w.Status() != http.StatusSwitchingProtocols && w.body.endsConnection(&w.request) {
 		w.ResponseWriter.Flush()
@@ -79,9 +79,9 @@ func partWriterOf(c *gin.Context) (*partWriter, bool) {
 	}
 }
 
-// begin sets the deadline of the next part. It ignores errors: they mean that the connection is closed, so the next
+// beginPart sets the deadline of the next part. It ignores errors: they mean that the connection is closed, so the next
 // write fails.
-func (w *partWriter) begin() {
+func (w *partWriter) beginPart() {
 	if before := w.before; before != nil {
 		w.before = nil
 		before()
@@ -112,13 +112,13 @@ func RefineErrors(c *gin.Context, refine func(*gin.Context, error) error) {
 
 func (w *partWriter) Write(b []byte) (int, error) {
 	w.setConnectionHeader()
-	// The kernel takes only one part for a client that is still sending, and then each side would wait for the other.
-	// Handlers of other methods may read their bodies while they answer.
+	// Drain the body of a GET before writing a large answer. While the client is still sending, the kernel takes only
+	// one part, and each side would then wait for the other. Handlers of other methods may still need their bodies.
 	if w.Size()+len(b) > httpbase.PartBytes && w.request.Method == http.MethodGet && w.body.endsConnection(&w.request) {
 		w.drain()
 	}
 	return httpbase.WriteInParts(b, httpbase.PartBytes, func(part []byte) (int, error) {
-		w.begin()
+		w.beginPart()
 		w.ticket.Hold.Link.Begin()
 		defer w.ticket.Hold.Link.End()
 		return w.ResponseWriter.Write(part)
@@ -133,16 +133,16 @@ func (w *partWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // Hijack implements http.Hijacker. It removes the deadline.
 func (w *partWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) {
-	w.begin()
+	w.beginPart()
 	return w.ResponseWriter.Hijack()
 }
 
 func (w *partWriter) Flush() {
-	w.begin()
+	w.beginPart()
 	w.flushed = true
 	w.ResponseWriter.Flush()
-	if w.answered != nil {
-		w.answered()
+	if w.cancelHead != nil {
+		w.cancelHead()
 	}
 }
 

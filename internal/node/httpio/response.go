@@ -17,20 +17,20 @@ type Response struct {
 	Body        []byte
 }
 
-// measuredBytes is a body size up to which net/http adds Content-Length itself. That is cheaper than setting the header
-// here, because one more entry would make the header's map grow in every read of a key.
-const measuredBytes = 1 << 10
+// autoLengthBytes is a body size up to which net/http adds Content-Length itself. That is cheaper than setting the
+// header here, because one more entry would make the header's map grow in every read of a key.
+const autoLengthBytes = 1 << 10
 
 // Send writes a response. If the budget has no room for the body of a read, it sends an error instead.
 func Send(c *gin.Context, r Response) {
 	if r.ContentType == "" {
 		c.Status(r.Status)
-	} else if err := coverEncoded(c, r.Body); err != nil {
+	} else if err := chargeAnswer(c, r.Body); err != nil {
 		Fail(c, err)
 	} else {
 		SetHeaders(c.Writer.Header(), "Content-Type", r.ContentType)
-		// A client service reserves room by the length. net/http adds none to the answer to HEAD for an empty body.
-		if len(r.Body) > measuredBytes || len(r.Body) == 0 {
+		// A client service uses the length to reserve memory. net/http sets none for HEAD with an empty body.
+		if len(r.Body) > autoLengthBytes || len(r.Body) == 0 {
 			c.Header("Content-Length", strconv.Itoa(len(r.Body)))
 		}
 		c.Status(r.Status)
