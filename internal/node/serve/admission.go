@@ -11,73 +11,72 @@ import (
 	"paxos/paxos"
 )
 
-// How large things may be. What is let into the log must fit into every message
-// that tells of it, or it would be chosen and never learned:
+// These constants limit the size of messages. A value that enters the log must fit into every message that carries it,
+// or it would be chosen but never learned. The sizes are:
 //
-//   - a command: the largest value (config.MaxValueLimit, 4 MiB) and less than
-//     1 MiB beside it, which is what transactions have room for;
+//   - a command: the largest value (config.MaxValueLimit, 4 MiB), plus less
+//     than 1 MiB for the rest of a transaction;
 //   - a slot's value, and so a Propose, Accept or page of a service: one such
 //     command, or about 1 MiB of smaller ones;
 //   - a page of Promise, Learn, Voted or Chosen: one such value, or 1 MiB of
-//     smaller ones, each with its slot, ballot and digest; of no-ops, which
-//     have only these, about 10 MiB;
-//   - an Accept by hand: acceptLimit, the largest of all.
+//     smaller ones, each with its slot, ballot and digest; a page of no-ops,
+//     which have only these fields, has about 10 MiB;
+//   - a manual Accept: acceptLimit, the largest of all.
 //
-// A frame of a stream may have twice that (transport.MaxFrameBytes), and nothing comes near it.
+// A frame of a stream may be twice as large (transport.MaxFrameBytes), so every message fits.
 const (
-	acceptLimit    = 16 << 20
-	postedCommands = 4096    // of a Propose by POST
-	postedMargin   = 1 << 20 // of a Propose by POST, besides one value
+	acceptLimit       = 16 << 20
+	maxPostedCommands = 4096    // commands in a Propose that is sent by POST
+	postedMargin      = 1 << 20 // bytes in such a Propose, in addition to one value
 
-	// BodyMargin is what a command's body may have besides one value: names, or the rest of a
-	// transaction.
+	// BodyMargin is the room in a command's body in addition to one value, for keys or the rest of a transaction.
 	BodyMargin = postedMargin - 1024
 )
 
-// admission is rsm.Rules.Check.
-type admission func(paxos.Command) error
+// commandCheck has the type of rsm.Rules.Check.
+type commandCheck func(paxos.Command) error
 
-// Admit keeps out of the log what the state machine cannot read, and what is
-// too large. The loop asks it about what comes from outside, over a stream or
-// by POST. Commands without a session are for learners alone, who propose them
-// over their streams; known gives the configuration that lists them.
+// Admit returns a check that keeps unreadable and oversized commands out of the log. The loop applies it to all
+// messages from outside, whether they came over a stream or manually, by POST. Only learners may propose commands
+// without a session, over their streams. known returns the configuration that lists the learners.
 func Admit(s *config.Settings, rules rsm.Rules, known func() *paxos.Configuration) func(paxos.Envelope) error {
-	a := admission(rules.Check)
+	a := commandCheck(rules.Check)
 	return func(e paxos.Envelope) error {
-		byHand := strings.HasPrefix(string(e.From), paxos.LocalPrefix)
+		isManual := strings.HasPrefix(string(e.From), paxos.LocalPrefix)
 		switch m := e.Message.(type) {
 		case paxos.Propose:
-			if byHand && len(m.Commands) > postedCommands {
+			if isManual && len(m.Commands) > maxPostedCommands {
 				return codec.Oversize("%d commands, at most %d are allowed in one request", len(m.Commands),
-					postedCommands)
+					maxPostedCommands)
 			}
-			most := s.MaxValueBytes + postedMargin
-			if n := (paxos.Value{Commands: m.Commands}).Size(); byHand && n > most {
+			limit := s.MaxValueBytes + postedMargin
+			if n := (paxos.Value{Commands: m.Commands}).Size(); isManual && n > limit {
 				return codec.Oversize("the commands have %d bytes in all, at most %d are allowed in one request", n,
-					most)
+					limit)
 			}
 			c := known()
-			return a.commands(m.Commands, c != nil && c.ListsLearner(e.From))
+			return a.checkAll(m.Commands, c != nil && c.ListsLearner(e.From))
 		case paxos.Accept:
-			return a.accept(m, byHand)
+			return a.checkAccept(m, isManual)
 		case paxos.Configured:
-			return refuseIf(byHand)
+			return refuseManualConfig(isManual)
 		case paxos.Surveyed:
-			return refuseIf(byHand && m.Configuration != nil)
+			return refuseManualConfig(isManual && m.Configuration != nil)
 		}
 		return nil
 	}
 }
 
-// refuseIf refuses a configuration that was written by hand: a node takes any newer one for one of the log.
-func refuseIf(forged bool) error {
-	if forged {
+// refuseManualConfig refuses a configuration that was sent manually, because a node assumes that any newer
+// configuration comes from the log.
+func refuseManualConfig(isManual bool) error {
+	if isManual {
 		return errors.New("only nodes may send configurations; POST /members at a learner changes the members")
 	}
 	return nil
 }
 
-func (a admission) commands(commands []paxos.Command, mayLackSession bool) error {
+func (a commandCheck) checkAll(commands []paxos.Command, mayLackSession bool) error {
 	for _, c := range commands {
 		if err := a(c); err != nil {
 			return err
@@ -89,9 +88,10 @@ func (a admission) commands(commands []paxos.Command, mayLackSession bool) error
 	return nil
 }
 
-// accept checks the commands of an Accept by hand; a leader has checked its own. A person may have to adopt a learner's
-// command, so acceptor.Trial decides about commands without a session.
-func (a admission) accept(m paxos.Accept, byHand bool) error {
+// checkAccept checks the size of an Accept, and the commands of a manual Accept; a leader has already checked its
+// commands. A person who runs a round manually may have to propose a learner's command again, so acceptor.Trial decides
+// about commands without a session.
+func (a commandCheck) checkAccept(m paxos.Accept, isManual bool) error {
 	n := 0
 	for _, p := range m.Proposals {
 		n += p.Value.Size()
@@ -100,10 +100,10 @@ func (a admission) accept(m paxos.Accept, byHand bool) error {
 		return codec.Oversize("the proposals have %d bytes in all, at most %d are allowed", n, acceptLimit)
 	}
 	for _, p := range m.Proposals {
-		if !byHand {
+		if !isManual {
 			break
 		}
-		if err := cmp.Or(refuseIf(p.Value.Began != 0), a.commands(p.Value.Commands, true)); err != nil {
+		if err := cmp.Or(refuseManualConfig(p.Value.Began != 0), a.checkAll(p.Value.Commands, true)); err != nil {
 			return err
 		}
 	}

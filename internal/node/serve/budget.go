@@ -6,7 +6,7 @@ import (
 	"paxos/internal/base/budget"
 )
 
-// The errors of package budget, as users get them.
+// These are the errors of package budget in the form that users see.
 var (
 	ErrBusy = NewError(Overloaded, budget.ErrBusy.Error(),
 		"nothing was changed; try again in a second, or ask another node; paxosctl explain names the heaviest callers")
@@ -21,7 +21,8 @@ func LacksRoom(err error) bool {
 	return errors.Is(err, budget.ErrBusy) || errors.Is(err, budget.ErrTooLarge)
 }
 
-// IsAnswerTooLarge reports whether an answer can never fit, at this node or at the one that it has asked.
+// IsAnswerTooLarge reports whether err says that an answer can never fit in the budget, here or at a node that this
+// node has asked.
 func IsAnswerTooLarge(err error) bool {
 	e, ok := errors.AsType[*Error](FromBudget(err))
 	return ok && e.Detail == ErrAnswerTooLarge.Detail

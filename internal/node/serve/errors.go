@@ -9,7 +9,7 @@ import (
 	"paxos/paxos"
 )
 
-// Code says what went wrong, for programs. Over REST it ends the problem's type.
+// Code identifies a kind of error, for programs. Over REST it is the last part of the problem's type.
 type Code string
 
 // These codes do not depend on the state machine, which may add its own.
@@ -25,7 +25,7 @@ const (
 	NoAnswer           Code = "no-answer"
 	NoLearner          Code = "no-learner"
 	NoQuorum           Code = "no-quorum"
-	NotApplied         Code = "not-applied"     // and never will be
+	NotApplied         Code = "not-applied"     // the command was not applied, and never will be
 	NotAppliedYet      Code = "not-applied-yet" // a learner lacks a slot
 	NotInitialised     Code = "not-initialised"
 	Overloaded         Code = "overloaded"
@@ -33,22 +33,22 @@ const (
 	Stopping           Code = "stopping"
 	Stuck              Code = "stuck"
 	TooLarge           Code = "too-large"
-	Unknown            Code = "unknown" // whether the command takes effect
+	Unknown            Code = "unknown" // it is unknown whether the command takes effect
 	WrongCluster       Code = "wrong-cluster"
 	WrongConfiguration Code = "wrong-configuration"
 	WrongNode          Code = "wrong-node"
 )
 
-// Error is why a call was refused, had no effect, or has no certain outcome.
+// Error describes why a call was refused, had no effect, or has an unknown outcome.
 type Error struct {
 	Code   Code
 	Detail string // a sentence
 	Hint   string // what to do; it may name endpoints and parameters of REST
 
-	Command           *Command     // the command that it is about, if it may be in the log
-	Reason            paxos.Reason // of NotApplied
-	Answering, Needed *int         // of NoQuorum and the like: acceptors
-	Status            int          // of HTTP, if another node has reported the error; otherwise 0
+	Command           *Command     // the command concerned, if it may be in the log
+	Reason            paxos.Reason // set for NotApplied
+	Answering, Needed *int         // numbers of acceptors; set for NoQuorum and similar errors
+	Status            int          // the HTTP status, if another node has reported the error; otherwise 0
 	Extra             any          // for the application that made the error
 }
 
@@ -60,7 +60,7 @@ func NewError(code Code, detail, hint string) *Error {
 	return &Error{Code: code, Detail: detail, Hint: hint}
 }
 
-// Invalid says what is wrong with a request: its size, or something else.
+// Invalid returns the error for an invalid request: TooLarge if err is about a size, and otherwise BadRequest.
 func Invalid(err error, hint string) *Error {
 	var e *Error
 	if errors.As(err, new(codec.SizeError)) || errors.As(err, &e) && e.Code == TooLarge {
@@ -77,7 +77,7 @@ type Command struct {
 	Position uint32
 }
 
-// OutcomePath is where to ask over REST what became of the command.
+// OutcomePath returns the REST path at which the command's outcome can be looked up.
 func (c Command) OutcomePath() string {
 	if c.Key != "" {
 		return "/outcome/" + url.PathEscape(c.Key)

@@ -7,7 +7,8 @@ import (
 	"paxos/paxos"
 )
 
-// FateError returns the error for a command's fate, or nil if the command is applied or still pursued.
+// FateError returns the error for a command's fate, or nil if the command is applied or still pending. key is the
+// command's idempotency key, or "".
 func FateError(settled *paxos.Settled, key string) *Error {
 	switch settled.Fate {
 	case paxos.FatePending:
@@ -15,7 +16,7 @@ func FateError(settled *paxos.Settled, key string) *Error {
 	case paxos.FateNotApplied:
 		e := Refused(settled.Reason, settled.Answering, settled.Needed)
 		if key != "" && !strings.HasPrefix(key, paxos.CallKeyPrefix) {
-			// An earlier request may have brought the same key; this node knows nothing of it.
+			// An earlier request may have used the same key, without this node knowing.
 			e.Hint += "; if it was sent before with this key, that copy may be applied: see " +
 				Command{CommandName: settled.Name, Key: key}.OutcomePath()
 		}
@@ -28,6 +29,7 @@ func FateError(settled *paxos.Settled, key string) *Error {
 	return e
 }
 
+// verdictError returns the error for a command that may have reached the log, or nil if it was applied.
 func verdictError(settled *paxos.Settled) *Error {
 	if settled.Fate == paxos.FateUnknown {
 		return NewError(Unknown, "the outcome is unknown: the command may be chosen later, or never",
@@ -52,7 +54,7 @@ func verdictError(settled *paxos.Settled) *Error {
 	return NewError(Confirmed, "this command was settled earlier, and its result is no longer stored", "")
 }
 
-// Refused says why a command was refused for certain.
+// Refused returns the error for a command that was certainly not applied.
 func Refused(reason paxos.Reason, answering, needed int) *Error {
 	e := NewError(NotApplied, "", "it was not applied; send it again")
 	e.Reason = reason

@@ -11,15 +11,15 @@ import (
 	"paxos/paxos"
 )
 
-// Requests are held back only while at least HoldFrom are unanswered, and only fewer than HoldMost of them.
+// Requests are held back only while at least HoldFrom are unanswered, and only until HoldMost have been collected.
 const (
 	HoldFrom = 8
 	HoldMost = 64
 )
 
-// Gatherer collects requests until the loop's next turn. A slot, or a query to the acceptors, costs about the same
-// for one request as for a hundred. So while many requests are unanswered, it holds a few back until more have come,
-// for calls.Hold at most.
+// Gatherer collects requests until the loop's next turn. A slot, or a query to the acceptors, costs about the same for
+// one request as for a hundred. So while many requests are unanswered, a Gatherer holds new requests back until more
+// have come, for calls.Hold at most.
 type Gatherer[T any] struct {
 	node *Node
 	// questions appends the loop's questions for a list of requests. It must call CountUnanswered for the requests,
@@ -31,15 +31,15 @@ type Gatherer[T any] struct {
 	// batches of that size, and one query serves any number of them.
 	HoldsAll bool
 
-	take  func() []node.Question // taken, made once
-	spare []T                    // the list of the last turn
-	asked []node.Question        // the loop's own
+	gatherFunc  func() []node.Question // the method value of gather, allocated once
+	spare       []T                    // the list of the last turn, for reuse
+	questionBuf []node.Question        // reused by gather; only the loop touches it
 
 	mu         sync.Mutex
 	next       []T
 	queued     int         // requests in next; an element may stand for several
-	scheduled  bool        // the loop will take next in its next turn
-	late       *time.Timer // runs while next is held back
+	scheduled  bool        // the loop will call gather in its next turn
+	holdTimer  *time.Timer // runs while next is held back
 	unanswered int         // requests that the loop has taken
 }
 
@@ -47,8 +47,8 @@ type Gatherer[T any] struct {
 func NewGatherer[T any](n *Node, questions func([]node.Question, []T) []node.Question,
 	refuse func(node.Question, error)) *Gatherer[T] {
 	g := &Gatherer[T]{node: n, questions: questions, refuse: refuse}
-	g.take, g.late = g.taken, time.AfterFunc(time.Hour, g.stopHolding)
-	g.late.Stop()
+	g.gatherFunc, g.holdTimer = g.gather, time.AfterFunc(time.Hour, g.stopHolding)
+	g.holdTimer.Stop()
 	return g
 }
 
@@ -59,10 +59,10 @@ func (g *Gatherer[T]) Queued() int {
 	return g.queued
 }
 
-// shouldHold reports whether so many requests should wait for more.
+// shouldHold reports whether this number of requests should wait for more.
 //
-// They wait while 8 or more are in flight, for 50 µs per request in flight and 5 ms at most, so the delay follows the
-// work and not the network. They leave sooner when they reach 64, or the number in flight.
+// Requests wait while 8 or more are in flight, for 50 µs per request in flight and 5 ms at most. So the delay depends
+// on the load, not on the network. They are released sooner when their number reaches 64, or the number in flight.
 func (g *Gatherer[T]) shouldHold(requests int) bool {
 	if g.HoldsAll && g.unanswered >= HoldMost {
 		return true
@@ -70,13 +70,13 @@ func (g *Gatherer[T]) shouldHold(requests int) bool {
 	return g.unanswered >= HoldFrom && requests < min(g.unanswered, HoldMost)
 }
 
-// schedule asks the loop to take next, and reports whether it will. It is called with mu.
+// schedule asks the loop to call gather, and reports whether it will. The caller must hold g.mu.
 func (g *Gatherer[T]) schedule() bool {
-	g.scheduled = g.scheduled || g.node.Loop.AskLater(g.take) == nil
+	g.scheduled = g.scheduled || g.node.Loop.AskLater(g.gatherFunc) == nil
 	return g.scheduled
 }
 
-// stopHolding hands the loop the requests whose time is over.
+// stopHolding passes the held requests to the loop when holdTimer fires.
 func (g *Gatherer[T]) stopHolding() {
 	var list []T
 	g.mu.Lock()
@@ -89,22 +89,24 @@ func (g *Gatherer[T]) stopHolding() {
 	}
 }
 
-// CountUnanswered adds to the unanswered requests, and releases the held ones if they need not wait any more.
+// CountUnanswered adds requests, which may be negative, to the number of unanswered requests. It releases the held
+// requests if they no longer need to wait.
 func (g *Gatherer[T]) CountUnanswered(requests int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.unanswered += requests; len(g.next) > 0 && !g.shouldHold(g.queued) {
-		g.schedule() // or stopHolding does
+		g.schedule() // if this fails, stopHolding tries again
 	}
 }
 
-// Add hands the loop a list that stands for so many requests. A list of several elements is not held back. While the
-// loop has no room, Add waits for timeout at most; a request that was held waits for RequestTimeout.
+// Add passes list to the loop. requests is the number of requests in list, where an element may stand for several. A
+// list of several elements is not held back. If the loop's inbox is full, Add waits for at most timeout; a request that
+// was held waits for RequestTimeout.
 func (g *Gatherer[T]) Add(ctx context.Context, timeout time.Duration, requests int, list ...T) {
 	g.mu.Lock()
 	hold := !g.scheduled && len(list) == 1 && g.shouldHold(g.queued+requests)
 	if hold && len(g.next) == 0 {
-		g.late.Reset(calls.Hold(g.unanswered))
+		g.holdTimer.Reset(calls.Hold(g.unanswered))
 	}
 	if hold || g.schedule() {
 		g.next, g.queued = append(g.next, list...), g.queued+requests
@@ -115,7 +117,7 @@ func (g *Gatherer[T]) Add(ctx context.Context, timeout time.Duration, requests i
 	g.askOrRefuse(ctx, timeout, append([]T(nil), list...)) // the copy keeps list on the caller's stack
 }
 
-// askOrRefuse waits until the loop has room for requests, and refuses those for which it has none in time.
+// askOrRefuse queues the requests in the loop's inbox, and refuses the requests that find no room within timeout.
 func (g *Gatherer[T]) askOrRefuse(ctx context.Context, timeout time.Duration, list []T) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -126,17 +128,17 @@ func (g *Gatherer[T]) askOrRefuse(ctx context.Context, timeout time.Duration, li
 	}
 }
 
-// taken returns the questions for what was collected. Only the loop calls it.
-func (g *Gatherer[T]) taken() []node.Question {
+// gather returns the questions for the collected requests. Only the loop calls it.
+func (g *Gatherer[T]) gather() []node.Question {
 	g.mu.Lock()
 	list := g.next
 	g.next, g.queued, g.scheduled = g.spare[:0], 0, false
-	g.late.Stop()
+	g.holdTimer.Stop()
 	g.mu.Unlock()
-	g.asked = g.questions(g.asked[:0], list)
+	g.questionBuf = g.questions(g.questionBuf[:0], list)
 	clear(list)
 	g.spare = list
-	return g.asked
+	return g.questionBuf
 }
 
 // OverloadedFate is the fate of a command for which there was no room.

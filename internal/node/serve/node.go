@@ -18,7 +18,7 @@ import (
 // MaxTimeout is the longest that a user may wait for an answer.
 const MaxTimeout = 60 * time.Second
 
-// Node is what a request knows of the node that serves it.
+// Node is the part of a node that request handlers use.
 type Node struct {
 	Settings *config.Settings
 	Loop     *node.Loop
@@ -31,32 +31,33 @@ type Node struct {
 	Misplaced func() string
 	// ValueAdvice, if not nil, says how to supply the damaged value that a learner waits for. It is called in the loop.
 	ValueAdvice func() string
-	// Isolated, if not nil, reports whether paxos.IsIsolated holds.
+	// Isolated, if not nil, reports whether other nodes answer this node's pings, but it has no stream to any of them.
 	Isolated func() bool
 	// Busy, if not nil, reports whether the loop waits for a program's own state machine.
 	Busy   func() bool
 	Budget budget.Budget // of the whole process
 	Lag    sleep.Lag
-	// LacksRoom follows session.Session.LacksRoom at a client service.
+	// LacksRoom mirrors session.Session.LacksRoom at a client service.
 	LacksRoom atomic.Bool
 }
 
-// IsIsolated reports whether paxos.IsIsolated holds. Any goroutine may call it.
+// IsIsolated reports whether the node is isolated (see Isolated). Any goroutine may call it.
 func (n *Node) IsIsolated() bool { return n.Isolated != nil && n.Isolated() }
 
 // IsBusy reports whether the loop waits for a program's own state machine. Any goroutine may call it.
 func (n *Node) IsBusy() bool { return n.Busy != nil && n.Busy() }
 
-// IsolatedError is the error of a request that an isolated node refuses.
+// IsolatedError returns the error for a request that an isolated node refuses.
 func IsolatedError(code Code, id paxos.NodeID) *Error {
 	return NewError(code, fmt.Sprintf("%s %s", id, paxos.IsIsolated), "nothing was changed; ask another node")
 }
 
-// Clock is this process's monotonic clock in nanoseconds, never 0: the one of
-// paxos.AskRead and paxos.Clock.
+// Clock returns this process's monotonic time in nanoseconds, which is never 0. paxos.AskRead and paxos.Clock carry
+// this time.
 func (n *Node) Clock() int64 { return int64(time.Since(n.Started)) + 1 }
 
-// Configuration is the newest that the node knows. Until it knows one, it is made of the seeds, without store ids.
+// Configuration returns the newest configuration that the node knows. Until the node knows one, the result is built
+// from the seeds, without store ids.
 func (n *Node) Configuration() *paxos.Configuration {
 	if c := n.Loop.Configuration(); c != nil {
 		return c
@@ -64,7 +65,7 @@ func (n *Node) Configuration() *paxos.Configuration {
 	return n.Settings.Seeds().Unformed()
 }
 
-// Timeout is how long a caller waits; 0 stands for the node's own.
+// Timeout returns d, or the node's default request timeout if d is 0.
 func (n *Node) Timeout(d time.Duration) time.Duration {
 	if d == 0 {
 		return min(n.Settings.RequestTimeout, MaxTimeout)
@@ -72,7 +73,7 @@ func (n *Node) Timeout(d time.Duration) time.Duration {
 	return d
 }
 
-// WhileRunning is a context for what may wait for long: it ends when the node begins to stop.
+// WhileRunning returns a context for a long wait. It ends with ctx, or when the node begins to stop.
 func (n *Node) WhileRunning(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(n.Life, cancel)
@@ -87,20 +88,20 @@ func (n *Node) Envelope(m paxos.Message) paxos.Envelope {
 // ErrIdle is wrapped by the error of Inspect when the loop does not respond.
 var ErrIdle = errors.New("the node's main loop is not responding")
 
-// Inspect calls look in the loop, between two turns, and waits for it.
-func (n *Node) Inspect(ctx context.Context, look func()) error {
+// Inspect calls fn in the loop, between two turns, and waits for it.
+func (n *Node) Inspect(ctx context.Context, fn func()) error {
 	if n.IsBusy() && n.Loop.Idle() > n.Settings.RequestTimeout {
-		return ErrIdle // an answer shows that the process lives
+		return ErrIdle // fail at once: a prompt error shows the caller that the process is alive
 	}
 	ctx, cancel := context.WithTimeout(ctx, n.Settings.RequestTimeout)
 	defer cancel()
-	if err := n.Loop.Inspect(ctx, look); err != nil {
+	if err := n.Loop.Inspect(ctx, fn); err != nil {
 		return fmt.Errorf("%w: %w", ErrIdle, err)
 	}
 	return nil
 }
 
-// Stuck is the error of a loop that gave no answer. It suspects the disk only if the loop has missed its ticks.
+// Stuck returns the error for a loop that did not answer. It blames the disk only if the loop has missed its ticks.
 func (n *Node) Stuck(err error) *Error {
 	idle := n.Loop.Idle()
 	if n.IsBusy() {
@@ -115,19 +116,19 @@ func (n *Node) Stuck(err error) *Error {
 		idle.Round(time.Millisecond), err), "the disk may be stuck: see /livez")
 }
 
-// NoCluster is the error of a message that arrived before the node had found its cluster.
+// NoCluster returns the error for a message that arrived before the node had found its cluster.
 func (n *Node) NoCluster() *Error {
 	return NewError(NotInitialised, fmt.Sprintf("%s does not know yet which cluster it belongs to", n.Settings.ID),
 		"nothing was changed; if this persists, /health says why (a new cluster needs paxosctl init)")
 }
 
-// LoopError says why the loop gave no answer to a message of this kind.
+// LoopError converts err, which the loop returned for a message of this kind, into an error for users.
 func (n *Node) LoopError(err error, kind paxos.Kind) *Error {
 	if refusal, ok := errors.AsType[*Error](err); ok {
 		return refusal
 	}
 	var header *paxos.HeaderError
-	late := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
+	timedOut := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
 	switch {
 	case errors.As(err, &header) && header.Field == "to":
 		return NewError(WrongNode, err.Error(), "see /gossip/nodes for that node's address")
@@ -142,11 +143,11 @@ func (n *Node) LoopError(err error, kind paxos.Kind) *Error {
 		stuck := n.Stuck(err)
 		stuck.Hint = "nothing was changed; " + stuck.Hint
 		return stuck
-	case kind == paxos.KindPropose && (late || errors.Is(err, node.ErrStopped)):
-		// The command was taken, perhaps: a node that stops cannot know what became of it.
+	case kind == paxos.KindPropose && (timedOut || errors.Is(err, node.ErrStopped)):
+		// The loop may have taken the command, so its outcome is unknown.
 		return NewError(Unknown, "the command was submitted, but is not known to be chosen: its outcome is unknown",
 			"send it again with the same session and sequence, or the same key")
-	case late:
+	case timedOut:
 		return NewError(NoAnswer, fmt.Sprintf("%s gave no answer in time", n.Settings.ID),
 			"send it again, or wait longer with ?timeout=")
 	case errors.Is(err, node.ErrStopped):

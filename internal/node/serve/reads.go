@@ -10,8 +10,8 @@ import (
 	"paxos/paxos"
 )
 
-// Behind says why this learner's state is of no use, "" if it is of use. It must be
-// called in the loop.
+// Behind returns the reason why this learner's state must not serve reads, or "" if it may. It must be called in the
+// loop.
 func (n *Node) Behind() string {
 	switch {
 	case n.Learner == nil:
@@ -43,30 +43,32 @@ func (n *Node) Behind() string {
 		n.Settings.ID, n.Learner.Applied(), n.Learner.Behind())
 }
 
-// BehindError is the error of a read at a learner that is Behind.
+// BehindError returns the error for a read at a learner that is Behind.
 func BehindError(why string) *Error {
 	return NewError(Behind, why,
 		"ask another learner; if all give this answer, paxosctl explain names the way out")
 }
 
-// ReadError says why a read has no answer, nil if it has one.
-func (n *Node) ReadError(is paxos.ReadIs, err error, behind string) error {
+// ReadError returns the error for a read, or nil if the read may proceed. reply and err are the loop's answer to a
+// paxos.AskRead, and behind is the result of Behind.
+func (n *Node) ReadError(reply paxos.ReadIs, err error, behind string) error {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, node.ErrFull):
 		return n.Stuck(err)
 	case err != nil:
 		return n.LoopError(err, paxos.KindLocal)
-	case behind != "" && (is.Ready || is.Missing != 0):
-		return BehindError(behind) // that tells more than that a slot is missing
-	case is.Ready:
+	case behind != "" && (reply.Ready || reply.Missing != 0):
+		return BehindError(behind) // more informative than the missing slot
+	case reply.Ready:
 		return nil
-	case is.Missing != 0:
-		return NewError(NotAppliedYet, fmt.Sprintf("slot %d is not applied at %s yet", is.Missing, n.Settings.ID),
+	case reply.Missing != 0:
+		return NewError(NotAppliedYet, fmt.Sprintf("slot %d is not applied at %s yet", reply.Missing, n.Settings.ID),
 			"ask again, wait longer with ?timeout=, or take an older answer with ?consistency=stale")
 	}
-	e := NewError(NoQuorum, fmt.Sprintf("no quorum: %d acceptors answered, %d are needed", is.Answering, is.Needed),
+	e := NewError(NoQuorum, fmt.Sprintf("no quorum: %d acceptors answered, %d are needed", reply.Answering,
+		reply.Needed),
 		"start acceptors, or take an older answer with ?consistency=stale")
-	e.Answering, e.Needed = &is.Answering, &is.Needed
+	e.Answering, e.Needed = &reply.Answering, &reply.Needed
 	return e
 }
 
@@ -74,6 +76,6 @@ func (n *Node) ReadError(is paxos.ReadIs, err error, behind string) error {
 func (n *Node) AwaitRead(ctx context.Context, timeout time.Duration) error {
 	ask := paxos.AskRead{At: n.Clock(), Ticks: n.Settings.TicksUntil(timeout)}
 	got, err := n.Loop.Do(ctx, n.Envelope(ask))
-	is, _ := got.Message.(paxos.ReadIs)
-	return n.ReadError(is, err, "")
+	reply, _ := got.Message.(paxos.ReadIs)
+	return n.ReadError(reply, err, "")
 }
