@@ -64,7 +64,7 @@ func needsCertificate(detail string) error {
 		"use an operator's certificate of this cluster, with the URI paxos:CLUSTER/operator/NAME")
 }
 
-// secure calls tlsnet.Identity.Accept with this port's terms, and reports each failed handshake.
+// secure calls tlsnet.Identity.Accept with this port's TLS terms, and reports each failed handshake.
 func (s *Server) secure(raw net.Conn, first []byte) (*tlsnet.Conn, certs.Names, error) {
 	c, names, err := s.links.Hub.Dialer.Identity.Accept(raw, first, tlsnet.Terms{Policy: s.Settings.TLS.Policy})
 	if err != nil {
@@ -103,7 +103,7 @@ func (s *Server) streamRole(peer certs.Names, id paxos.NodeID) (paxos.RoleName, 
 func (s *Server) guard(refused *metrics.Route) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		begun := time.Now()
-		err := s.unwelcome(c.Request)
+		err := s.checkCaller(c.Request)
 		if err == nil {
 			err = s.checkCluster(c)
 		}
@@ -118,7 +118,8 @@ func (s *Server) guard(refused *metrics.Route) gin.HandlerFunc {
 	}
 }
 
-func (s *Server) unwelcome(r *http.Request) error {
+// checkCaller refuses a request that lacks the required TLS, or that httpbase.Guard refuses.
+func (s *Server) checkCaller(r *http.Request) error {
 	if err := s.checkTLS(r); err != nil {
 		return err
 	}
@@ -126,12 +127,12 @@ func (s *Server) unwelcome(r *http.Request) error {
 	return s.port.Guard.Refuse(r, httpio.StreamAsked(r) != "")
 }
 
-// probePaths follow the node's own --tls-require. A pod's probes change together with that flag, so the cluster's
-// requirement would fail all pods that a rollout has not replaced yet.
+// probePaths follow the node's own --tls-require, not the cluster's. A pod's probes change together with that flag, so
+// enforcing the cluster's requirement would fail all pods that a rollout has not replaced yet.
 var probePaths = []string{"/livez", "/readyz", "/machine/livez", "/machine/readyz"}
 
-// checkTLS refuses a request that lacks the TLS that the cluster requires. It also refuses a request that a laxer node
-// may have forwarded for such a caller.
+// checkTLS refuses a request that lacks the TLS that the cluster requires. It also refuses a request that a node with a
+// lower requirement may have forwarded for such a caller.
 func (s *Server) checkTLS(r *http.Request) error {
 	settings := &s.Settings.TLS
 	switch {

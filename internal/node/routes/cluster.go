@@ -58,7 +58,7 @@ func (s *Server) strangerAtSeed() string {
 	return ""
 }
 
-// strangers returns the processes of other clusters that gossip has met lately.
+// strangers returns the processes of other clusters that gossip has seen recently.
 func (s *Server) strangers() (list []api.Stranger) {
 	if s.links.Gossip == nil {
 		return nil

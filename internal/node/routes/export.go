@@ -24,8 +24,8 @@ import (
 
 // The default and the maximum number of entries that GET /chosen returns.
 const (
-	usualEntries = 100
-	mostEntries  = 10000
+	defaultEntries = 100
+	maxEntries     = 10000
 )
 
 const (
@@ -42,17 +42,17 @@ func (s *Server) getChosen(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	limit, err := httpio.Limit(c, usualEntries, mostEntries)
+	limit, err := httpio.Limit(c, defaultEntries, maxEntries)
 	if err != nil {
 		return err
 	}
 	forArchive := httpio.Prefers(c, api.PreferLatest)
 	isLatest := forArchive && s.AwaitRead(c.Request.Context(), latestTimeout) == nil
-	described := http.Header{}
+	archiveHeader := http.Header{}
 	var got paxos.Envelope
 	var floor paxos.Slot
 	var check func(*gin.Context) error
-	if err := s.look(c.Request.Context(), func() {
+	if err := s.inspectPatiently(c.Request.Context(), func() {
 		l := s.Learner
 		floor, check = l.Floor(), s.port.Frontend.ExportCheck()
 		entries := l.Chosen(max(paxos.Slot(from), floor), httpio.MessageBytes/2) // from 0 starts at the floor
@@ -61,7 +61,7 @@ func (s *Server) getChosen(c *gin.Context) error {
 		if forArchive {
 			history := &paxos.History{Next: l.Applied(), Eras: s.role.Machine.Eras()}
 			page.History = history.For(min(page.First, l.Applied()))
-			s.describeForArchive(described, isLatest)
+			s.describeForArchive(archiveHeader, isLatest)
 		}
 		got = l.Header().Envelope("", page)
 	}); err != nil {
@@ -75,7 +75,7 @@ func (s *Server) getChosen(c *gin.Context) error {
 			fmt.Sprintf("%s keeps the log from slot %d on", s.Settings.ID, floor),
 			"/snapshot has the effects of earlier slots")
 	}
-	maps.Copy(c.Writer.Header(), described)
+	maps.Copy(c.Writer.Header(), archiveHeader)
 	if c.Request.Header.Get("Accept") == httpio.BinaryForm {
 		httpio.WriteBody(c, http.StatusOK, httpio.BinaryForm, paxos.AppendEnvelope(nil, got))
 		return nil
@@ -101,10 +101,10 @@ func (s *Server) getSnapshot(c *gin.Context) error {
 		}
 	}
 	return s.writeState(c, paxos.State.WriteTo, func() func(*gin.Context) error {
-		if why := s.Behind(); s.Learner.Lost() != 0 { // an empty state must not pass for a backup
+		if why := s.Behind(); s.Learner.Lost() != 0 { // an empty state must not be mistaken for a backup
 			return func(*gin.Context) error { return serve.BehindError(why) }
 		}
-		if s.program != nil && s.program.Index() == 0 && !s.Learner.Status().CaughtUp {
+		if s.replica != nil && s.replica.Index() == 0 && !s.Learner.Status().CaughtUp {
 			return func(*gin.Context) error {
 				return serve.NewError(serve.Behind, "this replica began without a state, and has not caught up",
 					"keep all directories: the commands are in their journals, and need a quorum")
@@ -146,7 +146,7 @@ func (s *Server) writeState(c *gin.Context, write func(paxos.State, io.Writer) (
 	var check func(*gin.Context) error
 	var view paxos.State
 	var cluster paxos.ClusterID
-	if err := s.look(c.Request.Context(), func() {
+	if err := s.inspectPatiently(c.Request.Context(), func() {
 		view, cluster, check = s.role.Machine.Freeze(), s.Learner.Header().Cluster, newCheck()
 	}); err != nil {
 		return err
@@ -156,7 +156,7 @@ func (s *Server) writeState(c *gin.Context, write func(paxos.State, io.Writer) (
 		return err
 	}
 	if cluster.IsZero() && s.role.LearnerDisk != nil {
-		cluster = s.role.LearnerDisk.Cluster() // no quorum has confirmed it since the start
+		cluster = s.role.LearnerDisk.Cluster() // no quorum has confirmed the cluster since the learner started
 	}
 	if httpio.Prefers(c, api.PreferPatience) {
 		httpio.SetPartTimeout(c, stallTimeout)
@@ -169,7 +169,7 @@ func (s *Server) writeState(c *gin.Context, write func(paxos.State, io.Writer) (
 	digest := sha256.New()
 	out := bufio.NewWriterSize(c.Writer, httpbase.PartBytes)
 	_, err := write(view, io.MultiWriter(out, digest))
-	if err != nil && s.program != nil && !c.Writer.Written() {
+	if err != nil && s.replica != nil && !c.Writer.Written() {
 		c.Header("Trailer", "")
 		return httpbase.NewProblem("unavailable", http.StatusServiceUnavailable,
 			fmt.Sprintf("%s cannot write its state: %v", s.Settings.ID, err), "try again, or ask another replica")
@@ -198,13 +198,13 @@ func (s *Server) putArchive(c *gin.Context) error {
 		return httpio.BadRequest(errors.New("a report needs a place, and an age from 0 on"), hint)
 	}
 	var check func(*gin.Context) error
-	if err := s.look(c.Request.Context(), func() { check = s.port.Frontend.ExportCheck() }); err != nil {
+	if err := s.inspectPatiently(c.Request.Context(), func() { check = s.port.Frontend.ExportCheck() }); err != nil {
 		return err
 	} else if err := check(c); err != nil {
 		return err
 	}
 	var noted bool
-	if err := s.look(c.Request.Context(), func() { noted = s.role.Archives.Note(report) }); err != nil {
+	if err := s.inspectPatiently(c.Request.Context(), func() { noted = s.role.Archives.Note(report) }); err != nil {
 		return err
 	} else if !noted {
 		return httpbase.NewProblem("too-many-archives", http.StatusConflict,

@@ -39,8 +39,8 @@ type noFrontend struct{ *httpio.Endpoint }
 
 func (noFrontend) Prepare(*gin.Context) {}
 
-func (f noFrontend) Guards(of Class) (before, after []gin.HandlerFunc) {
-	if of == Admin {
+func (f noFrontend) Guards(class Class) (before, after []gin.HandlerFunc) {
+	if class == Admin {
 		after = append(after, PeersOnly(f.Endpoint))
 	}
 	return nil, after

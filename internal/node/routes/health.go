@@ -18,8 +18,8 @@ import (
 	"paxos/paxos"
 )
 
-// state returns the role's status. It must be called in the loop.
-func (s *Server) state() any {
+// roleStatus returns the role's status. It must be called in the loop.
+func (s *Server) roleStatus() any {
 	switch p := s.role; {
 	case p.Acceptor != nil:
 		return p.Acceptor.Status()
@@ -42,7 +42,7 @@ func (s *Server) getHealth(c *gin.Context) error {
 		CutFrom: s.links.Hub.CutFrom(), Stopped: s.stoppedNeighbours(), Strangers: s.strangers(),
 		Access: string(s.Settings.Access()), PlainGossip: s.links.Gossip.AcceptsPlain()}
 	err := s.Look(c, func() {
-		h.State, h.Cluster = s.state(), s.role.Core().Header().Cluster
+		h.State, h.Cluster = s.roleStatus(), s.role.Core().Header().Cluster
 		if h.Configuration = s.Loop.Configuration(); h.Configuration != nil && h.Configuration.At > 0 {
 			h.Acceptors, h.Learners = h.Configuration.Acceptors(), h.Configuration.Learners
 		}
@@ -61,8 +61,8 @@ func (s *Server) getHealth(c *gin.Context) error {
 				h.Status = "left"
 			case h.Why != "":
 				h.Status = "waiting"
-			case s.count.Load().refusal != "":
-				h.Status, h.Why = "mute", s.count.Load().refusal
+			case s.voteStatus.Load().refusal != "":
+				h.Status, h.Why = "mute", s.voteStatus.Load().refusal
 			}
 		} else if l := s.Learner; l != nil && l.Left() {
 			h.Status, h.Why = "left", "it has left its cluster for a recovery: paxosctl recover continues the recovery"
@@ -95,8 +95,8 @@ func (s *Server) getHealth(c *gin.Context) error {
 	return httpio.Reply(c, http.StatusOK, h)
 }
 
-// addJudgement says in h whether writes are served. A single proposer, acceptor or learner takes no writes from users,
-// so its status stays that of its role.
+// addJudgement records in h whether writes are served. A standalone proposer, acceptor or learner takes no writes from
+// users, so its status stays that of its role.
 func (s *Server) addJudgement(ctx context.Context, h *api.Health) {
 	j := s.Judge(ctx)
 	if j.Partial {
@@ -181,8 +181,8 @@ func (s *Server) checkReadyz(ctx context.Context) error {
 	return cmp.Or(s.checkCertificate(), s.CheckReady(ctx), s.CheckRoom(ctx))
 }
 
-// checkCertificate returns an error if the node's certificate has expired. Open streams outlive it, so the node may
-// still seem to work.
+// checkCertificate returns an error if the node's certificate has expired. Open streams stay open after that, so the
+// node may still seem to work.
 func (s *Server) checkCertificate() error {
 	identity := s.links.Hub.Dialer.Identity
 	if identity == nil || time.Now().Before(identity.Ends()) {
@@ -222,7 +222,7 @@ func (s *Server) CheckReady(ctx context.Context) error {
 	if s.awaitProgress(ctx) {
 		return nil
 	}
-	mute, behind, begins := "", "", ""
+	mute, behind, starting := "", "", ""
 	if err := s.Inspect(ctx, func() {
 		if l := s.Learner; l != nil && l.Outside() {
 			return
@@ -230,9 +230,9 @@ func (s *Server) CheckReady(ctx context.Context) error {
 		if a := s.role.Acceptor; a != nil && a.NeededButNotVoting() {
 			mute = a.WhyNotVoting()
 		} else if a != nil {
-			mute = s.count.Load().refusal
+			mute = s.voteStatus.Load().refusal
 		}
-		behind, begins = s.Behind(), s.whyNotReady()
+		behind, starting = s.Behind(), s.whyNotReady()
 	}); err != nil {
 		return s.Stuck(err)
 	}
@@ -246,8 +246,8 @@ func (s *Server) CheckReady(ctx context.Context) error {
 			"this acceptor does not vote; the cluster works while a quorum of the others is left")
 	case s.IsIsolated():
 		return Judgement{Obstacle: fmt.Sprintf("%s %s", s.Settings.ID, paxos.IsIsolated)}.Err()
-	case begins != "":
-		return httpbase.NewProblem("starting", http.StatusServiceUnavailable, begins,
+	case starting != "":
+		return httpbase.NewProblem("starting", http.StatusServiceUnavailable, starting,
 			"it already answers some requests; see /health")
 	}
 	return nil
@@ -258,7 +258,7 @@ func (s *Server) whyNotReady() string {
 	// A blank disk may have replaced a lost disk. It is not ready until it has had time to hear of its cluster.
 	blank := s.role.Acceptor != nil && s.role.Acceptor.Status().Standing == paxos.Blank
 	switch {
-	case !s.count.Load().confirmed && time.Since(s.Started) <= clusterTimeout:
+	case !s.voteStatus.Load().confirmed && time.Since(s.Started) <= clusterTimeout:
 		return fmt.Sprintf("%s has just started and does not know yet whether its votes count", s.Settings.ID)
 	case s.role.Acceptor != nil && s.role.Acceptor.Joining():
 		return fmt.Sprintf("%s is joining, and the change of members is not complete yet", s.Settings.ID)
@@ -309,25 +309,25 @@ func (s *Server) getGossip(c *gin.Context) error {
 		"leader": g.Leader(), "streams": s.links.Hub.Streams(), "lineage": s.links.Hub.Dialer.Lineage()})
 }
 
-// joinedAtOnce is how many addresses one POST /gossip may have.
-const joinedAtOnce = 64
+// maxJoinAddresses is the maximum number of addresses in one POST /gossip.
+const maxJoinAddresses = 64
 
 func (s *Server) postGossip(c *gin.Context) error {
 	const hint = `for example {"join": ["127.0.0.1:14001"]}`
-	var ask struct {
+	var request struct {
 		Join []string `json:"join"`
 	}
-	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, hint); err != nil {
+	if err := httpio.ReadJSON(c, httpbase.FewBytes, &request, hint); err != nil {
 		return err
 	}
-	switch n := len(ask.Join); {
+	switch n := len(request.Join); {
 	case n == 0:
-		return httpio.BadRequest(fmt.Errorf("join lists no address; 1 to %d are needed", joinedAtOnce), hint)
-	case n > joinedAtOnce:
-		return httpio.BadRequest(codec.Oversize("join lists %d addresses, at most %d are allowed", n, joinedAtOnce),
+		return httpio.BadRequest(fmt.Errorf("join lists no address; 1 to %d are needed", maxJoinAddresses), hint)
+	case n > maxJoinAddresses:
+		return httpio.BadRequest(codec.Oversize("join lists %d addresses, at most %d are allowed", n, maxJoinAddresses),
 			hint)
 	}
-	n, err := s.links.Gossip.Join(ask.Join)
+	n, err := s.links.Gossip.Join(request.Join)
 	if err != nil {
 		return httpbase.NewProblem(string(serve.NoAnswer), http.StatusBadGateway, err.Error(),
 			"an address is the host:port of gossip; a local node gossips on its REST port + 10000")

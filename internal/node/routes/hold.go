@@ -12,7 +12,7 @@ import (
 	"paxos/paxos"
 )
 
-// A hold always ends by itself, because no write succeeds while all proposers are held.
+// A hold always expires, because no write succeeds while all proposers are held.
 const (
 	defaultHold = 10 * time.Minute
 	maxHold     = 30 * time.Minute

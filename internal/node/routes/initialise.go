@@ -30,7 +30,7 @@ const learnersEvery = 50 * time.Millisecond
 // the learners' snapshots may be the only copy of its data. So the route asks the learners before it passes the message
 // on.
 func (s *Server) initRoute(g Group, path string) {
-	pass := s.message(paxos.KindInit)
+	forward := s.message(paxos.KindInit)
 	g.POST(path, func(c *gin.Context) error {
 		force, err := httpio.Flag(c, "force")
 		if err != nil {
@@ -45,7 +45,7 @@ func (s *Server) initRoute(g Group, path string) {
 				return err
 			}
 		}
-		return pass(c)
+		return forward(c)
 	}, "force", "timeout")
 	g.router.messages = append(g.router.messages, paxos.KindInit)
 }
@@ -85,12 +85,13 @@ func (s *Server) checkAccess(ctx context.Context) error {
 	}
 	if _, err := access.CheckNewCluster(nodes); err != nil && s.isBlank(ctx) {
 		return httpbase.NewProblem("open-cluster", http.StatusBadRequest, err.Error(),
-			unchanged+access.Advice(false))
+			unchangedHint+access.Advice(false))
 	}
 	return nil
 }
 
-// Init does at an acceptor what paxosctl init does. It waits for all other acceptors and learners until ctx ends.
+// Init is the equivalent of paxosctl init, at an acceptor. It waits for all other acceptors and learners until ctx
+// ends.
 func (s *Server) Init(ctx context.Context) error {
 	if err := s.AwaitBlank(ctx); err != nil {
 		return err
@@ -111,15 +112,15 @@ func (s *Server) Form(ctx context.Context, request paxos.Message) error {
 	return s.repeatInit(ctx, func() (bool, error) {
 		own, _ := s.header(ctx) // if this fails, Do fails too
 		got, err := s.Loop.Do(ctx, own.Envelope(own.Node, request))
-		made, answered := got.Message.(paxos.Initialised)
-		if answered && made.Progress == paxos.InitRefused {
-			return true, errors.New(made.Why)
+		reply, answered := got.Message.(paxos.Initialised)
+		if answered && reply.Progress == paxos.InitRefused {
+			return true, errors.New(reply.Why)
 		}
-		return answered && made.Progress != paxos.InitForming, err
+		return answered && reply.Progress != paxos.InitForming, err
 	})
 }
 
-// repeatInit repeats a step of an initialisation until the step is done, and logs what it waits for.
+// repeatInit repeats a step of an initialisation until the step is done, and logs why it is waiting.
 func (s *Server) repeatInit(ctx context.Context, step func() (isDone bool, _ error)) error {
 	report := time.Now().Add(clusterTimeout)
 	for waitsFor := "the acceptors have not all answered"; ; {
@@ -159,7 +160,7 @@ func (s *Server) checkLearnersBlank(ctx context.Context, timeout time.Duration, 
 		case h.Disk != nil && h.Disk.Cluster != nil && s.isBlank(ctx):
 			return httpbase.NewProblem(string(serve.WrongCluster), http.StatusConflict,
 				fmt.Sprintf("%s has the state of cluster %s, perhaps its only copy", ids[i], h.Disk.Cluster),
-				unchanged+"paxosctl recover builds a cluster from that state")
+				unchangedHint+"paxosctl recover builds a cluster from that state")
 		}
 	}
 	if len(silent) == 0 || force {
@@ -168,7 +169,7 @@ func (s *Server) checkLearnersBlank(ctx context.Context, timeout time.Duration, 
 	return &serve.Error{Code: serve.NoLearner,
 		Detail: fmt.Sprintf("no answer from %s: a learner may have the only copy of an earlier cluster's state",
 			strings.Join(silent, ", ")),
-		Hint: unchanged + "start all learners first: if they have a state, " +
+		Hint: unchangedHint + "start all learners first: if they have a state, " +
 			"paxosctl recover builds a cluster from it; if they never ran, ?force initialises without them"}
 }
 

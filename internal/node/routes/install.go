@@ -43,7 +43,7 @@ func (s *Server) Install(ctx context.Context, body io.Reader) (none api.Installe
 	defer s.installing.Release(1)
 	var own paxos.Header
 	var applied paxos.Slot
-	if err := s.look(ctx, func() { own, applied = s.Learner.Header(), s.Learner.Applied() }); err != nil {
+	if err := s.inspectPatiently(ctx, func() { own, applied = s.Learner.Header(), s.Learner.Applied() }); err != nil {
 		return none, err
 	}
 	if !own.Cluster.IsZero() && applied > 1 { // refuse before reading the whole body
@@ -64,7 +64,7 @@ func (s *Server) Install(ctx context.Context, body io.Reader) (none api.Installe
 }
 
 // putRecovered answers PUT /recover: a learner that has left its cluster saves the state in the body, and restarts in
-// the cluster of that state. It gives up nothing before the new state is durable and verified.
+// the cluster of that state. It keeps its old files until the new state is durable and verified.
 func (s *Server) putRecovered(c *gin.Context) error {
 	if err := s.installing.Acquire(c.Request.Context(), 1); err != nil {
 		return s.LoopError(err, paxos.KindLocal)
@@ -73,7 +73,7 @@ func (s *Server) putRecovered(c *gin.Context) error {
 	if err := s.requireLeft(c); err != nil {
 		return err
 	}
-	if s.role.LearnerDisk == nil || s.program != nil {
+	if s.role.LearnerDisk == nil || s.replica != nil {
 		return notBlank("only a learner of the key-value store can be recovered")
 	}
 	in, err := s.role.LearnerDisk.Stage(s.SlowBody(c), paxos.StoreID(random.ID()))
@@ -111,21 +111,21 @@ func (s *Server) importBody(body io.Reader, hasState bool) (snapshot.Imported, e
 	return disk.Keeper.Import(body, "the body", mode)
 }
 
-// install passes a state to the learner. It removes the state's files only after a refusal. If the loop has stopped,
-// the snapshot keeper may still save a root that lists those files.
+// install passes a state to the learner. It removes the state's files only after a refusal: if the loop has stopped,
+// the snapshot keeper may still save a snapshot that refers to those files.
 func (s *Server) install(ctx context.Context, own paxos.Header, in snapshot.Imported) (paxos.StateInstalled, error) {
 	refuse := func(why error) (paxos.StateInstalled, error) {
 		return paxos.StateInstalled{}, cmp.Or(in.Discard(), why)
 	}
-	give := paxos.InstallState{Cluster: in.Cluster, Config: in.Config, State: in.State,
+	message := paxos.InstallState{Cluster: in.Cluster, Config: in.Config, State: in.State,
 		NamesMembers: in.State.(interface{ Members() paxos.Members }).Members().Configuration != nil}
-	if in.Config != own.Config && !give.NamesMembers {
+	if in.Config != own.Config && !message.NamesMembers {
 		return refuse(httpio.BadRequest(fmt.Errorf("the state is for the acceptor configuration %s, and %s has %s",
 			in.Config, own.Node, own.Config), "all nodes need the same --acceptors"))
 	}
-	got, err := s.Loop.Do(ctx, paxos.Envelope{To: own.Node, Message: give})
+	got, err := s.Loop.Do(ctx, paxos.Envelope{To: own.Node, Message: message})
 	if other, ok := errors.AsType[*paxos.HeaderError](err); ok {
-		return refuse(notBlank(other.Error())) // its disk has a cluster, though no acceptor says so
+		return refuse(notBlank(other.Error())) // the learner's disk is bound to another cluster
 	}
 	if err != nil {
 		return paxos.StateInstalled{}, s.LoopError(err, paxos.KindLocal)
@@ -134,7 +134,7 @@ func (s *Server) install(ctx context.Context, own paxos.Header, in snapshot.Impo
 	if installed.Why != "" {
 		return refuse(notBlank(installed.Why))
 	}
-	if _, skimmed := in.State.(snapshot.Skimmed); skimmed { // its file was only a copy
+	if _, skimmed := in.State.(snapshot.Skimmed); skimmed { // the imported file was only a temporary copy
 		return installed, in.Discard()
 	}
 	return installed, nil

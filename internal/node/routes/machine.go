@@ -18,7 +18,7 @@ import (
 type Host interface {
 	// Nodes returns all nodes of the machine, running or not.
 	Nodes() []HostNode
-	// Metrics shows the process and all its nodes.
+	// Metrics returns the metrics of the process and of all its nodes.
 	Metrics() *metrics.Page
 	// IsAlone reports whether the machine would initialise a new cluster if it were started on an empty directory.
 	IsAlone() bool
@@ -29,7 +29,7 @@ type HostNode struct {
 	ID      paxos.NodeID
 	Role    paxos.RoleName
 	Server  *Server // nil while the node starts, and after it has stopped
-	Stopped string  // why it has stopped for good, or ""
+	Stopped string  // why the node has stopped permanently, or ""
 }
 
 // machineRoutes adds the routes that every port of a machine has.
@@ -46,7 +46,7 @@ func (s *Server) getMachineLivez(c *gin.Context) error {
 	return replyOK(c)
 }
 
-// headerAllow names the obstacles that a probe accepts.
+// headerAllow is a request header with which a probe names the obstacles that it tolerates.
 const headerAllow = "Paxos-Allow"
 
 func (s *Server) getMachineReadyz(c *gin.Context) error {
@@ -78,7 +78,7 @@ func (h HostHealth) checkReadyz(r *http.Request) error {
 		return err
 	}
 	for _, n := range h.Nodes() {
-		if n.Server == nil || lenient { // a pod that left its Service would get no more renewals
+		if n.Server == nil || lenient { // a pod that is removed from its Service gets no more lease renewals
 			continue
 		}
 		if err := n.Server.checkConnections(); err != nil {
@@ -93,7 +93,7 @@ func (h HostHealth) checkReadyz(r *http.Request) error {
 	return h.CheckRoom(ctx)
 }
 
-// isMember reports false for an acceptor or a learner that the configuration does not list.
+// isMember reports whether the configuration lists this node. It is always true for a proposer or client service.
 func (s *Server) isMember() bool {
 	c, id := s.Configuration(), s.Settings.ID
 	return s.role.Acceptor == nil && s.Learner == nil || c.ListsAcceptor(id) || c.ListsLearner(id)

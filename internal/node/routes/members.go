@@ -21,17 +21,17 @@ import (
 )
 
 const (
-	surveyLimit = 500 * time.Millisecond // for all acceptors to answer
-	retireLimit = time.Second            // for a leader to finish what it began
-	membersHint = `for example {"acceptors": ["acceptor1", "acceptor2", "acceptor4"], "learners": ["learner1"]}`
-	unchanged   = "nothing was changed; "
+	surveyLimit   = 500 * time.Millisecond // for all acceptors to answer
+	retireLimit   = time.Second            // for a leader to finish its open proposals
+	membersHint   = `for example {"acceptors": ["acceptor1", "acceptor2", "acceptor4"], "learners": ["learner1"]}`
+	unchangedHint = "nothing was changed; "
 )
 
 // survey makes the learner ask all acceptors, and waits up to surveyLimit for their answers. It returns the survey's
 // number.
-func (s *Server) survey(ctx context.Context) (question paxos.Number, err error) {
+func (s *Server) survey(ctx context.Context) (surveyID paxos.Number, err error) {
 	l, known := s.Learner, false
-	if err := s.look(ctx, func() { question, known = l.Survey(), l.Known().Done() }); err != nil {
+	if err := s.inspectPatiently(ctx, func() { surveyID, known = l.Survey(), l.Known().Done() }); err != nil {
 		return 0, err
 	}
 	if !known {
@@ -39,8 +39,8 @@ func (s *Server) survey(ctx context.Context) (question paxos.Number, err error) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, surveyLimit)
 	defer cancel()
-	_ = s.Loop.Await(ctx, func() bool { return l.Answered(question) }) // silent acceptors are left out
-	return question, nil
+	_ = s.Loop.Await(ctx, func() bool { return l.Answered(surveyID) }) // silent acceptors are left out
+	return surveyID, nil
 }
 
 func (s *Server) getMembers(c *gin.Context) error {
@@ -53,23 +53,23 @@ func (s *Server) getMembers(c *gin.Context) error {
 
 // Membership returns a learner's view of the members, after it has asked the acceptors.
 func (s *Server) Membership(ctx context.Context) (api.Membership, error) {
-	question, err := s.survey(ctx)
+	surveyID, err := s.survey(ctx)
 	if err != nil {
 		return api.Membership{}, err
 	}
-	return s.membership(ctx, question)
+	return s.membership(ctx, surveyID)
 }
 
-func (s *Server) membership(ctx context.Context, question paxos.Number) (api.Membership, error) {
+func (s *Server) membership(ctx context.Context, surveyID paxos.Number) (api.Membership, error) {
 	m := api.Membership{Holders: []paxos.NodeID{}, Running: []paxos.NodeID{}, Disks: []api.SeenDisk{}}
-	if err := s.look(ctx, func() {
+	if err := s.inspectPatiently(ctx, func() {
 		known, own := s.Learner.Known(), s.role.Machine.Members()
 		if m.Cluster, m.Configuration = known.Cluster, known.Configuration; own.Configuration != nil &&
 			own.Configuration.At == known.At() {
 			m.Holders = append(m.Holders, own.Holders...)
 		}
 		m.Running = append(m.Running, s.Learner.Running()...)
-		for _, d := range s.Learner.Disks(question) {
+		for _, d := range s.Learner.Disks(surveyID) {
 			m.Disks = append(m.Disks, api.SeenDisk(d))
 		}
 	}); err != nil {
@@ -95,15 +95,15 @@ func sizesWarning(set *paxos.Set) string {
 
 // postMembers proposes a change of members, and answers when the change is in the log.
 func (s *Server) postMembers(c *gin.Context) error {
-	var ask api.MemberChange
-	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, membersHint); err != nil {
+	var request api.MemberChange
+	if err := httpio.ReadJSON(c, httpbase.FewBytes, &request, membersHint); err != nil {
 		return err
 	}
 	timeout, err := s.ParseTimeout(c)
 	if err != nil {
 		return err
 	}
-	m, err := s.ChangeMembers(c.Request.Context(), &ask, timeout)
+	m, err := s.ChangeMembers(c.Request.Context(), &request, timeout)
 	if err != nil {
 		return err
 	}
@@ -111,21 +111,21 @@ func (s *Server) postMembers(c *gin.Context) error {
 }
 
 // ChangeMembers makes a learner check a change, and bring it into the log.
-func (s *Server) ChangeMembers(ctx context.Context, ask *api.MemberChange,
+func (s *Server) ChangeMembers(ctx context.Context, request *api.MemberChange,
 	timeout time.Duration) (none api.Membership, _ error) {
-	question, err := s.survey(ctx)
+	surveyID, err := s.survey(ctx)
 	if err != nil {
 		return none, err
 	}
-	unfit := s.checkNewLearners(ctx, ask.Learners)
+	learnerErr := s.checkNewLearners(ctx, request.Learners)
 	var change paxos.Configure
 	var refusal error
 	done := false
-	if err := s.look(ctx, func() { change, done, refusal = s.plan(ask, question) }); err != nil {
+	if err := s.inspectPatiently(ctx, func() { change, done, refusal = s.plan(request, surveyID) }); err != nil {
 		return none, err
 	}
 	if refusal == nil && !done {
-		refusal = unfit
+		refusal = learnerErr
 	}
 	if refusal == nil && !done {
 		refusal = s.propose(ctx, &change, timeout)
@@ -133,10 +133,10 @@ func (s *Server) ChangeMembers(ctx context.Context, ask *api.MemberChange,
 	if refusal != nil {
 		return none, membersProblem(refusal)
 	}
-	return s.membership(ctx, question)
+	return s.membership(ctx, surveyID)
 }
 
-// FullDisks asks acceptors, and returns the ones whose disks are full.
+// FullDisks asks the given acceptors, and returns the ids of those whose disks are full.
 func (s *Server) FullDisks(ctx context.Context, ids []paxos.NodeID) (full []paxos.NodeID) {
 	for i, h := range s.Healths(ctx, paxos.AcceptorRole, ids) {
 		if h != nil && h.Disk != nil && h.Disk.Full {
@@ -148,42 +148,42 @@ func (s *Server) FullDisks(ctx context.Context, ids []paxos.NodeID) (full []paxo
 
 // plan returns the command for a change of members. It must be called in the loop. If the change is already done, plan
 // succeeds whatever the request's base is, because the first answer may have been lost.
-func (s *Server) plan(ask *api.MemberChange, question paxos.Number) (change paxos.Configure, done bool, err error) {
+func (s *Server) plan(request *api.MemberChange, surveyID paxos.Number) (change paxos.Configure, done bool, err error) {
 	if why := s.Behind(); why != "" {
 		return change, false, serve.BehindError(why)
 	}
-	for _, d := range s.Learner.Disks(question) {
+	for _, d := range s.Learner.Disks(surveyID) {
 		if d.At >= s.Learner.Applied() {
-			return change, false, &serve.Error{Code: serve.NotApplied, Hint: unchanged +
+			return change, false, &serve.Error{Code: serve.NotApplied, Hint: unchangedHint +
 				"try again, or ask another learner",
 				Detail: "the members have changed, and this learner has not applied the change yet"}
 		}
 	}
-	if err := s.checkMachines(ask); err != nil {
+	if err := s.checkMachines(request); err != nil {
 		return change, false, err
 	}
-	change, err = s.Learner.Plan(&learner.Wanted{Acceptors: ask.Acceptors, Learners: ask.Learners,
-		Renew: ask.Renew, Read: ask.Read, Write: ask.Write, AtOnce: ask.AtOnce}, question)
+	change, err = s.Learner.Plan(&learner.Wanted{Acceptors: request.Acceptors, Learners: request.Learners,
+		Renew: request.Renew, Read: request.Read, Write: request.Write, AtOnce: request.AtOnce}, surveyID)
 	switch {
 	case errors.Is(err, learner.ErrUnsound) || errors.Is(err, learner.ErrNotInLog):
 		return change, false, err
 	case change.Equal(&s.role.Machine.Members().Configuration.Set):
 		return change, true, nil
-	case ask.Base != 0 && ask.Base != change.Base:
+	case request.Base != 0 && request.Base != change.Base:
 		return change, false, paxos.ErrOtherBase
 	}
 	return change, false, cmp.Or(err, s.checkRoom(&change.Set))
 }
 
-// checkMachines refuses a change that is unsafe because of machines. It must be called in the loop.
-func (s *Server) checkMachines(ask *api.MemberChange) error {
+// checkMachines refuses to add other machines to a machine that is set up to run alone. It must be called in the loop.
+func (s *Server) checkMachines(request *api.MemberChange) error {
 	own := s.Settings.ID.Machine()
 	isOther := func(id paxos.NodeID) bool { return id.Machine() != own }
-	grows := slices.ContainsFunc(slices.Concat(ask.Acceptors, ask.Learners), isOther)
+	grows := slices.ContainsFunc(slices.Concat(request.Acceptors, request.Learners), isOther)
 	if grows && s.port.Host != nil && s.port.Host.IsAlone() {
 		return httpbase.NewProblem("machine-alone", http.StatusConflict,
 			own+" initialises itself on an empty directory, so after a lost disk it would begin a second cluster",
-			unchanged+"from now on start "+own+" with "+config.JoinAdvice(s.program != nil))
+			unchangedHint+"from now on start "+own+" with "+config.JoinAdvice(s.replica != nil))
 	}
 	return nil
 }
@@ -213,6 +213,7 @@ func (s *Server) propose(ctx context.Context, change *paxos.Configure, timeout t
 	return <-outcome
 }
 
+// membersProblem converts the refusal of a change of members into an HTTP problem with a hint.
 func membersProblem(err error) error {
 	const status = http.StatusConflict
 	switch {
@@ -220,18 +221,18 @@ func membersProblem(err error) error {
 		return httpio.BadRequest(err, membersHint)
 	case errors.Is(err, learner.ErrNotInLog):
 		return httpbase.NewProblem("not-in-log", status, err.Error(),
-			unchanged+"the members are written to the log as soon as a quorum runs: try again")
+			unchangedHint+"the members are written to the log as soon as a quorum runs: try again")
 	case errors.Is(err, learner.ErrNoAnswer):
 		return httpbase.NewProblem("too-few-answer", status, err.Error(),
-			unchanged+"paxosctl member list shows the members")
+			unchangedHint+"paxosctl member list shows the members")
 	case errors.Is(err, learner.ErrTooSudden):
 		return httpbase.NewProblem("too-sudden", status, err.Error(),
-			unchanged+`take smaller steps, as paxosctl member does, or accept the risk with "at_once"`)
+			unchangedHint+`take smaller steps, as paxosctl member does, or accept the risk with "at_once"`)
 	case errors.Is(err, paxos.ErrIncomplete):
 		return httpbase.NewProblem("change-under-way", status, err.Error(),
-			unchanged+"wait until the current change is complete; a permanently dead learner can be replaced meanwhile")
+			unchangedHint+"wait until the current change is complete; a permanently dead learner can be replaced meanwhile")
 	case errors.Is(err, paxos.ErrOtherBase):
-		return httpbase.NewProblem("other-base", status, err.Error(), unchanged+"check GET /members, and try again")
+		return httpbase.NewProblem("other-base", status, err.Error(), unchangedHint+"check GET /members, and try again")
 	}
 	return err
 }
@@ -246,7 +247,7 @@ func (s *Server) postRetire(c *gin.Context) error {
 	}
 	if successor == "" {
 		return httpbase.NewProblem("last-proposer", http.StatusConflict, "no other proposer is running",
-			unchanged+"start one first")
+			unchangedHint+"start one first")
 	}
 	p := s.role.Proposer
 	if err := s.Look(c, func() { p.Stop(successor, s.Settings.Ticks(retireLimit)) }); err != nil {
@@ -259,24 +260,24 @@ func (s *Server) postRetire(c *gin.Context) error {
 }
 
 func (s *Server) postRecover(c *gin.Context) error {
-	var ask api.RecoveryStep
-	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, recoverHint); err != nil {
+	var request api.RecoveryStep
+	if err := httpio.ReadJSON(c, httpbase.FewBytes, &request, recoverHint); err != nil {
 		return err
 	}
 	switch {
-	case ask.Step == "leave":
+	case request.Step == "leave":
 		if err := s.role.Leave(c.Request.Context()); err != nil {
 			return s.Stuck(err)
 		}
-	case ask.Step != "join":
-		return httpio.BadRequest(fmt.Errorf(`step %q is neither "leave" nor "join"`, ask.Step), recoverHint)
-	case ask.Cluster.IsZero() || ask.Store == 0:
+	case request.Step != "join":
+		return httpio.BadRequest(fmt.Errorf(`step %q is neither "leave" nor "join"`, request.Step), recoverHint)
+	case request.Cluster.IsZero() || request.Store == 0:
 		return httpio.BadRequest(errors.New(`"join" needs "cluster" and "store"`), recoverHint)
 	default:
 		if err := s.requireLeft(c); err != nil {
 			return err
 		}
-		s.role.Join(ask.Cluster, ask.Store)
+		s.role.Join(request.Cluster, request.Store)
 	}
 	return httpio.Reply(c, http.StatusOK, map[string]any{"node": s.Settings.ID})
 }
@@ -293,7 +294,7 @@ func (s *Server) requireLeft(c *gin.Context) error {
 		return err
 	}
 	return httpbase.NewProblem("not-left", http.StatusConflict,
-		fmt.Sprintf("%s has not left its cluster", s.Settings.ID), unchanged+recoverHint)
+		fmt.Sprintf("%s has not left its cluster", s.Settings.ID), unchangedHint+recoverHint)
 }
 
 // boundedMachine is a state machine whose size the learners limit. Its methods must be called in the loop.
@@ -307,14 +308,14 @@ func (s *Server) checkRoom(wanted *paxos.Set) error {
 	if m, ok := s.role.Machine.(boundedMachine); ok {
 		if err := m.CheckLearners(wanted.Learners); err != nil {
 			return httpbase.NewProblem("no-room-for-twins", http.StatusConflict, err.Error(),
-				unchanged+"add a learner first, delete keys, or enlarge the disks")
+				unchangedHint+"add a learner first, delete keys, or enlarge the disks")
 		}
 	}
 	return nil
 }
 
-// checkNewLearners asks the wanted learners that are not members yet for their limits, and refuses one that does not
-// answer, or could not hold the state.
+// checkNewLearners asks each wanted learner that is not yet a member for its limits. It returns an error if such a
+// learner does not answer, or could not hold the state.
 func (s *Server) checkNewLearners(ctx context.Context, wanted []paxos.NodeID) (refusal error) {
 	m, ok := s.role.Machine.(boundedMachine)
 	ids := slices.DeleteFunc(slices.Clone(wanted), s.Configuration().ListsLearner)
@@ -325,7 +326,7 @@ func (s *Server) checkNewLearners(ctx context.Context, wanted []paxos.NodeID) (r
 	if i := slices.Index(healths, nil); i >= 0 {
 		return fmt.Errorf("%w: learner %s is not running, or does not say its limits", learner.ErrNoAnswer, ids[i])
 	}
-	if err := s.look(ctx, func() {
+	if err := s.inspectPatiently(ctx, func() {
 		for i, h := range healths {
 			if h.Limits != nil {
 				refusal = cmp.Or(refusal, m.CheckNewLearner(ids[i], *h.Limits))
@@ -335,5 +336,5 @@ func (s *Server) checkNewLearners(ctx context.Context, wanted []paxos.NodeID) (r
 		return err
 	}
 	return httpbase.NewProblem("learner-too-small", http.StatusConflict, refusal.Error(),
-		unchanged+"give that learner more memory or a larger disk, or delete keys")
+		unchangedHint+"give that learner more memory or a larger disk, or delete keys")
 }

@@ -59,7 +59,7 @@ func (s *Server) message(kind paxos.Kind) httpio.Handler {
 		if err := s.checkSender(httpio.Peer(c.Request.Context()), m.Envelope); err != nil {
 			return err
 		}
-		return s.ask(c, m)
+		return s.deliverAndReply(c, m)
 	}
 }
 
@@ -69,10 +69,10 @@ const messageItems = 1 << 14
 // postedMessage is a message that arrived in an HTTP request.
 type postedMessage struct {
 	paxos.Envelope
-	kind   paxos.Kind
-	binary bool
-	value  bool // a Propose of {"value": …}, without a session of its own
-	short  bool // its ballot is a plain number, and it gets a short answer
+	kind        paxos.Kind
+	binary      bool
+	isValueForm bool // a Propose of {"value": …}, for which the server opens a session
+	short       bool // the ballot is a plain number; see short.go
 }
 
 // readMessage decodes a message in JSON or binary form. A person may omit the header's fields. The loop checks the
@@ -145,8 +145,8 @@ func (s *Server) header(ctx context.Context) (paxos.Header, error) {
 	return h, nil
 }
 
-// ask passes a message to the loop, and answers with the role's reply to the sender.
-func (s *Server) ask(c *gin.Context, m postedMessage) error {
+// deliverAndReply passes a message to the loop, and answers with the role's reply to the sender.
+func (s *Server) deliverAndReply(c *gin.Context, m postedMessage) error {
 	timeout, err := s.ParseTimeout(c)
 	if err != nil {
 		return err
@@ -156,7 +156,7 @@ func (s *Server) ask(c *gin.Context, m postedMessage) error {
 	got, err := s.deliver(ctx, m.Envelope)
 	readWithoutCluster := !m.binary && m.Cluster.IsZero()
 	if e, ok := errors.AsType[*serve.Error](err); ok && e.Code == serve.WrongCluster && readWithoutCluster {
-		return s.NoCluster() // the node has found its cluster since readJSON looked
+		return s.NoCluster() // the node has found its cluster since readJSON read the header
 	}
 	if err != nil {
 		return err
@@ -169,10 +169,10 @@ func (s *Server) ask(c *gin.Context, m postedMessage) error {
 		return nil
 	}
 	if refused, ok := got.Message.(paxos.Refused); ok && !m.binary {
-		return s.refusal(refused)
+		return s.refusalError(refused)
 	}
-	if placed, ok := got.Message.(paxos.Proposed); ok && m.value {
-		got.Message = withoutOpening(placed)
+	if placed, ok := got.Message.(paxos.Proposed); ok && m.isValueForm {
+		got.Message = withoutOpenCommand(placed)
 	}
 	status := statusOf(got.Message)
 	if status == http.StatusServiceUnavailable {

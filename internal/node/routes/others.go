@@ -29,9 +29,9 @@ func askNode(ctx context.Context, hub *transport.Hub, n certs.Node, target strin
 		return err
 	}
 	hub.Dialer.SetCluster(request.Header)
-	asker := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: hub.Dialer.To(n)}}
-	defer asker.CloseIdleConnections() // also ends a dial, which net/http lets outlive its request
-	response, err := asker.Do(request)
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: hub.Dialer.To(n)}}
+	defer client.CloseIdleConnections() // also ends a dial, which net/http lets outlive its request
+	response, err := client.Do(request)
 	if err != nil {
 		return err
 	}

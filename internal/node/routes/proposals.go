@@ -43,17 +43,17 @@ func (s *Server) address(id paxos.NodeID) string {
 	return ""
 }
 
-// readProposal reads what a person or a program posts to /propose: commands, or simply
-// {"value": "…"} with an optional "key".
+// readProposal decodes the body of POST /propose. The body holds commands, or simply {"value": "…"} with an optional
+// "key".
 func (s *Server) readProposal(c *gin.Context, m *postedMessage, b []byte) error {
 	var form struct{ Value json.RawMessage }
 	_ = json.Unmarshal(b, &form) // the strict decoders below report any error
-	if m.value = form.Value != nil; m.value {
+	if m.isValueForm = form.Value != nil; m.isValueForm {
 		key, command, err := s.port.Frontend.ReadValue(c, b)
 		if err != nil {
 			return err
 		}
-		// Commands of a session that is not open have no effect.
+		// Open a new session first, because commands outside an open session have no effect.
 		session := paxos.SessionID(random.ID())
 		m.Message = paxos.Propose{Commands: []paxos.Command{
 			{Session: session, Sequence: 1, Body: rsm.Encode(rsm.Open{})},
@@ -81,14 +81,14 @@ func (s *Server) readProposal(c *gin.Context, m *postedMessage, b []byte) error 
 // valueSequence is the value's sequence number in the session that is opened for it.
 const valueSequence = 2
 
-// withoutOpening removes the command that opened the session from the answer to {"value": …}.
-func withoutOpening(m paxos.Proposed) paxos.Proposed {
+// withoutOpenCommand removes the command that opened the session from the answer to {"value": …}.
+func withoutOpenCommand(m paxos.Proposed) paxos.Proposed {
 	return paxos.Proposed{Placed: slices.DeleteFunc(slices.Clone(m.Placed),
 		func(p paxos.Placed) bool { return p.Sequence != valueSequence })}
 }
 
-// refusal converts a proposer's Refused to an error for a person.
-func (s *Server) refusal(m paxos.Refused) error {
+// refusalError converts a proposer's Refused to an error for a person.
+func (s *Server) refusalError(m paxos.Refused) error {
 	switch {
 	case m.Uncertain:
 		return &serve.Error{Code: serve.Unknown,
@@ -117,6 +117,7 @@ func (s *Server) getHighest(c *gin.Context) error {
 		return httpbase.NewProblem(string(serve.NotInitialised), http.StatusConflict,
 			"this acceptor belongs to no cluster yet", "paxosctl init")
 	}
-	return s.ask(c, postedMessage{Envelope: paxos.Envelope{To: own.Node, Cluster: own.Cluster, Config: own.Config,
+	return s.deliverAndReply(c, postedMessage{Envelope: paxos.Envelope{To: own.Node, Cluster: own.Cluster,
+		Config:  own.Config,
 		Message: paxos.Highest{}}})
 }

@@ -12,11 +12,11 @@ import (
 	"paxos/paxos"
 )
 
-// Router is a gin engine, and what gin does not record about its routes.
+// Router is a gin engine, plus the class, parameters and metric of each route.
 type Router struct {
 	Engine   *gin.Engine
 	Routes   []Route      // in the order of registration
-	messages []paxos.Kind // that have a route
+	messages []paxos.Kind // the kinds of message that have a route
 
 	requests *metrics.Requests
 	metrics  map[Key]*metrics.Route
@@ -30,7 +30,7 @@ type Key struct{ Method, Path string }
 type Route struct {
 	Key
 	Class      Class
-	Parameters []string // of the query
+	Parameters []string // the allowed query parameters
 }
 
 // NewRouter returns a router without routes or middleware. Requests may be nil.
@@ -81,8 +81,8 @@ type Group struct {
 }
 
 // Group returns a group whose middleware runs after the middleware that the engine has now.
-func (r *Router) Group(of Class, middleware ...gin.HandlerFunc) Group {
-	return Group{router: r, class: of, routes: r.Engine.Group("/", middleware...)}
+func (r *Router) Group(class Class, middleware ...gin.HandlerFunc) Group {
+	return Group{router: r, class: class, routes: r.Engine.Group("/", middleware...)}
 }
 
 // GET adds a route for GET, and one for HEAD (RFC 9110, section 9.1), whose body net/http discards.

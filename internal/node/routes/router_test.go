@@ -88,7 +88,7 @@ func TestPathsAreMatchedAsTheyWereSent(t *testing.T) {
 	}
 }
 
-// The engine's middleware surrounds that of a group, and a handler that fails is the last one.
+// The engine's middleware runs around a group's middleware, and no handler runs after one that fails.
 func TestHandlersAreCalledInTurn(t *testing.T) {
 	var calls []string
 	note := func(text string) gin.HandlerFunc { return func(*gin.Context) { calls = append(calls, text) } }

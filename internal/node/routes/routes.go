@@ -20,9 +20,9 @@ func (s *Server) routes() *Router {
 	r.Engine.Use(s.InParts, s.port.Frontend.Prepare, s.guard(r.unrouted), httpio.Timed(r.metricOf))
 	r.Engine.NoRoute(httpio.Handle(s.noRoute))
 	r.Engine.NoMethod(httpio.Handle(s.noMethod))
-	group := func(of Class, certificates ...gin.HandlerFunc) Group {
-		before, after := s.port.Frontend.Guards(of)
-		return r.Group(of, slices.Concat(before, certificates, after)...)
+	group := func(class Class, certificates ...gin.HandlerFunc) Group {
+		before, after := s.port.Frontend.Guards(class)
+		return r.Group(class, slices.Concat(before, certificates, after)...)
 	}
 	g := Groups{Open: group(Open), Login: group(Login, s.certifiedOnly), User: group(User, s.certifiedOnly),
 		Admin: group(Admin, s.certifiedOnly), Peer: group(Peers, PeersOnly(s.Endpoint)),

@@ -20,7 +20,7 @@ import (
 	"paxos/paxos"
 )
 
-// Links are how a node finds and reaches the other nodes.
+// Links holds the parts with which a node finds and reaches the other nodes.
 type Links struct {
 	Hub    *transport.Hub
 	Gossip *gossip.Gossip
@@ -34,10 +34,10 @@ type Port struct {
 	Faults   *httpbase.Faults
 	Metrics  *metrics.Page
 	Version  string // of the program
-	EndLife  func() // ends serve.Node.Life
+	EndLife  func() // cancels the context serve.Node.Life
 }
 
-// Server answers a node's HTTP.
+// Server serves a node's HTTP port.
 type Server struct {
 	*httpio.Endpoint
 	Router *Router
@@ -47,12 +47,12 @@ type Server struct {
 	links      Links
 	port       Port
 	stamp      paxos.Stamp
-	ready      atomic.Bool               // a learner or client service has been ready once
-	count      atomic.Pointer[voteCount] // of an acceptor
-	witness    *acceptor.Witness         // of an acceptor
-	installing *semaphore.Weighted       // held while a learner receives and saves a state
-	program    program                   // of a replica's learner; otherwise nil
-	wasReady   atomic.Bool               // see followReadiness
+	ready      atomic.Bool                // a learner or client service has been ready once
+	voteStatus atomic.Pointer[voteStatus] // of an acceptor
+	witness    *acceptor.Witness          // of an acceptor
+	installing *semaphore.Weighted        // held while a learner receives and saves a state
+	replica    replicaMachine             // of a replica's learner; otherwise nil
+	wasReady   atomic.Bool                // see followReadiness
 }
 
 // HTTP limits that are not configurable.
@@ -60,8 +60,9 @@ const (
 	headerTimeout = 5 * time.Second
 	bodyTimeout   = 30 * time.Second
 	idleTimeout   = 12 * time.Minute // load balancers may reuse an idle connection for up to 10 min
-	lastTimeout   = 200 * time.Millisecond
-	stuckAfter    = 10 * time.Second // a loop without a turn for this long is stuck
+	// finalTimeout is how long Shutdown still waits for requests after it has stopped the loop.
+	finalTimeout = 200 * time.Millisecond
+	stuckAfter   = 10 * time.Second // a loop without a turn for this long is stuck
 )
 
 // New returns a server. Call it before the loop runs.
@@ -71,8 +72,8 @@ func New(e *httpio.Endpoint, role Role, links Links, port Port) *Server {
 	}
 	s := &Server{Endpoint: e, role: role, links: links, port: port, stamp: e.Settings.Seeds().Stamp(),
 		installing: semaphore.NewWeighted(1)}
-	s.program, _ = role.Machine.(program)
-	s.count.Store(&voteCount{confirmed: role.Acceptor == nil || role.Acceptor.Status().Standing != paxos.Member})
+	s.replica, _ = role.Machine.(replicaMachine)
+	s.voteStatus.Store(&voteStatus{confirmed: role.Acceptor == nil || role.Acceptor.Status().Standing != paxos.Member})
 	httpio.Quietly(func() { s.Router = s.routes() })
 	s.HTTP = &http.Server{
 		Handler:           s.Router.Engine,
@@ -93,9 +94,9 @@ func (s *Server) Serve(l net.Listener) error {
 	defer running.Wait()
 	running.Go(func() { s.catchUp(s.Life) })
 	if s.role.Acceptor != nil {
-		running.Go(func() { s.followCount(s.Life) })
+		running.Go(func() { s.trackVoteStatus(s.Life) })
 	}
-	if s.program != nil {
+	if s.replica != nil {
 		running.Go(func() { s.followReadiness(s.Life) })
 	}
 	conns, failure := httpbase.NewQueue(), make(chan error, 1)
@@ -132,7 +133,7 @@ func (s *Server) Shutdown(ctx context.Context, stopLoop func()) {
 	err := wait(ctx)
 	stopLoop()
 	if err != nil {
-		last, cancel := context.WithTimeout(context.Background(), lastTimeout)
+		last, cancel := context.WithTimeout(context.Background(), finalTimeout)
 		_ = wait(last)
 		cancel()
 		_ = s.HTTP.Close()

@@ -40,9 +40,9 @@ const (
 	silentElections = 5
 )
 
-// judges lists the roles, starting with the role that sees most of a write's path. A machine's judgement comes from the
-// first of these roles that it runs.
-var judges = []paxos.RoleName{paxos.ClientRole, paxos.AcceptorRole, paxos.ProposerRole, paxos.LearnerRole}
+// judgingRoles lists the roles, starting with the role that sees most of a write's path. A machine's judgement comes
+// from the first of these roles that it runs.
+var judgingRoles = []paxos.RoleName{paxos.ClientRole, paxos.AcceptorRole, paxos.ProposerRole, paxos.LearnerRole}
 
 // Judge returns the judgement of this node's process. It must not be called from a node's loop.
 func (s *Server) Judge(ctx context.Context) Judgement {
@@ -55,7 +55,7 @@ func (s *Server) Judge(ctx context.Context) Judgement {
 // Judging returns the node whose judgement stands for the machine.
 func (h HostHealth) Judging() HostNode {
 	return slices.MinFunc(h.Nodes(), func(a, b HostNode) int {
-		return slices.Index(judges, a.Role) - slices.Index(judges, b.Role)
+		return slices.Index(judgingRoles, a.Role) - slices.Index(judgingRoles, b.Role)
 	})
 }
 
@@ -149,8 +149,8 @@ func (h HostHealth) awaitsInit(ctx context.Context) bool {
 // seconds, during which the learner neither responds nor reports. Such a learner counts as healthy while it makes
 // progress, unless its turn has lasted for stuckAfter.
 
-// program is the state machine of a program that embeds a replica.
-type program interface {
+// replicaMachine is the state machine of a program that embeds a replica.
+type replicaMachine interface {
 	// Progress returns a number that grows with each applied command. Any goroutine may call it.
 	Progress() uint64
 	// Index returns the number of commands in the state.
@@ -179,11 +179,11 @@ func (s *Server) awaitProgress(ctx context.Context) bool {
 	if !s.mayBeBusy() {
 		return false
 	}
-	progress := func() uint64 { return s.program.Progress() + s.Loop.Counts().Turns.Load() }
+	progress := func() uint64 { return s.replica.Progress() + s.Loop.Counts().Turns.Load() }
 	before := progress()
-	soon, cancel := context.WithTimeout(ctx, progressEvery)
+	limited, cancel := context.WithTimeout(ctx, progressEvery)
 	defer cancel()
-	responds := s.Loop.Inspect(soon, func() {}) == nil // an idle loop has no turns, so wake it
+	responds := s.Loop.Inspect(limited, func() {}) == nil // an idle loop has no turns, so wake it
 	for !responds && progress() == before && s.mayBeBusy() {
 		if !sleep.For(ctx, progressEvery) {
 			return false
@@ -196,13 +196,13 @@ func (s *Server) awaitProgress(ctx context.Context) bool {
 // learner is applying commands.
 func (h HostHealth) JudgeUnderLoad(ctx context.Context) Judgement {
 	j, nodes := h.Judge(ctx), h.Nodes()
-	i := slices.IndexFunc(nodes, func(n HostNode) bool { return n.Server != nil && n.Server.program != nil })
+	i := slices.IndexFunc(nodes, func(n HostNode) bool { return n.Server != nil && n.Server.replica != nil })
 	if i < 0 {
 		return j
 	}
 	s, end := nodes[i].Server, time.Now().Add(stuckAfter)
-	for before := s.program.Progress(); j.withLearner != nil && s.mayBeBusy(); j = h.Judge(ctx) {
-		if s.program.Progress() != before {
+	for before := s.replica.Progress(); j.withLearner != nil && s.mayBeBusy(); j = h.Judge(ctx) {
+		if s.replica.Progress() != before {
 			return *j.withLearner
 		}
 		if time.Now().After(end) || !sleep.For(ctx, progressEvery) {
@@ -212,8 +212,8 @@ func (h HostHealth) JudgeUnderLoad(ctx context.Context) Judgement {
 	return j
 }
 
-// look calls f in the loop. It waits beyond the request timeout while a replica's state machine is busy.
-func (s *Server) look(ctx context.Context, f func()) error {
+// inspectPatiently calls f in the loop. It waits beyond the request timeout while a replica's state machine is busy.
+func (s *Server) inspectPatiently(ctx context.Context, f func()) error {
 	ctx, cancel := sleep.Limit(ctx, s.Settings.RequestTimeout, s.IsBusy)
 	defer cancel()
 	if err := s.Loop.Inspect(ctx, f); err != nil {

@@ -24,22 +24,23 @@ import (
 //	/accept   {"ballot":100,"value":"blue"}
 //	/learn    {"ballot":100,"value":"blue","acceptor":"acceptor1"}
 //
-// This file expands that form into the full one, which hand.go judges like any other, and shortens the answer.
+// This file expands the short form into the full form, which manual.go then checks as usual, and shortens the answer.
 
 const (
 	shortProposer paxos.NodeID  = "you"
 	shortStart    paxos.StartID = 1
-	// shortSessions is the first of the sessions in which short values are sent. People may use those below it.
+	// shortSessions is the first session id used for short values. Lower ids are free for people to use.
 	shortSessions = 1 << 31
 )
 
-// object is a JSON object whose fields are not decoded yet.
-type object map[string]json.RawMessage
+// jsonObject is a JSON object whose fields are not decoded yet.
+type jsonObject map[string]json.RawMessage
 
-func (o object) set(name string, value any) { o[name], _ = json.Marshal(value) } // the protocol's types always encode
+// the protocol's types always encode
+func (o jsonObject) set(name string, value any) { o[name], _ = json.Marshal(value) }
 
 // take decodes and removes a field, if it is there.
-func (o object) take(name string, into any) error {
+func (o jsonObject) take(name string, into any) error {
 	text, has := o[name]
 	if delete(o, name); !has {
 		return nil
@@ -51,15 +52,15 @@ func (o object) take(name string, into any) error {
 }
 
 // isShort reports whether a field is there, and is neither an object nor null.
-func (o object) isShort(name string) bool {
+func (o jsonObject) isShort(name string) bool {
 	return len(o[name]) > 0 && o[name][0] != '{' && o[name][0] != 'n'
 }
 
 // expand returns the full form of a body that may have short fields. It sets m.short if the ballot is short.
 func (s *Server) expand(c *gin.Context, m *postedMessage, body []byte) ([]byte, error) {
-	var o object
+	var o jsonObject
 	if json.Unmarshal(body, &o) != nil {
-		return body, nil // the decoder of the full form names the mistake
+		return body, nil // the decoder of the full form reports the error
 	}
 	_, hasValue := o["value"]
 	if m.short = o.isShort("ballot"); !m.short && !hasValue {
@@ -95,7 +96,7 @@ func (s *Server) expand(c *gin.Context, m *postedMessage, body []byte) ([]byte, 
 	return json.Marshal(o)
 }
 
-func (s *Server) expandAccept(c *gin.Context, o object) error {
+func (s *Server) expandAccept(c *gin.Context, o jsonObject) error {
 	text, hasValue := o["value"]
 	switch _, hasProposals := o["proposals"]; {
 	case hasValue && hasProposals:
@@ -115,7 +116,7 @@ func (s *Server) expandAccept(c *gin.Context, o object) error {
 	return err
 }
 
-func (s *Server) expandLearn(c *gin.Context, o object) (err error) {
+func (s *Server) expandLearn(c *gin.Context, o jsonObject) (err error) {
 	var voter paxos.NodeID
 	var vote paxos.Vote
 	if err := cmp.Or(o.take("acceptor", &voter), o.take("ballot", &vote.Ballot)); err != nil {
@@ -137,9 +138,10 @@ func (s *Server) expandLearn(c *gin.Context, o object) (err error) {
 	return err
 }
 
-// takeSlot removes the field "slot" and returns it. The default is the first slot that no node has proposed, at any
-// acceptor that answers. It stays the same while the proposers are held, so a round needs no slot.
-func (s *Server) takeSlot(c *gin.Context, o object) (slot paxos.Slot, err error) {
+// takeSlot removes the field "slot" and returns it. The default is the first slot in which no node has proposed a
+// value, at any acceptor that answers. That slot stays the same while the proposers are held, so the messages of a
+// manual round need not name it.
+func (s *Server) takeSlot(c *gin.Context, o jsonObject) (slot paxos.Slot, err error) {
 	if _, given := o["slot"]; given {
 		if err = o.take("slot", &slot); err == nil && slot == 0 {
 			err = errors.New(`field "slot": slots count from 1`)
@@ -151,12 +153,13 @@ func (s *Server) takeSlot(c *gin.Context, o object) (slot paxos.Slot, err error)
 		return 0, err
 	}
 	ids, slot := s.Configuration().Acceptors(), paxos.Slot(1)
-	_ = s.hear(c.Request.Context(), ids, witnessQuestion{Cluster: own.Cluster}, func(heard []acceptor.Testimony) error {
-		for _, w := range heard {
-			slot = max(slot, w.Free)
-		}
-		return errors.New("no verdict") // so all acceptors are heard; the message is judged later
-	})
+	_ = s.collectTestimony(c.Request.Context(), ids, witnessQuestion{Cluster: own.Cluster},
+		func(testimonies []acceptor.Testimony) error {
+			for _, w := range testimonies {
+				slot = max(slot, w.Free)
+			}
+			return errors.New("no verdict") // an error makes it wait for all acceptors
+		})
 	return slot, nil
 }
 
@@ -165,8 +168,9 @@ func (s *Server) readShortValue(c *gin.Context, slot paxos.Slot, text json.RawMe
 	return shortValue(slot, command), err
 }
 
-// shortValue returns the value that applies one command in a slot. It depends on nothing else, so that all acceptors
-// and all ballots mean the same by "blue". Each slot has its own session, or the command would count as a copy.
+// shortValue returns the value that applies one command in a slot. The result depends only on the arguments, so that
+// "blue" is the same value at all acceptors and in all ballots. Each slot has its own session, or the command would
+// count as a duplicate.
 func shortValue(slot paxos.Slot, command []byte) paxos.Value {
 	session := paxos.SessionID(shortSessions + slot%shortSessions)
 	return paxos.Value{Commands: []paxos.Command{
@@ -181,7 +185,7 @@ type shortEntry struct {
 	Value  *string    `json:"value"`
 }
 
-// shortAnswer answers a message in the short form.
+// shortAnswer is the answer to a message in the short form.
 type shortAnswer struct {
 	Message string       `json:"message"`
 	From    paxos.NodeID `json:"from"`
@@ -198,10 +202,10 @@ func (s *Server) answerShort(ctx context.Context, c *gin.Context, sent, got paxo
 	switch m := got.(type) {
 	case paxos.Nack:
 		if m.Reason == paxos.Preempted {
-			return teach(acceptor.Preemption(a.From, m))
+			return explainViolation(acceptor.Preemption(a.From, m))
 		}
 		return httpbase.NewProblem("broken-rule", http.StatusConflict, fmt.Sprintf("%v: %s refuses", m.Reason, a.From),
-			unchanged+fmt.Sprintf("it has promised ballot %v, and keeps the slots from %d on. Take a ballot just "+
+			unchangedHint+fmt.Sprintf("it has promised ballot %v, and keeps the slots from %d on. Take a ballot just "+
 				`above that, and leave out "slot"`, m.Promise, max(m.Floor, 1)))
 	case paxos.Promise:
 		a.Message, a.Ballot, a.Slot, a.Entries, a.More = "promise", m.Ballot.String(), m.First, []shortEntry{}, m.More

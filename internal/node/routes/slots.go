@@ -10,8 +10,8 @@ import (
 	"paxos/paxos"
 )
 
-// getSlots shows what an acceptor has accepted, or a learner knows to be chosen, in a range of slots. It reveals no
-// value.
+// getSlots answers GET /slots. For a range of slots, it lists an acceptor's votes, or the slots that a learner knows to
+// be chosen. It reveals no value.
 func (s *Server) getSlots(c *gin.Context) error {
 	from, err := httpio.Number(c, "from", 1)
 	if err != nil {

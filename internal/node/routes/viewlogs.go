@@ -18,25 +18,25 @@ import (
 
 // The default and maximum number of events in an answer, and how often a follower polls for more.
 const (
-	eventsDefault = 100
-	eventsMost    = 10000
+	defaultEvents = 100
+	maxEvents     = 10000
 	followEvery   = 50 * time.Millisecond
 )
 
-// view is a request for events.
-type view struct {
+// eventQuery holds the parameters of GET /view-logs.
+type eventQuery struct {
 	since  uint64
 	limit  int
-	latest bool
-	newest bool
+	latest bool // return the newest events, not the oldest
+	newest bool // ?newest is set: also report the skipped events
 	kinds  map[paxos.EventKind]bool
 	slot   uint64 // 0 for all
 	format string
 	follow bool
 }
 
-func parseView(c *gin.Context) (view, error) {
-	v := view{format: c.DefaultQuery("format", "json")}
+func parseEventQuery(c *gin.Context) (eventQuery, error) {
+	v := eventQuery{format: c.DefaultQuery("format", "json")}
 	_, since := c.GetQuery("since")
 	newest, err := httpio.Flag(c, "newest")
 	if err != nil {
@@ -49,7 +49,7 @@ func parseView(c *gin.Context) (view, error) {
 	if v.since, err = httpio.Number(c, "since", 0); err != nil {
 		return v, err
 	}
-	if v.limit, err = httpio.Limit(c, eventsDefault, eventsMost); err != nil {
+	if v.limit, err = httpio.Limit(c, defaultEvents, maxEvents); err != nil {
 		return v, err
 	}
 	switch f := c.DefaultQuery("follow", "0"); f {
@@ -78,12 +78,13 @@ func parseView(c *gin.Context) (view, error) {
 	return v, nil
 }
 
-func (v view) wants(e *paxos.Event) bool {
+func (v eventQuery) wants(e *paxos.Event) bool {
 	return (v.kinds == nil || v.kinds[e.Kind]) && (v.slot == 0 || e.Concerns(paxos.Slot(v.slot)))
 }
 
-// selectEvents returns the events of a view. skipped counts, by kind, the older events that exceed the limit.
-func (s *Server) selectEvents(v view) (events []node.Stamped, last, lost uint64, skipped map[paxos.EventKind]int) {
+// selectEvents returns the events that match v. skipped counts, by kind, the older events that exceed the limit.
+func (s *Server) selectEvents(v eventQuery) (events []node.Stamped, last, lost uint64,
+	skipped map[paxos.EventKind]int) {
 	var counts [1 << 8]int
 	events, last, lost = s.Loop.Events(v.since, v.limit, v.latest, func(e *paxos.Event) bool {
 		wanted := v.wants(e)
@@ -104,9 +105,9 @@ func (s *Server) selectEvents(v view) (events []node.Stamped, last, lost uint64,
 	return events, last, lost, skipped
 }
 
-// viewLogs shows the node's inner state and its protocol events.
+// viewLogs answers GET /view-logs with the role's status and its protocol events.
 func (s *Server) viewLogs(c *gin.Context) error {
-	v, err := parseView(c)
+	v, err := parseEventQuery(c)
 	if err != nil {
 		return err
 	}
@@ -117,12 +118,12 @@ func (s *Server) viewLogs(c *gin.Context) error {
 		s.followLogs(c, v, events)
 	case v.format == "json":
 		var state any
-		if err := s.Look(c, func() { state = s.state() }); err != nil {
+		if err := s.Look(c, func() { state = s.roleStatus() }); err != nil {
 			return err
 		}
 		list := make([]api.Event, len(events))
 		for i, e := range events {
-			list[i] = s.show(e)
+			list[i] = s.toAPIEvent(e)
 		}
 		answer := map[string]any{"node": s.Settings.ID, "role": s.Settings.Role, "state": state, "events": list,
 			"start": s.links.Hub.Start(), "last": paxos.Number(last), "lost": paxos.Number(lost)}
@@ -131,12 +132,12 @@ func (s *Server) viewLogs(c *gin.Context) error {
 		}
 		return httpio.Reply(c, http.StatusOK, answer)
 	default:
-		httpio.WriteBody(c, http.StatusOK, v.contentType(), s.format(v, events))
+		httpio.WriteBody(c, http.StatusOK, v.contentType(), s.formatEvents(v, events))
 	}
 	return nil
 }
 
-func (v view) contentType() string {
+func (v eventQuery) contentType() string {
 	if v.format == "text" {
 		return "text/plain; charset=utf-8"
 	}
@@ -144,14 +145,14 @@ func (v view) contentType() string {
 }
 
 // followLogs writes events as they come until the reader goes away.
-func (s *Server) followLogs(c *gin.Context, v view, events []node.Stamped) {
+func (s *Server) followLogs(c *gin.Context, v eventQuery, events []node.Stamped) {
 	c.Header("Content-Type", v.contentType())
 	c.Status(http.StatusOK)
 	ticker := time.NewTicker(followEvery)
 	defer ticker.Stop()
 	for {
 		if len(events) > 0 {
-			if _, err := c.Writer.Write(s.format(v, events)); err != nil {
+			if _, err := c.Writer.Write(s.formatEvents(v, events)); err != nil {
 				return
 			}
 		}
@@ -163,18 +164,18 @@ func (s *Server) followLogs(c *gin.Context, v view, events []node.Stamped) {
 			return
 		case <-ticker.C:
 		}
-		events, v.since, _ = s.Loop.Events(v.since, eventsMost, false, v.wants)
+		events, v.since, _ = s.Loop.Events(v.since, maxEvents, false, v.wants)
 	}
 }
 
-func (s *Server) format(v view, events []node.Stamped) []byte {
+func (s *Server) formatEvents(v eventQuery, events []node.Stamped) []byte {
 	var b bytes.Buffer
 	for _, e := range events {
 		if v.format == "text" {
-			s.line(&b, e)
+			s.writeEventLine(&b, e)
 			continue
 		}
-		line, err := json.Marshal(s.show(e))
+		line, err := json.Marshal(s.toAPIEvent(e))
 		if err != nil {
 			continue // an Event has nothing that cannot be marshalled
 		}
@@ -183,20 +184,21 @@ func (s *Server) format(v view, events []node.Stamped) []byte {
 	return b.Bytes()
 }
 
-func (s *Server) show(e node.Stamped) api.Event {
-	shown := api.Event{Number: paxos.Number(e.Number), Time: e.At.UTC().Format("2006-01-02T15:04:05.000000Z"),
+func (s *Server) toAPIEvent(e node.Stamped) api.Event {
+	event := api.Event{Number: paxos.Number(e.Number), Time: e.At.UTC().Format("2006-01-02T15:04:05.000000Z"),
 		Node: s.Settings.ID, Kind: e.Kind.String(), Peer: e.Peer, Slot: e.Slot, Count: e.Count}
 	if !e.Ballot.IsZero() {
-		shown.Ballot = e.Ballot.String()
+		event.Ballot = e.Ballot.String()
 	}
 	if e.Reason != paxos.NoReason {
-		shown.Reason = e.Reason.String()
+		event.Reason = e.Reason.String()
 	}
-	return shown
+	return event
 }
 
-// line writes an event as a line of text. The event's number comes first, so that a script can ask for later events.
-func (s *Server) line(b *bytes.Buffer, e node.Stamped) {
+// writeEventLine writes an event as a line of text. The event's number comes first, so that a script can ask for later
+// events.
+func (s *Server) writeEventLine(b *bytes.Buffer, e node.Stamped) {
 	fmt.Fprintf(b, "%d %s %s %s", e.Number, e.At.UTC().Format("15:04:05.000"), s.Settings.ID, e.Kind)
 	if e.Peer != "" {
 		fmt.Fprintf(b, " peer=%s", e.Peer)

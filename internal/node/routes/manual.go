@@ -18,30 +18,30 @@ import (
 	"paxos/paxos"
 )
 
-// A protocol message in an HTTP request comes from a person, who may break the rules that nodes keep. This file
-// collects testimony for package acceptor, which judges such a message. Testimony is an acceptor's report of its
-// promise and its votes. Messages on streams do not pass through here.
+// A protocol message in an HTTP request is manual: it comes from a person, who may break the rules that nodes follow.
+// Package acceptor checks such a message against testimony, which is an acceptor's report of its promise and its votes.
+// This file collects the testimony. Messages on streams do not pass through here.
 
-// testimonyTimeout is how long a node waits for an acceptor's testimony, unless others have settled the matter.
+// testimonyTimeout is how long a node waits for an acceptor's testimony, unless the answers so far are enough.
 const testimonyTimeout = 2 * time.Second
 
-// deliver passes a message from a person to the loop, if that is safe, and returns the answer.
+// deliver passes a manual message to the loop, if that is safe, and returns the answer.
 //
 // The loop replaces the sender's name, and roles count votes, promises and reports only from members. So most kinds of
 // message can do no harm. The cases below are the kinds that a role accepts from any sender.
 func (s *Server) deliver(ctx context.Context, e paxos.Envelope) (none paxos.Envelope, err error) {
 	switch m := e.Message.(type) {
 	case paxos.Prepare:
-		err = s.admit(ctx, e, func() error { return s.role.Acceptor.CheckPrepare(m.Ballot) })
+		err = s.checkInLoop(ctx, e, func() error { return s.role.Acceptor.CheckPrepare(m.Ballot) })
 	case paxos.Accept:
 		return s.deliverAccept(ctx, e, m)
 	case paxos.Learn:
 		err = s.checkLearn(ctx, e, m)
 	case paxos.Heartbeat:
-		m.Chosen = 0 // the next leader would skip the slots below it
+		m.Chosen = 0 // otherwise the next leader would skip the slots below it
 		e.Message = m
 	case paxos.Proposed, paxos.Refused: // a false refusal would make a client report "not applied"
-		return none, s.admit(ctx, e, func() error { return nil })
+		return none, s.checkInLoop(ctx, e, func() error { return nil })
 	}
 	if err != nil {
 		return none, err
@@ -53,12 +53,12 @@ func (s *Server) deliver(ctx context.Context, e paxos.Envelope) (none paxos.Enve
 	return got, nil
 }
 
-// admit applies the loop's own checks to e without delivering it. If e passes, admit calls check in the loop.
-func (s *Server) admit(ctx context.Context, e paxos.Envelope, check func() error) error {
-	var refused, broken error
+// checkInLoop applies the loop's own checks to e without delivering it. If e passes, admit calls check in the loop.
+func (s *Server) checkInLoop(ctx context.Context, e paxos.Envelope, check func() error) error {
+	var refused, violation error
 	if err := s.Inspect(ctx, func() {
 		if refused = s.Loop.Check(e); refused == nil {
-			broken = check()
+			violation = check()
 		}
 	}); err != nil {
 		return s.LoopError(err, e.Message.Kind())
@@ -66,14 +66,14 @@ func (s *Server) admit(ctx context.Context, e paxos.Envelope, check func() error
 	if refused != nil {
 		return s.LoopError(refused, e.Message.Kind())
 	}
-	return teach(broken)
+	return explainViolation(violation)
 }
 
-// deliverAccept passes an Accept to the acceptor only if the testimony shows that it keeps a proposer's rules.
+// deliverAccept passes an Accept to the acceptor only if the testimony shows that it follows a proposer's rules.
 func (s *Server) deliverAccept(ctx context.Context, e paxos.Envelope, m paxos.Accept) (got paxos.Envelope, err error) {
 	var nack paxos.Envelope
 	var voters *paxos.Configuration
-	if err := s.admit(ctx, e, func() error {
+	if err := s.checkInLoop(ctx, e, func() error {
 		a := s.role.Acceptor
 		if refusal, refuses := a.Refusal(m); refuses {
 			nack = a.Header().Envelope("", refusal)
@@ -86,8 +86,8 @@ func (s *Server) deliverAccept(ctx context.Context, e paxos.Envelope, m paxos.Ac
 	}
 	switch refusal, refuses := nack.Message.(paxos.Nack); {
 	case !refuses:
-		if err := s.try(ctx, e.Cluster, m, voters); err != nil {
-			return got, teach(err)
+		if err := s.runTrial(ctx, e.Cluster, m, voters); err != nil {
+			return got, explainViolation(err)
 		}
 	case refusal.Reason != paxos.Preempted:
 		return nack, nil
@@ -102,26 +102,28 @@ func (s *Server) deliverAccept(ctx context.Context, e paxos.Envelope, m paxos.Ac
 	return got, nil
 }
 
-// try runs the trial of an Accept. It reserves the slots last, so that a refused value does not use up the ballot.
-func (s *Server) try(ctx context.Context, cluster paxos.ClusterID, m paxos.Accept, voters *paxos.Configuration) error {
+// runTrial checks an Accept against the voters' testimony (see acceptor.Trial). It reserves the slots in a second
+// round, so that a refused value does not use up the ballot.
+func (s *Server) runTrial(ctx context.Context, cluster paxos.ClusterID, m paxos.Accept,
+	voters *paxos.Configuration) error {
 	trial := acceptor.NewTrial(m, voters)
 	q := witnessQuestion{cluster, trial.Question}
-	if err := s.hear(ctx, voters.Acceptors(), q, trial.Judge); err != nil {
+	if err := s.collectTestimony(ctx, voters.Acceptors(), q, trial.Judge); err != nil {
 		return err
 	}
 	q.Reserve = true
-	return s.hear(ctx, voters.Acceptors(), q, trial.JudgeReserved)
+	return s.collectTestimony(ctx, voters.Acceptors(), q, trial.JudgeReserved)
 }
 
 // checkLearn refuses votes that their acceptor does not confirm. The learner counts even confirmed votes only when
 // that acceptor sends them.
 func (s *Server) checkLearn(ctx context.Context, e paxos.Envelope, m paxos.Learn) error {
-	var named []paxos.NodeID
-	if err := s.admit(ctx, e, func() error {
+	var owners []paxos.NodeID
+	if err := s.checkInLoop(ctx, e, func() error {
 		if c := s.Learner.Known().Configuration; c != nil {
 			for _, disk := range c.ListedDisks() {
 				if disk.Store == m.Store {
-					named = append(named, disk.Acceptor)
+					owners = append(owners, disk.Acceptor)
 				}
 			}
 		}
@@ -130,16 +132,18 @@ func (s *Server) checkLearn(ctx context.Context, e paxos.Envelope, m paxos.Learn
 		return err
 	}
 	q := witnessQuestion{e.Cluster, acceptor.QuestionOf(m.Votes)}
-	return teach(s.hear(ctx, named, q, func(heard []acceptor.Testimony) error {
-		if i := slices.IndexFunc(heard, func(w acceptor.Testimony) bool { return w.Disk.Store == m.Store }); i >= 0 {
-			return acceptor.CheckVotes(m.Votes, heard[i])
+	return explainViolation(s.collectTestimony(ctx, owners, q, func(testimonies []acceptor.Testimony) error {
+		if i := slices.IndexFunc(testimonies,
+			func(w acceptor.Testimony) bool { return w.Disk.Store == m.Store }); i >= 0 {
+			return acceptor.CheckVotes(m.Votes, testimonies[i])
 		}
 		return acceptor.CheckVotes(m.Votes, acceptor.Testimony{})
 	}))
 }
 
-// hear asks acceptors for their testimony. It returns nil as soon as judge does, and otherwise judge's last error.
-func (s *Server) hear(ctx context.Context, ids []paxos.NodeID, q witnessQuestion,
+// collectTestimony asks acceptors for their testimony, and calls judge after each answer. It returns nil as soon as
+// judge does, and otherwise judge's last error.
+func (s *Server) collectTestimony(ctx context.Context, ids []paxos.NodeID, q witnessQuestion,
 	judge func([]acceptor.Testimony) error) error {
 	ctx, cancel := context.WithTimeout(ctx, testimonyTimeout)
 	defer cancel()
@@ -147,11 +151,11 @@ func (s *Server) hear(ctx context.Context, ids []paxos.NodeID, q witnessQuestion
 	for _, id := range ids {
 		go func() { answers <- s.testimonyOf(ctx, id, q) }()
 	}
-	var heard []acceptor.Testimony
-	err := judge(heard)
-	for err != nil && len(heard) < len(ids) {
-		heard = append(heard, <-answers)
-		err = judge(heard)
+	var testimonies []acceptor.Testimony
+	err := judge(testimonies)
+	for err != nil && len(testimonies) < len(ids) {
+		testimonies = append(testimonies, <-answers)
+		err = judge(testimonies)
 	}
 	return err
 }
@@ -201,6 +205,7 @@ func (s *Server) witnessRoute(g Group, path string) {
 	})
 }
 
+// testify returns this acceptor's testimony. It refuses a question from another cluster.
 func (s *Server) testify(ctx context.Context, q witnessQuestion) (acceptor.Testimony, error) {
 	var answer acceptor.Testimony
 	var own paxos.ClusterID
@@ -218,11 +223,11 @@ func (s *Server) testify(ctx context.Context, q witnessQuestion) (acceptor.Testi
 	return answer, nil
 }
 
-// teach converts an acceptor.Violation to a 409 whose hint states the rule. It returns other errors, and nil,
-// unchanged.
-func teach(err error) error {
+// explainViolation converts an acceptor.Violation to a 409 whose hint states the rule. It returns other errors, and
+// nil, unchanged.
+func explainViolation(err error) error {
 	if v, ok := errors.AsType[*acceptor.Violation](err); ok {
-		return httpbase.NewProblem("broken-rule", http.StatusConflict, v.Rule+": "+v.Detail, unchanged+v.Lesson)
+		return httpbase.NewProblem("broken-rule", http.StatusConflict, v.Rule+": "+v.Detail, unchangedHint+v.Lesson)
 	}
 	return err
 }
@@ -249,7 +254,7 @@ func (s *Server) checkContent(m paxos.Message) error {
 
 func (s *Server) checkCommands(commands []paxos.Command) error {
 	for _, c := range commands {
-		if c.Session != 0 && s.role.Rules.Raises(c.Body) { // nodes of the last release might stop
+		if c.Session != 0 && s.role.Rules.Raises(c.Body) { // nodes of the previous release might stop
 			return errors.New("only learners raise the cluster version; ask one at POST /version")
 		}
 		if err := checkName("client", c.Client); err != nil {

@@ -9,7 +9,7 @@ import (
 	"paxos/paxos"
 )
 
-func TestJudgeCountTrustsAnyNodeThatRefusesTheDisk(t *testing.T) {
+func TestVoteStatusTrustsAnyNodeThatRefusesTheDisk(t *testing.T) {
 	ours, other := paxos.ClusterID{1}, paxos.ClusterID{2}
 	learner := func(cluster paxos.ClusterID, standing paxos.Standing) *api.Membership {
 		disk := api.SeenDisk{StoreOf: paxos.StoreOf{Acceptor: "acceptor1", Store: 7}, Standing: standing,
@@ -35,7 +35,7 @@ func TestJudgeCountTrustsAnyNodeThatRefusesTheDisk(t *testing.T) {
 		"another cluster":           {learner(other, paxos.Member), proposer(other, ""), false, other.String()},
 		"a proposer is out of date": {learner(ours, paxos.Member), proposer(other, "two of it"), true, ""},
 	} {
-		got := judgeCount("acceptor1", &acceptor.Status{Cluster: ours, Store: 7}, []*api.Membership{c.learner},
+		got := deriveVoteStatus("acceptor1", &acceptor.Status{Cluster: ours, Store: 7}, []*api.Membership{c.learner},
 			[]*proposerHealth{c.proposer})
 		if got.confirmed != c.confirmed || !strings.Contains(got.refusal, c.refusal) ||
 			(got.refusal == "") != (c.refusal == "") {
