@@ -113,7 +113,7 @@ func (r *instance) connectLives(ctx context.Context) {
 }
 
 // withLifeRecording wraps admit, so that a machine records the disks' lives that its nodes receive. An acceptor that
-// runs alone hears from no other acceptor, so it asks the learners (see routes.Server.askCount).
+// runs alone hears from no other acceptor, so it asks the learners (see routes.Server.askVoteStatus).
 func (r *instance) withLifeRecording(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
 	return func(e paxos.Envelope) error {
 		err := admit(e)
