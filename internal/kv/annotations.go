@@ -11,14 +11,14 @@ type Annotation byte
 const (
 	// Lasting outlives its lease. When the lease ends, it is put again without a lease, if its subject still exists.
 	Lasting Annotation = 'a'
-	// Catalog holds the registry of services. Its subjects exist only to carry the rights.
+	// Catalog holds the registry of services. Its subjects need not exist as keys; they only decide who has access.
 	Catalog Annotation = 'c'
 	// Leased is deleted when its lease ends, like any key.
 	Leased Annotation = 'l'
 	// Public has any text for its subject. Every user may read it, and write it in a Flat transaction.
 	Public Annotation = 'p'
-	// Owner gives the lease that it is attached to an owner: only that user and Root may use the lease. OwnerKey
-	// returns its key. The kind has this meaning from paxos.OwnersVersion on.
+	// Owner names the owner of the lease that the annotation is attached to: only that user and Root may use the lease.
+	// OwnerKey returns the annotation's key. The kind has this meaning from paxos.OwnersVersion on.
 	Owner Annotation = 'o'
 )
 
@@ -64,9 +64,9 @@ func subjectsOf(s Span) (a Annotation, subjects Span, ok bool) {
 	return a, Span{subjects.Key, end}, ok && last == a
 }
 
-// outlives reports whether a key is kept when its lease ends. An annotation is not kept if its subject was deleted and
-// created again since the annotation was written.
-func (v *View) outlives(leased *change) bool {
+// outlivesLease reports whether a key is kept when its lease ends. Only a Lasting annotation is, and not if its subject
+// was deleted and created again since the annotation was written.
+func (v *View) outlivesLease(leased *change) bool {
 	a, subject, ok := AnnotationOf(leased.key())
 	if !ok || a != Lasting {
 		return false

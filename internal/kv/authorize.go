@@ -10,8 +10,8 @@ import (
 )
 
 // AppendAs appends a command with the identity of the user who sent it. The client service supplies that identity.
-func AppendAs(b []byte, who Identity, body []byte) []byte {
-	b = codec.PutUint(codec.PutBytes(append(b, bodyVersion, opAs), who.User), who.Generation)
+func AppendAs(b []byte, identity Identity, body []byte) []byte {
+	b = codec.PutUint(codec.PutBytes(append(b, bodyVersion, opAs), identity.User), identity.Generation)
 	return append(b, body...)
 }
 
@@ -20,31 +20,31 @@ func HasUser(body []byte) bool { return len(body) > 1 && body[0] == bodyVersion 
 
 // withoutUser splits a body into the user's identity and the command. A malformed body is returned as it is, and then
 // fails to decode.
-func withoutUser(body []byte) (who Identity, command []byte) {
+func withoutUser(body []byte) (identity Identity, command []byte) {
 	if !HasUser(body) {
 		return Identity{}, body
 	}
 	r := codec.NewReader(body[2:])
-	who = Identity{r.String("user"), r.Uint("generation")}
+	identity = Identity{r.String("user"), r.Uint("generation")}
 	rest := r.Rest()
-	if r.Failed() || who.User == "" || HasUser(rest) {
+	if r.Failed() || identity.User == "" || HasUser(rest) {
 		return Identity{}, body
 	}
-	return who, rest
+	return identity, rest
 }
 
-// ownerMark begins the result of a user's command. The user's name follows, and then the result itself. The name keeps
-// other users from reading the outcome. Only the result of a burn can begin with these bytes by accident, with a chance
-// of one in four billion. Then only Root can read it.
-const ownerMark = "\x03as "
+// ownerPrefix begins the result of a user's command. The user's name follows, and then the result itself. The name
+// keeps other users from reading the outcome. Only the result of a burn can begin with these bytes by accident, with a
+// chance of one in four billion. Then only Root can read that result.
+const ownerPrefix = "\x03as "
 
 func appendOwner(b []byte, user string) []byte {
-	return codec.PutBytes(append(b, ownerMark...), user)
+	return codec.PutBytes(append(b, ownerPrefix...), user)
 }
 
 // SplitOwner splits a result into the user whose command produced it, or "", and the result itself.
 func SplitOwner(result []byte) (user string, rest []byte) {
-	marked, has := bytes.CutPrefix(result, []byte(ownerMark))
+	marked, has := bytes.CutPrefix(result, []byte(ownerPrefix))
 	if !has {
 		return "", result
 	}
@@ -62,9 +62,9 @@ func ownerOf(o paxos.Outcome) string {
 	owner, _ := SplitOwner(o.Result)
 	first := true
 	_ = Unbundle(o, func(part paxos.Outcome) {
-		if of, _ := SplitOwner(part.Result); len(part.Result) > 0 && first {
-			owner, first = of, false
-		} else if len(part.Result) > 0 && of != owner {
+		if partOwner, _ := SplitOwner(part.Result); len(part.Result) > 0 && first {
+			owner, first = partOwner, false
+		} else if len(part.Result) > 0 && partOwner != owner {
 			owner = ""
 		}
 	})
@@ -91,7 +91,7 @@ func (c caller) filterOutcome(o paxos.Outcome) paxos.Outcome {
 		return o
 	}
 	c.removeUnreadable(result.Responses)
-	if result.Place != nil && !c.holds(MayRead, Span{Key: result.Place.Key}) {
+	if result.Place != nil && !c.hasAccess(MayRead, Span{Key: result.Place.Key}) {
 		result.Place = nil
 	}
 	o.Result = appendResult(appendOwner(nil, owner), result)
@@ -101,7 +101,7 @@ func (c caller) filterOutcome(o paxos.Outcome) paxos.Outcome {
 func (c caller) removeUnreadable(responses []Response) {
 	for i := range responses {
 		r := &responses[i]
-		r.KVs = slices.DeleteFunc(r.KVs, func(one KeyValue) bool { return !c.holds(MayRead, Span{Key: one.Key}) })
+		r.KVs = slices.DeleteFunc(r.KVs, func(item KeyValue) bool { return !c.hasAccess(MayRead, Span{Key: item.Key}) })
 		if r.Txn != nil {
 			c.removeUnreadable(r.Txn.Responses)
 		}
@@ -119,7 +119,7 @@ func (m *Machine) withOwner(result []byte) []byte {
 
 // identifyCommand sets m.caller and m.refusal for the next command.
 func (m *Machine) identifyCommand(o *operation) {
-	m.caller, m.refusal = caller{name: o.who.User}, nil
+	m.caller, m.refusal = caller{name: o.identity.User}, nil
 	if !m.users.enabled {
 		return
 	}
@@ -127,20 +127,20 @@ func (m *Machine) identifyCommand(o *operation) {
 	case Open, Touch: // client services send these for themselves
 		return
 	}
-	if m.cached.users != m.users || m.cached.who != o.who {
-		m.cached.users, m.cached.who = m.users, o.who
-		m.cached.caller, m.cached.refusal = m.users.identify(o.who)
+	if m.cached.users != m.users || m.cached.identity != o.identity {
+		m.cached.users, m.cached.identity = m.users, o.identity
+		m.cached.caller, m.cached.refusal = m.users.identify(o.identity)
 	}
 	m.caller, m.refusal = m.cached.caller, m.cached.refusal
-	m.caller.owners = m.Version() >= paxos.OwnersVersion
+	m.caller.ownersEnforced = m.Version() >= paxos.OwnersVersion
 }
 
 // cachedCaller caches the last result of Users.identify, because one user's commands tend to come in a row.
 type cachedCaller struct {
-	users   *Users
-	who     Identity
-	caller  caller
-	refusal *Failure
+	users    *Users
+	identity Identity
+	caller   caller
+	refusal  *Failure
 }
 
 // authorize returns nil if the current command's user may execute o, and otherwise the failure.
@@ -155,19 +155,20 @@ func (m *Machine) authorize(o *operation) *Failure {
 	}
 	for i := range o.plain.puts {
 		key := Span{Key: string(o.plain.puts[i].key)}
-		if fail := m.caller.may(MayWrite, key); fail != nil {
+		if fail := m.caller.checkAccess(MayWrite, key); fail != nil {
 			return fail
 		}
 		// A user who may not read the key does not get it back in the result.
-		o.plain.hideKey = o.plain.read && m.caller.may(MayRead, key) != nil
+		o.plain.hideKey = o.plain.read && m.caller.checkAccess(MayRead, key) != nil
 	}
 	return nil
 }
 
+// authorize returns nil if the caller may execute a decoded command, and otherwise the failure.
 func (c caller) authorize(v *View, command any) *Failure {
 	switch o := command.(type) {
 	case appendValue:
-		return c.may(MayWrite, ValueSpan())
+		return c.checkAccess(MayWrite, ValueSpan())
 	case Txn:
 		return c.authorizeTxn(v, &o)
 	case Flat:
@@ -178,14 +179,14 @@ func (c caller) authorize(v *View, command any) *Failure {
 	case Revoke:
 		return c.mayUseLease(v, o.ID)
 	case Compact:
-		return c.may(MayWrite, everything)
+		return c.checkAccess(MayWrite, everything)
 	case Acquire:
-		return cmp.Or(c.may(MayReadWrite, o.Queue.Span(o.Name)), c.mayUseLease(v, o.Lease))
+		return cmp.Or(c.checkAccess(MayReadWrite, o.Queue.Span(o.Name)), c.mayUseLease(v, o.Lease))
 	case Release:
-		return c.may(MayReadWrite, o.Queue.Span(o.Name))
+		return c.checkAccess(MayReadWrite, o.Queue.Span(o.Name))
 	case Proclaim:
-		return c.may(MayReadWrite, o.Queue.Span(o.Name))
-	case burn, Skip, userCommand: // for a burn, the name does not show which user owns the command
+		return c.checkAccess(MayReadWrite, o.Queue.Span(o.Name))
+	case burn, Skip, userCommand: // a burn by name does not show which user owns the burnt command
 		return NotRoot(c.name)
 	}
 	return nil
@@ -194,12 +195,12 @@ func (c caller) authorize(v *View, command any) *Failure {
 // authorizeTxn checks both branches. Checking only the branch that is taken would reveal the result of the conditions.
 func (c caller) authorizeTxn(v *View, t *Txn) *Failure {
 	for _, f := range t.Fences {
-		if fail := c.may(MayRead, Locks.Span(f.Lock)); fail != nil {
+		if fail := c.checkAccess(MayRead, Locks.Span(f.Lock)); fail != nil {
 			return fail
 		}
 	}
 	for i := range t.If {
-		if fail := c.may(MayRead, t.If[i].Span); fail != nil {
+		if fail := c.checkAccess(MayRead, t.If[i].Span); fail != nil {
 			return fail
 		}
 	}
@@ -220,24 +221,24 @@ func (c caller) authorizeOp(v *View, ops []Op, i int) *Failure {
 		if o.Put.Prev || o.Put.KeepValue || o.Put.KeepLease {
 			access = MayReadWrite
 		}
-		return cmp.Or(c.may(access, Span{Key: o.Put.Key}), c.mayUseLease(v, o.Put.Lease))
+		return cmp.Or(c.checkAccess(access, Span{Key: o.Put.Key}), c.mayUseLease(v, o.Put.Lease))
 	case o.Delete != nil:
 		access := MayWrite
 		if o.Delete.Prev {
 			access = MayReadWrite
 		}
-		return c.may(access, o.Delete.Span)
+		return c.checkAccess(access, o.Delete.Span)
 	case o.Range != nil:
-		fail := c.may(MayRead, o.Range.Span)
+		fail := c.checkAccess(MayRead, o.Range.Span)
 		if fail != nil && readsBack(ops, i) {
 			o.Range = &Range{Span: o.Range.Span, CountOnly: true} // the user learns only that the key exists
 			return nil
 		}
 		return fail
 	case o.Increment != nil:
-		return c.may(MayReadWrite, Span{Key: o.Increment.Key})
+		return c.checkAccess(MayReadWrite, Span{Key: o.Increment.Key})
 	case o.Append != nil:
-		return c.may(MayReadWrite, Span{Key: o.Append.Key})
+		return c.checkAccess(MayReadWrite, Span{Key: o.Append.Key})
 	}
 	return c.authorizeTxn(v, ops[i].Txn)
 }

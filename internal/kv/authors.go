@@ -15,7 +15,7 @@ type Author struct {
 	IsExpiry bool   // a lease ran out
 }
 
-// authorRun begins a sequence of revisions that have one author.
+// authorRun marks the start of a run: consecutive revisions that have the same author.
 type authorRun struct {
 	first Revision
 	Author
@@ -24,11 +24,11 @@ type authorRun struct {
 // maxAuthorRuns bounds the memory of the runs, at about 3 MB.
 const maxAuthorRuns = 1 << 16
 
-// authors are in the order of their revisions. Views share the list, so runs are only appended.
+// authors lists the runs in the order of their revisions. Views share the list, so runs are only appended.
 type authors []authorRun
 
-// note records the author of the revisions from first on.
-func (list *authors) note(first Revision, by Author) {
+// record sets the author of the revisions from first on. When the list is full, it forgets the older half.
+func (list *authors) record(first Revision, by Author) {
 	n := len(*list)
 	if n > 0 && (*list)[n-1].Author == by {
 		return
@@ -52,7 +52,7 @@ func (v *View) AuthorOf(revision Revision) Author {
 type ChangeGroup struct {
 	Revision Revision
 	Type     EventType
-	Key      string // the first one
+	Key      string // the first changed key
 	Keys     int
 	Author
 }
@@ -99,7 +99,7 @@ func isAnnotation(key string) bool {
 
 // LastChanges is like View.LastChanges, for the whole history.
 func (u UserView) LastChanges(s Span, limit int) (groups []ChangeGroup, more bool, fail *Failure) {
-	if fail := u.caller.may(MayRead, s); fail != nil {
+	if fail := u.caller.checkAccess(MayRead, s); fail != nil {
 		return nil, false, fail
 	}
 	groups, more = u.view.LastChanges(s, 0, limit)

@@ -13,26 +13,28 @@ import (
 // batchSize is the typical number of commands in a slot under load.
 const batchSize = 64
 
-// loader applies puts as front ends send them: each reads its key back. They come from two sessions, which confirm them
-// a few slots later.
-type loader struct {
+// putWorkload applies puts as front ends send them: each reads its key back. The puts come from two sessions, which
+// confirm them a few slots later.
+type putWorkload struct {
 	*testbed
-	keys  int
-	drawn bool // add idempotency keys, as the Go client does
-	next  [2]paxos.Sequence
-	count int
-	value string
+	keys     int
+	withKeys bool // add idempotency keys, as the Go client does
+	next     [2]paxos.Sequence
+	count    int
+	value    string
 }
 
-func loaded(b testing.TB, keys int) *loader {
-	l := &loader{testbed: newTestbed(b), keys: keys, value: strings.Repeat("v", 256)}
+// newPutWorkload returns a workload that has already put each of its keys once.
+func newPutWorkload(b testing.TB, keys int) *putWorkload {
+	l := &putWorkload{testbed: newTestbed(b), keys: keys, value: strings.Repeat("v", 256)}
 	for l.count < keys {
 		l.slot(batchSize)
 	}
 	return l
 }
 
-func (l *loader) entry(commands int) paxos.Entry {
+// entry returns the next slot, with the given number of puts to scattered keys.
+func (l *putWorkload) entry(commands int) paxos.Entry {
 	e := paxos.Entry{Slot: l.m.Applied(), Value: paxos.Value{Time: 1, Commands: make([]paxos.Command, commands)}}
 	for i := range e.Value.Commands {
 		user := i * 2 / commands
@@ -42,15 +44,15 @@ func (l *loader) entry(commands int) paxos.Entry {
 		t := kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: l.value}}, {Range: &kv.Range{Span: kv.Span{Key: key}, KeysOnly: true}}}}
 		e.Value.Commands[i] = paxos.Command{Session: paxos.SessionID(user + 1), Sequence: l.next[user] + openSequence,
 			Confirmed: max(l.next[user], 3*batchSize) - 3*batchSize + openSequence, Admitted: e.Slot, Body: kv.Encode(t)}
-		if l.drawn { // a time and a random part
+		if l.withKeys { // a time and a random part
 			e.Value.Commands[i].Key = fmt.Sprintf("%s%010d%016x", paxos.CallKeyPrefix, l.count/30, uint64(l.count)*0x9e3779b97f4a7c15)
 		}
 	}
 	return e
 }
 
-// bundled returns e with each session's commands in one bundle, as a command stream sends them.
-func bundled(e paxos.Entry) paxos.Entry {
+// bundleBySession returns e with each session's commands in one bundle, as a command stream sends them.
+func bundleBySession(e paxos.Entry) paxos.Entry {
 	users := map[paxos.SessionID]*paxos.Command{}
 	parts := map[paxos.SessionID]kv.Bundle{}
 	var order []paxos.SessionID
@@ -69,16 +71,16 @@ func bundled(e paxos.Entry) paxos.Entry {
 	return e
 }
 
-func (l *loader) slot(commands int) {
+func (l *putWorkload) slot(commands int) {
 	if _, err := l.m.Apply(l.entry(commands)); err != nil {
 		l.t.Fatal(err)
 	}
 }
 
 // benchmarkPuts reports the time per command, not per slot.
-func benchmarkPuts(b *testing.B, keys, commands int, drawn, bundles bool, each func(i int, m *kv.Machine)) {
-	l := loaded(b, keys)
-	for l.drawn = drawn; drawn && l.count < keys+300_000; {
+func benchmarkPuts(b *testing.B, keys, commands int, withKeys, bundles bool, each func(i int, m *kv.Machine)) {
+	l := newPutWorkload(b, keys)
+	for l.withKeys = withKeys; withKeys && l.count < keys+300_000; {
 		l.slot(batchSize)
 	}
 	entries := make([]paxos.Entry, b.N/commands+1)
@@ -89,7 +91,7 @@ func benchmarkPuts(b *testing.B, keys, commands int, drawn, bundles bool, each f
 			entries[i].Value.Commands[j].Admitted = entries[i].Slot
 		}
 		if bundles {
-			entries[i] = bundled(entries[i])
+			entries[i] = bundleBySession(entries[i])
 		}
 	}
 	b.ReportAllocs()
@@ -116,7 +118,7 @@ func BenchmarkApplyOfAPut(b *testing.B) {
 }
 
 func BenchmarkWriteTo(b *testing.B) {
-	l := loaded(b, 200_000)
+	l := newPutWorkload(b, 200_000)
 	for b.Loop() {
 		n, err := l.m.View().WriteTo(io.Discard)
 		if err != nil {

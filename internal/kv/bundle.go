@@ -26,16 +26,16 @@ type Part struct {
 // MaxParts is the largest number of parts in a bundle.
 const MaxParts = 1024
 
-// MayBundle reports whether a command can be part of a bundle: it must set keys, and read nothing that may be large.
-// Without an idempotency key it must set a single key, so that it cannot fail. Its sender could not look up a failure
-// later, when only the bundle's name is known.
+// MayBundle reports whether a command can be part of a bundle: it must be a plain command (see plainTxn), which only
+// sets keys and reads nothing large. Without an idempotency key it must set a single key, so that it cannot fail: the
+// sender could not look up a failure later, when only the bundle's name is known.
 func MayBundle(key string, body []byte) bool {
-	var room [1]plainPut
-	p, _, ok := readPlain(body, room[:0])
-	return ok && p.bundles(key) && len(key) <= paxos.MaxKeyBytes && utf8.ValidString(key)
+	var buffer [1]plainPut
+	p, _, ok := readPlain(body, buffer[:0])
+	return ok && p.mayBundle(key) && len(key) <= paxos.MaxKeyBytes && utf8.ValidString(key)
 }
 
-func (p *plainTxn) bundles(key string) bool { return key != "" || len(p.puts) == 1 }
+func (p *plainTxn) mayBundle(key string) bool { return key != "" || len(p.puts) == 1 }
 
 // maxConditions bounds the conditions of a conditional put in a bundle.
 const maxConditions = 4
@@ -75,13 +75,14 @@ func isBundle(body []byte) bool {
 	return len(body) > 2 && body[0] == bodyVersion && body[1] == opBundle
 }
 
-// part is a parsed part of a bundle. Its slices refer to the bundle's body.
+// part is a parsed part of a bundle: a plain command (plain.go), an update (update.go), or another conditional put. Its
+// slices refer to the bundle's body.
 type part struct {
 	key, body []byte
 	plainTxn
 	update      update
 	isUpdate    bool
-	conditional any // a Flat; nil if the part is plain, or an update that need not be decoded yet
+	conditional any // a decoded Flat; nil for a plain command, and for an update that is not decoded yet
 }
 
 // readConditional decodes the part as a conditional put. It returns nil if the part is something else.
@@ -92,9 +93,9 @@ func (p *part) readConditional() any {
 	return nil
 }
 
-// eachPart parses a bundle's operands, and calls f for each part. It appends the part's puts to room and passes the
-// result to f, which returns the slice to use for the next part.
-func eachPart(r *codec.Reader, room []plainPut, f func(p part, puts []plainPut) (again []plainPut)) {
+// eachPart parses a bundle's operands, and calls f for each part. It appends the part's puts to buffer and passes the
+// result to f, which returns the buffer to use for the next part.
+func eachPart(r *codec.Reader, buffer []plainPut, f func(p part, puts []plainPut) (again []plainPut)) {
 	n := r.Length(2, "parts")
 	if n == 0 || n > MaxParts {
 		r.Fail("parts")
@@ -102,7 +103,7 @@ func eachPart(r *codec.Reader, room []plainPut, f func(p part, puts []plainPut) 
 	for range n {
 		p := part{key: r.Bytes("idempotency key"), body: r.Bytes("command")}
 		var ok bool
-		if p.plainTxn, room, ok = readPlain(p.body, room); !ok {
+		if p.plainTxn, buffer, ok = readPlain(p.body, buffer); !ok {
 			p.update, ok = readUpdate(p.body)
 			ok = ok && len(p.key) == 0
 			p.isUpdate = ok
@@ -116,7 +117,7 @@ func eachPart(r *codec.Reader, room []plainPut, f func(p part, puts []plainPut) 
 		if r.Failed() {
 			return
 		}
-		room = f(p, room)
+		buffer = f(p, buffer)
 	}
 }
 
@@ -135,47 +136,48 @@ func (m *Machine) readBundle(body []byte) (parts []part, err error) {
 
 // checkBundle returns an error if a bundle is malformed or exceeds the limits.
 func (l Limits) checkBundle(body []byte) error {
-	var wrong error
-	var room [1]plainPut
+	var limitErr error
+	var buffer [1]plainPut
 	r := codec.NewReader(body[2:])
-	eachPart(&r, room[:0], func(p part, puts []plainPut) []plainPut {
-		if p.isUpdate && !l.admits(&p.update) {
+	eachPart(&r, buffer[:0], func(p part, puts []plainPut) []plainPut {
+		if p.isUpdate && !l.admitsUpdate(&p.update) {
 			p.conditional = p.readConditional()
 		}
 		if p.conditional != nil {
 			flat := l
 			flat.Operations *= FlatOperations
-			wrong = cmp.Or(wrong, flat.check(p.conditional))
+			limitErr = cmp.Or(limitErr, flat.check(p.conditional))
 		}
 		if p.operations() > l.Operations {
-			wrong = Oversize("a transaction of more than %d operations and conditions", l.Operations)
+			limitErr = Oversize("a transaction of more than %d operations and conditions", l.Operations)
 		}
 		if err := l.checkPuts(p.puts); err != nil {
-			wrong = err
+			limitErr = err
 		}
 		return puts[:0]
 	})
 	if err := r.End(ErrFormat); err != nil {
 		return fmt.Errorf("%w: a bundle: %w", ErrUnknownCommand, err)
 	}
-	return wrong
+	return limitErr
 }
 
 // bundleVersion is the first byte of a bundle's result, and differs from resultVersion. An outcome for each part
 // follows.
 const bundleVersion = 2
 
+// applyBundle applies the parts in order, and returns the bundle's encoded result.
 func (m *Machine) applyBundle(at paxos.Outcome, parts []part) []byte {
 	b := append(m.results[:0], bundleVersion)
 	for i := range parts {
 		p := &parts[i]
-		if p.isUpdate && m.caller.roles == nil && m.allows(&p.update) {
+		if p.isUpdate && m.caller.roles == nil && m.conditionHolds(&p.update) {
 			p.puts = p.update.put[:]
 		} else if p.isUpdate {
 			p.conditional = p.readConditional()
 		}
 		o := m.executeOnce(at, string(p.key), p.body,
-			&operation{plain: p.plainTxn, other: p.conditional, part: true, room: MaxResult - len(b)})
+			&operation{plain: p.plainTxn, other: p.conditional, isPart: true, readLimit: MaxResult - len(b)})
 		b = codec.PutUint(codec.PutUint(append(b, byte(o.Verdict)), o.Slot), o.Position)
 		b = codec.PutBytes(b, o.Result)
 	}
@@ -186,26 +188,26 @@ func (m *Machine) applyBundle(at paxos.Outcome, parts []part) []byte {
 }
 
 // conditionalPut applies a part of a bundle. The result is valid until the next command or part.
-func (m *Machine) conditionalPut(t Flat, room int) []byte {
-	result := m.txn(&t.Txn, newBudget(max(room, 0), MaxWork, true))
+func (m *Machine) conditionalPut(t Flat, buffer int) []byte {
+	result := m.txn(&t.Txn, newBudget(max(buffer, 0), MaxWork, true))
 	m.endRevision()
 	result.Revision = m.revision
 	return m.encodeResult(result)
 }
 
-// Unbundle calls each with the outcome of every part of a bundle, in order. The outcomes share the memory of whole. The
-// error wraps ErrFormat.
-func Unbundle(whole paxos.Outcome, each func(paxos.Outcome)) error {
-	r := codec.NewReader(whole.Result)
+// Unbundle calls visit with the outcome of every part of a bundle, in order. The outcomes share the memory of the
+// bundle's outcome. The error wraps ErrFormat.
+func Unbundle(bundle paxos.Outcome, visit func(paxos.Outcome)) error {
+	r := codec.NewReader(bundle.Result)
 	if r.Enum(bundleVersion, "version") != bundleVersion {
 		r.Fail("not the result of a bundle")
 	}
 	for r.Len() > 0 {
-		o := whole
+		o := bundle
 		o.Verdict = paxos.Verdict(r.Enum(255, "verdict"))
 		o.Slot, o.Position = paxos.Slot(r.Uint("slot")), uint32(r.Uint("position"))
 		if o.Result = r.Bytes("result"); !r.Failed() {
-			each(o)
+			visit(o)
 		}
 	}
 	return r.Err(ErrFormat)

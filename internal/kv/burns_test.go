@@ -7,36 +7,38 @@ import (
 	"paxos/paxos"
 )
 
+// A burn cancels an idempotency key. Its result is the final outcome of the command with that key.
 func TestBurntKeyNeverTakesEffect(t *testing.T) {
 	b := newTestbed(t)
 	burn := paxos.Command{Session: 7, Sequence: 1, Body: kv.BurnKey("k")}
-	o := b.one(1, burn)
-	want(t, "the burning", o, paxos.Applied, 1, 0)
+	o := b.applyOne(1, burn)
+	wantOutcome(t, "the burn", o, paxos.Applied, 1, 0)
 	inner, err := paxos.DecodeOutcome(o.Result)
 	if err != nil {
 		t.Fatal(err)
 	}
-	want(t, "what stands", inner, paxos.Burnt, 1, 0)
-	want(t, "the late command", b.one(1, keyed(put(1, 1, "x"), "k")), paxos.Burnt, 1, 0)
-	want(t, "another body", b.one(1, keyed(put(1, 2, "y"), "k")), paxos.Burnt, 1, 0)
-	b.one(2*day, admitted(put(9, 1, "z"), 4))
-	want(t, "when the key is free again", b.one(2*day, keyed(put(1, 3, "x"), "k")), paxos.Late, 5, 0)
-	b.mustHold("4.0:z")
+	wantOutcome(t, "the outcome of the burnt command", inner, paxos.Burnt, 1, 0)
+	wantOutcome(t, "the late command", b.applyOne(1, withKey(appendCommand(1, 1, "x"), "k")), paxos.Burnt, 1, 0)
+	wantOutcome(t, "another body", b.applyOne(1, withKey(appendCommand(1, 2, "y"), "k")), paxos.Burnt, 1, 0)
+	b.applyOne(2*day, withAdmitted(appendCommand(9, 1, "z"), 4))
+	wantOutcome(t, "when the key is free again", b.applyOne(2*day, withKey(appendCommand(1, 3, "x"), "k")), paxos.Late,
+		5, 0)
+	b.wantValues("4.0:z")
 }
 
 func TestBurnOfAppliedCommandReturnsItsOutcome(t *testing.T) {
 	b := newTestbed(t)
-	b.one(1, keyed(put(1, 1, "x"), "k"))
+	b.applyOne(1, withKey(appendCommand(1, 1, "x"), "k"))
 	for sequence, body := range [][]byte{kv.BurnKey("k"), kv.Burn(paxos.CommandName{Session: 1, Sequence: 1})} {
-		o := b.one(1, paxos.Command{Session: 7, Sequence: paxos.Sequence(sequence + 1), Admitted: 1, Body: body})
+		o := b.applyOne(1, paxos.Command{Session: 7, Sequence: paxos.Sequence(sequence + 1), Admitted: 1, Body: body})
 		inner, err := paxos.DecodeOutcome(o.Result)
 		if err != nil {
 			t.Fatal(err)
 		}
-		want(t, "what stands", inner, paxos.Applied, 1, 0)
+		wantOutcome(t, "the outcome of the burnt command", inner, paxos.Applied, 1, 0)
 	}
-	want(t, "a copy", b.one(1, keyed(put(1, 1, "x"), "k")), paxos.Applied, 1, 0)
-	b.mustHold("1.0:x")
+	wantOutcome(t, "a copy", b.applyOne(1, withKey(appendCommand(1, 1, "x"), "k")), paxos.Applied, 1, 0)
+	b.wantValues("1.0:x")
 }
 
 // A burn records two idempotency keys at once: its own and the burnt one. They are forgotten in key order, which is
@@ -45,10 +47,10 @@ func TestBurnKeyWithItsOwnIdempotencyKey(t *testing.T) {
 	for _, keys := range [][2]string{{"call-a", "call-b"}, {"call-b", "call-a"}, {"call-a", "call-a"}} {
 		b := newTestbed(t)
 		b.m.LimitKeys(9, 2, 1<<20)
-		b.one(1, keyed(paxos.Command{Session: 1, Sequence: 1, Body: kv.BurnKey(keys[1])}, keys[0]))
+		b.applyOne(1, withKey(paxos.Command{Session: 1, Sequence: 1, Body: kv.BurnKey(keys[1])}, keys[0]))
 		checkRoundTrip(t, b.m)
 		if keys[0] != keys[1] {
-			b.one(1, keyed(put(1, 2, "x"), "call-c")) // one too many
+			b.applyOne(1, withKey(appendCommand(1, 2, "x"), "call-c")) // one too many
 		}
 		first, known := b.m.Outcome("call-a")
 		last, stays := b.m.Outcome("call-b")
@@ -64,20 +66,21 @@ func TestBurnKeyWithItsOwnIdempotencyKey(t *testing.T) {
 
 func TestBurntNameNeverTakesEffect(t *testing.T) {
 	b := newTestbed(t)
-	b.one(1, paxos.Command{Session: 7, Sequence: 1, Body: kv.Burn(paxos.CommandName{Session: 1, Sequence: 5})})
-	want(t, "the late command", b.one(1, keyed(put(1, 5, "x"), "k")), paxos.Burnt, 1, 0)
-	want(t, "its neighbour", b.one(1, keyed(put(1, 6, "x"), "k")), paxos.Applied, 3, 0)
-	b.mustHold("3.0:x")
+	b.applyOne(1, paxos.Command{Session: 7, Sequence: 1, Body: kv.Burn(paxos.CommandName{Session: 1, Sequence: 5})})
+	wantOutcome(t, "the late command", b.applyOne(1, withKey(appendCommand(1, 5, "x"), "k")), paxos.Burnt, 1, 0)
+	wantOutcome(t, "the next sequence", b.applyOne(1, withKey(appendCommand(1, 6, "x"), "k")), paxos.Applied, 3, 0)
+	b.wantValues("3.0:x")
 }
 
 func TestBurnBeforeSessionOpens(t *testing.T) {
 	b := newTestbed(t)
 	name := paxos.CommandName{Session: 77, Sequence: 1}
-	b.one(1, paxos.Command{Session: 7, Sequence: 1, Body: kv.Burn(name)})
-	want(t, "before the opening", b.one(1, put(77, 1, "x")), paxos.Expired, 1, 0)
-	want(t, "its neighbour, not open", b.one(1, put(77, 2, "x")), paxos.Expired, 3, 0)
-	b.one(1, open(77, 4))
-	want(t, "after it", b.one(1, put(77, 1, "x")), paxos.Expired, 1, 0)
-	want(t, "its neighbour", b.one(1, put(77, 2, "x")), paxos.Applied, 6, 0)
-	b.mustHold("6.0:x")
+	b.applyOne(1, paxos.Command{Session: 7, Sequence: 1, Body: kv.Burn(name)})
+	wantOutcome(t, "before the opening", b.applyOne(1, appendCommand(77, 1, "x")), paxos.Expired, 1, 0)
+	wantOutcome(t, "the next sequence, before the opening", b.applyOne(1, appendCommand(77, 2, "x")), paxos.Expired, 3,
+		0)
+	b.applyOne(1, openCommand(77, 4))
+	wantOutcome(t, "after it", b.applyOne(1, appendCommand(77, 1, "x")), paxos.Expired, 1, 0)
+	wantOutcome(t, "the next sequence", b.applyOne(1, appendCommand(77, 2, "x")), paxos.Applied, 6, 0)
+	b.wantValues("6.0:x")
 }

@@ -21,8 +21,8 @@ type change struct {
 	lease     LeaseID
 	keySize   uint32
 	valueSize uint32
-	sub       uint32 // its position among the changes of its revision
-	place     uint32 // its position in the trail, while the trail has it
+	sub       uint32 // the index among the changes of its revision
+	place     uint32 // the position in the trail (trail.go), until the change is dropped from there
 }
 
 // keyOnly returns a change without a value. It shares the memory of key.
@@ -45,8 +45,8 @@ func newChange[T string | []byte](key, value T, onDisk bool) *change {
 	return c
 }
 
-// concat allocates exactly once. Its arguments may be pieces of a large message, which a + b would keep if one is
-// empty. And string(a) + string(b) would copy a slice twice.
+// concat joins a and b with exactly one allocation. The arguments may be slices of a large message: a + b would keep
+// that message alive if one of them is empty, and string(a) + string(b) would copy a slice twice.
 func concat[T string | []byte](a, b T) string {
 	var text strings.Builder // unlike make, it does not clear the memory first
 	text.Grow(len(a) + len(b))
@@ -61,18 +61,18 @@ func concat[T string | []byte](a, b T) string {
 	return text.String()
 }
 
-// heldValue is a value in memory, apart from its key. It implements Pack.
-type heldValue struct {
+// memoryValue is a value in memory, apart from its key. It implements Pack.
+type memoryValue struct {
 	Location
 	hash  atomic.Uint64 // replaces Location.Hash; 0 until it is needed
 	text  string
 	items int // if not 0, the value is known to be a JSON array of so many items
 }
 
-func (v *heldValue) Load(*Location, int) string { return v.text }
+func (v *memoryValue) Load(*Location, int) string { return v.text }
 
-// sum returns the value's hash. A save needs it first, so the learner's loop need not compute it.
-func (v *heldValue) sum() uint64 {
+// sum returns the value's hash. It is computed lazily, when the value is saved, so not in the learner's loop.
+func (v *memoryValue) sum() uint64 {
 	if v.hash.Load() == 0 {
 		v.hash.Store(xxhash.Sum64String(v.text))
 	}
@@ -82,7 +82,7 @@ func (v *heldValue) sum() uint64 {
 // withValue gives a new change its value, without copying it.
 func (c *change) withValue(value string, items int) *change {
 	if c.valueSize = uint32(len(value)); value != "" {
-		v := &heldValue{text: value, items: items}
+		v := &memoryValue{text: value, items: items}
 		v.Location = Location{Pack: v}
 		c.location.Store(&v.Location)
 	}
@@ -92,7 +92,7 @@ func (c *change) withValue(value string, items int) *change {
 // knownItems returns the length of the list in the value, or 0 if the value must be parsed to tell.
 func (c *change) knownItems() int {
 	if at := c.Location(); at != nil {
-		if v, ok := at.Pack.(*heldValue); ok {
+		if v, ok := at.Pack.(*memoryValue); ok {
 			return v.items
 		}
 	}
@@ -137,10 +137,10 @@ func (c *change) keyValue() KeyValue {
 // Len returns the bytes of the key and the value.
 func (c *change) Len() int { return int(c.keySize) + int(c.valueSize) }
 
-// changeRoom is what a change counts in storedBytes, besides its key and value.
-const changeRoom = 64
+// changeOverhead is what a change counts in storedBytes, besides its key and value.
+const changeOverhead = 64
 
-func (c *change) size() int { return c.Len() + changeRoom }
+func (c *change) size() int { return c.Len() + changeOverhead }
 
 // Compare orders changes by key and revision.
 func (c *change) Compare(other *change) int {
@@ -153,7 +153,7 @@ func (c *change) Head() Head {
 		Size: c.valueSize}
 	if at := c.Location(); at != nil {
 		h.Hash = at.Hash
-		if held, ok := at.Pack.(*heldValue); ok {
+		if held, ok := at.Pack.(*memoryValue); ok {
 			h.Hash = held.sum()
 		}
 	} else if c.valueSize > 0 {

@@ -22,7 +22,7 @@ func (l Limits) Check(c paxos.Command) error {
 }
 
 // Examine is like Check, and also reports whether the command satisfies MayBundle. It parses the body only once.
-func (l Limits) Examine(c paxos.Command) (bundles bool, err error) {
+func (l Limits) Examine(c paxos.Command) (mayBundle bool, err error) {
 	if c.Sequence == 0 {
 		return false, errors.New("a command's sequence begins at 1")
 	}
@@ -32,9 +32,9 @@ func (l Limits) Examine(c paxos.Command) (bundles bool, err error) {
 	if HasUser(c.Body) && c.Session != 0 {
 		_, c.Body = withoutUser(c.Body)
 	}
-	var room [1]plainPut // most commands have a single put
-	if p, _, ok := readPlain(c.Body, room[:0]); ok && c.Session != 0 && p.operations() <= l.orDefaults().Operations {
-		return p.bundles(c.Key), l.orDefaults().checkPuts(p.puts)
+	var buffer [1]plainPut // most commands have a single put
+	if p, _, ok := readPlain(c.Body, buffer[:0]); ok && c.Session != 0 && p.operations() <= l.orDefaults().Operations {
+		return p.mayBundle(c.Key), l.orDefaults().checkPuts(p.puts)
 	}
 	return false, l.checkOther(c)
 }
@@ -48,7 +48,7 @@ func (l Limits) checkOther(c paxos.Command) error {
 		return l.orDefaults().checkBundle(c.Body)
 	}
 	l = l.orDefaults()
-	if u, ok := readUpdate(c.Body); ok && c.Session != 0 && l.admits(&u) {
+	if u, ok := readUpdate(c.Body); ok && c.Session != 0 && l.admitsUpdate(&u) {
 		return nil
 	}
 	if len(c.Body) > 1 && c.Body[1] == opFlat {
@@ -84,8 +84,8 @@ type SizeError = codec.SizeError
 // Oversize returns a SizeError.
 func Oversize(format string, args ...any) error { return codec.Oversize(format, args...) }
 
-func tooManyOperations(most int) error {
-	return Oversize("a transaction of more than %d operations and conditions", most)
+func tooManyOperations(limit int) error {
+	return Oversize("a transaction of more than %d operations and conditions", limit)
 }
 
 func (l Limits) checkPuts(puts []plainPut) error {
@@ -124,18 +124,18 @@ func (l Limits) check(o any) error {
 			return errors.New("a command's sequence begins at 1")
 		}
 	case Txn:
-		if o.selects() {
+		if o.hasSortOrFilter() {
 			return errors.New("a range with a sort or a filter needs the etcd or Consul API")
 		}
 		if o.comparesDeletion() { // only a front end knows whether the cluster's version allows it
 			return errors.New("only a restore may compare the deletion of a key")
 		}
-		left := l.Operations
-		return l.checkTxn(&o, &left)
+		remaining := l.Operations
+		return l.checkTxn(&o, &remaining)
 	case Flat:
 		l.ValueBytes = l.FlatValueBytes()
-		left := l.Operations
-		return l.checkTxn(&o.Txn, &left)
+		remaining := l.Operations
+		return l.checkTxn(&o.Txn, &remaining)
 	case Renew:
 		if len(o.IDs) == 0 || len(o.IDs) > MaxRenewals {
 			return fmt.Errorf("one command renews 1 to %d leases, not %d", MaxRenewals, len(o.IDs))
@@ -161,18 +161,19 @@ func (l Limits) check(o any) error {
 	return nil
 }
 
-// FlatOperations is how many times Limits.Operations a Flat may have. One operation of Consul's becomes up to eleven.
+// FlatOperations is the factor by which a Flat (a transaction of the etcd or Consul front end) may exceed
+// Limits.Operations. One Consul operation becomes up to eleven operations here.
 const FlatOperations = 2
 
-// FlatValueBytes bounds a value of a Flat. It is half as much again as ValueBytes, so that the default is etcd's.
+// FlatValueBytes bounds a value of a Flat. It is 1.5 times ValueBytes, so that the default equals etcd's.
 func (l Limits) FlatValueBytes() int {
 	n := l.orDefaults().ValueBytes
 	return min(n+n/2, MaxValue)
 }
 
-// selects reports whether a transaction has a range with a Sort or a Filter.
-func (t *Txn) selects() bool {
-	has := func(o Op) bool { return o.Range != nil && o.Range.Selects() || o.Txn != nil && o.Txn.selects() }
+// hasSortOrFilter reports whether a transaction has a range with a Sort or a Filter.
+func (t *Txn) hasSortOrFilter() bool {
+	has := func(o Op) bool { return o.Range != nil && o.Range.Selects() || o.Txn != nil && o.Txn.hasSortOrFilter() }
 	return slices.ContainsFunc(t.Then, has) || slices.ContainsFunc(t.Else, has)
 }
 
@@ -266,10 +267,10 @@ func (l Limits) checkSpan(s Span) error {
 	return l.checkKey(s.Key)
 }
 
-// checkTxn checks a transaction. It subtracts its operations, conditions and fences from *left, which nested
+// checkTxn checks a transaction. It subtracts its operations, conditions and fences from *remaining, which nested
 // transactions share.
-func (l Limits) checkTxn(t *Txn, left *int) error {
-	if *left -= len(t.Fences) + len(t.If) + len(t.Then) + len(t.Else); *left < 0 {
+func (l Limits) checkTxn(t *Txn, remaining *int) error {
+	if *remaining -= len(t.Fences) + len(t.If) + len(t.Then) + len(t.Else); *remaining < 0 {
 		return tooManyOperations(l.Operations)
 	}
 	for _, f := range t.Fences {
@@ -284,7 +285,7 @@ func (l Limits) checkTxn(t *Txn, left *int) error {
 	}
 	for _, ops := range [][]Op{t.Then, t.Else} {
 		for i := range ops {
-			if err := l.checkOp(&ops[i], left); err != nil {
+			if err := l.checkOp(&ops[i], remaining); err != nil {
 				return err
 			}
 		}
@@ -292,7 +293,7 @@ func (l Limits) checkTxn(t *Txn, left *int) error {
 	return nil
 }
 
-func (l Limits) checkOp(o *Op, left *int) error {
+func (l Limits) checkOp(o *Op, remaining *int) error {
 	switch {
 	case o.Put != nil:
 		if o.Put.KeepValue && o.Put.Value != "" || o.Put.KeepLease && o.Put.Lease != 0 {
@@ -306,16 +307,16 @@ func (l Limits) checkOp(o *Op, left *int) error {
 	case o.Increment != nil:
 		return l.checkWritable(o.Increment.Key)
 	case o.Append != nil:
-		if fault := itemFault(o.Append.Item); fault != "" {
-			return errors.New(fault)
+		if reason := invalidItemReason(o.Append.Item); reason != "" {
+			return errors.New(reason)
 		}
-		if most := l.ListBytes; most > 0 && (o.Append.Limit <= 0 || o.Append.Limit > most) {
+		if limit := l.ListBytes; limit > 0 && (o.Append.Limit <= 0 || o.Append.Limit > limit) {
 			return Oversize("an append with a list limit of %d bytes; 1 to %d are allowed",
-				o.Append.Limit, most)
+				o.Append.Limit, limit)
 		}
 		return errors.Join(l.checkWritable(o.Append.Key), l.checkValue(o.Append.Item))
 	}
-	return l.checkTxn(o.Txn, left)
+	return l.checkTxn(o.Txn, remaining)
 }
 
 // AddsNoData reports whether a command stores no new data, so that it is accepted even when the disks are almost full.
@@ -330,18 +331,18 @@ func AddsNoData(body []byte) bool {
 	}
 	switch o := o.(type) {
 	case Txn:
-		return o.frees()
+		return o.addsNoData()
 	case Flat:
-		return o.frees()
+		return o.addsNoData()
 	}
-	return !stores(o)
+	return !storesData(o)
 }
 
-func (t *Txn) frees() bool {
+func (t *Txn) addsNoData() bool {
 	for _, ops := range [][]Op{t.Then, t.Else} {
 		for i := range ops {
 			o := &ops[i]
-			if o.Delete == nil && o.Range == nil && (o.Txn == nil || !o.Txn.frees()) {
+			if o.Delete == nil && o.Range == nil && (o.Txn == nil || !o.Txn.addsNoData()) {
 				return false
 			}
 		}

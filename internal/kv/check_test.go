@@ -8,13 +8,13 @@ import (
 	"paxos/paxos"
 )
 
-func ops(list ...kv.Op) kv.Txn { return kv.Txn{Then: list} }
+func txnOf(list ...kv.Op) kv.Txn { return kv.Txn{Then: list} }
 
 func TestCheckRefusesInvalidCommands(t *testing.T) {
-	deep := ops()
+	deep := txnOf()
 	for range kv.MaxDepth {
 		inner := deep
-		deep = ops(kv.Op{Txn: &inner})
+		deep = txnOf(kv.Op{Txn: &inner})
 	}
 	wide := kv.Txn{If: make([]kv.Compare, 512), Else: make([]kv.Op, 513)}
 	for i := range wide.If {
@@ -27,19 +27,20 @@ func TestCheckRefusesInvalidCommands(t *testing.T) {
 		command any
 		want    string
 	}{
-		"no key":             {ops(kv.Op{Put: &kv.Put{}}), "at least one byte"},
-		"a long key":         {ops(kv.Op{Append: &kv.ListAppend{Key: strings.Repeat("k", 4097), Item: "1"}}), "4097"},
-		"a long end":         {ops(kv.Op{Range: &kv.Range{Span: kv.Span{Key: "k", End: strings.Repeat("k", 4097)}}}), "end"},
-		"a long value":       {ops(kv.Op{Put: &kv.Put{Key: "k", Value: strings.Repeat("k", 1<<20+1)}}), "1048577"},
+		"no key":     {txnOf(kv.Op{Put: &kv.Put{}}), "at least one byte"},
+		"a long key": {txnOf(kv.Op{Append: &kv.ListAppend{Key: strings.Repeat("k", 4097), Item: "1"}}), "4097"},
+		"a long end": {txnOf(kv.Op{Range: &kv.Range{Span: kv.Span{Key: "k", End: strings.Repeat("k", 4097)}}}),
+			"end"},
+		"a long value":       {txnOf(kv.Op{Put: &kv.Put{Key: "k", Value: strings.Repeat("k", 1<<20+1)}}), "1048577"},
 		"a condition's key":  {kv.Txn{If: []kv.Compare{{}}}, "at least one byte"},
-		"a deletion's key":   {ops(kv.Op{Delete: &kv.Delete{}}), "at least one byte"},
-		"an item":            {ops(kv.Op{Append: &kv.ListAppend{Key: "k", Item: "1 2"}}), "JSON"},
-		"keep and change":    {ops(kv.Op{Put: &kv.Put{Key: "k", Value: "v", KeepValue: true}}), "both keep"},
-		"keep another lease": {ops(kv.Op{Put: &kv.Put{Key: "k", Lease: 1, KeepLease: true}}), "both keep"},
-		"nothing to do":      {ops(kv.Op{}), "operations"},
+		"a deletion's key":   {txnOf(kv.Op{Delete: &kv.Delete{}}), "at least one byte"},
+		"an item":            {txnOf(kv.Op{Append: &kv.ListAppend{Key: "k", Item: "1 2"}}), "JSON"},
+		"keep and change":    {txnOf(kv.Op{Put: &kv.Put{Key: "k", Value: "v", KeepValue: true}}), "both keep"},
+		"keep another lease": {txnOf(kv.Op{Put: &kv.Put{Key: "k", Lease: 1, KeepLease: true}}), "both keep"},
+		"nothing to do":      {txnOf(kv.Op{}), "operations"},
 		"too deep":           {deep, "too deep"},
 		"too much":           {wide, "more than 1024"},
-		"a limit below 0":    {ops(kv.Op{Range: &kv.Range{Span: kv.Span{Key: "k"}, Limit: -1}}), "limit"},
+		"a limit below 0":    {txnOf(kv.Op{Range: &kv.Range{Span: kv.Span{Key: "k"}, Limit: -1}}), "limit"},
 		"a fence's name":     {kv.Txn{Fences: []kv.Fence{{Lock: "a/b"}}}, "name"},
 		"a lock's name":      {kv.Acquire{Name: "", TTL: hour}, "name"},
 		"an election's name": {kv.Release{Name: strings.Repeat("n", 513)}, "name"},
@@ -55,8 +56,9 @@ func TestCheckRefusesInvalidCommands(t *testing.T) {
 	}
 	strict := kv.Limits{KeyBytes: 3, ValueBytes: 4, Operations: 2}
 	for command, ok := range map[*kv.Txn]bool{
-		ptr(putOne("abc", "abcd")): true, ptr(putOne("abcd", "")): false, ptr(putOne("a", "abcde")): false,
-		ptr(ops(kv.Op{Txn: ptr(ops(kv.Op{Txn: ptr(ops())}))})): true, ptr(ops(kv.Op{Txn: ptr(ops(kv.Op{Txn: ptr(ops(kv.Op{Txn: ptr(ops())}))}))})): false,
+		ptr(singlePut("abc", "abcd")): true, ptr(singlePut("abcd", "")): false, ptr(singlePut("a", "abcde")): false,
+		ptr(txnOf(kv.Op{Txn: ptr(txnOf(kv.Op{Txn: ptr(txnOf())}))})):                         true,
+		ptr(txnOf(kv.Op{Txn: ptr(txnOf(kv.Op{Txn: ptr(txnOf(kv.Op{Txn: ptr(txnOf())}))}))})): false,
 	} {
 		if err := strict.Check(paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(*command)}); (err == nil) != ok {
 			t.Errorf("%+v: %v", command, err)
@@ -66,8 +68,9 @@ func TestCheckRefusesInvalidCommands(t *testing.T) {
 
 func ptr[T any](v T) *T { return &v }
 
+// The second byte of a body is its operation (commands.go): 5 is ExpireSession, 6 Txn, 10 Expire and 11 Compact.
 func TestCheckRequiresSessionExceptForMaintenance(t *testing.T) {
-	for _, body := range bodies() {
+	for _, body := range sampleBodies() {
 		name := paxos.Command{Sequence: 1, Body: body}
 		op := body[1]
 		maintains := op == 5 || op == 10 || op == 11
@@ -84,8 +87,10 @@ func TestCheckRequiresSessionExceptForMaintenance(t *testing.T) {
 	}
 }
 
-func TestFreesIsTrueOnlyForCommandsThatAddNoData(t *testing.T) {
-	for _, body := range bodies() {
+// The second byte of a body is its operation (commands.go): 1 is Append, 6 Txn, 7 Grant, 12 Acquire, 14 Proclaim and 16
+// Bundle.
+func TestAddsNoDataClassifiesCommands(t *testing.T) {
+	for _, body := range sampleBodies() {
 		if op := body[1]; op != 6 {
 			if want := op != 1 && op != 7 && op != 12 && op != 14 && op != 16; kv.AddsNoData(body) != want {
 				t.Errorf("operation %d frees: %v", op, !want)
@@ -95,9 +100,10 @@ func TestFreesIsTrueOnlyForCommandsThatAddNoData(t *testing.T) {
 	del, read := kv.Op{Delete: &kv.Delete{Span: kv.Span{Key: "k"}}}, kv.Op{Range: &kv.Range{Span: kv.Span{Key: "k"}}}
 	write := kv.Op{Put: &kv.Put{Key: "k"}}
 	for command, want := range map[*kv.Txn]bool{
-		ptr(ops(del, read)): true, ptr(ops(del, write)): false, {Else: []kv.Op{write}}: false, ptr(ops(kv.Op{Txn: ptr(ops(del))})): true,
-		ptr(ops(kv.Op{Txn: ptr(ops(write))})): false, ptr(ops(kv.Op{Increment: &kv.Increment{Key: "k"}})): false,
-		ptr(ops(kv.Op{Append: &kv.ListAppend{Key: "k", Item: "1"}})): false,
+		ptr(txnOf(del, read)): true, ptr(txnOf(del, write)): false, {Else: []kv.Op{write}}: false,
+		ptr(txnOf(kv.Op{Txn: ptr(txnOf(del))})):   true,
+		ptr(txnOf(kv.Op{Txn: ptr(txnOf(write))})): false, ptr(txnOf(kv.Op{Increment: &kv.Increment{Key: "k"}})): false,
+		ptr(txnOf(kv.Op{Append: &kv.ListAppend{Key: "k", Item: "1"}})): false,
 	} {
 		if kv.AddsNoData(kv.Encode(*command)) != want {
 			t.Errorf("%+v frees: %v", command, !want)

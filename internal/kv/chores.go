@@ -22,7 +22,7 @@ func (m *Machine) Chores(now paxos.LogTime, keep History) [][]byte {
 	if revision := m.compactable(keep); revision > m.compacted {
 		bodies = append(bodies, Encode(Compact{Revision: revision, Kept: true}))
 	} else if m.Version() >= paxos.LimitVersion && m.sweeping() {
-		bodies = append(bodies, Encode(Compact{Kept: true})) // an idle cluster has no other slots that sweep
+		bodies = append(bodies, Encode(Compact{Kept: true})) // an idle cluster has no other slots that free history
 	}
 	trees.Of(m.leaseTable.due).Scan(func(l *lease) bool {
 		if l.due > now || len(bodies) == rsm.MostChores {
@@ -41,14 +41,15 @@ func (m *Machine) compactable(keep History) (revision Revision) {
 	if keep.Revisions > 0 && kept > keep.Revisions+keep.Revisions/8 {
 		revision = m.gaps.goBack(m.revision, keep.Revisions)
 	}
-	if held := m.HistoryBytes(); keep.Bytes > 0 && held > keep.Bytes && !m.sweeping() {
-		// The sizes of single revisions are unknown. If all are alike, the rest takes at most keep.Bytes; if not, the
-		// next compaction continues. While writes are refused, speed matters more than a long history.
-		part := uint64(2 * (held / keep.Bytes))
+	if size := m.HistoryBytes(); keep.Bytes > 0 && size > keep.Bytes && !m.sweeping() {
+		// The sizes of single revisions are unknown. If all are equal, the revisions that are kept take at most
+		// keep.Bytes; if not, the next compaction continues. While writes are refused, speed matters more than a long
+		// history.
+		divisor := uint64(2 * (size / keep.Bytes))
 		if m.full {
-			part *= 8
+			divisor *= 8
 		}
-		revision = max(revision, m.gaps.goBack(m.revision, kept/part))
+		revision = max(revision, m.gaps.goBack(m.revision, kept/divisor))
 	}
 	return revision
 }

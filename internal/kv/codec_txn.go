@@ -63,8 +63,8 @@ type txnReader struct {
 	left int // negative if the transaction has too many
 }
 
-// counted wraps the reader of a list's items.
-func counted[T any](t *txnReader, read func(*codec.Reader) T) func(*codec.Reader) T {
+// withCountLimit wraps the function that reads a list's items, so that each item counts against t.left.
+func withCountLimit[T any](t *txnReader, read func(*codec.Reader) T) func(*codec.Reader) T {
 	return func(r *codec.Reader) (item T) {
 		if t.left--; t.left < 0 {
 			r.Fail("too many operations")
@@ -80,10 +80,10 @@ func (t *txnReader) txn(depth int) Txn {
 		t.Fail("transactions are nested too deep")
 		return Txn{}
 	}
-	ops := counted(t, func(*codec.Reader) Op { return t.op(depth) })
+	ops := withCountLimit(t, func(*codec.Reader) Op { return t.op(depth) })
 	return Txn{
-		Fences: codec.ReadList(t.Reader, 2, "fences", counted(t, readFence)),
-		If:     codec.ReadList(t.Reader, 5, "conditions", counted(t, readCompare)),
+		Fences: codec.ReadList(t.Reader, 2, "fences", withCountLimit(t, readFence)),
+		If:     codec.ReadList(t.Reader, 5, "conditions", withCountLimit(t, readCompare)),
 		Then:   codec.ReadList(t.Reader, 3, "operations", ops),
 		Else:   codec.ReadList(t.Reader, 3, "operations", ops),
 	}

@@ -172,7 +172,7 @@ func Encode(command any) []byte {
 func decode(body []byte) (any, error) { return decodeWithin(body, math.MaxInt) }
 
 // decodeWithin is like decode, but refuses a transaction of more than most operations and conditions.
-func decodeWithin(body []byte, most int) (any, error) {
+func decodeWithin(body []byte, limit int) (any, error) {
 	if len(body) < 2 || body[0] != bodyVersion {
 		return rsm.Decode(body) // returns the error
 	}
@@ -196,10 +196,10 @@ func decodeWithin(body []byte, most int) (any, error) {
 		}, nil
 	}
 	r := codec.NewReader(rest)
-	t := txnReader{&r, most}
+	t := txnReader{&r, limit}
 	c := readOperands(op, &t)
 	if t.left < 0 {
-		return nil, tooManyOperations(most)
+		return nil, tooManyOperations(limit)
 	}
 	if c == nil {
 		return rsm.Decode(body)

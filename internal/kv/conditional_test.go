@@ -21,23 +21,23 @@ func conditionalPut(key, value string, version uint64) []byte {
 func TestBundleOfConditionalPutsMatchesSeparateCommands(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}
-		one, other := newTestbed(t), newTestbed(t)
-		parts := g.parts()
+		bundled, separate := newTestbed(t), newTestbed(t)
+		parts := g.bundleParts()
 		for range 12 {
-			body := conditionalPut(g.one("a", "b"), g.one("v", "w"), uint64(g.dice.Below(3)))
+			body := conditionalPut(g.pick("a", "b"), g.pick("v", "w"), uint64(g.random.Below(3)))
 			parts = append(parts, kv.Part{Body: body})
 		}
 		var alone []paxos.Command
 		for i, p := range parts {
 			alone = append(alone, paxos.Command{Session: 1, Sequence: paxos.Sequence(10 + i),
-				Admitted: other.m.Applied(), Key: p.Key, Body: p.Body})
+				Admitted: separate.m.Applied(), Key: p.Key, Body: p.Body})
 		}
-		bundle := paxos.Command{Session: 1, Sequence: 10, Admitted: one.m.Applied(), Body: kv.Encode(parts)}
+		bundle := paxos.Command{Session: 1, Sequence: 10, Admitted: bundled.m.Applied(), Body: kv.Encode(parts)}
 		if err := kv.Check(bundle); err != nil {
 			t.Fatal(err)
 		}
-		got := outcomesOf(t, one.one(0, bundle))
-		for i, want := range other.apply(0, alone...) {
+		got := partOutcomes(t, bundled.applyOne(0, bundle))
+		for i, want := range separate.apply(0, alone...) {
 			if got[i].Verdict != want.Verdict || !bytes.Equal(got[i].Result, want.Result) {
 				t.Fatalf("part %d: %+v, and alone %+v", i, got[i], want)
 			}
@@ -50,8 +50,8 @@ func TestBundleBoundsWhatItsConditionalPutsRead(t *testing.T) {
 	large := strings.Repeat("v", kv.MaxResult*2/3)
 	stale := kv.Part{Body: conditionalPut("a", "", 0)}
 	parts := kv.Bundle{{Body: conditionalPut("a", large, 0)}, stale, stale, {Body: conditionalPut("b", "v", 0)}}
-	whole := b.one(0, paxos.Command{Session: 1, Sequence: 10, Admitted: b.m.Applied(), Body: kv.Encode(parts)})
-	for i, o := range outcomesOf(t, whole) {
+	outcome := b.applyOne(0, paxos.Command{Session: 1, Sequence: 10, Admitted: b.m.Applied(), Body: kv.Encode(parts)})
+	for i, o := range partOutcomes(t, outcome) {
 		result, err := kv.DecodeResult(o.Result)
 		noRoom := result.Failure != nil && result.Failure.Code == kv.FailResult
 		if err != nil || noRoom != (i == 2) || result.Succeeded != (i == 0 || i == 3) {

@@ -26,19 +26,19 @@ type Contents struct {
 // Counter is an io.Writer that computes the Contents of an encoded state. Its memory does not grow with the state. It
 // validates little; Read does that.
 type Counter struct {
-	found   Contents
-	begun   bool
-	skip    int    // bytes of the current record that remain to be skipped
-	pending []byte // the beginning of an incomplete record
-	leases  int    // lease records that remain
-	changes int    // change records that remain
-	key     []byte // of the last change
-	present bool   // the last change was not a deletion
-	queue   string // the last lock or election
+	contents  Contents
+	hasHeader bool
+	skip      int    // bytes of the current record that remain to be skipped
+	pending   []byte // the beginning of an incomplete record
+	leases    int    // lease records that remain
+	changes   int    // change records that remain
+	key       []byte // of the last change
+	present   bool   // the last change was not a deletion
+	queue     string // the last lock or election
 }
 
-// countedBytes is how much of a record a Counter parses. That covers a header, and a change up to the end of its key.
-const countedBytes = maxPlainKey + 1<<10
+// parsedBytes is how much of a record a Counter parses. That covers a header, and a change up to the end of its key.
+const parsedBytes = maxPlainKey + 1<<10
 
 // Write implements io.Writer.
 func (c *Counter) Write(p []byte) (int, error) {
@@ -46,7 +46,7 @@ func (c *Counter) Write(p []byte) (int, error) {
 	for {
 		n := min(c.skip, len(p))
 		c.skip, p = c.skip-n, p[n:]
-		if len(p) == 0 || c.begun && c.changes == 0 { // the header counts all later records
+		if len(p) == 0 || c.hasHeader && c.changes == 0 { // the header has the counts of all later records
 			return size, nil
 		}
 		b, had := p, len(c.pending)
@@ -70,15 +70,15 @@ func (c *Counter) Write(p []byte) (int, error) {
 
 // record parses the record at the start of b, and returns the number of bytes that it used, or 0 if b is too short.
 func (c *Counter) record(b []byte) (used int, err error) {
-	form := byte(0)
-	if !c.begun {
-		if len(b) < markBytes {
+	format := byte(0)
+	if !c.hasHeader {
+		if len(b) < magicBytes {
 			return 0, nil
 		}
-		if form, err = readMark(b[:markBytes]); err != nil {
+		if format, err = readMagic(b[:magicBytes]); err != nil {
 			return 0, err
 		}
-		used = markBytes
+		used = magicBytes
 	}
 	length, n := binary.Uvarint(b[used:])
 	if n == 0 {
@@ -88,14 +88,14 @@ func (c *Counter) record(b []byte) (used int, err error) {
 		return 0, fmt.Errorf("%w: invalid record length", ErrFormat)
 	}
 	used += n
-	look := min(int(length), countedBytes)
-	if len(b)-used < look {
+	parsed := min(int(length), parsedBytes)
+	if len(b)-used < parsed {
 		return 0, nil
 	}
-	r := codec.NewReader(b[used : used+look])
+	r := codec.NewReader(b[used : used+parsed])
 	switch {
-	case !c.begun:
-		if err := c.header(&r, form); err != nil {
+	case !c.hasHeader:
+		if err := c.header(&r, format); err != nil {
 			return 0, err
 		}
 	case c.leases > 0:
@@ -103,16 +103,16 @@ func (c *Counter) record(b []byte) (used int, err error) {
 	default:
 		c.change(&r)
 	}
-	c.skip = int(length) - look
-	return used + look, r.Err(ErrFormat)
+	c.skip = int(length) - parsed
+	return used + parsed, r.Err(ErrFormat)
 }
 
-func (c *Counter) header(r *codec.Reader, form byte) error {
+func (c *Counter) header(r *codec.Reader, format byte) error {
 	view := newView()
 	v := &loader{View: &view}
-	err := v.readHeader(r, form)
-	c.begun, c.leases, c.changes = true, v.leaseRecords, v.changeRecords
-	c.found = Contents{Slot: v.Applied() - 1, Revision: v.revision, Compacted: v.compacted,
+	err := v.readHeader(r, format)
+	c.hasHeader, c.leases, c.changes = true, v.leaseRecords, v.changeRecords
+	c.contents = Contents{Slot: v.Applied() - 1, Revision: v.revision, Compacted: v.compacted,
 		Leases: v.leaseRecords, Sessions: v.header.Sessions, IdempotencyKeys: v.header.Keys}
 	return err
 }
@@ -134,16 +134,16 @@ func (c *Counter) endOfKey() {
 	if !c.present {
 		return
 	}
-	c.found.Keys++
+	c.contents.Keys++
 	switch {
 	case bytes.HasPrefix(c.key, []byte(valuePrefix)):
 		if isValue(string(c.key)) {
-			c.found.Values++
+			c.contents.Values++
 		}
 	case bytes.HasPrefix(c.key, []byte(lockPrefix)):
-		c.countQueue(&c.found.Locks)
+		c.countQueue(&c.contents.Locks)
 	case bytes.HasPrefix(c.key, []byte(electionPrefix)):
-		c.countQueue(&c.found.Elections)
+		c.countQueue(&c.contents.Elections)
 	}
 }
 
@@ -157,8 +157,8 @@ func (c *Counter) countQueue(n *int) {
 
 // Contents returns the counts. Call it after the whole state was written.
 func (c *Counter) Contents() (Contents, error) {
-	if !c.begun || c.changes > 0 {
+	if !c.hasHeader || c.changes > 0 {
 		return Contents{}, fmt.Errorf("%w: the state ends early", ErrFormat)
 	}
-	return c.found, nil
+	return c.contents, nil
 }

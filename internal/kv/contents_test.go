@@ -14,8 +14,8 @@ import (
 	"paxos/paxos"
 )
 
-// counted writes a state to a Counter, in pieces of the given size.
-func counted(state []byte, piece int) (kv.Contents, error) {
+// countContents writes a state to a Counter, in pieces of the given size.
+func countContents(state []byte, piece int) (kv.Contents, error) {
 	var c kv.Counter
 	for len(state) > 0 {
 		n := min(piece, len(state))
@@ -49,16 +49,16 @@ func TestCounterMatchesView(t *testing.T) {
 		b := newTestbed(t)
 		time := paxos.LogTime(0)
 		for range 60 {
-			time += paxos.LogTime(g.dice.Below(hour))
+			time += paxos.LogTime(g.random.Below(hour))
 			var commands []paxos.Command
-			for range g.dice.Below(4) {
-				commands = append(commands, g.anything(b.m))
+			for range g.random.Below(4) {
+				commands = append(commands, g.anyCommand(b.m))
 			}
 			b.apply(time, commands...)
 		}
 		want := contentsOf(b.m.View())
 		for _, piece := range []int{1, 7, 100, 1 << 20} {
-			got, err := counted(b.state(), piece)
+			got, err := countContents(b.encodedState(), piece)
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Fatalf("in pieces of %d bytes: %v, %s", piece, err, diff)
 			}
@@ -73,31 +73,31 @@ func TestCounterHandlesLongKeysAndValues(t *testing.T) {
 			key := string(rune('a'+j)) + strings.Repeat("k", size-1)
 			value := strings.Repeat("v", size*i*10)
 			txn := kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: value}}}}
-			b.one(1, paxos.Command{Session: 1, Sequence: paxos.Sequence(3*i + j + 1), Body: kv.Encode(txn)})
+			b.applyOne(1, paxos.Command{Session: 1, Sequence: paxos.Sequence(3*i + j + 1), Body: kv.Encode(txn)})
 		}
 	}
 	for _, piece := range []int{1, 1000, 1 << 16, 1 << 30} {
-		if got, err := counted(b.state(), piece); err != nil || got.Keys != 12 {
+		if got, err := countContents(b.encodedState(), piece); err != nil || got.Keys != 12 {
 			t.Errorf("in pieces of %d bytes: %+v, %v", piece, got, err)
 		}
 	}
 }
 
 func TestCounterRefusesIncompleteState(t *testing.T) {
-	whole := filled(t).state()
-	for _, n := range []int{0, 1, 3, 4, 20, 1000, len(whole) / 4} {
+	encoded := newFilledTestbed(t).encodedState()
+	for _, n := range []int{0, 1, 3, 4, 20, 1000, len(encoded) / 4} {
 		var c kv.Counter
-		_, _ = c.Write(whole[:n])
+		_, _ = c.Write(encoded[:n])
 		if _, err := c.Contents(); !errors.Is(err, kv.ErrFormat) {
 			t.Errorf("the first %d bytes: %v", n, err)
 		}
 	}
 	var c kv.Counter
-	if _, err := c.Write(append([]byte("kv\x02"), whole[3:]...)); !errors.Is(err, kv.ErrFormat) {
+	if _, err := c.Write(append([]byte("kv\x02"), encoded[3:]...)); !errors.Is(err, kv.ErrFormat) {
 		t.Errorf("another version: %v", err)
 	}
-	for i := 0; i < len(whole); i += 1 + i/500 { // no damage may cause a panic or an endless loop
-		bad := bytes.Clone(whole)
+	for i := 0; i < len(encoded); i += 1 + i/500 { // no damage may cause a panic or an endless loop
+		bad := bytes.Clone(encoded)
 		bad[i] ^= byte(1 + i%255)
 		var c kv.Counter
 		_, _ = c.Write(bad)

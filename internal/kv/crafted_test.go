@@ -11,8 +11,8 @@ import (
 	"paxos/internal/kv"
 )
 
-// crafted returns an encoded state in which each record is replaced by the result of alter.
-func crafted(state []byte, alter func(record []byte) []byte) []byte {
+// alterRecords returns an encoded state in which each record is replaced by the result of alter.
+func alterRecords(state []byte, alter func(record []byte) []byte) []byte {
 	made, rest := bytes.Clone(state[:3]), state[3:]
 	for len(rest) > 0 {
 		size, n := binary.Uvarint(rest)
@@ -23,6 +23,7 @@ func crafted(state []byte, alter func(record []byte) []byte) []byte {
 	return made
 }
 
+// mustRefuse checks that Read accepts state, and refuses altered.
 func mustRefuse(t *testing.T, what string, state, altered []byte) {
 	t.Helper()
 	if _, err := kv.Read(bytes.NewReader(state)); err != nil {
@@ -32,48 +33,52 @@ func mustRefuse(t *testing.T, what string, state, altered []byte) {
 		t.Fatalf("%s: nothing was altered", what)
 	}
 	if _, err := kv.Read(bytes.NewReader(altered)); !errors.Is(err, kv.ErrFormat) {
-		t.Errorf("%s is taken: %v", what, err)
+		t.Errorf("%s is accepted: %v", what, err)
 	}
 }
 
 // No machine writes such states. A machine that was restored from one would have wrong counts.
 func TestReadRefusesInconsistentState(t *testing.T) {
 	d := newDriver(t)
-	d.must(putOne("key", "value"))
+	d.mustApply(singlePut("key", "value"))
 	tail := append([]byte{1}, make([]byte, 8)...) // the version, and no lease
-	mustRefuse(t, "a version above the number of revisions", d.state(), crafted(d.state(), func(r []byte) []byte {
-		if !bytes.Contains(r, []byte("key\x02")) {
+	mustRefuse(t, "a version above the number of revisions", d.encodedState(),
+		alterRecords(d.encodedState(), func(r []byte) []byte {
+			if !bytes.Contains(r, []byte("key\x02")) {
+				return r
+			}
+			return append(binary.AppendUvarint(bytes.TrimSuffix(r, tail), math.MaxUint64), tail[1:]...)
+		}))
+
+	b := newTestbed(t)
+	b.applyOne(1, withKey(appendCommand(1, 1, "v"), "its-key"))
+	mustRefuse(t, "an idempotency key of a slot that is not applied", b.encodedState(),
+		alterRecords(b.encodedState(), func(r []byte) []byte {
+			if at := bytes.Index(r, []byte("its-key")); at >= 0 {
+				// The key is followed by a digest, a time, and an outcome with its session, sequence and verdict.
+				r[at+len("its-key")+32+1+8+1+1] = 100
+			}
 			return r
-		}
-		return append(binary.AppendUvarint(bytes.TrimSuffix(r, tail), math.MaxUint64), tail[1:]...)
-	}))
+		}))
 
-	noted := newTestbed(t)
-	noted.one(1, keyed(put(1, 1, "v"), "its-key"))
-	mustRefuse(t, "an idempotency key of a slot that is not applied", noted.state(), crafted(noted.state(), func(r []byte) []byte {
-		if at := bytes.Index(r, []byte("its-key")); at >= 0 {
-			// The key is followed by a digest, a time, and an outcome with its session, sequence and verdict.
-			r[at+len("its-key")+32+1+8+1+1] = 100
-		}
-		return r
-	}))
-
-	d.must(putOne("key", "again"))
-	mustRefuse(t, "a key that is made while it is there", d.state(), crafted(d.state(), func(r []byte) []byte {
-		if bytes.Contains(r, []byte("again")) {
-			r[len(r)-len(tail)] = 1
-		}
-		return r
-	}))
+	d.mustApply(singlePut("key", "again"))
+	mustRefuse(t, "a key that is made while it is there", d.encodedState(),
+		alterRecords(d.encodedState(), func(r []byte) []byte {
+			if bytes.Contains(r, []byte("again")) {
+				r[len(r)-len(tail)] = 1
+			}
+			return r
+		}))
 
 	d = newDriver(t)
 	for i := range 300 {
-		d.must(putOne(fmt.Sprintf("key%03d", i), ""))
+		d.mustApply(singlePut(fmt.Sprintf("key%03d", i), ""))
 	}
-	d.must(kv.Compact{Revision: d.m.Revision()})
-	d.must(kv.Txn{}) // sweeps a part of the history: up to revision 257
+	d.mustApply(kv.Compact{Revision: d.m.Revision()})
+	d.mustApply(kv.Txn{}) // frees a part of the compacted history: up to revision 257
 	last, beyond := binary.AppendUvarint([]byte("key255"), 257), binary.AppendUvarint([]byte("key255"), 258)
-	mustRefuse(t, "a change that is swept and not the first of its revision", d.state(), crafted(d.state(), func(r []byte) []byte {
-		return bytes.Replace(r, last, beyond, 1)
-	}))
+	mustRefuse(t, "a change that is swept and not the first of its revision", d.encodedState(),
+		alterRecords(d.encodedState(), func(r []byte) []byte {
+			return bytes.Replace(r, last, beyond, 1)
+		}))
 }

@@ -7,8 +7,9 @@ import (
 	"paxos/paxos"
 )
 
-// FirstCommands returns a value with only the first n commands of users in v, as Commands counts them. It may cut a
-// bundle. A replay of the log thus ends between two revisions of one slot. It does not change v.
+// FirstCommands returns a copy of v with only its first n commands, where each part of a bundle counts as one command.
+// It may truncate a bundle, so that a replay of the log can end between two revisions of one slot. It does not change
+// v.
 func FirstCommands(v paxos.Value, n int) paxos.Value {
 	for i, c := range v.Commands {
 		count := Commands(c.Body)
@@ -25,7 +26,7 @@ func FirstCommands(v paxos.Value, n int) paxos.Value {
 	return v
 }
 
-// firstParts cuts the body of a bundle that has more than n parts.
+// firstParts truncates the body of a bundle to its first n parts. The bundle must have more than n.
 func firstParts(body []byte, n int) []byte {
 	_, bundle := withoutUser(body)
 	r, parts := codec.NewReader(bundle[2:]), make(Bundle, n)

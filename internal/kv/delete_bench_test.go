@@ -13,7 +13,7 @@ func BenchmarkApplyOfAPrefixDelete(b *testing.B) {
 	for _, keys := range []int{10_000, 1_000_000} {
 		for _, part := range []string{"all", "half"} {
 			b.Run(fmt.Sprintf("keys=%d/%s", keys, part), func(b *testing.B) {
-				l := loaded(b, keys)
+				l := newPutWorkload(b, keys)
 				full := l.m.View()
 				span := kv.Prefix("key/")
 				if part == "half" {

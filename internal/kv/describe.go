@@ -16,7 +16,7 @@ type Description struct {
 // KeyUse is what a command may do with a span.
 type KeyUse struct {
 	Span
-	Verb string // "" if it is that of the command
+	Verb string // "" if it equals the Description's Verb
 }
 
 // Span returns the span of a queue's keys. Rights to the queue are rights to these keys.

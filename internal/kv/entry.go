@@ -24,8 +24,8 @@ func (f inlineKey) less(other inlineKey) bool {
 	return f[0] < other[0] || f[0] == other[0] && f[1] < other[1]
 }
 
-// isWhole reports whether f contains the whole key.
-func (f inlineKey) isWhole() bool { return byte(f[1]) <= inlineKeyBytes }
+// isComplete reports whether f contains the whole key.
+func (f inlineKey) isComplete() bool { return byte(f[1]) <= inlineKeyBytes }
 
 // keyEntry is an entry in the tree of existing keys. It points to the key's latest change.
 type keyEntry struct {
@@ -43,10 +43,10 @@ func (p keyEntry) before(other keyEntry) bool {
 	if p.inlineKey[1] != other.inlineKey[1] {
 		return p.inlineKey[1] < other.inlineKey[1]
 	}
-	return !p.isWhole() && p.key() < other.key()
+	return !p.isComplete() && p.key() < other.key()
 }
 
-// markEntry is an entry in the tree of marks (see past.go).
+// markEntry is an entry in the tree of marks: the old changes at which a read of an old revision starts (see past.go).
 type markEntry struct {
 	inlineKey
 	mod Revision
@@ -59,7 +59,7 @@ func (p markEntry) before(other markEntry) bool {
 	if p.inlineKey != other.inlineKey {
 		return p.inlineKey.less(other.inlineKey)
 	}
-	if !p.isWhole() {
+	if !p.isComplete() {
 		if a, b := p.key(), other.key(); a != b {
 			return a < b
 		}

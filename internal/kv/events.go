@@ -15,7 +15,8 @@ func (v *View) Events(from Revision, s Span, limit, bytes int, prev bool) (event
 type EventPage struct {
 	Limit, Bytes int
 	Prev         bool
-	// Wants, unless it is nil, reports whether an event needs its value and its previous value. Others stay empty.
+	// Wants, unless it is nil, reports whether an event needs its value and its previous value. Values that are not
+	// needed stay empty.
 	Wants func(key string, t EventType) (value, prev bool)
 	// Position, unless it is nil, lets a page end within a revision that is much larger than Bytes. Before the read it
 	// is the number of changes to skip in the first revision. The read sets it to that number for the next page. A page
@@ -23,42 +24,43 @@ type EventPage struct {
 	Position *int
 }
 
-// pageSlack is by how many bytes a page grows to complete a revision that it could split.
+// pageSlack is how many bytes a page may exceed EventPage.Bytes by, so that it need not split a revision.
 const pageSlack = 1 << 20
 
 // SpanEvents is Events with an EventPage.
 func (u UserView) SpanEvents(from Revision, s Span, page EventPage) ([]Event, Revision, *Failure) {
-	if fail := u.caller.may(MayRead, s); fail != nil {
+	if fail := u.caller.checkAccess(MayRead, s); fail != nil {
 		return nil, 0, fail
 	}
 	return u.events(from, s, &page, s.has)
 }
 
-// FlatEvents is SpanEvents for the keys that a span Shows.
+// FlatEvents is like SpanEvents, but leaves out the keys that are hidden from etcd and Consul (see Span.Shows).
 func (u UserView) FlatEvents(from Revision, s Span, page EventPage) ([]Event, Revision, *Failure) {
-	if fail := u.caller.may(MayRead, s); fail != nil {
+	if fail := u.caller.checkAccess(MayRead, s); fail != nil {
 		return nil, 0, fail
 	}
 	return u.events(from, s, &page, s.Shows)
 }
 
 // ReadableEvents is Events for all keys that the user may read. If it has to leave out revisions, because they are
-// compacted, lie before a Skip, or have events of more than most bytes, it returns no events, and whole is false.
-func (u UserView) ReadableEvents(from Revision, page EventPage, most int) (events []Event, next Revision, whole bool) {
+// compacted, lie before a Skip, or have events of more than maxBytes, it returns no events, and complete is false.
+func (u UserView) ReadableEvents(from Revision, page EventPage, maxBytes int) (events []Event, next Revision,
+	complete bool) {
 	if end := u.view.gaps.end(); from < end {
 		return nil, end + 1, false
 	}
 	steps, next, fail := u.view.selectSteps(from, &page, func(s *step) bool {
-		if most < 0 || u.caller.roles != nil && !u.caller.holds(MayRead, Span{Key: s.key()}) {
+		if maxBytes < 0 || u.caller.roles != nil && !u.caller.hasAccess(MayRead, Span{Key: s.key()}) {
 			return false
 		}
-		most -= u.view.eventRoom(s, &page)
+		maxBytes -= u.view.eventBytes(s, &page)
 		return true
 	})
 	switch {
 	case fail != nil:
 		return nil, u.view.revision + 1, false
-	case most < 0:
+	case maxBytes < 0:
 		return nil, next, false
 	}
 	return u.eventsOf(steps, &page), next, true
@@ -74,7 +76,8 @@ func (u UserView) events(from Revision, s Span, page *EventPage,
 	return u.eventsOf(steps, page), next, fail
 }
 
-// selectSteps returns the steps of a page, and the revision at which the next page begins. It reads no value.
+// selectSteps returns the steps (entries of the history, see trail.go) of a page, and the revision at which the next
+// page begins. It reads no value.
 func (v *View) selectSteps(from Revision, page *EventPage, wanted func(*step) bool) ([]*step, Revision, *Failure) {
 	if from < v.compacted {
 		return nil, 0, failure(FailCompacted, "what was before revision %d is compacted; %d is asked for", v.compacted,
@@ -88,20 +91,20 @@ func (v *View) selectSteps(from Revision, page *EventPage, wanted func(*step) bo
 		return nil, 0, failure(FailFuture, "revision %d does not have more than %d changes", from, skip)
 	}
 	var steps []*step
-	looked, size, last := 0, 0, from
-	complete := 0 // the steps of revisions below last
+	examined, size, last := 0, 0, from
+	complete := 0 // the number of steps of the revisions below last
 	for place := first + uint32(skip); place != v.changes.end; place++ {
 		s := v.changes.at(place)
 		if s.mod != last {
-			if skip > 0 || page.isFull(max(len(steps), looked/16), size) {
+			if skip > 0 || page.isFull(max(len(steps), examined/16), size) {
 				return steps, s.mod, nil
 			}
 			last, complete = s.mod, len(steps)
 		}
-		switch looked++; {
+		switch examined++; {
 		case !wanted(s):
 		case page.Position == nil || size < page.Bytes+pageSlack:
-			steps, size = append(steps, s), size+v.eventRoom(s, page)
+			steps, size = append(steps, s), size+v.eventBytes(s, page)
 		case complete > 0:
 			return steps[:complete], last, nil
 		default:
@@ -135,13 +138,13 @@ func (v *View) hasPrev(s *step, page *EventPage) bool {
 	return page.Prev && s.old != nil && s.mod > v.compacted
 }
 
-// eventRoom returns about how many bytes the event of a step takes.
-func (v *View) eventRoom(s *step, page *EventPage) int {
+// eventBytes returns about how many bytes the event of a step takes.
+func (v *View) eventBytes(s *step, page *EventPage) int {
 	value, prev := page.wants(s)
 	if v.hasPrev(s, page) {
-		return s.roomWith(value) + s.old.roomWith(prev)
+		return s.resultBytesWith(value) + s.old.resultBytesWith(prev)
 	}
-	return s.roomWith(value)
+	return s.resultBytesWith(value)
 }
 
 func (u UserView) eventsOf(steps []*step, page *EventPage) []Event {
@@ -157,10 +160,10 @@ func (u UserView) eventsOf(steps []*step, page *EventPage) []Event {
 		}
 		value, prev := page.wants(s)
 		if value && !s.deleted() {
-			u.later.set(&e.KV.Value, s.change)
+			u.deferred.set(&e.KV.Value, s.change)
 		}
 		if prev && e.Prev != nil {
-			u.later.set(&e.Prev.Value, s.old)
+			u.deferred.set(&e.Prev.Value, s.old)
 		}
 	}
 	return events

@@ -10,12 +10,12 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func expiring(key string, ttl paxos.LogTime) kv.Txn {
+func putWithTTL(key string, ttl paxos.LogTime) kv.Txn {
 	return kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: "1", TTL: ttl}}}}
 }
 
 // wantLeases checks the times to live of all leases.
-func (f *filler) wantLeases(ttls ...paxos.LogTime) {
+func (f *limitTestbed) wantLeases(ttls ...paxos.LogTime) {
 	f.t.Helper()
 	ids := f.m.Leases()
 	if len(ids) != len(ttls) {
@@ -30,16 +30,16 @@ func (f *filler) wantLeases(ttls ...paxos.LogTime) {
 
 func TestPutWithTTLLeavesNoLeaseBehind(t *testing.T) {
 	for name, next := range map[string]any{
-		"put":           puts(0, 1, "k%d", "plain"),
+		"put":           putMany(0, 1, "k%d", "plain"),
 		"bundle":        kv.Bundle{{Body: kv.EncodePut("k0", nil)}},
 		"delete":        kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Span{Key: "k0"}}}}},
 		"delete prefix": kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Prefix("k")}}}}},
 		"revoke":        kv.Revoke{ID: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := newFiller(t, 1<<30)
-			f.must(expiring("k0", 5000))
-			f.must(expiring("k0", 9000))
+			f := newLimitTestbed(t, 1<<30)
+			f.mustApply(putWithTTL("k0", 5000))
+			f.mustApply(putWithTTL("k0", 9000))
 			f.wantLeases(9000)
 
 			var snapshot bytes.Buffer
@@ -47,22 +47,22 @@ func TestPutWithTTLLeavesNoLeaseBehind(t *testing.T) {
 			testutil.Must(t, err)
 			state, err := kv.ReadState(&snapshot)
 			testutil.Must(t, err, f.m.Restore(state))
-			f.one(2, admitted(f.command(kv.Encode(next)), f.m.Applied()))
+			f.applyOne(2, withAdmitted(f.command(kv.Encode(next)), f.m.Applied()))
 			f.wantLeases()
 		})
 	}
 }
 
-func TestPutWithTTLKeepsItsTimeThroughRetriesAndFailures(t *testing.T) {
-	f := newFiller(t, 1<<30)
-	f.give("once", kv.Encode(expiring("k", 5000)))
+func TestPutWithTTLKeepsDueTimeThroughRetriesAndFailures(t *testing.T) {
+	f := newLimitTestbed(t, 1<<30)
+	f.applyWithKey("once", kv.Encode(putWithTTL("k", 5000)))
 	first, _ := f.m.Lease(1)
 
-	f.give("once", kv.Encode(expiring("k", 5000)))
-	f.must(kv.Txn{Then: []kv.Op{{Increment: &kv.Increment{Key: "k", By: 1}}}})
-	failing := expiring("k", 9000)
+	f.applyWithKey("once", kv.Encode(putWithTTL("k", 5000)))
+	f.mustApply(kv.Txn{Then: []kv.Op{{Increment: &kv.Increment{Key: "k", By: 1}}}})
+	failing := putWithTTL("k", 9000)
 	failing.Then = append(failing.Then, kv.Op{Put: &kv.Put{Key: "missing", KeepValue: true}})
-	if code := f.do(failing); code != kv.FailNoKey {
+	if code := f.execute(failing); code != kv.FailNoKey {
 		t.Fatalf("the transaction ends with %q", code)
 	}
 	f.wantLeases(5000)
@@ -72,9 +72,9 @@ func TestPutWithTTLKeepsItsTimeThroughRetriesAndFailures(t *testing.T) {
 }
 
 func TestPutWithTTLIsChecked(t *testing.T) {
-	leased := expiring("k", 5000)
+	leased := putWithTTL("k", 5000)
 	leased.Then[0].Put.Lease = 7
-	for want, txn := range map[string]kv.Txn{"is from 1000": expiring("k", 999), "and a lease": leased} {
+	for want, txn := range map[string]kv.Txn{"is from 1000": putWithTTL("k", 999), "and a lease": leased} {
 		err := kv.Check(paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(txn)})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

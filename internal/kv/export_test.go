@@ -12,7 +12,7 @@ import (
 
 // Rewrite decodes a body and encodes it again. The bytes that name its user stay as they are.
 func Rewrite(body []byte) ([]byte, error) {
-	if who, command := withoutUser(body); who.User != "" {
+	if identity, command := withoutUser(body); identity.User != "" {
 		again, err := Rewrite(command)
 		return slices.Concat(body[:len(body)-len(command)], again), err
 	}
@@ -31,7 +31,8 @@ func Rewrite(body []byte) ([]byte, error) {
 	return Encode(o), nil
 }
 
-// LimitKeys sets how many chosen and drawn idempotency keys the machine remembers, and the bytes for each class.
+// LimitKeys sets how many idempotency keys the machine remembers, and the bytes for each class: keys that users chose,
+// and keys that a client library generated (paxos.CallKeyPrefix).
 func (m *Machine) LimitKeys(chosenKeys, drawnKeys, bytes int) {
 	m.layer.Bounds.Keys = [...]rsm.Holding{{Keys: chosenKeys, Bytes: bytes}, {Keys: drawnKeys, Bytes: bytes}}
 }
@@ -41,11 +42,11 @@ func (m *Machine) LimitSessions(results, sessions int) {
 	m.layer.Bounds.Results, m.layer.Bounds.Sessions = results, sessions
 }
 
-// Swept returns the number of changes that have left the trail, but that reads still need.
+// Swept returns the number of changes that are compacted, but that reads still need.
 func (v *View) Swept() int { return v.History() - v.changes.length() }
 
 // History returns the number of changes in the state.
-func (v *View) History() int { return trees.Of(v.keys).Len() + v.old }
+func (v *View) History() int { return trees.Of(v.keys).Len() + v.oldChanges }
 
 // Plain reports whether a body is a plain command, and returns its puts.
 func Plain(body []byte) (puts []Put, read, ok bool) {

@@ -104,16 +104,16 @@ func isHidden(key string) bool {
 // Shows reports whether a Flat transaction sees key in s. Only a span that begins at a hidden key shows hidden keys.
 func (s Span) Shows(key string) bool { return s.has(key) && (!isHidden(key) || isHidden(s.Key)) }
 
-// Has reports whether a span has a key, hidden or not.
+// Has reports whether a span contains a key, hidden or not.
 func (s Span) Has(key string) bool { return s.has(key) }
 
 // spanPieces is a buffer for the result of Span.pieces.
 type spanPieces [len(reservedAreas) + 1]Span
 
 // pieces returns the spans that an operation on s visits, in order. That is s itself, or in a Flat transaction the
-// parts of s that it Shows.
-func (s Span) pieces(flat bool, room *spanPieces) []Span {
-	list := room[:0]
+// parts of s without hidden keys (see Shows).
+func (s Span) pieces(flat bool, buffer *spanPieces) []Span {
+	list := buffer[:0]
 	if !flat || s.End == "" || isHidden(s.Key) {
 		return append(list, s)
 	}
@@ -138,7 +138,7 @@ func (s Span) Split() (parts []Span) {
 	return append(parts, s)
 }
 
-// MostParts is the most spans that Split returns.
+// MostParts is the largest number of spans that Split returns.
 const MostParts = 2*len(reservedAreas) + 1
 
 // Flat is a transaction of a front end with a flat space of names. Its keys and spans are those of FlatKey and
@@ -178,9 +178,9 @@ func (u UserView) Read(t Flat, bytes int) Result {
 			return Result{Failure: fail}
 		}
 	}
-	most := newBudget(bytes, unlimited, true)
-	most.later = u.later
-	res := u.view.txn(&t.Txn, most)
+	limits := newBudget(bytes, unlimited, true)
+	limits.deferred = u.deferred
+	res := u.view.txn(&t.Txn, limits)
 	res.Revision = u.view.revision
 	return res
 }

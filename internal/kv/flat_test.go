@@ -13,17 +13,18 @@ import (
 	"paxos/paxos"
 )
 
-// names generates names that mostly resemble the store's reserved keys.
-var names = rapid.Custom(func(t *rapid.T) string {
+// nameGenerator generates names that mostly resemble the store's reserved keys. A name is a key as etcd's and Consul's
+// clients see it (see flat.go).
+var nameGenerator = rapid.Custom(func(t *rapid.T) string {
 	stem := rapid.SampledFrom([]string{"a", "locks", "values", "elections", "z", "\x00"}).Draw(t, "stem")
 	rest := rapid.SliceOfN(rapid.SampledFrom([]string{"/", ".", "0", "\xff", "\x00", "\x01", "\x02", "n"}), 0, 4)
 	return stem + strings.Join(rest.Draw(t, "rest"), "")
 })
 
-var nameSpans = rapid.Custom(func(t *rapid.T) kv.Span {
-	key := names.Draw(t, "key")
+var nameSpanGenerator = rapid.Custom(func(t *rapid.T) kv.Span {
+	key := nameGenerator.Draw(t, "key")
 	return rapid.SampledFrom([]kv.Span{{Key: key}, kv.Prefix(key), {Key: key, End: "\x00"},
-		{Key: key, End: names.Draw(t, "end")}}).Draw(t, "span")
+		{Key: key, End: nameGenerator.Draw(t, "end")}}).Draw(t, "span")
 })
 
 func hasName(s kv.Span, name string) bool {
@@ -32,7 +33,7 @@ func hasName(s kv.Span, name string) bool {
 
 func TestFlatKeyKeepsOrderAndAvoidsReservedKeys(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		a, b, span := names.Draw(t, "a"), names.Draw(t, "b"), nameSpans.Draw(t, "span")
+		a, b, span := nameGenerator.Draw(t, "a"), nameGenerator.Draw(t, "b"), nameSpanGenerator.Draw(t, "span")
 		key := kv.FlatKey(a)
 		if _, _, annotation := kv.AnnotationOf(key); kv.FlatName(key) != a || kv.Reserved(key) || annotation {
 			t.Fatalf("%q is stored as %q", a, key)
@@ -46,8 +47,9 @@ func TestFlatKeyKeepsOrderAndAvoidsReservedKeys(t *testing.T) {
 	})
 }
 
-func flatOp(b *testbed, s *sequences, op kv.Op) kv.Result {
-	return b.result("", s.command(kv.Encode(kv.Flat{Txn: kv.Txn{Then: []kv.Op{op}}})))
+// applyFlatOp applies one operation as a Flat transaction, as the etcd and Consul front ends send it.
+func applyFlatOp(b *testbed, s *sequencer, op kv.Op) kv.Result {
+	return b.resultAs("", s.command(kv.Encode(kv.Flat{Txn: kv.Txn{Then: []kv.Op{op}}})))
 }
 
 // naiveRange is a range over a map of names.
@@ -75,47 +77,48 @@ func naiveRange(all map[string]kv.KeyValue, span kv.Span, r kv.Range) (want kv.R
 
 func TestFlatTransactionsSkipHiddenKeys(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		b, s := newUsersTestbed(t), &sequences{}
+		b, s := newUsersTestbed(t), &sequencer{}
 		for _, own := range [][]byte{kv.Append("v"), kv.Encode(kv.Acquire{Name: "n", TTL: 9000}),
 			kv.Encode(kv.Acquire{Queue: kv.Elections, Name: "n", TTL: 9000})} {
-			b.give("", s.command(own))
+			b.applyAs("", s.command(own))
 		}
-		flatOp(b, s, kv.Op{Put: &kv.Put{Key: kv.Lasting.Key("a")}})
+		applyFlatOp(b, s, kv.Op{Put: &kv.Put{Key: kv.Lasting.Key("a")}})
 		all := map[string]kv.KeyValue{}
 		past := map[kv.Revision]map[string]kv.KeyValue{0: all}
 		t.Repeat(map[string]func(*rapid.T){
 			"put": func(t *rapid.T) {
-				name, value := names.Draw(t, "name"), rapid.StringN(0, 1, 1).Draw(t, "value")
-				now, old := flatOp(b, s, kv.Op{Put: &kv.Put{Key: kv.FlatKey(name), Value: value}}).Revision, all[name]
+				name, value := nameGenerator.Draw(t, "name"), rapid.StringN(0, 1, 1).Draw(t, "value")
+				now, old := applyFlatOp(b, s, kv.Op{Put: &kv.Put{Key: kv.FlatKey(name), Value: value}}).Revision,
+					all[name]
 				all[name] = kv.KeyValue{Key: kv.FlatKey(name), Value: value, Create: cmp.Or(old.Create, now), Mod: now,
 					Version: old.Version + 1}
 				past[now] = maps.Clone(all)
 			},
 			"delete": func(t *rapid.T) {
-				span, before := nameSpans.Draw(t, "span"), len(all)
-				got := flatOp(b, s, kv.Op{Delete: &kv.Delete{Span: kv.FlatSpan(span)}})
+				span, before := nameSpanGenerator.Draw(t, "span"), len(all)
+				got := applyFlatOp(b, s, kv.Op{Delete: &kv.Delete{Span: kv.FlatSpan(span)}})
 				maps.DeleteFunc(all, func(name string, _ kv.KeyValue) bool { return hasName(span, name) })
 				if got.Responses[0].Count != before-len(all) || b.m.Sizes().Keys != len(all)+4 {
 					t.Fatalf("%+v, and %d keys are left, of which 4 have no name", got, b.m.Sizes().Keys)
 				}
 			},
 			"compare": func(t *rapid.T) {
-				span := nameSpans.Draw(t, "span")
+				span := nameSpanGenerator.Draw(t, "span")
 				none := kv.Txn{If: []kv.Compare{{Span: kv.FlatSpan(span), Target: kv.TargetCreate}}}
-				got := b.result("", s.command(kv.Encode(kv.Flat{Txn: none})))
+				got := b.resultAs("", s.command(kv.Encode(kv.Flat{Txn: none})))
 				if got.Succeeded != (naiveRange(all, span, kv.Range{}).Count == 0) {
 					t.Fatalf("%+v", got)
 				}
 			},
 			"range": func(t *rapid.T) {
-				span, bound := nameSpans.Draw(t, "span"), rapid.SampledFrom([]kv.Revision{0, 0, 7, 12})
+				span, bound := nameSpanGenerator.Draw(t, "span"), rapid.SampledFrom([]kv.Revision{0, 0, 7, 12})
 				r := kv.Range{Span: kv.FlatSpan(span), Limit: rapid.IntRange(0, 3).Draw(t, "limit"),
 					Revision: rapid.SampledFrom(slices.Sorted(maps.Keys(past))).Draw(t, "revision"),
 					Sort: kv.Sort{By: kv.SortTarget(rapid.IntRange(0, 4).Draw(t, "by")),
 						Descending: rapid.Bool().Draw(t, "down")},
 					Filter: kv.Filter{MinMod: bound.Draw(t, "min mod"), MaxMod: bound.Draw(t, "max mod"),
 						MinCreate: bound.Draw(t, "min create"), MaxCreate: bound.Draw(t, "max create")}}
-				got, want := flatOp(b, s, kv.Op{Range: &r}).Responses[0], naiveRange(past[r.Revision], span, r)
+				got, want := applyFlatOp(b, s, kv.Op{Range: &r}).Responses[0], naiveRange(past[r.Revision], span, r)
 				if !slices.Equal(got.KVs, want.KVs) || got.Count != want.Count || got.More != want.More {
 					t.Fatalf("got %+v, want %+v", got, want)
 				}
@@ -126,13 +129,13 @@ func TestFlatTransactionsSkipHiddenKeys(t *testing.T) {
 }
 
 func TestFilterBoundsAreInclusive(t *testing.T) {
-	b, s := newUsersTestbed(t), &sequences{}
+	b, s := newUsersTestbed(t), &sequencer{}
 	var at [3]kv.Revision
 	for i, key := range []string{"a", "b", "c"} {
-		at[i] = flatOp(b, s, kv.Op{Put: &kv.Put{Key: key}}).Revision
+		at[i] = applyFlatOp(b, s, kv.Op{Put: &kv.Put{Key: key}}).Revision
 	}
 	for _, f := range []kv.Filter{{MinMod: at[1], MaxMod: at[1]}, {MinCreate: at[1], MaxCreate: at[1]}} {
-		got := flatOp(b, s, kv.Op{Range: &kv.Range{Span: kv.Prefix(""), Filter: f}}).Responses[0]
+		got := applyFlatOp(b, s, kv.Op{Range: &kv.Range{Span: kv.Prefix(""), Filter: f}}).Responses[0]
 		if len(got.KVs) != 1 || got.KVs[0].Key != "b" || got.Count != 3 {
 			t.Errorf("%+v gives %+v", f, got)
 		}
@@ -140,34 +143,34 @@ func TestFilterBoundsAreInclusive(t *testing.T) {
 }
 
 func TestOnlyFlatMaySortAndUseLargerValues(t *testing.T) {
-	b, s := newUsersTestbed(t), &sequences{}
+	b, s := newUsersTestbed(t), &sequencer{}
 	large := kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k", Value: strings.Repeat("v", 3<<19)}}}}
 	sorted := kv.Txn{Then: []kv.Op{{Range: &kv.Range{Span: kv.Span{Key: "k"}, Sort: kv.Sort{Descending: true}}}}}
 	for i, txn := range []kv.Txn{large, sorted} {
 		if kv.Check(s.command(kv.Encode(txn))) == nil || kv.Check(s.command(kv.Encode(kv.Flat{Txn: txn}))) != nil {
-			t.Errorf("transaction %d is not taken as a Flat alone", i)
+			t.Errorf("transaction %d must be accepted as a Flat, and only as a Flat", i)
 		}
 	}
-	flatOp(b, s, large.Then[0])
+	applyFlatOp(b, s, large.Then[0])
 	read := kv.Op{Range: &kv.Range{Span: kv.Span{Key: "k"}}}
-	if got := b.result("", s.command(kv.Encode(kv.Txn{Then: []kv.Op{read}}))); codeOf(got.Failure) != kv.FailResult {
-		t.Errorf("a transaction of an old log fails otherwise now: %v", got.Failure)
+	if got := b.resultAs("", s.command(kv.Encode(kv.Txn{Then: []kv.Op{read}}))); codeOf(got.Failure) != kv.FailResult {
+		t.Errorf("a Txn must fail with FailResult, as it does in old logs: %v", got.Failure)
 	}
-	if got := flatOp(b, s, read); got.Failure != nil {
+	if got := applyFlatOp(b, s, read); got.Failure != nil {
 		t.Error(got.Failure)
 	}
 }
 
 func TestLastingAnnotationOutlivesLeaseIfSubjectExists(t *testing.T) {
-	b, s := newUsersTestbed(t), &sequences{}
-	b.give("", s.command(kv.Encode(kv.Grant{ID: 7, TTL: 9000})))
-	flatOp(b, s, kv.Op{Put: &kv.Put{Key: "stays"}})
+	b, s := newUsersTestbed(t), &sequencer{}
+	b.applyAs("", s.command(kv.Encode(kv.Grant{ID: 7, TTL: 9000})))
+	applyFlatOp(b, s, kv.Op{Put: &kv.Put{Key: "stays"}})
 	for _, key := range []string{"goes", kv.Lasting.Key("stays"), kv.Lasting.Key("goes"), kv.Lasting.Key("none"),
 		kv.Leased.Key("stays")} {
-		flatOp(b, s, kv.Op{Put: &kv.Put{Key: key, Value: "v", Lease: 7}})
+		applyFlatOp(b, s, kv.Op{Put: &kv.Put{Key: key, Value: "v", Lease: 7}})
 	}
-	flatOp(b, s, kv.Op{Put: &kv.Put{Key: "none"}}) // created after its annotation
-	ended := b.result("", s.command(kv.Encode(kv.Revoke{ID: 7}))).Revision
+	applyFlatOp(b, s, kv.Op{Put: &kv.Put{Key: "none"}}) // created after its annotation
+	ended := b.resultAs("", s.command(kv.Encode(kv.Revoke{ID: 7}))).Revision
 	got, _ := b.m.Get(kv.Lasting.Key("stays"))
 	if got.Value != "v" || got.Lease != 0 || got.Mod != ended || b.m.Sizes().Keys != 3 {
 		t.Errorf("at revision %d there are %d keys, and %+v", ended, b.m.Sizes().Keys, got)
@@ -176,7 +179,7 @@ func TestLastingAnnotationOutlivesLeaseIfSubjectExists(t *testing.T) {
 }
 
 func TestAnnotationsHaveTheRightsOfTheirSubjects(t *testing.T) {
-	b, s := someUsers(t, kv.Permission{Span: kv.Span{Key: "a", End: "m"}, Access: kv.MayReadWrite})
+	b, s := newTestbedWithUsers(t, kv.Permission{Span: kv.Span{Key: "a", End: "m"}, Access: kv.MayReadWrite})
 	for span, want := range map[kv.Span]string{
 		{Key: kv.Lasting.Key("b")}:                     "",
 		{Key: kv.Public.Key("z")}:                      "",
@@ -186,26 +189,26 @@ func TestAnnotationsHaveTheRightsOfTheirSubjects(t *testing.T) {
 		{Key: kv.Public.Key(""), End: "z"}:             kv.FailDenied,
 	} {
 		remove := kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: span}}}}}
-		if got := codeOf(b.result("ann", s.command(kv.Encode(remove))).Failure); got != want {
+		if got := codeOf(b.resultAs("ann", s.command(kv.Encode(remove))).Failure); got != want {
 			t.Errorf("%q: %q, want %q", span, got, want)
 		}
 	}
 	plain := kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Public.Span(kv.Prefix(""))}}}}
-	if got := codeOf(b.result("ann", s.command(kv.Encode(plain))).Failure); got != kv.FailDenied {
+	if got := codeOf(b.resultAs("ann", s.command(kv.Encode(plain))).Failure); got != kv.FailDenied {
 		t.Errorf("public annotations are deleted without a front end: %q", got)
 	}
 }
 
 func TestRenewReportsEachLease(t *testing.T) {
-	b, s := someUsers(t, kv.Permission{Span: kv.Span{Key: "a", End: "m"}, Access: kv.MayReadWrite})
+	b, s := newTestbedWithUsers(t, kv.Permission{Span: kv.Span{Key: "a", End: "m"}, Access: kv.MayReadWrite})
 	for id, keys := range [][]string{1: {"b", kv.Lasting.Key("b")}, 2: {"b2", kv.Lasting.Key("z")}} {
 		for _, key := range keys {
-			b.give(kv.Root, s.command(kv.Encode(kv.Grant{ID: kv.LeaseID(id), TTL: paxos.LogTime(5000 * id)})))
+			b.applyAs(kv.Root, s.command(kv.Encode(kv.Grant{ID: kv.LeaseID(id), TTL: paxos.LogTime(5000 * id)})))
 			put := kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Lease: kv.LeaseID(id)}}}}}
-			b.give(kv.Root, s.command(kv.Encode(put)))
+			b.applyAs(kv.Root, s.command(kv.Encode(put)))
 		}
 	}
-	got := b.result("ann", s.command(kv.Encode(kv.Renew{IDs: []kv.LeaseID{1, 2, 3}}))).Responses
+	got := b.resultAs("ann", s.command(kv.Encode(kv.Renew{IDs: []kv.LeaseID{1, 2, 3}}))).Responses
 	if len(got) != 3 || got[0].Count != 5 || got[0].More || got[1].Count != 0 || !got[1].More || got[2].Count != 0 {
 		t.Errorf("%+v; want one renewed, one denied, one gone", got)
 	}

@@ -9,8 +9,8 @@ import (
 	"paxos/paxos"
 )
 
-// bodies returns one command of each kind, and several transactions.
-func bodies() [][]byte {
+// sampleBodies returns one command of each kind, and several transactions.
+func sampleBodies() [][]byte {
 	list := [][]byte{kv.Append("x"), kv.Burn(paxos.CommandName{Session: 1, Sequence: 2}), kv.BurnKey("k")}
 	for _, c := range []any{kv.Open{}, kv.Touch{}, kv.ExpireSession{Session: 3, Used: 400}, kv.Grant{ID: 5, TTL: 6000}, kv.KeepAlive{ID: 7}, kv.Revoke{ID: 8},
 		kv.Expire{ID: 9, Renewal: 10, Due: 1100}, kv.Compact{Revision: 12, Kept: true}, kv.Acquire{Queue: kv.Elections, Name: "n", Lease: 13, TTL: 1400, Value: "v"},
@@ -27,15 +27,15 @@ func bodies() [][]byte {
 	return list
 }
 
-// flatBodies returns commands of the front ends for etcd and Consul.
-func flatBodies() [][]byte {
+// sampleFlatBodies returns commands of the front ends for etcd and Consul.
+func sampleFlatBodies() [][]byte {
 	sorted := &kv.Range{Span: kv.Prefix(""), Sort: kv.Sort{By: kv.SortByMod}, Filter: kv.Filter{MaxCreate: 9}}
 	return [][]byte{kv.Encode(kv.Renew{IDs: []kv.LeaseID{1, 2}}),
 		kv.Encode(kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Range: sorted}, {Delete: &kv.Delete{Span: kv.Prefix("l")}}}}})}
 }
 
 func FuzzCommand(f *testing.F) {
-	for _, b := range append(bodies(), flatBodies()...) {
+	for _, b := range append(sampleBodies(), sampleFlatBodies()...) {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
@@ -53,23 +53,23 @@ func FuzzCommand(f *testing.F) {
 			t.Fatalf("%q came back as %q", body, again)
 		}
 		// Any command that decodes can be applied, with the same effect at every machine.
-		one, other := newTestbed(t), newTestbed(t)
+		first, second := newTestbed(t), newTestbed(t)
 		_ = kv.Check(paxos.Command{Session: 1, Sequence: 1, Body: body})
 		_ = kv.AddsNoData(body)
 		for _, session := range []paxos.SessionID{0, 1} {
-			c := paxos.Command{Session: session, Sequence: 90000, Admitted: one.m.Applied(), Body: body}
-			one.one(5*hour, c)
-			other.one(5*hour, c)
+			c := paxos.Command{Session: session, Sequence: 90000, Admitted: first.m.Applied(), Body: body}
+			first.applyOne(5*hour, c)
+			second.applyOne(5*hour, c)
 		}
-		if !bytes.Equal(one.state(), other.state()) {
+		if !bytes.Equal(first.encodedState(), second.encodedState()) {
 			t.Fatal("two machines differ")
 		}
-		checkRoundTrip(t, one.m)
+		checkRoundTrip(t, first.m)
 	})
 }
 
-// results returns results that together use every field.
-func results() []kv.Result {
+// sampleResults returns results that together use every field.
+func sampleResults() []kv.Result {
 	key := kv.KeyValue{Key: "k", Value: "v", Create: 2, Mod: 300, Version: 4, Lease: 5}
 	return []kv.Result{{}, {Revision: 7, Succeeded: true}, {Failure: &kv.Failure{Code: kv.FailFenced, Detail: "no"}},
 		{Lease: &kv.LeaseInfo{ID: 1, TTL: 2000, Due: 3000, Renewal: 4, Keys: []string{"a", ""}}},
@@ -79,7 +79,7 @@ func results() []kv.Result {
 }
 
 func FuzzResult(f *testing.F) {
-	for _, r := range results() {
+	for _, r := range sampleResults() {
 		f.Add(kv.EncodeResult(r))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -97,13 +97,13 @@ func FuzzResult(f *testing.F) {
 }
 
 func FuzzState(f *testing.F) {
-	f.Add(newTestbed(f).state())
+	f.Add(newTestbed(f).encodedState())
 	b := newTestbed(f)
-	b.one(1, keyed(put(1, 1, "a"), "k"))
+	b.applyOne(1, withKey(appendCommand(1, 1, "a"), "k"))
 	b.apply(1, paxos.Command{Session: 1, Sequence: 2, Body: kv.Encode(kv.Acquire{Name: "n", TTL: 5000, Value: "v"})},
 		paxos.Command{Session: 1, Sequence: 3, Body: kv.BurnKey("b")}, paxos.Command{Session: 1, Sequence: 4, Body: kv.Encode(kv.Compact{Revision: 3})})
 	b.apply(1)
-	f.Add(b.state())
+	f.Add(b.encodedState())
 	f.Fuzz(func(t *testing.T, written []byte) {
 		v, err := kv.Read(bytes.NewReader(written))
 		if err != nil {
@@ -123,7 +123,7 @@ func FuzzState(f *testing.F) {
 			t.Fatal(err)
 		}
 		// A state that Read accepts must be able to apply commands.
-		for i, body := range append(bodies(), m.Chores(m.Time()+day, kv.History{Revisions: 1, Bytes: 1})...) {
+		for i, body := range append(sampleBodies(), m.Chores(m.Time()+day, kv.History{Revisions: 1, Bytes: 1})...) {
 			_, err := m.Apply(paxos.Entry{Slot: m.Applied(), Value: paxos.Value{Commands: []paxos.Command{{Session: 1, Sequence: paxos.Sequence(i), Body: body}}}})
 			if err != nil {
 				t.Fatal(err)

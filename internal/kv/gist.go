@@ -6,8 +6,8 @@ import (
 	"paxos/internal/base/codec"
 )
 
-// Gist is the first change that a command asks for. Unlike a Description it has a value, so only those who may read
-// Span may see it.
+// Gist summarizes a command by the first change that it asks for. Unlike a Description it contains a value, so only
+// users who may read Span may see it.
 type Gist struct {
 	Verb  string // as in a Description
 	Span  Span   // zero if the command names no key
@@ -60,5 +60,5 @@ func (o Op) gist() Gist {
 
 // Readable reports whether permissions allow reading all keys of a span.
 func Readable(permissions []Permission, s Span) bool {
-	return caller{roles: []rights{rightsOf(permissions)}}.holds(MayRead, s)
+	return caller{roles: []rights{rightsOf(permissions)}}.hasAccess(MayRead, s)
 }

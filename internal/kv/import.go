@@ -11,10 +11,10 @@ import (
 )
 
 // Importer builds a state from the keys, leases and users of another store with the same model, such as etcd. The state
-// has no history. A new cluster begins with its Successor.
+// has no history. A new cluster begins with the state's Successor.
 type Importer struct {
 	view  *View
-	Spill Spill // if not nil, Put offers each value to it
+	Spill Spill // if not nil, Put passes each value to Spill, which may store it elsewhere
 }
 
 // NewImporter returns an importer of an empty state with the version paxos.Reads.
@@ -34,14 +34,14 @@ func (i *Importer) Grant(id LeaseID, ttl, remaining paxos.LogTime) error {
 	return nil
 }
 
-// Put sets a key with its revisions, in place of what an earlier Put has set.
+// Put sets a key with its revisions. It replaces an earlier Put of the same key.
 func (i *Importer) Put(k KeyValue) error {
 	c := newChange(k.Key, k.Value, i.view.onDisk)
 	c.create, c.mod, c.version, c.lease = k.Create, k.Mod, k.Version, k.Lease
 	if c.deleted() || !c.isConsistent() {
 		return fmt.Errorf("version %d of a key cannot have the revisions %d and %d", k.Version, k.Create, k.Mod)
 	}
-	if err := i.Spill.take(c); err != nil {
+	if err := i.Spill.offer(c); err != nil {
 		return err
 	}
 	trees.Of(i.view.keys).Set(keyEntryOf(c))

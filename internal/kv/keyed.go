@@ -10,24 +10,24 @@ import (
 // Outcome returns the outcome of the command with this idempotency key. If none is known, one may still come.
 func (v *View) Outcome(key string) (o paxos.Outcome, known bool) { return v.log.Outcome(key) }
 
-// OutcomeOf returns the outcome of the named command. The verdict Confirmed means that its client needed the outcome
-// no longer. Expired means that its session is not open; if it once was, the command may have taken effect.
+// OutcomeOf returns the outcome of the named command. The verdict Confirmed means that its client no longer needed the
+// outcome. Expired means that its session is not open; if it once was, the command may have taken effect.
 func (v *View) OutcomeOf(name paxos.CommandName) (o paxos.Outcome, known bool) {
 	return v.log.OutcomeOf(name)
 }
 
-// digest returns what is recorded with a key. A checksum is enough for a part of a bundle: whoever forges one only
-// gets the small answer to another put.
+// digest returns the hash of a body, which is recorded with the idempotency key to detect a reuse of that key. A
+// checksum is enough for a part of a bundle: a user who forges a collision only gets the small result of another put.
 func (o *operation) digest(body []byte) rsm.BodyDigest {
-	if o.part {
+	if o.isPart {
 		return rsm.Checksum(body)
 	}
 	return sha256.Sum256(body)
 }
 
-// noteKeys records a command's own idempotency key, and the key that it burns. Either may be nil. They are recorded in
-// sorted order, and a command cannot burn its own key.
-func (m *Machine) noteKeys(own, burnt *rsm.KeyNote) {
+// recordKeys records a command's own idempotency key, and the key that it burns. Either may be nil. They are recorded
+// in sorted order, and a command cannot burn its own key.
+func (m *Machine) recordKeys(own, burnt *rsm.KeyNote) {
 	if own != nil && burnt != nil {
 		switch {
 		case own.Key == burnt.Key:
@@ -43,10 +43,11 @@ func (m *Machine) noteKeys(own, burnt *rsm.KeyNote) {
 	}
 }
 
-// checkKeyRoom returns the failure of a command for whose key the table has no room, or nil.
+// checkKeyCapacity returns a failure if the table of idempotency keys is too full for key, and otherwise nil.
 //
-// Keys that users chose are never forgotten early: one heavy writer could otherwise make another's retry apply twice.
-func (m *Machine) checkKeyRoom(key string) *Failure {
+// Keys that users chose are never forgotten early: one heavy writer could otherwise make another user's retry apply
+// twice.
+func (m *Machine) checkKeyCapacity(key string) *Failure {
 	c := m.layer.Crowding(key)
 	switch {
 	case c == nil:

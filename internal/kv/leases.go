@@ -21,7 +21,7 @@ type lease struct {
 	origin  leaseOrigin
 }
 
-// leaseOrigin is the command that granted a lease. Numbers are in snapshots.
+// leaseOrigin is the kind of command that granted a lease. The numbers are stored in snapshots.
 type leaseOrigin byte
 
 const (
@@ -46,9 +46,9 @@ type leaseTable struct {
 
 func newLeaseTable() leaseTable {
 	return leaseTable{
-		leases: tree(func(a, b *lease) int { return cmp.Compare(a.id, b.id) }),
-		due:    tree(func(a, b *lease) int { return cmp.Or(cmp.Compare(a.due, b.due), cmp.Compare(a.id, b.id)) }),
-		attached: tree(func(a, b attachment) int {
+		leases: newTree(func(a, b *lease) int { return cmp.Compare(a.id, b.id) }),
+		due:    newTree(func(a, b *lease) int { return cmp.Or(cmp.Compare(a.due, b.due), cmp.Compare(a.id, b.id)) }),
+		attached: newTree(func(a, b attachment) int {
 			return cmp.Or(cmp.Compare(a.lease, b.lease), strings.Compare(a.key, b.key))
 		}),
 	}
@@ -200,15 +200,15 @@ func noLease(id LeaseID) *Failure {
 // endLease removes a lease and deletes its keys, except Lasting annotations.
 func (v *View) endLease(l *lease) {
 	keys := v.attachedTo(l.id)
-	gone := make([]keyEntry, 0, len(keys))
+	entries := make([]keyEntry, 0, len(keys))
 	for _, key := range keys {
-		if p, _ := trees.Of(v.keys).Get(keyPivot(key)); v.outlives(p.change) {
+		if p, _ := trees.Of(v.keys).Get(keyPivot(key)); v.outlivesLease(p.change) {
 			v.put(reuseValue(p.change), 0)
 		} else {
-			gone = append(gone, p)
+			entries = append(entries, p)
 		}
 	}
-	v.removeAll(gone)
+	v.removeAll(entries)
 	v.dropLease(l)
 }
 

@@ -23,13 +23,13 @@ type Limit struct {
 	DiskBytes int
 }
 
-// Exceeded reports whether a state of so many charged bytes is full, given whether it was full before.
+// Exceeded reports whether a state of the given charged bytes is full, given whether it was full before.
 func (l Limit) Exceeded(charged int, wasFull bool) bool {
-	most := l.Bytes
+	threshold := l.Bytes
 	if wasFull {
-		most -= most / 100 * (100 - ResumePercent)
+		threshold -= threshold / 100 * (100 - ResumePercent)
 	}
-	return l.Bytes > 0 && charged > most
+	return l.Bytes > 0 && charged > threshold
 }
 
 func (l Limit) append(b []byte) []byte {
@@ -41,7 +41,7 @@ func readLimit(r *codec.Reader) Limit {
 }
 
 const (
-	// ResumePercent is the share of its limit below which a full state takes writes again.
+	// ResumePercent is the share of its limit below which a full state accepts writes again.
 	ResumePercent = 95
 	// overshoot is how far one transaction may take the state beyond its limit, in bytes.
 	overshoot = 2 * MaxValue
@@ -49,8 +49,8 @@ const (
 	// limit until the learners' chores compact them. A burst is applied before anyone can read its events, so without
 	// this margin it would cancel all watches, whatever keys they watch.
 	recentHistory = 8 << 20
-	// announceBytes is the size of the state from which learners state their limits. Until then the log has only what
-	// users wrote, which keeps it easy to follow.
+	// announceBytes is the size of the state from which learners announce their limits. Until then the log has only the
+	// users' commands, which keeps it easy to follow.
 	announceBytes = 64 << 10
 )
 
@@ -84,8 +84,8 @@ func (q *quota) limitOf(learner paxos.NodeID) Limit {
 	return Limit{Learner: learner}
 }
 
-// compacts reports whether history is compacted to make room for writes. As with chores, one learner that compacts does
-// so for all.
+// compacts reports whether history is compacted to make room for writes. If one learner asks for that, all learners
+// compact.
 func (q *quota) compacts() bool {
 	return slices.ContainsFunc(q.limits, func(l Limit) bool { return l.Compacts })
 }
@@ -117,10 +117,10 @@ func (m *Machine) Announce(own Limit) []byte {
 	return Encode(own)
 }
 
-// setLimit applies a Limit. One with a session does nothing: it is not a learner's.
+// setLimit applies a Limit. A Limit with a session is ignored, because it does not come from a learner.
 func (m *Machine) setLimit(at paxos.Outcome, l Limit) {
-	early := l.Compacts && m.Version() < paxos.CompactionVersion || l.DiskBytes > 0 && !m.onDisk
-	if at.Session != 0 || !m.mayLimit(l.Learner) || early {
+	unsupported := l.Compacts && m.Version() < paxos.CompactionVersion || l.DiskBytes > 0 && !m.onDisk
+	if at.Session != 0 || !m.mayLimit(l.Learner) || unsupported {
 		return
 	}
 	m.dropLimits(func(old Limit) bool { return old.Learner == l.Learner })
@@ -130,8 +130,8 @@ func (m *Machine) setLimit(at paxos.Outcome, l Limit) {
 	}
 }
 
-// lacksRoom reports whether an encoded result is a failure of refuseGrowth.
-func lacksRoom(encoded []byte) bool {
+// isFullFailure reports whether an encoded result is a failure of refuseGrowth.
+func isFullFailure(encoded []byte) bool {
 	if !HasFailure(encoded) {
 		return false
 	}
@@ -139,8 +139,8 @@ func lacksRoom(encoded []byte) bool {
 	return err == nil && result.Failure.Code == FailFull
 }
 
-// stores reports whether a command that is not a transaction makes the state larger.
-func stores(command any) bool {
+// storesData reports whether a command that is not a transaction makes the state larger.
+func storesData(command any) bool {
 	switch command.(type) {
 	case appendValue, Grant, Acquire, Proclaim, AddUser, AddRole, GrantPermission:
 		return true

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// blanks holds JSON's white space characters.
-const blanks = " \t\r\n"
+// jsonWhitespace holds JSON's white space characters.
+const jsonWhitespace = " \t\r\n"
 
 func (w *execution) doIncrement(i *Increment) (Response, *Failure) {
 	old := w.get(i.Key)
@@ -27,7 +27,7 @@ func (w *execution) doIncrement(i *Increment) (Response, *Failure) {
 		return Response{}, failure(FailOverflow, "%d and %d are more than 64 bits", n, i.By)
 	}
 	next := KeyValue{Key: i.Key, Value: strconv.FormatInt(sum, 10)}
-	if fail := w.take(next.room()); fail != nil {
+	if fail := w.charge(next.resultBytes()); fail != nil {
 		return Response{}, fail
 	}
 	c := newChange(next.Key, next.Value, w.onDisk)
@@ -42,11 +42,11 @@ func (w *execution) doAppend(a *ListAppend) (Response, *Failure) {
 	if a.Limit > 0 {
 		limit = min(limit, a.Limit)
 	}
-	if fault := itemFault(a.Item); fault != "" {
-		return Response{}, failure(FailNotAList, "%s", fault)
+	if reason := invalidItemReason(a.Item); reason != "" {
+		return Response{}, failure(FailNotAList, "%s", reason)
 	}
 	old := w.get(a.Key)
-	value, items, lease := "["+strings.Trim(a.Item, blanks)+"]", 0, LeaseID(0)
+	value, items, lease := "["+strings.Trim(a.Item, jsonWhitespace)+"]", 0, LeaseID(0)
 	if old != nil {
 		if !w.mayLoad(old, &w.budget) {
 			return Response{}, w.checkWork()
@@ -65,7 +65,7 @@ func (w *execution) doAppend(a *ListAppend) (Response, *Failure) {
 		return Response{}, tooLarge(len(value), limit)
 	}
 	bare := KeyValue{Key: a.Key}
-	if fail := w.take(bare.room()); fail != nil {
+	if fail := w.charge(bare.resultBytes()); fail != nil {
 		return Response{}, fail
 	}
 	c := keyOnly(strings.Clone(a.Key)).withValue(value, items+1)
@@ -76,7 +76,7 @@ func (w *execution) doAppend(a *ListAppend) (Response, *Failure) {
 // openList returns the JSON array in the value without its closing bracket, and the number of its items. An empty array
 // yields "[".
 func (c *change) openList() (head string, items int, ok bool) {
-	text := strings.Trim(c.Value(), blanks)
+	text := strings.Trim(c.Value(), jsonWhitespace)
 	switch items = c.knownItems(); {
 	case len(text) < 2 || text[0] != '[':
 		return "", 0, false
@@ -86,12 +86,12 @@ func (c *change) openList() (head string, items int, ok bool) {
 	default:
 		_, items = measureJSON(text)
 	}
-	return strings.TrimRight(text[:len(text)-1], blanks), items, true
+	return strings.TrimRight(text[:len(text)-1], jsonWhitespace), items, true
 }
 
-// itemFault returns the reason why item cannot be appended to a list, or "". It bounds the depth because JSON parsers
-// do: encoding/json, which parses lists again after a restore, stops at 10,000 levels.
-func itemFault(item string) string {
+// invalidItemReason returns the reason why item cannot be appended to a list, or "". It bounds the depth because JSON
+// parsers do: encoding/json, which parses lists again after a restore, stops at 10,000 levels.
+func invalidItemReason(item string) string {
 	if !json.Valid([]byte(item)) {
 		return "the item of a list is one JSON value"
 	}
@@ -113,7 +113,7 @@ func measureJSON(text string) (deepest, items int) {
 			quoted = c != '"'
 			continue
 		}
-		if empty && depth == 1 && c != ']' && !strings.ContainsRune(blanks, rune(c)) {
+		if empty && depth == 1 && c != ']' && !strings.ContainsRune(jsonWhitespace, rune(c)) {
 			empty = false
 		}
 		switch c {

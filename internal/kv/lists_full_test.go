@@ -16,35 +16,37 @@ import (
 
 // A machine caches the length of a list, but a restored machine must parse the list again.
 func TestListAppendIsTheSameAfterRestore(t *testing.T) {
-	items := []string{"1", ` "a,b]" `, "{}", "[ ]", `{"a":[1,2]}`, deep(3), deep(kv.MaxItemDepth), deep(kv.MaxItemDepth + 1), deep(10_000), "1,2", "", "]"}
-	byHand := []string{"[]", " [ ] ", "[1 , [2,3]]", deep(9_999), deep(10_000), deep(10_001), "{}", "[,]", "", `["\"],["]`}
+	items := []string{"1", ` "a,b]" `, "{}", "[ ]", `{"a":[1,2]}`, nestedJSON(3), nestedJSON(kv.MaxItemDepth),
+		nestedJSON(kv.MaxItemDepth + 1), nestedJSON(10_000), "1,2", "", "]"}
+	putValues := []string{"[]", " [ ] ", "[1 , [2,3]]", nestedJSON(9_999), nestedJSON(10_000), nestedJSON(10_001), "{}",
+		"[,]", "", `["\"],["]`}
 	checkBriefly(t, func(t *rapid.T) {
-		dice := paxos.Dice(rapid.Uint64().Draw(t, "seed"))
-		live, twin := newTestbed(t), newTestbed(t)
+		random := paxos.Dice(rapid.Uint64().Draw(t, "seed"))
+		live, restored := newTestbed(t), newTestbed(t)
 		for i := range 30 {
-			c := appending(i+1, fmt.Sprint("l", dice.Below(2)), items[dice.Below(len(items))])
-			if dice.Below(4) == 0 {
-				c.Body = kv.Encode(putOne(fmt.Sprint("l", dice.Below(2)), byHand[dice.Below(len(byHand))]))
+			c := listAppendCommand(i+1, fmt.Sprint("l", random.Below(2)), items[random.Below(len(items))])
+			if random.Below(4) == 0 {
+				c.Body = kv.Encode(singlePut(fmt.Sprint("l", random.Below(2)), putValues[random.Below(len(putValues))]))
 			}
-			v, err := kv.Read(bytes.NewReader(twin.state()))
+			v, err := kv.Read(bytes.NewReader(restored.encodedState()))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := twin.m.Restore(v); err != nil {
+			if err := restored.m.Restore(v); err != nil {
 				t.Fatal(err)
 			}
-			a, b := live.one(1, c), twin.one(1, c)
+			a, b := live.applyOne(1, c), restored.applyOne(1, c)
 			res, err := kv.DecodeResult(a.Result)
 			if err != nil || !bytes.Equal(a.Result, b.Result) {
 				other, _ := kv.DecodeResult(b.Result)
-				t.Fatalf("one answers %+v, its twin %+v", res, other)
+				t.Fatalf("the live machine returns %+v, the restored one %+v", res, other)
 			}
 			if len(res.Responses) == 1 && res.Responses[0].Count > 0 {
 				mustHaveItems(t, live.m, res.Responses[0])
 			}
 		}
-		if !bytes.Equal(live.state(), twin.state()) {
-			t.Fatal("they hold other states")
+		if !bytes.Equal(live.encodedState(), restored.encodedState()) {
+			t.Fatal("the machines have different states")
 		}
 	})
 }

@@ -8,27 +8,27 @@ import (
 	"paxos/paxos"
 )
 
-// deep returns JSON of the given depth. Its strings contain brackets, which must not count.
-func deep(depth int) string {
+// nestedJSON returns JSON of the given depth. Its strings contain brackets, which must not count.
+func nestedJSON(depth int) string {
 	return strings.Repeat(`["[{\"",`, depth-1) + "[]" + strings.Repeat("]", depth-1)
 }
 
-func appending(sequence int, key, item string) paxos.Command {
+func listAppendCommand(sequence int, key, item string) paxos.Command {
 	return paxos.Command{Session: 1, Sequence: paxos.Sequence(sequence), Body: kv.Encode(kv.Txn{Then: []kv.Op{{Append: &kv.ListAppend{Key: key, Item: item}}}})}
 }
 
 func TestListItemDepthIsBounded(t *testing.T) {
 	d := newDriver(t)
 	for depth, good := range map[int]bool{1: true, kv.MaxItemDepth: true, kv.MaxItemDepth + 1: false, 10_000: false} {
-		c := appending(1, "l", deep(depth))
+		c := listAppendCommand(1, "l", nestedJSON(depth))
 		if err := kv.Check(c); (err == nil) != good {
 			t.Errorf("%d deep: %v", depth, err)
 		}
-		txn := kv.Txn{Then: []kv.Op{{Append: &kv.ListAppend{Key: "l", Item: deep(depth)}}}}
+		txn := kv.Txn{Then: []kv.Op{{Append: &kv.ListAppend{Key: "l", Item: nestedJSON(depth)}}}}
 		if good {
-			d.must(txn)
+			d.mustApply(txn)
 		} else {
-			d.fails(kv.FailNotAList, txn)
+			d.wantFailure(kv.FailNotAList, txn)
 		}
 	}
 }

@@ -10,13 +10,13 @@ package kv
 // Until Load, the result's values are empty, and its lists must not be copied. A state in memory shares its values with
 // the result at once, and leaves Loads empty.
 type Loads struct {
-	// Reserve, unless it is nil, is called before a read loads values to compare or sort them. It gets the bytes that
-	// the read will then hold. If it returns false, the read fails with FailResult.
+	// Reserve, unless it is nil, is called before a read loads values to compare or sort them. It receives the bytes
+	// that the read will then hold. If it returns false, the read fails with FailResult.
 	Reserve func(bytes int) bool
 
 	pending []pendingLoad
 	sorted  int  // bytes that were loaded for sorting
-	refused bool // by Reserve
+	refused bool // Reserve has returned false
 }
 
 type pendingLoad struct {
@@ -27,7 +27,7 @@ type pendingLoad struct {
 // Deferring returns a view whose ranges, events and queues leave all disk reads to l.Load.
 func (u UserView) Deferring(l *Loads) UserView {
 	if u.view.onDisk {
-		u.later = l
+		u.deferred = l
 	}
 	return u
 }
@@ -44,7 +44,7 @@ func (l *Loads) set(to *string, from *change) {
 	l.pending = append(l.pending, pendingLoad{from, to})
 }
 
-// mayHold reports whether a read may load so many bytes now.
+// mayHold reports whether a read may load this many bytes now.
 func (l *Loads) mayHold(bytes int) bool {
 	if l == nil || l.Reserve == nil {
 		return true
@@ -123,7 +123,7 @@ func (s Stored) Peek() (k KeyValue, err error) {
 
 // Find is like Get, but never reads a disk.
 func (u UserView) Find(key string) (Stored, *Failure) {
-	if fail := u.caller.may(MayRead, Span{Key: key}); fail != nil {
+	if fail := u.caller.checkAccess(MayRead, Span{Key: key}); fail != nil {
 		return Stored{}, fail
 	}
 	return Stored{u.view.get(key)}, nil

@@ -33,23 +33,25 @@ func newDiskDriver(t *testing.T, keys, valueBytes int) *diskDriver {
 	d := &diskDriver{driver: newDriver(t)}
 	d.next = openSequence
 	for version := d.m.Version() + 1; version <= paxos.PacksVersion; version++ {
-		d.one(0, maintain(kv.Raise{Version: version}))
+		d.applyOne(0, maintenanceCommand(kv.Raise{Version: version}))
 	}
 	value := strings.Repeat("v", valueBytes)
 	for i := range keys {
-		d.must(putOne(fmt.Sprintf("k/%05d", i), value))
+		d.mustApply(singlePut(fmt.Sprintf("k/%05d", i), value))
 	}
 	return d
 }
 
+// save moves all values to packs, as a learner does, and resets the count of loads.
 func (d *diskDriver) save() {
-	d.one(0, maintain(kv.MoveValues{}))
+	d.applyOne(0, maintenanceCommand(kv.MoveValues{}))
 	for c := range d.m.View().Changes() {
 		c.Move(&kv.Location{Pack: countedValue{c.Value(), &d.loads}, Hash: c.Head().Hash})
 	}
 	d.loads = 0
 }
 
+// wantLoads checks the number of loads since the last call.
 func (d *diskDriver) wantLoads(what string, n int) {
 	d.t.Helper()
 	if d.loads != n {
@@ -79,14 +81,14 @@ func TestCommandLoadsAtMost64MiB(t *testing.T) {
 			"append":    {Append: &kv.ListAppend{Key: first.Key, Item: "1"}},
 		}
 		command := func(ops ...kv.Op) kv.Flat { return kv.Flat{Txn: kv.Txn{If: full, Then: ops}} }
-		d.must(command(excess["compare"])) // a state in memory has no such bound
-		d.one(0, maintain(kv.MoveValues{}))
-		d.fails(kv.FailWork, command(excess["compare"])) // or learners would differ by what they have saved
+		d.mustApply(command(excess["compare"])) // a state in memory has no such bound
+		d.applyOne(0, maintenanceCommand(kv.MoveValues{}))
+		d.wantFailure(kv.FailWork, command(excess["compare"])) // also before the save, or learners could disagree
 		d.save()
-		d.must(command())
+		d.mustApply(command())
 		d.wantLoads("at the bound", 64<<20/size)
 		for name, op := range excess {
-			d.fails(kv.FailWork, command(kv.Op{Put: &kv.Put{Key: "undone"}}, op))
+			d.wantFailure(kv.FailWork, command(kv.Op{Put: &kv.Put{Key: "undone"}}, op))
 			d.wantLoads(name, 64<<20/size)
 		}
 	}
@@ -115,12 +117,12 @@ func TestSortByValueCountsEachValueAs4KiB(t *testing.T) {
 
 func TestDeferringLoadsNothingUntilLoad(t *testing.T) {
 	d, span := newDiskDriver(t, 3, 2), kv.Prefix("k/")
-	d.must(putOne("k/00000", "vv"))
+	d.mustApply(singlePut("k/00000", "vv"))
 	var token kv.Revision
 	for range 3 {
-		token = d.must(kv.Acquire{Name: "l", TTL: 60000, Value: "vv"}).Place.Token
+		token = d.mustApply(kv.Acquire{Name: "l", TTL: 60000, Value: "vv"}).Place.Token
 	}
-	d.one(0, put(1, d.next+1, "vv"))
+	d.applyOne(0, appendCommand(1, d.next+1, "vv"))
 	inMemory := d.user()
 	d.save()
 	all := func(results ...any) any { return results }
@@ -151,10 +153,10 @@ func TestDeferringLoadsNothingUntilLoad(t *testing.T) {
 	}
 }
 
-func TestEventsInPartsAreAllEventsOnce(t *testing.T) {
+func TestPagedEventsReturnEachEventOnce(t *testing.T) {
 	d, span := newDiskDriver(t, 20, 300<<10), kv.Span{Key: "k/00002", End: "l"}
-	d.must(deleteAll())
-	d.must(putOne("k/later", "v"))
+	d.mustApply(deleteAll())
+	d.mustApply(singlePut("k/later", "v"))
 	want, end, _ := d.user().Events(1, span, 0, 0, true)
 	for _, bytes := range []int{1, 1 << 20, 3 << 20} {
 		var got []kv.Event

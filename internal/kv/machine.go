@@ -36,7 +36,7 @@ type Machine struct {
 	responses  plainResponses
 	compacting bool         // the slot has a Compact
 	burnt      *rsm.KeyNote // the key that the current command burns
-	trailEnd   uint32       // changes.end when the slot began
+	trailEnd   uint32       // the end of the history (changes.end) when the slot began
 
 	moving       bool // the slot has a MoveValues
 	storedBefore int  // storedBytes when the slot began
@@ -48,8 +48,8 @@ type Machine struct {
 	ownedResult []byte
 }
 
-// sweepAtOnce is how many compacted changes each slot frees, besides a share for each command.
-const sweepAtOnce = 256
+// sweepBatch is how many compacted changes each slot sweeps (frees), besides a share for each command.
+const sweepBatch = 256
 
 // New returns the state before the first slot.
 func New(options ...Options) *Machine {
@@ -131,8 +131,8 @@ func (o *operation) traits() rsm.Traits {
 }
 
 func (m application) BeginSlot(entry *paxos.Entry) {
-	m.view, m.madeBytes, m.storedBefore = nil, 0, m.storedBytes()
-	m.sweep(sweepAtOnce + 2*len(m.parts))
+	m.view, m.slotBytes, m.storedBefore = nil, 0, m.storedBytes()
+	m.sweep(sweepBatch + 2*len(m.parts))
 	if entry.Value.Began != 0 {
 		m.dropLimitsOfFormerMembers()
 	}
@@ -144,7 +144,7 @@ func (m application) Execute(c *paxos.Command, at paxos.Outcome) paxos.Outcome {
 	at = m.executeOperation(c, o, at)
 	if m.revision > before {
 		_, isExpiry := o.other.(Expire)
-		m.authors.note(before+1, Author{o.who.User, isExpiry})
+		m.authors.record(before+1, Author{o.identity.User, isExpiry})
 	}
 	return at
 }
@@ -183,15 +183,15 @@ func (m *Machine) executeOnce(at paxos.Outcome, key string, body []byte, o *oper
 	}
 	if key != "" {
 		if first, known := m.log.Repeat(key, body, at); known {
-			noted, _ := m.state.Outcome(key) // first has no owner if the bodies differ, and that is a secret too
-			if fail := m.caller.mayReadOutcome(noted); fail != nil {
+			recorded, _ := m.state.Outcome(key) // first has no owner if the bodies differ, which is secret too
+			if fail := m.caller.mayReadOutcome(recorded); fail != nil {
 				first = at
 				first.Result = m.failedResult(fail)
 			}
 			return first
 		}
 	}
-	if fail := m.checkKeyRoom(key); fail != nil {
+	if fail := m.checkKeyCapacity(key); fail != nil {
 		// The table has no room for the key, so the failure is not recorded, and the command may be retried.
 		at.Result = m.failedResult(fail)
 		return at
@@ -200,19 +200,19 @@ func (m *Machine) executeOnce(at paxos.Outcome, key string, body []byte, o *oper
 	switch {
 	case o.other == nil:
 		at.Result = m.applyPlain(&o.plain)
-	case o.part:
-		at.Result = m.conditionalPut(o.other.(Flat), o.room)
+	case o.isPart:
+		at.Result = m.conditionalPut(o.other.(Flat), o.readLimit)
 	default:
 		at.Result = m.execute(at, o.other)
 	}
-	if key != "" && lacksRoom(at.Result) {
+	if key != "" && isFullFailure(at.Result) {
 		key = "" // the command may be retried with its key when there is room
 	}
 	at.Result = m.withOwner(at.Result)
 	if key != "" {
-		m.noteKeys(&rsm.KeyNote{Key: key, Body: o.digest(body), Outcome: at}, m.burnt)
+		m.recordKeys(&rsm.KeyNote{Key: key, Body: o.digest(body), Outcome: at}, m.burnt)
 	} else if m.burnt != nil {
-		m.noteKeys(nil, m.burnt)
+		m.recordKeys(nil, m.burnt)
 	}
 	m.burnt = nil
 	return at
@@ -230,7 +230,7 @@ func (m *Machine) execute(at paxos.Outcome, o any) []byte {
 		var burnt *rsm.KeyNote
 		outcome, known := m.Outcome(string(o))
 		if !known {
-			if fail := m.checkKeyRoom(string(o)); fail != nil {
+			if fail := m.checkKeyCapacity(string(o)); fail != nil {
 				return EncodeResult(Result{Revision: m.revision, Failure: fail})
 			}
 			outcome = paxos.Outcome{Verdict: paxos.Burnt, Slot: at.Slot, Position: at.Position}
@@ -259,8 +259,9 @@ func (m *Machine) execute(at paxos.Outcome, o any) []byte {
 	return m.encodeResult(res)
 }
 
+// perform dispatches a decoded command to the code for its type.
 func (m *Machine) perform(at paxos.Outcome, o any) Result {
-	if m.full && stores(o) {
+	if m.full && storesData(o) {
 		return Result{Failure: m.refuseGrowth()}
 	}
 	switch o := o.(type) {

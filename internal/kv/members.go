@@ -8,8 +8,8 @@ func (v *View) Members() paxos.Members { return v.log.Members() }
 // WantsMembers reports whether the log has no configuration yet, although the cluster's version allows one.
 func (v *View) WantsMembers() bool { return v.log.WantsMembers() }
 
-// Recovered returns the first state of a new cluster that replaces this state's cluster and the clusters in instead. It
-// is the Successor, with a configuration that is complete from its first slot on.
+// Recovered returns the first state of a new cluster that replaces this state's cluster, and the clusters listed in
+// instead. It is the Successor, with a configuration that is complete from its first slot on.
 func (v *View) Recovered(now uint64, set paxos.Set, instead []paxos.ClusterID) *View {
 	next := *v.Successor(now)
 	next.log.Recover(v.Members().Configuration, set, instead)

@@ -11,19 +11,20 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func soleDisk(id paxos.NodeID) paxos.Set {
+func singleAcceptorSet(id paxos.NodeID) paxos.Set {
 	return paxos.NewSet([]paxos.StoreOf{{Acceptor: id, Store: 7}}, []paxos.NodeID{"l1", "l2"})
 }
 
-// configured returns a machine whose first configuration is in slot 2.
-func configured(t *testing.T) *testbed {
+// newConfiguredTestbed returns a machine whose first configuration is in slot 2.
+func newConfiguredTestbed(t *testing.T) *testbed {
 	b := newTestbed(t)
-	b.one(1, raise(2))
-	b.one(2, maintain(paxos.Configure{Set: soleDisk("a1")}))
+	b.applyOne(1, raiseCommand(2))
+	b.applyOne(2, maintenanceCommand(paxos.Configure{Set: singleAcceptorSet("a1")}))
 	return b
 }
 
-func readBack(t *testing.T, v *kv.View) *kv.View {
+// roundTrip encodes a state and reads it back.
+func roundTrip(t *testing.T, v *kv.View) *kv.View {
 	t.Helper()
 	var state bytes.Buffer
 	_, err := v.WriteTo(&state)
@@ -34,8 +35,10 @@ func readBack(t *testing.T, v *kv.View) *kv.View {
 }
 
 func TestMembersFollowLogAndSurviveSnapshots(t *testing.T) {
-	b := configured(t)
-	only := func(command any) paxos.Value { return paxos.Value{Commands: []paxos.Command{maintain(command)}} }
+	b := newConfiguredTestbed(t)
+	only := func(command any) paxos.Value {
+		return paxos.Value{Commands: []paxos.Command{maintenanceCommand(command)}}
+	}
 	for _, c := range []struct {
 		value    paxos.Value
 		at       paxos.Slot
@@ -43,7 +46,7 @@ func TestMembersFollowLogAndSurviveSnapshots(t *testing.T) {
 		due      bool
 		complete bool
 	}{
-		{only(paxos.Configure{Base: 2, Set: soleDisk("a2")}), 3, 0, false, false},
+		{only(paxos.Configure{Base: 2, Set: singleAcceptorSet("a2")}), 3, 0, false, false},
 		{paxos.Value{Began: 1}, 4, 0, true, false},
 		{paxos.Value{Began: 1}, 4, 0, false, false},
 		{only(paxos.Hold{Base: 4, Learner: "l2"}), 4, 1, false, false},
@@ -57,54 +60,54 @@ func TestMembersFollowLogAndSurviveSnapshots(t *testing.T) {
 			b.m.SnapshotDue() != c.due {
 			t.Fatalf("slot %d: %+v, held by %v; snapshot due: %v", slot, m.Configuration, m.Holders, b.m.SnapshotDue())
 		}
-		b.m = restoredFrom(t, b.m.View()) // the next slot is applied to what a snapshot kept
+		b.m = restoreMachine(t, b.m.View()) // the next slot is applied to what a snapshot kept
 		if diff := cmp.Diff(m, b.m.Members()); diff != "" {
 			t.Fatalf("the snapshot of slot %d: %s", slot, diff)
 		}
 	}
 }
 
-func restoredFrom(t *testing.T, v *kv.View) *kv.Machine {
+func restoreMachine(t *testing.T, v *kv.View) *kv.Machine {
 	m := kv.New()
-	testutil.Must(t, m.Restore(readBack(t, v)))
+	testutil.Must(t, m.Restore(roundTrip(t, v)))
 	return m
 }
 
 func TestMembersChangeOnlyFromVersion2AndNeverByASession(t *testing.T) {
-	b, first := newTestbed(t), paxos.Configure{Set: soleDisk("a1")}
-	if b.one(1, maintain(first)); b.m.Members().Configuration != nil || b.m.WantsMembers() {
+	b, first := newTestbed(t), paxos.Configure{Set: singleAcceptorSet("a1")}
+	if b.applyOne(1, maintenanceCommand(first)); b.m.Members().Configuration != nil || b.m.WantsMembers() {
 		t.Error("a machine of version 1 has or requests a configuration")
 	}
-	b.one(1, raise(2))
+	b.applyOne(1, raiseCommand(2))
 	byClient := paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(first)}
-	if b.one(1, byClient); b.m.Members().Configuration != nil || !b.m.WantsMembers() {
+	if b.applyOne(1, byClient); b.m.Members().Configuration != nil || !b.m.WantsMembers() {
 		t.Error("a session changed the members")
 	}
-	if kv.Check(byClient) == nil || kv.Check(maintain(first)) != nil {
-		t.Errorf("with a session: %v; without: %v", kv.Check(byClient), kv.Check(maintain(first)))
+	if kv.Check(byClient) == nil || kv.Check(maintenanceCommand(first)) != nil {
+		t.Errorf("with a session: %v; without: %v", kv.Check(byClient), kv.Check(maintenanceCommand(first)))
 	}
 	if !kv.AddsNoData(kv.Encode(first)) || !kv.AddsNoData(kv.Encode(paxos.Hold{Learner: "l1"})) {
 		t.Error("full disks keep the members from changing")
 	}
-	if b.one(1, maintain(first)); b.m.Members().Configuration == nil || b.m.WantsMembers() {
+	if b.applyOne(1, maintenanceCommand(first)); b.m.Members().Configuration == nil || b.m.WantsMembers() {
 		t.Error("a learner's command did nothing")
 	}
 }
 
 func TestRecoveredHasCompleteConfigurationAndNamesOldClusters(t *testing.T) {
-	b := configured(t)
-	b.one(3, maintain(paxos.Configure{Base: 2, Set: soleDisk("a2")}))
+	b := newConfiguredTestbed(t)
+	b.applyOne(3, maintenanceCommand(paxos.Configure{Base: 2, Set: singleAcceptorSet("a2")}))
 	if c := b.m.View().Successor(1000).Members().Configuration; c != nil {
 		t.Errorf("a restored backup has the members of its old cluster: %+v", c)
 	}
-	once := b.m.View().Recovered(1000, soleDisk("a3"), []paxos.ClusterID{{1}})
-	twice := readBack(t, once).Recovered(2000, soleDisk("a4"), []paxos.ClusterID{{2}})
-	want := &paxos.Configuration{Number: 3, At: 1999, Time: 3, Set: soleDisk("a4"), Since: 2000,
+	once := b.m.View().Recovered(1000, singleAcceptorSet("a3"), []paxos.ClusterID{{1}})
+	twice := roundTrip(t, once).Recovered(2000, singleAcceptorSet("a4"), []paxos.ClusterID{{2}})
+	want := &paxos.Configuration{Number: 3, At: 1999, Time: 3, Set: singleAcceptorSet("a4"), Since: 2000,
 		Instead: []paxos.ClusterID{{2}, {1}}}
-	if diff := cmp.Diff(want, readBack(t, twice).Members().Configuration); diff != "" || twice.Applied() != 2000 {
+	if diff := cmp.Diff(want, roundTrip(t, twice).Members().Configuration); diff != "" || twice.Applied() != 2000 {
 		t.Errorf("goes on at slot %d: %s", twice.Applied(), diff)
 	}
-	old := readBack(t, filled(t).m.View().Recovered(1000, soleDisk("a3"), []paxos.ClusterID{{1}}))
+	old := roundTrip(t, newFilledTestbed(t).m.View().Recovered(1000, singleAcceptorSet("a3"), []paxos.ClusterID{{1}}))
 	if old.Version() != paxos.OldestVersion || old.Members().Configuration == nil {
 		t.Errorf("a state of version 1 became one of version %d with %+v", old.Version(), old.Members())
 	}

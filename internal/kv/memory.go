@@ -8,9 +8,9 @@ import "paxos/internal/base/trees"
 // From paxos.LimitVersion on, these numbers decide which commands are refused. They must be the same at all learners,
 // so they are not taken from the runtime, and changing one needs a new cluster version.
 const (
-	changeHeap     = 80 // a change and its step in the trail, without its text
+	changeHeap     = 80 // a change and its entry in the history (trail.go), without key and value
 	keyEntryHeap   = 52 // an entry in the tree of keys
-	markHeap       = 68 // an entry in the tree of marks
+	markHeap       = 68 // an entry in the tree of marks (past.go)
 	attachmentHeap = 52 // an entry in the tree of leased keys
 	locationHeap   = 40 // a Location, and the entry by which its pack finds the change
 	leaseHeap      = 88 // a lease and its entries in two trees
@@ -19,9 +19,9 @@ const (
 	deletionHeap = changeHeap + markHeap - keyEntryHeap
 )
 
-// allocated returns about how many bytes Go's allocator uses for an object of n bytes. It has about eight sizes for
-// each power of two, and gives whole pages to large objects.
-func allocated(n int) int {
+// allocationSize returns about how many bytes Go's allocator uses for an object of n bytes. It has about eight sizes
+// for each power of two, and gives whole pages to large objects.
+func allocationSize(n int) int {
 	const smallest, largest, page = 16, 32 << 10, 8 << 10
 	unit := smallest
 	if n > largest {
@@ -33,8 +33,8 @@ func allocated(n int) int {
 	return (n + unit - 1) &^ (unit - 1)
 }
 
-// heap returns the bytes that a change takes once it is saved. A deletion shares the key of the change before it.
-func (c *change) heap(onDisk bool) int {
+// heapBytes returns the bytes that a change takes once it is saved. A deletion shares the key of the change before it.
+func (c *change) heapBytes(onDisk bool) int {
 	fixed, text := changeHeap, c.Len()
 	if onDisk {
 		fixed, text = changeHeap+locationHeap, int(c.keySize)
@@ -42,22 +42,22 @@ func (c *change) heap(onDisk bool) int {
 	if c.deleted() {
 		return fixed
 	}
-	return fixed + allocated(text)
+	return fixed + allocationSize(text)
 }
 
 // usage sums the sizes of changes.
 type usage struct {
-	stored int // of change.size
-	heap   int // of change.heap
-	values int // of change.valueSize
+	stored int // the sum of change.size
+	heap   int // the sum of change.heapBytes
+	values int // the sum of change.valueSize
 }
 
 func (u *usage) add(c *change, onDisk bool) {
-	*u = usage{u.stored + c.size(), u.heap + c.heap(onDisk), u.values + int(c.valueSize)}
+	*u = usage{u.stored + c.size(), u.heap + c.heapBytes(onDisk), u.values + int(c.valueSize)}
 }
 
 func (u *usage) remove(c *change, onDisk bool) {
-	*u = usage{u.stored - c.size(), u.heap - c.heap(onDisk), u.values - int(c.valueSize)}
+	*u = usage{u.stored - c.size(), u.heap - c.heapBytes(onDisk), u.values - int(c.valueSize)}
 }
 
 // historyHeap returns the bytes of memory that compaction can free.
@@ -77,9 +77,9 @@ func (s *store) dataHeap() int {
 		leaseHeap*trees.Of(s.leases).Len() + s.historyHeap()
 }
 
-// charged returns the bytes that count towards the limit. Deletes are never refused, so each key pays for its deletion
-// in advance.
-func (s *store) charged() int {
+// chargedBytes returns the bytes that count towards the limit. Deletes are never refused, so each key pays for its
+// deletion in advance.
+func (s *store) chargedBytes() int {
 	if s.onDisk {
 		return s.dataHeap() + (deletionHeap+locationHeap)*trees.Of(s.keys).Len()
 	}
@@ -89,11 +89,11 @@ func (s *store) charged() int {
 // Sizes estimates how much the state holds.
 type Sizes struct {
 	Keys            int
-	Revisions       uint64 // that can be read, besides the present one
-	HistoryBytes    int    // of memory that compaction can free
-	StateBytes      int    // of memory, for everything
-	ChargedBytes    int    // that count towards a Limit: keys, leases, history, and the room to delete all keys
-	StoredBytes     int    // at least those of a snapshot
+	Revisions       uint64 // revisions that can be read, besides the present one
+	HistoryBytes    int    // memory that compaction can free
+	StateBytes      int    // memory of the whole state
+	ChargedBytes    int    // bytes that count towards a Limit: keys, leases, history, and deleting all keys
+	StoredBytes     int    // an upper bound for the size of a snapshot
 	Sessions        int
 	IdempotencyKeys int
 	Leases          int
@@ -107,7 +107,7 @@ func (v *View) Sizes() Sizes {
 		Revisions:       v.keptRevisions(),
 		HistoryBytes:    v.historyHeap(),
 		StateBytes:      v.dataHeap() + v.log.HeapBytes(),
-		ChargedBytes:    v.charged(),
+		ChargedBytes:    v.chargedBytes(),
 		StoredBytes:     v.storedBytes() + v.log.StoredBytes(),
 		Sessions:        table.Sessions,
 		IdempotencyKeys: table.Keys,
@@ -118,10 +118,10 @@ func (v *View) Sizes() Sizes {
 // keptRevisions counts the used revisions that can be read, besides the present one.
 func (s *store) keptRevisions() uint64 { return s.gaps.countUsed(max(s.compacted, 1), s.revision) }
 
-// leaseRoom is what a lease counts in storedBytes.
-const leaseRoom = 128
+// leaseStoredBytes is what a lease counts in storedBytes.
+const leaseStoredBytes = 128
 
 // storedBytes estimates the store's part of a snapshot. It decides when one is due, so all releases must agree on it.
 func (v *View) storedBytes() int {
-	return v.oldUsage.stored + v.keyUsage.stored + leaseRoom*trees.Of(v.leases).Len()
+	return v.oldUsage.stored + v.keyUsage.stored + leaseStoredBytes*trees.Of(v.leases).Len()
 }

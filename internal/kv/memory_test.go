@@ -25,11 +25,12 @@ func TestKeepValueDoesNotCopyValue(t *testing.T) {
 	var keep kv.Txn
 	for i := range keys {
 		key := fmt.Sprint(i)
-		b.one(1, paxos.Command{Session: 1, Sequence: paxos.Sequence(i + 1), Body: kv.Encode(putOne(key, strings.Repeat("v", size)))})
+		b.applyOne(1, paxos.Command{Session: 1, Sequence: paxos.Sequence(i + 1),
+			Body: kv.Encode(singlePut(key, strings.Repeat("v", size)))})
 		keep.Then = append(keep.Then, kv.Op{Put: &kv.Put{Key: key, KeepValue: true}})
 	}
 	before := liveHeap()
-	b.one(1, paxos.Command{Session: 1, Sequence: keys + 1, Body: kv.Encode(keep)})
+	b.applyOne(1, paxos.Command{Session: 1, Sequence: keys + 1, Body: kv.Encode(keep)})
 	if grown := liveHeap() - before; grown > size {
 		t.Errorf("%d bytes more live after values of %d bytes were kept", grown, keys*size)
 	}
@@ -43,7 +44,8 @@ func TestProclaimOfEmptyValueFreesOldValue(t *testing.T) {
 	sequence := paxos.Sequence(0)
 	do := func(command any) kv.Result {
 		sequence++ // each command confirms the earlier ones, which frees their results
-		res, err := kv.DecodeResult(b.one(1, paxos.Command{Session: 1, Sequence: sequence, Confirmed: sequence, Body: kv.Encode(command)}).Result)
+		res, err := kv.DecodeResult(b.applyOne(1,
+			paxos.Command{Session: 1, Sequence: sequence, Confirmed: sequence, Body: kv.Encode(command)}).Result)
 		if err != nil || res.Failure != nil {
 			t.Fatal(res.Failure, err)
 		}
@@ -66,12 +68,14 @@ func TestProclaimOfEmptyValueFreesOldValue(t *testing.T) {
 func TestExpiredIdempotencyKeyFreesItsResult(t *testing.T) {
 	const keys, size = 100, 512 << 10
 	b := newTestbed(t)
-	b.one(1, paxos.Command{Session: 2, Sequence: 1, Body: kv.Encode(putOne("large", strings.Repeat("v", size)))})
+	b.applyOne(1, paxos.Command{Session: 2, Sequence: 1,
+		Body: kv.Encode(singlePut("large", strings.Repeat("v", size)))})
 	before := liveHeap()
 	read := kv.Encode(kv.Txn{Then: []kv.Op{{Range: &kv.Range{Span: kv.Span{Key: "large"}}}}})
 	for i := range keys {
 		n := paxos.Sequence(1 + i)
-		b.one(1, paxos.Command{Session: 1, Sequence: n, Confirmed: n, Admitted: b.m.Applied(), Key: fmt.Sprint("call-", i), Body: read})
+		b.applyOne(1, paxos.Command{Session: 1, Sequence: n, Confirmed: n, Admitted: b.m.Applied(),
+			Key: fmt.Sprint("call-", i), Body: read})
 	}
 	if grown := liveHeap() - before; grown < keys*size {
 		t.Fatalf("%d answers of %d bytes take %d: the test tests nothing", keys, size, grown)
@@ -79,14 +83,17 @@ func TestExpiredIdempotencyKeyFreesItsResult(t *testing.T) {
 	const many = 128 * keys
 	for i := range many { // small results; the large ones expire with the last of these
 		n := paxos.Sequence(1 + keys + i)
-		b.one(6*minute+paxos.LogTime(1+i)*(4*minute+2)/many, paxos.Command{Session: 1, Sequence: n, Confirmed: n, Admitted: b.m.Applied(), Key: fmt.Sprint("call-", keys+i), Body: kv.Encode(kv.Txn{})})
+		b.applyOne(6*minute+paxos.LogTime(1+i)*(4*minute+2)/many, paxos.Command{Session: 1, Sequence: n, Confirmed: n,
+			Admitted: b.m.Applied(), Key: fmt.Sprint("call-", keys+i), Body: kv.Encode(kv.Txn{})})
 	}
 	if grown := liveHeap() - before; grown > 4*size {
 		t.Errorf("%d bytes more live when the large answers are forgotten: %+v", grown, b.m.Sizes())
 	}
 	last := paxos.Sequence(1 + keys + many)
-	b.one(13*minute, paxos.Command{Session: 1, Sequence: last, Confirmed: last, Admitted: b.m.Applied(), Key: "call-last", Body: read})
-	b.one(day, paxos.Command{Session: 1, Sequence: last + 1, Confirmed: last + 1, Admitted: b.m.Applied(), Body: kv.Encode(kv.Txn{})})
+	b.applyOne(13*minute, paxos.Command{Session: 1, Sequence: last, Confirmed: last, Admitted: b.m.Applied(),
+		Key: "call-last", Body: read})
+	b.applyOne(day, paxos.Command{Session: 1, Sequence: last + 1, Confirmed: last + 1, Admitted: b.m.Applied(),
+		Body: kv.Encode(kv.Txn{})})
 	for range many / 256 { // each slot forgets at least 256 keys
 		b.apply(day)
 	}
@@ -101,7 +108,7 @@ func TestApplyDoesNotRetainCommandBody(t *testing.T) {
 	const size = 1 << 20
 	b := newTestbed(t)
 	before := liveHeap()
-	b.one(1, paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(kv.Txn{Then: []kv.Op{
+	b.applyOne(1, paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(kv.Txn{Then: []kv.Op{
 		{Put: &kv.Put{Key: "a", Value: strings.Repeat("v", size)}}, {Delete: &kv.Delete{Span: kv.Span{Key: "b", End: "c"}}}}})})
 	if grown := liveHeap() - before; grown > size+size/2 {
 		t.Errorf("%d bytes more live after a value of %d", grown, size)

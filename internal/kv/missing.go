@@ -12,7 +12,7 @@ import (
 // bytes. Machine.Apply, View.WriteTo, Loads.Load and the methods named Read return that error. Wrap any other read of a
 // state on disk in Repairing.
 
-// MissingError reports that no intact copy of a value is at hand. It wraps paxos.ErrMissingValue.
+// MissingError reports that no intact copy of a value is available. It wraps paxos.ErrMissingValue.
 type MissingError struct{ Change *Change }
 
 func (e *MissingError) Error() string {
@@ -28,7 +28,7 @@ type Repairer interface {
 	Repair(*Change) bool
 }
 
-// Repair waits for a copy of the value, and reports whether one came.
+// Repair waits for an intact copy of the value, and reports whether it arrived.
 func (e *MissingError) Repair() bool {
 	r, ok := e.Change.Location().Pack.(Repairer)
 	return ok && r.Repair(e.Change)
@@ -45,7 +45,7 @@ func Catch(err *error) {
 	}
 }
 
-func try(read func()) (err error) {
+func tryRead(read func()) (err error) {
 	defer Catch(&err)
 	read()
 	return nil
@@ -56,7 +56,7 @@ func try(read func()) (err error) {
 func Repairing(read func()) error {
 	var repaired map[*change]bool
 	for {
-		err := try(read)
+		err := tryRead(read)
 		missing, ok := errors.AsType[*MissingError](err)
 		if !ok || repaired[missing.Change] || !missing.Repair() {
 			return err
@@ -94,7 +94,7 @@ func (c *change) IsHole() bool {
 	return at != nil && c.valueSize > 0 && at.Pack == hole{}
 }
 
-// Shows reports whether a key now has the value of c.
+// Shows reports whether the key of c still has the value of c.
 func (v *View) Shows(c *Change) bool {
 	now := v.get(c.key())
 	return now != nil && now.Location() == c.Location()
@@ -105,7 +105,7 @@ func (v *View) Shows(c *Change) bool {
 func (v *View) CopyOf(key string, revision Revision, hash uint64) string {
 	for _, c := range []*change{v.get(key), v.at(key, revision)} {
 		var value string
-		if c != nil && c.Head().Hash == hash && try(func() { value = c.Value() }) == nil {
+		if c != nil && c.Head().Hash == hash && tryRead(func() { value = c.Value() }) == nil {
 			return value
 		}
 	}

@@ -10,37 +10,37 @@ import (
 	"paxos/internal/kv"
 )
 
-// naive is a simple model of the store. It keeps a complete map of the keys for every revision.
-type naive struct {
+// naiveStore is a simple model of the store. It keeps a complete map of the keys for every revision.
+type naiveStore struct {
 	past      []map[string]kv.KeyValue // past[i] is revision i+1
 	events    []kv.Event               // each with Prev
 	compacted kv.Revision
 	leases    map[kv.LeaseID]bool
 }
 
-func newNaive() *naive {
-	return &naive{past: []map[string]kv.KeyValue{{}}, leases: map[kv.LeaseID]bool{}}
+func newNaiveStore() *naiveStore {
+	return &naiveStore{past: []map[string]kv.KeyValue{{}}, leases: map[kv.LeaseID]bool{}}
 }
 
-func (n *naive) revision() kv.Revision { return kv.Revision(len(n.past)) }
+func (n *naiveStore) revision() kv.Revision { return kv.Revision(len(n.past)) }
 
-func (n *naive) now() map[string]kv.KeyValue { return n.past[len(n.past)-1] }
+func (n *naiveStore) current() map[string]kv.KeyValue { return n.past[len(n.past)-1] }
 
 // draft is a revision that is being made.
 type draft struct {
-	*naive
+	*naiveStore
 	keys   map[string]kv.KeyValue
 	events []kv.Event
 	fail   string
 }
 
-func (n *naive) draft() *draft { return &draft{naive: n, keys: maps.Clone(n.now())} }
+func (n *naiveStore) newDraft() *draft { return &draft{naiveStore: n, keys: maps.Clone(n.current())} }
 
-// keep makes the draft the store's next revision, if it changes anything.
-func (d *draft) keep() {
+// commit makes the draft the store's next revision, if it changes anything.
+func (d *draft) commit() {
 	if len(d.events) > 0 {
-		d.naive.past = append(d.past, d.keys)
-		d.naive.events = append(d.naive.events, d.events...)
+		d.naiveStore.past = append(d.past, d.keys)
+		d.naiveStore.events = append(d.naiveStore.events, d.events...)
 	}
 }
 
@@ -62,23 +62,23 @@ func (d *draft) remove(key string) {
 	d.events = append(d.events, kv.Event{Type: kv.DeleteEvent, KV: kv.KeyValue{Key: key, Mod: d.revision() + 1}, Prev: &old})
 }
 
-func within(s kv.Span, key string) bool {
+func spanContains(s kv.Span, key string) bool {
 	if s.End == "" {
 		return key == s.Key
 	}
 	return key >= s.Key && (s.End == "\x00" || key < s.End)
 }
 
-func pick(keys map[string]kv.KeyValue, s kv.Span) (list []kv.KeyValue) {
+func keysInSpan(keys map[string]kv.KeyValue, s kv.Span) (list []kv.KeyValue) {
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
-		if within(s, key) {
+		if spanContains(s, key) {
 			list = append(list, keys[key])
 		}
 	}
 	return list
 }
 
-func (n *naive) read(r kv.Range, now map[string]kv.KeyValue) (kv.RangeResult, string) {
+func (n *naiveStore) read(r kv.Range, now map[string]kv.KeyValue) (kv.RangeResult, string) {
 	res := kv.RangeResult{Revision: n.revision()}
 	if r.Revision > n.revision() {
 		return res, kv.FailFuture
@@ -89,7 +89,7 @@ func (n *naive) read(r kv.Range, now map[string]kv.KeyValue) (kv.RangeResult, st
 		}
 		now = n.past[r.Revision-1]
 	}
-	res.KVs = pick(now, r.Span)
+	res.KVs = keysInSpan(now, r.Span)
 	res.Count = len(res.KVs)
 	if r.NoCount {
 		res.Count = 0
@@ -110,39 +110,40 @@ func (n *naive) read(r kv.Range, now map[string]kv.KeyValue) (kv.RangeResult, st
 }
 
 // txn returns the result without its revision, or the code of the failure.
-func (n *naive) txn(t kv.Txn) (res kv.Result, code string) {
+func (n *naiveStore) txn(t kv.Txn) (res kv.Result, code string) {
 	for _, ops := range [][]kv.Op{t.Then, t.Else} {
-		if _, clash := touched(ops); clash {
+		if _, conflict := collectWrites(ops); conflict {
 			return kv.Result{}, kv.FailDuplicateKey
 		}
 	}
-	d := n.draft()
-	first := n.now()
-	inner := d.nested(t, first)
+	d := n.newDraft()
+	initial := n.current()
+	inner := d.executeTxn(t, initial)
 	if d.fail != "" {
 		return kv.Result{}, d.fail
 	}
-	d.keep()
+	d.commit()
 	return kv.Result{Succeeded: inner.Succeeded, Responses: inner.Responses}, ""
 }
 
-func (d *draft) nested(t kv.Txn, first map[string]kv.KeyValue) *kv.TxnResponse {
+// executeTxn executes a possibly nested transaction. Conditions see initial, the keys before the outermost transaction.
+func (d *draft) executeTxn(t kv.Txn, initial map[string]kv.KeyValue) *kv.TxnResponse {
 	res := &kv.TxnResponse{Succeeded: true}
 	for _, c := range t.If {
-		res.Succeeded = res.Succeeded && holds(c, first)
+		res.Succeeded = res.Succeeded && compareHolds(c, initial)
 	}
 	ops := t.Else
 	if res.Succeeded {
 		ops = t.Then
 	}
 	for _, o := range ops {
-		res.Responses = append(res.Responses, d.do(o, first))
+		res.Responses = append(res.Responses, d.executeOp(o, initial))
 	}
 	return res
 }
 
-func holds(c kv.Compare, keys map[string]kv.KeyValue) bool {
-	list := pick(keys, c.Span)
+func compareHolds(c kv.Compare, keys map[string]kv.KeyValue) bool {
+	list := keysInSpan(keys, c.Span)
 	if len(list) == 0 {
 		if c.Target == kv.TargetValue {
 			return false
@@ -163,20 +164,20 @@ func holds(c kv.Compare, keys map[string]kv.KeyValue) bool {
 	return true
 }
 
-func (d *draft) failed(code string) kv.Response {
+func (d *draft) failWith(code string) kv.Response {
 	if d.fail == "" {
 		d.fail = code
 	}
 	return kv.Response{}
 }
 
-func (d *draft) do(o kv.Op, first map[string]kv.KeyValue) (res kv.Response) {
+func (d *draft) executeOp(o kv.Op, initial map[string]kv.KeyValue) (res kv.Response) {
 	switch {
 	case o.Put != nil:
 		old, ok := d.keys[o.Put.Key]
 		value, lease := o.Put.Value, o.Put.Lease
 		if lease != 0 && !d.leases[lease] {
-			return d.failed(kv.FailNoLease)
+			return d.failWith(kv.FailNoLease)
 		}
 		if o.Put.KeepValue {
 			value = old.Value
@@ -185,14 +186,14 @@ func (d *draft) do(o kv.Op, first map[string]kv.KeyValue) (res kv.Response) {
 			lease = old.Lease
 		}
 		if !ok && (o.Put.KeepValue || o.Put.KeepLease) {
-			return d.failed(kv.FailNoKey)
+			return d.failWith(kv.FailNoKey)
 		}
 		if o.Put.Prev && ok {
 			res.KVs = []kv.KeyValue{old}
 		}
 		d.put(o.Put.Key, value, lease)
 	case o.Delete != nil:
-		list := pick(d.keys, o.Delete.Span)
+		list := keysInSpan(d.keys, o.Delete.Span)
 		for _, k := range list {
 			d.remove(k.Key)
 		}
@@ -202,7 +203,7 @@ func (d *draft) do(o kv.Op, first map[string]kv.KeyValue) (res kv.Response) {
 	case o.Range != nil:
 		r, code := d.read(*o.Range, d.keys)
 		if code != "" {
-			return d.failed(code)
+			return d.failWith(code)
 		}
 		res = kv.Response{KVs: r.KVs, Count: r.Count, More: r.More}
 	case o.Increment != nil:
@@ -212,17 +213,17 @@ func (d *draft) do(o kv.Op, first map[string]kv.KeyValue) (res kv.Response) {
 			n, number = new(big.Int), true
 		}
 		if !number || !n.IsInt64() {
-			return d.failed(kv.FailNotANumber)
+			return d.failWith(kv.FailNotANumber)
 		}
 		if n.Add(n, big.NewInt(o.Increment.By)); !n.IsInt64() {
-			return d.failed(kv.FailOverflow)
+			return d.failWith(kv.FailOverflow)
 		}
 		res.KVs = []kv.KeyValue{d.put(o.Increment.Key, n.String(), old.Lease)}
 	case o.Append != nil:
 		old, ok := d.keys[o.Append.Key]
 		var list []json.RawMessage
 		if ok && (json.Unmarshal([]byte(old.Value), &list) != nil || list == nil) {
-			return d.failed(kv.FailNotAList)
+			return d.failWith(kv.FailNotAList)
 		}
 		var texts []string
 		for _, item := range append(list, json.RawMessage(o.Append.Item)) {
@@ -230,56 +231,57 @@ func (d *draft) do(o kv.Op, first map[string]kv.KeyValue) (res kv.Response) {
 		}
 		value := "[" + strings.Join(texts, ",") + "]"
 		if o.Append.Limit > 0 && len(value) > o.Append.Limit {
-			return d.failed(kv.FailTooLarge)
+			return d.failWith(kv.FailTooLarge)
 		}
 		bare := d.put(o.Append.Key, value, old.Lease)
 		bare.Value = ""
 		res = kv.Response{KVs: []kv.KeyValue{bare}, Count: len(texts), More: true}
 	case o.Txn != nil:
-		res.Txn = d.nested(*o.Txn, first)
+		res.Txn = d.executeTxn(*o.Txn, initial)
 	}
 	return res
 }
 
-// universe lists all keys of the model.
-var universe = []string{"a", "b", "ba", "c", "d\xff", "e"}
+// modelKeys lists all keys of the model.
+var modelKeys = []string{"a", "b", "ba", "c", "d\xff", "e"}
 
-// touch tells for each key of the universe whether it may be put or deleted.
-type touch struct{ put, deleted map[string]bool }
+// keyWrites records, for each of modelKeys, whether a list of operations may put or delete it.
+type keyWrites struct{ put, deleted map[string]bool }
 
-func touched(ops []kv.Op) (all touch, clash bool) {
-	all = touch{map[string]bool{}, map[string]bool{}}
+// collectWrites returns the writes of ops. conflict is true if a key may be put twice, or both put and deleted.
+func collectWrites(ops []kv.Op) (all keyWrites, conflict bool) {
+	all = keyWrites{map[string]bool{}, map[string]bool{}}
 	for _, o := range ops {
-		own := touch{map[string]bool{}, map[string]bool{}}
+		opWrites := keyWrites{map[string]bool{}, map[string]bool{}}
 		switch {
 		case o.Put != nil:
-			own.put[o.Put.Key] = true
+			opWrites.put[o.Put.Key] = true
 		case o.Increment != nil:
-			own.put[o.Increment.Key] = true
+			opWrites.put[o.Increment.Key] = true
 		case o.Append != nil:
-			own.put[o.Append.Key] = true
+			opWrites.put[o.Append.Key] = true
 		case o.Delete != nil:
-			for _, key := range universe {
-				own.deleted[key] = within(o.Delete.Span, key)
+			for _, key := range modelKeys {
+				opWrites.deleted[key] = spanContains(o.Delete.Span, key)
 			}
 		case o.Txn != nil:
 			for _, branch := range [][]kv.Op{o.Txn.Then, o.Txn.Else} {
-				inner, clash := touched(branch)
-				if clash {
+				inner, conflict := collectWrites(branch)
+				if conflict {
 					return all, true
 				}
-				for _, key := range universe {
-					own.put[key] = own.put[key] || inner.put[key]
-					own.deleted[key] = own.deleted[key] || inner.deleted[key]
+				for _, key := range modelKeys {
+					opWrites.put[key] = opWrites.put[key] || inner.put[key]
+					opWrites.deleted[key] = opWrites.deleted[key] || inner.deleted[key]
 				}
 			}
 		}
-		for _, key := range universe {
-			if own.put[key] && (all.put[key] || all.deleted[key]) || own.deleted[key] && all.put[key] {
+		for _, key := range modelKeys {
+			if opWrites.put[key] && (all.put[key] || all.deleted[key]) || opWrites.deleted[key] && all.put[key] {
 				return all, true
 			}
-			all.put[key] = all.put[key] || own.put[key]
-			all.deleted[key] = all.deleted[key] || own.deleted[key]
+			all.put[key] = all.put[key] || opWrites.put[key]
+			all.deleted[key] = all.deleted[key] || opWrites.deleted[key]
 		}
 	}
 	return all, false

@@ -13,8 +13,8 @@ import (
 // that package's access to the state. No result may depend on where a value is, because learners save at their own
 // pace.
 
-// MoveValues makes the state keep its values on disk, from the next slot on and for good. Only learners propose it.
-// It needs paxos.PacksVersion.
+// MoveValues makes the state keep its values on disk, permanently, from the next slot on. Only learners propose it. It
+// needs paxos.PacksVersion.
 type MoveValues struct{}
 
 // Change is one change of one key. Its methods are Head, Value, Read, Len, Compare, Location, Move and IsHole.
@@ -64,16 +64,16 @@ type Trail struct{ steps trail }
 // Trail returns the trail of a frozen state. It does not keep the rest of the state alive.
 func (v *View) Trail() *Trail { return &Trail{v.changes} }
 
-// Has reports whether the trail has a change of its state.
+// Has reports whether the trail contains c, which must be a change of the same state.
 func (t *Trail) Has(c *Change) bool { return t.steps.has(c) }
 
-// Continues reports whether t has the last change of an earlier trail. Only then do Added and Dropped tell how the two
-// states differ.
+// Continues reports whether t contains the last change of an earlier trail. Only then do Added and Dropped describe the
+// difference between the two states.
 func (t *Trail) Continues(earlier *Trail) bool {
-	was, now := &earlier.steps, &t.steps
-	last := was.end - 1
-	return now.first-was.first < uint32(was.length()) && last-now.first < uint32(now.length()) &&
-		now.at(last).change == was.at(last).change
+	source, now := &earlier.steps, &t.steps
+	last := source.end - 1
+	return now.first-source.first < uint32(source.length()) && last-now.first < uint32(now.length()) &&
+		now.at(last).change == source.at(last).change
 }
 
 // Added returns the changes that were made since an earlier trail, each with the change that it replaced, or nil.
@@ -100,13 +100,13 @@ const minChangeBytes = 256
 // endSlotOnDisk applies a MoveValues of this slot, and counts the slot towards the next save. Freed bytes count too,
 // because only a save returns them to the disk.
 func (m *Machine) endSlotOnDisk() {
-	changed := max(m.madeBytes, m.storedBefore-m.storedBytes())
+	changed := max(m.slotBytes, m.storedBefore-m.storedBytes())
 	if m.moving && !m.onDisk && m.Version() >= paxos.PacksVersion {
 		m.separateValues()
 		changed = m.storedBytes()
 	}
 	if m.moving = false; m.onDisk {
-		m.layer.CountIncrement(changed, leaseRoom*trees.Of(m.leases).Len())
+		m.layer.CountIncrement(changed, leaseStoredBytes*trees.Of(m.leases).Len())
 	}
 }
 
@@ -117,11 +117,11 @@ func (v *View) separateValues() {
 	v.store = newStore()
 	v.revision, v.compacted, v.gaps, v.onDisk = old.revision, old.compacted, old.gaps, true
 	v.leases, v.due, v.lastLease = old.leases, old.due, old.lastLease
-	to, unchecked := &loader{View: v, changeRecords: trees.Of(old.keys).Len() + old.old}, &codec.Reader{}
-	for was := range old.eachChange {
-		c := keyOnly(strings.Clone(was.key())).withValue(was.Value(), was.knownItems())
-		c.create, c.mod, c.version, c.lease, c.sub = was.create, was.mod, was.version, was.lease, was.sub
-		to.addChange(unchecked, c, !old.changes.has(was), to.continuesKey(c))
+	builder, unchecked := &loader{View: v, changeRecords: trees.Of(old.keys).Len() + old.oldChanges}, &codec.Reader{}
+	for source := range old.eachChange {
+		c := keyOnly(strings.Clone(source.key())).withValue(source.Value(), source.knownItems())
+		c.create, c.mod, c.version, c.lease, c.sub = source.create, source.mod, source.version, source.lease, source.sub
+		builder.addChange(unchecked, c, !old.changes.has(source), builder.continuesKey(c))
 	}
-	_ = to.endOfHistory() // the changes come from a sound state
+	_ = builder.endOfHistory() // the changes come from a valid state
 }

@@ -9,15 +9,16 @@ import (
 
 // marksEvery is the distance, in versions, between the marks of a key.
 //
-// A key's life lasts from its creation to its deletion. Each step of the trail links to the previous change of the same
-// life. To shorten the walk along these links, every deletion and every marksEvery-th version is also a mark: an entry
-// in a tree by key and revision. A read of an old revision starts at the first mark above that revision, or else at the
-// current key. So it takes few steps, even if the key has a million changes.
+// Each entry of the history (a step, see trail.go) links to the previous version of its key, back to the key's
+// creation. To shorten the walk along these links, every deletion and every marksEvery-th version is also a mark: an
+// entry in a tree that is ordered by key and revision. A read of an old revision starts at the first mark above that
+// revision, or else at the current key. So it follows few links, even if the key has a million changes.
 const marksEvery = 32
 
 func (c *change) isMark() bool { return c.version%marksEvery == 0 }
 
-// previousVersion returns the change before c in the same life of its key, or nil if there is none or it was swept.
+// previousVersion returns the version before c. It returns nil if c created the key, or if compaction freed that
+// version.
 func (s *store) previousVersion(c *change) *change {
 	if c.version == 1 || !s.changes.has(c) {
 		return nil
@@ -25,7 +26,7 @@ func (s *store) previousVersion(c *change) *change {
 	return s.changes.at(c.place).old
 }
 
-// previousChange is like previousVersion, but continues into the key's earlier lives.
+// previousChange is like previousVersion, but continues past the key's creation, to the deletion before it.
 func (s *store) previousChange(c *change) *change {
 	if c.version == 1 {
 		return s.lastMark(c.key(), c.mod-1)
@@ -91,18 +92,18 @@ func (s *store) eachChange(f func(*change) bool) {
 	}
 	marks := trees.Of(s.marks).Iter()
 	defer marks.Release()
-	marked, going := marks.First(), true
+	marked, proceed := marks.First(), true
 	upTo := func(last string, all bool) {
-		for ; marked && going && (all || marks.Item().key() <= last); marked = marks.Next() {
+		for ; marked && proceed && (all || marks.Item().key() <= last); marked = marks.Next() {
 			if marks.Item().deleted() {
-				going = each(marks.Item().change)
+				proceed = each(marks.Item().change)
 			}
 		}
 	}
 	trees.Of(s.keys).Scan(func(p keyEntry) bool {
 		upTo(p.key(), false)
-		going = going && each(p.change)
-		return going
+		proceed = proceed && each(p.change)
+		return proceed
 	})
 	upTo("", true)
 }

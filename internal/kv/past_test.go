@@ -9,26 +9,26 @@ import (
 	"paxos/paxos"
 )
 
-// A failed transaction leaves nothing behind in a state from which another machine is restored, wherever in the trail
-// the transaction began.
+// A failed transaction leaves nothing behind in a state from which another machine is restored, at whichever position
+// of the history the transaction began.
 func TestRestoreAfterFailedTransaction(t *testing.T) {
-	const places = 520 // more than two pieces of the trail
+	const places = 520 // more than two of the pieces in which the history is stored (pieceSize)
 	d := newDriver(t)
-	d.must(putOne("b", "no number"))
+	d.mustApply(singlePut("b", "no number"))
 	var fails kv.Txn
 	for i := range 300 {
 		fails.Then = append(fails.Then, kv.Op{Put: &kv.Put{Key: fmt.Sprint("k", i)}})
 	}
 	fails.Then = append(fails.Then, kv.Op{Increment: &kv.Increment{Key: "b", By: 1}})
 	for i := range places {
-		d.must(putOne("a", fmt.Sprint(i)))
-		d.fails(kv.FailNotANumber, fails)
+		d.mustApply(singlePut("a", fmt.Sprint(i)))
+		d.wantFailure(kv.FailNotANumber, fails)
 		other := newDriver(t)
 		if err := other.m.Restore(d.m.Freeze()); err != nil {
 			t.Fatal(err)
 		}
 		other.next = d.next
-		other.must(putOne("c", "x"))
+		other.mustApply(singlePut("c", "x"))
 		checkRoundTrip(t, other.m)
 	}
 	checkRoundTrip(t, d.m)
@@ -38,10 +38,10 @@ func TestRestoreAfterFailedTransaction(t *testing.T) {
 // View and in a restored state.
 func TestRangeReadsEveryRevisionOfHotKey(t *testing.T) {
 	const rounds, other = 700, 7
-	dice := paxos.Dice(1)
+	random := paxos.Dice(1)
 	d := newDriver(t)
-	was := map[kv.Revision]string{} // the hot key's value, or "" if it did not exist
-	look := func(v *kv.View, from kv.Revision) {
+	valueAt := map[kv.Revision]string{} // the hot key's value, or "" if it did not exist
+	checkHistory := func(v *kv.View, from kv.Revision) {
 		t.Helper()
 		for revision := max(from, 1); revision <= v.Revision(); revision++ {
 			for _, span := range []kv.Span{{Key: "hot"}, kv.Prefix("h")} {
@@ -53,38 +53,39 @@ func TestRangeReadsEveryRevisionOfHotKey(t *testing.T) {
 				if len(res.KVs) > 0 {
 					got = res.KVs[0].Value
 				}
-				if got != was[revision] || len(res.KVs) > 1 {
-					t.Fatalf("%+v at revision %d is %q, and it was %q", span, revision, got, was[revision])
+				if got != valueAt[revision] || len(res.KVs) > 1 {
+					t.Fatalf("%+v at revision %d is %q, and it was %q", span, revision, got, valueAt[revision])
 				}
 			}
 		}
 	}
-	there := false
-	d.must(putOne("b", "no number"))
+	exists := false
+	d.mustApply(singlePut("b", "no number"))
 	for i := range rounds {
-		if dice.Below(5) == 0 {
-			d.fails(kv.FailNotANumber, kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "hot"}}, {Increment: &kv.Increment{Key: "b", By: 1}}}})
+		if random.Below(5) == 0 {
+			d.wantFailure(kv.FailNotANumber,
+				kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "hot"}}, {Increment: &kv.Increment{Key: "b", By: 1}}}})
 		}
 		switch {
-		case dice.Below(other) == 0:
-			d.must(putOne("a", "x"))
-			was[d.m.Revision()] = was[d.m.Revision()-1]
-		case there && dice.Below(150) == 0:
-			d.must(kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Span{Key: "hot"}}}}})
-			there = false
+		case random.Below(other) == 0:
+			d.mustApply(singlePut("a", "x"))
+			valueAt[d.m.Revision()] = valueAt[d.m.Revision()-1]
+		case exists && random.Below(150) == 0:
+			d.mustApply(kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Span{Key: "hot"}}}}})
+			exists = false
 		default:
-			there = true
-			d.must(putOne("hot", fmt.Sprint(i)))
-			was[d.m.Revision()] = fmt.Sprint(i)
+			exists = true
+			d.mustApply(singlePut("hot", fmt.Sprint(i)))
+			valueAt[d.m.Revision()] = fmt.Sprint(i)
 		}
 	}
-	look(d.m.View(), 1)
+	checkHistory(d.m.View(), 1)
 	old := d.m.View()
 	for _, below := range []kv.Revision{100, 101, 437, d.m.Revision() - 3} {
-		d.must(kv.Compact{Revision: below})
-		for range 4 { // each slot sweeps a part of the compacted history
-			d.must(kv.Txn{})
-			look(d.m.View(), below)
+		d.mustApply(kv.Compact{Revision: below})
+		for range 4 { // each slot frees a part of the compacted history
+			d.mustApply(kv.Txn{})
+			checkHistory(d.m.View(), below)
 			checkRoundTrip(t, d.m)
 		}
 		var b bytes.Buffer
@@ -95,7 +96,7 @@ func TestRangeReadsEveryRevisionOfHotKey(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		look(v, below)
+		checkHistory(v, below)
 	}
-	look(old, 1)
+	checkHistory(old, 1)
 }

@@ -49,7 +49,7 @@ func readPlain(body []byte, puts []plainPut) (p plainTxn, all []plainPut, ok boo
 	begin := len(puts)
 	defer func() {
 		if !ok {
-			clear(all[begin:]) // or they would keep the message's memory alive
+			clear(all[begin:]) // otherwise the puts would keep the message's memory alive
 			all = all[:begin]
 		}
 	}()
@@ -148,17 +148,17 @@ func (m *Machine) encodeResult(r Result) []byte {
 
 // operation is a parsed command: a plain command, a bundle, or any other.
 type operation struct {
-	plain plainTxn
-	parts []part // nil unless it is a bundle
-	other any    // nil if it is plain or a bundle
-	part  bool   // it is a part of a bundle
-	room  int    // how many bytes a conditional put in a bundle may read
-	who   Identity
-	body  []byte // without the user's identity
+	plain     plainTxn
+	parts     []part // nil unless it is a bundle
+	other     any    // nil if it is plain or a bundle
+	isPart    bool   // it is a part of a bundle
+	readLimit int    // how many bytes a conditional put in a bundle may read
+	identity  Identity
+	body      []byte // without the user's identity
 }
 
 func (m *Machine) readOperation(c *paxos.Command) (o operation, err error) {
-	o.who, o.body = withoutUser(c.Body)
+	o.identity, o.body = withoutUser(c.Body)
 	if isBundle(o.body) {
 		o.parts, err = m.readBundle(o.body)
 		return o, err

@@ -11,13 +11,13 @@ import (
 	"paxos/paxos"
 )
 
-// nearlyPlain draws a plain command, or one that differs from a plain command in one detail.
+// nearlyPlain returns a random plain command (see plainTxn), or a transaction that differs from one in a single detail.
 func (g *generator) nearlyPlain() (t kv.Txn, plain bool) {
-	put := &kv.Put{Key: g.one("a", "b", "values/00000000000000000001-000001", strings.Repeat("k", 200)),
-		Value: g.one("", "v", strings.Repeat("v", 20_000))}
+	put := &kv.Put{Key: g.pick("a", "b", "values/00000000000000000001-000001", strings.Repeat("k", 200)),
+		Value: g.pick("", "v", strings.Repeat("v", 20_000))}
 	read := &kv.Range{Span: kv.Span{Key: put.Key}, KeysOnly: true}
 	t = kv.Txn{Then: []kv.Op{{Put: put}, {Range: read}}}
-	switch g.dice.Below(32) {
+	switch g.random.Below(32) {
 	case 0:
 		t.Fences = []kv.Fence{{Lock: "l", Token: 1}}
 	case 1:
@@ -51,11 +51,11 @@ func (g *generator) nearlyPlain() (t kv.Txn, plain bool) {
 	case 15:
 		t.Then = append([]kv.Op{{Put: put}}, t.Then...)
 	default:
-		if g.chance(2) {
+		if g.oneIn(2) {
 			t.Then = t.Then[:1]
 		}
-		for len(t.Then) == 1 && g.chance(2) || len(t.Then) > 1 && t.Then[1].Put != nil && g.chance(3) {
-			another := kv.Put{Key: g.one("a", "b", "c", "d", "e"), Value: g.one("", "w")}
+		for len(t.Then) == 1 && g.oneIn(2) || len(t.Then) > 1 && t.Then[1].Put != nil && g.oneIn(3) {
+			another := kv.Put{Key: g.pick("a", "b", "c", "d", "e"), Value: g.pick("", "w")}
 			t.Then = append(t.Then, kv.Op{Put: &another})
 		}
 		return t, true
@@ -74,40 +74,40 @@ func generalBody(t kv.Txn) []byte {
 func TestPlainPathMatchesGeneralPath(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}
-		one, other, keyed := newTestbed(t), newTestbed(t), g.chance(2)
+		fast, general, keyed := newTestbed(t), newTestbed(t), g.oneIn(2)
 		for i := range paxos.Sequence(40) {
 			txn, plain := g.nearlyPlain()
 			body := kv.Encode(txn)
 			puts, read, ok := kv.Plain(body)
 			reads := txn.Then[len(txn.Then)-1].Range != nil
 			if ok != plain || ok && read != reads {
-				t.Fatalf("%s: plain is %v; it puts %+v", show(txn), ok, puts)
+				t.Fatalf("%s: plain is %v; it puts %+v", formatTxn(txn), ok, puts)
 			}
 			for i, put := range puts {
 				if *txn.Then[i].Put != put {
-					t.Fatalf("%s: it puts %+v", show(txn), puts)
+					t.Fatalf("%s: it puts %+v", formatTxn(txn), puts)
 				}
 			}
 			if _, _, ok := kv.Plain(generalBody(txn)); ok {
 				t.Fatal("generalBody returned a plain command")
 			}
 			c := paxos.Command{Session: 1, Sequence: i, Body: body}
-			if keyed && g.chance(4) {
-				c.Key = g.one("k", "l")
+			if keyed && g.oneIn(4) {
+				c.Key = g.pick("k", "l")
 			}
-			a := one.one(1, c)
+			a := fast.applyOne(1, c)
 			c.Body = generalBody(txn)
-			if b := other.one(1, c); !bytes.Equal(a.Result, b.Result) || a.Verdict != b.Verdict {
-				t.Fatalf("%s: %q one way and %q the other", show(txn), a.Result, b.Result)
+			if b := general.applyOne(1, c); !bytes.Equal(a.Result, b.Result) || a.Verdict != b.Verdict {
+				t.Fatalf("%s: %q one way and %q the other", formatTxn(txn), a.Result, b.Result)
 			}
 		}
-		one.m.ResetFreshBytes()
-		other.m.ResetFreshBytes()
+		fast.m.ResetFreshBytes()
+		general.m.ResetFreshBytes()
 		// An idempotency key is stored with the digest of its body, which differs between the two machines.
-		if !keyed && !bytes.Equal(one.state(), other.state()) {
-			t.Fatal("they hold other states")
+		if !keyed && !bytes.Equal(fast.encodedState(), general.encodedState()) {
+			t.Fatal("the machines have different states")
 		}
-		checkRoundTrip(t, one.m)
+		checkRoundTrip(t, fast.m)
 	})
 }
 
@@ -135,58 +135,59 @@ func TestPlainRefusesTruncatedOrOversizedBody(t *testing.T) {
 func TestViewIsImmutable(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}
-		one := newTestbed(t)
-		live := func(b *testbed, n int) {
+		original := newTestbed(t)
+		applyRandom := func(b *testbed, n int) {
 			for range n {
-				session := paxos.SessionID(1 + g.dice.Below(3))
-				c := paxos.Command{Session: session, Sequence: paxos.Sequence(g.dice.Below(2000)),
+				session := paxos.SessionID(1 + g.random.Below(3))
+				c := paxos.Command{Session: session, Sequence: paxos.Sequence(g.random.Below(2000)),
 					Body: kv.Encode(g.txn(1, b.m.Revision()))}
-				c.Confirmed = paxos.Sequence(g.dice.Below(20) / 19 * g.dice.Below(1200))
-				b.one(b.m.Time()+1, c)
+				c.Confirmed = paxos.Sequence(g.random.Below(20) / 19 * g.random.Below(1200))
+				b.applyOne(b.m.Time()+1, c)
 			}
 		}
-		live(one, 60)
-		view := one.m.View()
-		was := stateOf(t, one.m)
-		two := newTestbed(t)
-		if err := two.m.Restore(view); err != nil {
+		applyRandom(original, 60)
+		view := original.m.View()
+		was := encodeState(t, original.m)
+		restored := newTestbed(t)
+		if err := restored.m.Restore(view); err != nil {
 			t.Fatal(err)
 		}
-		live(one, 30)
-		now := one.state()
-		live(two, 30)
+		applyRandom(original, 30)
+		now := original.encodedState()
+		applyRandom(restored, 30)
 		var again bytes.Buffer
 		if _, err := view.WriteTo(&again); err != nil || !bytes.Equal(was, again.Bytes()) {
 			t.Fatal("a view has changed")
 		}
-		if !bytes.Equal(now, one.state()) {
+		if !bytes.Equal(now, original.encodedState()) {
 			t.Fatal("another machine's commands changed this one")
 		}
-		checkRoundTrip(t, one.m)
-		checkRoundTrip(t, two.m)
+		checkRoundTrip(t, original.m)
+		checkRoundTrip(t, restored.m)
 	})
 }
 
 func TestFailedTransactionLeavesSizesUnchanged(t *testing.T) {
 	b := newTestbed(t)
-	b.apply(1, put(1, 1, "a"), put(1, 2, "b"))
+	b.apply(1, appendCommand(1, 1, "a"), appendCommand(1, 2, "b"))
 	before := b.m.Sizes()
 	fails := kv.Op{Increment: &kv.Increment{Key: "x"}}
-	b.one(1, paxos.Command{Session: 1, Sequence: 3, Body: kv.Encode(putOne("x", "no number"))})
+	b.applyOne(1, paxos.Command{Session: 1, Sequence: 3, Body: kv.Encode(singlePut("x", "no number"))})
 	before.Keys++
 	for i, ops := range [][]kv.Op{
 		{{Delete: &kv.Delete{Span: kv.Prefix("values/")}}, fails},
 		{{Put: &kv.Put{Key: "values/00000000000000000009-000001"}}, fails},
 		{{Put: &kv.Put{Key: "values/00000000000000000001-000001"}}, fails},
 	} {
-		o := b.one(1, paxos.Command{Session: 1, Sequence: paxos.Sequence(4 + i), Confirmed: paxos.Sequence(4 + i), Body: kv.Encode(kv.Txn{Then: ops})})
+		o := b.applyOne(1, paxos.Command{Session: 1, Sequence: paxos.Sequence(4 + i), Confirmed: paxos.Sequence(4 + i),
+			Body: kv.Encode(kv.Txn{Then: ops})})
 		if res, err := kv.DecodeResult(o.Result); err != nil || res.Failure == nil || res.Failure.Code != kv.FailNotANumber {
 			t.Fatalf("%+v, %v", res, err)
 		}
 		if s := b.m.Sizes(); b.m.Count() != 2 || s.Keys != before.Keys || s.HistoryBytes != before.HistoryBytes {
 			t.Errorf("%d values, %+v, before %+v", b.m.Count(), s, before)
 		}
-		b.mustHold("1.0:a", "1.1:b")
+		b.wantValues("1.0:a", "1.1:b")
 		checkRoundTrip(t, b.m)
 	}
 }

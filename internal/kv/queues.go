@@ -28,14 +28,14 @@ func (q Queue) prefix(name string) string {
 func (v *View) Queue(q Queue, name string) []Place { return placesOf(name, v.queueKeys(q, name), nil) }
 
 // placesOf returns the places of the first keys of a queue.
-func placesOf(name string, keys []*change, later *Loads) []Place {
+func placesOf(name string, keys []*change, deferred *Loads) []Place {
 	if len(keys) == 0 {
 		return nil
 	}
 	places := make([]Place, len(keys))
 	for i, c := range keys {
 		places[i] = Place{Name: name, Key: c.key(), Token: c.create, Lease: c.lease, Ahead: i}
-		later.set(&places[i].Value, c)
+		deferred.set(&places[i].Value, c)
 	}
 	return places
 }
@@ -46,7 +46,7 @@ func (v *View) Place(q Queue, name string, token Revision) (places []Place) {
 	return v.readPlace(q, name, token, nil)
 }
 
-func (v *View) readPlace(q Queue, name string, token Revision, later *Loads) []Place {
+func (v *View) readPlace(q Queue, name string, token Revision, deferred *Loads) []Place {
 	visits := math.MaxInt
 	first := v.holder(q, name, &visits)
 	if first == nil {
@@ -54,9 +54,9 @@ func (v *View) readPlace(q Queue, name string, token Revision, later *Loads) []P
 	}
 	c, ahead := v.findPlace(q, name, token)
 	if ahead == 0 {
-		return placesOf(name, []*change{first}, later)
+		return placesOf(name, []*change{first}, deferred)
 	}
-	places := placesOf(name, []*change{first, c}, later)
+	places := placesOf(name, []*change{first, c}, deferred)
 	places[1].Ahead = ahead
 	return places
 }
@@ -84,6 +84,7 @@ func (v *View) KeyAhead(q Queue, name string, token Revision) string {
 	return ahead.key()
 }
 
+// placeOf returns the Place that the key c stands for.
 func placeOf(name string, c *change, ahead int) Place {
 	return Place{name, c.key(), c.create, c.lease, c.Value(), ahead}
 }
@@ -103,8 +104,8 @@ func byArrival(a, b *change) int {
 	return cmp.Or(cmp.Compare(a.create, b.create), cmp.Compare(a.key(), b.key()))
 }
 
-// ahead counts the places before place.
-func (s *store) ahead(q Queue, name string, place *change) (n int) {
+// countAhead counts the places before place.
+func (s *store) countAhead(q Queue, name string, place *change) (n int) {
 	s.each(Prefix(q.prefix(name)), func(c *change) bool {
 		if byArrival(c, place) < 0 {
 			n++
@@ -114,6 +115,8 @@ func (s *store) ahead(q Queue, name string, place *change) (n int) {
 	return n
 }
 
+// holder returns the first key of a queue, or nil. It subtracts the keys that it examines from *visits, and stops when
+// that becomes negative.
 func (s *store) holder(q Queue, name string, visits *int) (first *change) {
 	s.each(Prefix(q.prefix(name)), func(c *change) bool {
 		if first == nil || c.create < first.create {
@@ -149,7 +152,7 @@ func (v *View) acquire(a Acquire) Result {
 		c = newChange(key, a.Value, v.onDisk)
 		v.put(c, l.id)
 	} else {
-		ahead = v.ahead(a.Queue, a.Name, c)
+		ahead = v.countAhead(a.Queue, a.Name, c)
 	}
 	place := placeOf(a.Name, c, ahead)
 	return Result{Lease: l.info(), Place: &place}
@@ -158,7 +161,7 @@ func (v *View) acquire(a Acquire) Result {
 // firstStrayKey returns the first key in a queue that is not named after its lease, or nil.
 func (s *store) firstStrayKey(prefix string) (first *change) {
 	s.each(Prefix(prefix), func(c *change) bool {
-		if !ofLease(c, prefix) && (first == nil || byArrival(c, first) < 0) {
+		if !isNamedAfterLease(c, prefix) && (first == nil || byArrival(c, first) < 0) {
 			first = c
 		}
 		return true
@@ -166,8 +169,8 @@ func (s *store) firstStrayKey(prefix string) (first *change) {
 	return first
 }
 
-// ofLease reports whether a key equals queueKey of its lease. It does not allocate.
-func ofLease(c *change, prefix string) bool {
+// isNamedAfterLease reports whether a key equals queueKey of its lease. It does not allocate.
+func isNamedAfterLease(c *change, prefix string) bool {
 	var id [8]byte
 	var digits [2 * len(id)]byte
 	binary.BigEndian.PutUint64(id[:], uint64(c.lease))
@@ -179,16 +182,16 @@ func queueKey(prefix string, id LeaseID) string { return fmt.Sprintf("%s%016x", 
 
 // findPlace returns the place with a token, or nil, and the number of places before it.
 func (s *store) findPlace(q Queue, name string, token Revision) (c *change, ahead int) {
-	s.each(Prefix(q.prefix(name)), func(one *change) bool {
-		if one.create == token {
-			c = one
+	s.each(Prefix(q.prefix(name)), func(candidate *change) bool {
+		if candidate.create == token {
+			c = candidate
 		}
 		return c == nil
 	})
 	if c == nil {
 		return nil, 0
 	}
-	return c, s.ahead(q, name, c)
+	return c, s.countAhead(q, name, c)
 }
 
 func (v *View) release(r Release) Result {

@@ -24,36 +24,36 @@ func (v *View) Get(key string) (kv KeyValue, ok bool) {
 // requested revision.
 func (v *View) Range(r Range) (RangeResult, *Failure) { return v.readRange(r, nil) }
 
-func (v *View) readRange(r Range, later *Loads) (RangeResult, *Failure) {
+func (v *View) readRange(r Range, deferred *Loads) (RangeResult, *Failure) {
 	if r.Revision == v.revision {
 		r.Revision = 0 // the same keys, found without their history
 	}
-	left := newBudget(unlimited, unlimited, false)
-	left.later = later
-	return v.read(r, &left)
+	remaining := newBudget(unlimited, unlimited, false)
+	remaining.deferred = deferred
+	return v.read(r, &remaining)
 }
 
 // read executes a Range. It charges the budget for the keys that it visits and the bytes that it returns.
-func (s *store) read(r Range, left *budget) (RangeResult, *Failure) {
+func (s *store) read(r Range, remaining *budget) (RangeResult, *Failure) {
 	if fail := s.checkRevision(r.Revision); fail != nil {
 		return RangeResult{}, fail
 	}
-	if s.gaps.isForeign(&r) {
+	if s.gaps.isImportedRevision(&r) {
 		return RangeResult{}, failure(FailCompacted, "revision %d is from before these keys were imported", r.Revision)
 	}
-	if left.flat && r.Revision == s.revision && s.sub == 0 {
+	if remaining.flat && r.Revision == s.revision && s.sub == 0 {
 		r.Revision = 0
 	}
 	res := RangeResult{Revision: s.revision}
 	var fail *Failure
-	var unloaded []*change // of res.KVs; no value is read from disk until all are known to fit
-	give := func(c *change) bool {
+	var unloaded []*change // the changes of res.KVs; no value is read from disk until all are known to fit
+	collect := func(c *change) bool {
 		if r.CountOnly || r.Limit > 0 && len(res.KVs) == r.Limit {
 			res.More = !r.CountOnly
 			return false
 		}
 		kv := c.withoutValue()
-		switch fail = left.take(c.roomWith(!r.KeysOnly)); {
+		switch fail = remaining.charge(c.resultBytesWith(!r.KeysOnly)); {
 		case r.KeysOnly, r.Sort.By == SortByValue:
 		case s.onDisk:
 			unloaded = append(unloaded, c)
@@ -66,30 +66,30 @@ func (s *store) read(r Range, left *budget) (RangeResult, *Failure) {
 	switch {
 	case r.Selects():
 		var list []sortedChange
-		list, res.Count = s.selected(&r, left)
-		for i := 0; i < len(list) && give(list[i].change); i++ {
+		list, res.Count = s.selectKeys(&r, remaining)
+		for i := 0; i < len(list) && collect(list[i].change); i++ {
 			if !r.KeysOnly && r.Sort.By == SortByValue {
 				res.KVs[i].Value = list[i].value
 			}
 		}
 	case r.NoCount:
-		s.walk(&r, left, give)
+		s.walk(&r, remaining, collect)
 	case r.Revision != 0: // an old revision can only be counted by visiting all its keys
-		s.walk(&r, left, func(c *change) bool {
+		s.walk(&r, remaining, func(c *change) bool {
 			res.Count++
-			return give(c) || fail == nil
+			return collect(c) || fail == nil
 		})
 	default:
-		for _, piece := range r.Span.pieces(left.flat, &spanPieces{}) {
+		for _, piece := range r.Span.pieces(remaining.flat, &spanPieces{}) {
 			res.Count += s.count(piece)
 		}
-		s.walk(&r, left, give)
+		s.walk(&r, remaining, collect)
 	}
-	if fail = cmp.Or(fail, left.checkWork()); fail != nil {
+	if fail = cmp.Or(fail, remaining.checkWork()); fail != nil {
 		return RangeResult{}, fail
 	}
 	for i, c := range unloaded {
-		left.later.set(&res.KVs[i].Value, c)
+		remaining.deferred.set(&res.KVs[i].Value, c)
 	}
 	if r.NoCount {
 		res.Count = 0
@@ -98,21 +98,21 @@ func (s *store) read(r Range, left *budget) (RangeResult, *Failure) {
 }
 
 // walk visits the keys of a range in order, until visit returns false or the budget is used up.
-func (s *store) walk(r *Range, left *budget, visit func(*change) bool) {
-	going := true
-	for _, piece := range r.Span.pieces(left.flat, &spanPieces{}) {
+func (s *store) walk(r *Range, remaining *budget, visit func(*change) bool) {
+	proceed := true
+	for _, piece := range r.Span.pieces(remaining.flat, &spanPieces{}) {
 		switch {
-		case !going || left.visits < 0:
+		case !proceed || remaining.visits < 0:
 		case r.Revision != 0:
-			s.eachAt(piece, r.Revision, &left.visits, func(c *change) bool {
-				going = visit(c)
-				return going
+			s.eachAt(piece, r.Revision, &remaining.visits, func(c *change) bool {
+				proceed = visit(c)
+				return proceed
 			})
 		default:
 			s.each(piece, func(c *change) bool {
-				left.visits--
-				going = left.visits >= 0 && visit(c)
-				return going
+				remaining.visits--
+				proceed = remaining.visits >= 0 && visit(c)
+				return proceed
 			})
 		}
 	}
@@ -128,15 +128,15 @@ func (s *store) checkRevision(revision Revision) *Failure {
 	return nil
 }
 
-// room estimates the bytes that a key takes in a result.
-func (kv *KeyValue) room() int { return len(kv.Key) + len(kv.Value) + 32 }
+// resultBytes estimates the bytes that a key takes in a result.
+func (kv *KeyValue) resultBytes() int { return len(kv.Key) + len(kv.Value) + 32 }
 
-func (c *change) room() int { return c.Len() + 32 }
+func (c *change) resultBytes() int { return c.Len() + 32 }
 
-// roomWith is room, with or without the value.
-func (c *change) roomWith(value bool) int {
+// resultBytesWith is like resultBytes, but counts the value only if value is true.
+func (c *change) resultBytesWith(value bool) int {
 	if value {
-		return c.room()
+		return c.resultBytes()
 	}
-	return c.room() - int(c.valueSize)
+	return c.resultBytes() - int(c.valueSize)
 }

@@ -23,12 +23,12 @@ func (s *store) eachEntry(span Span, f func(keyEntry) bool) {
 	trees.Of(s.keys).Ascend(keyPivot(span.Key), func(p keyEntry) bool { return (endless || p.before(end)) && f(p) })
 }
 
-// manyKeys is the number of keys from which a deletion spends a few extra searches to work in bulk.
-const manyKeys = 1024
+// bulkThreshold is the number of keys from which a deletion spends a few extra searches to work in bulk.
+const bulkThreshold = 1024
 
-// appendEntry appends a key of span to list. When the list reaches manyKeys, it grows once to hold the whole span.
+// appendEntry appends a key of span to list. When the list reaches bulkThreshold, it grows once to hold the whole span.
 func (s *store) appendEntry(list []keyEntry, p keyEntry, span Span) []keyEntry {
-	if len(list) == manyKeys {
+	if len(list) == bulkThreshold {
 		list = slices.Grow(list, s.count(span)-len(list))
 	}
 	return append(list, p)
@@ -38,13 +38,13 @@ func (s *store) appendEntry(list []keyEntry, p keyEntry, span Span) []keyEntry {
 func (s *store) remove(old *change) { s.removeAll([]keyEntry{keyEntryOf(old)}) }
 
 // removeAll deletes existing keys. They must be sorted and distinct.
-func (s *store) removeAll(gone []keyEntry) {
-	if len(gone) == 0 {
+func (s *store) removeAll(entries []keyEntry) {
+	if len(entries) == 0 {
 		return
 	}
-	s.values -= countValues(gone)
-	s.deleteEntries(gone)
-	taken, atEnd := s.takeMarks(gone[0], len(gone))
+	s.values -= countValues(entries)
+	s.deleteEntries(entries)
+	removed, atEnd := s.takeMarks(entries[0], len(entries))
 	var hint btree.PathHint
 	mark := func(p markEntry) {
 		if atEnd {
@@ -53,12 +53,12 @@ func (s *store) removeAll(gone []keyEntry) {
 			trees.Of(s.marks).SetHint(p, &hint)
 		}
 	}
-	for some := range slices.Chunk(gone, pieceSize) {
-		s.retireAll(some)
-		deletions := make([]change, len(some)) // compaction drops them together
-		for i, p := range some {
-			// The deletion shares the old change's text. That holds no extra memory, because its step keeps the old
-			// change.
+	for chunk := range slices.Chunk(entries, pieceSize) {
+		s.moveAllToHistory(chunk)
+		deletions := make([]change, len(chunk)) // one allocation, because compaction frees them together
+		for i, p := range chunk {
+			// The deletion shares the old change's text. That holds no extra memory, because the history keeps the old
+			// change as long as the deletion.
 			c, old := &deletions[i], p.change
 			c.text, c.keySize, c.mod = old.text, old.keySize, s.revision+1
 			s.addStep(c, old)
@@ -68,46 +68,47 @@ func (s *store) removeAll(gone []keyEntry) {
 			mark(markEntry{p.inlineKey, c.mod, c})
 		}
 	}
-	for _, p := range taken {
+	for _, p := range removed {
 		trees.Of(s.marks).Set(p)
 	}
 }
 
-// takeMarks prepares the tree of marks for the deletion of n keys from first on. If the tree has few marks from first
-// on, it removes and returns them, and atEnd is true. The caller can then append the new marks without a search, and
-// must put the removed ones back.
-func (s *store) takeMarks(first keyEntry, n int) (taken []markEntry, atEnd bool) {
-	if n < manyKeys {
+// takeMarks prepares the tree of marks (the index of old changes, see past.go) for the deletion of n keys from first
+// on. If the tree has few marks from first on, takeMarks removes and returns them, and atEnd is true. The caller can
+// then append the new marks without a search, and must put the removed ones back.
+func (s *store) takeMarks(first keyEntry, n int) (removed []markEntry, atEnd bool) {
+	if n < bulkThreshold {
 		return nil, false
 	}
-	most := n / 8
+	limit := n / 8
 	trees.Of(s.marks).Ascend(markEntry{inlineKey: first.inlineKey, change: first.change}, func(p markEntry) bool {
-		taken = append(taken, p)
-		return len(taken) <= most
+		removed = append(removed, p)
+		return len(removed) <= limit
 	})
-	if len(taken) > most {
+	if len(removed) > limit {
 		return nil, false
 	}
-	for _, p := range taken {
+	for _, p := range removed {
 		trees.Of(s.marks).Delete(p)
 	}
-	return taken, true
+	return removed, true
 }
 
-// retireAll accounts for the keys' changes and their deletions as history, and detaches the keys from their leases.
-func (s *store) retireAll(gone []keyEntry) {
+// moveAllToHistory accounts for the keys' changes and their deletions as history, and detaches the keys from their
+// leases.
+func (s *store) moveAllToHistory(entries []keyEntry) {
 	leased := false
-	for _, p := range gone { // a short loop lets the processor overlap its cache misses
+	for _, p := range entries { // a short loop lets the processor overlap its cache misses
 		s.keyUsage.remove(p.change, s.onDisk)
 		s.oldUsage.add(p.change, s.onDisk)
 		s.oldUsage.add(&change{keySize: p.keySize}, s.onDisk)
 		leased = leased || p.lease != 0
 	}
-	s.old += 2 * len(gone)
+	s.oldChanges += 2 * len(entries)
 	if !leased {
 		return
 	}
-	for _, p := range gone {
+	for _, p := range entries {
 		if p.lease != 0 {
 			s.detach(p.lease, p.key())
 		}
@@ -128,13 +129,13 @@ func countValues(list []keyEntry) (n int) {
 }
 
 // deleteEntries removes keys from the tree of keys. If they are many and adjacent, it drops whole subtrees.
-func (s *store) deleteEntries(gone []keyEntry) {
-	first, last := gone[0], gone[len(gone)-1]
-	if len(gone) >= manyKeys && s.rank(last.key())-s.rank(first.key()) == len(gone)-1 {
+func (s *store) deleteEntries(entries []keyEntry) {
+	first, last := entries[0], entries[len(entries)-1]
+	if len(entries) >= bulkThreshold && s.rank(last.key())-s.rank(first.key()) == len(entries)-1 {
 		trees.Of(s.keys).DeleteRange(first, last, &btree.DeleteRangeOptions{NoReturn: true, MaxInclusive: true})
 		return
 	}
-	for _, p := range gone {
+	for _, p := range entries {
 		trees.Of(s.keys).Delete(p)
 	}
 }

@@ -12,34 +12,35 @@ import (
 	"paxos/internal/kv"
 )
 
-// A large deletion adds its marks in bulk if few marks exist (see takeMarks). Snapshots, reads of old revisions and
-// compaction must not show a difference.
+// A large deletion adds its marks (the index of old changes, see past.go) in bulk if few marks exist (see takeMarks).
+// Snapshots, reads of old revisions and compaction must not show a difference.
 func TestRangeDeleteLeavesSameHistoryAsSingleDeletes(t *testing.T) {
 	const keys = 1300
 	checkBriefly(t, func(t *rapid.T) {
-		r := &removal{t: t, whole: newTestbed(t).m, one: newTestbed(t).m}
+		r := &deletionPair{t: t, bulk: newTestbed(t).m, single: newTestbed(t).m}
 		number := func(low, high int, label string) int { return rapid.IntRange(low, high).Draw(t, label) }
 		r.put(0, keys, 1)
-		for range 33 { // so that some puts are marks too
+		for range 33 { // every 32nd version of a key is a mark too
 			r.put(keys/2, keys/2+5, 1)
 		}
 		for range number(1, 3, "rounds") {
 			for range number(0, 20, "old deletions") {
-				key := removalKey(number(0, keys-1, "key"))
+				key := deletionKey(number(0, keys-1, "key"))
 				r.remove(kv.Span{Key: key})
 			}
-			frozen := r.whole.View()
-			before := written(t, frozen)
-			r.remove(kv.Span{Key: removalKey(3 * number(0, 20, "from")), End: removalKey(3*number(keys/3-40, keys/3-1, "to") + 1)})
-			if !bytes.Equal(before, written(t, frozen)) {
+			frozen := r.bulk.View()
+			before := encodeView(t, frozen)
+			r.remove(kv.Span{Key: deletionKey(3 * number(0, 20, "from")),
+				End: deletionKey(3*number(keys/3-40, keys/3-1, "to") + 1)})
+			if !bytes.Equal(before, encodeView(t, frozen)) {
 				t.Fatal("a deletion changed a state that was frozen before")
 			}
 			r.compare()
 			r.put(0, keys, number(1, 3, "step"))
 		}
-		c := kv.Compact{Revision: kv.Revision(number(2, int(r.whole.Revision()), "compacted"))}
+		c := kv.Compact{Revision: kv.Revision(number(2, int(r.bulk.Revision()), "compacted"))}
 		r.apply(c, c)
-		for r.whole.Sweeping() {
+		for r.bulk.Sweeping() {
 			r.put(0, 1, 1)
 		}
 		r.compare()
@@ -47,23 +48,23 @@ func TestRangeDeleteLeavesSameHistoryAsSingleDeletes(t *testing.T) {
 }
 
 // compare checks that both machines have the same history.
-func (r *removal) compare() {
+func (r *deletionPair) compare() {
 	r.t.Helper()
-	r.whole.ResetFreshBytes()
-	r.one.ResetFreshBytes()
-	if !bytes.Equal(r.whole.EncodedHistory(), r.one.EncodedHistory()) {
+	r.bulk.ResetFreshBytes()
+	r.single.ResetFreshBytes()
+	if !bytes.Equal(r.bulk.EncodedHistory(), r.single.EncodedHistory()) {
 		r.t.Fatal("the states differ")
 	}
-	again, err := kv.Read(bytes.NewReader(written(r.t, r.whole.View()))) // Read computes the sizes from scratch
-	if err != nil || again.Sizes() != r.whole.Sizes() {
-		r.t.Fatalf("the state counts %+v, its snapshot %+v: %v", r.whole.Sizes(), again.Sizes(), err)
+	again, err := kv.Read(bytes.NewReader(encodeView(r.t, r.bulk.View()))) // Read computes the sizes from scratch
+	if err != nil || again.Sizes() != r.bulk.Sizes() {
+		r.t.Fatalf("the state counts %+v, its snapshot %+v: %v", r.bulk.Sizes(), again.Sizes(), err)
 	}
-	last := r.whole.Revision()
-	for revision := max(1, r.whole.Compacted()); revision <= last; revision += 1 + last/3 {
+	last := r.bulk.Revision()
+	for revision := max(1, r.bulk.Compacted()); revision <= last; revision += 1 + last/3 {
 		span := kv.Range{Span: kv.Prefix(""), Revision: revision}
-		whole, fail := r.whole.Range(span)
-		one, failed := r.one.Range(span)
-		if fail != nil || failed != nil || !reflect.DeepEqual(one, whole) {
+		bulk, fail := r.bulk.Range(span)
+		single, failed := r.single.Range(span)
+		if fail != nil || failed != nil || !reflect.DeepEqual(single, bulk) {
 			r.t.Fatalf("revision %d has other keys: %v, %v", revision, fail, failed)
 		}
 	}

@@ -13,7 +13,8 @@ func TestLeaseCanBeRenewedUntilExpireIsApplied(t *testing.T) {
 	b := newTestbed(t)
 	do := func(time paxos.LogTime, sequence paxos.Sequence, command any) kv.Result {
 		t.Helper()
-		res, err := kv.DecodeResult(b.one(time, paxos.Command{Session: 1, Sequence: sequence, Body: kv.Encode(command)}).Result)
+		res, err := kv.DecodeResult(b.applyOne(time,
+			paxos.Command{Session: 1, Sequence: sequence, Body: kv.Encode(command)}).Result)
 		if err != nil || res.Failure != nil {
 			t.Fatalf("%+v: %v %v", command, err, res.Failure)
 		}
@@ -31,11 +32,11 @@ func TestLeaseCanBeRenewedUntilExpireIsApplied(t *testing.T) {
 		b.apply(late+2*ttl, paxos.Command{Body: kv.Encode(kv.Expire{ID: 7, Renewal: l.Renewal, Due: l.Due})})
 	}
 	end(first)
-	if _, there := b.m.Get("held"); !there {
-		t.Error("the end that was proposed before the renewal took its key")
+	if _, exists := b.m.Get("held"); !exists {
+		t.Error("an Expire from before the renewal deleted the key")
 	}
 	end(*renewed)
-	if _, there := b.m.Get("held"); there {
-		t.Error("it does not end")
+	if _, exists := b.m.Get("held"); exists {
+		t.Error("an Expire after the renewal did not delete the key")
 	}
 }

@@ -13,16 +13,16 @@ import (
 	"paxos/paxos"
 )
 
-// readMark checks the first bytes of an encoded state, and returns the number of its format.
-func readMark(mark []byte) (byte, error) {
-	form, ok := bytes.CutPrefix(mark, []byte(snapshotMark))
+// readMagic checks the first bytes of an encoded state, and returns the number of its format.
+func readMagic(mark []byte) (byte, error) {
+	format, ok := bytes.CutPrefix(mark, []byte(snapshotMagic))
 	switch {
-	case ok && form[0] > onDiskForm:
-		return 0, &paxos.NewerError{What: fmt.Sprintf("a state of form %d", form[0])}
-	case !ok || form[0] < firstForm:
+	case ok && format[0] > onDiskFormat:
+		return 0, &paxos.NewerError{What: fmt.Sprintf("a state of form %d", format[0])}
+	case !ok || format[0] < firstFormat:
 		return 0, fmt.Errorf("%w: not a state: it begins with %q", ErrFormat, mark)
 	}
-	return form[0], nil
+	return format[0], nil
 }
 
 // Read is the inverse of WriteTo, and consumes all of r. It is strict: WriteTo reproduces any accepted input byte for
@@ -48,13 +48,13 @@ func read(r io.Reader, readChanges func(*loader, *rsm.RecordReader) error) (*Vie
 	return v.View, nil
 }
 
-// beginLoading reads the mark and the header. The header's bytes are valid until the next record is read.
+// beginLoading reads the magic bytes and the header. The header's bytes are valid until the next record is read.
 func beginLoading(in *rsm.RecordReader) (_ *loader, header []byte, _ error) {
-	mark := make([]byte, markBytes)
-	if err := in.ReadFull(mark); err != nil {
+	magic := make([]byte, magicBytes)
+	if err := in.ReadFull(magic); err != nil {
 		return nil, nil, err
 	}
-	form, err := readMark(mark)
+	format, err := readMagic(magic)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -62,8 +62,8 @@ func beginLoading(in *rsm.RecordReader) (_ *loader, header []byte, _ error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	v, whole := &loader{View: new(newView())}, *r
-	return v, whole.Rest(), cmp.Or(v.readHeader(r, form), r.End(ErrFormat))
+	v, start := &loader{View: new(newView())}, *r
+	return v, start.Rest(), cmp.Or(v.readHeader(r, format), r.End(ErrFormat))
 }
 
 // readEnd reads all that follows the changes.
@@ -80,8 +80,8 @@ func (v *loader) readEnd(in *rsm.RecordReader) error {
 	return in.End()
 }
 
-// ReadHeader reads only the beginning of a state or of a root. The result has no keys, leases or users, but it has the
-// slot, the revision, the members and the eras.
+// ReadHeader reads only the beginning of a state or of a root (see WriteRoot). The result has no keys, leases or users,
+// but it has the slot, the revision, the members and the eras.
 func ReadHeader(r io.Reader) (*View, error) {
 	v, _, err := beginLoading(rsm.NewRecordReader(r))
 	if err != nil {
@@ -102,16 +102,16 @@ func ReadState(r io.Reader) (paxos.State, error) {
 // loader builds a View from the records of an encoded state, and validates them.
 type loader struct {
 	*View
-	before    *change      // the last change that was read
-	steps     []loadedStep // the future trail, in the order of keys
+	previous  *change      // the last change that was read
+	steps     []loadedStep // the history (trail.go), in the order of keys until it is sorted
 	lastSwept Revision
 	header    rsm.Header
-	holeFlag  int // changeHole if such changes may come, and otherwise 0
+	holeFlag  int // changeHole if changes without their value are accepted, and otherwise 0
 	// How many records of each kind there are.
 	leaseRecords, changeRecords, roleRecords, userRecords int
 }
 
-// loadedStep repeats the order of its change, so that sorting millions of steps need not wait for memory.
+// loadedStep is a step with a copy of its sort key, so that sorting millions of steps avoids cache misses.
 type loadedStep struct {
 	mod Revision
 	sub uint32
@@ -125,13 +125,13 @@ func (a loadedStep) compare(b loadedStep) int {
 	return cmp.Compare(a.sub, b.sub)
 }
 
-func (v *loader) readHeader(r *codec.Reader, form byte) error {
+func (v *loader) readHeader(r *codec.Reader, format byte) error {
 	h := &v.header
-	if h.Version = paxos.FirstVersion; form > firstForm {
+	if h.Version = paxos.FirstVersion; format > firstFormat {
 		if h.Version = paxos.Number(r.Uint("version of the cluster")); h.Version > paxos.Reads {
 			return &paxos.NewerError{What: "the state", Version: h.Version}
 		}
-		v.onDisk = form == onDiskForm
+		v.onDisk = format == onDiskFormat
 		if h.Version <= paxos.FirstVersion || v.onDisk && h.Version < paxos.PacksVersion {
 			r.Fail("a version that does not match the format")
 		}
@@ -146,7 +146,7 @@ func (v *loader) readHeader(r *codec.Reader, form byte) error {
 	for _, count := range []*int{&v.leaseRecords, &v.changeRecords, &h.Sessions, &h.Notes, &h.Keys} {
 		*count = r.Int("count")
 	}
-	if form > firstForm {
+	if format > firstFormat {
 		h.ReadLists(r)
 	}
 	v.log.SetHeader(h, r)
@@ -174,9 +174,9 @@ func (v *loader) readLease(r *codec.Reader) {
 	v.setLease(l)
 }
 
-// decodeChange decodes the change that follows v.before.
+// decodeChange decodes the change that follows v.previous.
 func (v *loader) decodeChange(r *codec.Reader) (_ *change, flags byte) {
-	before := v.before
+	before := v.previous
 	flags = r.Enum(changeDeleted|changeSameKey|changeSwept|v.holeFlag, "change flags")
 	same, swept := flags&changeSameKey != 0, flags&changeSwept != 0
 	var key, value []byte
@@ -213,23 +213,25 @@ func (v *loader) readChange(r *codec.Reader) {
 	if flags&changeDeleted == 0 && c.deleted() {
 		r.Fail("a change that contradicts itself")
 	}
-	v.takeChange(r, c, flags&changeSwept != 0, flags&changeSameKey != 0)
+	v.checkAndAdd(r, c, flags&changeSwept != 0, flags&changeSameKey != 0)
 }
 
 // continuesKey reports whether c has the key of the last change.
-func (v *loader) continuesKey(c *change) bool { return v.before != nil && v.before.key() == c.key() }
+func (v *loader) continuesKey(c *change) bool {
+	return v.previous != nil && v.previous.key() == c.key()
+}
 
-// takeChange checks the next change, and adds it. A swept change is not in the trail. same reports whether the previous
-// change has the same key.
-func (v *loader) takeChange(r *codec.Reader, c *change, swept, same bool) {
-	before := v.before
+// checkAndAdd checks the next change, and adds it. swept means that the change is compacted, and kept only because
+// reads still need it. same means that the previous change has the same key.
+func (v *loader) checkAndAdd(r *codec.Reader, c *change, swept, same bool) {
+	before := v.previous
 	if same && (before == nil || before.mod >= c.mod) || !same && before != nil && before.key() >= c.key() {
 		r.Fail("changes are not in order")
 	}
 	if c.mod > v.revision || !c.isConsistent() {
 		r.Fail("a change that contradicts itself")
 	}
-	if same && !r.Failed() && !before.leadsTo(c) {
+	if same && !r.Failed() && !before.mayPrecede(c) {
 		r.Fail("a change that contradicts the one before it")
 	}
 	if swept && (c.deleted() || same || c.mod >= v.compacted) {
@@ -246,8 +248,8 @@ func (c *change) isConsistent() bool {
 	return c.mod >= 2 && (c.deleted() || c.create != 0 && c.create <= c.mod && c.version-1 <= uint64(c.mod-c.create))
 }
 
-// leadsTo reports whether next can follow c in the history of a key.
-func (c *change) leadsTo(next *change) bool {
+// mayPrecede reports whether next can follow c in the history of a key.
+func (c *change) mayPrecede(next *change) bool {
 	if c.deleted() {
 		return next.version == 1
 	}
@@ -259,18 +261,18 @@ func (v *loader) addChange(r *codec.Reader, c *change, swept, same bool) {
 	if !same {
 		v.endOfKey(r)
 	} else {
-		if v.addToHistory(v.before); c.deleted() {
-			c.text = v.before.text // a deletion shares the previous change's key; see change.heap
+		if v.addToHistory(v.previous); c.deleted() {
+			c.text = v.previous.text // a deletion shares the previous change's key; see change.heapBytes
 		}
 		if c.version != 1 {
-			old = v.before
+			old = v.previous
 		}
 	}
-	v.before = c
+	v.previous = c
 	if swept {
 		v.lastSwept = max(v.lastSwept, c.mod)
 	} else {
-		if n := len(v.steps); n == cap(v.steps) { // the count in the header may be false, so it only bounds the room
+		if n := len(v.steps); n == cap(v.steps) { // the header's count may be false, so it only bounds the growth
 			v.steps = slices.Grow(v.steps, min(7*n+64, v.changeRecords-n))
 		}
 		v.steps = append(v.steps, loadedStep{c.mod, c.sub, step{c, old}})
@@ -279,7 +281,7 @@ func (v *loader) addChange(r *codec.Reader, c *change, swept, same bool) {
 
 // endOfKey makes the last change that was read the current state of its key.
 func (v *loader) endOfKey(r *codec.Reader) {
-	c := v.before
+	c := v.previous
 	if c == nil {
 		return
 	}
@@ -304,6 +306,7 @@ func (s *store) addKey(c *change) {
 	}
 }
 
+// endOfHistory finishes the last key, sorts the changes by revision, and builds the trail from them.
 func (v *loader) endOfHistory() error {
 	r := &codec.Reader{}
 	v.endOfKey(r)

@@ -11,10 +11,11 @@ type rights struct{ read, write []Span }
 
 // rightsOf merges permissions.
 func rightsOf(permissions []Permission) rights {
-	return rights{merged(permissions, MayRead), merged(permissions, MayWrite)}
+	return rights{mergeSpans(permissions, MayRead), mergeSpans(permissions, MayWrite)}
 }
 
-func merged(permissions []Permission, access Access) (list []Span) {
+// mergeSpans returns the spans of the permissions that allow an access, sorted, and joined where they overlap or touch.
+func mergeSpans(permissions []Permission, access Access) (list []Span) {
 	for _, p := range permissions {
 		if p.Access&access != 0 {
 			if p.End == "" {
@@ -30,21 +31,22 @@ func merged(permissions []Permission, access Access) (list []Span) {
 		switch {
 		case last < 0 || out[last].End != "\x00" && s.Key > out[last].End:
 			out = append(out, s)
-		case !reaches(out[last].End, s.End):
+		case !endsAtOrAfter(out[last].End, s.End):
 			out[last].End = s.End
 		}
 	}
 	return slices.Clip(out)
 }
 
-// reaches reports whether the end of one span is at or beyond the end of another. "\x00" is the end of all keys.
-func reaches(end, other string) bool {
+// endsAtOrAfter reports whether the end of one span is at or beyond the end of another. "\x00" is the end of all keys.
+func endsAtOrAfter(end, other string) bool {
 	return end == "\x00" || other != "\x00" && other <= end
 }
 
 // spanContaining returns the span in list that contains key.
 func spanContaining(list []Span, key string) (s Span, found bool) {
-	at, found := slices.BinarySearchFunc(list, key, func(one Span, key string) int { return cmp.Compare(one.Key, key) })
+	at, found := slices.BinarySearchFunc(list, key,
+		func(span Span, key string) int { return cmp.Compare(span.Key, key) })
 	if !found {
 		at--
 	}
@@ -61,18 +63,19 @@ func (c caller) furthestEnd(access Access, key string) (end string, found bool) 
 		if access == MayWrite {
 			list = r.write
 		}
-		if one, has := spanContaining(list, key); has && (!found || !reaches(end, one.End)) {
-			end, found = one.End, true
+		if span, has := spanContaining(list, key); has && (!found || !endsAtOrAfter(end, span.End)) {
+			end, found = span.End, true
 		}
 	}
 	return end, found
 }
 
-// holds reports whether the roles together allow an access to all keys of a span.
-func (c caller) holds(access Access, s Span) bool {
+// hasAccess reports whether the roles together allow an access to all keys of a span. An annotation (annotations.go)
+// needs the rights to the key that it describes, except for the kinds Owner and Public.
+func (c caller) hasAccess(access Access, s Span) bool {
 	switch a, subjects, ok := subjectsOf(s); {
 	case !ok:
-	case a == Owner && c.owners:
+	case a == Owner && c.ownersEnforced:
 		return s.End == "" && strings.HasPrefix(subjects.Key, c.name+"/") && (access == MayRead || c.flat)
 	case a != Public:
 		s = subjects
@@ -81,7 +84,7 @@ func (c caller) holds(access Access, s Span) bool {
 	}
 	for at := s.Key; ; {
 		end, found := c.furthestEnd(access, at)
-		if !found || s.End == "" || reaches(end, s.End) {
+		if !found || s.End == "" || endsAtOrAfter(end, s.End) {
 			return found
 		}
 		at = end
@@ -100,8 +103,9 @@ func (c caller) mayUseLease(v *View, id LeaseID) *Failure {
 		}
 		var allowed bool
 		if _, _, is := AnnotationOf(key); is {
-			at, allowed = key+"\x00", c.holds(MayWrite, Span{Key: key})
-		} else if at, allowed = c.furthestEnd(MayWrite, key); key < annotationPrefix && reaches(at, annotationPrefix) {
+			at, allowed = key+"\x00", c.hasAccess(MayWrite, Span{Key: key})
+		} else if at, allowed = c.furthestEnd(MayWrite, key); key < annotationPrefix &&
+			endsAtOrAfter(at, annotationPrefix) {
 			at = annotationPrefix // annotations have the rights of the keys that they describe
 		}
 		if !allowed { // the message must not reveal the key
@@ -111,10 +115,10 @@ func (c caller) mayUseLease(v *View, id LeaseID) *Failure {
 	return nil
 }
 
-// may returns nil if the caller may access a span, and otherwise the failure.
-func (c caller) may(access Access, s Span) *Failure {
-	if c.roles == nil || (access&MayRead == 0 || c.holds(MayRead, s)) &&
-		(access&MayWrite == 0 || c.holds(MayWrite, s)) {
+// checkAccess returns nil if the caller may access a span, and otherwise the failure.
+func (c caller) checkAccess(access Access, s Span) *Failure {
+	if c.roles == nil || (access&MayRead == 0 || c.hasAccess(MayRead, s)) &&
+		(access&MayWrite == 0 || c.hasAccess(MayWrite, s)) {
 		return nil
 	}
 	if s == everything {

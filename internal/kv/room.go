@@ -10,9 +10,9 @@ import (
 type Room struct {
 	Used    int
 	History int          // the part of Used that compaction can free
-	Most    int          // the learner that has stated this limit
-	Learner paxos.NodeID // the flag that sets this limit
-	Flag    string       // that sets it
+	Most    int          // the limit; 0 if there is none
+	Learner paxos.NodeID // the learner that has stated the limit
+	Flag    string       // the flag that sets the limit
 }
 
 // Exceeded is like Limit.Exceeded.
@@ -21,7 +21,7 @@ func (r Room) Exceeded(wasFull bool) bool { return Limit{Bytes: r.Most}.Exceeded
 // MemoryRoom compares the state with Limit.Bytes.
 func (v *View) MemoryRoom() Room {
 	l := v.Limit()
-	return Room{v.charged(), v.historyHeap(), l.Bytes, l.Learner, "--state-limit-bytes"}
+	return Room{v.chargedBytes(), v.historyHeap(), l.Bytes, l.Learner, "--state-limit-bytes"}
 }
 
 // DiskRoom compares the state with Limit.DiskBytes. It counts one copy of each kept change, so all learners agree.
@@ -48,8 +48,8 @@ func (v *View) TightestRoom() Room {
 	return memory
 }
 
-// Values are worth moving to disk from moveBytes on, or from half of the state's limit. Those below minMeanValue
-// would free little more memory than their locations take.
+// Values are worth moving to disk from moveBytes on, or from half of the state's limit. If their mean size is below
+// minMeanValue, the move would free little more memory than their locations take.
 const (
 	moveBytes    = 256 << 20
 	minMeanValue = 128
@@ -58,7 +58,7 @@ const (
 // ShouldMoveValues reports whether MoveValues would take effect, and free much memory.
 func (v *View) ShouldMoveValues() bool {
 	values, limit := v.keyUsage.values+v.oldUsage.values, v.Limit().Bytes
-	if v.onDisk || v.Version() < paxos.PacksVersion || values < minMeanValue*(trees.Of(v.keys).Len()+v.old) {
+	if v.onDisk || v.Version() < paxos.PacksVersion || values < minMeanValue*(trees.Of(v.keys).Len()+v.oldChanges) {
 		return false
 	}
 	if v.compacts() {
@@ -73,12 +73,13 @@ func (m *Machine) updateFull() {
 	m.full = m.staysFull(m.MemoryRoom) || diskIsFull
 }
 
-// staysFull frees history while a room is over its limit, and reports whether it is still full. It sweeps first, so
-// that compacted history never causes a refusal. If the learners allow it, it then compacts more history.
+// staysFull frees history while the usage is over its limit, and reports whether the state is still full. It first
+// sweeps (frees) the history that is already compacted, so that this never causes a refusal. If the learners allow it,
+// it then compacts more history.
 func (m *Machine) staysFull(room func() Room) bool {
 	r := room()
 	for ; r.Exceeded(m.full) && m.sweeping(); r = room() {
-		m.sweep(sweepAtOnce)
+		m.sweep(sweepBatch)
 	}
 	if !r.Exceeded(m.full) {
 		return false
@@ -86,13 +87,13 @@ func (m *Machine) staysFull(room func() Room) bool {
 	if r.Used -= r.History; r.Exceeded(m.full) || !m.compacts() {
 		return true
 	}
-	// The learners' chores compact earlier, but a burst of writes can outrun them.
+	// The learners' maintenance commands (chores.go) compact earlier, but a burst of writes can outrun them.
 	for r = room(); r.Used > r.Most && r.History > recentHistory && m.compacted < m.revision; r = room() {
 		for m.compacted = m.gaps.next(m.compacted); m.sweeping(); {
-			m.sweep(sweepAtOnce)
+			m.sweep(sweepBatch)
 		}
 	}
-	// The history of the last revision stays until the next write, which may use the overshoot.
+	// The history of the last revision stays until the next write, which may exceed the limit by overshoot bytes.
 	return m.overshoots(r)
 }
 

@@ -8,8 +8,8 @@ import (
 	"paxos/internal/rsm"
 )
 
-// WriteRoot is like WriteTo, but leaves the changes out. One record takes their place, with the revision and the
-// position at which the trail begins.
+// WriteRoot writes the root of a snapshot whose changes are stored separately, in packs. It is like WriteTo, but leaves
+// the changes out. One record takes their place, with the revision and the position at which the history begins.
 func (v *View) WriteRoot(w io.Writer) (int64, error) {
 	return v.write(w, func(out *rsm.RecordWriter) error {
 		first := &change{mod: v.revision + 1}
@@ -29,7 +29,7 @@ func ReadRoot(r io.Reader, next func() *Change) (*View, error) {
 			first := loadedStep{mod: Revision(r.Uint("first revision")), sub: r.Uint32("first position")}
 			c, left := next(), v.changeRecords
 			for ; c != nil && left > 0 && !r.Failed(); c, left = next(), left-1 {
-				v.takeChange(r, c, loadedStep{mod: c.mod, sub: c.sub}.compare(first) < 0, v.continuesKey(c))
+				v.checkAndAdd(r, c, loadedStep{mod: c.mod, sub: c.sub}.compare(first) < 0, v.continuesKey(c))
 			}
 			if c != nil || left > 0 {
 				r.Fail(fmt.Sprintf("the packs do not have the %d changes that the root counts", v.changeRecords))
@@ -44,7 +44,7 @@ func ReadMoving(r io.Reader, move func(*Change) error) (*View, error) {
 	return read(r, func(v *loader, in *rsm.RecordReader) (err error) {
 		for i := 0; i < v.changeRecords && err == nil; i++ {
 			if err = in.Each(1, v.readChange); err == nil && v.onDisk {
-				err = move(v.before)
+				err = move(v.previous)
 			}
 		}
 		return err

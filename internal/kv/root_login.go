@@ -31,7 +31,8 @@ func readKeepRootLogin(r *codec.Reader) userCommand {
 	return nil
 }
 
-// change accepts a command while Root is locked out already: the command is not the cause then.
+// change applies the wrapped command. It does not fail if Root was locked out before, because the command is then not
+// the cause.
 func (c keepRootLogin) change(u *Users) *Failure {
 	before := u.rootIsLockedOut()
 	if fail := c.userCommand.change(u); fail != nil || before || !u.rootIsLockedOut() {
@@ -44,8 +45,8 @@ func (c keepRootLogin) change(u *Users) *Failure {
 // rootIsLockedOut reports whether users are enabled, and no user with the role Root has a password.
 func (u *Users) rootIsLockedOut() bool {
 	lockedOut := u.enabled
-	trees.MapOf(u.users).Scan(func(_ string, one *user) bool {
-		lockedOut = lockedOut && (one.hash == "" || !one.isRoot())
+	trees.MapOf(u.users).Scan(func(_ string, account *user) bool {
+		lockedOut = lockedOut && (account.hash == "" || !account.isRoot())
 		return lockedOut
 	})
 	return lockedOut

@@ -11,7 +11,7 @@ import (
 // SortTarget is what keys are sorted by.
 type SortTarget uint8
 
-// The sort targets. Numbers are in logs on disks: never reuse one.
+// The sort targets. The numbers are stored in logs on disk: never reuse one.
 const (
 	SortByKey SortTarget = iota
 	SortByVersion
@@ -40,7 +40,7 @@ func (f *Filter) passes(c *change) bool {
 		c.create >= f.MinCreate && (f.MaxCreate == 0 || c.create <= f.MaxCreate)
 }
 
-// sortedChange is a change with its value, if that decides the order. So each value is loaded once.
+// sortedChange is a change with its value, if the range is sorted by value. So each value is loaded only once.
 type sortedChange struct {
 	*change
 	value string
@@ -63,15 +63,15 @@ func (s Sort) compare(a, b sortedChange) int {
 	return strings.Compare(a.key(), b.key())
 }
 
-// selected returns the keys of a range that pass its Filter, in the order of its Sort. count includes the other keys.
-func (s *store) selected(r *Range, left *budget) (list []sortedChange, count int) {
-	s.walk(r, left, func(c *change) bool {
+// selectKeys returns the keys of a range that pass its Filter, in the order of its Sort. count includes the other keys.
+func (s *store) selectKeys(r *Range, remaining *budget) (list []sortedChange, count int) {
+	s.walk(r, remaining, func(c *change) bool {
 		if count++; r.Filter.passes(c) {
 			list = append(list, sortedChange{change: c})
 		}
 		return true
 	})
-	if r.CountOnly || r.Sort.By == SortByValue && !s.loadForSorting(list, left) {
+	if r.CountOnly || r.Sort.By == SortByValue && !s.loadForSorting(list, remaining) {
 		return nil, count
 	}
 	slices.SortFunc(list, func(a, b sortedChange) int {
@@ -84,18 +84,18 @@ func (s *store) selected(r *Range, left *budget) (list []sortedChange, count int
 }
 
 // loadForSorting loads all values of a list, or none if they exceed the budget. It reports whether it loaded them.
-func (s *store) loadForSorting(list []sortedChange, left *budget) bool {
+func (s *store) loadForSorting(list []sortedChange, remaining *budget) bool {
 	bytes := 0
 	for _, c := range list {
-		if bytes += int(c.valueSize); !s.mayLoad(c.change, left) {
+		if bytes += int(c.valueSize); !s.mayLoad(c.change, remaining) {
 			return false
 		}
 	}
-	if !left.later.mayHold(bytes) {
+	if !remaining.deferred.mayHold(bytes) {
 		return false
 	}
-	if left.later != nil {
-		left.later.sorted += bytes
+	if remaining.deferred != nil {
+		remaining.deferred.sorted += bytes
 	}
 	for i := range list {
 		list[i].value = list[i].Value()

@@ -26,7 +26,7 @@ const (
 	maxSkipBytes = 16 << 10
 )
 
-// gap records a Skip: no change has a revision above from and up to to.
+// gap records a Skip: the revisions above from, up to and including to, have no changes.
 type gap struct {
 	from, to Revision
 	spans    []Span
@@ -60,8 +60,9 @@ func (s *store) WatchableFrom(span Span) Revision {
 
 func (s Span) overlaps(other Span) bool { return s.has(other.Key) || other.has(s.Key) }
 
-// isForeign reports whether a read names a revision that only the source of an import can have issued.
-func (list gaps) isForeign(r *Range) bool {
+// isImportedRevision reports whether a read asks for a skipped revision, which only the source of an import can have
+// issued.
+func (list gaps) isImportedRevision(r *Range) bool {
 	return slices.ContainsFunc(list, func(g gap) bool {
 		return g.from < r.Revision && r.Revision < g.to && slices.ContainsFunc(g.spans, r.Span.overlaps)
 	})
@@ -86,7 +87,7 @@ func (list gaps) countUsed(first, last Revision) uint64 {
 	return uint64(n)
 }
 
-// goBack returns the revision that lies n used revisions before last. So many must have been used.
+// goBack returns the revision that lies n used revisions before last. At least n revisions must have been used.
 func (list gaps) goBack(last Revision, n uint64) Revision {
 	for _, g := range slices.Backward(list) {
 		after := uint64(last - g.to)
@@ -115,7 +116,7 @@ func (s *store) dropCompactedGaps() {
 	}
 }
 
-// append appends nothing for an empty list.
+// append appends the encoded list to b, or nothing if the list is empty.
 func (list gaps) append(b []byte) []byte {
 	if len(list) == 0 {
 		return b

@@ -9,38 +9,39 @@ import (
 	"paxos/paxos"
 )
 
-// The binary form of a state is a mark, followed by records (see rsm.RecordWriter). It omits whatever can be computed.
+// The binary form of a state is magic bytes, followed by records (see rsm.RecordWriter). It omits what can be computed.
 //
 //	| "kv" | form | header | leases… | changes… | the table of package rsm | roles… | users… |
 //
-// The header counts the other records. A cluster of the first version writes form 3, which has no roles and no users.
-// Later versions write form 4, whose header begins with the version and the users' settings, and ends with the members.
-// From paxos.LimitVersion on, the learners' limits may follow the members, and from paxos.UndoVersion on, the
-// gaps of Skip. Form 5 has the records of form 4, and says that MoveValues was applied.
+// The header counts the other records. The third byte, form, is the number of the format. A cluster of the first
+// version writes form 3, which has no roles and no users. Later versions write form 4, whose header begins with the
+// version and the users' settings, and ends with the members. From paxos.LimitVersion on, the learners' limits may
+// follow the members, and from paxos.UndoVersion on, the gaps of Skip. Form 5 has the records of form 4, and says that
+// MoveValues was applied.
 const (
-	snapshotMark = "kv"
-	markBytes    = len(snapshotMark) + 1
-	firstForm    = 3
-	usualForm    = 4
-	onDiskForm   = 5
-	maxBuffered  = 64 << 10 // bytes
+	snapshotMagic = "kv"
+	magicBytes    = len(snapshotMagic) + 1
+	firstFormat   = 3
+	usualFormat   = 4
+	onDiskFormat  = 5
+	maxBuffered   = 64 << 10 // bytes
 )
 
-func (v *View) form() byte {
+func (v *View) format() byte {
 	if v.Version() == paxos.FirstVersion {
-		return firstForm
+		return firstFormat
 	}
 	if v.onDisk {
-		return onDiskForm
+		return onDiskFormat
 	}
-	return usualForm
+	return usualFormat
 }
 
 // The flags in the first byte of a change's record.
 const (
 	changeDeleted = 1 << iota
 	changeSameKey // the key is that of the previous change
-	changeSwept   // the change has left the trail, but reads still need it
+	changeSwept   // the change is compacted, but reads still need it
 	changeHole    // the size and the hash of the value take its place; only WriteWithHoles writes this
 )
 
@@ -50,13 +51,14 @@ func (v *View) WriteTo(w io.Writer) (int64, error) {
 	return v.write(w, func(out *rsm.RecordWriter) error { return v.writeHistory(out, false) })
 }
 
-// WriteWithHoles is like WriteTo, but goes on past the values that cannot be repaired. Only ReadSpilling reads that.
+// WriteWithHoles is like WriteTo, but writes a hole (size and hash) for each value that cannot be repaired. Only
+// ReadSpilling can read the output.
 func (v *View) WriteWithHoles(w io.Writer) (int64, error) {
 	return v.write(w, func(out *rsm.RecordWriter) error { return v.writeHistory(out, true) })
 }
 
 func (v *View) write(w io.Writer, writeChanges func(*rsm.RecordWriter) error) (int64, error) {
-	out := rsm.NewRecordWriter(w, snapshotMark+string(v.form()))
+	out := rsm.NewRecordWriter(w, snapshotMagic+string(v.format()))
 	out.Write(v.appendHeader(out.Buffer()))
 	trees.Of(v.leases).Scan(func(l *lease) bool {
 		b := codec.PutUint(codec.PutUint(codec.PutUint(codec.PutID(out.Buffer(), l.id), l.ttl), l.due), l.renewal)
@@ -67,7 +69,7 @@ func (v *View) write(w io.Writer, writeChanges func(*rsm.RecordWriter) error) (i
 		return written, err
 	}
 	v.log.WriteTable(out)
-	if v.form() > firstForm {
+	if v.format() > firstFormat {
 		v.users.write(out)
 	}
 	return out.Flush()
@@ -75,14 +77,14 @@ func (v *View) write(w io.Writer, writeChanges func(*rsm.RecordWriter) error) (i
 
 func (v *View) appendHeader(b []byte) []byte {
 	h := v.log.Header()
-	if v.form() > firstForm {
+	if v.format() > firstFormat {
 		b = v.users.putHead(codec.PutUint(b, h.Version))
 	}
 	for _, n := range []uint64{uint64(h.Applied), uint64(h.Time), uint64(h.Horizons[0]), uint64(h.Horizons[1]),
 		uint64(v.revision), uint64(v.compacted), uint64(v.lastLease), h.FreshBytes} {
 		b = codec.PutUint(b, n)
 	}
-	leases, changes := trees.Of(v.leases).Len(), trees.Of(v.keys).Len()+v.old
+	leases, changes := trees.Of(v.leases).Len(), trees.Of(v.keys).Len()+v.oldChanges
 	for _, n := range []int{len(v.limits), leases, changes, h.Sessions, h.Notes, h.Keys} {
 		b = codec.PutUint(b, n)
 	}

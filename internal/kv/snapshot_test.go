@@ -18,19 +18,20 @@ import (
 	"paxos/paxos"
 )
 
-// anything draws a command of any kind, in any session.
-func (g *generator) anything(m *kv.Machine) paxos.Command {
-	c := paxos.Command{Session: paxos.SessionID(1 + g.dice.Below(3)), Sequence: paxos.Sequence(1 + g.dice.Below(400)),
-		Admitted: m.Applied(), Key: g.one("", "", "k1", "k2", "k3", "call-1", "call-2")}
-	lease := kv.LeaseID(g.dice.Below(4))
-	queue, name := kv.Queue(g.dice.Below(2)), g.one("q", "r")
-	token := m.Revision() - kv.Revision(min(g.dice.Below(10), int(m.Revision())))
-	if places := m.Queue(queue, name); len(places) > 0 && g.chance(2) {
+// anyCommand draws a command of any kind, in any session.
+func (g *generator) anyCommand(m *kv.Machine) paxos.Command {
+	c := paxos.Command{Session: paxos.SessionID(1 + g.random.Below(3)),
+		Sequence: paxos.Sequence(1 + g.random.Below(400)),
+		Admitted: m.Applied(), Key: g.pick("", "", "k1", "k2", "k3", "call-1", "call-2")}
+	lease := kv.LeaseID(g.random.Below(4))
+	queue, name := kv.Queue(g.random.Below(2)), g.pick("q", "r")
+	token := m.Revision() - kv.Revision(min(g.random.Below(10), int(m.Revision())))
+	if places := m.Queue(queue, name); len(places) > 0 && g.oneIn(2) {
 		token = places[0].Token
 	}
-	switch g.dice.Below(14) {
+	switch g.random.Below(14) {
 	case 0:
-		c.Body = kv.Encode(kv.Grant{ID: lease, TTL: paxos.LogTime(500 + g.dice.Below(5*hour))})
+		c.Body = kv.Encode(kv.Grant{ID: lease, TTL: paxos.LogTime(500 + g.random.Below(5*hour))})
 	case 1:
 		c.Body = kv.Encode(kv.KeepAlive{ID: lease})
 	case 2:
@@ -50,15 +51,15 @@ func (g *generator) anything(m *kv.Machine) paxos.Command {
 	case 10:
 		c.Body = kv.Encode(kv.Open{})
 	case 11:
-		c.Body = kv.Burn(paxos.CommandName{Session: paxos.SessionID(1 + g.dice.Below(4)),
-			Sequence: paxos.Sequence(1 + g.dice.Below(400))})
+		c.Body = kv.Burn(paxos.CommandName{Session: paxos.SessionID(1 + g.random.Below(4)),
+			Sequence: paxos.Sequence(1 + g.random.Below(400))})
 	case 12:
-		c.Body = kv.BurnKey(g.one("k1", "k4", "call-1", "call-3"))
+		c.Body = kv.BurnKey(g.pick("k1", "k4", "call-1", "call-3"))
 	default:
 		c.Body = kv.Encode(g.txn(1, m.Revision()))
 	}
-	if chores := m.Chores(m.Time()+hour, kv.History{Revisions: 20, Bytes: 4000}); len(chores) > 0 && g.chance(4) {
-		c.Session, c.Key, c.Body = 0, "", chores[g.dice.Below(len(chores))]
+	if chores := m.Chores(m.Time()+hour, kv.History{Revisions: 20, Bytes: 4000}); len(chores) > 0 && g.oneIn(4) {
+		c.Session, c.Key, c.Body = 0, "", chores[g.random.Below(len(chores))]
 	}
 	return c
 }
@@ -67,9 +68,9 @@ func TestRestoredMachineBehavesLikeOriginal(t *testing.T) {
 	checkBriefly(t, func(t *rapid.T) {
 		g := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}
 		options := kv.Options{SnapshotBytes: 3000, SnapshotSlots: 20}
-		one, other := newTestbed(t, options), newTestbed(t, options)
-		results, sessions := 100+g.dice.Below(2)*900, 3+g.dice.Below(2)
-		for _, b := range []*testbed{one, other} {
+		original, restored := newTestbed(t, options), newTestbed(t, options)
+		results, sessions := 100+g.random.Below(2)*900, 3+g.random.Below(2)
+		for _, b := range []*testbed{original, restored} {
 			b.m.LimitKeys(2, 1, 1<<20)
 			b.m.LimitSessions(results, sessions)
 		}
@@ -77,42 +78,42 @@ func TestRestoredMachineBehavesLikeOriginal(t *testing.T) {
 		var written [][]byte
 		time, due := paxos.LogTime(0), 0
 		for range 150 {
-			if g.chance(6) {
-				time += paxos.LogTime(g.dice.Below(4 * hour))
+			if g.oneIn(6) {
+				time += paxos.LogTime(g.random.Below(4 * hour))
 			}
 			var commands []paxos.Command
-			for range g.dice.Below(4) {
-				commands = append(commands, g.anything(one.m))
+			for range g.random.Below(4) {
+				commands = append(commands, g.anyCommand(original.m))
 			}
-			a, b := one.apply(time, commands...), other.apply(time, commands...)
+			a, b := original.apply(time, commands...), restored.apply(time, commands...)
 			if diff := cmp.Diff(a, b); diff != "" {
 				t.Fatal(diff)
 			}
-			if one.m.SnapshotDue() != other.m.SnapshotDue() {
+			if original.m.SnapshotDue() != restored.m.SnapshotDue() {
 				t.Fatal("they take snapshots at different slots")
-			} else if one.m.SnapshotDue() {
+			} else if original.m.SnapshotDue() {
 				due++
 			}
-			switch g.dice.Below(20) {
+			switch g.random.Below(20) {
 			case 0:
-				views, written = append(views, one.m.View()), append(written, one.state())
+				views, written = append(views, original.m.View()), append(written, original.encodedState())
 			case 1:
-				v, err := kv.Read(bytes.NewReader(one.state()))
+				v, err := kv.Read(bytes.NewReader(original.encodedState()))
 				if err != nil {
 					t.Fatal(err)
 				}
-				if err := other.m.Restore(v); err != nil {
+				if err := restored.m.Restore(v); err != nil {
 					t.Fatal(err)
 				}
 			case 2:
-				if err := other.m.Restore(one.m.Freeze()); err != nil {
+				if err := restored.m.Restore(original.m.Freeze()); err != nil {
 					t.Fatal(err)
 				}
 			case 3:
-				checkRoundTrip(t, one.m)
+				checkRoundTrip(t, original.m)
 			}
 		}
-		if !bytes.Equal(one.state(), other.state()) {
+		if !bytes.Equal(original.encodedState(), restored.encodedState()) {
 			t.Fatal("equal logs gave states that are not equal")
 		}
 		for i, v := range views {
@@ -127,13 +128,15 @@ func TestRestoredMachineBehavesLikeOriginal(t *testing.T) {
 	})
 }
 
-// filled returns a machine with a history that is partly compacted, and not yet swept.
-func filled(t rapid.TB) *testbed {
+// newFilledTestbed returns a testbed with keys, leases, a lock, and a history that is partly compacted but not yet
+// freed.
+func newFilledTestbed(t rapid.TB) *testbed {
 	b := newTestbed(t)
 	sequence := paxos.Sequence(0)
 	do := func(time paxos.LogTime, command any) {
 		sequence++
-		b.one(time, paxos.Command{Session: 1, Sequence: sequence, Confirmed: sequence - min(sequence, 5), Body: kv.Encode(command)})
+		b.applyOne(time, paxos.Command{Session: 1, Sequence: sequence, Confirmed: sequence - min(sequence, 5),
+			Body: kv.Encode(command)})
 	}
 	do(1, kv.Grant{ID: 9, TTL: hour})
 	do(1, kv.Acquire{Queue: kv.Locks, Name: "l", TTL: hour, Value: "me"})
@@ -141,17 +144,18 @@ func filled(t rapid.TB) *testbed {
 		do(2, kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: fmt.Sprint("k", i%5), Value: fmt.Sprint(i), Lease: kv.LeaseID(i % 2 * 9)}}}})
 	}
 	do(3, kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Span{Key: "k1"}}}}})
-	b.apply(3, keyed(put(2, 1, "a value"), "key"), paxos.Command{Session: 2, Sequence: 2, Body: kv.BurnKey("burnt")})
+	b.apply(3, withKey(appendCommand(2, 1, "a value"), "key"),
+		paxos.Command{Session: 2, Sequence: 2, Body: kv.BurnKey("burnt")})
 	do(4, kv.Compact{Revision: 600})
 	return b
 }
 
 func TestSnapshotRoundTripDuringCompaction(t *testing.T) {
-	b := filled(t)
+	b := newFilledTestbed(t)
 	full := b.m.History()
 	for range 6 {
 		checkRoundTrip(t, b.m)
-		v, err := kv.Read(bytes.NewReader(b.state()))
+		v, err := kv.Read(bytes.NewReader(b.encodedState()))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -159,7 +163,7 @@ func TestSnapshotRoundTripDuringCompaction(t *testing.T) {
 		if err := again.m.Restore(v); err != nil {
 			t.Fatal(err)
 		}
-		for _, r := range []kv.Revision{600, 601, 650} { // what can be read does not depend on what is swept
+		for _, r := range []kv.Revision{600, 601, 650} { // reads do not depend on how much history is freed
 			for _, m := range []*kv.Machine{b.m, again.m} {
 				if res, fail := m.Range(kv.Range{Span: kv.Prefix("k"), Revision: r}); fail != nil || res.Count != 5 {
 					t.Fatalf("%+v, %v", res, fail)
@@ -171,7 +175,7 @@ func TestSnapshotRoundTripDuringCompaction(t *testing.T) {
 		}
 		b.apply(5)
 		again.apply(5)
-		if !bytes.Equal(b.state(), again.state()) {
+		if !bytes.Equal(b.encodedState(), again.encodedState()) {
 			t.Fatal("the original and the restored machine swept differently")
 		}
 	}
@@ -181,8 +185,8 @@ func TestSnapshotRoundTripDuringCompaction(t *testing.T) {
 }
 
 func TestViewIsReadableDuringApply(t *testing.T) {
-	b := filled(t)
-	want := b.state()
+	b := newFilledTestbed(t)
+	want := b.encodedState()
 	var all sync.WaitGroup
 	for range 2 {
 		v := b.m.View()
@@ -204,7 +208,8 @@ func TestViewIsReadableDuringApply(t *testing.T) {
 		})
 	}
 	for i := range 2000 {
-		b.one(10, paxos.Command{Session: 2, Sequence: paxos.Sequence(2 + i), Confirmed: paxos.Sequence(i), Admitted: b.m.Applied(), Key: fmt.Sprint(i),
+		b.applyOne(10, paxos.Command{Session: 2, Sequence: paxos.Sequence(2 + i), Confirmed: paxos.Sequence(i),
+			Admitted: b.m.Applied(), Key: fmt.Sprint(i),
 			Body: kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: fmt.Sprint("k", i%9), Value: "x"}}, {Delete: &kv.Delete{Span: kv.Span{Key: "m"}}}}})})
 	}
 	all.Wait()
@@ -213,8 +218,8 @@ func TestViewIsReadableDuringApply(t *testing.T) {
 // Several machines may be restored from one View at the same time. The View must not change, and the race detector must
 // find nothing.
 func TestRestoreFromOneViewConcurrently(t *testing.T) {
-	b := filled(t)
-	v, want := b.m.View(), b.state()
+	b := newFilledTestbed(t)
+	v, want := b.m.View(), b.encodedState()
 	var all sync.WaitGroup
 	for range 4 {
 		all.Go(func() {
@@ -231,7 +236,7 @@ func TestRestoreFromOneViewConcurrently(t *testing.T) {
 		})
 	}
 	all.Wait()
-	if !bytes.Equal(b.state(), want) {
+	if !bytes.Equal(b.encodedState(), want) {
 		t.Error("the view has changed")
 	}
 	var got bytes.Buffer
@@ -241,22 +246,22 @@ func TestRestoreFromOneViewConcurrently(t *testing.T) {
 }
 
 func TestReadRefusesMalformedState(t *testing.T) {
-	whole := filled(t).state()
-	for n := range whole[:1000] {
-		if _, err := kv.Read(bytes.NewReader(whole[:n])); !errors.Is(err, kv.ErrFormat) {
+	encoded := newFilledTestbed(t).encodedState()
+	for n := range encoded[:1000] {
+		if _, err := kv.Read(bytes.NewReader(encoded[:n])); !errors.Is(err, kv.ErrFormat) {
 			t.Fatalf("the first %d bytes: %v", n, err)
 		}
 	}
 	for name, b := range map[string][]byte{
-		"a byte too many": append(bytes.Clone(whole), 0), "another version": append([]byte("kv\x02"), whole[3:]...),
-		"cut short": whole[:len(whole)-1],
+		"a byte too many": append(bytes.Clone(encoded), 0), "another version": append([]byte("kv\x02"), encoded[3:]...),
+		"cut short": encoded[:len(encoded)-1],
 	} {
 		if _, err := kv.Read(bytes.NewReader(b)); !errors.Is(err, kv.ErrFormat) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	for i := 0; i < len(whole); i += 1 + i/500 {
-		bad := bytes.Clone(whole)
+	for i := 0; i < len(encoded); i += 1 + i/500 {
+		bad := bytes.Clone(encoded)
 		bad[i] ^= byte(1 + i%255)
 		v, err := kv.Read(bytes.NewReader(bad))
 		if err != nil {
@@ -270,31 +275,34 @@ func TestReadRefusesMalformedState(t *testing.T) {
 }
 
 func TestReadAndWriteToReturnIOErrors(t *testing.T) {
-	b, broken := filled(t), errors.New("the cable")
-	if _, err := kv.Read(io.MultiReader(bytes.NewReader(b.state()[:100]), iotest.ErrReader(broken))); !errors.Is(err, broken) {
+	b, broken := newFilledTestbed(t), errors.New("I/O error")
+	if _, err := kv.Read(io.MultiReader(bytes.NewReader(b.encodedState()[:100]),
+		iotest.ErrReader(broken))); !errors.Is(err, broken) {
 		t.Error(err)
 	}
-	if _, err := kv.Read(io.MultiReader(bytes.NewReader(b.state()), iotest.ErrReader(broken))); !errors.Is(err, broken) {
+	if _, err := kv.Read(io.MultiReader(bytes.NewReader(b.encodedState()), iotest.ErrReader(broken))); !errors.Is(err,
+		broken) {
 		t.Error(err)
 	}
-	if v, err := kv.Read(iotest.OneByteReader(bytes.NewReader(b.state()))); err != nil || v.Applied() != b.m.Applied() {
+	if v, err := kv.Read(iotest.OneByteReader(bytes.NewReader(b.encodedState()))); err != nil ||
+		v.Applied() != b.m.Applied() {
 		t.Error(err)
 	}
-	if n, err := b.m.View().WriteTo(full{broken}); !errors.Is(err, broken) || n != 7 {
+	if n, err := b.m.View().WriteTo(failingWriter{broken}); !errors.Is(err, broken) || n != 7 {
 		t.Error(n, err)
 	}
 }
 
-// full is a writer that fails after seven bytes.
-type full struct{ err error }
+// failingWriter is a writer that fails after seven bytes.
+type failingWriter struct{ err error }
 
-func (f full) Write([]byte) (int, error) { return 7, f.err }
+func (f failingWriter) Write([]byte) (int, error) { return 7, f.err }
 
 func TestReadAllocatesLittleForFalseLength(t *testing.T) {
-	lie := append([]byte("kv\x03"), 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f)
+	falseLength := append([]byte("kv\x03"), 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	if _, err := kv.Read(bytes.NewReader(lie)); !errors.Is(err, kv.ErrFormat) {
+	if _, err := kv.Read(bytes.NewReader(falseLength)); !errors.Is(err, kv.ErrFormat) {
 		t.Error(err)
 	}
 	runtime.ReadMemStats(&after)
@@ -308,7 +316,7 @@ func TestSnapshotIsDueAfterSlotsOrBytes(t *testing.T) {
 		b := newTestbed(t, o)
 		got := ""
 		for i := range 15 {
-			b.one(1, put(1, paxos.Sequence(i+1), strings.Repeat("v", 1000))) // 1,068 bytes
+			b.applyOne(1, appendCommand(1, paxos.Sequence(i+1), strings.Repeat("v", 1000))) // 1,068 bytes
 			got += map[bool]string{true: "!", false: "."}[b.m.SnapshotDue()]
 		}
 		if want := "....!....!....!"; got != want {
@@ -323,7 +331,7 @@ func TestSnapshotSlotsAlignDespiteDifferentOptions(t *testing.T) {
 	b := newTestbed(t, kv.Options{SnapshotSlots: 50, SnapshotBytes: 4 * 1068})
 	both := func(i int) (bool, bool) {
 		for _, bed := range []*testbed{a, b} {
-			bed.one(1, put(1, paxos.Sequence(i), strings.Repeat("v", 1000)))
+			bed.applyOne(1, appendCommand(1, paxos.Sequence(i), strings.Repeat("v", 1000)))
 		}
 		return a.m.SnapshotDue(), b.m.SnapshotDue()
 	}
@@ -347,9 +355,9 @@ func TestSnapshotOfLargeStateIsDueLater(t *testing.T) {
 	value := strings.Repeat("v", 1000)
 	fresh, longest, last := 0, 0, 0
 	for i := range 700 {
-		command := put(1, paxos.Sequence(i+1), value)
+		command := appendCommand(1, paxos.Sequence(i+1), value)
 		command.Confirmed = command.Sequence
-		b.one(1, command)
+		b.applyOne(1, command)
 		fresh += paxos.Value{Commands: []paxos.Command{command}}.Size()
 		if !b.m.SnapshotDue() {
 			continue

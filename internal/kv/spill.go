@@ -14,8 +14,9 @@ import (
 // returns that place, or returns nil to leave the value in memory. It has no effect on View.OnDisk or on any result.
 type Spill func(*Change) (*Location, error)
 
-// take offers the value of a new change, which no tree has yet. s may be nil.
-func (s Spill) take(c *change) error {
+// offer passes a new change, which is not in any tree yet, to s, and moves its value to the returned location. s may be
+// nil.
+func (s Spill) offer(c *change) error {
 	if s == nil || c.valueSize == 0 || c.IsHole() {
 		return nil
 	}
@@ -35,20 +36,20 @@ func ReadSpilling(r io.Reader, spill Spill) (*View, error) {
 		}
 		for i := 0; i < v.changeRecords && err == nil; i++ {
 			if err = in.Each(1, v.readChange); err == nil {
-				err = spill.take(v.before)
+				err = spill.offer(v.previous)
 			}
 		}
 		return err
 	})
 }
 
-// SpillUnsaved offers to spill the values that a state on disk still has in memory. It visits all changes.
+// SpillUnsaved calls spill for each value that a state on disk still has in memory. It visits all changes.
 func (v *View) SpillUnsaved(spill Spill) error {
 	for c := range v.eachChange {
 		if c.Location() == nil {
 			continue
 		}
-		if _, held := c.Location().Pack.(*heldValue); !held {
+		if _, held := c.Location().Pack.(*memoryValue); !held {
 			continue
 		}
 		if at, err := spill(c); err != nil {

@@ -31,7 +31,7 @@ func Split(state io.Reader, to Exporter, remainder io.Writer) (Revision, *Users,
 	if err != nil {
 		return 0, nil, err
 	}
-	s := &splitter{loader: v, in: in, out: rsm.NewRecordWriter(remainder, snapshotMark+string(v.form())), to: to}
+	s := &splitter{loader: v, in: in, out: rsm.NewRecordWriter(remainder, snapshotMagic+string(v.format())), to: to}
 	s.out.Write(append(s.out.Buffer(), header...))
 	s.copy(v.leaseRecords, func(r *codec.Reader) { s.err = to.Grant(*readLease(r).info()) })
 	s.each(v.changeRecords, s.readChange)
@@ -68,8 +68,8 @@ func (s *splitter) each(n int, read func(*codec.Reader)) {
 // copy is like each, and also writes the records to the remainder.
 func (s *splitter) copy(n int, read func(*codec.Reader)) {
 	s.each(n, func(r *codec.Reader) {
-		whole := *r
-		s.out.Write(append(s.out.Buffer(), whole.Rest()...))
+		start := *r
+		s.out.Write(append(s.out.Buffer(), start.Rest()...))
 		read(r)
 	})
 }
@@ -79,12 +79,12 @@ func (s *splitter) readChange(r *codec.Reader) {
 	if flags&changeSameKey == 0 {
 		s.exportKey()
 	}
-	s.before = c
+	s.previous = c
 }
 
 // exportKey passes on the change that was read last, which is the newest of its key.
 func (s *splitter) exportKey() {
-	switch c := s.before; {
+	switch c := s.previous; {
 	case c == nil || s.err != nil:
 	case c.deleted():
 		if c.mod == s.revision && !isHidden(c.key()) {

@@ -31,11 +31,11 @@ func TestSplitThenImportRestoresTheSameState(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g, b := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}, newTestbed(t)
 		for i := range 100 {
-			b.apply(paxos.LogTime(i), g.anything(b.m), g.anything(b.m))
+			b.apply(paxos.LogTime(i), g.anyCommand(b.m), g.anyCommand(b.m))
 		}
 		var keys exportedKeys
 		var remainder, want, got bytes.Buffer
-		state := b.state()
+		state := b.encodedState()
 		revision, _, err := kv.Split(bytes.NewReader(state), &keys, &remainder)
 		if err != nil {
 			t.Fatal(err)

@@ -17,13 +17,13 @@ type store struct {
 
 	leaseTable
 
-	values   int   // keys of the log of values
-	keyUsage usage // of the changes in keys
-	old      int   // counts the replaced changes and the deletions
-	oldUsage usage // of the changes that old counts
+	values     int   // keys of the log of values
+	keyUsage   usage // of the changes in keys
+	oldChanges int   // the number of replaced changes and deletions
+	oldUsage   usage // of the changes that oldChanges counts
 
 	onDisk    bool // see MoveValues
-	madeBytes int  // of the changes of this slot, each at least minChangeBytes
+	slotBytes int  // the size of this slot's changes, each at least minChangeBytes
 }
 
 func newStore() store {
@@ -35,7 +35,7 @@ func newStore() store {
 	}
 }
 
-func tree[T any](compare func(a, b T) int) trees.Tree[T] {
+func newTree[T any](compare func(a, b T) int) trees.Tree[T] {
 	return trees.New(func(a, b T) bool { return compare(a, b) < 0 })
 }
 
@@ -60,7 +60,7 @@ func (s *store) put(c *change, lease LeaseID) (old *change) {
 	was, had := trees.Of(s.keys).Set(keyEntryOf(c))
 	if old = was.change; had {
 		c.create, c.version = old.create, old.version+1
-		s.retire(old)
+		s.moveToHistory(old)
 	} else if isValue(c.key()) {
 		s.values++
 	}
@@ -75,7 +75,7 @@ func (s *store) put(c *change, lease LeaseID) (old *change) {
 func (s *store) addStep(c, old *change) {
 	c.sub = s.sub
 	s.sub++
-	s.madeBytes += max(c.size(), minChangeBytes)
+	s.slotBytes += max(c.size(), minChangeBytes)
 	s.changes.add(c, old)
 }
 
@@ -84,7 +84,7 @@ func (s *store) undo() {
 	for ; s.sub > 0; s.sub-- {
 		last := s.changes.pop()
 		c, old := last.change, last.old
-		s.madeBytes -= max(c.size(), minChangeBytes)
+		s.slotBytes -= max(c.size(), minChangeBytes)
 		if c.deleted() {
 			s.removeFromHistory(c)
 		} else {
@@ -113,8 +113,8 @@ func (s *store) undo() {
 	s.dropEmptyLeases()
 }
 
-// retire moves a replaced change to the history.
-func (s *store) retire(c *change) {
+// moveToHistory moves a replaced change to the history.
+func (s *store) moveToHistory(c *change) {
 	s.keyUsage.remove(c, s.onDisk)
 	if c.lease != 0 {
 		s.detach(c.lease, c.key())
@@ -122,9 +122,9 @@ func (s *store) retire(c *change) {
 	s.addToHistory(c)
 }
 
-// addToHistory accounts for an old change or a deletion, and indexes it if it is a mark.
+// addToHistory accounts for an old change or a deletion, and indexes it if it is a mark (see past.go).
 func (s *store) addToHistory(c *change) {
-	s.old++
+	s.oldChanges++
 	s.oldUsage.add(c, s.onDisk)
 	if c.isMark() {
 		trees.Of(s.marks).Set(markEntryOf(c))
@@ -132,7 +132,7 @@ func (s *store) addToHistory(c *change) {
 }
 
 func (s *store) removeFromHistory(c *change) {
-	s.old--
+	s.oldChanges--
 	s.oldUsage.remove(c, s.onDisk)
 	if c.isMark() {
 		trees.Of(s.marks).Delete(markEntryOf(c))
@@ -173,7 +173,7 @@ func (s *store) sweeping() bool {
 	return s.changes.length() > 0 && s.changes.at(s.changes.first).mod < s.compacted
 }
 
-// has reports whether the span has the key.
+// has reports whether the span contains the key.
 func (s Span) has(key string) bool {
 	if s.End == "" {
 		return key == s.Key

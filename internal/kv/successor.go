@@ -10,11 +10,11 @@ import (
 // at 100,000 writes a second.
 const Ahead = rsm.Ahead
 
-// A new cluster takes its first revision from a clock, so that it exceeds all that a lost cluster has issued, even one
-// that was made from the same state. Short revisions count 100,000 a second from 2025 on, and stay short until 2056.
-// Long revisions are the Unix time in microseconds.
+// A new cluster takes its first revision from a clock, so that it exceeds every revision that a lost cluster has
+// issued, even if that cluster was restored from the same state. There are two clocks. "Short" revisions count 100,000
+// a second from 2025 on, and have at most 14 digits until 2056. "Long" revisions are the Unix time in microseconds.
 const (
-	// FirstLongRevision is the first with 15 digits. Lua, for one, prints only 14 digits of a number.
+	// FirstLongRevision is the first revision with 15 digits. Lua, for example, prints only 14 digits of a number.
 	FirstLongRevision Revision = 1e14
 
 	clockOrigin = 1_735_689_600_000_000 // 2025, as a Unix time in microseconds

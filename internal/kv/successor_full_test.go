@@ -19,12 +19,12 @@ func TestSuccessorKeepsAllData(t *testing.T) {
 		b := newTestbed(t)
 		time := paxos.LogTime(0)
 		for range 100 {
-			if g.chance(6) {
-				time += paxos.LogTime(g.dice.Below(4 * hour))
+			if g.oneIn(6) {
+				time += paxos.LogTime(g.random.Below(4 * hour))
 			}
-			b.apply(time, g.anything(b.m), g.anything(b.m))
+			b.apply(time, g.anyCommand(b.m), g.anyCommand(b.m))
 		}
-		old, before := b.m.View(), b.state()
+		old, before := b.m.View(), b.encodedState()
 		var file bytes.Buffer
 		if _, err := old.Successor(0).WriteTo(&file); err != nil {
 			t.Fatal(err)
@@ -43,7 +43,7 @@ func TestSuccessorKeepsAllData(t *testing.T) {
 		if next.History() != next.Sizes().Keys {
 			t.Fatalf("%d changes are held of %d keys", next.History(), next.Sizes().Keys)
 		}
-		if !bytes.Equal(before, b.state()) {
+		if !bytes.Equal(before, b.encodedState()) {
 			t.Fatal("the old state has changed")
 		}
 		// The old cluster may have applied more revisions. A watch from any of them must fail.
@@ -58,7 +58,7 @@ func TestSuccessorKeepsAllData(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 20 { // the new cluster can apply commands
-			machine.apply(time, g.anything(machine.m))
+			machine.apply(time, g.anyCommand(machine.m))
 			checkRoundTrip(t, machine.m)
 		}
 	})

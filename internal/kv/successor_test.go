@@ -70,7 +70,7 @@ func TestSuccessorExceedsEarlierSuccessors(t *testing.T) {
 // A backup may be months old when its cluster is lost, and a restored cluster may be backed up and restored again.
 func TestSuccessorExceedsNumbersOfLostCluster(t *testing.T) {
 	b := newTestbed(t)
-	b.one(1, paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(putOne("k", "v"))})
+	b.applyOne(1, paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(singlePut("k", "v"))})
 	next := b.m.View().Successor(restoredAt)
 	lost := b.m.View().Revision() + 100_000*60*60*24*100 // writes in a hundred days
 	if _, _, fail := next.Events(lost, kv.Prefix(""), 0, 0, false); fail == nil || fail.Code != kv.FailCompacted {
@@ -87,7 +87,7 @@ func TestSuccessorExceedsNumbersOfLostCluster(t *testing.T) {
 
 func TestSuccessorReusesNoLeaseID(t *testing.T) {
 	grant := func(b *testbed, sequence paxos.Sequence) kv.LeaseID {
-		o := b.one(1, paxos.Command{Session: 1, Sequence: sequence, Admitted: b.m.Applied(),
+		o := b.applyOne(1, paxos.Command{Session: 1, Sequence: sequence, Admitted: b.m.Applied(),
 			Body: kv.Encode(kv.Grant{TTL: hour})})
 		result, err := kv.DecodeResult(o.Result)
 		if err != nil || result.Lease == nil {

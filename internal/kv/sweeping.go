@@ -2,10 +2,12 @@ package kv
 
 import "paxos/paxos"
 
-// sweepWithCompact is how many changes a slot with a Compact sweeps at most. That takes some milliseconds.
+// sweepWithCompact is how many compacted changes a slot with a Compact sweeps (frees) at most. That takes some
+// milliseconds.
 const sweepWithCompact = 128 << 10
 
-// sweepAfter sweeps at the end of a slot: twice as many changes as the slot made, so that it keeps up with any load.
+// sweepAfter frees compacted changes at the end of a slot: twice as many as the slot made, so that it keeps up with any
+// load.
 func (m *Machine) sweepAfter(made int) {
 	n := 2 * made
 	if m.compacting {
@@ -26,7 +28,7 @@ func (m *Machine) Sweeping() bool { return m.sweeping() }
 // later one. So the command makes a revision without changes, and compacts up to it. Learners propose it while they
 // have no room for a snapshot. It needs paxos.OwnersVersion.
 func (m *Machine) ForgetLast() []byte {
-	if m.Version() < paxos.OwnersVersion || m.compacted < m.revision || m.old == 0 || m.sweeping() {
+	if m.Version() < paxos.OwnersVersion || m.compacted < m.revision || m.oldChanges == 0 || m.sweeping() {
 		return nil
 	}
 	return Encode(Compact{Revision: m.revision + 1, Kept: true})

@@ -11,11 +11,13 @@ type step struct {
 	old *change
 }
 
-// trail is a queue of changes, in the order in which they were made. Sweeping removes them from its front. Each step
-// links to the previous change of its key, so a key's history needs only a few marks in a tree (see past.go).
+// trail is the history: a queue of changes, in the order in which they were made. Compacted changes are swept (removed)
+// from its front. Each step links to the previous change of its key, so only a few changes of a key need an index entry
+// (see past.go).
 //
-// The steps are stored in pieces of a fixed size. A copy of a trail shares the pieces, and reads only between its own
-// bounds. The machine appends beyond those bounds, and copies the first piece before it clears dropped steps there.
+// The steps are stored in pieces of a fixed size. A place is the running number of a step. A copy of a trail shares the
+// pieces, and reads only between its own bounds. The machine appends beyond those bounds, and copies the first piece
+// before it clears dropped steps there.
 type trail struct {
 	first, end uint32 // the bounds, as places; they wrap around
 	base       uint32 // the place at which head begins
@@ -86,7 +88,7 @@ func (t *trail) drop(n int) {
 	clear(t.head[:t.first-t.base])
 }
 
-// has reports whether the trail still has a change of its store.
+// has reports whether the trail still contains c, which must be a change of the same store.
 func (t *trail) has(c *change) bool {
 	if t.first == t.end {
 		return false
@@ -100,6 +102,7 @@ func (t *trail) from(revision Revision) uint32 {
 	return t.first + uint32(sort.Search(t.length(), func(i int) bool { return t.at(t.first+uint32(i)).mod >= revision }))
 }
 
+// freeze returns a read-only copy that shares the pieces.
 func (t *trail) freeze() trail {
 	t.shared = true
 	return *t

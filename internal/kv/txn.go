@@ -16,19 +16,19 @@ type execution struct {
 // budget is the work that a command may still do. It needs a bound because all learners apply the command at the same
 // slot, and can do nothing else meanwhile.
 type budget struct {
-	room        int // bytes that it may still read
-	visits      int // keys that it may still visit
-	loads       int // bytes of values on disk that it may still use
-	initialRoom int
-	flat        bool // the command is Flat
+	resultBytes    int // bytes that the command may still return
+	visits         int // keys that it may still visit
+	loads          int // bytes of values on disk that it may still use
+	maxResultBytes int
+	flat           bool // the command is Flat
 
-	later *Loads // nil for a command
+	deferred *Loads // collects the disk reads of a View; nil for a command
 }
 
 const unlimited = math.MaxInt
 
-func newBudget(room, visits int, flat bool) budget {
-	return budget{room: room, visits: visits, loads: maxLoads, initialRoom: room, flat: flat}
+func newBudget(bytes, visits int, flat bool) budget {
+	return budget{resultBytes: bytes, visits: visits, loads: maxLoads, maxResultBytes: bytes, flat: flat}
 }
 
 // If values are on disk, a command may compare, sort, extend or keep maxLoads bytes of them. Each counts at least as
@@ -42,7 +42,8 @@ const (
 const TooManyLoads = "the request compares, sorts or keeps more than 64 MiB of values on disk, where each counts as " +
 	"at least 4 KiB; use fewer keys"
 
-// mayLoad takes a value out of a budget, and reports whether it fits. A value that is not saved yet counts too.
+// mayLoad charges the budget for loading a value, and reports whether it fits. A value that is not saved yet counts
+// too.
 func (s *store) mayLoad(c *change, b *budget) bool {
 	if s.onDisk {
 		b.loads -= max(int(c.valueSize), minLoad)
@@ -50,10 +51,10 @@ func (s *store) mayLoad(c *change, b *budget) bool {
 	return b.loads >= 0
 }
 
-// take charges the budget for bytes of the result.
-func (b *budget) take(room int) *Failure {
-	if b.room -= room; b.room < 0 {
-		return failure(FailResult, "what the command reads is more than %d bytes", b.initialRoom)
+// charge subtracts bytes of the result from the budget, and fails if the budget is exceeded.
+func (b *budget) charge(bytes int) *Failure {
+	if b.resultBytes -= bytes; b.resultBytes < 0 {
+		return failure(FailResult, "what the command reads is more than %d bytes", b.maxResultBytes)
 	}
 	return nil
 }
@@ -63,7 +64,7 @@ func (b *budget) checkWork() *Failure {
 	if b.loads < 0 {
 		return failure(FailWork, TooManyLoads)
 	}
-	if b.later != nil && b.later.refused {
+	if b.deferred != nil && b.deferred.refused {
 		return failure(FailResult, "there is no memory for the values that the read compares or sorts")
 	}
 	if b.visits >= 0 {
@@ -73,14 +74,14 @@ func (b *budget) checkWork() *Failure {
 }
 
 // txn executes a transaction. If it fails, nothing has changed.
-func (v *View) txn(t *Txn, most budget) Result {
-	w := &execution{View: v, budget: most}
-	if fail := checkDuplicateKeys(t, most.flat); fail != nil {
+func (v *View) txn(t *Txn, limits budget) Result {
+	w := &execution{View: v, budget: limits}
+	if fail := checkDuplicateKeys(t, limits.flat); fail != nil {
 		return Result{Failure: fail}
 	}
 	// As in etcd, all branches are chosen before anything is written, so nested conditions see the state from before
 	// the outermost transaction.
-	if fail := w.choose(t); fail != nil {
+	if fail := w.chooseBranches(t); fail != nil {
 		return Result{Failure: fail}
 	}
 	res := Result{Succeeded: w.path[0]}
@@ -100,8 +101,9 @@ func (t *Txn) branch(succeeded bool) []Op {
 	return t.Else
 }
 
-// choose evaluates the conditions, and appends the results to w.path. It fails if a fence on that path does not hold.
-func (w *execution) choose(t *Txn) *Failure {
+// chooseBranches evaluates the conditions, and appends the results to w.path. It fails if a fence on that path does not
+// hold.
+func (w *execution) chooseBranches(t *Txn) *Failure {
 	for _, f := range t.Fences {
 		holder := w.holder(Locks, f.Lock, &w.visits)
 		if fail := w.checkWork(); fail != nil {
@@ -113,7 +115,7 @@ func (w *execution) choose(t *Txn) *Failure {
 	}
 	succeeded := true
 	for _, c := range t.If {
-		succeeded = w.holds(c)
+		succeeded = w.conditionHolds(c)
 		if fail := w.checkWork(); fail != nil {
 			return fail
 		}
@@ -124,7 +126,7 @@ func (w *execution) choose(t *Txn) *Failure {
 	w.path = append(w.path, succeeded)
 	for _, op := range t.branch(succeeded) {
 		if op.Txn != nil {
-			if fail := w.choose(op.Txn); fail != nil {
+			if fail := w.chooseBranches(op.Txn); fail != nil {
 				return fail
 			}
 		}
@@ -132,28 +134,28 @@ func (w *execution) choose(t *Txn) *Failure {
 	return nil
 }
 
-// holds reports whether a condition holds for all keys of its span. For an empty span, see Compare.
-func (w *execution) holds(c Compare) bool {
+// conditionHolds reports whether a condition holds for all keys of its span. For an empty span, see Compare.
+func (w *execution) conditionHolds(c Compare) bool {
 	if c.Target == TargetDeletion {
 		w.visits--
 		return c.holdsFor(&KeyValue{Mod: w.lastDeletion(c.Key)})
 	}
-	holds, any := true, false
+	holds, hasKeys := true, false
 	for _, piece := range c.Span.pieces(w.flat, &spanPieces{}) {
 		w.each(piece, func(k *change) bool {
-			any, w.visits = true, w.visits-1
-			now := k.withoutValue()
+			hasKeys, w.visits = true, w.visits-1
+			current := k.withoutValue()
 			if c.Target == TargetValue {
-				if !w.mayLoad(k, &w.budget) || !w.later.mayHold(int(k.valueSize)) {
+				if !w.mayLoad(k, &w.budget) || !w.deferred.mayHold(int(k.valueSize)) {
 					return false
 				}
-				now.Value = k.Value()
+				current.Value = k.Value()
 			}
-			holds = holds && c.holdsFor(&now)
+			holds = holds && c.holdsFor(&current)
 			return holds && w.visits >= 0
 		})
 	}
-	if !any {
+	if !hasKeys {
 		return c.Target != TargetValue && c.holdsFor(&KeyValue{})
 	}
 	return holds
@@ -248,7 +250,7 @@ func (w *execution) doPut(p *Put) (Response, *Failure) {
 	}
 	var res Response
 	if p.Prev && old != nil {
-		if fail := w.take(old.room()); fail != nil {
+		if fail := w.charge(old.resultBytes()); fail != nil {
 			return Response{}, fail
 		}
 		res.KVs = []KeyValue{old.keyValue()}
@@ -270,24 +272,24 @@ func (w *execution) doPut(p *Put) (Response, *Failure) {
 
 func (w *execution) doDelete(d *Delete) (Response, *Failure) {
 	var res Response
-	var gone []keyEntry
+	var entries []keyEntry
 	var fail *Failure
 	for _, piece := range d.Span.pieces(w.flat, &spanPieces{}) {
 		w.eachEntry(piece, func(p keyEntry) bool {
 			w.visits--
 			if fail = w.checkWork(); fail == nil && d.Prev {
-				fail = w.take(p.room())
+				fail = w.charge(p.resultBytes())
 				res.KVs = append(res.KVs, p.keyValue())
 			}
-			gone = w.appendEntry(gone, p, d.Span)
+			entries = w.appendEntry(entries, p, d.Span)
 			return fail == nil
 		})
 		if fail != nil {
 			return Response{}, fail
 		}
 	}
-	w.removeAll(gone)
-	res.Count = len(gone)
+	w.removeAll(entries)
+	res.Count = len(entries)
 	return res, nil
 }
 

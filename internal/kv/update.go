@@ -43,14 +43,14 @@ func readUpdate(body []byte) (u update, ok bool) {
 	return u, ok && r.End(ErrFormat) == nil
 }
 
-// admits reports whether an update is within the limits. If not, the check of a Flat says what is wrong.
-func (l Limits) admits(u *update) bool {
+// admitsUpdate reports whether an update is within the limits. If not, the general check of a Flat returns the reason.
+func (l Limits) admitsUpdate(u *update) bool {
 	l.ValueBytes = l.FlatValueBytes()
 	return l.Operations*FlatOperations >= updateOperations && l.checkPuts(u.put[:]) == nil
 }
 
-// allows reports whether the condition of an update holds.
-func (s *store) allows(u *update) bool {
+// conditionHolds reports whether the condition of an update holds.
+func (s *store) conditionHolds(u *update) bool {
 	if c := s.get(string(u.put[0].key)); c != nil {
 		return c.mod == u.mod
 	}

@@ -12,16 +12,16 @@ import (
 
 // nearlyUpdate is Kubernetes' conditional put, or a transaction that differs from it in one respect.
 func (g *generator) nearlyUpdate(now kv.Revision) kv.Txn {
-	span := kv.Span{Key: g.one("a", "b", "")}
-	put, read := &kv.Put{Key: span.Key, Value: g.one("", "v", "w")}, &kv.Range{Span: span}
+	span := kv.Span{Key: g.pick("a", "b", "")}
+	put, read := &kv.Put{Key: span.Key, Value: g.pick("", "v", "w")}, &kv.Range{Span: span}
 	t := kv.Txn{If: []kv.Compare{{Span: span, Target: kv.TargetMod, Relation: kv.Equal}}, Then: []kv.Op{{Put: put}}}
-	if g.chance(2) {
-		t.If[0].Number = uint64(now) - min(uint64(now), uint64(g.dice.Below(2)))
+	if g.oneIn(2) {
+		t.If[0].Number = uint64(now) - min(uint64(now), uint64(g.random.Below(2)))
 	}
-	if g.chance(2) {
+	if g.oneIn(2) {
 		t.Else = []kv.Op{{Range: read}}
 	}
-	switch g.dice.Below(16) {
+	switch g.random.Below(16) {
 	case 0:
 		put.Key = "c"
 	case 1:
@@ -38,12 +38,14 @@ func (g *generator) nearlyUpdate(now kv.Revision) kv.Txn {
 	return t
 }
 
+// The machine applies Kubernetes' conditional put on a fast path (update.go). The result must equal that of the general
+// path.
 func TestUpdateMatchesGeneralFlatTransaction(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}
-		one, other := newTestbed(t), newTestbed(t)
+		fast, general := newTestbed(t), newTestbed(t)
 		for i := range paxos.Sequence(40) {
-			txn := g.nearlyUpdate(one.m.Revision())
+			txn := g.nearlyUpdate(fast.m.Revision())
 			body := kv.Encode(kv.Flat{Txn: txn})
 			alone := paxos.Command{Session: 1, Sequence: i + 1, Body: body}
 			bundle := paxos.Command{Session: 1, Sequence: i + 1, Body: kv.Encode(kv.Bundle{{Body: body}})}
@@ -55,15 +57,15 @@ func TestUpdateMatchesGeneralFlatTransaction(t *testing.T) {
 			decoded := paxos.Command{Session: 1, Sequence: i + 1, Body: kv.Encode(kv.Flat{Txn: txn})}
 			valid := kv.Check(decoded) == nil
 			if (kv.Check(alone) == nil) != valid || (kv.Check(bundle) == nil) != valid {
-				t.Fatalf("%s: the checks differ", show(txn))
+				t.Fatalf("%s: the checks differ", formatTxn(txn))
 			}
-			got, want := outcomesOf(t, one.one(1, bundle))[0], other.one(1, decoded)
+			got, want := partOutcomes(t, fast.applyOne(1, bundle))[0], general.applyOne(1, decoded)
 			if got.Verdict != want.Verdict || !bytes.Equal(got.Result, want.Result) {
-				t.Fatalf("%s: %q as an update, and %q decoded", show(txn), got.Result, want.Result)
+				t.Fatalf("%s: %q as an update, and %q decoded", formatTxn(txn), got.Result, want.Result)
 			}
 		}
-		if !bytes.Equal(one.m.EncodedHistory(), other.m.EncodedHistory()) {
-			t.Fatal("they hold other keys")
+		if !bytes.Equal(fast.m.EncodedHistory(), general.m.EncodedHistory()) {
+			t.Fatal("the machines have different keys")
 		}
 	})
 }

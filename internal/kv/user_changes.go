@@ -29,14 +29,14 @@ func (c EnableUsers) change(u *Users) *Failure {
 	if u.enabled {
 		return nil
 	}
-	if one, found := trees.MapOf(u.users).Get(Root); !found || !one.isRoot() {
+	if entry, found := trees.MapOf(u.users).Get(Root); !found || !entry.isRoot() {
 		return failure(FailRootNeeded, "there is no user %q with the role %q, and nobody else could change users", Root,
 			Root)
 	}
 	u.enabled, u.tokenKey = true, c.TokenKey
-	for _, name := range u.Names() { // nodes cache logins; a new generation ends those of the old key
-		one, _ := trees.MapOf(u.users).Get(name)
-		trees.MapOf(u.users).Set(name, &user{hash: one.hash, generation: u.revision, roles: one.roles})
+	for _, name := range u.Names() { // nodes cache logins; a new generation invalidates those of the old key
+		entry, _ := trees.MapOf(u.users).Get(name)
+		trees.MapOf(u.users).Set(name, &user{hash: entry.hash, generation: u.revision, roles: entry.roles})
 	}
 	return nil
 }
@@ -75,53 +75,53 @@ func rootRequired() *Failure {
 }
 
 func (c ChangePassword) change(u *Users) *Failure {
-	one, found := trees.MapOf(u.users).Get(c.Name)
+	entry, found := trees.MapOf(u.users).Get(c.Name)
 	if !found {
 		return noUser(c.Name)
 	}
-	next := *one
+	next := *entry
 	next.hash, next.generation = c.Hash, u.revision
 	trees.MapOf(u.users).Set(c.Name, &next)
 	return nil
 }
 
 func (c GrantRole) change(u *Users) *Failure {
-	one, found := trees.MapOf(u.users).Get(c.User)
+	entry, found := trees.MapOf(u.users).Get(c.User)
 	if !found {
 		return noUser(c.User)
 	}
 	if _, found := trees.MapOf(u.roles).Get(c.Role); !found && c.Role != Root {
 		return noRole(c.Role)
 	}
-	at, has := slices.BinarySearch(one.roles, c.Role)
+	at, has := slices.BinarySearch(entry.roles, c.Role)
 	switch {
 	case has:
 		return nil
-	case len(one.roles) >= MaxUserRoles:
+	case len(entry.roles) >= MaxUserRoles:
 		return failure(FailUsers, "user %q has %d roles, and no more are possible", c.User, MaxUserRoles)
 	}
-	u.setRoles(c.User, one, slices.Insert(slices.Clone(one.roles), at, c.Role))
+	u.setRoles(c.User, entry, slices.Insert(slices.Clone(entry.roles), at, c.Role))
 	return nil
 }
 
 func (c RevokeRole) change(u *Users) *Failure {
-	one, found := trees.MapOf(u.users).Get(c.User)
+	entry, found := trees.MapOf(u.users).Get(c.User)
 	if !found {
 		return noUser(c.User)
 	}
 	if u.enabled && c.User == Root && c.Role == Root {
 		return rootRequired()
 	}
-	at, has := slices.BinarySearch(one.roles, c.Role)
+	at, has := slices.BinarySearch(entry.roles, c.Role)
 	if !has {
 		return failure(FailNotGranted, "user %q does not have the role %q", c.User, c.Role)
 	}
-	u.setRoles(c.User, one, slices.Delete(slices.Clone(one.roles), at, at+1))
+	u.setRoles(c.User, entry, slices.Delete(slices.Clone(entry.roles), at, at+1))
 	return nil
 }
 
-func (u *Users) setRoles(name string, one *user, roles []string) {
-	next := *one
+func (u *Users) setRoles(name string, entry *user, roles []string) {
+	next := *entry
 	next.roles = roles
 	trees.MapOf(u.users).Set(name, &next)
 }
@@ -144,16 +144,17 @@ func (c DeleteRole) change(u *Users) *Failure {
 	if _, found := trees.MapOf(u.roles).Delete(c.Name); !found {
 		return noRole(c.Name)
 	}
-	var having []string
-	trees.MapOf(u.users).Scan(func(name string, one *user) bool {
-		if slices.Contains(one.roles, c.Name) {
-			having = append(having, name)
+	var holders []string
+	trees.MapOf(u.users).Scan(func(name string, entry *user) bool {
+		if slices.Contains(entry.roles, c.Name) {
+			holders = append(holders, name)
 		}
 		return true
 	})
-	for _, name := range having {
-		one, _ := trees.MapOf(u.users).Get(name)
-		u.setRoles(name, one, slices.DeleteFunc(slices.Clone(one.roles), func(r string) bool { return r == c.Name }))
+	for _, name := range holders {
+		entry, _ := trees.MapOf(u.users).Get(name)
+		u.setRoles(name, entry, slices.DeleteFunc(slices.Clone(entry.roles),
+			func(r string) bool { return r == c.Name }))
 	}
 	return nil
 }
@@ -163,11 +164,11 @@ func bySpan(a Permission, b Span) int {
 }
 
 func (c GrantPermission) change(u *Users) *Failure {
-	one, found := trees.MapOf(u.roles).Get(c.Role)
+	entry, found := trees.MapOf(u.roles).Get(c.Role)
 	if !found {
 		return noRole(c.Role)
 	}
-	list := slices.Clone(one.permissions)
+	list := slices.Clone(entry.permissions)
 	at, has := slices.BinarySearchFunc(list, c.Span, bySpan)
 	switch {
 	case has:
@@ -182,15 +183,15 @@ func (c GrantPermission) change(u *Users) *Failure {
 }
 
 func (c RevokePermission) change(u *Users) *Failure {
-	one, found := trees.MapOf(u.roles).Get(c.Role)
+	entry, found := trees.MapOf(u.roles).Get(c.Role)
 	if !found {
 		return noRole(c.Role)
 	}
-	at, has := slices.BinarySearchFunc(one.permissions, c.Span, bySpan)
+	at, has := slices.BinarySearchFunc(entry.permissions, c.Span, bySpan)
 	if !has {
 		return failure(FailNotGranted, "role %q has no permission for exactly this key or range", c.Role)
 	}
-	u.setPermissions(c.Role, slices.Delete(slices.Clone(one.permissions), at, at+1))
+	u.setPermissions(c.Role, slices.Delete(slices.Clone(entry.permissions), at, at+1))
 	return nil
 }
 

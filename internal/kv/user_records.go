@@ -19,9 +19,9 @@ func (u *Users) write(w *rsm.RecordWriter) {
 	trees.MapOf(u.roles).Scan(func(name string, r *role) bool {
 		return w.Write(codec.PutList(codec.PutBytes(w.Buffer(), name), r.permissions, putPermission))
 	})
-	trees.MapOf(u.users).Scan(func(name string, one *user) bool {
-		b := codec.PutUint(codec.PutBytes(codec.PutBytes(w.Buffer(), name), one.hash), one.generation)
-		return w.Write(codec.PutList(b, one.roles, codec.PutBytes[string]))
+	trees.MapOf(u.users).Scan(func(name string, account *user) bool {
+		b := codec.PutUint(codec.PutBytes(codec.PutBytes(w.Buffer(), name), account.hash), account.generation)
+		return w.Write(codec.PutList(b, account.roles, codec.PutBytes[string]))
 	})
 }
 
@@ -59,17 +59,18 @@ func hasDuplicateSpan(sorted []Permission) bool {
 
 func (v *loader) readUser(r *codec.Reader) {
 	name, users := r.String("name"), v.users.users
-	one := &user{hash: r.String("hash"), generation: r.Uint("generation")}
-	one.roles = codec.ReadList(r, 1, "roles", func(r *codec.Reader) string { return r.String("role") })
-	if last, _, ok := trees.MapOf(users).Max(); ok && last >= name || one.generation > v.users.revision {
+	account := &user{hash: r.String("hash"), generation: r.Uint("generation")}
+	account.roles = codec.ReadList(r, 1, "roles", func(r *codec.Reader) string { return r.String("role") })
+	if last, _, ok := trees.MapOf(users).Max(); ok && last >= name || account.generation > v.users.revision {
 		r.Fail("users are not in order")
 	}
-	for i, role := range one.roles {
-		if _, found := trees.MapOf(v.users.roles).Get(role); i > 0 && one.roles[i-1] >= role || !found && role != Root {
+	for i, role := range account.roles {
+		if _, found := trees.MapOf(v.users.roles).Get(role); i > 0 && account.roles[i-1] >= role ||
+			!found && role != Root {
 			r.Fail("a user's roles are unknown or not in order")
 		}
 	}
 	if !r.Failed() {
-		trees.MapOf(users).Set(name, one)
+		trees.MapOf(users).Set(name, account)
 	}
 }

@@ -8,15 +8,15 @@ import (
 
 // UserView is a View with one user's rights. Its methods fail with FailDenied for data that the user may not read.
 type UserView struct {
-	view   *View
-	caller caller
-	later  *Loads // see Deferring
+	view     *View
+	caller   caller
+	deferred *Loads // see Deferring
 }
 
-// As returns the view of a user. It fails if users are enabled and who is not a valid login.
-func (v *View) As(who Identity) (UserView, *Failure) {
-	c, fail := v.users.identify(who)
-	c.owners = v.Version() >= paxos.OwnersVersion
+// As returns the view of a user. It fails if users are enabled and identity is not a valid login.
+func (v *View) As(identity Identity) (UserView, *Failure) {
+	c, fail := v.users.identify(identity)
+	c.ownersEnforced = v.Version() >= paxos.OwnersVersion
 	return UserView{view: v, caller: c}, fail
 }
 
@@ -38,7 +38,7 @@ func (u UserView) Users() (*Users, *Failure) {
 }
 
 // May returns nil if the user may access a span, and otherwise the failure.
-func (u UserView) May(access Access, s Span) *Failure { return u.caller.may(access, s) }
+func (u UserView) May(access Access, s Span) *Failure { return u.caller.checkAccess(access, s) }
 
 // Applied is like View.Applied.
 func (u UserView) Applied() paxos.Slot { return u.view.Applied() }
@@ -69,10 +69,10 @@ func (u UserView) Get(key string) (KeyValue, bool, *Failure) {
 
 // Range is like View.Range.
 func (u UserView) Range(r Range) (RangeResult, *Failure) {
-	if fail := u.caller.may(MayRead, r.Span); fail != nil {
+	if fail := u.caller.checkAccess(MayRead, r.Span); fail != nil {
 		return RangeResult{}, fail
 	}
-	return u.view.readRange(r, u.later)
+	return u.view.readRange(r, u.deferred)
 }
 
 // Events is like View.Events.
@@ -91,7 +91,7 @@ func (u UserView) Lease(id LeaseID) (info LeaseInfo, ok bool) {
 
 // MayReadLease returns nil if the user may read all keys of a lease, and otherwise the failure.
 func (u UserView) MayReadLease(id LeaseID) *Failure {
-	denied := func(key string) bool { return !u.caller.holds(MayRead, Span{Key: key}) }
+	denied := func(key string) bool { return !u.caller.hasAccess(MayRead, Span{Key: key}) }
 	if u.caller.roles != nil && slices.ContainsFunc(u.view.attachedTo(id), denied) {
 		return failure(FailDenied, "user %q may not read all keys of lease %v", u.caller.name, id)
 	}
@@ -103,33 +103,35 @@ func (u UserView) Leases() []LeaseID { return u.view.Leases() }
 
 // Queue is like View.Queue.
 func (u UserView) Queue(q Queue, name string) ([]Place, *Failure) {
-	if fail := u.caller.may(MayRead, q.Span(name)); fail != nil {
+	if fail := u.caller.checkAccess(MayRead, q.Span(name)); fail != nil {
 		return nil, fail
 	}
-	return placesOf(name, u.view.queueKeys(q, name), u.later), nil
+	return placesOf(name, u.view.queueKeys(q, name), u.deferred), nil
 }
 
 // Place is like View.Place.
 func (u UserView) Place(q Queue, name string, token Revision) ([]Place, *Failure) {
-	if fail := u.caller.may(MayRead, q.Span(name)); fail != nil {
+	if fail := u.caller.checkAccess(MayRead, q.Span(name)); fail != nil {
 		return nil, fail
 	}
-	return u.view.readPlace(q, name, token, u.later), nil
+	return u.view.readPlace(q, name, token, u.deferred), nil
 }
 
 // Outcome is like View.Outcome. Only Root and the command's own user may read a result.
 func (u UserView) Outcome(key string) (o paxos.Outcome, known bool, fail *Failure) {
 	o, known = u.view.Outcome(key)
-	return u.own(o, known)
+	return u.checkOutcome(o, known)
 }
 
 // OutcomeOf is like View.OutcomeOf. Only Root and the command's own user may read a result.
 func (u UserView) OutcomeOf(name paxos.CommandName) (o paxos.Outcome, known bool, fail *Failure) {
 	o, known = u.view.OutcomeOf(name)
-	return u.own(o, known)
+	return u.checkOutcome(o, known)
 }
 
-func (u UserView) own(o paxos.Outcome, known bool) (paxos.Outcome, bool, *Failure) {
+// checkOutcome fails if the user may not read an outcome. Otherwise it returns the outcome without the owner's name,
+// and without the keys that the user may no longer read.
+func (u UserView) checkOutcome(o paxos.Outcome, known bool) (paxos.Outcome, bool, *Failure) {
 	if fail := u.caller.mayReadOutcome(o); fail != nil {
 		return paxos.Outcome{}, false, fail
 	}

@@ -71,7 +71,7 @@ func (u *user) isRoot() bool {
 
 type role struct {
 	permissions []Permission // sorted by span, each span once
-	rights      rights       // the same, merged
+	rights      rights       // the permissions, merged
 }
 
 func newUsers() *Users {
@@ -111,11 +111,11 @@ func (u *Users) TokenKey() string { return u.tokenKey }
 
 // Login returns a user's identity and password hash. The hash is "" if the user has no password.
 func (u *Users) Login(name string) (id Identity, hash string, found bool) {
-	one, found := trees.MapOf(u.users).Get(name)
+	entry, found := trees.MapOf(u.users).Get(name)
 	if !found {
 		return Identity{}, "", false
 	}
-	return Identity{name, one.generation}, one.hash, true
+	return Identity{name, entry.generation}, entry.hash, true
 }
 
 // Names returns the names of all users, in order.
@@ -136,20 +136,20 @@ func keysOf[T any](m trees.Map[string, T]) []string {
 
 // RolesOf returns the roles of a user.
 func (u *Users) RolesOf(name string) (roles []string, found bool) {
-	one, found := trees.MapOf(u.users).Get(name)
+	entry, found := trees.MapOf(u.users).Get(name)
 	if !found {
 		return nil, false
 	}
-	return slices.Clone(one.roles), true
+	return slices.Clone(entry.roles), true
 }
 
 // PermissionsOf returns the permissions of a role.
 func (u *Users) PermissionsOf(name string) (list []Permission, found bool) {
-	one, found := trees.MapOf(u.roles).Get(name)
+	entry, found := trees.MapOf(u.roles).Get(name)
 	if !found {
 		return nil, false
 	}
-	return slices.Clone(one.permissions), true
+	return slices.Clone(entry.permissions), true
 }
 
 // caller is the user of the current command or read, with that user's rights.
@@ -157,29 +157,29 @@ type caller struct {
 	name  string
 	roles []rights // nil: everything is allowed
 	flat  bool     // the caller may write Public annotations, and its own Owner annotations
-	// owners says that the state has paxos.OwnersVersion. Before it, Owner is a kind like any other.
-	owners bool
+	// ownersEnforced is true from paxos.OwnersVersion on. Before it, Owner is an annotation like any other.
+	ownersEnforced bool
 }
 
-// identify returns the rights of an identity. It fails if users are enabled and who is not a valid login.
-func (u *Users) identify(who Identity) (caller, *Failure) {
+// identify returns the rights of an identity. It fails if users are enabled and identity is not a valid login.
+func (u *Users) identify(identity Identity) (caller, *Failure) {
 	if !u.enabled {
-		return caller{name: who.User}, nil
+		return caller{name: identity.User}, nil
 	}
-	if who.User == "" {
+	if identity.User == "" {
 		return caller{}, failure(FailUnauthenticated, "a user is needed")
 	}
-	one, found := trees.MapOf(u.users).Get(who.User)
-	if !found || who.Generation != 0 && who.Generation != one.generation {
+	entry, found := trees.MapOf(u.users).Get(identity.User)
+	if !found || identity.Generation != 0 && identity.Generation != entry.generation {
 		return caller{}, failure(FailUnauthenticated,
 			"user %q has to log in again: the password was changed, or the user deleted",
-			who.User)
+			identity.User)
 	}
-	if one.isRoot() {
-		return caller{name: who.User}, nil
+	if entry.isRoot() {
+		return caller{name: identity.User}, nil
 	}
-	c := caller{name: who.User, roles: make([]rights, 0, len(one.roles))}
-	for _, name := range one.roles {
+	c := caller{name: identity.User, roles: make([]rights, 0, len(entry.roles))}
+	for _, name := range entry.roles {
 		if r, found := trees.MapOf(u.roles).Get(name); found {
 			c.roles = append(c.roles, r.rights)
 		}
@@ -187,25 +187,25 @@ func (u *Users) identify(who Identity) (caller, *Failure) {
 	return c, nil
 }
 
-// Check returns nil if who is a valid login or users are disabled, and otherwise the failure.
-func (u *Users) Check(who Identity) *Failure {
-	_, fail := u.identify(who)
+// Check returns nil if identity is a valid login or users are disabled, and otherwise the failure.
+func (u *Users) Check(identity Identity) *Failure {
+	_, fail := u.identify(identity)
 	return fail
 }
 
-// IsRoot reports whether who may do everything.
-func (u *Users) IsRoot(who Identity) bool {
-	c, fail := u.identify(who)
+// IsRoot reports whether identity may do everything.
+func (u *Users) IsRoot(identity Identity) bool {
+	c, fail := u.identify(identity)
 	return fail == nil && c.roles == nil
 }
 
 // RootNeeded returns the failure for a caller who is not Root: FailUnauthenticated without a valid login, and otherwise
 // FailDenied.
-func (u *Users) RootNeeded(who Identity) *Failure {
-	if _, fail := u.identify(who); fail != nil {
+func (u *Users) RootNeeded(identity Identity) *Failure {
+	if _, fail := u.identify(identity); fail != nil {
 		return fail
 	}
-	return NotRoot(who.User)
+	return NotRoot(identity.User)
 }
 
 // NotRoot returns the failure of a user who asks for what only Root may do.

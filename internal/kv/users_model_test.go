@@ -10,7 +10,7 @@ import (
 // naiveUsers is a simple model of users and permissions. It checks rights key by key.
 type naiveUsers struct {
 	enabled bool
-	users   map[string][]string // their roles
+	users   map[string][]string // the roles of each user
 	roles   map[string][]kv.Permission
 	leased  []string // the keys of lease 1, before the next command
 }
@@ -19,25 +19,25 @@ func newNaiveUsers() *naiveUsers {
 	return &naiveUsers{users: map[string][]string{}, roles: map[string][]kv.Permission{}}
 }
 
-func (n *naiveUsers) root(user string) bool {
+func (n *naiveUsers) isRoot(user string) bool {
 	return !n.enabled || slices.Contains(n.users[user], kv.Root)
 }
 
-// points returns a key in each interval between the bounds of the generator's spans.
-func points() (list []string) {
-	for _, border := range append([]string{"\x00", "b", "c", "d", "zz"}, universe...) {
+// probeKeys returns a key in each interval between the bounds of the generator's spans.
+func probeKeys() (list []string) {
+	for _, border := range append([]string{"\x00", "b", "c", "d", "zz"}, modelKeys...) {
 		list = append(list, border, border+"\x00")
 	}
 	return list
 }
 
 func (n *naiveUsers) may(user string, access kv.Access, span kv.Span) bool {
-	if n.root(user) {
+	if n.isRoot(user) {
 		return true
 	}
-	for _, key := range append(points(), span.Key) {
-		for _, one := range []kv.Access{kv.MayRead, kv.MayWrite} {
-			if access&one != 0 && (key == span.Key || within(span, key)) && !n.mayKey(user, one, key) {
+	for _, key := range append(probeKeys(), span.Key) {
+		for _, item := range []kv.Access{kv.MayRead, kv.MayWrite} {
+			if access&item != 0 && (key == span.Key || spanContains(span, key)) && !n.mayKey(user, item, key) {
 				return false
 			}
 		}
@@ -48,14 +48,14 @@ func (n *naiveUsers) may(user string, access kv.Access, span kv.Span) bool {
 func (n *naiveUsers) mayKey(user string, access kv.Access, key string) bool {
 	return slices.ContainsFunc(n.users[user], func(role string) bool {
 		return slices.ContainsFunc(n.roles[role], func(p kv.Permission) bool {
-			return p.Access&access != 0 && within(p.Span, key)
+			return p.Access&access != 0 && spanContains(p.Span, key)
 		})
 	})
 }
 
-// allowed reports whether a user has the rights for all branches of a transaction. It also returns the transaction as
+// authorize reports whether a user has the rights for all branches of a transaction. It also returns the transaction as
 // it is executed for that user.
-func (n *naiveUsers) allowed(user string, t kv.Txn) (kv.Txn, bool) {
+func (n *naiveUsers) authorize(user string, t kv.Txn) (kv.Txn, bool) {
 	ok := true
 	for _, c := range t.If {
 		ok = ok && n.may(user, kv.MayRead, c.Span)
@@ -63,15 +63,15 @@ func (n *naiveUsers) allowed(user string, t kv.Txn) (kv.Txn, bool) {
 	for _, ops := range []*[]kv.Op{&t.Then, &t.Else} {
 		*ops = slices.Clone(*ops)
 		for i := range *ops {
-			var fine bool
-			(*ops)[i], fine = n.allowedOp(user, *ops, i)
-			ok = ok && fine
+			var allowed bool
+			(*ops)[i], allowed = n.authorizeOp(user, *ops, i)
+			ok = ok && allowed
 		}
 	}
 	return t, ok
 }
 
-func (n *naiveUsers) allowedOp(user string, ops []kv.Op, i int) (kv.Op, bool) {
+func (n *naiveUsers) authorizeOp(user string, ops []kv.Op, i int) (kv.Op, bool) {
 	access := kv.MayReadWrite
 	switch o := ops[i]; {
 	case o.Put != nil:
@@ -91,8 +91,8 @@ func (n *naiveUsers) allowedOp(user string, ops []kv.Op, i int) (kv.Op, bool) {
 	case o.Range != nil:
 		back := i > 0 && ops[i-1].Put != nil &&
 			*o.Range == kv.Range{Span: kv.Span{Key: ops[i-1].Put.Key}, KeysOnly: true}
-		if fine := n.may(user, kv.MayRead, o.Range.Span); fine || !back {
-			return o, fine
+		if allowed := n.may(user, kv.MayRead, o.Range.Span); allowed || !back {
+			return o, allowed
 		}
 		return kv.Op{Range: &kv.Range{Span: o.Range.Span, CountOnly: true}}, true
 	case o.Increment != nil:
@@ -100,23 +100,23 @@ func (n *naiveUsers) allowedOp(user string, ops []kv.Op, i int) (kv.Op, bool) {
 	case o.Append != nil:
 		return o, n.may(user, access, kv.Span{Key: o.Append.Key})
 	}
-	t, fine := n.allowed(user, *ops[i].Txn)
-	return kv.Op{Txn: &t}, fine
+	t, allowed := n.authorize(user, *ops[i].Txn)
+	return kv.Op{Txn: &t}, allowed
 }
 
 // change applies a command, and reports whether it succeeded.
 func (n *naiveUsers) change(command any) bool {
-	without := func(list []string, one string) []string {
-		return slices.DeleteFunc(slices.Clone(list), func(s string) bool { return s == one })
+	without := func(list []string, item string) []string {
+		return slices.DeleteFunc(slices.Clone(list), func(s string) bool { return s == item })
 	}
 	switch c := command.(type) {
 	case kv.AddUser:
-		if _, there := n.users[c.Name]; there {
+		if _, exists := n.users[c.Name]; exists {
 			return false
 		}
 		n.users[c.Name] = nil
 	case kv.DeleteUser:
-		if _, there := n.users[c.Name]; !there || n.enabled && c.Name == kv.Root {
+		if _, exists := n.users[c.Name]; !exists || n.enabled && c.Name == kv.Root {
 			return false
 		}
 		delete(n.users, c.Name)
@@ -132,7 +132,7 @@ func (n *naiveUsers) change(command any) bool {
 		}
 		n.users[c.User] = without(n.users[c.User], c.Role)
 	case kv.DeleteRole:
-		if _, there := n.roles[c.Name]; !there {
+		if _, exists := n.roles[c.Name]; !exists {
 			return false
 		}
 		delete(n.roles, c.Name)
@@ -140,7 +140,7 @@ func (n *naiveUsers) change(command any) bool {
 			n.users[name] = without(n.users[name], c.Name)
 		}
 	case kv.AddRole:
-		if _, there := n.roles[c.Name]; there {
+		if _, exists := n.roles[c.Name]; exists {
 			return false
 		}
 		n.roles[c.Name] = nil
@@ -161,9 +161,9 @@ func (n *naiveUsers) change(command any) bool {
 
 // permit replaces a role's permission for a span, or removes it if next is nil.
 func (n *naiveUsers) permit(role string, span kv.Span, next *kv.Permission) bool {
-	list, there := n.roles[role]
+	list, exists := n.roles[role]
 	left := slices.DeleteFunc(slices.Clone(list), func(p kv.Permission) bool { return p.Span == span })
-	if !there || next == nil && len(left) == len(list) {
+	if !exists || next == nil && len(left) == len(list) {
 		return false
 	}
 	if next != nil {
@@ -175,8 +175,8 @@ func (n *naiveUsers) permit(role string, span kv.Span, next *kv.Permission) bool
 
 // userChange draws a command that changes users. EnableUsers is frequent, so that rights are mostly enforced.
 func (g *generator) userChange() any {
-	user, role := g.one(kv.Root, "ann", "bob"), g.one("r1", "r1", "r2", kv.Root)
-	switch g.dice.Below(14) {
+	user, role := g.pick(kv.Root, "ann", "bob"), g.pick("r1", "r1", "r2", kv.Root)
+	switch g.random.Below(14) {
 	case 0, 1:
 		return kv.AddUser{Name: user}
 	case 2:
@@ -186,23 +186,23 @@ func (g *generator) userChange() any {
 	case 5:
 		return kv.RevokeRole{User: user, Role: role}
 	case 6:
-		return kv.AddRole{Name: g.one("r1", "r2")}
+		return kv.AddRole{Name: g.pick("r1", "r2")}
 	case 7:
-		return kv.DeleteRole{Name: g.one("r1", "r2")}
+		return kv.DeleteRole{Name: g.pick("r1", "r2")}
 	case 8, 9, 10:
 		span := g.span()
-		if g.chance(3) {
+		if g.oneIn(3) {
 			span = kv.Prefix("")
 		}
 		if span.End != "" && span.End != "\x00" && span.End <= span.Key {
 			span.End = ""
 		}
-		return kv.GrantPermission{Role: g.one("r1", "r2"),
-			Permission: kv.Permission{Span: span, Access: kv.Access(1 + g.dice.Below(3))}}
+		return kv.GrantPermission{Role: g.pick("r1", "r2"),
+			Permission: kv.Permission{Span: span, Access: kv.Access(1 + g.random.Below(3))}}
 	case 11:
-		return kv.RevokePermission{Role: g.one("r1", "r2"), Span: g.span()}
+		return kv.RevokePermission{Role: g.pick("r1", "r2"), Span: g.span()}
 	case 12:
-		if g.chance(4) {
+		if g.oneIn(4) {
 			return kv.DisableUsers{}
 		}
 	}

@@ -16,7 +16,7 @@ func codeOf(f *kv.Failure) string {
 }
 
 func TestRightsEndAtSpanBounds(t *testing.T) {
-	b, _ := someUsers(t, kv.Permission{Span: kv.Span{Key: "b", End: "d"}, Access: kv.MayRead},
+	b, _ := newTestbedWithUsers(t, kv.Permission{Span: kv.Span{Key: "b", End: "d"}, Access: kv.MayRead},
 		kv.Permission{Span: kv.Span{Key: "d", End: "f"}, Access: kv.MayRead},
 		kv.Permission{Span: kv.Span{Key: "k"}, Access: kv.MayRead},
 		kv.Permission{Span: kv.Prefix("\xff"), Access: kv.MayRead})
@@ -43,28 +43,28 @@ func TestRightsEndAtSpanBounds(t *testing.T) {
 }
 
 func TestRootCannotBeRemovedWhileUsersAreEnabled(t *testing.T) {
-	b, s := someUsers(t)
+	b, s := newTestbedWithUsers(t)
 	for _, c := range []any{kv.DeleteUser{Name: kv.Root}, kv.RevokeRole{User: kv.Root, Role: kv.Root},
 		kv.DeleteRole{Name: kv.Root}} {
-		if r := b.result(kv.Root, s.command(kv.Encode(c))); codeOf(r.Failure) != kv.FailRootNeeded {
+		if r := b.resultAs(kv.Root, s.command(kv.Encode(c))); codeOf(r.Failure) != kv.FailRootNeeded {
 			t.Errorf("%+v: %+v", c, r)
 		}
 	}
-	b.result(kv.Root, s.command(kv.Encode(kv.DisableUsers{})))
-	b.result("", s.command(kv.Encode(kv.RevokeRole{User: kv.Root, Role: kv.Root})))
-	if r := b.result("", s.command(kv.Encode(kv.EnableUsers{TokenKey: strings.Repeat("k",
+	b.resultAs(kv.Root, s.command(kv.Encode(kv.DisableUsers{})))
+	b.resultAs("", s.command(kv.Encode(kv.RevokeRole{User: kv.Root, Role: kv.Root})))
+	if r := b.resultAs("", s.command(kv.Encode(kv.EnableUsers{TokenKey: strings.Repeat("k",
 		kv.TokenKeyBytes)}))); codeOf(r.Failure) != kv.FailRootNeeded {
 		t.Errorf("users are enabled without root: %+v", r)
 	}
 }
 
 func TestLoginEndsWhenPasswordChanges(t *testing.T) {
-	b, s := someUsers(t)
+	b, s := newTestbedWithUsers(t)
 	was, _, _ := b.m.Users().Login("ann")
 	for _, c := range []any{kv.ChangePassword{Name: "ann", Hash: "h"}, kv.DeleteUser{Name: "ann"},
 		kv.AddUser{Name: "ann"}} {
-		b.result(kv.Root, s.command(kv.Encode(c)))
-		o := b.one(1, s.command(kv.AppendAs(nil, was, kv.Encode(kv.Grant{TTL: kv.MinTTL}))))
+		b.resultAs(kv.Root, s.command(kv.Encode(c)))
+		o := b.applyOne(1, s.command(kv.AppendAs(nil, was, kv.Encode(kv.Grant{TTL: kv.MinTTL}))))
 		_, result := kv.SplitOwner(o.Result)
 		if r, err := kv.DecodeResult(result); err != nil || codeOf(r.Failure) != kv.FailUnauthenticated {
 			t.Errorf("after %+v: %+v, %v", c, r, err)
@@ -74,30 +74,31 @@ func TestLoginEndsWhenPasswordChanges(t *testing.T) {
 
 // A user who repeats another user's command and idempotency key does not get that user's result.
 func TestIdempotencyKeyBelongsToItsUser(t *testing.T) {
-	b, s := someUsers(t, kv.Permission{Span: kv.Span{Key: "a"}, Access: kv.MayReadWrite})
+	b, s := newTestbedWithUsers(t, kv.Permission{Span: kv.Span{Key: "a"}, Access: kv.MayReadWrite})
 	put := func(user, key string) kv.Result {
 		c := s.command(kv.EncodePut("a", nil))
 		c.Key = key
-		return b.result(user, c)
+		return b.resultAs(user, c)
 	}
 	first, again := put("ann", "k"), put("ann", "k")
 	if first.Failure != nil || first.Revision != again.Revision {
 		t.Errorf("%+v, again %+v", first, again)
 	}
 	if r := put("bob", "k"); codeOf(r.Failure) != kv.FailDenied || len(r.Responses) != 0 {
-		t.Errorf("bob is told %+v", r)
+		t.Errorf("bob got %+v", r)
 	}
 	guess := s.command(kv.EncodePut("a", []byte("guess")))
 	guess.Key = "k"
-	if r := b.result("bob", guess); codeOf(r.Failure) != kv.FailDenied {
+	if r := b.resultAs("bob", guess); codeOf(r.Failure) != kv.FailDenied {
 		t.Errorf("bob learns that ann wrote something else: %+v", r)
 	}
-	if r := b.result("bob", s.command(kv.BurnKey("k"))); codeOf(r.Failure) != kv.FailDenied {
+	if r := b.resultAs("bob", s.command(kv.BurnKey("k"))); codeOf(r.Failure) != kv.FailDenied {
 		t.Errorf("bob burns ann's key: %+v", r)
 	}
-	for user, fine := range map[string]bool{"ann": true, "bob": false, kv.Root: true} {
+	for user, allowed := range map[string]bool{"ann": true, "bob": false, kv.Root: true} {
 		view, _ := b.m.View().As(kv.Identity{User: user})
-		if o, known, fail := view.Outcome("k"); (fail == nil) != fine || known != fine || !fine && len(o.Result) > 0 {
+		if o, known, fail := view.Outcome("k"); (fail == nil) != allowed || known != allowed ||
+			!allowed && len(o.Result) > 0 {
 			t.Errorf("%s asks about ann's: %+v %v", user, o, fail)
 		}
 	}
@@ -105,14 +106,14 @@ func TestIdempotencyKeyBelongsToItsUser(t *testing.T) {
 
 // A bundle belongs to one user, who may look up its outcome by its name.
 func TestBundleBelongsToItsUser(t *testing.T) {
-	b, s := someUsers(t, kv.Permission{Span: kv.Span{Key: "a"}, Access: kv.MayWrite})
+	b, s := newTestbedWithUsers(t, kv.Permission{Span: kv.Span{Key: "a"}, Access: kv.MayWrite})
 	c := s.command(kv.AppendAs(nil, kv.Identity{User: "ann"},
 		kv.Encode(kv.Bundle{{Body: kv.EncodePut("a", nil)}, {Body: kv.EncodePut("b", nil)}})))
-	b.one(1, c)
-	for user, fine := range map[string]bool{"ann": true, "bob": false, kv.Root: true} {
+	b.applyOne(1, c)
+	for user, allowed := range map[string]bool{"ann": true, "bob": false, kv.Root: true} {
 		view, _ := b.m.View().As(kv.Identity{User: user})
 		if _, known, fail := view.OutcomeOf(paxos.CommandName{Session: c.Session,
-			Sequence: c.Sequence}); known != fine || (fail == nil) != fine {
+			Sequence: c.Sequence}); known != allowed || (fail == nil) != allowed {
 			t.Errorf("%s asks: %v %v", user, known, fail)
 		}
 	}
@@ -120,20 +121,20 @@ func TestBundleBelongsToItsUser(t *testing.T) {
 
 // A user must not learn the keys of a lease without the right to them.
 func TestRefusedRevokeNamesNoKey(t *testing.T) {
-	b, s := someUsers(t)
-	b.result(kv.Root, s.command(kv.Encode(kv.Grant{ID: 1, TTL: kv.MinTTL})))
-	b.result(kv.Root, s.command(kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "hidden", Lease: 1}}}})))
-	if r := b.result("ann", s.command(kv.Encode(kv.Revoke{ID: 1}))); codeOf(r.Failure) != kv.FailDenied ||
+	b, s := newTestbedWithUsers(t)
+	b.resultAs(kv.Root, s.command(kv.Encode(kv.Grant{ID: 1, TTL: kv.MinTTL})))
+	b.resultAs(kv.Root, s.command(kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "hidden", Lease: 1}}}})))
+	if r := b.resultAs("ann", s.command(kv.Encode(kv.Revoke{ID: 1}))); codeOf(r.Failure) != kv.FailDenied ||
 		strings.Contains(r.Failure.Detail, "hidden") {
 		t.Errorf("%+v", r.Failure)
 	}
 }
 
 func TestLoginEndsWhenTokenKeyChanges(t *testing.T) {
-	b, s := someUsers(t)
+	b, s := newTestbedWithUsers(t)
 	was, _, _ := b.m.Users().Login("ann")
-	b.result(kv.Root, s.command(kv.Encode(kv.DisableUsers{})))
-	b.result("", s.command(kv.Encode(kv.EnableUsers{TokenKey: strings.Repeat("n", kv.TokenKeyBytes)})))
+	b.resultAs(kv.Root, s.command(kv.Encode(kv.DisableUsers{})))
+	b.resultAs("", s.command(kv.Encode(kv.EnableUsers{TokenKey: strings.Repeat("n", kv.TokenKeyBytes)})))
 	if fail := b.m.Users().Check(was); codeOf(fail) != kv.FailUnauthenticated {
 		t.Errorf("a login from before: %v", fail)
 	}
@@ -142,7 +143,7 @@ func TestLoginEndsWhenTokenKeyChanges(t *testing.T) {
 // A user who has lost the right to a lock cannot keep it, and nobody can block another user's lease by attaching a key
 // to it.
 func TestLeaseUseNeedsWriteAccessToAllItsKeys(t *testing.T) {
-	b, s := someUsers(t,
+	b, s := newTestbedWithUsers(t,
 		kv.Permission{Span: kv.Locks.Span("mine"), Access: kv.MayReadWrite},
 		kv.Permission{Span: kv.Prefix("a/"), Access: kv.MayWrite},
 		kv.Permission{Span: kv.Prefix("z"), Access: kv.MayWrite})
@@ -153,56 +154,56 @@ func TestLeaseUseNeedsWriteAccessToAllItsKeys(t *testing.T) {
 		kv.Acquire{Queue: kv.Locks, Name: "mine", Lease: 1, TTL: kv.MinTTL},
 		kv.KeepAlive{ID: 1},
 	}
-	play := func(user, want string, commands ...any) {
+	expect := func(user, want string, commands ...any) {
 		t.Helper()
 		for _, c := range commands {
-			if r := b.result(user, s.command(kv.Encode(c))); codeOf(r.Failure) != want {
-				t.Errorf("%s gives %+v: %v, want %q", user, c, r.Failure, want)
+			if r := b.resultAs(user, s.command(kv.Encode(c))); codeOf(r.Failure) != want {
+				t.Errorf("%s sends %+v: %v, want %q", user, c, r.Failure, want)
 			}
 		}
 	}
-	play("ann", "", kv.Grant{ID: 1, TTL: kv.MinTTL})
-	play(kv.Root, "", kv.Grant{ID: 2, TTL: kv.MinTTL}, kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "other", Lease: 2}}}})
-	play("ann", "", uses...)
-	play(kv.Root, "", kv.RevokeRole{User: "ann", Role: "r1"})
-	play("ann", kv.FailDenied, append(uses, kv.Revoke{ID: 1})...)
-	play("bob", "", uses...)
-	play(kv.Root, "", put("m")) // between two spans of bob's rights
-	play("bob", kv.FailDenied, uses...)
+	expect("ann", "", kv.Grant{ID: 1, TTL: kv.MinTTL})
+	expect(kv.Root, "", kv.Grant{ID: 2, TTL: kv.MinTTL}, kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "other", Lease: 2}}}})
+	expect("ann", "", uses...)
+	expect(kv.Root, "", kv.RevokeRole{User: "ann", Role: "r1"})
+	expect("ann", kv.FailDenied, append(uses, kv.Revoke{ID: 1})...)
+	expect("bob", "", uses...)
+	expect(kv.Root, "", put("m")) // between two spans of bob's rights
+	expect("bob", kv.FailDenied, uses...)
 }
 
 func TestOutcomeShowsOnlyKeysThatAreStillReadable(t *testing.T) {
-	b, s := someUsers(t,
+	b, s := newTestbedWithUsers(t,
 		kv.Permission{Span: kv.Span{Key: "secret"}, Access: kv.MayRead},
 		kv.Permission{Span: kv.Locks.Span("lock"), Access: kv.MayReadWrite},
 		kv.Permission{Span: kv.Span{Key: "open"}, Access: kv.MayRead})
 	read := func(key string) kv.Op { return kv.Op{Range: &kv.Range{Span: kv.Span{Key: key}}} }
-	b.result(kv.Root, s.command(kv.EncodePut("secret", []byte("hidden"))))
-	b.result(kv.Root, s.command(kv.EncodePut("open", []byte("public"))))
+	b.resultAs(kv.Root, s.command(kv.EncodePut("secret", []byte("hidden"))))
+	b.resultAs(kv.Root, s.command(kv.EncodePut("open", []byte("public"))))
 	for key, command := range map[string]any{
 		"txn":  kv.Txn{Then: []kv.Op{read("open"), {Txn: &kv.Txn{Then: []kv.Op{read("secret")}}}}},
 		"lock": kv.Acquire{Queue: kv.Locks, Name: "lock", TTL: kv.MinTTL, Value: "hidden"},
 	} {
 		c := s.command(kv.Encode(command))
 		c.Key = key
-		b.result("ann", c)
+		b.resultAs("ann", c)
 	}
-	shows := func(key, value string, want bool) {
+	wantVisible := func(key, value string, want bool) {
 		t.Helper()
 		view, _ := b.m.View().As(kv.Identity{User: "ann"})
 		asked, _, _ := view.Outcome(key)
 		for how, o := range map[string]paxos.Outcome{"asked": asked,
-			"burnt": b.give("ann", s.command(kv.BurnKey(key)))} {
+			"burnt": b.applyAs("ann", s.command(kv.BurnKey(key)))} {
 			if strings.Contains(string(o.Result), value) != want {
 				t.Errorf("%s, %s: %q", key, how, o.Result)
 			}
 		}
 	}
-	shows("txn", "hidden", true)
-	shows("lock", "hidden", true)
-	b.result(kv.Root, s.command(kv.Encode(kv.RevokeRole{User: "ann", Role: "r1"})))
-	b.result(kv.Root, s.command(kv.Encode(kv.RevokeRole{User: "ann", Role: "r2"})))
-	shows("txn", "hidden", false)
-	shows("lock", "hidden", false)
-	shows("txn", "public", true)
+	wantVisible("txn", "hidden", true)
+	wantVisible("lock", "hidden", true)
+	b.resultAs(kv.Root, s.command(kv.Encode(kv.RevokeRole{User: "ann", Role: "r1"})))
+	b.resultAs(kv.Root, s.command(kv.Encode(kv.RevokeRole{User: "ann", Role: "r2"})))
+	wantVisible("txn", "hidden", false)
+	wantVisible("lock", "hidden", false)
+	wantVisible("txn", "public", true)
 }

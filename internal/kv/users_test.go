@@ -15,36 +15,37 @@ import (
 // newUsersTestbed returns a testbed with the first cluster version that has users.
 func newUsersTestbed(t rapid.TB) *testbed {
 	b := newTestbed(t)
-	b.one(1, maintain(kv.Raise{Version: paxos.FirstVersion + 1}))
+	b.applyOne(1, maintenanceCommand(kv.Raise{Version: paxos.FirstVersion + 1}))
 	return b
 }
 
-// give applies a command as a user, or anonymously if user is "".
-func (b *testbed) give(user string, c paxos.Command) paxos.Outcome {
+// applyAs applies a command as a user, or anonymously if user is "".
+func (b *testbed) applyAs(user string, c paxos.Command) paxos.Outcome {
 	b.t.Helper()
 	if user != "" {
 		c.Body = kv.AppendAs(nil, kv.Identity{User: user}, c.Body)
 	}
-	o := b.one(1, c)
+	o := b.applyOne(1, c)
 	owner, result := kv.SplitOwner(o.Result)
 	if owner != "" && owner != user && user != kv.Root {
-		b.t.Fatalf("what %q gives is of %q", user, owner)
+		b.t.Fatalf("the result for user %q has the owner %q", user, owner)
 	}
 	o.Result = result
 	return o
 }
 
-// sequences numbers the commands of all testbeds of a test.
-type sequences struct{ last paxos.Sequence }
+// sequencer numbers the commands of all testbeds of a test.
+type sequencer struct{ last paxos.Sequence }
 
-func (s *sequences) command(body []byte) paxos.Command {
+func (s *sequencer) command(body []byte) paxos.Command {
 	s.last++
 	return paxos.Command{Session: 1, Sequence: s.last + openSequence, Confirmed: s.last + openSequence, Body: body}
 }
 
-func (b *testbed) result(user string, c paxos.Command) kv.Result {
+// resultAs is like applyAs, but returns the decoded result.
+func (b *testbed) resultAs(user string, c paxos.Command) kv.Result {
 	b.t.Helper()
-	r, err := kv.DecodeResult(b.give(user, c).Result)
+	r, err := kv.DecodeResult(b.applyAs(user, c).Result)
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -55,90 +56,90 @@ func (b *testbed) result(user string, c paxos.Command) kv.Result {
 type usersRun struct {
 	*rapid.T
 	generator
-	sequences
-	b     *testbed
-	free  *testbed // gets only the allowed commands, and has users disabled
-	blank *testbed // has the same users but no keys; its refusals must be the same
-	n     *naiveUsers
-	seen  map[string]int
+	sequencer
+	bed          *testbed
+	unrestricted *testbed // gets only the allowed commands, and has users disabled
+	keyless      *testbed // has the same users but no keys; its refusals must be the same
+	model        *naiveUsers
+	seen         map[string]int
 }
 
-func (p *usersRun) users() {
-	user, command := p.one(kv.Root, kv.Root, kv.Root, "ann", ""), p.userChange()
-	before := p.b.m.Users()
+func (p *usersRun) changeUsers() {
+	user, command := p.pick(kv.Root, kv.Root, kv.Root, "ann", ""), p.userChange()
+	before := p.bed.m.Users()
 	c := p.command(kv.Encode(command))
-	got := p.b.result(user, c)
-	p.blank.result(user, c)
-	want := p.n.root(user) && p.n.change(command)
-	if (got.Failure == nil) != want || !want && p.b.m.Users() != before {
-		p.Fatalf("%q gives %+v: %+v; it is fine: %v", user, command, got, want)
+	got := p.bed.resultAs(user, c)
+	p.keyless.resultAs(user, c)
+	want := p.model.isRoot(user) && p.model.change(command)
+	if (got.Failure == nil) != want || !want && p.bed.m.Users() != before {
+		p.Fatalf("%q sends %+v: got %+v, want success: %v", user, command, got, want)
 	}
 }
 
-func (p *usersRun) txn() {
-	user, t := p.one("ann", "bob", kv.Root, ""), p.generator.txn(1, p.free.m.Revision())
-	if p.chance(3) {
+func (p *usersRun) applyTxn() {
+	user, t := p.pick("ann", "bob", kv.Root, ""), p.generator.txn(1, p.unrestricted.m.Revision())
+	if p.oneIn(3) {
 		t, _ = p.nearlyPlain()
 		t.Fences = nil
 	}
-	_, known := p.n.users[user]
-	lease, _ := p.free.m.Lease(1)
-	p.n.leased = lease.Keys
-	theirs, fine := p.n.allowed(user, t)
-	past, c := p.b.m.EncodedHistory(), p.command(kv.Encode(t))
-	got := p.b.result(user, c)
-	if p.n.enabled && !known || !fine {
+	_, known := p.model.users[user]
+	lease, _ := p.unrestricted.m.Lease(1)
+	p.model.leased = lease.Keys
+	effective, allowed := p.model.authorize(user, t)
+	past, c := p.bed.m.EncodedHistory(), p.command(kv.Encode(t))
+	got := p.bed.resultAs(user, c)
+	if p.model.enabled && !known || !allowed {
 		code := kv.FailDenied
 		if !known {
 			code = kv.FailUnauthenticated
 		}
-		if got.Failure == nil || got.Failure.Code != code || !bytes.Equal(past, p.b.m.EncodedHistory()) {
-			p.Fatalf("%q may not do %s: %+v", user, show(t), got)
+		if got.Failure == nil || got.Failure.Code != code || !bytes.Equal(past, p.bed.m.EncodedHistory()) {
+			p.Fatalf("%q may not do %s: %+v", user, formatTxn(t), got)
 		}
 		p.seen[code]++
 		if strings.HasSuffix(got.Failure.Detail, "all keys of lease 0000000000000001") {
 			return // this refusal may reveal that a lease has other users' keys
 		}
-		if diff := cmp.Diff(p.blank.result(user, c).Failure, got.Failure); diff != "" {
-			p.Fatalf("%q learns from a refusal what is there: %s", user, diff)
+		if diff := cmp.Diff(p.keyless.resultAs(user, c).Failure, got.Failure); diff != "" {
+			p.Fatalf("%q learns from a refusal which keys exist: %s", user, diff)
 		}
 		return
 	}
 	p.seen["allowed"]++
-	c.Body = kv.Encode(theirs)
-	if diff := cmp.Diff(p.free.result("", c), got); diff != "" {
-		p.Fatalf("%q does %s: %s", user, show(t), diff)
+	c.Body = kv.Encode(effective)
+	if diff := cmp.Diff(p.unrestricted.resultAs("", c), got); diff != "" {
+		p.Fatalf("%q does %s: %s", user, formatTxn(t), diff)
 	}
 }
 
 // checkReads checks that each user can read exactly what the permissions allow.
 func (p *usersRun) checkReads() {
 	for _, user := range []string{"", "ann", "bob", kv.Root} {
-		view, fail := p.b.m.View().As(kv.Identity{User: user})
-		if _, known := p.n.users[user]; (fail != nil) != (p.n.enabled && !known) {
-			p.Fatalf("%q looks: %v", user, fail)
+		view, fail := p.bed.m.View().As(kv.Identity{User: user})
+		if _, known := p.model.users[user]; (fail != nil) != (p.model.enabled && !known) {
+			p.Fatalf("As(%q): %v", user, fail)
 		}
 		if fail != nil {
 			continue
 		}
-		whole, span := p.free.m.View(), p.span()
-		fine := p.n.may(user, kv.MayRead, span)
+		whole, span := p.unrestricted.m.View(), p.span()
+		allowed := p.model.may(user, kv.MayRead, span)
 		got, fail := view.Range(kv.Range{Span: span})
 		want, _ := whole.Range(kv.Range{Span: span})
-		if (fail == nil) != fine || fine && !cmp.Equal(want, got) {
+		if (fail == nil) != allowed || allowed && !cmp.Equal(want, got) {
 			p.Fatalf("%q reads %q: %+v, %v", user, span, got, fail)
 		}
-		if _, _, fail := view.Events(2, span, 9, 0, false); (fail == nil) != fine {
+		if _, _, fail := view.Events(2, span, 9, 0, false); (fail == nil) != allowed {
 			p.Fatalf("%q watches %q: %v", user, span, fail)
 		}
 		key := p.key()
-		if one, found, fail := view.Get(key); (fail == nil) != p.n.may(user, kv.MayRead, kv.Span{Key: key}) ||
+		if one, found, fail := view.Get(key); (fail == nil) != p.model.may(user, kv.MayRead, kv.Span{Key: key}) ||
 			fail != nil && (found || one != kv.KeyValue{}) {
 			p.Fatalf("%q gets %q: %+v %v", user, key, one, fail)
 		}
 		lease, _ := view.Lease(1)
 		for _, key := range lease.Keys {
-			if !p.n.may(user, kv.MayRead, kv.Span{Key: key}) {
+			if !p.model.may(user, kv.MayRead, kv.Span{Key: key}) {
 				p.Fatalf("%q learns of %q from a lease", user, key)
 			}
 		}
@@ -148,34 +149,34 @@ func (p *usersRun) checkReads() {
 func TestPermissionsMatchNaiveModel(t *testing.T) {
 	seen := map[string]int{}
 	rapid.Check(t, func(t *rapid.T) {
-		p := &usersRun{T: t, generator: generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}, b: newUsersTestbed(t),
-			free:  newUsersTestbed(t),
-			blank: newUsersTestbed(t), n: newNaiveUsers(), seen: seen}
+		p := &usersRun{T: t, generator: generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}, bed: newUsersTestbed(t),
+			unrestricted: newUsersTestbed(t),
+			keyless:      newUsersTestbed(t), model: newNaiveUsers(), seen: seen}
 		for _, c := range []any{kv.Grant{ID: 1, TTL: kv.MinTTL}, kv.AddUser{Name: kv.Root},
 			kv.GrantRole{User: kv.Root, Role: kv.Root},
 			kv.AddUser{Name: "ann"}, kv.AddRole{Name: "r1"}, kv.GrantRole{User: "ann", Role: "r1"}} {
-			for _, b := range []*testbed{p.b, p.free, p.blank} {
-				b.result("", p.command(kv.Encode(c)))
+			for _, b := range []*testbed{p.bed, p.unrestricted, p.keyless} {
+				b.resultAs("", p.command(kv.Encode(c)))
 			}
-			p.n.change(c)
+			p.model.change(c)
 		}
 		for range 80 {
-			if p.chance(3) {
-				p.users()
+			if p.oneIn(3) {
+				p.changeUsers()
 			} else {
-				p.txn()
+				p.applyTxn()
 			}
-			if p.chance(4) {
+			if p.oneIn(4) {
 				p.checkReads()
 			}
-			if p.chance(30) { // continue from a snapshot
-				v, err := kv.Read(bytes.NewReader(p.b.state()))
-				if err != nil || p.b.m.Restore(v) != nil {
+			if p.oneIn(30) { // continue from a snapshot
+				v, err := kv.Read(bytes.NewReader(p.bed.encodedState()))
+				if err != nil || p.bed.m.Restore(v) != nil {
 					t.Fatal(err)
 				}
 			}
 		}
-		checkRoundTrip(t, p.b.m)
+		checkRoundTrip(t, p.bed.m)
 	})
 	for _, code := range []string{"allowed", kv.FailDenied, kv.FailUnauthenticated} {
 		if seen[code] < 100 {
@@ -184,9 +185,9 @@ func TestPermissionsMatchNaiveModel(t *testing.T) {
 	}
 }
 
-// someUsers returns a testbed with the users root, ann and bob. ann and bob both have all the permissions.
-func someUsers(t rapid.TB, permissions ...kv.Permission) (*testbed, *sequences) {
-	b, s := newUsersTestbed(t), &sequences{}
+// newTestbedWithUsers returns a testbed with the users root, ann and bob. ann and bob both have all the permissions.
+func newTestbedWithUsers(t rapid.TB, permissions ...kv.Permission) (*testbed, *sequencer) {
+	b, s := newUsersTestbed(t), &sequencer{}
 	commands := []any{kv.AddUser{Name: kv.Root}, kv.GrantRole{User: kv.Root, Role: kv.Root}, kv.AddUser{Name: "ann"},
 		kv.AddUser{Name: "bob"}}
 	for i, p := range permissions { // each in a role of its own
@@ -196,7 +197,7 @@ func someUsers(t rapid.TB, permissions ...kv.Permission) (*testbed, *sequences) 
 			kv.GrantRole{User: "bob", Role: role})
 	}
 	for _, c := range append(commands, kv.EnableUsers{TokenKey: strings.Repeat("k", kv.TokenKeyBytes)}) {
-		if r := b.result("", s.command(kv.Encode(c))); r.Failure != nil {
+		if r := b.resultAs("", s.command(kv.Encode(c))); r.Failure != nil {
 			t.Fatalf("%+v: %v", c, r.Failure)
 		}
 	}
@@ -208,23 +209,23 @@ func TestRightsAreTheSameOnEveryPathOfAPut(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := generator{paxos.Dice(rapid.Uint64().Draw(t, "seed"))}
 		permissions := []kv.Permission{{Span: kv.Span{Key: "x"}, Access: kv.MayRead}, // generalBody reads it
-			{Span: kv.Span{Key: g.one("a", "b"), End: g.one("", "c")}, Access: kv.Access(1 + g.dice.Below(3))},
+			{Span: kv.Span{Key: g.pick("a", "b"), End: g.pick("", "c")}, Access: kv.Access(1 + g.random.Below(3))},
 			{Span: kv.Span{Key: "c"}, Access: kv.MayWrite}}
-		one, s := someUsers(t, permissions...)
-		other, _ := someUsers(t, permissions...)
-		together, _ := someUsers(t, permissions...)
+		plainBed, s := newTestbedWithUsers(t, permissions...)
+		generalBed, _ := newTestbedWithUsers(t, permissions...)
+		bundleBed, _ := newTestbedWithUsers(t, permissions...)
 		for range 20 {
-			parts := g.parts()
-			user := g.one("ann", "bob", kv.Root, "")
-			whole := s.command(kv.Encode(parts))
+			parts := g.bundleParts()
+			user := g.pick("ann", "bob", kv.Root, "")
+			bundle := s.command(kv.Encode(parts))
 			if user != "" {
-				whole.Body = kv.AppendAs(nil, kv.Identity{User: user}, whole.Body)
+				bundle.Body = kv.AppendAs(nil, kv.Identity{User: user}, bundle.Body)
 			}
-			bundled := outcomesOf(t, together.one(1, whole))
+			bundled := partOutcomes(t, bundleBed.applyOne(1, bundle))
 			for i, part := range parts {
 				c := s.command(part.Body)
 				c.Key = part.Key
-				a := one.give(user, c)
+				a := plainBed.applyAs(user, c)
 				if _, in := kv.SplitOwner(bundled[i].Result); !bytes.Equal(a.Result, in) ||
 					a.Verdict != bundled[i].Verdict {
 					t.Fatalf("%q alone gives %q, and %q in a bundle", part.Body, a.Result, in)
@@ -238,14 +239,14 @@ func TestRightsAreTheSameOnEveryPathOfAPut(t *testing.T) {
 				for _, put := range puts[1:] {
 					general.Then = append(general.Then, kv.Op{Put: &put})
 				}
-				if c.Body = generalBody(general); !bytes.Equal(a.Result, other.give(user, c).Result) {
+				if c.Body = generalBody(general); !bytes.Equal(a.Result, generalBed.applyAs(user, c).Result) {
 					t.Fatalf("%q has a different result on the general path", part.Body)
 				}
 			}
 		}
-		if !bytes.Equal(one.m.EncodedHistory(), together.m.EncodedHistory()) ||
-			!bytes.Equal(one.m.EncodedHistory(), other.m.EncodedHistory()) {
-			t.Fatal("they hold other keys")
+		if !bytes.Equal(plainBed.m.EncodedHistory(), bundleBed.m.EncodedHistory()) ||
+			!bytes.Equal(plainBed.m.EncodedHistory(), generalBed.m.EncodedHistory()) {
+			t.Fatal("the machines have different keys")
 		}
 	})
 }

@@ -12,14 +12,14 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func raise(version paxos.Number) paxos.Command {
+func raiseCommand(version paxos.Number) paxos.Command {
 	return paxos.Command{Body: kv.Encode(kv.Raise{Version: version})}
 }
 
 func TestVersionRisesByOneOrStays(t *testing.T) {
-	b := filled(t)
+	b := newFilledTestbed(t)
 	for _, c := range []struct{ to, want paxos.Number }{{0, 1}, {1, 1}, {2, 2}, {2, 2}, {1, 2}} {
-		b.one(1, raise(c.to))
+		b.applyOne(1, raiseCommand(c.to))
 		if got := b.m.Version(); got != c.want {
 			t.Errorf("raised to %d: the version is %d, not %d", c.to, got, c.want)
 		}
@@ -28,10 +28,10 @@ func TestVersionRisesByOneOrStays(t *testing.T) {
 
 func TestRaiseIfEmptyNeedsEmptyStore(t *testing.T) {
 	ifEmpty := paxos.Command{Body: kv.Encode(kv.Raise{Version: 2, IfEmpty: true})}
-	b := filled(t)
-	b.one(1, ifEmpty)
+	b := newFilledTestbed(t)
+	b.applyOne(1, ifEmpty)
 	empty := newTestbed(t)
-	empty.one(1, ifEmpty)
+	empty.applyOne(1, ifEmpty)
 	if b.m.Version() != 1 || empty.m.Version() != 2 {
 		t.Errorf("with keys: version %d; without: %d", b.m.Version(), empty.m.Version())
 	}
@@ -39,13 +39,13 @@ func TestRaiseIfEmptyNeedsEmptyStore(t *testing.T) {
 
 // Releases without cluster versions can read a state until the version is raised, but not afterwards.
 func TestSnapshotFormatChangesOnlyWithVersion(t *testing.T) {
-	b := filled(t)
-	if !bytes.HasPrefix(b.state(), []byte("kv\x03")) {
-		t.Errorf("before: %q", b.state()[:3])
+	b := newFilledTestbed(t)
+	if !bytes.HasPrefix(b.encodedState(), []byte("kv\x03")) {
+		t.Errorf("before: %q", b.encodedState()[:3])
 	}
 	before := b.m.View()
-	b.one(1, raise(2))
-	state := b.state()
+	b.applyOne(1, raiseCommand(2))
+	state := b.encodedState()
 	if !bytes.HasPrefix(state, []byte("kv\x04")) || state[4] != 2 {
 		t.Errorf("after: %q", state[:5])
 	}
@@ -68,16 +68,16 @@ func TestSnapshotFormatChangesOnlyWithVersion(t *testing.T) {
 }
 
 func TestNewerStateIsNotReportedAsDamage(t *testing.T) {
-	b := filled(t)
-	b.one(1, raise(2))
-	state := bytes.Clone(b.state())
+	b := newFilledTestbed(t)
+	b.applyOne(1, raiseCommand(2))
+	state := bytes.Clone(b.encodedState())
 	state[4] = byte(paxos.Reads + 1)
-	form := append([]byte("kv\x06"), state[3:]...)
+	format := append([]byte("kv\x06"), state[3:]...)
 	for name, c := range map[string]struct {
 		state []byte
 		says  string
 	}{"version": {state, fmt.Sprintf("use release %d or a later one", paxos.Reads+1)},
-		"form": {form, "use the release that wrote it"}} {
+		"form": {format, "use the release that wrote it"}} {
 		_, err := kv.Read(bytes.NewReader(c.state))
 		if !errors.As(err, new(*paxos.NewerError)) || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: %v", name, err)
@@ -87,27 +87,27 @@ func TestNewerStateIsNotReportedAsDamage(t *testing.T) {
 	if _, err := kv.Read(bytes.NewReader(state)); !errors.Is(err, kv.ErrFormat) {
 		t.Errorf("a version that has an older form: %v", err)
 	}
-	before := b.state()
+	before := b.encodedState()
 	_, err := b.m.Apply(paxos.Entry{Slot: b.m.Applied(),
-		Value: paxos.Value{Commands: []paxos.Command{put(1, 1000, "x"), raise(paxos.Reads + 1)}}})
-	if !errors.As(err, new(*paxos.NewerError)) || !bytes.Equal(b.state(), before) {
+		Value: paxos.Value{Commands: []paxos.Command{appendCommand(1, 1000, "x"), raiseCommand(paxos.Reads + 1)}}})
+	if !errors.As(err, new(*paxos.NewerError)) || !bytes.Equal(b.encodedState(), before) {
 		t.Errorf("a raise to a version that is unknown here: %v", err)
 	}
 }
 
 func TestCounterAgreesAcrossFormats(t *testing.T) {
-	b := filled(t)
+	b := newFilledTestbed(t)
 	count := func() kv.Contents {
 		t.Helper()
 		var c kv.Counter
-		_, err := c.Write(b.state())
+		_, err := c.Write(b.encodedState())
 		testutil.Must(t, err)
 		contents, err := c.Contents()
 		testutil.Must(t, err)
 		return contents
 	}
 	before := count()
-	b.one(1, raise(2))
+	b.applyOne(1, raiseCommand(2))
 	after := count()
 	if after.Slot != before.Slot+1 {
 		t.Errorf("slot %d, and %d before", after.Slot, before.Slot)

@@ -23,6 +23,7 @@ func newView() View {
 	return View{log: rsm.NewState(), store: newStore(), users: newUsers()}
 }
 
+// freeze returns an immutable copy of v.
 func (v *View) freeze() *View {
 	f := *v
 	f.store, f.log = v.store.freeze(), v.log.Freeze()

@@ -17,8 +17,8 @@ func WrittenKey(b []byte, key string) (revision Revision, written KeyValue, ok b
 	}
 	written = KeyValue{Key: key, Create: Revision(r.Uint("create revision")), Mod: Revision(r.Uint("mod revision")),
 		Version: r.Uint("version"), Lease: LeaseID(r.ID("lease"))}
-	one, more, txn := r.Int("count"), r.Bool("more"), r.Bool("transaction")
-	if r.End(ErrFormat) != nil || one != 1 || more || txn {
+	count, more, txn := r.Int("count"), r.Bool("more"), r.Bool("transaction")
+	if r.End(ErrFormat) != nil || count != 1 || more || txn {
 		return 0, KeyValue{}, false
 	}
 	return revision, written, true

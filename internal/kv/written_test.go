@@ -11,7 +11,7 @@ import (
 
 // WrittenKey accepts only the results that it is meant for, and agrees with DecodeResult on them.
 func TestWrittenKeyMatchesDecodeResult(t *testing.T) {
-	taken, others := 0, 0
+	accepted, refused := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		m := kv.New()
 		for slot := range 30 {
@@ -22,17 +22,17 @@ func TestWrittenKeyMatchesDecodeResult(t *testing.T) {
 			if rapid.Bool().Draw(t, "demands") {
 				txn.If = []kv.Compare{{Span: kv.Span{Key: key}, Target: kv.TargetMod, Relation: kv.Equal}}
 			}
-			result := applied(t, m, slot, txn)
+			result := applyTxn(t, m, slot, txn)
 			want, err := kv.DecodeResult(result)
 			if err != nil {
 				t.Fatal(err)
 			}
 			revision, got, ok := kv.WrittenKey(result, key)
 			if !ok {
-				others++
+				refused++
 				continue
 			}
-			taken++
+			accepted++
 			if n := len(want.Responses); n != 2 || revision != want.Revision || !want.Succeeded || len(want.Responses[0].KVs) != 0 || len(want.Responses[1].KVs) != 1 || got != want.Responses[1].KVs[0] {
 				t.Fatalf("%d %+v of %+v", revision, got, want)
 			}
@@ -41,19 +41,20 @@ func TestWrittenKeyMatchesDecodeResult(t *testing.T) {
 			}
 		}
 	})
-	if taken == 0 || others == 0 {
-		t.Errorf("%d were taken, %d were not", taken, others)
+	if accepted == 0 || refused == 0 {
+		t.Errorf("WrittenKey accepted %d results, and refused %d", accepted, refused)
 	}
 }
 
-func applied(t *rapid.T, m *kv.Machine, slot int, txn kv.Txn) []byte {
+// applyTxn applies the transaction with this number, and returns its result. The first call opens the session.
+func applyTxn(t *rapid.T, m *kv.Machine, slot int, txn kv.Txn) []byte {
 	if slot == 0 {
-		apply(t, m, 1, kv.Encode(kv.Open{}))
+		applyBody(t, m, 1, kv.Encode(kv.Open{}))
 	}
-	return apply(t, m, slot+2, kv.Encode(txn))
+	return applyBody(t, m, slot+2, kv.Encode(txn))
 }
 
-func apply(t *rapid.T, m *kv.Machine, slot int, body []byte) []byte {
+func applyBody(t *rapid.T, m *kv.Machine, slot int, body []byte) []byte {
 	outcomes, err := m.Apply(paxos.Entry{Slot: paxos.Slot(slot), Value: paxos.Value{Commands: []paxos.Command{{Session: 1, Sequence: paxos.Sequence(slot), Body: body}}}})
 	if err != nil || outcomes[0].Verdict != paxos.Applied {
 		t.Fatalf("%+v, %v", outcomes, err)

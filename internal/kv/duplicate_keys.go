@@ -3,7 +3,7 @@ package kv
 // writeSet holds the keys that a branch of a transaction would put or delete.
 type writeSet struct {
 	puts []string
-	put  map[string]bool // puts, as a set
+	put  map[string]bool // the keys of puts, as a set
 	dels []Span
 	flat bool // the transaction is a Flat
 }
@@ -15,7 +15,7 @@ func (c *writeSet) deletes(s Span, key string) bool { return s.has(key) && (!c.f
 // span that contains it, in either order. Deleting a key twice is allowed. (etcd lets a nested transaction delete a key
 // that its sibling puts, but then the key has two changes in one revision.)
 func checkDuplicateKeys(t *Txn, flat bool) *Failure {
-	if len(t.Then) <= 1 && len(t.Else) <= 1 && !nests(t.Then) && !nests(t.Else) {
+	if len(t.Then) <= 1 && len(t.Else) <= 1 && !startsWithTxn(t.Then) && !startsWithTxn(t.Else) {
 		return nil
 	}
 	for _, ops := range [][]Op{t.Then, t.Else} {
@@ -26,28 +26,28 @@ func checkDuplicateKeys(t *Txn, flat bool) *Failure {
 	return nil
 }
 
-func nests(ops []Op) bool { return len(ops) > 0 && ops[0].Txn != nil }
+func startsWithTxn(ops []Op) bool { return len(ops) > 0 && ops[0].Txn != nil }
 
 func writeSetOf(ops []Op, flat bool) (writeSet, *Failure) {
 	all := writeSet{put: map[string]bool{}, flat: flat}
 	for i := range ops {
-		var own writeSet
+		var opWrites writeSet
 		switch o := &ops[i]; {
 		case o.Put != nil:
-			own.puts = []string{o.Put.Key}
+			opWrites.puts = []string{o.Put.Key}
 		case o.Increment != nil:
-			own.puts = []string{o.Increment.Key}
+			opWrites.puts = []string{o.Increment.Key}
 		case o.Append != nil:
-			own.puts = []string{o.Append.Key}
+			opWrites.puts = []string{o.Append.Key}
 		case o.Delete != nil:
-			own.dels = []Span{o.Delete.Span}
+			opWrites.dels = []Span{o.Delete.Span}
 		case o.Txn != nil:
 			var fail *Failure
-			if own, fail = nestedWriteSet(o.Txn, flat); fail != nil {
+			if opWrites, fail = nestedWriteSet(o.Txn, flat); fail != nil {
 				return writeSet{}, fail
 			}
 		}
-		if fail := all.add(own); fail != nil {
+		if fail := all.add(opWrites); fail != nil {
 			return writeSet{}, fail
 		}
 	}
@@ -73,8 +73,9 @@ func nestedWriteSet(t *Txn, flat bool) (writeSet, *Failure) {
 	return then, nil
 }
 
-func (all *writeSet) add(own writeSet) *Failure {
-	for _, key := range own.puts {
+// add merges the writes of one operation into the set. It fails if they conflict with the earlier writes.
+func (all *writeSet) add(opWrites writeSet) *Failure {
+	for _, key := range opWrites.puts {
 		if all.put[key] {
 			return putTwice(key)
 		}
@@ -84,18 +85,18 @@ func (all *writeSet) add(own writeSet) *Failure {
 			}
 		}
 	}
-	for _, d := range own.dels {
+	for _, d := range opWrites.dels {
 		for _, key := range all.puts {
 			if all.deletes(d, key) {
 				return putAndDeleted(key)
 			}
 		}
 	}
-	for _, key := range own.puts {
+	for _, key := range opWrites.puts {
 		all.put[key] = true
 	}
-	all.puts = append(all.puts, own.puts...)
-	all.dels = append(all.dels, own.dels...)
+	all.puts = append(all.puts, opWrites.puts...)
+	all.dels = append(all.dels, opWrites.dels...)
 	return nil
 }
 
