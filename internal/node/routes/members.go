@@ -230,7 +230,8 @@ func membersProblem(err error) error {
 			unchangedHint+`take smaller steps, as paxosctl member does, or accept the risk with "at_once"`)
 	case errors.Is(err, paxos.ErrIncomplete):
 		return httpbase.NewProblem("change-under-way", status, err.Error(),
-			unchangedHint+"wait until the current change is complete; a permanently dead learner can be replaced meanwhile")
+			unchangedHint+"wait until the current change is complete; "+
+				"a permanently dead learner can be replaced meanwhile")
 	case errors.Is(err, paxos.ErrOtherBase):
 		return httpbase.NewProblem("other-base", status, err.Error(), unchangedHint+"check GET /members, and try again")
 	}

@@ -137,7 +137,9 @@ func deriveVoteStatus(id paxos.NodeID, own *acceptor.Status, learners []*api.Mem
 		if clusters = append(clusters, m.Cluster); m.Cluster != own.Cluster {
 			continue
 		}
-		status.confirmed = status.confirmed || m.Configuration != nil && m.Configuration.At == 0 // it sends no surveys
+		// A learner whose configuration is not yet in the log sends no surveys, so do not wait for it to hear this
+		// disk.
+		status.confirmed = status.confirmed || m.Configuration != nil && m.Configuration.At == 0
 		for _, d := range m.Disks {
 			if d.Acceptor == id && d.Store == own.Store {
 				if status.confirmed = true; d.Standing == paxos.Mute {
