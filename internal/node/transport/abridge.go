@@ -15,13 +15,14 @@ import (
 )
 
 // A leader does not send a large command back to the machine from which it came. An abridgedFrame holds an Accept in
-// which stubs stand for such bodies, and the receiver restores them before its acceptor sees the message. If it lacks
-// a body, the message counts as lost. A slot that is sent again is sent whole.
+// which stubs replace the bodies of such commands, and the receiver restores the bodies before its acceptor sees the
+// message. If the receiver lacks a body, the message counts as lost. A resent slot is never abridged.
 
 const (
-	minAbridgedBytes = 4 << 10 // of a body
+	minAbridgedBytes = 4 << 10 // smaller bodies are sent as they are
 	stubBytes        = 8       // no other body in an abridgedFrame has this length
-	// abridgePause follows a loss, because the peer may have no bodies: separate processes can be named like a machine.
+	// abridgePause is how long abridging stays off after a lost message. The peer may have no bodies at all, because
+	// separate processes can be named like the nodes of one machine.
 	abridgePause = 10 * time.Second
 )
 
@@ -30,7 +31,8 @@ func stubOf(body []byte) []byte {
 	return binary.BigEndian.AppendUint64(nil, uint64(len(body))<<32|uint64(crc32.Checksum(body, castagnoli)))
 }
 
-// abridge returns m without the bodies that the stream's peer has, if the rest is small. Otherwise it returns m.
+// abridge returns m with stubs in place of the bodies that the stream's peer already has, if the result is small.
+// Otherwise it returns m unchanged.
 func (s *stream) abridge(m queuedMessage, accept paxos.Accept) queuedMessage {
 	if accept.Proposals[0].Slot <= s.highestSlot {
 		return m
@@ -75,13 +77,13 @@ func commandsOf(accept paxos.Accept) iter.Seq[*paxos.Command] {
 	}
 }
 
-// sentBodies holds the large bodies that a machine has sent towards the leader: the latest, up to as many bytes
-// as a session may have pending. A restored body stays, because a new leader may propose it again.
+// sentBodies holds the large bodies that a machine has recently sent to the leader, up to as many bytes as a session
+// may have pending. A body stays after it has been restored, because a new leader may propose it again.
 type sentBodies struct {
-	mu     sync.Mutex
-	bodies map[paxos.CommandName][]byte
-	order  []sentBody // oldest first
-	room   int64      // bytes
+	mu        sync.Mutex
+	bodies    map[paxos.CommandName][]byte
+	order     []sentBody // oldest first
+	freeBytes int64
 }
 
 type sentBody struct {
@@ -93,17 +95,17 @@ func (b *sentBodies) add(commands []paxos.Command) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.bodies == nil {
-		b.bodies, b.room = map[paxos.CommandName][]byte{}, budget.SharesOf(tuning.Memory()).Session
+		b.bodies, b.freeBytes = map[paxos.CommandName][]byte{}, budget.SharesOf(tuning.Memory()).Session
 	}
 	for i := range commands {
 		if c := &commands[i]; len(c.Body) >= minAbridgedBytes && b.bodies[c.Name()] == nil {
-			b.bodies[c.Name()], b.room = c.Body, b.room-int64(len(c.Body))
+			b.bodies[c.Name()], b.freeBytes = c.Body, b.freeBytes-int64(len(c.Body))
 			b.order = append(b.order, sentBody{c.Name(), int64(len(c.Body))})
 		}
 	}
-	for ; b.room < 0; b.order = b.order[1:] {
+	for ; b.freeBytes < 0; b.order = b.order[1:] {
 		delete(b.bodies, b.order[0].name)
-		b.room += b.order[0].bytes
+		b.freeBytes += b.order[0].bytes
 	}
 }
 

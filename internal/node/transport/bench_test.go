@@ -9,8 +9,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// batched returns an Accept for three acceptors, with the given number of 300-byte commands.
-func batched(commands int) []paxos.Envelope {
+// acceptEnvelopes returns an Accept for three acceptors, with the given number of 300-byte commands.
+func acceptEnvelopes(commands int) []paxos.Envelope {
 	value := paxos.Value{Time: 1}
 	for n := range commands {
 		value.Commands = append(value.Commands, paxos.Command{
@@ -29,14 +29,14 @@ func batched(commands int) []paxos.Envelope {
 func BenchmarkSend(b *testing.B) {
 	for _, commands := range []int{1, 64, 512} {
 		b.Run(fmt.Sprintf("commands=%d", commands), func(b *testing.B) {
-			h := newHub(b, newTable())
-			list := batched(commands)
-			queues := linkedTo(h, list)
+			h := newHub(b, newFakeResolver())
+			list := acceptEnvelopes(commands)
+			queues := addLinks(h, list)
 			b.ReportAllocs()
 			for b.Loop() {
 				h.Send(list)
-				for _, o := range queues {
-					o.writeAll()
+				for _, q := range queues {
+					q.writeAll()
 				}
 			}
 		})
@@ -50,17 +50,17 @@ type testQueue struct {
 	spare []queuedMessage
 }
 
-func (o *testQueue) writeAll() int {
-	rest, taken := o.take(o.spare)
+func (q *testQueue) writeAll() int {
+	rest, taken := q.take(q.spare)
 	n := 0
-	o.buf, _ = writeFrames(o.buf, rest, taken, func(b []byte) error { n += len(b); return nil })
+	q.buf, _ = writeFrames(q.buf, rest, taken, func(b []byte) error { n += len(b); return nil })
 	clear(taken)
-	o.spare = taken
+	q.spare = taken
 	return n
 }
 
-// linkedTo gives the hub an unopened stream to each recipient in list.
-func linkedTo(h *Hub, list []paxos.Envelope) (queues []*testQueue) {
+// addLinks gives the hub a link without a stream to each recipient in list, and returns their queues.
+func addLinks(h *Hub, list []paxos.Envelope) (queues []*testQueue) {
 	for _, e := range list {
 		l := &link{hub: h, to: e.To, queue: newSendQueue(&h.Lost)}
 		h.links[e.To] = l
@@ -73,7 +73,7 @@ func linkedTo(h *Hub, list []paxos.Envelope) (queues []*testQueue) {
 func BenchmarkReceive(b *testing.B) {
 	for _, commands := range []int{1, 64, 512} {
 		b.Run(fmt.Sprintf("commands=%d", commands), func(b *testing.B) {
-			frame := framed(nil, batched(commands)[0])
+			frame := encodeFrame(nil, acceptEnvelopes(commands)[0])
 			in := bytes.NewReader(nil)
 			b.SetBytes(int64(len(frame)))
 			b.ReportAllocs()
@@ -89,38 +89,38 @@ func BenchmarkReceive(b *testing.B) {
 }
 
 func TestLargeBodyIsEncodedOnceForAllPeers(t *testing.T) {
-	h := newHub(t, newTable())
-	list := batched(64)
-	queues := linkedTo(h, list)
-	h.Send(append(list, batched(1)...))
+	h := newHub(t, newFakeResolver())
+	list := acceptEnvelopes(64)
+	queues := addLinks(h, list)
+	h.Send(append(list, acceptEnvelopes(1)...))
 	first := queues[0].messages[0].shared
-	for i, o := range queues {
-		if got := o.messages[0].shared; got == nil || got != first {
+	for i, q := range queues {
+		if got := q.messages[0].shared; got == nil || got != first {
 			t.Errorf("acceptor%d gets a body of its own", i+1)
 		}
-		if o.messages[1].shared != nil {
+		if q.messages[1].shared != nil {
 			t.Errorf("acceptor%d shares a small body", i+1)
 		}
-		o.writeAll()
+		q.writeAll()
 	}
 }
 
 // A small message allocates nothing once the buffers have grown. A large message allocates its encoding, once for all
 // recipients.
 func TestSendAllocations(t *testing.T) {
-	for commands, most := range map[int]float64{1: 0, 64: 3} {
-		h := newHub(t, newTable())
-		list := batched(commands)
-		queues := linkedTo(h, list)
+	for commands, limit := range map[int]float64{1: 0, 64: 3} {
+		h := newHub(t, newFakeResolver())
+		list := acceptEnvelopes(commands)
+		queues := addLinks(h, list)
 		got := testing.AllocsPerRun(50, func() {
 			h.Send(list)
-			for _, o := range queues {
-				if o.writeAll() == 0 {
+			for _, q := range queues {
+				if q.writeAll() == 0 {
 					t.Fatal("nothing was sent")
 				}
 			}
 		})
-		if got > most {
+		if got > limit {
 			t.Errorf("an Accept of %d commands for %d acceptors allocates %.0f times", commands, len(list), got)
 		}
 	}

@@ -10,9 +10,9 @@ import (
 
 // The memory of a shared body may be reused only when no stream is still writing it.
 func TestSharedBodyIsReusedOnlyAfterItsLastWrite(t *testing.T) {
-	h := newHub(t, newTable())
-	list := batched(512)
-	queues := linkedTo(h, list)
+	h := newHub(t, newFakeResolver())
+	list := acceptEnvelopes(512)
+	queues := addLinks(h, list)
 	sent := func() paxos.Digest { return list[0].Message.(paxos.Accept).Proposals[0].Value.Digest() }
 	read := func(all []byte) paxos.Digest {
 		b, err := readFrame(bytes.NewReader(all))
@@ -27,13 +27,13 @@ func TestSharedBodyIsReusedOnlyAfterItsLastWrite(t *testing.T) {
 	queues[1].writeAll()
 
 	rest, taken := queues[2].take(nil)
-	if !taken[0].isUncopied() {
+	if !taken[0].isZeroCopy() {
 		t.Fatal("the body is copied, and nothing is tested")
 	}
 	var all []byte
 	_, err := writeFrames(nil, rest, taken, func(b []byte) error {
-		if all != nil { // the body is on its way
-			list = batched(400)
+		if all != nil { // the head is written, and the body is next: send another large message
+			list = acceptEnvelopes(400)
 			h.Send(list)
 			queues[0].writeAll()
 		}
@@ -44,8 +44,8 @@ func TestSharedBodyIsReusedOnlyAfterItsLastWrite(t *testing.T) {
 	if read(all) != first {
 		t.Error("the last peer got the bytes of another message")
 	}
-	for _, o := range queues[1:] {
-		if second := takeFrames(o.sendQueue); read(second) != sent() {
+	for _, q := range queues[1:] {
+		if second := takeFrames(q.sendQueue); read(second) != sent() {
 			t.Error("the next message is not the expected one")
 		}
 	}

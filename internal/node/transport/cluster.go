@@ -29,8 +29,8 @@ func (h *Hub) checkCluster(address string, answer http.Header) (paxos.ClusterID,
 	return other.Cluster, err
 }
 
-// wrongCluster returns the text of the *strangerError in err, or "" if there is none.
-func wrongCluster(err error) string {
+// strangerText returns the text of the *strangerError in err, or "" if there is none.
+func strangerText(err error) string {
 	if stranger, ok := errors.AsType[*strangerError](err); ok {
 		return stranger.Error()
 	}

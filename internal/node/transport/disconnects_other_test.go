@@ -5,6 +5,6 @@ package transport
 import "testing"
 
 func fullListener(t *testing.T) string {
-	t.Skip("what a full backlog does is known of Linux only")
+	t.Skip("the behaviour of a full backlog is known only for Linux")
 	return ""
 }

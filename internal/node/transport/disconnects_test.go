@@ -17,7 +17,7 @@ type downNodes struct {
 	ids []paxos.NodeID
 }
 
-func (m *downNodes) note(id paxos.NodeID) {
+func (m *downNodes) add(id paxos.NodeID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.ids = append(m.ids, id)
@@ -29,12 +29,12 @@ func (m *downNodes) all() []paxos.NodeID {
 	return slices.Clone(m.ids)
 }
 
-// watchedHub returns a hub with a stream to the peer, and records the nodes that it reports as down.
-func watchedHub(t *testing.T, resolver *table, p *peer) (*Hub, *downNodes, *testStream) {
+// newProbingHub returns a hub with a stream to the peer, and records the nodes that it reports as down.
+func newProbingHub(t *testing.T, resolver *fakeResolver, p *fakePeer) (*Hub, *downNodes, *testStream) {
 	t.Helper()
 	h, m := newHub(t, resolver), &downNodes{}
-	h.OnProposerDown(m.note)
-	h.Send([]paxos.Envelope{heard(p.id, 1)})
+	h.OnProposerDown(m.add)
+	h.Send([]paxos.Envelope{heardEnvelope(p.id, 1)})
 	s := p.stream(t)
 	testutil.Until(t, "the stream", func() bool { return h.connected(p.id) })
 	return h, m, s
@@ -53,33 +53,35 @@ func awaitProbes(t *testing.T, h *Hub, id paxos.NodeID) {
 
 func TestProposerWithAClosedPortIsDown(t *testing.T) {
 	t.Parallel()
-	resolver := newTable()
-	p := newPeer(t, "proposer1", "1", "127.0.0.1:0")
+	resolver := newFakeResolver()
+	p := newFakePeer(t, "proposer1", "1", "127.0.0.1:0")
 	resolver.set("proposer1", p.address())
-	_, m, s := watchedHub(t, resolver, p)
+	_, m, s := newProbingHub(t, resolver, p)
 	testutil.Must(t, p.listener.Close())
 	testutil.Must(t, s.Close())
-	testutil.Until(t, "it is found", func() bool { return slices.Equal(m.all(), []paxos.NodeID{"proposer1"}) })
+	testutil.Until(t, "the proposer is reported as down",
+		func() bool { return slices.Equal(m.all(), []paxos.NodeID{"proposer1"}) })
 }
 
 func TestEndOfAnIncomingStreamAlsoStartsAProbe(t *testing.T) {
-	n, m := newNode(t), &downNodes{}
-	n.hub.OnProposerDown(m.note)
+	n, m := newTestNode(t), &downNodes{}
+	n.hub.OnProposerDown(m.add)
 	closed, err := net.Listen("tcp", "127.0.0.1:0")
 	testutil.Must(t, err)
 	testutil.Must(t, closed.Close())
 	n.resolver.set("proposer9", closed.Addr().String())
 	testutil.Must(t, dial(t, n, "proposer9", "").Close())
-	testutil.Until(t, "it is found", func() bool { return slices.Equal(m.all(), []paxos.NodeID{"proposer9"}) })
+	testutil.Until(t, "the proposer is reported as down",
+		func() bool { return slices.Equal(m.all(), []paxos.NodeID{"proposer9"}) })
 }
 
 // An overloaded proposer closes streams, but is still alive.
 func TestProposerThatAcceptsAndHangsUpIsNotDown(t *testing.T) {
 	t.Parallel()
-	resolver := newTable()
-	p := newPeer(t, "proposer1", "1", "127.0.0.1:0")
+	resolver := newFakeResolver()
+	p := newFakePeer(t, "proposer1", "1", "127.0.0.1:0")
 	resolver.set("proposer1", p.address())
-	h, m, s := watchedHub(t, resolver, p)
+	h, m, s := newProbingHub(t, resolver, p)
 	p.refuses.Store(true)
 	before := p.dials.Load()
 	testutil.Must(t, s.Close())
@@ -100,11 +102,11 @@ func TestSilentProposerIsNotDown(t *testing.T) {
 
 func TestProposerWithOneOpenAddressIsNotDown(t *testing.T) {
 	t.Parallel()
-	resolver := newTable()
-	p, other := newPeer(t, "proposer1", "1", "127.0.0.1:0"), newPeer(t, "proposer1", "2", "127.0.0.1:0")
+	resolver := newFakeResolver()
+	p, other := newFakePeer(t, "proposer1", "1", "127.0.0.1:0"), newFakePeer(t, "proposer1", "2", "127.0.0.1:0")
 	other.refuses.Store(true)
 	resolver.set("proposer1", p.address(), other.address())
-	h, m, s := watchedHub(t, resolver, p)
+	h, m, s := newProbingHub(t, resolver, p)
 	testutil.Must(t, p.listener.Close())
 	testutil.Must(t, s.Close())
 	testutil.Until(t, "probes of the other address", func() bool { return other.dials.Load() >= maxProbes })
@@ -116,9 +118,9 @@ func TestProposerWithOneOpenAddressIsNotDown(t *testing.T) {
 
 func TestProposerIsNotDownUntilItsLastStreamEnds(t *testing.T) {
 	t.Parallel()
-	n, m := newNode(t), &downNodes{}
-	n.hub.OnProposerDown(m.note)
-	p := newPeer(t, "proposer9", "1", "127.0.0.1:0")
+	n, m := newTestNode(t), &downNodes{}
+	n.hub.OnProposerDown(m.add)
+	p := newFakePeer(t, "proposer9", "1", "127.0.0.1:0")
 	n.resolver.set("proposer9", p.address())
 	first, second := dial(t, n, "proposer9", "1"), dial(t, n, "proposer9", "1")
 	testutil.Until(t, "both streams", func() bool { return n.incoming("proposer9") == 2 })
@@ -131,15 +133,15 @@ func TestProposerIsNotDownUntilItsLastStreamEnds(t *testing.T) {
 		t.Errorf("%v has a stream, but is reported as down", got)
 	}
 	testutil.Must(t, second.Close())
-	testutil.Until(t, "it is found", func() bool { return len(m.all()) == 1 })
+	testutil.Until(t, "the proposer is reported as down", func() bool { return len(m.all()) == 1 })
 }
 
 func TestOnlyProposersAreProbed(t *testing.T) {
 	t.Parallel()
-	resolver := newTable()
-	p := newPeer(t, "learner1", "1", "127.0.0.1:0")
+	resolver := newFakeResolver()
+	p := newFakePeer(t, "learner1", "1", "127.0.0.1:0")
 	resolver.set("learner1", p.address())
-	h, m, s := watchedHub(t, resolver, p)
+	h, m, s := newProbingHub(t, resolver, p)
 	p.refuses.Store(true)
 	testutil.Must(t, s.Close())
 	testutil.Must(t, p.listener.Close())

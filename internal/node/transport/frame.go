@@ -27,8 +27,8 @@ const (
 	beginFrame                          // the length and checksum of the message that the next parts make up
 	partFrame                           // bytes of that message
 	markFrame                           // asks for a receiptFrame
-	congestedMarkFrame                  // the same, and says that the sender's values queue for the link
-	receiptFrame                        // all before the oldest unanswered mark has been read
+	congestedMarkFrame                  // the same, and reports that the sender's link is congested
+	receiptFrame                        // everything before the oldest unanswered mark has been read
 	lossFrame                           // the sender has dropped a message
 	lagFrame                            // messages keep arriving, and the sender has not answered yet
 )
@@ -107,8 +107,9 @@ func (r *frameReader) next() ([]byte, error) {
 	if _, err := io.ReadFull(r.from, r.head[:]); err != nil {
 		return nil, err
 	}
-	word := binary.BigEndian.Uint32(r.head[:])
-	h := header{frameKind(word >> kindShift), int(word % (1 << kindShift)), binary.BigEndian.Uint32(r.head[4:])}
+	kindAndLength := binary.BigEndian.Uint32(r.head[:])
+	h := header{frameKind(kindAndLength >> kindShift), int(kindAndLength % (1 << kindShift)),
+		binary.BigEndian.Uint32(r.head[4:])}
 	r.kind = h.kind
 	switch {
 	case h.length > MaxFrameBytes:

@@ -17,10 +17,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// flawed returns malformed inputs, each of which must end a stream from proposer9.
-func flawed() map[string][]byte {
+// malformedInputs returns malformed inputs, each of which must end a stream from proposer9.
+func malformedInputs() map[string][]byte {
 	from := func(peer paxos.NodeID, m paxos.Message) []byte {
-		return framed(nil, paxos.Envelope{From: peer, To: "acceptor1", Message: m})
+		return encodeFrame(nil, paxos.Envelope{From: peer, To: "acceptor1", Message: m})
 	}
 	good := from("proposer9", paxos.Survey{Question: 1})
 	change := func(at int, to byte) []byte { b := bytes.Clone(good); b[at] = to; return b }
@@ -43,7 +43,7 @@ func flawed() map[string][]byte {
 }
 
 func frameOf(message []byte) []byte {
-	b := framed(nil, paxos.Envelope{Message: paxos.Init{}})[:frameHeader]
+	b := encodeFrame(nil, paxos.Envelope{Message: paxos.Init{}})[:frameHeader]
 	n := len(message)
 	copy(b, []byte{byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n)})
 	sum := crc32.Checksum(message, castagnoli)
@@ -52,9 +52,9 @@ func frameOf(message []byte) []byte {
 }
 
 func TestMalformedInputEndsOnlyItsOwnStream(t *testing.T) {
-	n := newNode(t)
+	n := newTestNode(t)
 	healthy := dial(t, n, "proposer7", "")
-	for name, b := range flawed() {
+	for name, b := range malformedInputs() {
 		s := dial(t, n, "proposer9", "")
 		_, err := s.Write(b)
 		testutil.Must(t, err)
@@ -80,7 +80,7 @@ func TestTheLargestFrameIsRead(t *testing.T) {
 
 // frameSeeds returns valid and malformed streams.
 func frameSeeds() (list [][]byte) {
-	var sound []byte
+	var valid []byte
 	value := paxos.Value{Commands: []paxos.Command{{Session: 1, Sequence: 2, Body: []byte("x")}}}
 	for _, m := range []paxos.Message{
 		paxos.Survey{},
@@ -90,11 +90,11 @@ func frameSeeds() (list [][]byte) {
 		paxos.Propose{Commands: value.Commands},
 		paxos.SnapshotPart{Bytes: []byte("y")},
 	} {
-		list = append(list, framed(nil, paxos.Envelope{From: "proposer9", To: "acceptor1", Message: m}))
-		sound = appendKeepalive(append(sound, list[len(list)-1]...))
+		list = append(list, encodeFrame(nil, paxos.Envelope{From: "proposer9", To: "acceptor1", Message: m}))
+		valid = appendKeepalive(append(valid, list[len(list)-1]...))
 	}
-	list = append(list, sound, appendKeepalive(nil), nil)
-	for _, b := range flawed() {
+	list = append(list, valid, appendKeepalive(nil), nil)
+	for _, b := range malformedInputs() {
 		list = append(list, b)
 	}
 	return list
@@ -140,7 +140,7 @@ func FuzzStreams(f *testing.F) {
 			if e.From != "proposer9" {
 				t.Errorf("a message from %q was accepted", string(e.From))
 			}
-			taken = framed(taken, e)
+			taken = encodeFrame(taken, e)
 			return nil
 		}
 		ended := make(chan error, 1)
@@ -151,7 +151,7 @@ func FuzzStreams(f *testing.F) {
 		}()
 		select {
 		case <-ended:
-		case <-time.After(patience):
+		case <-time.After(testTimeout):
 			t.Fatal("the stream does not end")
 		}
 		if len(taken) > len(b) {
@@ -165,7 +165,8 @@ func TestStreamOutlastsAFrameThatArrivesSlowly(t *testing.T) {
 		near, far := net.Pipe()
 		defer near.Close()
 		go func() {
-			for _, b := range framed(nil, paxos.Envelope{From: "proposer9", To: "acceptor1", Message: paxos.Survey{}}) {
+			for _, b := range encodeFrame(nil,
+				paxos.Envelope{From: "proposer9", To: "acceptor1", Message: paxos.Survey{}}) {
 				if _, err := far.Write([]byte{b}); err != nil || !sleep.For(t.Context(), readTimeout/2) {
 					return
 				}

@@ -20,25 +20,25 @@ import (
 	"paxos/test/support/testutil"
 )
 
-const patience = testutil.Patience
+const testTimeout = testutil.Patience
 
 func TestMain(m *testing.M) {
 	testutil.SetParallel(16)
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) { os.Exit(code) }))
 }
 
-// table is a Resolver of fixed entries.
-type table struct {
+// fakeResolver is a Resolver of fixed entries.
+type fakeResolver struct {
 	mu        sync.Mutex
 	addresses map[paxos.NodeID][]string
 	changed   chan struct{}
 }
 
-func newTable() *table {
-	return &table{addresses: map[paxos.NodeID][]string{}, changed: make(chan struct{})}
+func newFakeResolver() *fakeResolver {
+	return &fakeResolver{addresses: map[paxos.NodeID][]string{}, changed: make(chan struct{})}
 }
 
-func (b *table) set(id paxos.NodeID, addresses ...string) {
+func (b *fakeResolver) set(id paxos.NodeID, addresses ...string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.addresses[id] = addresses
@@ -46,21 +46,21 @@ func (b *table) set(id paxos.NodeID, addresses ...string) {
 	b.changed = make(chan struct{})
 }
 
-func (b *table) Addresses(id paxos.NodeID) []string {
+func (b *fakeResolver) Addresses(id paxos.NodeID) []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.Clone(b.addresses[id])
 }
 
 // RoleOf derives the role from the name, for nodes that have an address.
-func (b *table) RoleOf(id paxos.NodeID) paxos.RoleName {
+func (b *fakeResolver) RoleOf(id paxos.NodeID) paxos.RoleName {
 	if len(b.Addresses(id)) == 0 {
 		return ""
 	}
 	return paxos.RoleName(strings.TrimRight(string(id), "0123456789"))
 }
 
-func (b *table) Changed() <-chan struct{} {
+func (b *fakeResolver) Changed() <-chan struct{} {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.changed
@@ -78,16 +78,16 @@ func newHub(t testing.TB, resolver Resolver) *Hub {
 	return h
 }
 
-// node is a listening hub for acceptor1. It answers a Survey, and does not accept a Learn.
-type node struct {
+// testNode is a listening hub for acceptor1. It answers a Survey, and does not accept a Learn.
+type testNode struct {
 	hub      *Hub
-	resolver *table
+	resolver *fakeResolver
 	address  string
 }
 
-func newNode(t testing.TB) *node {
+func newTestNode(t testing.TB) *testNode {
 	t.Helper()
-	n := &node{resolver: newTable()}
+	n := &testNode{resolver: newFakeResolver()}
 	n.hub = newHub(t, n.resolver)
 	n.hub.Handle(func(e paxos.Envelope) error {
 		switch m := e.Message.(type) {
@@ -110,7 +110,7 @@ func newNode(t testing.TB) *node {
 		n.hub.Accept(Connection{Conn: conn, Socket: conn, Buffered: buffered.Reader,
 			Peer: paxos.NodeID(r.Header.Get(HeaderFrom)), Start: r.Header.Get(HeaderStart)})
 	}
-	server := &http.Server{ReadHeaderTimeout: patience, Handler: http.HandlerFunc(handler)}
+	server := &http.Server{ReadHeaderTimeout: testTimeout, Handler: http.HandlerFunc(handler)}
 	done := make(chan struct{})
 	go func() { defer close(done); _ = server.Serve(l) }()
 	t.Cleanup(func() { _ = server.Close(); <-done })
@@ -118,7 +118,7 @@ func newNode(t testing.TB) *node {
 }
 
 // incoming returns the number of streams that a peer has opened.
-func (n *node) incoming(id paxos.NodeID) int {
+func (n *testNode) incoming(id paxos.NodeID) int {
 	n.hub.mu.RLock()
 	defer n.hub.mu.RUnlock()
 	return len(n.hub.inbound[id])
@@ -132,7 +132,7 @@ type testStream struct {
 }
 
 // dial opens a stream to a node, as a peer with the given start id.
-func dial(t testing.TB, n *node, from paxos.NodeID, start string) *testStream {
+func dial(t testing.TB, n *testNode, from paxos.NodeID, start string) *testStream {
 	t.Helper()
 	conn, err := net.Dial("tcp", n.address)
 	testutil.Must(t, err)
@@ -143,7 +143,7 @@ func dial(t testing.TB, n *node, from paxos.NodeID, start string) *testStream {
 	r.Header.Set("Upgrade", Protocol)
 	r.Header.Set(HeaderFrom, string(from))
 	r.Header.Set(HeaderStart, start)
-	testutil.Must(t, conn.SetDeadline(time.Now().Add(patience)))
+	testutil.Must(t, conn.SetDeadline(time.Now().Add(testTimeout)))
 	testutil.Must(t, r.Write(conn))
 	in := bufio.NewReader(conn)
 	response, err := http.ReadResponse(in, r)
@@ -181,7 +181,7 @@ func (s *testStream) confirm(kind frameKind) error {
 
 func (s *testStream) send(t testing.TB, m paxos.Message) {
 	t.Helper()
-	_, err := s.Write(framed(nil, paxos.Envelope{From: s.from, To: "acceptor1", Message: m}))
+	_, err := s.Write(encodeFrame(nil, paxos.Envelope{From: s.from, To: "acceptor1", Message: m}))
 	testutil.Must(t, err)
 }
 
@@ -199,8 +199,8 @@ func wantSurveyed(t testing.TB, s *testStream, question paxos.Number) {
 	}
 }
 
-// framed appends an envelope's frame, encoded in one piece.
-func framed(b []byte, e paxos.Envelope) []byte { return appendFrame(b, &e) }
+// encodeFrame appends an envelope's frame, encoded in one piece.
+func encodeFrame(b []byte, e paxos.Envelope) []byte { return appendFrame(b, &e) }
 
 // readFrame reads one frame, and ignores it if it is a signal.
 func readFrame(r io.Reader) ([]byte, error) {

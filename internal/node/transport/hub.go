@@ -30,10 +30,11 @@ type Hub struct {
 	Resolver // embedded, so that HTTP requests to other nodes use the same addresses as streams
 	// Dialer connects to other nodes. Set it before the first Send.
 	Dialer tlsnet.Dialer
-	// Protocol is the header Upgrade of its streams. Nodes with different ones do not connect.
+	// Protocol is the Upgrade header of the hub's streams. Nodes with different protocols do not connect.
 	Protocol string
-	// Memory is what an acceptor tells its peers. Remember, which may block, passes that to a proposer or a learner.
-	// Both are nil for the other roles. Set them before the first Send.
+	// Memory holds the disk lives that an acceptor reports in its handshakes. Remember, which may block, passes the
+	// lives in a peer's handshake to a proposer or a learner. Each is nil for the other roles. Set them before the
+	// first Send.
 	Memory   *Memory
 	Remember func(paxos.Remembered) error
 
@@ -73,9 +74,9 @@ func NewHub(self paxos.NodeID, config paxos.Stamp, resolver Resolver, log *logru
 		versions: versions{reads: map[paxos.NodeID]paxos.Number{}}}
 }
 
-// Handle sets the function that receives incoming messages. Call it before the first Send. take may block. If take
+// Handle sets the function that receives incoming messages. Call it before the first Send. handle may block. If handle
 // returns an error, the stream ends.
-func (h *Hub) Handle(take func(paxos.Envelope) error) { h.handle = take }
+func (h *Hub) Handle(handle func(paxos.Envelope) error) { h.handle = handle }
 
 // minSharedBytes is the smallest message whose body is encoded only once for several peers.
 const minSharedBytes = 4 << 10
@@ -116,14 +117,14 @@ func (h *Hub) enqueue(q *sendQueue, m queuedMessage) {
 	}
 }
 
-// pass sends m to the peer of an open stream, in memory if possible.
-func (h *Hub) pass(s *stream, m queuedMessage) {
-	if s.beside != nil {
-		if s.beside.offer(m.envelope) {
+// sendOnStream sends m to the peer of an open stream, in memory if possible.
+func (h *Hub) sendOnStream(s *stream, m queuedMessage) {
+	if s.localHub != nil {
+		if s.localHub.offer(m.envelope) {
 			return
 		}
 		if m.envelope.Message.Kind() == paxos.KindPropose {
-			s.queue.lose() // the leader drops an attempt that is overtaken
+			s.queue.noteLoss() // a later Propose may overtake this one, and the leader then drops it
 		}
 	} else if h.machine != nil && m.size > minAbridgedBytes {
 		switch message := m.envelope.Message.(type) {
@@ -136,12 +137,13 @@ func (h *Hub) pass(s *stream, m queuedMessage) {
 	h.enqueue(s.queue, m)
 }
 
+// send routes m to the open streams of its receiver, or queues it on the link to the receiver.
 func (h *Hub) send(m queuedMessage) {
 	e := &m.envelope
 	if slices.Contains(h.CutFrom(), e.To) {
 		h.Lost.Add(1)
 		h.eachStream(e.To, func(s *stream) {
-			s.queue.lose()
+			s.queue.noteLoss()
 			s.queue.flush()
 		})
 		return
@@ -150,24 +152,24 @@ func (h *Hub) send(m queuedMessage) {
 	l := h.links[e.To]
 	in := h.inbound[e.To]
 	h.mu.RUnlock()
-	var own *stream
+	var outbound *stream
 	if l != nil {
-		own = l.open.Load()
+		outbound = l.open.Load()
 	}
 	switch {
-	case isForOneProcess(e.Message) && own == nil && len(in) > 0:
-		h.pass(in[len(in)-1], m)
-	case isForOneProcess(e.Message) && own != nil:
-		h.pass(own, m)
-	case own != nil || len(in) > 0:
+	case isForOneProcess(e.Message) && outbound == nil && len(in) > 0:
+		h.sendOnStream(in[len(in)-1], m)
+	case isForOneProcess(e.Message) && outbound != nil:
+		h.sendOnStream(outbound, m)
+	case outbound != nil || len(in) > 0:
 		// On Kubernetes two processes may run under one id for a while. Both receive the answer, and the ballot shows
 		// which process asked.
-		if own != nil {
-			h.pass(own, m)
+		if outbound != nil {
+			h.sendOnStream(outbound, m)
 		}
 		for _, other := range in {
-			if own == nil || other.Start != own.Start {
-				h.pass(other, m)
+			if outbound == nil || other.Start != outbound.Start {
+				h.sendOnStream(other, m)
 			}
 		}
 	case l != nil:
@@ -175,7 +177,7 @@ func (h *Hub) send(m queuedMessage) {
 	case h.RoleOf(e.To) != "":
 		h.enqueue(h.link(e.To).queue, m)
 	default:
-		// The node is unknown, or asked over HTTP and has gone. Such nodes are too many to keep a link to each.
+		// The node is unknown, or was an HTTP caller that has left. There are too many of these to keep a link to each.
 		h.Lost.Add(1)
 	}
 }
@@ -191,8 +193,9 @@ func (h *Hub) CutFrom() []paxos.NodeID {
 	return nil
 }
 
-// isForOneProcess reports whether m must reach only one process if two run under the same id. Each would answer for
-// itself, and one's refusal says nothing about what the other does with its copy. A SnapshotAsk needs only one answer.
+// isForOneProcess reports whether m must reach only one process if two run under the same id. Each process would answer
+// for itself, and a refusal by one says nothing about what the other does with its copy. A SnapshotAsk needs only one
+// answer.
 func isForOneProcess(m paxos.Message) bool {
 	switch m.(type) {
 	case paxos.Propose, paxos.Finish, paxos.Handover, paxos.SnapshotAsk:
@@ -232,13 +235,13 @@ func (h *Hub) Accept(c Connection) {
 			HeaderStart: {h.start}, headerPadding: {padding[:c.paddingBytes()]}}}
 	h.SetVersions(answer.Header)
 	h.Dialer.SetCluster(answer.Header)
-	h.tellLives(c.Peer, answer.Header)
+	h.setLifeHeaders(c.Peer, answer.Header)
 	if err := writeAtOnce(c.Conn, answer.Write); err != nil {
 		_ = c.Conn.Close()
 		return
 	}
 	s := &stream{Connection: c, queue: newSendQueue(&h.Lost), handle: h.handle, machine: h.machine}
-	s.beside, s.busyAt = h.machine.hubOf(s), &h.busyAt
+	s.localHub, s.busyAt = h.machine.hubOf(s), &h.busyAt
 	h.mu.Lock()
 	if h.ctx.Err() != nil {
 		h.mu.Unlock()
@@ -306,8 +309,8 @@ func (h *Hub) Streams() []paxos.NodeID {
 		}
 	}
 	for id, streams := range h.inbound {
-		// The answer to the handshake may have been lost.
-		if slices.ContainsFunc(streams, func(s *stream) bool { return s.heard.Load() }) {
+		// An incoming stream counts only after its first signal, because the handshake's response may have been lost.
+		if slices.ContainsFunc(streams, func(s *stream) bool { return s.hasSignal.Load() }) {
 			peers = append(peers, id)
 		}
 	}

@@ -17,8 +17,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// peer is the other side of a hub's streams, played by the test.
-type peer struct {
+// fakePeer is the other side of a hub's streams, played by the test.
+type fakePeer struct {
 	id       paxos.NodeID
 	start    string
 	listener net.Listener
@@ -27,11 +27,11 @@ type peer struct {
 	streams  chan *testStream
 }
 
-func newPeer(t testing.TB, id paxos.NodeID, start, address string) *peer {
+func newFakePeer(t testing.TB, id paxos.NodeID, start, address string) *fakePeer {
 	t.Helper()
 	l, err := net.Listen("tcp", address)
 	testutil.Must(t, err)
-	p := &peer{id: id, start: start, listener: l, streams: make(chan *testStream, 100)}
+	p := &fakePeer{id: id, start: start, listener: l, streams: make(chan *testStream, 100)}
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -40,14 +40,14 @@ func newPeer(t testing.TB, id paxos.NodeID, start, address string) *peer {
 			if err != nil {
 				return
 			}
-			p.welcome(t, conn)
+			p.handshake(t, conn)
 		}
 	}()
 	t.Cleanup(func() { _ = l.Close(); <-done })
 	return p
 }
 
-func (p *peer) welcome(t testing.TB, conn net.Conn) {
+func (p *fakePeer) handshake(t testing.TB, conn net.Conn) {
 	p.dials.Add(1)
 	if p.refuses.Load() {
 		_ = conn.Close()
@@ -67,21 +67,21 @@ func (p *peer) welcome(t testing.TB, conn net.Conn) {
 }
 
 // stream returns the next stream that the hub opened.
-func (p *peer) stream(t testing.TB) *testStream {
+func (p *fakePeer) stream(t testing.TB) *testStream {
 	t.Helper()
 	select {
 	case s := <-p.streams:
-		testutil.Must(t, s.SetDeadline(time.Now().Add(patience)))
+		testutil.Must(t, s.SetDeadline(time.Now().Add(testTimeout)))
 		return s
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		t.Fatalf("no stream to %s was opened", p.id)
 		return nil
 	}
 }
 
-func (p *peer) address() string { return p.listener.Addr().String() }
+func (p *fakePeer) address() string { return p.listener.Addr().String() }
 
-func heard(to paxos.NodeID, n int) paxos.Envelope {
+func heardEnvelope(to paxos.NodeID, n int) paxos.Envelope {
 	return paxos.Envelope{From: "acceptor1", To: to, Message: paxos.Heard{Count: paxos.Number(n)}}
 }
 
@@ -95,12 +95,12 @@ func wantHeard(t testing.TB, s *testStream, n int) {
 
 func TestStuckPeerDelaysNoOtherAndUsesLittleMemory(t *testing.T) {
 	t.Parallel()
-	resolver := newTable()
-	stuck, good := newPeer(t, "learner1", "s", "127.0.0.1:0"), newPeer(t, "learner2", "g", "127.0.0.1:0")
+	resolver := newFakeResolver()
+	stuck, good := newFakePeer(t, "learner1", "s", "127.0.0.1:0"), newFakePeer(t, "learner2", "g", "127.0.0.1:0")
 	resolver.set("learner1", stuck.address())
 	resolver.set("learner2", good.address())
 	h := newHub(t, resolver)
-	h.Send([]paxos.Envelope{heard("learner1", 0), heard("learner2", 0)})
+	h.Send([]paxos.Envelope{heardEnvelope("learner1", 0), heardEnvelope("learner2", 0)})
 	_, s := stuck.stream(t), good.stream(t)
 	wantHeard(t, s, 0)
 	value := paxos.Value{Commands: []paxos.Command{{Body: make([]byte, 1<<20)}}}
@@ -110,14 +110,14 @@ func TestStuckPeerDelaysNoOtherAndUsesLittleMemory(t *testing.T) {
 	h.mu.RUnlock()
 	began, most := time.Now(), 0
 	for n := 1; n <= 300; n++ {
-		h.Send([]paxos.Envelope{large, heard("learner2", n)})
+		h.Send([]paxos.Envelope{large, heardEnvelope("learner2", n)})
 		wantHeard(t, s, n)
 		waiting.mu.Lock()
 		most = max(most, waiting.bytes)
 		waiting.mu.Unlock()
 	}
 	// A hub that waited for the stuck peer would need writeTimeout for every few messages.
-	if took := time.Since(began); took > patience {
+	if took := time.Since(began); took > testTimeout {
 		t.Errorf("300 messages to a good peer took %v beside a stuck one", took)
 	}
 	if most > QueueBytes || h.Lost.Load() < 100 {
@@ -129,11 +129,11 @@ func TestStuckPeerDelaysNoOtherAndUsesLittleMemory(t *testing.T) {
 
 func TestAStreamIsOpenedAgainWithBackOff(t *testing.T) {
 	t.Parallel()
-	resolver := newTable()
-	p := newPeer(t, "learner1", "1", "127.0.0.1:0")
+	resolver := newFakeResolver()
+	p := newFakePeer(t, "learner1", "1", "127.0.0.1:0")
 	resolver.set("learner1", p.address())
 	h := newHub(t, resolver)
-	h.Send([]paxos.Envelope{heard("learner1", 1)})
+	h.Send([]paxos.Envelope{heardEnvelope("learner1", 1)})
 	first := p.stream(t)
 	wantHeard(t, first, 1)
 	p.refuses.Store(true)
@@ -146,27 +146,27 @@ func TestAStreamIsOpenedAgainWithBackOff(t *testing.T) {
 	}
 	p.refuses.Store(false)
 	again := p.stream(t)
-	h.Send([]paxos.Envelope{heard("learner1", 2)})
+	h.Send([]paxos.Envelope{heardEnvelope("learner1", 2)})
 	wantHeard(t, again, 2)
 	// The peer starts again at another address; a new address ends the pause.
 	testutil.Must(t, p.listener.Close())
-	moved := newPeer(t, "learner1", "2", "127.0.0.1:0")
+	moved := newFakePeer(t, "learner1", "2", "127.0.0.1:0")
 	testutil.Must(t, again.Close())
 	resolver.set("learner1", moved.address())
 	third := moved.stream(t)
-	h.Send([]paxos.Envelope{heard("learner1", 3)})
+	h.Send([]paxos.Envelope{heardEnvelope("learner1", 3)})
 	wantHeard(t, third, 3)
 }
 
 func TestAddressOfAnotherNodeIsNotUsed(t *testing.T) {
-	resolver := newTable()
-	wrong, right := newPeer(t, "learner2", "w", "127.0.0.1:0"), newPeer(t, "learner1", "r", "127.0.0.1:0")
+	resolver := newFakeResolver()
+	wrong, right := newFakePeer(t, "learner2", "w", "127.0.0.1:0"), newFakePeer(t, "learner1", "r", "127.0.0.1:0")
 	resolver.set("learner1", wrong.address(), right.address())
 	h := newHub(t, resolver)
-	h.Send([]paxos.Envelope{heard("learner1", 1)})
+	h.Send([]paxos.Envelope{heardEnvelope("learner1", 1)})
 	s := right.stream(t)
 	testutil.Until(t, "the stream", func() bool { return len(h.Streams()) == 1 })
-	h.Send([]paxos.Envelope{heard("learner1", 2)})
+	h.Send([]paxos.Envelope{heardEnvelope("learner1", 2)})
 	e, err := s.next()
 	if err != nil || e.To != "learner1" {
 		t.Fatalf("%+v %v", e, err)
@@ -177,7 +177,7 @@ func TestAddressOfAnotherNodeIsNotUsed(t *testing.T) {
 }
 
 func TestDisconnectedPeersLeaveNoState(t *testing.T) {
-	n := newNode(t)
+	n := newTestNode(t)
 	for range 50 {
 		for _, id := range []paxos.NodeID{"stranger1", "stranger2", "proposer8"} {
 			s := dial(t, n, id, "")
@@ -198,7 +198,7 @@ func TestDisconnectedPeersLeaveNoState(t *testing.T) {
 
 func TestASilentStreamEnds(t *testing.T) {
 	t.Parallel()
-	n := newNode(t)
+	n := newTestNode(t)
 	began := time.Now()
 	s := dial(t, n, "proposer9", "")
 	var err error
@@ -212,7 +212,7 @@ func TestASilentStreamEnds(t *testing.T) {
 }
 
 func TestTwoStreamsUnderOneIDBothGetTheAnswers(t *testing.T) {
-	n := newNode(t)
+	n := newTestNode(t)
 	one, two := dial(t, n, "proposer9", ""), dial(t, n, "proposer9", "")
 	testutil.Until(t, "both are there", func() bool { return n.incoming("proposer9") == 2 })
 	one.survey(t, 1)
@@ -222,15 +222,15 @@ func TestTwoStreamsUnderOneIDBothGetTheAnswers(t *testing.T) {
 }
 
 func TestTwoProcessesUnderOneIDAreBothAnsweredThoughOneWasDialled(t *testing.T) {
-	n := newNode(t)
-	first := newPeer(t, "proposer9", "first", "127.0.0.1:0")
+	n := newTestNode(t)
+	first := newFakePeer(t, "proposer9", "first", "127.0.0.1:0")
 	n.resolver.set("proposer9", first.address())
-	n.hub.Send([]paxos.Envelope{heard("proposer9", 1)})
+	n.hub.Send([]paxos.Envelope{heardEnvelope("proposer9", 1)})
 	dialled := first.stream(t)
 	wantHeard(t, dialled, 1)
 	second, same := dial(t, n, "proposer9", "second"), dial(t, n, "proposer9", "first")
 	testutil.Until(t, "both streams", func() bool { return n.incoming("proposer9") == 2 })
-	n.hub.Send([]paxos.Envelope{heard("proposer9", 2)})
+	n.hub.Send([]paxos.Envelope{heardEnvelope("proposer9", 2)})
 	wantHeard(t, dialled, 2)
 	wantHeard(t, second, 2)
 	first.refuses.Store(true)
@@ -240,7 +240,7 @@ func TestTwoProcessesUnderOneIDAreBothAnsweredThoughOneWasDialled(t *testing.T) 
 		defer n.hub.mu.RUnlock()
 		return n.hub.links["proposer9"].open.Load() == nil
 	})
-	n.hub.Send([]paxos.Envelope{heard("proposer9", 3)})
+	n.hub.Send([]paxos.Envelope{heardEnvelope("proposer9", 3)})
 	// The first process got the second message once, over the other stream.
 	wantHeard(t, same, 3)
 	wantHeard(t, second, 3)
@@ -249,10 +249,10 @@ func TestTwoProcessesUnderOneIDAreBothAnsweredThoughOneWasDialled(t *testing.T) 
 // A request must not reach both processes with one id. One could refuse the request while the other executes it, and
 // the sender would trust the refusal.
 func TestARequestReachesOneOfTwoProcessesUnderOneID(t *testing.T) {
-	n := newNode(t)
-	first := newPeer(t, "proposer9", "first", "127.0.0.1:0")
+	n := newTestNode(t)
+	first := newFakePeer(t, "proposer9", "first", "127.0.0.1:0")
 	n.resolver.set("proposer9", first.address())
-	n.hub.Send([]paxos.Envelope{heard("proposer9", 1)})
+	n.hub.Send([]paxos.Envelope{heardEnvelope("proposer9", 1)})
 	dialled := first.stream(t)
 	wantHeard(t, dialled, 1)
 	second := dial(t, n, "proposer9", "second")
@@ -262,7 +262,7 @@ func TestARequestReachesOneOfTwoProcessesUnderOneID(t *testing.T) {
 	if e, err := dialled.next(); err != nil || e.Message.Kind() != paxos.KindPropose {
 		t.Errorf("the dialled process got %+v, %v", e, err)
 	}
-	n.hub.Send([]paxos.Envelope{heard("proposer9", 2)})
+	n.hub.Send([]paxos.Envelope{heardEnvelope("proposer9", 2)})
 	wantHeard(t, dialled, 2)
 	// If the request had come here too, it would arrive first.
 	wantHeard(t, second, 2)
@@ -271,19 +271,20 @@ func TestARequestReachesOneOfTwoProcessesUnderOneID(t *testing.T) {
 // Two processes share an id. The one that does not lead names its own id as the leader, so the hub must try the other
 // address.
 func TestStreamMovesToTheLeadingProcessOfAnID(t *testing.T) {
-	resolver := newTable()
+	resolver := newFakeResolver()
 	h := newHub(t, resolver)
-	idle, leads := newPeer(t, "proposer9", "idle", "127.0.0.1:0"), newPeer(t, "proposer9", "leads", "127.0.0.1:0")
+	idle, leads := newFakePeer(t, "proposer9", "idle", "127.0.0.1:0"),
+		newFakePeer(t, "proposer9", "leads", "127.0.0.1:0")
 	resolver.set("proposer9", idle.address())
-	h.Send([]paxos.Envelope{heard("proposer9", 1)})
+	h.Send([]paxos.Envelope{heardEnvelope("proposer9", 1)})
 	s := idle.stream(t)
 	wantHeard(t, s, 1)
 	refused := paxos.Refused{Reason: paxos.NotLeading, Leader: "proposer9"}
-	refuse := framed(nil, paxos.Envelope{From: "proposer9", To: "acceptor1", Message: refused})
+	refuse := encodeFrame(nil, paxos.Envelope{From: "proposer9", To: "acceptor1", Message: refused})
 	_, err := s.Write(refuse)
 	testutil.Must(t, err)
 	// With only one address, there is no other process to try, so the stream stays open.
-	h.Send([]paxos.Envelope{heard("proposer9", 2)})
+	h.Send([]paxos.Envelope{heardEnvelope("proposer9", 2)})
 	wantHeard(t, s, 2)
 	resolver.set("proposer9", idle.address(), leads.address())
 	_, err = s.Write(refuse)

@@ -6,12 +6,14 @@ import (
 )
 
 // An acceptor answers no heartbeat while it syncs its journal, or while a heartbeat is stuck behind values on a link
-// that has just become thinner. Its stream still sees that bytes arrive, and tells both sides: see paxos.Link.Lag.
+// whose bandwidth has just dropped. Its stream still sees bytes arrive, and reports this lag to the roles at both ends,
+// so that neither takes the other for dead. See paxos.Link.Lag.
 
-// lagInterval is how long bytes may stay unanswered before a lagFrame is due, and the least time between two of those.
+// lagInterval is how long bytes may stay unanswered before a lagFrame is due, and the minimum time between two
+// lagFrames.
 const lagInterval = 50 * time.Millisecond
 
-// lagReader reads the messages of a leader or candidate.
+// lagReader reads the messages of a leader or candidate, and records each arrival of bytes in queue.
 type lagReader struct {
 	from  io.Reader
 	queue *sendQueue
@@ -25,7 +27,8 @@ func (r lagReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// noteArrival reports whether it has queued a lagFrame.
+// noteArrival records that bytes have arrived. If the node has sent nothing for lagInterval since earlier bytes
+// arrived, it queues a lagFrame and returns true.
 func (q *sendQueue) noteArrival(now time.Time) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()

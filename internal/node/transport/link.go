@@ -22,7 +22,7 @@ const (
 	dialTimeout = time.Second
 	minBackoff  = 20 * time.Millisecond
 	maxBackoff  = time.Second
-	readBuffer  = 16 << 10 // a machine has about 60 streams; the rest of a larger frame is read past the buffer
+	readBuffer  = 16 << 10 // small, because a machine has about 60 streams; larger frames bypass the buffer
 )
 
 // Protocol is the value of the Upgrade header in the handshake. The request's headers name the dialer's node id, its
@@ -59,7 +59,7 @@ type link struct {
 // run connects, and reconnects with backoff, until ctx ends.
 func (l *link) run(ctx context.Context) {
 	log := l.hub.log.WithField("peer", string(l.to))
-	told := ""
+	logged := ""
 	pause := minBackoff
 	for try := 0; ctx.Err() == nil; try++ {
 		changed := l.hub.Changed()
@@ -76,8 +76,8 @@ func (l *link) run(ctx context.Context) {
 			return
 		}
 		log.Debugf("no stream: %v", err)
-		if why := cmp.Or(wrongRelease(err), wrongCluster(err)); why != told && why != "" {
-			told = why
+		if why := cmp.Or(releaseErrorText(err), strangerText(err)); why != logged && why != "" {
+			logged = why
 			log.Warnf("cannot open a stream: %s", why)
 		}
 		// Queued messages would be stale when the next stream opens. A role that still needs an answer asks again.
@@ -176,8 +176,8 @@ func (l *link) upgrade(s *stream, address, endpoint string) error {
 	request.Header.Set(headerPadding, padding[:s.paddingBytes()])
 	l.hub.Dialer.SetCluster(request.Header)
 	l.hub.SetVersions(request.Header)
-	l.hub.tellLives(l.to, request.Header)
-	s.told = versionIn(request.Header, HeaderVersion)
+	l.hub.setLifeHeaders(l.to, request.Header)
+	s.sentVersion = versionIn(request.Header, HeaderVersion)
 	if err := writeAtOnce(s.Conn, request.Write); err != nil {
 		return err
 	}
@@ -215,6 +215,6 @@ func (l *link) upgrade(s *stream, address, endpoint string) error {
 		return err
 	}
 	s.Start = response.Header.Get(HeaderStart)
-	s.beside, s.busyAt = l.hub.machine.hubOf(s), &l.hub.busyAt
+	s.localHub, s.busyAt = l.hub.machine.hubOf(s), &l.hub.busyAt
 	return s.Conn.SetDeadline(time.Time{})
 }

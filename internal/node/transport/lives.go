@@ -10,14 +10,16 @@ import (
 	"paxos/paxos"
 )
 
-// An acceptor's handshake reports what its process has heard of disks. Each value of these headers is the JSON of a
-// paxos.Remembered. HeaderLife has the disks of the receiver's own machine, and the last release reads no other.
+// An acceptor's handshake reports the lives of the disks that its process has heard from. Each value of these headers
+// is the JSON of a paxos.Remembered. HeaderLife has the disks of the receiver's own machine, and HeaderOtherLives the
+// rest, because the previous release accepts only the former.
 const (
 	HeaderLife       = "Paxos-Life"
 	HeaderOtherLives = "Paxos-Other-Lives"
 )
 
-// Memory is what a process knows of the acceptors' disks. The zero value is ready, and any goroutine may use it.
+// Memory holds the lives of the acceptors' disks, as a process has seen them. The zero value is ready to use, and any
+// goroutine may use it.
 type Memory struct {
 	mu    sync.Mutex
 	lives paxos.Lives
@@ -31,27 +33,28 @@ func (m *Memory) Hear(e paxos.Envelope, c *paxos.Configuration) {
 	}
 }
 
-// Remember records what was heard earlier, or by another node.
+// Remember records a life that was seen earlier, or by another node.
 func (m *Memory) Remember(r paxos.Remembered) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.lives.Remember(r)
 }
 
-// All returns what is known.
+// All returns all recorded lives.
 func (m *Memory) All() []paxos.Remembered {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.lives.All()
 }
 
-func (h *Hub) tellLives(peer paxos.NodeID, header http.Header) {
+// setLifeHeaders adds the lives in h.Memory to the header of a handshake with peer.
+func (h *Hub) setLifeHeaders(peer paxos.NodeID, header http.Header) {
 	if h.Memory == nil {
 		return
 	}
 	for _, r := range h.Memory.All() {
 		if r.Disk.Acceptor == h.self {
-			continue // its own messages say that
+			continue // the acceptor's own messages carry its life
 		}
 		name := HeaderOtherLives
 		if peer.Machine() != "" && r.Disk.Acceptor == peer.Neighbour(paxos.AcceptorRole) {
@@ -62,8 +65,8 @@ func (h *Hub) tellLives(peer paxos.NodeID, header http.Header) {
 	}
 }
 
-// HearLives passes what an acceptor remembers to this node. Call it before the stream carries any message. role is that
-// of the peer's certificate, or "" without TLS.
+// HearLives passes the lives in an acceptor's handshake to this node. Call it before the stream carries any message.
+// role is the role in the peer's certificate, or "" without TLS.
 func (h *Hub) HearLives(role paxos.RoleName, header http.Header) error {
 	if h.Remember == nil || role != "" && role != paxos.AcceptorRole {
 		return nil

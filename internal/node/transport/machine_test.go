@@ -14,10 +14,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func hubOn(t *testing.T, m *Machine, id paxos.NodeID, offer func(paxos.Envelope) bool) *Hub {
+func newMachineHub(t *testing.T, m *Machine, id paxos.NodeID, offer func(paxos.Envelope) bool) *Hub {
 	log := logrus.New()
 	log.SetOutput(io.Discard)
-	h := NewHub(id, paxos.Stamp{}, newTable(), logrus.NewEntry(log))
+	h := NewHub(id, paxos.Stamp{}, newFakeResolver(), logrus.NewEntry(log))
 	h.Handle(func(paxos.Envelope) error { return nil })
 	m.Join(h, offer)
 	t.Cleanup(h.Close)
@@ -30,7 +30,7 @@ func acceptFrom(t *testing.T, h *Hub, peer paxos.NodeID, start string) <-chan pa
 	frames, opened := make(chan paxos.Envelope, 8), h.Opened.Load()
 	go h.Accept(Connection{Conn: near, Socket: near, Buffered: near, Peer: peer, Start: start})
 	go func() {
-		_, _ = far.Write(appendHeader(nil, markFrame, 0)) // as every peer does first
+		_, _ = far.Write(appendHeader(nil, markFrame, 0)) // every peer sends a mark first
 	}()
 	go func() {
 		var head []byte
@@ -56,7 +56,7 @@ func acceptFrom(t *testing.T, h *Hub, peer paxos.NodeID, start string) <-chan pa
 func TestMachinePassesMessagesInMemoryAndNeverWaits(t *testing.T) {
 	var m Machine
 	inbox := make(chan paxos.Envelope, 1)
-	learner := hubOn(t, &m, "m1-learner", func(e paxos.Envelope) bool {
+	learner := newMachineHub(t, &m, "m1-learner", func(e paxos.Envelope) bool {
 		select {
 		case inbox <- e:
 			return true
@@ -64,7 +64,7 @@ func TestMachinePassesMessagesInMemoryAndNeverWaits(t *testing.T) {
 			return false
 		}
 	})
-	acceptor := hubOn(t, &m, "m1-acceptor", nil)
+	acceptor := newMachineHub(t, &m, "m1-acceptor", nil)
 	send := func(question paxos.Number) {
 		m := paxos.Survey{Question: question}
 		acceptor.Send([]paxos.Envelope{{From: "m1-acceptor", To: "m1-learner", Message: m}})
@@ -72,14 +72,16 @@ func TestMachinePassesMessagesInMemoryAndNeverWaits(t *testing.T) {
 	if send(1); len(inbox) > 0 {
 		t.Fatal("a message passed before a stream had checked the versions")
 	}
-	own, twin := acceptFrom(t, acceptor, "m1-learner", learner.Start()), acceptFrom(t, acceptor, "m1-learner", "twin")
+	own, duplicate := acceptFrom(t, acceptor, "m1-learner", learner.Start()),
+		acceptFrom(t, acceptor, "m1-learner", "twin")
 	send(2)
 	send(3) // the inbox is full
 	for _, c := range []struct {
 		where string
 		from  <-chan paxos.Envelope
 		want  paxos.Number
-	}{{"in memory", inbox, 2}, {"on the own stream", own, 3}, {"at the twin", twin, 2}, {"at the twin", twin, 3}} {
+	}{{"in memory", inbox, 2}, {"on the own stream", own, 3}, {"at the twin", duplicate, 2},
+		{"at the twin", duplicate, 3}} {
 		if got := (<-c.from).Message.(paxos.Survey).Question; got != c.want {
 			t.Errorf("%s came message %d, want %d", c.where, got, c.want)
 		}
@@ -89,7 +91,7 @@ func TestMachinePassesMessagesInMemoryAndNeverWaits(t *testing.T) {
 func TestMachineKeepsOnlyItsOwnStreamsOpenWithoutKeepalives(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var m Machine
-		learner, acceptor := hubOn(t, &m, "m1-learner", nil), hubOn(t, &m, "m1-acceptor", nil)
+		learner, acceptor := newMachineHub(t, &m, "m1-learner", nil), newMachineHub(t, &m, "m1-acceptor", nil)
 		acceptFrom(t, acceptor, "m1-learner", learner.Start())
 		acceptFrom(t, acceptor, "m2-learner", "another process")
 		<-time.After(2 * readTimeout)

@@ -9,7 +9,7 @@ import (
 )
 
 func TestAcceptedStreamIsAlsoWrittenDirectly(t *testing.T) {
-	n := newNode(t)
+	n := newTestNode(t)
 	dial(t, n, "proposer9", "")
 	testutil.Until(t, "the stream", func() bool {
 		n.hub.mu.RLock()

@@ -11,10 +11,10 @@ import (
 	"paxos/paxos"
 )
 
-// A stream holds messages with values back until its window has room, and cuts large ones into parts. All other
-// messages pass them. The methods of sendQueue whose names end in Locked need q.mu.
+// A stream holds back messages with values until its window has room, and cuts large ones into parts. All other
+// messages overtake them. The caller of a sendQueue method whose name ends in Locked must hold q.mu.
 
-// answerTime is how long a peer may take to answer, besides the round trip.
+// answerTime is how long a peer may take to answer, in addition to the round trip.
 const answerTime = 400 * time.Millisecond
 
 // pacing is the part of a sendQueue that is in use while its stream is open.
@@ -22,18 +22,18 @@ type pacing struct {
 	window    *window         // nil while no stream is open
 	held      []queuedMessage // oldest first
 	heldBytes int
-	heldSince time.Time // since when held has not been empty, or zero
+	heldSince time.Time // when held last became non-empty; zero while it is empty
 	overtaken int       // bytes that have overtaken held since the last receipt
 	losses    int64     // messages that either side has dropped, counted from a random start
 	busyAt    time.Time // when either side last saw congestion and progress
-	lossDue   bool      // the peer has yet to hear of a dropped message
+	lossDue   bool      // a lossFrame has yet to be sent
 
 	unansweredSince time.Time // see noteArrival
 	laggedAt        time.Time // when a lagFrame was last sent or received
 }
 
-// pace turns pacing on, until drop. Call it before attach.
-func (q *sendQueue) pace() {
+// startPacing turns pacing on, until drop. Call it before attach.
+func (q *sendQueue) startPacing() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	waiting := q.messages
@@ -55,7 +55,7 @@ func (q *sendQueue) releaseLocked() {
 	}
 	w, done := q.window, 0
 	for w.advance(time.Now()); done < len(q.held) && w.room() > 0; {
-		m, last := q.held[done].cut(w.step())
+		m, last := q.held[done].nextPart(w.step())
 		if last {
 			done++
 		}
@@ -71,8 +71,8 @@ func (q *sendQueue) releaseLocked() {
 	}
 }
 
-// overtakeLocked reports whether m goes before the held messages, outside the window. What is to be forwarded keeps
-// its order, because a leader drops an overtaken attempt.
+// overtakeLocked reports whether m may overtake the held messages, outside the window. Only a small Propose may. A
+// Propose that is to be forwarded keeps its order, because a leader drops an attempt that has been overtaken.
 func (q *sendQueue) overtakeLocked(m queuedMessage) bool {
 	if len(q.held) == 0 || q.overtaken >= minWindow/marksPerWindow || !isSmallPropose(m) ||
 		m.envelope.Message.(paxos.Propose).Forward || slices.ContainsFunc(q.held, isSmallPropose) {
@@ -87,6 +87,7 @@ func isSmallPropose(m queuedMessage) bool {
 	return ok && p.IsSmall()
 }
 
+// markLocked queues a mark, which the peer answers with a receipt.
 func (q *sendQueue) markLocked() {
 	m := queuedMessage{frame: markFrame}
 	if q.isCongestedLocked() {
@@ -96,14 +97,14 @@ func (q *sendQueue) markLocked() {
 	q.messages = append(q.messages, m)
 }
 
-// lose records that a message for the peer was dropped. The next flush tells the peer.
-func (q *sendQueue) lose() {
+// noteLoss records that a message for the peer was dropped. The next flush tells the peer.
+func (q *sendQueue) noteLoss() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.loseLocked()
+	q.noteLossLocked()
 }
 
-func (q *sendQueue) loseLocked() {
+func (q *sendQueue) noteLossLocked() {
 	q.losses, q.lossDue, q.unansweredSince = q.losses+1, q.window != nil, time.Time{}
 }
 
@@ -148,7 +149,7 @@ func (q *sendQueue) describe(now time.Time, tick time.Duration) paxos.Link {
 		return paxos.Link{Calm: math.MaxInt, Room: math.MaxInt}
 	}
 	w.advance(now)
-	// Some values may be held, so that the link stays busy until the role's next turn.
+	// Room includes some held values, so that the link stays busy until the role's next turn.
 	return paxos.Link{Losses: q.losses, Calm: inTicks(now.Sub(q.busyAt), tick),
 		Lag:      max(1, inTicks(now.Sub(q.laggedAt), tick)),
 		Patience: 1 + inTicks(answerTime+2*w.roundTrip, tick),
@@ -162,10 +163,10 @@ func (h *Hub) Link(peer paxos.NodeID, tick time.Duration) (all paxos.Link) {
 	now, first := time.Now(), true
 	h.eachStream(peer, func(s *stream) {
 		l := s.queue.describe(now, tick)
-		if s.beside != nil {
+		if s.localHub != nil {
 			// Values from a node in this process come as fast as that node receives them.
-			l.Room, l.Calm = math.MaxInt, inTicks(now.Sub(time.Unix(0, s.beside.busyAt.Load())), tick)
-			if peer == h.self.Neighbour(paxos.AcceptorRole) && len(h.CutFrom())+len(s.beside.CutFrom()) == 0 {
+			l.Room, l.Calm = math.MaxInt, inTicks(now.Sub(time.Unix(0, s.localHub.busyAt.Load())), tick)
+			if peer == h.self.Neighbour(paxos.AcceptorRole) && len(h.CutFrom())+len(s.localHub.CutFrom()) == 0 {
 				l.Lag = 1 // messages in memory always arrive
 			}
 		}
@@ -184,8 +185,8 @@ func (h *Hub) eachStream(peer paxos.NodeID, f func(*stream)) {
 	l, inbound := h.links[peer], h.inbound[peer]
 	h.mu.RUnlock()
 	if l != nil {
-		if own := l.open.Load(); own != nil {
-			f(own)
+		if outbound := l.open.Load(); outbound != nil {
+			f(outbound)
 		}
 	}
 	for _, s := range inbound {

@@ -35,7 +35,7 @@ func withPacedPair(t *testing.T, link memnet.Link, test func(*testing.T, *pacedP
 	// Probes follow the start of the process, by the real clock. Here the seed decides when they come.
 	phase := time.Duration(rand.New(rand.NewPCG(testutil.Seed(t), 0)).Int64N(int64(probeInterval)))
 	synctest.Test(t, func(t *testing.T) {
-		p := &pacedPair{net: memnet.New(), a: newHub(t, newTable()), b: newHub(t, newTable()),
+		p := &pacedPair{net: memnet.New(), a: newHub(t, newFakeResolver()), b: newHub(t, newFakeResolver()),
 			values: make(chan paxos.Message, maxQueued), others: make(chan paxos.Message, maxQueued)}
 		p.net.SetLink(senderIP, receiverIP, link)
 		l, err := network.New(p.net.Start(receiverIP)).Listen(t.Context(), receiverIP.String()+":1")
@@ -127,14 +127,14 @@ func TestWindowFollowsARouteThatBecomesLonger(t *testing.T) {
 func TestValuesOfAllSizesArriveWholeAndInOrder(t *testing.T) {
 	withPacedPair(t, memnet.Link{Bandwidth: 100e6}, func(t *testing.T, p *pacedPair) {
 		source := rand.NewChaCha8([32]byte{})
-		dice := rand.New(source)
+		rng := rand.New(source)
 		var sent [][]byte
 		for range 200 {
-			b := make([]byte, dice.IntN(1<<dice.IntN(20)))
+			b := make([]byte, rng.IntN(1<<rng.IntN(20)))
 			_, _ = source.Read(b)
 			sent = append(sent, b)
 			p.send(paxos.SnapshotPart{Bytes: b})
-			sleep.For(t.Context(), time.Duration(dice.IntN(1<<dice.IntN(29))))
+			sleep.For(t.Context(), time.Duration(rng.IntN(1<<rng.IntN(29))))
 		}
 		for i, want := range sent {
 			if got := (<-p.values).(paxos.SnapshotPart).Bytes; !bytes.Equal(got, want) {
@@ -184,7 +184,7 @@ func TestMalformedFramesEndAPacedStream(t *testing.T) {
 		"marks, and no reading": bytes.Repeat(appendHeader(nil, markFrame, 0), 5*maxQueued),
 	} {
 		q := newSendQueue(new(atomic.Uint64))
-		q.pace()
+		q.startPacing()
 		in := frameReader{from: bytes.NewReader(frames), signal: q.handleSignal}
 		var err error
 		for err == nil {

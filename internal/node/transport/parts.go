@@ -5,9 +5,9 @@ import (
 	"io"
 )
 
-// cut returns the next part of a held message, of up to the given size, and whether that part is the last. A message
-// that fits is returned whole.
-func (m *queuedMessage) cut(bytes int) (_ queuedMessage, last bool) {
+// nextPart returns the next part of a held message, of up to the given size, and whether that part is the last. A
+// message that fits is returned whole.
+func (m *queuedMessage) nextPart(bytes int) (_ queuedMessage, last bool) {
 	if m.frame <= abridgedFrame && m.size <= max(bytes, minWindow) {
 		return *m, true
 	}
@@ -27,7 +27,8 @@ func (m *queuedMessage) length() int {
 	return m.size
 }
 
-// appendPart appends the frames of a part to b. The message was cut by its estimated size, so the cuts are scaled.
+// appendPart appends the frames of a part to b. m.from and m.to refer to the estimated size, so appendPart scales them
+// to the encoded size.
 func (m *queuedMessage) appendPart(b []byte) []byte {
 	body := m.shared.encode(m)
 	if m.from == 0 {

@@ -23,17 +23,17 @@ const maxImmediateBytes = 64 << 10
 
 // sendQueue holds the messages for one peer. Either flush writes them at once, or the stream's goroutine takes them.
 type sendQueue struct {
-	mu       sync.Mutex
-	messages []queuedMessage
-	bytes    int    // total size of messages
-	limit    int    // of bytes; only a single message may exceed it
-	partial  []byte // the remainder of a partial write, or a keepalive; it precedes messages
-	buf      []byte // reused by writeNow
-	taken    bool   // the stream's goroutine is still writing the result of take
-	active   bool   // something was written since the last addKeepalive
-	writer   tlsnet.DirectWriter
-	wake     chan struct{}
-	lost     *atomic.Uint64
+	mu        sync.Mutex
+	messages  []queuedMessage
+	bytes     int    // total size of messages
+	limit     int    // the limit on bytes; only a single message may exceed it
+	partial   []byte // the remainder of a partial write, or a keepalive; it precedes messages
+	buf       []byte // reused by writeNow
+	isWriting bool   // the stream's goroutine is still writing the result of take
+	active    bool   // something was written since the last addKeepalive
+	writer    tlsnet.DirectWriter
+	wake      chan struct{}
+	lost      *atomic.Uint64
 	pacing
 }
 
@@ -95,8 +95,8 @@ func (m *queuedMessage) appendFrame(b []byte) []byte {
 	return append(appendFrameHead(b, &m.envelope, body), body...)
 }
 
-// isUncopied reports whether writeFrames writes the shared body from its own buffer.
-func (m *queuedMessage) isUncopied() bool {
+// isZeroCopy reports whether writeFrames writes the shared body from its own buffer.
+func (m *queuedMessage) isZeroCopy() bool {
 	return m.frame == wholeFrame && m.shared != nil && m.size > maxImmediateBytes
 }
 
@@ -118,7 +118,7 @@ func (q *sendQueue) addLocked(m queuedMessage) {
 	}
 	if len(*list) >= maxQueued || len(*list) > 0 && *bytes+m.size > q.limit {
 		q.lost.Add(1)
-		q.loseLocked()
+		q.noteLossLocked()
 		return
 	}
 	*list = append(*list, m)
@@ -131,16 +131,17 @@ func (q *sendQueue) addLocked(m queuedMessage) {
 func (q *sendQueue) flush() {
 	q.mu.Lock()
 	q.releaseLocked()
-	if !q.taken && q.writer != nil && len(q.partial) == 0 && len(q.messages) > 0 && q.bytes <= maxImmediateBytes {
+	if !q.isWriting && q.writer != nil && len(q.partial) == 0 && len(q.messages) > 0 && q.bytes <= maxImmediateBytes {
 		q.writeNow()
 	}
-	more := !q.taken && len(q.partial)+len(q.messages) > 0
+	more := !q.isWriting && len(q.partial)+len(q.messages) > 0
 	q.mu.Unlock()
 	if more {
 		q.wakeStream()
 	}
 }
 
+// writeNow writes the queued messages without blocking, and keeps the unwritten rest in q.partial.
 func (q *sendQueue) writeNow() {
 	q.buf = q.buf[:0]
 	for i := range q.messages {
@@ -148,9 +149,9 @@ func (q *sendQueue) writeNow() {
 	}
 	clear(q.messages)
 	q.messages, q.bytes, q.active = q.messages[:0], 0, true
-	n, kept := q.writer.WriteNow(q.buf)
+	n, buffered := q.writer.WriteNow(q.buf)
 	q.partial = q.buf[n:]
-	if kept {
+	if buffered {
 		q.partial = appendKeepalive(q.partial) // forces a Write, which sends the bytes that the writer has buffered
 	}
 }
@@ -172,13 +173,13 @@ func (q *sendQueue) addKeepalive() {
 	q.active = false
 }
 
-// probe adds keepalives that fill a packet, and has the round trip measured anew.
+// probe adds keepalives that fill a packet, and restarts the measurement of the round trip.
 func (q *sendQueue) probe(bytes int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.partial = append(q.partial, make([]byte, bytes)...)
 	if q.window != nil && q.window.remeasure() {
-		q.markLocked() // or the bytes after the last mark would still be under way, and count as round trip
+		q.markLocked() // otherwise the bytes after the last mark would inflate the measured round trip
 	}
 }
 
@@ -188,8 +189,8 @@ func (q *sendQueue) take(spare []queuedMessage) (partial []byte, messages []queu
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.releaseLocked()
-	q.taken = len(q.partial)+len(q.messages) > 0
-	q.active = q.active || q.taken
+	q.isWriting = len(q.partial)+len(q.messages) > 0
+	q.active = q.active || q.isWriting
 	partial, messages = q.partial, q.messages
 	q.partial, q.messages, q.bytes = nil, spare[:0], 0
 	return partial, messages
@@ -203,7 +204,7 @@ func writeFrames(buf, partial []byte, messages []queuedMessage, write func([]byt
 		m := messages[i]
 		messages[i] = queuedMessage{} // let the garbage collector free the message and its shared body
 		var body []byte
-		if m.isUncopied() {
+		if m.isZeroCopy() {
 			body = m.shared.encode(&m)
 			buf = appendFrameHead(buf, &m.envelope, body)
 		} else if buf = m.appendFrame(buf); len(buf) < maxWriteBytes {
@@ -231,7 +232,7 @@ func writeFrames(buf, partial []byte, messages []queuedMessage, write func([]byt
 func (q *sendQueue) empty() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return len(q.partial)+len(q.messages)+len(q.held) == 0 && !q.taken
+	return len(q.partial)+len(q.messages)+len(q.held) == 0 && !q.isWriting
 }
 
 // attach connects the queue to a new stream. w may be nil.
@@ -252,7 +253,7 @@ func (q *sendQueue) detach() {
 
 func (q *sendQueue) drop() {
 	q.mu.Lock()
-	q.messages, q.bytes, q.partial, q.taken = nil, 0, nil, false
+	q.messages, q.bytes, q.partial, q.isWriting = nil, 0, nil, false
 	q.pacing = pacing{}
 	q.mu.Unlock()
 }

@@ -17,12 +17,12 @@ import (
 // One part is written directly, and the stream's goroutine writes the rest while more messages arrive.
 func TestPartialWritesArriveCompleteAndInOrder(t *testing.T) {
 	t.Parallel()
-	near, far := pair(t)
+	near, far := connPair(t)
 	testutil.Must(t, near.(*net.TCPConn).SetWriteBuffer(16<<10))
 	var lost atomic.Uint64
-	o := newSendQueue(&lost)
-	p := &stream{Connection: Connection{Conn: near}, queue: o}
-	o.attach(tlsnet.DirectWriterOf(near))
+	q := newSendQueue(&lost)
+	p := &stream{Connection: Connection{Conn: near}, queue: q}
+	q.attach(tlsnet.DirectWriterOf(near))
 	wrote := make(chan error, 1)
 	go func() { wrote <- p.write(t.Context()) }()
 	const count = 4000
@@ -32,11 +32,11 @@ func TestPartialWritesArriveCompleteAndInOrder(t *testing.T) {
 		for n := range count {
 			votes := []paxos.Vote{{Slot: paxos.Slot(n + 1), Value: &body}}
 			e := paxos.Envelope{From: "a", To: "b", Message: paxos.Learn{Votes: votes}}
-			o.add(sized(e))
-			o.flush()
+			q.add(newQueuedMessage(e))
+			q.flush()
 		}
 	}()
-	testutil.Must(t, far.SetReadDeadline(time.Now().Add(patience)))
+	testutil.Must(t, far.SetReadDeadline(time.Now().Add(testTimeout)))
 	for n := range count {
 		message, err := readFrame(far)
 		if err != nil {
@@ -51,5 +51,5 @@ func TestPartialWritesArriveCompleteAndInOrder(t *testing.T) {
 	if lost.Load() > 0 {
 		t.Errorf("%d messages were lost", lost.Load())
 	}
-	testutil.Until(t, "all is written", o.empty)
+	testutil.Until(t, "all is written", q.empty)
 }

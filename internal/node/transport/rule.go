@@ -10,11 +10,11 @@ import (
 	"paxos/paxos"
 )
 
-// HearRule adopts the tlsnet.Rule in a peer's handshake. role is that of the peer's certificate; a peer without one is
-// not believed. Call HearRule before the stream carries any message.
+// HearRule adopts the tlsnet.Rule in a peer's handshake. role is the role in the peer's certificate; a peer without a
+// certificate is ignored. Call HearRule before the stream carries any message.
 func (h *Hub) HearRule(peer paxos.NodeID, role paxos.RoleName, header http.Header) error {
 	text := header.Get(tlsnet.HeaderRule)
-	isNeighbour := peer.Machine() != "" && peer.Machine() == h.self.Machine() // it has the same policy
+	isNeighbour := peer.Machine() != "" && peer.Machine() == h.self.Machine() // a neighbour shares this node's policy
 	if role == "" || text == "" || h.Dialer.Policy == nil || isNeighbour {
 		return nil
 	}
@@ -26,8 +26,8 @@ func (h *Hub) HearRule(peer paxos.NodeID, role paxos.RoleName, header http.Heade
 	return nil
 }
 
-// closeAtNewRule closes c when the rule changes, so that the next handshake tells the peer. Call it before the
-// handshake's header is made, and call stop when the stream has ended. It fails if the rule already forbids c.
+// closeAtNewRule closes c when the TLS rule changes, so that the next handshake tells the peer. Call it before building
+// the handshake's header, and call stop when the stream has ended. It fails if the rule already forbids c.
 func (h *Hub) closeAtNewRule(c Connection) (stop func() bool, err error) {
 	rule, term := h.Dialer.Policy.Current()
 	if c.Role == "" && rule.Require != tlsnet.RequireNone {

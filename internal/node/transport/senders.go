@@ -6,9 +6,9 @@ import (
 	"paxos/paxos"
 )
 
-// sent lists the kinds of messages that each role sends to other nodes. A test in sim compares the list with what the
-// roles really send. Init is absent because only operators send it.
-var sent = map[paxos.RoleName][]paxos.Kind{
+// kindsByRole lists the kinds of messages that each role sends to other nodes. A test in sim compares the list with
+// what the roles really send. Init is absent because only operators send it.
+var kindsByRole = map[paxos.RoleName][]paxos.Kind{
 	paxos.ProposerRole: {paxos.KindSurvey, paxos.KindPrepare, paxos.KindAccept, paxos.KindHeartbeat, paxos.KindHandover,
 		paxos.KindProposed, paxos.KindRefused, paxos.KindConfigured, paxos.KindLocate, paxos.KindRoute,
 		paxos.KindPropose, paxos.KindFinish},
@@ -22,4 +22,6 @@ var sent = map[paxos.RoleName][]paxos.Kind{
 }
 
 // Sends reports whether nodes of this role send messages of this kind.
-func Sends(role paxos.RoleName, kind paxos.Kind) bool { return slices.Contains(sent[role], kind) }
+func Sends(role paxos.RoleName, kind paxos.Kind) bool {
+	return slices.Contains(kindsByRole[role], kind)
+}

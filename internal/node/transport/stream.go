@@ -17,8 +17,8 @@ import (
 )
 
 // A stream ends if nothing arrives for readTimeout, or if the peer does not accept maxWriteBytes within writeTimeout.
-// So a stalled peer loses its stream and delays no other peer. A node that hears but is not heard notices only when
-// its peers end their streams, so readTimeout is part of the time in which signs of health follow a cut. A stream
+// So a stalled peer loses its stream and delays no other peer. A node that can receive but not send notices the fault
+// only when its peers end their streams, so readTimeout adds to the time until its health reports show a cut. A stream
 // within one process cannot be cut, so it has no keepalives and no readTimeout.
 const (
 	keepaliveInterval = 500 * time.Millisecond
@@ -28,8 +28,9 @@ const (
 	maxKeptBuffer     = 1 << 20 // a larger write buffer is not reused
 )
 
-// Some broken links pass small packets and lose full ones. So that they look like cut links even while no values are
-// sent, a stream carries a packet of padding in its handshake, and in every probeInterval.
+// Some broken links pass small packets and lose full-sized packets. A stream therefore sends a full packet of padding
+// in its handshake, and once per probeInterval. Such a link then fails like a cut link, even while no values are sent.
+// packetBytes fills an Ethernet packet, and jumboBytes a jumbo packet.
 const (
 	packetBytes   = 188 * frameHeader
 	jumboBytes    = 1152 * frameHeader
@@ -54,14 +55,15 @@ type Connection struct {
 	Start    string         // the peer's Hub.Start, which identifies its process
 }
 
+// stream is one open connection to a peer, after its handshake.
 type stream struct {
 	Connection
-	told   paxos.Number // the cluster version that this node sent when it dialled
-	queue  *sendQueue
-	handle func(paxos.Envelope) error
-	beside *Hub          // the peer's; nil unless the peer is in this process
-	busyAt *atomic.Int64 // see Hub.busyAt
-	heard  atomic.Bool   // a signal has arrived; the peer sends one as soon as its handshake ends
+	sentVersion paxos.Number // the cluster version that this node sent when it dialled
+	queue       *sendQueue
+	handle      func(paxos.Envelope) error
+	localHub    *Hub          // the peer's hub; nil unless the peer is in this process
+	busyAt      *atomic.Int64 // see Hub.busyAt
+	hasSignal   atomic.Bool   // a signal has arrived; the peer sends one as soon as its handshake ends
 
 	machine     *Machine     // this node's; may be nil
 	highestSlot paxos.Slot   // see abridge; guarded by Hub.sending
@@ -74,7 +76,7 @@ func (s *stream) run(ctx context.Context) error {
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { _ = s.Conn.Close() })
 	defer stop()
-	s.queue.pace()
+	s.queue.startPacing()
 	s.queue.attach(tlsnet.DirectWriterOf(s.Socket))
 	defer s.queue.detach()
 	wrote := make(chan error, 1)
@@ -87,7 +89,7 @@ func (s *stream) run(ctx context.Context) error {
 	return errors.Join(err, <-wrote)
 }
 
-// progressReader fails when no byte has arrived for readTimeout. A large frame on a thin link may take longer.
+// progressReader fails when no byte has arrived for readTimeout. A whole frame may take longer on a slow link.
 type progressReader struct {
 	from     io.Reader
 	conn     net.Conn
@@ -95,10 +97,10 @@ type progressReader struct {
 }
 
 func (r *progressReader) Read(b []byte) (int, error) {
-	// Setting a deadline is costly, so let it age a little. Go may wake even for a deadline that has been moved.
-	const grain = readTimeout / 20
-	if now := time.Now(); r.deadline.Sub(now) < readTimeout-2*grain {
-		r.deadline = now.Add(readTimeout - grain + tuning.UntilNext(grain))
+	// Setting a deadline is costly, so move it only in coarse steps. Go may wake even for a deadline that has moved.
+	const granularity = readTimeout / 20
+	if now := time.Now(); r.deadline.Sub(now) < readTimeout-2*granularity {
+		r.deadline = now.Add(readTimeout - granularity + tuning.UntilNext(granularity))
 		if err := r.conn.SetReadDeadline(r.deadline); err != nil {
 			return 0, err
 		}
@@ -108,7 +110,7 @@ func (r *progressReader) Read(b []byte) (int, error) {
 
 func (s *stream) read() error {
 	in := frameReader{from: s.Buffered, signal: s.handleSignal}
-	if s.beside == nil {
+	if s.localHub == nil {
 		in.from = bufio.NewReaderSize(&progressReader{from: s.Buffered, conn: s.Conn}, readBuffer)
 	}
 	for {
@@ -130,12 +132,12 @@ func (s *stream) read() error {
 		if s.Role != "" && !Sends(s.Role, kind) {
 			return fmt.Errorf("%s is a %s by its certificate and may not send %s", s.Peer, s.Role, kind)
 		}
-		leads := kind == paxos.KindHeartbeat || kind == paxos.KindPrepare
-		if leads && s.beside == nil && in.bodies == nil {
+		isFromLeader := kind == paxos.KindHeartbeat || kind == paxos.KindPrepare
+		if isFromLeader && s.localHub == nil && in.bodies == nil {
 			in.bodies = lagReader{in.from, s.queue}
 		}
 		if in.kind == abridgedFrame && !s.machine.restore(e.Message) {
-			s.queue.lose()
+			s.queue.noteLoss()
 			s.queue.flush()
 		} else if err := s.handle(e); err != nil {
 			return err
@@ -144,7 +146,7 @@ func (s *stream) read() error {
 }
 
 func (s *stream) handleSignal(kind frameKind) error {
-	if s.heard.Store(true); kind == congestedMarkFrame {
+	if s.hasSignal.Store(true); kind == congestedMarkFrame {
 		s.busyAt.Store(time.Now().UnixNano())
 	} else if kind == lossFrame {
 		s.lostAt.Store(time.Now().Unix())
@@ -156,7 +158,7 @@ func (s *stream) handleSignal(kind frameKind) error {
 func (s *stream) write(ctx context.Context) error {
 	keepalive := time.NewTimer(tuning.UntilNext(keepaliveInterval))
 	defer keepalive.Stop()
-	if s.beside != nil {
+	if s.localHub != nil {
 		keepalive.Stop()
 	}
 	probed := tuning.Periods(probeInterval)

@@ -24,12 +24,12 @@ type versions struct {
 	cluster paxos.Number
 	reads   map[paxos.NodeID]paxos.Number // each peer's HeaderReads in its latest accepted handshake
 	newer   error                         // from the first dialled peer with a version above paxos.Reads
-	risen   func(paxos.Number) error      // set by OnRaise; may be nil
+	onRaise func(paxos.Number) error      // set by OnRaise; may be nil
 }
 
 // OnRaise sets the function that the hub calls when a peer reports a higher version, before any message of that version
-// can arrive from the peer. If risen fails, the stream does not open. Call OnRaise before the first Send.
-func (h *Hub) OnRaise(risen func(paxos.Number) error) { h.versions.risen = risen }
+// can arrive from the peer. If onRaise fails, the stream does not open. Call OnRaise before the first Send.
+func (h *Hub) OnRaise(onRaise func(paxos.Number) error) { h.versions.onRaise = onRaise }
 
 // Version returns the cluster's version as far as this node knows.
 func (h *Hub) Version() paxos.Number {
@@ -88,7 +88,7 @@ func (h *Hub) Raise(version paxos.Number) {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
 	for _, l := range h.links {
-		if s := l.open.Load(); s != nil && s.told < version {
+		if s := l.open.Load(); s != nil && s.sentVersion < version {
 			_ = s.Conn.Close()
 		}
 	}
@@ -100,8 +100,8 @@ func (h *Hub) SeedsMustAgree(header http.Header) bool {
 	return max(h.Version(), versionIn(header, HeaderVersion)) < paxos.MembersVersion
 }
 
-// wrongRelease returns the text of the *paxos.NewerError or *OlderError in err, or "" if there is none.
-func wrongRelease(err error) string {
+// releaseErrorText returns the text of the *paxos.NewerError or *OlderError in err, or "" if there is none.
+func releaseErrorText(err error) string {
 	var newer *paxos.NewerError
 	var older *OlderError
 	switch {
@@ -128,8 +128,8 @@ func (h *Hub) CheckVersions(peer paxos.NodeID, header http.Header) error {
 		return &paxos.NewerError{What: string(peer), Version: cluster}
 	}
 	v := &h.versions
-	if v.risen != nil && cluster > h.Version() {
-		if err := v.risen(cluster); err != nil {
+	if v.onRaise != nil && cluster > h.Version() {
+		if err := v.onRaise(cluster); err != nil {
 			return err
 		}
 	}

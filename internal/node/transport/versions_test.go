@@ -11,7 +11,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func says(reads, cluster string) http.Header {
+func versionHeader(reads, cluster string) http.Header {
 	h := http.Header{}
 	if reads != "" {
 		h.Set(HeaderReads, reads)
@@ -21,46 +21,47 @@ func says(reads, cluster string) http.Header {
 }
 
 func TestStreamIsRefusedUnlessBothSidesReadTheVersion(t *testing.T) {
-	h := newHub(t, newTable())
+	h := newHub(t, newFakeResolver())
 	want := fmt.Sprintf("it needs release %d or a later one", paxos.OldestVersion)
 	for _, reads := range []string{"", fmt.Sprint(paxos.OldestVersion - 1)} {
-		if err := h.CheckVersions("old1", says(reads, "1")); !errors.As(err, new(*OlderError)) ||
+		if err := h.CheckVersions("old1", versionHeader(reads, "1")); !errors.As(err, new(*OlderError)) ||
 			!strings.Contains(err.Error(), want) {
 			t.Errorf("a node that reads %q: %v", reads, err)
 		}
 	}
-	if err := h.CheckVersions("learner1", says(fmt.Sprint(paxos.OldestVersion), "2")); err != nil || h.Version() != 2 {
+	if err := h.CheckVersions("learner1", versionHeader(fmt.Sprint(paxos.OldestVersion), "2")); err != nil ||
+		h.Version() != 2 {
 		t.Errorf("a learner that says version 2: %v, version %d", err, h.Version())
 	}
-	err := h.CheckVersions("new1", says("9", "9"))
+	err := h.CheckVersions("new1", versionHeader("9", "9"))
 	if !errors.As(err, new(*paxos.NewerError)) || !strings.Contains(err.Error(), "use release 9 or a later one") ||
 		h.Version() != 2 {
-		t.Errorf("a node of another age: %v, version %d", err, h.Version())
+		t.Errorf("a node of a newer release: %v, version %d", err, h.Version())
 	}
 	if err := h.Newer(); err != nil {
-		t.Errorf("a caller ends the node: %v", err)
+		t.Errorf("an incoming request makes Newer fail: %v", err)
 	}
 	if got := h.Reads(); len(got) != 0 {
-		t.Errorf("without streams, they read %v", got)
+		t.Errorf("without streams, Reads returns %v", got)
 	}
 }
 
 func TestPeerLearnsTheVersionFromANewStream(t *testing.T) {
 	t.Parallel()
-	resolver := newTable()
-	old := newPeer(t, "learner1", "s", "127.0.0.1:0")
+	resolver := newFakeResolver()
+	old := newFakePeer(t, "learner1", "s", "127.0.0.1:0")
 	resolver.set("learner1", old.address())
 	h := newHub(t, resolver)
 	h.Greet("learner1")
 	old.stream(t)
-	testutil.Until(t, "what it reads", func() bool { return h.Reads()["learner1"] == paxos.Reads })
+	testutil.Until(t, "the peer's version", func() bool { return h.Reads()["learner1"] == paxos.Reads })
 	h.Raise(1)
 	if old.dials.Load() != 1 || len(h.Streams()) != 1 {
-		t.Error("its stream ended, and it knew the version")
+		t.Error("the stream was reopened, although the peer knew the version")
 	}
 	h.Raise(paxos.Reads + 1)
 	old.stream(t)
-	testutil.Until(t, "the end of the streams to one that does not read it", func() bool {
+	testutil.Until(t, "the end of the stream to a peer that cannot read the version", func() bool {
 		return len(h.Streams()) == 0
 	})
 }

@@ -10,7 +10,7 @@ const (
 	maxWindow = 8 << 20
 	// targetDelay is how long values may queue in the kernel and the network, where nothing can overtake them.
 	targetDelay = 70 * time.Millisecond
-	// congestedDelay is the time in such queues from which a link counts as congested.
+	// congestedDelay is the queueing time above which a link counts as congested.
 	congestedDelay = 20 * time.Millisecond
 	maxRoundTrip   = 300 * time.Millisecond
 	marksPerWindow = 4
@@ -25,13 +25,13 @@ const (
 type window struct {
 	now       time.Time
 	roundTrip time.Duration // the shortest since remeasure
-	congested bool          // by the latest receipt
+	congested bool          // according to the latest receipt
 
-	delivered float64 // bytes; older ones count less
-	unmarked  float64 // bytes written since the last mark; they fade too, so a trickle needs no marks
-	marked    int     // bytes of all marks
+	delivered float64 // bytes that the peer has confirmed, with exponential decay
+	unmarked  float64 // bytes written since the last mark; they decay too, so a trickle needs no marks
+	marked    int     // the sum of bytes in marks
 	marks     []mark  // unanswered, oldest first
-	draining  bool    // nothing is written until those are answered
+	draining  bool    // nothing is written until all marks are answered
 }
 
 // mark stands for the bytes between itself and the previous mark.
@@ -42,10 +42,10 @@ type mark struct {
 
 func newWindow(now time.Time) *window { return &window{now: now, roundTrip: maxRoundTrip} }
 
-// advance sets the time for the other methods.
+// advance sets the time for the other methods, and applies the decay since the last call.
 func (w *window) advance(now time.Time) {
-	fade := math.Exp(-float64(now.Sub(w.now)) / float64(w.roundTrip+targetDelay))
-	w.now, w.delivered, w.unmarked = now, w.delivered*fade, w.unmarked*fade
+	decay := math.Exp(-float64(now.Sub(w.now)) / float64(w.roundTrip+targetDelay))
+	w.now, w.delivered, w.unmarked = now, w.delivered*decay, w.unmarked*decay
 }
 
 func (w *window) limit() int { return min(minWindow+int(w.delivered), maxWindow) }
