@@ -32,7 +32,8 @@ type Config struct {
 	// LargeBytes is the size above which only one acceptor sends a value to the learners; 0 means no limit.
 	// Smaller values are sent by at least one acceptor of every quorum.
 	LargeBytes int
-	// BesideBytes, if not 0, is a lower such size for learners that have an acceptor on their own machine.
+	// BesideBytes, if not 0, is like LargeBytes but lower. It applies to learners that have an acceptor on their own
+	// machine.
 	BesideBytes int
 	// Snapshots is how many learners must have a slot in a snapshot before the slot is truncated;
 	// 0 turns truncation off. A number above 1 is raised to paxos.Set.Copies.
@@ -56,7 +57,7 @@ type Config struct {
 // Acceptor holds the promise and the accepted values. It persists every change that matters for safety.
 type Acceptor struct {
 	cfg   Config
-	stamp paxos.Stamp // of cfg.Seeds
+	stamp paxos.Stamp // identifies cfg.Seeds
 	tick  int
 
 	identity   paxos.Identity
@@ -116,7 +117,7 @@ func (a *Acceptor) Step(e paxos.Envelope) paxos.Effects {
 	case paxos.Heartbeat:
 		a.handleHeartbeat(e.From, m)
 	case paxos.Survey:
-		a.noteSurveyor(&e)
+		a.noteSurveySender(&e)
 		a.handleSurvey(e.From, m)
 	case paxos.Gone:
 		a.handleGone(m.Node)
@@ -135,7 +136,7 @@ func (a *Acceptor) Step(e paxos.Envelope) paxos.Effects {
 	case paxos.Surveyed:
 		a.handleSurveyed(e.From, e.Cluster, m)
 	case paxos.Directory:
-		a.search.hearDirectory(m, a.tick)
+		a.search.recordDirectory(m, a.tick)
 	case paxos.Leave:
 		a.leave()
 
@@ -174,6 +175,7 @@ func (a *Acceptor) Tick() paxos.Effects {
 	return a.drain()
 }
 
+// drain returns the records, messages and events collected so far, and resets them.
 func (a *Acceptor) drain() paxos.Effects {
 	out := a.out
 	if a.log.failure != nil {

@@ -15,14 +15,14 @@ func TestPromiseIsWrittenToDiskOnce(t *testing.T) {
 	out := step(a, "p1", paxos.Prepare{Ballot: ballot(5, "p1"), First: 1})
 	wantRecords(t, out, paxos.PromisedRecord{Ballot: ballot(5, "p1")})
 	want := paxos.Promise{Ballot: ballot(5, "p1"), Store: 11, Life: life(0, 1), First: 1, Next: 1, Floor: 1}
-	if diff := cmp.Diff(paxos.Message(want), answer(t, out)); diff != "" {
+	if diff := cmp.Diff(paxos.Message(want), onlyMessage(t, out)); diff != "" {
 		t.Error(diff)
 	}
 	again := step(a, "p1", paxos.Prepare{Ballot: ballot(5, "p1"), First: 1})
 	if len(again.Persist) > 0 {
 		t.Error("the same promise is written twice")
 	}
-	if diff := cmp.Diff(paxos.Message(want), answer(t, again)); diff != "" {
+	if diff := cmp.Diff(paxos.Message(want), onlyMessage(t, again)); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -34,7 +34,8 @@ func TestPromiseRejectsEveryLowerBallot(t *testing.T) {
 	} {
 		a := newMember("a1")
 		step(a, "p2", paxos.Prepare{Ballot: promised, First: 1})
-		for _, m := range []paxos.Message{paxos.Prepare{Ballot: lower}, accept(lower, at(1, "x")), paxos.Heartbeat{Ballot: lower}} {
+		for _, m := range []paxos.Message{paxos.Prepare{Ballot: lower}, accept(lower, proposal(1, "x")),
+			paxos.Heartbeat{Ballot: lower}} {
 			wantNack(t, step(a, "p1", m), paxos.Nack{Ballot: lower, Reason: paxos.Preempted, Promise: promised, Floor: 1})
 		}
 		if a.Status().Promise != promised || a.Status().Accepted != 0 || a.Status().Led != promised {
@@ -56,7 +57,7 @@ func TestEveryHigherBallotIsPromised(t *testing.T) {
 
 func TestTheZeroBallotIsNeverPromised(t *testing.T) {
 	a := newMember("a1")
-	for _, m := range []paxos.Message{paxos.Prepare{}, accept(paxos.Ballot{}, at(1, "x")), paxos.Heartbeat{}} {
+	for _, m := range []paxos.Message{paxos.Prepare{}, accept(paxos.Ballot{}, proposal(1, "x")), paxos.Heartbeat{}} {
 		wantNack(t, step(a, "p1", m), paxos.Nack{Reason: paxos.Preempted, Floor: 1})
 	}
 }
@@ -64,18 +65,21 @@ func TestTheZeroBallotIsNeverPromised(t *testing.T) {
 func TestAnAcceptAboveThePromiseRaisesItDurably(t *testing.T) {
 	a := newMember("a1")
 	step(a, "p1", paxos.Prepare{Ballot: ballot(5, "p1")})
-	m := accept(ballot(6, "p2"), at(1, "x"))
+	m := accept(ballot(6, "p2"), proposal(1, "x"))
 	m.Chosen = 1
 	out := step(a, "p2", m)
-	wantRecords(t, out, paxos.AcceptedRecord{Ballot: ballot(6, "p2"), Chosen: 1, Proposals: []paxos.Proposal{at(1, "x")}})
-	if diff := cmp.Diff(paxos.Message(paxos.Accepted{Ballot: ballot(6, "p2"), Store: 11, Life: life(0, 2), Slots: []paxos.Slot{1}}), answer(t, out)); diff != "" {
+	wantRecords(t, out, paxos.AcceptedRecord{Ballot: ballot(6, "p2"), Chosen: 1,
+		Proposals: []paxos.Proposal{proposal(1, "x")}})
+	if diff := cmp.Diff(paxos.Message(paxos.Accepted{Ballot: ballot(6, "p2"), Store: 11, Life: life(0, 2),
+		Slots: []paxos.Slot{1}}), onlyMessage(t, out)); diff != "" {
 		t.Error(diff)
 	}
 	wantNack(t, step(a, "p1", paxos.Prepare{Ballot: ballot(5, "p1")}), paxos.Nack{Ballot: ballot(5, "p1"), Reason: paxos.Preempted, Promise: ballot(6, "p2"), Floor: 1})
 }
 
 func TestAcceptWithoutUsableProposalsStillRaisesThePromise(t *testing.T) {
-	for _, m := range []paxos.Accept{accept(ballot(6, "p2")), accept(ballot(6, "p2"), at(1<<40, "x")), accept(ballot(6, "p2"), at(0, "x"))} {
+	for _, m := range []paxos.Accept{accept(ballot(6, "p2")), accept(ballot(6, "p2"), proposal(1<<40, "x")),
+		accept(ballot(6, "p2"), proposal(0, "x"))} {
 		a := newMember("a1")
 		out := step(a, "p2", m)
 		wantRecords(t, out, paxos.AcceptedRecord{Ballot: ballot(6, "p2")})
@@ -87,7 +91,7 @@ func TestAcceptWithoutUsableProposalsStillRaisesThePromise(t *testing.T) {
 
 func TestRepeatedAcceptIsAnsweredWithoutAWrite(t *testing.T) {
 	a := newMember("a1")
-	m := accept(ballot(5, "p1"), at(1, "x"), at(2, "y"))
+	m := accept(ballot(5, "p1"), proposal(1, "x"), proposal(2, "y"))
 	first := step(a, "p1", m)
 	again := step(a, "p1", m)
 	if len(again.Persist) > 0 {
@@ -97,25 +101,25 @@ func TestRepeatedAcceptIsAnsweredWithoutAWrite(t *testing.T) {
 		t.Error(diff)
 	}
 	if votes := len(a.Flush().Send[0].Message.(paxos.Learn).Votes); votes != 4 {
-		t.Errorf("the learners hear %d votes; the first may have been lost", votes)
+		t.Errorf("the learners got %d votes, want 4: a repeated Accept must repeat the votes", votes)
 	}
 }
 
-func TestAnotherValueUnderTheSameBallotIsABrokenInvariant(t *testing.T) {
+func TestSecondValueUnderTheSameBallotIsRefused(t *testing.T) {
 	a := newMember("a1")
-	step(a, "p1", accept(ballot(5, "p1"), at(1, "x")))
-	wantNack(t, step(a, "p1", accept(ballot(5, "p1"), at(1, "y"))),
+	step(a, "p1", accept(ballot(5, "p1"), proposal(1, "x")))
+	wantNack(t, step(a, "p1", accept(ballot(5, "p1"), proposal(1, "y"))),
 		paxos.Nack{Ballot: ballot(5, "p1"), Slot: 1, Reason: paxos.TwoValues, Promise: ballot(5, "p1"), Floor: 1})
-	page := answer(t, step(a, "p2", paxos.Prepare{Ballot: ballot(6, "p2")})).(paxos.Promise)
+	page := onlyMessage(t, step(a, "p2", paxos.Prepare{Ballot: ballot(6, "p2")})).(paxos.Promise)
 	if diff := cmp.Diff([]paxos.Entry{{Slot: 1, Ballot: ballot(5, "p1"), Value: value("x")}}, page.Entries); diff != "" {
 		t.Error(diff)
 	}
 }
 
-func TestTwoValuesInOneMessageAreABrokenInvariantToo(t *testing.T) {
+func TestSecondValueInTheSameMessageIsRefused(t *testing.T) {
 	a := newMember("a1")
-	out := step(a, "p1", accept(ballot(5, "p1"), at(1, "x"), at(1, "y")))
-	wantRecords(t, out, paxos.AcceptedRecord{Ballot: ballot(5, "p1"), Proposals: []paxos.Proposal{at(1, "x")}})
+	out := step(a, "p1", accept(ballot(5, "p1"), proposal(1, "x"), proposal(1, "y")))
+	wantRecords(t, out, paxos.AcceptedRecord{Ballot: ballot(5, "p1"), Proposals: []paxos.Proposal{proposal(1, "x")}})
 	if nack, ok := out.Send[0].Message.(paxos.Nack); !ok || nack.Reason != paxos.TwoValues {
 		t.Errorf("got %+v", out.Send)
 	}
@@ -124,16 +128,18 @@ func TestTwoValuesInOneMessageAreABrokenInvariantToo(t *testing.T) {
 func TestBallotWithAHigherStartMayCarryAnotherValue(t *testing.T) {
 	a := newMember("a1")
 	low, high := paxos.Ballot{Number: 5, Proposer: "p1", Start: 1}, paxos.Ballot{Number: 5, Proposer: "p1", Start: 2}
-	step(a, "p1", accept(low, at(1, "x")))
-	wantRecords(t, step(a, "p1", accept(high, at(1, "y"))), paxos.AcceptedRecord{Ballot: high, Proposals: []paxos.Proposal{at(1, "y")}})
-	wantNack(t, step(a, "p1", accept(low, at(2, "z"))), paxos.Nack{Ballot: low, Reason: paxos.Preempted, Promise: high, Floor: 1})
+	step(a, "p1", accept(low, proposal(1, "x")))
+	wantRecords(t, step(a, "p1", accept(high, proposal(1, "y"))),
+		paxos.AcceptedRecord{Ballot: high, Proposals: []paxos.Proposal{proposal(1, "y")}})
+	wantNack(t, step(a, "p1", accept(low, proposal(2, "z"))),
+		paxos.Nack{Ballot: low, Reason: paxos.Preempted, Promise: high, Floor: 1})
 }
 
 func TestBallotNumberRisesByAtMost2To32(t *testing.T) {
 	const leap = 1 << 32
 	for _, make := range []func(paxos.Ballot) paxos.Message{
 		func(b paxos.Ballot) paxos.Message { return paxos.Prepare{Ballot: b} },
-		func(b paxos.Ballot) paxos.Message { return accept(b, at(1, "x")) },
+		func(b paxos.Ballot) paxos.Message { return accept(b, proposal(1, "x")) },
 	} {
 		for _, start := range []paxos.Number{0, 7} {
 			a := newMember("a1")
@@ -160,17 +166,17 @@ func TestSlotFarBeyondTheKnownLogIsRefused(t *testing.T) {
 		last   paxos.Slot
 	}{
 		{"from the floor", paxos.Survey{}, 0, 1 + ahead},
-		{"from what was accepted", accept(ballot(1, "p1"), at(500, "x")), 0, 500 + ahead},
+		{"from what was accepted", accept(ballot(1, "p1"), proposal(500, "x")), 0, 500 + ahead},
 		{"from what is chosen", paxos.Survey{}, 9000, 9000 + ahead},
 	} {
 		a := newMember("a1")
 		step(a, "p1", c.before)
-		m := accept(ballot(1, "p1"), at(c.last+1, "x"))
+		m := accept(ballot(1, "p1"), proposal(c.last+1, "x"))
 		m.Chosen = c.chosen
 		if nack, ok := step(a, "p1", m).Send[0].Message.(paxos.Nack); !ok || nack.Reason != paxos.TooFar || nack.Slot != c.last+1 {
 			t.Errorf("%s: slot %d was taken", c.name, c.last+1)
 		}
-		m.Proposals = []paxos.Proposal{at(c.last, "x")}
+		m.Proposals = []paxos.Proposal{proposal(c.last, "x")}
 		if m, ok := step(a, "p1", m).Send[0].Message.(paxos.Accepted); !ok || m.Slots[0] != c.last {
 			t.Errorf("%s: slot %d was refused", c.name, c.last)
 		}
@@ -183,7 +189,8 @@ func TestAHeartbeatPromisesNothingAndRaisesNothing(t *testing.T) {
 	a.Tick()
 	out := step(a, "p2", paxos.Heartbeat{Ballot: ballot(9, "p2"), Count: 3, Chosen: 4})
 	wantRecords(t, out)
-	if diff := cmp.Diff(paxos.Message(paxos.Heard{Ballot: ballot(9, "p2"), Store: 11, Life: life(0, 1), Count: 3}), answer(t, out)); diff != "" {
+	if diff := cmp.Diff(paxos.Message(paxos.Heard{Ballot: ballot(9, "p2"), Store: 11, Life: life(0, 1), Count: 3}),
+		onlyMessage(t, out)); diff != "" {
 		t.Error(diff)
 	}
 	s := a.Status()
@@ -201,13 +208,13 @@ func TestWatermarkIsAdoptedOnlyUpToTheEndOfTheLog(t *testing.T) {
 		return a.Status().Chosen
 	}
 	if got := beat(math.MaxUint64); got > 1 {
-		t.Errorf("an acceptor that has heard of no slot believes a watermark of %d", got)
+		t.Errorf("an acceptor with an empty log adopted watermark %d", got)
 	}
-	wrong := accept(ballot(5, "p1"), at(3, "x"))
+	wrong := accept(ballot(5, "p1"), proposal(3, "x"))
 	wrong.Chosen = math.MaxUint64
 	out := step(a, "p1", wrong)
 	if got := a.Status().Chosen; got != 4 {
-		t.Errorf("watermark %d after slot 3, 4 is the most", got)
+		t.Errorf("watermark %d after slot 3, want 4", got)
 	}
 	again := newMember("a1")
 	for _, rec := range out.Persist {
@@ -216,7 +223,7 @@ func TestWatermarkIsAdoptedOnlyUpToTheEndOfTheLog(t *testing.T) {
 		}
 	}
 	if got := again.Status().Chosen; got != 4 {
-		t.Errorf("watermark %d after a restart, 4 is the most", got)
+		t.Errorf("watermark %d after a restart, want 4", got)
 	}
 	if got := beat(2); got != 4 {
 		t.Errorf("the watermark fell to %d", got)
@@ -225,7 +232,7 @@ func TestWatermarkIsAdoptedOnlyUpToTheEndOfTheLog(t *testing.T) {
 
 func TestASurveyChangesNothing(t *testing.T) {
 	a := newMember("a1")
-	step(a, "p1", accept(ballot(5, "p1"), at(3, "x")))
+	step(a, "p1", accept(ballot(5, "p1"), proposal(3, "x")))
 	a.Flush()
 	a.Tick()
 	a.Tick()
@@ -233,7 +240,7 @@ func TestASurveyChangesNothing(t *testing.T) {
 	out := step(a, "p2", paxos.Survey{Question: 8})
 	wantRecords(t, out)
 	want := paxos.Surveyed{Question: 8, Standing: paxos.Member, Store: 11, Life: life(0, 1), Stores: stores, Promise: ballot(5, "p1"), Led: ballot(5, "p1"), Silent: 2, Floor: 1}
-	if diff := cmp.Diff(paxos.Message(want), answer(t, out)); diff != "" {
+	if diff := cmp.Diff(paxos.Message(want), onlyMessage(t, out)); diff != "" {
 		t.Error(diff)
 	}
 	if diff := cmp.Diff(before, a.Status()); diff != "" {
@@ -256,18 +263,21 @@ func TestNonVoterDoesNotReportItsLog(t *testing.T) {
 		"another node's": acceptor.New(configOf("a1"), foreign), "another configuration's": acceptor.New(configOf("a1"), shrunk),
 		"a store that is no member's": acceptor.New(configOf("a1"), cloned), "damaged": acceptor.New(muted, identity("a1")),
 	} {
-		for _, m := range []paxos.Message{paxos.Prepare{Ballot: ballot(1, "p1")}, accept(ballot(1, "p1"), at(1, "x")),
+		for _, m := range []paxos.Message{paxos.Prepare{Ballot: ballot(1, "p1")},
+			accept(ballot(1, "p1"), proposal(1, "x")),
 			paxos.Heartbeat{Ballot: ballot(1, "p1")}, paxos.Highest{}, paxos.CatchUp{First: 1}} {
 			out := step(a, "p1", m)
-			if nack, ok := answer(t, out).(paxos.Nack); !ok || nack.Reason != paxos.NotMember || len(out.Persist) > 0 {
+			if nack, ok := onlyMessage(t, out).(paxos.Nack); !ok || nack.Reason != paxos.NotMember ||
+				len(out.Persist) > 0 {
 				t.Errorf("%s, %T: %+v", name, m, out)
 			}
 		}
 		if len(a.Flush().Send) > 0 {
-			t.Errorf("%s: the learners hear votes", name)
+			t.Errorf("%s: votes were sent to the learners", name)
 		}
-		if m := answer(t, step(a, "p1", paxos.Survey{})).(paxos.Surveyed); m.Why == "" || m.Standing == paxos.Member {
-			t.Errorf("%s: a survey hears %+v", name, m)
+		if m := onlyMessage(t, step(a, "p1", paxos.Survey{})).(paxos.Surveyed); m.Why == "" ||
+			m.Standing == paxos.Member {
+			t.Errorf("%s: survey reply is %+v", name, m)
 		}
 	}
 }

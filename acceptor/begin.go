@@ -38,7 +38,7 @@ func (a *Acceptor) formFrom(m paxos.Begin) {
 	if a.identity.Standing == paxos.Blank {
 		id := a.newIdentity(paxos.Forming, m.NewCluster)
 		id.Stores = []paxos.StoreOf{id.Disk()}
-		a.become(id)
+		a.setIdentity(id)
 	}
 	if lacksFloor(&a.identity, &a.log) {
 		a.raiseFloor(m.First, m.Time)

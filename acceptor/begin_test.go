@@ -9,19 +9,19 @@ import (
 	"paxos/paxos"
 )
 
-// beginning returns the Begin of a cluster whose learners hold all slots below 500.
-func (w *network) beginning() paxos.Begin {
+// beginMessage returns the Begin of a cluster whose learners hold all slots below 500.
+func (w *network) beginMessage() paxos.Begin {
 	return paxos.Begin{NewCluster: paxos.ClusterID{77}, NewConfig: w.config, First: 500, Time: 12345}
 }
 
-// begun returns an error unless the cluster started as beginning describes.
-func (w *network) begun() error {
-	if err := w.complete(); err != nil {
+// checkRestored returns an error unless the cluster started as beginMessage describes.
+func (w *network) checkRestored() error {
+	if err := w.checkFormed(); err != nil {
 		return err
 	}
-	want := w.beginning()
-	if w.member != want.NewCluster {
-		return fmt.Errorf("the cluster is %v", w.member)
+	want := w.beginMessage()
+	if w.clusterID != want.NewCluster {
+		return fmt.Errorf("the cluster is %v", w.clusterID)
 	}
 	for id, d := range w.disks {
 		if s := w.nodes[id].Status(); s.Floor != want.First {
@@ -36,27 +36,27 @@ func (w *network) begun() error {
 
 func TestBeginCreatesAClusterAboveARestoredState(t *testing.T) {
 	for _, ids := range [][]paxos.NodeID{{"a1"}, {"a1", "a2", "a3"}, {"a3", "a2", "a1"}, {"a5", "a2", "a1", "a3", "a4"}} {
-		for _, asked := range ids {
+		for _, target := range ids {
 			w := newNetwork(ids...)
-			w.askFor(asked, w.beginning())
-			w.settle()
-			if err := w.begun(); err != nil {
-				t.Errorf("asked at %s of %v: %v", asked, ids, err)
-			} else if m := last(t, w); m.Progress != paxos.InitDone || m.Cluster != w.member {
-				t.Errorf("asked at %s of %v: %+v", asked, ids, m)
+			w.sendAsOperator(target, w.beginMessage())
+			w.deliverAll()
+			if err := w.checkRestored(); err != nil {
+				t.Errorf("asked at %s of %v: %v", target, ids, err)
+			} else if m := lastInitReply(t, w); m.Progress != paxos.InitDone || m.Cluster != w.clusterID {
+				t.Errorf("asked at %s of %v: %+v", target, ids, m)
 			}
-			w.askFor(asked, w.beginning())
-			w.settle()
-			if m := last(t, w); m.Progress != paxos.InitAlready || m.Cluster != w.member {
-				t.Errorf("asked again at %s of %v: %+v", asked, ids, m)
+			w.sendAsOperator(target, w.beginMessage())
+			w.deliverAll()
+			if m := lastInitReply(t, w); m.Progress != paxos.InitAlready || m.Cluster != w.clusterID {
+				t.Errorf("asked again at %s of %v: %+v", target, ids, m)
 			}
 			// The first leader learns the log time, and that all slots below the floor are chosen.
-			w.start(asked)
-			out := step(w.nodes[asked], "p1", paxos.Prepare{Ballot: ballot(1, "p1"), First: 1})
-			m := answer(t, out).(paxos.Promise)
-			if want := w.beginning(); m.Floor != want.First || m.Next != want.First || m.Time != want.Time ||
+			w.start(target)
+			out := step(w.nodes[target], "p1", paxos.Prepare{Ballot: ballot(1, "p1"), First: 1})
+			m := onlyMessage(t, out).(paxos.Promise)
+			if want := w.beginMessage(); m.Floor != want.First || m.Next != want.First || m.Time != want.Time ||
 				len(m.Entries) > 0 {
-				t.Errorf("%s promises with %+v", asked, m)
+				t.Errorf("%s promises with %+v", target, m)
 			}
 		}
 	}
@@ -64,20 +64,20 @@ func TestBeginCreatesAClusterAboveARestoredState(t *testing.T) {
 
 // Any acceptor may lose power at any record, with any part of that turn on disk. A repeated Begin must still create
 // the cluster, with the right floor on every acceptor.
-func TestACrashAtAnyPointOfABeginningResumes(t *testing.T) {
+func TestBeginResumesAfterACrashAtAnyPoint(t *testing.T) {
 	for _, ids := range [][]paxos.NodeID{{"a1"}, {"a1", "a2", "a3"}} {
-		whole := newNetwork(ids...)
-		whole.askFor("a1", whole.beginning())
-		whole.settle()
+		baseline := newNetwork(ids...)
+		baseline.sendAsOperator("a1", baseline.beginMessage())
+		baseline.deliverAll()
 		for mode := range 3 {
-			for at := 1; at <= whole.writes; at++ {
+			for at := 1; at <= baseline.writes; at++ {
 				w := newNetwork(ids...)
-				w.crashAt, w.halfWay, w.between = at, mode == 1, mode == 2
-				w.askFor("a1", w.beginning())
-				w.pass(60)
-				w.askFor("a1", w.beginning())
-				w.pass(60)
-				if err := w.begun(); err != nil {
+				w.crashAt, w.crashAfterWrite, w.crashMidTurn = at, mode == 1, mode == 2
+				w.sendAsOperator("a1", w.beginMessage())
+				w.runTicks(60)
+				w.sendAsOperator("a1", w.beginMessage())
+				w.runTicks(60)
+				if err := w.checkRestored(); err != nil {
 					t.Errorf("%d acceptors, crash at record %d, mode %d: %v", len(ids), at, mode, err)
 				}
 			}
@@ -87,67 +87,67 @@ func TestACrashAtAnyPointOfABeginningResumes(t *testing.T) {
 
 // A late reply, sent before the floor was on disk, must not convince the first acceptor that all have a floor.
 func TestAnAcceptorWithoutItsFloorHasNotFormed(t *testing.T) {
-	half := paxos.Identity{Standing: paxos.Forming, Cluster: cluster, Node: "a2", Store: 12, Config: config,
+	withoutFloor := paxos.Identity{Standing: paxos.Forming, Cluster: cluster, Node: "a2", Store: 12, Config: config,
 		Stores: []paxos.StoreOf{{Acceptor: "a2", Store: 12}}}
-	a := acceptor.New(configOf("a2"), half)
+	a := acceptor.New(configOf("a2"), withoutFloor)
 	if out := step(a, "a1", paxos.Form{NewConfig: config}); len(out.Send) > 0 {
-		t.Errorf("it says %+v", out.Send)
+		t.Errorf("unexpected reply %+v", out.Send)
 	}
 	if why := a.WhyNotVoting(); !strings.Contains(why, "paxosctl restore") {
-		t.Errorf("it says why: %s", why)
+		t.Errorf("WhyNotVoting() = %s", why)
 	}
 	out := step(a, "a1", paxos.Begin{NewCluster: cluster, NewConfig: config, First: 9, Time: 8})
 	wantRecords(t, out, paxos.FloorRecord{Floor: 9, Time: 8, Position: 1})
-	if m := answer(t, out).(paxos.Formed); m.Standing != paxos.Forming || m.Store != 12 {
-		t.Errorf("it says %+v", m)
+	if m := onlyMessage(t, out).(paxos.Formed); m.Standing != paxos.Forming || m.Store != 12 {
+		t.Errorf("unexpected reply %+v", m)
 	}
-	first := half
+	first := withoutFloor
 	first.Node, first.Store, first.Stores = "a1", 11, []paxos.StoreOf{{Acceptor: "a1", Store: 11}}
 	a = acceptor.New(configOf("a1"), first)
 	if out := a.Tick(); len(out.Send) > 0 {
-		t.Errorf("the first one asks for %+v", out.Send)
+		t.Errorf("the first acceptor has no floor, but sent %+v", out.Send)
 	}
 }
 
 func TestInitDuringARestoreYieldsTheRestoredCluster(t *testing.T) {
 	w := newNetwork("a1", "a2", "a3")
-	away := w.nodes["a3"]
+	absent := w.nodes["a3"]
 	delete(w.nodes, "a3")
-	w.ask("a1")
-	w.settle()
-	w.askFor("a2", w.beginning())
-	w.settle()
-	w.ask("a1")
-	w.settle()
-	w.nodes["a3"] = away
-	w.pass(60)
-	if err := w.begun(); err != nil {
+	w.sendInit("a1")
+	w.deliverAll()
+	w.sendAsOperator("a2", w.beginMessage())
+	w.deliverAll()
+	w.sendInit("a1")
+	w.deliverAll()
+	w.nodes["a3"] = absent
+	w.runTicks(60)
+	if err := w.checkRestored(); err != nil {
 		t.Error(err)
 	}
 }
 
-// The learners may have been emptied, or given another state, in the meantime.
+// An old Begin must expire, because the learners may have been emptied, or given another state, in the meantime.
 func TestBeginIsForgottenUnlessRepeated(t *testing.T) {
 	w := newNetwork("a1", "a2", "a3")
-	away := w.nodes["a3"]
+	absent := w.nodes["a3"]
 	delete(w.nodes, "a3")
-	w.askFor("a2", w.beginning())
+	w.sendAsOperator("a2", w.beginMessage())
 	for range 1000 {
 		for _, id := range []paxos.NodeID{"a1", "a2"} {
-			w.take(id, w.nodes[id].Tick())
+			w.applyEffects(id, w.nodes[id].Tick())
 		}
-		w.settle()
+		w.deliverAll()
 	}
-	w.nodes["a3"] = away
-	w.pass(100)
+	w.nodes["a3"] = absent
+	w.runTicks(100)
 	for id, a := range w.nodes {
 		if s := a.Status(); s.Standing != paxos.Blank {
 			t.Errorf("%s is %v", id, s.Standing)
 		}
 	}
-	w.askFor("a2", w.beginning())
-	w.pass(60)
-	if err := w.begun(); err != nil {
+	w.sendAsOperator("a2", w.beginMessage())
+	w.runTicks(60)
+	if err := w.checkRestored(); err != nil {
 		t.Error(err)
 	}
 }
@@ -168,21 +168,21 @@ func TestInvalidBeginIsRefused(t *testing.T) {
 		for _, id := range []paxos.NodeID{"a1", "a2"} {
 			a := acceptor.New(configOf(id), paxos.Identity{})
 			out := step(a, "person", m)
-			if got := answer(t, out).(paxos.Initialised); got.Progress != paxos.InitRefused ||
+			if got := onlyMessage(t, out).(paxos.Initialised); got.Progress != paxos.InitRefused ||
 				!strings.Contains(got.Why, want) {
 				t.Errorf("%s: %+v", want, got)
 			}
 		}
 		a := acceptor.New(configOf("a2"), paxos.Identity{})
 		if out := step(a, "a1", m); len(out.Persist) > 0 || a.Status().Standing != paxos.Blank {
-			t.Errorf("%s: from the first acceptor it is taken", want)
+			t.Errorf("%s: the invalid Begin was accepted from the first acceptor", want)
 		}
 	}
 	a := acceptor.New(configOf("a1"),
 		paxos.Identity{Standing: paxos.Forming, Cluster: paxos.ClusterID{5}, Node: "a1", Store: 11, Config: config})
 	out := step(a, "person", good)
-	if got := answer(t, out).(paxos.Initialised); got.Progress != paxos.InitRefused ||
+	if got := onlyMessage(t, out).(paxos.Initialised); got.Progress != paxos.InitRefused ||
 		!strings.Contains(got.Why, "is already being formed") {
-		t.Errorf("beside another cluster: %+v", got)
+		t.Errorf("while another cluster is forming: %+v", got)
 	}
 }

@@ -26,8 +26,8 @@ func BenchmarkASlot(b *testing.B) {
 		}
 		a.Flush()
 		if slot%1000 == 0 {
-			kept(a, "l1", slot, slot-1)
-			kept(a, "l2", slot, slot-1)
+			reportSnapshots(a, "l1", slot, slot-1)
+			reportSnapshots(a, "l2", slot, slot-1)
 		}
 	}
 }

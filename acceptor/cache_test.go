@@ -13,15 +13,16 @@ import (
 	"paxos/paxos"
 )
 
-// fakeShelf reads values from a test disk.
+// fakeShelf implements acceptor.Shelf over the journal of a test disk. It counts its reads. If corrupt is set, corrupt
+// may change each value or fail the read.
 type fakeShelf struct {
 	disk
-	read  int
-	spoil func(*paxos.Value) error
+	reads   int
+	corrupt func(*paxos.Value) error
 }
 
 func (b *fakeShelf) Value(slot paxos.Slot, ballot paxos.Ballot) (value paxos.Value, err error) {
-	err = errors.New("nobody wrote that")
+	err = errors.New("value not in the journal")
 	for _, r := range b.journal {
 		if r, ok := r.(paxos.AcceptedRecord); ok && r.Ballot == ballot {
 			for _, p := range r.Proposals {
@@ -31,79 +32,81 @@ func (b *fakeShelf) Value(slot paxos.Slot, ballot paxos.Ballot) (value paxos.Val
 			}
 		}
 	}
-	b.read++
-	if b.spoil != nil {
-		err = b.spoil(&value)
+	b.reads++
+	if b.corrupt != nil {
+		err = b.corrupt(&value)
 	}
 	return value, err
 }
 
-// randomMessage returns a random message from a leader, learner or candidate.
-func randomMessage(dice *rand.Rand, number *int, next *int) (paxos.NodeID, paxos.Message) {
+// randomMessage returns a random message from a leader, learner or candidate, with its sender. It advances number, the
+// current ballot's number, and next, the first unused slot.
+func randomMessage(rng *rand.Rand, number *int, next *int) (paxos.NodeID, paxos.Message) {
 	b := ballot(paxos.Number(*number), "p1")
-	some := paxos.Slot(1 + dice.IntN(*next))
-	switch n := dice.IntN(12); {
+	oldSlot := paxos.Slot(1 + rng.IntN(*next))
+	switch n := rng.IntN(12); {
 	case n < 6:
 		var proposals []paxos.Proposal
-		for range 1 + dice.IntN(3) {
-			proposals = append(proposals, at(paxos.Slot(*next), strings.Repeat("v", dice.IntN(90))))
+		for range 1 + rng.IntN(3) {
+			proposals = append(proposals, proposal(paxos.Slot(*next), strings.Repeat("v", rng.IntN(90))))
 			*next++
 		}
 		return "p1", accept(b, proposals...)
 	case n < 7:
 		*number++
-		return "p1", accept(ballot(paxos.Number(*number), "p1"), at(some, strings.Repeat("w", dice.IntN(90))))
+		return "p1", accept(ballot(paxos.Number(*number), "p1"), proposal(oldSlot, strings.Repeat("w", rng.IntN(90))))
 	case n < 8:
-		return "p1", accept(b, at(some, "the same again"))
+		return "p1", accept(b, proposal(oldSlot, "the same again"))
 	case n < 9:
 		*number++
-		return "p1", paxos.Prepare{Ballot: ballot(paxos.Number(*number), "p1"), First: some}
+		return "p1", paxos.Prepare{Ballot: ballot(paxos.Number(*number), "p1"), First: oldSlot}
 	case n < 11:
-		return "l1", paxos.CatchUp{First: some}
+		return "l1", paxos.CatchUp{First: oldSlot}
 	}
-	return []paxos.NodeID{"l1", "l2"}[dice.IntN(2)], paxos.Kept{Store: 1 + paxos.StoreID(dice.IntN(2)), Last: some, Previous: some / 2}
+	return []paxos.NodeID{"l1", "l2"}[rng.IntN(2)],
+		paxos.Kept{Store: 1 + paxos.StoreID(rng.IntN(2)), Last: oldSlot, Previous: oldSlot / 2}
 }
 
 // TestEvictionChangesNoReply compares an acceptor that evicts values with one that keeps them all in memory.
 func TestEvictionChangesNoReply(t *testing.T) {
 	read := 0
 	for seed := range uint64(40) {
-		dice := rand.New(rand.NewPCG(seed, 4))
+		rng := rand.New(rand.NewPCG(seed, 4))
 		shelf := &fakeShelf{disk: disk{identity: identity("a1")}}
 		cfg := configOf("a1")
 		cfg.PageBytes, cfg.Snapshots = 400, 2
-		holds := newMemberWith(cfg)
-		cfg.Shelf, cfg.KeepBytes = shelf, dice.IntN(2)*300
-		reads := newMemberWith(cfg)
+		inMemory := newMemberWith(cfg)
+		cfg.Shelf, cfg.KeepBytes = shelf, rng.IntN(2)*300
+		evicting := newMemberWith(cfg)
 		number, next := 1, 1
 		for turn := range 200 {
-			if dice.IntN(50) == 0 { // restart both
+			if rng.IntN(50) == 0 { // restart both
 				var err error
-				reads, err = shelf.start(cfg)
+				evicting, err = shelf.start(cfg)
 				if err != nil {
 					t.Fatal(err)
 				}
 				all := cfg
 				all.Shelf = nil
-				if holds, err = shelf.start(all); err != nil {
+				if inMemory, err = shelf.start(all); err != nil {
 					t.Fatal(err)
 				}
 			}
 			var persist []paxos.Record
-			same := func(a, b paxos.Effects) {
+			wantSame := func(a, b paxos.Effects) {
 				if !reflect.DeepEqual(a, b) {
-					t.Fatalf("seed %d, turn %d: with a shelf it does something else: %s", seed, turn, cmp.Diff(a, b))
+					t.Fatalf("seed %d, turn %d: eviction changed the effects: %s", seed, turn, cmp.Diff(a, b))
 				}
 				persist = append(persist, a.Persist...)
 			}
-			for range 1 + dice.IntN(3) {
-				from, m := randomMessage(dice, &number, &next)
-				same(step(holds, from, m), step(reads, from, m))
+			for range 1 + rng.IntN(3) {
+				from, m := randomMessage(rng, &number, &next)
+				wantSame(step(inMemory, from, m), step(evicting, from, m))
 			}
-			same(holds.Flush(), reads.Flush())
+			wantSame(inMemory.Flush(), evicting.Flush())
 			shelf.write(persist)
 		}
-		read += shelf.read
+		read += shelf.reads
 	}
 	if read < 1000 {
 		t.Fatalf("only %d values were read from the shelf", read)
@@ -115,9 +118,9 @@ func TestCacheHoldsFewSmallValues(t *testing.T) {
 	cfg.Shelf, cfg.KeepBytes = &fakeShelf{}, 1<<30
 	r := acceptor.NewRecovery(cfg, identity("a1"))
 	for slot := range paxos.Slot(3000) {
-		r.Take(paxos.AcceptedRecord{Ballot: ballot(1, "p1"), Proposals: []paxos.Proposal{at(slot+1, "v")}})
+		r.Take(paxos.AcceptedRecord{Ballot: ballot(1, "p1"), Proposals: []paxos.Proposal{proposal(slot+1, "v")}})
 	}
-	if n := r.Acceptor("", false).InMemory() / at(1, "v").Value.Size(); n != 1024 {
+	if n := r.Acceptor("", false).InMemory() / proposal(1, "v").Value.Size(); n != 1024 {
 		t.Errorf("%d values are in memory", n)
 	}
 }
@@ -126,7 +129,8 @@ func TestCacheHoldsFewSmallValues(t *testing.T) {
 func TestRecoveryEvictsValuesWhileItReplays(t *testing.T) {
 	shelf := &fakeShelf{disk: disk{identity: identity("a1")}}
 	for slot := paxos.Slot(1); slot <= 100; slot++ {
-		shelf.write([]paxos.Record{paxos.AcceptedRecord{Ballot: ballot(1, "p1"), Proposals: []paxos.Proposal{at(slot, strings.Repeat("v", 100))}}})
+		shelf.write([]paxos.Record{paxos.AcceptedRecord{Ballot: ballot(1, "p1"),
+			Proposals: []paxos.Proposal{proposal(slot, strings.Repeat("v", 100))}}})
 	}
 	cfg := configOf("a1")
 	cfg.Shelf, cfg.KeepBytes = shelf, 1000
@@ -137,9 +141,9 @@ func TestRecoveryEvictsValuesWhileItReplays(t *testing.T) {
 			t.Fatalf("%d bytes are in memory", n)
 		}
 	}
-	page, ok := answer(t, step(r.Acceptor("", false), "l1", paxos.CatchUp{First: 1})).(paxos.Voted)
+	page, ok := onlyMessage(t, step(r.Acceptor("", false), "l1", paxos.CatchUp{First: 1})).(paxos.Voted)
 	if !ok || len(page.Votes) != 100 {
-		t.Fatalf("it remembers %+v", page)
+		t.Fatalf("want 100 votes, got %+v", page)
 	}
 	if a := r.Acceptor("the disk is damaged", false); a.Status().Accepted != 0 ||
 		a.WhyNotVoting() != "the disk is damaged" {
@@ -149,7 +153,7 @@ func TestRecoveryEvictsValuesWhileItReplays(t *testing.T) {
 
 // An acceptor that cannot read an accepted value must stop rather than omit it.
 func TestLostValueStopsTheAcceptor(t *testing.T) {
-	for name, spoil := range map[string]func(*paxos.Value) error{
+	for name, corrupt := range map[string]func(*paxos.Value) error{
 		"lost":  func(*paxos.Value) error { return errors.New("the disk is gone") },
 		"other": func(v *paxos.Value) error { v.Time++; return nil },
 	} {
@@ -158,14 +162,14 @@ func TestLostValueStopsTheAcceptor(t *testing.T) {
 			cfg := configOf("a1")
 			cfg.Shelf = shelf
 			a := newMemberWith(cfg)
-			shelf.write(step(a, "p1", accept(ballot(1, "p1"), at(1, "kept"), at(2, "kept too"))).Persist)
+			shelf.write(step(a, "p1", accept(ballot(1, "p1"), proposal(1, "kept"), proposal(2, "kept too"))).Persist)
 			a.Flush()
-			shelf.spoil, shelf.read = spoil, 0
+			shelf.corrupt, shelf.reads = corrupt, 0
 			if out := step(a, "l1", m); out.Broken == nil || !strings.Contains(out.Broken.Error(), "slot 1") {
 				t.Errorf("%s: %T is answered: %+v", name, m, out)
 			}
-			if shelf.read != 1 {
-				t.Errorf("%s: a disk that fails is asked %d times", name, shelf.read)
+			if shelf.reads != 1 {
+				t.Errorf("%s: the failing disk was read %d times, want 1", name, shelf.reads)
 			}
 		}
 	}
@@ -177,13 +181,13 @@ func TestTruncatedValuesLeaveTheEvictionQueue(t *testing.T) {
 	cfg.Shelf, cfg.KeepBytes, cfg.Snapshots = &fakeShelf{}, 1<<20, 1
 	a := newMemberWith(cfg)
 	for slot := paxos.Slot(1); slot <= 1000; slot++ {
-		step(a, "p1", accept(ballot(1, "p1"), at(slot, "small")))
+		step(a, "p1", accept(ballot(1, "p1"), proposal(slot, "small")))
 		if slot%10 == 0 {
-			kept(a, "l1", slot, slot-1)
+			reportSnapshots(a, "l1", slot, slot-1)
 		}
 		a.Flush()
 		if n := a.Queued(); n > 11 {
-			t.Fatalf("at slot %d %d values wait", slot, n)
+			t.Fatalf("at slot %d the eviction queue has %d values", slot, n)
 		}
 	}
 }

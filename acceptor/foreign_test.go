@@ -7,34 +7,34 @@ import (
 	"paxos/paxos"
 )
 
-// formed returns another acceptor's report of its standing.
-func formed(standing paxos.Standing, c paxos.ClusterID) paxos.Formed {
+// formedMessage returns another acceptor's report of its standing.
+func formedMessage(standing paxos.Standing, c paxos.ClusterID) paxos.Formed {
 	return paxos.Formed{Standing: standing, Current: c, Store: 5}
 }
 
 func TestDiskOfAnotherClusterNeverVotesAndSaysWhy(t *testing.T) {
 	a, other := newMember("a1"), paxos.ClusterID{2}
-	asked := map[paxos.NodeID]bool{}
+	target := map[paxos.NodeID]bool{}
 	for range 1000 {
 		for _, e := range a.Tick().Send {
 			if _, ok := e.Message.(paxos.Form); ok {
-				asked[e.To] = true
+				target[e.To] = true
 			}
 		}
 	}
-	if !asked["a2"] || !asked["a3"] {
-		t.Fatalf("a member never asks where the others stand: %v", asked)
+	if !target["a2"] || !target["a3"] {
+		t.Fatalf("the member did not ask all others for their standing: %v", target)
 	}
-	step(a, "a2", formed(paxos.Member, other))
-	step(a, "a2", formed(paxos.Member, other))
+	step(a, "a2", formedMessage(paxos.Member, other))
+	step(a, "a2", formedMessage(paxos.Member, other))
 	if a.Barred() {
-		t.Error("one acceptor of another cluster silences a member: it may be the stranger itself")
+		t.Error("barred by one acceptor of another cluster, want a quorum")
 	}
-	step(a, "a3", formed(paxos.Member, paxos.ClusterID{3}))
+	step(a, "a3", formedMessage(paxos.Member, paxos.ClusterID{3}))
 	if a.Barred() {
-		t.Error("two acceptors of two other clusters silence a member")
+		t.Error("barred by two acceptors of two different clusters")
 	}
-	out := step(a, "a3", formed(paxos.Member, other))
+	out := step(a, "a3", formedMessage(paxos.Member, other))
 	if !a.Barred() || !strings.Contains(a.WhyNotVoting(), other.String()) || len(out.Persist) > 0 {
 		t.Fatalf("a quorum of another cluster: %q, %+v", a.WhyNotVoting(), out)
 	}
@@ -47,7 +47,7 @@ func TestVotesOfALargeTurnAreSplitIntoPages(t *testing.T) {
 	cfg.PageBytes = 250
 	a := newMemberWith(cfg)
 	for slot := range paxos.Slot(9) {
-		step(a, "p1", accept(ballot(5, "p1"), at(slot+1, strings.Repeat("x", 100))))
+		step(a, "p1", accept(ballot(5, "p1"), proposal(slot+1, strings.Repeat("x", 100))))
 	}
 	votes := map[paxos.NodeID]int{}
 	for _, e := range a.Flush().Send {
@@ -67,6 +67,6 @@ func TestVotesOfALargeTurnAreSplitIntoPages(t *testing.T) {
 		t.Errorf("learners were told of %v votes, not 9 each", votes)
 	}
 	if again := a.Flush(); len(again.Send) > 0 {
-		t.Errorf("told again: %+v", again.Send)
+		t.Errorf("votes sent again: %+v", again.Send)
 	}
 }

@@ -45,8 +45,8 @@ type formation struct {
 
 // waiter is the sender of an Init or a Begin that has no answer yet.
 type waiter struct {
-	asker paxos.NodeID
-	since int
+	sender paxos.NodeID
+	since  int
 }
 
 // first returns the seed acceptor with the lowest id, so the order of the seeds does not matter.
@@ -76,19 +76,20 @@ func (f *formation) expireBegin(now int) {
 	}
 }
 
-func (f *formation) owesReport(now int) bool {
+// isReportDue reports whether a waiter has waited initTimeout ticks, and so should get a progress report.
+func (f *formation) isReportDue(now int) bool {
 	return slices.ContainsFunc(f.waiters, func(w waiter) bool { return now-w.since >= initTimeout })
 }
 
-func (f *formation) hear(from paxos.NodeID, m paxos.Formed) {
+func (f *formation) recordStanding(from paxos.NodeID, m paxos.Formed) {
 	if f.standings == nil {
 		f.standings = map[paxos.NodeID]paxos.Formed{}
 	}
 	f.standings[from] = m
 }
 
-// question returns the message that asks an acceptor for its standing.
-func (f *formation) question() paxos.Message { return paxos.Form{NewConfig: f.seeds} }
+// standingRequest returns the message that asks an acceptor for its standing.
+func (f *formation) standingRequest() paxos.Message { return paxos.Form{NewConfig: f.seeds} }
 
 // nextRequest returns the current step's message to another seed, or nil.
 func (f *formation) nextRequest(to paxos.NodeID, own *paxos.Identity, log *voteLog) paxos.Message {
@@ -101,14 +102,14 @@ func (f *formation) nextRequest(to paxos.NodeID, own *paxos.Identity, log *voteL
 	case lacksFloor(own, log):
 		return nil
 	case !f.isFirst() || own.Standing != paxos.Forming:
-		return f.question()
+		return f.standingRequest()
 	case len(own.Stores) > 0:
 		return paxos.Begin{NewCluster: own.Cluster, NewConfig: own.Config, First: log.floor, Time: log.time}
 	}
 	return paxos.Form{NewCluster: own.Cluster, NewConfig: own.Config}
 }
 
-// missing returns those of ids whose reply to the current step is missing. It modifies ids.
+// missing returns the nodes in ids that have not replied to the current step. It modifies ids.
 func (f *formation) missing(ids []paxos.NodeID, own *paxos.Identity) []paxos.NodeID {
 	return slices.DeleteFunc(ids, func(id paxos.NodeID) bool {
 		reply, ok := f.standings[id]
@@ -119,7 +120,7 @@ func (f *formation) missing(ids []paxos.NodeID, own *paxos.Identity) []paxos.Nod
 	})
 }
 
-// formedDisks returns the disks of all seeds, of which own is this acceptor's.
+// formedDisks returns the disks of all seeds. The argument own is this acceptor's disk.
 func (f *formation) formedDisks(own paxos.StoreID) (disks []paxos.StoreOf) {
 	for _, id := range f.seeds.Acceptors {
 		store := f.standings[id].Store
@@ -131,8 +132,8 @@ func (f *formation) formedDisks(own paxos.StoreID) (disks []paxos.StoreOf) {
 	return disks
 }
 
-// conflictWith returns how another seed's standing shows that this blank or forming disk has replaced a lost one, or is
-// another cluster's. Otherwise it returns "".
+// conflictWith checks the standing of the seed id against this blank or forming disk. If it shows that this disk has
+// replaced a lost one, or belongs to another cluster, conflictWith returns an explanation. Otherwise it returns "".
 func (f *formation) conflictWith(id paxos.NodeID, own *paxos.Identity) string {
 	m, known := f.standings[id]
 	switch blank := own.Standing == paxos.Blank; {
@@ -150,9 +151,10 @@ func (f *formation) conflictWith(id paxos.NodeID, own *paxos.Identity) string {
 	return ""
 }
 
-// conflictAmong says that a quorum of c's acceptors are members of another cluster than own, or returns "". It returns
-// "" until trustUntil, because a survey from a node of the own cluster shows that the others are the ones who are
-// wrong. This only informs the operator: safety does not need it, because no cluster counts another's votes.
+// conflictAmong returns an explanation if a quorum of c's acceptors are members of a cluster other than own, and
+// otherwise "". Before trustUntil it always returns "": a recent survey from a node of this cluster shows that the
+// other acceptors are the misplaced ones. The check only informs the operator. Safety does not need it, because no
+// cluster counts another's votes.
 func (f *formation) conflictAmong(c *paxos.Configuration, own paxos.ClusterID, now int) string {
 	elsewhere := map[paxos.ClusterID]int{}
 	for _, id := range without(c.Acceptors(), f.node) {

@@ -8,75 +8,76 @@ import (
 	"paxos/paxos"
 )
 
-func surveyed(t testing.TB, a *acceptor.Acceptor, question paxos.Number) paxos.Surveyed {
+// survey sends a Survey from p2, and returns the reply.
+func survey(t testing.TB, a *acceptor.Acceptor, question paxos.Number) paxos.Surveyed {
 	t.Helper()
-	return answer(t, step(a, "p2", paxos.Survey{Question: question})).(paxos.Surveyed)
+	return onlyMessage(t, step(a, "p2", paxos.Survey{Question: question})).(paxos.Surveyed)
 }
 
 func TestLeaderWithAClosedPortCountsAsSilentUntilHeardAgain(t *testing.T) {
-	for name, word := range map[string]paxos.Message{
+	for name, message := range map[string]paxos.Message{
 		"prepare":   paxos.Prepare{Ballot: ballot(1, "p1"), First: 1},
-		"accept":    accept(ballot(1, "p1"), at(1, "x")),
+		"accept":    accept(ballot(1, "p1"), proposal(1, "x")),
 		"heartbeat": paxos.Heartbeat{Ballot: ballot(1, "p1")},
 	} {
 		a := newMember("a1")
-		step(a, "p1", word)
+		step(a, "p1", message)
 		if out := step(a, "a1", paxos.Gone{Node: "p1"}); len(out.Persist) > 0 {
 			t.Errorf("%s: a hint is written to the disk: %+v", name, out.Persist)
 		}
 		a.Tick()
-		if got := surveyed(t, a, 1); got.Silent != paxos.NobodyListens || got.Led != ballot(1, "p1") {
-			t.Errorf("%s: nobody listens where the leader was, and it says %+v", name, got)
+		if got := survey(t, a, 1); got.Silent != paxos.NobodyListens || got.Led != ballot(1, "p1") {
+			t.Errorf("%s: the leader's port is closed, but the survey reply is %+v", name, got)
 		}
 		if got := a.Status().Silent; got != 1 {
 			t.Errorf("%s: the leader was heard one tick ago, but Silent is %d", name, got)
 		}
-		step(a, "p1", word)
-		if got := surveyed(t, a, 2).Silent; got != 0 {
-			t.Errorf("%s: the leader was heard again, and it says %d", name, got)
+		step(a, "p1", message)
+		if got := survey(t, a, 2).Silent; got != 0 {
+			t.Errorf("%s: the leader was heard again, but Silent is %d", name, got)
 		}
 	}
 }
 
-func TestOnlyThePortOfTheLeaderLastHeardCounts(t *testing.T) {
+func TestGoneIsIgnoredUnlessItNamesTheLastLeader(t *testing.T) {
 	a := newMember("a1")
 	for _, heard := range []bool{false, true} {
 		for _, id := range []paxos.NodeID{"p2", ""} {
 			if out := step(a, "a1", paxos.Gone{Node: id}); len(out.Send) > 0 {
-				t.Errorf("%s is gone, and it tells %+v", id, out.Send)
+				t.Errorf("%s is gone, and the acceptor sent %+v", id, out.Send)
 			}
-			if got := surveyed(t, a, 1).Silent; got != 0 {
-				t.Errorf("%q is gone, a leader heard: %v; it says %d", id, heard, got)
+			if got := survey(t, a, 1).Silent; got != 0 {
+				t.Errorf("%q is gone, leader heard: %v; Silent is %d, want 0", id, heard, got)
 			}
 		}
 		step(a, "p1", paxos.Heartbeat{Ballot: ballot(1, "p1")})
 	}
 }
 
-func TestSurveyorsAreToldAtOnceThatTheLeaderIsGone(t *testing.T) {
+func TestSurveysAreAnsweredAgainWhenTheLeaderIsGone(t *testing.T) {
 	a := newMember("a1")
 	step(a, "p1", paxos.Heartbeat{Ballot: ballot(1, "p1")})
 	step(a, "p2", paxos.Survey{Question: 3})
 	step(a, "p3", paxos.Survey{Question: 7})
 	step(a, paxos.LocalPrefix+"1", paxos.Survey{Question: 9})
 	step(a, "p2", paxos.Survey{Question: 4})
-	told := map[paxos.NodeID]paxos.Number{}
+	answered := map[paxos.NodeID]paxos.Number{}
 	for _, e := range step(a, "a1", paxos.Gone{Node: "p1"}).Send {
 		m := e.Message.(paxos.Surveyed)
-		if told[e.To] != 0 || m.Silent != paxos.NobodyListens {
-			t.Errorf("%s is told %+v", e.To, m)
+		if answered[e.To] != 0 || m.Silent != paxos.NobodyListens {
+			t.Errorf("%s got %+v", e.To, m)
 		}
-		told[e.To] = m.Question
+		answered[e.To] = m.Question
 	}
-	if len(told) != 2 || told["p2"] != 4 || told["p3"] != 7 {
-		t.Errorf("told as the answers to %v; p2 last asked 4, p3 7", told)
+	if len(answered) != 2 || answered["p2"] != 4 || answered["p3"] != 7 {
+		t.Errorf("answered questions %v, want 4 for p2 and 7 for p3", answered)
 	}
 	if out := step(a, "a1", paxos.Gone{Node: "p1"}); len(out.Send) > 0 {
 		t.Errorf("a repeated Gone caused messages: %+v", out.Send)
 	}
 }
 
-func TestOnlyTheLatestSurveyorsAreRemembered(t *testing.T) {
+func TestOnlyTheLatestSurveysAreRemembered(t *testing.T) {
 	a := newMember("a1")
 	step(a, "p1", paxos.Heartbeat{Ballot: ballot(1, "p1")})
 	for n := range 100 {
@@ -84,6 +85,6 @@ func TestOnlyTheLatestSurveyorsAreRemembered(t *testing.T) {
 	}
 	out := step(a, "a1", paxos.Gone{Node: "p1"})
 	if len(out.Send) != 8 || out.Send[7].To != "p99" {
-		t.Errorf("100 surveyed, and %d are told: %+v", len(out.Send), out.Send)
+		t.Errorf("%d of 100 surveys were answered again, want the last 8: %+v", len(out.Send), out.Send)
 	}
 }

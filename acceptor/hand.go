@@ -7,14 +7,15 @@ import (
 	"paxos/paxos"
 )
 
-// A person may send messages by hand. Package trial checks that they keep the proposer's rules, from what the acceptors
-// testify (witness.go). This file has the checks that one acceptor can make alone.
+// A person may send Paxos messages by hand, acting as a proposer. Package trial checks that such a message keeps the
+// proposer's rules. For that it needs a report (Testimony) from a quorum of acceptors: see witness.go. This file
+// exports trial's names, and has the checks that one acceptor can make alone.
 
-// A ballot number by hand is at most handNumbers, or at most handLeap above the promise. So the acceptors' promises
-// stay within maxLeap of each other, and of a blank disk's.
+// The number of a ballot sent by hand may be at most maxManualNumber, or at most maxManualLeap above the promise. This
+// keeps the acceptors' promises within maxLeap of each other, and of the zero promise of a blank disk.
 const (
-	handNumbers = maxLeap / 2
-	handLeap    = 1 << 10
+	maxManualNumber = maxLeap / 2
+	maxManualLeap   = 1 << 10
 )
 
 type (
@@ -70,8 +71,9 @@ func (a *Acceptor) CheckPrepare(b paxos.Ballot) error {
 	if !a.canVote() || b.Less(promise) {
 		return nil
 	}
-	if most := max(handNumbers, promise.Number+handLeap); b.Number > most && b.Number-promise.Number <= maxLeap {
-		return trial.Violationf(RuleBallotSize, "ballot number %d is above %d", b.Number, most)
+	limit := max(maxManualNumber, promise.Number+maxManualLeap)
+	if b.Number > limit && b.Number-promise.Number <= maxLeap {
+		return trial.Violationf(RuleBallotSize, "ballot number %d is above %d", b.Number, limit)
 	}
 	if c := a.known.Configuration.Of(b.Config); c != nil && c.Since == 0 {
 		return trial.Violationf(RuleMembers, "configuration %d has not begun", c.Number)

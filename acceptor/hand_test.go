@@ -9,15 +9,15 @@ import (
 	"paxos/paxos"
 )
 
-// court is three acceptors with their witnesses. It checks a hand-written Accept as a node does.
-type court struct {
+// trialGroup is three acceptors with their witnesses. It checks a hand-written Accept as a node does.
+type trialGroup struct {
 	acceptors [3]*acceptor.Acceptor
 	witnesses [3]*acceptor.Witness
 	down      [3]bool
 }
 
-func newCourt() *court {
-	c := &court{}
+func newTrialGroup() *trialGroup {
+	c := &trialGroup{}
 	for i, id := range config.Acceptors {
 		c.acceptors[i] = newMember(id)
 		c.restart(i)
@@ -26,35 +26,37 @@ func newCourt() *court {
 }
 
 // restart discards the acceptor's witness, as a restart does.
-func (c *court) restart(i int) { c.witnesses[i] = acceptor.NewWitness(c.acceptors[i]) }
+func (c *trialGroup) restart(i int) { c.witnesses[i] = acceptor.NewWitness(c.acceptors[i]) }
 
-func (c *court) send(m paxos.Message, to ...int) {
+func (c *trialGroup) send(m paxos.Message, to ...int) {
 	for _, i := range to {
 		step(c.acceptors[i], "p", m)
 		c.acceptors[i].Flush()
 	}
 }
 
-func (c *court) hear(q acceptor.Question) (heard []acceptor.Testimony) {
+// collectTestimony returns the answers to q of all acceptors that are not down.
+func (c *trialGroup) collectTestimony(q acceptor.Question) (testimony []acceptor.Testimony) {
 	for i, w := range c.witnesses {
 		if !c.down[i] {
-			heard = append(heard, w.Testify(q))
+			testimony = append(testimony, w.Testify(q))
 		}
 	}
-	return heard
+	return testimony
 }
 
-// try returns the rule that m breaks, or "".
-func (c *court) try(m paxos.Accept) string {
+// brokenRule returns the rule that m breaks, or "".
+func (c *trialGroup) brokenRule(m paxos.Accept) string {
 	trial := acceptor.NewTrial(m, paxos.First(stores, config.Learners))
 	q := trial.Question
-	if err := trial.Judge(c.hear(q)); err != nil {
+	if err := trial.Judge(c.collectTestimony(q)); err != nil {
 		return ruleOf(err)
 	}
 	q.Reserve = true
-	return ruleOf(trial.JudgeReserved(c.hear(q)))
+	return ruleOf(trial.JudgeReserved(c.collectTestimony(q)))
 }
 
+// ruleOf returns the name of the rule that err reports as broken, the text of any other error, or "" for nil.
 func ruleOf(err error) string {
 	if v, ok := errors.AsType[*acceptor.Violation](err); ok && v.Lesson != "" {
 		return v.Rule
@@ -68,61 +70,67 @@ func TestTrialKeepsTheRulesOfAProposer(t *testing.T) {
 	leader := paxos.Ballot{Number: 1, Proposer: "p1", Start: 1 << 40}
 	mine, rival := ballot(5, "me"), ballot(6, "rival")
 	prepare := paxos.Prepare{Ballot: mine}
-	prepared := func(c *court) { c.send(prepare, 0, 1, 2) }
-	ofNode, ofLearner, withChecksums := at(2, "red"), at(2, "red"), at(2, "red")
+	prepared := func(c *trialGroup) { c.send(prepare, 0, 1, 2) }
+	nodeProposal, learnerProposal, withChecksums := proposal(2, "red"), proposal(2, "red"), proposal(2, "red")
 	withChecksums.Value.Checksums = true
-	ofNode.Value.Commands[0].Session, ofLearner.Value.Commands[0].Session = 1<<40, 0
+	nodeProposal.Value.Commands[0].Session, learnerProposal.Value.Commands[0].Session = 1<<40, 0
 	for name, tc := range map[string]struct {
-		before func(*court) // the leader got "red" chosen in slot 1, and acceptor 2 missed it
+		before func(*trialGroup) // runs after "red" was chosen in slot 1, without the vote of acceptor 2
 		accept paxos.Accept
 		rule   string
 	}{
-		"a new slot":       {prepared, accept(mine, at(2, "tan")), ""},
-		"a small gap":      {prepared, accept(mine, at(1000, "tan")), ""},
-		"the chosen value": {prepared, accept(mine, at(1, "red")), ""},
-		"another value":    {prepared, accept(mine, at(2, "tan"), at(1, "tan")), acceptor.RuleValue},
-		"no promise":       {func(*court) {}, accept(mine, at(2, "tan")), acceptor.RulePrepare},
-		"one promise":      {func(c *court) { c.send(prepare, 2) }, accept(mine, at(1, "tan")), acceptor.RulePrepare},
-		"no witness answers": {func(c *court) { prepared(c); c.down = [3]bool{true, true} },
-			accept(mine, at(1, "tan")), acceptor.RulePrepare},
-		"one acceptor is down": {func(c *court) { c.send(prepare, 1, 2); c.down[0] = true },
-			accept(mine, at(2, "tan")), ""},
-		"a quorum that missed a vote": {func(c *court) { c.send(accept(leader, at(2, "red")), 0); prepared(c) },
-			accept(mine, at(2, "tan")), ""},
-		"overtaken at some": {func(c *court) { c.send(prepare, 0, 1); c.send(paxos.Prepare{Ballot: rival}, 1, 2) },
-			accept(mine, at(2, "tan")), ""},
-		"overtaken in the slot": {func(c *court) { prepared(c); c.send(accept(rival, at(1, "red")), 0, 1) },
-			accept(mine, at(1, "tan")), acceptor.RulePrepare},
-		"the leader's ballot": {func(*court) {}, accept(leader, at(2, "tan")), acceptor.RuleOwnBallot},
-		"the leader's Accept": {func(*court) {}, accept(leader, at(1, "red")), ""},
-		"a second value": {func(c *court) { prepared(c); c.send(accept(mine, at(2, "red")), 0) },
-			accept(mine, at(2, "tan")), acceptor.RuleOneValue},
-		"a second value in flight": {func(c *court) { prepared(c); c.try(accept(mine, at(2, "red"))) },
-			accept(mine, at(2, "tan")), acceptor.RuleOneValue},
-		"forgotten reservations": {func(c *court) { prepared(c); c.restart(0); c.restart(1) },
-			accept(mine, at(2, "tan")), acceptor.RuleOneValue},
-		"two values at once": {prepared, accept(mine, at(2, "red"), at(2, "tan")), acceptor.RuleOneValue},
-		"after a refusal": {func(c *court) { prepared(c); c.try(accept(mine, at(1, "tan"))) },
-			accept(mine, at(1, "red")), ""},
-		"a far slot":       {prepared, accept(mine, at(1<<20, "tan")), acceptor.RuleSlot},
-		"a later time":     {prepared, accept(mine, at(2, "yellow")), acceptor.RuleTime},
-		"a node's session": {prepared, accept(mine, ofNode), acceptor.RuleOwnSession},
-		"no session":       {prepared, accept(mine, ofLearner), acceptor.RuleOwnSession},
+		"a new slot":       {prepared, accept(mine, proposal(2, "tan")), ""},
+		"a small gap":      {prepared, accept(mine, proposal(1000, "tan")), ""},
+		"the chosen value": {prepared, accept(mine, proposal(1, "red")), ""},
+		"another value":    {prepared, accept(mine, proposal(2, "tan"), proposal(1, "tan")), acceptor.RuleValue},
+		"no promise":       {func(*trialGroup) {}, accept(mine, proposal(2, "tan")), acceptor.RulePrepare},
+		"one promise": {func(c *trialGroup) { c.send(prepare, 2) },
+			accept(mine, proposal(1, "tan")), acceptor.RulePrepare},
+		"no witness answers": {func(c *trialGroup) { prepared(c); c.down = [3]bool{true, true} },
+			accept(mine, proposal(1, "tan")), acceptor.RulePrepare},
+		"one acceptor is down": {func(c *trialGroup) { c.send(prepare, 1, 2); c.down[0] = true },
+			accept(mine, proposal(2, "tan")), ""},
+		"a quorum that missed a vote": {
+			func(c *trialGroup) { c.send(accept(leader, proposal(2, "red")), 0); prepared(c) },
+			accept(mine, proposal(2, "tan")), ""},
+		"overtaken at some": {
+			func(c *trialGroup) { c.send(prepare, 0, 1); c.send(paxos.Prepare{Ballot: rival}, 1, 2) },
+			accept(mine, proposal(2, "tan")), ""},
+		"overtaken in the slot": {
+			func(c *trialGroup) { prepared(c); c.send(accept(rival, proposal(1, "red")), 0, 1) },
+			accept(mine, proposal(1, "tan")), acceptor.RulePrepare},
+		"the leader's ballot": {func(*trialGroup) {}, accept(leader, proposal(2, "tan")), acceptor.RuleOwnBallot},
+		"the leader's Accept": {func(*trialGroup) {}, accept(leader, proposal(1, "red")), ""},
+		"a second value": {func(c *trialGroup) { prepared(c); c.send(accept(mine, proposal(2, "red")), 0) },
+			accept(mine, proposal(2, "tan")), acceptor.RuleOneValue},
+		"a second value in flight": {
+			func(c *trialGroup) { prepared(c); c.brokenRule(accept(mine, proposal(2, "red"))) },
+			accept(mine, proposal(2, "tan")), acceptor.RuleOneValue},
+		"forgotten reservations": {func(c *trialGroup) { prepared(c); c.restart(0); c.restart(1) },
+			accept(mine, proposal(2, "tan")), acceptor.RuleOneValue},
+		"two values at once": {prepared, accept(mine, proposal(2, "red"), proposal(2, "tan")), acceptor.RuleOneValue},
+		"after a refusal": {func(c *trialGroup) { prepared(c); c.brokenRule(accept(mine, proposal(1, "tan"))) },
+			accept(mine, proposal(1, "red")), ""},
+		"a far slot":       {prepared, accept(mine, proposal(1<<20, "tan")), acceptor.RuleSlot},
+		"a later time":     {prepared, accept(mine, proposal(2, "yellow")), acceptor.RuleTime},
+		"a node's session": {prepared, accept(mine, nodeProposal), acceptor.RuleOwnSession},
+		"no session":       {prepared, accept(mine, learnerProposal), acceptor.RuleOwnSession},
 		"new checksums":    {prepared, accept(mine, withChecksums), acceptor.RuleChecksums},
-		"adopted checksums": {func(c *court) { c.send(accept(leader, withChecksums), 0, 1); prepared(c) },
+		"adopted checksums": {func(c *trialGroup) { c.send(accept(leader, withChecksums), 0, 1); prepared(c) },
 			accept(mine, withChecksums), acceptor.RuleChecksums},
-		"repeated checksums": {func(c *court) { c.send(accept(leader, withChecksums), 0, 1) },
+		"repeated checksums": {func(c *trialGroup) { c.send(accept(leader, withChecksums), 0, 1) },
 			accept(leader, withChecksums), acceptor.RuleChecksums},
 		"an adopted command without a session": {
-			func(c *court) { c.send(accept(leader, ofLearner), 0, 1); prepared(c) }, accept(mine, ofLearner), ""},
+			func(c *trialGroup) { c.send(accept(leader, learnerProposal), 0, 1); prepared(c) },
+			accept(mine, learnerProposal), ""},
 		"a false watermark": {prepared,
-			paxos.Accept{Ballot: mine, Chosen: 3, Proposals: []paxos.Proposal{at(2, "tan")}},
+			paxos.Accept{Ballot: mine, Chosen: 3, Proposals: []paxos.Proposal{proposal(2, "tan")}},
 			acceptor.RuleWatermark},
 	} {
-		c := newCourt()
-		c.send(accept(leader, at(1, "red")), 0, 1)
+		c := newTrialGroup()
+		c.send(accept(leader, proposal(1, "red")), 0, 1)
 		tc.before(c)
-		if got := c.try(tc.accept); got != tc.rule {
+		if got := c.brokenRule(tc.accept); got != tc.rule {
 			t.Errorf("%s: breaks rule %q, want %q", name, got, tc.rule)
 		}
 	}
@@ -132,12 +140,12 @@ func TestTrialKeepsTheRulesOfAProposer(t *testing.T) {
 func TestTrialLetsOnlyOneValueBeChosen(t *testing.T) {
 	chosenRuns := 0
 	for seed := range uint64(2000) {
-		dice, c := rand.New(rand.NewPCG(seed, 0)), newCourt()
+		rng, c := rand.New(rand.NewPCG(seed, 0)), newTrialGroup()
 		var permitted []paxos.Accept
 		voters, chosen := map[acceptor.Cast]map[int]bool{}, map[paxos.Digest]bool{}
 		for turn := range 80 {
-			i, b := dice.IntN(3), ballot(paxos.Number(1+turn/20+dice.IntN(2)), "me")
-			switch dice.IntN(12) {
+			i, b := rng.IntN(3), ballot(paxos.Number(1+turn/20+rng.IntN(2)), "me")
+			switch rng.IntN(12) {
 			case 0:
 				c.restart(i)
 			case 1:
@@ -146,13 +154,13 @@ func TestTrialLetsOnlyOneValueBeChosen(t *testing.T) {
 			case 2, 3, 4:
 				c.send(paxos.Prepare{Ballot: b}, i)
 			case 5, 6, 7, 8:
-				m := accept(b, at(1, []string{"red", "tan"}[dice.IntN(2)]))
-				if m.Proposals[0].Value.Time = 0; c.try(m) == "" {
+				m := accept(b, proposal(1, []string{"red", "tan"}[rng.IntN(2)]))
+				if m.Proposals[0].Value.Time = 0; c.brokenRule(m) == "" {
 					permitted = append(permitted, m)
 				}
 			default:
 				if len(permitted) > 0 {
-					c.send(permitted[dice.IntN(len(permitted))], i)
+					c.send(permitted[rng.IntN(len(permitted))], i)
 				}
 			}
 			vote := c.witnesses[i].Testify(acceptor.Question{Slots: []acceptor.SlotDigest{{Slot: 1}}}).Votes[0]
@@ -173,7 +181,7 @@ func TestTrialLetsOnlyOneValueBeChosen(t *testing.T) {
 }
 
 func TestCheckPrepareLimitsHowFarABallotRises(t *testing.T) {
-	c := newCourt()
+	c := newTrialGroup()
 	a := c.acceptors[0]
 	if got := ruleOf(a.CheckPrepare(ballot(1<<32, "me"))); got != acceptor.RuleBallotSize {
 		t.Errorf("the largest leap breaks rule %q", got)
@@ -187,9 +195,9 @@ func TestCheckPrepareLimitsHowFarABallotRises(t *testing.T) {
 }
 
 func TestCheckVotesConfirmsOnlyVotesThatWereCast(t *testing.T) {
-	c, red, tan := newCourt(), value("red"), value("tan")
+	c, red, tan := newTrialGroup(), value("red"), value("tan")
 	b := ballot(2, "me")
-	c.send(accept(b, at(1, "red")), 0)
+	c.send(accept(b, proposal(1, "red")), 0)
 	for name, tc := range map[string]struct {
 		vote paxos.Vote
 		rule string

@@ -11,12 +11,14 @@ import (
 	"paxos/paxos"
 )
 
+// The default test cluster has the acceptors a1 to a3, whose disks have the ids 11 to 13, and two learners.
 var (
 	cluster = paxos.ClusterID{1}
 	config  = paxos.Seeds{Acceptors: []paxos.NodeID{"a1", "a2", "a3"}, Learners: []paxos.NodeID{"l1", "l2"}}
 	stores  = []paxos.StoreOf{{Acceptor: "a1", Store: 11}, {Acceptor: "a2", Store: 12}, {Acceptor: "a3", Store: 13}}
 )
 
+// identity returns the identity of a member's disk in the default cluster.
 func identity(id paxos.NodeID) paxos.Identity {
 	return paxos.Identity{Standing: paxos.Member, Cluster: cluster, Node: id, Store: paxos.StoreIn(stores, id), Config: config, Stores: stores}
 }
@@ -41,6 +43,7 @@ func ballot(n paxos.Number, p paxos.NodeID) paxos.Ballot {
 	return paxos.Ballot{Number: n, Proposer: p, Start: 1}
 }
 
+// value returns a value with one command, or a no-op for "". Its log time is the length of body.
 func value(body string) paxos.Value {
 	if body == "" {
 		return paxos.Value{}
@@ -52,20 +55,21 @@ func accept(b paxos.Ballot, proposals ...paxos.Proposal) paxos.Accept {
 	return paxos.Accept{Ballot: b, Proposals: proposals}
 }
 
-func at(slot paxos.Slot, body string) paxos.Proposal {
+func proposal(slot paxos.Slot, body string) paxos.Proposal {
 	return paxos.Proposal{Slot: slot, Value: value(body)}
 }
 
+// step delivers m to a, from a node of the same cluster.
 func step(a *acceptor.Acceptor, from paxos.NodeID, m paxos.Message) paxos.Effects {
 	h := a.Header()
 	return a.Step(paxos.Envelope{From: from, To: h.Node, Cluster: h.Cluster, Config: h.Config, Message: m})
 }
 
-// answer returns the only message in out.
-func answer(t testing.TB, out paxos.Effects) paxos.Message {
+// onlyMessage returns the only message in out.
+func onlyMessage(t testing.TB, out paxos.Effects) paxos.Message {
 	t.Helper()
 	if len(out.Send) != 1 {
-		t.Fatalf("%d messages leave, not one: %+v", len(out.Send), out.Send)
+		t.Fatalf("%d messages were sent, want 1: %+v", len(out.Send), out.Send)
 	}
 	return out.Send[0].Message
 }
@@ -75,7 +79,7 @@ func wantNack(t testing.TB, out paxos.Effects, want paxos.Nack) {
 	if len(out.Persist) > 0 {
 		t.Errorf("a refusal wrote %+v", out.Persist)
 	}
-	if diff := cmp.Diff(paxos.Message(want), answer(t, out)); diff != "" {
+	if diff := cmp.Diff(paxos.Message(want), onlyMessage(t, out)); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -83,7 +87,7 @@ func wantNack(t testing.TB, out paxos.Effects, want paxos.Nack) {
 func wantRecords(t testing.TB, out paxos.Effects, want ...paxos.Record) {
 	t.Helper()
 	if diff := cmp.Diff(want, out.Persist); diff != "" {
-		t.Errorf("the disk gets something else: %s", diff)
+		t.Errorf("records differ (-want +got): %s", diff)
 	}
 }
 
@@ -103,6 +107,7 @@ func (d *disk) write(records []paxos.Record) {
 	}
 }
 
+// start returns an acceptor that has replayed the disk's journal.
 func (d *disk) start(cfg acceptor.Config) (*acceptor.Acceptor, error) {
 	a := acceptor.New(cfg, d.identity)
 	for i, r := range d.journal {
@@ -113,8 +118,8 @@ func (d *disk) start(cfg acceptor.Config) (*acceptor.Acceptor, error) {
 	return a, nil
 }
 
-// covers returns an error if a message claims more than the disk holds.
-func (d *disk) covers(e paxos.Envelope) error {
+// checkDurable returns an error if a message claims more than the disk holds.
+func (d *disk) checkDurable(e paxos.Envelope) error {
 	promised := paxos.Ballot{}
 	accepted := map[paxos.Slot]paxos.Ballot{}
 	digests := map[paxos.Slot]paxos.Digest{}
@@ -156,17 +161,17 @@ func (d *disk) covers(e paxos.Envelope) error {
 		}
 	case paxos.Formed:
 		if m.Standing != d.identity.Standing && m.Standing != paxos.Mute || m.Current != d.identity.Cluster {
-			return fmt.Errorf("called itself %v of %v, on disk is %v", m.Standing, m.Current, d.identity.Standing)
+			return fmt.Errorf("reported standing %v of %v, on disk is %v", m.Standing, m.Current, d.identity.Standing)
 		}
 	case paxos.Enroll:
 		if d.identity.Standing != paxos.Member {
-			return errors.New("enrolled others, and is no member on disk")
+			return errors.New("enrolled others, but is not a member on disk")
 		}
 	}
 	return nil
 }
 
-// kept delivers a learner's report of its last two snapshots.
-func kept(a *acceptor.Acceptor, id paxos.NodeID, last, previous paxos.Slot) paxos.Effects {
+// reportSnapshots delivers a learner's report of its last two snapshots.
+func reportSnapshots(a *acceptor.Acceptor, id paxos.NodeID, last, previous paxos.Slot) paxos.Effects {
 	return step(a, id, paxos.Kept{Store: 21, Last: last, Previous: previous})
 }

@@ -2,18 +2,23 @@ package acceptor
 
 import "paxos/paxos"
 
-// historyKeeper keeps the history of the chosen log, and never replaces it with one that conflicts. Learners serve only
-// a history that a quorum keeps (docs/design/protocol.md, Histories).
+// historyKeeper stores the history of the chosen log, and never replaces it with one that conflicts. Learners serve
+// only a history that a quorum stores (docs/design/protocol.md, Histories).
+//
+// A history identifies a log by who proposed its values, so that nodes notice if two logs diverge. A value's author is
+// a hash of the ballot whose leader appended it. A history is a list of eras, and an era is a run of slots with one
+// author.
 type historyKeeper struct {
 	kept paxos.History
 
-	// All values that the latest leader appended below the slot chosen are chosen.
+	// ballot is the latest leader's. Every value that this leader appended below the slot chosen is chosen.
 	ballot paxos.Ballot
 	author paxos.Number // of ballot
 	chosen paxos.Slot
 }
 
-// noteProgress takes a leader's chosen watermark. If the history ends in that leader's era, the era reaches that far.
+// noteProgress records a leader's chosen watermark. If the last era of the history is that leader's, noteProgress
+// extends the era to the watermark.
 func (k *historyKeeper) noteProgress(ballot paxos.Ballot, chosen paxos.Slot) {
 	if k.ballot != ballot {
 		k.ballot, k.author, k.chosen = ballot, ballot.Author(), 0
@@ -24,9 +29,11 @@ func (k *historyKeeper) noteProgress(ballot paxos.Ballot, chosen paxos.Slot) {
 	}
 }
 
-// contradicts reports whether h lacks a value that the latest leader has got chosen. This finds a second history even
-// if no learner has followed it. An era without an author proves nothing: a state below paxos.HistoryVersion records
-// no authors, but after a recovery its leader may still know the higher version, and write them.
+// contradicts reports whether h disagrees with a chosen value of the latest leader. It compares the authors of the last
+// slot that is both chosen and in h. This detects a second history even if no learner has applied that history.
+//
+// An era without an author proves nothing. A state below paxos.HistoryVersion records no authors, but after a recovery
+// the leader may still know the higher version, and so put authors in its values.
 func (k *historyKeeper) contradicts(h *paxos.History, log *voteLog) bool {
 	slot := max(1, min(h.End(), k.chosen)) - 1
 	era, known := h.At(slot)
@@ -34,7 +41,8 @@ func (k *historyKeeper) contradicts(h *paxos.History, log *voteLog) bool {
 	return known && voted && era.Author != 0 && v.author == k.author && v.author != era.Author
 }
 
-// keep takes a learner's history, if that continues the kept one with a new era. It returns the record, or nil.
+// keep stores a learner's history if it extends the stored history by a new era. It returns the record to persist, or
+// nil.
 func (k *historyKeeper) keep(h *paxos.History, log *voteLog) paxos.Record {
 	if h.Last().First <= k.kept.Last().First || k.kept.Conflicts(h) || k.contradicts(h, log) {
 		return nil

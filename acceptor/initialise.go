@@ -33,7 +33,7 @@ func (a *Acceptor) initialise(from paxos.NodeID, m paxos.Message) {
 
 func (a *Acceptor) answerInit(m paxos.Initialised) {
 	for _, w := range a.formation.waiters {
-		a.send(w.asker, m)
+		a.send(w.sender, m)
 	}
 	a.formation.waiters = nil
 }
@@ -44,7 +44,7 @@ func (a *Acceptor) sendInitRequests() {
 		return // the log now determines the members
 	}
 	for _, id := range a.nonSeeds() {
-		a.send(id, a.formation.question())
+		a.send(id, a.formation.standingRequest())
 	}
 	for _, id := range a.formation.otherSeeds() {
 		if m := a.formation.nextRequest(id, &a.identity, &a.log); m != nil {
@@ -61,10 +61,10 @@ func (a *Acceptor) tickInit() {
 	}
 	if a.identity.Standing == paxos.Member && a.tick%memberPoll == firstPoll {
 		for _, id := range a.peers() {
-			a.send(id, a.formation.question())
+			a.send(id, a.formation.standingRequest())
 		}
 	}
-	if a.formation.owesReport(a.tick) {
+	if a.formation.isReportDue(a.tick) {
 		a.answerInit(paxos.Initialised{Progress: paxos.InitForming, Cluster: a.identity.Cluster, Waiting: a.missing()})
 	}
 }
@@ -75,11 +75,11 @@ func (a *Acceptor) missing() []paxos.NodeID {
 	if !f.isFirst() || lacksFloor(&a.identity, &a.log) {
 		return []paxos.NodeID{f.first()}
 	}
-	asked := f.otherSeeds()
+	nodes := f.otherSeeds()
 	if a.identity.Standing == paxos.Blank {
-		asked = slices.Concat(asked, a.nonSeeds(), a.search.unheardLearners(a.tick))
+		nodes = slices.Concat(nodes, a.nonSeeds(), a.search.unheardLearners(a.tick))
 	}
-	return f.missing(asked, &a.identity)
+	return f.missing(nodes, &a.identity)
 }
 
 // handleForm replies with this disk's standing. If the first acceptor names a cluster, a blank disk starts forming it.
@@ -87,7 +87,7 @@ func (a *Acceptor) handleForm(from paxos.NodeID, m paxos.Form) {
 	f := &a.formation
 	fresh := a.identity.Standing == paxos.Blank && !a.Barred() && a.cfg.Seeds.IsAcceptor(a.cfg.Node)
 	if !m.NewCluster.IsZero() && from == f.first() && !f.isFirst() && fresh && m.NewConfig.Stamp() == a.stamp {
-		a.become(a.newIdentity(paxos.Forming, m.NewCluster))
+		a.setIdentity(a.newIdentity(paxos.Forming, m.NewCluster))
 	}
 	a.sendStanding(from)
 	if f.isFirst() && a.identity.Standing == paxos.Member && m.NewCluster.IsZero() && a.known.At() == 0 &&
@@ -108,7 +108,7 @@ func (a *Acceptor) handleFormed(from paxos.NodeID, at paxos.Slot, m paxos.Formed
 	if a.identity.Standing == paxos.Blank && (at > 0 || m.Standing == paxos.Member && !a.cfg.Seeds.IsAcceptor(from)) {
 		a.noteCluster(m.Current)
 	} else if slices.Contains(a.peers(), from) || slices.Contains(a.nonSeeds(), from) {
-		a.formation.hear(from, m)
+		a.formation.recordStanding(from, m)
 		a.advanceInit()
 	}
 }
@@ -123,7 +123,7 @@ func (a *Acceptor) advanceInit() {
 		if f.begin != nil {
 			a.formFrom(*f.begin)
 		} else {
-			a.become(a.newIdentity(paxos.Forming, a.cfg.FreshCluster))
+			a.setIdentity(a.newIdentity(paxos.Forming, a.cfg.FreshCluster))
 		}
 		a.sendInitRequests()
 	}
@@ -136,7 +136,7 @@ func (a *Acceptor) advanceInit() {
 func (a *Acceptor) becomeMember(stores []paxos.StoreOf) {
 	next := a.identity
 	next.Standing, next.Stores = paxos.Member, stores
-	a.become(next)
+	a.setIdentity(next)
 	a.answerInit(paxos.Initialised{Progress: paxos.InitDone, Cluster: next.Cluster})
 }
 
@@ -163,8 +163,8 @@ func (a *Acceptor) checkConflicts() {
 	}
 }
 
-// noteSurveyor makes a member trust its cluster for a while, if a survey comes from a node of that cluster.
-func (a *Acceptor) noteSurveyor(e *paxos.Envelope) {
+// noteSurveySender makes a member trust its cluster for a while, if a survey comes from a node of that cluster.
+func (a *Acceptor) noteSurveySender(e *paxos.Envelope) {
 	if a.identity.Standing == paxos.Member && e.Cluster == a.identity.Cluster && !e.From.IsLocal() {
 		if a.formation.trustUntil = a.tick + 2*memberPoll; a.formation.conflict != "" {
 			a.checkConflicts()

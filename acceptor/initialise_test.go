@@ -12,7 +12,8 @@ import (
 	"paxos/paxos"
 )
 
-func last(t testing.TB, w *network) paxos.Initialised {
+// lastInitReply returns the latest reply to an operator's Init or Begin.
+func lastInitReply(t testing.TB, w *network) paxos.Initialised {
 	t.Helper()
 	if len(w.answers) == 0 {
 		t.Fatal("nobody answered")
@@ -22,7 +23,7 @@ func last(t testing.TB, w *network) paxos.Initialised {
 
 func TestNoClusterIsCreatedWithoutInit(t *testing.T) {
 	w := newNetwork("a1", "a2", "a3")
-	w.pass(300)
+	w.runTicks(300)
 	if slices.ContainsFunc(w.standings(), func(s paxos.Standing) bool { return s != paxos.Blank }) || w.writes > 0 {
 		t.Errorf("%v after %d writes", w.standings(), w.writes)
 	}
@@ -30,21 +31,22 @@ func TestNoClusterIsCreatedWithoutInit(t *testing.T) {
 
 func TestInitMakesEveryConfiguredAcceptorAMemberOfOneCluster(t *testing.T) {
 	for _, ids := range [][]paxos.NodeID{{"a1"}, {"a1", "a2", "a3"}, {"a3", "a2", "a1"}, {"a5", "a2", "a1", "a3", "a4"}} {
-		for _, asked := range ids {
+		for _, target := range ids {
 			w := newNetwork(ids...)
-			w.ask(asked)
-			w.settle()
-			if err := w.complete(); err != nil {
-				t.Errorf("asked at %s of %v: %v", asked, ids, err)
+			w.sendInit(target)
+			w.deliverAll()
+			if err := w.checkFormed(); err != nil {
+				t.Errorf("asked at %s of %v: %v", target, ids, err)
 				continue
 			}
-			if m := last(t, w); m.Progress != paxos.InitDone || m.Cluster != w.member || len(w.answers) != 1 {
-				t.Errorf("asked at %s of %v: %+v", asked, ids, w.answers)
+			if m := lastInitReply(t, w); m.Progress != paxos.InitDone || m.Cluster != w.clusterID ||
+				len(w.answers) != 1 {
+				t.Errorf("asked at %s of %v: %+v", target, ids, w.answers)
 			}
 			// a1 has the lowest id, so it picked the cluster id, whenever it started.
 			drawn := slices.Index(ids, "a1") + 1
-			if w.member != (paxos.ClusterID{byte(drawn), 7}) {
-				t.Errorf("the cluster id %v was not drawn by a1", w.member)
+			if w.clusterID != (paxos.ClusterID{byte(drawn), 7}) {
+				t.Errorf("the cluster id %v was not drawn by a1", w.clusterID)
 			}
 		}
 	}
@@ -52,13 +54,13 @@ func TestInitMakesEveryConfiguredAcceptorAMemberOfOneCluster(t *testing.T) {
 
 func TestASecondInitChangesNothing(t *testing.T) {
 	w := newNetwork("a1", "a2", "a3")
-	w.ask("a1")
-	w.settle()
-	made, writes := w.member, w.writes
+	w.sendInit("a1")
+	w.deliverAll()
+	created, writes := w.clusterID, w.writes
 	for _, id := range w.config.Acceptors {
-		w.ask(id)
-		w.settle()
-		if m := last(t, w); m.Progress != paxos.InitAlready || m.Cluster != made || w.writes != writes {
+		w.sendInit(id)
+		w.deliverAll()
+		if m := lastInitReply(t, w); m.Progress != paxos.InitAlready || m.Cluster != created || w.writes != writes {
 			t.Errorf("asked again at %s: %+v, %d writes", id, m, w.writes-writes)
 		}
 	}
@@ -66,16 +68,16 @@ func TestASecondInitChangesNothing(t *testing.T) {
 
 func TestConcurrentInitsCreateOneCluster(t *testing.T) {
 	w := newNetwork("a1", "a2", "a3")
-	w.ask("a2")
-	w.ask("a1")
-	w.ask("a3")
-	w.ask("a1")
-	w.settle()
-	if err := w.complete(); err != nil {
+	w.sendInit("a2")
+	w.sendInit("a1")
+	w.sendInit("a3")
+	w.sendInit("a1")
+	w.deliverAll()
+	if err := w.checkFormed(); err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range w.answers {
-		if m.Cluster != w.member {
+		if m.Cluster != w.clusterID {
 			t.Errorf("%+v", m)
 		}
 	}
@@ -85,26 +87,26 @@ func TestConcurrentInitsCreateOneCluster(t *testing.T) {
 }
 
 // Any acceptor may lose power at any write, before or after the sync. Exactly one cluster must still be created.
-func TestACrashAtAnyPointOfTheInitialisationResumes(t *testing.T) {
-	whole := newNetwork("a1", "a2", "a3")
-	whole.ask("a1")
-	whole.settle()
-	for _, halfWay := range []bool{false, true} {
-		for at := 1; at <= whole.writes; at++ {
+func TestInitResumesAfterACrashAtAnyPoint(t *testing.T) {
+	baseline := newNetwork("a1", "a2", "a3")
+	baseline.sendInit("a1")
+	baseline.deliverAll()
+	for _, afterWrite := range []bool{false, true} {
+		for at := 1; at <= baseline.writes; at++ {
 			w := newNetwork("a1", "a2", "a3")
-			w.crashAt, w.halfWay = at, halfWay
-			w.ask("a1")
-			w.pass(60)
-			if err := w.complete(); err != nil {
+			w.crashAt, w.crashAfterWrite = at, afterWrite
+			w.sendInit("a1")
+			w.runTicks(60)
+			if err := w.checkFormed(); err != nil {
 				// Nothing had reached any disk, so Init must be repeated.
-				if at > 1 || halfWay {
-					t.Errorf("crash at write %d (durable: %v): not resumed: %v", at, halfWay, err)
+				if at > 1 || afterWrite {
+					t.Errorf("crash at write %d (durable: %v): not resumed: %v", at, afterWrite, err)
 				}
-				w.ask("a1")
-				w.pass(60)
+				w.sendInit("a1")
+				w.runTicks(60)
 			}
-			if err := w.complete(); err != nil {
-				t.Errorf("crash at write %d (durable: %v): %v", at, halfWay, err)
+			if err := w.checkFormed(); err != nil {
+				t.Errorf("crash at write %d (durable: %v): %v", at, afterWrite, err)
 			}
 		}
 	}
@@ -112,41 +114,41 @@ func TestACrashAtAnyPointOfTheInitialisationResumes(t *testing.T) {
 
 func TestInitWaitsForAnAbsentAcceptorAndNamesIt(t *testing.T) {
 	w := newNetwork("a1", "a2", "a3")
-	away := w.nodes["a3"]
+	absent := w.nodes["a3"]
 	delete(w.nodes, "a3")
-	w.ask("a2")
+	w.sendInit("a2")
 	for range 120 {
-		w.take("a1", w.nodes["a1"].Tick())
-		w.take("a2", w.nodes["a2"].Tick())
-		w.settle()
+		w.applyEffects("a1", w.nodes["a1"].Tick())
+		w.applyEffects("a2", w.nodes["a2"].Tick())
+		w.deliverAll()
 	}
-	if m := last(t, w); m.Progress != paxos.InitForming || len(m.Waiting) != 1 {
+	if m := lastInitReply(t, w); m.Progress != paxos.InitForming || len(m.Waiting) != 1 {
 		t.Errorf("%+v", m)
 	}
-	w.ask("a1")
+	w.sendInit("a1")
 	for range 120 {
-		w.take("a1", w.nodes["a1"].Tick())
-		w.settle()
+		w.applyEffects("a1", w.nodes["a1"].Tick())
+		w.deliverAll()
 	}
-	if m := last(t, w); m.Progress != paxos.InitForming || !slices.Equal(m.Waiting, []paxos.NodeID{"a3"}) {
+	if m := lastInitReply(t, w); m.Progress != paxos.InitForming || !slices.Equal(m.Waiting, []paxos.NodeID{"a3"}) {
 		t.Errorf("%+v", m)
 	}
-	w.nodes["a3"] = away
-	w.pass(60)
-	if err := w.complete(); err != nil {
-		t.Error("it came back, and: ", err)
+	w.nodes["a3"] = absent
+	w.runTicks(60)
+	if err := w.checkFormed(); err != nil {
+		t.Error("after a3 came back: ", err)
 	}
 }
 
 func TestALostDiskIsNeverMadeAMemberAgain(t *testing.T) {
 	for _, lost := range []paxos.NodeID{"a1", "a2", "a3"} {
 		w := newNetwork("a1", "a2", "a3")
-		w.ask("a1")
-		w.settle()
+		w.sendInit("a1")
+		w.deliverAll()
 		w.loseDisk(lost)
-		for _, asked := range []paxos.NodeID{lost, "a1", "a2", "a3"} {
-			w.ask(asked)
-			w.pass(130)
+		for _, target := range []paxos.NodeID{lost, "a1", "a2", "a3"} {
+			w.sendInit(target)
+			w.runTicks(130)
 		}
 		if s := w.nodes[lost].Status(); s.Standing == paxos.Member ||
 			!strings.Contains(s.Why, "once a quorum of the others runs") {
@@ -156,7 +158,7 @@ func TestALostDiskIsNeverMadeAMemberAgain(t *testing.T) {
 			t.Errorf("%s lost its disk: %v", lost, errors.Join(w.failures...))
 		}
 		w.start(lost)
-		w.pass(60)
+		w.runTicks(60)
 		if w.nodes[lost].Status().Standing == paxos.Member {
 			t.Errorf("%s lost its disk, and a restart made it a member", lost)
 		}
@@ -174,23 +176,23 @@ func TestADiskLostDuringTheInitialisationIsSafe(t *testing.T) {
 		for range rapid.IntRange(5, 60).Draw(t, "steps") {
 			switch n := rapid.IntRange(0, 19).Draw(t, "what"); {
 			case n == 0 && lose:
-				if who := id(); who != spared {
-					w.loseDisk(who)
+				if node := id(); node != spared {
+					w.loseDisk(node)
 				}
 			case n == 1 && crash:
 				w.start(id())
-			case n == 2 || len(w.mail) == 0:
-				w.ask(id())
+			case n == 2 || len(w.queue) == 0:
+				w.sendInit(id())
 			case n == 3:
 				for range 21 {
-					who := id()
-					w.take(who, w.nodes[who].Tick())
+					node := id()
+					w.applyEffects(node, w.nodes[node].Tick())
 				}
 			default:
-				i := rapid.IntRange(0, min(len(w.mail)-1, 9)).Draw(t, "which")
-				e := w.mail[i]
+				i := rapid.IntRange(0, min(len(w.queue)-1, 9)).Draw(t, "which")
+				e := w.queue[i]
 				if fate := rapid.IntRange(0, 9).Draw(t, "fate"); fate > 0 { // 0 delivers a duplicate
-					w.mail = slices.Delete(w.mail, i, i+1)
+					w.queue = slices.Delete(w.queue, i, i+1)
 				} else if fate == 1 {
 					continue // lost
 				}
@@ -201,10 +203,10 @@ func TestADiskLostDuringTheInitialisationIsSafe(t *testing.T) {
 			}
 		}
 		if !lose {
-			w.settle()
-			w.ask("a1")
-			w.pass(130)
-			if err := w.complete(); err != nil {
+			w.deliverAll()
+			w.sendInit("a1")
+			w.runTicks(130)
+			if err := w.checkFormed(); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -213,21 +215,21 @@ func TestADiskLostDuringTheInitialisationIsSafe(t *testing.T) {
 
 func TestBlankFirstAcceptorInfersDiskLossFromAFormingPeer(t *testing.T) {
 	w := newNetwork("a1", "a2", "a3")
-	w.ask("a1")
+	w.sendInit("a1")
 	for w.disks["a2"].identity.Standing != paxos.Forming {
-		e := w.mail[0]
-		w.mail = w.mail[1:]
+		e := w.queue[0]
+		w.queue = w.queue[1:]
 		w.deliver(e)
 	}
-	w.mail = nil
+	w.queue = nil
 	w.loseDisk("a1")
-	w.ask("a1")
-	w.pass(60)
+	w.sendInit("a1")
+	w.runTicks(60)
 	if s := w.nodes["a1"].Status(); s.Standing != paxos.Blank || !strings.Contains(s.Why,
 		"only this acceptor can have created") {
 		t.Errorf("%+v", s)
 	}
-	if m := last(t, w); m.Progress != paxos.InitRefused || m.Why == "" {
+	if m := lastInitReply(t, w); m.Progress != paxos.InitRefused || m.Why == "" {
 		t.Errorf("%+v", m)
 	}
 }
@@ -236,17 +238,17 @@ func TestNoClusterIsMadeWithADiskThatMayNotVote(t *testing.T) {
 	w := newNetwork("a1", "a2", "a3")
 	w.mute["a2"] = "the disk is damaged"
 	w.start("a2")
-	w.ask("a1")
-	w.pass(60)
-	if m := last(t, w); m.Progress != paxos.InitRefused || !strings.Contains(m.Why, "a2") {
+	w.sendInit("a1")
+	w.runTicks(60)
+	if m := lastInitReply(t, w); m.Progress != paxos.InitRefused || !strings.Contains(m.Why, "a2") {
 		t.Errorf("%+v", m)
 	}
 	if w.writes > 0 {
 		t.Errorf("%d writes", w.writes)
 	}
-	w.ask("a2")
-	w.pass(60)
-	if m := last(t, w); m.Progress != paxos.InitRefused || m.Why != "the disk is damaged" {
+	w.sendInit("a2")
+	w.runTicks(60)
+	if m := lastInitReply(t, w); m.Progress != paxos.InitRefused || m.Why != "the disk is damaged" {
 		t.Errorf("%+v", m)
 	}
 }
@@ -269,7 +271,7 @@ func TestBlankAcceptorFormsOnlyAtTheFirstAcceptorsRequest(t *testing.T) {
 	} {
 		a := acceptor.New(configOf("a2"), paxos.Identity{})
 		out := step(a, c.from, c.m)
-		got := answer(t, out).(paxos.Formed)
+		got := onlyMessage(t, out).(paxos.Formed)
 		if got.Standing != c.want || (len(out.Persist) == 1) != (c.want == paxos.Forming) {
 			t.Errorf("%s: %+v, written: %+v", c.name, got, out.Persist)
 		}
@@ -309,10 +311,10 @@ func TestBlankAcceptorRefusesToFormAfterHearingOfAMember(t *testing.T) {
 	a := acceptor.New(configOf("a2"), paxos.Identity{})
 	step(a, "a3", paxos.Formed{Standing: paxos.Member, Current: cluster, Store: 13})
 	if why := a.WhyNotVoting(); !strings.Contains(why, "once a quorum of the others runs") {
-		t.Errorf("it says: %s", why)
+		t.Errorf("WhyNotVoting() = %s", why)
 	}
 	out := step(a, "a1", paxos.Form{NewCluster: cluster, NewConfig: config})
-	if m := answer(t, out).(paxos.Formed); m.Standing != paxos.Blank || len(out.Persist) > 0 {
+	if m := onlyMessage(t, out).(paxos.Formed); m.Standing != paxos.Blank || len(out.Persist) > 0 {
 		t.Errorf("an old Form made it %v", m.Standing)
 	}
 }

@@ -13,8 +13,8 @@ type unsentVotes struct {
 	node, neighbour                    paxos.NodeID // neighbour is the learner on the same machine, or ""
 	pageBytes, largeBytes, besideBytes int          // as in Config
 
-	votes []paxos.Vote
-	whole []paxos.Vote // the same votes, each with its value, for neighbour
+	votes      []paxos.Vote
+	withValues []paxos.Vote // the same votes, each with its value, for neighbour
 }
 
 func newUnsentVotes(cfg Config) unsentVotes {
@@ -25,7 +25,7 @@ func newUnsentVotes(cfg Config) unsentVotes {
 // add queues votes whose ballot belongs to the configuration voters.
 func (u *unsentVotes) add(votes []paxos.Vote, voters *paxos.Configuration) {
 	if u.neighbour != "" {
-		u.whole = append(u.whole, votes...)
+		u.withValues = append(u.withValues, votes...)
 	}
 	for _, vote := range votes {
 		if !voters.Tells(u.node, vote.Slot, u.isLarge(vote)) {
@@ -99,10 +99,10 @@ func (a *Acceptor) sendVotes() {
 		}
 		a.emit(paxos.Event{Kind: paxos.EventLearn, Slot: page[0].Slot, Count: len(page), Ballot: page[0].Ballot})
 	}
-	for len(u.whole) > 0 && slices.Contains(learners, u.neighbour) {
-		send(u.neighbour, u.takePage(&u.whole))
+	for len(u.withValues) > 0 && slices.Contains(learners, u.neighbour) {
+		send(u.neighbour, u.takePage(&u.withValues))
 	}
-	u.votes, u.whole = nil, nil
+	u.votes, u.withValues = nil, nil
 }
 
 // handleHighest answers a quorum read with the highest accepted slot (Paxos Quorum Reads, section 3).

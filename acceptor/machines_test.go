@@ -8,8 +8,8 @@ import (
 	"paxos/paxos"
 )
 
-// newAmongMachines returns the acceptor of m1, among five machines.
-func newAmongMachines(changes ...func(*acceptor.Config)) *acceptor.Acceptor {
+// newMachineAcceptor returns the acceptor of machine m1, in a cluster of five machines.
+func newMachineAcceptor(changes ...func(*acceptor.Config)) *acceptor.Acceptor {
 	id := paxos.Identity{Standing: paxos.Member, Cluster: cluster, Node: "m1-acceptor", Store: 1}
 	for i := 1; i <= 5; i++ {
 		own := paxos.NodeOf(fmt.Sprint("m", i), paxos.AcceptorRole)
@@ -27,7 +27,8 @@ func newAmongMachines(changes ...func(*acceptor.Config)) *acceptor.Acceptor {
 
 // valuesSent lets an acceptor vote in five slots, and returns how many of the values each learner gets.
 func valuesSent(a *acceptor.Acceptor) map[paxos.NodeID]int {
-	step(a, "p1", accept(ballot(1, "p1"), at(1, "a"), at(2, "b"), at(3, "c"), at(4, "d"), at(5, "e")))
+	step(a, "p1", accept(ballot(1, "p1"), proposal(1, "a"), proposal(2, "b"), proposal(3, "c"), proposal(4, "d"),
+		proposal(5, "e")))
 	values := map[paxos.NodeID]int{}
 	for _, e := range a.Flush().Send {
 		for _, vote := range e.Message.(paxos.Learn).Votes {
@@ -40,34 +41,34 @@ func valuesSent(a *acceptor.Acceptor) map[paxos.NodeID]int {
 }
 
 func TestOwnLearnerGetsEveryValue(t *testing.T) {
-	values := valuesSent(newAmongMachines())
+	values := valuesSent(newMachineAcceptor())
 	if len(values) != 5 || values["m1-learner"] != 5 || values["m2-learner"] != 3 {
 		t.Errorf("of five values the learners got %v", values)
 	}
 }
 
 func TestLargeValuesStayOnTheirMachine(t *testing.T) {
-	values := valuesSent(newAmongMachines(func(c *acceptor.Config) { c.LargeBytes = 1 }))
+	values := valuesSent(newMachineAcceptor(func(c *acceptor.Config) { c.LargeBytes = 1 }))
 	if len(values) != 1 || values["m1-learner"] != 5 {
 		t.Errorf("of five values the learners got %v", values)
 	}
 }
 
 func TestTruncationAmongFiveMachinesNeedsThreeSnapshots(t *testing.T) {
-	a := newAmongMachines()
-	step(a, "p1", accept(ballot(1, "p1"), at(1, "a"), at(2, "b")))
+	a := newMachineAcceptor()
+	step(a, "p1", accept(ballot(1, "p1"), proposal(1, "a"), proposal(2, "b")))
 	for i, learner := range []paxos.NodeID{"m1-learner", "m2-learner", "m3-learner"} {
-		if truncated := len(kept(a, learner, 2, 1).Persist) > 0; truncated != (i == 2) {
+		if truncated := len(reportSnapshots(a, learner, 2, 1).Persist) > 0; truncated != (i == 2) {
 			t.Errorf("with %d snapshots: truncated is %t", i+1, truncated)
 		}
 	}
 }
 
 func TestFullStateIsReportedAsAFullDiskWhileTheLearnerReportsIt(t *testing.T) {
-	a := newAmongMachines()
+	a := newMachineAcceptor()
 	want := func(full bool, when string) {
 		t.Helper()
-		heard := answer(t, step(a, "p1", paxos.Heartbeat{Ballot: ballot(1, "p1")})).(paxos.Heard)
+		heard := onlyMessage(t, step(a, "p1", paxos.Heartbeat{Ballot: ballot(1, "p1")})).(paxos.Heard)
 		if heard.Full != full {
 			t.Errorf("%s: full is %t", when, heard.Full)
 		}

@@ -32,7 +32,8 @@ type search struct {
 	answeredSince int                  // the tick since which enough disks have answered every survey, or 0
 }
 
-func (s *search) hearDirectory(d paxos.Directory, now int) {
+// recordDirectory stores the nodes that gossip has discovered. Init waits up to learnerTimeout for each new learner.
+func (s *search) recordDirectory(d paxos.Directory, now int) {
 	before := s.learners
 	s.found, s.learners = d.Acceptors, map[paxos.NodeID]int{}
 	for _, id := range d.Learners {
@@ -44,8 +45,8 @@ func (s *search) hearDirectory(d paxos.Directory, now int) {
 	}
 }
 
-// hearLearner ends Init's wait for a discovered learner, and reports whether there was such a wait.
-func (s *search) hearLearner(id paxos.NodeID, now int) bool {
+// recordLearner ends Init's wait for a discovered learner, and reports whether there was such a wait.
+func (s *search) recordLearner(id paxos.NodeID, now int) bool {
 	if now >= s.learners[id] {
 		return false
 	}
@@ -60,12 +61,14 @@ func (s *search) unheardLearners(now int) []paxos.NodeID {
 	})
 }
 
-func (s *search) hearCluster(cluster paxos.ClusterID, now int) {
+// recordCluster notes that a cluster exists, so that the blank disk refuses Init for clusterMemory.
+func (s *search) recordCluster(cluster paxos.ClusterID, now int) {
 	s.cluster, s.until = cluster, now+clusterMemory*max(1, s.tellTicks)
 }
 
-// judgePoll notes whether the last survey showed that the cluster works without this disk. own may be zero.
-func (s *search) judgePoll(own paxos.ClusterID, now int) {
+// evaluatePoll notes whether the last survey showed that the cluster works without this disk. The argument own is the
+// disk's cluster, or zero if that is unknown.
+func (s *search) evaluatePoll(own paxos.ClusterID, now int) {
 	if !s.poll.Done() || !s.poll.Configuration.Complete() || !own.IsZero() && own != s.poll.Cluster {
 		s.answeredSince = 0
 	} else if s.answeredSince == 0 {
@@ -116,7 +119,7 @@ func (a *Acceptor) handleConfigured(cluster paxos.ClusterID, c *paxos.Configurat
 	}
 	id.Configuration, id.Stores = c, nil
 	a.muteReason = ""
-	a.become(id)
+	a.setIdentity(id)
 	a.truncation.forgetReports()
 	a.emit(paxos.Event{Kind: paxos.EventConfigured, Slot: c.At, Count: int(c.Number)})
 }
@@ -125,13 +128,15 @@ func (a *Acceptor) handleConfigured(cluster paxos.ClusterID, c *paxos.Configurat
 func (a *Acceptor) leave() {
 	if id := a.identity; a.muteReason == "" && id.Standing != paxos.Blank && id.Standing != paxos.Left {
 		id.Standing = paxos.Left
-		a.become(id)
+		a.setIdentity(id)
 	}
 }
 
+// noteCluster records that a blank disk has heard of an existing cluster. The first time, it refuses any waiting Init
+// and surveys the other acceptors.
 func (a *Acceptor) noteCluster(cluster paxos.ClusterID) {
 	first := !a.foundCluster()
-	a.search.hearCluster(cluster, a.tick)
+	a.search.recordCluster(cluster, a.tick)
 	if first && a.muteReason == "" {
 		a.answerInit(paxos.Initialised{Progress: paxos.InitRefused, Why: a.WhyNotVoting()})
 		a.surveyOthers()
@@ -145,18 +150,21 @@ func (a *Acceptor) foundCluster() bool {
 	return a.identity.Standing == paxos.Blank && a.tick < a.search.until
 }
 
+// mayHeal reports whether healing is on, and the disk is damaged, has not left, and is not another node's.
 func (a *Acceptor) mayHeal() bool {
 	return a.cfg.Damaged && a.cfg.HealTicks > 0 && a.identity.Standing != paxos.Left &&
 		(a.identity.Node == "" || a.identity.Node == a.cfg.Node)
 }
 
+// tickSearch surveys the other acceptors every TellTicks, if the disk may be healed, or is blank and knows of a
+// cluster.
 func (a *Acceptor) tickSearch() {
 	if a.tick%max(1, a.cfg.TellTicks) != 0 || !a.mayHeal() && (a.muteReason != "" || !a.foundCluster()) {
 		return
 	}
 	a.surveyOthers()
 	if a.mayHeal() {
-		a.search.judgePoll(a.identity.Cluster, a.tick)
+		a.search.evaluatePoll(a.identity.Cluster, a.tick)
 		a.search.poll = paxos.Adoption{}
 	}
 }
@@ -178,7 +186,7 @@ func (a *Acceptor) handleSurveyed(from paxos.NodeID, cluster paxos.ClusterID, m 
 	if poll.Done() && a.muteReason == "" && a.identity.Standing == paxos.Blank {
 		id := a.newIdentity(paxos.Waiting, poll.Cluster)
 		id.Configuration = poll.Configuration
-		a.become(id)
+		a.setIdentity(id)
 	}
 }
 

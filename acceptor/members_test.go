@@ -23,21 +23,21 @@ var (
 
 const tellTicks, healTicks = 2, 10
 
-// knowing returns an acceptor that has received these configurations. a4 starts as a waiting disk.
-func knowing(id paxos.NodeID, told ...*paxos.Configuration) *acceptor.Acceptor {
-	cfg, on := configOf(id), identity(id)
+// newConfiguredAcceptor returns an acceptor that has received these configurations. a4 starts as a waiting disk.
+func newConfiguredAcceptor(id paxos.NodeID, configurations ...*paxos.Configuration) *acceptor.Acceptor {
+	cfg, stored := configOf(id), identity(id)
 	cfg.Snapshots, cfg.TruncateSlots, cfg.TellTicks = 2, 1, tellTicks
 	if id == "a4" {
-		on.Standing, on.Store, on.Stores, on.Configuration = paxos.Waiting, 99, nil, initial
+		stored.Standing, stored.Store, stored.Stores, stored.Configuration = paxos.Waiting, 99, nil, initial
 	}
-	a := acceptor.New(cfg, on)
-	for _, c := range told {
-		tell(a, c)
+	a := acceptor.New(cfg, stored)
+	for _, c := range configurations {
+		sendConfiguration(a, c)
 	}
 	return a
 }
 
-func tell(a *acceptor.Acceptor, c *paxos.Configuration) paxos.Effects {
+func sendConfiguration(a *acceptor.Acceptor, c *paxos.Configuration) paxos.Effects {
 	return stepAt(a, c.At, "l1", paxos.Configured{Configuration: c})
 }
 
@@ -49,9 +49,9 @@ func stepAt(a *acceptor.Acceptor, at paxos.Slot, from paxos.NodeID, m paxos.Mess
 func TestDiskGoesFromWaitingToMemberAndLeavesForGood(t *testing.T) {
 	again := &paxos.Configuration{Number: 2, At: 12, Set: initial.Set, Before: complete}
 	for _, c := range []struct {
-		id   paxos.NodeID
-		told []*paxos.Configuration
-		want paxos.Standing
+		id             paxos.NodeID
+		configurations []*paxos.Configuration
+		want           paxos.Standing
 	}{
 		{"a4", []*paxos.Configuration{{At: 3, Set: initial.Set, Since: 1}}, paxos.Waiting},
 		{"a4", []*paxos.Configuration{decided}, paxos.Member},
@@ -60,19 +60,19 @@ func TestDiskGoesFromWaitingToMemberAndLeavesForGood(t *testing.T) {
 		{"a3", []*paxos.Configuration{decided, complete}, paxos.Left},
 		{"a3", []*paxos.Configuration{complete, again}, paxos.Left},
 	} {
-		a, d := knowing(c.id), disk{}
-		for _, told := range c.told {
-			d.write(tell(a, told).Persist)
+		a, d := newConfiguredAcceptor(c.id), disk{}
+		for _, configuration := range c.configurations {
+			d.write(sendConfiguration(a, configuration).Persist)
 		}
-		last := c.told[len(c.told)-1]
+		last := c.configurations[len(c.configurations)-1]
 		if d.identity.Standing != c.want || d.identity.Configuration != last || a.Header().At != last.At {
 			t.Errorf("%s after slot %d: %+v", c.id, last.At, d.identity)
 		}
 		cfg := configOf(c.id)
 		cfg.Seeds.Acceptors = []paxos.NodeID{"a8"} // out of date
 		a = acceptor.New(cfg, d.identity)
-		if out := tell(a, initial); len(out.Persist) > 0 || a.Status().Standing != c.want ||
-			answer(t, out) != (paxos.Configured{Configuration: last}) {
+		if out := sendConfiguration(a, initial); len(out.Persist) > 0 || a.Status().Standing != c.want ||
+			onlyMessage(t, out) != (paxos.Configured{Configuration: last}) {
 			t.Errorf("%s, restarted and told an older one: %v, %+v", c.id, a.Status().Standing, out)
 		}
 	}
@@ -97,9 +97,10 @@ func TestADiskTakesPartOnlyInBallotsWhoseConfigurationNeedsIt(t *testing.T) {
 		{"a4", decided, oldBallot, outside, outside},
 		{"a4", decided, newBallot, fine, fine},
 	} {
-		for i, m := range []paxos.Message{paxos.Prepare{Ballot: c.ballot, First: 6}, accept(c.ballot, at(6, "x"))} {
-			out := stepAt(knowing(c.id, c.knows), 9, "p1", m)
-			nack, refused := answer(t, out).(paxos.Nack)
+		for i, m := range []paxos.Message{paxos.Prepare{Ballot: c.ballot, First: 6},
+			accept(c.ballot, proposal(6, "x"))} {
+			out := stepAt(newConfiguredAcceptor(c.id, c.knows), 9, "p1", m)
+			nack, refused := onlyMessage(t, out).(paxos.Nack)
 			if nack.Reason != []paxos.Reason{c.prepare, c.accept}[i] || refused == (len(out.Persist) > 0) {
 				t.Errorf("%s knows slot %d; %v of %v: %+v", c.id, c.knows.At, m.Kind(), c.ballot, out)
 			}
@@ -108,24 +109,26 @@ func TestADiskTakesPartOnlyInBallotsWhoseConfigurationNeedsIt(t *testing.T) {
 }
 
 func TestAPromiseInTheNextConfigurationBindsTheDisk(t *testing.T) {
-	a := knowing("a3", decided)
-	bound := func() paxos.Number { return answer(t, stepAt(a, 5, "l1", paxos.Highest{})).(paxos.HighestIs).Bound }
+	a := newConfiguredAcceptor("a3", decided)
+	bound := func() paxos.Number {
+		return onlyMessage(t, stepAt(a, 5, "l1", paxos.Highest{})).(paxos.HighestIs).Bound
+	}
 	if stepAt(a, 5, "p1", paxos.Prepare{Ballot: oldBallot}); bound() != 0 {
-		t.Error("to know a configuration binds the disk")
+		t.Error("Bound rose without a promise in the new configuration")
 	}
 	// The new ballot has a lower number, which does not count as a leap.
 	if stepAt(a, 5, "p1", paxos.Prepare{Ballot: newBallot}); bound() != 1 {
 		t.Errorf("reads are not told of the promise %v", a.Status().Promise)
 	}
-	wantNack(t, stepAt(a, 5, "p1", accept(oldBallot, at(6, "x"))),
+	wantNack(t, stepAt(a, 5, "p1", accept(oldBallot, proposal(6, "x"))),
 		paxos.Nack{Ballot: oldBallot, Reason: paxos.Preempted, Promise: newBallot, Floor: 1})
 }
 
 func TestVotesGoToAllLearnersWithValuesByTheBallotsConfiguration(t *testing.T) {
 	alone := &paxos.Configuration{Number: 1, At: 5, Set: paxos.NewSet(stores[:1], newSet.Learners), Before: initial}
 	for b, want := range map[paxos.Ballot]bool{oldBallot: false, newBallot: true} {
-		a := knowing("a1", alone)
-		stepAt(a, 5, "p1", accept(b, at(8, "x"))) // of three disks, the other two send slot 8's value
+		a := newConfiguredAcceptor("a1", alone)
+		stepAt(a, 5, "p1", accept(b, proposal(8, "x"))) // of three disks, the other two send slot 8's value
 		var to []paxos.NodeID
 		for _, e := range a.Flush().Send {
 			if to = append(to, e.To); (e.Message.(paxos.Learn).Votes[0].Value != nil) != want {
@@ -139,8 +142,8 @@ func TestVotesGoToAllLearnersWithValuesByTheBallotsConfiguration(t *testing.T) {
 }
 
 func TestSnapshotsCountOnlyUnderTheDisksOwnConfiguration(t *testing.T) {
-	a := knowing("a1", initial)
-	stepAt(a, 2, "p1", accept(oldBallot, at(10, "x")))
+	a := newConfiguredAcceptor("a1", initial)
+	stepAt(a, 2, "p1", accept(oldBallot, proposal(10, "x")))
 	report := func(at paxos.Slot, id paxos.NodeID, store paxos.StoreID, floor paxos.Slot, what string) {
 		t.Helper()
 		if stepAt(a, at, id, paxos.Kept{Store: store, Last: 9, Previous: 7}); a.Status().Floor != floor {
@@ -150,7 +153,7 @@ func TestSnapshotsCountOnlyUnderTheDisksOwnConfiguration(t *testing.T) {
 	report(2, "l1", 30, 1, "one learner")
 	report(2, "l1", 31, 1, "its next disk")
 	report(5, "l2", 32, 1, "a learner that knows a newer configuration")
-	tell(a, decided)
+	sendConfiguration(a, decided)
 	report(5, "l3", 33, 1, "a report from before the change")
 	report(5, "l2", 32, 1, "a learner that leaves")
 	report(2, "l1", 31, 1, "a learner that knows an older configuration")
@@ -158,29 +161,32 @@ func TestSnapshotsCountOnlyUnderTheDisksOwnConfiguration(t *testing.T) {
 	report(5, "l1", 31, 8, "both learners")
 }
 
-func surveyedBy(a *acceptor.Acceptor, of paxos.ClusterID, c *paxos.Configuration, ids ...paxos.NodeID) (d disk) {
+// deliverSurveyReplies delivers a Surveyed from each of ids, as members of clusterID with the configuration c. It
+// returns a disk with the records that a wrote in response.
+func deliverSurveyReplies(a *acceptor.Acceptor, clusterID paxos.ClusterID, c *paxos.Configuration,
+	ids ...paxos.NodeID) (d disk) {
 	for _, id := range ids {
 		m := paxos.Surveyed{Standing: paxos.Member, Store: paxos.StoreIn(stores, id), Configuration: c}
-		d.write(a.Step(paxos.Header{Node: id, Cluster: of, At: c.At}.Envelope(a.Header().Node, m)).Persist)
+		d.write(a.Step(paxos.Header{Node: id, Cluster: clusterID, At: c.At}.Envelope(a.Header().Node, m)).Persist)
 	}
 	return d
 }
 
 func TestBlankDiskInAnExistingClusterPicksAStoreIDAndWaits(t *testing.T) {
 	a := acceptor.New(configOf("a3"), paxos.Identity{})
-	if out := tell(a, initial); len(out.Persist) > 0 || len(out.Send) != 2 {
-		t.Fatalf("it is to survey the other two, and no more: %+v", out)
+	if out := sendConfiguration(a, initial); len(out.Persist) > 0 || len(out.Send) != 2 {
+		t.Fatalf("want only surveys to the other two acceptors: %+v", out)
 	}
-	if d := surveyedBy(a, cluster, initial, "a1", "a3"); d.identity.Standing != paxos.Blank {
+	if d := deliverSurveyReplies(a, cluster, initial, "a1", "a3"); d.identity.Standing != paxos.Blank {
 		t.Fatalf("one other disk was enough: %+v", d.identity)
 	}
-	id := surveyedBy(a, cluster, initial, "a2").identity
+	id := deliverSurveyReplies(a, cluster, initial, "a2").identity
 	if id.Standing != paxos.Waiting || id.Store != 99 || id.Cluster != cluster || a.Outside() ||
 		!a.NeededButNotVoting() {
 		t.Fatalf("%+v", id)
 	}
-	if tell(a, decided); a.Status().Standing != paxos.Waiting {
-		t.Error("it votes in place of the disk that its id had")
+	if sendConfiguration(a, decided); a.Status().Standing != paxos.Waiting {
+		t.Error("the new disk votes in place of the node's old disk")
 	}
 }
 
@@ -190,9 +196,9 @@ func TestInitCreatesNoSecondCluster(t *testing.T) {
 		at   paxos.Slot
 		m    paxos.Message
 	}{
-		"a learner's word":     {"l1", 9, paxos.Configured{Configuration: complete}},
-		"a member of no seeds": {"a7", 0, paxos.Formed{Standing: paxos.Member, Current: cluster}},
-		"a seed that has left": {"a3", 9, paxos.Formed{Standing: paxos.Left, Current: cluster}},
+		"a learner's message":    {"l1", 9, paxos.Configured{Configuration: complete}},
+		"a member outside seeds": {"a7", 0, paxos.Formed{Standing: paxos.Member, Current: cluster}},
+		"a seed that has left":   {"a3", 9, paxos.Formed{Standing: paxos.Left, Current: cluster}},
 	} {
 		first, second := acceptor.New(configOf("a1"), paxos.Identity{}), acceptor.New(configOf("a2"), paxos.Identity{})
 		stepAt(first, c.at, c.from, c.m)
@@ -218,37 +224,38 @@ func TestInitWaitsForEveryAcceptorThatDiscoveryShows(t *testing.T) {
 	}
 }
 
-func TestDamagedDiskIsGivenUpOnlyIfTheOthersDoNotNeedIt(t *testing.T) {
-	type scene struct {
-		cfg     acceptor.Config
-		on      paxos.Identity
-		cluster paxos.ClusterID
-		c       *paxos.Configuration
-		others  []paxos.NodeID
-		pause   int // from this tick, the others miss one survey
+func TestDamagedDiskRestartsBlankOnlyIfTheClusterWorksWithoutIt(t *testing.T) {
+	type setup struct {
+		cfg      acceptor.Config
+		identity paxos.Identity
+		cluster  paxos.ClusterID
+		c        *paxos.Configuration
+		others   []paxos.NodeID
+		pause    int // from this tick, the others miss one survey
 	}
 	for name, c := range map[string]struct {
-		change func(*scene)
+		change func(*setup)
 		want   int // the first tick at which MayBeginBlank is true; 0 for never
 	}{
-		"a damaged journal":     {func(*scene) {}, 2*tellTicks + healTicks},
-		"a damaged identity":    {func(s *scene) { s.on = paxos.Identity{} }, 2*tellTicks + healTicks},
-		"the others pause":      {func(s *scene) { s.pause = 8 }, 8 + 2*tellTicks + healTicks},
-		"healing is off":        {func(s *scene) { s.cfg.HealTicks = 0 }, 0},
-		"too few others":        {func(s *scene) { s.others = []paxos.NodeID{"a1", "a3"} }, 0},
-		"a change is under way": {func(s *scene) { s.c = decided }, 0},
-		"a whole disk":          {func(s *scene) { s.cfg.Damaged = false }, 0},
-		"another node's":        {func(s *scene) { s.on = identity("a1") }, 0},
-		"another cluster's":     {func(s *scene) { s.cluster = paxos.ClusterID{2} }, 0},
-		"one that has left":     {func(s *scene) { s.on.Standing = paxos.Left }, 0},
+		"a damaged journal":     {func(*setup) {}, 2*tellTicks + healTicks},
+		"a damaged identity":    {func(s *setup) { s.identity = paxos.Identity{} }, 2*tellTicks + healTicks},
+		"the others pause":      {func(s *setup) { s.pause = 8 }, 8 + 2*tellTicks + healTicks},
+		"healing is off":        {func(s *setup) { s.cfg.HealTicks = 0 }, 0},
+		"too few others":        {func(s *setup) { s.others = []paxos.NodeID{"a1", "a3"} }, 0},
+		"a change is under way": {func(s *setup) { s.c = decided }, 0},
+		"an intact disk":        {func(s *setup) { s.cfg.Damaged = false }, 0},
+		"another node's":        {func(s *setup) { s.identity = identity("a1") }, 0},
+		"another cluster's":     {func(s *setup) { s.cluster = paxos.ClusterID{2} }, 0},
+		"one that has left":     {func(s *setup) { s.identity.Standing = paxos.Left }, 0},
 	} {
-		s := scene{configOf("a3"), identity("a3"), cluster, initial, []paxos.NodeID{"a1", "a2"}, 0}
+		s := setup{configOf("a3"), identity("a3"), cluster, initial, []paxos.NodeID{"a1", "a2"}, 0}
 		s.cfg.Mute, s.cfg.Damaged, s.cfg.TellTicks, s.cfg.HealTicks = "damaged", true, tellTicks, healTicks
 		c.change(&s)
-		a, got := acceptor.New(s.cfg, s.on), 0
+		a, got := acceptor.New(s.cfg, s.identity), 0
 		for tick := 1; tick < 5*healTicks && got == 0; tick++ {
 			asks := len(a.Tick().Send) > 0
-			if asks && tick != s.pause && surveyedBy(a, s.cluster, s.c, s.others...).identity.Standing != paxos.Blank {
+			if asks && tick != s.pause &&
+				deliverSurveyReplies(a, s.cluster, s.c, s.others...).identity.Standing != paxos.Blank {
 				t.Errorf("%s: the disk is written", name)
 			}
 			if a.MayBeginBlank() {
@@ -264,18 +271,20 @@ func TestDamagedDiskIsGivenUpOnlyIfTheOthersDoNotNeedIt(t *testing.T) {
 func TestDiskThatLeftReportsItsVotesOnlyToTheRecovery(t *testing.T) {
 	recovered := &paxos.Configuration{At: 99, Set: newSet, Since: 100, Instead: []paxos.ClusterID{cluster}}
 	for _, m := range []paxos.Message{paxos.Leave{}, paxos.Configured{Configuration: recovered}} {
-		a, d := knowing("a1", initial), disk{}
-		stepAt(a, 2, "p1", accept(oldBallot, at(3, "x")))
+		a, d := newConfiguredAcceptor("a1", initial), disk{}
+		stepAt(a, 2, "p1", accept(oldBallot, proposal(3, "x")))
 		d.write(a.Step(paxos.Envelope{To: "a1", Cluster: paxos.ClusterID{2}, Message: m}).Persist)
 		if d.identity.Standing != paxos.Left || d.identity.Cluster != cluster {
 			t.Fatalf("%T: %+v", m, d.identity)
 		}
-		for _, ask := range []paxos.Message{accept(oldBallot, at(4, "y")), paxos.Highest{}, paxos.CatchUp{First: 1}} {
-			if nack, _ := answer(t, stepAt(a, 2, "l1", ask)).(paxos.Nack); nack.Reason != paxos.NotMember {
+		for _, ask := range []paxos.Message{accept(oldBallot, proposal(4, "y")), paxos.Highest{},
+			paxos.CatchUp{First: 1}} {
+			if nack, _ := onlyMessage(t, stepAt(a, 2, "l1", ask)).(paxos.Nack); nack.Reason != paxos.NotMember {
 				t.Errorf("%T, and %v is answered", m, ask.Kind())
 			}
 		}
-		if got, _ := answer(t, step(a, paxos.LocalPrefix+"1", paxos.CatchUp{})).(paxos.Voted); len(got.Votes) != 1 {
+		if got, _ := onlyMessage(t,
+			step(a, paxos.LocalPrefix+"1", paxos.CatchUp{})).(paxos.Voted); len(got.Votes) != 1 {
 			t.Errorf("%T: the recovery gets %+v", m, got)
 		}
 	}

@@ -15,19 +15,19 @@ type network struct {
 	nodes  map[paxos.NodeID]*acceptor.Acceptor
 	disks  map[paxos.NodeID]*disk
 	mute   map[paxos.NodeID]string
-	mail   []paxos.Envelope
+	queue  []paxos.Envelope
 	starts int // source of fresh ids
 
 	answers []paxos.Initialised // the replies to Init
 	// voters holds every disk that has become a member.
-	voters map[paxos.NodeID]paxos.StoreID
-	member paxos.ClusterID
+	voters    map[paxos.NodeID]paxos.StoreID
+	clusterID paxos.ClusterID
 	// writes counts records. The power fails at record number crashAt.
-	writes   int
-	crashAt  int
-	halfWay  bool // crash after the write, before the send
-	between  bool // crash after only the turn's earlier records are written
-	failures []error
+	writes          int
+	crashAt         int
+	crashAfterWrite bool // crash after the write, before the send
+	crashMidTurn    bool // crash after only the turn's earlier records are written
+	failures        []error
 }
 
 func newNetwork(ids ...paxos.NodeID) *network {
@@ -61,14 +61,16 @@ func (w *network) loseDisk(id paxos.NodeID) {
 	w.start(id)
 }
 
-func (w *network) take(id paxos.NodeID, out paxos.Effects) {
+// applyEffects writes an acceptor's records, and queues its messages. At record number crashAt it restarts the acceptor
+// instead, and sends nothing.
+func (w *network) applyEffects(id paxos.NodeID, out paxos.Effects) {
 	for i := range out.Persist {
 		w.writes++
 		if w.writes == w.crashAt {
-			if w.between {
+			if w.crashMidTurn {
 				w.disks[id].write(out.Persist[:i])
 			}
-			if w.halfWay {
+			if w.crashAfterWrite {
 				w.disks[id].write(out.Persist)
 			}
 			w.start(id)
@@ -77,27 +79,28 @@ func (w *network) take(id paxos.NodeID, out paxos.Effects) {
 	}
 	w.disks[id].write(out.Persist)
 	if got := w.disks[id].identity; got.Standing == paxos.Member {
-		w.joined(id, got)
+		w.checkMember(id, got)
 	}
 	for _, e := range out.Send {
-		if err := w.disks[id].covers(e); err != nil {
+		if err := w.disks[id].checkDurable(e); err != nil {
 			w.failures = append(w.failures, err)
 		}
 		if m, ok := e.Message.(paxos.Initialised); ok && w.disks[e.To] == nil {
 			w.answers = append(w.answers, m)
 			continue
 		}
-		w.mail = append(w.mail, e)
+		w.queue = append(w.queue, e)
 	}
 }
 
-// joined checks the invariants of initialisation for a member's disk.
-func (w *network) joined(id paxos.NodeID, got paxos.Identity) {
-	if w.member.IsZero() {
-		w.member = got.Cluster
+// checkMember checks the invariants of initialisation for a member's disk.
+func (w *network) checkMember(id paxos.NodeID, got paxos.Identity) {
+	if w.clusterID.IsZero() {
+		w.clusterID = got.Cluster
 	}
-	if got.Cluster != w.member {
-		w.failures = append(w.failures, fmt.Errorf("%s is a member of %v, others are of %v", id, got.Cluster, w.member))
+	if got.Cluster != w.clusterID {
+		w.failures = append(w.failures,
+			fmt.Errorf("%s is a member of %v, others are of %v", id, got.Cluster, w.clusterID))
 	}
 	if before, ok := w.voters[id]; ok && before != got.Store {
 		w.failures = append(w.failures, fmt.Errorf("%s votes with disk %v, and voted with %v", id, got.Store, before))
@@ -115,36 +118,36 @@ func (w *network) deliver(e paxos.Envelope) {
 	if a == nil || a.Header().Check(e) != nil {
 		return
 	}
-	w.take(e.To, a.Step(e))
+	w.applyEffects(e.To, a.Step(e))
 }
 
-// settle delivers messages in order until none are left.
-func (w *network) settle() {
-	for n := 0; len(w.mail) > 0; n++ {
+// deliverAll delivers messages in order until none are left.
+func (w *network) deliverAll() {
+	for n := 0; len(w.queue) > 0; n++ {
 		if n > 5000 {
-			w.failures = append(w.failures, errors.New("the mail never ends"))
+			w.failures = append(w.failures, errors.New("the message queue never empties"))
 			return
 		}
-		e := w.mail[0]
-		w.mail = w.mail[1:]
+		e := w.queue[0]
+		w.queue = w.queue[1:]
 		w.deliver(e)
 	}
 }
 
-// pass advances time without losing messages.
-func (w *network) pass(ticks int) {
+// runTicks advances time without losing messages.
+func (w *network) runTicks(ticks int) {
 	for range ticks {
 		for _, id := range w.config.Acceptors {
-			w.take(id, w.nodes[id].Tick())
+			w.applyEffects(id, w.nodes[id].Tick())
 		}
-		w.settle()
+		w.deliverAll()
 	}
 }
 
-// ask sends an operator's Init to an acceptor.
-func (w *network) ask(id paxos.NodeID) { w.askFor(id, paxos.Init{}) }
+// sendInit sends an operator's Init to an acceptor.
+func (w *network) sendInit(id paxos.NodeID) { w.sendAsOperator(id, paxos.Init{}) }
 
-func (w *network) askFor(id paxos.NodeID, m paxos.Message) {
+func (w *network) sendAsOperator(id paxos.NodeID, m paxos.Message) {
 	w.deliver(paxos.Envelope{From: "person", To: id, Config: w.config.Stamp(), Message: m})
 }
 
@@ -155,8 +158,8 @@ func (w *network) standings() (list []paxos.Standing) {
 	return list
 }
 
-// complete returns an error unless all acceptors are members of one cluster with the same disks.
-func (w *network) complete() error {
+// checkFormed returns an error unless all acceptors are members of one cluster with the same disks.
+func (w *network) checkFormed() error {
 	for _, id := range w.config.Acceptors {
 		got := w.disks[id].identity
 		if got.Standing != paxos.Member || w.nodes[id].WhyNotVoting() != "" {

@@ -12,68 +12,69 @@ import (
 	"paxos/paxos"
 )
 
-// play is one acceptor that receives arbitrary messages and may crash at any time.
+// crashHarness is one acceptor that receives arbitrary messages and may crash at any time.
 // Its disk holds only the records from Effects.Persist.
-type play struct {
+type crashHarness struct {
 	a    *acceptor.Acceptor
 	disk disk
 	cfg  acceptor.Config
-	// high and floor are the highest promise and floor that it has reported.
-	high  paxos.Ballot
-	floor paxos.Slot
-	// said holds the digest of every vote, by slot and ballot.
-	said map[paxos.Slot]map[paxos.Ballot]paxos.Digest
+	// highestPromise and floor are the highest promise and floor that it has reported.
+	highestPromise paxos.Ballot
+	floor          paxos.Slot
+	// votes holds the digest of every vote, by slot and ballot.
+	votes map[paxos.Slot]map[paxos.Ballot]paxos.Digest
 }
 
-func newPlay() *play {
-	p := &play{cfg: configOf("a1"), disk: disk{identity: identity("a1")}, said: map[paxos.Slot]map[paxos.Ballot]paxos.Digest{}}
+func newCrashHarness() *crashHarness {
+	p := &crashHarness{cfg: configOf("a1"), disk: disk{identity: identity("a1")},
+		votes: map[paxos.Slot]map[paxos.Ballot]paxos.Digest{}}
 	p.cfg.PageBytes, p.cfg.Snapshots, p.cfg.TruncateSlots = 300, 2, 1
 	p.a, _ = p.disk.start(p.cfg)
 	return p
 }
 
-// take persists the records in out and checks its messages.
-func (p *play) take(t *rapid.T, out paxos.Effects) {
+// applyEffects persists the records in out and checks its messages.
+func (p *crashHarness) applyEffects(t *rapid.T, out paxos.Effects) {
 	p.disk.write(out.Persist)
 	for _, e := range out.Send {
-		if err := p.disk.covers(e); err != nil {
+		if err := p.disk.checkDurable(e); err != nil {
 			t.Fatal(err)
 		}
 		switch m := e.Message.(type) {
 		case paxos.Promise:
-			p.speaks(t, m.Ballot)
+			p.checkBallot(t, m.Ballot)
 			if m.Floor < p.floor {
 				t.Fatalf("the floor went from %d back to %d", p.floor, m.Floor)
 			}
 			p.floor = m.Floor
 		case paxos.Accepted:
-			p.speaks(t, m.Ballot)
+			p.checkBallot(t, m.Ballot)
 		case paxos.Learn:
 			for _, v := range m.Votes {
-				if p.said[v.Slot] == nil {
-					p.said[v.Slot] = map[paxos.Ballot]paxos.Digest{}
+				if p.votes[v.Slot] == nil {
+					p.votes[v.Slot] = map[paxos.Ballot]paxos.Digest{}
 				}
-				if d, ok := p.said[v.Slot][v.Ballot]; ok && d != v.Digest {
+				if d, ok := p.votes[v.Slot][v.Ballot]; ok && d != v.Digest {
 					t.Fatalf("two values are voted for in slot %d under %v", v.Slot, v.Ballot)
 				}
-				p.said[v.Slot][v.Ballot] = v.Digest
+				p.votes[v.Slot][v.Ballot] = v.Digest
 			}
 		}
 	}
-	if p.a.Status().Promise.Less(p.high) {
-		t.Fatalf("the promise fell from %v to %v", p.high, p.a.Status().Promise)
+	if p.a.Status().Promise.Less(p.highestPromise) {
+		t.Fatalf("the promise fell from %v to %v", p.highestPromise, p.a.Status().Promise)
 	}
 }
 
-// speaks checks that a promised or accepted ballot is not below an earlier promise.
-func (p *play) speaks(t *rapid.T, b paxos.Ballot) {
-	if b.Less(p.high) {
-		t.Fatalf("%v was answered well after %v", b, p.high)
+// checkBallot checks that a promised or accepted ballot is not below an earlier promise.
+func (p *crashHarness) checkBallot(t *rapid.T, b paxos.Ballot) {
+	if b.Less(p.highestPromise) {
+		t.Fatalf("ballot %v was granted after the higher ballot %v", b, p.highestPromise)
 	}
-	p.high = b
+	p.highestPromise = b
 }
 
-func (p *play) restart(t *rapid.T) {
+func (p *crashHarness) restart(t *rapid.T) {
 	a, err := p.disk.start(p.cfg)
 	if err != nil {
 		t.Fatalf("what was written cannot be read back: %v", err)
@@ -82,9 +83,9 @@ func (p *play) restart(t *rapid.T) {
 }
 
 // truncate delivers the learners' snapshot reports.
-func (p *play) truncate(t *rapid.T) {
+func (p *crashHarness) truncate(t *rapid.T) {
 	for _, id := range []paxos.NodeID{"l1", "l2"} {
-		p.take(t, kept(p.a, id, 9, paxos.Slot(rapid.IntRange(0, 8).Draw(t, "previous"))))
+		p.applyEffects(t, reportSnapshots(p.a, id, 9, paxos.Slot(rapid.IntRange(0, 8).Draw(t, "previous"))))
 	}
 }
 
@@ -108,7 +109,8 @@ func drawMessage(t *rapid.T) paxos.Message {
 	default:
 		m := paxos.Accept{Ballot: drawBallot(t), Chosen: slot()}
 		for range rapid.IntRange(0, 3).Draw(t, "proposals") {
-			m.Proposals = append(m.Proposals, at(slot(), rapid.SampledFrom([]string{"", "x", "y", strings.Repeat("z", 200)}).Draw(t, "body")))
+			m.Proposals = append(m.Proposals,
+				proposal(slot(), rapid.SampledFrom([]string{"", "x", "y", strings.Repeat("z", 200)}).Draw(t, "body")))
 		}
 		return m
 	}
@@ -116,11 +118,11 @@ func drawMessage(t *rapid.T) paxos.Message {
 
 func TestRepliesAreDurableAndPromisesNeverDecrease(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		p := newPlay()
+		p := newCrashHarness()
 		t.Repeat(map[string]func(*rapid.T){
-			"step": func(t *rapid.T) { p.take(t, step(p.a, "p1", drawMessage(t))) },
+			"step": func(t *rapid.T) { p.applyEffects(t, step(p.a, "p1", drawMessage(t))) },
 			"flush": func(t *rapid.T) {
-				p.take(t, p.a.Flush())
+				p.applyEffects(t, p.a.Flush())
 			},
 			"restart": func(t *rapid.T) {
 				p.restart(t)
@@ -135,9 +137,9 @@ func TestRepliesAreDurableAndPromisesNeverDecrease(t *testing.T) {
 // A restart loses only hints: the chosen watermark and the last leader.
 func TestAcceptorAnswersTheSameAfterARestart(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		p := newPlay()
+		p := newCrashHarness()
 		for range rapid.IntRange(0, 12).Draw(t, "messages") {
-			p.take(t, step(p.a, "p1", drawMessage(t)))
+			p.applyEffects(t, step(p.a, "p1", drawMessage(t)))
 			if rapid.IntRange(0, 9).Draw(t, "truncate") == 0 {
 				p.truncate(t)
 			}
@@ -151,19 +153,19 @@ func TestAcceptorAnswersTheSameAfterARestart(t *testing.T) {
 			paxos.Highest{}, paxos.CatchUp{First: 1}, drawMessage(t), paxos.Prepare{Ballot: drawBallot(t), First: 1},
 			paxos.Prepare{Ballot: paxos.Ballot{Number: 1 << 31, Proposer: "p9", Start: 9}, First: 1}, drawMessage(t),
 		} {
-			was, is := step(old, "p9", m), step(p.a, "p9", m)
-			if diff := cmp.Diff(was.Persist, is.Persist); diff != "" {
-				t.Fatalf("%T is written otherwise after a restart: %s", m, diff)
+			before, after := step(old, "p9", m), step(p.a, "p9", m)
+			if diff := cmp.Diff(before.Persist, after.Persist); diff != "" {
+				t.Fatalf("%T writes different records after a restart: %s", m, diff)
 			}
-			if diff := cmp.Diff(withoutHints(was.Send), withoutHints(is.Send)); diff != "" {
-				t.Fatalf("%T is answered otherwise after a restart: %s", m, diff)
+			if diff := cmp.Diff(withoutHints(before.Send), withoutHints(after.Send)); diff != "" {
+				t.Fatalf("%T gets a different reply after a restart: %s", m, diff)
 			}
 		}
 	})
 }
 
-// withoutBeginning clears the fields that are meant to differ between two starts.
-func withoutBeginning(m paxos.Message) paxos.Message {
+// withoutLifeBegan clears the fields that are meant to differ between two starts.
+func withoutLifeBegan(m paxos.Message) paxos.Message {
 	v := reflect.New(reflect.TypeOf(m)).Elem()
 	v.Set(reflect.ValueOf(m))
 	if life := v.FieldByName("Life"); life.IsValid() {
@@ -174,7 +176,7 @@ func withoutBeginning(m paxos.Message) paxos.Message {
 
 func withoutHints(sent []paxos.Envelope) (rest []paxos.Envelope) {
 	for _, e := range sent {
-		e.Message = withoutBeginning(e.Message)
+		e.Message = withoutLifeBegan(e.Message)
 		switch m := e.Message.(type) {
 		case paxos.Promise:
 			m.Chosen = 0

@@ -61,8 +61,8 @@ func (a *Acceptor) newIdentity(standing paxos.Standing, cluster paxos.ClusterID)
 		Config: a.cfg.Seeds}
 }
 
-// become changes the disk's identity. The change is durable before any message of this turn is sent.
-func (a *Acceptor) become(id paxos.Identity) {
+// setIdentity changes the disk's identity. The change is durable before any message of this turn is sent.
+func (a *Acceptor) setIdentity(id paxos.Identity) {
 	a.identity = id
 	a.formation.conflict = ""
 	a.updateKnown()

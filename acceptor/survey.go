@@ -9,12 +9,13 @@ import (
 // maxSurveys limits how many nodes' surveys are remembered.
 const maxSurveys = 8
 
-// longestLag is how long a leader's message may take to arrive, in multiples of the link's patience. By then the
-// leader has stepped down.
+// longestLag is how long a leader's message may take to arrive, in multiples of paxos.Link.Patience (the normal time
+// for an answer). By then the leader has stepped down.
 const longestLag = 5
 
-// leaderWatch knows when a leader was last heard. Proposers survey the acceptors for that, and campaign if a quorum has
-// heard none for a while (docs/design/protocol.md, Elections). It holds only hints, which a restart may lose.
+// leaderWatch tracks when a leader was last heard from. Proposers ask the acceptors for that time with a survey, and
+// campaign if a quorum has heard no leader for a while (docs/design/protocol.md, Elections). It holds only hints, which
+// a restart may lose.
 type leaderWatch struct {
 	ballot      paxos.Ballot // of the last leader or candidate heard from
 	silentTicks uint32       // since then
@@ -32,7 +33,8 @@ func (w *leaderWatch) hear(ballot paxos.Ballot) { w.ballot, w.silentTicks, w.isG
 
 func (w *leaderWatch) tick() { w.silentTicks = min(w.silentTicks+1, 1<<31) }
 
-// silence returns the ticks since the leader was heard. A message that is still arriving counts.
+// silence returns the ticks since the leader was last heard from. If the link shows that a message from the leader is
+// still in transit, silence returns the ticks since that sign instead.
 func (w *leaderWatch) silence(links paxos.Links) uint32 {
 	if w.isGone {
 		return paxos.NobodyListens
@@ -55,8 +57,8 @@ func (w *leaderWatch) remember(from paxos.NodeID, m paxos.Survey) {
 	w.surveys = append(w.surveys, lastSurvey{from, m})
 }
 
-// noteGone takes the hint that a node's port is closed, and returns the surveys whose answers that outdates. The next
-// message from a leader clears the hint.
+// noteGone records the hint that a node's port is closed. If that node is the leader, noteGone returns the recent
+// surveys, whose answers are now out of date. The next message from a leader clears the hint.
 func (w *leaderWatch) noteGone(id paxos.NodeID) []lastSurvey {
 	if w.isGone || w.ballot.IsZero() || w.ballot.Proposer != id {
 		return nil
@@ -68,7 +70,7 @@ func (w *leaderWatch) noteGone(id paxos.NodeID) []lastSurvey {
 func (a *Acceptor) handleSurvey(from paxos.NodeID, m paxos.Survey) {
 	a.answerSurvey(from, m)
 	a.leader.remember(from, m)
-	if a.search.hearLearner(from, a.tick) && a.identity.Standing == paxos.Blank {
+	if a.search.recordLearner(from, a.tick) && a.identity.Standing == paxos.Blank {
 		a.advanceInit()
 	}
 }

@@ -8,10 +8,11 @@ import (
 )
 
 const (
-	// fullReports is how long a report of a full state counts, in multiples of TellTicks. A learner that dies while its
-	// state is full must not block writes for ever.
+	// fullReports is how long a learner's report that its state is full stays valid, in multiples of TellTicks. A
+	// learner that dies while its state is full must not block writes for ever.
 	fullReports = 3
-	// slotBytes is what a slot counts towards paxos.Kept.Spare besides its value. It bounds the memory of small slots.
+	// slotBytes is the overhead that each slot adds to the log's size, when that size is compared with
+	// paxos.Kept.Spare. Without it, many small slots could use unbounded memory.
 	slotBytes = 4 << 10
 )
 
@@ -19,7 +20,7 @@ const (
 // (docs/design/protocol.md, Snapshots and truncation).
 type truncation struct {
 	copies    int        // Config.Snapshots
-	leastStep paxos.Slot // Config.TruncateSlots
+	minStep   paxos.Slot // Config.TruncateSlots
 	fullTicks int        // see fullReports
 
 	space        paxos.DiskSpace
@@ -32,7 +33,7 @@ type truncation struct {
 func newTruncation(cfg Config) truncation {
 	return truncation{
 		copies:       cfg.Snapshots,
-		leastStep:    paxos.Slot(max(1, cfg.TruncateSlots)),
+		minStep:      paxos.Slot(max(1, cfg.TruncateSlots)),
 		fullTicks:    fullReports * max(1, cfg.TellTicks),
 		snapshots:    map[paxos.NodeID]paxos.Kept{},
 		learnerDisks: map[paxos.NodeID]paxos.StoreID{},
@@ -40,9 +41,10 @@ func newTruncation(cfg Config) truncation {
 	}
 }
 
-// hear records a learner's report, unless it is a late one about a disk that the learner has replaced. It reports
-// whether it did. If one learner has room again and another has not, the other's next report blocks writes anew.
-func (t *truncation) hear(from paxos.NodeID, m paxos.Kept, now int) bool {
+// recordReport stores a learner's report and returns true. It returns false for a late report about a disk that the
+// learner has replaced. If one learner has room again and another is still full, the full learner's next report blocks
+// writes again.
+func (t *truncation) recordReport(from paxos.NodeID, m paxos.Kept, now int) bool {
 	if t.replaced[m.Store] {
 		return false
 	}
@@ -58,7 +60,7 @@ func (t *truncation) hear(from paxos.NodeID, m paxos.Kept, now int) bool {
 	return true
 }
 
-// forgetReports is for a new configuration, whose learners will report again.
+// forgetReports drops all reports when the configuration changes. The new configuration's learners will report again.
 func (t *truncation) forgetReports() { clear(t.snapshots) }
 
 // isFull reports whether this disk or a learner's state is nearly full.
@@ -69,7 +71,7 @@ func (t *truncation) isFull(now int) bool { return t.space.Full || now < t.fullU
 func (t *truncation) newFloor(c *paxos.Configuration, log *voteLog) (paxos.Slot, bool) {
 	slot, ok := t.lastCovered(c)
 	floor := t.limitForSlowest(min(slot, log.highest), c, log) + 1
-	return floor, ok && floor >= log.floor+t.leastStep
+	return floor, ok && floor >= log.floor+t.minStep
 }
 
 // waitsFor reports whether the disk is nearly full, and truncation is waiting for this learner. Snapshots from any
@@ -79,7 +81,7 @@ func (t *truncation) waitsFor(learner paxos.NodeID, c *paxos.Configuration) bool
 		return false
 	}
 	slot, ok := t.lastCovered(c)
-	return ok && previousOf(t.snapshots[learner]) <= slot
+	return ok && previousSnapshot(t.snapshots[learner]) <= slot
 }
 
 // lastCovered returns the highest slot that enough learners have in their second-newest snapshot, or false if too few
@@ -95,27 +97,29 @@ func (t *truncation) lastCovered(c *paxos.Configuration) (paxos.Slot, bool) {
 	}
 	var previous []paxos.Slot
 	for _, k := range t.snapshots {
-		previous = append(previous, previousOf(k))
+		previous = append(previous, previousSnapshot(k))
 	}
 	slices.SortFunc(previous, func(x, y paxos.Slot) int { return cmp.Compare(y, x) })
 	return previous[need-1], true
 }
 
-func previousOf(k paxos.Kept) paxos.Slot { return min(k.Previous, k.Last) }
+// previousSnapshot returns the slot of a learner's second-newest snapshot.
+func previousSnapshot(k paxos.Kept) paxos.Slot { return min(k.Previous, k.Last) }
 
-// limitForSlowest lowers the last slot to truncate, so that the slowest learner needs no transfer after a
-// short outage. After a long one it needs the newest slots, to continue from the state that it fetches.
-func (t *truncation) limitForSlowest(most paxos.Slot, c *paxos.Configuration, log *voteLog) paxos.Slot {
-	last, spare := most, paxos.Number(0)
+// limitForSlowest returns the last slot to truncate, which is at most limit. It keeps up to paxos.Kept.Spare bytes of
+// log for the slowest learner, unless disk space is short. After a short outage, that learner then needs no snapshot
+// transfer. After a long outage, it needs the newest slots to continue from the snapshot that it fetches.
+func (t *truncation) limitForSlowest(limit paxos.Slot, c *paxos.Configuration, log *voteLog) paxos.Slot {
+	last, spare := limit, paxos.Number(0)
 	for _, id := range c.Learners {
-		last, spare = min(last, previousOf(t.snapshots[id])), max(spare, t.snapshots[id].Spare)
+		last, spare = min(last, previousSnapshot(t.snapshots[id])), max(spare, t.snapshots[id].Spare)
 	}
 	if spare == 0 || t.space.Short || t.space.Truncate || t.space.Full {
-		return most
+		return limit
 	}
 	size := log.bytes + slotBytes*len(log.slots)
 	for _, slot := range log.slots {
-		if slot > most || paxos.Number(size) <= spare {
+		if slot > limit || paxos.Number(size) <= spare {
 			break
 		}
 		last, size = max(last, slot), size-log.votes[slot].size-slotBytes
@@ -130,7 +134,7 @@ func (a *Acceptor) handleKept(from paxos.NodeID, at paxos.Slot, m paxos.Kept) {
 	if !a.canVote() || m.Store == 0 || at != a.known.At() || !slices.Contains(c.Learners, from) {
 		return
 	}
-	if !a.truncation.hear(from, m, a.tick) {
+	if !a.truncation.recordReport(from, m, a.tick) {
 		return
 	}
 	if floor, due := a.truncation.newFloor(c, &a.log); due {

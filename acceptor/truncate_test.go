@@ -7,12 +7,12 @@ import (
 	"paxos/paxos"
 )
 
-// upTo returns a member that accepted slots 1 to n.
-func upTo(t *testing.T, cfg acceptor.Config, n paxos.Slot) *acceptor.Acceptor {
+// newMemberWithVotes returns a member that accepted slots 1 to n.
+func newMemberWithVotes(t *testing.T, cfg acceptor.Config, n paxos.Slot) *acceptor.Acceptor {
 	t.Helper()
 	a := acceptor.New(cfg, identity(cfg.Node))
 	for slot := paxos.Slot(1); slot <= n; slot++ {
-		step(a, "p1", accept(ballot(1, "p1"), at(slot, "x")))
+		step(a, "p1", accept(ballot(1, "p1"), proposal(slot, "x")))
 	}
 	return a
 }
@@ -28,24 +28,24 @@ func TestOnlySlotsInEnoughSnapshotsAreTruncated(t *testing.T) {
 		floor     paxos.Slot
 	}{
 		"one of two learners":          {2, []report{{"l1", 9, 7}}, 1},
-		"both: the lower one's":        {2, []report{{"l1", 9, 7}, {"l2", 6, 4}}, 5},
-		"the last does not count":      {2, []report{{"l1", 9, 0}, {"l2", 9, 0}}, 1},
-		"one is enough if it is to be": {1, []report{{"l1", 9, 7}}, 8},
-		"the better one of them":       {1, []report{{"l1", 5, 3}, {"l2", 9, 6}}, 7},
+		"both: the lower counts":       {2, []report{{"l1", 9, 7}, {"l2", 6, 4}}, 5},
+		"newest snapshot ignored":      {2, []report{{"l1", 9, 0}, {"l2", 9, 0}}, 1},
+		"one snapshot required":        {1, []report{{"l1", 9, 7}}, 8},
+		"one: the higher counts":       {1, []report{{"l1", 5, 3}, {"l2", 9, 6}}, 7},
 		"more than there are learners": {5, []report{{"l1", 9, 7}, {"l2", 9, 6}}, 7},
 		"no truncation":                {0, []report{{"l1", 9, 7}, {"l2", 9, 7}}, 1},
 		"a stranger":                   {2, []report{{"l1", 9, 7}, {"l9", 9, 7}}, 1},
 		"an acceptor":                  {2, []report{{"l1", 9, 7}, {"a2", 9, 7}}, 1},
 		"twice the same learner":       {2, []report{{"l1", 9, 7}, {"l1", 9, 8}}, 1},
-		"a new disk takes it back":     {2, []report{{"l1", 9, 7}, {"l1", 0, 0}, {"l2", 9, 7}}, 1},
+		"a report is withdrawn":        {2, []report{{"l1", 9, 7}, {"l1", 0, 0}, {"l2", 9, 7}}, 1},
 		"beyond what was accepted":     {2, []report{{"l1", 99, 90}, {"l2", 99, 90}}, 11},
 		"previous above last":          {2, []report{{"l1", 3, 9}, {"l2", 9, 7}}, 4},
 	} {
 		cfg := configOf("a1")
 		cfg.Snapshots, cfg.TruncateSlots = c.snapshots, 1
-		a := upTo(t, cfg, 10)
+		a := newMemberWithVotes(t, cfg, 10)
 		for _, r := range c.reports {
-			for _, rec := range kept(a, r.id, r.last, r.previous).Persist {
+			for _, rec := range reportSnapshots(a, r.id, r.last, r.previous).Persist {
 				if floor, ok := rec.(paxos.FloorRecord); !ok || floor.Floor != a.Status().Floor || floor.Promise != ballot(1, "p1") || floor.Time == 0 {
 					t.Errorf("%s: %+v is written", name, rec)
 				}
@@ -60,7 +60,7 @@ func TestOnlySlotsInEnoughSnapshotsAreTruncated(t *testing.T) {
 func TestALateReportOfALostDiskDoesNotCount(t *testing.T) {
 	cfg := configOf("a1")
 	cfg.Snapshots, cfg.TruncateSlots = 2, 1
-	a := upTo(t, cfg, 10)
+	a := newMemberWithVotes(t, cfg, 10)
 	report := func(id paxos.NodeID, store paxos.StoreID, last, previous paxos.Slot) {
 		step(a, id, paxos.Kept{Store: store, Last: last, Previous: previous})
 	}
@@ -69,7 +69,7 @@ func TestALateReportOfALostDiskDoesNotCount(t *testing.T) {
 	report("l1", 31, 9, 7) // late
 	report("l2", 41, 9, 7)
 	if s := a.Status(); s.Floor != 1 {
-		t.Errorf("the floor is %d, and what is below is on one disk only", s.Floor)
+		t.Errorf("the floor is %d, but only one disk has the slots below it", s.Floor)
 	}
 	report("l1", 32, 9, 6)
 	if s := a.Status(); s.Floor != 7 {
@@ -80,11 +80,11 @@ func TestALateReportOfALostDiskDoesNotCount(t *testing.T) {
 func TestTruncationWaitsForTruncateSlots(t *testing.T) {
 	cfg := configOf("a1")
 	cfg.Snapshots, cfg.TruncateSlots = 1, 5
-	a := upTo(t, cfg, 20)
-	if kept(a, "l1", 20, 4); a.Status().Floor != 1 {
+	a := newMemberWithVotes(t, cfg, 20)
+	if reportSnapshots(a, "l1", 20, 4); a.Status().Floor != 1 {
 		t.Errorf("floor %d for four slots", a.Status().Floor)
 	}
-	if kept(a, "l1", 20, 5); a.Status().Floor != 6 {
+	if reportSnapshots(a, "l1", 20, 5); a.Status().Floor != 6 {
 		t.Errorf("floor %d, want 6", a.Status().Floor)
 	}
 }
@@ -93,7 +93,7 @@ func TestNonVoterTruncatesNothing(t *testing.T) {
 	cfg := configOf("a1")
 	cfg.Snapshots, cfg.Mute = 1, "damaged"
 	a := acceptor.New(cfg, identity("a1"))
-	if out := kept(a, "l1", 9, 7); len(out.Persist) > 0 || a.Status().Floor != 1 {
+	if out := reportSnapshots(a, "l1", 9, 7); len(out.Persist) > 0 || a.Status().Floor != 1 {
 		t.Errorf("%+v", out)
 	}
 }
@@ -102,7 +102,7 @@ func TestFullDiskIsReportedToTheLeader(t *testing.T) {
 	a := newMember("a1")
 	for _, full := range []bool{true, false} {
 		step(a, "a1", paxos.DiskSpace{Full: full})
-		got := answer(t, step(a, "p1", paxos.Heartbeat{Ballot: ballot(1, "p1")})).(paxos.Heard)
+		got := onlyMessage(t, step(a, "p1", paxos.Heartbeat{Ballot: ballot(1, "p1")})).(paxos.Heard)
 		if got.Full != full {
 			t.Errorf("%+v", got)
 		}
@@ -125,7 +125,7 @@ func TestTruncationWaitsForTheSlowestLearnerWithinBounds(t *testing.T) {
 	} {
 		cfg := configOf("a1")
 		cfg.Snapshots, cfg.TruncateSlots = 1, 1
-		a := upTo(t, cfg, 10)
+		a := newMemberWithVotes(t, cfg, 10)
 		if step(a, "", c.space); c.slowest > 0 {
 			step(a, "l2", paxos.Kept{Store: 22, Last: c.slowest + 1, Previous: c.slowest, Spare: c.spare})
 		}

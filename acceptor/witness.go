@@ -10,8 +10,9 @@ import (
 // maxReservations bounds the memory of a Witness.
 const maxReservations = 1 << 16
 
-// Witness answers questions about an acceptor. It also remembers for a person what a proposer remembers for itself:
-// which value each ballot has proposed for each slot. It never reserves a slot for two values under one ballot.
+// Witness helps to check an Accept that a person sends by hand (see hand.go). It reports one acceptor's promise and
+// votes. It also remembers what a real proposer would remember for itself: which value each ballot has proposed for
+// each slot. Such an entry is a reservation. A Witness never reserves a slot for two values under one ballot.
 //
 // Reservations are not on disk. That is safe because a witness reserves only under ballots up to the acceptor's
 // promise, which is on disk, and after a restart only under ballots above the promise that it found there.
@@ -47,7 +48,7 @@ func (w *Witness) Testify(q Question) Testimony {
 	return t
 }
 
-// reserve reserves all slots of q or none, and reports which.
+// reserve reserves all slots of q or none, and reports whether it reserved them.
 func (w *Witness) reserve(q Question) bool {
 	if len(w.reserved) >= maxReservations {
 		*w = *NewWitness(w.acceptor)
@@ -66,7 +67,8 @@ func (w *Witness) reserve(q Question) bool {
 	return true
 }
 
-// freeSlot returns Testimony.Free.
+// freeSlot returns Testimony.Free: the first slot above all slots that real proposers have used. Ballots with a start
+// below trial.HandIDs belong to people, and do not count.
 func freeSlot(log *voteLog) paxos.Slot {
 	free := max(log.chosen, log.floor, 1)
 	for _, slot := range slices.Backward(log.slots) {
