@@ -32,7 +32,8 @@ type Testimony struct {
 	Floor   paxos.Slot    `json:"floor"`
 	Highest paxos.Slot    `json:"highest"`
 	Time    paxos.LogTime `json:"time"`
-	// Free is the first slot above all that nodes have proposed here. Votes by hand do not move it.
+	// Free is the first slot above all slots that real proposers have used at this acceptor. Proposals sent by hand do
+	// not move it.
 	Free paxos.Slot `json:"free"`
 	// Votes has the last vote in each slot of the question, in order. It is zero for a slot without a vote.
 	Votes []Cast `json:"votes"`

@@ -1,8 +1,9 @@
 // Package trial judges messages that a person sends by hand (docs/design/protocol.md, Messages by hand).
 //
 // An acceptor trusts a proposer to keep the rules of Paxos. It cannot trust a person, so this package checks the
-// proposer's rules for that person. One acceptor cannot do that alone, because it may have missed a slot. The judge
-// needs the testimony of a quorum. Package acceptor testifies, and exports the names of this package.
+// proposer's rules for that person. One acceptor cannot do that alone, because it may have missed a slot. The check
+// needs a report (Testimony) of the promise and the votes from each acceptor of a quorum. Package acceptor produces
+// these reports, and exports the names of this package.
 package trial
 
 import (
@@ -13,10 +14,11 @@ import (
 )
 
 const (
-	// HandIDs bounds the starts and sessions that are left to people. Nodes draw theirs from 64 random bits.
+	// HandIDs is the limit below which ballot starts and session ids are reserved for people. Nodes draw theirs from 64
+	// random bits.
 	HandIDs = 1 << 32
-	// handAhead is how far a slot may exceed the end of the log. Reads wait until a leader has filled the gap.
-	handAhead = 1 << 10
+	// maxSlotGap is how far a slot may exceed the end of the log. Reads wait until a leader has filled the gap.
+	maxSlotGap = 1 << 10
 )
 
 // Trial judges one Accept from a person. The caller asks the voters Question, and calls Judge with the testimony that
@@ -46,8 +48,8 @@ func New(m paxos.Accept, voters *paxos.Configuration) *Trial {
 //   - The ballot proposes nothing else in the slot. Most disks must reserve the slot for this value, so at most one of
 //     two concurrent values passes. Reservations are in memory, so after a restart an acceptor reserves only under
 //     ballots above the promise that it had.
-func (t *Trial) Judge(heard []Testimony) error {
-	heard = t.ofVoters(heard)
+func (t *Trial) Judge(reports []Testimony) error {
+	reports = t.filterVoters(reports)
 	digests := map[paxos.Slot]paxos.Digest{}
 	for i, p := range t.Question.Slots {
 		if other, twice := digests[p.Slot]; twice && other != p.Digest {
@@ -57,17 +59,17 @@ func (t *Trial) Judge(heard []Testimony) error {
 		if t.accept.Proposals[i].Value.Checksums {
 			return Violationf(RuleChecksums, "the value for slot %d has checksums", p.Slot)
 		}
-		if t.repeats(i, heard) {
+		if t.isDuplicate(i, reports) {
 			continue
 		}
-		if err := t.judgeBallot(heard); err != nil {
+		if err := t.judgeBallot(reports); err != nil {
 			return err
 		}
-		if err := t.judgeProposal(i, heard); err != nil {
+		if err := t.judgeProposal(i, reports); err != nil {
 			return err
 		}
 	}
-	if end := logEnd(heard); t.accept.Chosen > end {
+	if end := logEnd(reports); t.accept.Chosen > end {
 		return Violationf(RuleWatermark, "slot %d is not chosen, but the chosen watermark is %d", end, t.accept.Chosen)
 	}
 	return nil
@@ -75,67 +77,67 @@ func (t *Trial) Judge(heard []Testimony) error {
 
 // JudgeReserved returns a *Violation unless a quorum has reserved the slots for the Accept's values. Any two such
 // quorums share an acceptor, so no other value passes under this ballot, at any acceptor or time.
-func (t *Trial) JudgeReserved(heard []Testimony) error {
-	heard = t.ofVoters(heard)
-	if count(heard, func(w Testimony) bool { return w.Reserved }) >= t.overHalf() {
+func (t *Trial) JudgeReserved(reports []Testimony) error {
+	reports = t.filterVoters(reports)
+	if count(reports, func(w Testimony) bool { return w.Reserved }) >= t.majority() {
 		return nil
 	}
 	for i, p := range t.Question.Slots {
-		if !t.repeats(i, heard) {
+		if !t.isDuplicate(i, reports) {
 			return Violationf(RuleOneValue, "ballot %v may have proposed another value for slot %d: fewer than %d "+
 				"acceptors can rule that out; one that has restarted since its promise cannot",
-				t.accept.Ballot, p.Slot, t.overHalf())
+				t.accept.Ballot, p.Slot, t.majority())
 		}
 	}
 	return nil
 }
 
-// overHalf is the size of a quorum for reservations. Two phase 1 quorums may be too small to intersect.
-func (t *Trial) overHalf() int { return len(t.voters.Disks)/2 + 1 }
+// majority is the size of a quorum for reservations. Two phase 1 quorums may be too small to intersect.
+func (t *Trial) majority() int { return len(t.voters.Disks)/2 + 1 }
 
-// ofVoters drops the testimony of disks that have no vote under the ballot, and counts each disk once.
-func (t *Trial) ofVoters(heard []Testimony) (voters []Testimony) {
+// filterVoters drops the testimony of disks that have no vote under the ballot, and counts each disk once.
+func (t *Trial) filterVoters(reports []Testimony) (voters []Testimony) {
 	for _, disk := range t.voters.Disks {
-		i := slices.IndexFunc(heard, func(w Testimony) bool {
+		i := slices.IndexFunc(reports, func(w Testimony) bool {
 			return w.Disk == disk && len(w.Votes) == len(t.Question.Slots)
 		})
 		if i >= 0 {
-			voters = append(voters, heard[i])
+			voters = append(voters, reports[i])
 		}
 	}
 	return voters
 }
 
-// repeats reports whether an acceptor has accepted proposal i already. The network may duplicate any message.
-func (t *Trial) repeats(i int, heard []Testimony) bool {
+// isDuplicate reports whether an acceptor has accepted proposal i already. The network may duplicate any message.
+func (t *Trial) isDuplicate(i int, reports []Testimony) bool {
 	same := Cast{t.accept.Ballot, t.Question.Slots[i].Digest}
-	return slices.ContainsFunc(heard, func(w Testimony) bool { return w.Votes[i] == same })
+	return slices.ContainsFunc(reports, func(w Testimony) bool { return w.Votes[i] == same })
 }
 
 // judgeBallot checks that the ballot is the person's own, and has finished phase 1. An acceptor that has since
 // promised a higher ballot counts too, because it also refuses all lower ones.
-func (t *Trial) judgeBallot(heard []Testimony) error {
-	b, needed := t.accept.Ballot, max(int(t.voters.Read), t.overHalf())
+func (t *Trial) judgeBallot(reports []Testimony) error {
+	b, needed := t.accept.Ballot, max(int(t.voters.Read), t.majority())
 	if b.Start >= HandIDs {
 		return Violationf(RuleOwnBallot, "ballot %v with start %v may belong to a node", b, b.Start)
 	}
-	exactly := count(heard, func(w Testimony) bool { return w.Promise == b })
-	if exactly == 0 || count(heard, func(w Testimony) bool { return !w.Promise.Less(b) }) < needed {
+	promised := count(reports, func(w Testimony) bool { return w.Promise == b })
+	if promised == 0 || count(reports, func(w Testimony) bool { return !w.Promise.Less(b) }) < needed {
 		return Violationf(RulePrepare, "ballot %v needs the promises of %d acceptors, and has %d; %d of %d answer",
-			b, needed, exactly, len(heard), len(t.voters.Disks))
+			b, needed, promised, len(reports), len(t.voters.Disks))
 	}
 	return nil
 }
 
 // judgeProposal checks proposal i. P2c allows its value if there is a quorum of promises in which either no acceptor
 // has voted, or the vote with the highest ballot is for that value. Any quorum will do, as it would for a proposer.
-func (t *Trial) judgeProposal(i int, heard []Testimony) error {
+func (t *Trial) judgeProposal(i int, reports []Testimony) error {
 	b, slot, digest := t.accept.Ballot, t.Question.Slots[i].Slot, t.Question.Slots[i].Digest
 	if !t.voters.BegunBy(slot) {
 		return Violationf(RuleSlot, "slot %d precedes configuration %d", slot, t.voters.Number)
 	}
 	var adopted paxos.Ballot // the highest ballot below b under which the value was accepted
-	for _, w := range heard {
+	for _, w := range reports {
 		switch vote := w.Votes[i]; {
 		case slot < w.Floor:
 			return Violationf(RuleSlot, "slot %d is chosen, and %s has truncated it", slot, w.Disk.Acceptor)
@@ -147,7 +149,7 @@ func (t *Trial) judgeProposal(i int, heard []Testimony) error {
 		}
 	}
 	agreeing, objector := 0, Testimony{}
-	for _, w := range heard {
+	for _, w := range reports {
 		switch {
 		case w.Promise.Less(b):
 		case !adopted.Less(w.Votes[i].Ballot):
@@ -164,18 +166,18 @@ func (t *Trial) judgeProposal(i int, heard []Testimony) error {
 		return Violationf(RuleValue, "%s has accepted another value for slot %d under ballot %v",
 			objector.Disk.Acceptor, slot, objector.Votes[i].Ballot)
 	case adopted.IsZero():
-		return t.judgeNewValue(t.accept.Proposals[i], heard)
+		return t.judgeNewValue(t.accept.Proposals[i], reports)
 	}
 	return nil
 }
 
 // judgeNewValue checks a proposal whose value is the person's own choice.
-func (t *Trial) judgeNewValue(p paxos.Proposal, heard []Testimony) error {
-	if end := logEnd(heard); p.Slot > end+handAhead {
-		return Violationf(RuleSlot, "slot %d is more than %d above the first unused slot, %d", p.Slot, handAhead, end)
+func (t *Trial) judgeNewValue(p paxos.Proposal, reports []Testimony) error {
+	if end := logEnd(reports); p.Slot > end+maxSlotGap {
+		return Violationf(RuleSlot, "slot %d is more than %d above the first unused slot, %d", p.Slot, maxSlotGap, end)
 	}
 	now := t.voters.Time
-	for _, w := range heard {
+	for _, w := range reports {
 		now = max(now, w.Time)
 	}
 	if p.Value.Time > now {
@@ -212,17 +214,17 @@ func CheckVotes(votes []paxos.Vote, w Testimony) error {
 	return nil
 }
 
-// logEnd returns the first slot above all that the witnesses have used.
-func logEnd(heard []Testimony) paxos.Slot {
+// logEnd returns the first slot above all slots that the reporting acceptors have used.
+func logEnd(reports []Testimony) paxos.Slot {
 	end := paxos.Slot(1)
-	for _, w := range heard {
+	for _, w := range reports {
 		end = max(end, w.Highest+1, w.Floor)
 	}
 	return end
 }
 
-func count(heard []Testimony, match func(Testimony) bool) (n int) {
-	for _, w := range heard {
+func count(reports []Testimony, match func(Testimony) bool) (n int) {
+	for _, w := range reports {
 		if match(w) {
 			n++
 		}
