@@ -31,7 +31,7 @@ func (c *Client) ReadLog(ctx context.Context, address string, from paxos.Slot) (
 	defer func() { _ = response.Body.Close() }()
 	body, err := io.ReadAll(io.LimitReader(response.Body, answerLimit))
 	if err == nil && response.StatusCode != http.StatusOK {
-		_, err := req.refused(problemOf(response, body))
+		_, err := req.refusalError(problemOf(response, body))
 		return LogPage{}, err
 	}
 	var page LogPage
@@ -40,7 +40,7 @@ func (c *Client) ReadLog(ctx context.Context, address string, from paxos.Slot) (
 		page.Learner = address
 	}
 	if err != nil {
-		_, err = req.unreadable(n.addresses[0], err)
+		_, err = req.unreadableAnswerError(n.addresses[0], err)
 	}
 	return page, err
 }

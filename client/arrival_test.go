@@ -14,14 +14,15 @@ import (
 // Over HTTP/2 the deadline may pass after a request has arrived, but before the transport reports
 // that it was written.
 func TestDeadlineWhileSendingMakesTheOutcomeUnknown(t *testing.T) {
-	way := late.New(t)
-	c, err := client.New([]string{way.URL}, client.WithHTTPClient(&http.Client{Transport: way.Transport}))
+	// The server never answers, and its transport reports the write late.
+	server := late.New(t)
+	c, err := client.New([]string{server.URL}, client.WithHTTPClient(&http.Client{Transport: server.Transport}))
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	defer cancel()
-	go func() { <-way.Arrived; cancel() }()
+	go func() { <-server.Arrived; cancel() }()
 	if _, err := c.Send(ctx, "v"); !errors.Is(err, client.ErrUnknown) {
 		t.Error(err)
 	}

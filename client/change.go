@@ -22,7 +22,8 @@ import (
 // command is a write that can be sent over a stream as well as by HTTP.
 type command interface {
 	idempotencyKey() string
-	// outcomePath returns the path of its outcome, or "" if the path must be built from its name.
+	// outcomePath returns the URL path at which the command's outcome can be looked up. It returns "" if the path must
+	// be built from the command's session and sequence number.
 	outcomePath() string
 	appendBody(b []byte) []byte
 	// setResult decodes the result. A *Problem means that the command changed nothing.
@@ -32,6 +33,7 @@ type command interface {
 	fillHTTP(req *request)
 }
 
+// ensureHTTP fills in the HTTP fields of a request that so far has only its stream form.
 func (req *request) ensureHTTP() {
 	if req.method == "" {
 		req.command.fillHTTP(req)
@@ -48,10 +50,11 @@ const (
 	kindTxn
 )
 
-// change is a write to the store. Over a stream it is the same transaction that a client service
-// builds from the HTTP request; a test in internal/frontend/rest compares the two.
+// change is a write to the store. Over a stream it is the same transaction that a client service builds from the HTTP
+// request; a test in internal/frontend/rest compares the two. The fields after txn hold the parts of that transaction,
+// so that a pooled change needs no allocation for them.
 type change struct {
-	writing
+	writeOptions
 	kind            changeKind
 	key, old, value string
 	by              int64
@@ -81,25 +84,25 @@ func newChange(kind changeKind) *change {
 
 // change sends ch until its outcome is known or ctx ends. The caller must not use ch afterwards.
 func (c *Client) change(ctx context.Context, ch *change, opts []WriteOption) (Written, error) {
-	ch.writing.apply(opts)
+	ch.writeOptions.apply(opts)
 	req := &ch.req
-	*req = request{write: true, idempotent: ch.writing.key != "", timed: true}
+	*req = request{write: true, idempotent: ch.writeOptions.key != "", timed: true}
 	if ch.streamable() && ch.build() {
 		req.command = ch
 		c.countCommand()
 	} else if err := ch.toHTTP(req); err != nil {
 		return Written{}, err
 	}
-	err := c.writeWithKey(ctx, ch.writing.key, req, &ch.answer)
+	err := c.writeWithKey(ctx, ch.writeOptions.key, req, &ch.answer)
 	answer := ch.answer
 	*ch = change{}
 	changePool.Put(ch)
 	return answer, err
 }
 
-// streamable reports whether the options can go over a stream. Invalid options go by HTTP, so that
-// the service reports the error. So does a TTL, which an older service must refuse by name.
-func (w *writing) streamable() bool {
+// streamable reports whether the options can go over a stream. Invalid options go by HTTP, so that the service reports
+// the error. A TTL also goes by HTTP, so that an older service can name the parameter that it refuses.
+func (w *writeOptions) streamable() bool {
 	for _, f := range w.fences {
 		if f.Lock == "" || f.Token == 0 || !utf8.ValidString(f.Lock) {
 			return false
@@ -117,12 +120,12 @@ func isHeaderSafe(text string) bool {
 	return utf8.ValidString(text) && strings.Trim(text, " ") == text
 }
 
-// localReader converts the Client's own transactions. It leaves size limits to the service.
-var localReader = kvjson.TxnReader{KeyBytes: math.MaxInt, ValueBytes: math.MaxInt, IsLocal: true}
+// txnConverter converts the Client's own transactions. It leaves size limits to the service.
+var txnConverter = kvjson.TxnReader{KeyBytes: math.MaxInt, ValueBytes: math.MaxInt, IsLocal: true}
 
 // build builds ch.txn and reports whether it is equivalent to the HTTP request.
 func (ch *change) build() bool {
-	plain := !ch.leased && !ch.keep && !ch.prev // only a put may have all of these options
+	noPutOptions := !ch.leased && !ch.keep && !ch.prev // only a put may have all of these options
 	ch.txn = kv.Txn{Fences: ch.fences, If: ch.compares[:0], Then: ch.then[:0]}
 	key := kv.Span{Key: ch.key}
 	switch ch.kind {
@@ -134,54 +137,54 @@ func (ch *change) build() bool {
 		ch.sum = kv.Increment{Key: ch.key, By: ch.by}
 		ch.txn.Then = append(ch.txn.Then, kv.Op{Increment: &ch.sum})
 	case kindDelete:
-		plain = !ch.leased && !ch.keep
-		span, err := localReader.Span(ch.span)
+		noPutOptions = !ch.leased && !ch.keep
+		span, err := txnConverter.Span(ch.span)
 		if err != nil || span.End != "" && (ch.match != matchAny || ch.absent) {
 			return false
 		}
 		key, ch.del = kv.Span{Key: span.Key}, kv.Delete{Span: span, Prev: ch.prev}
 		ch.txn.Then = append(ch.txn.Then, kv.Op{Delete: &ch.del})
 	case kindTxn:
-		t, err := localReader.Txn(&ch.input)
+		t, err := txnConverter.Txn(&ch.input)
 		t.Fences = append(t.Fences, ch.fences...)
 		ch.txn = t
-		return err == nil && plain && ch.match == matchAny && !ch.absent
+		return err == nil && noPutOptions && ch.match == matchAny && !ch.absent
 	}
 	if ch.kind == kindPut || ch.kind == kindSwap {
 		ch.read = kv.Range{Span: key, KeysOnly: true}
 		ch.txn.Then = append(ch.txn.Then, kv.Op{Put: &ch.put}, kv.Op{Range: &ch.read})
 	}
 	ch.addConditions(key)
-	return plain || ch.kind == kindPut
+	return noPutOptions || ch.kind == kindPut
 }
 
 func (ch *change) addConditions(key kv.Span) {
-	on := ch.txn.If
+	compares := ch.txn.If
 	switch ch.match {
 	case matchExists:
-		on = append(on, kv.Compare{Span: key, Target: kv.TargetMod, Relation: kv.NotEqual})
+		compares = append(compares, kv.Compare{Span: key, Target: kv.TargetMod, Relation: kv.NotEqual})
 	case matchRevision:
-		on = append(on, kv.Compare{Span: key, Target: kv.TargetMod, Relation: kv.Equal, Number: ch.mod})
+		compares = append(compares, kv.Compare{Span: key, Target: kv.TargetMod, Relation: kv.Equal, Number: ch.mod})
 	}
 	if ch.absent {
-		on = append(on, kv.Compare{Span: key, Target: kv.TargetMod, Relation: kv.Equal})
+		compares = append(compares, kv.Compare{Span: key, Target: kv.TargetMod, Relation: kv.Equal})
 	}
 	if ch.kind == kindSwap {
-		on = append(on, kv.Compare{Span: key, Target: kv.TargetValue, Relation: kv.Equal, Value: ch.old})
+		compares = append(compares, kv.Compare{Span: key, Target: kv.TargetValue, Relation: kv.Equal, Value: ch.old})
 	}
-	ch.txn.If = on
-	if len(on) > 0 {
+	ch.txn.If = compares
+	if len(compares) > 0 {
 		ch.find = kv.Range{Span: key}
 		ch.orElse[0] = kv.Op{Range: &ch.find}
 		ch.txn.Else = ch.orElse[:]
 	}
 }
 
-func (ch *change) idempotencyKey() string { return ch.writing.key }
+func (ch *change) idempotencyKey() string { return ch.writeOptions.key }
 
 func (ch *change) appendBody(b []byte) []byte { return kv.AppendTxn(b, ch.txn) }
 
-func (ch *change) outcomePath() string { return ch.writing.outcomePath() }
+func (ch *change) outcomePath() string { return ch.writeOptions.outcomePath() }
 
 func (ch *change) setResult(result []byte, c Command) error {
 	if ch.kind == kindPut || ch.kind == kindSwap {
@@ -234,7 +237,7 @@ func conditionFailed(c Command, read []kv.Response) *Problem {
 }
 
 func (ch *change) mapProblem(p *Problem) *Problem {
-	// Only the Else branch can return so much, so a condition failed.
+	// Only the read in the Else branch can make the result that large, so a condition failed.
 	if p.Kind() == "result-too-large" && ch.kind != kindTxn && len(ch.txn.If) > 0 && !ch.prev &&
 		p.Session != nil && p.Sequence != nil {
 		return conditionFailed(Command{Session: *p.Session, Sequence: *p.Sequence, IdempotencyKey: p.Key, Outcome: p.Outcome}, nil)

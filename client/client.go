@@ -45,7 +45,7 @@ type Client struct {
 	authorization string
 	last          atomic.Uint32 // index of the address that answered last
 	answered      atomic.Bool   // some address has answered
-	seen          tokenCache
+	latestToken   tokenCache
 	streams       []*calls.Address // one per address; nil if streams are disabled
 	commands      atomic.Int64     // how many were started, counted up to streamFrom
 

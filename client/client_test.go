@@ -19,19 +19,19 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// service starts a fake client service and returns its address.
-func service(t *testing.T, handler http.HandlerFunc) string {
+// startService starts a fake client service that refuses streams, and returns its address.
+func startService(t *testing.T, handler http.HandlerFunc) string {
 	t.Helper()
-	return serve(t, func(w http.ResponseWriter, r *http.Request) {
+	return startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Upgrade") != "" {
-			refusal(w, 400, "bad-request") // like a release without streams
+			writeProblem(w, 400, "bad-request") // like a release without streams
 			return
 		}
 		handler(w, r)
 	})
 }
 
-func serve(t *testing.T, handler http.HandlerFunc) string {
+func startServer(t *testing.T, handler http.HandlerFunc) string {
 	t.Helper()
 	s := httptest.NewServer(handler)
 	t.Cleanup(s.Close)
@@ -49,7 +49,8 @@ func connect(t *testing.T, addresses ...string) *client.Client {
 	return c
 }
 
-func refusal(w http.ResponseWriter, status int, kind string) {
+// writeProblem answers with a problem of the given status and kind.
+func writeProblem(w http.ResponseWriter, status int, kind string) {
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(client.Problem{Type: "urn:paxos:" + kind, Status: status, Detail: "because " + kind, Hint: "a hint"})
@@ -64,14 +65,15 @@ func hangUp(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-const sent = `{"slot":"7","position":2,"session":"0123456789abcdef","sequence":"3","key":"k","status":"applied","outcome":"/outcome/k","client":"client1"}`
+const sentJSON = `{"slot":"7","position":2,"session":"0123456789abcdef","sequence":"3",` +
+	`"key":"k","status":"applied","outcome":"/outcome/k","client":"client1"}`
 
 func TestSendPassesItsOptionsAndReturnsThePosition(t *testing.T) {
 	var body, query string
-	c := connect(t, service(t, func(w http.ResponseWriter, r *http.Request) {
+	c := connect(t, startService(t, func(w http.ResponseWriter, r *http.Request) {
 		b, _ := io.ReadAll(r.Body)
 		body, query = strings.TrimSpace(string(b)), r.Method+" "+r.URL.RequestURI()
-		fmt.Fprint(w, sent)
+		fmt.Fprint(w, sentJSON)
 	}))
 	got, err := c.Send(t.Context(), "<ação>", client.Key("k"))
 	if err != nil || got.Slot != 7 || got.Position != 2 || got.Sequence != 3 || got.Client != "client1" {
@@ -105,7 +107,8 @@ func TestRefusalsMapToErrors(t *testing.T) {
 		{503, "not-applied", client.ErrUnavailable, client.ErrUnavailable},
 		{504, "unknown", client.ErrUnknown, client.ErrUnavailable},
 	} {
-		c := connect(t, service(t, func(w http.ResponseWriter, _ *http.Request) { refusal(w, x.status, x.kind) }))
+		c := connect(t, startService(t,
+			func(w http.ResponseWriter, _ *http.Request) { writeProblem(w, x.status, x.kind) }))
 		_, err := c.Send(t.Context(), "v")
 		var p *client.Problem
 		if !errors.Is(err, x.write) || !errors.As(err, &p) || p.Hint != "a hint" || p.Status != x.status {
@@ -118,25 +121,26 @@ func TestRefusalsMapToErrors(t *testing.T) {
 }
 
 func TestProxyRefusalDoesNotProveNotApplied(t *testing.T) {
-	c := connect(t, service(t, func(w http.ResponseWriter, _ *http.Request) {
+	c := connect(t, startService(t, func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "try later", http.StatusServiceUnavailable)
 	}))
 	if _, err := c.Send(t.Context(), "v"); !errors.Is(err, client.ErrUnknown) {
-		t.Errorf("a 503 without a problem of ours: %v", err)
+		t.Errorf("a 503 that is not from a service: %v", err)
 	}
-	garbled := connect(t, service(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<html>") }))
+	garbled := connect(t, startService(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<html>") }))
 	if _, err := garbled.Send(t.Context(), "v"); !errors.Is(err, client.ErrUnknown) {
 		t.Errorf("a garbled answer: %v", err)
 	}
 }
 
 func TestUnreachableAddressIsSkipped(t *testing.T) {
-	bothWays(t, anAddressThatCannotBeReachedIsPassedOver)
+	overHTTPAndStream(t, testUnreachableAddress)
 }
 
-func anAddressThatCannotBeReachedIsPassedOver(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
+func testUnreachableAddress(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
 	asked := 0
-	c := connect(t, ports.Closed(t), service(t, func(w http.ResponseWriter, _ *http.Request) { asked++; fmt.Fprint(w, sent) }))
+	c := connect(t, ports.Closed(t),
+		service(t, func(w http.ResponseWriter, _ *http.Request) { asked++; fmt.Fprint(w, sentJSON) }))
 	for range 2 {
 		if _, err := c.Send(t.Context(), "v"); err != nil {
 			t.Fatal(err)
@@ -147,22 +151,22 @@ func anAddressThatCannotBeReachedIsPassedOver(t *testing.T, service func(*testin
 	}
 	_, err := connect(t, ports.Closed(t), ports.Closed(t)).Send(t.Context(), "v")
 	if !errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrUnknown) {
-		t.Errorf("nobody at all: %v", err)
+		t.Errorf("all addresses closed: %v", err)
 	}
 }
 
 func TestALostAnswerIsUnknownWithoutAKeyAndRepeatedWithOne(t *testing.T) {
-	bothWays(t, aLostAnswerIsUnknownWithoutAKeyAndRepeatedWithOne)
+	overHTTPAndStream(t, testLostAnswer)
 }
 
-func aLostAnswerIsUnknownWithoutAKeyAndRepeatedWithOne(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
+func testLostAnswer(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
 	var asked atomic.Int32
 	good := service(t, func(w http.ResponseWriter, r *http.Request) {
 		asked.Add(1)
 		if b, _ := io.ReadAll(r.Body); !strings.Contains(string(b), `"key":"k"`) {
 			t.Errorf("without the key: %s", b)
 		}
-		fmt.Fprint(w, sent)
+		fmt.Fprint(w, sentJSON)
 	})
 	c := connect(t, service(t, hangUp), good)
 	if _, err := c.Send(t.Context(), "v"); !errors.Is(err, client.ErrUnknown) || asked.Load() != 0 {
@@ -174,17 +178,17 @@ func aLostAnswerIsUnknownWithoutAKeyAndRepeatedWithOne(t *testing.T, service fun
 }
 
 func TestRefusalAfterAnUnknownAttemptStaysUnknown(t *testing.T) {
-	bothWays(t, aRefusalDoesNotTakeBackThatAnEarlierCopyMayApply)
+	overHTTPAndStream(t, testRefusalAfterUnknown)
 }
 
-func aRefusalDoesNotTakeBackThatAnEarlierCopyMayApply(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
-	refusing := service(t, func(w http.ResponseWriter, _ *http.Request) { refusal(w, 503, "not-applied") })
-	burnt := service(t, func(w http.ResponseWriter, _ *http.Request) { refusal(w, 409, "burnt") })
+func testRefusalAfterUnknown(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
+	refusing := service(t, func(w http.ResponseWriter, _ *http.Request) { writeProblem(w, 503, "not-applied") })
+	burnt := service(t, func(w http.ResponseWriter, _ *http.Request) { writeProblem(w, 409, "burnt") })
 	if _, err := connect(t, service(t, hangUp), refusing).Send(t.Context(), "v", client.Key("k")); !errors.Is(err, client.ErrUnknown) {
 		t.Errorf("lost, then refused: %v", err)
 	}
 	if _, err := connect(t, service(t, hangUp), ports.Closed(t)).Send(t.Context(), "v", client.Key("k")); !errors.Is(err, client.ErrUnknown) {
-		t.Errorf("lost, then nobody: %v", err)
+		t.Errorf("lost, then unreachable: %v", err)
 	}
 	if _, err := connect(t, service(t, hangUp), burnt).Send(t.Context(), "v", client.Key("k")); !errors.Is(err, client.ErrConflict) {
 		t.Errorf("lost, then burnt: %v", err)
@@ -192,14 +196,14 @@ func aRefusalDoesNotTakeBackThatAnEarlierCopyMayApply(t *testing.T, service func
 }
 
 func TestServiceErrorIsRetriedElsewhereButClusterErrorIsNot(t *testing.T) {
-	bothWays(t, aServicesOwnTroubleIsTriedElsewhereTheClustersIsNot)
+	overHTTPAndStream(t, testServiceErrorFailover)
 }
 
-func aServicesOwnTroubleIsTriedElsewhereTheClustersIsNot(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
+func testServiceErrorFailover(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
 	for kind, elsewhere := range map[string]bool{"stopping": true, "stuck": true, "not-applied": false} {
 		asked := 0
-		c := connect(t, service(t, func(w http.ResponseWriter, _ *http.Request) { refusal(w, 503, kind) }),
-			service(t, func(w http.ResponseWriter, _ *http.Request) { asked++; fmt.Fprint(w, sent) }))
+		c := connect(t, service(t, func(w http.ResponseWriter, _ *http.Request) { writeProblem(w, 503, kind) }),
+			service(t, func(w http.ResponseWriter, _ *http.Request) { asked++; fmt.Fprint(w, sentJSON) }))
 		_, err := c.Send(t.Context(), "v")
 		if (err == nil) != elsewhere || (asked == 1) != elsewhere {
 			t.Errorf("%s: %v, and the next was asked %d times", kind, err, asked)
@@ -207,16 +211,16 @@ func aServicesOwnTroubleIsTriedElsewhereTheClustersIsNot(t *testing.T, service f
 	}
 }
 
-func TestDeadlineIsSentAndRespected(t *testing.T) { bothWays(t, theDeadlineIsToldAndKept) }
+func TestDeadlineIsSentAndRespected(t *testing.T) { overHTTPAndStream(t, testDeadline) }
 
-func theDeadlineIsToldAndKept(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
-	var told string
+func testDeadline(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
+	var timeout string
 	quick := connect(t, service(t, func(w http.ResponseWriter, r *http.Request) {
-		told = r.URL.Query().Get("timeout")
-		fmt.Fprint(w, sent)
+		timeout = r.URL.Query().Get("timeout")
+		fmt.Fprint(w, sentJSON)
 	}))
-	if _, err := quick.Send(t.Context(), "v"); err != nil || told != "" {
-		t.Errorf("without a deadline %q was told, %v", told, err)
+	if _, err := quick.Send(t.Context(), "v"); err != nil || timeout != "" {
+		t.Errorf("without a deadline, timeout %q was sent: %v", timeout, err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
@@ -224,8 +228,9 @@ func theDeadlineIsToldAndKept(t *testing.T, service func(*testing.T, http.Handle
 		t.Error(err)
 	}
 	end, _ := ctx.Deadline()
-	if d, err := time.ParseDuration(told); err != nil || d < time.Until(end)-time.Second || d > 4900*time.Millisecond {
-		t.Errorf("of 5 s, %q was told", told)
+	if d, err := time.ParseDuration(timeout); err != nil || d < time.Until(end)-time.Second ||
+		d > 4900*time.Millisecond {
+		t.Errorf("with a deadline of 5 s, timeout %q was sent", timeout)
 	}
 	hanging := service(t, func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
@@ -238,7 +243,7 @@ func theDeadlineIsToldAndKept(t *testing.T, service func(*testing.T, http.Handle
 	}
 	shared, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)
 	defer cancel()
-	good := service(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, sent) })
+	good := service(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, sentJSON) })
 	if _, err := connect(t, hanging, good).Send(shared, "v", client.Key("k")); err != nil {
 		t.Errorf("a service that hangs must leave time for the next: %v", err)
 	}
@@ -251,17 +256,17 @@ func TestInvalidTextOrAddressIsRefusedLocally(t *testing.T) {
 	}
 	for _, bad := range []string{"", "localhost", "localhost:", "ftp://x:1", "http://", "http://x:1/?a=b"} {
 		if _, err := client.New([]string{bad}); err == nil {
-			t.Errorf("address %q is taken", bad)
+			t.Errorf("invalid address %q was accepted", bad)
 		}
 	}
 	if _, err := client.New(nil); err == nil {
-		t.Error("no address is enough")
+		t.Error("New accepted an empty list of addresses")
 	}
 }
 
 func TestOutcomeIsLookedUpByKeyAndByName(t *testing.T) {
 	var asked []string
-	c := connect(t, service(t, func(w http.ResponseWriter, r *http.Request) {
+	c := connect(t, startService(t, func(w http.ResponseWriter, r *http.Request) {
 		asked = append(asked, r.Method+" "+r.URL.EscapedPath())
 		fmt.Fprint(w, `{"status":"burnt","slot":"9","position":0}`)
 	}))

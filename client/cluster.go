@@ -7,13 +7,13 @@ import (
 	"paxos/paxos"
 )
 
-// WithCluster makes every request name a cluster. A node of another cluster refuses it with [ErrConflict]. A restore or
-// a recovery changes a cluster's id. The zero id names none.
+// WithCluster sends a cluster's id with every request. A node of another cluster refuses the request with
+// [ErrConflict]. A restore or a recovery changes a cluster's id. The zero id turns the check off.
 func WithCluster(id paxos.ClusterID) Option { return func(c *Client) { c.cluster = id } }
 
-// BindNodes makes the calls that take a node's address, such as [Client.Snapshot], name a cluster. A node of another
-// cluster then refuses them with [ErrConflict]. Pass [Members.Lineage] before you use the members' addresses: a
-// stranger may have taken over that of a dead member. The zero Lineage removes the binding.
+// BindNodes sends a cluster's id with the calls that take a node's address, such as [Client.Snapshot]. A node of
+// another cluster then refuses them with [ErrConflict]. Pass [Members.Lineage] before you use the members' addresses: a
+// node of another cluster may have taken over the address of a dead member. The zero Lineage removes the binding.
 func (c *Client) BindNodes(cluster paxos.Lineage) { c.nodesCluster.Store(&cluster) }
 
 // nodesHTTP returns the HTTP client for the calls that take a node's address.
@@ -24,7 +24,7 @@ func (c *Client) nodesHTTP() *http.Client {
 	return c.http
 }
 
-// bind returns a client like base whose requests name the cluster, unless that is zero.
+// bind returns a copy of base whose requests carry the cluster's id. If cluster is zero, it returns base.
 func bind(base *http.Client, cluster paxos.Lineage) *http.Client {
 	if cluster.IsZero() {
 		return base

@@ -68,7 +68,7 @@ func (l Consistency) String() string {
 	return l.name
 }
 
-func (l Consistency) read(r *reading) { r.consistency = l }
+func (l Consistency) read(r *readSettings) { r.consistency = l }
 
 func (l Consistency) addTo(c *Client, query url.Values, header http.Header) {
 	if l.name == "" || l == Linearizable {
@@ -90,22 +90,22 @@ func (l Consistency) addTo(c *Client, query url.Values, header http.Header) {
 }
 
 // ReadOption configures a read. See [Consistency], [AtRevision], [Limit], [PageSize] and [KeysOnly].
-type ReadOption interface{ read(*reading) }
+type ReadOption interface{ read(*readSettings) }
 
-type reading struct {
+type readSettings struct {
 	consistency Consistency
 	query       url.Values
 	limit, page int // keys in all, and per page; 0 means unset
 }
 
-type readOption func(*reading)
+type readOption func(*readSettings)
 
-func (o readOption) read(r *reading) { o(r) }
+func (o readOption) read(r *readSettings) { o(r) }
 
 // AtRevision reads the store as it was at a revision; 0 means the latest. The read returns
 // [ErrCompacted] if the revision is no longer kept.
 func AtRevision[N ~uint64](revision N) ReadOption {
-	return readOption(func(r *reading) {
+	return readOption(func(r *readSettings) {
 		if revision != 0 {
 			r.query.Set("revision", number(revision))
 		}
@@ -114,18 +114,18 @@ func AtRevision[N ~uint64](revision N) ReadOption {
 
 // Limit sets the most keys that [Client.Range] returns; 0 means all. For [Client.Page] it limits
 // the page, and must not exceed 10,000.
-func Limit(keys int) ReadOption { return readOption(func(r *reading) { r.limit = keys }) }
+func Limit(keys int) ReadOption { return readOption(func(r *readSettings) { r.limit = keys }) }
 
 // PageSize sets how many keys [Client.Range] fetches per request, from 1 to 10,000. The default is 1,000.
-func PageSize(keys int) ReadOption { return readOption(func(r *reading) { r.page = keys }) }
+func PageSize(keys int) ReadOption { return readOption(func(r *readSettings) { r.page = keys }) }
 
 // KeysOnly omits the values from the answer.
 func KeysOnly() ReadOption {
-	return readOption(func(r *reading) { r.query.Set("keys_only", "") })
+	return readOption(func(r *readSettings) { r.query.Set("keys_only", "") })
 }
 
-func readOptions(opts []ReadOption) reading {
-	r := reading{query: url.Values{}}
+func readOptions(opts []ReadOption) readSettings {
+	r := readSettings{query: url.Values{}}
 	for _, o := range opts {
 		o.read(&r)
 	}

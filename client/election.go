@@ -20,7 +20,7 @@ type Election struct {
 func (c *Client) Election(name string) Election { return Election{c, name} }
 
 // Leadership is a won election. It is renewed, and can be lost, like a [Lock].
-type Leadership struct{ holding }
+type Leadership struct{ queueEntry }
 
 // Campaign waits until the caller is the leader or ctx ends, like [Client.Lock]. Observers see value.
 func (e Election) Campaign(ctx context.Context, value string, opts ...LockOption) (*Leadership, error) {

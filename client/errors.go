@@ -99,8 +99,8 @@ func (req *request) classify(p *Problem) error {
 	return ErrUnknown
 }
 
-// isLocal reports whether the problem is specific to one service, so that another may succeed.
-func isLocal(p *Problem) bool {
+// isServiceSpecific reports whether the problem is specific to one service, so that another may succeed.
+func isServiceSpecific(p *Problem) bool {
 	switch p.Kind() {
 	case "stopping", "stuck", "no-learner":
 		return p.Status == http.StatusServiceUnavailable

@@ -13,7 +13,7 @@ import (
 // exampleClient returns a Client of a fake service in this process. A real program passes the addresses
 // of its cluster's client services to client.New.
 func exampleClient() (c *client.Client, ctx context.Context, done func()) {
-	service := httptest.NewServer(newFake())
+	service := httptest.NewServer(newFakeService())
 	c, err := client.New([]string{service.URL})
 	if err != nil {
 		panic(err)

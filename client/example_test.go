@@ -14,7 +14,7 @@ import (
 // This example appends a value to the log and reads it back. The idempotency key makes it safe to
 // send the value again if the answer is lost.
 func Example() {
-	c, err := client.New([]string{demo()})
+	c, err := client.New([]string{startDemoService()})
 	if err != nil {
 		fmt.Println(err)
 		return
@@ -46,9 +46,9 @@ func Example() {
 	// 1 two apples
 }
 
-// demo starts a fake service and returns its address. A real program uses the address of a client
+// startDemoService starts a fake service and returns its address. A real program uses the address of a client
 // service, such as 127.0.0.1:6001.
-func demo() string {
+func startDemoService() string {
 	return httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/send" {
 			fmt.Fprint(w, `{"slot":"1","position":0,"session":"0123456789abcdef","sequence":"1","key":"order-4711","status":"applied"}`)

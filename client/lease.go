@@ -86,8 +86,8 @@ func (c *Client) renewLoop(ctx context.Context, first Leased, since time.Time,
 			return nil
 		}
 		start := time.Now()
-		one, done := context.WithDeadline(ctx, end)
-		l, err := c.KeepAlive(one, lease)
+		attemptCtx, done := context.WithDeadline(ctx, end)
+		l, err := c.KeepAlive(attemptCtx, lease)
 		done()
 		switch {
 		case err == nil:

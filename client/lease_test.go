@@ -7,7 +7,7 @@ import (
 	"paxos/client"
 )
 
-// Each renewal also leaves time for two more attempts.
+// A renewal comes after a sixth to a third of the TTL. That leaves time for two more attempts.
 func TestLeasesGrantedTogetherRenewAtDifferentTimes(t *testing.T) {
 	const ttl = 30 * time.Second
 	first, last := ttl, time.Duration(0)
@@ -16,6 +16,6 @@ func TestLeasesGrantedTogetherRenewAtDifferentTimes(t *testing.T) {
 		first, last = min(first, after), max(last, after)
 	}
 	if first < ttl/6 || last > ttl/3 || last-first < ttl/8 {
-		t.Errorf("a thousand are renewed after %v to %v", first, last)
+		t.Errorf("1000 renewal delays range from %v to %v", first, last)
 	}
 }

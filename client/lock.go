@@ -16,9 +16,9 @@ import (
 )
 
 // LockOption configures [Client.Lock], [Client.TryLock] and [Election.Campaign].
-type LockOption func(*queueing)
+type LockOption func(*lockOptions)
 
-type queueing struct {
+type lockOptions struct {
 	ttl   time.Duration
 	lease LeaseID
 	value string
@@ -30,20 +30,20 @@ const defaultTTL = 30 * time.Second
 
 // TTL sets the TTL of the lease granted for a lock, which is how long the lock outlives a crashed
 // holder. The default is 30 s, and the minimum 1 s.
-func TTL(ttl time.Duration) LockOption { return func(q *queueing) { q.ttl = ttl } }
+func TTL(ttl time.Duration) LockOption { return func(q *lockOptions) { q.ttl = ttl } }
 
 // OnLease uses an existing lease for the lock. The Client renews the lease while the lock is held,
 // but does not revoke it on Unlock.
-func OnLease(lease LeaseID) LockOption { return func(q *queueing) { q.lease = lease } }
+func OnLease(lease LeaseID) LockOption { return func(q *lockOptions) { q.lease = lease } }
 
 // Owner sets a text that identifies the holder to others, as [Place.Value].
-func Owner(text string) LockOption { return func(q *queueing) { q.value = text } }
+func Owner(text string) LockOption { return func(q *lockOptions) { q.value = text } }
 
 // OnRenewal calls f after the grant and after each renewal of the lock's lease, also during the wait
 // for the lock. Unless it is revoked, the lease lasts for at least ttl from since, as far as the
 // leader's clock is right. Calls do not overlap, and f must not block.
 func OnRenewal(f func(since time.Time, ttl time.Duration)) LockOption {
-	return func(q *queueing) { q.renewed = f }
+	return func(q *lockOptions) { q.renewed = f }
 }
 
 // Lock is a held lock. Its lease is renewed in the background until Unlock. If the lock may have
@@ -51,7 +51,7 @@ func OnRenewal(f func(since time.Time, ttl time.Duration)) LockOption {
 //
 // A lock alone cannot guarantee mutual exclusion: a process that was paused for a minute may still
 // believe that it holds the lock. Pass [Lock.Fence] to every write that the lock protects.
-type Lock struct{ holding }
+type Lock struct{ queueEntry }
 
 // Lock waits for the named lock and acquires it. Waiters acquire it in order. ctx bounds only the
 // wait: the lock is held until [Lock.Unlock]. If ctx ends while another process holds the lock,
@@ -72,11 +72,11 @@ func (c *Client) TryLock(ctx context.Context, name string, opts ...LockOption) (
 		return nil, err
 	}
 	if q.Holder != nil {
-		who := strconv.Quote(q.Holder.Value)
+		holder := strconv.Quote(q.Holder.Value)
 		if q.Holder.Value == "" {
-			who = fmt.Sprintf("the lease %v", q.Holder.Lease)
+			holder = fmt.Sprintf("the lease %v", q.Holder.Lease)
 		}
-		return nil, &callError{ErrConflict, fmt.Errorf("the lock %q is held by %s", name, who)}
+		return nil, &callError{ErrConflict, fmt.Errorf("the lock %q is held by %s", name, holder)}
 	}
 	ctx, cancel := context.WithTimeout(ctx, tryLimit)
 	defer cancel()
@@ -130,42 +130,43 @@ func queuePath(root, name string) (string, error) {
 	return root + url.PathEscape(name), nil
 }
 
-// holding is a place in the queue of a lock or an election, with its lease.
-type holding struct {
-	c        *Client
-	root     string
-	key      string // the idempotency key of the request for the place
-	place    Place
-	seen     string          // a session token for reads that must see the place
-	ownLease bool            // the lease was granted for this place
-	ctx      context.Context // ends when the place is released or may be lost
-	cancel   context.CancelCauseFunc
+// queueEntry is this Client's place in the queue of a lock or an election, with the lease that keeps it. Lock and
+// Leadership embed it. The first place in the queue holds the lock.
+type queueEntry struct {
+	c            *Client
+	root         string
+	key          string // the idempotency key of the request for the place
+	place        Place
+	sessionToken string          // a session token for reads that must see the place
+	ownLease     bool            // the lease was granted for this place
+	ctx          context.Context // ends when the place is released or may be lost
+	cancel       context.CancelCauseFunc
 }
 
 // Token returns the fencing token, which grows with every new holder.
-func (h *holding) Token() uint64 { return uint64(h.place.Token) }
+func (h *queueEntry) Token() uint64 { return uint64(h.place.Token) }
 
 // Place returns the holder's place as it was when the lock was acquired.
-func (h *holding) Place() Place { return h.place }
+func (h *queueEntry) Place() Place { return h.place }
 
 // Context returns a context that ends when the lock is released or may be lost. [context.Cause]
 // says why. The lock counts as lost when its lease could not be renewed for 90% of the TTL, or when
 // its key was deleted. A deletion is noticed within about 10 s, or a third of the TTL if that is
 // less.
-func (h *holding) Context() context.Context { return h.ctx }
+func (h *queueEntry) Context() context.Context { return h.ctx }
 
 // Held returns a transaction condition that is true while the lock is held.
-func (h *holding) Held() Condition {
+func (h *queueEntry) Held() Condition {
 	created := h.place.Token
 	return Condition{KeySpan: One(h.place.Key), Create: &created}
 }
 
-// pollLimit bounds one long poll for a lock. await adds jitter, so that waiters do not all poll together.
+// pollLimit bounds one long poll for a lock. poll adds jitter, so that waiters do not all poll together.
 const pollLimit = 10 * time.Second
 
 // acquire joins the queue of a lock or an election and waits for the first place.
-func (c *Client) acquire(ctx context.Context, root, name string, opts []LockOption) (*holding, error) {
-	q := queueing{ttl: defaultTTL}
+func (c *Client) acquire(ctx context.Context, root, name string, opts []LockOption) (*queueEntry, error) {
+	q := lockOptions{ttl: defaultTTL}
 	for _, o := range opts {
 		o(&q)
 	}
@@ -181,7 +182,7 @@ func (c *Client) acquire(ctx context.Context, root, name string, opts []LockOpti
 	case err != nil:
 		return nil, err
 	}
-	h := &holding{c: c, root: root, key: paxos.CallKeyPrefix + rand.Text(), ownLease: q.lease == 0,
+	h := &queueEntry{c: c, root: root, key: paxos.CallKeyPrefix + rand.Text(), ownLease: q.lease == 0,
 		place: Place{Name: name, Lease: lease.ID}}
 	// The lock outlives ctx.
 	h.ctx, h.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
@@ -194,28 +195,28 @@ func (c *Client) acquire(ctx context.Context, root, name string, opts []LockOpti
 		}
 	}()
 	if err := h.wait(ctx, path, q.value); err != nil {
-		return nil, h.giveUp(ctx, err)
+		return nil, h.abandon(ctx, err)
 	}
-	go h.guard(path, min(ttlOf(lease)/3, guardEvery))
+	go h.monitor(path, min(ttlOf(lease)/3, guardEvery))
 	return h, nil
 }
 
-// errGone means that the lock's key is gone although its lease is alive.
-var errGone = errors.New("its key was deleted, or another process released it")
+// errKeyGone means that the lock's key is gone although its lease is alive.
+var errKeyGone = errors.New("its key was deleted, or another process released it")
 
-// guardEvery is the longest interval between checks by guard. Tests change it.
+// guardEvery is the longest interval between checks by monitor. Tests change it.
 var guardEvery = 10 * time.Second
 
-// guard periodically checks that h still holds the lock. It ignores failed reads, because renewLoop
+// monitor periodically checks that h still holds the lock. It ignores failed reads, because renewLoop
 // detects an outage. If the lease ended too, it reports that as the cause.
-func (h *holding) guard(path string, every time.Duration) {
+func (h *queueEntry) monitor(path string, every time.Duration) {
 	for sleep.For(h.ctx, every) {
-		one, done := context.WithTimeout(h.ctx, tryLimit)
+		attemptCtx, done := context.WithTimeout(h.ctx, tryLimit)
 		var q Queue
-		err := h.c.retry(one, h.c.readRequest(path, nil), &q)
+		err := h.c.retry(attemptCtx, h.c.readRequest(path, nil), &q)
 		done()
 		if err == nil && (q.Holder == nil || q.Holder.Token != h.place.Token) {
-			gone := error(&callError{ErrConflict, fmt.Errorf("%q is no longer held: %w", h.place.Name, errGone)})
+			gone := error(&callError{ErrConflict, fmt.Errorf("%q is no longer held: %w", h.place.Name, errKeyGone)})
 			if _, err := h.c.KeepAlive(h.ctx, h.place.Lease); errors.Is(err, ErrNotFound) {
 				gone = err
 			}
@@ -224,7 +225,7 @@ func (h *holding) guard(path string, every time.Duration) {
 	}
 }
 
-func (c *Client) leaseFor(ctx context.Context, q queueing) (Leased, error) {
+func (c *Client) leaseFor(ctx context.Context, q lockOptions) (Leased, error) {
 	if q.lease != 0 {
 		return c.KeepAlive(ctx, q.lease)
 	}
@@ -232,7 +233,7 @@ func (c *Client) leaseFor(ctx context.Context, q queueing) (Leased, error) {
 }
 
 // wait joins the queue once, then polls until the place is first.
-func (h *holding) wait(ctx context.Context, path, value string) error {
+func (h *queueEntry) wait(ctx context.Context, path, value string) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(h.ctx, func() { cancel(context.Cause(h.ctx)) })()
@@ -240,10 +241,10 @@ func (h *holding) wait(ctx context.Context, path, value string) error {
 		start, placed := time.Now(), h.place.Token != 0
 		var err error
 		if placed {
-			err = h.await(ctx, path)
+			err = h.poll(ctx, path)
 		} else {
-			one, done := context.WithTimeout(ctx, pollLimit)
-			err = h.join(one, path, value)
+			attemptCtx, done := context.WithTimeout(ctx, pollLimit)
+			err = h.join(attemptCtx, path, value)
 			done()
 		}
 		switch {
@@ -283,7 +284,7 @@ func (e *waitError) Unwrap() error { return e.err }
 
 // join takes a place in the queue. All attempts share one idempotency key, so that a delayed copy
 // cannot take the lock again after it was released.
-func (h *holding) join(ctx context.Context, path, value string) error {
+func (h *queueEntry) join(ctx context.Context, path, value string) error {
 	body, err := marshal(struct {
 		Lease LeaseID `json:"lease"`
 		Value string  `json:"value,omitempty"`
@@ -293,27 +294,27 @@ func (h *holding) join(ctx context.Context, path, value string) error {
 	}
 	req := writeRequest(http.MethodPost, path, body, []WriteOption{Key(h.key)})
 	req.query.Set("queue", "")
-	// Get the token at once, so that giveUp can release the place.
+	// Get the token at once, so that abandon can release the place.
 	req.header.Set("Prefer", "respond-async")
 	var placed Placed
 	if err := h.c.write(ctx, req, &placed); err != nil {
 		return err
 	}
-	h.place, h.seen = placed.Place, placed.SessionToken
+	h.place, h.sessionToken = placed.Place, placed.SessionToken
 	return nil
 }
 
-// await polls the place. The service answers when the place is first or gone, or at the timeout.
-func (h *holding) await(ctx context.Context, path string) error {
+// poll makes one long poll for the place. The service answers when the place is first or gone, or at the timeout.
+func (h *queueEntry) poll(ctx context.Context, path string) error {
 	req := h.c.readRequest(path, []ReadOption{h.consistency()})
 	req.query.Set("token", number(h.Token()))
 	req.header.Set("Prefer", "return=minimal")
 	req.attempt = pollLimit/2 + mathrand.N(pollLimit/2) // #nosec G404 -- jitter needs no secret
 	// Allow a whole poll for each address: a healthy service may use all of it.
-	one, done := context.WithTimeout(ctx, time.Duration(len(h.c.addresses))*req.attempt)
+	pollCtx, done := context.WithTimeout(ctx, time.Duration(len(h.c.addresses))*req.attempt)
 	defer done()
 	var q Queue
-	if err := h.c.retry(one, req, &q); err != nil {
+	if err := h.c.retry(pollCtx, req, &q); err != nil {
 		return err
 	}
 	place, ok := findPlace(q, func(p Place) bool { return p.Token == h.place.Token })
@@ -325,21 +326,21 @@ func (h *holding) await(ctx context.Context, path string) error {
 }
 
 // consistency returns a read option that sees the place if it still exists.
-func (h *holding) consistency() ReadOption {
-	if h.seen == "" {
+func (h *queueEntry) consistency() ReadOption {
+	if h.sessionToken == "" {
 		return Linearizable
 	}
-	return SessionAfter(h.seen)
+	return SessionAfter(h.sessionToken)
 }
 
-func findPlace(q Queue, is func(Place) bool) (Place, bool) {
-	if q.Holder != nil && is(*q.Holder) {
+func findPlace(q Queue, match func(Place) bool) (Place, bool) {
+	if q.Holder != nil && match(*q.Holder) {
 		place := *q.Holder
 		place.Held, place.Ahead = true, 0
 		return place, true
 	}
 	for i, place := range q.Queue {
-		if is(place) {
+		if match(place) {
 			place.Held, place.Ahead = false, max(place.Ahead, i+1) // the answer may omit other waiters
 			return place, true
 		}

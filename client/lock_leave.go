@@ -16,15 +16,16 @@ func notAcquired(ctx context.Context, name string) error {
 	return &callError{ErrUnavailable, fmt.Errorf("gave up on %q: no service confirmed the lock in time: %w", name, err)}
 }
 
-func (h *holding) giveUp(ctx context.Context, why error) error {
+// abandon leaves the queue after the wait for a lock has failed with why. It returns the error for the caller.
+func (h *queueEntry) abandon(ctx context.Context, why error) error {
 	h.cancel(why)
-	after, cancel := context.WithTimeout(context.WithoutCancel(ctx), tryLimit)
+	cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), tryLimit)
 	defer cancel()
 	var err error
 	if h.ownLease {
-		_, err = h.c.Revoke(after, h.place.Lease)
+		_, err = h.c.Revoke(cleanupCtx, h.place.Lease)
 	} else {
-		err = h.vacate(after)
+		err = h.releasePlace(cleanupCtx)
 	}
 	switch left := err == nil || errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict); {
 	case left && errors.Is(why, ErrUnknown):
@@ -37,15 +38,15 @@ func (h *holding) giveUp(ctx context.Context, why error) error {
 	return &callError{ErrUnknown, fmt.Errorf("%s; leaving the queue failed too: %w", cause(why), err)}
 }
 
-// vacate releases the place without revoking its lease, even if it is unknown whether the place was taken.
-func (h *holding) vacate(ctx context.Context) error {
+// releasePlace releases the place without revoking its lease, even if it is unknown whether the place was taken.
+func (h *queueEntry) releasePlace(ctx context.Context) error {
 	if h.place.Token == 0 {
-		fate, err := h.c.burn(ctx, h.key)
-		if err != nil || fate.Status == "burnt" {
+		outcome, err := h.c.burn(ctx, h.key)
+		if err != nil || outcome.Status == "burnt" {
 			return err
 		}
 		var taken Place
-		if json.Unmarshal(fate.Result, &taken) == nil {
+		if json.Unmarshal(outcome.Result, &taken) == nil {
 			h.place.Token = taken.Token
 		}
 	}
@@ -66,7 +67,8 @@ func (h *holding) vacate(ctx context.Context) error {
 
 var errReleased = errors.New("the lock was released")
 
-func (h *holding) leave(ctx context.Context) error {
+// leave releases a held lock. It returns ErrConflict if the lock was already lost.
+func (h *queueEntry) leave(ctx context.Context) error {
 	before := context.Cause(h.ctx)
 	h.cancel(errReleased)
 	var err error
@@ -78,7 +80,7 @@ func (h *holding) leave(ctx context.Context) error {
 	if errors.Is(err, ErrNotFound) {
 		return &callError{ErrConflict, fmt.Errorf("%q was already lost: %w", h.place.Name, err)}
 	}
-	if err == nil && errors.Is(before, errGone) {
+	if err == nil && errors.Is(before, errKeyGone) {
 		return before
 	}
 	return err

@@ -17,9 +17,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// places returns the requests to join a queue that f has received.
-func (f *fake) places() (list []string) {
-	for _, a := range f.asked() {
+// joinRequests returns the requests to join a queue that f has received.
+func (f *fakeService) joinRequests() (list []string) {
+	for _, a := range f.requestLog() {
 		if strings.HasPrefix(a, "POST /lock/") {
 			list = append(list, a)
 		}
@@ -27,14 +27,14 @@ func (f *fake) places() (list []string) {
 	return list
 }
 
-func (f *fake) length() int {
+func (f *fakeService) queueLength() int {
 	f.Lock()
 	defer f.Unlock()
 	return len(f.queue)
 }
 
-// copied returns a copy of r that can be served later.
-func copied(r *http.Request) *http.Request {
+// cloneRequest returns a copy of r that can be served later.
+func cloneRequest(r *http.Request) *http.Request {
 	body, _ := io.ReadAll(r.Body)
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	again := r.Clone(context.Background())
@@ -45,37 +45,38 @@ func copied(r *http.Request) *http.Request {
 // One service still retries the first copy of the request after a second copy has acquired the lock
 // and the lock was released.
 func TestLateCopyOfARequestDoesNotRetakeTheLock(t *testing.T) {
-	f := newFake()
+	f := newFakeService()
 	var lost atomic.Pointer[http.Request]
-	f.before = func(w http.ResponseWriter, r *http.Request) bool {
-		if r.Method != http.MethodPost || !strings.HasPrefix(r.URL.Path, "/lock/") || !lost.CompareAndSwap(nil, copied(r)) {
+	f.intercept = func(w http.ResponseWriter, r *http.Request) bool {
+		if r.Method != http.MethodPost || !strings.HasPrefix(r.URL.Path, "/lock/") ||
+			!lost.CompareAndSwap(nil, cloneRequest(r)) {
 			return false
 		}
-		refusal(w, 504, "unknown")
+		writeProblem(w, 504, "unknown")
 		return true
 	}
-	c := connect(t, service(t, f.ServeHTTP))
+	c := connect(t, startService(t, f.ServeHTTP))
 	lock, err := c.Lock(t.Context(), "l", client.OnLease(7))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := lock.Unlock(t.Context()); err != nil || f.length() != 0 {
-		t.Fatalf("%v, %d in the queue", err, f.length())
+	if err := lock.Unlock(t.Context()); err != nil || f.queueLength() != 0 {
+		t.Fatalf("%v, %d in the queue", err, f.queueLength())
 	}
 	f.ServeHTTP(httptest.NewRecorder(), lost.Load())
-	if f.length() != 0 {
+	if f.queueLength() != 0 {
 		t.Error("the late request took the lock again")
 	}
-	if len(f.places()) < 2 {
-		t.Errorf("the place was asked for by %q", f.places())
+	if len(f.joinRequests()) < 2 {
+		t.Errorf("want at least two join requests, got %q", f.joinRequests())
 	}
 }
 
 // Once its place in the lock's queue exists, the Client only reads it.
 func TestLockJoinsTheQueueOnceAndWaits(t *testing.T) {
-	f := newFake()
+	f := newFakeService()
 	f.queue = []client.Place{{Name: "l", Token: 1, Lease: 99}}
-	c := connect(t, ports.Closed(t), service(t, f.ServeHTTP))
+	c := connect(t, ports.Closed(t), startService(t, f.ServeHTTP))
 	locked := make(chan error, 1)
 	go func() {
 		lock, err := c.Lock(t.Context(), "l", client.OnLease(7))
@@ -84,24 +85,24 @@ func TestLockJoinsTheQueueOnceAndWaits(t *testing.T) {
 		}
 		locked <- err
 	}()
-	waited := func() bool { return strings.Contains(strings.Join(f.asked(), "\n"), "GET /lock/l?timeout=") }
-	testutil.Until(t, "the place is asked for", waited)
+	waited := func() bool { return strings.Contains(strings.Join(f.requestLog(), "\n"), "GET /lock/l?timeout=") }
+	testutil.Until(t, "the client polls its place", waited)
 	f.Lock()
 	f.queue = f.queue[1:]
 	f.Unlock()
 	if err := <-locked; err != nil {
 		t.Fatal(err)
 	}
-	if n := len(f.places()); n != 1 || !strings.Contains(strings.Join(f.asked(), "\n"), "token=2") {
-		t.Errorf("asked %q", f.asked())
+	if n := len(f.joinRequests()); n != 1 || !strings.Contains(strings.Join(f.requestLog(), "\n"), "token=2") {
+		t.Errorf("asked %q", f.requestLog())
 	}
 }
 
 func TestLockStopsWaitingWhenItsQueuePlaceIsGone(t *testing.T) {
-	f := newFake()
+	f := newFakeService()
 	f.queue = []client.Place{{Name: "l", Token: 1, Lease: 99}}
-	c := connect(t, service(t, f.ServeHTTP))
-	f.before = func(_ http.ResponseWriter, r *http.Request) bool {
+	c := connect(t, startService(t, f.ServeHTTP))
+	f.intercept = func(_ http.ResponseWriter, r *http.Request) bool {
 		if f.Lock(); r.Method == http.MethodGet && len(f.queue) == 2 {
 			f.queue = f.queue[:1]
 		}
@@ -117,36 +118,36 @@ func TestLockStopsWaitingWhenItsQueuePlaceIsGone(t *testing.T) {
 func TestAbandonedLockCallLeavesTheQueue(t *testing.T) {
 	t.Parallel()
 	for _, applied := range []bool{true, false} {
-		f := newFake()
+		f := newFakeService()
 		f.queue = []client.Place{{Name: "l", Token: 1, Lease: 99}}
 		var lost atomic.Pointer[http.Request]
-		var inside atomic.Bool
-		f.before = func(w http.ResponseWriter, r *http.Request) bool {
-			if r.Method != http.MethodPost || !strings.HasPrefix(r.URL.Path, "/lock/") || inside.Load() {
+		var passThrough atomic.Bool
+		f.intercept = func(w http.ResponseWriter, r *http.Request) bool {
+			if r.Method != http.MethodPost || !strings.HasPrefix(r.URL.Path, "/lock/") || passThrough.Load() {
 				return false
 			}
-			lost.Store(copied(r))
+			lost.Store(cloneRequest(r))
 			if applied {
-				inside.Store(true)
+				passThrough.Store(true)
 				f.ServeHTTP(httptest.NewRecorder(), r)
-				inside.Store(false)
+				passThrough.Store(false)
 			}
-			refusal(w, 504, "unknown")
+			writeProblem(w, 504, "unknown")
 			return true
 		}
-		c := connect(t, service(t, f.ServeHTTP))
+		c := connect(t, startService(t, f.ServeHTTP))
 		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 		_, err := c.Lock(ctx, "l", client.OnLease(7))
 		cancel()
 		if !errors.Is(err, client.ErrUnknown) && !errors.Is(err, client.ErrUnavailable) {
 			t.Errorf("applied %v: %v", applied, err)
 		}
-		if n := f.length(); n != 1 {
+		if n := f.queueLength(); n != 1 {
 			t.Errorf("applied %v: %d are in the queue", applied, n)
 		}
-		inside.Store(true)
+		passThrough.Store(true)
 		f.ServeHTTP(httptest.NewRecorder(), lost.Load())
-		if n := f.length(); n != 1 {
+		if n := f.queueLength(); n != 1 {
 			t.Errorf("applied %v: after the last copy came, %d are in the queue", applied, n)
 		}
 	}
@@ -156,40 +157,40 @@ func TestAbandonedLockCallLeavesTheQueue(t *testing.T) {
 // too, that is reported as the cause.
 func TestLockIsLostWhenItsKeyIsDeleted(t *testing.T) {
 	client.GuardEvery(t, time.Millisecond)
-	t.Run("its lease lives on", func(t *testing.T) { loseKey(t, false, client.ErrConflict, "deleted") })
-	t.Run("its lease has ended", func(t *testing.T) { loseKey(t, true, client.ErrNotFound, "no-lease") })
+	t.Run("its lease lives on", func(t *testing.T) { testKeyDeletion(t, false, client.ErrConflict, "deleted") })
+	t.Run("its lease has ended", func(t *testing.T) { testKeyDeletion(t, true, client.ErrNotFound, "no-lease") })
 }
 
-func loseKey(t *testing.T, leaseToo bool, want error, words string) {
-	f := newFake()
-	c := connect(t, service(t, f.ServeHTTP))
+func testKeyDeletion(t *testing.T, leaseEnded bool, want error, wantText string) {
+	f := newFakeService()
+	c := connect(t, startService(t, f.ServeHTTP))
 	lock, err := c.Lock(t.Context(), "l", client.TTL(time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}
-	testutil.Until(t, "the key is looked at twice", func() bool { return f.looks() >= 2 })
+	testutil.Until(t, "the queue is read twice", func() bool { return f.queueReads() >= 2 })
 	if lock.Context().Err() != nil {
-		t.Fatalf("it is held, and lost: %v", context.Cause(lock.Context()))
+		t.Fatalf("the lock is still held, but its context ended: %v", context.Cause(lock.Context()))
 	}
 	f.Lock()
-	f.queue, f.gone = nil, leaseToo
+	f.queue, f.leaseEnded = nil, leaseEnded
 	f.Unlock()
 	select {
 	case <-lock.Context().Done():
 	case <-time.After(testutil.Patience):
 		t.Fatal("the lock was lost, but its context did not end")
 	}
-	if err := context.Cause(lock.Context()); !errors.Is(err, want) || !strings.Contains(err.Error(), words) {
+	if err := context.Cause(lock.Context()); !errors.Is(err, want) || !strings.Contains(err.Error(), wantText) {
 		t.Error(err)
 	}
 	if err := lock.Unlock(t.Context()); !errors.Is(err, client.ErrConflict) {
-		t.Errorf("let go after it was lost: %v", err)
+		t.Errorf("Unlock of a lost lock: %v", err)
 	}
 }
 
-// looks returns how often the queue was read.
-func (f *fake) looks() (n int) {
-	for _, a := range f.asked() {
+// queueReads returns how often the queue was read.
+func (f *fakeService) queueReads() (n int) {
+	for _, a := range f.requestLog() {
 		if strings.HasPrefix(a, "GET /lock/l") {
 			n++
 		}

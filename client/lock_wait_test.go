@@ -14,26 +14,26 @@ import (
 	"paxos/paxos"
 )
 
-func asksForPlace(r *http.Request) bool {
+func isJoinRequest(r *http.Request) bool {
 	return r.Method == http.MethodPost && (strings.HasPrefix(r.URL.Path, "/lock/") || strings.HasPrefix(r.URL.Path, "/election/"))
 }
 
 // A lock's idempotency key has the call prefix. Other keys are remembered for a day, and their number is limited.
 func TestLockKeyDoesNotCountAgainstUsersIdempotencyKeys(t *testing.T) {
-	f := newFake()
+	f := newFakeService()
 	var keyed, asked atomic.Int32
-	f.before = func(_ http.ResponseWriter, r *http.Request) bool {
+	f.intercept = func(_ http.ResponseWriter, r *http.Request) bool {
 		if key := r.Header.Get("Idempotency-Key"); key != "" {
 			if keyed.Add(1); !strings.HasPrefix(key, paxos.CallKeyPrefix) {
 				t.Errorf("%s %s has the key %q", r.Method, r.URL, key)
 			}
 		}
-		if asksForPlace(r) {
+		if isJoinRequest(r) {
 			asked.Add(1)
 		}
 		return false
 	}
-	c := connect(t, service(t, f.ServeHTTP))
+	c := connect(t, startService(t, f.ServeHTTP))
 	lock, err := c.Lock(t.Context(), "l")
 	if err != nil {
 		t.Fatal(err)
@@ -46,14 +46,14 @@ func TestLockKeyDoesNotCountAgainstUsersIdempotencyKeys(t *testing.T) {
 // A full store is reported at once.
 func TestLockFailsAtOnceOnAFullStore(t *testing.T) {
 	for _, kind := range []string{"too-many-keys", "disk-full"} {
-		f := newFake()
-		f.before = func(w http.ResponseWriter, r *http.Request) bool {
-			if asksForPlace(r) {
-				refusal(w, http.StatusInsufficientStorage, kind)
+		f := newFakeService()
+		f.intercept = func(w http.ResponseWriter, r *http.Request) bool {
+			if isJoinRequest(r) {
+				writeProblem(w, http.StatusInsufficientStorage, kind)
 			}
-			return asksForPlace(r)
+			return isJoinRequest(r)
 		}
-		c := connect(t, service(t, f.ServeHTTP))
+		c := connect(t, startService(t, f.ServeHTTP))
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		_, err := c.Lock(ctx, "l")
 		if ctx.Err() != nil || !errors.Is(err, client.ErrUnavailable) || !strings.Contains(err.Error(), "because "+kind) {
@@ -65,22 +65,22 @@ func TestLockFailsAtOnceOnAFullStore(t *testing.T) {
 
 // The answer is lost, but revoking the lease has removed the place.
 func TestAbandonedLockCallReportsThatNoLockIsHeld(t *testing.T) {
-	f := newFake()
+	f := newFakeService()
 	ctx, interrupt := context.WithCancel(t.Context())
-	f.before = func(_ http.ResponseWriter, r *http.Request) bool {
-		if asksForPlace(r) {
+	f.intercept = func(_ http.ResponseWriter, r *http.Request) bool {
+		if isJoinRequest(r) {
 			_, _ = io.Copy(io.Discard, r.Body) // otherwise the server does not notice that the connection closed
 			interrupt()
 			<-r.Context().Done()
 		}
-		return asksForPlace(r)
+		return isJoinRequest(r)
 	}
-	c := connect(t, service(t, f.ServeHTTP))
+	c := connect(t, startService(t, f.ServeHTTP))
 	_, err := c.Lock(ctx, "l")
 	if errors.Is(err, client.ErrUnknown) || !errors.Is(err, client.ErrUnavailable) || !errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}
-	if asked := f.asked(); !strings.HasPrefix(asked[len(asked)-1], "DELETE /lease/") {
+	if asked := f.requestLog(); !strings.HasPrefix(asked[len(asked)-1], "DELETE /lease/") {
 		t.Errorf("asked %q", asked)
 	}
 }
@@ -88,26 +88,26 @@ func TestAbandonedLockCallReportsThatNoLockIsHeld(t *testing.T) {
 // A service without room sends Retry-After.
 func TestWatchReconnectsAfterRetryAfter(t *testing.T) {
 	t.Parallel()
-	f := newFake()
+	f := newFakeService()
 	var refused atomic.Int64
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	f.before = func(w http.ResponseWriter, r *http.Request) bool {
+	f.intercept = func(w http.ResponseWriter, r *http.Request) bool {
 		if r.URL.Path != "/watch" {
 			return false
 		}
 		if first := refused.Load(); first != 0 {
 			if early := time.Second - time.Since(time.Unix(0, first)); early > 0 {
-				t.Errorf("it came %v too early", early)
+				t.Errorf("the watch reconnected %v too early", early)
 			}
 			cancel()
 		}
 		refused.Store(time.Now().UnixNano())
 		w.Header().Set("Retry-After", "1")
-		refusal(w, http.StatusServiceUnavailable, "overloaded")
+		writeProblem(w, http.StatusServiceUnavailable, "overloaded")
 		return true
 	}
-	c := connect(t, service(t, f.ServeHTTP))
+	c := connect(t, startService(t, f.ServeHTTP))
 	for _, err := range c.Watch(ctx, client.Prefix("")) {
 		if !errors.Is(ctx.Err(), context.Canceled) {
 			t.Error(err)

@@ -38,7 +38,7 @@ func Bearer(token string) string { return "Bearer " + token }
 // host, whose address does not begin with http://.
 var ErrPlainCredentials = errors.New("the password or token would be sent unencrypted")
 
-// authorize makes the Client send its credentials. given are its addresses as the caller has written them.
+// authorize makes the Client send its credentials. The argument given holds the addresses as the caller wrote them.
 func (c *Client) authorize(given []string) error {
 	if c.authorization == "" {
 		return nil
@@ -69,7 +69,7 @@ func isPrivate(u *url.URL) bool { return u.Scheme == "https" || network.IsLoopba
 type authTransport struct {
 	http.RoundTripper
 	authorization string
-	allowsPlain   bool // also for the nodes whose addresses come from gossip
+	allowsPlain   bool // send credentials without TLS, even to addresses from gossip
 }
 
 func (a authTransport) RoundTrip(r *http.Request) (*http.Response, error) {

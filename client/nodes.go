@@ -99,9 +99,9 @@ func (c *Client) LeaderAmong(ctx context.Context, addresses []string) (Leader, e
 	replies := make(chan reply, len(addresses))
 	for _, a := range addresses {
 		go func() {
-			one, cancel := context.WithTimeout(ctx, leaderLimit)
+			attemptCtx, cancel := context.WithTimeout(ctx, leaderLimit)
 			defer cancel()
-			l, err := c.LeaderOf(one, a)
+			l, err := c.LeaderOf(attemptCtx, a)
 			replies <- reply{l, err}
 		}()
 	}

@@ -16,12 +16,13 @@ import (
 	"paxos/test/support/ports"
 )
 
-// pages serves the values v1 to vN, two a page.
-func pages(t *testing.T, n int, failAt paxos.Slot) string {
-	return service(t, func(w http.ResponseWriter, r *http.Request) {
+// startLogService starts a service that serves the values v1 to vN, two per page. Reads from the slot failAt on fail,
+// unless failAt is 0.
+func startLogService(t *testing.T, n int, failAt paxos.Slot) string {
+	return startService(t, func(w http.ResponseWriter, r *http.Request) {
 		from, err := paxos.ParseUint(r.URL.Query().Get("from"))
 		if err != nil || failAt != 0 && paxos.Slot(from) >= failAt {
-			refusal(w, 503, "no-learner")
+			writeProblem(w, 503, "no-learner")
 			return
 		}
 		page := client.Page{Applied: paxos.Slot(n + 1), Consistency: "stale"}
@@ -33,7 +34,7 @@ func pages(t *testing.T, n int, failAt paxos.Slot) string {
 	})
 }
 
-func collect(t *testing.T, c *client.Client, from client.Cursor) (values []string, last error) {
+func readAllValues(t *testing.T, c *client.Client, from client.Cursor) (values []string, last error) {
 	for v, err := range c.ReadAll(t.Context(), from) {
 		if err != nil {
 			last = err
@@ -45,17 +46,18 @@ func collect(t *testing.T, c *client.Client, from client.Cursor) (values []strin
 }
 
 func TestReadAllGoesFromPageToPage(t *testing.T) {
-	c := connect(t, pages(t, 5, 0))
-	if got, err := collect(t, c, client.Cursor{}); err != nil || strings.Join(got, " ") != "v1 v2 v3 v4 v5" {
+	c := connect(t, startLogService(t, 5, 0))
+	if got, err := readAllValues(t, c, client.Cursor{}); err != nil || strings.Join(got, " ") != "v1 v2 v3 v4 v5" {
 		t.Errorf("%v, %v", got, err)
 	}
-	if got, err := collect(t, c, client.Cursor{Slot: 4}); err != nil || strings.Join(got, " ") != "v4 v5" {
+	if got, err := readAllValues(t, c, client.Cursor{Slot: 4}); err != nil || strings.Join(got, " ") != "v4 v5" {
 		t.Errorf("%v, %v", got, err)
 	}
-	if got, err := collect(t, c, client.Cursor{Slot: 6}); err != nil || got != nil {
+	if got, err := readAllValues(t, c, client.Cursor{Slot: 6}); err != nil || got != nil {
 		t.Errorf("%v, %v", got, err)
 	}
-	if got, err := collect(t, connect(t, pages(t, 5, 3)), client.Cursor{}); !errors.Is(err, client.ErrUnavailable) || len(got) != 2 {
+	if got, err := readAllValues(t, connect(t, startLogService(t, 5, 3)), client.Cursor{}); !errors.Is(err,
+		client.ErrUnavailable) || len(got) != 2 {
 		t.Errorf("a page that fails: %v, %v", got, err)
 	}
 	for range c.ReadAll(t.Context(), client.Cursor{}) {
@@ -64,31 +66,35 @@ func TestReadAllGoesFromPageToPage(t *testing.T) {
 }
 
 func TestSlotIsReturnedWithAllItsValues(t *testing.T) {
-	var asked string
-	c := connect(t, service(t, func(w http.ResponseWriter, r *http.Request) {
-		asked = r.URL.RequestURI()
+	var request string
+	c := connect(t, startService(t, func(w http.ResponseWriter, r *http.Request) {
+		request = r.URL.RequestURI()
 		fmt.Fprint(w, `{"values":[]}`)
 	}))
-	if _, err := c.ReadSlot(t.Context(), 4); err != nil || asked != "/read?limit=10000&slot=4" {
-		t.Errorf("%s, %v", asked, err)
+	if _, err := c.ReadSlot(t.Context(), 4); err != nil || request != "/read?limit=10000&slot=4" {
+		t.Errorf("%s, %v", request, err)
 	}
 }
 
-// proposer starts a fake proposer that answers /leader with l.
-func proposer(t *testing.T, l client.Leader) string {
-	return strings.TrimPrefix(service(t, func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(l) }), "http://")
+// startProposer starts a fake proposer that answers /leader with l.
+func startProposer(t *testing.T, l client.Leader) string {
+	return strings.TrimPrefix(startService(t,
+		func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(l) }), "http://")
 }
 
 func TestLeaderWithTheHigherBallotIsChosen(t *testing.T) {
 	t.Parallel()
-	old := proposer(t, client.Leader{Node: "proposer1", Leader: "proposer1", Leading: true, Ballot: paxos.Ballot{Number: 3, Proposer: "proposer1"}})
-	now := proposer(t, client.Leader{Node: "proposer2", Leader: "proposer2", Leading: true, Ballot: paxos.Ballot{Number: 4, Proposer: "proposer2"}})
-	other := proposer(t, client.Leader{Node: "proposer3", Answering: 1, Needed: 2})
+	old := startProposer(t, client.Leader{Node: "proposer1", Leader: "proposer1", Leading: true,
+		Ballot: paxos.Ballot{Number: 3, Proposer: "proposer1"}})
+	now := startProposer(t, client.Leader{Node: "proposer2", Leader: "proposer2", Leading: true,
+		Ballot: paxos.Ballot{Number: 4, Proposer: "proposer2"}})
+	other := startProposer(t, client.Leader{Node: "proposer3", Answering: 1, Needed: 2})
 	var members client.Members
 	for i, address := range []string{old, now, other} {
 		members.Members = append(members.Members, client.Member{ID: paxos.NodeID(fmt.Sprint("proposer", i+1)), Role: paxos.ProposerRole, REST: address, State: "alive"})
 	}
-	c := connect(t, service(t, func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(members) }))
+	c := connect(t, startService(t,
+		func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(members) }))
 	if l, err := c.Leader(t.Context()); err != nil || l.Node != "proposer2" {
 		t.Errorf("%+v, %v", l, err)
 	}
@@ -96,23 +102,27 @@ func TestLeaderWithTheHigherBallotIsChosen(t *testing.T) {
 	if !errors.Is(err, client.ErrUnavailable) || !strings.Contains(err.Error(), "proposer3 hears 1 acceptor of 2 needed") || !strings.Contains(err.Error(), "refused") {
 		t.Errorf("nobody leads: %v", err)
 	}
-	hangs := strings.TrimPrefix(service(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }), "http://")
+	hangs := strings.TrimPrefix(startService(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }),
+		"http://")
 	if l, err := c.LeaderAmong(t.Context(), []string{hangs, now}); err != nil || l.Node != "proposer2" {
-		t.Errorf("beside one that hangs: %+v, %v", l, err)
+		t.Errorf("while another proposer hangs: %+v, %v", l, err)
 	}
 	l, err := c.LeaderAmong(t.Context(), []string{hangs, other})
 	if !strings.Contains(err.Error(), "gave no answer within 1") || strings.Contains(err.Error(), "context") || l.Node != "proposer3" || l.Leading {
-		t.Errorf("nobody leads, beside one that hangs: %+v, %v", l, err)
+		t.Errorf("nobody leads, while another proposer hangs: %+v, %v", l, err)
 	}
 	if _, err := c.LeaderAmong(t.Context(), nil); !errors.Is(err, client.ErrUnavailable) {
-		t.Errorf("nobody is known: %v", err)
+		t.Errorf("no addresses: %v", err)
 	}
 }
 
 func TestRefusedInitIsAConflictWithAReason(t *testing.T) {
 	c := connect(t, ports.Closed(t))
 	answer := func(status int, body string) string {
-		return service(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status); fmt.Fprint(w, body) })
+		return startService(t, func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(status)
+			fmt.Fprint(w, body)
+		})
 	}
 	_, err := c.Initialise(t.Context(), answer(409, `{"message":"initialised","progress":"refused","why":"a lost disk"}`))
 	var p *client.Problem
@@ -129,11 +139,11 @@ func TestRefusedInitIsAConflictWithAReason(t *testing.T) {
 }
 
 func TestEventsAreFollowedUntilTheNodeGoesAway(t *testing.T) {
-	var asked string
-	address := service(t, func(w http.ResponseWriter, r *http.Request) {
-		asked = r.URL.RawQuery
-		if strings.Contains(asked, "kind=no") {
-			refusal(w, 400, "bad-request")
+	var request string
+	address := startService(t, func(w http.ResponseWriter, r *http.Request) {
+		request = r.URL.RawQuery
+		if strings.Contains(request, "kind=no") {
+			writeProblem(w, 400, "bad-request")
 			return
 		}
 		for i := range 3 {
@@ -148,8 +158,8 @@ func TestEventsAreFollowedUntilTheNodeGoesAway(t *testing.T) {
 			got = append(got, e.Number)
 		}
 	}
-	if len(got) != 3 || !errors.Is(last, client.ErrUnavailable) || asked != "follow=1&kind=chosen%2Celected&since=0" {
-		t.Errorf("%v, %v, asked %s", got, last, asked)
+	if len(got) != 3 || !errors.Is(last, client.ErrUnavailable) || request != "follow=1&kind=chosen%2Celected&since=0" {
+		t.Errorf("%v, %v, asked %s", got, last, request)
 	}
 	for _, err := range c.Follow(t.Context(), address, client.Events{Kinds: []string{"no"}}) {
 		if p := (*client.Problem)(nil); !errors.As(err, &p) {
@@ -158,7 +168,7 @@ func TestEventsAreFollowedUntilTheNodeGoesAway(t *testing.T) {
 	}
 }
 
-func TestMembersReadWhatGossipWrites(t *testing.T) {
+func TestMemberDecodesGossipsJSON(t *testing.T) {
 	own := gossip.Member{ID: "acceptor1", Role: paxos.AcceptorRole, REST: "a:1", Gossip: "a:2", State: gossip.Suspect, Started: 1 << 60, Leads: true, Others: []string{"b:1"}}
 	text, err := json.Marshal(own)
 	if err != nil {

@@ -105,7 +105,7 @@ func (c *Client) tryAll(b budget, req *request, answer any) error {
 		}
 		at := (first + i) % len(c.addresses)
 		next, err := c.tryOne(b.share(req, len(c.addresses)-i), at, req, answer)
-		if err != nil && hasLoginEnded(err) { // the service has now forgotten it, and logs in again
+		if err != nil && hasLoginEnded(err) { // the service has dropped that login, and will log in again
 			next, err = c.tryOne(b.share(req, len(c.addresses)-i), at, req, answer)
 		}
 		if err == nil {
@@ -121,8 +121,8 @@ func (c *Client) tryAll(b budget, req *request, answer any) error {
 		if errors.Is(err, ErrUnknown) {
 			unknown = err
 		}
-		if quiet := (*Silence)(nil); errors.As(err, &quiet) {
-			silent = append(silent, quiet)
+		if noAnswer := (*Silence)(nil); errors.As(err, &noAnswer) {
+			silent = append(silent, noAnswer)
 		}
 		if !next || b.expired() {
 			break
@@ -176,7 +176,7 @@ func (c *Client) tryHTTP(ctx context.Context, base string, req *request, timeout
 	defer func() { _ = response.Body.Close() }()
 	text, err := io.ReadAll(io.LimitReader(response.Body, answerLimit))
 	if err == nil && response.StatusCode >= 300 && (response.StatusCode != req.okStatus || isProblem(response)) {
-		return req.refused(problemOf(response, text))
+		return req.refusalError(problemOf(response, text))
 	}
 	if err == nil {
 		err = json.Unmarshal(text, answer)
@@ -185,15 +185,17 @@ func (c *Client) tryHTTP(ctx context.Context, base string, req *request, timeout
 		api.RestoreKeys(answer)
 		return false, nil
 	}
-	return req.unreadable(base, err)
+	return req.unreadableAnswerError(base, err)
 }
 
-func (req *request) refused(p *Problem) (next bool, err error) {
+// refusalError converts a service's problem to an error. next reports whether the caller may try another address.
+func (req *request) refusalError(p *Problem) (next bool, err error) {
 	class := req.classify(p)
-	return isLocal(p) || req.idempotent && class == ErrUnknown, &callError{class, p}
+	return isServiceSpecific(p) || req.idempotent && class == ErrUnknown, &callError{class, p}
 }
 
-func (req *request) unreadable(base string, err error) (next bool, _ error) {
+// unreadableAnswerError returns the error for an answer that could not be read. A write may have been applied.
+func (req *request) unreadableAnswerError(base string, err error) (next bool, _ error) {
 	err = fmt.Errorf("%s: read the answer: %w", base, err)
 	if req.write {
 		return req.idempotent, &callError{ErrUnknown, err}

@@ -33,9 +33,9 @@ func (c *Client) putState(ctx context.Context, address, path string, write func(
 		return i, err
 	}
 	base := n.addresses[0]
-	body, to := io.Pipe()
+	body, pipe := io.Pipe()
 	defer func() { _ = body.Close() }()
-	go func() { to.CloseWithError(write(to)) }()
+	go func() { pipe.CloseWithError(write(pipe)) }()
 	httpReq, err := http.NewRequestWithContext(ctx, http.MethodPut, base+path, body)
 	if err != nil {
 		return i, &callError{ErrBadRequest, err}
@@ -49,7 +49,7 @@ func (c *Client) putState(ctx context.Context, address, path string, write func(
 	defer func() { _ = response.Body.Close() }()
 	text, err := io.ReadAll(io.LimitReader(response.Body, answerLimit))
 	if err == nil && response.StatusCode != http.StatusOK {
-		_, err = (&request{method: http.MethodPut, idempotent: true}).refused(problemOf(response, text))
+		_, err = (&request{method: http.MethodPut, idempotent: true}).refusalError(problemOf(response, text))
 		return i, err
 	}
 	if err == nil {

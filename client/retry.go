@@ -37,7 +37,7 @@ func (c *Client) retryLoop(ctx context.Context, req *request, answer any) error 
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
 		err := c.tryAll(b, req, answer)
 		if err == nil {
-			c.seen.update(answer)
+			c.latestToken.update(answer)
 			return nil
 		}
 		if errors.Is(err, ErrUnknown) {
@@ -85,13 +85,15 @@ func sleepJitter(ctx context.Context, pause time.Duration) bool {
 	return sleep.For(ctx, pause/2+rand.N(pause/2+1)) // #nosec G404 -- jitter needs no secret
 }
 
+// tokenCache holds the newest session token that the Client has seen.
 type tokenCache struct {
 	sync.Mutex
 	slot  paxos.Slot
 	token string
 }
 
-// tokenCarrier is an answer with a session token, which covers all slots below the returned one.
+// tokenCarrier is an answer with a session token. Coverage returns the token, and the slot below which it covers all
+// slots.
 type tokenCarrier interface {
 	Coverage() (token string, below paxos.Slot)
 }
@@ -112,7 +114,7 @@ func (m *tokenCache) update(answer any) {
 // SessionToken returns a token for everything that c has written to or read from the store, or ""
 // if there is nothing. Another Client can pass it to [SessionAfter] to see at least as much.
 func (c *Client) SessionToken() string {
-	c.seen.Lock()
-	defer c.seen.Unlock()
-	return c.seen.token
+	c.latestToken.Lock()
+	defer c.latestToken.Unlock()
+	return c.latestToken.token
 }

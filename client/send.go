@@ -15,13 +15,13 @@ import (
 )
 
 // SendOption configures [Client.Send]. See [Key] and [NoWait].
-type SendOption interface{ send(*sending) }
+type SendOption interface{ send(*sendOptions) }
 
-type sendOption func(*sending)
+type sendOption func(*sendOptions)
 
-func (o sendOption) send(s *sending) { o(s) }
+func (o sendOption) send(s *sendOptions) { o(s) }
 
-type sending struct {
+type sendOptions struct {
 	key    string
 	noWait bool
 }
@@ -29,8 +29,8 @@ type sending struct {
 // KeyOption is both a [SendOption] and a [WriteOption]. See [Key].
 type KeyOption string
 
-func (k KeyOption) send(s *sending)  { s.key = string(k) }
-func (k KeyOption) write(w *writing) { w.key, w.keyed = string(k), true }
+func (k KeyOption) send(s *sendOptions)   { s.key = string(k) }
+func (k KeyOption) write(w *writeOptions) { w.key, w.keyed = string(k), true }
 
 // Key sets the idempotency key of a send or a write. However often it is sent under that key,
 // through any service, it takes effect once and returns the first result. Use a new key for each
@@ -44,7 +44,7 @@ func Key(key string) KeyOption { return KeyOption(key) }
 // NoWait makes Send return, with Status "pending", as soon as the service has the value. The
 // service keeps trying for up to a minute. Use [Client.Outcome] or [Client.OutcomeOf] to learn the
 // result.
-func NoWait() SendOption { return sendOption(func(s *sending) { s.noWait = true }) }
+func NoWait() SendOption { return sendOption(func(s *sendOptions) { s.noWait = true }) }
 
 // Send appends a value to the log. The value is any UTF-8 string, and may be empty. On success it
 // is chosen, applied, and on the disks of a quorum of acceptors, in the returned slot.
@@ -52,7 +52,7 @@ func NoWait() SendOption { return sendOption(func(s *sending) { s.noWait = true 
 // Without a [Key], a lost connection returns [ErrUnknown] at once. With one, Send first tries the
 // other services.
 func (c *Client) Send(ctx context.Context, value string, opts ...SendOption) (Sent, error) {
-	var s sending
+	var s sendOptions
 	for _, o := range opts {
 		o.send(&s)
 	}

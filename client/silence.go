@@ -7,16 +7,16 @@ type silences []*Silence
 
 func (s silences) Error() string {
 	texts := make([]string, len(s))
-	for i, one := range s {
-		texts[i] = one.Error()
+	for i, err := range s {
+		texts[i] = err.Error()
 	}
 	return strings.Join(texts, "; ")
 }
 
 func (s silences) Unwrap() []error {
 	list := make([]error, len(s))
-	for i, one := range s {
-		list[i] = one
+	for i, err := range s {
+		list[i] = err
 	}
 	return list
 }

@@ -32,7 +32,7 @@ type Snapshot struct {
 	base     string
 	response *http.Response
 	cancel   context.CancelFunc
-	isAlive  func() bool // reports whether a silent learner is a replica that lives: see limitSilence
+	isAlive  func() bool // reports whether a silent learner may keep working: see limitSilence
 }
 
 // Snapshot requests the state of the learner at address. It includes every write acknowledged
@@ -53,10 +53,10 @@ func (c *Client) snapshot(ctx context.Context, address string, h http.Header, op
 	if err != nil {
 		return nil, err
 	}
-	soon, cancel := context.WithTimeout(ctx, callLimit)
+	callCtx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
 	// A linearizable read makes the learner catch up.
-	latest, err := n.Count(soon, One("a"), opts...)
+	latest, err := n.Count(callCtx, One("a"), opts...)
 	query, isAlive := url.Values{}, never
 	switch p, _ := errors.AsType[*Problem](err); {
 	case p != nil && p.Status == http.StatusForbidden:
@@ -73,9 +73,9 @@ func (c *Client) snapshot(ctx context.Context, address string, h http.Header, op
 		Config paxos.Stamp `json:"config"`
 	}
 	// Every page of /chosen has the learner's configuration, even an empty page.
-	behind := url.Values{"from": {number(uint64(math.MaxUint64))}}
-	req := request{method: http.MethodGet, path: "/chosen", query: behind, idempotent: true}
-	for err = n.call(soon, req, &header); errors.As(err, new(*Silence)) && isAlive(); {
+	pastEnd := url.Values{"from": {number(uint64(math.MaxUint64))}}
+	req := request{method: http.MethodGet, path: "/chosen", query: pastEnd, idempotent: true}
+	for err = n.call(callCtx, req, &header); errors.As(err, new(*Silence)) && isAlive(); {
 		err = n.call(ctx, req, &header)
 	}
 	if err != nil {
@@ -88,7 +88,7 @@ func (c *Client) snapshot(ctx context.Context, address string, h http.Header, op
 	s.Config = header.Config
 	if s.Applied < latest.Applied {
 		s.Close()
-		return nil, s.broken("the learner restarted and has not caught up yet")
+		return nil, s.transferError("the learner restarted and has not caught up yet")
 	}
 	return s, nil
 }
@@ -103,12 +103,12 @@ func (c *Client) isLive(ctx context.Context) bool {
 	return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
 }
 
-// limitSilence cancels the transfer unless stop is called within silenceLimit. A program's own state machine may take
-// any time to write its state.
+// limitSilence cancels the transfer unless stop is called within silenceLimit. The limit is extended while s.isAlive
+// returns true, because a program's own state machine may take any time to write its state.
 func (s *Snapshot) limitSilence() (stop func()) {
 	limit, end := sleep.Limit(context.Background(), silenceLimit, s.isAlive)
-	spare := context.AfterFunc(limit, s.cancel)
-	return func() { spare(); end() }
+	stopCancel := context.AfterFunc(limit, s.cancel)
+	return func() { stopCancel(); end() }
 }
 
 func (c *Client) openSnapshot(ctx context.Context, req request, isAlive func() bool) (*Snapshot, error) {
@@ -124,7 +124,7 @@ func (c *Client) openSnapshot(ctx context.Context, req request, isAlive func() b
 	if s.response = response; response.StatusCode != http.StatusOK {
 		defer s.Close()
 		text, _ := io.ReadAll(io.LimitReader(response.Body, 1<<20))
-		_, err := req.refused(problemOf(response, text))
+		_, err := req.refusalError(problemOf(response, text))
 		return nil, err
 	}
 	applied, err := strconv.ParseUint(response.Header.Get(HeaderApplied), 10, 64)
@@ -133,7 +133,7 @@ func (c *Client) openSnapshot(ctx context.Context, req request, isAlive func() b
 	}
 	if err != nil || applied == 0 {
 		s.Close()
-		return nil, s.broken("the answer to /snapshot is not from a learner")
+		return nil, s.transferError("the answer to /snapshot is not from a learner")
 	}
 	s.Applied = paxos.Slot(applied)
 	return s, nil
@@ -155,19 +155,20 @@ func (s *Snapshot) WriteTo(w io.Writer) (written int64, err error) {
 			break
 		}
 		if err != nil {
-			return written, s.broken("the state broke off after %d bytes: %w", written, err)
+			return written, s.transferError("the state broke off after %d bytes: %w", written, err)
 		}
 	}
 	if failure := s.response.Trailer.Get(api.HeaderFailure); failure != "" {
-		return written, s.broken("%s", failure)
+		return written, s.transferError("%s", failure)
 	}
 	switch s.response.Trailer.Get(HeaderDigest) {
 	case hex.EncodeToString(sum.Sum(nil)):
 		return written, nil
 	case "":
-		return written, s.broken("the state came without its digest: it is incomplete, or a proxy removed the trailer")
+		return written, s.transferError(
+			"the state came without its digest: it is incomplete, or a proxy removed the trailer")
 	}
-	return written, s.broken("the state does not match its digest: it was changed in transit")
+	return written, s.transferError("the state does not match its digest: it was changed in transit")
 }
 
 // read fills p as far as possible.
@@ -181,7 +182,7 @@ func (s *Snapshot) read(p []byte) (int, error) {
 	return n, err
 }
 
-func (s *Snapshot) broken(format string, args ...any) error {
+func (s *Snapshot) transferError(format string, args ...any) error {
 	_, address, _ := strings.Cut(s.base, "://")
 	return &callError{ErrUnavailable, fmt.Errorf("%s: %w", address, fmt.Errorf(format, args...))}
 }

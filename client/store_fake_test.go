@@ -16,34 +16,36 @@ import (
 	"paxos/paxos"
 )
 
-// fake is a client service with a minimal in-memory store, for the tests and the examples.
-type fake struct {
+// fakeService is a client service with a minimal in-memory store, for the tests and the examples.
+type fakeService struct {
 	sync.Mutex
-	revision uint64
-	keys     map[string]client.KV
-	history  []client.Changes
-	changed  chan struct{} // closed at the next change
-	answers  map[string][]byte
-	requests []string
-	queue    []client.Place // of the only lock or election
-	renewed  int
-	gone     bool // the lease has ended
-	before   func(w http.ResponseWriter, r *http.Request) bool
+	revision   uint64
+	keys       map[string]client.KV
+	history    []client.Changes
+	changed    chan struct{} // closed at the next change
+	answers    map[string][]byte
+	requests   []string
+	queue      []client.Place // of the only lock or election
+	renewals   int
+	leaseEnded bool // the lease has ended
+	// intercept, if set, sees each request first. It returns true if it has answered the request.
+	intercept func(w http.ResponseWriter, r *http.Request) bool
 }
 
-func newFake() *fake {
-	return &fake{revision: 1, keys: map[string]client.KV{}, changed: make(chan struct{}), answers: map[string][]byte{}}
+func newFakeService() *fakeService {
+	return &fakeService{revision: 1, keys: map[string]client.KV{}, changed: make(chan struct{}),
+		answers: map[string][]byte{}}
 }
 
 // ServeHTTP implements http.Handler.
-func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (f *fakeService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Header.Get("Upgrade") != "" {
-		refusal(w, 426, "wrong-protocol")
+		writeProblem(w, 426, "wrong-protocol")
 		return
 	}
 	f.Lock()
 	f.requests = append(f.requests, r.Method+" "+r.URL.RequestURI())
-	before := f.before
+	before := f.intercept
 	f.Unlock()
 	if before != nil && before(w, r) {
 		return
@@ -57,7 +59,7 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		f.get(w, r, rest)
 		return
 	case r.Method == http.MethodGet:
-		f.who(w, rest)
+		f.serveQueue(w, rest)
 		return
 	case root == "outcome":
 		f.burn(w, rest)
@@ -68,8 +70,8 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	key := r.Header.Get("Idempotency-Key")
 	answer, known := f.answers[key]
 	if !known {
-		var bad bool
-		if answer, bad = f.write(w, r, root, rest); bad {
+		var refused bool
+		if answer, refused = f.write(w, r, root, rest); refused {
 			return
 		}
 	}
@@ -82,16 +84,16 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(answer)
 }
 
-func (f *fake) write(w http.ResponseWriter, r *http.Request, root, rest string) (answer []byte, bad bool) {
+func (f *fakeService) write(w http.ResponseWriter, r *http.Request, root, rest string) (answer []byte, refused bool) {
 	body, _ := io.ReadAll(r.Body)
-	old, there := f.keys[rest]
+	old, exists := f.keys[rest]
 	var v any
 	switch {
-	case root == "kv" && r.Header.Get("If-None-Match") == "*" && there:
-		refusal(w, 412, "condition-failed")
+	case root == "kv" && r.Header.Get("If-None-Match") == "*" && exists:
+		writeProblem(w, 412, "condition-failed")
 		return nil, true
 	case root == "kv" && r.Header.Get("If-Fence") != "" && (len(f.queue) == 0 || r.Header.Get("If-Fence") != fmt.Sprintf("%s:%d", url.PathEscape(f.queue[0].Name), f.queue[0].Token)):
-		refusal(w, 412, "fenced")
+		writeProblem(w, 412, "fenced")
 		return nil, true
 	case root == "kv" && r.Method == http.MethodDelete:
 		v = f.remove(rest, r.URL.Query().Has("prefix"))
@@ -104,35 +106,36 @@ func (f *fake) write(w http.ResponseWriter, r *http.Request, root, rest string) 
 	case root == "kv":
 		var sum struct{ Increment string }
 		if json.Unmarshal(body, &sum) != nil || sum.Increment == "" {
-			refusal(w, 422, "not-a-number")
+			writeProblem(w, 422, "not-a-number")
 			return nil, true
 		}
 		by, _ := strconv.ParseInt(sum.Increment, 10, 64)
 		n, _ := old.Int()
 		v = f.put(rest, strconv.FormatInt(n+by, 10))
 	default:
-		return f.hold(w, r, root, rest, body)
+		return f.writeLeaseOrQueue(w, r, root, rest, body)
 	}
 	b, _ := json.Marshal(v)
 	return b, false
 }
 
-// hold serves the writes to leases and queues.
-func (f *fake) hold(w http.ResponseWriter, r *http.Request, root, rest string, body []byte) (answer []byte, bad bool) {
-	var words struct {
+// writeLeaseOrQueue serves the writes to leases and queues.
+func (f *fakeService) writeLeaseOrQueue(w http.ResponseWriter, r *http.Request, root, rest string,
+	body []byte) (answer []byte, refused bool) {
+	var params struct {
 		TTL   int64          `json:"ttl_ms"`
 		Lease client.LeaseID `json:"lease"`
 		Value string         `json:"value"`
 	}
-	_ = json.Unmarshal(body, &words)
+	_ = json.Unmarshal(body, &params)
 	var v any
 	switch {
-	case root == "lease" && f.gone:
-		refusal(w, 404, "no-lease")
+	case root == "lease" && f.leaseEnded:
+		writeProblem(w, 404, "no-lease")
 		return nil, true
 	case root == "lease" && r.Method == http.MethodPost:
-		f.renewed++
-		v = client.Leased{Lease: client.Lease{ID: 7, TTL: max(words.TTL, 1000)}}
+		f.renewals++
+		v = client.Leased{Lease: client.Lease{ID: 7, TTL: max(params.TTL, 1000)}}
 	case root == "lease":
 		f.queue = nil
 		v = client.Leased{Lease: client.Lease{ID: 7}}
@@ -140,16 +143,17 @@ func (f *fake) hold(w http.ResponseWriter, r *http.Request, root, rest string, b
 		old := len(f.queue)
 		f.queue = slices.DeleteFunc(f.queue, func(p client.Place) bool { return number(p.Token) == r.URL.Query().Get("token") })
 		if len(f.queue) == old {
-			refusal(w, 409, "not-held")
+			writeProblem(w, 409, "not-held")
 			return nil, true
 		}
 		v = client.Placed{Place: client.Place{Name: rest}}
 	default:
 		f.revision++
-		at := slices.IndexFunc(f.queue, func(p client.Place) bool { return p.Lease == words.Lease })
+		at := slices.IndexFunc(f.queue, func(p client.Place) bool { return p.Lease == params.Lease })
 		if at < 0 {
 			at = len(f.queue)
-			f.queue = append(f.queue, client.Place{Name: rest, Key: "locks/" + rest, Token: paxos.Number(f.revision), Lease: words.Lease, Value: words.Value})
+			f.queue = append(f.queue, client.Place{Name: rest, Key: "locks/" + rest, Token: paxos.Number(f.revision),
+				Lease: params.Lease, Value: params.Value})
 		}
 		p := f.queue[at]
 		p.Held, p.Ahead = at == 0, at
@@ -162,7 +166,7 @@ func (f *fake) hold(w http.ResponseWriter, r *http.Request, root, rest string, b
 func number(n paxos.Number) string { return strconv.FormatUint(uint64(n), 10) }
 
 // burn serves DELETE /outcome/{key}.
-func (f *fake) burn(w http.ResponseWriter, key string) {
+func (f *fakeService) burn(w http.ResponseWriter, key string) {
 	f.Lock()
 	defer f.Unlock()
 	answer, applied := f.answers[key]
@@ -174,20 +178,20 @@ func (f *fake) burn(w http.ResponseWriter, key string) {
 	_ = json.NewEncoder(w).Encode(client.Outcome{Status: "applied", Result: answer})
 }
 
-func (f *fake) command() client.Command {
+func (f *fakeService) command() client.Command {
 	return client.Command{Slot: paxos.Slot(f.revision), SessionToken: fmt.Sprint("t", f.revision)}
 }
 
-func (f *fake) put(key, value string) client.Written {
+func (f *fakeService) put(key, value string) client.Written {
 	f.revision++
 	kv := client.KV{Key: key, Value: &value, Mod: paxos.Number(f.revision), Create: paxos.Number(f.revision), Version: f.keys[key].Version + 1}
 	f.keys[key] = kv
-	f.note(client.KeyEvent{Type: "put", KV: kv})
+	f.recordEvent(client.KeyEvent{Type: "put", KV: kv})
 	return client.Written{Revision: paxos.Number(f.revision), Succeeded: true, Key: &kv, Command: f.command()}
 }
 
 // txn supports the conditions of ValueIs and the operations of ThenPut and ThenGet, each on one key.
-func (f *fake) txn(txn client.Txn) client.Written {
+func (f *fakeService) txn(txn client.Txn) client.Written {
 	failed := slices.ContainsFunc(txn.If, func(c client.Condition) bool {
 		k, ok := f.keys[c.Key]
 		return !ok || k.Text() != *c.Value
@@ -211,38 +215,38 @@ func (f *fake) txn(txn client.Txn) client.Written {
 	return w
 }
 
-func (f *fake) remove(key string, prefix bool) client.Written {
+func (f *fakeService) remove(key string, prefix bool) client.Written {
 	w := client.Written{Succeeded: true}
 	f.revision++
 	for _, k := range slices.Sorted(maps.Keys(f.keys)) {
 		if k == key || prefix && strings.HasPrefix(k, key) {
 			delete(f.keys, k)
 			w.Deleted++
-			f.note(client.KeyEvent{Type: "delete", KV: client.KV{Key: k, Mod: paxos.Number(f.revision)}})
+			f.recordEvent(client.KeyEvent{Type: "delete", KV: client.KV{Key: k, Mod: paxos.Number(f.revision)}})
 		}
 	}
 	w.Revision, w.Command = paxos.Number(f.revision), f.command()
 	return w
 }
 
-func (f *fake) note(e client.KeyEvent) {
+func (f *fakeService) recordEvent(e client.KeyEvent) {
 	f.history = append(f.history, client.Changes{Revision: paxos.Number(f.revision), Events: []client.KeyEvent{e}})
 	close(f.changed)
 	f.changed = make(chan struct{})
 }
 
-func (f *fake) freshness() client.Freshness {
+func (f *fakeService) freshness() client.Freshness {
 	return client.Freshness{Revision: paxos.Number(f.revision), Applied: paxos.Slot(f.revision), SessionToken: fmt.Sprint("t", f.revision), Consistency: "linearizable"}
 }
 
-func (f *fake) get(w http.ResponseWriter, r *http.Request, key string) {
+func (f *fakeService) get(w http.ResponseWriter, r *http.Request, key string) {
 	f.Lock()
 	defer f.Unlock()
 	q := r.URL.Query()
 	if !q.Has("prefix") {
-		got, there := f.keys[key]
-		if !there {
-			refusal(w, 404, "no-such-key")
+		got, exists := f.keys[key]
+		if !exists {
+			writeProblem(w, 404, "no-such-key")
 			return
 		}
 		_ = json.NewEncoder(w).Encode(client.Got{KV: got, Freshness: f.freshness()})
@@ -266,7 +270,7 @@ func (f *fake) get(w http.ResponseWriter, r *http.Request, key string) {
 	_ = json.NewEncoder(w).Encode(page)
 }
 
-func (f *fake) who(w http.ResponseWriter, name string) {
+func (f *fakeService) serveQueue(w http.ResponseWriter, name string) {
 	f.Lock()
 	defer f.Unlock()
 	q := client.Queue{Name: name, Freshness: f.freshness()}
@@ -276,7 +280,7 @@ func (f *fake) who(w http.ResponseWriter, name string) {
 	_ = json.NewEncoder(w).Encode(q)
 }
 
-func (f *fake) watch(w http.ResponseWriter, r *http.Request) {
+func (f *fakeService) watch(w http.ResponseWriter, r *http.Request) {
 	next, err := strconv.ParseUint(r.URL.Query().Get("from"), 10, 64)
 	f.Lock()
 	if err != nil {
@@ -304,8 +308,8 @@ func (f *fake) watch(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// asked returns the requests so far.
-func (f *fake) asked() []string {
+// requestLog returns the requests so far.
+func (f *fakeService) requestLog() []string {
 	f.Lock()
 	defer f.Unlock()
 	return slices.Clone(f.requests)

@@ -59,7 +59,7 @@ func (c *Client) Range(ctx context.Context, span KeySpan, opts ...ReadOption) it
 const defaultPageSize = 1000
 
 // nextLimit returns the limit of the next page when left keys are still wanted, or 0 for the default.
-func (r reading) nextLimit(left int) int {
+func (r readSettings) nextLimit(left int) int {
 	if r.limit == 0 || left > defaultPageSize && r.page == 0 {
 		return 0
 	}

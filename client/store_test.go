@@ -20,40 +20,40 @@ import (
 )
 
 func TestWritesAreRepeatedUnderOneKeyUntilTheyAreAnswered(t *testing.T) {
-	bothWays(t, writesAreRepeatedUnderOneKeyUntilTheyAreAnswered)
+	overHTTPAndStream(t, testWriteRetries)
 }
 
-func writesAreRepeatedUnderOneKeyUntilTheyAreAnswered(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
+func testWriteRetries(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
 	var keys []string
-	f := newFake()
-	var guard sync.Mutex
-	f.before = func(w http.ResponseWriter, r *http.Request) bool {
-		guard.Lock()
-		defer guard.Unlock()
+	f := newFakeService()
+	var mu sync.Mutex
+	f.intercept = func(w http.ResponseWriter, r *http.Request) bool {
+		mu.Lock()
+		defer mu.Unlock()
 		keys = append(keys, r.Header.Get("Idempotency-Key"))
 		switch len(keys) {
 		case 1:
 			hangUp(w, r)
 		case 2:
-			refusal(w, 503, "not-applied")
+			writeProblem(w, 503, "not-applied")
 		case 3:
-			refusal(w, 504, "unknown")
+			writeProblem(w, 504, "unknown")
 		case 4:
-			http.Error(w, "a proxy is tired", http.StatusBadGateway)
+			http.Error(w, "proxy error", http.StatusBadGateway)
 		default:
 			return false
 		}
 		return true
 	}
-	taken := func() (list []string) {
-		guard.Lock()
-		defer guard.Unlock()
+	takeKeys := func() (list []string) {
+		mu.Lock()
+		defer mu.Unlock()
 		list, keys = keys, nil
 		return list
 	}
 	c := connect(t, service(t, f.ServeHTTP))
 	w, err := c.Put(t.Context(), "k", "v")
-	got := taken()
+	got := takeKeys()
 	if err != nil || w.Key.Key != "k" || len(got) != 5 {
 		t.Fatalf("%+v, %v, after %d", w, err, len(got))
 	}
@@ -64,34 +64,39 @@ func writesAreRepeatedUnderOneKeyUntilTheyAreAnswered(t *testing.T, service func
 		t.Errorf("it was applied %d times", w.Revision-1)
 	}
 	_, err = c.Put(t.Context(), "k", "w", client.WithoutKey())
-	if got := taken(); !errors.Is(err, client.ErrUnknown) || len(got) != 1 || got[0] != "" || client.KeyOf(err) != "" {
+	if got := takeKeys(); !errors.Is(err, client.ErrUnknown) || len(got) != 1 || got[0] != "" ||
+		client.KeyOf(err) != "" {
 		t.Errorf("without a key: %v after %q", err, got)
 	}
 }
 
 func TestAWriteThatIsNotAnsweredIsUnknownUnlessEveryAttemptWasRefused(t *testing.T) {
 	t.Parallel()
-	bothWays(t, aWriteThatIsNotAnsweredIsUnknownUnlessEveryAttemptWasRefused)
+	overHTTPAndStream(t, testUnansweredWrite)
 }
 
-func aWriteThatIsNotAnsweredIsUnknownUnlessEveryAttemptWasRefused(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
+func testUnansweredWrite(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
 	for _, x := range []struct {
 		about string
 		first http.HandlerFunc
 		then  http.HandlerFunc
 		want  error
 	}{
-		{"always refused", nil, kind(503, "not-applied"), client.ErrUnavailable},
-		{"once lost, then refused", hangUp, kind(503, "not-applied"), client.ErrUnknown},
-		{"once unknown, then too large", kind(504, "unknown"), kind(413, "too-large"), client.ErrUnknown},
-		{"once unknown, then expired", kind(504, "unknown"), kind(409, "session_expired"), client.ErrUnknown},
-		{"once unknown, then fenced", kind(504, "unknown"), kind(412, "fenced"), client.ErrConflict},
-		{"expired at once", nil, kind(409, "session_expired"), client.ErrExpired},
-		{"a full disk", nil, kind(507, "disk-full"), client.ErrUnavailable},
-		{"too many keys", nil, kind(507, "too-many-keys"), client.ErrUnavailable},
-		{"once unknown, then too many keys", kind(504, "unknown"), kind(507, "too-many-keys"), client.ErrUnknown},
-		{"too much work", nil, kind(413, "too-much-work"), client.ErrBadRequest},
-		{"once lost, then a full disk", hangUp, kind(507, "disk-full"), client.ErrUnknown},
+		{"always refused", nil, problemHandler(503, "not-applied"), client.ErrUnavailable},
+		{"once lost, then refused", hangUp, problemHandler(503, "not-applied"), client.ErrUnknown},
+		{"once unknown, then too large", problemHandler(504, "unknown"), problemHandler(413, "too-large"),
+			client.ErrUnknown},
+		{"once unknown, then expired", problemHandler(504, "unknown"), problemHandler(409, "session_expired"),
+			client.ErrUnknown},
+		{"once unknown, then fenced", problemHandler(504, "unknown"), problemHandler(412, "fenced"),
+			client.ErrConflict},
+		{"expired at once", nil, problemHandler(409, "session_expired"), client.ErrExpired},
+		{"a full disk", nil, problemHandler(507, "disk-full"), client.ErrUnavailable},
+		{"too many keys", nil, problemHandler(507, "too-many-keys"), client.ErrUnavailable},
+		{"once unknown, then too many keys", problemHandler(504, "unknown"), problemHandler(507, "too-many-keys"),
+			client.ErrUnknown},
+		{"too much work", nil, problemHandler(413, "too-much-work"), client.ErrBadRequest},
+		{"once lost, then a full disk", hangUp, problemHandler(507, "disk-full"), client.ErrUnknown},
 	} {
 		var asked atomic.Int32
 		c := connect(t, service(t, func(w http.ResponseWriter, r *http.Request) {
@@ -115,13 +120,13 @@ func aWriteThatIsNotAnsweredIsUnknownUnlessEveryAttemptWasRefused(t *testing.T, 
 	}
 }
 
-func kind(status int, name string) http.HandlerFunc {
-	return func(w http.ResponseWriter, _ *http.Request) { refusal(w, status, name) }
+func problemHandler(status int, name string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) { writeProblem(w, status, name) }
 }
 
-func TestStoreRefusalsMapToErrors(t *testing.T) { bothWays(t, whatARefusalOfTheStoreMeans) }
+func TestStoreRefusalsMapToErrors(t *testing.T) { overHTTPAndStream(t, testStoreRefusals) }
 
-func whatARefusalOfTheStoreMeans(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
+func testStoreRefusals(t *testing.T, service func(*testing.T, http.HandlerFunc) string) {
 	for _, x := range []struct {
 		status int
 		kind   string
@@ -132,7 +137,7 @@ func whatARefusalOfTheStoreMeans(t *testing.T, service func(*testing.T, http.Han
 		{409, "not-held", client.ErrConflict}, {409, "late", client.ErrExpired}, {422, "key-reused", client.ErrConflict},
 		{422, "not-a-number", client.ErrConflict}, {422, "bad-ttl", client.ErrBadRequest}, {413, "value-too-large", client.ErrBadRequest},
 	} {
-		c := connect(t, service(t, kind(x.status, x.kind)))
+		c := connect(t, service(t, problemHandler(x.status, x.kind)))
 		_, err := c.Put(t.Context(), "k", "v")
 		var p *client.Problem
 		if !errors.Is(err, x.want) || !errors.As(err, &p) || p.Kind() != x.kind || p.Hint != "a hint" {
@@ -142,15 +147,15 @@ func whatARefusalOfTheStoreMeans(t *testing.T, service func(*testing.T, http.Han
 }
 
 func TestReadsAreRetriedAndAProxyErrorIsNotAMissingKey(t *testing.T) {
-	f := newFake()
+	f := newFakeService()
 	f.put("k", "v")
 	var asked atomic.Int32
-	f.before = func(w http.ResponseWriter, r *http.Request) bool {
+	f.intercept = func(w http.ResponseWriter, r *http.Request) bool {
 		switch asked.Add(1) {
 		case 1:
-			refusal(w, 503, "no-quorum")
+			writeProblem(w, 503, "no-quorum")
 		case 2:
-			refusal(w, 504, "not-applied-yet")
+			writeProblem(w, 504, "not-applied-yet")
 		case 3:
 			http.NotFound(w, r)
 		default:
@@ -158,13 +163,14 @@ func TestReadsAreRetriedAndAProxyErrorIsNotAMissingKey(t *testing.T) {
 		}
 		return true
 	}
-	c := connect(t, service(t, f.ServeHTTP))
+	c := connect(t, startService(t, f.ServeHTTP))
 	if got, err := c.Get(t.Context(), "k"); err != nil || got.Text() != "v" {
 		t.Errorf("%+v, %v", got, err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	if _, err := connect(t, service(t, kind(503, "no-quorum"))).Get(ctx, "k"); !errors.Is(err, client.ErrUnavailable) {
+	if _, err := connect(t, startService(t, problemHandler(503, "no-quorum"))).Get(ctx, "k"); !errors.Is(err,
+		client.ErrUnavailable) {
 		t.Error(err)
 	}
 }
@@ -172,40 +178,40 @@ func TestReadsAreRetriedAndAProxyErrorIsNotAMissingKey(t *testing.T) {
 func TestConsistencyIsSentAndTheHighestTokenIsKept(t *testing.T) {
 	var asked []string
 	slot := "0"
-	c := connect(t, service(t, func(w http.ResponseWriter, r *http.Request) {
+	c := connect(t, startService(t, func(w http.ResponseWriter, r *http.Request) {
 		asked = append(asked, r.URL.Query().Get("consistency")+" "+r.URL.Query().Get("max_age")+" "+r.Header.Get(client.HeaderToken))
 		fmt.Fprintf(w, `{"key":"k","applied_watermark":%q,"session_token":"at-%s"}`, slot, slot)
 	}))
 	for _, x := range []struct {
-		slot string
-		how  client.Consistency
-		want string
+		slot        string
+		consistency client.Consistency
+		want        string
 	}{
 		{"7", client.Linearizable, "  "}, {"5", client.Session, "session  at-7"}, {"9", client.Stale, "stale  "}, {"1", client.Bounded(500 * time.Millisecond), "bounded 500ms "},
 		{"1", client.Session, "session  at-9"}, {"1", client.SessionAfter("x"), "session  x"},
 	} {
 		slot = x.slot
-		if _, err := c.Get(t.Context(), "k", x.how); err != nil {
+		if _, err := c.Get(t.Context(), "k", x.consistency); err != nil {
 			t.Fatal(err)
 		}
 		if got := asked[len(asked)-1]; got != x.want {
-			t.Errorf("%v: asked %q, want %q", x.how, got, x.want)
+			t.Errorf("%v: asked %q, want %q", x.consistency, got, x.want)
 		}
 	}
 	if c.SessionToken() != "at-9" {
 		t.Error(c.SessionToken())
 	}
 	if _, err := client.ParseConsistency("bounded", 0); err == nil {
-		t.Error("bounded by nothing")
+		t.Error("bounded was accepted without a maximum age")
 	}
 	if l, err := client.ParseConsistency("", 0); err != nil || l != client.Linearizable {
 		t.Error(l, err)
 	}
 }
 
-func TestRequestsOfTheStore(t *testing.T) {
+func TestStoreCallsSendTheRightRequests(t *testing.T) {
 	var got string
-	c := connect(t, service(t, func(w http.ResponseWriter, r *http.Request) {
+	c := connect(t, startService(t, func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		query := r.URL.Query()
 		query.Del("timeout")
@@ -259,11 +265,11 @@ func TestRequestsOfTheStore(t *testing.T) {
 }
 
 func TestARangeIsReadOverAllPagesAtOneRevision(t *testing.T) {
-	f := newFake()
+	f := newFakeService()
 	for i := range 25 {
 		f.put(fmt.Sprintf("a/%02d", i), "v")
 	}
-	c := connect(t, service(t, f.ServeHTTP))
+	c := connect(t, startService(t, f.ServeHTTP))
 	var keys []string
 	for kv, err := range c.GetPrefix(t.Context(), "a/", client.PageSize(10)) {
 		if err != nil {
@@ -274,12 +280,12 @@ func TestARangeIsReadOverAllPagesAtOneRevision(t *testing.T) {
 	if len(keys) != 25 || !slices.IsSorted(keys) {
 		t.Errorf("%q", keys)
 	}
-	asked := f.asked()
+	asked := f.requestLog()
 	if len(asked) != 3 || strings.Contains(asked[0], "session") || !strings.Contains(asked[1], "consistency=session") || !strings.Contains(asked[2], "page=a%2F19") {
 		t.Errorf("%q", asked)
 	}
 	var last error
-	for _, last = range connect(t, service(t, kind(410, "compacted"))).GetPrefix(t.Context(), "a/") {
+	for _, last = range connect(t, startService(t, problemHandler(410, "compacted"))).GetPrefix(t.Context(), "a/") {
 	}
 	if !errors.Is(last, client.ErrCompacted) {
 		t.Error(last)

@@ -30,7 +30,7 @@ func TestWatchResumesWithoutGapOrDuplicate(t *testing.T) {
 		}
 		switch n := streams.Add(1); {
 		case n%5 == 1:
-			refusal(w, 503, "no-learner")
+			writeProblem(w, 503, "no-learner")
 			return
 		case n%5 == 2:
 			fmt.Fprint(w, ": a comment\n\n")
@@ -43,7 +43,7 @@ func TestWatchResumesWithoutGapOrDuplicate(t *testing.T) {
 		_ = http.NewResponseController(w).Flush()
 		panic(http.ErrAbortHandler)
 	}
-	c := connect(t, ports.Closed(t), service(t, broken), service(t, broken))
+	c := connect(t, ports.Closed(t), startService(t, broken), startService(t, broken))
 	seen := map[uint64]int{}
 	last, progress := uint64(0), 0
 	for ch, err := range c.Watch(t.Context(), client.Prefix("k"), client.WatchFrom(uint64(10)), client.OnProgress(func(client.Progress) { progress++ })) {
@@ -64,13 +64,13 @@ func TestWatchResumesWithoutGapOrDuplicate(t *testing.T) {
 	}
 }
 
-func TestHowAWatchEnds(t *testing.T) {
+func TestWatchEndsWithTheRightError(t *testing.T) {
 	last := func(c *client.Client, ctx context.Context, span client.KeySpan) (err error) {
 		for _, err = range c.Watch(ctx, span) {
 		}
 		return err
 	}
-	resync := connect(t, service(t, func(w http.ResponseWriter, _ *http.Request) {
+	resync := connect(t, startService(t, func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(w, "event: resync\ndata: {\"revision\":\"40\",\"compacted\":\"40\",\"hint\":\"read\"}\n\n")
 	}))
 	var behind *client.Behind
@@ -79,18 +79,21 @@ func TestHowAWatchEnds(t *testing.T) {
 	}
 	for kind, want := range map[string]error{"compacted": client.ErrCompacted, "bad-request": client.ErrBadRequest} {
 		status := map[string]int{"compacted": 410, "bad-request": 400}[kind]
-		if err := last(connect(t, service(t, func(w http.ResponseWriter, _ *http.Request) { refusal(w, status, kind) })), t.Context(), client.One("k")); !errors.Is(err, want) {
+		if err := last(connect(t, startService(t, func(w http.ResponseWriter, _ *http.Request) {
+			writeProblem(w, status, kind)
+		})), t.Context(), client.One("k")); !errors.Is(err, want) {
 			t.Errorf("%s: %v", kind, err)
 		}
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if err := last(connect(t, ports.Closed(t)), ctx, client.One("k")); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("nobody there: %v", err)
+		t.Errorf("unreachable service: %v", err)
 	}
 	ctx, cancel = context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if err := last(connect(t, service(t, newFake().ServeHTTP)), ctx, client.One("k")); !errors.Is(err, context.DeadlineExceeded) {
+	if err := last(connect(t, startService(t, newFakeService().ServeHTTP)), ctx, client.One("k")); !errors.Is(err,
+		context.DeadlineExceeded) {
 		t.Errorf("nothing changes: %v", err)
 	}
 	if err := last(connect(t, ports.Closed(t)), t.Context(), client.One("")); !errors.Is(err, client.ErrBadRequest) {
@@ -100,8 +103,8 @@ func TestHowAWatchEnds(t *testing.T) {
 
 func TestALockIsKeptAndItsLossIsNoticed(t *testing.T) {
 	t.Parallel()
-	f := newFake()
-	c := connect(t, service(t, f.ServeHTTP))
+	f := newFakeService()
+	c := connect(t, startService(t, f.ServeHTTP))
 	lock, err := c.Lock(t.Context(), "l", client.TTL(time.Second), client.Owner("me"))
 	if err != nil {
 		t.Fatal(err)
@@ -109,9 +112,9 @@ func TestALockIsKeptAndItsLossIsNoticed(t *testing.T) {
 	if lock.Token() != 2 || lock.Place().Lease != 7 || lock.Context().Err() != nil {
 		t.Errorf("%+v", lock.Place())
 	}
-	testutil.Until(t, "three renewals", func() bool { f.Lock(); defer f.Unlock(); return f.renewed >= 3 })
+	testutil.Until(t, "three renewals", func() bool { f.Lock(); defer f.Unlock(); return f.renewals >= 3 })
 	f.Lock()
-	f.gone = true
+	f.leaseEnded = true
 	f.Unlock()
 	select {
 	case <-lock.Context().Done():
@@ -136,7 +139,7 @@ func (h handlerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		r.Body = http.NoBody
 	}
 	if r.Header.Get("Upgrade") != "" {
-		refusal(w, 400, "bad-request") // like a release without streams
+		writeProblem(w, 400, "bad-request") // like a release without streams
 	} else {
 		h.ServeHTTP(w, r)
 	}
@@ -148,7 +151,7 @@ func TestALockThatCannotBeRenewedIsLostBeforeItsLeaseEnds(t *testing.T) {
 }
 
 func testALockThatCannotBeRenewedIsLostBeforeItsLeaseEnds(t *testing.T) {
-	f := newFake()
+	f := newFakeService()
 	c, err := client.New([]string{"a:1"}, client.WithHTTPClient(&http.Client{Transport: handlerTransport{f}}))
 	testutil.Must(t, err)
 	defer c.Close()
@@ -156,7 +159,7 @@ func testALockThatCannotBeRenewedIsLostBeforeItsLeaseEnds(t *testing.T) {
 	lock, err := c.Lock(t.Context(), "l", client.TTL(time.Second))
 	testutil.Must(t, err)
 	f.Lock()
-	f.before = func(w http.ResponseWriter, r *http.Request) bool { refusal(w, 503, "not-applied"); return true }
+	f.intercept = func(w http.ResponseWriter, r *http.Request) bool { writeProblem(w, 503, "not-applied"); return true }
 	f.Unlock()
 	<-lock.Context().Done()
 	if took := time.Since(begun); took > time.Second || took < 300*time.Millisecond {
@@ -165,16 +168,16 @@ func testALockThatCannotBeRenewedIsLostBeforeItsLeaseEnds(t *testing.T) {
 }
 
 func TestLockHeldByAnotherClient(t *testing.T) {
-	f := newFake()
+	f := newFakeService()
 	f.queue = []client.Place{{Name: "l", Token: 1, Lease: 99, Value: "somebody"}}
-	c := connect(t, service(t, f.ServeHTTP))
+	c := connect(t, startService(t, f.ServeHTTP))
 	if _, err := c.TryLock(t.Context(), "l"); !errors.Is(err, client.ErrConflict) || !strings.Contains(err.Error(), "somebody") {
 		t.Error(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
 	_, err := c.Lock(ctx, "l")
-	asked := f.asked()
+	asked := f.requestLog()
 	if !errors.Is(err, client.ErrConflict) || !errors.Is(err, context.DeadlineExceeded) || !strings.HasPrefix(asked[len(asked)-1], "DELETE /lease/0000000000000007") {
 		t.Errorf("%v; asked %q", err, asked)
 	}
@@ -195,8 +198,8 @@ func TestLockHeldByAnotherClient(t *testing.T) {
 }
 
 func TestLeadersAreObserved(t *testing.T) {
-	f := newFake()
-	c := connect(t, service(t, f.ServeHTTP))
+	f := newFakeService()
+	c := connect(t, startService(t, f.ServeHTTP))
 	e := c.Election("e")
 	var got []string
 	for place, err := range e.Observe(t.Context()) {
@@ -209,20 +212,20 @@ func TestLeadersAreObserved(t *testing.T) {
 		}
 		f.Lock()
 		f.queue = []client.Place{{Name: "e", Key: "elections/e/1", Token: 5, Lease: 1, Value: fmt.Sprint("v", len(got))}}
-		f.put("elections/e/2", "who joins changes no leader")
+		f.put("elections/e/2", "a new candidate does not change the leader")
 		f.put("elections/e/1", "v")
 		f.Unlock()
 	}
 	if strings.Join(got, ",") != ",v1,v2" {
 		t.Errorf("%q", got)
 	}
-	looks := 0
-	for _, a := range f.asked() {
+	reads := 0
+	for _, a := range f.requestLog() {
 		if strings.HasPrefix(a, "GET /election/e") {
-			looks++
+			reads++
 		}
 	}
-	if looks > 4 { // one more than the leaders: without a leader, any new candidate may be first
-		t.Errorf("the queue was read %d times for %d leaders", looks, len(got))
+	if reads > 4 { // one more than the leaders: without a leader, any new candidate may be first
+		t.Errorf("the queue was read %d times for %d leaders", reads, len(got))
 	}
 }

@@ -17,10 +17,10 @@ import (
 
 // WriteOption configures a write of the store. See [Key], [WithoutKey], [WithLease], [KeepLease],
 // [WithTTL], [WithPrev], [IfRevision], [IfExists], [IfMissing] and [Fenced].
-type WriteOption interface{ write(*writing) }
+type WriteOption interface{ write(*writeOptions) }
 
-// writing holds the options of a write.
-type writing struct {
+// writeOptions holds the options of a write.
+type writeOptions struct {
 	key    string
 	path   string // of the outcome, if the key was generated
 	buf    [len("/outcome/"+paxos.CallKeyPrefix) + 26]byte
@@ -45,51 +45,57 @@ const (
 	matchRevision
 )
 
-type writeOption func(*writing)
+type writeOption func(*writeOptions)
 
-func (o writeOption) write(w *writing) { o(w) }
+func (o writeOption) write(w *writeOptions) { o(w) }
 
 // WithoutKey sends a write without an idempotency key. If its answer is lost, the write is not
 // retried and returns [ErrUnknown].
-func WithoutKey() WriteOption { return writeOption(func(w *writing) { w.key, w.keyed = "", true }) }
+func WithoutKey() WriteOption {
+	return writeOption(func(w *writeOptions) { w.key, w.keyed = "", true })
+}
 
 // WithLease makes a put attach the key to a lease, so that the key is deleted when the lease ends.
 // A put without WithLease or [KeepLease] detaches the key.
 func WithLease(lease LeaseID) WriteOption {
-	return writeOption(func(w *writing) { w.lease, w.leased = lease, true })
+	return writeOption(func(w *writeOptions) { w.lease, w.leased = lease, true })
 }
 
 // KeepLease makes a put keep the key's current lease.
-func KeepLease() WriteOption { return writeOption(func(w *writing) { w.keep = true }) }
+func KeepLease() WriteOption { return writeOption(func(w *writeOptions) { w.keep = true }) }
 
 // WithTTL makes a put's key expire after ttl, from 1 s to a year. A later put replaces that time, or removes it unless
 // it has WithTTL or [KeepLease].
-func WithTTL(ttl time.Duration) WriteOption { return writeOption(func(w *writing) { w.ttl = &ttl }) }
+func WithTTL(ttl time.Duration) WriteOption {
+	return writeOption(func(w *writeOptions) { w.ttl = &ttl })
+}
 
 // WithPrev makes a put or a delete return the previous keys and values in [Written.Prev].
-func WithPrev() WriteOption { return writeOption(func(w *writing) { w.prev = true }) }
+func WithPrev() WriteOption { return writeOption(func(w *writeOptions) { w.prev = true }) }
 
 // IfRevision writes only if the key was last changed at revision mod. Otherwise the write returns [ErrConflict].
 func IfRevision[N ~uint64](mod N) WriteOption {
-	return writeOption(func(w *writing) { w.match, w.mod = matchRevision, uint64(mod) })
+	return writeOption(func(w *writeOptions) { w.match, w.mod = matchRevision, uint64(mod) })
 }
 
 // IfExists writes only if the key exists. Otherwise the write returns [ErrConflict].
-func IfExists() WriteOption { return writeOption(func(w *writing) { w.match = matchExists }) }
+func IfExists() WriteOption { return writeOption(func(w *writeOptions) { w.match = matchExists }) }
 
 // IfMissing writes only if the key does not exist. Otherwise the write returns [ErrConflict].
 func IfMissing() WriteOption {
-	return writeOption(func(w *writing) { w.absent = true })
+	return writeOption(func(w *writeOptions) { w.absent = true })
 }
 
 // Fenced writes only while the lock is held with the token. Otherwise the write returns
 // [ErrConflict], with a [Problem] of the kind "fenced". A write may have several fences.
 func Fenced[N ~uint64](lock string, token N) WriteOption {
-	return writeOption(func(w *writing) { w.fences = append(w.fences, kv.Fence{Lock: lock, Token: kv.Revision(token)}) })
+	return writeOption(func(w *writeOptions) {
+		w.fences = append(w.fences, kv.Fence{Lock: lock, Token: kv.Revision(token)})
+	})
 }
 
 // apply applies the options, and generates an idempotency key unless they set or disable it.
-func (w *writing) apply(opts []WriteOption) {
+func (w *writeOptions) apply(opts []WriteOption) {
 	for _, o := range opts {
 		o.write(w)
 	}
@@ -101,25 +107,25 @@ func (w *writing) apply(opts []WriteOption) {
 // generateKey makes an idempotency key in the form of a ULID (github.com/ulid/spec): the time in
 // milliseconds and 80 random bits. The bits come from the system, so that the processes of a cloned
 // virtual machine generate different keys. The key shares one allocation with its outcome path.
-func (w *writing) generateKey() {
+func (w *writeOptions) generateKey() {
 	const letters, root = "0123456789ABCDEFGHJKMNPQRSTVWXYZ", "/outcome/"
-	const drawn, random = len(root) + len(paxos.CallKeyPrefix), len(root) + len(paxos.CallKeyPrefix) + 10
+	const timeStart, randomStart = len(root) + len(paxos.CallKeyPrefix), len(root) + len(paxos.CallKeyPrefix) + 10
 	text := append(append(w.buf[:0], root...), paxos.CallKeyPrefix...)[:len(w.buf)]
 	now := uint64(time.Now().UnixMilli())
-	for i := random - 1; i >= drawn; i-- {
+	for i := randomStart - 1; i >= timeStart; i-- {
 		text[i] = letters[now%32]
 		now /= 32
 	}
-	_, _ = rand.Read(text[random:]) // it never fails
-	for i, b := range text[random:] {
-		text[random+i] = letters[b%32]
+	_, _ = rand.Read(text[randomStart:]) // it never fails
+	for i, b := range text[randomStart:] {
+		text[randomStart+i] = letters[b%32]
 	}
 	w.path = string(text)
 	w.key = w.path[len(root):]
 }
 
 // outcomePath returns "" if the write has no idempotency key.
-func (w *writing) outcomePath() string {
+func (w *writeOptions) outcomePath() string {
 	if w.path != "" || w.key == "" {
 		return w.path
 	}
@@ -127,14 +133,14 @@ func (w *writing) outcomePath() string {
 }
 
 func writeRequest(method, path string, body []byte, opts []WriteOption) request {
-	var w writing
+	var w writeOptions
 	w.apply(opts)
 	req := request{method: method, path: path, body: body, write: true, idempotent: w.key != "", timed: true}
 	w.addTo(&req)
 	return req
 }
 
-func (w *writing) addTo(req *request) {
+func (w *writeOptions) addTo(req *request) {
 	req.header, req.query = http.Header{}, url.Values{}
 	if w.key != "" {
 		req.header.Set("Idempotency-Key", w.key)

@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	// streamFrom is the number of the command that opens a stream. A program that writes only once
-	// is faster with HTTP.
+	// streamFrom says which command opens a stream: the second. A program that writes only once is faster with HTTP.
 	streamFrom = 2
 	// frameMargin bounds the bytes of a frame besides the command's body and key.
-	frameMargin   = 64
+	frameMargin = 64
+	// maxSpareBytes is the largest buffer size with which a streamedCommand is kept for reuse.
 	maxSpareBytes = 32 << 10
 )
 
@@ -51,6 +51,7 @@ func (c *Client) streamTo(b *budget, at int) *calls.Stream {
 	return address.Stream()
 }
 
+// streamedCommand is one attempt to send a command over a stream.
 type streamedCommand struct {
 	calls.Call
 	budget budget
@@ -94,9 +95,9 @@ func tryStream(b budget, s *calls.Stream, req *request) (next bool, err error, t
 	}
 	problem, err := req.readAnswer(x, s)
 	if problem != nil {
-		next, err = req.refused(problem)
+		next, err = req.refusalError(problem)
 	} else if err != nil {
-		next, err = req.unreadable(base, err)
+		next, err = req.unreadableAnswerError(base, err)
 	}
 	return next, err, true
 }

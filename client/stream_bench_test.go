@@ -12,9 +12,9 @@ import (
 	"paxos/internal/wire"
 )
 
-// instant returns a Client of a service that answers all waiting commands in one write and
+// newInstantClient returns a Client of a service that answers all waiting commands in one write and
 // allocates nothing, so that only the Client is measured.
-func instant(tb testing.TB) *client.Client {
+func newInstantClient(tb testing.TB) *client.Client {
 	tb.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -64,18 +64,18 @@ func answerAtOnce(conn net.Conn) {
 
 // A put allocates its idempotency key with the outcome path, its session token, and the returned key.
 func TestAPutOverAStreamAllocatesLittle(t *testing.T) {
-	c := instant(t)
+	c := newInstantClient(t)
 	ctx := t.Context()
 	got := testing.AllocsPerRun(1000, func() {
 		if _, err := c.Put(ctx, "k", "v"); err != nil {
 			t.Fatal(err)
 		}
 	})
-	most := 3.0
+	limit := 3.0
 	if raced.On { // with the race detector, sync.Pool drops items at random
-		most = 8
+		limit = 8
 	}
-	if got > most {
+	if got > limit {
 		t.Errorf("%v allocations", got)
 	}
 }
@@ -84,7 +84,7 @@ func BenchmarkPutOverAStream(b *testing.B) {
 	value := string(make([]byte, 256))
 	for name, callers := range map[string]int{"callers=1": 1, "callers=512": 512} {
 		b.Run(name, func(b *testing.B) {
-			c := instant(b)
+			c := newInstantClient(b)
 			var left atomic.Int64
 			left.Store(int64(b.N))
 			b.ReportAllocs()

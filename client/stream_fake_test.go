@@ -20,36 +20,36 @@ import (
 	"paxos/paxos"
 )
 
-// bothWays runs a test twice: with services that refuse streams, and with services that accept them.
-func bothWays(t *testing.T, test func(t *testing.T, service func(*testing.T, http.HandlerFunc) string)) {
-	t.Run("requests", func(t *testing.T) { test(t, service) })
-	t.Run("stream", func(t *testing.T) { test(t, streaming) })
+// overHTTPAndStream runs a test twice: with services that refuse streams, and with services that accept them.
+func overHTTPAndStream(t *testing.T, test func(t *testing.T, service func(*testing.T, http.HandlerFunc) string)) {
+	t.Run("requests", func(t *testing.T) { test(t, startService) })
+	t.Run("stream", func(t *testing.T) { test(t, startStreamService) })
 }
 
-// streaming starts a fake client service with streams. handler sees each command as an HTTP send or
-// a put of the key "k", and its response goes back over the stream.
-func streaming(t *testing.T, handler http.HandlerFunc) string {
-	return talking(t, handler, func(s *talk, w wire.Write) { go s.ask(handler, w) })
+// startStreamService starts a fake client service with streams. handler sees each command as an HTTP send or a put of
+// the key "k", and its response goes back over the stream.
+func startStreamService(t *testing.T, handler http.HandlerFunc) string {
+	return startStreamServer(t, handler, func(s *serverStream, w wire.Write) { go s.serveAsHTTP(handler, w) })
 }
 
-// talk is the service's side of a stream.
-type talk struct {
+// serverStream is the service's side of a stream.
+type serverStream struct {
 	net.Conn
-	ctx context.Context
-	mu  sync.Mutex
-	end func()
+	ctx    context.Context
+	mu     sync.Mutex
+	cancel func()
 }
 
-// talking starts a fake client service with a window of 64. It passes stream commands to hear and
-// HTTP requests to handler, which is nil if none are expected.
-func talking(t testing.TB, handler http.HandlerFunc, hear func(*talk, wire.Write)) string {
+// startStreamServer starts a fake client service with a window of 64 commands in flight. It passes stream commands to
+// onWrite and HTTP requests to handler, which is nil if none are expected.
+func startStreamServer(t testing.TB, handler http.HandlerFunc, onWrite func(*serverStream, wire.Write)) string {
 	t.Helper()
-	server := httptest.NewServer(talkHandler(t, handler, hear))
+	server := httptest.NewServer(streamHandler(t, handler, onWrite))
 	t.Cleanup(server.Close)
 	return server.URL
 }
 
-func talkHandler(t testing.TB, handler http.HandlerFunc, hear func(*talk, wire.Write)) http.Handler {
+func streamHandler(t testing.TB, handler http.HandlerFunc, onWrite func(*serverStream, wire.Write)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Upgrade") != wire.Protocol {
 			if handler == nil {
@@ -69,22 +69,22 @@ func talkHandler(t testing.TB, handler http.HandlerFunc, hear func(*talk, wire.W
 			t.Error(err)
 			return
 		}
-		serveTalk(t.Context(), buffered{conn, early.Reader}, hear)
+		serveStream(t.Context(), bufferedConn{conn, early.Reader}, onWrite)
 	})
 }
 
-// buffered is a connection with bytes that may already be in a buffer.
-type buffered struct {
+// bufferedConn is a connection with bytes that may already be in a buffer.
+type bufferedConn struct {
 	net.Conn
 	in *bufio.Reader
 }
 
-func (b buffered) Read(p []byte) (int, error) { return b.in.Read(p) }
+func (b bufferedConn) Read(p []byte) (int, error) { return b.in.Read(p) }
 
-func serveTalk(ctx context.Context, conn net.Conn, hear func(*talk, wire.Write)) {
+func serveStream(ctx context.Context, conn net.Conn, onWrite func(*serverStream, wire.Write)) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	s := &talk{Conn: conn, ctx: ctx, end: cancel}
+	s := &serverStream{Conn: conn, ctx: ctx, cancel: cancel}
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer stop()
 	go func() {
@@ -94,7 +94,7 @@ func serveTalk(ctx context.Context, conn net.Conn, hear func(*talk, wire.Write))
 				ticker.Stop()
 				return
 			case <-ticker.C:
-				s.say(wire.AppendBeat(nil))
+				s.send(wire.AppendBeat(nil))
 			}
 		}
 	}()
@@ -105,21 +105,22 @@ func serveTalk(ctx context.Context, conn net.Conn, hear func(*talk, wire.Write))
 		}
 		if kind == wire.KindWrite {
 			if w, err := wire.ReadWrite(content); err == nil {
-				hear(s, w)
+				onWrite(s, w)
 			}
 		}
 	}
 }
 
-func (s *talk) say(frame []byte) {
+func (s *serverStream) send(frame []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	_, _ = s.Write(frame)
 }
 
-// applied answers a put.
-func (s *talk) applied(w wire.Write) {
-	s.say(wire.AppendApplied(nil, wire.Applied{ID: w.ID, Slot: 7, Position: 2, Name: paxos.CommandName{Session: 0x123456789abcdef, Sequence: 3}, Result: putResult(2, "k")}))
+// sendApplied answers a put.
+func (s *serverStream) sendApplied(w wire.Write) {
+	s.send(wire.AppendApplied(nil, wire.Applied{ID: w.ID, Slot: 7, Position: 2,
+		Name: paxos.CommandName{Session: 0x123456789abcdef, Sequence: 3}, Result: putResult(2, "k")}))
 }
 
 func putResult(revision uint64, key string) []byte {
@@ -130,12 +131,13 @@ func putResult(revision uint64, key string) []byte {
 // recorder records the response to a command. Hijack returns the stream's connection.
 type recorder struct {
 	*httptest.ResponseRecorder
-	s *talk
+	s *serverStream
 }
 
 func (r recorder) Hijack() (net.Conn, *bufio.ReadWriter, error) { return r.s.Conn, nil, nil }
 
-func (s *talk) ask(handler http.HandlerFunc, w wire.Write) {
+// serveAsHTTP converts a stream command to an HTTP request for handler, and sends the response back as a frame.
+func (s *serverStream) serveAsHTTP(handler http.HandlerFunc, w wire.Write) {
 	method, path, body := http.MethodPut, "/kv/k", "v"
 	if value, sends := bytes.CutPrefix(w.Body, kv.Append("")); sends {
 		text, _ := json.Marshal(map[string]string{"value": string(value), "key": string(w.Key)})
@@ -160,14 +162,15 @@ func (s *talk) ask(handler http.HandlerFunc, w wire.Write) {
 		if !json.Valid(problem) {
 			problem, _ = json.Marshal(client.Problem{Status: answer.Code, Detail: answer.Body.String()})
 		}
-		s.say(wire.AppendRefused(nil, w.ID, problem))
+		s.send(wire.AppendRefused(nil, w.ID, problem))
 	default:
-		var told struct {
+		var result struct {
 			client.Written
 			Position uint32 `json:"position"`
 		}
-		_ = json.Unmarshal(answer.Body.Bytes(), &told)
-		s.say(wire.AppendApplied(nil, wire.Applied{ID: w.ID, Slot: told.Slot, Position: told.Position,
-			Name: paxos.CommandName{Session: told.Session, Sequence: told.Sequence}, Result: putResult(uint64(told.Revision), "k")}))
+		_ = json.Unmarshal(answer.Body.Bytes(), &result)
+		s.send(wire.AppendApplied(nil, wire.Applied{ID: w.ID, Slot: result.Slot, Position: result.Position,
+			Name:   paxos.CommandName{Session: result.Session, Sequence: result.Sequence},
+			Result: putResult(uint64(result.Revision), "k")}))
 	}
 }

@@ -15,15 +15,15 @@ import (
 	"paxos/internal/wire"
 )
 
-// piped is a transport to one fake service. It passes each Upgrade to serve as a pipe, and answers
+// pipeTransport is a transport to one fake service. It passes each Upgrade to serve as a pipe, and answers
 // other requests itself.
-type piped struct {
+type pipeTransport struct {
 	serve            func(net.Conn)
 	opened, requests int
 }
 
 // RoundTrip implements http.RoundTripper.
-func (p *piped) RoundTrip(r *http.Request) (*http.Response, error) {
+func (p *pipeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	answer := &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, Request: r, ProtoMajor: 1, ProtoMinor: 1}
 	if r.Header.Get("Upgrade") == "" {
 		p.requests++
@@ -31,20 +31,20 @@ func (p *piped) RoundTrip(r *http.Request) (*http.Response, error) {
 		return answer, nil
 	}
 	p.opened++
-	near, far := net.Pipe()
-	go p.serve(far)
+	clientConn, serverConn := net.Pipe()
+	go p.serve(serverConn)
 	answer.StatusCode = http.StatusSwitchingProtocols
 	answer.Header.Set("Upgrade", wire.Protocol)
 	answer.Header.Set(wire.HeaderFrom, "client1")
 	answer.Header.Set(wire.HeaderWindow, "64")
-	answer.Body = near
+	answer.Body = clientConn
 	return answer, nil
 }
 
-// inTime runs a test in fake time, with a Client of a piped service.
-func inTime(t *testing.T, serve func(net.Conn), test func(t *testing.T, c *client.Client, p *piped)) {
+// runInFakeTime runs a test in fake time, with a Client whose streams are served by serve.
+func runInFakeTime(t *testing.T, serve func(net.Conn), test func(t *testing.T, c *client.Client, p *pipeTransport)) {
 	synctest.Test(t, func(t *testing.T) {
-		p := &piped{serve: serve}
+		p := &pipeTransport{serve: serve}
 		c, err := client.New([]string{"a:1"}, client.WithHTTPClient(&http.Client{Transport: p}))
 		if err != nil {
 			t.Fatal(err)
@@ -52,20 +52,20 @@ func inTime(t *testing.T, serve func(net.Conn), test func(t *testing.T, c *clien
 		c.StreamAtOnce()
 		test(t, c, p)
 		c.Close()
-		pass(time.Second) // let the services notice
+		advanceTime(time.Second) // let the services notice
 	})
 }
 
-// patient is a transport to services without a quorum. They refuse after the requested timeout, or
+// noQuorumTransport is a transport to services without a quorum. They refuse after the requested timeout, or
 // after 1.5 s by default.
-type patient struct{ asked int }
+type noQuorumTransport struct{ requests int }
 
 // RoundTrip implements http.RoundTripper.
-func (p *patient) RoundTrip(r *http.Request) (*http.Response, error) {
-	p.asked++
+func (p *noQuorumTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	p.requests++
 	wait := 1500 * time.Millisecond
-	if told := r.URL.Query().Get("timeout"); told != "" {
-		wait, _ = time.ParseDuration(told)
+	if timeout := r.URL.Query().Get("timeout"); timeout != "" {
+		wait, _ = time.ParseDuration(timeout)
 	}
 	select {
 	case <-r.Context().Done():
@@ -82,35 +82,35 @@ func (p *patient) RoundTrip(r *http.Request) (*http.Response, error) {
 func TestLastAttemptIsAnsweredBeforeTheDeadline(t *testing.T) {
 	for _, addresses := range [][]string{{"a:1"}, {"a:1", "b:1"}, {"a:1", "b:1", "c:1"}} {
 		synctest.Test(t, func(t *testing.T) {
-			p := &patient{}
+			p := &noQuorumTransport{}
 			c, err := client.New(addresses, client.WithHTTPClient(&http.Client{Transport: p}))
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer c.Close()
 			for range 20 { // the pauses are random
-				p.asked = 0
+				p.requests = 0
 				_, err = c.Get(t.Context(), "k")
-				var said *client.Problem
-				if !errors.As(err, &said) || said.Kind() != "no-quorum" {
-					t.Fatalf("%d addresses, asked %d times: %v", len(addresses), p.asked, err)
+				var problem *client.Problem
+				if !errors.As(err, &problem) || problem.Kind() != "no-quorum" {
+					t.Fatalf("%d addresses, asked %d times: %v", len(addresses), p.requests, err)
 				}
-				if p.asked < 4 {
-					t.Fatalf("asked %d times only", p.asked)
+				if p.requests < 4 {
+					t.Fatalf("asked %d times only", p.requests)
 				}
 			}
 		})
 	}
 }
 
-// pass advances fake time.
-func pass(d time.Duration) { <-time.After(d) }
+// advanceTime advances fake time.
+func advanceTime(d time.Duration) { <-time.After(d) }
 
-// listening reads everything and never answers.
-func listening(conn net.Conn) { _, _ = io.Copy(io.Discard, conn) }
+// readAndIgnore reads everything and never answers.
+func readAndIgnore(conn net.Conn) { _, _ = io.Copy(io.Discard, conn) }
 
 func TestStreamClosesWhenTheServiceFallsSilent(t *testing.T) {
-	inTime(t, listening, func(t *testing.T, c *client.Client, p *piped) {
+	runInFakeTime(t, readAndIgnore, func(t *testing.T, c *client.Client, p *pipeTransport) {
 		begun := time.Now()
 		_, err := c.Put(t.Context(), "k", "v", client.WithoutKey())
 		if took := time.Since(begun); !errors.Is(err, client.ErrUnknown) || took < wire.SilenceLimit || took > wire.SilenceLimit+time.Second {
@@ -120,15 +120,15 @@ func TestStreamClosesWhenTheServiceFallsSilent(t *testing.T) {
 }
 
 func TestStreamClosesWhenTheServiceStopsReading(t *testing.T) {
-	deaf := func(conn net.Conn) {
+	neverReads := func(conn net.Conn) {
 		for {
-			pass(wire.BeatEvery)
+			advanceTime(wire.BeatEvery)
 			if _, err := conn.Write(wire.AppendBeat(nil)); err != nil {
 				return
 			}
 		}
 	}
-	inTime(t, deaf, func(t *testing.T, c *client.Client, p *piped) {
+	runInFakeTime(t, neverReads, func(t *testing.T, c *client.Client, p *pipeTransport) {
 		begun := time.Now()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
@@ -155,13 +155,13 @@ func TestSlowAnswerKeepsTheStreamOpen(t *testing.T) {
 			go func() {
 				answer := wire.AppendApplied(nil, wire.Applied{ID: w.ID, Slot: 7, Result: putResult(2, "k")})
 				for _, b := range answer {
-					pass(2 * wire.SilenceLimit / time.Duration(len(answer)))
+					advanceTime(2 * wire.SilenceLimit / time.Duration(len(answer)))
 					_, _ = conn.Write([]byte{b})
 				}
 			}()
 		}
 	}
-	inTime(t, slow, func(t *testing.T, c *client.Client, p *piped) {
+	runInFakeTime(t, slow, func(t *testing.T, c *client.Client, p *pipeTransport) {
 		begun := time.Now()
 		_, err := c.Put(t.Context(), "k", "v", client.WithoutKey())
 		if took := time.Since(begun); err != nil || took < 2*wire.SilenceLimit-time.Second {
@@ -170,19 +170,20 @@ func TestSlowAnswerKeepsTheStreamOpen(t *testing.T) {
 	})
 }
 
-// answering sends heartbeats, and answers after the given time; 0 means never.
-func answering(after time.Duration) func(net.Conn) {
+// answerAfter returns a stream server that sends heartbeats, and answers each command after the given time; 0 means
+// never.
+func answerAfter(after time.Duration) func(net.Conn) {
 	return func(conn net.Conn) {
-		serveTalk(context.Background(), conn, func(s *talk, w wire.Write) {
+		serveStream(context.Background(), conn, func(s *serverStream, w wire.Write) {
 			if after > 0 {
-				time.AfterFunc(after, func() { s.applied(w) })
+				time.AfterFunc(after, func() { s.sendApplied(w) })
 			}
 		})
 	}
 }
 
 func TestACallWithoutADeadlineEndsAfterItsOwnLimit(t *testing.T) {
-	inTime(t, answering(0), func(t *testing.T, c *client.Client, p *piped) {
+	runInFakeTime(t, answerAfter(0), func(t *testing.T, c *client.Client, p *pipeTransport) {
 		begun := time.Now()
 		_, err := c.Put(t.Context(), "k", "v", client.WithoutKey())
 		if took := time.Since(begun); !errors.Is(err, client.ErrUnknown) || took < 10*time.Second || took > 11*time.Second {
@@ -192,14 +193,14 @@ func TestACallWithoutADeadlineEndsAfterItsOwnLimit(t *testing.T) {
 }
 
 func TestIdleStreamIsClosedAndReopened(t *testing.T) {
-	inTime(t, answering(time.Millisecond), func(t *testing.T, c *client.Client, p *piped) {
+	runInFakeTime(t, answerAfter(time.Millisecond), func(t *testing.T, c *client.Client, p *pipeTransport) {
 		for range 3 {
 			for range 2 {
 				if w, err := c.Put(t.Context(), "k", "v"); err != nil || w.Client != "client1" {
 					t.Errorf("%+v, %v", w, err)
 				}
 			}
-			pass(client.IdleLimit + time.Second)
+			advanceTime(client.IdleLimit + time.Second)
 		}
 		if p.opened != 3 || p.requests != 0 {
 			t.Errorf("%d streams, %d requests", p.opened, p.requests)
@@ -209,30 +210,30 @@ func TestIdleStreamIsClosedAndReopened(t *testing.T) {
 
 func TestStreamReopensAtOnceUnlessItKeepsFailing(t *testing.T) {
 	once := func(conn net.Conn) {
-		serveTalk(context.Background(), conn, func(s *talk, w wire.Write) { s.applied(w); s.end() })
+		serveStream(context.Background(), conn, func(s *serverStream, w wire.Write) { s.sendApplied(w); s.cancel() })
 	}
-	inTime(t, once, func(t *testing.T, c *client.Client, p *piped) {
+	runInFakeTime(t, once, func(t *testing.T, c *client.Client, p *pipeTransport) {
 		for range 50 {
 			if _, err := c.Put(t.Context(), "k", "v"); err != nil {
 				t.Error(err)
 			}
-			pass(10 * time.Millisecond)
+			advanceTime(10 * time.Millisecond)
 		}
-		// 100 ms, 200 ms, 400 ms later.
+		// The stream is reopened after pauses of 100 ms, 200 ms and 400 ms.
 		if p.opened < 2 || p.opened > 4 || p.requests < 40 {
 			t.Errorf("%d streams, %d requests", p.opened, p.requests)
 		}
 	})
 	long := func(conn net.Conn) {
 		time.AfterFunc(2*time.Second, func() { _ = conn.Close() })
-		answering(time.Millisecond)(conn)
+		answerAfter(time.Millisecond)(conn)
 	}
-	inTime(t, long, func(t *testing.T, c *client.Client, p *piped) {
+	runInFakeTime(t, long, func(t *testing.T, c *client.Client, p *pipeTransport) {
 		for range 100 {
 			if _, err := c.Put(t.Context(), "k", "v"); err != nil {
 				t.Error(err)
 			}
-			pass(100 * time.Millisecond)
+			advanceTime(100 * time.Millisecond)
 		}
 		if p.opened < 5 || p.requests != 0 {
 			t.Errorf("%d streams, %d requests", p.opened, p.requests)
@@ -241,9 +242,9 @@ func TestStreamReopensAtOnceUnlessItKeepsFailing(t *testing.T) {
 }
 
 func TestAnAddressWithoutStreamsIsAskedAgainAfterAWhile(t *testing.T) {
-	inTime(t, func(conn net.Conn) { _ = conn.Close() }, func(t *testing.T, _ *client.Client, p *piped) {
-		none := &refusing{piped: p}
-		c, err := client.New([]string{"a:1"}, client.WithHTTPClient(&http.Client{Transport: none}))
+	runInFakeTime(t, func(conn net.Conn) { _ = conn.Close() }, func(t *testing.T, _ *client.Client, p *pipeTransport) {
+		transport := &noStreamTransport{pipeTransport: p}
+		c, err := client.New([]string{"a:1"}, client.WithHTTPClient(&http.Client{Transport: transport}))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -252,25 +253,25 @@ func TestAnAddressWithoutStreamsIsAskedAgainAfterAWhile(t *testing.T) {
 			if w, err := c.Put(t.Context(), "k", "v"); err != nil || w.Client != "by request" {
 				t.Errorf("%+v, %v", w, err)
 			}
-			pass(client.NoStreamFor / 10)
+			advanceTime(client.NoStreamFor / 10)
 		}
-		if none.asked != 3 {
-			t.Errorf("asked %d times", none.asked)
+		if transport.upgrades != 3 {
+			t.Errorf("asked %d times", transport.upgrades)
 		}
 	})
 }
 
-// refusing opens no streams.
-type refusing struct {
-	*piped
-	asked int
+// noStreamTransport opens no streams.
+type noStreamTransport struct {
+	*pipeTransport
+	upgrades int
 }
 
 // RoundTrip implements http.RoundTripper.
-func (p *refusing) RoundTrip(r *http.Request) (*http.Response, error) {
+func (p *noStreamTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Header.Get("Upgrade") == "" {
-		return p.piped.RoundTrip(r)
+		return p.pipeTransport.RoundTrip(r)
 	}
-	p.asked++
+	p.upgrades++
 	return &http.Response{StatusCode: http.StatusNotFound, Header: http.Header{}, Request: r, Body: http.NoBody}, nil
 }

@@ -49,7 +49,7 @@ func TestAnswersPrintReadably(t *testing.T) {
 	}
 }
 
-func TestAConflictSaysWhatTheKeyIs(t *testing.T) {
+func TestConflictErrorShowsTheCurrentValue(t *testing.T) {
 	red := "red"
 	p := client.Problem{Detail: "the key is not as the request demands", Current: &client.KV{Value: &red, Mod: 15}, Hint: "nothing was changed"}
 	if got, want := p.Error(), `the key is not as the request demands; it is "red", at revision 15 (nothing was changed)`; got != want {
@@ -58,11 +58,11 @@ func TestAConflictSaysWhatTheKeyIs(t *testing.T) {
 }
 
 func TestLimitAppliesAcrossAllPages(t *testing.T) {
-	f := newFake()
+	f := newFakeService()
 	for i := range 25 {
 		f.put(fmt.Sprintf("a/%02d", i), "v")
 	}
-	c := connect(t, service(t, f.ServeHTTP))
+	c := connect(t, startService(t, f.ServeHTTP))
 	for _, x := range []struct {
 		opts        []client.ReadOption
 		keys, pages int
@@ -74,28 +74,30 @@ func TestLimitAppliesAcrossAllPages(t *testing.T) {
 		{[]client.ReadOption{client.Limit(2000)}, 25, 1},
 		{[]client.ReadOption{client.Limit(0), client.PageSize(20)}, 25, 2},
 	} {
-		before, keys := len(f.asked()), []string(nil)
+		before, keys := len(f.requestLog()), []string(nil)
 		for kv, err := range c.GetPrefix(t.Context(), "a/", x.opts...) {
 			if err != nil {
 				t.Fatal(err)
 			}
 			keys = append(keys, kv.Key)
 		}
-		if asked := f.asked()[before:]; len(keys) != x.keys || len(asked) != x.pages || !slices.IsSorted(keys) {
+		if asked := f.requestLog()[before:]; len(keys) != x.keys || len(asked) != x.pages || !slices.IsSorted(keys) {
 			t.Errorf("%d keys of %d in %q", len(keys), x.keys, asked)
 		}
 	}
 }
 
 func TestWatchReportsItsErrors(t *testing.T) {
-	c := connect(t, service(t, func(w http.ResponseWriter, _ *http.Request) { refusal(w, http.StatusServiceUnavailable, "no-learner") }))
+	c := connect(t, startService(t, func(w http.ResponseWriter, _ *http.Request) {
+		writeProblem(w, http.StatusServiceUnavailable, "no-learner")
+	}))
 	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	defer cancel()
-	var heard error
-	for range c.Watch(ctx, client.Prefix(""), client.OnTrouble(func(err error) { heard = err; cancel() })) {
+	var reported error
+	for range c.Watch(ctx, client.Prefix(""), client.OnTrouble(func(err error) { reported = err; cancel() })) {
 	}
 	var p *client.Problem
-	if !errors.Is(heard, client.ErrUnavailable) || !errors.As(heard, &p) || p.Kind() != "no-learner" {
-		t.Error(heard)
+	if !errors.Is(reported, client.ErrUnavailable) || !errors.As(reported, &p) || p.Kind() != "no-learner" {
+		t.Error(reported)
 	}
 }

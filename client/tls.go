@@ -146,8 +146,8 @@ func forHost(config *tls.Config, host string) *tls.Config {
 		s.VerifiedChains = chains
 		if config.VerifyPeerCertificate != nil {
 			var raw [][]byte
-			for _, one := range s.PeerCertificates {
-				raw = append(raw, one.Raw)
+			for _, cert := range s.PeerCertificates {
+				raw = append(raw, cert.Raw)
 			}
 			if err := config.VerifyPeerCertificate(raw, chains); err != nil {
 				return err
@@ -166,8 +166,8 @@ func verify(sent []*x509.Certificate, config *tls.Config, host string) ([][]*x50
 	if config.Time != nil {
 		options.CurrentTime = config.Time()
 	}
-	for _, one := range sent[1:] {
-		options.Intermediates.AddCert(one)
+	for _, cert := range sent[1:] {
+		options.Intermediates.AddCert(cert)
 	}
 	chains, err := sent[0].Verify(options)
 	if err != nil {
@@ -204,9 +204,9 @@ func (c *Client) tlsMismatch(err error) bool {
 // another reason.
 func countTLSFailures(err error) int {
 	var all silences
-	var one *Silence
-	if !errors.As(err, &all) && errors.As(err, &one) {
-		all = silences{one}
+	var single *Silence
+	if !errors.As(err, &all) && errors.As(err, &single) {
+		all = silences{single}
 	}
 	if slices.ContainsFunc(all, func(s *Silence) bool { return silence.TLSFailure(s.Err) == "" }) {
 		return 0

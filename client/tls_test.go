@@ -24,7 +24,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// authority is a directory with an authority, and its certificates.
+// authority is a directory with a certificate authority and the certificates that it has issued.
 type authority struct {
 	certs.Directory
 	t *testing.T
@@ -38,7 +38,7 @@ func newAuthority(t *testing.T, cluster string) authority {
 	return a
 }
 
-func (a authority) node(name, cluster string, hosts ...string) string {
+func (a authority) issueNode(name, cluster string, hosts ...string) string {
 	a.t.Helper()
 	template, err := certs.ForNodes(cluster, []certs.Node{{Role: paxos.ClientRole, ID: "client1"}}, hosts)
 	testutil.Must(a.t, err)
@@ -47,7 +47,7 @@ func (a authority) node(name, cluster string, hosts ...string) string {
 	return name
 }
 
-func (a authority) user(name string) string {
+func (a authority) issueUser(name string) string {
 	a.t.Helper()
 	template, err := certs.ForUser(name)
 	testutil.Must(a.t, err)
@@ -87,10 +87,12 @@ func (a authority) serve(name string, auth tls.ClientAuthType, handler http.Hand
 	return server.Listener.Addr().String()
 }
 
-func fine(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"node":"client1"}`) }
+func answerHealth(w http.ResponseWriter, _ *http.Request) {
+	_, _ = io.WriteString(w, `{"node":"client1"}`)
+}
 
-// health calls Health at the address.
-func health(t *testing.T, address string, opts ...client.Option) error {
+// callHealth calls Health at the address.
+func callHealth(t *testing.T, address string, opts ...client.Option) error {
 	t.Helper()
 	c, err := client.New([]string{address}, opts...)
 	testutil.Must(t, err)
@@ -102,21 +104,21 @@ func health(t *testing.T, address string, opts ...client.Option) error {
 func TestServerIsVerifiedByHostNameOrAsAClusterNode(t *testing.T) {
 	a, stranger := newAuthority(t, "blue"), newAuthority(t, "blue")
 	for _, x := range []struct {
-		about string
-		from  authority
-		name  string
-		says  string // "" if it is accepted
+		about    string
+		from     authority
+		name     string
+		wantText string // "" if it is accepted
 	}{
-		{"a node of another address", a, a.node("moved", "blue", "10.0.0.1"), ""},
-		{"another cluster's node at its address", a, a.node("host", "red", "127.0.0.1"), ""},
-		{"another cluster's node elsewhere", a, a.node("red", "red", "10.0.0.1"),
+		{"a node of another address", a, a.issueNode("moved", "blue", "10.0.0.1"), ""},
+		{"another cluster's node at its address", a, a.issueNode("host", "red", "127.0.0.1"), ""},
+		{"another cluster's node elsewhere", a, a.issueNode("red", "red", "10.0.0.1"),
 			"is not trusted: certificate is valid for 10.0.0.1, not 127.0.0.1"},
-		{"a user", a, a.user("alice"), "is not trusted: certificate specifies an incompatible key usage"},
-		{"a node of an unknown authority", stranger, stranger.node("client1", "blue", "127.0.0.1"),
+		{"a user", a, a.issueUser("alice"), "is not trusted: certificate specifies an incompatible key usage"},
+		{"a node of an unknown authority", stranger, stranger.issueNode("client1", "blue", "127.0.0.1"),
 			"is not trusted: certificate signed by unknown authority"},
 	} {
-		err := health(t, x.from.serve(x.name, tls.NoClientCert, http.HandlerFunc(fine)), a.files(""))
-		if (err == nil) != (x.says == "") || err != nil && !strings.Contains(err.Error(), x.says) {
+		err := callHealth(t, x.from.serve(x.name, tls.NoClientCert, http.HandlerFunc(answerHealth)), a.files(""))
+		if (err == nil) != (x.wantText == "") || err != nil && !strings.Contains(err.Error(), x.wantText) {
 			t.Errorf("%s: %v", x.about, err)
 		}
 	}
@@ -124,35 +126,36 @@ func TestServerIsVerifiedByHostNameOrAsAClusterNode(t *testing.T) {
 
 func TestSuppliedTLSConfigIsRespected(t *testing.T) {
 	a := newAuthority(t, "paxos")
-	at := a.serve(a.node("client1", "paxos", "10.0.0.1"), tls.RequireAndVerifyClientCert, http.HandlerFunc(fine))
+	address := a.serve(a.issueNode("client1", "paxos", "10.0.0.1"), tls.RequireAndVerifyClientCert,
+		http.HandlerFunc(answerHealth))
 	trusted, err := certs.Read(a.AuthorityFile())
 	testutil.Must(t, err)
 	own, err := tls.LoadX509KeyPair(a.Certificate("client1"), a.Key("client1"))
 	testutil.Must(t, err)
-	no := errors.New("not this one")
+	errRejected := errors.New("not this one")
 	config := &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{own}}
 	config.RootCAs.AddCert(trusted[0])
-	if err := health(t, at, client.WithTLS(config)); err != nil {
+	if err := callHealth(t, address, client.WithTLS(config)); err != nil {
 		t.Error(err)
 	}
 	config.VerifyPeerCertificate = func(raw [][]byte, chains [][]*x509.Certificate) error {
 		if len(raw) == 1 && len(chains) == 1 && chains[0][1].Equal(trusted[0]) {
-			return no
+			return errRejected
 		}
 		return nil
 	}
-	if err := health(t, at, client.WithTLS(config)); !errors.Is(err, no) {
-		t.Errorf("its own check of certificates is not asked: %v", err)
+	if err := callHealth(t, address, client.WithTLS(config)); !errors.Is(err, errRejected) {
+		t.Errorf("VerifyPeerCertificate was not called: %v", err)
 	}
 	config.VerifyPeerCertificate = nil
 	config.VerifyConnection = func(s tls.ConnectionState) error {
 		if len(s.VerifiedChains) == 1 {
-			return no
+			return errRejected
 		}
 		return nil
 	}
-	if err := health(t, at, client.WithTLS(config)); !errors.Is(err, no) {
-		t.Errorf("its own check of connections is not asked: %v", err)
+	if err := callHealth(t, address, client.WithTLS(config)); !errors.Is(err, errRejected) {
+		t.Errorf("VerifyConnection was not called: %v", err)
 	}
 }
 
@@ -160,15 +163,15 @@ func TestSuppliedTLSConfigIsRespected(t *testing.T) {
 func TestAStreamOfCommandsGoesOverTLS(t *testing.T) {
 	a := newAuthority(t, "paxos")
 	var requests, streamed atomic.Int32
-	at := a.serve(a.node("client1", "paxos"), tls.RequireAndVerifyClientCert,
-		talkHandler(t, func(w http.ResponseWriter, _ *http.Request) {
+	address := a.serve(a.issueNode("client1", "paxos"), tls.RequireAndVerifyClientCert,
+		streamHandler(t, func(w http.ResponseWriter, _ *http.Request) {
 			requests.Add(1)
 			_, _ = io.WriteString(w, `{"revision":"1"}`)
-		}, func(s *talk, w wire.Write) {
+		}, func(s *serverStream, w wire.Write) {
 			streamed.Add(1)
-			s.applied(w)
+			s.sendApplied(w)
 		}))
-	c, err := client.New([]string{at}, a.files(a.user("alice")))
+	c, err := client.New([]string{address}, a.files(a.issueUser("alice")))
 	testutil.Must(t, err)
 	defer c.Close()
 	for range 3 {
@@ -180,8 +183,8 @@ func TestAStreamOfCommandsGoesOverTLS(t *testing.T) {
 	}
 }
 
-// closing accepts connections and closes each at its first byte.
-func closing(t *testing.T) string {
+// startClosingServer accepts connections and closes each at its first byte.
+func startClosingServer(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	testutil.Must(t, err)
@@ -199,20 +202,21 @@ func closing(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// Other failures of a write are retried for ten seconds.
+// A TLS mismatch is not retried. Other failures of a write are retried for ten seconds.
 func TestClientWithoutTLSFailsAtOnce(t *testing.T) {
 	a := newAuthority(t, "paxos")
-	plain := service(t, fine)
-	secure := a.serve(a.node("client1", "paxos", "127.0.0.1"), tls.NoClientCert, http.HandlerFunc(fine))
-	strict := a.serve("client1", tls.RequireAndVerifyClientCert, http.HandlerFunc(fine))
+	plain := startService(t, answerHealth)
+	secure := a.serve(a.issueNode("client1", "paxos", "127.0.0.1"), tls.NoClientCert, http.HandlerFunc(answerHealth))
+	strict := a.serve("client1", tls.RequireAndVerifyClientCert, http.HandlerFunc(answerHealth))
 	for _, x := range []struct {
-		about, at, says string
-		meaning         error
-		opts            []client.Option
+		about, at, wantText string
+		wantErr             error
+		opts                []client.Option
 	}{
 		{"TLS to a port without it", strings.TrimPrefix(plain, "http://"), "does not use TLS: use http://",
 			client.ErrUnavailable, []client.Option{a.files("")}},
-		{"TLS to who ends that", closing(t), "closed the connection during the TLS handshake", client.ErrUnavailable,
+		{"TLS to a server that hangs up", startClosingServer(t), "closed the connection during the TLS handshake",
+			client.ErrUnavailable,
 			[]client.Option{a.files("")}},
 		{"no TLS to a port that needs it", secure, "speaks TLS only", client.ErrBadRequest, nil},
 		{"an authority that is not known", "https://" + secure,
@@ -223,7 +227,7 @@ func TestClientWithoutTLSFailsAtOnce(t *testing.T) {
 		c, err := client.New([]string{x.at}, x.opts...)
 		testutil.Must(t, err)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		for what, ask := range map[string]func() error{
+		for what, call := range map[string]func() error{
 			"put": func() error { _, err := c.Put(ctx, "k", "v"); return err },
 			"watch": func() (err error) {
 				for _, err = range c.Watch(ctx, client.Prefix("")) {
@@ -239,7 +243,8 @@ func TestClientWithoutTLSFailsAtOnce(t *testing.T) {
 				return err
 			},
 		} {
-			if err := ask(); !errors.Is(err, x.meaning) || !strings.Contains(err.Error(), x.says) || ctx.Err() != nil {
+			if err := call(); !errors.Is(err, x.wantErr) || !strings.Contains(err.Error(), x.wantText) ||
+				ctx.Err() != nil {
 				t.Errorf("%s, %s: %v", x.about, what, err)
 			}
 		}
@@ -250,30 +255,30 @@ func TestClientWithoutTLSFailsAtOnce(t *testing.T) {
 
 func TestRenewedFilesAreReadAgain(t *testing.T) {
 	a := newAuthority(t, "paxos")
-	at := a.serve(a.node("client1", "paxos"), tls.NoClientCert, http.HandlerFunc(fine))
-	c, err := client.New([]string{at}, a.files(""))
+	address := a.serve(a.issueNode("client1", "paxos"), tls.NoClientCert, http.HandlerFunc(answerHealth))
+	c, err := client.New([]string{address}, a.files(""))
 	testutil.Must(t, err)
-	ask := func(when string) {
+	call := func(when string) {
 		t.Helper()
 		c.Close() // force a new connection
-		if _, err := c.Health(t.Context(), at); err != nil {
+		if _, err := c.Health(t.Context(), address); err != nil {
 			t.Errorf("%s: %v", when, err)
 		}
 	}
-	ask("at first")
+	call("at first")
 	_, err = a.Replace(time.Hour)
 	testutil.Must(t, err)
 	_, err = a.Renew(a.Certificate("client1"), time.Hour, true)
 	testutil.Must(t, err)
-	ask("with another authority")
+	call("with another authority")
 	testutil.Must(t, os.WriteFile(a.AuthorityFile(), []byte("half"), 0o644))
-	ask("with half a file")
+	call("with half a file")
 }
 
 func TestUnusableTLSFilesAreRefused(t *testing.T) {
 	a := newAuthority(t, "paxos")
-	a.user("alice")
-	a.user("bob")
+	a.issueUser("alice")
+	a.issueUser("bob")
 	ca := a.AuthorityFile()
 	for want, files := range map[string]client.TLSFiles{
 		"no such file": {Authorities: "nix"}, "no certificate of an authority": {Authorities: a.Key("ca")},
@@ -288,7 +293,7 @@ func TestUnusableTLSFilesAreRefused(t *testing.T) {
 	}
 	if _, err := client.New([]string{"a:1"}, client.WithTLS(&tls.Config{}),
 		client.WithHTTPClient(http.DefaultClient)); err == nil {
-		t.Error("WithTLS and WithHTTPClient go together")
+		t.Error("WithTLS and WithHTTPClient were accepted together")
 	}
 }
 
@@ -296,18 +301,19 @@ func TestCertificateOfAnotherAuthorityGetsAClearError(t *testing.T) {
 	a, other := newAuthority(t, "paxos"), newAuthority(t, "other")
 	files := client.WithTLSFiles(client.TLSFiles{
 		Authorities: a.AuthorityFile(),
-		Certificate: other.Certificate(other.user("alice")),
+		Certificate: other.Certificate(other.issueUser("alice")),
 		Key:         other.Key("alice"),
 	})
-	at := a.serve(a.node("client1", "paxos"), tls.VerifyClientCertIfGiven, http.HandlerFunc(fine))
-	err := health(t, at, files)
+	address := a.serve(a.issueNode("client1", "paxos"), tls.VerifyClientCertIfGiven, http.HandlerFunc(answerHealth))
+	err := callHealth(t, address, files)
 	if !errors.Is(err, client.ErrUnavailable) ||
 		!strings.Contains(err.Error(), "not trust the certificate's authority") {
 		t.Errorf("an authority that is not trusted: %v", err)
 	}
 	both := append(mustRead(t, a.AuthorityFile()), mustRead(t, other.AuthorityFile())...)
 	testutil.Must(t, os.WriteFile(a.AuthorityFile(), both, 0o644))
-	if err := health(t, a.serve("client1", tls.RequireAndVerifyClientCert, http.HandlerFunc(fine)), files); err != nil {
+	if err := callHealth(t, a.serve("client1", tls.RequireAndVerifyClientCert, http.HandlerFunc(answerHealth)),
+		files); err != nil {
 		t.Errorf("while both are trusted: %v", err)
 	}
 }

@@ -54,7 +54,7 @@ func (c *Client) PutBack(ctx context.Context, commands []RestoreCommand) ([]Rest
 	for i, a := range list.Answers {
 		results[i] = RestoreResult{Revision: uint64(a.Written.Revision), WasRepeated: req.attempts > 1}
 		if a.Problem != nil {
-			_, results[i].Err = req.refused(a.Problem)
+			_, results[i].Err = req.refusalError(a.Problem)
 		}
 	}
 	return results, nil

@@ -20,10 +20,10 @@ import (
 )
 
 // WatchOption configures [Client.Watch].
-type WatchOption func(*watching)
+type WatchOption func(*watchState)
 
-// watching holds the options and the progress of a watch.
-type watching struct {
+// watchState holds the options and the progress of a watch.
+type watchState struct {
 	span       KeySpan
 	query      url.Values
 	next       uint64 // the first revision not yet seen; 0 means now
@@ -38,22 +38,22 @@ type watching struct {
 
 // WatchFrom starts the watch at a revision, inclusive. By default, or with 0, a watch yields only future changes.
 func WatchFrom[N ~uint64](revision N) WatchOption {
-	return func(w *watching) { w.next = uint64(revision) }
+	return func(w *watchState) { w.next = uint64(revision) }
 }
 
 // WatchPrev adds the previous key and value to each event, as [KeyEvent.Prev].
-func WatchPrev() WatchOption { return func(w *watching) { w.query.Set("prev", "") } }
+func WatchPrev() WatchOption { return func(w *watchState) { w.query.Set("prev", "") } }
 
 // WatchOnly selects the events of one type, "put" or "delete".
-func WatchOnly(kind string) WatchOption { return func(w *watching) { w.query.Set("filter", kind) } }
+func WatchOnly(kind string) WatchOption { return func(w *watchState) { w.query.Set("filter", kind) } }
 
 // OnProgress calls f whenever a service reports the watch's progress: at the start, and every few
 // seconds while nothing changes. f runs in the goroutine that ranges over the watch.
-func OnProgress(f func(Progress)) WatchOption { return func(w *watching) { w.progress = f } }
+func OnProgress(f func(Progress)) WatchOption { return func(w *watchState) { w.progress = f } }
 
 // OnTrouble calls f with the error whenever a service does not answer or ends the stream. The watch
 // continues. f runs in the goroutine that ranges over the watch.
-func OnTrouble(f func(error)) WatchOption { return func(w *watching) { w.trouble = f } }
+func OnTrouble(f func(error)) WatchOption { return func(w *watchState) { w.trouble = f } }
 
 // Behind is the cause of a watch's [ErrCompacted]: changes that the watch has not seen are no
 // longer kept. Read the keys, then watch from the read's revision + 1.
@@ -72,7 +72,7 @@ func (b *Behind) Error() string {
 // watch starts again with the current keys instead of failing with ErrCompacted.
 func (c *Client) Watch(ctx context.Context, span KeySpan, opts ...WatchOption) iter.Seq2[Changes, error] {
 	return func(yield func(Changes, error) bool) {
-		w := watching{span: span, query: url.Values{}}
+		w := watchState{span: span, query: url.Values{}}
 		for _, o := range opts {
 			o(&w)
 		}
@@ -109,11 +109,11 @@ func (c *Client) Watch(ctx context.Context, span KeySpan, opts ...WatchOption) i
 				pause = firstPause
 			}
 			c.last.CompareAndSwap(service, service+1) // watches that fail together move on by one service
-			rest := pause
+			delay := pause
 			if w.refused >= len(c.addresses) { // every service refused
-				rest = max(2*w.retryAfter, pause) // sleepJitter may halve it
+				delay = max(2*w.retryAfter, pause) // sleepJitter may halve it
 			}
-			if !sleepJitter(ctx, rest) {
+			if !sleepJitter(ctx, delay) {
 				yield(Changes{}, &callError{ErrUnavailable, ctx.Err()})
 				return
 			}
@@ -121,7 +121,7 @@ func (c *Client) Watch(ctx context.Context, span KeySpan, opts ...WatchOption) i
 	}
 }
 
-func (w *watching) buildQuery() error {
+func (w *watchState) buildQuery() error {
 	switch {
 	case w.initial != nil && w.next != 0:
 		return &callError{ErrBadRequest,
@@ -143,7 +143,8 @@ func (w *watching) buildQuery() error {
 	return nil
 }
 
-// A watch leaves a silent stream. A service sends something every 5 s, or every 1.5 s if it grants a heartbeat.
+// A watch abandons a stream that is silent for this long. A service sends something every 5 s, or every 1.5 s if it has
+// granted the request for heartbeats.
 const (
 	silenceLimit   = 20 * time.Second
 	heartbeatLimit = 4 * time.Second
@@ -165,7 +166,7 @@ func (g *silenceGuard) Read(b []byte) (int, error) {
 }
 
 // watchOnce watches at one service. more is false if the caller left the loop.
-func (c *Client) watchOnce(ctx context.Context, w *watching, yield func(Changes, error) bool) (more bool, err error) {
+func (c *Client) watchOnce(ctx context.Context, w *watchState, yield func(Changes, error) bool) (more bool, err error) {
 	if w.initial != nil && !w.initial.done {
 		if more, err := c.yieldInitial(ctx, w, yield); !more || err != nil {
 			return more, err
@@ -234,7 +235,7 @@ func retryAfter(response *http.Response) time.Duration {
 }
 
 // handle passes an event to the caller, and drops a change that was already yielded.
-func (w *watching) handle(e event, yield func(Changes, error) bool) (more bool, err error) {
+func (w *watchState) handle(e event, yield func(Changes, error) bool) (more bool, err error) {
 	switch e.name {
 	case "change":
 		var changes Changes

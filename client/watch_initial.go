@@ -16,7 +16,7 @@ import (
 // [ErrCompacted] only after three starts in a row that did not reach PresentEnd.
 //
 // WatchInitial cannot be combined with [WatchFrom] or WatchOnly("delete").
-func WatchInitial() WatchOption { return func(w *watching) { w.initial = &initialRead{} } }
+func WatchInitial() WatchOption { return func(w *watchState) { w.initial = &initialRead{} } }
 
 type initialRead struct {
 	done     bool   // all keys were yielded
@@ -29,7 +29,7 @@ type initialRead struct {
 const maxInitialStarts = 3
 
 // position returns a text that changes whenever the watch makes progress.
-func (w *watching) position() string {
+func (w *watchState) position() string {
 	if w.initial != nil {
 		return fmt.Sprint(w.next, " ", w.initial.page)
 	}
@@ -37,7 +37,7 @@ func (w *watching) position() string {
 }
 
 // restartInitial starts the initial read again after ErrCompacted, and reports whether it did.
-func (w *watching) restartInitial(err error) bool {
+func (w *watchState) restartInitial(err error) bool {
 	if w.initial == nil || !errors.Is(err, ErrCompacted) || w.initial.starts >= maxInitialStarts {
 		return false
 	}
@@ -48,7 +48,7 @@ func (w *watching) restartInitial(err error) bool {
 // yieldInitial yields the current keys page by page, and resumes at the missing page after an
 // error. It reads them as Range does, not from the watch stream, so that another service can take
 // over.
-func (c *Client) yieldInitial(ctx context.Context, w *watching,
+func (c *Client) yieldInitial(ctx context.Context, w *watchState,
 	yield func(Changes, error) bool) (more bool, err error) {
 	p := w.initial
 	emit := func(part Present, keys []KV) bool {
@@ -71,7 +71,7 @@ func (c *Client) yieldInitial(ctx context.Context, w *watching,
 		if err := c.call(ctx, req, &keys); err != nil {
 			return true, err
 		}
-		c.seen.update(&keys)
+		c.latestToken.update(&keys)
 		if p.revision == 0 {
 			p.revision = uint64(keys.Revision)
 			p.starts++

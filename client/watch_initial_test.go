@@ -12,13 +12,13 @@ import (
 	"paxos/client"
 )
 
-// paged serves the keys k0 to k4 at revision 9, one per page, and then the change of revision 10.
-// before may answer a request instead.
-func paged(t *testing.T, before func(w http.ResponseWriter, r *http.Request) bool) string {
-	return service(t, func(w http.ResponseWriter, r *http.Request) {
+// startPagedService starts a service that serves the keys k0 to k4 at revision 9, one per page, and then the change of
+// revision 10. intercept may answer a request instead.
+func startPagedService(t *testing.T, intercept func(w http.ResponseWriter, r *http.Request) bool) string {
+	return startService(t, func(w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()
 		switch {
-		case before(w, r):
+		case intercept(w, r):
 		case r.URL.Path == "/watch":
 			if q.Get("from") != "10" {
 				t.Errorf("the watch begins at %q", q.Get("from"))
@@ -37,8 +37,8 @@ func paged(t *testing.T, before func(w http.ResponseWriter, r *http.Request) boo
 	})
 }
 
-// parts summarises what a watch with WatchInitial yields up to its first change.
-func parts(t *testing.T, c *client.Client, opts ...client.WatchOption) (got []string, last error) {
+// watchInitialParts summarises what a watch with WatchInitial yields up to its first change.
+func watchInitialParts(t *testing.T, c *client.Client, opts ...client.WatchOption) (got []string, last error) {
 	for changes, err := range c.Watch(t.Context(), client.Prefix("k"), append(opts, client.WatchInitial())...) {
 		if err != nil {
 			return got, err
@@ -62,7 +62,7 @@ func TestWatchInitialYieldsEachKeyOnceDespiteFailures(t *testing.T) {
 	failing := func(w http.ResponseWriter, r *http.Request) bool {
 		switch asked.Add(1) % 3 {
 		case 1:
-			refusal(w, 503, "no-quorum")
+			writeProblem(w, 503, "no-quorum")
 		case 2:
 			hangUp(w, r)
 		default:
@@ -71,7 +71,8 @@ func TestWatchInitialYieldsEachKeyOnceDespiteFailures(t *testing.T) {
 		return true
 	}
 	troubles := 0
-	got, err := parts(t, connect(t, paged(t, failing), paged(t, failing)), client.OnTrouble(func(error) { troubles++ }))
+	got, err := watchInitialParts(t, connect(t, startPagedService(t, failing), startPagedService(t, failing)),
+		client.OnTrouble(func(error) { troubles++ }))
 	if err != nil || !slices.Equal(got, allParts) || troubles == 0 {
 		t.Errorf("%q, %v, after %d troubles", got, err, troubles)
 	}
@@ -79,34 +80,35 @@ func TestWatchInitialYieldsEachKeyOnceDespiteFailures(t *testing.T) {
 
 func TestWatchInitialStartsOverAfterACompaction(t *testing.T) {
 	var watches atomic.Int32
-	once := paged(t, func(w http.ResponseWriter, r *http.Request) bool {
+	once := startPagedService(t, func(w http.ResponseWriter, r *http.Request) bool {
 		first := r.URL.Path == "/watch" && watches.Add(1) == 1
 		if first {
-			refusal(w, 410, "compacted")
+			writeProblem(w, 410, "compacted")
 		}
 		return first
 	})
 	want := slices.Concat(allParts[:7], allParts)
-	if got, err := parts(t, connect(t, once)); err != nil || !slices.Equal(got, want) {
+	if got, err := watchInitialParts(t, connect(t, once)); err != nil || !slices.Equal(got, want) {
 		t.Errorf("%q, %v", got, err)
 	}
-	always := paged(t, func(w http.ResponseWriter, r *http.Request) bool {
+	always := startPagedService(t, func(w http.ResponseWriter, r *http.Request) bool {
 		last := r.URL.Query().Get("page") == "pppp"
 		if last {
-			refusal(w, 410, "compacted")
+			writeProblem(w, 410, "compacted")
 		}
 		return last
 	})
 	want = slices.Concat(allParts[:5], allParts[:5], allParts[:5])
-	if got, err := parts(t, connect(t, always)); !errors.Is(err, client.ErrCompacted) || !slices.Equal(got, want) {
+	if got, err := watchInitialParts(t, connect(t, always)); !errors.Is(err, client.ErrCompacted) ||
+		!slices.Equal(got, want) {
 		t.Errorf("%q, %v", got, err)
 	}
 }
 
 func TestWatchInitialRefusesARevisionOrDeletesOnly(t *testing.T) {
-	c := connect(t, paged(t, func(http.ResponseWriter, *http.Request) bool { return false }))
+	c := connect(t, startPagedService(t, func(http.ResponseWriter, *http.Request) bool { return false }))
 	for _, o := range []client.WatchOption{client.WatchFrom(uint64(7)), client.WatchOnly("delete")} {
-		if got, err := parts(t, c, o); !errors.Is(err, client.ErrBadRequest) {
+		if got, err := watchInitialParts(t, c, o); !errors.Is(err, client.ErrBadRequest) {
 			t.Errorf("%q, %v", got, err)
 		}
 	}
