@@ -26,7 +26,7 @@ type Disk struct {
 	State paxos.Number `json:"state_bytes,omitempty"`
 	// StateFull says why a learner's state is over its limit, or is empty. Only deletes and compaction are accepted.
 	StateFull string `json:"state_full,omitempty"`
-	// Volume is the same at all learners whose directories are on one file system. It may be empty.
+	// Volume identifies the file system: learners that share one report the same Volume. It may be empty.
 	Volume string `json:"volume,omitempty"`
 	// LostValues counts the keys whose value is damaged on a learner's disk, and that no other learner has sent.
 	// LostKeys quotes the first of them, unless the store needs a login or a certificate. If the learner waits for a
@@ -35,7 +35,7 @@ type Disk struct {
 	LostKeys   []string `json:"lost_keys,omitempty"`
 	// Saved is when a learner wrote its newest snapshot, if that is known.
 	Saved time.Time `json:"saved,omitzero"`
-	// SavesWithin is the number of seconds after which a learner's disk has a write that the learner has applied.
+	// SavesWithin is the longest time, in seconds, from applying a write to having it on the learner's disk.
 	SavesWithin int `json:"saves_within_seconds,omitempty"`
 }
 
@@ -44,7 +44,7 @@ type Losses struct {
 	// Waits reports that the learner cannot apply its next slot without a damaged value. Values lists that value once
 	// the other learners have failed to send it.
 	Waits bool `json:"waits"`
-	// Values has at most 1,000 values, and begins with the awaited one.
+	// Values has at most 1,000 values. The value that the learner waits for comes first.
 	Values []LostValue `json:"values"`
 }
 

@@ -84,8 +84,9 @@ type Health struct {
 	// without TLS.
 	TLSRequire  string `json:"tls_require,omitempty"`
 	TLSEnforced string `json:"tls_enforced,omitempty"`
-	// Access says what the node's settings make of a new cluster: "users" and "certificates" close it, "insecure" and
-	// "loopback" leave it open, and "exposed" forbids it.
+	// Access says how the node's settings would protect a new cluster. With "users" or "certificates" the cluster is
+	// closed to anonymous callers. With "insecure" or "loopback" it is open. With "exposed" the node refuses to create
+	// it.
 	Access string `json:"access,omitempty"`
 	// PlainGossip reports whether the node accepts gossip without a key.
 	PlainGossip bool `json:"plain_gossip,omitempty"`
@@ -99,9 +100,10 @@ type Health struct {
 	Listeners []Listener `json:"listeners,omitempty"`
 	// Discovery says why DNS or the health checks of services do not work at a client service, or is empty.
 	Discovery string `json:"discovery,omitempty"`
-	// Crowded lists the shares of the process for which callers wait, or of which they hold more than half.
+	// Crowded lists the process's resources that are in short supply: callers wait for them, or hold more than half.
 	Crowded []Share `json:"crowded,omitempty"`
-	// RefusedReads is set if a client service has refused a read within the last hour, because it can never fit.
+	// RefusedReads is set if a client service has refused a read within the last hour, because its answer could never
+	// fit in memory.
 	RefusedReads *RefusedReads `json:"refused_reads,omitempty"`
 	// Archives are the continuous backups whose followers have reported to a learner within the last day.
 	Archives []Archive `json:"archives,omitempty"`
@@ -120,7 +122,7 @@ const (
 	UsersPending  = "pending"
 )
 
-// Fit reports whether the node can take its part, whatever the state of the others. A fit acceptor votes.
+// Fit reports whether the node can do its job, whatever the state of the other nodes. A fit acceptor votes.
 func (h *Health) Fit() bool {
 	return h.Status == "ok" || h.Status == "full" || h.Status == "unavailable"
 }
@@ -136,13 +138,13 @@ type Limits struct {
 	// values are in memory.
 	DiskBytes     paxos.Number `json:"disk_bytes,omitempty"`
 	DiskUsedBytes paxos.Number `json:"disk_used_bytes,omitempty"`
-	// OwnStateBytes and OwnDiskBytes are a learner's own limits. The lowest of all members are in force.
+	// OwnStateBytes and OwnDiskBytes are a learner's own limits. The cluster uses the lowest limits of all members.
 	OwnStateBytes paxos.Number `json:"own_state_bytes,omitempty"`
 	OwnDiskBytes  paxos.Number `json:"own_disk_bytes,omitempty"`
 }
 
 // Tightest returns the use and the limit of the memory or of the disk, whichever is fuller.
-func (l Limits) Tightest() (used, most paxos.Number) {
+func (l Limits) Tightest() (used, limit paxos.Number) {
 	if l.DiskBytes > 0 && float64(l.DiskUsedBytes)*float64(l.StateBytes) >= float64(l.UsedBytes)*float64(l.DiskBytes) {
 		return l.DiskUsedBytes, l.DiskBytes
 	}
@@ -167,7 +169,7 @@ type ClusterVersion struct {
 	// RaisedIn is the number of seconds until Next becomes the version. It is 0 if that is unknown,
 	// or will not happen automatically.
 	RaisedIn float64 `json:"raised_in_seconds,omitempty"`
-	// Oldest is the lowest version at which the learner's release takes new data. Release 6 omits it.
+	// Oldest is the lowest cluster version at which the learner's release accepts new data. Release 6 omits it.
 	Oldest paxos.Number `json:"oldest,omitempty"`
 }
 
@@ -191,7 +193,8 @@ type Stranger struct {
 	Cluster paxos.ClusterID `json:"cluster"`
 	// Gossip is its gossip host:port.
 	Gossip string `json:"gossip"`
-	// Seed reports whether the node tries to join that address: its settings name it, or a member had it.
+	// Seed reports whether the node tries to join that address, because it is in the node's settings or once was a
+	// member's.
 	Seed bool `json:"seed,omitempty"`
 }
 
@@ -199,5 +202,6 @@ type Stranger struct {
 // name begins with Sec-. A node then accepts any name in the header Host.
 const HeaderProgram = "Sec-Paxos-Program"
 
-// DetailLoginEnded is the detail of a problem after which the same request logs in again. Nothing was changed.
+// DetailLoginEnded is the Detail of a problem that reports an expired login. Nothing was changed, and repeating the
+// request logs in again.
 const DetailLoginEnded = "the login has just expired"

@@ -42,7 +42,7 @@ type MemberChange struct {
 	// Read and Write are the quorum sizes; 0 means more than half.
 	Read  uint32 `json:"read,omitempty"`
 	Write uint32 `json:"write,omitempty"`
-	// AtOnce allows a change that keeps too few acceptors to complete without the new ones.
+	// AtOnce allows a change that replaces so many acceptors that it cannot complete without the new ones.
 	AtOnce bool `json:"at_once,omitempty"`
 }
 
@@ -65,8 +65,8 @@ type Installed struct {
 	Digest paxos.Digest `json:"digest"`
 }
 
-// These headers describe the state that GET /snapshot returns. The digest is a trailer. So is the failure,
-// which comes in its place if the state has a value that no learner can read.
+// These headers describe the state that GET /snapshot returns. HeaderDigest and HeaderFailure are trailers.
+// HeaderFailure replaces HeaderDigest if the state has a value that no learner can read.
 const (
 	HeaderApplied = "Paxos-Applied"
 	HeaderCluster = "Paxos-Cluster"

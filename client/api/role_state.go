@@ -7,8 +7,8 @@ import (
 	"paxos/paxos"
 )
 
-// RoleState has the fields that programs read of the "state" in a node's /health or /view-logs. Each role has only some
-// of them, and the others stay zero. The Status types of the roles describe them.
+// RoleState holds the fields of "state" in a node's /health or /view-logs that programs use. Each role sets only some
+// of the fields, and the others stay zero. The Status type in each role's package documents them.
 type RoleState struct {
 	// Several roles have these.
 	Leader        paxos.NodeID         `json:"leader"`

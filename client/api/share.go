@@ -2,31 +2,33 @@ package api
 
 import "time"
 
-// Share is a part of a process that callers take turns for.
+// Share is a limited resource of a process, such as its memory, for which callers queue.
 type Share struct {
 	// Name is "memory", "connections", "files", "processors", "exports" or "writes".
 	Name string `json:"name"`
 	// Waiting is how many requests wait for their turn.
 	Waiting int `json:"waiting"`
-	// Full says that the share has room for few more connections, or none.
+	// Full reports that the share has room for few or no more connections.
 	Full bool `json:"full,omitempty"`
-	// Heaviest are up to three callers, the heaviest first.
+	// Heaviest lists up to three callers that use the most, in descending order.
 	Heaviest []HeavyCaller `json:"heaviest"`
 }
 
-// HeavyCaller is a caller who takes much of a Share.
+// HeavyCaller is a caller that uses much of a Share.
 type HeavyCaller struct {
-	// Name is the user, or else the address of the connection, or of the host if that has several.
+	// Name is the user's name. Without a user it is the connection's address, or the host's if the host has several
+	// connections.
 	Name string `json:"name"`
-	// Percent is what the caller holds or waits for: of the share, or of all callers' demand if that is more.
+	// Percent is the amount that the caller holds or waits for. It is relative to the share's size, or to the total
+	// demand of all callers if that is larger.
 	Percent int `json:"percent"`
 }
 
-// RefusedReads are the reads whose answers can never fit into a node's memory.
+// RefusedReads describes the reads that were refused because their answers can never fit into a node's memory.
 type RefusedReads struct {
-	// Count is how many were refused since an hour without any.
+	// Count is the number of refused reads. It restarts after an hour without any.
 	Count int `json:"count"`
-	// Last is when the last one was refused, and Caller who had sent it.
+	// Last is the time of the latest refusal, and Caller is the sender of that read.
 	Last   time.Time `json:"last"`
 	Caller string    `json:"caller"`
 }

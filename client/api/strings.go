@@ -14,6 +14,7 @@ import (
 // syntax. A type that embeds another needs its own String method, or it would print only the
 // embedded part.
 
+// maxPrinted is the most bytes of a value that quoteValue prints.
 const maxPrinted = 200
 
 func quoteValue(text string) string {
@@ -43,7 +44,7 @@ func (k KV) String() string {
 	return fmt.Sprintf("%q = %s (revision %d, version %d)", k.Key, quoteValue(k.Text()), k.Mod, k.Version)
 }
 
-func (k KV) describe() string {
+func (k KV) describeCurrent() string {
 	return fmt.Sprintf("it is %s, at revision %d", quoteValue(k.Text()), k.Mod)
 }
 

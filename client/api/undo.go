@@ -2,12 +2,14 @@ package api
 
 import "paxos/paxos"
 
-// RestoreOp is the command "restore" in a list of POST /kv. It puts a key back, with a revision of its own. Unlike a
-// put, it takes a value as large as etcd's API does, and reads nothing if its condition fails.
+// RestoreOp is the command "restore" in a list of commands sent to POST /kv. It writes an earlier value of a key back,
+// in a new revision. Unlike a put, it accepts values as large as etcd's API does, and does not read the current key if
+// its condition fails.
 type RestoreOp struct {
 	Key []byte `json:"key_base64"`
 	RestoredValue
-	// SeenAt is the store's revision at which the key had the revision Mod. A later deletion fails the command.
+	// SeenAt is the store's revision at which the caller saw that the key had the revision Mod. The command fails if
+	// the key was deleted after that.
 	SeenAt paxos.Number `json:"seen_at,omitempty"`
 	// Annotation is the key's kv.Lasting annotation, which is written in the same revision, or nil.
 	Annotation *RestoredValue `json:"annotation,omitempty"`
@@ -21,14 +23,14 @@ type RestoredValue struct {
 	Mod *paxos.Number `json:"mod_revision,omitempty"`
 }
 
-// RevisionRaise is the body of POST /revision: see kv.Skip.
+// RevisionRaise is the body of POST /revision, which raises the store's revision before an import: see kv.Skip.
 type RevisionRaise struct {
 	Above paxos.Number `json:"above"`
-	// Prefixes are those of the names that will be imported, as etcd's API has them.
+	// Prefixes are the prefixes of the keys that will be imported, in the form that etcd's API uses.
 	Prefixes [][]byte `json:"prefixes_base64"`
 }
 
-// KeyChange is the puts or the deletes of one revision, among the keys that were asked for.
+// KeyChange summarises the puts or the deletes that one revision made to the requested keys.
 type KeyChange struct {
 	Revision paxos.Number `json:"revision"`
 	Type     string       `json:"type"` // "put" or "delete"

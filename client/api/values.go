@@ -125,7 +125,7 @@ type Problem struct {
 func (p *Problem) Error() string {
 	text := p.Detail
 	if p.Current != nil {
-		text += "; " + p.Current.describe()
+		text += "; " + p.Current.describeCurrent()
 	}
 	if p.Hint != "" {
 		return text + " (" + p.Hint + ")"
@@ -139,8 +139,8 @@ const ProblemPrefix = "urn:paxos:"
 // Kind returns Type without its prefix, such as "fenced" for "urn:paxos:fenced". It returns "" if
 // the problem did not come from a node.
 func (p *Problem) Kind() string {
-	kind, ours := strings.CutPrefix(p.Type, ProblemPrefix)
-	if !ours {
+	kind, found := strings.CutPrefix(p.Type, ProblemPrefix)
+	if !found {
 		return ""
 	}
 	return kind
