@@ -1,6 +1,6 @@
-// Command node is the four programs proposer, acceptor, learner and client in
-// one file: it runs the role that it is called by, or that its first argument
-// names. The container image has it once, under four names; see --help of each.
+// Command node combines the programs proposer, acceptor, learner and client in one executable. The name under which it
+// is run, or its first argument, selects the role. The container image has one copy under all four names; see --help of
+// each.
 package main
 
 import "paxos/internal/service"
