@@ -1,5 +1,5 @@
-// Command paxosctl runs a local cluster and speaks to any cluster; see --help.
-// Installed as kubectl-paxos it is a plugin of kubectl.
+// Command paxosctl runs a local cluster, and uses or administers any cluster; see --help. If it is installed as
+// kubectl-paxos, it works as a kubectl plugin.
 package main
 
 import (
