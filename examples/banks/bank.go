@@ -12,7 +12,7 @@ type bank struct {
 
 	mu       sync.Mutex
 	balance  int
-	lockedBy string // the transfer that it has voted for
+	lockedBy string // the transfer that the bank has voted for
 	change   int
 	ended    map[string]bool // so that a late prepare cannot lock the account again
 }

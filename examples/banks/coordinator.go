@@ -22,8 +22,8 @@ const (
 // ledger is the state machine: the stage of each transfer that has not ended. A command is a verb and a transfer.
 type ledger map[string]string
 
-// Apply returns the transfer's stage. The first decision stands, so a slow coordinator and one that has taken over
-// from it cannot tell the banks different things.
+// Apply returns the transfer's stage. The first decision is final, so a slow coordinator and its successor cannot give
+// the banks different decisions.
 func (l ledger) Apply(command []byte) []byte {
 	switch verb, transfer, _ := strings.Cut(string(command), " "); {
 	case verb == begin && l[transfer] == "", (verb == commit || verb == abort) && l[transfer] == begin:
@@ -65,7 +65,8 @@ func (c *coordinator) prepare(ctx context.Context, transfer string, amount int) 
 	return abort, err
 }
 
-// finish is phase 2. It tells the banks the decision that stands, which may not be the one it proposes.
+// finish is phase 2. It proposes a decision, and tells the banks the decision in the ledger. That may be an earlier,
+// different one.
 func (c *coordinator) finish(ctx context.Context, transfer, proposed string) error {
 	decision, err := c.record(ctx, proposed, transfer)
 	if err != nil || decision == "" { // "": another coordinator has told both banks
@@ -77,13 +78,15 @@ func (c *coordinator) finish(ctx context.Context, transfer, proposed string) err
 	return err
 }
 
-// patience is how long a transfer is left to the coordinator that began it. Only progress depends on it.
-const patience = 500 * time.Millisecond
+// orphanTimeout is how long other coordinators leave a transfer to the coordinator that began it. It affects only
+// progress, not safety.
+const orphanTimeout = 500 * time.Millisecond
 
-// finishOrphans finishes the transfers that stay open, until ctx ends. One that has no decision yet is aborted.
+// finishOrphans finishes the transfers that stay open for orphanTimeout, until ctx ends. It aborts a transfer that has
+// no decision yet.
 func (c *coordinator) finishOrphans(ctx context.Context) {
 	var before, open ledger
-	for tick := time.Tick(patience); ctx.Err() == nil; before = open {
+	for tick := time.Tick(orphanTimeout); ctx.Err() == nil; before = open {
 		if <-tick; c.Read(ctx, func() { open = maps.Clone(c.ledger) }) != nil {
 			continue
 		}

@@ -21,12 +21,12 @@ import (
 
 func main() {
 	n := flag.Int("coordinators", 1, "how many coordinators there are: 1, 3 or 5")
-	// The other roles listen 1000, 2000 and 3000 lower, and must miss the ports of "paxosctl local up".
+	// A replica also listens 1000, 2000 and 3000 below its port. The default avoids the ports of "paxosctl local up".
 	port := flag.Int("port", 7051, "the port of the first coordinator, on 127.0.0.1")
 	threePhase := flag.Bool("three-phase", false, "play three-phase commit, with and without a partition")
 	flag.Parse()
 	if *threePhase {
-		playThreePhase(os.Stdout)
+		runThreePhase(os.Stdout)
 		return
 	}
 	if *n < 1 {
@@ -37,7 +37,7 @@ func main() {
 	}
 }
 
-// run plays the story with n coordinators in this process, on temporary directories.
+// run runs the scenario with n coordinators in this process, on temporary directories.
 func run(n, port int) error {
 	dir, err := os.MkdirTemp("", "banks")
 	if err != nil {
@@ -66,15 +66,16 @@ func run(n, port int) error {
 	}
 	limit := time.Minute
 	if n < 3 { // the survivors are not a quorum, so a longer wait would change nothing
-		limit = 3 * patience
+		limit = 3 * orphanTimeout
 	}
-	return play(ctx, os.Stdout, coordinators, limit)
+	return runScenario(ctx, os.Stdout, coordinators, limit)
 }
 
-// play tells the story to w. It waits for the second bank no longer than limit.
-func play(ctx context.Context, w io.Writer, coordinators []*coordinator, limit time.Duration) error {
+// runScenario starts a transfer, stops the first coordinator halfway, and prints each event to w. It waits at most
+// limit for the second bank to learn the decision.
+func runScenario(ctx context.Context, w io.Writer, coordinators []*coordinator, limit time.Duration) error {
 	north, south := newBank("north", 100), newBank("south", 0)
-	say := func(event string) { _, _ = fmt.Fprintf(w, "%s: %v, %v\n", event, north, south) }
+	report := func(event string) { _, _ = fmt.Fprintf(w, "%s: %v, %v\n", event, north, south) }
 	for _, c := range coordinators {
 		c.from, c.to = north, south
 	}
@@ -83,25 +84,25 @@ func play(ctx context.Context, w io.Writer, coordinators []*coordinator, limit t
 	if err != nil {
 		return err
 	}
-	say("both banks have voted")
+	report("both banks have voted")
 	if decision, err = first.record(ctx, decision, "rent"); err != nil {
 		return err
 	}
 	north.finish("rent", decision)
 	err = first.Close()
-	say("the coordinator dies after telling north")
+	report("the coordinator dies after telling north")
 
-	waiting, cancel := context.WithTimeout(ctx, limit)
+	waitCtx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for _, c := range coordinators[1:] {
-		go c.finishOrphans(waiting)
+		go c.finishOrphans(waitCtx)
 	}
-	for tick := time.Tick(patience / 10); south.isLocked(); <-tick {
-		if waiting.Err() != nil {
-			say("south cannot learn the decision")
+	for tick := time.Tick(orphanTimeout / 10); south.isLocked(); <-tick {
+		if waitCtx.Err() != nil {
+			report("south cannot learn the decision")
 			return errors.Join(err, ctx.Err())
 		}
 	}
-	say("another coordinator has finished")
+	report("another coordinator has finished")
 	return err
 }

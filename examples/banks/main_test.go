@@ -28,15 +28,15 @@ func TestTransferNeedsAReplicatedCoordinator(t *testing.T) {
 		limit        time.Duration
 		ending       string
 	}{
-		{1, 3 * patience, "south cannot learn the decision: north has 70, south has 0 and is locked\n"},
+		{1, 3 * orphanTimeout, "south cannot learn the decision: north has 70, south has 0 and is locked\n"},
 		{3, time.Minute, "another coordinator has finished: north has 70, south has 30\n"},
 	} {
 		t.Run(fmt.Sprint(c.coordinators), func(t *testing.T) {
 			t.Parallel()
-			var story strings.Builder
-			err := play(t.Context(), &story, newCoordinators(t, c.coordinators), c.limit)
-			if err != nil || !strings.HasSuffix(story.String(), c.ending) {
-				t.Errorf("%v\n%s", err, &story)
+			var output strings.Builder
+			err := runScenario(t.Context(), &output, newCoordinators(t, c.coordinators), c.limit)
+			if err != nil || !strings.HasSuffix(output.String(), c.ending) {
+				t.Errorf("%v\n%s", err, &output)
 			}
 		})
 	}
@@ -63,9 +63,9 @@ func TestLedgerSurvivesSimulation(t *testing.T) {
 }
 
 func TestThreePhaseCommitLosesMoneyOnlyInAPartition(t *testing.T) {
-	var story strings.Builder
-	playThreePhase(&story)
-	if !strings.HasSuffix(story.String(), "north has 70, south has 30\nin a partition: north has 70, south has 0\n") {
-		t.Error(&story)
+	var output strings.Builder
+	runThreePhase(&output)
+	if !strings.HasSuffix(output.String(), "north has 70, south has 30\nin a partition: north has 70, south has 0\n") {
+		t.Error(&output)
 	}
 }

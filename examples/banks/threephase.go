@@ -25,8 +25,8 @@ func terminate(transfer string, group ...participant) {
 	}
 }
 
-// playThreePhase stops the coordinator after its first precommit, once on a sound network and once in a partition.
-func playThreePhase(w io.Writer) {
+// runThreePhase stops the coordinator after its first precommit, once on a working network and once in a partition.
+func runThreePhase(w io.Writer) {
 	prepare := func() (north, south participant) {
 		north, south = participant{newBank("north", 100), true}, participant{newBank("south", 0), false}
 		north.prepare("rent", -30)
