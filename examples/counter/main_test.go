@@ -7,7 +7,7 @@ import (
 	"paxos/replica/replicatest"
 )
 
-// test/replica runs this program as three processes.
+// This test checks only the state machine. The tests in test/replica run the whole program as three processes.
 func TestCountsSurviveSimulation(t *testing.T) {
 	replicatest.Simulate(t, replicatest.Simulation[counts]{
 		New:     func() counts { return counts{} },
