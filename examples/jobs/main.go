@@ -25,7 +25,7 @@ import (
 )
 
 func main() {
-	config := replica.Config{KeyLife: 10 * time.Minute} // for so long a caller may repeat its Idempotency-Key
+	config := replica.Config{KeyLife: 10 * time.Minute} // how long a caller may repeat an Idempotency-Key
 	flag.StringVar(&config.Name, "name", "m1", "this replica's name")
 	flag.StringVar(&config.Members, "members", "m1=127.0.0.1", "all replicas, as NAME=HOST,…")
 	flag.StringVar(&config.Dir, "dir", "jobs-data", "the data directory")
@@ -69,7 +69,7 @@ type service struct {
 	db      *store
 }
 
-// work runs while this replica leads. No command under its context is applied after a successor has begun.
+// work runs jobs while this replica leads. Commands proposed with ctx are not applied once a new leader has begun.
 func (s service) work(ctx context.Context, worker string) {
 	for ctx.Err() == nil {
 		found, err := s.runJob(ctx, worker)
@@ -115,13 +115,13 @@ func (s service) addJob(w http.ResponseWriter, req *http.Request) {
 		http.Error(w, "read a body of at most 512 KiB: "+err.Error(), http.StatusBadRequest)
 		return
 	}
-	once := req.Header.Get("Idempotency-Key")
-	if !utf8.ValidString(once) {
+	idempotencyKey := req.Header.Get("Idempotency-Key")
+	if !utf8.ValidString(idempotencyKey) {
 		http.Error(w, "write the Idempotency-Key in UTF-8", http.StatusBadRequest)
 		return
 	}
 	respond(w, req, func(ctx context.Context) ([]byte, error) {
-		return s.replica.ProposeOnce(ctx, once, command{Op: "add"}.encode(payload...))
+		return s.replica.ProposeOnce(ctx, idempotencyKey, command{Op: "add"}.encode(payload...))
 	})
 }
 
@@ -130,7 +130,8 @@ func (s service) getJob(w http.ResponseWriter, req *http.Request) {
 	respond(w, req, func(ctx context.Context) ([]byte, error) { return s.read(ctx, jobs, id) })
 }
 
-// respond limits a call to five seconds. The text of a proposal's error says "not applied" or "unknown".
+// respond runs call for at most five seconds, and writes its result. The error of a failed proposal tells the caller
+// whether it was "not applied" or its outcome is "unknown".
 func respond(w http.ResponseWriter, req *http.Request, call func(context.Context) ([]byte, error)) {
 	ctx, cancel := context.WithTimeout(req.Context(), 5*time.Second)
 	defer cancel()

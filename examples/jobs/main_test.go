@@ -18,7 +18,7 @@ import (
 	"paxos/replica/replicatest"
 )
 
-// test/replica runs this program as three processes.
+// This test checks only the state machine. The tests in test/replica run the whole program as three processes.
 func TestQueueSurvivesSimulation(t *testing.T) {
 	defer func(o bbolt.Options) { *options = o }(*options)
 	options.NoSync, options.NoGrowSync = true, true // the file is often copied, and would otherwise grow by 16 MiB

@@ -23,8 +23,8 @@ type store struct {
 
 var receipts = []byte("receipts") // index → data
 
-// To enlarge its memory map, bbolt waits for all views. So the map is large from the start. On Unix that costs only
-// address space: the pages are the kernel's cache, which shrinks to fit a memory limit.
+// bbolt waits for all read transactions before it enlarges its memory map, so the map is large from the start. On Unix
+// that costs only address space: the pages are the kernel's cache, which shrinks to fit a memory limit.
 var options = &bbolt.Options{InitialMmapSize: min(64<<30, math.MaxInt/4), Timeout: time.Second}
 
 func openStore(dir string) (s *store, err error) {
