@@ -21,7 +21,8 @@ type vehicle struct {
 	At   point
 }
 
-// square is a node of a quadtree. Its shape depends on its history, so no answer may depend on the shape.
+// square is a node of a quadtree. The tree's shape depends on the order of past changes and may differ between
+// replicas, so no answer may depend on it.
 type square struct {
 	corner   point
 	side     int64
@@ -42,13 +43,13 @@ func (s *square) insert(v vehicle) {
 	if leaf.vehicles = append(leaf.vehicles, v); len(leaf.vehicles) <= leafSize || leaf.side == 1 {
 		return
 	}
-	crowd, half := leaf.vehicles, leaf.side/2
+	moved, half := leaf.vehicles, leaf.side/2
 	leaf.vehicles = nil
 	for i := range int64(4) {
 		corner := point{leaf.corner.X + i%2*half, leaf.corner.Y + i/2*half}
 		leaf.quarters = append(leaf.quarters, square{corner: corner, side: half})
 	}
-	for _, v := range crowd {
+	for _, v := range moved {
 		leaf.insert(v)
 	}
 }
