@@ -79,6 +79,7 @@ func (p *processes) post(ctx context.Context, i int, target, key, sql string) (i
 	return answer.StatusCode, string(body)
 }
 
+// await repeats a query at replica i until the answer contains want.
 func (p *processes) await(i int, sql, want string) {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.t.Context(), 10*time.Minute) // a slow disk may have to take 200 MB four times
@@ -90,8 +91,8 @@ func (p *processes) await(i int, sql, want string) {
 	}
 }
 
-// write sends numbered statements until ctx ends, each to one replica after another until it is answered. Every fifth
-// one fails.
+// write sends numbered statements until ctx ends. It retries each at random replicas until it is answered. Every fifth
+// statement is made to fail.
 func (p *processes) write(ctx context.Context, next, inserted *atomic.Int64) {
 	for sleep.For(ctx, 10*time.Millisecond) {
 		n := next.Add(1)

@@ -24,7 +24,7 @@ import (
 )
 
 func main() {
-	config := replica.Config{KeyLife: 10 * time.Minute} // for so long a caller may repeat its Idempotency-Key
+	config := replica.Config{KeyLife: 10 * time.Minute} // how long a caller may repeat an Idempotency-Key
 	flag.StringVar(&config.Name, "name", "m1", "this replica's name")
 	flag.StringVar(&config.Members, "members", "", "the first replicas, as NAME=HOST,…")
 	flag.StringVar(&config.Dir, "dir", "sqlite-data", "the data directory")
@@ -143,7 +143,8 @@ func (s service) query(req *http.Request, statement database.Statement) (result 
 	return result, errors.Join(readErr, err)
 }
 
-// withSQL answers 400 for a statement that fails. The text of a 503 says "not applied" or "unknown".
+// withSQL returns a handler that parses a statement from the request, and passes it to run. It answers 400 if the
+// statement fails. It answers 503 if replication fails, with a text that says "not applied" or "unknown".
 func withSQL(run func(*http.Request, database.Statement) (database.Result, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, req *http.Request) {
 		body, err := io.ReadAll(http.MaxBytesReader(w, req.Body, 512<<10))
@@ -167,7 +168,7 @@ func withSQL(run func(*http.Request, database.Statement) (database.Result, error
 	}
 }
 
-// decode keeps all digits of a number.
+// decode parses JSON strictly, and keeps all digits of numbers.
 func decode(data []byte, into any) error {
 	in := json.NewDecoder(bytes.NewReader(data))
 	in.UseNumber()
@@ -181,5 +182,5 @@ func respond(w http.ResponseWriter, status int, body any, err error) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(body) // the caller has gone
+	_ = json.NewEncoder(w).Encode(body) // fails only if the caller has gone
 }

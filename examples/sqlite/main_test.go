@@ -45,7 +45,7 @@ func TestServiceAnswersSQL(t *testing.T) {
 	}
 }
 
-func TestInitFromRefusesWhatIsNotAWholeDatabase(t *testing.T) {
+func TestInitFromRefusesInvalidOrIncompleteFiles(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "old.db")
 	for _, step := range [][2]string{{path, "not a database file"}, {path + "-wal", "has a part of the data"}} {
 		testutil.Must(t, os.WriteFile(step[0], []byte("a,b\n"), 0o600))
