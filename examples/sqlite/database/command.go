@@ -14,7 +14,7 @@ type Statement struct {
 	NoForeignKeys bool `json:"no_foreign_keys,omitempty"`
 }
 
-// Result is that of the last statement. If Error is set, the statements had no effect.
+// Result is the result of the last statement. If Error is set, the statements had no effect.
 type Result struct {
 	Columns      []string `json:"columns,omitempty"`
 	Rows         [][]any  `json:"rows,omitempty"`
@@ -27,8 +27,8 @@ type Result struct {
 type command struct {
 	Statement
 	Clock int64 `json:"clock,omitempty"` // Unix time in milliseconds
-	// IsStrict is false in the commands of earlier releases. Other replicas may have applied such a command already,
-	// so the rules that would change its effect or its result do not hold for it.
+	// IsStrict is false in commands that earlier releases proposed. Other replicas may have applied such a command
+	// already, so newer rules that would change its effect or its result do not apply to it.
 	IsStrict bool `json:"strict,omitempty"`
 }
 
@@ -37,7 +37,8 @@ func (s Statement) Command() ([]byte, error) {
 	return json.Marshal(command{Statement: s, IsStrict: true})
 }
 
-// SetClock returns the command that tells the database the time. Between two of them, it counts log time.
+// SetClock returns the command that sets the database's clock. Between two such commands, the clock advances with log
+// time.
 func SetClock(now time.Time) []byte {
 	data, _ := json.Marshal(command{Clock: now.UnixMilli()}) // a number always encodes
 	return data
@@ -50,6 +51,6 @@ func (c *command) decode(data []byte) error {
 }
 
 func (r Result) encode() []byte {
-	data, _ := json.Marshal(r) // see readRow
+	data, _ := json.Marshal(r) // readRow returns only values that encode
 	return data
 }

@@ -1,7 +1,7 @@
-// Package database is SQLite as a replica.DiskMachine. This file has its batches and receipts, statement.go runs SQL,
-// and snapshot.go copies the database. The other files make a write end with the same result at all replicas:
-// write.go has the rules, functions.go the time and the random numbers, shadow.go keeps the time out of indexes, and
-// driver.go tells a statement's faults from the host's.
+// Package database implements replica.DiskMachine with SQLite. This file has its batches and receipts, statement.go
+// runs SQL, and snapshot.go copies the database. The other files make sure that a write has the same result at all
+// replicas. write.go has the rules, functions.go replaces the time and the random numbers, and shadow.go keeps the time
+// out of indexes. driver.go separates errors caused by a statement from errors of the host.
 package database
 
 import (
@@ -22,8 +22,9 @@ const schema = `
 	CREATE TABLE IF NOT EXISTS replica_receipts(idx INTEGER PRIMARY KEY, data BLOB);
 	CREATE TABLE IF NOT EXISTS replica_clock(id INTEGER PRIMARY KEY, zero_ms INTEGER);`
 
-// reloadSchema makes a connection plan queries as one that is just opened, since a plan decides the order of rows.
-// SQLite would keep statistics that are rolled back or deleted.
+// reloadSchema makes a connection plan queries as a newly opened connection would. Plans must agree between replicas,
+// because a plan decides the order of rows. Without a reload, SQLite would keep statistics that were rolled back or
+// deleted.
 const reloadSchema = "PRAGMA writable_schema=RESET"
 
 // DB implements replica.DiskMachine, Syncer, BatchLimiter, ConcurrentReader and Emptier.
@@ -31,10 +32,10 @@ type DB struct {
 	dir      string
 	maxBatch int
 	writer   *conn
-	readers  chan *conn // idle ones
+	readers  chan *conn // idle connections
 	builtins *conn      // in memory, with SQLite's own functions
 	shadows  shadows
-	maxSteps int // of a strict command
+	maxSteps int // the step limit of a strict command
 
 	done     []step // the commands of the open batch that have succeeded
 	current  step
@@ -48,16 +49,16 @@ type step struct {
 	index   uint64
 	logTime time.Duration
 
-	draws        uint64 // random numbers so far
-	hasLastRowid bool   // after which SQLite would draw rowids at random
+	draws        uint64 // how many random sources it has used
+	hasLastRowid bool   // it used the largest rowid; SQLite then picks rowids at random
 	hasNewPlans  bool   // it changes an index or the query planner's statistics
-	hasBadIndex  bool   // SQLite has found one, and may refuse writes until the transaction ends
+	hasBadIndex  bool   // SQLite found a corrupt index, and may refuse writes until the transaction ends
 }
 
 // Open opens or creates the database in dir. maxBatch is the result of MaxBatch.
 func Open(dir string, maxBatch int) (_ *DB, err error) {
 	db := &DB{dir: dir, maxBatch: maxBatch, readers: make(chan *conn, 8), shadows: shadows{}, maxSteps: maxSteps}
-	if err := errors.Join(os.MkdirAll(dir, 0o700), os.RemoveAll(db.scratch())); err != nil {
+	if err := errors.Join(os.MkdirAll(dir, 0o700), os.RemoveAll(db.scratchDir())); err != nil {
 		return nil, err
 	}
 	if db.builtins, err = openConn(":memory:", sqlite3.OPEN_READWRITE); err == nil {
@@ -84,7 +85,7 @@ func (db *DB) openWriter() (err error) {
 
 func (db *DB) path() string { return filepath.Join(db.dir, "sql.db") }
 
-// Close must follow that of the replica.
+// Close closes the database. Close the replica first.
 func (db *DB) Close() (err error) {
 	for len(db.readers) > 0 {
 		err = errors.Join(err, (<-db.readers).close())
@@ -100,13 +101,14 @@ func (*DB) ReadsBesideWrites() bool { return true }
 
 // IsEmpty implements replica.Emptier.
 func (db *DB) IsEmpty() (bool, error) {
-	rows, err := db.writer.own("SELECT 1 FROM sqlite_schema WHERE name NOT IN ('replica_receipts', 'replica_clock')")
+	rows, err := db.writer.queryInternal(
+		"SELECT 1 FROM sqlite_schema WHERE name NOT IN ('replica_receipts', 'replica_clock')")
 	return len(rows) == 0, err
 }
 
 // Receipts implements replica.DiskMachine.
 func (db *DB) Receipts() (all [][]byte, _ error) {
-	rows, err := db.writer.own("SELECT data FROM replica_receipts")
+	rows, err := db.writer.queryInternal("SELECT data FROM replica_receipts")
 	for _, row := range rows {
 		data, _ := row[0].([]byte) // the replica checks it
 		all = append(all, data)
@@ -116,7 +118,7 @@ func (db *DB) Receipts() (all [][]byte, _ error) {
 
 // Sync implements replica.Syncer. A checkpoint would not do, because a slow reader can prevent it.
 func (db *DB) Sync() error {
-	version, err := db.writer.own("PRAGMA user_version")
+	version, err := db.writer.queryInternal("PRAGMA user_version")
 	if err != nil {
 		return err
 	}
@@ -129,7 +131,7 @@ type batch struct{ *DB }
 // Begin implements replica.DiskMachine.
 func (db *DB) Begin() (replica.Batch, error) {
 	db.done = nil
-	return batch{db}, db.writer.do("BEGIN IMMEDIATE")
+	return batch{db}, db.writer.execInternal("BEGIN IMMEDIATE")
 }
 
 // Apply runs a command as a transaction of its own: if it fails, it leaves no trace.
@@ -139,17 +141,17 @@ func (b batch) Apply(index uint64, logTime time.Duration, data []byte) ([]byte, 
 		return Result{Error: err.Error()}.encode(), nil
 	}
 	if hasSavepoint {
-		if err := b.writer.do("SAVEPOINT command"); err != nil {
+		if err := b.writer.execInternal("SAVEPOINT command"); err != nil {
 			return nil, err
 		}
 	}
 	result, err := b.run(s)
 	switch {
 	case err == nil && hasSavepoint:
-		b.done, err = append(b.done, s), b.writer.do("RELEASE command")
+		b.done, err = append(b.done, s), b.writer.execInternal("RELEASE command")
 	case err == nil:
 		b.done = append(b.done, s)
-	case !isUsersFault(err): // the replica stops
+	case !isUserError(err): // the replica stops
 	case b.writer.hasPanicked:
 		result, err = Result{Error: err.Error()}, cmp.Or(b.writer.close(), b.shadows.close())
 		if err == nil {
@@ -168,28 +170,30 @@ func (b batch) Apply(index uint64, logTime time.Duration, data []byte) ([]byte, 
 
 func (b batch) run(s step) (Result, error) {
 	if b.current = s; s.Clock != 0 {
-		return Result{}, b.writer.do("REPLACE INTO replica_clock VALUES(1, ?)", s.Clock-s.logTime.Milliseconds())
+		return Result{}, b.writer.execInternal("REPLACE INTO replica_clock VALUES(1, ?)",
+			s.Clock-s.logTime.Milliseconds())
 	}
 	if _, err := b.writer.Config(sqlite3.DBCONFIG_ENABLE_FKEY, !s.NoForeignKeys); err != nil {
 		return Result{}, err
 	}
 	result, err := b.write()
-	if b.current.hasLastRowid && (err == nil || s.IsStrict && isUsersFault(err)) {
-		return result, usersError("the largest rowid is reserved") // any other error may be due to a random rowid
+	if b.current.hasLastRowid && (err == nil || s.IsStrict && isUserError(err)) {
+		return result, userError("the largest rowid is reserved") // any other error may be due to a random rowid
 	} else if err != nil {
 		return result, err
 	}
 	if broken, _, _ := b.writer.Status(sqlite3.DBSTATUS_DEFERRED_FKS, false); broken != 0 {
-		return result, usersError("a deferred FOREIGN KEY constraint failed") // Commit would fail, too late
+		return result, userError("a deferred FOREIGN KEY constraint failed") // Commit would fail, too late
 	} else if b.current.hasNewPlans {
 		err = b.writer.Exec(reloadSchema)
 	}
 	return result, err
 }
 
-// redo begins the transaction anew, as after INSERT OR ROLLBACK. A batch of one command has nothing to repeat.
+// redo restarts the transaction, and repeats the batch's successful commands. It is needed when a failed command cannot
+// be undone alone, for example after INSERT OR ROLLBACK.
 func (b batch) redo() error {
-	err := cmp.Or(b.Rollback(), b.writer.Exec(reloadSchema), b.writer.do("BEGIN IMMEDIATE"))
+	err := cmp.Or(b.Rollback(), b.writer.Exec(reloadSchema), b.writer.execInternal("BEGIN IMMEDIATE"))
 	for i := 0; i < len(b.done) && err == nil; i++ {
 		_, err = b.run(b.done[i])
 	}
@@ -198,20 +202,20 @@ func (b batch) redo() error {
 
 func (b batch) Commit(r replica.Receipt) error {
 	if r.Obsolete != b.obsolete {
-		if err := b.writer.do("DELETE FROM replica_receipts WHERE idx < ?", int64(r.Obsolete)); err != nil {
+		if err := b.writer.execInternal("DELETE FROM replica_receipts WHERE idx < ?", int64(r.Obsolete)); err != nil {
 			return err
 		}
 	}
-	if err := b.writer.do("REPLACE INTO replica_receipts VALUES(?, ?)", int64(r.Index), r.Data); err != nil {
+	if err := b.writer.execInternal("REPLACE INTO replica_receipts VALUES(?, ?)", int64(r.Index), r.Data); err != nil {
 		return err
 	}
 	b.obsolete = r.Obsolete
-	return b.writer.do("COMMIT")
+	return b.writer.execInternal("COMMIT")
 }
 
 func (b batch) Rollback() error {
 	if b.writer.GetAutocommit() {
 		return nil
 	}
-	return b.writer.do("ROLLBACK")
+	return b.writer.execInternal("ROLLBACK")
 }

@@ -81,7 +81,7 @@ func query(t *testing.T, db *DB, sql string) string {
 	return fmt.Sprint(result.Rows, result.Error)
 }
 
-func TestFailedStatementIsOnlyItsCallersError(t *testing.T) {
+func TestFailedStatementDoesNotAffectItsBatch(t *testing.T) {
 	db := open(t)
 	applyAll(t, db, SetClock(time.Unix(0, 1e6)), commandOf(tables+"INSERT INTO parents(id) VALUES(1)"))
 	succeeded := 0

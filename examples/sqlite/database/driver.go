@@ -10,7 +10,7 @@ import (
 	"github.com/ncruces/go-sqlite3/vfs"
 )
 
-// maxMemoryBytes bounds the writer. The driver's default differs by processor.
+// maxMemoryBytes limits the memory of the writer's connection. The driver's default differs by processor.
 const maxMemoryBytes = 256 << 20
 
 const writerVFSName = "replica"
@@ -47,8 +47,8 @@ func (f writerFile) WriteAt(data []byte, offset int64) (int, error) {
 	return n, vfs.SystemError(err, sqlite3.IOERR_WRITE)
 }
 
-// recoverPanic turns the driver's panic at the end of SQLite's heap or stack into an error. Both have the same size at
-// all replicas. It must be deferred.
+// recoverPanic turns the driver's panic into an error if SQLite has run out of heap or stack. Both have the same size
+// at all replicas, so all get that error. It must be called with defer.
 func (c *conn) recoverPanic(err *error) {
 	cause := recover()
 	if cause == nil {
@@ -58,11 +58,12 @@ func (c *conn) recoverPanic(err *error) {
 	if e, _ := cause.(error); !isBeyondStack && (e == nil || e.Error() != sqlite3.NOMEM.Error()) {
 		panic(cause) // such as the host's lack of memory
 	}
-	c.hasPanicked, *err = true, usersError("the statement needs too much memory, or nests too deeply")
+	c.hasPanicked, *err = true, userError("the statement needs too much memory, or nests too deeply")
 }
 
-// abandon frees the files, locks and memory of a connection, as the end of a process would. Close would call SQLite,
-// whose stack a panic has not unwound. The driver exports no other way.
+// abandon frees the files, locks and memory of a connection without calling SQLite, as the end of a process would.
+// Close is unsafe after a panic, which leaves SQLite's stack as it was. The driver exports no other way, so abandon
+// uses reflection.
 func abandon(c *sqlite3.Conn) error {
 	wrapper := reflect.ValueOf(c).Elem().FieldByName("wrp")
 	return reflect.NewAt(wrapper.Type().Elem(), wrapper.UnsafePointer()).Interface().(io.Closer).Close()

@@ -37,7 +37,7 @@ func (f fullFile) WriteAt(data []byte, offset int64) (int, error) {
 	return f.File.WriteAt(data, offset)
 }
 
-func TestFullDiskIsNotTheStatementsFault(t *testing.T) {
+func TestFullDiskIsNotAUserError(t *testing.T) {
 	usual := vfs.Find(writerVFSName).(writerVFS)
 	disk := &fullDisk{VFSFilename: usual.VFSFilename}
 	vfs.Register(writerVFSName, writerVFS{disk})

@@ -11,7 +11,8 @@ import (
 	"github.com/ncruces/go-sqlite3"
 )
 
-// dateFunctions has the number of the argument that is the time, for each function. Without it, the time is now.
+// dateFunctions maps each date function to the index of its time argument. If a call omits that argument, the time is
+// now.
 var dateFunctions = map[string]int{"date": 0, "time": 0, "datetime": 0, "julianday": 0, "unixepoch": 0, "strftime": 1,
 	"timediff": 1, "current_date": 0, "current_time": 0, "current_timestamp": 0}
 
@@ -22,8 +23,8 @@ const maxDateArgs = 100
 var inexactFunctions = []string{"acos", "acosh", "asin", "asinh", "atan", "atan2", "atanh", "cos", "cosh", "exp", "ln",
 	"log", "log10", "log2", "pow", "power", "sin", "sinh", "tan", "tanh"}
 
-// replaceFunctions makes the writer's functions return the same at all replicas, or fail. That also covers defaults and
-// triggers, which rewriting the SQL would miss.
+// replaceFunctions replaces the writer's non-deterministic SQL functions with ones that return the same result at all
+// replicas, or fail. That also covers defaults and triggers, which rewriting the SQL would miss.
 func (db *DB) replaceFunctions() (err error) {
 	replace := func(name string, flags sqlite3.FunctionFlag, f func(sqlite3.Context, []sqlite3.Value) error) {
 		err = errors.Join(err, db.writer.CreateFunction(name, -1, flags|sqlite3.INNOCUOUS,
@@ -38,7 +39,7 @@ func (db *DB) replaceFunctions() (err error) {
 		replace(name, 0, func(sqlite3.Context, []sqlite3.Value) error { return refusal })
 	}
 	replace("random", 0, func(c sqlite3.Context, _ []sqlite3.Value) error {
-		c.ResultInt64(db.dice().Int64() - db.dice().Int64())
+		c.ResultInt64(db.newRand().Int64() - db.newRand().Int64())
 		return nil
 	})
 	replace("randomblob", 0, db.randomBlob)
@@ -62,8 +63,9 @@ func (db *DB) replaceFunctions() (err error) {
 	return err
 }
 
-// dice returns a source that depends only on the command's index. Anyone can predict its numbers.
-func (db *DB) dice() *rand.Rand {
+// newRand returns a source that depends only on the command's index and its earlier draws. Anyone can predict its
+// numbers.
+func (db *DB) newRand() *rand.Rand {
 	db.current.draws++
 	return rand.New(rand.NewPCG(db.current.index, db.current.draws))
 }
@@ -72,9 +74,9 @@ func (db *DB) randomBlob(c sqlite3.Context, args []sqlite3.Value) error {
 	if len(args) != 1 || args[0].Int64() > maxValueBytes {
 		return fmt.Errorf("randomblob() takes one size, of at most %d", maxValueBytes)
 	}
-	blob, dice := make([]byte, max(args[0].Int64(), 1)), db.dice()
+	blob, rng := make([]byte, max(args[0].Int64(), 1)), db.newRand()
 	for i := range blob {
-		blob[i] = byte(dice.Uint64())
+		blob[i] = byte(rng.Uint64())
 	}
 	c.ResultBlob(blob)
 	return nil
@@ -82,9 +84,9 @@ func (db *DB) randomBlob(c sqlite3.Context, args []sqlite3.Value) error {
 
 // date calls SQLite's own function, with the database's time in place of the host's.
 func (db *DB) date(c sqlite3.Context, name string, values []sqlite3.Value) (err error) {
-	args, room := make([]any, len(values)), maxValueBytes
+	args, bytesLeft := make([]any, len(values)), maxValueBytes
 	for i, v := range values {
-		if room -= len(v.RawText()); room < 0 || i == maxDateArgs {
+		if bytesLeft -= len(v.RawText()); bytesLeft < 0 || i == maxDateArgs {
 			return fmt.Errorf("%s() takes at most %d arguments of %d bytes in all", name, maxDateArgs, maxValueBytes)
 		} else if v.Type() != sqlite3.NULL {
 			args[i] = v.Text()
@@ -98,7 +100,7 @@ func (db *DB) date(c sqlite3.Context, name string, values []sqlite3.Value) (err 
 	}
 	for i := 0; i < len(args) && err == nil; i++ {
 		if isWord(args[i], "now") {
-			db.noteNow(name)
+			db.noteClockRead(name)
 			args[i], err = db.now()
 		} else if isWord(args[i], "localtime", "utc") {
 			err = errors.New("the time zone differs by replica")
@@ -112,7 +114,7 @@ func (db *DB) date(c sqlite3.Context, name string, values []sqlite3.Value) (err 
 
 // callBuiltin sets the result of c to that of SQLite's own function.
 func (db *DB) callBuiltin(c sqlite3.Context, name string, args []any) error {
-	rows, err := db.builtins.own(fmt.Sprintf("SELECT %s(%s)", name, parameters(len(args))), args...)
+	rows, err := db.builtins.queryInternal(fmt.Sprintf("SELECT %s(%s)", name, parameters(len(args))), args...)
 	if err != nil {
 		return err
 	}
@@ -151,7 +153,7 @@ func isWord(arg any, words ...string) bool {
 }
 
 func (db *DB) now() (string, error) {
-	rows, err := db.writer.own("SELECT zero_ms FROM replica_clock")
+	rows, err := db.writer.queryInternal("SELECT zero_ms FROM replica_clock")
 	if err != nil || len(rows) == 0 {
 		return "", errors.Join(err, errors.New("the database's clock is not set yet: try again"))
 	}

@@ -10,9 +10,10 @@ import (
 	"github.com/ncruces/go-sqlite3"
 )
 
-// shadow is an empty copy of one table with its indexes, in a connection that has SQLite's own date functions. These
-// refuse 'now' in an index, a generated column or a CHECK, also if it comes from a row. The writer's functions cannot
-// do that, because SQLite does not tell them where they are called. So each row is also inserted into the shadow.
+// shadow is an empty copy of one table with its indexes, in a connection that has SQLite's own date functions. Those
+// functions refuse 'now' in an index, a generated column or a CHECK, even if the word comes from a row. The writer's
+// replacements cannot do that, because SQLite does not tell them where they are called. So each row is also inserted
+// into the shadow, to see whether SQLite refuses it.
 type shadow struct {
 	conn    *conn
 	schema  string
@@ -33,7 +34,8 @@ var replacedCall = regexp.MustCompile(`(?i)\bcurrent_(date|time)|\b(date|time|da
 // get returns the shadow of a table as it is now, or nil if it needs none. It returns an error if SQLite would refuse
 // the table or one of its indexes.
 func (all shadows) get(writer *conn, table string) (*shadow, error) {
-	rows, err := writer.own(`SELECT group_concat(sql, char(10) || ';' ORDER BY type DESC, name) FROM sqlite_schema
+	rows, err := writer.queryInternal(
+		`SELECT group_concat(sql, char(10) || ';' ORDER BY type DESC, name) FROM sqlite_schema
 		WHERE tbl_name = ? AND type IN ('table', 'index')`, table)
 	if err != nil {
 		return nil, err
@@ -77,7 +79,7 @@ func (s *shadow) open(table string) (err error) {
 	if err := s.conn.Exec("PRAGMA foreign_keys=OFF;" + s.schema); err != nil {
 		return err
 	}
-	columns, err := s.conn.own("SELECT cid FROM pragma_table_xinfo(?) WHERE NOT hidden", table)
+	columns, err := s.conn.queryInternal("SELECT cid FROM pragma_table_xinfo(?) WHERE NOT hidden", table)
 	for _, column := range columns {
 		s.columns = append(s.columns, int(column[0].(int64)))
 	}
@@ -101,15 +103,15 @@ func (s *shadow) check(row sqlite3.PreUpdateData) error {
 		}
 		args[i] = goValue(value)
 	}
-	if err := s.conn.do("BEGIN"); err != nil {
+	if err := s.conn.execInternal("BEGIN"); err != nil {
 		return err
 	}
-	err := s.conn.do(s.insert, args...)
-	if isUsersFault(err) && !strings.Contains(err.Error(), "non-deterministic use") {
-		err = nil // the writer judges all else
+	err := s.conn.execInternal(s.insert, args...)
+	if isUserError(err) && !strings.Contains(err.Error(), "non-deterministic use") {
+		err = nil // the writer reports all other errors
 	}
 	if !s.conn.GetAutocommit() {
-		err = errors.Join(err, s.conn.do("ROLLBACK"))
+		err = errors.Join(err, s.conn.execInternal("ROLLBACK"))
 	}
 	return err
 }

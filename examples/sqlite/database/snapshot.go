@@ -14,15 +14,15 @@ import (
 	"paxos/replica"
 )
 
-// scratch is the directory of the copies that snapshots pass through.
-func (db *DB) scratch() string { return filepath.Join(db.dir, "sql.tmp") }
+// scratchDir returns the directory for the temporary database copies that snapshots need.
+func (db *DB) scratchDir() string { return filepath.Join(db.dir, "sql.tmp") }
 
 // withCopy calls f with an empty file, and removes the file.
 func (db *DB) withCopy(f func(*os.File) error) error {
-	if err := os.MkdirAll(db.scratch(), 0o700); err != nil {
+	if err := os.MkdirAll(db.scratchDir(), 0o700); err != nil {
 		return err
 	}
-	file, err := os.CreateTemp(db.scratch(), "")
+	file, err := os.CreateTemp(db.scratchDir(), "")
 	if err != nil {
 		return err
 	}
@@ -82,9 +82,9 @@ func (db *DB) adapt(path string) (err error) {
 	if err != nil {
 		return err
 	}
-	has, err := c.own("PRAGMA page_size")
-	wanted, wantedErr := db.writer.own("PRAGMA page_size")
-	if err = errors.Join(err, wantedErr); err != nil || has[0][0] == wanted[0][0] {
+	actual, err := c.queryInternal("PRAGMA page_size")
+	wanted, wantedErr := db.writer.queryInternal("PRAGMA page_size")
+	if err = errors.Join(err, wantedErr); err != nil || actual[0][0] == wanted[0][0] {
 		return err
 	}
 	return c.Exec(fmt.Sprintf("PRAGMA page_size=%d; VACUUM", wanted[0][0]))
@@ -97,21 +97,21 @@ func CheckFile(path string) (err error) {
 	if err != nil {
 		return err
 	}
-	tables, err := c.own("SELECT name, wr FROM pragma_table_list WHERE schema = 'main' AND type = 'table'")
+	tables, err := c.queryInternal("SELECT name, wr FROM pragma_table_list WHERE schema = 'main' AND type = 'table'")
 	if err != nil {
 		return err
 	}
 	for _, table := range tables {
 		name := sqlite3.QuoteIdentifier(table[0].(string))
-		rows, err := c.own("PRAGMA integrity_check(" + name + ")")
-		if err != nil && !isUsersFault(err) { // such as an unknown collation, with which writes fail too
+		rows, err := c.queryInternal("PRAGMA integrity_check(" + name + ")")
+		if err != nil && !isUserError(err) { // such as an unknown collation, with which writes fail too
 			return err
 		} else if err == nil && rows[0][0] != "ok" {
 			return fmt.Errorf("table %s is damaged: %v", name, rows[0][0])
 		} else if table[1] != int64(0) {
 			continue // WITHOUT ROWID
 		}
-		if rows, err = c.own("SELECT max(_rowid_) FROM " + name); err != nil && !isUsersFault(err) {
+		if rows, err = c.queryInternal("SELECT max(_rowid_) FROM " + name); err != nil && !isUserError(err) {
 			return err
 		} else if err == nil && rows[0][0] == int64(math.MaxInt64) {
 			return fmt.Errorf("table %s has the largest rowid, after which each replica would draw its own", name)
@@ -124,7 +124,7 @@ func fileURI(path, query string) string {
 	return "file:" + (&url.URL{Path: filepath.Clean(path)}).EscapedPath() + "?" + query
 }
 
-// uri names a copy, which need not be durable. See also skipBadSchema.
+// uri returns the URI that opens a temporary copy, without syncs and with the pragma of skipBadSchema.
 func uri(file *os.File) string {
 	return fileURI(file.Name(), "_pragma=writable_schema(ON)&_pragma=synchronous(OFF)")
 }

@@ -18,13 +18,13 @@ const (
 	maxResultBytes = 512 << 10 // its JSON then fits into a replica's result
 )
 
-// depths keep SQLite within the driver's small stack, beyond which it panics.
-var depths = map[sqlite3.LimitCategory]int{
+// depthLimits keep SQLite within the driver's small stack, beyond which it panics.
+var depthLimits = map[sqlite3.LimitCategory]int{
 	sqlite3.LIMIT_COMPOUND_SELECT: 100, sqlite3.LIMIT_EXPR_DEPTH: 100, sqlite3.LIMIT_PARSER_DEPTH: 100,
 	sqlite3.LIMIT_TRIGGER_DEPTH: 20}
 
-// reserved has the tables that are this package's, or differ by replica.
-var reserved = []string{"replica_receipts", "replica_clock", "sqlite_schema", "sqlite_master", "sqlite_stat"}
+// reservedTables are the tables that belong to this package, or that differ by replica.
+var reservedTables = []string{"replica_receipts", "replica_clock", "sqlite_schema", "sqlite_master", "sqlite_stat"}
 
 // skipBadSchema lets a connection with SQLite's own functions open a database with an index on CURRENT_TIMESTAMP, which
 // a command that is not strict can create.
@@ -33,9 +33,9 @@ const skipBadSchema = "PRAGMA writable_schema=ON;"
 // conn is a connection that one goroutine uses at a time.
 type conn struct {
 	*sqlite3.Conn
-	prepared map[string]*sqlite3.Stmt // see own
-	isWriter bool
-	isUsers  bool // the statement that runs
+	prepared  map[string]*sqlite3.Stmt // see queryInternal
+	isWriter  bool
+	inUserSQL bool // a user's statement is running
 	// hasPanicked is true once the driver has panicked. Only close may then be called.
 	hasPanicked bool
 }
@@ -51,8 +51,8 @@ func openConn(path string, flags sqlite3.OpenFlag) (*conn, error) {
 func newConn(opened *sqlite3.Conn) (*conn, error) {
 	c := &conn{Conn: opened, prepared: map[string]*sqlite3.Stmt{}}
 	c.Limit(sqlite3.LIMIT_LENGTH, maxValueBytes)
-	for limit, most := range depths {
-		c.Limit(limit, most)
+	for limit, depth := range depthLimits {
+		c.Limit(limit, depth)
 	}
 	return c, errors.Join(c.BusyTimeout(time.Minute), c.SetAuthorizer(c.authorize))
 }
@@ -69,7 +69,8 @@ func (c *conn) close() (err error) {
 	return errors.Join(err, c.Close())
 }
 
-// authorize keeps users from the transaction, from other files, and from all that only one connection would have.
+// authorize stops a user's SQL from controlling the transaction, opening other files, or creating state that only one
+// connection would have.
 func (c *conn) authorize(action sqlite3.AuthorizerActionCode, name, value, schema,
 	_ string) sqlite3.AuthorizerReturnCode {
 	isAllowed := true
@@ -82,15 +83,15 @@ func (c *conn) authorize(action sqlite3.AuthorizerActionCode, name, value, schem
 		isAllowed = slices.Contains([]string{"table_info", "index_list", "foreign_key_list", "quick_check"},
 			strings.ToLower(name)) || !c.isWriter && value == ""
 	}
-	if isAllowed || !c.isUsers {
+	if isAllowed || !c.inUserSQL {
 		return sqlite3.AUTH_OK
 	}
 	return sqlite3.AUTH_DENY
 }
 
-// own runs one of this package's statements, which it keeps prepared.
-func (c *conn) own(sql string, args ...any) (rows [][]any, err error) {
-	defer c.SetInterrupt(c.SetInterrupt(context.Background())) // its steps are not the user's
+// queryInternal runs one of this package's own statements, which it keeps prepared, and returns the rows.
+func (c *conn) queryInternal(sql string, args ...any) (rows [][]any, err error) {
+	defer c.SetInterrupt(c.SetInterrupt(context.Background())) // not counted in the user's step budget
 	stmt := c.prepared[sql]
 	if stmt == nil {
 		if stmt, _, err = c.Prepare(sql); err != nil {
@@ -102,35 +103,36 @@ func (c *conn) own(sql string, args ...any) (rows [][]any, err error) {
 	return execute(stmt, args, math.MaxInt)
 }
 
-func (c *conn) do(sql string, args ...any) error {
-	_, err := c.own(sql, args...)
+func (c *conn) execInternal(sql string, args ...any) error {
+	_, err := c.queryInternal(sql, args...)
 	return err
 }
 
-// usersError is a fault of a statement that SQLite does not report.
-type usersError string
+// userError is an error in a user's statement that this package detects, and SQLite does not.
+type userError string
 
-func (e usersError) Error() string { return string(e) }
+func (e userError) Error() string { return string(e) }
 
-// isUsersFault reports whether every replica gets the same error. Any other one is that of the disk or the memory.
-func isUsersFault(err error) bool {
+// isUserError reports whether the statement caused err, so that every replica gets the same error. Any other error
+// comes from this host's disk or memory.
+func isUserError(err error) bool {
 	var code sqlite3.ErrorCode
-	return errors.As(err, new(usersError)) || errors.As(err, &code) && (slices.Contains([]sqlite3.ErrorCode{
+	return errors.As(err, new(userError)) || errors.As(err, &code) && (slices.Contains([]sqlite3.ErrorCode{
 		sqlite3.ERROR, sqlite3.CONSTRAINT, sqlite3.MISMATCH, sqlite3.TOOBIG, sqlite3.RANGE, sqlite3.AUTH}, code) ||
 		code == sqlite3.FULL) // AUTOINCREMENT has run out of numbers: see writerVFS
 }
 
-// users runs a user's statements, each with run.
-func (c *conn) users(s Statement, run func(*sqlite3.Stmt, []any) ([][]any, error)) (result Result, err error) {
+// runUserSQL runs a user's statements, each with run.
+func (c *conn) runUserSQL(s Statement, run func(*sqlite3.Stmt, []any) ([][]any, error)) (result Result, err error) {
 	defer c.recoverPanic(&err)
 	lower := strings.ToLower(s.SQL)
-	for _, table := range reserved {
+	for _, table := range reservedTables {
 		if c.isWriter && strings.Contains(lower, table) {
-			return result, usersError(table + " is reserved: only a query may name it")
+			return result, userError(table + " is reserved: only a query may name it")
 		}
 	}
-	c.isUsers = true
-	defer func() { c.isUsers = false }()
+	c.inUserSQL = true
+	defer func() { c.inUserSQL = false }()
 	c.SetLastInsertRowID(0)
 	changes := c.TotalChanges()
 	for s.SQL != "" {
@@ -152,32 +154,32 @@ func (c *conn) users(s Statement, run func(*sqlite3.Stmt, []any) ([][]any, error
 		if _ = stmt.Close(); err != nil { // Close repeats the error
 			return result, err
 		} else if c.isWriter && slices.Contains(result.Columns, "opcode") && result.Columns[0] == "addr" {
-			return result, usersError("EXPLAIN differs by replica: only a query may use it")
+			return result, userError("EXPLAIN differs by replica: only a query may use it")
 		}
 	}
 	if len(s.Args) > 0 {
-		return result, usersError(fmt.Sprintf("%d arguments have no parameter", len(s.Args)))
+		return result, userError(fmt.Sprintf("%d arguments have no parameter", len(s.Args)))
 	}
 	result.Changes, result.LastInsertID = c.TotalChanges()-changes, c.LastInsertRowID()
 	return result, nil
 }
 
-// executeUsers executes a user's statement. The names of its columns count as a part of its rows.
-func executeUsers(stmt *sqlite3.Stmt, args []any) ([][]any, error) {
-	room := maxResultBytes
+// executeUserStatement executes a user's statement. The names of its columns count towards maxResultBytes.
+func executeUserStatement(stmt *sqlite3.Stmt, args []any) ([][]any, error) {
+	bytesLeft := maxResultBytes
 	for i := range stmt.ColumnCount() {
-		if room -= len(stmt.ColumnName(i)); room < 0 {
-			return nil, usersError(fmt.Sprintf("the names of the columns have more than %d bytes", maxResultBytes))
+		if bytesLeft -= len(stmt.ColumnName(i)); bytesLeft < 0 {
+			return nil, userError(fmt.Sprintf("the names of the columns have more than %d bytes", maxResultBytes))
 		}
 	}
-	return execute(stmt, args, room)
+	return execute(stmt, args, bytesLeft)
 }
 
-// execute returns the rows of a statement, unless they have more than room bytes.
-func execute(stmt *sqlite3.Stmt, args []any, room int) (rows [][]any, _ error) {
-	defer func() { _ = stmt.Reset() }() // it repeats the error
+// execute returns the rows of a statement, or an error if they have more than maxBytes bytes.
+func execute(stmt *sqlite3.Stmt, args []any, maxBytes int) (rows [][]any, _ error) {
+	defer func() { _ = stmt.Reset() }() // Reset only repeats the error
 	if len(args) != stmt.BindCount() {
-		return nil, usersError(fmt.Sprintf("a statement has %d parameters, and %d arguments", stmt.BindCount(),
+		return nil, userError(fmt.Sprintf("a statement has %d parameters, and %d arguments", stmt.BindCount(),
 			len(args)))
 	}
 	for i, arg := range args {
@@ -187,8 +189,8 @@ func execute(stmt *sqlite3.Stmt, args []any, room int) (rows [][]any, _ error) {
 	}
 	for stmt.Step() {
 		row, bytes, err := readRow(stmt)
-		if room -= bytes; err == nil && room < 0 {
-			err = usersError(fmt.Sprintf("the rows have more than %d bytes: add a LIMIT", maxResultBytes))
+		if maxBytes -= bytes; err == nil && maxBytes < 0 {
+			err = userError(fmt.Sprintf("the rows have more than %d bytes: add a LIMIT", maxResultBytes))
 		}
 		if err != nil {
 			return nil, err
@@ -216,13 +218,13 @@ func bind(stmt *sqlite3.Stmt, param int, arg any) error {
 		if n, err := v.Int64(); err == nil {
 			return stmt.BindInt64(param, n)
 		}
-		f, _ := v.Float64() // one that is too large is infinite, as in SQL
+		f, _ := v.Float64() // too large a number is infinite, as in SQL
 		return stmt.BindFloat(param, f)
 	}
-	return usersError("an argument must be a string, a number, a boolean or null")
+	return userError("an argument must be a string, a number, a boolean or null")
 }
 
-// readRow returns values that JSON can encode, and about their size.
+// readRow returns the current row as values that JSON can encode, and their approximate size.
 func readRow(stmt *sqlite3.Stmt) (row []any, bytes int, _ error) {
 	row = make([]any, stmt.ColumnCount())
 	err := stmt.Columns(row...)
@@ -252,7 +254,7 @@ func (db *DB) Query(ctx context.Context, s Statement) (result Result, err error)
 	}
 	defer func() { err = errors.Join(err, db.endRead(c)) }()
 	defer c.SetInterrupt(c.SetInterrupt(ctx))
-	if result, err = c.users(s, executeUsers); errors.Is(err, sqlite3.READONLY) || isUsersFault(err) {
+	if result, err = c.runUserSQL(s, executeUserStatement); errors.Is(err, sqlite3.READONLY) || isUserError(err) {
 		return Result{Error: err.Error()}, nil
 	}
 	return result, err

@@ -15,7 +15,8 @@ import (
 const (
 	// maxSteps bounds the instructions of SQLite's virtual machine in a command. A timeout would differ by replica.
 	maxSteps = 250_000_000
-	// laxFactor multiplies it for a command that is not strict, which had no bound when it was proposed.
+	// laxFactor multiplies maxSteps for a command of an earlier release (see command.IsStrict), which had no bound when
+	// it was proposed.
 	laxFactor = 8
 	// stepsPerCheck is the interval at which the driver asks for the error of a connection's context.
 	stepsPerCheck = 1000
@@ -40,7 +41,7 @@ type effects struct {
 	droppedTable string
 	buildsIndex  bool
 	readsClock   bool
-	checksRows   bool               // in their shadows
+	checksRows   bool               // new rows must be tried in the tables' shadows
 	shadows      map[string]*shadow // by table; nil for a table that needs none
 	err          error              // of checkRow, which cannot return it
 }
@@ -48,7 +49,7 @@ type effects struct {
 // authorize is the writer's authorizer.
 func (db *DB) authorize(action sqlite3.AuthorizerActionCode, name, value, schema,
 	inner string) sqlite3.AuthorizerReturnCode {
-	if !db.writer.isUsers || !db.current.IsStrict {
+	if !db.writer.inUserSQL || !db.current.IsStrict {
 		return db.writer.authorize(action, name, value, schema, inner)
 	}
 	switch action {
@@ -67,7 +68,8 @@ func (db *DB) authorize(action sqlite3.AuthorizerActionCode, name, value, schema
 	case sqlite3.AUTH_DROP_INDEX, sqlite3.AUTH_ANALYZE:
 		db.current.hasNewPlans = true
 	case sqlite3.AUTH_READ: // an imported view or trigger may name a reserved table
-		if inner != "" && slices.ContainsFunc(reserved, func(r string) bool { return strings.HasPrefix(name, r) }) {
+		if inner != "" && slices.ContainsFunc(reservedTables,
+			func(r string) bool { return strings.HasPrefix(name, r) }) {
 			return sqlite3.AUTH_DENY
 		}
 	}
@@ -80,9 +82,9 @@ func (db *DB) noteRowid(op sqlite3.AuthorizerActionCode, _, _ string, rowid int6
 	}
 }
 
-// noteNow is called when a function reads the clock. CURRENT_TIMESTAMP and its like need no check of rows, because
-// SQLite refuses them in an index when it is created.
-func (db *DB) noteNow(function string) {
+// noteClockRead is called when a function reads the clock. CURRENT_TIMESTAMP and similar keywords need no check of
+// rows, because SQLite refuses them in an index when it is created.
+func (db *DB) noteClockRead(function string) {
 	db.effects.readsClock = true
 	if db.current.IsStrict && !strings.HasPrefix(function, "current_") {
 		db.effects.checksRows = true
@@ -96,7 +98,7 @@ func (db *DB) write() (Result, error) {
 	if !db.current.IsStrict {
 		steps *= laxFactor
 	} else if strings.Contains(db.current.SQL, "\x00") {
-		return Result{}, usersError("the SQL has a NUL, at which SQLite would stop reading")
+		return Result{}, userError("the SQL has a NUL, at which SQLite would stop reading")
 	}
 	budget := &stepBudget{context.Background(), steps / stepsPerCheck}
 	if len(db.shadows) > maxShadows {
@@ -105,14 +107,14 @@ func (db *DB) write() (Result, error) {
 		}
 	}
 	db.effects = effects{}
-	result, err := db.writer.users(db.current.Statement, func(stmt *sqlite3.Stmt, args []any) ([][]any, error) {
+	result, err := db.writer.runUserSQL(db.current.Statement, func(stmt *sqlite3.Stmt, args []any) ([][]any, error) {
 		defer func() { db.effects = effects{} }()
 		// Only the execution counts: whether Prepare reads the schema differs by replica.
 		defer db.writer.SetInterrupt(db.writer.SetInterrupt(budget))
 		return db.executeWrite(stmt, args)
 	})
 	if errors.Is(err, sqlite3.INTERRUPT) {
-		err = usersError(fmt.Sprintf("the request takes more than %d steps: split it", steps))
+		err = userError(fmt.Sprintf("the request takes more than %d steps: split it", steps))
 	}
 	return result, err
 }
@@ -123,7 +125,7 @@ func (db *DB) executeWrite(stmt *sqlite3.Stmt, args []any) (rows [][]any, err er
 		db.writer.PreUpdateHook(db.checkRow)
 	}
 	if db.current.IsStrict {
-		rows, err = executeUsers(stmt, args)
+		rows, err = executeUserStatement(stmt, args)
 	} else {
 		rows, err = execute(stmt, args, maxResultBytes)
 		nullEmptyBlobs(rows)
@@ -132,31 +134,32 @@ func (db *DB) executeWrite(stmt *sqlite3.Stmt, args []any) (rows [][]any, err er
 	switch {
 	case errors.Is(err, sqlite3.CORRUPT) && db.isTimedIndexFault(err):
 		db.current.hasBadIndex = true
-		return nil, usersError("an index of this table depends on the time, and is out of date: drop the index")
-	case err != nil && !isUsersFault(err) && !errors.Is(err, sqlite3.INTERRUPT):
+		return nil, userError("an index of this table depends on the time, and is out of date: drop the index")
+	case err != nil && !isUserError(err) && !errors.Is(err, sqlite3.INTERRUPT):
 		return nil, err
 	case err != nil || e.err != nil:
 		return nil, cmp.Or(e.err, err)
 	case e.buildsIndex && e.readsClock:
-		return nil, usersError("non-deterministic use of the current time in an index")
+		return nil, userError("non-deterministic use of the current time in an index")
 	case e.definedTable != "":
 		_, err = db.shadows.get(db.writer, e.definedTable)
 	}
 	return rows, err
 }
 
-// isTimedIndexFault reports whether a corruption is due to an index on the current time, and so is at all replicas.
-// Only a command that is not strict can fill such an index.
+// isTimedIndexFault reports whether a corruption error comes from an index on the current time, in which case all
+// replicas get it. Only a command that is not strict can fill such an index.
 func (db *DB) isTimedIndexFault(corruption error) bool {
 	if errors.Is(corruption, sqlite3.CORRUPT_INDEX) && db.effects.readsClock {
 		return true
 	}
-	rows, _ := db.writer.own(`SELECT 1 FROM sqlite_schema WHERE type = 'index' AND
+	rows, _ := db.writer.queryInternal(`SELECT 1 FROM sqlite_schema WHERE type = 'index' AND
 		lower(sql) REGEXP '''now''|\bcurrent_(date|time|timestamp)\b|(date|time|julianday|unixepoch) *\( *\)'`)
-	return len(rows) > 0 // after an error, the corruption is the disk's
+	return len(rows) > 0 // if the query fails, the disk is to blame
 }
 
-// nullEmptyBlobs makes rows what the release that proposed their command has returned. Replicas compare results.
+// nullEmptyBlobs replaces empty blobs with nil, as earlier releases did. Replicas compare results, so an old command
+// must keep its old result.
 func nullEmptyBlobs(rows [][]any) {
 	for _, row := range rows {
 		for i, value := range row {
@@ -173,7 +176,7 @@ func (db *DB) checkRow(row sqlite3.PreUpdateData) {
 	switch {
 	case e.err != nil || strings.HasPrefix(row.Table, "sqlite_"):
 	case e.droppedTable != "" && row.Table != e.droppedTable:
-		e.err = usersError(fmt.Sprintf(`DROP TABLE %s would change rows of %s: send "no_foreign_keys": true to keep `+
+		e.err = userError(fmt.Sprintf(`DROP TABLE %s would change rows of %s: send "no_foreign_keys": true to keep `+
 			"them, or delete them first", e.droppedTable, row.Table))
 	case e.checksRows && row.Op != sqlite3.AUTH_DELETE:
 		s, ok := e.shadows[row.Table]

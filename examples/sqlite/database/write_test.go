@@ -21,8 +21,9 @@ func laxCommand(sql string) []byte {
 	return data
 }
 
-// expect applies a statement between two others, and checks its error, or that it has none if want is empty.
-func expect(t *testing.T, db *DB, command []byte, want string) {
+// checkCommand applies a command in the middle of a batch, and checks that the rest of the batch is unaffected. The
+// command's error must contain want; if want is empty, the command must succeed.
+func checkCommand(t *testing.T, db *DB, command []byte, want string) {
 	t.Helper()
 	got := applyAll(t, db, setClock, commandOf("CREATE TABLE marks(a); INSERT INTO marks VALUES(1)"), command,
 		commandOf("SELECT count(*) FROM marks"), commandOf("DROP TABLE marks"))
@@ -75,7 +76,7 @@ func TestSchemaCannotDependOnTheTime(t *testing.T) {
 			"ALTER TABLE t ADD b DEFAULT 1; UPDATE t SET b = date(); REINDEX; ALTER TABLE t RENAME TO u; DROP TABLE u",
 			""},
 	} {
-		expect(t, db, commandOf("CREATE TABLE t"+c[0]), c[1])
+		checkCommand(t, db, commandOf("CREATE TABLE t"+c[0]), c[1])
 		applyAll(t, db, commandOf("DROP TABLE IF EXISTS t"))
 	}
 }
@@ -90,7 +91,7 @@ func TestIndexOnTheTimeFromAnOldLogCanBeDropped(t *testing.T) {
 		testutil.Must(t, old.Close())
 		db, err := Open(dir, 0)
 		testutil.Must(t, err)
-		expect(t, db, laxCommand("DELETE FROM t WHERE rowid = 1"), "drop the index")
+		checkCommand(t, db, laxCommand("DELETE FROM t WHERE rowid = 1"), "drop the index")
 
 		var file bytes.Buffer
 		view, err := db.Freeze()
@@ -101,23 +102,24 @@ func TestIndexOnTheTimeFromAnOldLogCanBeDropped(t *testing.T) {
 		if got := query(t, other, "SELECT a FROM t"); got != "[[2000-01-01]]" {
 			t.Errorf("%s: %s", now, got)
 		}
-		expect(t, other, commandOf("DROP INDEX i; DELETE FROM t WHERE rowid = 1"), "")
+		checkCommand(t, other, commandOf("DROP INDEX i; DELETE FROM t WHERE rowid = 1"), "")
 	}
 }
 
-func TestOrphanInAnOldIndexFailsAlone(t *testing.T) {
+func TestStaleEntryInAnOldIndexFailsOnlyItsCommand(t *testing.T) {
 	db := open(t)
 	applyAll(t, db, SetClock(time.Unix(1, 0)), laxCommand(`CREATE TABLE t(a, b);
 		CREATE INDEX i ON t(b) WHERE a > datetime('now'); INSERT INTO t VALUES('2000-01-01', 1)`))
-	expect(t, db, laxCommand("DELETE FROM t WHERE rowid = 1"), "")
-	expect(t, db, laxCommand("SELECT a FROM t INDEXED BY i WHERE a > datetime('now')"), "drop the index")
+	checkCommand(t, db, laxCommand("DELETE FROM t WHERE rowid = 1"), "")
+	checkCommand(t, db, laxCommand("SELECT a FROM t INDEXED BY i WHERE a > datetime('now')"), "drop the index")
 }
 
 func TestWriteSeesNeitherTheProcessorNorTheHostsClock(t *testing.T) {
 	db := open(t)
 	for _, call := range []string{"exp(1)", "pow(2, 0.3)", "LN(3)", "log(2, 3)", "sin(1)", "atan2(1, 2)"} {
-		expect(t, db, commandOf("SELECT "+call), "differs by processor")
-		expect(t, db, commandOf("CREATE TABLE t(a, b AS ("+call+")); INSERT INTO t VALUES(1)"), "differs by processor")
+		checkCommand(t, db, commandOf("SELECT "+call), "differs by processor")
+		checkCommand(t, db, commandOf("CREATE TABLE t(a, b AS ("+call+")); INSERT INTO t VALUES(1)"),
+			"differs by processor")
 	}
 	got := applyAll(t, db, setClock, commandOf("SELECT timediff('subsec', '2030-01-02'), sqrt(4), mod(7, 4)"),
 		laxCommand("SELECT pow(2, '3'), ln(NULL)"))
@@ -127,7 +129,7 @@ func TestWriteSeesNeitherTheProcessorNorTheHostsClock(t *testing.T) {
 	}
 }
 
-func TestWriteBeyondALimitFailsAlone(t *testing.T) {
+func TestWriteBeyondALimitDoesNotAffectItsBatch(t *testing.T) {
 	db := open(t)
 	db.maxSteps = 100_000
 	const endless = "WITH n(i) AS (VALUES(1) UNION ALL SELECT i FROM n) "
@@ -146,9 +148,9 @@ func TestWriteBeyondALimitFailsAlone(t *testing.T) {
 			"INSERT INTO parents DEFAULT VALUES", "full"},
 		{tables + "INSERT INTO sqlite_sequence(rowid) VALUES(9223372036854775807)", "largest rowid"},
 	} {
-		expect(t, db, commandOf(c[0]), c[1])
+		checkCommand(t, db, commandOf(c[0]), c[1])
 	}
-	expect(t, db, laxCommand(endless+"SELECT max(i) FROM n"), "steps")
+	checkCommand(t, db, laxCommand(endless+"SELECT max(i) FROM n"), "steps")
 	if got := query(t, db, deep) + query(t, db, "SELECT 1"); !strings.HasSuffix(got, "nests too deeply[[1]]") {
 		t.Errorf("queries return %s", got)
 	}
@@ -168,11 +170,11 @@ func TestFailedAnalyzeDoesNotChangeTheOrderOfRows(t *testing.T) {
 
 func TestDropTableDoesNotDeleteOtherTablesRows(t *testing.T) {
 	db := open(t)
-	expect(t, db, commandOf(`CREATE TABLE a(id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO a VALUES(1);
+	checkCommand(t, db, commandOf(`CREATE TABLE a(id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO a VALUES(1);
 		CREATE TABLE b(a PRIMARY KEY REFERENCES a ON DELETE CASCADE) WITHOUT ROWID; INSERT INTO b VALUES(1)`), "")
-	expect(t, db, commandOf("ANALYZE"), "")
-	expect(t, db, commandOf("DROP TABLE A"), "no_foreign_keys")
-	expect(t, db, commandOf("DELETE FROM b; DROP TABLE A"), "")
+	checkCommand(t, db, commandOf("ANALYZE"), "")
+	checkCommand(t, db, commandOf("DROP TABLE A"), "no_foreign_keys")
+	checkCommand(t, db, commandOf("DELETE FROM b; DROP TABLE A"), "")
 }
 
 // importFile returns the path of a database that another program has made.
@@ -184,7 +186,7 @@ func importFile(t *testing.T, sql string) string {
 	return path
 }
 
-func TestCheckFileRefusesWhatWouldHarmTheReplicas(t *testing.T) {
+func TestCheckFileRefusesUnsafeDatabases(t *testing.T) {
 	for sql, want := range map[string]string{
 		"CREATE TABLE u(a PRIMARY KEY) WITHOUT ROWID; PRAGMA journal_mode=WAL": "<nil>",
 		"INSERT INTO t(rowid) VALUES(9223372036854775807)":                     "largest rowid",
@@ -202,5 +204,5 @@ func TestImportedViewHidesReservedTablesFromWrites(t *testing.T) {
 	db := open(t)
 	data, err := os.ReadFile(importFile(t, "CREATE VIEW v AS SELECT rootpage FROM sqlite_schema"))
 	testutil.Must(t, err, db.Restore(bytes.NewReader(data)))
-	expect(t, db, commandOf("SELECT * FROM v"), "prohibited")
+	checkCommand(t, db, commandOf("SELECT * FROM v"), "prohibited")
 }
