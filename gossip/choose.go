@@ -10,8 +10,8 @@ import (
 	"paxos/paxos"
 )
 
-// Lineage returns the cluster of this process: that of Options or of the last SetCluster, or else the cluster that the
-// process has chosen to join. It is zero until then.
+// Lineage returns the cluster of this process: the one in Options, the one from the last SetCluster, or else the one
+// that the process has chosen to join. It is zero until there is one.
 func (g *Gossip) Lineage() paxos.Lineage { return g.table.ownMetadata().Lineage }
 
 // SetCluster publishes the cluster that a node of this process has created or adopted. If the process had another
@@ -24,8 +24,8 @@ func (g *Gossip) SetCluster(cluster paxos.ClusterID) {
 
 func (g *Gossip) setLineage(change func(old paxos.Lineage) paxos.Lineage) {
 	if g.table.updateOwn(func(m *metadata) { m.Lineage = change(m.Lineage) }) {
-		g.delegate.sightings.clear() // inspect logs those that are strangers now
-		signal(g.delegate.rejoin)    // it announces the change, and joins the seeds that it refused until now
+		g.delegate.sightings.clear() // so that inspect logs the new strangers
+		signal(g.delegate.rejoin)    // rejoin announces the change, and retries refused seeds
 	}
 }
 
@@ -33,27 +33,28 @@ func (g *Gossip) setLineage(change func(old paxos.Lineage) paxos.Lineage) {
 type candidate struct {
 	cluster paxos.Lineage
 	seeds   []string // the addresses that answered with this cluster
-	// conflicts are the live processes of this cluster, at other addresses, with names that are in use on this side.
+	// conflicts are this cluster's live processes whose names this process knows at other addresses.
 	conflicts []sighting
 }
 
-// election has what a process without a cluster knows after it has contacted its seeds.
-type election struct {
-	self      paxos.NodeID
-	seeds     []string                 // all addresses, also those that did not answer
-	answers   map[string]paxos.Lineage // of the seeds that have a cluster
-	sightings []sighting
-	pool      map[paxos.NodeID][]string // the addresses of this process and of the live processes that it has admitted
-	seedNames []paxos.NodeID            // Options.SeedNames
+// clusterChoice holds what a process without a cluster knows after it has contacted its seeds, and picks a cluster from
+// that. A sighting is a process of some cluster that it has seen but not admitted.
+type clusterChoice struct {
+	self           paxos.NodeID
+	seeds          []string                 // all addresses, also those that did not answer
+	answers        map[string]paxos.Lineage // of the seeds that have a cluster
+	sightings      []sighting
+	knownAddresses map[paxos.NodeID][]string // of this process and the live ones that it has admitted, by name
+	seedNames      []paxos.NodeID            // Options.SeedNames
 }
 
 // choose returns the cluster to join. If it returns zero, why is the reason, or "" if no cluster is known at all.
 //
-// The cluster with the most seeds wins. If no seed has a cluster, a cluster that has called this process wins: that is
-// how blank disks find the survivors of their cluster.
-func (e election) choose() (cluster paxos.Lineage, why string) {
+// The cluster with the most seeds wins. If no seed has a cluster, a cluster that has contacted this process wins: that
+// is how nodes with blank disks find the survivors of their cluster.
+func (e clusterChoice) choose() (cluster paxos.Lineage, why string) {
 	all := e.candidates()
-	eligible := slices.DeleteFunc(slices.Clone(all), e.doubts)
+	eligible := slices.DeleteFunc(slices.Clone(all), e.mayBeOtherCluster)
 	slices.SortStableFunc(eligible, func(a, b candidate) int { return cmp.Compare(len(b.seeds), len(a.seeds)) })
 	if len(eligible) == 1 || len(eligible) > 1 && len(eligible[0].seeds) > len(eligible[1].seeds) {
 		return eligible[0].cluster, ""
@@ -71,10 +72,11 @@ func (e election) choose() (cluster paxos.Lineage, why string) {
 	return paxos.Lineage{}, strings.Join(reasons, "; ")
 }
 
-// doubts reports whether c may be a different cluster that uses the same node names. If c has a process with this
-// process's name, c needs more than half of all seeds. Otherwise c needs only as many seeds as it has conflicts: one
-// blank process with a member's name must not keep another from joining its only live seed.
-func (e election) doubts(c candidate) bool {
+// mayBeOtherCluster reports whether c may be a different cluster that uses the same node names. Enough seeds remove
+// that doubt. If c has a process with this process's name, c needs more than half of all seeds. Otherwise c needs only
+// as many seeds as it has conflicts, so that one blank process with a member's name cannot keep other processes from
+// joining their only live seed.
+func (e clusterChoice) mayBeOtherCluster(c candidate) bool {
 	if len(c.conflicts) == 0 || 2*len(c.seeds) > len(e.seeds) {
 		return false
 	}
@@ -82,7 +84,7 @@ func (e election) doubts(c candidate) bool {
 		slices.ContainsFunc(c.conflicts, func(s sighting) bool { return s.meta.ID == e.self })
 }
 
-func (e election) candidates() (all []candidate) {
+func (e clusterChoice) candidates() (all []candidate) {
 	find := func(cluster paxos.Lineage) *candidate {
 		at := slices.IndexFunc(all, func(c candidate) bool { return !c.cluster.Excludes(cluster) })
 		if at < 0 {
@@ -109,21 +111,22 @@ func (e election) candidates() (all []candidate) {
 	return all
 }
 
-// conflicts reports whether this side knows another address for the name of a sighted process.
-func (e election) conflicts(s sighting) bool {
-	if addresses, ok := e.pool[s.meta.ID]; ok {
+// conflicts reports whether this process knows the name of a sighted process under another address.
+func (e clusterChoice) conflicts(s sighting) bool {
+	if addresses, ok := e.knownAddresses[s.meta.ID]; ok {
 		return !slices.Contains(addresses, s.address)
 	}
-	// Seeds may be out of date, so their names count only against a cluster that no seed vouches for.
+	// Seeds may be out of date, so their names count only if no seed has answered with a cluster.
 	return len(e.answers) == 0 && slices.Contains(e.seedNames, s.meta.ID) && !slices.Contains(e.seeds, s.address)
 }
 
 // chooseCluster lets a process without a cluster choose one, from the results of its joins with the seeds. If the
-// chosen cluster contacted this process but is at no seed, chooseCluster returns that cluster's addresses. why is the
-// result of election.choose.
+// chosen cluster contacted this process but is not at any seed, chooseCluster returns that cluster's addresses. If it
+// chooses none, why is the reason.
 func (g *Gossip) chooseCluster(seeds []string, results []joinResult) (members []string, why string) {
-	e := election{seeds: seeds, answers: map[string]paxos.Lineage{}, sightings: g.delegate.sightings.recent(time.Now()),
-		pool: g.table.liveAddresses(), seedNames: g.options.SeedNames, self: g.table.ownMetadata().ID}
+	e := clusterChoice{seeds: seeds, answers: map[string]paxos.Lineage{},
+		sightings:      g.delegate.sightings.recent(time.Now()),
+		knownAddresses: g.table.liveAddresses(), seedNames: g.options.SeedNames, self: g.table.ownMetadata().ID}
 	for _, r := range results {
 		if !r.cluster.IsZero() {
 			e.answers[r.address] = r.cluster

@@ -19,7 +19,7 @@ type delegate struct {
 	refresh    chan struct{} // requests refreshStates; capacity 1
 	rejoin     chan struct{} // wakes Gossip.rejoin; capacity 1
 	sightings  sightings
-	announced  atomic.Pointer[metadata] // what NodeMeta last gave to memberlist
+	announced  atomic.Pointer[metadata] // the metadata that NodeMeta last returned
 }
 
 func (d *delegate) NodeMeta(limit int) []byte {
@@ -49,7 +49,7 @@ func (d *delegate) NotifyLeave(n *memberlist.Node) {
 	d.table.markGone(n.Name, time.Now())
 	d.sightings.remove(n.Name)
 	signal(d.refresh)
-	signal(d.rejoin) // it may only be cut off
+	signal(d.rejoin) // the process may only be cut off
 }
 
 // record adds a process to the table and reports whether its metadata is readable. If not, the

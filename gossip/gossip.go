@@ -25,8 +25,8 @@ const (
 	leaveTimeout    = time.Second            // for announcing the shutdown
 )
 
-// membership is what a Gossip uses of memberlist.Memberlist. With a field of that type, every importer of this package
-// would compile memberlist's btree again: see internal/base/trees.
+// membership is the part of memberlist.Memberlist that Gossip uses. It is an interface to save build time: with the
+// concrete type, every importer of this package would compile memberlist's btree again (see internal/base/trees).
 type membership interface {
 	Join(addresses []string) (int, error)
 	Leave(timeout time.Duration) error
@@ -48,9 +48,9 @@ type Gossip struct {
 	list        membership
 	metaChanged chan struct{} // wakes publish; capacity 1
 
-	seeds  seedList
-	atHome atomic.Bool   // the result of isAtHome, once that is true
-	tried  chan struct{} // closed when every seed has been tried once
+	seeds      seedList
+	metCluster atomic.Bool   // caches hasMetCluster, once that is true
+	seedsTried chan struct{} // closed when every seed has been tried once
 
 	// joinMu keeps refreshStates from running during a joinOne.
 	joinMu sync.RWMutex
@@ -89,7 +89,7 @@ func start(o Options) (*Gossip, error) {
 	config := o.memberlistConfig()
 	g := &Gossip{
 		options: o, log: newAsyncLog(o.Log), metaChanged: make(chan struct{}, 1), announcing: make(chan struct{}, 1),
-		logDone: make(chan struct{}), stopped: make(chan struct{}), tried: make(chan struct{}),
+		logDone: make(chan struct{}), stopped: make(chan struct{}), seedsTried: make(chan struct{}),
 	}
 	if o.KeyFile != "" {
 		var err error
@@ -185,7 +185,7 @@ func (g *Gossip) publish() {
 	}
 }
 
-// announce passes our metadata to memberlist if it has changed, and returns the cluster that it names.
+// announce passes our metadata to memberlist if it has changed, and returns the cluster in that metadata.
 func (g *Gossip) announce() paxos.Lineage {
 	g.announcing <- struct{}{}
 	defer func() { <-g.announcing }()

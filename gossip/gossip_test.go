@@ -18,7 +18,7 @@ import (
 
 func TestOneSeedIsEnough(t *testing.T) {
 	t.Parallel()
-	for _, g := range trio(t) {
+	for _, g := range startThreeNodes(t) {
 		var rows []string
 		for _, m := range g.Members() {
 			rows = append(rows, fmt.Sprint(m.Role, " ", m.ID, " ", m.REST, " ", m.State))
@@ -45,11 +45,11 @@ func TestOneSeedIsEnough(t *testing.T) {
 
 func TestRestartOnAnotherAddress(t *testing.T) {
 	t.Parallel()
-	all := trio(t)
+	all := startThreeNodes(t)
 	kill(all[1])
 	begun := time.Now()
-	o := options("acceptor2", paxos.AcceptorRole, "127.0.0.1:4999", all[0].Address())
-	again := run(t, o)
+	o := testOptions("acceptor2", paxos.AcceptorRole, "127.0.0.1:4999", all[0].Address())
+	again := startNode(t, o)
 	for _, g := range []*Gossip{all[0], all[2], again} {
 		testutil.Until(t, "the new address comes first", func() bool {
 			a := g.Addresses("acceptor2")
@@ -64,26 +64,26 @@ func TestRestartOnAnotherAddress(t *testing.T) {
 
 func TestSilentMemberIsSuspectThenDead(t *testing.T) {
 	t.Parallel()
-	all := trio(t)
+	all := startThreeNodes(t)
 	kill(all[1])
-	testutil.Until(t, "suspect", func() bool { return state(all[0], "acceptor2") == Suspect })
+	testutil.Until(t, "suspect", func() bool { return memberState(all[0], "acceptor2") == Suspect })
 	if ids := all[0].Of(paxos.AcceptorRole); !slices.Contains(ids, "acceptor2") {
 		t.Errorf("a suspect member is missing in %q", ids)
 	}
 	for _, g := range []*Gossip{all[0], all[2]} {
-		testutil.Until(t, "dead", func() bool { return state(g, "acceptor2") == Dead })
+		testutil.Until(t, "dead", func() bool { return memberState(g, "acceptor2") == Dead })
 		if ids := g.Of(paxos.AcceptorRole); slices.Contains(ids, "acceptor2") {
 			t.Errorf("a dead member is among %q", ids)
 		}
 		if a := g.Addresses("acceptor2"); !slices.Equal(a, []string{"127.0.0.1:4002"}) {
-			t.Errorf("addresses %q: the last known one is better than none", a)
+			t.Errorf("addresses %q, want the last known address", a)
 		}
 	}
 }
 
 func TestStopIsSeenAsLeft(t *testing.T) {
 	t.Parallel()
-	all := trio(t)
+	all := startThreeNodes(t)
 	changed := all[0].Changed()
 	for range 2 {
 		if err := all[1].Stop(t.Context()); err != nil {
@@ -91,7 +91,7 @@ func TestStopIsSeenAsLeft(t *testing.T) {
 		}
 	}
 	for _, g := range []*Gossip{all[0], all[2]} {
-		testutil.Until(t, "left", func() bool { return state(g, "acceptor2") == Left })
+		testutil.Until(t, "left", func() bool { return memberState(g, "acceptor2") == Left })
 		if a := g.Addresses("acceptor2"); len(a) != 0 {
 			t.Errorf("addresses %q of a member that left", a)
 		}
@@ -101,7 +101,7 @@ func TestStopIsSeenAsLeft(t *testing.T) {
 	default:
 		t.Error("the change was not signalled")
 	}
-	if s := state(all[1], "acceptor2"); s != Left {
+	if s := memberState(all[1], "acceptor2"); s != Left {
 		t.Errorf("it sees itself %s", s)
 	}
 	if _, err := all[1].Join([]string{all[0].Address()}); err == nil || !strings.Contains(err.Error(), "stopped") {
@@ -111,7 +111,7 @@ func TestStopIsSeenAsLeft(t *testing.T) {
 
 func TestStopGivesUpWithItsContext(t *testing.T) {
 	t.Parallel()
-	g := run(t, options("client1", paxos.ClientRole, "127.0.0.1:6001"))
+	g := startNode(t, testOptions("client1", paxos.ClientRole, "127.0.0.1:6001"))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := g.Stop(ctx); err != nil && !strings.Contains(err.Error(), "still stopping") {
@@ -122,7 +122,7 @@ func TestStopGivesUpWithItsContext(t *testing.T) {
 	}
 }
 
-func TestLateSeed(t *testing.T) {
+func TestSeedThatStartsLateIsJoined(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -130,15 +130,15 @@ func TestLateSeed(t *testing.T) {
 	}
 	later := l.Addr().String()
 	l.Close()
-	log := &record{}
+	log := &recordingLog{}
 	_, port, _ := net.SplitHostPort(later)
-	o := options("learner1", paxos.LearnerRole, "127.0.0.1:5001", "localhost:"+port)
+	o := testOptions("learner1", paxos.LearnerRole, "127.0.0.1:5001", "localhost:"+port)
 	o.Log = log
-	a := run(t, o)
+	a := startNode(t, o)
 	testutil.Until(t, "the log says that nobody answers", func() bool { return log.has("warn", "no seed answers yet") })
-	o = options("learner2", paxos.LearnerRole, "127.0.0.1:5002", later) // its only seed is itself
+	o = testOptions("learner2", paxos.LearnerRole, "127.0.0.1:5002", later) // its only seed is itself
 	o.Bind = later
-	b := run(t, o)
+	b := startNode(t, o)
 	for _, g := range []*Gossip{a, b} {
 		testutil.Until(t, "the late seed is found", func() bool { return len(g.Of(paxos.LearnerRole)) == 2 })
 	}
@@ -146,8 +146,8 @@ func TestLateSeed(t *testing.T) {
 
 func TestJoin(t *testing.T) {
 	t.Parallel()
-	a := run(t, options("client1", paxos.ClientRole, "127.0.0.1:6001"))
-	b := run(t, options("client2", paxos.ClientRole, "127.0.0.1:6002"))
+	a := startNode(t, testOptions("client1", paxos.ClientRole, "127.0.0.1:6001"))
+	b := startNode(t, testOptions("client2", paxos.ClientRole, "127.0.0.1:6002"))
 	for host, want := range map[string]string{
 		"127.0.0.1:1":       "refused",
 		"127.0.0.1:x":       "port",
@@ -173,39 +173,39 @@ func TestJoin(t *testing.T) {
 
 func TestAnotherLabelIsIgnored(t *testing.T) {
 	t.Parallel()
-	a := run(t, options("client1", paxos.ClientRole, "127.0.0.1:6001"))
-	o := options("client2", paxos.ClientRole, "127.0.0.1:6002", a.Address())
+	a := startNode(t, testOptions("client1", paxos.ClientRole, "127.0.0.1:6001"))
+	o := testOptions("client2", paxos.ClientRole, "127.0.0.1:6002", a.Address())
 	o.Label = "another"
-	b := run(t, o)
-	strangers(t, a, b)
+	b := startNode(t, o)
+	wantNoJoin(t, a, b)
 }
 
 func TestEncryption(t *testing.T) {
 	t.Parallel()
-	key := keyFile(t, 32)
+	key := randomKeyFile(t, 32)
 	start := func(id paxos.NodeID, key string, seeds ...string) *Gossip {
-		o := options(id, paxos.ClientRole, "127.0.0.1:6001", seeds...)
+		o := testOptions(id, paxos.ClientRole, "127.0.0.1:6001", seeds...)
 		o.KeyFile = key
-		return run(t, o)
+		return startNode(t, o)
 	}
 	a := start("client1", key)
-	strangers(t, a, start("client3", keyFile(t, 16), a.Address()))
-	strangers(t, a, start("client4", "", a.Address()))
+	wantNoJoin(t, a, start("client3", randomKeyFile(t, 16), a.Address()))
+	wantNoJoin(t, a, start("client4", "", a.Address()))
 	b := start("client2", key, a.Address())
 	for _, g := range []*Gossip{a, b} {
 		testutil.Until(t, "the same key", func() bool { return len(g.Members()) == 2 })
 	}
 	// The echo connection must also work with a key and a label.
 	kill(b)
-	testutil.Until(t, "suspect", func() bool { return state(a, "client2") == Suspect })
+	testutil.Until(t, "suspect", func() bool { return memberState(a, "client2") == Suspect })
 }
 
 func TestTwoProcessesUnderOneID(t *testing.T) {
 	t.Parallel()
-	seed := run(t, options("client1", paxos.ClientRole, "127.0.0.1:6001"))
-	run(t, options("proposer1", paxos.ProposerRole, "127.0.0.1:3001", seed.Address()))
+	seed := startNode(t, testOptions("client1", paxos.ClientRole, "127.0.0.1:6001"))
+	startNode(t, testOptions("proposer1", paxos.ProposerRole, "127.0.0.1:3001", seed.Address()))
 	testutil.Until(t, "the first", func() bool { return len(seed.Addresses("proposer1")) == 1 })
-	run(t, options("proposer1", paxos.ProposerRole, "127.0.0.1:3002", seed.Address()))
+	startNode(t, testOptions("proposer1", paxos.ProposerRole, "127.0.0.1:3002", seed.Address()))
 	testutil.Until(t, "both, the newer first", func() bool {
 		return slices.Equal(seed.Addresses("proposer1"), []string{"127.0.0.1:3002", "127.0.0.1:3001"})
 	})
@@ -220,13 +220,13 @@ func TestTwoProcessesUnderOneID(t *testing.T) {
 
 func TestLeaderHint(t *testing.T) {
 	t.Parallel()
-	all := trio(t)
+	all := startThreeNodes(t)
 	a, c := all[0], all[2]
-	d := run(t, options("proposer2", paxos.ProposerRole, "127.0.0.1:3002", a.Address()))
+	d := startNode(t, testOptions("proposer2", paxos.ProposerRole, "127.0.0.1:3002", a.Address()))
 	hint := func(n paxos.Number, id paxos.NodeID) Hint {
 		return Hint{id, paxos.Ballot{Number: n, Proposer: id, Start: 1<<63 + 7}}
 	}
-	everywhere := func(h Hint) {
+	wantLeader := func(h Hint) {
 		t.Helper()
 		for _, g := range append(all, d) {
 			testutil.Until(t, "the leader is "+string(h.Leader), func() bool { return g.Leader() == h })
@@ -234,44 +234,44 @@ func TestLeaderHint(t *testing.T) {
 	}
 	a.SetLeader(hint(99, "proposer2")) // a claim about another node
 	c.SetLeader(hint(7, "proposer1"))
-	everywhere(hint(7, "proposer1"))
+	wantLeader(hint(7, "proposer1"))
 	d.SetLeader(hint(8, "proposer2"))
-	everywhere(hint(8, "proposer2"))
+	wantLeader(hint(8, "proposer2"))
 	for n := range paxos.Number(1000) {
 		d.SetLeader(hint(n+9, "proposer2"))
 	}
-	everywhere(hint(1008, "proposer2"))
+	wantLeader(hint(1008, "proposer2"))
 	d.SetLeader(hint(1, paxos.NodeID(strings.Repeat("x", 64)))) // refused
 	d.SetLeader(Hint{})
-	everywhere(hint(7, "proposer1"))
+	wantLeader(hint(7, "proposer1"))
 	kill(c)
-	testutil.Until(t, "a dead leader is none", func() bool { return a.Leader() == Hint{} })
+	testutil.Until(t, "the dead leader is forgotten", func() bool { return a.Leader() == Hint{} })
 }
 
-// foreign is a process of some other program in the same cluster.
-type foreign struct {
+// foreignDelegate plays another program in the same memberlist, which publishes arbitrary metadata.
+type foreignDelegate struct {
 	delegate
 	meta []byte
 }
 
-func (f *foreign) NodeMeta(int) []byte           { return f.meta }
-func (f *foreign) LocalState(bool) []byte        { return nil }
-func (f *foreign) MergeRemoteState([]byte, bool) {}
+func (f *foreignDelegate) NodeMeta(int) []byte           { return f.meta }
+func (f *foreignDelegate) LocalState(bool) []byte        { return nil }
+func (f *foreignDelegate) MergeRemoteState([]byte, bool) {}
 
 func TestForeignMetadataIsIgnoredAndLogged(t *testing.T) {
 	t.Parallel()
-	log := &record{}
-	o := options("client1", paxos.ClientRole, "127.0.0.1:6001")
+	log := &recordingLog{}
+	o := testOptions("client1", paxos.ClientRole, "127.0.0.1:6001")
 	o.Log = log
-	g := run(t, o)
-	good := options("other", paxos.ClientRole, "127.0.0.1:6009").metadata(time.Now()).encode()
+	g := startNode(t, o)
+	good := testOptions("other", paxos.ClientRole, "127.0.0.1:6009").metadata(time.Now()).encode()
 	for name, meta := range map[string][]byte{
 		"empty": nil, "garbled": []byte("\x01\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"),
 		"future": {2, 1, 2, 3}, "mine/1": good, "long": bytes.Repeat([]byte{1}, memberlist.MetaMaxSize),
 	} {
 		c := memberlist.DefaultLocalConfig()
 		c.Name, c.BindAddr, c.BindPort, c.Label = name, "127.0.0.1", 0, "test"
-		c.Delegate, c.Logger = &foreign{meta: meta}, logger(newAsyncLog(nil))
+		c.Delegate, c.Logger = &foreignDelegate{meta: meta}, logger(newAsyncLog(nil))
 		list, err := memberlist.Create(c)
 		if err != nil {
 			t.Fatal(err)

@@ -41,14 +41,14 @@ type seedList struct {
 	remembered, addresses atomic.Pointer[[]string]
 }
 
-func load(list *atomic.Pointer[[]string]) []string {
+func loadList(list *atomic.Pointer[[]string]) []string {
 	if p := list.Load(); p != nil {
 		return *p
 	}
 	return nil
 }
 
-func (s *seedList) resolved() []string { return load(&s.addresses) }
+func (s *seedList) resolved() []string { return loadList(&s.addresses) }
 
 // Remember replaces Options.Remembered. It keeps the slice.
 func (g *Gossip) Remember(addresses []string) { g.seeds.remembered.Store(&addresses) }
@@ -57,10 +57,10 @@ func (g *Gossip) Remember(addresses []string) { g.seeds.remembered.Store(&addres
 func (g *Gossip) AwaitSeeds() {
 	limit := time.NewTimer(streamTimeout)
 	defer limit.Stop()
-	for changed := g.Changed(); !g.isAtHome(); changed = g.Changed() {
+	for changed := g.Changed(); !g.hasMetCluster(); changed = g.Changed() {
 		select {
 		case <-changed:
-		case <-g.tried:
+		case <-g.seedsTried:
 			return
 		case <-limit.C:
 			return
@@ -75,7 +75,7 @@ func (g *Gossip) rejoin() {
 	for first := true; ; first = false {
 		undecided, unreachable, err := g.joinSeeds()
 		if first {
-			close(g.tried)
+			close(g.seedsTried)
 		}
 		alone, last := g.table.alone(), warning
 		switch {
@@ -110,7 +110,7 @@ func (g *Gossip) rejoin() {
 // joinSeeds joins the seeds and the remembered addresses once. err lists all failures, even if other addresses
 // answered. undecided is as for join. unreachable reports whether some address accepted no connection.
 func (g *Gossip) joinSeeds() (undecided string, unreachable bool, err error) {
-	seeds, failed := g.resolve(slices.Concat(g.options.Seeds, load(&g.seeds.remembered)))
+	seeds, failed := g.resolve(slices.Concat(g.options.Seeds, loadList(&g.seeds.remembered)))
 	seeds = slices.DeleteFunc(seeds, func(address string) bool { return address == g.address })
 	g.seeds.addresses.Store(&seeds)
 	results, undecided := g.join(seeds, slices.DeleteFunc(slices.Clone(seeds), g.table.needsNoJoin))
@@ -131,8 +131,8 @@ type joinResult struct {
 	err     error
 }
 
-// join joins the addresses, which are some of the seeds. A process without a cluster refuses every seed that has one.
-// It then chooses a cluster, and joins again. undecided says why it has not chosen.
+// join joins the addresses, which are some of the seeds. A process without a cluster first refuses every seed that has
+// one. It then chooses a cluster from their answers, and joins again. If it cannot choose, undecided is the reason.
 func (g *Gossip) join(seeds, addresses []string) (results []joinResult, undecided string) {
 	if !g.announce().IsZero() {
 		return g.joinAll(addresses, func([]joinResult) bool { return false }), ""
@@ -178,7 +178,7 @@ func (g *Gossip) joinOne(address string) joinResult {
 	case refused && cluster.IsZero():
 		r.err = fmt.Errorf("%s has not chosen a cluster yet", address)
 	case refused:
-		// A list can have processes of several clusters. The process at the address is the one that answered.
+		// A member list can have processes of several clusters. Use the cluster of the process that answered.
 		seen := g.delegate.sightings.recent(time.Now())
 		if at := slices.IndexFunc(seen, func(s sighting) bool { return s.address == address }); at >= 0 {
 			cluster = seen[at].meta.Lineage

@@ -105,8 +105,8 @@ func (s keySet) lines() [][]byte {
 	return s.keys
 }
 
-// Keys returns the keys that this process accepts, first the one that it uses. nil stands for no key. The caller must
-// not change them.
+// Keys returns the keys that this process accepts. It sends with the first one. A nil key means unencrypted traffic.
+// The caller must not change the keys.
 func (g *Gossip) Keys() [][]byte {
 	if g.keys == nil {
 		return [][]byte{nil}

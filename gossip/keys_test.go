@@ -19,7 +19,7 @@ func keyLines(keys [][]byte) (text string) {
 	return text
 }
 
-func TestAKeyFileIsReadAsEditorsWriteIt(t *testing.T) {
+func TestKeyFileToleratesLineBreaksAndBOM(t *testing.T) {
 	a, b := NewKey(), NewKey()
 	unpadded := a[:32] + "\n" + b[:32] + "\n"
 	for name, c := range map[string]struct{ text, keys, refusal string }{
@@ -31,7 +31,7 @@ func TestAKeyFileIsReadAsEditorsWriteIt(t *testing.T) {
 		"only plain":      {text: "plain\n", refusal: "no key"},
 		"cut off":         {text: a + "\n" + b[:20], refusal: "line 3: the key has 15 bytes: expected 16, 24 or 32"},
 	} {
-		set, err := readKeys(write(t, c.text))
+		set, err := readKeys(writeKeyFile(t, c.text))
 		if keyLines(set.keys) != c.keys || err != nil && !strings.Contains(err.Error(), c.refusal) {
 			t.Errorf("%s: %v, %v", name, set, err)
 		}
@@ -40,7 +40,7 @@ func TestAKeyFileIsReadAsEditorsWriteIt(t *testing.T) {
 
 func TestKeysAreReloadedWhenTheirFileChanges(t *testing.T) {
 	a, b, c := NewKey(), NewKey(), NewKey()
-	path, n := write(t, a), newAsyncLog(&record{})
+	path, n := writeKeyFile(t, a), newAsyncLog(&recordingLog{})
 	k, err := openKeyring(path, &memberlist.Config{}, n)
 	testutil.Must(t, err)
 	<-n.lines
@@ -67,23 +67,23 @@ func TestKeysAreReloadedWhenTheirFileChanges(t *testing.T) {
 	}
 }
 
-func runWithKeys(t *testing.T, id paxos.NodeID, text string) *Gossip {
+func startWithKeys(t *testing.T, id paxos.NodeID, text string) *Gossip {
 	t.Helper()
-	o := options(id, paxos.ClientRole, "127.0.0.1:6001")
+	o := testOptions(id, paxos.ClientRole, "127.0.0.1:6001")
 	if text != "" {
-		o.KeyFile = write(t, text)
+		o.KeyFile = writeKeyFile(t, text)
 	}
-	return run(t, o)
+	return startNode(t, o)
 }
 
 func TestARunningNodeTakesANewKeyAndRefusesTheOldOne(t *testing.T) {
 	t.Parallel()
 	old, next := NewKey(), NewKey()
-	g := runWithKeys(t, "client1", old)
+	g := startWithKeys(t, "client1", old)
 	testutil.Must(t, os.WriteFile(g.options.KeyFile, []byte(next), 0o600))
 	testutil.Until(t, "the new key", func() bool { return keyLines(g.keys.ring.GetKeys()) == next })
-	strangers(t, g, runWithKeys(t, "client2", old))
-	_, err := runWithKeys(t, "client3", next).Join([]string{g.Address()})
+	wantNoJoin(t, g, startWithKeys(t, "client2", old))
+	_, err := startWithKeys(t, "client3", next).Join([]string{g.Address()})
 	testutil.Must(t, err)
 }
 
@@ -91,7 +91,7 @@ func TestNodesOneKeyRotationStepApartCommunicate(t *testing.T) {
 	a, b := NewKey(), NewKey()
 	steps := []string{"", "plain\n" + a, a + "plain\n", a, a + b, b + a, b}
 	for i := range len(steps) - 1 {
-		behind, ahead := runWithKeys(t, "client1", steps[i]), runWithKeys(t, "client2", steps[i+1])
+		behind, ahead := startWithKeys(t, "client1", steps[i]), startWithKeys(t, "client2", steps[i+1])
 		if _, err := ahead.Join([]string{behind.Address()}); err != nil {
 			t.Errorf("steps %d and %d: %v", i, i+1, err)
 		}

@@ -46,7 +46,7 @@ type Options struct {
 	// Moved is set if the data that names the process's cluster was last used at another address.
 	Moved bool
 	// Lineage is the cluster that this process belongs to, if it knows. Processes of other clusters are ignored. A
-	// process without a cluster joins that of most of its seeds.
+	// process without a cluster joins the cluster to which most of its seeds belong.
 	Lineage paxos.Lineage
 	// KeyFile names a file with one base64 AES key of 16, 24 or 32 bytes per line. The first key
 	// encrypts, and all keys decrypt. The file is reloaded every second. A line with the word "plain"

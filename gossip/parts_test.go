@@ -12,12 +12,12 @@ import (
 	"paxos/paxos"
 )
 
-func TestStartRefuses(t *testing.T) {
-	good := options("client1", paxos.ClientRole, "127.0.0.1:6001")
-	taken := run(t, good)
+func TestStartRefusesInvalidOptions(t *testing.T) {
+	good := testOptions("client1", paxos.ClientRole, "127.0.0.1:6001")
+	taken := startNode(t, good)
 	for name, c := range map[string]struct {
-		spoil func(*Options)
-		want  string
+		change func(*Options)
+		want   string
 	}{
 		"id":             {func(o *Options) { o.Node = "a/b" }, "letters, digits and hyphens"},
 		"role":           {func(o *Options) { o.Role = "boss" }, `role "boss"`},
@@ -37,11 +37,11 @@ func TestStartRefuses(t *testing.T) {
 		"advertise zone": {func(o *Options) { o.Advertise = "[::1%lo]:1" }, "must not have a zone (%lo)"},
 		"advertise any":  {func(o *Options) { o.Advertise = "0.0.0.0:0" }, "can reach"},
 		"key missing":    {func(o *Options) { o.KeyFile = t.TempDir() + "/none" }, "read the key file"},
-		"key not base64": {func(o *Options) { o.KeyFile = write(t, "secret!") }, "not base64"},
-		"key size":       {func(o *Options) { o.KeyFile = keyFile(t, 15) }, "has 15 bytes"},
+		"key not base64": {func(o *Options) { o.KeyFile = writeKeyFile(t, "secret!") }, "not base64"},
+		"key size":       {func(o *Options) { o.KeyFile = randomKeyFile(t, 15) }, "has 15 bytes"},
 	} {
 		o := good
-		c.spoil(&o)
+		c.change(&o)
 		_, err := Start(o)
 		if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: %v", name, err)
@@ -50,13 +50,13 @@ func TestStartRefuses(t *testing.T) {
 }
 
 func TestAdvertise(t *testing.T) {
-	o := options("client1", paxos.ClientRole, "127.0.0.1:6001")
+	o := testOptions("client1", paxos.ClientRole, "127.0.0.1:6001")
 	o.Advertise = "localhost:7999"
-	if a := run(t, o).Address(); a != "127.0.0.1:7999" {
+	if a := startNode(t, o).Address(); a != "127.0.0.1:7999" {
 		t.Error(a)
 	}
 	o.Advertise = "10.1.2.3:0"
-	if a := run(t, o).Address(); !strings.HasPrefix(a, "10.1.2.3:") || strings.HasSuffix(a, ":0") {
+	if a := startNode(t, o).Address(); !strings.HasPrefix(a, "10.1.2.3:") || strings.HasSuffix(a, ":0") {
 		t.Error(a)
 	}
 }
@@ -96,14 +96,14 @@ func TestDepartedMembersAreBounded(t *testing.T) {
 		t.Errorf("%d members", n)
 	}
 	last := paxos.NodeID(fmt.Sprintf("learner%d", 3*maxGone-1))
-	if state(g, last) != Dead || state(g, "learner0") != "" {
-		t.Error("the longest gone go first")
+	if memberState(g, last) != Dead || memberState(g, "learner0") != "" {
+		t.Error("want the members that left earliest to be dropped first")
 	}
 	changed := g.Changed()
 	table.prune(begun.Add(goneRetention / 2))
 	select {
 	case <-changed:
-		t.Error("nothing changed")
+		t.Error("Changed fired although nothing was pruned")
 	default:
 	}
 	table.prune(begun.Add(2 * goneRetention))
@@ -113,8 +113,8 @@ func TestDepartedMembersAreBounded(t *testing.T) {
 	<-changed
 }
 
-func TestNotes(t *testing.T) {
-	log := &record{}
+func TestAsyncLogMapsLevelsAndDropsExcessLines(t *testing.T) {
+	log := &recordingLog{}
 	n := newAsyncLog(log)
 	l := logger(n)
 	l.Printf("[DEBUG] memberlist: chatter")
@@ -146,17 +146,18 @@ func TestMetadataEncodingIsStable(t *testing.T) {
 	lineage := fmt.Sprintf("3c%x", "cluster-"+strings.Repeat("A", 52))
 	want := "0102633106636c69656e7403683a31c801027032ac02" + lineage + "0100000000000000"
 	if got := fmt.Sprintf("%x", m.encode()); got != want {
-		t.Errorf("%s, and %s is on record", got, want)
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
+// FuzzCard checks that metadata which decodes also survives encoding and decoding again.
 func FuzzCard(f *testing.F) {
-	m := options("client1", paxos.ClientRole, "127.0.0.1:6001").metadata(time.Now())
+	m := testOptions("client1", paxos.ClientRole, "127.0.0.1:6001").metadata(time.Now())
 	f.Add(m.encode())
 	m.Hint = Hint{"proposer1", paxos.Ballot{Number: 1 << 40, Proposer: "proposer1", Start: 1}}
-	whole := m.encode()
-	f.Add(whole)
-	f.Add(whole[:len(whole)/2])
+	encoded := m.encode()
+	f.Add(encoded)
+	f.Add(encoded[:len(encoded)/2])
 	f.Fuzz(func(t *testing.T, b []byte) {
 		m, err := decodeMetadata(b)
 		if err != nil {

@@ -8,8 +8,8 @@ import (
 	"paxos/paxos"
 )
 
-// Ping sends one small packet to another process, drawn from the live ones with the role. It reports whether that
-// process answers in time. Unlike a member's state, the answer is never seconds old.
+// Ping sends one small packet to a random other live process with the role, and reports whether that process answers in
+// time. A member's state may be seconds old, but this result is current.
 func (g *Gossip) Ping(role paxos.RoleName) bool {
 	var others []process
 	g.table.each(func(p *process) {

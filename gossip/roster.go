@@ -100,9 +100,9 @@ func (r *roster) encode(own paxos.Lineage, now time.Time) []byte {
 // merge merges another node's roster and reports whether a URL changed. It ignores invalid input, and the roster
 // of another cluster.
 func (r *roster) merge(b []byte, own paxos.Lineage, now time.Time) (changed bool) {
-	const mostBytes = rosterSize * 512
+	const maxBytes = rosterSize * 512
 	var sent map[paxos.NodeID]sentEntry
-	if len(b) > mostBytes || json.Unmarshal(b, &sent) != nil {
+	if len(b) > maxBytes || json.Unmarshal(b, &sent) != nil {
 		return false
 	}
 	if sender, err := paxos.ParseLineage(sent[clusterKey].URL); err != nil || own.Excludes(sender) ||

@@ -14,9 +14,9 @@ import (
 	"paxos/paxos"
 )
 
-// Gossip keeps clusters apart at two points. The function admits keeps a process of another cluster out of memberlist,
-// so that nothing links the clusters after a wrong address is corrected. processTable.sorted hides a stranger that was
-// admitted while it, or this process, had no cluster yet.
+// A stranger is a process of another cluster. Gossip keeps strangers out at two points. The function admits keeps them
+// out of memberlist, so that nothing links the clusters after a wrong address is corrected. processTable.sorted hides a
+// stranger that was admitted while it, or this process, had no cluster yet.
 
 const (
 	// strangerRetention is how long a stranger stays listed: three default rejoin intervals.
@@ -164,27 +164,28 @@ func refusedCluster(err error) (cluster paxos.Lineage, refused bool) {
 	return cluster, refused
 }
 
-// isAtHome reports whether this process has ever met another process of its cluster. With Options.Moved, only a process
-// at a seed's address counts: the data may belong to another cluster whose processes happen to know this address.
-func (g *Gossip) isAtHome() bool {
-	if !g.atHome.Load() && !g.table.alone() &&
+// hasMetCluster reports whether this process has ever met another process of its cluster. With Options.Moved, only a
+// process at a seed's address counts: the data may belong to another cluster whose processes happen to know this
+// address.
+func (g *Gossip) hasMetCluster() bool {
+	if !g.metCluster.Load() && !g.table.alone() &&
 		(!g.options.Moved || slices.ContainsFunc(g.seeds.resolved(), g.table.needsNoJoin)) {
-		g.atHome.Store(true)
+		g.metCluster.Store(true)
 	}
-	return g.atHome.Load()
+	return g.metCluster.Load()
 }
 
-// AmongStrangers reports whether Around returns a cluster other than this process's own. It takes no lock once the
-// process has met its own cluster, or if it has no seeds.
+// AmongStrangers reports whether this process has found only another cluster at its seeds (see Around). It takes no
+// lock once the process has met its own cluster, or if it has no seeds.
 func (g *Gossip) AmongStrangers() bool {
-	return len(g.seeds.resolved()) > 0 && !g.isAtHome() && g.Lineage().Excludes(g.Around())
+	return len(g.seeds.resolved()) > 0 && !g.hasMetCluster() && g.Lineage().Excludes(g.Around())
 }
 
 // Around returns the cluster of the processes around this one. That is normally its own cluster. If it has not met its
 // own cluster yet, and a stranger answers at one of its seeds, it is the stranger's cluster.
 func (g *Gossip) Around() paxos.Lineage {
 	own := g.Lineage()
-	if g.isAtHome() {
+	if g.hasMetCluster() {
 		return own
 	}
 	seeds := g.seeds.resolved()

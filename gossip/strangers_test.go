@@ -15,12 +15,12 @@ var (
 	clusterB = paxos.Lineage{Cluster: paxos.ClusterID{0xb}, Origin: paxos.ClusterID{0xb}}
 )
 
-// runIn runs an acceptor of a cluster, and returns its log too.
-func runIn(t *testing.T, cluster paxos.Lineage, id paxos.NodeID, seeds ...string) (*Gossip, *record) {
+// startInCluster starts an acceptor of the given cluster, and returns it with its log.
+func startInCluster(t *testing.T, cluster paxos.Lineage, id paxos.NodeID, seeds ...string) (*Gossip, *recordingLog) {
 	t.Helper()
-	log, o := &record{}, options(id, paxos.AcceptorRole, "127.0.0.1:4001", seeds...)
+	log, o := &recordingLog{}, testOptions(id, paxos.AcceptorRole, "127.0.0.1:4001", seeds...)
 	o.Lineage, o.Log = cluster, log
-	return run(t, o), log
+	return startNode(t, o), log
 }
 
 // seesOnly reports whether the members of g are exactly these processes.
@@ -33,10 +33,10 @@ func seesOnly(g *Gossip, processes ...*Gossip) bool {
 
 func TestNodeOfAnotherClusterIsReportedAndReplacesNoMember(t *testing.T) {
 	t.Parallel()
-	a1, logA := runIn(t, clusterA, "a1")
-	a2, _ := runIn(t, clusterA, "a2", a1.Address())
-	b2, _ := runIn(t, clusterB, "a2")
-	b1, logB := runIn(t, clusterB, "a1", b2.Address(), a1.Address())
+	a1, logA := startInCluster(t, clusterA, "a1")
+	a2, _ := startInCluster(t, clusterA, "a2", a1.Address())
+	b2, _ := startInCluster(t, clusterB, "a2")
+	b1, logB := startInCluster(t, clusterB, "a1", b2.Address(), a1.Address())
 	testutil.Until(t, "each side names the other, and has found its own members", func() bool {
 		return logA.has("warn", "stranger a1 at "+b1.Address(), clusterB.String()) &&
 			logB.has("warn", "stranger a1 at "+a1.Address(), clusterA.String()) &&
@@ -52,52 +52,52 @@ func TestNodeOfAnotherClusterIsReportedAndReplacesNoMember(t *testing.T) {
 	}
 }
 
-func TestProcessWithoutClusterJoinsThatOfMostSeeds(t *testing.T) {
+func TestProcessWithoutClusterJoinsTheClusterOfMostSeeds(t *testing.T) {
 	t.Parallel()
-	a1, _ := runIn(t, clusterA, "a1")
-	a2, _ := runIn(t, clusterA, "a2", a1.Address())
-	b1, _ := runIn(t, clusterB, "a1")
-	blank, _ := runIn(t, paxos.Lineage{}, "a3", b1.Address(), a1.Address(), a2.Address())
+	a1, _ := startInCluster(t, clusterA, "a1")
+	a2, _ := startInCluster(t, clusterA, "a2", a1.Address())
+	b1, _ := startInCluster(t, clusterB, "a1")
+	blank, _ := startInCluster(t, paxos.Lineage{}, "a3", b1.Address(), a1.Address(), a2.Address())
 	testutil.Until(t, "it joins the first cluster", func() bool {
 		return blank.Lineage() == clusterA && seesOnly(blank, a1, a2, blank) && seesOnly(a1, a1, a2, blank)
 	})
-	torn, log := runIn(t, paxos.Lineage{}, "a4", b1.Address(), a1.Address())
+	undecided, log := startInCluster(t, paxos.Lineage{}, "a4", b1.Address(), a1.Address())
 	testutil.Until(t, "it names both clusters", func() bool {
 		return log.has("warn", "joining no cluster", clusterA.String(), clusterB.String())
 	})
-	if !seesOnly(torn, torn) || !seesOnly(b1, b1) || state(a1, "a4") != "" {
-		t.Errorf("it sees %v, and its seeds see %v and %v", torn.Members(), a1.Members(), b1.Members())
+	if !seesOnly(undecided, undecided) || !seesOnly(b1, b1) || memberState(a1, "a4") != "" {
+		t.Errorf("it sees %v, and its seeds see %v and %v", undecided.Members(), a1.Members(), b1.Members())
 	}
 }
 
-func TestProcessesFollowTheFirstWithAClusterAndKeepItsOrigin(t *testing.T) {
+func TestSetClusterSpreadsToPeersAndKeepsTheOrigin(t *testing.T) {
 	t.Parallel()
-	all := trio(t)
-	all[2].SetCluster(clusterA.Cluster) // no node has this one as its seed
+	all := startThreeNodes(t)
+	all[2].SetCluster(clusterA.Cluster) // all[2] is not a seed of any node
 	testutil.Until(t, "all follow", func() bool { return all[0].Lineage() == clusterA && all[1].Lineage() == clusterA })
 	all[0].SetCluster(clusterB.Cluster)
 	recovered := all[0].Lineage()
 	if recovered.Cluster != clusterB.Cluster || recovered.Origin != clusterA.Cluster {
 		t.Fatalf("after a recovery: %v", recovered)
 	}
-	late, _ := runIn(t, recovered, "a9", all[1].Address())
+	late, _ := startInCluster(t, recovered, "a9", all[1].Address())
 	testutil.Until(t, "both ids share the gossip", func() bool { return seesOnly(all[2], append(all, late)...) })
 }
 
-func TestProcessWithoutClusterJoinsItsOnlyCaller(t *testing.T) {
+func TestProcessWithoutClusterJoinsTheClusterThatContactsIt(t *testing.T) {
 	t.Parallel()
-	blank, _ := runIn(t, paxos.Lineage{}, "a1")
-	survivor, _ := runIn(t, clusterA, "a2")
-	_, _ = survivor.Join([]string{blank.Address()}) // it is refused, and not repeated
+	blank, _ := startInCluster(t, paxos.Lineage{}, "a1")
+	survivor, _ := startInCluster(t, clusterA, "a2")
+	_, _ = survivor.Join([]string{blank.Address()}) // this join is refused, and not repeated
 	testutil.Until(t, "the blank process calls back", func() bool { return seesOnly(survivor, survivor, blank) })
 }
 
-func TestRememberedAddressStandsInForSeeds(t *testing.T) {
+func TestRememberedAddressIsJoinedLikeASeed(t *testing.T) {
 	t.Parallel()
-	a1, _ := runIn(t, clusterA, "a1")
-	o := options("a2", paxos.AcceptorRole, "127.0.0.1:4002")
+	a1, _ := startInCluster(t, clusterA, "a1")
+	o := testOptions("a2", paxos.AcceptorRole, "127.0.0.1:4002")
 	o.Lineage, o.Remembered = clusterA, []string{a1.Address()}
-	a2 := run(t, o)
+	a2 := startNode(t, o)
 	testutil.Until(t, "they find each other", func() bool { return seesOnly(a1, a1, a2) && seesOnly(a2, a1, a2) })
 }
 
@@ -106,28 +106,29 @@ func TestChooseCluster(t *testing.T) {
 	seen := func(cluster paxos.Lineage, id paxos.NodeID, address string) sighting {
 		return sighting{meta: metadata{ID: id, Lineage: cluster}, address: address}
 	}
-	none, twin := paxos.Lineage{}, seen(clusterA, "m1", "elsewhere")
+	none, sameName := paxos.Lineage{}, seen(clusterA, "m1", "elsewhere")
 	for name, c := range map[string]struct {
 		answers   answers
 		sightings []sighting
 		want      paxos.Lineage
 		why       string
 	}{
-		"nobody":                   {nil, nil, none, ""},
-		"one seed":                 {answers{"s2": clusterA}, nil, clusterA, ""},
-		"a tie":                    {answers{"s2": clusterA, "s3": clusterB}, nil, none, "answers at s3"},
-		"a tie, one has our name":  {answers{"s2": clusterA, "s3": clusterB}, []sighting{twin}, clusterB, ""},
-		"one seed has our name":    {answers{"s2": clusterA}, []sighting{twin}, none, "has its own m1 at elsewhere"},
-		"all seeds have our name":  {answers{"s2": clusterA, "s3": clusterA}, []sighting{twin}, clusterA, ""},
+		"nobody":                  {nil, nil, none, ""},
+		"one seed":                {answers{"s2": clusterA}, nil, clusterA, ""},
+		"a tie":                   {answers{"s2": clusterA, "s3": clusterB}, nil, none, "answers at s3"},
+		"a tie, one has our name": {answers{"s2": clusterA, "s3": clusterB}, []sighting{sameName}, clusterB, ""},
+		"one seed has our name": {answers{"s2": clusterA}, []sighting{sameName}, none,
+			"has its own m1 at elsewhere"},
+		"all seeds have our name":  {answers{"s2": clusterA, "s3": clusterA}, []sighting{sameName}, clusterA, ""},
 		"our own predecessor":      {answers{"s2": clusterA}, []sighting{seen(clusterA, "m1", "own")}, clusterA, ""},
 		"a seed has moved":         {answers{"s2": clusterA}, []sighting{seen(clusterA, "m3", "new")}, clusterA, ""},
 		"a seed and a caller":      {answers{"s2": clusterA}, []sighting{seen(clusterB, "m9", "x")}, clusterA, ""},
 		"a caller":                 {nil, []sighting{seen(clusterB, "m9", "x")}, clusterB, ""},
 		"a caller named as a seed": {nil, []sighting{seen(clusterB, "m2", "x")}, none, "has its own m2 at x"},
-		"two callers":              {nil, []sighting{twin, seen(clusterB, "m9", "y")}, clusterB, ""},
+		"two callers":              {nil, []sighting{sameName, seen(clusterB, "m9", "y")}, clusterB, ""},
 	} {
-		e := election{seeds: []string{"s2", "s3"}, seedNames: []paxos.NodeID{"m2", "m3"}, answers: c.answers,
-			sightings: c.sightings, pool: map[paxos.NodeID][]string{"m1": {"own"}}, self: "m1"}
+		e := clusterChoice{seeds: []string{"s2", "s3"}, seedNames: []paxos.NodeID{"m2", "m3"}, answers: c.answers,
+			sightings: c.sightings, knownAddresses: map[paxos.NodeID][]string{"m1": {"own"}}, self: "m1"}
 		if got, why := e.choose(); got != c.want || !strings.Contains(why, c.why) {
 			t.Errorf("%s: chose %q (%s), want %q (%s)", name, got, why, c.want, c.why)
 		}
@@ -142,8 +143,9 @@ func TestBlankProcessWithAMembersNameBlocksNoOtherNode(t *testing.T) {
 		answering int
 		want      paxos.Lineage
 	}{{"p1", 2, clusterA}, {"p1", 1, clusterA}, {"a6", 2, paxos.Lineage{}}, {"a6", 3, clusterA}} {
-		e := election{self: c.self, seeds: []string{"s1", "s2", "s3", "s4", "s5"}, answers: map[string]paxos.Lineage{},
-			sightings: []sighting{member}, pool: map[paxos.NodeID][]string{"p1": {"x"}, "a6": {"blank"}}}
+		e := clusterChoice{self: c.self, seeds: []string{"s1", "s2", "s3", "s4", "s5"},
+			answers:   map[string]paxos.Lineage{},
+			sightings: []sighting{member}, knownAddresses: map[paxos.NodeID][]string{"p1": {"x"}, "a6": {"blank"}}}
 		for _, seed := range e.seeds[:c.answering] {
 			e.answers[seed] = clusterA
 		}

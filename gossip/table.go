@@ -62,7 +62,7 @@ type process struct {
 	unreadable bool // its metadata could not be decoded, so meta is empty
 	state      State
 	gone       time.Time // when it became dead or left
-	machine    string    // set only by each, in the copies of a machine
+	machine    string    // the machine's name; set only in the copies that the method each makes
 }
 
 // processTable holds all known processes. memberlist's callbacks use it while they hold
@@ -192,8 +192,8 @@ func (t *processTable) hasAll(names []string) bool {
 	return !slices.ContainsFunc(names, func(name string) bool { return t.processes[name] == nil })
 }
 
-// needsNoJoin reports whether gossip already reaches a process at the address. While this process has no cluster, that
-// holds only for a process that has none either: chooseCluster needs the answers of the others.
+// needsNoJoin reports whether gossip already reaches a process at the address. While this process has no cluster, a
+// process that has one still needs a join, because chooseCluster needs its answer.
 func (t *processTable) needsNoJoin(address string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -79,8 +79,8 @@ func advertised(ctx context.Context, o Options, bind netip.AddrPort) (netip.Addr
 		return bind, fmt.Errorf("bind address %s requires an advertised address", bind)
 	}
 	private, err := sockaddr.GetPrivateIP()
-	ip, none := netip.ParseAddr(private)
-	if none != nil {
+	ip, parseErr := netip.ParseAddr(private)
+	if parseErr != nil {
 		return bind, fmt.Errorf("no address to advertise: %w", cmp.Or(err, errors.New("this host has no private one")))
 	}
 	return netip.AddrPortFrom(ip, bind.Port()), nil

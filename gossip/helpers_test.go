@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 	code := m.Run()
 	left := ""
 	for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		if left = leaked(); left == "" {
+		if left = leakedGoroutine(); left == "" {
 			os.Exit(code)
 		}
 	}
@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 	os.Exit(1)
 }
 
-func leaked() string {
+func leakedGoroutine() string {
 	buf := make([]byte, 1<<20)
 	for g := range bytes.SplitSeq(buf[:runtime.Stack(buf, true)], []byte("\n\n")) {
 		if bytes.Contains(g, []byte("memberlist.")) || bytes.Contains(g, []byte("gossip.(*")) {
@@ -43,23 +43,23 @@ func leaked() string {
 	return ""
 }
 
-// record is a Log that keeps its lines.
-type record struct {
+// recordingLog is a Log that keeps its lines.
+type recordingLog struct {
 	mu    sync.Mutex
 	lines []string
 }
 
-func (r *record) put(level, format string, args []any) {
+func (r *recordingLog) put(level, format string, args []any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.lines = append(r.lines, level+" "+fmt.Sprintf(format, args...))
 }
 
-func (r *record) Debugf(format string, args ...any) { r.put("debug", format, args) }
-func (r *record) Infof(format string, args ...any)  { r.put("info", format, args) }
-func (r *record) Warnf(format string, args ...any)  { r.put("warn", format, args) }
+func (r *recordingLog) Debugf(format string, args ...any) { r.put("debug", format, args) }
+func (r *recordingLog) Infof(format string, args ...any)  { r.put("info", format, args) }
+func (r *recordingLog) Warnf(format string, args ...any)  { r.put("warn", format, args) }
 
-func (r *record) has(parts ...string) bool {
+func (r *recordingLog) has(parts ...string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.ContainsFunc(r.lines, func(line string) bool {
@@ -67,14 +67,14 @@ func (r *record) has(parts ...string) bool {
 	})
 }
 
-func options(id paxos.NodeID, role paxos.RoleName, rest string, seeds ...string) Options {
+func testOptions(id paxos.NodeID, role paxos.RoleName, rest string, seeds ...string) Options {
 	return Options{
 		Node: id, Role: role, Bind: "127.0.0.1:0", REST: rest, Label: "test", Seeds: seeds,
 		RejoinInterval: 500 * time.Millisecond, Fast: true,
 	}
 }
 
-func run(t *testing.T, o Options) *Gossip {
+func startNode(t *testing.T, o Options) *Gossip {
 	t.Helper()
 	g, err := Start(o)
 	if err != nil {
@@ -95,7 +95,7 @@ func kill(g *Gossip) {
 	g.once.Do(func() { g.loops.Wait(); close(g.stopped) })
 }
 
-func state(g *Gossip, id paxos.NodeID) State {
+func memberState(g *Gossip, id paxos.NodeID) State {
 	for _, m := range g.Members() {
 		if m.ID == id {
 			return m.State
@@ -104,12 +104,12 @@ func state(g *Gossip, id paxos.NodeID) State {
 	return ""
 }
 
-// trio starts three nodes with one seed, and waits until each sees the others.
-func trio(t *testing.T) []*Gossip {
+// startThreeNodes starts three nodes with one seed, and waits until each sees the others.
+func startThreeNodes(t *testing.T) []*Gossip {
 	t.Helper()
-	a := run(t, options("acceptor1", paxos.AcceptorRole, "127.0.0.1:4001"))
-	b := run(t, options("acceptor2", paxos.AcceptorRole, "127.0.0.1:4002", a.Address()))
-	c := run(t, options("proposer1", paxos.ProposerRole, "127.0.0.1:3001", a.Address()))
+	a := startNode(t, testOptions("acceptor1", paxos.AcceptorRole, "127.0.0.1:4001"))
+	b := startNode(t, testOptions("acceptor2", paxos.AcceptorRole, "127.0.0.1:4002", a.Address()))
+	c := startNode(t, testOptions("proposer1", paxos.ProposerRole, "127.0.0.1:3001", a.Address()))
 	all := []*Gossip{a, b, c}
 	testutil.Until(t, "all see all", func() bool {
 		return !slices.ContainsFunc(all, func(g *Gossip) bool { return len(g.Members()) != 3 })
@@ -117,8 +117,8 @@ func trio(t *testing.T) []*Gossip {
 	return all
 }
 
-// strangers fails the test if a join makes either node known to the other.
-func strangers(t *testing.T, a, b *Gossip) {
+// wantNoJoin fails the test if a join makes either node known to the other.
+func wantNoJoin(t *testing.T, a, b *Gossip) {
 	t.Helper()
 	if n, err := b.Join([]string{a.Address()}); n != 0 || err == nil {
 		t.Errorf("join: %d, %v", n, err)
@@ -132,14 +132,14 @@ func strangers(t *testing.T, a, b *Gossip) {
 	}
 }
 
-func keyFile(t *testing.T, size int) string {
+func randomKeyFile(t *testing.T, size int) string {
 	t.Helper()
 	key := make([]byte, size)
 	_, _ = rand.Read(key)
-	return write(t, base64.StdEncoding.EncodeToString(key)+"\n")
+	return writeKeyFile(t, base64.StdEncoding.EncodeToString(key)+"\n")
 }
 
-func write(t *testing.T, text string) string {
+func writeKeyFile(t *testing.T, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "key")
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
