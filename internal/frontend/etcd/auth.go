@@ -15,7 +15,7 @@ import (
 	"paxos/internal/store/query"
 )
 
-// authService answers with the store's own users and roles.
+// authService implements etcd's Auth service with the store's own users and roles.
 type authService struct {
 	*Server
 	pb.UnimplementedAuthServer
@@ -27,7 +27,7 @@ func (s *authService) change(ctx context.Context, command any) (*pb.ResponseHead
 	if err != nil {
 		return nil, statusOf(err)
 	}
-	result, err := s.do(ctx, prepared)
+	result, err := s.submit(ctx, prepared)
 	if err == nil {
 		s.store.Logins.ForgetChanged(command)
 	}
@@ -35,7 +35,7 @@ func (s *authService) change(ctx context.Context, command any) (*pb.ResponseHead
 }
 
 func (s *authService) read(ctx context.Context, kind query.Kind, name string) (query.Answer, error) {
-	return s.ask(ctx, flat.Linearizable, &query.Query{Kind: kind, Name: name})
+	return s.askLearner(ctx, flat.Linearizable, &query.Query{Kind: kind, Name: name})
 }
 
 func (s *authService) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {

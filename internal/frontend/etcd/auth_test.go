@@ -47,23 +47,24 @@ func TestAuthEnforcesRightsWithEtcdsErrors(t *testing.T) {
 	put := func(ctx context.Context, key string) error {
 		return errorOf(m.Put(ctx, &pb.PutRequest{Key: []byte(key)}))
 	}
-	early, rootless := errorOf(login("ann", "secret")), errorOf(auth.AuthEnable(m.ctx, &pb.AuthEnableRequest{}))
+	loginBeforeEnable, enableWithoutRoot := errorOf(login("ann", "secret")),
+		errorOf(auth.AuthEnable(m.ctx, &pb.AuthEnableRequest{}))
 	before := m.watch(m.ctx)
 	before.create(&pb.WatchCreateRequest{RangeEnd: []byte{0}})
 	enableUsers(m.ctx, auth)
 	token := must(login("ann", "secret")).Token
-	ann, root, upkeep := with(token), with(must(login("root", "secret")).Token), pb.NewMaintenanceClient(m.conn)
+	ann, root, maintenance := with(token), with(must(login("root", "secret")).Token), pb.NewMaintenanceClient(m.conn)
 	for i, c := range [][2]error{
-		{early, rpctypes.ErrGRPCAuthNotEnabled},
-		{rootless, rpctypes.ErrGRPCRootUserNotExist},
+		{loginBeforeEnable, rpctypes.ErrGRPCAuthNotEnabled},
+		{enableWithoutRoot, rpctypes.ErrGRPCRootUserNotExist},
 		{errorOf(login("ann", "wrong")), rpctypes.ErrGRPCAuthFailed},
 		{put(m.ctx, "locks/a"), rpctypes.ErrGRPCUserEmpty},
 		{put(with("forged"), "locks/a"), rpctypes.ErrGRPCInvalidAuthToken},
 		{put(ann, "locks/a"), nil},
 		{put(ann, "other"), rpctypes.ErrGRPCPermissionDenied},
-		{errorOf(m.Range(ann, everything())), rpctypes.ErrGRPCPermissionDenied},
-		{errorOf(upkeep.HashKV(ann, &pb.HashKVRequest{})), rpctypes.ErrGRPCPermissionDenied},
-		{errorOf(must(upkeep.Snapshot(ann, &pb.SnapshotRequest{})).Recv()), rpctypes.ErrGRPCPermissionDenied},
+		{errorOf(m.Range(ann, allKeysRequest())), rpctypes.ErrGRPCPermissionDenied},
+		{errorOf(maintenance.HashKV(ann, &pb.HashKVRequest{})), rpctypes.ErrGRPCPermissionDenied},
+		{errorOf(must(maintenance.Snapshot(ann, &pb.SnapshotRequest{})).Recv()), rpctypes.ErrGRPCPermissionDenied},
 		{errorOf(auth.UserList(ann, &pb.AuthUserListRequest{})), rpctypes.ErrGRPCPermissionDenied},
 		{errorOf(auth.UserDelete(root, &pb.AuthUserDeleteRequest{Name: "root"})), rpctypes.ErrGRPCInvalidAuthMgmt},
 	} {
@@ -82,10 +83,10 @@ func TestAuthEnforcesRightsWithEtcdsErrors(t *testing.T) {
 		"-1@2 created canceled "+rpctypes.ErrGRPCPermissionDenied.Error())
 	const body = `{"key":"bG9ja3MvYg=="}`
 	if code, _ := m.request("POST", "/v3/kv/put", body, "Authorization", token); code != http.StatusOK {
-		t.Errorf("the gateway answers ann %d", code)
+		t.Errorf("ann's put through the gateway got status %d", code)
 	}
 	if code, _ := m.request("POST", "/v3/kv/put", body, "Grpc-Metadata-Paxos-Peer-Bin", "cm9vdA"); code != 400 {
-		t.Errorf("the gateway answers nobody %d", code)
+		t.Errorf("a request with a forged peer header got status %d", code)
 	}
 	w.expect(w.create(&pb.WatchCreateRequest{Key: []byte("locks/c")}), "0@3 created")
 	testutil.Must(t, w.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CancelRequest{}}))
@@ -114,7 +115,7 @@ func TestCertificatesIdentifyUsersAndTLSIsRequired(t *testing.T) {
 	as := func(own ...tls.Certificate) *grpc.ClientConn {
 		return m.dial(grpc.WithTransportCredentials(credentials.NewTLS(a.Client(own...))))
 	}
-	if _, err := m.Range(m.ctx, everything()); status.Code(err) != codes.Unavailable {
+	if _, err := m.Range(m.ctx, allKeysRequest()); status.Code(err) != codes.Unavailable {
 		t.Errorf("gRPC without TLS: %v", err)
 	}
 	if code, body := m.request("GET", "/version", ""); code != http.StatusBadRequest || !strings.Contains(body, "TLS") {
@@ -123,16 +124,16 @@ func TestCertificatesIdentifyUsersAndTLSIsRequired(t *testing.T) {
 	enableUsers(m.ctx, pb.NewAuthClient(as()))
 	ann := pb.NewKVClient(as(a.User(t, "ann")))
 	must(ann.Put(m.ctx, &pb.PutRequest{Key: []byte("locks/a")}))
-	if _, err := ann.Range(m.ctx, everything()); !errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
+	if _, err := ann.Range(m.ctx, allKeysRequest()); !errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
 		t.Error(err)
 	}
-	must(pb.NewKVClient(as(a.Operator(t, "olga"))).Range(m.ctx, everything()))
+	must(pb.NewKVClient(as(a.Operator(t, "olga"))).Range(m.ctx, allKeysRequest()))
 	browser := &http.Transport{TLSClientConfig: a.Client(a.User(t, "ann")), ForceAttemptHTTP2: true}
 	defer browser.CloseIdleConnections()
 	answer := must((&http.Client{Transport: browser}).Post("https://"+m.address+"/v3/kv/range", "",
 		strings.NewReader(`{"key":"bG9ja3MvYQ=="}`)))
 	if body := must(io.ReadAll(answer.Body)); !strings.Contains(string(body), `"count":"1"`) {
-		t.Errorf("the gateway answers a certificate %s", body)
+		t.Errorf("a request with a certificate got %s", body)
 	}
 	testutil.Must(t, answer.Body.Close())
 }

@@ -20,7 +20,7 @@ func TestOversizedAnswerIsRefusedWithAHintToPage(t *testing.T) {
 		m.put(fmt.Sprint(i), strings.Repeat("v", 100<<10))
 	}
 	m.Store.Writes.Budget.Fit(budget.Limits{Memory: 4 << 20})
-	if _, err := m.Range(m.ctx, everything()); !strings.Contains(fmt.Sprint(err), "in pages") {
+	if _, err := m.Range(m.ctx, allKeysRequest()); !strings.Contains(fmt.Sprint(err), "in pages") {
 		t.Errorf("gRPC: %v", err)
 	}
 	code, answer := m.request("POST", "/v3/kv/range", `{"key":"MA==","range_end":"NQ=="}`)
@@ -28,35 +28,36 @@ func TestOversizedAnswerIsRefusedWithAHintToPage(t *testing.T) {
 		t.Errorf("the gateway: %d %.200s", code, answer)
 	}
 	must(m.Range(m.ctx, &pb.RangeRequest{Key: []byte("0"), RangeEnd: []byte("z"), Limit: 5}))
-	for stream, keys := must(m.RangeStream(m.ctx, everything())), 0; keys < 10; {
+	for stream, keys := must(m.RangeStream(m.ctx, allKeysRequest())), 0; keys < 10; {
 		keys += len(must(stream.Recv()).RangeResponse.Kvs)
 	}
-	testutil.Until(t, "all is released", func() bool { return memory.Status().Held == 0 })
+	testutil.Until(t, "all memory is released", func() bool { return memory.Status().Held == 0 })
 }
 
+// blocker takes all of the memory budget, so that every call that needs a reservation waits.
 func TestLargeCallsWaitForRoomAndSmallOnesDoNot(t *testing.T) {
 	m, value := newMember(t), strings.Repeat("v", 300<<10)
 	m.put("k", value)
 	w := m.watch(m.ctx)
-	others := &budget.Hold{Account: m.Store.Writes.Budget.Memory}
-	others.Force(1 << 30)
+	blocker := &budget.Hold{Account: m.Store.Writes.Budget.Memory}
+	blocker.Force(1 << 30)
 	w.create(&pb.WatchCreateRequest{Key: []byte("k"), StartRevision: 2})
 	var calls sync.WaitGroup
 	calls.Go(func() { m.put("large", value) })
-	calls.Go(func() { must(m.Range(m.ctx, everything())) })
+	calls.Go(func() { must(m.Range(m.ctx, allKeysRequest())) })
 	calls.Go(func() {
 		if code, answer := m.request("POST", "/v3/kv/range", `{"key":"aw=="}`); code != 200 {
 			t.Error(code, answer)
 		}
 	})
-	testutil.Until(t, "all four wait", func() bool { return others.Account.Status().Waiters == 4 })
+	testutil.Until(t, "all four wait", func() bool { return blocker.Account.Status().Waiters == 4 })
 	revision := m.put("small", "v")
 	must(m.Range(m.ctx, &pb.RangeRequest{Key: []byte("small"), RangeEnd: []byte("t")}))
-	others.Release()
+	blocker.Release()
 	if calls.Wait(); revision != 3 || !strings.HasSuffix(w.next(), "PUT:k") {
 		t.Errorf("the small put has revision %d, or the watcher got another event", revision)
 	}
-	testutil.Until(t, "all is released", func() bool { return others.Account.Status().Held == 0 })
+	testutil.Until(t, "all memory is released", func() bool { return blocker.Account.Status().Held == 0 })
 }
 
 func TestConnectionKeepsRoomForACallAndForRenewals(t *testing.T) {
@@ -75,7 +76,7 @@ func TestConnectionKeepsRoomForACallAndForRenewals(t *testing.T) {
 func TestLargeMetadataIsRefused(t *testing.T) {
 	m := newMember(t)
 	if _, err := m.Range(metadata.AppendToOutgoingContext(m.ctx, "a", strings.Repeat("v", 100<<10)),
-		everything()); err == nil {
-		t.Error("a call kept 100 KiB that nobody has reserved")
+		allKeysRequest()); err == nil {
+		t.Error("a call with 100 KiB of metadata was accepted")
 	}
 }

@@ -19,64 +19,64 @@ import (
 	"paxos/internal/frontend/edge"
 )
 
-// budgetedCall is a gRPC call that keeps within the budget. grpc-go alone reads every request at once, and queues one
-// answer for each call whether the client reads or not.
+// budgetedCall is a gRPC call that reserves its memory from the node's budget. Without it, grpc-go reads every request
+// at once, and queues one answer for each call whether the client reads or not.
 type budgetedCall struct {
 	grpc.ServerStream
-	server  *Server
-	method  *method
-	conn    *connection
-	gateway *gatewayRequest // nil unless the call comes from the gateway
-	caller  string          // the connection's remote address
-	ticket  budget.Ticket
-	link    budget.Link
-	open    budget.Hold
-	isFirst bool // this call has set connection.hasCall
-	queued  int  // bytes of small messages that may not be sent yet
-	extra   int  // bytes that may be queued beyond queuedBytes
+	server      *Server
+	method      *method
+	conn        *connection
+	gateway     *gatewayRequest // nil unless the call comes from the gateway
+	caller      string          // the connection's remote address
+	ticket      budget.Ticket
+	link        budget.Link
+	reservation budget.Hold
+	isFirst     bool // this call uses the connection's own reservation (connection.hasCall)
+	queued      int  // bytes of small messages that may not be sent yet
+	extra       int  // bytes that may be queued beyond queuedBytes
 }
 
 const (
-	// queuedBytes limits the small messages of a stream that wait in grpc-go. Each counts messageBytes more than its
-	// size. Without this limit, grpc-go would queue 64 KiB for a stream that nobody reads, and the gateway as much
-	// again.
+	// queuedBytes limits the bytes of small messages that one stream may queue in grpc-go. Each message counts as its
+	// size plus messageBytes. Without this limit, grpc-go would queue 64 KiB for a stream that nobody reads, and the
+	// gateway another 64 KiB.
 	queuedBytes, messageBytes = 8 << 10, 128
 	// gatewayCallBytes is the memory that the gateway's side of a call needs.
 	gatewayCallBytes = 24 << 10
 )
 
-// openCall returns a call that must be closed. It refuses at once if the budget has no room for the call, because a
-// waiting call would use that room too.
+// openCall returns a call that must be closed. It fails at once if the budget has no memory for the call, because a
+// waiting call would use that memory too.
 func (s *Server) openCall(ctx context.Context, m *method, stream grpc.ServerStream) (*budgetedCall, error) {
 	c, b := &budgetedCall{ServerStream: stream, server: s, method: m, conn: connectionOf(ctx)}, &s.store.Writes.Budget
-	patience := edge.Patience
+	maxWait := edge.Patience
 	if m.ClientStreams {
-		patience = budget.Forever
+		maxWait = budget.Forever
 	} else if deadline, has := ctx.Deadline(); has {
-		patience = time.Until(deadline) / 10 * 9 // leave time to send the error
+		maxWait = time.Until(deadline) / 10 * 9 // leave time to send the error
 	}
 	from, bytes := c.conn.peer, int64(budget.CallBytes)
 	if from != nil {
 		c.caller, c.link.Cut = c.conn.peer.Address, c.conn.cut
-		c.ticket = b.Ticket(ctx, c.caller, &c.link, patience)
+		c.ticket = b.Ticket(ctx, c.caller, &c.link, maxWait)
 	} else if c.gateway = s.gatewayRequestOf(ctx); c.gateway != nil {
 		c.caller, from, bytes = c.gateway.caller, c.gateway.peer, bytes+gatewayCallBytes
-		c.ticket = b.Ticket(ctx, c.caller, c.gateway.link, min(patience, c.gateway.patience))
+		c.ticket = b.Ticket(ctx, c.caller, c.gateway.link, min(maxWait, c.gateway.maxWait))
 		c.ticket.Copies = gatewayCopies
 	} else {
-		return nil, rpctypes.ErrGRPCTimeout // its HTTP request has ended
+		return nil, rpctypes.ErrGRPCTimeout // the gateway's HTTP request has ended
 	}
-	c.open = budget.Hold{Caller: c.caller, Urgent: m.urgent}
+	c.reservation = budget.Hold{Caller: c.caller, Urgent: m.urgent}
 	if m.ServerStreams {
-		c.open.Link, bytes = c.ticket.Hold.Link, bytes+queuedBytes
+		c.reservation.Link, bytes = c.ticket.Hold.Link, bytes+queuedBytes
 	}
 	isServed := m.urgent || !from.IsSurplus() || m.StreamName == "Authenticate" // a renewal may need a login
 	c.isFirst = isServed && !m.ServerStreams && c.conn.hasCall.CompareAndSwap(false, true)
 	switch {
-	case c.isFirst, isServed && b.TryOpen(&c.open, bytes):
+	case c.isFirst, isServed && b.TryOpen(&c.reservation, bytes):
 		return c, nil
 	case m.ClientStreams:
-		return nil, reopen(rpctypes.ErrGRPCRequestTooManyRequests)
+		return nil, asUnavailable(rpctypes.ErrGRPCRequestTooManyRequests)
 	}
 	return nil, rpctypes.ErrGRPCRequestTooManyRequests
 }
@@ -85,10 +85,10 @@ func (c *budgetedCall) close() {
 	if c.isFirst {
 		c.conn.hasCall.Store(false)
 	} else {
-		c.open.Release()
+		c.reservation.Release()
 	}
 	if c.gateway != nil {
-		context.AfterFunc(c.gateway.life, c.ticket.Release) // the gateway still has to write the answer
+		context.AfterFunc(c.gateway.ctx, c.ticket.Release) // the gateway still has to write the answer
 	} else {
 		c.ticket.Release()
 	}
@@ -97,11 +97,11 @@ func (c *budgetedCall) close() {
 // widenQueue lets a stream queue one small message for each of its watchers, while half of the budget is free. A full
 // queue costs a write to the socket, which would otherwise carry the events of only 40 watchers.
 func (c *budgetedCall) widenQueue(watchers int) {
-	const watcherBytes, mostExtra = 2 * messageBytes, 256 << 10 // grpc-go itself queues about this much
-	if c.gateway != nil || c.extra >= mostExtra || watchers*watcherBytes <= queuedBytes+c.extra {
+	const watcherBytes, maxExtra = 2 * messageBytes, 256 << 10 // grpc-go itself queues about this much
+	if c.gateway != nil || c.extra >= maxExtra || watchers*watcherBytes <= queuedBytes+c.extra {
 		return
 	}
-	if most, free := c.open.Account.Room(); free > most/2 && c.open.Try(queuedBytes) {
+	if capacity, free := c.reservation.Account.Room(); free > capacity/2 && c.reservation.Try(queuedBytes) {
 		c.extra += queuedBytes
 	}
 }
@@ -109,9 +109,9 @@ func (c *budgetedCall) widenQueue(watchers int) {
 // Context implements grpc.ServerStream.
 func (c *budgetedCall) Context() context.Context { return &c.ticket }
 
-// sendsInParts lowers the memory that a call reserves for a large answer. Use it if the answer implements items, so
+// reserveForParts lowers the memory that a call reserves for a large answer. Use it if the answer is an itemEncoder, so
 // that only a few parts are encoded at a time.
-func sendsInParts(ctx context.Context) {
+func reserveForParts(ctx context.Context) {
 	if t := budget.TicketOf(ctx); t.Copies == nil {
 		t.Copies = func(size int64) int64 { return min(size, 2*partBytes+size/256) }
 	}
@@ -127,7 +127,7 @@ type messageReader interface {
 
 // RecvMsg implements grpc.ServerStream.
 func (c *budgetedCall) RecvMsg(v any) error {
-	if c.gateway != nil { // the gateway has reserved room for the body
+	if c.gateway != nil { // the gateway has reserved memory for the body
 		return c.ServerStream.RecvMsg(v)
 	}
 	// If a release of grpc-go lacks these methods, every call fails, and so does every test.
@@ -140,8 +140,8 @@ func (c *budgetedCall) RecvMsg(v any) error {
 		return err
 	}
 	size := int64(binary.BigEndian.Uint32(header[1:]))
-	if size > c.server.most.receivedBytes {
-		return c.server.most.errMessageSize(size)
+	if size > c.server.requestLimits.receivedBytes {
+		return c.server.requestLimits.errMessageSize(size)
 	}
 	t := &c.ticket
 	if c.method.ClientStreams { // the call's own ticket belongs to the goroutine that sends
@@ -151,7 +151,7 @@ func (c *budgetedCall) RecvMsg(v any) error {
 	data, err := c.readMessage(t, in, size)
 	defer data.Free()
 	if err == nil && header[0] != 0 {
-		data, err = c.server.most.decompress(t, in.RecvCompress(), data)
+		data, err = c.server.requestLimits.decompress(t, in.RecvCompress(), data)
 	}
 	if err != nil {
 		return statusOf(err)
@@ -170,7 +170,7 @@ func (l requestLimits) errMessageSize(size int64) error {
 		l.receivedBytes)
 }
 
-// readMessage waits for room, and then reads a message.
+// readMessage waits until the budget has memory for a message, and then reads the message.
 func (c *budgetedCall) readMessage(t *budget.Ticket, in messageReader, size int64) (mem.BufferSlice, error) {
 	if size <= budget.FreeBytes {
 		return in.Read(int(size))
@@ -198,13 +198,13 @@ func (c *budgetedCall) readMessage(t *budget.Ticket, in messageReader, size int6
 }
 
 func (l requestLimits) decompress(t *budget.Ticket, name string, data mem.BufferSlice) (mem.BufferSlice, error) {
-	compressor, packed := encoding.GetCompressor(name), data.Reader()
-	defer packed.Close()
+	compressor, compressed := encoding.GetCompressor(name), data.Reader()
+	defer compressed.Close()
 	if compressor == nil {
 		return nil, status.Error(codes.Internal, "the message is compressed, but the call names no encoding")
 	}
 	var b []byte
-	in, err := compressor.Decompress(packed)
+	in, err := compressor.Decompress(compressed)
 	if err == nil {
 		b, err = (&budget.BodyReader{Ticket: t, In: io.LimitReader(in, l.receivedBytes+1)}).ReadAll()
 	}
@@ -214,19 +214,19 @@ func (l requestLimits) decompress(t *budget.Ticket, name string, data mem.Buffer
 	return mem.BufferSlice{mem.SliceBuffer(b)}, err
 }
 
-// SendMsg implements grpc.ServerStream. v is of type items or proto.Message. If the ticket has reserved memory for the
-// answer, SendMsg returns only after the message is sent.
+// SendMsg implements grpc.ServerStream. v is an itemEncoder or a proto.Message. If the ticket has reserved memory for
+// the answer, SendMsg returns only after the message is sent.
 func (c *budgetedCall) SendMsg(v any) error {
-	var whole []byte
-	list, isList := v.(items)
+	var encoded []byte
+	list, isList := v.(itemEncoder)
 	if !isList {
 		m := v.(proto.Message)
 		size := proto.Size(m)
-		if err := c.coverResult(int64(size)); err != nil {
+		if err := c.reserveResult(int64(size)); err != nil {
 			return err
 		}
 		var err error
-		whole, err = proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(make([]byte, 0, size), m)
+		encoded, err = proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(make([]byte, 0, size), m)
 		if err != nil {
 			return err
 		}
@@ -238,19 +238,19 @@ func (c *budgetedCall) SendMsg(v any) error {
 	case held && isList:
 		return c.sendParts(list)
 	case held:
-		return c.sendParts(encodedMessage(whole))
+		return c.sendParts(encodedMessage(encoded))
 	case isList:
-		whole = encodeAll(list)
+		encoded = encodeAll(list)
 	}
-	if c.queued += messageBytes + len(whole); c.queued > queuedBytes+c.extra && len(whole) > 0 {
-		return c.sendParts(encodedMessage(whole))
+	if c.queued += messageBytes + len(encoded); c.queued > queuedBytes+c.extra && len(encoded) > 0 {
+		return c.sendParts(encodedMessage(encoded))
 	}
-	return c.ServerStream.SendMsg(mem.BufferSlice{mem.SliceBuffer(whole)})
+	return c.ServerStream.SendMsg(mem.BufferSlice{mem.SliceBuffer(encoded)})
 }
 
-// coverResult reserves room for the large result of a write. It does not wait, because the result is in memory already.
-// If it fails, the client does not learn the write's outcome.
-func (c *budgetedCall) coverResult(size int64) error {
+// reserveResult reserves memory for the large result of a write. It does not wait, because the result is in memory
+// already. If it fails, the client does not learn the write's outcome.
+func (c *budgetedCall) reserveResult(size int64) error {
 	if size <= budget.FreeBytes || c.ticket.HasAnswer() {
 		return nil
 	}
@@ -261,16 +261,17 @@ func (c *budgetedCall) coverResult(size int64) error {
 	return nil
 }
 
-func (c *budgetedCall) sendParts(list items) error {
+// sendParts sends a message, and waits until grpc-go has written and freed all of it.
+func (c *budgetedCall) sendParts(list itemEncoder) error {
 	c.queued = 0
 	c.link.Begin()
 	defer c.link.End()
-	parts, left := splitMessage(list, &c.link)
+	parts, freed := splitMessage(list, &c.link)
 	if err := c.ServerStream.SendMsg(parts); err != nil {
 		return err
 	}
 	select {
-	case <-left:
+	case <-freed:
 	case <-c.ServerStream.Context().Done():
 		c.conn.awaitWrite()
 		return rpctypes.ErrGRPCTimeout

@@ -18,14 +18,14 @@ import (
 	"paxos/test/support/authority"
 )
 
-// newMemberWithOwnTLS returns a member whose port has a certificate from the authority a. If certified is set, the port
-// also requires client certificates.
-func newMemberWithOwnTLS(t *testing.T, a *authority.Authority, certified bool) *member {
+// newMemberWithOwnTLS returns a member whose port has a certificate from the authority a. If requireClientCert is set,
+// the port also requires client certificates.
+func newMemberWithOwnTLS(t *testing.T, a *authority.Authority, requireClientCert bool) *member {
 	dir := t.TempDir()
 	a.Write(t, dir, a.User(t, "etcd"))
 	files := tlsnet.Files{Certificate: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem")}
 	return newMember(t, func(s *etcd.Server) {
-		if certified {
+		if requireClientCert {
 			files.Authorities = filepath.Join(dir, "ca.pem")
 			s.Settings.EtcdTLS = files
 			s.Settings.TLS.Certificate, s.Settings.TLS.Require = "the node's", tlsnet.RequireCertificates
@@ -34,15 +34,16 @@ func newMemberWithOwnTLS(t *testing.T, a *authority.Authority, certified bool) *
 	})
 }
 
-// ways tries four ways to read, and returns how many work: gRPC and JSON, each with one or both HTTP versions offered.
-func (m *member) ways(config *tls.Config) (open int) {
+// countWorkingTransports tries four ways to read, and returns how many work: gRPC and JSON, each with one or both HTTP
+// versions offered.
+func (m *member) countWorkingTransports(config *tls.Config) (open int) {
 	for _, both := range []bool{false, true} {
 		own := config.Clone()
 		if both {
 			own.NextProtos = []string{"http/1.1", "h2"}
 		}
 		conn := m.dial(grpc.WithTransportCredentials(credentials.NewTLS(own)))
-		if _, err := pb.NewKVClient(conn).Range(m.ctx, everything()); err == nil {
+		if _, err := pb.NewKVClient(conn).Range(m.ctx, allKeysRequest()); err == nil {
 			open++
 		}
 		web := &http.Transport{TLSClientConfig: config.Clone(), ForceAttemptHTTP2: both}
@@ -68,19 +69,19 @@ func TestOwnAuthorityAdmitsOnlyItsCertificates(t *testing.T) {
 		"a client":          {a.Client(a.User(t, "kube-apiserver-etcd-client")), 4},
 		"no common name":    {a.Client(a.User(t, "")), 4},
 	} {
-		if got := m.ways(c.config); got != c.ways {
+		if got := m.countWorkingTransports(c.config); got != c.ways {
 			t.Errorf("%s: %d ways are open, not %d", name, got, c.ways)
 		}
 	}
-	if _, err := m.Range(m.ctx, everything()); err == nil {
+	if _, err := m.Range(m.ctx, allKeysRequest()); err == nil {
 		t.Error("gRPC works without TLS")
 	}
 	as := func(c tls.Certificate) *grpc.ClientConn {
 		return m.dial(grpc.WithTransportCredentials(credentials.NewTLS(a.Client(c))))
 	}
 	enableUsers(m.ctx, pb.NewAuthClient(as(a.User(t, "root"))))
-	must(pb.NewKVClient(as(a.User(t, "root"))).Range(m.ctx, everything()))
-	_, err := pb.NewKVClient(as(a.Operator(t, "olga"))).Range(m.ctx, everything())
+	must(pb.NewKVClient(as(a.User(t, "root"))).Range(m.ctx, allKeysRequest()))
+	_, err := pb.NewKVClient(as(a.Operator(t, "olga"))).Range(m.ctx, allKeysRequest())
 	if !errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
 		t.Errorf("an operator certificate from the port's authority was not denied: %v", err)
 	}
@@ -89,7 +90,7 @@ func TestOwnAuthorityAdmitsOnlyItsCertificates(t *testing.T) {
 func TestOwnCertificateWithoutAuthorityNeedsNoClientCertificate(t *testing.T) {
 	a := authority.New(t)
 	m := newMemberWithOwnTLS(t, a, false)
-	if got := m.ways(a.Client()); got != 4 {
+	if got := m.countWorkingTransports(a.Client()); got != 4 {
 		t.Errorf("%d ways are open", got)
 	}
 	if code, _ := m.request("GET", "/version", ""); code != http.StatusBadRequest {

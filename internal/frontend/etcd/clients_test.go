@@ -89,7 +89,7 @@ func TestIdlePingsAreAnswered(t *testing.T) {
 func TestCompressedCallIsAnswered(t *testing.T) {
 	m := newMember(t)
 	must(m.Put(m.ctx, &pb.PutRequest{Key: []byte("k"), Value: make([]byte, 1<<20)}, grpc.UseCompressor("gzip")))
-	if got := must(m.Range(m.ctx, everything(), grpc.UseCompressor("gzip"))); len(got.Kvs[0].Value) != 1<<20 {
+	if got := must(m.Range(m.ctx, allKeysRequest(), grpc.UseCompressor("gzip"))); len(got.Kvs[0].Value) != 1<<20 {
 		t.Errorf("%d bytes", len(got.Kvs[0].Value))
 	}
 }
@@ -110,7 +110,7 @@ func TestGatewaySendsAMessageAsOneChunk(t *testing.T) {
 		must(fmt.Fscanf(in, "%x\n", &size))
 		chunk = make([]byte, size+len("\r\n"))
 		if must(io.ReadFull(in, chunk)); !json.Valid(chunk) {
-			t.Fatalf("a chunk of %d bytes is no message", size)
+			t.Fatalf("a chunk of %d bytes is not a whole message", size)
 		}
 	}
 }

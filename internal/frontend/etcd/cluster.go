@@ -25,7 +25,8 @@ func (s *clusterService) MemberList(ctx context.Context, r *pb.MemberListRequest
 	}
 	out := &pb.MemberListResponse{Header: s.header(0)}
 	for _, m := range s.Status().Members {
-		if peer, host := reachedAs(ctx); m.ID == s.Settings.ID && s.Settings.EtcdAdvertise == "" && isHostPort(host) {
+		if peer, host := peerAndAuthority(ctx); m.ID == s.Settings.ID && s.Settings.EtcdAdvertise == "" &&
+			isHostPort(host) {
 			if m.URL = "http://" + host; peer.Secure {
 				m.URL = "https://" + host
 			}
@@ -42,14 +43,14 @@ func isHostPort(host string) bool {
 	return strings.Contains(host, ":") && !strings.ContainsAny(host, "/#;,% ")
 }
 
-const aboutMembers = "a member is a client service with --etcd-listen, which joins by gossip when it starts and " +
+const membersHint = "a member is a client service with --etcd-listen, which joins by gossip when it starts and " +
 	"can be removed when it has stopped; paxosctl member changes acceptors and learners"
 
 func (*clusterService) MemberAdd(context.Context, *pb.MemberAddRequest) (*pb.MemberAddResponse, error) {
-	return nil, refusal("MemberAdd", aboutMembers)
+	return nil, unsupportedError("MemberAdd", membersHint)
 }
 
-// MemberRemove implements pb.ClusterServer. It removes only a member that is away.
+// MemberRemove implements pb.ClusterServer. It removes only a member that is not running.
 func (s *clusterService) MemberRemove(ctx context.Context,
 	r *pb.MemberRemoveRequest) (*pb.MemberRemoveResponse, error) {
 	if err := s.requireRoot(ctx); err != nil {
@@ -61,17 +62,17 @@ func (s *clusterService) MemberRemove(ctx context.Context,
 	case at < 0:
 		return nil, rpctypes.ErrGRPCMemberNotFound
 	case !members[at].Away:
-		return nil, refusal("MemberRemove of a member that runs", aboutMembers)
+		return nil, unsupportedError("MemberRemove of a member that runs", membersHint)
 	}
 	s.RemoveMember(members[at].ID)
-	left, err := s.MemberList(ctx, &pb.MemberListRequest{})
-	return &pb.MemberRemoveResponse{Header: left.GetHeader(), Members: left.GetMembers()}, err
+	remaining, err := s.MemberList(ctx, &pb.MemberListRequest{})
+	return &pb.MemberRemoveResponse{Header: remaining.GetHeader(), Members: remaining.GetMembers()}, err
 }
 
 func (*clusterService) MemberUpdate(context.Context, *pb.MemberUpdateRequest) (*pb.MemberUpdateResponse, error) {
-	return nil, refusal("MemberUpdate", "a member's URL is the --etcd-advertise of its client service")
+	return nil, unsupportedError("MemberUpdate", "a member's URL is the --etcd-advertise of its client service")
 }
 
 func (*clusterService) MemberPromote(context.Context, *pb.MemberPromoteRequest) (*pb.MemberPromoteResponse, error) {
-	return nil, refusal("MemberPromote", aboutMembers)
+	return nil, unsupportedError("MemberPromote", membersHint)
 }

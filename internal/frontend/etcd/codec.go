@@ -15,12 +15,12 @@ import (
 // transaction with too many operations, because an empty operation grows from 2 bytes to 70 when it is decoded.
 type codec struct {
 	encoding.CodecV2
-	most   requestLimits
+	limits requestLimits
 	meters *meters
 }
 
-func newCodec(most requestLimits, m *meters) codec {
-	return codec{encoding.GetCodecV2(protocodec.Name), most, m}
+func newCodec(limits requestLimits, m *meters) codec {
+	return codec{encoding.GetCodecV2(protocodec.Name), limits, m}
 }
 
 func (c codec) Marshal(v any) (mem.BufferSlice, error) {
@@ -39,9 +39,9 @@ func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
 	}
 	buffer := data.MaterializeToBuffer(mem.DefaultBufferPool())
 	defer buffer.Free()
-	if operationsLeft(buffer.ReadOnlyData(), 1, c.most.allOperations) < 0 {
-		// An error here would reach the client as Internal. This stand-in makes Txn answer as etcd does.
-		txn.Compare = make([]*pb.Compare, c.most.operations+1)
+	if operationsLeft(buffer.ReadOnlyData(), 1, c.limits.allOperations) < 0 {
+		// An error here would reach the client as Internal. This oversized list makes Txn fail as in etcd.
+		txn.Compare = make([]*pb.Compare, c.limits.operations+1)
 		return nil
 	}
 	return proto.Unmarshal(buffer.ReadOnlyData(), txn)

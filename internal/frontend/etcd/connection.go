@@ -15,7 +15,7 @@ type connection struct {
 	net.Conn
 	peer    *edge.Peer // nil for the gateway's connection
 	cut     func()
-	hasCall atomic.Bool   // a unary call uses the room that the connection has reserved
+	hasCall atomic.Bool   // a unary call is using the memory that the connection has reserved
 	writing chan struct{} // has an element during Write
 }
 

@@ -66,7 +66,7 @@ func statusOf(err error) error {
 		return status.Error(codes.ResourceExhausted, e.Detail)
 	case kv.FailLockedOut:
 		return status.Error(codes.FailedPrecondition, e.Detail+"; "+e.Hint)
-	case kv.FailVersion, store.TooManyLogins: // clients try again only after this code
+	case kv.FailVersion, store.TooManyLogins: // clients retry only after Unavailable
 		return status.Error(codes.Unavailable, e.Detail)
 	case store.ValueLost:
 		return status.Error(codes.DataLoss, e.Detail+"; "+e.Hint)
@@ -85,7 +85,7 @@ func noSpace(cause string) error {
 	return detailed.Err()
 }
 
-// refusal returns the error for a method that this store does not support.
-func refusal(method, instead string) error {
+// unsupportedError returns the error for a method that this store does not support.
+func unsupportedError(method, instead string) error {
 	return status.Errorf(codes.Unimplemented, "%s is not supported: %s", method, instead)
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // One change may go to thousands of watchers, so responses with events are encoded straight from the store's events,
-// without a message for each. TestEventsAreEncodedAsByProtobuf compares the bytes.
+// without a message for each. TestEventEncodingMatchesProtobuf compares the bytes.
 
 // eventResponse is a pb.WatchResponse with events.
 type eventResponse struct {
@@ -52,8 +52,8 @@ func (e *encoder) tagged(tag, n uint64) {
 	if e.counting {
 		e.size += 1 + protowire.SizeVarint(n)
 	} else {
-		var room [1 + binary.MaxVarintLen64]byte
-		e.raw(textOf(protowire.AppendVarint(append(room[:0], byte(tag)), n))) // field numbers are below 16
+		var buffer [1 + binary.MaxVarintLen64]byte
+		e.raw(textOf(protowire.AppendVarint(append(buffer[:0], byte(tag)), n))) // field numbers are below 16
 	}
 }
 
@@ -118,6 +118,7 @@ func (e *encoder) header(h *headerFields) {
 	}
 }
 
+// count and encodeItem implement itemEncoder. Item 0 is the header, and each event is an item.
 func (r *eventResponse) count() int { return 1 + len(r.events) }
 
 func (r *eventResponse) encodeItem(e *encoder, i int) {
@@ -131,7 +132,7 @@ func (r *eventResponse) encodeItem(e *encoder, i int) {
 	e.eventFields(&r.events[i-1], r.prev)
 }
 
-// keysResponse is a pb.RangeResponse.
+// keysResponse is a pb.RangeResponse. Its items are the header, each key, and the trailing fields.
 type keysResponse struct {
 	*kv.Response
 	header   headerFields

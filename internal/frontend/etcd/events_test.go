@@ -12,7 +12,7 @@ import (
 	"paxos/internal/kv"
 )
 
-func TestEventsAreEncodedAsByProtobuf(t *testing.T) {
+func TestEventEncodingMatchesProtobuf(t *testing.T) {
 	keyValues := rapid.Custom(func(t *rapid.T) kv.KeyValue {
 		return kv.KeyValue{Key: rapid.StringN(1, 300, -1).Draw(t, "key"), Value: rapid.String().Draw(t, "value"),
 			Create: kv.Revision(rapid.Uint64().Draw(t, "create")), Mod: kv.Revision(rapid.Uint64().Draw(t, "mod")),

@@ -46,7 +46,8 @@ var streamedRequests = map[string]proto.Message{
 	"/v3/lease/keepalive": &pb.LeaseKeepAliveRequest{},
 }
 
-// serveGateway checks a body before the gateway decodes it.
+// serveGateway serves a request of etcd's JSON gateway. It checks the body's size and shape before the gateway decodes
+// it.
 func (s *Server) serveGateway(gateway *runtime.ServeMux, w http.ResponseWriter, r *http.Request) {
 	_ = http.NewResponseController(w).EnableFullDuplex() // for streams; net/http's writers have it
 	body := s.NewBody(w, r)
@@ -67,10 +68,10 @@ func (s *Server) serveGateway(gateway *runtime.ServeMux, w http.ResponseWriter, 
 		return
 	}
 	t, id := budget.TicketOf(ctx), strconv.FormatUint(random.ID(), 16)
-	g := &gatewayRequest{ResponseWriter: w, life: ctx, caller: t.Caller(), link: t.Hold.Link, patience: budget.Forever,
+	g := &gatewayRequest{ResponseWriter: w, ctx: ctx, caller: t.Caller(), link: t.Hold.Link, maxWait: budget.Forever,
 		peer: edge.PeerOf(r), flushed: make(chan struct{}, 1)}
 	if t.HasBody() {
-		g.patience = time.Second // its call might wait for the room that this body holds
+		g.maxWait = time.Second // the call might wait for the memory that this body holds
 	}
 	s.gatewayRequests.Store(id, g)
 	defer s.gatewayRequests.Delete(id)
@@ -87,23 +88,24 @@ const requestKey = "paxos-request"
 // decoded message, and its JSON in a growing buffer.
 func gatewayCopies(size int64) int64 { return 5 * size }
 
-// gatewayRequest lets a call keep its answer reserved until the gateway has written it.
+// gatewayRequest connects an HTTP request of the gateway to its gRPC call, so that the call can keep its answer's
+// memory reserved until the gateway has written the answer.
 type gatewayRequest struct {
 	http.ResponseWriter
-	life     context.Context
-	peer     *edge.Peer
-	caller   string
-	link     *budget.Link
-	patience time.Duration
+	ctx     context.Context
+	peer    *edge.Peer
+	caller  string
+	link    *budget.Link
+	maxWait time.Duration
 
-	sent    int64 // messages; only the call uses it
+	sent    int64 // the number of messages sent; only the call uses this field
 	written atomic.Int64
 	flushed chan struct{}
 }
 
 // gatewayRequestOf returns the HTTP request behind a call from the gateway, or nil if that request has ended.
 func (s *Server) gatewayRequestOf(ctx context.Context) *gatewayRequest {
-	found, _ := s.gatewayRequests.Load(valueOf(ctx, requestKey))
+	found, _ := s.gatewayRequests.Load(metadataValue(ctx, requestKey))
 	g, _ := found.(*gatewayRequest)
 	return g
 }
@@ -120,19 +122,19 @@ func (g *gatewayRequest) FlushError() error {
 }
 
 func (g *gatewayRequest) awaitWritten() {
-	for g.written.Load() < g.sent && g.life.Err() == nil {
+	for g.written.Load() < g.sent && g.ctx.Err() == nil {
 		select {
 		case <-g.flushed:
-		case <-g.life.Done():
+		case <-g.ctx.Done():
 		}
 	}
 }
 
 // readUnary reads a body that holds one request. If users are enabled, only a user may send a large body.
 func (s *Server) readUnary(r *http.Request, body *edge.Body) (io.Reader, error) {
-	most := 3 * s.most.receivedBytes // the largest message in base64, and as much again
-	if isOpen(r.URL.Path) {
-		most = budget.FreeBytes // so anonymous callers use none of the budget
+	limit := 3 * s.requestLimits.receivedBytes // the largest message in base64, and a wide margin
+	if needsNoLogin(r.URL.Path) {
+		limit = budget.FreeBytes // so anonymous callers use none of the budget
 	} else if peer := edge.PeerOf(r); body.MayBeLarge() {
 		if peer.IsSurplus() {
 			return nil, rpctypes.ErrGRPCRequestTooManyRequests
@@ -142,11 +144,11 @@ func (s *Server) readUnary(r *http.Request, body *edge.Body) (io.Reader, error) 
 			return nil, errorOf(&call)
 		}
 	}
-	text, err := body.Read(most)
+	text, err := body.Read(limit)
 	if err != nil {
 		return nil, statusOf(err)
 	}
-	err = jsonlines.CheckShape(text, s.most.allOperations)
+	err = jsonlines.CheckShape(text, s.requestLimits.allOperations)
 	if _, tooMany := errors.AsType[kv.SizeError](err); tooMany {
 		return nil, rpctypes.ErrGRPCTooManyOps
 	} else if err != nil {
@@ -155,8 +157,10 @@ func (s *Server) readUnary(r *http.Request, body *edge.Body) (io.Reader, error) 
 	return bytes.NewReader(text), nil
 }
 
-// isOpen reports whether a path answers callers who have not logged in.
-func isOpen(path string) bool { return path == "/v3/auth/authenticate" || path == "/v3/auth/status" }
+// needsNoLogin reports whether a path answers callers who have not logged in.
+func needsNoLogin(path string) bool {
+	return path == "/v3/auth/authenticate" || path == "/v3/auth/status"
+}
 
 // reserveUntil returns a function that tries to reserve buffers of a connection, until the request's ctx ends.
 func (s *Server) reserveUntil(ctx context.Context) func(bytes int64) bool {
@@ -173,7 +177,7 @@ func (s *Server) reserveUntil(ctx context.Context) func(bytes int64) bool {
 // their buffers, and between the decoders.
 const streamCopies = 5
 
-// streamSource bounds each request of a stream, and reserves room for the largest so far.
+// streamSource bounds the size of each request of a stream, and reserves memory for the largest so far.
 type streamSource struct {
 	in       io.Reader
 	reserve  func(bytes int64) bool
@@ -203,12 +207,12 @@ type requestStream struct {
 	decoder *json.Decoder
 	request proto.Message // of the stream's type
 	unread  json.RawMessage
-	end     context.CancelCauseFunc
+	cancel  context.CancelCauseFunc
 }
 
 // newRequestStream reads the first request at once, so that an invalid request gets an HTTP error status.
 func newRequestStream(source *streamSource, request proto.Message, end context.CancelCauseFunc) (io.Reader, error) {
-	s := &requestStream{source: source, request: request.ProtoReflect().New().Interface(), end: end}
+	s := &requestStream{source: source, request: request.ProtoReflect().New().Interface(), cancel: end}
 	s.decoder = json.NewDecoder(source)
 	if err := s.next(); err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
@@ -239,7 +243,7 @@ func (s *requestStream) Read(b []byte) (int, error) {
 	if len(s.unread) == 0 {
 		if err := s.next(); err != nil {
 			if !errors.Is(err, io.EOF) {
-				s.end(err)
+				s.cancel(err)
 			}
 			return 0, err
 		}
@@ -251,8 +255,8 @@ func (s *requestStream) Read(b []byte) (int, error) {
 
 // streamStatus returns the status that ends a stream of the gateway. If a request was invalid, its error replaces err.
 func streamStatus(ctx context.Context, err error) *status.Status {
-	if wrong, ours := status.FromError(context.Cause(ctx)); ours && wrong != nil {
-		return wrong
+	if cause, ours := status.FromError(context.Cause(ctx)); ours && cause != nil {
+		return cause
 	}
 	return status.Convert(err)
 }

@@ -13,8 +13,8 @@ import (
 	"paxos/internal/store/flat"
 )
 
-// probeLimit is how long the read of a health check may take.
-const probeLimit = 2 * time.Second
+// probeTimeout is how long the read of a health check may take.
+const probeTimeout = 2 * time.Second
 
 var errRaftNoLeader = errors.New("RAFT NO LEADER")
 
@@ -49,7 +49,7 @@ func (s *Server) probe(ctx context.Context, fresh flat.Freshness) error {
 	if fresh == flat.Linearizable && s.Status().Leader == "" {
 		return errRaftNoLeader
 	}
-	ctx, cancel := context.WithTimeout(ctx, probeLimit)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	if err := s.store.Probe(ctx, fresh); err != nil {
 		return fmt.Errorf("RANGE ERROR:%w", err)

@@ -63,7 +63,7 @@ func (s *Server) newHTTPServer(h http.Handler) *http.Server {
 	server.Protocols = new(http.Protocols)
 	server.Protocols.SetHTTP1(true)
 	server.Protocols.SetUnencryptedHTTP2(true) // edge.Conn has done TLS, so net/http sees plain text
-	server.HTTP2 = &http.HTTP2Config{MaxConcurrentStreams: mostStreams}
+	server.HTTP2 = &http.HTTP2Config{MaxConcurrentStreams: maxStreams}
 	guarded, withPeer := server.Handler, server.ConnContext
 	server.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
 		return context.WithValue(withPeer(ctx, c), connectionKey{}, newConnection(c, c.RemoteAddr().(*edge.Peer)))
@@ -106,13 +106,13 @@ func (s *Server) newGateway() (_ *runtime.ServeMux, err error) {
 		gw.RegisterMaintenanceHandler, gw.RegisterAuthHandler, lockgw.RegisterLockHandler,
 		electiongw.RegisterElectionHandler,
 	} {
-		err = errors.Join(err, register(s.life, mux, s.gateway))
+		err = errors.Join(err, register(s.lifetime, mux, s.gateway))
 	}
 	return mux, err
 }
 
-// passHeader selects the headers that become gRPC metadata. It rejects all that could forge peerKey. The gateway always
-// passes Authorization.
+// passHeader selects the headers that become gRPC metadata. It rejects any header that could forge peerKey. The gateway
+// always passes Authorization.
 func passHeader(name string) (key string, passes bool) {
 	key, has := strings.CutPrefix(strings.ToLower(name), "grpc-metadata-")
 	return key, has && (key == rpctypes.MetadataRequireLeaderKey || key == rpctypes.TokenFieldNameGRPC)
@@ -122,18 +122,19 @@ func passHeader(name string) (key string, passes bool) {
 // connection.
 const peerKey = "paxos-peer-bin"
 
+// describePeer returns the metadata from which peerAndAuthority and gatewayRequestOf learn about the HTTP request.
 func describePeer(_ context.Context, r *http.Request) metadata.MD {
 	p := edge.PeerOf(r)
 	return metadata.MD{peerKey: {p.Address, p.Names.User, p.Names.Operator, strconv.FormatBool(p.Secure), r.Host},
 		requestKey: {r.Header.Get(requestKey)}}
 }
 
-// reachedAs returns the caller of a call, and the host and port that the caller addressed.
-func reachedAs(ctx context.Context) (*edge.Peer, string) {
+// peerAndAuthority returns the caller of a call, and the host and port that the caller addressed.
+func peerAndAuthority(ctx context.Context) (*edge.Peer, string) {
 	if p := connectionOf(ctx).peer; p != nil {
-		return p, valueOf(ctx, ":authority")
+		return p, metadataValue(ctx, ":authority")
 	}
-	told := metadata.ValueFromIncomingContext(ctx, peerKey)
-	names := certs.Names{User: told[1], Operator: told[2]}
-	return &edge.Peer{Address: told[0], Names: names, Secure: told[3] == "true"}, told[4]
+	fields := metadata.ValueFromIncomingContext(ctx, peerKey)
+	names := certs.Names{User: fields[1], Operator: fields[2]}
+	return &edge.Peer{Address: fields[0], Names: names, Secure: fields[3] == "true"}, fields[4]
 }

@@ -19,8 +19,8 @@ import (
 	"paxos/internal/store/flat"
 )
 
-// valueOf returns the first value of a key in a call's metadata, or "".
-func valueOf(ctx context.Context, key string) string {
+// metadataValue returns the first value of a key in a call's metadata, or "".
+func metadataValue(ctx context.Context, key string) string {
 	if values := metadata.ValueFromIncomingContext(ctx, key); len(values) > 0 {
 		return values[0]
 	}
@@ -29,12 +29,12 @@ func valueOf(ctx context.Context, key string) string {
 
 // admit checks a call's metadata, and reports whether the call requires a leader.
 func (s *Server) admit(ctx context.Context) (needsLeader bool, _ error) {
-	if !utf8.ValidString(valueOf(ctx, rpctypes.MetadataClientAPIVersionKey)) {
+	if !utf8.ValidString(metadataValue(ctx, rpctypes.MetadataClientAPIVersionKey)) {
 		return false, rpctypes.ErrGRPCInvalidClientAPIVersion
 	}
 	// Answers are not compressed, because a call counts their bytes until they are sent.
 	_ = grpc.SetSendCompressor(ctx, encoding.Identity) // it fails only after the header is sent
-	needsLeader = valueOf(ctx, rpctypes.MetadataRequireLeaderKey) == rpctypes.MetadataHasLeader
+	needsLeader = metadataValue(ctx, rpctypes.MetadataRequireLeaderKey) == rpctypes.MetadataHasLeader
 	if needsLeader && s.Status().Leader == "" {
 		return true, rpctypes.ErrGRPCNoLeader
 	}
@@ -48,12 +48,12 @@ func (s *Server) begin(method string) time.Time {
 }
 
 // finish is deferred by each call. It counts the call, and keeps a panic from ending the node.
-func (s *Server) finish(ctx context.Context, m *method, begun time.Time, err *error) {
+func (s *Server) finish(ctx context.Context, m *method, start time.Time, err *error) {
 	if cause := recover(); cause != nil {
 		s.Log.Printf("http: panic serving %s: %v\n%s", m.path, cause, debug.Stack())
 		*err = status.Error(codes.Internal, "internal error; see this node's log")
 	}
-	meter, code, took := s.methods[m.path], status.Code(*err), time.Since(begun)
+	meter, code, took := s.methods[m.path], status.Code(*err), time.Since(start)
 	if (code == codes.Unavailable || code == codes.Unknown) && isAbandoned(ctx, m) {
 		code = codes.Canceled
 	}
@@ -109,14 +109,14 @@ func (s *Server) unaryHandler(m grpc.MethodDesc) grpc.StreamHandler {
 type method struct {
 	grpc.StreamDesc
 	path   string
-	urgent bool // a renewal or a probe
+	urgent bool // a renewal or a probe, which may use the budget's reserve
 }
 
 // serve runs one call. A stream ends when the server stops. A stream that requires a leader also ends when there is no
 // leader.
 func (s *Server) serve(m *method, service any, stream grpc.ServerStream) (err error) {
 	defer s.finish(stream.Context(), m, s.begin(m.path), &err)
-	ctx, bound := stream.Context(), s.life
+	ctx, scope := stream.Context(), s.lifetime
 	needsLeader, err := s.admit(ctx)
 	if err != nil {
 		return err
@@ -124,21 +124,21 @@ func (s *Server) serve(m *method, service any, stream grpc.ServerStream) (err er
 	if m.ServerStreams {
 		if needsLeader {
 			s.mu.Lock()
-			bound = s.led
+			scope = s.leaderCtx
 			s.mu.Unlock()
 		}
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithCancel(ctx)
 		defer cancel()
-		defer context.AfterFunc(bound, cancel)()
+		defer context.AfterFunc(scope, cancel)()
 	}
 	c, err := s.openCall(ctx, m, stream)
 	if err != nil {
 		return err
 	}
 	defer c.close()
-	if err = m.Handler(service, c); err != nil && m.ServerStreams && bound.Err() != nil {
-		return context.Cause(bound)
+	if err = m.Handler(service, c); err != nil && m.ServerStreams && scope.Err() != nil {
+		return context.Cause(scope)
 	}
 	return err
 }
@@ -147,23 +147,23 @@ func (s *Server) serve(m *method, service any, stream grpc.ServerStream) (err er
 func credentials(ctx context.Context) (origin store.Caller, proof store.Credentials) {
 	peer := connectionOf(ctx).peer
 	if peer == nil {
-		peer, _ = reachedAs(ctx)
+		peer, _ = peerAndAuthority(ctx)
 	}
-	token := valueOf(ctx, rpctypes.TokenFieldNameGRPC)
+	token := metadataValue(ctx, rpctypes.TokenFieldNameGRPC)
 	if token == "" {
-		token = valueOf(ctx, rpctypes.TokenFieldNameSwagger)
+		token = metadataValue(ctx, rpctypes.TokenFieldNameSwagger)
 	}
 	return peer.Origin(), peer.Credentials(token)
 }
 
-// nameless stands for a certificate without a common name. No user can have this name.
-const nameless = "/"
+// unnamedCertificate stands for a certificate without a common name. No user can have this name.
+const unnamedCertificate = "/"
 
 // newCall returns a call of the store with the credentials of a gRPC call.
 func (s *Server) newCall(ctx context.Context) flat.Call {
 	origin, proof := credentials(ctx)
 	if proof == (store.Credentials{}) && s.Settings.EtcdTLS.Authorities != "" { // every caller has a certificate
-		proof.Certificate = nameless
+		proof.Certificate = unnamedCertificate
 	}
 	return s.store.NewCall(origin, proof)
 }
@@ -186,24 +186,24 @@ func namesNoUser(call *flat.Call) bool {
 	return call.Proof.Certificate != "" && store.IsUnauthenticated(call.Err)
 }
 
-// receive reads a stream's requests into a channel with capacity room, and closes the channel after the last request.
-// *why then holds the error, which is io.EOF if the client has finished sending normally.
-func receive[T any](ctx context.Context, read func() (*T, error), room int) (requests <-chan *T, why *error) {
-	list, why := make(chan *T, room), new(error)
+// receive reads a stream's requests into a channel of the given capacity, and closes the channel after the last
+// request. *readErr then holds the error, which is io.EOF if the client has finished sending normally.
+func receive[T any](ctx context.Context, read func() (*T, error), capacity int) (requests <-chan *T, readErr *error) {
+	list, readErr := make(chan *T, capacity), new(error)
 	go func() {
 		defer close(list)
 		for {
 			var request *T
-			if request, *why = read(); *why != nil {
+			if request, *readErr = read(); *readErr != nil {
 				return
 			}
 			select {
 			case list <- request:
 			case <-ctx.Done():
-				*why = ctx.Err()
+				*readErr = ctx.Err()
 				return
 			}
 		}
 	}()
-	return list, why
+	return list, readErr
 }

@@ -30,8 +30,8 @@ func (s *Server) txn(ctx context.Context, fresh flat.Freshness, t kv.Txn) (resul
 	return result, errorOf(&call)
 }
 
-// do submits a command for kv.Encode with the credentials of the gRPC call in ctx.
-func (s *Server) do(ctx context.Context, command any) (result kv.Result, err error) {
+// submit submits a command (see kv.Encode) with the credentials of the gRPC call in ctx.
+func (s *Server) submit(ctx context.Context, command any) (result kv.Result, err error) {
 	call := s.newCall(ctx)
 	for call.Next(ctx) {
 		result, call.Err = s.store.Do(ctx, call.By, command)
@@ -39,8 +39,8 @@ func (s *Server) do(ctx context.Context, command any) (result kv.Result, err err
 	return result, errorOf(&call)
 }
 
-// ask sends a query to a learner with the credentials of the gRPC call in ctx.
-func (s *Server) ask(ctx context.Context, fresh flat.Freshness, q *query.Query) (a query.Answer, err error) {
+// askLearner sends a query to a learner with the credentials of the gRPC call in ctx.
+func (s *Server) askLearner(ctx context.Context, fresh flat.Freshness, q *query.Query) (a query.Answer, err error) {
 	call := s.newCall(ctx)
 	for call.Next(ctx) {
 		a, call.Err = s.store.Ask(ctx, call.By, fresh, q)
@@ -50,7 +50,7 @@ func (s *Server) ask(ctx context.Context, fresh flat.Freshness, q *query.Query) 
 
 // write is like txn, but first checks the size of the request.
 func (s *Server) write(ctx context.Context, request proto.Message, fresh flat.Freshness, t kv.Txn) (kv.Result, error) {
-	if proto.Size(request) > s.most.bytes {
+	if proto.Size(request) > s.requestLimits.bytes {
 		return kv.Result{}, rpctypes.ErrGRPCRequestTooLarge
 	}
 	return s.txn(ctx, fresh, t)
@@ -70,16 +70,16 @@ func (s *Server) serveRange(_ any, stream grpc.ServerStream) error {
 	if err := stream.RecvMsg(r); err != nil {
 		return err
 	}
-	ask, err := rangeOf(r)
+	keyRange, err := rangeOf(r)
 	if err != nil {
 		return err
 	}
-	sendsInParts(ctx)
-	a, err := s.ask(ctx, freshnessIf(r.Serializable, flat.PreferCaughtUp), query.Range(ask))
+	reserveForParts(ctx)
+	a, err := s.askLearner(ctx, freshnessIf(r.Serializable, flat.PreferCaughtUp), query.Range(keyRange))
 	if err != nil {
 		return err
 	}
-	return stream.SendMsg(&keysResponse{&a.Responses[0], s.headerFields(a.Revision), hidesLeases(ask)})
+	return stream.SendMsg(&keysResponse{&a.Responses[0], s.headerFields(a.Revision), hidesLeases(keyRange)})
 }
 
 func (s *kvService) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
@@ -107,7 +107,7 @@ func (s *kvService) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (
 }
 
 func (s *kvService) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
-	t, err := txnOf(r, 1, s.most.operations)
+	t, err := txnOf(r, 1, s.requestLimits.operations)
 	if err != nil {
 		return nil, err
 	}
@@ -133,26 +133,26 @@ func (s *kvService) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.C
 }
 
 func (s *kvService) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServer) error {
-	ask, err := rangeOf(r)
+	keyRange, err := rangeOf(r)
 	switch {
 	case err != nil:
 		return err
-	case ask.Sort != kv.Sort{} && r.SortOrder != pb.RangeRequest_NONE:
+	case keyRange.Sort != kv.Sort{} && r.SortOrder != pb.RangeRequest_NONE:
 		return status.Error(codes.Unimplemented, "RangeStream does not support custom sort orders")
-	case ask.Filter != kv.Filter{}:
+	case keyRange.Filter != kv.Filter{}:
 		return status.Error(codes.Unimplemented, "RangeStream does not support revision filters")
 	}
 	ctx := stream.Context()
-	if ask.Selects() { // etcd accepts a sort target without a sort order
-		a, err := s.ask(ctx, freshnessIf(r.Serializable, flat.PreferCaughtUp), query.Range(ask))
+	if keyRange.Selects() { // etcd accepts a sort target without a sort order
+		a, err := s.askLearner(ctx, freshnessIf(r.Serializable, flat.PreferCaughtUp), query.Range(keyRange))
 		if err != nil {
 			return err
 		}
-		whole := rangeResponse(s.header(a.Revision), ask, &a.Responses[0])
-		return stream.Send(&pb.RangeStreamResponse{RangeResponse: whole})
+		response := rangeResponse(s.header(a.Revision), keyRange, &a.Responses[0])
+		return stream.Send(&pb.RangeStreamResponse{RangeResponse: response})
 	}
-	return s.eachPage(ctx, freshnessIf(r.Serializable, flat.PreferCaughtUp), *ask, func(p *page) error {
-		chunk := rangeResponse(nil, ask, &kv.Response{KVs: p.KVs})
+	return s.eachPage(ctx, freshnessIf(r.Serializable, flat.PreferCaughtUp), *keyRange, func(p *page) error {
+		chunk := rangeResponse(nil, keyRange, &kv.Response{KVs: p.KVs})
 		if p.last {
 			chunk.Header, chunk.More, chunk.Count = s.header(p.revision), p.More, int64(p.Count)
 		}
@@ -167,37 +167,37 @@ type page struct {
 	last     bool
 }
 
-// firstPage is the number of keys in the first page, when their sizes are still unknown. Each later page has at most
-// growth times as many keys as the previous page, and about defaultRequestBytes.
+// firstPageKeys is the number of keys in the first page, when their sizes are still unknown. Each later page has at
+// most pageGrowth times as many keys as the previous page, and about defaultRequestBytes.
 const (
-	firstPage = 10
-	growth    = 4
+	firstPageKeys = 10
+	pageGrowth    = 4
 )
 
 // eachPage reads a range in the order of its keys, page by page at one revision.
-func (s *Server) eachPage(ctx context.Context, fresh flat.Freshness, ask kv.Range, take func(*page) error) error {
+func (s *Server) eachPage(ctx context.Context, fresh flat.Freshness, keyRange kv.Range, visit func(*page) error) error {
 	var p page
-	for left, keys := ask.Limit, firstPage; !p.last; {
-		if ask.Limit = keys; left > 0 {
-			ask.Limit = min(keys, left)
+	for remaining, keys := keyRange.Limit, firstPageKeys; !p.last; {
+		if keyRange.Limit = keys; remaining > 0 {
+			keyRange.Limit = min(keys, remaining)
 		}
 		p.KVs = nil
-		a, err := s.ask(ctx, fresh, query.Range(&ask))
+		a, err := s.askLearner(ctx, fresh, query.Range(&keyRange))
 		if err != nil {
 			return err
 		}
 		got := &a.Responses[0]
 		if p.revision == 0 {
 			p.revision, p.Count = a.Revision, got.Count
-			ask.Revision, ask.NoCount, fresh = cmp.Or(ask.Revision, a.Revision), true, flat.Serializable
+			keyRange.Revision, keyRange.NoCount, fresh = cmp.Or(keyRange.Revision, a.Revision), true, flat.Serializable
 		}
-		p.KVs, p.More, p.last = got.KVs, got.More, !got.More || left == len(got.KVs)
-		if err := take(&p); err != nil {
+		p.KVs, p.More, p.last = got.KVs, got.More, !got.More || remaining == len(got.KVs)
+		if err := visit(&p); err != nil {
 			return err
 		}
 		if !p.last {
-			ask.Key, left = query.After(got.KVs[len(got.KVs)-1].Key), max(left-len(got.KVs), 0)
-			keys = max(1, min(growth*keys, len(got.KVs)*defaultRequestBytes/query.ResponsesSize(a.Responses)))
+			keyRange.Key, remaining = query.After(got.KVs[len(got.KVs)-1].Key), max(remaining-len(got.KVs), 0)
+			keys = max(1, min(pageGrowth*keys, len(got.KVs)*defaultRequestBytes/query.ResponsesSize(a.Responses)))
 		}
 	}
 	return nil

@@ -48,7 +48,7 @@ func TestBadInputHasEtcdsOwnErrors(t *testing.T) {
 		{get(&pb.RangeRequest{Key: k, Revision: 99, Serializable: true}), rpctypes.ErrGRPCFutureRev},
 		{txn(putOp("a"), putOp("a")), rpctypes.ErrGRPCDuplicateKey},
 		{txn(&pb.RequestOp{}), rpctypes.ErrGRPCKeyNotFound},
-		{txn(slices.Repeat([]*pb.RequestOp{rangeOp(everything())}, 129)...), rpctypes.ErrGRPCTooManyOps},
+		{txn(slices.Repeat([]*pb.RequestOp{rangeOp(allKeysRequest())}, 129)...), rpctypes.ErrGRPCTooManyOps},
 		{errorOf(leases.LeaseGrant(m.ctx, &pb.LeaseGrantRequest{TTL: 1 << 40})), rpctypes.ErrGRPCLeaseTTLTooLarge},
 	} {
 		if !errors.Is(c[0], c[1]) {
@@ -76,8 +76,8 @@ func TestReservedPrefixesAreOrdinaryKeysForEtcd(t *testing.T) {
 		m.put(name, "v")
 	}
 	var got []string
-	for _, one := range must(m.Range(m.ctx, everything())).Kvs {
-		got = append(got, string(one.Key))
+	for _, item := range must(m.Range(m.ctx, allKeysRequest())).Kvs {
+		got = append(got, string(item.Key))
 	}
 	deleted := must(m.DeleteRange(m.ctx, &pb.DeleteRangeRequest{Key: []byte{0}, RangeEnd: []byte{0}})).Deleted
 	if !slices.Equal(got, want) || deleted != 4 {
@@ -106,9 +106,9 @@ func TestRangeStreamReadsOneRevision(t *testing.T) {
 	for i := range 100 {
 		m.put(fmt.Sprintf("k%03d", i), strings.Repeat("v", 100<<10))
 	}
-	ask := everything()
-	ask.Limit = 90
-	stream := must(m.RangeStream(m.ctx, ask))
+	keyRange := allKeysRequest()
+	keyRange.Limit = 90
+	stream := must(m.RangeStream(m.ctx, keyRange))
 	var sizes []int
 	for keys := 0; ; m.put("k089", "later") {
 		chunk := must(stream.Recv()).RangeResponse
@@ -202,14 +202,15 @@ func TestGatewayAndStatusPagesAnswer(t *testing.T) {
 
 func TestMissingLeaderShowsInErrorsStatusAndHealth(t *testing.T) {
 	m := newMember(t)
-	needs := metadata.AppendToOutgoingContext(m.ctx, rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader)
-	stream := m.watch(needs)
+	requireLeader := metadata.AppendToOutgoingContext(m.ctx, rpctypes.MetadataRequireLeaderKey,
+		rpctypes.MetadataHasLeader)
+	stream := m.watch(requireLeader)
 	stream.create(&pb.WatchCreateRequest{})
-	led := m.Now.Load()
-	now := *led
+	withLeader := m.Now.Load()
+	now := *withLeader
 	now.Leader = ""
 	m.Now.Store(&now)
-	for _, err := range []error{errorOf(m.Range(needs, everything())), errorOf(stream.Recv())} {
+	for _, err := range []error{errorOf(m.Range(requireLeader, allKeysRequest())), errorOf(stream.Recv())} {
 		if !errors.Is(err, rpctypes.ErrGRPCNoLeader) {
 			t.Error(err)
 		}
@@ -223,7 +224,7 @@ func TestMissingLeaderShowsInErrorsStatusAndHealth(t *testing.T) {
 	for _, want := range []healthpb.HealthCheckResponse_ServingStatus{healthpb.HealthCheckResponse_NOT_SERVING,
 		healthpb.HealthCheckResponse_SERVING} {
 		if want == healthpb.HealthCheckResponse_SERVING {
-			m.Now.Store(led)
+			m.Now.Store(withLeader)
 		}
 		testutil.Until(t, "the health service follows the status", func() bool {
 			return must(healthpb.NewHealthClient(m.conn).Check(m.ctx, &healthpb.HealthCheckRequest{})).Status == want

@@ -37,8 +37,9 @@ func (s *Server) leadership() leadership {
 	return l
 }
 
-// memberOf returns the id of the running member that stands for a proposer, or 0. That is the member of the same
-// machine. Without one, the nth member stands for the nth proposer, or the next member if the nth is away.
+// memberOf returns the id of the running member that represents a proposer, or 0. That is the member of the same
+// machine. If there is none, the nth member represents the nth proposer. If that member is not running, the next one
+// does.
 func (l leadership) memberOf(proposer paxos.NodeID) uint64 {
 	at := slices.IndexFunc(l.members, func(m edge.Member) bool { return shareMachine(m.ID, proposer) })
 	if at < 0 {
@@ -52,7 +53,7 @@ func (l leadership) memberOf(proposer paxos.NodeID) uint64 {
 	return 0
 }
 
-// proposerOf returns a proposer for which a member stands, that of its machine if possible, or "".
+// proposerOf returns a proposer that a member represents, or "". It prefers the proposer of the member's machine.
 func (l leadership) proposerOf(member paxos.NodeID) (found paxos.NodeID) {
 	for _, id := range l.proposers {
 		if shareMachine(member, id) || found == "" && l.memberOf(id) == memberID(member) {
@@ -64,7 +65,7 @@ func (l leadership) proposerOf(member paxos.NodeID) (found paxos.NodeID) {
 
 func shareMachine(a, b paxos.NodeID) bool { return a.Machine() != "" && a.Machine() == b.Machine() }
 
-// leaderID returns the id of the member that stands for the leader, or 0 if no proposer leads.
+// leaderID returns the id of the member that represents the leader, or 0 if no proposer leads.
 func (s *Server) leaderID() uint64 {
 	if s.Status().Leader == "" {
 		return 0

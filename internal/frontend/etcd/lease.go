@@ -18,13 +18,13 @@ import (
 
 // etcd's limits on a lease's time to live, in seconds.
 const (
-	leastTTL = 2
-	mostTTL  = 9_000_000_000
-	second   = 1000 // log time is in milliseconds
+	minTTL = 2
+	maxTTL = 9_000_000_000
+	second = 1000 // log time is in milliseconds
 )
 
-// renewalsAtOnce is how many requests of one stream are read ahead, and share a command.
-const renewalsAtOnce = 512
+// renewalBatch is how many requests of one stream are read ahead, and share a command.
+const renewalBatch = 512
 
 type leaseService struct {
 	*Server
@@ -40,15 +40,15 @@ func newLeaseService(s *Server) *leaseService {
 }
 
 func (s *leaseService) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
-	if r.TTL > mostTTL {
+	if r.TTL > maxTTL {
 		return nil, rpctypes.ErrGRPCLeaseTTLTooLarge
 	}
-	ttl := min(max(r.TTL, leastTTL), kv.MaxTTL/second)
+	ttl := min(max(r.TTL, minTTL), kv.MaxTTL/second)
 	grant := kv.Grant{ID: cmp.Or(kv.LeaseID(r.ID), kv.LeaseID(s.lastID.Add(1))), TTL: paxos.LogTime(ttl * second)}
-	result, err := s.do(ctx, grant)
+	result, err := s.submit(ctx, grant)
 	if r.ID == 0 && errors.Is(err, rpctypes.ErrGRPCLeaseExist) { // a caller has chosen that id
 		grant.ID = flat.NewLeaseID()
-		result, err = s.do(ctx, grant)
+		result, err = s.submit(ctx, grant)
 	}
 	if err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func (s *leaseService) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) 
 }
 
 func (s *leaseService) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
-	result, err := s.do(ctx, kv.Revoke{ID: kv.LeaseID(r.ID)})
+	result, err := s.submit(ctx, kv.Revoke{ID: kv.LeaseID(r.ID)})
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +66,7 @@ func (s *leaseService) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest
 
 func (s *leaseService) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 	ctx := stream.Context()
-	// Most streams have one request, and need no room to read ahead.
+	// Most streams have one request, so the channel gets a buffer only when a second request arrives.
 	requests, ended := receive(ctx, stream.Recv, 0)
 	for answered := false; ; answered = true {
 		select {
@@ -81,7 +81,7 @@ func (s *leaseService) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) erro
 				return *ended
 			}
 			if answered && cap(requests) == 0 {
-				requests = readAhead(ctx, requests, renewalsAtOnce)
+				requests = readAhead(ctx, requests, renewalBatch)
 			}
 			ids := []kv.LeaseID{kv.LeaseID(first.ID)}
 			for range len(requests) {
@@ -94,18 +94,20 @@ func (s *leaseService) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) erro
 	}
 }
 
-// readAhead copies the items of a channel to a new channel with capacity room. It closes the new channel after the last
-// item, or when ctx ends.
-func readAhead[T any](ctx context.Context, from <-chan *T, room int) <-chan *T {
+// readAhead copies the items of a channel to a new channel of the given capacity. It closes the new channel after the
+// last item, or when ctx ends.
+func readAhead[T any](ctx context.Context, from <-chan *T, capacity int) <-chan *T {
 	ahead, _ := receive(ctx, func() (*T, error) {
 		if item, open := <-from; open {
 			return item, nil
 		}
 		return nil, io.EOF
-	}, room)
+	}, capacity)
 	return ahead
 }
 
+// renew renews leases with one command, and sends a response for each. In the result (see kv.Renew), Count is the TTL
+// in seconds, and More means that the user may not renew the lease.
 func (s *leaseService) renew(stream pb.Lease_LeaseKeepAliveServer, ids []kv.LeaseID) error {
 	var result kv.Result
 	call := s.newCall(stream.Context())
@@ -130,7 +132,8 @@ func (s *leaseService) renew(stream pb.Lease_LeaseKeepAliveServer, ids []kv.Leas
 
 func (s *leaseService) LeaseTimeToLive(ctx context.Context,
 	r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
-	a, err := s.ask(ctx, flat.Linearizable, &query.Query{Kind: query.Lease, Lease: kv.LeaseID(r.ID), Keys: r.Keys})
+	a, err := s.askLearner(ctx, flat.Linearizable,
+		&query.Query{Kind: query.Lease, Lease: kv.LeaseID(r.ID), Keys: r.Keys})
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +151,7 @@ func (s *leaseService) LeaseTimeToLive(ctx context.Context,
 }
 
 func (s *leaseService) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
-	a, err := s.ask(ctx, flat.Linearizable, &query.Query{Kind: query.Leases})
+	a, err := s.askLearner(ctx, flat.Linearizable, &query.Query{Kind: query.Leases})
 	if err != nil {
 		return nil, err
 	}

@@ -16,7 +16,7 @@ const (
 	// grpcMargin is how many bytes etcd receives beyond its limit on requests, so that it can refuse a large request
 	// with its own error instead of gRPC's.
 	grpcMargin = 512 << 10
-	// commandMargin is room for what a command has besides its request, such as the user's name.
+	// commandMargin is the bytes that a command may need besides its request, such as for the user's name.
 	commandMargin = 1 << 10
 )
 
@@ -43,7 +43,7 @@ func requestBytes(maxValueBytes int) int {
 	return max(defaultRequestBytes, maxValueBytes+min(maxValueBytes/2, serve.BodyMargin-commandMargin))
 }
 
-// MostValueBytes returns how large k's value may be in a put, at nodes with this --max-value-bytes.
+// MostValueBytes returns the largest size that k's value may have in a put, at nodes with this --max-value-bytes.
 func MostValueBytes(k kv.KeyValue, maxValueBytes int) int {
 	put := &pb.PutRequest{Key: bytesOf(kv.FlatName(k.Key)), Value: bytesOf(k.Value), Lease: int64(k.Lease)}
 	rest := proto.Size(put) - len(k.Value)

@@ -40,8 +40,8 @@ func TestGatewayAuthenticatesBeforeItReadsTheBody(t *testing.T) {
 	enableUsers(m.ctx, pb.NewAuthClient(m.conn))
 	m.request("POST", "/v3/kv/range", `{"key":"aw=="}`) // makes the member notice that users are enabled
 	body := `{"key":"aw==","value":"` + strings.Repeat("A", 1<<20) + `"}`
-	others := &budget.Hold{Account: m.Store.Writes.Budget.Memory}
-	others.Force(1 << 30) // reading would wait, and then say "too many requests"
+	blocker := &budget.Hold{Account: m.Store.Writes.Budget.Memory}
+	blocker.Force(1 << 30) // reading would wait, and then say "too many requests"
 	if _, answer := m.request("POST", "/v3/kv/put", body); !strings.Contains(answer, "user name is empty") {
 		t.Error(answer)
 	}
@@ -49,11 +49,11 @@ func TestGatewayAuthenticatesBeforeItReadsTheBody(t *testing.T) {
 		&pb.AuthenticateRequest{Name: "root", Password: "secret"}))
 	var sending sync.WaitGroup
 	defer sending.Wait()
-	defer others.Release()
+	defer blocker.Release()
 	sending.Go(func() {
 		if code, answer := m.request("POST", "/v3/kv/put", body, "Authorization", token.Token); code != 200 {
 			t.Error(code, answer)
 		}
 	})
-	testutil.Until(t, "the user's body waits for room", others.Account.HasWaiters)
+	testutil.Until(t, "the user's body waits for room", blocker.Account.HasWaiters)
 }

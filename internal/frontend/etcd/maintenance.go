@@ -13,9 +13,9 @@ import (
 	"paxos/internal/store/query"
 )
 
-// leastSize is the smallest size of the state that is reported, in bytes. It must not be 0, because etcdctl divides by
-// the size.
-const leastSize = 4096
+// minReportedSize is the smallest size of the state that is reported, in bytes. It must not be 0, because etcdctl
+// divides by the size.
+const minReportedSize = 4096
 
 type maintenanceService struct {
 	*Server
@@ -26,7 +26,7 @@ type maintenanceService struct {
 // requireRoot fails unless the caller has all rights. It checks that by listing the roles, which only such a caller may
 // do.
 func (s *Server) requireRoot(ctx context.Context) error {
-	_, err := s.ask(ctx, flat.Serializable, &query.Query{Kind: query.Roles})
+	_, err := s.askLearner(ctx, flat.Serializable, &query.Query{Kind: query.Roles})
 	return err
 }
 
@@ -34,14 +34,14 @@ func (s *Server) requireRoot(ctx context.Context) error {
 // read them. Learners answer only users, so if the certificate names no user, this node asks as root.
 func (s *Server) askStatus(ctx context.Context, fresh flat.Freshness) (a query.Answer, _ error) {
 	call := s.newCall(ctx)
-	ask := func() {
+	keyRange := func() {
 		for call.Next(ctx) {
 			a, call.Err = s.store.Ask(ctx, call.By, fresh, &query.Query{})
 		}
 	}
-	if ask(); namesNoUser(&call) {
+	if keyRange(); namesNoUser(&call) {
 		call = s.store.NewCall(store.Caller{Unaudited: true}, store.Credentials{Certificate: kv.Root})
-		ask()
+		keyRange()
 	}
 	return a, errorOf(&call)
 }
@@ -51,11 +51,11 @@ func (s *maintenanceService) Status(ctx context.Context, _ *pb.StatusRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	header, size := s.header(a.Revision), int64(max(a.Number, leastSize))
-	limits, _ := s.limits(ctx) // after an error the quota is 0, as in etcd 3.5
+	header, size := s.header(a.Revision), int64(max(a.Number, minReportedSize))
+	limits, _ := s.fetchLimits(ctx) // after an error the quota is 0, as in etcd 3.5
 	used, quota := limits.Tightest()
 	if limits.DiskBytes > 0 {
-		size = int64(max(used, leastSize))
+		size = int64(max(used, minReportedSize))
 	}
 	out := &pb.StatusResponse{
 		Header:           header,
@@ -100,18 +100,18 @@ func (s *maintenanceService) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb
 		}
 		s.store.ForgetFull()
 	default:
-		return nil, refusal("raising an alarm", "NOSPACE is raised while the acceptors' disks are almost full")
+		return nil, unsupportedError("raising an alarm", "NOSPACE is raised while the acceptors' disks are almost full")
 	}
 	return out, nil
 }
 
-// Defragment implements pb.MaintenanceServer. There is nothing to do: compaction frees the room.
+// Defragment implements pb.MaintenanceServer. There is nothing to do: compaction frees the space.
 func (s *maintenanceService) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (*pb.DefragmentResponse, error) {
 	return &pb.DefragmentResponse{}, s.requireRoot(ctx)
 }
 
 func (s *maintenanceService) HashKV(ctx context.Context, r *pb.HashKVRequest) (*pb.HashKVResponse, error) {
-	a, err := s.ask(ctx, flat.Linearizable, &query.Query{Kind: query.Hash, Revision: revisionOf(r.Revision)})
+	a, err := s.askLearner(ctx, flat.Linearizable, &query.Query{Kind: query.Hash, Revision: revisionOf(r.Revision)})
 	if err != nil {
 		return nil, err
 	}
@@ -129,5 +129,5 @@ func (s *maintenanceService) Hash(ctx context.Context, _ *pb.HashRequest) (*pb.H
 }
 
 func (*maintenanceService) Downgrade(context.Context, *pb.DowngradeRequest) (*pb.DowngradeResponse, error) {
-	return nil, refusal("Downgrade", "the cluster has its own versions; see paxosctl version")
+	return nil, unsupportedError("Downgrade", "the cluster has its own versions; see paxosctl version")
 }

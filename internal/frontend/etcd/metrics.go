@@ -17,7 +17,7 @@ var aliases = map[string]string{
 	"paxos_commands_pending":     "etcd_server_proposals_pending",
 }
 
-// meters count what etcd's alerts and dashboard ask for (docs/guides/from-etcd.md).
+// meters holds the metrics that etcd's alerts and dashboard need (docs/guides/from-etcd.md).
 type meters struct {
 	page                          http.Handler
 	calls                         *metrics.Calls
@@ -51,25 +51,25 @@ func (s *Server) newMeters() meters {
 func (s *Server) addSizes(set *metrics.Set) {
 	var size, quota atomic.Uint64
 	sizes := set.Group(func(read func()) error {
-		limits, err := s.limits(s.life)
+		limits, err := s.fetchLimits(s.lifetime)
 		if err == nil && limits.StateBytes > 0 {
-			used, most := limits.Tightest()
+			used, limit := limits.Tightest()
 			size.Store(uint64(used))
-			quota.Store(uint64(most))
+			quota.Store(uint64(limit))
 			read()
 		}
 		return err
 	})
-	used := func() float64 { return float64(max(size.Load(), leastSize)) }
+	used := func() float64 { return float64(max(size.Load(), minReportedSize)) }
 	sizes.Gauge("etcd_mvcc_db_total_size_in_bytes", "Bytes of the state that count towards its limit.", used)
 	sizes.Gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "The same, because the state has no fragments.", used)
 	sizes.Gauge("etcd_server_quota_backend_bytes", "The limit on the state.",
 		func() float64 { return float64(quota.Load()) })
 }
 
-// limits asks a learner for its limits, and waits for at most probeLimit.
-func (s *Server) limits(ctx context.Context) (api.Limits, error) {
-	ctx, cancel := context.WithTimeout(ctx, probeLimit)
+// fetchLimits asks a learner for its limits, and waits for at most probeTimeout.
+func (s *Server) fetchLimits(ctx context.Context) (api.Limits, error) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	return s.Limits(ctx)
 }

@@ -13,7 +13,7 @@ import (
 
 func TestMetricsHaveEtcdsNames(t *testing.T) {
 	m := newMember(t)
-	shows := func(lines ...string) {
+	awaitMetrics := func(lines ...string) {
 		t.Helper()
 		for _, line := range lines {
 			testutil.Until(t, line, func() bool {
@@ -27,14 +27,14 @@ func TestMetricsHaveEtcdsNames(t *testing.T) {
 		t.Error("an empty key is accepted")
 	}
 	const put = `grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"}`
-	shows("etcd_server_has_leader 1", "etcd_server_leader_changes_seen_total 1",
+	awaitMetrics("etcd_server_has_leader 1", "etcd_server_leader_changes_seen_total 1",
 		"etcd_server_quota_backend_bytes 1.073741824e+09", "etcd_network_client_grpc_received_bytes_total 6",
 		"grpc_server_started_total{"+put+" 2", `grpc_server_handled_total{grpc_code="InvalidArgument",`+put+" 1")
 	if status := must(pb.NewMaintenanceClient(m.conn).Status(m.ctx, nil)); status.DbSizeQuota != edgetest.StateLimit {
 		t.Errorf("the quota is %d", status.DbSizeQuota)
 	}
 	m.Now.Store(&edge.Status{})
-	shows("etcd_server_has_leader 0")
+	awaitMetrics("etcd_server_has_leader 0")
 	m.Now.Store(&edge.Status{Leader: "127.0.0.1:3002", Ballot: 99})
-	shows("etcd_server_has_leader 1", "etcd_server_leader_changes_seen_total 2")
+	awaitMetrics("etcd_server_has_leader 1", "etcd_server_leader_changes_seen_total 2")
 }

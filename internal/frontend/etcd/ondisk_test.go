@@ -36,7 +36,7 @@ func TestRangeReservesBeforeItLoads(t *testing.T) {
 		{Key: k, RangeEnd: end, KeysOnly: true}: 0,
 		sorted:                                  diskKeys,
 	} {
-		testutil.Until(t, "all is released", func() bool { return memory.Status().Held == 0 })
+		testutil.Until(t, "all memory is released", func() bool { return memory.Status().Held == 0 })
 		disk.RequireReservations(t, memory)
 		size := len(must(m.Range(m.ctx, r)).Kvs[0].Value)
 		if loads := disk.Loads(); loads != want || size != min(want, 1)*diskValueBytes {
@@ -44,7 +44,7 @@ func TestRangeReservesBeforeItLoads(t *testing.T) {
 		}
 	}
 	m.Store.Writes.Budget.Fit(budget.Limits{Memory: 24 << 20})
-	for _, r := range []*pb.RangeRequest{everything(), sorted} {
+	for _, r := range []*pb.RangeRequest{allKeysRequest(), sorted} {
 		if _, err := m.Range(m.ctx, r); status.Code(err) != codes.InvalidArgument || disk.Loads() > 0 {
 			t.Errorf("%v can never fit: %v", r, err)
 		}
@@ -54,7 +54,7 @@ func TestRangeReservesBeforeItLoads(t *testing.T) {
 func TestSortOfTooManyValuesOnDiskNamesTheBound(t *testing.T) {
 	m := newLargeMember(t)
 	storetest.MoveValues(t, m.Reader)
-	sorted, txn := everything(), &pb.TxnRequest{}
+	sorted, txn := allKeysRequest(), &pb.TxnRequest{}
 	sorted.SortTarget, sorted.KeysOnly = pb.RangeRequest_VALUE, true
 	for range 64<<20/(diskKeys*diskValueBytes) + 1 {
 		txn.Success = append(txn.Success, rangeOp(sorted))

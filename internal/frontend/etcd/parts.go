@@ -11,8 +11,8 @@ import (
 // partBytes is the size of the parts in which a large message is encoded.
 const partBytes = 32 << 10
 
-// items is a message that can be encoded item by item. It must not change while it is sent.
-type items interface {
+// itemEncoder is a message that can be encoded item by item. It must not change while it is sent.
+type itemEncoder interface {
 	count() int
 	encodeItem(e *encoder, i int)
 }
@@ -23,7 +23,7 @@ type encodedMessage []byte
 func (m encodedMessage) count() int                   { return 1 }
 func (m encodedMessage) encodeItem(e *encoder, _ int) { e.raw(textOf(m)) }
 
-func encodeAll(list items) []byte {
+func encodeAll(list itemEncoder) []byte {
 	e := &encoder{counting: true}
 	for i := range list.count() {
 		list.encodeItem(e, i)
@@ -35,12 +35,12 @@ func encodeAll(list items) []byte {
 	return e.b
 }
 
-// partedMessage is a message whose parts are encoded only when grpc-go writes them. So a slow reader keeps no copy of
-// its answer, and each part shows the reader's progress.
-type partedMessage struct {
-	items items
+// lazyMessage is a message whose parts are encoded only when grpc-go writes them. So no encoded copy of the answer is
+// kept for a slow reader, and each part that is written shows that the reader makes progress.
+type lazyMessage struct {
+	items itemEncoder
 	link  *budget.Link
-	left  chan struct{} // closed when all parts are freed
+	freed chan struct{} // closed when all parts are freed
 
 	mu     sync.Mutex // also guards the parts
 	refs   int
@@ -49,9 +49,9 @@ type partedMessage struct {
 
 // part implements the methods of mem.Buffer that a sender calls.
 type part struct {
-	mem.Buffer // nil
-	of         *partedMessage
-	item, skip int // where the part begins
+	mem.Buffer // nil; only satisfies the interface
+	message    *lazyMessage
+	item, skip int // the part begins skip bytes into this item
 	size, refs int
 	bytes      *[partBytes]byte // nil unless the part is encoded
 }
@@ -59,27 +59,27 @@ type part struct {
 var partPool = sync.Pool{New: func() any { return new([partBytes]byte) }}
 
 // splitMessage returns the parts of a message, and a channel that is closed when grpc-go has freed them all.
-func splitMessage(list items, link *budget.Link) (parts mem.BufferSlice, left <-chan struct{}) {
-	m, e := &partedMessage{items: list, link: link, left: make(chan struct{})}, &encoder{counting: true}
-	last := &part{of: m, size: partBytes, refs: 1}
+func splitMessage(list itemEncoder, link *budget.Link) (parts mem.BufferSlice, freed <-chan struct{}) {
+	m, e := &lazyMessage{items: list, link: link, freed: make(chan struct{})}, &encoder{counting: true}
+	last := &part{message: m, size: partBytes, refs: 1}
 	parts = append(parts, last)
 	for i := range list.count() {
 		start := e.size
 		for list.encodeItem(e, i); e.size > len(parts)*partBytes; parts = append(parts, last) {
-			last = &part{of: m, item: i, skip: len(parts)*partBytes - start, size: partBytes, refs: 1}
+			last = &part{message: m, item: i, skip: len(parts)*partBytes - start, size: partBytes, refs: 1}
 		}
 	}
 	last.size, m.refs = e.size-(len(parts)-1)*partBytes, len(parts)
-	return parts, m.left
+	return parts, m.freed
 }
 
 func (p *part) Len() int { return p.size }
 
 func (p *part) ReadOnlyData() []byte {
-	m := p.of
-	if whole, ok := m.items.(encodedMessage); ok {
+	m := p.message
+	if encoded, ok := m.items.(encodedMessage); ok {
 		m.link.Begin()
-		return whole[p.skip:][:p.size]
+		return encoded[p.skip:][:p.size]
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -98,20 +98,20 @@ func (p *part) ReadOnlyData() []byte {
 }
 
 func (p *part) Ref() {
-	p.of.mu.Lock()
-	defer p.of.mu.Unlock()
+	p.message.mu.Lock()
+	defer p.message.mu.Unlock()
 	p.refs++
-	p.of.refs++
+	p.message.refs++
 }
 
 func (p *part) Free() {
-	p.of.mu.Lock()
-	defer p.of.mu.Unlock()
+	p.message.mu.Lock()
+	defer p.message.mu.Unlock()
 	if p.refs--; p.refs == 0 && p.bytes != nil {
 		partPool.Put(p.bytes)
 		p.bytes = nil
 	}
-	if p.of.refs--; p.of.refs == 0 {
-		close(p.of.left)
+	if p.message.refs--; p.message.refs == 0 {
+		close(p.message.freed)
 	}
 }

@@ -32,8 +32,8 @@ var (
 // sessionTTL is the time to live of the lease that is granted if a request has no lease.
 const sessionTTL = 60 * second
 
-// leaveLimit is the time limit for removing a caller's place from its queue after the call has failed.
-const leaveLimit = 5 * time.Second
+// dequeueTimeout is the time limit for removing a caller's place from its queue after the call has failed.
+const dequeueTimeout = 5 * time.Second
 
 func queueSpan(name []byte) kv.Span { return kv.FlatSpan(kv.Prefix(string(name) + "/")) }
 
@@ -42,11 +42,11 @@ func createdAt(key string, revision kv.Revision) []kv.Compare {
 	return []kv.Compare{{Span: kv.Span{Key: key}, Target: kv.TargetCreate, Number: uint64(revision)}}
 }
 
-// hold takes a place in a queue, unless the lease already has one, and waits until the place is the first. It returns
-// the place, and the store's revision at that time.
-func (s *Server) hold(ctx context.Context, name []byte, put kv.Put) (kv.KeyValue, kv.Revision, error) {
+// acquire takes a place in a queue, unless the lease already has one, and waits until the place is the first. It
+// returns the place, and the store's revision at that time.
+func (s *Server) acquire(ctx context.Context, name []byte, put kv.Put) (kv.KeyValue, kv.Revision, error) {
 	if put.Lease == 0 {
-		granted, err := s.do(ctx, kv.Grant{ID: flat.NewLeaseID(), TTL: sessionTTL})
+		granted, err := s.submit(ctx, kv.Grant{ID: flat.NewLeaseID(), TTL: sessionTTL})
 		if err != nil {
 			return kv.KeyValue{}, 0, err
 		}
@@ -55,19 +55,19 @@ func (s *Server) hold(ctx context.Context, name []byte, put kv.Put) (kv.KeyValue
 	put.Key = kv.FlatKey(fmt.Sprintf("%s/%x", name, int64(put.Lease)))
 	own := kv.Span{Key: put.Key}
 	read := kv.Op{Range: &kv.Range{Span: own}}
-	same := kv.Compare{Span: own, Target: kv.TargetValue, Value: put.Value}
+	sameValue := kv.Compare{Span: own, Target: kv.TargetValue, Value: put.Value}
 	result, err := s.txn(ctx, flat.Linearizable,
-		kv.Txn{If: []kv.Compare{same}, Then: []kv.Op{read}, Else: []kv.Op{{Put: &put}, read}})
+		kv.Txn{If: []kv.Compare{sameValue}, Then: []kv.Op{read}, Else: []kv.Op{{Put: &put}, read}})
 	var place kv.KeyValue
 	if err == nil {
 		place = result.Responses[len(result.Responses)-1].KVs[0]
 		result.Revision, err = s.awaitTurn(ctx, queueSpan(name), &place)
 	}
-	if err != nil && (place.Key != "" || ctx.Err() != nil) { // or the caller could get the lock unawares
-		leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveLimit)
+	if err != nil && (place.Key != "" || ctx.Err() != nil) { // otherwise the caller could get the lock without knowing
+		cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dequeueTimeout)
 		defer cancel()
 		// If that fails, the place ends with its lease.
-		_, _ = s.txn(leaving, flat.Linearizable, kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: own}}}})
+		_, _ = s.txn(cleanupCtx, flat.Linearizable, kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: own}}}})
 	}
 	return place, result.Revision, err
 }
@@ -77,9 +77,9 @@ func (s *Server) hold(ctx context.Context, name []byte, put kv.Put) (kv.KeyValue
 func (s *Server) awaitTurn(ctx context.Context, queue kv.Span, place *kv.KeyValue) (kv.Revision, error) {
 	before := &kv.Range{Span: queue, Limit: 1, KeysOnly: true, Sort: kv.Sort{By: kv.SortByCreate, Descending: true},
 		Filter: kv.Filter{MaxCreate: place.Create - 1}}
-	look := kv.Txn{If: createdAt(place.Key, place.Create), Then: []kv.Op{{Range: before}}}
+	check := kv.Txn{If: createdAt(place.Key, place.Create), Then: []kv.Op{{Range: before}}}
 	for {
-		now, err := s.txn(ctx, flat.Linearizable, look)
+		now, err := s.txn(ctx, flat.Linearizable, check)
 		switch {
 		case err != nil:
 			return 0, err
@@ -105,7 +105,7 @@ type lockService struct {
 }
 
 func (s *lockService) Lock(ctx context.Context, r *v3lockpb.LockRequest) (*v3lockpb.LockResponse, error) {
-	place, revision, err := s.hold(ctx, r.Name, kv.Put{Lease: kv.LeaseID(r.Lease)})
+	place, revision, err := s.acquire(ctx, r.Name, kv.Put{Lease: kv.LeaseID(r.Lease)})
 	return &v3lockpb.LockResponse{Header: s.header(revision), Key: []byte(kv.FlatName(place.Key))}, err
 }
 
@@ -121,7 +121,7 @@ type electionService struct {
 
 func (s *electionService) Campaign(ctx context.Context,
 	r *v3electionpb.CampaignRequest) (*v3electionpb.CampaignResponse, error) {
-	place, revision, err := s.hold(ctx, r.Name, kv.Put{Lease: kv.LeaseID(r.Lease), Value: textOf(r.Value)})
+	place, revision, err := s.acquire(ctx, r.Name, kv.Put{Lease: kv.LeaseID(r.Lease), Value: textOf(r.Value)})
 	leader := &v3electionpb.LeaderKey{Name: r.Name, Key: []byte(kv.FlatName(place.Key)), Rev: int64(place.Create),
 		Lease: int64(place.Lease)}
 	return &v3electionpb.CampaignResponse{Header: s.header(revision), Leader: leader}, err
@@ -160,7 +160,7 @@ func (s *electionService) Resign(ctx context.Context,
 func (s *electionService) leaderAt(ctx context.Context, name []byte,
 	revision kv.Revision) (*v3electionpb.LeaderResponse, error) {
 	first := &kv.Range{Span: queueSpan(name), Limit: 1, Revision: revision, Sort: kv.Sort{By: kv.SortByCreate}}
-	a, err := s.ask(ctx, freshnessIf(revision != 0, flat.Serializable), query.Range(first))
+	a, err := s.askLearner(ctx, freshnessIf(revision != 0, flat.Serializable), query.Range(first))
 	if err != nil {
 		return nil, err
 	}
@@ -182,11 +182,11 @@ func (s *electionService) Leader(ctx context.Context,
 
 // Observe implements v3electionpb.ElectionServer. It sends each new leader, and each value that a leader proclaims.
 func (s *electionService) Observe(r *v3electionpb.LeaderRequest, stream v3electionpb.Election_ObserveServer) error {
-	ctx, told := stream.Context(), int64(0)
+	ctx, lastSent := stream.Context(), int64(0)
 	for at := kv.Revision(0); ; {
 		now, err := s.leaderAt(ctx, r.Name, at)
-		if err == nil && now.Kv != nil && now.Kv.ModRevision != told {
-			told, err = now.Kv.ModRevision, stream.Send(now)
+		if err == nil && now.Kv != nil && now.Kv.ModRevision != lastSent {
+			lastSent, err = now.Kv.ModRevision, stream.Send(now)
 		}
 		if err != nil {
 			return err

@@ -12,8 +12,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func (m *member) untilKeys(n int64) {
-	has := func() bool { return must(m.Range(m.ctx, everything())).Count == n }
+func (m *member) awaitKeyCount(n int64) {
+	has := func() bool { return must(m.Range(m.ctx, allKeysRequest())).Count == n }
 	testutil.Until(m.t, "the queue has its length", has)
 }
 
@@ -24,19 +24,19 @@ func TestLockPassesToTheNextLiveWaiter(t *testing.T) {
 		must(leases.LeaseGrant(m.ctx, &pb.LeaseGrantRequest{ID: lease, TTL: 100}))
 		got := make(chan error, 1)
 		go func() { got <- errorOf(locks.Lock(ctx, &v3lockpb.LockRequest{Name: []byte("locks"), Lease: lease})) }()
-		m.untilKeys(lease - 9)
+		m.awaitKeyCount(lease - 9)
 		return got
 	}
-	leaving, leave := context.WithCancel(m.ctx)
+	waiterCtx, cancelWaiter := context.WithCancel(m.ctx)
 	testutil.Must(t, <-wait(m.ctx, 10))
-	gone, expired, next := wait(leaving, 11), wait(m.ctx, 12), wait(m.ctx, 13)
-	leave()
+	canceled, expired, next := wait(waiterCtx, 11), wait(m.ctx, 12), wait(m.ctx, 13)
+	cancelWaiter()
 	must(leases.LeaseRevoke(m.ctx, &pb.LeaseRevokeRequest{ID: 12}))
-	if err := <-expired; <-gone == nil || err == nil || !strings.Contains(err.Error(), "session is expired") {
+	if err := <-expired; <-canceled == nil || err == nil || !strings.Contains(err.Error(), "session is expired") {
 		t.Errorf("a waiter that left or expired did not get its error: %v", err)
 	}
-	if m.untilKeys(2); len(next) > 0 {
-		t.Fatal("two hold the lock")
+	if m.awaitKeyCount(2); len(next) > 0 {
+		t.Fatal("two callers hold the lock")
 	}
 	must(locks.Unlock(m.ctx, &v3lockpb.UnlockRequest{Key: []byte("locks/a")}))
 	testutil.Must(t, <-next)
@@ -46,14 +46,14 @@ func TestObserverReceivesEachLeaderAndValue(t *testing.T) {
 	m, name := newMember(t), []byte("e")
 	e := v3electionpb.NewElectionClient(m.conn)
 	if _, err := e.Leader(m.ctx, &v3electionpb.LeaderRequest{Name: name}); err == nil {
-		t.Error("somebody leads")
+		t.Error("an election without candidates has a leader")
 	}
 	first := must(e.Campaign(m.ctx, &v3electionpb.CampaignRequest{Name: name, Value: []byte("1")})).Leader
 	observer := must(e.Observe(m.ctx, &v3electionpb.LeaderRequest{Name: name}))
 	got, second := string(must(observer.Recv()).Kv.Value), make(chan error, 1)
 	campaign := &v3electionpb.CampaignRequest{Name: name, Value: []byte("3")}
 	go func() { second <- errorOf(e.Campaign(m.ctx, campaign)) }()
-	m.untilKeys(2)
+	m.awaitKeyCount(2)
 	proclaim := &v3electionpb.ProclaimRequest{Leader: first, Value: []byte("2")}
 	must(e.Proclaim(m.ctx, proclaim))
 	must(e.Resign(m.ctx, &v3electionpb.ResignRequest{Leader: first}))
@@ -67,16 +67,16 @@ func TestObserverReceivesEachLeaderAndValue(t *testing.T) {
 }
 
 func TestObserversThatAreNeverReadUseBoundedMemory(t *testing.T) {
-	m, ask := newMember(t), &v3electionpb.LeaderRequest{Name: []byte("e")}
+	m, keyRange := newMember(t), &v3electionpb.LeaderRequest{Name: []byte("e")}
 	e := v3electionpb.NewElectionClient(m.conn)
-	must(e.Campaign(m.ctx, &v3electionpb.CampaignRequest{Name: ask.Name, Value: make([]byte, 512<<10)}))
-	deaf, before := v3electionpb.NewElectionClient(m.neverReading()), liveBytes()
+	must(e.Campaign(m.ctx, &v3electionpb.CampaignRequest{Name: keyRange.Name, Value: make([]byte, 512<<10)}))
+	stalled, before := v3electionpb.NewElectionClient(m.dialStalled()), liveBytes()
 	for range 600 {
-		must(deaf.Observe(m.ctx, ask))
+		must(stalled.Observe(m.ctx, keyRange))
 	}
-	testutil.Until(t, "the observers hold what they may", m.Store.Writes.Budget.Memory.HasWaiters)
+	testutil.Until(t, "the observers have used up their memory share", m.Store.Writes.Budget.Memory.HasWaiters)
 	for range 50 {
-		must(must(e.Observe(m.ctx, ask)).Recv())
+		must(must(e.Observe(m.ctx, keyRange)).Recv())
 	}
 	held := (liveBytes() - before) >> 20
 	if t.Logf("%d MiB are held of 300 MiB of messages", held); held > 170 {

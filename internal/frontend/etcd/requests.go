@@ -129,11 +129,11 @@ func compareOf(c *pb.Compare) (kv.Compare, error) {
 	return out, nil
 }
 
-// txnOf converts a transaction that is nested depth levels deep. most limits its operations, counted as etcd counts
+// txnOf converts a transaction that is nested depth levels deep. limit bounds its operations, counted as etcd counts
 // them.
-func txnOf(r *pb.TxnRequest, depth, most int) (*kv.Txn, error) {
-	own := max(len(r.GetCompare()), len(r.GetSuccess()), len(r.GetFailure()))
-	if own > most || depth > kv.MaxDepth {
+func txnOf(r *pb.TxnRequest, depth, limit int) (*kv.Txn, error) {
+	count := max(len(r.GetCompare()), len(r.GetSuccess()), len(r.GetFailure()))
+	if count > limit || depth > kv.MaxDepth {
 		return nil, rpctypes.ErrGRPCTooManyOps
 	}
 	t := &kv.Txn{If: make([]kv.Compare, len(r.GetCompare()))}
@@ -144,12 +144,12 @@ func txnOf(r *pb.TxnRequest, depth, most int) (*kv.Txn, error) {
 		}
 	}
 	var inThen, inElse error
-	t.Then, inThen = opsOf(r.GetSuccess(), depth, most-own)
-	t.Else, inElse = opsOf(r.GetFailure(), depth, most-own)
+	t.Then, inThen = opsOf(r.GetSuccess(), depth, limit-count)
+	t.Else, inElse = opsOf(r.GetFailure(), depth, limit-count)
 	return t, cmp.Or(inThen, inElse)
 }
 
-func opsOf(list []*pb.RequestOp, depth, most int) (_ []kv.Op, err error) {
+func opsOf(list []*pb.RequestOp, depth, limit int) (_ []kv.Op, err error) {
 	ops := make([]kv.Op, len(list))
 	for i, op := range list {
 		switch r := op.GetRequest().(type) {
@@ -160,7 +160,7 @@ func opsOf(list []*pb.RequestOp, depth, most int) (_ []kv.Op, err error) {
 		case *pb.RequestOp_RequestDeleteRange:
 			ops[i].Delete, err = deleteOf(r.RequestDeleteRange)
 		case *pb.RequestOp_RequestTxn:
-			ops[i].Txn, err = txnOf(r.RequestTxn, depth+1, most)
+			ops[i].Txn, err = txnOf(r.RequestTxn, depth+1, limit)
 		default:
 			err = rpctypes.ErrGRPCKeyNotFound
 		}

@@ -48,21 +48,23 @@ func setKeyValue(to *mvccpb.KeyValue, from *kv.KeyValue) *mvccpb.KeyValue {
 }
 
 func keyValues(list []kv.KeyValue) []*mvccpb.KeyValue {
-	room, out := make([]mvccpb.KeyValue, len(list)), make([]*mvccpb.KeyValue, len(list))
+	storage, out := make([]mvccpb.KeyValue, len(list)), make([]*mvccpb.KeyValue, len(list))
 	for i := range list {
-		out[i] = setKeyValue(&room[i], &list[i])
+		out[i] = setKeyValue(&storage[i], &list[i])
 	}
 	return out
 }
 
 // hidesLeases reports whether etcd would read only its index, which has no leases.
-func hidesLeases(ask *kv.Range) bool { return ask.KeysOnly && ask.Sort.By != kv.SortByValue }
+func hidesLeases(keyRange *kv.Range) bool {
+	return keyRange.KeysOnly && keyRange.Sort.By != kv.SortByValue
+}
 
-func rangeResponse(header *pb.ResponseHeader, ask *kv.Range, r *kv.Response) *pb.RangeResponse {
+func rangeResponse(header *pb.ResponseHeader, keyRange *kv.Range, r *kv.Response) *pb.RangeResponse {
 	out := &pb.RangeResponse{Header: header, Kvs: keyValues(r.KVs), More: r.More, Count: int64(r.Count)}
-	if hidesLeases(ask) {
-		for _, one := range out.Kvs {
-			one.Lease = 0
+	if hidesLeases(keyRange) {
+		for _, item := range out.Kvs {
+			item.Lease = 0
 		}
 	}
 	return out
@@ -115,19 +117,19 @@ func (w *txnWalk) response(t *kv.Txn, r *kv.TxnResponse) *pb.TxnResponse {
 	}
 	out := &pb.TxnResponse{Header: &pb.ResponseHeader{}, Succeeded: r.Succeeded}
 	for i, op := range ops {
-		one, got := &pb.ResponseOp{}, &r.Responses[i]
+		item, got := &pb.ResponseOp{}, &r.Responses[i]
 		switch {
 		case op.Range != nil:
-			one.Response = &pb.ResponseOp_ResponseRange{ResponseRange: rangeResponse(w.header(false), op.Range, got)}
+			item.Response = &pb.ResponseOp_ResponseRange{ResponseRange: rangeResponse(w.header(false), op.Range, got)}
 		case op.Put != nil:
-			one.Response = &pb.ResponseOp_ResponsePut{ResponsePut: putResponse(w.header(true), got)}
+			item.Response = &pb.ResponseOp_ResponsePut{ResponsePut: putResponse(w.header(true), got)}
 		case op.Delete != nil:
 			deleted := deleteResponse(w.header(got.Count > 0), got)
-			one.Response = &pb.ResponseOp_ResponseDeleteRange{ResponseDeleteRange: deleted}
+			item.Response = &pb.ResponseOp_ResponseDeleteRange{ResponseDeleteRange: deleted}
 		default:
-			one.Response = &pb.ResponseOp_ResponseTxn{ResponseTxn: w.response(op.Txn, got.Txn)}
+			item.Response = &pb.ResponseOp_ResponseTxn{ResponseTxn: w.response(op.Txn, got.Txn)}
 		}
-		out.Responses = append(out.Responses, one)
+		out.Responses = append(out.Responses, item)
 	}
 	return out
 }

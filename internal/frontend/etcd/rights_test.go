@@ -15,7 +15,7 @@ import (
 )
 
 // ann may read and write the names from locks/ up to locks0.
-func TestRightsEndAtTheirEdges(t *testing.T) {
+func TestRightsEndAtRangeBounds(t *testing.T) {
 	m := newMember(t)
 	leases, auth := pb.NewLeaseClient(m.conn), pb.NewAuthClient(m.conn)
 	lease := must(leases.LeaseGrant(m.ctx, &pb.LeaseGrantRequest{TTL: 600})).ID
@@ -54,7 +54,7 @@ func TestRightsEndAtTheirEdges(t *testing.T) {
 		t.Errorf("every user may list leases: %v", list)
 	}
 	if _, err := leases.LeaseTimeToLive(ann, &pb.LeaseTimeToLiveRequest{ID: lease, Keys: true}); err == nil {
-		t.Error("the keys of another's lease are told")
+		t.Error("ann can read the keys of a lease outside her rights")
 	}
 }
 

@@ -44,18 +44,18 @@ const (
 
 // Limits of connections.
 const (
-	// leastPingGap allows every ping, as etcd does over TLS. Zero would stand for five minutes.
-	leastPingGap = time.Nanosecond
-	// mostStreams is how many calls one connection may have open. Further calls wait at the client.
-	mostStreams = 1 << 16
+	// minPingInterval allows every ping, as etcd does over TLS. Zero would stand for five minutes.
+	minPingInterval = time.Nanosecond
+	// maxStreams is how many calls one connection may have open. Further calls wait at the client.
+	maxStreams = 1 << 16
 	// The HTTP/2 windows are fixed, so that grpc-go sends no pings to measure a connection.
 	streamWindow     = budget.UnreadBytes
 	connectionWindow = 4 << 20
 	// readBytes is the buffer that each connection keeps, even while it is idle.
 	readBytes = 16 << 10
 	// workers is the number of goroutines that keep their grown stacks from call to call. They take calls in turn, so
-	// each holds a stack of 16 KiB, and the collector shrinks the stacks of workers that wait for long. Other calls get
-	// new goroutines.
+	// each holds a stack of 16 KiB, and the garbage collector shrinks the stacks of workers that are idle for long.
+	// Calls beyond that number get new goroutines.
 	workers = 192
 )
 
@@ -71,10 +71,10 @@ type Server struct {
 	// Proposers is nil if the store has no cluster. Set it before Serve.
 	Proposers Proposers
 
-	store    *flat.Store
-	memberID uint64
-	most     requestLimits
-	grpc     *grpc.Server
+	store         *flat.Store
+	memberID      uint64
+	requestLimits requestLimits
+	grpc          *grpc.Server
 	// grpcOverHTTP serves the same services for calls that arrive through net/http. grpc-go cannot stop such calls
 	// gracefully.
 	grpcOverHTTP    *grpc.Server
@@ -87,11 +87,11 @@ type Server struct {
 	methods         map[string]methodMeter // by path
 
 	grpcConns, httpConns *httpbase.Queue
-	life                 context.Context // ends when Shutdown begins
+	lifetime             context.Context // ends when Shutdown begins
 	stop                 context.CancelCauseFunc
 
-	mu  sync.Mutex
-	led context.Context // ends when there has been no leader for a while
+	mu        sync.Mutex
+	leaderCtx context.Context // ends when there has been no leader for a while
 }
 
 // New makes a server.
@@ -101,27 +101,28 @@ func New(p *edge.Parts) (*Server, error) {
 		ProgressEvery: store.ProgressEvery,
 		store:         p.Store,
 		memberID:      memberID(p.Settings.ID),
-		most:          newRequestLimits(p.Settings),
+		requestLimits: newRequestLimits(p.Settings),
 		health:        health.NewServer(),
 		grpcConns:     httpbase.NewQueue(),
 		httpConns:     httpbase.NewQueue(),
 	}
-	s.life, s.stop = context.WithCancelCause(context.Background())
-	s.led, s.meters = s.life, s.newMeters()
+	s.lifetime, s.stop = context.WithCancelCause(context.Background())
+	s.leaderCtx, s.meters = s.lifetime, s.newMeters()
 	handler, err := s.newHTTPHandler()
 	if err != nil {
 		return nil, err
 	}
 	s.http = s.newHTTPServer(handler)
-	s.codec = newCodec(s.most, &s.meters)
+	s.codec = newCodec(s.requestLimits, &s.meters)
 	options := []grpc.ServerOption{
 		grpc.ForceServerCodecV2(s.codec),
-		grpc.MaxRecvMsgSize(int(s.most.receivedBytes)),
+		grpc.MaxRecvMsgSize(int(s.requestLimits.receivedBytes)),
 		grpc.MaxHeaderListSize(httpbase.FewBytes),
 		grpc.ReadBufferSize(readBytes),
 		grpc.MaxSendMsgSize(math.MaxInt32),
-		grpc.MaxConcurrentStreams(mostStreams),
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: leastPingGap, PermitWithoutStream: true}),
+		grpc.MaxConcurrentStreams(maxStreams),
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minPingInterval,
+			PermitWithoutStream: true}),
 		grpc.StaticStreamWindowSize(streamWindow),
 		grpc.StaticConnWindowSize(connectionWindow),
 	}
@@ -155,7 +156,7 @@ func (s *Server) Serve(l net.Listener) {
 	// Both end only when their queues are closed.
 	running.Go(func() { _ = s.grpc.Serve(s.grpcConns) })
 	running.Go(func() { _ = s.http.Serve(s.httpConns) })
-	s.Accept(s.life, l, func(c *edge.Conn) {
+	s.Accept(s.lifetime, l, func(c *edge.Conn) {
 		switch {
 		case !c.OnlyHTTP2:
 			s.httpConns.Put(c)
@@ -182,27 +183,27 @@ func (s *Server) Shutdown(ctx context.Context) {
 	_ = s.httpConns.Close()
 }
 
-const lookEvery = 100 * time.Millisecond
+const leaderPollInterval = 100 * time.Millisecond
 
 // followLeader tells the health service whether there is a leader. After three election timeouts without a leader, it
 // ends the streams that require one.
 func (s *Server) followLeader() {
-	counted := ^paxos.Number(0) // the last leader's ballot; the leader's address may change twice in one hand-over
-	for s.life.Err() == nil {
-		led, end := context.WithCancelCause(s.life)
+	lastBallot := ^paxos.Number(0) // the last leader's ballot; the leader's address may change twice in one hand-over
+	for s.lifetime.Err() == nil {
+		leaderCtx, end := context.WithCancelCause(s.lifetime)
 		s.mu.Lock()
-		s.led = led
+		s.leaderCtx = leaderCtx
 		s.mu.Unlock()
-		for last := time.Now(); s.life.Err() == nil && time.Since(last) < 3*s.Settings.Election; {
+		for last := time.Now(); s.lifetime.Err() == nil && time.Since(last) < 3*s.Settings.Election; {
 			serving := healthpb.HealthCheckResponse_NOT_SERVING
 			if now := s.Status(); now.Leader != "" {
-				if now.Ballot != counted {
+				if now.Ballot != lastBallot {
 					s.meters.leaderChanges.Add(1)
 				}
-				serving, last, counted = healthpb.HealthCheckResponse_SERVING, time.Now(), now.Ballot
+				serving, last, lastBallot = healthpb.HealthCheckResponse_SERVING, time.Now(), now.Ballot
 			}
 			s.health.SetServingStatus("", serving)
-			sleep.For(s.life, tuning.UntilNext(lookEvery))
+			sleep.For(s.lifetime, tuning.UntilNext(leaderPollInterval))
 		}
 		end(rpctypes.ErrGRPCNoLeader)
 	}

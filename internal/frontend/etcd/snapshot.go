@@ -38,7 +38,7 @@ func (s *maintenanceService) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenan
 		return statusOf(err)
 	}
 	defer s.snapshotting.Release(1)
-	limits, _ := s.limits(stream.Context()) // after an error the size is 0, which means unknown
+	limits, _ := s.fetchLimits(stream.Context()) // after an error the size is 0, which means unknown
 	db, err := etcddb.Create(stream.Context(), int64(limits.DiskUsedBytes))
 	if err != nil {
 		return status.Errorf(codes.FailedPrecondition, "%v; at the client service, %s", err, scratch.Hint)

@@ -23,8 +23,8 @@ import (
 const (
 	// noWatcher is the watch id in a refusal, and in a progress response for all watchers.
 	noWatcher = -1
-	// fewEvents is how far a watcher may be behind and still count as one that keeps up.
-	fewEvents = 8
+	// maxEventsBehind is how many events a watcher may lag, and still count as up to date.
+	maxEventsBehind = 8
 	// A stream checks for new requests after this many deliveries or bytes, or after one read of the history.
 	turnDeliveries, turnBytes = 64, 32 << 10
 )
@@ -38,25 +38,25 @@ type watchService struct {
 // event, and flow control blocks no other stream.
 type watchStream struct {
 	*Server
-	stream   pb.Watch_WatchServer
-	call     *budgetedCall // the call that stream wraps
-	set      *flat.WatchSet
-	watchers map[int64]*watcher
-	nextID   int64
-	sent     int         // bytes of events in this turn
-	admitted bool        // the stream's credentials were valid at some time
-	told     kv.Revision // the highest revision sent in a header; progress is never lower
-	asked    kv.Revision // the lowest revision that answers a pending progress request, or 0
-	// unfinished is the revision of the last response if that was a fragment, or else 0. Clients join only fragments
-	// that follow each other.
-	unfinished kv.Revision
+	stream         pb.Watch_WatchServer
+	call           *budgetedCall // the call that stream wraps
+	set            *flat.WatchSet
+	watchers       map[int64]*watcher
+	nextID         int64
+	sent           int         // bytes of events in this call of sendNext
+	authenticated  bool        // the stream's credentials were valid at some time
+	highestSent    kv.Revision // the highest revision sent in a header; progress is never lower
+	progressWanted kv.Revision // the lowest revision that answers a pending progress request, or 0
+	// fragmentRevision is the revision of the last response if that was a fragment, and otherwise 0. Clients join only
+	// fragments that follow each other.
+	fragmentRevision kv.Revision
 }
 
 type watcher struct {
 	*flat.Watcher
-	begun  kv.Revision // the store's revision when the watcher was created
-	notify bool
-	quiet  bool // it had no event since the last tick
+	createdAt kv.Revision // the store's revision when the watcher was created
+	notify    bool
+	idle      bool // the watcher had no event since the last tick
 }
 
 var alwaysReady = func() <-chan struct{} {
@@ -67,7 +67,7 @@ var alwaysReady = func() <-chan struct{} {
 
 func (s *watchService) Watch(stream pb.Watch_WatchServer) error {
 	ctx := stream.Context()
-	sendsInParts(ctx)
+	reserveForParts(ctx)
 	call := stream.(*grpc.GenericServerStream[pb.WatchRequest, pb.WatchResponse]).ServerStream.(*budgetedCall)
 	w := &watchStream{Server: s.Server, stream: stream, call: call, set: s.store.NewWatchSet(),
 		watchers: map[int64]*watcher{}}
@@ -88,7 +88,7 @@ func (s *watchService) Watch(stream pb.Watch_WatchServer) error {
 			err = rpctypes.ErrGRPCWatchCanceled
 		case request, open := <-requests:
 			if open {
-				err = w.take(ctx, request)
+				err = w.handleRequest(ctx, request)
 			} else if requests = nil; !errors.Is(*ended, io.EOF) {
 				err = *ended
 			}
@@ -103,40 +103,42 @@ func (s *watchService) Watch(stream pb.Watch_WatchServer) error {
 // channel that is ready when there is more to send.
 func (w *watchStream) sendNext(ctx context.Context) (ready <-chan struct{}, _ error) {
 	w.sent = 0
-	for n := 0; n < turnDeliveries && w.sent < turnBytes || w.unfinished != 0; n++ {
+	for n := 0; n < turnDeliveries && w.sent < turnBytes || w.fragmentRevision != 0; n++ {
 		d, err := w.set.Next(ctx)
 		switch {
 		case err != nil:
-			return nil, reopen(statusOf(err))
+			return nil, asUnavailable(statusOf(err))
 		case d.Watcher == nil:
 			return w.set.Ready(), w.answerProgress()
 		}
-		if err := w.deliver(&d); err != nil || d.FromHistory && w.unfinished == 0 {
+		if err := w.deliver(&d); err != nil || d.FromHistory && w.fragmentRevision == 0 {
 			return alwaysReady, err
 		}
 	}
 	return alwaysReady, nil
 }
 
-// reopen converts an error to Unavailable. Clients then open a new stream, with a new token, and continue where they
-// were.
-func reopen(err error) error { return status.Error(codes.Unavailable, status.Convert(err).Message()) }
+// asUnavailable converts an error to the code Unavailable. Clients then open a new stream, with a new token, and
+// continue where they were.
+func asUnavailable(err error) error {
+	return status.Error(codes.Unavailable, status.Convert(err).Message())
+}
 
 func (w *watchStream) send(revision kv.Revision, r *pb.WatchResponse) error {
-	r.Header, w.told = w.header(revision), max(w.told, revision)
+	r.Header, w.highestSent = w.header(revision), max(w.highestSent, revision)
 	return w.stream.Send(r)
 }
 
-func (w *watchStream) take(ctx context.Context, request *pb.WatchRequest) error {
+func (w *watchStream) handleRequest(ctx context.Context, request *pb.WatchRequest) error {
 	switch r := request.RequestUnion.(type) {
 	case *pb.WatchRequest_CreateRequest:
 		return w.create(ctx, r.CreateRequest)
 	case *pb.WatchRequest_CancelRequest:
-		if one := w.watchers[r.CancelRequest.GetWatchId()]; one != nil {
-			return w.cancel(one, &pb.WatchResponse{})
+		if target := w.watchers[r.CancelRequest.GetWatchId()]; target != nil {
+			return w.cancel(target, &pb.WatchResponse{})
 		}
 	case *pb.WatchRequest_ProgressRequest:
-		w.asked = w.store.Revision()
+		w.progressWanted = w.store.Revision()
 	}
 	return nil
 }
@@ -164,27 +166,27 @@ func (w *watchStream) create(ctx context.Context, r *pb.WatchCreateRequest) erro
 		}
 		watch.ID = w.nextID
 	}
-	one := &watcher{notify: r.ProgressNotify, quiet: true}
+	target := &watcher{notify: r.ProgressNotify, idle: true}
 	call := w.newCall(ctx)
 	for call.Next(ctx) {
-		one.Watcher, one.begun, call.Err = w.set.Add(ctx, call.By, watch)
+		target.Watcher, target.createdAt, call.Err = w.set.Add(ctx, call.By, watch)
 	}
 	err := errorOf(&call)
 	loginEnded := errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) || errors.Is(err, rpctypes.ErrGRPCUserEmpty)
 	switch {
 	case status.Code(err) == codes.Unavailable:
 		return err
-	case loginEnded && w.admitted: // a client sends a new token only with a new stream
-		return reopen(err)
+	case loginEnded && w.authenticated: // a client sends a new token only with a new stream
+		return asUnavailable(err)
 	case err != nil:
 		return w.refuse(err.Error())
 	}
-	w.admitted = true
-	if w.watchers[watch.ID] = one; r.WatchId == 0 {
+	w.authenticated = true
+	if w.watchers[watch.ID] = target; r.WatchId == 0 {
 		w.nextID++
 	}
 	w.call.widenQueue(len(w.watchers))
-	return w.send(one.begun, &pb.WatchResponse{WatchId: watch.ID, Created: true})
+	return w.send(target.createdAt, &pb.WatchResponse{WatchId: watch.ID, Created: true})
 }
 
 func (w *watchStream) refuse(reason string) error {
@@ -193,62 +195,62 @@ func (w *watchStream) refuse(reason string) error {
 }
 
 // cancel ends a watcher with a response that may say why.
-func (w *watchStream) cancel(one *watcher, r *pb.WatchResponse) error {
-	w.set.Remove(one.Watcher)
-	delete(w.watchers, one.ID)
-	r.WatchId, r.Canceled, w.unfinished = one.ID, true, 0
+func (w *watchStream) cancel(target *watcher, r *pb.WatchResponse) error {
+	w.set.Remove(target.Watcher)
+	delete(w.watchers, target.ID)
+	r.WatchId, r.Canceled, w.fragmentRevision = target.ID, true, 0
 	return w.send(w.store.Revision(), r)
 }
 
 func (w *watchStream) deliver(d *flat.Delivery) error {
-	one := w.watchers[d.Watcher.ID]
+	target := w.watchers[d.Watcher.ID]
 	if e, ok := errors.AsType[*serve.Error](d.Err); ok && e.Code == kv.FailCompacted {
 		r := &pb.WatchResponse{CompactRevision: int64(store.CompactedOf(e))}
 		if e.Hint == flat.HintInParts {
 			r.CancelReason = e.Detail + "; " + e.Hint
 		}
-		return w.cancel(one, r)
+		return w.cancel(target, r)
 	} else if d.Err != nil {
-		return w.cancel(one, &pb.WatchResponse{CancelReason: statusOf(d.Err).Error()})
+		return w.cancel(target, &pb.WatchResponse{CancelReason: statusOf(d.Err).Error()})
 	}
 	events := d.Events
 	switch {
 	case d.IsPart && len(events) > 0:
-		return w.sendEvents(one, events[0].KV.Mod, events, d.More)
-	case w.unfinished != 0 && !d.More: // the watcher's filters have left nothing of the last part
-		revision := w.unfinished
-		w.unfinished = 0
-		return w.send(revision, &pb.WatchResponse{WatchId: one.ID})
+		return w.sendEvents(target, events[0].KV.Mod, events, d.More)
+	case w.fragmentRevision != 0 && !d.More: // the watcher's filters removed all events of the last part
+		revision := w.fragmentRevision
+		w.fragmentRevision = 0
+		return w.send(revision, &pb.WatchResponse{WatchId: target.ID})
 	}
 	// As in etcd, a watcher that keeps up gets one response for each revision.
-	for len(events) > 0 && len(events) <= fewEvents && events[0].KV.Mod > one.begun {
+	for len(events) > 0 && len(events) <= maxEventsBehind && events[0].KV.Mod > target.createdAt {
 		first := events[0].KV.Mod
 		n := slices.IndexFunc(events, func(e kv.Event) bool { return e.KV.Mod != first })
 		if n < 0 {
-			return w.sendEvents(one, first, events, false)
+			return w.sendEvents(target, first, events, false)
 		}
-		if err := w.sendEvents(one, first, events[:n], false); err != nil {
+		if err := w.sendEvents(target, first, events[:n], false); err != nil {
 			return err
 		}
 		events = events[n:]
 	}
-	return w.sendEvents(one, d.Revision, events, false)
+	return w.sendEvents(target, d.Revision, events, false)
 }
 
 // sendEvents sends one response, or fragments of it. With more, the next call continues the response.
-func (w *watchStream) sendEvents(one *watcher, revision kv.Revision, events []kv.Event, more bool) error {
+func (w *watchStream) sendEvents(target *watcher, revision kv.Revision, events []kv.Event, more bool) error {
 	for len(events) > 0 {
 		n := len(events)
-		if one.InParts {
-			n = fitting(events, one.Prev)
+		if target.InParts {
+			n = eventsPerFragment(events, target.Prev)
 		}
-		r := eventResponse{header: w.headerFields(revision), watchID: one.ID, fragment: more || n < len(events),
-			prev: one.Prev, events: events[:n]}
-		if w.unfinished = 0; r.fragment {
-			w.unfinished = revision
+		r := eventResponse{header: w.headerFields(revision), watchID: target.ID, fragment: more || n < len(events),
+			prev: target.Prev, events: events[:n]}
+		if w.fragmentRevision = 0; r.fragment {
+			w.fragmentRevision = revision
 		}
 		w.sent += query.EventsSize(r.events)
-		events, one.quiet, w.told = events[n:], false, max(w.told, revision)
+		events, target.idle, w.highestSent = events[n:], false, max(w.highestSent, revision)
 		if err := w.stream.SendMsg(&r); err != nil {
 			return err
 		}
@@ -256,8 +258,8 @@ func (w *watchStream) sendEvents(one *watcher, revision kv.Revision, events []kv
 	return nil
 }
 
-// fitting returns how many of the first events fit into a fragment, but at least 1.
-func fitting(events []kv.Event, prev bool) int {
+// eventsPerFragment returns how many of the first events fit into a fragment, but at least 1.
+func eventsPerFragment(events []kv.Event, prev bool) int {
 	size := 0
 	for i := range events {
 		if size += framingBytes + eventSize(&events[i], prev); size > defaultRequestBytes && i > 0 {
@@ -271,18 +273,18 @@ func fitting(events []kv.Event, prev bool) int {
 // answer without a watcher, or with one that begins in the future.
 func (w *watchStream) answerProgress() error {
 	if len(w.watchers) == 0 {
-		w.asked = 0
+		w.progressWanted = 0
 	}
-	if w.asked == 0 {
+	if w.progressWanted == 0 {
 		return nil
 	}
-	revision, ok := w.set.Progress(max(w.asked, w.told))
+	revision, ok := w.set.Progress(max(w.progressWanted, w.highestSent))
 	if !ok {
 		return nil
 	}
-	w.asked = 0
-	for _, one := range w.watchers {
-		if one.From > revision {
+	w.progressWanted = 0
+	for _, target := range w.watchers {
+		if target.From > revision {
 			return nil
 		}
 	}
@@ -292,15 +294,15 @@ func (w *watchStream) answerProgress() error {
 // notify sends the revision to each watcher that has asked for progress notifications, and has had no event for an
 // interval.
 func (w *watchStream) notify() error {
-	for _, one := range w.watchers {
-		if one.notify && one.quiet {
-			if revision, ok := w.set.ProgressOf(one.Watcher); ok && revision >= max(w.told, one.From) {
-				if err := w.send(revision, &pb.WatchResponse{WatchId: one.ID}); err != nil {
+	for _, target := range w.watchers {
+		if target.notify && target.idle {
+			if revision, ok := w.set.ProgressOf(target.Watcher); ok && revision >= max(w.highestSent, target.From) {
+				if err := w.send(revision, &pb.WatchResponse{WatchId: target.ID}); err != nil {
 					return err
 				}
 			}
 		}
-		one.quiet = true
+		target.idle = true
 	}
 	return nil
 }

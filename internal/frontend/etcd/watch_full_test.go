@@ -15,6 +15,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// Responses are written as "WATCHID@REVISION events" (see watchClient.next).
 func TestTenThousandWatchersOnOneStreamCostNoGoroutines(t *testing.T) {
 	const watchers = 10_000
 	m := newMember(t)
@@ -36,8 +37,8 @@ func TestTenThousandWatchersOnOneStreamCostNoGoroutines(t *testing.T) {
 
 func TestWatcherThatNeverReadsUsesBoundedMemoryAndBlocksNoOthers(t *testing.T) {
 	m, value := newMember(t), strings.Repeat("v", 256<<10)
-	deaf, other := watchClient{must(pb.NewWatchClient(m.neverReading()).Watch(m.ctx)), t}, m.watch(m.ctx)
-	deaf.create(&pb.WatchCreateRequest{Key: []byte("k")})
+	stalled, other := watchClient{must(pb.NewWatchClient(m.dialStalled()).Watch(m.ctx)), t}, m.watch(m.ctx)
+	stalled.create(&pb.WatchCreateRequest{Key: []byte("k")})
 	other.create(&pb.WatchCreateRequest{Key: []byte("k")})
 	before := liveBytes()
 	for range 300 {
@@ -49,21 +50,21 @@ func TestWatcherThatNeverReadsUsesBoundedMemoryAndBlocksNoOthers(t *testing.T) {
 	if t.Logf("%d MiB are held after 75 MiB of events", held); held > 16 {
 		t.Error("the memory in use exceeds the limit")
 	}
-	for !strings.Contains(deaf.next(), "canceled compacted 301") {
+	for !strings.Contains(stalled.next(), "canceled compacted 301") {
 	}
 }
 
 func TestStreamsThatAreNeverReadUseBoundedMemoryAndBlockNoOthers(t *testing.T) {
 	m := newMember(t)
 	m.put("k", strings.Repeat("v", 1<<20))
-	deaf, before := m.neverReading(), liveBytes()
+	stalled, before := m.dialStalled(), liveBytes()
 	history := &pb.WatchCreateRequest{Key: []byte("k"), StartRevision: 2}
 	for range 300 {
-		must(pb.NewKVClient(deaf).RangeStream(m.ctx, everything()))
-		testutil.Must(t, must(pb.NewWatchClient(deaf).Watch(m.ctx)).Send(
+		must(pb.NewKVClient(stalled).RangeStream(m.ctx, allKeysRequest()))
+		testutil.Must(t, must(pb.NewWatchClient(stalled).Watch(m.ctx)).Send(
 			&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: history}}))
 	}
-	testutil.Until(t, "the streams hold what they may", m.Store.Writes.Budget.Memory.HasWaiters)
+	testutil.Until(t, "the streams have used up their memory share", m.Store.Writes.Budget.Memory.HasWaiters)
 	for range 50 {
 		other := m.watch(m.ctx)
 		other.create(history)
@@ -75,19 +76,19 @@ func TestStreamsThatAreNeverReadUseBoundedMemoryAndBlockNoOthers(t *testing.T) {
 	}
 }
 
-func TestReadAnswersMakeRoomForMore(t *testing.T) {
+func TestAnswersReleaseMemoryWhenReadOrCanceled(t *testing.T) {
 	m := newMember(t)
 	m.put("k", strings.Repeat("v", 1<<20))
 	for i := range 200 {
 		must(m.Range(m.ctx, &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("z")[:i%2]}))
 	}
 	// Cancelled calls must release the memory of their answers too.
-	deaf := m.neverReading()
+	stalled := m.dialStalled()
 	for range 100 {
 		ctx, cancel := context.WithCancel(m.ctx)
-		stream := must(deaf.NewStream(ctx, &grpc.StreamDesc{}, pb.KV_Range_FullMethodName))
-		testutil.Must(t, stream.SendMsg(everything()), errorOf(stream.Header()))
+		stream := must(stalled.NewStream(ctx, &grpc.StreamDesc{}, pb.KV_Range_FullMethodName))
+		testutil.Must(t, stream.SendMsg(allKeysRequest()), errorOf(stream.Header()))
 		cancel()
 	}
-	must(pb.NewKVClient(deaf).Range(m.ctx, everything()))
+	must(pb.NewKVClient(stalled).Range(m.ctx, allKeysRequest()))
 }

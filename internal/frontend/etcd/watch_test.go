@@ -34,7 +34,8 @@ func (w watchClient) progress() string {
 	return w.next()
 }
 
-// next receives the next response, and returns a short description of it.
+// next receives the next response, and describes it as "WATCHID@REVISION", followed by its flags and by each event as
+// "TYPE:key<previous value".
 func (w watchClient) next() string {
 	r := must(w.Recv())
 	text := fmt.Sprintf("%d@%d", r.WatchId, r.Header.Revision)
@@ -134,7 +135,7 @@ func liveBytes() int64 {
 	return int64(stats.HeapAlloc)
 }
 
-// neverReading returns a connection whose streams buffer 64 KiB each, and then block the server until they are read.
-func (m *member) neverReading() *grpc.ClientConn {
+// dialStalled returns a connection whose streams buffer 64 KiB each, and then block the server until they are read.
+func (m *member) dialStalled() *grpc.ClientConn {
 	return m.dial(grpc.WithStaticStreamWindowSize(64<<10), grpc.WithStaticConnWindowSize(1<<30))
 }

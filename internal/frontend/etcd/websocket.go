@@ -31,27 +31,28 @@ func (s *Server) serveWebSocket(gateway *runtime.ServeMux, w http.ResponseWriter
 	}
 	websocket.Server{Handshake: handshake, Handler: func(conn *websocket.Conn) {
 		defer func() { _ = conn.Close() }()
-		defer context.AfterFunc(s.life, func() { _ = conn.Close() })() // http.Server no longer tracks the connection
-		socket := &socket{conn: conn, header: http.Header{}, cancel: cancel}
+		// The http.Server no longer tracks the connection.
+		defer context.AfterFunc(s.lifetime, func() { _ = conn.Close() })()
+		socket := &socketAdapter{conn: conn, header: http.Header{}, cancel: cancel}
 		if post.Body = io.NopCloser(socket); streamedRequests[post.URL.Path] == nil {
-			post.Body, post.ContentLength = io.NopCloser(&firstRequest{in: socket}), -1
+			post.Body, post.ContentLength = io.NopCloser(&firstObjectReader{in: socket}), -1
 		}
 		s.serveGateway(gateway, socket, post)
 	}}.ServeHTTP(w, r)
 }
 
-// socket is a WebSocket as the body and the http.ResponseWriter of a request.
-type socket struct {
+// socketAdapter is a WebSocket as the body and the http.ResponseWriter of a request.
+type socketAdapter struct {
 	conn   *websocket.Conn
 	header http.Header // is never sent
 	cancel context.CancelFunc
 }
 
 // SetReadDeadline is for http.ResponseController.
-func (s *socket) SetReadDeadline(t time.Time) error { return s.conn.SetReadDeadline(t) }
+func (s *socketAdapter) SetReadDeadline(t time.Time) error { return s.conn.SetReadDeadline(t) }
 
 // Read ends the call when the client closes the socket.
-func (s *socket) Read(b []byte) (int, error) {
+func (s *socketAdapter) Read(b []byte) (int, error) {
 	n, err := s.conn.Read(b)
 	if err != nil {
 		s.cancel()
@@ -60,26 +61,26 @@ func (s *socket) Read(b []byte) (int, error) {
 }
 
 // Write sends one message. It drops the line breaks that the gateway writes between messages.
-func (s *socket) Write(b []byte) (int, error) {
+func (s *socketAdapter) Write(b []byte) (int, error) {
 	if string(b) == "\n" {
 		return len(b), nil
 	}
 	return s.conn.Write(b)
 }
 
-func (s *socket) Header() http.Header { return s.header }
-func (s *socket) WriteHeader(int)     {}
-func (s *socket) Flush()              {}
+func (s *socketAdapter) Header() http.Header { return s.header }
+func (s *socketAdapter) WriteHeader(int)     {}
+func (s *socketAdapter) Flush()              {}
 
-// firstRequest is the body of a unary call: it ends with a socket's first JSON object. Unlike json.Decoder it buffers
-// nothing, so the limits and the budget apply as to any other body.
-type firstRequest struct {
-	in                       *socket
+// firstObjectReader is the body of a unary call: it ends with a socket's first JSON object. Unlike json.Decoder it
+// buffers nothing, so the limits and the budget apply as to any other body.
+type firstObjectReader struct {
+	in                       *socketAdapter
 	depth                    int
 	inString, escaped, ended bool
 }
 
-func (f *firstRequest) Read(b []byte) (int, error) {
+func (f *firstObjectReader) Read(b []byte) (int, error) {
 	if f.ended {
 		return 0, io.EOF
 	}

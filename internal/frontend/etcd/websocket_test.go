@@ -27,7 +27,7 @@ func TestGatewayAnswersOverWebSockets(t *testing.T) {
 		testutil.Must(t, conn.SetDeadline(time.Now().Add(2*time.Minute)), websocket.Message.Send(conn, request))
 		return conn
 	}
-	receives := func(conn *websocket.Conn, want string) {
+	wantMessage := func(conn *websocket.Conn, want string) {
 		t.Helper()
 		var got string
 		if err := websocket.Message.Receive(conn, &got); err != nil || !strings.Contains(got, want) {
@@ -36,13 +36,13 @@ func TestGatewayAnswersOverWebSockets(t *testing.T) {
 	}
 	const put = `{"key":"aw==","value":"dg=="}`
 	watch := call("/v3/watch", `{"create_request":{"key":"aw=="}}`, "Bearer", token)
-	receives(watch, "created")
-	receives(call("/v3/kv/put", put), "user name is empty")
-	receives(call("/v3/kv/put", "no JSON", "Bearer", token), `"code":3`)
-	receives(call("/v3/kv/put", put, "Bearer", token), "revision")
-	receives(watch, "dg==")
+	wantMessage(watch, "created")
+	wantMessage(call("/v3/kv/put", put), "user name is empty")
+	wantMessage(call("/v3/kv/put", "no JSON", "Bearer", token), `"code":3`)
+	wantMessage(call("/v3/kv/put", put, "Bearer", token), "revision")
+	wantMessage(watch, "dg==")
 	large := ` {"other":{"a":"\"}\\"},"key":"bA==","value":"` + strings.Repeat("dnZ2", 100<<10) + `"}`
-	receives(call("/v3/kv/put", large, "Bearer", token), "revision")
+	wantMessage(call("/v3/kv/put", large, "Bearer", token), "revision")
 	testutil.Must(t, watch.Close())
 	testutil.Until(t, "the watch ends", func() bool {
 		_, page := m.request("GET", "/metrics", "")

@@ -30,7 +30,7 @@ func TestCertificateOfAnUnknownUserGetsStatusButNoKeys(t *testing.T) {
 			errorOf(pb.NewClusterClient(conn).MemberList(m.ctx, &pb.MemberListRequest{Linearizable: true})),
 			errorOf(pb.NewAuthClient(conn).AuthStatus(m.ctx, nil)))
 		for i, err := range []error{
-			errorOf(keys.Range(m.ctx, everything())), // etcdctl endpoint health counts this refusal as healthy
+			errorOf(keys.Range(m.ctx, allKeysRequest())), // etcdctl endpoint health counts this refusal as healthy
 			errorOf(keys.Put(m.ctx, &pb.PutRequest{Key: []byte("k")})),
 			errorOf(maintenance.Alarm(m.ctx, &pb.AlarmRequest{Action: pb.AlarmRequest_DEACTIVATE})),
 			errorOf(maintenance.MoveLeader(m.ctx, nil)),
@@ -74,7 +74,7 @@ func TestCallsThatTheClientEndsCountAsCanceled(t *testing.T) {
 	}
 }
 
-func TestUnknownComparisonsAreJudgedAsByEtcd(t *testing.T) {
+func TestUnknownComparisonsEvaluateAsInEtcd(t *testing.T) {
 	m := newMember(t)
 	m.put("k", "")
 	k, none := []byte("k"), []byte("none")
