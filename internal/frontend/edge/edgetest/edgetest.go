@@ -1,4 +1,5 @@
-// Package edgetest gives tests the parts of a front end over a store in memory (storetest), without a cluster.
+// Package edgetest provides tests with the edge.Parts of a front end, backed by a store in memory (storetest) instead
+// of a cluster.
 package edgetest
 
 import (
@@ -33,11 +34,11 @@ const StateLimit = 1 << 30
 type Node struct {
 	*edge.Parts
 	Reader *store.Reader
-	// Now is what Parts.Status gives.
+	// Now holds the status that Parts.Status returns. Tests may replace it.
 	Now atomic.Pointer[edge.Status]
 }
 
-// New makes a node with an empty store, which ends with the test.
+// New returns a node with an empty store. The node stops when the test ends.
 func New(t testing.TB) *Node {
 	writes, reader := storetest.New(t)
 	n := &Node{Reader: reader}
@@ -62,7 +63,7 @@ func New(t testing.TB) *Node {
 		Refuse:  func(*http.Request) error { return nil },
 		Metrics: metrics.NewUnlabelled().Handler(),
 		Limits:  func(context.Context) (api.Limits, error) { return api.Limits{StateBytes: StateLimit}, nil },
-		Log:     log.New(failing{t}, "", 0),
+		Log:     log.New(failingWriter{t}, "", 0),
 	}
 	n.HandshakeFailed = func(error) {}
 	n.Catalog = catalog.New(catalog.Options{
@@ -81,24 +82,24 @@ func openState(ctx context.Context, reader *store.Reader, by store.Caller) (io.R
 	if err != nil {
 		return nil, err
 	}
-	whole, fail := view.Whole()
+	unrestricted, fail := view.Whole()
 	if fail != nil {
 		return nil, store.FailureError(fail)
 	}
 	var state bytes.Buffer
-	_, err = whole.WriteTo(&state)
+	_, err = unrestricted.WriteTo(&state)
 	return io.NopCloser(&state), err
 }
 
-// failing fails a test with whatever is written.
-type failing struct{ t testing.TB }
+// failingWriter fails the test with whatever is written to it.
+type failingWriter struct{ t testing.TB }
 
-func (f failing) Write(b []byte) (int, error) {
+func (f failingWriter) Write(b []byte) (int, error) {
 	f.t.Errorf("%s", b)
 	return len(b), nil
 }
 
-// Serve serves on a free port of this machine until the test ends, and gives the address.
+// Serve runs s on a free local port until the test ends, and returns the address.
 func Serve(t testing.TB, s edge.Server) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
