@@ -21,6 +21,7 @@ type auditCmd struct {
 	traces string
 }
 
+// How often audit --watch scans the nodes, and how often it prints its progress.
 const (
 	ScanInterval = time.Second
 	noteInterval = 10 * time.Second
@@ -50,7 +51,7 @@ a quorum have traces.`,
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		switch {
 		case cmd.Flags().Changed("traces"):
-			return d.replay()
+			return d.auditTraces()
 		case d.watch < 0:
 			return exit.Usagef("--watch %v is negative", d.watch)
 		}
@@ -61,6 +62,8 @@ a quorum have traces.`,
 	return cmd
 }
 
+// AuditResult is the report on a running cluster. Looks counts the scans, Unseen lists what could not be checked, and
+// Objections lists the violations of the protocol.
 type AuditResult struct {
 	Looks      int               `json:"looks"`
 	Counts     audit.ShownCounts `json:"counts"`
@@ -82,12 +85,12 @@ type AuditNode struct {
 }
 
 func (d *auditCmd) auditCluster(ctx context.Context, p *cli.Cluster) error {
-	l := &scanner{Env: d.Env, place: p, onlooker: audit.NewOnlooker(), nodes: map[paxos.NodeID]*scannedNode{}}
+	l := &scanner{Env: d.Env, cluster: p, onlooker: audit.NewOnlooker(), nodes: map[paxos.NodeID]*scannedNode{}}
 	if err := l.scan(ctx); err != nil {
 		return err
 	}
-	begun, told := time.Now(), time.Now()
-	for ticker := time.NewTicker(ScanInterval); time.Since(begun) < d.watch && ctx.Err() == nil; {
+	start, lastNote := time.Now(), time.Now()
+	for ticker := time.NewTicker(ScanInterval); time.Since(start) < d.watch && ctx.Err() == nil; {
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
@@ -96,9 +99,9 @@ func (d *auditCmd) auditCluster(ctx context.Context, p *cli.Cluster) error {
 		if err := l.scan(ctx); err != nil && ctx.Err() == nil {
 			return err
 		}
-		if time.Since(told) >= noteInterval {
-			told = time.Now()
-			d.Note("looked %d times: %d events, %d slots, %d objections", l.looks, l.onlooker.Counts().Events,
+		if time.Since(lastNote) >= noteInterval {
+			lastNote = time.Now()
+			d.Note("looked %d times: %d events, %d slots, %d objections", l.scans, l.onlooker.Counts().Events,
 				l.onlooker.Counts().Slots, len(l.onlooker.Objections()))
 		}
 	}
@@ -109,6 +112,7 @@ func (d *auditCmd) auditCluster(ctx context.Context, p *cli.Cluster) error {
 	return d.verdict(result)
 }
 
+// verdict returns an error if the audit found a violation, or if too few nodes answered to find one.
 func (d *auditCmd) verdict(r AuditResult) error {
 	if n := len(r.Objections); n > 0 {
 		return errObjections(n)

@@ -15,38 +15,41 @@ import (
 	"paxos/paxos"
 )
 
+// scanner reads the events, states and logs of a cluster's nodes, and passes them to an audit.Onlooker, which checks
+// the rules of the protocol. Each scan continues where the previous scan ended.
 type scanner struct {
 	*cli.Env
-	place    *cli.Cluster
+	cluster  *cli.Cluster
 	onlooker *audit.Onlooker
 	nodes    map[paxos.NodeID]*scannedNode
-	looks    int
+	scans    int
 }
 
+// scannedNode is the scanner's progress at one node.
 type scannedNode struct {
 	diagnose.Target
-	answered bool
-	silent   string // why the node did not answer the last scan, or ""
-	start    string // identifies the start of the node's process
-	last     uint64 // the number of the last event that was read
-	events   int
-	lost     uint64 // events that the node dropped before they were read
-	state    api.RoleState
-	read     paxos.Slot // the log was read up to, but not including, this slot
-	from     paxos.Slot // the first slot that was read
-	skipped  paxos.Slot // some slots below this one could not be read
-	broken   string     // the broken invariant at which a learner has stopped, or ""
-	partial  string     // why the log was not read to its end, or ""
+	answered        bool
+	silentReason    string // why the node did not answer the last scan, or ""
+	startID         string // identifies the start of the node's process
+	lastEvent       uint64 // the number of the last event that was read
+	events          int
+	lostEvents      uint64 // events that the node dropped before they were read
+	state           api.RoleState
+	nextSlot        paxos.Slot // the log was read up to, but not including, this slot
+	firstSlot       paxos.Slot // the first slot that was read
+	skippedBelow    paxos.Slot // some slots below this one could not be read
+	brokenInvariant string     // the broken invariant at which a learner has stopped, or ""
+	partialReason   string     // why the log was not read to its end, or ""
 }
 
-const chosenPage = 1000
+const entriesPerPage = 1000
 
 func (l *scanner) scan(ctx context.Context) error {
-	list, err := l.Env.Nodes(ctx, l.place)
+	list, err := l.Env.Nodes(ctx, l.cluster)
 	if err != nil {
 		return err
 	}
-	l.looks++
+	l.scans++
 	for _, t := range list {
 		n := l.nodes[t.ID]
 		if n == nil {
@@ -61,24 +64,24 @@ func (l *scanner) scan(ctx context.Context) error {
 			if errors.Is(err, client.ErrDenied) {
 				return err // only root may read the log
 			}
-			n.silent, _ = cli.Describe(err)
+			n.silentReason, _ = cli.Describe(err)
 			continue
 		}
-		n.answered, n.silent = true, ""
+		n.answered, n.silentReason = true, ""
 	}
-	l.findBroken(ctx, list)
+	l.findBrokenLearners(ctx, list)
 	return nil
 }
 
-// findBroken finds out whether silent learners have stopped at a broken invariant.
-func (l *scanner) findBroken(ctx context.Context, list []diagnose.Target) {
-	isSilent := func(t diagnose.Target) bool { return t.Role == paxos.LearnerRole && l.nodes[t.ID].silent != "" }
+// findBrokenLearners finds out whether silent learners have stopped because of a broken invariant.
+func (l *scanner) findBrokenLearners(ctx context.Context, list []diagnose.Target) {
+	isSilent := func(t diagnose.Target) bool { return t.Role == paxos.LearnerRole && l.nodes[t.ID].silentReason != "" }
 	if !slices.ContainsFunc(list, isSilent) {
 		return
 	}
-	for _, status := range cli.Examine(ctx, l.place, list).Nodes {
-		if n, what := l.nodes[status.ID], status.BrokenInvariant(); n != nil && what != "" {
-			n.broken = what
+	for _, status := range cli.Examine(ctx, l.cluster, list).Nodes {
+		if n, invariant := l.nodes[status.ID], status.BrokenInvariant(); n != nil && invariant != "" {
+			n.brokenInvariant = invariant
 		}
 	}
 }
@@ -96,77 +99,78 @@ func (l *scanner) scanNode(ctx context.Context, n *scannedNode) error {
 	return nil
 }
 
-// scanEvents reads the events since the last scan, and the state in the last page.
+// scanEvents reads the node's events since the last scan, and keeps the node's state from the last page.
 func (l *scanner) scanEvents(ctx context.Context, n *scannedNode) error {
 	for {
-		asking, done := context.WithTimeout(ctx, diagnose.AnswerTimeout)
-		page, err := l.place.Events(asking, n.Address,
-			client.Events{Since: n.last, FromStart: n.last == 0, Limit: maxEvents})
-		done()
+		callCtx, cancel := context.WithTimeout(ctx, diagnose.AnswerTimeout)
+		page, err := l.cluster.Events(callCtx, n.Address,
+			client.Events{Since: n.lastEvent, FromStart: n.lastEvent == 0, Limit: maxEvents})
+		cancel()
 		switch {
 		case err != nil:
 			return err
 		case page.Node != n.ID:
 			return fmt.Errorf("%s answers there", page.Node)
-		case page.Start != n.start && n.last > 0:
-			n.start, n.last = page.Start, 0 // a restart numbers events from 1
+		case page.Start != n.startID && n.lastEvent > 0:
+			n.startID, n.lastEvent = page.Start, 0 // a restart numbers events from 1
 			continue
 		}
-		n.start = page.Start
+		n.startID = page.Start
 		for _, e := range page.Events {
-			l.onlooker.Event(n.ID, n.start, audit.ShownEvent{Number: uint64(e.Number), Kind: e.Kind, Ballot: e.Ballot, Slot: e.Slot})
+			l.onlooker.Event(n.ID, n.startID,
+				audit.ShownEvent{Number: uint64(e.Number), Kind: e.Kind, Ballot: e.Ballot, Slot: e.Slot})
 		}
 		n.events += len(page.Events)
-		n.lost += uint64(page.Lost)
+		n.lostEvents += uint64(page.Lost)
 		if n.state, err = api.DecodeRoleState(page.State); err != nil {
 			return err
 		}
-		if last := uint64(page.Last); last > n.last && len(page.Events) == maxEvents {
-			n.last = last
+		if last := uint64(page.Last); last > n.lastEvent && len(page.Events) == maxEvents {
+			n.lastEvent = last
 			continue
 		}
-		n.last = max(n.last, uint64(page.Last))
+		n.lastEvent = max(n.lastEvent, uint64(page.Last))
 		return nil
 	}
 }
 
 // scanLog reads the entries applied since the last scan. A learner that restarted from an older snapshot is read again.
 func (l *scanner) scanLog(ctx context.Context, n *scannedNode) error {
-	if n.state.Applied < n.read {
-		n.read = n.state.LogFloor
+	if n.state.Applied < n.nextSlot {
+		n.nextSlot = n.state.LogFloor
 	}
-	n.partial = ""
-	for at := max(n.read, n.state.LogFloor, 1); at < n.state.Applied; at = n.read {
-		if n.read < at {
-			n.skipped = max(n.skipped, at)
+	n.partialReason = ""
+	for at := max(n.nextSlot, n.state.LogFloor, 1); at < n.state.Applied; at = n.nextSlot {
+		if n.nextSlot < at {
+			n.skippedBelow = max(n.skippedBelow, at)
 		}
-		asking, done := context.WithTimeout(ctx, diagnose.AnswerTimeout)
-		page, err := l.place.Chosen(asking, n.Address, at, chosenPage)
-		done()
+		callCtx, cancel := context.WithTimeout(ctx, diagnose.AnswerTimeout)
+		page, err := l.cluster.Chosen(callCtx, n.Address, at, entriesPerPage)
+		cancel()
 		var refused *client.Problem
 		switch {
 		case errors.As(err, &refused) && refused.Kind() == "truncated":
-			n.partial = refused.Detail // the log was truncated meanwhile; the next scan begins at its new start
+			n.partialReason = refused.Detail // the log was truncated meanwhile; the next scan begins at its new start
 			return nil
 		case err != nil:
 			return err
 		case len(page.Entries) == 0:
-			n.partial = fmt.Sprintf("the node returned no entries from slot %d on", at)
+			n.partialReason = fmt.Sprintf("the node returned no entries from slot %d on", at)
 			return nil
 		}
-		if n.from == 0 || at < n.from {
-			n.from = at
+		if n.firstSlot == 0 || at < n.firstSlot {
+			n.firstSlot = at
 		}
 		for _, e := range page.Entries {
 			l.onlooker.Chosen(n.ID, e)
 		}
-		n.read = page.Entries[len(page.Entries)-1].Slot + 1
+		n.nextSlot = page.Entries[len(page.Entries)-1].Slot + 1
 	}
 	return nil
 }
 
 func (l *scanner) result() AuditResult {
-	r := AuditResult{Looks: l.looks, Counts: l.onlooker.Counts(), Nodes: []AuditNode{}, Unseen: []string{},
+	r := AuditResult{Looks: l.scans, Counts: l.onlooker.Counts(), Nodes: []AuditNode{}, Unseen: []string{},
 		Objections: l.onlooker.Objections()}
 	if r.Objections == nil {
 		r.Objections = []audit.Objection{}
@@ -182,14 +186,14 @@ func (l *scanner) result() AuditResult {
 				a.From, a.Below = n.state.Floor, max(n.state.Highest+1, n.state.Floor)
 			}
 		case paxos.LearnerRole:
-			a.From, a.Below = n.from, n.state.Applied
-			if n.read > 0 {
+			a.From, a.Below = n.firstSlot, n.state.Applied
+			if n.nextSlot > 0 {
 				learners++
 			}
 		}
 		r.Objections = append(r.Objections, n.objections()...)
 		r.Nodes = append(r.Nodes, a)
-		r.Unseen = append(r.Unseen, n.unseen()...)
+		r.Unseen = append(r.Unseen, n.describeUnchecked()...)
 	}
 	if learners < 2 {
 		r.Unseen = append(r.Unseen, fmt.Sprintf("learners were not compared: the logs of %d of them were read", learners))
@@ -199,36 +203,37 @@ func (l *scanner) result() AuditResult {
 
 // objections returns the faults that a learner reports about itself.
 func (n *scannedNode) objections() (list []audit.Objection) {
-	object := func(text string) {
+	addObjection := func(text string) {
 		list = append(list, audit.Objection{Checker: audit.BrokenInvariant, Node: n.ID, Text: text})
 	}
-	if n.broken != "" {
-		object("has stopped: " + n.broken)
+	if n.brokenInvariant != "" {
+		addObjection("has stopped: " + n.brokenInvariant)
 	}
 	if n.state.Doubt != "" {
-		object("does not serve: " + n.state.Doubt)
+		addObjection("does not serve: " + n.state.Doubt)
 	}
 	for _, clone := range n.state.Clones {
 		if clone.Why == paxos.OtherHistory {
-			object(fmt.Sprintf("refuses %s: %s", clone.Node, clone.Why))
+			addObjection(fmt.Sprintf("refuses %s: %s", clone.Node, clone.Why))
 		}
 	}
 	return list
 }
 
-func (n *scannedNode) unseen() (list []string) {
-	if n.silent != "" {
-		list = append(list, fmt.Sprintf("%s: %s", n.ID, n.silent))
+// describeUnchecked returns a line for each part of the node's events or log that could not be read.
+func (n *scannedNode) describeUnchecked() (list []string) {
+	if n.silentReason != "" {
+		list = append(list, fmt.Sprintf("%s: %s", n.ID, n.silentReason))
 	}
-	if n.lost > 0 {
-		list = append(list, fmt.Sprintf("%s: %d events that it no longer keeps", n.ID, n.lost))
+	if n.lostEvents > 0 {
+		list = append(list, fmt.Sprintf("%s: %d events that it no longer keeps", n.ID, n.lostEvents))
 	}
-	if n.Role == paxos.LearnerRole && max(n.from, n.skipped) > 1 {
+	if n.Role == paxos.LearnerRole && max(n.firstSlot, n.skippedBelow) > 1 {
 		list = append(list, fmt.Sprintf("%s: its log below slot %d, which only its snapshot covers", n.ID,
-			max(n.from, n.skipped)))
+			max(n.firstSlot, n.skippedBelow)))
 	}
-	if n.partial != "" {
-		list = append(list, fmt.Sprintf("%s: part of its log (%s)", n.ID, n.partial))
+	if n.partialReason != "" {
+		list = append(list, fmt.Sprintf("%s: part of its log (%s)", n.ID, n.partialReason))
 	}
 	return list
 }

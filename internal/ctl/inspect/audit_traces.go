@@ -8,6 +8,7 @@ import (
 	"paxos/paxos"
 )
 
+// TraceResult is the report of audit --traces. Torn counts the files that end in the middle of a record.
 type TraceResult struct {
 	Files      int               `json:"files"`
 	Torn       int               `json:"torn"`
@@ -18,7 +19,7 @@ type TraceResult struct {
 	Objections []audit.Objection `json:"objections"`
 }
 
-func (d *auditCmd) replay() error {
+func (d *auditCmd) auditTraces() error {
 	got, err := audit.ReadDir(d.traces)
 	if err != nil {
 		return exit.Usagef("--traces: %w", err)
@@ -35,7 +36,7 @@ func (d *auditCmd) replay() error {
 		}
 	}
 	for _, u := range got.Unseen() {
-		r.Unseen = append(r.Unseen, unseen(u))
+		r.Unseen = append(r.Unseen, describeMissingTrace(u))
 	}
 	if d.Format == "json" {
 		err = d.PrintJSON(r, "  ")
@@ -56,7 +57,8 @@ func (d *auditCmd) replay() error {
 	return nil
 }
 
-func unseen(u audit.Unseen) string {
+// describeMissingTrace says which checks are skipped because a node has no trace.
+func describeMissingTrace(u audit.Unseen) string {
 	switch {
 	case u.Role == paxos.AcceptorRole:
 		return fmt.Sprintf("%s has no trace: its promises, its votes and whatever depends on them are not judged",

@@ -30,9 +30,9 @@ is unreachable. Exit code 2: the API server denies access to the nodes.`,
 	env.AcceptorsFlag(cmd)
 	env.RemoteFlags(cmd)
 	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, _ []string) error {
-		looking, found := context.WithTimeout(ctx, diagnose.AnswerTimeout)
-		list, err := env.Nodes(looking, p)
-		found()
+		lookupCtx, cancel := context.WithTimeout(ctx, diagnose.AnswerTimeout)
+		list, err := env.Nodes(lookupCtx, p)
+		cancel()
 		if err != nil {
 			return err
 		}
@@ -58,7 +58,8 @@ is unreachable. Exit code 2: the API server denies access to the nodes.`,
 	return cmd
 }
 
-// checkCanStop returns an error unless a quorum is left without the acceptors of these names, or of these machines.
+// checkCanStop returns an error if stopping the named acceptors or machines would leave no quorum, or would keep the
+// log from being truncated.
 func checkCanStop(env *cli.Env, e diagnose.Explanation, names []string) error {
 	if len(names) == 0 {
 		return exit.Usagef("--can-stop needs the name of a machine or an acceptor")
@@ -105,7 +106,8 @@ func processState(p *cli.Cluster, id paxos.NodeID) string {
 	return ""
 }
 
-// startLocal returns the command that starts local nodes in a state, or "" if they run.
+// startLocal returns the command that starts or resumes local nodes, given their processState. It returns "" if they
+// run.
 func startLocal(env *cli.Env, state string, ids []paxos.NodeID) string {
 	switch c, err := env.SavedCluster(); {
 	case err != nil || c == nil:
@@ -118,20 +120,21 @@ func startLocal(env *cli.Env, state string, ids []paxos.NodeID) string {
 	return env.LocalCommand("start", ids)
 }
 
+// platformOf returns the repair commands for the cluster's platform: Kubernetes or local processes.
 func platformOf(env *cli.Env, p *cli.Cluster) diagnose.Platform {
-	on := diagnose.Platform{State: func(id paxos.NodeID) string { return processState(p, id) }}
-	on.Endpoints = p.Endpoints
+	platform := diagnose.Platform{State: func(id paxos.NodeID) string { return processState(p, id) }}
+	platform.Endpoints = p.Endpoints
 	switch {
 	case p.Kube != nil:
-		on.Kubectl, on.LostClaim = p.Kube.Kubectl, kube.LostClaim
-		on.Start = func(_ string, ids []paxos.NodeID) string { return env.StartCommand(p, ids) }
+		platform.Kubectl, platform.LostClaim = p.Kube.Kubectl, kube.LostClaim
+		platform.Start = func(_ string, ids []paxos.NodeID) string { return env.StartCommand(p, ids) }
 	case p.Local != nil:
-		on.Local = true
-		on.Start = func(state string, ids []paxos.NodeID) string { return startLocal(env, state, ids) }
-		on.Heal = env.LocalCommand("heal", nil)
-		on.Restart = func(ids []paxos.NodeID) string {
+		platform.Local = true
+		platform.Start = func(state string, ids []paxos.NodeID) string { return startLocal(env, state, ids) }
+		platform.Heal = env.LocalCommand("heal", nil)
+		platform.Restart = func(ids []paxos.NodeID) string {
 			return env.LocalCommand("stop", ids) + " && " + env.LocalCommand("start", ids)
 		}
 	}
-	return on
+	return platform
 }

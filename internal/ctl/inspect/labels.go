@@ -21,14 +21,14 @@ const (
 	labelsTimeout = 3 * diagnose.AnswerTimeout
 )
 
-// vote identifies a value: a slot may have another value in each ballot.
-type vote struct {
+// voteKey identifies a value: a slot may have a different value in each ballot.
+type voteKey struct {
 	slot   paxos.Slot
 	ballot string
 }
 
-// labeler finds the values for events and responses, which are public and so carry no values. A client service returns
-// a value if the caller may read it, and an acceptor still has it.
+// labeler looks up labels, which are short descriptions of the values in slots. Events and responses are public and so
+// carry no values. A client service returns a label if the caller may read the value and an acceptor still has it.
 type labeler struct {
 	note      func(format string, args ...any)
 	routes    *cli.Routes
@@ -41,8 +41,9 @@ func newLabeler(p *cli.Cluster, note func(string, ...any)) (*labeler, error) {
 	return &labeler{note: note, routes: routes, endpoints: p.Endpoints}, err
 }
 
-// labels returns the values of the votes in the newest of these slots. It warns once when values begin to be missing.
-func (l *labeler) labels(ctx context.Context, slots []paxos.Slot) map[vote]string {
+// labels returns the labels of the votes in the given slots, newest first and for at most maxPages pages. If lookups
+// fail, it warns once, and not again until a lookup has succeeded.
+func (l *labeler) labels(ctx context.Context, slots []paxos.Slot) map[voteKey]string {
 	var firsts []paxos.Slot
 	for _, slot := range slices.Backward(slices.Sorted(slices.Values(slots))) {
 		if len(firsts) == 0 || len(firsts) < maxPages && slot < firsts[len(firsts)-1] {
@@ -50,19 +51,19 @@ func (l *labeler) labels(ctx context.Context, slots []paxos.Slot) map[vote]strin
 		}
 	}
 	pages, errs := make([]observe.Labels, len(firsts)), make([]error, len(firsts))
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, first := range firsts {
-		asking.Go(func() { pages[i], errs[i] = l.page(ctx, first) })
+		wg.Go(func() { pages[i], errs[i] = l.page(ctx, first) })
 	}
-	asking.Wait()
-	found := map[vote]string{}
+	wg.Wait()
+	found := map[voteKey]string{}
 	for i, page := range pages {
 		if errs[i] != nil && !l.hasWarned && ctx.Err() == nil {
 			l.note("values are missing: %s", cli.Sentence(errs[i]))
 		}
 		l.hasWarned = errs[i] != nil
 		for _, label := range page.Labels {
-			found[vote{label.Slot, label.Ballot}] = describeLabel(label)
+			found[voteKey{label.Slot, label.Ballot}] = describeLabel(label)
 		}
 	}
 	return found

@@ -28,9 +28,10 @@ type logsCmd struct {
 	values bool
 
 	labeler *labeler   // nil without --values
-	noting  sync.Mutex // held while a follower writes a note
+	noteMu  sync.Mutex // serializes the notes of the followNode goroutines
 }
 
+// maxEvents is the most events that one request asks a node for.
 const maxEvents = 10000
 
 func Logs(env *cli.Env) *cobra.Command {
@@ -83,7 +84,7 @@ may read it and an acceptor still has it. It looks up at most the newest 256 slo
 			if l.follow {
 				return l.followAll(ctx, p, args)
 			}
-			return l.once(ctx, p, args)
+			return l.showPast(ctx, p, args)
 		})
 	}
 	return cmd
@@ -110,8 +111,8 @@ func (l *logsCmd) selectNodes(ctx context.Context, p *cli.Cluster, args []string
 
 func (l *logsCmd) query() client.Events { return client.Events{Limit: max(l.limit, 1), Kinds: l.kinds} }
 
-// wanted applies --since, by the node's clock.
-func (l *logsCmd) wanted(e client.Event, now time.Time) bool {
+// isRecentEnough reports whether an event passes --since, by the node's timestamp.
+func (l *logsCmd) isRecentEnough(e client.Event, now time.Time) bool {
 	if l.since == 0 {
 		return true
 	}
@@ -119,7 +120,7 @@ func (l *logsCmd) wanted(e client.Event, now time.Time) bool {
 	return err != nil || now.Sub(at) <= l.since
 }
 
-func (l *logsCmd) once(ctx context.Context, p *cli.Cluster, args []string) error {
+func (l *logsCmd) showPast(ctx context.Context, p *cli.Cluster, args []string) error {
 	list, err := l.selectNodes(ctx, p, args)
 	if err != nil {
 		return err
@@ -135,7 +136,7 @@ func (l *logsCmd) once(ctx context.Context, p *cli.Cluster, args []string) error
 			continue
 		}
 		for _, e := range log.Events {
-			if l.limit > 0 && l.wanted(e, now) {
+			if l.limit > 0 && l.isRecentEnough(e, now) {
 				events = append(events, e)
 			}
 		}
@@ -143,11 +144,11 @@ func (l *logsCmd) once(ctx context.Context, p *cli.Cluster, args []string) error
 	if silent == len(list) && last != nil {
 		return last
 	}
-	slices.SortStableFunc(events, earlier)
+	slices.SortStableFunc(events, compareEvents)
 	return l.writeAll(ctx, events)
 }
 
-// noteSilence says why a node does not answer. Kubernetes knows that better than a failed request does.
+// noteSilence prints why a node does not answer. The pod's state in Kubernetes is preferred to the request's error.
 func (l *logsCmd) noteSilence(p *cli.Cluster, id paxos.NodeID, err error) {
 	why := cli.Sentence(err)
 	if p.Kube != nil {
@@ -159,12 +160,13 @@ func (l *logsCmd) noteSilence(p *cli.Cluster, id paxos.NodeID, err error) {
 }
 
 func (l *logsCmd) note(format string, args ...any) {
-	l.noting.Lock()
-	defer l.noting.Unlock()
+	l.noteMu.Lock()
+	defer l.noteMu.Unlock()
 	l.Note(format, args...)
 }
 
-// hasValue reports whether an event is about the value of one slot. Count is the slots of an accept or a learn.
+// hasValue reports whether an event is about the value of one slot. For an accept or a learn, e.Count is the number of
+// slots.
 func hasValue(e client.Event) bool {
 	switch e.Kind {
 	case "chosen", "applied":
@@ -176,7 +178,7 @@ func hasValue(e client.Event) bool {
 }
 
 func (l *logsCmd) writeAll(ctx context.Context, events []client.Event) error {
-	var labels map[vote]string
+	var labels map[voteKey]string
 	if l.labeler != nil {
 		var slots []paxos.Slot
 		for _, e := range events {
@@ -189,7 +191,7 @@ func (l *logsCmd) writeAll(ctx context.Context, events []client.Event) error {
 	for _, e := range events {
 		value := ""
 		if hasValue(e) {
-			value = labels[vote{e.Slot, e.Ballot}]
+			value = labels[voteKey{e.Slot, e.Ballot}]
 		}
 		if err := l.write(e, value); err != nil {
 			return err
@@ -198,7 +200,7 @@ func (l *logsCmd) writeAll(ctx context.Context, events []client.Event) error {
 	return nil
 }
 
-func earlier(a, b client.Event) int {
+func compareEvents(a, b client.Event) int {
 	return cmp.Or(strings.Compare(a.Time, b.Time), strings.Compare(string(a.Node), string(b.Node)), cmp.Compare(a.Number, b.Number))
 }
 
@@ -238,6 +240,7 @@ const (
 	RetryInterval    = 300 * time.Millisecond
 )
 
+// followAll starts a followNode goroutine for each node that it discovers, and prints their merged events.
 func (l *logsCmd) followAll(ctx context.Context, p *cli.Cluster, args []string) error {
 	if _, err := l.selectNodes(ctx, p, args); err != nil {
 		return err
@@ -264,13 +267,13 @@ func (l *logsCmd) followAll(ctx context.Context, p *cli.Cluster, args []string) 
 		list, err := l.selectNodes(ctx, p, args)
 		if err == nil {
 			for _, t := range list {
-				if at := addresses[t.ID]; at != nil {
-					at.set(t.Address)
+				if address := addresses[t.ID]; address != nil {
+					address.set(t.Address)
 					continue
 				}
-				at := &nodeAddress{address: t.Address}
-				addresses[t.ID] = at
-				group.Go(func() { l.followNode(ctx, p, t.ID, at, events) })
+				address := &nodeAddress{address: t.Address}
+				addresses[t.ID] = address
+				group.Go(func() { l.followNode(ctx, p, t.ID, address, events) })
 			}
 		}
 		select {
@@ -283,12 +286,13 @@ func (l *logsCmd) followAll(ctx context.Context, p *cli.Cluster, args []string) 
 		close(events)
 		<-merged
 		if outer.Err() != nil {
-			return nil // Ctrl-C, or --timeout, is how following ends
+			return nil // Ctrl-C and --timeout are the normal ways to stop following
 		}
 		return context.Cause(ctx)
 	}
 }
 
+// nodeAddress holds a node's current address, which discovery may change while the node is followed.
 type nodeAddress struct {
 	mu      sync.Mutex
 	address string
@@ -299,35 +303,35 @@ func (c *nodeAddress) set(a string) { c.mu.Lock(); c.address = a; c.mu.Unlock() 
 func (c *nodeAddress) get() string { c.mu.Lock(); defer c.mu.Unlock(); return c.address }
 
 // followNode follows a node until ctx ends. Event numbers start at 1 again after a restart.
-func (l *logsCmd) followNode(ctx context.Context, p *cli.Cluster, id paxos.NodeID, at *nodeAddress,
+func (l *logsCmd) followNode(ctx context.Context, p *cli.Cluster, id paxos.NodeID, address *nodeAddress,
 	events chan<- client.Event) {
 	ticker := time.NewTicker(RetryInterval)
 	defer ticker.Stop()
-	which, run, isSilent := l.query(), "", false
+	query, knownStart, isSilent := l.query(), "", false
 	for ctx.Err() == nil {
-		start, last, err := newestEvent(ctx, p, id, at.get())
+		start, last, err := newestEvent(ctx, p, id, address.get())
 		switch {
 		case ctx.Err() != nil:
 			return
 		case err != nil && !isSilent:
 			l.noteSilence(p, id, err)
-		case err == nil && run != "" && run != start:
+		case err == nil && knownStart != "" && knownStart != start:
 			l.note("%s has restarted", id)
-			which.Since, which.FromStart, which.Limit = 0, true, maxEvents
+			query.Since, query.FromStart, query.Limit = 0, true, maxEvents
 		case err == nil && isSilent:
 			l.note("%s is back", id)
 		}
 		if isSilent = err != nil; !isSilent {
-			if run == "" && l.limit == 0 {
-				which.Since, which.FromStart, which.Limit = last, true, maxEvents
+			if knownStart == "" && l.limit == 0 {
+				query.Since, query.FromStart, query.Limit = last, true, maxEvents
 			}
-			run = start
-			for e, err := range p.Follow(ctx, at.get(), which) {
+			knownStart = start
+			for e, err := range p.Follow(ctx, address.get(), query) {
 				if err != nil {
 					break
 				}
-				which.Since, which.Limit = uint64(e.Number), maxEvents
-				if l.wanted(e, time.Now()) {
+				query.Since, query.Limit = uint64(e.Number), maxEvents
+				if l.isRecentEnough(e, time.Now()) {
 					events <- e
 				}
 			}
@@ -339,7 +343,8 @@ func (l *logsCmd) followNode(ctx context.Context, p *cli.Cluster, id paxos.NodeI
 	}
 }
 
-// newestEvent returns which start of the node answers at address, and the number of its newest event.
+// newestEvent returns the start id of the process at address, which changes with each restart, and the number of its
+// newest event.
 func newestEvent(ctx context.Context, p *cli.Cluster, id paxos.NodeID, address string) (string, uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
 	defer cancel()

@@ -47,15 +47,15 @@ func TestFollowedEventsAreWrittenInTheOrderOfTime(t *testing.T) {
 func TestEventsAreHeldUntilTheirWindowIsOver(t *testing.T) {
 	at := func(second int) time.Time { return time.Unix(int64(second), 0) }
 	held := []arrival{{client.Event{Time: "9"}, at(3)}, {client.Event{Time: "2"}, at(1)}, {client.Event{Time: "1"}, at(2)}}
-	if n := due(held, at(0)); n != 0 {
-		t.Errorf("%d before any is due", n)
+	if n := countDue(held, at(0)); n != 0 {
+		t.Errorf("%d events are due before any arrived, want 0", n)
 	}
-	if n := due(held, at(1)); n != 2 || held[0].Time != "1" {
-		t.Errorf("%d, %v: an older one goes along", n, held)
+	if n := countDue(held, at(1)); n != 2 || held[0].Time != "1" {
+		t.Errorf("%d due of %v, want 2: an older event is released with a due one", n, held)
 	}
 }
 
-func TestNodesAreStillReadAfterAWriteError(t *testing.T) {
+func TestMergeDrainsEventsAfterWriteError(t *testing.T) {
 	events, ticks, done, tries := make(chan client.Event), make(chan time.Time), make(chan struct{}), 0
 	go func() {
 		defer close(done)

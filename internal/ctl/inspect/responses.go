@@ -16,7 +16,7 @@ import (
 
 const (
 	maxResponses = 1000 // a client service keeps no more
-	shownRunes   = 64   // of a sent value
+	shownRunes   = 64   // the most runes of a sent value that are shown
 )
 
 type response struct {
@@ -79,9 +79,9 @@ func withValues(ctx context.Context, env *cli.Env, p *cli.Cluster, reports []cli
 	labels, applied := labeler.labels(ctx, slots), appliedEvents(ctx, env, p, reports[len(reports)-1].Learner)
 	for i, r := range reports {
 		event := applied[r.Slot]
-		label := labels[vote{r.Slot, event.Ballot}]
+		label := labels[voteKey{r.Slot, event.Ballot}]
 		if label == "" || event.Count > 1 {
-			if sent := sentAt(ctx, p, client.Cursor{Slot: r.Slot, Position: r.Position}); sent != "" {
+			if sent := describeSentValue(ctx, p, client.Cursor{Slot: r.Slot, Position: r.Position}); sent != "" {
 				label = sent
 			} else if label != "" {
 				label = "(its slot has " + label + ")"
@@ -92,8 +92,8 @@ func withValues(ctx context.Context, env *cli.Env, p *cli.Cluster, reports []cli
 	return list, nil
 }
 
-// appliedEvents returns a learner's latest events of the kind "applied", which name the ballot of each chosen value.
-// It returns none if the learner is silent.
+// appliedEvents returns a learner's latest events of the kind "applied", which name the ballot of each chosen value. It
+// returns nil if the learner does not answer.
 func appliedEvents(ctx context.Context, env *cli.Env, p *cli.Cluster, id paxos.NodeID) map[paxos.Slot]client.Event {
 	ctx, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
 	defer cancel()
@@ -112,8 +112,9 @@ func appliedEvents(ctx context.Context, env *cli.Env, p *cli.Cluster, id paxos.N
 	return events
 }
 
-// sentAt describes the sent value at a place in the log. It returns "" if there is none, or if it cannot be read.
-func sentAt(ctx context.Context, p *cli.Cluster, at client.Cursor) string {
+// describeSentValue describes the value that was sent to a position in the log. It returns "" if there is no such
+// value, or if it cannot be read.
+func describeSentValue(ctx context.Context, p *cli.Cluster, at client.Cursor) string {
 	page, err := p.ReadWith(ctx, at, 1, client.Stale)
 	if err != nil || len(page.Values) == 0 || page.Values[0].Slot != at.Slot || page.Values[0].Position != at.Position {
 		return ""

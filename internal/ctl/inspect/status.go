@@ -48,8 +48,8 @@ func Status(env *cli.Env) *cobra.Command {
 // settleLimit is how long client services may take to notice that nodes are back.
 const settleLimit = 2 * time.Second
 
-// examineSettled asks all nodes for their health. If all answer, one leads, and yet no client service serves, an
-// outage may just have ended. It then asks again for a while, rather than blame the network.
+// examineSettled asks all nodes for their health. If all nodes answer and a proposer leads, but no client service
+// serves, an outage may just have ended. It then retries for settleLimit, rather than blame the network.
 func examineSettled(ctx context.Context, p *cli.Cluster, list []diagnose.Target) diagnose.Status {
 	for end := time.Now().Add(settleLimit); ; {
 		st := cli.Examine(ctx, p, list)
@@ -71,19 +71,19 @@ func checkUsable(env *cli.Env, st diagnose.Status) error {
 	const unread = "no learner is ready: nothing can be read, and writes cannot be confirmed"
 	const unsent = "no proposer leads: nothing can be sent"
 	const quorum = "a quorum of acceptors and one proposer are needed; "
-	var on diagnose.Platform
+	var platform diagnose.Platform
 	if env.Cluster != nil {
-		on = platformOf(env, env.Cluster)
+		platform = platformOf(env, env.Cluster)
 	}
-	service := st.Service(on.Endpoints)
+	service := st.Service(platform.Endpoints)
 	switch all := startHint(env, st.Silent("")); {
-	case service.Leader != "" && st.Hidden(on.State): // a client service reaches more nodes than we do
+	case service.Leader != "" && st.Hidden(platform.State): // a client service reaches more nodes than we do
 	case st.Leader == "" && !ready:
 		return exit.Errorf(exit.Unavailable, quorum+cmp.Or(all, startLearner), "%s; %s", unsent, unread)
 	case st.Leader == "":
 		return exit.Errorf(exit.Unavailable, quorum+cmp.Or(all, "paxosctl explain shows what is missing"), "%s", unsent)
 	case !ready && len(st.Silent(paxos.LearnerRole)) == 0:
-		// They may wait for acceptors that the leader does not miss yet.
+		// The learners may be waiting for acceptors whose failure the leader has not noticed yet.
 		return exit.Errorf(exit.Unavailable, cmp.Or(all, "the table shows what the learners wait for"), "%s", unread)
 	case !ready:
 		return exit.Errorf(exit.Unavailable, cmp.Or(all, startLearner), "%s", unread)
@@ -134,16 +134,16 @@ func printStatus(env *cli.Env, st diagnose.Status) error {
 				row(n.ID, n.Address, human.Dash(n.Gossip), "silent", "-", "-", n.Problem)
 				continue
 			}
-			health, words := n.Health.Status, n.Summary()
+			health, summary := n.Health.Status, n.Summary()
 			if l := n.Health.Limits; l != nil && l.DiskBytes > 0 {
-				words += "; " + human.Bytes(l.DiskUsedBytes) + " of " + human.Bytes(l.DiskBytes) + " on disk, " +
+				summary += "; " + human.Bytes(l.DiskUsedBytes) + " of " + human.Bytes(l.DiskBytes) + " on disk, " +
 					human.Bytes(l.UsedBytes) + " of " + human.Bytes(l.StateBytes) + " in memory"
 			}
 			if room := n.Disk(); n.Full(st) || room != nil && room.Full { // also for a learner's disk
-				health, words = "full", "its disk is full; "+words
+				health, summary = "full", "its disk is full; "+summary
 			}
 			row(n.ID, n.Address, human.Dash(n.Gossip), health, n.Watermark(),
-				human.Dash(shortVersion(n.Health.Version)), words)
+				human.Dash(shortVersion(n.Health.Version)), summary)
 		}
 	})
 }
@@ -167,9 +167,9 @@ leader, and NEEDED of them are a quorum. Exit code 5: no proposer leads, so noth
 	env.ProposersFlag(cmd)
 	env.RemoteFlags(cmd)
 	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, _ []string) error {
-		looking, found := context.WithTimeout(ctx, diagnose.AnswerTimeout)
-		list, err := env.AddressesOf(looking, p, paxos.ProposerRole)
-		found()
+		lookupCtx, cancel := context.WithTimeout(ctx, diagnose.AnswerTimeout)
+		list, err := env.AddressesOf(lookupCtx, p, paxos.ProposerRole)
+		cancel()
 		if err != nil {
 			return err
 		}

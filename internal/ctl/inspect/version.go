@@ -47,25 +47,25 @@ data, and leaves it untouched. paxosctl status shows each node's release.`,
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		shown := versionResult{Version: service.Version()}
 		onKube := env.Kube.Enabled && (env.Kube.Plugin || cmd.Flags().Changed("kube") || cmd.Flags().Changed("context"))
-		named := raise || onKube || env.DataGiven || cmd.Flags().Changed("endpoints")
-		v, err := clusterVersion(env, cmd, named, raise)
+		clusterNamed := raise || onKube || env.DataGiven || cmd.Flags().Changed("endpoints")
+		v, err := clusterVersion(env, cmd, clusterNamed, raise)
 		if err == nil {
 			shown.Cluster = &v
 			if raise {
 				env.Changed("the cluster has version %d", v.Version)
 			}
 		}
-		told := env.Print(shown, func(row func(...any)) {
+		printErr := env.Print(shown, func(row func(...any)) {
 			row("paxosctl version " + shown.Version)
 			if shown.Cluster != nil {
 				row("cluster version " + describeVersion(v))
 			}
 		})
-		if err != nil && !named && env.Format != "json" {
+		if err != nil && !clusterNamed && env.Format != "json" {
 			env.Tell("no cluster has answered; name yours with --endpoints, --data or --context")
 		}
-		if told != nil || !named {
-			return told
+		if printErr != nil || !clusterNamed {
+			return printErr
 		}
 		return err
 	}
@@ -73,10 +73,10 @@ data, and leaves it untouched. paxosctl status shows each node's release.`,
 }
 
 // clusterVersion asks the learners for the version, and raises it if raise is set.
-func clusterVersion(env *cli.Env, cmd *cobra.Command, named, raise bool) (v client.ClusterVersion, err error) {
+func clusterVersion(env *cli.Env, cmd *cobra.Command, clusterNamed, raise bool) (v client.ClusterVersion, err error) {
 	ctx, cancel := env.CommandContext(cmd)
 	defer cancel()
-	if !named {
+	if !clusterNamed {
 		if c, err := env.SavedCluster(); err != nil || c == nil && !env.NamesCluster() {
 			return v, cmp.Or(err, errNoCluster)
 		}
@@ -106,8 +106,9 @@ func clusterVersion(env *cli.Env, cmd *cobra.Command, named, raise bool) (v clie
 	return v, err
 }
 
-// raiseFully raises the version as far as the learner reads, and waits until the learner reports that. One request may
-// succeed half-way, if a node is not known to read the next version. The learner then refuses the next request.
+// raiseFully raises the cluster version to the highest that the learner supports, and waits until the learner reports
+// it. A request may raise the version only partly, if some node is not known to support the next version. The learner
+// then refuses the next request.
 func raiseFully(ctx context.Context, p *cli.Cluster, address string) (client.ClusterVersion, error) {
 	for {
 		raised, err := p.RaiseVersion(ctx, address)
@@ -128,23 +129,23 @@ func raiseFully(ctx context.Context, p *cli.Cluster, address string) (client.Clu
 }
 
 func describeVersion(v client.ClusterVersion) string {
-	words := fmt.Sprint(v.Version)
+	text := fmt.Sprint(v.Version)
 	switch {
 	case v.Next == 0:
 	case v.Version < v.Oldest:
-		words += fmt.Sprintf("; raised to %d as soon as the cluster is made and a quorum runs", v.Next)
+		text += fmt.Sprintf("; raised to %d as soon as the cluster is made and a quorum runs", v.Next)
 	case len(v.Missing) > 0:
-		words += fmt.Sprintf("; not known to read version %d: %s", v.Next, human.List(v.Missing))
+		text += fmt.Sprintf("; not known to read version %d: %s", v.Next, human.List(v.Missing))
 	case v.RaisedIn > 0:
-		words += fmt.Sprintf("; all nodes read version %d, raised in %s", v.Next, rounded(v.RaisedIn))
+		text += fmt.Sprintf("; all nodes read version %d, raised in %s", v.Next, formatSeconds(v.RaisedIn))
 	default:
-		words += fmt.Sprintf("; all nodes read version %d; to raise it, run paxosctl version --raise", v.Next)
+		text += fmt.Sprintf("; all nodes read version %d; to raise it, run paxosctl version --raise", v.Next)
 	}
-	return words
+	return text
 }
 
-// rounded returns a duration such as "8m" or "40s".
-func rounded(seconds float64) string {
+// formatSeconds returns a rounded duration such as "8m" or "40s".
+func formatSeconds(seconds float64) string {
 	d := time.Duration(seconds * float64(time.Second))
 	if d < 2*time.Minute {
 		return max(d.Round(time.Second), time.Second).String()
