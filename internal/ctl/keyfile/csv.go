@@ -29,82 +29,82 @@ const (
 
 var columns = []string{keyColumn, valueColumn, encodingColumn}
 
-const namesHint = "the first row must name the columns: key,value or key,value,encoding"
+const headerHint = "the first row must name the columns: key,value or key,value,encoding"
 
-// csvReader reads the rows below the one that names the columns.
+// csvReader reads the rows below the header, which is the row that names the columns.
 type csvReader struct {
-	rows   *csv.Reader
-	source *bounded
-	before int // lines before the first one that rows has read
-	header []string
-	at     [3]int   // the indexes of the columns; -1 for a missing one
-	others []string // columns that are left out
+	rows           *csv.Reader
+	source         *limitedReader
+	lineOffset     int // lines of the file before the first line that rows reads
+	header         []string
+	columnIndex    [3]int   // the positions of key, value and encoding in a row; -1 for a missing column
+	unknownColumns []string // the names of the columns that are ignored
 }
 
-// bounded is a reader that limits the bytes of the next row.
-type bounded struct {
-	in   io.Reader
-	left int
-	read int64 // bytes in all
-	last byte  // the last byte read
+// limitedReader is a reader that limits the bytes of the next row.
+type limitedReader struct {
+	in        io.Reader
+	remaining int
+	total     int64 // bytes read so far
+	lastByte  byte  // the last byte read
 }
 
 // Read implements io.Reader.
-func (b *bounded) Read(p []byte) (int, error) {
-	if b.left <= 0 {
+func (b *limitedReader) Read(p []byte) (int, error) {
+	if b.remaining <= 0 {
 		return 0, errTooLong
 	}
-	n, err := b.in.Read(p[:min(len(p), b.left)])
-	b.left -= n
+	n, err := b.in.Read(p[:min(len(p), b.remaining)])
+	b.remaining -= n
 	if n > 0 {
-		b.read, b.last = b.read+int64(n), p[n-1]
+		b.total, b.lastByte = b.total+int64(n), p[n-1]
 	}
 	return n, err
 }
 
-// newCSVReader looks for the row that names the columns. guessed means that the caller did not name the format.
+// newCSVReader finds the header and the separator. guessed means that the caller did not name the format.
 func newCSVReader(body *bufio.Reader, guessed bool) (*csvReader, error) {
-	head, _ := body.Peek(peeked)
+	head, _ := body.Peek(peekSize)
 	r := &csvReader{}
 	for _, comma := range ",;\t|" {
-		names, end := headerOf(head, comma)
+		names, end := findHeader(head, comma)
 		if names == nil {
 			continue
 		}
-		top := head[:end]
-		r.before = bytes.Count(top, []byte("\n"))
-		if err := r.place(names, max(r.before, 1)); err != nil {
+		prefix := head[:end]
+		r.lineOffset = bytes.Count(prefix, []byte("\n"))
+		if err := r.mapColumns(names, max(r.lineOffset, 1)); err != nil {
 			return nil, err
 		}
-		line := top[bytes.LastIndexByte(bytes.TrimRight(top, "\r\n"), '\n')+1:]
+		line := prefix[bytes.LastIndexByte(bytes.TrimRight(prefix, "\r\n"), '\n')+1:]
 		separators := bytes.Count(line, []byte(string(comma)))
 		spaced := comma != '\t' && bytes.Count(line, []byte(string(comma)+" ")) == separators
 		_, _ = body.Discard(end)
-		r.source = &bounded{in: &rowFilter{in: body, comma: byte(comma), line: r.before + 1}}
+		r.source = &limitedReader{in: &rowFilter{in: body, comma: byte(comma), line: r.lineOffset + 1}}
 		r.rows = csv.NewReader(r.source)
 		r.rows.Comma, r.rows.FieldsPerRecord, r.rows.ReuseRecord, r.rows.TrimLeadingSpace = comma, -1, true, spaced
 		return r, nil
 	}
 	if len(bytes.TrimSpace(head)) == 0 {
-		return nil, fault(0, namesHint, "the file is empty")
+		return nil, newError(0, headerHint, "the file is empty")
 	}
 	if guessed {
 		line, _, _ := bytes.Cut(bytes.TrimSpace(head), []byte("\n"))
-		return nil, fault(1, namesHint+"; a line of JSON Lines begins with {",
+		return nil, newError(1, headerHint+"; a line of JSON Lines begins with {",
 			"%.40q is neither JSON nor a row that names the columns key and value", bytes.TrimSpace(line))
 	}
-	return nil, fault(1, namesHint, "no row names the columns key and value")
+	return nil, newError(1, headerHint, "no row names the columns key and value")
 }
 
-// mostTitles is how many rows may stand above the names of the columns.
-const mostTitles = 20
+// maxTitleRows is how many rows are searched for the header.
+const maxTitleRows = 20
 
-// headerOf returns the names of the columns and the end of their row, or nil if there is no such row. Titles, which are
-// rows of one cell, may precede it.
-func headerOf(head []byte, comma rune) (names []string, end int) {
+// findHeader returns the names of the columns and the end of their row, or nil if there is no such row. Titles, which
+// are rows of one cell, may precede it.
+func findHeader(head []byte, comma rune) (names []string, end int) {
 	rows := csv.NewReader(bytes.NewReader(head))
 	rows.Comma, rows.FieldsPerRecord, rows.LazyQuotes, rows.TrimLeadingSpace = comma, -1, true, comma != '\t'
-	for range mostTitles {
+	for range maxTitleRows {
 		row, err := rows.Read()
 		if err != nil {
 			return nil, 0
@@ -129,73 +129,77 @@ func headerOf(head []byte, comma rune) (names []string, end int) {
 	return nil, 0
 }
 
-// place records the indexes of the columns. An unknown column is allowed only if the file has an encoding column.
+// mapColumns records the indexes of the columns. An unknown column is allowed only if the file has an encoding column.
 // Otherwise it might be a misnamed encoding column, and encoded values would be read as plain text.
-func (r *csvReader) place(names []string, line int) error {
-	r.header, r.at = names, [3]int{-1, -1, -1}
-	encoded := slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, encodingColumn) })
+func (r *csvReader) mapColumns(names []string, line int) error {
+	r.header, r.columnIndex = names, [3]int{-1, -1, -1}
+	hasEncoding := slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, encodingColumn) })
 	for i, name := range names {
 		if name == "" {
-			continue // it must stay empty
+			continue // the cells of an unnamed column must be empty
 		}
 		column := slices.Index(columns, strings.ToLower(name))
 		switch {
-		case column < 0 && encoded:
-			r.others = append(r.others, name)
+		case column < 0 && hasEncoding:
+			r.unknownColumns = append(r.unknownColumns, name)
 			continue
 		case column < 0:
-			return fault(line, "delete the column, or clear its name and its cells",
+			return newError(line, "delete the column, or clear its name and its cells",
 				"the column %q is not key, value or encoding", name)
-		case r.at[column] >= 0:
-			return fault(line, "delete one of them", "there are two columns %q", name)
+		case r.columnIndex[column] >= 0:
+			return newError(line, "delete one of them", "there are two columns %q", name)
 		}
-		r.at[column] = i
+		r.columnIndex[column] = i
 	}
 	return nil
 }
 
-// hasEncoding reports whether the file has the column that says what is base64.
-func (r *csvReader) hasEncoding() bool { return r.at[slices.Index(columns, encodingColumn)] >= 0 }
+// hasEncoding reports whether the file has an encoding column.
+func (r *csvReader) hasEncoding() bool {
+	return r.columnIndex[slices.Index(columns, encodingColumn)] >= 0
+}
 
 func (r *csvReader) next() (Entry, error) {
 	for {
-		r.source.left = mostBytes
+		r.source.remaining = maxEntryBytes
 		row, err := r.rows.Read()
 		if err != nil {
-			return Entry{}, r.cannotRead(err)
+			return Entry{}, r.readError(err)
 		}
 		if !slices.ContainsFunc(row, func(cell string) bool { return strings.TrimSpace(cell) != "" }) {
 			continue
 		}
 		line, _ := r.rows.FieldPos(0)
-		if column := r.cutBefore(row); column != "" {
-			return Entry{}, fault(r.before+line, "is the file complete? If so, add a final newline",
+		if column := r.truncatedColumn(row); column != "" {
+			return Entry{}, newError(r.lineOffset+line, "is the file complete? If so, add a final newline",
 				"the row ends before its %s, and the file has no final newline", column)
 		}
-		return r.entry(row, r.before+line)
+		return r.entry(row, r.lineOffset+line)
 	}
 }
 
-// cutBefore returns the first column that the last row lacks, if that row also lacks a line end, and otherwise "". Such
-// a row ends a file that was cut off: a part of its value, or its encoding, may be lost.
-func (r *csvReader) cutBefore(row []string) string {
-	if r.rows.InputOffset() < r.source.read || r.source.last == '\n' || r.source.last == '\r' {
+// truncatedColumn detects a file that was cut off in its last row, which may have lost a part of its value, or its
+// encoding. If row is the last row and has no line end, it returns the first column that row lacks. Otherwise it
+// returns "".
+func (r *csvReader) truncatedColumn(row []string) string {
+	if r.rows.InputOffset() < r.source.total || r.source.lastByte == '\n' || r.source.lastByte == '\r' {
 		return ""
 	}
 	return cmp.Or(r.header[min(len(row), len(r.header)):]...)
 }
 
-func (r *csvReader) cannotRead(err error) error {
+func (r *csvReader) readError(err error) error {
 	const hint = `quote a cell with a separator, quotation mark or newline, and double the marks in it: "say ""hi"""`
 	var syntax *csv.ParseError
 	switch {
 	case errors.Is(err, errTooLong):
 		line, _ := r.rows.FieldPos(0)
-		return fault(0, hint, "below line %d: %v", r.before+line, err)
+		return newError(0, hint, "below line %d: %v", r.lineOffset+line, err)
 	case errors.Is(err, csv.ErrQuote) && errors.As(err, &syntax):
-		return fault(r.before+syntax.StartLine, hint, "a cell that begins with a quotation mark does not end with one")
+		return newError(r.lineOffset+syntax.StartLine, hint,
+			"a cell that begins with a quotation mark does not end with one")
 	case errors.As(err, &syntax):
-		return fault(r.before+syntax.StartLine, hint,
+		return newError(r.lineOffset+syntax.StartLine, hint,
 			"an unquoted cell contains a quotation mark")
 	}
 	return err
@@ -204,20 +208,20 @@ func (r *csvReader) cannotRead(err error) error {
 func (r *csvReader) entry(row []string, line int) (Entry, error) {
 	for i, cell := range row {
 		if (i >= len(r.header) || r.header[i] == "") && strings.TrimSpace(cell) != "" {
-			return Entry{}, fault(line, "quote a cell that contains a separator",
+			return Entry{}, newError(line, "quote a cell that contains a separator",
 				"cell %d, %.40q, is not in a named column", i+1, cell)
 		}
 		if !utf8.ValidString(cell) {
-			return Entry{}, fault(line, "save the file as CSV UTF-8", "cell %d is not valid UTF-8", i+1)
+			return Entry{}, newError(line, "save the file as CSV UTF-8", "cell %d is not valid UTF-8", i+1)
 		}
 	}
 	cells := [3]string{}
-	for column, at := range r.at {
+	for column, at := range r.columnIndex {
 		switch {
 		case at >= 0 && at < len(row):
 			cells[column] = row[at]
 		case columns[column] != encodingColumn:
-			return Entry{}, fault(line, "is the file complete? An empty value still needs its separator",
+			return Entry{}, newError(line, "is the file complete? An empty value still needs its separator",
 				"the row ends before its %s", columns[column])
 		}
 	}
@@ -229,19 +233,19 @@ func (r *csvReader) entry(row []string, line int) (Entry, error) {
 	switch encoding {
 	case "":
 		if e.Key != strings.TrimSpace(e.Key) {
-			return Entry{}, fault(line,
+			return Entry{}, newError(line,
 				`delete the space, or write the key as a JSON string and set its encoding to json`,
 				"the key %.60q begins or ends with a space", e.Key)
 		}
 		return e, nil
 	case asJSON, asBase64, bothBase64:
 	default:
-		return Entry{}, fault(line, "leave the encoding empty for plain text",
+		return Entry{}, newError(line, "leave the encoding empty for plain text",
 			"the encoding %.40q is not json, base64 or base64-both", cells[2])
 	}
 	var err error
-	if e.Key, err = decoded(e.Key); err == nil {
-		e.Value, err = decoded(e.Value)
+	if e.Key, err = decodeCell(e.Key); err == nil {
+		e.Value, err = decodeCell(e.Value)
 	}
 	if err == nil && encoding == bothBase64 {
 		e.Key, err = fromBase64(e.Key)
@@ -250,14 +254,14 @@ func (r *csvReader) entry(row []string, line int) (Entry, error) {
 		e.Value, err = fromBase64(e.Value)
 	}
 	if err != nil {
-		return Entry{}, fault(line, "leave the encoding empty for plain text",
+		return Entry{}, newError(line, "leave the encoding empty for plain text",
 			"the encoding is %s: %v", encoding, err)
 	}
 	return e, nil
 }
 
-// decoded returns the text of a cell in a row that has an encoding.
-func decoded(cell string) (text string, err error) {
+// decodeCell returns the text of a cell in a row that has an encoding.
+func decodeCell(cell string) (text string, err error) {
 	if !strings.HasPrefix(cell, `"`) {
 		return cell, nil
 	}

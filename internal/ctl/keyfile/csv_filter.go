@@ -5,18 +5,19 @@ import (
 	"fmt"
 )
 
-// mostCells bounds a row. Spreadsheets have 16,384 columns.
-const mostCells = 1 << 14
+// maxCells limits the cells of a row. Spreadsheets have 16,384 columns.
+const maxCells = 1 << 14
 
-// rowFilter stands between a file and encoding/csv, which has two flaws here. It takes 50 bytes for each cell of a row,
-// however many there are. And it turns CR LF within a quoted cell into LF, so the filter doubles that CR.
+// rowFilter preprocesses a file to work around two flaws of encoding/csv. That package allocates 50 bytes for each cell
+// of a row, without a limit, so the filter enforces maxCells. It also turns CR LF within a quoted cell into LF, so the
+// filter doubles that CR.
 type rowFilter struct {
 	in      *bufio.Reader
 	comma   byte
-	line    int // of the next byte
-	cells   int // separators in the present row
+	line    int // the line number of the next byte
+	cells   int // separators seen in the current row
 	quoted  bool
-	doubled bool // the next byte is a CR that was passed on once already
+	doubled bool // the CR that was just passed on must be passed on once more
 }
 
 // Read implements io.Reader.
@@ -41,9 +42,9 @@ func (f *rowFilter) Read(b []byte) (n int, _ error) {
 				f.cells = 0
 			}
 		case c == f.comma && !f.quoted:
-			if f.cells++; f.cells >= mostCells {
-				return n, &Error{Line: f.line, Detail: fmt.Sprintf("the row has more than %d cells", mostCells),
-					Hint: namesHint}
+			if f.cells++; f.cells >= maxCells {
+				return n, &Error{Line: f.line, Detail: fmt.Sprintf("the row has more than %d cells", maxCells),
+					Hint: headerHint}
 			}
 		}
 	}

@@ -17,7 +17,7 @@ func TestDecodersRefuseExtremeInputWithLittleMemory(t *testing.T) {
 	files["zeros"] = strings.Repeat("\x00", size)
 	for name, text := range files {
 		testutil.WantLittleMemory(t, name, len(text), func() {
-			if got := describe(text, ""); !strings.HasPrefix(got, "refused") {
+			if got := readAndDescribe(text, ""); !strings.HasPrefix(got, "refused") {
 				t.Errorf("%s: %.100s", name, got)
 			}
 		})

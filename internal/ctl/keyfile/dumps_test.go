@@ -13,8 +13,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// describe reads a file, and returns its keys, or its error with the hint.
-func describe(text string, format keyfile.Format) string {
+// readAndDescribe reads a file, and returns its entries as "key=value/flags/isName", or "refused: " with the error and
+// its hint.
+func readAndDescribe(text string, format keyfile.Format) string {
 	r, err := keyfile.NewReader(strings.NewReader(text), format)
 	var got []string
 	for err == nil {
@@ -23,8 +24,8 @@ func describe(text string, format keyfile.Format) string {
 			got = append(got, fmt.Sprintf("%s=%s/%d/%v", e.Key, e.Value, e.Flags, e.IsName))
 		}
 	}
-	if wrong, ok := errors.AsType[*keyfile.Error](err); ok {
-		return "refused: " + wrong.Detail + "; " + wrong.Hint
+	if fileErr, ok := errors.AsType[*keyfile.Error](err); ok {
+		return "refused: " + fileErr.Detail + "; " + fileErr.Hint
 	} else if err != io.EOF {
 		return err.Error()
 	}
@@ -70,7 +71,7 @@ func TestReaderDecodesDumpsOrSuggestsAFlag(t *testing.T) {
 		{"key,value\r\na,\"1\r\n2\n3\"\r\n", "", "^a=1\r\n2\n3/0/false$"},
 		{strings.Repeat("\x00", 16) + "\xed\xda\x0c\xed\x02", "", "refused: it is an etcd snapshot"},
 	} {
-		if got := describe(c.text, c.format); !regexp.MustCompile(c.want).MatchString(got) {
+		if got := readAndDescribe(c.text, c.format); !regexp.MustCompile(c.want).MatchString(got) {
 			t.Errorf("%q as %q: %q, want %q", c.text, c.format, got, c.want)
 		}
 	}
@@ -87,7 +88,7 @@ func TestWriterLeavesNoFormulaAndNoControlCharacter(t *testing.T) {
 			if formula || strings.ContainsAny(b.String(), "\u202e\u009b\x7f") {
 				t.Errorf("%q is written as %q", value, &b)
 			}
-			if got := describe(b.String(), ""); got != value+"="+value+"/0/false" {
+			if got := readAndDescribe(b.String(), ""); got != value+"="+value+"/0/false" {
 				t.Errorf("%q comes back as %q", value, got)
 			}
 		}

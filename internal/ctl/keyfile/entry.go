@@ -6,16 +6,16 @@ import (
 	"paxos/internal/kv"
 )
 
-// Format is a form of files of keys.
+// Format is the format of a file of keys.
 type Format string
 
 // The formats.
 const (
 	JSONLines Format = "jsonl"
 	CSV       Format = "csv"
-	// Etcd is the JSON of etcdctl get -w json, or keys cut out of it: keys and values are base64.
+	// Etcd is the JSON of etcdctl get -w json, or an excerpt of it: keys and values are base64.
 	Etcd Format = "etcd"
-	// Consul is the JSON of consul kv export, or keys cut out of it: values are base64.
+	// Consul is the JSON of consul kv export, or an excerpt of it: values are base64.
 	Consul Format = "consul"
 )
 
@@ -24,8 +24,8 @@ type Entry struct {
 	Key, Value string
 	// IsName says that Key is a name of etcd's or Consul's API, which is stored under kv.FlatKey.
 	IsName   bool
-	Flags    uint64 // Consul's
-	HasFlags bool   // the file states them, if only as 0
+	Flags    uint64 // Consul's flags of the key
+	HasFlags bool   // the file has the field flags, even if it is 0
 	// Leased says that the key had a lease. Lease is its id if the source also has the lease's time to live, or else 0.
 	Leased bool
 	Lease  kv.LeaseID
@@ -47,6 +47,6 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("line %d: %s", e.Line, e.Detail)
 }
 
-func fault(line int, hint, format string, args ...any) *Error {
+func newError(line int, hint, format string, args ...any) *Error {
 	return &Error{Line: line, Detail: fmt.Sprintf(format, args...), Hint: hint}
 }

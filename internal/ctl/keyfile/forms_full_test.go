@@ -12,7 +12,7 @@ import (
 func TestUnterminatedRowIsNotReadIntoMemory(t *testing.T) {
 	row := strings.Repeat("a", 1<<20) + "\n"
 	endless := bytes.NewReader([]byte("key,value\nb,\"" + strings.Repeat(row, 64)))
-	_, err := read(endless, "")
+	_, err := readEntries(endless, "")
 	if err == nil || !strings.Contains(err.Error(), "32 MiB") || endless.Len() < 16<<20 {
 		t.Errorf("%v, and %d bytes are left", err, endless.Len())
 	}

@@ -12,17 +12,19 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// table is a key file as rows of a spreadsheet.
-var table = [][]string{{"key", "value", "encoding"}, {"config/color", "green", ""},
+// sampleRows is a key file as rows of a spreadsheet.
+var sampleRows = [][]string{{"key", "value", "encoding"}, {"config/color", "green", ""},
 	{"config/greeting", `hello, "world"; hi`, ""}, {"config/code", `"007"`, "json"},
 	{"config/blob", "/wD+", "base64"}, {"a", "b\nc", ""}, {"empty", "", ""}, {"n", "42", ""}, {"ação", "maçã", ""}}
 
-var wanted = []Entry{{Key: "config/color", Value: "green"}, {Key: "config/greeting", Value: `hello, "world"; hi`},
+// sampleEntries are the entries that sampleRows encodes.
+var sampleEntries = []Entry{{Key: "config/color", Value: "green"},
+	{Key: "config/greeting", Value: `hello, "world"; hi`},
 	{Key: "config/code", Value: "007"},
 	{Key: "config/blob", Value: "\xff\x00\xfe"}, {Key: "a", Value: "b\nc"}, {Key: "empty"}, {Key: "n", Value: "42"},
 	{Key: "ação", Value: "maçã"}}
 
-func sheet(comma rune, rows [][]string) string {
+func formatCSV(comma rune, rows [][]string) string {
 	var b strings.Builder
 	w := csv.NewWriter(&b)
 	w.Comma = comma
@@ -30,8 +32,8 @@ func sheet(comma rune, rows [][]string) string {
 	return b.String()
 }
 
-// quoted returns the rows as CSV, with every cell in quotation marks.
-func quoted(rows [][]string) string {
+// formatQuotedCSV returns the rows as CSV, with every cell in quotation marks.
+func formatQuotedCSV(rows [][]string) string {
 	var b strings.Builder
 	for _, row := range rows {
 		for i, cell := range row {
@@ -42,18 +44,18 @@ func quoted(rows [][]string) string {
 	return b.String()
 }
 
-// changed returns the table with f applied to each row.
-func changed(f func(i int, row []string) []string) [][]string {
-	rows := make([][]string, len(table))
-	for i, row := range table {
+// mapSampleRows returns a copy of sampleRows with f applied to each row.
+func mapSampleRows(f func(i int, row []string) []string) [][]string {
+	rows := make([][]string, len(sampleRows))
+	for i, row := range sampleRows {
 		rows[i] = f(i, slices.Clone(row))
 	}
 	return rows
 }
 
-var keysAndValues = cmp.Comparer(func(a, b Entry) bool { return a.Key == b.Key && a.Value == b.Value })
+var compareKeysAndValues = cmp.Comparer(func(a, b Entry) bool { return a.Key == b.Key && a.Value == b.Value })
 
-// withCRLF ends the rows of the table with CR LF. The line feed within a cell stays, as Excel saves it.
+// withCRLF ends the rows of a CSV form of sampleRows with CR LF. The line feed within a cell stays, as Excel saves it.
 func withCRLF(text string) string {
 	return strings.NewReplacer("b\nc", "b\nc", "\n", "\r\n").Replace(text)
 }
@@ -67,12 +69,12 @@ func utf16(order unicode.Endianness, mark unicode.BOMPolicy, text string) string
 }
 
 func TestReaderAcceptsFilesFromEditorsAndSpreadsheets(t *testing.T) {
-	plain := sheet(',', table)
-	readAlike(t, map[string]string{
+	plain := formatCSV(',', sampleRows)
+	checkAllYieldSample(t, map[string]string{
 		"as it is":              plain,
-		"semicolons":            sheet(';', table),
-		"tabs":                  sheet('\t', table),
-		"all cells quoted":      quoted(table),
+		"semicolons":            formatCSV(';', sampleRows),
+		"tabs":                  formatCSV('\t', sampleRows),
+		"all cells quoted":      formatQuotedCSV(sampleRows),
 		"CR LF":                 withCRLF(plain),
 		"two kinds of line end": strings.Replace(plain, "\n", "\r\n", 3),
 		"no last line end":      strings.TrimSuffix(plain, "\n"),
@@ -80,27 +82,29 @@ func TestReaderAcceptsFilesFromEditorsAndSpreadsheets(t *testing.T) {
 		"UTF-16, little endian": utf16(unicode.LittleEndian, unicode.UseBOM, plain),
 		"UTF-16, big endian":    utf16(unicode.BigEndian, unicode.UseBOM, plain),
 		"Excel's Unicode text": utf16(unicode.LittleEndian, unicode.UseBOM,
-			withCRLF(sheet('\t', table))),
+			withCRLF(formatCSV('\t', sampleRows))),
 		"empty rows":    strings.Replace(plain, "green,\n", "green,\n\n   \n,,\n", 1) + "\n,,\n\n",
 		"a title":       "Keys of the cluster,,\n,,\n" + plain,
 		"details above": "# Exported: 2019-04-02\n# Source: a\n" + plain,
 		"sep=":          "sep=,\n" + plain,
-		"capitals": sheet(',', changed(func(i int, row []string) []string {
+		"capitals": formatCSV(',', mapSampleRows(func(i int, row []string) []string {
 			if i == 0 {
 				return []string{"KEY ", "Value ", " ENCODING"}
 			}
 			row[2] = strings.ToUpper(row[2])
 			return row
 		})),
-		"another order": sheet(',', changed(func(_ int, row []string) []string {
+		"another order": formatCSV(',', mapSampleRows(func(_ int, row []string) []string {
 			slices.Reverse(row)
 			return row
 		})),
-		"trailing separators": sheet(',', changed(func(_ int, row []string) []string { return append(row, "", "") })),
-		"remarks": sheet(',', changed(func(i int, row []string) []string {
+		"trailing separators": formatCSV(',', mapSampleRows(func(_ int, row []string) []string {
+			return append(row, "", "")
+		})),
+		"remarks": formatCSV(',', mapSampleRows(func(i int, row []string) []string {
 			return append(row, []string{"Remarks", "checked"}[min(i, 1)])
 		})),
-		"encoding left out where it is empty": sheet(',', changed(func(i int, row []string) []string {
+		"encoding left out where it is empty": formatCSV(',', mapSampleRows(func(i int, row []string) []string {
 			if row[2] == "" {
 				return row[:2]
 			}
@@ -111,9 +115,9 @@ func TestReaderAcceptsFilesFromEditorsAndSpreadsheets(t *testing.T) {
 }
 
 func TestReaderAcceptsJSONFromEditorsAndOtherPrograms(t *testing.T) {
-	lines := string(written(t, JSONLines, wanted))
+	lines := string(encodeEntries(t, JSONLines, sampleEntries))
 	list := strings.TrimSuffix(strings.ReplaceAll(lines, "}\n", "},\n"), ",\n")
-	readAlike(t, map[string]string{
+	checkAllYieldSample(t, map[string]string{
 		"JSON Lines":               lines,
 		"JSON Lines, CR LF":        strings.ReplaceAll(lines, "\n", "\r\n"),
 		"JSON Lines in UTF-16":     utf16(unicode.LittleEndian, unicode.UseBOM, lines),
@@ -128,18 +132,18 @@ func TestReaderAcceptsJSONFromEditorsAndOtherPrograms(t *testing.T) {
 	})
 }
 
-// readAlike checks that each form of the file yields the expected keys.
-func readAlike(t *testing.T, forms map[string]string) {
+// checkAllYieldSample checks that each form of the file is read as sampleEntries.
+func checkAllYieldSample(t *testing.T, forms map[string]string) {
 	t.Helper()
 	for name, text := range forms {
 		for _, in := range []string{"", "bytes"} {
 			source := bytes.NewReader([]byte(text))
-			got, err := read(source, "")
-			if in != "" { // as it may come through a pipe
+			got, err := readEntries(source, "")
+			if in != "" { // one byte at a time, as a pipe may deliver it
 				source.Reset([]byte(text))
-				got, err = read(iotest.OneByteReader(source), "")
+				got, err = readEntries(iotest.OneByteReader(source), "")
 			}
-			if diff := cmp.Diff(wanted, got, keysAndValues); err != nil || diff != "" {
+			if diff := cmp.Diff(sampleEntries, got, compareKeysAndValues); err != nil || diff != "" {
 				t.Errorf("%s: %v\n%s\n%q", name, err, diff, text)
 				break
 			}

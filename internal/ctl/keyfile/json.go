@@ -20,52 +20,54 @@ import (
 
 // jsonReader reads JSON: lines, an array, or the answer of a program that lists keys.
 type jsonReader struct {
-	objects jsonlines.Reader
-	before  int // lines before the first one that objects has read
-	// maker is the file's format: Etcd, Consul or JSONLines. The caller, the text around the list or the first key
-	// decides it.
-	maker  Format
-	stated bool // the caller or the text around the list has decided
-	valued bool // some entry of etcd's dump had a value
-	last   int  // the line of the last object
-	asText bool // the caller has said JSONLines
-	marked bool // a line ends with textMark
-	// asWritten says that the file begins as a Writer writes it.
-	asWritten bool
-	// unfinished is the number of lines with the field first, minus those with last. Exports may be joined or sorted.
-	unfinished int
-	revision   uint64 // the highest one in etcd's dump
+	objects    jsonlines.Reader
+	lineOffset int // lines of the file before the first line that objects reads
+	// format is Etcd, Consul or JSONLines. The caller, the JSON around the list of keys, or else the first key decides
+	// it.
+	format       Format
+	formatStated bool // the caller or the JSON around the list decided the format
+	hasValue     bool // some entry of etcd's dump had a value
+	lastLine     int  // the line of the last object
+	asText       bool // the caller asked for JSONLines
+	hasTextMark  bool // a line ends with textMark
+	// looksLikeExport is set if the file begins like the output of a Writer.
+	looksLikeExport bool
+	// openExports is the number of lines with the field "first", minus the number with "last". It is a count because
+	// users may concatenate or sort exports.
+	openExports int
+	revision    uint64 // the highest revision in etcd's dump
 }
 
-// listed matches the beginning of the output of etcdctl get -w json, or of paxosctl get -o json.
-var listed = regexp.MustCompile(`^\s*\{\s*(?:"count"\s*:\s*\d+\s*,\s*)?` +
+// listPrefix matches the beginning of the output of etcdctl get -w json, or of paxosctl get -o json.
+var listPrefix = regexp.MustCompile(`^\s*\{\s*(?:"count"\s*:\s*\d+\s*,\s*)?` +
 	`(?:"header"\s*:\s*(\{[^{}]*\})\s*,\s*)?"(kvs|keys)"\s*:\s*\[`)
 
 func newJSONReader(body *bufio.Reader, given Format) *jsonReader {
-	r := &jsonReader{objects: jsonlines.Reader{In: body, Most: mostBytes, Noun: "key", Sized: true}}
-	head, _ := body.Peek(peeked)
-	r.asText, r.asWritten = given == JSONLines, bytes.HasPrefix(head, plainForms[0][0])
-	if at := listed.FindSubmatchIndex(head); at != nil {
-		if r.maker, r.stated = JSONLines, true; string(head[at[4]:at[5]]) == "kvs" {
-			r.maker = Etcd
+	r := &jsonReader{objects: jsonlines.Reader{In: body, Most: maxEntryBytes, Noun: "key", Sized: true}}
+	head, _ := body.Peek(peekSize)
+	r.asText, r.looksLikeExport = given == JSONLines, bytes.HasPrefix(head, plainForms[0][0])
+	if at := listPrefix.FindSubmatchIndex(head); at != nil {
+		if r.format, r.formatStated = JSONLines, true; string(head[at[4]:at[5]]) == "kvs" {
+			r.format = Etcd
 		}
 		var header struct{ Revision json.RawMessage }
 		if at[2] >= 0 && json.Unmarshal(head[at[2]:at[3]], &header) == nil {
 			r.noteRevision(header.Revision)
 		}
-		r.before = bytes.Count(head[:at[1]], []byte("\n"))
+		r.lineOffset = bytes.Count(head[:at[1]], []byte("\n"))
 		_, _ = body.Discard(at[1])
 		r.objects.Inside = true
 	}
-	if !r.stated && (given == Etcd || given == Consul) {
-		r.maker, r.stated = given, true
+	if !r.formatStated && (given == Etcd || given == Consul) {
+		r.format, r.formatStated = given, true
 	}
 	return r
 }
 
-// noteRevision takes a number of etcd's, which its gateway writes as a string. Anything else counts as 0.
+// noteRevision records a revision in etcd's dump. etcd's gateway writes it as a string. A field that is not a number is
+// ignored.
 func (r *jsonReader) noteRevision(field json.RawMessage) {
-	if n, err := strconv.ParseUint(string(bytes.Trim(field, `"`)), 10, 63); err == nil && r.maker == Etcd {
+	if n, err := strconv.ParseUint(string(bytes.Trim(field, `"`)), 10, 63); err == nil && r.format == Etcd {
 		r.revision = max(r.revision, n)
 	}
 }
@@ -73,69 +75,72 @@ func (r *jsonReader) noteRevision(field json.RawMessage) {
 func (r *jsonReader) next() (Entry, error) {
 	for {
 		b, err := r.objects.Next()
-		line := r.before + r.objects.Line()
+		line := r.lineOffset + r.objects.Line()
 		switch {
 		case errors.Is(err, io.EOF) && len(b) == 0:
 			return Entry{}, r.end(line)
 		case err != nil:
-			return Entry{}, r.cannotRead(line, err)
+			return Entry{}, r.readError(line, err)
 		case len(bytes.TrimSpace(b)) == 0:
 			continue
 		}
-		r.marked = r.marked || bytes.HasSuffix(bytes.TrimRight(b, "\r"), []byte("}"+textMark))
+		r.hasTextMark = r.hasTextMark || bytes.HasSuffix(bytes.TrimRight(b, "\r"), []byte("}"+textMark))
 		b = bytes.TrimSuffix(bytes.TrimRight(b, jsonlines.Blanks), []byte(",")) // as in an array
-		r.last = line
+		r.lastLine = line
 		e, err := r.entry(b)
-		if wrong, has := errors.AsType[*Error](err); has {
-			wrong.Line = line
-			return Entry{}, wrong
+		if fileErr, has := errors.AsType[*Error](err); has {
+			fileErr.Line = line
+			return Entry{}, fileErr
 		} else if err != nil {
-			return Entry{}, fault(line, `a key is written as {"key":"a","value":"1"}, or with value_base64`, "%v", err)
+			return Entry{}, newError(line,
+				`a key is written as {"key":"a","value":"1"}, or with value_base64`, "%v", err)
 		}
 		e.Line = line
 		return e, nil
 	}
 }
 
-// end returns io.EOF if the file is whole, and has no keys after the end of its list.
+// end returns io.EOF if the file is complete and has no keys after the end of its list, and otherwise an *Error.
 func (r *jsonReader) end(line int) error {
-	if r.maker == Etcd && !r.valued && r.last > 0 {
-		return fault(r.last, "write the file again without --keys-only", "no key has a value")
+	if r.format == Etcd && !r.hasValue && r.lastLine > 0 {
+		return newError(r.lastLine, "write the file again without --keys-only", "no key has a value")
 	}
-	if r.unfinished > 0 {
-		return fault(r.last, `export it again; if you have removed lines on purpose, remove the field "first" too`,
+	if r.openExports > 0 {
+		return newError(r.lastLine,
+			`export it again; if you have removed lines on purpose, remove the field "first" too`,
 			`the export is cut off: its first key announces a key with "last":true, and there is none`)
 	}
-	if r.unfinished < 0 {
-		return fault(r.last, `export it again; if you have removed lines on purpose, remove the field "last" too`,
+	if r.openExports < 0 {
+		return newError(r.lastLine,
+			`export it again; if you have removed lines on purpose, remove the field "last" too`,
 			`the export has lost its beginning: it has a key with "last":true, and none with "first":true`)
 	}
 	if !r.objects.Inside {
 		return io.EOF
 	}
-	rest, err := io.ReadAll(io.LimitReader(r.objects.In, peeked))
+	rest, err := io.ReadAll(io.LimitReader(r.objects.In, peekSize))
 	if err != nil {
 		return err
 	}
 	var after struct{ More bool }
 	if json.Unmarshal(append([]byte(`{"list":[]`), rest...), &after) != nil {
-		return fault(line, "is the file complete? Import one dump at a time",
+		return newError(line, "is the file complete? Import one dump at a time",
 			"the dump is cut off after its keys, or something follows it")
 	}
 	if after.More {
 		part := "jq '.keys' FILE extracts the keys that it has"
-		if r.maker == Etcd {
+		if r.format == Etcd {
 			part = "jq '.kvs' FILE | paxosctl import --format etcd - imports the keys that it has"
 		}
-		return fault(line, "write the file again without --limit; "+part,
+		return newError(line, "write the file again without --limit; "+part,
 			`the dump says "more":true, so some keys are missing`)
 	}
 	return io.EOF
 }
 
-func (r *jsonReader) cannotRead(line int, err error) error {
+func (r *jsonReader) readError(line int, err error) error {
 	if errors.As(err, new(kv.SizeError)) || errors.As(err, new(jsonlines.FormError)) {
-		return fault(line, "is the file complete? Each key is a JSON object", "%v", err)
+		return newError(line, "is the file complete? Each key is a JSON object", "%v", err)
 	}
 	return err
 }
@@ -154,24 +159,24 @@ type jsonEntry struct {
 	Mod         json.RawMessage `json:"mod_revision"`
 	Version     json.RawMessage `json:"version"`
 	Lease       json.RawMessage `json:"lease"`
-	marks
+	exportMarks
 }
 
-// marks are the fields that only an export has.
-type marks struct {
+// exportMarks are the fields that only an export has.
+type exportMarks struct {
 	Leased bool `json:"leased,omitempty"`
-	// First is on the line of the first key, and announces Last on that of the last key.
+	// First is set on the first key of an export, and Last on the last key, so that a Reader notices truncation.
 	First bool `json:"first,omitempty"`
 	Last  bool `json:"last,omitempty"`
 }
 
-// noteMarks takes the fields that are not about the key and its value.
+// noteMarks processes the export marks, the revision and the lease of an entry.
 func (r *jsonReader) noteMarks(o *jsonEntry, e *Entry) {
 	if o.First {
-		r.unfinished++
+		r.openExports++
 	}
 	if o.Last {
-		r.unfinished--
+		r.openExports--
 	}
 	r.noteRevision(o.Mod)
 	e.Leased = o.Leased || len(bytes.Trim(o.Lease, `"0`)) > 0 && string(o.Lease) != "null"
@@ -180,8 +185,8 @@ func (r *jsonReader) noteMarks(o *jsonEntry, e *Entry) {
 // nullValue is how Consul's HTTP API writes an empty value.
 var nullValue = regexp.MustCompile(`"value"\s*:\s*null`)
 
-// plainForms have the text before a key, between the key and its value, and after the value, as a Writer and most
-// programs write it.
+// plainForms lists the two common spellings of a line. Each has the text before the key, between the key and the value,
+// and after the value.
 var plainForms = [][3][]byte{
 	{[]byte(`{"key":"`), []byte(`","value":"`), []byte(`"}`)},
 	{[]byte(`{"key": "`), []byte(`", "value": "`), []byte(`"}`)},
@@ -193,8 +198,8 @@ func plainEntry(b []byte) (e Entry, ok bool) {
 	for _, form := range plainForms {
 		rest, begins := bytes.CutPrefix(b, form[0])
 		rest, ends := bytes.CutSuffix(rest, form[2])
-		key, value, parted := bytes.Cut(rest, form[1])
-		if begins && ends && parted {
+		key, value, found := bytes.Cut(rest, form[1])
+		if begins && ends && found {
 			return Entry{Key: string(key), Value: string(value)}, !bytes.ContainsFunc(key, special) &&
 				!bytes.ContainsFunc(value, special)
 		}
@@ -203,22 +208,23 @@ func plainEntry(b []byte) (e Entry, ok bool) {
 }
 
 func (r *jsonReader) entry(b []byte) (e Entry, err error) {
-	if e, ok := plainEntry(b); ok && (r.maker == "" || r.maker == JSONLines) {
-		r.maker = JSONLines
+	if e, ok := plainEntry(b); ok && (r.format == "" || r.format == JSONLines) {
+		r.format = JSONLines
 		return e, nil
 	}
 	var o jsonEntry
 	if err := paxos.StrictJSON(b, &o); err != nil {
 		if bytes.Contains(b, []byte(`"LockIndex"`)) {
-			return e, fault(0, "use what consul kv export writes", "this is an answer of Consul's HTTP API, not a dump")
+			return e, newError(0, "use what consul kv export writes",
+				"this is an answer of Consul's HTTP API, not a dump")
 		}
 		return e, err
 	}
-	if err := r.checkMaker(&o); err != nil {
+	if err := r.checkFormat(&o); err != nil {
 		return e, err
 	}
-	foreign := r.maker != JSONLines
-	if r.maker == Consul && o.Value == nil && nullValue.Match(b) {
+	foreign := r.format != JSONLines
+	if r.format == Consul && o.Value == nil && nullValue.Match(b) {
 		o.Value = new("")
 	}
 	switch {
@@ -228,10 +234,10 @@ func (r *jsonReader) entry(b []byte) (e Entry, err error) {
 		return e, errors.New(`there is no field "key"`)
 	case o.Value != nil && o.ValueBase64 != nil:
 		return e, errors.New("value and value_base64 exclude each other")
-	case o.Value == nil && o.ValueBase64 == nil && r.maker != Etcd: // etcd omits empty values
-		return e, fault(0, "for keys from etcd, which omits empty values, add --format etcd", "there is no value")
+	case o.Value == nil && o.ValueBase64 == nil && r.format != Etcd: // etcd omits empty values
+		return e, newError(0, "for keys from etcd, which omits empty values, add --format etcd", "there is no value")
 	}
-	r.valued = r.valued || o.Value != nil
+	r.hasValue = r.hasValue || o.Value != nil
 	e = Entry{Key: string(o.KeyBase64), Value: string(o.ValueBase64), IsName: foreign, HasFlags: o.Flags != nil}
 	if r.noteMarks(&o, &e); o.Key != nil {
 		e.Key = *o.Key
@@ -239,7 +245,7 @@ func (r *jsonReader) entry(b []byte) (e Entry, err error) {
 	if o.Flags != nil {
 		e.Flags = *o.Flags
 	}
-	if r.maker == Etcd && o.Key != nil {
+	if r.format == Etcd && o.Key != nil {
 		if e.Key, err = fromBase64(e.Key); err != nil {
 			return e, fmt.Errorf("the key of etcd's dump: %w", err)
 		}
@@ -252,25 +258,25 @@ func (r *jsonReader) entry(b []byte) (e Entry, err error) {
 	return e, err
 }
 
-// checkMaker refuses a key whose format differs from that of the keys before it.
-func (r *jsonReader) checkMaker(o *jsonEntry) error {
+// checkFormat refuses a key whose format differs from that of the keys before it.
+func (r *jsonReader) checkFormat(o *jsonEntry) error {
 	isNumber := func(field json.RawMessage) bool { return len(field) > 0 && field[0] != '"' }
-	maker := JSONLines
+	format := JSONLines
 	switch {
 	case o.Flags != nil:
-		maker = Consul
+		format = Consul
 	case !r.asText && (isNumber(o.Create) || isNumber(o.Mod)): // this store writes revisions as strings
-		maker = Etcd
+		format = Etcd
 	}
-	r.maker = cmp.Or(r.maker, maker)
-	if maker == r.maker || r.stated && (maker == JSONLines || r.maker == JSONLines && maker == Etcd) {
+	r.format = cmp.Or(r.format, format)
+	if format == r.format || r.formatStated && (format == JSONLines || r.format == JSONLines && format == Etcd) {
 		return nil
 	}
-	other := maker
-	if maker == JSONLines {
-		other = r.maker
+	other := format
+	if format == JSONLines {
+		other = r.format
 	}
-	return fault(0, fmt.Sprintf("--format %s decodes all of them; or import the two kinds separately", other),
+	return newError(0, fmt.Sprintf("--format %s decodes all of them; or import the two kinds separately", other),
 		"cannot tell which values are base64: only some entries look like an export from %s, which encodes its values",
 		other)
 }

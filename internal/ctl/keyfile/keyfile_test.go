@@ -16,8 +16,9 @@ import (
 
 var formats = []Format{JSONLines, CSV}
 
-// odd lists strings that a file format, a decoder or a spreadsheet may change.
-var odd = []string{"", "0", "007", "-5", "-0", "1.0", "1e5", "12E4", "1234567890123456", "=1+1", "+49 30", "-x", "@a",
+// trickyStrings lists strings that a file format, a decoder or a spreadsheet may change.
+var trickyStrings = []string{"", "0", "007", "-5", "-0", "1.0", "1e5", "12E4", "1234567890123456", "=1+1", "+49 30",
+	"-x", "@a",
 	"TRUE", "false",
 	"2024-01-02", "1/2", "10:30", "5 pm", "MARCH1", "2-Sep", "Jan 5, 2024", "€ 5", "50%",
 	" a", "a ", "a\n", "\n", "a\nb", "a\r\nb", "\r", "a\tb", "\t",
@@ -25,8 +26,8 @@ var odd = []string{"", "0", "007", "-5", "-0", "1.0", "1e5", "12E4", "1234567890
 	"{}", "[1]", "json",
 	"base64", "key", "value", "encoding", "# a", "sep=,", "ação", "日本", "👨‍🔬", "<b>&amp;"}
 
-func entries() *rapid.Generator[[]Entry] {
-	text := rapid.OneOf(rapid.SampledFrom(odd), rapid.String())
+func genEntries() *rapid.Generator[[]Entry] {
+	text := rapid.OneOf(rapid.SampledFrom(trickyStrings), rapid.String())
 	value := rapid.OneOf(text, rapid.Custom(func(t *rapid.T) string {
 		return string(rapid.SliceOf(rapid.Byte()).Draw(t, "bytes"))
 	}))
@@ -36,7 +37,7 @@ func entries() *rapid.Generator[[]Entry] {
 	}))
 }
 
-func written(t testing.TB, format Format, list []Entry) []byte {
+func encodeEntries(t testing.TB, format Format, list []Entry) []byte {
 	t.Helper()
 	var b bytes.Buffer
 	w, err := NewWriter(&b, format)
@@ -49,7 +50,7 @@ func written(t testing.TB, format Format, list []Entry) []byte {
 	return b.Bytes()
 }
 
-func read(in io.Reader, format Format) (list []Entry, err error) {
+func readEntries(in io.Reader, format Format) (list []Entry, err error) {
 	r, err := NewReader(in, format)
 	for err == nil {
 		var e Entry
@@ -66,11 +67,11 @@ func read(in io.Reader, format Format) (list []Entry, err error) {
 
 func TestKeysRoundTripThroughAFile(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		list := entries().Draw(rt, "entries")
+		list := genEntries().Draw(rt, "entries")
 		for _, format := range formats {
-			text := written(t, format, list)
-			for _, said := range []Format{"", format} {
-				got, err := read(bytes.NewReader(text), said)
+			text := encodeEntries(t, format, list)
+			for _, givenFormat := range []Format{"", format} {
+				got, err := readEntries(bytes.NewReader(text), givenFormat)
 				if diff := cmp.Diff(list, got); err != nil || diff != "" && len(list) > 0 {
 					rt.Fatalf("%s: %v\n%s\n%q", format, err, diff, text)
 				}
@@ -92,12 +93,12 @@ func TestSpreadsheetDoesNotChangeCells(t *testing.T) {
 		"=1+1": `"=1+1"`, "+1": `"+1"`, "-x": `"-x"`, "@SUM(1)": `"@SUM(1)"`, " a": `" a"`, "a\r\nb": `"a\r\nb"`,
 		"a\x00": `"a\u0000"`,
 	} {
-		if got := row(Entry{Key: "k", Value: text}); got[1] != want {
+		if got := csvRow(Entry{Key: "k", Value: text}); got[1] != want {
 			t.Errorf("%q is written as %q, want %q", text, got[1], want)
 		}
 	}
 	// These bytes are 0123 in base64, a number to a spreadsheet.
-	if got := row(Entry{Key: "k", Value: "\xd3\x5d\xb7"}); !slices.Equal(got, []string{"k", `"0123"`, "base64"}) {
+	if got := csvRow(Entry{Key: "k", Value: "\xd3\x5d\xb7"}); !slices.Equal(got, []string{"k", `"0123"`, "base64"}) {
 		t.Errorf("%q", got)
 	}
 }
@@ -112,7 +113,7 @@ func TestFilesAreReadableByOthers(t *testing.T) {
 		CSV: "\ufeffkey,value,encoding\nconfig/color,green,\n" +
 			"config/code,\"\"\"007\"\"\",json\nconfig/logo,iVBORw==,base64\n<a>,,\n",
 	} {
-		if got := string(written(t, format, list)); got != want {
+		if got := string(encodeEntries(t, format, list)); got != want {
 			t.Errorf("%s:\n%s\nwant\n%s", format, got, want)
 		}
 	}
@@ -120,36 +121,38 @@ func TestFilesAreReadableByOthers(t *testing.T) {
 
 // FuzzFile reads arbitrary bytes as a file. Accepted keys must survive being written and read again.
 func FuzzFile(f *testing.F) {
-	dice := rand.New(rand.NewPCG(1, 2))
+	rng := rand.New(rand.NewPCG(1, 2))
 	for _, format := range formats {
 		var list []Entry
-		for i, text := range odd {
-			list = append(list, Entry{Key: fmt.Sprint("k", i, text), Value: odd[dice.IntN(len(odd))]})
+		for i, text := range trickyStrings {
+			list = append(list, Entry{Key: fmt.Sprint("k", i, text),
+				Value: trickyStrings[rng.IntN(len(trickyStrings))]})
 		}
-		f.Add(written(f, format, list), "")
+		f.Add(encodeEntries(f, format, list), "")
 	}
-	for _, x := range faults {
+	for _, x := range invalidFiles {
 		f.Add([]byte(x.text), string(x.format))
 	}
 	f.Fuzz(func(t *testing.T, text []byte, format string) {
 		if !slices.Contains([]Format{"", JSONLines, CSV}, Format(format)) {
 			return
 		}
-		list, err := read(bytes.NewReader(text), Format(format))
-		if own := (*Error)(nil); err != nil && (!errors.As(err, &own) || own.Detail == "" || own.Hint == "") {
-			t.Fatalf("%v says not what to do", err)
+		list, err := readEntries(bytes.NewReader(text), Format(format))
+		if fileErr := (*Error)(nil); err != nil &&
+			(!errors.As(err, &fileErr) || fileErr.Detail == "" || fileErr.Hint == "") {
+			t.Fatalf("error %v lacks a detail or a hint", err)
 		}
 		for _, format := range formats {
-			again, err := read(bytes.NewReader(written(t, format, list)), format)
-			if diff := cmp.Diff(list, again, keysAndValues); err != nil || diff != "" && len(list) > 0 {
+			again, err := readEntries(bytes.NewReader(encodeEntries(t, format, list)), format)
+			if diff := cmp.Diff(list, again, compareKeysAndValues); err != nil || diff != "" && len(list) > 0 {
 				t.Fatalf("%s: %v\n%s", format, err, diff)
 			}
 		}
 	})
 }
 
-// faults lists invalid files, with substrings of their errors.
-var faults = []struct {
+// invalidFiles lists invalid files, with substrings of their errors.
+var invalidFiles = []struct {
 	name   string
 	format Format
 	text   string
@@ -203,9 +206,10 @@ var faults = []struct {
 }
 
 func TestAmbiguousInputIsRefusedWithItsLine(t *testing.T) {
-	for _, x := range faults {
-		list, err := read(strings.NewReader(x.text), x.format)
-		if own := (*Error)(nil); !errors.As(err, &own) || !strings.Contains(err.Error(), x.says) || own.Hint == "" {
+	for _, x := range invalidFiles {
+		list, err := readEntries(strings.NewReader(x.text), x.format)
+		if fileErr := (*Error)(nil); !errors.As(err, &fileErr) || !strings.Contains(err.Error(), x.says) ||
+			fileErr.Hint == "" {
 			t.Errorf("%s: %v and %v, want %q", x.name, err, list, x.says)
 		}
 	}
@@ -213,8 +217,8 @@ func TestAmbiguousInputIsRefusedWithItsLine(t *testing.T) {
 
 func TestFileWithoutKeysIsNotEmpty(t *testing.T) {
 	for _, format := range formats {
-		file := written(t, format, nil)
-		list, err := read(bytes.NewReader(file), "")
+		file := encodeEntries(t, format, nil)
+		list, err := readEntries(bytes.NewReader(file), "")
 		if len(file) == 0 || len(list) > 0 || err != nil || !BeginsAsWritten(bytes.NewReader(file)) {
 			t.Errorf("%q: %v, %v", file, list, err)
 		}

@@ -12,13 +12,13 @@ import (
 
 // Reader reads a file of keys.
 type Reader struct {
-	format  Format
-	isUTF16 bool
-	others  []string
-	entries interface{ next() (Entry, error) }
-	guessed bool // the caller has not named the format
-	signs   base64Signs
-	warning *Error
+	format         Format
+	isUTF16        bool
+	unknownColumns []string
+	entries        interface{ next() (Entry, error) }
+	guessed        bool // the caller has not named the format
+	detector       base64Detector
+	warning        *Error
 }
 
 // NewReader begins to read a file in the given format; "" detects the format from the content. An *Error says what is
@@ -31,7 +31,7 @@ func NewReader(in io.Reader, format Format) (*Reader, error) {
 	}
 	r.isUTF16 = isUTF16
 	if r.format == "" {
-		r.format = formatOf(body)
+		r.format = detectFormat(body)
 	}
 	if r.format != CSV {
 		r.entries = newJSONReader(body, format)
@@ -41,12 +41,12 @@ func NewReader(in io.Reader, format Format) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.entries, r.others = rows, rows.others
+	r.entries, r.unknownColumns = rows, rows.unknownColumns
 	return r, nil
 }
 
 // LeftOut returns the names of the unknown columns, which are not read.
-func (r *Reader) LeftOut() []string { return r.others }
+func (r *Reader) LeftOut() []string { return r.unknownColumns }
 
 // Format is the file's format.
 func (r *Reader) Format() Format { return r.format }
@@ -60,36 +60,37 @@ func (r *Reader) Next() (Entry, error) {
 	case err != nil:
 		return Entry{}, err
 	case e.Key == "":
-		return Entry{}, fault(e.Line, "delete the line, or give it a key", "the key is empty")
+		return Entry{}, newError(e.Line, "delete the line, or give it a key", "the key is empty")
 	case r.isUTF16 && strings.Contains(e.Key+e.Value, "\ufffd"):
 		// The decoder replaces invalid UTF-16 with this character.
-		return Entry{}, fault(e.Line, "save the file as UTF-8", "the UTF-16 text has an invalid character")
+		return Entry{}, newError(e.Line, "save the file as UTF-8", "the UTF-16 text has an invalid character")
 	}
 	if r.guessed && !e.IsName {
-		r.signs.add(&e)
+		r.detector.add(&e)
 	}
 	return e, nil
 }
 
-// end returns io.EOF, or an error if the file may not have been meant as text. Earlier releases did not mark
-// their exports, so a file in that form gets only a warning if it seems to hold tokens or hashes.
+// end returns io.EOF, or an error if the values were read as plain text but look like base64. Exports of earlier
+// releases have no textMark, so a file that looks like an export gets only a warning if it seems to hold tokens or
+// hashes.
 func (r *Reader) end() error {
-	doubt, maker := r.signs.doubt()
+	ambiguity, likelyFormat := r.detector.ambiguity()
 	lines, isJSON := r.entries.(*jsonReader)
 	rows, _ := r.entries.(*csvReader)
 	const asText = " decodes them; --format csv stores them unchanged"
 	switch {
-	case doubt == nil, isJSON && (lines.stated || lines.marked), !isJSON && rows.hasEncoding():
+	case ambiguity == nil, isJSON && (lines.formatStated || lines.hasTextMark), !isJSON && rows.hasEncoding():
 		return io.EOF
-	case isJSON && lines.asWritten && !r.signs.mostlyText():
-		r.warning = doubt
+	case isJSON && lines.looksLikeExport && !r.detector.mostlyText():
+		r.warning = ambiguity
 		return io.EOF
-	case !isJSON && maker == Etcd:
-		doubt.Hint = "an encoding column with base64-both" + asText
+	case !isJSON && likelyFormat == Etcd:
+		ambiguity.Hint = "an encoding column with base64-both" + asText
 	case !isJSON:
-		doubt.Hint = "an encoding column with base64" + asText
+		ambiguity.Hint = "an encoding column with base64" + asText
 	}
-	return doubt
+	return ambiguity
 }
 
 // Revision returns, after the last key, the highest revision in a dump of etcd. Other files have 0.
@@ -100,12 +101,13 @@ func (r *Reader) Revision() uint64 {
 	return 0
 }
 
-// Warning returns, after the last key, why the values may not have been meant as text; else nil.
+// Warning returns a warning if the values were read as plain text but look like base64, and otherwise nil. Call it
+// after the last key.
 func (r *Reader) Warning() *Error { return r.warning }
 
-// formatOf detects the format from the first character.
-func formatOf(body *bufio.Reader) Format {
-	head, _ := body.Peek(peeked)
+// detectFormat detects the format from the first character.
+func detectFormat(body *bufio.Reader) Format {
+	head, _ := body.Peek(peekSize)
 	head = bytes.TrimLeft(head, jsonlines.Blanks)
 	if len(head) == 0 || head[0] == '{' || head[0] == '[' {
 		return JSONLines
@@ -113,8 +115,8 @@ func formatOf(body *bufio.Reader) Format {
 	return CSV
 }
 
-// mostBytes bounds what is read for one key: the largest value with every byte written as \u0000,
+// maxEntryBytes bounds what is read for one key: the largest value with every byte written as \u0000,
 // and its key.
-const mostBytes = 32 << 20
+const maxEntryBytes = 32 << 20
 
 var errTooLong = errors.New("a key and its value take more than 32 MiB in the file")

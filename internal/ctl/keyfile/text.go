@@ -9,11 +9,11 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// peeked is how many bytes at the start of a file are used to recognise its format.
-const peeked = 64 << 10
+// peekSize is how many bytes at the start of a file are used to recognise its format.
+const peekSize = 64 << 10
 
-// notText lists the first bytes of binary formats, each with the error that names it.
-var notText = []struct{ begin, detail, hint string }{
+// binaryFormats lists the first bytes of binary formats, each with the error that names it.
+var binaryFormats = []struct{ begin, detail, hint string }{
 	{"PK\x03\x04", "it is a ZIP archive, as spreadsheets save them",
 		"save the sheet as CSV (UTF-8), or unpack the archive"},
 	{"\xd0\xcf\x11\xe0", "it is an old Excel file", "save the sheet as CSV (UTF-8)"},
@@ -23,7 +23,7 @@ var notText = []struct{ begin, detail, hint string }{
 	{"(\xb5/\xfd", "it is compressed with zstd", "zstd -dc FILE | paxosctl import -"},
 }
 
-// A database of bbolt has boltMagic after the header of its first page.
+// A bbolt database has boltMagic after the header of its first page.
 const (
 	boltMagic   = "\xed\xda\x0c\xed"
 	boltMagicAt = 16
@@ -32,39 +32,39 @@ const (
 // decodeText returns a file's text as UTF-8 without a byte order mark. It decodes UTF-16 if the file has such a mark,
 // and refuses files that are not text.
 func decodeText(in io.Reader) (r *bufio.Reader, isUTF16 bool, err error) {
-	r = bufio.NewReaderSize(in, peeked)
-	head, err := r.Peek(peeked)
+	r = bufio.NewReaderSize(in, peekSize)
+	head, err := r.Peek(peekSize)
 	if err != nil && len(head) == 0 && err != io.EOF {
 		return nil, false, err
 	}
 	if len(head) == 0 {
-		return nil, false, fault(0, "did the program that wrote it fail? Even an empty export has one line",
+		return nil, false, newError(0, "did the program that wrote it fail? Even an empty export has one line",
 			"the file is empty")
 	}
-	for _, n := range notText {
+	for _, n := range binaryFormats {
 		if bytes.HasPrefix(head, []byte(n.begin)) {
-			return nil, false, fault(0, n.hint, "%s", n.detail)
+			return nil, false, newError(0, n.hint, "%s", n.detail)
 		}
 	}
 	if len(head) > boltMagicAt && bytes.HasPrefix(head[boltMagicAt:], []byte(boltMagic)) {
-		return nil, false, fault(0, "name the file itself: a snapshot cannot be read from a pipe",
+		return nil, false, newError(0, "name the file itself: a snapshot cannot be read from a pipe",
 			"it is an etcd snapshot or another bbolt database")
 	}
 	isUTF16 = bytes.HasPrefix(head, []byte("\xff\xfe")) || bytes.HasPrefix(head, []byte("\xfe\xff"))
 	// With Nop, invalid UTF-8 reaches the parsers, which refuse it. A UTF-8 decoder would replace it silently.
-	r = bufio.NewReaderSize(transform.NewReader(r, unicode.BOMOverride(transform.Nop)), peeked)
-	head, _ = r.Peek(peeked) // a later read returns the error again
+	r = bufio.NewReaderSize(transform.NewReader(r, unicode.BOMOverride(transform.Nop)), peekSize)
+	head, _ = r.Peek(peekSize) // a later read returns the error again
 	return r, isUTF16, checkText(head)
 }
 
 // checkText refuses the encodings and line ends that the parsers would misread. head is the start of the decoded text.
 func checkText(head []byte) error {
 	if bytes.IndexByte(head[:min(len(head), 2)], 0) >= 0 {
-		return fault(0, "save the file as UTF-8",
+		return newError(0, "save the file as UTF-8",
 			"it has a NUL byte at its start: it is UTF-16 without a byte order mark, UTF-32, or not text")
 	}
 	if end := bytes.IndexAny(head, "\r\n"); end >= 0 && end < len(head)-1 && head[end] == '\r' && head[end+1] != '\n' {
-		return fault(1, `save it with LF or CR LF line ends, or run: tr '\r' '\n' <FILE | paxosctl import -`,
+		return newError(1, `save it with LF or CR LF line ends, or run: tr '\r' '\n' <FILE | paxosctl import -`,
 			"the line ends with a carriage return that no line feed follows")
 	}
 	return nil

@@ -16,15 +16,15 @@ import (
 
 // Writer writes a file of keys.
 type Writer struct {
-	out     *bufio.Writer
-	rows    *csv.Writer // nil for JSON Lines
-	hasLine bool        // only for JSON Lines
-	held    *Entry      // only for JSON Lines: the latest key, which is not written yet
-	signs   base64Signs
-	marked  bool // a line has textMark
+	out         *bufio.Writer
+	rows        *csv.Writer // nil for JSON Lines
+	hasLine     bool        // only for JSON Lines
+	pending     *Entry      // only for JSON Lines: the latest key, which is not written yet
+	detector    base64Detector
+	hasTextMark bool // a line has textMark
 }
 
-// NewWriter begins a file. Flush must be called in the end.
+// NewWriter begins a file. The caller must call Flush after the last key.
 func NewWriter(out io.Writer, format Format) (*Writer, error) {
 	w := &Writer{out: bufio.NewWriterSize(out, 64<<10)}
 	if format != CSV {
@@ -41,21 +41,21 @@ func NewWriter(out io.Writer, format Format) (*Writer, error) {
 // Write adds a key.
 func (w *Writer) Write(e Entry) error {
 	if w.rows != nil {
-		cells := row(e)
+		cells := csvRow(e)
 		if e.Leased {
 			cells[2] = strings.TrimPrefix(cells[2]+"+"+leasedMark, "+")
 		}
 		return w.rows.Write(cells)
 	}
-	err := w.writeHeld(false)
-	w.held = &e
+	err := w.writePending(false)
+	w.pending = &e
 	return err
 }
 
-// writeHeld writes the line of the previous key, now that it is known whether that is the last one.
-func (w *Writer) writeHeld(isLast bool) error {
-	e := w.held
-	if w.held = nil; e == nil {
+// writePending writes the line of the previous key, now that it is known whether that is the last one.
+func (w *Writer) writePending(isLast bool) error {
+	e := w.pending
+	if w.pending = nil; e == nil {
 		return nil
 	}
 	line := struct {
@@ -63,8 +63,8 @@ func (w *Writer) writeHeld(isLast bool) error {
 		KeyBase64   []byte  `json:"key_base64,omitempty"`
 		Value       *string `json:"value,omitempty"`
 		ValueBase64 []byte  `json:"value_base64,omitempty"`
-		marks
-	}{Key: &e.Key, marks: marks{Leased: e.Leased, First: !w.hasLine, Last: isLast}}
+		exportMarks
+	}{Key: &e.Key, exportMarks: exportMarks{Leased: e.Leased, First: !w.hasLine, Last: isLast}}
 	if !utf8.ValidString(e.Key) {
 		line.Key, line.KeyBase64 = nil, []byte(e.Key)
 	}
@@ -75,17 +75,17 @@ func (w *Writer) writeHeld(isLast bool) error {
 	}
 	w.hasLine = true
 	text := jsonLine(line)
-	if !w.marked {
-		w.signs.add(e)
-		if doubt, _ := w.signs.doubt(); doubt != nil && w.signs.mostlyText() {
-			text, w.marked = append(text[:len(text)-1], textMark+"\n"...), true
+	if !w.hasTextMark {
+		w.detector.add(e)
+		if ambiguity, _ := w.detector.ambiguity(); ambiguity != nil && w.detector.mostlyText() {
+			text, w.hasTextMark = append(text[:len(text)-1], textMark+"\n"...), true
 		}
 	}
 	_, err := w.out.Write(text)
 	return err
 }
 
-// jsonLine returns the JSON of texts and bytes, with a line feed.
+// jsonLine encodes v, which holds only strings, bytes and bools, as one line of JSON.
 func jsonLine(v any) []byte {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
@@ -97,7 +97,7 @@ func jsonLine(v any) []byte {
 // Flush ends the file. Without keys, JSON Lines has one empty line. A Reader refuses a file of no bytes, because a
 // failed program would leave one.
 func (w *Writer) Flush() error {
-	if err := w.writeHeld(true); err != nil {
+	if err := w.writePending(true); err != nil {
 		return err
 	}
 	if w.rows == nil && !w.hasLine {
@@ -115,24 +115,26 @@ func (w *Writer) Flush() error {
 	return w.out.Flush()
 }
 
-// row returns the CSV cells of a key.
-func row(e Entry) []string {
+// csvRow returns the CSV cells of a key.
+func csvRow(e Entry) []string {
 	switch {
 	case !utf8.ValidString(e.Key):
-		return []string{inBase64(e.Key), inBase64(e.Value), bothBase64}
+		return []string{base64Cell(e.Key), base64Cell(e.Value), bothBase64}
 	case !utf8.ValidString(e.Value):
-		return []string{encoded(e.Key), inBase64(e.Value), asBase64}
-	case keeps(e.Key) && keeps(e.Value):
+		return []string{encodeCell(e.Key), base64Cell(e.Value), asBase64}
+	case isSpreadsheetSafe(e.Key) && isSpreadsheetSafe(e.Value):
 		return []string{e.Key, e.Value, ""}
 	}
-	return []string{encoded(e.Key), encoded(e.Value), asJSON}
+	return []string{encodeCell(e.Key), encodeCell(e.Value), asJSON}
 }
 
-func inBase64(bytes string) string { return encoded(base64.StdEncoding.EncodeToString([]byte(bytes))) }
+func base64Cell(bytes string) string {
+	return encodeCell(base64.StdEncoding.EncodeToString([]byte(bytes)))
+}
 
-// encoded returns the cell for a text, in a row that has an encoding.
-func encoded(text string) string {
-	if keeps(text) && !strings.HasPrefix(text, `"`) {
+// encodeCell returns the cell for a text, in a row that has an encoding.
+func encodeCell(text string) string {
+	if isSpreadsheetSafe(text) && !strings.HasPrefix(text, `"`) {
 		return text
 	}
 	cell := strings.TrimSuffix(string(jsonLine(text)), "\n")
@@ -142,8 +144,9 @@ func encoded(text string) string {
 	return cell
 }
 
-// splitFormula finds what a spreadsheet takes for a formula if it splits cells at another separator than the comma.
-// Quotation marks do not help, because to that spreadsheet they stand within a cell. JSON escapes tabs and line feeds.
+// splitFormula matches text that a spreadsheet would treat as a formula if it split cells at a separator other than the
+// comma. CSV quoting does not help, because that spreadsheet sees the quotation marks in the middle of a cell. So
+// escapeSeparators escapes ; and |. JSON already escapes tabs and line feeds.
 var (
 	splitFormula     = regexp.MustCompile(`[;|\t\n][\s"]*[=+\-@]`)
 	escapeSeparators = strings.NewReplacer(";", `\u003b`, "|", `\u007c`)
@@ -156,8 +159,8 @@ var (
 	timeLike    = regexp.MustCompile(`(?i)^[0-9:.]+\s*[ap]\.?m?\.?$`)
 )
 
-// keeps reports whether a spreadsheet shows and saves a text as it is.
-func keeps(text string) bool {
+// isSpreadsheetSafe reports whether a spreadsheet shows and saves a text unchanged.
+func isSpreadsheetSafe(text string) bool {
 	if text == "" || wholeNumber.MatchString(text) {
 		return true
 	}
@@ -174,7 +177,7 @@ func keeps(text string) bool {
 	return !strings.ContainsAny(text, "0123456789") || !numberLike.MatchString(text) && !timeLike.MatchString(text)
 }
 
-// BeginsAsWritten reports whether a file begins as those of a Writer do. It reads no further than the first key.
+// BeginsAsWritten reports whether a file begins like the output of a Writer. It reads no further than the first key.
 func BeginsAsWritten(in io.Reader) bool {
 	body := bufio.NewReader(in)
 	header := "\ufeff" + strings.Join(columns, ",") + "\n"
