@@ -18,7 +18,7 @@ import (
 var (
 	// stopSignals go to a server's process group, because a shell in front of the server would not pass them on.
 	stopSignals = []os.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT}
-	// controlSignals go only to the server. It may reload at a signal that would end its workers.
+	// controlSignals go only to the server, because a signal that makes it reload could end its workers.
 	controlSignals = []os.Signal{syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGWINCH}
 	// terminalSignals are sent by a terminal to all processes in its foreground.
 	terminalSignals = []os.Signal{syscall.SIGINT, syscall.SIGQUIT, syscall.SIGWINCH}
@@ -27,10 +27,10 @@ var (
 // underNohup is whether this process was started with SIGHUP ignored. It is set before any handler changes that.
 var underNohup = signal.Ignored(syscall.SIGHUP)
 
-// groupPause lies between two looks at a process group whose leader has ended.
-const groupPause = 100 * time.Millisecond
+// groupPollInterval is the time between two checks of a process group whose leader has ended.
+const groupPollInterval = 100 * time.Millisecond
 
-// server is a child that decides for itself when to end. Unlike the holder of a lock, it does no harm by running on.
+// server is a child that paxosctl never kills. Unlike a program that holds a lock, it does no harm if it keeps running.
 type server struct {
 	*child
 	env        *cli.Env
@@ -39,8 +39,8 @@ type server struct {
 	stoppedBy  os.Signal // the last of the stopSignals, or nil
 }
 
-// runServer runs a program, passes signals on to it, and waits for as long as it takes. It calls beforeStop before it
-// passes on the first of the stopSignals. The end of ctx counts as SIGTERM.
+// runServer runs a program, forwards signals to it, and waits for it without a time limit. It calls beforeStop before
+// it forwards the first of the stopSignals. The end of ctx counts as SIGTERM.
 func runServer(ctx context.Context, env *cli.Env, program []string, beforeStop func()) error {
 	all := slices.Concat(stopSignals, controlSignals)
 	s := &server{
@@ -51,7 +51,8 @@ func runServer(ctx context.Context, env *cli.Env, program []string, beforeStop f
 	}
 	if env.TakeSignals != nil {
 		env.TakeSignals(s.signals, all...)
-		// Ctrl-C also ends the reader of a pipe. A note to it must not end paxosctl, and the server with it.
+		// Ctrl-C also ends the process that reads paxosctl's output from a pipe. The SIGPIPE of the next write must not
+		// end paxosctl, and with it the server.
 		env.TakeSignals(make(chan os.Signal, 1), syscall.SIGPIPE)
 	}
 	runtime.LockOSThread()
@@ -65,9 +66,9 @@ func runServer(ctx context.Context, env *cli.Env, program []string, beforeStop f
 		select {
 		case <-interrupted:
 			interrupted = nil
-			s.pass(syscall.SIGTERM)
+			s.forwardSignal(syscall.SIGTERM)
 		case sig := <-s.signals:
-			s.pass(sig)
+			s.forwardSignal(sig)
 		case err := <-ended:
 			s.awaitGroup()
 			return s.exitError(err)
@@ -75,7 +76,7 @@ func runServer(ctx context.Context, env *cli.Env, program []string, beforeStop f
 	}
 }
 
-// start starts the server. Under nohup it inherits that SIGHUP is ignored, so that a logout does not end it.
+// start starts the server. Under nohup the server inherits an ignored SIGHUP, so that a logout does not end it.
 func (s *server) start() error {
 	if underNohup && s.env.TakeSignals != nil {
 		signal.Ignore(syscall.SIGHUP)
@@ -84,9 +85,9 @@ func (s *server) start() error {
 	return s.Start()
 }
 
-// pass passes a signal on. Sending fails only if the receivers have ended.
-func (s *server) pass(sig os.Signal) {
-	// Many servers take a second Ctrl-C as the order to stop draining.
+// forwardSignal sends a signal to the server or its group. Sending fails only if the receivers have ended.
+func (s *server) forwardSignal(sig os.Signal) {
+	// Do not repeat a signal that the terminal has delivered: at a second Ctrl-C, many servers stop draining.
 	delivered := s.stoppedBy == nil && slices.Contains(terminalSignals, sig) && s.inForeground()
 	stops := slices.Contains(stopSignals, sig)
 	if stops {
@@ -108,26 +109,27 @@ func (s *server) pass(sig os.Signal) {
 // inForeground reports whether the server shares the foreground of a terminal with this process.
 func (s *server) inForeground() bool {
 	terminal, isFile := s.Stdin.(*os.File)
-	if s.group || !isFile {
+	if s.ownGroup || !isFile {
 		return false
 	}
 	foreground, err := unix.IoctlGetInt(int(terminal.Fd()), unix.TIOCGPGRP)
 	return err == nil && foreground == syscall.Getpgrp()
 }
 
-// awaitGroup waits for the rest of a process group that was told to stop: a shell ends sooner than its server.
+// awaitGroup waits for the rest of a process group that was told to stop, because a wrapping shell ends sooner than the
+// server that it started.
 func (s *server) awaitGroup() {
-	if !s.group || s.stoppedBy == nil {
+	if !s.ownGroup || s.stoppedBy == nil {
 		return
 	}
 	if s.stoppedBy != syscall.SIGTERM {
-		s.pass(syscall.SIGTERM) // a shell's background jobs ignore the other two
+		s.forwardSignal(syscall.SIGTERM) // a shell's background jobs ignore SIGINT and SIGQUIT
 	}
 	for groupRuns(s.Process.Pid) {
 		select {
 		case sig := <-s.signals:
-			s.pass(sig)
-		case <-time.After(groupPause):
+			s.forwardSignal(sig)
+		case <-time.After(groupPollInterval):
 		}
 	}
 }

@@ -19,8 +19,8 @@ func completeKeys(env *cli.Env, arguments int) cobra.CompletionFunc {
 		if len(args) >= arguments {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		ctx, p, leave := env.ConnectForCompletion(cmd)
-		defer leave()
+		ctx, p, disconnect := env.ConnectForCompletion(cmd)
+		defer disconnect()
 		if p == nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
@@ -33,10 +33,11 @@ func completeKeys(env *cli.Env, arguments int) cobra.CompletionFunc {
 	}
 }
 
+// completeQueue completes the name of a lock or an election. root is the prefix of their keys.
 func completeQueue(env *cli.Env, root string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
-		ctx, p, leave := env.ConnectForCompletion(cmd)
-		defer leave()
+		ctx, p, disconnect := env.ConnectForCompletion(cmd)
+		defer disconnect()
 		if p == nil || len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
@@ -50,8 +51,8 @@ func completeQueue(env *cli.Env, root string) cobra.CompletionFunc {
 
 func completeLeases(env *cli.Env) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, _ []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-		ctx, p, leave := env.ConnectForCompletion(cmd)
-		defer leave()
+		ctx, p, disconnect := env.ConnectForCompletion(cmd)
+		defer disconnect()
 		if p == nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
@@ -88,7 +89,7 @@ func keysBelow(ctx context.Context, p *cli.Cluster, typed string) (names []cobra
 		if !page.More || len(page.Keys) == 0 {
 			return names
 		}
-		// A directory may have a million keys: go on behind it.
+		// A directory may have a million keys, so skip to its end.
 		last := names[len(names)-1]
 		if from = page.Keys[len(page.Keys)-1].Key + "\x00"; strings.HasSuffix(last, "/") {
 			from = kv.Prefix(last).End

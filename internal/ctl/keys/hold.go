@@ -17,27 +17,29 @@ import (
 	"paxos/internal/ctl/guard"
 )
 
-// holding is a lock or a leadership.
-type holding interface {
+// heldLock is an acquired lock, or the leadership of an election. Its context ends when it is lost. Its Place has its
+// key, lease and fencing token.
+type heldLock interface {
 	Context() context.Context
 	Place() client.Place
 }
 
-// holder runs a program while it has a lock or a leadership.
+// holder runs a program while paxosctl holds a lock or leads an election.
 type holder struct {
 	env       *cli.Env
 	cluster   *cli.Cluster
 	program   []string       // empty if the holder waits for an interrupt
-	deadlines chan time.Time // has the time by which the program must be dead, after each renewal
+	deadlines chan time.Time // after each renewal, the time by which the program must be dead
 }
 
 func newHolder(env *cli.Env, p *cli.Cluster, program []string) *holder {
 	return &holder{env, p, program, make(chan time.Time, 1)}
 }
 
-// renewals returns the option that tells the holder how long its lease lasts. The client gives the lease up at 90 % of
-// its TTL, so the program has 5 % between SIGTERM and SIGKILL.
-func (h *holder) renewals() client.LockOption {
+// renewalOption returns the option that sends a new deadline to h.deadlines at each renewal of the lease. The client
+// gives the lease up at 90 % of its TTL, and the deadline is at 95 %, so the program has 5 % between SIGTERM and
+// SIGKILL.
+func (h *holder) renewalOption() client.LockOption {
 	return client.OnRenewal(func(since time.Time, ttl time.Duration) {
 		select {
 		case <-h.deadlines:
@@ -52,49 +54,51 @@ var (
 	errDeleted    = errors.New("its key was deleted, or its lease has ended")
 )
 
-// hold runs the program while held lasts, or waits for an interrupt, and then releases it.
-func (h *holder) hold(ctx context.Context, held holding, letGo func(context.Context) error, variables ...string) error {
+// hold runs the program while the lock is held, or without a program waits for an interrupt. Then it releases the lock.
+func (h *holder) hold(ctx context.Context, held heldLock, release func(context.Context) error,
+	variables ...string) error {
 	place := held.Place()
-	// Once taken has ended, another process may hold the lock. Until then, a lease that is not renewed still lasts.
-	taken, lose := context.WithCancelCause(context.WithoutCancel(ctx))
-	defer lose(nil)
-	go h.watchKey(taken, place, lose)
-	running, stop := context.WithCancel(ctx)
+	// lockCtx ends when another process may hold the lock, and the program is then killed at once. runCtx ends at an
+	// interrupt or a failed renewal. The lease is still valid then, so the program gets SIGTERM first.
+	lockCtx, markLost := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer markLost(nil)
+	go h.watchKey(lockCtx, place, markLost)
+	runCtx, stop := context.WithCancel(ctx)
 	defer stop()
 	defer context.AfterFunc(held.Context(), func() {
 		cause := context.Cause(held.Context())
 		if errors.Is(cause, client.ErrNotFound) || errors.Is(cause, client.ErrConflict) {
-			lose(cause)
+			markLost(cause)
 		} else {
 			stop()
 		}
 	})()
-	var ended error
+	var runErr error
 	if len(h.program) > 0 {
-		ended = h.run(running, taken, append(variables, "PAXOS_LEASE="+place.Lease.String(),
+		runErr = h.run(runCtx, lockCtx, append(variables, "PAXOS_LEASE="+place.Lease.String(),
 			"PAXOS_TOKEN="+strconv.FormatUint(uint64(place.Token), 10)))
-	} else if ended = printPlace(h.env, place); ended == nil {
+	} else if runErr = printPlace(h.env, place); runErr == nil {
 		select {
-		case <-running.Done():
-		case <-taken.Done():
+		case <-runCtx.Done():
+		case <-lockCtx.Done():
 		}
 	}
-	if errors.Is(ended, errNotRenewed) {
-		return lostError(place, ended)
-	} else if cause := cmp.Or(context.Cause(held.Context()), context.Cause(taken)); cause != nil {
+	if errors.Is(runErr, errNotRenewed) {
+		return lostError(place, runErr)
+	} else if cause := cmp.Or(context.Cause(held.Context()), context.Cause(lockCtx)); cause != nil {
 		return lostError(place, cause)
 	}
 	// Release even after an interrupt, so that the next holder need not wait for the TTL.
-	after, cancel := context.WithTimeout(context.WithoutCancel(ctx), grace)
+	releaseCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), killGrace)
 	defer cancel()
-	if err := letGo(after); err != nil {
+	if err := release(releaseCtx); err != nil {
 		sentence := cli.Sentence(err)
 		h.env.Note("%q was not released, and ends with its lease: %s", place.Name, sentence)
-		if ended == nil {
+		if runErr == nil {
 			return (&exit.Error{Code: cli.ExitCode(err), Err: errors.New(sentence)}).Because(err)
 		}
 	}
-	return ended
+	return runErr
 }
 
 func lostError(p client.Place, cause error) error {
@@ -107,14 +111,14 @@ func lostError(p client.Place, cause error) error {
 		Because(cause)
 }
 
-// watchKey calls lose when the key of a place is deleted, because the next holder starts at that moment. If the watch
+// watchKey calls markLost when the lock's key is deleted, because the next holder starts at that moment. If the watch
 // is refused, the client's own reads notice the loss some seconds later.
-func (h *holder) watchKey(ctx context.Context, p client.Place, lose context.CancelCauseFunc) {
-	for _, from := range []uint64{uint64(p.Token), 0} { // after a long wait, the token's revision is compacted
+func (h *holder) watchKey(ctx context.Context, p client.Place, markLost context.CancelCauseFunc) {
+	for _, from := range []uint64{uint64(p.Token), 0} { // 0 (now) if the token's revision is compacted
 		deletions := h.cluster.Watch(ctx, client.One(p.Key), client.WatchFrom(from), client.WatchOnly("delete"))
 		for changes, err := range deletions {
 			if len(changes.Events) > 0 {
-				lose(errDeleted)
+				markLost(errDeleted)
 				return
 			} else if err != nil && !errors.Is(err, client.ErrCompacted) {
 				return
@@ -123,9 +127,9 @@ func (h *holder) watchKey(ctx context.Context, p client.Place, lose context.Canc
 	}
 }
 
-// run runs the program under a guard. It terminates the program when running ends, and kills it when taken ends.
-func (h *holder) run(running, taken context.Context, variables []string) error {
-	if err := cmp.Or(running.Err(), taken.Err()); err != nil {
+// run runs the program under a guard process. The program is terminated when runCtx ends, and killed when lockCtx ends.
+func (h *holder) run(runCtx, lockCtx context.Context, variables []string) error {
+	if err := cmp.Or(runCtx.Err(), lockCtx.Err()); err != nil {
 		return err
 	}
 	env, name := h.env, h.program[0]
@@ -135,8 +139,8 @@ func (h *holder) run(running, taken context.Context, variables []string) error {
 		OwnGroup:  !cli.IsTerminal(env.In),
 		Adopt:     env.TakeSignals != nil,
 		Deadlines: h.deadlines,
-		Terminate: running.Done(),
-		Kill:      taken.Done(),
+		Terminate: runCtx.Done(),
+		Kill:      lockCtx.Done(),
 	})
 	if report.Abandoned {
 		env.Note("ended the processes that %s had left running", human.Cell(name))
@@ -147,7 +151,7 @@ func (h *holder) run(running, taken context.Context, variables []string) error {
 	case report.Expired:
 		return errNotRenewed
 	case report.StartError != "":
-		return noProgram(name, errors.New(report.StartError))
+		return errCannotRun(name, errors.New(report.StartError))
 	case report.Status != 0:
 		return exit.Status(report.Status)
 	}

@@ -15,8 +15,8 @@ import (
 	"paxos/internal/kv"
 )
 
-// ownerOr returns text, or a description of this process.
-func ownerOr(text string) string {
+// ownerOrDefault returns text, or a description of this process.
+func ownerOrDefault(text string) string {
 	if text != "" {
 		return text
 	}
@@ -37,7 +37,7 @@ deleted.`,
 	return cli.Group(cmd, leaseGrant(env), leaseRevoke(env), leaseKeepAlive(env), leaseInfo(env), leaseList(env))
 }
 
-func leaseID(text string) (kv.LeaseID, error) {
+func parseLeaseID(text string) (kv.LeaseID, error) {
 	var id kv.LeaseID
 	if err := id.UnmarshalText([]byte(text)); err != nil {
 		return 0, exit.Usagef("%w", err)
@@ -75,7 +75,8 @@ func leaseGrant(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-func leaseVerb(env *cli.Env, cmd *cobra.Command,
+// leaseSubcommand completes cmd as a command whose only argument is a lease's ID, and whose action is do.
+func leaseSubcommand(env *cli.Env, cmd *cobra.Command,
 	do func(context.Context, *cli.Cluster, kv.LeaseID) error) *cobra.Command {
 	cmd.Args = cli.ExactArgs("ID")
 	cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
@@ -86,7 +87,7 @@ func leaseVerb(env *cli.Env, cmd *cobra.Command,
 	}
 	env.StoreFlags(cmd, cli.RetryUsage, "table", "json", "value")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		id, err := leaseID(args[0])
+		id, err := parseLeaseID(args[0])
 		if err != nil {
 			return err
 		}
@@ -98,7 +99,7 @@ func leaseVerb(env *cli.Env, cmd *cobra.Command,
 }
 
 func leaseRevoke(env *cli.Env) *cobra.Command {
-	return leaseVerb(env, &cobra.Command{
+	return leaseSubcommand(env, &cobra.Command{
 		Use: "revoke ID", Short: "Ends a lease and deletes its keys, at one revision.",
 		Example: "  paxosctl lease revoke 00000000000000ab",
 	}, func(ctx context.Context, p *cli.Cluster, id kv.LeaseID) error {
@@ -120,7 +121,7 @@ func leaseKeepAlive(env *cli.Env) *cobra.Command {
 		Example: "  paxosctl lease keep-alive 00000000000000ab\n  paxosctl lease keep-alive --once 00000000000000ab",
 	}
 	cmd.Flags().BoolVar(&once, "once", false, "renew it a single time")
-	return leaseVerb(env, cmd, func(ctx context.Context, p *cli.Cluster, id kv.LeaseID) error {
+	return leaseSubcommand(env, cmd, func(ctx context.Context, p *cli.Cluster, id kv.LeaseID) error {
 		l, err := p.KeepAlive(ctx, id)
 		if err == nil {
 			env.Changed("the lease %v is renewed", id)
@@ -134,7 +135,7 @@ func leaseKeepAlive(env *cli.Env) *cobra.Command {
 }
 
 func leaseInfo(env *cli.Env) *cobra.Command {
-	return leaseVerb(env, &cobra.Command{
+	return leaseSubcommand(env, &cobra.Command{
 		Use: "info ID", Short: "Shows a lease, its remaining time and its keys.",
 		Example: "  paxosctl lease info 00000000000000ab",
 	}, func(ctx context.Context, p *cli.Cluster, id kv.LeaseID) error {

@@ -14,7 +14,7 @@ import (
 	"paxos/internal/ctl/cli"
 )
 
-const untilHeld = "how long to wait (default: no limit)"
+const waitTimeoutUsage = "how long to wait (default: no limit)"
 
 func Lock(env *cli.Env) *cobra.Command {
 	ttl := ttlFlag(30 * time.Second)
@@ -41,16 +41,16 @@ does, unless standard input is a terminal.`,
 	cmd.Flags().StringVar(&owner, "owner", "", "holder's name that others see (default: host and process)")
 	cmd.Flags().BoolVar(&try, "try", false, "do not wait: exit code 4 if it is held")
 	cmd.Flags().BoolVar(&show, "show", false, "only show who holds it, and who waits")
-	env.StoreFlags(cmd, untilHeld)
+	env.StoreFlags(cmd, waitTimeoutUsage)
 	cmd.Args = cobra.ArbitraryArgs
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		words, program, err := programOf(cmd, args, "NAME")
+		ownArgs, program, err := splitProgramArgs(cmd, args, "NAME")
 		if err != nil {
 			return err
 		}
 		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
 			if show {
-				queue, err := p.LockQueue(ctx, words[0])
+				queue, err := p.LockQueue(ctx, ownArgs[0])
 				return printQueue(env, queue, err)
 			}
 			take := p.Lock
@@ -58,16 +58,18 @@ does, unless standard input is a terminal.`,
 				take = p.TryLock
 			}
 			h := newHolder(env, p, program)
-			l, err := take(ctx, words[0], client.TTL(time.Duration(ttl)), client.Owner(ownerOr(owner)), h.renewals())
+			l, err := take(ctx, ownArgs[0], client.TTL(time.Duration(ttl)), client.Owner(ownerOrDefault(owner)),
+				h.renewalOption())
 			if err != nil {
 				return env.WriteError(err)
 			}
-			return h.hold(cmd.Context(), l, l.Unlock, "PAXOS_LOCK="+words[0], "PAXOS_FENCE="+fenceOf(l.Place()))
+			return h.hold(cmd.Context(), l, l.Unlock, "PAXOS_LOCK="+ownArgs[0], "PAXOS_FENCE="+fenceOf(l.Place()))
 		})
 	}
 	return cmd
 }
 
+// printPlace prints a place in the queue of a lock or an election.
 func printPlace(env *cli.Env, p client.Place) error {
 	return env.Print(p, func(row func(...any)) {
 		row("NAME", "TOKEN", "LEASE", "VALUE")
@@ -105,14 +107,14 @@ PAXOS_ELECTION, PAXOS_TOKEN and PAXOS_LEASE. Without COMMAND it leads until inte
 	cmd.Flags().BoolVar(&observe, "observe", false, "show who leads, whenever that changes")
 	cmd.Flags().BoolVar(&leader, "leader", false, "show who leads")
 	cli.Exclusive(cmd, "observe", "leader")
-	env.StoreFlags(cmd, untilHeld, "table", "json", "value")
+	env.StoreFlags(cmd, waitTimeoutUsage, "table", "json", "value")
 	cmd.Args = cobra.ArbitraryArgs
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		names := []string{"NAME", "VALUE"}
 		if observe || leader {
 			names = names[:1]
 		}
-		words, program, err := programOf(cmd, args, names...)
+		ownArgs, program, err := splitProgramArgs(cmd, args, names...)
 		if err != nil {
 			return err
 		}
@@ -120,7 +122,7 @@ PAXOS_ELECTION, PAXOS_TOKEN and PAXOS_LEASE. Without COMMAND it leads until inte
 			return exit.Usagef("%s: --leader and --observe run no command", cmd.CommandPath())
 		}
 		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
-			e := p.Election(words[0])
+			e := p.Election(ownArgs[0])
 			switch {
 			case leader:
 				place, err := e.Leader(ctx)
@@ -129,11 +131,11 @@ PAXOS_ELECTION, PAXOS_TOKEN and PAXOS_LEASE. Without COMMAND it leads until inte
 				return printLeaders(ctx, env, e)
 			}
 			h := newHolder(env, p, program)
-			l, err := e.Campaign(ctx, words[1], client.TTL(time.Duration(ttl)), h.renewals())
+			l, err := e.Campaign(ctx, ownArgs[1], client.TTL(time.Duration(ttl)), h.renewalOption())
 			if err != nil {
 				return env.WriteError(err)
 			}
-			return h.hold(cmd.Context(), l, l.Resign, "PAXOS_ELECTION="+words[0])
+			return h.hold(cmd.Context(), l, l.Resign, "PAXOS_ELECTION="+ownArgs[0])
 		})
 	}
 	return cmd
@@ -154,10 +156,10 @@ func printLeader(env *cli.Env, p client.Place, err error) error {
 }
 
 func printLeaders(ctx context.Context, env *cli.Env, e client.Election) error {
-	for p, err := range e.ObserveWithStatus(ctx, outageNotes(ctx, env)) {
+	for p, err := range e.ObserveWithStatus(ctx, newOutageReporter(ctx, env)) {
 		switch {
 		case ctx.Err() != nil:
-			return nil // how observing ends
+			return nil // Ctrl-C and --timeout are the normal ways to stop observing
 		case err != nil:
 			return err
 		case env.Format == "json":

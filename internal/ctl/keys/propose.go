@@ -114,7 +114,7 @@ func propose(ctx context.Context, p *cli.Cluster, address string, v proposal) (p
 	return paxos.Placed{}, (&exit.Error{Code: code, Hint: hint, Err: errors.New(sentence)}).Because(err)
 }
 
-// codeOfRefusal returns the exit code for a proposer's problem. A 503 of a proxy says nothing about the value.
+// codeOfRefusal returns the exit code for a proposer's error response. A proxy's 503 leaves the outcome unknown.
 func codeOfRefusal(p *client.Problem) int {
 	switch {
 	case p.Kind() == "not-leading", p.Kind() == "disk-full",

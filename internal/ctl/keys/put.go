@@ -30,7 +30,7 @@ On success it is on the disks of a quorum of acceptors. Exit code 4: a condition
 			"  paxosctl put --lease 00000000000000ab workers/7 ready\n  paxosctl put --if-match 12 config/color blue",
 		ValidArgsFunction: completeKeys(env, 1),
 	}
-	d.flags(cmd, true)
+	d.addFlags(cmd, true)
 	cmd.Flags().Var(&lease, "lease", "attach the key to this lease: it is deleted when the lease ends")
 	cmd.Flags().Var(&ttl, "ttl", "delete the key after this time, at least 1s")
 	cmd.Flags().BoolVar(&keep, "keep-lease", false, "leave the key attached to its lease (default: detach it)")
@@ -83,7 +83,7 @@ func Del(env *cli.Env) *cobra.Command {
 		Example:           "  paxosctl del config/color\n  paxosctl del --prefix config/\n  paxosctl del --prev config/color -o json",
 		ValidArgsFunction: completeKeys(env, 1),
 	}
-	d.flags(cmd, true)
+	d.addFlags(cmd, true)
 	s.AddFlags(cmd)
 	cmd.Flags().BoolVar(&prev, "prev", false, "show the keys as they were before")
 	cmd.Flags().BoolVar(&all, "all", false, "confirm a range that starts at the empty KEY")
@@ -110,7 +110,7 @@ func Del(env *cli.Env) *cobra.Command {
 			return env.Print(deletion{w, w.Deleted}, func(row func(...any)) {
 				row("DELETED", "REVISION", "SLOT")
 				row(w.Deleted, w.Revision, w.Slot)
-				beforeRows(row, w.Prev)
+				prevRows(row, w.Prev)
 			})
 		})
 	}
@@ -139,7 +139,7 @@ func CAS(env *cli.Env) *cobra.Command {
 		return cli.ExactArgs("KEY", "OLD", "NEW")(cmd, args)
 	}
 	cmd.Flags().BoolVar(&missing, "missing", false, "if the key is not there, instead of OLD")
-	d.flags(cmd, false)
+	d.addFlags(cmd, false)
 	env.StoreFlags(cmd, cli.RetryUsage)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		opts, err := d.options(cmd)
@@ -178,7 +178,7 @@ number, or the sum overflows.`,
 		}
 		return cli.ExactArgs("KEY")(cmd, args)
 	}
-	d.flags(cmd, false)
+	d.addFlags(cmd, false)
 	env.StoreFlags(cmd, cli.RetryUsage, "value", "table", "json")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		by := int64(1)
@@ -207,7 +207,7 @@ standard input.`,
 		Example:           "  paxosctl append events '{\"what\":\"started\"}'\n  paxosctl append names Anna\n  paxosctl append names '\"7\"'",
 		ValidArgsFunction: completeKeys(env, 1),
 	}
-	d.flags(cmd, false)
+	d.addFlags(cmd, false)
 	env.StoreFlags(cmd, cli.RetryUsage, "value", "table", "json")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		text, err := readValue(cmd.Context(), env, args[1])
@@ -227,6 +227,7 @@ standard input.`,
 	return cmd
 }
 
+// update runs the write of incr or append, and prints the new value or the array's length.
 func update(env *cli.Env, cmd *cobra.Command, d writeFlags,
 	do func(*cli.Cluster, []client.WriteOption) (client.Written, error)) error {
 	opts, err := d.options(cmd)

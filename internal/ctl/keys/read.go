@@ -75,9 +75,9 @@ name a --consistency. It is one page unless you give --all.`,
 
 func (r readFlags) check(flags *pflag.FlagSet) (client.Cursor, error) {
 	var from client.Cursor
-	for _, two := range [][2]string{{"slot", "from"}, {"slot", "all"}, {"limit", "all"}} {
-		if flags.Changed(two[0]) && flags.Changed(two[1]) {
-			return from, exit.Usagef("--%s and --%s cannot be combined", two[0], two[1])
+	for _, pair := range [][2]string{{"slot", "from"}, {"slot", "all"}, {"limit", "all"}} {
+		if flags.Changed(pair[0]) && flags.Changed(pair[1]) {
+			return from, exit.Usagef("--%s and --%s cannot be combined", pair[0], pair[1])
 		}
 	}
 	slot, position, more := strings.Cut(r.from, ".")
@@ -102,7 +102,7 @@ func (r readFlags) check(flags *pflag.FlagSet) (client.Cursor, error) {
 	return from, nil
 }
 
-// warnIfOld says if a page may lack more than the user expects, and reports whether it did.
+// warnIfOld warns if a page may be staler than the user asked for, and reports whether it warned.
 func warnIfOld(env *cli.Env, page client.Page, isExplicit bool) bool {
 	isFallback := !isExplicit && page.Consistency == "stale"
 	if isFallback {
@@ -139,26 +139,26 @@ func printAll(env *cli.Env, read func(client.Cursor, int) (client.Page, error), 
 		begin, separator, end = `{"values":[`, ",", "]}\n"
 		line = func(v client.Value) error { return printCompact(env, v) }
 	}
-	before := begin
+	prefix := begin
 	for more := true; more; {
 		page, err := read(from, 1000)
 		if err != nil {
 			// Keep the output well-formed. The exit code shows that it is incomplete.
-			if before != begin {
+			if prefix != begin {
 				fmt.Fprint(env.Out, end)
 			}
 			return err
 		}
 		for _, v := range page.Values {
-			fmt.Fprint(env.Out, before)
+			fmt.Fprint(env.Out, prefix)
 			if err := line(v); err != nil {
 				return err
 			}
-			before = separator
+			prefix = separator
 		}
 		from, more = page.Next, page.More && len(page.Values) > 0
 	}
-	if before == begin {
+	if prefix == begin {
 		fmt.Fprint(env.Out, begin)
 	}
 	fmt.Fprint(env.Out, end)

@@ -33,15 +33,15 @@ func Service(env *cli.Env) *cobra.Command {
 	return cli.Group(cmd, serviceRun(env), serviceList(env), serviceWatch(env))
 }
 
-// leastInterval bounds how often a flapping check can write.
-const leastInterval = 100 * time.Millisecond
+// minCheckInterval bounds how often a flapping check can write.
+const minCheckInterval = 100 * time.Millisecond
 
 // registrar keeps one instance registered.
 type registrar struct {
 	*cli.Env
 	client.Registration
 	ttl   ttlFlag
-	check catalog.Check // is run only if Health is set
+	check catalog.Check // used only if Health is set
 }
 
 func serviceRun(env *cli.Env) *cobra.Command {
@@ -62,7 +62,7 @@ outlives an outage of the store. Signals are passed on; SIGTERM, SIGINT and SIGQ
 	cmd.Flags().Var(&r.ttl, "ttl", "how long the registration outlives a killed paxosctl")
 	env.StoreFlags(cmd, "how long to try the first registration (default 10s)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		words, program, err := programOf(cmd, args, "NAME")
+		ownArgs, program, err := splitProgramArgs(cmd, args, "NAME")
 		if err != nil {
 			return err
 		}
@@ -75,7 +75,7 @@ outlives an outage of the store. Signals are passed on; SIGTERM, SIGINT and SIGQ
 			}
 		}
 		r.Tags = splitTags(*tags)
-		r.Name, r.ID = words[0], cmp.Or(r.ID, fmt.Sprintf("%s-%d", words[0], r.Port))
+		r.Name, r.ID = ownArgs[0], cmp.Or(r.ID, fmt.Sprintf("%s-%d", ownArgs[0], r.Port))
 		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
 			i, err := r.renew(ctx, p)
 			if err != nil {
@@ -111,15 +111,15 @@ func (r *registrar) setCheck(url string, interval time.Duration) error {
 	if !ok {
 		return exit.Usagef("--check: %.100q is not a URL such as http://localhost:8080/health or tcp://:8080", url)
 	}
-	if check.Interval = interval; interval < leastInterval {
-		return exit.Usagef("--check-interval: %v is less than %v", interval, leastInterval)
+	if check.Interval = interval; interval < minCheckInterval {
+		return exit.Usagef("--check-interval: %v is less than %v", interval, minCheckInterval)
 	}
 	r.check, r.Health = check, &client.HealthCheck{Status: string(catalog.Critical), Output: "not probed yet"}
 	return nil
 }
 
 // renew renews the lease, or grants a new one, and registers the instance. It registers each time, because another
-// process with the same ID may have taken the registration along.
+// process with the same ID may have replaced the registration and removed it on exit.
 func (r *registrar) renew(ctx context.Context, p *cli.Cluster) (i client.Instance, err error) {
 	if r.Lease != 0 {
 		_, err = p.KeepAlive(ctx, r.Lease)
@@ -135,20 +135,20 @@ func (r *registrar) renew(ctx context.Context, p *cli.Cluster) (i client.Instanc
 	return p.Register(ctx, r.Registration)
 }
 
-// run returns when the program has ended. After an interrupt it deregisters first, so that callers leave before the
-// program stops.
+// run runs the program and keeps the instance registered meanwhile. After an interrupt it deregisters first, so that
+// the service's callers go elsewhere before the program stops.
 func (r *registrar) run(ctx context.Context, p *cli.Cluster, program []string) error {
-	registered, leave := context.WithCancel(ctx)
-	var running sync.WaitGroup
+	registered, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
 	changes := make(chan client.HealthCheck)
 	if r.Health != nil {
-		running.Go(func() { r.probe(registered, changes) })
+		wg.Go(func() { r.probe(registered, changes) })
 	}
-	running.Go(func() {
-		r.keep(registered, p, changes)
+	wg.Go(func() {
+		r.keepRegistered(registered, p, changes)
 		r.deregister(ctx, p)
 	})
-	deregister := func() { leave(); running.Wait() }
+	deregister := func() { cancel(); wg.Wait() }
 	defer deregister()
 	if len(program) == 0 {
 		<-ctx.Done()
@@ -157,8 +157,8 @@ func (r *registrar) run(ctx context.Context, p *cli.Cluster, program []string) e
 	return runServer(ctx, r.Env, program, deregister)
 }
 
-// probe runs the check until ctx ends, and sends each result that differs from the last. It runs beside keep, because a
-// probe may take longer than the lease lasts.
+// probe runs the check until ctx ends, and sends each result that differs from the last. It needs its own goroutine,
+// because a probe may take longer than the lease lasts.
 func (r *registrar) probe(ctx context.Context, changes chan<- client.HealthCheck) {
 	var last client.HealthCheck
 	for pause := time.Duration(0); sleep.For(ctx, pause); pause = r.check.Interval {
@@ -175,8 +175,8 @@ func (r *registrar) probe(ctx context.Context, changes chan<- client.HealthCheck
 	}
 }
 
-// keep renews the registration three times in each TTL and at each change of health, until ctx ends.
-func (r *registrar) keep(ctx context.Context, p *cli.Cluster, changes <-chan client.HealthCheck) {
+// keepRegistered renews the registration three times in each TTL and at each change of health, until ctx ends.
+func (r *registrar) keepRegistered(ctx context.Context, p *cli.Cluster, changes <-chan client.HealthCheck) {
 	failing := false
 	for pause := time.Duration(r.ttl) / 3; ; {
 		select {
@@ -205,7 +205,7 @@ func (r *registrar) deregister(ctx context.Context, p *cli.Cluster) {
 	if r.Lease == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), grace)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), killGrace)
 	defer cancel()
 	if _, err := p.Revoke(ctx, r.Lease); err != nil && !errors.Is(err, client.ErrNotFound) {
 		r.Note("the registration may last until its lease ends: %s", cli.Sentence(err))
@@ -214,8 +214,8 @@ func (r *registrar) deregister(ctx context.Context, p *cli.Cluster) {
 
 func endpointOf(i client.Instance) string { return net.JoinHostPort(i.Address, strconv.Itoa(i.Port)) }
 
-// whyUnwell returns the reason of a maintenance, or names the first check with the instance's status.
-func whyUnwell(i client.Instance) string {
+// unhealthyReason returns the reason of a maintenance, or names the first check with the instance's status.
+func unhealthyReason(i client.Instance) string {
 	if i.Maintenance != "" {
 		return "maintenance: " + i.Maintenance
 	}
@@ -256,7 +256,7 @@ func serviceList(env *cli.Env) *cobra.Command {
 				for _, i := range list.Instances {
 					row(human.Cell(i.Name), human.Cell(i.ID), human.Cell(i.Node), human.Cell(endpointOf(i)),
 						human.OptionalCell(strings.Join(i.Tags, ",")), human.Cell(i.Status),
-						human.OptionalCell(whyUnwell(i)))
+						human.OptionalCell(unhealthyReason(i)))
 				}
 			})
 		})

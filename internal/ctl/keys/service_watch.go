@@ -50,7 +50,7 @@ type serviceWatcher struct {
 
 // follow shows changes until ctx ends. It outlasts an outage, and says when one begins and ends.
 func (w *serviceWatcher) follow(ctx context.Context) error {
-	for note := outageNotes(ctx, w.Env); ; {
+	for note := newOutageReporter(ctx, w.Env); ; {
 		attempt, cancel := context.WithTimeout(ctx, serviceWait)
 		err := w.showChanges(attempt)
 		cancel()
@@ -96,7 +96,7 @@ func (w *serviceWatcher) show(i client.Instance) error {
 		return w.PrintJSON(i, "")
 	}
 	line := fmt.Sprintf("%-8s  %s  %s  %s  %s", human.Cell(i.Status), human.Cell(i.Name), human.Cell(i.ID),
-		human.Cell(endpointOf(i)), human.OptionalCell(whyUnwell(i)))
+		human.Cell(endpointOf(i)), human.OptionalCell(unhealthyReason(i)))
 	_, err := fmt.Fprintln(w.Out, strings.TrimSpace(line))
 	return err
 }

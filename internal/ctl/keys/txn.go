@@ -31,7 +31,7 @@ The relations are =, !=, < and >. Put text with spaces in double quotes.`,
 		Example: "  printf '%s\\n' 'value(\"color\") = \"green\"' '' 'put color blue' 'incr changes' '' 'get color' | paxosctl txn\n" +
 			"  paxosctl txn transfer.json -o json\n  echo '{\"then\":[{\"put\":{\"key\":\"a\",\"value\":\"1\"}}]}' | paxosctl txn -",
 	}
-	d.flags(cmd, false)
+	d.addFlags(cmd, false)
 	env.StoreFlags(cmd, cli.RetryUsage)
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
@@ -78,7 +78,7 @@ func readTxn(ctx context.Context, env *cli.Env, args []string) (json.RawMessage,
 		defer func() { _ = file.Close() }()
 		in, name = file, args[0]
 	case cli.IsTerminal(env.In):
-		return txnOf(cli.Interruptible(ctx, in), func(part int) {
+		return parseTxn(cli.Interruptible(ctx, in), func(part int) {
 			env.Note("%s", []string{"conditions (an empty line ends them):", "THEN:", "ELSE:"}[part])
 		})
 	}
@@ -91,10 +91,11 @@ func readTxn(ctx context.Context, env *cli.Env, args []string) (json.RawMessage,
 	case bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")):
 		return text, nil
 	}
-	return txnOf(bytes.NewReader(text), func(int) {})
+	return parseTxn(bytes.NewReader(text), func(int) {})
 }
 
-func partsOf(in io.Reader, begin func(part int)) (parts [3][]string, err error) {
+// readTxnParts reads the lines of the conditions, THEN and ELSE. It calls begin before each part, for a prompt.
+func readTxnParts(in io.Reader, begin func(part int)) (parts [3][]string, err error) {
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, MaxInput)
 	for part := range parts {
@@ -118,14 +119,14 @@ func partsOf(in io.Reader, begin func(part int)) (parts [3][]string, err error) 
 	return parts, nil
 }
 
-func txnOf(in io.Reader, begin func(part int)) (json.RawMessage, error) {
-	parts, err := partsOf(in, begin)
+func parseTxn(in io.Reader, begin func(part int)) (json.RawMessage, error) {
+	parts, err := readTxnParts(in, begin)
 	if err != nil {
 		return nil, err
 	}
 	var txn client.Txn
 	for _, line := range parts[0] {
-		c, err := conditionOf(line)
+		c, err := parseCondition(line)
 		if err != nil {
 			return nil, err
 		}
@@ -133,7 +134,7 @@ func txnOf(in io.Reader, begin func(part int)) (json.RawMessage, error) {
 	}
 	for i, list := range []*[]client.Operation{&txn.Then, &txn.Else} {
 		for _, line := range parts[i+1] {
-			op, err := operationOf(line)
+			op, err := parseOperation(line)
 			if err != nil {
 				return nil, err
 			}
@@ -150,17 +151,17 @@ func printTxn(env *cli.Env, w client.Written) error {
 	return env.Print(w, func(row func(...any)) {
 		row("SUCCEEDED", "REVISION", "SLOT")
 		row(w.Succeeded, w.Revision, w.Slot)
-		rowsOf(row, w.Responses, "")
+		responseRows(row, w.Responses, "")
 	})
 }
 
-func rowsOf(row func(...any), answers []client.OpAnswer, indent string) {
+func responseRows(row func(...any), answers []client.OpAnswer, indent string) {
 	for i, r := range answers {
 		at := fmt.Sprintf("%s%d.", indent, i+1)
 		switch {
 		case r.Txn != nil:
 			row(at, "succeeded:", r.Txn.Succeeded)
-			rowsOf(row, r.Txn.Responses, at)
+			responseRows(row, r.Txn.Responses, at)
 			continue
 		case r.Key != nil:
 			row(at, human.Cell(r.Key.Key), cli.ShortValue(*r.Key))

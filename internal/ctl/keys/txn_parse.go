@@ -12,12 +12,14 @@ import (
 	"paxos/paxos"
 )
 
+// bareCondition matches exists(KEY) and missing(KEY). fullCondition matches FIELD(KEY) RELATION OPERAND. Keys and
+// operands may be quoted.
 var (
 	bareCondition = regexp.MustCompile(`^(exists|missing)\s*\(\s*("(?:[^"\\]|\\.)*"|[^\s"()]+)\s*\)$`)
 	fullCondition = regexp.MustCompile(`^(value|val|mod|create|version|ver)\s*\(\s*("(?:[^"\\]|\\.)*"|[^\s"()]+)\s*\)\s*(=|!=|<|>)\s*("(?:[^"\\]|\\.)*"|[^\s"]+)$`)
 )
 
-func conditionOf(line string) (client.Condition, error) {
+func parseCondition(line string) (client.Condition, error) {
 	if m := bareCondition.FindStringSubmatch(line); m != nil {
 		key, err := unquote(m[2])
 		if m[1] == "exists" {
@@ -70,21 +72,22 @@ func unquote(word string) (string, error) {
 	return text, nil
 }
 
+// wordPattern matches one word: in double quotes, in single quotes, or bare.
 var wordPattern = regexp.MustCompile(`^(?:"(?:[^"\\]|\\.)*"|'[^']*'|[^\s"'][^\s]*)`)
 
 // splitWords splits a line at spaces outside quotes.
 func splitWords(line string) (list []string, err error) {
 	for rest := strings.TrimSpace(line); rest != ""; rest = strings.TrimSpace(rest) {
-		one := wordPattern.FindString(rest)
-		if one == "" {
+		word := wordPattern.FindString(rest)
+		if word == "" {
 			return nil, exit.Usagef("%q: a quote is not closed", line)
 		}
-		rest = rest[len(one):]
-		if strings.HasPrefix(one, "'") {
-			list = append(list, strings.Trim(one, "'"))
+		rest = rest[len(word):]
+		if strings.HasPrefix(word, "'") {
+			list = append(list, strings.Trim(word, "'"))
 			continue
 		}
-		text, err := unquote(one)
+		text, err := unquote(word)
 		if err != nil {
 			return nil, err
 		}
@@ -93,7 +96,7 @@ func splitWords(line string) (list []string, err error) {
 	return list, nil
 }
 
-func operationOf(line string) (client.Operation, error) {
+func parseOperation(line string) (client.Operation, error) {
 	list, err := splitWords(line)
 	if err != nil {
 		return client.Operation{}, err

@@ -20,24 +20,24 @@ import (
 
 type watcher struct {
 	*cli.Env
-	from  uint64
-	first bool // --initial
-	begun bool // the present keys, before
-	key   bool
-	all   bool // --prefix, which is the default
-	end   string
-	prev  bool
-	only  string
-	limit int
+	from       uint64
+	initial    bool // --initial
+	sawInitial bool // the initial keys were shown at least once
+	singleKey  bool
+	prefix     bool // --prefix, which is the default
+	end        string
+	prev       bool
+	only       string
+	limit      int
 
 	streamState
 }
 
-// streamState is a watch's state before its first stream opens.
+// streamState tracks whether the watch has connected yet, and if not, why.
 type streamState struct {
-	mu     sync.Mutex
-	placed bool  // a stream was opened, and where it began was said
-	why    error // what was the last trouble
+	mu      sync.Mutex
+	opened  bool  // a stream was opened at least once
+	lastErr error // why the last attempt to open or read a stream failed
 }
 
 // noteAfter is how long a watch waits silently for its stream.
@@ -65,9 +65,9 @@ with its exit code. With COMMAND, falling behind a compaction is always exit cod
 		ValidArgsFunction: completeKeys(env, 1),
 	}
 	cmd.Flags().Uint64Var(&w.from, "from", 0, "start at this revision (default: now)")
-	cmd.Flags().BoolVar(&w.first, "initial", false, "show the current keys first")
-	cmd.Flags().BoolVar(&w.key, "key", false, "PREFIX is one whole key")
-	cmd.Flags().BoolVar(&w.all, "prefix", false, "all keys that begin with PREFIX, which is the default")
+	cmd.Flags().BoolVar(&w.initial, "initial", false, "show the current keys first")
+	cmd.Flags().BoolVar(&w.singleKey, "key", false, "PREFIX is one whole key")
+	cmd.Flags().BoolVar(&w.prefix, "prefix", false, "all keys that begin with PREFIX, which is the default")
 	cmd.Flags().StringVar(&w.end, "end", "", "all keys from PREFIX up to (not including) this one")
 	cmd.Flags().BoolVar(&w.prev, "prev", false, "with -o json: show each key as it was before too")
 	cmd.Flags().StringVar(&w.only, "only", "", "show only put or delete")
@@ -77,7 +77,7 @@ with its exit code. With COMMAND, falling behind a compaction is always exit cod
 	env.StoreFlags(cmd, "time limit (default: none)", "table", "json", "value")
 	cmd.Args = cobra.ArbitraryArgs
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		words, program, err := programOf(cmd, args, "PREFIX")
+		ownArgs, program, err := splitProgramArgs(cmd, args, "PREFIX")
 		switch {
 		case err != nil:
 			return err
@@ -85,13 +85,13 @@ with its exit code. With COMMAND, falling behind a compaction is always exit cod
 			return exit.Usagef("--only %q is neither put nor delete", w.only)
 		case w.from == 0 && cmd.Flags().Changed("from"):
 			return exit.Usagef("--from 0: the first revision is 1; omit --from to start now")
-		case w.first && w.only == "delete":
+		case w.initial && w.only == "delete":
 			return exit.Usagef("--initial shows keys that are there, and --only delete leaves them out")
 		case w.limit < 0:
 			return exit.Usagef("--limit %d is negative", w.limit)
 		}
 		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
-			span := client.KeySpan{Key: words[0], Prefix: !w.key && w.end == "", End: w.end}
+			span := client.KeySpan{Key: ownArgs[0], Prefix: !w.singleKey && w.end == "", End: w.end}
 			return w.follow(ctx, p, span, program)
 		})
 	}
@@ -99,18 +99,18 @@ with its exit code. With COMMAND, falling behind a compaction is always exit cod
 }
 
 func (w *watcher) options(ctx context.Context) []client.WatchOption {
-	note := outageNotes(ctx, w.Env)
+	note := newOutageReporter(ctx, w.Env)
 	opts := []client.WatchOption{client.WatchFrom(w.from), client.OnProgress(func(p client.Progress) {
-		if w.open() {
+		if w.markOpened() {
 			w.Note("watching, from revision %d on", p.Revision+1)
 		}
 		note(nil)
 	}), client.OnTrouble(func(err error) {
-		if w.trouble(err) {
+		if w.recordError(err) {
 			note(err)
 		}
 	})}
-	if w.first {
+	if w.initial {
 		opts = append(opts, client.WatchInitial())
 	}
 	if w.prev {
@@ -122,27 +122,28 @@ func (w *watcher) options(ctx context.Context) []client.WatchOption {
 	return opts
 }
 
-// open records an open stream, and reports whether it is the first.
-func (w *watcher) open() (first bool) {
+// markOpened records that a stream is open, and reports whether it is the first.
+func (w *watcher) markOpened() (first bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	first, w.placed = !w.placed, true
+	first, w.opened = !w.opened, true
 	return first
 }
 
-// trouble records why there is no stream, and reports whether there was one before. A timeout does not replace an
+// recordError records why there is no stream, and reports whether a stream was ever open. A timeout does not replace an
 // earlier cause.
-func (w *watcher) trouble(err error) (wasOpen bool) {
+func (w *watcher) recordError(err error) (wasOpen bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.why == nil || !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled) {
-		w.why = err
+	if w.lastErr == nil || !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled) {
+		w.lastErr = err
 	}
-	return w.placed
+	return w.opened
 }
 
-// outageNotes returns a function that takes the result of each attempt, and says when an outage begins and ends.
-func outageNotes(ctx context.Context, env *cli.Env) func(error) {
+// newOutageReporter returns a function that takes the result of each attempt, and prints a note when an outage begins
+// or ends.
+func newOutageReporter(ctx context.Context, env *cli.Env) func(error) {
 	failing := false
 	return func(err error) {
 		switch {
@@ -160,11 +161,11 @@ func (w *watcher) noteWaiting(p *cli.Cluster) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
-	case w.placed:
-	case w.why == nil:
+	case w.opened:
+	case w.lastErr == nil:
 		w.Note("waiting for %s to answer", strings.Join(p.Endpoints, ", "))
 	default:
-		w.Note("waiting for %s to answer: %s", strings.Join(p.Endpoints, ", "), cli.Sentence(w.why))
+		w.Note("waiting for %s to answer: %s", strings.Join(p.Endpoints, ", "), cli.Sentence(w.lastErr))
 	}
 }
 
@@ -172,15 +173,15 @@ func (w *watcher) noteWaiting(p *cli.Cluster) {
 func (w *watcher) errNoStream(p *cli.Cluster) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.placed {
+	if w.opened {
 		return nil
 	}
 	sentence, hint := "no stream was opened by "+strings.Join(p.Endpoints, ", "), cli.NoAnswerHint
-	if w.why != nil {
-		sentence, hint = cli.Describe(w.why)
+	if w.lastErr != nil {
+		sentence, hint = cli.Describe(w.lastErr)
 	}
 	return (&exit.Error{Code: exit.Unavailable, Hint: hint,
-		Err: fmt.Errorf("nothing was watched: %s", sentence)}).Because(w.why)
+		Err: fmt.Errorf("nothing was watched: %s", sentence)}).Because(w.lastErr)
 }
 
 func (w *watcher) follow(ctx context.Context, p *cli.Cluster, span client.KeySpan, program []string) error {
@@ -189,14 +190,14 @@ func (w *watcher) follow(ctx context.Context, p *cli.Cluster, span client.KeySpa
 	for changes, err := range p.Watch(ctx, span, w.options(ctx)...) {
 		switch {
 		case ctx.Err() != nil:
-			return w.errNoStream(p) // Ctrl-C, or --timeout, is how watching ends
+			return w.errNoStream(p) // Ctrl-C and --timeout are the normal ways to stop
 		case errors.Is(err, client.ErrCompacted):
 			return w.errCompacted(err)
 		case err != nil:
 			return err
 		}
-		w.open()
-		if err := w.present(changes, len(program) > 0); err != nil {
+		w.markOpened()
+		if err := w.noteInitialKeys(changes, len(program) > 0); err != nil {
 			return err
 		}
 		if w.Format == "json" && len(program) == 0 {
@@ -205,14 +206,14 @@ func (w *watcher) follow(ctx context.Context, p *cli.Cluster, span client.KeySpa
 			}
 		}
 		for _, e := range changes.Events {
-			if err := w.change(ctx, changes, e, program); err != nil {
+			if err := w.handleEvent(ctx, changes, e, program); err != nil {
 				return err
 			}
 		}
 		if changes.Present == "" {
 			seen += len(changes.Events)
 		}
-		// A revision is never split.
+		// Check --limit only after a whole revision.
 		if w.limit > 0 && seen >= w.limit {
 			return nil
 		}
@@ -222,26 +223,26 @@ func (w *watcher) follow(ctx context.Context, p *cli.Cluster, span client.KeySpa
 
 func (w *watcher) errCompacted(err error) error {
 	hint := "read the keys with paxosctl get -o json, then watch --from that revision + 1"
-	if w.first {
+	if w.initial {
 		hint = "watch fewer keys, or keep more history: --history-revisions and --history-bytes of the learners"
 	}
 	return (&exit.Error{Code: exit.NotFound, Hint: hint, Err: errors.New(cli.Sentence(err))}).Because(err)
 }
 
-// present reports where the initial keys begin and end. With a program, a second begin is an error, because the program
-// would miss deletions.
-func (w *watcher) present(c client.Changes, program bool) error {
+// noteInitialKeys prints a note where the initial keys end, or begin again after a compaction. With a program,
+// beginning again is an error, because the program would miss deletions.
+func (w *watcher) noteInitialKeys(c client.Changes, hasProgram bool) error {
 	switch {
 	case c.Present == client.PresentEnd:
 		w.Note("end of the keys at revision %d; watching, from revision %d on", c.Revision, c.Revision+1)
 	case c.Present != client.PresentBegin:
-	case w.begun && program:
+	case w.sawInitial && hasProgram:
 		return exit.Errorf(exit.NotFound, "start again, and discard the keys that the command received",
 			"the history was compacted before the next change was delivered")
-	case w.begun:
+	case w.sawInitial:
 		w.Note("the history was compacted before the next change was shown: all keys are shown again")
 	}
-	w.begun = w.begun || c.Present != ""
+	w.sawInitial = w.sawInitial || c.Present != ""
 	return nil
 }
 
@@ -254,20 +255,20 @@ func keyEnvironment(key string) []string {
 	return []string{"PAXOS_WATCH_KEY=" + key, binary}
 }
 
-func (w *watcher) change(ctx context.Context, all client.Changes, e client.KeyEvent, program []string) error {
+func (w *watcher) handleEvent(ctx context.Context, changes client.Changes, e client.KeyEvent, program []string) error {
 	var err error
-	revision, kind, width := all.Revision, e.Type, len("delete")
-	if w.first {
+	revision, kind, width := changes.Revision, e.Type, len("delete")
+	if w.initial {
 		width = len("present")
 	}
-	if all.Present != "" {
+	if changes.Present != "" {
 		revision, kind = e.Mod, "present"
 	}
 	switch {
 	case len(program) > 0:
 		environment := append(keyEnvironment(e.Key), "PAXOS_WATCH_TYPE="+e.Type,
 			"PAXOS_WATCH_REVISION="+strconv.FormatUint(uint64(revision), 10))
-		if all.Present != "" {
+		if changes.Present != "" {
 			environment = append(environment, "PAXOS_WATCH_PRESENT=1")
 		}
 		return runProgram(ctx, w.Env, program, strings.NewReader(e.Text()), environment...)

@@ -25,8 +25,8 @@ type writeFlags struct {
 	fences  []string
 }
 
-// flags adds the flags of all writes and, with conditions, those about the written key.
-func (d *writeFlags) flags(cmd *cobra.Command, conditions bool) {
+// addFlags adds the flags of all writes. If conditions is set, it also adds --if-match, --if-missing and --if-exists.
+func (d *writeFlags) addFlags(cmd *cobra.Command, conditions bool) {
 	cmd.Flags().StringVar(&d.key, "key", "", "idempotency key (default: random)")
 	cmd.Flags().StringArrayVar(&d.fences, "fence", nil, "NAME:TOKEN of a lock that must be held; repeatable")
 	if conditions {
@@ -57,8 +57,8 @@ func (d *writeFlags) options(cmd *cobra.Command) ([]client.WriteOption, error) {
 			return nil, exit.Usagef("--fence %q is not NAME:TOKEN", text)
 		}
 		name, err := url.PathUnescape(text[:at])
-		token, bad := paxos.ParseUint(text[at+1:])
-		if err != nil || bad != nil {
+		token, tokenErr := paxos.ParseUint(text[at+1:])
+		if err != nil || tokenErr != nil {
 			return nil, exit.Usagef("--fence %q is not NAME:TOKEN", text)
 		}
 		opts = append(opts, client.Fenced(name, token))
@@ -88,7 +88,7 @@ type ttlFlag time.Duration
 
 func (t *ttlFlag) String() string {
 	if *t == 0 {
-		return "0" // the help shows no such default
+		return "0" // pflag omits a default of "0" from the help
 	}
 	return time.Duration(*t).String()
 }
@@ -119,11 +119,11 @@ func printWritten(env *cli.Env, w client.Written) error {
 		if w.Key != nil {
 			row(human.Cell(w.Key.Key), w.Revision, w.Key.Version, w.Slot)
 		}
-		beforeRows(row, w.Prev)
+		prevRows(row, w.Prev)
 	})
 }
 
-func beforeRows(row func(...any), keys []client.KV) {
+func prevRows(row func(...any), keys []client.KV) {
 	if len(keys) == 0 {
 		return
 	}
@@ -141,6 +141,7 @@ func leaseOf(k client.KV) string {
 	return k.Lease.String()
 }
 
+// recordWrite records that the write took effect, so that a later failure, such as one to print, can say so.
 func recordWrite(env *cli.Env, what string, w client.Written) {
 	if w.Key != nil {
 		what = human.Cell(w.Key.Key) + " " + what
