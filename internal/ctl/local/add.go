@@ -35,9 +35,9 @@ An acceptor or learner then waits for paxosctl member add. Other nodes take part
 		if err != nil {
 			return err
 		}
-		joining, cancel := context.WithTimeout(ctx, joinTimeout)
+		joinCtx, cancel := context.WithTimeout(ctx, joinTimeout)
 		defer cancel()
-		if err := c.WaitJoined(joining, nil, ids...); err != nil && !errors.As(err, new(*local.LateError)) {
+		if err := c.WaitJoined(joinCtx, nil, ids...); err != nil && !errors.As(err, new(*local.LateError)) {
 			return err
 		}
 		return printRows(dir, queryRows(cmd.Context(), c, ids))
@@ -55,11 +55,11 @@ func localRemove(dir *cli.LocalDir) *cobra.Command {
 	dir.DataFlag(cmd)
 	dir.OutputFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, ids, err := resolveNodes(dir, cmd, verb{}, args)
+		c, ids, err := resolveNodes(dir, cmd, nodeAction{}, args)
 		if err != nil {
 			return err
 		}
-		if err := refuseNeeded(cmd.Context(), c, ids); err != nil {
+		if err := checkRemovable(cmd.Context(), c, ids); err != nil {
 			return err
 		}
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(cmd.Context()), stopTimeout)
@@ -72,11 +72,12 @@ func localRemove(dir *cli.LocalDir) *cobra.Command {
 	return cmd
 }
 
-func refuseNeeded(ctx context.Context, c *local.Cluster, ids []paxos.NodeID) error {
+// checkRemovable returns an error if one of the nodes is the last of its role, or is still a member.
+func checkRemovable(ctx context.Context, c *local.Cluster, ids []paxos.NodeID) error {
 	var newest *paxos.Configuration
-	stay := map[paxos.RoleName]bool{}
+	roleRemains := map[paxos.RoleName]bool{}
 	for _, n := range c.Nodes() {
-		stay[n.Role] = stay[n.Role] || !slices.Contains(ids, n.ID)
+		roleRemains[n.Role] = roleRemains[n.Role] || !slices.Contains(ids, n.ID)
 		if n.Role != paxos.LearnerRole || c.State(n.ID).Status != local.Running {
 			continue
 		}
@@ -86,7 +87,7 @@ func refuseNeeded(ctx context.Context, c *local.Cluster, ids []paxos.NodeID) err
 	}
 	for _, id := range ids {
 		switch n, _ := c.Node(id); {
-		case !stay[n.Role]:
+		case !roleRemains[n.Role]:
 			return exit.Errorf(exit.Conflict, "nothing was changed; first add another one with paxosctl local add",
 				"no %s would be left", n.Role)
 		case n.Role != paxos.AcceptorRole && n.Role != paxos.LearnerRole:

@@ -20,12 +20,12 @@ import (
 func (u *upCmd) checkCertificates() error {
 	files, secure := u.cluster.TLS()
 	dir := u.cluster.Secrets().Directory
-	signs, _, err := dir.Authorities()
-	if !secure || err != nil { // the start makes what is missing, and names what it cannot read
+	authority, _, err := dir.Authorities()
+	if !secure || err != nil { // starting creates missing files, and reports unreadable ones
 		return nil
 	}
 	renew := "paxosctl certs renew --dir " + human.Quote(string(dir))
-	if end := signs.Certificate.NotAfter; time.Now().After(end) {
+	if end := authority.Certificate.NotAfter; time.Now().After(end) {
 		return exit.Errorf(exit.Failure, renew+" --authority, and then "+renew, "the authority in %s expired on %s",
 			human.Cell(files.Authorities), end.UTC().Format(time.DateTime+" UTC"))
 	}
@@ -43,7 +43,7 @@ func (u *upCmd) checkCertificates() error {
 	return nil
 }
 
-// checkDisks fails if so many acceptors are blank that no proposer can lead. All nodes must answer.
+// checkDisks fails if so many acceptors are blank that no proposer can lead. Call it once all nodes answer.
 func (u *upCmd) checkDisks(ctx context.Context) error {
 	var blank []paxos.NodeID
 	acceptors := u.cluster.Of(paxos.AcceptorRole)
@@ -53,7 +53,7 @@ func (u *upCmd) checkDisks(ctx context.Context) error {
 			blank = append(blank, n.ID)
 		}
 		if c := h.Configuration; c != nil && len(c.ListedAcceptors()) != len(acceptors) {
-			return nil // some are no members
+			return nil // the members differ from the local acceptors, so a count proves nothing
 		}
 	}
 	switch {
@@ -80,8 +80,8 @@ func (u *upCmd) withHint(err error) error {
 	return err
 }
 
-// warn reports mute acceptors, which may prevent an election.
-func (u *upCmd) warn(ctx context.Context) {
+// warnMuteAcceptors reports mute acceptors, which may prevent an election.
+func (u *upCmd) warnMuteAcceptors(ctx context.Context) {
 	for _, n := range u.cluster.Of(paxos.AcceptorRole) {
 		if h, err := u.cluster.Health(ctx, n.ID); err == nil && h.Status == "mute" {
 			u.Note("        %s does not vote: %s", n.ID, h.Why)

@@ -29,13 +29,14 @@ HTTP requests still pass, so you can watch both sides, and a client service reac
 		if *duration <= 0 {
 			return exit.Usagef("--for %v is not positive", *duration)
 		}
-		c, ids, err := resolveNodes(dir, cmd, verb{leader: true, part: true}, args)
+		c, ids, err := resolveNodes(dir, cmd, nodeAction{acceptsLeader: true, allowsSingleNode: true}, args)
 		if err != nil {
 			return err
 		}
 		cut := local.Fault{Kind: local.Cut, Nodes: ids}
 		if len(*from) > 0 {
-			if _, cut.From, err = resolveNodes(dir, cmd, verb{leader: true, part: true}, *from); err != nil {
+			_, cut.From, err = resolveNodes(dir, cmd, nodeAction{acceptsLeader: true, allowsSingleNode: true}, *from)
+			if err != nil {
 				return err
 			}
 		}

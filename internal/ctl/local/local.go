@@ -31,26 +31,29 @@ client1 serves etcd's API at port 2379 and Consul's at 8500, client2 at 22379 an
 If such a port is taken, the node runs without that API. Health checks may connect to loopback.`,
 		Example: "  paxosctl local up --detach\n  paxosctl local kill acceptor1\n  paxosctl local start acceptor1\n  paxosctl local down",
 	}, localUp(dir), localDown(dir), localStatus(dir),
-		localVerb(dir, verb{name: "stop", short: "Stops nodes gracefully.", leader: true, do: (*local.Cluster).Stop}),
+		localAction(dir, nodeAction{name: "stop", short: "Stops nodes gracefully.", acceptsLeader: true,
+			do: (*local.Cluster).Stop}),
 		localStart(dir), localAdd(dir), localRemove(dir), localCut(dir), localHeal(dir),
-		localVerb(dir,
-			verb{name: "kill", short: "Kills nodes (SIGKILL).", leader: true, do: plain((*local.Cluster).Kill)}),
-		localVerb(dir, verb{name: "pause", short: "Freezes nodes (SIGSTOP).", leader: true, runs: true,
-			do: plain((*local.Cluster).Pause)}),
-		localVerb(dir, verb{name: "resume", short: "Resumes paused nodes (SIGCONT), by default all.",
-			none: local.Paused, runs: true, do: plain((*local.Cluster).Resume)}))
+		localAction(dir,
+			nodeAction{name: "kill", short: "Kills nodes (SIGKILL).", acceptsLeader: true,
+				do: ignoreContext((*local.Cluster).Kill)}),
+		localAction(dir, nodeAction{name: "pause", short: "Freezes nodes (SIGSTOP).", acceptsLeader: true,
+			needsRunning: true, do: ignoreContext((*local.Cluster).Pause)}),
+		localAction(dir, nodeAction{name: "resume", short: "Resumes paused nodes (SIGCONT), by default all.",
+			defaultStatus: local.Paused, needsRunning: true, do: ignoreContext((*local.Cluster).Resume)}))
 }
 
 const stopTimeout = 15 * time.Second
 
-// program returns a node's command line. It runs a lasting copy of this program.
-func program(data string) ([]string, error) {
+// nodeCommandLine returns a node's command line. Nodes run a copy of this program in the data directory, which outlives
+// this process.
+func nodeCommandLine(data string) ([]string, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	kept, err := local.Keep(data, self)
-	return []string{kept, "node"}, err
+	copyPath, err := local.Keep(data, self)
+	return []string{copyPath, "node"}, err
 }
 
 // NodeRow describes a node's process and health.
@@ -60,8 +63,8 @@ type NodeRow struct {
 	Address string         `json:"address"`
 	Process local.Status   `json:"process"`
 	PID     int            `json:"pid,omitempty"`
-	// Health is what the node says: "ok", "waiting", "mute"; "silent" if it
-	// does not answer, "" if it was not asked.
+	// Health is the status that the node reports: "ok", "waiting" or "mute". It is "silent" if the node does not
+	// answer, and "" if it was not asked.
 	Health string `json:"health,omitempty"`
 	Leads  bool   `json:"leads,omitempty"`
 	// Full is set if an acceptor accepts only writes that free room.
@@ -139,17 +142,17 @@ func printRows(dir *cli.LocalDir, list []NodeRow) error {
 }
 
 func (r NodeRow) state() string {
-	words := []string{}
+	parts := []string{}
 	if r.Health != "" && r.Health != "ok" {
-		words = append(words, r.Health)
+		parts = append(parts, r.Health)
 	}
 	if r.Leads {
-		words = append(words, "leads")
+		parts = append(parts, "leads")
 	}
 	if r.Why != "" {
-		words = append(words, r.Why)
+		parts = append(parts, r.Why)
 	}
-	state := cmp.Or(strings.Join(words, ": "), human.Dash(r.Health))
+	state := cmp.Or(strings.Join(parts, ": "), human.Dash(r.Health))
 	for _, l := range r.Listeners {
 		if l.Error != "" {
 			state += "; " + diagnose.DescribeListener(l)

@@ -23,7 +23,7 @@ func TestUnwritableDirectoryGetsAHint(t *testing.T) {
 	}
 }
 
-func TestAFrontEndIsShownWithTheSchemeOfItsNode(t *testing.T) {
+func TestListenerUsesSchemeOfItsNode(t *testing.T) {
 	n := NodeRow{Address: "https://127.0.0.1:6001"}
 	n.Listeners = []client.Listener{{API: "etcd", Address: "127.0.0.1:2379"}}
 	if etcd, consul := n.Listener("etcd"), n.Listener("consul"); etcd != "https://127.0.0.1:2379" || consul != "-" {

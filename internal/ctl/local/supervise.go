@@ -14,7 +14,7 @@ func (u *upCmd) supervise(ctx context.Context) {
 	for _, n := range u.cluster.Nodes() {
 		last[local.ProcessOf(n.ID)] = u.cluster.State(n.ID)
 	}
-	ticker := time.NewTicker(watchEvery)
+	ticker := time.NewTicker(superviseInterval)
 	defer ticker.Stop()
 	for {
 		select {
@@ -42,7 +42,7 @@ func (u *upCmd) supervise(ctx context.Context) {
 	}
 }
 
-const watchEvery = 250 * time.Millisecond
+const superviseInterval = 250 * time.Millisecond
 
 func (u *upCmd) noteChange(id paxos.NodeID, now local.State) {
 	switch {

@@ -24,17 +24,17 @@ import (
 
 type upCmd struct {
 	*cli.LocalDir
-	cluster  *local.Cluster
-	detach   bool
-	unsafe   bool
-	blank    bool
-	offset   int
-	tls      bool
-	machines int
-	publish  string
-	timeout  time.Duration
-	before   map[paxos.NodeID]bool // nodes that ran already
-	begun    time.Time
+	cluster        *local.Cluster
+	detach         bool
+	unsafe         bool
+	blank          bool
+	offset         int
+	tls            bool
+	machines       int
+	publish        string
+	timeout        time.Duration
+	alreadyRunning map[paxos.NodeID]bool // nodes that ran before this command began
+	startTime      time.Time
 }
 
 func localUp(dir *cli.LocalDir) *cobra.Command {
@@ -122,64 +122,66 @@ func (u *upCmd) prepare(cmd *cobra.Command, args []string) error {
 		opts.AcceptorArgs = []string{"--allow-unsafe-filesystem"}
 	}
 	if known {
-		if err := u.refuseOther(saved, opts); err != nil {
+		if err := u.checkSameOptions(saved, opts); err != nil {
 			return err
 		}
 	}
 	if err := refusePaused(u.LocalDir, wanted, cli.AllNodes(wanted)); err != nil {
 		return err
 	}
-	u.before, u.begun = map[paxos.NodeID]bool{}, time.Now()
+	u.alreadyRunning, u.startTime = map[paxos.NodeID]bool{}, time.Now()
 	for _, id := range cli.InState(wanted, cli.AllNodes(wanted), local.Running) {
-		u.before[id] = true
+		u.alreadyRunning[id] = true
 	}
 	// Nodes that join a running cluster outlive this command.
-	opts.Attached = !u.detach && len(u.before) == 0
+	opts.Attached = !u.detach && len(u.alreadyRunning) == 0
 	if u.publish != "" && !opts.Attached {
 		return exit.Errorf(exit.Usage, "leave out --detach, and stop running nodes with "+u.LocalCommand("down", nil),
 			"--publish works only while this command stays in the foreground")
 	}
-	if opts.Program, err = program(u.Data); err != nil {
+	if opts.Program, err = nodeCommandLine(u.Data); err != nil {
 		return err
 	}
 	u.cluster, err = local.New(opts)
 	return err
 }
 
-// refuseOther rejects options that differ from the running nodes', because other commands find the nodes by them.
-func (u *upCmd) refuseOther(saved, wanted local.Options) error {
+// checkSameOptions rejects options that differ from those of the running nodes, because other commands use the saved
+// options to find the nodes.
+func (u *upCmd) checkSameOptions(saved, wanted local.Options) error {
 	c, err := local.New(saved)
 	if err != nil || len(cli.InState(c, cli.AllNodes(c), local.Stopped)) == len(c.Nodes()) {
 		return err
 	}
-	runs := ""
+	difference := ""
 	switch {
 	case saved.PortOffset != wanted.PortOffset:
-		runs = fmt.Sprintf("at port offset %d", saved.PortOffset)
+		difference = fmt.Sprintf("at port offset %d", saved.PortOffset)
 	case saved.TLS != wanted.TLS:
-		runs = map[bool]string{true: "with TLS", false: "without TLS"}[saved.TLS]
+		difference = map[bool]string{true: "with TLS", false: "without TLS"}[saved.TLS]
 	case !slices.Equal(saved.Args, wanted.Args):
-		runs = "with " + cmp.Or(strings.Join(saved.Args, " "), "no flags after --")
+		difference = "with " + cmp.Or(strings.Join(saved.Args, " "), "no flags after --")
 	default:
 		return nil
 	}
-	return exit.Errorf(exit.Conflict, u.LocalCommand("down", nil)+" first", "the cluster in %s runs %s", c.Dir(), runs)
+	return exit.Errorf(exit.Conflict, u.LocalCommand("down", nil)+" first", "the cluster in %s runs %s", c.Dir(),
+		difference)
 }
 
 func (u *upCmd) run(ctx context.Context) error {
 	if u.publish != "" {
-		relaying, stop := context.WithCancel(ctx)
+		relayCtx, stop := context.WithCancel(ctx)
 		defer stop()
-		if err := publish(relaying, u.publish, u.cluster.Nodes()); err != nil {
+		if err := publish(relayCtx, u.publish, u.cluster.Nodes()); err != nil {
 			return err
 		}
 	}
-	missing := len(u.cluster.Nodes()) - len(u.before)
+	missing := len(u.cluster.Nodes()) - len(u.alreadyRunning)
 	switch {
 	case missing == 0:
 		u.Note("the cluster in %s is running already", u.cluster.Dir())
-	case len(u.before) > 0:
-		u.Note("%d nodes are running already in %s; starting %d more", len(u.before), u.cluster.Dir(), missing)
+	case len(u.alreadyRunning) > 0:
+		u.Note("%d nodes are running already in %s; starting %d more", len(u.alreadyRunning), u.cluster.Dir(), missing)
 	default:
 		u.Note("starting %d nodes in %s", missing, u.cluster.Dir())
 	}
@@ -195,7 +197,7 @@ func (u *upCmd) run(ctx context.Context) error {
 	u.warnFull(list)
 	u.warnTakenPorts(list)
 	u.printNextSteps(list)
-	if u.detach || len(u.before) > 0 {
+	if u.detach || len(u.alreadyRunning) > 0 {
 		return nil
 	}
 	u.Note("Ctrl-C stops all nodes")
@@ -221,26 +223,26 @@ func (u *upCmd) bringUp(ctx context.Context) error {
 	if err := u.start(); err != nil {
 		return err
 	}
-	tell := func(pending string) { u.Note("%5.1fs  waiting for %s", time.Since(u.begun).Seconds(), pending) }
-	if err := u.cluster.WaitAnswering(ctx, tell); err != nil {
+	noteWaiting := func(pending string) { u.Note("%5.1fs  waiting for %s", time.Since(u.startTime).Seconds(), pending) }
+	if err := u.cluster.WaitAnswering(ctx, noteWaiting); err != nil {
 		return u.withHint(err)
 	}
 	if u.blank {
-		u.Note("%5.1fs  all nodes are there, and blank", time.Since(u.begun).Seconds())
+		u.Note("%5.1fs  all nodes are there, and blank", time.Since(u.startTime).Seconds())
 		return nil
 	}
 	if fresh {
-		tell("the acceptors to form the cluster")
-		made, err := u.cluster.Initialise(ctx, tell)
+		noteWaiting("the acceptors to form the cluster")
+		clusterID, err := u.cluster.Initialise(ctx, noteWaiting)
 		if err != nil {
 			return err
 		}
-		u.Note("%5.1fs  initialised cluster %s", time.Since(u.begun).Seconds(), made)
+		u.Note("%5.1fs  initialised cluster %s", time.Since(u.startTime).Seconds(), clusterID)
 	} else if err := u.checkDisks(ctx); err != nil {
 		return err
 	}
-	u.warn(ctx)
-	leader, err := u.cluster.WaitReady(ctx, tell)
+	u.warnMuteAcceptors(ctx)
+	leader, err := u.cluster.WaitReady(ctx, noteWaiting)
 	if err != nil {
 		return u.withHint(err)
 	}
@@ -248,7 +250,7 @@ func (u *upCmd) bringUp(ctx context.Context) error {
 		u.cluster.WaitVersion(ctx)
 	}
 	u.Note("%5.1fs  %s leads, all nodes are there, and each client service writes and reads",
-		time.Since(u.begun).Seconds(), leader)
+		time.Since(u.startTime).Seconds(), leader)
 	return nil
 }
 
@@ -284,24 +286,25 @@ func (u *upCmd) stopStarted() {
 	if now, _ := u.SavedCluster(); now != nil {
 		u.cluster = now // it includes the nodes that were added meanwhile
 	}
-	var ours []paxos.NodeID
+	var started []paxos.NodeID
 	for _, n := range u.cluster.Nodes() {
-		if !u.before[n.ID] && u.cluster.State(n.ID).Status != local.Stopped {
-			ours = append(ours, n.ID)
+		if !u.alreadyRunning[n.ID] && u.cluster.State(n.ID).Status != local.Stopped {
+			started = append(started, n.ID)
 		}
 	}
-	if len(ours) == 0 {
+	if len(started) == 0 {
 		return
 	}
-	u.Note("stopping %d nodes", len(ours))
+	u.Note("stopping %d nodes", len(started))
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
-	if err := u.cluster.Stop(ctx, ours...); err != nil {
+	if err := u.cluster.Stop(ctx, started...); err != nil {
 		u.Note("%v", err)
 	}
 }
 
-// warnOverlay warns of a container's own file system. A node refuses it, but many first try the cluster there.
+// warnOverlay warns if the data is on a container's own file system. Nodes refuse overlayfs by default, but local up
+// allows it, because many users first try the cluster in a container.
 func (u *upCmd) warnOverlay() {
 	if u.cluster.OnOverlay() {
 		u.Note("\nwarning: %s is on overlayfs, so the data is lost with this container; "+
@@ -339,30 +342,31 @@ func (u *upCmd) printNextSteps(list []NodeRow) {
 	if exe, err := os.Executable(); err == nil && strings.Contains(exe, "go-build") {
 		self = "go run ./cmd/paxosctl" // as the README starts it
 	}
-	at := ""
+	dataFlag := ""
 	if u.DataGiven {
-		at = " --data " + human.Quote(u.Data)
+		dataFlag = " --data " + human.Quote(u.Data)
 	}
 	if u.blank {
-		u.Note("\nNext:\n  %s restore%s FILE", self, at)
+		u.Note("\nNext:\n  %s restore%s FILE", self, dataFlag)
 		return
 	}
-	var one string
+	var clientURL string
 	for _, r := range list {
-		if r.Role == paxos.ClientRole && one == "" {
-			one = r.Address
+		if r.Role == paxos.ClientRole && clientURL == "" {
+			clientURL = r.Address
 		}
 	}
 	victim := local.ProcessOf(u.cluster.Of(paxos.AcceptorRole)[0].ID)
-	if strings.HasPrefix(one, "https://") {
-		u.Note("\nSee the cluster: %s ui%s", self, at)
+	if strings.HasPrefix(clientURL, "https://") {
+		u.Note("\nSee the cluster: %s ui%s", self, dataFlag)
 	} else {
-		u.Note("\nSee the cluster: http://%s/ui/", one)
+		u.Note("\nSee the cluster: http://%s/ui/", clientURL)
 	}
-	u.Note("\nNext:\n  %s send%s teste123\n  %s read%s\n  %s local kill%s %s", self, at, self, at, self, at, victim)
-	u.Note("  curl -s%s -X POST %s/send -d '{\"value\":\"teste123\"}'", u.curlFlags(), one)
-	if u.detach || len(u.before) > 0 {
-		u.Note("  %s local down%s", self, at)
+	u.Note("\nNext:\n  %s send%s teste123\n  %s read%s\n  %s local kill%s %s", self, dataFlag, self, dataFlag, self,
+		dataFlag, victim)
+	u.Note("  curl -s%s -X POST %s/send -d '{\"value\":\"teste123\"}'", u.curlFlags(), clientURL)
+	if u.detach || len(u.alreadyRunning) > 0 {
+		u.Note("  %s local down%s", self, dataFlag)
 	}
 }
 

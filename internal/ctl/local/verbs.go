@@ -15,57 +15,57 @@ import (
 	"paxos/paxos"
 )
 
-// verb is a command that acts on nodes.
-type verb struct {
-	name, short string
-	do          nodeVerb
-	runs        bool         // the nodes must run
-	leader      bool         // "leader" may stand for a node
-	part        bool         // it may act on one node of a machine, without the others
-	none        local.Status // those in this state are meant if none is named; "" if some must be
+// nodeAction describes a command that acts on the processes of nodes, such as stop, kill or pause.
+type nodeAction struct {
+	name, short      string
+	do               actionFunc
+	needsRunning     bool         // the nodes must be running
+	acceptsLeader    bool         // "leader" is allowed as a node's name
+	allowsSingleNode bool         // may act on one node of a machine, without the others
+	defaultStatus    local.Status // without names, act on the nodes in this state; "" requires names
 }
 
-type nodeVerb = func(c *local.Cluster, ctx context.Context, ids ...paxos.NodeID) error
+type actionFunc = func(c *local.Cluster, ctx context.Context, ids ...paxos.NodeID) error
 
-func plain(do func(*local.Cluster, ...paxos.NodeID) error) nodeVerb {
+func ignoreContext(do func(*local.Cluster, ...paxos.NodeID) error) actionFunc {
 	return func(c *local.Cluster, _ context.Context, ids ...paxos.NodeID) error { return do(c, ids...) }
 }
 
-func verbCommand(dir *cli.LocalDir, v verb) *cobra.Command {
+func newActionCommand(dir *cli.LocalDir, v nodeAction) *cobra.Command {
 	cmd := &cobra.Command{Use: v.name + " NODE...", Short: v.short,
 		Example: "  paxosctl local " + v.name + " acceptor1\n  paxosctl local " + v.name + " proposer1 learner2"}
-	if v.none != "" {
+	if v.defaultStatus != "" {
 		cmd.Use = v.name + " [NODE...]"
 		cmd.Example = "  paxosctl local " + v.name + "\n  paxosctl local " + v.name + " acceptor1 learner2"
 	}
 	if v.name == "kill" {
 		cmd.Example = "  paxosctl local kill acceptor1\n  paxosctl local kill leader"
 	}
-	if v.leader {
+	if v.acceptsLeader {
 		cmd.Long = `NODE may be "leader", or a machine such as m1. The nodes of a machine share one process.`
 	}
-	cmd.ValidArgsFunction = dir.CompleteNodes(v.leader)
+	cmd.ValidArgsFunction = dir.CompleteNodes(v.acceptsLeader)
 	dir.DataFlag(cmd)
 	dir.OutputFlag(cmd)
 	return cmd
 }
 
-func localVerb(dir *cli.LocalDir, v verb) *cobra.Command {
-	cmd := verbCommand(dir, v)
+func localAction(dir *cli.LocalDir, v nodeAction) *cobra.Command {
+	cmd := newActionCommand(dir, v)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if len(args) == 0 && v.none == "" {
+		if len(args) == 0 && v.defaultStatus == "" {
 			return exit.Usagef("%s: which nodes?", cmd.CommandPath())
 		}
 		c, ids, err := resolveNodes(dir, cmd, v, args)
 		if err != nil {
 			return err
 		}
-		if stopped := cli.InState(c, ids, local.Stopped); v.runs && len(stopped) > 0 {
+		if stopped := cli.InState(c, ids, local.Stopped); v.needsRunning && len(stopped) > 0 {
 			return exit.Errorf(exit.Conflict, dir.LocalCommand("start", stopped), "%s %s not run", human.List(stopped),
 				human.Plural(len(stopped), "does", "do"))
 		}
 		if len(ids) == 0 {
-			dir.Note("no node is %s", v.none)
+			dir.Note("no node is %s", v.defaultStatus)
 			return printProcesses(dir, c, ids)
 		}
 		// A node that does not stop in time is killed, and Ctrl-C must not cause that.
@@ -80,9 +80,9 @@ func localVerb(dir *cli.LocalDir, v verb) *cobra.Command {
 }
 
 func localStart(dir *cli.LocalDir) *cobra.Command {
-	v := verb{name: "start", short: "Starts stopped nodes, by default all, and waits until they work.",
-		none: local.Stopped}
-	cmd := verbCommand(dir, v)
+	v := nodeAction{name: "start", short: "Starts stopped nodes, by default all, and waits until they work.",
+		defaultStatus: local.Stopped}
+	cmd := newActionCommand(dir, v)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, ids, err := resolveNodes(dir, cmd, v, args)
 		if err != nil {
@@ -104,17 +104,17 @@ func localStart(dir *cli.LocalDir) *cobra.Command {
 		if c, err = startNodes(ctx, dir, ids, nil); err != nil {
 			return err
 		}
-		joining, cancel := context.WithTimeout(ctx, joinTimeout)
+		joinCtx, cancel := context.WithTimeout(ctx, joinTimeout)
 		defer cancel()
-		// A late node's row shows what it waits for.
-		if err := c.WaitJoined(joining, nil, ids...); err != nil && !errors.As(err, new(*local.LateError)) {
+		// Being late is not an error here: the node's row shows what it waits for.
+		if err := c.WaitJoined(joinCtx, nil, ids...); err != nil && !errors.As(err, new(*local.LateError)) {
 			return err
 		}
-		useless := waitUsable(ctx, dir, c)
+		usableErr := waitUsable(ctx, dir, c)
 		if err := printRows(dir, queryRows(cmd.Context(), c, ids)); err != nil {
 			return err
 		}
-		return useless
+		return usableErr
 	}
 	return cmd
 }
@@ -160,10 +160,10 @@ func refusePaused(dir *cli.LocalDir, c *local.Cluster, ids []paxos.NodeID) error
 
 const leaderTimeout = 3 * time.Second
 
-// resolveNodes returns the local cluster and the nodes that args name, or the verb's default nodes.
-func resolveNodes(dir *cli.LocalDir, cmd *cobra.Command, v verb, args []string) (*local.Cluster, []paxos.NodeID,
+// resolveNodes returns the local cluster and the nodes that args name, or the action's default nodes.
+func resolveNodes(dir *cli.LocalDir, cmd *cobra.Command, v nodeAction, args []string) (*local.Cluster, []paxos.NodeID,
 	error) {
-	if !v.leader && slices.Contains(args, cli.LeaderArg) {
+	if !v.acceptsLeader && slices.Contains(args, cli.LeaderArg) {
 		return nil, nil, exit.Usagef("%s: the leader is already running; name a node by its id", cmd.CommandPath())
 	}
 	c, err := dir.RequireCluster()
@@ -172,7 +172,7 @@ func resolveNodes(dir *cli.LocalDir, cmd *cobra.Command, v verb, args []string) 
 	}
 	var ids []paxos.NodeID
 	if len(args) == 0 {
-		return c, cli.InState(c, cli.AllNodes(c), v.none), nil
+		return c, cli.InState(c, cli.AllNodes(c), v.defaultStatus), nil
 	}
 	for _, arg := range args {
 		id := paxos.NodeID(arg)
@@ -182,7 +182,7 @@ func resolveNodes(dir *cli.LocalDir, cmd *cobra.Command, v verb, args []string) 
 			}
 		}
 		named := local.NodesOf(id)
-		if _, ok := c.Node(id); ok && v.part {
+		if _, ok := c.Node(id); ok && v.allowsSingleNode {
 			named = []paxos.NodeID{id}
 		} else if _, ok := c.Node(named[0]); !ok {
 			return nil, nil, &local.NotFoundError{ID: id, Have: c.Nodes()}
@@ -203,7 +203,7 @@ func findLeader(ctx context.Context, dir *cli.LocalDir, c *local.Cluster) (paxos
 	return id, err
 }
 
-// startNodes starts detached nodes and waits for them. The returned cluster includes added.
+// startNodes starts detached nodes and waits until they answer. The nodes in added are first added to the cluster.
 func startNodes(ctx context.Context, dir *cli.LocalDir, ids, added []paxos.NodeID) (*local.Cluster, error) {
 	opts, _, err := local.Saved(dir.Data)
 	if err != nil {
@@ -212,15 +212,15 @@ func startNodes(ctx context.Context, dir *cli.LocalDir, ids, added []paxos.NodeI
 	if opts, err = opts.With(added...); err != nil {
 		return nil, exit.Usagef("%v", err)
 	}
-	if opts.Program, err = program(dir.Data); err != nil {
+	if opts.Program, err = nodeCommandLine(dir.Data); err != nil {
 		return nil, err
 	}
-	able, err := local.New(opts)
+	c, err := local.New(opts)
 	if err != nil {
 		return nil, err
 	}
-	if err := able.Start(ids...); err != nil {
+	if err := c.Start(ids...); err != nil {
 		return nil, err
 	}
-	return able, able.WaitAnswering(ctx, func(pending string) { dir.Note("waiting for %s", pending) }, ids...)
+	return c, c.WaitAnswering(ctx, func(pending string) { dir.Note("waiting for %s", pending) }, ids...)
 }
