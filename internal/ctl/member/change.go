@@ -26,18 +26,21 @@ const (
 	pollInterval  = 20 * time.Millisecond
 )
 
+// memberChange runs one change of members. It gives the embedded membership.Change, which chooses the steps, access to
+// the cluster, and prints its progress.
 type memberChange struct {
 	*cli.Env
 	membership.Change
-	place *cli.Cluster
-	asked string // address of the learner that reported Now
-	steps []memberStep
+	cluster        *cli.Cluster
+	learnerAddress string // the learner that reported Change.Now, the current membership
+	steps          []memberStep
 
-	known       []diagnose.Target // all nodes
-	discovered  time.Time
-	hasReplicas bool
+	nodes        []diagnose.Target // all nodes
+	discoveredAt time.Time
+	hasReplicas  bool
 }
 
+// memberStep is one configuration of a change, as -o json prints it.
 type memberStep struct {
 	Configuration *paxos.Configuration `json:"configuration"`
 	// PausedMillis bounds how long the leader proposed nothing. It is 0 if unknown.
@@ -47,7 +50,7 @@ type memberStep struct {
 	Warning        string         `json:"warning,omitempty"`
 }
 
-// changeCommand completes a command whose edit turns the current members into the wanted ones.
+// changeCommand adds the common flags and the action to cmd. edit turns the current members into the wanted members.
 func changeCommand(env *cli.Env, cmd *cobra.Command,
 	edit func(*memberChange, *client.MemberChange, []string) error) *cobra.Command {
 	atOnce := false
@@ -57,14 +60,14 @@ func changeCommand(env *cli.Env, cmd *cobra.Command,
 		"change in one step; losing the new nodes meanwhile may require paxosctl recover")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
-			c := &memberChange{Env: env, place: p, steps: []memberStep{}}
+			c := &memberChange{Env: env, cluster: p, steps: []memberStep{}}
 			if c.Warn = env.Note; p.Local != nil {
 				c.AddCommand = func(id paxos.NodeID) string { return env.LocalCommand("add", []paxos.NodeID{id}) }
 			}
 			if err := c.discoverFirst(ctx); err != nil {
 				return err
 			}
-			if env.Timeout == 0 && !c.hasReplicas { // nobody knows how long a program's own Restore takes
+			if env.Timeout == 0 && !c.hasReplicas { // a custom state machine may take any time to restore
 				var cancel context.CancelFunc
 				ctx, cancel = context.WithTimeout(ctx, changeTimeout)
 				defer cancel()
@@ -81,14 +84,15 @@ func changeCommand(env *cli.Env, cmd *cobra.Command,
 	return cmd
 }
 
-// discoverFirst waits for learners that may be in a slow call of a program's own state machine.
+// discoverFirst is like discover, but retries while learners with a custom state machine (package replica) are alive,
+// because they may be busy in a slow call of that state machine.
 func (c *memberChange) discoverFirst(ctx context.Context) error {
 	isReplica := func(n diagnose.NodeStatus) bool {
 		return n.Health != nil && n.Health.Custom && !n.Health.Cluster.IsZero() && len(n.Health.Stopped) == 0
 	}
 	for tries := 0; ; tries++ {
 		err := c.discover(ctx)
-		if err == nil || !slices.ContainsFunc(cli.Examine(ctx, c.place, c.known).Nodes, isReplica) {
+		if err == nil || !slices.ContainsFunc(cli.Examine(ctx, c.cluster, c.nodes).Nodes, isReplica) {
 			return err
 		} else if tries == 0 {
 			c.Note("waiting for a learner: the state machines may be busy")
@@ -99,29 +103,30 @@ func (c *memberChange) discoverFirst(ctx context.Context) error {
 	}
 }
 
+// discover lists the nodes, picks the learner with the newest configuration, and reads the membership from it.
 func (c *memberChange) discover(ctx context.Context) (err error) {
-	defer func() { c.discovered = time.Now() }()
-	finding, cancel := context.WithTimeout(ctx, 2*c.place.AnswerTimeout())
+	defer func() { c.discoveredAt = time.Now() }()
+	lookupCtx, cancel := context.WithTimeout(ctx, 2*c.cluster.AnswerTimeout())
 	defer cancel()
-	if c.known, err = c.Nodes(finding, c.place); err != nil {
+	if c.nodes, err = c.Nodes(lookupCtx, c.cluster); err != nil {
 		return err
 	}
 	var learners []diagnose.Target
 	c.Roles = map[paxos.NodeID]paxos.RoleName{}
-	for _, t := range c.known {
+	for _, t := range c.nodes {
 		if c.Roles[t.ID] = cmp.Or(c.Roles[t.ID], t.Role); t.Role == paxos.LearnerRole {
 			learners = append(learners, t)
 		}
 	}
 	var newest *paxos.Configuration
-	c.asked, err = "",
+	c.learnerAddress, err = "",
 		exit.Errorf(exit.Unavailable, "paxosctl explain says why", "no learner that knows the members answers")
-	for _, n := range cli.Examine(ctx, c.place, learners).Nodes {
+	for _, n := range cli.Examine(ctx, c.cluster, learners).Nodes {
 		if h := n.Health; h != nil && h.Fit() && diagnose.Newer(newest, h.Configuration) != newest {
-			newest, c.asked, c.hasReplicas = h.Configuration, n.Address, h.Custom
+			newest, c.learnerAddress, c.hasReplicas = h.Configuration, n.Address, h.Custom
 		}
 	}
-	if c.asked == "" {
+	if c.learnerAddress == "" {
 		return err
 	}
 	return c.refresh(ctx)
@@ -129,28 +134,28 @@ func (c *memberChange) discover(ctx context.Context) (err error) {
 
 // FullDisks implements membership.Cluster.
 func (c *memberChange) FullDisks(ctx context.Context, ids []paxos.NodeID) []paxos.NodeID {
-	full, _ := cli.Examine(ctx, c.place, c.targets(ids)).FullDisks()
+	full, _ := cli.Examine(ctx, c.cluster, c.targets(ids)).FullDisks()
 	return full
 }
 
 func (c *memberChange) targets(ids []paxos.NodeID) []diagnose.Target {
-	return slices.DeleteFunc(slices.Clone(c.known), func(t diagnose.Target) bool { return !slices.Contains(ids, t.ID) })
+	return slices.DeleteFunc(slices.Clone(c.nodes), func(t diagnose.Target) bool { return !slices.Contains(ids, t.ID) })
 }
 
 func (c *memberChange) refresh(ctx context.Context) error {
-	soon, cancel := context.WithTimeout(ctx, c.place.AnswerTimeout())
+	callCtx, cancel := context.WithTimeout(ctx, c.cluster.AnswerTimeout())
 	defer cancel()
-	now, err := c.place.Membership(soon, c.asked)
+	now, err := c.cluster.Membership(callCtx, c.learnerAddress)
 	if err == nil {
 		c.Now = now
 	}
 	return err
 }
 
-// Membership implements membership.Cluster. It switches to another learner if its own is silent or leaves.
+// Membership implements membership.Cluster. It switches to another learner if the current one is silent or leaves.
 func (c *memberChange) Membership(ctx context.Context) (client.Membership, error) {
 	err := c.refresh(ctx)
-	if err != nil || time.Since(c.discovered) > time.Second {
+	if err != nil || time.Since(c.discoveredAt) > time.Second {
 		err = c.discover(ctx)
 	}
 	return c.Now, err
@@ -158,7 +163,7 @@ func (c *memberChange) Membership(ctx context.Context) (client.Membership, error
 
 // Submit implements membership.Cluster.
 func (c *memberChange) Submit(ctx context.Context, step client.MemberChange) (client.Membership, bool, error) {
-	now, err := c.place.ChangeMembers(ctx, c.asked, step)
+	now, err := c.cluster.ChangeMembers(ctx, c.learnerAddress, step)
 	return now, errors.Is(err, client.ErrUnknown) || errors.Is(err, client.ErrUnavailable), err
 }
 
@@ -186,10 +191,10 @@ func (c *memberChange) retireAll(ctx context.Context) error {
 	if len(c.Retire) == 0 {
 		return nil
 	}
-	others := slices.DeleteFunc(slices.Clone(c.known), func(t diagnose.Target) bool {
+	others := slices.DeleteFunc(slices.Clone(c.nodes), func(t diagnose.Target) bool {
 		return t.Role != paxos.ProposerRole || slices.Contains(c.Retire, t.ID)
 	})
-	if !slices.ContainsFunc(cli.Examine(ctx, c.place, others).Nodes, func(n diagnose.NodeStatus) bool {
+	if !slices.ContainsFunc(cli.Examine(ctx, c.cluster, others).Nodes, func(n diagnose.NodeStatus) bool {
 		if n.Health == nil {
 			return false
 		}
@@ -200,7 +205,7 @@ func (c *memberChange) retireAll(ctx context.Context) error {
 			"no proposer would be left that stands for election")
 	}
 	for _, t := range c.targets(c.Retire) {
-		if err := c.place.Retire(ctx, t.Address); err != nil {
+		if err := c.cluster.Retire(ctx, t.Address); err != nil {
 			return err
 		}
 		c.Changed("%s no longer stands for election", t.ID)
@@ -222,16 +227,16 @@ func (c *memberChange) Submitted() {
 
 // Begun implements membership.Observer.
 func (c *memberChange) Begun(ctx context.Context, m client.Membership) {
-	made, step := m.Configuration, memberStep{Deletable: []paxos.NodeID{}, Warning: m.Warning}
+	config, step := m.Configuration, memberStep{Deletable: []paxos.NodeID{}, Warning: m.Warning}
 	paused := ""
-	if step.PausedMillis = c.paused(ctx, made.Number); step.PausedMillis > 0 {
+	if step.PausedMillis = c.pausedMillis(ctx, config.Number); step.PausedMillis > 0 {
 		paused = fmt.Sprintf("; writes paused for at most %v", time.Duration(step.PausedMillis)*time.Millisecond)
 	}
 	since := ""
-	if c.Now.Configuration.Number <= made.Number {
+	if c.Now.Configuration.Number <= config.Number {
 		since = fmt.Sprint(" since slot ", c.Now.Configuration.Since)
 	}
-	c.printf("configuration %d%s: %s%s", made.Number, since, membership.Describe(&made.Set), paused)
+	c.printf("configuration %d%s: %s%s", config.Number, since, membership.Describe(&config.Set), paused)
 	if step.Warning != "" {
 		c.Note("warning: %s", step.Warning)
 	}
@@ -240,29 +245,30 @@ func (c *memberChange) Begun(ctx context.Context, m client.Membership) {
 
 // Completed implements membership.Observer.
 func (c *memberChange) Completed(m client.Membership, took time.Duration) {
-	made, step := m.Configuration, &c.steps[len(c.steps)-1]
-	if step.Configuration = c.Now.Configuration; made.Before != nil {
-		step.Deletable = leavers(made.Before, step.Configuration)
+	config, step := m.Configuration, &c.steps[len(c.steps)-1]
+	if step.Configuration = c.Now.Configuration; config.Before != nil {
+		step.Deletable = removedMembers(config.Before, step.Configuration)
 	}
-	took, gone := took.Round(10*time.Millisecond), ""
+	took, deletableNote := took.Round(10*time.Millisecond), ""
 	if ids := step.Deletable; len(ids) > 0 {
-		gone = fmt.Sprintf("; %s may be stopped, and %s deleted",
+		deletableNote = fmt.Sprintf("; %s may be stopped, and %s deleted",
 			human.List(ids), human.Plural(len(ids), "its disk", "their disks"))
 	}
-	c.printf("complete after %v: the learners have saved the state%s", took, gone)
+	c.printf("complete after %v: the learners have saved the state%s", took, deletableNote)
 	step.CompleteMillis = paxos.Number(took.Milliseconds())
 }
 
-func leavers(before, now *paxos.Configuration) []paxos.NodeID {
+func removedMembers(before, now *paxos.Configuration) []paxos.NodeID {
 	return slices.DeleteFunc(slices.Concat(before.Acceptors(), before.Learners), func(id paxos.NodeID) bool {
 		return now.ListsAcceptor(id) || now.ListsLearner(id)
 	})
 }
 
-func (c *memberChange) paused(ctx context.Context, number paxos.Number) paxos.Number {
-	proposers := slices.DeleteFunc(slices.Clone(c.known),
+// pausedMillis returns how long the leader paused to move to a configuration, or 0 if no leader reports that.
+func (c *memberChange) pausedMillis(ctx context.Context, number paxos.Number) paxos.Number {
+	proposers := slices.DeleteFunc(slices.Clone(c.nodes),
 		func(t diagnose.Target) bool { return t.Role != paxos.ProposerRole })
-	for _, n := range cli.Examine(ctx, c.place, proposers).Nodes {
+	for _, n := range cli.Examine(ctx, c.cluster, proposers).Nodes {
 		if state := n.RoleState(); state.Leading && state.Ballot.Config == number {
 			return state.Moved
 		}

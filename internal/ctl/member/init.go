@@ -35,29 +35,29 @@ recover). An initialised cluster is not changed. "local up" does this itself.`,
 			return err
 		}
 		defer p.Close()
-		ask := p.Initialise
+		initialise := p.Initialise
 		if force {
-			ask = p.ForceInitialise
+			initialise = p.ForceInitialise
 		}
-		made, err := form(ctx, env, p, ask)
+		result, err := form(ctx, env, p, initialise)
 		if err != nil {
 			return err
 		}
-		env.Changed("the cluster %s is initialised", made.Cluster)
-		if made.Progress == "done" {
+		env.Changed("the cluster %s is initialised", result.Cluster)
+		if result.Progress == "done" {
 			env.RaiseNewCluster(ctx, p)
 		}
-		return env.Print(made, func(row func(...any)) {
+		return env.Print(result, func(row func(...any)) {
 			row("CLUSTER", "INITIALISED")
-			row(made.Cluster, map[string]string{"done": "now", "already": "before"}[made.Progress])
+			row(result.Cluster, map[string]string{"done": "now", "already": "before"}[result.Progress])
 		})
 	}
 	return cmd
 }
 
-// form asks the acceptors to form the cluster, unless their lists differ.
+// form asks the acceptors to form the cluster, unless they were started with different lists of acceptors.
 func form(ctx context.Context, env *cli.Env, p *cli.Cluster,
-	ask func(context.Context, string) (client.Initialised, error)) (made client.Initialised, err error) {
+	initialise func(context.Context, string) (client.Initialised, error)) (result client.Initialised, err error) {
 	var acceptors []string
 	err = env.AwaitNodes(ctx, func() (err error) {
 		if acceptors, err = env.AddressesOf(ctx, p, paxos.AcceptorRole); err == nil && len(acceptors) == 0 {
@@ -66,24 +66,25 @@ func form(ctx context.Context, env *cli.Env, p *cli.Cluster,
 		return err
 	})
 	if err != nil {
-		return made, err
+		return result, err
 	}
-	lists := askLists(ctx, p, acceptors)
+	lists := fetchAcceptorLists(ctx, p, acceptors)
 	if err := lists.check(); err != nil {
-		return made, err
+		return result, err
 	}
-	made, err = env.Form(ctx, acceptors, "initialisation continues as acceptors answer; paxosctl init shows the result",
-		func(one context.Context, address string) (client.Initialised, error) {
-			made, err := ask(one, address)
-			if err == nil && made.Progress != "forming" {
-				return made, nil
+	result, err = env.Form(ctx, acceptors,
+		"initialisation continues as acceptors answer; paxosctl init shows the result",
+		func(callCtx context.Context, address string) (client.Initialised, error) {
+			result, err := initialise(callCtx, address)
+			if err == nil && result.Progress != "forming" {
+				return result, nil
 			}
-			found, _ := env.AddressesOf(ctx, p, paxos.AcceptorRole) // some may have started meanwhile
-			lists = askLists(ctx, p, paxos.Union(acceptors, found))
-			return made, cmp.Or(lists.check(), err)
+			found, _ := env.AddressesOf(ctx, p, paxos.AcceptorRole) // more may have started meanwhile
+			lists = fetchAcceptorLists(ctx, p, paxos.Union(acceptors, found))
+			return result, cmp.Or(lists.check(), err)
 		})
 	if lists.differ() && lists.members > 0 {
 		env.Note("warning: %s; a cluster exists, so other acceptors can only join it: see paxosctl member add", lists)
 	}
-	return made, err
+	return result, err
 }

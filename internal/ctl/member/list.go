@@ -18,7 +18,7 @@ import (
 type memberRow struct {
 	Node paxos.NodeID   `json:"node"`
 	Role paxos.RoleName `json:"role"`
-	// Is is "votes", "learns", "joins", "leaves", "waits", "left", "mute" or "silent".
+	// Is is the node's status: "votes", "learns", "joins", "leaves", "waits", "left", "mute" or "silent".
 	Is   string        `json:"is"`
 	Disk paxos.StoreID `json:"disk,omitzero"`
 	Why  string        `json:"why,omitempty"`
@@ -33,12 +33,12 @@ view.`,
 	}
 	env.RemoteFlags(cmd)
 	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, _ []string) error {
-		c := &memberChange{Env: env, place: p}
+		c := &memberChange{Env: env, cluster: p}
 		if err := c.discover(ctx); err != nil {
 			return err
 		}
 		now := c.Now.Configuration
-		rows := append(diskRows(&c.Now), learnerRows(&c.Now, cli.Examine(ctx, p, c.known).Nodes)...)
+		rows := append(diskRows(&c.Now), learnerRows(&c.Now, cli.Examine(ctx, p, c.nodes).Nodes)...)
 		if c.Now.Warning != "" {
 			env.Note("warning: %s", c.Now.Warning)
 		}
@@ -72,7 +72,7 @@ func diskRows(m *client.Membership) (rows []memberRow) {
 		r := memberRow{Node: disk.Acceptor, Role: paxos.AcceptorRole, Disk: disk.Store, Why: d.Why}
 		switch {
 		case !answers && c.At == 0:
-			r.Is = "votes" // nobody is surveyed yet
+			r.Is = "votes" // no disk is queried before the first configuration is in the log
 		case !answers:
 			r.Is, r.Why = "silent", "it is listed, and this disk does not answer"
 		case d.Standing == paxos.Mute || d.Standing == paxos.Blank:

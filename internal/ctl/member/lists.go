@@ -17,32 +17,32 @@ import (
 	"paxos/paxos"
 )
 
-// startLists are the lists of first acceptors that the acceptors were started with. Acceptors with different lists
-// refuse each other, so each only sees that the others are silent.
-type startLists struct {
-	holders map[string][]paxos.NodeID // by list
-	blank   int                       // holders that are not members of a cluster
+// acceptorLists collects the lists of initial acceptors that the acceptors were started with. Acceptors with different
+// lists refuse each other, so each of them can only report that the others are silent.
+type acceptorLists struct {
+	byList  map[string][]paxos.NodeID // for each list, the acceptors that have it
+	blank   int                       // acceptors that are not members of a cluster yet
 	members int
 }
 
-// askLists asks the acceptors at these addresses. It leaves out an acceptor that is silent, or that is not in its own
-// list: that one is to join later.
-func askLists(ctx context.Context, p *cli.Cluster, addresses []string) startLists {
+// fetchAcceptorLists asks the acceptors at these addresses for their lists. It skips an acceptor that is silent, or
+// that is not in its own list and so will join later.
+func fetchAcceptorLists(ctx context.Context, p *cli.Cluster, addresses []string) acceptorLists {
 	ctx, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
 	defer cancel()
 	answers := make([]client.Health, len(addresses))
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, address := range addresses {
-		asking.Go(func() { answers[i], _ = p.Health(ctx, address) }) // init names those that are silent
+		wg.Go(func() { answers[i], _ = p.Health(ctx, address) }) // init reports silent acceptors
 	}
-	asking.Wait()
-	l := startLists{holders: map[string][]paxos.NodeID{}}
+	wg.Wait()
+	l := acceptorLists{byList: map[string][]paxos.NodeID{}}
 	for _, h := range answers {
 		if !slices.Contains(h.Acceptors, h.Node) {
 			continue
 		}
 		list := human.List(diagnose.Sorted(h.Acceptors))
-		l.holders[list] = paxos.Union(l.holders[list], []paxos.NodeID{h.Node})
+		l.byList[list] = paxos.Union(l.byList[list], []paxos.NodeID{h.Node})
 		if h.Status == "waiting" {
 			l.blank++
 		} else {
@@ -53,19 +53,19 @@ func askLists(ctx context.Context, p *cli.Cluster, addresses []string) startList
 }
 
 // differ reports whether different lists keep a blank acceptor out.
-func (l startLists) differ() bool { return len(l.holders) > 1 && l.blank > 0 }
+func (l acceptorLists) differ() bool { return len(l.byList) > 1 && l.blank > 0 }
 
-func (l startLists) String() string {
+func (l acceptorLists) String() string {
 	var parts []string
-	for _, list := range slices.Sorted(maps.Keys(l.holders)) {
-		ids := diagnose.Sorted(l.holders[list])
+	for _, list := range slices.Sorted(maps.Keys(l.byList)) {
+		ids := diagnose.Sorted(l.byList[list])
 		parts = append(parts, fmt.Sprintf("%s %s [%s]", human.List(ids), human.Plural(len(ids), "has", "have"), list))
 	}
 	return "the lists of acceptors differ between nodes: " + strings.Join(parts, "; ")
 }
 
 // check returns an error if the lists differ and there is no cluster yet.
-func (l startLists) check() error {
+func (l acceptorLists) check() error {
 	if !l.differ() || l.members > 0 {
 		return nil
 	}
