@@ -13,7 +13,8 @@ func TestRestoreOntoFiveMachinesNeedsThreeLearners(t *testing.T) {
 		acceptors = append(acceptors, paxos.NodeOf(machine, paxos.AcceptorRole))
 		learners = append(learners, paxos.NodeOf(machine, paxos.LearnerRole))
 	}
-	if five, three := copiesFor(acceptors, learners), copiesFor(acceptors[:3], learners[:3]); five != 3 || three != 2 {
+	five, three := requiredCopies(acceptors, learners), requiredCopies(acceptors[:3], learners[:3])
+	if five != 3 || three != 2 {
 		t.Errorf("five machines need %d learners, and three need %d", five, three)
 	}
 }

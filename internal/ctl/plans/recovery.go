@@ -54,13 +54,14 @@ func (s *Survivor) HasUnsaved() bool {
 	return s.State.CaughtUp && s.State.Applied-1 > max(s.State.Snapshot, s.State.Interim)
 }
 
-const unchanged = "nothing was changed; "
+const unchangedPrefix = "nothing was changed; "
 
-// NewRecovery finds the lost cluster, and chooses the members of the new cluster. heard lists the acceptors' disks from
-// which the learners get answers.
-func NewRecovery(nodes []diagnose.NodeStatus, heard []client.SeenDisk, acceptors, without []paxos.NodeID) (*Recovery,
-	error) {
-	acceptors, without = ofMachines(nodes, acceptors, paxos.AcceptorRole), ofMachines(nodes, without, paxos.LearnerRole)
+// NewRecovery finds the lost cluster, and chooses the members of the new cluster. seenDisks lists the acceptors' disks
+// from which the learners get answers. acceptors and without are the values of --onto and --without.
+func NewRecovery(nodes []diagnose.NodeStatus, seenDisks []client.SeenDisk,
+	acceptors, without []paxos.NodeID) (*Recovery, error) {
+	acceptors = resolveMachineNames(nodes, acceptors, paxos.AcceptorRole)
+	without = resolveMachineNames(nodes, without, paxos.LearnerRole)
 	p := &Recovery{Remaining: []paxos.NodeID{}, Nodes: map[paxos.NodeID]*Survivor{}}
 	for _, n := range nodes {
 		if n.Health == nil || slices.Contains(without, n.ID) {
@@ -77,7 +78,7 @@ func NewRecovery(nodes []diagnose.NodeStatus, heard []client.SeenDisk, acceptors
 	if err := p.findCluster(); err != nil {
 		return nil, err
 	}
-	if err := p.refuseWorking(nodes, heard); err != nil {
+	if err := p.checkRecoveryNeeded(nodes, seenDisks); err != nil {
 		return nil, err
 	}
 	for _, id := range without {
@@ -122,8 +123,8 @@ func isKnown(nodes []diagnose.NodeStatus, id paxos.NodeID) bool {
 	})
 }
 
-// ofMachines replaces each machine's name with the id of its node of this role.
-func ofMachines(nodes []diagnose.NodeStatus, names []paxos.NodeID, role paxos.RoleName) (ids []paxos.NodeID) {
+// resolveMachineNames replaces each machine's name with the id of its node of this role.
+func resolveMachineNames(nodes []diagnose.NodeStatus, names []paxos.NodeID, role paxos.RoleName) (ids []paxos.NodeID) {
 	for _, name := range names {
 		if id := paxos.NodeOf(string(name), role); !isKnown(nodes, name) && isKnown(nodes, id) {
 			name = id
@@ -133,6 +134,7 @@ func ofMachines(nodes []diagnose.NodeStatus, names []paxos.NodeID, role paxos.Ro
 	return ids
 }
 
+// WithRole returns the answering nodes of a role, sorted by id.
 func (p *Recovery) WithRole(role paxos.RoleName) (list []*Survivor) {
 	for _, s := range p.Nodes {
 		if s.Role == role {
@@ -149,7 +151,7 @@ func (p *Recovery) findCluster() error {
 	learners := p.WithRole(paxos.LearnerRole)
 	if len(learners) == 0 {
 		return exit.Errorf(exit.Unavailable,
-			unchanged+"start a learner with its data directory, or use paxosctl restore",
+			unchangedPrefix+"start a learner with its data directory, or use paxosctl restore",
 			"no learner answers, apart from those in --without")
 	}
 	source := slices.MaxFunc(learners, func(a, b *Survivor) int {
@@ -163,7 +165,7 @@ func (p *Recovery) findCluster() error {
 	}
 	if p.Cluster.IsZero() {
 		return exit.Errorf(exit.NotFound,
-			unchanged+"create a cluster with paxosctl init, or from a backup with paxosctl restore",
+			unchangedPrefix+"create a cluster with paxosctl init, or from a backup with paxosctl restore",
 			"no acceptor or learner belongs to a cluster")
 	}
 	for _, s := range p.Nodes {
@@ -173,28 +175,28 @@ func (p *Recovery) findCluster() error {
 		}
 	}
 	for _, s := range slices.Concat(p.WithRole(paxos.AcceptorRole), learners) {
-		own, holds := s.ClusterID(), s.State.Applied > 1 || s.State.HasStanding(paxos.Member)
+		own, hasData := s.ClusterID(), s.State.Applied > 1 || s.State.HasStanding(paxos.Member)
 		switch {
 		case own == p.Cluster && s.State.HasStanding(paxos.Member, paxos.Left):
 			p.Remaining = append(p.Remaining, s.ID)
-		case own != p.Cluster && holds && (p.Configuration == nil || !p.Configuration.Replaces(own)):
+		case own != p.Cluster && hasData && (p.Configuration == nil || !p.Configuration.Replaces(own)):
 			return exit.Errorf(exit.Conflict,
-				unchanged+"stop the nodes of the wrong cluster, or name them in --without",
+				unchangedPrefix+"stop the nodes of the wrong cluster, or name them in --without",
 				"%s belongs to cluster %s, and %s to cluster %s", s.ID, own, p.Source, p.Cluster)
 		}
 	}
 	return nil
 }
 
-// refuseWorking returns an error if the cluster needs no recovery: enough acceptors answer some node to elect a leader,
-// and a learner can follow that leader.
-func (p *Recovery) refuseWorking(nodes []diagnose.NodeStatus, heard []client.SeenDisk) error {
+// checkRecoveryNeeded returns an error if the cluster needs no recovery: enough acceptors answer some node to elect a
+// leader, and a learner can follow that leader.
+func (p *Recovery) checkRecoveryNeeded(nodes []diagnose.NodeStatus, seenDisks []client.SeenDisk) error {
 	c := p.Configuration
 	if c == nil || p.learnersAreStuck() {
 		return nil
 	}
 	votes := func(disk paxos.StoreOf) bool {
-		answers := slices.ContainsFunc(heard, func(d client.SeenDisk) bool {
+		answers := slices.ContainsFunc(seenDisks, func(d client.SeenDisk) bool {
 			return d.StoreOf == disk && d.Standing == paxos.Member
 		})
 		for _, s := range p.Nodes {
@@ -215,7 +217,7 @@ func (p *Recovery) refuseWorking(nodes []diagnose.NodeStatus, heard []client.See
 	if n := c.Count(votes); n >= c.Lead() && (c.Since != 0 || c.Before.Count(votes) >= c.Before.Lead()) {
 		hint := cmp.Or(diagnose.LeftOverRemedy(c, nodes),
 			"lost disks are replaced automatically; paxosctl explain says what is missing")
-		return exit.Errorf(exit.Conflict, unchanged+hint,
+		return exit.Errorf(exit.Conflict, unchangedPrefix+hint,
 			"the cluster needs no recovery: %d of its %d disks answer, and %d are enough", n, len(c.Disks), c.Lead())
 	}
 	return nil
@@ -248,7 +250,7 @@ func (p *Recovery) chooseLearners(nodes []diagnose.NodeStatus, without []paxos.N
 			continue
 		case s == nil:
 			return exit.Errorf(exit.Unavailable,
-				unchanged+"start it, or accept losing the writes that only it has: --without "+string(id),
+				unchangedPrefix+"start it, or accept losing the writes that only it has: --without "+string(id),
 				"%s does not answer, and may have applied more than the others", id)
 		case !s.State.CaughtUp:
 			restarted = append(restarted, id)
@@ -275,20 +277,20 @@ func (p *Recovery) chooseAcceptors(nodes []diagnose.NodeStatus, named []paxos.No
 	}
 	const others = ", or name the new acceptors: --onto ID,ID,ID"
 	if len(p.Acceptors) == 0 || len(p.Acceptors) > paxos.MaxMembers {
-		return exit.Errorf(exit.Unavailable, unchanged+"start some acceptors"+others,
+		return exit.Errorf(exit.Unavailable, unchangedPrefix+"start some acceptors"+others,
 			"a cluster needs 1 to %d acceptors, not %d", paxos.MaxMembers, len(p.Acceptors))
 	}
 	for _, id := range p.Acceptors {
 		switch s := p.Nodes[id]; {
 		case s == nil:
 			return exit.Errorf(exit.Unavailable,
-				unchanged+"start it; if its data directory is lost, give it a new one"+others,
+				unchangedPrefix+"start it; if its data directory is lost, give it a new one"+others,
 				"%s does not answer", id)
 		case s.Role != paxos.AcceptorRole:
 			return exit.Usagef("--onto: %s is a %s", id, s.Role)
 		case s.State.HasStanding(paxos.Mute) && !s.State.Damaged:
 			return exit.Errorf(exit.Conflict,
-				unchanged+"start it with a new data directory, and keep the old one"+others,
+				unchangedPrefix+"start it with a new data directory, and keep the old one"+others,
 				"the disk of %s is intact but belongs elsewhere, so it is left untouched: %s", id, s.Health.Why)
 		}
 	}
@@ -304,6 +306,7 @@ func idsOfRole(nodes []diagnose.NodeStatus, role paxos.RoleName) (ids []paxos.No
 	return ids
 }
 
+// Missing describes the writes that the recovered state may lack. last describes the last recovered write.
 func (p *Recovery) Missing(last string) string {
 	if p.Resumes {
 		return "what the plan of the interrupted run has named"

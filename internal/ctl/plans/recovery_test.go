@@ -11,8 +11,9 @@ import (
 	"paxos/paxos"
 )
 
-// survivors returns the acceptors a, b and c and the learners l and m. The acceptors in blank lost their disks.
-func survivors(blank, silent string) (nodes []diagnose.NodeStatus) {
+// survivingNodes returns the acceptors a, b and c and the learners l and m, of which m has applied more. The arguments
+// hold one letter per node: those in blank have lost their disks, and those in silent do not answer.
+func survivingNodes(blank, silent string) (nodes []diagnose.NodeStatus) {
 	disks := []paxos.StoreOf{{Acceptor: "a", Store: 'a'}, {Acceptor: "b", Store: 'b'}, {Acceptor: "c", Store: 'c'}}
 	config := &paxos.Configuration{At: 1, Since: 1, Set: paxos.NewSet(disks, []paxos.NodeID{"l", "m"})}
 	for _, letter := range "abclm" {
@@ -50,21 +51,21 @@ func TestRecoveryIsPlannedOnlyAfterAQuorumIsLost(t *testing.T) {
 		{"an acceptor is silent", "a", "b", "", exit.Unavailable, "", false},
 		{"an unknown node is given up", "ab", "", "x", exit.Usage, "", false},
 	} {
-		plan, err := NewRecovery(survivors(c.blank, c.silent), nil, nil, ids(strings.Split(c.without, "")))
-		if codeOf(err) != c.code || err == nil && (plan.Source != c.source || (plan.Doubt != "") != c.doubt) {
+		plan, err := NewRecovery(survivingNodes(c.blank, c.silent), nil, nil, nodeIDs(strings.Split(c.without, "")))
+		if exitCodeOf(err) != c.code || err == nil && (plan.Source != c.source || (plan.Doubt != "") != c.doubt) {
 			t.Errorf("%s: %+v, %v", c.name, plan, err)
 		}
 	}
 }
 
-func ids(names []string) (list []paxos.NodeID) {
+func nodeIDs(names []string) (list []paxos.NodeID) {
 	for _, name := range names {
 		list = append(list, paxos.NodeID(name))
 	}
 	return list
 }
 
-func codeOf(err error) int {
+func exitCodeOf(err error) int {
 	if e, ok := errors.AsType[*exit.Error](err); ok {
 		return e.Code
 	}

@@ -24,8 +24,8 @@ type Restore struct {
 	AcceptorJoined bool
 }
 
-// copiesFor returns how many learners must hold the restored state. The acceptors' logs do not contain it.
-func copiesFor(acceptors, learners []paxos.NodeID) int {
+// requiredCopies returns how many learners must hold the restored state. The acceptors' logs do not contain it.
+func requiredCopies(acceptors, learners []paxos.NodeID) int {
 	var disks []paxos.StoreOf
 	for _, id := range acceptors {
 		disks = append(disks, paxos.StoreOf{Acceptor: id, Store: 1})
@@ -46,8 +46,8 @@ type Revisions string
 
 // The kinds of revisions.
 const (
-	ShortRevisions Revisions = "short" // kv.View.Successor
-	LongRevisions  Revisions = "long"  // kv.View.LongSuccessor
+	ShortRevisions Revisions = "short" // see kv.View.Successor
+	LongRevisions  Revisions = "long"  // see kv.View.LongSuccessor
 	// EarlierRevisions are long revisions, in a restore that was begun by a release before 5.
 	EarlierRevisions Revisions = ""
 )
@@ -67,14 +67,14 @@ func revisionsOf(id paxos.ClusterID, backup paxos.Digest) (Revisions, bool) {
 }
 
 func isRestoredFrom(id paxos.ClusterID, backup paxos.Digest) bool {
-	_, is := revisionsOf(id, backup)
-	return is
+	_, ok := revisionsOf(id, backup)
+	return ok
 }
 
 // NewRestore plans a restore. The nodes must be blank, or partly restored from the same backup. A partial restore keeps
 // the kind of revisions with which it began, and wanted is ignored.
 func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest, wanted Revisions) (plan Restore, err error) {
-	if err := plan.find(nodes, backup); err != nil {
+	if err := plan.findExistingCluster(nodes, backup); err != nil {
 		return plan, err
 	}
 	var silent []paxos.NodeID
@@ -92,7 +92,7 @@ func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest, wanted Revisio
 			known = append(known, n.ID)
 		}
 	}
-	plan.Needed = copiesFor(plan.Config.Acceptors, known)
+	plan.Needed = requiredCopies(plan.Config.Acceptors, known)
 	if len(plan.Config.Acceptors) == 0 {
 		return plan, exit.Errorf(exit.Unavailable,
 			"nothing was changed; start all nodes with their current data directories", "no acceptor answers")
@@ -111,11 +111,11 @@ func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest, wanted Revisio
 		plan.Acceptors = append(plan.Acceptors, nodes[i])
 	}
 	if plan.AcceptorJoined { // the learners' directories may have been emptied since then
-		answer := len(plan.Learners)
+		answering := len(plan.Learners)
 		plan.Learners = slices.DeleteFunc(plan.Learners, diagnose.NodeStatus.HasSnapshot)
-		plan.Held = answer - len(plan.Learners)
+		plan.Held = answering - len(plan.Learners)
 	}
-	if answer := len(plan.Learners) + plan.Held; answer < max(1, plan.Needed) &&
+	if answering := len(plan.Learners) + plan.Held; answering < max(1, plan.Needed) &&
 		(!plan.AcceptorJoined || len(plan.Learners) > 0) {
 		hint := "nothing was changed; start all nodes with their current data directories"
 		if plan.AcceptorJoined {
@@ -123,18 +123,18 @@ func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest, wanted Revisio
 		}
 		return plan, exit.Errorf(exit.Unavailable, hint,
 			"%d of %d learners answer, and %d must hold the state; no answer from: %s",
-			answer, len(known), max(1, plan.Needed), human.List(silent))
+			answering, len(known), max(1, plan.Needed), human.List(silent))
 	}
 	if plan.Cluster.IsZero() {
-		plan.Cluster, err = withAccess(restoredID(uint64(time.Now().UnixMicro()), backup, wanted), nodes)
+		plan.Cluster, err = applyAccessMode(restoredID(uint64(time.Now().UnixMicro()), backup, wanted), nodes)
 	}
 	plan.Revisions, _ = revisionsOf(plan.Cluster, backup)
 	return plan, err
 }
 
-// withAccess marks the id of a new cluster as closed, if the nodes' settings ask for a closed cluster. It returns an
-// error if the cluster would be open to anybody without the operator's consent.
-func withAccess(id paxos.ClusterID, nodes []diagnose.NodeStatus) (paxos.ClusterID, error) {
+// applyAccessMode marks the id of a new cluster as closed, if the nodes' settings ask for a closed cluster. It returns
+// an error if the cluster would be open to anybody without the operator's consent.
+func applyAccessMode(id paxos.ClusterID, nodes []diagnose.NodeStatus) (paxos.ClusterID, error) {
 	isClosed, advice, err := diagnose.CheckNewCluster(nodes)
 	if err != nil {
 		return id, exit.Errorf(exit.Usage, "nothing was changed; "+advice, "%w", err)
@@ -144,9 +144,9 @@ func withAccess(id paxos.ClusterID, nodes []diagnose.NodeStatus) (paxos.ClusterI
 	return id, nil
 }
 
-// find looks for an existing cluster, and for an unfinished restore.
-func (p *Restore) find(nodes []diagnose.NodeStatus, backup paxos.Digest) error {
-	of := map[paxos.ClusterID][]paxos.NodeID{}
+// findExistingCluster looks for an existing cluster, and for an unfinished restore.
+func (p *Restore) findExistingCluster(nodes []diagnose.NodeStatus, backup paxos.Digest) error {
+	nodesOf := map[paxos.ClusterID][]paxos.NodeID{}
 	var ids []paxos.ClusterID // in the order of nodes
 	stateless := true
 	for _, n := range nodes {
@@ -154,10 +154,10 @@ func (p *Restore) find(nodes []diagnose.NodeStatus, backup paxos.Digest) error {
 			continue
 		}
 		id := n.ClusterID()
-		if of[id] == nil {
+		if nodesOf[id] == nil {
 			ids = append(ids, id)
 		}
-		of[id] = append(of[id], n.ID)
+		nodesOf[id] = append(nodesOf[id], n.ID)
 		hasDisk := n.Role == paxos.AcceptorRole || n.Role == paxos.LearnerRole
 		if !isRestoredFrom(id, backup) {
 			stateless = stateless && !hasDisk
@@ -172,14 +172,15 @@ func (p *Restore) find(nodes []diagnose.NodeStatus, backup paxos.Digest) error {
 		case isRestoredFrom(id, backup):
 			return exit.Errorf(exit.Conflict, ExistingClusterHint,
 				"two restores of this backup were begun: %s belong to cluster %s, and %s to cluster %s",
-				human.List(of[id]), id, human.List(of[p.Cluster]), p.Cluster)
+				human.List(nodesOf[id]), id, human.List(nodesOf[p.Cluster]), p.Cluster)
 		case stateless:
 			return exit.Errorf(exit.Conflict,
 				"nothing was changed; restart these nodes: they have no disk, "+
 					"so a restart makes them forget their cluster",
-				"%s still belong to cluster %s", human.List(of[id]), id)
+				"%s still belong to cluster %s", human.List(nodesOf[id]), id)
 		default:
-			return exit.Errorf(exit.Conflict, ExistingClusterHint, "cluster %s is there: %s", id, human.List(of[id]))
+			return exit.Errorf(exit.Conflict, ExistingClusterHint, "cluster %s is there: %s", id,
+				human.List(nodesOf[id]))
 		}
 	}
 	return nil

@@ -27,11 +27,11 @@ func blankNodes() (list []diagnose.NodeStatus) {
 	return list
 }
 
-func silent(n *diagnose.NodeStatus) { n.Health = nil }
+func makeSilent(n *diagnose.NodeStatus) { n.Health = nil }
 
-func mute(n *diagnose.NodeStatus) { n.Health.Status, n.Health.Why = "mute", "flipped" }
+func makeMute(n *diagnose.NodeStatus) { n.Health.Status, n.Health.Why = "mute", "flipped" }
 
-type edit = func(*diagnose.NodeStatus)
+type nodeEdit = func(*diagnose.NodeStatus)
 
 var (
 	otherCluster  = paxos.ClusterID{7}
@@ -39,22 +39,22 @@ var (
 	secondRestore = restoredID(6, backupDigest, ShortRevisions)
 )
 
-func inCluster(id paxos.ClusterID) edit {
+func inCluster(id paxos.ClusterID) nodeEdit {
 	return func(n *diagnose.NodeStatus) { n.Health.Cluster = id }
 }
 
-func diskOf(id paxos.ClusterID) edit {
+func withDiskOf(id paxos.ClusterID) nodeEdit {
 	return func(n *diagnose.NodeStatus) { n.Health.Disk.Cluster = &id }
 }
 
-// hasState gives a learner the restored state, as /health shows it.
-func hasState(n *diagnose.NodeStatus) {
-	diskOf(thisRestore)(n)
+// giveRestoredState gives a learner the restored state, as /health shows it.
+func giveRestoredState(n *diagnose.NodeStatus) {
+	withDiskOf(thisRestore)(n)
 	n.Health.State = map[string]any{"applied_watermark": "501", "snapshot": "500"}
 }
 
 func TestRestoreChecksThatNodesCanFormTheCluster(t *testing.T) {
-	type changes map[paxos.NodeID]edit
+	type changes map[paxos.NodeID]nodeEdit
 	for name, c := range map[string]struct {
 		changes
 		code         int
@@ -63,43 +63,43 @@ func TestRestoreChecksThatNodesCanFormTheCluster(t *testing.T) {
 		wantLearners int // how many learners must be sent the state
 	}{
 		"all nodes are blank": {wantLearners: 3},
-		"a learner is silent": {changes: changes{"learner3": silent}, wantLearners: 2},
-		"two learners are silent": {changes{"learner1": silent, "learner3": silent}, exit.Unavailable,
+		"a learner is silent": {changes: changes{"learner3": makeSilent}, wantLearners: 2},
+		"two learners are silent": {changes{"learner1": makeSilent, "learner3": makeSilent}, exit.Unavailable,
 			"1 of 3 learners answer, and 2 must", false, 0},
-		"an acceptor is silent": {changes{"acceptor2": silent}, exit.Unavailable, "acceptor2 does not answer",
+		"an acceptor is silent": {changes{"acceptor2": makeSilent}, exit.Unavailable, "acceptor2 does not answer",
 			false, 0},
-		"no acceptor answers": {changes{"acceptor1": silent, "acceptor2": silent, "acceptor3": silent},
+		"no acceptor answers": {changes{"acceptor1": makeSilent, "acceptor2": makeSilent, "acceptor3": makeSilent},
 			exit.Unavailable, "no acceptor answers", false, 0},
-		"an acceptor has a damaged disk": {changes{"acceptor1": mute}, exit.Conflict, "flipped", false, 0},
+		"an acceptor has a damaged disk": {changes{"acceptor1": makeMute}, exit.Conflict, "flipped", false, 0},
 		"an acceptor belongs to another cluster": {
 			changes{"acceptor1": inCluster(otherCluster), "client1": inCluster(otherCluster)},
 			exit.Conflict, otherCluster.String() + " is there: ", false, 0},
 		"a learner's disk belongs to another cluster": {
-			changes{"learner1": diskOf(otherCluster)}, exit.Conflict, "is there: learner1",
+			changes{"learner1": withDiskOf(otherCluster)}, exit.Conflict, "is there: learner1",
 			false, 0},
 		"only a client service remembers another cluster": {
 			changes{"client1": inCluster(otherCluster)}, exit.Conflict,
 			"client1 still belong to cluster", false, 0},
 		"a learner has the state, and no acceptor has joined": {
-			changes: changes{"learner1": hasState}, wantLearners: 3},
+			changes: changes{"learner1": giveRestoredState}, wantLearners: 3},
 		"an acceptor has joined, and the only answering learner has the state": {
-			changes: changes{"learner1": hasState, "acceptor1": inCluster(thisRestore),
-				"learner2": silent, "learner3": silent}, wantJoined: true},
+			changes: changes{"learner1": giveRestoredState, "acceptor1": inCluster(thisRestore),
+				"learner2": makeSilent, "learner3": makeSilent}, wantJoined: true},
 		"an acceptor has joined, and one learner has lost the state": {
-			changes: changes{"learner1": hasState, "acceptor1": inCluster(thisRestore),
-				"learner2": inCluster(thisRestore), "learner3": silent}, wantJoined: true, wantLearners: 1},
+			changes: changes{"learner1": giveRestoredState, "acceptor1": inCluster(thisRestore),
+				"learner2": inCluster(thisRestore), "learner3": makeSilent}, wantJoined: true, wantLearners: 1},
 		"an acceptor has joined, and all learners have lost the state": {
 			changes: changes{"learner1": inCluster(thisRestore), "acceptor1": inCluster(thisRestore),
 				"learner2": inCluster(thisRestore)}, wantJoined: true, wantLearners: 3},
 		"an acceptor has joined, one learner has lost the state, and two are silent": {
 			changes{"learner1": inCluster(thisRestore), "acceptor1": inCluster(thisRestore),
-				"learner2": silent, "learner3": silent},
+				"learner2": makeSilent, "learner3": makeSilent},
 			exit.Unavailable, "1 of 3 learners answer, and 2 must", true, 0},
 		"learners hold two different restores of the backup": {
-			changes{"learner1": diskOf(thisRestore), "learner2": diskOf(secondRestore)}, exit.Conflict,
+			changes{"learner1": withDiskOf(thisRestore), "learner2": withDiskOf(secondRestore)}, exit.Conflict,
 			"two restores of this backup", false, 0},
 		"a learner holds an unfinished restore of another backup": {
-			changes{"learner1": diskOf(restoredID(5, paxos.Digest{9}, ShortRevisions))},
+			changes{"learner1": withDiskOf(restoredID(5, paxos.Digest{9}, ShortRevisions))},
 			exit.Conflict, "is there: learner1", false, 0},
 	} {
 		nodes := blankNodes()
@@ -111,8 +111,8 @@ func TestRestoreChecksThatNodesCanFormTheCluster(t *testing.T) {
 			}
 		}
 		plan, err := NewRestore(nodes, backupDigest, ShortRevisions)
-		if codeOf(err) != c.code || err != nil && !strings.Contains(err.Error(), c.wantError) {
-			t.Errorf("%s: exit code %d, %v", name, codeOf(err), err)
+		if exitCodeOf(err) != c.code || err != nil && !strings.Contains(err.Error(), c.wantError) {
+			t.Errorf("%s: exit code %d, %v", name, exitCodeOf(err), err)
 		}
 		if err != nil {
 			continue
@@ -132,7 +132,7 @@ func TestRestoredClusterIDIdentifiesItsBackup(t *testing.T) {
 	}
 }
 
-// Otherwise two learners of one cluster would get different states.
+// If a resumed restore changed the kind of revisions, two learners of one cluster would get different states.
 func TestRestoreResumesWithItsOriginalRevisions(t *testing.T) {
 	for _, original := range []Revisions{ShortRevisions, LongRevisions, EarlierRevisions} {
 		nodes := blankNodes()

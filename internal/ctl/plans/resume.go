@@ -13,10 +13,10 @@ import (
 
 // NewDisks assigns a random store id to each acceptor of the new cluster. Acceptors that still have their old disks get
 // the lowest ids, so they join first.
-func (p *Recovery) NewDisks(draw func() paxos.StoreID) (disks []paxos.StoreOf) {
+func (p *Recovery) NewDisks(randomID func() paxos.StoreID) (disks []paxos.StoreOf) {
 	var stores []paxos.StoreID
 	for range p.Acceptors {
-		stores = append(stores, draw())
+		stores = append(stores, randomID())
 	}
 	slices.Sort(stores)
 	isLeftOut := func(id paxos.NodeID) bool { return !slices.Contains(p.Acceptors, id) }
