@@ -59,7 +59,7 @@ if standard input is a terminal.`,
 	return cmd
 }
 
-func (t *terminal) pick(text scene.Text) string {
+func (t *terminal) translate(text scene.Text) string {
 	if t.lang == "pt" {
 		return text.PT
 	}
@@ -76,7 +76,7 @@ func (t *terminal) list() error {
 			} else if s.Interactive {
 				needs = "the web page"
 			}
-			row(s.Name, needs, t.pick(s.About))
+			row(s.Name, needs, t.translate(s.About))
 		}
 	})
 }
@@ -95,10 +95,10 @@ func (t *terminal) play(cmd *cobra.Command, name string) error {
 			return err
 		}
 		stage := t.stage(ctx, p)
-		if why := t.pick(s.Obstacle(stage)); why != "" {
+		if why := t.translate(s.Obstacle(stage)); why != "" {
 			return exit.Usagef("%s", strings.TrimSuffix(why, "."))
 		}
-		t.listen()
+		t.startReadingInput()
 		if s.Deletes && !t.yes {
 			if t.lines == nil {
 				return exit.Errorf(exit.Usage, "add --yes to play it", "the scene %s deletes an acceptor's disk", name)
@@ -117,14 +117,14 @@ func (t *terminal) stage(ctx context.Context, p *cli.Cluster) *scene.Stage {
 	stage := &scene.Stage{Life: context.WithoutCancel(ctx), Show: t.show,
 		Client: func(address string) (*client.Client, error) { return p.ClientFor([]string{address}) }}
 	stage.Targets = func() []diagnose.Target {
-		looking, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
+		lookupCtx, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
 		defer cancel()
 		if p.Kube != nil {
-			_ = p.Kube.Look(looking) // or the last view remains
+			_ = p.Kube.Look(lookupCtx) // on an error the previous list of pods is used
 		} else if c, _ := t.SavedCluster(); c != nil && p.Local != nil {
 			p.Local = c // a scene may add nodes
 		}
-		list, _ := t.Nodes(looking, p) // a scene reports an empty list
+		list, _ := t.Nodes(lookupCtx, p) // on an error the list is empty, which the scene reports
 		return list
 	}
 	if p.Kube != nil {
@@ -135,8 +135,8 @@ func (t *terminal) stage(ctx context.Context, p *cli.Cluster) *scene.Stage {
 	return stage
 }
 
-// listen begins to read lines, if standard input is a terminal.
-func (t *terminal) listen() {
+// startReadingInput begins to read lines, if standard input is a terminal.
+func (t *terminal) startReadingInput() {
 	if in, ok := t.In.(*os.File); ok && term.IsTerminal(int(in.Fd())) && t.Format != "json" {
 		t.lines = make(chan string)
 		go func() {
@@ -153,7 +153,7 @@ func (t *terminal) prompt(ctx context.Context, question scene.Text) (string, err
 	if t.lines == nil {
 		return "", nil
 	}
-	fmt.Fprint(t.Err, t.pick(question))
+	fmt.Fprint(t.Err, t.translate(question))
 	select {
 	case line := <-t.lines:
 		return line, nil
@@ -166,15 +166,15 @@ func (t *terminal) show(ctx context.Context, step scene.Step) error {
 	if t.Format == "json" {
 		return t.PrintJSON(step, "")
 	}
-	if step.Kind != scene.Failed { // that is reported like any error
-		fmt.Fprintf(t.Out, "\n%s\n", wrap(fmt.Sprintf("(%d/%d) %s", step.Number, step.Of, t.pick(step.Text))))
+	if step.Kind != scene.Failed { // a failure is printed as the command's error
+		fmt.Fprintf(t.Out, "\n%s\n", wrap(fmt.Sprintf("(%d/%d) %s", step.Number, step.Of, t.translate(step.Text))))
 	}
 	if step.Command != "" {
 		fmt.Fprintf(t.Out, "\n    %s\n", step.Command)
 	}
 	for _, e := range step.Events {
 		if t.events {
-			fmt.Fprintf(t.Out, "    %s\n", describe(e))
+			fmt.Fprintf(t.Out, "    %s\n", describeEvent(e))
 		}
 	}
 	switch {
@@ -189,18 +189,18 @@ func (t *terminal) show(ctx context.Context, step scene.Step) error {
 
 func (t *terminal) ask(ctx context.Context, step scene.Step) error {
 	for i, option := range step.Options {
-		fmt.Fprintf(t.Out, "  %d) %s\n", i+1, t.pick(option))
+		fmt.Fprintf(t.Out, "  %d) %s\n", i+1, t.translate(option))
 	}
 	answer, err := t.prompt(ctx, scene.Text{EN: "Your guess: ", PT: "O seu palpite: "})
 	if answer == strconv.Itoa(step.Answer+1) {
-		fmt.Fprintln(t.Out, t.pick(scene.Text{EN: "Right. Now we try it.", PT: "Certo. Agora vamos testar."}))
+		fmt.Fprintln(t.Out, t.translate(scene.Text{EN: "Right. Now we try it.", PT: "Certo. Agora vamos testar."}))
 	} else if answer != "" {
-		fmt.Fprintln(t.Out, t.pick(scene.Text{EN: "Not quite. Watch.", PT: "Não é bem assim. Veja."}))
+		fmt.Fprintln(t.Out, t.translate(scene.Text{EN: "Not quite. Watch.", PT: "Não é bem assim. Veja."}))
 	}
 	return err
 }
 
-func describe(e client.Event) string {
+func describeEvent(e client.Event) string {
 	line := fmt.Sprintf("%-10s %-12s", e.Node, e.Kind)
 	for _, field := range [][2]string{{"peer", string(e.Peer)}, {"ballot", e.Ballot}, {"slot", fmt.Sprint(e.Slot)},
 		{"reason", e.Reason}} {

@@ -59,11 +59,12 @@ when its own stops answering. The page then has the rights of your certificate, 
 		}
 		var current atomic.Pointer[url.URL]
 		current.Store(service)
-		following, stop := context.WithCancel(cmd.Context())
+		followCtx, stop := context.WithCancel(cmd.Context())
 		var follower sync.WaitGroup
-		follower.Go(func() { followServices(following, env, p, &current) })
+		follower.Go(func() { followServices(followCtx, env, p, &current) })
 		defer func() { stop(); follower.Wait() }()
-		// The browser gets a private file that leads to the secret address, because ps shows a command line to anybody.
+		// Open the browser on a private file that redirects to the secret address, because ps shows command lines to
+		// all users.
 		dir, err := os.MkdirTemp("", "paxos-ui-")
 		if err != nil {
 			return err
@@ -79,8 +80,8 @@ when its own stops answering. The page then has the rights of your certificate, 
 	return cmd
 }
 
-// followServices replaces the current client service when it stops answering, until ctx ends. It stays with one that
-// answers, because a scene lives in one service.
+// followServices replaces the current client service when it stops answering, until ctx ends. It keeps a service that
+// answers, because a running scene's state is in that service.
 func followServices(ctx context.Context, env *cli.Env, p *cli.Cluster, current *atomic.Pointer[url.URL]) {
 	for sleep.For(ctx, time.Second) {
 		old := current.Load()
@@ -95,9 +96,9 @@ func followServices(ctx context.Context, env *cli.Env, p *cli.Cluster, current *
 // findService returns the URL of the first client service that answers.
 func findService(ctx context.Context, p *cli.Cluster, addresses []string) (service *url.URL, err error) {
 	for _, address := range addresses {
-		asking, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
+		callCtx, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
 		var h client.Health
-		h, err = p.Health(asking, address)
+		h, err = p.Health(callCtx, address)
 		cancel()
 		switch {
 		case err != nil:

@@ -14,7 +14,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestForwardServesOnlyItsSecretPathToItsOwnPage(t *testing.T) {
+func TestForwardRequiresSecretPathAndSameOrigin(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, r.URL.EscapedPath())
 	}))
