@@ -9,18 +9,17 @@ import (
 	"paxos/internal/store/catalog"
 )
 
-// An annotation of the kind kv.Lasting, such as Consul's flags, goes wherever its subject goes: --prefix selects it by
-// the subject, and --to-prefix renames that.
+// An annotation is a hidden key with data about another key, its subject. An annotation of the kind kv.Lasting, such as
+// Consul's flags, is exported and imported with its subject: --prefix and --to-prefix apply to the subject's name.
 
-// lastingPrefix begins the keys of kv.Lasting annotations, such as Consul's flags. --prefix and --to-prefix apply to an
-// annotation's subject.
+// lastingPrefix begins the keys of kv.Lasting annotations. The subject follows it.
 var lastingPrefix = kv.Lasting.Key("")
 
 // cutPrefix splits a key, or the subject of a lasting annotation, into the parts before and after prefix.
 func cutPrefix(key, prefix string) (head, rest string, has bool) {
 	if isAnnotation(key) && !isAnnotation(prefix) {
-		subject, lasts := strings.CutPrefix(key, lastingPrefix)
-		if !lasts {
+		subject, isLasting := strings.CutPrefix(key, lastingPrefix)
+		if !isLasting {
 			return "", key, prefix == ""
 		}
 		head, key = lastingPrefix, subject
@@ -30,14 +29,14 @@ func cutPrefix(key, prefix string) (head, rest string, has bool) {
 }
 
 func isAnnotation(key string) bool {
-	_, _, is := kv.AnnotationOf(key)
-	return is
+	_, _, ok := kv.AnnotationOf(key)
+	return ok
 }
 
-// copiedAlone reports whether a key is copied like any other. A lasting annotation is copied with its subject. A leased
-// annotation is never copied, because its session would not exist. Nor is the catalog of services, whose keys depend
-// on each other.
-func copiedAlone(key string, leased bool, prefix string) bool {
+// isCopiedDirectly reports whether a key is copied as an ordinary key. A lasting annotation is not: it is copied with
+// its subject. A leased annotation is never copied, because its session would not exist. The catalog of services is
+// never copied either, because its keys depend on each other.
+func isCopiedDirectly(key string, leased bool, prefix string) bool {
 	return !isAnnotation(key) || isAnnotation(prefix) ||
 		prefix == "" && !leased && !strings.HasPrefix(key, lastingPrefix) && !catalog.HasKey(key)
 }
@@ -46,13 +45,14 @@ func copiedAlone(key string, leased bool, prefix string) bool {
 type annotations map[string]kv.KeyValue
 
 func (list annotations) add(k kv.KeyValue) {
-	if subject, is := strings.CutPrefix(k.Key, lastingPrefix); is {
+	if subject, ok := strings.CutPrefix(k.Key, lastingPrefix); ok {
 		list[subject] = k
 	}
 }
 
-// of returns a key's annotation. It ignores one older than the key, which belongs to a deleted key of that name.
-func (list annotations) of(key string, created kv.Revision) (a kv.KeyValue, has bool) {
+// lookup returns a key's annotation. It ignores an annotation that is older than the key, because it belongs to a
+// deleted key of the same name.
+func (list annotations) lookup(key string, created kv.Revision) (a kv.KeyValue, has bool) {
 	a, has = list[key]
 	return a, has && a.Mod >= created
 }
@@ -60,15 +60,15 @@ func (list annotations) of(key string, created kv.Revision) (a kv.KeyValue, has 
 // annotationsLast moves annotations to the end, so that none is older than its subject.
 func annotationsLast(entries iter.Seq2[keyfile.Entry, error]) iter.Seq2[keyfile.Entry, error] {
 	return func(yield func(keyfile.Entry, error) bool) {
-		var last []keyfile.Entry
+		var deferred []keyfile.Entry
 		for e, err := range entries {
 			if err == nil && isAnnotation(e.Key) {
-				last = append(last, e)
+				deferred = append(deferred, e)
 			} else if !yield(e, err) {
 				return
 			}
 		}
-		for _, e := range last {
+		for _, e := range deferred {
 			if !yield(e, nil) {
 				return
 			}

@@ -40,7 +40,7 @@ type exportResult struct {
 	File     string         `json:"file"`
 	Format   keyfile.Format `json:"format"`
 	Keys     int            `json:"keys"`
-	Leased   int            `json:"leased"` // of them, or left out
+	Leased   int            `json:"leased"` // keys with a lease, whether exported or left out
 	Revision paxos.Number   `json:"revision"`
 	Seconds  float64        `json:"seconds"`
 	Rate     float64        `json:"per_second"`
@@ -109,11 +109,11 @@ encoding, and import leaves it out. Keys below values/, locks/ and elections/ ar
 	return cmd
 }
 
-func formatFlag(env *cli.Env, cmd *cobra.Command, format *string, about string, more ...keyfile.Format) {
-	cmd.Flags().StringVar(format, "format", "", about)
+func formatFlag(env *cli.Env, cmd *cobra.Command, format *string, usage string, more ...keyfile.Format) {
+	cmd.Flags().StringVar(format, "format", "", usage)
 	var names []string
-	for _, one := range append([]keyfile.Format{keyfile.JSONLines, keyfile.CSV}, more...) {
-		names = append(names, string(one))
+	for _, name := range append([]keyfile.Format{keyfile.JSONLines, keyfile.CSV}, more...) {
+		names = append(names, string(name))
 	}
 	env.CompleteFlag(cmd, "format", cli.OneOf(names...))
 }
@@ -156,7 +156,7 @@ func (f *exportCmd) run(ctx context.Context, p *cli.Cluster, path string, format
 			return err
 		}
 		if f.Format == "json" {
-			return nil // standard output is the keys
+			return nil // standard output already holds the keys
 		}
 		took := time.Since(begun)
 		f.Note("%s as of revision %d in %.1fs, %.0f/s%s", human.Count(result.Keys, "key"), result.Revision,
@@ -176,8 +176,8 @@ func (f *exportCmd) run(ctx context.Context, p *cli.Cluster, path string, format
 	}
 	took := time.Since(begun)
 	result.Seconds, result.Rate = took.Seconds(), perSecond(result.Keys, took)
-	if about := f.leaseNote(result); about != "" {
-		f.Note("%s", strings.TrimPrefix(about, "; "))
+	if note := f.leaseNote(result); note != "" {
+		f.Note("%s", strings.TrimPrefix(note, "; "))
 	}
 	return f.Print(result, func(row func(...any)) {
 		row("KEYS", "REVISION", "FORMAT", "SECONDS", "KEYS/S")
@@ -233,10 +233,10 @@ func (f *exportCmd) write(ctx context.Context, p *cli.Cluster, r *exportResult, 
 	if err != nil {
 		return err
 	}
-	var shown *cli.Progress
-	for page, named := "", false; ; {
+	var progress *cli.Progress
+	for page, keysOnly := "", false; ; {
 		k, err := cli.WithinTimeout(ctx, f.Env, func(ctx context.Context) (client.Keys, error) {
-			if named {
+			if keysOnly {
 				return p.Page(ctx, client.Prefix(f.prefix), page,
 					append(opts[:len(opts):len(opts)], client.KeysOnly())...)
 			}
@@ -245,25 +245,25 @@ func (f *exportCmd) write(ctx context.Context, p *cli.Cluster, r *exportResult, 
 		if err != nil {
 			return f.incompleteError(r, err)
 		}
-		if shown == nil {
+		if progress == nil {
 			f.Answered()
 			printer := f.Printer
-			if cli.IsTerminal(out) { // the keys themselves show the progress
+			if cli.IsTerminal(out) { // the keys show the progress; the format json hides the meter
 				printer.Format = "json"
 			}
-			shown = printer.StartProgress("read", int(k.Count))
-			defer shown.Finish()
+			progress = printer.StartProgress("read", int(k.Count))
+			defer progress.Finish()
 		}
-		// There may be millions of reserved keys, so skip their values.
-		if named && slices.ContainsFunc(k.Keys, func(k client.KV) bool { return !f.leavesOut(k.Key) }) {
-			named = false // the same page again, with values
+		// While the pages hold only reserved keys, of which there may be millions, read them without values.
+		if keysOnly && slices.ContainsFunc(k.Keys, func(k client.KV) bool { return !f.skips(k.Key) }) {
+			keysOnly = false // read the same page again, with values
 			continue
 		}
 		if err := f.add(w, r, k.Keys); err != nil {
 			return err
 		}
-		shown.Add(len(k.Keys))
-		named = len(k.Keys) > 0 && f.leavesOut(k.Keys[len(k.Keys)-1].Key)
+		progress.Add(len(k.Keys))
+		keysOnly = len(k.Keys) > 0 && f.skips(k.Keys[len(k.Keys)-1].Key)
 		if page = k.Page; page == "" {
 			return w.Flush()
 		}
@@ -271,7 +271,7 @@ func (f *exportCmd) write(ctx context.Context, p *cli.Cluster, r *exportResult, 
 }
 
 func (f *exportCmd) incompleteError(r *exportResult, err error) error {
-	if lacksRight(err) { // the store's own sentence may name the hidden keys that hold Consul's flags
+	if isDenied(err) { // replace the store's message, which may name the hidden keys of Consul's flags
 		what := "all keys"
 		if f.prefix != "" {
 			what += " that begin with " + human.Quote(f.prefix)
@@ -289,16 +289,16 @@ func (f *exportCmd) incompleteError(r *exportResult, err error) error {
 			r.Revision)}).Because(err)
 }
 
-// leavesOut reports whether a key is reserved and --prefix does not name it.
-func (f *exportCmd) leavesOut(key string) bool {
-	return slices.ContainsFunc(cli.ReservedPrefixes, func(own string) bool {
-		return strings.HasPrefix(key, own) && !strings.HasPrefix(f.prefix, own)
+// skips reports whether a key is reserved and --prefix does not name it.
+func (f *exportCmd) skips(key string) bool {
+	return slices.ContainsFunc(cli.ReservedPrefixes, func(reserved string) bool {
+		return strings.HasPrefix(key, reserved) && !strings.HasPrefix(f.prefix, reserved)
 	})
 }
 
 func (f *exportCmd) add(w *keyfile.Writer, r *exportResult, keys []client.KV) error {
 	for _, k := range keys {
-		if f.leavesOut(k.Key) || !copiedAlone(k.Key, k.Lease != nil, f.prefix) {
+		if f.skips(k.Key) || !isCopiedDirectly(k.Key, k.Lease != nil, f.prefix) {
 			f.sawCatalog = f.sawCatalog || catalog.HasKey(k.Key)
 			continue
 		}
@@ -309,7 +309,7 @@ func (f *exportCmd) add(w *keyfile.Writer, r *exportResult, keys []client.KV) er
 			}
 		}
 		entries := []keyfile.Entry{{Key: k.Key, Value: k.Text()}}
-		if a, has := f.annotations.of(k.Key, kv.Revision(k.Create)); has {
+		if a, has := f.annotations.lookup(k.Key, kv.Revision(k.Create)); has {
 			entries = append(entries, keyfile.Entry{Key: a.Key, Value: a.Value})
 		}
 		for _, e := range entries {

@@ -19,20 +19,20 @@ import (
 type importCmd struct {
 	*cli.Env
 	format           string
-	given            keyfile.Format // by --format; "" for none
+	givenFormat      keyfile.Format // the value of --format, or ""
 	prefix, toPrefix string
 	toPrefixGiven    bool
 	dryRun, anew     bool
 	withLeased       bool
 	noRaise          bool
 	source           keySource
-	snapshot         *kv.View // of etcd, or nil
+	snapshot         *kv.View // the state in etcd's snapshot; nil for other files
 }
 
 type importResult struct {
 	Format keyfile.Format `json:"format"`
 	Keys   int            `json:"keys"`
-	// Written counts this run's keys, Before those of an interrupted run.
+	// Written counts the keys that this run wrote, and Before the keys that an earlier, interrupted run wrote.
 	Written  int          `json:"written"`
 	Before   int          `json:"before"`
 	Leased   int          `json:"leased_left_out,omitempty"`
@@ -95,30 +95,31 @@ func Import(env *cli.Env, loadEtcd EtcdLoader) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		f.given, f.toPrefixGiven = format, cmd.Flags().Changed("to-prefix")
+		f.givenFormat, f.toPrefixGiven = format, cmd.Flags().Changed("to-prefix")
 		if f.toPrefixGiven && f.toPrefix == "" && f.prefix == "" {
 			return exit.Usagef("an empty --to-prefix without --prefix renames no key: is a variable not set?")
 		}
 		f.Timeout = cmp.Or(f.Timeout, importTimeout)
-		file, leave, err := f.openInput(cmd.Context(), args[0])
+		file, cleanup, err := f.openInput(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
-		defer leave()
-		if f.source = f.ofFile(file); isEtcdSnapshot(file) {
-			if f.snapshot, leave, err = loadEtcd(cmd.Context(), &env.Printer, args[0], file); err != nil {
+		defer cleanup()
+		if f.source = f.fileSource(file); isEtcdSnapshot(file) {
+			if f.snapshot, cleanup, err = loadEtcd(cmd.Context(), &env.Printer, args[0], file); err != nil {
 				return err
 			}
-			defer leave()
-			f.source = f.ofSnapshot
+			defer cleanup()
+			f.source = f.snapshotEntries
 		}
 		plan, err := f.plan(format)
 		if err != nil {
 			return err
 		}
-		if plan.keys+plan.leased == 0 && plan.left > 0 {
+		if plan.keys+plan.leased == 0 && plan.outsidePrefix > 0 {
 			return exit.Errorf(exit.NotFound,
-				"nothing was changed; "+human.Count(plan.left, "other key")+" can be imported without --prefix",
+				"nothing was changed; "+human.Count(plan.outsidePrefix, "other key")+
+					" can be imported without --prefix",
 				"%s has no key that begins with %s", human.Cell(args[0]), human.Quote(f.prefix))
 		}
 		p, err := env.FindCluster(cmd.Context())
@@ -133,14 +134,15 @@ func Import(env *cli.Env, loadEtcd EtcdLoader) *cobra.Command {
 
 func (f *importCmd) run(ctx context.Context, p *cli.Cluster, plan *importPlan) error {
 	defer f.WarnIfSlow()()
-	if len(plan.columns) > 0 {
-		f.Tell("not imported: %s %q", human.Plural(len(plan.columns), "the column", "the columns"), plan.columns)
+	if len(plan.ignoredColumns) > 0 {
+		f.Tell("not imported: %s %q", human.Plural(len(plan.ignoredColumns), "the column", "the columns"),
+			plan.ignoredColumns)
 	}
 	if w := plan.warning; w != nil {
 		f.Tell("warning: %s, so they are taken as text; %s", w.Detail, w.Hint)
 	}
-	if plan.left > 0 {
-		f.Tell("%s left out: they do not begin with %s", human.Count(plan.left, "key"), human.Quote(f.prefix))
+	if plan.outsidePrefix > 0 {
+		f.Tell("%s left out: they do not begin with %s", human.Count(plan.outsidePrefix, "key"), human.Quote(f.prefix))
 	}
 	if plan.leased > 0 {
 		f.Tell("%s left out: the file does not say when their leases end; --leased writes them without a lease",
@@ -149,8 +151,8 @@ func (f *importCmd) run(ctx context.Context, p *cli.Cluster, plan *importPlan) e
 	if plan.keys == 0 {
 		f.Tell("there are no keys to import")
 	}
-	w := &importWriter{importCmd: f, to: p, plan: plan, begun: time.Now(), granted: map[kv.LeaseID]kv.LeaseID{}}
-	err := w.tryLimits(ctx)
+	w := &importWriter{importCmd: f, cluster: p, plan: plan, begun: time.Now(), granted: map[kv.LeaseID]kv.LeaseID{}}
+	err := w.probeLimits(ctx)
 	f.Answered()
 	if err == nil && f.dryRun {
 		return w.compare(ctx)
@@ -159,13 +161,13 @@ func (f *importCmd) run(ctx context.Context, p *cli.Cluster, plan *importPlan) e
 		err = w.run(ctx)
 	}
 	if err != nil {
-		return w.stopped(ctx, err)
+		return w.stopError(ctx, err)
 	}
 	f.Changed("%s imported", human.Count(plan.keys, "key"))
 	r := w.result()
-	f.tellBefore(r)
-	if w.ended > 0 {
-		f.Tell("%s left out: their leases have ended", human.Count(w.ended, "key"))
+	f.noteResumedKeys(r)
+	if w.leaseEnded > 0 {
+		f.Tell("%s left out: their leases have ended", human.Count(w.leaseEnded, "key"))
 	}
 	return f.Print(r, func(row func(...any)) {
 		row("KEYS", "WRITTEN", "BEFORE", "REVISION", "SECONDS", "KEYS/S")
@@ -173,7 +175,7 @@ func (f *importCmd) run(ctx context.Context, p *cli.Cluster, plan *importPlan) e
 	})
 }
 
-func (f *importCmd) tellBefore(r importResult) {
+func (f *importCmd) noteResumedKeys(r importResult) {
 	if r.Before > 0 {
 		f.Tell("%s had been written by an interrupted run, and were not touched; --anew writes all",
 			human.Count(r.Before, "key"))

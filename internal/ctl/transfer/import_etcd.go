@@ -19,21 +19,21 @@ import (
 	"paxos/paxos"
 )
 
-// EtcdLoader reads etcd's snapshot. The values can be read until leave is called.
-type EtcdLoader func(ctx context.Context, pr *cli.Printer, name string, file *os.File) (_ *kv.View, leave func(),
+// EtcdLoader reads etcd's snapshot. The values can be read until cleanup is called.
+type EtcdLoader func(ctx context.Context, pr *cli.Printer, name string, file *os.File) (_ *kv.View, cleanup func(),
 	_ error)
 
 func isEtcdSnapshot(file *os.File) bool {
 	head := make([]byte, etcddb.HeadBytes)
-	n, _ := file.ReadAt(head, 0) // the reader of keys reports a failure
+	n, _ := file.ReadAt(head, 0) // keyfile.Reader reports a read error later
 	return etcddb.IsDatabase(head[:n])
 }
 
-// ofSnapshot is a keySource. It loads one value at a time.
-func (f *importCmd) ofSnapshot(p *importPlan) iter.Seq2[keyfile.Entry, error] {
+// snapshotEntries is a keySource. It loads one value at a time.
+func (f *importCmd) snapshotEntries(p *importPlan) iter.Seq2[keyfile.Entry, error] {
 	p.format, p.origin.revision = keyfile.Etcd, uint64(f.snapshot.Revision())
 	return func(yield func(keyfile.Entry, error) bool) {
-		all, _ := f.snapshot.Range(kv.Range{Span: kv.Prefix(""), KeysOnly: true}) // the present is never compacted
+		all, _ := f.snapshot.Range(kv.Range{Span: kv.Prefix(""), KeysOnly: true}) // only old revisions can fail
 		for _, k := range all.KVs {
 			if !kv.Prefix("").Shows(k.Key) {
 				continue
@@ -49,26 +49,27 @@ func (f *importCmd) ofSnapshot(p *importPlan) iter.Seq2[keyfile.Entry, error] {
 	}
 }
 
-// origin describes the etcd that a file is from, as its watchers know it.
-type origin struct {
-	revision uint64   // 0 if the file does not say
-	prefixes []string // the first parts of the imported names, such as /registry/
+// etcdOrigin records the revision and the key ranges of the etcd that a file came from. Programs that watched that etcd
+// remember its revisions, so the import must raise the revision for those ranges.
+type etcdOrigin struct {
+	revision uint64   // 0 if the file has no revisions
+	prefixes []string // the first path segments of the imported names, such as /registry/
 }
 
-// longestOriginPrefix keeps the prefixes of one import well within the room that the store has for them.
-const longestOriginPrefix = 32
+// maxOriginPrefixLen keeps the prefixes of one import well below the store's limit on their size.
+const maxOriginPrefixLen = 32
 
-// add notes an imported name. A watcher may wait for deleted keys beside it, so its whole first part counts. If there
-// are too many prefixes, add shortens them.
-func (o *origin) add(name string) {
+// add records the first path segment of an imported name. The whole segment counts, because a program may also watch
+// deleted keys in it. If there are too many prefixes, add shortens them.
+func (o *etcdOrigin) add(name string) {
 	if slices.ContainsFunc(o.prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) }) {
 		return
 	}
 	if slash := strings.IndexByte(name[min(1, len(name)):], '/'); slash >= 0 {
 		name = name[:slash+2]
 	}
-	o.prefixes = append(o.prefixes, name[:min(len(name), longestOriginPrefix)])
-	for length := longestOriginPrefix - 1; len(o.prefixes) > kv.MaxSkipSpans; length-- {
+	o.prefixes = append(o.prefixes, name[:min(len(name), maxOriginPrefixLen)])
+	for length := maxOriginPrefixLen - 1; len(o.prefixes) > kv.MaxSkipSpans; length-- {
 		for i, prefix := range o.prefixes {
 			o.prefixes[i] = prefix[:min(len(prefix), length)]
 		}
@@ -80,7 +81,8 @@ func (o *origin) add(name string) {
 // revisionMargin covers the revisions that etcd issues after the file was written, as its leases end.
 const revisionMargin = 1_000_000
 
-// raiseRevision keeps the revisions of imported keys from going back, and ends the watches of them.
+// raiseRevision raises the store's revision above etcd's, so that the revisions of imported keys do not decrease. This
+// also ends the watches of those keys.
 func (w *importWriter) raiseRevision(ctx context.Context) error {
 	o := w.plan.origin
 	if o.revision == 0 || len(o.prefixes) == 0 || w.noRaise {
@@ -91,13 +93,13 @@ func (w *importWriter) raiseRevision(ctx context.Context) error {
 	} else if !w.toPrefixGiven && w.prefix != "" {
 		o.prefixes = []string{w.prefix}
 	}
-	ask := client.RevisionRaise{Above: paxos.Number(o.revision + revisionMargin)}
+	request := client.RevisionRaise{Above: paxos.Number(o.revision + revisionMargin)}
 	for _, prefix := range o.prefixes {
-		ask.Prefixes = append(ask.Prefixes, []byte(prefix))
+		request.Prefixes = append(request.Prefixes, []byte(prefix))
 	}
 	// A resumed run raises the revision again, which does no harm.
 	done, err := cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (client.Written, error) {
-		return w.to.RaiseRevision(ctx, ask)
+		return w.cluster.RaiseRevision(ctx, request)
 	})
 	const otherwise = "; if no program remembers etcd's revisions, add --no-raise"
 	switch kind := cli.KindOf(err); {
@@ -131,32 +133,34 @@ func (w *importWriter) grantLeases(ctx context.Context, entries []keyfile.Entry)
 	return nil
 }
 
-// grant keeps a lease's id, so that its holder can renew it. It takes a new id only if another lease may have that one.
+// grant grants a lease under its id in etcd, so that its holder can renew it. It uses a new id only if the id may
+// belong to another lease here.
 func (w *importWriter) grant(ctx context.Context, id kv.LeaseID) (kv.LeaseID, error) {
 	lease, _ := w.snapshot.Lease(id)
 	ttl, name := time.Duration(lease.TTL)*time.Millisecond, w.name+"-"+id.String()
-	switch err := w.to.GrantAs(ctx, id, ttl, client.Key(name)); {
+	switch err := w.cluster.GrantAs(ctx, id, ttl, client.Key(name)); {
 	case cli.KindOf(err) != kv.FailLeaseExists:
 		return id, err
-	case id >= kv.FirstUniqueLease: // an earlier import has granted it
+	case id >= kv.FirstUniqueLease: // the id is globally unique, so an earlier import granted it
 		return id, nil
 	}
-	other, err := w.to.Grant(ctx, ttl, client.Key(name+"-other"))
+	other, err := w.cluster.Grant(ctx, ttl, client.Key(name+"-other"))
 	if err == nil {
 		w.Tell("lease %v exists here, so its keys get the lease %v", id, other.ID)
 	}
 	return other.ID, err
 }
 
-// tryLarge tests whether the cluster takes a value that only etcd's API can have stored. If not, it returns tooLarge.
-func (w *importWriter) tryLarge(ctx context.Context, key, value string, tooLarge error) error {
+// probeLargeValue tests whether the cluster accepts a value that is too large for REST, but that etcd's API can store.
+// The write's condition never holds, so nothing changes. If the cluster cannot be asked, it returns tooLarge.
+func (w *importWriter) probeLargeValue(ctx context.Context, key, value string, tooLarge error) error {
 	never := paxos.Number(math.MaxUint64)
 	_, err := w.putBack(ctx, client.RestoreCommand{Restore: client.RestoreOp{Key: []byte(key),
 		RestoredValue: client.RestoredValue{Value: []byte(value), Mod: &never}}})
 	switch {
 	case errors.Is(err, client.ErrConflict):
 		return nil
-	case errors.Is(err, client.ErrBadRequest) && !isTooLarge(err): // the last release does not know the command
+	case errors.Is(err, client.ErrBadRequest) && !isTooLarge(err): // the previous release does not know the command
 		return tooLarge
 	}
 	return err
@@ -171,7 +175,7 @@ func (w *importWriter) putLarge(ctx context.Context, name string, e *keyfile.Ent
 
 func (w *importWriter) putBack(ctx context.Context, command client.RestoreCommand) (revision uint64, _ error) {
 	return cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (uint64, error) {
-		results, err := w.to.PutBack(ctx, []client.RestoreCommand{command})
+		results, err := w.cluster.PutBack(ctx, []client.RestoreCommand{command})
 		if err != nil {
 			return 0, err
 		}

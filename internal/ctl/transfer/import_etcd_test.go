@@ -9,8 +9,8 @@ import (
 	"paxos/internal/kv"
 )
 
-func TestOriginCoversTheNamesAndNoOtherTenant(t *testing.T) {
-	var o origin
+func TestOriginPrefixesCoverOnlyImportedNames(t *testing.T) {
+	var o etcdOrigin
 	var names []string
 	for i := range 5000 {
 		names = append(names, fmt.Sprint("job", i), fmt.Sprint("/registry/pods/", i), string(rune('a'+i%17)))

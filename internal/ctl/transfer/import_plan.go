@@ -51,17 +51,17 @@ func newBlock(entries []keyfile.Entry) block {
 // importPlan is the result of the first pass, which checks all keys. sums has a checksum for each block.
 type importPlan struct {
 	format                   keyfile.Format
-	keys, left               int      // left out by --prefix
-	leased                   int      // keys that are left out because of their lease
-	origin                   origin   // of a file of etcd
-	columns                  []string // that are no part of a key
+	keys, outsidePrefix      int        // keys to import, and keys that --prefix leaves out
+	leased                   int        // keys that are left out because of their lease
+	origin                   etcdOrigin // only for a file from etcd
+	ignoredColumns           []string   // unknown columns of a CSV file
 	warning                  *keyfile.Error
 	sums                     [][sha256.Size]byte
 	longestKey, longestValue keyfile.Entry
-	binaryKey                keyfile.Entry // the first that is not UTF-8, without its value
+	binaryKey                keyfile.Entry // the first key that is not UTF-8, without its value
 }
 
-// name is the same for the same keys in the same order.
+// name returns an id that is the same for the same keys and values in the same order.
 func (p *importPlan) name() string {
 	hash := sha256.New()
 	for _, sum := range p.sums {
@@ -70,8 +70,8 @@ func (p *importPlan) name() string {
 	return fmt.Sprintf("import-%x", hash.Sum(nil)[:16])
 }
 
-// openInput returns the input as a file that can be read twice. The caller must call leave.
-func (f *importCmd) openInput(ctx context.Context, path string) (file *os.File, leave func(), err error) {
+// openInput returns the input as a file that can be read twice. The caller must call cleanup.
+func (f *importCmd) openInput(ctx context.Context, path string) (file *os.File, cleanup func(), err error) {
 	if path != "-" {
 		file, info, err := cli.OpenFile(path)
 		if err != nil {
@@ -81,15 +81,15 @@ func (f *importCmd) openInput(ctx context.Context, path string) (file *os.File, 
 			return file, func() { _ = file.Close() }, nil
 		}
 		defer func() { _ = file.Close() }()
-		return spool(cli.Interruptible(ctx, file), f.given)
+		return spool(cli.Interruptible(ctx, file), f.givenFormat)
 	}
 	if file, ok := f.In.(*os.File); ok {
 		at, err := file.Seek(0, io.SeekCurrent)
-		if info, bad := file.Stat(); err == nil && bad == nil && info.Mode().IsRegular() && at == 0 {
+		if info, statErr := file.Stat(); err == nil && statErr == nil && info.Mode().IsRegular() && at == 0 {
 			return file, func() {}, nil
 		}
 	}
-	return spool(cli.Interruptible(ctx, f.In), f.given)
+	return spool(cli.Interruptible(ctx, f.In), f.givenFormat)
 }
 
 // spool copies a stream to a file. It parses while copying, so that /dev/zero does not fill the disk.
@@ -98,17 +98,17 @@ func spool(in io.Reader, format keyfile.Format) (*os.File, func(), error) {
 	if err != nil {
 		return nil, nil, exit.Errorf(exit.Failure, "name a file, or "+scratch.Hint, "%w", err)
 	}
-	leave := func() { _ = f.Close() }
+	cleanup := func() { _ = f.Close() }
 	keys, err := keyfile.NewReader(io.TeeReader(in, f), format)
 	for err == nil {
 		_, err = keys.Next()
 	}
 	if errors.Is(err, io.EOF) {
-		return f, leave, nil
+		return f, cleanup, nil
 	}
-	leave()
-	if _, wrong := errors.AsType[*keyfile.Error](err); wrong {
-		return nil, nil, cannotImport(err)
+	cleanup()
+	if _, isFileErr := errors.AsType[*keyfile.Error](err); isFileErr {
+		return nil, nil, importError(err)
 	}
 	if wal.NoSpace(err) {
 		return nil, nil, exit.Errorf(exit.Failure, "name a file, or "+scratch.Hint, "%w", err)
@@ -116,14 +116,15 @@ func spool(in io.Reader, format keyfile.Format) (*os.File, func(), error) {
 	return nil, nil, exit.Errorf(exit.Usage, "nothing was changed", "%w", err)
 }
 
-// keySource returns the same keys on each call. It records its findings in the plan.
+// keySource yields the entries of the input, the same ones on each call. It records the input's format, origin and
+// warning in the plan.
 type keySource func(*importPlan) iter.Seq2[keyfile.Entry, error]
 
-func (f *importCmd) ofFile(file *os.File) keySource {
+func (f *importCmd) fileSource(file *os.File) keySource {
 	return func(p *importPlan) iter.Seq2[keyfile.Entry, error] {
 		return func(yield func(keyfile.Entry, error) bool) {
 			if err := f.readFile(file, p, yield); err != nil {
-				yield(keyfile.Entry{}, cannotImport(err))
+				yield(keyfile.Entry{}, importError(err))
 			}
 		}
 	}
@@ -133,11 +134,11 @@ func (f *importCmd) readFile(file *os.File, p *importPlan, yield func(keyfile.En
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
-	r, err := keyfile.NewReader(file, f.given)
+	r, err := keyfile.NewReader(file, f.givenFormat)
 	if err != nil {
 		return err
 	}
-	p.format, p.columns = r.Format(), r.LeftOut()
+	p.format, p.ignoredColumns = r.Format(), r.LeftOut()
 	for {
 		e, err := r.Next()
 		if errors.Is(err, io.EOF) {
@@ -159,7 +160,7 @@ func (f *importCmd) entries(p *importPlan) iter.Seq2[keyfile.Entry, error] {
 				yield(e, err)
 				return
 			case !wanted:
-				p.left++
+				p.outsidePrefix++
 				continue
 			case e.IsName:
 				p.origin.add(kv.FlatName(e.Key))
@@ -220,9 +221,9 @@ func (f *importCmd) blocks(p *importPlan) iter.Seq2[block, error] {
 	}
 }
 
-func cannotImport(err error) error {
-	if wrong, ok := errors.AsType[*keyfile.Error](err); ok {
-		return exit.Errorf(exit.Usage, wrong.Hint, "%w; nothing was imported", err)
+func importError(err error) error {
+	if fileErr, ok := errors.AsType[*keyfile.Error](err); ok {
+		return exit.Errorf(exit.Usage, fileErr.Hint, "%w; nothing was imported", err)
 	}
 	return err
 }
@@ -230,13 +231,13 @@ func cannotImport(err error) error {
 // plan checks the whole file. Sorted keys need no memory; otherwise it keeps a hash of each key to find duplicates.
 func (f *importCmd) plan(format keyfile.Format) (*importPlan, error) {
 	p, err := f.planWith(format, nil)
-	if errors.Is(err, errNoOrder) {
+	if errors.Is(err, errUnsorted) {
 		p, err = f.planWith(format, map[uint64]int{})
 	}
 	return p, err
 }
 
-var errNoOrder = errors.New("the keys are in no order")
+var errUnsorted = errors.New("the keys are in no order")
 
 func (f *importCmd) planWith(format keyfile.Format, seen map[uint64]int) (*importPlan, error) {
 	p := &importPlan{format: format}
@@ -247,17 +248,17 @@ func (f *importCmd) planWith(format keyfile.Format, seen map[uint64]int) (*impor
 		}
 		for _, e := range b.entries {
 			if seen == nil && e.Key <= last && p.keys > 0 {
-				return nil, errNoOrder
+				return nil, errUnsorted
 			}
 			if seen != nil {
-				number := maphash.String(seed, e.Key)
-				if line, twice := seen[number]; twice {
+				hash := maphash.String(seed, e.Key)
+				if line, twice := seen[hash]; twice {
 					return nil, exit.Errorf(exit.Usage, "delete one of the lines: the value is ambiguous",
 						"line %d: the key %.100q is in line %d too; nothing was imported", e.Line, e.Key, line)
 				}
-				seen[number] = e.Line
+				seen[hash] = e.Line
 			}
-			if err := importable(e); err != nil {
+			if err := checkImportable(e); err != nil {
 				return nil, err
 			}
 			if len(e.Key) > len(p.longestKey.Key) {
@@ -276,10 +277,10 @@ func (f *importCmd) planWith(format keyfile.Format, seen map[uint64]int) (*impor
 	return p, nil
 }
 
-// importable rejects a key that no cluster accepts.
-func importable(e keyfile.Entry) error {
-	most := kv.Limits{KeyBytes: 1 << 16, ValueBytes: kv.MaxValue}
-	if err := most.Check(paxos.Command{Session: 1, Sequence: 1,
+// checkImportable rejects a key that no cluster accepts.
+func checkImportable(e keyfile.Entry) error {
+	limits := kv.Limits{KeyBytes: 1 << 16, ValueBytes: kv.MaxValue}
+	if err := limits.Check(paxos.Command{Session: 1, Sequence: 1,
 		Body: kv.EncodePut(e.Key, []byte(e.Value))}); err != nil {
 		return lineError(e, err)
 	}

@@ -18,29 +18,30 @@ import (
 
 func (w *importWriter) result() importResult {
 	took := time.Since(w.begun)
-	return importResult{Format: w.plan.format, Keys: w.plan.keys, Written: w.written, Before: w.before,
-		Leased:   w.plan.leased + w.ended,
+	return importResult{Format: w.plan.format, Keys: w.plan.keys, Written: w.written, Before: w.writtenBefore,
+		Leased:   w.plan.leased + w.leaseEnded,
 		Revision: paxos.Number(w.revision),
 		Seconds:  took.Seconds(), Rate: perSecond(w.written, took)}
 }
 
-func (w *importWriter) again() string {
+func (w *importWriter) resumeHint() string {
 	return "import the same file again: it resumes, and writes nothing twice"
 }
 
-func (w *importWriter) stopped(ctx context.Context, err error) error {
+// stopError returns the error for an import that ended early, with the number of keys that were written.
+func (w *importWriter) stopError(ctx context.Context, err error) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	done := w.written + w.before
+	done := w.written + w.writtenBefore
 	switch {
 	case errors.As(err, new(*exit.Error)):
 		return err
 	case ctx.Err() != nil:
-		w.Tell("%d of %d keys are written, perhaps some more; %s", done, w.plan.keys, w.again())
+		w.Tell("%d of %d keys are written, perhaps some more; %s", done, w.plan.keys, w.resumeHint())
 		return exit.ErrInterrupted
 	}
 	code := cli.ExitCode(err)
-	switch { // Unavailable, Usage and Denied mean that nothing was applied
+	switch { // Unavailable, Usage and Denied promise that nothing was applied
 	case w.inDoubt, code == exit.Unavailable && done > 0:
 		code = exit.Unknown
 	case (code == exit.Usage || code == exit.Denied) && done > 0:
@@ -50,34 +51,35 @@ func (w *importWriter) stopped(ctx context.Context, err error) error {
 	if done > 0 {
 		sentence = fmt.Sprintf("%d of %d keys are written, then: %s", done, w.plan.keys, sentence)
 	}
-	hint := w.again() + "; paxosctl explain shows what is missing"
+	hint := w.resumeHint() + "; paxosctl explain shows what is missing"
 	if errors.Is(err, client.ErrDenied) {
-		hint = "once you have permission to write all the keys, " + w.again()
+		hint = "once you have permission to write all the keys, " + w.resumeHint()
 	}
 	return (&exit.Error{Code: code, Hint: hint, Err: errors.New(sentence)}).Because(err)
 }
 
+// comparison holds the counts of --dry-run.
 type comparison struct{ missing, changed, equal atomic.Int64 }
 
 func (w *importWriter) compare(ctx context.Context) error {
-	shown := w.StartProgress("compared", w.plan.keys)
-	defer shown.Finish()
+	progress := w.StartProgress("compared", w.plan.keys)
+	defer progress.Finish()
 	var all comparison
-	g, soon := errgroup.WithContext(ctx)
+	g, groupCtx := errgroup.WithContext(ctx)
 	g.SetLimit(maxInflight)
 	for b, err := range w.blocks(&importPlan{format: w.plan.format}) {
-		if err != nil || soon.Err() != nil {
+		if err != nil || groupCtx.Err() != nil {
 			return errors.Join(g.Wait(), err)
 		}
 		g.Go(func() error {
-			defer shown.Add(len(b.entries))
-			return w.compareBlock(soon, b.entries, &all)
+			defer progress.Add(len(b.entries))
+			return w.compareBlock(groupCtx, b.entries, &all)
 		})
 	}
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	shown.Finish()
+	progress.Finish()
 	r := dryRunResult{w.plan.format, w.plan.keys, int(all.missing.Load()), int(all.changed.Load()),
 		int(all.equal.Load())}
 	return w.Print(r, func(row func(...any)) {
@@ -90,7 +92,7 @@ func (w *importWriter) compare(ctx context.Context) error {
 func (w *importWriter) compareBlock(ctx context.Context, entries []keyfile.Entry, all *comparison) error {
 	if len(entries) == 1 {
 		got, err := cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (client.Got, error) {
-			return w.to.Get(ctx, entries[0].Key)
+			return w.cluster.Get(ctx, entries[0].Key)
 		})
 		if err != nil && !errors.Is(err, client.ErrNotFound) {
 			return err
@@ -103,7 +105,7 @@ func (w *importWriter) compareBlock(ctx context.Context, entries []keyfile.Entry
 		txn.Then = append(txn.Then, client.ThenGet(client.One(e.Key)))
 	}
 	answer, err := cli.WithinTimeout(ctx, w.Env,
-		func(ctx context.Context) (client.Written, error) { return w.to.Txn(ctx, txn) })
+		func(ctx context.Context) (client.Written, error) { return w.cluster.Txn(ctx, txn) })
 	if errors.Is(err, client.ErrBadRequest) {
 		half := len(entries) / 2
 		return errors.Join(w.compareBlock(ctx, entries[:half], all), w.compareBlock(ctx, entries[half:], all))
@@ -121,11 +123,11 @@ func (w *importWriter) compareBlock(ctx context.Context, entries []keyfile.Entry
 	return nil
 }
 
-func (c *comparison) add(e keyfile.Entry, there client.KV, found bool) {
+func (c *comparison) add(e keyfile.Entry, stored client.KV, found bool) {
 	switch {
 	case !found:
 		c.missing.Add(1)
-	case there.Text() == e.Value:
+	case stored.Text() == e.Value:
 		c.equal.Add(1)
 	default:
 		c.changed.Add(1)

@@ -21,24 +21,25 @@ import (
 // maxInflight limits the blocks in flight. Each is a large command, so more would only queue.
 const maxInflight = 8
 
-// importWriter writes each block once. A block is a transaction whose idempotency key names the plan, the run and the
-// block's position, so a retry from any process changes nothing. Empty transactions mark the begin and end of a run,
-// and a run without an end is resumed.
+// importWriter writes each block exactly once. A block is a transaction whose idempotency key names the plan, the run
+// and the block's position, so a retry from any process changes nothing. Two markers, which are empty transactions with
+// idempotency keys, record the begin and the end of a run. A run without an end marker is resumed.
 type importWriter struct {
 	*importCmd
-	to   *cli.Cluster
-	plan *importPlan
-	name string // of the run
+	cluster *cli.Cluster
+	plan    *importPlan
+	name    string // the run's name, which begins its idempotency keys
 
-	begun time.Time
-	now   uint64 // the store's revision before the first block of this process
+	begun         time.Time
+	startRevision uint64 // the store's revision before the first block of this process
 
-	mu              sync.Mutex
-	written, before int
-	revision        uint64                    // of the last block
-	inDoubt         bool                      // the outcome of a block is unknown
-	ended           int                       // keys whose lease has ended before they could be written
-	granted         map[kv.LeaseID]kv.LeaseID // by etcd's ids; only the loop of run uses it
+	mu                     sync.Mutex
+	written, writtenBefore int
+	revision               uint64 // of the last block
+	inDoubt                bool   // the outcome of a block is unknown
+	leaseEnded             int    // keys whose lease has ended before they could be written
+	// granted maps etcd's lease ids to this store's. Only the loop of run uses it.
+	granted map[kv.LeaseID]kv.LeaseID
 }
 
 func (w *importWriter) run(ctx context.Context) error {
@@ -48,55 +49,56 @@ func (w *importWriter) run(ctx context.Context) error {
 	if err := w.raiseRevision(ctx); err != nil {
 		return err
 	}
-	shown := w.StartProgress("written", w.plan.keys)
-	defer shown.Finish()
-	g, soon := errgroup.WithContext(ctx)
+	progress := w.StartProgress("written", w.plan.keys)
+	defer progress.Finish()
+	g, groupCtx := errgroup.WithContext(ctx)
 	g.SetLimit(maxInflight)
-	place, subjects := 0, false // subjects: keys that may have annotations are in flight
+	index, subjectsInFlight := 0, false // annotations must wait for the keys that they describe
 	for b, err := range w.blocks(&importPlan{format: w.plan.format}) {
-		if cli.ExitCode(err) == exit.Usage || err == nil && (place >= len(w.plan.sums) || b.sum != w.plan.sums[place]) {
-			err = errFileChanged // the plan has read the same file without a fault
+		if cli.ExitCode(err) == exit.Usage || err == nil && (index >= len(w.plan.sums) || b.sum != w.plan.sums[index]) {
+			err = errFileChanged // the first pass read this file without an error
 		}
-		if err != nil || soon.Err() != nil {
+		if err != nil || groupCtx.Err() != nil {
 			return cmp.Or(errors.Join(g.Wait(), err), ctx.Err())
 		}
-		if subjects && isAnnotation(b.entries[len(b.entries)-1].Key) {
+		if subjectsInFlight && isAnnotation(b.entries[len(b.entries)-1].Key) {
 			if err := g.Wait(); err != nil {
 				return err
 			}
-			g, soon = errgroup.WithContext(ctx)
+			g, groupCtx = errgroup.WithContext(ctx)
 			g.SetLimit(maxInflight)
 		}
-		subjects = !isAnnotation(b.entries[0].Key)
+		subjectsInFlight = !isAnnotation(b.entries[0].Key)
 		if err := w.grantLeases(ctx, b.entries); err != nil {
 			return errors.Join(g.Wait(), err)
 		}
-		name := fmt.Sprintf("%s-%d", w.name, place)
+		name := fmt.Sprintf("%s-%d", w.name, index)
 		g.Go(func() error {
-			if soon.Err() != nil {
-				return soon.Err()
+			if groupCtx.Err() != nil {
+				return groupCtx.Err()
 			}
 			// Finish this block even if another fails: the exit code depends on its outcome.
 			if err := w.put(ctx, name, b.entries); err != nil {
 				return err
 			}
-			shown.Add(len(b.entries))
+			progress.Add(len(b.entries))
 			return nil
 		})
-		place++
+		index++
 	}
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	if place < len(w.plan.sums) {
+	if index < len(w.plan.sums) {
 		return errFileChanged
 	}
-	if err := w.mark(ctx, "end"); err != nil {
-		// The import is done. If the mark was applied, to repeat the import would write every key again.
-		shown.Finish()
+	if err := w.writeMarker(ctx, "end"); err != nil {
+		// The import is done, so do not fail. If the marker was applied after all, repeating the import would write
+		// every key again.
+		progress.Finish()
 		w.Tell("all keys are written, and there is nothing to repeat. "+
 			"The cluster may not have recorded that the import ended (%s): "+
-			"to write the same keys again within %d hours, use --anew", cli.Sentence(err), hoursRemembered)
+			"to write the same keys again within %d hours, use --anew", cli.Sentence(err), resumableHours)
 	}
 	return nil
 }
@@ -104,38 +106,39 @@ func (w *importWriter) run(ctx context.Context) error {
 var errFileChanged = exit.Errorf(exit.Failure, "import it again when nobody writes to it",
 	"the file was changed while it was imported")
 
-// tryLimits tests the longest key, the longest value and a binary key with harmless conditions, because only the
-// cluster knows its limits.
-func (w *importWriter) tryLimits(ctx context.Context) error {
-	tried := []keyfile.Entry{w.plan.longestKey, w.plan.longestValue}
+// probeLimits sends the longest key, the longest value and a binary key in transactions that write nothing, because
+// only the cluster knows its limits. It also sets startRevision.
+func (w *importWriter) probeLimits(ctx context.Context) error {
+	probes := []keyfile.Entry{w.plan.longestKey, w.plan.longestValue}
 	if w.plan.binaryKey.Key != "" {
-		tried = append(tried, w.plan.binaryKey)
+		probes = append(probes, w.plan.binaryKey)
 	}
-	for _, e := range tried {
+	for _, e := range probes {
 		key := cmp.Or(e.Key, "a")
 		_, err := cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (client.Written, error) {
-			// After Missing, the comparison never reads a value. The present value of the key may be lost.
-			return w.to.Txn(ctx, client.Txn{If: []client.Condition{client.Missing(key), client.ValueIs(key, e.Value)}})
+			// Missing comes first so that ValueIs never reads the key's current value, which may be lost.
+			return w.cluster.Txn(ctx,
+				client.Txn{If: []client.Condition{client.Missing(key), client.ValueIs(key, e.Value)}})
 		})
 		if isTooLarge(err) && e.Value != "" {
-			err = w.tryLarge(ctx, key, e.Value, err)
+			err = w.probeLargeValue(ctx, key, e.Value, err)
 		}
 		if errors.Is(err, client.ErrBadRequest) {
 			return lineError(e, err)
 		}
-		if err != nil && !lacksRight(err) { // sizes are checked before rights, and to write is enough
+		if err != nil && !isDenied(err) { // sizes are checked before rights, and an import needs no right to read
 			return err
 		}
 	}
 	answer, err := cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (client.Written, error) {
-		return w.to.Txn(ctx, client.Txn{})
+		return w.cluster.Txn(ctx, client.Txn{})
 	})
-	w.now = uint64(answer.Revision)
+	w.startRevision = uint64(answer.Revision)
 	return err
 }
 
-// lacksRight reports whether a logged-in user was denied.
-func lacksRight(err error) bool {
+// isDenied reports whether a logged-in user lacks a right.
+func isDenied(err error) bool {
 	return cli.KindOf(err) == kv.FailDenied
 }
 
@@ -143,17 +146,17 @@ func isTooLarge(err error) bool { return cli.KindOf(err) == "too-large" }
 
 func hasNoLease(err error) bool { return cli.KindOf(err) == kv.FailNoLease }
 
-// hoursRemembered is how long a run can be resumed. Runs are named by their starting hour, and idempotency keys last a
+// resumableHours is how long a run can be resumed. Runs are named by their starting hour, and idempotency keys last a
 // day.
-const hoursRemembered = 23
+const resumableHours = 23
 
 // findRun resumes the last run of these keys if it is unfinished and --anew is not set. Otherwise it begins a run.
 func (w *importWriter) findRun(ctx context.Context) error {
 	hour := time.Now().Unix() / 3600
-	for back := -1; back <= hoursRemembered; back++ { // another machine's clock may be ahead
+	for back := -1; back <= resumableHours; back++ { // another machine's clock may be ahead
 		number := 0
 		for ; ; number++ {
-			has, err := w.marked(ctx, hour-int64(back), number, "begin")
+			has, err := w.hasMarker(ctx, hour-int64(back), number, "begin")
 			if err != nil {
 				return err
 			}
@@ -164,7 +167,7 @@ func (w *importWriter) findRun(ctx context.Context) error {
 		if number == 0 {
 			continue
 		}
-		ended, err := w.marked(ctx, hour-int64(back), number-1, "end")
+		ended, err := w.hasMarker(ctx, hour-int64(back), number-1, "end")
 		if err != nil {
 			return err
 		}
@@ -174,31 +177,31 @@ func (w *importWriter) findRun(ctx context.Context) error {
 		}
 		if back <= 0 {
 			w.name = w.runName(hour-int64(back), number)
-			return w.mark(ctx, "begin")
+			return w.writeMarker(ctx, "begin")
 		}
 		break
 	}
 	w.name = w.runName(hour, 0)
-	return w.mark(ctx, "begin")
+	return w.writeMarker(ctx, "begin")
 }
 
 func (w *importWriter) runName(hour int64, number int) string {
 	return fmt.Sprintf("%s-%d-%d", w.plan.name(), hour, number)
 }
 
-func (w *importWriter) marked(ctx context.Context, hour int64, number int, what string) (bool, error) {
+func (w *importWriter) hasMarker(ctx context.Context, hour int64, number int, marker string) (bool, error) {
 	o, err := cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (client.Outcome, error) {
-		return w.to.Outcome(ctx, w.runName(hour, number)+"-"+what)
+		return w.cluster.Outcome(ctx, w.runName(hour, number)+"-"+marker)
 	})
-	if lacksRight(err) {
+	if isDenied(err) {
 		return true, nil // the run is another user's, and cannot be continued
 	}
 	return o.Status == "applied", err
 }
 
-func (w *importWriter) mark(ctx context.Context, what string) error {
+func (w *importWriter) writeMarker(ctx context.Context, marker string) error {
 	_, err := cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (client.Written, error) {
-		return w.to.Txn(ctx, client.Txn{}, client.Key(w.name+"-"+what))
+		return w.cluster.Txn(ctx, client.Txn{}, client.Key(w.name+"-"+marker))
 	})
 	return err
 }
@@ -211,13 +214,13 @@ func (w *importWriter) put(ctx context.Context, name string, entries []keyfile.E
 		if e.Lease != 0 {
 			put.Put.Lease = &e.Lease
 		}
-		if txn.Then = append(txn.Then, put); e.HasFlags && e.Flags == 0 { // the key may have had others
+		if txn.Then = append(txn.Then, put); e.HasFlags && e.Flags == 0 { // delete any earlier flags
 			annotation, _ := consul.FlagsAnnotation(e.Key, 0)
 			txn.Then = append(txn.Then, client.ThenDelete(client.One(annotation)))
 		}
 	}
 	answer, err := cli.WithinTimeout(ctx, w.Env, func(ctx context.Context) (client.Written, error) {
-		return w.to.Txn(ctx, txn, client.Key(name))
+		return w.cluster.Txn(ctx, txn, client.Key(name))
 	})
 	if half := len(entries) / 2; half > 0 && (errors.Is(err, client.ErrBadRequest) || hasNoLease(err)) {
 		return errors.Join(w.put(ctx, name+"a", entries[:half]), w.put(ctx, name+"b", entries[half:]))
@@ -230,14 +233,14 @@ func (w *importWriter) put(ctx context.Context, name string, entries []keyfile.E
 	defer w.mu.Unlock()
 	switch w.revision = max(w.revision, revision); {
 	case hasNoLease(err):
-		w.ended++
+		w.leaseEnded++
 	case err != nil:
 		w.inDoubt = w.inDoubt || errors.Is(err, client.ErrUnknown)
 		return err
-	case revision > w.now:
+	case revision > w.startRevision:
 		w.written += len(entries)
 	default:
-		w.before += len(entries)
+		w.writtenBefore += len(entries)
 	}
 	return nil
 }
