@@ -47,14 +47,15 @@ func (c *Command) Check(cmd *cobra.Command) error {
 	return c.compile()
 }
 
-// run holds the state of one undo on one cluster.
-type run struct {
+// undoRun holds the state of one undo on one cluster.
+type undoRun struct {
 	*Command
 	cluster   *cli.Cluster
 	clusterID paxos.ClusterID // zero if no client service has reported it
 	source    *Source
 	begun     time.Time
-	// resumed is supplier.resumed: the keys that the undo must not write, because waiting commands may change them.
+	// resumed is supplier.resumed: the keys that the undo must not write, because commands that were blocked on their
+	// lost values may still change them.
 	resumed map[string]bool
 }
 
@@ -82,22 +83,22 @@ func (c *Command) RunFromHistory(ctx context.Context, revision kv.Revision, spil
 	return u.undo(ctx)
 }
 
-func (c *Command) connect(ctx context.Context) (*run, error) {
+func (c *Command) connect(ctx context.Context) (*undoRun, error) {
 	cluster, err := cli.WithinTimeout(ctx, c.Env, c.FindCluster)
 	if err != nil {
 		return nil, err
 	}
-	u := &run{Command: c, cluster: cluster, begun: time.Now()}
+	u := &undoRun{Command: c, cluster: cluster, begun: time.Now()}
 	for i := 0; i < len(cluster.Endpoints) && u.clusterID.IsZero(); i++ {
-		limited, cancel := context.WithTimeout(ctx, cluster.AnswerTimeout())
-		health, _ := cluster.Health(limited, cluster.Endpoints[i]) // if the cluster is down, the first read fails
+		callCtx, cancel := context.WithTimeout(ctx, cluster.AnswerTimeout())
+		health, _ := cluster.Health(callCtx, cluster.Endpoints[i]) // if the cluster is down, the first read fails
 		cancel()
 		u.clusterID = health.Cluster
 	}
 	return u, nil
 }
 
-func (u *run) undo(ctx context.Context) error {
+func (u *undoRun) undo(ctx context.Context) error {
 	defer u.WarnIfSlow()()
 	supplier := newSupplier(u)
 	u.resumed = supplier.resumed
@@ -112,14 +113,14 @@ func (u *run) undo(ctx context.Context) error {
 			"revision and keeps the leases", "%s is from an etcd at revision %d, and not from the past of this "+
 			"cluster, which is at %d", human.Cell(u.source.Name), u.source.State.Revision(), p.seenAt)
 	case u.dryRun:
-		return u.printPlan(r, p, func(state) bool { return true })
+		return u.printPlan(r, p, func(keyState) bool { return true })
 	case r.Different > 0 && !u.onlyMissing && !u.overwrite:
-		return cmp.Or(u.printPlan(r, p, func(s state) bool { return s == different }), exit.Errorf(exit.Conflict,
+		return cmp.Or(u.printPlan(r, p, func(s keyState) bool { return s == different }), exit.Errorf(exit.Conflict,
 			"nothing was written; --missing keeps these keys and writes the missing ones, --overwrite writes both",
 			"%s %s from the source", human.Count(r.Different, "key"), human.Plural(r.Different, "differs", "differ")))
 	}
-	u.tell("%s", r.heading())
-	w := &writer{run: u, seenAt: p.seenAt}
+	u.note("%s", r.heading())
+	w := &writer{undoRun: u, seenAt: p.seenAt}
 	if err := w.writeAll(ctx, p); err != nil {
 		return err
 	}
@@ -132,7 +133,7 @@ func (u *run) undo(ctx context.Context) error {
 
 // supplyAndCompare sends the learners their lost values, and then compares the store with the source. It repeats both
 // steps if the comparison reveals more lost values.
-func (u *run) supplyAndCompare(ctx context.Context, s *supplier) (p *plan, err error) {
+func (u *undoRun) supplyAndCompare(ctx context.Context, s *supplier) (p *plan, err error) {
 	keys := u.count(u.source.State)
 	for {
 		before := len(s.repaired)
@@ -155,7 +156,7 @@ func (u *run) supplyAndCompare(ctx context.Context, s *supplier) (p *plan, err e
 	}
 }
 
-func (u *run) readError(err error) error {
+func (u *undoRun) readError(err error) error {
 	if cli.KindOf(err) != kv.FailDenied {
 		return err
 	}
@@ -165,8 +166,8 @@ func (u *run) readError(err error) error {
 		u.Selection.String())
 }
 
-// tell writes a note, unless the output is JSON.
-func (c *Command) tell(format string, args ...any) {
+// note writes a note, unless the output is JSON.
+func (c *Command) note(format string, args ...any) {
 	if c.Format != "json" {
 		c.Note(format, args...)
 	}

@@ -18,20 +18,20 @@ const (
 	whyReserved   = "only the store writes below values/, locks/ and elections/"
 	whyLeased     = "Consul's sessions, reports of TTL checks and services with a lease end with their leases"
 	whyRegistered = "their services or nodes are registered now"
-	whyWaited     = "the learners go on with the commands that have waited for their values"
+	whyResumed    = "the learners go on with the commands that have waited for their values"
 	whyEnded      = "their leases have ended"
 )
 
-// reserved counts the keys that have a selected prefix, but that only the store itself may write.
-func (s *Selection) reserved(state *kv.View) (n int) {
-	for _, own := range cli.ReservedPrefixes {
+// countReserved counts the keys that have a selected prefix, but that only the store itself may write.
+func (s *Selection) countReserved(state *kv.View) (n int) {
+	for _, reserved := range cli.ReservedPrefixes {
 		var spans []kv.Span
 		for _, prefix := range s.prefixes {
-			if !s.exact && (strings.HasPrefix(own, prefix) || strings.HasPrefix(prefix, own)) {
-				spans = append(spans, kv.Prefix(max(own, prefix)))
+			if !s.exact && (strings.HasPrefix(reserved, prefix) || strings.HasPrefix(prefix, reserved)) {
+				spans = append(spans, kv.Prefix(max(reserved, prefix)))
 			}
 		}
-		for _, span := range merge(spans) {
+		for _, span := range mergeSpans(spans) {
 			if span.Key = max(span.Key, s.from); span.Key < span.End {
 				found, _ := state.Range(kv.Range{Span: span, CountOnly: true})
 				n += found.Count
@@ -41,8 +41,8 @@ func (s *Selection) reserved(state *kv.View) (n int) {
 	return n
 }
 
-// catalog returns the selected keys of the catalog of services, and counts the hidden keys that have a lease.
-func (s *Selection) catalog(state *kv.View) (keys []kv.KeyValue, leased int) {
+// catalogKeys returns the selected keys of the catalog of services, and counts the hidden keys that have a lease.
+func (s *Selection) catalogKeys(state *kv.View) (keys []kv.KeyValue, leased int) {
 	if !s.hasCatalog() {
 		return nil, 0
 	}
@@ -61,8 +61,8 @@ func (s *Selection) catalog(state *kv.View) (keys []kv.KeyValue, leased int) {
 
 // writeCatalog writes each registration that the cluster lacks. It keeps existing registrations, because they describe
 // running programs.
-func (u *run) writeCatalog(ctx context.Context, r *result) error {
-	all, _ := u.catalog(u.source.State)
+func (u *undoRun) writeCatalog(ctx context.Context, r *result) error {
+	all, _ := u.catalogKeys(u.source.State)
 	for _, keys := range catalog.GroupKeys(all) {
 		var txn client.Txn
 		for _, k := range keys {
@@ -85,19 +85,19 @@ func (u *run) writeCatalog(ctx context.Context, r *result) error {
 
 // checkHasKeys returns an error that says why, if the source has nothing to restore.
 func (c *Command) checkHasKeys(source *Source) error {
-	services, leased := c.catalog(source.State)
+	services, leased := c.catalogKeys(source.State)
 	if c.count(source.State)+len(services) > 0 {
 		return nil
 	}
-	whole := c.Selection
-	whole.from = ""
-	if before := whole.count(source.State); before > 0 {
+	withoutFrom := c.Selection
+	withoutFrom.from = ""
+	if before := withoutFrom.count(source.State); before > 0 {
 		return exit.Errorf(exit.NotFound, "nothing was changed; leave --from out to write them all",
 			"--from %s leaves out %s: no key sorts at or after that value", human.Quote(c.from),
 			human.Count(before, "key"))
 	}
 	const hint = "nothing was changed; they come back only with a restore of the whole cluster"
-	if reserved := whole.reserved(source.State); reserved > 0 {
+	if reserved := withoutFrom.countReserved(source.State); reserved > 0 {
 		return exit.Errorf(exit.NotFound, hint, "%s left out on purpose: %s", human.Count(reserved, "key"), whyReserved)
 	} else if leased > 0 {
 		return exit.Errorf(exit.NotFound, hint, "%s left out on purpose: %s", human.Count(leased, "key"), whyLeased)

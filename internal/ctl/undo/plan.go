@@ -14,42 +14,42 @@ import (
 	"paxos/paxos"
 )
 
-// state says how a key of the store compares with the source, or how the write of that key ended.
-type state string
+// keyState says how a key of the store compares with the source, or how the write of that key ended.
+type keyState string
 
 const (
-	missing      state = "missing" // also used for a key whose value is lost
-	different    state = "different"
-	equal        state = "equal"
-	createdSince state = "created since"
-	leaseEnded   state = "lease ended"
+	missing      keyState = "missing" // also used for a key whose value is lost
+	different    keyState = "different"
+	equal        keyState = "equal"
+	createdSince keyState = "created since"
+	leaseEnded   keyState = "lease ended"
 
-	written      state = "written"
-	changedSince state = "changed meanwhile"
-	refused      state = "refused"
+	written      keyState = "written"
+	changedSince keyState = "changed meanwhile"
+	refused      keyState = "refused"
 )
 
 // item is a selected key. It does not hold the value, so a plan needs memory only for the keys' names.
 type item struct {
-	key          string
-	state        state
-	create, then kv.Revision // the key's create and mod revisions in the source
-	now          kv.Revision // its mod revision in the store; 0 if the key is missing
-	lease        kv.LeaseID
-	annotation   *client.RestoredValue // holds Consul's flags, and is written with the key; may be nil
-	isInDoubt    bool                  // an earlier attempt to write the key may have been applied
+	key               string
+	state             keyState
+	create, sourceMod kv.Revision // the key's create and mod revisions in the source
+	liveMod           kv.Revision // its mod revision in the store; 0 if the key is missing
+	lease             kv.LeaseID
+	annotation        *client.RestoredValue // holds Consul's flags, and is written with the key; may be nil
+	isInDoubt         bool                  // an earlier attempt to write the key may have been applied
 }
 
 // plan is the result of a comparison.
 type plan struct {
-	items  []item // sorted by key; equal keys are only counted
-	equal  int
-	lost   int         // number of keys that exist, but whose value is lost
-	waited int         // number of keys that are skipped because they are in run.resumed
-	seenAt kv.Revision // every key was read at this revision or later
+	items       []item // sorted by key; equal keys are only counted
+	equal       int
+	lost        int         // number of keys that exist, but whose value is lost
+	resumedKeys int         // number of keys that are skipped because they are in run.resumed
+	seenAt      kv.Revision // every key was read at this revision or later
 }
 
-func (p *plan) count(s state) (n int) {
+func (p *plan) count(s keyState) (n int) {
 	for i := range p.items {
 		if p.items[i].state == s {
 			n++
@@ -67,21 +67,21 @@ type liveKey struct {
 // planner compares the store with a source. It reads each page at the current revision, so a compaction cannot make it
 // fail.
 type planner struct {
-	*run
+	*undoRun
 	plan
 	leases      map[kv.LeaseID]bool
 	annotations map[string]client.KV // the store's kv.Lasting annotations, by the key that they describe
 	progress    *cli.Progress
 }
 
-func (u *run) compare(ctx context.Context, keys int) (*plan, error) {
+func (u *undoRun) compare(ctx context.Context, keys int) (*plan, error) {
 	leases, err := cli.WithinTimeout(ctx, u.Env, func(ctx context.Context) (client.Leases, error) {
 		return u.cluster.Leases(ctx)
 	})
 	if u.Answered(); err != nil {
 		return nil, err
 	}
-	p := &planner{run: u, leases: map[kv.LeaseID]bool{}, annotations: map[string]client.KV{},
+	p := &planner{undoRun: u, leases: map[kv.LeaseID]bool{}, annotations: map[string]client.KV{},
 		progress: u.StartProgress("compared", keys)}
 	defer p.progress.Finish()
 	p.seenAt = kv.Revision(leases.Revision)
@@ -104,21 +104,22 @@ func (u *run) compare(ctx context.Context, keys int) (*plan, error) {
 }
 
 func (p *planner) compareSpan(ctx context.Context, rest kv.Span) error {
-	for done := ""; ; {
-		live, more, err := p.readPage(ctx, rest, done)
+	for lastCompared := ""; ; {
+		live, more, err := p.readPage(ctx, rest, lastCompared)
 		if err != nil {
 			return err
 		}
 		piece := rest
-		if done != "" {
-			piece.Key = done + "\x00"
+		if lastCompared != "" {
+			piece.Key = lastCompared + "\x00"
 		}
 		if more && len(live) == 0 { // the page had room only for the key that was already compared
-			rest.Key, done = piece.Key, ""
+			rest.Key, lastCompared = piece.Key, ""
 			continue
 		} else if more {
-			done = live[len(live)-1].Key
-			piece.End, rest.Key = done+"\x00", done // starting at done+"\x00" could exceed the limit on key length
+			lastCompared = live[len(live)-1].Key
+			// Starting at lastCompared+"\x00" could exceed the limit on key length.
+			piece.End, rest.Key = lastCompared+"\x00", lastCompared
 		}
 		if p.comparePage(p.keysIn(p.source.State, piece), live); !more {
 			return nil
@@ -126,8 +127,8 @@ func (p *planner) compareSpan(ctx context.Context, rest kv.Span) error {
 	}
 }
 
-// readPage reads the first page of a span, and omits the key skipped. If a value in the page is lost, it reads the
-// values one by one.
+// readPage reads the first page of a span, and omits the key named by skipped. If a value in the page is lost, it reads
+// the values one by one.
 func (p *planner) readPage(ctx context.Context, span kv.Span, skipped string) (live []liveKey, more bool, _ error) {
 	read := func(opts ...client.ReadOption) (client.Keys, error) {
 		return cli.WithinTimeout(ctx, p.Env, func(ctx context.Context) (client.Keys, error) {
@@ -140,19 +141,19 @@ func (p *planner) readPage(ctx context.Context, span kv.Span, skipped string) (l
 		page, err = read(client.KeysOnly())
 	}
 	for _, k := range page.Keys {
-		one := liveKey{KV: k}
+		entry := liveKey{KV: k}
 		if lacksValues && p.has(k.Key) && err == nil {
-			one, err = p.readKey(ctx, k)
+			entry, err = p.readKey(ctx, k)
 		}
 		if k.Key != skipped {
-			live = append(live, one)
+			live = append(live, entry)
 		}
 	}
 	return live, page.More, err
 }
 
 // readKey reads the value of k. If the key has been deleted meanwhile, the result has revision 0.
-func (u *run) readKey(ctx context.Context, k client.KV) (liveKey, error) {
+func (u *undoRun) readKey(ctx context.Context, k client.KV) (liveKey, error) {
 	got, err := cli.WithinTimeout(ctx, u.Env, func(ctx context.Context) (client.Got, error) {
 		return u.cluster.Get(ctx, k.Key)
 	})
@@ -175,7 +176,7 @@ func (p *planner) comparePage(old []kv.KeyValue, live []liveKey) {
 	for len(old)+len(live) > 0 {
 		switch {
 		case len(old) == 0 || len(live) > 0 && live[0].Key < old[0].Key:
-			p.items = append(p.items, item{key: live[0].Key, state: createdSince, now: kv.Revision(live[0].Mod)})
+			p.items = append(p.items, item{key: live[0].Key, state: createdSince, liveMod: kv.Revision(live[0].Mod)})
 			live = live[1:]
 		case len(live) == 0 || old[0].Key < live[0].Key:
 			p.add(&old[0], nil)
@@ -191,12 +192,12 @@ func (p *planner) comparePage(old []kv.KeyValue, live []liveKey) {
 // store lacks the key.
 func (p *planner) add(old *kv.KeyValue, live *liveKey) {
 	if p.resumed[old.Key] {
-		p.waited++
+		p.resumedKeys++
 		return
 	}
-	it := item{key: old.Key, state: missing, create: old.Create, then: old.Mod, lease: old.Lease}
+	it := item{key: old.Key, state: missing, create: old.Create, sourceMod: old.Mod, lease: old.Lease}
 	if live != nil {
-		it.now, it.annotation = kv.Revision(live.Mod), p.restoredFlags(old, live)
+		it.liveMod, it.annotation = kv.Revision(live.Mod), p.restoredFlags(old, live)
 	} else if value := p.source.annotation(old); value != "" {
 		it.annotation = &client.RestoredValue{Value: []byte(value)}
 	}
@@ -212,7 +213,7 @@ func (p *planner) add(old *kv.KeyValue, live *liveKey) {
 	default:
 		it.state = different
 	}
-	if old.Lease != 0 && !p.lives(old.Lease) {
+	if old.Lease != 0 && !p.leaseExists(old.Lease) {
 		it.state = leaseEnded
 	}
 	p.items = append(p.items, it)
@@ -221,33 +222,33 @@ func (p *planner) add(old *kv.KeyValue, live *liveKey) {
 // leaseDiffers reports whether a key has a different lease in the store than in the source. That does not count if the
 // source's lease has ended, because the key's owner has then written the key again.
 func (p *planner) leaseDiffers(old *kv.KeyValue, live *liveKey) bool {
-	return *cmp.Or(live.Lease, new(kv.LeaseID)) != old.Lease && (old.Lease == 0 || p.lives(old.Lease))
+	return *cmp.Or(live.Lease, new(kv.LeaseID)) != old.Lease && (old.Lease == 0 || p.leaseExists(old.Lease))
 }
 
 // restoredFlags returns the annotation that restores a key's Consul flags, or nil if the flags are unchanged. A Consul
 // session that holds the key still holds it afterwards.
 func (p *planner) restoredFlags(old *kv.KeyValue, live *liveKey) *client.RestoredValue {
-	now := p.annotations[old.Key]
-	restored := &client.RestoredValue{Mod: new(now.Mod)}
-	if now.Mod < live.Create {
-		now = client.KV{}
-	} else if now.Lease != nil {
-		restored.Lease = *now.Lease
+	liveFlags := p.annotations[old.Key]
+	restored := &client.RestoredValue{Mod: new(liveFlags.Mod)}
+	if liveFlags.Mod < live.Create {
+		liveFlags = client.KV{}
+	} else if liveFlags.Lease != nil {
+		restored.Lease = *liveFlags.Lease
 	}
-	then := p.source.annotation(old)
-	if now.Text() == then {
+	sourceFlags := p.source.annotation(old)
+	if liveFlags.Text() == sourceFlags {
 		return nil
 	}
-	value, differs := consul.CopyFlags(now.Text(), then)
+	value, differs := consul.CopyFlags(liveFlags.Text(), sourceFlags)
 	if restored.Value = []byte(value); !differs {
 		return nil
 	}
 	return restored
 }
 
-// lives reports whether a lease of the source still exists in the store. If the source is from another cluster, an
-// equal id proves that only from kv.FirstUniqueLease on.
-func (p *planner) lives(id kv.LeaseID) bool {
+// leaseExists reports whether a lease of the source still exists in the store. If the source is from another cluster,
+// an equal id proves that only from kv.FirstUniqueLease on.
+func (p *planner) leaseExists(id kv.LeaseID) bool {
 	isSameCluster := p.source.Cluster == p.clusterID && p.clusterID != paxos.ClusterID{}
 	return p.leases[id] && (isSameCluster || id >= kv.FirstUniqueLease)
 }

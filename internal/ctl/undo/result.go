@@ -50,7 +50,7 @@ type result struct {
 }
 
 type listedKey struct {
-	State     state        `json:"state"`
+	State     keyState     `json:"state"`
 	Key       string       `json:"key"`
 	KeyBase64 client.Bytes `json:"key_base64,omitempty"`
 	// These are the revisions of the key's last change, in the source and in the store. 0 means that it is missing.
@@ -58,7 +58,7 @@ type listedKey struct {
 	Now  paxos.Number `json:"revision"`
 }
 
-func (u *run) newResult(p *plan, repaired int) *result {
+func (u *undoRun) newResult(p *plan, repaired int) *result {
 	r := &result{
 		Source:         u.source.Name,
 		SourceCluster:  u.source.Cluster,
@@ -75,13 +75,13 @@ func (u *run) newResult(p *plan, repaired int) *result {
 		Repaired:       repaired,
 		reasons:        map[string]int{},
 	}
-	_, leased := u.catalog(u.source.State)
+	_, leased := u.catalogKeys(u.source.State)
 	r.leaveOut(leased, whyLeased)
-	r.leaveOut(u.reserved(u.source.State), whyReserved)
+	r.leaveOut(u.countReserved(u.source.State), whyReserved)
 	r.leaveOut(r.LeaseEnded, whyEnded)
-	r.leaveOut(p.waited, whyWaited)
+	r.leaveOut(p.resumedKeys, whyResumed)
 	if repaired > 0 {
-		u.tell("handed the lost values of %s to the learners", human.Count(repaired, "key"))
+		u.note("handed the lost values of %s to the learners", human.Count(repaired, "key"))
 	}
 	return r
 }
@@ -118,11 +118,11 @@ func (r *result) heading() string {
 		time.Now().UTC().Format(time.DateTime))
 }
 
-func (r *result) list(p *plan, isListed func(state) bool) {
+func (r *result) list(p *plan, isListed func(keyState) bool) {
 	for _, it := range p.items {
 		if name := kv.FlatName(it.key); isListed(it.state) {
 			r.List = append(r.List,
-				listedKey{it.state, name, api.BinaryKey(name), paxos.Number(it.then), paxos.Number(it.now)})
+				listedKey{it.state, name, api.BinaryKey(name), paxos.Number(it.sourceMod), paxos.Number(it.liveMod)})
 		}
 	}
 }
@@ -146,9 +146,9 @@ func (r *result) listRows(row func(...any), now string) {
 }
 
 // printPlan prints the keys whose state passes isListed, and the number of keys in each state.
-func (u *run) printPlan(r *result, p *plan, isListed func(state) bool) error {
+func (u *undoRun) printPlan(r *result, p *plan, isListed func(keyState) bool) error {
 	r.list(p, isListed)
-	u.tellOmissions(r)
+	u.noteOmissions(r)
 	return u.Print(r, func(row func(...any)) {
 		row(r.heading() + "\n")
 		r.listRows(row, "NOW")
@@ -158,13 +158,13 @@ func (u *run) printPlan(r *result, p *plan, isListed func(state) bool) error {
 }
 
 // report prints what the writer has done. It returns an error if a key was refused, or was changed by another writer.
-func (u *run) report(r *result, p *plan, refusal error) error {
+func (u *undoRun) report(r *result, p *plan, refusal error) error {
 	u.Changed("%s of %s are written", human.Count(r.Written, "key"), r.Source)
 	if r.Registrations > 0 {
-		u.tell("restored %s in the catalog of services", human.Count(r.Registrations, "registration"))
+		u.note("restored %s in the catalog of services", human.Count(r.Registrations, "registration"))
 	}
-	u.tellOmissions(r)
-	r.list(p, func(s state) bool { return s == changedSince || s == refused })
+	u.noteOmissions(r)
+	r.list(p, func(s keyState) bool { return s == changedSince || s == refused })
 	r.Millis = paxos.Number(max(time.Since(u.begun).Milliseconds(), 1))
 	err := u.Print(r, func(row func(...any)) {
 		r.listRows(row, "WHEN COMPARED")
@@ -185,13 +185,13 @@ func (u *run) report(r *result, p *plan, refusal error) error {
 	return nil
 }
 
-// tellOmissions prints notes about the selected data of the source that the undo does not restore.
-func (u *run) tellOmissions(r *result) {
+// noteOmissions prints notes about the selected data of the source that the undo does not restore.
+func (u *undoRun) noteOmissions(r *result) {
 	for _, why := range slices.Sorted(maps.Keys(r.reasons)) {
 		u.Note("%s left out: %s", human.Count(r.reasons[why], "key"), why)
 	}
 	state := u.source.State
-	for _, flag := range u.unused(state) {
+	for _, flag := range u.unmatchedFlags(state) {
 		u.Note("warning: %s has no key for %s: check the spelling", u.source.Name, flag)
 	}
 	users, roles, leases := len(state.Users().Names()), len(state.Users().Roles()), state.Sizes().Leases

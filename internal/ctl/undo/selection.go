@@ -45,7 +45,7 @@ func (s *Selection) compile() error {
 		s.addSpan(kv.Prefix(prefix))
 		s.expressions = append(s.expressions, expression)
 	}
-	s.spans = merge(s.spans)
+	s.spans = mergeSpans(s.spans)
 	return nil
 }
 
@@ -55,8 +55,8 @@ func (s *Selection) addSpan(names kv.Span) {
 	}
 }
 
-// merge sorts ranges, and joins overlapping ones.
-func merge(spans []kv.Span) (merged []kv.Span) {
+// mergeSpans sorts ranges, and joins overlapping ones.
+func mergeSpans(spans []kv.Span) (merged []kv.Span) {
 	slices.SortFunc(spans, func(a, b kv.Span) int { return strings.Compare(a.Key, b.Key) })
 	for _, span := range spans {
 		if n := len(merged) - 1; n < 0 || !merged[n].Has(span.Key) {
@@ -92,7 +92,8 @@ func (s *Selection) hasCatalog() bool {
 // Needs reports whether an undo may read the value of a key.
 func (s *Selection) Needs(key string) bool {
 	key = strings.TrimPrefix(key, kv.Lasting.Key(""))
-	return s.hasCatalog() || s.matches(key) || s.has(key) // the learners may have lost the value of a lock
+	// Unlike has, matches includes reserved keys, because the learners may have lost the value of a lock.
+	return s.hasCatalog() || s.matches(key) || s.has(key)
 }
 
 // keysIn returns the selected keys of a state within a span, without their values.
@@ -108,8 +109,8 @@ func (s *Selection) count(state *kv.View) (n int) {
 	return n
 }
 
-// unused returns the flags that select no key of a state.
-func (s *Selection) unused(state *kv.View) (flags []string) {
+// unmatchedFlags returns the flags that select no key of a state.
+func (s *Selection) unmatchedFlags(state *kv.View) (flags []string) {
 	var each []Selection
 	for _, prefix := range s.prefixes {
 		each = append(each, Selection{prefixes: []string{prefix}, exact: s.exact, all: true})
@@ -117,9 +118,9 @@ func (s *Selection) unused(state *kv.View) (flags []string) {
 	for _, pattern := range s.patterns {
 		each = append(each, Selection{patterns: []string{pattern}, all: true})
 	}
-	for _, one := range each {
-		if len(each) > 1 && one.compile() == nil && one.count(state) == 0 {
-			flags = append(flags, one.String())
+	for _, single := range each {
+		if len(each) > 1 && single.compile() == nil && single.count(state) == 0 {
+			flags = append(flags, single.String())
 		}
 	}
 	return flags

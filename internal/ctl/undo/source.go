@@ -44,23 +44,23 @@ const pageKeys = 5000
 
 // readHistory copies the selected keys of an old revision. It must copy them first, because the undo's own writes may
 // cause that revision to be compacted.
-func (u *run) readHistory(ctx context.Context, revision kv.Revision, spill kv.Spill) (*Source, error) {
+func (u *undoRun) readHistory(ctx context.Context, revision kv.Revision, spill kv.Spill) (*Source, error) {
 	copied := kv.NewImporter()
 	copied.Spill = spill
 	leases := map[kv.LeaseID]bool{0: true}
 	add := func(k client.KV) error {
-		one := kv.KeyValue{Key: k.Key, Value: k.Text(), Create: kv.Revision(k.Create), Mod: kv.Revision(k.Mod),
+		entry := kv.KeyValue{Key: k.Key, Value: k.Text(), Create: kv.Revision(k.Create), Mod: kv.Revision(k.Mod),
 			Version: uint64(k.Version)}
 		if k.Lease != nil {
-			one.Lease = *k.Lease
+			entry.Lease = *k.Lease
 		}
-		if !leases[one.Lease] { // only the id matters
-			if err := copied.Grant(one.Lease, kv.MinTTL, 0); err != nil {
+		if !leases[entry.Lease] { // only the id matters
+			if err := copied.Grant(entry.Lease, kv.MinTTL, 0); err != nil {
 				return err
 			}
-			leases[one.Lease] = true
+			leases[entry.Lease] = true
 		}
-		return copied.Put(one)
+		return copied.Put(entry)
 	}
 	for _, span := range u.spans {
 		for _, span := range []kv.Span{span, kv.Lasting.Span(span)} {
@@ -77,7 +77,7 @@ func (u *run) readHistory(ctx context.Context, revision kv.Revision, spill kv.Sp
 }
 
 // readAll calls visit for each key of a span at a revision. Revision 0 means the current revision.
-func (u *run) readAll(ctx context.Context, span kv.Span, revision kv.Revision, visit func(client.KV) error) error {
+func (u *undoRun) readAll(ctx context.Context, span kv.Span, revision kv.Revision, visit func(client.KV) error) error {
 	read := u.NewMeter("of old values read")
 	for next := ""; ; {
 		page, err := cli.WithinTimeout(ctx, u.Env, func(ctx context.Context) (client.Keys, error) {

@@ -36,7 +36,7 @@ type supplier struct {
 	resumed map[string]bool
 }
 
-func newSupplier(u *run) *supplier {
+func newSupplier(u *undoRun) *supplier {
 	s := &supplier{env: u.Env, cluster: u.cluster, states: []*kv.View{u.source.State}, sent: map[delivery]bool{},
 		repaired: map[string]bool{}, resumed: map[string]bool{}}
 	if u.source.Base != nil {
@@ -64,9 +64,9 @@ func (s *supplier) run(ctx context.Context) error {
 	// Ignore the error: a user who cannot reach the learners may still write keys. If the cluster is down, the write
 	// fails.
 	addresses, _ := s.env.AddressesOf(ctx, s.cluster, paxos.LearnerRole)
-	patience := cmp.Or(s.env.Timeout, writeTimeout)
-	for end := time.Now().Add(patience); ; {
-		learners, err := s.ask(ctx, addresses)
+	timeout := cmp.Or(s.env.Timeout, writeTimeout)
+	for end := time.Now().Add(timeout); ; {
+		learners, err := s.fetchLosses(ctx, addresses)
 		if err != nil {
 			return err
 		}
@@ -76,14 +76,14 @@ func (s *supplier) run(ctx context.Context) error {
 				return err
 			}
 		}
-		goesOn := func(l learnerLosses) bool { return !l.Waits }
+		isUnblocked := func(l learnerLosses) bool { return !l.Waits }
 		switch {
 		case len(s.sent) > before:
-			end = time.Now().Add(patience)
-		case len(learners) == 0 || slices.ContainsFunc(learners, goesOn): // the others catch up from that learner
+			end = time.Now().Add(timeout)
+		case len(learners) == 0 || slices.ContainsFunc(learners, isUnblocked): // the others catch up from that learner
 			return nil
-		case !slices.ContainsFunc(learners, s.mayGoOn):
-			return s.errLacks(learners[0].Values[0])
+		case !slices.ContainsFunc(learners, s.mayProgress):
+			return s.errValueNotInSource(learners[0].Values[0])
 		case time.Now().After(end):
 			return exit.Errorf(exit.Unavailable, "see paxosctl explain, and repeat the command",
 				"the learners still wait for a damaged value")
@@ -94,15 +94,15 @@ func (s *supplier) run(ctx context.Context) error {
 	}
 }
 
-// ask asks each learner for its lost values, and returns the answers. It fails only if no learner answers, and a
-// learner that waits for a value has denied access.
-func (s *supplier) ask(ctx context.Context, addresses []string) (learners []learnerLosses, refusal error) {
+// fetchLosses asks each learner for its lost values, and returns the answers. It fails only if no learner answers, and
+// a learner that waits for a value has denied access.
+func (s *supplier) fetchLosses(ctx context.Context, addresses []string) (learners []learnerLosses, refusal error) {
 	ctx, cancel := context.WithTimeout(ctx, s.cluster.AnswerTimeout())
 	defer cancel()
 	var mu sync.Mutex
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	for _, address := range addresses {
-		asking.Go(func() {
+		wg.Go(func() {
 			losses, err := s.cluster.Losses(ctx, address)
 			isStuck := errors.Is(err, client.ErrDenied) && s.lacksValue(ctx, address)
 			mu.Lock()
@@ -114,7 +114,7 @@ func (s *supplier) ask(ctx context.Context, addresses []string) (learners []lear
 			}
 		})
 	}
-	if asking.Wait(); len(learners) > 0 {
+	if wg.Wait(); len(learners) > 0 {
 		return learners, nil
 	}
 	return nil, refusal
@@ -134,8 +134,8 @@ func (s *supplier) supply(ctx context.Context, l learnerLosses) error {
 		if value == "" || s.sent[d] {
 			continue
 		}
-		limited, cancel := context.WithTimeout(ctx, cmp.Or(s.env.Timeout, writeTimeout))
-		err := s.cluster.SupplyValue(limited, l.address, value)
+		callCtx, cancel := context.WithTimeout(ctx, cmp.Or(s.env.Timeout, writeTimeout))
+		err := s.cluster.SupplyValue(callCtx, l.address, value)
 		if cancel(); err != nil && !errors.Is(err, client.ErrNotFound) { // another learner may have been faster
 			return fmt.Errorf("hand the value of %s to the learner at %s: %w", human.Cell(d.key), l.address, err)
 		}
@@ -156,13 +156,13 @@ func (s *supplier) copyOf(lost api.LostValue) (value string) {
 	return value
 }
 
-// mayGoOn reports whether a waiting learner may still make progress. It is false if the learner waits for a value that
-// the source lacks.
-func (s *supplier) mayGoOn(l learnerLosses) bool {
+// mayProgress reports whether a waiting learner may still make progress. It is false if the learner waits for a value
+// that the source lacks.
+func (s *supplier) mayProgress(l learnerLosses) bool {
 	return len(l.Values) == 0 || !l.Values[0].Awaited || s.copyOf(l.Values[0]) != ""
 }
 
-func (s *supplier) errLacks(lost api.LostValue) error {
+func (s *supplier) errValueNotInSource(lost api.LostValue) error {
 	key, done := string(lost.Key), "nothing was changed"
 	if len(s.repaired) > 0 {
 		done = "the lost values of " + human.Count(len(s.repaired), "key") + " were handed over"

@@ -32,14 +32,14 @@ const (
 // writer executes a plan. It sends one list of writes at a time, so the keys are restored in the order in which they
 // were created.
 type writer struct {
-	*run
+	*undoRun
 	seenAt   kv.Revision
 	revision uint64 // of the last write
 	refusal  error  // the error for the first key that exceeds the cluster's limits
 }
 
-// write is an item with its command.
-type write struct {
+// keyWrite is an item with its command.
+type keyWrite struct {
 	*item
 	command client.RestoreCommand
 }
@@ -50,7 +50,7 @@ func (w *writer) writeAll(ctx context.Context, p *plan) error {
 	for i := range p.items {
 		switch it := &p.items[i]; {
 		case it.state != missing && (it.state != different || !w.overwrite):
-		case it.now > p.seenAt: // it was changed during the comparison
+		case it.liveMod > p.seenAt: // it was changed during the comparison
 			it.state = changedSince
 		default:
 			items = append(items, it)
@@ -63,7 +63,7 @@ func (w *writer) writeAll(ctx context.Context, p *plan) error {
 		list := w.nextList(rest)
 		if err := w.writeList(ctx, list); err != nil {
 			progress.Finish()
-			return w.stopped(ctx, items, err)
+			return w.stopError(ctx, items, err)
 		}
 		progress.Add(len(list))
 		rest = rest[len(list):]
@@ -72,12 +72,13 @@ func (w *writer) writeAll(ctx context.Context, p *plan) error {
 }
 
 // nextList returns the writes for as many of the first items as fit in one request. It loads their values.
-func (w *writer) nextList(items []*item) (list []write) {
+func (w *writer) nextList(items []*item) (list []keyWrite) {
 	for size := 0; len(list) < min(listKeys, len(items)) && size < listBytes; {
 		it := items[len(list)]
 		restore := client.RestoreOp{Key: []byte(it.key), SeenAt: paxos.Number(w.seenAt), Annotation: it.annotation}
-		restore.Value, restore.Lease, restore.Mod = []byte(w.source.value(it.key)), it.lease, new(paxos.Number(it.now))
-		list = append(list, write{it, client.RestoreCommand{Restore: restore}})
+		restore.Value, restore.Lease = []byte(w.source.value(it.key)), it.lease
+		restore.Mod = new(paxos.Number(it.liveMod))
+		list = append(list, keyWrite{it, client.RestoreCommand{Restore: restore}})
 		size += len(it.key) + len(restore.Value)
 	}
 	return list
@@ -85,44 +86,44 @@ func (w *writer) nextList(items []*item) (list []write) {
 
 // writeList sends a list of writes. Until the time limit, it retries each write whose outcome is unknown or that found
 // the cluster unavailable.
-func (w *writer) writeList(ctx context.Context, list []write) error {
-	limited, cancel := context.WithTimeout(ctx, cmp.Or(w.Timeout, writeTimeout))
+func (w *writer) writeList(ctx context.Context, list []keyWrite) error {
+	callCtx, cancel := context.WithTimeout(ctx, cmp.Or(w.Timeout, writeTimeout))
 	defer cancel()
 	for {
 		commands := make([]client.RestoreCommand, len(list))
 		for i := range list {
 			commands[i] = list[i].command
 		}
-		results, err := w.cluster.PutBack(limited, commands)
+		results, err := w.cluster.PutBack(callCtx, commands)
 		if cli.KindOf(err) == "too-large" {
 			return w.writeHalves(ctx, list, err)
 		} else if err != nil {
 			return err
 		}
-		var open []write
+		var pending []keyWrite
 		var last, fatal error
 		for i, result := range results {
 			switch err := w.settle(ctx, list[i], result); {
 			case err == nil:
-			case mayPass(err):
-				open, last = append(open, list[i]), err
+			case isTransient(err):
+				pending, last = append(pending, list[i]), err
 			default:
-				fatal = cmp.Or(fatal, fmt.Errorf("key %s: %w", shown(list[i].key), err))
+				fatal = cmp.Or(fatal, fmt.Errorf("key %s: %w", displayKey(list[i].key), err))
 			}
 		}
-		if list = open; fatal != nil || len(list) == 0 || !sleep.For(limited, retryPause) {
+		if list = pending; fatal != nil || len(list) == 0 || !sleep.For(callCtx, retryPause) {
 			return cmp.Or(fatal, last)
 		}
 	}
 }
 
-func mayPass(err error) bool {
+func isTransient(err error) bool {
 	return errors.Is(err, client.ErrUnknown) || errors.Is(err, client.ErrUnavailable) && cli.KindOf(err) != kv.FailFull
 }
 
 // writeHalves writes each half of a list that exceeds the cluster's limits. A single write that is still too large is
 // marked as refused.
-func (w *writer) writeHalves(ctx context.Context, list []write, tooLarge error) error {
+func (w *writer) writeHalves(ctx context.Context, list []keyWrite, tooLarge error) error {
 	if half := len(list) / 2; half > 0 {
 		if err := w.writeList(ctx, list[:half]); err != nil {
 			return err
@@ -130,37 +131,37 @@ func (w *writer) writeHalves(ctx context.Context, list []write, tooLarge error) 
 		return w.writeList(ctx, list[half:])
 	}
 	list[0].state = refused
-	w.refusal = cmp.Or(w.refusal, fmt.Errorf("key %s: %s", shown(list[0].key), cli.Sentence(tooLarge)))
+	w.refusal = cmp.Or(w.refusal, fmt.Errorf("key %s: %s", displayKey(list[0].key), cli.Sentence(tooLarge)))
 	return nil
 }
 
 // settle records the outcome of a write in its item. It returns an error if the write has no final outcome.
-func (w *writer) settle(ctx context.Context, one write, result client.RestoreResult) error {
-	one.isInDoubt = one.isInDoubt || result.WasRepeated || errors.Is(result.Err, client.ErrUnknown)
+func (w *writer) settle(ctx context.Context, op keyWrite, result client.RestoreResult) error {
+	op.isInDoubt = op.isInDoubt || result.WasRepeated || errors.Is(result.Err, client.ErrUnknown)
 	switch kind := cli.KindOf(result.Err); {
 	case result.Err == nil:
-		one.state, w.revision = written, max(w.revision, result.Revision)
+		op.state, w.revision = written, max(w.revision, result.Revision)
 	case kind == kv.FailNoLease:
-		one.state = leaseEnded
+		op.state = leaseEnded
 	case kind != "condition-failed":
 		return result.Err
-	case !one.isInDoubt:
-		one.state = changedSince
-	default: // the other writer may be an earlier copy of this command
-		live, err := w.readKey(ctx, client.KV{Key: one.key})
+	case !op.isInDoubt:
+		op.state = changedSince
+	default: // the key may have been changed by an earlier attempt of this write
+		live, err := w.readKey(ctx, client.KV{Key: op.key})
 		if err != nil {
 			return err
 		}
-		if one.state = changedSince; live.Mod != 0 && live.Text() == string(one.command.Restore.Value) {
-			one.state, w.revision = written, max(w.revision, uint64(live.Mod))
+		if op.state = changedSince; live.Mod != 0 && live.Text() == string(op.command.Restore.Value) {
+			op.state, w.revision = written, max(w.revision, uint64(live.Mod))
 		}
 	}
 	return nil
 }
 
-// stopped returns the error for an undo that ended early. It uses the exit codes Unavailable, Usage and Denied only if
-// nothing was written.
-func (w *writer) stopped(ctx context.Context, items []*item, err error) error {
+// stopError returns the error for an undo that ended early. It uses the exit codes Unavailable, Usage and Denied only
+// if nothing was written.
+func (w *writer) stopError(ctx context.Context, items []*item, err error) error {
 	const again = "repeat the command: it compares again, and writes the rest"
 	done, isInDoubt := 0, errors.Is(err, client.ErrUnknown)
 	for _, it := range items {
@@ -190,5 +191,5 @@ func (w *writer) stopped(ctx context.Context, items []*item, err error) error {
 		Err: fmt.Errorf("%d of %d keys are written, then: %s", done, len(items), cli.Sentence(err))}).Because(err)
 }
 
-// shown returns the name under which a key was stored, for a message.
-func shown(key string) string { return human.Cell(kv.FlatName(key)) }
+// displayKey returns the name under which the user stored a key, quoted for a message.
+func displayKey(key string) string { return human.Cell(kv.FlatName(key)) }
