@@ -16,14 +16,14 @@ import (
 
 const (
 	namePrefix = "paxos-archive-"
-	// BaseSuffix ends the name of a base.
+	// BaseSuffix ends the name of a base, which is a full backup.
 	BaseSuffix    = ".base"
 	segmentSuffix = ".log"
 	// forkSuffix ends the id of a timeline that began because the cluster's log contradicted the archive.
 	forkSuffix = "x"
 )
 
-// Timeline names a series of files that one follower after another has continued.
+// Timeline identifies a series of files that successive followers have written as one continuous log.
 type Timeline struct {
 	Cluster paxos.ClusterID `json:"cluster"`
 	ID      string          `json:"timeline"`
@@ -31,38 +31,39 @@ type Timeline struct {
 
 func (t Timeline) isFork() bool { return strings.HasSuffix(t.ID, forkSuffix) }
 
-// File is a base or a segment, as far as its name tells.
+// File describes a base (a full backup) or a segment (a range of log entries) by the fields of its name.
 type File struct {
 	Timeline
-	// Writer is drawn, so that no name is written twice. Era is the result of eraOf for slot Last, or "".
+	// Writer is a random id, so that no name is written twice. Era is the result of eraOf for slot Last, or "".
 	Writer, Era string
-	// First is 1 for a base, and Last + 1 for a mark.
+	// First and Last are the slots that the file covers. First is 1 for a base, and Last + 1 for a mark (see IsMark).
 	First, Last paxos.Slot
-	// Time is not before the moment at which the value of slot Last was proposed, if the writer's clock was right.
+	// Time is at or after the moment at which the value of slot Last was proposed, if the writer's clock was right.
 	Time time.Time
 	Size int64
 	// Damage says why the file cannot be used, or is empty.
 	Damage string
 	IsBase bool
-	// isDoubted means that Damage is only from the listing. isNoted means that the place has a note of damage.
-	isDoubted, isNoted bool
+	// isSuspect means that Damage comes from the listing, and not from reading the file. hasDamageNote means that a
+	// note of damage is stored beside the file.
+	isSuspect, hasDamageNote bool
 
-	// isUnproven marks a base that the follower cannot check. It may be intact, but replaces no other file.
-	isUnproven bool
+	// isUnverifiable marks a base that the follower cannot check. It may be intact, but pruning does not rely on it.
+	isUnverifiable bool
 
-	corrected *time.Time // set by Survey if Time is wrong
+	correctedTime *time.Time // set by Survey if Time is wrong
 }
 
-// IsMark reports whether the file is a segment without entries.
+// IsMark reports whether the file is a mark: a segment without entries, which records that the log was idle until Time.
 func (f *File) IsMark() bool { return f.First > f.Last }
 
 // Moment returns Time, or the time of a later file if Survey has found that Time is wrong.
-func (f *File) Moment() time.Time { return *cmp.Or(f.corrected, &f.Time) }
+func (f *File) Moment() time.Time { return *cmp.Or(f.correctedTime, &f.Time) }
 
 // IsMistimed reports whether Survey has found that the writer's clock was wrong.
-func (f *File) IsMistimed() bool { return f.corrected != nil }
+func (f *File) IsMistimed() bool { return f.correctedTime != nil }
 
-// eraOf returns a short name for a history up to a slot, or "" if that is not known.
+// eraOf returns a short hash that identifies the log up to a slot, or "" if h does not cover that slot.
 func eraOf(h *paxos.History, slot paxos.Slot) string {
 	if era, known := h.At(slot); known && era.Sum != 0 {
 		return fmt.Sprintf("%016x", uint64(era.Sum))
@@ -89,7 +90,7 @@ func parseName(name string) (_ *File, ok bool) {
 	if len(fields) != 6 {
 		return nil, false
 	}
-	// A field that cannot be parsed yields another name.
+	// Parse errors are ignored here: they make f.Name() differ from name, which is checked below.
 	f := &File{IsBase: isBase}
 	_ = f.Cluster.UnmarshalText([]byte(fields[0]))
 	first, _ := strconv.ParseUint(fields[2], 10, 63)
@@ -97,12 +98,12 @@ func parseName(name string) (_ *File, ok bool) {
 	f.Time, _ = time.Parse(backups.TimeForm, fields[4])
 	f.First, f.Last = paxos.Slot(first), paxos.Slot(last)
 	writer, era, _ := strings.Cut(fields[5], ".")
-	// These do not keep name in memory.
+	// Intern the substrings, so that they do not keep the whole name in memory.
 	f.ID, f.Writer, f.Era = unique.Make(fields[1]).Value(), unique.Make(writer).Value(), unique.Make(era).Value()
 	return f, f.Name() == name && first > 0 && first <= last+1
 }
 
-// Catalog is the files of an archive. Catalogs and surveys share their files.
+// Catalog lists the files of an archive. Catalogs and surveys that are derived from it share its *File values.
 type Catalog []*File
 
 // List returns the catalog of a place.
@@ -111,42 +112,43 @@ func List(ctx context.Context, p backups.Place) (Catalog, error) {
 	return CatalogOf(entries), err
 }
 
-// CatalogOf leaves out the entries with other names.
+// CatalogOf returns the catalog of a listing. It skips entries that are not named like archive files.
 func CatalogOf(entries []backups.Entry) (c Catalog) {
 	for _, e := range entries {
 		f, ok := parseName(e.Name)
 		if !ok {
 			continue
 		}
-		switch f.Size, f.isNoted = e.Size, e.Damaged; {
+		switch f.Size, f.hasDamageNote = e.Size, e.Damaged; {
 		case e.Size == 0:
 			f.Damage = "it is empty"
 		case e.Cold:
-			f.Damage, f.isDoubted = "it is in cold storage", true
+			f.Damage, f.isSuspect = "it is in cold storage", true
 		case e.Damaged:
-			f.Damage, f.isDoubted = "it was found damaged, or could not be read", true
+			f.Damage, f.isSuspect = "it was found damaged, or could not be read", true
 		case e.Unverified:
-			f.Damage, f.isDoubted = "it was stored, but not read back", true
+			f.Damage, f.isSuspect = "it was stored, but not read back", true
 		}
 		c = append(c, f)
 	}
 	return c
 }
 
-// DropDoubts forgets what others have found. It is for a caller who reads each file whole before it relies on it.
+// DropDoubts clears the damage that is known only from the listing. It is for a caller that reads each file completely
+// before it relies on the file.
 func (c Catalog) DropDoubts() {
 	for _, f := range c {
-		if f.isDoubted {
+		if f.isSuspect {
 			f.Damage = ""
 		}
 	}
 }
 
-// AsIfIntact returns copies of the files, without their damage.
+// AsIfIntact returns copies of the files with Damage cleared.
 func (c Catalog) AsIfIntact() (copies Catalog) {
 	for _, f := range c {
 		copies = append(copies, new(*f))
-		copies.end().Damage = ""
+		copies.lastFile().Damage = ""
 	}
 	return copies
 }
@@ -168,16 +170,18 @@ func (c Catalog) Clusters() (all []paxos.ClusterID) {
 		if _, known := newest[f.Cluster]; !known {
 			all = append(all, f.Cluster)
 		}
-		newest[f.Cluster] = later(newest[f.Cluster], f.Time)
+		newest[f.Cluster] = maxTime(newest[f.Cluster], f.Time)
 	}
 	slices.SortFunc(all, func(a, b paxos.ClusterID) int { return newest[a].Compare(newest[b]) })
 	return all
 }
 
-// byEnd orders files by their last slots, and then by their times.
-func byEnd(a, b *File) int { return cmp.Or(cmp.Compare(a.Last, b.Last), a.Time.Compare(b.Time)) }
+// compareByLastSlot orders files by their last slots, and then by their times.
+func compareByLastSlot(a, b *File) int {
+	return cmp.Or(cmp.Compare(a.Last, b.Last), a.Time.Compare(b.Time))
+}
 
-// timelines returns the files of each timeline, in the order of byEnd. The longest timeline comes first.
+// timelines returns the files of each timeline, sorted by last slot. The longest timeline comes first.
 func (c Catalog) timelines() (all []Catalog) {
 	index := map[Timeline]int{}
 	for _, f := range c {
@@ -187,25 +191,25 @@ func (c Catalog) timelines() (all []Catalog) {
 		all[index[f.Timeline]] = append(all[index[f.Timeline]], f)
 	}
 	for _, files := range all {
-		slices.SortFunc(files, byEnd)
+		slices.SortFunc(files, compareByLastSlot)
 	}
 	slices.SortFunc(all, func(a, b Catalog) int {
-		return cmp.Or(byEnd(b.end(), a.end()), cmp.Compare(a[0].ID, b[0].ID))
+		return cmp.Or(compareByLastSlot(b.lastFile(), a.lastFile()), cmp.Compare(a[0].ID, b[0].ID))
 	})
 	return all
 }
 
-// end returns the last file. There must be one.
-func (c Catalog) end() *File { return c[len(c)-1] }
+// lastFile returns the last file. The catalog must not be empty.
+func (c Catalog) lastFile() *File { return c[len(c)-1] }
 
-func later(a, b time.Time) time.Time {
+func maxTime(a, b time.Time) time.Time {
 	if b.After(a) {
 		return b
 	}
 	return a
 }
 
-func earlier(a, b time.Time) time.Time {
+func minTime(a, b time.Time) time.Time {
 	if b.Before(a) {
 		return b
 	}

@@ -11,34 +11,35 @@ import (
 )
 
 const (
-	// ClockSlack is by how much two clocks may differ, before one of them counts as wrong.
+	// ClockSlack is how much two clocks may differ before one of them counts as wrong.
 	ClockSlack = 5 * time.Second
-	// forgetClock is how long the reading of another clock counts.
-	forgetClock = 10 * time.Minute
+	// readingLifetime is how long a reading of another host's clock is used.
+	readingLifetime = 10 * time.Minute
 
-	// The names of the clocks sort by how far they are trusted.
-	bucketsClock   = "the bucket"
-	learnersClock  = "the learner at "
-	followersClock = "this host"
+	// The names of the clocks sort from most to least trusted, which breaks ties.
+	bucketClock        = "the bucket"
+	learnerClockPrefix = "the learner at "
+	hostClock          = "this host"
 )
 
-// clock tells the time on which most of the clocks agree: those of the bucket, of the learners and of this host. Its
-// methods may be called concurrently.
+// clock tells the time on which most clocks agree: the bucket's, the learners' and this host's. Its methods may be
+// called concurrently.
 type clock struct {
-	own func() time.Time
+	hostNow func() time.Time
 
 	mu     sync.Mutex
-	others map[string]reading
+	others map[string]clockOffset
 }
 
-// reading says by how much a clock was ahead of time.Now.
-type reading struct {
+// clockOffset records how far another clock was ahead of time.Now, and when it was read.
+type clockOffset struct {
 	ahead time.Duration
 	at    time.Time
 }
 
-// hear takes a reading. A clock counts as ahead or behind only by as much as the reading proves.
-func (c *clock) hear(name string, r backups.ClockReading) {
+// record stores a reading of another clock. A reading is imprecise by its round trip plus one second, so record uses
+// the smallest offset that is consistent with it.
+func (c *clock) record(name string, r backups.ClockReading) {
 	if r.Date.IsZero() {
 		return
 	}
@@ -46,30 +47,31 @@ func (c *clock) hear(name string, r backups.ClockReading) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.others == nil {
-		c.others = map[string]reading{}
+		c.others = map[string]clockOffset{}
 	}
-	c.others[name] = reading{ahead, r.Arrived}
+	c.others[name] = clockOffset{ahead, r.Arrived}
 }
 
-// all returns by how much each clock is ahead of time.Now, and their sorted names.
-func (c *clock) all() (map[string]time.Duration, []string) {
+// offsets returns how far each clock is ahead of time.Now, and the clocks' sorted names.
+func (c *clock) offsets() (map[string]time.Duration, []string) {
 	now := time.Now()
-	ahead := map[string]time.Duration{followersClock: c.own().Sub(now).Round(time.Second)}
+	ahead := map[string]time.Duration{hostClock: c.hostNow().Sub(now).Round(time.Second)}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for name, r := range c.others {
 		// If this host's clock was set since the reading, the wall clock has moved more than the monotonic one.
-		if age := now.Sub(r.at); age < forgetClock {
+		if age := now.Sub(r.at); age < readingLifetime {
 			ahead[name] = r.ahead - (now.Round(0).Sub(r.at) - age).Round(time.Second)
 		}
 	}
 	return ahead, slices.Sorted(maps.Keys(ahead))
 }
 
-// correction returns what must be added to time.Now. This host's clock stays if it is among those that agree.
+// correction returns the offset to add to time.Now to get the majority's time. It uses this host's clock if that agrees
+// with the majority.
 func (c *clock) correction() time.Duration {
-	ahead, names := c.all()
-	best, most := followersClock, 0
+	ahead, names := c.offsets()
+	best, most := hostClock, 0
 	for _, name := range names {
 		agreeing := 0
 		for _, other := range ahead {
@@ -81,8 +83,8 @@ func (c *clock) correction() time.Duration {
 			best, most = name, agreeing
 		}
 	}
-	if (ahead[best] - ahead[followersClock]).Abs() <= ClockSlack {
-		best = followersClock
+	if (ahead[best] - ahead[hostClock]).Abs() <= ClockSlack {
+		best = hostClock
 	}
 	return ahead[best]
 }
@@ -91,17 +93,17 @@ func (c *clock) now() time.Time { return time.Now().Round(0).Add(c.correction())
 
 // earliest returns the time of the clock that is furthest behind.
 func (c *clock) earliest() time.Time {
-	ahead, _ := c.all()
+	ahead, _ := c.offsets()
 	return time.Now().Round(0).Add(slices.Min(slices.Collect(maps.Values(ahead))))
 }
 
 // problem names a clock that is wrong, or returns "".
 func (c *clock) problem() string {
-	ahead, names := c.all()
+	ahead, names := c.offsets()
 	correction := c.correction()
 	for _, name := range slices.Backward(names) {
 		if off := ahead[name] - correction; off.Abs() > 2*ClockSlack {
-			if name == followersClock {
+			if name == hostClock {
 				name = "the follower"
 			}
 			return fmt.Sprintf("the clock of %s is off by %v; the archive goes by the other clocks", name,

@@ -1,18 +1,18 @@
 // Package archive writes and reads a continuous backup. The state machine is deterministic, so a backup and the log
 // after it give every later state.
 //
-// An archive is a set of files that never change, in a place of package backups. A base is an ordinary backup. A
-// segment has the entries of consecutive slots, and their times. A mark is a segment without entries, and says up to
-// when the log has none. There is no index to lock or to repair:
+// An archive is a set of immutable files in a backups.Place: a directory or a bucket. A base is an ordinary backup. A
+// segment has the entries of consecutive slots, and their times. A mark is a segment without entries, which records
+// that the log was idle until its time. The file names are the only index, so there is nothing to lock or to repair:
 //
 //	paxos-archive-CLUSTER-TIMELINE-FIRST-LAST-TIME-WRITER.ERA.base
 //	paxos-archive-CLUSTER-TIMELINE-FIRST-LAST-TIME-WRITER.ERA.log
 //
-// All files of one timeline are of one history, and have one set of keys. ERA identifies the log up to slot LAST, which
-// shows whether two timelines are of one history. Release 6 has left it out.
+// All files of one timeline belong to one history of the log, and are encrypted to the same keys. ERA identifies the
+// log up to slot LAST, which shows whether two timelines belong to one history. Files of release 6 have no ERA.
 //
-// Catalog.Survey says from the names what can be restored, and everybody asks it. Whoever finds a damaged file leaves a
-// note beside it, which later surveys heed.
+// Catalog.Survey computes from the names what can be restored, and all other code relies on it. A reader that finds a
+// damaged file stores a note beside it, and later surveys skip that file.
 //
 // The package does not restore: a Log is one more source for package salvage.
 package archive

@@ -24,21 +24,22 @@ import (
 const (
 	pollEvery   = 250 * time.Millisecond
 	reportEvery = 2 * time.Second
-	// eagerBytes in a page make the next poll follow at once.
-	eagerBytes = 256 << 10
-	// giveUpAfter is how long no learner may answer, or have the next slot. A learner may just be restarting.
+	// After a page of at least fastPollBytes, the next poll follows at once.
+	fastPollBytes = 256 << 10
+	// giveUpAfter is how long to retry while no learner answers or has the next slot. A learner may just be restarting.
 	giveUpAfter = 5 * time.Second
-	// queuedSegments wait in memory while the place is away. After that the learners keep the log, as far as they can.
+	// queuedSegments is how many segments wait in memory while the place is unreachable. After that, the learners keep
+	// the log for the follower, as far as they can.
 	queuedSegments = 8
-	// After an interrupt, the rest of the log is read for lastReadTime, and stored until lastWriteTime has passed.
+	// After an interrupt, the follower reads the rest of the log for lastReadTime, and stores it for lastWriteTime.
 	lastReadTime  = 3 * time.Second
 	lastWriteTime = 10 * time.Second
 )
 
 var (
-	// ErrTruncated means that a learner no longer has a slot, and no other has sent it.
+	// ErrTruncated means that no learner has a slot any more.
 	ErrTruncated = errors.New("the learners no longer have that slot")
-	// ErrWasEncrypted refuses to continue an encrypted archive in plain text.
+	// ErrWasEncrypted is returned instead of continuing an encrypted archive in plain text.
 	ErrWasEncrypted = errors.New("the archive is encrypted, and this follower would not encrypt")
 	// ErrUnstored means that a follower has ended before the archive could restore the cluster's last writes.
 	ErrUnstored = errors.New("the archive lacks the last writes")
@@ -50,16 +51,16 @@ var (
 
 // Cluster is what a follower needs of a cluster. Its methods are called concurrently.
 type Cluster interface {
-	// ReadLog returns a page of any learner.
+	// ReadLog returns a page of the log from any learner.
 	ReadLog(ctx context.Context, from paxos.Slot) (api.LogPage, error)
-	// WriteState writes a backup with all writes acknowledged so far. Each try at a learner begins with a call of
-	// begin, which is told about how large the state is.
+	// WriteState writes a backup with all writes acknowledged so far. It may try several learners. Each attempt begins
+	// with a call of begin, which gets the state's approximate size.
 	WriteState(ctx context.Context, begin func(h snapshot.Header, size int64) (io.Writer, error)) error
 	// Report tells all learners the state of the archive.
 	Report(ctx context.Context, a api.Archive)
 }
 
-// Follower keeps an archive up to date. All that it must remember is in the archive, so it may be killed at any time.
+// Follower keeps an archive up to date. It has no state outside the archive, so it may be killed at any time.
 type Follower struct {
 	Place backups.Place
 	// Address names the place in reports.
@@ -71,7 +72,7 @@ type Follower struct {
 	Anew bool
 	// Now is the clock of this host.
 	Now func() time.Time
-	// Stored is told of each new file, Failed of a problem when it begins, and Note of other events.
+	// Stored is called for each new file, Failed when a problem begins, and Note for other events.
 	Stored func(*File)
 	Failed func(error)
 	Note   func(format string, args ...any)
@@ -81,11 +82,11 @@ type Follower struct {
 	hasAll bool
 }
 
-// HasAll reports whether the archive could restore all that the follower knew of, when Run last followed the log.
+// HasAll reports whether, when Run last returned, the archive could restore every write that the follower had seen.
 func (f *Follower) HasAll() bool { return f.hasAll }
 
-// session is one run of a follower, on one timeline.
-type session struct {
+// followRun is the state of one call of Follower.Run, which writes one timeline.
+type followRun struct {
 	*Follower
 	reader     Reader
 	cluster    Cluster
@@ -100,7 +101,8 @@ type session struct {
 // Run follows a cluster until ctx ends, no learner answers, or the cluster's log contradicts the archive. Unless ctx
 // ends, it stores all that it has read before it returns, however long that takes. Call it again to continue.
 func (f *Follower) Run(ctx context.Context, c Cluster) error {
-	s := &session{Follower: f, reader: Reader{Place: f.Place}, cluster: c, clock: clock{own: f.Now}, writer: drawID(),
+	s := &followRun{Follower: f, reader: Reader{Place: f.Place}, cluster: c,
+		clock: clock{hostNow: f.Now}, writer: randomID(),
 		segments: make(chan *Segment, queuedSegments)}
 	t, err := s.resume(ctx)
 	if err != nil && ctx.Err() != nil && f.Waiting() != "" {
@@ -112,22 +114,22 @@ func (f *Follower) Run(ctx context.Context, c Cluster) error {
 	if err != nil {
 		return err
 	}
-	writing, stopWriting := outlive(ctx, lastWriteTime)
+	writeCtx, stopWriting := withGracePeriod(ctx, lastWriteTime)
 	defer stopWriting()
-	following, stopFollowing := context.WithCancel(ctx)
-	var writer, running sync.WaitGroup
-	writer.Go(func() { s.storeSegments(writing) })
-	running.Go(func() { s.keepBases(following) })
-	running.Go(func() { s.keepInspecting(following) })
-	running.Go(func() { s.keepReporting(following) })
+	followCtx, stopFollowing := context.WithCancel(ctx)
+	var writer, loops sync.WaitGroup
+	writer.Go(func() { s.storeSegments(writeCtx) })
+	loops.Go(func() { s.baseLoop(followCtx) })
+	loops.Go(func() { s.inspectLoop(followCtx) })
+	loops.Go(func() { s.reportLoop(followCtx) })
 	err = s.readLog(ctx, t)
 	t.flush()
 	s.queue(t)
 	close(s.segments)
-	writer.Wait() // it may need the room that pruning makes
+	writer.Wait() // wait before stopping the loops: the writer may need the space that pruning frees
 	stopFollowing()
-	running.Wait()
-	f.hasAll = s.progress.restores(t.next()-1) && t.watermark <= t.next() && !errors.Is(err, errForked)
+	loops.Wait()
+	f.hasAll = s.progress.canRestore(t.next()-1) && t.watermark <= t.next() && !errors.Is(err, errForked)
 	switch {
 	case ctx.Err() == nil:
 		return err
@@ -140,19 +142,19 @@ func (f *Follower) Run(ctx context.Context, c Cluster) error {
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrUnstored, err)
 	}
-	return s.checkListing(writing, t.next()-1)
+	return s.checkListing(writeCtx, t.next()-1)
 }
 
-// checkListing fails if somebody has removed files that lead to a slot, or has found them damaged. A place that is too
-// large to list in lastReadTime passes.
-func (s *session) checkListing(ctx context.Context, slot paxos.Slot) error {
+// checkListing lists the place, and fails if files that are needed to restore a slot were removed or found damaged. It
+// succeeds if the place is too large to list in lastReadTime.
+func (s *followRun) checkListing(ctx context.Context, slot paxos.Slot) error {
 	ctx, cancel := context.WithTimeout(ctx, lastReadTime)
 	defer cancel()
 	s.progress.beginListing()
 	if all, err := List(ctx, s.Place); err == nil {
 		s.progress.endListing(all.Of(s.timeline.Cluster), s.clock.now())
 	}
-	if !s.progress.restores(slot) {
+	if !s.progress.canRestore(slot) {
 		return fmt.Errorf("%w: files that lead to them are gone or damaged", ErrUnstored)
 	}
 	return nil
@@ -160,41 +162,42 @@ func (s *session) checkListing(ctx context.Context, slot paxos.Slot) error {
 
 var errNoBaseYet = errors.New("no complete base leads to them")
 
-// outlive returns a context that ends some time after ctx.
-func outlive(ctx context.Context, by time.Duration) (context.Context, func()) {
-	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, func() { sleep.For(longer, by); cancel() })
-	return longer, func() { stop(); cancel() }
+// withGracePeriod returns a context that ends some time after ctx.
+func withGracePeriod(ctx context.Context, grace time.Duration) (context.Context, func()) {
+	extended, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() { sleep.For(extended, grace); cancel() })
+	return extended, func() { stop(); cancel() }
 }
 
-func drawID() string { return fmt.Sprintf("%08x", uint32(random.ID())) }
+func randomID() string { return fmt.Sprintf("%08x", uint32(random.ID())) }
 
-func (s *session) keepReporting(ctx context.Context) {
+func (s *followRun) reportLoop(ctx context.Context) {
 	for ; ctx.Err() == nil; sleep.For(ctx, reportEvery) {
 		report := s.progress.report(s.Address, s.clock.now())
 		report.Problem = fmt.Sprintf("%.500s", s.problem())
 		s.cluster.Report(ctx, report)
-		if wrong := s.clock.problem(); s.progress.setProblem(timing, wrong) && wrong != "" {
-			s.Note("warning: %s", wrong)
+		if problem := s.clock.problem(); s.progress.setProblem(jobCheckClocks, problem) && problem != "" {
+			s.Note("warning: %s", problem)
 		}
 	}
 }
 
-func (s *session) problem() string { return cmp.Or(s.Waiting(), s.progress.problem()) }
+func (s *followRun) problem() string { return cmp.Or(s.Waiting(), s.progress.problem()) }
 
-// readPage reads a page, and with it the other clocks.
-func (s *session) readPage(ctx context.Context, from paxos.Slot) (timedPage, error) {
+// readPage reads a page of the log, and records the learner's and the bucket's clocks.
+func (s *followRun) readPage(ctx context.Context, from paxos.Slot) (timedPage, error) {
 	asked := time.Now()
 	page, err := s.cluster.ReadLog(ctx, from)
 	arrived := time.Now()
-	s.clock.hear(learnersClock+page.Learner, backups.ClockReading{Date: page.Date, Asked: asked, Arrived: arrived})
-	s.clock.hear(bucketsClock, s.Place.Clock())
+	s.clock.record(learnerClockPrefix+page.Learner,
+		backups.ClockReading{Date: page.Date, Asked: asked, Arrived: arrived})
+	s.clock.record(bucketClock, s.Place.Clock())
 	now := arrived.Round(0).Add(s.clock.correction())
 	return timedPage{page, now.Add(asked.Sub(arrived)), now}, err
 }
 
 // readEnd returns a page at the end of the log, which a quorum has confirmed.
-func (s *session) readEnd(ctx context.Context) (timedPage, error) {
+func (s *followRun) readEnd(ctx context.Context) (timedPage, error) {
 	for begun := time.Now(); ; {
 		page, err := s.readPage(ctx, math.MaxUint64)
 		if err != nil || page.IsLatest {
@@ -206,47 +209,47 @@ func (s *session) readEnd(ctx context.Context) (timedPage, error) {
 }
 
 // readLog queues the log's entries in segments. After ctx has ended, it reads up to the end of the log.
-func (s *session) readLog(ctx context.Context, t *tail) error {
-	reading, stop := outlive(ctx, lastReadTime)
+func (s *followRun) readLog(ctx context.Context, t *tail) error {
+	readCtx, stop := withGracePeriod(ctx, lastReadTime)
 	defer stop()
 	var failingSince time.Time
 	for {
-		isLast, before := ctx.Err() != nil, t.bytes
-		page, err := s.readPage(reading, t.next())
+		isStopping, before := ctx.Err() != nil, t.bytes
+		page, err := s.readPage(readCtx, t.next())
 		if err == nil {
 			if err := t.add(page); err != nil {
 				return err
 			}
 		}
 		isBehind := err == nil && len(page.Entries) > 0 && page.Watermark > t.next()
-		isEager := isBehind || t.bytes-before >= eagerBytes
+		pollAtOnce := isBehind || t.bytes-before >= fastPollBytes
 		if wanted := s.progress.noteReached(t.reached); t.isDue(page.arrived, s.Every, wanted) {
-			t.cut()
+			t.closeSegment()
 		} else if len(s.segments) == 0 {
 			t.markIdle(s.Every)
 		}
 		switch s.queue(t); {
-		case isLast && err == nil && page.IsLatest && page.Watermark <= t.next():
+		case isStopping && err == nil && page.IsLatest && page.Watermark <= t.next():
 			return nil
-		case reading.Err() != nil:
+		case readCtx.Err() != nil:
 			return endError(t, err)
 		case err == nil:
 			failingSince = time.Time{}
 		case failingSince.IsZero():
 			failingSince = time.Now()
-		case isLast && errors.Is(err, ErrTruncated):
+		case isStopping && errors.Is(err, ErrTruncated):
 			return err
-		case isLast, time.Since(failingSince) < giveUpAfter:
+		case isStopping, time.Since(failingSince) < giveUpAfter:
 		case errors.Is(err, ErrTruncated):
-			if err := s.skipGap(reading, t); err != nil {
+			if err := s.skipGap(readCtx, t); err != nil {
 				return err
 			}
 		default:
 			return err
 		}
-		if !isEager && isLast {
-			sleep.For(reading, pollEvery)
-		} else if !isEager {
+		if !pollAtOnce && isStopping {
+			sleep.For(readCtx, pollEvery)
+		} else if !pollAtOnce {
 			sleep.For(ctx, pollEvery)
 		}
 	}
@@ -260,18 +263,19 @@ func endError(t *tail, err error) error {
 	return fmt.Errorf("%w: %w", ErrUnconfirmed, errNoQuorum)
 }
 
-func (s *session) queue(t *tail) {
-	for _, segment := range t.take() {
+func (s *followRun) queue(t *tail) {
+	for _, segment := range t.takeClosed() {
 		s.segments <- segment
 	}
 }
 
-// skipGap continues at the end of the log. No span reaches that far, so keepBases writes a base.
-func (s *session) skipGap(ctx context.Context, t *tail) error {
+// skipGap continues at the end of the log after the learners have truncated unread slots. No base leads to the new
+// segments, so baseLoop then writes one.
+func (s *followRun) skipGap(ctx context.Context, t *tail) error {
 	page, err := s.readEnd(ctx)
 	if err != nil || page.Watermark <= t.next() {
 		return err
-	} else if err := t.open.continues(page.LogPage); err != nil {
+	} else if err := t.open.checkContinuedBy(page.LogPage); err != nil {
 		return err
 	}
 	s.Failed(fmt.Errorf("the archive has a gap: the learners no longer have slot %d, so it continues at slot %d, with "+

@@ -14,46 +14,47 @@ import (
 )
 
 const (
-	checkEvery = 30 * time.Second // of the newest base
-	// An archive is listed after listTimePerFile for each of its files, and at least every mostListTime. A bucket bills
-	// the bytes of a listing.
-	listTimePerFile = 300 * time.Millisecond
-	mostListTime    = time.Hour
+	checkEvery = 30 * time.Second // how often the newest base is checked
+	// The time between two listings is listIntervalPerFile times the number of files, and at most maxListInterval. It
+	// grows with the archive because a bucket bills the bytes of a listing.
+	listIntervalPerFile = 300 * time.Millisecond
+	maxListInterval     = time.Hour
 )
 
-// inspector looks for damage, mends it, and removes old files. It waits for no other job, which may lack room.
+// inspector finds and repairs damage, and removes old files. It never waits for the follower's other jobs, because they
+// may be waiting for the space that it frees.
 type inspector struct {
-	*session
-	listed, prepared time.Time
-	files            int
-	// damage has what this process has found, by the files' names. The place may have refused the notes.
+	*followRun
+	listedAt, preparedAt time.Time
+	fileCount            int
+	// damage holds the damage that this process has found, by file name, in case the place refused the notes.
 	damage map[string]string
-	// unproven has the names of the bases that only their keys could check.
-	unproven map[string]bool
+	// unverifiable has the names of the encrypted bases that cannot be checked without their keys.
+	unverifiable map[string]bool
 	// beyondRepair has the missing slots that the learners no longer have.
 	beyondRepair map[paxos.Slot]bool
-	// refusedAt is when the place has last refused to remove a file.
+	// refusedAt is when the place last refused to remove a file.
 	refusedAt time.Time
 }
 
-func (s *session) keepInspecting(ctx context.Context) {
-	in := &inspector{session: s, damage: map[string]string{}, unproven: map[string]bool{},
+func (s *followRun) inspectLoop(ctx context.Context) {
+	in := &inspector{followRun: s, damage: map[string]string{}, unverifiable: map[string]bool{},
 		beyondRepair: map[paxos.Slot]bool{}}
 	period := checkEvery
 	if s.KeepFor > 0 {
 		period = min(period, s.KeepFor/4)
 	}
 	for ; ctx.Err() == nil; sleep.For(ctx, period) {
-		isDue := time.Since(in.listed) >= min(time.Duration(in.files)*listTimePerFile, mostListTime,
-			cmp.Or(s.KeepFor/4, mostListTime))
+		isDue := time.Since(in.listedAt) >= min(time.Duration(in.fileCount)*listIntervalPerFile, maxListInterval,
+			cmp.Or(s.KeepFor/4, maxListInterval))
 		if in.hasLostBase(ctx) || isDue || s.progress.isFailing() {
-			s.attempt(ctx, inspecting, func() error { return in.inspect(ctx) })
+			s.tryJob(ctx, jobInspect, func() error { return in.inspect(ctx) })
 		}
 	}
 }
 
-// judge is Reader.Judge for a follower. It reports whether the file is damaged.
-func (in *inspector) judge(ctx context.Context, f *File, result error) (bool, error) {
+// recordReadResult calls Reader.Judge, and remembers and reports any damage. It returns whether the file is damaged.
+func (in *inspector) recordReadResult(ctx context.Context, f *File, result error) (bool, error) {
 	damage, err := in.reader.Judge(ctx, f, result)
 	if damage != nil {
 		in.damage[f.Name()] = f.Damage
@@ -62,19 +63,21 @@ func (in *inspector) judge(ctx context.Context, f *File, result error) (bool, er
 	return damage != nil, err
 }
 
-// hasLostBase notices if the newest base is gone, cut off or in cold storage.
+// hasLostBase reports whether the newest base is gone, cut off or in cold storage.
 func (in *inspector) hasLostBase(ctx context.Context) bool {
 	base, ok := in.progress.newestBase()
 	if ok {
-		ok, _ = in.judge(ctx, &base, backups.CheckEnds(ctx, in.Place, base.Name())) // storing the log tells the rest
+		// Ignore a failure of the whole place: storing the log reports that.
+		ok, _ = in.recordReadResult(ctx, &base, backups.CheckEnds(ctx, in.Place, base.Name()))
 	}
 	return ok
 }
 
-// inspect lists the archive anew, and so notices the notes of others, and files that somebody has removed.
-func (in *inspector) inspect(ctx context.Context) (unprepared error) {
-	if time.Since(in.prepared) >= mostListTime || in.progress.isFailing() {
-		in.prepared, unprepared = time.Now(), in.Place.Prepare(ctx)
+// inspect lists the archive again, which reveals removed files and other readers' notes of damage. Then it repairs gaps
+// and removes old files.
+func (in *inspector) inspect(ctx context.Context) (prepareErr error) {
+	if time.Since(in.preparedAt) >= maxListInterval || in.progress.isFailing() {
+		in.preparedAt, prepareErr = time.Now(), in.Place.Prepare(ctx)
 	}
 	last := in.progress.beginListing()
 	all, err := List(ctx, in.Place)
@@ -87,24 +90,24 @@ func (in *inspector) inspect(ctx context.Context) (unprepared error) {
 			f.Damage = cmp.Or(in.damage[f.Name()], f.Damage)
 		}
 	}
-	in.listed, in.files = time.Now(), len(catalog)
-	var unmended error
-	for before := -1; len(catalog) > before && unmended == nil; { // a span that has grown may end at a further hole
-		var mended Catalog
+	in.listedAt, in.fileCount = time.Now(), len(catalog)
+	var repairErr error
+	for before := -1; len(catalog) > before && repairErr == nil; { // repeat: a repaired span may end at another gap
+		var repaired Catalog
 		before = len(catalog)
-		mended, unmended = in.mend(ctx, catalog, last)
-		catalog = append(catalog, mended...)
+		repaired, repairErr = in.repairGaps(ctx, catalog, last)
+		catalog = append(catalog, repaired...)
 	}
 	in.progress.endListing(catalog, in.clock.now())
 	if in.KeepFor > 0 {
 		err = in.prune(ctx, catalog)
 	}
-	return cmp.Or(err, unmended, unprepared)
+	return cmp.Or(err, repairErr, prepareErr)
 }
 
-// mend stores the slots again that the timeline lacks, as far as the learners still have them. last is a segment that
+// repairGaps stores the slots that the timeline lacks, as far as the learners still have them. last is a segment that
 // was stored before the catalog was listed.
-func (in *inspector) mend(ctx context.Context, c Catalog, last File) (mended Catalog, _ error) {
+func (in *inspector) repairGaps(ctx context.Context, c Catalog, last File) (repaired Catalog, _ error) {
 	own := c.Where(func(f *File) bool { return f.Timeline == in.timeline })
 	survey := own.Survey(in.clock.now())
 	_, segments := own.intact()
@@ -118,22 +121,22 @@ func (in *inspector) mend(ctx context.Context, c Catalog, last File) (mended Cat
 		}
 		for _, f := range own { // a damaged file still tells the time of its last slot
 			if f.Last >= end.Last {
-				end = &File{Last: end.Last, Time: earlier(end.Time, f.Moment())}
+				end = &File{Last: end.Last, Time: minTime(end.Time, f.Moment())}
 			}
 		}
-		files, err := in.fill(ctx, span, end)
-		if mended = append(mended, files...); errors.Is(err, ErrTruncated) {
+		files, err := in.fillGap(ctx, span, end)
+		if repaired = append(repaired, files...); errors.Is(err, ErrTruncated) {
 			in.beyondRepair[span.Last+1] = true
 		} else if err != nil {
-			return mended, err
+			return repaired, err
 		}
 	}
-	return mended, nil
+	return repaired, nil
 }
 
-// fill stores the slots from the end of a span up to end.Last. None is later than end.Time.
-func (in *inspector) fill(ctx context.Context, after Span, end *File) (stored Catalog, _ error) {
-	t := newTail(&Segment{File: File{Timeline: in.timeline, Last: after.Last}}, earlier(after.To, end.Time))
+// fillGap stores the slots from the end of a span up to end.Last. No entry gets a time after end.Time.
+func (in *inspector) fillGap(ctx context.Context, after Span, end *File) (stored Catalog, _ error) {
+	t := newTail(&Segment{File: File{Timeline: in.timeline, Last: after.Last}}, minTime(after.To, end.Time))
 	for t.next() <= end.Last {
 		page, err := in.readPage(ctx, t.next())
 		if err != nil {
@@ -146,11 +149,11 @@ func (in *inspector) fill(ctx context.Context, after Span, end *File) (stored Ca
 			return stored, err
 		}
 		t.flush()
-		for _, segment := range t.take() {
+		for _, segment := range t.takeClosed() {
 			for i := range segment.Times {
-				segment.Times[i] = earlier(segment.Times[i], end.Time)
+				segment.Times[i] = minTime(segment.Times[i], end.Time)
 			}
-			segment.Time, segment.Writer = earlier(segment.Time, end.Time), in.writer
+			segment.Time, segment.Writer = minTime(segment.Time, end.Time), in.writer
 			if err := in.storeSegment(ctx, segment); err != nil {
 				return stored, err
 			}

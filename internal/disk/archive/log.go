@@ -18,36 +18,37 @@ const readAhead = 8
 
 // Log reads the entries of a span, in ascending slots. Call Close in the end.
 type Log struct {
-	reader   Reader
-	span     Span
-	waiting  Catalog // not yet fetched
-	coming   []fetch
-	current  *Segment
-	previous File
+	reader     Reader
+	span       Span
+	unfetched  Catalog // not yet fetched
+	prefetched []fetch
+	current    *Segment
+	previous   File
 
 	ctx      context.Context
 	cancel   context.CancelFunc
 	fetching sync.WaitGroup
 }
 
+// fetch is a segment that is being read in the background. segment waits for the result.
 type fetch struct {
 	last    paxos.Slot
 	segment func() (*Segment, error)
 }
 
-// Log returns the log of a span. ctx is for all that is read of it.
+// Log returns the log of a span. ctx applies to all reads of the log.
 func (r Reader) Log(ctx context.Context, s Span) *Log {
 	ctx, cancel := context.WithCancel(ctx)
-	return &Log{reader: r, span: s, waiting: s.Segments, ctx: ctx, cancel: cancel}
+	return &Log{reader: r, span: s, unfetched: s.Segments, ctx: ctx, cancel: cancel}
 }
 
-// Close ends the reading.
+// Close cancels the reads in progress, and waits for them.
 func (l *Log) Close() {
 	l.cancel()
 	l.fetching.Wait()
 }
 
-// seek makes current the segment with a slot.
+// seek sets l.current to the segment that holds slot, and starts prefetching the following segments.
 func (l *Log) seek(slot paxos.Slot) (err error) {
 	if l.current != nil && l.current.First <= slot && slot <= l.current.Last {
 		return nil
@@ -55,23 +56,24 @@ func (l *Log) seek(slot paxos.Slot) (err error) {
 	if l.current != nil {
 		l.previous = l.current.File
 	}
-	l.coming = slices.DeleteFunc(l.coming, func(f fetch) bool { return f.last < slot })
-	for ; len(l.waiting) > 0 && len(l.coming) < readAhead; l.waiting = l.waiting[1:] {
-		if f := l.waiting[0]; f.Last >= slot {
+	l.prefetched = slices.DeleteFunc(l.prefetched, func(f fetch) bool { return f.last < slot })
+	for ; len(l.unfetched) > 0 && len(l.prefetched) < readAhead; l.unfetched = l.unfetched[1:] {
+		if f := l.unfetched[0]; f.Last >= slot {
 			read := sync.OnceValues(func() (*Segment, error) { return l.reader.Read(l.ctx, f) })
-			l.coming = append(l.coming, fetch{f.Last, read})
+			l.prefetched = append(l.prefetched, fetch{f.Last, read})
 			l.fetching.Go(func() { _, _ = read() })
 		}
 	}
-	if len(l.coming) > 0 {
-		if l.current, err = l.coming[0].segment(); err != nil || l.current.First <= slot {
+	if len(l.prefetched) > 0 {
+		if l.current, err = l.prefetched[0].segment(); err != nil || l.current.First <= slot {
 			return err
 		}
 	}
 	return fmt.Errorf("the archive lacks slot %d", slot)
 }
 
-// TimeOf returns the time of the entry that was read last, or of the one before it. ok is false if neither was read.
+// TimeOf returns the time of a slot in the current segment, or of the previous segment's last slot. ok is false for any
+// other slot.
 func (l *Log) TimeOf(slot paxos.Slot) (_ time.Time, ok bool) {
 	if s := l.current; s != nil && s.First <= slot && slot <= s.Last {
 		return s.Times[slot-s.First], true
@@ -79,7 +81,8 @@ func (l *Log) TimeOf(slot paxos.Slot) (_ time.Time, ok bool) {
 	return l.previous.Moment(), l.previous.First > 0 && slot == l.previous.Last
 }
 
-// SlotBefore returns the last slot of a span whose time is before a moment. It is at least that of a base.
+// SlotBefore returns the last slot of a span whose time is before a moment. The result is never below the slot of
+// s.BaseAt(moment).
 func (r Reader) SlotBefore(ctx context.Context, s Span, moment time.Time) (paxos.Slot, error) {
 	last := s.BaseAt(moment).Last
 	for _, f := range s.Segments {
@@ -97,7 +100,7 @@ func (r Reader) SlotBefore(ctx context.Context, s Span, moment time.Time) (paxos
 	return last, nil
 }
 
-// Source returns the entries up to slot last as a source for the planner.
+// Source returns the entries up to slot last as a source for the planner of package salvage.
 func (l *Log) Source(name string, last paxos.Slot) (*salvage.Source, error) {
 	s := &salvage.Source{Holding: salvage.Holding{Name: name, Cluster: l.span.History.Files[0].Cluster, Chosen: last,
 		Archived: true}, Check: l.check, Offer: l.offer}
@@ -107,24 +110,24 @@ func (l *Log) Source(name string, last paxos.Slot) (*salvage.Source, error) {
 		}
 		return &l.current.Entries[slot-l.current.First].Value, nil
 	}
-	l.waiting = l.waiting.Where(func(f *File) bool { return f.First <= last })
-	if len(l.waiting) == 0 {
+	l.unfetched = l.unfetched.Where(func(f *File) bool { return f.First <= last })
+	if len(l.unfetched) == 0 {
 		return s, nil
 	}
-	for _, f := range l.waiting {
+	for _, f := range l.unfetched {
 		if n := len(s.Votes); n == 0 || f.First > s.Votes[n-1].Last+1 {
 			s.Votes = append(s.Votes, salvage.Run{First: f.First})
 		}
 		s.Votes[len(s.Votes)-1].Last = min(f.Last, last)
 	}
-	newest, err := l.reader.Check(l.ctx, l.waiting[len(l.waiting)-1])
+	newest, err := l.reader.Check(l.ctx, l.unfetched[len(l.unfetched)-1])
 	if err == nil && newest.History != nil {
 		s.History = &paxos.History{Next: min(newest.History.Next, last+1), Eras: newest.History.Eras}
 	}
 	return s, err
 }
 
-// offer fills holes from the entries. It reads the span by itself, because a replay may follow.
+// offer fills holes, which are lost values, from the entries. It uses a separate Log, so that l can still be replayed.
 func (l *Log) offer(ctx context.Context, holes *salvage.Holes) error {
 	log := l.reader.Log(ctx, l.span)
 	defer log.Close()
@@ -146,8 +149,8 @@ func (l *Log) offer(ctx context.Context, holes *salvage.Holes) error {
 	return nil
 }
 
-// check compares a replayed state with what the learner had after the same slot. An era's sum covers all earlier eras,
-// so this also shows that the base and all segments so far are of one history.
+// check compares a replayed state with the history and revision that the segment recorded for the same slot. An era's
+// sum covers all earlier eras, so this also proves that the base and all segments so far belong to one history.
 func (l *Log) check(m *kv.Machine) error {
 	s := l.current
 	switch {

@@ -11,54 +11,54 @@ import (
 )
 
 const (
-	// A new base is due when the log since the last one is as large as that base, and at least leastLogBytes. A segment
-	// counts as at least leastSegmentBytes, because each costs a restore a request.
-	leastLogBytes     = 64 << 20
-	leastSegmentBytes = 64 << 10
-	// mostSegments after a base make a new one due, however large it is. That bounds the files of an archive.
-	mostSegments = 50_000
+	// A new base is due when the log since the last base is as large as that base, and at least minLogBytes. A segment
+	// counts as at least minSegmentBytes, because a restore needs one request for each segment.
+	minLogBytes     = 64 << 20
+	minSegmentBytes = 64 << 10
+	// A new base is also due after maxSegments, however large the base is. That bounds the number of files.
+	maxSegments = 50_000
 )
 
-// job is one of the things that a follower does at once.
+// job identifies one of a follower's concurrent tasks.
 type job int
 
 const (
-	storing job = iota
-	writingBase
-	inspecting
-	timing
-	jobs
+	jobStoreLog job = iota
+	jobWriteBase
+	jobInspect
+	jobCheckClocks
+	numJobs
 )
 
 func (j job) String() string {
-	return [jobs]string{"storing the log", "writing a base", "checking and removing old files", "timing"}[j]
+	return [numJobs]string{"storing the log", "writing a base", "checking and removing old files", "timing"}[j]
 }
 
 // longestPause returns the longest pause between two tries. Each try at a base may copy the whole state.
 func (j job) longestPause() time.Duration {
-	if j == writingBase {
+	if j == jobWriteBase {
 		return 5 * time.Minute
 	}
 	return 10 * time.Second
 }
 
-// progress is what the jobs of a follower know of the archive. Its methods may be called concurrently. It shares no
-// file with its callers.
+// progress is the state of the archive that a follower's jobs share. Its methods may be called concurrently. It copies
+// each File that it receives or returns.
 type progress struct {
-	mu       sync.Mutex
-	timeline Timeline
-	catalog  Catalog // of the cluster
-	isListed bool
-	added    Catalog // since beginListing
-	last     File    // the segment that was stored last
-	reached  checkpoint
-	wanted   paxos.Slot // see tail.isDue
-	problems [jobs]string
+	mu          sync.Mutex
+	timeline    Timeline
+	catalog     Catalog // the files of this cluster
+	isListed    bool
+	added       Catalog // the files stored since beginListing
+	last        File    // the segment that was stored last
+	reached     checkpoint
+	awaitedSlot paxos.Slot // the last slot of a base that waits for the log; see tail.isDue
+	problems    [numJobs]string
 
-	// These follow from the catalog.
-	span             *Span     // the one of the timeline's own files that ends with last, or nil
-	complete         time.Time // all earlier writes can be restored; zero if none can
-	gapEnded, forked time.Time
+	// survey derives these from the catalog.
+	span               *Span     // the span of this timeline's files that includes last, or nil
+	completeUntil      time.Time // all writes before this time can be restored; zero if none can
+	gapEnded, forkedAt time.Time
 }
 
 func (p *progress) update(change func()) {
@@ -67,16 +67,16 @@ func (p *progress) update(change func()) {
 	change()
 }
 
-// add notes a file that was stored.
+// add records a file that was stored.
 func (p *progress) add(stored *File, reached checkpoint, now time.Time) {
 	f := new(*stored)
 	p.update(func() {
 		if p.catalog, p.added = append(p.catalog, f), append(p.added, f); !f.IsBase {
 			p.last = *f
 		}
-		if p.span != nil && !f.IsBase && f.First <= p.span.Last+1 { // the usual case needs no look at other files
+		if p.span != nil && !f.IsBase && f.First <= p.span.Last+1 { // the usual case needs no new survey
 			p.span.extend(f)
-			p.advance(checkpoint{f.Last + 1, earlier(f.Time, now)})
+			p.advance(checkpoint{f.Last + 1, minTime(f.Time, now)})
 		} else {
 			p.survey(now)
 		}
@@ -85,13 +85,14 @@ func (p *progress) add(stored *File, reached checkpoint, now time.Time) {
 	})
 }
 
-// beginListing returns the segment that was stored last.
+// beginListing must be called before listing the place. It returns the segment that was stored last.
 func (p *progress) beginListing() (last File) {
 	p.update(func() { p.added, last = nil, p.last })
 	return last
 }
 
-// endListing replaces the catalog. A listing may lack the files that were stored meanwhile, or doubt them.
+// endListing replaces the catalog with a listing. It keeps the files that were stored since beginListing, because the
+// listing may lack them or show them as unverified.
 func (p *progress) endListing(listed Catalog, now time.Time) {
 	p.update(func() {
 		ends := map[paxos.Slot][]string{}
@@ -104,26 +105,26 @@ func (p *progress) endListing(listed Catalog, now time.Time) {
 				p.catalog = append(p.catalog, new(*f))
 			}
 		}
-		p.isListed, p.complete = true, time.Time{}
+		p.isListed, p.completeUntil = true, time.Time{}
 		p.survey(now)
 		p.advance(p.reached)
 	})
 }
 
 func (p *progress) survey(now time.Time) {
-	p.span, p.gapEnded, p.forked = nil, time.Time{}, time.Time{}
+	p.span, p.gapEnded, p.forkedAt = nil, time.Time{}, time.Time{}
 	all := p.catalog.Survey(now)
 	for _, s := range all.Spans {
-		p.complete = later(p.complete, earlier(s.To, now))
+		p.completeUntil = maxTime(p.completeUntil, minTime(s.To, now))
 	}
 	for _, gap := range all.Gaps() {
 		if gap.IsFork {
-			p.forked = gap.To
+			p.forkedAt = gap.To
 		} else {
 			p.gapEnded = gap.To
 		}
 	}
-	// Other timelines may need other keys.
+	// Use only this timeline's files, because other timelines may be encrypted to other keys.
 	for _, s := range p.catalog.Where(func(f *File) bool { return f.Timeline == p.timeline }).Survey(now).Spans {
 		if s.Last >= p.last.Last && (p.span == nil || s.Last < p.span.Last) {
 			p.span = &s
@@ -131,48 +132,49 @@ func (p *progress) survey(now time.Time) {
 	}
 }
 
-// noteReached takes the tail's newest checkpoint.
+// noteReached records the tail's newest checkpoint, and returns awaitedSlot.
 func (p *progress) noteReached(c checkpoint) (wanted paxos.Slot) {
 	p.update(func() {
-		if p.reached, wanted = c, p.wanted; !c.time.IsZero() && p.complete.After(c.time.Add(ClockSlack)) {
-			p.complete = c.time // a clock that was ahead is set back
+		if p.reached, wanted = c, p.awaitedSlot; !c.time.IsZero() && p.completeUntil.After(c.time.Add(ClockSlack)) {
+			p.completeUntil = c.time // a clock was ahead, and has been set back
 		}
 		p.advance(c)
 	})
 	return wanted
 }
 
+// advance moves completeUntil to a checkpoint's time, if all slots before the checkpoint can be restored.
 func (p *progress) advance(c checkpoint) {
 	if p.span != nil && c.next <= p.span.Last+1 {
-		p.complete = later(p.complete, c.time)
+		p.completeUntil = maxTime(p.completeUntil, c.time)
 	}
 }
 
 // hasLogUpTo reports whether the segments up to a slot are stored. If not, it asks the tail to close them soon.
 func (p *progress) hasLogUpTo(slot paxos.Slot) (has bool) {
-	p.update(func() { p.wanted, has = slot, p.last.Last >= slot })
+	p.update(func() { p.awaitedSlot, has = slot, p.last.Last >= slot })
 	return has
 }
 
-// restores reports whether a base and the log lead to a slot.
-func (p *progress) restores(slot paxos.Slot) (does bool) {
-	p.update(func() { does = p.span != nil && p.span.Last >= slot || !p.isListed && p.last.Last >= slot })
-	return does
+// canRestore reports whether a stored base and the stored log reach a slot.
+func (p *progress) canRestore(slot paxos.Slot) (ok bool) {
+	p.update(func() { ok = p.span != nil && p.span.Last >= slot || !p.isListed && p.last.Last >= slot })
+	return ok
 }
 
-// isOwnHistory reports whether a page is from a learner that has the last stored segment's slots.
-func (p *progress) isOwnHistory(page api.LogPage) (is bool) {
+// isOwnHistory reports whether a page is from a learner whose log includes the last stored segment.
+func (p *progress) isOwnHistory(page api.LogPage) (ok bool) {
 	p.update(func() {
-		is = page.Cluster == p.last.Cluster && page.Watermark > p.last.Last &&
+		ok = page.Cluster == p.last.Cluster && page.Watermark > p.last.Last &&
 			(p.last.Era == "" || p.last.Era == eraOf(page.History, p.last.Last))
 	})
-	return is
+	return ok
 }
 
 func (p *progress) newestBase() (base File, ok bool) {
 	p.update(func() {
 		if ok = p.span != nil; ok {
-			base = *p.span.Bases.end()
+			base = *p.span.Bases.lastFile()
 		}
 	})
 	return base, ok
@@ -183,14 +185,14 @@ func (p *progress) needsBase() (needs bool) {
 		if needs = p.isListed; p.span == nil {
 			return
 		}
-		base, bytes, segments := p.span.Bases.end(), int64(0), 0
+		base, bytes, segments := p.span.Bases.lastFile(), int64(0), 0
 		for _, f := range slices.Backward(p.span.Segments) {
 			if f.Last <= base.Last {
 				break
 			}
-			bytes, segments = bytes+max(f.Size, leastSegmentBytes), segments+1
+			bytes, segments = bytes+max(f.Size, minSegmentBytes), segments+1
 		}
-		needs = bytes >= max(base.Size, leastLogBytes) || segments >= mostSegments
+		needs = bytes >= max(base.Size, minLogBytes) || segments >= maxSegments
 	})
 	return needs
 }
@@ -207,23 +209,24 @@ func (p *progress) problem() (first string) {
 }
 
 // isFailing reports whether a file cannot be written.
-func (p *progress) isFailing() (is bool) {
-	p.update(func() { is = p.problems[storing]+p.problems[writingBase] != "" })
-	return is
+func (p *progress) isFailing() (ok bool) {
+	p.update(func() { ok = p.problems[jobStoreLog]+p.problems[jobWriteBase] != "" })
+	return ok
 }
 
-// report leaves Problem empty. Until the first listing has ended, it tells the learners nothing new.
+// report returns the archive's state for the learners, without Problem. Until the first listing has ended, it reports
+// an empty archive.
 func (p *progress) report(place string, now time.Time) (a api.Archive) {
 	p.update(func() {
 		if a = (api.Archive{Place: place, Empty: true}); !p.isListed {
 			return
 		}
-		a.Next, a.Empty, a.GapEnded = p.last.Last+1, p.complete.IsZero(), p.gapEnded
-		if now.Sub(p.forked) < api.RecentFork { // the last release refuses a report with this field
-			a.Forked = p.forked
+		a.Next, a.Empty, a.GapEnded = p.last.Last+1, p.completeUntil.IsZero(), p.gapEnded
+		if now.Sub(p.forkedAt) < api.RecentFork { // the previous release refuses a report with this field
+			a.Forked = p.forkedAt
 		}
 		if !a.Empty {
-			a.Age = max(now.Sub(p.complete).Seconds(), 0)
+			a.Age = max(now.Sub(p.completeUntil).Seconds(), 0)
 		}
 	})
 	return a

@@ -10,11 +10,11 @@ import (
 	"paxos/internal/disk/backups"
 )
 
-// prune removes the files that are not needed to restore the last KeepFor. Before that, it verifies in full each base
-// that replaces them.
+// prune removes the files that are not needed to restore the last KeepFor. It first verifies the anchors, which are the
+// bases that make those files unneeded.
 func (in *inspector) prune(ctx context.Context, c Catalog) error {
 	if time.Since(in.refusedAt) < in.KeepFor/2 {
-		return errLocked // each try would read the base again
+		return errLocked // do not retry yet: each attempt would read the anchors again
 	}
 	for intact := map[*File]bool{}; ; {
 		survey := c.Survey(in.clock.now())
@@ -28,7 +28,7 @@ func (in *inspector) prune(ctx context.Context, c Catalog) error {
 		if i < 0 {
 			return in.remove(ctx, c, unneeded)
 		}
-		if intact[anchors[i]], err = in.prove(ctx, anchors[i]); err != nil {
+		if intact[anchors[i]], err = in.verifyBase(ctx, anchors[i]); err != nil {
 			return err
 		} else if anchors[i].Damage != "" {
 			in.progress.endListing(c, in.clock.now())
@@ -36,25 +36,26 @@ func (in *inspector) prune(ctx context.Context, c Catalog) error {
 	}
 }
 
-// prove reads a base, and reports whether it is intact. If it is not, later surveys do not use it as an anchor.
-func (in *inspector) prove(ctx context.Context, base *File) (bool, error) {
+// verifyBase reads a whole base, and reports whether it is intact. If it is not, later surveys do not use it as an
+// anchor.
+func (in *inspector) verifyBase(ctx context.Context, base *File) (bool, error) {
 	result := backups.ErrNoChecksum
-	if !in.unproven[base.Name()] {
+	if !in.unverifiable[base.Name()] {
 		result = backups.CheckWhole(ctx, in.Place, base.Name())
 	}
-	if base.isUnproven = errors.Is(result, backups.ErrNoChecksum); base.isUnproven {
-		in.unproven[base.Name()] = true
+	if base.isUnverifiable = errors.Is(result, backups.ErrNoChecksum); base.isUnverifiable {
+		in.unverifiable[base.Name()] = true
 		return false, nil
 	}
-	isDamaged, err := in.judge(ctx, base, result)
+	isDamaged, err := in.recordReadResult(ctx, base, result)
 	return !isDamaged, err
 }
 
 var errLocked = errors.New("the place refuses to remove files: allow that, or raise --keep-for above its retention")
 
 // findUnneeded returns the files that can be removed, and the bases that replace them. It uses the earliest of all
-// clocks. One of them is the log's own time, which follows no wall clock and never runs fast. So no file is removed
-// early, even if the clocks of all hosts are ahead.
+// clocks, including log time, which is independent of wall clocks and never runs fast. So no file is removed early,
+// even if the clocks of all hosts are ahead.
 func (in *inspector) findUnneeded(ctx context.Context, s Survey) (unneeded, anchors Catalog, _ error) {
 	for now := in.clock.earliest(); ; {
 		unneeded, anchors = s.Unneeded(now.Add(-in.KeepFor))
@@ -91,7 +92,7 @@ func (in *inspector) remove(ctx context.Context, c, unneeded Catalog) (err error
 	}
 	removed := map[*File]bool{}
 	for _, f := range unneeded {
-		if f.IsBase || f.isNoted {
+		if f.IsBase || f.hasDamageNote {
 			err = backups.Remove(ctx, in.Place, f.Name())
 		} else {
 			err = in.Place.Remove(ctx, f.Name())

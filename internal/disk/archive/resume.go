@@ -10,7 +10,7 @@ import (
 
 // resume returns a tail that continues the archive from the cluster's log. It starts a new timeline unless an existing
 // one has this follower's keys and matches the cluster's history.
-func (s *session) resume(ctx context.Context) (*tail, error) {
+func (s *followRun) resume(ctx context.Context) (*tail, error) {
 	all, err := List(ctx, s.Place)
 	if err != nil {
 		return nil, err
@@ -29,31 +29,32 @@ func (s *session) resume(ctx context.Context) (*tail, error) {
 	case last == nil && hasForked:
 		s.Failed(fmt.Errorf("%w: the cluster has lost writes, and goes on with another history; the archive keeps "+
 			"both", errForked))
-		t = tailAt(Timeline{end.Cluster, drawID() + forkSuffix}, end)
+		t = tailAt(Timeline{end.Cluster, randomID() + forkSuffix}, end)
 	case last == nil:
-		t = tailAt(Timeline{end.Cluster, drawID()}, end)
-	case last.keys != keysOf(s.Recipients):
+		t = tailAt(Timeline{end.Cluster, randomID()}, end)
+	case last.keys != recipientsHash(s.Recipients):
 		s.Note("the archive is not encrypted to these keys, so a new base is needed")
-		last.ID = drawID()
-		t = newTail(last, earlier(last.Time, roundDown(end.asked)))
-		t.cut()
+		last.ID = randomID()
+		t = newTail(last, minTime(last.Time, roundDown(end.asked)))
+		t.closeSegment()
 	default:
-		t, s.progress.last = newTail(last, earlier(last.Time, roundDown(end.asked))), last.File
+		t, s.progress.last = newTail(last, minTime(last.Time, roundDown(end.asked))), last.File
 	}
 	s.Note("following the cluster %s from slot %d on", end.Cluster, t.next())
 	s.timeline, s.progress.timeline = t.open.Timeline, t.open.Timeline
 	return t, nil
 }
 
-// recentEnd is how long ago a timeline may have ended and still be preferred to a longer one with other keys.
+// recentEnd is how long ago a timeline with the follower's keys may have ended, and still be preferred to a longer
+// timeline with other keys.
 const recentEnd = 10 * time.Minute
 
 // findLast returns the last intact segment of the longest timeline that the cluster's log continues, or nil. It prefers
 // a recent timeline with the follower's keys. hasForked reports whether the log contradicts a timeline.
-func (s *session) findLast(ctx context.Context, c Catalog, end timedPage) (last *Segment, hasForked bool, _ error) {
+func (s *followRun) findLast(ctx context.Context, c Catalog, end timedPage) (last *Segment, hasForked bool, _ error) {
 	isEncrypted := false
 	for _, files := range c.timelines() {
-		if last != nil && end.arrived.Sub(files.end().Time) > recentEnd {
+		if last != nil && end.arrived.Sub(files.lastFile().Time) > recentEnd {
 			continue
 		}
 		head, err := s.lastSegment(ctx, files)
@@ -68,7 +69,7 @@ func (s *session) findLast(ctx context.Context, c Catalog, end timedPage) (last 
 			hasForked = true
 		case err != nil:
 			return nil, false, err
-		case head.keys == keysOf(s.Recipients) && (head.keys != "" || !isEncrypted || s.Anew):
+		case head.keys == recipientsHash(s.Recipients) && (head.keys != "" || !isEncrypted || s.Anew):
 			return head, hasForked, nil
 		case last == nil:
 			last = head
@@ -81,19 +82,19 @@ func (s *session) findLast(ctx context.Context, c Catalog, end timedPage) (last 
 }
 
 // checkContinues returns errForked unless the cluster's log continues a segment.
-func (s *session) checkContinues(ctx context.Context, last *Segment, end timedPage) error {
+func (s *followRun) checkContinues(ctx context.Context, last *Segment, end timedPage) error {
 	page, err := s.cluster.ReadLog(ctx, last.Last+1)
 	if err != nil && !errors.Is(err, ErrTruncated) { // readLog decides whether that is a gap
 		return err
-	} else if err == nil && last.continues(page) != nil {
-		return last.continues(page)
+	} else if err == nil && last.checkContinuedBy(page) != nil {
+		return last.checkContinuedBy(page)
 	}
-	return last.continues(end.LogPage)
+	return last.checkContinuedBy(end.LogPage)
 }
 
-// lastSegment returns a timeline's last intact segment, or nil. Its writer may have been killed before it read the file
-// back.
-func (s *session) lastSegment(ctx context.Context, timeline Catalog) (*Segment, error) {
+// lastSegment returns a timeline's last intact segment, or nil. It checks the file, because its writer may have been
+// killed before it read the file back.
+func (s *followRun) lastSegment(ctx context.Context, timeline Catalog) (*Segment, error) {
 	for _, f := range slices.Backward(timeline) {
 		if f.IsBase || f.Damage != "" {
 			continue

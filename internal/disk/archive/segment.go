@@ -23,28 +23,29 @@ import (
 
 // A segment's file is
 //
-//	mark | header, in JSON | body | XXH64 of all before, big-endian
+//	magic | header, in JSON | body | XXH64 of all before, big-endian
 //
-// Header and body each follow their length. The body is compressed with zstd, and then perhaps encrypted with age. It
-// has the times of the entries, as a list of differences in ms, and then a paxos.Chosen in its binary envelope. Nothing
-// else is secret, so a follower needs no key to continue an archive.
+// The header and the body are each preceded by their length. The body is compressed with zstd, and then optionally
+// encrypted with age. It has the times of the entries, as a list of differences in ms, and then a paxos.Chosen in its
+// binary envelope. Only the body is encrypted, so a follower needs no private key to continue an archive.
 const (
-	segmentMark   = "paxos-log\x01"
+	segmentMagic  = "paxos-log\x01"
 	checksumBytes = 8
-	// mostBodyBytes bounds the memory for a body. It is far above segmentBytes and one more page.
-	mostBodyBytes = 256 << 20
+	// maxBodyBytes bounds the memory for a body. It is far above segmentBytes and one more page.
+	maxBodyBytes = 256 << 20
 )
 
 // header is the part of a segment that is never encrypted.
 type header struct {
-	// Name shows that the file was not renamed.
+	// Name is the file's name, so that a reader notices a renamed file.
 	Name string `json:"name"`
-	// History ends at or before the last slot. Revision is that after the last slot. Both may be unknown.
+	// History ends at or before the last slot. Revision is the store's revision after the last slot. Both may be
+	// unknown.
 	History  *paxos.History `json:"history,omitempty"`
 	Revision paxos.Number   `json:"revision,omitempty"`
-	// Keys is the result of keysOf.
+	// Keys is the result of recipientsHash.
 	Keys string `json:"keys,omitempty"`
-	// LogTime is the log's time at the time in the name, or 0 if that is unknown.
+	// LogTime is the log time at File.Time, or 0 if that is unknown.
 	LogTime paxos.LogTime `json:"log_time,omitempty"`
 }
 
@@ -54,20 +55,21 @@ type Segment struct {
 	History  *paxos.History
 	Revision paxos.Number
 	Entries  []paxos.Entry
-	// Times has a time for each entry, which is not before the moment at which it was proposed. They never fall.
+	// Times has a time for each entry, at or after the moment at which the entry was proposed. The times never
+	// decrease.
 	Times []time.Time
 
 	keys    string
 	logTime paxos.LogTime
-	body    []byte // as stored, until Reader.Read has opened it
+	body    []byte // compressed and perhaps encrypted; nil after decodeEntries
 
-	// These are for the writer.
+	// Only the follower that writes the segment uses these.
 	reached checkpoint
-	isIdle  bool // a later file replaces this mark
+	isIdle  bool // a mark of an idle log, which the next file replaces
 }
 
-// keysOf returns a hash of a set of public keys, or "" if it is empty.
-func keysOf(recipients []age.Recipient) string {
+// recipientsHash returns a hash of a set of public keys, or "" if it is empty.
+func recipientsHash(recipients []age.Recipient) string {
 	var keys []string
 	for _, r := range recipients {
 		keys = append(keys, fmt.Sprint(r))
@@ -99,21 +101,21 @@ func (s *Segment) encode(compressor *zstd.Encoder, recipients []age.Recipient) (
 		}
 		body = sealed.Bytes()
 	}
-	head, err := json.Marshal(header{s.Name(), s.History, s.Revision, keysOf(recipients), s.logTime})
-	content := codec.PutBytes(codec.PutBytes([]byte(segmentMark), head), body)
+	head, err := json.Marshal(header{s.Name(), s.History, s.Revision, recipientsHash(recipients), s.logTime})
+	content := codec.PutBytes(codec.PutBytes([]byte(segmentMagic), head), body)
 	return binary.BigEndian.AppendUint64(content, xxhash.Sum64(content)), err
 }
 
 // decodeSegment checks a file, and reads its header.
 func decodeSegment(f *File, content []byte) (*Segment, error) {
 	end := len(content) - checksumBytes
-	if end < len(segmentMark) || xxhash.Sum64(content[:end]) != binary.BigEndian.Uint64(content[end:]) {
+	if end < len(segmentMagic) || xxhash.Sum64(content[:end]) != binary.BigEndian.Uint64(content[end:]) {
 		return nil, errors.New("it does not match its checksum")
 	}
-	if !bytes.HasPrefix(content, []byte(segmentMark)) {
+	if !bytes.HasPrefix(content, []byte(segmentMagic)) {
 		return nil, fmt.Errorf("%s %w", f.Name(), errNewer)
 	}
-	r := codec.NewReader(content[len(segmentMark):end])
+	r := codec.NewReader(content[len(segmentMagic):end])
 	head, body := r.Bytes("header"), r.Bytes("body")
 	var h header
 	if err := errors.Join(r.End(paxos.ErrFormat), json.Unmarshal(head, &h)); err != nil {
@@ -125,8 +127,8 @@ func decodeSegment(f *File, content []byte) (*Segment, error) {
 		body: body}, nil
 }
 
-// open fills in Entries and Times.
-func (s *Segment) open(identities []age.Identity) error {
+// decodeEntries decrypts and decompresses the body, and fills in Entries and Times.
+func (s *Segment) decodeEntries(identities []age.Identity) error {
 	if s.keys != "" {
 		compressed, err := backups.Decrypt(bytes.NewReader(s.body), identities)
 		if err != nil {
@@ -135,7 +137,7 @@ func (s *Segment) open(identities []age.Identity) error {
 			return err
 		}
 	}
-	decompressor, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(mostBodyBytes))
+	decompressor, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxBodyBytes))
 	if err != nil {
 		return err
 	}
@@ -166,14 +168,14 @@ func (s *Segment) decodeBody(body []byte) error {
 	chosen, _ := envelope.Message.(paxos.Chosen)
 	s.Entries = chosen.Entries
 	if len(s.Times) != len(s.Entries) || s.First+paxos.Slot(len(s.Entries)) != s.Last+1 ||
-		!areFrom(s.First, s.Entries) {
+		!areConsecutiveFrom(s.First, s.Entries) {
 		return errors.New("it has other slots than its name says")
 	}
 	return nil
 }
 
-// areFrom reports whether entries are those of the slots from first on.
-func areFrom(first paxos.Slot, entries []paxos.Entry) bool {
+// areConsecutiveFrom reports whether entries have the slots first, first+1, and so on.
+func areConsecutiveFrom(first paxos.Slot, entries []paxos.Entry) bool {
 	for i := range entries {
 		if entries[i].Slot != first+paxos.Slot(i) {
 			return false
@@ -195,10 +197,10 @@ func (r Reader) Check(ctx context.Context, f *File) (s *Segment, _ error) {
 	if err == nil {
 		s, err = decodeSegment(f, content)
 	}
-	return s, r.blame(ctx, f, err)
+	return s, r.asDamage(ctx, f, err)
 }
 
-// CanOpen fails if no identity opens a segment that Check has returned.
+// CanOpen returns an error if none of the identities can decrypt a segment that Check has returned.
 func (r Reader) CanOpen(s *Segment) (err error) {
 	if s.keys != "" {
 		_, err = backups.Decrypt(bytes.NewReader(s.body), r.Identities)
@@ -206,11 +208,11 @@ func (r Reader) CanOpen(s *Segment) (err error) {
 	return err
 }
 
-// Read is Check for a whole segment.
+// Read is like Check, but also decodes the entries.
 func (r Reader) Read(ctx context.Context, f *File) (*Segment, error) {
 	s, err := r.Check(ctx, f)
 	if err != nil {
 		return nil, err
 	}
-	return s, r.blame(ctx, f, s.open(r.Identities))
+	return s, r.asDamage(ctx, f, s.decodeEntries(r.Identities))
 }

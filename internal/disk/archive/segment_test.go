@@ -18,9 +18,10 @@ import (
 
 const secret = "a secret value"
 
-// pageOf returns the page of the slots from first on, which have these log times.
+// pageOf returns a page whose entries begin at slot first and have the given log times. now is the log time of the
+// page.
 func pageOf(first paxos.Slot, now paxos.LogTime, times ...paxos.LogTime) client.LogPage {
-	page := client.LogPage{Cluster: timeline.Cluster, Now: now, IsLatest: true, Revision: 7}
+	page := client.LogPage{Cluster: testTimeline.Cluster, Now: now, IsLatest: true, Revision: 7}
 	for i, logTime := range times {
 		page.Entries = append(page.Entries, paxos.Entry{Slot: first + paxos.Slot(i), Ballot: paxos.Ballot{Number: 1},
 			Value: paxos.Value{Time: logTime, Author: 1, Commands: []paxos.Command{{Session: 1, Sequence: 1,
@@ -31,24 +32,27 @@ func pageOf(first paxos.Slot, now paxos.LogTime, times ...paxos.LogTime) client.
 	return page
 }
 
-func at(second paxos.Slot, page client.LogPage) timedPage {
+// pageAtSecond returns a page that was requested and arrived at the given second.
+func pageAtSecond(second paxos.Slot, page client.LogPage) timedPage {
 	return timedPage{page, timeOf(second), timeOf(second)}
 }
 
-func tailAfterSlot4() *tail { return tailAt(timeline, at(0, pageOf(5, 0))) }
+func tailAfterSlot4() *tail { return tailAt(testTimeline, pageAtSecond(0, pageOf(5, 0))) }
 
-// lastOf closes the open segment, and returns it.
-func lastOf(t *tail) *Segment {
+// flushLastSegment closes the open segment, and returns it.
+func flushLastSegment(t *tail) *Segment {
 	t.flush()
 	return t.closed[len(t.closed)-1]
 }
 
-func encoded(t testing.TB, recipients ...age.Recipient) (*Segment, []byte) {
+// sampleSegment returns a segment of the slots 5 and 6, and its file's content. The entries are 8 s and 1 s old when
+// they arrive at second 100.
+func sampleSegment(t testing.TB, recipients ...age.Recipient) (*Segment, []byte) {
 	tail := tailAfterSlot4()
-	testutil.Must(t, tail.add(at(100, pageOf(5, 9000, 1000, 8000))))
+	testutil.Must(t, tail.add(pageAtSecond(100, pageOf(5, 9000, 1000, 8000))))
 	compressor, err := zstd.NewWriter(nil)
 	testutil.Must(t, err)
-	s := lastOf(tail)
+	s := flushLastSegment(tail)
 	content, err := s.encode(compressor, recipients)
 	testutil.Must(t, err)
 	return s, content
@@ -57,13 +61,13 @@ func encoded(t testing.TB, recipients ...age.Recipient) (*Segment, []byte) {
 func TestSegmentIsReadAsWritten(t *testing.T) {
 	key, err := age.GenerateX25519Identity()
 	testutil.Must(t, err)
-	want, content := encoded(t, key.Recipient())
+	want, content := sampleSegment(t, key.Recipient())
 	got, err := decodeSegment(&want.File, content)
 	if testutil.Must(t, err); bytes.Contains(content, []byte(secret)) ||
-		!errors.Is(got.open(nil), backups.ErrEncrypted) {
+		!errors.Is(got.decodeEntries(nil), backups.ErrEncrypted) {
 		t.Error("it can be read without its key")
 	}
-	testutil.Must(t, got.open([]age.Identity{key}))
+	testutil.Must(t, got.decodeEntries([]age.Identity{key}))
 	if diff := cmp.Diff([]any{want.Entries, want.Times, want.History, want.Revision},
 		[]any{got.Entries, got.Times, got.History, got.Revision}); diff != "" {
 		t.Error(diff)
@@ -71,7 +75,7 @@ func TestSegmentIsReadAsWritten(t *testing.T) {
 }
 
 func TestSegmentDetectsFlipsTruncationAndRenaming(t *testing.T) {
-	s, content := encoded(t)
+	s, content := sampleSegment(t)
 	wantDamage := func(f *File, content []byte) {
 		if _, err := decodeSegment(f, content); err == nil || errors.Is(err, errNewer) {
 			t.Fatalf("%s with %q: %v", f.Name(), content, err)
@@ -83,11 +87,11 @@ func TestSegmentDetectsFlipsTruncationAndRenaming(t *testing.T) {
 		wantDamage(&s.File, flipped)
 		wantDamage(&s.File, content[:i])
 	}
-	wantDamage(segment(7, 8), content)
+	wantDamage(segmentFile(7, 8), content)
 }
 
 func FuzzSegmentBody(f *testing.F) {
-	s, _ := encoded(f)
+	s, _ := sampleSegment(f)
 	f.Add(paxos.AppendEnvelope([]byte{2, 1, 1}, paxos.Envelope{Message: paxos.Chosen{Entries: s.Entries}}))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		got := Segment{File: s.File}
@@ -98,7 +102,7 @@ func FuzzSegmentBody(f *testing.F) {
 }
 
 func TestTailDatesEntriesByTheLogsTime(t *testing.T) {
-	s, _ := encoded(t)
+	s, _ := sampleSegment(t)
 	for i, chosen := range []time.Time{timeOf(92), timeOf(99)} {
 		if late := s.Times[i].Sub(chosen); late < 0 || late > 2*timeError {
 			t.Errorf("the entry of %v has the time %v", chosen, s.Times[i])
@@ -106,18 +110,18 @@ func TestTailDatesEntriesByTheLogsTime(t *testing.T) {
 	}
 }
 
-func TestTailDatesNoEntryBeforeAPageThatLackedIt(t *testing.T) {
+func TestTailDatesEntryAfterLastEmptyPoll(t *testing.T) {
 	tail := tailAfterSlot4()
-	testutil.Must(t, tail.add(at(5000, pageOf(5, 0))), tail.add(at(5001, pageOf(5, 3_600_000, 1))))
-	if got := lastOf(tail).Time; got.Before(timeOf(5000)) {
+	testutil.Must(t, tail.add(pageAtSecond(5000, pageOf(5, 0))), tail.add(pageAtSecond(5001, pageOf(5, 3_600_000, 1))))
+	if got := flushLastSegment(tail).Time; got.Before(timeOf(5000)) {
 		t.Errorf("its time is %v", got)
 	}
 }
 
 func TestTailFollowsAClockThatIsSetBack(t *testing.T) {
 	tail := tailAfterSlot4()
-	testutil.Must(t, tail.add(at(9_000_000, pageOf(5, 1, 1))), tail.add(at(100, pageOf(6, 2, 2))))
-	if got := lastOf(tail); got.First != 6 || got.Time.After(timeOf(101)) {
+	testutil.Must(t, tail.add(pageAtSecond(9_000_000, pageOf(5, 1, 1))), tail.add(pageAtSecond(100, pageOf(6, 2, 2))))
+	if got := flushLastSegment(tail); got.First != 6 || got.Time.After(timeOf(101)) {
 		t.Errorf("the last segment is %s", got.Name())
 	}
 }
@@ -125,16 +129,16 @@ func TestTailFollowsAClockThatIsSetBack(t *testing.T) {
 func TestTailEndsASegmentWithItsEra(t *testing.T) {
 	tail, page := tailAfterSlot4(), pageOf(5, 2, 1, 2)
 	page.Entries[1].Value.Author, page.History.Eras = 3, paxos.ExtendEras(page.History.Eras, 6, 3)
-	testutil.Must(t, tail.add(at(1, page)))
-	last := lastOf(tail)
+	testutil.Must(t, tail.add(pageAtSecond(1, page)))
+	last := flushLastSegment(tail)
 	if last.First != 6 || last.Era == tail.closed[1].Era || tail.closed[1].Era != tail.closed[0].Era {
 		t.Errorf("%s follows %s", last.Name(), tail.closed[1].Name())
 	}
 }
 
-func TestProgressTrustsNoTimeInTheFuture(t *testing.T) {
-	p := progress{timeline: timeline, last: *segment(6, 9000)}
-	p.endListing(Catalog{base(5), &p.last}, timeOf(100))
+func TestProgressIgnoresFileTimesInTheFuture(t *testing.T) {
+	p := progress{timeline: testTimeline, last: *segmentFile(6, 9000)}
+	p.endListing(Catalog{baseFile(5), &p.last}, timeOf(100))
 	p.noteReached(checkpoint{9001, timeOf(100)})
 	if a := p.report("place", timeOf(700)); a.Age != 600 {
 		t.Errorf("%+v", a)
@@ -146,12 +150,12 @@ func TestTailRefusesAnotherLog(t *testing.T) {
 	otherCluster.Cluster, lagging.IsLatest = paxos.ClusterID{2}, false
 	otherAuthor.History.Eras = paxos.ExtendEras(nil, 1, 3)
 	for _, page := range []client.LogPage{otherCluster, otherAuthor, rolledBack} {
-		if err := tailAfterSlot4().add(at(1, page)); !errors.Is(err, errForked) {
+		if err := tailAfterSlot4().add(pageAtSecond(1, page)); !errors.Is(err, errForked) {
 			t.Errorf("%+v: %v", page, err)
 		}
 	}
 	tail := tailAfterSlot4()
-	if testutil.Must(t, tail.add(at(1, lagging))); tail.reached != (checkpoint{}) {
+	if testutil.Must(t, tail.add(pageAtSecond(1, lagging))); tail.reached != (checkpoint{}) {
 		t.Errorf("a learner that lags confirms %+v", tail.reached)
 	}
 }

@@ -12,17 +12,17 @@ import (
 	"paxos/internal/disk/snapshot"
 )
 
-// storeSegments stores the queued segments in their order. After ctx has ended, it only empties the queue. The mark of
-// an idle log is removed once a later file says as much.
-func (s *session) storeSegments(ctx context.Context) {
+// storeSegments stores the queued segments in order. After ctx has ended, it only drains the queue. It removes the mark
+// of an idle log once the next file, which starts at the same slot, is stored.
+func (s *followRun) storeSegments(ctx context.Context) {
 	var lastMark *Segment
 	mayRemove := true
 	for segment := range s.segments {
 		if segment.isIdle && len(s.segments) > 0 ||
-			!s.persist(ctx, storing, func() error { return s.storeSegment(ctx, segment) }) {
+			!s.retryJob(ctx, jobStoreLog, func() error { return s.storeSegment(ctx, segment) }) {
 			continue
 		}
-		if lastMark != nil && lastMark.First == segment.First && mayRemove { // a mark that stays is pruned later
+		if lastMark != nil && lastMark.First == segment.First && mayRemove { // otherwise prune removes it
 			mayRemove = !errors.Is(s.Place.Remove(ctx, lastMark.Name()), backups.ErrRefused)
 		}
 		if lastMark = segment; !segment.isIdle {
@@ -33,10 +33,10 @@ func (s *session) storeSegments(ctx context.Context) {
 	}
 }
 
-// storeSegment takes a new name after a failure, because the failed try may have left a file.
-func (s *session) storeSegment(ctx context.Context, segment *Segment) error {
+// storeSegment encodes and stores a segment. A retry uses a new name, because the failed attempt may have left a file.
+func (s *followRun) storeSegment(ctx context.Context, segment *Segment) error {
 	if segment.Writer != "" {
-		segment.Writer = drawID()
+		segment.Writer = randomID()
 	} else {
 		segment.Writer = s.writer
 	}
@@ -48,17 +48,19 @@ func (s *session) storeSegment(ctx context.Context, segment *Segment) error {
 	return backups.Put(ctx, s.Place, segment.Name(), content)
 }
 
-// keepBases writes a base whenever one is due.
-func (s *session) keepBases(ctx context.Context) {
+// baseLoop writes a base whenever one is due.
+func (s *followRun) baseLoop(ctx context.Context) {
 	for ; ctx.Err() == nil; sleep.For(ctx, pollEvery) {
-		if (s.Anew || s.progress.needsBase()) && s.persist(ctx, writingBase, func() error { return s.writeBase(ctx) }) {
+		if (s.Anew || s.progress.needsBase()) &&
+			s.retryJob(ctx, jobWriteBase, func() error { return s.writeBase(ctx) }) {
 			s.Anew = false
 		}
 	}
 }
 
-// writeBase names the base only after the log has reached it, or the archive would seem to have a gap before it.
-func (s *session) writeBase(ctx context.Context) error {
+// writeBase writes a base. It commits the file only after the stored log has reached the base's slot, or the archive
+// would seem to have a gap before the base.
+func (s *followRun) writeBase(ctx context.Context) error {
 	var base *File
 	out := backups.Writer{Place: s.Place, Recipients: s.Recipients, KeepsChecksum: true}
 	defer out.Discard()
@@ -66,9 +68,9 @@ func (s *session) writeBase(ctx context.Context) error {
 		if h.Cluster != s.timeline.Cluster {
 			return nil, fmt.Errorf("%w: it is that of the cluster %s", errForked, h.Cluster)
 		}
-		base = &File{Timeline: s.timeline, Writer: drawID(), IsBase: true, First: 1, Last: h.Slot,
+		base = &File{Timeline: s.timeline, Writer: randomID(), IsBase: true, First: 1, Last: h.Slot,
 			Time: roundUp(s.clock.now())}
-		page, _ := s.cluster.ReadLog(ctx, h.Slot+1) // without it, only the timeline tells the base's history
+		page, _ := s.cluster.ReadLog(ctx, h.Slot+1) // on an error, the base's name has no era
 		base.Era = eraOf(page.History, h.Slot)
 		return out.Begin(ctx, base.Name(), size)
 	})
@@ -87,10 +89,10 @@ func (s *session) writeBase(ctx context.Context) error {
 	return err
 }
 
-// persist repeats a job until it succeeds or ctx ends, and reports whether it has succeeded.
-func (s *session) persist(ctx context.Context, j job, do func() error) bool {
+// retryJob repeats a job until it succeeds or ctx ends, and reports whether it succeeded.
+func (s *followRun) retryJob(ctx context.Context, j job, do func() error) bool {
 	for pause := time.Second; ctx.Err() == nil; pause = min(2*pause, j.longestPause()) {
-		if s.attempt(ctx, j, do) {
+		if s.tryJob(ctx, j, do) {
 			return true
 		}
 		sleep.For(ctx, pause)
@@ -98,8 +100,8 @@ func (s *session) persist(ctx context.Context, j job, do func() error) bool {
 	return false
 }
 
-// attempt does a job once, and reports whether it has succeeded.
-func (s *session) attempt(ctx context.Context, j job, do func() error) bool {
+// tryJob runs a job once, and reports whether it succeeded. It tells the user when a job begins or ceases to fail.
+func (s *followRun) tryJob(ctx context.Context, j job, do func() error) bool {
 	switch err := do(); {
 	case err == nil:
 		if s.progress.setProblem(j, "") {

@@ -32,12 +32,13 @@ type Gap struct {
 
 // Survey says what the files of one cluster can restore.
 type Survey struct {
-	// Histories and Spans are in the order of their ends.
+	// Histories and Spans are sorted by the times at which they end.
 	Histories []*History
 	Spans     []Span
 }
 
-// Survey heeds the Damage that the files have now. now is the caller's clock. It takes O(n log n) for n files.
+// Survey computes what the files can restore, skipping those with Damage. now is the caller's clock. It takes O(n log
+// n) for n files.
 func (c Catalog) Survey(now time.Time) Survey {
 	s := Survey{Histories: c.histories(now)}
 	for _, h := range s.Histories {
@@ -64,25 +65,25 @@ func (h *History) spansOf(files Catalog) (spans []Span) {
 	return spans
 }
 
-// extend adds a file that leaves no gap.
+// extend adds a file to the span. The file must not begin after slot s.Last+1.
 func (s *Span) extend(next *File) {
 	if next.Last > s.Last {
 		s.Segments, s.Last = append(s.Segments, next), next.Last
 	}
 	if next.Last == s.Last && !next.IsMistimed() {
-		s.To = later(s.To, next.Time)
+		s.To = maxTime(s.To, next.Time)
 	}
 }
 
 // Has reports whether the span can restore a moment.
 func (s Span) Has(moment time.Time) bool { return !moment.Before(s.From) && !moment.After(s.To) }
 
-// Latest returns a time that no write of the span is after. It is above To if the last files are mistimed.
+// Latest returns an upper bound on the times of the span's writes. It is after To if the last files are mistimed.
 func (s Span) Latest() time.Time {
 	if len(s.Segments) == 0 {
 		return s.To
 	}
-	return later(s.To, s.Segments.end().Moment())
+	return maxTime(s.To, s.Segments.lastFile().Moment())
 }
 
 // BaseAt returns the newest base that is not after a moment, or else the first.
@@ -107,7 +108,7 @@ func (s Span) AcrossGaps() Span {
 	return s
 }
 
-// Newest returns the history that has ended last. There must be a file.
+// Newest returns the history that ended last. The survey must have at least one file.
 func (s Survey) Newest() *History { return s.Histories[len(s.Histories)-1] }
 
 // Gaps returns the periods that cannot be restored, between the first base and the last known write.
@@ -119,7 +120,7 @@ func (s Survey) Gaps() (gaps []Gap) {
 	furthest := spans[0]
 	for _, next := range spans[1:] {
 		if isFork := next.History.forksFrom(furthest); isFork || next.From.After(furthest.To) {
-			gaps = append(gaps, Gap{Period{earlier(furthest.To, next.From), next.From}, isFork})
+			gaps = append(gaps, Gap{Period{minTime(furthest.To, next.From), next.From}, isFork})
 		}
 		if next.To.After(furthest.To) {
 			furthest = next
@@ -142,18 +143,20 @@ func (s Survey) Slots() (n paxos.Slot) {
 // HasEnd reports whether the last known write can be restored.
 func (s Survey) HasEnd() bool {
 	return slices.ContainsFunc(s.Spans, func(span Span) bool {
-		return span.History == s.Newest() && span.Last == s.Newest().Files.end().Last
+		return span.History == s.Newest() && span.Last == s.Newest().Files.lastFile().Last
 	})
 }
 
-// forksFrom reports whether h has lost writes that an earlier span has. The follower has said so, or the slots show it.
+// forksFrom reports whether h lacks writes that an earlier span has: its timeline is marked as a fork, or it begins at
+// a lower slot.
 func (h *History) forksFrom(earlier Span) bool {
 	first := h.Files[0]
 	return h != earlier.History && first.Moment().After(earlier.To) && (first.isFork() || first.Last < earlier.Last)
 }
 
-// Unneeded returns the files that no moment from cutoff on needs, and the bases that replace them. Bases come first, so
-// that a removal which is interrupted leaves no gap. Each timeline keeps a base of its own, because of its keys.
+// Unneeded returns the files that are not needed to restore any moment from cutoff on, and the anchors: the bases that
+// replace them. unneeded lists bases first, so that an interrupted removal leaves no gap. Each timeline keeps a base of
+// its own, because timelines may be encrypted to different keys.
 func (s Survey) Unneeded(cutoff time.Time) (unneeded, anchors Catalog) {
 	var newest *File
 	for _, h := range s.Histories {
@@ -165,8 +168,9 @@ func (s Survey) Unneeded(cutoff time.Time) (unneeded, anchors Catalog) {
 	if newest == nil {
 		return nil, nil
 	}
-	// replacing returns the base that makes the older ones of some files unneeded, and the test for those.
-	replacing := func(files Catalog) func(*File) bool {
+	// unneededFilter returns a test for the unneeded files among files, and adds their anchor to anchors. If all files
+	// are older than the newest anchor, all are unneeded.
+	unneededFilter := func(files Catalog) func(*File) bool {
 		if !slices.ContainsFunc(files, func(f *File) bool { return !f.Moment().Before(newest.Moment()) }) {
 			return func(*File) bool { return true }
 		}
@@ -175,13 +179,14 @@ func (s Survey) Unneeded(cutoff time.Time) (unneeded, anchors Catalog) {
 			anchors = append(anchors, anchor)
 		}
 		return func(f *File) bool {
-			return anchor != nil && (f.Last < anchor.Last || f.IsBase && f.Last == anchor.Last && byEnd(f, anchor) < 0)
+			return anchor != nil && (f.Last < anchor.Last ||
+				f.IsBase && f.Last == anchor.Last && compareByLastSlot(f, anchor) < 0)
 		}
 	}
 	for _, h := range s.Histories {
-		inHistory := replacing(h.Files)
+		inHistory := unneededFilter(h.Files)
 		for _, files := range h.timelines {
-			unneeded = append(unneeded, files.Where(replacing(files)).Where(inHistory)...)
+			unneeded = append(unneeded, files.Where(unneededFilter(files)).Where(inHistory)...)
 		}
 	}
 	return append(unneeded.Where(func(f *File) bool { return f.IsBase }),
@@ -204,10 +209,10 @@ func (s Survey) staleMarks(cutoff time.Time) (stale Catalog) {
 	return stale
 }
 
-// anchor returns the last intact base that is not after a moment, or nil. The files must be in the order of byEnd.
+// anchor returns the last intact base that is not after a moment, or nil. The files must be sorted by last slot.
 func (c Catalog) anchor(moment time.Time) *File {
 	for _, f := range slices.Backward(c) {
-		if f.IsBase && f.Damage == "" && !f.isUnproven && !f.Moment().After(moment) {
+		if f.IsBase && f.Damage == "" && !f.isUnverifiable && !f.Moment().After(moment) {
 			return f
 		}
 	}

@@ -11,21 +11,22 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// now is after all slots of these tests.
-var now = timeOf(1000)
+// testNow is after all slots of these tests.
+var testNow = timeOf(1000)
 
-// drawCatalog returns the overlapping files of two timelines of one history. Some are missing or damaged.
-func drawCatalog(dice *rand.Rand) (c Catalog) {
+// randomCatalog returns the overlapping files of two timelines of one history. Some are missing or damaged.
+func randomCatalog(rng *rand.Rand) (c Catalog) {
 	const slots = 60
 	for _, id := range []string{"0a", "0b"} {
 		for first := paxos.Slot(1); first <= slots; {
-			last := first + paxos.Slot(dice.IntN(8))
-			c, first = append(c, in(id, "e", segment(first, last), base(paxos.Slot(1+dice.IntN(slots))))...), last+1
+			last := first + paxos.Slot(rng.IntN(8))
+			c, first = append(c, withTimeline(id, "e", segmentFile(first, last),
+				baseFile(paxos.Slot(1+rng.IntN(slots))))...), last+1
 		}
 	}
-	c = c.Where(func(f *File) bool { return dice.IntN(6) < map[bool]int{true: 1, false: 4}[f.IsBase] })
+	c = c.Where(func(f *File) bool { return rng.IntN(6) < map[bool]int{true: 1, false: 4}[f.IsBase] })
 	for _, f := range c {
-		if dice.IntN(10) == 0 {
+		if rng.IntN(10) == 0 {
 			f.Damage = "drawn"
 		}
 	}
@@ -46,77 +47,81 @@ func hasMoment(s Survey, slot paxos.Slot) bool {
 }
 
 func TestSpansAndGapsMatchTheRestorableSlots(t *testing.T) {
-	dice := rand.New(rand.NewPCG(testutil.Seed(t), 0))
+	rng := rand.New(rand.NewPCG(testutil.Seed(t), 0))
 	for range 200 {
-		c := drawCatalog(dice)
-		survey := c.Survey(now)
+		c := randomCatalog(rng)
+		survey := c.Survey(testNow)
 		for slot := paxos.Slot(1); slot < 70; slot++ {
 			inGap := slices.ContainsFunc(survey.Gaps(), func(g Gap) bool {
 				return timeOf(slot).After(g.From) && timeOf(slot).Before(g.To)
 			})
 			if want := canRestore(c, slot); hasMoment(survey, slot) != want || want && inGap {
-				t.Fatalf("slot %d can be restored: %v; in a gap: %v; of %q", slot, want, inGap, names(c))
+				t.Fatalf("slot %d can be restored: %v; in a gap: %v; of %q", slot, want, inGap, describeFiles(c))
 			}
 		}
 	}
 }
 
 func TestUnneededKeepsEveryMomentOfThePeriod(t *testing.T) {
-	dice := rand.New(rand.NewPCG(testutil.Seed(t), 0))
+	rng := rand.New(rand.NewPCG(testutil.Seed(t), 0))
 	for range 200 {
-		c, cutoff := drawCatalog(dice), paxos.Slot(1+dice.IntN(70))
-		unneeded, anchors := c.Survey(now).Unneeded(timeOf(cutoff))
+		c, cutoff := randomCatalog(rng), paxos.Slot(1+rng.IntN(70))
+		unneeded, anchors := c.Survey(testNow).Unneeded(timeOf(cutoff))
 		kept := c.Where(func(f *File) bool { return !slices.Contains(unneeded, f) })
 		for slot := cutoff; slot < 70; slot++ {
 			if canRestore(c, slot) != canRestore(kept, slot) {
-				t.Fatalf("slot %d is lost with the cutoff %d: of %q, %q stay", slot, cutoff, names(c), names(kept))
+				t.Fatalf("slot %d is lost with the cutoff %d: of %q, %q stay", slot, cutoff,
+					describeFiles(c), describeFiles(kept))
 			}
 		}
-		if len(unneeded) > 0 && len(anchors) == 0 || c.Survey(now).HasEnd() && !kept.Survey(now).HasEnd() {
-			t.Fatalf("the newest state is lost: of %q, %q stay", names(c), names(kept))
+		if len(unneeded) > 0 && len(anchors) == 0 || c.Survey(testNow).HasEnd() && !kept.Survey(testNow).HasEnd() {
+			t.Fatalf("the newest state is lost: of %q, %q stay", describeFiles(c), describeFiles(kept))
 		}
 	}
 }
 
 func TestUnneededFreesOldFilesAndTimelines(t *testing.T) {
-	c := append(in("0b", "", base(2)), segment(4, 10), base(5), segment(11, 20), base(15), segment(21, 30), base(25))
-	unneeded, anchors := c.Survey(now).Unneeded(timeOf(22))
+	c := append(withTimeline("0b", "", baseFile(2)), segmentFile(4, 10), baseFile(5), segmentFile(11, 20), baseFile(15),
+		segmentFile(21, 30), baseFile(25))
+	unneeded, anchors := c.Survey(testNow).Unneeded(timeOf(22))
 	if !slices.Equal(unneeded, Catalog{c[0], c[2], c[1]}) || !slices.Equal(anchors, c[4:5]) {
-		t.Errorf("%q go in favour of %q", names(unneeded), names(anchors))
+		t.Errorf("unneeded: %q, anchors: %q", describeFiles(unneeded), describeFiles(anchors))
 	}
 }
 
-func TestOnlyMarksThatALaterOneReplacesAreStale(t *testing.T) {
-	c := Catalog{base(5), segment(6, 5), segment(6, 5), segment(6, 5), segment(21, 20)}
+func TestStaleMarksAreOnlyReplacedMarks(t *testing.T) {
+	c := Catalog{baseFile(5), segmentFile(6, 5), segmentFile(6, 5), segmentFile(6, 5), segmentFile(21, 20)}
 	c[1].Time, c[2].Time, c[3].Time = timeOf(6), timeOf(7), timeOf(8)
-	if got := c.Survey(now).staleMarks(timeOf(100)); !slices.Equal(got, c[1:3]) {
-		t.Errorf("%q", names(got))
+	if got := c.Survey(testNow).staleMarks(timeOf(100)); !slices.Equal(got, c[1:3]) {
+		t.Errorf("%q", describeFiles(got))
 	}
 }
 
 func TestGapsIncludeAnEndWithoutABase(t *testing.T) {
-	c := Catalog{segment(3, 2), base(5), segment(3, 10), segment(21, 30)}
-	if got, want := c.Survey(now).Gaps(), []Gap{{Period: Period{timeOf(10), timeOf(30)}}}; !slices.Equal(got, want) {
+	c := Catalog{segmentFile(3, 2), baseFile(5), segmentFile(3, 10), segmentFile(21, 30)}
+	got, want := c.Survey(testNow).Gaps(), []Gap{{Period: Period{timeOf(10), timeOf(30)}}}
+	if !slices.Equal(got, want) {
 		t.Errorf("want %v, got %v", want, got)
 	}
 }
 
 func TestTimelinesCombineOnlyWithinOneHistory(t *testing.T) {
-	first := func() Catalog { return in("0a", "e", base(5), segment(6, 20)) }
+	first := func() Catalog { return withTimeline("0a", "e", baseFile(5), segmentFile(6, 20)) }
 	after := func(f *File) *File { f.Time = timeOf(100); return f }
 	for name, c := range map[string]struct {
 		second Catalog
 		spans  int
 		isFork bool
 	}{
-		"the same era":         {in("0b", "e", segment(21, 30)), 1, false},
-		"a later era":          {append(in("0b", "e", segment(21, 20)), in("0b", "f", segment(21, 30))...), 1, false},
-		"another era":          {in("0b", "f", after(base(15)), after(segment(16, 30))), 2, true},
-		"back, and idle since": {in("0bx", "e", after(segment(11, 10)), after(base(10))), 2, true},
-		"back, and far ahead":  {in("0bx", "f", after(base(40))), 2, true},
-		"release 6":            {in("0b", "", after(base(40))), 2, false},
+		"the same era": {withTimeline("0b", "e", segmentFile(21, 30)), 1, false},
+		"a later era": {append(withTimeline("0b", "e", segmentFile(21, 20)),
+			withTimeline("0b", "f", segmentFile(21, 30))...), 1, false},
+		"another era":          {withTimeline("0b", "f", after(baseFile(15)), after(segmentFile(16, 30))), 2, true},
+		"back, and idle since": {withTimeline("0bx", "e", after(segmentFile(11, 10)), after(baseFile(10))), 2, true},
+		"back, and far ahead":  {withTimeline("0bx", "f", after(baseFile(40))), 2, true},
+		"release 6":            {withTimeline("0b", "", after(baseFile(40))), 2, false},
 	} {
-		survey := append(first(), c.second...).Survey(now)
+		survey := append(first(), c.second...).Survey(testNow)
 		isFork := slices.ContainsFunc(survey.Gaps(), func(g Gap) bool { return g.IsFork })
 		if len(survey.Spans) != c.spans || isFork != c.isFork || !survey.HasEnd() {
 			t.Errorf("%s: %+v, with the gaps %+v", name, survey.Spans, survey.Gaps())
@@ -125,7 +130,7 @@ func TestTimelinesCombineOnlyWithinOneHistory(t *testing.T) {
 }
 
 func TestBaseOfSlotOneCombinesWithAnotherTimeline(t *testing.T) {
-	survey := append(in("0a", "", base(1)), in("0b", "e", segment(2, 9))...).Survey(now)
+	survey := append(withTimeline("0a", "", baseFile(1)), withTimeline("0b", "e", segmentFile(2, 9))...).Survey(testNow)
 	if len(survey.Spans) != 1 || survey.Spans[0].Last != 9 {
 		t.Errorf("%+v", survey.Spans)
 	}
@@ -133,14 +138,15 @@ func TestBaseOfSlotOneCombinesWithAnotherTimeline(t *testing.T) {
 
 func TestTimesOfAWrongClockAreCorrected(t *testing.T) {
 	for _, wrong := range []time.Time{timeOf(900), timeOf(9_000_000), time.Unix(-9000, 0)} {
-		c := Catalog{base(5), segment(6, 8), segment(11, 20), base(20), segment(21, 30), segment(31, 40),
-			segment(41, 60), segment(9, 10)}
+		c := Catalog{baseFile(5), segmentFile(6, 8), segmentFile(11, 20), baseFile(20),
+			segmentFile(21, 30), segmentFile(31, 40),
+			segmentFile(41, 60), segmentFile(9, 10)}
 		c[2].Time, c[3].Time = wrong, wrong
-		survey := c.Survey(now)
+		survey := c.Survey(testNow)
 		unneeded, _ := survey.Unneeded(timeOf(15))
 		if got := survey.Spans[0].Period; got != (Period{timeOf(5), timeOf(60)}) || len(unneeded) > 0 ||
 			!c[2].Moment().Equal(timeOf(30)) || c[4].IsMistimed() {
-			t.Errorf("%v: %v, %q are unneeded, and the file counts as of %v", wrong, got, names(unneeded),
+			t.Errorf("%v: %v, %q are unneeded, and the file counts as of %v", wrong, got, describeFiles(unneeded),
 				c[2].Moment())
 		}
 	}
@@ -155,9 +161,9 @@ func TestClockFollowsTheMajority(t *testing.T) {
 		"the learner behind": {0, 0, -month, 0, -month},
 		"all differ":         {month, 0, -month, 0, -month},
 	} {
-		clock, at := clock{own: func() time.Time { return time.Now().Add(c.own) }}, time.Now()
-		clock.hear(bucketsClock, backups.ClockReading{Date: at.Add(c.bucket).Round(0), Asked: at, Arrived: at})
-		clock.hear(learnersClock, backups.ClockReading{Date: at.Add(c.learner).Round(0), Asked: at, Arrived: at})
+		clock, at := clock{hostNow: func() time.Time { return time.Now().Add(c.own) }}, time.Now()
+		clock.record(bucketClock, backups.ClockReading{Date: at.Add(c.bucket).Round(0), Asked: at, Arrived: at})
+		clock.record(learnerClockPrefix, backups.ClockReading{Date: at.Add(c.learner).Round(0), Asked: at, Arrived: at})
 		if (clock.correction()-c.want).Abs() > time.Minute ||
 			(time.Until(clock.earliest())-c.earliest).Abs() > time.Minute ||
 			(clock.problem() == "") != (name == "all right") {
