@@ -26,7 +26,8 @@ import (
 const (
 	// noRegion stands for a region that is not set. Amazon's token service accepts this name.
 	noRegion = "aws-global"
-	// rereadAfter is how long keys without an expiry are used. Another program may renew their file.
+	// rereadAfter is how long keys without an expiry are used before they are read again. Another program may renew
+	// their file.
 	rereadAfter = 5 * time.Second
 )
 
@@ -48,8 +49,9 @@ func SecretsAreVariables() bool { return os.Getenv("AWS_ACCESS_KEY_ID") != "" }
 
 // load reads the settings. It sends no request.
 func (a *account) load(ctx context.Context) error {
-	if SecretsAreVariables() != (os.Getenv("AWS_SECRET_ACCESS_KEY") != "") { // the library would use other keys
-		return mark(ErrCredentials, errors.New("only one of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY is set"))
+	// With only one of the two variables, the library would silently use other keys.
+	if SecretsAreVariables() != (os.Getenv("AWS_SECRET_ACCESS_KEY") != "") {
+		return withKind(ErrCredentials, errors.New("only one of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY is set"))
 	}
 	metadata := imds.ClientDisabled
 	if strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "false") {
@@ -63,10 +65,10 @@ func (a *account) load(ctx context.Context) error {
 		config.WithDefaultsMode(aws.DefaultsModeLegacy), // the mode auto would ask the metadata service
 		config.WithDefaultRegion(noRegion), config.WithHTTPClient(client))
 	if err != nil {
-		return mark(ErrCredentials, fmt.Errorf("AWS's settings cannot be read: %w", err))
+		return withKind(ErrCredentials, fmt.Errorf("AWS's settings cannot be read: %w", err))
 	}
 	if metadata == imds.ClientDisabled && aws.IsCredentialsProvider(c.Credentials, &ec2rolecreds.Provider{}) {
-		return mark(ErrCredentials, fmt.Errorf("there are no credentials: AWS_ACCESS_KEY_ID and "+
+		return withKind(ErrCredentials, fmt.Errorf("there are no credentials: AWS_ACCESS_KEY_ID and "+
 			"AWS_SECRET_ACCESS_KEY are not set, and the profile %q has none",
 			cmp.Or(os.Getenv("AWS_PROFILE"), "default")))
 	}
@@ -82,11 +84,11 @@ func (a *account) endpoint(ctx context.Context) (found string) {
 	for _, source := range a.loaded.Load().ConfigSources {
 		switch s := source.(type) {
 		case config.EnvConfig:
-			ofS3, _, _ := s.GetServiceBaseEndpoint(ctx, "S3") // it never fails
-			found = cmp.Or(found, ofS3, s.BaseEndpoint)
+			s3Endpoint, _, _ := s.GetServiceBaseEndpoint(ctx, "S3") // it never fails
+			found = cmp.Or(found, s3Endpoint, s.BaseEndpoint)
 		case config.SharedConfig:
-			ofS3, _, _ := s.GetServiceBaseEndpoint(ctx, "S3") // as above
-			found = cmp.Or(found, ofS3, s.BaseEndpoint)
+			s3Endpoint, _, _ := s.GetServiceBaseEndpoint(ctx, "S3") // it never fails
+			found = cmp.Or(found, s3Endpoint, s.BaseEndpoint)
 		}
 	}
 	return found
@@ -101,7 +103,7 @@ func (a *account) authorities() *x509.CertPool {
 func (a *account) refresh(ctx context.Context) error {
 	if last := a.current.Load(); last != nil && !last.CanExpire && time.Since(a.loaded.Load().at) >= rereadAfter {
 		if err := a.load(ctx); err != nil {
-			return mark(ErrAway, err) // the file may be half written
+			return withKind(ErrAway, err) // the file may be half written
 		}
 	}
 	found, err := a.loaded.Load().Credentials.Retrieve(ctx)
@@ -110,13 +112,14 @@ func (a *account) refresh(ctx context.Context) error {
 		a.current.Store(&found)
 		return nil
 	case errors.As(err, new(*processcreds.ProviderError)): // its text may have the program's output
-		return mark(ErrCredentials, errors.New("the profile's credential_process has failed"))
+		return withKind(ErrCredentials, errors.New("the profile's credential_process has failed"))
 	case ctx.Err() != nil, errors.As(err, new(*url.Error)), a.current.Load() != nil:
-		return mark(ErrAway, fmt.Errorf("getting credentials: %w", err))
+		return withKind(ErrAway, fmt.Errorf("getting credentials: %w", err))
 	}
-	return mark(ErrCredentials, fmt.Errorf("getting credentials: %w", err))
+	return withKind(ErrCredentials, fmt.Errorf("getting credentials: %w", err))
 }
 
+// IsExpired always reports true, so that minio calls Retrieve for each request.
 func (*account) IsExpired() bool { return true }
 
 func (a *account) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {

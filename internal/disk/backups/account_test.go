@@ -18,14 +18,14 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// cloud mocks a bucket, the token service, a container's agent and an instance's metadata service, on loopback.
-type cloud struct {
+// mockAWS mocks a bucket, the token service, a container's agent and an instance's metadata service, on loopback.
+type mockAWS struct {
 	*httptest.Server
-	signer   atomic.Value // the key of the last request to the bucket
-	metadata atomic.Int64 // requests
+	lastAccessKey    atomic.Value // the access key that signed the last request to the bucket
+	metadataRequests atomic.Int64 // requests to the metadata service
 }
 
-func (c *cloud) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (c *mockAWS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	const keys = `{"Code":"Success","AccessKeyId":%q,"SecretAccessKey":"s","Token":"t","Expiration":"2999-01-01T00:00:00Z"}`
 	switch action := r.FormValue("Action"); {
 	case action != "":
@@ -37,25 +37,26 @@ func (c *cloud) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case strings.HasSuffix(r.URL.Path, "/security-credentials/role"):
 		fmt.Fprintf(w, keys, "instance")
 	case strings.HasPrefix(r.URL.Path, "/latest/"):
-		c.metadata.Add(1)
+		c.metadataRequests.Add(1)
 		w.Header().Set("X-Aws-Ec2-Metadata-Token-Ttl-Seconds", "60")
 		fmt.Fprint(w, "role")
 	default:
 		_, signer, _ := strings.Cut(r.Header.Get("Authorization"), "Credential=")
 		signer, _, _ = strings.Cut(signer, "/")
-		c.signer.Store(signer)
+		c.lastAccessKey.Store(signer)
 		fmt.Fprint(w, "<ListBucketResult></ListBucketResult>")
 	}
 }
 
-// inCloud points every setting that names an address at a mock. It returns the user's home.
-func inCloud(t *testing.T, start func(http.Handler) *httptest.Server) (_ *cloud, home string) {
+// startMockAWS starts a mock, and points all AWS endpoints and files at it and at a temporary home directory, which it
+// returns.
+func startMockAWS(t *testing.T, start func(http.Handler) *httptest.Server) (_ *mockAWS, home string) {
 	for _, variable := range os.Environ() {
 		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {
 			t.Setenv(name, "")
 		}
 	}
-	c, home := &cloud{}, t.TempDir()
+	c, home := &mockAWS{}, t.TempDir()
 	c.Server = start(c)
 	t.Cleanup(c.Close)
 	for name, value := range map[string]string{"HOME": home, "AWS_ENDPOINT_URL": c.URL, "AWS_REGION": "us-east-1",
@@ -67,8 +68,8 @@ func inCloud(t *testing.T, start func(http.Handler) *httptest.Server) (_ *cloud,
 	return c, home
 }
 
-// listOnce connects to nothing but the mock.
-func (c *cloud) listOnce(t *testing.T) error {
+// listOnce lists the bucket. It fails the test if the code dials any address but the mock's.
+func (c *mockAWS) listOnce(t *testing.T) error {
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		if address != c.Listener.Addr().String() {
 			t.Errorf("it dials %s", address)
@@ -112,27 +113,27 @@ func TestCredentialsComeOnlyFromTheRequestedSource(t *testing.T) {
 		"AWS_WEB_IDENTITY_TOKEN_FILE=HOME/credentials AWS_ROLE_ARN=arn:aws:iam::1:role/r": "AssumeRoleWithWebIdentity",
 	} {
 		t.Run(want, func(t *testing.T) {
-			c, home := inCloud(t, httptest.NewServer)
+			c, home := startMockAWS(t, httptest.NewServer)
 			testutil.Must(t, os.WriteFile(filepath.Join(home, "credentials"), []byte(profiles), 0o600))
 			for setting := range strings.FieldsSeq(strings.NewReplacer("MOCK", c.URL, "HOME", home).Replace(settings)) {
 				name, value, _ := strings.Cut(setting, "=")
 				t.Setenv(name, value)
 			}
-			if err := c.listOnce(t); err == nil && c.signer.Load() != want {
-				t.Errorf("the key %q has signed", c.signer.Load())
+			if err := c.listOnce(t); err == nil && c.lastAccessKey.Load() != want {
+				t.Errorf("the key %q has signed", c.lastAccessKey.Load())
 			} else if err != nil && (!errors.Is(err, backups.ErrCredentials) || !strings.Contains(err.Error(), want) ||
 				strings.Contains(err.Error(), "topsecret")) {
 				t.Error(err)
 			}
-			if (c.metadata.Load() > 0) != (want == "instance") {
-				t.Errorf("%d requests to the metadata service", c.metadata.Load())
+			if (c.metadataRequests.Load() > 0) != (want == "instance") {
+				t.Errorf("%d requests to the metadata service", c.metadataRequests.Load())
 			}
 		})
 	}
 }
 
 func TestPrivateAuthorityIsTrustedIfNamed(t *testing.T) {
-	c, home := inCloud(t, httptest.NewTLSServer)
+	c, home := startMockAWS(t, httptest.NewTLSServer)
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	if err := c.listOnce(t); err == nil || !strings.Contains(err.Error(), "AWS_CA_BUNDLE") {

@@ -13,7 +13,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// lockedBucket is a bucket as Amazon has it with Object Lock, and with a lifecycle rule that archives all objects.
+// lockedBucket mocks an Amazon bucket that has the named objects, Object Lock, and a lifecycle rule that archives all
+// objects. It requires a checksum on each PUT, refuses each GET, and fails the test on a DELETE.
 func lockedBucket(t *testing.T, names ...string) Place {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
@@ -64,7 +65,7 @@ func TestAmazonsEndpointIsDualStackOnlyIfNamed(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	for endpoint, want := range map[string]string{
-		amazon: "backups.s3.eu-west-1.amazonaws.com",
+		amazonEndpoint: "backups.s3.eu-west-1.amazonaws.com",
 		"https://s3.dualstack.eu-west-1.amazonaws.com": "backups.s3.dualstack.eu-west-1.amazonaws.com",
 	} {
 		b, err := S3{Endpoint: endpoint, Region: "eu-west-1"}.bucket("backups", "")

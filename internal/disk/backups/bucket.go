@@ -26,15 +26,15 @@ type S3 struct {
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// Timeout, if not 0, limits each request with all its tries.
 	Timeout time.Duration
-	// Waiting, if not nil, is called every few seconds while a request has not succeeded. last is nil if no try has
-	// failed. Calls for different requests may overlap.
+	// Waiting, if not nil, is called every few seconds while a request has not succeeded. last is the error of the last
+	// try, or nil. Calls for different requests may overlap.
 	Waiting func(waited time.Duration, last error)
 }
 
 const (
-	amazon = "https://s3.amazonaws.com"
-	// abandonedUpload is the age of an upload whose process was probably killed.
-	abandonedUpload = 24 * time.Hour
+	amazonEndpoint = "https://s3.amazonaws.com"
+	// abandonedUploadAge is the age at which an upload's process was probably killed.
+	abandonedUploadAge = 24 * time.Hour
 )
 
 // bucket is a place in an S3-compatible store.
@@ -51,17 +51,17 @@ type bucket struct {
 // bucket returns a place. It sends no request.
 func (s S3) bucket(name, prefix string) (*bucket, error) {
 	if err := s3utils.CheckValidBucketName(name); err != nil {
-		return nil, wrong("the bucket %q: %w", name, err)
+		return nil, usageErrorf("the bucket %q: %w", name, err)
 	}
 	b, ctx := &bucket{S3: s, name: name, prefix: prefix, account: account{dial: s.Dial}}, context.Background()
 	if err := b.account.load(ctx); err != nil {
 		return nil, err
 	}
-	u, err := url.Parse(cmp.Or(s.Endpoint, b.account.endpoint(ctx), amazon))
+	u, err := url.Parse(cmp.Or(s.Endpoint, b.account.endpoint(ctx), amazonEndpoint))
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil ||
 		strings.Trim(u.Path, "/")+u.RawQuery+u.Fragment != "" {
 		// The error omits the URL, which may contain a password.
-		return nil, wrong("the S3 endpoint is not of the form https://HOST or https://HOST:PORT")
+		return nil, usageErrorf("the S3 endpoint is not of the form https://HOST or https://HOST:PORT")
 	}
 	isSecure := u.Scheme == "https"
 	if b.transport, err = minio.DefaultTransport(isSecure); err != nil {
@@ -79,16 +79,16 @@ func (s S3) bucket(name, prefix string) (*bucket, error) {
 		Secure:     isSecure,
 		Region:     cmp.Or(s.Region, b.account.region()),
 		Transport:  b,
-		MaxRetries: 1, // see retry
+		MaxRetries: 1, // bucket.retry repeats requests itself
 	})
 	if err != nil {
-		return nil, wrong("S3 endpoint: %w", err)
+		return nil, usageErrorf("S3 endpoint: %w", err)
 	}
 	b.SetS3EnableDualstack(strings.Contains(u.Host, ".dualstack.")) // the library's default is on
 	return b, nil
 }
 
-// RoundTrip implements http.RoundTripper. It notes that the store answers, and what its clock shows.
+// RoundTrip implements http.RoundTripper. It records that the store has answered, and the store's clock.
 func (b *bucket) RoundTrip(r *http.Request) (*http.Response, error) {
 	asked := time.Now()
 	response, err := b.transport.RoundTrip(r)
@@ -107,41 +107,43 @@ func (b *bucket) Clock() ClockReading { return *cmp.Or(b.clock.Load(), &ClockRea
 
 func (b *bucket) key(name string) string { return path.Join(b.prefix, name) }
 
-// Prepare implements Place. The parts of a killed upload cost money, and no list of files shows them. Removing them may
-// fail for lack of the right, which must not prevent a backup.
+// Prepare implements Place. It aborts abandoned multipart uploads, whose parts cost money and appear in no listing. It
+// ignores a failure to do so, because lacking that right must not prevent a backup.
 func (b *bucket) Prepare(ctx context.Context) error {
-	if err := b.retry(ctx, requestTime, b.listOne); err != nil {
+	if err := b.retry(ctx, requestTimeout, b.listOne); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, tellEvery)
+	ctx, cancel := context.WithTimeout(ctx, waitingInterval)
 	defer cancel()
-	for left := range b.ListIncompleteUploads(ctx, b.name, b.key(nameBegin), true) {
-		if left.Err == nil && time.Since(left.Initiated) > abandonedUpload {
-			_ = b.AbortMultipartUpload(ctx, b.name, left.Key, left.UploadID)
+	for upload := range b.ListIncompleteUploads(ctx, b.name, b.key(namePrefix), true) {
+		if upload.Err == nil && time.Since(upload.Initiated) > abandonedUploadAge {
+			_ = b.AbortMultipartUpload(ctx, b.name, upload.Key, upload.UploadID)
 		}
 	}
 	return nil
 }
 
 func (b *bucket) listOne(ctx context.Context) error {
-	for o := range b.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.key(nameBegin), MaxKeys: 1}) {
+	for o := range b.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.key(namePrefix), MaxKeys: 1}) {
 		return o.Err
 	}
 	return ctx.Err()
 }
 
 // Answers implements Place.
-func (b *bucket) Answers(ctx context.Context) bool { return b.try(ctx, tellEvery, b.listOne) == nil }
+func (b *bucket) Answers(ctx context.Context) bool {
+	return b.try(ctx, waitingInterval, b.listOne) == nil
+}
 
-// listedAtOnce is how many keys count as one request, with a time limit of its own. It is a page of S3.
-const listedAtOnce = 1000
+// listPageSize is the number of keys in a page of S3's listing. Each page has its own time limit.
+const listPageSize = 1000
 
 // List implements Place.
 func (b *bucket) List(ctx context.Context, prefix string) (list []Entry, err error) {
 	folder := strings.TrimSuffix(b.key("x"), "x")
 	options := minio.ListObjectsOptions{Prefix: folder + prefix}
-	for listed := listedAtOnce; listed == listedAtOnce && err == nil; {
-		err = b.retry(ctx, requestTime, func(ctx context.Context) error {
+	for listed := listPageSize; listed == listPageSize && err == nil; {
+		err = b.retry(ctx, requestTimeout, func(ctx context.Context) error {
 			listed = 0
 			for o := range b.ListObjectsIter(ctx, b.name, options) {
 				if o.Err != nil {
@@ -151,7 +153,7 @@ func (b *bucket) List(ctx context.Context, prefix string) (list []Entry, err err
 					isCold := o.StorageClass == "GLACIER" || o.StorageClass == "DEEP_ARCHIVE"
 					list = append(list, Entry{Name: name, Size: o.Size, Cold: isCold})
 				}
-				if options.StartAfter, listed = o.Key, listed+1; listed == listedAtOnce {
+				if options.StartAfter, listed = o.Key, listed+1; listed == listPageSize {
 					break
 				}
 			}
@@ -163,10 +165,10 @@ func (b *bucket) List(ctx context.Context, prefix string) (list []Entry, err err
 
 // Remove implements Place.
 func (b *bucket) Remove(ctx context.Context, name string) error {
-	err := b.retry(ctx, requestTime, func(ctx context.Context) error {
+	err := b.retry(ctx, requestTimeout, func(ctx context.Context) error {
 		return b.RemoveObject(ctx, b.name, b.key(name), minio.RemoveObjectOptions{})
 	})
-	if errors.Is(err, fs.ErrNotExist) && !errors.Is(err, errNoBucket) { // as Google's store answers
+	if errors.Is(err, fs.ErrNotExist) && !errors.Is(err, errNoBucket) { // Google's store answers 404 for a missing file
 		return nil
 	}
 	return err

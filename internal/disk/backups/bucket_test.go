@@ -21,16 +21,16 @@ func TestPlacesInBuckets(t *testing.T) {
 	s.Environment(t)
 	s.Bucket(t, "backups")
 	for _, x := range placeTests {
-		t.Run(x.name, func(t *testing.T) { x.test(t, inBucket(t, s, strings.ReplaceAll(x.name, " ", "/"))) })
+		t.Run(x.name, func(t *testing.T) { x.test(t, newBucketPlace(t, s, strings.ReplaceAll(x.name, " ", "/"))) })
 	}
-	t.Run("why a bucket does not serve", func(t *testing.T) { tellsWhy(t, s) })
+	t.Run("why a bucket does not serve", func(t *testing.T) { testErrorCauses(t, s) })
 }
 
-func inBucket(t *testing.T, s *seaweed.Server, prefix string) world {
+func newBucketPlace(t *testing.T, s *seaweed.Server, prefix string) testPlace {
 	p, err := backups.At("s3://backups/"+prefix+"/", backups.S3{})
 	testutil.Must(t, err)
 	c := s.Client(t)
-	return world{p, "s3://backups/" + prefix, func(t *testing.T, name string, content []byte) {
+	return testPlace{p, "s3://backups/" + prefix, func(t *testing.T, name string, content []byte) {
 		s.Write(t, "backups", prefix+"/"+name, content)
 	}, func(t *testing.T, name string) []byte {
 		o, err := c.GetObject(t.Context(), "backups", prefix+"/"+name, minio.GetObjectOptions{})
@@ -41,8 +41,8 @@ func inBucket(t *testing.T, s *seaweed.Server, prefix string) world {
 	}}
 }
 
-// tellsWhy checks the causes that errors report. It stops the server.
-func tellsWhy(t *testing.T, s *seaweed.Server) {
+// testErrorCauses checks the causes that errors report. It stops the server.
+func testErrorCauses(t *testing.T, s *seaweed.Server) {
 	list := func(address string) error {
 		p, err := backups.At(address, backups.S3{})
 		testutil.Must(t, err)

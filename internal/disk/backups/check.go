@@ -32,12 +32,12 @@ func (d *digest) Write(b []byte) (int, error) {
 	return d.sum.Write(b)
 }
 
-// String returns the content of a note with sumSuffix.
+// String returns the text of a file's checksum note (see sumSuffix).
 func (d *digest) String() string {
 	return fmt.Sprintf("%d bytes, XXH64 %016x\n", d.size, d.sum.Sum64())
 }
 
-// compareWithNote fails if a file's note does not begin with text.
+// compareWithNote fails unless the checksum note that is stored beside a file begins with text.
 func compareWithNote(ctx context.Context, p Place, name, text string) error {
 	note, err := ReadAll(ctx, p, name+sumSuffix)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -75,8 +75,8 @@ func CheckEnds(ctx context.Context, p Place, name string) error {
 	return err
 }
 
-// CheckWhole reads all of a backup, and fails unless it is intact. It needs no key, unless it returns
-// ErrNoChecksum.
+// CheckWhole reads all of a backup, and fails unless it is intact. It needs no key: an encrypted backup is compared
+// with its checksum note, and without that note the error is ErrNoChecksum.
 func CheckWhole(ctx context.Context, p Place, name string) error {
 	f, err := p.Open(ctx, name)
 	if err != nil {
@@ -84,7 +84,7 @@ func CheckWhole(ctx context.Context, p Place, name string) error {
 	}
 	defer f.Close()
 	in := bufio.NewReader(f.Reader)
-	if head, _ := in.Peek(len(EncryptedMark)); string(head) == EncryptedMark { // the next read repeats an error
+	if head, _ := in.Peek(len(EncryptedMark)); string(head) == EncryptedMark { // the next read returns any error
 		found := newDigest()
 		if _, err := io.Copy(&found, in); err != nil {
 			return err
@@ -94,7 +94,7 @@ func CheckWhole(ctx context.Context, p Place, name string) error {
 	return snapshot.Check(in, name)
 }
 
-// IsOfFile reports whether a failure to read concerns only that file, so that others are worth trying.
+// IsOfFile reports whether a failure to read concerns only that file, so that other files are worth trying.
 func IsOfFile(ctx context.Context, p Place, err error) bool {
 	if err == nil || ctx.Err() != nil || errors.Is(err, ErrExpired) || errors.Is(err, ErrCredentials) ||
 		errors.Is(err, errNoBucket) {

@@ -16,13 +16,13 @@ import (
 	"paxos/internal/disk/wal"
 )
 
-// directory is a place on a file system, by its path.
+// directory implements Place for the directory with this path.
 type directory string
 
 const (
 	partialSuffix = ".partial"
-	// abandonedFile is the age of a partial file whose process was killed.
-	abandonedFile = time.Hour
+	// abandonedFileAge is the age at which a partial file's process was probably killed.
+	abandonedFileAge = time.Hour
 	// syncBytes are written between two syncs. A single large sync would stall the acceptors that share the disk.
 	syncBytes = 4 << 20
 )
@@ -35,28 +35,28 @@ func (d directory) Prepare(ctx context.Context) error {
 		err = wal.OS().SyncDir(filepath.Dir(string(d)))
 	}
 	if err != nil && !errors.Is(err, fs.ErrExist) {
-		return d.meant(err)
+		return d.translateError(err)
 	}
-	list, err := d.List(ctx, nameBegin)
+	list, err := d.List(ctx, namePrefix)
 	for _, e := range list {
 		if !strings.HasSuffix(e.Name, partialSuffix) {
 			continue
 		}
-		if info, err := os.Stat(d.path(e.Name)); err == nil && time.Since(info.ModTime()) > abandonedFile {
+		if info, err := os.Stat(d.path(e.Name)); err == nil && time.Since(info.ModTime()) > abandonedFileAge {
 			_ = os.Remove(d.path(e.Name)) // a failure must not prevent a backup
 		}
 	}
 	if err != nil {
 		return err
 	}
-	if err := putNothing(ctx, d); !wal.NoSpace(err) { // removing old files may make room
+	if err := checkWritable(ctx, d); !wal.NoSpace(err) { // a full disk is not an error: pruning may free space
 		return err
 	}
 	return nil
 }
 
-// putNothing checks that a directory can be written.
-func putNothing(ctx context.Context, d directory) error {
+// checkWritable checks that a directory can be written.
+func checkWritable(ctx context.Context, d directory) error {
 	u, err := d.create(ctx, "", 0)
 	if err == nil {
 		u.abort()
@@ -68,13 +68,13 @@ func putNothing(ctx context.Context, d directory) error {
 type partialFile struct {
 	ctx      context.Context
 	file     *os.File
-	path     string // after commit
+	path     string // the final path, to which commit renames the file
 	unsynced int
 }
 
 func (d directory) create(ctx context.Context, name string, _ int64) (upload, error) {
-	file, err := os.CreateTemp(string(d), nameBegin+"*"+nameEnd+partialSuffix)
-	return &partialFile{ctx: ctx, file: file, path: d.path(name)}, d.meant(err)
+	file, err := os.CreateTemp(string(d), namePrefix+"*"+nameSuffix+partialSuffix)
+	return &partialFile{ctx: ctx, file: file, path: d.path(name)}, d.translateError(err)
 }
 
 func (f *partialFile) Write(b []byte) (int, error) {
@@ -99,7 +99,7 @@ func (f *partialFile) commit() error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(wal.Forget(file), file.Close()) // so that it is read back from the disk, and not from memory
+	return errors.Join(wal.Forget(file), file.Close()) // drop the cache, so that it is read back from the disk
 }
 
 func (f *partialFile) abort() {
@@ -114,7 +114,7 @@ func (directory) Close() {}
 func (d directory) List(_ context.Context, prefix string) ([]Entry, error) {
 	found, err := os.ReadDir(string(d))
 	if err != nil {
-		return nil, d.meant(err)
+		return nil, d.translateError(err)
 	}
 	var list []Entry
 	for _, f := range found {
@@ -137,16 +137,16 @@ func (d directory) List(_ context.Context, prefix string) ([]Entry, error) {
 func (d directory) Open(ctx context.Context, name string) (*File, error) {
 	f, err := os.Open(d.path(name))
 	if err != nil {
-		return nil, d.meant(err)
+		return nil, d.translateError(err)
 	}
 	info, err := f.Stat()
 	if err == nil && !info.Mode().IsRegular() {
-		err = wrong("%s is not a file", f.Name())
+		err = usageErrorf("%s is not a file", f.Name())
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return &File{reading{ctx, f}, f, f, info.Size()}, nil
+	return &File{contextReader{ctx, f}, f, f, info.Size()}, nil
 }
 
 // Peek implements Place.
@@ -164,7 +164,7 @@ func (directory) Clock() ClockReading { return ClockReading{} }
 // Remove implements Place.
 func (d directory) Remove(_ context.Context, name string) error {
 	if err := os.Remove(d.path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return d.meant(err)
+		return d.translateError(err)
 	}
 	return nil
 }
@@ -174,25 +174,25 @@ func (d directory) Address(name string) string { return d.path(name) }
 
 func (d directory) path(name string) string { return filepath.Join(string(d), name) }
 
-// meant translates an error of the file system into an error of this package.
-func (d directory) meant(err error) error {
+// translateError translates an error of the file system into an error of this package.
+func (d directory) translateError(err error) error {
 	if errors.Is(err, syscall.ENOTDIR) {
-		return wrong("%s is not a directory: keep backups in a directory or in s3://BUCKET/PREFIX", string(d))
+		return usageErrorf("%s is not a directory: keep backups in a directory or in s3://BUCKET/PREFIX", string(d))
 	}
 	if errors.Is(err, fs.ErrPermission) {
-		return mark(ErrRefused, err)
+		return withKind(ErrRefused, err)
 	}
 	return err
 }
 
-// reading is a reader that ends with its context.
-type reading struct {
+// contextReader is a reader that fails once its context has ended.
+type contextReader struct {
 	ctx  context.Context
 	from io.Reader
 }
 
 // Read implements io.Reader.
-func (r reading) Read(b []byte) (int, error) {
+func (r contextReader) Read(b []byte) (int, error) {
 	if err := context.Cause(r.ctx); err != nil {
 		return 0, fmt.Errorf("aborted: %w", err)
 	}

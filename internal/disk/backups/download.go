@@ -10,22 +10,22 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// download reads an object. After a failure it continues where it was, provided that the object is still the same.
+// download reads an object. After a failure it resumes at its offset, provided that the object has not changed.
 type download struct {
 	ctx    context.Context
 	bucket *bucket
 	key    string
 	info   minio.ObjectInfo
 
-	at   int64
-	body io.Reader // the bytes from the offset at, or nil
-	end  func()    // ends the request for body
+	offset    int64
+	body      io.Reader // the bytes from offset on, or nil
+	closeBody func()    // ends the request that body belongs to
 }
 
-// Open implements Place. It sends no HEAD, whose answer would not say why it is refused.
+// Open implements Place. It sends a GET and no HEAD, because the response to a refused HEAD has no reason.
 func (b *bucket) Open(ctx context.Context, name string) (*File, error) {
-	d := &download{ctx: ctx, bucket: b, key: b.key(name), end: func() {}}
-	if err := b.retry(ctx, requestTime, d.request); err != nil {
+	d := &download{ctx: ctx, bucket: b, key: b.key(name), closeBody: func() {}}
+	if err := b.retry(ctx, requestTimeout, d.request); err != nil {
 		return nil, err
 	}
 	return &File{d, d, d, d.info.Size}, nil
@@ -33,8 +33,8 @@ func (b *bucket) Open(ctx context.Context, name string) (*File, error) {
 
 // Peek implements Place. It asks for two bytes, because a store bills all that it has begun to send.
 func (b *bucket) Peek(ctx context.Context, name string) (*File, error) {
-	d := &download{ctx: ctx, bucket: b, key: b.key(name), end: func() {}}
-	err := b.retry(ctx, requestTime, func(ctx context.Context) error {
+	d := &download{ctx: ctx, bucket: b, key: b.key(name), closeBody: func() {}}
+	err := b.retry(ctx, requestTimeout, func(ctx context.Context) error {
 		body, info, header, err := b.GetObject(ctx, b.name, d.key, d.options(0, 1))
 		if err != nil {
 			return err
@@ -52,16 +52,17 @@ func (b *bucket) Peek(ctx context.Context, name string) (*File, error) {
 	return &File{d, d, d, d.info.Size}, nil
 }
 
-// request asks for the bytes from d.at on. The answer outlives try, which only limits the wait for its header.
-func (d *download) request(try context.Context) error {
+// request asks for the bytes from d.offset on. tryCtx limits only the wait for the response's header, not the reading
+// of its body.
+func (d *download) request(tryCtx context.Context) error {
 	ctx, cancel := context.WithCancel(d.ctx)
-	defer context.AfterFunc(try, cancel)()
-	body, info, _, err := d.bucket.GetObject(ctx, d.bucket.name, d.key, d.options(d.at, 0))
+	defer context.AfterFunc(tryCtx, cancel)()
+	body, info, _, err := d.bucket.GetObject(ctx, d.bucket.name, d.key, d.options(d.offset, 0))
 	if err != nil {
 		cancel()
 		return err
 	}
-	if d.body, d.end = body, func() { _ = body.Close(); cancel() }; d.at == 0 {
+	if d.body, d.closeBody = body, func() { _ = body.Close(); cancel() }; d.offset == 0 {
 		d.info = info
 	}
 	return nil
@@ -73,26 +74,26 @@ func (d *download) options(first, last int64) (o minio.GetObjectOptions) {
 		_ = o.SetRange(first, last) // the range is valid
 	}
 	if d.info.ETag != "" {
-		_ = o.SetMatchETag(d.info.ETag) // it is not empty
+		_ = o.SetMatchETag(d.info.ETag) // the ETag is not empty
 	}
 	return o
 }
 
 func (d *download) Read(p []byte) (n int, _ error) {
-	if d.at >= d.info.Size {
+	if d.offset >= d.info.Size {
 		return 0, io.EOF
 	}
-	err := d.bucket.retry(d.ctx, requestTime, func(try context.Context) (err error) {
+	err := d.bucket.retry(d.ctx, requestTimeout, func(tryCtx context.Context) (err error) {
 		if d.body == nil {
-			if err := d.request(try); err != nil {
+			if err := d.request(tryCtx); err != nil {
 				return err
 			}
 		}
-		defer context.AfterFunc(try, d.end)()
+		defer context.AfterFunc(tryCtx, d.closeBody)()
 		if n, err = d.body.Read(p); err != nil {
 			_ = d.Close()
 		}
-		if d.at += int64(n); n > 0 {
+		if d.offset += int64(n); n > 0 {
 			return nil
 		} else if errors.Is(err, io.EOF) {
 			return io.ErrUnexpectedEOF
@@ -105,7 +106,7 @@ func (d *download) Read(p []byte) (n int, _ error) {
 func (d *download) ReadAt(p []byte, at int64) (int, error) {
 	n := int(max(0, min(int64(len(p)), d.info.Size-at)))
 	if n > 0 {
-		err := d.bucket.retry(d.ctx, requestTime, func(ctx context.Context) error {
+		err := d.bucket.retry(d.ctx, requestTimeout, func(ctx context.Context) error {
 			body, _, _, err := d.bucket.GetObject(ctx, d.bucket.name, d.key, d.options(at, at+int64(n)-1))
 			if err != nil {
 				return err
@@ -125,7 +126,7 @@ func (d *download) ReadAt(p []byte, at int64) (int, error) {
 }
 
 func (d *download) Close() error {
-	d.end()
+	d.closeBody()
 	d.body = nil
 	return nil
 }

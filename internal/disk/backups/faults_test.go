@@ -25,21 +25,21 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// mock is a place in a mock bucket, in simulated time.
-type mock struct {
+// mockPlace is a place in a mock bucket, in simulated time.
+type mockPlace struct {
 	backups.Place
 	*mockbucket.Store
 	credentials string
 }
 
-func (m mock) setToken(t *testing.T, token string) {
+func (m mockPlace) setToken(t *testing.T, token string) {
 	text := "[default]\naws_access_key_id = id\naws_secret_access_key = secret\naws_session_token = " + token
 	testutil.Must(t, os.WriteFile(m.credentials+".new", []byte(text), 0o600),
 		os.Rename(m.credentials+".new", m.credentials))
 }
 
-func withMock(t *testing.T, test func(*testing.T, mock)) {
-	m := mock{Store: &mockbucket.Store{}, credentials: filepath.Join(t.TempDir(), "credentials")}
+func withMock(t *testing.T, test func(*testing.T, mockPlace)) {
+	m := mockPlace{Store: &mockbucket.Store{}, credentials: filepath.Join(t.TempDir(), "credentials")}
 	m.setToken(t, "first")
 	for name, value := range map[string]string{"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": "", "AWS_PROFILE": "",
 		"AWS_SHARED_CREDENTIALS_FILE": m.credentials} {
@@ -63,18 +63,19 @@ func withMock(t *testing.T, test func(*testing.T, mock)) {
 	})
 }
 
-// wantStored stores a file of two parts, and checks that nothing else is left.
-func (m mock) wantStored(t *testing.T) {
+// wantStored stores a file of two parts, and checks that the bucket has that file and nothing else.
+func (m mockPlace) wantStored(t *testing.T) {
 	t.Helper()
 	content := bytes.Repeat([]byte("0123456"), 5<<19)
-	e := stored(t, m, cluster, noon, content)
+	e := storeBackup(t, m, testCluster, noon, content)
 	if keys, uploads := m.Keys(); len(keys) != 1 || uploads > 0 || !bytes.Equal(m.Object("paxos/"+e.Name), content) {
 		t.Errorf("the bucket has %q and %d uploads, or another content", keys, uploads)
 	}
 }
 
-// during returns a Fault that applies another one for a time, from the first request that matches.
-func during(length time.Duration, matches func(*http.Request) bool, fault mockbucket.Fault) mockbucket.Fault {
+// faultDuring returns a Fault that applies fault to all requests for length, starting at the first request that
+// matches.
+func faultDuring(length time.Duration, matches func(*http.Request) bool, fault mockbucket.Fault) mockbucket.Fault {
 	var end atomic.Int64
 	return func(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter)) {
 		if matches(r) {
@@ -97,18 +98,18 @@ func isReadBack(r *http.Request) bool {
 func TestUploadSurvivesFaults(t *testing.T) {
 	hang := func(_ http.ResponseWriter, r *http.Request, _ func(http.ResponseWriter)) { <-r.Context().Done() }
 	for name, fault := range map[string]mockbucket.Fault{
-		"throttled parts":       during(4*time.Minute, isSecondPart, mockbucket.Throttling),
-		"a hanging part":        during(time.Second, isSecondPart, hang),
-		"a lost completion":     during(time.Millisecond, mockbucket.IsCompletion, mockbucket.CutAnswer),
-		"a read-back that ends": during(time.Minute, isReadBack, mockbucket.CutAnswer),
-		"a slow completion": during(time.Second, mockbucket.IsCompletion,
+		"throttled parts":       faultDuring(4*time.Minute, isSecondPart, mockbucket.Throttling),
+		"a hanging part":        faultDuring(time.Second, isSecondPart, hang),
+		"a lost completion":     faultDuring(time.Millisecond, mockbucket.IsCompletion, mockbucket.CutAnswer),
+		"a read-back that ends": faultDuring(time.Minute, isReadBack, mockbucket.CutAnswer),
+		"a slow completion": faultDuring(time.Second, mockbucket.IsCompletion,
 			func(w http.ResponseWriter, _ *http.Request, serve func(http.ResponseWriter)) {
 				<-time.After(mockbucket.SlowCompletion)
 				serve(w)
 			}),
 	} {
 		t.Run(name, func(t *testing.T) {
-			withMock(t, func(t *testing.T, m mock) {
+			withMock(t, func(t *testing.T, m mockPlace) {
 				m.SetFault(fault)
 				m.wantStored(t)
 			})
@@ -116,8 +117,8 @@ func TestUploadSurvivesFaults(t *testing.T) {
 	}
 }
 
-func TestUploadTakesARenewedToken(t *testing.T) {
-	withMock(t, func(t *testing.T, m mock) {
+func TestUploadUsesARenewedToken(t *testing.T) {
+	withMock(t, func(t *testing.T, m mockPlace) {
 		var expired atomic.Bool
 		m.SetFault(func(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter)) {
 			if isSecondPart(r) && !expired.Swap(true) {
@@ -133,7 +134,7 @@ func TestUploadTakesARenewedToken(t *testing.T) {
 	})
 }
 
-func TestRequestsEndWithTheirCause(t *testing.T) {
+func TestFailedRequestReturnsItsCause(t *testing.T) {
 	refusing := func(status int, code string) mockbucket.Fault {
 		return func(w http.ResponseWriter, _ *http.Request, _ func(http.ResponseWriter)) {
 			mockbucket.Refuse(w, status, code)
@@ -144,7 +145,7 @@ func TestRequestsEndWithTheirCause(t *testing.T) {
 		backups.ErrExpired: refusing(http.StatusBadRequest, "ExpiredToken"),
 		backups.ErrRefused: refusing(http.StatusForbidden, "AccessDenied"),
 	} {
-		withMock(t, func(t *testing.T, m mock) {
+		withMock(t, func(t *testing.T, m mockPlace) {
 			m.SetFault(fault)
 			begun := time.Now()
 			_, err := m.Open(t.Context(), "name")
@@ -157,7 +158,7 @@ func TestRequestsEndWithTheirCause(t *testing.T) {
 }
 
 func TestStoreNeedsNoRightToDelete(t *testing.T) {
-	withMock(t, func(t *testing.T, m mock) {
+	withMock(t, func(t *testing.T, m mockPlace) {
 		m.SetFault(func(w http.ResponseWriter, r *http.Request, serve func(http.ResponseWriter)) {
 			if r.Method == http.MethodDelete {
 				mockbucket.Refuse(w, http.StatusForbidden, "AccessDenied")
@@ -165,21 +166,21 @@ func TestStoreNeedsNoRightToDelete(t *testing.T) {
 			}
 			serve(w)
 		})
-		e := stored(t, m, cluster, noon, backupOf(t, cluster, 7, 100))
-		if newest, err := backups.Newest(t.Context(), m, cluster); err != nil || newest.Name != e.Name {
+		e := storeBackup(t, m, testCluster, noon, backupOf(t, testCluster, 7, 100))
+		if newest, err := backups.Newest(t.Context(), m, testCluster); err != nil || newest.Name != e.Name {
 			t.Errorf("%+v, %v", newest, err)
 		}
 	})
 }
 
-func TestListIsWholeInAnUnreliableBucket(t *testing.T) {
+func TestListIsCompleteInAnUnreliableBucket(t *testing.T) {
 	seed := testutil.Seed(t)
-	withMock(t, func(t *testing.T, m mock) {
+	withMock(t, func(t *testing.T, m mockPlace) {
 		for i := range 500 {
 			m.SetObject(fmt.Sprint("paxos/", i), []byte("x"))
 		}
 		m.SetFault(mockbucket.Unreliable(seed))
-		if got := names(t, m); len(got) != 500 {
+		if got := listNames(t, m); len(got) != 500 {
 			t.Errorf("%d names", len(got))
 		}
 	})

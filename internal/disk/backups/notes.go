@@ -10,14 +10,14 @@ import (
 // A note is a small file about another file. Its name is that file's name plus a suffix. Each name is written only
 // once, because a bucket with a retention lock allows no file to be replaced or removed.
 const (
-	// unverifiedSuffix is written before a file gets its name, and removed after the file was read back. So a kill in
-	// between leaves no file that looks good. Release 6 emptied this note if it could not remove it.
+	// The unverifiedSuffix note is written before a file is committed, and removed after the file was read back. So a
+	// kill in between leaves no file that looks good. Release 6 emptied this note if it could not remove it.
 	unverifiedSuffix = ".unverified"
-	// verifiedSuffix overrides an unverifiedSuffix note that cannot be removed.
+	// A verifiedSuffix note overrides an unverifiedSuffix note that cannot be removed.
 	verifiedSuffix = ".verified"
-	// damagedSuffix overrides both.
+	// A damagedSuffix note overrides both.
 	damagedSuffix = ".damaged"
-	// sumSuffix has the size and checksum of an encrypted file, which cannot be checked otherwise without its key.
+	// A sumSuffix note has the size and checksum of an encrypted file, so that the file can be checked without its key.
 	sumSuffix = ".sum"
 )
 
@@ -57,7 +57,7 @@ func NoteIntact(ctx context.Context, p Place, name string) error {
 
 func noteVerified(ctx context.Context, p Place, name string) error {
 	err := p.Remove(ctx, name+unverifiedSuffix)
-	if errors.Is(err, ErrRefused) { // a lock, or credentials that cannot delete, protect the backups from an intruder
+	if errors.Is(err, ErrRefused) { // a retention lock, or credentials that may not delete
 		return putSmall(ctx, p, name+verifiedSuffix, []byte("paxosctl has read "+name+" back\n"))
 	}
 	return err
@@ -69,7 +69,7 @@ func Remove(ctx context.Context, p Place, name string) error {
 		return err
 	}
 	for _, suffix := range noteSuffixes {
-		// A later note is locked a little longer than its file. Without the file it does no harm.
+		// A note is newer than its file, so its retention lock ends later. A leftover note does no harm.
 		if err := p.Remove(ctx, name+suffix); err != nil && !errors.Is(err, ErrRefused) {
 			return err
 		}

@@ -12,16 +12,16 @@ import (
 	"paxos/paxos"
 )
 
-// Place is where backups are kept. Its errors match fs.ErrNotExist or an error of this package, where one of them is
-// the cause.
+// Place is a directory or a bucket in which backups are kept. Where the cause of an error is known, the error matches
+// fs.ErrNotExist or an error of this package.
 type Place interface {
-	// Prepare checks that the place is there, and removes what killed writers have left. Call it before writing.
+	// Prepare checks that the place exists, and removes the leftovers of killed writers. Call it before writing.
 	Prepare(ctx context.Context) error
 	// List returns the files whose names begin with prefix, sorted by name.
 	List(ctx context.Context, prefix string) ([]Entry, error)
 	// Open opens a file for reading. ctx also applies to all reads.
 	Open(ctx context.Context, name string) (*File, error)
-	// Peek is Open for a reader of only a few bytes, through ReadAt.
+	// Peek is like Open, for a caller that reads only a few bytes, through ReadAt.
 	Peek(ctx context.Context, name string) (*File, error)
 	// Answers reports whether the place can be listed now. If so, a failure to read is the fault of that one file.
 	Answers(ctx context.Context) bool
@@ -47,10 +47,11 @@ type Entry struct {
 	Unverified, Damaged bool
 }
 
-// ClockReading says that another host's clock showed Date, in whole seconds, between two times of this host.
+// ClockReading records that another host's clock showed Date, in whole seconds, at some moment between Asked and
+// Arrived on this host's clock.
 type ClockReading struct{ Date, Asked, Arrived time.Time }
 
-// File is a file that is read. It must be closed.
+// File is a file that is open for reading. It must be closed.
 type File struct {
 	io.Reader
 	io.ReaderAt
@@ -65,7 +66,7 @@ var (
 	ErrRefused = errors.New("refused")
 	// ErrCold is a refusal to read a file in cold storage.
 	ErrCold = errors.New("the object is archived")
-	// ErrCredentials means that there are none, or that the store's certificate is not trusted.
+	// ErrCredentials means that there are no credentials, or that the store's certificate is not trusted.
 	ErrCredentials = errors.New("no credentials")
 	// ErrExpired means that the credentials were valid, but are not any more.
 	ErrExpired = errors.New("expired")
@@ -73,18 +74,20 @@ var (
 	ErrAway = errors.New("not reachable")
 )
 
-// mark returns an error that has the text of err, and also matches meaning.
-func mark(meaning, err error) error { return &marked{meaning, err} }
+// withKind returns an error that has the text of err, and also matches kind.
+func withKind(kind, err error) error { return &kindError{kind, err} }
 
-type marked struct{ meaning, err error }
+type kindError struct{ kind, err error }
 
 // Error implements error.
-func (m *marked) Error() string { return m.err.Error() }
+func (m *kindError) Error() string { return m.err.Error() }
 
-// Unwrap returns the meaning and the cause.
-func (m *marked) Unwrap() []error { return []error{m.meaning, m.err} }
+// Unwrap returns the kind and the cause.
+func (m *kindError) Unwrap() []error { return []error{m.kind, m.err} }
 
-func wrong(format string, args ...any) error { return mark(ErrUsage, fmt.Errorf(format, args...)) }
+func usageErrorf(format string, args ...any) error {
+	return withKind(ErrUsage, fmt.Errorf(format, args...))
+}
 
 const scheme = "s3://"
 
@@ -111,7 +114,7 @@ func Open(ctx context.Context, address string, s S3) (*File, error) {
 			return nil, err
 		}
 		if key == "" || strings.HasSuffix(key, "/") {
-			return nil, wrong("%s is a bucket or a prefix, not a backup", address)
+			return nil, usageErrorf("%s is a bucket or a prefix, not a backup", address)
 		}
 		b, err := s.bucket(name, "")
 		if err != nil {
@@ -130,26 +133,26 @@ func Open(ctx context.Context, address string, s S3) (*File, error) {
 func cutAddress(address string) (name, rest string, err error) {
 	name, rest, _ = strings.Cut(strings.TrimPrefix(address, scheme), "/")
 	if name == "" {
-		return "", "", wrong("%q names no bucket: use s3://BUCKET/PREFIX", address)
+		return "", "", usageErrorf("%q names no bucket: use s3://BUCKET/PREFIX", address)
 	}
 	return name, rest, nil
 }
 
 func checkPath(address string) error {
-	switch kind, _, other := strings.Cut(address, "://"); {
+	switch kind, _, hasScheme := strings.Cut(address, "://"); {
 	case address == "":
-		return wrong("the backup location is empty")
+		return usageErrorf("the backup location is empty")
 	case strings.HasPrefix(strings.ToLower(address), "s3:"):
-		return wrong("%q is not of the form s3://BUCKET/PREFIX", address)
-	case other:
-		return wrong("%s:// is not supported for backups: use a directory or s3://BUCKET/PREFIX", kind)
+		return usageErrorf("%q is not of the form s3://BUCKET/PREFIX", address)
+	case hasScheme:
+		return usageErrorf("%s:// is not supported for backups: use a directory or s3://BUCKET/PREFIX", kind)
 	}
 	return nil
 }
 
 const (
-	nameBegin = "paxos-"
-	nameEnd   = ".backup"
+	namePrefix = "paxos-"
+	nameSuffix = ".backup"
 	// TimeForm is the layout of the times in names.
 	TimeForm = "20060102T150405.000Z"
 	// EncryptedSuffix follows the name of a backup that is encrypted with age.
@@ -158,8 +161,8 @@ const (
 
 // NameOf returns the name of a cluster's backup. The names of one cluster sort by time.
 func NameOf(cluster paxos.ClusterID, at time.Time) string {
-	return ofCluster(cluster) + at.UTC().Format(TimeForm) + nameEnd
+	return clusterPrefix(cluster) + at.UTC().Format(TimeForm) + nameSuffix
 }
 
-// ofCluster returns the common prefix of the names of a cluster's backups.
-func ofCluster(cluster paxos.ClusterID) string { return nameBegin + cluster.String() + "-" }
+// clusterPrefix returns the common prefix of the names of a cluster's backups.
+func clusterPrefix(cluster paxos.ClusterID) string { return namePrefix + cluster.String() + "-" }

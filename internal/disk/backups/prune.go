@@ -19,12 +19,12 @@ type Backup struct {
 	Cluster paxos.ClusterID
 	Time    time.Time
 	Slot    paxos.Slot // the last slot that it includes; 0 if that is unknown, or the file is not this cluster's
-	// Encrypted means that only its beginning was checked, and that Slot is unknown.
+	// Encrypted means that the file is encrypted, so only its beginning was checked, and Slot is unknown.
 	Encrypted bool
 	// Damage is the defect that was found, or nil. Only the header and the trailer are checked: the rest was verified
 	// when the file was stored.
 	Damage error
-	// Unread says why it cannot be read, for example because it is in cold storage.
+	// Unread says why the file cannot be read, for example because it is in cold storage.
 	Unread error
 }
 
@@ -34,11 +34,11 @@ func (b *Backup) IsGood() bool { return b.Damage == nil && b.Unread == nil }
 // Backups returns a cluster's backups in a place, oldest first. The zero cluster selects all clusters. Files with other
 // names are left out.
 func Backups(ctx context.Context, p Place, cluster paxos.ClusterID) ([]Backup, error) {
-	list, err := named(ctx, p, cluster)
+	list, err := listBackups(ctx, p, cluster)
 	if err != nil {
 		return nil, err
 	}
-	there := list[:0]
+	existing := list[:0]
 	for _, b := range list {
 		err := b.Look(ctx, p)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -47,14 +47,14 @@ func Backups(ctx context.Context, p Place, cluster paxos.ClusterID) ([]Backup, e
 		if err != nil {
 			return nil, err
 		}
-		there = append(there, b)
+		existing = append(existing, b)
 	}
-	return there, nil
+	return existing, nil
 }
 
 // Newest returns the newest good backup of a cluster, or the zero Backup.
 func Newest(ctx context.Context, p Place, cluster paxos.ClusterID) (Backup, error) {
-	list, err := named(ctx, p, cluster)
+	list, err := listBackups(ctx, p, cluster)
 	if err != nil {
 		return Backup{}, err
 	}
@@ -70,11 +70,11 @@ func Newest(ctx context.Context, p Place, cluster paxos.ClusterID) (Backup, erro
 	return Backup{}, nil
 }
 
-// named lists a cluster's backups without reading them.
-func named(ctx context.Context, p Place, cluster paxos.ClusterID) ([]Backup, error) {
-	prefix := nameBegin
+// listBackups lists a cluster's backups without reading them.
+func listBackups(ctx context.Context, p Place, cluster paxos.ClusterID) ([]Backup, error) {
+	prefix := namePrefix
 	if !cluster.IsZero() {
-		prefix = ofCluster(cluster)
+		prefix = clusterPrefix(cluster)
 	}
 	entries, err := Files(ctx, p, prefix)
 	return Named(entries), err
@@ -86,7 +86,7 @@ func Named(entries []Entry) (list []Backup) {
 		var err error
 		b := Backup{Entry: e}
 		name := strings.TrimSuffix(e.Name, EncryptedSuffix)
-		id, at, _ := strings.Cut(strings.TrimSuffix(strings.TrimPrefix(name, nameBegin), nameEnd), "-")
+		id, at, _ := strings.Cut(strings.TrimSuffix(strings.TrimPrefix(name, namePrefix), nameSuffix), "-")
 		if b.Time, err = time.Parse(TimeForm, at); err != nil || b.Cluster.UnmarshalText([]byte(id)) != nil {
 			continue
 		}
@@ -154,7 +154,7 @@ func Prune(ctx context.Context, p Place, cluster paxos.ClusterID, keep int,
 	if cluster.IsZero() {
 		return nil, errors.New("cannot remove backups without a cluster id")
 	}
-	list, err := named(ctx, p, cluster)
+	list, err := listBackups(ctx, p, cluster)
 	if err != nil {
 		return nil, err
 	}

@@ -21,18 +21,18 @@ import (
 const (
 	// Patience is how long a request to a bucket is repeated, unless S3.Timeout is set.
 	Patience = 5 * time.Minute
-	// requestTime limits one try, because a dead connection reports no error.
-	requestTime = 2 * time.Minute
-	// completionTime limits one try to complete an upload, for which Amazon documents several minutes.
-	completionTime = 20 * time.Minute
+	// requestTimeout limits one try, because a dead connection reports no error.
+	requestTimeout = 2 * time.Minute
+	// completionTimeout limits one try to complete an upload, for which Amazon documents several minutes.
+	completionTimeout = 20 * time.Minute
 
 	firstPause = 100 * time.Millisecond
-	lastPause  = 10 * time.Second
-	// A store that has never answered is asked strangerTries times, for strangerTime each. Its address may be wrong.
-	strangerTries = 3
-	strangerTime  = 10 * time.Second
-	// tellEvery is how often S3.Waiting is called during one request.
-	tellEvery = 8 * time.Second
+	maxPause   = 10 * time.Second
+	// A store that has never answered may have a wrong address, so it gets only firstContactTries short tries.
+	firstContactTries   = 3
+	firstContactTimeout = 10 * time.Second
+	// waitingInterval is how often S3.Waiting is called during one request.
+	waitingInterval = 8 * time.Second
 )
 
 var (
@@ -42,13 +42,13 @@ var (
 	errNoBucket    = fmt.Errorf("no such bucket: %w", fs.ErrNotExist)
 )
 
-// retry sends a request until it succeeds, is refused, or has failed for Patience. limit is for each try. A longer
-// limit is also the patience, or a few slow completions would waste a whole upload.
+// retry sends a request until it succeeds, is refused, or has failed for Patience. limit applies to each try. If limit
+// exceeds Patience it also replaces Patience, so that a few slow completions do not waste a whole upload.
 func (b *bucket) retry(ctx context.Context, limit time.Duration, request func(context.Context) error) error {
 	wait := b.beginWait()
 	defer wait.end()
 	var failingSince time.Time
-	for tries, pause := 1, firstPause; ; tries, pause = tries+1, min(2*pause, lastPause) {
+	for tries, pause := 1, firstPause; ; tries, pause = tries+1, min(2*pause, maxPause) {
 		err := b.try(ctx, min(limit, wait.timeLeft()), request)
 		if err == nil {
 			return nil
@@ -58,7 +58,7 @@ func (b *bucket) retry(ctx context.Context, limit time.Duration, request func(co
 		switch {
 		case ctx.Err() != nil:
 			return fmt.Errorf("aborted: %w; %v", context.Cause(ctx), err)
-		case !b.mayPass(err), !b.hasAnswered.Load() && tries == strangerTries, wait.timeLeft() <= pause,
+		case !b.isTransient(err), !b.hasAnswered.Load() && tries == firstContactTries, wait.timeLeft() <= pause,
 			b.Timeout == 0 && time.Since(failingSince) >= max(Patience, limit):
 			return err
 		}
@@ -71,7 +71,7 @@ func (b *bucket) try(ctx context.Context, limit time.Duration, request func(cont
 	begun := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	defer time.AfterFunc(strangerTime, func() {
+	defer time.AfterFunc(firstContactTimeout, func() {
 		if !b.hasAnswered.Load() {
 			cancel()
 		}
@@ -86,11 +86,11 @@ func (b *bucket) try(ctx context.Context, limit time.Duration, request func(cont
 	if err != nil && ctx.Err() != nil {
 		err = fmt.Errorf("%s has not answered within %v", b.EndpointURL().Host, time.Since(begun).Round(time.Second))
 	}
-	return b.meant(err)
+	return b.translateError(err)
 }
 
-// wait is the time during which one request has not succeeded.
-type wait struct {
+// requestWait tracks one request across its tries, and calls S3.Waiting until it ends.
+type requestWait struct {
 	*S3
 	begun time.Time
 
@@ -99,28 +99,28 @@ type wait struct {
 	lastErr error
 }
 
-func (b *bucket) beginWait() *wait {
-	w := &wait{S3: &b.S3, begun: time.Now()}
+func (b *bucket) beginWait() *requestWait {
+	w := &requestWait{S3: &b.S3, begun: time.Now()}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.timer = time.AfterFunc(tellEvery, func() {
+	w.timer = time.AfterFunc(waitingInterval, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if w.timer != nil && w.Waiting != nil {
 			w.Waiting(time.Since(w.begun).Round(time.Second), w.lastErr)
-			w.timer.Reset(tellEvery)
+			w.timer.Reset(waitingInterval)
 		}
 	})
 	return w
 }
 
-func (w *wait) failed(err error) {
+func (w *requestWait) failed(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.lastErr = err
 }
 
-func (w *wait) end() {
+func (w *requestWait) end() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.timer.Stop()
@@ -128,39 +128,43 @@ func (w *wait) end() {
 }
 
 // timeLeft returns the rest of S3.Timeout, or a day if that is not set.
-func (w *wait) timeLeft() time.Duration { return cmp.Or(w.Timeout, 24*time.Hour) - time.Since(w.begun) }
+func (w *requestWait) timeLeft() time.Duration {
+	return cmp.Or(w.Timeout, 24*time.Hour) - time.Since(w.begun)
+}
 
-// mayPass reports whether a later try may succeed. Another program can renew a file of credentials, but not variables.
-func (b *bucket) mayPass(err error) bool {
+// isTransient reports whether a later try may succeed. Expired credentials may be renewed in their file, but not in
+// environment variables.
+func (b *bucket) isTransient(err error) bool {
 	return errors.Is(err, ErrAway) || errors.Is(err, ErrExpired) && !SecretsAreVariables()
 }
 
-// meant translates an error of the store into an error of this package.
-func (b *bucket) meant(err error) error {
+// translateError translates an error of the store into an error of this package.
+func (b *bucket) translateError(err error) error {
 	answer, isAnswer := errors.AsType[minio.ErrorResponse](err)
 	if err == nil {
 		return nil
 	} else if errors.As(err, new(x509.UnknownAuthorityError)) {
-		return mark(ErrCredentials, fmt.Errorf("%w; to trust a private authority, name its file in AWS_CA_BUNDLE", err))
+		return withKind(ErrCredentials,
+			fmt.Errorf("%w; to trust a private authority, name its file in AWS_CA_BUNDLE", err))
 	} else if !isAnswer {
-		return mark(ErrAway, err)
+		return withKind(ErrAway, err)
 	}
-	about := fmt.Errorf("the bucket %s: %s (%s)", b.name, strings.TrimSuffix(answer.Message, "."), answer.Code)
+	described := fmt.Errorf("the bucket %s: %s (%s)", b.name, strings.TrimSuffix(answer.Message, "."), answer.Code)
 	switch status, code := answer.StatusCode, answer.Code; {
 	case code == "InvalidObjectState":
-		return mark(ErrRefused, fmt.Errorf("%w: restore it in the bucket %s first (%s)", ErrCold, b.name, code))
+		return withKind(ErrRefused, fmt.Errorf("%w: restore it in the bucket %s first (%s)", ErrCold, b.name, code))
 	case code == "InvalidRange":
-		return mark(errNoSuchRange, about)
+		return withKind(errNoSuchRange, described)
 	case code == "ExpiredToken", code == "TokenRefreshRequired":
-		return mark(ErrExpired, about)
+		return withKind(ErrExpired, described)
 	case code == "NoSuchBucket":
-		return mark(errNoBucket, about)
+		return withKind(errNoBucket, described)
 	case status == http.StatusNotFound:
-		return mark(fs.ErrNotExist, about)
-	// A completion reports its errors with the status 200.
+		return withKind(fs.ErrNotExist, described)
+	// The completion of a multipart upload reports its errors with the status 200.
 	case status >= 500, status < 300, status == http.StatusRequestTimeout, status == http.StatusTooManyRequests,
 		code == "RequestTimeout", code == "IncompleteBody", code == "BadDigest", code == "SlowDown":
-		return mark(ErrAway, about)
+		return withKind(ErrAway, described)
 	}
-	return mark(ErrRefused, about)
+	return withKind(ErrRefused, described)
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func TestInvalidAddressIsRefusedAtOnce(t *testing.T) {
-	inCloud(t, httptest.NewServer)
+	startMockAWS(t, httptest.NewServer)
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "topsecret")
 	for _, x := range []struct{ address, endpoint, says string }{

@@ -20,10 +20,11 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func storesAndReads(t *testing.T, w world) {
-	content := backupOf(t, cluster, 7, 20<<20) // more than one part of an upload
-	d := written(t.Context(), t, w, "first", []byte("what a learner sent before it failed"))
-	to, err := d.Begin(t.Context(), backups.NameOf(cluster, noon.Add(1500*time.Millisecond)), 0)
+// The lower-case tests in this file are run by placeTests, on a directory and on a bucket.
+func testStoreAndRead(t *testing.T, w testPlace) {
+	content := backupOf(t, testCluster, 7, 20<<20) // more than one part of an upload
+	d := beginBackup(t.Context(), t, w, "first", []byte("what a learner sent before it failed"))
+	to, err := d.Begin(t.Context(), backups.NameOf(testCluster, noon.Add(1500*time.Millisecond)), 0)
 	testutil.Must(t, err)
 	_, err = to.Write(content)
 	testutil.Must(t, err)
@@ -33,9 +34,9 @@ func storesAndReads(t *testing.T, w world) {
 	want := backups.Entry{Name: "paxos-01020300000000000000000000000000-20261223T120001.500Z.backup",
 		Size: int64(len(content))}
 	if e != want || !bytes.Equal(w.read(t, e.Name), content) {
-		t.Errorf("%+v is stored, not %+v, or another content", e, want)
+		t.Errorf("stored %+v, want %+v with the written content", e, want)
 	}
-	if got := names(t, w); !cmp.Equal(got, []string{want.Name}) {
+	if got := listNames(t, w); !cmp.Equal(got, []string{want.Name}) {
 		t.Errorf("there are %q", got)
 	}
 	address := w.Address(e.Name)
@@ -59,65 +60,67 @@ func storesAndReads(t *testing.T, w world) {
 	testutil.Must(t, w.Remove(t.Context(), "nothing"))
 }
 
-func leavesNothing(t *testing.T, w world) {
+func testDiscardLeavesNoFile(t *testing.T, w testPlace) {
 	t.Setenv("TMPDIR", t.TempDir())
-	d := written(t.Context(), t, w, "half", make([]byte, 20<<20))
+	d := beginBackup(t.Context(), t, w, "half", make([]byte, 20<<20))
 	left, err := os.ReadDir(os.TempDir())
 	d.Discard()
 	testutil.Must(t, err)
-	if got := names(t, w); len(got)+len(left) > 0 {
-		t.Errorf("there are %q, and %v aside", got, left)
+	if got := listNames(t, w); len(got)+len(left) > 0 {
+		t.Errorf("files in the place: %q; temporary files: %v", got, left)
 	}
 	ctx, stop := context.WithCancel(t.Context())
-	d = written(ctx, t, w, "whole", backupOf(t, cluster, 7, 100))
+	d = beginBackup(ctx, t, w, "whole", backupOf(t, testCluster, 7, 100))
 	stop()
 	if _, err := d.Store(nil); !errors.Is(err, context.Canceled) {
-		t.Errorf("it is stored after it was given up: %v", err)
+		t.Errorf("Store after cancellation: %v, want context.Canceled", err)
 	}
 }
 
-// liar is a place that returns other bytes than were stored.
-type liar struct {
+// tamperingPlace is a place that alters the files that are opened for reading.
+type tamperingPlace struct {
 	backups.Place
-	lie func(*backups.File)
+	tamper func(*backups.File)
 }
 
 // Open implements backups.Place.
-func (l liar) Open(ctx context.Context, name string) (*backups.File, error) {
+func (l tamperingPlace) Open(ctx context.Context, name string) (*backups.File, error) {
 	f, err := l.Place.Open(ctx, name)
 	if err == nil {
-		l.lie(f)
+		l.tamper(f)
 	}
 	return f, err
 }
 
-func noticesDamage(t *testing.T, w world) {
-	for what, lie := range map[string]func(*backups.File){
+func testStoreDetectsDamage(t *testing.T, w testPlace) {
+	for what, tamper := range map[string]func(*backups.File){
 		"cut off": func(f *backups.File) { f.Reader = io.LimitReader(f.Reader, 60) },
 		"something else": func(f *backups.File) {
 			f.Reader = io.MultiReader(io.LimitReader(f.Reader, 0), bytes.NewReader(make([]byte, f.Size)))
 		},
 	} {
-		d := written(t.Context(), t, liar{w.Place, lie}, backups.NameOf(cluster, noon), backupOf(t, cluster, 7, 100))
+		d := beginBackup(t.Context(), t, tamperingPlace{w.Place, tamper}, backups.NameOf(testCluster, noon),
+			backupOf(t, testCluster, 7, 100))
 		if _, err := d.Store(nil); err == nil || !strings.Contains(err.Error(), "damaged") {
-			t.Errorf("what is read back is %s: %v", what, err)
+			t.Errorf("file read back as %s: Store returned %v, want damage", what, err)
 		}
-		if got := names(t, w); len(got) > 0 {
-			t.Errorf("what is read back is %s, and it stays: %q", what, got)
+		if got := listNames(t, w); len(got) > 0 {
+			t.Errorf("file read back as %s was not removed: %q", what, got)
 		}
 	}
 }
 
-func flagsTheUnread(t *testing.T, w world) {
-	good := stored(t, w, cluster, noon, backupOf(t, cluster, 7, 100))
-	broken := liar{w.Place, func(f *backups.File) { f.Reader = iotest.ErrReader(io.ErrUnexpectedEOF) }}
-	d := written(t.Context(), t, broken, backups.NameOf(cluster, noon.Add(time.Hour)), backupOf(t, cluster, 8, 100))
+func testUnreadFileIsUnverified(t *testing.T, w testPlace) {
+	good := storeBackup(t, w, testCluster, noon, backupOf(t, testCluster, 7, 100))
+	broken := tamperingPlace{w.Place, func(f *backups.File) { f.Reader = iotest.ErrReader(io.ErrUnexpectedEOF) }}
+	d := beginBackup(t.Context(), t, broken, backups.NameOf(testCluster, noon.Add(time.Hour)),
+		backupOf(t, testCluster, 8, 100))
 	if _, err := d.Store(nil); err == nil {
 		t.Fatal("it is stored without being read back")
 	}
-	list, err := backups.Backups(t.Context(), w, cluster)
+	list, err := backups.Backups(t.Context(), w, testCluster)
 	testutil.Must(t, err)
-	newest, err := backups.Newest(t.Context(), w, cluster)
+	newest, err := backups.Newest(t.Context(), w, testCluster)
 	if err != nil || len(list) != 2 || list[1].Damage == nil || newest.Name != good.Name {
 		t.Errorf("the list is %+v, and the newest %+v, %v", list, newest, err)
 	}
@@ -131,8 +134,8 @@ func TestDirectoryIsCreatedButNotItsParents(t *testing.T) {
 	}
 }
 
-func TestDraftsOfKilledProcessesAreRemoved(t *testing.T) {
-	w := inDirectory(t)
+func TestPrepareRemovesAbandonedPartialFiles(t *testing.T) {
+	w := newDirectoryPlace(t)
 	for _, name := range []string{"paxos-1.backup.partial", "paxos-2.backup.partial", "other.partial"} {
 		w.write(t, name, []byte("half"))
 		if name != "paxos-2.backup.partial" {
@@ -140,7 +143,7 @@ func TestDraftsOfKilledProcessesAreRemoved(t *testing.T) {
 		}
 	}
 	testutil.Must(t, w.Prepare(t.Context()))
-	if got := names(t, w); !slices.Equal(got, []string{"other.partial", "paxos-2.backup.partial"}) {
+	if got := listNames(t, w); !slices.Equal(got, []string{"other.partial", "paxos-2.backup.partial"}) {
 		t.Errorf("%q are left", got)
 	}
 }

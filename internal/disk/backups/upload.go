@@ -13,16 +13,17 @@ import (
 )
 
 const (
-	// All parts of an upload but the last have one size, which some stores require. Two are in memory.
-	leastPartBytes = 16 << 20
-	mostParts      = 10000
-	// slowestUpload, in bytes a second, adds to the time that a try may take.
+	// All parts of an upload but the last have the same size, which some stores require. Two parts are in memory.
+	minPartBytes = 16 << 20
+	maxParts     = 10000
+	// slowestUpload is the lowest speed that a try's time limit allows for, in bytes per second.
 	slowestUpload = 64 << 10
 )
 
 var putOptions = minio.PutObjectOptions{ContentType: "application/octet-stream"}
 
-// bucketUpload sends one part while the next is written. A file below the size of a part takes a single request.
+// bucketUpload implements upload. It sends one part while the caller writes the next. A file that fits in one part
+// takes a single request.
 type bucketUpload struct {
 	ctx       context.Context
 	cancel    context.CancelFunc
@@ -30,10 +31,10 @@ type bucketUpload struct {
 	key       string
 	partBytes int
 
-	id        string // of the multipart upload, once it has begun and until it is complete
+	id        string // the multipart upload's id; "" before it begins and after it is complete
 	next      []byte
 	sending   []byte
-	sent      chan error // of the part in sending, or nil
+	sent      chan error // receives the result of uploading sending; nil if no part is in flight
 	completed []minio.CompletePart
 }
 
@@ -41,7 +42,7 @@ type bucketUpload struct {
 func (b *bucket) create(ctx context.Context, name string, size int64) (upload, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	return &bucketUpload{ctx: ctx, cancel: cancel, bucket: b, key: b.key(name),
-		partBytes: int(max(leastPartBytes, size/mostParts*5/4))}, nil
+		partBytes: int(max(minPartBytes, size/maxParts*5/4))}, nil
 }
 
 func (u *bucketUpload) Write(b []byte) (written int, _ error) {
@@ -61,16 +62,16 @@ func (u *bucketUpload) Write(b []byte) (written int, _ error) {
 func (u *bucketUpload) sendNext() error {
 	err := u.awaitPart()
 	if err == nil && u.id == "" {
-		err = u.bucket.retry(u.ctx, requestTime, func(ctx context.Context) (err error) {
+		err = u.bucket.retry(u.ctx, requestTimeout, func(ctx context.Context) (err error) {
 			u.id, err = u.bucket.NewMultipartUpload(ctx, u.bucket.name, u.key, putOptions)
 			return err
 		})
 	}
 	if err != nil {
 		return err
-	} else if len(u.completed) == mostParts {
+	} else if len(u.completed) == maxParts {
 		return fmt.Errorf("%s needs more than %d parts: the store is much larger than its learner said", u.key,
-			mostParts)
+			maxParts)
 	}
 	u.sending, u.next, u.sent = u.next, u.sending[:0], make(chan error, 1)
 	go func() { u.sent <- u.sendPart() }()
@@ -105,14 +106,14 @@ func checksumOf(b []byte) string {
 }
 
 func timeToSend(b []byte) time.Duration {
-	return requestTime + time.Duration(len(b)/slowestUpload)*time.Second
+	return requestTimeout + time.Duration(len(b)/slowestUpload)*time.Second
 }
 
 func (u *bucketUpload) commit() error {
 	if u.id == "" {
 		checksum, options := checksumOf(u.next), putOptions
 		options.DisableContentSha256 = true
-		return u.name(timeToSend(u.next), func(ctx context.Context) error {
+		return u.finalize(timeToSend(u.next), func(ctx context.Context) error {
 			_, err := u.bucket.PutObject(ctx, u.bucket.name, u.key, bytes.NewReader(u.next), int64(len(u.next)),
 				checksum, "", options)
 			return err
@@ -123,7 +124,7 @@ func (u *bucketUpload) commit() error {
 	} else if err := u.awaitPart(); err != nil {
 		return err
 	}
-	err := u.name(completionTime, func(ctx context.Context) error {
+	err := u.finalize(completionTimeout, func(ctx context.Context) error {
 		_, err := u.bucket.CompleteMultipartUpload(ctx, u.bucket.name, u.key, u.id, u.completed, putOptions)
 		return err
 	})
@@ -133,14 +134,14 @@ func (u *bucketUpload) commit() error {
 	return err
 }
 
-// name sends the request that gives the object its name. A try may succeed without an answer, so it looks for the
-// object before the next one. Reading the file back shows whether it is ours.
-func (u *bucketUpload) name(limit time.Duration, request func(context.Context) error) error {
+// finalize sends the request that makes the object visible. A try may succeed although its response is lost, so a retry
+// first checks whether the object exists. Reading the file back later shows whether it is ours.
+func (u *bucketUpload) finalize(limit time.Duration, request func(context.Context) error) error {
 	tries := 0
 	return u.bucket.retry(u.ctx, limit, func(ctx context.Context) error {
 		if tries++; tries > 1 {
 			_, err := u.bucket.StatObject(ctx, u.bucket.name, u.key, minio.StatObjectOptions{})
-			if err == nil || errors.Is(u.bucket.meant(err), ErrAway) {
+			if err == nil || errors.Is(u.bucket.translateError(err), ErrAway) {
 				return err
 			}
 		}
@@ -150,8 +151,8 @@ func (u *bucketUpload) name(limit time.Duration, request func(context.Context) e
 
 func (u *bucketUpload) abort() {
 	u.cancel()
-	if _ = u.awaitPart(); u.id != "" { // its error is the cancellation
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(u.ctx), cleanUpTime)
+	if _ = u.awaitPart(); u.id != "" { // the part's error is just the cancellation
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(u.ctx), cleanupTimeout)
 		defer cancel()
 		_ = u.bucket.AbortMultipartUpload(ctx, u.bucket.name, u.key, u.id) // otherwise a later Prepare does it
 		u.id = ""

@@ -11,10 +11,10 @@ import (
 	"filippo.io/age"
 )
 
-// cleanUpTime limits the requests that follow a failure or an interrupt.
-const cleanUpTime = 5 * time.Second
+// cleanupTimeout limits the requests that follow a failure or an interrupt.
+const cleanupTimeout = 5 * time.Second
 
-// upload is a file that is being written, and has no name yet.
+// upload is a file that is being written, and is not visible under its name yet.
 type upload interface {
 	io.Writer
 	// commit stores the file under its name: all of it, durably, or nothing.
@@ -23,10 +23,10 @@ type upload interface {
 	abort()
 }
 
-// Writer streams one file into a place. It needs no room on this host. Call Discard in the end.
+// Writer streams one file into a place. It needs no disk space on this host. Call Discard when done.
 type Writer struct {
 	Place Place
-	// Recipients, if there are any, are those for whom the file is encrypted.
+	// If there are Recipients, the file is encrypted to them.
 	Recipients []age.Recipient
 	// KeepsChecksum stores a checksum beside an encrypted file, so that CheckWhole needs no key.
 	KeepsChecksum bool
@@ -38,8 +38,8 @@ type Writer struct {
 	plain   io.WriteCloser
 }
 
-// Begin discards what was written, and begins a file of about the given size, or of an unknown one if that is 0. Writes
-// to the result may block for minutes. ctx is also for Store.
+// Begin discards what was written, and begins a file. size is its approximate size, or 0 if that is unknown. Writes to
+// the result may block for minutes. ctx also applies to Store.
 func (w *Writer) Begin(ctx context.Context, name string, size int64) (io.Writer, error) {
 	w.Discard()
 	u, err := w.Place.create(ctx, name, size)
@@ -51,8 +51,8 @@ func (w *Writer) Begin(ctx context.Context, name string, size int64) (io.Writer,
 	return w.plain, err
 }
 
-// Store completes the file, and reads it back. If that fails, the file is gone, or Files lists it as unverified. onRead
-// may be nil; it is told of the bytes that are read back.
+// Store completes the file, and reads it back. If that fails, the file is removed, or Files lists it as unverified.
+// onRead, if not nil, is called with the number of bytes of each read.
 func (w *Writer) Store(onRead func(bytes int)) (Entry, error) {
 	err := w.plain.Close()
 	if err == nil && w.KeepsChecksum && len(w.Recipients) > 0 {
@@ -70,7 +70,7 @@ func (w *Writer) Store(onRead func(bytes int)) (Entry, error) {
 	return Entry{Name: w.name, Size: w.written.size}, noteVerified(w.ctx, w.Place, w.name)
 }
 
-func (w *Writer) commitAndVerify(onRead progress) error {
+func (w *Writer) commitAndVerify(onRead progressWriter) error {
 	if err := w.upload.commit(); err != nil {
 		return err
 	}
@@ -98,16 +98,17 @@ func (w *Writer) Discard() {
 	}
 }
 
-type progress func(bytes int)
+type progressWriter func(bytes int)
 
-func (p progress) Write(b []byte) (int, error) {
+func (p progressWriter) Write(b []byte) (int, error) {
 	if p != nil {
 		p(len(b))
 	}
 	return len(b), nil
 }
 
-// Put stores a small file, and reads it back. It writes no flag, so the content must have a checksum of its own.
+// Put stores a small file, and reads it back. Unlike Store, it writes no note that marks the file as unverified
+// meanwhile, so the content must have a checksum of its own.
 func Put(ctx context.Context, p Place, name string, content []byte) error {
 	w := Writer{Place: p}
 	defer w.Discard()
@@ -141,7 +142,7 @@ func ReadAll(ctx context.Context, p Place, name string) ([]byte, error) {
 	}
 	defer f.Close()
 	var content bytes.Buffer
-	content.Grow(int(min(f.Size, leastPartBytes)) + bytes.MinRead)
+	content.Grow(int(min(f.Size, minPartBytes)) + bytes.MinRead)
 	_, err = content.ReadFrom(f.Reader)
 	return content.Bytes(), err
 }
