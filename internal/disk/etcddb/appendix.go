@@ -50,7 +50,7 @@ func (r *reader) readAllButKeys() error {
 func (r *reader) readAppendix(record []byte) (err error) {
 	var a appendix
 	if err := json.Unmarshal(record, &a); err != nil {
-		return damage("the record %q: %v", appendixKey, err)
+		return damagef("the record %q: %v", appendixKey, err)
 	}
 	if !r.hasChecksum() {
 		return &DamageError{Cut: true, Reason: fmt.Sprintf("the file ends at byte %d", r.Bytes)}
@@ -60,7 +60,7 @@ func (r *reader) readAppendix(record []byte) (err error) {
 	}
 	r.importer, err = kv.ResumeImport(io.NewSectionReader(r.file, r.tx.Size(), a.Bytes))
 	if errors.Is(err, kv.ErrFormat) && !errors.As(err, new(*paxos.NewerError)) {
-		return damage("its appendix: %v", err)
+		return damagef("its appendix: %v", err)
 	}
 	return err
 }

@@ -41,7 +41,7 @@ const noVoters = `{"auto_leave":false}`
 
 const (
 	revisionBytes = 17
-	second        = 1000 // log time is in milliseconds
+	logSecond     = 1000 // log time is in milliseconds
 
 	// HeadBytes is how many bytes from the start of a file IsDatabase needs.
 	HeadBytes = 20
@@ -52,6 +52,6 @@ func IsDatabase(head []byte) bool {
 	return len(head) >= HeadBytes && bytes.Equal(head[HeadBytes-4:HeadBytes], []byte("\xed\xda\x0c\xed"))
 }
 
-func revisionKey(revision kv.Revision, place uint64) []byte {
-	return binary.BigEndian.AppendUint64(append(binary.BigEndian.AppendUint64(nil, uint64(revision)), '_'), place)
+func revisionKey(revision kv.Revision, index uint64) []byte {
+	return binary.BigEndian.AppendUint64(append(binary.BigEndian.AppendUint64(nil, uint64(revision)), '_'), index)
 }

@@ -18,10 +18,10 @@ import (
 // readLeases gives each lease its full time to live, or the time that remained at its last checkpoint. etcd does the
 // same when it starts.
 func (r *reader) readLeases() error {
-	const mostTTL = kv.MaxTTL / second
-	logTime := func(seconds int64) paxos.LogTime { return paxos.LogTime(min(max(seconds, 1), mostTTL) * second) }
+	const maxTTL = kv.MaxTTL / logSecond
+	logTime := func(seconds int64) paxos.LogTime { return paxos.LogTime(min(max(seconds, 1), maxTTL) * logSecond) }
 	shortened := 0
-	err := r.each(leaseBucket, func(key, value []byte) error {
+	err := r.forEachRecord(leaseBucket, func(key, value []byte) error {
 		var l leasepb.Lease
 		if err := proto.Unmarshal(value, &l); err != nil {
 			return err
@@ -29,7 +29,7 @@ func (r *reader) readLeases() error {
 		if l.ID == 0 || len(key) != 8 || binary.BigEndian.Uint64(key) != uint64(l.ID) {
 			return fmt.Errorf("it holds the lease %016x", uint64(l.ID))
 		}
-		if l.TTL > mostTTL {
+		if l.TTL > maxTTL {
 			shortened++
 		}
 		return r.importer.Grant(kv.LeaseID(l.ID), logTime(l.TTL), logTime(cmp.Or(l.RemainingTTL, l.TTL)))
@@ -49,7 +49,7 @@ func (r *reader) readKeys() error {
 			r.revision = max(r.revision, kv.Revision(binary.BigEndian.Uint64(value)))
 		}
 	}
-	err := r.each(keyBucket, r.readChange)
+	err := r.forEachRecord(keyBucket, r.readChange)
 	if r.gaps > 0 && !r.hasChecksum() {
 		r.note("gaps between revisions: %d. Unless etcdctl migrate has made them, the file has lost changes", r.gaps)
 	}
@@ -62,7 +62,7 @@ func (r *reader) readChange(key, value []byte) error {
 	if len(key) < revisionBytes || key[8] != '_' {
 		return errors.New("it is not a revision")
 	}
-	revision, mark := kv.Revision(binary.BigEndian.Uint64(key)), string(key[revisionBytes:])
+	revision, suffix := kv.Revision(binary.BigEndian.Uint64(key)), string(key[revisionBytes:])
 	var k mvccpb.KeyValue
 	if err := proto.Unmarshal(value, &k); err != nil {
 		return err
@@ -81,10 +81,10 @@ func (r *reader) readChange(key, value []byte) error {
 		k.Value = nil
 	}
 	switch name := kv.FlatKey(string(k.Key)); {
-	case name != "" && mark == "t":
+	case name != "" && suffix == "t":
 		r.importer.Delete(name)
 		return nil
-	case name != "" && mark == "" && kv.Revision(k.ModRevision) == revision:
+	case name != "" && suffix == "" && kv.Revision(k.ModRevision) == revision:
 		return r.importer.Put(kv.KeyValue{Key: name, Value: string(k.Value), Create: kv.Revision(k.CreateRevision),
 			Mod: revision, Version: uint64(k.Version), Lease: kv.LeaseID(k.Lease)})
 	}
@@ -92,7 +92,7 @@ func (r *reader) readChange(key, value []byte) error {
 }
 
 func (r *reader) readAlarms() error {
-	return r.each(alarmBucket, func(key, _ []byte) error {
+	return r.forEachRecord(alarmBucket, func(key, _ []byte) error {
 		var a pb.AlarmMember
 		err := proto.Unmarshal(key, &a)
 		if a.Alarm == pb.AlarmType_CORRUPT {

@@ -39,7 +39,7 @@ type DamageError struct {
 
 func (e *DamageError) Error() string { return e.Reason }
 
-func damage(format string, args ...any) error {
+func damagef(format string, args ...any) error {
 	return &DamageError{Reason: fmt.Sprintf(format, args...)}
 }
 
@@ -74,7 +74,7 @@ func (r *reader) open() (_ *Database, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if cause := recover(); cause != nil {
-			err = damage("its pages contradict each other (%v)", cause)
+			err = damagef("its pages contradict each other (%v)", cause)
 		}
 	}()
 	info, err := r.file.Stat()
@@ -95,16 +95,16 @@ func (r *reader) open() (_ *Database, err error) {
 }
 
 func openError(err error, size int64) error {
-	const leastBytes = 4 * 4096 // two meta pages, the free list and the root
-	switch _, ofDisk := errors.AsType[*os.PathError](err); {
-	case ofDisk:
+	const minBytes = 4 * 4096 // two meta pages, the free list and the root
+	switch _, isDiskErr := errors.AsType[*os.PathError](err); {
+	case isDiskErr:
 		return err
 	case errors.Is(err, bolterrors.ErrTimeout):
 		return ErrInUse
-	case size < leastBytes:
+	case size < minBytes:
 		return &DamageError{Cut: true, Reason: fmt.Sprintf("the file ends at byte %d", size)}
 	}
-	return damage("its first pages cannot be read (%v)", err)
+	return damagef("its first pages cannot be read (%v)", err)
 }
 
 // reader holds the state of one call of Read.
@@ -157,7 +157,7 @@ func (r *reader) verify() (err error) {
 	}
 	switch {
 	case extra > 0 && !bytes.Equal(stated, r.Digest[:]):
-		return damage("its content does not match the checksum at its end")
+		return damagef("its content does not match the checksum at its end")
 	case r.tx.Bucket([]byte(keyBucket)) == nil || r.tx.Bucket([]byte(metaBucket)) == nil:
 		return ErrForeign
 	case extra == 0:
@@ -191,8 +191,8 @@ func (r *reader) get(bucket, key string) []byte {
 	return nil
 }
 
-// each calls read for the records of a bucket, which may be missing.
-func (r *reader) each(bucket string, read func(key, value []byte) error) error {
+// forEachRecord calls read for the records of a bucket, which may be missing.
+func (r *reader) forEachRecord(bucket string, read func(key, value []byte) error) error {
 	b := r.tx.Bucket([]byte(bucket))
 	if b == nil {
 		return nil
@@ -200,11 +200,11 @@ func (r *reader) each(bucket string, read func(key, value []byte) error) error {
 	var last []byte
 	return b.ForEach(func(key, value []byte) error {
 		if bytes.Compare(last, key) >= 0 {
-			return damage("the records of the bucket %q are not in order", bucket)
+			return damagef("the records of the bucket %q are not in order", bucket)
 		}
 		last = key
 		if err := read(key, value); err != nil && r.ctx.Err() == nil {
-			return damage("record %.40x of the bucket %q: %v", key, bucket, err)
+			return damagef("record %.40x of the bucket %q: %v", key, bucket, err)
 		}
 		return r.ctx.Err()
 	})

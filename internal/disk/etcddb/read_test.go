@@ -26,18 +26,21 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func key(name string, create, mod, version, lease int64) *mvccpb.KeyValue {
+// keyValue returns a change of a key. Its value is its mod revision, in decimal.
+func keyValue(name string, create, mod, version, lease int64) *mvccpb.KeyValue {
 	return &mvccpb.KeyValue{Key: []byte(name), Value: fmt.Append(nil, mod), CreateRevision: create, ModRevision: mod,
 		Version: version, Lease: lease}
 }
 
-// database returns the bytes of a database that is compacted at revision 5, after change has added to it.
-func database(t *testing.T, change func(*bbolt.Tx) error) []byte {
+// buildDatabase returns the bytes of a database that is compacted at revision 5, and has three keys and two leases.
+// change may add to it.
+func buildDatabase(t *testing.T, change func(*bbolt.Tx) error) []byte {
 	t.Helper()
 	w, err := Create(t.Context(), 0)
 	testutil.Must(t, err)
 	testutil.Must(t, w.db.Update(createBuckets), w.put(membersBucket, []byte("1"), nil))
-	for _, k := range []*mvccpb.KeyValue{key("a", 2, 3, 2, 0), key("locks/x", 4, 4, 1, 7), key("gone", 5, 5, 1, 7)} {
+	for _, k := range []*mvccpb.KeyValue{keyValue("a", 2, 3, 2, 0), keyValue("locks/x", 4, 4, 1, 7),
+		keyValue("gone", 5, 5, 1, 7)} {
 		testutil.Must(t, w.putMessage(keyBucket, revisionKey(kv.Revision(k.ModRevision), 0), k))
 	}
 	for _, l := range []*leasepb.Lease{{ID: 7, TTL: 60}, {ID: -1, TTL: 90, RemainingTTL: 30}} {
@@ -58,14 +61,14 @@ func putMessage(tx *bbolt.Tx, bucket string, key []byte, m proto.Message) error 
 	return errors.Join(err, tx.Bucket([]byte(bucket)).Put(key, value))
 }
 
-func unchanged(*bbolt.Tx) error { return nil }
+func noChange(*bbolt.Tx) error { return nil }
 
 func withChecksum(db []byte) []byte {
 	sum := sha256.Sum256(db)
 	return slices.Concat(db, sum[:])
 }
 
-func read(t *testing.T, content []byte) (*Database, error) {
+func readDatabase(t *testing.T, content []byte) (*Database, error) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "db")
 	testutil.Must(t, os.WriteFile(path, content, 0o600))
@@ -75,8 +78,9 @@ func read(t *testing.T, content []byte) (*Database, error) {
 	return Read(t.Context(), file, nil, func(int64, int64, int) {})
 }
 
-// saved returns the bytes of the first state of a new cluster, which must be readable.
-func saved(t *testing.T, db *Database) []byte {
+// successorState returns the encoded state with which a cluster that is restored from db would begin. It fails the test
+// if that state cannot be read back.
+func successorState(t *testing.T, db *Database) []byte {
 	t.Helper()
 	var b bytes.Buffer
 	_, err := db.State.Successor(1 << 50).WriteTo(&b)
@@ -87,8 +91,8 @@ func saved(t *testing.T, db *Database) []byte {
 }
 
 func TestReadKeepsTheLastChangeOfEachKey(t *testing.T) {
-	db, err := read(t, withChecksum(database(t, func(tx *bbolt.Tx) error {
-		return errors.Join(putMessage(tx, keyBucket, revisionKey(6, 0), key("a", 2, 6, 3, 0)),
+	db, err := readDatabase(t, withChecksum(buildDatabase(t, func(tx *bbolt.Tx) error {
+		return errors.Join(putMessage(tx, keyBucket, revisionKey(6, 0), keyValue("a", 2, 6, 3, 0)),
 			putMessage(tx, keyBucket, append(revisionKey(7, 0), 't'), &mvccpb.KeyValue{Key: []byte("gone")}))
 	})))
 	testutil.Must(t, err)
@@ -104,12 +108,12 @@ func TestReadKeepsTheLastChangeOfEachKey(t *testing.T) {
 	if l, _ := db.State.Lease(1<<64 - 1); l.TTL != 90_000 || l.Due != 30_000 {
 		t.Errorf("the lease with a checkpoint: %+v", l)
 	}
-	saved(t, db)
+	successorState(t, db)
 }
 
 func TestReadAcceptsABumpedRevision(t *testing.T) {
 	bumped := revisionKey(1_000_005, 0)
-	db, err := read(t, database(t, func(tx *bbolt.Tx) error {
+	db, err := readDatabase(t, buildDatabase(t, func(tx *bbolt.Tx) error {
 		return errors.Join(tx.Bucket([]byte(keyBucket)).Put(bumped, nil),
 			tx.Bucket([]byte(metaBucket)).Put([]byte(scheduledCompact), bumped))
 	}))
@@ -118,15 +122,15 @@ func TestReadAcceptsABumpedRevision(t *testing.T) {
 	}
 }
 
-func TestReadNamesWhatDoesNotFit(t *testing.T) {
+func TestReadReportsNotesAndMisfits(t *testing.T) {
 	permission := func(kind authpb.Permission_Type, key, end string) *authpb.Permission {
 		return &authpb.Permission{PermType: kind, Key: []byte(key), RangeEnd: []byte(end)}
 	}
 	corrupt, err := proto.Marshal(&pb.AlarmMember{MemberID: 1, Alarm: pb.AlarmType_CORRUPT})
 	testutil.Must(t, err)
-	content := database(t, func(tx *bbolt.Tx) error {
+	content := buildDatabase(t, func(tx *bbolt.Tx) error {
 		return errors.Join(
-			putMessage(tx, keyBucket, revisionKey(6, 0), key("orphan", 6, 6, 1, 8)),
+			putMessage(tx, keyBucket, revisionKey(6, 0), keyValue("orphan", 6, 6, 1, 8)),
 			putMessage(tx, leaseBucket, binary.BigEndian.AppendUint64(nil, 9), &leasepb.Lease{ID: 9, TTL: 9e9}),
 			putMessage(tx, rolesBucket, []byte("r"), &authpb.Role{KeyPermission: []*authpb.Permission{
 				permission(authpb.Permission_READ, "a", "b"), permission(authpb.Permission_WRITE, "a", "b"),
@@ -136,7 +140,7 @@ func TestReadNamesWhatDoesNotFit(t *testing.T) {
 			tx.Bucket([]byte(alarmBucket)).Put(corrupt, nil),
 			tx.Bucket([]byte(authBucket)).Put([]byte(authEnabled), []byte{1}))
 	})
-	db, err := read(t, content)
+	db, err := readDatabase(t, content)
 	testutil.Must(t, err)
 	for _, want := range []string{"no checksum", "cut to a year: 1", "not in the file: 1", `from "z" to "a"`} {
 		if !strings.Contains(strings.Join(db.Notes, "\n"), want) {
@@ -153,23 +157,24 @@ func TestReadNamesWhatDoesNotFit(t *testing.T) {
 		!slices.Equal(list, []kv.Permission{{Span: kv.Span{Key: "a", End: "b"}, Access: kv.MayReadWrite}}) {
 		t.Errorf("enabled: %v, hash %q, permissions %v", users.Enabled(), hash, list)
 	}
-	if again, err := read(t, content); err != nil || !bytes.Equal(saved(t, db), saved(t, again)) {
+	if again, err := readDatabase(t, content); err != nil ||
+		!bytes.Equal(successorState(t, db), successorState(t, again)) {
 		t.Errorf("a second reading has another state: %v", err)
 	}
 }
 
 func TestReadRefusesASnapshotThatIsCutOrChanged(t *testing.T) {
-	whole := withChecksum(database(t, unchanged))
-	for size := HeadBytes; size < len(whole); size += 508 {
-		_, err := read(t, whole[:size])
-		if damage, ok := errors.AsType[*DamageError](err); (!ok || !damage.Cut) && size != len(whole)-sha256.Size {
-			t.Errorf("%d of %d bytes: %v", size, len(whole), err)
+	intact := withChecksum(buildDatabase(t, noChange))
+	for size := HeadBytes; size < len(intact); size += 508 {
+		_, err := readDatabase(t, intact[:size])
+		if damage, ok := errors.AsType[*DamageError](err); (!ok || !damage.Cut) && size != len(intact)-sha256.Size {
+			t.Errorf("%d of %d bytes: %v", size, len(intact), err)
 		}
 	}
-	for at := 0; at < len(whole); at += 211 {
-		changed := bytes.Clone(whole)
+	for at := 0; at < len(intact); at += 211 {
+		changed := bytes.Clone(intact)
 		changed[at] ^= 4
-		if _, err := read(t, changed); !errors.As(err, new(*DamageError)) {
+		if _, err := readDatabase(t, changed); !errors.As(err, new(*DamageError)) {
 			t.Errorf("a changed bit in byte %d: %v", at, err)
 		}
 	}
@@ -177,18 +182,18 @@ func TestReadRefusesASnapshotThatIsCutOrChanged(t *testing.T) {
 
 // A member's file has no checksum, so a changed value goes unnoticed. But nothing may crash, or yield a broken state.
 func TestReadSurvivesDamageWithoutAChecksum(t *testing.T) {
-	whole := database(t, func(tx *bbolt.Tx) (err error) {
+	intact := buildDatabase(t, func(tx *bbolt.Tx) (err error) {
 		for n := int64(6); n < 300 && err == nil; n++ {
-			err = putMessage(tx, keyBucket, revisionKey(kv.Revision(n), 0), key(fmt.Sprint(n), n, n, 1, 7))
+			err = putMessage(tx, keyBucket, revisionKey(kv.Revision(n), 0), keyValue(fmt.Sprint(n), n, n, 1, 7))
 		}
 		return err
 	})
-	dice, refused := rand.New(rand.NewPCG(1, 2)), 0
+	rng, refused := rand.New(rand.NewPCG(1, 2)), 0
 	for range 300 {
-		changed := bytes.Clone(whole)
-		changed[dice.IntN(len(whole)/4096)*4096+dice.IntN(1<<dice.IntN(13))] ^= 1 << dice.IntN(8)
-		if db, err := read(t, changed); err == nil {
-			saved(t, db)
+		changed := bytes.Clone(intact)
+		changed[rng.IntN(len(intact)/4096)*4096+rng.IntN(1<<rng.IntN(13))] ^= 1 << rng.IntN(8)
+		if db, err := readDatabase(t, changed); err == nil {
+			successorState(t, db)
 		} else if refused++; !errors.As(err, new(*DamageError)) && !errors.Is(err, ErrForeign) {
 			t.Error(err)
 		}
@@ -196,10 +201,10 @@ func TestReadSurvivesDamageWithoutAChecksum(t *testing.T) {
 	if refused < 30 {
 		t.Errorf("only %d files were refused", refused)
 	}
-	gap := database(t, func(tx *bbolt.Tx) error {
-		return putMessage(tx, keyBucket, revisionKey(7, 0), key("b", 6, 7, 2, 0))
+	gap := buildDatabase(t, func(tx *bbolt.Tx) error {
+		return putMessage(tx, keyBucket, revisionKey(7, 0), keyValue("b", 6, 7, 2, 0))
 	})
-	if _, err := read(t, gap); err == nil || !strings.Contains(err.Error(), "revision 6 is missing") {
+	if _, err := readDatabase(t, gap); err == nil || !strings.Contains(err.Error(), "revision 6 is missing") {
 		t.Errorf("a lost revision: %v", err)
 	}
 }
@@ -221,20 +226,20 @@ func TestReadRefusesTheFileOfARunningOrForeignProgram(t *testing.T) {
 }
 
 func TestReadAcceptsTheGapsOfMigrate(t *testing.T) {
-	member := database(t, func(tx *bbolt.Tx) error {
-		return putMessage(tx, keyBucket, revisionKey(90, 0), key("/b", 70, 90, 1, 0))
+	member := buildDatabase(t, func(tx *bbolt.Tx) error {
+		return putMessage(tx, keyBucket, revisionKey(90, 0), keyValue("/b", 70, 90, 1, 0))
 	})
 	for _, content := range [][]byte{member, withChecksum(member)} {
-		db, err := read(t, content)
+		db, err := readDatabase(t, content)
 		testutil.Must(t, err)
-		if saved(t, db); db.State.Revision() != 90 {
+		if successorState(t, db); db.State.Revision() != 90 {
 			t.Errorf("revision %d", db.State.Revision())
 		}
 	}
 }
 
 func TestReadWarnsOfOurSnapshotWithoutUsers(t *testing.T) {
-	db, err := read(t, withChecksum(database(t, func(tx *bbolt.Tx) error {
+	db, err := readDatabase(t, withChecksum(buildDatabase(t, func(tx *bbolt.Tx) error {
 		return tx.Bucket([]byte(membersBucket)).Delete([]byte("1"))
 	})))
 	if err != nil || !strings.Contains(fmt.Sprint(db.Notes), "NO USERS") {
@@ -252,26 +257,27 @@ func TestReadAcceptsOnlyACompleteAppendix(t *testing.T) {
 	view, _ := importer.Finish(9999)
 	w, err := Create(t.Context(), 0)
 	testutil.Must(t, err)
-	testutil.Must(t, w.Fill(bytes.NewReader(saved(t, &Database{State: view})), true))
+	testutil.Must(t, w.Fill(bytes.NewReader(successorState(t, &Database{State: view})), true))
 	content := contentOf(t, w)
-	db, err := read(t, withChecksum(content))
+	db, err := readDatabase(t, withChecksum(content))
 	testutil.Must(t, err)
-	if !bytes.Equal(saved(t, db), saved(t, &Database{State: view.Successor(1 << 50)})) || len(db.Notes) > 0 {
+	if !bytes.Equal(successorState(t, db), successorState(t, &Database{State: view.Successor(1 << 50)})) ||
+		len(db.Notes) > 0 {
 		t.Errorf("the state differs; notes: %q", db.Notes)
 	}
 	for size := len(content); size > 0; size -= pageBytes {
-		if _, err := read(t, content[:size]); !errors.As(err, new(*DamageError)) {
+		if _, err := readDatabase(t, content[:size]); !errors.As(err, new(*DamageError)) {
 			t.Errorf("%d of %d bytes: %v", size, len(content), err)
 		}
 	}
 }
 
-func TestEachKindOfRightIsTranslatedAlone(t *testing.T) {
+func TestPermissionKindsRoundTrip(t *testing.T) {
 	for kind, want := range map[authpb.Permission_Type]kv.Access{authpb.Permission_READ: kv.MayRead,
 		authpb.Permission_WRITE: kv.MayWrite, authpb.Permission_READWRITE: kv.MayRead | kv.MayWrite} {
 		role := &authpb.Role{Name: []byte("r"), KeyPermission: []*authpb.Permission{{PermType: kind, Key: []byte("a")}}}
 		addRole := func(tx *bbolt.Tx) error { return putMessage(tx, rolesBucket, role.Name, role) }
-		db, err := read(t, database(t, addRole))
+		db, err := readDatabase(t, buildDatabase(t, addRole))
 		testutil.Must(t, err)
 		got, _ := db.State.Users().PermissionsOf("r")
 		if len(got) != 1 || got[0].Access != want || !proto.Equal(roleRecord("r", got), role) {

@@ -22,7 +22,7 @@ import (
 //	| length of the value (4 bytes) | length of the key (1) | key, padded to 18 bytes |
 type sorter struct {
 	file    *os.File
-	rest    func() error // pauses between two steps of work
+	pause   func() error // pauses between two steps of work
 	size    int64        // bytes in file
 	batch   []record
 	batched int // bytes in batch
@@ -88,7 +88,7 @@ func (s *sorter) writeRun() error {
 		s.size += int64(recordHeadBytes + len(r.value))
 	}
 	s.batch, s.batched = nil, 0
-	return cmp.Or(out.Flush(), s.file.Sync(), s.rest())
+	return cmp.Or(out.Flush(), s.file.Sync(), s.pause())
 }
 
 // drain calls put for all changes, in order. put may retain its arguments. drain frees the file's blocks as it goes, so

@@ -12,7 +12,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestSorterReturnsAllChangesInOrderAndFreesTheirRoom(t *testing.T) {
+func TestSorterSortsChangesAndFreesDiskSpace(t *testing.T) {
 	const changes = 2000
 	change := func(n int) (key, value []byte) {
 		key = append(revisionKey(kv.Revision(n/3), uint64(n)), "t"[:n%2]...)
@@ -23,11 +23,11 @@ func TestSorterReturnsAllChangesInOrderAndFreesTheirRoom(t *testing.T) {
 	}
 	w, err := Create(t.Context(), 0)
 	testutil.Must(t, err)
-	for i := range changes {
+	for i := range changes { // 7919 is prime, so this adds each change once, out of order
 		testutil.Must(t, w.sorter.add(change(i*7919%changes)))
 	}
 	if runs := w.sorter.runs.Len(); runs < 3 {
-		t.Fatalf("only %d runs have left the memory", runs)
+		t.Fatalf("only %d runs were written to the file, want at least 3", runs)
 	}
 	next := 0
 	testutil.Must(t, w.sorter.drain(func(key, value []byte) error {
@@ -44,13 +44,14 @@ func TestSorterReturnsAllChangesInOrderAndFreesTheirRoom(t *testing.T) {
 	}
 }
 
-func TestWriterStopsWhenItsCallerHasGone(t *testing.T) {
+func TestWriterStopsWhenContextIsCanceled(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	w, err := Create(ctx, 0)
 	cancel()
 	testutil.Must(t, err)
 	view, _ := kv.NewImporter().Finish(9)
-	if err := w.Fill(bytes.NewReader(saved(t, &Database{State: view})), true); !errors.Is(err, context.Canceled) {
+	err = w.Fill(bytes.NewReader(successorState(t, &Database{State: view})), true)
+	if !errors.Is(err, context.Canceled) {
 		t.Errorf("Fill returns %v", err)
 	}
 	testutil.Must(t, w.Close())

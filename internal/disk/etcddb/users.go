@@ -19,7 +19,7 @@ var accesses = map[authpb.Permission_Type]kv.Access{
 }
 
 func (r *reader) readUsers() error {
-	if err := cmp.Or(r.each(rolesBucket, r.readRole), r.each(usersBucket, r.readUser)); err != nil {
+	if err := cmp.Or(r.forEachRecord(rolesBucket, r.readRole), r.forEachRecord(usersBucket, r.readUser)); err != nil {
 		return err
 	}
 	if !bytes.Equal(r.get(authBucket, authEnabled), []byte{1}) {

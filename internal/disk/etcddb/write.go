@@ -41,7 +41,7 @@ type Writer struct {
 	file      *os.File // the file that holds db
 	sorter    *sorter
 	remainder *os.File
-	rest      func() error // pauses between two steps of work
+	pause     func() error // pauses between two steps of work
 	appendix  appendix
 	batch     *bbolt.Tx // nil between two batches
 	batched   int       // bytes in batch
@@ -78,9 +78,9 @@ func Create(ctx context.Context, size int64) (*Writer, error) {
 		return nil, errors.Join(err, unsorted.Close(), remainder.Close())
 	}
 	steps := pace.Begin(writerParts)
-	rest := func() error { steps.Rest(ctx); return ctx.Err() }
-	changes := &sorter{file: unsorted, rest: rest}
-	return &Writer{db: db, file: file, sorter: changes, remainder: remainder, rest: rest}, nil
+	pause := func() error { steps.Rest(ctx); return ctx.Err() }
+	changes := &sorter{file: unsorted, pause: pause}
+	return &Writer{db: db, file: file, sorter: changes, remainder: remainder, pause: pause}, nil
 }
 
 // Fill reads a state in the binary form of package kv, and writes it to the database. confirmed says whether a quorum
@@ -120,7 +120,7 @@ func createBuckets(tx *bbolt.Tx) error {
 // that time, instead of the full time to live, for every later renewal.
 func (w *Writer) Grant(l kv.LeaseInfo) error {
 	return w.putMessage(leaseBucket, bigEndian(uint64(l.ID)),
-		&leasepb.Lease{ID: int64(l.ID), TTL: int64((l.TTL + second - 1) / second)})
+		&leasepb.Lease{ID: int64(l.ID), TTL: int64((l.TTL + logSecond - 1) / logSecond)})
 }
 
 // Put implements kv.Exporter.
@@ -210,7 +210,7 @@ func (w *Writer) commit() error {
 	if w.batch, w.batched = nil, 0; batch == nil {
 		return nil
 	}
-	return cmp.Or(batch.Commit(), w.db.Sync(), w.rest())
+	return cmp.Or(batch.Commit(), w.db.Sync(), w.pause())
 }
 
 // Copy calls open with the total size in bytes, and writes the database and its appendix to the writer that open
@@ -242,6 +242,6 @@ func (w *Writer) freeSlowly() {
 	info, err := w.file.Stat()
 	for at := int64(0); err == nil && at < info.Size(); at += freeBytes {
 		scratch.Free(w.file, at, freeBytes)
-		_ = w.rest() // stops pausing once the context has ended
+		_ = w.pause() // stops pausing once the context has ended
 	}
 }
