@@ -14,12 +14,13 @@ import (
 	"paxos/paxos"
 )
 
-// DamageError is the error of Source.Load for a base that cannot be read. The next best base then takes its place.
+// DamageError is the error of Source.Load for a base that cannot be read. Choose then takes the next best base.
 type DamageError struct{ error }
 
 func (e DamageError) Unwrap() error { return e.error }
 
-// Choose returns a plan whose base is intact, or is that of a running node.
+// Choose returns a plan whose base, the state to which entries are added, is intact or belongs to a running node. It
+// loads the best base, and plans again if that base is damaged.
 func Choose(ctx context.Context, sources []*Source, o Options) (*Plan, error) {
 	for {
 		holdings := make([]Holding, len(sources))
@@ -54,9 +55,9 @@ func (s *Source) load(ctx context.Context) (*Base, error) {
 
 // Builder has what Plan.Build needs besides the sources.
 type Builder struct {
-	// Spill takes values out of the memory.
+	// Spill moves values out of memory, to a temporary file.
 	Spill kv.Spill
-	// Applied is told the size of each entry.
+	// Applied is called with the size of each applied entry.
 	Applied func(bytes int)
 	// SkipLost leaves out the keys whose values no source has. Otherwise they cause a *LostError.
 	SkipLost bool
@@ -66,15 +67,16 @@ type Builder struct {
 	Changed func(m *kv.Machine, before kv.Revision) error
 }
 
-// Result is the state that a plan has made.
+// Result is the state that Plan.Build has built.
 type Result struct {
-	// Base has the state. Its digest is that of the plan's base if nothing was added or left out.
+	// Base has the built state. Its digest is that of the plan's base if nothing was added or left out.
 	Base
-	// Complete is the state of the plan's base, for its slot, revision and time. It may have holes.
+	// Complete is the state before any entry was added, for its slot, revision and time. It may lack values.
 	Complete paxos.State
 	// Skipped lists the keys that were left out.
 	Skipped []string
-	// Guessed is the first slot that read a lost value, or 0. From there on commands may have had other effects.
+	// Guessed is the first slot that read a lost value, or 0. From that slot on, commands may have had different
+	// effects than in the original cluster.
 	Guessed paxos.Slot
 }
 
@@ -101,9 +103,9 @@ func QuoteKeys(keys []string) string {
 	return strings.Join(quoted, ", ")
 }
 
-// Build loads the base, fills its holes from all sources, and applies the entries.
+// Build loads the base, fills its holes (the values that it lacks) from all sources, and applies the entries.
 func (p *Plan) Build(ctx context.Context, sources []*Source, b Builder) (_ *Result, err error) {
-	defer kv.Catch(&err) // a temporary file may fail too
+	defer kv.Catch(&err) // reading a temporary file may fail too
 	base := &Base{State: kv.New().View()}
 	if p.Base >= 0 {
 		if base, err = sources[p.Base].load(ctx); err != nil {
@@ -119,7 +121,7 @@ func (p *Plan) Build(ctx context.Context, sources []*Source, b Builder) (_ *Resu
 	if !hasKeys {
 		return r, nil
 	}
-	holes := holesOf(view, b.Spill)
+	holes := findHoles(view, b.Spill)
 	for _, s := range sources {
 		if s.Offer != nil && !holes.AreFilled() {
 			if err := cmp.Or(s.Offer(ctx, holes), ctx.Err()); err != nil {
@@ -138,7 +140,8 @@ func (p *Plan) Build(ctx context.Context, sources []*Source, b Builder) (_ *Resu
 	return r, err
 }
 
-// dropLost removes the lost values. Those of the history cost nothing, because a new cluster begins without one.
+// dropLost removes the keys whose current values are lost. Lost values of old revisions do not matter, because a new
+// cluster begins without history.
 func (r *Result) dropLost(view *kv.View, skipLost bool) error {
 	for c := range view.Changes() {
 		if isLost(c) && view.Shows(c) {

@@ -19,7 +19,7 @@ import (
 	"paxos/paxos"
 )
 
-// nodeFile matches the files of a node that hold evidence, also after they were set aside, and backups.
+// nodeFile matches the names of backups, and of a node's files that hold data, also after they were set aside.
 var nodeFile = regexp.MustCompile(
 	`^(?:([0-9a-f-]+)\.(snapshot|root|pack|twin|wal)|(identity)|.*\.(backup))(\.damaged|(?:\.\d+)?\.aside)?$`)
 
@@ -27,11 +27,11 @@ var nodeFile = regexp.MustCompile(
 type Files struct {
 	// Load reads a snapshot or a backup. Its error is a DamageError if it wraps a *snapshot.DamageError.
 	Load func(ctx context.Context, name string, file io.ReaderAt) (*Base, error)
-	// Checked is told the size of each value that is verified in a pack.
+	// Checked is called with the size of each value that is verified in a pack.
 	Checked func(bytes int)
-	// Warn is told of each pack that cannot be opened. Another learner may have its values.
+	// Warn is called for each pack that cannot be opened. Another learner may have its values.
 	Warn func(error)
-	// HasOwnState is set once a file has the state of a program's own machine.
+	// HasOwnState is set once a file has the state of a custom state machine (package replica).
 	HasOwnState bool
 
 	open  []*file
@@ -54,7 +54,7 @@ func (f *file) pattern() string {
 	return filepath.Join(filepath.Dir(f.Name()), "*"+strings.TrimPrefix(filepath.Base(f.Name()), f.stem))
 }
 
-// Close closes the files. The values of a Result may be in them.
+// Close closes the files. A Result may read its values from them, so call Close only when it is no longer used.
 func (all *Files) Close() {
 	for _, f := range all.open {
 		_ = f.Close() // it was only read
@@ -78,7 +78,7 @@ func (all *Files) openFile(path string) (*file, error) {
 
 // NameOf returns the name of the source that is the same file as path, or "".
 func (all *Files) NameOf(path string) string {
-	named, _ := os.Stat(path) // nil is the same as no file
+	named, _ := os.Stat(path) // on an error it is nil, which matches no file
 	for _, f := range all.open {
 		if info, err := f.Stat(); err == nil && os.SameFile(info, named) {
 			return f.Name()
@@ -118,11 +118,11 @@ func (all *Files) Directory(ctx context.Context, dir string) ([]*Source, error) 
 	return slices.Concat(d.sources, journals), err
 }
 
-// directory is what was found in one directory.
+// directory collects the sources and journal files that were found in one directory.
 type directory struct {
 	sources  []*Source
 	segments []*file
-	bindings []wal.Binding // of the identity files
+	bindings []wal.Binding // the cluster and disk ids in the identity files
 }
 
 func (all *Files) add(d *directory, path string) error {
@@ -160,5 +160,6 @@ func (all *Files) add(d *directory, path string) error {
 	return nil
 }
 
-// DivergedBackup is the state that a replica saves when it differs from the others. Only a person may choose it.
+// DivergedBackup is the file in which a replica saves its state when it differs from the others. It is used only if the
+// operator names it.
 const DivergedBackup = "broken.backup"

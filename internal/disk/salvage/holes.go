@@ -9,11 +9,11 @@ import (
 	"paxos/paxos"
 )
 
-// Holes are the values that a base lacks. A value never changes, and its hash decides. So any source may fill a hole,
-// even one of another cluster.
+// Holes tracks the values that a base lacks. A value is identified by its key, size and hash, so any source may fill a
+// hole, even a source from another cluster.
 type Holes struct {
-	open  map[valueID][]*kv.Change
-	spill kv.Spill
+	missing map[valueID][]*kv.Change
+	spill   kv.Spill
 }
 
 type valueID struct {
@@ -24,36 +24,36 @@ type valueID struct {
 
 func idOf(h kv.Head) valueID { return valueID{h.Key, h.Size, h.Hash} }
 
-func holesOf(view *kv.View, spill kv.Spill) *Holes {
-	holes := &Holes{open: map[valueID][]*kv.Change{}, spill: spill}
+func findHoles(view *kv.View, spill kv.Spill) *Holes {
+	holes := &Holes{missing: map[valueID][]*kv.Change{}, spill: spill}
 	for c := range view.Changes() {
 		if c.IsHole() {
 			id := idOf(c.Head())
-			holes.open[id] = append(holes.open[id], c)
+			holes.missing[id] = append(holes.missing[id], c)
 		}
 	}
 	return holes
 }
 
-// AreFilled reports whether no value is lacking any more.
-func (h *Holes) AreFilled() bool { return len(h.open) == 0 }
+// AreFilled reports whether no value is missing any more.
+func (h *Holes) AreFilled() bool { return len(h.missing) == 0 }
 
-func (h *Holes) lack(head kv.Head) bool { return h.open[idOf(head)] != nil }
+func (h *Holes) lacks(head kv.Head) bool { return h.missing[idOf(head)] != nil }
 
 func (h *Holes) fill(head kv.Head, at *kv.Location) {
-	for _, c := range h.open[idOf(head)] {
+	for _, c := range h.missing[idOf(head)] {
 		c.Move(at)
 	}
-	delete(h.open, idOf(head))
+	delete(h.missing, idOf(head))
 }
 
 // offer keeps a copy of a value, if it fills a hole.
 func (h *Holes) offer(key, value string) error {
 	head := kv.Head{Key: key, Size: uint32(len(value)), Hash: xxhash.Sum64String(value), Version: 1}
-	if !h.lack(head) {
+	if !h.lacks(head) {
 		return nil
 	}
-	held := &kv.Location{Pack: heldValue(strings.Clone(value)), Hash: head.Hash}
+	held := &kv.Location{Pack: memoryPack(strings.Clone(value)), Hash: head.Hash}
 	at, err := h.spill(kv.NewChange(&head, held))
 	if err != nil {
 		return err
@@ -65,7 +65,7 @@ func (h *Holes) offer(key, value string) error {
 }
 
 func (h *Holes) offerChange(c *kv.Change) error {
-	if head := c.Head(); h.lack(head) {
+	if head := c.Head(); h.lacks(head) {
 		if value, err := c.Read(); err == nil {
 			return h.offer(head.Key, value)
 		}
@@ -73,7 +73,7 @@ func (h *Holes) offerChange(c *kv.Change) error {
 	return nil
 }
 
-// Sieve is the kv.Spill with which to read another state. It keeps only the values that fill holes.
+// Sieve is a kv.Spill for reading another state. It keeps only the values that fill holes, and drops the others.
 func (h *Holes) Sieve(c *kv.Change) (*kv.Location, error) {
 	return kv.Hole(c.Head().Hash), h.offerChange(c)
 }
@@ -88,16 +88,16 @@ func (h *Holes) OfferVote(slot paxos.Slot, value *paxos.Value) (err error) {
 	return err
 }
 
-// heldValue is a kv.Pack with one value, in memory.
-type heldValue string
+// memoryPack is a kv.Pack with one value, in memory.
+type memoryPack string
 
-func (v heldValue) Load(*kv.Location, int) string { return string(v) }
+func (v memoryPack) Load(*kv.Location, int) string { return string(v) }
 
-// standIn is a kv.Pack that has zeros for a lost value, so that a command which reads that value can be applied.
-type standIn struct{}
+// zeroPack is a kv.Pack that has zeros for a lost value, so that a command which reads that value can be applied.
+type zeroPack struct{}
 
-func (standIn) Load(_ *kv.Location, size int) string { return strings.Repeat("\x00", size) }
+func (zeroPack) Load(_ *kv.Location, size int) string { return strings.Repeat("\x00", size) }
 
 func isLost(c *kv.Change) bool {
-	return c.IsHole() || c.Location() != nil && c.Location().Pack == standIn{}
+	return c.IsHole() || c.Location() != nil && c.Location().Pack == zeroPack{}
 }

@@ -12,17 +12,17 @@ import (
 	"paxos/paxos"
 )
 
-// journal is the votes that can be read in the segments of one acceptor's disk.
+// journal is the source of the readable votes in the journal files (segments) of one acceptor's disk.
 type journal struct {
 	Source
-	batches []batch // by their first slots, once all segments are read
+	batches []batch // sorted by first slot, once all segments are read
 	damaged int
 
-	next   int     // the first of batches that Vote has not opened
-	opened []batch // those that may still have a wanted vote
+	next   int     // the index of the first batch that vote has not opened
+	opened []batch // the opened batches that may still have a wanted vote
 }
 
-// batch is where some votes are.
+// batch locates one write of the journal, and has the range of slots of its votes.
 type batch struct {
 	segment     *wal.Wreck
 	offset      int64
@@ -30,7 +30,8 @@ type batch struct {
 	records     []paxos.AcceptedRecord // nil until they are needed
 }
 
-// readJournals returns a source for each disk that the segments are of. Journals that were put aside have other disks.
+// readJournals returns a source for each disk that the segments belong to. One directory may hold several: a journal
+// that was set aside has another disk id than the current one.
 func readJournals(ctx context.Context, segments []*file, bindings []wal.Binding) (sources []*Source, _ error) {
 	journals := map[wal.Binding]*journal{}
 	for _, f := range segments {
@@ -93,7 +94,7 @@ func (j *journal) noteVotes(offset int64, record paxos.AcceptedRecord) {
 	}
 }
 
-// noteChosen notes that the slots below next are chosen. history may be nil.
+// noteChosen records that the slots below next are chosen. history may be nil.
 func (j *journal) noteChosen(next paxos.Slot, history *paxos.History) {
 	if j.Chosen = max(j.Chosen, max(next, 1)-1); history.End() > j.History.End() {
 		j.History = history
@@ -110,6 +111,7 @@ func (b *batch) read() (records []paxos.AcceptedRecord) {
 	return records
 }
 
+// vote implements Source.Vote.
 func (j *journal) vote(_ context.Context, slot paxos.Slot, ballot paxos.Ballot) (*paxos.Value, error) {
 	for ; j.next < len(j.batches) && j.batches[j.next].first <= slot; j.next++ {
 		j.opened = append(j.opened, j.batches[j.next])
@@ -130,6 +132,7 @@ func (j *journal) vote(_ context.Context, slot paxos.Slot, ballot paxos.Ballot) 
 	return nil, fmt.Errorf("%s no longer has its vote for slot %d", j.Name, slot)
 }
 
+// offer implements Source.Offer.
 func (j *journal) offer(ctx context.Context, holes *Holes) error {
 	for _, b := range j.batches {
 		if holes.AreFilled() || ctx.Err() != nil {

@@ -12,7 +12,7 @@ import (
 type Options struct {
 	// Only names the one source whose base may be taken. No entries are added to it.
 	Only string
-	// NoEntries is for the state of a program's own machine, whose commands no tool can apply.
+	// NoEntries adds no entries to the base. It is for a custom state machine, whose commands paxosctl cannot apply.
 	NoEntries bool
 	// Cluster, if not zero, is the only cluster whose sources count.
 	Cluster paxos.ClusterID
@@ -21,7 +21,7 @@ type Options struct {
 // Plan says how to make the newest state from some sources. It refers to them by their indexes.
 type Plan struct {
 	Holdings []Holding
-	// Foreign says, for each source of another cluster or history, why it gives neither a base nor entries.
+	// Foreign says, for each source of another cluster or history, why its base and entries are not used.
 	Foreign map[int]string
 	Cluster paxos.ClusterID
 	// Base is the source of the base, or -1 if the entries begin with the first slot.
@@ -42,7 +42,7 @@ type Step struct {
 	Run
 }
 
-// ConflictError reports two sources that were both asked for, and of which at most one can be right.
+// ConflictError reports two sources that the user named, and of which at most one can be right.
 type ConflictError struct{ First, Second, Why string }
 
 func (e *ConflictError) Error() string {
@@ -53,7 +53,7 @@ func (e *ConflictError) Error() string {
 // value whenever one of the votes that chose it is among the sources. The error is a *ConflictError.
 func NewPlan(holdings []Holding, o Options) (*Plan, error) {
 	p := &Plan{Holdings: holdings, Foreign: map[int]string{}, Base: -1, options: o}
-	own, err := p.sortOut()
+	own, err := p.selectSources()
 	if err != nil {
 		return nil, err
 	}
@@ -74,8 +74,9 @@ func NewPlan(holdings []Holding, o Options) (*Plan, error) {
 	return p, nil
 }
 
-// sortOut returns the sources of one cluster and one history, the most trusted first, and notes the others as foreign.
-func (p *Plan) sortOut() (own []int, _ error) {
+// selectSources returns the sources that belong to one cluster and one history, the most trusted first. It records the
+// others in Foreign.
+func (p *Plan) selectSources() (own []int, _ error) {
 	var order []int
 	for i := range p.Holdings {
 		if h := &p.Holdings[i]; !h.isBlank() {
@@ -126,7 +127,7 @@ func (p *Plan) isReplaced(cluster paxos.ClusterID) bool {
 	})
 }
 
-// contradiction returns the first of some sources that h contradicts, and how.
+// contradiction returns the first of sources that h contradicts, and how. why is "" if there is none.
 func (p *Plan) contradiction(sources []int, h *Holding) (rival int, why string) {
 	for _, i := range sources {
 		switch other := &p.Holdings[i]; {
@@ -170,8 +171,8 @@ func (p *Plan) addEntries(own []int) {
 	}
 }
 
-// highestVote skips the votes for a value that a history proves not to be the chosen one. An archived entry
-// is known to be chosen.
+// highestVote returns the vote with the highest ballot. It skips a vote if a history proves that the slot's chosen
+// value has another author. An archived entry wins, because it is known to be chosen.
 func (p *Plan) highestVote(votes []Step, slot paxos.Slot, histories []*paxos.History) (best Step, found bool) {
 	for _, vote := range votes {
 		if p.Holdings[vote.Source].Archived {

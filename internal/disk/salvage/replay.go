@@ -11,7 +11,7 @@ import (
 	"paxos/paxos"
 )
 
-// spillEvery is how many bytes of commands are applied before their values leave the memory.
+// spillEvery is how many bytes of commands are applied before their values are moved out of memory.
 const spillEvery = 64 << 20
 
 // replay applies entries to a base.
@@ -23,8 +23,8 @@ type replay struct {
 }
 
 func (p *Plan) replay(ctx context.Context, base *kv.View, sources []*Source, b Builder, r *Result) (*kv.View, error) {
-	replaying := replay{Builder: b, machine: kv.New(), result: r}
-	m := replaying.machine
+	replayer := replay{Builder: b, machine: kv.New(), result: r}
+	m := replayer.machine
 	if err := m.Restore(base); err != nil {
 		return nil, err
 	}
@@ -36,7 +36,7 @@ func (p *Plan) replay(ctx context.Context, base *kv.View, sources []*Source, b B
 				return nil, err
 			}
 			entry := paxos.Entry{Slot: slot, Ballot: step.Ballot, Value: *value}
-			if isLast, err := replaying.add(entry); isLast || err != nil {
+			if isLast, err := replayer.add(entry); isLast || err != nil {
 				return m.View(), err
 			}
 			if source.Check != nil && r.Guessed == 0 {
@@ -95,6 +95,7 @@ func (r *replay) applyPart(before *kv.View, entry paxos.Entry) (err error) {
 	return err
 }
 
+// apply applies an entry. With skipLost, it substitutes zeros for each lost value that the entry reads.
 func (r *Result) apply(m *kv.Machine, entry paxos.Entry, skipLost bool) error {
 	digest := entry.Value.Digest()
 	r.Digest = sha256.Sum256(append(r.Digest[:], digest[:]...))
@@ -107,7 +108,7 @@ func (r *Result) apply(m *kv.Machine, entry paxos.Entry, skipLost bool) error {
 		case !skipLost:
 			return &LostError{Keys: []string{missing.Change.Head().Key}, Slot: entry.Slot}
 		}
-		missing.Change.Move(&kv.Location{Pack: standIn{}})
+		missing.Change.Move(&kv.Location{Pack: zeroPack{}})
 		r.Guessed = cmp.Or(r.Guessed, entry.Slot)
 	}
 }

@@ -8,16 +8,17 @@ import (
 	"paxos/paxos"
 )
 
-// Source is one piece of evidence. It has only the functions that fit its kind.
+// Source is a running node, a snapshot, a backup, a journal or an archive. Functions that do not apply to its kind are
+// nil.
 type Source struct {
 	Holding
-	// Load returns the base. A value that the source lacks is a kv.Hole. Load is called once.
+	// Load returns the source's state. A value that the source lacks is a kv.Hole. Load is called once.
 	Load func(context.Context) (*Base, error)
 	// Vote returns the value of a vote in Holding.Votes. Slots ascend from call to call.
 	Vote func(ctx context.Context, slot paxos.Slot, ballot paxos.Ballot) (*paxos.Value, error)
 	// Offer fills the holes for which the source has values. It skips damaged parts without an error.
 	Offer func(context.Context, *Holes) error
-	// Check compares the state after an entry from Vote with what the source knows of that state.
+	// Check verifies the state after an entry from Vote against the source's own record of that state.
 	Check func(*kv.Machine) error
 
 	base *Base // once it is loaded
@@ -31,13 +32,14 @@ type Base struct {
 	Bytes  int64
 }
 
-// Holding is all that the planner knows of a source.
+// Holding describes what a source holds. It is the planner's only input.
 type Holding struct {
 	Name    string
 	Cluster paxos.ClusterID
-	// Running marks a node. Choose does not load its base, because it gives that only after it has left its cluster.
+	// Running marks a running node. Choose does not load its base, because a node serves its state only after it has
+	// left its cluster.
 	Running bool
-	// Optional marks a source that nobody has asked for by name. If it is foreign, the plan goes on without it.
+	// Optional marks a source that the user did not name. If it is from another cluster or history, the plan omits it.
 	Optional bool
 	// Replaces lists the clusters that a recovery has replaced with this one.
 	Replaces []paxos.ClusterID
@@ -83,7 +85,7 @@ func (h *Holding) AddVote(slot paxos.Slot, ballot paxos.Ballot, value *paxos.Val
 	h.Votes = append(h.Votes, Run{slot, slot, ballot, value.Author})
 }
 
-// Describe takes from a state what the planner needs to know of it.
+// Describe sets Base, History and Replaces from the header of a state whose next slot is next.
 func (h *Holding) Describe(next paxos.Slot, members paxos.Members, eras []paxos.Era) {
 	h.Base, h.History = next-1, &paxos.History{Next: next, Eras: eras}
 	if c := members.Configuration; c != nil {

@@ -15,22 +15,22 @@ import (
 	"paxos/paxos"
 )
 
-// savedState is a backup, a snapshot or a root.
+// savedState is a source that is a backup, a snapshot, or a root: a snapshot whose values are in packs.
 type savedState struct {
 	Source
 	files  *Files
 	file   *file
-	digest paxos.Digest    // of a root, the one that learners compare
-	packs  []snapshot.File // of a root
+	digest paxos.Digest    // only for a root: the digest that learners compare
+	packs  []snapshot.File // only for a root
 }
 
-// readState reads all of a root, but only the ends of any other file.
+// readState describes a file as a source. It reads all of a root, but only the ends of any other file.
 func (all *Files) readState(f *file) *Source {
 	s := &savedState{files: all, file: f}
 	s.Holding = Holding{Name: f.Name(), Optional: f.isAside, Saved: f.modified}
 	s.Load, s.Offer = s.loadWhole, s.offerWhole
 	header, _, err := snapshot.Ends(f, f.size, f.Name())
-	slot, _ := strconv.ParseUint(f.stem, 16, 64) // a name outlasts damage
+	slot, _ := strconv.ParseUint(f.stem, 16, 64) // the name has the slot, even if the file is damaged
 	s.Cluster, s.Base = header.Cluster, max(header.Slot, paxos.Slot(slot))
 	head := make([]byte, snapshot.RootHeadBytes)
 	if _, _ = f.ReadAt(head, 0); err == nil && snapshot.IsRoot(head) {
@@ -60,14 +60,15 @@ func (s *savedState) inspectRoot() (err error) {
 	return err
 }
 
-var errEnough = errors.New("the rest is not needed")
+var errStopEarly = errors.New("the rest is not needed")
 
-// inspectWhole ignores errors, because Load reports them better.
+// inspectWhole reads the header of a state that contains its values. It ignores errors, because Load reports them
+// better.
 func (s *savedState) inspectWhole() {
 	from := &snapshot.Stoppable{Reader: s.file.reader()}
 	_, _, _, _ = snapshot.Load(from, s.Name, func(r io.Reader) (paxos.State, error) {
-		defer from.Stop(errEnough)
-		return nil, errors.Join(s.readHeader(r), errEnough)
+		defer from.Stop(errStopEarly)
+		return nil, errors.Join(s.readHeader(r), errStopEarly)
 	})
 }
 
@@ -90,14 +91,14 @@ func (s *savedState) readHeader(r io.Reader) error {
 
 func (s *savedState) loadWhole(ctx context.Context) (*Base, error) {
 	base, err := s.files.Load(ctx, s.Name, s.file)
-	unread, _ := errors.AsType[*fs.PathError](err)
-	if errors.As(err, new(*snapshot.DamageError)) || unread != nil && unread.Path == s.file.Name() {
+	pathErr, _ := errors.AsType[*fs.PathError](err)
+	if errors.As(err, new(*snapshot.DamageError)) || pathErr != nil && pathErr.Path == s.file.Name() {
 		err = DamageError{err}
 	}
 	return base, err
 }
 
-// offerWhole takes the values up to the first damage.
+// offerWhole fills holes from the file's values, up to the first damage.
 func (s *savedState) offerWhole(ctx context.Context, holes *Holes) error {
 	from := &snapshot.Stoppable{Reader: s.file.reader()}
 	_, _, _, _ = snapshot.Load(from, s.Name, func(r io.Reader) (paxos.State, error) {
@@ -134,7 +135,7 @@ func (s *savedState) loadRoot(context.Context) (*Base, error) {
 
 func (s *savedState) offerPacks(ctx context.Context, holes *Holes) error {
 	for _, f := range s.packs {
-		for head, at := range s.files.packs.Values(f, holes.lack) {
+		for head, at := range s.files.packs.Values(f, holes.lacks) {
 			holes.fill(head, at)
 			s.files.Checked(int(head.Size))
 		}

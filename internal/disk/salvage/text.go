@@ -51,16 +51,16 @@ func (p *Plan) Result() string {
 	base := &p.Holdings[p.Base]
 	text := fmt.Sprintf("the state is that of %s up to slot %d", human.Cell(base.Name), base.Base)
 	if n := p.Entries(); n > 0 {
-		who := "journals add"
+		subject := "journals add"
 		if !slices.ContainsFunc(p.Steps, func(s Step) bool { return !p.Holdings[s.Source].Archived }) {
-			who = "the archive adds"
+			subject = "the archive adds"
 		}
-		text += fmt.Sprintf("; %s %s, up to slot %d", who, human.Count(n, "slot"), p.Last)
+		text += fmt.Sprintf("; %s %s, up to slot %d", subject, human.Count(n, "slot"), p.Last)
 	}
 	return text
 }
 
-// Warnings names the evidence of what the result lacks.
+// Warnings returns a line for each sign that the result lacks writes.
 func (p *Plan) Warnings(now time.Time) (lines []string) {
 	if p.IsOlder() {
 		lines = append(lines, p.Shortfall())
