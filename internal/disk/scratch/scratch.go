@@ -1,5 +1,5 @@
-// Package scratch chooses the place of temporary files that can be as large as the store. They belong on a real disk:
-// /tmp is often in memory, and read-only in a container.
+// Package scratch creates temporary files that can be as large as the store. They belong on a real disk: /tmp is often
+// in memory, and read-only in a container.
 package scratch
 
 import (
@@ -12,11 +12,11 @@ import (
 	"paxos/paxos"
 )
 
-// Hint is the way out of every error of this package, and of a failed write to one of its files.
+// Hint is the remedy for every error of this package, and for a failed write to one of its files.
 const Hint = "set TMPDIR to a writable directory on a disk with enough room"
 
-// Dir returns TMPDIR if it is set, and otherwise the first usual directory that will do. It fails unless a file of the
-// given size can be created there. Pass 0 if the size is unknown.
+// Dir returns TMPDIR if it is set, and otherwise the first of /var/tmp and os.TempDir that is usable. It fails unless a
+// file of the given size can be created there. Pass 0 if the size is unknown.
 func Dir(size int64) (string, error) {
 	dirs := []string{"/var/tmp", os.TempDir()}
 	if set := os.Getenv("TMPDIR"); set != "" {
