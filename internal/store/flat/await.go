@@ -20,7 +20,7 @@ func (s *Store) Await(ctx context.Context, by store.Caller, from kv.Revision, sp
 	return set.Await(ctx, by, from, spans...)
 }
 
-// Await is Store.Await with a new set, which stays open afterwards.
+// Await is like Store.Await, but uses this set, which stays open afterwards.
 func (s *WatchSet) Await(ctx context.Context, by store.Caller, from kv.Revision,
 	spans ...kv.Span) (kv.Revision, error) {
 	return s.AwaitMatch(ctx, by, Wait{Spans: spans, From: from})
@@ -31,12 +31,13 @@ type Wait struct {
 	Spans   []kv.Span
 	From    kv.Revision
 	Matches func(*kv.Event) bool // gets events with their Prev; nil matches all
-	// Until, unless it is zero, ends the wait with ErrNoMatch, but only after all events up to Through were looked at.
+	// Until, unless it is zero, is when the wait ends with ErrNoMatch, provided that all events up to the revision
+	// Through have been examined.
 	Until   time.Time
 	Through kv.Revision
 }
 
-// ErrNoMatch says that the time of a Wait is over.
+// ErrNoMatch is returned when a Wait reaches its Until without a matching event.
 var ErrNoMatch = errors.New("no event has matched")
 
 // AwaitMatch is Await for the events that a Wait describes. It replaces the set's watchers.
@@ -87,10 +88,10 @@ func (s *WatchSet) AwaitMatch(ctx context.Context, by store.Caller, w Wait) (kv.
 	}
 }
 
-// UnlessCutOff calls read, which belongs to a blocking query, and must not keep that open for longer than a watch. It
+// UnlessCutOff calls read on behalf of a blocking query, which must notice a network cut as soon as a watch does. It
 // ends read with a CutOffError when the node is cut off, or when the set's feed ends with that error.
 func (s *WatchSet) UnlessCutOff(ctx context.Context, read func(context.Context) error) error {
-	limited, stop := s.store.whileInContact(ctx, s.store.node.CutOffAfter)
+	limited, stop := s.store.contextUntilCutOff(ctx, s.store.node.CutOffAfter)
 	defer stop()
 	limited, cancel := context.WithCancelCause(limited)
 	defer cancel(nil)

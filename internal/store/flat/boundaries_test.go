@@ -15,13 +15,13 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func storeInMemory(t *testing.T) *Store {
+func newMemoryStore(t *testing.T) *Store {
 	writes, reader := storetest.New(t)
 	return New(Options{Writes: writes, Source: query.Learner{Reader: reader}, Logins: logins.New(writes.Node, reader)})
 }
 
-// putAndFeed writes a key, and waits until the set's feed has the event.
-func putAndFeed(t *testing.T, set *WatchSet, value string) kv.Revision {
+// putAndAwaitFeed writes a key, and waits until the set's feed has the event.
+func putAndAwaitFeed(t *testing.T, set *WatchSet, value string) kv.Revision {
 	t.Helper()
 	put := kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k", Value: value}}}}
 	result, err := set.store.Txn(t.Context(), store.Caller{}, Linearizable, put)
@@ -30,7 +30,7 @@ func putAndFeed(t *testing.T, set *WatchSet, value string) kv.Revision {
 	return result.Revision
 }
 
-func watching(t *testing.T, s *Store, from kv.Revision) (*WatchSet, *Watcher) {
+func newWatcher(t *testing.T, s *Store, from kv.Revision) (*WatchSet, *Watcher) {
 	set := s.NewWatchSet()
 	t.Cleanup(set.Close)
 	w, _, err := set.Add(t.Context(), store.Caller{}, Watch{Span: kv.Span{Key: "k"}, From: from})
@@ -52,11 +52,11 @@ func deliverAll(t *testing.T, set *WatchSet) (revisions []kv.Revision) {
 }
 
 func TestWatcherResumesAroundTheOldestRevisionOfTheFeed(t *testing.T) {
-	s := storeInMemory(t)
-	keeper, _ := watching(t, s, 0)
+	s := newMemoryStore(t)
+	keeper, _ := newWatcher(t, s, 0)
 	var last kv.Revision
 	for range 8 {
-		last = putAndFeed(t, keeper, strings.Repeat("v", recentBytes/8))
+		last = putAndAwaitFeed(t, keeper, strings.Repeat("v", recentBytes/8))
 	}
 	keeper.feed.mu.Lock()
 	oldest := keeper.feed.recent[0].events[0].KV.Mod
@@ -65,7 +65,7 @@ func TestWatcherResumesAroundTheOldestRevisionOfTheFeed(t *testing.T) {
 		t.Fatalf("the feed still has revision %d", oldest)
 	}
 	for from := oldest - 2; from <= oldest+1; from++ {
-		set, _ := watching(t, s, from)
+		set, _ := newWatcher(t, s, from)
 		if got := deliverAll(t, set); len(got) != int(last-from+1) || got[0] != from {
 			t.Errorf("from %d, where the feed has %d to %d: %v", from, oldest, last, got)
 		}
@@ -73,9 +73,9 @@ func TestWatcherResumesAroundTheOldestRevisionOfTheFeed(t *testing.T) {
 }
 
 func TestProgressWaitsForUndeliveredEvents(t *testing.T) {
-	set, w := watching(t, storeInMemory(t), 0)
+	set, w := newWatcher(t, newMemoryStore(t), 0)
 	deliverAll(t, set)
-	written := putAndFeed(t, set, "v")
+	written := putAndAwaitFeed(t, set, "v")
 	if revision, ok := set.Progress(0); ok {
 		t.Errorf("progress on request says %d before the event of %d", revision, written)
 	}
@@ -105,22 +105,22 @@ func (h *heldSource) Query(ctx context.Context, read store.Read, q *query.Query)
 
 func TestCallersShareOneReadThatBeginsAfterThem(t *testing.T) {
 	const callers = 100
-	s := storeInMemory(t)
+	s := newMemoryStore(t)
 	source := &heldSource{Source: s.Source, release: make(chan struct{})}
 	s.Source = source
-	var asking sync.WaitGroup
+	var running sync.WaitGroup
 	ask := func(keys int) {
 		a, err := s.Ask(t.Context(), store.Caller{}, Linearizable, query.Range(&kv.Range{Span: kv.Prefix("k")}))
 		if err != nil || a.Responses[0].Count != keys {
 			t.Errorf("%+v, %v; want %d keys", a.Responses, err, keys)
 		}
 	}
-	asking.Go(func() { ask(0) })
+	running.Go(func() { ask(0) })
 	testutil.Until(t, "the first read has its state", func() bool { return source.reads.Load() == 1 })
 	_, err := s.Do(t.Context(), store.Caller{}, kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k"}}}})
 	testutil.Must(t, err)
 	for range callers {
-		asking.Go(func() { ask(1) })
+		running.Go(func() { ask(1) })
 	}
 	testutil.Until(t, "all wait for the next read", func() (all bool) {
 		s.shared.mu.Lock()
@@ -131,7 +131,7 @@ func TestCallersShareOneReadThatBeginsAfterThem(t *testing.T) {
 		return all
 	})
 	close(source.release)
-	if asking.Wait(); source.reads.Load() != 2 {
+	if running.Wait(); source.reads.Load() != 2 {
 		t.Errorf("%d reads", source.reads.Load())
 	}
 }

@@ -11,25 +11,26 @@ import (
 	"paxos/internal/store/query"
 )
 
-// longestDelay is how long a read for a watch or a blocking query may take at a node that is busy, but not cut off.
-const longestDelay = 30 * time.Second
+// maxBusyDelay is how long a read for a watch or a blocking query may take at a node that is busy, but not cut off.
+const maxBusyDelay = 30 * time.Second
 
-// whileInContact returns a context for a read that must end soon if the node is cut off. A slow read is no proof of
-// that: it may be waiting for memory or a connection. So after half of the limit, small probes decide.
+// contextUntilCutOff returns a context for a read that must end soon if the node is cut off. A slow read does not prove
+// a cut, because it may be waiting for memory or a connection. So after half of the limit, the node starts to probe for
+// a quorum with small reads.
 //
-// The context's cause is a CutOffError if the limit passes without a successful probe, or if CutOffAfter passes after
-// the last one. It is serve.ErrBusy after longestDelay. The limit may shrink until the probes begin.
-func (s *Store) whileInContact(parent context.Context,
+// The context ends with a CutOffError if the limit passes without a successful probe, or if CutOffAfter passes after
+// the last successful one. It ends with serve.ErrBusy after maxBusyDelay. The limit may shrink until the probes begin.
+func (s *Store) contextUntilCutOff(parent context.Context,
 	limit func() time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(parent)
-	watch := s.node.Lag.Start()
+	stopwatch := s.node.Lag.Start()
 	probing := time.AfterFunc(limit()/2, func() {
-		for end := limit(); s.reachesQuorum(ctx, end-watch.Elapsed()); {
-			if watch.Elapsed() >= longestDelay {
+		for end := limit(); s.reachesQuorum(ctx, end-stopwatch.Elapsed()); {
+			if stopwatch.Elapsed() >= maxBusyDelay {
 				cancel(serve.ErrBusy)
 				return
 			}
-			end = watch.Elapsed() + s.node.CutOffAfter()
+			end = stopwatch.Elapsed() + s.node.CutOffAfter()
 			sleep.For(ctx, s.node.CutOffAfter()/4)
 		}
 		cancel(s.node.CutOffError())
@@ -37,7 +38,7 @@ func (s *Store) whileInContact(parent context.Context,
 	return ctx, func() {
 		cancel(nil)
 		probing.Stop()
-		watch.Stop()
+		stopwatch.Stop()
 	}
 }
 
@@ -47,8 +48,8 @@ func (s *Store) reachesQuorum(ctx context.Context, limit time.Duration) bool {
 	ctx, cancel := s.node.Lag.WithTimeout(ctx, limit)
 	defer cancel()
 	probe := func() (any, error) {
-		how := asking{fresh: Linearizable, patience: s.node.CutOffAfter()}
-		return s.askLearners(s.node.Life, how, query.Range(&kv.Range{Span: kv.Span{Key: store.ProbeKey}}))
+		options := queryOptions{fresh: Linearizable, timeout: s.node.CutOffAfter()}
+		return s.askLearners(s.node.Life, options, query.Range(&kv.Range{Span: kv.Span{Key: store.ProbeKey}}))
 	}
 	for ctx.Err() == nil {
 		select {

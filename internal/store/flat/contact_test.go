@@ -15,15 +15,15 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// strainedSource is a learner that answers only reads of one key while it is overloaded, and nothing while it is cut
+// overloadedSource is a learner that answers only reads of one key while it is overloaded, and nothing while it is cut
 // off.
-type strainedSource struct {
+type overloadedSource struct {
 	query.Source
-	crowded, cut atomic.Bool
+	overloaded, cut atomic.Bool
 }
 
-func (s *strainedSource) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
-	if _, small := q.OnlyKey(); s.cut.Load() || s.crowded.Load() && !small {
+func (s *overloadedSource) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
+	if _, small := q.OnlyKey(); s.cut.Load() || s.overloaded.Load() && !small {
 		sleep.For(ctx, read.Timeout)
 		return query.Answer{}, &serve.Error{Code: serve.NoLearner, Detail: "no answer"}
 	}
@@ -50,16 +50,17 @@ var longWaits = map[string]func(context.Context, *WatchSet) error{
 	},
 }
 
-// whileCrowded starts each long wait at an overloaded learner, calls the function then after 10 s, and checks the
-// wait's result.
-func whileCrowded(t *testing.T, then func(*testing.T, *Store, *strainedSource), check func(error, time.Duration) bool) {
+// testLongWaitsUnderOverload starts each long wait at an overloaded learner, calls the function then after 10 s, and
+// checks the wait's result.
+func testLongWaitsUnderOverload(t *testing.T, then func(*testing.T, *Store, *overloadedSource),
+	check func(error, time.Duration) bool) {
 	for name, wait := range longWaits {
 		synctest.Test(t, func(t *testing.T) {
-			s := storeInMemory(t)
-			source := &strainedSource{Source: s.Source}
+			s := newMemoryStore(t)
+			source := &overloadedSource{Source: s.Source}
 			s.Source = source
-			set, _ := watching(t, s, 0)
-			source.crowded.Store(true)
+			set, _ := newWatcher(t, s, 0)
+			source.overloaded.Store(true)
 			ended := make(chan error, 1)
 			go func() { ended <- wait(t.Context(), set) }()
 			if sleep.For(t.Context(), 10*time.Second); len(ended) > 0 {
@@ -75,19 +76,19 @@ func whileCrowded(t *testing.T, then func(*testing.T, *Store, *strainedSource), 
 }
 
 func TestLongWaitsSurviveOverload(t *testing.T) {
-	whileCrowded(t, func(t *testing.T, s *Store, source *strainedSource) {
-		source.crowded.Store(false)
+	testLongWaitsUnderOverload(t, func(t *testing.T, s *Store, source *overloadedSource) {
+		source.overloaded.Store(false)
 		_, err := s.Do(t.Context(), store.Caller{}, kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k"}}}})
 		testutil.Must(t, err)
 	}, func(err error, _ time.Duration) bool { return err == nil })
 }
 
 func TestLongWaitsDetectACutOffDuringOverload(t *testing.T) {
-	whileCrowded(t, func(_ *testing.T, _ *Store, source *strainedSource) { source.cut.Store(true) },
+	testLongWaitsUnderOverload(t, func(_ *testing.T, _ *Store, source *overloadedSource) { source.cut.Store(true) },
 		func(err error, after time.Duration) bool { return store.IsCutOff(err) && after < 5*time.Second })
 }
 
 func TestLongWaitsReportLastingOverload(t *testing.T) {
-	whileCrowded(t, func(*testing.T, *Store, *strainedSource) {},
+	testLongWaitsUnderOverload(t, func(*testing.T, *Store, *overloadedSource) {},
 		func(err error, _ time.Duration) bool { return CodeOf(err) == serve.Overloaded })
 }

@@ -11,15 +11,15 @@ import (
 	"paxos/paxos"
 )
 
-// exportPatience is how long an export waits for a quorum.
-const exportPatience = 2 * time.Second
+// exportQuorumWait is how long an export waits for a quorum.
+const exportQuorumWait = 2 * time.Second
 
-// ErrNoState refuses an export that would pass for the backup of an empty store.
+// ErrNoState refuses an export that could be mistaken for the backup of an empty store.
 var ErrNoState = errors.New("there is no quorum, and no learner that answers has any keys or users; start more " +
 	"acceptors, or run paxosctl recover, which also reads their logs")
 
-// FindExport returns the learner whose state OpenState should open, which only root may. The source is linearizable if
-// there is a quorum. Otherwise it is the most advanced learner.
+// FindExport returns the learner whose state OpenState should open. Only root may call it. The source is linearizable
+// if there is a quorum. Otherwise it is the most advanced learner.
 func (s *Store) FindExport(ctx context.Context, by store.Caller) (_ store.Source, err error) {
 	var a query.Answer
 	if s.node.Audit != nil {
@@ -30,11 +30,11 @@ func (s *Store) FindExport(ctx context.Context, by store.Caller) (_ store.Source
 		}()
 	}
 	q := &query.Query{Kind: query.Roles} // only root may list them
-	err = s.retryFor(ctx, exportPatience, mayPassOrIsBusy, func(left time.Duration) (err error) {
+	err = s.retryFor(ctx, exportQuorumWait, isTemporaryOrBusy, func(left time.Duration) (err error) {
 		a, err = s.Source.Query(ctx, store.Read{Caller: by, Timeout: left}, q)
 		return err
 	})
-	if e, ok := errors.AsType[*serve.Error](err); ok && mayPass(e) {
+	if e, ok := errors.AsType[*serve.Error](err); ok && isTemporary(e) {
 		if a, err = s.askFurthest(ctx, by, q); err == nil && a.Revision == 1 && a.Users == 0 {
 			err = ErrNoState
 		}
@@ -45,14 +45,14 @@ func (s *Store) FindExport(ctx context.Context, by store.Caller) (_ store.Source
 // askFurthest returns the answer of the learner that has applied the most slots.
 func (s *Store) askFurthest(ctx context.Context, by store.Caller, q *query.Query) (a query.Answer, err error) {
 	read := store.Read{Caller: by, Freshness: store.Freshness{Consistency: store.Session}}
-	err = s.retryFor(ctx, Patience, mayPassOrIsBusy, func(time.Duration) (err error) {
+	err = s.retryFor(ctx, Patience, isTemporaryOrBusy, func(time.Duration) (err error) {
 		a, err = s.Source.Query(ctx, read, q)
 		return err
 	})
 	for end := time.Now().Add(catchUpWait); err == nil && time.Now().Before(end); {
 		read.Seen, read.Timeout = a.Applied, catchUpWait
 		further, err := s.Source.Query(ctx, read, q)
-		if e, ok := errors.AsType[*serve.Error](err); ok && mayPass(e) {
+		if e, ok := errors.AsType[*serve.Error](err); ok && isTemporary(e) {
 			break // no learner has the next slot
 		} else if err != nil {
 			return a, err

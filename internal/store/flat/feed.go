@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	// recentBytes is about how many bytes of recent events a feed keeps. eventRoom is the overhead of each event.
-	recentBytes = 4 << 20
-	eventRoom   = 128
+	// recentBytes is about how many bytes of recent events a feed keeps. eventOverhead is added for each event.
+	recentBytes   = 4 << 20
+	eventOverhead = 128
 	// compactWait is how long a compaction waits for feeds that are behind it.
 	compactWait = time.Second
 )
@@ -29,55 +29,55 @@ const (
 type feeds struct {
 	mu     sync.Mutex
 	byUser map[kv.Identity]*feed
-	count  int // of all watchers
+	count  int // the number of watchers in all feeds
 }
 
-// A feed polls a learner for all events, keeps the recent ones, and queues the watchers that they concern. It never
+// A feed polls a learner for all events, keeps the recent ones, and queues the watchers that they affect. It never
 // waits for a watcher: a slow watcher reads the history at a learner until it has caught up with the recent events.
 type feed struct {
 	store *Store
-	who   kv.Identity
+	user  kv.Identity
 	life  context.Context // ends with the feed
 	stop  context.CancelFunc
-	sets  int // guarded by feeds.mu
+	sets  int // the number of WatchSets that use the feed; guarded by feeds.mu
 
 	mu       sync.Mutex // guards the rest, and the feed's watchers and sets
 	by       store.Caller
 	err      error        // why the feed has ended
 	revision kv.Revision  // the feed has all events up to this revision
-	users    uint64       // the revision of the users with whose rights they were read
+	users    uint64       // the revision of the users under whose rights the events were read
 	first    kv.Revision  // recent has all events from this revision on
-	learner  paxos.NodeID // that answered last
+	learner  paxos.NodeID // the learner that answered last
 	recent   []batch
 	bytes    int
-	held     budget.Hold               // for recent
+	held     budget.Hold               // the memory reserved for recent
 	keys     map[kv.Span]*watcherGroup // watchers of one key
 	ranges   map[kv.Span]*watcherGroup
 	waiting  map[*WatchSet]bool // woken at the next revision, whichever keys it changes
 	advanced chan struct{}      // if not nil, it is closed at the next revision
 
-	onDisk     bool          // a learner has reported that values are on disk
-	wanted     *query.Wanted // nil before the first poll with onDisk
-	watchers   int
-	departures int // of watchers, since wanted was made anew
+	onDisk          bool          // a learner has reported that values are on disk
+	wanted          *query.Wanted // the values to ask for; nil before the first poll with onDisk
+	watchers        int
+	removedWatchers int // since wanted was last rebuilt
 }
 
-// batch is the events of whole revisions. It never changes.
+// batch holds the events of whole revisions. It never changes.
 type batch struct {
 	events []kv.Event
 	last   kv.Revision
 	bytes  int
-	wanted *query.Wanted // the values that the events have
+	wanted *query.Wanted // which values the events include
 }
 
-// watcherGroup is the watchers of one span.
+// watcherGroup holds the watchers of one span.
 type watcherGroup struct {
 	watchers []*Watcher
-	queuedAt kv.Revision // the first revision of the last batch that concerned them
+	queuedAt kv.Revision // the first revision of the last batch that affected them
 }
 
-// join returns the caller's feed. A new feed begins after the revision of the answer.
-func (s *Store) join(by store.Caller, after *query.Answer) *feed {
+// joinFeed returns the caller's feed. A new feed begins after the revision of the answer.
+func (s *Store) joinFeed(by store.Caller, after *query.Answer) *feed {
 	s.feeds.mu.Lock()
 	defer s.feeds.mu.Unlock()
 	f := s.feeds.byUser[by.Identity]
@@ -85,7 +85,7 @@ func (s *Store) join(by store.Caller, after *query.Answer) *feed {
 		ctx, stop := context.WithCancel(s.node.Life)
 		f = &feed{
 			store:    s,
-			who:      by.Identity,
+			user:     by.Identity,
 			life:     ctx,
 			learner:  after.Source.Learner,
 			stop:     stop,
@@ -117,8 +117,8 @@ func (f *feed) leave() {
 // retire stops a feed, so that the next caller gets a new one. The caller must hold feeds.mu.
 func (f *feed) retire() {
 	f.stop()
-	if f.store.feeds.byUser[f.who] == f {
-		delete(f.store.feeds.byUser, f.who)
+	if f.store.feeds.byUser[f.user] == f {
+		delete(f.store.feeds.byUser, f.user)
 	}
 }
 
@@ -126,14 +126,14 @@ func (f *feed) run() {
 	defer f.held.Release()
 	for limit := f.store.node.CutOffAfter(); ; {
 		a, wanted, err := f.poll(limit)
-		if err == nil && f.missesValues(a.Events, wanted) { // or each new watcher would read the history
+		if err == nil && f.missesValues(a.Events, wanted) { // or a new watcher would need the history
 			a, wanted, err = f.poll(limit)
 		}
 		if err != nil {
 			f.fail(err)
 			return
 		}
-		f.take(&a, wanted)
+		f.applyAnswer(&a, wanted)
 		limit = f.limitAfter(&a)
 	}
 }
@@ -141,19 +141,19 @@ func (f *feed) run() {
 // limitAfter returns how long the poll after an answer may take. A learner that can receive but not send still learns
 // for some seconds after the cut, so the limit shrinks with the time since a quorum last confirmed its state.
 func (f *feed) limitAfter(a *query.Answer) time.Duration {
-	whole := f.store.node.CutOffAfter()
+	full := f.store.node.CutOffAfter()
 	if age := AgeOf(a); age != unknownAge {
-		return min(whole, max(whole+whole/4-age, whole*2/5))
+		return min(full, max(full+full/4-age, full*2/5))
 	}
-	return whole
+	return full
 }
 
-// poll asks learners for the next events, within a limit. An answer either advances the feed, or is confirmed
-// by a quorum (see query.Feed). So a node that is cut off gets none, and never takes that for a quiet store.
+// poll asks learners for the next events, within a time limit. An answer either advances the feed, or is confirmed by a
+// quorum (see query.Feed). So a node that is cut off gets no answer, and never mistakes the cut for an idle store.
 func (f *feed) poll(limit time.Duration) (query.Answer, *query.Wanted, error) {
-	how := asking{fresh: Serializable, patience: Patience, lackedSlot: new(atomic.Bool)}
-	ctx, cancel := f.store.whileInContact(f.life, func() time.Duration {
-		if how.lackedSlot.Load() { // a learner that is merely slow would have had a new revision
+	options := queryOptions{fresh: Serializable, timeout: Patience, lackedSlot: new(atomic.Bool)}
+	ctx, cancel := f.store.contextUntilCutOff(f.life, func() time.Duration {
+		if options.lackedSlot.Load() { // a learner that is merely slow would have had a new revision
 			return min(limit, f.store.node.BehindAfter())
 		}
 		return limit
@@ -162,9 +162,9 @@ func (f *feed) poll(limit time.Duration) (query.Answer, *query.Wanted, error) {
 	for {
 		f.mu.Lock()
 		q := &query.Query{Kind: query.Feed, Revision: f.revision + 1, Users: f.users, Prev: true}
-		how.by, q.Wanted = f.by, f.wantedNow()
+		options.by, q.Wanted = f.by, f.currentWanted()
 		f.mu.Unlock()
-		a, err := f.store.askAlone(ctx, how, q)
+		a, err := f.store.askUnshared(ctx, options, q)
 		switch {
 		case f.life.Err() != nil:
 			return a, nil, &serve.Error{Code: serve.Stopping, Detail: "the node is stopping"}
@@ -188,8 +188,8 @@ func (f *feed) fail(err error) {
 	f.queueAll()
 }
 
-// take applies an answer to query.Feed, and wakes the watchers that it concerns.
-func (f *feed) take(a *query.Answer, wanted *query.Wanted) {
+// applyAnswer applies an answer to query.Feed, and wakes the watchers that it affects.
+func (f *feed) applyAnswer(a *query.Answer, wanted *query.Wanted) {
 	keys := make([]string, len(a.Events))
 	for i := range a.Events {
 		keys[i] = a.Events[i].KV.Key
@@ -198,13 +198,13 @@ func (f *feed) take(a *query.Answer, wanted *query.Wanted) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
-	case a.Gap || a.Users != f.users: // each watcher asks for itself, with the rights that it has now
+	case a.Gap || a.Users != f.users: // each watcher must read the history, under its current rights
 		f.queueAll()
 		f.users, f.first, f.recent, f.bytes = a.Users, a.Next, nil, 0
 		f.held.Release()
 	case len(keys) > 0:
-		f.keep(batch{a.Events, a.Next - 1, query.EventsSize(a.Events) + eventRoom*len(a.Events), wanted})
-		f.queueConcerned(keys)
+		f.addBatch(batch{a.Events, a.Next - 1, query.EventsSize(a.Events) + eventOverhead*len(a.Events), wanted})
+		f.queueAffected(keys)
 	}
 	f.revision, f.learner, f.onDisk = a.Next-1, a.Source.Learner, f.onDisk || a.OnDisk
 	for set := range f.waiting {
@@ -217,8 +217,8 @@ func (f *feed) take(a *query.Answer, wanted *query.Wanted) {
 	}
 }
 
-// keep adds a batch, and drops old ones. A feed keeps less as the budget fills, because each user has one.
-func (f *feed) keep(b batch) {
+// addBatch adds a batch, and drops old ones. A feed keeps fewer as the budget fills, because each user has a feed.
+func (f *feed) addBatch(b batch) {
 	f.held.Force(int64(b.bytes))
 	_, free := f.held.Account.Room()
 	f.recent, f.bytes = append(f.recent, b), f.bytes+b.bytes
@@ -230,8 +230,8 @@ func (f *feed) keep(b batch) {
 	}
 }
 
-// queueConcerned queues the watchers whose spans have one of the sorted keys of the next batch.
-func (f *feed) queueConcerned(keys []string) {
+// queueAffected queues the watchers whose spans contain one of the sorted keys of the next batch.
+func (f *feed) queueAffected(keys []string) {
 	queue := func(g *watcherGroup) {
 		if g != nil && g.queuedAt != f.revision+1 {
 			g.queuedAt = f.revision + 1
@@ -268,8 +268,9 @@ func (f *feed) eachWatcher(yield func(*Watcher) bool) {
 	}
 }
 
-// since appends recent batches from a revision on, up to about so many bytes, and returns the revision after them.
-func (f *feed) since(list []batch, from kv.Revision, bytes int) (_ []batch, next kv.Revision) {
+// appendBatchesSince appends recent batches from a revision on, up to about the given bytes. It also returns the
+// revision after them.
+func (f *feed) appendBatchesSince(list []batch, from kv.Revision, bytes int) (_ []batch, next kv.Revision) {
 	at := sort.Search(len(f.recent), func(i int) bool { return f.recent[i].last >= from })
 	for _, b := range f.recent[at:] {
 		if len(list) > 0 && bytes < b.bytes {
@@ -294,18 +295,18 @@ func (f *feed) add(w *Watcher) {
 		g = &watcherGroup{}
 		groups[w.Span] = g
 	}
-	w.place, g.watchers = len(g.watchers), append(g.watchers, w)
+	w.index, g.watchers = len(g.watchers), append(g.watchers, w)
 	if f.watchers++; f.wanted != nil {
-		f.wanted = wantedBy(*f.wanted, &w.Watch)
+		f.wanted = addWanted(*f.wanted, &w.Watch)
 	}
 }
 
 func (f *feed) remove(w *Watcher) {
-	f.watchers, f.departures = f.watchers-1, f.departures+1
+	f.watchers, f.removedWatchers = f.watchers-1, f.removedWatchers+1
 	groups := f.groupsOf(w.Span)
 	g := groups[w.Span]
 	last := len(g.watchers) - 1
-	g.watchers[last].place, g.watchers[w.place] = w.place, g.watchers[last]
+	g.watchers[last].index, g.watchers[w.index] = w.index, g.watchers[last]
 	g.watchers[last] = nil
 	if g.watchers = g.watchers[:last]; last == 0 {
 		delete(groups, w.Span)
@@ -336,9 +337,9 @@ func (f *feed) await(ctx context.Context, revision kv.Revision) {
 		if f.advanced == nil {
 			f.advanced = make(chan struct{})
 		}
-		there, advanced := f.revision >= revision, f.advanced
+		reached, advanced := f.revision >= revision, f.advanced
 		f.mu.Unlock()
-		if there {
+		if reached {
 			return
 		}
 		select {

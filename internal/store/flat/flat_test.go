@@ -20,9 +20,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-var nobody store.Caller
+var anonymous store.Caller
 
-func do(t *testing.T, s *flat.Store, by store.Caller, commands ...any) (last kv.Result) {
+func mustDo(t *testing.T, s *flat.Store, by store.Caller, commands ...any) (last kv.Result) {
 	t.Helper()
 	for _, c := range commands {
 		var err error
@@ -33,7 +33,7 @@ func do(t *testing.T, s *flat.Store, by store.Caller, commands ...any) (last kv.
 	return last
 }
 
-func put(key, value string) kv.Txn {
+func putTxn(key, value string) kv.Txn {
 	return kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: value}}}}
 }
 
@@ -53,7 +53,7 @@ func drain(t *testing.T, set *flat.WatchSet, to kv.Revision, got map[int64][]str
 		if d.Watcher != nil {
 			continue
 		}
-		if _, there := set.Progress(to); there {
+		if _, reached := set.Progress(to); reached {
 			return
 		}
 		select {
@@ -76,18 +76,18 @@ func newSet(t *testing.T, s *flat.Store, by store.Caller, watches ...flat.Watch)
 
 // Watchers start at random revisions, and repeatedly fall so far behind that the feed no longer has their events.
 func TestProgressIsNeverAheadOfEvents(t *testing.T) {
-	s, dice := edgetest.New(t).Store, rand.New(rand.NewPCG(testutil.Seed(t), 0))
+	s, random := edgetest.New(t).Store, rand.New(rand.NewPCG(testutil.Seed(t), 0))
 	keys, large := []string{"a", "b", "b/1", "c"}, strings.Repeat("v", 300<<10)
 	spans := []kv.Span{{Key: "a"}, kv.Prefix("b"), kv.Prefix(""), {Key: "none"}}
-	set, got, want := newSet(t, s, nobody), map[int64][]string{}, map[int64][]string{}
+	set, got, want := newSet(t, s, anonymous), map[int64][]string{}, map[int64][]string{}
 	written := []string{"", ""} // by revision
 	var watches []flat.Watch
 	for range 400 {
-		switch roll := dice.IntN(100); {
+		switch roll := random.IntN(100); {
 		case roll < 8 || len(watches) == 0:
-			w := flat.Watch{ID: int64(len(watches)), Span: spans[dice.IntN(len(spans))],
-				From: kv.Revision(dice.IntN(len(written) + 5))}
-			_, now, err := set.Add(t.Context(), nobody, w)
+			w := flat.Watch{ID: int64(len(watches)), Span: spans[random.IntN(len(spans))],
+				From: kv.Revision(random.IntN(len(written) + 5))}
+			_, now, err := set.Add(t.Context(), anonymous, w)
 			testutil.Must(t, err)
 			if w.From == 0 {
 				w.From = now + 1
@@ -107,8 +107,8 @@ func TestProgressIsNeverAheadOfEvents(t *testing.T) {
 				}
 			}
 		default:
-			written = append(written, keys[dice.IntN(len(keys))])
-			do(t, s, nobody, put(written[len(written)-1], large[:dice.IntN(2)*len(large)]))
+			written = append(written, keys[random.IntN(len(keys))])
+			mustDo(t, s, anonymous, putTxn(written[len(written)-1], large[:random.IntN(2)*len(large)]))
 		}
 	}
 }
@@ -116,13 +116,13 @@ func TestProgressIsNeverAheadOfEvents(t *testing.T) {
 func TestWatcherOfAllKeysSeesNoHiddenKey(t *testing.T) {
 	s, got := edgetest.New(t).Store, map[int64][]string{}
 	all := flat.Watch{Span: kv.FlatSpan(kv.Prefix("")), From: 1}
-	early := newSet(t, s, nobody, all)
+	early := newSet(t, s, anonymous, all)
 	drain(t, early, s.Revision(), got)
-	last := do(t, s, nobody, kv.Acquire{Name: "l", TTL: 60000}, kv.Flat{Txn: put(kv.Lasting.Key("a"), "")},
-		kv.Flat{Txn: put(kv.FlatKey("locks/l"), "")}).Revision
+	last := mustDo(t, s, anonymous, kv.Acquire{Name: "l", TTL: 60000}, kv.Flat{Txn: putTxn(kv.Lasting.Key("a"), "")},
+		kv.Flat{Txn: putTxn(kv.FlatKey("locks/l"), "")}).Revision
 	drain(t, early, last, got)
 	all.ID = 1
-	drain(t, newSet(t, s, nobody, all), last, got)
+	drain(t, newSet(t, s, anonymous, all), last, got)
 	if want := fmt.Sprintf("map[0:[%d] 1:[%[1]d]]", last); fmt.Sprint(got) != want {
 		t.Errorf("got %v, want %s", got, want)
 	}
@@ -131,11 +131,12 @@ func TestWatcherOfAllKeysSeesNoHiddenKey(t *testing.T) {
 func TestRevisionTooLargeForTheFeedReachesItsWatchers(t *testing.T) {
 	s := edgetest.New(t).Store
 	for i := range 10 {
-		do(t, s, nobody, put(fmt.Sprint("k", i), strings.Repeat("v", 1<<20)))
+		mustDo(t, s, anonymous, putTxn(fmt.Sprint("k", i), strings.Repeat("v", 1<<20)))
 	}
-	set, got := newSet(t, s, nobody, flat.Watch{Span: kv.Prefix("k")}), map[int64][]string{}
+	set, got := newSet(t, s, anonymous, flat.Watch{Span: kv.Prefix("k")}), map[int64][]string{}
 	drain(t, set, s.Revision(), got)
-	drain(t, set, do(t, s, nobody, kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Prefix("k")}}}}).Revision, got)
+	drain(t, set, mustDo(t, s, anonymous, kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Prefix("k")}}}}).Revision,
+		got)
 	if !slices.Equal(got[0], slices.Repeat([]string{"12"}, 10)) {
 		t.Error(got)
 	}
@@ -143,19 +144,19 @@ func TestRevisionTooLargeForTheFeedReachesItsWatchers(t *testing.T) {
 
 func TestProgressIsWithheldWhileAWatcherHasEvents(t *testing.T) {
 	s := edgetest.New(t).Store
-	do(t, s, nobody, put("k", ""))
-	if revision, ok := newSet(t, s, nobody, flat.Watch{Span: kv.Span{Key: "k"}, From: 1}).Progress(1); ok {
+	mustDo(t, s, anonymous, putTxn("k", ""))
+	if revision, ok := newSet(t, s, anonymous, flat.Watch{Span: kv.Span{Key: "k"}, From: 1}).Progress(1); ok {
 		t.Errorf("progress to %d, and the put was not delivered", revision)
 	}
 }
 
-// lateFeed is a source that blocks the feed's queries until the context open ends.
-type lateFeed struct {
+// delayedFeedSource is a source that blocks the feed's queries until the context open ends.
+type delayedFeedSource struct {
 	query.Source
 	open context.Context
 }
 
-func (l lateFeed) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
+func (l delayedFeedSource) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
 	if q.Kind == query.Feed {
 		<-l.open.Done()
 	}
@@ -165,16 +166,16 @@ func (l lateFeed) Query(ctx context.Context, read store.Read, q *query.Query) (q
 func TestCompactionEndsOnlyWatchersBehindIt(t *testing.T) {
 	s := edgetest.New(t).Store
 	late, open := context.WithCancel(t.Context())
-	s.Source = lateFeed{s.Source, late}
-	set, got := newSet(t, s, nobody, flat.Watch{Span: kv.Span{Key: "k"}}), map[int64][]string{}
+	s.Source = delayedFeedSource{s.Source, late}
+	set, got := newSet(t, s, anonymous, flat.Watch{Span: kv.Span{Key: "k"}}), map[int64][]string{}
 	drain(t, set, 1, got)
-	last := do(t, s, nobody, put("k", ""), put("k", ""), put("k", "")).Revision
+	last := mustDo(t, s, anonymous, putTxn("k", ""), putTxn("k", ""), putTxn("k", "")).Revision
 	time.AfterFunc(20*time.Millisecond, open) // keep the feed 20 ms behind the compaction
-	_, err := s.Compact(t.Context(), nobody, last)
+	_, err := s.Compact(t.Context(), anonymous, last)
 	testutil.Must(t, err)
 	for _, from := range []int64{3, 4} {
 		w := flat.Watch{ID: from, Span: kv.Span{Key: "k"}, From: kv.Revision(from)}
-		_, _, err := set.Add(t.Context(), nobody, w)
+		_, _, err := set.Add(t.Context(), anonymous, w)
 		testutil.Must(t, err)
 	}
 	drain(t, set, 4, got)
@@ -186,32 +187,33 @@ func TestCompactionEndsOnlyWatchersBehindIt(t *testing.T) {
 func TestWatchersFollowTheRightsOfTheirUser(t *testing.T) {
 	s := edgetest.New(t).Store
 	root, ann := store.Caller{Identity: kv.Identity{User: kv.Root}}, store.Caller{Identity: kv.Identity{User: "ann"}}
-	may := func(key string) kv.GrantPermission {
+	grantRead := func(key string) kv.GrantPermission {
 		return kv.GrantPermission{Role: "r", Permission: kv.Permission{Span: kv.Span{Key: key}, Access: kv.MayRead}}
 	}
-	do(t, s, nobody, kv.AddUser{Name: kv.Root}, kv.GrantRole{User: kv.Root, Role: kv.Root}, kv.AddUser{Name: "ann"},
-		kv.AddRole{Name: "r"}, kv.GrantRole{User: "ann", Role: "r"}, may("a"), store.EnableUsers())
+	mustDo(t, s, anonymous, kv.AddUser{Name: kv.Root}, kv.GrantRole{User: kv.Root, Role: kv.Root},
+		kv.AddUser{Name: "ann"},
+		kv.AddRole{Name: "r"}, kv.GrantRole{User: "ann", Role: "r"}, grantRead("a"), store.EnableUsers())
 	set, got := newSet(t, s, ann, flat.Watch{Span: kv.Span{Key: "a"}}), map[int64][]string{}
 	b := flat.Watch{ID: 1, Span: kv.Span{Key: "b"}, From: 2}
 	if _, _, err := set.Add(t.Context(), ann, b); flat.CodeOf(err) != kv.FailDenied {
 		t.Fatal(err)
 	}
-	drain(t, set, do(t, s, root, put("a", ""), put("b", "")).Revision, got)
-	told, err := s.Ask(t.Context(), ann, flat.Linearizable, &query.Query{Kind: query.Feed, Revision: 2})
-	if err != nil || len(told.Events) != 1 || told.Events[0].KV.Key != "a" {
-		t.Errorf("a learner tells ann of %+v, %v", told.Events, err)
+	drain(t, set, mustDo(t, s, root, putTxn("a", ""), putTxn("b", "")).Revision, got)
+	answer, err := s.Ask(t.Context(), ann, flat.Linearizable, &query.Query{Kind: query.Feed, Revision: 2})
+	if err != nil || len(answer.Events) != 1 || answer.Events[0].KV.Key != "a" {
+		t.Errorf("ann's feed has %+v, %v", answer.Events, err)
 	}
-	do(t, s, root, may("b"), kv.RevokePermission{Role: "r", Span: kv.Span{Key: "a"}})
+	mustDo(t, s, root, grantRead("b"), kv.RevokePermission{Role: "r", Span: kv.Span{Key: "a"}})
 	_, _, err = set.Add(t.Context(), ann, b) // the feed has already skipped the first event of b
 	testutil.Must(t, err)
-	drain(t, set, do(t, s, root, put("a", ""), put("b", "")).Revision, got)
+	drain(t, set, mustDo(t, s, root, putTxn("a", ""), putTxn("b", "")).Revision, got)
 	if fmt.Sprint(got) != "map[0:[2 permission-denied] 1:[3 5]]" {
 		t.Error(got)
 	}
 }
 
-func applied(t *testing.T, s *flat.Store) paxos.Slot {
-	a, err := s.Ask(t.Context(), nobody, flat.Linearizable, &query.Query{})
+func appliedSlot(t *testing.T, s *flat.Store) paxos.Slot {
+	a, err := s.Ask(t.Context(), anonymous, flat.Linearizable, &query.Query{})
 	testutil.Must(t, err)
 	return a.Applied
 }
@@ -221,15 +223,15 @@ func TestConcurrentCallsShareCommands(t *testing.T) {
 	const callers = 200
 	s := edgetest.New(t).Store
 	for id := range kv.LeaseID(callers) {
-		do(t, s, nobody, kv.Grant{ID: id + 1, TTL: paxos.LogTime(id+100) * 1000})
+		mustDo(t, s, anonymous, kv.Grant{ID: id + 1, TTL: paxos.LogTime(id+100) * 1000})
 	}
 	for name, call := range map[string]func(n int) error{
 		"puts": func(n int) error {
-			_, err := s.Txn(t.Context(), nobody, flat.Linearizable, put(fmt.Sprint("\xff", n), "v"))
+			_, err := s.Txn(t.Context(), anonymous, flat.Linearizable, putTxn(fmt.Sprint("\xff", n), "v"))
 			return err
 		},
 		"renewals": func(n int) error {
-			r, err := s.Renew(t.Context(), nobody, []kv.LeaseID{kv.LeaseID(n + 1)})
+			r, err := s.Renew(t.Context(), anonymous, []kv.LeaseID{kv.LeaseID(n + 1)})
 			if err == nil && r.Responses[0].Count != n+100 {
 				err = fmt.Errorf("lease %d has another's answer: %+v", n+1, r)
 			}
@@ -237,7 +239,7 @@ func TestConcurrentCallsShareCommands(t *testing.T) {
 		},
 	} {
 		var begun, ended sync.WaitGroup
-		before := applied(t, s)
+		before := appliedSlot(t, s)
 		begun.Add(callers)
 		testutil.Must(t, s.Writes.Loop.Inspect(t.Context(), func() {
 			for n := range callers {
@@ -251,20 +253,20 @@ func TestConcurrentCallsShareCommands(t *testing.T) {
 			begun.Wait()
 		}))
 		ended.Wait()
-		if slots := applied(t, s) - before; slots > callers/4 {
+		if slots := appliedSlot(t, s) - before; slots > callers/4 {
 			t.Errorf("%d %s took %d commands", callers, name, slots)
 		}
 	}
 }
 
-// flaky fails the first queries, and records the store.Read of the latest query.
-type flaky struct {
+// flakySource fails the first queries, and records the store.Read of the latest query.
+type flakySource struct {
 	query.Source
 	failures int
 	last     store.Read
 }
 
-func (f *flaky) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
+func (f *flakySource) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
 	if f.last, f.failures = read, f.failures-1; f.failures >= 0 {
 		return query.Answer{}, &serve.Error{Code: serve.NoLearner}
 	}
@@ -273,10 +275,10 @@ func (f *flaky) Query(ctx context.Context, read store.Read, q *query.Query) (que
 
 func TestReadRetriesWithoutLearnersAndSeesTheNodesWrites(t *testing.T) {
 	s := edgetest.New(t).Store
-	source := &flaky{Source: s.Source, failures: 3}
+	source := &flakySource{Source: s.Source, failures: 3}
 	s.Source = source
-	do(t, s, nobody, put("k", "v"))
-	a, err := s.Ask(t.Context(), nobody, flat.Serializable, query.Range(&kv.Range{Span: kv.Span{Key: "k"}}))
+	mustDo(t, s, anonymous, putTxn("k", "v"))
+	a, err := s.Ask(t.Context(), anonymous, flat.Serializable, query.Range(&kv.Range{Span: kv.Span{Key: "k"}}))
 	if err != nil || a.Responses[0].Count != 1 || source.last.Seen != a.Applied-1 {
 		t.Errorf("%+v, %v, by %+v", a, err, source.last)
 	}

@@ -26,7 +26,7 @@ const (
 	// unknownAge is the age of a learner that has not caught up since it started. Such a learner has only its last
 	// snapshot, and may lack what it had served before.
 	unknownAge time.Duration = math.MaxInt64
-	// KnownAge is the bound that admits every learner that has caught up once.
+	// KnownAge is the bound that admits every learner that has caught up at least once.
 	KnownAge = unknownAge - 1
 	// catchUpWait is how long a read waits for a quorum before OutageAge applies.
 	catchUpWait = time.Second
@@ -35,15 +35,16 @@ const (
 var (
 	// Linearizable sees every write that was acknowledged before the read.
 	Linearizable = Freshness{}
-	// CaughtUp needs no quorum, but a learner that has caught up once.
+	// CaughtUp needs no quorum, only a learner that has caught up at least once.
 	CaughtUp = Freshness{KnownAge, KnownAge}
-	// PreferCaughtUp is CaughtUp, but takes any state in an outage, so that a lone survivor's data can be rescued.
+	// PreferCaughtUp is like CaughtUp, but accepts any state in an outage, so that the data of a last surviving learner
+	// can be rescued.
 	PreferCaughtUp = Freshness{KnownAge, unknownAge}
-	// Serializable takes any state.
+	// Serializable accepts any state.
 	Serializable = Freshness{unknownAge, unknownAge}
 )
 
-// AgeOf returns the age of an answer's state. That of a linearizable answer is 0.
+// AgeOf returns the age of an answer's state, which is 0 for a linearizable answer.
 func AgeOf(a *query.Answer) time.Duration {
 	switch {
 	case a.Source.Consistency == store.Linearizable:
@@ -62,25 +63,25 @@ func (s *Store) queryFresh(ctx context.Context, read store.Read, fresh Freshness
 	}
 	seen, begun := paxos.Slot(s.seenSlot.Load()), time.Now()
 	read.Freshness = store.Freshness{Consistency: store.Session, Seen: seen}
-	old, refusal := s.Source.Query(ctx, read, q)
+	local, refusal := s.Source.Query(ctx, read, q)
 	if CodeOf(refusal) == kv.FailDenied { // a refusal has no age, and the right may be newer than that state
-		old.Source = store.Source{Age: -1}
+		local.Source = store.Source{Age: -1}
 	} else if refusal != nil {
-		return old, refusal
+		return local, refusal
 	}
-	if AgeOf(&old) <= fresh.MaxAge {
-		return old, refusal
+	if AgeOf(&local) <= fresh.MaxAge {
+		return local, refusal
 	}
 	// A linearizable read makes the learner catch up, or goes to another one.
 	a, err := s.Source.Query(ctx, store.Read{Caller: read.Caller, Timeout: min(read.Timeout, catchUpWait)}, q)
-	if e, failed := errors.AsType[*serve.Error](err); !failed || !mayPass(e) {
+	if e, failed := errors.AsType[*serve.Error](err); !failed || !isTemporary(e) {
 		return a, err
 	}
-	if old.Source.Age >= 0 {
-		old.Source.Age += time.Since(begun).Milliseconds()
+	if local.Source.Age >= 0 {
+		local.Source.Age += time.Since(begun).Milliseconds()
 	}
-	if AgeOf(&old) <= fresh.OutageAge {
-		return old, refusal
+	if AgeOf(&local) <= fresh.OutageAge {
+		return local, refusal
 	}
 	// Another learner may have caught up before the outage.
 	read.Freshness = store.Freshness{Consistency: store.Bounded, MaxAge: min(fresh.OutageAge, store.LongestMaxAge)}

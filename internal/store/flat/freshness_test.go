@@ -52,7 +52,7 @@ func TestFreshnessChoosesTheAnswer(t *testing.T) {
 		{Serializable, scriptedSource{session: restarted, quorum: {}}, session},
 	} {
 		s := &Store{Options: Options{Source: c.source}}
-		s.see(seen, 1)
+		s.noteServed(seen, 1)
 		a, err := s.queryFresh(t.Context(), store.Read{}, c.fresh, &query.Query{})
 		if c.want != a.Source.Consistency && c.want != CodeOf(err) {
 			t.Errorf("case %d: got %q, %q; want %q", i, a.Source.Consistency, CodeOf(err), c.want)

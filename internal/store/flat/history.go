@@ -15,7 +15,7 @@ import (
 
 // readHistory asks a learner for the next delivery of a watcher that the feed cannot serve.
 func (s *WatchSet) readHistory(ctx context.Context, by store.Caller, w *Watcher) (Delivery, error) {
-	ctx, cancel := s.whileFed(ctx)
+	ctx, cancel := s.contextUntilFeedEnds(ctx)
 	defer cancel()
 	q := s.historyQuery(w)
 	a, err := s.store.history(ctx, by, q)
@@ -23,7 +23,7 @@ func (s *WatchSet) readHistory(ctx context.Context, by store.Caller, w *Watcher)
 		q.Revision, a.Events = a.Next, nil
 		a, err = s.store.wholeRevision(ctx, by, q)
 	}
-	events := slices.DeleteFunc(a.Events, func(e kv.Event) bool { return w.leavesOut(&e) })
+	events := slices.DeleteFunc(a.Events, func(e kv.Event) bool { return w.excludes(&e) })
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
 	if code := CodeOf(err); code == kv.FailCompacted || code == kv.FailDenied {
@@ -48,19 +48,20 @@ func (s *WatchSet) historyQuery(w *Watcher) query.Query {
 	q := query.Query{Kind: query.History, Span: w.Span, Revision: w.next, Position: w.position, Prev: w.Prev,
 		Keys: s.native}
 	if s.feed.onDisk {
-		q.Wanted = wantedBy(query.Wanted{NoPuts: w.NoPuts, NoDeletes: w.NoDeletes}, &w.Watch)
+		q.Wanted = addWanted(query.Wanted{NoPuts: w.NoPuts, NoDeletes: w.NoDeletes}, &w.Watch)
 	}
 	return q
 }
 
-// HintInParts is the hint of the error kv.FailCompacted for a revision that only a Watch with InParts could get.
+// HintInParts is the hint of the error kv.FailCompacted for a revision that is too large for a Watch without InParts.
 const HintInParts = "read the keys again, and watch with fragment or without prev_kv"
 
-// wholeRevision asks for all events of a revision that a learner has split.
+// wholeRevision asks for all events of a revision that a learner has split into parts. It allows the answer 7/8 of the
+// memory budget, or less if the front end's copies of the answer would not fit too.
 func (s *Store) wholeRevision(ctx context.Context, by store.Caller, q query.Query) (query.Answer, error) {
-	most, _ := s.node.Budget.Memory.Room()
-	size := most / 8 * 7
-	for t := budget.TicketOf(ctx); t != nil && t.Copies != nil && size > 0 && size+t.Copies(size) > most; {
+	capacity, _ := s.node.Budget.Memory.Room()
+	size := capacity / 8 * 7
+	for t := budget.TicketOf(ctx); t != nil && t.Copies != nil && size > 0 && size+t.Copies(size) > capacity; {
 		size = size / 8 * 7
 	}
 	q.WholeBytes = int(max(size, 1))
@@ -72,7 +73,7 @@ func (s *Store) wholeRevision(ctx context.Context, by store.Caller, q query.Quer
 	return a, err
 }
 
-// history asks a query.History. The caller may change the list of events.
+// history sends a query.History. It returns a copy of the list of events, which the caller may change.
 func (s *Store) history(ctx context.Context, by store.Caller, q query.Query) (query.Answer, error) {
 	a, err := s.ask(ctx, by, Serializable, &q)
 	a.Events = slices.Clone(a.Events)

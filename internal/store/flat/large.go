@@ -16,13 +16,13 @@ import (
 const (
 	// shrinkFactor divides the limit of a range whose answer is too large.
 	shrinkFactor = 4
-	// A read that can never be answered is reported for reportFor, and logged at most every logEvery.
-	reportFor = time.Hour
-	logEvery  = time.Minute
+	// A read that can never be answered is reported for reportDuration, and logged at most once per logEvery.
+	reportDuration = time.Hour
+	logEvery       = time.Minute
 )
 
-// askWhatFits is ask, but lowers the limit of a range until its answer fits into the memory of both nodes.
-func (s *Store) askWhatFits(ctx context.Context, by store.Caller, fresh Freshness,
+// askWithinMemory is like ask, but lowers the limit of a range until its answer fits into the memory of both nodes.
+func (s *Store) askWithinMemory(ctx context.Context, by store.Caller, fresh Freshness,
 	q *query.Query) (query.Answer, error) {
 	for {
 		a, err := s.ask(ctx, by, fresh, q)
@@ -39,8 +39,9 @@ func (s *Store) askWhatFits(ctx context.Context, by store.Caller, fresh Freshnes
 	}
 }
 
-// tooLarge records the reads that no retry can answer. The programs that send them may hang without reporting an error.
-type tooLarge struct {
+// tooLargeReads records the reads that no retry can answer. The programs that send them may hang without reporting an
+// error.
+type tooLargeReads struct {
 	mu       sync.Mutex
 	report   api.RefusedReads
 	loggedAt time.Time
@@ -50,7 +51,7 @@ func (s *Store) noteTooLarge(caller string, q *query.Query) {
 	t, now := &s.tooLarge, time.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if now.Sub(t.report.Last) > reportFor {
+	if now.Sub(t.report.Last) > reportDuration {
 		t.report.Count = 0
 	}
 	t.report = api.RefusedReads{Count: t.report.Count + 1, Last: now, Caller: caller}
@@ -70,7 +71,7 @@ func (s *Store) noteTooLarge(caller string, q *query.Query) {
 func (s *Store) RefusedReads() *api.RefusedReads {
 	s.tooLarge.mu.Lock()
 	defer s.tooLarge.mu.Unlock()
-	if report := s.tooLarge.report; time.Since(report.Last) <= reportFor {
+	if report := s.tooLarge.report; time.Since(report.Last) <= reportDuration {
 		return &report
 	}
 	return nil

@@ -12,18 +12,18 @@ import (
 	"paxos/internal/store/query"
 )
 
-// asking has the caller and the options of a query.
-type asking struct {
-	by       store.Caller
-	fresh    Freshness
-	patience time.Duration
+// queryOptions has the caller and the options of a query.
+type queryOptions struct {
+	by      store.Caller
+	fresh   Freshness
+	timeout time.Duration
 	// lackedSlot, unless nil, is set when an attempt fails because a learner has not applied a slot.
 	lackedSlot *atomic.Bool
 }
 
-// readKey is equal for callers who can share an answer.
+// readKey is equal for all callers who can share an answer.
 type readKey struct {
-	asking
+	queryOptions
 	query   string // its binary form
 	counted bool   // false for the node's own reads, which do not wait for callers
 }
@@ -46,24 +46,25 @@ type sharedRead struct {
 	err     error
 }
 
-// ask asks a learner. The answer may be shared, so nobody may change it. It counts in the ticket of ctx until the next
-// call with that ticket.
+// ask queries a learner. The answer may be shared, so the caller must not change it. The answer's memory is charged to
+// the budget ticket of ctx until the next call with that ticket.
 func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *query.Query) (query.Answer, error) {
-	how, t := asking{by: by, fresh: fresh, patience: patience(ctx)}, budget.TicketOf(ctx)
-	// Single keys are batched on their stream. A caller with a body must wait with that hold, or it could deadlock.
-	// A shared read waits in the turn of its first caller, who must not be a greedy one.
+	options, t := queryOptions{by: by, fresh: fresh, timeout: retryTimeout(ctx)}, budget.TicketOf(ctx)
+	// Three kinds of read are not shared. Reads of one key are already batched on their stream. A caller that holds
+	// memory for a request body must wait with its own ticket, or it could deadlock. And a shared read queues for
+	// memory as its first caller, so that must not be a caller whom the budget is holding back.
 	if _, oneKey := q.OnlyKey(); oneKey || t.HasBody() || s.node.Budget.Memory.HoldsBackAnother(t.Caller()) {
-		return s.askAlone(ctx, how, q)
+		return s.askUnshared(ctx, options, q)
 	}
 	t.DropAnswer()
-	how.by = store.Caller{Identity: by.Identity, Token: by.Token} // learners get only these fields
-	key := readKey{how, string(q.Append(nil)), t != nil}
+	options.by = store.Caller{Identity: by.Identity, Token: by.Token} // learners get only these fields
+	key := readKey{options, string(q.Append(nil)), t != nil}
 	read, first := s.shared.join(key, &s.node.Budget, t.Caller())
 	if first {
 		go s.readAll(key, read)
 	}
 	leave := func() { s.shared.leave(key, read) }
-	if err := s.await(ctx, read); err != nil {
+	if err := s.awaitShared(ctx, read); err != nil {
 		leave()
 		return query.Answer{}, err
 	}
@@ -71,37 +72,38 @@ func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *qu
 		return read.answer, nil
 	}
 	leave()
-	return s.askAlone(ctx, how, q)
+	return s.askUnshared(ctx, options, q)
 }
 
-// await waits for a shared read. The caller's patience counts only while reads wait for their turns.
-func (s *Store) await(ctx context.Context, read *sharedRead) error {
-	var impatient <-chan time.Time
+// awaitShared waits for a shared read. It gives up after the ticket's Patience only if requests are queued for the
+// budget.
+func (s *Store) awaitShared(ctx context.Context, read *sharedRead) error {
+	var patienceTimer <-chan time.Time
 	if t := budget.TicketOf(ctx); t != nil {
-		impatient = time.After(t.Patience)
+		patienceTimer = time.After(t.Patience)
 	}
 	for {
 		select {
 		case <-read.done:
 			return read.err
 		case <-ctx.Done():
-			if impatient != nil && s.node.Budget.Memory.HasWaiters() {
+			if patienceTimer != nil && s.node.Budget.Memory.HasWaiters() {
 				return budget.ErrBusy
 			}
 			return &serve.Error{Code: serve.NoAnswer, Detail: "no learner answered in time"}
-		case <-impatient:
+		case <-patienceTimer:
 			if s.node.Budget.Memory.HasWaiters() || s.node.Budget.Processors.HasWaiters() {
 				return budget.ErrBusy
 			}
-			impatient = time.After(time.Second)
+			patienceTimer = time.After(time.Second)
 		}
 	}
 }
 
-// askAlone asks learners for one ticket, and waits for the room that the answer needs.
-func (s *Store) askAlone(ctx context.Context, how asking, q *query.Query) (a query.Answer, _ error) {
+// askUnshared queries learners for one caller, and waits for the memory that the answer needs.
+func (s *Store) askUnshared(ctx context.Context, options queryOptions, q *query.Query) (a query.Answer, _ error) {
 	err := budget.TicketOf(ctx).Fit(ctx, func() (err error) {
-		if a, err = s.askLearners(ctx, how, q); err != nil {
+		if a, err = s.askLearners(ctx, options, q); err != nil {
 			a = query.Answer{}
 		}
 		return err
@@ -109,12 +111,12 @@ func (s *Store) askAlone(ctx context.Context, how asking, q *query.Query) (a que
 	return a, err
 }
 
-// readAll runs the reads of a key, one after the other, until nobody waits.
+// readAll runs the shared reads for a readKey, one after the other, until no caller waits.
 func (s *Store) readAll(key readKey, read *sharedRead) {
 	q, err := query.ReadQuery([]byte(key.query)) // a copy: the first caller may leave and change its own
 	for ; read != nil; read = s.shared.takeNext(key) {
 		if read.err = err; err == nil {
-			read.answer, read.err = s.askAlone(&read.ticket, key.asking, q)
+			read.answer, read.err = s.askUnshared(&read.ticket, key.queryOptions, q)
 		}
 		read.bytes = read.answer.Bytes()
 		context.AfterFunc(&read.ticket, read.ticket.Release)

@@ -1,9 +1,9 @@
-// Package flat is the store as programs written for etcd and Consul expect it: a call waits while leaders change, no
-// read returns an older state than this node has served before, renewals of leases share commands, and watchers share
-// one feed of events. REST's watches and waits for locks use that feed too.
+// Package flat adapts the store to the behaviour that programs written for etcd and Consul expect: a call waits while
+// leaders change, no read returns an older state than this node has served before, renewals of leases share commands,
+// and watchers share one feed of events. REST's watches and waits for locks use that feed too.
 //
-// It knows neither API. The front ends in internal/frontend/edge turn names into keys (kv.FlatKey) and call it; it
-// writes through internal/store, and asks learners through a query.Source.
+// The package knows neither API. The front ends in internal/frontend/edge turn names into keys (kv.FlatKey) and call
+// it. It writes through internal/store, and asks learners through a query.Source.
 package flat
 
 import (
@@ -29,12 +29,12 @@ import (
 )
 
 const (
-	// Patience is how long a call without a deadline is tried. It is etcd's.
+	// Patience is how long a call without a deadline is retried. etcd uses the same value.
 	Patience = 7 * time.Second
 	// retryPause is the pause between two attempts.
 	retryPause = 25 * time.Millisecond
-	// fullFor is how long the disks count as full after a write was refused for that.
-	fullFor = time.Minute
+	// fullDuration is how long the disks count as full after a write was refused for lack of space.
+	fullDuration = time.Minute
 )
 
 // Options are the dependencies of a Store.
@@ -58,12 +58,13 @@ type Store struct {
 	// The newest slot and revision that this node has served.
 	seenSlot, seenRevision atomic.Uint64
 
-	// fullAt is the Unix time in ns at which a write was last refused for lack of room; 0 if one was taken since.
+	// fullAt is the Unix time in ns at which a write was last refused for lack of space, or 0 if a write has succeeded
+	// since.
 	fullAt   atomic.Int64
 	renewals renewals
 	feeds    feeds
 	shared   sharedReads
-	tooLarge tooLarge
+	tooLarge tooLargeReads
 	probes   singleflight.Group // see reachesQuorum
 }
 
@@ -86,12 +87,12 @@ func newStore(n *store.Node, o Options) *Store {
 // Revision returns the newest revision that this node has served, at least 1.
 func (s *Store) Revision() kv.Revision { return kv.Revision(max(s.seenRevision.Load(), 1)) }
 
-func (s *Store) see(slot paxos.Slot, revision kv.Revision) {
-	raise(&s.seenSlot, uint64(slot))
-	raise(&s.seenRevision, uint64(revision))
+func (s *Store) noteServed(slot paxos.Slot, revision kv.Revision) {
+	storeMax(&s.seenSlot, uint64(slot))
+	storeMax(&s.seenRevision, uint64(revision))
 }
 
-func raise(n *atomic.Uint64, to uint64) {
+func storeMax(n *atomic.Uint64, to uint64) {
 	for old := n.Load(); old < to && !n.CompareAndSwap(old, to); old = n.Load() {
 	}
 }
@@ -104,9 +105,9 @@ func CodeOf(err error) serve.Code {
 	return ""
 }
 
-// patience returns how long a call is retried. It rounds up to a multiple of Patience, at most serve.MaxTimeout,
+// retryTimeout returns how long a call is retried. It rounds up to a multiple of Patience, at most serve.MaxTimeout,
 // because only puts with the same timeout can be bundled. The context ends the call earlier.
-func patience(ctx context.Context) time.Duration {
+func retryTimeout(ctx context.Context) time.Duration {
 	deadline, has := ctx.Deadline()
 	if !has {
 		return Patience
@@ -114,23 +115,26 @@ func patience(ctx context.Context) time.Duration {
 	return min((max(time.Until(deadline), 0)/Patience+1)*Patience, serve.MaxTimeout)
 }
 
-// retry calls try until it succeeds, fails for good, or the time is over. Try gets the time that is left.
-func (s *Store) retry(ctx context.Context, passing func(*serve.Error) bool, try func(left time.Duration) error) error {
-	return s.retryFor(ctx, patience(ctx), passing, try)
+// retry calls try until it succeeds, fails with an error that is not retryable, or runs out of time. It passes the
+// remaining time to try.
+func (s *Store) retry(ctx context.Context, retryable func(*serve.Error) bool,
+	try func(left time.Duration) error) error {
+	return s.retryFor(ctx, retryTimeout(ctx), retryable, try)
 }
 
-// retryFor does not count the time in which this process waits for a processor.
-func (s *Store) retryFor(ctx context.Context, whole time.Duration, passing func(*serve.Error) bool,
+// retryFor is like retry with an explicit timeout. It does not count the time in which this process waits for a
+// processor.
+func (s *Store) retryFor(ctx context.Context, timeout time.Duration, retryable func(*serve.Error) bool,
 	try func(left time.Duration) error) error {
-	watch := s.node.Lag.Start()
-	defer watch.Stop()
-	for left := whole; ; left = whole - watch.Elapsed() {
+	stopwatch := s.node.Lag.Start()
+	defer stopwatch.Stop()
+	for left := timeout; ; left = timeout - stopwatch.Elapsed() {
 		err := try(left)
 		if err == nil {
 			return nil
 		}
 		e, ok := errors.AsType[*serve.Error](err)
-		if !ok || s.node.IsIsolated() || !passing(e) || whole-watch.Elapsed() < 2*retryPause || !s.pause(ctx) {
+		if !ok || s.node.IsIsolated() || !retryable(e) || timeout-stopwatch.Elapsed() < 2*retryPause || !s.pause(ctx) {
 			return s.orStopping(err)
 		}
 	}
@@ -151,14 +155,14 @@ func (s *Store) pause(ctx context.Context) bool {
 
 // orStopping replaces a temporary error by serve.Stopping if the node is stopping.
 func (s *Store) orStopping(err error) error {
-	if e, ok := errors.AsType[*serve.Error](err); ok && s.node.Life.Err() != nil && (mayPass(e) || isRefusal(e)) {
+	if e, ok := errors.AsType[*serve.Error](err); ok && s.node.Life.Err() != nil && (isTemporary(e) || isRefusal(e)) {
 		return &serve.Error{Code: serve.Stopping, Detail: fmt.Sprintf("%s is stopping", s.node.Settings.ID)}
 	}
 	return err
 }
 
-// mayPass reports whether a read that failed may succeed in a moment.
-func mayPass(e *serve.Error) bool {
+// isTemporary reports whether a read that failed may succeed in a moment.
+func isTemporary(e *serve.Error) bool {
 	switch e.Code {
 	case serve.NoLearner, serve.NoQuorum, serve.NotAppliedYet, serve.Behind, serve.NoAnswer, serve.Stuck,
 		serve.NotInitialised, serve.Stopping:
@@ -167,18 +171,19 @@ func mayPass(e *serve.Error) bool {
 	return false
 }
 
-func mayPassOrIsBusy(e *serve.Error) bool { return mayPass(e) || e.Code == serve.Overloaded }
+func isTemporaryOrBusy(e *serve.Error) bool { return isTemporary(e) || e.Code == serve.Overloaded }
 
 // isRefusal reports whether a command certainly had no effect, and a retry may succeed.
 func isRefusal(e *serve.Error) bool {
 	return e.Code == serve.NotApplied || e.Code == serve.NotInitialised
 }
 
-// Ask asks a learner, and records that in the audit log. A range with a limit gets fewer keys if they do not fit.
+// Ask queries a learner, and records the query in the audit log. A range with a limit returns fewer keys if they do not
+// fit into memory.
 func (s *Store) Ask(ctx context.Context, by store.Caller, fresh Freshness, q *query.Query) (query.Answer, error) {
-	a, err := s.askWhatFits(ctx, by, fresh, q)
+	a, err := s.askWithinMemory(ctx, by, fresh, q)
 	if err != nil && fresh != Linearizable && CodeOf(err) == kv.FailFuture { // another node may have served it
-		a, err = s.askWhatFits(ctx, by, Linearizable, q)
+		a, err = s.askWithinMemory(ctx, by, Linearizable, q)
 	}
 	if s.node.Audit != nil && !by.Unaudited {
 		s.Writes.AuditRequest(entryOf(by, q, a.Revision), err)
@@ -198,23 +203,24 @@ func entryOf(by store.Caller, q *query.Query, revision kv.Revision) auditlog.Ent
 	return e
 }
 
-// askLearners asks learners until one answers, ctx ends, or the patience is over.
-func (s *Store) askLearners(ctx context.Context, how asking, q *query.Query) (a query.Answer, _ error) {
-	// A silent learner must not take all the time, and a large answer may need more than the first attempt has.
+// askLearners queries learners until one answers, ctx ends, or the timeout passes.
+func (s *Store) askLearners(ctx context.Context, options queryOptions, q *query.Query) (a query.Answer, _ error) {
+	// Start with a short timeout, so that a silent learner does not use up all the time. Double it after a slow
+	// failure, because a large answer may need longer.
 	timeout := s.node.Timeout(0)
-	err := s.retryFor(ctx, how.patience, mayPassOrIsBusy, func(left time.Duration) (err error) {
-		read := store.Read{Caller: how.by, Timeout: min(timeout, left)}
+	err := s.retryFor(ctx, options.timeout, isTemporaryOrBusy, func(left time.Duration) (err error) {
+		read := store.Read{Caller: options.by, Timeout: min(timeout, left)}
 		begun := time.Now()
-		if a, err = s.queryFresh(ctx, read, how.fresh, q); err != nil && time.Since(begun) > timeout/2 {
+		if a, err = s.queryFresh(ctx, read, options.fresh, q); err != nil && time.Since(begun) > timeout/2 {
 			timeout *= 2
 		}
-		if how.lackedSlot != nil && CodeOf(err) == serve.NotAppliedYet {
-			how.lackedSlot.Store(true)
+		if options.lackedSlot != nil && CodeOf(err) == serve.NotAppliedYet {
+			options.lackedSlot.Store(true)
 		}
 		return err
 	})
 	if err == nil {
-		s.see(a.Applied-1, a.Revision)
+		s.noteServed(a.Applied-1, a.Revision)
 	} else if store.IsUnauthenticated(err) {
 		s.node.UsersSeen.Store(true)
 	}
@@ -229,8 +235,8 @@ func (s *Store) Probe(ctx context.Context, fresh Freshness) error {
 	return nil
 }
 
-// Do submits a command of kv.Encode and waits for its result. It fails if the command is refused, or if its outcome
-// is unknown.
+// Do encodes a command with kv.Encode, submits it, and waits for its result. It fails if the command is refused, or if
+// its outcome is unknown.
 func (s *Store) Do(ctx context.Context, by store.Caller, command any) (kv.Result, error) {
 	var done store.CommandResult
 	err := s.retry(ctx, isRefusal, func(left time.Duration) (err error) {
@@ -241,7 +247,7 @@ func (s *Store) Do(ctx context.Context, by store.Caller, command any) (kv.Result
 		done, err = s.Writes.Do(ctx, store.Call{Caller: by, Timeout: left}, command)
 		return err
 	})
-	s.see(done.Command.Slot, done.Revision)
+	s.noteServed(done.Command.Slot, done.Revision)
 	switch {
 	case err != nil && CodeOf(err) == serve.DiskFull:
 		s.fullAt.Store(time.Now().UnixNano())
@@ -264,8 +270,8 @@ func (s *Store) Txn(ctx context.Context, by store.Caller, fresh Freshness, t kv.
 	return s.Do(ctx, by, kv.Flat{Txn: t})
 }
 
-// isPlain reports whether a transaction only sets names, within the limits of a kv.Txn. Learners apply such a one
-// without decoding it.
+// isPlain reports whether a transaction has only simple puts of ordinary keys, within the limits of a kv.Txn. Learners
+// apply such a transaction without decoding it.
 func (s *Store) isPlain(t *kv.Txn) bool {
 	return len(t.Fences)+len(t.If)+len(t.Else) == 0 && len(t.Then) <= s.limits.Operations &&
 		!slices.ContainsFunc(t.Then, func(o kv.Op) bool {
@@ -278,7 +284,7 @@ func (s *Store) isPlain(t *kv.Txn) bool {
 }
 
 // IsFull reports whether this node's last write was refused for lack of room, a minute ago at most.
-func (s *Store) IsFull() bool { return time.Since(time.Unix(0, s.fullAt.Load())) < fullFor }
+func (s *Store) IsFull() bool { return time.Since(time.Unix(0, s.fullAt.Load())) < fullDuration }
 
 // ForgetFull makes IsFull false until the next such refusal.
 func (s *Store) ForgetFull() { s.fullAt.Store(0) }
@@ -307,11 +313,11 @@ func (s *Store) NewCall(origin store.Caller, proof store.Credentials) Call {
 
 // Next sets By, and reports whether to attempt the operation.
 func (c *Call) Next(ctx context.Context) bool {
-	goesOn := c.next(ctx)
-	if goesOn && c.By.User != "" {
+	attempt := c.next(ctx)
+	if attempt && c.By.User != "" {
 		budget.TicketOf(ctx).SetCaller(c.By.User)
 	}
-	return goesOn
+	return attempt
 }
 
 func (c *Call) next(ctx context.Context) bool {
@@ -328,7 +334,7 @@ func (c *Call) next(ctx context.Context) bool {
 		s.Logins.Forget(c.Proof)
 	}
 	c.loggedIn = true
-	c.Err = s.retry(ctx, mayPass, func(time.Duration) error {
+	c.Err = s.retry(ctx, isTemporary, func(time.Duration) error {
 		login, err := s.Logins.Login(ctx, c.Proof)
 		c.By = c.origin.As(login)
 		return err
@@ -339,13 +345,13 @@ func (c *Call) next(ctx context.Context) bool {
 	return c.Err == nil
 }
 
-// NewLeaseID returns a random id from 2^62 to 2^63. etcd's clients see a large positive number, which they cannot take
-// for a TTL or meet in another cluster, and the store's own ids never count so far.
+// NewLeaseID returns a random id between 2^62 and 2^63. etcd's clients see a large positive number, which cannot be
+// mistaken for a TTL or recur in another cluster, and the store's own ids never count that high.
 func NewLeaseID() kv.LeaseID { return kv.LeaseID(random.ID()>>2 | 1<<62) }
 
 // Login checks credentials, and returns a new token. The login has no user if the store needs none.
 func (s *Store) Login(ctx context.Context, origin store.Caller, proof store.Credentials) (login store.Login, _ error) {
-	err := s.retry(ctx, mayPass, func(time.Duration) (err error) {
+	err := s.retry(ctx, isTemporary, func(time.Duration) (err error) {
 		login, err = s.Logins.NewToken(ctx, proof, 0)
 		return err
 	})

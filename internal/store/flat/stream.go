@@ -15,7 +15,7 @@ import (
 	"paxos/paxos"
 )
 
-// Subscription is a request for a watch of the store's own API, which sees hidden keys too.
+// Subscription is a request for a watch through the store's own API. Such a watch sees hidden keys too.
 type Subscription struct {
 	store.Watch
 	Read          store.Read
@@ -28,9 +28,9 @@ type Subscription struct {
 type Stream struct {
 	Subscription
 	store        *Store
-	status       query.Answer // of the state that last allowed the watch
+	status       query.Answer // the status of the state that last allowed the watch
 	needsInitial bool         // the initial keys come next
-	pageSlot     paxos.Slot   // a learner that has applied it has the revision of the initial keys
+	pageSlot     paxos.Slot   // the slot that a learner needs to serve the next page of the initial keys
 }
 
 // Subscribe checks a subscription against the store, and decides where it begins. The stream need not be closed.
@@ -49,7 +49,7 @@ func (s *Store) Subscribe(ctx context.Context, sub Subscription) (*Stream, error
 		read.Freshness = store.Freshness{} // the right or the revision may be newer than that state
 		err = w.readStatus(ctx, read)
 	case err == nil && w.From > w.status.Revision:
-		err = w.readStatus(ctx, sub.Read) // a node that is cut off has nothing for this watch, and refuses it
+		err = w.readStatus(ctx, sub.Read) // a node that is cut off has no events for this watch, and refuses it
 	}
 	if err == nil {
 		err = w.CheckFrom(w.status.Compacted, w.status.Revision)
@@ -65,26 +65,26 @@ func (s *Store) Subscribe(ctx context.Context, sub Subscription) (*Stream, error
 // Source returns the state in which the stream began.
 func (w *Stream) Source() store.Source { return w.status.Source }
 
-// readStatus asks whether the caller may read the span, until a learner answers or the read's time is over.
+// readStatus asks whether the caller may read the span, and retries until a learner answers or the read times out.
 func (w *Stream) readStatus(ctx context.Context, read store.Read) error {
-	var first error // that attempt had the most time to find the cause
+	var first error // returned in preference, because the first attempt had the most time to find the cause
 	s, q := w.store, &query.Query{Kind: query.Status, Span: w.Span}
-	err := s.retryFor(ctx, s.node.Timeout(read.Timeout), mayPassOrIsBusy, func(left time.Duration) (err error) {
+	err := s.retryFor(ctx, s.node.Timeout(read.Timeout), isTemporaryOrBusy, func(left time.Duration) (err error) {
 		read.Timeout = max(left, time.Millisecond)
 		w.status, err = s.Source.Query(ctx, read, q)
-		if e, ok := errors.AsType[*serve.Error](err); ok && mayPass(e) {
+		if e, ok := errors.AsType[*serve.Error](err); ok && isTemporary(e) {
 			first = cmp.Or(first, err)
 			return first
 		}
 		return err
 	})
 	if err == nil {
-		s.see(w.status.Applied-1, w.status.Revision)
+		s.noteServed(w.status.Applied-1, w.status.Revision)
 	}
 	return err
 }
 
-// laterRead returns a read of a state that is not older than any that the stream has seen.
+// laterRead returns options for reading a state at least as new as any that the stream has seen.
 func (w *Stream) laterRead(timeout time.Duration) store.Read {
 	return store.Read{Caller: w.Read.Caller, Timeout: timeout,
 		Freshness: store.Freshness{Consistency: store.Session, Seen: paxos.Slot(w.store.seenSlot.Load())}}
@@ -132,18 +132,19 @@ func (w *Stream) sendInitial(ctx context.Context, to store.WatchSink) error {
 // initialPageBytes is about the size of a page of the initial keys.
 const initialPageBytes = 1 << 20
 
-// readPage keeps no state for the next page, because a slow reader would hold compacted history.
-func (w *Stream) readPage(ctx context.Context, ask kv.Range) (page kv.RangeResult, _ error) {
+// readPage reads one page of the initial keys. It holds no snapshot between pages, because a slow reader would keep
+// compacted history in memory.
+func (w *Stream) readPage(ctx context.Context, request kv.Range) (page kv.RangeResult, _ error) {
 	t := budget.TicketOf(ctx)
 	defer t.SetCaller(t.Caller())
 	t.JoinHost()
 	err := t.Fit(ctx, func() error {
-		return w.store.retryFor(ctx, w.store.node.CutOffAfter(), mayPassOrIsBusy, func(left time.Duration) error {
+		return w.store.retryFor(ctx, w.store.node.CutOffAfter(), isTemporaryOrBusy, func(left time.Duration) error {
 			read := w.laterRead(max(left, time.Millisecond))
-			if ask.Revision != 0 {
+			if request.Revision != 0 {
 				read.Freshness = store.Freshness{Consistency: store.Session, Seen: w.pageSlot}
 			}
-			got, source, err := query.Page{Range: ask, Bytes: initialPageBytes}.Read(ctx, w.store.Source, read)
+			got, source, err := query.Page{Range: request, Bytes: initialPageBytes}.Read(ctx, w.store.Source, read)
 			if err == nil {
 				page, w.pageSlot = got, source.Applied-1
 			}
@@ -164,11 +165,11 @@ func (w *Stream) sendChanges(ctx context.Context, to store.WatchSink) error {
 		NoPuts: w.Only == "delete", NoDeletes: w.Only == "put"}, &w.status)
 	timer := time.NewTimer(w.ProgressEvery)
 	defer timer.Stop()
-	var due time.Time      // of the next progress
-	var named paxos.NodeID // in the last progress
+	var due time.Time         // when the next progress is due
+	var reported paxos.NodeID // the learner named in the last progress
 	for ctx.Err() == nil {
-		if learner := w.advance(watcher); learner != named || !time.Now().Before(due) {
-			due, named = time.Now().Add(w.ProgressEvery), learner
+		if learner := w.advance(watcher); learner != reported || !time.Now().Before(due) {
+			due, reported = time.Now().Add(w.ProgressEvery), learner
 			if err := to.Progress(w.From-1, learner); err != nil {
 				return err
 			}
@@ -176,7 +177,7 @@ func (w *Stream) sendChanges(ctx context.Context, to store.WatchSink) error {
 		d, err := set.Next(ctx)
 		switch {
 		case store.IsCutOff(err):
-			return cmp.Or(to.Progress(w.From-1, named), err)
+			return cmp.Or(to.Progress(w.From-1, reported), err)
 		case err != nil || d.Err != nil:
 			return cmp.Or(err, d.Err)
 		case d.Watcher == nil:
@@ -207,7 +208,7 @@ func (w *Stream) sendParts(ctx context.Context, set *WatchSet, d *Delivery, to s
 		if err != nil || !d.More {
 			return err
 		}
-		d.Events = nil // Next releases their room
+		d.Events = nil // Next releases their memory
 		if *d, err = set.Next(ctx); err != nil || d.Err != nil {
 			return fmt.Errorf("the watch ended within a revision: %s", cmp.Or(err, d.Err).Error())
 		}

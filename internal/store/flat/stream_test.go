@@ -19,7 +19,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// keySink passes on the first part of each event's key.
+// keySink is a store.WatchSink that sends each event's key, up to its first slash, on the channel.
 type keySink chan string
 
 func (keySink) InitialState(store.InitialPart) error     { return nil }
@@ -46,7 +46,7 @@ func (k keySink) want(t *testing.T, keys ...string) {
 	}
 }
 
-func follow(t *testing.T, s *flat.Store, sub flat.Subscription) keySink {
+func startStream(t *testing.T, s *flat.Store, sub flat.Subscription) keySink {
 	stream, err := s.Subscribe(t.Context(), sub)
 	testutil.Must(t, err)
 	sink := make(keySink, 100)
@@ -59,25 +59,25 @@ func follow(t *testing.T, s *flat.Store, sub flat.Subscription) keySink {
 func TestStreamSeesReservedKeys(t *testing.T) {
 	s := edgetest.New(t).Store
 	watch := func(span kv.Span, from kv.Revision) keySink {
-		return follow(t, s, flat.Subscription{Watch: store.Watch{Span: span, From: from}})
+		return startStream(t, s, flat.Subscription{Watch: store.Watch{Span: span, From: from}})
 	}
-	do(t, s, nobody, put("a", ""), kv.Acquire{Name: "l", TTL: 60000}, put("z", ""))
+	mustDo(t, s, anonymous, putTxn("a", ""), kv.Acquire{Name: "l", TTL: 60000}, putTxn("z", ""))
 	all, locks := watch(kv.Span{Key: "a", End: "zz"}, 1), watch(kv.Prefix("locks/"), 0)
 	all.want(t, "a", "locks", "z")
 	for range 3 {
-		do(t, s, nobody, put("b", ""), kv.Acquire{Name: "l", TTL: 60000})
+		mustDo(t, s, anonymous, putTxn("b", ""), kv.Acquire{Name: "l", TTL: 60000})
 		all.want(t, "b", "locks")
 		locks.want(t, "locks")
 	}
 }
 
-// expiring refuses the token "old" once it has expired.
-type expiring struct {
+// expiringSource refuses the token "old" once it has expired.
+type expiringSource struct {
 	query.Source
 	expired atomic.Bool
 }
 
-func (e *expiring) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
+func (e *expiringSource) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
 	a, err := e.Source.Query(ctx, read, q)
 	if e.expired.Load() && read.Caller.Token == "old" {
 		return query.Answer{}, &serve.Error{Code: kv.FailUnauthenticated}
@@ -87,17 +87,17 @@ func (e *expiring) Query(ctx context.Context, read store.Read, q *query.Query) (
 
 func TestStreamLogsInAgainWhenItsTokenExpires(t *testing.T) {
 	options := edgetest.New(t).Store.Options
-	source := &expiring{Source: options.Source}
+	source := &expiringSource{Source: options.Source}
 	options.Source = source
 	s := flat.New(options)
-	all := follow(t, s, flat.Subscription{
+	all := startStream(t, s, flat.Subscription{
 		Watch: store.Watch{Span: kv.Prefix("")},
 		Read:  store.Read{Caller: store.Caller{Token: "old"}},
 		Login: func(context.Context) (store.Caller, error) { return store.Caller{Token: "new"}, nil },
 	})
-	do(t, s, nobody, put("a", ""))
+	mustDo(t, s, anonymous, putTxn("a", ""))
 	all.want(t, "a")
 	source.expired.Store(true)
-	do(t, s, nobody, put("b", ""), put("c", ""))
+	mustDo(t, s, anonymous, putTxn("b", ""), putTxn("c", ""))
 	all.want(t, "b", "c")
 }

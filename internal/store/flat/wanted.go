@@ -10,8 +10,8 @@ import (
 // While values are on disk, a feed asks only for the values that its watchers want. A watcher that finds a recent event
 // without a value that it needs reads the history instead.
 
-// wantedBy returns the values of wanted together with those of a watch.
-func wantedBy(wanted query.Wanted, w *Watch) *query.Wanted {
+// addWanted returns wanted, extended by the values that a watch needs.
+func addWanted(wanted query.Wanted, w *Watch) *query.Wanted {
 	if w.needsValues() {
 		wanted.Values = wanted.Values.With(w.Span)
 	}
@@ -23,25 +23,25 @@ func wantedBy(wanted query.Wanted, w *Watch) *query.Wanted {
 
 func (w *Watch) needsValues() bool { return !w.KeysOnly && !w.NoPuts }
 
-// wantedNow returns the values to ask for. It drops those of former watchers once these are an eighth of all, which
-// keeps the cost for each watcher constant. It is called with mu.
-func (f *feed) wantedNow() *query.Wanted {
-	if f.onDisk && (f.wanted == nil || 8*f.departures > f.watchers) {
-		f.wanted, f.departures = &query.Wanted{}, 0
+// currentWanted returns the values to ask for. It rebuilds that set once more than an eighth of the watchers have been
+// removed, which keeps the cost per watcher constant. The caller must hold f.mu.
+func (f *feed) currentWanted() *query.Wanted {
+	if f.onDisk && (f.wanted == nil || 8*f.removedWatchers > f.watchers) {
+		f.wanted, f.removedWatchers = &query.Wanted{}, 0
 		for w := range f.eachWatcher {
-			f.wanted = wantedBy(*f.wanted, &w.Watch)
+			f.wanted = addWanted(*f.wanted, &w.Watch)
 		}
 	}
 	return f.wanted
 }
 
-// missesValues reports whether events lack values for a watcher that came after they were asked for.
-func (f *feed) missesValues(events []kv.Event, asked *query.Wanted) bool {
+// missesValues reports whether events lack values for a watcher that was added after they were requested.
+func (f *feed) missesValues(events []kv.Event, requested *query.Wanted) bool {
 	f.mu.Lock()
-	now := f.wanted
+	current := f.wanted
 	f.mu.Unlock()
-	return now != asked && slices.ContainsFunc(events, func(e kv.Event) bool {
-		value, prev := now.Wants(e.KV.Key, e.Type)
-		return asked.Omits(&e, value, prev)
+	return current != requested && slices.ContainsFunc(events, func(e kv.Event) bool {
+		value, prev := current.Wants(e.KV.Key, e.Type)
+		return requested.Omits(&e, value, prev)
 	})
 }

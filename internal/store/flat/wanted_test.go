@@ -12,7 +12,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// nextChange describes the next event of a set.
+// nextChange waits for the next event of a set, and returns a description of it.
 func nextChange(t *testing.T, set *flat.WatchSet) string {
 	for {
 		d, err := set.Next(t.Context())
@@ -29,7 +29,7 @@ func TestFeedLoadsOnlyWantedValues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := edgetest.New(t)
 		s := n.Store
-		do(t, s, nobody, put("a", "old"), put("b", "old"), put("c1", "old"), put("c2", "old"))
+		mustDo(t, s, anonymous, putTxn("a", "old"), putTxn("b", "old"), putTxn("c1", "old"), putTxn("c2", "old"))
 		disk := storetest.MoveValues(t, n.Reader)
 		expect := func(what string, got, want any) {
 			t.Helper()
@@ -37,25 +37,25 @@ func TestFeedLoadsOnlyWantedValues(t *testing.T) {
 				t.Errorf("%s: got %v, want %v", what, got, want)
 			}
 		}
-		newSet(t, s, nobody, flat.Watch{Span: kv.Span{Key: "a"}})
-		revision := do(t, s, nobody, put("a", "new"), put("b", "new")).Revision
+		newSet(t, s, anonymous, flat.Watch{Span: kv.Span{Key: "a"}})
+		revision := mustDo(t, s, anonymous, putTxn("a", "new"), putTxn("b", "new")).Revision
 		synctest.Wait()
 		expect("loads for nobody", disk.Loads(), 0)
 
-		late := newSet(t, s, nobody, flat.Watch{Span: kv.Span{Key: "b"}, From: revision, Prev: true})
+		late := newSet(t, s, anonymous, flat.Watch{Span: kv.Span{Key: "b"}, From: revision, Prev: true})
 		expect("a watcher of a recent event", nextChange(t, late), "old to new, history: true")
 
 		set := s.NewWatchSet()
 		defer set.Close()
-		w, _, err := set.Add(t.Context(), nobody, flat.Watch{Span: kv.Prefix("c"), Prev: true})
+		w, _, err := set.Add(t.Context(), anonymous, flat.Watch{Span: kv.Prefix("c"), Prev: true})
 		testutil.Must(t, err)
-		do(t, s, nobody, put("c1", "new"))
+		mustDo(t, s, anonymous, putTxn("c1", "new"))
 		expect("a watcher that came during a poll", nextChange(t, set), "old to new, history: false")
 		expect("loads for both", disk.Loads(), 2)
 
 		set.Remove(w)
 		for _, key := range []string{"d", "c2"} {
-			do(t, s, nobody, put(key, "new"))
+			mustDo(t, s, anonymous, putTxn(key, "new"))
 			synctest.Wait()
 		}
 		expect("loads for a former watcher", disk.Loads(), 0)

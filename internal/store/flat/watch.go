@@ -11,17 +11,17 @@ import (
 )
 
 const (
-	// watcherBytes is what a watcher takes here and in its front end, besides its span.
+	// watcherBytes is the memory that a watcher needs here and in its front end, not counting its span.
 	watcherBytes = 512
-	// deliveryBytes is about the most that one delivery looks at.
+	// deliveryBytes is the approximate limit on the bytes of events that one delivery scans.
 	deliveryBytes = 1 << 20
 )
 
-// Watch is a request for the events of the keys that a span Shows.
+// Watch is a request for the events of the keys in a span, without hidden keys (see kv.Span.Shows).
 type Watch struct {
 	ID   int64 // for the front end
 	Span kv.Span
-	From kv.Revision // the first one; 0 for what happens from now on
+	From kv.Revision // the first revision; 0 for events from now on
 	Prev bool        // events need their previous values; if false, ignore their Prev
 
 	KeysOnly          bool // events may lack their values
@@ -38,15 +38,15 @@ type Watcher struct {
 	Watch
 	set         *WatchSet
 	hidden      bool // it gets the events of hidden keys too
-	position    int  // the changes of the revision next that were delivered in parts
+	position    int  // how many changes of the revision next were already delivered in parts
 	lacksValues bool // recent events lack values that it needs
 
 	// The feed's mu guards the rest.
 	state     watcherState
-	place     int         // in its group
-	next      kv.Revision // events below it were delivered; while it is idle, so were all that the feed has
+	index     int         // its position in its watcherGroup
+	next      kv.Revision // events below it were delivered; while idle, so were all events in the feed
 	users     uint64      // the revision of the users at its last check of rights
-	compacted kv.Revision // the store's when it began; recent may still have events that are compacted
+	compacted kv.Revision // the store's compaction when the watch began; the feed may have older events
 }
 
 type watcherState byte
@@ -60,12 +60,12 @@ const (
 
 func (w *Watcher) wants(e *kv.Event) bool {
 	if w.hidden {
-		return w.Span.Has(e.KV.Key) && !w.leavesOut(e)
+		return w.Span.Has(e.KV.Key) && !w.excludes(e)
 	}
-	return w.Span.Shows(e.KV.Key) && !w.leavesOut(e)
+	return w.Span.Shows(e.KV.Key) && !w.excludes(e)
 }
 
-func (w *Watch) leavesOut(e *kv.Event) bool {
+func (w *Watch) excludes(e *kv.Event) bool {
 	return w.NoPuts && e.Type == kv.PutEvent || w.NoDeletes && e.Type == kv.DeleteEvent
 }
 
@@ -83,9 +83,9 @@ func (w *Watcher) queue(from kv.Revision) {
 	w.set.wake()
 }
 
-// WatchSet is the watchers that one goroutine serves for one user. That goroutine waits for Ready, and calls Next until
-// there is no delivery. If it passes on each delivery before it calls the set again, Progress is never ahead of the
-// events. The feed never waits for a set.
+// WatchSet holds the watchers that one goroutine serves for one user. That goroutine waits for Ready, and calls Next
+// until there is no delivery. If it forwards each delivery before it calls the set again, Progress is never ahead of
+// the events. The feed never waits for a set.
 type WatchSet struct {
 	store    *Store
 	feed     *feed       // nil before the first watcher
@@ -119,12 +119,12 @@ func (s *WatchSet) wake() {
 
 // Add begins a watch, and returns the store's revision. A watch without From gets all events above that revision.
 func (s *WatchSet) Add(ctx context.Context, by store.Caller, watch Watch) (*Watcher, kv.Revision, error) {
-	ctx, cancel := s.whileFed(ctx)
+	ctx, cancel := s.contextUntilFeedEnds(ctx)
 	defer cancel()
 	q := &query.Query{Kind: query.Status, Span: watch.Span}
 	fresh := Serializable
 	if watch.From == 0 {
-		fresh = PreferCaughtUp // or the log that a restarted learner replays would pass for new events
+		fresh = PreferCaughtUp // or a restarted learner's replay would look like new events
 	}
 	a, err := s.store.Ask(ctx, by, fresh, q)
 	if CodeOf(err) == kv.FailDenied { // the right may be newer than that state
@@ -133,7 +133,7 @@ func (s *WatchSet) Add(ctx context.Context, by store.Caller, watch Watch) (*Watc
 	if err != nil {
 		return nil, 0, err
 	}
-	if s.feed != nil && s.feed.who != by.Identity {
+	if s.feed != nil && s.feed.user != by.Identity {
 		return nil, 0, &serve.Error{Code: kv.FailUnauthenticated, Detail: "users were enabled or disabled during the " +
 			"watch"}
 	}
@@ -144,8 +144,9 @@ func (s *WatchSet) Add(ctx context.Context, by store.Caller, watch Watch) (*Watc
 	return s.add(by, watch, &a), a.Revision, nil
 }
 
-// whileFed returns a context that also ends with the set's feed, so that a query does not delay the feed's error.
-func (s *WatchSet) whileFed(ctx context.Context) (context.Context, context.CancelFunc) {
+// contextUntilFeedEnds returns a context that also ends with the set's feed, so that a query does not delay the feed's
+// error.
+func (s *WatchSet) contextUntilFeedEnds(ctx context.Context) (context.Context, context.CancelFunc) {
 	if s.feed == nil {
 		return ctx, func() {}
 	}
@@ -157,7 +158,7 @@ func (s *WatchSet) whileFed(ctx context.Context) (context.Context, context.Cance
 // add begins a watch that an answer to query.Status has allowed.
 func (s *WatchSet) add(by store.Caller, watch Watch, a *query.Answer) *Watcher {
 	if s.feed == nil {
-		s.feed = s.store.join(by, a)
+		s.feed = s.store.joinFeed(by, a)
 	}
 	w := &Watcher{Watch: watch, set: s, next: watch.From, users: a.Users, compacted: a.Compacted}
 	if w.From == 0 {
@@ -214,20 +215,20 @@ func (s *WatchSet) Close() {
 	}
 }
 
-// Delivery is the next events of a watcher, or why it cannot go on.
+// Delivery holds the next events of a watcher, or the reason why it cannot continue.
 type Delivery struct {
 	Watcher     *Watcher
 	Events      []kv.Event  // of whole revisions, perhaps none; valid until the next call of Next
 	Revision    kv.Revision // with these, the watcher has all events up to this revision
-	FromHistory bool        // a learner was asked
+	FromHistory bool        // the events were read from a learner, not from the feed
 	// IsPart says that Events are only a part of one revision. With More, the set's next delivery continues it.
 	IsPart, More bool
 	// Err has the code kv.FailCompacted or kv.FailDenied. Remove the watcher then.
 	Err error
 }
 
-// Next returns the next delivery; its Watcher is nil if there is none. An error ends the whole set. The delivery counts
-// in the ticket of ctx until the next call.
+// Next returns the next delivery; its Watcher is nil if there is none. An error ends the whole set. The delivery's
+// memory is charged to the budget ticket of ctx until the next call.
 func (s *WatchSet) Next(ctx context.Context) (d Delivery, _ error) {
 	t := budget.TicketOf(ctx)
 	defer t.SetCaller(t.Caller()) // undoes JoinHost
@@ -258,7 +259,7 @@ func (s *WatchSet) next(ctx context.Context, t *budget.Ticket) (Delivery, error)
 		return s.readHistory(ctx, by, w)
 	}
 	from := w.next
-	s.batches, w.next = s.feed.since(s.batches[:0], from, deliveryBytes)
+	s.batches, w.next = s.feed.appendBatchesSince(s.batches[:0], from, deliveryBytes)
 	d := Delivery{Watcher: w, Events: s.events[:0], Revision: w.next - 1}
 	if w.next > s.feed.revision {
 		w.state = idle
@@ -285,7 +286,7 @@ func (s *WatchSet) next(ctx context.Context, t *budget.Ticket) (Delivery, error)
 		s.feed.mu.Lock()
 		defer s.feed.mu.Unlock()
 		w.queue(from)
-		w.next = from // the watcher waits without its events
+		w.next = from // rewind, so that these events are delivered later
 		return Delivery{Watcher: w, Revision: from - 1}, err
 	}
 	return d, nil
@@ -307,15 +308,15 @@ func (s *WatchSet) pop() *Watcher {
 	return nil
 }
 
-// Progress returns a revision up to which all watchers have got all their events. ok is false if there is none from
-// least on.
-func (s *WatchSet) Progress(least kv.Revision) (revision kv.Revision, ok bool) {
+// Progress returns a revision up to which all watchers have received all their events. ok is false if there is no such
+// revision of at least minimum.
+func (s *WatchSet) Progress(minimum kv.Revision) (revision kv.Revision, ok bool) {
 	if s.feed == nil {
 		return 0, false
 	}
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
-	if s.feed.revision < least {
+	if s.feed.revision < minimum {
 		s.feed.waiting[s] = true
 		return 0, false
 	}
