@@ -15,27 +15,27 @@ import (
 	"paxos/paxos"
 )
 
-// question says how ask divides the time of a read.
-type question struct {
-	timeout   time.Duration
-	waits     bool // the learner may answer at the end of its time, so it gets all of it
-	isCounted bool // in the metric of reads by learner
+// askOptions says how ask divides the time of a read among learners.
+type askOptions struct {
+	timeout    time.Duration
+	isLongPoll bool // the learner may answer only at the end of the timeout, so it gets all of it
+	isCounted  bool // the read counts in the metric of reads by learner
 }
 
-// attempt is one learner's turn to answer a question.
+// attempt is one try of a read at one learner.
 type attempt struct {
 	*learner
-	term  context.Context // ends if the question should go to a better learner
-	share time.Duration   // of the question's time
+	preempt context.Context // ends if the read should move to a better learner
+	timeout time.Duration   // this attempt's part of the read's timeout
 }
 
-// ask calls try for one learner after another until one answers. Each gets half of the remaining time, the last all of
-// it. try returns a *serve.Error if the learner has refused, and any other error if it gave no answer.
-func (c *Client) ask(ctx context.Context, q question, try func(attempt) error) error {
+// ask calls try for one learner after another until one answers. Each learner gets half of the remaining time, and the
+// last gets all of it. try returns a *serve.Error if the learner has refused, and any other error if it gave no answer.
+func (c *Client) ask(ctx context.Context, q askOptions, try func(attempt) error) error {
 	var (
 		end    = time.Now().Add(q.timeout)
 		tried  []*learner
-		behind *learner // it might still answer, if it had more time
+		behind *learner // a learner that timed out, and might answer with more time
 		failed failures
 	)
 	for {
@@ -43,19 +43,19 @@ func (c *Client) ask(ctx context.Context, q question, try func(attempt) error) e
 		l, share := r.choose(tried), time.Until(end)
 		if l == nil && share > q.timeout/4 { // the learners after a slow one failed at once
 			l, behind = behind, nil
-		} else if !q.waits && len(tried) < len(r.learners)-1 {
+		} else if !q.isLongPoll && len(tried) < len(r.learners)-1 {
 			share /= 2
 		}
-		if l == nil || len(tried) > 0 && (ctx.Err() != nil || q.waits && share <= 0) {
+		if l == nil || len(tried) > 0 && (ctx.Err() != nil || q.isLongPoll && share <= 0) {
 			return failed.err()
 		}
 		if c.IsIsolated() && c.ownReader(l) == nil {
 			tried, failed.silent = append(tried, l), []string{string(c.Settings.ID) + " " + paxos.IsIsolated}
 			continue
 		}
-		at, begun := attempt{l, c.enter(l), max(share, time.Millisecond)}, time.Now()
+		at, begun := attempt{l, c.beginRequest(l), max(share, time.Millisecond)}, time.Now()
 		err := try(at)
-		l.leave()
+		l.endRequest()
 		condition := conditionOf(err)
 		switch {
 		case serve.LacksRoom(err):
@@ -65,10 +65,10 @@ func (c *Client) ask(ctx context.Context, q question, try func(attempt) error) e
 				c.served.Of(string(l.id)).Add(1)
 			}
 			return err
-		case at.term.Err() != nil && ctx.Err() == nil && time.Now().Before(end):
-			tried = nil // the better learner may be one that has failed this question before
+		case at.preempt.Err() != nil && ctx.Err() == nil && time.Now().Before(end):
+			tried = nil // the better learner may be one that has failed this read before
 			continue
-		case errors.Is(err, errFull), c.isCrowdedOut(l, err):
+		case errors.Is(err, errFull), c.timedOutFromOverload(l, err):
 			failed.isFull = true
 		case condition == silent:
 			failed.noteSilence(l, time.Since(begun), err)
@@ -84,23 +84,25 @@ func (c *Client) ask(ctx context.Context, q question, try func(attempt) error) e
 	}
 }
 
-// mayBeHealthy reports whether a learner that works can fail so: it has no room now, or has lost one value.
+// mayBeHealthy reports whether a healthy learner can return err: it is overloaded, or has lost one value.
 func mayBeHealthy(err error) bool {
 	code := serve.CodeOf(err)
 	return errors.Is(err, errFull) || code == serve.Overloaded || code == store.ValueLost
 }
 
-// isCrowdedOut reports whether the learner in this process has timed out while callers wait for their turns here.
-func (c *Client) isCrowdedOut(l *learner, err error) bool {
+// timedOutFromOverload reports whether the learner in this process has timed out while requests are queued for this
+// process's budget.
+func (c *Client) timedOutFromOverload(l *learner, err error) bool {
 	return isTimeout(err) && c.ownReader(l) != nil && (c.Budget.Memory.HasWaiters() || c.Budget.Processors.HasWaiters())
 }
 
-// isTimeout reports whether an attempt has run out of time. Its alarm cancels a request.
+// isTimeout reports whether an attempt has run out of time. Cancellation counts, because the attempt's timer cancels
+// its request.
 func isTimeout(err error) bool {
 	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// failures collects why learners did not answer a question.
+// failures collects the reasons why learners did not answer a read.
 type failures struct {
 	refusal     error
 	silent      []string
@@ -108,7 +110,8 @@ type failures struct {
 	isFull      bool
 }
 
-// noteRefusal keeps the last refusal, or that of a learner which is merely behind, because that learner hears a quorum.
+// noteRefusal keeps the last refusal, but prefers the refusal of a learner that is merely behind, because that learner
+// reaches a quorum.
 func (f *failures) noteRefusal(err error) {
 	if code := serve.CodeOf(f.refusal); code != serve.NotAppliedYet && code != serve.Behind {
 		f.refusal = err
@@ -116,10 +119,10 @@ func (f *failures) noteRefusal(err error) {
 }
 
 func (f *failures) noteSilence(l *learner, waited time.Duration, err error) {
-	f.silent, f.hasTimedOut = append(f.silent, l.silence(waited, err)), f.hasTimedOut || isTimeout(err)
+	f.silent, f.hasTimedOut = append(f.silent, l.describeSilence(waited, err)), f.hasTimedOut || isTimeout(err)
 }
 
-// err returns the error of the question when all learners have failed.
+// err returns the error of the read when all learners have failed.
 func (f *failures) err() error {
 	switch {
 	case f.isFull:
@@ -141,21 +144,21 @@ func noLearner(why string) error {
 		"nothing was changed; start a learner; see /gossip/nodes for a list of the nodes")
 }
 
-// silence describes why a learner did not answer.
-func (l *learner) silence(waited time.Duration, err error) string {
+// describeSilence describes why a learner did not answer.
+func (l *learner) describeSilence(waited time.Duration, err error) string {
 	if errors.Is(err, context.Canceled) {
 		err = context.DeadlineExceeded // its time was up
 	}
-	quiet := silence.Describe(l.address, waited, err)
-	name := string(l.id) + " at " + quiet.Address
-	if what, why, more := strings.Cut(quiet.Why, ": "); more {
+	description := silence.Describe(l.address, waited, err)
+	name := string(l.id) + " at " + description.Address
+	if what, why, more := strings.Cut(description.Why, ": "); more {
 		return fmt.Sprintf("%s %s (%s)", name, what, why)
 	}
-	return name + " " + quiet.Why
+	return name + " " + description.Why
 }
 
-// waitFor returns how long to wait for a learner that was given share. A live learner replies by then, if only
-// with an error.
-func (c *Client) waitFor(share time.Duration) time.Duration {
+// timeoutWithMargin returns how long to wait for a learner that was given this timeout. A live learner replies by then,
+// if only with an error.
+func (c *Client) timeoutWithMargin(share time.Duration) time.Duration {
 	return share + min(share, c.Settings.RequestTimeout)/4
 }

@@ -19,8 +19,8 @@ import (
 // order, near ones first, and asks the first one of those in the best condition. So it stays with one learner while
 // that works, and client services stay spread over the learners after a restart.
 //
-// A failed request, or a death in gossip, worsens a learner's condition at once. Only a probe improves it, so no user
-// pays for the trial.
+// A failed request, or a death reported by gossip, worsens a learner's condition at once. Only a probe improves the
+// condition, so no user's request is risked on a failed learner.
 
 // probeEvery is the pause between two probes of a learner. A learner that works is probed only while requests to it are
 // open, because a watch or a wait cannot tell a quiet store from a learner that is frozen or cut off.
@@ -56,51 +56,51 @@ type learner struct {
 	dead    bool // in gossip; guarded by Client.mu
 
 	condition atomic.Int32
-	open      atomic.Int64 // requests, watches and waits
-	term      atomic.Pointer[term]
+	open      atomic.Int64 // the number of open requests, watches and waits
+	preempt   atomic.Pointer[preemption]
 	monitored atomic.Bool
 	wake      chan struct{} // asks the monitor for a probe at once
 }
 
-// term is a context that ends when the open requests should leave a learner for a better one.
-type term struct {
+// preemption is a context that is cancelled when the open requests should leave a learner for a better one.
+type preemption struct {
 	context.Context
-	end context.CancelFunc
+	cancel context.CancelFunc
 }
 
-func newTerm() *term {
+func newPreemption() *preemption {
 	ctx, end := context.WithCancel(context.Background())
-	return &term{ctx, end}
+	return &preemption{ctx, end}
 }
 
-// ranking lists the learners in the order in which this node prefers them. It is made anew when the book, the
+// ranking lists the learners in the order in which this node prefers them. It is rebuilt when the address book, the
 // configuration or this node's cluster changes.
 type ranking struct {
-	learners []*learner
-	members  int      // how many of them have the state; the others are joining, and may still be fetching it
-	own      *learner // of this machine; nil if that is not a member
-	changed  <-chan struct{}
-	of       *paxos.Configuration
-	cluster  paxos.Lineage
+	learners      []*learner
+	members       int      // how many of them have the state; the others are joining, and may still be fetching it
+	own           *learner // this machine's learner; nil if it is not a member
+	changed       <-chan struct{}
+	configuration *paxos.Configuration
+	cluster       paxos.Lineage
 }
 
 // choose returns the learner to ask next, or nil if all have been tried.
 func (r *ranking) choose(tried []*learner) (best *learner) {
-	least := silent + 1
+	bestCondition := silent + 1
 	for i, l := range r.learners {
 		condition := l.condition.Load()
 		if i >= r.members {
 			condition = max(condition, lagging)
 		}
-		if condition < least && !slices.Contains(tried, l) {
-			best, least = l, condition
+		if condition < bestCondition && !slices.Contains(tried, l) {
+			best, bestCondition = l, condition
 		}
 	}
 	return best
 }
 
 func (c *Client) isCurrent(r *ranking) bool {
-	return r.learners != nil && r.changed == c.book.Changed() && r.of == c.Loop.Configuration() &&
+	return r.learners != nil && r.changed == c.book.Changed() && r.configuration == c.Loop.Configuration() &&
 		r.cluster == c.dialer.Lineage()
 }
 
@@ -130,14 +130,14 @@ func (c *Client) ranking() *ranking {
 	return r
 }
 
-// rank puts first the learner of this machine, or else those on this host, which save a round trip. The other members
-// follow, in an order that depends on this node's id.
+// rank builds a ranking. First comes the learner of this machine, or else the learners on this host, which save a round
+// trip. The other members follow, in an order that depends on this node's id.
 func (c *Client) rank() *ranking {
-	r := &ranking{changed: c.book.Changed(), of: c.Loop.Configuration(), cluster: c.dialer.Lineage()}
-	now := c.Configuration() // after r is stamped, so that no change is missed
-	members := now.Learners
-	if !now.Complete() {
-		members = now.Before.Learners
+	r := &ranking{changed: c.book.Changed(), configuration: c.Loop.Configuration(), cluster: c.dialer.Lineage()}
+	configuration := c.Configuration() // read after r's fields, so no change is missed
+	members := configuration.Learners
+	if !configuration.Complete() {
+		members = configuration.Before.Learners
 	}
 	first := slices.Index(members, c.Settings.ID.Neighbour(paxos.LearnerRole))
 	hasOwn := first >= 0
@@ -146,7 +146,7 @@ func (c *Client) rank() *ranking {
 	}
 	var near, far, joining []*learner
 	self := c.book.Addresses(c.Settings.ID)
-	for _, id := range paxos.Union(members[first:], members[:first], now.Learners) {
+	for _, id := range paxos.Union(members[first:], members[:first], configuration.Learners) {
 		for _, address := range c.book.Addresses(id) {
 			switch l := c.learnerAt(id, address, r.cluster); {
 			case !slices.Contains(members, id):
@@ -171,28 +171,29 @@ func sameHost(list []string, address string) bool {
 	return slices.ContainsFunc(list, func(a string) bool { return strings.HasPrefix(a, host) })
 }
 
-// learnerAt returns the learner of the present ranking, or a new one. A stream is checked only when it opens, so one
-// that this node opened before it knew its cluster is not kept.
+// learnerAt returns the learner from the current ranking, or a new one. A stream's cluster is checked only when it
+// opens, so a learner is not reused if this node has learnt its cluster since.
 func (c *Client) learnerAt(id paxos.NodeID, address string, cluster paxos.Lineage) *learner {
-	present := c.ranked.Load()
-	for _, l := range present.learners {
-		if l.id == id && l.address == address && present.cluster == cluster {
+	current := c.ranked.Load()
+	for _, l := range current.learners {
+		if l.id == id && l.address == address && current.cluster == cluster {
 			return l
 		}
 	}
 	l := &learner{id: id, address: address, stream: c.streamTo(address), wake: make(chan struct{}, 1)}
-	l.term.Store(newTerm())
+	l.preempt.Store(newPreemption())
 	return l
 }
 
-// enter counts a request to l as open until l.leave is called. The request should end when the result does.
-func (c *Client) enter(l *learner) context.Context {
+// beginRequest counts a request to l as open until l.endRequest is called. The request should end when the returned
+// context ends.
+func (c *Client) beginRequest(l *learner) context.Context {
 	l.open.Add(1)
 	c.startMonitor(l)
-	return l.term.Load().Context
+	return l.preempt.Load().Context
 }
 
-func (l *learner) leave() { l.open.Add(-1) }
+func (l *learner) endRequest() { l.open.Add(-1) }
 
 // demote records a failure. The request may have caused it, by a tiny timeout for example, so a probe follows at once.
 func (c *Client) demote(l *learner, condition int32) {

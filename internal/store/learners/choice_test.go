@@ -39,7 +39,7 @@ func TestLearnersOnTheSameHostAreAskedFirst(t *testing.T) {
 	} {
 		var firsts []string
 		for _, digit := range "123456789" {
-			got := order(newClientAt(t, paxos.NodeID("client"+string(digit)), address).ranking())
+			got := askOrder(newClientAt(t, paxos.NodeID("client"+string(digit)), address).ranking())
 			if !slices.Equal(slices.Sorted(slices.Values(got)), []string{"a:1", "b:2", "b:3"}) {
 				t.Fatalf("a client at %q asks %v, want each learner once", address, got)
 			}
@@ -53,7 +53,7 @@ func TestLearnersOnTheSameHostAreAskedFirst(t *testing.T) {
 }
 
 func TestAMachinesOwnLearnerComesBeforeOthersOnItsHost(t *testing.T) {
-	if got := order(newClientAt(t, "m3-client", "b:9").ranking()); got[0] != "b:3" {
+	if got := askOrder(newClientAt(t, "m3-client", "b:9").ranking()); got[0] != "b:3" {
 		t.Errorf("got %v, want b:3 first", got)
 	}
 }
@@ -76,7 +76,7 @@ func TestAJoiningLearnerIsAskedLastEvenOnTheSameHost(t *testing.T) {
 	for _, id := range []paxos.NodeID{"client1", "m1-client"} {
 		c := newClientAt(t, id, "a:9")
 		c.Loop = node.New(node.Options{Role: configuredRole{configuration: joining}, Now: time.Now})
-		if got := order(c.ranking()); slices.Index(got, "a:1") != 2 {
+		if got := askOrder(c.ranking()); slices.Index(got, "a:1") != 2 {
 			t.Errorf("%s asks %v, want a:1 last", id, got)
 		}
 	}
@@ -98,14 +98,14 @@ func TestLearnerIsChosenByConditionThenRank(t *testing.T) {
 		for i, l := range r.learners {
 			l.condition.Store(c.conditions[i])
 		}
-		if got := strings.Join(order(&r), " "); got != c.want {
+		if got := strings.Join(askOrder(&r), " "); got != c.want {
 			t.Errorf("conditions %v with %d members: got %s, want %s", c.conditions, c.members, got, c.want)
 		}
 	}
 }
 
-// order returns the addresses in the order in which they would be asked.
-func order(r *ranking) (addresses []string) {
+// askOrder returns the addresses in the order in which they would be asked.
+func askOrder(r *ranking) (addresses []string) {
 	var tried []*learner
 	for l := r.choose(nil); l != nil; l = r.choose(tried) {
 		tried, addresses = append(tried, l), append(addresses, l.address)

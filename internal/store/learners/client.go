@@ -23,9 +23,9 @@ import (
 )
 
 const (
-	// The pause between two attempts to reach a learner grows from firstPause to mostPause.
+	// The pause between two attempts to reach a learner grows from firstPause to maxPause.
 	firstPause = 20 * time.Millisecond
-	mostPause  = time.Second
+	maxPause   = time.Second
 )
 
 // Book knows the addresses of nodes.
@@ -38,18 +38,19 @@ type Book interface {
 type Client struct {
 	*store.Node
 	Watches *store.WatchLimit // open watches and waits
-	// Own returns the reader of the learner in this process, or nil while that does not run. Own itself may be nil.
+	// Own returns the reader of the learner in this process, or nil while that learner is not running. Own itself may
+	// be nil.
 	Own func() *store.Reader
 	// IsDead reports whether gossip calls a node dead. The book must signal each change. IsDead may be nil.
 	IsDead func(paxos.NodeID) bool
 
-	served   *metrics.OpenCounts // answers, by learner; may be nil
-	book     Book
-	dialer   tlsnet.Dialer
-	requests *http.Transport
-	querying *budget.Account
-	closed   context.Context // ends the probes
-	close    context.CancelFunc
+	served     *metrics.OpenCounts // answers, by learner; may be nil
+	book       Book
+	dialer     tlsnet.Dialer
+	requests   *http.Transport
+	querySlots *budget.Account
+	closed     context.Context // ends the probes
+	close      context.CancelFunc
 
 	// failingSince is when the first probe began that found a new failure. It is nil if a probe has succeeded since.
 	failingSince atomic.Pointer[time.Time]
@@ -61,13 +62,14 @@ type Client struct {
 // New returns a client. It connects when it is first used.
 func New(n *store.Node, book Book, dialer tlsnet.Dialer, served *metrics.OpenCounts) *Client {
 	c := &Client{
-		Node:     n,
-		Watches:  &store.WatchLimit{Budget: &n.Budget},
-		served:   served,
-		book:     book,
-		dialer:   dialer,
-		requests: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64, IdleConnTimeout: 30 * time.Second},
-		querying: budget.NewAccount(budget.Terms{Size: queriesAtOnce + 1, Spare: 1}),
+		Node:    n,
+		Watches: &store.WatchLimit{Budget: &n.Budget},
+		served:  served,
+		book:    book,
+		dialer:  dialer,
+		requests: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64,
+			IdleConnTimeout: 30 * time.Second},
+		querySlots: budget.NewAccount(budget.Terms{Size: maxConcurrentQueries + 1, Spare: 1}),
 	}
 	c.closed, c.close = context.WithCancel(context.Background())
 	c.requests.DialContext = c.dial

@@ -7,8 +7,8 @@ import (
 	"paxos/internal/security/tlsnet"
 )
 
-// clusterTransport carries every request to a learner, also one that opens a stream. It names this node's cluster, and
-// turns the refusal by a node of another cluster into an error: that address is as good as silent.
+// clusterTransport carries every request to a learner, including those that open streams. It adds this node's cluster
+// to the header. It turns a refusal by a node of another cluster into an error, so that the address counts as silent.
 type clusterTransport struct {
 	dialer tlsnet.Dialer
 	next   http.RoundTripper

@@ -14,7 +14,7 @@ import (
 	"paxos/internal/store/storehttp"
 )
 
-// passwordTimeouts is how many times longer than a read a password may take: its hash needs a processor.
+// passwordTimeouts multiplies the timeout of a login by password, because hashing the password takes processor time.
 const passwordTimeouts = 3
 
 // Login implements store.Authority: a learner checks the credentials.
@@ -31,7 +31,7 @@ func (c *Client) Login(ctx context.Context, proof store.Credentials, ttl time.Du
 		timeout = min(passwordTimeouts*timeout, serve.MaxTimeout)
 	}
 	var login api.Login
-	err := c.ask(ctx, question{timeout: timeout}, func(at attempt) error {
+	err := c.ask(ctx, askOptions{timeout: timeout}, func(at attempt) error {
 		response, err := c.fetchOne(ctx, at, r)
 		if err != nil {
 			return err

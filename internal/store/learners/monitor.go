@@ -52,7 +52,7 @@ func (c *Client) monitor(l *learner) {
 			if !failed { // count only a new failure: an old one says nothing about the other learners
 				c.failingSince.CompareAndSwap(nil, &begun)
 			}
-			c.evacuate(l, !failed)
+			c.moveRequestsAway(l, !failed)
 		}
 		failed = condition != working
 	}
@@ -83,10 +83,10 @@ func (c *Client) probe(l *learner) int32 {
 	return conditionOf(err)
 }
 
-// evacuate moves the open requests of a learner that has failed a probe, if another learner is in a better condition.
-// After a new failure it also probes the learners that seem to work, because one network partition often cuts off
-// several learners.
-func (c *Client) evacuate(l *learner, isNew bool) {
+// moveRequestsAway preempts the open requests of a learner that has failed a probe, if another learner is in a better
+// condition. After a new failure it also probes the learners that seem to work, because one network partition often
+// cuts off several learners.
+func (c *Client) moveRequestsAway(l *learner, isNew bool) {
 	r := c.ranking()
 	for _, other := range r.learners {
 		if isNew && other.condition.Load() == working {
@@ -94,7 +94,7 @@ func (c *Client) evacuate(l *learner, isNew bool) {
 		}
 	}
 	if best := r.choose(nil); best != nil && best.condition.Load() < l.condition.Load() {
-		l.term.Swap(newTerm()).end()
+		l.preempt.Swap(newPreemption()).cancel()
 	}
 }
 

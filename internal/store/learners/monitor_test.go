@@ -36,7 +36,7 @@ func newFakeLearner(t *testing.T) *fakeLearner {
 
 // ServeHTTP implements http.Handler.
 func (l *fakeLearner) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	_, _ = io.Copy(io.Discard, r.Body) // until then, the server does not notice that the client has left
+	_, _ = io.Copy(io.Discard, r.Body) // until the body is read, the server does not notice that the client has left
 	switch r.URL.Path {
 	case "/query":
 		l.queries.Add(1)

@@ -16,15 +16,15 @@ import (
 	"paxos/internal/store/query"
 )
 
-// queriesAtOnce limits concurrent query requests, because each needs a connection. Further queries take turns.
-const queriesAtOnce = 32
+// maxConcurrentQueries limits concurrent query requests, because each needs a connection. Further queries wait.
+const maxConcurrentQueries = 32
 
 // Query implements query.Source.
 func (c *Client) Query(ctx context.Context, read store.Read, q *query.Query) (a query.Answer, _ error) {
 	begun := time.Now()
 	read.Consistency = cmp.Or(read.Consistency, store.Linearizable)
-	how := question{timeout: c.Timeout(read.Timeout), isCounted: q.Kind != query.Feed}
-	err := c.ask(ctx, how, func(at attempt) (err error) {
+	options := askOptions{timeout: c.Timeout(read.Timeout), isCounted: q.Kind != query.Feed}
+	err := c.ask(ctx, options, func(at attempt) (err error) {
 		a, err = c.queryOne(ctx, at, read, q)
 		a.Source = store.Source{Consistency: read.Consistency, Learner: at.id, Revision: a.Revision,
 			Applied: a.Applied, Age: a.Source.Age}
@@ -33,16 +33,16 @@ func (c *Client) Query(ctx context.Context, read store.Read, q *query.Query) (a 
 	if err != nil {
 		return query.Answer{}, err
 	}
-	if read.Consistency == store.Linearizable && a.Source.Age < 0 { // a stream tells no age for such a read
+	if read.Consistency == store.Linearizable && a.Source.Age < 0 { // a stream omits this read's age
 		a.Source.Age = time.Since(begun).Milliseconds()
 	}
 	return a, q.Reserve(budget.TicketOf(ctx), a.Bytes())
 }
 
-// queryOne asks one learner in the cheapest way: by a call, on the stream, or by a request.
+// queryOne asks one learner in the cheapest way: by a function call, on the stream, or by an HTTP request.
 func (c *Client) queryOne(ctx context.Context, at attempt, read store.Read, q *query.Query) (query.Answer, error) {
 	if own := c.ownReader(at.learner); own != nil && q.Kind != query.Feed {
-		return call(ctx, at, own, read, q)
+		return queryLocal(ctx, at, own, read, q)
 	}
 	if key, only := q.OnlyKey(); only && len(key) <= c.Settings.MaxKeyBytes && read.Consistency != store.Bounded {
 		if a, err := c.readOnStream(&at, read, key); !errors.Is(err, errNeedsRequest) {
@@ -60,23 +60,23 @@ func (c *Client) ownReader(l *learner) *store.Reader {
 	return c.Own()
 }
 
-// call asks the learner in this process. That checks the rights of the caller, whom this node has identified.
-// The answer shares its keys with the state, and the values that are in memory.
-func call(ctx context.Context, at attempt, own *store.Reader, read store.Read,
+// queryLocal asks the learner in this process, which checks the rights of the caller whom this node has identified. The
+// answer shares memory with the learner's state: its keys, and the values that are not on disk.
+func queryLocal(ctx context.Context, at attempt, own *store.Reader, read store.Read,
 	q *query.Query) (a query.Answer, err error) {
-	read.Timeout = at.share
+	read.Timeout = at.timeout
 	if key, only := q.OnlyKey(); only {
 		var found store.KeyRead
-		found, a.Source, err = own.Key(at.term, read, key, budget.TicketOf(ctx))
+		found, a.Source, err = own.Key(at.preempt, read, key, budget.TicketOf(ctx))
 		a = query.AnswerOfKey(&found, a.Source)
-	} else { // it may wait for its turn
-		asking, cancel := context.WithCancel(ctx)
+	} else { // this query may have to wait for the budget
+		queryCtx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		defer context.AfterFunc(at.term, cancel)()
-		a, err = query.Learner{Reader: own}.Query(asking, read, q)
+		defer context.AfterFunc(at.preempt, cancel)()
+		a, err = query.Learner{Reader: own}.Query(queryCtx, read, q)
 	}
 	if serve.LacksRoom(err) {
-		err = cmp.Or(at.term.Err(), err)
+		err = cmp.Or(at.preempt.Err(), err)
 	}
 	return a, err
 }
@@ -84,16 +84,16 @@ func call(ctx context.Context, at attempt, own *store.Reader, read store.Read,
 func (c *Client) postQuery(ctx context.Context, at attempt, read store.Read, q *query.Query) (query.Answer, error) {
 	ticket, isFeed := budget.TicketOf(ctx), q.Kind == query.Feed
 	switch {
-	case isFeed: // it mostly waits, and its answer is small
-	case q.IsPage() && read.Seen != 0: // a user may wait long for a slot, and must not keep a turn meanwhile
+	case isFeed: // a feed mostly waits, and its answer is small, so it is not limited
+	case q.IsPage() && read.Seen != 0: // may wait long for a slot, so it must not block other queries
 		release, ok := c.holdConnection(ctx)
 		if !ok {
 			return query.Answer{}, errFull
 		}
 		defer release()
 	default:
-		turn := budget.Hold{Account: c.querying, Caller: ticket.Caller()}
-		if turn.Reserve(ctx, 1, at.share) != nil {
+		turn := budget.Hold{Account: c.querySlots, Caller: ticket.Caller()}
+		if turn.Reserve(ctx, 1, at.timeout) != nil {
 			return query.Answer{}, cmp.Or(ctx.Err(), errFull) // the learner was not asked, so it is not silent
 		}
 		defer turn.Release()
@@ -104,9 +104,9 @@ func (c *Client) postQuery(ctx context.Context, at attempt, read store.Read, q *
 		parameters: parameters(read),
 		token:      read.Caller.Token,
 		body:       q.Append(nil),
-		mostBytes:  math.MaxInt32, // the answer must fit into one gRPC message
+		maxBytes:   math.MaxInt32, // the answer must fit into one gRPC message
 		reserve:    func(_ *learner, bytes int64) error { return q.Reserve(ticket, bytes) },
-		mayExtend:  !isFeed, // a stuck learner sends 102 too, and a feed must then turn to another one
+		mayExtend:  !isFeed, // a stuck learner sends 102 too, and a feed must then switch learners
 	})
 	if err == nil {
 		err = response.Err()
@@ -117,7 +117,7 @@ func (c *Client) postQuery(ctx context.Context, at attempt, read store.Read, q *
 	return decodeAnswer(response.Body, response.Header.Get(api.HeaderAge))
 }
 
-// decodeAnswer decodes the answer to a query. age is in ms, or "" if the learner has told none.
+// decodeAnswer decodes the answer to a query. age is in ms, or "" if the learner has reported no age.
 func decodeAnswer(body []byte, age string) (query.Answer, error) {
 	a, err := query.ReadAnswer(body)
 	if a.Source.Age = -1; err == nil && age != "" {

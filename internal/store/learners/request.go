@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	// jsonBytes bounds an answer in JSON.
-	jsonBytes = 64 << 20
+	// maxJSONBytes bounds an answer in JSON.
+	maxJSONBytes = 64 << 20
 	// timedBytes is how much of an answer must arrive within the learner's time. Each further read has partTimeout.
 	timedBytes  = 1 << 20
 	partTimeout = 12 * time.Second
@@ -36,10 +36,10 @@ type request struct {
 	path       string     // escaped
 	parameters url.Values // send sets the timeout
 	header     http.Header
-	token      string // proves who asks; "" for nobody
+	token      string // identifies the caller; "" if anonymous
 	body       []byte
 
-	mostBytes int64                                  // of the answer
+	maxBytes  int64                                  // the limit on the answer's size
 	reserve   func(from *learner, bytes int64) error // is called before a large answer is read; may be nil
 	mayExtend bool                                   // each "102 Processing" gives the learner more time
 }
@@ -51,21 +51,21 @@ type Response struct {
 	Body   []byte
 }
 
-// send asks one learner by a request.
+// send sends an HTTP request to one learner, and reads the whole response.
 func (c *Client) send(ctx context.Context, at attempt, r *request) (*Response, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(at.term, cancel)()
-	alarm := time.AfterFunc(c.waitFor(at.share), cancel)
-	defer alarm.Stop()
+	defer context.AfterFunc(at.preempt, cancel)()
+	timer := time.AfterFunc(c.timeoutWithMargin(at.timeout), cancel)
+	defer timer.Stop()
 	if r.mayExtend {
 		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 			Got1xxResponse: func(int, textproto.MIMEHeader) error {
-				alarm.Reset(2 * c.waitFor(at.share))
+				timer.Reset(2 * c.timeoutWithMargin(at.timeout))
 				return nil
 			}})
 	}
-	out, err := r.forLearner(ctx, at)
+	out, err := r.httpRequest(ctx, at)
 	if err != nil {
 		return nil, err
 	}
@@ -74,14 +74,14 @@ func (c *Client) send(ctx context.Context, at attempt, r *request) (*Response, e
 		return nil, err
 	}
 	defer in.Body.Close()
-	body, err := r.readBody(at.learner, in, alarm)
+	body, err := r.readBody(at.learner, in, timer)
 	return &Response{Status: in.StatusCode, Header: in.Header, Body: body}, err
 }
 
-func (r *request) forLearner(ctx context.Context, at attempt) (*http.Request, error) {
+func (r *request) httpRequest(ctx context.Context, at attempt) (*http.Request, error) {
 	target := "http://" + at.address + r.path
 	if r.parameters != nil {
-		r.parameters.Set("timeout", min(at.share, serve.MaxTimeout).String())
+		r.parameters.Set("timeout", min(at.timeout, serve.MaxTimeout).String())
 		target += "?" + r.parameters.Encode()
 	}
 	out, err := http.NewRequestWithContext(ctx, r.method, target, bytes.NewReader(r.body))
@@ -100,10 +100,10 @@ func (r *request) forLearner(ctx context.Context, at attempt) (*http.Request, er
 	return out, nil
 }
 
-func (r *request) readBody(from *learner, in *http.Response, alarm *time.Timer) ([]byte, error) {
+func (r *request) readBody(from *learner, in *http.Response, timer *time.Timer) ([]byte, error) {
 	size := in.ContentLength
-	if size <= budget.FreeBytes || size > r.mostBytes {
-		return io.ReadAll(http.MaxBytesReader(nil, in.Body, r.mostBytes))
+	if size <= budget.FreeBytes || size > r.maxBytes {
+		return io.ReadAll(http.MaxBytesReader(nil, in.Body, r.maxBytes))
 	}
 	if r.reserve != nil {
 		if err := r.reserve(from, size); err != nil {
@@ -113,7 +113,7 @@ func (r *request) readBody(from *learner, in *http.Response, alarm *time.Timer) 
 	body := make([]byte, size)
 	n, err := io.ReadFull(in.Body, body[:min(size, timedBytes)])
 	if err == nil {
-		_, err = io.ReadFull(timedReader{in.Body, alarm}, body[n:])
+		_, err = io.ReadFull(timedReader{in.Body, timer}, body[n:])
 	}
 	return body, err
 }
@@ -148,11 +148,11 @@ func (r *Response) Err() error {
 // timedReader limits each read to partTimeout. The time between two reads is not limited.
 type timedReader struct {
 	io.Reader
-	alarm *time.Timer
+	timer *time.Timer
 }
 
 func (r timedReader) Read(b []byte) (int, error) {
-	r.alarm.Reset(partTimeout)
-	defer r.alarm.Stop()
+	r.timer.Reset(partTimeout)
+	defer r.timer.Stop()
 	return r.Reader.Read(b)
 }

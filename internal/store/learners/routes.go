@@ -32,9 +32,9 @@ func parameters(r store.Read) url.Values {
 	return query
 }
 
-// fetchOne sends a request for JSON to one learner. It returns the response also if that is a refusal.
+// fetchOne sends a request for JSON to one learner. If the learner refuses, it returns both the response and an error.
 func (c *Client) fetchOne(ctx context.Context, at attempt, r *request) (*Response, error) {
-	r.mostBytes = jsonBytes
+	r.maxBytes = maxJSONBytes
 	response, err := c.send(ctx, at, r)
 	if err != nil {
 		return nil, err
@@ -42,7 +42,7 @@ func (c *Client) fetchOne(ctx context.Context, at attempt, r *request) (*Respons
 	return response, response.Err()
 }
 
-// holdConnection counts a connection to a learner in the user's budget, if that has room.
+// holdConnection charges a connection to a learner to the user's budget. ok is false if the budget has no room.
 func (c *Client) holdConnection(ctx context.Context) (release func(), ok bool) {
 	caller := budget.TicketOf(ctx).Caller()
 	file := budget.Hold{Account: c.Budget.Files, Caller: caller}
@@ -55,7 +55,7 @@ func (c *Client) holdConnection(ctx context.Context) (release func(), ok bool) {
 }
 
 // fetch sends a user's GET to learners.
-func (c *Client) fetch(ctx context.Context, q question, r *request) (response *Response, err error) {
+func (c *Client) fetch(ctx context.Context, q askOptions, r *request) (response *Response, err error) {
 	r.method = http.MethodGet
 	release, ok := c.holdConnection(ctx)
 	if !ok {
@@ -69,8 +69,8 @@ func (c *Client) fetch(ctx context.Context, q question, r *request) (response *R
 	return response, err
 }
 
-// get is fetch, and decodes the answer.
-func (c *Client) get(ctx context.Context, q question, r *request, into any) error {
+// get is like fetch, and decodes the answer.
+func (c *Client) get(ctx context.Context, q askOptions, r *request, into any) error {
 	response, err := c.fetch(ctx, q, r)
 	if err != nil {
 		return err
@@ -80,20 +80,20 @@ func (c *Client) get(ctx context.Context, q question, r *request, into any) erro
 	return err
 }
 
-// Forward sends a user's GET to a learner's route. Call it in budget.Ticket.Fit. If a learner that works has refused
+// Forward sends a user's GET to a learner's route. Call it inside budget.Ticket.Fit. If a healthy learner has refused
 // the request, Forward returns that response.
 func (c *Client) Forward(ctx context.Context, read store.Read, header http.Header, to *url.URL) (*Response, error) {
-	return c.forward(ctx, question{timeout: read.Timeout, isCounted: true}, read.Caller, header, to)
+	return c.forward(ctx, askOptions{timeout: read.Timeout, isCounted: true}, read.Caller, header, to)
 }
 
-func (c *Client) forward(ctx context.Context, q question, by store.Caller, header http.Header,
+func (c *Client) forward(ctx context.Context, q askOptions, by store.Caller, header http.Header,
 	to *url.URL) (*Response, error) {
 	ticket := budget.TicketOf(ctx)
 	reserve := func(from *learner, bytes int64) error {
 		if c.ownReader(from) == nil {
 			return ticket.WholeAnswer(bytes)
 		}
-		ticket.Force(bytes) // the learner has found room in the same budget, and keeps it until the answer is read
+		ticket.Force(bytes) // the learner has reserved room in the same budget until the answer is read
 		return nil
 	}
 	response, err := c.fetch(ctx, q, &request{path: to.EscapedPath(), parameters: to.Query(), header: header,
@@ -117,9 +117,9 @@ func (c *Client) Place(ctx context.Context, read store.Read, q kv.Queue, place s
 	defer context.AfterFunc(c.Life, cancel)()
 	r := &request{path: store.QueuePath(q, place.Name), parameters: query, token: read.Caller.Token,
 		header: http.Header{"Prefer": {storehttp.Minimal}}}
-	err := c.persist(ctx, read.Timeout, func(share time.Duration) (done bool, err error) {
+	err := c.retry(ctx, read.Timeout, func(share time.Duration) (done bool, err error) {
 		var queue api.Queue
-		if err = c.get(ctx, question{timeout: share, waits: true}, r, &queue); err == nil {
+		if err = c.get(ctx, askOptions{timeout: share, isLongPoll: true}, r, &queue); err == nil {
 			place = place.In(placesOf(queue))
 		}
 		return place.Ahead == 0, err
@@ -144,31 +144,31 @@ func placesOf(queue api.Queue) (places []kv.Place) {
 
 // Lease implements store.Reads.
 func (c *Client) Lease(ctx context.Context, read store.Read, id kv.LeaseID) (out store.Lease, err error) {
-	var gone error
-	err = c.persist(ctx, read.Timeout, func(share time.Duration) (bool, error) {
+	var noLeaseErr error
+	err = c.retry(ctx, read.Timeout, func(share time.Duration) (bool, error) {
 		var lease api.Lease
 		r := &request{path: "/lease/" + id.String(), parameters: parameters(read), token: read.Caller.Token}
-		err := c.get(ctx, question{timeout: share, waits: true}, r, &lease)
+		err := c.get(ctx, askOptions{timeout: share, isLongPoll: true}, r, &lease)
 		if serve.CodeOf(err) == store.NoLease {
-			gone, err = err, nil
+			noLeaseErr, err = err, nil
 		}
 		out = store.Lease{LeaseInfo: kv.LeaseInfo{ID: lease.ID, TTL: paxos.LogTime(lease.TTL), Keys: lease.Keys},
 			Remaining: paxos.LogTime(lease.Remaining)}
 		return true, err
 	})
-	return out, errors.Join(err, gone)
+	return out, errors.Join(err, noLeaseErr)
 }
 
-// persist repeats ask until it is done or the time is over. It returns the last error if no call succeeded.
-func (c *Client) persist(ctx context.Context, timeout time.Duration,
-	ask func(share time.Duration) (done bool, err error)) error {
-	end, share := time.Now().Add(timeout), timeout
+// retry repeats ask until it reports done or the timeout passes. It returns the last error if no call succeeded.
+func (c *Client) retry(ctx context.Context, timeout time.Duration,
+	ask func(attemptTimeout time.Duration) (done bool, err error)) error {
+	end, attemptTimeout := time.Now().Add(timeout), timeout
 	if len(c.ranking().learners) > 1 {
-		share = timeout / 2 // one that hangs must not use up all of it
+		attemptTimeout = timeout / 2 // a learner that hangs must not use up the whole timeout
 	}
 	last, answered := errors.New("there was no time to ask a learner"), false
 	for pause := firstPause; time.Until(end) > time.Millisecond && ctx.Err() == nil; {
-		done, err := ask(min(share, time.Until(end)))
+		done, err := ask(min(attemptTimeout, time.Until(end)))
 		if err == nil {
 			answered = true
 			if done {
@@ -182,7 +182,7 @@ func (c *Client) persist(ctx context.Context, timeout time.Duration,
 		if !sleep.For(ctx, min(pause, time.Until(end))) {
 			break
 		}
-		pause = min(2*pause, mostPause/2)
+		pause = min(2*pause, maxPause/2)
 	}
 	if answered {
 		return nil
@@ -206,7 +206,7 @@ func (c *Client) AwaitPlace(ctx context.Context, read store.Read, header http.He
 	defer cancel()
 	// The answer must arrive before the user gives up, even if a thousand waits end together. A user who gives up
 	// closes the connection and starts over.
-	q := question{timeout: read.Timeout - min(read.Timeout/5, time.Second), waits: true}
+	q := askOptions{timeout: read.Timeout - min(read.Timeout/5, time.Second), isLongPoll: true}
 	response, err := c.forward(ctx, q, read.Caller, header, to)
 	if cause := context.Cause(ctx); store.IsCutOff(cause) {
 		return nil, cause
@@ -214,9 +214,9 @@ func (c *Client) AwaitPlace(ctx context.Context, read store.Read, header http.He
 	return response, err
 }
 
-// Limits returns a learner's limits, which need no user.
+// Limits returns a learner's limits. The request needs no login.
 func (c *Client) Limits(ctx context.Context) (api.Limits, error) {
 	var health struct{ Limits api.Limits }
-	err := c.get(ctx, question{timeout: c.Timeout(0), isCounted: true}, &request{path: "/health"}, &health)
+	err := c.get(ctx, askOptions{timeout: c.Timeout(0), isCounted: true}, &request{path: "/health"}, &health)
 	return health.Limits, err
 }

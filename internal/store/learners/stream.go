@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	streamWindow = 16384    // reads in flight on one stream
-	spareBytes   = 64 << 10 // the largest buffer that is reused
+	streamWindow  = 16384    // reads in flight on one stream
+	maxSpareBytes = 64 << 10 // the largest buffer that is reused
 )
 
 // streamTo returns the stream of reads to an address. The first read starts to open it, but does not wait for it.
@@ -51,7 +51,7 @@ func (p *pendingRead) Append(b []byte, id uint64) []byte {
 }
 
 func (p *pendingRead) free() {
-	if cap(p.Answer) <= spareBytes {
+	if cap(p.Answer) <= maxSpareBytes {
 		p.stream.Spares.Put(p)
 	}
 }
@@ -60,10 +60,12 @@ func (p *pendingRead) free() {
 // may have room.
 var errFull = calls.ErrFull
 
-// errNeedsRequest means that there is no stream, that it broke, or that the learner has asked for a request.
+// errNeedsRequest means that the read must be sent as an HTTP request: there is no stream, the stream broke, or the
+// learner has asked for a request.
 var errNeedsRequest = errors.New("the read needs a request")
 
-// readOnStream reads one key. It takes the time that it has used out of the attempt's share.
+// readOnStream reads one key. If the read needs an HTTP request instead, it subtracts the time used from the attempt's
+// timeout.
 func (c *Client) readOnStream(at *attempt, read store.Read, key string) (query.Answer, error) {
 	stream := at.stream.Stream()
 	if stream == nil {
@@ -76,10 +78,10 @@ func (c *Client) readOnStream(at *attempt, read store.Read, key string) (query.A
 	}
 	defer p.free()
 	begun := time.Now()
-	p.Read = wire.Read{Timeout: at.share, Freshness: freshness(read.Consistency), Binary: true, Seen: read.Seen}
+	p.Read = wire.Read{Timeout: at.timeout, Freshness: freshness(read.Consistency), Binary: true, Seen: read.Seen}
 	p.key, p.token = key, read.Caller.Token
-	p.Until, p.Batch = begun.Add(c.waitFor(at.share)), p.Freshness == wire.Linearizable
-	switch err := stream.Do(at.term, &p.Call, p); {
+	p.Until, p.Batch = begun.Add(c.timeoutWithMargin(at.timeout)), p.Freshness == wire.Linearizable
+	switch err := stream.Do(at.preempt, &p.Call, p); {
 	case errors.Is(err, errFull), errors.Is(err, context.DeadlineExceeded):
 		return query.Answer{}, err
 	case err == nil && p.Kind == wire.KindAnswer:
@@ -87,11 +89,11 @@ func (c *Client) readOnStream(at *attempt, read store.Read, key string) (query.A
 			return decodeFrame(a)
 		}
 	}
-	at.share = max(at.share-time.Since(begun), time.Millisecond)
-	return query.Answer{}, cmp.Or(at.term.Err(), errNeedsRequest)
+	at.timeout = max(at.timeout-time.Since(begun), time.Millisecond)
+	return query.Answer{}, cmp.Or(at.preempt.Err(), errNeedsRequest)
 }
 
-// decodeFrame copies what it returns. The only header of a successful answer is its age.
+// decodeFrame decodes an answer from a stream, and copies the data. The only header of a successful answer is its age.
 func decodeFrame(a wire.Answer) (query.Answer, error) {
 	if a.Status != http.StatusOK {
 		return query.Answer{}, (&Response{Status: a.Status, Body: a.Body}).Err()

@@ -35,7 +35,7 @@ func (silentLearner) RoundTrip(r *http.Request) (*http.Response, error) {
 // openSilentStream opens a stream to the first learner, which is silent. The stream has room for one read.
 func openSilentStream(t *testing.T) (*Client, attempt) {
 	c := newClientAt(t, "client1", "")
-	c.Settings.Learners, c.book = []string{"learner1"}, book{}
+	c.Settings.Learners, c.book = []string{"learner1"}, singleBook{}
 	l := c.ranking().learners[0]
 	l.stream.Transport, l.stream.Window = silentLearner{}, 1
 	<-l.stream.Open()
@@ -50,11 +50,11 @@ func TestUnansweredReadTimesOut(t *testing.T) {
 	}
 }
 
-// book has one learner.
-type book struct{ changed chan struct{} }
+// singleBook is a Book that returns the same invalid address for every node.
+type singleBook struct{ changed chan struct{} }
 
-func (book) Addresses(paxos.NodeID) []string { return []string{"nobody"} }
-func (b book) Changed() <-chan struct{}      { return b.changed }
+func (singleBook) Addresses(paxos.NodeID) []string { return []string{"nobody"} }
+func (b singleBook) Changed() <-chan struct{}      { return b.changed }
 
 // The read must not fall back to a separate HTTP request, which would load the learner even more.
 func TestReadIsRefusedWhenTheStreamIsFull(t *testing.T) {
@@ -77,7 +77,7 @@ func TestQueryWithoutRoomReportsOverload(t *testing.T) {
 	s.Settings.Learners = []string{"learner1"}
 	c := New(s.Node, fixedBook{"learner1": learner.Listener.Addr().String()}, tlsnet.Dialer{}, nil)
 	defer c.Close()
-	(&budget.Hold{Account: c.querying}).Force(queriesAtOnce)
+	(&budget.Hold{Account: c.querySlots}).Force(maxConcurrentQueries)
 	_, err := c.Query(t.Context(), store.Read{Timeout: time.Millisecond}, &query.Query{})
 	if storehttp.Problem(err).Kind() != string(serve.Overloaded) {
 		t.Error(err)
@@ -88,7 +88,7 @@ func TestQueryCallsTheOwnLearnerOnlyIfItIsAMember(t *testing.T) {
 	for member, want := range map[string]bool{"m1-learner": true, "learner1": false} {
 		s, reader := storetest.New(t)
 		s.Settings.ID, s.Settings.Learners = "m1-client", []string{member}
-		c := New(s.Node, book{}, tlsnet.Dialer{}, nil)
+		c := New(s.Node, singleBook{}, tlsnet.Dialer{}, nil)
 		c.Own = func() *store.Reader { return reader }
 		if got := c.ownReader(c.ranking().learners[0]) != nil; got != want {
 			t.Errorf("with the member %s, the own learner is called: %t", member, got)
