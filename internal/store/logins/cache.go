@@ -23,9 +23,9 @@ const (
 	disabledFor = time.Second
 	// renewBefore is how long before its token expires a login is renewed, so that no request outlives the token.
 	renewBefore = 2 * serve.MaxTimeout
-	// stallLimit is how long passwords wait while none is found right or wrong, because no learner answers.
+	// stallLimit is how long queued passwords wait while no check finishes, because no learner answers.
 	stallLimit = 10 * time.Second
-	mostLogins = 10_000
+	maxLogins  = 10_000
 )
 
 type digest [sha256.Size]byte
@@ -36,14 +36,14 @@ type Cache struct {
 	authority store.Authority
 	salt      string
 	limiter   *limiter
-	// checking lets one password be checked at a time. So each wrong one is counted before the next is tried, and
-	// callers who bring the same right one find it remembered.
-	checking *semaphore.Weighted
-	verdicts atomic.Uint64 // checks that a learner has answered
+	// checking lets one password be checked at a time. So each wrong password is counted before the next is tried, and
+	// callers with the same correct password find it in the cache.
+	checking       *semaphore.Weighted
+	answeredChecks atomic.Uint64 // the number of checks that a learner has answered
 
-	mu       sync.RWMutex
-	known    map[digest]store.Login // includes expired logins, whose passwords were right
-	disabled time.Time              // until then the store is taken to need no users
+	mu            sync.RWMutex
+	known         map[digest]store.Login // includes expired logins, whose passwords were right
+	disabledUntil time.Time              // until then the store is assumed to need no users
 }
 
 // New makes an empty cache.
@@ -77,7 +77,7 @@ func (c *Cache) Known(proof store.Credentials) (login store.Login, known bool) {
 	if login, found := c.known[key]; found {
 		return login, now.Before(login.Until)
 	}
-	return store.Login{}, now.Before(c.disabled)
+	return store.Login{}, now.Before(c.disabledUntil)
 }
 
 // Login authenticates a caller, from the cache if it can.
@@ -85,7 +85,7 @@ func (c *Cache) Login(ctx context.Context, proof store.Credentials) (store.Login
 	if login, known := c.Known(proof); known {
 		return login, nil
 	}
-	return c.limit(ctx, proof, func() (store.Login, error) {
+	return c.checkLimited(ctx, proof, func() (store.Login, error) {
 		if login, known := c.Known(proof); known {
 			return login, nil
 		}
@@ -97,23 +97,23 @@ func (c *Cache) Login(ctx context.Context, proof store.Credentials) (store.Login
 	})
 }
 
-// NewToken checks credentials anew, and returns a login whose token is good for the ttl.
+// NewToken checks credentials without the cache, and returns a login whose token is valid for ttl.
 func (c *Cache) NewToken(ctx context.Context, proof store.Credentials, ttl time.Duration) (store.Login, error) {
-	login, err := c.limit(ctx, proof, func() (store.Login, error) { return c.authority.Login(ctx, proof, ttl) })
+	login, err := c.checkLimited(ctx, proof, func() (store.Login, error) { return c.authority.Login(ctx, proof, ttl) })
 	if login.User != "" && proof.HasPassword() {
 		c.remember(proof, login)
 	}
 	if login.User != "" { // or the new token would count as anonymous
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.disabled = time.Time{}
+		c.disabledUntil = time.Time{}
 	}
 	return login, err
 }
 
-// Refuses reports whether a password is not checked now, because too many were wrong. One that was right before, from
-// the same host, is always checked, so that guessing locks out no program that runs. From another host it is refused
-// like a wrong one, or guesses could be tried against the cache without a limit.
+// Refuses reports whether a password must not be checked now, because too many recent ones were wrong. A password that
+// was right before, from the same host, is always checked, so that guessing cannot lock out a running program. From
+// another host it is refused like a wrong password, or guesses could be tried against the cache without a limit.
 func (c *Cache) Refuses(proof store.Credentials) bool {
 	if !proof.HasPassword() || c.limiter.allows(proof, c.digestOf(proof)) {
 		return false
@@ -122,9 +122,9 @@ func (c *Cache) Refuses(proof store.Credentials) bool {
 	return !known && before.User == ""
 }
 
-// limit calls check, unless the cache Refuses.
-func (c *Cache) limit(ctx context.Context, proof store.Credentials, check func() (store.Login, error)) (store.Login,
-	error) {
+// checkLimited calls check, unless Refuses is true. It runs one password check at a time, and counts wrong passwords.
+func (c *Cache) checkLimited(ctx context.Context, proof store.Credentials,
+	check func() (store.Login, error)) (store.Login, error) {
 	if !proof.HasPassword() || proof.Host == "" {
 		return check()
 	}
@@ -139,7 +139,7 @@ func (c *Cache) limit(ctx context.Context, proof store.Credentials, check func()
 	}
 	login, err := check()
 	if err == nil || store.IsUnauthenticated(err) {
-		c.verdicts.Add(1)
+		c.answeredChecks.Add(1)
 	}
 	if store.IsUnauthenticated(err) {
 		c.Forget(proof)
@@ -159,8 +159,8 @@ func (c *Cache) awaitTurn(ctx context.Context) bool {
 	}
 	go func() {
 		defer cancel()
-		for seen := c.verdicts.Load(); sleep.For(ctx, stallLimit) && c.verdicts.Load() != seen; {
-			seen = c.verdicts.Load()
+		for seen := c.answeredChecks.Load(); sleep.For(ctx, stallLimit) && c.answeredChecks.Load() != seen; {
+			seen = c.answeredChecks.Load()
 		}
 	}()
 	return c.checking.Acquire(ctx, 1) == nil
@@ -173,11 +173,11 @@ func (c *Cache) remember(proof store.Credentials, login store.Login) {
 	defer c.mu.Unlock()
 	if login.User == "" {
 		delete(c.known, key)
-		c.disabled = time.Now().Add(disabledFor)
+		c.disabledUntil = time.Now().Add(disabledFor)
 		return
 	}
-	for other := range c.known { // a random one makes room
-		if len(c.known) < mostLogins {
+	for other := range c.known { // if the cache is full, evict a random login
+		if len(c.known) < maxLogins {
 			break
 		}
 		delete(c.known, other)
@@ -188,16 +188,17 @@ func (c *Cache) remember(proof store.Credentials, login store.Login) {
 	c.known[key] = login
 }
 
-// Forget makes the next call with these credentials ask again. Call it when the store has refused their login.
+// Forget makes the next call with these credentials ask the authority again. Call it when the store has refused their
+// login.
 func (c *Cache) Forget(proof store.Credentials) {
 	key := c.digestOf(proof)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.known, key)
-	c.disabled = time.Time{}
+	c.disabledUntil = time.Time{}
 }
 
-// ForgetUser makes all calls of a user ask again, or everybody's if the name is "".
+// ForgetUser drops the cached logins of a user, or of all users if name is "".
 func (c *Cache) ForgetUser(name string) {
 	c.forgetAll(func(login store.Login) bool { return name == "" || login.User == name })
 }
@@ -223,5 +224,5 @@ func (c *Cache) forgetAll(matches func(store.Login) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	maps.DeleteFunc(c.known, func(_ digest, login store.Login) bool { return matches(login) })
-	c.disabled = time.Time{}
+	c.disabledUntil = time.Time{}
 }

@@ -17,21 +17,21 @@ import (
 	"paxos/test/support/testutil"
 )
 
-const right, here, there = "right", "here", "there"
+const rightPassword, hostA, hostB = "right", "here", "there"
 
 // fakeAuthority accepts the same password for every name, and counts its calls.
 type fakeAuthority struct {
-	asked    atomic.Int32
+	calls    atomic.Int32
 	disabled bool
 }
 
 func (a *fakeAuthority) Login(ctx context.Context, c store.Credentials, _ time.Duration) (store.Login, error) {
-	a.asked.Add(1)
+	a.calls.Add(1)
 	<-time.After(time.Millisecond) // on the fake clock, so all other callers arrive meanwhile
 	switch {
 	case a.disabled || ctx.Err() != nil:
 		return store.Login{}, ctx.Err()
-	case c.Password != right:
+	case c.Password != rightPassword:
 		return store.Login{}, &serve.Error{Code: kv.FailUnauthenticated}
 	}
 	return store.Login{Identity: kv.Identity{User: c.Name}, Until: time.Now().Add(store.DefaultTTL)}, nil
@@ -44,12 +44,13 @@ func withCache(t *testing.T, test func(*testing.T, *Cache, *fakeAuthority)) {
 	})
 }
 
-func try(c *Cache, name, password, from string) error {
+func tryLogin(c *Cache, name, password, from string) error {
 	_, err := c.Login(context.Background(), store.Credentials{Name: name, Password: password, Host: from})
 	return err
 }
 
-func thousand(call func(i int)) {
+// runThousandTimes makes a thousand concurrent calls, and waits for them.
+func runThousandTimes(call func(i int)) {
 	var all sync.WaitGroup
 	for i := range 1000 {
 		all.Go(func() { call(i) })
@@ -62,15 +63,18 @@ func TestConcurrentPasswordsCostFewHashes(t *testing.T) {
 		call func(c *Cache, i int) error
 		want int
 	}{
-		"the right one": {func(c *Cache, _ int) error { return try(c, "ann", right, here) }, 1},
-		"empty ones":    {func(c *Cache, _ int) error { return try(c, "ann", "", here) }, nameBudget.burst / 2},
-		"one name":      {func(c *Cache, i int) error { return try(c, "ann", fmt.Sprint(i), here) }, nameBudget.burst},
-		"one host":      {func(c *Cache, i int) error { return try(c, fmt.Sprint(i), "x", here) }, hostBudget.burst},
-		"many hosts":    {func(c *Cache, i int) error { return try(c, "ann", "x", fmt.Sprint(i)) }, nodeBudget.burst},
+		"the right one": {func(c *Cache, _ int) error { return tryLogin(c, "ann", rightPassword, hostA) }, 1},
+		"empty ones":    {func(c *Cache, _ int) error { return tryLogin(c, "ann", "", hostA) }, nameBudget.burst / 2},
+		"one name": {func(c *Cache, i int) error { return tryLogin(c, "ann", fmt.Sprint(i), hostA) },
+			nameBudget.burst},
+		"one host": {func(c *Cache, i int) error { return tryLogin(c, fmt.Sprint(i), "x", hostA) },
+			hostBudget.burst},
+		"many hosts": {func(c *Cache, i int) error { return tryLogin(c, "ann", "x", fmt.Sprint(i)) },
+			nodeBudget.burst},
 	} {
 		withCache(t, func(t *testing.T, c *Cache, a *fakeAuthority) {
-			thousand(func(i int) { _ = test.call(c, i) })
-			if got := int(a.asked.Load()); got != test.want {
+			runThousandTimes(func(i int) { _ = test.call(c, i) })
+			if got := int(a.calls.Load()); got != test.want {
 				t.Errorf("%s: %d passwords were checked, want %d", name, got, test.want)
 			}
 		})
@@ -79,23 +83,23 @@ func TestConcurrentPasswordsCostFewHashes(t *testing.T) {
 
 func TestGuessesLockOutOnlyTheirNameAndHost(t *testing.T) {
 	withCache(t, func(t *testing.T, c *Cache, _ *fakeAuthority) {
-		testutil.Must(t, try(c, "ann", right, "elsewhere")) // a cached login must not help the guesser
-		thousand(func(i int) { _ = try(c, "ann", fmt.Sprint(i), here) })
-		if err := try(c, "ann", right, here); err == nil || store.IsUnauthenticated(err) {
+		testutil.Must(t, tryLogin(c, "ann", rightPassword, "elsewhere")) // a cached login must not help the guesser
+		runThousandTimes(func(i int) { _ = tryLogin(c, "ann", fmt.Sprint(i), hostA) })
+		if err := tryLogin(c, "ann", rightPassword, hostA); err == nil || store.IsUnauthenticated(err) {
 			t.Errorf("a guess beyond the budget was checked: %v", err)
 		}
-		testutil.Must(t, try(c, "bob", right, here), try(c, "ann", right, there))
+		testutil.Must(t, tryLogin(c, "bob", rightPassword, hostA), tryLogin(c, "ann", rightPassword, hostB))
 	})
 }
 
 func TestALoginIsRenewedWhileOthersGuess(t *testing.T) {
 	withCache(t, func(t *testing.T, c *Cache, a *fakeAuthority) {
-		testutil.Must(t, try(c, "ann", right, here))
+		testutil.Must(t, tryLogin(c, "ann", rightPassword, hostA))
 		<-time.After(store.DefaultTTL - serve.MaxTimeout)
-		thousand(func(i int) { _ = try(c, "ann", "x", fmt.Sprint(i)) })
-		before := a.asked.Load()
-		testutil.Must(t, try(c, "ann", right, here))
-		if a.asked.Load() != before+1 {
+		runThousandTimes(func(i int) { _ = tryLogin(c, "ann", "x", fmt.Sprint(i)) })
+		before := a.calls.Load()
+		testutil.Must(t, tryLogin(c, "ann", rightPassword, hostA))
+		if a.calls.Load() != before+1 {
 			t.Error("a login whose token may end during the request was not renewed")
 		}
 	})
@@ -105,10 +109,10 @@ func TestAbandonedLoginCountsAsAWrongPassword(t *testing.T) {
 	withCache(t, func(t *testing.T, c *Cache, a *fakeAuthority) {
 		for i := range 100 {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Microsecond)
-			_, _ = c.Login(ctx, store.Credentials{Name: "ann", Password: fmt.Sprint(i), Host: here})
+			_, _ = c.Login(ctx, store.Credentials{Name: "ann", Password: fmt.Sprint(i), Host: hostA})
 			cancel()
 		}
-		if got := int(a.asked.Load()); got != nameBudget.burst {
+		if got := int(a.calls.Load()); got != nameBudget.burst {
 			t.Errorf("%d passwords were checked, want %d", got, nameBudget.burst)
 		}
 	})
@@ -116,13 +120,13 @@ func TestAbandonedLoginCountsAsAWrongPassword(t *testing.T) {
 
 func TestAnonymousCallerIsCheckedOnlyWhileUsersAreSeen(t *testing.T) {
 	withCache(t, func(t *testing.T, c *Cache, a *fakeAuthority) {
-		testutil.Must(t, try(c, "", "", ""), try(c, "ann", right, here))
-		if err := try(c, "", "", ""); !store.IsUnauthenticated(err) {
+		testutil.Must(t, tryLogin(c, "", "", ""), tryLogin(c, "ann", rightPassword, hostA))
+		if err := tryLogin(c, "", "", ""); !store.IsUnauthenticated(err) {
 			t.Errorf("an anonymous call after a user's login returned: %v", err)
 		}
 		a.disabled = true
-		testutil.Must(t, try(c, "", "", ""), try(c, "", "", ""))
-		if got := a.asked.Load(); got != 3 {
+		testutil.Must(t, tryLogin(c, "", "", ""), tryLogin(c, "", "", ""))
+		if got := a.calls.Load(); got != 3 {
 			t.Errorf("the authority was asked %d times, want 3", got)
 		}
 	})
@@ -131,9 +135,9 @@ func TestAnonymousCallerIsCheckedOnlyWhileUsersAreSeen(t *testing.T) {
 func TestANewTokenShowsThatUsersAreNeeded(t *testing.T) {
 	withCache(t, func(t *testing.T, c *Cache, a *fakeAuthority) {
 		a.disabled = true
-		testutil.Must(t, try(c, "ann", right, here))
+		testutil.Must(t, tryLogin(c, "ann", rightPassword, hostA))
 		a.disabled = false
-		_, err := c.NewToken(t.Context(), store.Credentials{Name: "ann", Password: right, Host: here}, 0)
+		_, err := c.NewToken(t.Context(), store.Credentials{Name: "ann", Password: rightPassword, Host: hostA}, 0)
 		if _, known := c.Known(store.Credentials{Token: "new"}); known || err != nil {
 			t.Errorf("a new token counts as anonymous, or NewToken failed: %v", err)
 		}
@@ -142,7 +146,7 @@ func TestANewTokenShowsThatUsersAreNeeded(t *testing.T) {
 
 func TestAnOldPasswordDoesNotLockOutTheNewOne(t *testing.T) {
 	withCache(t, func(t *testing.T, c *Cache, _ *fakeAuthority) {
-		thousand(func(int) { _ = try(c, "ann", "old", here) })
-		testutil.Must(t, try(c, "ann", right, here))
+		runThousandTimes(func(int) { _ = tryLogin(c, "ann", "old", hostA) })
+		testutil.Must(t, tryLogin(c, "ann", rightPassword, hostA))
 	})
 }

@@ -10,7 +10,7 @@ import (
 	"paxos/internal/store"
 )
 
-// A budget is how many wrong passwords are checked. Each costs a learner about 60 ms of one processor.
+// A budget is the rate at which wrong passwords are checked. Each costs a learner about 60 ms of one processor.
 type budget struct {
 	perSecond rate.Limit
 	burst     int
@@ -24,7 +24,7 @@ var (
 	nodeBudget = budget{3, 60}
 )
 
-// A scope is the guesses that share a budget.
+// A scope identifies the guesses that share a budget.
 type scope struct {
 	budget
 	host, name string
@@ -48,8 +48,8 @@ type limiter struct {
 
 func newLimiter() *limiter { return &limiter{buckets: map[scope]*bucket{}} }
 
-// allows gives the same wrong password only half of a budget: a program that keeps trying an old password must not
-// lock out the new one.
+// allows reports whether the budgets allow another check. A repeated wrong password gets only half of a budget, so that
+// a program that keeps trying an old password does not lock out the new one.
 func (l *limiter) allows(proof store.Credentials, d digest) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
