@@ -11,25 +11,27 @@ import (
 )
 
 const (
-	// manyKeys is the number of keys from which a scan must wait for a turn at a processor.
+	// manyKeys is the number of keys from which a scan is expensive, and must queue for a processor (Ticket.Work).
 	manyKeys = 2000
-	// historyShare is the part of the free memory that one page of the history takes. So pages shrink as watchers
-	// fall behind, and leave room for other callers.
-	historyShare = 16
+	// One page of the history may take 1/historyDivisor of the free memory. So pages shrink as watchers fall behind,
+	// and leave room for other callers.
+	historyDivisor = 16
 )
 
-// filler fills an answer in two steps. It finds the keys or events, and then reserves room and loads their values.
+// filler fills an answer in two steps. find looks up the keys or events. load then reserves memory and loads their
+// values.
 type filler struct {
 	view    kv.UserView
 	query   *Query
 	answer  *Answer
 	ticket  *budget.Ticket
-	encodes bool      // see Learner
+	encodes bool      // see Learner.Encodes
 	loads   *kv.Loads // nil unless values are on disk
 }
 
-// fillInTurn first tries to fill the answer with little work, and else waits for a turn at a processor.
-func (f *filler) fillInTurn(ctx context.Context) error {
+// fillThrottled first tries to fill the answer within a small limit. If the query needs more work, it queues for a
+// processor and fills the answer then.
+func (f *filler) fillThrottled(ctx context.Context) error {
 	q, t := f.query, f.ticket
 	switch {
 	case q.IsPage():
@@ -42,7 +44,7 @@ func (f *filler) fillInTurn(ctx context.Context) error {
 		}
 		return t.Work(ctx, func() error {
 			_, free := t.Room()
-			return f.fill(max(free/historyShare, budget.LargeBytes))
+			return f.fill(max(free/historyDivisor, budget.LargeBytes))
 		})
 	case q.Kind != Read && q.Kind != History:
 		return f.fill(MostBytes)
@@ -61,16 +63,17 @@ func (f *filler) fill(bytes int64) error {
 	return f.load()
 }
 
-// find loads only the values that a read compares or sorts. They count against the limit bytes too.
+// find looks up the answer's keys or events, up to a limit of bytes. It loads only the values that a read compares or
+// sorts, and these count against the limit too.
 func (f *filler) find(bytes int64) error {
 	view, t := f.view, f.ticket
-	var lack error
+	var reserveErr error
 	if view.OnDisk() {
 		f.loads = &kv.Loads{Reserve: func(n int) bool {
-			if lack = budget.ErrTooLarge; int64(n) <= bytes {
-				lack = t.Cover(int64(n))
+			if reserveErr = budget.ErrTooLarge; int64(n) <= bytes {
+				reserveErr = t.Cover(int64(n))
 			}
-			return lack == nil
+			return reserveErr == nil
 		}}
 		view = view.Deferring(f.loads)
 	}
@@ -80,8 +83,8 @@ func (f *filler) find(bytes int64) error {
 		return store.LostError(missing)
 	case fail == nil:
 		return nil
-	case lack != nil:
-		return lack
+	case reserveErr != nil:
+		return reserveErr
 	case fail.Code == kv.FailResult:
 		return budget.ErrTooLarge
 	case fail.Code == kv.FailCompacted && f.query.Kind == History:
@@ -93,6 +96,8 @@ func (f *filler) find(bytes int64) error {
 	}
 }
 
+// load reserves memory for the answer, and loads the values that are on disk. It reports a Gap instead of events whose
+// values exceed WholeBytes or the budget.
 func (f *filler) load() error {
 	q, a := f.query, f.answer
 	if f.loads == nil {
@@ -103,8 +108,8 @@ func (f *filler) load() error {
 	if f.encodes {
 		cost *= 2
 	}
-	most, _ := f.ticket.Room()
-	if q.Kind == History && q.WholeBytes > 0 && (values > int64(q.WholeBytes) || cost > most) {
+	capacity, _ := f.ticket.Room()
+	if q.Kind == History && q.WholeBytes > 0 && (values > int64(q.WholeBytes) || cost > capacity) {
 		a.Events, a.Gap = nil, true
 		return nil
 	}
@@ -112,14 +117,14 @@ func (f *filler) load() error {
 		return err
 	}
 	err := f.loads.Load()
-	if err != nil && q.Kind == Feed { // each watcher then reads the history, and only that key's watchers fail
+	if err != nil && q.Kind == Feed { // watchers fall back to the history, and only that key's watchers fail
 		a.Events, a.Gap = nil, true
 		return nil
 	}
 	return store.LostError(err)
 }
 
-// scannedKeys returns how many keys a transaction may look at without returning them.
+// scannedKeys returns how many keys a transaction may scan without returning them.
 func scannedKeys(view kv.UserView, t *kv.Txn) (n int) {
 	count := func(s kv.Span) {
 		if s.End != "" {
@@ -140,10 +145,10 @@ func scannedKeys(view kv.UserView, t *kv.Txn) (n int) {
 	return n
 }
 
-// Reserve reserves room for an answer of this size to the query.
+// Reserve reserves memory in t for an answer of this size to the query.
 func (q *Query) Reserve(t *budget.Ticket, size int64) error {
 	switch _, oneKey := q.OnlyKey(); {
-	case q.Kind == Feed: // all watchers of a client service depend on it
+	case q.Kind == Feed: // never refused, because all watchers of a client service depend on it
 		t.Force(2 * size)
 		return nil
 	case q.Kind == History, oneKey, q.IsPage() && size <= int64(q.WholeBytes)+2*kv.MaxValue:
@@ -158,7 +163,7 @@ func (a *Answer) Bytes() int64 {
 	for i := range a.Leases {
 		n += store.KeyRoom
 		for _, key := range a.Leases[i].Keys {
-			n += int64(keyValueRoom + len(key))
+			n += int64(keyValueOverhead + len(key))
 		}
 	}
 	return n

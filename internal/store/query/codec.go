@@ -22,7 +22,7 @@ func (q *Query) Append(b []byte) []byte {
 	b = codec.PutBytes(append(b, byte(q.Kind)), kv.Encode(q.Txn))
 	b = codec.PutBool(codec.PutUint(putSpan(b, q.Span), q.Revision), q.Prev)
 	b = codec.PutBytes(codec.PutBool(codec.PutID(codec.PutUint(b, q.Users), q.Lease), q.Keys), q.Name)
-	if !q.isForDisk() {
+	if !q.hasOptionalFields() {
 		return b
 	}
 	b = codec.PutBool(codec.PutUint(codec.PutUint(b, q.Position), q.WholeBytes), q.Wanted != nil)
@@ -33,7 +33,9 @@ func (q *Query) Append(b []byte) []byte {
 	return b
 }
 
-func (q *Query) isForDisk() bool { return q.Wanted != nil || q.Position != 0 || q.WholeBytes != 0 }
+func (q *Query) hasOptionalFields() bool {
+	return q.Wanted != nil || q.Position != 0 || q.WholeBytes != 0
+}
 
 // ReadQuery is the inverse of Query.Append.
 func ReadQuery(b []byte) (*Query, error) {
@@ -44,13 +46,13 @@ func ReadQuery(b []byte) (*Query, error) {
 		r.Fail(err.Error())
 	}
 	q.Span, q.Revision, q.Prev = r.span(), r.revision(), r.Bool("prev")
-	q.Users, q.Lease, q.Keys, q.Name = r.Uint("users"), kv.LeaseID(r.ID("lease")), r.Bool("keys"), r.shared()
+	q.Users, q.Lease, q.Keys, q.Name = r.Uint("users"), kv.LeaseID(r.ID("lease")), r.Bool("keys"), r.text()
 	if r.Len() > 0 {
 		q.Position, q.WholeBytes = r.Int("position"), r.Int("whole bytes")
 		if r.Bool("wanted") {
 			q.Wanted = &Wanted{r.prefixes(), r.prefixes(), r.Bool("no puts"), r.Bool("no deletes")}
 		}
-		if !q.isForDisk() {
+		if !q.hasOptionalFields() {
 			r.Fail("optional fields that are all zero")
 		}
 	}
@@ -76,9 +78,9 @@ func ReadAnswer(b []byte) (a Answer, err error) {
 	a.Revision, a.Applied, a.Compacted = r.revision(), paxos.Slot(r.Uint("applied")), r.revision()
 	a.Users, a.UsersEnabled, a.Succeeded = r.Uint("users"), r.Bool("users enabled"), r.Bool("succeeded")
 	a.Responses = r.responses(1)
-	a.Events, a.Next, a.Gap = codec.ReadList(r, keyValueSize, "events", (*reader).event), r.revision(), r.Bool("gap")
+	a.Events, a.Next, a.Gap = codec.ReadList(r, minKeyValueSize, "events", (*reader).event), r.revision(), r.Bool("gap")
 	a.Leases = codec.ReadList(r, 11, "leases", (*reader).lease)
-	a.Names = codec.ReadList(r, 1, "names", (*reader).shared)
+	a.Names = codec.ReadList(r, 1, "names", (*reader).text)
 	a.Permissions, a.Number = codec.ReadList(r, 3, "permissions", (*reader).permission), r.Uint("number")
 	if a.OnDisk = r.Len() > 0; a.OnDisk {
 		a.Position = r.Int("position")
@@ -86,17 +88,18 @@ func ReadAnswer(b []byte) (a Answer, err error) {
 	return a, r.End(ErrFormat)
 }
 
-// keyValueSize is the minimum size of a key in an answer. keyValueRoom is its approximate size without its text.
+// minKeyValueSize is the minimum encoded size of a kv.KeyValue. keyValueOverhead is its approximate size without its
+// key and value.
 const (
-	keyValueSize = 13
-	keyValueRoom = 32
+	minKeyValueSize  = 13
+	keyValueOverhead = 32
 )
 
 // ResponsesSize is about how many bytes the keys of responses take in an answer.
 func ResponsesSize(list []kv.Response) (n int) {
 	for i := range list {
 		for j := range list[i].KVs {
-			n += keyValueRoom + len(list[i].KVs[j].Key) + len(list[i].KVs[j].Value)
+			n += keyValueOverhead + len(list[i].KVs[j].Key) + len(list[i].KVs[j].Value)
 		}
 	}
 	return n
@@ -105,9 +108,9 @@ func ResponsesSize(list []kv.Response) (n int) {
 // EventsSize is about how many bytes events take in an answer.
 func EventsSize(list []kv.Event) (n int) {
 	for i := range list {
-		n += keyValueRoom + len(list[i].KV.Key) + len(list[i].KV.Value)
+		n += keyValueOverhead + len(list[i].KV.Key) + len(list[i].KV.Value)
 		if prev := list[i].Prev; prev != nil {
-			n += keyValueRoom + len(prev.Key) + len(prev.Value)
+			n += keyValueOverhead + len(prev.Key) + len(prev.Value)
 		}
 	}
 	return n
@@ -115,15 +118,15 @@ func EventsSize(list []kv.Event) (n int) {
 
 type reader struct{ codec.Reader }
 
-// shared reads a text without copying it.
-func (r *reader) shared() string {
+// text reads a string without copying it.
+func (r *reader) text() string {
 	b := r.Bytes("text")
 	return unsafe.String(unsafe.SliceData(b), len(b)) // #nosec G103 -- callers promise not to change b
 }
 
 func (r *reader) prefixes() (list Prefixes) {
-	for range r.Enum(mostPrefixes, "number of prefixes") {
-		list = append(list, r.shared())
+	for range r.Enum(maxPrefixes, "number of prefixes") {
+		list = append(list, r.text())
 	}
 	return list
 }
@@ -132,7 +135,7 @@ func (r *reader) revision() kv.Revision { return kv.Revision(r.Uint("revision"))
 
 func putSpan(b []byte, s kv.Span) []byte { return codec.PutBytes(codec.PutBytes(b, s.Key), s.End) }
 
-func (r *reader) span() kv.Span { return kv.Span{Key: r.shared(), End: r.shared()} }
+func (r *reader) span() kv.Span { return kv.Span{Key: r.text(), End: r.text()} }
 
 func putKeyValue(b []byte, k kv.KeyValue) []byte {
 	b = codec.PutBytes(codec.PutBytes(b, k.Key), k.Value)
@@ -140,7 +143,7 @@ func putKeyValue(b []byte, k kv.KeyValue) []byte {
 }
 
 func (r *reader) keyValue() kv.KeyValue {
-	return kv.KeyValue{Key: r.shared(), Value: r.shared(), Create: r.revision(), Mod: r.revision(),
+	return kv.KeyValue{Key: r.text(), Value: r.text(), Create: r.revision(), Mod: r.revision(),
 		Version: r.Uint("version"), Lease: kv.LeaseID(r.ID("lease"))}
 }
 
@@ -158,7 +161,7 @@ func (r *reader) responses(depth int) []kv.Response {
 		return nil
 	}
 	return codec.ReadList(r, 4, "responses", func(r *reader) kv.Response {
-		out := kv.Response{KVs: codec.ReadList(r, keyValueSize, "keys", (*reader).keyValue), Count: r.Int("count"),
+		out := kv.Response{KVs: codec.ReadList(r, minKeyValueSize, "keys", (*reader).keyValue), Count: r.Int("count"),
 			More: r.Bool("more")}
 		if r.Bool("transaction") {
 			out.Txn = &kv.TxnResponse{Succeeded: r.Bool("succeeded"), Responses: r.responses(depth + 1)}
@@ -189,7 +192,7 @@ func putLease(b []byte, l store.Lease) []byte {
 
 func (r *reader) lease() (l store.Lease) {
 	l.ID, l.TTL = kv.LeaseID(r.ID("lease")), paxos.LogTime(r.Uint("time to live"))
-	l.Remaining, l.Keys = paxos.LogTime(r.Uint("remaining")), codec.ReadList(r, 1, "keys", (*reader).shared)
+	l.Remaining, l.Keys = paxos.LogTime(r.Uint("remaining")), codec.ReadList(r, 1, "keys", (*reader).text)
 	return l
 }
 

@@ -10,21 +10,22 @@ import (
 	"paxos/internal/store"
 )
 
-// hashedAtOnce is how many keys Hash reads in one turn at a processor.
-const hashedAtOnce = 1024
+// hashPageKeys is how many keys hash reads before it gives up the processor.
+const hashPageKeys = 1024
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// hash answers a Hash. It reads page by page, so other large reads get their turns while it reads a whole disk.
+// hash answers a query of the kind Hash. It reads page by page, so that other large reads can run while it reads a
+// whole disk.
 func hash(ctx context.Context, view kv.UserView, revision kv.Revision) (_ uint64, err error) {
 	if _, fail := view.Whole(); fail != nil {
 		return 0, store.FailureError(fail)
 	}
 	t := budget.TicketOf(ctx)
-	if most, _ := t.Room(); view.OnDisk() {
-		err = t.Cover(min(2*kv.MaxValue, most)) // a page, and the copy of one value
+	if capacity, _ := t.Room(); view.OnDisk() {
+		err = t.Cover(min(2*kv.MaxValue, capacity)) // a page, and the copy of one value
 	}
-	h := hasher{view: view, rest: &kv.Range{Span: kv.Prefix(""), Revision: revision, Limit: hashedAtOnce,
+	h := hasher{view: view, rest: &kv.Range{Span: kv.Prefix(""), Revision: revision, Limit: hashPageKeys,
 		NoCount: true}}
 	for err == nil && h.rest != nil {
 		if err = ctx.Err(); err == nil {
@@ -52,8 +53,8 @@ func (h *hasher) addPage() error {
 	if err := loads.Load(); err != nil {
 		return store.LostError(err)
 	}
-	for _, one := range page.KVs[:n] {
-		h.buffer = putKeyValue(h.buffer[:0], one)
+	for _, keyValue := range page.KVs[:n] {
+		h.buffer = putKeyValue(h.buffer[:0], keyValue)
 		h.sum = crc32.Update(h.sum, castagnoli, h.buffer)
 	}
 	if page.More || n < len(page.KVs) {

@@ -10,8 +10,8 @@ import (
 
 // The approximate limits of the history in one answer. These limits never split a revision.
 const (
-	eventsAtOnce = 2000
-	eventBytes   = 1 << 20
+	maxEvents  = 2000
+	eventBytes = 1 << 20
 	// historyBytes replaces eventBytes for History. etcd has no such limit, and its tests expect 10 MiB in one
 	// response.
 	historyBytes = 12 << 20
@@ -33,7 +33,7 @@ func (l Learner) Query(ctx context.Context, read store.Read, q *Query) (Answer, 
 		return AnswerOfKey(&found, source), err
 	}
 	if q.Kind == Feed {
-		read = l.await(ctx, read, q)
+		read = l.awaitFeed(ctx, read, q)
 	}
 	view, source, err := l.Reader.State(ctx, read)
 	if err != nil {
@@ -48,7 +48,7 @@ func (l Learner) Query(ctx context.Context, read store.Read, q *Query) (Answer, 
 		a.Number, err = hash(ctx, view, q.Revision)
 	default:
 		f := filler{view: view, query: q, answer: &a, ticket: budget.TicketOf(ctx), encodes: l.Encodes}
-		err = f.fillInTurn(ctx)
+		err = f.fillThrottled(ctx)
 	}
 	if err != nil {
 		return Answer{}, err
@@ -66,9 +66,10 @@ func AnswerOfKey(k *store.KeyRead, source store.Source) Answer {
 	return a
 }
 
-// await waits until a Feed has new events, for at most half of the read's timeout. It returns the read to make next. If
-// nothing is new, that read is linearizable, so a learner that is cut off fails, and the caller asks another one.
-func (l Learner) await(ctx context.Context, read store.Read, q *Query) store.Read {
+// awaitFeed waits until a Feed query has new events, for at most half of the read's timeout. It returns the read to
+// make next. If nothing is new, that read is linearizable, so a learner that is cut off fails, and the caller asks
+// another learner.
+func (l Learner) awaitFeed(ctx context.Context, read store.Read, q *Query) store.Read {
 	read.Timeout = l.Reader.Timeout(read.Timeout) / 2
 	ctx, cancel := context.WithTimeout(ctx, read.Timeout)
 	defer cancel()
@@ -100,7 +101,7 @@ func (l Learner) lease(ctx context.Context, view kv.UserView, q *Query, a *Answe
 
 // fill reads the answer from view. bytes is a strict limit for keys, and an approximate one for the history.
 func (a *Answer) fill(view kv.UserView, q *Query, bytes int) (fail *kv.Failure) {
-	page := kv.EventPage{Limit: eventsAtOnce, Bytes: min(eventBytes, bytes), Prev: q.Prev}
+	page := kv.EventPage{Limit: maxEvents, Bytes: min(eventBytes, bytes), Prev: q.Prev}
 	if q.Wanted != nil {
 		page.Wants = q.Wanted.Wants
 	}

@@ -12,7 +12,7 @@ import (
 	"paxos/internal/store"
 )
 
-// PageShare is the part of the callers' memory that one page may take.
+// PageShare limits a page to 1/PageShare of the memory budget for callers.
 const PageShare = 16
 
 // Page asks for the first keys of a range. Unlike the ranges of etcd and Consul, it includes the store's own keys.
@@ -50,7 +50,8 @@ func (p Page) Read(ctx context.Context, from Source, read store.Read) (kv.RangeR
 	return page, a.Source, err
 }
 
-// query has one range for each part of the span, because a range of a query leaves out hidden keys that it crosses.
+// query returns the query for the page. It has one range for each part of the span, because a range of a query leaves
+// out any hidden keys that it crosses.
 func (p Page) query() *Query {
 	q := &Query{Kind: Read, Span: p.Span, WholeBytes: p.Bytes}
 	hasOwnCount := p.Counted != kv.Span{}
@@ -73,7 +74,7 @@ func (q *Query) IsPage() bool {
 		!slices.ContainsFunc(t.Then, func(op kv.Op) bool { return op.Range == nil || op.Range.Selects() })
 }
 
-// fillPage first tries to fill a page with little work, and else waits for a turn at a processor.
+// fillPage first tries to fill a page within a small limit. If the page needs more work, it queues for a processor.
 func (f *filler) fillPage(ctx context.Context) error {
 	if fail := f.view.May(kv.MayRead, f.query.Span); fail != nil {
 		return store.FailureError(fail)
@@ -95,15 +96,15 @@ func (f *filler) fillPage(ctx context.Context) error {
 	})
 }
 
-// findPage reads the ranges in order. They share one key limit and the limit bytes. It reports whether the bytes ran
-// out.
+// findPage reads the ranges in order. They share one limit of keys and one limit of bytes. It reports whether the bytes
+// ran out.
 func (f *filler) findPage(bytes int64) (isFull bool, _ error) {
 	f.loads, f.answer.Responses, f.answer.Succeeded = &kv.Loads{}, nil, true
-	size, hasEnded := pageSize{most: bytes, loads: f.loads}, false
+	size, hasEnded := pageSize{maxBytes: bytes, loads: f.loads}, false
 	for _, op := range f.query.Txn.Then {
 		r := *op.Range
 		left := cmp.Or(r.Limit, math.MaxInt) - size.keys
-		// One key more than can fit shows whether the range goes on.
+		// Reading one key more than can fit shows whether the range continues.
 		r.Limit, r.CountOnly = max(1, min(left, int(bytes/store.KeyRoom)+1)), r.CountOnly || hasEnded
 		got, fail := f.view.Deferring(f.loads).Range(r)
 		if fail != nil {
@@ -122,20 +123,20 @@ func (f *filler) findPage(bytes int64) (isFull bool, _ error) {
 
 // pageSize adds up the keys of a page.
 type pageSize struct {
-	most  int64
-	loads *kv.Loads // has the values that are on disk
-	keys  int
-	bytes int64 // in memory
+	maxBytes int64
+	loads    *kv.Loads // has the values that are on disk
+	keys     int
+	bytes    int64 // in memory
 }
 
 // add counts the first keys of a list that fit, and returns their number. It cancels the loads of the others.
 func (p *pageSize) add(list []kv.KeyValue) (n int) {
 	for ; n < len(list); n++ {
-		if p.bytes += store.KeysBytes(list[n : n+1]); p.bytes > p.most && p.keys+n > 0 {
+		if p.bytes += store.KeysBytes(list[n : n+1]); p.bytes > p.maxBytes && p.keys+n > 0 {
 			break
 		}
 	}
-	n = max(0, p.loads.Shorten(p.keys+n, p.most)-p.keys)
+	n = max(0, p.loads.Shorten(p.keys+n, p.maxBytes)-p.keys)
 	p.keys += n
 	return n
 }

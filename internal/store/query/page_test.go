@@ -13,10 +13,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// lastRelease is a learner of the last release, which does not support pages.
-type lastRelease struct{ query.Learner }
+// oldLearner is a learner of the last release, which does not support pages.
+type oldLearner struct{ query.Learner }
 
-func (l lastRelease) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
+func (l oldLearner) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
 	return l.Learner.Query(ctx, read, &query.Query{Kind: q.Kind, Txn: q.Txn})
 }
 
@@ -45,7 +45,7 @@ func TestPagesCoverARangeIncludingHiddenKeys(t *testing.T) {
 				for _, bytes := range []int{1, 250, 700, 1 << 20} {
 					p := query.Page{Range: kv.Range{Span: span, Limit: limit}, Bytes: bytes}
 					checkPages(t, learner, p, want.KVs, 2*bytes+500)
-					checkPages(t, lastRelease{learner}, p, want.KVs, 1<<20)
+					checkPages(t, oldLearner{learner}, p, want.KVs, 1<<20)
 				}
 			}
 		}
@@ -53,14 +53,14 @@ func TestPagesCoverARangeIncludingHiddenKeys(t *testing.T) {
 }
 
 // checkPages reads a range page by page.
-func checkPages(t *testing.T, from query.Source, p query.Page, want []kv.KeyValue, mostBytes int) {
+func checkPages(t *testing.T, from query.Source, p query.Page, want []kv.KeyValue, maxBytes int) {
 	t.Helper()
 	for more := true; more; {
 		got, _, err := p.Read(t.Context(), from, store.Read{Freshness: store.Freshness{Consistency: store.Stale}})
 		n := len(got.KVs)
 		if err != nil || got.Count != len(want) || !slices.Equal(got.KVs, want[:min(n, len(want))]) ||
 			got.More != (n < len(want)) || got.More && n == 0 || p.Limit > 0 && n > p.Limit ||
-			store.KeysBytes(got.KVs) > int64(mostBytes) {
+			store.KeysBytes(got.KVs) > int64(maxBytes) {
 			t.Fatalf("%T, %+v: got %+v, %v; the range has %+v", from, p, got, err, want)
 		}
 		if more, want = got.More, want[n:]; more {

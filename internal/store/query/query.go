@@ -1,7 +1,7 @@
-// Package query has the questions that all front ends ask a learner, their answers, and the binary forms of both.
-// One answer is from one state.
+// Package query defines the queries that all front ends send to a learner, their answers, and the binary forms of both.
+// Each answer is read from a single state.
 //
-// It does not choose a learner: internal/store/learners carries a question to one, where Learner answers it.
+// The package does not choose a learner: internal/store/learners sends a query to one, where Learner answers it.
 package query
 
 import (
@@ -18,36 +18,36 @@ type Kind byte
 // The kinds of queries. Each comment names the fields of Query that the kind uses, then the fields of Answer that it
 // sets.
 const (
-	Status Kind = iota // Span, which the caller must be allowed to read unless it is zero: Number is the state's bytes
-	Read               // Txn, which only reads: Succeeded and Responses. With Span and WholeBytes it is a Page
+	Status Kind = iota // Span, if set, must be readable for the caller. Sets Number to the state's bytes
+	Read               // Txn, read-only. Sets Succeeded and Responses. With Span and WholeBytes it is a Page
 	// History returns the Events of Span from Revision on, with Prev, and Next. With Keys it includes hidden keys, and
 	// confirms that with Succeeded, which client services of the last release read.
 	//
 	// If values are on disk, an answer with a Position has only a part of the revision Next. Ask for the rest with that
 	// Position, or for the whole revision with WholeBytes. The answer is a Gap if its values exceed those bytes.
 	History
-	// Feed waits a moment for Revision, or for other users than those of Users. It returns the Events from that
-	// revision on that the caller may read, and Next; or Next and Gap. It sets Succeeded, as History does.
+	// Feed waits briefly until the store reaches Revision, or the users are newer than Users. It sets Next, and either
+	// the Events from Revision on that the caller may read, or Gap. It sets Succeeded, as History does.
 	Feed
-	Lease  // Lease, Keys: Leases has it, or is empty
-	Leases // Leases, with only their ids
-	Hash   // Revision: Number is a checksum of all names then. Only root may ask.
-	Users  // Names
-	User   // Name: Names of the roles
-	Roles  // Names
-	Role   // Name: Permissions
+	Lease  // Lease and Keys. Sets Leases to that lease, or to none
+	Leases // Sets Leases to all leases, with only their ids
+	Hash   // Revision. Sets Number to a checksum of the keys at that revision. Only root may ask
+	Users  // Sets Names to all users
+	User   // Name of a user. Sets Names to the user's roles
+	Roles  // Sets Names to all roles
+	Role   // Name of a role. Sets Permissions
 )
 
 var kindNames = [...]string{"status", "read", "watch", "feed", "lease-get", "lease-list", "hash", "user-list",
 	"user-get", "role-list", "role-get"}
 
-// String returns the verb of the audit log.
+// String returns the kind's verb in the audit log.
 func (k Kind) String() string { return kindNames[k] }
 
 // MostBytes limits the keys and values that one Read returns.
 const MostBytes = 256 << 20
 
-// Query is a question to a learner.
+// Query is a request to a learner. The comments on the kinds say which fields each kind uses.
 type Query struct {
 	Kind     Kind
 	Txn      kv.Flat
@@ -60,7 +60,7 @@ type Query struct {
 	Name     string
 
 	// These are set only after an answer with OnDisk, or in a Page.
-	Wanted     *Wanted // of History and Feed
+	Wanted     *Wanted // for History and Feed
 	Position   int     // see kv.EventPage
 	WholeBytes int
 }
@@ -98,7 +98,7 @@ type Answer struct {
 	Succeeded   bool
 	Responses   []kv.Response
 	Events      []kv.Event
-	Next        kv.Revision // the first revision that was not looked at
+	Next        kv.Revision // the first revision that the answer does not cover
 	Gap         bool        // the events below Next are omitted
 	Leases      []store.Lease
 	Names       []string
@@ -108,7 +108,7 @@ type Answer struct {
 	OnDisk   bool // the state's values are on disk
 	Position int  // only with OnDisk
 
-	// Source is not in the binary form. A learner in another process tells the age in a header.
+	// Source is not in the binary form. A learner in another process sends the age in a header.
 	Source store.Source
 }
 

@@ -25,7 +25,7 @@ func (w *Wanted) Wants(key string, t kv.EventType) (value, prev bool) {
 	return w.Values.Has(key), w.Prevs.Has(key)
 }
 
-// Omits reports whether an event may lack its value or its previous value, of those that are needed.
+// Omits reports whether an event that was read with w may lack a value or a previous value that the caller needs.
 func (w *Wanted) Omits(e *kv.Event, needsValue, needsPrev bool) bool {
 	value, prev := w.Wants(e.KV.Key, e.Type)
 	return needsValue && !value && e.Type == kv.PutEvent || needsPrev && !prev && e.Prev != nil
@@ -36,8 +36,8 @@ func (w *Wanted) Omits(e *kv.Event, needsValue, needsPrev bool) bool {
 type Prefixes []string
 
 const (
-	mostPrefixes = 64
-	prefixBytes  = 128
+	maxPrefixes    = 64
+	maxPrefixBytes = 128
 )
 
 // Has reports whether a key begins with one of the prefixes.
@@ -54,7 +54,7 @@ func (p Prefixes) With(s kv.Span) Prefixes {
 	} else if s.End != "" && s != kv.Prefix(s.Key) {
 		prefix = commonPrefix(s.Key, s.End)
 	}
-	if p = p.with(prefix[:min(len(prefix), prefixBytes)]); len(p) <= mostPrefixes {
+	if p = p.with(prefix[:min(len(prefix), maxPrefixBytes)]); len(p) <= maxPrefixes {
 		return p
 	}
 	longest := "" // this prefix will replace the two closest neighbours

@@ -10,16 +10,16 @@ import (
 )
 
 func TestPrefixesKeepAllKeysAndFitIntoAQuery(t *testing.T) {
-	dice := rand.New(rand.NewPCG(testutil.Seed(t), 0))
+	random := rand.New(rand.NewPCG(testutil.Seed(t), 0))
 	var set query.Prefixes
 	var keys []string
 	for range 300 {
 		key := "k"
 		for range 6 {
-			key += []string{"\x00", "a", "b", "\xff"}[dice.IntN(4)]
+			key += []string{"\x00", "a", "b", "\xff"}[random.IntN(4)]
 		}
 		spans := []kv.Span{{Key: key}, kv.Prefix(key[:6]), {Key: key[:5] + "\x00", End: key + "z"}}
-		set, keys = set.With(spans[dice.IntN(len(spans))]), append(keys, key)
+		set, keys = set.With(spans[random.IntN(len(spans))]), append(keys, key)
 		for _, key := range keys {
 			if !set.Has(key) || set.Has("other") {
 				t.Fatalf("%q lacks %q, or has all keys", set, key)
