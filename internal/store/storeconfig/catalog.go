@@ -38,7 +38,7 @@ func (c *Catalog) check() error {
 	c.Networks = nil
 	for _, text := range c.networks {
 		network, err := netip.ParsePrefix(text)
-		if ip, notIP := netip.ParseAddr(text); notIP == nil {
+		if ip, parseErr := netip.ParseAddr(text); parseErr == nil {
 			network, err = ip.Prefix(ip.BitLen())
 		}
 		if err != nil {

@@ -41,8 +41,8 @@ func mustParse(t *testing.T, role paxos.RoleName, args ...string) *storeconfig.S
 	return s
 }
 
-// needed are the flags without which a node of this role does not start.
-func needed(role paxos.RoleName) []string {
+// requiredFlags returns the flags without which a node of this role does not start.
+func requiredFlags(role paxos.RoleName) []string {
 	if role == paxos.AcceptorRole || role == paxos.LearnerRole {
 		return []string{"--data", "data"}
 	}
@@ -72,7 +72,7 @@ func TestHelpShowsEveryFlagWithItsDefaultAndUnit(t *testing.T) {
 				t.Errorf("%s: --%s does not say its unit", role, f.Name)
 			}
 			if f.Usage == "" {
-				t.Errorf("%s: --%s says nothing", role, f.Name)
+				t.Errorf("%s: --%s has no usage text", role, f.Name)
 			}
 		})
 	}
@@ -80,7 +80,7 @@ func TestHelpShowsEveryFlagWithItsDefaultAndUnit(t *testing.T) {
 
 func TestDefaultsAreValidForEveryRole(t *testing.T) {
 	for _, role := range roles {
-		s := mustParse(t, role, needed(role)...)
+		s := mustParse(t, role, requiredFlags(role)...)
 		if s.ID != paxos.NodeID(role+"1") || s.Advertise != s.Listen || s.Ticks(s.Election) != 20 || s.Ticks(time.Nanosecond) != 1 {
 			t.Errorf("%s: %+v", role, s)
 		}
@@ -90,8 +90,8 @@ func TestDefaultsAreValidForEveryRole(t *testing.T) {
 	}
 }
 
-// wrong maps flags that a proposer refuses to the text of their errors.
-var wrong = map[string]string{
+// invalidProposerFlags maps flags that a proposer refuses to the text of their errors.
+var invalidProposerFlags = map[string]string{
 	"--id=":                           `--id: node id "": 1 to 63 characters are allowed`,
 	"--id=a/b":                        "only letters, digits and hyphens",
 	"--id=" + strings.Repeat("a", 64): "1 to 63 characters",
@@ -171,8 +171,8 @@ var wrong = map[string]string{
 	"--nonsense":                      "unknown flag: --nonsense",
 }
 
-// wrongForAcceptors has the invalid flags for an acceptor's disk.
-var wrongForAcceptors = map[string]string{
+// invalidAcceptorFlags has the invalid flags for an acceptor's disk.
+var invalidAcceptorFlags = map[string]string{
 	"--data=":                    "--data is required",
 	"--id=learner1":              "--id: learner1 is in --learners",
 	"--segment-bytes=1000":       "--segment-bytes: 1000 is not a multiple of 512 from 2048 to 1073741824",
@@ -193,8 +193,8 @@ var wrongForAcceptors = map[string]string{
 	"--state-limit-bytes=0":      "unknown flag: --state-limit-bytes",
 }
 
-// wrongForLearners has the invalid flags for a learner's snapshots.
-var wrongForLearners = map[string]string{
+// invalidLearnerFlags has the invalid flags for a learner's snapshots.
+var invalidLearnerFlags = map[string]string{
 	"--data=":                        "--data is required: the directory where this learner stores its state",
 	"--id=acceptor1":                 "--id: acceptor1 is in --acceptors",
 	"--snapshot-bytes=1023":          "--snapshot-bytes: 1023 is not between 1024 and 1099511627776",
@@ -214,18 +214,18 @@ var wrongForLearners = map[string]string{
 
 func TestEveryInvalidValueGetsAOneSentenceError(t *testing.T) {
 	check := func(role paxos.RoleName, arg, want string) {
-		_, err := parse(role, append(needed(role), arg)...)
+		_, err := parse(role, append(requiredFlags(role), arg)...)
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") || strings.Contains(err.Error(), "%!") {
 			t.Errorf("%s %s: %v", role, arg, err)
 		}
 	}
-	for arg, want := range wrong {
+	for arg, want := range invalidProposerFlags {
 		check(paxos.ProposerRole, arg, want)
 	}
-	for arg, want := range wrongForAcceptors {
+	for arg, want := range invalidAcceptorFlags {
 		check(paxos.AcceptorRole, arg, want)
 	}
-	for arg, want := range wrongForLearners {
+	for arg, want := range invalidLearnerFlags {
 		check(paxos.LearnerRole, arg, want)
 	}
 	check(paxos.ClientRole, "--id=learner1", "--id: learner1 is in --learners, but this node is a client")
@@ -233,7 +233,7 @@ func TestEveryInvalidValueGetsAOneSentenceError(t *testing.T) {
 
 func TestEveryFlagIsChecked(t *testing.T) {
 	// These flags are checked later, by gossip or when files are opened.
-	free := []string{"audit-log", "gossip-key-file", "join", "cluster-name", "allow-unsafe-filesystem"}
+	unchecked := []string{"audit-log", "gossip-key-file", "join", "cluster-name", "allow-unsafe-filesystem"}
 	all := func(role paxos.RoleName) (names []string) {
 		set := pflag.NewFlagSet("", pflag.ContinueOnError)
 		storeconfig.Flags(set, role)
@@ -241,8 +241,8 @@ func TestEveryFlagIsChecked(t *testing.T) {
 		return names
 	}
 	for _, name := range append(all(paxos.AcceptorRole), all(paxos.LearnerRole)...) {
-		tested := slices.Contains(free, name)
-		for _, table := range []map[string]string{wrong, wrongForAcceptors, wrongForLearners} {
+		tested := slices.Contains(unchecked, name)
+		for _, table := range []map[string]string{invalidProposerFlags, invalidAcceptorFlags, invalidLearnerFlags} {
 			for arg := range table {
 				tested = tested || strings.HasPrefix(arg, "--"+name+"=")
 			}
@@ -290,7 +290,7 @@ func TestEveryFlagHasAVariable(t *testing.T) {
 	}
 }
 
-func TestAWrongVariableIsNamed(t *testing.T) {
+func TestInvalidVariableIsNamedInTheError(t *testing.T) {
 	for name, c := range map[string][2]string{
 		"PAXOS_TICK": {"soon", `PAXOS_TICK="soon": `}, "PAXOS_WINDOW": {"many", `PAXOS_WINDOW="many": `}, "PAXOS_LOCAL": {"2", `PAXOS_LOCAL="2": `},
 	} {
@@ -314,7 +314,7 @@ func TestVariableThatResemblesAFlagIsNotUsed(t *testing.T) {
 func TestBlanksBetweenIDsDoNotMatter(t *testing.T) {
 	s := mustParse(t, paxos.AcceptorRole, "--data", "d", "--acceptors", "acceptor1, acceptor2 ,acceptor3")
 	if want := mustParse(t, paxos.AcceptorRole, "--data", "d").Seeds().Stamp(); s.Seeds().Stamp() != want {
-		t.Error("they make another configuration")
+		t.Error("blanks between the ids changed the configuration")
 	}
 }
 

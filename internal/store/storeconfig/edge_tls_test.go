@@ -15,28 +15,28 @@ import (
 )
 
 func TestEtcdTLSCARequiresCertificatesAtEveryPort(t *testing.T) {
-	a, theirs, dir, theirDir := authority.New(t), authority.New(t), t.TempDir(), t.TempDir()
+	a, etcdAuthority, dir, etcdDir := authority.New(t), authority.New(t), t.TempDir(), t.TempDir()
 	a.Write(t, dir, a.Node(t, certs.Node{Role: paxos.ClientRole, ID: "client1"}))
-	theirs.Write(t, theirDir, theirs.User(t, "etcd"))
+	etcdAuthority.Write(t, etcdDir, etcdAuthority.User(t, "etcd"))
 	node, strict := authority.Flags(dir), []string{"--tls-require=certificates"}
-	own := []string{"--etcd-listen=127.0.0.1:2379", "--etcd-tls-cert", filepath.Join(theirDir, "cert.pem"),
-		"--etcd-tls-key", filepath.Join(theirDir, "key.pem")}
-	ca := []string{"--etcd-tls-ca", filepath.Join(theirDir, "ca.pem")}
+	etcdFlags := []string{"--etcd-listen=127.0.0.1:2379", "--etcd-tls-cert", filepath.Join(etcdDir, "cert.pem"),
+		"--etcd-tls-key", filepath.Join(etcdDir, "key.pem")}
+	ca := []string{"--etcd-tls-ca", filepath.Join(etcdDir, "ca.pem")}
 	for _, c := range []struct {
 		args []string
 		want string
 	}{
-		{own, ""},
-		{slices.Concat(own, ca, node, strict), ""},
-		{slices.Concat(own, ca), "the other ports would give the keys"},
-		{slices.Concat(own, ca, node), "the other ports would give the keys"},
-		{slices.Concat(own, node, strict), "needs --etcd-tls-ca"},
+		{etcdFlags, ""},
+		{slices.Concat(etcdFlags, ca, node, strict), ""},
+		{slices.Concat(etcdFlags, ca), "the other ports would give the keys"},
+		{slices.Concat(etcdFlags, ca, node), "the other ports would give the keys"},
+		{slices.Concat(etcdFlags, node, strict), "needs --etcd-tls-ca"},
 		{slices.Concat(node, strict, []string{"--dns-listen=127.0.0.1:8600"}), "DNS tells anybody"},
 		{slices.Concat(ca, node, strict), "set both"},
-		{slices.Concat(own, []string{"--etcd-tls-crl", ca[1]}), "--etcd-tls-crl needs --etcd-tls-ca"},
-		{slices.Concat(own, ca, node, strict, []string{"--etcd-tls-crl", ca[1]}), "is not a revocation list"},
-		{own[1:], "needs --etcd-listen"},
-		{slices.Concat(own, []string{"--etcd-tls-key", filepath.Join(dir, "key.pem")}), "--etcd-tls-key: "},
+		{slices.Concat(etcdFlags, []string{"--etcd-tls-crl", ca[1]}), "--etcd-tls-crl needs --etcd-tls-ca"},
+		{slices.Concat(etcdFlags, ca, node, strict, []string{"--etcd-tls-crl", ca[1]}), "is not a revocation list"},
+		{etcdFlags[1:], "needs --etcd-listen"},
+		{slices.Concat(etcdFlags, []string{"--etcd-tls-key", filepath.Join(dir, "key.pem")}), "--etcd-tls-key: "},
 	} {
 		set := pflag.NewFlagSet("", pflag.ContinueOnError)
 		s := Flags(set, paxos.ClientRole)

@@ -14,10 +14,10 @@ import (
 	"paxos/paxos"
 )
 
-// mostURLBytes bounds --etcd-advertise, which must fit into gossip's metadata.
-const mostURLBytes = 160
+// maxURLBytes bounds --etcd-advertise, which must fit into gossip's metadata.
+const maxURLBytes = 160
 
-// edgeFlags declares where a client service answers programs written for other systems.
+// edgeFlags declares the flags of a client service's front ends for etcd, Consul and DNS.
 func (s *Settings) edgeFlags(set *pflag.FlagSet) {
 	if !s.MayBe(paxos.ClientRole) {
 		return
@@ -42,7 +42,7 @@ func (s *Settings) edgeFlags(set *pflag.FlagSet) {
 
 func (s *Settings) checkEdges() error {
 	for _, address := range []*string{&s.EtcdListen, &s.ConsulListen, &s.DNSListen} {
-		*address = config.UsualForm(*address, *address) // listening fails if that is the wrong reading
+		*address = config.UsualForm(*address, *address) // if this misreads the address, listening fails later
 	}
 	s.OtherListeners = []string{s.EtcdListen, s.ConsulListen, s.DNSListen}
 	for _, a := range [][2]string{{"--etcd-listen", s.EtcdListen}, {"--consul-listen", s.ConsulListen},
@@ -56,9 +56,9 @@ func (s *Settings) checkEdges() error {
 	}
 	u, err := url.Parse(s.EtcdAdvertise)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.Port() == "" ||
-		s.EtcdAdvertise != u.Scheme+"://"+u.Host || len(s.EtcdAdvertise) > mostURLBytes {
+		s.EtcdAdvertise != u.Scheme+"://"+u.Host || len(s.EtcdAdvertise) > maxURLBytes {
 		return fmt.Errorf("--etcd-advertise: %q is not http://host:port or https://host:port of at most %d bytes",
-			s.EtcdAdvertise, mostURLBytes)
+			s.EtcdAdvertise, maxURLBytes)
 	}
 	_, port, err := config.HostPort("--etcd-advertise", u.Host)
 	if err == nil && port == 0 {
@@ -67,30 +67,30 @@ func (s *Settings) checkEdges() error {
 	return err
 }
 
-// checkEdgeTLS refuses settings under which one port would give away the keys that another port guards.
+// checkEdgeTLS refuses settings under which one port would expose the keys that another port protects.
 func (s *Settings) checkEdgeTLS() error {
-	switch own := s.EtcdTLS; {
+	switch etcdTLS := s.EtcdTLS; {
 	case s.TLS.NeedsCertificate() && s.DNSListen != "":
 		return errors.New("--dns-listen: DNS tells anybody about services, and --tls-require certificates forbids " +
 			"that; leave one of them out")
-	case own == tlsnet.Files{}:
+	case etcdTLS == tlsnet.Files{}:
 		return nil
-	case own.Revoked != "" && own.Authorities == "":
+	case etcdTLS.Revoked != "" && etcdTLS.Authorities == "":
 		return errors.New("--etcd-tls-crl needs --etcd-tls-ca, whose certificates it revokes")
-	case own.Certificate == "" || own.Key == "":
+	case etcdTLS.Certificate == "" || etcdTLS.Key == "":
 		return errors.New("--etcd-tls-cert and --etcd-tls-key: set both, and --etcd-tls-ca only with them")
 	case s.EtcdListen == "":
 		return errors.New("--etcd-tls-cert needs --etcd-listen")
-	case own.Authorities != "" && !s.TLS.NeedsCertificate():
+	case etcdTLS.Authorities != "" && !s.TLS.NeedsCertificate():
 		return errors.New("--etcd-tls-ca: the other ports would give the keys to callers without a certificate; " +
 			"start all nodes of all roles with TLS (paxosctl certs) and --tls-require certificates")
-	case own.Authorities == "" && s.TLS.NeedsCertificate():
+	case etcdTLS.Authorities == "" && s.TLS.NeedsCertificate():
 		return errors.New("--tls-require certificates needs --etcd-tls-ca, to check the callers of the etcd port")
 	}
 	return s.EtcdTLS.Check(tlsnet.Owner{})
 }
 
-// EtcdURL is where etcd's clients reach this node, if it listens for them at this address.
+// EtcdURL returns the URL at which etcd's clients reach this node, given the address that it listens on.
 func (s *Settings) EtcdURL(listening *net.TCPAddr) string {
 	if s.EtcdAdvertise != "" {
 		return s.EtcdAdvertise

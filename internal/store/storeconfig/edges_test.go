@@ -55,7 +55,7 @@ func TestFrontEndsAreOptionalAndOnlyAtClientServices(t *testing.T) {
 	}
 }
 
-func TestTheURLOfAMember(t *testing.T) {
+func TestEtcdURL(t *testing.T) {
 	for _, x := range []struct {
 		args, listening string
 		tls             bool

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-const three = "--machines m1=10.0.0.1,m2=10.0.0.2,m3=[fd00::3]:7003 --data /d "
+const threeMachines = "--machines m1=10.0.0.1,m2=10.0.0.2,m3=[fd00::3]:7003 --data /d "
 
 func parseMachine(line string) (*storeconfig.Machine, error) {
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
@@ -23,7 +23,7 @@ func parseMachine(line string) (*storeconfig.Machine, error) {
 }
 
 func TestMachineDerivesItsNodes(t *testing.T) {
-	m, err := parseMachine(three + "--machine m1 --etcd-listen 10.0.0.1:2379 --learner-data /other")
+	m, err := parseMachine(threeMachines + "--machine m1 --etcd-listen 10.0.0.1:2379 --learner-data /other")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,8 +43,8 @@ func TestMachineDerivesItsNodes(t *testing.T) {
 }
 
 func TestMachineInAPodBindsAllAddressesAndAdvertisesOne(t *testing.T) {
-	m, err := parseMachine(three + "--machine m2 --address 10.9.9.9:6000 --bind 0.0.0.0 --gossip-listen 0.0.0.0:7946 " +
-		"--roles acceptor")
+	m, err := parseMachine(threeMachines + "--machine m2 --address 10.9.9.9:6000 --bind 0.0.0.0 " +
+		"--gossip-listen 0.0.0.0:7946 --roles acceptor")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,26 +67,26 @@ func TestMachineIsAloneOnlyWithoutPeers(t *testing.T) {
 }
 
 func TestMachineRefusesWrongFlags(t *testing.T) {
-	const m1 = three + "--machine m1 "
+	const m1 = threeMachines + "--machine m1 "
 	for line, want := range map[string]string{
-		three:                     "--machine is required",
-		"--machine m1":            "--machines is required",
-		three + "--machine m4":    "needs --address",
-		three + "--machine local": "reserved",
-		three + "--machine " + strings.Repeat("m", 55): "1 to 54",
-		"--machine m1 --machines m1=h":                 "--data is required",
-		m1 + "--machines 10.0.0.4":                     "not NAME=HOST",
-		m1 + "--machines m1=10.0.0.4":                  "named twice",
-		m1 + "--machines m4=10.0.0.1":                  "same address",
-		m1 + "--machines m4=10.0.0.4:2379":             "not between 3001 and 55535",
-		m1 + "--machines m4=http://h":                  "--machines",
-		m1 + "--address 0.0.0.0":                       "--bind names",
-		m1 + "--roles witness":                         "--roles",
-		m1 + "--roles acceptor --etcd-listen h:2379":   "need the role client",
-		m1 + "--truncate-learners 1":                   "not allowed on a machine",
-		m1 + "--learner-data /d/acceptor/":             "its own directory",
-		m1 + "--state-limit-bytes -1":                  "negative",
-		m1 + "--id m1":                                 "unknown flag",
+		threeMachines:                     "--machine is required",
+		"--machine m1":                    "--machines is required",
+		threeMachines + "--machine m4":    "needs --address",
+		threeMachines + "--machine local": "reserved",
+		threeMachines + "--machine " + strings.Repeat("m", 55): "1 to 54",
+		"--machine m1 --machines m1=h":                         "--data is required",
+		m1 + "--machines 10.0.0.4":                             "not NAME=HOST",
+		m1 + "--machines m1=10.0.0.4":                          "named twice",
+		m1 + "--machines m4=10.0.0.1":                          "same address",
+		m1 + "--machines m4=10.0.0.4:2379":                     "not between 3001 and 55535",
+		m1 + "--machines m4=http://h":                          "--machines",
+		m1 + "--address 0.0.0.0":                               "--bind names",
+		m1 + "--roles witness":                                 "--roles",
+		m1 + "--roles acceptor --etcd-listen h:2379":           "need the role client",
+		m1 + "--truncate-learners 1":                           "not allowed on a machine",
+		m1 + "--learner-data /d/acceptor/":                     "its own directory",
+		m1 + "--state-limit-bytes -1":                          "negative",
+		m1 + "--id m1":                                         "unknown flag",
 	} {
 		if _, err := parseMachine(line); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", line, err, want)
@@ -97,7 +97,7 @@ func TestMachineRefusesWrongFlags(t *testing.T) {
 func TestMachineHeartbeatFollowsTheElectionTimeout(t *testing.T) {
 	cases := map[string]string{"": "100ms", "--election-timeout 2s": "500ms", "--heartbeat 40ms": "40ms"}
 	for flags, want := range cases {
-		m, err := parseMachine(three + "--machine m1 " + flags)
+		m, err := parseMachine(threeMachines + "--machine m1 " + flags)
 		if err != nil {
 			t.Fatal(err)
 		}

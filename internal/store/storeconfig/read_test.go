@@ -18,7 +18,7 @@ import (
 	"paxos/test/support/memnet"
 )
 
-// hostNetwork returns the network of a host whose own name m1 resolves as on Debian.
+// hostNetwork returns an in-memory network for the host m1, whose own name resolves to 127.0.1.1, as on Debian.
 func hostNetwork() *network.Network {
 	n := memnet.New()
 	for name, ip := range map[string]string{"m1": "127.0.1.1", "m2": "203.0.113.2", "near": "127.0.0.2"} {
@@ -27,8 +27,8 @@ func hostNetwork() *network.Network {
 	return network.New(n.Start(netip.MustParseAddr("203.0.113.1")))
 }
 
-// readMachine reads m1's settings with these variables. said has the warnings and the error.
-func readMachine(t *testing.T, variables []string, args ...string) (m *storeconfig.Machine, said string, err error) {
+// readMachine reads m1's settings with these variables. output has the warnings and the error.
+func readMachine(t *testing.T, variables []string, args ...string) (m *storeconfig.Machine, output string, err error) {
 	t.Helper()
 	defaults := []string{"PAXOS_MACHINE=m1", "PAXOS_MACHINES=m1=10.0.0.1", "PAXOS_DATA=/nowhere/paxos"}
 	for _, variable := range slices.Concat(defaults, variables) {
@@ -56,9 +56,9 @@ func TestListsAreReadWithAnySeparator(t *testing.T) {
 	} {
 		list := fmt.Sprintf(form, a, b, c)
 		for _, args := range [][]string{nil, {"--machines", list}} {
-			m, said, err := readMachine(t, []string{"PAXOS_MACHINES=" + list}, args...)
-			if err != nil || said != "" || m.Alone || !slices.Equal(m.Machines, []string{a, b, c}) {
-				t.Errorf("%q, flags %q: got %+v: %s", list, args, m, said)
+			m, output, err := readMachine(t, []string{"PAXOS_MACHINES=" + list}, args...)
+			if err != nil || output != "" || m.Alone || !slices.Equal(m.Machines, []string{a, b, c}) {
+				t.Errorf("%q, flags %q: got %+v: %s", list, args, m, output)
 			}
 		}
 	}
@@ -77,9 +77,9 @@ func TestListCutOffByAnEnvFileIsRefused(t *testing.T) {
 		"PAXOS_MACHINES=m1=10.0.0.1\nberlin=10.0.0.2:6002", `PAXOS_MACHINES="m1=10.0.0.1,`,
 	} {
 		t.Run(lines, func(t *testing.T) {
-			_, said, err := readMachine(t, strings.Split(lines, "\n"))
-			if err == nil || !strings.Contains(said, "one line") {
-				t.Errorf("error %v: %s", err, said)
+			_, output, err := readMachine(t, strings.Split(lines, "\n"))
+			if err == nil || !strings.Contains(output, "one line") {
+				t.Errorf("error %v: %s", err, output)
 			}
 		})
 	}
@@ -93,9 +93,9 @@ func TestVariablesAreStrippedOfQuotesSpacesAndComments(t *testing.T) {
 			"BIND": "[::]"} {
 			variables = append(variables, "PAXOS_"+name+"="+fmt.Sprintf(form, value))
 		}
-		m, said, err := readMachine(t, append(variables, "PAXOS_MAX_OPERATIONS=9 # few"))
-		if err != nil || said != "" {
-			t.Fatalf("%q: %s", form, said)
+		m, output, err := readMachine(t, append(variables, "PAXOS_MAX_OPERATIONS=9 # few"))
+		if err != nil || output != "" {
+			t.Fatalf("%q: %s", form, output)
 		}
 		n := m.Nodes[0]
 		got := fmt.Sprintln(n.ID, n.Data, n.Window, n.Tick, n.Pprof, n.LogLevel, n.AuditLog, n.Listen, n.MaxOperations)
@@ -105,11 +105,13 @@ func TestVariablesAreStrippedOfQuotesSpacesAndComments(t *testing.T) {
 	}
 }
 
+// Quotes, comments and carriage returns are stripped from PAXOS_DATA. That must not hide a store which already exists
+// under the raw name. Each case has the variable's text, the directories that hold a store, and the expected result.
 func TestDataPathCleanupNeverMissesAnExistingStore(t *testing.T) {
 	for _, c := range []struct {
-		text       string
-		stores     []string
-		want, said string // want is "" for a refusal
+		text         string
+		stores       []string
+		want, output string // want is "" for a refusal
 	}{
 		{"d\r", nil, "d", ""},
 		{"d\r", []string{"d"}, "d", ""},
@@ -133,10 +135,10 @@ func TestDataPathCleanupNeverMissesAnExistingStore(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		m, said, err := readMachine(t, []string{"PAXOS_DATA=" + c.text, "HOME=/nowhere"})
+		m, output, err := readMachine(t, []string{"PAXOS_DATA=" + c.text, "HOME=/nowhere"})
 		if (err != nil) != (c.want == "") || err == nil && m.Common.Data != c.want ||
-			!strings.Contains(said, c.said) || c.said == "" && said != "" {
-			t.Errorf("%q with stores in %q: got %q, want %q: %s", c.text, c.stores, m.Common.Data, c.want, said)
+			!strings.Contains(output, c.output) || c.output == "" && output != "" {
+			t.Errorf("%q with stores in %q: got %q, want %q: %s", c.text, c.stores, m.Common.Data, c.want, output)
 		}
 	}
 }
@@ -163,29 +165,29 @@ func TestUnknownVariableSuggestsTheClosestName(t *testing.T) {
 		{"PAXOS_GOSSIP_KEY=secret", "PAXOS_GOSSIP_KEY_FILE", true},
 	} {
 		t.Run(c.variable, func(t *testing.T) {
-			_, said, err := readMachine(t, []string{c.variable})
-			if (err != nil) != c.refused || !strings.Contains(said, c.nearest) || strings.Contains(said, "secret") {
-				t.Errorf("error %v: %s", err, said)
+			_, output, err := readMachine(t, []string{c.variable})
+			if (err != nil) != c.refused || !strings.Contains(output, c.nearest) || strings.Contains(output, "secret") {
+				t.Errorf("error %v: %s", err, output)
 			}
 		})
 	}
 }
 
 func TestVariablesOfKubernetesAndOfOurToolsAreKnown(t *testing.T) {
-	_, said, _ := readMachine(t, strings.Fields(`PAXOS_SERVICE_HOST=10.0.0.9 PAXOS_TLS_SERVICE_PORT=6000
+	_, output, _ := readMachine(t, strings.Fields(`PAXOS_SERVICE_HOST=10.0.0.9 PAXOS_TLS_SERVICE_PORT=6000
 		PAXOS_CLIENT_SERVICE_PORT_HTTPS=6000 PAXOS_PORT=tcp://10.0.0.9:6000
 		PAXOS_GOSSIP_PORT_7946_UDP=udp://10.0.0.9:7946
 		PAXOS_PORT_6000_TCP_ADDR=10.0.0.9 PAXOS_PORT_6000_TCP_PORT=6000 PAXOS_PORT_6000_TCP_PROTO=tcp
 		PAXOS_ENDPOINTS=a PAXOS_FENCE=1 PAXOS_MAX_WAIT=1 PAXOS_TEST_DIR=a PAXOS_LONG=1 PAXOSIAN=1`))
-	if said != "" {
-		t.Error(said)
+	if output != "" {
+		t.Error(output)
 	}
 }
 
 func TestNameThatResolvesToLoopbackIsRefusedAmongOtherHosts(t *testing.T) {
 	for _, c := range []struct {
-		flags, said string
-		refused     bool
+		flags, output string
+		refused       bool
 	}{
 		{"m1=m1,m2=m2", "m1 resolves to the loopback address 127.0.1.1", true},
 		{"m1=m1 --join 203.0.113.2", "/etc/hosts", true},
@@ -196,9 +198,9 @@ func TestNameThatResolvesToLoopbackIsRefusedAmongOtherHosts(t *testing.T) {
 		{"m1=m1,m2=m2 --address 203.0.113.1", "", false},
 		{"m1=127.0.0.1,m2=near", "", false},
 	} {
-		_, said, err := readMachine(t, nil, strings.Fields("--machines "+c.flags)...)
-		if (err != nil) != c.refused || !strings.Contains(said, c.said) || c.said == "" && said != "" {
-			t.Errorf("%s: error %v: %s", c.flags, err, said)
+		_, output, err := readMachine(t, nil, strings.Fields("--machines "+c.flags)...)
+		if (err != nil) != c.refused || !strings.Contains(output, c.output) || c.output == "" && output != "" {
+			t.Errorf("%s: error %v: %s", c.flags, err, output)
 		}
 	}
 	if _, err := parse(paxos.ProposerRole, "--listen=m1:3001", "--join=m2"); err == nil {
@@ -219,8 +221,8 @@ func TestAddressFromATemplateIsReadInBothFamilies(t *testing.T) {
 	for given, want := range map[string]string{
 		"::1:7000": "[::1]:4000", "fd00::1:7000": "[fd00::1:7000]:3001", "[10.0.0.1]:7000": "10.0.0.1:4000",
 	} {
-		if m, said, err := readMachine(t, nil, "--address", given); err != nil || m.Nodes[0].Advertise != want {
-			t.Errorf("--address %s: got %+v, want %s: %s", given, m.Nodes, want, said)
+		if m, output, err := readMachine(t, nil, "--address", given); err != nil || m.Nodes[0].Advertise != want {
+			t.Errorf("--address %s: got %+v, want %s: %s", given, m.Nodes, want, output)
 		}
 	}
 }

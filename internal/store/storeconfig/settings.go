@@ -1,6 +1,6 @@
 // Package storeconfig has the settings of the key-value store and its front ends, and adds them to the flags of a node.
 //
-// It is not where flags and variables are parsed: internal/node/config does that, and knows nothing of the store.
+// It does not parse flags and variables: internal/node/config does that, and knows nothing of the store.
 package storeconfig
 
 import (
@@ -34,14 +34,14 @@ type Settings struct {
 
 	operationsFlag *pflag.Flag
 
-	// Of learners.
+	// Settings of learners.
 	HistoryRevisions uint64
 	HistoryBytes     int
 	StateLimit       int64
 	StoredLimit      int64
 	Values           string
 
-	// Of client services.
+	// Settings of client services.
 	EtcdListen    string
 	EtcdAdvertise string
 	EtcdTLS       tlsnet.Files // zero if the port shares TLS with the node

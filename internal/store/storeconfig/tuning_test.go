@@ -18,7 +18,7 @@ import (
 	"paxos/paxos"
 )
 
-// These locate the table of settings in its page.
+// These locate the table of settings in its page, and the ConfigMap.
 const (
 	tuningPage  = "../../../docs/reference/settings.md"
 	tuningBegin = "<!-- Written from the flags: go test ./internal/store/storeconfig -rewrite -->\n\n"
@@ -41,8 +41,8 @@ var setByPods = map[string]string{
 	"consul-listen":    "with `components/consul`: `0.0.0.0:8500`",
 }
 
-// whyOther has the reason why a setting in k8s/base/config.yaml differs from its default.
-var whyOther = map[string]string{
+// reasonsForOverrides has the reason why a setting in k8s/base/config.yaml differs from its default.
+var reasonsForOverrides = map[string]string{
 	"insecure":         "the course and the drills use plain REST; `production` and the Helm chart turn it off",
 	"join":             "the headless Service, which has the addresses of all pods",
 	"disk-limit-bytes": "the volume has 2 GiB",
@@ -52,25 +52,26 @@ var whyOther = map[string]string{
 	"etcd-advertise":   "the Service, which has a stable address and is named in certificates",
 }
 
-// flagOf describes one flag across all roles.
-type flagOf struct {
+// flagInfo describes one flag across all roles.
+type flagInfo struct {
 	name, usage string
 	roles       []string
 	defaults    []string // without duplicates
 }
 
-// flags returns the flags of all roles, in the order in which help shows them.
-func flags() []*flagOf {
-	var list []*flagOf
+// allFlags returns the flags of all roles, in the order in which help shows them.
+func allFlags() []*flagInfo {
+	var list []*flagInfo
 	for _, role := range roles {
 		set := pflag.NewFlagSet(string(role), pflag.ContinueOnError)
 		storeconfig.Flags(set, role)
 		at := 0
 		set.VisitAll(func(f *pflag.Flag) {
-			i := slices.IndexFunc(list, func(known *flagOf) bool { return known.name == f.Name })
+			i := slices.IndexFunc(list, func(known *flagInfo) bool { return known.name == f.Name })
 			if i < 0 {
 				i = at
-				list = slices.Insert(list, i, &flagOf{name: f.Name, usage: strings.ReplaceAll(f.Usage, "this "+string(role), "this node")})
+				list = slices.Insert(list, i, &flagInfo{name: f.Name,
+					usage: strings.ReplaceAll(f.Usage, "this "+string(role), "this node")})
 			}
 			at = i + 1
 			known := list[i]
@@ -85,8 +86,8 @@ func flags() []*flagOf {
 
 var settingLine = regexp.MustCompile(`(?m)^  (PAXOS_[A-Z_]+): *(.*)$`)
 
-// deployed reads the settings of the ConfigMap.
-func deployed(t *testing.T) map[string]string {
+// configMapSettings reads the settings of the ConfigMap.
+func configMapSettings(t *testing.T) map[string]string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.FromSlash(configMap))
 	if err != nil {
@@ -103,8 +104,8 @@ func deployed(t *testing.T) map[string]string {
 	return found
 }
 
-// sized appends a readable size to a number of bytes.
-func sized(name, value string) string {
+// formatValue formats a flag's value as Markdown, and adds a readable size to a number of bytes.
+func formatValue(name, value string) string {
 	n, err := strconv.ParseInt(value, 10, 64)
 	if err != nil || !strings.HasSuffix(name, "-bytes") || n < 1<<10 {
 		return "`" + value + "`"
@@ -120,56 +121,57 @@ func sized(name, value string) string {
 	return "`" + value + "`"
 }
 
-// on returns a setting's value on Kubernetes, or "" if it is the default.
-func (f *flagOf) on(t *testing.T, settings map[string]string) string {
+// kubernetesValue returns a setting's value on Kubernetes, or "" if it is the default.
+func (f *flagInfo) kubernetesValue(t *testing.T, settings map[string]string) string {
 	t.Helper()
-	value, there := settings[config.EnvName(f.name)]
-	pods, own := setByPods[f.name]
-	why, other := whyOther[f.name]
+	value, inConfigMap := settings[config.EnvName(f.name)]
+	podValue, isSetByPods := setByPods[f.name]
+	why, hasReason := reasonsForOverrides[f.name]
 	switch {
-	case own == there:
-		t.Errorf("--%s must be in %s, or set by pods, and not both (by pods: %t)", f.name, configMap, own)
-	case own:
-		return pods
+	case isSetByPods == inConfigMap:
+		t.Errorf("--%s must be in %s, or set by pods, and not both (by pods: %t)", f.name, configMap, isSetByPods)
+	case isSetByPods:
+		return podValue
 	case slices.Equal(f.defaults, []string{value}):
-		if other {
+		if hasReason {
 			t.Errorf("--%s is said to differ in %s, and is the default there", f.name, configMap)
 		}
 		return ""
-	case !other:
+	case !hasReason:
 		t.Errorf("--%s is %q in %s, the default is %q, and nothing says why", f.name, value, configMap, f.defaults)
 	}
-	return sized(f.name, value) + ": " + why
+	return formatValue(f.name, value) + ": " + why
 }
 
 // tuningTable returns a table of settings for each set of roles, and one of the values on Kubernetes.
 func tuningTable(t *testing.T) string {
 	t.Helper()
-	settings := deployed(t)
+	settings := configMapSettings(t)
 	var titles []string
 	var b, kubernetes strings.Builder
 	rows := map[string]string{}
-	for _, f := range flags() {
+	for _, f := range allFlags() {
 		defaults := make([]string, 0, len(f.defaults))
 		for _, value := range f.defaults {
 			if value != "" {
-				defaults = append(defaults, sized(f.name, value))
+				defaults = append(defaults, formatValue(f.name, value))
 			}
 		}
-		who := strings.Replace(strings.Join(f.roles, "s and "), "client", "client service", 1) + "s"
+		audience := strings.Replace(strings.Join(f.roles, "s and "), "client", "client service", 1) + "s"
 		if len(f.roles) == len(roles) {
-			who = "all nodes"
+			audience = "all nodes"
 		}
-		if rows[who] == "" {
-			titles = append(titles, who)
+		if rows[audience] == "" {
+			titles = append(titles, audience)
 		}
-		rows[who] += fmt.Sprintf("| `--%s` | %s | %s |\n", f.name, strings.Join(defaults, ", "), f.usage)
-		if value := f.on(t, settings); value != "" {
+		rows[audience] += fmt.Sprintf("| `--%s` | %s | %s |\n", f.name, strings.Join(defaults, ", "), f.usage)
+		if value := f.kubernetesValue(t, settings); value != "" {
 			fmt.Fprintf(&kubernetes, "| `%s` | %s |\n", config.EnvName(f.name), value)
 		}
 	}
-	for _, who := range titles {
-		fmt.Fprintf(&b, "## For %s\n\n| flag | default | meaning |\n| --- | --- | --- |\n%s\n", who, rows[who])
+	for _, audience := range titles {
+		fmt.Fprintf(&b, "## For %s\n\n| flag | default | meaning |\n| --- | --- | --- |\n%s\n", audience,
+			rows[audience])
 	}
 	b.WriteString("## On Kubernetes\n\nAll other settings keep their defaults.\n\n")
 	return b.String() + "| variable | value |\n| --- | --- |\n" + kubernetes.String()
@@ -201,17 +203,17 @@ func TestSettingsTableMatchesTheFlags(t *testing.T) {
 
 // A key that no role reads would be silently ignored.
 func TestTheConfigMapHasSettingsOnly(t *testing.T) {
-	settings := deployed(t)
+	settings := configMapSettings(t)
 	for name, value := range settings {
 		t.Setenv(name, value)
 	}
 	for name := range settings {
-		if !slices.ContainsFunc(flags(), func(f *flagOf) bool { return config.EnvName(f.name) == name }) {
-			t.Errorf("%s has %s, which is no setting", configMap, name)
+		if !slices.ContainsFunc(allFlags(), func(f *flagInfo) bool { return config.EnvName(f.name) == name }) {
+			t.Errorf("%s has %s, which is not a setting", configMap, name)
 		}
 	}
 	for _, role := range roles {
-		if _, err := parse(paxos.RoleName(role), needed(role)...); err != nil {
+		if _, err := parse(paxos.RoleName(role), requiredFlags(role)...); err != nil {
 			t.Errorf("%s with %s: %v", role, configMap, err)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 
 const prefix = config.EnvPrefix
 
-// Names without the prefix, beside those of the nodes' flags.
+// These are the known variables, without their prefix, other than those of the nodes' flags.
 var (
 	// toolVariables are read by paxosctl.
 	toolVariables = strings.Fields(`ENDPOINTS PROPOSER_ENDPOINTS ACCEPTOR_ENDPOINTS LEARNER_ENDPOINTS CLIENT_ENDPOINTS
@@ -34,13 +34,14 @@ var (
 	// serviceVariable matches what Kubernetes injects for a Service whose name begins with paxos.
 	serviceVariable = regexp.MustCompile(
 		`^\w+_(SERVICE_HOST=|SERVICE_PORT(_\w+)?=|PORT=(tcp|udp|sctp)://|PORT_\d+_(TCP|UDP|SCTP)(_PROTO|_PORT|_ADDR)?=)`)
-	// ourName matches a name that was meant for us, whatever its case and whatever an env file left in front of it.
-	ourName = regexp.MustCompile(`(?i)^\W*(?:export\s+)?PAXOS(?:CTL)?[_.-]+(.*)$`)
-	tlsWord = regexp.MustCompile(`TLS|SSL|CERT|HTTPS|(^|_)CA(_|FILE|$)|^KEY(_?FILE)?$`)
+	// projectVariable matches a name that was meant for this project, in any case, and after any junk that an env file
+	// left in front of it.
+	projectVariable = regexp.MustCompile(`(?i)^\W*(?:export\s+)?PAXOS(?:CTL)?[_.-]+(.*)$`)
+	tlsWord         = regexp.MustCompile(`TLS|SSL|CERT|HTTPS|(^|_)CA(_|FILE|$)|^KEY(_?FILE)?$`)
 )
 
-// UnknownVariable is a variable that looks like a setting, and that no program of this project reads. It is never
-// taken for the setting that it resembles: that could move a node away from its data.
+// UnknownVariable is a variable that looks like a setting, but that no program of this project reads. It is never used
+// as the setting that it resembles, because that could point a node away from its data.
 type UnknownVariable struct {
 	Name, Nearest string
 	Similar       bool // Name is probably a misspelling of Nearest
@@ -62,7 +63,7 @@ func UnknownVariables() (unknown []UnknownVariable) {
 	}
 	for _, variable := range slices.Sorted(slices.Values(os.Environ())) {
 		name, _, _ := strings.Cut(variable, "=")
-		match := ourName.FindStringSubmatch(name)
+		match := projectVariable.FindStringSubmatch(name)
 		rest, exact := strings.CutPrefix(name, prefix)
 		if match == nil || testVariable.MatchString(name) || serviceVariable.MatchString(variable) ||
 			exact && (slices.Contains(settings, rest) || slices.Contains(otherVariables, rest)) {
