@@ -1,5 +1,5 @@
-// Package storehttp has what all of the store's HTTP ports share beyond httpbase: credentials, session tokens, and the
-// statuses of the store's errors. It has no endpoint and does not import gin.
+// Package storehttp has the helpers that all of the store's HTTP ports share, beyond those of httpbase: credentials,
+// session tokens, and the statuses of the store's errors. It has no endpoint and does not import gin.
 package storehttp
 
 import (
@@ -23,7 +23,8 @@ import (
 const (
 	// HeaderCertificate tells a learner whose certificate a client service has verified.
 	HeaderCertificate = "Paxos-Certificate"
-	// HeaderCaller tells a learner from which address a client service got a request, for its turn.
+	// HeaderCaller tells a learner from which address a client service got a request, so that the learner can queue
+	// callers fairly.
 	HeaderCaller = "Paxos-Caller"
 	// Minimal, in the header Prefer (RFC 7240), asks for only the holder of a queue and the requested place. A learner
 	// that does not know it returns the whole queue.
@@ -87,7 +88,7 @@ var statuses = map[serve.Code]int{
 	kv.FailKeys:            http.StatusInsufficientStorage,
 }
 
-// Problem is httpbase.Problem for the store's errors too.
+// Problem is like httpbase.Problem, but also knows the store's errors.
 func Problem(err error) *httpbase.ProblemDetails {
 	p := httpbase.Problem(err)
 	e, ok := errors.AsType[*serve.Error](err)
