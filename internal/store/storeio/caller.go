@@ -26,11 +26,11 @@ func CredentialsOf(r *http.Request) store.Credentials {
 	if err == nil && name != "" && peer.HasRole(paxos.ClientRole) {
 		return store.Credentials{Certificate: name}
 	}
-	said := r.Header.Values(api.HeaderAuthorization)
-	if len(said) == 0 {
-		said = r.Header.Values("Authorization")
+	values := r.Header.Values(api.HeaderAuthorization)
+	if len(values) == 0 {
+		values = r.Header.Values("Authorization")
 	}
-	return storehttp.Credentials(strings.Join(said, ", "), r.RemoteAddr, peer)
+	return storehttp.Credentials(strings.Join(values, ", "), r.RemoteAddr, peer)
 }
 
 type callerKey struct{}
@@ -45,42 +45,44 @@ type caller struct {
 
 // Identify is middleware that authenticates the caller. The following handlers get the result from CallerOf.
 func (e *Endpoint) Identify(c *gin.Context) {
-	one := caller{logins: e.Logins, proof: origin(c.Request).Vouched(CredentialsOf(c.Request))}
-	login, remembered := e.Logins.Known(one.proof)
-	if !remembered {
+	identified := caller{logins: e.Logins, proof: origin(c.Request).Vouched(CredentialsOf(c.Request))}
+	login, cached := e.Logins.Known(identified.proof)
+	if !cached {
 		var err error
-		if login, err = e.Logins.Login(c.Request.Context(), one.proof); err != nil {
+		if login, err = e.Logins.Login(c.Request.Context(), identified.proof); err != nil {
 			httpio.Fail(c, err)
 			return
 		}
 	}
-	one.Caller = origin(c.Request).As(login)
-	// A learner that lags gives a certificate the login of an older password, although the certificate stays good.
-	one.unchecked = remembered || login.User == "" || one.proof.Certificate != ""
-	name := one.Name()
-	told := c.GetHeader(storehttp.HeaderCaller)
-	if told != "" && one.User == "" && e.Settings.Role == paxos.LearnerRole {
-		if address, err := netip.ParseAddrPort(told); err == nil && address.Addr().Zone() == "" {
-			name = told
+	identified.Caller = origin(c.Request).As(login)
+	// A certificate counts as unchecked, because a lagging learner may give it the login from before a password change,
+	// although the certificate is still valid.
+	identified.unchecked = cached || login.User == "" || identified.proof.Certificate != ""
+	name := identified.Name()
+	forwardedFrom := c.GetHeader(storehttp.HeaderCaller)
+	if forwardedFrom != "" && identified.User == "" && e.Settings.Role == paxos.LearnerRole {
+		if address, err := netip.ParseAddrPort(forwardedFrom); err == nil && address.Addr().Zone() == "" {
+			name = forwardedFrom
 		}
 	}
 	httpio.TicketOf(c).SetCaller(name)
-	setCaller(c, one)
+	setCaller(c, identified)
 }
 
-// setCaller changes the request in place, which httpio.Endpoint.InParts has copied already.
-func setCaller(c *gin.Context, one caller) {
-	*c.Request = *c.Request.WithContext(context.WithValue(c.Request.Context(), callerKey{}, &one))
+// setCaller stores the caller in the request's context. It changes the request in place, which httpio.Endpoint.InParts
+// has already copied.
+func setCaller(c *gin.Context, identified caller) {
+	*c.Request = *c.Request.WithContext(context.WithValue(c.Request.Context(), callerKey{}, &identified))
 }
 
 // EndedLogin handles a request whose login was refused. If that login may be out of date, EndedLogin drops it from the
 // cache and returns store.LoginEnded, which invites a retry. It returns nil if a retry cannot help.
 func EndedLogin(c *gin.Context) error {
-	one, found := c.Request.Context().Value(callerKey{}).(*caller)
-	if !found || !one.unchecked || one.proof == (store.Credentials{}) {
+	identified, found := c.Request.Context().Value(callerKey{}).(*caller)
+	if !found || !identified.unchecked || identified.proof == (store.Credentials{}) {
 		return nil
 	}
-	one.logins.Forget(one.proof)
+	identified.logins.Forget(identified.proof)
 	return store.LoginEnded()
 }
 
@@ -95,11 +97,11 @@ func IsIdentified(c *gin.Context) bool { return c.Request.Context().Value(caller
 
 // CallerOf returns the caller of a request.
 func CallerOf(c *gin.Context) store.Caller {
-	one, found := c.Request.Context().Value(callerKey{}).(*caller)
+	identified, found := c.Request.Context().Value(callerKey{}).(*caller)
 	if !found {
 		return origin(c.Request)
 	}
-	return one.Caller
+	return identified.Caller
 }
 
 // StreamCaller is the caller that opened a stream. It logs in again when its login expires or is refused. Only one

@@ -16,7 +16,7 @@ import (
 	"paxos/internal/store/storehttp"
 )
 
-// Endpoint has what all endpoints of the store share.
+// Endpoint holds the state that all endpoints of the store share.
 type Endpoint struct {
 	*httpio.Endpoint
 	Node   *store.Node

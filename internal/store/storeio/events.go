@@ -39,19 +39,19 @@ func BeginEvents(c *gin.Context) *EventStream {
 // retryMillis is how long a browser waits before it reconnects.
 const retryMillis = 2000
 
-// FailWatch answers a watch that cannot begin. A browser's EventSource gives up for good at any status but 200, and
+// FailWatch answers a watch that cannot begin. A browser's EventSource gives up permanently at any status but 200, and
 // hides the body from its page. So after a temporary failure, a browser gets a stream with one event, which names the
 // problem and asks it to reconnect.
 func FailWatch(c *gin.Context, err error) {
 	if storehttp.Problem(err).Status >= http.StatusInternalServerError && WantsEvents(c) {
-		_ = BeginEvents(c).unavailable(err) // it fails only if the reader is gone
+		_ = BeginEvents(c).writeUnavailable(err) // it fails only if the reader is gone
 		return
 	}
 	httpio.Fail(c, err)
 }
 
-// unavailable writes the last event of a watch that this node cannot serve now.
-func (s *EventStream) unavailable(why error) error {
+// writeUnavailable writes the last event of a watch that this node cannot serve now.
+func (s *EventStream) writeUnavailable(why error) error {
 	problem, err := storehttp.CompactJSON(storehttp.Problem(why))
 	if err != nil {
 		return err
@@ -77,7 +77,7 @@ func (s *EventStream) begin() {
 	}
 }
 
-// send sends all that was written since begin.
+// send flushes everything that was written since begin.
 func (s *EventStream) send() error {
 	if err := s.out.Flush(); err != nil {
 		return err // the buffer keeps the error, so it does not return to the pool
@@ -105,13 +105,13 @@ func (s *EventStream) Event(name string, id kv.Revision, data any) error {
 		return err
 	}
 	s.begin()
-	s.head(name, id)
+	s.writeHeader(name, id)
 	_, _ = fmt.Fprintf(s.out, "%s\n\n", b)
 	return s.send()
 }
 
-// head begins an event. A buffer remembers a failed write until send.
-func (s *EventStream) head(name string, id kv.Revision) {
+// writeHeader begins an event. The buffer keeps any write error until send.
+func (s *EventStream) writeHeader(name string, id kv.Revision) {
 	_, _ = fmt.Fprintf(s.out, "event: %s\n", name)
 	if id != 0 {
 		_, _ = fmt.Fprintf(s.out, "id: %d\n", id)
@@ -132,7 +132,7 @@ func (s *EventStream) Changes(events []kv.Event) error {
 		for n < len(events) && events[n].KV.Mod == events[0].KV.Mod {
 			n++
 		}
-		if err := s.change(events[:n]); err != nil {
+		if err := s.writeChange(events[:n]); err != nil {
 			return err
 		}
 		events = events[n:]
@@ -140,14 +140,14 @@ func (s *EventStream) Changes(events []kv.Event) error {
 	return s.send()
 }
 
-// change writes the changes of one revision.
-func (s *EventStream) change(list []kv.Event) error {
+// writeChange writes the changes of one revision.
+func (s *EventStream) writeChange(list []kv.Event) error {
 	s.beginChange(list[0].KV.Mod)
-	return s.events(list)
+	return s.finishList(list)
 }
 
 func (s *EventStream) beginChange(revision kv.Revision) {
-	s.head("change", revision)
+	s.writeHeader("change", revision)
 	_, _ = fmt.Fprintf(s.out, `{"revision":"%d","events":[`, revision)
 }
 
@@ -161,7 +161,7 @@ func (s *EventStream) Part(events []kv.Event, last bool) error {
 	}
 	write := s.extendList
 	if last {
-		write = s.events
+		write = s.finishList
 	}
 	if err := write(events); err != nil {
 		return err
@@ -181,20 +181,20 @@ func (s *EventStream) InitialState(p store.InitialPart) error {
 	case store.InitialEnd:
 		id = p.Revision
 	}
-	s.head("present", id)
+	s.writeHeader("present", id)
 	_, _ = fmt.Fprintf(s.out, `{"revision":"%d","present":"%s","events":[`, p.Revision, p.Kind)
 	events := make([]kv.Event, len(p.Keys))
 	for i, k := range p.Keys {
 		events[i] = kv.Event{Type: kv.PutEvent, KV: k}
 	}
-	if err := s.events(events); err != nil {
+	if err := s.finishList(events); err != nil {
 		return err
 	}
 	return s.send()
 }
 
-// events writes the remaining elements of a list, and ends its event.
-func (s *EventStream) events(list []kv.Event) error {
+// finishList writes the remaining elements of a list, and ends its event.
+func (s *EventStream) finishList(list []kv.Event) error {
 	if err := s.extendList(list); err != nil {
 		return err
 	}
@@ -206,7 +206,7 @@ func (s *EventStream) events(list []kv.Event) error {
 // extendList encodes events one at a time. The deletion of a prefix may have so many that a second copy would not fit
 // into memory.
 func (s *EventStream) extendList(list []kv.Event) error {
-	enc := json.NewEncoder(oneLine{s.out})
+	enc := json.NewEncoder(singleLineWriter{s.out})
 	enc.SetEscapeHTML(false)
 	for _, e := range list {
 		if s.inList {
@@ -220,10 +220,10 @@ func (s *EventStream) extendList(list []kv.Event) error {
 	return nil
 }
 
-// oneLine passes each value of a json.Encoder through api.ShownJSON, and drops its line end.
-type oneLine struct{ io.Writer }
+// singleLineWriter passes each value of a json.Encoder through api.ShownJSON, and drops its line end.
+type singleLineWriter struct{ io.Writer }
 
-func (o oneLine) Write(b []byte) (int, error) {
+func (o singleLineWriter) Write(b []byte) (int, error) {
 	if _, err := o.Writer.Write(api.ShownJSON(bytes.TrimSuffix(b, []byte{'\n'}))); err != nil {
 		return 0, err
 	}

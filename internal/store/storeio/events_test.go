@@ -27,14 +27,14 @@ func TestFailWatchAsksABrowserToReconnect(t *testing.T) {
 			engine.ServeHTTP(w, r)
 			return w
 		}
-		passes := code != serve.BadRequest
+		isTemporary := code != serve.BadRequest
 		w := ask("text/event-stream")
 		text := w.Body.String()
 		isStream := w.Code == http.StatusOK && w.Header().Get("Content-Type") == "text/event-stream" &&
 			strings.HasPrefix(text, "retry: 2000\nevent: unavailable\ndata: {") &&
 			strings.Contains(text, "urn:paxos:"+string(code)) &&
 			strings.HasSuffix(text, "}\n\n")
-		if isStream != passes {
+		if isStream != isTemporary {
 			t.Errorf("%s: a browser gets %d %s", code, w.Code, text)
 		}
 		for _, accept := range []string{"*/*", "application/x-ndjson", "text/event-stream, application/problem+json"} {

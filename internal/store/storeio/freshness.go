@@ -16,7 +16,7 @@ import (
 	"paxos/paxos"
 )
 
-// ReadParameters are those of all reads of the store.
+// ReadParameters are the query parameters of all reads of the store.
 var ReadParameters = []string{"consistency", "max_age", "session_token", "timeout"}
 
 // ParseRead reads how fresh a read must be, and how long it may take.
@@ -34,12 +34,12 @@ func (e *Endpoint) ParseRead(c *gin.Context) (r store.Read, err error) {
 				r.Consistency),
 			"the default is linearizable")
 	}
-	age, aged := c.GetQuery("max_age")
+	age, hasAge := c.GetQuery("max_age")
 	switch {
-	case aged != (r.Consistency == store.Bounded):
+	case hasAge != (r.Consistency == store.Bounded):
 		return r, httpio.BadRequest(errors.New("consistency=bounded and max_age=… must be used together"),
 			"for example ?consistency=bounded&max_age=500ms")
-	case aged:
+	case hasAge:
 		d, err := time.ParseDuration(age)
 		if err != nil || d < time.Millisecond || d > store.LongestMaxAge {
 			return r, httpio.BadRequest(fmt.Errorf("parameter max_age: %q is not a duration from 1ms to 24h", age),

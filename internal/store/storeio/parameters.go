@@ -60,6 +60,5 @@ func IdempotencyKey(header []string, field string) (string, error) {
 	return header[0], nil
 }
 
-// JSONBytes bounds a body that holds values as JSON, where a character takes at most six
-// bytes.
+// JSONBytes returns the size limit of a body that holds values as JSON, where a character takes at most six bytes.
 func (e *Endpoint) JSONBytes() int64 { return 6*int64(e.Settings.MaxValueBytes) + httpio.MessageBytes }

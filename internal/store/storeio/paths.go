@@ -50,12 +50,12 @@ func (e *Endpoint) keys() *kvjson.TxnReader {
 	return &kvjson.TxnReader{KeyBytes: e.Node.Settings.MaxKeyBytes}
 }
 
-// Span is one key, or all keys with a prefix, or those from key up to an end.
-func (e *Endpoint) Span(key string, prefix bool, end string, ended bool) (kv.Span, error) {
+// Span returns the span of one key, of all keys with a prefix, or of the keys from key up to end.
+func (e *Endpoint) Span(key string, prefix bool, end string, hasEnd bool) (kv.Span, error) {
 	switch {
-	case prefix && ended:
+	case prefix && hasEnd:
 		return kv.Span{}, errors.New("prefix and end exclude each other")
-	case ended && end == "":
+	case hasEnd && end == "":
 		return kv.Span{}, errors.New("the end of a range cannot be empty; " +
 			"%00 stands for all keys from the start of the range")
 	}
@@ -65,7 +65,7 @@ func (e *Endpoint) Span(key string, prefix bool, end string, ended bool) (kv.Spa
 // SpanHint shows how a span is named.
 const SpanHint = "for example /kv/config/color, or /kv/config/?prefix"
 
-// PathSpan is the span that a path and ?prefix or ?end= name.
+// PathSpan returns the span that a path and ?prefix or ?end= name.
 func (e *Endpoint) PathSpan(c *gin.Context) (kv.Span, error) {
 	key, err := e.PathKey(c)
 	if start := c.Query("start"); start != "" { // only GET /kv takes it, for keys that a proxy would rewrite in a path
@@ -78,11 +78,11 @@ func (e *Endpoint) PathSpan(c *gin.Context) (kv.Span, error) {
 	if err != nil {
 		return kv.Span{}, err
 	}
-	end, ended := c.GetQuery("end")
-	return e.Span(key, prefix, end, ended)
+	end, hasEnd := c.GetQuery("end")
+	return e.Span(key, prefix, end, hasEnd)
 }
 
-// QueueName is the name of a lock or an election in the path.
+// QueueName returns the name of a lock or an election in the path.
 func QueueName(c *gin.Context) (string, error) {
 	name, err := PathText(c.Param("name"), "name")
 	if err == nil {
@@ -97,7 +97,7 @@ func QueueName(c *gin.Context) (string, error) {
 	return "", httpio.BadRequest(err, "for example /lock/printer")
 }
 
-// LeaseID is the lease in the path.
+// LeaseID returns the lease in the path.
 func LeaseID(c *gin.Context) (id kv.LeaseID, err error) {
 	err = id.UnmarshalText([]byte(c.Param("id")))
 	if err == nil && id == 0 {
@@ -109,7 +109,7 @@ func LeaseID(c *gin.Context) (id kv.LeaseID, err error) {
 	return id, nil
 }
 
-// CommandKey is the idempotency key in the path.
+// CommandKey returns the idempotency key in the path.
 func CommandKey(c *gin.Context) (string, error) {
 	key, err := url.PathUnescape(c.Param("key"))
 	if err == nil {

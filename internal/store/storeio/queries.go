@@ -17,11 +17,11 @@ import (
 
 // The default and the largest number of keys in a page.
 const (
-	keysDefault = 1000
-	keysMost    = 10000
+	defaultPageKeys = 1000
+	maxPageKeys     = 10000
 )
 
-// RangeParameters are those of GET /kv.
+// RangeParameters are the query parameters of GET /kv.
 var RangeParameters = slices.Concat([]string{"prefix", "end", "limit", "page", "keys_only", "count_only", "revision"},
 	ReadParameters)
 
@@ -75,7 +75,7 @@ type RangeQuery struct {
 // ParseRange reads the parameters of a range.
 func ParseRange(c *gin.Context, span kv.Span) (r RangeQuery, err error) {
 	r.Span = span
-	if r.Limit, err = httpio.Limit(c, keysDefault, keysMost); err != nil {
+	if r.Limit, err = httpio.Limit(c, defaultPageKeys, maxPageKeys); err != nil {
 		return r, err
 	}
 	revision, err := httpio.Number(c, "revision", 0)
@@ -113,15 +113,15 @@ func ParseRange(c *gin.Context, span kv.Span) (r RangeQuery, err error) {
 
 // ParseChanges reads the keys and the limit of GET /changes.
 func (e *Endpoint) ParseChanges(c *gin.Context) (span kv.Span, limit int, err error) {
-	const usual, most = 100, 1000
+	const defaultLimit, maxLimit = 100, 1000
 	if span, err = e.PathSpan(c); err != nil {
 		return span, 0, httpio.BadRequest(err, "for example /changes/config/port, or /changes/config/?prefix")
 	}
-	limit, err = httpio.Limit(c, usual, most)
+	limit, err = httpio.Limit(c, defaultLimit, maxLimit)
 	return span, limit, err
 }
 
-// KeyParameters are those of GET /read that are about a key, and FreshnessParameters those that apply to values too.
+// KeyParameters are the parameters of GET /read that concern a key. FreshnessParameters apply to values too.
 var (
 	KeyParameters       = []string{"key", "revision"}
 	FreshnessParameters = []string{"consistency", "max_age", "session_token"}
@@ -171,7 +171,7 @@ func ParseKeyQuery(c *gin.Context) (q KeyQuery, err error) {
 	return q, nil
 }
 
-// ValueParameters are those of a read of values in log order.
+// ValueParameters are the parameters of a read of values in log order.
 var ValueParameters = []string{"from", "position", "limit", "slot", "timeout"}
 
 // Limits of a page of values, log entries or responses.
@@ -185,10 +185,10 @@ type ValuesQuery struct {
 	From     paxos.Slot
 	Position uint32
 	Limit    int
-	Slot     paxos.Slot // wait for this one; 0 for none
+	Slot     paxos.Slot // wait for this slot; 0 for no wait
 }
 
-// ParseValues reads the parameters of such a request.
+// ParseValues reads the parameters of a ValuesQuery.
 func ParseValues(c *gin.Context) (q ValuesQuery, err error) {
 	from, err := httpio.Number(c, "from", 1)
 	if err != nil {

@@ -36,7 +36,7 @@ func ShownLease(l store.Lease) api.Lease {
 		KeysHidden: l.KeysHidden}.Shown()
 }
 
-// ShownCommand says where a command is in the log; node is the client service that sent it.
+// ShownCommand converts a command's position in the log to its JSON type. node is the client service that sent it.
 func ShownCommand(c serve.Command, node paxos.NodeID) api.Command {
 	return api.Command{Slot: c.Slot, Position: c.Position, Session: c.Session, Sequence: c.Sequence,
 		IdempotencyKey: c.Key,
@@ -54,7 +54,8 @@ func ShownOutcome(o store.Outcome) (out api.Outcome, err error) {
 	return out, err
 }
 
-// shownResult returns the fields of a Written, a Leased, a Placed or a Problem, without those that name the command.
+// shownResult returns the fields of an api.Written, api.Leased, api.Placed or api.Problem, except the fields that
+// identify the command.
 func shownResult(r kv.Result) any {
 	switch {
 	case r.Failure != nil:
@@ -68,12 +69,12 @@ func shownResult(r kv.Result) any {
 		Revision  paxos.Number   `json:"revision"`
 		Succeeded bool           `json:"succeeded"`
 		Responses []api.OpAnswer `json:"responses,omitempty"`
-	}{paxos.Number(r.Revision), r.Succeeded, withoutEmpty(kvjson.ShownAnswers(r.Responses, nil))}
+	}{paxos.Number(r.Revision), r.Succeeded, withoutEmptyValues(kvjson.ShownAnswers(r.Responses, nil))}
 }
 
-// withoutEmpty omits empty values. A write reads its keys back without values, and the result does not record which
-// operations asked for values.
-func withoutEmpty(answers []api.OpAnswer) []api.OpAnswer {
+// withoutEmptyValues omits empty values. A write reads its keys back without values, and the result does not record
+// which operations asked for values.
+func withoutEmptyValues(answers []api.OpAnswer) []api.OpAnswer {
 	for i := range answers {
 		for j := range answers[i].Keys {
 			if v := answers[i].Keys[j].Value; v != nil && *v == "" {

@@ -8,7 +8,8 @@ import (
 	"paxos/paxos"
 )
 
-// Bundled puts share a name. Its outcome has no revision, and says whether all of them took effect.
+// Bundled puts share one command name. The outcome under that name has no revision, and says whether all puts took
+// effect.
 func TestBundleOutcomeReportsWhetherAllWasApplied(t *testing.T) {
 	put := func(key, name string) kv.Part {
 		return kv.Part{Key: name, Body: kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: "1"}}}})}
@@ -28,7 +29,7 @@ func TestBundleOutcomeReportsWhetherAllWasApplied(t *testing.T) {
 		want   string
 	}{
 		{kv.Bundle{put("a", ""), put("b", "n")}, "applied"},
-		{kv.Bundle{put("a", ""), put("other", "n")}, "partly"}, // the name n was used for something else
+		{kv.Bundle{put("a", ""), put("other", "n")}, "partly"}, // the idempotency key n was used for another put
 	} {
 		o := apply(paxos.Sequence(i+2), kv.AppendBundle(nil, c.bundle))
 		out, err := ShownOutcome(store.OutcomeOf(o))

@@ -38,14 +38,14 @@ const TagHint = `a tag is quoted as in the header ETag, for example "7", and * m
 // caches and compressing proxies send: they match nothing (RFC 9110, section 13.1). It ignores the prefix W/, which
 // such proxies add.
 func Tags(c *gin.Context, name string) (list []Tag, any bool, err error) {
-	known := 0
+	count := 0
 	for _, line := range c.Request.Header.Values(name) {
-		for text := range members(line) {
+		for text := range splitTags(line) {
 			if text == "*" {
 				any = true
 				continue
 			}
-			known++
+			count++
 			bare, opened := strings.CutPrefix(strings.TrimPrefix(text, "W/"), `"`)
 			bare, closed := strings.CutSuffix(bare, `"`)
 			if !opened || !closed {
@@ -56,15 +56,15 @@ func Tags(c *gin.Context, name string) (list []Tag, any bool, err error) {
 			}
 		}
 	}
-	if any && known > 0 {
+	if any && count > 0 {
 		return nil, false, fmt.Errorf("header %s: * cannot be combined with tags", name)
 	}
 	return list, any, nil
 }
 
-// members returns the members of a list of entity tags. A comma between quotes is part of a tag (RFC 9110, section
+// splitTags returns the members of a list of entity tags. A comma between quotes is part of a tag (RFC 9110, section
 // 8.8.3).
-func members(line string) iter.Seq[string] {
+func splitTags(line string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		begin, quoted := 0, false
 		for i, c := range []byte(line + ",") {
@@ -85,27 +85,27 @@ func members(line string) iter.Seq[string] {
 type Preconditions struct {
 	match, noneMatch       []Tag
 	matchAny, noneMatchAny bool
-	matched                bool // If-Match is there
+	hasIfMatch             bool // the request has an If-Match header
 }
 
 func parsePreconditions(c *gin.Context) (p Preconditions, err error) {
 	var noneErr error
-	p.matched = len(c.Request.Header.Values("If-Match")) > 0
+	p.hasIfMatch = len(c.Request.Header.Values("If-Match")) > 0
 	p.match, p.matchAny, err = Tags(c, "If-Match")
 	p.noneMatch, p.noneMatchAny, noneErr = Tags(c, "If-None-Match")
 	return p, errors.Join(err, noneErr)
 }
 
 // IsSet reports whether a precondition may make the value unnecessary.
-func (p *Preconditions) IsSet() bool { return p.matched || p.noneMatchAny || len(p.noneMatch) > 0 }
+func (p *Preconditions) IsSet() bool { return p.hasIfMatch || p.noneMatchAny || len(p.noneMatch) > 0 }
 
 // Status returns the HTTP status for a read of an existing key (RFC 9110, section 13.2.2).
-func (p *Preconditions) Status(now Tag) int {
-	same := func(t Tag) bool { return t.Revision == now.Revision }
+func (p *Preconditions) Status(current Tag) int {
+	same := func(t Tag) bool { return t.Revision == current.Revision }
 	switch {
-	case p.matched && !p.matchAny && !slices.ContainsFunc(p.match, same):
+	case p.hasIfMatch && !p.matchAny && !slices.ContainsFunc(p.match, same):
 		return http.StatusPreconditionFailed
-	case p.noneMatchAny || slices.Contains(p.noneMatch, now):
+	case p.noneMatchAny || slices.Contains(p.noneMatch, current):
 		return http.StatusNotModified
 	}
 	return http.StatusOK

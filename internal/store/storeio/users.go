@@ -48,7 +48,7 @@ func UserName(c *gin.Context, parameter string) (string, error) {
 	return name, nil
 }
 
-// ShownPermission is a permission as JSON.
+// ShownPermission converts a permission to its JSON type.
 func ShownPermission(p kv.Permission) api.Permission {
 	out := api.Permission{Key: p.Key, End: p.End, Access: p.Access.String()}
 	if p.End != "" && kv.Prefix(p.Key) == p.Span {
@@ -97,8 +97,8 @@ func (e *Endpoint) PostLogin(c *gin.Context) error {
 		return err
 	}
 	proof := CredentialsOf(c.Request)
-	// A client service asks for many users, and limits each of them itself. Without certificates, a learner cannot
-	// tell it from others.
+	// A client service logs in for many users, and limits their wrong passwords itself, so a learner does not limit it.
+	// Without certificates, a learner cannot tell a client service from other callers.
 	if e.Settings.Role == paxos.LearnerRole &&
 		(!e.Settings.TLS.ForNodes() || httpio.Peer(c.Request.Context()).HasRole(paxos.ClientRole)) {
 		proof.Host = ""

@@ -23,7 +23,7 @@ import (
 	"paxos/paxos"
 )
 
-// WatchParameters are those of GET /watch.
+// WatchParameters are the query parameters of GET /watch.
 var WatchParameters = slices.Concat([]string{"prefix", "key", "end", "from", "initial", "prev", "filter"},
 	ReadParameters)
 
@@ -79,7 +79,7 @@ func follow(ctx context.Context, stream *flat.Stream, out *EventStream) error {
 		return out.Event("resync", 0, api.Resync{Revision: paxos.Number(stream.From),
 			Compacted: paxos.Number(store.CompactedOf(why)), Hint: stream.ResyncHint()})
 	case ok && storehttp.Problem(err).Status >= http.StatusInternalServerError:
-		return out.unavailable(err)
+		return out.writeUnavailable(err)
 	}
 	return err
 }
@@ -105,15 +105,15 @@ func (e *Endpoint) ParseWatch(c *gin.Context) (w store.Watch, err error) {
 	if err != nil {
 		return w, err
 	}
-	_, begun := c.GetQuery("from")
+	_, hasFrom := c.GetQuery("from")
 	switch {
-	case begun && w.Initial:
+	case hasFrom && w.Initial:
 		return w, httpio.BadRequest(errors.New("parameters initial and from exclude each other"),
 			"omit from: later changes follow the current keys automatically")
 	case w.Initial && w.Only == "delete":
 		return w, httpio.BadRequest(errors.New("parameters initial and filter=delete exclude each other"),
 			"the current keys are sent as puts: omit one of the parameters")
-	case begun && (from == 0 || from > math.MaxInt64):
+	case hasFrom && (from == 0 || from > math.MaxInt64):
 		return w, httpio.BadRequest(fmt.Errorf("parameter from: %d is not a revision", from), "revisions begin at 1")
 	}
 	last, given, err := lastEventID(c)
@@ -130,16 +130,16 @@ func (e *Endpoint) ParseWatch(c *gin.Context) (w store.Watch, err error) {
 }
 
 func (e *Endpoint) watchSpan(c *gin.Context) (kv.Span, error) {
-	prefix, prefixed := c.GetQuery("prefix")
-	key, keyed := c.GetQuery("key")
-	end, ended := c.GetQuery("end")
-	if prefixed == keyed {
+	prefix, hasPrefix := c.GetQuery("prefix")
+	key, hasKey := c.GetQuery("key")
+	end, hasEnd := c.GetQuery("end")
+	if hasPrefix == hasKey {
 		return kv.Span{}, errors.New("either prefix or key is needed; an empty prefix matches all keys")
 	}
 	if err := e.CheckKey(prefix + key); err != nil {
 		return kv.Span{}, err
 	}
-	return e.Span(prefix+key, prefixed, end, ended)
+	return e.Span(prefix+key, hasPrefix, end, hasEnd)
 }
 
 // lastEventID returns the last revision that an earlier stream has delivered.
