@@ -32,7 +32,7 @@ func (d *Disk) OnLoad(f func(size int)) { d.onLoad.Store(&f) }
 // Loads returns the number of loads since its last call.
 func (d *Disk) Loads() int { return int(d.loads.Swap(0)) }
 
-// MoveValues applies kv.MoveValues to a store of New, and moves the values that it has now to a Disk.
+// MoveValues applies kv.MoveValues to a store made by New, and moves its current values to a Disk.
 func MoveValues(t testing.TB, r *store.Reader) *Disk {
 	t.Helper()
 	d := &Disk{}
@@ -53,8 +53,8 @@ func MoveValues(t testing.TB, r *store.Reader) *Disk {
 	return d
 }
 
-// RequireReservations fails the test if the bytes that are loaded from now on ever exceed what an account holds. So
-// call it before each single read.
+// RequireReservations fails the test if the bytes loaded from now on ever exceed the bytes reserved in an account. The
+// count is cumulative, so call it before each read.
 func (d *Disk) RequireReservations(t testing.TB, memory *budget.Account) {
 	var loaded atomic.Int64
 	d.OnLoad(func(size int) {

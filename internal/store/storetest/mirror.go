@@ -21,37 +21,37 @@ const Mirrored = "mirrored/"
 // lastKey is written last.
 const lastKey = Mirrored + "~last"
 
-// Life writes to a store at random, and knows its keys at every revision. Nobody else may write there.
+// Life writes to a store at random, and records the store's keys at every revision. It must be the only writer.
 type Life struct {
-	store  *store.Store
-	dice   *rand.Rand
-	mu     sync.Mutex
-	grown  *sync.Cond
-	last   kv.Revision
-	over   bool
-	states map[kv.Revision]map[string]string
+	store    *store.Store
+	random   *rand.Rand
+	mu       sync.Mutex
+	advanced *sync.Cond
+	last     kv.Revision
+	finished bool
+	states   map[kv.Revision]map[string]string
 }
 
-// NewLife fills a store with more keys than are read at once.
+// NewLife fills a store with more keys than fit into one page of a watch's initial state.
 func NewLife(ctx context.Context, s *store.Store, seed uint64) (*Life, error) {
-	l := &Life{store: s, dice: rand.New(rand.NewPCG(seed, 0)), states: map[kv.Revision]map[string]string{}}
-	l.grown = sync.NewCond(&l.mu)
-	puts := make([]kv.Op, lifeKeys)
+	l := &Life{store: s, random: rand.New(rand.NewPCG(seed, 0)), states: map[kv.Revision]map[string]string{}}
+	l.advanced = sync.NewCond(&l.mu)
+	puts := make([]kv.Op, keyCount)
 	for i := range puts {
 		puts[i] = kv.Op{Put: &kv.Put{Key: fmt.Sprintf("%s%03d", Mirrored, i), Value: "first"}}
 	}
 	return l, l.write(ctx, puts...)
 }
 
-const lifeKeys = 600
+const keyCount = 600
 
 // Run makes random writes, and then writes the last key, which ends a Mirror.
 func (l *Life) Run(ctx context.Context, steps int) error {
 	defer func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.over = true
-		l.grown.Broadcast()
+		l.finished = true
+		l.advanced.Broadcast()
 	}()
 	for n := range steps {
 		if err := l.step(ctx, fmt.Sprint(n)); err != nil {
@@ -63,9 +63,9 @@ func (l *Life) Run(ctx context.Context, steps int) error {
 
 func (l *Life) step(ctx context.Context, value string) error {
 	put := func(key string) kv.Op { return kv.Op{Put: &kv.Put{Key: key, Value: value}} }
-	first := l.dice.IntN(lifeKeys - 1)
+	first := l.random.IntN(keyCount - 1)
 	key, next := fmt.Sprintf("%s%03d", Mirrored, first), fmt.Sprintf("%s%03d", Mirrored, first+1)
-	switch roll := l.dice.IntN(100); {
+	switch roll := l.random.IntN(100); {
 	case roll < 50:
 		return l.write(ctx, put(key))
 	case roll < 65:
@@ -79,7 +79,7 @@ func (l *Life) step(ctx context.Context, value string) error {
 	}
 	_, err := l.store.Do(ctx, store.Call{}, kv.Compact{Revision: l.last})
 	if store.IsCompacted(err) {
-		return nil // nothing was written since the last one
+		return nil // nothing was written since the last compaction
 	}
 	return err
 }
@@ -107,16 +107,16 @@ func (l *Life) write(ctx context.Context, ops ...kv.Op) error {
 		}
 	}
 	l.last, l.states[done.Revision] = done.Revision, state
-	l.grown.Broadcast()
+	l.advanced.Broadcast()
 	return nil
 }
 
-// at returns the keys at a revision. It waits if the writer has not seen that revision yet.
-func (l *Life) at(revision kv.Revision) (map[string]string, error) {
+// keysAt returns the keys at a revision. It waits if the writer has not seen that revision yet.
+func (l *Life) keysAt(revision kv.Revision) (map[string]string, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for l.last < revision && !l.over {
-		l.grown.Wait()
+	for l.last < revision && !l.finished {
+		l.advanced.Wait()
 	}
 	state, known := l.states[revision]
 	if !known {
@@ -125,12 +125,12 @@ func (l *Life) at(revision kv.Revision) (map[string]string, error) {
 	return state, nil
 }
 
-// await waits until so many revisions were written, or all.
-func (l *Life) await(more int) {
+// awaitRevisions waits until count more revisions were written, or Run has ended.
+func (l *Life) awaitRevisions(count int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for to := l.last + kv.Revision(more); l.last < to && !l.over; {
-		l.grown.Wait()
+	for to := l.last + kv.Revision(count); l.last < to && !l.finished; {
+		l.advanced.Wait()
 	}
 }
 
@@ -139,28 +139,28 @@ func (l *Life) await(more int) {
 type Mirror struct {
 	Life  *Life
 	Slow  *rand.Rand // if not nil, the mirror pauses at random
-	Begun int        // how often the initial keys came
+	Begun int        // how often the initial state was begun
 
-	of   kv.Revision // the revision of the initial keys, while they arrive
-	told kv.Revision // the last revision that is complete
-	keys map[string]string
+	initialRevision  kv.Revision // the revision of the initial keys, while they arrive
+	completeRevision kv.Revision // the last revision that is complete
+	keys             map[string]string
 }
 
-// ErrMirrored ends the watch of a mirror that has got the last key.
+// ErrMirrored ends the watch of a mirror that has received the last key.
 var ErrMirrored = errors.New("all is mirrored")
 
 // InitialState implements store.WatchSink.
 func (m *Mirror) InitialState(p store.InitialPart) error {
 	if p.Kind == store.InitialBegin {
-		if p.Revision < m.told || len(p.Keys) > 0 {
-			return fmt.Errorf("revision %d begins with %d keys after %d", p.Revision, len(p.Keys), m.told)
+		if p.Revision < m.completeRevision || len(p.Keys) > 0 {
+			return fmt.Errorf("revision %d begins with %d keys after %d", p.Revision, len(p.Keys), m.completeRevision)
 		}
 		m.Begun++
-		m.of, m.keys = p.Revision, map[string]string{}
+		m.initialRevision, m.keys = p.Revision, map[string]string{}
 		return nil
 	}
-	if p.Revision != m.of {
-		return fmt.Errorf("%s of revision %d among those of %d", p.Kind, p.Revision, m.of)
+	if p.Revision != m.initialRevision {
+		return fmt.Errorf("%s of revision %d among those of %d", p.Kind, p.Revision, m.initialRevision)
 	}
 	for _, k := range p.Keys {
 		if _, twice := m.keys[k.Key]; twice {
@@ -169,18 +169,19 @@ func (m *Mirror) InitialState(p store.InitialPart) error {
 		m.keys[k.Key] = k.Value
 	}
 	if p.Kind == store.InitialEnd {
-		m.of = 0
-		return m.reach(p.Revision)
+		m.initialRevision = 0
+		return m.checkAt(p.Revision)
 	}
-	m.dawdle()
+	m.pauseAtRandom()
 	return nil
 }
 
 // Changes implements store.WatchSink.
 func (m *Mirror) Changes(events []kv.Event) error {
 	for i, e := range events {
-		if e.KV.Mod <= m.told || m.of != 0 {
-			return fmt.Errorf("revision %d came after %d, while the keys of %d came", e.KV.Mod, m.told, m.of)
+		if e.KV.Mod <= m.completeRevision || m.initialRevision != 0 {
+			return fmt.Errorf("revision %d came after %d, while the keys of %d came", e.KV.Mod, m.completeRevision,
+				m.initialRevision)
 		}
 		if e.Type == kv.DeleteEvent {
 			delete(m.keys, e.KV.Key)
@@ -188,34 +189,35 @@ func (m *Mirror) Changes(events []kv.Event) error {
 			m.keys[e.KV.Key] = e.KV.Value
 		}
 		if i+1 == len(events) || events[i+1].KV.Mod != e.KV.Mod {
-			if err := m.reach(e.KV.Mod); err != nil {
+			if err := m.checkAt(e.KV.Mod); err != nil {
 				return err
 			}
 		}
 	}
-	m.dawdle()
+	m.pauseAtRandom()
 	return nil
 }
 
 // Progress implements store.WatchSink.
 func (m *Mirror) Progress(revision kv.Revision, _ paxos.NodeID) error {
-	if revision < m.told || m.of != 0 {
-		return fmt.Errorf("a progress to %d came after %d, while the keys of %d came", revision, m.told, m.of)
+	if revision < m.completeRevision || m.initialRevision != 0 {
+		return fmt.Errorf("a progress to %d came after %d, while the keys of %d came", revision, m.completeRevision,
+			m.initialRevision)
 	}
-	return m.reach(revision)
+	return m.checkAt(revision)
 }
 
-// reach compares the mirror with the store at a revision.
-func (m *Mirror) reach(revision kv.Revision) error {
-	m.told = revision
-	want, err := m.Life.at(revision)
+// checkAt records that a revision is complete, and compares the mirror with the store at that revision.
+func (m *Mirror) checkAt(revision kv.Revision) error {
+	m.completeRevision = revision
+	want, err := m.Life.keysAt(revision)
 	if err != nil {
 		return err
 	}
 	if !maps.Equal(m.keys, want) {
 		return fmt.Errorf("at revision %d the mirror has %s", revision, difference(m.keys, want))
 	}
-	if _, all := m.keys[lastKey]; all {
+	if _, done := m.keys[lastKey]; done {
 		return ErrMirrored
 	}
 	return nil
@@ -224,20 +226,20 @@ func (m *Mirror) reach(revision kv.Revision) error {
 func difference(got, want map[string]string) string {
 	var list []string
 	for _, key := range slices.Sorted(maps.Keys(want)) {
-		if value, there := got[key]; !there || value != want[key] {
-			list = append(list, fmt.Sprintf("%s=%q (%v), not %q", key, value, there, want[key]))
+		if value, found := got[key]; !found || value != want[key] {
+			list = append(list, fmt.Sprintf("%s=%q (%v), not %q", key, value, found, want[key]))
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(got)) {
-		if _, there := want[key]; !there {
+		if _, found := want[key]; !found {
 			list = append(list, key+", which is gone")
 		}
 	}
 	return strings.Join(list, "; ")
 }
 
-func (m *Mirror) dawdle() {
+func (m *Mirror) pauseAtRandom() {
 	if m.Slow != nil && m.Slow.IntN(10) == 0 {
-		m.Life.await(m.Slow.IntN(100))
+		m.Life.awaitRevisions(m.Slow.IntN(100))
 	}
 }

@@ -27,12 +27,12 @@ func New(t testing.TB) (*store.Store, *store.Reader) {
 	if err := flags.Parse([]string{"--id", "client1", "--tick", "10ms"}); err != nil {
 		t.Fatal(err)
 	}
-	role := &role{settings.ID, kv.New(), 0}
+	role := &fakeRole{settings.ID, kv.New(), 0}
 	role.apply(kv.Encode(kv.Open{}), "")
 	for version := paxos.FirstVersion + 1; version <= paxos.Reads; version++ { // as in every new cluster
 		role.apply(kv.Encode(kv.Raise{Version: version}), "")
 	}
-	loop := node.New(node.Options{Role: role, Network: nowhere{}, Tick: settings.Tick, Now: time.Now})
+	loop := node.New(node.Options{Role: role, Network: discardNetwork{}, Tick: settings.Tick, Now: time.Now})
 	ctx, cancel := context.WithCancel(context.Background())
 	n := &store.Node{Settings: settings, Tokens: Tokens,
 		Node: &serve.Node{Settings: settings.Settings, Loop: loop, Started: time.Now(), Life: ctx,
@@ -67,7 +67,7 @@ func (r reads) awaitRevision(ctx context.Context, _ store.Caller, from kv.Revisi
 	return from, r.Loop.Await(ctx, func() bool { return r.Machine.Revision() >= from })
 }
 
-// Log writes a node's log into that of a test.
+// Log writes a node's log to the test's log.
 type Log struct{ testing.TB }
 
 // Infof logs a line.
@@ -78,8 +78,8 @@ func (l Log) Warnf(format string, args ...any) { l.Logf(format, args...) }
 
 func logTime() paxos.LogTime { return paxos.LogTime(time.Now().UnixMilli()) }
 
-// role stands in for a cluster: it applies each command at once, in memory.
-type role struct {
+// fakeRole stands in for a cluster: it applies each command at once, in memory.
+type fakeRole struct {
 	id       paxos.NodeID
 	machine  *kv.Machine
 	sequence paxos.Sequence
@@ -87,8 +87,8 @@ type role struct {
 
 const session = 1
 
-// apply gives a command a slot of its own.
-func (r *role) apply(body []byte, key string) paxos.Outcome {
+// apply applies a command in a slot of its own.
+func (r *fakeRole) apply(body []byte, key string) paxos.Outcome {
 	slot := r.machine.Applied()
 	r.sequence++
 	c := paxos.Command{Session: session, Sequence: r.sequence, Confirmed: r.sequence - 1, Admitted: slot,
@@ -96,12 +96,12 @@ func (r *role) apply(body []byte, key string) paxos.Outcome {
 	outcomes, err := r.machine.Apply(paxos.Entry{Slot: slot,
 		Value: paxos.Value{Time: logTime(), Commands: []paxos.Command{c}}})
 	if err != nil {
-		panic(err) // the store let in a command that cannot be read
+		panic(err) // the store accepted a command that cannot be decoded
 	}
 	return outcomes[0]
 }
 
-func (r *role) Step(e paxos.Envelope) paxos.Effects {
+func (r *fakeRole) Step(e paxos.Envelope) paxos.Effects {
 	var answer paxos.Message
 	switch m := e.Message.(type) {
 	case paxos.Submit:
@@ -116,10 +116,10 @@ func (r *role) Step(e paxos.Envelope) paxos.Effects {
 	return paxos.Effects{Send: []paxos.Envelope{{From: r.id, To: e.From, Message: answer}}}
 }
 
-func (r *role) Flush() paxos.Effects { return paxos.Effects{} }
+func (r *fakeRole) Flush() paxos.Effects { return paxos.Effects{} }
 
 // Tick implements paxos.Role: it ends leases that are due.
-func (r *role) Tick() paxos.Effects {
+func (r *fakeRole) Tick() paxos.Effects {
 	for _, body := range r.machine.Chores(logTime(), kv.History{}) {
 		applyChore(r.machine, body)
 	}
@@ -135,11 +135,11 @@ func applyChore(m *kv.Machine, body []byte) {
 	}
 }
 
-func (r *role) Header() paxos.Header { return paxos.Header{Node: r.id} }
+func (r *fakeRole) Header() paxos.Header { return paxos.Header{Node: r.id} }
 
-type nowhere struct{}
+type discardNetwork struct{}
 
-func (nowhere) Send([]paxos.Envelope) {}
+func (discardNetwork) Send([]paxos.Envelope) {}
 
 // Tokens is store.Node.Tokens for a node without gossip.
 func Tokens() tokens.Source { return tokens.Source{Version: paxos.Reads, Secrets: [][]byte{nil}} }
