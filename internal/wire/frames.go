@@ -6,77 +6,77 @@ import (
 	"io"
 )
 
-const usualRoom = 64 << 10
+const defaultBufferBytes = 64 << 10
 
 // Frames reads frames from a connection.
 type Frames struct {
 	from io.Reader
-	// kept says that what was given stays as it is for good: then room is not
-	// used twice, and those who keep a part of it keep all of it.
+	// If kept is set, returned frames are never overwritten, because the buffer is not reused. A caller that keeps one
+	// frame then keeps the whole buffer alive.
 	kept       bool
-	room       []byte
-	start, end int // what was read and not given yet
+	buf        []byte
+	start, end int // buf[start:end] has been read, but not yet returned
 }
 
-// NewFrames reads frames whose content is good until the next one is read.
+// NewFrames returns a reader whose frames are valid until the next frame is read.
 func NewFrames(from io.Reader) *Frames { return &Frames{from: from} }
 
-// NewKeptFrames reads frames whose content is never overwritten.
+// NewKeptFrames returns a reader whose frames are never overwritten.
 func NewKeptFrames(from io.Reader) *Frames { return &Frames{from: from, kept: true} }
 
-// Next gives the next frame; kind 0 is a beat. It waits for bytes only when no
-// whole frame is there.
+// Next returns the kind and the content of the next frame. Kind 0 is a heartbeat. Next reads from the connection only
+// if no whole frame is buffered.
 func (f *Frames) Next() (Kind, []byte, error) {
-	if err := f.have(head); err != nil {
+	if err := f.fill(lengthBytes); err != nil {
 		return 0, nil, err
 	}
-	n := int(binary.BigEndian.Uint32(f.room[f.start:]))
+	n := int(binary.BigEndian.Uint32(f.buf[f.start:]))
 	switch {
 	case n == 0:
-		f.start += head
+		f.start += lengthBytes
 		return 0, nil, nil
 	case n > MostBytes:
 		return 0, nil, fmt.Errorf("%w: %d bytes, at most %d are allowed", ErrFrame, n, MostBytes)
 	}
-	if err := f.have(head + n); err != nil {
+	if err := f.fill(lengthBytes + n); err != nil {
 		if err == io.EOF {
 			err = io.ErrUnexpectedEOF
 		}
 		return 0, nil, err
 	}
-	frame := f.room[f.start+head : f.start+head+n : f.start+head+n]
-	f.start += head + n
+	frame := f.buf[f.start+lengthBytes : f.start+lengthBytes+n : f.start+lengthBytes+n]
+	f.start += lengthBytes + n
 	if frame[0] == 0 {
 		return 0, nil, fmt.Errorf("%w: kind 0", ErrFrame)
 	}
 	return Kind(frame[0]), frame[1:], nil
 }
 
-// NextSize waits for the length of the next frame, and returns it. It does not read the frame. Like Next, it ends the
-// life of the last frame.
+// NextSize waits for the length of the next frame, and returns it. It does not read the frame. Like Next, it
+// invalidates the previous frame.
 func (f *Frames) NextSize() (int, error) {
-	if f.start == f.end && len(f.room) > 2*usualRoom { // an idle connection keeps no large buffer
-		f.room, f.start, f.end = nil, 0, 0
+	if f.start == f.end && len(f.buf) > 2*defaultBufferBytes { // an idle connection keeps no large buffer
+		f.buf, f.start, f.end = nil, 0, 0
 	}
-	if err := f.have(head); err != nil {
+	if err := f.fill(lengthBytes); err != nil {
 		return 0, err
 	}
-	return int(binary.BigEndian.Uint32(f.room[f.start:])), nil
+	return int(binary.BigEndian.Uint32(f.buf[f.start:])), nil
 }
 
-// Waits reports whether no whole frame is there: whether Next would have to read.
+// Waits reports whether Next would have to read from the connection, because no whole frame is buffered.
 func (f *Frames) Waits() bool {
 	n := f.end - f.start
-	return n < head || n < head+int(binary.BigEndian.Uint32(f.room[f.start:]))
+	return n < lengthBytes || n < lengthBytes+int(binary.BigEndian.Uint32(f.buf[f.start:]))
 }
 
-// have reads until so many bytes are there.
-func (f *Frames) have(n int) error {
+// fill reads until n bytes are buffered.
+func (f *Frames) fill(n int) error {
 	for f.end-f.start < n {
-		if f.end == len(f.room) {
+		if f.end == len(f.buf) {
 			f.grow(n)
 		}
-		got, err := f.from.Read(f.room[f.end:])
+		got, err := f.from.Read(f.buf[f.end:])
 		f.end += got
 		if err != nil && f.end-f.start < n {
 			if err == io.EOF && f.end > f.start {
@@ -88,16 +88,16 @@ func (f *Frames) have(n int) error {
 	return nil
 }
 
-// grow makes room at the end. A length is only somebody's word: room for it is
-// made as its bytes come.
+// grow makes room at the end of the buffer. The length n comes from the peer and is not trusted, so the buffer grows
+// only as bytes arrive.
 func (f *Frames) grow(n int) {
-	rest := f.room[f.start:f.end]
-	if !f.kept && f.start > 0 && len(rest) <= len(f.room)/2 {
-		copy(f.room, rest)
+	rest := f.buf[f.start:f.end]
+	if !f.kept && f.start > 0 && len(rest) <= len(f.buf)/2 {
+		copy(f.buf, rest)
 	} else {
-		room := make([]byte, max(usualRoom, min(n, 2*len(rest))+usualRoom/16))
-		copy(room, rest)
-		f.room = room
+		buf := make([]byte, max(defaultBufferBytes, min(n, 2*len(rest))+defaultBufferBytes/16))
+		copy(buf, rest)
+		f.buf = buf
 	}
 	f.start, f.end = 0, len(rest)
 }

@@ -28,7 +28,7 @@ func TestFramesMatchTheGoldenBytes(t *testing.T) {
 		{"000000180705c8010e566172793a204163636570740d0a76616c7565", wire.AppendAnswer(nil, answer)},
 	} {
 		if got := fmt.Sprintf("%x", c.frame); got != c.want {
-			t.Errorf("%s, and %s is on record", got, c.want)
+			t.Errorf("got %s, want %s", got, c.want)
 		}
 	}
 }

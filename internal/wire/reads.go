@@ -7,72 +7,72 @@ import (
 	"paxos/paxos"
 )
 
-// ReadsProtocol is what the Upgrade header asks for at a learner, for a stream of
-// reads: Reads go to the learner, Answers come from it.
+// ReadsProtocol is the value of the Upgrade header that opens a stream of reads at a learner. Reads go to the learner,
+// and Answers come back.
 const ReadsProtocol = "x-paxos-reads/1"
 
-// The kinds of a stream of reads. Their numbers are none of the other stream's.
+// The kinds of frames on a stream of reads. Their numbers differ from those on the stream of commands.
 const (
-	KindRead   Kind = 6 // of one key
-	KindAnswer Kind = 7 // to a Read
-	KindReadAs Kind = 8 // a Read of somebody, with a token that proves who it is
+	KindRead   Kind = 6 // a Read of one key
+	KindAnswer Kind = 7 // the Answer to a Read
+	KindReadAs Kind = 8 // a Read with the token of a user
 )
 
 // Freshness is how fresh the answer to a Read must be.
 type Freshness byte
 
-// The freshnesses. Their numbers are never used again for something else.
+// The values of Freshness. Never reuse their numbers.
 const (
 	Linearizable Freshness = 0
-	AfterSession Freshness = 1 // at least as fresh as what Seen says
+	AfterSession Freshness = 1 // the state must include the slot Read.Seen
 	Stale        Freshness = 2
 )
 
 // Read asks for a key.
 type Read struct {
-	// ID names it in the answer; no other that is in flight has the same.
+	// ID identifies the read in its answer. It must be unique among the reads in flight.
 	ID uint64
-	// Timeout is how long the learner shall wait, in whole microseconds.
+	// Timeout is how long the learner may wait. It is sent in whole microseconds.
 	Timeout   time.Duration
 	Freshness Freshness
-	JSON      bool       // the answer shall be JSON; else it is the bare value
-	Binary    bool       // the answer shall be that of a query (internal/store/query)
-	Seen      paxos.Slot // of AfterSession; 0 for none
+	JSON      bool       // answer in JSON, instead of with the bare value
+	Binary    bool       // answer in the binary form of internal/store/query
+	Seen      paxos.Slot // for AfterSession; 0 for none
 	Key       []byte     // not percent-encoded
 }
 
-// The forms of an answer, beside the freshness.
+// These flags select the form of the answer. They share a byte with the freshness.
 const (
-	inJSON   = 0x80
-	inBinary = 0x40
+	jsonFlag   = 0x80
+	binaryFlag = 0x40
 )
 
 // AppendRead appends the frame of a Read.
 func AppendRead(b []byte, r Read, key string) []byte {
 	start := len(b)
-	return end(appendRead(begin(b, KindRead), r, key), start)
+	return endFrame(appendRead(beginFrame(b, KindRead), r, key), start)
 }
 
-// AppendReadAs appends the frame of a Read of somebody.
+// AppendReadAs appends the frame of a Read with a user's token.
 func AppendReadAs(b []byte, token string, r Read, key string) []byte {
 	start := len(b)
-	return end(appendRead(codec.PutBytes(begin(b, KindReadAs), token), r, key), start)
+	return endFrame(appendRead(codec.PutBytes(beginFrame(b, KindReadAs), token), r, key), start)
 }
 
 func appendRead(b []byte, r Read, key string) []byte {
 	b = codec.PutUint(codec.PutUint(b, r.ID), uint64(r.Timeout/time.Microsecond))
-	how := byte(r.Freshness)
+	mode := byte(r.Freshness)
 	if r.JSON {
-		how |= inJSON
+		mode |= jsonFlag
 	}
 	if r.Binary {
-		how |= inBinary
+		mode |= binaryFlag
 	}
-	b = codec.PutUint(append(b, how), r.Seen)
+	b = codec.PutUint(append(b, mode), r.Seen)
 	return append(b, key...)
 }
 
-// ReadReadAs reads what follows the kind. The token and the key share b's memory.
+// ReadReadAs decodes the content of a KindReadAs frame. The token and the key share b's memory.
 func ReadReadAs(b []byte) (token []byte, q Read, err error) {
 	r := codec.NewReader(b)
 	token = r.Bytes("token")
@@ -84,12 +84,12 @@ func ReadReadAs(b []byte) (token []byte, q Read, err error) {
 	return token, q, err
 }
 
-// ReadRead reads what follows the kind. Key shares b's memory.
+// ReadRead decodes the content of a KindRead frame. Key shares b's memory.
 func ReadRead(b []byte) (q Read, err error) {
 	r := codec.NewReader(b)
 	q.ID, q.Timeout = r.Uint("id"), readTimeout(&r)
-	how := r.Enum(inJSON|int(Stale), "freshness")
-	q.JSON, q.Binary, q.Freshness = how&inJSON != 0, how&inBinary != 0, Freshness(how&^(inJSON|inBinary))
+	mode := r.Enum(jsonFlag|int(Stale), "freshness")
+	q.JSON, q.Binary, q.Freshness = mode&jsonFlag != 0, mode&binaryFlag != 0, Freshness(mode&^(jsonFlag|binaryFlag))
 	if q.Freshness > Stale {
 		r.Fail("freshness")
 	}
@@ -97,23 +97,23 @@ func ReadRead(b []byte) (q Read, err error) {
 	return q, r.Err(ErrFrame)
 }
 
-// Answer is the learner's, as it would be to a request: its status, its header
-// lines, each with its end, and its body. Status 0 says that the learner gives no
-// answer on a stream, and is to be asked by a request.
+// Answer is a learner's answer to a Read, in the form of an HTTP response: a status, header lines with their line ends,
+// and a body. Status 0 means that the learner does not answer this read on the stream, and the sender must repeat it as
+// an HTTP request.
 type Answer struct {
 	ID         uint64
 	Status     int
 	Head, Body []byte
 }
 
-// AppendAnswer appends a frame.
+// AppendAnswer appends the frame of an Answer.
 func AppendAnswer(b []byte, a Answer) []byte {
 	start := len(b)
-	b = codec.PutBytes(codec.PutUint(codec.PutUint(begin(b, KindAnswer), a.ID), a.Status), a.Head)
-	return end(append(b, a.Body...), start)
+	b = codec.PutBytes(codec.PutUint(codec.PutUint(beginFrame(b, KindAnswer), a.ID), a.Status), a.Head)
+	return endFrame(append(b, a.Body...), start)
 }
 
-// ReadAnswer reads what follows the kind. Head and Body share b's memory.
+// ReadAnswer decodes the content of a KindAnswer frame. Head and Body share b's memory.
 func ReadAnswer(b []byte) (a Answer, err error) {
 	r := codec.NewReader(b)
 	a.ID, a.Status = r.Uint("id"), r.Int("status")

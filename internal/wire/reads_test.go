@@ -17,14 +17,14 @@ func TestReadsRoundTrip(t *testing.T) {
 		want := wire.Read{ID: rapid.Uint64().Draw(t, "id"), Timeout: time.Duration(rapid.Int64Range(0, 1<<40).Draw(t, "µs")) * time.Microsecond,
 			Freshness: wire.Freshness(rapid.IntRange(0, 2).Draw(t, "freshness")), JSON: rapid.Bool().Draw(t, "json"), Seen: paxos.Slot(rapid.Uint64().Draw(t, "seen"))}
 		want.Key = []byte(rapid.String().Draw(t, "key"))
-		kind, content := only(t, wire.AppendRead(nil, want, string(want.Key)))
+		kind, content := onlyFrame(t, wire.AppendRead(nil, want, string(want.Key)))
 		got, err := wire.ReadRead(content)
 		if err != nil || kind != wire.KindRead || !bytes.Equal(got.Key, want.Key) {
 			t.Fatalf("kind %d, %+v, %v", kind, got, err)
 		}
 		got.Key, want.Key = nil, nil
 		if got.ID != want.ID || got.Timeout != want.Timeout || got.Freshness != want.Freshness || got.JSON != want.JSON || got.Seen != want.Seen {
-			t.Fatalf("%+v is %+v", want, got)
+			t.Fatalf("%+v is decoded as %+v", want, got)
 		}
 	})
 }
@@ -33,16 +33,16 @@ func TestAnswersRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := wire.Answer{ID: rapid.Uint64().Draw(t, "id"), Status: rapid.SampledFrom([]int{0, 200, 404, 503, 599}).Draw(t, "status"),
 			Head: rapid.SliceOf(rapid.Byte()).Draw(t, "head"), Body: rapid.SliceOf(rapid.Byte()).Draw(t, "body")}
-		kind, content := only(t, wire.AppendAnswer(nil, want))
+		kind, content := onlyFrame(t, wire.AppendAnswer(nil, want))
 		got, err := wire.ReadAnswer(content)
 		if err != nil || kind != wire.KindAnswer || got.ID != want.ID || got.Status != want.Status || !bytes.Equal(got.Head, want.Head) || !bytes.Equal(got.Body, want.Body) {
-			t.Fatalf("%+v is %+v, %v", want, got, err)
+			t.Fatalf("%+v is decoded as %+v, %v", want, got, err)
 		}
 	})
 }
 
-// only returns the single frame in b.
-func only(t *rapid.T, b []byte) (wire.Kind, []byte) {
+// onlyFrame returns the single frame in b.
+func onlyFrame(t *rapid.T, b []byte) (wire.Kind, []byte) {
 	kind, content, err := wire.NewFrames(bytes.NewReader(b)).Next()
 	if err != nil {
 		t.Fatal(err)
@@ -63,7 +63,11 @@ func TestMalformedReadIsRefused(t *testing.T) {
 			t.Errorf("an answer cut at %d: %v", cut, err)
 		}
 	}
-	for name, content := range map[string][]byte{"a freshness of tomorrow": {1, 1, 3, 0}, "a number in another form": {0x81, 0, 1, 0, 0}, "too long a timeout": {1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f, 0, 0}} {
+	for name, content := range map[string][]byte{
+		"an unknown freshness":         {1, 1, 3, 0},
+		"a varint that is not minimal": {0x81, 0, 1, 0, 0},
+		"too long a timeout":           {1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f, 0, 0},
+	} {
 		if _, err := wire.ReadRead(content); !errors.Is(err, wire.ErrFrame) {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -18,24 +18,26 @@ import (
 	"paxos/paxos"
 )
 
-// conversation returns a few random frames, both encoded and as a list.
-func conversation(t *rapid.T) (all []byte, frames [][]byte) {
+// randomFrames returns a few random frames, both encoded and as a list.
+func randomFrames(t *rapid.T) (all []byte, frames [][]byte) {
 	for range rapid.IntRange(0, 20).Draw(t, "frames") {
 		start := len(all)
 		id := rapid.Uint64().Draw(t, "id")
-		some := func(what string) []byte {
+		randomBytes := func(what string) []byte {
 			return rapid.SliceOfN(rapid.Byte(), 0, 1<<rapid.IntRange(0, 18).Draw(t, "size")).Draw(t, what)
 		}
 		switch rapid.IntRange(0, 4).Draw(t, "kind") {
 		case 0:
 			all = wire.AppendBeat(all)
 		case 1:
-			all = wire.AppendWrite(all, id, time.Duration(rapid.Int64Range(0, 1<<40).Draw(t, "µs"))*time.Microsecond, rapid.String().Draw(t, "key"), some("body"))
+			all = wire.AppendWrite(all, id, time.Duration(rapid.Int64Range(0, 1<<40).Draw(t, "µs"))*time.Microsecond,
+				rapid.String().Draw(t, "key"), randomBytes("body"))
 		case 2:
 			all = wire.AppendApplied(all, wire.Applied{ID: id, Slot: paxos.Slot(rapid.Uint64().Draw(t, "slot")), Position: rapid.Uint32().Draw(t, "position"),
-				Name: paxos.CommandName{Session: paxos.SessionID(rapid.Uint64().Draw(t, "session")), Sequence: 3}, Result: some("result")})
+				Name: paxos.CommandName{Session: paxos.SessionID(rapid.Uint64().Draw(t, "session")),
+					Sequence: 3}, Result: randomBytes("result")})
 		case 3:
-			all = wire.AppendRefused(all, id, some("problem"))
+			all = wire.AppendRefused(all, id, randomBytes("problem"))
 		case 4:
 			all = wire.AppendWords(all, wire.KindLeaving, rapid.String().Draw(t, "words"))
 		}
@@ -47,7 +49,7 @@ func conversation(t *rapid.T) (all []byte, frames [][]byte) {
 // The bytes may arrive in pieces of any size. The bytes of kept frames must not change.
 func TestFramesRoundTripInPiecesOfAnySize(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		all, frames := conversation(t)
+		all, frames := randomFrames(t)
 		var from io.Reader = bytes.NewReader(all)
 		switch rapid.IntRange(0, 2).Draw(t, "pieces") {
 		case 0:
@@ -55,15 +57,15 @@ func TestFramesRoundTripInPiecesOfAnySize(t *testing.T) {
 		case 1:
 			from = iotest.DataErrReader(from)
 		}
-		make, kept := wire.NewFrames, rapid.Bool().Draw(t, "kept")
+		newFrames, kept := wire.NewFrames, rapid.Bool().Draw(t, "kept")
 		if kept {
-			make = wire.NewKeptFrames
+			newFrames = wire.NewKeptFrames
 		}
-		f := make(from)
+		f := newFrames(from)
 		var seen [][]byte
 		for i := range frames {
 			kind, content, err := f.Next()
-			if err != nil || !bytes.Equal(again(t, kind, content), frames[i]) {
+			if err != nil || !bytes.Equal(reencode(t, kind, content), frames[i]) {
 				t.Fatalf("frame %d of %d: kind %d, %v", i, len(frames), kind, err)
 			}
 			seen = append(seen, content)
@@ -99,8 +101,8 @@ func TestKeptFramesSurviveLaterReads(t *testing.T) {
 	}
 }
 
-// again encodes a decoded frame again.
-func again(t *rapid.T, kind wire.Kind, content []byte) []byte {
+// reencode decodes a frame's content, and returns the frame encoded again.
+func reencode(t *rapid.T, kind wire.Kind, content []byte) []byte {
 	switch kind {
 	case 0:
 		return wire.AppendBeat(nil)
@@ -143,17 +145,17 @@ func TestTruncatedFrameIsNotACleanEOF(t *testing.T) {
 
 // A frame that claims a large length must not make the reader allocate that much.
 func TestClaimedLengthDoesNotDecideTheAllocation(t *testing.T) {
-	said := append([]byte{0, 0x7f, 0xff, 0xff, 1, 1}, make([]byte, 100<<10)...)
-	bytesOf := testing.Benchmark(func(b *testing.B) {
+	input := append([]byte{0, 0x7f, 0xff, 0xff, 1, 1}, make([]byte, 100<<10)...)
+	allocated := testing.Benchmark(func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			if _, _, err := wire.NewFrames(bytes.NewReader(said)).Next(); err != io.ErrUnexpectedEOF {
+			if _, _, err := wire.NewFrames(bytes.NewReader(input)).Next(); err != io.ErrUnexpectedEOF {
 				b.Fatal(err)
 			}
 		}
 	}).AllocedBytesPerOp()
-	if bytesOf > 1<<20 {
-		t.Errorf("%d bytes are set aside", bytesOf)
+	if allocated > 1<<20 {
+		t.Errorf("%d bytes were allocated", allocated)
 	}
 }
 
@@ -195,51 +197,51 @@ func FuzzWire(f *testing.F) {
 			if kind != 0 {
 				size += 1 + len(content)
 			}
-			checkForm(t, kind, content, b[at:at+size])
+			checkCanonical(t, kind, content, b[at:at+size])
 			at += size
 		}
 	})
 }
 
-// checkForm checks that accepted content encodes to the same bytes again, so each frame has only one encoding.
-func checkForm(t *testing.T, kind wire.Kind, content, frame []byte) {
-	var again []byte
+// checkCanonical checks that accepted content encodes to the same bytes again, so each frame has only one encoding.
+func checkCanonical(t *testing.T, kind wire.Kind, content, frame []byte) {
+	var encoded []byte
 	switch kind {
 	case wire.KindWrite:
 		w, err := wire.ReadWrite(content)
 		if err != nil {
 			return
 		}
-		again = wire.AppendWrite(nil, w.ID, w.Timeout, string(w.Key), w.Body)
+		encoded = wire.AppendWrite(nil, w.ID, w.Timeout, string(w.Key), w.Body)
 	case wire.KindApplied:
 		a, err := wire.ReadApplied(content)
 		if err != nil {
 			return
 		}
-		again = wire.AppendApplied(nil, a)
+		encoded = wire.AppendApplied(nil, a)
 	case wire.KindRefused:
 		id, problem, err := wire.ReadRefused(content)
 		if err != nil {
 			return
 		}
-		again = wire.AppendRefused(nil, id, problem)
+		encoded = wire.AppendRefused(nil, id, problem)
 	case wire.KindRead:
 		r, err := wire.ReadRead(content)
 		if err != nil {
 			return
 		}
-		again = wire.AppendRead(nil, r, string(r.Key))
+		encoded = wire.AppendRead(nil, r, string(r.Key))
 	case wire.KindAnswer:
 		a, err := wire.ReadAnswer(content)
 		if err != nil {
 			return
 		}
-		again = wire.AppendAnswer(nil, a)
+		encoded = wire.AppendAnswer(nil, a)
 	default:
 		return
 	}
-	if !bytes.Equal(again, frame) {
-		t.Fatalf("%x is %x again", frame, again)
+	if !bytes.Equal(encoded, frame) {
+		t.Fatalf("%x is encoded again as %x", frame, encoded)
 	}
 }
 
