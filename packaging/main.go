@@ -40,7 +40,8 @@ func write(dir, version string, programs []string) error {
 		writeAuthorities(filepath.Join(dir, "ca-certificates.crt")))
 }
 
-// writeAuthorities writes Mozilla's list. Unlike that of the building machine, it is pinned.
+// writeAuthorities writes Mozilla's list of root certificates. Unlike the build machine's list, it is pinned to a
+// version.
 func writeAuthorities(path string) error {
 	var text []byte
 	for root := range bundle.Roots() {

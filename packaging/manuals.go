@@ -33,7 +33,7 @@ func writeManuals(dir, version string) error {
 
 var markdownEscaper = strings.NewReplacer(`\`, `\\`, "*", `\*`, "_", `\_`, "<", `\<`, "`", "\\`")
 
-// escapeHelp keeps help texts as they are, although cobra reads them as Markdown.
+// escapeHelp escapes the help texts, which cobra would otherwise read as Markdown.
 func escapeHelp(cmd *cobra.Command) {
 	cmd.DisableAutoGenTag, cmd.Long = true, markdownEscaper.Replace(cmd.Long)
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Usage = markdownEscaper.Replace(f.Usage) })

@@ -20,8 +20,8 @@ import (
 // standardLibrary is the name under which scanners look up Go's own vulnerabilities.
 const standardLibrary = "stdlib"
 
-// goLicenceModule has the same LICENSE and PATENTS as Go. Distributions move those of GOROOT, each to another place, or
-// rewrite them; this copy is the same on every host.
+// goLicenceModule has the same LICENSE and PATENTS files as Go itself. Distributions move or rewrite these files in
+// GOROOT, whereas this module's copy is the same on every host.
 const goLicenceModule = "golang.org/x/sys"
 
 // linkedModules returns the modules that are linked into any of the programs, sorted.
@@ -65,15 +65,15 @@ func writeLicences(path string, modules []module.Version) error {
 	if err != nil {
 		return fmt.Errorf("go env: %w", err)
 	}
-	twin := slices.IndexFunc(modules, func(m module.Version) bool { return m.Path == goLicenceModule })
-	if twin < 0 {
+	goLicence := slices.IndexFunc(modules, func(m module.Version) bool { return m.Path == goLicenceModule })
+	if goLicence < 0 {
 		return fmt.Errorf("no program links %s, which has the licence of Go", goLicenceModule)
 	}
 	all := []byte("The programs contain these Go modules, unmodified. \"go mod download\" fetches their source.\n")
 	for _, m := range modules {
 		source := m
 		if m.Path == standardLibrary {
-			source = modules[twin]
+			source = modules[goLicence]
 		}
 		escaped, err := module.EscapePath(source.Path)
 		if err != nil {

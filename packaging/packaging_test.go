@@ -31,7 +31,7 @@ func shell(t *testing.T, dir, commands string, env ...string) string {
 	return string(out)
 }
 
-func wantAll(t *testing.T, text string, parts ...string) {
+func wantContains(t *testing.T, text string, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
 		if !strings.Contains(text, part) {
@@ -40,7 +40,7 @@ func wantAll(t *testing.T, text string, parts ...string) {
 	}
 }
 
-func TestWriteDescribesTheProgramsTheSameEveryTime(t *testing.T) {
+func TestWriteIsCompleteAndReproducible(t *testing.T) {
 	t.Setenv("SOURCE_DATE_EPOCH", "1000000000")
 	self, err := os.Executable()
 	first, second := t.TempDir(), t.TempDir()
@@ -54,7 +54,7 @@ func TestWriteDescribesTheProgramsTheSameEveryTime(t *testing.T) {
 		"THIRD-PARTY-LICENCES":              {"github.com/hashicorp/memberlist@", "Mozilla Public License"},
 		"ca-certificates.crt":               {"BEGIN CERTIFICATE"},
 	} {
-		wantAll(t, shell(t, first, "cat "+file), parts...)
+		wantContains(t, shell(t, first, "cat "+file), parts...)
 	}
 }
 
@@ -64,7 +64,7 @@ func TestLicencesNeedNoFileInGOROOT(t *testing.T) {
 	shell(t, root, `ln -s "$(go env GOROOT)"/{VERSION,bin,go.env,pkg,src} .`)
 	t.Setenv("GOROOT", root)
 	testutil.Must(t, err, write(dir, "1.2.3", []string{self}))
-	wantAll(t, shell(t, dir, "grep -A 2 '^======== stdlib@' THIRD-PARTY-LICENCES"), "The Go Authors", "PATENTS")
+	wantContains(t, shell(t, dir, "grep -A 2 '^======== stdlib@' THIRD-PARTY-LICENCES"), "The Go Authors", "PATENTS")
 }
 
 func TestModuleWithoutALicenceIsRefused(t *testing.T) {
@@ -75,7 +75,7 @@ func TestModuleWithoutALicenceIsRefused(t *testing.T) {
 }
 
 func TestReleaseRefusesWrongArguments(t *testing.T) {
-	for line, says := range map[string]string{
+	for line, want := range map[string]string{
 		"":                            "a version is needed",
 		"1.2":                         "is not a version",
 		"1.2.3 --out":                 "needs a value",
@@ -86,12 +86,13 @@ func TestReleaseRefusesWrongArguments(t *testing.T) {
 		"--module a.org/b#c":          "is not HOST/PATH",
 	} {
 		cmd := exec.Command(script, strings.Fields(line)...)
-		if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != 2 || !strings.Contains(string(out), says) {
-			t.Errorf("%q: want exit code 2 and %q, got %v: %s", line, says, cmd.ProcessState, out)
+		if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != 2 || !strings.Contains(string(out), want) {
+			t.Errorf("%q: want exit code 2 and %q, got %v: %s", line, want, cmd.ProcessState, out)
 		}
 	}
 }
 
+// renamedTree returns a copy of the repository, in which the release script has renamed the module to moduleName.
 func renamedTree(t *testing.T) string {
 	t.Helper()
 	tree := filepath.Join(t.TempDir(), "tree")
@@ -101,6 +102,7 @@ func renamedTree(t *testing.T) string {
 
 func TestRenamedTreeFindsAllItsImports(t *testing.T) {
 	tree := renamedTree(t)
-	wantAll(t, shell(t, tree, "go list -deps -test -tags full,release ./...; go -C packaging list -deps .; cat Dockerfile"),
+	wantContains(t, shell(t, tree,
+		"go list -deps -test -tags full,release ./...; go -C packaging list -deps .; cat Dockerfile"),
 		moduleName+"/client\n", moduleName+"/packaging\n", "-X "+moduleName+"/internal/service")
 }

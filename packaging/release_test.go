@@ -18,8 +18,8 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// documented returns the commands under a heading of the page on installing.
-func documented(t *testing.T, heading string) string {
+// documentedCommands returns the commands under a heading of the page on installing.
+func documentedCommands(t *testing.T, heading string) string {
 	t.Helper()
 	page, err := os.ReadFile("../docs/operate/install.md")
 	testutil.Must(t, err)
@@ -35,15 +35,15 @@ func useLocalCluster(t *testing.T, bin string) (address string) {
 	address = fmt.Sprint("127.0.0.1:", 6001+offset)
 	shell(t, dir, fmt.Sprint("paxosctl local up --detach --allow-unsafe-filesystem --port-offset ", offset), "PATH="+bin)
 	t.Cleanup(func() { shell(t, dir, "paxosctl local down", "PATH="+bin) })
-	wantAll(t, shell(t, dir, "paxosctl send teste123 >/dev/null; paxosctl read", "PATH="+bin), "teste123")
-	wantAll(t, shell(t, dir, "curl -s -f "+address+"/ui/"), "<title>")
+	wantContains(t, shell(t, dir, "paxosctl send teste123 >/dev/null; paxosctl read", "PATH="+bin), "teste123")
+	wantContains(t, shell(t, dir, "curl -s -f "+address+"/ui/"), "<title>")
 	return address
 }
 
 func TestRelease(t *testing.T) {
 	dist, other := t.TempDir(), t.TempDir()
 	shell(t, ".", script+` 1.0.0 --out "$OUT"`, "OUT="+dist)
-	wantAll(t, shell(t, dist, "sha256sum -c SHA256SUMS"), "linux_amd64.tar.gz", "linux_arm64.tar.gz",
+	wantContains(t, shell(t, dist, "sha256sum -c SHA256SUMS"), "linux_amd64.tar.gz", "linux_arm64.tar.gz",
 		"darwin_arm64.tar.gz", "arm64.deb", "arm64.rpm", "image_arm64.tar", "paxos-1.0.0.tgz", ".cdx.json", "LICENCES")
 	t.Run("another clone builds the same bytes", func(t *testing.T) {
 		shell(t, ".", `umask 077; git clone -q .. "$CLONE"; "$CLONE/scripts/release.sh" 1.0.0; diff -r "$OUT" "$CLONE/dist"`,
@@ -52,14 +52,14 @@ func TestRelease(t *testing.T) {
 	t.Run("packages", func(t *testing.T) {
 		t.Log(shell(t, dist, "lintian --fail-on error paxos_1.0.0_amd64.deb"))
 		for _, list := range []string{"dpkg -c paxos_1.0.0_arm64.deb", "rpm -q -l -p paxos_1.0.0_arm64.rpm"} {
-			wantAll(t, shell(t, dist, list), "/usr/bin/paxosctl", "/usr/bin/paxos-node", "/usr/bin/kubectl-paxos",
+			wantContains(t, shell(t, dist, list), "/usr/bin/paxosctl", "/usr/bin/paxos-node", "/usr/bin/kubectl-paxos",
 				"/etc/paxos/paxos.env", "/system/paxos.service", "/system/paxos-archive.service",
 				"/man1/paxosctl-put.1.gz", "/completions/paxosctl")
 		}
 	})
 	t.Run("archive", func(t *testing.T) {
-		tool := strings.TrimSpace(shell(t, dist, documented(t, "From the archive")+"\ncommand -v paxosctl"))
-		wantAll(t, shell(t, filepath.Dir(tool), "./paxos-node --version"), "version 1.0.0 ")
+		tool := strings.TrimSpace(shell(t, dist, documentedCommands(t, "From the archive")+"\ncommand -v paxosctl"))
+		wantContains(t, shell(t, filepath.Dir(tool), "./paxos-node --version"), "version 1.0.0 ")
 		useLocalCluster(t, filepath.Dir(tool))
 	})
 }
@@ -71,12 +71,12 @@ func TestInstallFromAGitURL(t *testing.T) {
 	repository, err := filepath.Abs("..")
 	testutil.Must(t, err)
 	bin := t.TempDir()
-	shell(t, t.TempDir(), documented(t, "With Go")+"\nrm -r -f paxos",
+	shell(t, t.TempDir(), documentedCommands(t, "With Go")+"\nrm -r -f paxos",
 		append(sharedCache, "URL=file://"+repository, "GOBIN="+bin)...)
 	useLocalCluster(t, bin)
 }
 
-const importer = `package main
+const importerSource = `package main
 
 import (
 	"context"
@@ -95,7 +95,8 @@ func main() {
 func TestInstallAndImportByTheModulesName(t *testing.T) {
 	tree, proxy, dir := renamedTree(t), t.TempDir(), t.TempDir()
 	versions := filepath.Join(proxy, moduleName, "@v")
-	testutil.Must(t, os.MkdirAll(versions, 0o755), os.WriteFile(filepath.Join(dir, "main.go"), []byte(importer), 0o644))
+	testutil.Must(t, os.MkdirAll(versions, 0o755),
+		os.WriteFile(filepath.Join(dir, "main.go"), []byte(importerSource), 0o644))
 	archive, err := os.Create(filepath.Join(versions, "v1.0.0.zip"))
 	testutil.Must(t, err)
 	testutil.Must(t, zip.CreateFromDir(archive, module.Version{Path: moduleName, Version: "v1.0.0"}, tree), archive.Close())
@@ -107,8 +108,9 @@ func TestInstallAndImportByTheModulesName(t *testing.T) {
 	libraries := strings.TrimSpace(shell(t, tree, "go mod download; go list -m all >/dev/null; go env GOMODCACHE"))
 	env := append(sharedCache, "GOPROXY=file://"+proxy+",file://"+libraries+"/cache/download", "GOSUMDB=off",
 		"GOMODCACHE="+t.TempDir(), "GOBIN="+dir, "MODULE="+moduleName)
-	wantAll(t, shell(t, dir, "go install $MODULE/cmd/paxosctl@v1.0.0; ./paxosctl --version", env...), "version v1.0.0")
+	wantContains(t, shell(t, dir, "go install $MODULE/cmd/paxosctl@v1.0.0; ./paxosctl --version", env...),
+		"version v1.0.0")
 	address := useLocalCluster(t, dir)
 	shell(t, dir, "go mod init user; go get $MODULE/client@v1.0.0; go run . "+address, env...)
-	wantAll(t, shell(t, dir, "./paxosctl read --endpoints "+address), "imported")
+	wantContains(t, shell(t, dir, "./paxosctl read --endpoints "+address), "imported")
 }
