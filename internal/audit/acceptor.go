@@ -2,9 +2,9 @@ package audit
 
 import "paxos/paxos"
 
-// acceptor tracks everything that an acceptor has made durable on one disk. A turn writes before it sends, and each
-// message may describe any moment of the turn. So the judge keeps both the durable state at the start of the turn, and
-// everything that the turn wrote.
+// acceptor tracks everything that an acceptor has made durable on one disk. A turn of the node's loop writes before it
+// sends, and each message may describe any moment of the turn. So the judge keeps both the durable state at the start
+// of the turn, and everything that the turn wrote.
 type acceptor struct {
 	id  paxos.NodeID
 	bit uint64 // its bit in sets of disks; 0 until a configuration lists the disk
@@ -13,59 +13,59 @@ type acceptor struct {
 	identities []paxos.Identity // all identities during this turn, oldest first
 	// standing differs from identity.Standing if the process has reported that it is blank or mute, or has started with
 	// another disk.
-	standing paxos.Standing
-	lowered  paxos.Standing // the standing from the next turn on, if lowers is set
-	lowers   bool
+	standing        paxos.Standing
+	nextStanding    paxos.Standing // the standing from the next turn on, if hasNextStanding is set
+	hasNextStanding bool
 
-	promise  paxos.Ballot   // the durable promise
-	promises []paxos.Ballot // all durable promises during this turn, oldest first
-	said     paxos.Ballot   // the highest promise that it has sent
+	promise     paxos.Ballot   // the durable promise
+	promises    []paxos.Ballot // all durable promises during this turn, oldest first
+	sentPromise paxos.Ballot   // the highest promise that it has sent
 
 	floor, floorBefore     paxos.Slot
-	highest, highestBefore paxos.Slot // the highest slot with a vote: now, and before this turn
-	fresh                  []*offer   // the votes of this turn
+	highest, highestBefore paxos.Slot  // the highest slot with a vote: now, and before this turn
+	turnVotes              []*proposal // the votes of this turn
 
 	// The acceptor may have cast votes that the judge has not seen: in any slot if absent is set, in the slots below
-	// gap, and in the slots of untold, where its disk held a vote that no trace reported.
-	absent bool
-	gap    paxos.Slot
-	untold map[paxos.Slot]bool
+	// untracedBelow, and in untracedSlots, where its disk held a vote that no trace reported.
+	absent        bool
+	untracedBelow paxos.Slot
+	untracedSlots map[paxos.Slot]bool
 }
 
 func newAcceptor(id paxos.NodeID) *acceptor {
-	a := &acceptor{id: id, floor: 1, untold: map[paxos.Slot]bool{}}
+	a := &acceptor{id: id, floor: 1, untracedSlots: map[paxos.Slot]bool{}}
 	a.endTurn()
 	return a
 }
 
 func (a *acceptor) endTurn() {
-	for _, o := range a.fresh {
-		o.fresh &^= a.bit
+	for _, o := range a.turnVotes {
+		o.turnVoters &^= a.bit
 	}
-	if a.lowers && len(a.identities) <= 1 {
-		a.standing = a.lowered
+	if a.hasNextStanding && len(a.identities) <= 1 {
+		a.standing = a.nextStanding
 	}
-	a.fresh, a.lowers = a.fresh[:0], false
+	a.turnVotes, a.hasNextStanding = a.turnVotes[:0], false
 	a.promises = append(a.promises[:0], a.promise)
 	a.identities = append(a.identities[:0], a.identity)
 	a.floorBefore, a.highestBefore = a.floor, a.highest
 }
 
-func (a *acceptor) wrotePromise(b paxos.Ballot) {
+func (a *acceptor) recordPromise(b paxos.Ballot) {
 	if a.promise.Less(b) {
 		a.promise = b
 		a.promises = append(a.promises, b)
 	}
 }
 
-// wrote checks one record. A written promise must never decrease (promise-regress). An acceptor that is not a member
-// may write only its identity and the beginning of its log (no-vote).
-func (j *Judge) wrote(p *process, a *acceptor, r paxos.Record) {
+// checkRecord checks one record. A written promise must never decrease (rule promise-regress). An acceptor that is not
+// a member may write only its identity and the beginning of its log (rule no-vote).
+func (j *Judge) checkRecord(p *process, a *acceptor, r paxos.Record) {
 	if i, ok := r.(paxos.IdentityRecord); ok {
-		j.wroteIdentity(p, i.Identity)
+		j.checkWrittenIdentity(p, i.Identity)
 		return
 	}
-	if a.standing != paxos.Member && !(a.standing == paxos.Forming && begins(r)) {
+	if a.standing != paxos.Member && !(a.standing == paxos.Forming && isLogStart(r)) {
 		j.addObjection(NoVote, p, 0, "writes a record of kind %d as an acceptor that is %v", r.RecordKind(), a.standing)
 	}
 	switch r := r.(type) {
@@ -74,40 +74,41 @@ func (j *Judge) wrote(p *process, a *acceptor, r paxos.Record) {
 		if !a.promise.Less(r.Ballot) {
 			j.addObjection(PromiseRegress, p, 0, "writes the promise %v after the promise %v", r.Ballot, a.promise)
 		}
-		j.staysBound(p, a, r.Ballot)
-		j.knowsBallot(p, a, r.Ballot)
-		a.wrotePromise(r.Ballot)
+		j.checkConfigurationOrder(p, a, r.Ballot)
+		j.checkKnowsConfiguration(p, a, r.Ballot)
+		a.recordPromise(r.Ballot)
 	case paxos.AcceptedRecord:
 		if r.Ballot.Less(a.promise) {
 			j.addObjection(PromiseRegress, p, 0, "accepts under ballot %v after the promise %v", r.Ballot, a.promise)
 		}
-		j.staysBound(p, a, r.Ballot)
-		j.mayVote(p, a, r.Ballot)
-		a.wrotePromise(r.Ballot)
-		j.claim(p, leaderClaim, r.Chosen)
+		j.checkConfigurationOrder(p, a, r.Ballot)
+		j.checkMayVote(p, a, r.Ballot)
+		a.recordPromise(r.Ballot)
+		j.checkClaim(p, leaderClaim, r.Chosen)
 		for i := range r.Proposals {
-			j.wroteVote(p, a, r.Ballot, &r.Proposals[i])
+			j.checkWrittenVote(p, a, r.Ballot, &r.Proposals[i])
 		}
 	case paxos.FloorRecord:
 		if r.Promise.Less(a.promise) {
 			j.addObjection(PromiseRegress, p, 0, "writes the promise %v with a floor after the promise %v", r.Promise,
 				a.promise)
 		}
-		a.wrotePromise(r.Promise)
-		if begins(r) {
-			j.wroteBeginning(p, a, r)
+		a.recordPromise(r.Promise)
+		if isLogStart(r) {
+			j.checkLogStart(p, a, r)
 		} else {
-			j.wroteFloor(p, a, r.Floor)
+			j.checkWrittenFloor(p, a, r.Floor)
 		}
 	case paxos.HistoryRecord:
-		j.wroteHistory(p, &r.History)
+		j.checkHistoryRecord(p, &r.History)
 	default:
 		j.addObjection(Identity, p, 0, "writes a record of unknown kind %d", r.RecordKind())
 	}
 }
 
-// wroteHistory checks that each era of a history begins with a chosen value of its author.
-func (j *Judge) wroteHistory(p *process, h *paxos.History) {
+// checkHistoryRecord checks a stored history, which lists eras: runs of slots whose values have the same author
+// (leader). The chosen value in the first slot of each era must have that era's author.
+func (j *Judge) checkHistoryRecord(p *process, h *paxos.History) {
 	for _, era := range h.Eras {
 		if value, chosen := j.Chosen(era.First); chosen && value.Author != era.Author {
 			j.addObjection(AppliedChosen, p, era.First, "keeps a history with another value than the chosen one")
@@ -115,15 +116,15 @@ func (j *Judge) wroteHistory(p *process, h *paxos.History) {
 	}
 }
 
-func (j *Judge) wroteVote(p *process, a *acceptor, ballot paxos.Ballot, v *paxos.Proposal) {
+func (j *Judge) checkWrittenVote(p *process, a *acceptor, ballot paxos.Ballot, v *paxos.Proposal) {
 	if v.Slot < a.floor {
 		j.addObjection(BelowFloor, p, v.Slot, "accepts below its floor %d", a.floor)
 	}
-	o := j.offer(p, v.Slot, ballot, &v.Value)
-	if j.options.Live && !o.said {
+	o := j.recordProposal(p, v.Slot, ballot, &v.Value)
+	if j.options.Live && !o.sent {
 		j.addObjection(SafeProposal, p, v.Slot, "accepts %v under ballot %v, which nobody proposed", o.hash(), ballot)
 	}
-	j.vote(p, a, v.Slot, o)
+	j.recordVote(p, a, v.Slot, o)
 }
 
 // Found tells the judge what an acceptor's process found on its disk when it started, as node.OpenDisk returns it. mute
@@ -134,35 +135,35 @@ func (j *Judge) Found(node paxos.NodeID, process uint64, id paxos.Identity, reco
 	p := j.process(node, process)
 	j.counts.Found++
 	defer func() { p.disk.endTurn() }()
-	was := p.disk != nil && p.disk.identity.Standing == paxos.Member
+	wasMember := p.disk != nil && p.disk.identity.Standing == paxos.Member
 	switch {
 	case id.Standing == paxos.Blank && mute == "":
-		if p.disk = newAcceptor(node); was {
+		if p.disk = newAcceptor(node); wasMember {
 			j.counts.Lost++
 		}
 		return
-	case mute != "" || id.Node != node || was && j.disks[id.Disk()] == nil && id.Configuration == nil:
+	case mute != "" || id.Node != node || wasMember && j.disks[id.Disk()] == nil && id.Configuration == nil:
 		p.disk = newAcceptor(node)
-		if p.disk.standing = paxos.Mute; was || id.Standing == paxos.Member {
+		if p.disk.standing = paxos.Mute; wasMember || id.Standing == paxos.Member {
 			j.counts.Lost++
 		}
 		return
 	}
 	if j.useDisk(p, id.Disk()); !sameIdentity(&p.disk.identity, &id) {
-		j.wroteIdentity(p, id)
+		j.checkWrittenIdentity(p, id)
 	}
 	p.disk.standing = id.Standing
-	j.foundRecords(p, p.disk, records)
+	j.checkJournal(p, p.disk, records)
 }
 
-// foundRecords compares a journal with everything that its acceptor has written.
-func (j *Judge) foundRecords(p *process, a *acceptor, records []paxos.Record) {
+// checkJournal compares a journal with everything that its acceptor has written.
+func (j *Judge) checkJournal(p *process, a *acceptor, records []paxos.Record) {
 	var promise paxos.Ballot
 	floor := paxos.Slot(1)
 	votes := map[paxos.Slot]paxos.Ballot{}
 	for _, r := range records {
-		if begins(r) && a.floor == 1 && a.highest == 0 {
-			j.wroteBeginning(p, a, r.(paxos.FloorRecord)) // written by a turn that crashed before it was reported
+		if isLogStart(r) && a.floor == 1 && a.highest == 0 {
+			j.checkLogStart(p, a, r.(paxos.FloorRecord)) // written by a turn that crashed before it was reported
 		}
 		switch r := r.(type) {
 		case paxos.PromisedRecord:
@@ -184,8 +185,8 @@ func (j *Judge) foundRecords(p *process, a *acceptor, records []paxos.Record) {
 		j.addObjection(BelowFloor, p, 0, "finds the floor %d on its disk, where %d was written", floor, a.floor)
 	}
 	for at := floor; at <= a.highest; at++ {
-		if s := j.slots.look(at); s != nil {
-			if o := s.voted(a.bit, paxos.Ballot{}); o != nil && votes[at].Less(o.ballot) {
+		if s := j.slots.find(at); s != nil {
+			if o := s.latestVote(a.bit, paxos.Ballot{}); o != nil && votes[at].Less(o.ballot) {
 				j.addObjection(VoteLost, p, at,
 					"finds its vote under ballot %v on its disk, where one under %v was written", votes[at], o.ballot)
 			}
@@ -193,20 +194,20 @@ func (j *Judge) foundRecords(p *process, a *acceptor, records []paxos.Record) {
 	}
 	if !j.options.Live && len(p.node.processes) == 1 && floor > j.base {
 		j.base = floor
-		j.below = max(j.below, floor)
-		j.raiseBelow()
+		j.chosenBelow = max(j.chosenBelow, floor)
+		j.advanceWatermark()
 	} else if !j.options.Live && floor > a.floor {
-		a.gap = max(a.gap, floor) // a process without a trace has raised the floor
+		a.untracedBelow = max(a.untracedBelow, floor) // a process without a trace has raised the floor
 	}
 	for _, r := range records {
 		if r, ok := r.(paxos.AcceptedRecord); ok {
 			for i := range r.Proposals {
 				v := &r.Proposals[i]
-				o := j.offer(p, v.Slot, r.Ballot, &v.Value)
+				o := j.recordProposal(p, v.Slot, r.Ballot, &v.Value)
 				if o.voters&a.bit == 0 && !j.options.Live {
-					a.untold[v.Slot] = true
+					a.untracedSlots[v.Slot] = true
 				}
-				j.vote(p, a, v.Slot, o)
+				j.recordVote(p, a, v.Slot, o)
 			}
 		}
 	}

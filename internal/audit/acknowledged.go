@@ -10,29 +10,29 @@ func describeOutcome(o *paxos.Outcome) string {
 	return fmt.Sprintf("%v of %v.%d in slot %d at %d with %d bytes of result", o.Verdict, o.Session, o.Sequence, o.Slot, o.Position, len(o.Result))
 }
 
-// placedLater is a leader's acknowledgement that is checked at the end, because the judge had not yet seen its slot
+// deferredAck is a leader's acknowledgement that is checked at the end, because the judge had not yet seen its slot
 // chosen.
-type placedLater struct {
+type deferredAck struct {
 	by     *process
 	placed paxos.Placed
 }
 
-// notifiedLater is an outcome that is checked at the end, because the learner did not apply its slot, but installed a
+// deferredOutcome is an outcome that is checked at the end, because the learner did not apply its slot, but installed a
 // snapshot that contains it.
-type notifiedLater struct {
+type deferredOutcome struct {
 	by      *process
 	outcome paxos.Outcome
 }
 
-// saidPlaced checks a leader's acknowledgement: the command must be chosen at exactly that slot and position
+// checkPlaced checks a leader's acknowledgement: the command must be chosen at exactly that slot and position
 // (acknowledged).
-func (j *Judge) saidPlaced(p *process, m paxos.Placed) {
-	if !j.known(m.Slot) {
+func (j *Judge) checkPlaced(p *process, m paxos.Placed) {
+	if !j.isTracked(m.Slot) {
 		return
 	}
 	j.counts.Placements++
 	if _, chosen := j.Chosen(m.Slot); !chosen && !j.options.Live {
-		j.placed = append(j.placed, placedLater{p, m})
+		j.deferredAcks = append(j.deferredAcks, deferredAck{p, m})
 		return
 	}
 	j.judgePlaced(p, m)
@@ -56,10 +56,10 @@ func (j *Judge) judgePlaced(p *process, m paxos.Placed) {
 	}
 }
 
-// saidNotify checks the outcomes that a learner sends to a client service. They must be the outcomes that a state
+// checkNotify checks the outcomes that a learner sends to a client service. They must be the outcomes that a state
 // machine returned (acknowledged).
-func (j *Judge) saidNotify(p *process, m paxos.Notify) {
-	j.claim(p, learnerClaim, m.Applied)
+func (j *Judge) checkNotify(p *process, m paxos.Notify) {
+	j.checkClaim(p, learnerClaim, m.Applied)
 	for i := range m.Outcomes {
 		o := &m.Outcomes[i]
 		if o.Verdict != paxos.Applied || o.Session == 0 {
@@ -68,7 +68,7 @@ func (j *Judge) saidNotify(p *process, m paxos.Notify) {
 		j.counts.Placements++
 		_, had := j.effects[paxos.CommandName{Session: o.Session, Sequence: o.Sequence}]
 		if !had && !j.options.Live && o.Slot < p.next {
-			j.notified = append(j.notified, notifiedLater{p, *o})
+			j.deferredOutcomes = append(j.deferredOutcomes, deferredOutcome{p, *o})
 			continue
 		}
 		j.judgeNotified(p, o)
@@ -77,8 +77,8 @@ func (j *Judge) saidNotify(p *process, m paxos.Notify) {
 
 func (j *Judge) judgeNotified(p *process, o *paxos.Outcome) {
 	at, had := j.effects[paxos.CommandName{Session: o.Session, Sequence: o.Sequence}]
-	s := j.slots.look(o.Slot)
-	if !had && !j.options.Live && o.Slot < p.next && (s == nil || !s.done) {
+	s := j.slots.find(o.Slot)
+	if !had && !j.options.Live && o.Slot < p.next && (s == nil || !s.hasOutcomes) {
 		j.notJudged.Answers++ // no trace shows that slot being applied
 		return
 	}
@@ -86,7 +86,7 @@ func (j *Judge) judgeNotified(p *process, o *paxos.Outcome) {
 		j.addObjection(Acknowledged, p, o.Slot, "reports an effect that no state machine had: %s", describeOutcome(o))
 		return
 	}
-	if s == nil || !s.done || uint64(o.Position) >= uint64(len(s.outcomes)) {
+	if s == nil || !s.hasOutcomes || uint64(o.Position) >= uint64(len(s.outcomes)) {
 		return // the slot precedes the traces
 	}
 	first := s.outcomes[o.Position]
@@ -102,25 +102,25 @@ func (j *Judge) judgeNotified(p *process, o *paxos.Outcome) {
 	}
 }
 
-// saidChosen checks a page of entries that a learner reports as chosen.
-func (j *Judge) saidChosen(p *process, m paxos.Chosen) {
-	j.claim(p, learnerClaim, m.Watermark)
+// checkChosenPage checks a page of entries that a learner reports as chosen.
+func (j *Judge) checkChosenPage(p *process, m paxos.Chosen) {
+	j.checkClaim(p, learnerClaim, m.Watermark)
 	for i := range m.Entries {
 		e := &m.Entries[i]
-		if !j.known(e.Slot) {
+		if !j.isTracked(e.Slot) {
 			continue
 		}
 		if e.Slot != max(m.First, 1)+paxos.Slot(i) || e.Slot >= m.Watermark {
 			j.addObjection(AppliedChosen, p, e.Slot, "reports a misplaced entry in the page from slot %d", m.First)
 			return
 		}
-		switch s := j.slots.at(e.Slot); {
+		switch s := j.slots.findOrAdd(e.Slot); {
 		case s.chosen != nil:
 			j.judgeAppliedValue(p, s, e)
 		case j.options.Live:
 			j.addObjection(AppliedChosen, p, e.Slot, "reports %v as chosen, but nothing is", e.Value.Digest())
 		case s.applied == nil:
-			s.applied = &appliedEarly{*e, p}
+			s.applied = &earlyEntry{*e, p}
 		case !equalValues(&s.applied.entry.Value, &e.Value):
 			j.addObjection(AppliedChosen, p, e.Slot, "reports %v as chosen, but %s applied %v",
 				e.Value.Digest(), s.applied.by.node.id, s.applied.entry.Value.Digest())
@@ -128,22 +128,22 @@ func (j *Judge) saidChosen(p *process, m paxos.Chosen) {
 	}
 }
 
-// state is the digest of the state after a slot.
-type state struct {
+// stateDigest is the digest of the state after a slot, with the process that first reported it.
+type stateDigest struct {
 	digest paxos.Digest
 	by     *process
 }
 
-// saidState checks that all learners have the same state after a slot (state-digests).
-func (j *Judge) saidState(p *process, at paxos.Slot, d paxos.Digest) {
+// checkStateDigest checks that all learners have the same state after a slot (state-digests).
+func (j *Judge) checkStateDigest(p *process, at paxos.Slot, d paxos.Digest) {
 	if at == 0 {
 		return
 	}
 	j.counts.States++
-	j.claim(p, learnerClaim, at+1)
+	j.checkClaim(p, learnerClaim, at+1)
 	first, had := j.states[at]
 	if !had {
-		j.states[at] = state{d, p}
+		j.states[at] = stateDigest{d, p}
 		return
 	}
 	if first.digest != d {

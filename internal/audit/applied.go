@@ -15,8 +15,8 @@ type place struct {
 	position uint32
 }
 
-// appliedEarly is an entry that a learner applied or reported before the judge saw it chosen.
-type appliedEarly struct {
+// earlyEntry is an entry that a learner applied or reported before the judge saw it chosen.
+type earlyEntry struct {
 	entry paxos.Entry
 	by    *process
 }
@@ -30,17 +30,17 @@ func (j *Judge) Applied(node paxos.NodeID, process uint64, e paxos.Entry, outcom
 		j.addObjection(AppliedChosen, p, e.Slot, "applies slot %d where slot %d is next", e.Slot, p.next)
 	}
 	p.next = e.Slot + 1
-	if !j.known(e.Slot) {
+	if !j.isTracked(e.Slot) {
 		return
 	}
-	s := j.slots.at(e.Slot)
+	s := j.slots.findOrAdd(e.Slot)
 	switch {
 	case s.chosen != nil:
 		j.judgeAppliedValue(p, s, &e)
 	case j.options.Live:
 		j.addObjection(AppliedChosen, p, e.Slot, "applies %v, but nothing is chosen", e.Value.Digest())
 	case s.applied == nil:
-		s.applied = &appliedEarly{e, p}
+		s.applied = &earlyEntry{e, p}
 	case !equalValues(&s.applied.entry.Value, &e.Value):
 		j.addObjection(AppliedChosen, p, e.Slot, "applies %v, but %s applied %v",
 			e.Value.Digest(), s.applied.by.node.id, s.applied.entry.Value.Digest())
@@ -56,8 +56,8 @@ func (j *Judge) judgeAppliedValue(p *process, s *slot, e *paxos.Entry) {
 			s.chosen.hash())
 		return
 	}
-	for o := s.offers; o != nil; o = o.next {
-		if o.ballot == e.Ballot && o.first == s.chosen.first && j.chooses(o.ballot, o.voters) {
+	for o := s.proposals; o != nil; o = o.next {
+		if o.ballot == e.Ballot && o.first == s.chosen.first && j.isWriteQuorum(o.ballot, o.voters) {
 			return
 		}
 	}
@@ -99,7 +99,7 @@ func (j *Judge) Installed(node paxos.NodeID, process uint64, applied paxos.Slot)
 	}
 	p.next = applied
 	if !j.recordInitialState(p, applied) {
-		j.claim(p, installClaim, applied)
+		j.checkClaim(p, installClaim, applied)
 	}
 }
 
@@ -111,7 +111,7 @@ func (j *Judge) judgeOutcomes(p *process, s *slot, e *paxos.Entry, outcomes []pa
 			len(e.Value.Commands))
 		return
 	}
-	if s.done {
+	if s.hasOutcomes {
 		for i := range min(len(outcomes), len(s.outcomes)) {
 			if !equalOutcomes(&outcomes[i], &s.outcomes[i]) {
 				j.addObjection(SameOutcome, p, e.Slot, "returns %s for position %d, another learner %s",
@@ -120,7 +120,7 @@ func (j *Judge) judgeOutcomes(p *process, s *slot, e *paxos.Entry, outcomes []pa
 		}
 		return
 	}
-	s.done, s.outcomes = true, outcomes
+	s.hasOutcomes, s.outcomes = true, outcomes
 	for i := range outcomes {
 		j.counts.Outcomes++
 		j.judgeEffect(p, e, i, &outcomes[i])
@@ -151,11 +151,11 @@ func (j *Judge) judgeEffect(p *process, e *paxos.Entry, i int, o *paxos.Outcome)
 		return
 	}
 	j.effects[c.Name()] = at
-	if at == (place{e.Slot, uint32(i)}) || !j.known(at.slot) {
+	if at == (place{e.Slot, uint32(i)}) || !j.isTracked(at.slot) {
 		return
 	}
 	first := j.commandAt(at)
-	if s := j.slots.look(at.slot); at.slot <= e.Slot && first == nil &&
+	if s := j.slots.find(at.slot); at.slot <= e.Slot && first == nil &&
 		(s == nil || s.chosen == nil && s.applied == nil) && j.maybeChosen(at.slot, nil) {
 		return // the judge has not seen that slot's value
 	}
@@ -182,7 +182,7 @@ func containsWithLength(b []byte, text string) bool {
 
 // commandAt returns the chosen or applied command at a place, or nil.
 func (j *Judge) commandAt(at place) *paxos.Command {
-	s := j.slots.look(at.slot)
+	s := j.slots.find(at.slot)
 	var value *paxos.Value
 	switch {
 	case s == nil:

@@ -27,7 +27,8 @@ type voters struct {
 // count returns how many disks of set belong to this configuration.
 func (v *voters) count(set uint64) int { return bits.OnesCount64(set & v.bits) }
 
-func atOf(c *paxos.Configuration) paxos.Slot {
+// configurationSlot returns the slot at which c was written to the log, or 0 for nil.
+func configurationSlot(c *paxos.Configuration) paxos.Slot {
 	if c == nil {
 		return 0
 	}
@@ -42,15 +43,15 @@ func (j *Judge) Voters(number paxos.Number) *paxos.Set {
 	return nil
 }
 
-// chooses reports whether the votes of a set of disks under a ballot choose a value.
-func (j *Judge) chooses(ballot paxos.Ballot, set uint64) bool {
+// isWriteQuorum reports whether the votes of a set of disks under a ballot choose a value.
+func (j *Judge) isWriteQuorum(ballot paxos.Ballot, set uint64) bool {
 	v := j.byNumber[ballot.Config]
 	return v != nil && v.count(set) >= int(v.Write)
 }
 
-// anyChooses reports whether a set of disks can choose a value under any configuration. If no configuration is known,
-// it reports whether the absent acceptors are a quorum of the seeds.
-func (j *Judge) anyChooses(set uint64) bool {
+// isAnyWriteQuorum reports whether a set of disks can choose a value under any configuration. If no configuration is
+// known, it reports whether the absent acceptors are a quorum of the seeds.
+func (j *Judge) isAnyWriteQuorum(set uint64) bool {
 	for _, v := range j.byNumber {
 		if v.count(set) >= int(v.Write) {
 			return true
@@ -59,8 +60,8 @@ func (j *Judge) anyChooses(set uint64) bool {
 	return len(j.byNumber) == 0 && len(j.options.Absent) >= j.config.Quorum()
 }
 
-// list records the disks of a configuration whose number is new.
-func (j *Judge) list(p *process, c *paxos.Configuration) *voters {
+// registerVoters records the disks of a configuration whose number is new.
+func (j *Judge) registerVoters(p *process, c *paxos.Configuration) *voters {
 	v := &voters{Set: c.Set}
 	j.byNumber[c.Number] = v
 	if c.Number > 0 {
@@ -83,9 +84,9 @@ func (j *Judge) list(p *process, c *paxos.Configuration) *voters {
 	return v
 }
 
-// stated checks a configuration that a node writes or sends. Its slot must be chosen. Configurations with the same At
-// must be equal, and configurations with the same number must have the same disks (configuration).
-func (j *Judge) stated(p *process, c *paxos.Configuration) {
+// checkConfiguration checks a configuration that a node writes or sends. Its slot must be chosen. Configurations with
+// the same At must be equal, and configurations with the same number must have the same disks (configuration).
+func (j *Judge) checkConfiguration(p *process, c *paxos.Configuration) {
 	if old := j.byAt[c.At]; old != nil {
 		if old != c && !reflect.DeepEqual(old, c) {
 			j.addObjection(Configuration, p, c.At, "states %+v, where %+v was stated", *c, *old)
@@ -94,23 +95,23 @@ func (j *Judge) stated(p *process, c *paxos.Configuration) {
 	}
 	j.byAt[c.At] = c
 	if c.Instead != nil && c.Since > c.At && j.base < c.Since {
-		j.base, j.below = c.Since, max(j.below, c.Since) // a recovered cluster's log begins here
-		j.raiseBelow()
+		j.base, j.chosenBelow = c.Since, max(j.chosenBelow, c.Since) // a recovered cluster's log begins here
+		j.advanceWatermark()
 	}
-	j.claim(p, configurationClaim, c.At+1)
+	j.checkClaim(p, configurationClaim, c.At+1)
 	if c.Before != nil {
-		j.statedVoters(p, c.Before)
+		j.checkVoters(p, c.Before)
 	}
-	j.statedVoters(p, c)
+	j.checkVoters(p, c)
 	if j.options.Live && c.Complete() && c.Number > 0 && c.Since <= c.At {
-		j.completed(p, c)
+		j.checkComplete(p, c)
 	}
 }
 
-func (j *Judge) statedVoters(p *process, c *paxos.Configuration) {
+func (j *Judge) checkVoters(p *process, c *paxos.Configuration) {
 	v := j.byNumber[c.Number]
 	if v == nil {
-		v = j.list(p, c)
+		v = j.registerVoters(p, c)
 	}
 	if !v.SameVoters(&c.Set) || v.since != 0 && c.Since != 0 && v.since != c.Since {
 		j.addObjection(Configuration, p, c.At, "states other disks, sizes or another beginning for configuration %d",
@@ -131,9 +132,9 @@ func (j *Judge) statedVoters(p *process, c *paxos.Configuration) {
 	}
 }
 
-// chosenUnder checks that no later configuration has begun at or below a slot that is chosen under ballot
+// checkChosenConfiguration checks that no later configuration has begun at or below a slot that is chosen under ballot
 // (configuration).
-func (j *Judge) chosenUnder(p *process, at paxos.Slot, ballot paxos.Ballot) {
+func (j *Judge) checkChosenConfiguration(p *process, at paxos.Slot, ballot paxos.Ballot) {
 	v := j.byNumber[ballot.Config]
 	v.last = max(v.last, at)
 	if next := j.byNumber[ballot.Config+1]; next != nil && next.since != 0 && next.since <= at {
@@ -143,9 +144,9 @@ func (j *Judge) chosenUnder(p *process, at paxos.Slot, ballot paxos.Ballot) {
 	}
 }
 
-// completed checks a configuration that claims to be complete. Enough learners must have reported a snapshot that
+// checkComplete checks a configuration that claims to be complete. Enough learners must have reported a snapshot that
 // contains the configuration's previous record. A sole learner must have reported two (configuration).
-func (j *Judge) completed(p *process, c *paxos.Configuration) {
+func (j *Judge) checkComplete(p *process, c *paxos.Configuration) {
 	base := c.Since
 	for at, other := range j.byAt {
 		if other.Number == c.Number && at < c.At {
@@ -154,37 +155,37 @@ func (j *Judge) completed(p *process, c *paxos.Configuration) {
 	}
 	holders := 0
 	for _, id := range c.Learners {
-		if k := j.kept[id]; k.Last >= base && (len(c.Learners) > 1 || k.Previous >= base) {
+		if k := j.snapshotReports[id]; k.Last >= base && (len(c.Learners) > 1 || k.Previous >= base) {
 			holders++
 		}
 	}
-	if needed := j.copies(2, c); holders < needed {
+	if needed := j.requiredCopies(2, c); holders < needed {
 		j.addObjection(Configuration, p, c.At,
 			"says that configuration %d is complete, but only %d of %d learners have saved slot %d",
 			c.Number, holders, needed, base)
 	}
 }
 
-// knowsBallot checks that an acceptor takes part in a ballot only if the ballot's configuration is on its disk
-// (no-vote).
-func (j *Judge) knowsBallot(p *process, a *acceptor, b paxos.Ballot) {
+// checkKnowsConfiguration checks that an acceptor takes part in a ballot only if the ballot's configuration is on its
+// disk (no-vote).
+func (j *Judge) checkKnowsConfiguration(p *process, a *acceptor, b paxos.Ballot) {
 	if c := a.identity.Configuration; b.Config > 0 && (c == nil || c.Number < b.Config) {
 		j.addObjection(NoVote, p, 0, "takes part in ballot %v, whose configuration is not on its disk", b)
 	}
 }
 
-// staysBound checks that an acceptor never returns to an earlier configuration (promise-regress). It does not rely on
-// the order of ballots for that, because the roles use the same order, and would share its bugs.
-func (j *Judge) staysBound(p *process, a *acceptor, b paxos.Ballot) {
+// checkConfigurationOrder checks that an acceptor never returns to an earlier configuration (promise-regress). It does
+// not rely on the order of ballots for that, because the roles use the same order, and the judge would share its bugs.
+func (j *Judge) checkConfigurationOrder(p *process, a *acceptor, b paxos.Ballot) {
 	if b.Config < a.promise.Config && !b.Less(a.promise) {
 		j.addObjection(PromiseRegress, p, 0, "takes part in ballot %v after the promise %v of a later configuration",
 			b, a.promise)
 	}
 }
 
-// mayVote checks that an acceptor votes only under a configuration that lists its disk (no-vote).
-func (j *Judge) mayVote(p *process, a *acceptor, b paxos.Ballot) {
-	j.knowsBallot(p, a, b)
+// checkMayVote checks that an acceptor votes only under a configuration that lists its disk (no-vote).
+func (j *Judge) checkMayVote(p *process, a *acceptor, b paxos.Ballot) {
+	j.checkKnowsConfiguration(p, a, b)
 	if v := j.byNumber[b.Config]; v != nil && a.standing == paxos.Member && v.bits&a.bit == 0 {
 		j.addObjection(NoVote, p, 0, "accepts under ballot %v, whose configuration does not list its disk", b)
 	}

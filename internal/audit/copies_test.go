@@ -20,7 +20,7 @@ func TestCopiesAreOneMoreThanTheMachinesThatMayFail(t *testing.T) {
 			disks = append(disks, paxos.StoreOf{Acceptor: seeds.Acceptors[i], Store: 1})
 		}
 		for _, known := range []*paxos.Configuration{nil, paxos.First(disks, seeds.Learners)} {
-			if got := NewWith(seeds, Options{}).copies(2, known); got != c.want {
+			if got := NewWith(seeds, Options{}).requiredCopies(2, known); got != c.want {
 				t.Errorf("%v need %d copies, want %d", seeds.Learners, got, c.want)
 			}
 		}

@@ -3,7 +3,7 @@
 // violation is called an objection. Each rule has a name, which comments cite in parentheses (see objections.go).
 //
 // A turn is one iteration of a node's loop: the node handles its input, makes its records durable, and then sends its
-// messages. In this package's names, "said" means sent.
+// messages. In this package's exported names, "said" means sent.
 //
 // The package shares no code with the roles that it checks, apart from the types of package paxos. It derives
 // everything from records and messages, and never asks a role. It also reads and writes traces, which are files in

@@ -6,15 +6,15 @@ import (
 	"paxos/paxos"
 )
 
-// wroteFloor checks a written floor. It must increase, all slots below it must be chosen, and enough learners must have
-// those slots in their second newest snapshot (below-floor).
-func (j *Judge) wroteFloor(p *process, a *acceptor, floor paxos.Slot) {
+// checkWrittenFloor checks a written floor. It must increase, all slots below it must be chosen, and enough learners
+// must have those slots in their second newest snapshot (below-floor).
+func (j *Judge) checkWrittenFloor(p *process, a *acceptor, floor paxos.Slot) {
 	j.counts.Floors++
 	if floor <= a.floor {
 		j.addObjection(BelowFloor, p, 0, "writes the floor %d after the floor %d", floor, a.floor)
 	}
 	a.floor = max(a.floor, floor)
-	j.claim(p, floorClaim, floor)
+	j.checkClaim(p, floorClaim, floor)
 	if !j.options.Live || j.options.Snapshots == 0 {
 		return
 	}
@@ -22,8 +22,8 @@ func (j *Judge) wroteFloor(p *process, a *acceptor, floor paxos.Slot) {
 	if c := a.identity.Configuration; c != nil {
 		learners = c.Learners
 	}
-	holders, needed := 0, j.copies(j.options.Snapshots, a.identity.Configuration)
-	for id, k := range j.kept {
+	holders, needed := 0, j.requiredCopies(j.options.Snapshots, a.identity.Configuration)
+	for id, k := range j.snapshotReports {
 		if slices.Contains(learners, id) && min(k.Last, k.Previous)+1 >= floor {
 			holders++
 		}
@@ -35,27 +35,27 @@ func (j *Judge) wroteFloor(p *process, a *acceptor, floor paxos.Slot) {
 	}
 }
 
-// saidFloor checks that a floor in a message was on disk at some moment of the turn.
-func (j *Judge) saidFloor(p *process, a *acceptor, floor paxos.Slot) {
+// checkSentFloor checks that a floor in a message was on disk at some moment of the turn.
+func (j *Judge) checkSentFloor(p *process, a *acceptor, floor paxos.Slot) {
 	if floor < a.floorBefore {
 		j.addObjection(BelowFloor, p, 0, "reports the floor %d after the floor %d", floor, a.floorBefore)
 	}
 	if floor > a.floor {
 		j.addObjection(WrittenBeforeSaid, p, 0, "reports the floor %d, but %d is on its disk", floor, a.floor)
 	}
-	j.claim(p, floorClaim, floor)
+	j.checkClaim(p, floorClaim, floor)
 }
 
-// aboveFloor checks that an acceptor reports no vote in a slot that it truncated in an earlier turn.
-func (j *Judge) aboveFloor(p *process, a *acceptor, at paxos.Slot) {
+// checkAboveFloor checks that an acceptor reports no vote in a slot that it truncated in an earlier turn.
+func (j *Judge) checkAboveFloor(p *process, a *acceptor, at paxos.Slot) {
 	if at < a.floorBefore {
 		j.addObjection(BelowFloor, p, at, "says that it accepted below its floor %d", a.floorBefore)
 	}
 }
 
-// saidHighest checks an acceptor's answer to a read. The answer must not be below any slot in which the acceptor has
+// checkHighest checks an acceptor's answer to a read. The answer must not be below any slot in which the acceptor has
 // voted (highest).
-func (j *Judge) saidHighest(p *process, a *acceptor, m paxos.HighestIs) {
+func (j *Judge) checkHighest(p *process, a *acceptor, m paxos.HighestIs) {
 	if m.Bound < a.promises[0].Config {
 		j.addObjection(Highest, p, m.Slot, "says that it is bound by configuration %d, but it promised %v",
 			m.Bound, a.promises[0])
@@ -66,11 +66,11 @@ func (j *Judge) saidHighest(p *process, a *acceptor, m paxos.HighestIs) {
 	}
 }
 
-// saidKept records the highest snapshot slots that a learner has reported. The slots in a snapshot must be chosen.
-func (j *Judge) saidKept(p *process, m paxos.Kept) {
-	k := j.kept[p.node.id]
-	j.kept[p.node.id] = paxos.Kept{Last: max(k.Last, m.Last), Previous: max(k.Previous, m.Previous)}
+// checkKept records the highest snapshot slots that a learner has reported. The slots in a snapshot must be chosen.
+func (j *Judge) checkKept(p *process, m paxos.Kept) {
+	k := j.snapshotReports[p.node.id]
+	j.snapshotReports[p.node.id] = paxos.Kept{Last: max(k.Last, m.Last), Previous: max(k.Previous, m.Previous)}
 	if m.Last > 0 {
-		j.claim(p, learnerClaim, m.Last+1)
+		j.checkClaim(p, learnerClaim, m.Last+1)
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"paxos/paxos"
 )
 
-// resealed returns a copy of content in which every complete frame has a valid checksum.
-func resealed(content []byte) []byte {
+// fixChecksums returns a copy of content in which every complete frame has a valid checksum.
+func fixChecksums(content []byte) []byte {
 	b := append([]byte(nil), content...)
 	for at := 0; len(b)-at >= frameHead+frameTail; {
 		length := uint64(binary.LittleEndian.Uint32(b[at:]))
@@ -32,34 +32,38 @@ func resealed(content []byte) []byte {
 // error or the same counts. A truncated trace is not an error, and the bytes read must not exceed the file's size.
 func FuzzTraces(f *testing.F) {
 	dir := f.TempDir()
-	start := Start{Node: "acceptor1", Process: 7, Seeds: configuration(), Started: time.Unix(5, 6)}
+	start := Start{Node: "acceptor1", Process: 7, Seeds: testSeeds(), Started: time.Unix(5, 6)}
 	w, err := Create(dir, start)
-	value := named(1, 1)
-	m := w.Machine(&machine{applied: 1})
-	_, applied := m.Apply(paxos.Entry{Slot: 1, Ballot: b(1, 1), Value: value})
-	sent := []paxos.Envelope{{From: "acceptor1", Cluster: memberOf("acceptor1").Cluster, Config: configuration().Stamp(), Message: learn("acceptor1", b(1, 1), 1, value)}}
-	err = errors.Join(err, applied, w.Found(memberOf("acceptor1"), []paxos.Record{paxos.PromisedRecord{Ballot: b(1, 1)}}, ""), w.Found(memberOf("acceptor1"), nil, "damaged"),
-		w.Turned([]paxos.Record{paxos.AcceptedRecord(accept(b(1, 1), 1, 1, value))}, sent), m.Restore(nil), w.Close())
-	files, globbed := filepath.Glob(filepath.Join(dir, "*"))
-	if err := errors.Join(err, globbed); err != nil || len(files) != 1 {
+	value := commandValue(1, 1)
+	m := w.Machine(&fakeMachine{applied: 1})
+	_, applied := m.Apply(paxos.Entry{Slot: 1, Ballot: ballotOf(1, 1), Value: value})
+	sent := []paxos.Envelope{{From: "acceptor1", Cluster: memberIdentity("acceptor1").Cluster,
+		Config: testSeeds().Stamp(), Message: learnMessage("acceptor1", ballotOf(1, 1), 1, value)}}
+	err = errors.Join(err, applied,
+		w.Found(memberIdentity("acceptor1"), []paxos.Record{paxos.PromisedRecord{Ballot: ballotOf(1, 1)}}, ""),
+		w.Found(memberIdentity("acceptor1"), nil, "damaged"),
+		w.Turned([]paxos.Record{paxos.AcceptedRecord(accept(ballotOf(1, 1), 1, 1, value))}, sent), m.Restore(nil),
+		w.Close())
+	files, globErr := filepath.Glob(filepath.Join(dir, "*"))
+	if err := errors.Join(err, globErr); err != nil || len(files) != 1 {
 		f.Fatal(err, files)
 	}
-	whole, err := os.ReadFile(files[0])
+	trace, err := os.ReadFile(files[0])
 	if err != nil {
 		f.Fatal(err)
 	}
-	for _, content := range [][]byte{whole, whole[:len(whole)-1], whole[:len(whole)/2], nil} {
+	for _, content := range [][]byte{trace, trace[:len(trace)-1], trace[:len(trace)/2], nil} {
 		f.Add(content, false)
 		f.Add(content, true)
 	}
-	for i := range whole {
-		other := append([]byte(nil), whole...)
+	for i := range trace {
+		other := append([]byte(nil), trace...)
 		other[i] ^= 0xff
 		f.Add(other, true)
 	}
 	f.Fuzz(func(t *testing.T, content []byte, sealed bool) {
 		if sealed {
-			content = resealed(content)
+			content = fixChecksums(content)
 		}
 		dir := t.TempDir()
 		path := filepath.Join(dir, "x"+traceSuffix)

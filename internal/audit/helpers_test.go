@@ -7,86 +7,86 @@ import (
 	"paxos/paxos"
 )
 
-// stage is a Judge for a cluster of three acceptors, with helpers that report the nodes' actions to it. Tests may add
-// any proposers and learners. Each node's first process has the number 1.
-type stage struct {
+// testCluster is a Judge for a cluster of three acceptors, with helpers that report the nodes' actions to it. Tests may
+// add any proposers and learners. Each node's first process has the number 1.
+type testCluster struct {
 	*Judge
-	t     *testing.T
-	stamp paxos.Stamp
-	runs  map[paxos.NodeID]uint64 // number of restarts, by node
+	t        *testing.T
+	stamp    paxos.Stamp
+	restarts map[paxos.NodeID]uint64 // number of restarts, by node
 }
 
 var cluster = paxos.ClusterID{7}
 
-func configuration() paxos.Seeds {
+func testSeeds() paxos.Seeds {
 	return paxos.Seeds{Acceptors: []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3"},
 		Learners: []paxos.NodeID{"learner1", "learner2"}}
 }
 
 func storeOf(id paxos.NodeID) paxos.StoreID { return paxos.StoreID(100 + id[len(id)-1]) }
 
-func memberOf(id paxos.NodeID) paxos.Identity {
-	m := paxos.Identity{Standing: paxos.Member, Cluster: cluster, Node: id, Store: storeOf(id), Config: configuration()}
+func memberIdentity(id paxos.NodeID) paxos.Identity {
+	m := paxos.Identity{Standing: paxos.Member, Cluster: cluster, Node: id, Store: storeOf(id), Config: testSeeds()}
 	for _, a := range m.Config.Acceptors {
 		m.Stores = append(m.Stores, paxos.StoreOf{Acceptor: a, Store: storeOf(a)})
 	}
 	return m
 }
 
-// blank returns a cluster that is not initialised yet.
-func blank(t *testing.T, o Options) *stage {
-	s := &stage{NewWith(configuration(), o), t, configuration().Stamp(), map[paxos.NodeID]uint64{}}
-	for _, id := range configuration().Acceptors {
-		s.Began(id, s.run(id))
+// newBlankCluster returns a cluster that is not initialised yet.
+func newBlankCluster(t *testing.T, o Options) *testCluster {
+	s := &testCluster{NewWith(testSeeds(), o), t, testSeeds().Stamp(), map[paxos.NodeID]uint64{}}
+	for _, id := range testSeeds().Acceptors {
+		s.Began(id, s.processID(id))
 	}
 	return s
 }
 
-// live returns an initialised cluster whose judge sees events in the order in which they happen.
-func live(t *testing.T) *stage {
-	s := blank(t, Options{Live: true})
+// newLiveCluster returns an initialised cluster whose judge sees events in the order in which they happen.
+func newLiveCluster(t *testing.T) *testCluster {
+	s := newBlankCluster(t, Options{Live: true})
 	s.enroll()
 	return s
 }
 
-// replayed returns an initialised cluster that is judged afterwards, so the order between nodes is unknown.
-func replayed(t *testing.T) *stage {
-	s := blank(t, Options{})
+// newReplayCluster returns an initialised cluster that is judged afterwards, so the order between nodes is unknown.
+func newReplayCluster(t *testing.T) *testCluster {
+	s := newBlankCluster(t, Options{})
 	s.enroll()
 	return s
 }
 
-func (s *stage) enroll() {
-	for _, id := range configuration().Acceptors {
-		s.wrote(id, paxos.IdentityRecord{Identity: memberOf(id)})
+func (s *testCluster) enroll() {
+	for _, id := range testSeeds().Acceptors {
+		s.write(id, paxos.IdentityRecord{Identity: memberIdentity(id)})
 	}
 }
 
-// run returns the number of a node's current process, starting at 1.
-func (s *stage) run(id paxos.NodeID) uint64 { return 1 + s.runs[id] }
+// processID returns the number of a node's current process, starting at 1.
+func (s *testCluster) processID(id paxos.NodeID) uint64 { return 1 + s.restarts[id] }
 
-func (s *stage) restart(id paxos.NodeID) {
-	s.runs[id]++
-	s.Began(id, s.run(id))
+func (s *testCluster) restart(id paxos.NodeID) {
+	s.restarts[id]++
+	s.Began(id, s.processID(id))
 }
 
-func (s *stage) wrote(id paxos.NodeID, records ...paxos.Record) { s.turn(id, records) }
+func (s *testCluster) write(id paxos.NodeID, records ...paxos.Record) { s.turn(id, records) }
 
-func (s *stage) says(id paxos.NodeID, messages ...paxos.Message) { s.turn(id, nil, messages...) }
+func (s *testCluster) send(id paxos.NodeID, messages ...paxos.Message) { s.turn(id, nil, messages...) }
 
-func (s *stage) turn(id paxos.NodeID, records []paxos.Record, messages ...paxos.Message) {
-	s.Turned(id, s.run(id), records, s.envelopes(id, messages))
+func (s *testCluster) turn(id paxos.NodeID, records []paxos.Record, messages ...paxos.Message) {
+	s.Turned(id, s.processID(id), records, s.envelopes(id, messages))
 }
 
-func (s *stage) envelopes(id paxos.NodeID, messages []paxos.Message) (sent []paxos.Envelope) {
+func (s *testCluster) envelopes(id paxos.NodeID, messages []paxos.Message) (sent []paxos.Envelope) {
 	for _, m := range messages {
 		sent = append(sent, paxos.Envelope{From: id, To: "somebody", Cluster: cluster, Config: s.stamp, Message: m})
 	}
 	return sent
 }
 
-// wants fails the test unless exactly these checkers have objected.
-func (s *stage) wants(checkers ...string) {
+// wantObjections fails the test unless exactly these checkers have objected.
+func (s *testCluster) wantObjections(checkers ...string) {
 	s.t.Helper()
 	var got []string
 	for _, o := range s.Objections() {
@@ -101,8 +101,8 @@ func (s *stage) wants(checkers ...string) {
 	}
 }
 
-// b returns a ballot of proposer p. The start id is 1, unless start sets another.
-func b(number int, p int, start ...int) paxos.Ballot {
+// ballotOf returns the ballot with a number of proposer p. The start id is 1, unless start sets another.
+func ballotOf(number int, p int, start ...int) paxos.Ballot {
 	ballot := paxos.Ballot{Number: paxos.Number(number), Proposer: proposer(p), Start: 1}
 	for _, n := range start {
 		ballot.Start = paxos.StartID(n)
@@ -112,10 +112,10 @@ func b(number int, p int, start ...int) paxos.Ballot {
 
 func proposer(p int) paxos.NodeID { return paxos.NodeID("proposer" + string(rune('0'+p))) }
 
-func acceptorN(n int) paxos.NodeID { return configuration().Acceptors[n-1] }
+func acceptorN(n int) paxos.NodeID { return testSeeds().Acceptors[n-1] }
 
-// named returns a value with one command of a session.
-func named(session, sequence int) paxos.Value {
+// commandValue returns a value with one command of a session.
+func commandValue(session, sequence int) paxos.Value {
 	return paxos.Value{Time: 5, Commands: []paxos.Command{{Session: paxos.SessionID(session), Sequence: paxos.Sequence(sequence), Client: "client1", Body: []byte{byte(sequence)}}}}
 }
 
@@ -123,8 +123,8 @@ func accept(ballot paxos.Ballot, chosen, slot paxos.Slot, v paxos.Value) paxos.A
 	return paxos.Accept{Ballot: ballot, Chosen: chosen, Proposals: []paxos.Proposal{{Slot: slot, Value: v}}}
 }
 
-// promises makes the acceptors numbered ns promise a ballot, and report no votes.
-func (s *stage) promises(ballot paxos.Ballot, first paxos.Slot, ns ...int) {
+// promise makes the acceptors numbered ns promise a ballot, and report no votes.
+func (s *testCluster) promise(ballot paxos.Ballot, first paxos.Slot, ns ...int) {
 	for _, n := range ns {
 		id := acceptorN(n)
 		s.turn(id, []paxos.Record{paxos.PromisedRecord{Ballot: ballot}},
@@ -132,41 +132,43 @@ func (s *stage) promises(ballot paxos.Ballot, first paxos.Slot, ns ...int) {
 	}
 }
 
-// leads makes a proposer win an election in which the acceptors numbered ns report no votes.
-func (s *stage) leads(ballot paxos.Ballot, first paxos.Slot, ns ...int) {
-	s.says(ballot.Proposer, paxos.Prepare{Ballot: ballot, First: first})
-	s.promises(ballot, first, ns...)
+// elect makes a proposer win an election in which the acceptors numbered ns report no votes.
+func (s *testCluster) elect(ballot paxos.Ballot, first paxos.Slot, ns ...int) {
+	s.send(ballot.Proposer, paxos.Prepare{Ballot: ballot, First: first})
+	s.promise(ballot, first, ns...)
 }
 
-// proposes makes the ballot's proposer send an Accept. Use votes to make acceptors vote for it.
-func (s *stage) proposes(ballot paxos.Ballot, slot paxos.Slot, v paxos.Value) {
-	s.says(ballot.Proposer, accept(ballot, 1, slot, v))
+// propose makes the ballot's proposer send an Accept. Use castVotes to make acceptors vote for it.
+func (s *testCluster) propose(ballot paxos.Ballot, slot paxos.Slot, v paxos.Value) {
+	s.send(ballot.Proposer, accept(ballot, 1, slot, v))
 }
 
-func (s *stage) votes(ballot paxos.Ballot, slot paxos.Slot, v paxos.Value, ns ...int) {
+// castVotes makes the acceptors numbered ns write and send a vote.
+func (s *testCluster) castVotes(ballot paxos.Ballot, slot paxos.Slot, v paxos.Value, ns ...int) {
 	for _, n := range ns {
 		id := acceptorN(n)
 		s.turn(id, []paxos.Record{paxos.AcceptedRecord(accept(ballot, 1, slot, v))},
-			paxos.Accepted{Ballot: ballot, Store: storeOf(id), Slots: []paxos.Slot{slot}}, learn(id, ballot, slot, v))
+			paxos.Accepted{Ballot: ballot, Store: storeOf(id), Slots: []paxos.Slot{slot}},
+			learnMessage(id, ballot, slot, v))
 	}
 }
 
-func learn(id paxos.NodeID, ballot paxos.Ballot, slot paxos.Slot, v paxos.Value) paxos.Learn {
+func learnMessage(id paxos.NodeID, ballot paxos.Ballot, slot paxos.Slot, v paxos.Value) paxos.Learn {
 	return paxos.Learn{Store: storeOf(id), Votes: []paxos.Vote{{Slot: slot, Ballot: ballot, Digest: v.Digest(), Value: &v}}}
 }
 
-// chooses gets values chosen in the slots from 1 on, under one ballot.
-func (s *stage) chooses(ballot paxos.Ballot, values ...paxos.Value) {
-	s.leads(ballot, 1, 1, 2, 3)
+// chooseValues gets values chosen in the slots from 1 on, under one ballot.
+func (s *testCluster) chooseValues(ballot paxos.Ballot, values ...paxos.Value) {
+	s.elect(ballot, 1, 1, 2, 3)
 	for i, v := range values {
-		s.proposes(ballot, paxos.Slot(i+1), v)
-		s.votes(ballot, paxos.Slot(i+1), v, 1, 2)
+		s.propose(ballot, paxos.Slot(i+1), v)
+		s.castVotes(ballot, paxos.Slot(i+1), v, 1, 2)
 	}
 }
 
-// applies makes a learner apply a value, with the outcomes that a correct learner returns.
-func (s *stage) applies(id paxos.NodeID, slot paxos.Slot, ballot paxos.Ballot, v paxos.Value) {
-	s.Applied(id, s.run(id), paxos.Entry{Slot: slot, Ballot: ballot, Value: v}, outcomes(slot, v))
+// apply makes a learner apply a value, with the outcomes that a correct learner returns.
+func (s *testCluster) apply(id paxos.NodeID, slot paxos.Slot, ballot paxos.Ballot, v paxos.Value) {
+	s.Applied(id, s.processID(id), paxos.Entry{Slot: slot, Ballot: ballot, Value: v}, outcomes(slot, v))
 }
 
 func outcomes(slot paxos.Slot, v paxos.Value) (list []paxos.Outcome) {

@@ -8,13 +8,13 @@ import (
 
 // Options of a Judge.
 type Options struct {
-	// Live promises that each message is reported as sent before its effects are reported. Otherwise only the calls of
-	// one process, and the processes of one acceptor, are in order. The rules that need more are then checked at the
-	// end, by Objections.
+	// Live promises that each message is reported as sent before its effects are reported. Otherwise the reports are in
+	// order only within one process, and between the processes of one acceptor. Rules that need the full order are then
+	// checked at the end, by Objections.
 	Live bool
 	// Snapshots is how many learners must have a slot in a snapshot before acceptors may truncate it. With 0, the judge
 	// checks only that truncated slots are chosen. It needs Live. In a cluster of five or more machines, the judge
-	// raises a number above 1 (see copies).
+	// raises a number above 1 (see requiredCopies).
 	Snapshots int
 	// Absent lists acceptors whose records are not reported, although they may have voted. The judge does not object to
 	// anything that their votes could explain.
@@ -34,21 +34,21 @@ type Judge struct {
 	acceptors []*acceptor // the disks that any configuration lists, in the order of their bits
 	disks     map[paxos.StoreOf]*acceptor
 	configurations
-	member *paxos.Identity // the first member's identity that was written
+	firstMember *paxos.Identity // the first member's identity that was written
 
 	slots slots
 	// base is the first slot whose votes the judge has seen. Earlier slots were chosen and truncated before the judge
-	// began. below is the first slot that is not known to be chosen.
-	base, below paxos.Slot
-	begin       beginning
-	ballots     map[paxos.Ballot]*lead
-	effects     map[paxos.CommandName]place
-	states      map[paxos.Slot]state
-	kept        map[paxos.NodeID]paxos.Kept
-	claims      map[claimKind]claim
-	placed      []placedLater
-	notified    []notifiedLater
-	scratch     []voteSaid
+	// began. chosenBelow is the first slot that is not known to be chosen.
+	base, chosenBelow paxos.Slot
+	logStart          restoredStart
+	ballots           map[paxos.Ballot]*ballotUse
+	effects           map[paxos.CommandName]place
+	states            map[paxos.Slot]stateDigest
+	snapshotReports   map[paxos.NodeID]paxos.Kept
+	claims            map[claimKind]claim
+	deferredAcks      []deferredAck
+	deferredOutcomes  []deferredOutcome
+	pageVotes         []sentVote
 
 	counts     Counts
 	notJudged  NotJudged
@@ -65,11 +65,11 @@ type node struct {
 
 // process is one run of a node.
 type process struct {
-	node *node
-	id   uint64
-	disk *acceptor  // nil unless it is an acceptor's
-	lead *lead      // the last ballot it used
-	next paxos.Slot // it has applied, or restored, all slots below this one
+	node       *node
+	id         uint64
+	disk       *acceptor  // nil unless it is an acceptor's
+	lastBallot *ballotUse // the last ballot it used
+	next       paxos.Slot // it has applied, or restored, all slots below this one
 }
 
 // MaxAcceptors is the maximum number of disks in all configurations together.
@@ -81,11 +81,12 @@ func NewWith(c paxos.Seeds, o Options) *Judge {
 		panic(fmt.Sprintf("audit: %d acceptors, at most %d are judged", len(c.Acceptors), MaxAcceptors))
 	}
 	j := &Judge{
-		config: c, options: o, base: 1, below: 1, disks: map[paxos.StoreOf]*acceptor{},
+		config: c, options: o, base: 1, chosenBelow: 1, disks: map[paxos.StoreOf]*acceptor{},
 		configurations: configurations{map[paxos.Number]*voters{}, map[paxos.Slot]*paxos.Configuration{}},
-		nodes:          map[paxos.NodeID]*node{}, ballots: map[paxos.Ballot]*lead{},
+		nodes:          map[paxos.NodeID]*node{}, ballots: map[paxos.Ballot]*ballotUse{},
 		effects: map[paxos.CommandName]place{},
-		states:  map[paxos.Slot]state{}, kept: map[paxos.NodeID]paxos.Kept{}, claims: map[claimKind]claim{},
+		states:  map[paxos.Slot]stateDigest{}, snapshotReports: map[paxos.NodeID]paxos.Kept{},
+		claims: map[claimKind]claim{},
 	}
 	for _, id := range c.Acceptors {
 		j.nodes[id] = &node{id: id, acceptor: newAcceptor(id), processes: map[uint64]*process{}}
@@ -133,7 +134,7 @@ func (j *Judge) Wrote(node paxos.NodeID, process uint64, records []paxos.Record)
 	}
 	for _, r := range records {
 		j.counts.Records++
-		j.wrote(p, p.disk, r)
+		j.checkRecord(p, p.disk, r)
 	}
 }
 
@@ -141,14 +142,14 @@ func (j *Judge) Wrote(node paxos.NodeID, process uint64, records []paxos.Record)
 // turn has applied.
 func (j *Judge) Said(node paxos.NodeID, process uint64, sent []paxos.Envelope) {
 	p := j.process(node, process)
-	var seen repeated
+	var seen broadcastFilter
 	for i := range sent {
 		j.counts.Envelopes++
 		if sent[i].From != node && sent[i].Message.Kind() != paxos.KindLocal {
 			j.addObjection(Identity, p, 0, "speaks as %s", sent[i].From)
 		}
-		if !seen.again(sent[i].Message) {
-			j.said(p, &sent[i])
+		if !seen.isRepeat(sent[i].Message) {
+			j.checkMessage(p, &sent[i])
 		}
 	}
 	if a := p.disk; a != nil {
@@ -166,11 +167,11 @@ func (j *Judge) Turned(node paxos.NodeID, process uint64, records []paxos.Record
 
 // Chosen returns the value that the judge has seen chosen in a slot, and whether there is one.
 func (j *Judge) Chosen(slot paxos.Slot) (paxos.Value, bool) {
-	if s := j.slots.look(slot); s != nil && s.chosen != nil {
+	if s := j.slots.find(slot); s != nil && s.chosen != nil {
 		return s.chosen.value, true
 	}
 	return paxos.Value{}, false
 }
 
 // ChosenBelow returns the first slot that is not known to be chosen.
-func (j *Judge) ChosenBelow() paxos.Slot { return j.below }
+func (j *Judge) ChosenBelow() paxos.Slot { return j.chosenBelow }

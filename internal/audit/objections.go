@@ -92,16 +92,16 @@ func (j *Judge) Objections() []Objection {
 	if j.options.Live {
 		return j.objections
 	}
-	all, _ := j.end()
+	all, _ := j.deferredResults()
 	return all
 }
 
-// end runs the deferred checks and returns their results. It does not keep the results, because more reports may
-// follow.
-func (j *Judge) end() ([]Objection, NotJudged) {
+// deferredResults runs the deferred checks and returns their results. It does not keep the results, because more
+// reports may follow.
+func (j *Judge) deferredResults() ([]Objection, NotJudged) {
 	before, counts, notJudged := j.objections, j.counts, j.notJudged
 	j.objections = append([]Objection(nil), before...)
-	j.judgeLater()
+	j.runDeferredChecks()
 	all, left := j.objections, j.notJudged
 	j.objections, j.counts, j.notJudged = before, counts, notJudged
 	return all, left

@@ -12,8 +12,8 @@ import (
 // individual votes, and only the events that the nodes still keep.
 type Onlooker struct {
 	acceptors map[paxos.NodeID]Shown
-	runs      map[string]*shownRun
-	values    map[paxos.Slot]shownValue
+	runs      map[string]*observedProcess
+	values    map[paxos.Slot]observedValue
 	compared  map[paxos.Slot]bool
 
 	objections []Objection
@@ -35,37 +35,37 @@ type ShownEvent struct {
 	Slot   paxos.Slot
 }
 
-// shownRun holds what the Onlooker has seen of one process.
-type shownRun struct {
+// observedProcess holds what the Onlooker has seen of one process.
+type observedProcess struct {
 	number  uint64
-	promise mark
+	promise eventBallot
 	applied paxos.Slot
 }
 
-// mark is a ballot without its start.
-type mark struct {
+// eventBallot is a ballot without its start.
+type eventBallot struct {
 	config   uint64
 	number   uint64
 	proposer string
 }
 
-func (m mark) compare(n mark) int {
+func (m eventBallot) compare(n eventBallot) int {
 	return cmp.Or(cmp.Compare(m.config, n.config), cmp.Compare(m.number, n.number),
 		strings.Compare(m.proposer, n.proposer))
 }
 
-func markOf(text string) (m mark, ok bool) {
+func parseEventBallot(text string) (m eventBallot, ok bool) {
 	config, rest, found := strings.Cut(text, ":")
 	if !found {
 		config, rest = "0", text
 	}
 	number, proposer, ok := strings.Cut(rest, ".")
-	c, wrong := paxos.ParseUint(config)
+	c, configErr := paxos.ParseUint(config)
 	n, err := paxos.ParseUint(number)
-	return mark{c, n, proposer}, ok && wrong == nil && err == nil
+	return eventBallot{c, n, proposer}, ok && configErr == nil && err == nil
 }
 
-type shownValue struct {
+type observedValue struct {
 	digest paxos.Digest
 	by     paxos.NodeID
 }
@@ -81,7 +81,8 @@ type ShownCounts struct {
 
 // NewOnlooker returns an Onlooker that has seen nothing.
 func NewOnlooker() *Onlooker {
-	return &Onlooker{acceptors: map[paxos.NodeID]Shown{}, runs: map[string]*shownRun{}, values: map[paxos.Slot]shownValue{}, compared: map[paxos.Slot]bool{}}
+	return &Onlooker{acceptors: map[paxos.NodeID]Shown{}, runs: map[string]*observedProcess{},
+		values: map[paxos.Slot]observedValue{}, compared: map[paxos.Slot]bool{}}
 }
 
 func (o *Onlooker) addObjection(checker string, node paxos.NodeID, slot paxos.Slot, format string, args ...any) {
@@ -119,7 +120,7 @@ func (o *Onlooker) Acceptor(id paxos.NodeID, now Shown) {
 func (o *Onlooker) Event(id paxos.NodeID, process string, e ShownEvent) {
 	r := o.runs[string(id)+" "+process]
 	if r == nil {
-		r = &shownRun{}
+		r = &observedProcess{}
 		o.runs[string(id)+" "+process] = r
 	}
 	if e.Number <= r.number {
@@ -129,7 +130,7 @@ func (o *Onlooker) Event(id paxos.NodeID, process string, e ShownEvent) {
 	o.counts.Events++
 	switch e.Kind {
 	case "promise", "accepted":
-		m, ok := markOf(e.Ballot)
+		m, ok := parseEventBallot(e.Ballot)
 		if !ok {
 			o.addObjection(Identity, id, e.Slot, "shows the invalid ballot %q", e.Ballot)
 			return
@@ -158,7 +159,7 @@ func (o *Onlooker) Chosen(learner paxos.NodeID, e paxos.Entry) {
 	switch {
 	case !had:
 		o.counts.Slots++
-		o.values[e.Slot] = shownValue{digest, learner}
+		o.values[e.Slot] = observedValue{digest, learner}
 	case first.digest != digest:
 		o.addObjection(OneValuePerSlot, learner, e.Slot, "has %v as chosen, but %s showed %v", digest, first.by,
 			first.digest)

@@ -13,18 +13,18 @@ type page struct {
 	bound paxos.Ballot
 }
 
-// page checks that j.scratch holds exactly the acceptor's written votes in the page's range, each with its highest
-// ballot (vote-lost).
-func (j *Judge) page(p *process, a *acceptor, g page) {
+// checkPage checks that j.pageVotes holds exactly the acceptor's written votes in the page's range, each with its
+// highest ballot (vote-lost).
+func (j *Judge) checkPage(p *process, a *acceptor, g page) {
 	j.counts.Pages++
 	end := g.next
 	if !g.more {
 		end = max(end, a.highest+1)
 	}
 	i, last := 0, paxos.Slot(0)
-	for k := range j.scratch {
-		v := &j.scratch[k]
-		j.written(p, a, v)
+	for k := range j.pageVotes {
+		v := &j.pageVotes[k]
+		j.checkVoteWritten(p, a, v)
 		switch {
 		case v.slot < g.floor:
 			j.addObjection(BelowFloor, p, v.slot, "reports a vote below its floor %d", g.floor)
@@ -36,31 +36,31 @@ func (j *Judge) page(p *process, a *acceptor, g page) {
 		last = v.slot
 	}
 	for at := max(g.first, g.floor); at < end; at++ {
-		for i < len(j.scratch) && j.scratch[i].slot < at {
+		for i < len(j.pageVotes) && j.pageVotes[i].slot < at {
 			i++
 		}
-		s := j.slots.look(at)
+		s := j.slots.find(at)
 		if s == nil {
 			continue
 		}
-		must := s.voted(a.bit, g.bound)
+		must := s.latestVote(a.bit, g.bound)
 		switch {
 		case must == nil:
-		case i == len(j.scratch) || j.scratch[i].slot != at:
+		case i == len(j.pageVotes) || j.pageVotes[i].slot != at:
 			j.addObjection(VoteLost, p, at, "does not report its vote under ballot %v", must.ballot)
-		case j.scratch[i].ballot.Less(must.ballot):
+		case j.pageVotes[i].ballot.Less(must.ballot):
 			j.addObjection(VoteLost, p, at, "reports its vote under ballot %v, not the one under %v",
-				j.scratch[i].ballot, must.ballot)
+				j.pageVotes[i].ballot, must.ballot)
 		}
 	}
 }
 
-func (j *Judge) saidVoted(p *process, a *acceptor, m paxos.Voted) {
-	j.saidFloor(p, a, m.Floor)
-	j.scratch = j.scratch[:0]
+func (j *Judge) checkVoted(p *process, a *acceptor, m paxos.Voted) {
+	j.checkSentFloor(p, a, m.Floor)
+	j.pageVotes = j.pageVotes[:0]
 	for i := range m.Votes {
 		v := &m.Votes[i]
-		j.scratch = append(j.scratch, voteSaid{v.Slot, v.Ballot, v.Value, &v.Digest})
+		j.pageVotes = append(j.pageVotes, sentVote{v.Slot, v.Ballot, v.Value, &v.Digest})
 	}
-	j.page(p, a, page{first: m.First, next: m.Next, more: m.More, floor: m.Floor})
+	j.checkPage(p, a, page{first: m.First, next: m.Next, more: m.More, floor: m.Floor})
 }

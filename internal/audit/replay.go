@@ -68,7 +68,7 @@ func ReadDir(dir string) (*Replay, error) {
 	}
 	// Read the acceptors' traces first. Most checks need their votes, and then need not be deferred.
 	slices.SortFunc(r.Files, func(a, b TraceFile) int {
-		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Start.Node, b.Start.Node),
+		return cmp.Or(cmp.Compare(readOrder(a), readOrder(b)), cmp.Compare(a.Start.Node, b.Start.Node),
 			a.Start.Started.Compare(b.Start.Started), cmp.Compare(a.Path, b.Path))
 	})
 	r.Judge = NewWith(c, Options{Absent: r.missing(c)})
@@ -85,12 +85,13 @@ func ReadDir(dir string) (*Replay, error) {
 		}
 	}
 	for _, a := range r.acceptors {
-		a.absent = !r.traced(a.id)
+		a.absent = !r.hasTrace(a.id)
 	}
 	return r, nil
 }
 
-func rank(f TraceFile) int {
+// readOrder sorts acceptors' traces before all others.
+func readOrder(f TraceFile) int {
 	if f.acceptor || f.Start.Seeds.IsAcceptor(f.Start.Node) {
 		return 0
 	}
@@ -105,15 +106,15 @@ func readStart(path string) (s Start, acceptor bool, err error) {
 		return s, false, err
 	}
 	defer file.Close()
-	f := newFrames(file, path)
+	f := newFrameReader(file, path)
 	kind, payload, err := f.read()
 	if err != nil {
 		return s, false, err
 	}
 	if kind != frameStart {
-		return s, false, f.wrong("the first frame is of kind %d, not a start", kind)
+		return s, false, f.errorf("the first frame is of kind %d, not a start", kind)
 	}
-	if s, err = f.start(payload); err != nil {
+	if s, err = f.decodeStart(payload); err != nil {
 		return s, false, err
 	}
 	kind, _, _ = f.read() // feed reports any error
@@ -127,7 +128,7 @@ func (r *Replay) feed(t *TraceFile) error {
 		return err
 	}
 	defer file.Close()
-	f := newFrames(file, t.Path)
+	f := newFrameReader(file, t.Path)
 	r.Began(t.Start.Node, t.Start.Process)
 	for {
 		kind, payload, err := f.read()
@@ -144,48 +145,48 @@ func (r *Replay) feed(t *TraceFile) error {
 		if kind == frameTurn {
 			t.Turns++
 		}
-		if err := r.take(f, t, kind, payload); err != nil {
+		if err := r.judgeFrame(f, t, kind, payload); err != nil {
 			return err
 		}
 	}
 }
 
-// take judges one frame.
-func (r *Replay) take(f *frames, t *TraceFile, kind byte, payload []byte) error {
-	p := &parts{b: payload}
+// judgeFrame judges one frame.
+func (r *Replay) judgeFrame(f *frameReader, t *TraceFile, kind byte, payload []byte) error {
+	p := &payloadDecoder{b: payload}
 	node, process := t.Start.Node, t.Start.Process
 	switch kind {
 	case frameStart:
 		if f.at != 0 {
-			return f.wrong("a second start")
+			return f.errorf("a second start")
 		}
 		return nil
 	case frameFound:
 		mute := string(p.bytes())
 		id, _ := p.record(byte(paxos.IdentityKind)).(paxos.IdentityRecord)
 		records := p.records()
-		if p.done(f) == nil {
+		if p.finish(f) == nil {
 			r.Found(node, process, id.Identity, records, mute)
 		}
 	case frameTurn:
 		records := p.records()
 		envelopes := p.envelopes()
-		if p.done(f) == nil {
-			r.note(records)
+		if p.finish(f) == nil {
+			r.recordBallots(records)
 			r.Turned(node, process, records, envelopes)
 		}
 	case frameApplied:
 		e, outcomes := p.applied()
-		if p.done(f) == nil {
+		if p.finish(f) == nil {
 			r.Applied(node, process, e, outcomes)
 		}
 	case frameInstalled:
 		slot := p.uvarint()
-		if p.done(f) == nil {
+		if p.finish(f) == nil {
 			r.Installed(node, process, paxos.Slot(slot))
 		}
 	default:
-		return f.wrong("a frame of kind %d: written by a newer version?", kind)
+		return f.errorf("a frame of kind %d: written by a newer version?", kind)
 	}
-	return p.done(f)
+	return p.finish(f)
 }

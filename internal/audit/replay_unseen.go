@@ -17,14 +17,14 @@ type NotJudged struct {
 
 // NotJudged returns the counts of what could not be checked.
 func (j *Judge) NotJudged() NotJudged {
-	_, left := j.end()
+	_, left := j.deferredResults()
 	return left
 }
 
-// unseen returns the set of acceptors that may have cast a vote in a slot that the judge has not seen.
-func (j *Judge) unseen(at paxos.Slot) (set uint64) {
+// unseenVoters returns the set of acceptors that may have cast a vote in a slot that the judge has not seen.
+func (j *Judge) unseenVoters(at paxos.Slot) (set uint64) {
 	for _, a := range j.acceptors {
-		if a.absent || at < a.gap || a.untold[at] {
+		if a.absent || at < a.untracedBelow || a.untracedSlots[at] {
 			set |= a.bit
 		}
 	}
@@ -34,16 +34,16 @@ func (j *Judge) unseen(at paxos.Slot) (set uint64) {
 // maybeChosen reports whether a quorum may have voted for one value in a slot, counting votes that the judge has not
 // seen. If e is not nil, the ballot and the value must be e's.
 func (j *Judge) maybeChosen(at paxos.Slot, e *paxos.Entry) bool {
-	unseen := j.unseen(at)
-	if j.anyChooses(unseen) {
+	unseen := j.unseenVoters(at)
+	if j.isAnyWriteQuorum(unseen) {
 		return true
 	}
-	s := j.slots.look(at)
+	s := j.slots.find(at)
 	if unseen == 0 || s == nil {
 		return false
 	}
-	for o := s.offers; o != nil; o = o.next {
-		if j.chooses(o.ballot, o.voters|unseen) &&
+	for o := s.proposals; o != nil; o = o.next {
+		if j.isWriteQuorum(o.ballot, o.voters|unseen) &&
 			(e == nil || o.ballot == e.Ballot && equalValues(&o.value, &e.Value)) {
 			return true
 		}
@@ -54,16 +54,16 @@ func (j *Judge) maybeChosen(at paxos.Slot, e *paxos.Entry) bool {
 // firstNotChosen returns the first slot before below that cannot be chosen, even with unseen votes. If there is no such
 // slot, it returns below.
 func (j *Judge) firstNotChosen(below paxos.Slot) paxos.Slot {
-	var everywhere uint64
+	var absent uint64
 	for _, a := range j.acceptors {
 		if a.absent {
-			everywhere |= a.bit
+			absent |= a.bit
 		}
 	}
-	if j.anyChooses(everywhere) {
+	if j.isAnyWriteQuorum(absent) {
 		return below
 	}
-	for at := j.below; at < below; at++ {
+	for at := j.chosenBelow; at < below; at++ {
 		if _, chosen := j.Chosen(at); !chosen && !j.maybeChosen(at, nil) {
 			return at
 		}
@@ -71,7 +71,7 @@ func (j *Judge) firstNotChosen(below paxos.Slot) paxos.Slot {
 	return below
 }
 
-func (r *Replay) traced(id paxos.NodeID) bool {
+func (r *Replay) hasTrace(id paxos.NodeID) bool {
 	return slices.ContainsFunc(r.Files, func(f TraceFile) bool { return f.Start.Node == id })
 }
 
@@ -85,7 +85,7 @@ func (r *Replay) QuorumSeen() bool {
 
 func (r *Replay) missing(c paxos.Seeds) (ids []paxos.NodeID) {
 	for _, id := range c.Acceptors {
-		if !r.traced(id) {
+		if !r.hasTrace(id) {
 			ids = append(ids, id)
 		}
 	}
@@ -100,9 +100,9 @@ type Unseen struct {
 	Ballots []paxos.Ballot `json:"ballots,omitempty"`
 }
 
-// note records the ballots in acceptors' records. A proposer traces a ballot before it sends it, so a ballot that is in
-// no proposer's trace reveals a process without a trace.
-func (r *Replay) note(records []paxos.Record) {
+// recordBallots records the ballots in acceptors' records. A proposer traces a ballot before it sends it, so a ballot
+// that is in no proposer's trace reveals a process without a trace.
+func (r *Replay) recordBallots(records []paxos.Record) {
 	for _, record := range records {
 		switch w := record.(type) {
 		case paxos.PromisedRecord:
@@ -135,7 +135,7 @@ func (r *Replay) Unseen() (list []Unseen) {
 		list = append(list, Unseen{Node: id, Role: paxos.ProposerRole, Ballots: used[id]})
 	}
 	for _, id := range r.config.Learners {
-		if !r.traced(id) {
+		if !r.hasTrace(id) {
 			list = append(list, Unseen{Node: id, Role: paxos.LearnerRole})
 		}
 	}

@@ -8,29 +8,29 @@ import (
 
 // slot holds everything that the judge knows about one slot.
 type slot struct {
-	offers *offer // list of all proposals, highest ballot first
-	chosen *offer // the chosen proposal with the lowest ballot
+	proposals *proposal // list of all proposals, highest ballot first
+	chosen    *proposal // the chosen proposal with the lowest ballot
 	// applied is the entry that a learner applied before the judge saw it chosen.
-	applied  *appliedEarly
-	done     bool // a learner has applied the slot, and outcomes is set
-	outcomes []paxos.Outcome
+	applied     *earlyEntry
+	hasOutcomes bool // a learner has applied the slot, and outcomes is set
+	outcomes    []paxos.Outcome
 }
 
-// offer is a proposal, which is one value under one ballot in one slot, together with its votes.
-type offer struct {
+// proposal is one value under one ballot in one slot, together with its votes.
+type proposal struct {
 	ballot paxos.Ballot
 	value  paxos.Value
-	// voters is the set of acceptors that have written a vote for it. fresh is the subset that did so in the current
-	// turn. Each acceptor has one bit.
-	voters, fresh uint64
-	said          bool   // a proposer has sent it
-	first         *offer // the first offer in this slot with an equal value
-	next          *offer
-	digested      bool
-	digest        paxos.Digest
+	// voters is the set of acceptors that have written a vote for it. turnVoters is the subset that did so in the
+	// current turn. Each acceptor has one bit.
+	voters, turnVoters uint64
+	sent               bool      // a proposer has sent it
+	first              *proposal // the first proposal in this slot with an equal value
+	next               *proposal
+	digested           bool
+	digest             paxos.Digest
 }
 
-func (o *offer) hash() paxos.Digest {
+func (o *proposal) hash() paxos.Digest {
 	if !o.digested {
 		o.digest, o.digested = o.value.Digest(), true
 	}
@@ -46,7 +46,7 @@ type slots struct {
 	lastAt paxos.Slot
 }
 
-func (s *slots) look(at paxos.Slot) *slot {
+func (s *slots) find(at paxos.Slot) *slot {
 	if s.last == nil || s.lastAt != at/chunkSize {
 		chunk := s.chunks[at/chunkSize]
 		if chunk == nil {
@@ -57,8 +57,8 @@ func (s *slots) look(at paxos.Slot) *slot {
 	return &s.last[at%chunkSize]
 }
 
-func (s *slots) at(at paxos.Slot) *slot {
-	if found := s.look(at); found != nil {
+func (s *slots) findOrAdd(at paxos.Slot) *slot {
+	if found := s.find(at); found != nil {
 		return found
 	}
 	if s.chunks == nil {
@@ -69,20 +69,20 @@ func (s *slots) at(at paxos.Slot) *slot {
 	return &s.last[at%chunkSize]
 }
 
-// voted returns an acceptor's vote with the highest ballot in this slot, or nil. A vote of the current turn counts only
-// if its ballot is below bound.
-func (s *slot) voted(bit uint64, bound paxos.Ballot) *offer {
-	for o := s.offers; o != nil; o = o.next {
-		if o.voters&bit != 0 && (o.fresh&bit == 0 || o.ballot.Less(bound)) {
+// latestVote returns an acceptor's vote with the highest ballot in this slot, or nil. A vote of the current turn counts
+// only if its ballot is below bound.
+func (s *slot) latestVote(bit uint64, bound paxos.Ballot) *proposal {
+	for o := s.proposals; o != nil; o = o.next {
+		if o.voters&bit != 0 && (o.turnVoters&bit == 0 || o.ballot.Less(bound)) {
 			return o
 		}
 	}
 	return nil
 }
 
-// vote returns the offer that an acceptor voted for under a ballot, or nil.
-func (s *slot) vote(bit uint64, ballot paxos.Ballot) *offer {
-	for o := s.offers; o != nil; o = o.next {
+// voteUnder returns the proposal that an acceptor voted for under a ballot, or nil.
+func (s *slot) voteUnder(bit uint64, ballot paxos.Ballot) *proposal {
+	for o := s.proposals; o != nil; o = o.next {
 		if o.voters&bit != 0 && o.ballot == ballot {
 			return o
 		}

@@ -48,13 +48,13 @@ type Start struct {
 	Started time.Time // orders the processes of one node
 }
 
-// Writer writes the trace of one process. It is the Tap of its loop, and must
-// be used in that loop only. A nil Writer writes nothing.
+// Writer writes the trace of one process. It implements node.Tap for the process's loop, and must be used in that loop
+// only. A nil Writer writes nothing.
 type Writer struct {
 	file *os.File
 	buf  []byte // complete frames that are not written yet
 	last []byte // scratch: the previous message, encoded
-	one  []byte // scratch
+	item []byte // scratch
 	err  error
 }
 
@@ -111,8 +111,8 @@ func (w *Writer) records(records []paxos.Record) {
 	w.buf = binary.AppendUvarint(w.buf, uint64(len(records)))
 	for _, r := range records {
 		w.buf = append(w.buf, byte(r.RecordKind()))
-		w.one = paxos.AppendRecord(w.one[:0], r)
-		w.bytes(w.one)
+		w.item = paxos.AppendRecord(w.item[:0], r)
+		w.bytes(w.item)
 	}
 }
 
@@ -123,8 +123,8 @@ func (w *Writer) Found(id paxos.Identity, records []paxos.Record, mute string) e
 	}
 	at := w.begin(frameFound)
 	w.bytes([]byte(mute))
-	w.one = paxos.AppendRecord(w.one[:0], paxos.IdentityRecord{Identity: id})
-	w.bytes(w.one)
+	w.item = paxos.AppendRecord(w.item[:0], paxos.IdentityRecord{Identity: id})
+	w.bytes(w.item)
 	w.records(records)
 	w.end(at)
 	return w.flush()
@@ -139,26 +139,26 @@ func (w *Writer) Turned(records []paxos.Record, sent []paxos.Envelope) error {
 	w.records(records)
 	w.last = w.last[:0]
 	for i := range sent {
-		m, ok := slim(sent[i].Message)
+		m, ok := stripMessage(sent[i].Message)
 		if !ok {
 			continue
 		}
 		e := sent[i]
 		e.To, e.Message = "", m
-		w.one = paxos.AppendEnvelope(w.one[:0], e)
+		w.item = paxos.AppendEnvelope(w.item[:0], e)
 		// Write a broadcast only once, because the judge ignores the recipient.
-		if string(w.one) != string(w.last) {
-			w.bytes(w.one)
-			w.one, w.last = w.last, w.one
+		if string(w.item) != string(w.last) {
+			w.bytes(w.item)
+			w.item, w.last = w.last, w.item
 		}
 	}
 	w.end(at)
 	return w.flush()
 }
 
-// slim removes from a message what the judge does not check: values that have a digest, and a snapshot's bytes. It
-// returns false for messages that the trace omits, which are Propose and messages within the node.
-func slim(m paxos.Message) (paxos.Message, bool) {
+// stripMessage removes from a message what the judge does not check: values that have a digest, and a snapshot's bytes.
+// It returns false for messages that the trace omits, which are Propose and messages within the node.
+func stripMessage(m paxos.Message) (paxos.Message, bool) {
 	switch m := m.(type) {
 	case paxos.Propose:
 		return nil, false
@@ -169,7 +169,7 @@ func slim(m paxos.Message) (paxos.Message, bool) {
 		m.Votes = withoutValues(m.Votes)
 		return m, true
 	case paxos.SnapshotPart:
-		if beginsRoot(m) {
+		if isFirstRootPart(m) {
 			m.Bytes = m.Bytes[:rootMarkEnd]
 		} else {
 			m.Bytes = nil
@@ -219,11 +219,12 @@ func (m *tracedMachine) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
 	if err == nil {
 		w := m.w
 		at := w.begin(frameApplied)
-		w.one = paxos.AppendRecord(w.one[:0], paxos.AcceptedRecord{Ballot: e.Ballot, Proposals: []paxos.Proposal{{Slot: e.Slot, Value: e.Value}}})
-		w.bytes(w.one)
+		w.item = paxos.AppendRecord(w.item[:0],
+			paxos.AcceptedRecord{Ballot: e.Ballot, Proposals: []paxos.Proposal{{Slot: e.Slot, Value: e.Value}}})
+		w.bytes(w.item)
 		for i := range outcomes {
-			w.one = paxos.AppendOutcome(w.one[:0], outcomes[i])
-			w.bytes(w.one)
+			w.item = paxos.AppendOutcome(w.item[:0], outcomes[i])
+			w.bytes(w.item)
 		}
 		w.end(at)
 	}

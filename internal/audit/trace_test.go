@@ -13,39 +13,41 @@ import (
 	"paxos/paxos"
 )
 
-// machine is a learner's state machine that returns the outcomes of a correct learner.
-type machine struct {
+// fakeMachine is a learner's state machine that returns the outcomes of a correct learner.
+type fakeMachine struct {
 	applied paxos.Slot
-	fails   error
+	err     error
 }
 
-func (m *machine) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
-	if m.fails != nil {
-		return nil, m.fails
+func (m *fakeMachine) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
+	if m.err != nil {
+		return nil, m.err
 	}
 	m.applied = e.Slot + 1
 	return outcomes(e.Slot, e.Value), nil
 }
-func (m *machine) Applied() paxos.Slot         { return m.applied }
-func (m *machine) Time() paxos.LogTime         { return 0 }
-func (m *machine) SnapshotDue() bool           { return false }
-func (m *machine) Freeze() paxos.State         { return nil }
-func (m *machine) Restore(s paxos.State) error { m.applied = 3; return m.fails }
+func (m *fakeMachine) Applied() paxos.Slot         { return m.applied }
+func (m *fakeMachine) Time() paxos.LogTime         { return 0 }
+func (m *fakeMachine) SnapshotDue() bool           { return false }
+func (m *fakeMachine) Freeze() paxos.State         { return nil }
+func (m *fakeMachine) Restore(s paxos.State) error { m.applied = 3; return m.err }
 
 // recorder writes the traces of a small cluster.
 type recorder struct {
-	*stage
+	*testCluster
 	dir     string
 	writers map[paxos.NodeID]*Writer
 	clock   time.Time
 }
 
-func records(t *testing.T) *recorder {
-	r := &recorder{stage: &stage{t: t, stamp: configuration().Stamp()}, dir: t.TempDir(), writers: map[paxos.NodeID]*Writer{}, clock: time.Unix(1000, 5)}
-	for _, id := range configuration().Acceptors {
-		r.begin(id, 1)
+// newRecorder starts the traces of three acceptors that become members.
+func newRecorder(t *testing.T) *recorder {
+	r := &recorder{testCluster: &testCluster{t: t, stamp: testSeeds().Stamp()}, dir: t.TempDir(),
+		writers: map[paxos.NodeID]*Writer{}, clock: time.Unix(1000, 5)}
+	for _, id := range testSeeds().Acceptors {
+		r.startProcess(id, 1)
 		r.check(r.writers[id].Found(paxos.Identity{}, nil, ""))
-		r.tells(id, []paxos.Record{paxos.IdentityRecord{Identity: memberOf(id)}})
+		r.writeTurn(id, []paxos.Record{paxos.IdentityRecord{Identity: memberIdentity(id)}})
 	}
 	return r
 }
@@ -57,64 +59,72 @@ func (r *recorder) check(err error) {
 	}
 }
 
-func (r *recorder) begin(id paxos.NodeID, process uint64) {
+func (r *recorder) startProcess(id paxos.NodeID, process uint64) {
 	r.t.Helper()
 	r.clock = r.clock.Add(time.Second)
-	w, err := Create(r.dir, Start{Node: id, Process: process, Seeds: configuration(), Started: r.clock})
+	w, err := Create(r.dir, Start{Node: id, Process: process, Seeds: testSeeds(), Started: r.clock})
 	r.check(err)
 	r.t.Cleanup(func() { r.check(w.Close()) })
 	r.writers[id] = w
 }
 
-func (r *recorder) tells(id paxos.NodeID, records []paxos.Record, messages ...paxos.Message) {
+func (r *recorder) writeTurn(id paxos.NodeID, records []paxos.Record, messages ...paxos.Message) {
 	r.t.Helper()
 	if r.writers[id] == nil {
-		r.begin(id, 1)
+		r.startProcess(id, 1)
 	}
 	r.check(r.writers[id].Turned(records, r.envelopes(id, messages)))
 }
 
-// choosesSlots writes traces in which the slots 1 to n are chosen.
-func (r *recorder) choosesSlots(n int) {
-	ballot := b(1, 1)
-	r.tells(proposer(1), nil, paxos.Prepare{Ballot: ballot, First: 1})
+// chooseSlots writes traces in which the slots 1 to n are chosen.
+func (r *recorder) chooseSlots(n int) {
+	ballot := ballotOf(1, 1)
+	r.writeTurn(proposer(1), nil, paxos.Prepare{Ballot: ballot, First: 1})
 	for i := 1; i <= n; i++ {
-		a := accept(ballot, 1, paxos.Slot(i), named(1, i))
-		r.tells(proposer(1), nil, a, a, a)
+		a := accept(ballot, 1, paxos.Slot(i), commandValue(1, i))
+		r.writeTurn(proposer(1), nil, a, a, a)
 		for _, id := range []paxos.NodeID{"acceptor1", "acceptor2"} {
-			r.tells(id, []paxos.Record{paxos.AcceptedRecord(a)},
-				paxos.Accepted{Ballot: ballot, Store: storeOf(id), Slots: []paxos.Slot{paxos.Slot(i)}}, learn(id, ballot, paxos.Slot(i), named(1, i)), learn(id, ballot, paxos.Slot(i), named(1, i)))
+			r.writeTurn(id, []paxos.Record{paxos.AcceptedRecord(a)},
+				paxos.Accepted{Ballot: ballot, Store: storeOf(id), Slots: []paxos.Slot{paxos.Slot(i)}},
+				learnMessage(id, ballot, paxos.Slot(i), commandValue(1, i)),
+				learnMessage(id, ballot, paxos.Slot(i), commandValue(1, i)))
 		}
 	}
 }
 
-func (r *recorder) reads() *Replay {
+// replay reads all traces, and makes their judge the one that wantObjections asks.
+func (r *recorder) replay() *Replay {
 	r.t.Helper()
 	got, err := ReadDir(r.dir)
 	r.check(err)
-	r.stage.Judge = got.Judge
+	r.testCluster.Judge = got.Judge
 	return got
 }
 
 func TestTracesOfACorrectClusterPassAndAreCounted(t *testing.T) {
-	r := records(t)
-	r.choosesSlots(3)
-	r.begin("learner1", 9)
-	m := r.writers["learner1"].Machine(&machine{applied: 1})
+	r := newRecorder(t)
+	r.chooseSlots(3)
+	r.startProcess("learner1", 9)
+	m := r.writers["learner1"].Machine(&fakeMachine{applied: 1})
 	for i := 1; i <= 3; i++ {
-		if _, err := m.Apply(paxos.Entry{Slot: paxos.Slot(i), Ballot: b(1, 1), Value: named(1, i)}); err != nil {
+		if _, err := m.Apply(paxos.Entry{Slot: paxos.Slot(i), Ballot: ballotOf(1, 1),
+			Value: commandValue(1, i)}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	r.tells("learner1", nil, paxos.Notify{Applied: 4, Outcomes: outcomes(3, named(1, 3))}, paxos.StateIs{Slot: 2, Digest: paxos.Digest{4}}, paxos.SnapshotPart{Slot: 2, Digest: paxos.Digest{4}, Bytes: make([]byte, 1000)})
+	r.writeTurn("learner1", nil, paxos.Notify{Applied: 4, Outcomes: outcomes(3, commandValue(1, 3))},
+		paxos.StateIs{Slot: 2, Digest: paxos.Digest{4}},
+		paxos.SnapshotPart{Slot: 2, Digest: paxos.Digest{4}, Bytes: make([]byte, 1000)})
 	// The trace omits messages within a node, and commands that are not in a slot yet.
-	r.tells("client1", nil, paxos.Propose{Commands: named(1, 1).Commands}, paxos.Directory{})
-	r.begin("acceptor1", 2)
-	r.check(r.writers["acceptor1"].Found(memberOf("acceptor1"), []paxos.Record{paxos.AcceptedRecord{Ballot: b(1, 1), Proposals: []paxos.Proposal{
-		{Slot: 1, Value: named(1, 1)}, {Slot: 2, Value: named(1, 2)}, {Slot: 3, Value: named(1, 3)}}}}, ""))
-	r.tells("acceptor1", nil, paxos.HighestIs{Store: storeOf("acceptor1"), Slot: 3})
-	got := r.reads()
-	r.wants()
+	r.writeTurn("client1", nil, paxos.Propose{Commands: commandValue(1, 1).Commands}, paxos.Directory{})
+	r.startProcess("acceptor1", 2)
+	r.check(r.writers["acceptor1"].Found(memberIdentity("acceptor1"),
+		[]paxos.Record{paxos.AcceptedRecord{Ballot: ballotOf(1, 1), Proposals: []paxos.Proposal{
+			{Slot: 1, Value: commandValue(1, 1)}, {Slot: 2, Value: commandValue(1, 2)},
+			{Slot: 3, Value: commandValue(1, 3)}}}}, ""))
+	r.writeTurn("acceptor1", nil, paxos.HighestIs{Store: storeOf("acceptor1"), Slot: 3})
+	got := r.replay()
+	r.wantObjections()
 	want := Counts{Processes: 7, Records: 9, Envelopes: 20, Votes: 6, Proposals: 3, Elections: 1, Ballots: 1, Chosen: 3, Commands: 3, Applied: 3, Installed: 1,
 		Outcomes: 3, Placements: 1, States: 2, Found: 4}
 	if got.Counts() != want || len(got.Files) != 7 || len(got.Missing()) != 0 {
@@ -131,65 +141,69 @@ func TestTraceRevealsViolations(t *testing.T) {
 		checkers []string
 	}{
 		"a promise that falls after a restart": {func(r *recorder) {
-			r.tells("acceptor1", []paxos.Record{paxos.PromisedRecord{Ballot: b(2, 2)}})
-			r.begin("acceptor1", 2)
-			r.tells("acceptor1", nil, paxos.Nack{Promise: b(1, 1), Floor: 1})
+			r.writeTurn("acceptor1", []paxos.Record{paxos.PromisedRecord{Ballot: ballotOf(2, 2)}})
+			r.startProcess("acceptor1", 2)
+			r.writeTurn("acceptor1", nil, paxos.Nack{Promise: ballotOf(1, 1), Floor: 1})
 		}, []string{PromiseRegress}},
 		"a disk that forgot a vote": {func(r *recorder) {
-			r.begin("acceptor1", 2)
-			r.check(r.writers["acceptor1"].Found(memberOf("acceptor1"), []paxos.Record{paxos.PromisedRecord{Ballot: b(1, 1)}}, ""))
+			r.startProcess("acceptor1", 2)
+			r.check(r.writers["acceptor1"].Found(memberIdentity("acceptor1"),
+				[]paxos.Record{paxos.PromisedRecord{Ballot: ballotOf(1, 1)}}, ""))
 		}, []string{VoteLost}},
 		"an answer that was not written": {func(r *recorder) {
-			r.tells("acceptor3", nil, paxos.Accepted{Ballot: b(1, 1), Store: storeOf("acceptor3"), Slots: []paxos.Slot{1}})
+			r.writeTurn("acceptor3", nil,
+				paxos.Accepted{Ballot: ballotOf(1, 1), Store: storeOf("acceptor3"), Slots: []paxos.Slot{1}})
 		}, []string{WrittenBeforeSaid}},
 		"a value that was not chosen": {func(r *recorder) {
-			r.begin("learner1", 9)
-			_, _ = r.writers["learner1"].Machine(&machine{applied: 1}).Apply(paxos.Entry{Slot: 1, Ballot: b(1, 1), Value: named(1, 5)})
-			r.tells("learner1", nil, paxos.Notify{Applied: 1})
+			r.startProcess("learner1", 9)
+			_, _ = r.writers["learner1"].Machine(&fakeMachine{applied: 1}).Apply(paxos.Entry{Slot: 1,
+				Ballot: ballotOf(1, 1), Value: commandValue(1, 5)})
+			r.writeTurn("learner1", nil, paxos.Notify{Applied: 1})
 		}, []string{AppliedChosen}},
 		"a state that was not reached": {func(r *recorder) {
-			r.begin("learner1", 9)
-			r.check(r.writers["learner1"].Machine(&machine{applied: 1}).Restore(nil))
-			r.tells("learner1", nil, paxos.Notify{Applied: 1})
+			r.startProcess("learner1", 9)
+			r.check(r.writers["learner1"].Machine(&fakeMachine{applied: 1}).Restore(nil))
+			r.writeTurn("learner1", nil, paxos.Notify{Applied: 1})
 		}, []string{AppliedChosen}},
 	} {
-		r := records(t)
-		r.choosesSlots(1)
+		r := newRecorder(t)
+		r.chooseSlots(1)
 		c.do(r)
-		r.reads()
+		r.replay()
 		t.Log(name)
-		r.wants(c.checkers...)
+		r.wantObjections(c.checkers...)
 	}
 }
 
 func TestTraceStoresABroadcastMessageOnce(t *testing.T) {
-	r := records(t)
-	r.choosesSlots(1)
+	r := newRecorder(t)
+	r.chooseSlots(1)
 	size := func() int64 {
 		info, err := os.Stat(filepath.Join(r.dir, "proposer1-0000000000000001.trace"))
 		r.check(err)
 		return info.Size()
 	}
-	big := named(1, 2)
+	big := commandValue(1, 2)
 	big.Commands[0].Body = make([]byte, 10_000)
 	before := size()
-	r.tells(proposer(1), nil, accept(b(1, 1), 1, 2, big), accept(b(1, 1), 1, 2, big), accept(b(1, 1), 1, 2, big))
+	r.writeTurn(proposer(1), nil, accept(ballotOf(1, 1), 1, 2, big), accept(ballotOf(1, 1), 1, 2, big),
+		accept(ballotOf(1, 1), 1, 2, big))
 	if grown := size() - before; grown > 11_000 {
-		t.Errorf("a message of 10,000 bytes to three takes %d", grown)
+		t.Errorf("a message of 10,000 bytes to three nodes takes %d bytes", grown)
 	}
 }
 
 // The test truncates a trace at every byte.
 func TestTruncatedTraceIsReadUpToItsEnd(t *testing.T) {
-	r := records(t)
-	r.choosesSlots(2)
+	r := newRecorder(t)
+	r.chooseSlots(2)
 	path := filepath.Join(r.dir, "acceptor1-0000000000000001.trace")
-	whole, err := os.ReadFile(path)
+	trace, err := os.ReadFile(path)
 	r.check(err)
 	turns := map[int64]bool{}
-	for n := range whole {
-		r.check(os.WriteFile(path, whole[:n], 0o644))
-		got := r.reads()
+	for n := range trace {
+		r.check(os.WriteFile(path, trace[:n], 0o644))
+		got := r.replay()
 		if len(got.Empty) == 1 {
 			if len(got.Missing()) != 1 || got.Missing()[0] != "acceptor1" {
 				t.Fatalf("after %d bytes the trace is empty, missing %v", n, got.Missing())
@@ -208,19 +222,19 @@ func TestTruncatedTraceIsReadUpToItsEnd(t *testing.T) {
 
 // The test flips one bit in each byte of a trace, one byte at a time.
 func TestDamagedTraceIsRefused(t *testing.T) {
-	r := records(t)
-	r.choosesSlots(1)
+	r := newRecorder(t)
+	r.chooseSlots(1)
 	path := filepath.Join(r.dir, "acceptor1-0000000000000001.trace")
-	whole, err := os.ReadFile(path)
+	trace, err := os.ReadFile(path)
 	r.check(err)
-	for i := range whole {
-		bad := append([]byte(nil), whole...)
+	for i := range trace {
+		bad := append([]byte(nil), trace...)
 		bad[i] ^= 1 << (i % 8)
 		r.check(os.WriteFile(path, bad, 0o644))
 		got, err := ReadDir(r.dir)
 		// A damaged length may point beyond the end of the file, which looks like a truncated trace.
 		if err == nil && len(got.Empty) == 0 && !got.Files[0].Torn {
-			t.Fatalf("a bit of byte %d is another one, and the trace is read", i)
+			t.Fatalf("a flipped bit in byte %d was not detected", i)
 		}
 	}
 }
@@ -235,13 +249,13 @@ func TestMalformedOrNewerTraceIsRefused(t *testing.T) {
 		bytes []byte
 		want  string
 	}{
-		"a version of later":     {frame(frameStart, 2), "reads only trace version 1"},
+		"a newer version":        {frame(frameStart, 2), "reads only trace version 1"},
 		"a start that is short":  {frame(frameStart, 1, 2, 3), "a start of 3 bytes"},
 		"no start":               {frame(frameTurn, 0), "not a start"},
-		"a length of nothing":    {make([]byte, 9), "has no kind"},
+		"a zero length":          {make([]byte, 9), "has no kind"},
 		"a start without a node": {frame(frameStart, append([]byte{1}, make([]byte, 16)...)...), "malformed"},
 	} {
-		r := records(t)
+		r := newRecorder(t)
 		r.check(os.WriteFile(filepath.Join(r.dir, "x-1.trace"), c.bytes, 0o644))
 		if _, err := ReadDir(r.dir); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v", name, err)
@@ -251,17 +265,17 @@ func TestMalformedOrNewerTraceIsRefused(t *testing.T) {
 		bytes []byte
 		want  string
 	}{
-		"a kind of later":         {frame(77), "a frame of kind 77: written by a newer version?"},
-		"a second start":          {frame(frameStart, 1), "a second start"},
-		"a turn that is short":    {frame(frameTurn, 3), "it is cut short"},
-		"an unknown record":       {frame(frameTurn, 1, 99, 0), "a record of kind 99 needs a newer release"},
-		"an unknown message":      {frame(frameTurn, 0, 2, 1, 200), "malformed"},
-		"too much":                {frame(frameInstalled, 1, 1), "1 bytes too many"},
-		"an entry of no slot":     {frame(frameApplied, 12, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0), "applies 0 slots"},
-		"found, and short":        {frame(frameFound, 5), "it is cut short"},
-		"an outcome that is none": {frame(frameApplied, 9), "it is cut short"},
+		"a newer frame kind":   {frame(77), "a frame of kind 77: written by a newer version?"},
+		"a second start":       {frame(frameStart, 1), "a second start"},
+		"a turn that is short": {frame(frameTurn, 3), "it is cut short"},
+		"an unknown record":    {frame(frameTurn, 1, 99, 0), "a record of kind 99 needs a newer release"},
+		"an unknown message":   {frame(frameTurn, 0, 2, 1, 200), "malformed"},
+		"too much":             {frame(frameInstalled, 1, 1), "1 bytes too many"},
+		"an entry of no slot":  {frame(frameApplied, 12, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0), "applies 0 slots"},
+		"found, and short":     {frame(frameFound, 5), "it is cut short"},
+		"a truncated entry":    {frame(frameApplied, 9), "it is cut short"},
 	} {
-		r := records(t)
+		r := newRecorder(t)
 		path := filepath.Join(r.dir, "acceptor1-0000000000000001.trace")
 		file, err := os.OpenFile(path, os.O_APPEND|os.O_WRONLY, 0)
 		r.check(err)
@@ -274,8 +288,8 @@ func TestMalformedOrNewerTraceIsRefused(t *testing.T) {
 }
 
 func TestOneClusterIsJudgedAtATime(t *testing.T) {
-	r := records(t)
-	c := configuration()
+	r := newRecorder(t)
+	c := testSeeds()
 	c.Acceptors = append(c.Acceptors, "acceptor4")
 	w, err := Create(r.dir, Start{Node: "acceptor4", Process: 1, Seeds: c})
 	r.check(err)
@@ -289,7 +303,7 @@ func TestOneClusterIsJudgedAtATime(t *testing.T) {
 }
 
 func TestWriterKeepsReturningItsFirstError(t *testing.T) {
-	r := records(t)
+	r := newRecorder(t)
 	w := r.writers["acceptor1"]
 	r.check(w.file.Close())
 	first := w.Turned(nil, r.envelopes("acceptor1", []paxos.Message{paxos.Survey{}}))
@@ -303,7 +317,7 @@ func TestWriterKeepsReturningItsFirstError(t *testing.T) {
 
 func TestNilWriterDoesNothing(t *testing.T) {
 	var w *Writer
-	m := &machine{applied: 1}
+	m := &fakeMachine{applied: 1}
 	if w.Machine(m) != Machine(m) || w.Turned(nil, nil) != nil || w.Found(paxos.Identity{}, nil, "") != nil || w.Close() != nil {
 		t.Error("a nil Writer has an effect")
 	}

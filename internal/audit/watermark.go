@@ -18,7 +18,7 @@ var claimCheckers = [...]string{leaderClaim: Watermark, hintClaim: Watermark, le
 	floorClaim: BelowFloor, installClaim: AppliedChosen,
 	configurationClaim: Configuration}
 
-var claimWords = [...]string{
+var claimPhrases = [...]string{
 	leaderClaim:        "claims as a leader, or on a leader's behalf,",
 	hintClaim:          "hints",
 	learnerClaim:       "claims as a learner",
@@ -27,20 +27,20 @@ var claimWords = [...]string{
 	configurationClaim: "implies by a configuration",
 }
 
-// claim is the highest claim of one kind.
+// claim is the highest claim of one kind: a process has stated or implied that all slots before below are chosen.
 type claim struct {
 	below paxos.Slot
 	by    *process
 }
 
-// claim checks that all slots before below are chosen (watermark, below-floor, applied-chosen). Unless the judge is
-// Live, it defers the check until the end.
-func (j *Judge) claim(p *process, kind claimKind, below paxos.Slot) {
-	if below <= j.below {
+// checkClaim checks that all slots before below are chosen (watermark, below-floor, applied-chosen). Unless the judge
+// is Live, it defers the check until the end.
+func (j *Judge) checkClaim(p *process, kind claimKind, below paxos.Slot) {
+	if below <= j.chosenBelow {
 		return
 	}
 	if j.options.Live {
-		j.overclaims(p, kind, below, j.below)
+		j.reportFalseClaim(p, kind, below, j.chosenBelow)
 		return
 	}
 	if c := j.claims[kind]; c.below < below {
@@ -48,29 +48,29 @@ func (j *Judge) claim(p *process, kind claimKind, below paxos.Slot) {
 	}
 }
 
-func (j *Judge) overclaims(p *process, kind claimKind, below, at paxos.Slot) {
+func (j *Judge) reportFalseClaim(p *process, kind claimKind, below, at paxos.Slot) {
 	j.addObjection(claimCheckers[kind], p, at, "%s that every slot below %d is chosen, but slot %d is not",
-		claimWords[kind], below, at)
+		claimPhrases[kind], below, at)
 }
 
-// judgeLater runs the deferred checks, which need all traces.
-func (j *Judge) judgeLater() {
+// runDeferredChecks runs the deferred checks, which need all traces.
+func (j *Judge) runDeferredChecks() {
 	for kind := range claimKind(len(claimCheckers)) {
 		c := j.claims[kind]
-		if c.below <= j.below {
+		if c.below <= j.chosenBelow {
 			continue
 		}
 		if at := j.firstNotChosen(c.below); at < c.below {
-			j.overclaims(c.by, kind, c.below, at)
+			j.reportFalseClaim(c.by, kind, c.below, at)
 		} else {
-			j.notJudged.Watermark = j.below
+			j.notJudged.Watermark = j.chosenBelow
 		}
 	}
-	for _, later := range j.placed {
+	for _, later := range j.deferredAcks {
 		j.judgePlaced(later.by, later.placed)
 	}
-	for i := range j.notified {
-		j.judgeNotified(j.notified[i].by, &j.notified[i].outcome)
+	for i := range j.deferredOutcomes {
+		j.judgeNotified(j.deferredOutcomes[i].by, &j.deferredOutcomes[i].outcome)
 	}
 	j.judgeUnchosen()
 }
